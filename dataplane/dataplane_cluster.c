@@ -4,7 +4,6 @@
 #include <errno.h>
 
 #include "dataplane/dataplane_state.h"
-#include "dataplane/worker/copy_core.h"
 
 /* Old routes freed with one publication: more than one publication makes. */
 #define OLD_ROUTES_FREED 4u
@@ -27,6 +26,7 @@ static void publish(struct dataplane *dp, struct route_table *table)
 {
 	for (uint32_t p = 0; p < table->partition_count; p++)
 		table->access[p] = access_of((enum partition_access)dp->access[p]);
+	table->keeps_copies = dp->keeps_copies;
 	table->serial = ++dp->route_serial;
 	reclaim_retire(dp->old_routes, route_publish(&dp->shared->route, table), 0);
 	reclaim_poll(dp->old_routes, OLD_ROUTES_FREED);
@@ -97,8 +97,6 @@ int dataplane_submit(struct dataplane *dp, struct partition_command *command)
 	if (command->partition >= dp->options.partition_count)
 		return -EINVAL;
 	core = dp->workers[dp->shared->worker_of[command->partition]].core;
-	if (command->kind >= PARTITION_COPY_TO && copy_core_prepare(core, dp->lease_ms) < 0)
-		return -EAGAIN;
 	command->is_done = false;
 	command->is_finished = false;
 	command->records_applied = 0;

@@ -19,7 +19,7 @@ static uint64_t monotonic_ms(const struct dataplane *dp, uint64_t unix_ms)
 	return unix_ms ? unix_ms - dp->shared->clock_epoch_ns / 1000000u : 0;
 }
 
-void dataplane_copy_status(const struct dataplane *dp, uint32_t partition,
+void dataplane_copy_status(const struct dataplane *dp, uint32_t partition, uint32_t slot,
 			   struct copy_status *status)
 {
 	const struct core_copies *copies = copies_of(dp, partition);
@@ -29,8 +29,8 @@ void dataplane_copy_status(const struct dataplane *dp, uint32_t partition,
 	*status = (struct copy_status){ .state = COPY_NONE };
 	if (!copies)
 		return;
-	from = &copies->out[partition].status;
-	way = __atomic_load_n(&copies->out[partition].way, __ATOMIC_ACQUIRE);
+	from = &copies->out[partition].slots[slot].status;
+	way = __atomic_load_n(&copies->out[partition].slots[slot].way, __ATOMIC_ACQUIRE);
 	if (way == COPY_WAY_NONE)
 		return;
 	status->state = __atomic_load_n(&from->state, __ATOMIC_ACQUIRE);
@@ -49,13 +49,19 @@ uint64_t dataplane_copy_answered_ms(const struct dataplane *dp, uint32_t partiti
 	return copies ? monotonic_ms(dp, copy_apply_answered_ms(copies->apply, partition)) : 0;
 }
 
-void dataplane_set_lease(struct dataplane *dp, uint32_t lease_ms)
+int dataplane_keep_copies(struct dataplane *dp, const struct copy_settings *settings)
 {
-	dp->lease_ms = lease_ms;
-	for (uint32_t i = 0; i < dp->options.worker_count; i++) {
-		struct core_copies *copies = dp->workers[i].core->lanes.copies;
+	int result = 0;
 
-		if (copies)
-			__atomic_store_n(&copies->lease_ms, lease_ms, __ATOMIC_RELAXED);
-	}
+	for (uint32_t i = 0; i < dp->options.worker_count && result == 0; i++)
+		result = copy_core_prepare(dp->workers[i].core, settings);
+	dp->keeps_copies = result == 0;
+	return result;
+}
+
+void dataplane_set_copy_rate(struct dataplane *dp, uint64_t bytes_per_s)
+{
+	for (uint32_t i = 0; i < dp->options.worker_count; i++)
+		__atomic_store_n(&dp->workers[i].core->lanes.copies->bytes_per_s, bytes_per_s,
+				 __ATOMIC_RELAXED);
 }

@@ -17,15 +17,16 @@ struct dataplane;
  */
 
 /* Of the copy of a partition that this node sends. */
-void dataplane_copy_status(const struct dataplane *dataplane, uint32_t partition,
+void dataplane_copy_status(const struct dataplane *dataplane, uint32_t partition, uint32_t slot,
 			   struct copy_status *status);
 
 /* When this node last acknowledged anything to the node whose copy of the partition it takes; 0 = never. */
 uint64_t dataplane_copy_answered_ms(const struct dataplane *dataplane, uint32_t partition);
 
-/* For how long after a datagram was sent that a needed copy's node has acknowledged this node may answer for the partition; 0 = for ever. To be set before
- * the first copy.
- */
-void dataplane_set_lease(struct dataplane *dataplane, uint32_t lease_ms);
+/* Prepares all workers for copies. Commands about them may follow once the workers go by routes that are set after this call. 0 or -ENOMEM. */
+int dataplane_keep_copies(struct dataplane *dataplane, const struct copy_settings *settings);
+
+/* What is there when a copy is opened is sent with so many bytes per second at most; 0 = no limit. After dataplane_keep_copies(). */
+void dataplane_set_copy_rate(struct dataplane *dataplane, uint64_t bytes_per_s);
 
 #endif

@@ -44,7 +44,7 @@ struct dataplane {
 	uint8_t steering;             /* enum dataplane_steering */
 	uint16_t queues_at_start;     /* of the port */
 	bool is_network_to_blame; /* packets were lost with one queue, too: the card keeps its queues */
-	uint32_t lease_ms; /* see dataplane_set_lease() */
+	bool keeps_copies;
 	uint8_t access[PARTITION_COUNT_MAX]; /* enum partition_access, of partitions on the move */
 	struct reader_registry *readers;
 	struct worker workers[WORKER_COUNT_MAX];

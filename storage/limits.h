@@ -16,6 +16,8 @@
 #define PARTITION_COUNT_MIN 1u
 #define PARTITION_COUNT_DEFAULT 64u
 #define PARTITION_COUNT_MAX 4096u
+/* Nodes that keep a copy of a partition, besides its owner. */
+#define BACKUP_COUNT_MAX 2u
 
 /* Worker cores of one node; partition p belongs to worker p % workers. */
 #define WORKER_COUNT_MAX 64u

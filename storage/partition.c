@@ -358,6 +358,13 @@ void partition_begin_copy(struct partition *partition)
 	partition->is_copy = true;
 }
 
+void partition_become_copy(struct partition *partition)
+{
+	assert(!partition->export && !partition->listener);
+	partition->mode = PARTITION_STAGING;
+	partition->is_copy = true;
+}
+
 bool partition_is_copy(const struct partition *partition)
 {
 	return partition->is_copy;

@@ -96,6 +96,8 @@ void partition_finalize_import(struct partition *partition, uint32_t epoch, uint
 
 /* From LIVE to STAGING, for a copy. The partition is empty. partition_finalize_import() ends it, too. */
 void partition_begin_copy(struct partition *partition);
+/* The same for a partition that this node has owned: it keeps its items. */
+void partition_become_copy(struct partition *partition);
 bool partition_is_copy(const struct partition *partition);
 
 /* A copy that was finalized expires what it has by a clock that is not behind 'clock_ms', that of its owner up to now: nothing comes back. To be called

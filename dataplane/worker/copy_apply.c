@@ -28,6 +28,7 @@ struct taken {
 	uint64_t copy; /* 0 = none */
 	uint8_t life;  /* naturally atomic */
 	bool is_refused;
+	bool is_whole;
 };
 
 struct refused {
@@ -43,6 +44,7 @@ struct copy_source {
 	uint32_t done;           /* records of the next, when it has found no memory */
 	uint64_t stuck_since_ms; /* 0 = it goes on */
 	bool has_gap;
+	bool is_closed;
 	uint32_t refused_count;
 	struct refused refused[WIRE_REFUSALS_MAX];
 	uint64_t piece_copy;    /* whose value is coming in pieces: of this copy, ... */
@@ -152,15 +154,34 @@ bool copy_apply_begin(struct copy_apply *apply, uint32_t partition, uint64_t cop
 	life->copies++;
 	apply->taken[partition].copy = copy;
 	apply->taken[partition].is_refused = false;
+	apply->taken[partition].is_whole = false;
 	__atomic_store_n(&apply->taken[partition].life, (uint8_t)(life - apply->lives),
 			 __ATOMIC_RELAXED);
 	return true;
 }
 
+void copy_apply_stop(struct copy_apply *apply, uint32_t partition)
+{
+	apply->taken[partition].is_refused = true;
+}
+
+/* A later copy opens the life again, but not these lanes: the owner may not know yet that it has lost the partition. */
 void copy_apply_close(struct copy_apply *apply, uint32_t partition)
 {
-	if (apply->taken[partition].life != NOBODY)
-		apply->lives[apply->taken[partition].life].is_open = false;
+	struct life *life;
+
+	if (apply->taken[partition].life == NOBODY)
+		return;
+	copy_apply_stop(apply, partition);
+	life = &apply->lives[apply->taken[partition].life];
+	life->is_open = false;
+	for (uint32_t i = 0; i < apply->source_count; i++)
+		apply->sources[i].is_closed |= apply->sources[i].life == life;
+}
+
+bool copy_apply_is_whole(const struct copy_apply *apply, uint32_t partition)
+{
+	return apply->taken[partition].is_whole;
 }
 
 uint64_t copy_apply_end(struct copy_apply *apply, uint32_t partition)
@@ -458,6 +479,7 @@ static bool take_check(struct copy_apply *apply, uint16_t partition,
 	     wire_get_u64(record->value) != stats.items ||
 	     wire_get_u64(record->value + 8) != stats.digest))
 		give_up(apply, partition, WIRE_REFUSED_DIFFERS);
+	apply->taken[partition].is_whole |= !apply->taken[partition].is_refused;
 	return true;
 }
 
@@ -553,6 +575,8 @@ struct copy_source *copy_apply_take(struct copy_apply *apply, struct copy_life i
 		return NULL;
 	if (head.lane > source->lane)
 		renew_source(source, head.lane);
+	if (source->is_closed)
+		return NULL;
 	forget_refusals(source, head.answered);
 	apply->source = source;
 	apply->now_ms = now_ms;

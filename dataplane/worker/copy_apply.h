@@ -12,7 +12,7 @@
 /* A copy is taken from one life of a node, which its token names; a life sends by several lanes, one from each of its workers.
  *
  * What is acknowledged is done: a COPY that finds no memory for a while is not done yet, and comes again. A copy that cannot go on is refused by name, and
- * nothing else of the lane waits for it. Nothing is acknowledged to a life that was closed.
+ * nothing else of the lane waits for it. Nothing is acknowledged on a lane that was closed.
  *
  * Thread safety: the worker alone, but for copy_apply_answered_ms().
  */
@@ -35,12 +35,18 @@ struct copy_life {
 	uint32_t ipv4;
 };
 
-/* The partition, an empty one of this worker, takes copy 'copy' from now on. False: too many lives send copies. */
+/* The partition, one of this worker, takes copy 'copy' from now on. False: too many lives send copies. */
 bool copy_apply_begin(struct copy_apply *apply, uint32_t partition, uint64_t copy,
 		      struct copy_life life);
 
-/* The barrier before a claim: nothing is taken or answered any more of the life that sends the partition's copy, until it begins another. */
+/* The barrier before a claim: the present lanes of the life that sends the partition's copy are never answered again, so their leases end. */
 void copy_apply_close(struct copy_apply *apply, uint32_t partition);
+
+/* This copy is refused from now on; its lane goes on. */
+void copy_apply_stop(struct copy_apply *apply, uint32_t partition);
+
+/* Whether the copy has once been found equal to its owner's partition. */
+bool copy_apply_is_whole(const struct copy_apply *apply, uint32_t partition);
 
 /* The partition takes nothing more. Returns the clock of its owner, as last heard; 0: it took no copy. */
 uint64_t copy_apply_end(struct copy_apply *apply, uint32_t partition);

@@ -9,8 +9,8 @@
 
 /* Bytes of replies that wait for a lane: so many of the largest, and many more of writes. */
 #define HELD_FRAMES 256u
-/* PARTITION_COPY_NEED is given up after so long without a lease. */
-#define NEED_MS 1000u
+/* Commands wait so long for copies to acknowledge. */
+#define AWAIT_MS 500u
 
 /* ---- life ---- */
 
@@ -30,7 +30,8 @@ static struct core_copies *create(const struct core *core)
 	}
 	for (uint32_t p = 0; p < partition_count; p++) {
 		copies->told[p] = UINT64_MAX;
-		copies->out[p].way = COPY_WAY_NONE;
+		for (uint32_t slot = 0; slot < COPY_SLOTS; slot++)
+			copies->out[p].slots[slot].way = COPY_WAY_NONE;
 	}
 	copies->turn = 1;
 	copies->walk_next = core->index;
@@ -38,7 +39,7 @@ static struct core_copies *create(const struct core *core)
 	return copies;
 }
 
-int copy_core_prepare(struct core *core, uint32_t lease_ms)
+int copy_core_prepare(struct core *core, const struct copy_settings *settings)
 {
 	struct core_copies *copies;
 
@@ -47,7 +48,7 @@ int copy_core_prepare(struct core *core, uint32_t lease_ms)
 	copies = create(core);
 	if (!copies)
 		return -ENOMEM;
-	copies->lease_ms = lease_ms;
+	copies->settings = *settings;
 	__atomic_store_n(&core->lanes.copies, copies, __ATOMIC_RELEASE);
 	return 0;
 }
@@ -97,30 +98,16 @@ bool copy_core_housekeeping(struct core *core)
 
 /* ---- turns ---- */
 
-/* Copies of partitions that this node does not own any more end. */
-static void look_at_routes(struct core *core)
-{
-	struct core_copies *copies = core->lanes.copies;
-
-	if (likely(copies->routes_seen == core->route->serial))
-		return;
-	copies->routes_seen = core->route->serial;
-	for (uint32_t p = core->index; p < core->shared->partition_count && copies->open_count > 0;
-	     p += core->shared->worker_count) {
-		if (!route_is_own(core->route, p))
-			copy_send_end(core, p, true);
-	}
-}
-
 bool copy_core_turn(struct core *core)
 {
 	struct core_copies *copies = core->lanes.copies;
 
 	if (copies->arrival_count > 0)
 		copy_take_all(core);
-	if (copies->way_count == 0)
+	if (copies->way_count == 0) {
+		copies->turn++;
 		return !copy_core_has_room(core);
-	look_at_routes(core);
+	}
 	copy_send_prepare(core);
 	copy_send_transmit(core);
 	copy_wait_release(core);
@@ -130,89 +117,84 @@ bool copy_core_turn(struct core *core)
 
 /* ---- commands ---- */
 
-/* Whether no other worker answers any more for keys that it has read here. */
-static bool others_have_turned(const struct core *core)
+static void begin_awaiting(const struct core *core, struct partition_command *command)
 {
-	for (uint32_t i = 0; i < core->shared->worker_count; i++) {
-		const struct core *other = core->shared->cores[i];
-
-		if (other != core && other->reader &&
-		    core_counter_read(&other->counters, COUNT_HEARTBEATS) <
-			    core->lanes.copies->beats[i] + 2)
-			return false;
-	}
-	return true;
+	command->awaited_turn = core->lanes.copies->turn;
+	command->stuck_since_ms = core->now_ms;
 }
 
-static void begin_need(struct core *core, uint32_t partition)
+static bool is_late(const struct core *core, const struct partition_command *command)
 {
-	struct core_copies *copies = core->lanes.copies;
-	struct copy_out *out = &copies->out[partition];
-
-	copies->ways[out->way].needed++;
-	copies->told[partition] = 0;
-	out->is_needed = true;
-	out->needed_ms = core->now_ms;
-	out->needed_turn = copies->turn;
-	out->status.version_acked = 0;
-	out->marked_version = partition_version(out->stream.partition);
-	out->marked_turn = copies->turn;
-	copy_stream_check(&out->stream);
+	return core->now_ms >= command->stuck_since_ms + AWAIT_MS;
 }
 
-static void end_need(struct core *core, uint32_t partition)
+/* Whether the copy has all that was written before the command began. */
+static bool has_caught_up(const struct core *core, const struct copy_out *out,
+			  const struct partition_command *command)
 {
-	struct core_copies *copies = core->lanes.copies;
-	struct copy_out *out = &copies->out[partition];
-
-	copies->ways[out->way].refused -= out->status.state == COPY_REFUSED;
-	copies->ways[out->way].needed--;
-	copies->ways[out->way].is_changed = true;
-	copies->told[partition] = UINT64_MAX;
-	out->is_needed = false;
+	return out->status.state == COPY_WHOLE && !out->stream.is_broken &&
+	       copy_lane_done(core->lanes.copies->ways[out->way].lane) >= command->awaited_turn;
 }
 
-/* Whether the copy has all that was told before replies began to wait for it. */
-static bool has_all_told(const struct core *core, const struct copy_out *out)
-{
-	return others_have_turned(core) &&
-	       copy_lane_done(core->lanes.copies->ways[out->way].lane) >= out->needed_turn;
-}
-
-/* Replies wait from the first slice on. */
+/* Replies wait from the first slice on; after a failure, until the copy is ended. */
 static bool need(struct core *core, struct partition_command *command)
 {
-	struct copy_out *out = &core->lanes.copies->out[command->partition];
-	uint32_t lease_ms = __atomic_load_n(&core->lanes.copies->lease_ms, __ATOMIC_RELAXED);
+	struct copy_out *out = &core->lanes.copies->out[command->partition].slots[command->slot];
 
-	command->is_ok = out->status.copy == command->copy && out->status.state == COPY_WHOLE;
-	if (command->is_ok && !out->is_needed) {
-		begin_need(core, command->partition);
-		return false;
+	if (out->status.state == COPY_WHOLE && !out->is_needed) {
+		begin_awaiting(core, command);
+		copy_send_need(core, out);
 	}
-	if (out->needed_ms == 0) /* it was needed before, or cannot be */
-		return true;
-	if (command->is_ok && !has_all_told(core, out)) {
-		if (core->now_ms < out->needed_ms + (lease_ms ? lease_ms : NEED_MS))
-			return false;
-		command->is_ok = false;
+	command->is_ok = has_caught_up(core, out, command);
+	return command->is_ok || is_late(core, command);
+}
+
+static void demote(struct core *core, struct partition *partition)
+{
+	for (uint32_t slot = 0; slot < COPY_SLOTS; slot++)
+		copy_send_end(core,
+			      &core->lanes.copies->out[partition_number(partition)].slots[slot]);
+	partition_become_copy(partition);
+}
+
+/* No request reaches the partition meanwhile. The last check gives the copies its version. */
+static bool drain(struct core *core, struct partition *partition, struct partition_command *command)
+{
+	struct copy_out *slots = core->lanes.copies->out[command->partition].slots;
+	bool is_first = command->stuck_since_ms == 0;
+
+	if (is_first) {
+		begin_awaiting(core, command);
+		partition_freeze(partition);
 	}
-	if (!command->is_ok)
-		end_need(core, command->partition);
-	out->needed_ms = 0;
-	return true;
+	for (struct copy_out *out = slots; out < slots + COPY_SLOTS; out++) {
+		if (is_first && out->status.state == COPY_WHOLE)
+			copy_stream_check(&out->stream);
+		command->is_ok &= !out->is_needed || has_caught_up(core, out, command);
+	}
+	if (command->is_ok)
+		demote(core, partition);
+	else if (is_late(core, command))
+		partition_thaw(partition);
+	return command->is_ok || is_late(core, command);
+}
+
+static bool take_from(struct core *core, const struct partition_command *command)
+{
+	const struct copy_life life = { command->token, command->ipv4 };
+
+	return command->copy != 0 && command->token != 0 &&
+	       copy_apply_begin(core->lanes.copies->apply, command->partition, command->copy, life);
 }
 
 static bool begin_copy(struct core *core, struct partition *partition,
 		       const struct partition_command *command)
 {
-	const struct copy_life life = { command->token, command->ipv4 };
 	struct partition_stats stats;
 
 	partition_stats(partition, &stats);
 	if (stats.items + stats.tombstones + stats.parts > 0 || partition_is_importing(partition) ||
-	    partition_export_of(partition) || command->copy == 0 || command->token == 0 ||
-	    !copy_apply_begin(core->lanes.copies->apply, command->partition, command->copy, life))
+	    partition_export_of(partition) || !take_from(core, command))
 		return false;
 	partition_begin_copy(partition);
 	return true;
@@ -228,18 +210,31 @@ bool copy_core_command(struct core *core, struct partition *partition,
 		return true;
 	switch (command->kind) {
 	case PARTITION_COPY_TO:
+	case PARTITION_COPY_ON:
 		return copy_send_open(core, partition, command, &command->is_ok);
 	case PARTITION_COPY_NEED:
 		return need(core, command);
 	case PARTITION_COPY_END:
-		if (copies->out[command->partition].status.copy == command->copy)
-			copy_send_end(core, command->partition, false);
+		copy_send_end(core, &copies->out[command->partition].slots[command->slot]);
+		return true;
+	case PARTITION_COPY_DRAIN:
+		return drain(core, partition, command);
+	case PARTITION_DEMOTE:
+		copies->out[command->partition].lost_turn = copies->lost_turn = copies->turn;
+		demote(core, partition);
 		return true;
 	case PARTITION_BEGIN_COPY:
 		command->is_ok = begin_copy(core, partition, command);
 		return true;
+	case PARTITION_RESUME_COPY:
+		command->is_ok = partition_is_copy(partition) && take_from(core, command);
+		return true;
 	case PARTITION_CLOSE_COPY:
 		copy_apply_close(copies->apply, command->partition);
+		/* fall through */
+	case PARTITION_STOP_COPY:
+		copy_apply_stop(copies->apply, command->partition);
+		command->is_done = copy_apply_is_whole(copies->apply, command->partition);
 		return true;
 	default:
 		return true;

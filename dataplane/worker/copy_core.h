@@ -25,7 +25,7 @@
  * A reply tells of the newest version that is in it; it waits while the copy may lack that. So a read waits, too, when it would tell what could still
  * be lost. NOT_FOUND has no version: it tells of the partition's last removal, or of the time.
  *
- * A worker has a struct core_copies from the first command about copies on; without one nothing here costs more than a comparison.
+ * A worker has a struct core_copies once its node keeps copies; without one nothing here costs more than a comparison.
  *
  * Thread safety: the worker alone, but for the functions that say otherwise.
  */
@@ -39,21 +39,18 @@ struct copy_way {
 	struct copy_lane *lane;  /* NULL: the place was never used */
 	struct reply_hold *held; /* replies that wait for this lane first */
 	struct copy_life life;   /* by what is sent to it */
-	uint16_t port;           /* UDP, of its worker ... */
-	uint16_t port_base;      /* ... and the first one */
+	uint16_t port;           /* UDP, of its worker */
 	uint32_t lane_id;
 	uint32_t copies;  /* that go this way */
 	uint32_t needed;  /* of those, by replies */
 	uint32_t refused; /* of those, by the other node */
-	uint64_t
-		lost_turn; /* a partition was lost then: replies up to it that tell of several are dropped */
 	bool is_changed;               /* a copy has ended: who waited for it may go */
 	bool is_tight;                 /* too little room: partitions rest */
 	const struct route_peer *peer; /* by the routes of 'peer_serial'; NULL: not known now */
 	uint64_t peer_serial;
 };
 
-/* A partition of this worker whose copy goes to another node. */
+/* One copy of a partition of this worker that goes to another node. */
 struct copy_out {
 	struct copy_stream stream;
 	struct copy_status status;
@@ -63,12 +60,23 @@ struct copy_out {
 	uint64_t checked_turn; /* in this turn */
 	uint64_t checked_ms;   /* likewise, or a later one */
 	uint64_t needed_turn;  /* the first one whose replies wait */
-	uint64_t needed_ms;    /* when PARTITION_COPY_NEED came; 0 = it did not, or is done */
 	uint64_t marked_turn;  /* when this is done, the copy has all up to ... */
 	uint64_t marked_version;
+	uint64_t walk_at_us; /* the walk waits until then, to keep to its rate */
+};
+
+/* All copies of a partition. */
+struct copy_outs {
+	uint32_t slot_end; /* no copy is open in this slot or a later one */
 	uint64_t
 		lost_turn; /* replies up to this turn are dropped: another node owns the partition */
+	struct copy_out slots[COPY_SLOTS];
 };
+
+static inline const struct copy_out *copy_outs_end(const struct copy_outs *outs)
+{
+	return outs->slots + outs->slot_end;
+}
 
 /* COPYs of a turn: those of a burst from the port, and some by mail. More are forgotten, and sent again. */
 #define COPY_ARRIVALS_MAX (4u * PORT_BURST_MAX)
@@ -89,12 +97,15 @@ struct copy_need {
 
 struct core_copies {
 	uint64_t turn;
-	uint32_t lease_ms; /* see dataplane_set_lease(). Naturally atomic, the control thread's */
-	uint64_t sent;     /* COPYs */
-	uint64_t held;     /* replies that had to wait */
+	struct copy_settings settings;
+	uint64_t
+		bytes_per_s; /* of each walk; 0 = no limit. Naturally atomic, the control thread's */
+	uint64_t leases_ms;  /* when they were last looked at */
+	uint64_t
+		lost_turn; /* a partition was lost then: replies up to it that tell of several are dropped */
 	uint64_t *
 		told; /* by partition: replies about newer versions are looked at; UINT64_MAX: none are */
-	struct copy_out *out;   /* by partition */
+	struct copy_outs *out;  /* by partition */
 	struct copy_need noted; /* of the request that is being executed, up to now */
 	uint32_t
 		admitted_size; /* bytes of records of the requests that were let in since the last turn */
@@ -106,9 +117,6 @@ struct core_copies {
 	uint32_t walk_next;     /* the partition that is looked at next */
 	uint32_t check_next;
 	uint64_t ticked_ms;
-	uint64_t routes_seen; /* serial of the routes that were looked at */
-	uint64_t beats
-		[WORKER_COUNT_MAX]; /* turns of the other workers when the first copy was opened */
 
 	struct copy_apply *apply;
 	uint32_t arrival_count;
@@ -123,7 +131,7 @@ struct core_copies {
 /* ---- copy_core.c ---- */
 
 /* Gives a core what it needs for copies, unless it has it: before the first command about them (the control thread). 0 or -ENOMEM. */
-int copy_core_prepare(struct core *core, uint32_t lease_ms);
+int copy_core_prepare(struct core *core, const struct copy_settings *settings);
 /* With the core. Accepts NULL. */
 void copy_core_destroy(struct core_copies *copies);
 /* Makes memory that the worker waits for. Returns whether it did anything (housekeeper). */
@@ -147,13 +155,16 @@ uint64_t copy_core_end_taking(struct core *core, uint32_t partition);
 /* Opens the copy of a partition. False: it has to wait for memory. '*is_ok' tells whether there is a way. */
 bool copy_send_open(struct core *core, struct partition *partition,
 		    const struct partition_command *command, bool *is_ok);
-void copy_send_end(struct core *core, uint32_t partition, bool is_lost);
-/* The other node does not take the copy. */
-void copy_send_refused(struct core_copies *copies, uint32_t partition);
-/* What the copy has: updates copies->told and the status. */
+/* Accepts a copy that is not open. */
+void copy_send_end(struct core *core, struct copy_out *out);
+/* Replies wait for the copy from now on. */
+void copy_send_need(struct core *core, struct copy_out *out);
+/* What the partition's copies have: updates copies->told and their status. */
 void copy_send_renew(struct core *core, uint32_t partition);
-/* Whether this node may answer for what goes this way without asking. */
-bool copy_send_is_leased(const struct core *core, const struct copy_way *way);
+/* Whether this node may answer for the copy's partition without asking. */
+bool copy_send_is_leased(const struct core *core, const struct copy_out *out);
+/* The clock has moved: replies about partitions whose lease is over are looked at from now on. */
+void copy_send_end_leases(struct core *core);
 /* A COPIED. Takes 'mbuf'. */
 void copy_send_acknowledge(struct core *core, struct rte_mbuf *mbuf,
 			   const struct packet_view *view);

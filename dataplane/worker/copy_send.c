@@ -11,7 +11,6 @@
 #define CHECK_MS 1000u
 /* An idle lane says so often that the owner lives, and is answered: a share of the lease. */
 #define IDLE_SHARE 10u
-#define IDLE_MS 150u
 /* So much of a lane is left to removals: two full nodes must be able to evict. */
 #define TIGHT_SHARE 8u
 
@@ -25,6 +24,17 @@ static void set_state(struct core_copies *copies, struct copy_out *out, enum cop
 	copies->sending_count -= out->status.state == COPY_SENDING;
 	copies->sending_count += state == COPY_SENDING;
 	__atomic_store_n(&out->status.state, state, __ATOMIC_RELEASE);
+}
+
+/* The other node does not take the copy. */
+static void refuse(struct core_copies *copies, struct copy_out *out)
+{
+	if (!is_open(out) || out->status.state == COPY_REFUSED)
+		return;
+	copy_stream_close(&out->stream);
+	copies->ways[out->way].refused += out->is_needed;
+	copies->told[out->stream.name.partition] = 0;
+	set_state(copies, out, COPY_REFUSED);
 }
 
 /* ---- ways ---- */
@@ -42,7 +52,6 @@ static bool find_other(const struct core *core, const struct partition_command *
 		return false;
 	node = &route->nodes[peer - route->peers];
 	way->life = (struct copy_life){ command->token, command->ipv4 };
-	way->port_base = node->base_port;
 	way->port = (uint16_t)(node->base_port + command->partition % node->worker_count);
 	return true;
 }
@@ -96,32 +105,10 @@ static struct copy_way *find_way(struct core_copies *copies, const struct copy_w
 		.held = way->held,
 		.life = wanted->life,
 		.port = wanted->port,
-		.port_base = wanted->port_base,
 		.lane_id = ++copies->lanes_begun,
 	};
 	copy_lane_begin(way->lane, way->lane_id);
 	return way;
-}
-
-static void refuse_all(struct core_copies *copies, const struct copy_way *way,
-		       uint32_t partition_count)
-{
-	for (uint32_t p = 0; p < partition_count; p++) {
-		if (is_open(&copies->out[p]) && &copies->ways[copies->out[p].way] == way)
-			copy_send_refused(copies, p);
-	}
-}
-
-/* Another session with the node at the same address and port: it lives anew, and has nothing. */
-static bool has_new_life(const struct route_table *route, const struct copy_way *way)
-{
-	for (uint32_t i = 0; i < route->node_count; i++) {
-		if (route->nodes[i].ipv4 == way->life.ipv4 &&
-		    route->nodes[i].base_port == way->port_base)
-			return route->peers[i].token_out != 0 &&
-			       route->peers[i].token_out != way->life.token;
-	}
-	return false;
 }
 
 /* A node that is missing in the routes may be back soon: until then nothing is sent. */
@@ -132,102 +119,133 @@ static const struct route_peer *peer_of(struct core *core, struct copy_way *way)
 	if (likely(way->peer_serial == route->serial && way->peer))
 		return way->peer;
 	way->peer = route_find_peer(route, way->life.ipv4, way->life.token, ROUTE_OUT);
-	if (!way->peer && way->peer_serial != route->serial && has_new_life(route, way))
-		refuse_all(core->lanes.copies, way, route->partition_count);
 	way->peer_serial = route->serial;
 	return way->peer;
 }
 
 /* ---- copies ---- */
 
-static void note_beats(const struct core *core)
+void copy_send_need(struct core *core, struct copy_out *out)
 {
-	for (uint32_t i = 0; i < core->shared->worker_count; i++)
-		core->lanes.copies->beats[i] =
-			core_counter_read(&core->shared->cores[i]->counters, COUNT_HEARTBEATS);
+	struct core_copies *copies = core->lanes.copies;
+
+	copies->ways[out->way].needed++;
+	copies->told[out->stream.name.partition] = 0;
+	out->is_needed = true;
+	out->needed_turn = copies->turn;
+	out->marked_version = partition_version(out->stream.partition);
+	out->marked_turn = copies->turn;
+	copy_stream_check(&out->stream);
 }
 
 bool copy_send_open(struct core *core, struct partition *partition,
 		    const struct partition_command *command, bool *is_ok)
 {
 	struct core_copies *copies = core->lanes.copies;
-	struct copy_out *out = &copies->out[command->partition];
+	struct copy_outs *outs = &copies->out[command->partition];
+	struct copy_out *out = &outs->slots[command->slot];
 	const struct copy_name name = { command->copy, (uint16_t)command->partition };
+	bool is_resumed = command->kind == PARTITION_COPY_ON;
 	struct copy_way wanted = { 0 };
 	struct copy_way *way;
 
-	*is_ok = !is_open(out) && !partition_is_importing(partition) &&
-		 find_other(core, command, &wanted);
-	if (!*is_ok)
+	*is_ok = false;
+	if (is_open(out) || partition_is_importing(partition) != is_resumed ||
+	    !find_other(core, command, &wanted))
 		return true;
 	way = find_way(copies, &wanted);
 	if (!way)
-		return false;
-	if (copies->open_count++ == 0)
-		note_beats(core); /* from their next turns on the others leave its keys to it */
+		return copies->way_count == COPY_WAYS_MAX;
+	*is_ok = true;
 	*out = (struct copy_out){ .way = (uint8_t)(way - copies->ways),
-				  .lost_turn = out->lost_turn,
 				  .status = { .copy = command->copy } };
+	outs->slot_end = RTE_MAX(outs->slot_end, command->slot + 1);
+	copies->open_count++;
 	way->copies++;
-	copy_stream_open(&out->stream, partition, way->lane, name, &copies->turn);
-	set_state(copies, out, COPY_SENDING);
+	if (is_resumed) {
+		copy_stream_resume(&out->stream, partition, way->lane, name, &copies->turn);
+		copy_send_need(core, out);
+	} else {
+		copy_stream_open(&out->stream, partition, way->lane, name, &copies->turn);
+	}
+	set_state(copies, out, is_resumed ? COPY_WHOLE : COPY_SENDING);
 	return true;
 }
 
-void copy_send_end(struct core *core, uint32_t partition, bool is_lost)
+/* While a lane is nearly full nothing expires or is evicted by itself in its partitions. */
+static void update_rest(struct core *core, uint32_t partition)
+{
+	const struct core_copies *copies = core->lanes.copies;
+	const struct copy_outs *outs = &copies->out[partition];
+	bool is_tight = false;
+
+	for (const struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++)
+		is_tight |= is_open(out) && copies->ways[out->way].is_tight;
+	partition_rest(shard_partition(core->shard, partition), is_tight);
+}
+
+void copy_send_end(struct core *core, struct copy_out *out)
 {
 	struct core_copies *copies = core->lanes.copies;
-	struct copy_out *out = &copies->out[partition];
-	struct copy_way *way = &copies->ways[out->way];
+	uint32_t partition = out->stream.name.partition;
+	struct copy_outs *outs = &copies->out[partition];
+	struct copy_way *way;
 
 	if (!is_open(out))
 		return;
+	way = &copies->ways[out->way];
 	copy_stream_close(&out->stream);
-	partition_rest(shard_partition(core->shard, partition), false);
-	if (is_lost)
-		out->lost_turn = way->lost_turn = copies->turn;
 	way->refused -= out->is_needed && out->status.state == COPY_REFUSED;
 	way->needed -= out->is_needed;
 	way->copies--;
 	way->is_changed = true;
 	copies->open_count--;
-	copies->told[partition] = UINT64_MAX;
 	out->is_needed = false;
 	out->way = COPY_WAY_NONE;
 	set_state(copies, out, COPY_NONE);
+	while (outs->slot_end > 0 && !is_open(&outs->slots[outs->slot_end - 1]))
+		outs->slot_end--;
+	update_rest(core, partition);
+	copy_send_renew(core, partition);
 }
 
-void copy_send_refused(struct core_copies *copies, uint32_t partition)
+static bool is_way_leased(const struct core *core, const struct copy_way *way)
 {
-	struct copy_out *out = &copies->out[partition];
-
-	if (!is_open(out) || out->status.state == COPY_REFUSED)
-		return;
-	copy_stream_close(&out->stream);
-	copies->ways[out->way].refused += out->is_needed;
-	set_state(copies, out, COPY_REFUSED);
+	return core->now_ms <
+	       copy_lane_stats(way->lane)->acked_sent_ms + core->lanes.copies->settings.lease_ms;
 }
 
-bool copy_send_is_leased(const struct core *core, const struct copy_way *way)
+/* The lane's lease counts for a copy once the other node has accepted its first check as a needed one. */
+bool copy_send_is_leased(const struct core *core, const struct copy_out *out)
 {
-	uint32_t lease_ms = __atomic_load_n(&core->lanes.copies->lease_ms, __ATOMIC_RELAXED);
+	const struct copy_way *way = &core->lanes.copies->ways[out->way];
 
-	return lease_ms == 0 || core->now_ms < copy_lane_stats(way->lane)->acked_sent_ms + lease_ms;
+	return out->status.state == COPY_WHOLE && is_way_leased(core, way) &&
+	       copy_lane_done(way->lane) >= out->needed_turn;
+}
+
+void copy_send_end_leases(struct core *core)
+{
+	struct core_copies *copies = core->lanes.copies;
+	bool is_any_over = false;
+
+	copies->leases_ms = core->now_ms;
+	for (uint32_t i = 0; i < copies->way_count; i++)
+		is_any_over |= copies->ways[i].needed > 0 && !is_way_leased(core, &copies->ways[i]);
+	if (is_any_over)
+		memset(copies->told, 0, core->shared->partition_count * sizeof(*copies->told));
 }
 
 /* A mark is a version and the turn in which it was the newest: when that turn is done, the copy has all up to it. So nobody has to look through what is
  * acknowledged, and no reply waits much longer than it must.
  */
-void copy_send_renew(struct core *core, uint32_t partition)
+static void renew_mark(struct core_copies *copies, struct copy_out *out)
 {
-	struct core_copies *copies = core->lanes.copies;
-	struct copy_out *out = &copies->out[partition];
-	const struct copy_way *way = &copies->ways[out->way];
-	uint64_t done = copy_lane_done(way->lane);
+	uint64_t done = copy_lane_done(copies->ways[out->way].lane);
 	uint64_t acked = out->marked_version;
 
 	if (out->stream.is_broken)
-		copy_send_refused(copies, partition);
+		refuse(copies, out);
 	if (out->status.state == COPY_REFUSED || done < out->marked_turn)
 		return;
 	out->marked_version = partition_version(out->stream.partition);
@@ -235,8 +253,24 @@ void copy_send_renew(struct core *core, uint32_t partition)
 	if (done == UINT64_MAX)
 		acked = out->marked_version;
 	__atomic_store_n(&out->status.version_acked, acked, __ATOMIC_RELAXED);
-	if (out->is_needed)
-		copies->told[partition] = copy_send_is_leased(core, way) ? acked : 0;
+}
+
+void copy_send_renew(struct core *core, uint32_t partition)
+{
+	struct core_copies *copies = core->lanes.copies;
+	struct copy_outs *outs = &copies->out[partition];
+	uint64_t told = UINT64_MAX;
+
+	for (struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
+		if (!out->is_needed)
+			continue;
+		renew_mark(copies, out);
+		if (!copy_send_is_leased(core, out))
+			told = 0;
+		else if (!copies->settings.answers_at_once)
+			told = RTE_MIN(told, out->status.version_acked);
+	}
+	copies->told[partition] = told;
 }
 
 /* ---- answers ---- */
@@ -265,9 +299,14 @@ static void note_refusals(struct core *core, const struct wire_copied *copied)
 	for (uint32_t i = 0; i < copied->refusal_count; i++) {
 		const struct wire_refusal *refusal = &copied->refusals[i];
 
-		if (refusal->partition < core->shared->partition_count &&
-		    copies->out[refusal->partition].status.copy == refusal->copy)
-			copy_send_refused(copies, refusal->partition);
+		if (refusal->partition >= core->shared->partition_count)
+			continue;
+		for (uint32_t slot = 0; slot < COPY_SLOTS; slot++) {
+			struct copy_out *out = &copies->out[refusal->partition].slots[slot];
+
+			if (out->status.copy == refusal->copy)
+				refuse(copies, out);
+		}
 	}
 }
 
@@ -295,20 +334,36 @@ void copy_send_acknowledge(struct core *core, struct rte_mbuf *mbuf, const struc
 
 /* ---- each turn ---- */
 
+/* Some slots, if the rate allows it. True: the walk has come to the end. */
+static bool walk_in_time(const struct core *core, struct copy_out *out)
+{
+	uint64_t rate = __atomic_load_n(&core->lanes.copies->bytes_per_s, __ATOMIC_RELAXED);
+	uint64_t now_us = core->now_ms * 1000;
+	uint64_t before = out->stream.bytes_sent;
+	bool is_done;
+
+	if (rate > 0 && out->walk_at_us / 1000 > core->now_ms)
+		return false;
+	is_done = copy_stream_walk(&out->stream, WALK_SLOTS);
+	if (rate > 0)
+		out->walk_at_us = RTE_MAX(out->walk_at_us, now_us) +
+				  (out->stream.bytes_sent - before) * 1000000 / rate;
+	return is_done;
+}
+
 /* The walk over what was there; behind it the other node compares, and when it has done so the copy is whole. */
-static void walk(struct core *core, uint32_t partition)
+static void walk(struct core *core, struct copy_out *out)
 {
 	struct core_copies *copies = core->lanes.copies;
-	struct copy_out *out = &copies->out[partition];
 
-	if (!out->is_checked && copy_stream_walk(&out->stream, WALK_SLOTS)) {
+	if (!out->is_checked && walk_in_time(core, out)) {
 		out->is_checked = true;
 		out->checked_turn = copies->turn;
 		out->checked_ms = core->now_ms;
 	}
 	__atomic_store_n(&out->status.items_sent, out->stream.items_sent, __ATOMIC_RELAXED);
 	if (out->stream.is_broken)
-		copy_send_refused(copies, partition);
+		refuse(copies, out);
 	else if (out->is_checked &&
 		 copy_lane_done(copies->ways[out->way].lane) >= out->checked_turn)
 		set_state(copies, out, COPY_WHOLE);
@@ -327,61 +382,45 @@ static void walk_next(struct core *core)
 	struct core_copies *copies = core->lanes.copies;
 
 	for (uint32_t i = 0; i < WALK_PARTITIONS && copies->sending_count > 0; i++) {
-		uint32_t partition = copies->walk_next;
+		struct copy_outs *outs = &copies->out[copies->walk_next];
 
-		copies->walk_next = step(core, partition);
-		if (copies->out[partition].status.state != COPY_SENDING)
-			continue;
-		walk(core, partition);
-		return;
+		copies->walk_next = step(core, copies->walk_next);
+		for (struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
+			if (out->status.state != COPY_SENDING)
+				continue;
+			walk(core, out);
+			return;
+		}
 	}
 }
 
 static void look_at_next(struct core *core)
 {
 	struct core_copies *copies = core->lanes.copies;
-	uint32_t partition = copies->check_next;
-	struct copy_out *out = &copies->out[partition];
+	struct copy_outs *outs = &copies->out[copies->check_next];
 
-	copies->check_next = step(core, partition);
-	if (!is_open(out))
-		return;
-	copy_send_renew(core, partition);
-	if (out->status.state != COPY_WHOLE || core->now_ms < out->checked_ms + CHECK_MS)
-		return;
-	out->checked_ms = core->now_ms;
-	copy_stream_check(&out->stream);
+	copy_send_renew(core, copies->check_next);
+	copies->check_next = step(core, copies->check_next);
+	for (struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
+		if (out->status.state != COPY_WHOLE || core->now_ms < out->checked_ms + CHECK_MS ||
+		    copies->ways[out->way].is_tight)
+			continue;
+		out->checked_ms = core->now_ms;
+		copy_stream_check(&out->stream);
+	}
 }
 
-/* While a lane is nearly full nothing expires or is evicted by itself in its partitions. */
 static void rest_all(struct core *core, struct copy_way *way, bool is_tight)
 {
-	struct core_copies *copies = core->lanes.copies;
-
 	way->is_tight = is_tight;
 	for (uint32_t p = core->index; p < core->shared->partition_count;
-	     p += core->shared->worker_count) {
-		if (is_open(&copies->out[p]) && &copies->ways[copies->out[p].way] == way)
-			partition_rest(shard_partition(core->shard, p), is_tight);
-	}
-}
-
-/* Reads of its partitions wait, too, until it is leased again. */
-static void end_lease(struct core *core, const struct copy_way *way)
-{
-	struct core_copies *copies = core->lanes.copies;
-
-	for (uint32_t p = core->index; p < core->shared->partition_count;
-	     p += core->shared->worker_count) {
-		if (copies->out[p].is_needed && &copies->ways[copies->out[p].way] == way)
-			copies->told[p] = 0;
-	}
+	     p += core->shared->worker_count)
+		update_rest(core, p);
 }
 
 static void tick_way(struct core *core, struct copy_way *way)
 {
-	uint32_t lease_ms = __atomic_load_n(&core->lanes.copies->lease_ms, __ATOMIC_RELAXED);
-	uint32_t idle_ms = lease_ms ? lease_ms / IDLE_SHARE : IDLE_MS;
+	uint32_t idle_ms = core->lanes.copies->settings.lease_ms / IDLE_SHARE;
 	bool is_tight = copy_lane_room(way->lane) < copy_lane_room_max(way->lane) / TIGHT_SHARE;
 
 	copy_lane_tick(way->lane, core->now_ms);
@@ -389,8 +428,6 @@ static void tick_way(struct core *core, struct copy_way *way)
 		copy_lane_ask(way->lane, core->lanes.copies->turn);
 	if (is_tight != way->is_tight)
 		rest_all(core, way, is_tight);
-	if (way->needed > 0 && !copy_send_is_leased(core, way))
-		end_lease(core, way);
 }
 
 void copy_send_prepare(struct core *core)
@@ -456,7 +493,7 @@ static void send_copy(struct core *core, const struct copy_way *way, struct pack
 	wire_header_write(payload, &header);
 	rte_memcpy(rte_pktmbuf_mtod_offset(mbuf, uint8_t *, PACKET_AT_UDP_PAYLOAD), payload, size);
 	core_mail(mbuf)->queue = copy_core_queue(core);
-	core->lanes.copies->sent++;
+	core_count(&core->counters, COUNT_COPIES_SENT);
 	core_send_flow(core, mbuf, flow, size, false);
 }
 

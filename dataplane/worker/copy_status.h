@@ -3,7 +3,20 @@
 #ifndef DATAPLANE_WORKER_COPY_STATUS_H
 #define DATAPLANE_WORKER_COPY_STATUS_H
 
+#include <stdbool.h>
 #include <stdint.h>
+
+#include "storage/limits.h"
+
+/* Copies of one partition that are sent at once: its backups, and one that is to replace another. Each has a slot. */
+#define COPY_SLOTS (BACKUP_COUNT_MAX + 1u)
+
+/* How a node treats the copies that it sends. */
+struct copy_settings {
+	uint32_t
+		lease_ms; /* it answers for so long after it sent a datagram that the backups have acknowledged */
+	bool answers_at_once; /* replies wait for the lease only, not for their writes to be copied */
+};
 
 enum copy_state {
 	COPY_NONE,

@@ -104,11 +104,8 @@ static bool has_same_parts(const struct item *item, const struct item *old)
 	       large_manifest_of(old).id == large_manifest_of(item).id;
 }
 
-static void on_put(struct partition_listener *listener, const struct item *item,
-		   const struct item *old)
+static void put_write(struct copy_stream *stream, const struct item *item, const struct item *old)
 {
-	struct copy_stream *stream = stream_of(listener);
-
 	if (!has_same_parts(item, old))
 		put_orphans(stream, old, item->version);
 	if (is_ahead(stream, item))
@@ -119,10 +116,8 @@ static void on_put(struct partition_listener *listener, const struct item *item,
 		put_item(stream, item);
 }
 
-static void on_removed(struct partition_listener *listener, const struct item *item,
-		       uint64_t version)
+static void put_removal(struct copy_stream *stream, const struct item *item, uint64_t version)
 {
-	struct copy_stream *stream = stream_of(listener);
 	const struct wire_copy_record record = {
 		.kind = WIRE_COPY_REMOVE,
 		.flags = item->flags & ITEM_PART,
@@ -137,9 +132,8 @@ static void on_removed(struct partition_listener *listener, const struct item *i
 		put(stream, &record);
 }
 
-static void on_flushed(struct partition_listener *listener, uint64_t version, uint64_t at_ms)
+static void put_flush(struct copy_stream *stream, uint64_t version, uint64_t at_ms)
 {
-	struct copy_stream *stream = stream_of(listener);
 	const struct wire_copy_record record = { .kind = WIRE_COPY_FLUSH,
 						 .version = version,
 						 .expires_at_ms = at_ms };
@@ -148,44 +142,85 @@ static void on_flushed(struct partition_listener *listener, uint64_t version, ui
 	put(stream, &record);
 }
 
+static void on_put(struct partition_listener *listener, const struct item *item,
+		   const struct item *old)
+{
+	for (struct copy_stream *stream = stream_of(listener); stream; stream = stream->next)
+		put_write(stream, item, old);
+}
+
+static void on_removed(struct partition_listener *listener, const struct item *item,
+		       uint64_t version)
+{
+	for (struct copy_stream *stream = stream_of(listener); stream; stream = stream->next)
+		put_removal(stream, item, version);
+}
+
+static void on_flushed(struct partition_listener *listener, uint64_t version, uint64_t at_ms)
+{
+	for (struct copy_stream *stream = stream_of(listener); stream; stream = stream->next)
+		put_flush(stream, version, at_ms);
+}
+
 static void on_parts_removed(struct partition_listener *listener, uint64_t id, uint32_t count,
 			     uint64_t version)
 {
-	put_parts(stream_of(listener), id, count, version);
+	for (struct copy_stream *stream = stream_of(listener); stream; stream = stream->next)
+		put_parts(stream, id, count, version);
 }
 
-static bool has_room(const struct partition_listener *listener)
+static bool has_room(const struct copy_stream *stream)
+{
+	return copy_lane_room(stream->lane) >= copy_lane_room_max(stream->lane) / WALK_ROOM_SHARE;
+}
+
+static bool have_all_room(const struct partition_listener *listener)
 {
 	const struct copy_stream *stream = (const struct copy_stream *)(const void *)listener;
 
-	return copy_lane_room(stream->lane) >= copy_lane_room_max(stream->lane) / WALK_ROOM_SHARE;
+	while (stream && has_room(stream))
+		stream = stream->next;
+	return !stream;
 }
 
 /* ---- life ---- */
 
-void copy_stream_open(struct copy_stream *stream, struct partition *partition,
-		      struct copy_lane *lane, struct copy_name name, const uint64_t *turn)
+void copy_stream_resume(struct copy_stream *stream, struct partition *partition,
+			struct copy_lane *lane, struct copy_name name, const uint64_t *turn)
 {
-	uint64_t flush_at_ms = partition_flush_at_ms(partition);
-
 	*stream = (struct copy_stream){
-		.listener = { on_put, on_removed, on_flushed, on_parts_removed, has_room },
+		.listener = { on_put, on_removed, on_flushed, on_parts_removed, have_all_room },
 		.partition = partition,
 		.lane = lane,
 		.turn = turn,
 		.name = name,
 		.removed = partition_version(partition),
 	};
+	stream->next = stream_of(partition_listen(partition, &stream->listener));
+}
+
+void copy_stream_open(struct copy_stream *stream, struct partition *partition,
+		      struct copy_lane *lane, struct copy_name name, const uint64_t *turn)
+{
+	uint64_t flush_at_ms = partition_flush_at_ms(partition);
+
+	copy_stream_resume(stream, partition, lane, name, turn);
 	partition_scan_open(partition, &stream->scan);
-	partition_listen(partition, &stream->listener);
 	if (flush_at_ms != 0)
-		on_flushed(&stream->listener, partition_version(partition), flush_at_ms);
+		put_flush(stream, partition_version(partition), flush_at_ms);
 }
 
 void copy_stream_close(struct copy_stream *stream)
 {
-	if (stream->partition)
-		partition_listen(stream->partition, NULL);
+	struct copy_stream *first, **link = &first;
+
+	if (!stream->partition)
+		return;
+	first = stream_of(partition_listen(stream->partition, NULL));
+	while (*link != stream)
+		link = &(*link)->next;
+	*link = stream->next;
+	partition_listen(stream->partition, first ? &first->listener : NULL);
 	stream->partition = NULL;
 }
 
@@ -218,6 +253,7 @@ static void walk_some(struct copy_stream *stream, uint32_t slot_max)
 			continue;
 		put_item(stream, items[i]);
 		stream->items_sent++;
+		stream->bytes_sent += items[i]->key_size + item_value_size(items[i]);
 	}
 }
 
@@ -226,8 +262,7 @@ bool copy_stream_walk(struct copy_stream *stream, uint32_t slot_max)
 	uint32_t first = stream->scan.next;
 
 	while (!partition_scan_is_done(&stream->scan) && stream->scan.next - first < slot_max &&
-	       has_room(&stream->listener) &&
-	       copy_lane_stats(stream->lane)->underway < WALK_UNDERWAY_MAX)
+	       has_room(stream) && copy_lane_stats(stream->lane)->underway < WALK_UNDERWAY_MAX)
 		walk_some(stream, slot_max - (stream->scan.next - first));
 	if (!partition_scan_is_done(&stream->scan))
 		return false;

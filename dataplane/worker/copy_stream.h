@@ -24,17 +24,22 @@ struct copy_stream {
 	struct partition_listener listener; /* first */
 	struct partition *partition;        /* NULL: it is closed */
 	struct copy_lane *lane;
+	struct copy_stream *next; /* of the same partition; the first one listens for all */
 	const uint64_t *turn; /* of the worker's loop */
 	struct copy_name name;
 	struct partition_scan scan;
 	uint64_t removed;    /* version of the newest removal or flush since it was opened */
 	uint64_t items_sent; /* found by the walk */
+	uint64_t bytes_sent; /* of their keys and values */
 	bool is_broken;      /* a write found no room in the lane: the copy lacks it */
 };
 
 /* From now on the partition's writes are sent. '*turn' outlives the stream. */
 void copy_stream_open(struct copy_stream *stream, struct partition *partition,
 		      struct copy_lane *lane, struct copy_name name, const uint64_t *turn);
+/* The same for a copy that already has all that is there: nothing is left to walk. */
+void copy_stream_resume(struct copy_stream *stream, struct partition *partition,
+			struct copy_lane *lane, struct copy_name name, const uint64_t *turn);
 /* Accepts a closed one. */
 void copy_stream_close(struct copy_stream *stream);
 

@@ -11,6 +11,8 @@ void copy_take_receive(struct core *core, struct rte_mbuf *mbuf, const struct pa
 		core_drop(core, mbuf, DROP_COPY_FOREIGN);
 		return;
 	}
+	if (view != &core_mail(mbuf)->view) /* from this core's own queue */
+		core_mail(mbuf)->queue = copy_core_queue(core);
 	copies->arrivals[copies->arrival_count++] =
 		(struct copy_arrival){ .mbuf = mbuf, .view = view };
 }

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Replies that wait for copies: who has to, for which lanes, and until when. */
+#include <rte_cycles.h>
+
 #include "dataplane/worker/copy_core.h"
 #include "dataplane/worker/core_outbox.h"
 #include "dataplane/worker/request_forward.h"
@@ -60,6 +62,22 @@ static bool may_write_large(const struct core *core, const struct request *reque
 	return true;
 }
 
+static bool may_write_to(const struct core *core, uint32_t partition, uint32_t size)
+{
+	const struct core_copies *copies = core->lanes.copies;
+	const struct copy_outs *outs = &copies->out[partition];
+
+	for (const struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
+		if (out->way == COPY_WAY_NONE)
+			continue;
+		if (out->status.state == COPY_REFUSED
+			    ? out->is_needed
+			    : !has_room(core, &copies->ways[out->way], size))
+			return false;
+	}
+	return true;
+}
+
 bool copy_wait_may_write(struct core *core, const struct request *request)
 {
 	struct core_copies *copies = core->lanes.copies;
@@ -69,12 +87,7 @@ bool copy_wait_may_write(struct core *core, const struct request *request)
 		return may_write_large(core, request);
 
 	for (uint32_t i = request->op_first; i < request->op_end; i++) {
-		const struct copy_out *out = &copies->out[core->batch.keys.keys[i].partition];
-
-		if (out->way == COPY_WAY_NONE)
-			continue;
-		if ((out->is_needed && out->status.state == COPY_REFUSED) ||
-		    !has_room(core, &copies->ways[out->way], size))
+		if (!may_write_to(core, core->batch.keys.keys[i].partition, size))
 			return false;
 	}
 	copies->admitted_size += size;
@@ -93,21 +106,25 @@ static uint64_t absent_since_ms(const struct core *core, uint32_t i)
 	return item_is_expired(item, core->now_ms) ? item_expires_at_ms(item) : core->now_ms;
 }
 
-/* The version that an answer tells of; 0: it tells nothing of the partition. */
+/* The version that an answer tells of. One that names none, such as NOT_A_NUMBER, may tell of the newest. */
 static uint64_t version_told(const struct copy_out *out, const uint8_t *answer)
 {
+	uint64_t version = wire_get_u64(answer + 8);
+
 	if (answer[WIRE_AT_REPLY_STATUS] == WIRE_NOT_FOUND)
 		return out->stream.removed;
-	return wire_get_u64(answer + 8);
+	return version ? version : partition_version(out->stream.partition);
 }
 
 /* Whether an answer is only as good as the time of the last COPY that was acknowledged: the lease is over, or it tells that an item has expired. */
-static bool needs_word(const struct core *core, uint32_t i, const struct copy_way *way,
+static bool needs_word(const struct core *core, uint32_t i, const struct copy_out *out,
 		       const uint8_t *answer)
 {
-	return !copy_send_is_leased(core, way) ||
+	const struct copy_lane *lane = core->lanes.copies->ways[out->way].lane;
+
+	return !copy_send_is_leased(core, out) ||
 	       (answer[WIRE_AT_REPLY_STATUS] == WIRE_NOT_FOUND &&
-		absent_since_ms(core, i) > copy_lane_stats(way->lane)->acked_sent_ms);
+		absent_since_ms(core, i) > copy_lane_stats(lane)->acked_sent_ms);
 }
 
 static void wait_for(struct copy_need *need, uint8_t way, uint16_t partition)
@@ -123,24 +140,32 @@ static void judge(struct core *core, uint32_t i, const uint8_t *answer)
 {
 	struct core_copies *copies = core->lanes.copies;
 	uint16_t partition = core->batch.keys.keys[i].partition;
-	const struct copy_out *out = &copies->out[partition];
-	uint64_t version = version_told(out, answer);
+	const struct copy_outs *outs = &copies->out[partition];
 
-	if (!out->is_needed || (version == 0 && answer[WIRE_AT_REPLY_STATUS] != WIRE_NOT_FOUND))
+	if (core->batch.ops[i].refusal != WIRE_OK || answer[WIRE_AT_REPLY_STATUS] == WIRE_RETRY ||
+	    core->batch.ops[i].wire.opcode == WIRE_PUT_PART)
 		return;
 	copy_send_renew(core, partition);
-	if (needs_word(core, i, &copies->ways[out->way], answer))
-		copies->noted.has_no_room |=
-			!copy_lane_ask(copies->ways[out->way].lane, copies->turn);
-	else if (version <= out->status.version_acked)
-		return;
-	wait_for(&copies->noted, out->way, partition);
+	for (const struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
+		if (!out->is_needed)
+			continue;
+		if (needs_word(core, i, out, answer))
+			copies->noted.has_no_room |=
+				!copy_lane_ask(copies->ways[out->way].lane, copies->turn);
+		else if (copies->settings.answers_at_once ||
+			 version_told(out, answer) <= out->status.version_acked)
+			continue;
+		wait_for(&copies->noted, out->way, partition);
+	}
 }
 
 /* Most answers are about versions that the copy has: one comparison each. Those without a version, 0, are looked at, too. */
 void copy_wait_note(struct core *core, uint32_t first, uint32_t end, const uint8_t *answer)
 {
 	const uint64_t *told = core->lanes.copies->told;
+
+	if (unlikely(core->now_ms != core->lanes.copies->leases_ms))
+		copy_send_end_leases(core);
 
 	for (uint32_t i = first; i < end; i++) {
 		uint64_t version = wire_get_u64(answer + 8);
@@ -153,23 +178,31 @@ void copy_wait_note(struct core *core, uint32_t first, uint32_t end, const uint8
 
 /* ---- holding ---- */
 
+static bool waits_for(const struct core_copies *copies, const struct held_reply *held, uint8_t i)
+{
+	const struct copy_way *way = &copies->ways[i];
+	bool is_behind = copy_lane_done(way->lane) < held->turn;
+	const struct copy_outs *outs;
+
+	if (!is_behind && way->refused == 0)
+		return false;
+	if (held->partition == HELD_SEVERAL)
+		return way->needed > 0;
+	outs = &copies->out[held->partition];
+	for (const struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
+		if (out->is_needed && out->way == i && out->needed_turn <= held->turn)
+			return is_behind || out->status.state == COPY_REFUSED;
+	}
+	return false;
+}
+
 /* The first lane that the reply still waits for; COPY_WAY_NONE: it may go. */
 static uint8_t next_way(const struct core_copies *copies, const struct held_reply *held)
 {
 	for (uint64_t lanes = held->lanes; lanes; lanes &= lanes - 1) {
 		uint8_t i = (uint8_t)__builtin_ctzll(lanes);
-		const struct copy_way *way = &copies->ways[i];
-		const struct copy_out *out;
 
-		if (held->partition == HELD_SEVERAL) {
-			if (way->needed > 0 &&
-			    (way->refused > 0 || copy_lane_done(way->lane) < held->turn))
-				return i;
-			continue;
-		}
-		out = &copies->out[held->partition];
-		if (out->is_needed && out->way == i && out->needed_turn <= held->turn &&
-		    (out->status.state == COPY_REFUSED || copy_lane_done(way->lane) < held->turn))
+		if (waits_for(copies, held, i))
 			return i;
 	}
 	return COPY_WAY_NONE;
@@ -177,13 +210,9 @@ static uint8_t next_way(const struct core_copies *copies, const struct held_repl
 
 static bool is_lost(const struct core_copies *copies, const struct held_reply *held)
 {
-	if (held->partition != HELD_SEVERAL)
-		return copies->out[held->partition].lost_turn >= held->turn;
-	for (uint64_t lanes = held->lanes; lanes; lanes &= lanes - 1) {
-		if (copies->ways[__builtin_ctzll(lanes)].lost_turn >= held->turn)
-			return true;
-	}
-	return false;
+	return copies->lost_turn >= held->turn &&
+	       (held->partition == HELD_SEVERAL ||
+		copies->out[held->partition].lost_turn >= held->turn);
 }
 
 /* Its write stays unknown to the client: copies of it get no answer. */
@@ -250,7 +279,7 @@ static void hold(struct core *core, const struct request *request, struct rte_mb
 
 	if (likely(held)) {
 		fill(core, held, request, mbuf);
-		core->lanes.copies->held++;
+		core_count(&core->counters, COUNT_REPLIES_HELD);
 	} else if (request->has_ticket) { /* not after copy_wait_may_write() */
 		replay_commit(core->replay, request->ticket, 0, NULL, REPLAY_RING_SIZE);
 	}
@@ -287,13 +316,16 @@ bool copy_wait_hold(struct core *core, struct request *request)
 	size_t size = (size_t)(request->at - request->reply);
 	struct rte_mbuf *mbuf;
 
+	/* A guest receives without reading the clock. Leases count by a time after the request came. */
+	if (request->view->is_local && core->shared->port)
+		core->now_ms = core_clock_now_ms(&core->clock, rte_rdtsc());
 	copy_wait_note(core, request->op_first, request->op_end, request->reply);
 	if (likely(copies->noted.lanes == 0))
 		return false;
 	if (!request->has_ticket &&
 	    (copies->noted.has_no_room ||
-	     !reply_hold_has_room(copies->ways[__builtin_ctzll(copies->noted.lanes)].held, 1,
-				  frame_size_max(core)))) {
+	     !reply_hold_has_room(copies->ways[__builtin_ctzll(copies->noted.lanes)].held,
+				  SHARD_BATCH_MAX, frame_size_max(core)))) {
 		request->at = request->reply + put_off(core, request);
 		copies->noted = (struct copy_need){ 0 };
 		return false;
@@ -380,7 +412,7 @@ static bool let_go(struct core *core, const struct held_reply *held, uint8_t fro
 static void release(struct core *core, uint8_t i)
 {
 	struct copy_way *way = &core->lanes.copies->ways[i];
-	uint64_t done = copy_lane_done(way->lane);
+	uint64_t done = way->copies > 0 ? copy_lane_done(way->lane) : UINT64_MAX;
 	struct held_reply *held = reply_hold_first(way->held);
 
 	while (held && copy_core_has_room(core) && (way->is_changed || held->turn <= done)) {

@@ -29,7 +29,7 @@ enum destination {
 	TO_SELF = 0,                /* this worker, and reads of all partitions of this node */
 	TO_WORKER = 1 << 24,        /* | worker: writes */
 	TO_READ_AT_OWNER = 6 << 24, /* | worker: some of the reads of its partitions */
-	TO_NODE = 2 << 24,          /* | node: reads */
+	TO_NODE = 2 << 24,          /* | node, with copies also the worker there: reads */
 	TO_NODE_WORKER = 3 << 24, /* | node, worker there and worker here that it passes: writes */
 	TO_NOBODY_YET = 4 << 24,  /* | partition: changes its owner */
 };
@@ -132,7 +132,8 @@ void core_client_destroy(struct core_client *client)
 
 static uint32_t destination_of_read(struct core_client *client, uint32_t worker)
 {
-	if (worker == client->core->index || ++client->reads % READS_PER_MARK != 0)
+	if (worker == client->core->index ||
+	    (!client->core->route->keeps_copies && ++client->reads % READS_PER_MARK != 0))
 		return TO_SELF;
 	return TO_READ_AT_OWNER | worker;
 }
@@ -154,7 +155,9 @@ static uint32_t destination_of(struct core_client *client, const struct wire_req
 		       : worker != core->index ? TO_WORKER | worker
 					       : TO_SELF;
 	if (!is_write)
-		return TO_NODE | node;
+		return TO_NODE | node |
+		       (route->keeps_copies ? partition % route->nodes[node].worker_count << 12
+					    : 0);
 	return TO_NODE_WORKER | node << 12 | partition % route->nodes[node].worker_count << 6 |
 	       worker;
 }

@@ -35,9 +35,12 @@
 	X(FORWARDS_RECEIVED, forwards_received, "requests that other nodes forwarded to this one") \
 	X(FORWARDS_STALE, forwards_stale, "of those, made for another epoch of the partition")     \
 	X(FORWARD_REPLIES, forward_replies, "replies of other nodes passed on to clients")         \
+	X(COPIES_SENT, copies_sent, "datagrams sent to backups, including repeated ones")          \
+	X(REPLIES_HELD, replies_held, "replies that waited for a backup")                          \
 	X(REQUESTS_PARKED, requests_parked, "requests that waited for the end of a migration")     \
 	X(PARKED_REFUSED, parked_refused, "of those, answered RETRY: too many, or for too long")   \
-	X(SLOW_REQUESTS, slow_requests, "requests that took longer than the limit of the slow log") \
+	X(SLOW_REQUESTS, slow_requests,                                                            \
+	  "requests that took longer than the limit of the slow log")                              \
 	X(LOCAL_ANSWERS, local_answers, "replies to the node's own control thread")                \
 	X(HANDED_TO_PORT, handed_to_port, "datagrams passed to the worker of their UDP port")      \
 	X(HANDED_TO_OWNER, handed_to_owner, "writes passed to the worker of their partition")      \

@@ -12,7 +12,8 @@
 
 static bool is_moving(const struct partition *partition)
 {
-	return partition_is_importing(partition) || partition_export_of(partition);
+	return (partition_is_importing(partition) && !partition_is_copy(partition)) ||
+	       partition_export_of(partition);
 }
 
 static bool begin_export(struct partition *partition, struct partition_command *command)
@@ -162,9 +163,14 @@ static bool run(struct core *core, struct partition *partition, struct partition
 		command->is_ok = finalize(core, partition, command);
 		break;
 	case PARTITION_COPY_TO:
+	case PARTITION_COPY_ON:
 	case PARTITION_COPY_NEED:
 	case PARTITION_COPY_END:
+	case PARTITION_COPY_DRAIN:
+	case PARTITION_DEMOTE:
 	case PARTITION_BEGIN_COPY:
+	case PARTITION_RESUME_COPY:
+	case PARTITION_STOP_COPY:
 	case PARTITION_CLOSE_COPY:
 		return copy_core_command(core, partition, command);
 	}

@@ -24,13 +24,19 @@ enum partition_command_kind {
 	PARTITION_BEGIN_IMPORT, /* fails if the partition is not empty: DROP first */
 	PARTITION_APPLY,    /* records, record_count; fails without memory, after a part of them */
 	PARTITION_FINALIZE, /* epoch, version: the import is the partition */
-	/* Owner of a partition that another node keeps a copy of: */
-	PARTITION_COPY_TO, /* copy, ipv4, token: sends all that is there, and each write from now on. Fails without a session, or if a copy is open */
-	PARTITION_COPY_NEED, /* copy: no reply goes from now on before the copy has what it tells. Fails unless the copy is COPY_WHOLE */
-	PARTITION_COPY_END, /* copy: sends no more; replies that waited for it go. If that copy is not open, nothing happens */
-	/* That other node: */
+	/* Owner of a partition that other nodes keep copies of: */
+	PARTITION_COPY_TO, /* slot, copy, ipv4, token: sends all that is there, and each write from now on. Fails without a session or a lane */
+	PARTITION_COPY_ON, /* likewise, for a copy that is equal to the partition: it is needed at once. Before FINALIZE */
+	PARTITION_COPY_NEED, /* slot: no reply goes from now on before the copy has what it tells. Fails unless the copy is COPY_WHOLE */
+	PARTITION_COPY_END,  /* slot: sends no more; replies that waited for it go */
+	PARTITION_COPY_DRAIN, /* waits until the needed copies have all, then as DEMOTE, but replies go. Fails if that takes long */
+	PARTITION_DEMOTE, /* ends all copies, and drops replies that wait for them; the partition becomes a copy that takes nothing */
+
+	/* A node that keeps a copy: */
 	PARTITION_BEGIN_COPY, /* copy, ipv4, token: the partition, which is empty, takes what is sent of this copy. FINALIZE and DROP end it */
-	PARTITION_CLOSE_COPY, /* applies and answers nothing more of the life that sends the copy, until another BEGIN_COPY from it */
+	PARTITION_RESUME_COPY, /* likewise, for a partition that is a copy: it keeps its items */
+	PARTITION_STOP_COPY,   /* takes nothing more; is_done: the copy is whole */
+	PARTITION_CLOSE_COPY,  /* likewise, and the lanes of its owner are not answered any more */
 };
 
 /* One command to the owner of 'partition'. It runs in slices between bursts of packets, at the end of a turn: it sees all writes of
@@ -50,6 +56,7 @@ struct partition_command {
 	struct partition_export *export;
 	const struct record *records;
 	uint32_t record_count;
+	uint32_t slot;  /* below COPY_SLOTS */
 	uint64_t copy;  /* its number, another one for each time that a copy is opened; not 0 */
 	uint64_t token; /* in what its owner sends, */
 	uint32_t ipv4;  /* and the address of the other node: see route_find_peer() */
@@ -62,6 +69,7 @@ struct partition_command {
 
 	/* The worker's. */
 	uint32_t records_applied;
+	uint64_t awaited_turn;   /* that copies have to acknowledge */
 	uint64_t stuck_since_ms; /* no record could be applied since; 0 = it goes on */
 	struct partition_command *next;      /* of the same partition */
 	struct partition_command *last;      /* likewise; known of the first */

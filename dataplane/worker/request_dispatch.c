@@ -6,6 +6,7 @@
 
 #include "dataplane/wire/wire_partition.h"
 #include "dataplane/wire/wire_opcode.h"
+#include "dataplane/worker/copy_core.h"
 #include "dataplane/worker/core_outbox.h"
 #include "dataplane/worker/request_execute.h"
 #include "dataplane/worker/request_forward.h"
@@ -121,7 +122,8 @@ static void judge_owner(struct core *core, struct request_op *op, uint32_t parti
 		judge_route(core, op, partition, summary);
 	if (op->worker == core->index || op->refusal != WIRE_OK)
 		return;
-	if (wire_opcode_rule(op->wire.opcode)->is_write || wire_opcode_is_part(op->wire.opcode))
+	if (wire_opcode_rule(op->wire.opcode)->is_write || wire_opcode_is_part(op->wire.opcode) ||
+	    core->route->keeps_copies)
 		op->refusal = WIRE_NOT_OWNER;
 	else
 		core->batch.foreign_workers |= UINT64_C(1) << op->worker;
@@ -343,6 +345,11 @@ static bool admit_new(struct core *core, struct request *request,
 		return false;
 	if (unlikely(summary->foreign_count > 0) && forward(core, request, summary))
 		return false;
+	if (unlikely(core->lanes.copies) && !copy_wait_may_write(core, request)) {
+		replay_cancel(core->replay, request->ticket);
+		retry_whole(core, request, summary);
+		return false;
+	}
 	request->has_ticket = true;
 	core->batch.has_writes = true;
 	request->writes_open = summary->write_count;
@@ -414,7 +421,7 @@ static bool admit(struct core *core, struct request *request, const struct reque
 		refuse_each(core, request, summary, WIRE_TOO_LARGE);
 		return false;
 	}
-	if ((summary->write_count > 0 || summary->has_part) &&
+	if ((summary->write_count > 0 || summary->has_part || core->route->keeps_copies) &&
 	    hand_to_owner(core, request, summary))
 		return false;
 	if (unlikely(summary->is_parked)) {
@@ -516,6 +523,8 @@ static void remember(struct core *core, struct request *request)
 static void finish(struct core *core, struct request *request)
 {
 	core_count(&core->counters, COUNT_REQUESTS);
+	if (unlikely(core->lanes.copies) && copy_wait_hold(core, request))
+		return;
 	if (request->has_ticket)
 		remember(core, request);
 	close_reply(core, request);
@@ -563,6 +572,8 @@ static void dispatch_small(struct core *core, struct request *request)
 		return;
 	}
 	make_keys(core, request, first, &summary);
+	request->op_first = (uint16_t)first;
+	request->op_end = (uint16_t)batch->keys.count;
 	if (unlikely(!admit(core, request, &summary))) {
 		batch->keys.count = first;
 		return;
@@ -571,8 +582,6 @@ static void dispatch_small(struct core *core, struct request *request)
 	open_reply(core, request, &summary,
 		   (summary.write_count == 0 && !summary.has_part) ||
 			   request->view->wire.op_count == 1);
-	request->op_first = (uint16_t)first;
-	request->op_end = (uint16_t)batch->keys.count;
 	batch->request_count++;
 	look_up(core, batch->keys.count / SHARD_STEP_KEYS);
 }
@@ -597,6 +606,7 @@ static void dispatch_large(struct core *core, struct request *request)
 	struct request_summary again = { 0 };
 	const uint8_t *at = request->payload + WIRE_HEADER_SIZE;
 
+	request->op_first = request->op_end = 0;
 	for (uint32_t read = 0; read < op_count && at; read += keys->count)
 		at = read_chunk(core, request, at, op_count - read, &summary);
 	if (!is_whole(core, request, at, &summary)) {
@@ -605,10 +615,14 @@ static void dispatch_large(struct core *core, struct request *request)
 		open_reply(core, request, &summary, false);
 		at = request->payload + WIRE_HEADER_SIZE;
 		for (uint32_t read = 0; read < op_count; read += keys->count) {
+			const uint8_t *answers = request->at;
+
 			at = read_chunk(core, request, at, op_count - read, &again);
 			core->batch.has_writes = request->has_ticket;
 			look_up_all_foreign(core);
 			execute(core, request, 0, keys->count);
+			if (core->lanes.copies)
+				copy_wait_note(core, 0, keys->count, answers);
 		}
 		finish(core, request);
 	}

@@ -46,6 +46,8 @@ struct route_table {
 	 * them reach the others through this one alone.
 	 */
 	bool turns_away;
+	/* Partitions may have backups. Only a partition's worker knows what they have, so no other one reads it. */
+	bool keeps_copies;
 	struct wire_map_node *nodes;
 	struct route_peer *peers; /* of each node; zero for 'self' */
 	uint16_t *owners;         /* by partition: index into 'nodes', or WIRE_MAP_NO_OWNER */
