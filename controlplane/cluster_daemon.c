@@ -11,6 +11,7 @@
 #include "controlplane/cluster/cluster_exchange.h"
 #include "controlplane/cluster/cluster_host.h"
 #include "controlplane/cluster/cluster_seeds.h"
+#include "controlplane/copies/end_watch.h"
 #include "controlplane/host/neighbours.h"
 
 static_assert(GOSSIP_PACKET_SIZE_MAX == BUS_PLAIN_SIZE_MAX, "gossip fills a datagram of the bus");
@@ -27,6 +28,7 @@ struct cluster_daemon {
 	struct cluster *cluster;
 	struct bus_transport *bus; /* NULL = a node by itself */
 	struct cluster_exchange *exchange;
+	struct end_watch *ends;
 	struct event *timer;
 	struct neighbours neighbours;
 	uint64_t neighbours_at_ms; /* when they are asked next; 0 = not looked up yet */
@@ -71,6 +73,8 @@ static void on_timer(evutil_socket_t fd, short events, void *context)
 	(void)events;
 	cluster_turn(daemon->cluster);
 	ask_neighbours(daemon);
+	if (daemon->ends)
+		end_watch_tick(daemon->ends);
 }
 
 /* ---- the bus ---- */
@@ -231,6 +235,9 @@ static int create_bus(struct cluster_daemon *daemon, char *error, size_t error_s
 		log_warning(daemon->options.log, "cluster",
 			    "every user of this host can read the key: run the command",
 			    "command=\"chmod o= '%s'\"", config->key_file);
+	daemon->ends = end_watch_create(daemon->cluster, daemon->bus, daemon->options.world);
+	if (!daemon->ends)
+		return -ENOMEM;
 	return cluster_exchange_create(&daemon->exchange, daemon->bus, daemon->options.base, &host);
 }
 
@@ -289,6 +296,7 @@ void cluster_daemon_destroy(struct cluster_daemon *daemon)
 		event_free(daemon->timer);
 	bus_transport_destroy(daemon->bus);
 	cluster_exchange_destroy(daemon->exchange);
+	end_watch_destroy(daemon->ends);
 	cluster_destroy(daemon->cluster);
 	free(daemon);
 }

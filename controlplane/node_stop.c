@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The hand-over is the cluster's; here it gets its time, and what is left is counted. */
 #include "controlplane/node_stop.h"
+#include "controlplane/cluster/cluster_copies.h"
 
 #include <inttypes.h>
 
@@ -19,8 +20,11 @@ static struct left count_left(const struct node_stop *stop)
 
 	for (uint32_t p = partition_set_next(held, 0); p < PARTITION_COUNT_MAX;
 	     p = partition_set_next(held, p + 1)) {
+		const struct node *backups[BACKUP_COUNT_MAX];
 		struct partition_stats stats;
 
+		if (cluster_find_backups(stop->cluster, p, backups) > 0)
+			continue;
 		partition_stats(dataplane_partition(stop->dataplane, p), &stats);
 		left.partitions++;
 		left.items += stats.items;

@@ -7,6 +7,7 @@
 #include "controlplane/admin/number_json.h"
 #include "controlplane/bus/bus_transport.h"
 #include "controlplane/cluster/cluster_check.h"
+#include "controlplane/cluster/cluster_copies.h"
 
 static json_t *address_json(const struct node_address *address)
 {
@@ -34,14 +35,14 @@ static json_t *head_json(const struct cluster *cluster)
 	const struct membership *membership = gossip_membership(gossip);
 	const struct partition_map *map = gossip_map(gossip);
 
-	return json_pack("{ss so ss si si si si so ss}", "name", cluster_config_of(cluster)->name,
-			 "id", hex_json(gossip_cluster_id(gossip)), "phase",
-			 cluster_phase_name(cluster_phase(cluster)), "alive",
-			 count_in(membership, MEMBER_ALIVE), "suspect",
-			 count_in(membership, MEMBER_SUSPECT), "dead",
-			 count_in(membership, MEMBER_DEAD), "partitions", map->partition_count,
-			 "map_version", decimal_json(map->version), "join_reason",
-			 cluster_join_reason(cluster));
+	return json_pack(
+		"{ss so ss si si si si so ss si}", "name", cluster_config_of(cluster)->name, "id",
+		hex_json(gossip_cluster_id(gossip)), "phase",
+		cluster_phase_name(cluster_phase(cluster)), "alive",
+		count_in(membership, MEMBER_ALIVE), "suspect", count_in(membership, MEMBER_SUSPECT),
+		"dead", count_in(membership, MEMBER_DEAD), "partitions", map->partition_count,
+		"map_version", decimal_json(map->version), "join_reason",
+		cluster_join_reason(cluster), "copies", 1 + cluster_backups_wanted(cluster));
 }
 
 static json_t *self_json(const struct cluster *cluster)
@@ -191,6 +192,17 @@ static const char *state_of(const struct cluster *cluster, uint32_t partition,
 	return node_is_migrating(&owner->node, partition) ? "migrating" : "owned";
 }
 
+static json_t *backups_json(const struct cluster *cluster, uint32_t partition)
+{
+	const struct node *backups[BACKUP_COUNT_MAX];
+	uint32_t count = cluster_find_backups(cluster, partition, backups);
+	json_t *names = json_array();
+
+	for (uint32_t i = 0; names && i < count; i++)
+		json_array_append_new(names, json_string(backups[i]->name));
+	return names;
+}
+
 static json_t *partition_json(const struct cluster *cluster, uint32_t partition)
 {
 	const struct membership *membership = gossip_membership(cluster_gossip(cluster));
@@ -198,11 +210,12 @@ static json_t *partition_json(const struct cluster *cluster, uint32_t partition)
 	const struct member *owner =
 		membership_find(membership, partition_map_owner(map, partition));
 
-	return json_pack("{si ss? si ss ss?}", "partition", partition, "owner",
+	return json_pack("{si ss? si ss ss? so}", "partition", partition, "owner",
 			 owner ? owner->node.name : NULL, "epoch",
 			 partition_map_epoch(map, partition), "state",
 			 state_of(cluster, partition, owner), "importer",
-			 announcer(membership, partition, node_is_importing));
+			 announcer(membership, partition, node_is_importing), "backups",
+			 backups_json(cluster, partition));
 }
 
 json_t *cluster_partitions_json(const struct cluster *cluster)
@@ -212,6 +225,6 @@ json_t *cluster_partitions_json(const struct cluster *cluster)
 
 	for (uint32_t p = 0; partitions && p < map->partition_count; p++)
 		json_array_append_new(partitions, partition_json(cluster, p));
-	return json_pack("{so so}", "map_version", decimal_json(map->version), "partitions",
-			 partitions);
+	return json_pack("{so si so}", "map_version", decimal_json(map->version), "copies",
+			 1 + cluster_backups_wanted(cluster), "partitions", partitions);
 }

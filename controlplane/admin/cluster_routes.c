@@ -6,6 +6,7 @@
 
 #include "controlplane/admin/admin_body.h"
 #include "controlplane/admin/cluster_json.h"
+#include "controlplane/cluster/cluster_copies.h"
 
 /* The reply to something done or refused. */
 static void reply_outcome(struct admin_reply *reply, int result, const char *error,
@@ -112,6 +113,16 @@ static void handle_remove(void *context, const struct admin_request *request,
 		      error, context);
 }
 
+static void handle_copies(void *context, const struct admin_request *request,
+			  struct admin_reply *reply)
+{
+	char error[CLUSTER_ERROR_SIZE];
+	json_int_t copies;
+
+	if (admin_body_read(request, reply, "{\"copies\": NUMBER}", "{sI !}", "copies", &copies))
+		reply_outcome(reply, cluster_set_copies(context, copies, error), error, context);
+}
+
 static void handle_reload_keys(void *context, const struct admin_request *request,
 			       struct admin_reply *reply)
 {
@@ -129,6 +140,7 @@ const struct admin_route cluster_routes[] = {
 	{ ADMIN_POST, "/v1/cluster/join", handle_join },
 	{ ADMIN_POST, "/v1/cluster/leave", handle_leave },
 	{ ADMIN_POST, "/v1/cluster/remove", handle_remove },
+	{ ADMIN_POST, "/v1/cluster/copies", handle_copies },
 	{ ADMIN_POST, "/v1/cluster/reload-keys", handle_reload_keys },
 	{ ADMIN_GET, NULL, NULL },
 };

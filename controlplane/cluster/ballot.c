@@ -15,12 +15,13 @@ static void ask_anew(struct ballot *ballot, uint64_t now_ms)
 	ballot->yes = 0;
 	ballot->outbid = 0;
 	ballot->outdated = 0;
-	ballot->is_backup_asked = false;
+	memset(ballot->has_backup_agreed, 0, sizeof(ballot->has_backup_agreed));
 	memset(ballot->answered, 0, sizeof(ballot->answered));
 }
 
 void ballot_change(struct ballot *ballot, uint64_t now_ms, uint32_t partition,
-		   const struct partition_entry *newest, const struct node_life *backup)
+		   const struct partition_entry *newest,
+		   const struct node_life backups[BACKUP_COUNT_MAX])
 {
 	*ballot = (struct ballot){ .partition = partition,
 				   .state = BALLOT_ACCEPT,
@@ -29,7 +30,27 @@ void ballot_change(struct ballot *ballot, uint64_t now_ms, uint32_t partition,
 				   .known = *newest,
 				   .asked_ms = now_ms };
 	ballot->entry.change++;
-	ballot->entry.backup = *backup;
+	memcpy(ballot->entry.backups, backups, sizeof(ballot->entry.backups));
+}
+
+/* What this node has proposed so far it may build on. */
+static void keep_proposal(struct ballot *ballot)
+{
+	if (ballot->state != BALLOT_PROMISE &&
+	    partition_entry_compare(&ballot->entry, &ballot->known) > 0)
+		ballot->known = ballot->entry;
+}
+
+void ballot_amend(struct ballot *ballot, uint64_t now_ms,
+		  const struct node_life backups[BACKUP_COUNT_MAX])
+{
+	keep_proposal(ballot);
+	memcpy(ballot->entry.backups, backups, sizeof(ballot->entry.backups));
+	if (ballot->state == BALLOT_PROMISE)
+		return;
+	ballot->entry.change++;
+	ballot->state = BALLOT_ACCEPT;
+	ask_anew(ballot, now_ms);
 }
 
 void ballot_claim(struct ballot *ballot, uint64_t now_ms, uint32_t partition,
@@ -78,7 +99,8 @@ static void count(struct ballot *ballot, uint64_t id, const struct vote_answer *
 {
 	if (answer->verdict == VOTE_YES) {
 		ballot->yes++;
-		ballot->is_backup_asked |= id == ballot->entry.backup.id;
+		for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++)
+			ballot->has_backup_agreed[i] |= id == ballot->entry.backups[i].id;
 	} else if (answer->verdict == VOTE_OUTBID) {
 		ballot->outbid++;
 	} else if (may_build_on(ballot, &answer->newest)) {
@@ -89,6 +111,8 @@ static void count(struct ballot *ballot, uint64_t id, const struct vote_answer *
 	} else {
 		ballot->outdated++;
 	}
+	if (partition_entry_compare(&answer->newest, &ballot->rival) > 0)
+		ballot->rival = answer->newest;
 	if (answer->promised > ballot->promised)
 		ballot->promised = answer->promised;
 	if (answer->newest.epoch > ballot->promised)
@@ -97,9 +121,11 @@ static void count(struct ballot *ballot, uint64_t id, const struct vote_answer *
 
 static bool is_accepted(const struct ballot *ballot, uint32_t member_count)
 {
-	return 2 * ballot->yes > member_count &&
-	       (ballot->state == BALLOT_PROMISE || ballot->entry.backup.id == 0 ||
-		ballot->is_backup_asked);
+	for (uint32_t i = 0; i < BACKUP_COUNT_MAX && ballot->state == BALLOT_ACCEPT; i++) {
+		if (ballot->entry.backups[i].id != 0 && !ballot->has_backup_agreed[i])
+			return false;
+	}
+	return 2 * ballot->yes > member_count;
 }
 
 /* Whether so many have said no that those who are left make no majority. */
@@ -108,14 +134,12 @@ static bool is_refused_by(uint32_t noes, uint32_t member_count)
 	return 2 * (member_count - noes) <= member_count;
 }
 
-/* Asks for an epoch that nothing stands against. What this node has proposed so far it may build on. */
+/* Asks for an epoch that nothing stands against. */
 static void bid_higher(struct ballot *ballot, uint64_t now_ms)
 {
 	uint32_t epoch = ballot->entry.epoch;
 
-	if (ballot->state == BALLOT_ACCEPT &&
-	    partition_entry_compare(&ballot->entry, &ballot->known) > 0)
-		ballot->known = ballot->entry;
+	keep_proposal(ballot);
 	if (ballot->promised > epoch)
 		epoch = ballot->promised;
 	ballot->entry.epoch = epoch + 1;
@@ -128,15 +152,29 @@ static void bid_higher(struct ballot *ballot, uint64_t now_ms)
 	ask_anew(ballot, ballot->pause_until_ms);
 }
 
+void ballot_renew(struct ballot *ballot, uint64_t now_ms)
+{
+	bid_higher(ballot, now_ms);
+}
+
+static void propose(struct ballot *ballot, uint64_t now_ms)
+{
+	for (uint32_t i = 0; i < BACKUP_COUNT_MAX && ballot->is_claim; i++) {
+		if (!partition_entry_names(&ballot->known, &ballot->entry.backups[i]))
+			ballot->entry.backups[i] = (struct node_life){ 0 };
+	}
+	ballot->state = BALLOT_ACCEPT;
+	ask_anew(ballot, now_ms);
+}
+
 static void conclude(struct ballot *ballot, uint64_t now_ms, uint32_t member_count)
 {
 	if (is_accepted(ballot, member_count)) {
 		if (ballot->state == BALLOT_PROMISE) {
-			ballot->state = BALLOT_ACCEPT;
-			ask_anew(ballot, now_ms);
+			propose(ballot, now_ms);
 		} else {
 			ballot->state = BALLOT_DECIDED;
-			ballot->tell_until_ms = now_ms + BALLOT_TELL_MS;
+			ballot->is_claim = false;
 		}
 	} else if (is_refused_by(ballot->outdated, member_count)) {
 		ballot->state = BALLOT_LOST;
@@ -161,15 +199,9 @@ void ballot_tick(struct ballot *ballot, uint64_t now_ms, uint64_t lives)
 {
 	bool is_open = ballot->state <= BALLOT_ACCEPT;
 
-	if (is_open && ballot->lives != lives)
+	if (ballot->lives != lives)
 		ask_anew(ballot, now_ms);
 	else if (is_open && ballot->outbid > 0 && now_ms >= ballot->asked_ms + BALLOT_PATIENCE_MS)
 		bid_higher(ballot, now_ms);
 	ballot->lives = lives;
-}
-
-bool ballot_is_over(const struct ballot *ballot, uint64_t now_ms)
-{
-	return ballot->state == BALLOT_LOST ||
-	       (ballot->state == BALLOT_DECIDED && now_ms >= ballot->tell_until_ms);
 }

@@ -30,7 +30,7 @@ enum ballot_state {
 #define BALLOT_ASK_MS 100u
 /* A question that an epoch stands against is given up after so long, if those who do not answer might still make a majority. */
 #define BALLOT_PATIENCE_MS 150u
-/* After the decision, those who have not answered are told of it for so long: they need not know, but may be asked one day. */
+/* The same after the decision: those who have not answered need not know it, but may be asked one day. */
 #define BALLOT_TELL_MS 1000u
 
 /* Thread safety: none. Members are for reading. */
@@ -40,6 +40,7 @@ struct ballot {
 	struct node_life self;
 	struct partition_entry entry; /* wanted; PROMISE asks for its epoch */
 	struct partition_entry known; /* the newest that this life may build on */
+	struct partition_entry rival; /* the newest that a member has answered with */
 	bool is_claim;
 
 	/* Of the present question: */
@@ -48,24 +49,31 @@ struct ballot {
 	uint32_t yes;
 	uint32_t outbid;
 	uint32_t outdated;
-	bool is_backup_asked; /* it says yes, too */
+	bool has_backup_agreed[BACKUP_COUNT_MAX];
 	uint64_t answered[NODE_COUNT_MAX / 64]; /* by members, a bit each */
 	uint32_t promised; /* the latest epoch that stands against it */
 
 	uint32_t rounds;
 	uint64_t ask_at_ms;      /* those who have not answered */
 	uint64_t pause_until_ms; /* before the next epoch is asked for */
-	uint64_t tell_until_ms;  /* once it is decided */
 };
 
-/* The owner of 'newest' changes who is in step with it: nobody when 'backup->id' is 0. */
+/* The owner of 'newest' changes who is in step with it. */
 void ballot_change(struct ballot *ballot, uint64_t now_ms, uint32_t partition,
-		   const struct partition_entry *newest, const struct node_life *backup);
+		   const struct partition_entry *newest,
+		   const struct node_life backups[BACKUP_COUNT_MAX]);
 
 /* 'self', which 'newest' names, takes the partition, in an epoch above 'epoch_seen', with nobody in step. */
 void ballot_claim(struct ballot *ballot, uint64_t now_ms, uint32_t partition,
 		  const struct partition_entry *newest, const struct node_life *self,
 		  uint32_t epoch_seen);
+
+/* The ballot, which is not lost, asks for these backups instead. A claim keeps only those that the entry it builds on names. */
+void ballot_amend(struct ballot *ballot, uint64_t now_ms,
+		  const struct node_life backups[BACKUP_COUNT_MAX]);
+
+/* A decided ballot asks for the same in a later epoch: so members accept it that have promised one to a claim that failed. */
+void ballot_renew(struct ballot *ballot, uint64_t now_ms);
 
 /* The question to be put to a member now; false: none. */
 bool ballot_question(const struct ballot *ballot, uint64_t now_ms, struct vote_question *question);
@@ -81,8 +89,5 @@ void ballot_take(struct ballot *ballot, uint64_t now_ms, uint32_t member, uint64
 
 /* Time has passed. When 'lives' are others than before, members have come, gone or started anew: all are asked again. */
 void ballot_tick(struct ballot *ballot, uint64_t now_ms, uint64_t lives);
-
-/* Whether there is nothing more to ask or to tell. */
-bool ballot_is_over(const struct ballot *ballot, uint64_t now_ms);
 
 #endif

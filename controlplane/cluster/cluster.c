@@ -204,7 +204,8 @@ static void act(struct cluster *cluster, const struct gossip_action *action)
 	case GOSSIP_OTHER_CLUSTER:
 		cluster_met_stranger(cluster, &action->to);
 		return;
-	case GOSSIP_VOTED: /* this node asks nothing yet */
+	case GOSSIP_VOTED:
+		cluster_hear_votes(cluster, action);
 		return;
 	}
 	cluster->are_routes_old = true;
@@ -272,6 +273,7 @@ static void tick(struct cluster *cluster)
 		cluster_tick_take_back(cluster);
 		cluster_tick_given_up(cluster);
 		cluster_tick_spread(cluster);
+		cluster_tick_copies(cluster);
 	}
 }
 

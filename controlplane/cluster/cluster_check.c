@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/cluster/resize.h"
 
 void cluster_check_found(struct findings *findings, const char *kind, const char *format, ...)
@@ -98,19 +99,25 @@ static void check_dead(struct findings *f, const struct node *node)
 {
 	uint32_t owned =
 		partition_map_count_owned(gossip_map(cluster_gossip(f->cluster)), node->id);
+	uint32_t uncopied = cluster_count_uncopied(f->cluster, node->id);
 
 	if (owned == 0)
 		cluster_check_found(f, "member_dead",
 				    "%s is dead and owns no partitions: start it again, or run "
 				    "godwitctl cluster remove %s",
 				    node->name, node->name);
+	else if (uncopied == 0)
+		cluster_check_found(f, "member_dead",
+				    "%s is dead, and its backups take over its %u partitions when "
+				    "a majority of the members agrees: start it again",
+				    node->name, owned);
 	else
 		cluster_check_found(
 			f, "member_dead",
 			"%s is dead and has the only copy of %u partitions: start it again, or "
 			"start an empty node with node.name %s in its place; or, if it is off for "
 			"good, run godwitctl cluster remove %s --is-off",
-			node->name, owned, node->name, node->name);
+			node->name, uncopied, node->name, node->name);
 }
 
 static void check_members(struct findings *f)
@@ -289,6 +296,7 @@ uint32_t cluster_check(const struct cluster *cluster, struct cluster_problem *pr
 		cluster_check_troubles,
 		cluster_check_settings,
 		cluster_check_shares,
+		cluster_check_copies,
 		cluster_check_losses,
 	};
 	struct findings findings = { cluster, problems, 0 };

@@ -28,6 +28,11 @@ void cluster_check_settings(struct findings *findings);
 /* Members that were stopped and are not back, or have not got their share yet. */
 void cluster_check_shares(struct findings *findings);
 
+/* --- cluster_check_copies.c --- */
+
+/* Partitions with too few backups, and too few members for a failover. */
+void cluster_check_copies(struct findings *findings);
+
 /* --- cluster_losses.c --- */
 
 /* Members that lost items when they were stopped. */

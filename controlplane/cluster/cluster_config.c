@@ -68,7 +68,10 @@ static void make_self(struct node *self, const struct options *options, const st
 	self->weight = (uint16_t)options->cluster_weight;
 	self->memory_mb = (uint32_t)((options->storage_memory + (1u << 20) - 1) >> 20);
 	self->fence_ms = options->cluster_fence_ms;
-	self->features = WIRE_FEATURES;
+	self->features = WIRE_FEATURES | WIRE_FEATURE_COPIES;
+	self->backups = options->cluster_copies > 1 ? options->cluster_copies - 1 : 0;
+	if (options->cluster_zone[0] != '\0')
+		self->zone = (uint32_t)node_id_of_name(options->cluster_zone) | 1;
 }
 
 static void make_seeds(struct cluster_config *config, const struct options *options)
@@ -101,6 +104,8 @@ int cluster_config_make(struct cluster_config *config, const struct options *opt
 	config->is_fencing = options->cluster_fencing == OPTION_FENCING_MAJORITY;
 	config->fence_ms = options->cluster_fence_ms;
 	config->probe_ms = options->cluster_probe_ms;
+	config->acknowledges_locally = options->cluster_acknowledges_locally;
+	config->takes_proof = options->cluster_proof;
 	config->self.health.troubles = NODE_TROUBLE_FENCED; /* until it has joined */
 	config->self.health.probe_ms = config->probe_ms;
 	config->self.health.rebalancing =

@@ -31,6 +31,8 @@ struct cluster_config {
 	bool is_fencing;
 	uint32_t fence_ms;
 	uint32_t probe_ms;
+	bool acknowledges_locally;       /* writes do not wait for backups */
+	bool takes_proof;                /* cluster.proof */
 	bool has_snapshots;              /* what this node has survives its process */
 	const struct cluster_kept *kept; /* by an earlier life of this node; outlives the cluster. NULL = nothing */
 };

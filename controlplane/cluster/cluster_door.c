@@ -101,6 +101,8 @@ static enum bus_refusal admit_features(const struct cluster *cluster, const stru
 {
 	uint32_t used = membership_features(cluster_members(cluster));
 
+	if (cluster_backups_wanted(cluster) > 0)
+		used |= WIRE_FEATURE_COPIES;
 	if (peer->cluster_id != 0 || (used & ~peer->features) == 0)
 		return BUS_ACCEPTED;
 	snprintf(detail, BUS_DETAIL_SIZE,

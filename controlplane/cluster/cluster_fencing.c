@@ -245,8 +245,7 @@ const struct member *cluster_find_bringer(const struct cluster *cluster, uint32_
 
 int cluster_take_empty(struct cluster *cluster, uint32_t partition)
 {
-	const struct partition_map *map = gossip_map(cluster->gossip);
-	int result = cluster_take(cluster, partition, partition_map_epoch(map, partition));
+	int result = cluster_take(cluster, partition, cluster_epoch_seen(cluster, partition));
 
 	if (result != 0)
 		return result;
@@ -308,7 +307,8 @@ static void take_back(struct cluster *cluster)
 	for (uint32_t p = 0; p < map->partition_count; p++) {
 		if (cluster_is_lost_here(cluster, p) &&
 		    !partition_set_has(&cluster->restoring, p) && !partition_set_has(&moving, p) &&
-		    !is_awaited(cluster, p) && cluster_take_empty(cluster, p) == 0)
+		    !is_awaited(cluster, p) && !cluster_needs_vote(cluster, p) &&
+		    cluster_take_empty(cluster, p) == 0)
 			count++;
 	}
 	if (count > 0)

@@ -43,8 +43,12 @@ int cluster_give_up(struct cluster *cluster, const char *name, char *error)
 			partition_set_add(&cluster->given_up, p);
 	}
 	log_warning(cluster->options.log, "cluster",
-		    "removes a member that the operator reported as off for good: its data is lost",
-		    "node=%s partitions=%u", name, partition_map_count_owned(map, id));
+		    cluster_backups_wanted(cluster) > 0
+			    ? "removes a member that the operator reported as off for good: its "
+			      "partitions without a backup are lost"
+			    : "removes a member that the operator reported as off for good: its "
+			      "data is lost",
+		    "node=%s partitions=%u", name, cluster_count_uncopied(cluster, id));
 	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_REMOVE, .id = id });
 	return 0;
 }

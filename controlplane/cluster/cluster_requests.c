@@ -68,6 +68,11 @@ static int refuse_owner(const struct cluster *cluster, const char *name, char *e
 	uint32_t owned =
 		partition_map_count_owned(gossip_map(cluster->gossip), node_id_of_name(name));
 
+	if (cluster_count_uncopied(cluster, node_id_of_name(name)) == 0)
+		return refuse(error, -EBUSY,
+			      "the backups of %s have not taken over its %u partitions yet: wait; "
+			      "or, if it is off for good, run godwitctl cluster remove %s --is-off",
+			      name, owned, name);
 	if (cluster_sees_majority(cluster))
 		return refuse(error, -EBUSY,
 			      "%s owns %u partitions, and has the only copy of them: start it "
@@ -79,6 +84,22 @@ static int refuse_owner(const struct cluster *cluster, const char *name, char *e
 		      "start an empty node with node.name %s in its place; or, if it is off for "
 		      "good, run godwitctl cluster remove %s --is-off",
 		      name, owned, name, name);
+}
+
+/* A living owner votes a dead backup out within seconds. So one that is still named may have the last copy. */
+static bool is_in_step(const struct cluster *cluster, const struct member *member)
+{
+	const struct node_life life = { member->node.id, member->node.generation };
+	const struct partition_map *map = gossip_map(cluster->gossip);
+
+	for (uint32_t p = 0; p < map->partition_count; p++) {
+		const struct partition_entry *entry = &gossip_vote_of(cluster->gossip, p)->accepted;
+
+		if (entry->epoch >= partition_map_epoch(map, p) &&
+		    partition_entry_names(entry, &life))
+			return true;
+	}
+	return false;
 }
 
 int cluster_remove(struct cluster *cluster, const char *name, char *error)
@@ -99,6 +120,12 @@ int cluster_remove(struct cluster *cluster, const char *name, char *error)
 			      name);
 	if (partition_map_count_owned(gossip_map(cluster->gossip), member->node.id) > 0)
 		return refuse_owner(cluster, name, error);
+	if (member_state(member) == MEMBER_DEAD && is_in_step(cluster, member))
+		return refuse(
+			error, -EBUSY,
+			"%s may have the last copy of a partition: try again in a few seconds; or, "
+			"if it is off for good, run godwitctl cluster remove %s --is-off",
+			name, name);
 	if (resize_check(cluster_members(cluster), gossip_map(cluster->gossip), member->node.id,
 			 error, CLUSTER_ERROR_SIZE) != 0)
 		return -EBUSY;
@@ -156,7 +183,10 @@ int cluster_claim(struct cluster *cluster, uint32_t partition, char *error)
 			      partition);
 	if (cluster_insist_on_kept(cluster, partition))
 		return 0;
-	result = cluster_take_empty(cluster, partition);
+	if (cluster_needs_vote(cluster, partition))
+		cluster_force_vacancy(cluster, partition);
+	else
+		result = cluster_take_empty(cluster, partition);
 	if (result != 0)
 		return refuse(error, result, "cannot take partition %u: %s", partition,
 			      strerror(-result));

@@ -73,12 +73,12 @@ enum cluster_kept_fate cluster_judge_kept(const struct cluster *cluster, uint32_
 		return CLUSTER_KEPT_IS_OLD;
 	if (is_brought(cluster, partition) && !partition_set_has(&cluster->insisted, partition))
 		return CLUSTER_KEPT_WAITS;
-	return CLUSTER_KEPT_IS_GOOD;
+	return cluster_needs_vote(cluster, partition) ? CLUSTER_KEPT_WAITS : CLUSTER_KEPT_IS_GOOD;
 }
 
 uint32_t cluster_kept_epoch(const struct cluster *cluster, uint32_t partition, uint32_t epoch_last)
 {
-	uint32_t epoch = partition_map_epoch(gossip_map(cluster->gossip), partition);
+	uint32_t epoch = cluster_epoch_seen(cluster, partition);
 
 	return (epoch > epoch_last ? epoch : epoch_last) + 1;
 }

@@ -4,6 +4,7 @@
 #ifndef CONTROLPLANE_CLUSTER_CLUSTER_STATE_H
 #define CONTROLPLANE_CLUSTER_CLUSTER_STATE_H
 
+#include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/cluster/cluster_host.h"
 #include "controlplane/cluster/join_policy.h"
 
@@ -49,6 +50,21 @@ struct cluster_leaving {
 	const char *obstacle; /* why the rest is not handed over; NULL = it is */
 };
 
+/* Proofs that are remembered: each is needed only until the member is declared dead. */
+#define CLUSTER_ENDED_MAX 16u
+
+struct cluster_copies {
+	struct cluster_listener listener;
+	bool is_keeping;
+	uint64_t compare_at_ms;
+	uint32_t ended_count; /* ever */
+	struct node_life ended[CLUSTER_ENDED_MAX];
+	uint64_t forced_ms;                   /* when the operator last gave up a partition */
+	uint32_t forced[PARTITION_COUNT_MAX]; /* the epoch in which it was given up */
+	uint32_t won
+		[PARTITION_COUNT_MAX]; /* the epoch in which the members agreed that nobody has its data */
+};
+
 struct cluster {
 	struct cluster_config config;
 	struct cluster_options options;
@@ -57,6 +73,7 @@ struct cluster {
 	struct fence fence;
 	struct cluster_fencing fencing;
 	struct cluster_spread spread;
+	struct cluster_copies copies;
 	uint64_t tick_at_ms;
 	struct partition_set held;
 	struct partition_set taken;   /* without data; held once a majority knows of it */
@@ -176,6 +193,17 @@ void cluster_tick_take_back(struct cluster *cluster);
 int cluster_take_empty(struct cluster *cluster, uint32_t partition);
 /* A majority knows who owns 'partition'. */
 void cluster_serve_taken(struct cluster *cluster, uint32_t partition);
+
+/* --- cluster_copies.c --- */
+
+void cluster_tick_copies(struct cluster *cluster);
+void cluster_hear_votes(struct cluster *cluster, const struct gossip_action *action);
+/* Whether the members have to vote before this node takes the partition empty or from a snapshot. */
+bool cluster_needs_vote(const struct cluster *cluster, uint32_t partition);
+/* The operator wants that vote. */
+void cluster_force_vacancy(struct cluster *cluster, uint32_t partition);
+/* The partition is then taken in a later epoch than this one. */
+uint32_t cluster_epoch_seen(const struct cluster *cluster, uint32_t partition);
 
 /* --- cluster_overlaps.c --- */
 

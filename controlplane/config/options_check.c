@@ -266,18 +266,30 @@ static uint32_t check_bus_key(struct options *options, FILE *errors)
 	return 0;
 }
 
+static uint32_t check_copies(struct options *options, FILE *errors)
+{
+	if (options->cluster_copies == 1 || options->cluster_fencing == OPTION_FENCING_MAJORITY)
+		return 0;
+	options_mistake(options, errors, "cluster.copies",
+			"expected 1, or cluster.fencing: majority");
+	return 1;
+}
+
 static uint32_t check_cluster(struct options *options, FILE *errors)
 {
 	const char *key = NULL;
 
 	if (options->cluster_listen.port != 0)
-		return check_bus_address(options, errors) + check_bus_key(options, errors);
+		return check_bus_address(options, errors) + check_bus_key(options, errors) +
+		       check_copies(options, errors);
 	if (options->cluster_join.count + options->cluster_join.host_count > 0)
 		key = "cluster.join";
 	else if (options->cluster_bootstrap)
 		key = "cluster.bootstrap";
 	else if (options->cluster_advertise.port != 0)
 		key = "cluster.advertise";
+	else if (options->cluster_copies > 1)
+		key = "cluster.copies";
 	if (!key)
 		return 0;
 	options_mistake(options, errors, key, "expected cluster.listen as well");

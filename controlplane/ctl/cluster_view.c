@@ -23,6 +23,9 @@ void cluster_view_status(const json_t *cluster, FILE *out)
 		       json_integer_at(cluster, "cluster.partitions"),
 		       json_integer_at(cluster, "node.partitions"),
 		       json_text_at(cluster, "cluster.map_version"));
+	if (json_integer_at(cluster, "cluster.copies") > 1)
+		fprintf(out, "%-12s%" PRIu64 " of each partition\n", "copies",
+			json_integer_at(cluster, "cluster.copies"));
 	printable_line(out, "node        %s, generation %s, bus %s, %s a majority, %s",
 		       json_text_at(cluster, "node.name"), json_text_at(cluster, "node.generation"),
 		       json_value_at(cluster, "bus.port") ? json_text_at(cluster, "node.control")
@@ -87,11 +90,33 @@ int cluster_view_nodes(const json_t *nodes, FILE *out)
 	return result;
 }
 
+#define BACKUPS_TEXT_SIZE 96u
+
+/* The last cells of a row, "2/2" and "b"; nothing in a cluster without copies. Returns 'text'. */
+static const char *backups_cells(const json_t *partition, uint64_t copies,
+				 char text[BACKUPS_TEXT_SIZE])
+{
+	const json_t *backups = json_value_at(partition, "backups");
+	const char *first = json_string_value(json_array_get(backups, 0));
+	const char *second = json_string_value(json_array_get(backups, 1));
+	bool has_owner = strcmp(json_text_at(partition, "state"), "lost") != 0;
+
+	text[0] = '\0';
+	if (copies > 1)
+		snprintf(text, BACKUPS_TEXT_SIZE, "\t%zu/%" PRIu64 "\t%s%s%s",
+			 has_owner + json_array_size(backups), copies, first ? first : "-",
+			 second ? "," : "", second ? second : "");
+	return text;
+}
+
 int cluster_view_partitions(const json_t *partitions, FILE *out)
 {
-	static const char *const heads[] = { ">PARTITION", "OWNER", ">EPOCH", "STATE",
-					     "IMPORTED BY" };
-	struct table *table = table_create(heads, sizeof(heads) / sizeof(heads[0]));
+	static const char *const heads[] = { ">PARTITION",  "OWNER",  ">EPOCH", "STATE",
+					     "IMPORTED BY", "COPIES", "IN STEP" };
+	uint64_t copies = json_integer_at(partitions, "copies");
+	struct table *table =
+		table_create(heads, sizeof(heads) / sizeof(heads[0]) - (copies > 1 ? 0 : 2));
+	char backups[BACKUPS_TEXT_SIZE];
 	const json_t *partition;
 	int result = 0;
 	size_t i;
@@ -103,10 +128,11 @@ int cluster_view_partitions(const json_t *partitions, FILE *out)
 		if (result != 0)
 			break;
 		result = table_add(
-			table, "%" PRIu64 "\t%s\t%" PRIu64 "\t%s\t%s",
+			table, "%" PRIu64 "\t%s\t%" PRIu64 "\t%s\t%s%s",
 			json_integer_at(partition, "partition"), json_text_at(partition, "owner"),
 			json_integer_at(partition, "epoch"), json_text_at(partition, "state"),
-			json_text_at(partition, "importer"));
+			json_text_at(partition, "importer"),
+			backups_cells(partition, copies, backups));
 	}
 	if (result == 0)
 		table_print(table, out);

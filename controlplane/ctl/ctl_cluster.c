@@ -318,6 +318,13 @@ static enum ctl_exit run_remove(struct ctl *ctl, int argc, char **argv)
 	return code;
 }
 
+static enum ctl_exit run_copies(struct ctl *ctl, int argc, char **argv)
+{
+	if (argc != 2 || strlen(argv[1]) != 1 || !strchr("123", argv[1][0]))
+		return command_usage(ctl, "cluster copies", "expected 1, 2 or 3");
+	return post(ctl, "/v1/cluster/copies", json_pack("{si}", "copies", argv[1][0] - '0'));
+}
+
 static enum ctl_exit run_reload_keys(struct ctl *ctl, int argc, char **argv)
 {
 	enum ctl_exit code = no_arguments(ctl, "cluster reload-keys", argc, argv);
@@ -402,6 +409,10 @@ const struct command commands_cluster[] = {
 	  "--accept-data-loss leaves it out: for caches, or when you have loaded the items "
 	  "again.\n",
 	  run_check, COMMAND_LOOKS },
+	{ "cluster copies", "1|2|3", "set how many nodes keep each partition",
+	  "Holds for the whole cluster, in place of cluster.copies, as long as any member runs.\n"
+	  "godwitctl cluster check tells when all copies are made.\n",
+	  run_copies, COMMAND_CHANGES },
 	{ "cluster reload-keys", "", "let this node read its key file again", NULL, run_reload_keys,
 	  COMMAND_CHANGES },
 	{ "nodes", "", "list the nodes of the cluster", "A * marks the node that was asked.\n",
@@ -409,7 +420,8 @@ const struct command commands_cluster[] = {
 	{ "partitions", "[--of NODE]", "list the partitions and their owners",
 	  "owned: the owner serves it. migrating: the owner serves it while it moves to another "
 	  "node. fenced: the owner, which\n"
-	  "is the node that was asked, does not serve it at present. lost: its owner is dead.\n",
+	  "is the node that was asked, does not serve it at present. lost: its owner is dead.\n"
+	  "IN STEP names the backups that have every acknowledged write.\n",
 	  run_partitions, COMMAND_LOOKS },
 	{ "partition claim", "PARTITION | --of NODE --accept-data-loss",
 	  "take partitions of a dead node, and give up their data",

@@ -7,11 +7,21 @@
 
 /* Numbers are on the wire: never change one. */
 enum copy_note_kind {
-	COPY_NOTE_INVITE = 1,  /* owner: take this copy */
+	COPY_NOTE_INVITE = 1,  /* owner: take this copy; epoch, change, items, bytes */
 	COPY_NOTE_READY = 2,   /* backup: send it */
-	COPY_NOTE_DECLINE = 3, /* backup: does not take it (any more); reason */
-	COPY_NOTE_DISMISS = 4, /* owner: sends it no more, drop it */
-	COPY_NOTE_HOLDING = 5, /* backup: has it; the owner answers DISMISS when it knows nothing of it */
+	COPY_NOTE_DECLINE = 3, /* backup: does not take it; reason */
+	COPY_NOTE_DISMISS = 4, /* owner: no entry counts on it any more, drop it */
+	COPY_NOTE_HOLDING =
+		5, /* backup: has it; answered with DISMISS or RELEASE if it is not sent any more */
+	COPY_NOTE_RESUME =
+		6, /* new owner: go on with what you have, as this copy; epoch, version */
+	COPY_NOTE_RELEASE = 7, /* former owner: serves no more, claim the partition */
+	COPY_NOTE_WANT = 8,    /* target of a move: bring me in step, and hand the partition over */
+	COPY_NOTE_CANCEL = 9,  /* target of a move: no longer */
+	COPY_NOTE_SERVING = 10, /* new owner, to all: epoch */
+	COPY_NOTE_SEARCH =
+		11, /* who is about to take the partition without data: do you have any? */
+	COPY_NOTE_NOTHING = 12, /* the answer, if it is no */
 	COPY_NOTE_KIND_COUNT,
 };
 
@@ -19,15 +29,19 @@ enum copy_reason {
 	COPY_REASON_NONE = 0,
 	COPY_REASON_BUSY = 1,      /* later perhaps */
 	COPY_REASON_NO_MEMORY = 2, /* there is none for it */
-	COPY_REASON_WANTED = 3,    /* this node is to own the partition */
 };
 
 struct copy_note {
 	enum copy_note_kind kind;
 	uint32_t partition;
 	uint32_t epoch; /* of the owner */
-	uint64_t copy;  /* its number, drawn by the owner for each that it begins; never 0 */
+	uint64_t
+		copy; /* its number, drawn by the owner for each that it begins, or that of a search; never 0 */
 	enum copy_reason reason;
+	uint32_t change;  /* of the owner's newest entry: only later ones are about this copy */
+	uint64_t version; /* of the partition's last write */
+	uint64_t items;
+	uint64_t bytes;
 };
 
 #endif

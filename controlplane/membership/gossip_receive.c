@@ -174,6 +174,7 @@ static void answer_questions(struct gossip *gossip, const struct gossip_packet *
 static void take_votes(struct gossip *gossip, const struct gossip_packet *packet,
 		       const struct node_address *from)
 {
+	const struct member *sender = membership_find(gossip->membership, packet->sender);
 	struct gossip_action *action;
 
 	if (!gossip->is_joined)
@@ -183,6 +184,8 @@ static void take_votes(struct gossip *gossip, const struct gossip_packet *packet
 		return;
 	}
 	gossip->votes_taken = packet->votes;
+	if (sender && sender->node.generation != packet->generation)
+		gossip->votes_taken.note_count = 0; /* they would be taken for an earlier life's */
 	action = gossip_add_action(gossip, GOSSIP_VOTED);
 	action->id = packet->sender;
 	action->votes = &gossip->votes_taken;
@@ -290,6 +293,13 @@ static void take_members(struct gossip *gossip, uint64_t now_ms, const struct go
 		take_rumor(gossip, now_ms, &state->rumors[i]);
 }
 
+static bool is_leaving(const struct gossip *gossip, uint64_t id)
+{
+	const struct member *member = membership_find(gossip->membership, id);
+
+	return member && member->node.state != NODE_ACTIVE;
+}
+
 static void take_state(struct gossip *gossip, uint64_t now_ms, const struct gossip_state *state)
 {
 	const struct node *node = membership_self(gossip->membership);
@@ -299,7 +309,8 @@ static void take_state(struct gossip *gossip, uint64_t now_ms, const struct goss
 	take_members(gossip, now_ms, state);
 	if (take_map(gossip, now_ms, state))
 		gossip_add_action(gossip, GOSSIP_MAP_CHANGED);
-	is_all_taken = gossip->is_whole || votes_merge(&gossip->votes, &self, state->votes_told);
+	is_all_taken = (gossip->is_whole && !is_leaving(gossip, state->sender)) ||
+		       votes_merge(&gossip->votes, &self, state->votes_told);
 	if (state->scope == GOSSIP_SCOPE_ALL && is_all_taken)
 		state_taken(gossip, state);
 	if (gossip->is_joining && !state->is_request && state->scope == GOSSIP_SCOPE_ALL) {

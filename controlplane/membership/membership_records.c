@@ -60,7 +60,8 @@ static enum member_state state_by_record(const struct member *member, bool is_re
 static void note_loss(struct member *member, uint64_t now_ms, const struct node *old,
 		      bool is_restarted)
 {
-	bool is_cut_short = is_restarted && old->state == NODE_LEAVING && old->is_returning;
+	bool is_cut_short = is_restarted && old->state == NODE_LEAVING && old->is_returning &&
+			    old->backups == 0;
 	uint64_t items = is_cut_short ? old->load.items : member->node.items_lost;
 
 	if (!is_cut_short && member->node.state != NODE_LEFT)

@@ -133,7 +133,9 @@ bool node_announcement_equals(const struct node *a, const struct node *b)
 	       node_address_equals(&a->data, &b->data) && a->workers == b->workers &&
 	       a->weight == b->weight && a->memory_mb == b->memory_mb &&
 	       a->fence_ms == b->fence_ms && a->items_lost == b->items_lost &&
-	       a->features == b->features && node_health_equals(&a->health, &b->health) &&
+	       a->features == b->features && a->backups == b->backups &&
+	       a->backups_serial == b->backups_serial && a->zone == b->zone &&
+	       node_health_equals(&a->health, &b->health) &&
 	       memcmp(a->session_secret, b->session_secret, NODE_SECRET_SIZE) == 0 &&
 	       partition_set_equals(&a->importing_partitions, &b->importing_partitions) &&
 	       partition_set_equals(&a->migrating_partitions, &b->migrating_partitions);

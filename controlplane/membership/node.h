@@ -81,6 +81,9 @@ struct node {
 	uint64_t items_lost; /* when LEFT: that nobody had taken over */
 	uint32_t
 		features; /* enum wire_feature: what its data plane understands; 0: an older release */
+	uint32_t backups; /* that each partition should have: cluster.copies less one */
+	uint32_t backups_serial; /* of the operator's order that set it; 0: it is configured */
+	uint32_t zone;           /* a hash of cluster.zone; 0: none */
 	uint32_t map_version;
 	uint64_t map_stamp; /* of its partition map, see partition_map.h */
 	/* Announcements that start or explain a handshake. They never decide ownership. */

@@ -221,6 +221,9 @@ static size_t size_of(Godwit__NodeRecord *record)
 		return size;
 	record->memory_mb = 0;
 	record->fence_ms = 0;
+	record->backups = 0;
+	record->backups_serial = 0;
+	record->zone = 0;
 	return godwit__node_record__get_packed_size(record);
 }
 
@@ -247,6 +250,9 @@ int node_record_encode(const struct node *node, uint8_t *bytes, size_t size_max)
 	record.fence_ms = node->fence_ms;
 	record.items_lost = node->items_lost;
 	record.features = node->features;
+	record.backups = node->backups;
+	record.backups_serial = node->backups_serial;
+	record.zone = node->zone;
 	record.control = node_address_encode(&node->control, &control);
 	record.data = node_address_encode(&node->data, &data);
 	record.workers = node->workers;
@@ -289,6 +295,9 @@ static int message_to_node(struct node *node, const Godwit__NodeRecord *record)
 	node->fence_ms = record->fence_ms;
 	node->items_lost = record->items_lost;
 	node->features = record->features;
+	node->backups = record->backups < BACKUP_COUNT_MAX ? record->backups : BACKUP_COUNT_MAX;
+	node->backups_serial = record->backups_serial;
+	node->zone = record->zone;
 	node->workers = (uint16_t)record->workers;
 	node->weight = (uint16_t)record->weight;
 	node->map_version = record->map_version;

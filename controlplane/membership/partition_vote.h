@@ -27,7 +27,7 @@ struct partition_entry {
 	uint32_t epoch;  /* as in the partition map; 0 = there is no entry */
 	uint32_t change; /* 0 = the first of its epoch */
 	struct node_life owner;
-	struct node_life backup; /* in step with the owner */
+	struct node_life backups[BACKUP_COUNT_MAX]; /* in step with the owner; any may be nobody */
 };
 
 /* Less than, equal to or greater than 0 as 'a' is older than, as old as or newer than 'b'. */
@@ -39,10 +39,21 @@ static inline int partition_entry_compare(const struct partition_entry *a,
 	return (a->change > b->change) - (a->change < b->change);
 }
 
+/* The owner for 0, the backups for 1 to BACKUP_COUNT_MAX. */
+static inline const struct node_life *partition_entry_life(const struct partition_entry *entry,
+							   uint32_t i)
+{
+	return i == 0 ? &entry->owner : &entry->backups[i - 1];
+}
+
 static inline bool partition_entry_names(const struct partition_entry *entry,
 					 const struct node_life *life)
 {
-	return node_life_equals(&entry->owner, life) || node_life_equals(&entry->backup, life);
+	bool is_named = node_life_equals(&entry->owner, life);
+
+	for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++)
+		is_named |= node_life_equals(&entry->backups[i], life);
+	return is_named;
 }
 
 /* Questions that a majority has to say yes to:
@@ -112,7 +123,7 @@ bool partition_votes_judge(struct partition_votes *votes, const struct node_life
 			   struct vote_answer *answer);
 
 /* Takes over what another member has promised and accepted, where that is newer. Only for a member that has just started, until its memory
- * is whole: it may have said the same in its earlier life. Others take nothing over: an entry that a minority accepted would keep a life out that
+ * is whole: it may have said the same in its earlier life. And from a member that leaves, whose votes would be missing in later majorities. Nothing else is taken over: an entry that a minority accepted would keep a life out that
  * has all. False: there is no memory.
  */
 bool partition_votes_merge(struct partition_votes *votes, const struct node_life *self,

@@ -18,8 +18,10 @@ static Godwit__PartitionEntry *entry_encode(const struct partition_entry *entry,
 	message->change = entry->change;
 	message->owner = entry->owner.id;
 	message->owner_generation = entry->owner.generation;
-	message->backup = entry->backup.id;
-	message->backup_generation = entry->backup.generation;
+	message->backup = entry->backups[0].id;
+	message->backup_generation = entry->backups[0].generation;
+	message->second_backup = entry->backups[1].id;
+	message->second_backup_generation = entry->backups[1].generation;
 	return message;
 }
 
@@ -33,7 +35,9 @@ static int entry_decode(struct partition_entry *entry, const Godwit__PartitionEn
 	entry->epoch = message->epoch;
 	entry->change = message->change;
 	entry->owner = (struct node_life){ message->owner, message->owner_generation };
-	entry->backup = (struct node_life){ message->backup, message->backup_generation };
+	entry->backups[0] = (struct node_life){ message->backup, message->backup_generation };
+	entry->backups[1] =
+		(struct node_life){ message->second_backup, message->second_backup_generation };
 	return 0;
 }
 
@@ -102,6 +106,10 @@ static void note_encode(const struct copy_note *note, Godwit__CopyNote *message)
 	message->epoch = note->epoch;
 	message->copy = note->copy;
 	message->reason = note->reason;
+	message->change = note->change;
+	message->version = note->version;
+	message->items = note->items;
+	message->bytes = note->bytes;
 }
 
 /* A kind or reason of a later release is none that this one knows, and does no harm. */
@@ -114,8 +122,12 @@ static int note_decode(struct copy_note *note, const Godwit__CopyNote *message)
 	note->partition = message->partition;
 	note->epoch = message->epoch;
 	note->copy = message->copy;
-	note->reason = message->reason <= COPY_REASON_WANTED ? (enum copy_reason)message->reason
-							     : COPY_REASON_BUSY;
+	note->change = message->change;
+	note->version = message->version;
+	note->items = message->items;
+	note->bytes = message->bytes;
+	note->reason = message->reason <= COPY_REASON_NO_MEMORY ? (enum copy_reason)message->reason
+								: COPY_REASON_BUSY;
 	return 0;
 }
 
@@ -180,6 +192,7 @@ struct votes_message {
 	uint32_t changes[PARTITION_COUNT_MAX];
 	uint32_t owners[PARTITION_COUNT_MAX];
 	uint32_t backups[PARTITION_COUNT_MAX];
+	uint32_t second_backups[PARTITION_COUNT_MAX];
 };
 
 /* The life's number, from 1 on; 0 = nobody. Neighbours name the same ones: the latest are looked at first. */
@@ -210,7 +223,8 @@ static void add_vote(struct votes_message *room, uint32_t partition,
 	room->epochs[i] = vote->accepted.epoch;
 	room->changes[i] = vote->accepted.change;
 	room->owners[i] = number_of(room, &vote->accepted.owner);
-	room->backups[i] = number_of(room, &vote->accepted.backup);
+	room->backups[i] = number_of(room, &vote->accepted.backups[0]);
+	room->second_backups[i] = number_of(room, &vote->accepted.backups[1]);
 }
 
 static void point(struct votes_message *room)
@@ -234,13 +248,15 @@ static void point(struct votes_message *room)
 	message->n_owners = count;
 	message->backups = room->backups;
 	message->n_backups = count;
+	message->second_backups = room->second_backups;
+	message->n_second_backups = count;
 }
 
 Godwit__PartitionVotes *votes_encode(const struct partition_votes *votes, uint32_t partition_count)
 {
 	struct votes_message *room = votes->items ? malloc(sizeof(*room)) : NULL;
-	/* at most three of each vote */
-	size_t lives_size = 3 * (size_t)partition_count * sizeof(uint64_t);
+	/* of each vote: whom it is promised to, the owner, the backups */
+	size_t lives_size = (2 + BACKUP_COUNT_MAX) * (size_t)partition_count * sizeof(uint64_t);
 
 	if (!room)
 		return NULL;
@@ -279,14 +295,17 @@ int votes_check(const Godwit__PartitionVotes *message)
 	if (count > PARTITION_COUNT_MAX || message->n_generations != message->n_nodes ||
 	    message->n_promised != count || message->n_promised_to != count ||
 	    message->n_epochs != count || message->n_changes != count ||
-	    message->n_owners != count || message->n_backups != count)
+	    message->n_owners != count || message->n_backups != count ||
+	    message->n_second_backups != count)
 		return -EINVAL;
 	for (size_t i = 0; i < count; i++) {
 		if (message->partitions[i] >= PARTITION_COUNT_MAX ||
 		    message->promised[i] > PARTITION_EPOCH_MAX ||
 		    message->epochs[i] > PARTITION_EPOCH_MAX ||
 		    message->promised_to[i] > message->n_nodes ||
-		    message->owners[i] > message->n_nodes || message->backups[i] > message->n_nodes)
+		    message->owners[i] > message->n_nodes ||
+		    message->backups[i] > message->n_nodes ||
+		    message->second_backups[i] > message->n_nodes)
 			return -EINVAL;
 	}
 	return 0;
@@ -311,7 +330,8 @@ bool votes_merge(struct partition_votes *votes, const struct node_life *self,
 			.accepted = { .epoch = message->epochs[i],
 				      .change = message->changes[i],
 				      .owner = life_at(message, message->owners[i]),
-				      .backup = life_at(message, message->backups[i]) },
+				      .backups = { life_at(message, message->backups[i]),
+						   life_at(message, message->second_backups[i]) } },
 		};
 
 		is_all &= partition_votes_merge(votes, self, message->partitions[i], &vote);

@@ -10,7 +10,7 @@
 #include "controlplane/membership/partition_vote.h"
 
 /* Of each kind in one packet: as many of the largest fit beside what every packet has. */
-#define VOTE_PACKET_MAX 12u
+#define VOTE_PACKET_MAX 10u
 
 /* What a packet says about partitions and their copies. */
 struct vote_packet {

@@ -229,7 +229,9 @@ int migrator_create(struct migrator **migrator, const struct migrator_options *o
 	new->event_max = options->source_max *EVENTS_PER_SOURCE +
 			 options->target_max *EVENTS_PER_TARGET + EVENTS_OF_NEWS;
 	new->events = calloc(new->event_max, sizeof(*new->events));
-	result = new->events ? create_jobs(new, gossip_self(gossip)->generation) : -ENOMEM;
+	new->keeper = migrator_create_keeper(new);
+	result = new->events &&new->keeper ? create_jobs(new, gossip_self(gossip)->generation)
+					   : -ENOMEM;
 	if (result != 0) {
 		migrator_destroy(new);
 		return result;
@@ -243,6 +245,7 @@ void migrator_destroy(struct migrator *migrator)
 	if (!migrator)
 		return;
 	migrator_destroy_tasks(migrator);
+	keeper_destroy(migrator->keeper);
 	migration_jobs_destroy(migrator->jobs);
 	free(migrator->events);
 	free(migrator);

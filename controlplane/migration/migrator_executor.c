@@ -116,7 +116,8 @@ static void check_capacity(struct migrator *migrator, uint32_t partition)
 {
 	const struct migration_job *job = &migration_jobs_source(migrator->jobs, partition)->job;
 	/* What an earlier attempt left may still be on its way out. */
-	bool is_free = !migrator_has_task(migrator, partition);
+	bool is_free =
+		!migrator_has_task(migrator, partition) && !migrator_is_kept(migrator, partition);
 	struct migrator_event event = { .event = { .kind = JOBS_ON_SOURCE, .partition = partition },
 					.job = job->job,
 					.attempt = job->attempt,

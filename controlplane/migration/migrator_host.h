@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "controlplane/cluster/cluster.h"
+#include "controlplane/copies/keeper.h"
 #include "controlplane/migration/copy_budget.h"
 #include "controlplane/migration/migrator.h"
 #include "controlplane/util/log.h"
@@ -68,6 +69,7 @@ uint64_t migrator_wait_us(const struct migrator *migrator);
 
 /* The machines, for looking. */
 const struct migration_jobs *migrator_jobs(const struct migrator *migrator);
+const struct keeper *migrator_keeper(const struct migrator *migrator);
 
 /* --- The end --- */
 

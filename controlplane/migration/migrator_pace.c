@@ -187,6 +187,7 @@ void migrator_run(struct migrator *migrator)
 	}
 	run_timers(migrator);
 	migrator_reap(migrator);
+	migrator_run_copies(migrator);
 	migrator_forget_orphans(migrator);
 }
 
@@ -222,9 +223,11 @@ uint64_t migrator_wait_us(const struct migrator *migrator)
 	uint64_t deadline_ms = migration_jobs_deadline_ms(migrator->jobs);
 	uint64_t now_ms = migrator_now(migrator);
 	uint64_t wait_us = MIGRATOR_TICK_MS * 1000u;
+	uint64_t keeper_us = keeper_wait_us(migrator->keeper);
 
 	if (deadline_ms < now_ms + MIGRATOR_TICK_MS)
 		wait_us = deadline_ms > now_ms ? (deadline_ms - now_ms) * 1000 : 0;
+	wait_us = keeper_us < wait_us ? keeper_us : wait_us;
 	for (const struct migrator_task *task = migrator->tasks; task; task = task->next) {
 		uint64_t task_us = pace_us(migrator, task->pace);
 

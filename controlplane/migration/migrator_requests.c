@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/migration/migrator_state.h"
 #include "controlplane/util/refusal.h"
 
@@ -48,7 +49,8 @@ static int need_room(const struct migrator *migrator, uint32_t partition, char *
 		return refuse(error, -EBUSY, "this node is stopping");
 	if (migrator->is_in_turn)
 		return refuse(error, -EBUSY, "the cluster is changing: try again");
-	if (migrator_has_task(migrator, partition))
+	if (migrator_has_task(migrator, partition) ||
+	    partition_set_has(&migrator->importing, partition))
 		return refuse(error, -EBUSY,
 			      "partition %u is being migrated: wait, or cancel that with godwitctl "
 			      "cancel %u",
@@ -89,6 +91,21 @@ static int begin_import(struct migrator *migrator, uint32_t partition, uint64_t 
 	return 0;
 }
 
+static int begin(struct migrator *migrator, uint32_t partition, uint64_t generation, char *error)
+{
+	int result;
+
+	if (cluster_backups_wanted(migrator->options.cluster) > 0) {
+		result = migrator_begin_move(migrator, partition, generation);
+		return result == 0 ? 0 : explain(migrator, result, partition, error);
+	}
+	if (migrator_is_kept(migrator, partition))
+		return refuse(error, -EBUSY,
+			      "this node still has a copy of partition %u: try again in a second",
+			      partition);
+	return begin_import(migrator, partition, generation, error);
+}
+
 int migrator_import(struct migrator *migrator, uint32_t partition, char *error)
 {
 	struct migrator_peer peer;
@@ -103,7 +120,7 @@ int migrator_import(struct migrator *migrator, uint32_t partition, char *error)
 		result = need_living(migrator, partition, &peer, error);
 	if (result == 0)
 		result = need_room(migrator, partition, error);
-	return result == 0 ? begin_import(migrator, partition, peer.generation, error) : result;
+	return result == 0 ? begin(migrator, partition, peer.generation, error) : result;
 }
 
 /* ---- cancel, claim ---- */
@@ -144,11 +161,16 @@ int migrator_cancel(struct migrator *migrator, uint32_t partition, char *error)
 {
 	const struct migration_source *source = open_source(migrator, partition);
 	const struct migration_target *target = open_target(migrator, partition);
+	struct copied_move *move = migrator_find_move(migrator, partition);
 
-	if (!source && !target)
+	if (!source && !target && !move)
 		return refuse_none(partition, error);
-	if (source ? source->epoch_decided != 0 || source->outcome != SOURCE_UNDECIDED
-		   : target->epoch_taken != 0)
+	if (move && !migrator_is_move_decided(migrator, move)) {
+		migrator_end_move(migrator, move, MIGRATION_CANCELLED);
+		return 0;
+	}
+	if (move || (source ? source->epoch_decided != 0 || source->outcome != SOURCE_UNDECIDED
+			    : target->epoch_taken != 0))
 		return refuse(error, -EALREADY,
 			      "too late: partition %u already has its new owner, or its migration "
 			      "is already ending",

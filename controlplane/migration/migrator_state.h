@@ -4,6 +4,7 @@
 #ifndef CONTROLPLANE_MIGRATION_MIGRATOR_STATE_H
 #define CONTROLPLANE_MIGRATION_MIGRATOR_STATE_H
 
+#include "controlplane/copies/keeper.h"
 #include "controlplane/migration/copy_budget.h"
 #include "controlplane/migration/migration_export.h"
 #include "controlplane/migration/migration_import.h"
@@ -46,6 +47,16 @@ struct migrator_event {
 	struct migration_target_event target;
 };
 
+/* A partition that this node has asked for while the cluster keeps copies. */
+struct copied_move {
+	uint32_t partition;
+	uint64_t job;
+	struct node_life source;
+	uint64_t started_ms;
+	uint64_t bytes;       /* the most that its copy has had, ... */
+	uint64_t advanced_ms; /* ... and since when */
+};
+
 struct migrator_counters {
 	uint64_t out_started;
 	uint64_t out_done;
@@ -61,6 +72,7 @@ struct migrator_counters {
 	uint64_t malformed;
 	uint64_t forgotten;
 	struct migration_jobs_counters jobs;
+	struct keeper_counters copies;
 };
 
 struct migrator {
@@ -82,6 +94,10 @@ struct migrator {
 	struct partition_set announcing; /* new owners that a majority has to know of */
 	struct migrator_task *tasks;
 	struct copy_budget budget;
+
+	struct keeper *keeper;
+	uint32_t move_count;
+	struct copied_move moves[MIGRATION_JOBS_MAX];
 
 	/* The map as the machines know it. */
 	uint64_t stamp_told;
@@ -147,6 +163,26 @@ void migrator_reap(struct migrator *migrator);
 void migrator_destroy_tasks(struct migrator *migrator);
 /* Begins to drop data of partitions that other nodes took while this one was cut off. */
 void migrator_forget_orphans(struct migrator *migrator);
+/* Bytes that items may still take, at most: what is lost between them is not counted. 0 = not known. */
+uint64_t migrator_room(const struct migrator *migrator);
+
+/* --- migrator_copies.c: moves in a cluster with copies --- */
+
+/* NULL: no memory. */
+struct keeper *migrator_create_keeper(struct migrator *migrator);
+void migrator_run_copies(struct migrator *migrator);
+/* Whether the keeper sees to the partition's data: no task may. */
+bool migrator_is_kept(const struct migrator *migrator, uint32_t partition);
+/* 'generation' is the owner's. 0, -ENOSPC or -ENOMEM. */
+int migrator_begin_move(struct migrator *migrator, uint32_t partition, uint64_t generation);
+/* NULL: there is none. */
+struct copied_move *migrator_find_move(struct migrator *migrator, uint32_t partition);
+void migrator_view_move(const struct migrator *migrator, const struct copied_move *move,
+			struct migration_view *view);
+/* Whether the owner has let the partition go. */
+bool migrator_is_move_decided(const struct migrator *migrator, const struct copied_move *move);
+void migrator_end_move(struct migrator *migrator, struct copied_move *move,
+		       enum migration_reason reason);
 
 /* --- migrator_cluster.c: what is heard of the cluster --- */
 

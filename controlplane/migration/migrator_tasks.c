@@ -101,8 +101,7 @@ static void on_forgotten(struct migrator_task *task, const struct migration_targ
 		ask_forget(task);
 }
 
-/* Bytes that items may still take, at most: what is lost between them is not counted. */
-static uint64_t room(const struct migrator *migrator)
+uint64_t migrator_room(const struct migrator *migrator)
 {
 	const struct dataplane *dataplane = migrator->options.dataplane;
 	uint64_t size = migrator->options.memory_size, used = 0;
@@ -125,7 +124,7 @@ static void answer_import(void *context, const struct migration_target_event *an
 	};
 
 	if (answer->kind == TARGET_ON_STAGED)
-		event.target.room = room(task->migrator);
+		event.target.room = migrator_room(task->migrator);
 	if (task->kind == TASK_FORGET)
 		on_forgotten(task, answer);
 	else
@@ -154,7 +153,8 @@ static bool is_orphan(const struct migrator *migrator, uint32_t partition)
 	uint64_t owner = partition_map_owner(migrator->map, partition);
 
 	return partition_set_has(migrator->held, partition) && owner != 0 &&
-	       owner != migrator->self && !migrator_has_task(migrator, partition);
+	       owner != migrator->self && !migrator_has_task(migrator, partition) &&
+	       !migrator_is_kept(migrator, partition);
 }
 
 /* Somebody claimed what this node had, while it was cut off. */

@@ -84,6 +84,8 @@ uint32_t migrator_list(const struct migrator *migrator, struct migration_view *v
 	for (const struct migrator_task *task = migrator->tasks; task && count < view_max;
 	     task = task->next)
 		count += view_task(task, &views[count]);
+	for (uint32_t i = 0; i < migrator->move_count && count < view_max; i++)
+		migrator_view_move(migrator, &migrator->moves[i], &views[count++]);
 	qsort(views, count, sizeof(*views), compare);
 	return count;
 }
@@ -106,7 +108,7 @@ uint32_t migrator_past(const struct migrator *migrator, struct migration_past *p
 
 uint32_t migrator_count(const struct migrator *migrator)
 {
-	return migration_jobs_count(migrator->jobs);
+	return migration_jobs_count(migrator->jobs) + migrator->move_count;
 }
 
 const struct migrator_phases *migrator_phases(const struct migrator *migrator)
@@ -152,6 +154,14 @@ static const struct counter_row rows[] = {
 	  "Partitions that went back to their source because this node had restarted." },
 	{ "migration_forgotten", offsetof(struct migrator_counters, forgotten),
 	  "Partitions dropped because another node claimed them." },
+	{ "backups_begun", offsetof(struct migrator_counters, copies.begun),
+	  "Copies of a whole partition that this node began to send to a backup." },
+	{ "backups_resumed", offsetof(struct migrator_counters, copies.resumed),
+	  "Backups that stayed in step without copying when this node took a partition over." },
+	{ "backups_failed", offsetof(struct migrator_counters, copies.failed),
+	  "Backups that this node gave up: they died, were silent, or refused." },
+	{ "failovers", offsetof(struct migrator_counters, copies.failovers),
+	  "Partitions that this node took over because their owner had failed." },
 	/* clang-format on */
 };
 
@@ -163,6 +173,9 @@ void migrator_counters(const void *context, uint64_t *values)
 	struct migrator_counters counters = migrator->counters;
 
 	counters.jobs = *migration_jobs_counters(migrator->jobs);
+	counters.copies = *keeper_counters(migrator->keeper);
+	counters.out_started += counters.copies.handovers;
+	counters.out_done += counters.copies.handovers;
 	counter_table_read(&migrator_counter_table, &counters, values);
 }
 

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "controlplane/admin/cluster_json.h"
+#include "controlplane/cluster/cluster_copies.h"
 #include "tests/unit/unit.h"
 
 static struct stage {
@@ -75,6 +76,11 @@ int cluster_give_up(struct cluster *cluster, const char *name, char *error)
 	(void)cluster;
 	snprintf(stage.given_up, sizeof(stage.given_up), "%s", name);
 	return order(error);
+}
+
+int cluster_set_copies(struct cluster *cluster, int64_t copies, char *error)
+{
+	return copies == 2 ? cluster_reload_keys(cluster, error) : refuse(error, -EINVAL, "no");
 }
 
 int cluster_reload_keys(struct cluster *cluster, char *error)
@@ -171,6 +177,8 @@ static void orders_are_carried_out_and_the_phase_is_told(void)
 	CU_ASSERT_EQUAL(post("/v1/cluster/create", NULL), 200);
 	CU_ASSERT_TRUE(replies("phase", "joining"));
 	CU_ASSERT_EQUAL(post("/v1/cluster/create", "{}"), 200);
+	CU_ASSERT_EQUAL(post("/v1/cluster/copies", "{\"copies\": 2}"), 200);
+	CU_ASSERT_EQUAL(post("/v1/cluster/copies", "{\"copies\": 4}"), 400);
 	CU_ASSERT_EQUAL(post("/v1/cluster/reload-keys", NULL), 200);
 	CU_ASSERT_EQUAL(post("/v1/cluster/leave", NULL), 200);
 	CU_ASSERT_TRUE(stage.is_leaving);
@@ -188,7 +196,7 @@ static void orders_are_carried_out_and_the_phase_is_told(void)
 	CU_ASSERT_EQUAL_FATAL(stage.seed_count, 2);
 	CU_ASSERT_TRUE(node_address_is_ipv4(&stage.seeds[1]));
 	CU_ASSERT_EQUAL(stage.seeds[1].port, 1);
-	CU_ASSERT_EQUAL(stage.orders, 9);
+	CU_ASSERT_EQUAL(stage.orders, 10);
 	stage_fini();
 }
 

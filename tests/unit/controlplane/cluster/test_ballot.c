@@ -21,7 +21,7 @@ static struct vote_question accept_of(uint32_t epoch, uint32_t change, struct no
 				      struct node_life backup)
 {
 	return (struct vote_question){ .kind = VOTE_ACCEPT,
-				       .entry = { epoch, change, owner, backup } };
+				       .entry = { epoch, change, owner, { backup } } };
 }
 
 static struct vote_question promise_of(uint32_t epoch, struct node_life who, uint32_t known_epoch,
@@ -111,11 +111,11 @@ static struct vote_answer yes_to(const struct ballot *ballot)
 
 static void a_backup_has_to_accept_that_it_is_in_step(void)
 {
-	const struct partition_entry newest = { 1, 0, alice, nobody };
+	const struct partition_entry newest = { 1, 0, alice, { nobody } };
 	struct ballot ballot;
 	struct vote_answer answer;
 
-	ballot_change(&ballot, 0, 0, &newest, &bob);
+	ballot_change(&ballot, 0, 0, &newest, (struct node_life[BACKUP_COUNT_MAX]){ bob });
 	answer = yes_to(&ballot);
 	ballot_take(&ballot, 0, 0, alice.id, 0, 3, &answer);
 	ballot_take(&ballot, 0, 2, carol.id, 0, 3, &answer);
@@ -127,7 +127,7 @@ static void a_backup_has_to_accept_that_it_is_in_step(void)
 
 static void votes_of_members_that_count_others_do_not_count(void)
 {
-	const struct partition_entry newest = { 1, 1, alice, bob };
+	const struct partition_entry newest = { 1, 1, alice, { bob } };
 	struct ballot ballot;
 	struct vote_answer answer;
 
@@ -146,7 +146,7 @@ static void votes_of_members_that_count_others_do_not_count(void)
 
 static void who_is_outbid_asks_for_a_later_epoch(void)
 {
-	const struct partition_entry newest = { 1, 1, alice, bob };
+	const struct partition_entry newest = { 1, 1, alice, { bob } };
 	struct vote_question question;
 	struct vote_answer answer;
 	struct ballot ballot;
@@ -273,7 +273,7 @@ static void decided(struct model *model, struct member_model *member)
 		model->owners++;
 	}
 	member->is_owner = true;
-	member->needed = entry->backup;
+	member->needed = entry->backups[0];
 	member->map_epoch = entry->epoch;
 	member->taken_from = nobody;
 }
@@ -394,7 +394,8 @@ static void change(struct model *model, uint32_t index)
 		backup = other->life;
 		member->needed = backup;
 	}
-	ballot_change(&member->ballot, model->now_ms, 0, &newest, &backup);
+	ballot_change(&member->ballot, model->now_ms, 0, &newest,
+		      (struct node_life[BACKUP_COUNT_MAX]){ backup });
 	member->is_asking = true;
 }
 
@@ -405,7 +406,7 @@ static void claim(struct model *model, uint32_t index)
 	struct partition_entry newest = own_entry(member);
 
 	if (member->is_owner || member->is_asking || !member->is_whole ||
-	    !node_life_equals(&newest.backup, &member->life))
+	    !node_life_equals(&newest.backups[0], &member->life))
 		return;
 	member->taken_from = nobody;
 	ballot_claim(&member->ballot, model->now_ms, 0, &newest, &member->life,

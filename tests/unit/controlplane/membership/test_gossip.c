@@ -745,7 +745,7 @@ static bool ask_for_vote(struct gossip *asker, struct gossip *voter, struct vote
 {
 	const struct vote_packet questions = {
 		.question_count = 1,
-		.questions = { { VOTE_ACCEPT, 5, { 1, 1, { 1, 100 }, { 2, 100 } }, 0, 0 } },
+		.questions = { { VOTE_ACCEPT, 5, { 1, 1, { 1, 100 }, { { 2, 100 } } }, 0, 0 } },
 	};
 	const struct gossip_event tell = { .kind = GOSSIP_TELL_VOTES,
 					   .id = gossip_self(voter)->id,
@@ -787,7 +787,7 @@ static void test_a_member_votes_when_it_knows_all_and_counts_the_same(void)
 	CU_ASSERT_TRUE_FATAL(ask_for_vote(first, second, &answers));
 	CU_ASSERT_EQUAL_FATAL(answers.answer_count, 1);
 	CU_ASSERT_EQUAL(answers.answers[0].verdict, VOTE_YES);
-	CU_ASSERT_EQUAL(gossip_vote_of(second, 5)->accepted.backup.id, 2);
+	CU_ASSERT_EQUAL(gossip_vote_of(second, 5)->accepted.backups[0].id, 2);
 	/* a majority of three need not have a member in common with one of two */
 	give_record(second, &third);
 	CU_ASSERT_TRUE_FATAL(ask_for_vote(first, second, &answers));
@@ -800,7 +800,7 @@ static void test_who_starts_anew_takes_over_what_others_have_accepted(void)
 {
 	struct gossip *first = create_first(1), *second = create(2, 100);
 	const struct vote_question question = {
-		VOTE_ACCEPT, 5, { 1, 1, { 1, 100 }, { 2, 100 } }, 0, 0
+		VOTE_ACCEPT, 5, { 1, 1, { 1, 100 }, { { 2, 100 } } }, 0, 0
 	};
 	const struct node_address address = gossip_self(first)->control;
 	const struct gossip_event join = { .kind = GOSSIP_JOIN, .seeds = &address, .seed_count = 1 };

@@ -8,9 +8,11 @@
 #include "controlplane/membership/gossip_message.h"
 #include "tests/unit/unit.h"
 
-static const struct partition_entry largest = {
-	PARTITION_EPOCH_MAX, UINT32_MAX, { UINT64_MAX, UINT64_MAX }, { UINT64_MAX, UINT64_MAX }
-};
+static const struct partition_entry largest = { PARTITION_EPOCH_MAX,
+						UINT32_MAX,
+						{ UINT64_MAX, UINT64_MAX },
+						{ { UINT64_MAX, UINT64_MAX },
+						  { UINT64_MAX - 1, UINT64_MAX } } };
 
 static struct gossip_packet packet_of(uint32_t questions, uint32_t answers, uint32_t notes)
 {
@@ -30,9 +32,11 @@ static struct gossip_packet packet_of(uint32_t questions, uint32_t answers, uint
 			PARTITION_EPOCH_MAX, UINT32_MAX,    PARTITION_EPOCH_MAX,
 			largest
 		};
-		packet.votes.notes[i] =
-			(struct copy_note){ COPY_NOTE_DECLINE, PARTITION_COUNT_MAX - 1,
-					    PARTITION_EPOCH_MAX, UINT64_MAX, COPY_REASON_WANTED };
+		packet.votes.notes[i] = (struct copy_note){
+			COPY_NOTE_DECLINE, PARTITION_COUNT_MAX - 1, PARTITION_EPOCH_MAX,
+			UINT64_MAX,        COPY_REASON_NO_MEMORY,   UINT32_MAX,
+			UINT64_MAX,        UINT64_MAX - 1,          UINT64_MAX - 2
+		};
 	}
 	return packet;
 }
@@ -105,7 +109,7 @@ static void all_votes_of_a_member_are_taken_over(void)
 	static const struct node_life self = { 7, 1 };
 	struct partition_votes votes = { 0 }, back = { 0 };
 	const struct vote_question question = {
-		VOTE_ACCEPT, 5, { 3, 2, { 1, 10 }, { 7, 1 } }, 0, 0
+		VOTE_ACCEPT, 5, { 3, 2, { 1, 10 }, { { 0 }, { 7, 1 } } }, 0, 0
 	};
 	struct vote_answer answer;
 	Godwit__PartitionVotes *message;

@@ -1,0 +1,263 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The number of copies in the members' records, and what stands between a lost partition and its next owner. */
+#include "controlplane/cluster/cluster_copies.h"
+
+#include <errno.h>
+
+#include "controlplane/cluster/cluster_state.h"
+#include "dataplane/wire/wire_format.h"
+
+/* Between two exchanges with members that count other lives than this node. */
+#define COMPARE_MS 500u
+
+/* ---- the setting ---- */
+
+static const struct node *find_setting(const struct cluster *cluster)
+{
+	const struct node *best = gossip_self(cluster->gossip);
+
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_at(cluster_members(cluster), i);
+
+		if (cluster_is_counted(member) &&
+		    (member->node.backups_serial > best->backups_serial ||
+		     (member->node.backups_serial == best->backups_serial &&
+		      member->node.backups > best->backups)))
+			best = &member->node;
+	}
+	return best;
+}
+
+uint32_t cluster_backups_wanted(const struct cluster *cluster)
+{
+	uint32_t backups = find_setting(cluster)->backups;
+
+	return backups > 0 && !membership_find_lacking(cluster_members(cluster),
+						       WIRE_FEATURE_COPIES)
+		       ? backups
+		       : 0;
+}
+
+static void announce_setting(struct cluster *cluster, uint32_t backups, uint32_t serial)
+{
+	struct node self = *gossip_self(cluster->gossip);
+
+	log_info(cluster->options.log, "copies", "the operator has set the number of copies",
+		 "copies=%u", backups + 1);
+	self.backups = backups;
+	self.backups_serial = serial;
+	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });
+}
+
+int cluster_set_copies(struct cluster *cluster, int64_t copies, char *error)
+{
+	const struct member *old =
+		membership_find_lacking(cluster_members(cluster), WIRE_FEATURE_COPIES);
+
+	if (copies < 1 || copies > 1 + BACKUP_COUNT_MAX)
+		return refuse(error, -EINVAL, "expected 1 to %u copies", 1 + BACKUP_COUNT_MAX);
+	if (!cluster->config.has_bus)
+		return refuse(error, -ENOTSUP, CLUSTER_TEXT_NO_BUS);
+	if (!fence_is_open(&cluster->fence) || !cluster_sees_majority(cluster))
+		return refuse(error, -EAGAIN,
+			      "this node cannot reach a majority of the members: see godwitctl "
+			      "cluster check");
+	if (copies > 1 && !cluster->config.is_fencing)
+		return refuse(error, -ENOTSUP,
+			      "copies need cluster.fencing: majority on every node");
+	if (copies > 1 && old)
+		return refuse(error, -ENOTSUP, "%s runs a release without copies: upgrade it first",
+			      old->node.name);
+	announce_setting(cluster, (uint32_t)copies - 1, find_setting(cluster)->backups_serial + 1);
+	return 0;
+}
+
+/* Every member repeats an order, so it outlives the node that got it. */
+void cluster_tick_copies(struct cluster *cluster)
+{
+	const struct node *setting = find_setting(cluster);
+
+	if (setting != gossip_self(cluster->gossip) && setting->backups_serial > 0)
+		announce_setting(cluster, setting->backups, setting->backups_serial);
+}
+
+/* ---- votes and notes ---- */
+
+void cluster_listen(struct cluster *cluster, struct cluster_listener listener)
+{
+	cluster->copies.listener = listener;
+}
+
+static void tell_listener(const struct cluster *cluster, uint64_t id,
+			  const struct vote_packet *packet)
+{
+	const struct cluster_listener *listener = &cluster->copies.listener;
+
+	if (listener->heard)
+		listener->heard(listener->context, id, packet);
+}
+
+void cluster_hear_votes(struct cluster *cluster, const struct gossip_action *action)
+{
+	const struct member *member = membership_find(cluster_members(cluster), action->id);
+
+	if (!cluster_is_counted(member))
+		return;
+	if (action->votes->lives != membership_lives(cluster_members(cluster)) &&
+	    cluster_now(cluster) >= cluster->copies.compare_at_ms) {
+		cluster->copies.compare_at_ms = cluster_now(cluster) + COMPARE_MS;
+		cluster_exchange(
+			cluster, &member->node.control, GOSSIP_SCOPE_ALL,
+			(struct cluster_exchange_purpose){ .kind = CLUSTER_EXCHANGE_GOSSIP });
+	}
+	tell_listener(cluster, action->id, action->votes);
+}
+
+void cluster_tell_votes(struct cluster *cluster, uint64_t id, const struct vote_packet *packet)
+{
+	cluster_step(cluster, &(struct gossip_event){
+				      .kind = GOSSIP_TELL_VOTES, .id = id, .votes = packet });
+}
+
+bool cluster_vote(struct cluster *cluster, const struct vote_question *question,
+		  struct vote_answer *answer)
+{
+	return gossip_vote(cluster->gossip, question, answer);
+}
+
+uint32_t cluster_find_backups(const struct cluster *cluster, uint32_t partition,
+			      const struct node *backups[BACKUP_COUNT_MAX])
+{
+	const struct partition_entry *entry = &gossip_vote_of(cluster->gossip, partition)->accepted;
+	const struct partition_map *map = gossip_map(cluster->gossip);
+	uint32_t count = 0;
+
+	if (entry->epoch < partition_map_epoch(map, partition))
+		return 0;
+	for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++) {
+		const struct node_life *life = &entry->backups[i];
+		const struct member *member;
+
+		if (life->id == partition_map_owner(map, partition))
+			life = &entry->owner; /* the two are changing places */
+		member = membership_find(cluster_members(cluster), life->id);
+		if (member && member_state(member) <= MEMBER_SUSPECT &&
+		    member->node.generation == life->generation &&
+		    !cluster_is_end_proven(cluster, life))
+			backups[count++] = &member->node;
+	}
+	return count;
+}
+
+uint32_t cluster_count_uncopied(const struct cluster *cluster, uint64_t id)
+{
+	const struct partition_map *map = gossip_map(cluster->gossip);
+	const struct node *backups[BACKUP_COUNT_MAX];
+	uint32_t count = 0;
+
+	for (uint32_t p = 0; p < map->partition_count; p++)
+		count += partition_map_owner(map, p) == id &&
+			 cluster_find_backups(cluster, p, backups) == 0;
+	return count;
+}
+
+void cluster_set_keeping(struct cluster *cluster, bool is_keeping)
+{
+	cluster->copies.is_keeping = is_keeping;
+}
+
+/* ---- processes that have ended ---- */
+
+void cluster_prove_end(struct cluster *cluster, const struct node_life *life)
+{
+	char name[NODE_NAME_SIZE];
+
+	cluster->copies.ended[cluster->copies.ended_count++ % CLUSTER_ENDED_MAX] = *life;
+	log_info(cluster->options.log, "copies", "the process of a member has ended", "node=%s",
+		 membership_name(cluster_members(cluster), life->id, name));
+	tell_listener(cluster, life->id, NULL);
+}
+
+bool cluster_is_end_proven(const struct cluster *cluster, const struct node_life *life)
+{
+	for (uint32_t i = 0; i < CLUSTER_ENDED_MAX && i < cluster->copies.ended_count; i++) {
+		if (node_life_equals(&cluster->copies.ended[i], life))
+			return true;
+	}
+	return false;
+}
+
+/* ---- partitions that are to be taken without their data ---- */
+
+bool cluster_needs_vote(const struct cluster *cluster, uint32_t partition)
+{
+	const struct partition_vote *vote = gossip_vote_of(cluster->gossip, partition);
+	uint32_t epoch = partition_map_epoch(gossip_map(cluster->gossip), partition);
+	uint32_t won = cluster->copies.won[partition];
+
+	if (won > epoch && won >= vote->promised)
+		return false;
+	return (vote->accepted.epoch > 0 && vote->accepted.epoch >= epoch) ||
+	       cluster_backups_wanted(cluster) > 0;
+}
+
+uint32_t cluster_epoch_seen(const struct cluster *cluster, uint32_t partition)
+{
+	uint32_t epoch = partition_map_epoch(gossip_map(cluster->gossip), partition);
+
+	return cluster->copies.won[partition] > epoch ? cluster->copies.won[partition] : epoch;
+}
+
+/* The operator's order holds as long as the partition has the same owner, and that one does not come back. */
+static bool is_forced(const struct cluster *cluster, uint32_t partition)
+{
+	const struct partition_map *map = gossip_map(cluster->gossip);
+	const struct member *owner;
+
+	if (cluster->copies.forced[partition] != partition_map_epoch(map, partition))
+		return false;
+	owner = membership_find(cluster_members(cluster), partition_map_owner(map, partition));
+	return cluster_is_lost_here(cluster, partition) || !owner ||
+	       member_state(owner) > MEMBER_DEAD ||
+	       (member_state(owner) == MEMBER_DEAD && owner->since_ms <= cluster->copies.forced_ms);
+}
+
+void cluster_force_vacancy(struct cluster *cluster, uint32_t partition)
+{
+	if (cluster->copies.forced_ms != cluster_now(cluster)) {
+		for (uint32_t p = 0; p < cluster->config.partition_count; p++) {
+			if (!is_forced(cluster, p))
+				cluster->copies.forced[p] = 0;
+		}
+	}
+	cluster->copies.forced[partition] =
+		partition_map_epoch(gossip_map(cluster->gossip), partition);
+	cluster->copies.forced_ms = cluster_now(cluster);
+}
+
+enum cluster_vacancy cluster_vacancy(const struct cluster *cluster, uint32_t partition)
+{
+	struct partition_set moving;
+
+	if (!fence_is_open(&cluster->fence) || cluster->is_excluded)
+		return CLUSTER_NO_VACANCY;
+	if (is_forced(cluster, partition))
+		return CLUSTER_VACANCY_FORCED;
+	if (!cluster_is_lost_here(cluster, partition) || !cluster_needs_vote(cluster, partition) ||
+	    cluster_is_overlapped(cluster))
+		return CLUSTER_NO_VACANCY;
+	if (partition_set_has(&cluster->insisted, partition))
+		return CLUSTER_VACANCY_FORCED;
+	cluster_collect_moving(cluster, &moving);
+	return partition_set_has(&moving, partition) || cluster_find_bringer(cluster, partition)
+		       ? CLUSTER_NO_VACANCY
+		       : CLUSTER_VACANCY_OWN;
+}
+
+void cluster_fill_vacancy(struct cluster *cluster, uint32_t partition, uint32_t epoch)
+{
+	cluster->copies.won[partition] = epoch;
+	if (cluster->copies.forced[partition] ==
+	    partition_map_epoch(gossip_map(cluster->gossip), partition))
+		cluster_take_empty(cluster, partition);
+}

@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The cluster's part in keeping copies: how many are wanted, the way of votes, and processes that have ended. */
+#ifndef CONTROLPLANE_CLUSTER_CLUSTER_COPIES_H
+#define CONTROLPLANE_CLUSTER_CLUSTER_COPIES_H
+
+#include "controlplane/cluster/cluster.h"
+
+/* --- The setting --- */
+
+/* Backups that each partition should have: the operator's last order, else the most that a member is configured for. 0 while a member
+ * runs a release without copies.
+ */
+uint32_t cluster_backups_wanted(const struct cluster *cluster);
+
+/* The operator's order; as the others in cluster.h. */
+int cluster_set_copies(struct cluster *cluster, int64_t copies, char *error);
+
+/* --- Votes and notes --- */
+
+struct cluster_listener {
+	void *context;
+	/* Answers and notes of member 'id'; NULL: its process has ended. Must not call the cluster, except to look. */
+	void (*heard)(void *context, uint64_t id, const struct vote_packet *packet);
+};
+
+void cluster_listen(struct cluster *cluster, struct cluster_listener listener);
+
+/* Sends questions, or notes, to a member. They may get lost. */
+void cluster_tell_votes(struct cluster *cluster, uint64_t id, const struct vote_packet *packet);
+
+/* This node's own vote: as gossip_vote(). */
+bool cluster_vote(struct cluster *cluster, const struct vote_question *question,
+		  struct vote_answer *answer);
+
+/* The backups that are in step with the partition's owner and thought alive, by this node's last vote. Returns how many. */
+uint32_t cluster_find_backups(const struct cluster *cluster, uint32_t partition,
+			      const struct node *backups[BACKUP_COUNT_MAX]);
+
+/* Partitions of member 'id' that have no such backup. */
+uint32_t cluster_count_uncopied(const struct cluster *cluster, uint64_t id);
+
+/* While this node has copies of other nodes' partitions it does not leave. */
+void cluster_set_keeping(struct cluster *cluster, bool is_keeping);
+
+/* --- Processes that have ended --- */
+
+/* The kernel of that life's host has said that its process is gone. */
+void cluster_prove_end(struct cluster *cluster, const struct node_life *life);
+bool cluster_is_end_proven(const struct cluster *cluster, const struct node_life *life);
+
+/* --- Partitions that are to be taken without their data ---
+ *
+ * Where backups may exist, the members vote first. So no backup takes the partition at the same time.
+ */
+
+enum cluster_vacancy {
+	CLUSTER_NO_VACANCY,
+	CLUSTER_VACANCY_OWN,    /* an earlier life of this node owned it */
+	CLUSTER_VACANCY_FORCED, /* the operator gives up what dead members have of it */
+};
+
+/* Whether this node waits for such a vote. */
+enum cluster_vacancy cluster_vacancy(const struct cluster *cluster, uint32_t partition);
+
+/* This node has won it, in 'epoch'. */
+void cluster_fill_vacancy(struct cluster *cluster, uint32_t partition, uint32_t epoch);
+
+#endif

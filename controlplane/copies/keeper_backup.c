@@ -1,0 +1,317 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A partition's backup: takes the copy, watches the owner, and claims the partition when that has gone. */
+#include <string.h>
+
+#include "controlplane/copies/keeper_state.h"
+#include "storage/item.h"
+
+/* Between two times that the owner is told of the copy. */
+#define HOLDING_MS 1000u
+/* An owner whose end is proven must have been silent for longer than one that lives ever is. */
+#define ENDED_MS 200u
+/* The second backup lets the first one claim. */
+#define SECOND_MS 300u
+/* A copy needs so much more room than its items, a share of them. */
+#define SPARE_SHARE 4u
+
+static void decline(struct keeper *keeper, uint64_t to, const struct copy_note *offer,
+		    enum copy_reason reason)
+{
+	keeper_tell(keeper, to,
+		    &(struct copy_note){ .kind = COPY_NOTE_DECLINE,
+					 .partition = offer->partition,
+					 .copy = offer->copy,
+					 .reason = reason });
+}
+
+static void drop(struct keeper *keeper, struct kept *kept)
+{
+	kept->entry = (struct partition_entry){ 0 };
+	keeper_move(keeper, kept, KEEPER_DROPPING);
+	keeper_command(keeper, kept, PARTITION_DROP)->slot_max = UINT32_MAX;
+}
+
+/* ---- offers ---- */
+
+/* The copy that is offered takes the place of the present one. */
+static void turn_to_offer(const struct keeper *keeper, struct backup_side *backup)
+{
+	const struct copy_note offer = backup->offer;
+	bool is_resumed = offer.kind == COPY_NOTE_RESUME;
+
+	*backup = (struct backup_side){
+		.peer = backup->offerer,
+		.number = offer.copy,
+		.first = { .epoch = offer.epoch, .change = is_resumed ? 0 : offer.change + 1 },
+		.version = backup->version,
+		.claim_at_ms = keeper->now_ms + KEEPER_CLAIM_MS,
+		.tell_at_ms = keeper->now_ms + HOLDING_MS,
+		.items_expected = offer.items,
+		.bytes_expected = offer.bytes,
+		.is_whole = is_resumed,
+	};
+}
+
+static void follow(struct keeper *keeper, struct kept *kept, enum partition_command_kind kind)
+{
+	struct partition_command *command = keeper_command(keeper, kept, kind);
+
+	command->copy = kept->backup.number;
+	command->token = kept->backup.peer.token_in;
+	command->ipv4 = kept->backup.peer.ipv4;
+	keeper_move(keeper, kept, KEEPER_FOLLOWING);
+}
+
+static enum copy_reason judge_invitation(const struct keeper *keeper, const struct copy_note *offer)
+{
+	uint64_t room = keeper->options.host.room(keeper->options.host.context);
+	uint64_t size = offer->bytes + offer->items * ITEM_HEADER_SIZE;
+
+	if (offer->kind != COPY_NOTE_INVITE || !keeper->is_able ||
+	    cluster_phase(keeper->options.cluster) != CLUSTER_MEMBER ||
+	    offer->epoch < partition_map_epoch(keeper->map, offer->partition))
+		return COPY_REASON_BUSY;
+	return room != 0 && room < size + size / SPARE_SHARE ? COPY_REASON_NO_MEMORY
+							     : COPY_REASON_NONE;
+}
+
+void backup_take_offer(struct keeper *keeper, struct kept *kept)
+{
+	struct backup_side *backup = &kept->backup;
+	enum copy_reason reason = judge_invitation(keeper, &backup->offer);
+
+	if (reason != COPY_REASON_NONE) {
+		kept->lacks_memory |= reason == COPY_REASON_NO_MEMORY;
+		decline(keeper, backup->offerer.life.id, &backup->offer, reason);
+		backup->offer.kind = 0;
+		return;
+	}
+	/* so that this node does not take the partition for its own, lost one */
+	kept->news = (struct partition_owner){ kept->partition, backup->offer.epoch,
+					       backup->offerer.life.id };
+	kept->entry = (struct partition_entry){ 0 };
+	turn_to_offer(keeper, backup);
+	follow(keeper, kept, PARTITION_BEGIN_COPY);
+}
+
+/* Whether a later owner than the present one has won with an entry that names this node, and wants to go on with its copy. */
+static bool is_asked_to_resume(const struct kept *kept)
+{
+	const struct backup_side *backup = &kept->backup;
+
+	return backup->offer.kind == COPY_NOTE_RESUME &&
+	       backup->offer.epoch > backup->first.epoch &&
+	       backup->offer.epoch == kept->entry.epoch &&
+	       node_life_equals(&kept->entry.owner, &backup->offerer.life);
+}
+
+/* Two backups may differ in writes that were not acknowledged. Then this one keeps its data until it is voted out. */
+static void resume(struct keeper *keeper, struct kept *kept)
+{
+	const struct copy_note offer = kept->backup.offer;
+
+	turn_to_offer(keeper, &kept->backup);
+	if (offer.version == kept->backup.version)
+		follow(keeper, kept, PARTITION_RESUME_COPY);
+	else
+		decline(keeper, kept->backup.peer.life.id, &offer, COPY_REASON_NONE);
+}
+
+/* ---- watching the owner ---- */
+
+static uint64_t answered_ms(const struct keeper *keeper, const struct kept *kept)
+{
+	return dataplane_copy_answered_ms(keeper->options.dataplane, kept->partition);
+}
+
+static bool is_owner_silent(const struct keeper *keeper, const struct kept *kept)
+{
+	uint64_t quiet_ms = RTE_MAX(answered_ms(keeper, kept), kept->since_ms);
+
+	if (keeper_has_ended(keeper, &kept->backup.peer))
+		return keeper->now_ms >= quiet_ms + ENDED_MS;
+	return keeper->now_ms >= RTE_MAX(quiet_ms, keeper->awake_ms) + KEEPER_CLAIM_MS &&
+	       !(gossip_self(keeper->gossip)->health.troubles & NODE_TROUBLE_PORT_DOWN);
+}
+
+static void step_following(struct keeper *keeper, struct kept *kept)
+{
+	keeper->heard_ms = RTE_MAX(keeper->heard_ms, answered_ms(keeper, kept));
+	if (kept->backup.is_released || is_asked_to_resume(kept))
+		keeper_command(keeper, kept, PARTITION_STOP_COPY);
+	else if (is_owner_silent(keeper, kept))
+		keeper_command(keeper, kept, PARTITION_CLOSE_COPY);
+}
+
+/* The worker acknowledges nothing more. It may have done so until a moment ago, so the lease is counted anew. */
+static void close_copy(struct keeper *keeper, struct kept *kept)
+{
+	struct backup_side *backup = &kept->backup;
+
+	backup->is_whole |= kept->command.is_done;
+	backup->version = kept->command.stats.version_last;
+	backup->claim_at_ms = answered_ms(keeper, kept) + KEEPER_CLAIM_MS;
+	keeper_move(keeper, kept, KEEPER_CLOSED);
+}
+
+/* ---- claims ---- */
+
+static bool may_claim(const struct keeper *keeper, const struct kept *kept)
+{
+	const struct backup_side *backup = &kept->backup;
+
+	if (backup->is_released)
+		return true;
+	if (kept->entry.backups[1].id == keeper->self.id &&
+	    keeper->now_ms < kept->since_ms + SECOND_MS)
+		return false;
+	return keeper->now_ms >= backup->claim_at_ms || keeper_has_ended(keeper, &backup->peer);
+}
+
+/* Whether a life that has all of the partition should stay in step after this node's claim. */
+static bool may_stay(const struct keeper *keeper, const struct kept *kept,
+		     const struct node_life *life)
+{
+	const struct backup_side *backup = &kept->backup;
+	const struct member *member = keeper_find(keeper, life);
+
+	return member && member_state(member) != MEMBER_DEAD && life->id != keeper->self.id &&
+	       !cluster_is_end_proven(keeper->options.cluster, life) &&
+	       (life->id != backup->peer.life.id || backup->is_released || backup->is_releasing);
+}
+
+static void claim(struct keeper *keeper, struct kept *kept)
+{
+	uint32_t seen = gossip_vote_of(keeper->gossip, kept->partition)->promised;
+	struct node_life backups[BACKUP_COUNT_MAX] = { 0 };
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i <= BACKUP_COUNT_MAX && count < BACKUP_COUNT_MAX; i++) {
+		const struct node_life *life = partition_entry_life(&kept->entry, i);
+
+		if (may_stay(keeper, kept, life))
+			backups[count++] = *life;
+	}
+	keeper_move(keeper, kept, KEEPER_CLAIMING);
+	ballot_claim(&kept->ballot, keeper->now_ms, kept->partition, &kept->entry, &keeper->self,
+		     RTE_MAX(seen, kept->entry.epoch));
+	ballot_amend(&kept->ballot, keeper->now_ms, backups);
+	kept->has_ballot = true;
+}
+
+static void step_closed(struct keeper *keeper, struct kept *kept)
+{
+	if (!kept->backup.is_whole || kept->entry.epoch == 0)
+		drop(keeper, kept);
+	else if (is_asked_to_resume(kept))
+		resume(keeper, kept);
+	else if (may_claim(keeper, kept))
+		claim(keeper, kept);
+}
+
+static void leave_out_silent(const struct keeper *keeper, struct kept *kept)
+{
+	struct node_life backups[BACKUP_COUNT_MAX] = { 0 };
+
+	for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++) {
+		if (!keeper_misses_backup(keeper, kept, i) &&
+		    may_stay(keeper, kept, &kept->ballot.entry.backups[i]))
+			backups[i] = kept->ballot.entry.backups[i];
+	}
+	if (memcmp(backups, kept->ballot.entry.backups, sizeof(backups)) != 0)
+		ballot_amend(&kept->ballot, keeper->now_ms, backups);
+}
+
+static void step_claiming(struct keeper *keeper, struct kept *kept)
+{
+	if (kept->ballot.state == BALLOT_LOST)
+		drop(keeper, kept);
+	else if (is_asked_to_resume(kept))
+		keeper_move(keeper, kept, KEEPER_CLOSED);
+	else if (kept->ballot.state == BALLOT_DECIDED)
+		owner_promote(keeper, kept);
+	else
+		leave_out_silent(keeper, kept);
+}
+
+/* ---- steps ---- */
+
+/* No entry that names a backup is decided without its vote. So a later epoch that it has not voted for does without it. */
+static bool is_left_out(const struct keeper *keeper, const struct kept *kept)
+{
+	return partition_map_epoch(keeper->map, kept->partition) >
+	       RTE_MAX(kept->entry.epoch, kept->backup.first.epoch);
+}
+
+static void remind_peer(struct keeper *keeper, struct kept *kept)
+{
+	struct backup_side *backup = &kept->backup;
+
+	if (backup->is_releasing && !kept_is(kept, KEEPER_CLOSED))
+		return;
+	if (keeper_is_due(keeper, &backup->tell_at_ms,
+			  backup->is_releasing ? KEEPER_REPEAT_MS : HOLDING_MS) &&
+	    keeper_find(keeper, &backup->peer.life))
+		keeper_say(keeper, backup->peer.life.id,
+			   backup->is_releasing ? COPY_NOTE_RELEASE : COPY_NOTE_HOLDING, kept,
+			   backup->number);
+}
+
+void backup_step(struct keeper *keeper, struct kept *kept)
+{
+	const struct partition_entry *own = &gossip_vote_of(keeper->gossip, kept->partition)->own;
+
+	if (partition_entry_compare(own, &kept->backup.first) >= 0 &&
+	    partition_entry_compare(own, &kept->entry) > 0)
+		kept->entry = *own;
+	if (kept->backup.is_dismissed || is_left_out(keeper, kept)) {
+		drop(keeper, kept);
+		return;
+	}
+	remind_peer(keeper, kept);
+	if (kept_is(kept, KEEPER_FOLLOWING))
+		step_following(keeper, kept);
+	else if (kept_is(kept, KEEPER_CLOSED))
+		step_closed(keeper, kept);
+	else
+		step_claiming(keeper, kept);
+}
+
+void backup_done(struct keeper *keeper, struct kept *kept)
+{
+	const struct partition_command *command = &kept->command;
+
+	if (command->kind == PARTITION_DROP)
+		keeper_move(keeper, kept, KEEPER_IDLE);
+	else if (command->kind == PARTITION_STOP_COPY || command->kind == PARTITION_CLOSE_COPY)
+		close_copy(keeper, kept);
+	else if (command->is_ok)
+		keeper_say(keeper, kept->backup.peer.life.id, COPY_NOTE_READY, kept,
+			   kept->backup.number);
+	else
+		keeper_move(keeper, kept,
+			    command->kind == PARTITION_RESUME_COPY ? KEEPER_CLOSED : KEEPER_IDLE);
+}
+
+void backup_hear(struct keeper *keeper, struct kept *kept, uint64_t from,
+		 const struct copy_note *note)
+{
+	struct backup_side *backup = &kept->backup;
+	bool is_present = note->copy == backup->number && from == backup->peer.life.id &&
+			  keeper_find(keeper, &backup->peer.life);
+
+	if (note->kind == COPY_NOTE_DISMISS) {
+		backup->is_dismissed |= is_present;
+		if (note->copy == backup->offer.copy)
+			backup->offer.kind = 0;
+	} else if (note->kind == COPY_NOTE_RELEASE) {
+		backup->is_released |= is_present;
+	} else if (!is_present) {
+		backup->offer = *note;
+		backup->offerer = keeper_peer_of(keeper, from);
+	} else if (!kept_is(kept, KEEPER_FOLLOWING)) {
+		decline(keeper, from, note, COPY_REASON_BUSY);
+	} else if (kept->command_state == COMMAND_NONE) {
+		keeper_say(keeper, from, COPY_NOTE_READY, kept, backup->number);
+	}
+}

@@ -1,0 +1,289 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A partition's owner: has the members vote on its backups, begins to serve after a claim, and hands over. */
+#include <string.h>
+
+#include "controlplane/copies/keeper_state.h"
+
+/* A target that has not asked for so long wants the partition no more. */
+#define TARGET_MS 1000u
+/* Between two attempts to hand over. */
+#define HAND_OVER_PAUSE_MS 1000u
+
+void owner_begin(struct keeper *keeper, struct kept *kept)
+{
+	uint32_t epoch = partition_map_epoch(keeper->map, kept->partition);
+
+	if (kept->entry.epoch != epoch)
+		kept->entry = (struct partition_entry){ .epoch = epoch, .owner = keeper->self };
+	kept->owner = (struct owner_side){ 0 };
+	keeper_move(keeper, kept, KEEPER_OWNING);
+}
+
+void owner_promote(struct keeper *keeper, struct kept *kept)
+{
+	kept->entry = kept->ballot.entry;
+	kept->owner = (struct owner_side){ 0 };
+	keeper_move(keeper, kept, KEEPER_PROMOTING);
+	for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++) {
+		struct keeper_peer peer = keeper_peer_of(keeper, kept->entry.backups[i].id);
+
+		peer.life = kept->entry.backups[i];
+		if (peer.life.id != 0)
+			sending_begin(keeper, kept, peer)->is_named = true;
+	}
+}
+
+/* ---- the map ---- */
+
+/* Gossip would tell the others, too; but requests wait for it. */
+static void enter_map(struct keeper *keeper, const struct kept *kept)
+{
+	const struct partition_owner owner = { kept->partition, kept->entry.epoch,
+					       keeper->self.id };
+	const struct copy_note note = { .kind = COPY_NOTE_SERVING,
+					.partition = kept->partition,
+					.epoch = owner.epoch,
+					.copy = 1 };
+
+	if (owner.epoch <= partition_map_epoch(keeper->map, kept->partition))
+		return;
+	cluster_learn(keeper->options.cluster, &owner);
+	keeper->are_routes_old = true;
+	for (uint32_t i = 1; i < membership_index_end(keeper->members); i++) {
+		const struct member *member = membership_at(keeper->members, i);
+
+		if (member && member_state(member) <= MEMBER_SUSPECT)
+			keeper_tell(keeper, member->node.id, &note);
+	}
+}
+
+static bool is_deposed(const struct keeper *keeper, const struct kept *kept)
+{
+	return (kept->has_ballot && kept->ballot.state == BALLOT_LOST) ||
+	       (partition_map_owner(keeper->map, kept->partition) != keeper->self.id &&
+		partition_map_epoch(keeper->map, kept->partition) >= kept->entry.epoch);
+}
+
+static void stop_serving(const struct keeper *keeper, const struct kept *kept)
+{
+	cluster_hold(keeper->options.cluster, kept->partition, false);
+	cluster_publish(keeper->options.cluster);
+}
+
+/* ---- votes ---- */
+
+/* Only a decision frees the owner of a backup that it has proposed. */
+static void follow_ballot(struct keeper *keeper, struct kept *kept)
+{
+	for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++) {
+		if (keeper_misses_backup(keeper, kept, i))
+			sending_fail(keeper, kept,
+				     sending_find(kept, kept->ballot.entry.backups[i].id),
+				     "the node does not vote");
+	}
+	if (!kept->has_ballot || kept->ballot.state != BALLOT_DECIDED)
+		return;
+	kept->entry = kept->ballot.entry;
+	for (uint32_t slot = 0; slot < COPY_SLOTS; slot++) {
+		struct sent_copy *copy = &kept->owner.copies[slot];
+
+		if (copy->is_named && !partition_entry_names(&kept->entry, &copy->peer.life)) {
+			copy->is_named = false;
+			copy->is_given_up = true;
+		}
+	}
+	if (!kept_is(kept, KEEPER_OWNING))
+		return;
+	enter_map(keeper, kept);
+	if (kept->ballot.outbid + kept->ballot.outdated > 0 &&
+	    keeper_is_due(keeper, &kept->owner.renew_at_ms, KEEPER_CLAIM_MS))
+		ballot_renew(&kept->ballot, keeper->now_ms);
+}
+
+static void propose(struct keeper *keeper, struct kept *kept)
+{
+	const struct partition_entry *last = kept->has_ballot ? &kept->ballot.entry : &kept->entry;
+	struct partition_entry next = { .owner = keeper->self };
+
+	placing_select(keeper, kept, next.backups);
+	for (uint32_t slot = 0; slot < COPY_SLOTS; slot++) {
+		struct sent_copy *copy = &kept->owner.copies[slot];
+
+		if (copy->state != SENT_NEEDED || copy->is_named)
+			continue;
+		copy->is_named = partition_entry_names(&next, &copy->peer.life);
+		copy->is_given_up = !copy->is_named;
+	}
+	if (memcmp(next.backups, last->backups, sizeof(next.backups)) == 0)
+		return;
+	if (kept->has_ballot)
+		ballot_amend(&kept->ballot, keeper->now_ms, next.backups);
+	else
+		ballot_change(&kept->ballot, keeper->now_ms, kept->partition, &kept->entry,
+			      next.backups);
+	kept->has_ballot = true;
+}
+
+/* ---- steps ---- */
+
+static void watch_copies(struct keeper *keeper, struct kept *kept)
+{
+	struct owner_side *owner = &kept->owner;
+
+	if (keeper->now_ms >= owner->target_until_ms)
+		owner->target = 0;
+	for (struct sent_copy *copy = owner->copies; copy < owner->copies + COPY_SLOTS; copy++) {
+		if (copy->state == SENT_NONE)
+			continue;
+		sending_watch(keeper, kept, copy);
+		if (copy->is_for_move && !copy->is_named && copy->peer.life.id != owner->target)
+			copy->is_given_up = true;
+	}
+}
+
+/* Whether the members have decided on exactly the copies that replies wait for. */
+static bool is_steady(const struct kept *kept)
+{
+	for (uint32_t slot = 0; slot < COPY_SLOTS; slot++) {
+		const struct sent_copy *copy = &kept->owner.copies[slot];
+
+		if (copy->state != SENT_NONE && (copy->state != SENT_NEEDED || copy->is_given_up))
+			return false;
+	}
+	return kept_is_decided(kept);
+}
+
+static void hand_over(struct keeper *keeper, struct kept *kept, const struct sent_copy *target)
+{
+	if (!keeper_is_due(keeper, &kept->owner.hand_over_at_ms, HAND_OVER_PAUSE_MS) ||
+	    dataplane_set_access(keeper->options.dataplane, kept->partition,
+				 PARTITION_ALL_FENCED) != 0)
+		return;
+	kept->is_parking = true;
+	keeper_command(keeper, kept, PARTITION_COPY_DRAIN)->slot =
+		(uint32_t)(target - kept->owner.copies);
+}
+
+static void step_steady(struct keeper *keeper, struct kept *kept)
+{
+	const struct sent_copy *target = sending_find(kept, kept->owner.target);
+
+	if (kept_is(kept, KEEPER_PROMOTING))
+		keeper_command(keeper, kept, PARTITION_FINALIZE)->epoch = kept->entry.epoch;
+	else if (keeper->backups_wanted == 0)
+		keeper_move(keeper, kept, KEEPER_IDLE);
+	else if (keeper->is_able && target)
+		hand_over(keeper, kept, target);
+	else if (keeper->is_able)
+		placing_invite(keeper, kept);
+}
+
+void owner_step(struct keeper *keeper, struct kept *kept)
+{
+	follow_ballot(keeper, kept);
+	if (is_deposed(keeper, kept)) {
+		kept->has_ballot = false;
+		stop_serving(keeper, kept);
+		keeper_command(keeper, kept, PARTITION_DEMOTE);
+		return;
+	}
+	watch_copies(keeper, kept);
+	propose(keeper, kept);
+	for (uint32_t slot = 0; slot < COPY_SLOTS; slot++) {
+		if (sending_command(keeper, kept, &kept->owner.copies[slot]))
+			return;
+	}
+	if (is_steady(kept))
+		step_steady(keeper, kept);
+}
+
+/* ---- commands that are done ---- */
+
+/* This node still has all that was acknowledged. If nobody goes on with it or votes it out, it claims the partition again. */
+static void step_down(struct keeper *keeper, struct kept *kept, const struct sent_copy *successor)
+{
+	kept->backup = (struct backup_side){
+		.first = kept->entry,
+		.version = kept->command.stats.version_last,
+		.claim_at_ms = keeper->now_ms + KEEPER_LEASE_MS,
+		.is_whole = true,
+	};
+	if (successor) {
+		kept->backup.peer = successor->peer;
+		kept->backup.number = successor->number;
+		kept->backup.is_releasing = true;
+		keeper->counters.handovers++;
+	}
+	kept->owner = (struct owner_side){ 0 };
+	keeper_move(keeper, kept, KEEPER_CLOSED);
+}
+
+static void serve(struct keeper *keeper, struct kept *kept)
+{
+	const struct backup_side *was = &kept->backup;
+	char name[NODE_NAME_SIZE];
+
+	keeper_move(keeper, kept, KEEPER_OWNING);
+	enter_map(keeper, kept);
+	cluster_hold(keeper->options.cluster, kept->partition, true);
+	keeper->counters.failovers += !was->is_released;
+	log_info(keeper->options.log, "copies",
+		 was->is_released ? "a partition was taken over"
+				  : "took over a partition whose owner has failed",
+		 "partition=%u from=%s epoch=%u items=%" PRIu64, kept->partition,
+		 membership_name(keeper->members, was->peer.life.id, name), kept->entry.epoch,
+		 kept->command.stats.items);
+}
+
+void owner_done(struct keeper *keeper, struct kept *kept)
+{
+	switch (kept->command.kind) {
+	case PARTITION_FINALIZE:
+		serve(keeper, kept);
+		break;
+	case PARTITION_COPY_DRAIN:
+		if (!kept->command.is_ok)
+			break;
+		stop_serving(keeper, kept);
+		step_down(keeper, kept, &kept->owner.copies[kept->command.slot]);
+		break;
+	case PARTITION_DEMOTE:
+		step_down(keeper, kept, NULL);
+		break;
+	default:
+		sending_done(keeper, kept);
+		break;
+	}
+}
+
+/* ---- notes ---- */
+
+/* Right after a hand-over the other backups hear from the new owner. */
+static void answer_holder(struct keeper *keeper, struct kept *kept, uint64_t from, uint64_t number)
+{
+	const struct sent_copy *copy = sending_find(kept, from);
+
+	if (kept_is(kept, KEEPER_PROMOTING) || (copy && (copy->number == number || copy->is_named)))
+		return;
+	if (partition_set_has(cluster_held(keeper->options.cluster), kept->partition))
+		keeper_say(keeper, from, COPY_NOTE_DISMISS, kept, number);
+	else if (!kept_is(kept, KEEPER_OWNING) &&
+		 keeper->now_ms >= kept->since_ms + KEEPER_CLAIM_MS)
+		keeper_say(keeper, from, COPY_NOTE_RELEASE, kept, number);
+}
+
+void owner_hear(struct keeper *keeper, struct kept *kept, uint64_t from,
+		const struct copy_note *note)
+{
+	struct owner_side *owner = &kept->owner;
+
+	if (note->kind == COPY_NOTE_HOLDING) {
+		answer_holder(keeper, kept, from, note->copy);
+	} else if (kept_is(kept, KEEPER_OWNING) && (owner->target == 0 || owner->target == from)) {
+		if (owner->target == 0)
+			owner->invite_at_ms = 0;
+		owner->target = from;
+		owner->target_until_ms =
+			note->kind == COPY_NOTE_WANT ? keeper->now_ms + TARGET_MS : 0;
+	}
+}

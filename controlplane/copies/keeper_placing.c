@@ -1,0 +1,171 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Which copies an owner keeps, and where it begins the next one. A backup goes only when its successor is in step. */
+#include <string.h>
+
+#include "controlplane/copies/keeper_state.h"
+
+/* Backups move to better places only when the members have not changed for so long. */
+#define CALM_MS 5000u
+/* A member that leaves is let go without a successor after so many attempts to find one. */
+#define SUCCESSOR_FAILURES_MAX 6u
+/* Failures are forgotten so long after the last pause that they caused. */
+#define FORGET_MS 60000u
+
+/* Who has the partition. */
+struct holders {
+	uint32_t count;
+	struct backup_candidate items[1 + COPY_SLOTS];
+};
+
+static void add_holder(const struct keeper *keeper, struct holders *holders, uint64_t id)
+{
+	const struct member *member = membership_find(keeper->members, id);
+
+	holders->items[holders->count++] =
+		(struct backup_candidate){ .id = id, .zone = member ? member->node.zone : 0 };
+}
+
+/* 0: there is nobody. */
+static uint64_t choose(const struct keeper *keeper, const struct kept *kept,
+		       const struct holders *holders, uint32_t turn)
+{
+	const struct backup_question question = { kept->partition,         keeper->candidates,
+						  keeper->candidate_count, holders->items,
+						  holders->count,          turn };
+	const struct backup_candidate *chosen = backup_choose(&question);
+
+	return chosen ? chosen->id : 0;
+}
+
+static void find_best(const struct keeper *keeper, struct kept *kept)
+{
+	struct owner_side *owner = &kept->owner;
+	struct holders holders = { 0 };
+
+	if (owner->best_stamp == keeper->candidates_stamp)
+		return;
+	owner->best_stamp = keeper->candidates_stamp;
+	owner->failures = 0;
+	owner->invite_at_ms = 0;
+	add_holder(keeper, &holders, keeper->self.id);
+	for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++) {
+		owner->best[i] = i < keeper->backups_wanted ? choose(keeper, kept, &holders, 0) : 0;
+		add_holder(keeper, &holders, owner->best[i]);
+	}
+}
+
+static bool is_leaving(const struct keeper *keeper, const struct sent_copy *copy)
+{
+	const struct member *member = keeper_find(keeper, &copy->peer.life);
+
+	return !member || member->node.state != NODE_ACTIVE;
+}
+
+static bool is_usable(const struct sent_copy *copy)
+{
+	return !copy->is_given_up && (copy->state == SENT_NEEDED || copy->is_named);
+}
+
+/* The member for a copy that is missing; 0: none is, or there is nobody. */
+static uint64_t find_missing(const struct keeper *keeper, const struct kept *kept)
+{
+	struct holders holders = { 0 };
+
+	add_holder(keeper, &holders, keeper->self.id);
+	for (uint32_t slot = 0; slot < COPY_SLOTS; slot++) {
+		const struct sent_copy *copy = &kept->owner.copies[slot];
+
+		if (is_usable(copy) && !is_leaving(keeper, copy))
+			add_holder(keeper, &holders, copy->peer.life.id);
+	}
+	return holders.count > keeper->backups_wanted
+		       ? 0
+		       : choose(keeper, kept, &holders, kept->owner.failures / 2);
+}
+
+/* The higher ones stay. */
+enum rank {
+	RANK_NONE,
+	RANK_LEAVING,
+	RANK_NEW,
+	RANK_NAMED,
+	RANK_BEST,
+	RANK_TARGET,
+};
+
+static enum rank rank_of(const struct keeper *keeper, const struct kept *kept,
+			 const struct sent_copy *copy)
+{
+	const struct owner_side *owner = &kept->owner;
+
+	if (!is_usable(copy))
+		return RANK_NONE;
+	if (is_leaving(keeper, copy))
+		return owner->failures < SUCCESSOR_FAILURES_MAX && find_missing(keeper, kept)
+			       ? RANK_LEAVING
+			       : RANK_NONE;
+	if (copy->peer.life.id == owner->target)
+		return RANK_TARGET;
+	for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++) {
+		if (copy->peer.life.id == owner->best[i])
+			return RANK_BEST;
+	}
+	return copy->is_named ? RANK_NAMED : RANK_NEW;
+}
+
+void placing_select(struct keeper *keeper, struct kept *kept,
+		    struct node_life backups[BACKUP_COUNT_MAX])
+{
+	enum rank ranks[COPY_SLOTS];
+	uint32_t count = 0;
+
+	find_best(keeper, kept);
+	memset(backups, 0, BACKUP_COUNT_MAX * sizeof(*backups));
+	for (uint32_t slot = 0; slot < COPY_SLOTS; slot++)
+		ranks[slot] = rank_of(keeper, kept, &kept->owner.copies[slot]);
+	for (uint32_t slot = 0; slot < COPY_SLOTS; slot++) {
+		uint32_t better = 0;
+
+		for (uint32_t other = 0; other < COPY_SLOTS; other++)
+			better += ranks[other] > ranks[slot] ||
+				  (ranks[other] == ranks[slot] && other < slot);
+		if (ranks[slot] != RANK_NONE && better < keeper->backups_wanted)
+			backups[count++] = kept->owner.copies[slot].peer.life;
+	}
+}
+
+/* One at a time, and after all that is more urgent. */
+static uint64_t find_better(const struct keeper *keeper, struct kept *kept)
+{
+	if (keeper->sending_count > 0 ||
+	    keeper->now_ms < RTE_MAX(keeper->calm_ms, kept->since_ms) + CALM_MS)
+		return 0;
+	for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++) {
+		if (kept->owner.best[i] != 0 && !sending_find(kept, kept->owner.best[i]))
+			return kept->owner.best[i];
+	}
+	return 0;
+}
+
+void placing_invite(struct keeper *keeper, struct kept *kept)
+{
+	struct owner_side *owner = &kept->owner;
+	uint64_t id = owner->target;
+	struct sent_copy *copy;
+
+	if (keeper->now_ms < owner->invite_at_ms)
+		return;
+	if (keeper->now_ms > owner->invite_at_ms + FORGET_MS)
+		owner->failures = 0;
+	if (id == 0 && keeper->sending_count < keeper->options.sending_max)
+		id = find_missing(keeper, kept);
+	if (id == 0)
+		id = find_better(keeper, kept);
+	if (id == 0 || sending_find(kept, id))
+		return;
+	copy = sending_begin(keeper, kept, keeper_peer_of(keeper, id));
+	if (!copy)
+		return;
+	copy->is_for_move = id == owner->target;
+	keeper->sending_count++;
+}

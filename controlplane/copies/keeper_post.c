@@ -1,0 +1,139 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Questions and notes, gathered into few packets, and the answers to the questions. */
+#include <stdlib.h>
+
+#include "controlplane/copies/keeper_state.h"
+
+#define LETTERS_FIRST 16u
+/* More would overrun the sockets of the receivers. What finds no room is said again later. */
+#define LETTERS_MAX 2048u
+
+/* A packet for 'to' with room for one more question, or note; NULL: there is none. */
+static struct vote_packet *find_packet(struct keeper *keeper, uint64_t to, bool is_question)
+{
+	for (uint32_t i = keeper->letter_count; i-- > 0;) {
+		struct vote_packet *packet = &keeper->letters[i].packet;
+
+		if (keeper->letters[i].to != to || (packet->question_count > 0) != is_question)
+			continue;
+		if (packet->question_count + packet->note_count < VOTE_PACKET_MAX)
+			return packet;
+		break;
+	}
+	if (keeper->letter_count == keeper->letter_max) {
+		uint32_t max = keeper->letter_max ? 2 * keeper->letter_max : LETTERS_FIRST;
+		struct keeper_letter *letters =
+			max <= LETTERS_MAX ? realloc(keeper->letters, max * sizeof(*letters))
+					   : NULL;
+
+		if (!letters)
+			return NULL;
+		keeper->letters = letters;
+		keeper->letter_max = max;
+	}
+	keeper->letters[keeper->letter_count] = (struct keeper_letter){ .to = to };
+	return &keeper->letters[keeper->letter_count++].packet;
+}
+
+void keeper_tell(struct keeper *keeper, uint64_t to, const struct copy_note *note)
+{
+	struct vote_packet *packet = find_packet(keeper, to, false);
+
+	if (packet)
+		packet->notes[packet->note_count++] = *note;
+}
+
+void keeper_say(struct keeper *keeper, uint64_t to, enum copy_note_kind kind,
+		const struct kept *kept, uint64_t number)
+{
+	keeper_tell(
+		keeper, to,
+		&(struct copy_note){ .kind = kind, .partition = kept->partition, .copy = number });
+}
+
+void keeper_send_all(struct keeper *keeper)
+{
+	for (uint32_t i = 0; i < keeper->letter_count; i++)
+		cluster_tell_votes(keeper->options.cluster, keeper->letters[i].to,
+				   &keeper->letters[i].packet);
+	keeper->letter_count = 0;
+}
+
+/* ---- ballots ---- */
+
+static bool is_voter(const struct member *member)
+{
+	return member && member_state(member) <= MEMBER_DEAD;
+}
+
+static uint32_t count_voters(const struct keeper *keeper)
+{
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < membership_index_end(keeper->members); i++)
+		count += is_voter(membership_at(keeper->members, i));
+	return count;
+}
+
+static void ask_others(struct keeper *keeper, const struct ballot *ballot,
+		       const struct vote_question *question)
+{
+	for (uint32_t i = 1; i < membership_index_end(keeper->members); i++) {
+		const struct member *member = membership_at(keeper->members, i);
+		struct vote_packet *packet;
+
+		if (!is_voter(member) || ballot_has_answer_of(ballot, i) ||
+		    (ballot->state == BALLOT_DECIDED && member_state(member) == MEMBER_DEAD))
+			continue;
+		packet = find_packet(keeper, member->node.id, true);
+		if (packet)
+			packet->questions[packet->question_count++] = *question;
+	}
+}
+
+void keeper_ask(struct keeper *keeper, struct kept *kept)
+{
+	struct ballot *ballot = &kept->ballot;
+	struct vote_question question;
+	struct vote_answer answer;
+
+	ballot_tick(ballot, keeper->now_ms, keeper->lives);
+	if (!ballot_question(ballot, keeper->now_ms, &question) ||
+	    !keeper_is_due(keeper, &ballot->ask_at_ms,
+			   ballot->state == BALLOT_DECIDED ? BALLOT_TELL_MS : BALLOT_ASK_MS))
+		return;
+	ask_others(keeper, ballot, &question);
+	if (!ballot_has_answer_of(ballot, 0) &&
+	    cluster_vote(keeper->options.cluster, &question, &answer))
+		ballot_take(ballot, keeper->now_ms, 0, keeper->self.id, keeper->lives,
+			    count_voters(keeper), &answer);
+}
+
+void keeper_take_answers(struct keeper *keeper, uint64_t from, const struct vote_packet *packet)
+{
+	const struct member *sender = membership_find(keeper->members, from);
+	uint32_t voters = count_voters(keeper), index = 0;
+
+	if (!sender || packet->lives != membership_lives(keeper->members))
+		return;
+	while (membership_at(keeper->members, index) != sender)
+		index++;
+	for (uint32_t i = 0; i < packet->answer_count; i++) {
+		const struct vote_answer *answer = &packet->answers[i];
+
+		if (answer->partition < keeper->map->partition_count &&
+		    keeper->kept[answer->partition].has_ballot)
+			ballot_take(&keeper->kept[answer->partition].ballot, keeper->now_ms, index,
+				    from, packet->lives, voters, answer);
+	}
+}
+
+bool keeper_misses_backup(const struct keeper *keeper, const struct kept *kept, uint32_t i)
+{
+	const struct ballot *ballot = &kept->ballot;
+
+	return kept->has_ballot && ballot->state == BALLOT_ACCEPT &&
+	       ballot->entry.backups[i].id != 0 && !ballot->has_backup_agreed[i] &&
+	       2 * ballot->yes > count_voters(keeper) &&
+	       keeper->now_ms >= RTE_MAX(ballot->asked_ms, keeper->awake_ms) + KEEPER_LEASE_MS;
+}

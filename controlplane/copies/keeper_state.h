@@ -1,0 +1,246 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What a keeper is made of: for keeper.c and keeper_*.c. Others take keeper.h. */
+#ifndef CONTROLPLANE_COPIES_KEEPER_STATE_H
+#define CONTROLPLANE_COPIES_KEEPER_STATE_H
+
+#include <inttypes.h>
+#include <rte_common.h>
+
+#include "controlplane/cluster/ballot.h"
+#include "controlplane/cluster/cluster_copies.h"
+#include "controlplane/copies/backup_choice.h"
+#include "controlplane/copies/keeper.h"
+#include "controlplane/util/state_machine.h"
+#include "dataplane/dataplane.h"
+#include "dataplane/dataplane_copies.h"
+
+/* Between two times that the same note is sent. */
+#define KEEPER_REPEAT_MS 100u
+
+/* The process at the other end of a copy. */
+struct keeper_peer {
+	struct node_life life;
+	struct node_address control;
+	uint64_t token_in;
+	uint64_t token_out;
+	uint32_t ipv4;
+};
+
+enum sent_state {
+	SENT_NONE,
+	SENT_INVITED,
+	SENT_READY,
+	SENT_SENDING,
+	SENT_NEEDED, /* replies wait for it, and it has all that was answered before */
+};
+
+/* A copy that this node sends. */
+struct sent_copy {
+	enum sent_state state;
+	struct keeper_peer peer;
+	uint64_t number;
+	uint64_t since_ms; /* of the state */
+	uint64_t tell_at_ms;
+	bool is_named; /* by an entry that a majority has accepted, or may yet accept */
+	bool is_given_up;
+	bool is_for_move;
+};
+
+/* OWNING and PROMOTING. */
+struct owner_side {
+	struct sent_copy copies[COPY_SLOTS];
+	uint32_t failures; /* in a row */
+	uint64_t invite_at_ms;
+	uint64_t target;          /* the member that wants the partition ... */
+	uint64_t target_until_ms; /* ... unless it stops saying so */
+	uint64_t hand_over_at_ms;
+	uint64_t renew_at_ms;
+	uint64_t best[BACKUP_COUNT_MAX]; /* where its backups should be, ... */
+	uint64_t best_stamp;             /* ... by these candidates */
+};
+
+/* FOLLOWING, CLOSED and CLAIMING. */
+struct backup_side {
+	struct keeper_peer peer; /* the owner, or whom this node has handed over to */
+	uint64_t number;
+	struct partition_entry
+		first;    /* epoch and change of the first entry that may be about this copy */
+	uint64_t version; /* of the last write, once it is closed */
+	uint64_t claim_at_ms;
+	uint64_t tell_at_ms;
+	uint64_t items_expected;
+	uint64_t bytes_expected;
+	bool is_whole;
+	bool is_dismissed;
+	bool is_released;       /* by the peer */
+	bool is_releasing;      /* to the peer */
+	struct copy_note offer; /* an INVITE or RESUME that waits for its turn; kind 0 = none */
+	struct keeper_peer offerer;
+};
+
+/* VACATING, and IDLE before it. */
+struct vacancy_side {
+	struct partition_entry entry; /* the newest that is known */
+	uint64_t search;
+	bool has_nothing[1 + BACKUP_COUNT_MAX]; /* its owner and its backups have said so */
+	uint64_t ask_at_ms;
+};
+
+enum command_state {
+	COMMAND_NONE,
+	COMMAND_WAITING, /* until all workers go by the routes of its time */
+	COMMAND_SUBMITTED,
+};
+
+/* One partition. It has at most one command and one ballot at a time. */
+struct kept {
+	uint32_t partition;
+	struct state_machine machine; /* enum keeper_role */
+	uint64_t since_ms;            /* of the role */
+	struct partition_entry entry; /* the newest that this node may build on; epoch 0 = none */
+	struct partition_owner news;  /* heard, and not yet in the map; epoch 0 = none */
+
+	enum command_state command_state;
+	uint64_t command_ms;
+	uint64_t barrier;
+	struct partition_command command;
+
+	bool has_ballot;
+	struct ballot ballot;
+
+	bool is_parking; /* requests wait here for the next owner */
+	bool is_wanted;
+	bool lacks_memory;
+	uint64_t want_at_ms;
+
+	struct owner_side owner;
+	struct backup_side backup;
+	struct vacancy_side vacancy;
+};
+
+/* What is to be sent to one member at the end of the run. */
+struct keeper_letter {
+	uint64_t to;
+	struct vote_packet packet;
+};
+
+struct keeper {
+	struct keeper_options options;
+	const struct gossip *gossip; /* these three are the cluster's */
+	const struct membership *members;
+	const struct partition_map *map;
+	struct keeper_counters counters;
+	struct kept *kept; /* by partition; NULL until copies are wanted */
+	bool is_addressed; /* another node has sent a note before that */
+
+	uint64_t now_ms;
+	uint64_t ran_ms;
+	uint64_t awake_ms; /* since then this thread has not stood still */
+	uint64_t wait_us;  /* from the last run to the next */
+	uint64_t heard_ms; /* when any node was last heard on the data network */
+	bool are_routes_old;
+	uint32_t sending_count;
+	struct log_limit failure_limit;
+
+	/* The members, as of this run. */
+	struct node_life self;
+	uint32_t backups_wanted;
+	bool is_able; /* this node serves, and sees a majority */
+	uint64_t lives;
+	uint64_t candidates_stamp;
+	uint64_t calm_ms; /* since then they have not changed, and nothing was rebalanced */
+	uint32_t candidate_count;
+	struct backup_candidate candidates[NODE_COUNT_MAX];
+
+	uint32_t letter_count;
+	uint32_t letter_max;
+	struct keeper_letter *letters;
+};
+
+static inline bool kept_is(const struct kept *kept, enum keeper_role role)
+{
+	return kept->machine.state == role;
+}
+
+static inline bool kept_is_decided(const struct kept *kept)
+{
+	return !kept->has_ballot || kept->ballot.state == BALLOT_DECIDED;
+}
+
+/* --- keeper.c --- */
+
+void keeper_move(struct keeper *keeper, struct kept *kept, enum keeper_role role);
+/* The partition's next command; the caller fills in the rest. */
+struct partition_command *keeper_command(struct keeper *keeper, struct kept *kept,
+					 enum partition_command_kind kind);
+/* Whether '*at_ms' has come; then it is set 'interval_ms' ahead. */
+bool keeper_is_due(const struct keeper *keeper, uint64_t *at_ms, uint32_t interval_ms);
+
+/* --- keeper_members.c --- */
+
+void keeper_look_at_members(struct keeper *keeper);
+/* The member that is in that life and has not left; NULL: there is none. */
+const struct member *keeper_find(const struct keeper *keeper, const struct node_life *life);
+/* The present process of member 'id'; all 0 when it is not known. */
+struct keeper_peer keeper_peer_of(const struct keeper *keeper, uint64_t id);
+/* Whether that process is certain to answer no client any more. */
+bool keeper_has_ended(const struct keeper *keeper, const struct keeper_peer *peer);
+
+/* --- keeper_post.c --- */
+
+void keeper_tell(struct keeper *keeper, uint64_t to, const struct copy_note *note);
+/* A note that has nothing but its copy's number. */
+void keeper_say(struct keeper *keeper, uint64_t to, enum copy_note_kind kind,
+		const struct kept *kept, uint64_t number);
+/* Puts the ballot's question to those who have not answered, when it is due. */
+void keeper_ask(struct keeper *keeper, struct kept *kept);
+void keeper_take_answers(struct keeper *keeper, uint64_t from, const struct vote_packet *packet);
+void keeper_send_all(struct keeper *keeper);
+/* Whether the ballot has waited for too long for nothing but the yes of its backup number 'i'. */
+bool keeper_misses_backup(const struct keeper *keeper, const struct kept *kept, uint32_t i);
+
+/* --- keeper_sending.c: each copy of an owner --- */
+
+/* Invites the peer. NULL: all slots are taken. */
+struct sent_copy *sending_begin(struct keeper *keeper, struct kept *kept, struct keeper_peer peer);
+/* NULL: none goes to that member. */
+struct sent_copy *sending_find(struct kept *kept, uint64_t id);
+void sending_fail(struct keeper *keeper, struct kept *kept, struct sent_copy *copy,
+		  const char *reason);
+/* Repeats its invitation, and notices when it fails. */
+void sending_watch(struct keeper *keeper, struct kept *kept, struct sent_copy *copy);
+/* Gives the worker the copy's next command, if there is one. */
+bool sending_command(struct keeper *keeper, struct kept *kept, struct sent_copy *copy);
+void sending_done(struct keeper *keeper, struct kept *kept);
+void sending_hear(struct keeper *keeper, struct kept *kept, uint64_t from,
+		  const struct copy_note *note);
+
+/* --- keeper_placing.c: which copies an owner wants --- */
+
+/* The backups that the next entry should name. */
+void placing_select(struct keeper *keeper, struct kept *kept,
+		    struct node_life backups[BACKUP_COUNT_MAX]);
+/* Begins a copy, if one is missing or in the wrong place. */
+void placing_invite(struct keeper *keeper, struct kept *kept);
+
+/* --- The roles: a step while no command is under way, the end of a command, and a note --- */
+
+void owner_begin(struct keeper *keeper, struct kept *kept);
+/* The claim is won. */
+void owner_promote(struct keeper *keeper, struct kept *kept);
+void owner_step(struct keeper *keeper, struct kept *kept);
+void owner_done(struct keeper *keeper, struct kept *kept);
+void owner_hear(struct keeper *keeper, struct kept *kept, uint64_t from,
+		const struct copy_note *note);
+
+void backup_take_offer(struct keeper *keeper, struct kept *kept);
+void backup_step(struct keeper *keeper, struct kept *kept);
+void backup_done(struct keeper *keeper, struct kept *kept);
+void backup_hear(struct keeper *keeper, struct kept *kept, uint64_t from,
+		 const struct copy_note *note);
+
+void vacancy_step(struct keeper *keeper, struct kept *kept);
+void vacancy_hear(struct keeper *keeper, struct kept *kept, uint64_t from,
+		  const struct copy_note *note);
+
+#endif
