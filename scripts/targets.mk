@@ -234,6 +234,10 @@ SOAK_FROM ?= $(shell date +%s)
 soak: $(BUILD)/simulate ## run the simulation of whole clusters on new seeds (SOAK_MINUTES=60); build/simulate --help says more
 	$< --seeds $(SOAK_FROM)000..18446744073709551615 --minutes $(SOAK_MINUTES)
 
+.PHONY: soak-copies
+soak-copies: all $(BUILD)/tests/integration/history_client ## kill a real node every ten seconds under a checked load (SOAK_MINUTES=10)
+	BUILD=$(BUILD) tests/integration/soak_copies.sh
+
 gossip-cost: $(BUILD)/tests/simulation/gossip_cost ## print what gossip costs at 3 to 1,000 nodes
 	$<
 

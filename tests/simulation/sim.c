@@ -18,6 +18,7 @@ static bool is_of_node(const struct sim_event *event)
 	case EVENT_ANSWER:
 	case EVENT_UNANSWERED:
 	case EVENT_SYNC:
+	case EVENT_PROOF:
 	case EVENT_FRAME:
 		return true;
 	default:
@@ -321,6 +322,7 @@ static void seed_generators(struct sim *sim)
 {
 	prng_init(&sim->prng, sim->options.seed);
 	sim->chance = &sim->prng;
+	prng_init(&sim->copies_prng, ~sim->options.seed);
 	for (uint32_t i = 0; i < SIM_FAULT_COUNT; i++) {
 		struct prng mixed = { sim->options.seed + i };
 
@@ -339,7 +341,9 @@ void sim_run(const struct sim_options *options, struct sim_result *result)
 	sim->options = *options;
 	sim->result = result;
 	if (options->story)
-		sim->log = (struct log){ .stream = options->story, .level = LOG_LEVEL_INFO };
+		sim->log = (struct log){ .stream = options->story,
+					 .level = sim_has_copies(sim) ? LOG_LEVEL_DEBUG
+								      : LOG_LEVEL_INFO };
 	else
 		sim->log = (struct log){ .stream = silence, .level = LOG_LEVEL_ERROR };
 	seed_generators(sim);

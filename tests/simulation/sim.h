@@ -99,12 +99,15 @@ struct sim_script {
 	void (*end)(void *context, struct sim *sim);
 };
 
+#define SIM_COPIES_ANY UINT32_MAX
+
 struct sim_options {
 	uint64_t seed;
 	uint32_t node_count;             /* 2..SIM_NODE_MAX; 0 = by the seed */
 	uint32_t steps;                  /* faults and moves begun; 0 = by the seed */
 	uint32_t faults;                 /* enum sim_fault, of which the seed takes some */
 	bool is_every_fault;             /* the seed takes all of them */
+	uint32_t copies; /* cluster.copies; 0 = 1; SIM_COPIES_ANY: operators change it */
 	FILE *story;                     /* where all that happens is told; NULL = nowhere */
 	const struct sim_script *script; /* NULL = steps drawn from the seed */
 };
@@ -134,6 +137,9 @@ struct sim_counts {
 	uint64_t evicted;
 	uint64_t stalls;      /* that nodes noticed */
 	uint64_t departures;  /* of nodes that left as asked */
+	uint64_t
+		survivals; /* partitions whose owner died while a backup was in step: nothing was forgiven */
+	uint64_t losses; /* with copies: partitions that died with the last life that had them */
 	uint64_t duration_us; /* of virtual time */
 	uint64_t longest_us;  /* of an operation that was done */
 };

@@ -37,6 +37,7 @@ static void check_owner(struct sim *sim, uint32_t node, uint32_t partition, uint
 	if (epoch > sim->epochs[partition]) {
 		sim_tell(sim, "node %u serves partition %u in epoch %u", node, partition, epoch);
 		sim_check_claimed(sim, node, partition, epoch);
+		sim_check_promotion(sim, node, partition, epoch);
 		if (sim->is_given_up[partition])
 			sim_history_forget(&sim->history, partition);
 		sim->is_given_up[partition] = false;
@@ -192,11 +193,12 @@ static bool is_partition_settled(struct sim *sim, uint32_t partition)
 		partition_stats(unit_dataplane_partition(&node->dataplane, partition), &stats);
 		if (sim_node_serves(node, partition) != is_owner ||
 		    sim_node_is_fenced(node, partition) || stats.tombstones > 0 ||
-		    (!is_owner && stats.items + stats.parts > 0) ||
+		    (!is_owner && !sim_is_backup(node, partition) &&
+		     stats.items + stats.parts > 0) ||
 		    stats.parts != stats.manifests) /* a large value of a client has one part */
 			return false;
 	}
-	return true;
+	return sim_are_copies_settled(sim, partition);
 }
 
 bool sim_is_settled(struct sim *sim)

@@ -110,6 +110,7 @@ static void seal_gossip(struct sim *sim, struct sim_event event, const uint8_t *
 {
 	uint8_t sealed[BUS_DATAGRAM_SIZE_MAX];
 
+	event.key_stage = sim_server_of(sim, event.from)->key_stage;
 	size = bus_seal(sim_server_of(sim, event.from)->bus, bytes, size, sealed);
 	throw_datagram(sim, event, sealed, size);
 }
@@ -147,6 +148,8 @@ void sim_take_gossip(struct sim *sim, const struct sim_event *event)
 
 	result = bus_open(server->bus, event->bytes, event->size, plain, &size);
 	sim->result->counts.damaged += event->is_damaged;
+	if (result == BUS_WRONG_KEY && server->key_stage > event->key_stage + 1)
+		return; /* its key was retired while it was on its way */
 	if (event->is_damaged ? result == BUS_OK : result != BUS_OK && result != BUS_REPLAYED)
 		sim_history_violate(&sim->history, SIM_INVARIANT_REFUSAL,
 				    "node %u opens a %s datagram of the bus: %s", event->node,

@@ -278,7 +278,9 @@ static void make_self(struct sim_node *node, struct node *self)
 		.workers = (uint16_t)options->worker_count,
 		.weight = options->weight,
 		.memory_mb = options->memory_mb,
-		.features = WIRE_FEATURES,
+		.features = WIRE_FEATURES | (options->knows_copies ? WIRE_FEATURE_COPIES : 0),
+		.backups = options->backups,
+		.zone = options->zone,
 	};
 	make_name(self->name, options->index);
 	random_bytes(node, self->session_secret, sizeof(self->session_secret));

@@ -71,6 +71,9 @@ struct sim_node_options {
 	uint64_t now_us;
 	struct migration_options migration;
 	uint16_t weight;
+	uint32_t backups;
+	bool knows_copies; /* it says so in its record */
+	uint32_t zone;
 	uint32_t memory_mb;      /* that it says it has; 0 = it does not */
 	bool is_auto;            /* rebalances when the members change */
 	uint64_t rebalance_seed; /* so that it changes nothing of what the node draws */

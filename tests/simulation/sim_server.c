@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The lives of the nodes: starts, deaths, turns, and what arrives. */
+#include "controlplane/cluster/cluster_copies.h"
 #include "tests/simulation/sim_state.h"
 
 #include <inttypes.h>
@@ -121,6 +122,7 @@ void sim_start_node(struct sim *sim, uint32_t index)
 	};
 
 	migration_options_default(&options.migration);
+	sim_configure_copies(sim, &options);
 	if (sim_has(sim, SIM_FAULT_RING))
 		options.migration.bytes_per_s = 20000;
 	options.migration.batch_size = SYNC_BATCH_FRAME_SIZE_MIN;
@@ -186,14 +188,20 @@ static bool may_have_more(const struct sim_node *node, uint32_t partition)
 void sim_crash_node(struct sim *sim, uint32_t index)
 {
 	const struct server *server = sim_server_of(sim, index);
-	bool had_more[SIM_PARTITION_MAX];
+	bool had_more[SIM_PARTITION_MAX], survives[SIM_PARTITION_MAX];
 
 	sim_tell(sim, "node %u dies", index);
-	for (uint32_t p = 0; p < sim->partition_count; p++)
-		had_more[p] = may_have_more(server->node, p);
+	for (uint32_t p = 0; p < sim->partition_count; p++) {
+		bool is_voted;
+
+		survives[p] = sim_must_survive(sim, index, p, &is_voted);
+		had_more[p] = is_voted || may_have_more(server->node, p);
+	}
+	sim_announce_death(sim, index);
 	take_down(sim, index);
 	for (uint32_t p = 0; p < sim->partition_count; p++) {
-		if (!sim_is_claimed(sim, p) && (had_more[p] || !sim_is_copied(sim, p)))
+		if (!sim_is_claimed(sim, p) && !survives[p] &&
+		    (had_more[p] || !sim_is_copied(sim, p)))
 			sim_history_forget(&sim->history, p);
 	}
 }
@@ -384,6 +392,10 @@ static void happen(struct sim *sim, const struct sim_event *event)
 	case EVENT_ANSWER:
 	case EVENT_UNANSWERED:
 		sim_take_answer(sim, event);
+		break;
+	case EVENT_PROOF:
+		cluster_prove_end(node->cluster,
+				  &(struct node_life){ sim_node_id(event->from), event->number });
 		break;
 	case EVENT_SYNC:
 		sim_take_sync(sim, event);

@@ -24,6 +24,7 @@ enum sim_event_kind {
 	EVENT_RESTART,
 	EVENT_MEND,  /* a cut of limited time ends */
 	EVENT_CLAIM, /* at 'node', of the partition or of all of 'from'; 'number' more tries */
+	EVENT_PROOF, /* 'node' learns that the process of 'from' in generation 'number' has ended */
 };
 
 #define SIM_OWNER_UNKNOWN UINT64_MAX
@@ -154,6 +155,7 @@ struct sim {
 	struct sim_claim claims[SIM_PARTITION_MAX];
 	/* By an operator: the next owner may have nothing of it. */
 	bool is_given_up[SIM_PARTITION_MAX];
+	struct prng copies_prng;
 
 	/* The question being taken. */
 	uint32_t asker;
@@ -363,6 +365,28 @@ bool sim_is_claimed(struct sim *sim, uint32_t partition);
  * window, and nothing else, may be lost.
  */
 void sim_check_claimed(struct sim *sim, uint32_t node, uint32_t partition, uint32_t epoch);
+
+/* ---- sim_copies.c ---- */
+
+static inline bool sim_has_copies(const struct sim *sim)
+{
+	return sim->options.copies > 1;
+}
+
+/* Adds what a node that starts says about copies. */
+void sim_configure_copies(const struct sim *sim, struct sim_node_options *options);
+/* Perhaps an operator sets their number. */
+void sim_change_copies(struct sim *sim);
+/* The node is about to die: as a process, whose kernel tells the others, or with its host. */
+void sim_announce_death(struct sim *sim, uint32_t index);
+/* Whether the partition has to survive the death of the node, which is still up (invariant 9); 'is_voted': else, whether votes say so. */
+bool sim_must_survive(struct sim *sim, uint32_t index, uint32_t partition, bool *is_voted);
+/* The node begins to serve the partition in a new epoch (invariant 11). */
+void sim_check_promotion(struct sim *sim, uint32_t index, uint32_t partition, uint32_t epoch);
+/* Whether the node is a backup of the partition. */
+bool sim_is_backup(const struct sim_node *node, uint32_t partition);
+/* Whether the partition has its number of backups, all members know them, and they are equal to it (invariant 5). */
+bool sim_are_copies_settled(const struct sim *sim, uint32_t partition);
 
 /* ---- sim_checks_moves.c ---- */
 

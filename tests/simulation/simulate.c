@@ -25,6 +25,7 @@ static const char usage[] =
 	"  --every-fault     the seed takes all of these faults\n"
 	"  --until-failure   ends with the first seed that fails\n"
 	"  --nodes N         nodes of each cluster (default: by the seed)\n"
+	"  --copies 1|2|3|any cluster.copies (default: 1); any: operators change it\n"
 	"  --steps K         moves and faults of each seed (default: by the seed)\n"
 	"  --verbose         tells all that happens\n"
 	"  --shrink          looks for the fewest steps and faults that still fail\n"
@@ -112,6 +113,11 @@ static void read_option(struct settings *settings, int option, char *argument)
 	case 'n':
 		settings->sim.node_count = (uint32_t)read_number(argument, 2, SIM_NODE_MAX);
 		return;
+	case 'c':
+		settings->sim.copies = strcmp(argument, "any") == 0
+					       ? SIM_COPIES_ANY
+					       : (uint32_t)read_number(argument, 1, 3);
+		return;
 	case 'k':
 		settings->sim.steps = (uint32_t)read_number(argument, 1, 1000000);
 		return;
@@ -144,6 +150,7 @@ static struct settings read_settings(int argc, char **argv)
 						 { "seeds", required_argument, NULL, 'r' },
 						 { "minutes", required_argument, NULL, 'm' },
 						 { "nodes", required_argument, NULL, 'n' },
+						 { "copies", required_argument, NULL, 'c' },
 						 { "steps", required_argument, NULL, 'k' },
 						 { "faults", required_argument, NULL, 'f' },
 						 { "verbose", no_argument, NULL, 'v' },
@@ -181,6 +188,8 @@ static void add(struct totals *totals, const struct sim_counts *counts)
 	totals->counts.missed += counts->missed;
 	totals->counts.replayed += counts->replayed;
 	totals->counts.departures += counts->departures;
+	totals->counts.survivals += counts->survivals;
+	totals->counts.losses += counts->losses;
 	totals->counts.expired += counts->expired;
 	totals->counts.evicted += counts->evicted;
 	for (uint32_t i = 0; i < SIM_LIMIT_COUNT; i++) {
@@ -203,6 +212,10 @@ static void print_totals(const struct totals *totals)
 		if (counts->faults[bit])
 			printf(", %" PRIu64 " %s", counts->faults[bit], sim_fault_name(bit));
 	}
+	if (counts->survivals + counts->losses)
+		printf(", %" PRIu64 " partitions outlived their owner, %" PRIu64
+		       " had no backup in step",
+		       counts->survivals, counts->losses);
 	if (counts->departures)
 		printf(", %" PRIu64 " nodes left", counts->departures);
 	if (counts->damaged)
@@ -302,6 +315,10 @@ static void report(const struct settings *settings, struct sim_options *options)
 		printf(" --nodes %u", options->node_count);
 	if (options->steps)
 		printf(" --steps %u", options->steps);
+	if (options->copies == SIM_COPIES_ANY)
+		printf(" --copies any");
+	else if (options->copies)
+		printf(" --copies %u", options->copies);
 	printf(" --faults ");
 	print_faults(options->faults);
 	printf("%s\n", options->is_every_fault ? " --every-fault" : "");

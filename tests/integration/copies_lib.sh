@@ -1,0 +1,53 @@
+# shellcheck shell=bash
+# SPDX-License-Identifier: BSD-3-Clause
+# Clusters that keep two copies, with the default times, and a client that checks all answers. Over cluster_lib.sh.
+
+COPIES=(--set cluster.copies=2 --set cluster.auto_rebalance=on --set cluster.handover_ms=60000 --set cluster.probe_ms=500)
+
+# are_well NODE...
+are_well() {
+	local node
+	for node in "$@"; do
+		is_well "$node" || return 1
+	done
+}
+
+# copies_form NODE...: until each partition has its owner and its backup.
+copies_form() {
+	local node
+	build_target "${BUILD#"$TOP"/}/tests/integration/history_client"
+	cluster_net_create "$@"
+	cluster_found "$1" "${COPIES[@]}"
+	for node in "${@:2}"; do
+		cluster_launch "$node" "${COPIES[@]}"
+	done
+	wait_until 40 are_well "$@"
+}
+
+# has_counted NODE COUNTER MIN
+has_counted() {
+	[ "$(counter "$1" "$2")" -ge "$3" ]
+}
+
+# checked_load_start [SIZE]: on a, b and c, with values below SIZE bytes.
+checked_load_start() {
+	local before
+	before=$(counter a op_set)
+	ip netns exec "$(net_name hub)" env LD_LIBRARY_PATH="$BUILD/stage/usr/local/lib" \
+		"$BUILD/tests/integration/history_client" "$(data_address a),$(data_address b),$(data_address c)" \
+		86400 3000 8 key "$@" >"$WORK/history" 2>&1 &
+	LOAD=$!
+	echo $LOAD >>"$WORK/pids"
+	wait_until 20 has_counted a op_set $((before + 1000))
+}
+
+# No answer was wrong, and all keys are as they must be. The client's last line is in OUTCOME.
+checked_load_end() {
+	kill "$LOAD"
+	wait "$LOAD" || true
+	sed -i "/^$LOAD\$/d" "$WORK/pids"
+	cp "$WORK/history" "$WORK/output"
+	OUTCOME=$(tail -n 1 "$WORK/history")
+	echo "# $OUTCOME"
+	expect_match "outcome" "$OUTCOME" ' 0 wrong, 3000 verified'
+}

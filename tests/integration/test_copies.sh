@@ -1,0 +1,44 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# Nodes die, and the backups of their partitions take over.
+# shellcheck source=tests/integration/lib.sh
+. "$(dirname "$0")/lib.sh"
+# shellcheck source=tests/integration/cluster_lib.sh
+. "$(dirname "$0")/cluster_lib.sh"
+# shellcheck source=tests/integration/copies_lib.sh
+. "$(dirname "$0")/copies_lib.sh"
+
+test_a_killed_node_and_a_restarted_one_lose_nothing() {
+	copies_form a b c
+	expect_match "partitions" "$(ctl a partitions | sed -n 2p)" ' owned +2/2 +[abc]$'
+	checked_load_start
+	wait_until 30 are_well a b c
+	node_kill c
+	wait_until 10 owns a c 0
+	logged a 'the process of a member has ended' || fail "a has no proof of the end of c"
+	cluster_start c "${COPIES[@]}"
+	wait_until 40 are_well a b c
+	node_stop b
+	! logged b 'items are lost' || fail "b lost items"
+	checked_load_end
+}
+
+test_two_nodes_and_a_witness_survive_a_cut_cable() {
+	cluster_net_create a b w
+	cluster_found a
+	cluster_start b
+	fill a 10
+	wait_until 20 are_well a b
+	expect_equal "exit code for 4 copies" "$(code_of ctl b cluster copies 4)" 2
+	ctl b cluster copies 2
+	expect_match "check" "$(ctl b cluster check)" 'two members cannot fail over'
+	cluster_start w --set cluster.weight=0
+	wait_until 30 are_well a b w
+	cable a data down
+	cable a control down
+	wait_until 15 owns b b 64
+	check_items b 10
+	expect_match "check" "$(ctl b cluster check)" '64 partitions have fewer than 2 copies'
+}
+
+run_tests

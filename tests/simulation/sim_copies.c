@@ -1,0 +1,143 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Clusters with copies: how they are set up, and what must hold of them. */
+#include "controlplane/cluster/cluster_copies.h"
+#include "tests/simulation/sim_state.h"
+
+#define CHANGE_STEPS 12u
+#define PROOF_US_MAX 20000u
+
+void sim_configure_copies(const struct sim *sim, struct sim_node_options *options)
+{
+	if (!sim_has_copies(sim))
+		return;
+	options->knows_copies = true;
+	options->backups = sim->options.copies == SIM_COPIES_ANY ? (uint32_t)(sim->options.seed % 3)
+								 : sim->options.copies - 1;
+	options->zone = sim->options.seed % 4 == 0 ? 1 + options->index % 2 : 0;
+}
+
+void sim_change_copies(struct sim *sim)
+{
+	struct prng *prng = &sim->copies_prng;
+	const struct server *server = &sim->servers[prng_below(prng, sim->node_count)];
+	char error[CLUSTER_ERROR_SIZE];
+
+	if (sim->options.copies == SIM_COPIES_ANY && prng_below(prng, CHANGE_STEPS) == 0 &&
+	    server->node && server->paused_us <= sim->now_us)
+		cluster_set_copies(server->node->cluster,
+				   1 + prng_below(prng, 1 + BACKUP_COUNT_MAX), error);
+}
+
+static struct node_life life_of(const struct sim_node *node)
+{
+	return (struct node_life){ node->id, gossip_self(node->gossip)->generation };
+}
+
+void sim_announce_death(struct sim *sim, uint32_t index)
+{
+	if (!sim_has_copies(sim) || prng_below(&sim->copies_prng, 2) == 0)
+		return;
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		const struct sim_event event = {
+			.kind = EVENT_PROOF,
+			.node = i,
+			.from = index,
+			.life = sim->servers[i].life,
+			.number = life_of(sim->servers[index].node).generation
+		};
+
+		if (i != index && !sim_is_cut(sim, &event))
+			sim_push(sim, event, 1 + prng_below(&sim->copies_prng, PROOF_US_MAX), NULL,
+				 0);
+	}
+}
+
+/* ---- what the members have voted ---- */
+
+static const struct partition_entry *accepted_by(const struct sim_node *node, uint32_t partition)
+{
+	return &gossip_vote_of(node->gossip, partition)->accepted;
+}
+
+/* The newest entry that any member has accepted; epoch 0: there is none, or the partition has changed its owner without votes since. */
+static struct partition_entry find_newest(const struct sim *sim, uint32_t partition)
+{
+	struct partition_entry newest = { 0 };
+	uint32_t epoch = 0;
+
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		const struct sim_node *node = sim->servers[i].node;
+
+		if (!node)
+			continue;
+		if (partition_entry_compare(accepted_by(node, partition), &newest) > 0)
+			newest = *accepted_by(node, partition);
+		epoch = RTE_MAX(epoch, partition_map_epoch(gossip_map(node->gossip), partition));
+	}
+	return newest.epoch >= epoch ? newest : (struct partition_entry){ 0 };
+}
+
+/* By votes alone, not by what a node has: a backup that was named too early, or has dropped its data, is no excuse. */
+bool sim_must_survive(struct sim *sim, uint32_t index, uint32_t partition, bool *is_voted)
+{
+	const struct partition_entry newest = find_newest(sim, partition);
+
+	*is_voted = newest.epoch != 0;
+	for (uint32_t i = 0; i < sim->node_count && *is_voted; i++) {
+		const struct sim_node *node = sim->servers[i].node;
+
+		if (i != index && node &&
+		    partition_entry_compare(&gossip_vote_of(node->gossip, partition)->own,
+					    &newest) == 0) {
+			sim->result->counts.survivals += newest.owner.id == sim_node_id(index);
+			return true;
+		}
+	}
+	sim->result->counts.losses += *is_voted;
+	return false;
+}
+
+static struct keeper_view view_of(const struct sim_node *node, uint32_t partition)
+{
+	return keeper_view(migrator_keeper(node->migrator), partition);
+}
+
+/* The former owner's lease is over: so it has no backup left that acknowledges, and clients would notice. Here: the new one had the votes. */
+void sim_check_promotion(struct sim *sim, uint32_t index, uint32_t partition, uint32_t epoch)
+{
+	const struct sim_node *node = sim->servers[index].node;
+	const struct partition_entry newest = find_newest(sim, partition);
+
+	if (newest.epoch == epoch && newest.owner.id != node->id)
+		sim_history_violate(&sim->history, 11,
+				    "node %u serves partition %u in epoch %u, which the members "
+				    "gave to another",
+				    index, partition, epoch);
+}
+
+/* ---- at the end ---- */
+
+bool sim_is_backup(const struct sim_node *node, uint32_t partition)
+{
+	return view_of(node, partition).role == KEEPER_FOLLOWING;
+}
+
+bool sim_are_copies_settled(const struct sim *sim, uint32_t partition)
+{
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < sim->node_count; i++)
+		count += sim->servers[i].node && sim_is_backup(sim->servers[i].node, partition);
+	for (uint32_t i = 0; i < sim->node_count && !sim->history.is_evicting; i++) {
+		const struct sim_node *node = sim->servers[i].node;
+		const struct node *backups[BACKUP_COUNT_MAX];
+
+		if (node && (!view_of(node, partition).is_settled ||
+			     count != RTE_MIN(cluster_backups_wanted(node->cluster),
+					      sim_member_count(sim) - 1) ||
+			     (count > 0 &&
+			      cluster_find_backups(node->cluster, partition, backups) != count)))
+			return false;
+	}
+	return true;
+}
