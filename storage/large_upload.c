@@ -47,6 +47,8 @@ struct upload {
 	uint64_t
 		published; /* bit n % WINDOW: so is part n of the window that begins with 'first' */
 	uint64_t touched_ms;
+	uint64_t
+		gap_ends_ms; /* until then pieces beyond the window wait for those in it; 0 = none waits */
 	enum upload_state state;
 	enum status answer;
 	struct growing_part parts[WINDOW]; /* part n at n % WINDOW */
@@ -315,6 +317,7 @@ static enum status publish_part(struct shard *shard, struct upload *upload, uint
 	while (upload->published & UINT64_C(1) << upload->first % WINDOW) {
 		upload->published &= ~(UINT64_C(1) << upload->first % WINDOW);
 		upload->first++;
+		upload->gap_ends_ms = 0;
 	}
 	return STATUS_OK;
 }
@@ -362,12 +365,22 @@ static bool is_published(const struct upload *upload, uint32_t number)
 	return number < upload->first || (upload->published & UINT64_C(1) << number % WINDOW);
 }
 
+/* Pieces in the window are missing. If they were lost, they come again soon. If a former owner of the partition took them, they never do: then
+ * later pieces are acknowledged and not kept, so that the sender gets to its write and learns there that the upload is not whole.
+ */
+static enum status pass_over(const struct shard *shard, struct upload *upload)
+{
+	if (upload->gap_ends_ms == 0)
+		upload->gap_ends_ms = shard->now_ms + GIVEN_UP_MS;
+	return shard->now_ms < upload->gap_ends_ms ? STATUS_RETRY : STATUS_OK;
+}
+
 static enum status take(struct shard *shard, struct upload *upload, const struct large_piece *piece)
 {
 	uint32_t last = large_part_at(&upload->manifest, piece->offset + piece->size - 1);
 
 	if (last >= upload->first + WINDOW)
-		return STATUS_RETRY;
+		return pass_over(shard, upload);
 	for (uint32_t i = large_part_at(&upload->manifest, piece->offset); i <= last; i++) {
 		enum status status =
 			is_published(upload, i) ? STATUS_OK : fill_part(shard, upload, i, piece);

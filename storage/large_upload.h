@@ -66,7 +66,8 @@ void large_uploads_destroy(struct large_uploads *uploads);
 /* Takes a piece of the value of 'key'; begins the upload if it is new.
  *
  * STATUS_OK, also for a piece that was there. STATUS_RETRY and STATUS_NO_SPACE as from shard_refusal(), STATUS_RETRY also while there are
- * too many uploads. STATUS_TOO_LARGE. STATUS_BAD_REQUEST: the piece is out of range, or not of the upload that earlier ones began.
+ * too many uploads, and for a while when the piece is far ahead of missing ones; after that such a piece is STATUS_OK and not kept.
+ * STATUS_TOO_LARGE. STATUS_BAD_REQUEST: the piece is out of range, or not of the upload that earlier ones began.
  */
 enum status large_upload_put(struct shard *shard, const struct key_ref *key,
 			     const struct large_upload_name *name, const struct large_piece *piece);
