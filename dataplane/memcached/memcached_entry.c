@@ -100,6 +100,7 @@ static void remove_first(struct memcached_session *session)
 	if (unlikely(entry->is_large)) {
 		memcached_transfer_end(entry->transfer);
 		session->large_count--;
+		session->is_extending &= !memcached_entry_extends(entry);
 	}
 	if (has_operation(entry) && likely(entry->question.parcel))
 		core_question_end(session->host->client, &entry->question);
@@ -202,6 +203,18 @@ static uint8_t find_large(struct memcached_entry *entry)
 	return 0;
 }
 
+/* An owner appends and prepends only as far as the result fits a datagram. Beyond that a transfer does it. */
+static void find_large_result(const struct memcached_host *host, struct memcached_entry *entry)
+{
+	if (entry->is_large || entry->question.outcome != CORE_ANSWERED ||
+	    entry->question.reply.status != WIRE_TOO_LARGE ||
+	    !(host->core->route->features & WIRE_FEATURE_LARGE_VALUES))
+		return;
+	entry->is_large = true;
+	entry->session->large_count++;
+	entry->session->is_extending = true;
+}
+
 static void note_answer(struct memcached_host *host, struct memcached_session *session)
 {
 	if (--session->open_count == 0) {
@@ -225,6 +238,8 @@ uint8_t memcached_entry_done(void *context, struct core_question *question)
 	if (unlikely(question->reply.status == WIRE_TOO_LARGE || opcode == WIRE_TOUCH) &&
 	    find_large(entry) != 0)
 		return WIRE_TOUCH;
+	if (unlikely(memcached_entry_extends(entry)))
+		find_large_result(context, entry);
 	note_answer(context, entry->session);
 	return 0;
 }
@@ -286,7 +301,7 @@ static void count_store(struct memcached_counters *counters, const struct memcac
 			uint8_t result)
 {
 	memcached_count(counters, MEMCACHED_COUNT_CMD_SET);
-	if (entry->question.reply.opcode != WIRE_CAS)
+	if (entry->question.reply.opcode != WIRE_CAS || memcached_entry_extends(entry))
 		return;
 	if (result == MEMCACHED_CHANGED)
 		memcached_count(counters, MEMCACHED_COUNT_CAS_BADVAL);

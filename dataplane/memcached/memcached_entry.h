@@ -39,6 +39,11 @@ struct memcached_entry {
 	struct memcached_form form;
 };
 
+static inline bool memcached_entry_extends(const struct memcached_entry *entry)
+{
+	return entry->form.verb == MEMCACHED_APPEND || entry->form.verb == MEMCACHED_PREPEND;
+}
+
 /* Adds the last entry; there is one free. */
 struct memcached_entry *memcached_entry_add(struct memcached_session *session,
 					    enum memcached_entry_kind kind,

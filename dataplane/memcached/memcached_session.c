@@ -290,8 +290,7 @@ static bool is_divisible(const struct memcached_session *session,
 {
 	const struct core *core = session->host->core;
 
-	return command->verb != MEMCACHED_APPEND && command->verb != MEMCACHED_PREPEND &&
-	       (core->route->features & WIRE_FEATURE_LARGE_VALUES) &&
+	return (core->route->features & WIRE_FEATURE_LARGE_VALUES) &&
 	       command->value_size <= core->shared->large_value_size_max;
 }
 
@@ -382,6 +381,17 @@ static bool act_store_large(struct memcached_session *session, const struct ques
 	return true;
 }
 
+/* The result may turn out to be large and take more operations, so no later command goes along with this one. */
+static bool act_extend(struct memcached_session *session, struct question *question)
+{
+	question->op.value = question->command->value;
+	question->op.value_size = question->command->value_size;
+	if (!ask(session, question))
+		return false;
+	session->parcel = 0;
+	return true;
+}
+
 static bool act_store(struct memcached_session *session, const struct memcached_command *command)
 {
 	bool keeps_expiry = command->verb == MEMCACHED_APPEND || command->verb == MEMCACHED_PREPEND;
@@ -391,11 +401,9 @@ static bool act_store(struct memcached_session *session, const struct memcached_
 
 	if (is_large && !is_divisible(session, command))
 		return act_refuse_value(session, command, MEMCACHED_TOO_LARGE);
-	if (keeps_expiry) {
-		question.op.value = command->value;
-		question.op.value_size = command->value_size;
-		return ask(session, &question);
-	}
+	if (keeps_expiry)
+		return is_large ? act_store_large(session, &question)
+				: act_extend(session, &question);
 	if (command->has_expiry)
 		expiry = expiry_of(session, command->expiry);
 	if (expiry.is_over)
@@ -571,7 +579,8 @@ static size_t take(struct memcached_session *session, const uint8_t *bytes, size
 
 	if (unlikely(session->store))
 		return memcached_transfer_fill(session->store, bytes, size);
-	while (!session->is_over && !session->store && has_room(session)) {
+	while (!session->is_over && !session->store && !session->is_extending &&
+	       has_room(session)) {
 		struct memcached_place before = parser->place;
 		struct memcached_command command;
 		size_t taken = memcached_parse(parser, bytes + done, size - done, &command);

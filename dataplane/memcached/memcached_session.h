@@ -80,14 +80,15 @@ struct memcached_session {
 	struct memcached_entry *first; /* of those that wait, in the order of the commands */
 	struct memcached_entry *last;
 	uint32_t entry_count;
-	uint32_t open_count;  /* of operations on their way */
-	uint64_t parcel;      /* that holds all of them; 0 = several do */
-	uint64_t touched[4];  /* their keys, a bit each by its hash */
-	bool has_write;       /* one of them writes */
-	bool is_over;         /* the client said goodbye, or is refused: nothing more is read */
-	bool is_known;        /* the user has logged in */
-	bool is_broken;       /* an error was said instead of the reply that is being written */
-	bool is_starved;      /* it waits for what others use: to be run in the next turn, too */
+	uint32_t open_count; /* of operations on their way */
+	uint64_t parcel;     /* that holds all of them; 0 = several do */
+	uint64_t touched[4]; /* their keys, a bit each by its hash */
+	bool has_write;      /* one of them writes */
+	bool is_over;        /* the client said goodbye, or is refused: nothing more is read */
+	bool is_known;       /* the user has logged in */
+	bool is_broken;      /* an error was said instead of the reply that is being written */
+	bool is_starved;     /* it waits for what others use: to be run in the next turn, too */
+	bool is_extending; /* its last command adds to a large value: nothing behind it is begun */
 	uint32_t large_count; /* of entries whose values no datagram can carry */
 	struct memcached_transfer
 		*store; /* one of these, which the client sends: nothing behind it is done before */

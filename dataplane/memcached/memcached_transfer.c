@@ -4,10 +4,13 @@
 
 #include <stdlib.h>
 
+#include "dataplane/memcached/memcached_expiry.h"
 #include "dataplane/wire/wire_part.h"
 
 #define VALUE_END "\r\n"
 #define VALUE_END_SIZE 2u
+/* Uploads of one value that may be lost to moves, however long each of them took. */
+#define LOST_UPLOADS_MAX 8u
 
 static_assert(MEMCACHED_TRANSFER_PARTS_MAX == 32, "a bit for each");
 
@@ -27,15 +30,17 @@ static struct memcached_host *host_of(const struct memcached_transfer *transfer)
 static bool make_room(struct memcached_transfer *transfer, uint32_t total)
 {
 	struct memcached_host *host = host_of(transfer);
-	uint64_t size = (uint64_t)total + VALUE_END_SIZE;
+	uint64_t size = (uint64_t)total + transfer->added_size + VALUE_END_SIZE;
 
-	if (host->large_size == 0 || host->large_size + size <= host->large_size_max)
+	if (host->large_size == transfer->added_size ||
+	    host->large_size + size <= host->large_size_max)
 		transfer->bytes = malloc(size);
 	if (!transfer->bytes) {
 		host->lacks_memory = true;
 		return false;
 	}
 	host->large_size += size;
+	transfer->room = (uint32_t)size;
 	transfer->total = total;
 	return true;
 }
@@ -44,7 +49,7 @@ static void drop_bytes(struct memcached_transfer *transfer)
 {
 	if (!transfer->bytes)
 		return;
-	host_of(transfer)->large_size -= (uint64_t)transfer->total + VALUE_END_SIZE;
+	host_of(transfer)->large_size -= transfer->room;
 	free(transfer->bytes);
 	transfer->bytes = NULL;
 }
@@ -356,6 +361,15 @@ static void publish(struct memcached_transfer *transfer)
 	op.value = value;
 	op.value_size = WIRE_UPLOAD_SIZE;
 	wire_upload_write(value, &upload);
+	if (transfer->expires_at_ms != 0) {
+		int64_t left_ms =
+			(int64_t)(transfer->expires_at_ms - host_of(transfer)->core->now_ms);
+		struct memcached_expiry expiry =
+			memcached_expiry_after_ms(left_ms > 0 ? left_ms : 1);
+
+		op.flags |= expiry.flags;
+		op.ttl_ms = expiry.ttl;
+	}
 	if (transfer->client_flags != 0) {
 		op.flags |= WIRE_CLIENT_FLAGS;
 		op.value_size = sizeof(value);
@@ -364,11 +378,18 @@ static void publish(struct memcached_transfer *transfer)
 	transfer->is_asked = ask(transfer, &transfer->entry->question, &op);
 }
 
-/* The partition has moved, or its owner has waited too long. */
-static void forget_publication(struct memcached_transfer *transfer)
+static void end_question(struct memcached_transfer *transfer)
 {
 	core_question_end(host_of(transfer)->client, &transfer->entry->question);
 	transfer->is_asked = false;
+}
+
+/* The partition has moved, or its owner has waited too long. */
+static void forget_publication(struct memcached_transfer *transfer)
+{
+	end_question(transfer);
+	if (++transfer->upload_count <= LOST_UPLOADS_MAX)
+		transfer->deadline_ms = host_of(transfer)->core->now_ms + CORE_CLIENT_DEADLINE_MS;
 	begin_anew(transfer);
 }
 
@@ -404,6 +425,102 @@ static bool go_on_reading(struct memcached_transfer *transfer)
 		ask_part(transfer, 0, transfer->wants_bytes ? 0 : 1);
 	return false;
 }
+
+/* ---- append and prepend ---- */
+
+static void read_anew(struct memcached_transfer *transfer)
+{
+	if (transfer->upload)
+		transfer->upload->is_taken = false;
+	transfer->upload = NULL;
+	transfer->is_store = false;
+	transfer->wants_bytes = true;
+	begin_anew(transfer);
+}
+
+/* Takes the client's bytes: those that have gathered, or those of the operation that was refused. False: there is no memory. */
+static bool begin_extending(struct memcached_transfer *transfer)
+{
+	const uint8_t *bytes = transfer->bytes;
+	uint32_t size = transfer->total;
+
+	if (!transfer->is_store)
+		bytes = core_question_value(&transfer->entry->question, &size);
+	transfer->added = malloc((size_t)size + 1);
+	if (!transfer->added)
+		return false;
+	memcpy(transfer->added, bytes, size);
+	transfer->added_size = size;
+	host_of(transfer)->large_size += size;
+	if (!transfer->is_store)
+		end_question(transfer);
+	read_anew(transfer);
+	return true;
+}
+
+/* Turns the value that was read into the one to be stored. */
+static void extend(struct memcached_transfer *transfer, uint64_t ttl_ms)
+{
+	const struct core *core = host_of(transfer)->core;
+	uint8_t *at = transfer->bytes + transfer->total;
+
+	if (transfer->entry->form.verb == MEMCACHED_PREPEND) {
+		at = transfer->bytes;
+		memmove(at + transfer->added_size, at, transfer->total);
+	}
+	memcpy(at, transfer->added, transfer->added_size);
+	transfer->total += transfer->added_size;
+	transfer->expires_at_ms = ttl_ms == WIRE_TTL_NEVER ? 0 : core->now_ms + ttl_ms;
+	transfer->op.opcode = WIRE_CAS;
+	transfer->op.flags = WIRE_HAS_VERSION;
+	transfer->op.version = transfer->version;
+	transfer->part_size =
+		wire_put_part_room(core->shared->datagram_size_max, transfer->op.key_size);
+	transfer->is_store = true;
+	transfer->next = 0;
+	transfer->done = 0;
+}
+
+/* Reads the value, then its time to live. Returns whether the command ends here. */
+static bool go_on_preparing(struct memcached_transfer *transfer)
+{
+	struct core_question *question = &transfer->entry->question;
+	const struct wire_request_op op = { .opcode = WIRE_TTL,
+					    .key = transfer->key,
+					    .key_size = transfer->op.key_size };
+
+	if (!transfer->is_asked) {
+		transfer->is_asked = go_on_reading(transfer) && ask(transfer, question, &op);
+		return false;
+	}
+	if (question->outcome != CORE_ANSWERED)
+		return question->outcome != CORE_OPEN;
+	if (question->reply.status != WIRE_OK || transfer->added_size == 0)
+		return true;
+	extend(transfer, wire_get_u64(question->reply.value));
+	end_question(transfer);
+	return go_on_storing(transfer);
+}
+
+static bool go_on_extending(struct memcached_transfer *transfer)
+{
+	const struct core_question *question = &transfer->entry->question;
+
+	if (!transfer->added && !begin_extending(transfer)) {
+		refuse(transfer, MEMCACHED_NO_MEMORY);
+		return true;
+	}
+	if (transfer->is_asked && question->outcome == CORE_ANSWERED &&
+	    question->reply.status == WIRE_VERSION_MISMATCH) {
+		end_question(transfer);
+		read_anew(transfer);
+	}
+	if (transfer->entry->refusal != MEMCACHED_DONE)
+		return true;
+	return transfer->is_store ? go_on_storing(transfer) : go_on_preparing(transfer);
+}
+
+/* ---- all kinds ---- */
 
 static struct memcached_transfer *begin_read(struct memcached_entry *entry)
 {
@@ -443,6 +560,8 @@ bool memcached_transfer_run(struct memcached_entry *entry)
 		return false;
 	if (entry->refusal != MEMCACHED_DONE)
 		return end_refused(transfer);
+	if (memcached_entry_extends(entry))
+		return go_on_extending(transfer);
 	return transfer->is_store ? go_on_storing(transfer) : go_on_reading(transfer);
 }
 
@@ -454,7 +573,7 @@ void memcached_transfer_answer(const struct memcached_transfer *transfer,
 	answer->key = transfer->key;
 	answer->key_size = transfer->op.key_size;
 	answer->client_flags = transfer->client_flags;
-	if (transfer->is_store)
+	if (transfer->is_store || transfer->added)
 		return;
 	answer->is_value_apart = true;
 	answer->value_size = transfer->total;
@@ -467,7 +586,8 @@ bool memcached_transfer_write(struct memcached_transfer *transfer, struct memcac
 	size_t room = smaller((uint32_t)output->size, MEMCACHED_TRANSFER_OUTPUT_SIZE) - 16;
 	uint32_t left = transfer->total + VALUE_END_SIZE - transfer->told;
 
-	if (transfer->is_store || !transfer->bytes || transfer->entry->refusal != MEMCACHED_DONE)
+	if (transfer->is_store || transfer->added || !transfer->bytes ||
+	    transfer->entry->refusal != MEMCACHED_DONE)
 		return true;
 	transfer->session->gathered = 0;
 	room = output->used < room ? room - output->used : 0;
@@ -492,5 +612,7 @@ void memcached_transfer_end(struct memcached_transfer *transfer)
 	if (transfer->session->store == transfer)
 		transfer->session->store = NULL;
 	drop_bytes(transfer);
+	host_of(transfer)->large_size -= transfer->added_size;
+	free(transfer->added);
 	free(transfer);
 }

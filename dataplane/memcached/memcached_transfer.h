@@ -12,6 +12,9 @@
  *                     +-> has moved: all again            | VERSION_MISMATCH: it was overwritten
  *                                                         +-> begins anew
  *
+ * append and prepend with a large result read the value and its time to live, and store it with the new bytes by CAS. They begin again if
+ * somebody else has written it meanwhile.
+ *
  * Each belongs to an entry, and is under way when that is the first one of its session. So what came before is done, and nothing that
  * comes behind a store, and no write behind a read, is begun.
  *
@@ -49,6 +52,11 @@ struct memcached_transfer {
 	uint64_t version;
 	uint64_t wait_until_ms; /* before it asks again */
 	uint64_t deadline_ms;   /* until which it may begin anew; 0 = not under way yet */
+	uint32_t upload_count;  /* uploads of it that were lost to a move */
+	uint32_t room;          /* bytes of 'bytes' */
+	uint8_t *added;         /* what append or prepend brought; NULL = the command is neither */
+	uint32_t added_size;
+	uint64_t expires_at_ms; /* of the value that they add to; 0 = never */
 	struct memcached_upload *upload;
 	struct wire_request_op op; /* that stores the value; of a read only its key */
 	uint8_t *bytes;            /* the value and its end */

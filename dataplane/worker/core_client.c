@@ -749,6 +749,14 @@ const uint8_t *core_question_key(const struct core_question *question, uint32_t 
 	return op.key;
 }
 
+const uint8_t *core_question_value(const struct core_question *question, uint32_t *size)
+{
+	const struct wire_request_op op = operation_of(question);
+
+	*size = op.value_size;
+	return op.value;
+}
+
 void core_question_end(struct core_client *client, struct core_question *question)
 {
 	release(client, question->parcel);

@@ -98,6 +98,9 @@ uint32_t core_client_open(const struct core_client *client);
 /* The operation's key, until core_question_end(). */
 const uint8_t *core_question_key(const struct core_question *question, uint32_t *size);
 
+/* Likewise its value. */
+const uint8_t *core_question_value(const struct core_question *question, uint32_t *size);
+
 /* The asker has read the answer. */
 void core_question_end(struct core_client *client, struct core_question *question);
 

@@ -122,6 +122,10 @@ def use_large(address: str, number: int, until: float) -> int:
         expect("get of all", (set(value), len(value)), ({value[0]}, 1000000 + value[0]))
         expect("delete", client.delete(key, noreply=False), True)
         expect("get after delete", client.get(key), None)
+        client.add("b:log", b"." * 20000, noreply=False)
+        for _ in range(5):
+            expect("append of all", client.append("b:log", b"%d" % number, noreply=False), True)
+    expect("own appends", client.get("b:log").count(b"%d" % number), 5 * rounds)
     return rounds
 
 

@@ -23,8 +23,8 @@ static void add(struct text *text, const char *format, ...)
 	va_end(arguments);
 }
 
-/* 'size' letters that tell where they stand, and of which value they are; with their end. */
-static void add_value(struct text *text, uint32_t size, uint32_t seed)
+/* 'size' letters that tell where they stand, and of which value they are. */
+static void add_letters(struct text *text, uint32_t size, uint32_t seed)
 {
 	uint64_t state = seed;
 
@@ -32,6 +32,11 @@ static void add_value(struct text *text, uint32_t size, uint32_t seed)
 		state = state * UINT64_C(6364136223846793005) + UINT64_C(1442695040888963407);
 		text->bytes[text->size++] = (char)('a' + (state >> 33) % 26);
 	}
+}
+
+static void add_value(struct text *text, uint32_t size, uint32_t seed)
+{
+	add_letters(text, size, seed);
 	add(text, "\r\n");
 }
 
@@ -163,14 +168,14 @@ static void every_command_takes_them(void)
 	add_value(&talk->expected, 6000, 5);
 	add(&talk->expected, "VALUE a 9 6000\r\n");
 	add_value(&talk->expected, 6000, 5);
-	add(&talk->expected, "END\r\nHD t200\r\nSERVER_ERROR object too large for cache\r\n"
+	add(&talk->expected, "END\r\nHD t200\r\nSTORED\r\n"
 			     "CLIENT_ERROR cannot increment or decrement non-numeric value\r\n");
 	/* a write behind a read, on the same key: the read is of before */
 	add(&talk->input, "get a\r\nset a 0 0 1\r\nx\r\nget a\r\ngat -1 a\r\nget a\r\n");
-	add(&talk->expected, "VALUE a 9 6000\r\n");
-	add_value(&talk->expected, 6000, 5);
+	add(&talk->expected, "VALUE a 9 6001\r\n");
+	add_letters(&talk->expected, 6000, 5);
 	add(&talk->expected,
-	    "END\r\nSTORED\r\nVALUE a 0 1\r\nx\r\nEND\r\nVALUE a 0 1\r\nx\r\nEND\r\nEND\r\n");
+	    "x\r\nEND\r\nSTORED\r\nVALUE a 0 1\r\nx\r\nEND\r\nVALUE a 0 1\r\nx\r\nEND\r\nEND\r\n");
 	end_talk(story, talk);
 	CU_ASSERT_EQUAL(story->counters.values[MEMCACHED_COUNT_TOUCH_HITS], 1);
 	end(story);
@@ -230,6 +235,33 @@ static void move(struct story *story, uint32_t partition, uint16_t from, uint16_
 	unit_cluster_introduce(&story->cluster);
 }
 
+/* Of a key in partition 2. */
+static void begin_upload(struct story *story, struct talk *talk, char key[16], uint32_t size)
+{
+	key_in(2, key);
+	add(&talk->input, "set %s 7 0 %u\r\n", key, size);
+	add_value(&talk->input, size, 1);
+	add(&talk->expected, "STORED\r\n");
+	say(story, &talk->input);
+}
+
+static void pass(struct story *story, uint32_t ms)
+{
+	for (uint32_t i = 0; i < ms; i += 10) {
+		turn(story);
+		unit_cluster_advance(&story->cluster, 10);
+	}
+}
+
+/* The owner of partition 2 puts everything off for so long. */
+static void hold_up(struct story *story, uint32_t ms)
+{
+	unit_node_set_access(&story->cluster.nodes[0], 2, ROUTE_REFUSED);
+	pass(story, ms);
+	CU_ASSERT_EQUAL(heard(story), 0);
+	unit_node_set_access(&story->cluster.nodes[0], 2, ROUTE_BY_OWNER);
+}
+
 /* The new owner knows nothing of the parts that the old one got. */
 static void a_partition_moves_while_a_value_comes(void)
 {
@@ -237,11 +269,7 @@ static void a_partition_moves_while_a_value_comes(void)
 	struct talk *talk = begin_talk(&talk_now);
 	char key[16];
 
-	key_in(2, key);
-	add(&talk->input, "set %s 7 0 %u\r\n", key, LARGE);
-	add_value(&talk->input, LARGE, 1);
-	add(&talk->expected, "STORED\r\n");
-	say(story, &talk->input);
+	begin_upload(story, talk, key, LARGE);
 	for (uint32_t i = 0; i < 3; i++)
 		turn(story);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(story->session.store);
@@ -259,20 +287,29 @@ static void a_value_waits_for_the_copy_of_its_partition(void)
 	struct talk *talk = begin_talk(&talk_now);
 	char key[16];
 
-	key_in(2, key);
-	unit_node_set_access(&story->cluster.nodes[0], 2, ROUTE_REFUSED);
-	add(&talk->input, "set %s 7 0 %u\r\n", key, LARGE);
-	add_value(&talk->input, LARGE, 1);
-	add(&talk->expected, "STORED\r\n");
-	say(story, &talk->input);
-	for (uint32_t i = 0; i < 900; i++) {
-		turn(story);
-		unit_cluster_advance(&story->cluster, 10);
-	}
-	CU_ASSERT_EQUAL(heard(story), 0);
-	unit_node_set_access(&story->cluster.nodes[0], 2, ROUTE_BY_OWNER);
+	begin_upload(story, talk, key, LARGE);
+	hold_up(story, 9000);
 	expect_text(story, &talk->expected);
 	expect_value(story, key, LARGE, 1);
+	end(story);
+}
+
+/* Each wait is shorter than a command may take, both together are longer. Then the new owner needs all parts again. */
+static void a_slow_upload_survives_the_move(void)
+{
+	struct story *story = begin_spread(2, 1);
+	struct talk *talk = begin_talk(&talk_now);
+	char key[16];
+
+	begin_upload(story, talk, key, MIB);
+	for (uint32_t i = 0; i < 2; i++) {
+		hold_up(story, 6000);
+		pass(story, 40);
+	}
+	CU_ASSERT_PTR_NOT_NULL(story->session.store);
+	move(story, 2, 0, 1, 3);
+	expect_text(story, &talk->expected);
+	expect_value(story, key, MIB, 1);
 	end(story);
 }
 
@@ -326,6 +363,52 @@ static void a_value_is_overwritten_while_it_is_read(void)
 }
 
 /* ---- what is refused ---- */
+
+static void append_and_prepend_outgrow_a_datagram(void)
+{
+	static const uint32_t sizes[] = { 20000, 3, 1000, 1000,
+					  LARGE }; /* in the order of the result */
+	static const uint32_t order[] = { 2, 3, 1, 4, 0 };
+	struct story *story = begin_spread(2, 2);
+
+	for (char key = 'a'; key < 'e'; key++) {
+		struct talk *talk = begin_talk(&talk_now);
+
+		for (uint32_t i = 0; i < RTE_DIM(order); i++) {
+			const char *verb = order[i] > 2 ? "append" : "prepend";
+
+			add(&talk->input, "%s %c %u %u %u\r\n", i == 0 ? "set" : verb, key, 7 + i,
+			    100 + i, sizes[order[i]]);
+			add_value(&talk->input, sizes[order[i]], order[i]);
+			add(&talk->expected, "STORED\r\n");
+		}
+		add(&talk->input, "append %c 0 0 0\r\n\r\nmg %c f t v\r\n", key, key);
+		add(&talk->expected, "STORED\r\nVA %u f7 t100\r\n", LARGE + 22003);
+		for (uint32_t i = 0; i < RTE_DIM(sizes); i++)
+			add_letters(&talk->expected, sizes[i], i);
+		add(&talk->expected, "\r\n");
+		end_talk(story, talk);
+	}
+	CU_ASSERT_EQUAL(story->counters.values[MEMCACHED_COUNT_CAS_HITS], 0);
+	end(story);
+}
+
+static void an_append_that_is_refused_changes_nothing(void)
+{
+	struct story *story = begin_spread(2, 1);
+	struct talk *talk;
+
+	store(story, "a", MIB, 1);
+	talk = begin_talk(&talk_now);
+	add(&talk->input, "append a 0 0 1\r\nx\r\nappend b 0 0 5000\r\n");
+	add_value(&talk->input, 5000, 2);
+	add(&talk->input, "get b\r\n");
+	add(&talk->expected, "SERVER_ERROR object too large for cache\r\nNOT_STORED\r\nEND\r\n");
+	end_talk(story, talk);
+	expect_value(story, "a", MIB, 1);
+	CU_ASSERT_EQUAL(story->session.host->large_size, 0);
+	end(story);
+}
 
 static void what_is_wrong_is_said(void)
 {
@@ -403,8 +486,11 @@ int main(void)
 		UNIT_TEST(many_keys_are_read_at_once),
 		UNIT_TEST(a_partition_moves_while_a_value_comes),
 		UNIT_TEST(a_value_waits_for_the_copy_of_its_partition),
+		UNIT_TEST(a_slow_upload_survives_the_move),
 		UNIT_TEST(a_partition_moves_while_a_value_is_read),
 		UNIT_TEST(a_value_is_overwritten_while_it_is_read),
+		UNIT_TEST(append_and_prepend_outgrow_a_datagram),
+		UNIT_TEST(an_append_that_is_refused_changes_nothing),
 		UNIT_TEST(what_is_wrong_is_said),
 		UNIT_TEST(want_of_memory_is_said),
 		UNIT_TEST(who_leaves_leaves_nothing),
