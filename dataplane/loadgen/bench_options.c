@@ -15,6 +15,7 @@
 #include "dataplane/loadgen/bench_argument.h"
 #include "dataplane/wire/wire_format.h"
 #include "dataplane/wire/text_value.h"
+#include "storage/large_value.h"
 
 #define KEYS_MAX (UINT64_C(1) << 40)
 
@@ -213,18 +214,26 @@ static bool take_key_size(struct parse *parse, const char *text)
 static bool take_value_size(struct parse *parse, const char *text)
 {
 	struct operation_format *format = &parse->options->workload.format;
-	const char *dash = strchr(text, '-');
+	const char *dots = strstr(text, "..");
+	const char *mark = dots ? dots : strchr(text, '-');
 	char min[32];
 
-	snprintf(min, sizeof(min), "%.*s", dash ? (int)(dash - text) : (int)strlen(text), text);
-	if (!bench_argument_u32(&parse->argument, min, 0, VALUE_SIZE_MAX, &format->value_size_min))
+	snprintf(min, sizeof(min), "%.*s", mark ? (int)(mark - text) : (int)strlen(text), text);
+	if (!bench_argument_u32(&parse->argument, min, 0, LARGE_VALUE_SIZE_MAX,
+				&format->value_size_min))
 		return false;
-	if (!dash) {
-		format->value_size_max = format->value_size_min;
-		return true;
-	}
-	return bench_argument_u32(&parse->argument, dash + 1, format->value_size_min,
-				  VALUE_SIZE_MAX, &format->value_size_max);
+	format->is_skewed = dots != NULL;
+	format->value_size_max = format->value_size_min;
+	return !mark ||
+	       bench_argument_u32(&parse->argument, mark + (dots ? 2 : 1), format->value_size_min,
+				  LARGE_VALUE_SIZE_MAX, &format->value_size_max);
+}
+
+/* From 10k on, which fits no datagram. */
+static bool take_large_size(struct parse *parse, const char *text)
+{
+	return bench_argument_u32(&parse->argument, text, 10000, LARGE_VALUE_SIZE_MAX,
+				  &parse->options->workload.format.large_size);
 }
 
 static bool take_workload(struct parse *parse, const char *text)
@@ -432,12 +441,14 @@ static const struct row rows[] = {
 	  "first store keys 0..N-1, and repeat each SET until it is acknowledged" },
 	{ "keys", "N", take_keys, "use keys 0..N-1, which must exist already (1M)" },
 	{ "key-size", "BYTES", take_key_size, "bytes, 5..250 (16)" },
-	{ "value-size", "MIN[-MAX]", take_value_size, "bytes; a range is spread evenly (32)" },
+	{ "value-size", "MIN[-MAX]", take_value_size,
+	  "bytes; MIN-MAX is spread evenly, MIN..MAX as in Facebook's caches: mostly small (32)" },
+	{ "large-size", "BYTES", take_large_size, "of the values of get_large and set_large (1M)" },
 	{ "workload", "LETTER", take_workload,
 	  "YCSB workload a, b, c, d or f: sets the mix and the distribution" },
 	{ "mix", "KIND=W,...", take_mix,
 	  "weights of get, set, insert, delete, add, replace, cas, increment, append, touch, "
-	  "get_and_touch, exists, ttl (get=1)" },
+	  "get_and_touch, exists, ttl, get_large, set_large (get=1)" },
 	{ "distribution", "NAME", take_distribution,
 	  "uniform (default), zipf[:EXPONENT] (0.99), latest" },
 	{ "no-scramble", NULL, take_no_scramble,
@@ -537,6 +548,7 @@ static void set_defaults(struct bench_options *options)
 	options->workload.format.key_size = 16;
 	options->workload.format.value_size_min = 32;
 	options->workload.format.value_size_max = 32;
+	options->workload.format.large_size = 1000000;
 	options->ops = 1;
 	options->seed = 1;
 	options->outstanding = 256;
@@ -574,6 +586,8 @@ static bool check_together(const struct parse *parse)
 		wrong = "--verify needs --load N: only what this run stored can be checked";
 	else if (options->echo && (options->load || options->verify))
 		wrong = "--echo stores nothing: drop --load and --verify";
+	else if (options->echo && workload_value_size_max(workload) > VALUE_SIZE_MAX)
+		wrong = "--echo sends no values in parts: use smaller values";
 	else if (options->echo && !options->over_port)
 		wrong = "--echo needs a DPDK port: --port memif:SOCKET";
 	else if (options->follow_map && options->over_port)

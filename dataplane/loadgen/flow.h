@@ -29,6 +29,7 @@ struct request {
 	uint32_t sequence;
 	uint8_t op_count; /* 0 = answered, the place is free */
 	uint8_t tries;    /* transmissions so far */
+	uint8_t lane;     /* of the large value that it is about, from 1 on; 0 = none */
 };
 
 /* Thread safety: one thread at a time. */
@@ -88,6 +89,7 @@ static inline struct request *flow_begin(struct flow *flow)
 
 	request->sequence = sequence;
 	request->tries = 0;
+	request->lane = 0;
 	return request;
 }
 

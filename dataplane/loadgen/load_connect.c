@@ -59,13 +59,50 @@ static int route(struct load_worker *worker)
 				 worker->map.owners);
 }
 
-/* What the first grant tells: how many workers the server has, and whether our datagrams fit. */
-static void meet_server(struct load_worker *worker)
+/* Whether each operation of the mix can go in parts if its value asks for that. */
+static bool is_divisible(const struct load_settings *settings)
+{
+	return settings->ops_per_datagram == 1 &&
+	       !workload_has(&settings->workload, OPERATION_APPEND) &&
+	       !workload_has(&settings->workload, OPERATION_GET_AND_TOUCH);
+}
+
+/* Whether the server takes our datagrams and values; prepares for those that go in parts. */
+static bool meet_limits(struct load_worker *worker)
 {
 	const struct load_settings *settings = worker->settings;
 	const struct wire_hello_reply *server = &worker->server;
-	struct transport *transport = worker->transport;
 	uint32_t need = workload_datagram_size_max(&settings->workload, settings->ops_per_datagram);
+	uint32_t size = workload_value_size_max(&settings->workload);
+	bool has_parts = server->large_value_size_max > 0;
+	uint32_t size_max = server->large_value_size_max > server->value_size_max
+				    ? server->large_value_size_max
+				    : server->value_size_max;
+
+	if (need > server->datagram_size_max && !(has_parts && is_divisible(settings))) {
+		load_worker_fail(
+			worker,
+			"%u operations per datagram need up to %u bytes, the server's limit is %u: "
+			"use fewer with --ops, or smaller values%s",
+			settings->ops_per_datagram, need, server->datagram_size_max,
+			has_parts ? "; larger ones need --ops 1, and no append or get_and_touch" : "");
+	} else if (size > size_max) {
+		load_worker_fail(worker,
+				 "values of %u bytes are too large: the server's limit is %u", size,
+				 size_max);
+	} else if (has_parts && !worker->large && load_large_is_needed(worker, OPERATION_CAS, size)) {
+		worker->large = load_large_create(worker);
+		if (!worker->large)
+			load_worker_fail(worker, "no memory for values of %u bytes", size);
+	}
+	return worker->failure[0] == '\0';
+}
+
+/* What the first grant tells: how many workers the server has, and whether our datagrams fit. */
+static void meet_server(struct load_worker *worker)
+{
+	const struct wire_hello_reply *server = &worker->server;
+	struct transport *transport = worker->transport;
 
 	if (server->worker_count == 0 || server->worker_count > TRANSPORT_FLOW_COUNT_MAX ||
 	    server->partition_count == 0 || server->partition_count > PARTITION_COUNT_MAX ||
@@ -73,16 +110,8 @@ static void meet_server(struct load_worker *worker)
 		load_worker_fail(worker,
 				 "the server's HELLO_REPLY is not valid: %u workers, %u partitions",
 				 server->worker_count, server->partition_count);
-	else if (need > server->datagram_size_max)
-		load_worker_fail(
-			worker,
-			"%u operations per datagram need up to %u bytes, the server's limit is %u: "
-			"use fewer with --ops, or smaller values",
-			settings->ops_per_datagram, need, server->datagram_size_max);
-	else if (settings->workload.format.value_size_max > server->value_size_max)
-		load_worker_fail(worker,
-				 "values of %u bytes are too large: the server's limit is %u",
-				 settings->workload.format.value_size_max, server->value_size_max);
+	else if (!meet_limits(worker))
+		return;
 	else if (route(worker) < 0)
 		load_worker_fail(worker, "no memory for routing to %u server workers",
 				 server->worker_count);

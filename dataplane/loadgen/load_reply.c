@@ -2,8 +2,6 @@
 /* Replies: matching, checking, counting. */
 #include "dataplane/loadgen/load_steps.h"
 
-#include "dataplane/loadgen/value_pattern.h"
-
 /* Kinds are counted as they are named in a mix. */
 static unsigned counted_as(const struct operation *operation)
 {
@@ -20,11 +18,12 @@ static void check_absent(struct load_worker *worker, const struct operation *ope
 			 struct tally *tally)
 {
 	const struct load_settings *settings = worker->settings;
+	bool is_large = operation->space == KEY_SPACE_LARGE; /* nothing deletes these */
 
-	if (!in_ledger(settings->ledger, operation) || settings->missing_allowed)
+	if (!(is_large || in_ledger(settings->ledger, operation)) || settings->missing_allowed)
 		return;
 	tally_add(&tally->checked, 1);
-	if (!ledger_may_be_absent(settings->ledger, operation->key))
+	if (is_large || !ledger_may_be_absent(settings->ledger, operation->key))
 		tally_add(&tally->missing, 1);
 }
 
@@ -39,8 +38,7 @@ static void check_value(struct load_worker *worker, const struct operation *oper
 		if (!ledger_counter_matches(settings->ledger, operation->key, reply->value,
 					    reply->value_size))
 			tally_add(&tally->wrong, 1);
-	} else if (!value_pattern_matches(reply->value, reply->value_size, operation->key,
-					  format->value_size_min, format->value_size_max)) {
+	} else if (!operation_value_matches(format, operation, reply->value, reply->value_size)) {
 		tally_add(&tally->wrong, 1);
 	} else if (operation->kind != OPERATION_GET_AND_TOUCH &&
 		   reply->version < operation->number) {
@@ -197,6 +195,17 @@ static uint32_t record_latency(struct tally *tally, const struct operation *oper
 	return answered;
 }
 
+/* Whether the reply tells of a value that is now read in parts. */
+static bool goes_on_in_parts(struct load_worker *worker, struct operation *operation,
+			     uint64_t planned, const struct wire_reply_op *reply)
+{
+	if (__builtin_expect(reply->status != WIRE_TOO_LARGE, 1) || reply->opcode != WIRE_GET ||
+	    !worker->large)
+		return false;
+	operation->is_put_off = load_large_add(worker, operation, planned);
+	return operation->is_put_off;
+}
+
 /* The operations of a reply; false when they are not those of the request. */
 static bool take_operations(struct load_worker *worker, const struct request *request,
 			    struct operation *operations, const struct transport_datagram *datagram,
@@ -212,7 +221,8 @@ static bool take_operations(struct load_worker *worker, const struct request *re
 		if (!at || reply.opcode != operation_traits[operations[i].kind].opcode ||
 		    reply.status >= WIRE_STATUS_COUNT)
 			return false;
-		take_operation(worker, &operations[i], request->planned, &reply, tally, now);
+		if (!goes_on_in_parts(worker, &operations[i], request->planned, &reply))
+			take_operation(worker, &operations[i], request->planned, &reply, tally, now);
 	}
 	return at == end;
 }
@@ -229,6 +239,34 @@ static void doubt_operations(struct load_worker *worker, const struct operation 
 	}
 }
 
+void load_reply_take_large(struct load_worker *worker, struct operation *operation,
+			   uint64_t planned, const struct wire_reply_op *reply, uint64_t now)
+{
+	struct tally *tally = load_worker_tally(worker, planned);
+
+	if (!reply) {
+		doubt_operations(worker, operation, 1);
+		return;
+	}
+	take_operation(worker, operation, planned, reply, tally, now);
+	worker->burst_ops += record_latency(tally, operation, 1,
+					    clock_ns(&worker->settings->clock, now - planned));
+}
+
+static void take_part(struct load_worker *worker, struct request *request,
+		      const struct transport_datagram *datagram, uint64_t now)
+{
+	const uint8_t *end = datagram->payload + datagram->size;
+	struct wire_reply_op reply = { 0 };
+	bool whole = wire_reply_op_read(datagram->payload + WIRE_HEADER_SIZE, end, &reply) == end &&
+		     reply.status < WIRE_STATUS_COUNT;
+
+	if (!whole)
+		tally_add(&load_worker_tally(worker, request->planned)->malformed, 1);
+	worker->burst_datagrams++;
+	load_large_take(worker, request, whole ? &reply : NULL, now);
+}
+
 static void end_request(struct load_worker *worker, struct flow *flow, struct request *request)
 {
 	worker->outstanding--;
@@ -238,10 +276,14 @@ static void end_request(struct load_worker *worker, struct flow *flow, struct re
 void load_reply_give_up(struct load_worker *worker, struct flow *flow, struct request *request)
 {
 	tally_add(&load_worker_tally(worker, request->planned)->lost, 1);
-	doubt_operations(worker, flow_operations_of(flow, request), request->op_count);
 	if (worker->phase.kind != LOAD_RUN)
 		load_worker_fail(worker, "no reply to a request of the load phase after %u tries",
 				 request->tries);
+	if (request->lane != 0) {
+		load_large_take(worker, request, NULL, request->sent);
+		return;
+	}
+	doubt_operations(worker, flow_operations_of(flow, request), request->op_count);
 	end_request(worker, flow, request);
 }
 
@@ -306,6 +348,8 @@ void load_reply_take(struct load_worker *worker, const struct transport_datagram
 		tally_add(&worker->rest->unexpected, 1);
 	else if (header.op_count == 0)
 		take_need_hello(flow, load_worker_tally(worker, request->planned));
+	else if (request->lane != 0)
+		take_part(worker, request, datagram, now);
 	else
 		take_answer(worker, flow, request, datagram, now);
 }

@@ -3,6 +3,8 @@
 #include "dataplane/loadgen/load_steps.h"
 
 #define BURST TRANSPORT_BURST_MAX
+/* Parts of one turn: small requests that are due meanwhile wait for them. */
+#define PARTS_BURST 4u
 
 /* The next flow after the current one, to 'server_worker', with room for one more request, or NULL.
  */
@@ -40,6 +42,11 @@ static inline struct flow *choose_flow(struct load_worker *worker, uint16_t serv
 	return search_flow(worker, server_worker % map->server_workers);
 }
 
+struct flow *load_send_flow_for(struct load_worker *worker, const struct operation *operation)
+{
+	return choose_flow(worker, load_source_worker_of(&worker->source, operation));
+}
+
 /* What the ledger must know before these operations leave. */
 static void note_sending(struct ledger *ledger, struct operation *operations, uint32_t count)
 {
@@ -64,8 +71,12 @@ static void encode(const struct load_worker *worker, struct flow *flow,
 	uint8_t *at = datagram->payload + WIRE_HEADER_SIZE;
 
 	flow_write_header(flow, request, datagram->payload);
-	for (uint32_t i = 0; i < request->op_count; i++)
-		at = operation_write(format, &operations[i], at);
+	if (__builtin_expect(request->lane != 0, 0)) {
+		at = load_large_write(worker, request, at);
+	} else {
+		for (uint32_t i = 0; i < request->op_count; i++)
+			at = operation_write(format, &operations[i], at);
+	}
 	datagram->size = (uint32_t)(at - datagram->payload);
 	datagram->flow = flow->index;
 }
@@ -86,10 +97,10 @@ static inline void complete(struct load_worker *worker, struct flow *flow, struc
 }
 
 /* Builds the next datagram of the phase, or of operations that follow others; false when there is
- * none, or no flow has room.
+ * none, or no room. It is datagrams[*built], and counted there, unless all its operations are large writes.
  */
 static bool build(struct load_worker *worker, uint64_t planned, uint64_t now,
-		  struct transport_datagram *datagram)
+		  struct transport_datagram *datagrams, uint32_t *built)
 {
 	struct load_source *source = &worker->source;
 	bool follows = load_source_has_followup(source);
@@ -105,14 +116,20 @@ static bool build(struct load_worker *worker, uint64_t planned, uint64_t now,
 		return false;
 	}
 	flow = choose_flow(worker, server_worker);
-	if (!flow)
+	if (!flow || (worker->large && !load_large_has_room(worker)))
 		return false;
 	request = flow_begin(flow);
 	operations = flow_operations_of(flow, request);
 	request->op_count =
 		(uint8_t)(follows ? load_source_take_followups(source, operations, &planned)
 				  : load_source_take(source, operations));
-	complete(worker, flow, request, planned, now, datagram);
+	if (__builtin_expect(worker->large != NULL, 0))
+		request->op_count = (uint8_t)load_large_take_writes(worker, operations,
+								    request->op_count, planned);
+	if (request->op_count > 0)
+		complete(worker, flow, request, planned, now, &datagrams[(*built)++]);
+	else
+		flow_end(flow, request);
 	return true;
 }
 
@@ -140,8 +157,10 @@ uint32_t load_send_closed(struct load_worker *worker, uint64_t now)
 		return 0;
 	acquired = worker->transport->ops->acquire(worker->transport, datagrams,
 						   want < BURST ? want : BURST);
-	while (built < acquired && build(worker, now, now, &datagrams[built]))
-		built++;
+	for (uint32_t i = 0; i < acquired; i++) {
+		if (!build(worker, now, now, datagrams, &built))
+			break;
+	}
 	send_built(worker, datagrams, built, acquired);
 	return built;
 }
@@ -156,7 +175,7 @@ static bool build_put_off(struct load_worker *worker, uint64_t now,
 
 	if (!due)
 		return false;
-	flow = choose_flow(worker, load_source_worker_of(&worker->source, &due->operation));
+	flow = load_send_flow_for(worker, &due->operation);
 	if (!flow)
 		return false;
 	request = flow_begin(flow);
@@ -178,6 +197,27 @@ uint32_t load_send_put_off(struct load_worker *worker, uint64_t now)
 	acquired = worker->transport->ops->acquire(worker->transport, datagrams, BURST);
 	while (built < acquired && build_put_off(worker, now, &datagrams[built]))
 		built++;
+	send_built(worker, datagrams, built, acquired);
+	return built;
+}
+
+uint32_t load_send_parts(struct load_worker *worker, uint64_t now)
+{
+	struct transport_datagram datagrams[PARTS_BURST];
+	struct request *request;
+	struct flow *flow;
+	uint32_t built = 0;
+	uint32_t acquired;
+
+	if (!load_large_prepare(worker, now))
+		return 0;
+	acquired = worker->transport->ops->acquire(worker->transport, datagrams, PARTS_BURST);
+	while (built < acquired && (request = load_large_next(worker, now, &flow)) != NULL) {
+		request->sent = now;
+		request->tries = 1;
+		encode(worker, flow, request, &datagrams[built++]);
+		tally_add(&load_worker_tally(worker, request->planned)->sent, 1);
+	}
 	send_built(worker, datagrams, built, acquired);
 	return built;
 }
@@ -217,11 +257,10 @@ uint32_t load_send_open(struct load_worker *worker, uint64_t now)
 		uint64_t planned = arrival_peek(&worker->arrival);
 		bool follows = load_source_has_followup(&worker->source);
 
-		if (!build(worker, planned, now, &datagrams[built])) {
+		if (!build(worker, planned, now, datagrams, &built)) {
 			tally_add(&load_worker_tally(worker, now)->blocked, 1);
 			break;
 		}
-		built++;
 		if (follows)
 			continue;
 		count_lateness(worker, planned, now);

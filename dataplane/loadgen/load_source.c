@@ -71,20 +71,25 @@ void load_source_begin(struct load_source *source, enum load_phase_kind phase)
 	for (uint16_t i = 0; source->bins && i < source->server_workers; i++)
 		source->bins[i].count = 0;
 	source->next = source->cursor.worker;
-	source->end = workload->key_count + keys_beside(workload, OPERATION_INCREMENT);
+	source->end = workload->key_count + keys_beside(workload, OPERATION_INCREMENT) +
+		      workload_large_count(workload);
 	if (phase == LOAD_PRELOAD)
 		source->end += keys_beside(workload, OPERATION_APPEND);
 }
 
-/* Number 'at' of all keys: plain ones, then counters, then appended ones. */
+/* Number 'at' of all keys: plain ones, counters, large ones, then appended ones. */
 static void set_key(const struct workload *workload, uint64_t at, struct operation *operation)
 {
 	uint64_t counters = keys_beside(workload, OPERATION_INCREMENT);
+	uint64_t large = workload_large_count(workload);
 
 	operation->space = KEY_SPACE_PLAIN;
 	operation->key = at;
-	if (at >= workload->key_count + counters) {
+	if (at >= workload->key_count + counters + large) {
 		operation->space = KEY_SPACE_APPENDED;
+		operation->key = at - workload->key_count - counters - large;
+	} else if (at >= workload->key_count + counters) {
+		operation->space = KEY_SPACE_LARGE;
 		operation->key = at - workload->key_count - counters;
 	} else if (at >= workload->key_count) {
 		operation->space = KEY_SPACE_COUNTER;

@@ -56,6 +56,12 @@ void load_send_count_unsent(struct load_worker *worker);
 void load_send_again(struct load_worker *worker, struct flow *flow, struct request *request,
 		     uint64_t now);
 
+/* Sends parts of large values, a few at a time. Returns how many. */
+uint32_t load_send_parts(struct load_worker *worker, uint64_t now);
+
+/* A flow with room to the owner of the operation's key, or NULL. */
+struct flow *load_send_flow_for(struct load_worker *worker, const struct operation *operation);
+
 /* --- load_reply.c: datagrams that came in --- */
 
 /* Takes one received datagram: matches it with its request, checks and counts every operation,
@@ -66,5 +72,42 @@ void load_reply_take(struct load_worker *worker, const struct transport_datagram
 
 /* Gives a request up: no reply will be waited for. */
 void load_reply_give_up(struct load_worker *worker, struct flow *flow, struct request *request);
+
+/* Checks and counts an operation whose value went in parts. 'reply' NULL: its outcome is unknown. */
+void load_reply_take_large(struct load_worker *worker, struct operation *operation,
+			   uint64_t planned, const struct wire_reply_op *reply, uint64_t now);
+
+/* --- load_large.c: values in parts --- */
+
+/* Whether a value of 'size' bytes is too large for one request of this kind. The server has been met. */
+bool load_large_is_needed(const struct load_worker *worker, unsigned kind, uint32_t size);
+
+/* For worker->large, which the functions below need. NULL when there is no memory. Free with free(). */
+struct load_large *load_large_create(const struct load_worker *worker);
+
+/* Puts an operation in line; false when too many wait. */
+bool load_large_add(struct load_worker *worker, const struct operation *operation,
+		    uint64_t planned);
+
+/* Whether the operations of one more datagram may be put in line. */
+bool load_large_has_room(const struct load_worker *worker);
+
+/* Moves the large writes among these operations into the line, which has room; returns how many operations stay. */
+uint32_t load_large_take_writes(struct load_worker *worker, struct operation *operations,
+				uint32_t count, uint64_t planned);
+
+/* Begins values that wait. Returns whether load_large_next() may have a request. */
+bool load_large_prepare(struct load_worker *worker, uint64_t now);
+
+/* Begins the next request of a value in '*flow'; NULL when none is due. */
+struct request *load_large_next(struct load_worker *worker, uint64_t now, struct flow **flow);
+
+/* Writes the operation of such a request; returns the byte behind it. */
+uint8_t *load_large_write(const struct load_worker *worker, const struct request *request,
+			  uint8_t *at);
+
+/* Ends such a request with its reply; NULL: none will come. */
+void load_large_take(struct load_worker *worker, struct request *request,
+		     const struct wire_reply_op *reply, uint64_t now);
 
 #endif

@@ -42,6 +42,7 @@ void load_worker_destroy(struct load_worker *worker)
 	for (uint32_t i = 0; i < worker->flow_count; i++)
 		flow_destroy(worker->flows[i]);
 	load_source_fini(&worker->source);
+	free(worker->large);
 	free(worker->measured);
 	free(worker->rest);
 	free(worker);
@@ -203,6 +204,8 @@ int load_worker_run(struct load_worker *worker, const struct load_phase *phase)
 						      : load_send_closed(worker, now);
 		if (put_off_count(&worker->put_off) > 0)
 			moved += load_send_put_off(worker, now);
+		if (worker->large)
+			moved += load_send_parts(worker, now);
 		if (now >= worker->expire_next)
 			look_after(worker, now);
 		if (moved == 0)

@@ -48,6 +48,7 @@ struct load_worker {
 	uint64_t expire_next; /* ticks: when to look for requests without reply again */
 	uint64_t expire_gap;
 	struct put_off_queue put_off;
+	struct load_large *large; /* NULL = every value fits a datagram */
 	char failure[256]; /* why the phase failed, "" = it did not */
 };
 

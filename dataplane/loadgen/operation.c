@@ -21,6 +21,8 @@ const struct operation_trait operation_traits[OPERATION_KIND_COUNT + 1] = {
 	[OPERATION_GET_AND_TOUCH] = { "get_and_touch", WIRE_GET_AND_TOUCH, KEY_SPACE_PLAIN },
 	[OPERATION_EXISTS] = { "exists", WIRE_EXISTS, KEY_SPACE_PLAIN },
 	[OPERATION_TTL] = { "ttl", WIRE_TTL, KEY_SPACE_PLAIN },
+	[OPERATION_GET_LARGE] = { "get_large", WIRE_GET, KEY_SPACE_LARGE },
+	[OPERATION_SET_LARGE] = { "set_large", WIRE_SET, KEY_SPACE_LARGE },
 	[OPERATION_CAS_READ] = { "cas_read", WIRE_GET, KEY_SPACE_PLAIN },
 };
 
@@ -49,12 +51,23 @@ bool operation_key_size_fits(uint16_t key_size, uint64_t key_count)
 	return key_count <= UINT64_C(1) << (4 * digits);
 }
 
-/* The write that a value is made of. */
-static uint64_t write_of(const struct operation *operation)
+uint64_t operation_write_number(const struct operation *operation)
 {
 	uint64_t mark = operation->kind == OPERATION_CAS ? OPERATION_CAS_MARK : 0;
 
 	return mark | operation->number;
+}
+
+static uint32_t size_of_write(const struct operation_format *format,
+			      const struct operation *operation, uint64_t write)
+{
+	if (operation->space == KEY_SPACE_LARGE)
+		return format->large_size;
+	if (format->is_skewed)
+		return value_pattern_skewed_size(operation->key, write, format->value_size_min,
+						 format->value_size_max);
+	return value_pattern_size(operation->key, write, format->value_size_min,
+				  format->value_size_max);
 }
 
 uint32_t operation_value_size(const struct operation_format *format,
@@ -66,8 +79,20 @@ uint32_t operation_value_size(const struct operation_format *format,
 		return INCREMENT_VALUE_SIZE;
 	if (operation->space == KEY_SPACE_COUNTER)
 		return 1;
-	return value_pattern_size(operation->key, write_of(operation), format->value_size_min,
-				  format->value_size_max);
+	return size_of_write(format, operation, operation_write_number(operation));
+}
+
+bool operation_value_matches(const struct operation_format *format,
+			     const struct operation *operation, const uint8_t *value, uint32_t size)
+{
+	uint32_t expected;
+
+	if (size < VALUE_PATTERN_FULL_SIZE)
+		return operation->space != KEY_SPACE_LARGE &&
+		       value_pattern_matches(value, size, operation->key, format->value_size_min,
+					     format->value_size_max);
+	expected = size_of_write(format, operation, value_pattern_write_of(value));
+	return value_pattern_matches(value, size, operation->key, expected, expected);
 }
 
 uint32_t operation_request_size_max(const struct operation_format *format, unsigned kind)
@@ -96,19 +121,31 @@ static void write_value(const struct operation *operation, uint8_t *at, uint32_t
 	} else if (operation->space == KEY_SPACE_COUNTER) {
 		at[0] = '0'; /* where the load phase starts every counter */
 	} else {
-		value_pattern_write(at, size, operation->key, write_of(operation));
+		value_pattern_write(at, size, operation->key, operation_write_number(operation));
 	}
 }
 
-uint8_t *operation_write_any(const struct operation_format *format,
-			     const struct operation *operation, uint8_t *at)
+static uint8_t flags_of(const struct operation_format *format, unsigned kind)
 {
-	const struct wire_opcode_rule *rule = operation_rule(operation->kind);
-	uint32_t value_size = operation_value_size(format, operation);
-	uint8_t flags = rule->flags_needed;
+	const struct wire_opcode_rule *rule = operation_rule(kind);
 
-	if (rule->stores_value && format->ttl_ms)
-		flags |= WIRE_HAS_TTL;
+	return (uint8_t)(rule->flags_needed |
+			 (rule->stores_value && format->ttl_ms ? WIRE_HAS_TTL : 0));
+}
+
+uint32_t operation_head_size(const struct operation_format *format, unsigned kind)
+{
+	uint8_t flags = flags_of(format, kind);
+
+	return WIRE_REQUEST_OP_SIZE + (flags & WIRE_HAS_VERSION ? 8 : 0) +
+	       (flags & WIRE_HAS_TTL ? 4 : 0) + format->key_size;
+}
+
+uint8_t *operation_write_head(const struct operation_format *format,
+			      const struct operation *operation, uint8_t flags, uint32_t value_size,
+			      uint8_t *at)
+{
+	flags |= flags_of(format, operation->kind);
 	at[0] = operation_traits[operation->kind].opcode;
 	at[1] = flags;
 	wire_put_u16(at + 2, format->key_size);
@@ -123,7 +160,15 @@ uint8_t *operation_write_any(const struct operation_format *format,
 		at += 4;
 	}
 	operation_key_write(at, format->key_size, operation->space, operation->key);
-	at += format->key_size;
+	return at + format->key_size;
+}
+
+uint8_t *operation_write_any(const struct operation_format *format,
+			     const struct operation *operation, uint8_t *at)
+{
+	uint32_t value_size = operation_value_size(format, operation);
+
+	at = operation_write_head(format, operation, 0, value_size, at);
 	write_value(operation, at, value_size);
 	return at + value_size;
 }

@@ -9,7 +9,7 @@
 
 #include "dataplane/wire/wire_opcode.h"
 
-/* Kinds of operation that are counted apart. All but INSERT and CAS_READ are named like their
+/* Kinds of operation that are counted apart. All but INSERT, CAS_READ and *_LARGE are named like their
  * opcode.
  */
 enum operation_kind {
@@ -26,6 +26,8 @@ enum operation_kind {
 	OPERATION_GET_AND_TOUCH,
 	OPERATION_EXISTS,
 	OPERATION_TTL,
+	OPERATION_GET_LARGE,
+	OPERATION_SET_LARGE,
 	OPERATION_KIND_COUNT,
 	OPERATION_CAS_READ = OPERATION_KIND_COUNT, /* the GET of a CAS: counted as GET */
 };
@@ -35,6 +37,7 @@ enum key_space {
 	KEY_SPACE_PLAIN = 'k',    /* values that can be verified */
 	KEY_SPACE_COUNTER = 'c',  /* decimal text, for INCREMENT */
 	KEY_SPACE_APPENDED = 'a', /* values that grow, for APPEND */
+	KEY_SPACE_LARGE = 'l',    /* a few large values beside the others */
 };
 
 struct operation_trait {
@@ -75,6 +78,8 @@ struct operation_format {
 	uint32_t value_size_min;
 	uint32_t value_size_max; /* sizes between are drawn by hashing the write */
 	uint32_t ttl_ms;         /* 0 = none */
+	bool is_skewed;          /* sizes are those of value_pattern_skewed_size() */
+	uint32_t large_size;     /* of the values in KEY_SPACE_LARGE */
 };
 
 /* Eight lowercase hexadecimal digits of 'x', the highest first in memory. */
@@ -117,6 +122,21 @@ bool operation_key_size_fits(uint16_t key_size, uint64_t key_count);
 /* Bytes of the value that 'operation' sends. */
 uint32_t operation_value_size(const struct operation_format *format,
 			      const struct operation *operation);
+
+/* The write that the value of 'operation' is made of. */
+uint64_t operation_write_number(const struct operation *operation);
+
+/* Whether some write of the operation's key made this value. */
+bool operation_value_matches(const struct operation_format *format,
+			     const struct operation *operation, const uint8_t *value, uint32_t size);
+
+/* Bytes of a request operation of 'kind' before its value. */
+uint32_t operation_head_size(const struct operation_format *format, unsigned kind);
+
+/* Writes these, with 'flags' beside its own, for a value of 'value_size' bytes; returns where that goes. */
+uint8_t *operation_write_head(const struct operation_format *format,
+			      const struct operation *operation, uint8_t flags, uint32_t value_size,
+			      uint8_t *at);
 
 /* Most bytes an operation of 'kind' takes in a request, and its reply. */
 uint32_t operation_request_size_max(const struct operation_format *format, unsigned kind);

@@ -185,7 +185,8 @@ static void print_title(const struct report *report, FILE *file)
 		distribution_name(workload->distribution), workload->format.key_size,
 		workload->format.value_size_min);
 	if (workload->format.value_size_max != workload->format.value_size_min)
-		fprintf(file, "-%u", workload->format.value_size_max);
+		fprintf(file, "%s%u", workload->format.is_skewed ? ".." : "-",
+			workload->format.value_size_max);
 	fprintf(file, "-byte values%s\n", options->echo ? ", echo" : "");
 	if (report->result->preload_keys)
 		fprintf(file, "  loaded %llu keys in %.2f s\n",
@@ -267,7 +268,7 @@ static json_t *json_config(const struct report *report)
 					    json_real(workload->shares[kind]));
 	}
 	return json_pack(
-		"{s:s, s:b, s:b, s:f, s:i, s:i, s:i, s:i, s:I, s:i, s:i, s:i, s:s, s:f, s:o, s:f, "
+		"{s:s, s:b, s:b, s:f, s:i, s:i, s:i, s:i, s:I, s:i, s:i, s:i, s:s, s:f, s:s, s:i, s:o, s:f, "
 		"s:f, s:I}",
 		"loop", options->rate > 0 ? "open" : "closed", "echo", options->echo, "follow_map",
 		options->follow_map, "rate_ops_per_s", options->rate, "outstanding",
@@ -277,7 +278,8 @@ static json_t *json_config(const struct report *report)
 		"value_size_min", (int)workload->format.value_size_min, "value_size_max",
 		(int)workload->format.value_size_max, "distribution",
 		distribution_name(workload->distribution), "zipf_exponent", workload->exponent,
-		"mix", mix, "warmup_s", options->warmup_seconds, "duration_s",
+		"value_sizes", workload->format.is_skewed ? "pareto" : "even", "large_size",
+		(int)workload->format.large_size, "mix", mix, "warmup_s", options->warmup_seconds, "duration_s",
 		options->duration_seconds, "seed", (json_int_t)options->seed);
 }
 

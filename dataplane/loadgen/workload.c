@@ -233,6 +233,8 @@ void workload_next_any(struct workload_cursor *cursor, struct operation *operati
 		return;
 	if (operation->space == KEY_SPACE_PLAIN)
 		operation->key = draw_key(cursor);
+	else if (operation->space == KEY_SPACE_LARGE)
+		operation->key = rng_below(&cursor->rng, WORKLOAD_LARGE_KEYS);
 	else
 		operation->key = rng_below(&cursor->rng, cursor->workload->counter_count);
 }

@@ -53,6 +53,25 @@ static inline bool workload_has(const struct workload *workload, enum operation_
 	return workload->shares[kind] > 0.0;
 }
 
+/* Keys of get_large and set_large: none unless the mix has one of these. */
+#define WORKLOAD_LARGE_KEYS 32u
+static inline uint64_t workload_large_count(const struct workload *workload)
+{
+	bool has_large = workload_has(workload, OPERATION_GET_LARGE) ||
+			 workload_has(workload, OPERATION_SET_LARGE);
+
+	return has_large ? WORKLOAD_LARGE_KEYS : 0;
+}
+
+/* Bytes of the largest value. */
+static inline uint32_t workload_value_size_max(const struct workload *workload)
+{
+	uint32_t large_size = workload_large_count(workload) > 0 ? workload->format.large_size : 0;
+
+	return large_size > workload->format.value_size_max ? large_size
+							    : workload->format.value_size_max;
+}
+
 /* Inserted keys that not every reader may expect yet. */
 #define WORKLOAD_INSERTS_IN_FLIGHT_MAX 65536u
 

@@ -79,6 +79,21 @@ test_every_operation_over_kernel_sockets() {
 	node_stop a
 }
 
+test_large_values_and_mixed_sizes() {
+	net_create a
+	node_start a --set storage.memory=256M
+	bench a --load 2k --value-size 100..1M --large-size 200k --outstanding 16 --duration 1 --retries 3 --verify \
+		--mix get=20,set=10,cas=5,get_large=1,set_large=1
+	expect_verified 2000
+	for kind in get set cas get_large set_large; do
+		expect_equal "errors of $kind" "$(json operations.$kind.errors)" 0
+	done
+	expect_more "parts written" "$(counter a op_put_part)" 4000
+	expect_more "parts read" "$(counter a op_get_part)" 4000
+	expect_equal "bytes of a large value" "$(ctl a get l000000000000000 --raw | wc -c)" 200000
+	node_stop a
+}
+
 has_no_sessions() {
 	[ "$(ctl "$1" -o json status | python3 -c 'import json, sys
 print(sum(worker["sessions"] for worker in json.load(sys.stdin)["workers"]))')" = 0 ]
@@ -186,8 +201,8 @@ test_a_run_without_its_keys_is_told() {
 	expect_match "text" "$(cat "$WORK/output")" "WARNING +100 %"
 	expect_equal "a full disk" "$(code_of in_net a "$BENCH" --quiet --load 1k --duration 0.1 --late-share 100 --json /dev/full)" 1
 	expect_match "a full disk" "$(cat "$WORK/output")" "cannot write /dev/full: No space left"
-	expect_equal "too large values" "$(code_of in_net a "$BENCH" --quiet --load 1k --value-size 1377)" 1
-	expect_match "too large values" "$(cat "$WORK/output")" "values of at most 1376 bytes with keys of 16"
+	expect_equal "too large values" "$(code_of in_net a "$BENCH" --quiet --load 1k --value-size 2M)" 1
+	expect_match "too large values" "$(cat "$WORK/output")" "the server's limit is 1048576"
 	node_stop a
 }
 

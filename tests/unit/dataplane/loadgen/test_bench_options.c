@@ -177,7 +177,8 @@ static void test_bad_values_name_their_option(void)
 	check_refused("--rate nan", "--rate: 'nan' is not a number");
 	check_refused("--ops 65", "--ops: 65 is out of range: 1 to 64");
 	check_refused("--key-size 251", "--key-size");
-	check_refused("--value-size 10-5", "--value-size: 5 is out of range: 10 to 8192");
+	check_refused("--value-size 10-5", "--value-size: 5 is out of range: 10 to 16777216");
+	check_refused("--value-size 100..17M", "--value-size: 17M is out of range: 100 to 16777216");
 	check_refused("--server 10.0.0.1:70000", "--server: 70000 is out of range");
 	check_refused("--port ethernet:0", "--port: expected socket, memif:SOCKET");
 	check_refused("--port memif:", "--port: expected socket, memif:SOCKET");

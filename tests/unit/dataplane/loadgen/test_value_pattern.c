@@ -78,6 +78,24 @@ static void test_sizes_are_spread_over_the_range(void)
 	CU_ASSERT(ends[0] && ends[1]);
 }
 
+/* By the distribution's formula half of all values have less than 168 bytes, and 3.3 % more than 1,400. */
+static void skewed_sizes_are_mostly_small(void)
+{
+	uint32_t small = 0, large = 0, outside = 0;
+
+	for (uint64_t write = 0; write < 100000; write++) {
+		uint32_t size = value_pattern_skewed_size(5, write, 0, 1000000);
+		uint32_t cut = value_pattern_skewed_size(5, write, 100, 200);
+
+		small += size < 168;
+		large += size > 1400;
+		outside += cut < 100 || cut > 200;
+	}
+	CU_ASSERT(small > 49000 && small < 51000);
+	CU_ASSERT(large > 3100 && large < 3500);
+	CU_ASSERT_EQUAL(outside, 0);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -87,6 +105,7 @@ int main(void)
 		UNIT_TEST(test_a_torn_value_does_not_match),
 		UNIT_TEST(test_a_cut_value_does_not_match),
 		UNIT_TEST(test_sizes_are_spread_over_the_range),
+		UNIT_TEST(skewed_sizes_are_mostly_small),
 		{ NULL, NULL },
 	};
 
