@@ -70,9 +70,11 @@ class Kernel:
 
     # ---- memcached ----
 
+    def memcached_load(self, *arguments: object) -> list[str]:
+        return [*self.on_generator, str(self.run.build / "tests/bench/memcached_load"), str(MEMCACHED_PORT), *map(str, arguments)]
+
     def ask_memcached(self, protocol: str, kind: str, batch: int, seconds: str) -> float:
-        argv = [*self.on_generator, str(self.run.build / "tests/bench/memcached_load"), str(MEMCACHED_PORT), protocol, kind, str(batch),
-                str(OUTSTANDING), str(self.run.keys), seconds]
+        argv = self.memcached_load(protocol, kind, batch, OUTSTANDING, self.run.keys, seconds)
         return float(json.loads(output_of(argv))["ops_per_s"])
 
     @contextlib.contextmanager

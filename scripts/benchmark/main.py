@@ -8,6 +8,8 @@ The server gets the first CPU, the generator the second. Parts (--only):
     big          8 million keys: memory per item, and GETs that miss every cache
     workers      2, 4 and 8 workers, where there are two CPUs for each
     kernel       what passes through the kernel: Godwit over tap and UDP sockets, memcached, Redis
+    clients      memcached's protocol over TCP: Godwit and memcached under the same load
+    large        latency of small GETs beside values of 1 MB
     batches      throughput by operations per request, of all of them
     tables       the storage engine in process, beside plain rte_hash and published tables
     stages       cycles of a request by stages of a burst
@@ -30,7 +32,9 @@ import subprocess
 import sys
 
 from benchmark import figures
+from benchmark.clients import measure_clients
 from benchmark.kernel import kernel, measure_kernel
+from benchmark.large import measure_large
 from benchmark.memif import measure_batches, measure_big, measure_latency, measure_peak, measure_workers
 from benchmark.plots import draw
 from benchmark.process import Failed, output_of
@@ -74,6 +78,7 @@ def draw_plots(run: Run) -> None:
 
 
 PARTS = {"peak": measure_peak, "latency": measure_latency, "big": measure_big, "workers": measure_workers, "kernel": measure_kernel,
+         "clients": measure_clients, "large": measure_large,
          "batches": measure_all_batches, "tables": measure_tables, "stages": measure_stages, "migration": measure_migration,
          "timeline": measure_timeline, "plots": draw_plots}
 

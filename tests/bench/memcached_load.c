@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Loads a memcached on this host with GETs or SETs of 16-byte keys and 32-byte values, in a closed loop, and checks every reply.
+/* Loads a server of memcached's protocol on this host with GETs or SETs of 16-byte keys and 32-byte values, in a closed loop, and checks every reply.
  *
- * Usage: memcached_load PORT udp|tcp get|set BATCH OUTSTANDING KEYS SECONDS
+ * Usage: memcached_load PORT udp|tcp get|get-each|set BATCH OUTSTANDING KEYS SECONDS
  *
- *      BATCH         operations of a request: one GET of so many keys, or so many SETs in a row
+ *      BATCH         operations of a request: one GET of so many keys, or so many GETs (get-each) or SETs in a row
  *      OUTSTANDING   requests that wait for their replies: one on each TCP connection, or so many over four UDP sockets
  *      KEYS          of which keys are chosen evenly; all must be there. With SECONDS = 0 each is stored once, by tcp
  *
@@ -50,6 +50,7 @@ struct format {
 
 #define KEY_ROOM "0000000000000000"
 static const struct format get_format = { "get", " " KEY_ROOM, 1, "\r\n", 63, "END\r\n" };
+static const struct format get_each_format = { "", "get " KEY_ROOM "\r\n", 4, "", 63, "END\r\n" };
 static const struct format set_format = { "", "set " KEY_ROOM " 0 0 32\r\n" VALUE "\r\n",
 					  4,  "",
 					  0,  "STORED\r\n" };
@@ -381,12 +382,13 @@ static double run(struct load *load, int events, double seconds)
 static void parse(struct load *load, char **argv)
 {
 	bool sets = strcmp(argv[3], "set") == 0;
+	bool is_pipeline = sets || strcmp(argv[3], "get-each") == 0;
 
 	load->server = (struct sockaddr_in){ .sin_family = AF_INET,
 					     .sin_port = htons((uint16_t)atoi(argv[1])),
 					     .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
 	load->is_udp = strcmp(argv[2], "udp") == 0;
-	load->format = sets ? &set_format : &get_format;
+	load->format = sets ? &set_format : is_pipeline ? &get_each_format : &get_format;
 	load->batch = (uint32_t)atoi(argv[4]);
 	load->outstanding = (uint32_t)atoi(argv[5]);
 	load->keys = strtoull(argv[6], NULL, 10);
@@ -394,10 +396,11 @@ static void parse(struct load *load, char **argv)
 	load->random = 88172645463325252u;
 	if (load->batch == 0 || load->batch > BATCH_MAX || load->outstanding == 0 ||
 	    load->outstanding > OUTSTANDING_MAX || load->keys == 0 ||
-	    (load->is_udp && sets && load->batch > 1))
+	    (load->is_udp && is_pipeline && load->batch > 1))
 		fail("out of range");
-	load->reply_size = load->batch * load->format->reply_unit +
-			   (sets ? load->batch : 1) * (uint32_t)strlen(load->format->reply_tail);
+	load->reply_size =
+		load->batch * load->format->reply_unit +
+		(is_pipeline ? load->batch : 1) * (uint32_t)strlen(load->format->reply_tail);
 }
 
 int main(int argc, char **argv)
@@ -407,7 +410,8 @@ int main(int argc, char **argv)
 	double rate;
 
 	if (argc != 8)
-		fail("usage: memcached_load PORT udp|tcp get|set BATCH OUTSTANDING KEYS SECONDS");
+		fail("usage: memcached_load PORT udp|tcp get|get-each|set BATCH OUTSTANDING KEYS "
+		     "SECONDS");
 	parse(&load, argv);
 	load.requests = calloc(load.outstanding, sizeof(*load.requests));
 	if (!load.requests || events < 0)
