@@ -481,7 +481,7 @@ static int start_inspection(struct daemon *daemon, char *error)
 		.executed = dataplane_executed,
 		.set_slow = dataplane_set_slow,
 		.dataplane = daemon->dataplane,
-		.worker_count = daemon->options->data_workers,
+		.worker_count = dataplane_core_count(daemon->dataplane),
 	};
 
 	daemon->inspection = (struct inspection){

@@ -72,6 +72,10 @@ static int check_options(const struct building *b)
 		return failure_set(b->failure, -EINVAL,
 				   "%u workers are not possible: expected 1 to %u", o->worker_count,
 				   WORKER_COUNT_MAX);
+	if (o->guest_core_count > WORKER_COUNT_MAX - o->worker_count)
+		return failure_set(b->failure, -EINVAL,
+				   "%u workers and %u threads for clients are more than %u",
+				   o->worker_count, o->guest_core_count, WORKER_COUNT_MAX);
 	if (o->partition_count == 0 || o->partition_count > PARTITION_COUNT_MAX ||
 	    (o->partition_count & (o->partition_count - 1)) != 0)
 		return failure_set(
@@ -127,7 +131,7 @@ static int open_port(const struct building *b)
 		.queues = (uint16_t)dp->options.worker_count,
 		.udp_port_base = dp->options.udp_port_base,
 		.mbuf_private_size = sizeof(struct core_mail),
-		.mbufs_held = dp->options.worker_count * MBUFS_PER_WORKER,
+		.mbufs_held = dataplane_core_count(dp) * MBUFS_PER_WORKER,
 		.step = dp->options.step,
 	};
 
@@ -197,9 +201,9 @@ static void fill_shared(struct dataplane *dp, struct core_shared *shared)
 static int create_shared(const struct building *b)
 {
 	struct dataplane *dp = b->dataplane;
-	uint32_t worker_count = dp->options.worker_count;
+	uint32_t core_count = dataplane_core_count(dp);
 	uint32_t capacity =
-		worker_count <= WORKERS_FEW ? MAILBOX_CAPACITY_FEW : MAILBOX_CAPACITY_MANY;
+		core_count <= WORKERS_FEW ? MAILBOX_CAPACITY_FEW : MAILBOX_CAPACITY_MANY;
 	int result;
 
 	dp->shared = rte_zmalloc(NULL, sizeof(*dp->shared), RTE_CACHE_LINE_SIZE);
@@ -209,7 +213,7 @@ static int create_shared(const struct building *b)
 	result = draw_secrets(b, dp->shared);
 	if (result == 0)
 		result = create_route(b, dp->shared);
-	if (result == 0 && mailbox_grid_create(&dp->shared->mailboxes, worker_count, capacity) < 0)
+	if (result == 0 && mailbox_grid_create(&dp->shared->mailboxes, core_count, capacity) < 0)
 		result = no_memory(b, "mailboxes");
 	return result;
 }
@@ -267,12 +271,24 @@ static int create_worker(const struct building *b, uint32_t index)
 	return core_create(&worker->core, &parts) < 0 ? no_memory(b, "a worker") : 0;
 }
 
+static int create_guest_core(const struct building *b, uint32_t index)
+{
+	struct dataplane *dp = b->dataplane;
+	struct worker *guest = &dp->workers[index];
+	const struct core_parts parts = { .shared = dp->shared, .index = index };
+
+	snprintf(guest->name, sizeof(guest->name), "memcached %u", index - dp->options.worker_count);
+	guest->readers = dp->readers;
+	return core_create(&guest->core, &parts) < 0 ? no_memory(b, "a thread for clients") : 0;
+}
+
 static int create_workers(const struct building *b)
 {
+	uint32_t worker_count = b->dataplane->options.worker_count;
 	int result = 0;
 
-	for (uint32_t i = 0; i < b->dataplane->options.worker_count && result == 0; i++)
-		result = create_worker(b, i);
+	for (uint32_t i = 0; i < dataplane_core_count(b->dataplane) && result == 0; i++)
+		result = i < worker_count ? create_worker(b, i) : create_guest_core(b, i);
 	return result;
 }
 
@@ -362,6 +378,17 @@ static int run_worker(void *context)
 	return 0;
 }
 
+static void *run_guest_core(void *context)
+{
+	const struct worker *guest = context;
+
+	pthread_setname_np(pthread_self(), guest->name);
+	rte_thread_register(); /* for a cache of packet buffers; it works without one, too */
+	run_worker(context);
+	rte_thread_unregister();
+	return NULL;
+}
+
 /* What takes long is done here, so that no worker waits for it. */
 static bool keep_house(void *context)
 {
@@ -385,11 +412,15 @@ int dataplane_start(struct dataplane *dp)
 	int result = grace_thread_start(&dp->grace_thread, dp->period, &options);
 
 	give_command(dp, CORE_RUN);
-	for (uint32_t i = 0; i < dp->options.worker_count && result == 0; i++) {
+	for (uint32_t i = 0; i < dataplane_core_count(dp) && result == 0; i++) {
 		struct worker *worker = &dp->workers[i];
 
 		worker->core->command_seen = CORE_RUN;
-		result = rte_eal_remote_launch(run_worker, worker, dp->options.worker_lcores[i]);
+		if (core_is_worker(worker->core))
+			result = rte_eal_remote_launch(run_worker, worker,
+						       dp->options.worker_lcores[i]);
+		else
+			result = -pthread_create(&worker->thread, NULL, run_guest_core, worker);
 		worker->is_launched = result == 0;
 	}
 	if (result < 0)
@@ -400,7 +431,7 @@ int dataplane_start(struct dataplane *dp)
 /* Heartbeats of all workers; each turn adds one. */
 static void read_heartbeats(const struct dataplane *dp, uint64_t *beats)
 {
-	for (uint32_t i = 0; i < dp->options.worker_count; i++)
+	for (uint32_t i = 0; i < dataplane_core_count(dp); i++)
 		beats[i] = core_counter_read(&dp->workers[i].core->counters, COUNT_HEARTBEATS);
 }
 
@@ -410,7 +441,7 @@ static bool turned_since(const struct dataplane *dp, const uint64_t *beats)
 	uint64_t now[WORKER_COUNT_MAX];
 
 	read_heartbeats(dp, now);
-	for (uint32_t i = 0; i < dp->options.worker_count; i++) {
+	for (uint32_t i = 0; i < dataplane_core_count(dp); i++) {
 		if (!core_has_seen(dp->workers[i].core, CORE_DRAIN) || now[i] < beats[i] + 2)
 			return false;
 	}
@@ -455,9 +486,13 @@ void dataplane_stop(struct dataplane *dp)
 	if (!dp->shared)
 		return;
 	give_command(dp, CORE_STOP);
-	for (uint32_t i = 0; i < dp->options.worker_count; i++) {
-		if (dp->workers[i].is_launched)
+	for (uint32_t i = 0; i < dataplane_core_count(dp); i++) {
+		if (!dp->workers[i].is_launched)
+			continue;
+		if (core_is_worker(dp->workers[i].core))
 			rte_eal_wait_lcore(dp->options.worker_lcores[i]);
+		else
+			pthread_join(dp->workers[i].thread, NULL);
 		dp->workers[i].is_launched = false;
 	}
 	grace_thread_stop(dp->grace_thread);
@@ -479,6 +514,11 @@ uint32_t dataplane_worker_count(const struct dataplane *dp)
 	return dp->options.worker_count;
 }
 
+uint32_t dataplane_core_count(const struct dataplane *dp)
+{
+	return dp->options.worker_count + dp->options.guest_core_count;
+}
+
 void dataplane_worker_status(const struct dataplane *dp, uint32_t worker,
 			     struct worker_status *status)
 {
@@ -493,7 +533,7 @@ void dataplane_worker_status(const struct dataplane *dp, uint32_t worker,
 void dataplane_counters(const struct dataplane *dp, struct core_counters *sums)
 {
 	memset(sums, 0, sizeof(*sums));
-	for (uint32_t i = 0; i < dp->options.worker_count; i++) {
+	for (uint32_t i = 0; i < dataplane_core_count(dp); i++) {
 		const struct core_counters *counters = &dp->workers[i].core->counters;
 
 		for (uint32_t c = 0; c < CORE_COUNTER_COUNT; c++)

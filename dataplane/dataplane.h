@@ -27,6 +27,7 @@ struct dataplane_options {
 	char name[DATAPLANE_NAME_SIZE]; /* prefix of DPDK object names, unique in the process; 1 to 8 characters */
 	uint32_t worker_count;
 	uint32_t worker_lcores[WORKER_COUNT_MAX]; /* EAL lcore of each worker */
+	uint32_t guest_core_count; /* threads without partitions, for clients over TCP; with the workers at most WORKER_COUNT_MAX */
 	enum idle_mode idle;
 	struct port_options port;
 	uint16_t udp_port_base; /* worker w listens on udp_port_base + w */
@@ -56,7 +57,10 @@ int dataplane_create(struct dataplane **dataplane, const struct dataplane_option
 /* Makes a client for requests of the control plane, to be destroyed before the data plane: see local_client.h. 0 or -errno. */
 int dataplane_local_client(struct dataplane *dataplane, struct local_client **client);
 
-/* Launches the workers on their lcores and the housekeeping thread. */
+/* Workers and guest cores together; the workers come first. */
+uint32_t dataplane_core_count(const struct dataplane *dataplane);
+
+/* Launches the workers on their lcores, and the guest cores and the housekeeping thread on the caller's CPUs. */
 int dataplane_start(struct dataplane *dataplane);
 
 /* Asks the workers to stop taking new work, waits until what they hold is answered, at most 'timeout_ms'. */

@@ -78,7 +78,7 @@ uint64_t dataplane_barrier(const struct dataplane *dp)
 
 bool dataplane_barrier_passed(const struct dataplane *dp, uint64_t barrier)
 {
-	for (uint32_t i = 0; i < dp->options.worker_count; i++) {
+	for (uint32_t i = 0; i < dataplane_core_count(dp); i++) {
 		const struct worker *worker = &dp->workers[i];
 
 		if (worker->is_launched &&

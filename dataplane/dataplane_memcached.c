@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* One front for each worker, and what they share. */
+/* One front for each guest core, or else for each worker, and what they share. */
 #include "dataplane/dataplane_memcached.h"
 
 #include <errno.h>
@@ -11,11 +11,26 @@
 /* Share of the memory for items that may wait for slow clients besides. */
 #define HELD_SHARE 16u
 
+static int make_fronts(struct memcached_node *node, const struct dataplane_options *options)
+{
+	uint32_t first = options->guest_core_count > 0 ? options->worker_count : 0;
+	uint32_t end = options->worker_count + options->guest_core_count;
+	struct core *const *cores = node->shared->cores;
+	int status = 0;
+
+	node->limits.held_size_max = node->memory_limit_bytes / HELD_SHARE / (end - first);
+	for (uint32_t i = 0; i < first && status == 0 && options->idle == IDLE_ADAPTIVE; i++)
+		status = core_bell_open(&node->bells[i], cores[i]);
+	for (uint32_t i = first; i < end && status == 0; i++)
+		status = memcached_front_create(node, cores[i]);
+	return status;
+}
+
 int dataplane_memcached_create(struct memcached_node **result, struct dataplane *dp,
 			       const struct dataplane_memcached_options *options)
 {
 	struct memcached_node *node = aligned_alloc(64, (sizeof(*node) + 63) / 64 * 64);
-	int status = 0;
+	int status;
 
 	if (!node)
 		return -ENOMEM;
@@ -24,12 +39,7 @@ int dataplane_memcached_create(struct memcached_node **result, struct dataplane 
 	node->limits = options->limits;
 	node->networks = options->networks;
 	node->memory_limit_bytes = dp->options.memory_limit_bytes;
-	node->limits.held_size_max =
-		node->memory_limit_bytes / HELD_SHARE / dp->options.worker_count;
-	for (uint32_t i = 0; i < dp->options.worker_count && status == 0; i++) {
-		status = memcached_front_create(node, i);
-		node->front_count += status == 0;
-	}
+	status = make_fronts(node, &dp->options);
 	if (status == 0)
 		*result = node;
 	else
@@ -43,6 +53,8 @@ void dataplane_memcached_destroy(struct memcached_node *node)
 		return;
 	for (uint32_t i = 0; i < node->front_count; i++)
 		memcached_front_destroy(node->fronts[i]);
+	for (uint32_t i = 0; i < WORKER_COUNT_MAX; i++)
+		core_bell_close(&node->bells[i]);
 	free(node);
 }
 

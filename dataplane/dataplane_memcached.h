@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Clients of memcached's protocol, served by the workers of a data plane. */
+/* Clients of memcached's protocol, served by the cores of a data plane. */
 #ifndef DATAPLANE_DATAPLANE_MEMCACHED_H
 #define DATAPLANE_DATAPLANE_MEMCACHED_H
 
@@ -16,7 +16,7 @@ struct dataplane_memcached_options {
 	(WIRE_FEATURE_CLIENT_FLAGS | WIRE_FEATURE_TTL_SECONDS | WIRE_FEATURE_FLUSH |               \
 	 WIRE_FEATURE_COUNT | WIRE_FEATURE_PREPEND)
 
-/* Gives each worker a front. Before the workers start. 0 or -errno. */
+/* Gives each guest core a front; each worker if there are none. Before the workers start. 0 or -errno. */
 int dataplane_memcached_create(struct memcached_node **node, struct dataplane *dataplane,
 			       const struct dataplane_memcached_options *options);
 /* When the workers have stopped. Accepts NULL. */

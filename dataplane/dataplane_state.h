@@ -3,6 +3,7 @@
 #ifndef DATAPLANE_DATAPLANE_STATE_H
 #define DATAPLANE_DATAPLANE_STATE_H
 
+#include <pthread.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -15,7 +16,7 @@
 #include "storage/item_memory.h"
 #include "storage/reclaim.h"
 
-/* What one worker is made of, beside its core. */
+/* What one worker is made of, beside its core. A guest core has no shard, sessions or replay table. */
 struct worker {
 	char name[DATAPLANE_NAME_SIZE + 16];
 	struct core *core;
@@ -23,6 +24,7 @@ struct worker {
 	struct session_table *sessions;
 	struct replay_table *replay;
 	struct reader_registry *readers; /* of the node */
+	pthread_t thread;                /* of a guest core */
 	bool is_launched;
 };
 

@@ -10,13 +10,13 @@
 void dataplane_request_times(const struct dataplane *dp, struct request_times *sums)
 {
 	memset(sums, 0, sizeof(*sums));
-	for (uint32_t i = 0; i < dp->options.worker_count; i++)
+	for (uint32_t i = 0; i < dataplane_core_count(dp); i++)
 		request_times_merge(sums, &dp->workers[i].core->watch->times);
 }
 
 void dataplane_set_slow(struct dataplane *dp, uint32_t us)
 {
-	for (uint32_t i = 0; i < dp->options.worker_count; i++)
+	for (uint32_t i = 0; i < dataplane_core_count(dp); i++)
 		request_watch_set_slow(dp->workers[i].core->watch, us);
 }
 

@@ -20,6 +20,7 @@
 #define OPTION_NONE 0u
 #define OPTION_AUTO 0u
 #define OPTION_IPV4_AUTO UINT32_MAX
+#define OPTION_THREADS_AUTO UINT32_MAX
 
 enum option_switch {
 	OPTION_SWITCH_AUTO,
@@ -215,6 +216,9 @@ void options_refuse_unknown(struct options *options, const char *key, FILE *erro
 /* Whether 'section' ("data.port") holds options, and whether 'key' ("data.port.kind") is one. */
 bool options_has_section(const char *section);
 bool options_has_key(const char *key);
+
+/* Threads that serve memcached's clients alone, with 'auto' resolved. */
+uint32_t options_memcached_threads(const struct options *options);
 
 /* Where the value of 'key' came from. */
 struct option_origin options_origin(const struct options *options, const char *key);

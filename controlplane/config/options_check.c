@@ -205,6 +205,30 @@ static uint32_t check_admin(struct options *options, FILE *errors)
 	return 1;
 }
 
+uint32_t options_memcached_threads(const struct options *options)
+{
+	bool bypasses_kernel = options->port_kind == PORT_PCI || options->port_kind == PORT_MEMIF ||
+			       options->port_kind == PORT_AF_XDP;
+
+	if (options->memcached_listen.count == 0)
+		return 0;
+	if (options->memcached_threads != OPTION_THREADS_AUTO)
+		return options->memcached_threads;
+	return bypasses_kernel && options->data_workers < WORKER_COUNT_MAX ? 1 : 0;
+}
+
+static uint32_t check_memcached_threads(struct options *options, FILE *errors)
+{
+	uint32_t left = WORKER_COUNT_MAX - options->data_workers;
+
+	if (options_memcached_threads(options) <= left)
+		return 0;
+	options_mistake(options, errors, "memcached.threads",
+			"expected at most %u: together with data.workers they may be %u", left,
+			WORKER_COUNT_MAX);
+	return 1;
+}
+
 /* Whoever reaches the port could read and change everything. */
 static uint32_t check_memcached(struct options *options, FILE *errors)
 {
@@ -330,6 +354,7 @@ uint32_t options_check(struct options *options, FILE *errors)
 		{ check_port, { "data", "storage" } },
 		{ check_admin, { "admin", "" } },
 		{ check_memcached, { "memcached", "" } },
+		{ check_memcached_threads, { "memcached", "data" } },
 		{ check_cluster, { "cluster", "node" } },
 		{ check_migration, { "migration", "" } },
 	};

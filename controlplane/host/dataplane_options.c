@@ -49,6 +49,7 @@ void dataplane_options_make(struct dataplane_options *target, const struct optio
 	target->worker_count = options->data_workers;
 	for (uint32_t worker = 0; worker < options->data_workers; worker++)
 		target->worker_lcores[worker] = eal_worker_lcore(worker);
+	target->guest_core_count = options_memcached_threads(options);
 	target->idle = plan->idle;
 	port_options_make(&target->port, options);
 	target->udp_port_base = (uint16_t)options->data_udp_port;

@@ -83,14 +83,16 @@ static uint64_t dpdk_bytes(const struct options *options)
 	uint64_t ring = options->port_ring_size ? options->port_ring_size : PORT_RING_SIZE_DEFAULT;
 	uint64_t data = buffer_data(options);
 	uint64_t buffers = (2 * ring + BUFFERS_HELD_MAX) * (data + BUFFER_OVERHEAD_MAX);
+	uint32_t cores = options->data_workers + options_memcached_threads(options);
 
-	return DPDK_MIB_BASE * MIB + options->data_workers * (DPDK_MIB_PER_WORKER * MIB +
-							      (buffers + MIB - 1) / MIB * MIB);
+	return DPDK_MIB_BASE * MIB +
+	       cores * (DPDK_MIB_PER_WORKER * MIB + (buffers + MIB - 1) / MIB * MIB);
 }
 
 static void plan_idle(struct planning *p)
 {
-	uint32_t threads = p->options->data_workers + OTHER_THREADS;
+	uint32_t threads =
+		p->options->data_workers + options_memcached_threads(p->options) + OTHER_THREADS;
 
 	/* the kernel wakes a worker that waits at a socket */
 	if (p->options->data_idle == OPTION_IDLE_AUTO)

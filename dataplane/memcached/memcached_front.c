@@ -5,6 +5,7 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <rte_branch_prediction.h>
 #include <stddef.h>
 #include <stdlib.h>
@@ -12,7 +13,10 @@
 #include <sys/eventfd.h>
 #include <sys/random.h>
 #include <sys/socket.h>
+#include <sys/timerfd.h>
 #include <unistd.h>
+
+#include "dataplane/worker/core_loop.h"
 
 /* Events of one call, and connections that a turn serves. */
 #define EVENTS_MAX 64u
@@ -36,6 +40,7 @@ struct connection {
 	int fd;
 	bool is_readable;
 	bool is_writable;
+	bool is_shut;   /* the end of its input has arrived: no further event will tell it */
 	bool has_ended; /* the client sends nothing more */
 	bool is_lost;   /* nor does it read */
 	bool is_listed; /* as one that is to be served */
@@ -60,6 +65,9 @@ struct memcached_front {
 	struct core *core;
 	int epoll;
 	int bell;
+	int alarm; /* a timer that ends sleeps */
+	bool is_alarm_set;
+	bool has_served_since_alarm;
 	int spare; /* descriptor that is given up to refuse a connection when there is no other */
 	uint64_t held_size;
 	uint64_t looked_ms;
@@ -76,6 +84,8 @@ struct memcached_front {
 	struct ages lost; /* those that wait for answers nobody reads */
 	uint8_t *input;
 	uint8_t *output;
+	int event_count; /* fetched and not yet taken */
+	struct epoll_event events[EVENTS_MAX];
 };
 
 /* What an event is about: a connection's address, or a descriptor and one of these. */
@@ -83,7 +93,7 @@ enum event_tag {
 	EVENT_CONNECTION = 0,
 	EVENT_LISTENER = 1,
 	EVENT_ARRIVAL = 2, /* a connection that another worker has accepted */
-	EVENT_BELL = 3,    /* another worker has sent mail */
+	EVENT_BELL = 3,    /* only ends a sleep: mail, a datagram, the alarm */
 	EVENT_TAGS = 3,    /* all bits */
 };
 #define EVENTS_OF_CONNECTION (EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET)
@@ -257,7 +267,7 @@ static size_t read_more(struct memcached_front *front, struct connection *connec
 		return size;
 	count_read = recv(connection->fd, front->input + size, room, 0);
 	if (count_read > 0) {
-		connection->is_readable = (size_t)count_read == room;
+		connection->is_readable = (size_t)count_read == room || connection->is_shut;
 		memcached_count_add(&front->counters, MEMCACHED_COUNT_BYTES_READ,
 				    (uint64_t)count_read);
 		note_activity(front, connection);
@@ -519,8 +529,7 @@ static void turn_away(struct memcached_front *front)
 {
 	struct connection *connection = front->open.oldest;
 
-	if (likely(!front->core->route->turns_away) ||
-	    front->core->now_ms == front->turned_away_ms)
+	if (likely(!front->core->route->turns_away) || front->core->now_ms == front->turned_away_ms)
 		return;
 	front->turned_away_ms = front->core->now_ms;
 	stop_listening(front);
@@ -548,10 +557,13 @@ static void take_event(struct memcached_front *front, const struct epoll_event *
 		open_connection(front, fd, EPOLL_CTL_MOD);
 		return;
 	case EVENT_BELL:
-		return; /* it is edge-triggered: there is nothing to read */
+		front->is_alarm_set &= fd != front->alarm;
+		return;
 	default:
 		break;
 	}
+	if (event->events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR))
+		connection->is_shut = true;
 	if (event->events & (EPOLLIN | EPOLLRDHUP | EPOLLHUP | EPOLLERR))
 		connection->is_readable = true;
 	if (event->events & (EPOLLOUT | EPOLLHUP | EPOLLERR))
@@ -559,19 +571,30 @@ static void take_event(struct memcached_front *front, const struct epoll_event *
 	serve_later(front, connection);
 }
 
+static void fetch_events(struct memcached_front *front, int timeout_ms)
+{
+	front->event_count = epoll_wait(front->epoll, front->events, EVENTS_MAX, timeout_ms);
+}
+
+static bool has_to_fetch(const struct memcached_front *front)
+{
+	if (front->event_count > 0)
+		return false;
+	if (front->connection_count == 0)
+		return front->core->now_ms >= front->looked_ms + LOOK_MS;
+	/* a core that has finished its work is about to sleep, and gets its events by that */
+	return !front->has_served || front->to_serve || !core_is_woken(front->core);
+}
+
 static void take_events(struct memcached_front *front)
 {
-	struct epoll_event events[EVENTS_MAX];
-	int event_count;
-
-	/* after a turn of work a worker that sleeps when it has none asks for events by that */
-	if (front->connection_count == 0 ? front->core->now_ms < front->looked_ms + LOOK_MS
-					 : front->has_served && front->core->shared->idle_adaptive)
-		return;
-	front->looked_ms = front->core->now_ms;
-	event_count = epoll_wait(front->epoll, events, EVENTS_MAX, 0);
-	for (int i = 0; i < event_count; i++)
-		take_event(front, &events[i]);
+	if (has_to_fetch(front)) {
+		front->looked_ms = front->core->now_ms;
+		fetch_events(front, 0);
+	}
+	for (int i = 0; i < front->event_count; i++)
+		take_event(front, &front->events[i]);
+	front->event_count = 0;
 }
 
 static void end_idle(struct memcached_front *front)
@@ -617,6 +640,7 @@ static uint32_t turn(void *context)
 	take_events(front);
 	served = serve_listed(front);
 	front->has_served = served > 0;
+	front->has_served_since_alarm |= served > 0;
 	end_idle(front);
 	end_stalled(front);
 	turn_away(front);
@@ -631,6 +655,34 @@ static void answer(void *context, struct rte_mbuf *mbuf)
 	struct memcached_front *front = context;
 
 	core_client_answer(front->host.client, mbuf);
+}
+
+/* A sleep with its own time-out programs the CPU's timer twice, which is slow in a virtual machine. One alarm serves many sleeps. */
+static void set_alarm(struct memcached_front *front, uint32_t ns)
+{
+	const struct itimerspec time = {
+		.it_value.tv_nsec = front->has_served_since_alarm ? CORE_SLEEP_NS_MAX : ns,
+	};
+
+	front->is_alarm_set = timerfd_settime(front->alarm, 0, &time, NULL) == 0;
+	front->has_served_since_alarm = false;
+}
+
+static void wait_for_events(void *context, uint32_t ns)
+{
+	struct memcached_front *front = context;
+	struct pollfd watched = { .fd = front->epoll, .events = POLLIN };
+	const struct timespec limit = { .tv_nsec = ns };
+
+	if (front->to_serve)
+		return;
+	/* the packets of a device wait for the end of the sleep, so it must be no longer than asked */
+	if (core_is_woken(front->core) && !front->is_alarm_set)
+		set_alarm(front, ns);
+	if (front->is_alarm_set)
+		fetch_events(front, -1);
+	else if (ppoll(&watched, 1, &limit, NULL) > 0)
+		fetch_events(front, 0);
 }
 
 static void wake(void *context)
@@ -649,6 +701,21 @@ static uint8_t *tell_stats(struct memcached_host *host, const char *argument, ui
 	return memcached_stats_write(front->node, argument, at);
 }
 
+/* Edge-triggered, so that they need not be read. */
+static bool watch_bell(const struct memcached_front *front, int fd)
+{
+	return fd >= 0 &&
+	       watch(front->epoll, EPOLL_CTL_ADD, fd, EPOLLIN | EPOLLET, tag(fd, EVENT_BELL));
+}
+
+static bool watch_datagrams(const struct memcached_front *front)
+{
+	int fd = core_socket(front->core);
+
+	return fd < 0 || !front->core->shared->idle_adaptive ||
+	       watch(front->epoll, EPOLL_CTL_ADD, fd, EPOLLIN, tag(fd, EVENT_BELL));
+}
+
 static int make(struct memcached_front *front)
 {
 	const struct memcached_limits *limits = &front->node->limits;
@@ -659,9 +726,9 @@ static int make(struct memcached_front *front)
 	front->epoll = epoll_create1(EPOLL_CLOEXEC);
 	front->spare = epoll_create1(EPOLL_CLOEXEC);
 	front->bell = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-	if (front->epoll < 0 || front->spare < 0 || front->bell < 0 ||
-	    !watch(front->epoll, EPOLL_CTL_ADD, front->bell, EPOLLIN | EPOLLET,
-		   tag(front->bell, EVENT_BELL)))
+	front->alarm = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
+	if (front->epoll < 0 || front->spare < 0 || !watch_bell(front, front->bell) ||
+	    !watch_bell(front, front->alarm) || !watch_datagrams(front))
 		return -errno;
 	front->input = malloc(INPUT_SIZE);
 	front->output = malloc(limits->output_size_max);
@@ -672,10 +739,9 @@ static int make(struct memcached_front *front)
 	return memcached_host_init(&front->host, seed);
 }
 
-int memcached_front_create(struct memcached_node *node, uint32_t index)
+int memcached_front_create(struct memcached_node *node, struct core *core)
 {
 	struct memcached_front *front = aligned_alloc(64, sizeof(*front));
-	struct core *core = node->shared->cores[index];
 	int result;
 
 	if (!front)
@@ -686,6 +752,7 @@ int memcached_front_create(struct memcached_node *node, uint32_t index)
 	front->epoll = -1;
 	front->spare = -1;
 	front->bell = -1;
+	front->alarm = -1;
 	front->host = (struct memcached_host){ .core = core,
 					       .counters = &front->counters,
 					       .users = &node->users,
@@ -699,9 +766,13 @@ int memcached_front_create(struct memcached_node *node, uint32_t index)
 		return result;
 	}
 	core->guest = (struct core_guest){
-		.turn = turn, .answer = answer, .wake = wake, .context = front, .fd = front->epoll
+		.turn = turn,
+		.answer = answer,
+		.wait = wait_for_events,
+		.wake = wake,
+		.context = front,
 	};
-	node->fronts[index] = front;
+	node->fronts[node->front_count++] = front;
 	return 0;
 }
 
@@ -730,6 +801,8 @@ void memcached_front_destroy(struct memcached_front *front)
 		close(front->spare);
 	if (front->bell >= 0)
 		close(front->bell);
+	if (front->alarm >= 0)
+		close(front->alarm);
 	free(front->input);
 	free(front->output);
 	front->core->guest = (struct core_guest){ 0 };

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The connections of one worker: sockets in, sockets out. */
+/* The connections of one core: sockets in, sockets out. */
 #ifndef DATAPLANE_MEMCACHED_MEMCACHED_FRONT_H
 #define DATAPLANE_MEMCACHED_MEMCACHED_FRONT_H
 
 #include "dataplane/memcached/memcached_session.h"
+#include "dataplane/worker/core_bell.h"
 
 struct memcached_limits {
 	uint32_t connections_max; /* of the node */
@@ -36,10 +37,11 @@ struct memcached_node {
 	uint32_t next; /* that gets the next connection; the accepting worker's */
 	_Alignas(64) uint32_t connection_count; /* now; changed by all workers */
 	struct memcached_front *fronts[WORKER_COUNT_MAX];
+	struct core_bell bells[WORKER_COUNT_MAX]; /* of workers that sleep and have no front */
 };
 
-/* Makes the front of worker 'index' and enters it into its core. 0 or -errno. */
-int memcached_front_create(struct memcached_node *node, uint32_t index);
+/* Makes the node's next front, as the guest of 'core'. 0 or -errno. */
+int memcached_front_create(struct memcached_node *node, struct core *core);
 /* Closes its connections. The core does not run. Accepts NULL. */
 void memcached_front_destroy(struct memcached_front *front);
 

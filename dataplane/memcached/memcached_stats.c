@@ -48,11 +48,12 @@ struct totals {
 static void add_up(const struct memcached_node *node, struct totals *totals)
 {
 	memset(totals, 0, sizeof(*totals));
-	for (uint32_t i = 0; i < node->front_count; i++) {
-		struct shard_stats shard;
-
+	for (uint32_t i = 0; i < node->front_count; i++)
 		memcached_counters_sum(&totals->counters,
 				       memcached_front_counters(node->fronts[i]));
+	for (uint32_t i = 0; i < node->shared->worker_count; i++) {
+		struct shard_stats shard;
+
 		shard_stats(node->shared->cores[i]->shard, &shard);
 		totals->items += shard.items;
 		totals->item_bytes += shard.item_bytes;

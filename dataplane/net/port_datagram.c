@@ -229,19 +229,17 @@ uint16_t port_datagrams_receive(struct port_datagrams *datagrams, uint16_t index
 	return (uint16_t)received;
 }
 
-void port_datagrams_wait_with(const struct port_datagrams *datagrams, uint16_t queue, int other,
-			      uint32_t ns)
+int port_datagrams_socket(const struct port_datagrams *datagrams, uint16_t queue)
 {
-	struct pollfd sockets[] = { { .fd = datagrams->queues[queue].fd, .events = POLLIN },
-				    { .fd = other, .events = POLLIN } };
-	const struct timespec limit = { .tv_nsec = ns };
-
-	ppoll(sockets, other < 0 ? 1 : 2, &limit, NULL);
+	return datagrams->queues[queue].fd;
 }
 
 void port_datagrams_wait(const struct port_datagrams *datagrams, uint16_t queue, uint32_t ns)
 {
-	port_datagrams_wait_with(datagrams, queue, -1, ns);
+	struct pollfd watched = { .fd = datagrams->queues[queue].fd, .events = POLLIN };
+	const struct timespec limit = { .tv_nsec = ns };
+
+	ppoll(&watched, 1, &limit, NULL);
 }
 
 /* ---- transmitting ---- */

@@ -44,9 +44,8 @@ struct port_refused port_datagrams_take_refused(struct port_datagrams *datagrams
 
 /* Sleeps until a datagram comes for the queue, or 'ns' have passed (less than a second). */
 void port_datagrams_wait(const struct port_datagrams *datagrams, uint16_t queue, uint32_t ns);
-/* The same, or until the descriptor 'other' is readable. */
-void port_datagrams_wait_with(const struct port_datagrams *datagrams, uint16_t queue, int other,
-			      uint32_t ns);
+/* The queue's socket, for a worker that waits for other descriptors too. */
+int port_datagrams_socket(const struct port_datagrams *datagrams, uint16_t queue);
 
 /* Datagrams that the kernel dropped because a queue's room was full. */
 uint64_t port_datagrams_missed(const struct port_datagrams *datagrams);

@@ -371,12 +371,43 @@ uint64_t core_client_draw_token(struct core_client *client)
 
 /* ---- sending ---- */
 
+/* The operation as it stands in its parcel. */
+static struct wire_request_op operation_of(const struct core_question *question)
+{
+	const struct core_parcel *parcel = question->parcel;
+	struct wire_request_op op = { 0 };
+
+	wire_request_op_read(parcel->bytes + question->at, parcel->bytes + parcel->size, &op);
+	return op;
+}
+
+/* The worker whose port and queue the parcel takes if it leaves the node; the same for all its copies. */
+static uint32_t entry_worker(const struct core *core, const struct core_parcel *parcel)
+{
+	const struct core_shared *shared = core->shared;
+	struct wire_request_op op;
+
+	if (core_is_worker(core))
+		return core->index;
+	op = operation_of(parcel->questions[0]);
+	return shared->worker_of[wire_partition_of(op.key, op.key_size, shared->partition_count)];
+}
+
+/* The core that dispatches a copy. One that is no worker cannot forward, so it keeps only reads that the routes of this turn serve here. */
+static uint32_t dispatcher_of(const struct core *core, const struct core_parcel *parcel,
+			      uint32_t worker)
+{
+	if (unlikely(parcel->destination >> 24 == TO_READ_AT_OWNER >> 24))
+		return parcel->destination & 0xff;
+	return parcel->destination == TO_SELF && !parcel->is_sent ? core->index : worker;
+}
+
 static struct rte_mbuf *make_packet(const struct core_client *client,
-				    const struct core_parcel *parcel)
+				    const struct core_parcel *parcel, uint32_t worker)
 {
 	const struct core *core = client->core;
 	const struct request_local request = {
-		.worker = core->index,
+		.worker = worker,
 		.port = request_local_port(core->index),
 		.size = parcel->size,
 		.datagram = parcel->bytes,
@@ -394,8 +425,11 @@ static struct rte_mbuf *make_packet(const struct core_client *client,
 static void send_copy(struct core_client *client, struct core_parcel *parcel)
 {
 	struct core *core = client->core;
-	struct rte_mbuf *mbuf = make_packet(client, parcel);
+	uint32_t worker = entry_worker(core, parcel);
+	uint32_t dispatcher = dispatcher_of(core, parcel, worker);
+	struct rte_mbuf *mbuf = make_packet(client, parcel, worker);
 
+	parcel->is_sent = true;
 	parcel->due_ms = core->now_ms + parcel->interval_ms;
 	parcel->interval_ms *= 2;
 	if (parcel->interval_ms > REQUEST_LOCAL_REPEAT_MS_MAX)
@@ -407,17 +441,10 @@ static void send_copy(struct core_client *client, struct core_parcel *parcel)
 	/* each packet makes one frame at most, and a question for a station */
 	if (unlikely(core->tx_count + 2 > CORE_TX_MAX))
 		core_transmit(core);
-	if (unlikely(parcel->destination >> 24 == TO_READ_AT_OWNER >> 24))
-		core_hand_over(core, mbuf, &core_mail(mbuf)->view, MAIL_REQUEST,
-			       parcel->destination & 0xff);
+	if (dispatcher != core->index)
+		core_hand_over(core, mbuf, &core_mail(mbuf)->view, MAIL_REQUEST, dispatcher);
 	else
 		request_dispatch(core, mbuf, &core_mail(mbuf)->view);
-}
-
-static void send_parcel(struct core_client *client, struct core_parcel *parcel)
-{
-	parcel->is_sent = true;
-	send_copy(client, parcel);
 }
 
 /* ---- answers ---- */
@@ -452,16 +479,6 @@ static void finish(struct core_client *client, struct core_question *question,
 	question->outcome = CORE_OPEN;
 	begin_time(client, question, question->becomes);
 	ask_again(client, question, 0);
-}
-
-/* The operation as it stands in its parcel. */
-static struct wire_request_op operation_of(const struct core_question *question)
-{
-	const struct core_parcel *parcel = question->parcel;
-	struct wire_request_op op = { 0 };
-
-	wire_request_op_read(parcel->bytes + question->at, parcel->bytes + parcel->size, &op);
-	return op;
 }
 
 /* Whether somebody is there who can do it, by the routes of this turn. */
@@ -708,7 +725,7 @@ static void send_filled(struct core_client *client, enum core_client_whom whom)
 		struct core_parcel *parcel = client->closed;
 
 		client->closed = parcel->next;
-		send_parcel(client, parcel);
+		send_copy(client, parcel);
 	}
 	request_flush(client->core);
 }

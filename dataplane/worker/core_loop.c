@@ -3,7 +3,6 @@
 #include "dataplane/worker/core_loop.h"
 
 #include <errno.h>
-#include <poll.h>
 #include <rte_branch_prediction.h>
 #include <rte_cycles.h>
 #include <rte_malloc.h>
@@ -32,8 +31,9 @@
  */
 #define IDLE_TURNS_BEFORE_SLEEP 1000u
 #define IDLE_TURNS_BEFORE_SLEEP_WOKEN 1u /* by whatever comes */
+/* A worker that spins answers mail within these; it needs a system call to wake a core that sleeps. */
+#define IDLE_TURNS_BEFORE_SLEEP_BESIDE_SPINNING 16u
 #define IDLE_SLEEP_NS_MIN 50000u
-#define IDLE_SLEEP_NS_MAX 500000u
 /* While a partition of this worker is being copied and packets come, those who copy and those who ask share its CPU: the worker sleeps
  * between the packets, after so few turns.
  */
@@ -282,7 +282,8 @@ void core_take_route(struct core *core)
 	if (likely(core->route && route->serial == core->routes_seen))
 		return;
 	core->route = route;
-	adopt_epochs(core);
+	if (core_is_worker(core))
+		adopt_epochs(core);
 	__atomic_store_n(&core->routes_seen, route->serial, __ATOMIC_RELEASE);
 }
 
@@ -343,10 +344,35 @@ bool core_turn(struct core *core)
 
 /* ---- the loop ---- */
 
-/* Whether whatever comes ends a sleep at once, so that a worker may sleep as soon as it has nothing to do. */
-static bool is_woken(const struct core *core)
+/* One turn of a core that is no worker. */
+static bool turn_for_guest(struct core *core)
 {
-	return core->guest.turn && core->shared->port->datagrams;
+	uint32_t served;
+
+	request_watch_turn(core, read_clock(core));
+	core_take_route(core);
+	served = receive_mail(core);
+	served += serve_guest(core);
+	core_outbox_flush(core);
+	core_count(&core->counters, COUNT_HEARTBEATS);
+	return served > 0;
+}
+
+int core_socket(const struct core *core)
+{
+	const struct port_datagrams *datagrams = core->shared->port->datagrams;
+
+	if (!datagrams || !core_is_worker(core))
+		return -1;
+	return port_datagrams_socket(datagrams, (uint16_t)core->index);
+}
+
+bool core_is_woken(const struct core *core)
+{
+	const struct core_shared *shared = core->shared;
+
+	return !core_is_worker(core) ||
+	       (core->guest.wait && shared->port->datagrams && shared->idle_adaptive);
 }
 
 /* Sleeps until something comes for the port or the guest, or mail. Mail that was sent before the sender could see that this core sleeps is seen
@@ -355,18 +381,11 @@ static bool is_woken(const struct core *core)
 static void wait_with_guest(struct core *core, uint32_t ns)
 {
 	struct core_guest *guest = &core->guest;
-	struct pollfd clients = { .fd = guest->fd, .events = POLLIN };
-	const struct timespec limit = { .tv_nsec = ns };
 
 	__atomic_store_n(&guest->is_asleep, 1, __ATOMIC_RELAXED);
 	__atomic_thread_fence(__ATOMIC_SEQ_CST);
-	if (mailbox_has_mail(core->shared->mailboxes, core->index))
-		; /* stay awake */
-	else if (is_woken(core))
-		port_datagrams_wait_with(core->shared->port->datagrams, (uint16_t)core->index,
-					 guest->fd, ns);
-	else
-		ppoll(&clients, 1, &limit, NULL);
+	if (!mailbox_has_mail(core->shared->mailboxes, core->index))
+		guest->wait(guest->context, ns);
 	__atomic_store_n(&guest->is_asleep, 0, __ATOMIC_RELAXED);
 }
 
@@ -374,7 +393,7 @@ static void sleep_ns(struct core *core, uint32_t ns)
 {
 	core_count(&core->counters, COUNT_SLEEPS);
 	reader_offline(core->reader);
-	if (core->guest.turn)
+	if (core->guest.wait)
 		wait_with_guest(core, ns);
 	else
 		port_wait(core->shared->port, (uint16_t)core->index, ns);
@@ -416,18 +435,20 @@ static void be_idle(struct core *core, const struct idling *idling)
 	uint32_t sleeps;
 	uint32_t ns;
 
-	if (!core->shared->idle_adaptive)
+	if (!core->shared->idle_adaptive && core_is_worker(core))
 		return;
 	if (has_to_share(idling, core)) {
 		sleep_ns(core, IDLE_SLEEP_NS_MIN);
 		return;
 	}
-	turns = is_woken(core) ? IDLE_TURNS_BEFORE_SLEEP_WOKEN : IDLE_TURNS_BEFORE_SLEEP;
+	turns = core_is_woken(core) ? IDLE_TURNS_BEFORE_SLEEP_WOKEN : IDLE_TURNS_BEFORE_SLEEP;
+	if (!core->shared->idle_adaptive)
+		turns = IDLE_TURNS_BEFORE_SLEEP_BESIDE_SPINNING;
 	if (idling->turns < turns)
 		return;
 	sleeps = idling->turns - turns;
 	ns = IDLE_SLEEP_NS_MIN + sleeps * (IDLE_SLEEP_NS_MIN / 10);
-	sleep_ns(core, ns < IDLE_SLEEP_NS_MAX ? ns : IDLE_SLEEP_NS_MAX);
+	sleep_ns(core, ns < CORE_SLEEP_NS_MAX ? ns : CORE_SLEEP_NS_MAX);
 }
 
 void core_run(struct core *core)
@@ -438,7 +459,8 @@ void core_run(struct core *core)
 	if (core->shared->idle_adaptive)
 		thread_slice_set(SLICE_NS);
 	while (core->command_seen != CORE_STOP) {
-		note_turn(&idling, core, core_turn(core));
+		note_turn(&idling, core,
+			  core_is_worker(core) ? core_turn(core) : turn_for_guest(core));
 		/* the turn is over: it acted by the command of its start */
 		__atomic_store_n(&core->command_seen,
 				 __atomic_load_n(&core->shared->command, __ATOMIC_ACQUIRE),

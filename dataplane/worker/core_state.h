@@ -157,9 +157,9 @@ struct core_outbox {
 struct core_guest {
 	uint32_t (*turn)(void *context); /* once each turn; returns how much there was to do */
 	void (*answer)(void *context, struct rte_mbuf *mbuf); /* to one of its requests; takes it, and dispatches nothing */
-	void (*wake)(void *context); /* makes 'fd' readable; any thread */
+	void (*wait)(void *context, uint32_t ns); /* sleeps in place of port_wait(), offline for RCU */
+	void (*wake)(void *context); /* ends that sleep; any thread */
 	void *context;
-	int fd; /* is readable when the core is not to sleep */
 	uint32_t is_asleep; /* naturally atomic; who sends mail then wakes it */
 };
 
@@ -174,7 +174,7 @@ struct core_guest {
 struct core {
 	struct core_shared *shared;
 	uint32_t index;
-	struct shard *shard;
+	struct shard *shard; /* NULL, as the next two: see core_is_worker() */
 	struct session_table *sessions;
 	struct replay_table *replay;
 	struct reader *reader;
@@ -206,6 +206,14 @@ struct core {
 	struct request_watch *watch;
 	struct core_counters counters;
 };
+
+/* Cores behind the workers exist for their guests alone. They have no partitions, queue or sessions: they read the workers' shards, and mail
+ * everything else to a worker.
+ */
+static inline bool core_is_worker(const struct core *core)
+{
+	return core->shard != NULL;
+}
 
 /* Whether this node may still answer for what it owns, by dataplane_serve_until(). */
 static inline bool core_may_serve(const struct core *core)

@@ -460,6 +460,8 @@ static void look_up(struct core *core, uint32_t steps)
 {
 	struct request_batch *batch = &core->batch;
 
+	if (unlikely(!core_is_worker(core)))
+		return;
 	for (; batch->begun < steps; batch->begun++)
 		shard_lookup_step(core->shard, &batch->keys, batch->begun, batch->has_writes);
 }

@@ -41,6 +41,14 @@ for said in (bytes(range(256)) * 40, b"set a 0 0 1000\r\nxxx", b"get a", b""):
         bad.sendall(said)
     expect("get beside garbage", len(ask(good, b"get a\r\n", b"END\r\n")), 1023)
 
+# the last command and the end of the input arrive in one segment: the node closes the connection without waiting for it to be idle
+with connect() as brief:
+    brief.setsockopt(socket.IPPROTO_TCP, socket.TCP_CORK, 1)
+    brief.sendall(b"mn\r\n")
+    brief.shutdown(socket.SHUT_WR)
+    expect("answer before the end", brief.makefile("rb").read(), b"MN\r\n")
+expect("closed without being idle", b"idle_kicks 0\r" in ask(good, b"stats\r\n", b"END\r\n"), True)
+
 # a line that is too long is refused, and what follows it is answered
 with connect() as bad:
     expect("long line", ask(bad, b"x" * 10000 + b"\r\nmn\r\n", b"MN\r\n"), b"CLIENT_ERROR line too long\r\nMN\r\n")

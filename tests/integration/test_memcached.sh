@@ -52,11 +52,16 @@ build_go_client() {
 	GOPATH=/usr/share/gocode GO111MODULE=off GOCACHE=$WORK/go go build -o "$WORK/client" "$HERE/memcached_client.go"
 }
 
+moves_done() {
+	cat "$WORK"/a.*.log | grep -c 'a partition was taken over' || true
+}
+
 # move_during PARTITIONS NODES CLIENT...: moves partitions around until these clients have ended, without an error.
 move_during() {
-	local client before move=0 partitions=$1 nodes=$2
+	local client before partitions=$1 nodes=$2
 	shift 2
-	before=$(counter a migrations_out_done)
+	before=$(moves_done)
+	move=${move:-0} # a second call goes on with other partitions
 	for client in "$@"; do
 		until [ -e "$WORK/$client.code" ]; do
 			# it may be there already
@@ -65,22 +70,22 @@ move_during() {
 		done
 		expect_equal "exit code of $client, which said $(cat "$WORK/$client")" "$(cat "$WORK/$client.code")" 0
 	done
-	[ "$(counter a migrations_out_done)" -gt "$before" ] || fail "no partition moved: $(tail -5 "$WORK/moves")"
+	[ "$(moves_done)" -gt "$before" ] || fail "no partition moved: $(tail -5 "$WORK/moves")"
 }
 
 test_no_command_fails_while_partitions_move() {
 	local nodes=(127.0.0.1:11211 127.0.0.2:11211 127.0.0.3:11211) clients=(pymemcache pylibmc django php)
+	[ ! -d /usr/share/gocode/src/github.com/bradfitz/gomemcache ] || build_go_client # scripts/install-deps check
 	net_create a
 	memcached_node 1
-	memcached_node 2
+	memcached_node 2 --set memcached.threads=2
 	memcached_node 3
 	wait_until 20 has_share n3
 	start_client pymemcache /usr/bin/python3 "$HERE/memcached_clients.py" pymemcache 5 "${nodes[@]}"
 	start_client pylibmc /usr/bin/python3 "$HERE/memcached_clients.py" pylibmc 5 "${nodes[@]}"
 	start_client django /usr/bin/python3 "$HERE/memcached_clients.py" django 5 "${nodes[2]}"
 	start_client php php "$HERE/memcached_client.php" 5 127.0.0.2 11211
-	if command -v go >/dev/null; then # scripts/install-deps check
-		build_go_client
+	if [ -e "$WORK/client" ]; then
 		start_client gomemcache "$WORK/client" 5 "${nodes[0]}"
 		clients+=(gomemcache)
 	fi
@@ -93,9 +98,23 @@ test_no_command_fails_while_partitions_move() {
 test_values_of_a_megabyte_stay_whole_while_partitions_move() {
 	net_create a
 	memcached_node 1 --set storage.partitions=4
-	memcached_node 2 --set storage.partitions=4
+	memcached_node 2 --set storage.partitions=4 --set memcached.threads=1
 	start_client large /usr/bin/python3 "$HERE/memcached_clients.py" large 3 127.0.0.1:11211 127.0.0.2:11211
 	move_during 4 2 large
+}
+
+test_workers_that_bypass_the_kernel_leave_clients_to_a_thread() {
+	net_create a
+	node_start a --set data.port.kind=memif --set data.port.device="$WORK/memif.sock" --set data.workers=2 \
+		--set memcached.listen=127.0.0.1:11211
+	wait_until 10 logged a 'memcached: clients can connect'
+	in_net a /usr/bin/python3 "$HERE/memcached_clients.py" pymemcache 0.3 127.0.0.1:11211 >"$WORK/said" 2>&1 || fail "$(cat "$WORK/said")"
+	expect_match "stats" "$(in_net a memcstat --servers=127.0.0.1:11211)" 'threads: 1'
+	[ "$(counter a op_get)" -ge "$(counter a memcached_cmd_get)" ] || fail "the thread's reads are not counted"
+	node_stop a
+	expect_equal "exit code" "$(code_of in_net a "$GODWITD" --check-config --set memcached.listen=127.0.0.1:11211 \
+		--set data.workers=2 --set memcached.threads=63)" 2
+	expect_match "message" "$(cat "$WORK/output")" 'memcached.threads: expected at most 62'
 }
 
 test_items_are_the_same_whoever_asks() {
