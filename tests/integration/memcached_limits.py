@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Clients that do wrong: each harms itself alone.
 
-    memcached_limits.py HOST:PORT     a node with storage.memory 64M, and memcached.connections 20, idle_ms 2000, unread_size 64K, line_size 512
+    memcached_limits.py HOST:PORT     a node with storage.memory 64M, and memcached.connections 20, idle_ms 2000,
+                                      unread_size 64K, line_size 512
 """
 import socket
 import sys

@@ -250,6 +250,7 @@ static void pass(struct story *story, uint32_t ms)
 	for (uint32_t i = 0; i < ms; i += 10) {
 		turn(story);
 		unit_cluster_advance(&story->cluster, 10);
+		unit_node_settle_once(&story->cluster.nodes[1]); /* tells its shard the time */
 	}
 }
 
@@ -308,6 +309,7 @@ static void a_slow_upload_survives_the_move(void)
 	}
 	CU_ASSERT_PTR_NOT_NULL(story->session.store);
 	move(story, 2, 0, 1, 3);
+	pass(story, 1000);
 	expect_text(story, &talk->expected);
 	expect_value(story, key, MIB, 1);
 	end(story);
@@ -371,7 +373,7 @@ static void append_and_prepend_outgrow_a_datagram(void)
 	static const uint32_t order[] = { 2, 3, 1, 4, 0 };
 	struct story *story = begin_spread(2, 2);
 
-	for (char key = 'a'; key < 'e'; key++) {
+	for (int key = 'a'; key < 'e'; key++) {
 		struct talk *talk = begin_talk(&talk_now);
 
 		for (uint32_t i = 0; i < RTE_DIM(order); i++) {
