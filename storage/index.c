@@ -239,10 +239,10 @@ static void find_all(const struct index_view *view, const struct key_ref *keys, 
 }
 
 /* What a key maps to, when the item under the low half of its digest is 'candidate' or NULL. */
-static struct item *item_of(const struct index *index, const struct key_ref *key,
-			    struct item *candidate)
+static inline struct item *item_of(const struct index *index, const struct key_ref *key,
+				   struct item *candidate)
 {
-	if (candidate && is_item_of(candidate, key))
+	if (likely(candidate && is_item_of(candidate, key)))
 		return candidate;
 	return find_alternate(index, rcu_dereference(index->view), key);
 }
@@ -345,6 +345,24 @@ void index_lookup_step(const struct index *index, const struct key_ref *keys, ui
 	read_entries(buckets, keys, group_at(step, 2, count), items, positions);
 	read_buckets(buckets, keys, group_at(step, 1, count), positions);
 	fetch_buckets(buckets, keys, group_at(step, 0, count));
+}
+
+void index_prefetch(const struct index *index, const struct key_digest *digests, uint32_t count)
+{
+	const struct index_buckets *buckets = own_buckets(index);
+
+	for (uint32_t i = 0; buckets && i < count; i++)
+		index_buckets_prefetch(buckets, digests[i].low);
+	for (uint32_t i = 0; buckets && i < count; i++)
+		index_buckets_guess(buckets, digests[i].low);
+}
+
+static bool has_entry(const struct index *index, uint64_t digest)
+{
+	const struct index_buckets *buckets = own_buckets(index);
+
+	return buckets ? index_buckets_search(buckets, digest) >= 0
+		       : find(index->view, digest) != NULL;
 }
 
 /* --- Writes --- */
@@ -500,9 +518,9 @@ enum status index_insert(struct index *index, const struct key_ref *key, struct 
 {
 	enum status status;
 
-	if (!find(index->view, key->digest.low))
+	if (!has_entry(index, key->digest.low))
 		return insert_half(index, key->digest.low, item);
-	if (find(index->view, key->digest.high)) {
+	if (has_entry(index, key->digest.high)) {
 		counter_add(&index->stats.collisions, 1);
 		return STATUS_NO_SPACE;
 	}

@@ -74,6 +74,9 @@ void index_lookup(const struct index *index, const struct key_ref *keys, uint32_
 void index_lookup_step(const struct index *index, const struct key_ref *keys, uint32_t count,
 		       uint32_t step, struct item **items, int32_t *positions);
 
+/* Fetches the buckets and entries of keys that are about to be removed, all at once (owner). */
+void index_prefetch(const struct index *index, const struct key_digest *digests, uint32_t count);
+
 /* Maps a key that index_lookup() did not find to 'item' (owner). On another outcome than STATUS_OK
  * nothing changed: STATUS_RETRY when there is no room and a larger table is on its way,
  * STATUS_NO_SPACE when none can be built, or both halves of the key's digest belong to other keys.

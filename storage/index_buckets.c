@@ -17,10 +17,11 @@ static int32_t search_one(const struct index_buckets *buckets, uint32_t bucket, 
 {
 	const struct index_bucket *at = &buckets->first[bucket];
 
-	for (uint32_t i = 0; i < INDEX_BUCKET_KEYS; i++) {
-		if (at->tags[i] == index_tag(digest) && at->places[i] != 0 &&
-		    index_buckets_is_at(buckets, (int32_t)at->places[i] - 1, digest))
-			return (int32_t)at->places[i] - 1;
+	for (uint32_t equal = index_equal_tags(at, digest); equal != 0; equal &= equal - 1) {
+		int32_t position = (int32_t)at->places[__builtin_ctz(equal)] - 1;
+
+		if (position >= 0 && index_buckets_is_at(buckets, position, digest))
+			return position;
 	}
 	return -1;
 }

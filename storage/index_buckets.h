@@ -3,9 +3,9 @@
 #ifndef STORAGE_INDEX_BUCKETS_H
 #define STORAGE_INDEX_BUCKETS_H
 
+#include <emmintrin.h>
 #include <stdbool.h>
 #include <stdint.h>
-#include <string.h>
 
 #include "storage/index_memory.h"
 #include "storage/item.h"
@@ -77,33 +77,27 @@ static inline void index_buckets_prefetch(const struct index_buckets *buckets, u
 	__builtin_prefetch(&buckets->first[index_primary(buckets, digest)]);
 }
 
-/* The highest bit of each of four tags that equals 'tag'; behind the first one perhaps of others. */
-static inline uint64_t index_equal_tags(const uint16_t *four_tags, uint16_t tag)
+/* A bit for each place of the bucket that has the tag of 'digest'. One comparison: a branch on where the tag is cannot be predicted. */
+static inline uint32_t index_equal_tags(const struct index_bucket *bucket, uint64_t digest)
 {
-	const uint64_t ones = UINT64_C(0x0001000100010001);
-	uint64_t difference;
+	__m128i equal = _mm_cmpeq_epi16(_mm_load_si128((const __m128i *)bucket->tags),
+					_mm_set1_epi16((int16_t)index_tag(digest)));
 
-	memcpy(&difference, four_tags, sizeof(difference));
-	difference ^= ones * tag;
-	return (difference - ones) & ~difference & ones << 15;
+	return (uint32_t)_mm_movemask_epi8(_mm_packs_epi16(equal, _mm_setzero_si128()));
 }
 
 /* The position of the first key in its bucket with the same tag, or -1. */
 static inline int32_t index_buckets_guess(const struct index_buckets *buckets, uint64_t digest)
 {
 	const struct index_bucket *bucket = &buckets->first[index_primary(buckets, digest)];
-	uint64_t low = index_equal_tags(bucket->tags, index_tag(digest));
-	uint64_t high = index_equal_tags(bucket->tags + 4, index_tag(digest));
+	uint32_t equal = index_equal_tags(bucket, digest);
 	int32_t position;
 
-	if ((low | high) == 0) {
+	if (equal == 0) {
 		__builtin_prefetch(&buckets->first[index_secondary(buckets, digest)]);
 		return -1;
 	}
-	position =
-		(int32_t)bucket
-			->places[low ? __builtin_ctzll(low) / 16 : 4 + __builtin_ctzll(high) / 16] -
-		1;
+	position = (int32_t)bucket->places[__builtin_ctz(equal)] - 1;
 	__builtin_prefetch(&buckets->entries[position]);
 	return position;
 }

@@ -49,17 +49,20 @@ static inline uint32_t key_digest_signature(uint64_t half)
 static inline bool key_bytes_equal(const uint8_t *a, uint32_t a_size, const uint8_t *b,
 				   uint32_t b_size)
 {
-	uint64_t x, y, difference = 0;
-	uint32_t i;
+	uint64_t x, y, difference;
 
 	if (a_size != b_size)
 		return false;
 	if (a_size < sizeof(x))
 		return memcmp(a, b, a_size) == 0;
-	for (i = 0; i + sizeof(x) <= a_size; i += (uint32_t)sizeof(x)) {
+	/* the first word, those between, the last one: up to 16 bytes need no loop */
+	memcpy(&x, a, sizeof(x));
+	memcpy(&y, b, sizeof(y));
+	difference = x ^ y;
+	for (size_t i = sizeof(x); i + sizeof(x) < a_size && difference == 0; i += sizeof(x)) {
 		memcpy(&x, a + i, sizeof(x));
 		memcpy(&y, b + i, sizeof(y));
-		difference |= x ^ y;
+		difference = x ^ y;
 	}
 	memcpy(&x, a + a_size - sizeof(x), sizeof(x));
 	memcpy(&y, b + a_size - sizeof(y), sizeof(y));

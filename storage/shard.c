@@ -295,8 +295,10 @@ static bool is_same_key(const struct key_ref *a, const struct key_ref *b)
  */
 void shard_note_inserted(struct shard_batch *batch, uint32_t i, struct item *item)
 {
-	for (uint32_t j = 0; j < batch->count; j++) {
-		if (!batch->items[j] && is_same_key(&batch->keys[j], &batch->keys[i]))
+	const struct key_ref key = batch->keys[i];
+
+	for (uint32_t j = 0, count = batch->count; j < count; j++) {
+		if (unlikely(is_same_key(&batch->keys[j], &key)) && !batch->items[j])
 			batch->items[j] = item;
 	}
 }

@@ -111,6 +111,7 @@ static void drop_slots(struct shard *shard, struct partition *partition,
 		       struct partition_scan *scan, uint32_t slot_max, uint64_t version)
 {
 	const struct item *items[SHARD_BATCH_MAX];
+	struct key_digest digests[SHARD_BATCH_MAX];
 
 	for (uint32_t start = scan->next;
 	     scan->next - start < slot_max && !partition_scan_is_done(scan);) {
@@ -119,12 +120,14 @@ static void drop_slots(struct shard *shard, struct partition *partition,
 
 		for (uint32_t i = 0; i < count; i++)
 			__builtin_prefetch(items[i], 1);
+		for (uint32_t i = 0; i < count; i++)
+			digests[i] = shard_digest_of(shard, items[i]);
+		index_prefetch(shard->index, digests, count);
 		for (uint32_t i = 0; i < count; i++) {
 			struct item *item = (struct item *)items[i]; /* the owner may write it */
 
 			if (item->version <= version)
-				shard_unpublish(shard, partition, item,
-						shard_digest_of(shard, item), 0);
+				shard_unpublish(shard, partition, item, digests[i], 0);
 		}
 	}
 }
