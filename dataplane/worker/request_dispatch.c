@@ -48,6 +48,12 @@ static const uint8_t *read_ops(struct core *core, const struct request *request,
 		at = wire_request_op_read(at, end, &op->wire);
 		if (unlikely(!at))
 			return NULL;
+		if (wire_opcode_is_plain(&op->wire)) {
+			op->refusal = WIRE_OK;
+			summary->write_count += op->wire.opcode == WIRE_SET;
+			summary->reply_size_min += WIRE_REPLY_OP_SIZE;
+			continue;
+		}
 		op->refusal = (uint8_t)wire_opcode_judge(&op->wire, features);
 		summary->write_count += wire_opcode_rule(op->wire.opcode)->is_write;
 		summary->has_part |= wire_opcode_is_part(op->wire.opcode);

@@ -17,7 +17,7 @@ static_assert((int)STATUS_OK == WIRE_OK && (int)STATUS_NOT_FOUND == WIRE_NOT_FOU
 
 /* ---- reads ---- */
 
-static void execute_get(const struct execution *e)
+static inline void execute_get(const struct execution *e)
 {
 	struct item *item = live_item(e);
 
@@ -230,9 +230,25 @@ static void execute_with_upload(struct core *core, struct request *request, uint
 	request_end_upload(core, &name, (enum wire_status)answer[WIRE_AT_REPLY_STATUS]);
 }
 
+/* Compiled for this one case: the compiler sees the opcode and that there are no flags. */
+__attribute__((flatten)) static void execute_plain_get(struct core *core, struct request *request,
+						       uint32_t i)
+{
+	static const struct wire_request_op get = { .opcode = WIRE_GET };
+	const struct execution e = { core, request, &get, i };
+
+	request->reserved -= WIRE_REPLY_OP_SIZE;
+	core_count_op(&core->counters, WIRE_GET);
+	execute_get(&e);
+}
+
 void request_execute(struct core *core, struct request *request, uint32_t i)
 {
-	if (unlikely(core->batch.ops[i].wire.flags & WIRE_UPLOAD))
+	const struct request_op *op = &core->batch.ops[i];
+
+	if (op->wire.opcode == WIRE_GET && op->wire.flags == 0 && op->refusal == WIRE_OK)
+		execute_plain_get(core, request, i);
+	else if (unlikely(op->wire.flags & WIRE_UPLOAD))
 		execute_with_upload(core, request, i);
 	else
 		execute(core, request, i);
