@@ -101,16 +101,17 @@ def measure_latency(run: Run) -> None:
             run.invalid = list(invalid)
             peak = bench.throughput(run.keys)
             half = point(bench.measure(run.keys, "--rate", int(peak / 2)), peak)
-            if half["valid"]:
+            echo = point(bench.ask_reflector("--rate", int(peak / 2)), peak)
+            if half["valid"] and echo["valid"]:
                 break
-        echo = point(bench.ask_reflector("--rate", int(peak / 2)), peak)
         run.others["latency_half_load"] = {**half, "echo": echo, "p99_ratio_to_echo": half["p99"] / echo["p99"]}
         print("  latency at half load, us:    " + "  ".join(f"{name} {half[name]:.1f}" for name in ("p50", "p99", "p99_9", "max")) +
               f"   p99 {half['p99'] / echo['p99']:.1f} x that of an echo")
+        invalid = list(run.invalid)
         shares = LOAD_SHARES_QUICK if run.quick else LOAD_SHARES
         curve = [point(bench.measure(run.keys, "--rate", int(peak * share)), peak) for share in shares]
         # beyond the knee a run cannot be valid, which is no fault of the others
-        run.invalid = list(invalid) if half["valid"] and echo["valid"] else run.invalid
+        run.invalid = invalid
     run.others["latency_by_load"] = {"peak_ops": peak, "points": curve}
 
 
