@@ -202,10 +202,7 @@ static void host_load(void *context, struct copy_load *load)
 	struct core_counters counters;
 
 	dataplane_counters(daemon->options.dataplane, &counters);
-	/* Not all packets: nodes ask each other every second whether they are there. */
-	*load = (struct copy_load){ .requests = counters.values[COUNT_REQUESTS] +
-						counters.values[COUNT_FORWARDS_SENT] +
-						counters.values[COUNT_REQUESTS_PARKED],
+	*load = (struct copy_load){ .requests = core_counters_asked(&counters),
 				    .cpu_us = world_cpu_us(daemon->options.world),
 				    .waited_us = waited_us(daemon) };
 }

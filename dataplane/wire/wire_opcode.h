@@ -75,9 +75,9 @@ static inline bool wire_value_is_valid(const struct wire_request_op *op,
 /* A GET or SET without flags, as most operations are: every release executes it, and its reply has no number. Needs no look at the table. */
 static inline bool wire_opcode_is_plain(const struct wire_request_op *op)
 {
-	return op->flags == 0 && (op->opcode == WIRE_GET ? op->value_size == 0
-							 : op->opcode == WIRE_SET &&
-								   op->value_size <= UINT16_MAX);
+	return op->flags == 0 &&
+	       (op->opcode == WIRE_GET ? op->value_size == 0
+				       : op->opcode == WIRE_SET && op->value_size <= UINT16_MAX);
 }
 
 /* WIRE_OK, or what the operation is answered instead of being executed in a cluster with 'features': UNSUPPORTED for an unknown opcode

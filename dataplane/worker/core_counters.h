@@ -131,6 +131,13 @@ static inline uint64_t core_counter_read(const struct core_counters *counters, u
 	return __atomic_load_n(&counters->values[counter], __ATOMIC_RELAXED);
 }
 
+/* Grows while clients send requests. Not all packets count: nodes ask each other every second whether they are there. */
+static inline uint64_t core_counters_asked(const struct core_counters *counters)
+{
+	return counters->values[COUNT_REQUESTS] + counters->values[COUNT_FORWARDS_SENT] +
+	       counters->values[COUNT_REQUESTS_PARKED];
+}
+
 /* Of struct core_counters; its rows stand in the order of enum core_counter. */
 extern const struct counter_table core_counter_table;
 

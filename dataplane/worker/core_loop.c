@@ -12,11 +12,13 @@
 
 #include "dataplane/worker/core_burst.h"
 #include "dataplane/worker/core_outbox.h"
+#include "dataplane/worker/core_sharing.h"
 #include "dataplane/worker/partition_command.h"
 #include "dataplane/worker/request_local.h"
 #include "dataplane/worker/request_park.h"
 #include "dataplane/worker/request_watch.h"
 #include "dataplane/worker/thread_slice.h"
+#include "dataplane/worker/thread_urgency.h"
 
 /* Slots and entries that background work may touch per turn: little beside a burst, more when nobody waits. */
 #define BACKGROUND_WORK_BUSY 16u
@@ -34,11 +36,6 @@
 /* A worker that spins answers mail within these; it needs a system call to wake a core that sleeps. */
 #define IDLE_TURNS_BEFORE_SLEEP_BESIDE_SPINNING 16u
 #define IDLE_SLEEP_NS_MIN 50000u
-/* While a partition of this worker is being copied and packets come, those who copy and those who ask share its CPU: the worker sleeps
- * between the packets, after so few turns.
- */
-#define IDLE_TURNS_BEFORE_SLEEP_MOVING 16u
-#define ASKED_MS 10u
 /* A sleep may take so much longer than asked; the kernel takes 50 microseconds otherwise. */
 #define TIMER_SLACK_NS 1000u
 /* A worker that shares its CPU has a little to do each time packets come, and whoever asked waits for it. */
@@ -403,8 +400,10 @@ static void sleep_ns(struct core *core, uint32_t ns)
 
 struct idling {
 	uint32_t turns;      /* without anything to do, in a row */
-	uint64_t busy_turns; /* as counted when a packet last came */
-	uint64_t asked_ms;   /* when that was */
+	uint64_t busy_turns; /* as counted after the turn before */
+	bool had_packets;    /* in the last turn */
+	bool is_urgent;      /* as the kernel has it */
+	struct core_sharing sharing;
 };
 
 static void note_turn(struct idling *idling, const struct core *core, bool was_busy)
@@ -415,17 +414,38 @@ static void note_turn(struct idling *idling, const struct core *core, bool was_b
 		idling->turns = 0;
 	else if (idling->turns < UINT32_C(1) << 20)
 		idling->turns++;
-	if (busy_turns == idling->busy_turns)
-		return;
+	idling->had_packets = busy_turns != idling->busy_turns;
 	idling->busy_turns = busy_turns;
-	idling->asked_ms = core->now_ms;
 }
 
-/* Between packets, while the CPU is needed for a copy. */
-static bool has_to_share(const struct idling *idling, const struct core *core)
+static void set_urgency(struct idling *idling, bool is_urgent)
 {
-	return core->lanes.moving > 0 && idling->turns >= IDLE_TURNS_BEFORE_SLEEP_MOVING &&
-	       core->now_ms < idling->asked_ms + ASKED_MS;
+	if (is_urgent) {
+		idling->is_urgent = thread_urgency_begin();
+	} else if (idling->is_urgent) {
+		idling->is_urgent = false;
+		thread_urgency_end();
+		thread_slice_set(SLICE_NS);
+	}
+}
+
+/* After each turn of a worker that may sleep. False: no move needs its CPU. */
+static bool share_cpu(struct core *core, struct idling *idling)
+{
+	struct core_sharing *sharing = &idling->sharing;
+	bool was_urgent = sharing->is_urgent;
+	uint64_t start_ns;
+
+	core_sharing_step(sharing, core->now_ms, core->lanes.moving > 0,
+			  core_counters_asked(&core->counters));
+	if (sharing->is_urgent != was_urgent)
+		set_urgency(idling, sharing->is_urgent);
+	if (!sharing->is_on || idling->had_packets)
+		return sharing->is_on;
+	start_ns = core_clock_read_ns(CLOCK_MONOTONIC);
+	sleep_ns(core, CORE_SHARING_SLEEP_NS);
+	sharing->slept_ns += core_clock_read_ns(CLOCK_MONOTONIC) - start_ns;
+	return true;
 }
 
 /* After a turn without anything to do. */
@@ -437,10 +457,6 @@ static void be_idle(struct core *core, const struct idling *idling)
 
 	if (!core->shared->idle_adaptive && core_is_worker(core))
 		return;
-	if (has_to_share(idling, core)) {
-		sleep_ns(core, IDLE_SLEEP_NS_MIN);
-		return;
-	}
 	turns = core_is_woken(core) ? IDLE_TURNS_BEFORE_SLEEP_WOKEN : IDLE_TURNS_BEFORE_SLEEP;
 	if (!core->shared->idle_adaptive)
 		turns = IDLE_TURNS_BEFORE_SLEEP_BESIDE_SPINNING;
@@ -466,9 +482,12 @@ void core_run(struct core *core)
 				 __atomic_load_n(&core->shared->command, __ATOMIC_ACQUIRE),
 				 __ATOMIC_RELEASE);
 		reader_quiescent(core->reader);
+		if (core->shared->idle_adaptive && share_cpu(core, &idling))
+			continue;
 		if (idling.turns > 0)
 			be_idle(core, &idling);
 	}
+	set_urgency(&idling, false);
 }
 
 bool core_has_seen(const struct core *core, enum core_command command)
