@@ -57,9 +57,9 @@ WIRE_SRC := $(wildcard dataplane/wire/*.c)
 CLIENT_SRC := $(wildcard dataplane/client/*.c)
 LOADGEN_SRC := $(filter-out dataplane/loadgen/main.c,$(wildcard dataplane/loadgen/*.c))
 CONTROLPLANE_SRC := $(filter-out controlplane/main.c controlplane/ctl/%,$(wildcard controlplane/*.c controlplane/*/*.c))
-# godwitctl reads tokens, and writes bytes in JSON, as godwitd does.
+# godwitctl reads tokens and snapshots, and writes bytes in JSON, as godwitd does.
 CTL_SRC := $(filter-out controlplane/ctl/main.c,$(wildcard controlplane/ctl/*.c)) controlplane/util/json_bytes.c controlplane/util/secret_file.c \
-	controlplane/util/timed_read.c
+	controlplane/util/timed_read.c $(addprefix storage/snapshot_,format.c reader.c salvage.c)
 PROTO_SRC := $(wildcard controlplane/*/*.proto)
 UNIT_SRC := $(filter-out tests/unit/unit_%.c,$(wildcard tests/unit/*.c tests/unit/*/test_*.c tests/unit/*/*/test_*.c))
 

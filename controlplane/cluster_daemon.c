@@ -271,10 +271,16 @@ int cluster_daemon_create(struct cluster_daemon **daemon,
 		return result;
 	}
 	new->options.config = cluster_config_of(new->cluster);
-	cluster_start(new->cluster);
-	set_timer(new);
+	if (!options->config->kept)
+		cluster_daemon_start(new);
 	*daemon = new;
 	return 0;
+}
+
+void cluster_daemon_start(struct cluster_daemon *daemon)
+{
+	cluster_start(daemon->cluster);
+	set_timer(daemon);
 }
 
 void cluster_daemon_say_goodbye(struct cluster_daemon *daemon)

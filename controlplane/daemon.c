@@ -35,6 +35,7 @@
 #include "controlplane/node_stop.h"
 #include "controlplane/secrets_reload.h"
 #include "controlplane/service_manager.h"
+#include "controlplane/snapshot_daemon.h"
 #include "controlplane/start_guard.h"
 #include "dataplane/dataplane.h"
 #include "dataplane/dataplane_port.h"
@@ -76,6 +77,7 @@ struct daemon {
 	struct cluster *cluster; /* of the membership */
 	struct migrator_daemon *migrations;
 	struct memcached_daemon *memcached; /* NULL = off */
+	struct snapshot_daemon *snapshots;  /* NULL = off */
 	struct migration_routes steering;
 	struct node_watch *watch;
 	struct health_watch health;
@@ -105,6 +107,36 @@ static int start_loop(struct daemon *daemon, char *error)
 static void stop_loop(struct daemon *daemon)
 {
 	control_loop_destroy(daemon->loop);
+}
+
+static int open_snapshot(struct daemon *daemon, char *error)
+{
+	const struct snapshot_daemon_options options = { .options = daemon->options,
+							 .loop = daemon->loop,
+							 .world = &daemon->process->world,
+							 .log = daemon->log,
+							 .manager = &daemon->manager,
+							 .signal = &daemon->guard.signal };
+
+	return snapshot_daemon_create(&daemon->snapshots, &options, error, ERROR_SIZE);
+}
+
+static void close_snapshot(struct daemon *daemon)
+{
+	snapshot_daemon_destroy(daemon->snapshots);
+}
+
+static int load_snapshot(struct daemon *daemon, char *error)
+{
+	return snapshot_daemon_start(daemon->snapshots, daemon->dataplane, daemon->membership,
+				     error, ERROR_SIZE);
+}
+
+/* After the workers, so that it has every write that was answered. */
+static void save_snapshot(struct daemon *daemon)
+{
+	if (!snapshot_daemon_stop(daemon->snapshots, daemon->exit_code == EXIT_STOPPED))
+		daemon->exit_code = EXIT_CANNOT_START;
 }
 
 /* The index grows with the items, so it cannot be told now; about a third of them is usual. */
@@ -224,6 +256,8 @@ static int start_cluster(struct daemon *daemon, char *error)
 	seed_lookup_first(daemon->options, daemon->log);
 	result = cluster_config_make(&config, daemon->options, &daemon->process->world, error,
 				     ERROR_SIZE);
+	config.has_snapshots = daemon->snapshots != NULL;
+	config.kept = snapshot_daemon_kept(daemon->snapshots);
 	if (result == 0)
 		result = cluster_daemon_create(&daemon->membership, &options, error, ERROR_SIZE);
 	if (result == 0)
@@ -322,6 +356,7 @@ static void look_at_health(struct daemon *daemon)
 		.migrator = migrator_daemon_migrator(daemon->migrations),
 		.cluster = daemon->cluster,
 		.is_stalled = node_watch_is_stalled(daemon->watch),
+		.is_snapshot_failing = snapshot_daemon_is_failing(daemon->snapshots),
 		.now_ms = world_now_ms(&daemon->process->world),
 	};
 
@@ -491,6 +526,7 @@ static int start_inspection(struct daemon *daemon, char *error)
 		.cluster = daemon->cluster,
 		.migrator = migrator_daemon_migrator(daemon->migrations),
 		.relay = daemon->steering.relay,
+		.snapshots = snapshot_daemon_keeper(daemon->snapshots),
 	};
 	snprintf(error, ERROR_SIZE, "out of memory");
 	if (!daemon->inspection.log)
@@ -600,20 +636,23 @@ static void refuse_connections(struct daemon *daemon)
 	admin_http_refuse(daemon->admin);
 }
 
-/* A module writes into 'error' (ERROR_SIZE bytes) why it cannot start and what to do. NULL: nothing is to be started. */
+/* A module writes into 'error' (ERROR_SIZE bytes) why it cannot start and what to do. NULL: nothing is to be started, or stopped. */
 static const struct module {
 	const char *name;
 	int (*start)(struct daemon *daemon, char *error);
 	void (*stop)(struct daemon *daemon);
 } modules[] = {
 	{ "control", start_loop, stop_loop },
+	{ "snapshot", open_snapshot, close_snapshot },
 	{ "dpdk", start_dpdk, stop_dpdk },
 	{ "dataplane", start_dataplane, stop_dataplane },
 	{ "cluster", start_cluster, stop_cluster },
 	{ "names", start_names, stop_names },
 	{ "migrator", start_migrator, stop_migrator },
+	{ "snapshot", NULL, save_snapshot },
 	{ "memcached", start_memcached, stop_memcached },
 	{ "workers", start_workers, stop_workers },
+	{ "snapshot", load_snapshot, NULL },
 	{ "watch", start_watch, stop_watch },
 	{ "steering", start_steering, stop_steering },
 	{ "inspection", start_inspection, stop_inspection },
@@ -645,8 +684,10 @@ static size_t start_modules(struct daemon *daemon)
 static void stop_modules(struct daemon *daemon, size_t count)
 {
 	daemon->finish_by_ms = world_now_ms(&daemon->process->world) + FINISH_MS_MAX;
-	while (count-- > 0)
-		modules[count].stop(daemon);
+	while (count-- > 0) {
+		if (modules[count].stop)
+			modules[count].stop(daemon);
+	}
 }
 
 static void log_ready(const struct daemon *daemon)

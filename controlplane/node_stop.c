@@ -48,8 +48,11 @@ static void log_loss(const struct node_stop *stop)
 
 void node_stop_hand_over(const struct node_stop *stop)
 {
+	bool is_saved = cluster_config_of(stop->cluster)->has_snapshots; /* what is left, later */
+
 	control_loop_guard_stop(stop->handover_ms / 1000 + GRACE_S);
-	cluster_stop(stop->cluster, stop->handover_ms, count_left(stop).items > 0);
+	cluster_stop(stop->cluster, stop->handover_ms, !is_saved && count_left(stop).items > 0);
 	control_loop_run(stop->loop);
-	log_loss(stop);
+	if (!is_saved)
+		log_loss(stop);
 }

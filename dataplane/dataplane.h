@@ -121,6 +121,9 @@ uint32_t dataplane_silent_peers(const struct dataplane *dataplane, struct datapl
  */
 int dataplane_submit(struct dataplane *dataplane, struct partition_command *command);
 
+/* How many PARTITION_DROP were submitted for it: as long as the number stays, nobody has replaced its contents. */
+uint32_t dataplane_drops(const struct dataplane *dataplane, uint32_t partition);
+
 /* To be scanned between BEGIN_EXPORT and END_EXPORT. */
 struct partition *dataplane_partition(const struct dataplane *dataplane, uint32_t partition);
 

@@ -101,7 +101,15 @@ int dataplane_submit(struct dataplane *dp, struct partition_command *command)
 	command->is_finished = false;
 	command->records_applied = 0;
 	command->stuck_since_ms = 0;
-	return rte_ring_sp_enqueue(core->commands, command) == 0 ? 0 : -EAGAIN;
+	if (rte_ring_sp_enqueue(core->commands, command) != 0)
+		return -EAGAIN;
+	dp->drops[command->partition] += command->kind == PARTITION_DROP;
+	return 0;
+}
+
+uint32_t dataplane_drops(const struct dataplane *dp, uint32_t partition)
+{
+	return dp->drops[partition];
 }
 
 struct partition *dataplane_partition(const struct dataplane *dp, uint32_t partition)

@@ -48,6 +48,7 @@ struct dataplane {
 	bool is_network_to_blame; /* packets were lost with one queue, too: the card keeps its queues */
 	bool keeps_copies;
 	uint8_t access[PARTITION_COUNT_MAX]; /* enum partition_access, of partitions on the move */
+	uint32_t drops[PARTITION_COUNT_MAX]; /* see dataplane_drops() */
 	struct reader_registry *readers;
 	struct worker workers[WORKER_COUNT_MAX];
 };

@@ -17,6 +17,7 @@ storage:
   partitions: 64
   eviction: none # a full node answers NO_SPACE
   huge_pages: auto
+  snapshot: none # a file: items survive a restart
 
 admin:
   listen: 127.0.0.1:7780

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The routes that look inside: /metrics, /v1/latency, /v1/slow, /v1/hot, /v1/memory, /v1/overview. */
+/* The routes that look inside: /metrics, /v1/latency, /v1/slow, /v1/hot, /v1/memory, /v1/overview, /v1/snapshot. */
 #ifndef CONTROLPLANE_ADMIN_INSPECTION_H
 #define CONTROLPLANE_ADMIN_INSPECTION_H
 
@@ -9,6 +9,7 @@
 #include "controlplane/admin/request_log.h"
 #include "controlplane/cluster/cluster.h"
 #include "controlplane/migration/migrator.h"
+#include "controlplane/snapshot/snapshot_keeper.h"
 
 /* What the routes look at: their context; borrowed. */
 struct inspection {
@@ -17,7 +18,8 @@ struct inspection {
 	struct request_log *log;
 	const struct cluster *cluster;
 	const struct migrator *migrator;
-	struct admin_relay *relay; /* NULL without a bus */
+	struct admin_relay *relay;         /* NULL without a bus */
+	struct snapshot_keeper *snapshots; /* NULL = off */
 };
 
 /* For the operator, at any node: /metrics and /v1/latency are about this one, the others about all. */

@@ -15,6 +15,8 @@
 #define PATH_MEMORY_HERE "/v1/memory/local"
 #define PATH_OVERVIEW "/v1/overview"
 #define PATH_OVERVIEW_HERE "/v1/overview/local"
+#define PATH_SNAPSHOT "/v1/snapshot"
+#define PATH_SNAPSHOT_HERE "/v1/snapshot/local"
 
 /* Replies when all nodes have answered 'about', of which method, path, body and finish are set; 'own' (taken) is what this one says. */
 void inspection_ask_all(struct inspection *inspection, const struct admin_question *about,
@@ -47,5 +49,15 @@ void inspect_metrics(void *context, const struct admin_request *request, struct 
 void inspect_memory(void *context, const struct admin_request *request, struct admin_reply *reply);
 void inspect_memory_here(void *context, const struct admin_request *request,
 			 struct admin_reply *reply);
+
+/* --- snapshot_routes.c --- */
+
+void inspect_snapshot(void *context, const struct admin_request *request,
+		      struct admin_reply *reply);
+void inspect_snapshot_here(void *context, const struct admin_request *request,
+			   struct admin_reply *reply);
+void save_snapshot(void *context, const struct admin_request *request, struct admin_reply *reply);
+void save_snapshot_here(void *context, const struct admin_request *request,
+			struct admin_reply *reply);
 
 #endif

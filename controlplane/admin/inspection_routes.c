@@ -132,6 +132,8 @@ static void inspect_overview_here(void *context, const struct admin_request *req
 #define INSPECTIONS_HERE                                                                           \
 	{ ADMIN_GET, PATH_HOT_HERE, inspect_hot_here },                                            \
 		{ ADMIN_GET, PATH_SLOW_HERE, inspect_slow_here },                                  \
+		{ ADMIN_GET, PATH_SNAPSHOT_HERE, inspect_snapshot_here },                          \
+		{ ADMIN_POST, PATH_SNAPSHOT_HERE, save_snapshot_here },                            \
 		{ ADMIN_GET, PATH_MEMORY_HERE, inspect_memory_here },                              \
 	{                                                                                          \
 		ADMIN_GET, PATH_OVERVIEW_HERE, inspect_overview_here                               \
@@ -146,6 +148,8 @@ const struct admin_route inspection_routes[] = {
 	{ ADMIN_POST, PATH_SLOW, set_slow },
 	{ ADMIN_GET, PATH_MEMORY, inspect_memory },
 	{ ADMIN_GET, PATH_OVERVIEW, inspect_overview },
+	{ ADMIN_GET, PATH_SNAPSHOT, inspect_snapshot },
+	{ ADMIN_POST, PATH_SNAPSHOT, save_snapshot },
 	{ ADMIN_GET, NULL, NULL },
 };
 

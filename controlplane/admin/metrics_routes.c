@@ -4,6 +4,7 @@
 
 #include "controlplane/admin/inspection_parts.h"
 #include "controlplane/admin/metrics_details.h"
+#include "controlplane/admin/metrics_health.h"
 #include "controlplane/admin/metrics_page.h"
 
 /* Too large for the stack. */
@@ -29,15 +30,17 @@ static void measure(const struct inspection *inspection, struct measured *measur
 
 void inspect_metrics(void *context, const struct admin_request *request, struct admin_reply *reply)
 {
+	const struct inspection *inspection = context;
 	struct measured *measured = malloc(sizeof(*measured));
 	struct metrics_text text = { .buffer = reply->text };
 
 	(void)request;
 	if (!measured)
 		return;
-	measure(context, measured);
+	measure(inspection, measured);
 	metrics_page_write(&measured->report, &text);
 	metrics_details_write(&measured->details, &text);
+	metrics_health_write(inspection->cluster, inspection->snapshots, &text);
 	free(measured);
 	if (!text.has_failed)
 		reply->content_type = METRICS_PAGE_CONTENT_TYPE;

@@ -126,6 +126,8 @@ struct options {
 	uint32_t storage_eviction;   /* enum eviction */
 	uint32_t storage_huge_pages; /* enum option_switch */
 	uint32_t storage_capacity;
+	char storage_snapshot[OPTION_TEXT_SIZE];
+	uint32_t storage_snapshot_interval_ms;
 
 	struct option_endpoint admin_listen;
 	char admin_token_file[OPTION_TEXT_SIZE];

@@ -62,6 +62,7 @@ struct command {
  */
 extern const struct command commands_items[];
 extern const struct command commands_keys[];
+extern const struct command commands_snapshots[];
 extern const struct command commands_node[];
 extern const struct command commands_requests[];
 extern const struct command commands_top[];

@@ -13,7 +13,7 @@
 #include "controlplane/ctl/printable.h"
 
 const struct command *const command_tables[] = {
-	commands_items,	   commands_keys, commands_node,    commands_top,
+	commands_items,    commands_keys,    commands_snapshots,  commands_node, commands_top,
 	commands_requests, commands_cluster, commands_migrations, NULL,
 };
 

@@ -21,6 +21,7 @@
 #include "controlplane/host/host.h"
 #include "controlplane/host/host_check.h"
 #include "dataplane/net/eal_folder.h"
+#include "storage/snapshot_file.h"
 
 #define ERROR_SIZE 512u
 
@@ -125,6 +126,15 @@ static uint32_t check_users(const struct check *check)
 	return judge_file(check, result, "memcached.password_file", error);
 }
 
+static uint32_t check_snapshot(const struct check *check)
+{
+	const char *path = check->options->storage_snapshot;
+	char problem[SNAPSHOT_FILE_PROBLEM_SIZE] = "";
+
+	return judge_file(check, path[0] ? snapshot_file_check(path, problem) : 0,
+			  "storage.snapshot", problem);
+}
+
 static uint32_t check_files(const struct check *check)
 {
 	const char *token_file = check->options->admin_token_file;
@@ -133,7 +143,7 @@ static uint32_t check_files(const struct check *check)
 	struct secret_token token;
 	struct bus_keys keys;
 	bool is_open_to_all = false;
-	uint32_t mistakes = 0;
+	uint32_t mistakes = check_snapshot(check);
 
 	if (token_file[0] && can_be_read_twice(token_file))
 		mistakes += judge_file(check,

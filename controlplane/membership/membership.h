@@ -92,6 +92,7 @@ struct member {
 		overlap_ms; /* last packet of a life that ended without a good-bye, and the next began elsewhere; 0 = not so */
 	uint64_t items_lost;           /* by its last stop */
 	uint64_t loss_ms;              /* when this node heard of that */
+	bool was_met_leaving;          /* perhaps in a snapshot: its good-bye may have come before */
 	uint32_t confirmations_max;    /* k of this suspicion */
 	uint32_t record_size;          /* bytes; 0 = no record yet (own record, or a tombstone) */
 	uint8_t *record;               /* as its node encoded it, to relay */

@@ -35,6 +35,7 @@ static void record_of_stranger(struct membership *membership, uint64_t now_ms,
 		return;
 	}
 	member->heard_ms = now_ms; /* as good as heard: it has only just been met */
+	member->was_met_leaving = member->node.state == NODE_LEAVING;
 	if (state == MEMBER_ALIVE)
 		prober_add(&membership->prober, index);
 	membership_report_change(actions, index, MEMBER_UNKNOWN, state);
@@ -61,9 +62,11 @@ static void note_loss(struct member *member, uint64_t now_ms, const struct node 
 		      bool is_restarted)
 {
 	bool is_cut_short = is_restarted && old->state == NODE_LEAVING && old->is_returning &&
-			    old->backups == 0;
+			    old->backups == 0 && !member->was_met_leaving;
 	uint64_t items = is_cut_short ? old->load.items : member->node.items_lost;
 
+	if (is_restarted)
+		member->was_met_leaving = false;
 	if (!is_cut_short && member->node.state != NODE_LEFT)
 		return;
 	member->items_lost = items;

@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <pthread.h>
 #include <semaphore.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +12,7 @@
 
 #include "controlplane/migration/copy_budget.h"
 #include "controlplane/migration/cpu_wait.h"
+#include "controlplane/snapshot/snapshot_thread.h"
 #include "dataplane/dataplane_shard.h"
 #include "storage/snapshot_scan.h"
 
@@ -312,21 +312,6 @@ static void *run(void *context)
 	return NULL;
 }
 
-/* Signals are for the control thread. */
-static int start_thread(struct snapshot_save *save)
-{
-	sigset_t all, before;
-	int error;
-
-	sigfillset(&all);
-	pthread_sigmask(SIG_SETMASK, &all, &before);
-	error = pthread_create(&save->thread, NULL, run, save);
-	pthread_sigmask(SIG_SETMASK, &before, NULL);
-	if (error == 0)
-		pthread_setname_np(save->thread, "snapshot");
-	return -error;
-}
-
 int snapshot_save_begin(struct snapshot_save **result, const struct snapshot_save_options *options,
 			const struct snapshot_plan *plan)
 {
@@ -341,7 +326,7 @@ int snapshot_save_begin(struct snapshot_save **result, const struct snapshot_sav
 	save->begun_ms = world_now_ms(options->world);
 	copy_budget_init(&save->budget, CPU_PERMILLE_MAX, save->begun_ms);
 	sem_init(&save->confirmed, 0, 0);
-	error = start_thread(save);
+	error = snapshot_thread_start(&save->thread, run, save);
 	if (error != 0) {
 		sem_destroy(&save->confirmed);
 		free(save);

@@ -12,3 +12,4 @@ data:
 storage:
   memory: 1G
   eviction: none # on: a full node evicts what was not read recently, as a cache does
+  snapshot: /var/lib/godwit/snapshot # saved every 5 minutes and at a stop, loaded at the start; none: memory only

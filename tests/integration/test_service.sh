@@ -74,8 +74,9 @@ test_an_ordinary_user_can_run_the_configuration_of_the_service() {
 	net_create a
 	install -m 644 "$TOP/scripts/service/godwitd.yaml" "$WORK/godwitd.yaml"
 	chmod 755 "$WORK"
+	install -d -o 65534 "$WORK/state"
 	in_net a setpriv --reuid=65534 --regid=65534 --clear-groups "$GODWITD" --check-config --config "$WORK/godwitd.yaml" \
-		>"$WORK/output" 2>&1 || fail "$(cat "$WORK/output")"
+		--set storage.snapshot="$WORK/state/snapshot" >"$WORK/output" 2>&1 || fail "$(cat "$WORK/output")"
 }
 
 test_the_unit_gives_away_no_right_that_it_does_not_need() {

@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A problem has a series only while it lasts. */
+#include "controlplane/admin/metrics_health.h"
+
+#include <string.h>
+
+#include "controlplane/cluster/cluster_check.h"
+
+static void write_one(struct metrics_text *text, const char *name, const char *type, double value,
+		      const char *help)
+{
+	metrics_begin(text, name, type, help);
+	metrics_print(text, "%s %.15g\n", name, value);
+}
+
+static bool is_first_of_kind(const struct cluster_problem *problems, uint32_t index)
+{
+	for (uint32_t i = 0; i < index; i++) {
+		if (strcmp(problems[i].kind, problems[index].kind) == 0)
+			return false;
+	}
+	return true;
+}
+
+static void write_cluster(const struct cluster *cluster, struct metrics_text *text)
+{
+	const struct gossip *gossip = cluster_gossip(cluster);
+	struct cluster_problem problems[CLUSTER_PROBLEM_COUNT_MAX];
+	uint32_t count = cluster_check(cluster, problems);
+
+	write_one(text, "godwit_partitions", "gauge",
+		  partition_map_count_owned(gossip_map(gossip), gossip_self(gossip)->id),
+		  "Partitions that this node owns.");
+	write_one(text, "godwit_problems", "gauge", count,
+		  "Findings of godwitctl cluster check at this node.");
+	if (count > 0)
+		metrics_begin(text, "godwit_problem", "gauge",
+			      "1 for each kind of these findings.");
+	for (uint32_t i = 0; i < count; i++) {
+		if (is_first_of_kind(problems, i))
+			metrics_print(text, "godwit_problem{kind=\"%s\"} 1\n", problems[i].kind);
+	}
+}
+
+static void write_snapshots(const struct snapshot_keeper *snapshots, struct metrics_text *text)
+{
+	struct snapshot_status status;
+
+	snapshot_keeper_status(snapshots, &status);
+	write_one(text, "godwit_snapshot_saves_total", "counter", (double)status.saves,
+		  "Snapshots saved.");
+	write_one(text, "godwit_snapshot_failures_total", "counter", (double)status.failures,
+		  "Saves that failed.");
+	write_one(text, "godwit_snapshot_failing", "gauge", status.error != 0,
+		  "Whether the last save has failed.");
+	write_one(text, "godwit_snapshot_interval_seconds", "gauge", status.interval_ms / 1000.0,
+		  "Time between two saves; 0 without a schedule.");
+	write_one(text, "godwit_snapshot_duration_seconds", "gauge", (double)status.took_ms / 1000,
+		  "Time that the last good save took.");
+	write_one(text, "godwit_snapshot_age_seconds", "gauge", (double)status.age_ms / 1000,
+		  "Age of the snapshot; 0 before the first one.");
+	write_one(text, "godwit_snapshot_bytes", "gauge", (double)status.head.size,
+		  "Size of the snapshot.");
+}
+
+void metrics_health_write(const struct cluster *cluster, const struct snapshot_keeper *snapshots,
+			  struct metrics_text *text)
+{
+	write_cluster(cluster, text);
+	if (snapshots)
+		write_snapshots(snapshots, text);
+}

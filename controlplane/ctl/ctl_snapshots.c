@@ -1,0 +1,255 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Commands about snapshots: those of the running nodes, and files. */
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+#include <time.h>
+
+#include "controlplane/ctl/admin_client.h"
+#include "controlplane/ctl/command.h"
+#include "controlplane/ctl/json_path.h"
+#include "controlplane/ctl/request_view.h"
+#include "controlplane/ctl/table.h"
+#include "controlplane/util/json_bytes.h"
+#include "storage/snapshot_salvage.h"
+
+#define PATH "/v1/snapshot"
+#define POLL_MS 100u
+
+/* ---- nodes ---- */
+
+static bool is_in_state(const json_t *node, const char *state)
+{
+	return strcmp(json_text_at(node, "state"), state) == 0;
+}
+
+static int add_node(struct table *table, const json_t *node)
+{
+	char age[TABLE_NUMBER_SIZE] = "-", size[TABLE_NUMBER_SIZE];
+
+	if (json_text_at(node, "error")[0])
+		return 0;
+	if (json_value_at(node, "file.age_ms"))
+		table_duration(age, json_integer_at(node, "file.age_ms"));
+	return table_add(table, "%s\t%s\t%s\t%" PRIu64 "\t%" PRIu64 "\t%s\t%s\t%s",
+			 json_text_at(node, "name"), json_text_at(node, "state"), age,
+			 json_integer_at(node, "file.partitions"),
+			 json_integer_at(node, "file.items"),
+			 table_bytes(size, json_number_at(node, "file.bytes")),
+			 json_text_at(node, "path"), json_text_at(node, "failure"));
+}
+
+static enum ctl_exit print_nodes(struct ctl *ctl, const json_t *reply)
+{
+	static const char *const heads[] = { "NODE",   "STATE", ">AGE", ">PARTITIONS",
+					     ">ITEMS", ">SIZE", "FILE", "FAILURE" };
+	const json_t *nodes = json_value_at(reply, "nodes");
+	struct table *table;
+	int result = 0;
+
+	if (ctl->output == CTL_OUTPUT_JSON)
+		return command_print_json(ctl, reply);
+	table = table_create(heads, sizeof(heads) / sizeof(heads[0]));
+	if (!table)
+		return command_fail(ctl, CTL_ERROR, "out of memory");
+	request_view_silent(reply, ctl->out);
+	for (size_t i = 0; i < json_array_size(nodes) && result == 0; i++)
+		result = add_node(table, json_array_get(nodes, i));
+	table_print(table, ctl->out);
+	table_destroy(table);
+	return result == 0 ? CTL_OK : command_fail(ctl, CTL_ERROR, "out of memory");
+}
+
+static enum ctl_exit run_status(struct ctl *ctl, int argc, char **argv)
+{
+	json_t *reply = NULL;
+	enum ctl_exit code;
+
+	if (argc > 1)
+		return command_usage(ctl, "snapshot status", "unexpected argument '%s'", argv[1]);
+	code = admin_get(ctl, PATH, &reply);
+	if (code == CTL_OK)
+		code = print_nodes(ctl, reply);
+	json_decref(reply);
+	return code;
+}
+
+/* Why the node has not saved and is not going to; "" = it has, or is at it. */
+static const char *find_obstacle(const json_t *node)
+{
+	if (is_in_state(node, "off"))
+		return "set storage.snapshot to the path of a file, and restart it";
+	if (is_in_state(node, "waiting"))
+		return "it waits for its cluster: run godwitctl cluster check";
+	return json_text_at(node, is_in_state(node, "idle") ? "failure" : "error");
+}
+
+struct tally {
+	uint32_t saving; /* nodes */
+	uint64_t partitions;
+	bool has_failed; /* some node, in any reply so far; it was told */
+};
+
+static void count_nodes(struct ctl *ctl, const json_t *reply, struct tally *tally)
+{
+	const json_t *nodes = json_value_at(reply, "nodes");
+	bool is_told = tally->has_failed;
+
+	*tally = (struct tally){ .has_failed = is_told };
+	for (size_t i = 0; i < json_array_size(nodes); i++) {
+		const json_t *node = json_array_get(nodes, i);
+		const char *obstacle = find_obstacle(node);
+
+		tally->saving += is_in_state(node, "saving");
+		tally->partitions += json_integer_at(node, "file.partitions");
+		tally->has_failed |= obstacle[0] != '\0';
+		if (obstacle[0] && !is_told)
+			command_fail(ctl, CTL_ERROR, "%s has not saved: %s",
+				     json_text_at(node, "name"), obstacle);
+	}
+}
+
+static enum ctl_exit conclude_save(struct ctl *ctl, const json_t *reply, const struct tally *tally)
+{
+	uint64_t partitions = json_integer_at(reply, "partitions");
+
+	if (print_nodes(ctl, reply) != CTL_OK || tally->has_failed)
+		return CTL_ERROR;
+	if (tally->partitions >= partitions)
+		return CTL_OK;
+	return command_fail(ctl, CTL_ERROR,
+			    "%" PRIu64
+			    " partitions were not saved, because they were moving or their "
+			    "node is down: run godwitctl cluster check, then save again",
+			    partitions - tally->partitions);
+}
+
+static enum ctl_exit run_save(struct ctl *ctl, int argc, char **argv)
+{
+	struct tally tally = { 0 };
+	json_t *order, *reply = NULL;
+	enum ctl_exit code;
+
+	if (argc > 1)
+		return command_usage(
+			ctl, "snapshot save",
+			"unexpected argument '%s': each node saves to its storage.snapshot",
+			argv[1]);
+	order = json_object();
+	code = admin_post(ctl, PATH, order, &reply);
+	json_decref(order);
+	for (; code == CTL_OK; code = admin_get(ctl, PATH, &reply)) {
+		count_nodes(ctl, reply, &tally);
+		if (tally.saving == 0)
+			code = conclude_save(ctl, reply, &tally);
+		json_decref(reply);
+		if (tally.saving == 0)
+			break;
+		ctl->pause(ctl, POLL_MS);
+	}
+	return code;
+}
+
+/* ---- files ---- */
+
+static uint64_t unix_ms(void)
+{
+	struct timespec now;
+
+	clock_gettime(CLOCK_REALTIME, &now);
+	return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
+/* CTL_NO: it is damaged, and the rest was read. */
+static enum ctl_exit read_file(struct ctl *ctl, struct snapshot_salvage *salvage, const char *path)
+{
+	enum snapshot_outcome outcome = snapshot_salvage(salvage, path);
+
+	if (outcome == SNAPSHOT_GOOD)
+		return CTL_OK;
+	return command_fail(ctl, outcome == SNAPSHOT_DAMAGED ? CTL_NO : CTL_ERROR, "%s: %s", path,
+			    salvage->problem);
+}
+
+static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
+{
+	struct snapshot_salvage salvage = { .now_ms = unix_ms() };
+	enum ctl_exit code;
+
+	if (argc != 2)
+		return command_usage(ctl, "snapshot check", "expected one file");
+	code = read_file(ctl, &salvage, argv[1]);
+	if (code == CTL_ERROR)
+		return code;
+	fprintf(ctl->out,
+		ctl->output == CTL_OUTPUT_JSON ? "{\"state\": \"%s\", \"items\": %" PRIu64 "}\n"
+					       : "%s: %" PRIu64 " items can be read\n",
+		code == CTL_OK ? "whole" : "damaged", salvage.items);
+	return code;
+}
+
+struct printer {
+	FILE *out;
+	uint64_t now_ms;
+	int error; /* 0 or an errno */
+};
+
+static void print_record(void *context, const struct snapshot_record *record)
+{
+	struct printer *printer = context;
+	json_t *item = json_object();
+	int result = json_bytes_set(item, "key", record->key, record->key_size);
+
+	if (record->expires_at_ms != 0)
+		result |= json_object_set_new(
+			item, "ttl_ms",
+			json_integer((json_int_t)(record->expires_at_ms - printer->now_ms)));
+	if (record->client_flags != 0)
+		result |= json_object_set_new(item, "flags", json_integer(record->client_flags));
+	result |= json_bytes_set(item, "value", record->value, record->value_size);
+	if (result != 0)
+		printer->error = ENOMEM;
+	else if (json_dumpf(item, printer->out, JSON_COMPACT) != 0 ||
+		 fputc('\n', printer->out) == EOF)
+		printer->error = errno;
+	json_decref(item);
+}
+
+static enum ctl_exit run_export(struct ctl *ctl, int argc, char **argv)
+{
+	struct printer printer = { .out = ctl->out, .now_ms = unix_ms() };
+	struct snapshot_salvage salvage = { .now_ms = printer.now_ms,
+					    .take = print_record,
+					    .context = &printer };
+	enum ctl_exit code;
+
+	if (argc != 2)
+		return command_usage(ctl, "snapshot export", "expected one file");
+	code = read_file(ctl, &salvage, argv[1]);
+	if (fflush(ctl->out) != 0)
+		printer.error = errno;
+	if (printer.error != 0)
+		return command_fail(ctl, CTL_ERROR, "cannot write the output: %s",
+				    strerror(printer.error));
+	if (code != CTL_ERROR)
+		fprintf(ctl->err, "%" PRIu64 " items exported\n", salvage.items);
+	return code;
+}
+
+const struct command commands_snapshots[] = {
+	{ "snapshot save", "", "save the items of all nodes to their disks, and wait for it",
+	  "Each node writes the file that its storage.snapshot names, and serves meanwhile.\n"
+	  "The exit code is 0 only if all partitions were saved.\n",
+	  run_save, COMMAND_CHANGES },
+	{ "snapshot status", "", "show the last snapshot of each node",
+	  "STATE is idle, saving, waiting (for the cluster) or off (no storage.snapshot).\n"
+	  "FAILURE says why the last save has failed.\n",
+	  run_status, COMMAND_LOOKS },
+	{ "snapshot check", "FILE", "verify a snapshot file and count its items",
+	  "Needs no node. The exit code is 1 if the file is damaged.\n", run_check, COMMAND_LOOKS },
+	{ "snapshot export", "FILE", "print the items of a snapshot file, a line of JSON each",
+	  "godwitctl snapshot export FILE | godwitctl import\n\n"
+	  "Needs no node. Of a damaged file it prints what can be read, and exits with 1.\n",
+	  run_export, COMMAND_LOOKS },
+	{ 0 },
+};

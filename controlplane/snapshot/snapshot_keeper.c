@@ -1,0 +1,332 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* One writer at a time: a note, or a save. */
+#include "controlplane/snapshot/snapshot_keeper.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "controlplane/cluster/cluster_host.h"
+#include "controlplane/membership/gossip_message.h"
+#include "controlplane/snapshot/snapshot_ledger.h"
+#include "controlplane/snapshot/snapshot_note.h"
+
+/* A partition that has moved is in no node's file. It is saved when none has come or gone for so long. */
+#define SETTLED_MS 2000u
+/* After a save or a note that failed. */
+#define RETRY_MS 30000u
+#define NEVER UINT64_MAX
+
+struct snapshot_keeper {
+	struct snapshot_keeper_options options;
+	struct snapshot_status status; /* what cannot be worked out when it is asked for */
+	struct snapshot_ledger ledger;
+	struct snapshot_plan plan;
+	struct snapshot_note note;
+	struct snapshot_save *save; /* NULL = none is under way */
+	bool is_confirmed;          /* that save */
+	bool is_ordered;
+	bool is_stopped;
+	uint32_t orphans_planned; /* snapshot_restore_orphans() when that save began */
+	uint32_t orphans_kept;    /* of those, in files that were put aside */
+	uint64_t save_at_ms;
+	uint64_t settled_at_ms;
+	uint64_t note_at_ms; /* earliest */
+};
+
+static uint64_t now_of(const struct snapshot_keeper *keeper)
+{
+	return world_now_ms(keeper->options.world);
+}
+
+/* ---- what the node has ---- */
+
+static struct snapshot_tenure find_tenure(const struct snapshot_keeper *keeper, uint32_t p)
+{
+	const struct snapshot_partition *row = snapshot_restore_row(keeper->options.restore, p);
+	const struct gossip *gossip = cluster_gossip(keeper->options.cluster);
+	uint32_t drops = dataplane_drops(keeper->options.dataplane, p);
+	uint32_t epoch;
+
+	if (row)
+		return (struct snapshot_tenure){ row->epoch, row->epoch_last, drops };
+	if (!partition_set_has(cluster_held(keeper->options.cluster), p))
+		return (struct snapshot_tenure){ 0 };
+	/* in the middle of a hand-over, which may still fail */
+	if (partition_map_owner(gossip_map(gossip), p) != gossip_self(gossip)->id)
+		return keeper->ledger.present[p];
+	epoch = partition_map_epoch(gossip_map(gossip), p);
+	return (struct snapshot_tenure){ epoch, epoch, drops };
+}
+
+/* Returns whether a partition has come or gone. */
+static bool look_at_partitions(struct snapshot_keeper *keeper)
+{
+	bool has_moved = false;
+
+	for (uint32_t p = 0; p < keeper->ledger.partition_count; p++) {
+		struct snapshot_tenure *known = &keeper->ledger.present[p];
+		const struct snapshot_tenure found = find_tenure(keeper, p);
+
+		has_moved |=
+			(known->epoch == 0) != (found.epoch == 0) || known->drops != found.drops;
+		*known = found;
+	}
+	return has_moved;
+}
+
+static bool is_waiting(const struct snapshot_keeper *keeper)
+{
+	const struct cluster *cluster = keeper->options.cluster;
+
+	return !gossip_is_joined(cluster_gossip(cluster)) ||
+	       (!snapshot_restore_is_done(keeper->options.restore) &&
+		partition_set_is_empty(cluster_held(cluster)));
+}
+
+/* Whether the file has items that the operator may want to export. */
+static bool has_orphans(const struct snapshot_keeper *keeper)
+{
+	return snapshot_restore_orphans(keeper->options.restore) > keeper->orphans_kept;
+}
+
+/* ---- notes ---- */
+
+static void conclude_note(struct snapshot_keeper *keeper, int error)
+{
+	if (error == 0) {
+		snapshot_ledger_note(&keeper->ledger, keeper->note.changes, keeper->note.count);
+		return;
+	}
+	keeper->note_at_ms = now_of(keeper) + RETRY_MS;
+	keeper->save_at_ms = now_of(keeper);
+	log_warning(keeper->options.log, "snapshot", "cannot add to the file, and saves a new one",
+		    "reason=\"%s\"", strerror(-error));
+}
+
+/* False: there is nothing to note, or it cannot be done. */
+static bool begin_note(struct snapshot_keeper *keeper)
+{
+	struct snapshot_note *note = &keeper->note;
+	int error;
+
+	note->count = snapshot_ledger_changes(&keeper->ledger, !has_orphans(keeper), note->changes);
+	if (note->count == 0 || now_of(keeper) < keeper->note_at_ms)
+		return false;
+	note->file = keeper->options.file;
+	note->head = keeper->status.head;
+	error = snapshot_note_begin(note);
+	if (error != 0)
+		conclude_note(keeper, error);
+	return error == 0;
+}
+
+/* ---- saves ---- */
+
+static void schedule(struct snapshot_keeper *keeper)
+{
+	uint32_t wait_ms = keeper->options.interval_ms;
+
+	if (keeper->status.error != 0 && (wait_ms == 0 || wait_ms > RETRY_MS))
+		wait_ms = RETRY_MS;
+	keeper->save_at_ms = wait_ms == 0 ? NEVER : now_of(keeper) + wait_ms;
+}
+
+static void fail(struct snapshot_keeper *keeper, int error)
+{
+	if (error != keeper->status.error)
+		log_error(
+			keeper->options.log, "snapshot",
+			"cannot save, and will try again; the last snapshot is kept: see that the "
+			"folder can be written and has room for two snapshots",
+			"path=\"%s\" reason=\"%s\"", keeper->status.path, strerror(-error));
+	keeper->status.error = error;
+	keeper->status.failures++;
+	schedule(keeper);
+}
+
+static void succeed(struct snapshot_keeper *keeper, const struct snapshot_result *result)
+{
+	snapshot_ledger_file(&keeper->ledger, snapshot_save_plan(keeper->save));
+	keeper->orphans_kept = keeper->orphans_planned;
+	keeper->note_at_ms = 0;
+	keeper->status.head = result->head;
+	keeper->status.took_ms = result->took_ms;
+	keeper->status.error = 0;
+	keeper->status.saves++;
+	schedule(keeper);
+	log_info(keeper->options.log, "snapshot", "saved",
+		 "items=%" PRIu64 " bytes=%" PRIu64 " ms=%" PRIu64, result->head.items,
+		 result->head.size, result->took_ms);
+	if (result->missed > 0)
+		log_warning(keeper->options.log, "snapshot",
+			    "large values were left out, because they were overwritten each time "
+			    "they were read",
+			    "items=%" PRIu64, result->missed);
+}
+
+static void begin_save(struct snapshot_keeper *keeper)
+{
+	const struct snapshot_save_options options = {
+		.file = keeper->options.file,
+		.dataplane = keeper->options.dataplane,
+		.world = keeper->options.world,
+		.partition_count = keeper->ledger.partition_count,
+		.is_last = keeper->is_stopped,
+		.keeps_old = has_orphans(keeper),
+	};
+	int error;
+
+	keeper->is_ordered = false;
+	keeper->is_confirmed = false;
+	keeper->settled_at_ms = NEVER;
+	keeper->orphans_planned = snapshot_restore_orphans(keeper->options.restore);
+	snapshot_ledger_plan(&keeper->ledger, &keeper->plan);
+	error = snapshot_save_begin(&keeper->save, &options, &keeper->plan);
+	if (error != 0)
+		fail(keeper, error);
+}
+
+/* A node that has left for good must not continue its cluster when it is started again. */
+static bool stays_member(const struct cluster *cluster)
+{
+	return cluster_config_of(cluster)->has_bus &&
+	       (cluster_phase(cluster) != CLUSTER_LEFT ||
+		gossip_self(cluster_gossip(cluster))->is_returning);
+}
+
+static void confirm_save(struct snapshot_keeper *keeper)
+{
+	struct cluster *cluster = keeper->options.cluster;
+	uint8_t *state = malloc(GOSSIP_STATE_SIZE_MAX);
+	int size = state ? 0 : -ENOMEM;
+
+	if (state && stays_member(cluster))
+		size = cluster_give_state(cluster, false, GOSSIP_SCOPE_ALL, state,
+					  GOSSIP_STATE_SIZE_MAX);
+	keeper->is_confirmed = true;
+	snapshot_ledger_confirm(&keeper->ledger, snapshot_save_plan(keeper->save));
+	if (size < 0)
+		snapshot_save_cancel(keeper->save);
+	else
+		snapshot_save_confirm(keeper->save, state, (uint32_t)size);
+	free(state);
+}
+
+static void end_save(struct snapshot_keeper *keeper, bool is_wanted)
+{
+	const struct snapshot_result *result = snapshot_save_wait(keeper->save);
+
+	if (result->error == 0)
+		succeed(keeper, result);
+	else if (is_wanted)
+		fail(keeper, result->error);
+	snapshot_save_destroy(keeper->save);
+	keeper->save = NULL;
+	keeper->status.bytes_written = 0;
+}
+
+static void follow_save(struct snapshot_keeper *keeper)
+{
+	struct snapshot_progress progress;
+
+	snapshot_save_progress(keeper->save, &progress);
+	keeper->status.bytes_written = progress.bytes;
+	if (progress.state == SNAPSHOT_SAVE_ASKING && !keeper->is_confirmed)
+		confirm_save(keeper);
+	else if (progress.state == SNAPSHOT_SAVE_DONE)
+		end_save(keeper, true);
+}
+
+static bool is_due(const struct snapshot_keeper *keeper)
+{
+	uint64_t now_ms = now_of(keeper);
+
+	if (is_waiting(keeper))
+		return false;
+	return keeper->is_ordered || (!keeper->is_stopped && (now_ms >= keeper->save_at_ms ||
+							      now_ms >= keeper->settled_at_ms));
+}
+
+/* ---- all ---- */
+
+void snapshot_keeper_tick(struct snapshot_keeper *keeper)
+{
+	bool is_noted;
+
+	if (look_at_partitions(keeper))
+		keeper->settled_at_ms = now_of(keeper) + SETTLED_MS;
+	if (keeper->note.is_running && snapshot_note_is_done(&keeper->note))
+		conclude_note(keeper, snapshot_note_end(&keeper->note));
+	if (keeper->save) {
+		follow_save(keeper);
+		return;
+	}
+	is_noted = !keeper->note.is_running && !begin_note(keeper);
+	if (is_noted && is_due(keeper))
+		begin_save(keeper);
+	else if (!keeper->is_stopped)
+		snapshot_restore_step(keeper->options.restore, is_noted);
+}
+
+void snapshot_keeper_order(struct snapshot_keeper *keeper)
+{
+	keeper->is_ordered = !is_waiting(keeper);
+}
+
+void snapshot_keeper_stop(struct snapshot_keeper *keeper)
+{
+	keeper->is_stopped = true;
+	if (keeper->note.is_running)
+		conclude_note(keeper, snapshot_note_end(&keeper->note));
+	if (keeper->save) {
+		snapshot_save_cancel(keeper->save);
+		end_save(keeper, false);
+	}
+}
+
+void snapshot_keeper_status(const struct snapshot_keeper *keeper, struct snapshot_status *status)
+{
+	uint64_t now_ms = world_unix_ms(keeper->options.world);
+
+	*status = keeper->status;
+	status->partitions = snapshot_ledger_covered(&keeper->ledger);
+	if (status->head.saved_ms != 0 && now_ms > status->head.saved_ms)
+		status->age_ms = now_ms - status->head.saved_ms;
+	if (is_waiting(keeper))
+		status->activity = SNAPSHOT_WAITING;
+	else if (keeper->save || keeper->is_ordered)
+		status->activity = SNAPSHOT_SAVING;
+}
+
+struct snapshot_keeper *snapshot_keeper_create(const struct snapshot_keeper_options *options)
+{
+	struct snapshot_keeper *keeper = calloc(1, sizeof(*keeper));
+
+	if (!keeper)
+		return NULL;
+	keeper->options = *options;
+	keeper->status.path = snapshot_file_path(options->file);
+	keeper->status.interval_ms = options->interval_ms;
+	keeper->status.head = options->head;
+	keeper->settled_at_ms = NEVER;
+	keeper->ledger.partition_count = cluster_config_of(options->cluster)->partition_count;
+	look_at_partitions(keeper);
+	for (uint32_t p = 0; p < keeper->ledger.partition_count; p++) {
+		if (snapshot_restore_row(options->restore, p))
+			keeper->ledger.filed[p] = keeper->ledger.present[p];
+	}
+	schedule(keeper);
+	/* After a crash a member finds its cluster by the file, and its items count only in the cluster that the file names. */
+	if (cluster_config_of(options->cluster)->has_bus && options->is_without_cluster)
+		keeper->save_at_ms = now_of(keeper);
+	return keeper;
+}
+
+void snapshot_keeper_destroy(struct snapshot_keeper *keeper)
+{
+	if (keeper)
+		snapshot_keeper_stop(keeper);
+	free(keeper);
+}

@@ -1,0 +1,62 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Keeps a running node's snapshot up to date: decides when to save, and tells how it went. */
+#ifndef CONTROLPLANE_SNAPSHOT_SNAPSHOT_KEEPER_H
+#define CONTROLPLANE_SNAPSHOT_SNAPSHOT_KEEPER_H
+
+#include "controlplane/snapshot/snapshot_restore.h"
+#include "storage/snapshot_file.h"
+
+/* All is borrowed. */
+struct snapshot_keeper_options {
+	struct snapshot_file *file;
+	struct snapshot_restore *restore; /* no step was made yet; the keeper makes them */
+	struct snapshot_head head;        /* of the file that was loaded; all 0 = none */
+	bool is_without_cluster;          /* there is no file, or it names no cluster */
+	struct cluster *cluster;
+	struct dataplane *dataplane;
+	const struct world *world;
+	const struct log *log;
+	uint32_t interval_ms; /* from the end of a save to the next; 0 = no schedule */
+};
+
+enum snapshot_activity {
+	SNAPSHOT_IDLE,
+	SNAPSHOT_SAVING,  /* or is about to */
+	SNAPSHOT_WAITING, /* for the cluster: the file stays as it is, and orders are ignored */
+};
+
+struct snapshot_status {
+	enum snapshot_activity activity;
+	const char *path;
+	uint32_t interval_ms;
+	uint64_t bytes_written;    /* by the save under way */
+	struct snapshot_head head; /* of the file; all 0 = there is none */
+	uint64_t age_ms;           /* of the file */
+	uint32_t partitions;       /* of this node that are in the file */
+	uint64_t took_ms;          /* the last good save */
+	uint64_t saves;            /* good ones */
+	uint64_t failures;
+	int error; /* of the last save: 0 or -errno */
+};
+
+/* Thread safety: none; the control thread owns it. Only stop and destroy wait for the disk. */
+struct snapshot_keeper;
+
+/* NULL: no memory. */
+struct snapshot_keeper *snapshot_keeper_create(const struct snapshot_keeper_options *options);
+/* Accepts NULL. */
+void snapshot_keeper_destroy(struct snapshot_keeper *keeper);
+
+/* To be called every SNAPSHOT_KEEPER_TICK_MS, or more often. */
+#define SNAPSHOT_KEEPER_TICK_MS 20u
+void snapshot_keeper_tick(struct snapshot_keeper *keeper);
+
+/* Has all saved that was written up to now: a save that is under way is followed by another one. */
+void snapshot_keeper_order(struct snapshot_keeper *keeper);
+
+/* The workers have stopped. Ends what is under way; from now on it saves on order only, at full speed. */
+void snapshot_keeper_stop(struct snapshot_keeper *keeper);
+
+void snapshot_keeper_status(const struct snapshot_keeper *keeper, struct snapshot_status *status);
+
+#endif

@@ -1,0 +1,191 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* One small machine for each partition. */
+#include "controlplane/snapshot/snapshot_restore.h"
+
+#include <stdlib.h>
+
+/*             good           the file has            the worker           a majority
+ *      LOADED ----> NOTING -- the epoch --> FINAL -- is done --> TAKEN -- knows ----> DONE
+ *         |                                   |                    |                   ^
+ *         +------------- not good ------------+--------------------+-> OLD -> DROPPING +
+ */
+enum stage { DONE, LOADED, NOTING, FINAL, TAKEN, OLD, DROPPING };
+
+struct entry {
+	enum stage stage;
+	uint32_t drops; /* dataplane_drops() after the load */
+	struct snapshot_partition row;
+	struct partition_command command;
+};
+
+struct snapshot_restore {
+	struct cluster *cluster;
+	struct dataplane *dataplane;
+	const struct log *log;
+	uint32_t loaded; /* these four count partitions */
+	uint32_t open;
+	uint32_t served;
+	uint32_t orphans;
+	uint32_t count;
+	struct entry entries[]; /* by partition */
+};
+
+/* False: the worker has too many, try again. */
+static bool submit(const struct snapshot_restore *restore, struct entry *entry,
+		   enum partition_command_kind kind)
+{
+	entry->command = (struct partition_command){ .kind = kind,
+						     .partition = entry->row.partition,
+						     .epoch = entry->row.epoch_last,
+						     .version = entry->row.version,
+						     .slot_max = UINT32_MAX };
+	return dataplane_submit(restore->dataplane, &entry->command) == 0;
+}
+
+static enum stage forget(const struct snapshot_restore *restore, const struct entry *entry)
+{
+	cluster_forget_kept(restore->cluster, entry->row.partition);
+	return DONE;
+}
+
+/* Asked twice, because the cluster may change while the disk and the worker do their part. */
+static enum stage judge(struct snapshot_restore *restore, struct entry *entry)
+{
+	struct snapshot_partition *row = &entry->row;
+	struct cluster *cluster = restore->cluster;
+	enum cluster_kept_fate fate =
+		cluster_judge_kept(cluster, row->partition, row->epoch, row->epoch_last);
+
+	if (fate == CLUSTER_KEPT_WAITS)
+		return entry->stage;
+	if (fate == CLUSTER_KEPT_IS_GOOD && entry->stage == LOADED) {
+		row->epoch_last = cluster_kept_epoch(cluster, row->partition, row->epoch_last);
+		return NOTING;
+	}
+	if (fate == CLUSTER_KEPT_IS_GOOD &&
+	    cluster_take_kept(cluster, row->partition, row->epoch_last) == 0)
+		return TAKEN;
+	if (row->items > 0 &&
+	    (fate == CLUSTER_KEPT_IS_STRANGE || cluster_is_lost_here(cluster, row->partition)))
+		restore->orphans++;
+	return OLD;
+}
+
+static enum stage wait_for_majority(struct snapshot_restore *restore, uint32_t partition)
+{
+	const struct gossip *gossip = cluster_gossip(restore->cluster);
+
+	if (partition_set_has(cluster_held(restore->cluster), partition)) {
+		restore->served++;
+		return DONE;
+	}
+	return partition_map_owner(gossip_map(gossip), partition) == gossip_self(gossip)->id ? TAKEN
+											     : OLD;
+}
+
+/* Whoever brings the partition to this node drops what is there first. From then on its contents are not the snapshot's. */
+static bool is_dropped(const struct snapshot_restore *restore, const struct entry *entry)
+{
+	return dataplane_drops(restore->dataplane, entry->row.partition) != entry->drops;
+}
+
+static enum stage next_stage(struct snapshot_restore *restore, struct entry *entry, bool is_noted)
+{
+	if ((entry->stage == FINAL || entry->stage == DROPPING) &&
+	    !partition_command_is_done(&entry->command))
+		return entry->stage;
+	if (is_dropped(restore, entry))
+		return forget(restore, entry);
+	switch (entry->stage) {
+	case NOTING:
+		return is_noted && submit(restore, entry, PARTITION_FINALIZE) ? FINAL : NOTING;
+	case TAKEN:
+		return wait_for_majority(restore, entry->row.partition);
+	case OLD:
+		return submit(restore, entry, PARTITION_DROP) ? DROPPING : OLD;
+	default:
+		return judge(restore, entry);
+	}
+}
+
+static void log_end(const struct snapshot_restore *restore)
+{
+	log_info(restore->log, "snapshot", "restored", "partitions=%u left_out=%u", restore->served,
+		 restore->loaded - restore->served);
+	if (restore->orphans > 0)
+		log_warning(
+			restore->log, "snapshot",
+			"items were left out, because the file is of another cluster or older "
+			"than this node's last run. The next save keeps it, with its date added "
+			"to its name. To store its items, run godwitctl snapshot export FILE | "
+			"godwitctl import",
+			"partitions=%u", restore->orphans);
+}
+
+void snapshot_restore_step(struct snapshot_restore *restore, bool is_noted)
+{
+	for (uint32_t p = 0; p < restore->count && restore->open > 0; p++) {
+		struct entry *entry = &restore->entries[p];
+
+		if (entry->stage == DONE)
+			continue;
+		entry->stage = next_stage(restore, entry, is_noted);
+		if (entry->stage == DONE && --restore->open == 0)
+			log_end(restore);
+	}
+}
+
+bool snapshot_restore_is_done(const struct snapshot_restore *restore)
+{
+	return restore->open == 0;
+}
+
+const struct snapshot_partition *snapshot_restore_row(const struct snapshot_restore *restore,
+						      uint32_t partition)
+{
+	const struct entry *entry = &restore->entries[partition];
+
+	if (entry->stage == DONE || entry->stage == OLD || is_dropped(restore, entry))
+		return NULL;
+	return &entry->row;
+}
+
+uint32_t snapshot_restore_orphans(const struct snapshot_restore *restore)
+{
+	return restore->orphans;
+}
+
+struct snapshot_restore *snapshot_restore_create(const struct snapshot_info *info,
+						 struct cluster *cluster,
+						 struct dataplane *dataplane, const struct log *log)
+{
+	const struct cluster_config *config = cluster_config_of(cluster);
+	struct snapshot_restore *restore =
+		calloc(1, sizeof(*restore) + config->partition_count * sizeof(struct entry));
+
+	if (!restore)
+		return NULL;
+	restore->cluster = cluster;
+	restore->dataplane = dataplane;
+	restore->log = log;
+	restore->count = config->partition_count;
+	restore->loaded = info->row_count;
+	restore->open = info->row_count;
+	for (uint32_t i = 0; i < info->row_count; i++) {
+		uint32_t p = info->rows[i].partition;
+
+		restore->entries[p] = (struct entry){ .stage = LOADED,
+						      .drops = dataplane_drops(dataplane, p),
+						      .row = info->rows[i] };
+	}
+	for (uint32_t p = 0; config->kept && p < restore->count; p++) {
+		if (restore->entries[p].stage == DONE)
+			cluster_forget_kept(cluster, p);
+	}
+	return restore;
+}
+
+void snapshot_restore_destroy(struct snapshot_restore *restore)
+{
+	free(restore);
+}

@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Partitions that were loaded from a snapshot, until each is served or dropped as the cluster judges. */
+#ifndef CONTROLPLANE_SNAPSHOT_SNAPSHOT_RESTORE_H
+#define CONTROLPLANE_SNAPSHOT_SNAPSHOT_RESTORE_H
+
+#include "controlplane/cluster/cluster.h"
+#include "dataplane/dataplane.h"
+#include "storage/snapshot_reader.h"
+
+/* Thread safety: none; the control thread owns it. */
+struct snapshot_restore;
+
+/* snapshot_load() has loaded the partitions of 'info', which is copied, and the cluster was started. NULL: no memory. */
+struct snapshot_restore *snapshot_restore_create(const struct snapshot_info *info,
+						 struct cluster *cluster,
+						 struct dataplane *dataplane,
+						 const struct log *log);
+/* When it is done, or the workers have stopped. Accepts NULL. */
+void snapshot_restore_destroy(struct snapshot_restore *restore);
+
+/* Does what can be done without waiting. 'is_noted': the file has the epochs that snapshot_restore_row() tells, or cannot be written. */
+void snapshot_restore_step(struct snapshot_restore *restore, bool is_noted);
+bool snapshot_restore_is_done(const struct snapshot_restore *restore);
+
+/* The epochs of a partition whose data is here and not served yet; else NULL. */
+const struct snapshot_partition *snapshot_restore_row(const struct snapshot_restore *restore,
+						      uint32_t partition);
+
+/* Partitions that were dropped although no other node has taken them over: the file may have the only copy of their items. */
+uint32_t snapshot_restore_orphans(const struct snapshot_restore *restore);
+
+#endif

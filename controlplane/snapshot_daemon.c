@@ -1,0 +1,343 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The steps that the control thread waits for, and the reasons for which a file is refused. */
+#include "controlplane/snapshot_daemon.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "controlplane/membership/gossip_message.h"
+#include "controlplane/snapshot/snapshot_load.h"
+#include "storage/snapshot_salvage.h"
+
+/* A load or a last save that makes no progress for so long hangs. */
+#define STALL_S_MAX 120u
+/* Between two requests for more time, and between two attempts at the last save. */
+#define REPEAT_MS 1000u
+#define PAUSE_NS 200000
+
+struct snapshot_daemon {
+	struct snapshot_daemon_options options;
+	struct snapshot_file *file;
+	bool is_found; /* there was a file at the start, which the next three are of */
+	struct snapshot_reader reader;
+	struct snapshot_info info;
+	struct cluster_kept kept;
+	struct snapshot_restore *restore;
+	struct snapshot_keeper *keeper;
+	uint64_t asked_ms; /* for more time, */
+	uint64_t progress; /* at so many items or bytes */
+};
+
+static uint64_t now_of(const struct snapshot_daemon *daemon)
+{
+	return world_now_ms(daemon->options.world);
+}
+
+static void pause_shortly(void)
+{
+	nanosleep(&(struct timespec){ 0, PAUSE_NS }, NULL);
+}
+
+/* Now and then, as long as 'progress' changes. Returns whether it has asked. */
+static bool ask_for_time(struct snapshot_daemon *daemon, uint64_t progress)
+{
+	if (progress == daemon->progress || now_of(daemon) - daemon->asked_ms < REPEAT_MS)
+		return false;
+	daemon->asked_ms = now_of(daemon);
+	daemon->progress = progress;
+	service_manager_ask_for_time(daemon->options.manager, STALL_S_MAX);
+	return true;
+}
+
+/* ---- the file at the start ---- */
+
+/* The reader has the problem. */
+static int refuse_file(const struct snapshot_daemon *daemon, enum snapshot_outcome outcome,
+		       char *error, size_t error_size)
+{
+	struct snapshot_salvage salvage = { .now_ms = world_unix_ms(daemon->options.world) };
+	const char *path = snapshot_file_path(daemon->file);
+
+	if (outcome != SNAPSHOT_DAMAGED) {
+		snprintf(error, error_size,
+			 "cannot load %.160s: %s. To start without it, move it away", path,
+			 daemon->reader.problem);
+		return -1;
+	}
+	snapshot_salvage(&salvage, path);
+	snprintf(error, error_size,
+		 "cannot load %.160s: %s. %" PRIu64 " items can still be read: move the file away, "
+		 "start the node, and run godwitctl snapshot export FILE | godwitctl import",
+		 path, daemon->reader.problem, salvage.items);
+	return -1;
+}
+
+/* Under another name the node would take all its partitions for those of another member, and drop them. */
+static enum snapshot_outcome read_cluster(struct snapshot_daemon *daemon)
+{
+	const struct options *options = daemon->options.options;
+	const struct snapshot_info *info = &daemon->info;
+	struct gossip_state state;
+	bool is_own;
+
+	if (!info->cluster || options->cluster_listen.port == 0)
+		return SNAPSHOT_GOOD;
+	if (gossip_state_decode(&state, info->cluster, info->cluster_size) != 0) {
+		snprintf(daemon->reader.problem, SNAPSHOT_PROBLEM_SIZE,
+			 "what it says of the cluster cannot be read");
+		return SNAPSHOT_DAMAGED;
+	}
+	daemon->kept = (struct cluster_kept){ state.cluster_id, info->cluster, info->cluster_size };
+	is_own = state.sender == node_id_of_name(options->node_name);
+	gossip_state_release(&state);
+	if (is_own)
+		return SNAPSHOT_GOOD;
+	snprintf(daemon->reader.problem, SNAPSHOT_PROBLEM_SIZE,
+		 "a member with another node.name has saved it: give this node that name");
+	return SNAPSHOT_FOREIGN;
+}
+
+static enum snapshot_outcome read_file(struct snapshot_daemon *daemon)
+{
+	enum snapshot_outcome outcome =
+		snapshot_reader_open(&daemon->reader, snapshot_file_path(daemon->file));
+
+	if (outcome == SNAPSHOT_NONE)
+		return SNAPSHOT_GOOD;
+	daemon->is_found = true;
+	if (outcome == SNAPSHOT_GOOD)
+		outcome = snapshot_reader_info(&daemon->reader, &daemon->info);
+	if (outcome != SNAPSHOT_GOOD)
+		return outcome;
+	if (daemon->info.partition_count == daemon->options.options->storage_partitions)
+		return read_cluster(daemon);
+	snprintf(daemon->reader.problem, SNAPSHOT_PROBLEM_SIZE,
+		 "it was saved with storage.partitions=%u: set that, or store its items in a "
+		 "running "
+		 "node with godwitctl snapshot export FILE | godwitctl import",
+		 daemon->info.partition_count);
+	return SNAPSHOT_FOREIGN;
+}
+
+static int open_file(struct snapshot_daemon *daemon, char *error, size_t error_size)
+{
+	char problem[SNAPSHOT_FILE_PROBLEM_SIZE];
+	enum snapshot_outcome outcome;
+
+	if (snapshot_file_open(&daemon->file, daemon->options.options->storage_snapshot, problem) !=
+	    0) {
+		snprintf(error, error_size, "storage.snapshot: %s", problem);
+		return -1;
+	}
+	outcome = read_file(daemon);
+	return outcome == SNAPSHOT_GOOD ? 0 : refuse_file(daemon, outcome, error, error_size);
+}
+
+int snapshot_daemon_create(struct snapshot_daemon **daemon,
+			   const struct snapshot_daemon_options *options, char *error,
+			   size_t error_size)
+{
+	struct snapshot_daemon *made;
+
+	*daemon = NULL;
+	if (options->options->storage_snapshot[0] == '\0')
+		return 0;
+	snprintf(error, error_size, "out of memory");
+	made = calloc(1, sizeof(*made));
+	if (!made)
+		return -1;
+	made->options = *options;
+	if (open_file(made, error, error_size) != 0) {
+		snapshot_daemon_destroy(made);
+		return -1;
+	}
+	*daemon = made;
+	return 0;
+}
+
+void snapshot_daemon_destroy(struct snapshot_daemon *daemon)
+{
+	if (!daemon)
+		return;
+	if (daemon->is_found)
+		snapshot_reader_close(&daemon->reader);
+	snapshot_restore_destroy(daemon->restore);
+	snapshot_info_free(&daemon->info);
+	snapshot_file_close(daemon->file);
+	free(daemon);
+}
+
+const struct cluster_kept *snapshot_daemon_kept(const struct snapshot_daemon *daemon)
+{
+	return daemon && daemon->is_found ? &daemon->kept : NULL;
+}
+
+/* ---- the start ---- */
+
+static bool is_signalled(const struct snapshot_daemon *daemon)
+{
+	return __atomic_load_n(daemon->options.signal, __ATOMIC_RELAXED) != 0;
+}
+
+static void wait_for_workers(void *context, uint64_t items)
+{
+	ask_for_time(context, items);
+	pause_shortly();
+}
+
+static enum snapshot_outcome load(struct snapshot_daemon *daemon, struct dataplane *dataplane)
+{
+	const struct snapshot_load_options options = {
+		.reader = &daemon->reader,
+		.info = &daemon->info,
+		.dataplane = dataplane,
+		.world = daemon->options.world,
+		.is_evicting = daemon->options.options->storage_eviction != EVICTION_NONE,
+		.signal = daemon->options.signal,
+		.wait = wait_for_workers,
+		.context = daemon,
+	};
+	struct snapshot_loaded loaded;
+	enum snapshot_outcome outcome = snapshot_load(&options, &loaded);
+
+	snapshot_reader_close(&daemon->reader);
+	if (outcome != SNAPSHOT_GOOD || is_signalled(daemon))
+		return outcome;
+	log_info(daemon->options.log, "snapshot", "loaded",
+		 "items=%" PRIu64 " expired=%" PRIu64 " ms=%" PRIu64, loaded.items, loaded.expired,
+		 loaded.took_ms);
+	if (loaded.left_out > 0)
+		log_warning(
+			daemon->options.log, "snapshot",
+			"items were evicted, because storage.memory is too small for all of them",
+			"items=%" PRIu64, loaded.left_out);
+	return outcome;
+}
+
+static void tick(void *context)
+{
+	const struct snapshot_daemon *daemon = context;
+
+	if (daemon->keeper)
+		snapshot_keeper_tick(daemon->keeper);
+}
+
+static int start_keeper(struct snapshot_daemon *daemon, struct dataplane *dataplane,
+			struct cluster *cluster)
+{
+	const struct snapshot_keeper_options options = {
+		.file = daemon->file,
+		.restore = snapshot_restore_create(&daemon->info, cluster, dataplane,
+						   daemon->options.log),
+		.head = daemon->reader.head,
+		.is_without_cluster = daemon->kept.cluster_id == 0,
+		.cluster = cluster,
+		.dataplane = dataplane,
+		.world = daemon->options.world,
+		.log = daemon->options.log,
+		.interval_ms = daemon->options.options->storage_snapshot_interval_ms,
+	};
+
+	daemon->restore = options.restore;
+	daemon->keeper = options.restore ? snapshot_keeper_create(&options) : NULL;
+	if (!daemon->keeper)
+		return -1;
+	while (!cluster_config_of(cluster)->has_bus && !snapshot_restore_is_done(daemon->restore)) {
+		tick(daemon);
+		pause_shortly();
+	}
+	return control_loop_every(daemon->options.loop, SNAPSHOT_KEEPER_TICK_MS, tick, daemon) == 0
+		       ? 0
+		       : -1;
+}
+
+int snapshot_daemon_start(struct snapshot_daemon *daemon, struct dataplane *dataplane,
+			  struct cluster_daemon *cluster, char *error, size_t error_size)
+{
+	if (!daemon)
+		return 0;
+	if (daemon->is_found) {
+		enum snapshot_outcome outcome = load(daemon, dataplane);
+
+		if (outcome != SNAPSHOT_GOOD)
+			return refuse_file(daemon, outcome, error, error_size);
+		if (is_signalled(daemon))
+			return 0; /* without a keeper, so that half a load is never saved */
+		cluster_daemon_start(cluster);
+	}
+	snprintf(error, error_size, "out of memory");
+	return start_keeper(daemon, dataplane, cluster_daemon_cluster(cluster));
+}
+
+/* ---- the end ---- */
+
+/* 0 or -errno. */
+static int save_and_wait(struct snapshot_daemon *daemon)
+{
+	struct snapshot_status status;
+
+	service_manager_ask_for_time(daemon->options.manager, STALL_S_MAX);
+	control_loop_guard_stop(STALL_S_MAX);
+	snapshot_keeper_order(daemon->keeper);
+	do {
+		tick(daemon);
+		pause_shortly();
+		snapshot_keeper_status(daemon->keeper, &status);
+		if (ask_for_time(daemon, status.bytes_written))
+			control_loop_guard_stop(STALL_S_MAX);
+	} while (status.activity == SNAPSHOT_SAVING);
+	return status.error;
+}
+
+/* The items are still in memory, so the operator gets time to make room for them. */
+static bool save_last(struct snapshot_daemon *daemon)
+{
+	uint32_t patience_ms = daemon->options.options->cluster_handover_ms;
+	int error = save_and_wait(daemon);
+	uint64_t end_ms = now_of(daemon) + patience_ms;
+
+	if (error != 0 && patience_ms > 0)
+		log_error(daemon->options.log, "snapshot",
+			  "waits with its exit until it can save: make room on the disk now",
+			  "seconds=%u reason=\"%s\"", patience_ms / 1000, strerror(-error));
+	while (error != 0 && now_of(daemon) < end_ms) {
+		nanosleep(&(struct timespec){ REPEAT_MS / 1000, 0 }, NULL);
+		error = save_and_wait(daemon);
+	}
+	if (error != 0)
+		log_error(daemon->options.log, "snapshot",
+			  "exits without saving: what was written since the last snapshot is lost",
+			  "reason=\"%s\"", strerror(-error));
+	return error == 0;
+}
+
+bool snapshot_daemon_stop(struct snapshot_daemon *daemon, bool saves)
+{
+	bool is_ok;
+
+	if (!snapshot_daemon_keeper(daemon))
+		return true;
+	control_loop_guard_stop(STALL_S_MAX);
+	snapshot_keeper_stop(daemon->keeper);
+	is_ok = !saves || save_last(daemon);
+	snapshot_keeper_destroy(daemon->keeper);
+	daemon->keeper = NULL;
+	return is_ok;
+}
+
+struct snapshot_keeper *snapshot_daemon_keeper(const struct snapshot_daemon *daemon)
+{
+	return daemon ? daemon->keeper : NULL;
+}
+
+bool snapshot_daemon_is_failing(const struct snapshot_daemon *daemon)
+{
+	struct snapshot_status status = { 0 };
+
+	if (snapshot_daemon_keeper(daemon))
+		snapshot_keeper_status(daemon->keeper, &status);
+	return status.error != 0;
+}

@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A node's snapshot at its start and at its end. In between it is the keeper's. */
+#ifndef CONTROLPLANE_SNAPSHOT_DAEMON_H
+#define CONTROLPLANE_SNAPSHOT_DAEMON_H
+
+#include "controlplane/cluster_daemon.h"
+#include "controlplane/control_loop.h"
+#include "controlplane/service_manager.h"
+#include "controlplane/snapshot/snapshot_keeper.h"
+
+/* All is borrowed. */
+struct snapshot_daemon_options {
+	const struct options *options;
+	struct control_loop *loop;
+	const struct world *world;
+	const struct log *log;
+	const struct service_manager *manager;
+	const int *signal; /* see snapshot_load_options */
+};
+
+/* NULL without storage.snapshot, which all functions accept. Those with 'error' return 0, or -1 after writing what failed and what to do.
+ *
+ * Thread safety: none; the control thread owns it.
+ */
+struct snapshot_daemon;
+
+/* Locks the path, and reads all of the file but its items. */
+int snapshot_daemon_create(struct snapshot_daemon **daemon,
+			   const struct snapshot_daemon_options *options, char *error,
+			   size_t error_size);
+void snapshot_daemon_destroy(struct snapshot_daemon *daemon);
+
+/* For cluster_config.kept. NULL: there is no file. */
+const struct cluster_kept *snapshot_daemon_kept(const struct snapshot_daemon *daemon);
+
+/* Loads the items while the workers run, then starts the cluster if that has waited for it. A node without a bus serves them when this returns. */
+int snapshot_daemon_start(struct snapshot_daemon *daemon, struct dataplane *dataplane,
+			  struct cluster_daemon *cluster, char *error, size_t error_size);
+/* When the workers have stopped: saves for the last time if 'saves'. False: that failed, and is logged. Changes the time of control_loop_guard_stop(). */
+bool snapshot_daemon_stop(struct snapshot_daemon *daemon, bool saves);
+
+/* From start to stop; else NULL. */
+struct snapshot_keeper *snapshot_daemon_keeper(const struct snapshot_daemon *daemon);
+/* Whether the last save has failed. */
+bool snapshot_daemon_is_failing(const struct snapshot_daemon *daemon);
+
+#endif

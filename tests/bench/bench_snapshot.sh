@@ -1,0 +1,52 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# How long a million items of 16 + 32 bytes take to save and to load, and what saving does to requests. As root, after `make`. The file
+# goes to $TMPDIR; ROUNDS (3) and RATE (30k requests a second) may be set.
+# shellcheck source=tests/integration/lib.sh
+. "$(dirname "$0")/../integration/lib.sh"
+
+start() {
+	node_start a --set data.port.kind=socket --set data.address=127.0.0.1/8 --set storage.memory=256M --set storage.snapshot="$WORK/snapshot"
+}
+
+bench() {
+	in_net a "$BUILD/godwit-bench" --server 127.0.0.1 --keys 1M --quiet "$@"
+}
+
+# Three seconds of 95 % GETs and 5 % SETs. Latency counts from the planned time, so a late generator hides nothing.
+latency() {
+	bench --mix get=95,set=5 --rate "${RATE:-30k}" --warmup 0.3 --duration 3 --late-share 100 --json - | python3 -c 'import json, sys
+print("GET p50 {p50:.0f} us, p99 {p99:.0f} us".format(**json.load(sys.stdin)["operations"]["get"]["latency_us"]))'
+}
+
+# took saved|loaded: what the node has logged last.
+took() {
+	sed -n "s/.*snapshot: $1 //p" "$(node_log a)" | tail -n 1
+}
+
+# Orders one save after the other over one connection, so that no program starts during the measurement.
+keep_saving() {
+	ip netns exec "$(net_name a)" curl -s --rate 10/s --json '{}' 'http://127.0.0.1:7780/v1/snapshot?[1-100]' >/dev/null &
+	ORDERS=$!
+}
+
+test_snapshots() {
+	net_create a
+	start
+	bench --load 1M --ops 16 --duration 0 >/dev/null
+	for _ in $(seq "${ROUNDS:-3}"); do
+		echo "requests alone:        $(latency)"
+		keep_saving
+		echo "requests beside saves: $(latency)"
+		echo "save beside requests:  $(took saved)"
+		kill $ORDERS
+		node_stop a
+		echo "save at the stop:      $(took saved)"
+		dd if="$WORK/snapshot" iflag=nocache count=0 status=none
+		start
+		echo "load from the disk:    $(took loaded)"
+		expect_equal "items" "$(ctl a count)" 1000000
+	done
+}
+
+run_tests

@@ -1,0 +1,251 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# Items survive the end of their node: of one by itself, of a member, and of a whole cluster.
+# shellcheck source=tests/integration/lib.sh
+. "$(dirname "$0")/lib.sh"
+# shellcheck source=tests/integration/cluster_lib.sh
+. "$(dirname "$0")/cluster_lib.sh"
+export GODWIT_SERVER=127.0.0.1
+ALONE=(--set data.port.kind=socket --set data.address=127.0.0.1/8)
+
+# start [ARGUMENT...]: a node by itself.
+start() {
+	node_start a "${ALONE[@]}" --set storage.snapshot="$WORK/snapshot" "$@"
+}
+
+# is_refused REGEX [ARGUMENT...]: that node does not start, says this, and leaves the file alone.
+is_refused() {
+	cp "$WORK/snapshot" "$WORK/before"
+	node_launch a "${ALONE[@]}" --set storage.snapshot="$WORK/snapshot" "${@:2}"
+	node_end a
+	expect_equal "exit code" "$NODE_CODE" 1
+	expect_match "log" "$(cat "$(node_log a)")" "$1"
+	cmp "$WORK/before" "$WORK/snapshot" || fail "the file has changed"
+}
+
+# store COUNT VALUE
+store() {
+	seq "$1" | sed "s/.*/{\"key\": \"key-&\", \"value\": \"$2-&\"}/" | ctl a import 2>"$WORK/output" || fail "import"
+}
+
+# has COUNT VALUE: whether so many items have what `store` gave them.
+has() {
+	[ "$(ctl a export 2>/dev/null | sort -u | grep -c "\"key-\([0-9]*\)\".*\"$2-\1\"")" = "$1" ]
+}
+
+save() {
+	ctl a snapshot save >"$WORK/output" 2>&1 || fail "snapshot save"
+}
+
+# file_has FILE COUNT
+file_has() {
+	[ "$("$GODWITCTL" snapshot check "$1" 2>&1)" = "whole: $2 items can be read" ]
+}
+
+contents() {
+	ctl a export 2>/dev/null | sed 's/"ttl_ms":[0-9]\{7\},/"ttl":"hours",/' | sort | cksum
+}
+
+test_all_kinds_of_items_survive_a_stop_and_an_export() {
+	local before version
+	net_create a
+	start --set storage.partitions=1024
+	store 500 old
+	head -c 300000 /dev/urandom | ctl a set large - >/dev/null
+	echo '{"key_base64": "AP8K", "value": "", "flags": 7, "ttl_ms": 7200000}' | ctl a import 2>/dev/null
+	before=$(contents) version=$(ctl a exists key-1)
+	ctl a set brief x --ttl 30ms >/dev/null
+	node_stop a
+	! logged a "are lost" || fail "it tells of a loss"
+	expect_equal "who may read it" "$(stat -c %a "$WORK/snapshot")" 600
+	start --set storage.partitions=1024 --set data.workers=2
+	expect_equal "items" "$(contents)" "$before"
+	expect_equal "version" "$(ctl a exists key-1)" "$version"
+	node_stop a
+	is_refused 'saved with storage.partitions=1024'
+	start --set storage.snapshot=none
+	"$GODWITCTL" snapshot export "$WORK/snapshot" 2>/dev/null | ctl a import 2>/dev/null
+	expect_equal "imported items" "$(contents)" "$before"
+	expect_equal "exit code without snapshots" "$(code_of ctl a snapshot save)" 5
+	expect_match "advice" "$(cat "$WORK/output")" 'set storage.snapshot'
+}
+
+test_a_crash_keeps_what_an_order_or_the_schedule_has_saved() {
+	net_create a
+	start --set storage.snapshot_interval_ms=off
+	store 100 saved
+	save
+	store 100 later
+	node_kill a
+	start --set storage.snapshot_interval_ms=1s
+	has 100 saved || fail "the order has not saved"
+	store 200 later
+	wait_until 10 file_has "$WORK/snapshot" 200
+	node_kill a
+	start
+	has 200 later || fail "the schedule has not saved"
+}
+
+has_counted() {
+	[ "$(counter a op_increment)" -ge 10000 ]
+}
+
+# A counter shows each single write that is lost.
+test_a_warm_restart_under_load_loses_no_answered_write() {
+	local writer
+	build_target "${BUILD#"$TOP"/}/tests/integration/counter_client"
+	net_create a
+	start
+	store 20000 old
+	LD_LIBRARY_PATH=$BUILD ip netns exec "$(net_name a)" "$BUILD/tests/integration/counter_client" 127.0.0.1 300 32 count \
+		>"$WORK/writer.log" 2>&1 &
+	writer=$!
+	echo $writer >>"$WORK/pids"
+	wait_until 20 has_counted
+	save
+	node_stop a
+	start
+	wait_until 20 has_counted
+	kill $writer
+	wait $writer || fail "writes are lost"
+	sed -i "/^$writer\$/d" "$WORK/pids"
+	has 20000 old || fail "items are lost"
+	sed 's/^/     increments: /' "$WORK/writer.log"
+}
+
+test_a_damaged_file_is_refused_and_the_rest_can_be_imported() {
+	local left
+	net_create a
+	start
+	store 2000 old
+	node_stop a
+	printf 'damage' | dd of="$WORK/snapshot" bs=1 seek=30000 conv=notrunc status=none
+	is_refused 'are damaged. (19[0-9][0-9]) items can still be read'
+	truncate -s 50000 "$WORK/snapshot"
+	is_refused 'its end is missing.* (1[0-9]{3}) items can still be read'
+	left=${BASH_REMATCH[1]}
+	mv "$WORK/snapshot" "$WORK/damaged"
+	expect_equal "exit code of the check" "$(code_of "$GODWITCTL" snapshot check "$WORK/damaged")" 1
+	echo "somebody's notes" >"$WORK/snapshot"
+	is_refused 'not a snapshot'
+	is_refused 'does not exist: create it' --set storage.snapshot="$WORK/no/snapshot"
+	rm "$WORK/snapshot"
+	start
+	"$GODWITCTL" snapshot export "$WORK/damaged" 2>/dev/null | ctl a import 2>/dev/null
+	has "$left" old || fail "expected $left items, not $(ctl a count)"
+}
+
+# A disk of 256 KiB at $DISK, which goes with the process that has it mounted.
+create_disk() {
+	mkdir "$WORK/disk"
+	# shellcheck disable=SC2016
+	unshare --mount sh -c 'mount -t tmpfs -o size=256k disk "$0" && touch "$0/ready" && exec sleep 600' "$WORK/disk" &
+	echo $! >>"$WORK/pids"
+	DISK=/proc/$!/root$WORK/disk
+	wait_until 10 test -e "$DISK/ready"
+}
+
+fill_disk() {
+	! head -c 256k /dev/zero >"$DISK/filler" 2>/dev/null || fail "the disk has room"
+}
+
+test_a_full_disk_loses_nothing() {
+	net_create a
+	create_disk
+	start --set storage.snapshot="$DISK/snapshot"
+	store 100 old
+	save
+	fill_disk
+	store 200 new
+	expect_equal "exit code" "$(code_of ctl a snapshot save)" 5
+	expect_match "reason" "$(cat "$WORK/output")" 'has not saved: No space left'
+	expect_match "metrics" "$(in_net a curl -s http://127.0.0.1:7780/metrics)" 'godwit_snapshot_failing 1'
+	wait_until 10 eval 'ctl a cluster check 2>&1 | grep -q "cannot save snapshots"'
+	file_has "$DISK/snapshot" 100 || fail "the old snapshot is gone"
+	node_signal a TERM
+	wait_until 10 logged a 'make room on the disk now'
+	rm "$DISK/filler"
+	node_end a
+	expect_equal "exit code when there is room again" "$NODE_CODE" 0
+	fill_disk
+	start --set storage.snapshot="$DISK/snapshot" --set cluster.handover_ms=0
+	has 200 new || fail "items are lost"
+	node_signal a TERM
+	node_end a
+	expect_equal "exit code when there is none" "$NODE_CODE" 1
+	file_has "$DISK/snapshot" 200 || fail "the old snapshot is gone"
+}
+
+# ---- clusters ----
+
+# member NUMBER [ARGUMENT...]: node 1 has no seeds, the others join it.
+member() {
+	local seeds=127.0.0.1:7800
+	[ "$1" != 1 ] || seeds=none
+	socket_node "$1" --set data.workers=1 --set storage.partitions=16 --set storage.snapshot="$WORK/n$1" --set cluster.join=$seeds \
+		--set cluster.probe_ms=250 --set cluster.auto_rebalance=off "${@:2}"
+}
+
+# form NUMBER...: node 1 and these, with 1,000 items.
+form() {
+	local number states="n1=alive "
+	member 1
+	ctl a cluster create >/dev/null
+	for number in "$@"; do
+		member "$number"
+		states+="n$number=alive "
+	done
+	wait_until 30 sees_states a "$states"
+	store 1000 old
+	wait_until 30 ctl a rebalance >/dev/null 2>&1
+}
+
+test_a_cluster_survives_that_all_nodes_crash_or_stop() {
+	local n
+	net_create a
+	form 2 3
+	wait_until 10 ctl a snapshot save >/dev/null 2>&1
+	for _ in first second; do
+		for n in 1 2 3; do node_kill a/$n; done
+		for n in 1 2 3; do member $n; done
+		wait_until 30 has 1000 old
+	done
+	store 1000 new
+	kill "$(node_pid a/1)" "$(node_pid a/2)" "$(node_pid a/3)"
+	for n in 1 2 3; do node_end a/$n; done
+	for n in 1 2 3; do member $n; done
+	wait_until 30 has 1000 new
+	wait_until 30 is_well a
+}
+
+test_an_old_file_does_not_bring_back_what_others_own() {
+	net_create a
+	form 2
+	wait_until 10 ctl a snapshot save >/dev/null 2>&1
+	cp "$WORK/n2" "$WORK/backup"
+	node_stop a/2
+	file_has "$WORK/n2" 0 || fail "it has saved what it handed over"
+	store 1000 new
+	cp "$WORK/backup" "$WORK/n2"
+	member 2
+	wait_until 30 ctl a migrate 15 n2 >/dev/null 2>&1
+	wait_until 30 logged a/2 'restored partitions=0 left_out=8'
+	has 1000 new || fail "old values are back"
+	# without an order, because a partition has come
+	wait_until 10 logged a/2 'saved items=[1-9]'
+	cp "$WORK/backup" "$WORK/snapshot"
+	is_refused 'another node.name' --set storage.partitions=16 --set cluster.listen=127.0.0.3:7800 --set cluster.insecure_bus=on
+}
+
+test_a_file_that_is_strange_to_the_cluster_is_put_aside() {
+	net_create a
+	start --set storage.partitions=16 --set storage.snapshot="$WORK/n2"
+	store 50 own
+	node_stop a
+	form 2
+	wait_until 10 logged a/2 'snapshot: saved'
+	has 1000 old || fail "the cluster's items have changed"
+	file_has "$WORK"/n2.2* 50 || fail "the node's own items are gone"
+}
+
+run_tests
