@@ -88,7 +88,7 @@ $(STATUS_PAGE): scripts/make-page $(wildcard controlplane/admin/page/*)
 $(BUILD)/obj/controlplane/admin/status_page.o: | $(STATUS_PAGE)
 
 .PHONY: monitoring-test
-monitoring-test: ## install what is missing, and try the status page in Chromium and the dissector in tshark (root)
+monitoring-test: ## install what is missing, and try the status page in Chromium, the dissector in tshark, alerts and dashboard in Prometheus (root)
 	scripts/install-deps monitoring
 	$(MAKE) all
 	BUILD=$(BUILD) tests/integration/run tests/monitoring/test_*.sh
@@ -132,7 +132,9 @@ install-service: all ## install the systemd unit, its configuration, man pages a
 # The folder of this machine's Wireshark; without one, or for a package, that of one in the same place.
 WIRESHARK_PLUGINS := $(or $(WIRESHARK_PLUGINS),$(if $(DESTDIR),,$(firstword $(wildcard /usr/lib/*/wireshark/plugins))),$(LIBDIR)/wireshark/plugins)
 
-install-monitoring: ## install the Wireshark dissector
+install-monitoring: ## install the Wireshark dissector, the Grafana dashboard and the alert rules
+	install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/godwit scripts/monitoring/dashboard.json scripts/monitoring/alerts.yaml
+	install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/doc/godwit docs/runbook.md
 	install -D -m 644 scripts/monitoring/godwit.lua $(DESTDIR)$(WIRESHARK_PLUGINS)/godwit.lua
 
 install-client: $(LIB_CLIENT_SO) $(BUILD)/install/libgodwit.a ## install libgodwit, godwit.h and godwit.pc alone; needs no DPDK

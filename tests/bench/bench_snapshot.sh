@@ -15,7 +15,7 @@ bench() {
 
 # Three seconds of 95 % GETs and 5 % SETs. Latency counts from the planned time, so a late generator hides nothing.
 latency() {
-	bench --mix get=95,set=5 --rate "${RATE:-30k}" --warmup 0.3 --duration 3 --late-share 100 --json - | python3 -c 'import json, sys
+	bench --mix get=95,set=5 --rate "${RATE:-30k}" --warmup 1 --duration 3 --late-share 100 --json - | python3 -c 'import json, sys
 print("GET p50 {p50:.0f} us, p99 {p99:.0f} us".format(**json.load(sys.stdin)["operations"]["get"]["latency_us"]))'
 }
 
@@ -26,7 +26,8 @@ took() {
 
 # Orders one save after the other over one connection, so that no program starts during the measurement.
 keep_saving() {
-	ip netns exec "$(net_name a)" curl -s --rate 10/s --json '{}' 'http://127.0.0.1:7780/v1/snapshot?[1-100]' >/dev/null &
+	yes url=http://127.0.0.1:7780/v1/snapshot | head -n 100 >"$WORK/orders"
+	ip netns exec "$(net_name a)" curl -s --rate 10/s --json '{}' --config "$WORK/orders" >"$WORK/output" &
 	ORDERS=$!
 }
 
@@ -38,6 +39,7 @@ test_snapshots() {
 		echo "requests alone:        $(latency)"
 		keep_saving
 		echo "requests beside saves: $(latency)"
+		logged a 'snapshot: saved' || fail "no save has ended"
 		echo "save beside requests:  $(took saved)"
 		kill $ORDERS
 		node_stop a

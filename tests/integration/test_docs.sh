@@ -4,11 +4,11 @@
 # shellcheck source=tests/integration/lib.sh
 . "$(dirname "$0")/lib.sh"
 
-# run_page FILE: in network a, with the programs of this build.
+# run_page FILE [FOLDER]: in network a, with the programs of this build.
 run_page() {
 	sed -n 's/^    \$ //p' "$TOP/docs/$1" >"$WORK/commands"
 	[ -s "$WORK/commands" ] || fail "no commands in $1"
-	PATH=$BUILD:$PATH in_net a timeout 60 bash -eux -c "$(cat "$WORK/commands")" \
+	PATH=$BUILD:$PATH in_net a env -C "${2:-.}" timeout 60 bash -eux -c "$(cat "$WORK/commands")" \
 		>"$WORK/page.log" 2>&1 || fail "a command of $1 fails"
 }
 
@@ -32,6 +32,40 @@ test_the_page_about_clusters() {
 	run_page cluster.md
 	expect_match "output" "$(cat "$WORK/page.log")" 'partition 0 has moved from a to b'
 	expect_match "output" "$(cat "$WORK/page.log")" '[^ ]hello|^hello|\+ .*get greeting.hello'
+}
+
+test_the_pages_about_snapshots_and_security() {
+	net_create a
+	run_page snapshots.md "$WORK"
+	expect_match "output" "$(cat "$WORK/page.log")" 'get greeting.hello.*whole: 1 items.*1 items imported'
+	run_page security.md "$WORK"
+	expect_match "output" "$(cat "$WORK/page.log")" 'refused without the token'
+}
+
+test_the_runbook_and_the_page_about_sizing() {
+	net_create a
+	node_start a --set storage.snapshot="$WORK/snapshot"
+	run_page runbook.md
+	expect_match "output" "$(cat "$WORK/page.log")" 'all is well'
+	run_page sizing.md
+	expect_equal "items" "$(ctl a count)" 20000
+}
+
+test_the_page_for_those_who_come_from_redis_or_memcached() {
+	net_create a
+	node_start a --set storage.snapshot="$WORK/snapshot" --set memcached.listen=127.0.0.1:11212
+	ip netns exec "$(net_name a)" memcached -u nobody -l 127.0.0.1 -o no_lru_maintainer >"$WORK/memcached.log" 2>&1 &
+	echo $! >>"$WORK/pids"
+	wait_until 10 in_net a memcping -q --servers=127.0.0.1:11211
+	head -c 200000 /dev/urandom >"$WORK/large"
+	printf 'two\r\nlines' >"$WORK/small"
+	in_net a memccp --servers=127.0.0.1:11211 --flags=7 --expire=7200 "$WORK/large" "$WORK/small"
+	ctl a set user:7 Ada >/dev/null
+	run_page switching.md "$WORK"
+	expect_match "output" "$(cat "$WORK/page.log")" 'count.1.*keys user:.user:7.* 2 STORED'
+	expect_equal "items after flush, dump and import" "$(ctl a count)" 3
+	ctl a get large --raw | cmp - "$WORK/large" || fail "other bytes came out of the dump"
+	expect_match "flags and time to live" "$(ctl a export small 2>&1)" '"ttl_ms":7[0-9]{6},"flags":7,"value":"two.r.nlines"'
 }
 
 # Fewer keys and seconds than there; a person gives the node the moment that it takes to start.

@@ -74,6 +74,17 @@ test_a_packager_says_where_libraries_go_and_takes_them_back() {
 	expect_equal "what is left" "$(find "$WORK/root" ! -type d)" ""
 }
 
+# pkg-config finds nothing but xxHash, and DPDK's headers are in no folder that the compiler searches.
+test_a_clone_installs_the_library_without_dpdk() {
+	git -C "$TOP" rev-parse HEAD >/dev/null 2>&1 || skip "this is no git checkout"
+	git clone --quiet --depth 1 "file://$TOP" "$WORK/clone" 2>"$WORK/output" || fail "git clone"
+	mkdir "$WORK/known"
+	cp "$(pkg-config --variable=pcfiledir libxxhash)/libxxhash.pc" "$WORK/known"
+	env -i PATH="$PATH" PKG_CONFIG_LIBDIR="$WORK/known" make -C "$WORK/clone" install-client OPT=-O0 DESTDIR="$WORK/root" \
+		>"$WORK/output" 2>&1 || fail "make install-client"
+	expect_match "symbols" "$(nm -D "$WORK/root/usr/local/lib/libgodwit.so")" 'T godwit_open'
+}
+
 test_flags_of_a_distribution_are_used() {
 	local object=${BUILD#"$TOP"/}/client/dataplane/wire/wire_map.o
 	make_here -n V=1 -W dataplane/wire/wire_map.c "$object" CFLAGS=-fpackager CPPFLAGS=-DPACKAGER WERROR=

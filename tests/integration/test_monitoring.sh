@@ -70,6 +70,23 @@ test_metrics_are_as_prometheus_wants_them() {
 	node_stop a
 }
 
+# The node is in no cluster, so that it has a problem to tell.
+test_dashboard_alerts_and_runbook_use_names_that_exist() {
+	local name files=("$TOP"/scripts/monitoring/{dashboard.json,alerts.yaml} "$TOP/docs/monitoring.md")
+	net_create a
+	socket_node 1 --set storage.snapshot="$WORK/snapshot"
+	expect_equal "its problem" "$(metric 'godwit_problem{kind="no_cluster"}')" 1
+	in_net a curl -s -f http://127.0.0.1:7780/metrics >"$WORK/metrics"
+	python3 "$TOP/tests/integration/exposition.py" <"$WORK/metrics" || fail "the page is wrong"
+	while read -r name; do
+		grep -qw "$name" "$WORK/metrics" || fail "there is no metric $name"
+	done < <(grep -oh 'godwit_[a-z_]*' "${files[@]}" | sort -u)
+	while read -r name; do
+		grep -qF "\"$name\"" "$WORK/metrics" "$TOP"/controlplane/cluster/*.c || fail "no label has the value $name"
+	done < <(grep -ohP '(kind|reason|result|role|status)[=!]~?\\?"\K[a-z_|]+' "${files[@]}" | tr '|' '\n' | sort -u)
+	expect_equal "sections of the runbook" "$(sed -n 's/^## //p' "$TOP/docs/runbook.md")" "$(sed -n 's/.*- alert: //p' "${files[1]}")"
+}
+
 test_one_node_tells_of_all() {
 	SERVER=127.0.0.1
 	net_create a

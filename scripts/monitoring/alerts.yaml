@@ -1,0 +1,73 @@
+# SPDX-License-Identifier: BSD-3-Clause
+# Alert rules for Prometheus. docs/runbook.md has a section for each. The name of the scrape job must begin with "godwit".
+groups:
+  - name: godwit
+    rules:
+      - alert: GodwitNodeDown
+        expr: up{job=~"godwit.*"} == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "The node does not answer Prometheus."}
+      - alert: GodwitPartitionsUnserved
+        expr: godwit_problem{kind=~"unserved|ownerless|no_majority"}
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "Requests for some keys fail."}
+      - alert: GodwitLinkDown
+        expr: godwit_port_up == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "The data port has no link."}
+      - alert: GodwitWorkerStalled
+        expr: godwit_worker_stalled_seconds > 0
+        labels: {severity: critical}
+        annotations: {summary: "A worker answers no requests."}
+      - alert: GodwitWritesRefused
+        expr: rate(godwit_replies_total{status="no_space"}[5m]) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "Writes are refused, because memory is full."}
+      - alert: GodwitMemoryLow
+        expr: >-
+          godwit_memory_bytes{kind="free"} / ignoring (kind) godwit_memory_limit_bytes < 0.1
+          unless on (job, instance) godwit_evicted_total > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations: {summary: "Less than a tenth of storage.memory is free."}
+      - alert: GodwitSessionsFull
+        expr: rate(godwit_dropped_total{reason="session_table_full"}[5m]) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "New clients get no session."}
+      - alert: GodwitFramesLost
+        expr: >-
+          rate(godwit_port_missed_total[5m])
+          + sum without (reason) (rate(godwit_dropped_total{reason=~"tx_full|mailbox_full"}[5m])) > 10
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "The node loses more than 10 frames a second."}
+      - alert: GodwitSlowRequests
+        expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(godwit_request_duration_seconds_bucket[5m]))) > 0.01
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "More than 1 % of the requests take over 10 ms."}
+      - alert: GodwitMigrationStuck
+        expr: sum by (job, instance) (godwit_migrations) > 0 and on (job, instance) changes(godwit_partitions[10m]) == 0
+        for: 20m
+        labels: {severity: warning}
+        annotations: {summary: "Partitions are on their way, but none arrives."}
+      - alert: GodwitSnapshotFailing
+        expr: godwit_snapshot_failing == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations: {summary: "The node cannot save snapshots."}
+      - alert: GodwitSnapshotOld
+        expr: godwit_snapshot_age_seconds > 3 * (godwit_snapshot_interval_seconds > 0)
+        for: 15m
+        labels: {severity: warning}
+        annotations: {summary: "The snapshot is older than three intervals."}
+      - alert: GodwitClusterProblem
+        expr: godwit_problem{kind!~"rebalancing|unserved|ownerless|no_majority|port_down|worker_stalled|full|sessions_full|snapshot_failed"}
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "The cluster has a problem that no other alert covers."}

@@ -1,0 +1,122 @@
+# SPDX-License-Identifier: BSD-3-Clause
+# For `promtool test rules`: each alert fires for the node "bad", and not for "good".
+rule_files: [../../scripts/monitoring/alerts.yaml]
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="godwit",instance="bad"}', values: 0+0x60}
+      - {series: 'up{job="godwit",instance="good"}', values: 1+0x60}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{alertname="GodwitNodeDown",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'godwit_problem{kind="unserved",job="godwit",instance="bad"}', values: 1+0x60}
+      - {series: 'godwit_problem{kind="unserved",job="godwit",instance="good"}', values: 1 stale}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{alertname="GodwitPartitionsUnserved",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'godwit_port_up{job="godwit",instance="bad"}', values: 0+0x60}
+      - {series: 'godwit_port_up{job="godwit",instance="good"}', values: 1+0x60}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{alertname="GodwitLinkDown",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'godwit_worker_stalled_seconds{job="godwit",instance="bad"}', values: 5+0x60}
+      - {series: 'godwit_worker_stalled_seconds{job="godwit",instance="good"}', values: 0+0x60}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{alertname="GodwitWorkerStalled",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'godwit_replies_total{status="no_space",job="godwit",instance="bad"}', values: 0+5x60}
+      - {series: 'godwit_replies_total{status="no_space",job="godwit",instance="good"}', values: 7+0x60}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{alertname="GodwitWritesRefused",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'godwit_memory_bytes{kind="free",job="godwit",instance="bad"}', values: 5+0x60}
+      - {series: 'godwit_memory_bytes{kind="free",job="godwit",instance="good"}', values: 5+0x60}
+      - {series: 'godwit_memory_limit_bytes{job="godwit",instance="bad"}', values: 100+0x60}
+      - {series: 'godwit_memory_limit_bytes{job="godwit",instance="good"}', values: 100+0x60}
+      - {series: 'godwit_evicted_total{worker="0",job="godwit",instance="bad"}', values: 0+0x60}
+      - {series: 'godwit_evicted_total{worker="0",job="godwit",instance="good"}', values: 9+0x60}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{alertname="GodwitMemoryLow",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'godwit_dropped_total{reason="session_table_full",job="godwit",instance="bad"}', values: 0+5x60}
+      - {series: 'godwit_dropped_total{reason="session_table_full",job="godwit",instance="good"}', values: 7+0x60}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{alertname="GodwitSessionsFull",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'godwit_port_missed_total{job="godwit",instance="bad"}', values: 0+500x60}
+      - {series: 'godwit_port_missed_total{job="godwit",instance="good"}', values: 0+500x60}
+      - {series: 'godwit_dropped_total{reason="tx_full",job="godwit",instance="bad"}', values: 0+500x60}
+      - {series: 'godwit_dropped_total{reason="tx_full",job="godwit",instance="good"}', values: 0+0x60}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{alertname="GodwitFramesLost",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'godwit_request_duration_seconds_bucket{le="0.01",job="godwit",instance="bad"}', values: 0+900x60}
+      - {series: 'godwit_request_duration_seconds_bucket{le="0.01",job="godwit",instance="good"}', values: 0+999x60}
+      - {series: 'godwit_request_duration_seconds_bucket{le="0.025",job="godwit",instance="bad"}', values: 0+1000x60}
+      - {series: 'godwit_request_duration_seconds_bucket{le="0.025",job="godwit",instance="good"}', values: 0+1000x60}
+      - {series: 'godwit_request_duration_seconds_bucket{le="+Inf",job="godwit",instance="bad"}', values: 0+1000x60}
+      - {series: 'godwit_request_duration_seconds_bucket{le="+Inf",job="godwit",instance="good"}', values: 0+1000x60}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{alertname="GodwitSlowRequests",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'godwit_migrations{phase="any",job="godwit",instance="bad"}', values: 1+0x60}
+      - {series: 'godwit_migrations{phase="any",job="godwit",instance="good"}', values: 1+0x60}
+      - {series: 'godwit_partitions{job="godwit",instance="bad"}', values: 9+0x60}
+      - {series: 'godwit_partitions{job="godwit",instance="good"}', values: 0+1x60}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{alertname="GodwitMigrationStuck",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'godwit_snapshot_failing{job="godwit",instance="bad"}', values: 1+0x60}
+      - {series: 'godwit_snapshot_failing{job="godwit",instance="good"}', values: 0+0x60}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{alertname="GodwitSnapshotFailing",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'godwit_snapshot_age_seconds{job="godwit",instance="bad"}', values: 1000+0x60}
+      - {series: 'godwit_snapshot_age_seconds{job="godwit",instance="good"}', values: 1000+0x60}
+      - {series: 'godwit_snapshot_interval_seconds{job="godwit",instance="bad"}', values: 300+0x60}
+      - {series: 'godwit_snapshot_interval_seconds{job="godwit",instance="good"}', values: 0+0x60}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{alertname="GodwitSnapshotOld",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'godwit_problem{kind="member_dead",job="godwit",instance="bad"}', values: 1+0x60}
+      - {series: 'godwit_problem{kind="member_dead",job="godwit",instance="good"}', values: 1 stale}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{alertname="GodwitClusterProblem",instance="bad"}', value: 1}]
