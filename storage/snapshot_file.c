@@ -15,8 +15,10 @@
 #include <unistd.h>
 
 #define SUFFIX ".tmp"
-/* Written and not yet on the disk: at most twice as much. The kernel would let gigabytes gather, and then all who write to a disk wait. */
+/* Written and not yet on the disk, about. The kernel would let gigabytes gather, and then all who write to a disk wait. */
 #define WINDOW_SIZE (8u << 20)
+/* Given to the disk at once. The kernel keeps the CPU meanwhile, so it is little. */
+#define STEP_SIZE (256u << 10)
 #define LINKS_MAX 16u
 
 struct snapshot_file {
@@ -260,22 +262,22 @@ int snapshot_file_begin(struct snapshot_file *file, uint64_t id, bool stays_cach
 	return result == 0 ? write_at(file->fd, 0, no_head, sizeof(no_head)) : result;
 }
 
-/* Has the disk begin with what is new, and waits for what it had to do before. */
-static void hurry_disk(struct snapshot_file *file)
+/* Has the disk begin with what is new, and waits for what it was given a window ago. */
+static int hurry_disk(struct snapshot_file *file)
 {
-	off_t at = (off_t)file->given;
+	for (; file->size - file->given >= STEP_SIZE; file->given += STEP_SIZE) {
+		off_t old = (off_t)file->given - WINDOW_SIZE;
 
-	if (file->size - file->given < WINDOW_SIZE)
-		return;
-	sync_file_range(file->fd, at, (off_t)file->size - at, SYNC_FILE_RANGE_WRITE);
-	if (at > 0) {
-		sync_file_range(file->fd, 0, at,
-				SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE |
-					SYNC_FILE_RANGE_WAIT_AFTER);
+		sync_file_range(file->fd, (off_t)file->given, STEP_SIZE, SYNC_FILE_RANGE_WRITE);
+		if (old < 0)
+			continue;
+		if (sync_file_range(file->fd, old, STEP_SIZE, SYNC_FILE_RANGE_WAIT_BEFORE) != 0 &&
+		    (errno == EIO || errno == ENOSPC))
+			return -errno; /* told once: fsync() would not tell it again */
 		if (!file->stays_cached)
-			posix_fadvise(file->fd, 0, at, POSIX_FADV_DONTNEED);
+			posix_fadvise(file->fd, old, STEP_SIZE, POSIX_FADV_DONTNEED);
 	}
-	file->given = file->size;
+	return 0;
 }
 
 int snapshot_file_append(struct snapshot_file *file, struct snapshot_section *section,
@@ -291,8 +293,7 @@ int snapshot_file_append(struct snapshot_file *file, struct snapshot_section *se
 	result =
 		write_at(file->fd, file->size, contents - SNAPSHOT_SECTION_HEAD_SIZE, (size_t)span);
 	file->size += span;
-	hurry_disk(file);
-	return result;
+	return result == 0 ? hurry_disk(file) : result;
 }
 
 uint64_t snapshot_file_size(const struct snapshot_file *file)

@@ -10,22 +10,20 @@
 #include <string.h>
 #include <time.h>
 
-#include "controlplane/migration/copy_budget.h"
-#include "controlplane/migration/cpu_wait.h"
 #include "controlplane/snapshot/snapshot_thread.h"
 #include "dataplane/dataplane_shard.h"
+#include "dataplane/worker/thread_slice.h"
 #include "storage/snapshot_scan.h"
 
 /* Partitions that are scanned side by side. */
 #define GROUP_MAX 16u
 /* Bytes of contents of one section, about. */
-#define BLOCK_SIZE (1u << 20)
-/* Between two looks whether requests have to wait: some 50 microseconds of work. */
-#define SLICE_SIZE (64u << 10)
-/* Of one CPU, at most, while there are requests. */
-#define CPU_PERMILLE_MAX 500u
-/* Between two looks at how long threads waited for a CPU. */
-#define CPU_WAIT_TICK_MS 20u
+#define BLOCK_SIZE (64u << 10)
+/* Scanned between two pauses: some 50 microseconds of work. */
+#define SLICE_SIZE (32u << 10)
+#define PAUSE_NS 100000
+/* After the last request the node counts as serving for so long. */
+#define SERVING_MS 100u
 
 struct snapshot_save {
 	struct snapshot_save_options options;
@@ -40,10 +38,8 @@ struct snapshot_save {
 	/* the thread's, until it is DONE; 'plan' and 'cluster' are the control thread's while it is ASKING */
 	struct reader *reader;
 	struct snapshot_buffer block;
-	struct copy_budget budget;
-	struct cpu_wait *cpu_wait;
-	uint64_t waited_ms; /* when it was looked at */
-	uint64_t waited_us;
+	uint64_t requests; /* at the last look */
+	uint64_t asked_ms; /* when that number last changed */
 	struct snapshot_result result;
 	uint8_t *cluster;
 	uint32_t cluster_size;
@@ -62,43 +58,22 @@ static void set_state(struct snapshot_save *save, enum snapshot_save_state state
 
 /* ---- requests have the right of way ---- */
 
-static void sleep_ms(uint64_t ms)
-{
-	const struct timespec time = { (time_t)(ms / 1000), (long)(ms % 1000) * 1000000 };
-
-	nanosleep(&time, NULL);
-}
-
-static void read_load(struct snapshot_save *save, uint64_t now_ms, struct copy_load *load)
-{
-	struct core_counters counters;
-
-	if (now_ms - save->waited_ms >= CPU_WAIT_TICK_MS) {
-		save->waited_ms = now_ms;
-		save->waited_us = cpu_wait_us(save->cpu_wait);
-	}
-	dataplane_counters(save->options.dataplane, &counters);
-	*load = (struct copy_load){ .requests = counters.values[COUNT_REQUESTS],
-				    .cpu_us = world_cpu_us(save->options.world),
-				    .waited_us = save->waited_us };
-}
-
-/* The same rule as for partitions that move, see copy_budget.h. */
+/* A worker or a client that shares this thread's CPU waits for one slice at most. */
 static void give_way(struct snapshot_save *save)
 {
 	uint64_t now_ms = world_now_ms(save->options.world);
-	struct copy_load load;
+	struct core_counters counters;
 
 	if (save->options.is_last)
 		return;
-	read_load(save, now_ms, &load);
-	copy_budget_charge(&save->budget, &load, now_ms);
-	while (!copy_budget_is_open(&save->budget, now_ms) && !is_cancelled(save)) {
-		uint64_t closed_ms = copy_budget_closed_ms(&save->budget, now_ms);
-
-		sleep_ms(closed_ms > 0 ? closed_ms : 1);
-		now_ms = world_now_ms(save->options.world);
+	if (now_ms - save->asked_ms >= SERVING_MS) {
+		dataplane_counters(save->options.dataplane, &counters);
+		if (counters.values[COUNT_REQUESTS] == save->requests)
+			return;
+		save->requests = counters.values[COUNT_REQUESTS];
+		save->asked_ms = now_ms;
 	}
+	nanosleep(&(struct timespec){ 0, PAUSE_NS }, NULL);
 }
 
 /* ---- items ---- */
@@ -160,6 +135,7 @@ static int save_block(struct snapshot_save *save, struct snapshot_scan *scan)
 		size += snapshot_scan_next(scan, world_unix_ms(save->options.world),
 					   contents_of(save) + size, room, &count);
 	}
+	give_way(save);
 	result = append_items(save, scan, size, count);
 	if (result == 0)
 		result = save_large(save, scan);
@@ -300,13 +276,12 @@ static void *run(void *context)
 	struct snapshot_save *save = context;
 
 	save->reader = dataplane_reader_register(save->options.dataplane, "snapshot");
-	save->cpu_wait = cpu_wait_create();
-	save->result.error = save->reader && save->cpu_wait ? work(save) : -ENOMEM;
+	thread_slice_set(PAUSE_NS); /* or each pause lasts the whole turn of a thread that polls */
+	save->result.error = save->reader ? work(save) : -ENOMEM;
 	if (save->result.error != 0)
 		snapshot_file_abort(save->options.file);
 	if (save->reader)
 		dataplane_reader_unregister(save->reader);
-	cpu_wait_destroy(save->cpu_wait);
 	save->result.took_ms = world_now_ms(save->options.world) - save->begun_ms;
 	set_state(save, SNAPSHOT_SAVE_DONE);
 	return NULL;
@@ -324,7 +299,6 @@ int snapshot_save_begin(struct snapshot_save **result, const struct snapshot_sav
 	save->options = *options;
 	save->plan = *plan;
 	save->begun_ms = world_now_ms(options->world);
-	copy_budget_init(&save->budget, CPU_PERMILLE_MAX, save->begun_ms);
 	sem_init(&save->confirmed, 0, 0);
 	error = snapshot_thread_start(&save->thread, run, save);
 	if (error != 0) {

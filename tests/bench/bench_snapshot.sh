@@ -26,8 +26,12 @@ took() {
 
 # Orders one save after the other over one connection, so that no program starts during the measurement.
 keep_saving() {
-	yes url=http://127.0.0.1:7780/v1/snapshot | head -n 100 >"$WORK/orders"
-	ip netns exec "$(net_name a)" curl -s --rate 10/s --json '{}' --config "$WORK/orders" >"$WORK/output" &
+	ip netns exec "$(net_name a)" python3 -c 'import http.client, time
+node = http.client.HTTPConnection("127.0.0.1", 7780)
+while True:
+    node.request("POST", "/v1/snapshot", "{}", {"Content-Type": "application/json"})
+    node.getresponse().read()
+    time.sleep(0.5)' &
 	ORDERS=$!
 }
 
