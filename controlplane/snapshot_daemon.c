@@ -230,8 +230,8 @@ static int start_keeper(struct snapshot_daemon *daemon, struct dataplane *datapl
 {
 	const struct snapshot_keeper_options options = {
 		.file = daemon->file,
-		.restore = snapshot_restore_create(&daemon->info, cluster, dataplane,
-						   daemon->options.log),
+		.restore = snapshot_restore_create(&daemon->info, daemon->reader.head.saved_ms,
+						   cluster, dataplane, daemon->options.log),
 		.head = daemon->reader.head,
 		.is_without_cluster = daemon->kept.cluster_id == 0,
 		.cluster = cluster,

@@ -48,4 +48,7 @@ int cluster_config_make(struct cluster_config *config, const struct options *opt
 int cluster_config_read_keys(struct bus_keys *keys, const char *path, uint32_t ms_max,
 			     bool *is_open_to_all, char *error, size_t error_size);
 
+/* When the life of that generation began: unix milliseconds by its own clock. */
+uint64_t cluster_config_started_ms(uint64_t generation);
+
 #endif

@@ -22,6 +22,7 @@ struct snapshot_restore {
 	struct cluster *cluster;
 	struct dataplane *dataplane;
 	const struct log *log;
+	uint64_t saved_ms;
 	uint32_t loaded; /* these four count partitions */
 	uint32_t open;
 	uint32_t served;
@@ -48,6 +49,18 @@ static enum stage forget(const struct snapshot_restore *restore, const struct en
 	return DONE;
 }
 
+/* Whether the partition's owner has been running since the file was saved. Any other may have crashed before it saved what it took over. */
+static bool has_heir(const struct snapshot_restore *restore, uint32_t partition)
+{
+	const struct gossip *gossip = cluster_gossip(restore->cluster);
+	const struct member *owner = membership_find(
+		gossip_membership(gossip), partition_map_owner(gossip_map(gossip), partition));
+
+	return owner && owner->node.id != gossip_self(gossip)->id &&
+	       member_state(owner) <= MEMBER_SUSPECT &&
+	       cluster_config_started_ms(owner->node.generation) < restore->saved_ms;
+}
+
 /* Asked twice, because the cluster may change while the disk and the worker do their part. */
 static enum stage judge(struct snapshot_restore *restore, struct entry *entry)
 {
@@ -66,7 +79,7 @@ static enum stage judge(struct snapshot_restore *restore, struct entry *entry)
 	    cluster_take_kept(cluster, row->partition, row->epoch_last) == 0)
 		return TAKEN;
 	if (row->items > 0 &&
-	    (fate == CLUSTER_KEPT_IS_STRANGE || cluster_is_lost_here(cluster, row->partition)))
+	    (fate == CLUSTER_KEPT_IS_STRANGE || !has_heir(restore, row->partition)))
 		restore->orphans++;
 	return OLD;
 }
@@ -102,6 +115,9 @@ static enum stage next_stage(struct snapshot_restore *restore, struct entry *ent
 	case TAKEN:
 		return wait_for_majority(restore, entry->row.partition);
 	case OLD:
+		/* a partition that is final and empty may have become a backup, which needs no drop */
+		if (entry->command.kind == PARTITION_FINALIZE && entry->command.stats.items == 0)
+			return forget(restore, entry);
 		return submit(restore, entry, PARTITION_DROP) ? DROPPING : OLD;
 	default:
 		return judge(restore, entry);
@@ -115,10 +131,11 @@ static void log_end(const struct snapshot_restore *restore)
 	if (restore->orphans > 0)
 		log_warning(
 			restore->log, "snapshot",
-			"items were left out, because the file is of another cluster or older "
-			"than this node's last run. The next save keeps it, with its date added "
-			"to its name. To store its items, run godwitctl snapshot export FILE | "
-			"godwitctl import",
+			"items were left out that the cluster may not have: the file is of another "
+			"cluster, or their partitions have changed owners since. The next save "
+			"keeps "
+			"the file, with its date added to its name. To store all its items, run "
+			"godwitctl snapshot export FILE | godwitctl import",
 			"partitions=%u", restore->orphans);
 }
 
@@ -156,7 +173,7 @@ uint32_t snapshot_restore_orphans(const struct snapshot_restore *restore)
 }
 
 struct snapshot_restore *snapshot_restore_create(const struct snapshot_info *info,
-						 struct cluster *cluster,
+						 uint64_t saved_ms, struct cluster *cluster,
 						 struct dataplane *dataplane, const struct log *log)
 {
 	const struct cluster_config *config = cluster_config_of(cluster);
@@ -168,6 +185,7 @@ struct snapshot_restore *snapshot_restore_create(const struct snapshot_info *inf
 	restore->cluster = cluster;
 	restore->dataplane = dataplane;
 	restore->log = log;
+	restore->saved_ms = saved_ms;
 	restore->count = config->partition_count;
 	restore->loaded = info->row_count;
 	restore->open = info->row_count;

@@ -10,9 +10,9 @@
 /* Thread safety: none; the control thread owns it. */
 struct snapshot_restore;
 
-/* snapshot_load() has loaded the partitions of 'info', which is copied, and the cluster was started. NULL: no memory. */
+/* snapshot_load() has loaded the partitions of 'info', which is copied, and the cluster was started. 'saved_ms' is of the file's head. NULL: no memory. */
 struct snapshot_restore *snapshot_restore_create(const struct snapshot_info *info,
-						 struct cluster *cluster,
+						 uint64_t saved_ms, struct cluster *cluster,
 						 struct dataplane *dataplane,
 						 const struct log *log);
 /* When it is done, or the workers have stopped. Accepts NULL. */
@@ -26,7 +26,7 @@ bool snapshot_restore_is_done(const struct snapshot_restore *restore);
 const struct snapshot_partition *snapshot_restore_row(const struct snapshot_restore *restore,
 						      uint32_t partition);
 
-/* Partitions that were dropped although no other node has taken them over: the file may have the only copy of their items. */
+/* Partitions that were dropped and that no other node is sure to have: the file may have the only copy of their items. */
 uint32_t snapshot_restore_orphans(const struct snapshot_restore *restore);
 
 #endif

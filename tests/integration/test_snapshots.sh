@@ -200,22 +200,41 @@ form() {
 	wait_until 30 ctl a rebalance >/dev/null 2>&1
 }
 
-test_a_cluster_survives_that_all_nodes_crash_or_stop() {
-	local n
+# restart_all SIGNAL: all three get it at the same moment.
+restart_all() {
+	local n pids=("$(node_pid a/1)" "$(node_pid a/2)" "$(node_pid a/3)")
+	kill -s STOP "${pids[@]}"
+	kill -s "$1" "${pids[@]}"
+	{
+		kill -s CONT "${pids[@]}" || true
+		for n in 1 2 3; do node_end a/$n; done
+	} 2>/dev/null
+	for n in 1 2 3; do member $n; done
+}
+
+# The second crash comes before any new save.
+survive_crashes_and_a_stop() {
 	net_create a
 	form 2 3
 	wait_until 10 ctl a snapshot save >/dev/null 2>&1
 	for _ in first second; do
-		for n in 1 2 3; do node_kill a/$n; done
-		for n in 1 2 3; do member $n; done
+		restart_all KILL
 		wait_until 30 has 1000 old
 	done
 	store 1000 new
-	kill "$(node_pid a/1)" "$(node_pid a/2)" "$(node_pid a/3)"
-	for n in 1 2 3; do node_end a/$n; done
-	for n in 1 2 3; do member $n; done
+	wait_until 30 is_well a
+	restart_all TERM
 	wait_until 30 has 1000 new
 	wait_until 30 is_well a
+}
+
+test_a_cluster_survives_that_all_nodes_crash_or_stop() {
+	survive_crashes_and_a_stop
+}
+
+test_a_cluster_with_copies_survives_it_too() {
+	NODE_DEFAULTS+=(--set cluster.copies=2)
+	survive_crashes_and_a_stop
 }
 
 test_an_old_file_does_not_bring_back_what_others_own() {
