@@ -126,10 +126,21 @@ static void close_snapshot(struct daemon *daemon)
 	snapshot_daemon_destroy(daemon->snapshots);
 }
 
-static int load_snapshot(struct daemon *daemon, char *error)
+static int start_snapshot(struct daemon *daemon, char *error)
 {
 	return snapshot_daemon_start(daemon->snapshots, daemon->dataplane, daemon->membership,
 				     error, ERROR_SIZE);
+}
+
+/* Without a file the workers serve at once, and a signal may end the start right after their first write. */
+static int begin_snapshot(struct daemon *daemon, char *error)
+{
+	return snapshot_daemon_kept(daemon->snapshots) ? 0 : start_snapshot(daemon, error);
+}
+
+static int load_snapshot(struct daemon *daemon, char *error)
+{
+	return snapshot_daemon_kept(daemon->snapshots) ? start_snapshot(daemon, error) : 0;
 }
 
 /* After the workers, so that it has every write that was answered. */
@@ -649,7 +660,7 @@ static const struct module {
 	{ "cluster", start_cluster, stop_cluster },
 	{ "names", start_names, stop_names },
 	{ "migrator", start_migrator, stop_migrator },
-	{ "snapshot", NULL, save_snapshot },
+	{ "snapshot", begin_snapshot, save_snapshot },
 	{ "memcached", start_memcached, stop_memcached },
 	{ "workers", start_workers, stop_workers },
 	{ "snapshot", load_snapshot, NULL },

@@ -114,6 +114,11 @@ static enum snapshot_outcome read_file(struct snapshot_daemon *daemon)
 		return outcome;
 	if (daemon->info.partition_count == daemon->options.options->storage_partitions)
 		return read_cluster(daemon);
+	/* as when a service is configured after its first start */
+	if (daemon->reader.head.items == 0 && !daemon->info.cluster) {
+		daemon->info.row_count = 0;
+		return SNAPSHOT_GOOD;
+	}
 	snprintf(daemon->reader.problem, SNAPSHOT_PROBLEM_SIZE,
 		 "it was saved with storage.partitions=%u: set that, or store its items in a "
 		 "running "

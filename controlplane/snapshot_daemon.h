@@ -33,7 +33,9 @@ void snapshot_daemon_destroy(struct snapshot_daemon *daemon);
 /* For cluster_config.kept. NULL: there is no file. */
 const struct cluster_kept *snapshot_daemon_kept(const struct snapshot_daemon *daemon);
 
-/* Loads the items while the workers run, then starts the cluster if that has waited for it. A node without a bus serves them when this returns. */
+/* With a file: loads its items while the workers run, then starts the cluster. A node without a bus serves them when this returns.
+ * Without one it is called before the workers start.
+ */
 int snapshot_daemon_start(struct snapshot_daemon *daemon, struct dataplane *dataplane,
 			  struct cluster_daemon *cluster, char *error, size_t error_size);
 /* When the workers have stopped: saves for the last time if 'saves'. False: that failed, and is logged. Changes the time of control_loop_guard_stop(). */

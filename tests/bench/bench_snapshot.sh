@@ -35,12 +35,31 @@ while True:
 	ORDERS=$!
 }
 
+# What the disk alone does to requests: another program replaces a file of the same size as often.
+keep_writing() {
+	python3 -c 'import os, sys, time
+block = os.urandom(65536)
+while True:
+    with open(sys.argv[1] + ".tmp", "wb", 0) as file:
+        for _ in range(1000):
+            file.write(block)
+            time.sleep(0.0007)
+        os.fsync(file.fileno())
+    os.rename(file.name, sys.argv[1])' "$WORK/other" &
+	WRITER=$!
+	echo $WRITER >>"$WORK/pids"
+}
+
 test_snapshots() {
 	net_create a
 	start
 	bench --load 1M --ops 16 --duration 0 >/dev/null
 	for _ in $(seq "${ROUNDS:-3}"); do
 		echo "requests alone:        $(latency)"
+		keep_writing
+		echo "beside another writer: $(latency)"
+		kill $WRITER
+		sed -i "/^$WRITER\$/d" "$WORK/pids"
 		keep_saving
 		echo "requests beside saves: $(latency)"
 		logged a 'snapshot: saved' || fail "no save has ended"

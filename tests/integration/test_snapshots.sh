@@ -49,6 +49,8 @@ contents() {
 test_all_kinds_of_items_survive_a_stop_and_an_export() {
 	local before version
 	net_create a
+	start
+	node_stop a # an empty file fits any number of partitions
 	start --set storage.partitions=1024
 	store 500 old
 	head -c 300000 /dev/urandom | ctl a set large - >/dev/null
