@@ -26,6 +26,8 @@ static inline const char *client_default_server(void)
 
 	if (fd < 0)
 		return CLIENT_SERVER_ON_INTERFACE;
+	/* Two programs of a pipeline try at the same moment, and must not take each other for a node. Nodes do not set this. */
+	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){ 1 }, sizeof(int));
 	is_taken = bind(fd, (const struct sockaddr *)&address, sizeof(address)) < 0 &&
 		   errno == EADDRINUSE;
 	close(fd);

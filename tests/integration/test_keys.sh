@@ -42,6 +42,17 @@ missing_keys() {
 	ctl a keys k | sort -u | comm -13 - "$WORK/keys" | wc -l
 }
 
+# The other program of `export | import` may be looking for a node at 127.0.0.1 at this very moment.
+test_a_program_that_looks_for_the_node_is_not_taken_for_one() {
+	net_create a
+	node_start a
+	in_net a env -u GODWIT_SERVER python3 -c 'import socket, subprocess, sys
+other = socket.socket(type=socket.SOCK_DGRAM)
+other.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+other.bind(("127.0.0.1", 7700))
+sys.exit(subprocess.call(sys.argv[1:]))' "$GODWITCTL" --timeout 5s ping >"$WORK/output" 2>&1 || fail "it asks the wrong address"
+}
+
 test_a_list_is_whole_while_partitions_move() {
 	local round
 	net_create a
