@@ -411,6 +411,20 @@ static uint32_t serve_listed(struct memcached_front *front)
 	return served;
 }
 
+/* Clients that send one command at a time share a lookup, so that their cache misses overlap: all are read first, then all are answered. */
+static uint32_t serve_together(struct memcached_front *front)
+{
+	uint32_t served;
+
+	if (!front->to_serve || !front->to_serve->next)
+		return serve_listed(front);
+	front->host.is_gathering = true;
+	served = serve_listed(front);
+	front->host.is_gathering = false;
+	core_client_send(front->host.client, CORE_CLIENT_SELF);
+	return served + serve_listed(front);
+}
+
 /* ---- accepting ---- */
 
 static bool is_allowed(const struct memcached_networks *networks,
@@ -638,7 +652,7 @@ static uint32_t turn(void *context)
 	uint32_t served;
 
 	take_events(front);
-	served = serve_listed(front);
+	served = serve_together(front);
 	front->has_served = served > 0;
 	front->has_served_since_alarm |= served > 0;
 	end_idle(front);

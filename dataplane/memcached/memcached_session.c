@@ -606,7 +606,8 @@ bool memcached_session_run(struct memcached_session *session, const uint8_t *byt
 		uint32_t large_count = session->large_count;
 
 		*done += taken;
-		if (open_count > 0)
+		if (open_count > 0 &&
+		    !(session->host->is_gathering && open_count == 1 && *done == size))
 			core_client_send(session->host->client, CORE_CLIENT_SELF);
 		if (!memcached_entries_tell(session, output))
 			return false;
