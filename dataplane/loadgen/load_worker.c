@@ -199,13 +199,14 @@ int load_worker_run(struct load_worker *worker, const struct load_phase *phase)
 		uint32_t moved = receive(worker);
 
 		now = clock_now();
+		/* first: parts are bound to their sessions, other requests take any that has room */
+		if (worker->large)
+			moved += load_send_parts(worker, now);
 		if (may_send(worker, now))
 			moved += is_open_loop(worker) ? load_send_open(worker, now)
 						      : load_send_closed(worker, now);
 		if (put_off_count(&worker->put_off) > 0)
 			moved += load_send_put_off(worker, now);
-		if (worker->large)
-			moved += load_send_parts(worker, now);
 		if (now >= worker->expire_next)
 			look_after(worker, now);
 		if (moved == 0)

@@ -94,7 +94,7 @@ def measure_clients(run: Run) -> None:
         return
     ratios: dict[str, list[float]] = {name: [] for name in LOADS}
     with kernel(run) as bench:
-        for number in range(min(3, run.rounds)):
+        for number in range(run.rounds):
             print(f"memcached's protocol, round {number + 1}, {CONNECTIONS} connections")
             for name, load in LOADS.items():
                 with node(bench) as server:
