@@ -31,10 +31,10 @@ struct item_command {
 
 static const struct item_command item_commands[] = {
 	{ "get", GODWIT_OP_GET, ITEM_OPTION_RAW, 1, 1, -1, -1, -1, -1 },
-	{ "set", GODWIT_OP_SET, ITEM_OPTION_TTL, 2, 2, -1, 1, -1, -1 },
-	{ "add", GODWIT_OP_ADD, ITEM_OPTION_TTL, 2, 2, -1, 1, -1, -1 },
-	{ "replace", GODWIT_OP_REPLACE, ITEM_OPTION_TTL, 2, 2, -1, 1, -1, -1 },
-	{ "cas", GODWIT_OP_CAS, ITEM_OPTION_TTL, 3, 3, 1, 2, -1, -1 },
+	{ "set", GODWIT_OP_SET, ITEM_OPTION_TTL | ITEM_OPTION_FLAGS, 2, 2, -1, 1, -1, -1 },
+	{ "add", GODWIT_OP_ADD, ITEM_OPTION_TTL | ITEM_OPTION_FLAGS, 2, 2, -1, 1, -1, -1 },
+	{ "replace", GODWIT_OP_REPLACE, ITEM_OPTION_TTL | ITEM_OPTION_FLAGS, 2, 2, -1, 1, -1, -1 },
+	{ "cas", GODWIT_OP_CAS, ITEM_OPTION_TTL | ITEM_OPTION_FLAGS, 3, 3, 1, 2, -1, -1 },
 	{ "delete", GODWIT_OP_DELETE, ITEM_OPTION_VERSION, 1, 1, -1, -1, -1, -1 },
 	{ "increment", GODWIT_OP_INCREMENT, ITEM_OPTION_INITIAL | ITEM_OPTION_TTL, 1, 2, -1, -1, 1,
 	  -1 },
@@ -43,6 +43,7 @@ static const struct item_command item_commands[] = {
 	{ "touch", GODWIT_OP_TOUCH, 0, 2, 2, -1, -1, -1, 1 },
 	{ "get-and-touch", GODWIT_OP_GET_AND_TOUCH, ITEM_OPTION_RAW, 2, 2, -1, -1, -1, 1 },
 	{ "exists", GODWIT_OP_EXISTS, 0, 1, 1, -1, -1, -1, -1 },
+	{ "flags", GODWIT_OP_GET_FLAGS, 0, 1, 1, -1, -1, -1, -1 },
 	{ "ttl", GODWIT_OP_TTL, 0, 1, 1, -1, -1, -1, -1 },
 };
 
@@ -98,6 +99,10 @@ static enum ctl_exit fill_operation(struct ctl *ctl, const struct item_command *
 	operation->has_initial = arguments->has_initial;
 	operation->initial = arguments->initial;
 	operation->delta = 1;
+	if (arguments->client_flags != 0) {
+		operation->opcode |= GODWIT_OP_SET_FLAGS ^ GODWIT_OP_SET; /* the same bit for all */
+		operation->delta = arguments->client_flags;
+	}
 	if (operation->key_size == 0 || operation->key_size > GODWIT_KEY_SIZE_MAX)
 		return command_usage(ctl, command->name, "a key has 1 to %d bytes, not %zu",
 				     GODWIT_KEY_SIZE_MAX, operation->key_size);
@@ -135,7 +140,8 @@ static size_t value_size_max(const struct godwit *client, const struct godwit_op
 
 	godwit_info(client, &info);
 	room = info.datagram_size_max - WIRE_HEADER_SIZE - wire_request_op_size(&op);
-	if (info.value_size_max > info.datagram_size_max && operation->opcode != GODWIT_OP_APPEND)
+	if (info.value_size_max > info.datagram_size_max && operation->opcode != GODWIT_OP_APPEND &&
+	    operation->opcode != GODWIT_OP_PREPEND)
 		return info.value_size_max;
 	return room < info.value_size_max ? room : info.value_size_max;
 }
@@ -283,7 +289,8 @@ static enum ctl_exit run_info(struct ctl *ctl, int argc, char **argv)
 #define INPUT_DETAILS                                                                              \
 	"VALUE '-' is read from standard input. It may be left out when that is a file: "          \
 	"godwitctl set KEY <file\n"
-#define VALUE_DETAILS INPUT_DETAILS TIME_DETAILS
+#define FLAGS_DETAILS "--flags NUMBER stores client flags with the value; without it they are 0.\n"
+#define VALUE_DETAILS INPUT_DETAILS TIME_DETAILS FLAGS_DETAILS
 
 const struct command commands_items[] = {
 	{ "get", "KEY [--raw]", "print the value of a key", BYTES_DETAILS, run_item,
@@ -315,6 +322,9 @@ const struct command commands_items[] = {
 	{ "get-and-touch", "KEY TIME [--raw]", "print a value and let it expire after TIME",
 	  TIME_DETAILS BYTES_DETAILS, run_item, COMMAND_CHANGES },
 	{ "exists", "KEY", "tell whether a key exists, and its version", NULL, run_item,
+	  COMMAND_LOOKS },
+	{ "flags", "KEY", "print the client flags of an item",
+	  "Many of memcached's clients note the type of a value in them.\n", run_item,
 	  COMMAND_LOOKS },
 	{ "ttl", "KEY", "print the time until a key expires", NULL, run_item, COMMAND_LOOKS },
 	{ "ping", "", "measure a round trip to the data port", NULL, run_ping, COMMAND_LOOKS },

@@ -58,6 +58,16 @@ static bool apply_version(struct item_arguments *arguments, const char *value)
 	return item_version_read(value, &arguments->version);
 }
 
+static bool apply_flags(struct item_arguments *arguments, const char *value)
+{
+	int64_t number;
+
+	if (!item_number_read(value, &number) || number < 0 || number > UINT32_MAX)
+		return false;
+	arguments->client_flags = (uint32_t)number;
+	return true;
+}
+
 struct item_option_row {
 	const char *name;
 	const char *argument; /* NULL = none */
@@ -67,6 +77,7 @@ struct item_option_row {
 
 static const struct item_option_row rows[] = {
 	{ "--ttl", ITEM_TTL_TEXT, ITEM_OPTION_TTL, apply_ttl },
+	{ "--flags", "a number, 0..4294967295", ITEM_OPTION_FLAGS, apply_flags },
 	{ "--raw", NULL, ITEM_OPTION_RAW, apply_raw },
 	{ "--initial", "a number", ITEM_OPTION_INITIAL, apply_initial },
 	{ "--version", "a version, as get prints it with -o json", ITEM_OPTION_VERSION,

@@ -23,12 +23,14 @@ enum item_option {
 	ITEM_OPTION_RAW = 0x02,     /* --raw */
 	ITEM_OPTION_INITIAL = 0x04, /* --initial NUMBER */
 	ITEM_OPTION_VERSION = 0x08, /* --version VERSION */
+	ITEM_OPTION_FLAGS = 0x10,   /* --flags NUMBER */
 };
 
 struct item_arguments {
 	const char *words[ITEM_WORD_MAX]; /* borrowed from argv */
 	uint32_t word_count;
 	uint32_t ttl_ms; /* 0 = never expires */
+	uint32_t client_flags;
 	bool is_raw;
 	bool has_initial;
 	int64_t initial;

@@ -109,7 +109,9 @@ static void print_result_json(struct ctl *ctl, const struct godwit_operation *op
 	json_object_set_new(object, "status", json_string(item_view_word(result->status)));
 	if (result->version)
 		json_object_set_new(object, "version", json_integer((json_int_t)result->version));
-	if (result->value)
+	if (result->status == GODWIT_OK && operation->opcode == GODWIT_OP_GET_FLAGS)
+		json_object_set_new(object, "flags", json_integer(result->number));
+	else if (result->value)
 		set_bytes(object, "value", result->value, result->value_size);
 	if (result->status == GODWIT_OK && operation->opcode == GODWIT_OP_INCREMENT)
 		json_object_set_new(object, "number", json_integer(result->number));
@@ -146,10 +148,10 @@ static void print_ttl(struct ctl *ctl, const struct godwit_result *result)
 static void print_result(struct ctl *ctl, const struct godwit_operation *operation,
 			 const struct godwit_result *result, bool is_raw)
 {
-	if (result->value)
-		print_value(ctl, result, is_raw);
-	else if (operation->opcode == GODWIT_OP_INCREMENT)
+	if (operation->opcode == GODWIT_OP_INCREMENT || operation->opcode == GODWIT_OP_GET_FLAGS)
 		fprintf(ctl->out, "%" PRId64 "\n", result->number);
+	else if (result->value)
+		print_value(ctl, result, is_raw);
 	else if (operation->opcode == GODWIT_OP_TTL)
 		print_ttl(ctl, result);
 	else if (operation->opcode == GODWIT_OP_DELETE)

@@ -124,6 +124,11 @@ test_items_are_the_same_whoever_asks() {
 client = pymemcache.Client(("127.0.0.1", 11211), default_noreply=False)
 client.set("from_memcached", "hello", flags=7)'
 	expect_equal "value" "$(ctl a get from_memcached)" hello
+	ctl a append from_memcached ! >/dev/null
+	expect_equal "flags" "$(ctl a flags from_memcached)" 7
+	ctl a replace from_memcached again --flags 4294967295 >/dev/null
+	expect_match "new flags" "$(ctl a -o json flags from_memcached)" '"flags": 4294967295'
+	expect_equal "too many flags" "$(code_of ctl a set from_memcached again --flags 4294967296)" 2
 	ctl a set from_ctl world >/dev/null
 	in_net a /usr/bin/python3 -c 'import pymemcache
 assert pymemcache.Client(("127.0.0.1", 11211)).get("from_ctl") == b"world"' || fail "a memcached client does not see the item"
