@@ -64,7 +64,7 @@ struct memcached_host {
 	char (*partition_keys)[12]; /* a key of each partition */
 	uint8_t *scratch;           /* for a value with its client flags */
 	uint64_t large_size; /* bytes of values that no datagram can carry, whole in memory */
-	bool is_gathering;   /* a single operation is not sent: the caller sends those of many sessions together */
+	bool is_gathering; /* a single operation is not sent: the caller sends those of many sessions together */
 	bool lacks_memory;   /* for another one of these; whoever makes room clears it */
 	uint32_t part_count; /* on their way */
 	struct memcached_upload uploads[MEMCACHED_UPLOADS_MAX];
