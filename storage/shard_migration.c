@@ -11,6 +11,9 @@
  */
 #define TOMBSTONE_AGE_MS (UINT64_C(3600) * 1000)
 
+/* Of 64 different keys, two share a bit in one batch of nine. */
+#define FILTER_BITS 16384u
+
 static uint64_t tombstone_expiry(const struct shard *shard)
 {
 	return shard->now_ms > TOMBSTONE_AGE_MS ? shard->now_ms - TOMBSTONE_AGE_MS : 1;
@@ -38,8 +41,24 @@ struct item *shard_item_of_record(struct shard *shard, const struct key_ref *key
 	return item;
 }
 
+/* False: all keys of the batch differ, as those of a scan do. Then no insert has to compare its key with all the others. */
+static bool may_repeat_a_key(const struct shard_batch *batch)
+{
+	uint64_t seen[FILTER_BITS / 64] = { 0 };
+	uint64_t again = 0;
+
+	for (uint32_t i = 0; i < batch->count; i++) {
+		uint64_t at = batch->keys[i].digest.low % FILTER_BITS;
+		uint64_t bit = UINT64_C(1) << at % 64;
+
+		again |= seen[at / 64] & bit;
+		seen[at / 64] |= bit;
+	}
+	return again != 0;
+}
+
 static enum status apply_one(struct shard *shard, struct shard_batch *batch, uint32_t i,
-			     const struct record *record)
+			     const struct record *record, bool may_repeat)
 {
 	struct partition *partition = shard->by_number[batch->keys[i].partition];
 	struct item *old = shard_batch_item(shard, batch, i);
@@ -60,7 +79,7 @@ static enum status apply_one(struct shard *shard, struct shard_batch *batch, uin
 		return status;
 	}
 	partition_note_version(partition, record->version);
-	if (old)
+	if (old || !may_repeat)
 		batch->items[i] = item;
 	else
 		shard_note_inserted(batch, i, item);
@@ -85,17 +104,19 @@ uint32_t shard_apply(struct shard *shard, struct partition *partition, const str
 {
 	struct shard_batch batch = { .count = count };
 	uint32_t applied = 0;
+	bool may_repeat;
 
 	assert(count <= SHARD_BATCH_MAX && partition_is_importing(partition));
 	for (uint32_t i = 0; i < count; i++)
 		batch.keys[i] = shard_key_of_record(shard, partition, &records[i]);
+	may_repeat = may_repeat_a_key(&batch);
 	for (uint32_t step = 0; step < shard_lookup_steps(count); step++)
 		shard_lookup_step(shard, &batch, step, true);
 	*status = STATUS_OK;
 	while (applied < count && *status == STATUS_OK) {
 		/* the source may have read it just before it was flushed */
 		if (version_is_newer(records[applied].version, partition_flushed(partition)))
-			*status = apply_one(shard, &batch, applied, &records[applied]);
+			*status = apply_one(shard, &batch, applied, &records[applied], may_repeat);
 		applied += *status == STATUS_OK;
 	}
 	return applied;
