@@ -182,6 +182,29 @@ static uint64_t counter(const struct scene *scene, const char *name)
 	return 0;
 }
 
+/* A request for 'key' is parked, and later answered RETRY. On a busy machine this thread may miss the time between: it asks again. */
+static void check_parked_and_refused(struct scene *scene, const char *key)
+{
+	bool was_parked = false;
+
+	for (uint64_t asked = 1; asked <= 20 && !was_parked; asked++) {
+		int status = ask(scene, 0, WIRE_EXISTS, key, "", 10);
+
+		CU_ASSERT(status == -1 || status == WIRE_RETRY);
+		for (uint32_t i = 0; i < WAIT_MS; i++) {
+			uint64_t parked = dataplane_parked(scene->dataplane);
+
+			was_parked |= status == -1 && parked == 1;
+			if (parked == 0 && counter(scene, "parked_refused") == asked)
+				break;
+			usleep(1000);
+		}
+		CU_ASSERT_EQUAL(dataplane_parked(scene->dataplane), 0);
+		CU_ASSERT_EQUAL(counter(scene, "parked_refused"), asked);
+	}
+	CU_ASSERT_TRUE(was_parked);
+}
+
 /* ---- tests ---- */
 
 static void check_refused(const struct dataplane_options *options, const char *expected)
@@ -412,13 +435,7 @@ static void a_partition_leaves_and_comes_back(void)
 	fence(&scene, PARTITION_ALL_FENCED);
 	command(&scene, &order, PARTITION_FREEZE);
 	before = order.stats;
-	CU_ASSERT_EQUAL(ask(&scene, 0, WIRE_EXISTS, key, "", 10), -1); /* parked, ... */
-	for (uint32_t i = 0; i < WAIT_MS && dataplane_parked(scene.dataplane) == 0; i++)
-		usleep(1000); /* a busy machine takes its time */
-	CU_ASSERT_EQUAL(dataplane_parked(scene.dataplane), 1);
-	usleep(2 * PARKED_MS_MAX * 1000);
-	CU_ASSERT_EQUAL(dataplane_parked(scene.dataplane), 0); /* ... and answered RETRY */
-	CU_ASSERT_EQUAL(counter(&scene, "parked_refused"), 1);
+	check_parked_and_refused(&scene, key);
 	command(&scene, &order, PARTITION_DROP);
 	CU_ASSERT_TRUE(order.is_done);
 	CU_ASSERT_EQUAL(order.stats.items, 0);
