@@ -47,15 +47,18 @@ static struct snapshot_tenure find_tenure(const struct snapshot_keeper *keeper, 
 	const struct snapshot_partition *row = snapshot_restore_row(keeper->options.restore, p);
 	const struct gossip *gossip = cluster_gossip(keeper->options.cluster);
 	uint32_t drops = dataplane_drops(keeper->options.dataplane, p);
+	bool is_held = partition_set_has(cluster_held(keeper->options.cluster), p);
+	bool is_owned = gossip_is_joined(gossip) &&
+			partition_map_owner(gossip_map(gossip), p) == gossip_self(gossip)->id;
 	uint32_t epoch;
 
 	if (row)
 		return (struct snapshot_tenure){ row->epoch, row->epoch_last, drops };
-	if (!partition_set_has(cluster_held(keeper->options.cluster), p))
-		return (struct snapshot_tenure){ 0 };
-	/* in the middle of a hand-over, which may still fail */
-	if (partition_map_owner(gossip_map(gossip), p) != gossip_self(gossip)->id)
+	/* In the middle of a hand-over, which may still fail. A migration changes the map first, a move to a backup stops serving first. */
+	if (is_held != is_owned && keeper->ledger.present[p].drops == drops)
 		return keeper->ledger.present[p];
+	if (!is_held || !is_owned)
+		return (struct snapshot_tenure){ 0 };
 	epoch = partition_map_epoch(gossip_map(gossip), p);
 	return (struct snapshot_tenure){ epoch, epoch, drops };
 }
