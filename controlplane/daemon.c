@@ -402,10 +402,13 @@ static void remember(void *context)
 	struct daemon *daemon = context;
 	const struct gossip *gossip = cluster_gossip(daemon->cluster);
 	struct history_reading reading;
+	struct request_times times;
 
 	node_watch_report(daemon->watch, &daemon->report);
 	history_reading_make(&reading, &daemon->report, gossip_membership(gossip),
 			     gossip_map(gossip));
+	dataplane_request_times(daemon->dataplane, &times);
+	request_times_sum(&times, &reading.times);
 	daemon->history.started_unix_ms = daemon->report.started_unix_ms;
 	node_history_add(&daemon->history, &reading);
 }

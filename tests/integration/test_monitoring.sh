@@ -35,6 +35,7 @@ test_times_slow_requests_and_hot_keys() {
 	load 1
 	expect_match "times" "$(ctl a latency)" 'last [0-9]+s.*all +[0-9]+ +[0-9.]+(us|ms).*get +[0-9]+.*set +1 '
 	wait_until 5 eval 'ctl a hot | grep -qE " 100.0% +[0-9]+ +godwit +[^ ]+$"'
+	wait_until 5 eval 'in_net a curl -s http://127.0.0.1:7780/v1/history | grep -qE "latency_p99_ns.: ?[1-9]"'
 	expect_equal "requests in the histogram" \
 		"$(metric 'godwit_request_duration_seconds_count{operation="get"}')" "$(counter a op_get)"
 

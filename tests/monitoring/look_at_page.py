@@ -43,7 +43,7 @@ def moves(browser):
     browser.resize(1280, 900)
     browser.open(REAL)
     browser.wait("document.querySelectorAll('#partitions li').length === 64 && document.querySelectorAll('#node-rows tr').length === 3")
-    browser.wait("document.querySelector('#plots .value').textContent !== '–'")
+    browser.wait("[...document.querySelectorAll('#plots .value')].slice(0, 2).every((value) => value.textContent !== '–')")
     text, colour = owner_of(browser, 5)
     expect("partition 5", text, "Partition 5 belongs to a")
     order("v1/migrations", {"partition": 5, "node": "c"})

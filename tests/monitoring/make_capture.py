@@ -35,9 +35,6 @@ def more():
     yield "upload", b"G\1\3\1" + session + struct.pack(">II", 21, 7) + operation(2, 0x08, b"movie", struct.pack(">II", 9, 3000))
     yield "binary_key", b"G\1\3\1" + session + struct.pack(">II", 22, 7) + operation(1, 0, b"\0\xffk", b"")
     yield "binary_key_again", b"G\1\3\1" + session + struct.pack(">II", 22, 7) + operation(1, 0, b"\0\xffk", b"")
-    lane = b"G\1\x0c\0" + bytes(20) + struct.pack(">QQQII", 3, 2, 1700000000000, 1, 0) + struct.pack(">QHH", 0xab, 5, 1)
-    yield "copy", lane + struct.pack(">BBHIQBB6s", 1, 0, 5, 0, 1 << 40 | 9, 4, 0, bytes(6)) + b"cityDelft"
-    yield "copied", b"G\1\x0d\0" + bytes(20) + struct.pack(">QIBBH", 3, 1, 0, 1, 0) + struct.pack(">QHH", 0xab, 5, 2)
     yield "cut_off", b"G\1\3\2" + session + struct.pack(">II", 23, 7) + operation(1, 0, b"key", b"") + b"\1"
 
 

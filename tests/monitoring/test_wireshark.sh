@@ -43,8 +43,8 @@ test_each_vector_is_explained() {
 	expect_equal "forward" "$(said forward)" "FORWARD (REQUEST SET city, INCREMENT visits)"
 	expect_equal "forward_reply" "$(said forward_reply)" "FORWARD_REPLY (REPLY SET OK, INCREMENT OK)"
 	expect_equal "features_request" "$(said example_features_request)" "REQUEST SET city, COUNT city, ... (4)"
-	expect_equal "copy" "$(said copy)" "COPY number 3"
-	expect_equal "copied" "$(said copied)" "COPIED up to number 3"
+	expect_equal "copy" "$(said copy)" "COPY number 5"
+	expect_equal "copied" "$(said copied)" "COPIED up to number 5"
 	expect_equal "frames" "$(wc -l <"$WORK/list")" "$(wc -l <"$WORK/names")"
 	expect_equal "frames of another protocol" "$(shark -r "$WORK/capture" -Y '!godwit')" ""
 	expect_equal "malformed" "$(shark -r "$WORK/capture" -Y godwit.malformed -T fields -e _ws.col.Info)" "$(said cut_off)"
@@ -60,8 +60,8 @@ test_fields_have_the_values_of_the_documentation() {
 	expect_equal "flags" "$(fields example_features_request godwit.ttl_s godwit.client_flags godwit.count_mode)" "3600 32 0x01"
 	expect_equal "part" "$(fields put_part godwit.upload godwit.total godwit.offset godwit.part_size)" "9 3000 1024 1024"
 	expect_equal "binary key" "$(fields binary_key godwit.key)" '\x00\xffk'
-	expect_equal "copy" "$(fields copy godwit.partition godwit.key godwit.text)" "5 city Delft"
-	expect_equal "copied" "$(fields copied godwit.refusal)" 2
+	expect_equal "copy" "$(fields copy godwit.partition godwit.key godwit.text)" "52 city,visits Delft"
+	expect_equal "copied" "$(fields copied godwit.refusal)" 1
 }
 
 test_questions_and_answers_know_each_other() {
