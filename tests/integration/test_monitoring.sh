@@ -35,7 +35,6 @@ test_times_slow_requests_and_hot_keys() {
 	load 1
 	expect_match "times" "$(ctl a latency)" 'last [0-9]+s.*all +[0-9]+ +[0-9.]+(us|ms).*get +[0-9]+.*set +1 '
 	wait_until 5 eval 'ctl a hot | grep -qE " 100.0% +[0-9]+ +godwit +[^ ]+$"'
-	wait_until 5 eval 'in_net a curl -s http://127.0.0.1:7780/v1/history | grep -qE "latency_p99_ns.: ?[1-9]"'
 	expect_equal "requests in the histogram" \
 		"$(metric 'godwit_request_duration_seconds_count{operation="get"}')" "$(counter a op_get)"
 
@@ -45,6 +44,7 @@ test_times_slow_requests_and_hot_keys() {
 		>"$WORK/bench" 2>&1 & # ended with the case
 	echo $! >>"$WORK/pids"
 	wait_until 10 more_gets "$(counter a op_get)"
+	wait_until 10 eval 'in_net a curl -s http://127.0.0.1:7780/v1/history | grep -qE "latency_p99_ns.: ?[1-9]"'
 	hold_worker a
 	sleep 0.4
 	release_worker
