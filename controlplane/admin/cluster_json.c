@@ -128,9 +128,10 @@ static json_t *problems_json(const struct cluster *cluster)
 
 json_t *cluster_json(struct cluster *cluster)
 {
-	return json_pack("{so so so so so}", "cluster", head_json(cluster), "node",
+	return json_pack("{so so so so so si}", "cluster", head_json(cluster), "node",
 			 self_json(cluster), "bus", bus_json(cluster), "gossip",
-			 gossip_json(cluster), "problems", problems_json(cluster));
+			 gossip_json(cluster), "problems", problems_json(cluster), "claims_pending",
+			 (int)cluster_claims_pending(cluster));
 }
 
 static json_t *node_json(const struct cluster *cluster, const struct member *member)

@@ -355,9 +355,10 @@ static void claim(struct migration_routes *routes, const struct admin_request *r
 	if (result != 0)
 		reply_claim_refusal(reply, result, &claims);
 	else
-		reply->json = json_pack("{ss si}", "phase",
+		reply->json = json_pack("{ss si si}", "phase",
 					cluster_phase_name(cluster_phase(routes->cluster)),
-					"claimed", claims.count);
+					"claimed", claims.count, "claims_pending",
+					(int)cluster_claims_pending(routes->cluster));
 }
 
 static bool is_claim(const struct migration_routes *routes, const struct admin_request *request,

@@ -84,6 +84,8 @@ int cluster_remove(struct cluster *cluster, const char *name, char *error);
 int cluster_give_up(struct cluster *cluster, const char *name, char *error);
 /* Takes 'partition' without its data: its owner is gone for good, or is this node and lost it with an earlier life. */
 int cluster_claim(struct cluster *cluster, uint32_t partition, char *error);
+/* Partitions that this node has taken, and serves once a majority knows of it. */
+uint32_t cluster_claims_pending(const struct cluster *cluster);
 /* Reads the key file again. */
 int cluster_reload_keys(struct cluster *cluster, char *error);
 

@@ -254,6 +254,11 @@ int cluster_take_empty(struct cluster *cluster, uint32_t partition)
 	return 0;
 }
 
+uint32_t cluster_claims_pending(const struct cluster *cluster)
+{
+	return partition_set_count(&cluster->taken);
+}
+
 static bool is_mine(const struct cluster *cluster, uint32_t partition)
 {
 	return partition_map_owner(gossip_map(cluster->gossip), partition) ==

@@ -11,6 +11,7 @@
 
 #define POLL_MS 200
 #define JOIN_MS_MAX 30000
+#define NEWS_MS_MAX 3000 /* for news to reach other members */
 #define LEAVE_MISSED_MAX 3
 #define KEY_SIZE 32
 
@@ -60,6 +61,32 @@ static void drop_losses(json_t *problems)
 	}
 }
 
+/* Gets /v1/cluster, and again for a short time while it 'is_unsettled'. */
+static enum ctl_exit get_settled(struct ctl *ctl, bool (*is_unsettled)(const json_t *cluster),
+				 json_t **cluster)
+{
+	for (int waited_ms = 0;; waited_ms += POLL_MS) {
+		enum ctl_exit code = admin_get(ctl, "/v1/cluster", cluster);
+
+		if (code != CTL_OK || waited_ms >= NEWS_MS_MAX || !is_unsettled(*cluster))
+			return code;
+		json_decref(*cluster);
+		ctl->pause(ctl, POLL_MS);
+	}
+}
+
+/* A member that has just joined may serve already: the news of that comes a moment later. */
+static bool awaits_only_members(const json_t *cluster)
+{
+	const json_t *problems = json_object_get(cluster, "problems");
+
+	for (size_t i = 0; i < json_array_size(problems); i++) {
+		if (strcmp(json_text_at(json_array_get(problems, i), "kind"), "member_fenced") != 0)
+			return false;
+	}
+	return json_array_size(problems) > 0;
+}
+
 static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
 {
 	bool is_loss_accepted = command_take_word(&argc, argv, "--accept-data-loss");
@@ -67,7 +94,7 @@ static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
 	json_t *cluster;
 
 	if (code == CTL_OK)
-		code = admin_get(ctl, "/v1/cluster", &cluster);
+		code = get_settled(ctl, awaits_only_members, &cluster);
 	if (code != CTL_OK)
 		return code;
 	if (is_loss_accepted)
@@ -346,6 +373,25 @@ static json_t *claim_request(int argc, char **argv)
 	return json_pack("{sI sb}", "partition", partition, "accept_data_loss", true);
 }
 
+static bool has_pending_claims(const json_t *reply)
+{
+	return json_integer_value(json_object_get(reply, "claims_pending")) > 0;
+}
+
+/* The next command of a script may use the partitions. */
+static void wait_for_claims(struct ctl *ctl)
+{
+	json_t *cluster;
+
+	if (get_settled(ctl, has_pending_claims, &cluster) != CTL_OK)
+		return;
+	if (has_pending_claims(cluster))
+		fputs("godwitctl: the node serves what it claimed once a majority of the members "
+		      "knows of it: run godwitctl cluster check\n",
+		      ctl->err);
+	json_decref(cluster);
+}
+
 static enum ctl_exit run_claim(struct ctl *ctl, int argc, char **argv)
 {
 	bool is_accepted = command_take_word(&argc, argv, "--accept-data-loss");
@@ -366,6 +412,8 @@ static enum ctl_exit run_claim(struct ctl *ctl, int argc, char **argv)
 	json_decref(request);
 	if (code != CTL_OK)
 		return code;
+	if (has_pending_claims(reply))
+		wait_for_claims(ctl);
 	if (ctl->output == CTL_OUTPUT_JSON)
 		code = command_print_json(ctl, reply);
 	else

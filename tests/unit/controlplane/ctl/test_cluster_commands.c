@@ -93,6 +93,48 @@ static void check_exits_with_no_when_something_is_wrong(void)
 	ctl_run_fini(&run);
 }
 
+static void check_waits_shortly_for_a_member_that_has_just_joined(void)
+{
+	static const char fenced[] =
+		"{\"problems\": [{\"kind\": \"member_fenced\", \"text\": \"b waits\"}]}";
+	static const struct fake_step passing[] = {
+		{ .request = "GET /v1/cluster", .status = 200, .reply = fenced, .times = 2 },
+		{ .request = "GET /v1/cluster", .status = 200, .reply = "{\"problems\": []}" },
+		{ 0 },
+	};
+	static const struct fake_step staying[] = {
+		{ .request = "GET /v1/cluster", .status = 200, .reply = fenced, .times = 16 },
+		{ 0 },
+	};
+	struct ctl_run run;
+
+	ctl_run_steps(&run, passing, CTL_WORDS("cluster", "check"));
+	CU_ASSERT_STRING_EQUAL(run.out, "all is well\n");
+	ctl_run_fini(&run);
+	ctl_run_steps(&run, staying, CTL_WORDS("cluster", "check"));
+	CU_ASSERT_EQUAL(run.code, CTL_NO);
+	CU_ASSERT_EQUAL(run.paused_ms, 3000);
+	ctl_run_fini(&run);
+}
+
+static void a_claim_returns_when_the_partition_is_served(void)
+{
+	static const struct fake_step steps[] = {
+		{ "POST /v1/partitions/claim", "{\"partition\": 3, \"accept_data_loss\": true}",
+		  200, "{\"claimed\": 1, \"claims_pending\": 1}", 0, 0 },
+		{ "GET /v1/cluster", NULL, 200, "{\"claims_pending\": 1}", 0, 2 },
+		{ "GET /v1/cluster", NULL, 200, "{\"claims_pending\": 0}", 0, 0 },
+		{ 0 },
+	};
+	struct ctl_run run;
+
+	ctl_run_steps(&run, steps, CTL_WORDS("partition", "claim", "3", "--accept-data-loss"));
+	CU_ASSERT_EQUAL(run.code, CTL_OK);
+	CU_ASSERT_STRING_EQUAL(run.out, "claimed: 1\n");
+	CU_ASSERT_STRING_EQUAL(run.err, "");
+	ctl_run_fini(&run);
+}
+
 static void lost_items_can_be_left_out_of_the_check(void)
 {
 	static const struct fake_step lost[] = {
@@ -605,6 +647,8 @@ int main(void)
 		UNIT_TEST(leave_can_be_begun_only_and_cancelled),
 		UNIT_TEST(remove_and_reload_keys_send_what_they_say),
 		UNIT_TEST(a_claim_is_sent_only_by_someone_who_accepts_the_loss),
+		UNIT_TEST(check_waits_shortly_for_a_member_that_has_just_joined),
+		UNIT_TEST(a_claim_returns_when_the_partition_is_served),
 		UNIT_TEST(a_claim_waits_as_long_as_the_node_says),
 		UNIT_TEST(what_was_sent_and_not_answered_is_in_doubt),
 		UNIT_TEST(what_a_node_answers_is_printed_safely),
