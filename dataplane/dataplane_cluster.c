@@ -27,6 +27,8 @@ static void publish(struct dataplane *dp, struct route_table *table)
 	for (uint32_t p = 0; p < table->partition_count; p++)
 		table->access[p] = access_of((enum partition_access)dp->access[p]);
 	table->keeps_copies = dp->keeps_copies;
+	if (dp->keeps_copies)
+		table->features |= WIRE_FEATURE_COPIES;
 	table->serial = ++dp->route_serial;
 	reclaim_retire(dp->old_routes, route_publish(&dp->shared->route, table), 0);
 	reclaim_poll(dp->old_routes, OLD_ROUTES_FREED);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Opens and closes a handle, and turns its one wheel: receive, expire, repeat, send. */
 #include "dataplane/client/client.h"
+#include "dataplane/client/client_recall.h"
 
 #include <limits.h>
 #include <stdlib.h>
@@ -136,7 +137,8 @@ enum godwit_status godwit_open(struct godwit **client, const char *seeds,
 
 static bool is_in_doubt(const struct client_operation *operation)
 {
-	return operation->is_write && operation->request && operation->request->transmissions;
+	return operation->recall ||
+	       (operation->is_write && operation->request && operation->request->transmissions);
 }
 
 void client_values_free(struct godwit *client)
@@ -279,6 +281,8 @@ void client_complete(struct godwit *client, struct client_operation *operation,
 {
 	client_detach(client, operation);
 	TAILQ_REMOVE(&client->live, operation, live_link);
+	if (operation->recall)
+		client_recall_end(operation);
 	if (operation->part_of)
 		client_transfer_fail(client, operation, result->status);
 	if (operation->is_probe || operation->is_part) {

@@ -16,6 +16,7 @@
 struct client_request;
 struct client_session;
 struct client_transfer;
+struct client_recall;
 
 TAILQ_HEAD(client_operation_list, client_operation);
 
@@ -45,6 +46,7 @@ struct client_operation {
 	uint64_t deadline_us;
 	godwit_callback *callback;
 	void *context;
+	struct client_recall *recall;     /* the write that it asks about, or NULL */
 	struct client_transfer *transfer; /* that brings its value in parts, or NULL */
 	struct client_transfer *part_of;  /* NULL for all that callers have made */
 	uint32_t part_offset;

@@ -7,7 +7,9 @@
 #include <string.h>
 
 #include "dataplane/client/client.h"
+#include "dataplane/client/client_recall.h"
 #include "dataplane/wire/wire_opcode.h"
+#include "dataplane/wire/wire_recall.h"
 
 /* After this many redirections in a row an operation waits a moment: the nodes do not agree yet. */
 #define REDIRECT_COUNT_MAX 3u
@@ -22,6 +24,8 @@
 #define VALUE_SIZE_WEIGHT 8
 /* An operation that no node here may execute waits so many intervals for word from another node. */
 #define ELSEWHERE_INTERVALS 5u
+/* After so many losses in a row a node may be dead, and its successor is asked about writes. */
+#define LOSSES_RECALL 3u
 
 /* ---- sizes of values ---- */
 
@@ -324,8 +328,46 @@ static bool is_misrouted(struct godwit *client, struct client_request *request)
 	return is_misrouted;
 }
 
+/* Whether the request's node is silent, and the map names another one by now. */
+static bool has_successor(struct godwit *client, struct client_request *request)
+{
+	bool is_replaced = false;
+
+	if (request->transmissions == 0 || request->session->losses_in_row < LOSSES_RECALL)
+		return false;
+	for (uint32_t i = 0; i < request->op_count; i++) {
+		if (!request->operations[i])
+			continue;
+		if (client->has_copies)
+			request->operations[i]->redirect = (struct client_address){ 0, 0 };
+		is_replaced |= client_map_route(client, request->operations[i]) != request->owner;
+	}
+	return is_replaced;
+}
+
+static void recall_all(struct godwit *client, struct client_request *request)
+{
+	take_out(client, request);
+	for (uint32_t i = 0; i < request->op_count; i++) {
+		struct client_operation *operation = take_operation(request, i);
+
+		if (operation && operation->is_write && !client_recall_begin(operation, request))
+			client_complete_status(client, operation, GODWIT_UNKNOWN);
+		else if (operation)
+			client_route(client, operation);
+	}
+	destroy(request);
+}
+
 void client_request_send_again(struct godwit *client, struct client_request *request)
 {
+	if (has_successor(client, request)) {
+		if (client->has_copies) {
+			recall_all(client, request);
+			return;
+		}
+		client_session_ask_features(client, client->map.home);
+	}
 	if (is_misrouted(client, request)) {
 		dissolve(client, request);
 		return;
@@ -416,11 +458,6 @@ void client_request_flush(struct godwit *client)
 }
 
 /* ---- judging ---- */
-
-static bool is_refusal(uint8_t status)
-{
-	return status == WIRE_RETRY || status == WIRE_NOT_OWNER || status == WIRE_UNAVAILABLE;
-}
 
 /* Whether the request must be sent again as it is, because a refused write of it could otherwise be
  * executed twice: the node remembers nothing of it. See "What the replay window remembers" in
@@ -579,13 +616,12 @@ static bool look_elsewhere(struct godwit *client, struct client_session *session
 	return true;
 }
 
-/* 'operation' was taken out of 'request'. */
-static void conclude(struct godwit *client, const struct client_request *request,
-		     struct client_operation *operation, const struct wire_reply_op *reply)
+static void take_reply(struct godwit *client, const struct client_request *request,
+		       struct client_operation *operation, const struct wire_reply_op *reply)
 {
 	struct client_session *session = request->session;
 
-	if (is_refusal(reply->status)) {
+	if (wire_status_is_refusal(reply->status)) {
 		operation->refusal = (enum godwit_status)reply->status;
 		if (operation->part_of)
 			operation->part_of->operation->refusal = operation->refusal;
@@ -600,9 +636,33 @@ static void conclude(struct godwit *client, const struct client_request *request
 	} else if (reply->status == WIRE_UNAVAILABLE &&
 		   look_elsewhere(client, session, operation)) {
 		return;
+	} else if (reply->status == WIRE_UNAVAILABLE && client->has_copies) {
+		operation->redirect = (struct client_address){ 0, 0 };
+		operation->was_unavailable = false;
+		client_route_later(client, operation, client->now_us + client->retry_interval_us);
 	} else if (!client_transfer_go_on(client, session, operation, reply)) {
 		deliver(client, operation, reply);
 	}
+}
+
+/* 'operation' was taken out of 'request'. */
+static void conclude(struct godwit *client, const struct client_request *request,
+		     struct client_operation *operation, const struct wire_reply_op *reply)
+{
+	struct wire_reply_op recalled;
+	uint64_t sent_us;
+
+	if (!operation->recall || wire_status_is_refusal(reply->status)) {
+		take_reply(client, request, operation, reply);
+		return;
+	}
+	recalled = *reply;
+	sent_us = client_recall_end(operation);
+	if (wire_recall_conclude(&recalled, operation->opcode,
+				 (client_now_us(client) - sent_us) / 1000))
+		take_reply(client, request, operation, &recalled);
+	else
+		client_complete_status(client, operation, GODWIT_UNKNOWN);
 }
 
 /* Refused writes stay and are sent again; the others get what they were answered. */
@@ -737,5 +797,8 @@ void client_request_judge_orphans(struct godwit *client, struct client_session *
 
 void client_request_abandon(struct godwit *client, struct client_request *request)
 {
-	end_all(client, request, GODWIT_UNKNOWN);
+	if (client->has_copies)
+		recall_all(client, request);
+	else
+		end_all(client, request, GODWIT_UNKNOWN);
 }

@@ -112,6 +112,16 @@ static void greet(struct godwit *client, struct client_session *session)
 	send_hello(client, session);
 }
 
+/* A HELLO without a challenge opens no session. */
+void client_session_ask_features(struct godwit *client, struct client_session *session)
+{
+	if (session->state != CLIENT_SESSION_OPEN ||
+	    client->now_us < session->hello_sent_us + client->retry_interval_us)
+		return;
+	session->challenge = 0;
+	send_hello(client, session);
+}
+
 /* Whether the node behind 'home', which is reached by another address than the map's, is the one of 'session'. */
 static bool is_at_home(const struct client_session *home, const struct client_session *session)
 {
@@ -246,6 +256,7 @@ bool client_session_on_hello_reply(struct godwit *client, struct client_session 
 
 	if (!wire_hello_reply_read(body, body_size, &reply) || reply.client_nonce != session->nonce)
 		return false;
+	client->has_copies |= (reply.features & WIRE_FEATURE_COPIES) != 0;
 	if (!is_proving && session->state != CLIENT_SESSION_GREETING)
 		return false;
 	if (reply.stage == WIRE_HELLO_GRANTED)

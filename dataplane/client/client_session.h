@@ -156,4 +156,7 @@ void client_session_tick(struct godwit *client, struct client_session *session);
 /* When client_session_tick is to be called next, CLIENT_FOREVER if never. */
 uint64_t client_session_due_us(const struct godwit *client, struct client_session *session);
 
+/* Asks the node of an open session whether its cluster has copies by now. */
+void client_session_ask_features(struct godwit *client, struct client_session *session);
+
 #endif

@@ -39,6 +39,8 @@ enum wire_copy_kind {
 	WIRE_COPY_PIECE = 6, /* the next bytes of the value of the next PUT; no key */
 	WIRE_COPY_CHECK =
 		7, /* the partition has all up to 'version', and is the same; value: items u64, digest u64; no key */
+	WIRE_COPY_ANSWER =
+		8, /* of a client's write: 'flags' is its status; value: tag u64, and its number u64 if it has one; no key */
 };
 
 enum wire_copy_flag {

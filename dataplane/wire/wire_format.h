@@ -96,7 +96,8 @@ enum wire_feature {
 	WIRE_FEATURE_FLUSH = 0x20,
 	WIRE_FEATURE_COUNT = 0x40,
 	WIRE_FEATURE_PREPEND = 0x80,
-	WIRE_FEATURE_COPIES = 0x100, /* COPY and COPIED. A matter between nodes: clients are not told */
+	WIRE_FEATURE_COPIES =
+		0x100, /* COPY, COPIED and RECALL. Clients are told only by nodes that keep copies */
 };
 
 /* Reply operation:
@@ -114,7 +115,9 @@ enum wire_feature {
 #define WIRE_AT_REPLY_STATUS 1u
 #define WIRE_AT_REPLY_FLAGS 2u
 enum wire_reply_flag {
-	WIRE_REPLY_CLIENT_FLAGS = 0x01, /* the value ends with a u32 of the item's client flags, which are not 0 */
+	WIRE_REPLY_CLIENT_FLAGS =
+		0x01, /* the value ends with a u32 of the item's client flags, which are not 0 */
+	WIRE_REPLY_NOT_SEEN = 0x02, /* of RECALL: the node has no answer of that write */
 };
 
 #define WIRE_CLIENT_FLAGS_SIZE 4u
@@ -145,6 +148,7 @@ enum wire_reply_flag {
  * COUNT          value = delta u64 | mode u8 | [initial u64]. As INCREMENT, but unsigned: upwards it wraps, downwards it ends at 0. The stored
  *                number may have blanks behind it. With HAS_VERSION only that version: VERSION_MISMATCH.
  * PREPEND        as APPEND, at the beginning
+ * RECALL         what became of a write whose answer never came: see wire_recall.h
  */
 enum wire_opcode {
 	WIRE_GET = 1,
@@ -164,7 +168,8 @@ enum wire_opcode {
 	WIRE_FLUSH = 15,
 	WIRE_COUNT = 16,
 	WIRE_PREPEND = 17,
-	WIRE_OPCODE_COUNT = 18,
+	WIRE_RECALL = 18,
+	WIRE_OPCODE_COUNT = 19,
 };
 #define WIRE_TTL_NEVER UINT64_MAX
 

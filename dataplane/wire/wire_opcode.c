@@ -30,5 +30,6 @@ const struct wire_opcode_rule wire_opcode_rules[WIRE_OPCODE_COUNT] = {
 	[WIRE_FLUSH] =         { EXPIRY,          0,       0, 0,            0,       true,   false,  false,   FEATURE(FLUSH) },
 	[WIRE_COUNT] =         { VERSION | EXPIRY, 0,      9, 17,           8,       true,   false,  false,   FEATURE(COUNT) },
 	[WIRE_PREPEND] =       { 0,               0,       0, ANY_SIZE,     0,       true,   false,  false,   FEATURE(PREPEND) },
+	[WIRE_RECALL] =        { 0,               0,       24, 24,          8,       false,  false,  false,   FEATURE(COPIES) },
 };
 /* clang-format on */

@@ -23,7 +23,7 @@ struct wire_opcode_rule {
 	bool is_write;       /* may change an item; any other operation may be repeated */
 	bool stores_value;   /* the value becomes the item's, and the ttl its expiry */
 	bool returns_value;  /* a successful reply has the item's value */
-	uint8_t feature; /* enum wire_feature that the operation needs; 0 = every release has it */
+	uint16_t feature; /* enum wire_feature that the operation needs; 0 = every release has it */
 };
 
 /* By enum wire_opcode; an unknown opcode has no rule, and allows nothing. */

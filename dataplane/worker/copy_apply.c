@@ -9,6 +9,9 @@
 #include "storage/large_value.h"
 
 #define NOBODY UINT8_MAX
+/* Answers that a node keeps, for all partitions together and for one. */
+#define ANSWERS_MAX (1u << 18)
+#define PARTITION_ANSWERS_MAX 4096u
 
 static_assert((int)WIRE_COPY_PART == ITEM_PART && (int)WIRE_COPY_MANIFEST == ITEM_MANIFEST,
 	      "flags of items go on the wire as they are");
@@ -29,6 +32,7 @@ struct taken {
 	uint8_t life;  /* naturally atomic */
 	bool is_refused;
 	bool is_whole;
+	struct answer_log answers;
 };
 
 struct refused {
@@ -57,6 +61,7 @@ struct copy_apply {
 	struct shard *shard;
 	uint32_t partition_count;
 	struct taken *taken; /* by partition */
+	struct logged_answer *answers; /* of all of them; touched as far as they are used */
 
 	/* The COPY that is being done. */
 	struct copy_source *source;
@@ -75,16 +80,23 @@ struct copy_apply {
 struct copy_apply *copy_apply_create(struct shard *shard, uint32_t partition_count)
 {
 	struct copy_apply *apply = calloc(1, sizeof(*apply));
+	uint32_t answer_count = PARTITION_ANSWERS_MAX;
 
 	if (!apply)
 		return NULL;
 	apply->taken = calloc(partition_count, sizeof(*apply->taken));
-	if (!apply->taken) {
-		free(apply);
+	while (answer_count * partition_count > ANSWERS_MAX)
+		answer_count /= 2;
+	apply->answers = malloc((size_t)partition_count * answer_count * sizeof(*apply->answers));
+	if (!apply->taken || !apply->answers) {
+		copy_apply_destroy(apply);
 		return NULL;
 	}
-	for (uint32_t i = 0; i < partition_count; i++)
+	for (uint32_t i = 0; i < partition_count; i++) {
 		apply->taken[i].life = NOBODY;
+		answer_log_init(&apply->taken[i].answers, apply->answers + (size_t)i * answer_count,
+				answer_count);
+	}
 	apply->shard = shard;
 	apply->partition_count = partition_count;
 	return apply;
@@ -95,6 +107,7 @@ void copy_apply_destroy(struct copy_apply *apply)
 	if (!apply)
 		return;
 	free(apply->taken);
+	free(apply->answers);
 	free(apply);
 }
 
@@ -193,6 +206,9 @@ uint64_t copy_apply_end(struct copy_apply *apply, uint32_t partition)
 		return 0;
 	life = &apply->lives[taken->life];
 	life->copies--;
+	answer_log_close(&taken->answers,
+			 partition_version(shard_partition(apply->shard, partition)),
+			 apply->now_ms);
 	taken->copy = 0;
 	__atomic_store_n(&taken->life, NOBODY, __ATOMIC_RELAXED);
 	return life->clock_ms;
@@ -204,6 +220,11 @@ uint64_t copy_apply_answered_ms(const struct copy_apply *apply, uint32_t partiti
 
 	return life == NOBODY ? 0
 			      : __atomic_load_n(&apply->lives[life].answered_ms, __ATOMIC_RELAXED);
+}
+
+struct answer_log *copy_apply_answers(struct copy_apply *apply, uint32_t partition)
+{
+	return &apply->taken[partition].answers;
 }
 
 /* ---- sources ---- */
@@ -337,6 +358,10 @@ static struct copied_write *add_write(struct copy_apply *apply, uint16_t partiti
 	struct copied_write *write = &apply->writes[apply->count];
 	bool has_key = record->key_size > 0;
 
+	if (kind == COPIED_REMOVE)
+		apply->taken[partition].answers.has_open_removal = true;
+	else if (kind <= COPIED_FLUSH && !(record->flags & WIRE_COPY_PART))
+		apply->taken[partition].answers.has_open_write = true;
 	apply->positions[apply->count++] = apply->position;
 	*write = (struct copied_write){
 		.kind = kind,
@@ -479,7 +504,30 @@ static bool take_check(struct copy_apply *apply, uint16_t partition,
 	     wire_get_u64(record->value) != stats.items ||
 	     wire_get_u64(record->value + 8) != stats.digest))
 		give_up(apply, partition, WIRE_REFUSED_DIFFERS);
-	apply->taken[partition].is_whole |= !apply->taken[partition].is_refused;
+	if (apply->taken[partition].is_refused)
+		return true;
+	apply->taken[partition].is_whole = true;
+	answer_log_confirm(&apply->taken[partition].answers, apply->now_ms);
+	return true;
+}
+
+static bool take_answer(struct copy_apply *apply, uint16_t partition,
+			const struct wire_copy_record *record)
+{
+	if (record->value_size < sizeof(uint64_t) || record->flags >= WIRE_STATUS_COUNT) {
+		give_up(apply, partition, WIRE_REFUSED_MALFORMED);
+		return true;
+	}
+	answer_log_add(&apply->taken[partition].answers,
+		       &(struct logged_answer){
+			       .tag = wire_get_u64(record->value),
+			       .version = record->version,
+			       .number = record->value_size >= 2 * sizeof(uint64_t)
+						 ? wire_get_u64(record->value + 8)
+						 : 0,
+			       .at_ms = apply->now_ms & WIRE_COPY_EXPIRY_MAX,
+			       .status = record->flags,
+		       });
 	return true;
 }
 
@@ -504,6 +552,8 @@ static bool take_record(struct copy_apply *apply, uint16_t partition,
 		return take_piece(apply, partition, record);
 	case WIRE_COPY_CHECK:
 		return take_check(apply, partition, record);
+	case WIRE_COPY_ANSWER:
+		return take_answer(apply, partition, record);
 	}
 	give_up(apply, partition, WIRE_REFUSED_MALFORMED);
 	return true;

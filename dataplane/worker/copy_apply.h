@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "dataplane/wire/wire_copy.h"
+#include "dataplane/worker/answer_log.h"
 #include "storage/shard_copy.h"
 
 /* A copy is taken from one life of a node, which its token names; a life sends by several lanes, one from each of its workers.
@@ -53,6 +54,9 @@ uint64_t copy_apply_end(struct copy_apply *apply, uint32_t partition);
 
 /* When the life that sends the partition's copy was last answered, by the cores' clocks; 0 = never. Any thread. */
 uint64_t copy_apply_answered_ms(const struct copy_apply *apply, uint32_t partition);
+
+/* What the owners of the partition have answered. It stays when the copy ends. */
+struct answer_log *copy_apply_answers(struct copy_apply *apply, uint32_t partition);
 
 /* A lane as its end sees it. */
 struct copy_source;

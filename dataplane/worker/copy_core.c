@@ -220,6 +220,7 @@ bool copy_core_command(struct core *core, struct partition *partition,
 	case PARTITION_COPY_DRAIN:
 		return drain(core, partition, command);
 	case PARTITION_DEMOTE:
+		copies->out[command->partition].lost_ms = core->now_ms;
 		copies->out[command->partition].lost_turn = copies->lost_turn = copies->turn;
 		demote(core, partition);
 		return true;
@@ -244,4 +245,12 @@ bool copy_core_command(struct core *core, struct partition *partition,
 uint64_t copy_core_end_taking(struct core *core, uint32_t partition)
 {
 	return core->lanes.copies ? copy_apply_end(core->lanes.copies->apply, partition) : 0;
+}
+
+void copy_core_drop(struct core *core, uint32_t partition)
+{
+	if (!core->lanes.copies)
+		return;
+	copy_apply_end(core->lanes.copies->apply, partition);
+	answer_log_clear(copy_apply_answers(core->lanes.copies->apply, partition));
 }

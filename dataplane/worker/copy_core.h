@@ -68,6 +68,7 @@ struct copy_out {
 /* All copies of a partition. */
 struct copy_outs {
 	uint32_t slot_end; /* no copy is open in this slot or a later one */
+	uint64_t lost_ms;  /* when another node last took it without a hand-over */
 	uint64_t
 		lost_turn; /* replies up to this turn are dropped: another node owns the partition */
 	struct copy_out slots[COPY_SLOTS];
@@ -147,8 +148,10 @@ struct partition_command;
 bool copy_core_command(struct core *core, struct partition *partition,
 		       struct partition_command *command);
 
-/* The partition is finalized or dropped: it takes no copy any more. Returns its owner's clock, 0 = it took none. */
+/* The partition is finalized: it takes no copy any more. Returns its owner's clock, 0 = it took none. */
 uint64_t copy_core_end_taking(struct core *core, uint32_t partition);
+/* The same when it is dropped. */
+void copy_core_drop(struct core *core, uint32_t partition);
 
 /* ---- copy_send.c: the owner ---- */
 
@@ -194,6 +197,16 @@ void copy_wait_release(struct core *core);
 void copy_wait_forget(struct core *core, uint32_t session_id, uint64_t token);
 /* Drops replies that have waited for too long. */
 void copy_wait_expire(struct core *core);
+
+/* ---- copy_recall.c: answers that outlive their owner ---- */
+
+/* Executes operations first..end-1 of a request that writes, and sends the backups their answers. */
+void copy_recall_execute(struct core *core, struct request *request, uint32_t first, uint32_t end);
+/* Executes a RECALL. */
+struct execution;
+void copy_recall_answer(const struct execution *e);
+/* False right after this node has lost the partition: a write that has waited here may have been recalled and sent anew meanwhile. */
+bool copy_recall_may_forward(const struct core *core, uint32_t partition);
 
 /* ---- for all of them ---- */
 

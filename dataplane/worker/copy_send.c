@@ -167,6 +167,8 @@ bool copy_send_open(struct core *core, struct partition *partition,
 		copy_send_need(core, out);
 	} else {
 		copy_stream_open(&out->stream, partition, way->lane, name, &copies->turn);
+		answer_log_confirm(copy_apply_answers(copies->apply, command->partition),
+				   core->now_ms);
 	}
 	set_state(copies, out, is_resumed ? COPY_WHOLE : COPY_SENDING);
 	return true;

@@ -275,6 +275,11 @@ bool copy_stream_is_whole(const struct copy_stream *stream)
 	return partition_scan_is_done(&stream->scan);
 }
 
+void copy_stream_tell(struct copy_stream *stream, const struct wire_copy_record *record)
+{
+	put(stream, record);
+}
+
 void copy_stream_check(struct copy_stream *stream)
 {
 	uint8_t value[WIRE_COPY_CHECK_SIZE];

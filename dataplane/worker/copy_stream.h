@@ -49,6 +49,9 @@ bool copy_stream_walk(struct copy_stream *stream, uint32_t slot_max);
 /* Whether the walk has come to the end. */
 bool copy_stream_is_whole(const struct copy_stream *stream);
 
+/* A record that changes no item. */
+void copy_stream_tell(struct copy_stream *stream, const struct wire_copy_record *record);
+
 /* Has the other node compare its copy with the partition as it is now. */
 void copy_stream_check(struct copy_stream *stream);
 

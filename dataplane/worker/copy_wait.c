@@ -10,8 +10,8 @@
 
 /* After so long a reply is of no use: its client has given up, or soon will. */
 #define HELD_MS_MAX 20000u
-/* A record is so much longer than its operation: its own head and that of a section. */
-#define RECORD_MORE (WIRE_COPY_RECORD_SIZE + WIRE_COPY_SECTION_SIZE)
+/* Records are so much longer than their operation: the heads of a section, a write and its answer, and that answer. */
+#define RECORD_MORE (WIRE_COPY_SECTION_SIZE + 2 * WIRE_COPY_RECORD_SIZE + 16u)
 
 /* ---- room ---- */
 

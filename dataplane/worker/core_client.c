@@ -8,6 +8,7 @@
 
 #include "dataplane/wire/wire_opcode.h"
 #include "dataplane/wire/wire_partition.h"
+#include "dataplane/wire/wire_recall.h"
 #include "dataplane/worker/core_loop.h"
 #include "dataplane/worker/core_outbox.h"
 #include "dataplane/worker/request_dispatch.h"
@@ -23,6 +24,8 @@
 
 /* Refused by a node that is not the owner, or not any more: who is it will be known soon. */
 #define REFUSED_WAIT_MS 5u
+/* A write without an answer for so long is recalled if its partition has another owner by then. */
+#define RECALL_MS 200u
 
 /* Whom the operations of a parcel are for. */
 enum destination {
@@ -40,6 +43,8 @@ struct core_parcel {
 	uint32_t sequence;
 	uint32_t destination;
 	uint32_t interval_ms;
+	uint32_t map_version; /* when it was opened, ... */
+	uint64_t opened_ms;   /* ... which was then */
 	uint64_t due_ms;
 	uint16_t size;       /* of 'bytes' */
 	uint16_t reply_size; /* that its answers are expected to take */
@@ -226,6 +231,8 @@ static struct core_parcel *open_parcel(struct core_client *client, uint32_t dest
 	parcel->sequence = next_sequence(client);
 	parcel->token = client->token;
 	parcel->destination = destination;
+	parcel->map_version = client->core->route->map_version;
+	parcel->opened_ms = client->core->now_ms;
 	parcel->size = WIRE_HEADER_SIZE;
 	parcel->reply_size = WIRE_HEADER_SIZE;
 	parcel->interval_ms = REQUEST_LOCAL_REPEAT_MS;
@@ -306,19 +313,25 @@ static struct core_parcel *parcel_for(struct core_client *client, uint32_t desti
 	return parcel;
 }
 
+static uint32_t silence_ms(const struct core_client *client)
+{
+	return client->core->route->keeps_copies ? CORE_CLIENT_FAILOVER_MS : CORE_CLIENT_SILENCE_MS;
+}
+
 /* 'opcode' is asked for the first time. */
 static void begin_time(const struct core_client *client, struct core_question *question,
 		       uint8_t opcode)
 {
 	question->is_write = wire_opcode_rule(opcode)->is_write;
 	question->asked_ms = client->core->now_ms;
-	question->deadline_ms = question->asked_ms + CORE_CLIENT_SILENCE_MS;
+	question->deadline_ms = question->asked_ms + silence_ms(client);
 }
 
 static void begin_question(struct core_client *client, struct core_parcel *parcel,
 			   struct core_question *question, const struct wire_request_op *op)
 {
 	begin_time(client, question, op->opcode);
+	question->unanswered = NULL;
 	client->open_count++;
 	put_into(client, parcel, question, op);
 }
@@ -467,9 +480,23 @@ static void ask_again(struct core_client *client, struct core_question *question
 	client->again = question;
 }
 
+/* The question is its write again. */
+static void end_recall(struct core_client *client, struct core_question *question)
+{
+	release(client, question->parcel);
+	question->parcel = question->unanswered;
+	question->at = question->unanswered_at;
+	question->unanswered = NULL;
+	question->is_write = true;
+}
+
 static void finish(struct core_client *client, struct core_question *question,
 		   enum core_outcome outcome)
 {
+	if (unlikely(question->unanswered)) {
+		end_recall(client, question);
+		outcome = CORE_UNKNOWN;
+	}
 	question->outcome = (uint8_t)outcome;
 	question->becomes = client->done(client->context, question);
 	if (likely(question->becomes == 0)) {
@@ -498,7 +525,7 @@ static void note_sign(const struct core_client *client, struct core_question *qu
 {
 	uint64_t end_ms = question->asked_ms + CORE_CLIENT_DEADLINE_MS;
 
-	question->deadline_ms = client->core->now_ms + CORE_CLIENT_SILENCE_MS;
+	question->deadline_ms = client->core->now_ms + silence_ms(client);
 	if (question->deadline_ms > end_ms)
 		question->deadline_ms = end_ms;
 }
@@ -526,10 +553,29 @@ static void learn_value_size(struct core_client *client, const struct core_quest
 				     : client->value_size - (client->value_size - size) / 16;
 }
 
+/* Makes the reply of a RECALL that of its write. False: the outcome stays unknown. */
+static bool take_recalled(struct core_client *client, struct core_question *question)
+{
+	const struct core_parcel *write = question->unanswered;
+	struct wire_reply_op *reply = &question->reply;
+
+	if (!wire_recall_conclude(reply, write->bytes[question->unanswered_at],
+				  client->core->now_ms - write->opened_ms))
+		return false;
+	reply->value = memcpy(question->number, reply->value, sizeof(question->number));
+	end_recall(client, question);
+	return true;
+}
+
 static void take_reply(struct core_client *client, struct core_question *question)
 {
 	const struct wire_reply_op *reply = &question->reply;
 
+	if (unlikely(question->unanswered) && !wire_status_is_refusal(reply->status) &&
+	    !take_recalled(client, question)) {
+		finish(client, question, CORE_UNKNOWN);
+		return;
+	}
 	switch (reply->status) {
 	case WIRE_RETRY:
 		note_sign(client, question);
@@ -646,6 +692,33 @@ static void give_up(struct core_client *client, struct core_parcel *parcel)
 	release(client, parcel);
 }
 
+/* Whether the parcel's writes may wait for a node that does not own them any more. */
+static bool has_successor(struct core_client *client, const struct core_parcel *parcel)
+{
+	const struct core *core = client->core;
+
+	return core->route->keeps_copies && parcel->has_write && parcel->is_unanswered &&
+	       core->now_ms >= parcel->opened_ms + RECALL_MS &&
+	       core->route->map_version != parcel->map_version;
+}
+
+static void recall_all(struct core_client *client, struct core_parcel *parcel)
+{
+	client->places[parcel->sequence % PLACES] = NULL;
+	for (uint8_t i = 0; i < parcel->count; i++) {
+		struct core_question *question = parcel->questions[i];
+
+		if (question->is_write) {
+			parcel->held++;
+			question->unanswered = parcel;
+			question->unanswered_at = question->at;
+			question->unanswered_index = i;
+			question->is_write = false;
+		}
+		ask_again(client, question, 0);
+	}
+}
+
 static void look_at_parcels(struct core_client *client)
 {
 	uint64_t now_ms = client->core->now_ms;
@@ -657,6 +730,8 @@ static void look_at_parcels(struct core_client *client)
 			continue;
 		if (now_ms >= parcel->questions[0]->deadline_ms)
 			give_up(client, parcel);
+		else if (has_successor(client, parcel))
+			recall_all(client, parcel);
 		else
 			send_copy(client, parcel);
 	}
@@ -676,15 +751,33 @@ static struct wire_request_op successor(const struct wire_request_op *op, uint8_
 	return next;
 }
 
+static struct wire_request_op recall_of(const struct core_question *question,
+					uint8_t value[WIRE_RECALL_SIZE])
+{
+	const struct wire_request_op write = operation_of(question);
+	struct wire_request_op op = successor(&write, WIRE_RECALL);
+
+	wire_recall_write(value,
+			  &(struct wire_recall){ question->parcel->token, REQUEST_LOCAL_SESSION_ID,
+						 question->parcel->sequence,
+						 question->unanswered_index, write.opcode });
+	op.value = value;
+	op.value_size = WIRE_RECALL_SIZE;
+	return op;
+}
+
 /* Puts the question into another parcel. False: there is none. */
 static bool move_question(struct core_client *client, struct core_question *question)
 {
 	struct wire_request_op op = operation_of(question);
 	struct core_parcel *before = question->parcel;
+	uint8_t recall[WIRE_RECALL_SIZE];
 	struct core_parcel *parcel;
 
 	if (question->becomes)
 		op = successor(&op, question->becomes);
+	else if (question->unanswered == before)
+		op = recall_of(question, recall);
 	parcel = question->is_alone ? open_alone(client, question->token, &op)
 				    : parcel_for(client, core_client_destination(client, &op), &op);
 	if (!parcel)

@@ -24,6 +24,8 @@ struct core_client;
 #define CORE_CLIENT_DEADLINE_MS 10000u
 /* It is given up earlier when its owner has given no sign of life for so long. */
 #define CORE_CLIENT_SILENCE_MS 2000u
+/* The same where a backup may take over. */
+#define CORE_CLIENT_FAILOVER_MS 6000u
 
 enum core_outcome {
 	CORE_OPEN,
@@ -42,6 +44,11 @@ struct core_question {
 	uint16_t at;                /* in its parcel's bytes */
 	struct core_parcel *parcel; /* that holds it, and its reply */
 	struct core_question *next; /* that is to be asked again */
+	struct core_parcel
+		*unanswered; /* that holds the write while a RECALL asks about it, or NULL */
+	uint16_t unanswered_at;
+	uint8_t unanswered_index;
+	uint8_t number[sizeof(uint64_t)]; /* in the reply that was recalled */
 	uint64_t token;             /* of the parcels that hold it; 0 = the client's */
 	uint64_t due_ms;
 	uint64_t asked_ms;

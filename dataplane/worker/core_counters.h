@@ -63,6 +63,7 @@
 	X(OP_FLUSH, op_flush, "FLUSHes executed")                                                  \
 	X(OP_COUNT, op_count, "COUNTs executed")                                                   \
 	X(OP_PREPEND, op_prepend, "PREPENDs executed")                                             \
+	X(OP_RECALL, op_recall, "RECALLs executed")                                                \
 	X(GET_MISSES, get_misses, "GETs and GET_AND_TOUCHes that found nothing")                   \
 	X(STATUS_OK, status_ok, "operations answered OK")                                          \
 	X(STATUS_NOT_FOUND, status_not_found, "operations answered NOT_FOUND")                     \
@@ -92,7 +93,7 @@ enum core_counter {
 };
 
 /* Counters by opcode and by status stand in the order of their numbers. */
-static_assert(COUNT_OP_GET + WIRE_PREPEND - WIRE_GET == COUNT_OP_PREPEND,
+static_assert(COUNT_OP_GET + WIRE_RECALL - WIRE_GET == COUNT_OP_RECALL,
 	      "op_* in the order of enum wire_opcode");
 static_assert(COUNT_STATUS_OK + WIRE_NEED_HELLO == COUNT_NEED_HELLOS &&
 		      COUNT_STATUS_OK + WIRE_NO_UPLOAD == COUNT_STATUS_NO_UPLOAD,

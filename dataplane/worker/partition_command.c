@@ -149,7 +149,7 @@ static bool run(struct core *core, struct partition *partition, struct partition
 		freeze(partition, command->kind == PARTITION_FREEZE);
 		break;
 	case PARTITION_DROP:
-		copy_core_end_taking(core, command->partition);
+		copy_core_drop(core, command->partition);
 		return drop(core, partition, command, work_max);
 	case PARTITION_BEGIN_IMPORT:
 		command->is_ok = begin_import(partition);

@@ -21,7 +21,7 @@
 struct request_summary {
 	uint32_t reply_size_min; /* bytes */
 	uint32_t write_count;
-	bool has_part; /* GET_PART or PUT_PART: its value is read when it is executed */
+	bool has_part;    /* GET_PART, PUT_PART or RECALL: its value is read when it is executed */
 	uint64_t workers; /* that own its keys, a bit each */
 
 	uint32_t foreign_count;     /* operations on partitions of other nodes */
@@ -56,7 +56,8 @@ static const uint8_t *read_ops(struct core *core, const struct request *request,
 		}
 		op->refusal = (uint8_t)wire_opcode_judge(&op->wire, features);
 		summary->write_count += wire_opcode_rule(op->wire.opcode)->is_write;
-		summary->has_part |= wire_opcode_is_part(op->wire.opcode);
+		summary->has_part |=
+			wire_opcode_is_part(op->wire.opcode) || op->wire.opcode == WIRE_RECALL;
 		summary->reply_size_min += wire_opcode_reply_size(op->wire.opcode);
 	}
 	keys->count += count;
@@ -277,6 +278,9 @@ static bool forward(struct core *core, struct request *request,
 
 	if (!is_foreign_whole(request, summary))
 		return false;
+	if (writes && core->lanes.copies &&
+	    !copy_recall_may_forward(core, summary->foreign_partition))
+		return false;
 	switch (request_forward_to_owner(core, summary->foreign_node, summary->foreign_partition,
 					 &target)) {
 	case FORWARD_NO_SESSION:
@@ -357,6 +361,7 @@ static bool admit_new(struct core *core, struct request *request,
 		return false;
 	}
 	request->has_ticket = true;
+	request->executed = 0;
 	core->batch.has_writes = true;
 	request->writes_open = summary->write_count;
 	return true;
@@ -511,6 +516,10 @@ static void execute(struct core *core, struct request *request, uint32_t first, 
 	look_up(core, shard_lookup_steps(end));
 	if (unlikely(core->batch.has_writes) && !request->has_ticket && end - first > 1)
 		renew_replaced(core, first, end);
+	if (unlikely(core->lanes.copies) && request->has_ticket) {
+		copy_recall_execute(core, request, first, end);
+		return;
+	}
 	for (uint32_t i = first; i < end; i++)
 		request_execute(core, request, i);
 }

@@ -2,6 +2,7 @@
 /* Reads, whole new values, removals, and which handler executes what. */
 #include "dataplane/worker/request_execute.h"
 
+#include "dataplane/worker/copy_core.h"
 #include "dataplane/worker/request_execution.h"
 #include "dataplane/worker/request_forward.h"
 #include "dataplane/worker/request_part.h"
@@ -213,6 +214,9 @@ static void execute(struct core *core, struct request *request, uint32_t i)
 		break;
 	case WIRE_PREPEND:
 		request_prepend(&e);
+		break;
+	case WIRE_RECALL:
+		copy_recall_answer(&e);
 		break;
 	/* Refused as long as no node says that it has the feature. */
 	case WIRE_OPCODE_COUNT:

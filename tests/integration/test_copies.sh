@@ -9,9 +9,15 @@
 . "$(dirname "$0")/copies_lib.sh"
 
 test_a_killed_node_and_a_restarted_one_lose_nothing() {
+	local counting
+	COPIES+=(--set data.workers=2 --set memcached.listen=127.0.0.1:11211)
 	copies_form a b c
 	expect_match "partitions" "$(ctl a partitions | sed -n 2p)" ' owned +2/2 +[abc]$'
-	checked_load_start
+	checked_load_start 3000
+	ip netns exec "$(net_name a)" python3 "$TOP/tests/integration/memcached_counting.py" 127.0.0.1 >"$WORK/counting.log" 2>&1 &
+	counting=$!
+	echo $counting >>"$WORK/pids"
+	wait_until 20 test -s "$WORK/counting.log"
 	wait_until 30 are_well a b c
 	node_kill c
 	wait_until 10 owns a c 0
@@ -21,6 +27,10 @@ test_a_killed_node_and_a_restarted_one_lose_nothing() {
 	node_stop b
 	! logged b 'items are lost' || fail "b lost items"
 	checked_load_end
+	expect_match "outcome" "$OUTCOME" ' 0 failed, 0 unknown'
+	kill $counting || true
+	wait $counting || fail "memcached's client: $(cat "$WORK/counting.log")"
+	sed -i "/^$counting\$/d" "$WORK/pids"
 }
 
 test_two_nodes_and_a_witness_survive_a_cut_cable() {

@@ -296,6 +296,7 @@ static void kinds_opcodes_and_statuses_have_their_numbers(void)
 		{ WIRE_FLUSH, "FLUSH" },
 		{ WIRE_COUNT, "COUNT" },
 		{ WIRE_PREPEND, "PREPEND" },
+		{ WIRE_RECALL, "RECALL" },
 		{ WIRE_OK, "OK" },
 		{ WIRE_NOT_FOUND, "NOT_FOUND" },
 		{ WIRE_EXISTS_ALREADY, "EXISTS" },
@@ -330,6 +331,7 @@ static void features_have_their_bits(void)
 		{ WIRE_FEATURE_FLUSH, "FLUSH" },
 		{ WIRE_FEATURE_COUNT, "COUNT" },
 		{ WIRE_FEATURE_PREPEND, "PREPEND" },
+		{ WIRE_FEATURE_COPIES, "RECALL" },
 	};
 	char text[80];
 

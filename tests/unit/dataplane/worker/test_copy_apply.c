@@ -462,6 +462,8 @@ static void a_closed_life_gets_no_answer(void)
 	settle(pair);
 	CU_ASSERT_EQUAL(copy_apply_answered_ms(pair->apply, 0), pair->owner.now_ms - 1);
 	copy_apply_close(pair->apply, 0);
+	/* another copy from the same life opens no lane that was closed */
+	CU_ASSERT(copy_apply_begin(pair->apply, 1, 99, owner_life));
 	version = partition_version(copy);
 	for (uint64_t number = 0; number < 10; number++)
 		put(pair, number);

@@ -1,0 +1,64 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* RECALL asks a partition's present owner what became of a write that was sent to an earlier one. */
+#ifndef DATAPLANE_WIRE_WIRE_RECALL_H
+#define DATAPLANE_WIRE_WIRE_RECALL_H
+
+#include "dataplane/wire/wire_opcode.h"
+
+/* The key is the write's. The value: 0 token u64 | 8 session_id u32 | 12 sequence u32 | 16 index u8 | 17 opcode u8 | 18 zeros
+ *
+ * The reply is that of the write, and its value always a u64. Or it is OK with WIRE_REPLY_NOT_SEEN: the node will not execute that datagram
+ * any more, and the u64 says for how many milliseconds back it knows every write of the partition.
+ */
+#define WIRE_RECALL_SIZE 24u
+
+struct wire_recall {
+	uint64_t token; /* these three are from the header of the write's datagram */
+	uint32_t session_id;
+	uint32_t sequence;
+	uint8_t index; /* among its operations */
+	uint8_t opcode;
+};
+
+static inline void wire_recall_write(uint8_t at[WIRE_RECALL_SIZE], const struct wire_recall *recall)
+{
+	wire_put_u64(at, recall->token);
+	wire_put_u32(at + 8, recall->session_id);
+	wire_put_u32(at + 12, recall->sequence);
+	wire_put_u64(at + 16, (uint64_t)recall->index << 56 | (uint64_t)recall->opcode << 48);
+}
+
+static inline struct wire_recall wire_recall_read(const uint8_t at[WIRE_RECALL_SIZE])
+{
+	return (struct wire_recall){ wire_get_u64(at), wire_get_u32(at + 8), wire_get_u32(at + 12),
+				     at[16], at[17] };
+}
+
+/* The operation was not executed, and may be asked again. */
+static inline bool wire_status_is_refusal(uint8_t status)
+{
+	return status == WIRE_RETRY || status == WIRE_NOT_OWNER || status == WIRE_UNAVAILABLE;
+}
+
+/* Turns the reply of a RECALL, which is no refusal, into that of its write: RETRY if that was not executed. The write was first sent 'age_ms'
+ * ago. False: its outcome stays unknown.
+ */
+static inline bool wire_recall_conclude(struct wire_reply_op *reply, uint8_t opcode,
+					uint64_t age_ms)
+{
+	const struct wire_opcode_rule *rule = wire_opcode_rule(opcode);
+	uint64_t doubt_ms = 3 + age_ms / 512; /* clocks round, and differ in speed */
+
+	if (reply->value_size != sizeof(uint64_t))
+		return false;
+	reply->opcode = opcode;
+	if (reply->flags & WIRE_REPLY_NOT_SEEN) {
+		reply->status = WIRE_RETRY;
+		reply->value_size = 0;
+		return wire_get_u64(reply->value) > age_ms + doubt_ms;
+	}
+	reply->value_size = reply->status == WIRE_OK ? rule->number_size : 0;
+	return !rule->returns_value || reply->status == WIRE_NOT_FOUND;
+}
+
+#endif
