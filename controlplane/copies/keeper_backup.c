@@ -156,13 +156,22 @@ static void close_copy(struct keeper *keeper, struct kept *kept)
 
 /* ---- claims ---- */
 
+/* Whether this node has voted for the claim of another backup, which is about to ask it to go on. */
+static bool has_rival(const struct keeper *keeper, const struct kept *kept)
+{
+	const struct node_life *owner = &kept->entry.owner;
+
+	return owner->id != kept->backup.peer.life.id && owner->id != keeper->self.id &&
+	       !cluster_is_end_proven(keeper->options.cluster, owner);
+}
+
 static bool may_claim(const struct keeper *keeper, const struct kept *kept)
 {
 	const struct backup_side *backup = &kept->backup;
 
 	if (backup->is_released)
 		return true;
-	if (kept->entry.backups[1].id == keeper->self.id &&
+	if ((kept->entry.backups[1].id == keeper->self.id || has_rival(keeper, kept)) &&
 	    keeper->now_ms < kept->since_ms + SECOND_MS)
 		return false;
 	return keeper->now_ms >= backup->claim_at_ms || keeper_has_ended(keeper, &backup->peer);

@@ -59,6 +59,11 @@ static void enter_map(struct keeper *keeper, const struct kept *kept)
 
 static bool is_deposed(const struct keeper *keeper, const struct kept *kept)
 {
+	const struct partition_entry *own = &gossip_vote_of(keeper->gossip, kept->partition)->own;
+
+	/* two backups have claimed one after the other, and would wait for each other */
+	if (kept_is(kept, KEEPER_PROMOTING) && own->epoch > kept->ballot.entry.epoch)
+		return true;
 	return (kept->has_ballot && kept->ballot.state == BALLOT_LOST) ||
 	       (partition_map_owner(keeper->map, kept->partition) != keeper->self.id &&
 		partition_map_epoch(keeper->map, kept->partition) >= kept->entry.epoch);

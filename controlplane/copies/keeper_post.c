@@ -75,20 +75,44 @@ static uint32_t count_voters(const struct keeper *keeper)
 	return count;
 }
 
+static void ask_one(struct keeper *keeper, uint64_t id, const struct vote_question *question)
+{
+	struct vote_packet *packet = find_packet(keeper, id, true);
+
+	if (packet)
+		packet->questions[packet->question_count++] = *question;
+}
+
 static void ask_others(struct keeper *keeper, const struct ballot *ballot,
 		       const struct vote_question *question)
 {
 	for (uint32_t i = 1; i < membership_index_end(keeper->members); i++) {
 		const struct member *member = membership_at(keeper->members, i);
-		struct vote_packet *packet;
 
-		if (!is_voter(member) || ballot_has_answer_of(ballot, i) ||
-		    (ballot->state == BALLOT_DECIDED && member_state(member) == MEMBER_DEAD))
-			continue;
-		packet = find_packet(keeper, member->node.id, true);
-		if (packet)
-			packet->questions[packet->question_count++] = *question;
+		if (is_voter(member) && !ballot_has_answer_of(ballot, i) &&
+		    (ballot->state != BALLOT_DECIDED || member_state(member) != MEMBER_DEAD))
+			ask_one(keeper, member->node.id, question);
 	}
+}
+
+static bool lacks_yes(const struct ballot *ballot, uint32_t i)
+{
+	return ballot->state == BALLOT_ACCEPT && ballot->entry.backups[i].id != 0 &&
+	       !ballot->has_backup_agreed[i];
+}
+
+/* A new backup is asked before all others; 0 = none has to be. Else a majority could have an entry that leaves the old backup out, while the new
+ * one does not know that it may claim.
+ */
+static uint64_t find_newcomer(const struct kept *kept)
+{
+	for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++) {
+		const struct node_life *life = &kept->ballot.entry.backups[i];
+
+		if (lacks_yes(&kept->ballot, i) && !partition_entry_names(&kept->entry, life))
+			return life->id;
+	}
+	return 0;
 }
 
 void keeper_ask(struct keeper *keeper, struct kept *kept)
@@ -102,6 +126,10 @@ void keeper_ask(struct keeper *keeper, struct kept *kept)
 	    !keeper_is_due(keeper, &ballot->ask_at_ms,
 			   ballot->state == BALLOT_DECIDED ? BALLOT_TELL_MS : BALLOT_ASK_MS))
 		return;
+	if (find_newcomer(kept) != 0) {
+		ask_one(keeper, find_newcomer(kept), &question);
+		return;
+	}
 	ask_others(keeper, ballot, &question);
 	if (!ballot_has_answer_of(ballot, 0) &&
 	    cluster_vote(keeper->options.cluster, &question, &answer))
@@ -120,11 +148,18 @@ void keeper_take_answers(struct keeper *keeper, uint64_t from, const struct vote
 		index++;
 	for (uint32_t i = 0; i < packet->answer_count; i++) {
 		const struct vote_answer *answer = &packet->answers[i];
+		struct kept *kept;
+		uint64_t newcomer;
 
-		if (answer->partition < keeper->map->partition_count &&
-		    keeper->kept[answer->partition].has_ballot)
-			ballot_take(&keeper->kept[answer->partition].ballot, keeper->now_ms, index,
-				    from, packet->lives, voters, answer);
+		if (answer->partition >= keeper->map->partition_count ||
+		    !keeper->kept[answer->partition].has_ballot)
+			continue;
+		kept = &keeper->kept[answer->partition];
+		newcomer = find_newcomer(kept);
+		ballot_take(&kept->ballot, keeper->now_ms, index, from, packet->lives, voters,
+			    answer);
+		if (find_newcomer(kept) != newcomer)
+			kept->ballot.ask_at_ms = 0;
 	}
 }
 
@@ -132,8 +167,8 @@ bool keeper_misses_backup(const struct keeper *keeper, const struct kept *kept, 
 {
 	const struct ballot *ballot = &kept->ballot;
 
-	return kept->has_ballot && ballot->state == BALLOT_ACCEPT &&
-	       ballot->entry.backups[i].id != 0 && !ballot->has_backup_agreed[i] &&
-	       2 * ballot->yes > count_voters(keeper) &&
+	return kept->has_ballot && lacks_yes(ballot, i) &&
+	       (ballot->entry.backups[i].id == find_newcomer(kept) ||
+		2 * ballot->yes > count_voters(keeper)) &&
 	       keeper->now_ms >= RTE_MAX(ballot->asked_ms, keeper->awake_ms) + KEEPER_LEASE_MS;
 }
