@@ -161,6 +161,7 @@ static void create_clients(struct sim *sim)
 			.is_stale = sim_has(sim, SIM_FAULT_STALE),
 			.is_expiring = sim_has(sim, SIM_FAULT_EXPIRY),
 			.is_flushing = sim_has(sim, SIM_FAULT_FLUSH),
+			.may_recall = sim_has_copies(sim) && !sim_has(sim, SIM_FAULT_CLOCK),
 			.places = sim_has(sim, SIM_FAULT_REBIRTH) ? sim->places : NULL,
 			.seed = prng_next(&sim->prng),
 			.history = &sim->history,
@@ -270,6 +271,7 @@ static void collect(struct sim *sim)
 		counts->unknown += client->unknown;
 		counts->failed += client->failed;
 		counts->haunted += client->haunted;
+		counts->recalled += client->recalled;
 		counts->lost += client->lost;
 		if (client->longest_us > counts->longest_us)
 			counts->longest_us = client->longest_us;

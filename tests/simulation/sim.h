@@ -139,6 +139,7 @@ struct sim_counts {
 	uint64_t departures;  /* of nodes that left as asked */
 	uint64_t
 		survivals; /* partitions whose owner died while a backup was in step: nothing was forgiven */
+	uint64_t recalled; /* writes whose outcome a RECALL told */
 	uint64_t losses; /* with copies: partitions that died with the last life that had them */
 	uint64_t duration_us; /* of virtual time */
 	uint64_t longest_us;  /* of an operation that was done */

@@ -239,7 +239,7 @@ static void give_up(struct sim_client *client)
 {
 	if (client->state == SIM_CLIENT_ASKING && is_unanswered(client))
 		suspect_place(client);
-	finish(client, client->is_sent ? SIM_UNKNOWN : SIM_NOT_DONE, 0);
+	finish(client, client->is_sent || client->recall.token ? SIM_UNKNOWN : SIM_NOT_DONE, 0);
 }
 
 /* ---- sending ---- */
@@ -322,6 +322,14 @@ static void build_request(struct sim_client *client)
 	}
 	if (client->in_parts)
 		ask_for_parts(client, &op, value);
+	if (client->recall.token) {
+		op.opcode = WIRE_RECALL;
+		op.flags = 0;
+		op.value_size = WIRE_RECALL_SIZE;
+		wire_recall_write(value, &client->recall);
+	} else {
+		client->sent_us = client->now_us;
+	}
 	unit_request_begin(&client->datagram, session_of(client));
 	unit_request_add(&client->datagram, &op);
 }
@@ -375,6 +383,7 @@ static uint32_t choose_ttl(struct sim_client *client)
 static void note_begin(struct sim_client *client)
 {
 	client->begun_us = client->now_us;
+	client->recall.token = 0;
 	client->give_up_us = client->now_us + SIM_OPERATION_MS * 1000;
 	client->is_sent = false;
 	client->is_part_there = false;
@@ -504,6 +513,21 @@ static void leave_alone(struct sim_client *client)
 	turn_elsewhere(client, 1000);
 }
 
+/* Whether the write is asked about elsewhere from now on. */
+static bool recalls(struct sim_client *client)
+{
+	const struct unit_client *session = session_of(client);
+	uint8_t opcode = client->datagram.payload[WIRE_HEADER_SIZE];
+
+	if (client->options.may_recall && wire_opcode_rule(opcode)->is_write) {
+		client->recall = (struct wire_recall){ session->token, session->session_id,
+						       session->sequence, 0, opcode };
+		tell(client, "recalls", 0);
+		note_unsettled(client);
+	}
+	return client->recall.token != 0;
+}
+
 void sim_client_run(struct sim_client *client, uint64_t now_us)
 {
 	client->now_us = now_us;
@@ -529,7 +553,8 @@ void sim_client_run(struct sim_client *client, uint64_t now_us)
 			leave_alone(client);
 		return;
 	case SIM_CLIENT_ASKING:
-		if (!is_write(client) && is_unanswered(client))
+		if ((!is_write(client) && is_unanswered(client)) ||
+		    (client->tries >= UNANSWERED_MAX && recalls(client)))
 			leave_alone(client);
 		else
 			transmit(client, &client->datagram);
@@ -665,6 +690,26 @@ static void take_result(struct sim_client *client, const struct wire_reply_op *o
 	}
 }
 
+static void take_answer(struct sim_client *client, struct wire_reply_op *op)
+{
+	if (client->recall.token == 0 || wire_status_is_refusal(op->status)) {
+		take_result(client, op);
+		return;
+	}
+	if (!wire_recall_conclude(op, client->recall.opcode,
+				  (client->now_us - client->sent_us) / 1000)) {
+		finish(client, SIM_UNKNOWN, 0);
+		return;
+	}
+	tell(client, "recalled status", op->status);
+	client->recall.token = 0;
+	client->counts.recalled++;
+	if (op->status == WIRE_RETRY)
+		turn_elsewhere(client, 1000);
+	else
+		take_result(client, op);
+}
+
 /* The node knows the session no more: nobody can tell what became of a write. */
 static void lose_session(struct sim_client *client)
 {
@@ -746,7 +791,7 @@ static void take_reply(struct sim_client *client, const struct wire_header *head
 	if (header->op_count == 0)
 		lose_session(client);
 	else if (wire_reply_op_read(payload + WIRE_HEADER_SIZE, payload + size, &op))
-		take_result(client, &op);
+		take_answer(client, &op);
 }
 
 void sim_client_receive(struct sim_client *client, uint64_t now_us, const uint8_t *frame,

@@ -7,6 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "dataplane/wire/wire_recall.h"
 #include "storage/prng.h"
 #include "tests/simulation/sim_history.h"
 #include "tests/unit/unit_node.h"
@@ -44,6 +45,7 @@ struct sim_client_counts {
 	uint64_t unknown;
 	uint64_t failed; /* certainly not executed, until the end of the operation's time */
 	uint64_t redirected;
+	uint64_t recalled; /* writes whose outcome a RECALL told */
 	uint64_t haunted;
 	uint64_t lost; /* how often it knew no node's address any more, and was told */
 	uint64_t longest_us;
@@ -59,6 +61,7 @@ struct sim_client_options {
 	bool is_stale;     /* sleeps, keeps old owners, sends with sessions that are over */
 	bool is_expiring;  /* half of what it writes has a time to live */
 	bool is_flushing;  /* flushes a partition now and then */
+	bool may_recall;   /* asks other nodes about writes without an answer */
 	/* Where each node is, when that may change, else NULL: node n is at place n. Looked at only to see whether the client is lost. */
 	const uint32_t *places;
 	uint64_t seed;
@@ -102,6 +105,8 @@ struct sim_client {
 	uint64_t challenge;
 	bool is_sent; /* the request was sent, and nobody said that it was not executed */
 	struct unit_datagram datagram;
+	uint64_t sent_us;          /* the write, for the first time */
+	struct wire_recall recall; /* the write that is asked about; token 0: none */
 	bool is_asleep;
 	uint64_t deaf_until_us;  /* until then it believes nobody who names another owner */
 	struct unit_client over; /* a session that its node refused; token 0: none */

@@ -33,10 +33,8 @@ static struct node_life life_of(const struct sim_node *node)
 	return (struct node_life){ node->id, gossip_self(node->gossip)->generation };
 }
 
-void sim_announce_death(struct sim *sim, uint32_t index)
+void sim_prove_death(struct sim *sim, uint32_t index)
 {
-	if (!sim_has_copies(sim) || prng_below(&sim->copies_prng, 2) == 0)
-		return;
 	for (uint32_t i = 0; i < sim->node_count; i++) {
 		const struct sim_event event = {
 			.kind = EVENT_PROOF,
@@ -50,6 +48,12 @@ void sim_announce_death(struct sim *sim, uint32_t index)
 			sim_push(sim, event, 1 + prng_below(&sim->copies_prng, PROOF_US_MAX), NULL,
 				 0);
 	}
+}
+
+void sim_announce_death(struct sim *sim, uint32_t index)
+{
+	if (sim_has_copies(sim) && !sim->options.script && prng_below(&sim->copies_prng, 2) == 0)
+		sim_prove_death(sim, index);
 }
 
 /* ---- what the members have voted ---- */
@@ -94,7 +98,7 @@ bool sim_must_survive(struct sim *sim, uint32_t index, uint32_t partition, bool 
 		}
 	}
 	sim->result->counts.losses += *is_voted;
-	return false;
+	return sim->forgives_nothing;
 }
 
 static struct keeper_view view_of(const struct sim_node *node, uint32_t partition)
@@ -102,7 +106,7 @@ static struct keeper_view view_of(const struct sim_node *node, uint32_t partitio
 	return keeper_view(migrator_keeper(node->migrator), partition);
 }
 
-/* The former owner's lease is over: so it has no backup left that acknowledges, and clients would notice. Here: the new one had the votes. */
+/* That it has all data is checked by the clients. */
 void sim_check_promotion(struct sim *sim, uint32_t index, uint32_t partition, uint32_t epoch)
 {
 	const struct sim_node *node = sim->servers[index].node;

@@ -156,6 +156,7 @@ struct sim {
 	/* By an operator: the next owner may have nothing of it. */
 	bool is_given_up[SIM_PARTITION_MAX];
 	struct prng copies_prng;
+	bool forgives_nothing; /* a script has seen to it that fewer nodes fail than there are copies */
 
 	/* The question being taken. */
 	uint32_t asker;
@@ -379,6 +380,8 @@ void sim_configure_copies(const struct sim *sim, struct sim_node_options *option
 void sim_change_copies(struct sim *sim);
 /* The node is about to die: as a process, whose kernel tells the others, or with its host. */
 void sim_announce_death(struct sim *sim, uint32_t index);
+/* As a process. */
+void sim_prove_death(struct sim *sim, uint32_t index);
 /* Whether the partition has to survive the death of the node, which is still up (invariant 9); 'is_voted': else, whether votes say so. */
 bool sim_must_survive(struct sim *sim, uint32_t index, uint32_t partition, bool *is_voted);
 /* The node begins to serve the partition in a new epoch (invariant 11). */

@@ -8,6 +8,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "tests/simulation/copy_failpoint.h"
 #include "tests/simulation/sim.h"
 #include "tests/unit/unit.h"
 
@@ -26,6 +27,8 @@ static const char usage[] =
 	"  --until-failure   ends with the first seed that fails\n"
 	"  --nodes N         nodes of each cluster (default: by the seed)\n"
 	"  --copies 1|2|3|any cluster.copies (default: 1); any: operators change it\n"
+	"  --copy-failpoints  each seed is one fault at one step of a move or a failover with "
+	"copies; 1..1600 are all\n"
 	"  --steps K         moves and faults of each seed (default: by the seed)\n"
 	"  --verbose         tells all that happens\n"
 	"  --shrink          looks for the fewest steps and faults that still fail\n"
@@ -38,6 +41,7 @@ struct settings {
 	bool is_verbose;
 	bool is_shrinking;
 	bool ends_at_failure;
+	bool has_failpoints;
 	struct sim_options sim;
 };
 
@@ -133,6 +137,9 @@ static void read_option(struct settings *settings, int option, char *argument)
 	case 'e':
 		settings->sim.is_every_fault = true;
 		return;
+	case 'p':
+		settings->has_failpoints = true;
+		return;
 	case 'u':
 		settings->ends_at_failure = true;
 		return;
@@ -151,6 +158,7 @@ static struct settings read_settings(int argc, char **argv)
 						 { "minutes", required_argument, NULL, 'm' },
 						 { "nodes", required_argument, NULL, 'n' },
 						 { "copies", required_argument, NULL, 'c' },
+						 { "copy-failpoints", no_argument, NULL, 'p' },
 						 { "steps", required_argument, NULL, 'k' },
 						 { "faults", required_argument, NULL, 'f' },
 						 { "verbose", no_argument, NULL, 'v' },
@@ -189,6 +197,7 @@ static void add(struct totals *totals, const struct sim_counts *counts)
 	totals->counts.replayed += counts->replayed;
 	totals->counts.departures += counts->departures;
 	totals->counts.survivals += counts->survivals;
+	totals->counts.recalled += counts->recalled;
 	totals->counts.losses += counts->losses;
 	totals->counts.expired += counts->expired;
 	totals->counts.evicted += counts->evicted;
@@ -216,6 +225,8 @@ static void print_totals(const struct totals *totals)
 		printf(", %" PRIu64 " partitions outlived their owner, %" PRIu64
 		       " had no backup in step",
 		       counts->survivals, counts->losses);
+	if (counts->recalled)
+		printf(", %" PRIu64 " writes recalled", counts->recalled);
 	if (counts->departures)
 		printf(", %" PRIu64 " nodes left", counts->departures);
 	if (counts->damaged)
@@ -319,6 +330,8 @@ static void report(const struct settings *settings, struct sim_options *options)
 		printf(" --copies any");
 	else if (options->copies)
 		printf(" --copies %u", options->copies);
+	if (settings->has_failpoints)
+		printf(" --copy-failpoints");
 	printf(" --faults ");
 	print_faults(options->faults);
 	printf("%s\n", options->is_every_fault ? " --every-fault" : "");
@@ -374,6 +387,8 @@ static uint64_t run_seeds(const struct settings *settings, struct totals *totals
 
 		dying.seed = seed;
 		options.seed = seed;
+		if (settings->has_failpoints)
+			copy_failpoint_choose(&options);
 		options.story = settings->is_verbose ? stdout : NULL;
 		sim_run(&options, &result);
 		add(totals, &result.counts);

@@ -1,0 +1,67 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Clusters with copies: a sample of the seeds and failpoints of build/simulate. */
+#include <inttypes.h>
+
+#include "tests/simulation/copy_failpoint.h"
+#include "tests/unit/unit.h"
+
+static struct sim_counts run(const struct sim_options *options)
+{
+	struct sim_result result;
+
+	sim_run(options, &result);
+	if (result.violation.invariant != 0)
+		printf("seed %" PRIu64 ": %s\n", options->seed, result.violation.story);
+	CU_ASSERT_EQUAL(result.violation.invariant, 0);
+	return result.counts;
+}
+
+static void moves_fail_no_request(void)
+{
+	for (uint32_t copies = 2; copies <= 3; copies++) {
+		const struct sim_counts counts = run(&(struct sim_options){
+			.seed = 1, .copies = copies, .node_count = 4, .steps = 20 });
+
+		CU_ASSERT(counts.moves > 0);
+		CU_ASSERT_EQUAL(counts.unknown + counts.failed, 0);
+	}
+}
+
+static void partitions_outlive_their_owners_under_all_faults(void)
+{
+	static const uint32_t copies[] = { 2, 2, 3, SIM_COPIES_ANY };
+	uint64_t survivals = 0, recalled = 0;
+
+	for (uint64_t seed = 1; seed <= 20; seed++) {
+		const struct sim_counts counts = run(&(struct sim_options){
+			.seed = seed, .copies = copies[seed % 4], .faults = SIM_FAULT_ALL });
+
+		survivals += counts.survivals;
+		recalled += counts.recalled;
+	}
+	CU_ASSERT(survivals > 0);
+	CU_ASSERT(recalled > 0);
+}
+
+static void a_fault_at_any_step_loses_nothing(void)
+{
+	for (uint64_t seed = 1; seed <= 32; seed++) {
+		struct sim_options options = { .seed = seed };
+
+		copy_failpoint_choose(&options);
+		run(&options);
+	}
+}
+
+int main(void)
+{
+	static const struct unit_test tests[] = {
+		UNIT_TEST(moves_fail_no_request),
+		UNIT_TEST(partitions_outlive_their_owners_under_all_faults),
+		UNIT_TEST(a_fault_at_any_step_loses_nothing),
+		{ 0 },
+	};
+
+	unit_eal_init();
+	return unit_run("copies", tests);
+}
