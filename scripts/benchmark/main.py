@@ -10,6 +10,7 @@ The server gets the first CPU, the generator the second. Parts (--only):
     kernel       what passes through the kernel: Godwit over tap and UDP sockets, memcached, Redis
     clients      memcached's protocol over TCP: Godwit and memcached under the same load
     large        latency of small GETs beside values of 1 MB
+    copies       two nodes with one copy of each partition, and with two
     batches      throughput by operations per request, of all of them
     tables       the storage engine in process, beside plain rte_hash and published tables
     stages       cycles of a request by stages of a burst
@@ -33,6 +34,7 @@ import sys
 
 from benchmark import figures
 from benchmark.clients import measure_clients
+from benchmark.copies import measure_copies
 from benchmark.kernel import kernel, measure_kernel
 from benchmark.large import measure_large
 from benchmark.memif import measure_batches, measure_big, measure_latency, measure_peak, measure_workers
@@ -78,7 +80,7 @@ def draw_plots(run: Run) -> None:
 
 
 PARTS = {"peak": measure_peak, "latency": measure_latency, "big": measure_big, "workers": measure_workers, "kernel": measure_kernel,
-         "clients": measure_clients, "large": measure_large,
+         "clients": measure_clients, "large": measure_large, "copies": measure_copies,
          "batches": measure_all_batches, "tables": measure_tables, "stages": measure_stages, "migration": measure_migration,
          "timeline": measure_timeline, "plots": draw_plots}
 
