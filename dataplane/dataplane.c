@@ -192,6 +192,7 @@ static void fill_shared(struct dataplane *dp, struct core_shared *shared)
 	shared->started_ms =
 		(shared->clock_epoch_ns + core_clock_read_ns(CLOCK_MONOTONIC)) / 1000000u;
 	shared->idle_adaptive = o->idle == IDLE_ADAPTIVE;
+	shared->skips_samples = o->skips_samples;
 	shared->port = dp->port;
 	shared->pool = dp->port->pool;
 	for (uint32_t p = 0; p < o->partition_count; p++)

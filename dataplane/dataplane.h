@@ -29,6 +29,7 @@ struct dataplane_options {
 	uint32_t worker_lcores[WORKER_COUNT_MAX]; /* EAL lcore of each worker */
 	uint32_t guest_core_count; /* threads without partitions, for clients over TCP; with the workers at most WORKER_COUNT_MAX */
 	enum idle_mode idle;
+	bool skips_samples; /* workers note no keys for the list of hot ones */
 	struct port_options port;
 	uint16_t udp_port_base; /* worker w listens on udp_port_base + w */
 	uint32_t partition_count;

@@ -132,6 +132,10 @@ static const struct option table[] = {
 	  .value_default = "none",
 	  .words = { { "none", OPTION_NONE } },
 	  .help = "File whose first line is the bearer token of the HTTP interface. Required if `admin.listen` is not a loopback address." },
+	{ .key = "admin.hot_keys", FIELD(OPTION_WORD, admin_hot_keys),
+	  .value_default = "on",
+	  .words = { { "off", false }, { "on", true } },
+	  .help = "Whether workers take samples of keys for `godwitctl hot`." },
 
 	{ .key = "cluster.name", FIELD(OPTION_TEXT, cluster_name), BOUNDS(1, 63),
 	  .value_default = "godwit",

@@ -131,6 +131,7 @@ struct options {
 
 	struct option_endpoint admin_listen;
 	char admin_token_file[OPTION_TEXT_SIZE];
+	uint32_t admin_hot_keys; /* bool */
 
 	char cluster_name[OPTION_TEXT_SIZE];
 	struct option_endpoint cluster_listen;

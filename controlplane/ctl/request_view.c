@@ -201,7 +201,9 @@ int request_view_hot(const json_t *hot, size_t count_max, FILE *out)
 
 	request_view_silent(hot, out);
 	if (json_array_size(array) == 0) {
-		fputs("no key stands out: none had a thousandth of the last requests\n", out);
+		fputs("no key stands out: none had a thousandth of the last requests, or "
+		      "admin.hot_keys is off\n",
+		      out);
 		return 0;
 	}
 	table = table_create(heads, sizeof(heads) / sizeof(heads[0]));

@@ -47,6 +47,7 @@ struct core_shared {
 	uint64_t clock_epoch_ns;    /* see core_clock.h */
 	uint64_t started_ms;        /* by the cores' clocks */
 	bool idle_adaptive;
+	bool skips_samples; /* of keys */
 	struct port *port; /* NULL where a test moves the packets */
 	struct rte_mempool *pool;        /* of packets that a core sends unasked */
 	struct mailbox_grid *mailboxes;

@@ -147,7 +147,7 @@ static void begin(struct core *core, uint64_t tsc, uint64_t ticks, uint64_t tick
 	core->arrived_tsc = tsc - ticks;
 	watch->earliest_tsc = tsc - ticks_max;
 	core->watching = 0;
-	if (unlikely(core->now_ms >= watch->sample_due_ms)) {
+	if (unlikely(core->now_ms >= watch->sample_due_ms && !core->shared->skips_samples)) {
 		core->watching = REQUEST_WATCH_KEYS;
 		watch->sample_due_ms = core->now_ms;
 	}

@@ -173,7 +173,8 @@ static void hot_keys_have_their_share(void)
 	ctl_run_fini(&run);
 	ctl_run_steps(&run, none, CTL_WORDS("hot", "--all"));
 	CU_ASSERT_STRING_EQUAL(run.out,
-			       "no key stands out: none had a thousandth of the last requests\n");
+			       "no key stands out: none had a thousandth of the last requests, or "
+			       "admin.hot_keys is off\n");
 	ctl_run_fini(&run);
 }
 

@@ -247,6 +247,10 @@ static void some_requests_are_samples(void)
 	CU_ASSERT_EQUAL(memcmp(notes[1].key, "later", notes[1].key_size), 0);
 	CU_ASSERT_EQUAL(notes[1].opcode, WIRE_SET);
 	CU_ASSERT_EQUAL(take(&scene, notes), 0);
+	scene.core->shared->skips_samples = true;
+	unit_node_advance(&scene.story.node, REQUEST_SAMPLE_MS);
+	turn(&scene, 10, 10, WIRE_GET, "switched off", 1);
+	CU_ASSERT_EQUAL(take(&scene, notes), 0);
 	scene_end(&scene);
 }
 
