@@ -175,6 +175,10 @@ static bool build_put_off(struct load_worker *worker, uint64_t now,
 
 	if (!due)
 		return false;
+	/* each refused datagram of a load becomes many requests */
+	if (worker->phase.kind != LOAD_RUN &&
+	    worker->outstanding >= worker->settings->outstanding_max)
+		return false;
 	flow = load_send_flow_for(worker, &due->operation);
 	if (!flow)
 		return false;

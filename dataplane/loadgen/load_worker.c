@@ -89,9 +89,10 @@ static void expire_flow(struct load_worker *worker, struct flow *flow, uint64_t 
 /* Done a few times per time-out, not each turn. */
 static void look_after(struct load_worker *worker, uint64_t now)
 {
-	worker->expire_next = now + worker->expire_gap;
 	for (uint32_t i = 0; i < worker->flow_count; i++)
 		expire_flow(worker, worker->flows[i], now);
+	/* Replies get as much time as the repetitions took. Otherwise a slow machine does nothing but repeat. */
+	worker->expire_next = now + 2 * (clock_now() - now) + worker->expire_gap;
 	if (worker->phase.kind == LOAD_CONNECT)
 		load_connect_step(worker);
 	load_connect_greet(worker, now);
