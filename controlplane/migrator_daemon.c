@@ -8,7 +8,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "controlplane/migration/copy_priority.h"
 #include "controlplane/migration/cpu_wait.h"
 #include "controlplane/migration/sync_links.h"
 
@@ -33,7 +32,6 @@ struct migrator_daemon {
 	struct sync_links *links; /* NULL = a node by itself */
 	struct event *timer;
 	uint64_t ticked_ms;
-	struct copy_priority priority;
 	struct cpu_wait *cpu_wait; /* NULL = not started */
 	uint64_t waited_ms;        /* when it was looked at */
 	uint64_t waited_us;
@@ -179,10 +177,7 @@ static void host_reset(void *context, uint64_t node)
 
 static void host_wake(void *context)
 {
-	struct migrator_daemon *daemon = context;
-
-	copy_priority_set(&daemon->priority, migrator_is_patient(daemon->migrator));
-	set_timer(daemon);
+	set_timer(context);
 }
 
 static uint64_t waited_us(struct migrator_daemon *daemon)
@@ -290,7 +285,6 @@ int migrator_daemon_start(struct migrator_daemon *daemon)
 
 	if (result != 0)
 		return result;
-	copy_priority_init(&daemon->priority);
 	daemon->cpu_wait = cpu_wait_create();
 	if (!daemon->cpu_wait)
 		return -ENOMEM;

@@ -8,7 +8,7 @@
 /* Thread safety: none. */
 struct cpu_wait;
 
-/* Of the threads that run now, but for the caller, which steps back for them (copy_priority.h). NULL when out of memory. */
+/* Of the threads that run now, but for the caller, which does the copying. NULL when out of memory. */
 struct cpu_wait *cpu_wait_create(void);
 /* Accepts NULL. */
 void cpu_wait_destroy(struct cpu_wait *wait);

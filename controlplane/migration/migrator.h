@@ -83,11 +83,6 @@ struct migration_past {
 uint32_t migrator_past(const struct migrator *migrator, struct migration_past *past,
 		       uint32_t past_max);
 
-/* Whether copying is all that migrations do here, while the node serves requests: no request waits for a hand-over, or may have to in the next
- * moment. Others go first then.
- */
-bool migrator_is_patient(const struct migrator *migrator);
-
 /* Jobs at work, those that only wait for a confirmation of the other end included. */
 uint32_t migrator_count(const struct migrator *migrator);
 

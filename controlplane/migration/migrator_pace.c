@@ -68,28 +68,6 @@ static bool is_awaited(const struct migrator_task *task)
 	       migration_target_state(target) <= TARGET_FINALIZING;
 }
 
-/* From the end of the copy until the partition has its owner: requests are parked, or will be at any moment. */
-static bool is_giving(const struct migrator_task *task)
-{
-	const struct migration_source *source =
-		migration_jobs_source(task->migrator->jobs, task->partition);
-
-	return task->kind == TASK_SOURCE && source &&
-	       migration_source_state(source) > SOURCE_COPYING &&
-	       migration_source_state(source) <= SOURCE_COMMITTING;
-}
-
-bool migrator_is_patient(const struct migrator *migrator)
-{
-	if (!migrator->tasks || !copy_budget_is_serving(&migrator->budget))
-		return false;
-	for (const struct migrator_task *task = migrator->tasks; task; task = task->next) {
-		if (is_awaited(task) || is_giving(task))
-			return false;
-	}
-	return true;
-}
-
 static void poll_import(struct migrator_task *task)
 {
 	if (!may_acknowledge(task)) {

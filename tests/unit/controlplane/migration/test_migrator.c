@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Partitions move between nodes that live: one, several, in turns; and what is refused, cancelled, or no frame. */
-#include "controlplane/migration/migrator_state.h"
 #include "tests/unit/controlplane/migration/migrator_net.h"
 
 static void a_partition_moves_while_it_is_written(void)
@@ -151,46 +150,6 @@ static void a_running_copy_takes_on_a_new_rate(void)
 	net_close(net);
 }
 
-/* A node that is asked all the time. */
-static void busy_load(void *context, struct copy_load *load)
-{
-	const struct peer *peer = context;
-
-	*load = (struct copy_load){ .requests = peer->net->now_ms };
-}
-
-/* Others may go first while it copies, and not while requests wait for it. */
-static void copying_is_patient_and_handing_over_is_not(void)
-{
-	struct net *net = net_open();
-	struct migrator *migrator = net->peers[0].migrator;
-	uint32_t copying = 0, handing_over = 0;
-
-	migrator->options.host.load = busy_load;
-	migrator->budget.share_permille_max = 500;
-	fill(net);
-	CU_ASSERT_FALSE(migrator_is_patient(migrator));
-	CU_ASSERT_EQUAL(import(net, 1, P), 0);
-	while (server_of(net) != &net->peers[1]) {
-		const struct migration_source *source =
-			migration_jobs_source(migrator_jobs(migrator), P);
-		bool is_copying = source && migration_source_state(source) == SOURCE_COPYING;
-
-		if (is_copying && copy_budget_is_serving(&migrator->budget))
-			copying += migrator_is_patient(migrator);
-		if (source && source->is_parking) {
-			handing_over++;
-			CU_ASSERT_FALSE(migrator_is_patient(migrator));
-		}
-		turn(net);
-	}
-	CU_ASSERT(copying > 0);
-	CU_ASSERT(handing_over > 0);
-	run_to_rest(net);
-	CU_ASSERT_FALSE(migrator_is_patient(migrator));
-	net_close(net);
-}
-
 static void a_third_node_waits_for_its_turn(void)
 {
 	struct net *net = net_open();
@@ -297,7 +256,6 @@ int main(void)
 		UNIT_TEST(a_cancelled_job_leaves_everything_as_it_was),
 		UNIT_TEST(a_target_without_memory_gives_up_and_says_so),
 		UNIT_TEST(a_running_copy_takes_on_a_new_rate),
-		UNIT_TEST(copying_is_patient_and_handing_over_is_not),
 		UNIT_TEST(a_third_node_waits_for_its_turn),
 		UNIT_TEST(a_target_that_is_told_another_owner_shows_it_to_its_workers),
 		UNIT_TEST(a_node_that_stops_keeps_what_is_undecided),
