@@ -13,6 +13,9 @@
 #define SLICE_BLOCKS_MAX 64u
 #define SLICE_EVICTION_FACTOR 4u /* demand decides about eviction: it may take more than others */
 
+/* A shard counts as full so long after it had to evict. */
+#define FULL_MS 20u
+
 /* --- Growth of the index --- */
 
 /* Moves the entries of a few more items. Each item has one slot and keeps it, so one round over all
@@ -104,7 +107,21 @@ static uint32_t evict_ahead(struct shard *shard, uint32_t work_max)
 	memory_state(shard, &memory);
 	retired_enough =
 		shard->retired_bytes + eviction_deficit(&shard->clock, &memory, shard->now_ms);
+	if (shard->retired_bytes < retired_enough)
+		shard->full_until_ms = shard->now_ms + FULL_MS;
 	while (shard->retired_bytes < retired_enough && work < work_max * SLICE_EVICTION_FACTOR)
+		work += shard_evict(shard, work_max);
+	return work;
+}
+
+static uint32_t evict_for_backup(struct shard *shard, uint32_t work_max)
+{
+	uint32_t work = 0;
+
+	if (!shard->is_asked_to_evict)
+		return 0;
+	shard->is_asked_to_evict = false;
+	while (work < work_max * SLICE_EVICTION_FACTOR)
 		work += shard_evict(shard, work_max);
 	return work;
 }
@@ -183,6 +200,7 @@ uint32_t shard_background(struct shard *shard, uint64_t now_ms, uint32_t work_ma
 	work += grow(shard, work_max);
 	work += sweep_expired(shard, work_max);
 	work += evict_ahead(shard, work_max);
+	work += evict_for_backup(shard, work_max);
 	work += compact(shard);
 	work += large_check_background(shard, work_max);
 	large_uploads_background(shard);

@@ -139,3 +139,30 @@ uint32_t shard_copy_writes(struct shard *shard, const struct copied_write *write
 	}
 	return done;
 }
+
+bool shard_is_full(const struct shard *shard)
+{
+	return shard->now_ms < shard->full_until_ms;
+}
+
+uint64_t shard_mean_owned_bytes(const struct shard *shard)
+{
+	uint64_t bytes = 0;
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < shard->owned_count; i++) {
+		struct partition_stats stats;
+
+		partition_stats(shard->partitions[i], &stats);
+		if (stats.slots == 0 || partition_is_copy(shard->partitions[i]))
+			continue;
+		bytes += stats.item_bytes;
+		count++;
+	}
+	return count > 0 ? bytes / count : 0;
+}
+
+void shard_ask_to_evict(struct shard *shard)
+{
+	shard->is_asked_to_evict = shard->policy == EVICTION_ON;
+}

@@ -40,6 +40,15 @@ struct copied_write {
 uint32_t shard_copy_writes(struct shard *shard, const struct copied_write *writes, uint32_t count,
 			   enum status *status);
 
+/* A shard can evict only what it owns. Left alone, the fullest node would give up all of that for the copies of others. So owners evict for it. */
+
+/* Whether it had to evict just now. */
+bool shard_is_full(const struct shard *shard);
+/* Bytes of keys and values: the mean of the partitions in use that are no copies. */
+uint64_t shard_mean_owned_bytes(const struct shard *shard);
+/* The next background slice evicts, if the policy allows it, although there may be room here. */
+void shard_ask_to_evict(struct shard *shard);
+
 /* The partition, just finalized, expires what it has by a clock that is not behind 'clock_ms', that of its owner up to now. */
 void shard_keep_clock(struct shard *shard, struct partition *partition, uint64_t clock_ms);
 

@@ -146,9 +146,8 @@ static void bid_higher(struct ballot *ballot, uint64_t now_ms)
 	ballot->entry.change = 0;
 	ballot->entry.owner = ballot->self;
 	ballot->state = BALLOT_PROMISE;
-	ballot->pause_until_ms =
-		now_ms + PAUSE_MS_MIN +
-		(ballot->self.id >> (ballot->rounds++ % 8 * 7)) % PAUSE_MS_RANGE;
+	ballot->pause_until_ms = now_ms + PAUSE_MS_MIN +
+				 (ballot->self.id >> (ballot->rounds++ % 8 * 7)) % PAUSE_MS_RANGE;
 	ask_anew(ballot, ballot->pause_until_ms);
 }
 

@@ -51,7 +51,7 @@ struct ballot {
 	uint32_t outdated;
 	bool has_backup_agreed[BACKUP_COUNT_MAX];
 	uint64_t answered[NODE_COUNT_MAX / 64]; /* by members, a bit each */
-	uint32_t promised; /* the latest epoch that stands against it */
+	uint32_t promised;                      /* the latest epoch that stands against it */
 
 	uint32_t rounds;
 	uint64_t ask_at_ms;      /* those who have not answered */

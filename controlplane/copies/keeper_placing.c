@@ -128,7 +128,7 @@ void placing_select(struct keeper *keeper, struct kept *kept,
 
 		for (uint32_t other = 0; other < COPY_SLOTS; other++)
 			better += ranks[other] > ranks[slot] ||
-				  (ranks[other] == ranks[slot] && other < slot);
+				  (other < slot && ranks[other] == ranks[slot]);
 		if (ranks[slot] != RANK_NONE && better < keeper->backups_wanted)
 			backups[count++] = kept->owner.copies[slot].peer.life;
 	}

@@ -80,8 +80,9 @@ struct vote_question {
 
 enum vote_verdict {
 	VOTE_YES = 1,
-	VOTE_OUTBID = 2,   /* 'promised' is an epoch that stands against it */
-	VOTE_OUTDATED = 3, /* 'newest' is an entry that the asker does not know, or that is newer than the one proposed */
+	VOTE_OUTBID = 2, /* 'promised' is an epoch that stands against it */
+	VOTE_OUTDATED =
+		3, /* 'newest' is an entry that the asker does not know, or that is newer than the one proposed */
 };
 
 /* Names the question that it answers, by kind, partition, epoch and change. */
@@ -99,7 +100,8 @@ struct partition_vote {
 	uint32_t promised; /* nothing of an earlier epoch is accepted */
 	struct node_life promised_to;
 	struct partition_entry accepted; /* the newest */
-	struct partition_entry own;      /* the newest that names this member: it may build on that if no majority knows a newer one */
+	struct partition_entry
+		own; /* the newest that names this member: it may build on that if no majority knows a newer one */
 };
 
 /* The votes of one member for all partitions. Zeroed at first; it takes memory with the first vote. Thread safety: none. */

@@ -261,8 +261,8 @@ Godwit__PartitionVotes *votes_encode(const struct partition_votes *votes, uint32
 	if (!room)
 		return NULL;
 	godwit__partition_votes__init(&room->message);
-	room->nodes = malloc(lives_size);
-	room->generations = malloc(lives_size);
+	room->nodes = calloc(1, lives_size);
+	room->generations = calloc(1, lives_size);
 	if (!room->nodes || !room->generations) {
 		votes_message_free(&room->message);
 		return NULL;

@@ -53,8 +53,10 @@ enum wire_copy_flag {
 #define WIRE_COPY_CHECK_SIZE 16u
 
 enum wire_copied_flag {
-	WIRE_COPIED_GAP =
-		0x01, /* a later COPY has come, and is forgotten: send again from the next number on */
+	/* A later COPY has come, and is forgotten: send again from the next number on. */
+	WIRE_COPIED_GAP = 0x01,
+	/* The backup is full, and the owner's partitions are larger than its own: evict some. */
+	WIRE_COPIED_CROWDED = 0x02,
 };
 
 enum wire_refusal_reason {

@@ -12,6 +12,9 @@
 /* Answers that a node keeps, for all partitions together and for one. */
 #define ANSWERS_MAX (1u << 18)
 #define PARTITION_ANSWERS_MAX 4096u
+/* A full backup compares sizes so often. It minds copies that are larger than its own partitions by this share. */
+#define WEIGH_MS 4u
+#define CROWDING_SHARE 4u
 
 static_assert((int)WIRE_COPY_PART == ITEM_PART && (int)WIRE_COPY_MANIFEST == ITEM_MANIFEST,
 	      "flags of items go on the wire as they are");
@@ -21,6 +24,8 @@ static_assert(COPY_LIVES_MAX <= NOBODY, "a life has a number of 8 bits");
 struct life {
 	struct copy_life is; /* token 0 = the place is free */
 	bool is_open;
+	bool is_crowding;
+	uint64_t weighed_ms;
 	uint32_t copies;
 	uint64_t clock_ms;    /* its own, as last heard */
 	uint64_t answered_ms; /* naturally atomic */
@@ -60,7 +65,7 @@ struct copy_source {
 struct copy_apply {
 	struct shard *shard;
 	uint32_t partition_count;
-	struct taken *taken; /* by partition */
+	struct taken *taken;           /* by partition */
 	struct logged_answer *answers; /* of all of them; touched as far as they are used */
 
 	/* The COPY that is being done. */
@@ -641,13 +646,43 @@ struct copy_source *copy_apply_take(struct copy_apply *apply, struct copy_life i
 	return source;
 }
 
+static uint64_t mean_copy_bytes(const struct copy_apply *apply, const struct life *life)
+{
+	uint64_t bytes = 0;
+
+	for (uint32_t i = 0; i < apply->partition_count; i++) {
+		struct partition_stats stats;
+
+		if (apply->taken[i].life != life - apply->lives)
+			continue;
+		partition_stats(shard_partition(apply->shard, i), &stats);
+		bytes += stats.item_bytes;
+	}
+	return life->copies > 0 ? bytes / life->copies : 0;
+}
+
+/* Whether the copies of the life take more than their share of a full shard. */
+static bool is_crowding(const struct copy_apply *apply, struct life *life, uint64_t now_ms)
+{
+	if (!shard_is_full(apply->shard))
+		return false;
+	if (now_ms >= life->weighed_ms + WEIGH_MS) {
+		uint64_t owned = shard_mean_owned_bytes(apply->shard);
+
+		life->is_crowding = mean_copy_bytes(apply, life) > owned + owned / CROWDING_SHARE;
+		life->weighed_ms = now_ms;
+	}
+	return life->is_crowding;
+}
+
 void copy_apply_answer(struct copy_apply *apply, struct copy_source *source,
 		       struct wire_copied *copied, uint64_t now_ms)
 {
-	(void)apply;
 	copied->number = source->number;
 	copied->lane = source->lane;
 	copied->flags = source->has_gap ? WIRE_COPIED_GAP : 0;
+	if (is_crowding(apply, source->life, now_ms))
+		copied->flags |= WIRE_COPIED_CROWDED;
 	copied->refusal_count = (uint8_t)source->refused_count;
 	for (uint32_t i = 0; i < source->refused_count; i++)
 		copied->refusals[i] = source->refused[i].is;

@@ -41,9 +41,9 @@ struct copy_way {
 	struct copy_life life;   /* by what is sent to it */
 	uint16_t port;           /* UDP, of its worker */
 	uint32_t lane_id;
-	uint32_t copies;  /* that go this way */
-	uint32_t needed;  /* of those, by replies */
-	uint32_t refused; /* of those, by the other node */
+	uint32_t copies;               /* that go this way */
+	uint32_t needed;               /* of those, by replies */
+	uint32_t refused;              /* of those, by the other node */
 	bool is_changed;               /* a copy has ended: who waited for it may go */
 	bool is_tight;                 /* too little room: partitions rest */
 	const struct route_peer *peer; /* by the routes of 'peer_serial'; NULL: not known now */

@@ -3,6 +3,7 @@
 #include "dataplane/worker/copy_core.h"
 #include "dataplane/worker/partition_command.h"
 #include "dataplane/worker/request_reply.h"
+#include "storage/shard_copy.h"
 
 /* Slots that one turn walks over, and partitions that it looks at for one to walk. */
 #define WALK_SLOTS 64u
@@ -330,6 +331,8 @@ void copy_send_acknowledge(struct core *core, struct rte_mbuf *mbuf, const struc
 		note_refusals(core, &copied); /* first: they are not acknowledged */
 		copy_lane_acknowledge(way->lane, copied.number, copied.flags & WIRE_COPIED_GAP,
 				      core->now_ms);
+		if (copied.flags & WIRE_COPIED_CROWDED)
+			shard_ask_to_evict(core->shard);
 	}
 	rte_pktmbuf_free(mbuf);
 }

@@ -25,7 +25,7 @@ struct copy_stream {
 	struct partition *partition;        /* NULL: it is closed */
 	struct copy_lane *lane;
 	struct copy_stream *next; /* of the same partition; the first one listens for all */
-	const uint64_t *turn; /* of the worker's loop */
+	const uint64_t *turn;     /* of the worker's loop */
 	struct copy_name name;
 	struct partition_scan scan;
 	uint64_t removed;    /* version of the newest removal or flush since it was opened */

@@ -431,9 +431,9 @@ void copy_wait_release(struct core *core)
 	struct core_copies *copies = core->lanes.copies;
 
 	copies->admitted_size = 0;
-	for (uint8_t i = 0; i < copies->way_count; i++) {
+	for (uint32_t i = 0; i < copies->way_count; i++) {
 		if (reply_hold_count(copies->ways[i].held) > 0)
-			release(core, i);
+			release(core, (uint8_t)i);
 	}
 }
 

@@ -25,7 +25,8 @@ def main():
             count += 1
             value = b"%d" % count
             expect(b"".join(b"incr %s 1\r\n" % key for key in KEYS), (value + b"\r\n") * len(KEYS))
-            expect(b"get %s\r\n" % b" ".join(KEYS), b"".join(b"VALUE %s 0 %d\r\n%s\r\n" % (key, len(value), value) for key in KEYS) + b"END\r\n")
+            expect(b"get %s\r\n" % b" ".join(KEYS),
+                   b"".join(b"VALUE %s 0 %d\r\n%s\r\n" % (key, len(value), value) for key in KEYS) + b"END\r\n")
 
 
 main()

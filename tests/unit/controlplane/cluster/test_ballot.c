@@ -179,8 +179,8 @@ struct member_model {
 	struct partition_votes votes;
 	bool is_asking;
 	struct ballot ballot;
-	bool is_owner;           /* by the newest decision that it took part in */
-	struct node_life needed; /* whose acknowledgement its writes wait for */
+	bool is_owner;               /* by the newest decision that it took part in */
+	struct node_life needed;     /* whose acknowledgement its writes wait for */
 	struct node_life taken_from; /* whose writes it applies and acknowledges */
 	uint64_t writes;             /* that it has */
 };

@@ -27,11 +27,13 @@ static struct gossip_packet packet_of(uint32_t questions, uint32_t answers, uint
 		packet.votes.questions[i] =
 			(struct vote_question){ VOTE_ACCEPT, PARTITION_COUNT_MAX - 1, largest,
 						PARTITION_EPOCH_MAX, UINT32_MAX };
-		packet.votes.answers[i] = (struct vote_answer){
-			VOTE_ACCEPT,	     VOTE_OUTDATED, PARTITION_COUNT_MAX - 1,
-			PARTITION_EPOCH_MAX, UINT32_MAX,    PARTITION_EPOCH_MAX,
-			largest
-		};
+		packet.votes.answers[i] = (struct vote_answer){ VOTE_ACCEPT,
+								VOTE_OUTDATED,
+								PARTITION_COUNT_MAX - 1,
+								PARTITION_EPOCH_MAX,
+								UINT32_MAX,
+								PARTITION_EPOCH_MAX,
+								largest };
 		packet.votes.notes[i] = (struct copy_note){
 			COPY_NOTE_DECLINE, PARTITION_COUNT_MAX - 1, PARTITION_EPOCH_MAX,
 			UINT64_MAX,        COPY_REASON_NO_MEMORY,   UINT32_MAX,

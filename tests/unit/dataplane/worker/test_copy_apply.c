@@ -430,6 +430,33 @@ static void a_copy_without_memory_is_refused(void)
 	pair_end(pair);
 }
 
+/* The other node owns half of the partitions, and has much less memory. */
+static void an_owner_evicts_for_a_full_backup(void)
+{
+	struct pair *pair = pair_begin((size_t)32 << 20, (size_t)4 << 20, EVICTION_ON);
+
+	for (uint32_t p = 0; p < PARTITIONS / 2; p++)
+		open_copy(pair, p);
+	for (uint64_t number = 1; number <= 300000 && pair->refusals == 0; number++) {
+		bool is_copied =
+			fixture_partition_of(&number, sizeof(number), PARTITIONS) < PARTITIONS / 2;
+
+		fixture_put(is_copied ? &pair->owner : &pair->other, number, 0);
+		if (number % 16 != 0)
+			continue;
+		travel(pair);
+		if (pair->copied.flags & WIRE_COPIED_CROWDED)
+			shard_ask_to_evict(pair->owner.shard);
+		pass_time(pair, 1);
+	}
+	CU_ASSERT_EQUAL_FATAL(pair->refusals, 0);
+	CU_ASSERT(fixture_items(&pair->owner) > 5000);
+	settle(pair);
+	for (uint32_t p = 0; p < PARTITIONS / 2; p++)
+		compare_partition(pair, p);
+	pair_end(pair);
+}
+
 static void a_difference_is_found(void)
 {
 	struct pair *pair = pair_begin((size_t)32 << 20, (size_t)32 << 20, EVICTION_NONE);
@@ -526,6 +553,7 @@ int main(void)
 		UNIT_TEST(copies_begin_in_the_middle),
 		UNIT_TEST(eviction_goes_with_the_owner),
 		UNIT_TEST(a_copy_without_memory_is_refused),
+		UNIT_TEST(an_owner_evicts_for_a_full_backup),
 		UNIT_TEST(a_difference_is_found),
 		UNIT_TEST(a_closed_life_gets_no_answer),
 		UNIT_TEST(what_had_expired_does_not_come_back),
