@@ -92,21 +92,24 @@ def measure_peak(run: Run) -> None:
                     bench.between_echoes(name, partial(bench.throughput, run.keys, *options))
 
 
+def half_load(run: Run, bench: Memif) -> dict[str, Any]:
+    """At half the peak, which is taken right before, beside an echo at the same rate."""
+    peak = bench.throughput(run.keys)
+    half = point(bench.measure(run.keys, "--rate", int(peak / 2)), peak)
+    echo = point(bench.ask_reflector("--rate", int(peak / 2)), peak)
+    print("  latency at half load, us:    " + "  ".join(f"{name} {half[name]:.1f}" for name in ("p50", "p99", "p99_9", "max")) +
+          f"   p99 {half['p99'] / echo['p99']:.1f} x that of an echo" + ("" if half["valid"] and echo["valid"] else "   INVALID"))
+    return {**half, "echo": echo, "p99_ratio_to_echo": half["p99"] / echo["p99"]}
+
+
 def measure_latency(run: Run) -> None:
-    """Latency of GETs, one per datagram, from planned send times: at half the peak beside an echo at the same rate, and at more and less.
-    The peak is taken right before; when the machine became slower in between, so that the run is invalid, both are done again."""
+    """Latency of GETs, one per datagram, from planned send times: at half the peak, and at more and less."""
     with memif(run) as bench, bench.loaded_node(run.keys, "512M"):
-        invalid = list(run.invalid)
-        for _ in range(1 + run.repeats_max):
-            run.invalid = list(invalid)
-            peak = bench.throughput(run.keys)
-            half = point(bench.measure(run.keys, "--rate", int(peak / 2)), peak)
-            echo = point(bench.ask_reflector("--rate", int(peak / 2)), peak)
-            if half["valid"] and echo["valid"]:
-                break
-        run.others["latency_half_load"] = {**half, "echo": echo, "p99_ratio_to_echo": half["p99"] / echo["p99"]}
-        print("  latency at half load, us:    " + "  ".join(f"{name} {half[name]:.1f}" for name in ("p50", "p99", "p99_9", "max")) +
-              f"   p99 {half['p99'] / echo['p99']:.1f} x that of an echo")
+        rounds = sorted((half_load(run, bench) for _ in range(run.rounds)), key=lambda found: float(found["p99_ratio_to_echo"]))
+        median = rounds[len(rounds) // 2]
+        run.others["latency_half_load"] = {**median, "rounds": rounds}
+        print(f"  latency at half load, median: p99 {median['p99_ratio_to_echo']:.1f} x that of an echo")
+        peak = bench.throughput(run.keys)
         invalid = list(run.invalid)
         shares = LOAD_SHARES_QUICK if run.quick else LOAD_SHARES
         curve = [point(bench.measure(run.keys, "--rate", int(peak * share)), peak) for share in shares]
