@@ -21,7 +21,8 @@ struct flush_sweep {
 	bool is_open;     /* its scan has begun, */
 	uint64_t version; /* for this flush */
 	struct partition_scan scan;
-	uint64_t former_clock_ms; /* the clock of a partition's former owner was so far ahead; 0 = of none */
+	/* The clock of a partition's former owner was so far ahead; 0 = of none. */
+	uint64_t former_clock_ms;
 };
 
 struct shard {
