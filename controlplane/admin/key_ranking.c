@@ -63,9 +63,13 @@ static void rise(struct key_ranking *ranking, uint16_t entry)
 {
 	uint32_t place = ranking->entries[entry].place;
 
-	while (place > 0 && weight_at(ranking, (place - 1) / 2) > ranking->entries[entry].weight) {
-		put(ranking, place, ranking->heap[(place - 1) / 2]);
-		place = (place - 1) / 2;
+	while (place != 0) {
+		uint32_t parent = (place - 1) / 2;
+
+		if (weight_at(ranking, parent) <= ranking->entries[entry].weight)
+			break;
+		put(ranking, place, ranking->heap[parent]);
+		place = parent;
 	}
 	put(ranking, place, entry);
 }
@@ -187,12 +191,12 @@ static int compare(const void *a, const void *b)
 uint32_t key_ranking_top(const struct key_ranking *ranking, struct ranked_key *keys,
 			 uint32_t count_max)
 {
-	const struct ranking_entry *order[KEY_RANKING_SIZE];
+	const struct ranking_entry *order[KEY_RANKING_SIZE] = { 0 };
 	uint32_t count = ranking->count < count_max ? ranking->count : count_max;
 
 	for (uint32_t i = 0; i < ranking->count; i++)
 		order[i] = &ranking->entries[i];
-	qsort(order, ranking->count, sizeof(order[0]), compare);
+	qsort(order, ranking->count, sizeof(const struct ranking_entry *), compare);
 	for (uint32_t i = 0; i < count; i++) {
 		keys[i].weight = certain_weight(order[i]);
 		keys[i].key_size = order[i]->key_size;

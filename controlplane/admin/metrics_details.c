@@ -54,7 +54,7 @@ static void write_times(const struct request_times *times, struct metrics_text *
 	metrics_begin(text, "godwit_request_duration_seconds", "histogram",
 		      "Time from the arrival of a request to its reply.");
 	for (uint32_t i = 0; i < REQUEST_TIME_OPERATIONS; i++) {
-		if (i != WIRE_GET - WIRE_GET && i != WIRE_SET - WIRE_GET &&
+		if (i != request_time_of(WIRE_GET) && i != request_time_of(WIRE_SET) &&
 		    request_histogram_count(&times->of[i]) == 0)
 			continue;
 		snprintf(label, sizeof(label), "operation=\"%s\"", request_time_name(i));

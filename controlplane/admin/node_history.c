@@ -78,10 +78,10 @@ static json_t *latency_json(uint64_t ns)
 static json_t *all_members_json(const struct history_sample *sample)
 {
 	const struct history_level *level = &sample->level;
+	uint64_t operations_per_s = sample->operations_per_s + level->others.operations_per_s;
 
-	return json_pack("{sI sI sI}", "operations_per_s",
-			 (json_int_t)(sample->operations_per_s + level->others.operations_per_s),
-			 "items", (json_int_t)(level->items + level->others.items), "item_bytes",
+	return json_pack("{sI sI sI}", "operations_per_s", (json_int_t)operations_per_s, "items",
+			 (json_int_t)(level->items + level->others.items), "item_bytes",
 			 (json_int_t)(level->item_bytes + level->others.item_bytes));
 }
 

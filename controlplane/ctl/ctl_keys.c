@@ -159,7 +159,7 @@ static void note_size(struct largest *largest, json_t *key)
 	if (largest->count == LARGEST_MAX)
 		json_decref(largest->keys[--largest->count]);
 	memmove(largest->keys + at + 1, largest->keys + at,
-		(largest->count - at) * sizeof(largest->keys[0]));
+		(largest->count - at) * sizeof(json_t *));
 	largest->keys[at] = json_incref(key);
 	largest->count++;
 }
@@ -450,8 +450,8 @@ const struct command commands_keys[] = {
 	  "count the items of the cluster, or those whose keys begin with PREFIX", NULL, run_count,
 	  COMMAND_LOOKS },
 	{ "largest", "[PREFIX]", "list the keys with the 20 largest values",
-	  "All keys are looked at, in slices, while the cluster serves.\n",
-	  run_largest, COMMAND_LOOKS },
+	  "All keys are looked at, in slices, while the cluster serves.\n", run_largest,
+	  COMMAND_LOOKS },
 	{ "export", "[PREFIX]", "print items with their values, a line of JSON each",
 	  "godwitctl export >items.json; godwitctl import <items.json\n\n" LISTING_DETAILS,
 	  run_export, COMMAND_LOOKS },

@@ -49,7 +49,7 @@ struct core_question {
 	uint16_t unanswered_at;
 	uint8_t unanswered_index;
 	uint8_t number[sizeof(uint64_t)]; /* in the reply that was recalled */
-	uint64_t token;             /* of the parcels that hold it; 0 = the client's */
+	uint64_t token;                   /* of the parcels that hold it; 0 = the client's */
 	uint64_t due_ms;
 	uint64_t asked_ms;
 	uint64_t deadline_ms; /* without another sign of its owner */

@@ -75,4 +75,10 @@ void request_times_subtract(struct request_times *times, const struct request_ti
 /* All operations together. */
 void request_times_sum(const struct request_times *times, struct request_histogram *sum);
 
+/* Which of the histograms has the times of 'opcode'. */
+static inline uint32_t request_time_of(enum wire_opcode opcode)
+{
+	return (uint32_t)opcode - WIRE_GET;
+}
+
 #endif

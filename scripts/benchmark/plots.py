@@ -81,7 +81,8 @@ def draw_timeline(found: dict[str, Any], path: pathlib.Path) -> None:
     latencies = [[(at, interval["latency_us"][name] / 1000) for at, interval in middle] for name in ("p50", "p99")]
     background = line(2, "partitions moved (right)", "axes x1y2 with fillsteps")
     draw_file(path, f"""
-set multiplot layout 2,1 margins 0.1,0.93,0.2,0.9 spacing 0.1 title "Requests while {partitions} partitions move to another node" textcolor rgb "{TEXT}"
+set multiplot layout 2,1 margins 0.1,0.93,0.2,0.9 spacing 0.1 \
+    title "Requests while {partitions} partitions move to another node" textcolor rgb "{TEXT}"
 set border 11
 set xrange [0:{end}]
 set y2range [0:{partitions}]

@@ -15,7 +15,10 @@ static const uint8_t *bytes_of(const char *text)
 
 static size_t write_record(uint8_t *bytes, const struct snapshot_record *record)
 {
-	memcpy(snapshot_record_write(bytes, record), record->value, record->value_size);
+	uint8_t *value = snapshot_record_write(bytes, record);
+
+	if (record->value)
+		memcpy(value, record->value, record->value_size);
 	return snapshot_record_size(record);
 }
 

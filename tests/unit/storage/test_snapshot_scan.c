@@ -135,9 +135,7 @@ static void write_meanwhile(struct fixture *fixture)
 	for (uint32_t i = 0; i < 20; i++) {
 		uint64_t number = unit_random(&random) % 1000;
 
-		if (number % 2 == 0)
-			fixture_put(fixture, number, write++);
-		else if (fixture_get(fixture, number))
+		if (number % 2 != 0 && fixture_get(fixture, number))
 			fixture_remove(fixture, number);
 		else
 			fixture_put(fixture, number, write++);

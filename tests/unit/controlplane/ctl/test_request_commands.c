@@ -92,9 +92,11 @@ static void slow_shows_who_waited_why(void)
 	CU_ASSERT_STRING_EQUAL(
 		run.out,
 		"no answer from c: old\n"
-		"WHEN                      TOOK  REQUESTS  NODE  CAUSE                              "
+		"WHEN                      TOOK  REQUESTS  NODE  CAUSE                             "
+		" "
 		"CLIENT          OPERATION  KEY\n"
-		"2025-11-24T16:00:00.123Z  25ms         3  a     its partition moved                "
+		"2025-11-24T16:00:00.123Z  25ms         3  a     its partition moved               "
+		" "
 		"10.77.0.1:4000  get        user\\x0a\\x1b\n"
 		"2025-11-24T16:00:00.000Z  10ms         1  b     the worker was busy or had no "
 		"CPU\n");

@@ -59,13 +59,13 @@ static void histograms_add_up_and_subtract(void)
 	static struct request_times a, b, sums;
 	struct request_histogram all;
 
-	record(&a.of[WIRE_GET - WIRE_GET], 700, 5);
-	record(&a.of[WIRE_SET - WIRE_GET], 900, 1);
+	record(&a.of[request_time_of(WIRE_GET)], 700, 5);
+	record(&a.of[request_time_of(WIRE_SET)], 900, 1);
 	record(&a.of[REQUEST_TIME_PAUSE], 9000000, 1);
-	record(&b.of[WIRE_GET - WIRE_GET], 700, 2);
+	record(&b.of[request_time_of(WIRE_GET)], 700, 2);
 	request_times_merge(&sums, &a);
 	request_times_merge(&sums, &b);
-	CU_ASSERT_EQUAL(request_histogram_count(&sums.of[WIRE_GET - WIRE_GET]), 7);
+	CU_ASSERT_EQUAL(request_histogram_count(&sums.of[request_time_of(WIRE_GET)]), 7);
 	request_times_sum(&sums, &all);
 	CU_ASSERT_EQUAL(request_histogram_count(&all), 8);
 	CU_ASSERT_EQUAL(all.sum_ns, 7 * 700 + 900);
@@ -75,8 +75,8 @@ static void histograms_add_up_and_subtract(void)
 
 static void each_has_the_name_of_its_counter(void)
 {
-	CU_ASSERT_STRING_EQUAL(request_time_name(WIRE_GET - WIRE_GET), "get");
-	CU_ASSERT_STRING_EQUAL(request_time_name(WIRE_PREPEND - WIRE_GET), "prepend");
+	CU_ASSERT_STRING_EQUAL(request_time_name(request_time_of(WIRE_GET)), "get");
+	CU_ASSERT_STRING_EQUAL(request_time_name(request_time_of(WIRE_PREPEND)), "prepend");
 	CU_ASSERT_STRING_EQUAL(request_time_name(REQUEST_TIME_PARKED), "parked");
 	CU_ASSERT_STRING_EQUAL(request_time_name(REQUEST_TIME_PAUSE), "pause");
 }

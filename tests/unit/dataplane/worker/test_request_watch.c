@@ -79,9 +79,9 @@ static void a_request_counts_from_its_arrival_between_two_looks(void)
 		turn(&scene, 80, 20, WIRE_GET, "key", 1);
 		turn(&scene, 80, 20, WIRE_SET, "key", 1);
 	}
-	gets = times_of(&scene, WIRE_GET - WIRE_GET);
+	gets = times_of(&scene, request_time_of(WIRE_GET));
 	CU_ASSERT_EQUAL(request_histogram_count(gets), 200);
-	CU_ASSERT_EQUAL(request_histogram_count(times_of(&scene, WIRE_SET - WIRE_GET)), 200);
+	CU_ASSERT_EQUAL(request_histogram_count(times_of(&scene, request_time_of(WIRE_SET))), 200);
 	/* 100 us between two looks: a mean of 50, and 20 for the work */
 	CU_ASSERT_DOUBLE_EQUAL((double)gets->sum_ns / 200, 70000, 1000);
 	CU_ASSERT_DOUBLE_EQUAL((double)request_histogram_percentile_ns(gets, 99), 119000, 2000);
@@ -104,7 +104,7 @@ static void a_worker_that_is_woken_does_not_add_its_sleep(void)
 	scene.us += 500;
 	request_watch_wake(scene.core, tsc(&scene), 500000);
 	turn(&scene, 2, 8, WIRE_SET, "key", 1);
-	CU_ASSERT_TRUE(times_of(&scene, WIRE_SET - WIRE_GET)->sum_ns > 10000);
+	CU_ASSERT_TRUE(times_of(&scene, request_time_of(WIRE_SET))->sum_ns > 10000);
 	scene_end(&scene);
 }
 
@@ -123,7 +123,7 @@ static void a_pause_counts_for_all_that_came_in_it(void)
 	CU_ASSERT_DOUBLE_EQUAL((double)times_of(&scene, 0)->sum_ns, 80e6, 12e6);
 	/* the port was empty then */
 	turn(&scene, 10, 10, WIRE_SET, "key", PORT_BURST_MAX);
-	CU_ASSERT_TRUE(times_of(&scene, WIRE_SET - WIRE_GET)->sum_ns < 40000);
+	CU_ASSERT_TRUE(times_of(&scene, request_time_of(WIRE_SET))->sum_ns < 40000);
 	scene_end(&scene);
 }
 
@@ -136,7 +136,7 @@ static void a_port_that_is_always_full_is_not_behind_for_ever(void)
 	for (uint32_t i = 0; i < 40; i++)
 		turn(&scene, 10, 10, WIRE_GET, "key", PORT_BURST_MAX);
 	turn(&scene, 10, 10, WIRE_SET, "key", PORT_BURST_MAX);
-	CU_ASSERT_TRUE(times_of(&scene, WIRE_SET - WIRE_GET)->sum_ns < 40000);
+	CU_ASSERT_TRUE(times_of(&scene, request_time_of(WIRE_SET))->sum_ns < 40000);
 	scene_end(&scene);
 }
 
