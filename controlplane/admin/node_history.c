@@ -79,10 +79,11 @@ static json_t *all_members_json(const struct history_sample *sample)
 {
 	const struct history_level *level = &sample->level;
 	uint64_t operations_per_s = sample->operations_per_s + level->others.operations_per_s;
+	uint64_t items = level->items + level->others.items;
+	uint64_t item_bytes = level->item_bytes + level->others.item_bytes;
 
 	return json_pack("{sI sI sI}", "operations_per_s", (json_int_t)operations_per_s, "items",
-			 (json_int_t)(level->items + level->others.items), "item_bytes",
-			 (json_int_t)(level->item_bytes + level->others.item_bytes));
+			 (json_int_t)items, "item_bytes", (json_int_t)item_bytes);
 }
 
 static json_t *sample_json(const struct history_sample *sample)
