@@ -87,6 +87,12 @@ const struct node *gossip_self(const struct gossip *gossip)
 	return membership_self(stage.membership);
 }
 
+uint32_t cluster_claims_pending(const struct cluster *cluster)
+{
+	(void)cluster;
+	return 5;
+}
+
 bool cluster_is_serving(const struct cluster *cluster)
 {
 	(void)cluster;
@@ -536,6 +542,7 @@ static void a_claim_goes_to_who_has_a_job_or_to_the_map(void)
 	CU_ASSERT_TRUE(says("c owns no partition"));
 	CU_ASSERT_EQUAL(claim(json_pack("{ss sb}", "of", "b", "accept_data_loss", true)), 200);
 	CU_ASSERT_EQUAL(json_integer_value(json_object_get(stage.reply.json, "claimed")), 32);
+	CU_ASSERT_EQUAL(json_integer_value(json_object_get(stage.reply.json, "claims_pending")), 5);
 	stage_fini();
 }
 
