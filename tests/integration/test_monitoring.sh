@@ -88,6 +88,11 @@ test_dashboard_alerts_and_runbook_use_names_that_exist() {
 	expect_equal "sections of the runbook" "$(sed -n 's/^## //p' "$TOP/docs/runbook.md")" "$(sed -n 's/.*- alert: //p' "${files[1]}")"
 }
 
+# Whether the moves are over: a partition takes memory at both nodes until its source has dropped it.
+each_stores_half() {
+	[ "$(ctl a memory --partitions | awk '{ count[$2]++ } END { print count["n1"], count["n2"] }')" = "32 32" ]
+}
+
 test_one_node_tells_of_all() {
 	SERVER=127.0.0.1
 	net_create a
@@ -95,7 +100,7 @@ test_one_node_tells_of_all() {
 	wait_until $READY_S_MAX logged a/1 'cluster: member '
 	load 20000
 	socket_node 2 --set cluster.join=127.0.0.1:7800
-	wait_until 30 has_share n2
+	wait_until 30 each_stores_half
 	ctl a top >"$WORK/top"
 	expect_match "top" "$(cat "$WORK/top")" 'godwit: 2 alive.*n1 +alive +[0-9]+ .*n2 +alive +[0-9]+ '
 	expect_match "memory" "$(ctl a memory)" 'n1 +.*n2 +.*all '
