@@ -317,6 +317,20 @@ static void grow_by_insert(struct shard *shard)
 	shard_move_some(shard, INSERT_SLOTS_MAX);
 }
 
+/* Whether so many blocks are free, or will be, that compaction is sure to gain a slab: half of all, and a slab for each class besides.
+ * To evict more would empty the cache while that slab is on its way.
+ */
+static bool awaits_compaction(const struct shard *shard)
+{
+	struct item_pool_stats pool;
+	uint64_t held;
+
+	item_pool_stats(shard->pool, &pool);
+	held = pool.slabs * ITEM_SLAB_SIZE;
+	return held - pool.bytes_allocated + shard->retired_bytes >
+	       held / 2 + (uint64_t)ITEM_CLASS_COUNT * ITEM_SLAB_SIZE;
+}
+
 /* What can be done for a request that found no memory: free what is due, and make sure the next one
  * fares better.
  */
@@ -333,7 +347,8 @@ static struct item *allocate_short(struct shard *shard, uint32_t size)
 	if (shard->expiring_items > 0)
 		expiry_hurry(&shard->expiry, shard_slot_count(shard));
 	if (shard->policy == EVICTION_ON &&
-	    eviction_note_shortage(&shard->clock, shard->retired_bytes))
+	    eviction_note_shortage(&shard->clock, shard->retired_bytes) &&
+	    !awaits_compaction(shard))
 		shard_evict(shard, SHORTAGE_SLOTS_MAX);
 	return NULL;
 }

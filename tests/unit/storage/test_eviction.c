@@ -491,6 +491,37 @@ static void what_is_found_is_the_last_write(void)
 	fixture_close(&fixture);
 }
 
+/* Writes of a new size are repeated much faster than compaction makes a slab for them. */
+static void waiting_for_a_slab_does_not_empty_the_cache(void)
+{
+	const struct fixture_options options = { .memory_bytes = 16 << 20,
+						 .partition_count = PARTITIONS,
+						 .eviction = EVICTION_ON };
+	enum status status = STATUS_OK;
+	struct fixture fixture;
+	struct shard_batch batch;
+	struct fixture_key key;
+	uint64_t count = 0;
+
+	fixture_open(&fixture, &options);
+	do
+		fixture_batch_one(&fixture, &batch, &key, count++);
+	while (put_sized(&fixture, &batch, 500) == STATUS_OK);
+	for (uint32_t i = 0; i < 20000; i++) {
+		status = put_sized(&fixture, &batch, 40);
+		if (status == STATUS_OK)
+			break;
+		fixture_grace(&fixture);
+	}
+	for (uint32_t i = 0; i < 20000 && status != STATUS_OK; i++) {
+		fixture_turn(&fixture);
+		status = put_sized(&fixture, &batch, 40);
+	}
+	CU_ASSERT_EQUAL(status, STATUS_OK);
+	CU_ASSERT(fixture_items(&fixture) > count / 6);
+	fixture_close(&fixture);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -498,6 +529,7 @@ int main(void)
 		UNIT_TEST(scans_hurt_less_than_with_lru),
 		UNIT_TEST(slow_grace_periods_refuse_hardly_a_write),
 		UNIT_TEST(a_change_of_sizes_is_followed),
+		UNIT_TEST(waiting_for_a_slab_does_not_empty_the_cache),
 		UNIT_TEST(a_shard_that_came_first_gives_back),
 		UNIT_TEST(a_held_grace_period_costs_the_reserve_and_no_more),
 		UNIT_TEST(the_hand_spares_what_was_read),
