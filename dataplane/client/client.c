@@ -210,7 +210,7 @@ void client_route(struct godwit *client, struct client_operation *operation)
 {
 	struct client_session *session = client_map_route(client, operation);
 
-	if (session && operation->is_probe)
+	if (session && operation->probed)
 		client_session_enqueue_first(client, session, operation); /* the others wait for it */
 	else if (session)
 		client_session_enqueue(client, session, operation);
@@ -231,7 +231,7 @@ void client_probe(struct godwit *client, struct client_session *session,
 
 	if (client_operation_create(&probe, &exists) != GODWIT_OK)
 		return;
-	probe->is_probe = true;
+	probe->probed = session;
 	probe->deadline_us = client->now_us + client->timeout_us;
 	TAILQ_INSERT_TAIL(&client->live, probe, live_link);
 	client_session_enqueue_first(client, session, probe);
@@ -285,7 +285,9 @@ void client_complete(struct godwit *client, struct client_operation *operation,
 		client_recall_end(operation);
 	if (operation->part_of)
 		client_transfer_fail(client, operation, result->status);
-	if (operation->is_probe || operation->is_part) {
+	if (operation->probed) /* another node may have answered, or the next pause may begin */
+		operation->probed->probe_after_us = client->now_us + client->retry_interval_us;
+	if (operation->probed || operation->is_part) {
 		free(operation);
 		return;
 	}

@@ -233,6 +233,20 @@ static void a_write_after_a_pause_is_not_sent_to_a_node_that_is_gone(void)
 	fake_server_destroy(fake);
 }
 
+/* Each of them waits for a probe, but not for the time-out of the probe before. */
+static void writes_after_short_pauses_are_not_delayed(void)
+{
+	struct fake_server *fake = open_cluster(2, 1, 8);
+
+	for (uint32_t i = 0; i < 4; i++) {
+		uint64_t begin_us = fake->now_us += 400000;
+
+		CU_ASSERT_EQUAL(godwit_set(fake->client, "a", 1, "x", 1, 0, NULL), GODWIT_OK);
+		CU_ASSERT(fake->now_us - begin_us < 20000);
+	}
+	fake_server_destroy(fake);
+}
+
 /* A worker whose port is never reached: what waits for its session goes to whoever the new map
  * names.
  */
@@ -386,7 +400,8 @@ static uint8_t late_bytes[FAKE_DATAGRAM_MAX];
 static size_t late_size;
 
 static bool refuse_the_second_late(struct fake_server *fake, struct fake_port *port,
-				   const struct wire_header *header, const uint8_t *bytes, size_t size)
+				   const struct wire_header *header, const uint8_t *bytes,
+				   size_t size)
 {
 	if (port->node != 0 || fake->intercepted != 1)
 		return be_cut_off(fake, port, header, bytes, size);
@@ -404,7 +419,9 @@ static void note(void *context, const struct godwit_result *result)
 static void submit_get(struct fake_server *fake, const char *key, size_t size,
 		       enum godwit_status *status)
 {
-	const struct godwit_operation get = { .opcode = GODWIT_OP_GET, .key = key, .key_size = size };
+	const struct godwit_operation get = { .opcode = GODWIT_OP_GET,
+					      .key = key,
+					      .key_size = size };
 
 	*status = GODWIT_CLOSED;
 	CU_ASSERT_EQUAL(godwit_submit(fake->client, &get, note, status), GODWIT_OK);
@@ -543,6 +560,7 @@ int main(void)
 		UNIT_TEST(nodes_that_never_agree_are_asked_with_pauses),
 		UNIT_TEST(reads_leave_a_dead_node_for_its_heir),
 		UNIT_TEST(a_write_after_a_pause_is_not_sent_to_a_node_that_is_gone),
+		UNIT_TEST(writes_after_short_pauses_are_not_delayed),
 		UNIT_TEST(what_waits_for_a_dead_node_is_routed_anew),
 		UNIT_TEST(who_is_not_reached_is_asked_through_another),
 		UNIT_TEST(a_node_behind_another_address_is_asked_there),
