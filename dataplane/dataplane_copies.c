@@ -59,9 +59,11 @@ int dataplane_keep_copies(struct dataplane *dp, const struct copy_settings *sett
 	return result;
 }
 
-void dataplane_set_copy_rate(struct dataplane *dp, uint64_t bytes_per_s)
+void dataplane_set_copy_pace(struct dataplane *dp, uint64_t bytes_per_s, uint32_t cpu_permille)
 {
-	for (uint32_t i = 0; i < dp->options.worker_count; i++)
-		__atomic_store_n(&dp->workers[i].core->lanes.copies->bytes_per_s, bytes_per_s,
-				 __ATOMIC_RELAXED);
+	uint32_t workers = dp->options.worker_count;
+
+	for (uint32_t i = 0; i < workers; i++)
+		copy_pace_set(&dp->workers[i].core->lanes.copies->pace, bytes_per_s,
+			      (cpu_permille + workers - 1) / workers);
 }

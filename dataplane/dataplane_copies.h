@@ -26,7 +26,10 @@ uint64_t dataplane_copy_answered_ms(const struct dataplane *dataplane, uint32_t 
 /* Prepares all workers for copies. Commands about them may follow once the workers go by routes that are set after this call. 0 or -ENOMEM. */
 int dataplane_keep_copies(struct dataplane *dataplane, const struct copy_settings *settings);
 
-/* What is there when a copy is opened is sent with so many bytes per second at most; 0 = no limit. After dataplane_keep_copies(). */
-void dataplane_set_copy_rate(struct dataplane *dataplane, uint64_t bytes_per_s);
+/* What is there when a copy is opened is sent with so many bytes per second at most. While there are requests, all copies together take that
+ * share of one CPU at most. 0 = no limit. After dataplane_keep_copies().
+ */
+void dataplane_set_copy_pace(struct dataplane *dataplane, uint64_t bytes_per_s,
+			     uint32_t cpu_permille);
 
 #endif

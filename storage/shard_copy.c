@@ -7,6 +7,10 @@
 
 #include "storage/shard_state.h"
 
+/* The reserve is a share of the node's slabs, and 64 MB at most. */
+#define RESERVE_SHARE 16u
+#define RESERVE_SLABS_MAX 1024u
+
 /* 'item' takes the place of whatever the key has. */
 static enum status publish(struct shard *shard, struct shard_batch *batch, uint32_t i,
 			   struct item *item)
@@ -138,6 +142,18 @@ uint32_t shard_copy_writes(struct shard *shard, const struct copied_write *write
 		done += *status == STATUS_OK;
 	}
 	return done;
+}
+
+enum copy_room shard_copy_room(const struct shard *shard)
+{
+	uint32_t reserve = item_memory_slab_count(shard->memory) / RESERVE_SHARE;
+	uint32_t left = item_memory_slabs_free(shard->memory);
+
+	if (reserve > RESERVE_SLABS_MAX)
+		reserve = RESERVE_SLABS_MAX;
+	if (shard->policy == EVICTION_ON || left >= 2 * reserve)
+		return COPY_ROOM_ENOUGH;
+	return left >= reserve ? COPY_ROOM_LITTLE : COPY_ROOM_NONE;
 }
 
 bool shard_is_full(const struct shard *shard)

@@ -40,6 +40,15 @@ struct copied_write {
 uint32_t shard_copy_writes(struct shard *shard, const struct copied_write *writes, uint32_t count,
 			   enum status *status);
 
+/* A shard that may not evict keeps a reserve, because it cannot refuse a write that the owner has executed. */
+enum copy_room {
+	COPY_ROOM_ENOUGH,
+	COPY_ROOM_LITTLE, /* for writes, but not for further copies */
+	COPY_ROOM_NONE,   /* only the reserve is left */
+};
+
+enum copy_room shard_copy_room(const struct shard *shard);
+
 /* A shard can evict only what it owns. Left alone, the fullest node would give up all of that for the copies of others. So owners evict for it. */
 
 /* Whether it had to evict just now. */

@@ -224,7 +224,8 @@ static void run_all(struct keeper *keeper)
 	bool is_keeping = false;
 
 	keeper_look_at_members(keeper);
-	dataplane_set_copy_rate(keeper->options.dataplane, *keeper->options.bytes_per_s);
+	dataplane_set_copy_pace(keeper->options.dataplane, *keeper->options.bytes_per_s,
+				keeper->options.cpu_permille);
 	for (uint32_t p = 0; p < keeper->map->partition_count; p++) {
 		run_one(keeper, &keeper->kept[p]);
 		sending_count += count_sending(&keeper->kept[p]);

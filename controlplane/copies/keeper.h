@@ -61,6 +61,7 @@ struct keeper_options {
 	struct log *log;
 	uint32_t sending_max;        /* new copies that this node sends at once */
 	const uint64_t *bytes_per_s; /* of each; 0 = no limit. Outlives the keeper */
+	uint32_t cpu_permille;       /* of all, while there are requests; 0 = no limit */
 	struct keeper_host host;
 };
 

@@ -41,6 +41,8 @@ enum wire_copy_kind {
 		7, /* the partition has all up to 'version', and is the same; value: items u64, digest u64; no key */
 	WIRE_COPY_ANSWER =
 		8, /* of a client's write: 'flags' is its status; value: tag u64, and its number u64 if it has one; no key */
+	/* A write that must be dropped for so long; value: token u64, session_id u32, sequence u32, ms u32; no key. */
+	WIRE_COPY_RECALLED = 9,
 };
 
 enum wire_copy_flag {
@@ -51,12 +53,15 @@ enum wire_copy_flag {
 
 #define WIRE_COPY_PARTS_SIZE 12u
 #define WIRE_COPY_CHECK_SIZE 16u
+#define WIRE_COPY_RECALLED_SIZE 20u
 
 enum wire_copied_flag {
 	/* A later COPY has come, and is forgotten: send again from the next number on. */
 	WIRE_COPIED_GAP = 0x01,
 	/* The backup is full, and the owner's partitions are larger than its own: evict some. */
 	WIRE_COPIED_CROWDED = 0x02,
+	/* The backup may not evict, and has room only for what is on its way: store nothing more. */
+	WIRE_COPIED_FULL = 0x04,
 };
 
 enum wire_refusal_reason {

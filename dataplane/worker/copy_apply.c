@@ -64,7 +64,9 @@ struct copy_source {
 
 struct copy_apply {
 	struct shard *shard;
+	struct recall_list *recalled;
 	uint32_t partition_count;
+	uint32_t copy_count;
 	struct taken *taken;           /* by partition */
 	struct logged_answer *answers; /* of all of them; touched as far as they are used */
 
@@ -82,7 +84,8 @@ struct copy_apply {
 	struct copy_source sources[COPY_SOURCES_MAX];
 };
 
-struct copy_apply *copy_apply_create(struct shard *shard, uint32_t partition_count)
+struct copy_apply *copy_apply_create(struct shard *shard, struct recall_list *recalled,
+				     uint32_t partition_count)
 {
 	struct copy_apply *apply = calloc(1, sizeof(*apply));
 	uint32_t answer_count = PARTITION_ANSWERS_MAX;
@@ -103,6 +106,7 @@ struct copy_apply *copy_apply_create(struct shard *shard, uint32_t partition_cou
 				answer_count);
 	}
 	apply->shard = shard;
+	apply->recalled = recalled;
 	apply->partition_count = partition_count;
 	return apply;
 }
@@ -170,6 +174,7 @@ bool copy_apply_begin(struct copy_apply *apply, uint32_t partition, uint64_t cop
 		return false;
 	life->is_open = true;
 	life->copies++;
+	apply->copy_count++;
 	apply->taken[partition].copy = copy;
 	apply->taken[partition].is_refused = false;
 	apply->taken[partition].is_whole = false;
@@ -211,6 +216,7 @@ uint64_t copy_apply_end(struct copy_apply *apply, uint32_t partition)
 		return 0;
 	life = &apply->lives[taken->life];
 	life->copies--;
+	apply->copy_count--;
 	answer_log_close(&taken->answers,
 			 partition_version(shard_partition(apply->shard, partition)),
 			 apply->now_ms);
@@ -230,6 +236,11 @@ uint64_t copy_apply_answered_ms(const struct copy_apply *apply, uint32_t partiti
 struct answer_log *copy_apply_answers(struct copy_apply *apply, uint32_t partition)
 {
 	return &apply->taken[partition].answers;
+}
+
+bool copy_apply_is_full(const struct copy_apply *apply)
+{
+	return apply->copy_count > 0 && shard_copy_room(apply->shard) == COPY_ROOM_NONE;
 }
 
 /* ---- sources ---- */
@@ -462,6 +473,11 @@ static bool take_put(struct copy_apply *apply, uint16_t partition,
 		give_up(apply, partition, WIRE_REFUSED_MALFORMED);
 		return true;
 	}
+	if (!apply->taken[partition].is_whole &&
+	    shard_copy_room(apply->shard) != COPY_ROOM_ENOUGH) {
+		give_up(apply, partition, WIRE_REFUSED_NO_SPACE);
+		return true;
+	}
 	if (record->flags & WIRE_COPY_CONTINUED)
 		return take_last_piece(apply, partition, record);
 	add_write(apply, partition, COPIED_PUT, record);
@@ -536,6 +552,25 @@ static bool take_answer(struct copy_apply *apply, uint16_t partition,
 	return true;
 }
 
+static bool take_recalled(struct copy_apply *apply, uint16_t partition,
+			  const struct wire_copy_record *record)
+{
+	struct recalled_write write = { .partition = partition };
+
+	if (record->value_size != WIRE_COPY_RECALLED_SIZE || wire_get_u64(record->value) == 0 ||
+	    wire_get_u32(record->value + 16) > RECALL_LIST_MS) {
+		give_up(apply, partition, WIRE_REFUSED_MALFORMED);
+		return true;
+	}
+	write.token = wire_get_u64(record->value);
+	write.session_id = wire_get_u32(record->value + 8);
+	write.sequence = wire_get_u32(record->value + 12);
+	write.until_ms = apply->now_ms + wire_get_u32(record->value + 16);
+	if (!recall_list_add(apply->recalled, &write, apply->now_ms))
+		give_up(apply, partition, WIRE_REFUSED_NO_SPACE);
+	return true;
+}
+
 static bool take_record(struct copy_apply *apply, uint16_t partition,
 			const struct wire_copy_record *record)
 {
@@ -559,6 +594,8 @@ static bool take_record(struct copy_apply *apply, uint16_t partition,
 		return take_check(apply, partition, record);
 	case WIRE_COPY_ANSWER:
 		return take_answer(apply, partition, record);
+	case WIRE_COPY_RECALLED:
+		return take_recalled(apply, partition, record);
 	}
 	give_up(apply, partition, WIRE_REFUSED_MALFORMED);
 	return true;
@@ -683,6 +720,8 @@ void copy_apply_answer(struct copy_apply *apply, struct copy_source *source,
 	copied->flags = source->has_gap ? WIRE_COPIED_GAP : 0;
 	if (is_crowding(apply, source->life, now_ms))
 		copied->flags |= WIRE_COPIED_CROWDED;
+	if (copy_apply_is_full(apply))
+		copied->flags |= WIRE_COPIED_FULL;
 	copied->refusal_count = (uint8_t)source->refused_count;
 	for (uint32_t i = 0; i < source->refused_count; i++)
 		copied->refusals[i] = source->refused[i].is;

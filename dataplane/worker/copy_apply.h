@@ -8,6 +8,7 @@
 
 #include "dataplane/wire/wire_copy.h"
 #include "dataplane/worker/answer_log.h"
+#include "dataplane/worker/recall_list.h"
 #include "storage/shard_copy.h"
 
 /* A copy is taken from one life of a node, which its token names; a life sends by several lanes, one from each of its workers.
@@ -25,8 +26,9 @@ struct copy_apply;
 /* A record that finds no memory waits so long for what is being freed; then its copy is refused. */
 #define COPY_PATIENCE_MS 250u
 
-/* NULL: no memory. The shard outlives it. */
-struct copy_apply *copy_apply_create(struct shard *shard, uint32_t partition_count);
+/* NULL: no memory. The shard and the list outlive it. */
+struct copy_apply *copy_apply_create(struct shard *shard, struct recall_list *recalled,
+				     uint32_t partition_count);
 /* Accepts NULL. */
 void copy_apply_destroy(struct copy_apply *apply);
 
@@ -57,6 +59,9 @@ uint64_t copy_apply_answered_ms(const struct copy_apply *apply, uint32_t partiti
 
 /* What the owners of the partition have answered. It stays when the copy ends. */
 struct answer_log *copy_apply_answers(struct copy_apply *apply, uint32_t partition);
+
+/* Whether the free memory is needed for the writes that owners have on their way. */
+bool copy_apply_is_full(const struct copy_apply *apply);
 
 /* A lane as its end sees it. */
 struct copy_source;

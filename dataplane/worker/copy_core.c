@@ -23,8 +23,9 @@ static struct core_copies *create(const struct core *core)
 		return NULL;
 	copies->told = malloc(partition_count * sizeof(*copies->told));
 	copies->out = calloc(partition_count, sizeof(*copies->out));
-	copies->apply = copy_apply_create(core->shard, partition_count);
-	if (!copies->told || !copies->out || !copies->apply) {
+	copies->recalled = recall_list_create(core->replay, partition_count);
+	copies->apply = copy_apply_create(core->shard, copies->recalled, partition_count);
+	if (!copies->told || !copies->out || !copies->recalled || !copies->apply) {
 		copy_core_destroy(copies);
 		return NULL;
 	}
@@ -64,6 +65,7 @@ void copy_core_destroy(struct core_copies *copies)
 	copy_lane_destroy(copies->spare_lane);
 	reply_hold_destroy(copies->spare_held);
 	copy_apply_destroy(copies->apply);
+	recall_list_destroy(copies->recalled);
 	free(copies->out);
 	free(copies->told);
 	free(copies);
@@ -104,6 +106,7 @@ bool copy_core_turn(struct core *core)
 
 	if (copies->arrival_count > 0)
 		copy_take_all(core);
+	copies->is_full = copy_apply_is_full(copies->apply);
 	if (copies->way_count == 0) {
 		copies->turn++;
 		return !copy_core_has_room(core);
@@ -252,5 +255,6 @@ void copy_core_drop(struct core *core, uint32_t partition)
 	if (!core->lanes.copies)
 		return;
 	copy_apply_end(core->lanes.copies->apply, partition);
+	recall_list_clear(core->lanes.copies->recalled, partition);
 	answer_log_clear(copy_apply_answers(core->lanes.copies->apply, partition));
 }

@@ -8,6 +8,7 @@
 
 #include "dataplane/worker/copy_apply.h"
 #include "dataplane/worker/copy_lane.h"
+#include "dataplane/worker/copy_pace.h"
 #include "dataplane/worker/copy_status.h"
 #include "dataplane/worker/copy_stream.h"
 #include "dataplane/worker/core_state.h"
@@ -46,6 +47,7 @@ struct copy_way {
 	uint32_t refused;              /* of those, by the other node */
 	bool is_changed;               /* a copy has ended: who waited for it may go */
 	bool is_tight;                 /* too little room: partitions rest */
+	bool is_full;                  /* the other node, by its last answer */
 	const struct route_peer *peer; /* by the routes of 'peer_serial'; NULL: not known now */
 	uint64_t peer_serial;
 };
@@ -62,7 +64,8 @@ struct copy_out {
 	uint64_t needed_turn;  /* the first one whose replies wait */
 	uint64_t marked_turn;  /* when this is done, the copy has all up to ... */
 	uint64_t marked_version;
-	uint64_t walk_at_us; /* the walk waits until then, to keep to its rate */
+	uint64_t walk_at_us;    /* the walk waits until then, to keep to its rate */
+	uint64_t recalled_next; /* position in the recall list, of those that the copy lacks */
 };
 
 /* All copies of a partition. */
@@ -99,9 +102,8 @@ struct copy_need {
 struct core_copies {
 	uint64_t turn;
 	struct copy_settings settings;
-	uint64_t
-		bytes_per_s; /* of each walk; 0 = no limit. Naturally atomic, the control thread's */
-	uint64_t leases_ms;  /* when they were last looked at */
+	struct copy_pace pace;
+	uint64_t leases_ms; /* when they were last looked at */
 	uint64_t
 		lost_turn; /* a partition was lost then: replies up to it that tell of several are dropped */
 	uint64_t *
@@ -119,7 +121,9 @@ struct core_copies {
 	uint32_t check_next;
 	uint64_t ticked_ms;
 
+	struct recall_list *recalled;
 	struct copy_apply *apply;
+	bool is_full; /* this node, as of the last turn */
 	uint32_t arrival_count;
 	struct copy_arrival arrivals[COPY_ARRIVALS_MAX]; /* in this turn */
 
@@ -168,6 +172,8 @@ void copy_send_renew(struct core *core, uint32_t partition);
 bool copy_send_is_leased(const struct core *core, const struct copy_out *out);
 /* The clock has moved: replies about partitions whose lease is over are looked at from now on. */
 void copy_send_end_leases(struct core *core);
+/* Whether this node or a backup of the partition has no memory for more items. */
+bool copy_send_is_full(const struct core *core, uint32_t partition);
 /* A COPIED. Takes 'mbuf'. */
 void copy_send_acknowledge(struct core *core, struct rte_mbuf *mbuf,
 			   const struct packet_view *view);
@@ -187,6 +193,8 @@ void copy_take_all(struct core *core);
 
 /* Whether the writes of a request find room on all their ways, and their reply there, too; else it is to be answered RETRY. */
 bool copy_wait_may_write(struct core *core, const struct request *request);
+/* Whether each copy of the partition has room for so many bytes of records. */
+bool copy_wait_may_tell(const struct core *core, uint32_t partition, uint32_t size);
 /* Notes what the answers to operations first..end-1 of the batch, from 'answer' on, have to wait for: for requests of several batches. */
 void copy_wait_note(struct core *core, uint32_t first, uint32_t end, const uint8_t *answer);
 /* Takes the request, which is executed, if its reply has to wait. */
@@ -205,6 +213,8 @@ void copy_recall_execute(struct core *core, struct request *request, uint32_t fi
 /* Executes a RECALL. */
 struct execution;
 void copy_recall_answer(const struct execution *e);
+/* Sends a new copy some of the writes that were recalled before it was opened. True: it has been sent all. */
+bool copy_recall_pass_on(const struct core *core, struct copy_out *out);
 /* False right after this node has lost the partition: a write that has waited here may have been recalled and sent anew meanwhile. */
 bool copy_recall_may_forward(const struct core *core, uint32_t partition);
 

@@ -8,6 +8,9 @@
 
 /* By then a worker has seen all that waited in its queues. */
 #define LOST_MS 1000u
+#define RECALLED_SIZE (WIRE_COPY_SECTION_SIZE + WIRE_COPY_RECORD_SIZE + WIRE_COPY_RECALLED_SIZE)
+/* Recalled writes that a new copy is sent in one turn. */
+#define PASSED_ON_MAX 32u
 
 static uint64_t tag_of(uint64_t token, uint32_t sequence, uint8_t index)
 {
@@ -36,18 +39,28 @@ static void tell_backups(struct copy_outs *outs, uint64_t tag, const uint8_t *an
 	}
 }
 
+static bool may_need_memory(uint8_t opcode)
+{
+	return wire_opcode_rule(opcode)->is_write && opcode != WIRE_DELETE &&
+	       opcode != WIRE_FLUSH && opcode != WIRE_TOUCH && opcode != WIRE_GET_AND_TOUCH;
+}
+
 void copy_recall_execute(struct core *core, struct request *request, uint32_t first, uint32_t end)
 {
 	const struct wire_header *wire = &request->view->wire;
 
 	for (uint32_t i = first; i < end; i++, request->executed++) {
-		const struct request_op *op = &core->batch.ops[i];
+		struct request_op *op = &core->batch.ops[i];
+		uint32_t partition = core->batch.keys.keys[i].partition;
 		const uint8_t *answer = request->at;
 
+		if (unlikely(copy_send_is_full(core, partition)) && op->refusal == WIRE_OK &&
+		    may_need_memory(op->wire.opcode))
+			op->refusal = WIRE_NO_SPACE;
 		request_execute(core, request, i);
 		if (op->refusal == WIRE_OK && wire_opcode_rule(op->wire.opcode)->is_write &&
 		    answer[WIRE_AT_REPLY_STATUS] != WIRE_RETRY)
-			tell_backups(&core->lanes.copies->out[core->batch.keys.keys[i].partition],
+			tell_backups(&core->lanes.copies->out[partition],
 				     tag_of(wire->token, wire->sequence, request->executed),
 				     answer);
 	}
@@ -61,6 +74,36 @@ bool copy_recall_may_forward(const struct core *core, uint32_t partition)
 }
 
 /* ---- at the next owner ---- */
+
+static void tell_recalled(const struct core *core, struct copy_out *out,
+			  const struct recalled_write *write)
+{
+	uint8_t value[WIRE_COPY_RECALLED_SIZE];
+
+	if (!out->stream.partition || write->until_ms <= core->now_ms)
+		return;
+	wire_put_u64(value, write->token);
+	wire_put_u32(value + 8, write->session_id);
+	wire_put_u32(value + 12, write->sequence);
+	wire_put_u32(value + 16,
+		     (uint32_t)RTE_MIN(write->until_ms - core->now_ms, (uint64_t)RECALL_LIST_MS));
+	copy_stream_tell(&out->stream, &(struct wire_copy_record){ .kind = WIRE_COPY_RECALLED,
+								   .value = value,
+								   .value_size = sizeof(value) });
+}
+
+bool copy_recall_pass_on(const struct core *core, struct copy_out *out)
+{
+	for (uint32_t i = 0; i < PASSED_ON_MAX && copy_stream_may_walk(&out->stream); i++) {
+		const struct recalled_write *write =
+			recall_list_next(core->lanes.copies->recalled, &out->recalled_next);
+
+		if (!write)
+			break;
+		tell_recalled(core, out, write);
+	}
+	return out->recalled_next == 0;
+}
 
 static void reply_known(const struct execution *e, uint8_t status, uint64_t version,
 			uint64_t number)
@@ -98,9 +141,30 @@ static void reply_remembered(const struct execution *e, struct replay_ticket tic
 			    op.value_size == sizeof(uint64_t) ? wire_get_u64(op.value) : 0);
 }
 
+/* The client will send the write anew. So its first datagram has to be dropped by this node and by every later owner. */
+static void rule_out(const struct execution *e, const struct wire_recall *recall, uint64_t reach_ms)
+{
+	struct core *core = e->core;
+	const struct recalled_write write = { recall->token, recall->session_id, recall->sequence,
+					      core->now_ms + RECALL_LIST_MS,
+					      core->batch.keys.keys[e->i].partition };
+	struct copy_outs *outs = &core->lanes.copies->out[write.partition];
+
+	if (!copy_wait_may_tell(core, write.partition, RECALLED_SIZE)) {
+		request_reply_retry(core, e->request, WIRE_RECALL);
+		return;
+	}
+	if (!recall_list_add(core->lanes.copies->recalled, &write, core->now_ms)) {
+		reply_not_seen(e, 0);
+		return;
+	}
+	for (struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++)
+		tell_recalled(core, out, &write);
+	reply_not_seen(e, reach_ms);
+}
+
 void copy_recall_answer(const struct execution *e)
 {
-	static const struct replay_binding nobody = { .token = 1 };
 	const struct wire_recall recall = wire_recall_read(e->op->value);
 	struct core *core = e->core;
 	const struct answer_log *log = copy_apply_answers(core->lanes.copies->apply,
@@ -121,10 +185,10 @@ void copy_recall_answer(const struct execution *e)
 	switch (replay_begin(core->replay, recall.session_id, recall.token, recall.sequence,
 			     core->now_ms, &ticket)) {
 	case REPLAY_NEW:
-		replay_bind(core->replay, ticket, &nobody); /* so it is dropped if it comes late */
-							    /* fall through */
+		replay_cancel(core->replay, ticket);
+		/* fall through */
 	case REPLAY_FORWARDED:
-		reply_not_seen(e, reach_ms);
+		rule_out(e, &recall, reach_ms);
 		break;
 	case REPLAY_KNOWN:
 		reply_remembered(e, ticket, recall.index, reach_ms);

@@ -168,6 +168,7 @@ bool copy_send_open(struct core *core, struct partition *partition,
 		copy_send_need(core, out);
 	} else {
 		copy_stream_open(&out->stream, partition, way->lane, name, &copies->turn);
+		out->recalled_next = recall_list_first(copies->recalled, command->partition);
 		answer_log_confirm(copy_apply_answers(copies->apply, command->partition),
 				   core->now_ms);
 	}
@@ -276,6 +277,17 @@ void copy_send_renew(struct core *core, uint32_t partition)
 	copies->told[partition] = told;
 }
 
+bool copy_send_is_full(const struct core *core, uint32_t partition)
+{
+	const struct core_copies *copies = core->lanes.copies;
+	const struct copy_outs *outs = &copies->out[partition];
+	bool is_full = copies->is_full;
+
+	for (const struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++)
+		is_full |= out->is_needed && copies->ways[out->way].is_full;
+	return is_full;
+}
+
 /* ---- answers ---- */
 
 /* The way that the answer came back. */
@@ -331,6 +343,7 @@ void copy_send_acknowledge(struct core *core, struct rte_mbuf *mbuf, const struc
 		note_refusals(core, &copied); /* first: they are not acknowledged */
 		copy_lane_acknowledge(way->lane, copied.number, copied.flags & WIRE_COPIED_GAP,
 				      core->now_ms);
+		way->is_full = copied.flags & WIRE_COPIED_FULL;
 		if (copied.flags & WIRE_COPIED_CROWDED)
 			shard_ask_to_evict(core->shard);
 	}
@@ -339,20 +352,18 @@ void copy_send_acknowledge(struct core *core, struct rte_mbuf *mbuf, const struc
 
 /* ---- each turn ---- */
 
-/* Some slots, if the rate allows it. True: the walk has come to the end. */
+/* Some slots, if the pace allows it. True: the walk has come to the end. */
 static bool walk_in_time(const struct core *core, struct copy_out *out)
 {
-	uint64_t rate = __atomic_load_n(&core->lanes.copies->bytes_per_s, __ATOMIC_RELAXED);
-	uint64_t now_us = core->now_ms * 1000;
+	struct copy_pace *pace = &core->lanes.copies->pace;
 	uint64_t before = out->stream.bytes_sent;
 	bool is_done;
 
-	if (rate > 0 && out->walk_at_us / 1000 > core->now_ms)
+	if (!copy_pace_allows(pace, out->walk_at_us, core_counters_asked(&core->counters),
+			      core->now_ms))
 		return false;
 	is_done = copy_stream_walk(&out->stream, WALK_SLOTS);
-	if (rate > 0)
-		out->walk_at_us = RTE_MAX(out->walk_at_us, now_us) +
-				  (out->stream.bytes_sent - before) * 1000000 / rate;
+	copy_pace_charge(pace, &out->walk_at_us, out->stream.bytes_sent - before, core->now_ms);
 	return is_done;
 }
 
@@ -361,7 +372,7 @@ static void walk(struct core *core, struct copy_out *out)
 {
 	struct core_copies *copies = core->lanes.copies;
 
-	if (!out->is_checked && walk_in_time(core, out)) {
+	if (!out->is_checked && copy_recall_pass_on(core, out) && walk_in_time(core, out)) {
 		out->is_checked = true;
 		out->checked_turn = copies->turn;
 		out->checked_ms = core->now_ms;

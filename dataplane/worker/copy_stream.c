@@ -257,12 +257,17 @@ static void walk_some(struct copy_stream *stream, uint32_t slot_max)
 	}
 }
 
+bool copy_stream_may_walk(const struct copy_stream *stream)
+{
+	return has_room(stream) && copy_lane_stats(stream->lane)->underway < WALK_UNDERWAY_MAX;
+}
+
 bool copy_stream_walk(struct copy_stream *stream, uint32_t slot_max)
 {
 	uint32_t first = stream->scan.next;
 
 	while (!partition_scan_is_done(&stream->scan) && stream->scan.next - first < slot_max &&
-	       has_room(stream) && copy_lane_stats(stream->lane)->underway < WALK_UNDERWAY_MAX)
+	       copy_stream_may_walk(stream))
 		walk_some(stream, slot_max - (stream->scan.next - first));
 	if (!partition_scan_is_done(&stream->scan))
 		return false;

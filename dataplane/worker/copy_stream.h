@@ -43,6 +43,9 @@ void copy_stream_resume(struct copy_stream *stream, struct partition *partition,
 /* Accepts a closed one. */
 void copy_stream_close(struct copy_stream *stream);
 
+/* Whether the lane takes more of what was there when the stream was opened. */
+bool copy_stream_may_walk(const struct copy_stream *stream);
+
 /* Walks on over 'slot_max' slots at most, as long as the lane has room beside that for writes. True: all was sent, and a check behind it. */
 bool copy_stream_walk(struct copy_stream *stream, uint32_t slot_max);
 

@@ -62,7 +62,7 @@ static bool may_write_large(const struct core *core, const struct request *reque
 	return true;
 }
 
-static bool may_write_to(const struct core *core, uint32_t partition, uint32_t size)
+bool copy_wait_may_tell(const struct core *core, uint32_t partition, uint32_t size)
 {
 	const struct core_copies *copies = core->lanes.copies;
 	const struct copy_outs *outs = &copies->out[partition];
@@ -87,7 +87,7 @@ bool copy_wait_may_write(struct core *core, const struct request *request)
 		return may_write_large(core, request);
 
 	for (uint32_t i = request->op_first; i < request->op_end; i++) {
-		if (!may_write_to(core, core->batch.keys.keys[i].partition, size))
+		if (!copy_wait_may_tell(core, core->batch.keys.keys[i].partition, size))
 			return false;
 	}
 	copies->admitted_size += size;
@@ -116,13 +116,16 @@ static uint64_t version_told(const struct copy_out *out, const uint8_t *answer)
 	return version ? version : partition_version(out->stream.partition);
 }
 
-/* Whether an answer is only as good as the time of the last COPY that was acknowledged: the lease is over, or it tells that an item has expired. */
+/* Whether an answer is only as good as the time of the last COPY that was acknowledged: the lease is over, or it tells that an item has expired, or that
+ * a write is recalled.
+ */
 static bool needs_word(const struct core *core, uint32_t i, const struct copy_out *out,
 		       const uint8_t *answer)
 {
 	const struct copy_lane *lane = core->lanes.copies->ways[out->way].lane;
 
 	return !copy_send_is_leased(core, out) ||
+	       (answer[WIRE_AT_REPLY_FLAGS] & WIRE_REPLY_NOT_SEEN) ||
 	       (answer[WIRE_AT_REPLY_STATUS] == WIRE_NOT_FOUND &&
 		absent_since_ms(core, i) > copy_lane_stats(lane)->acked_sent_ms);
 }

@@ -3,6 +3,7 @@
 #include "dataplane/worker/request_part.h"
 
 #include "dataplane/wire/wire_part.h"
+#include "dataplane/worker/copy_core.h"
 
 static_assert(WIRE_PART_SIZE_MIN == LARGE_PIECE_SIZE_MIN &&
 		      WIRE_UPLOADS_MAX == LARGE_UPLOADS_PER_SENDER,
@@ -119,8 +120,10 @@ void request_put_part(const struct execution *e)
 		.size = e->op->value_size - WIRE_PUT_PART_SIZE,
 		.bytes = e->op->value + WIRE_PUT_PART_SIZE,
 	};
-	enum status status = large_upload_put(e->core->shard, key_of(e), &name, &piece);
+	enum status status = STATUS_NO_SPACE;
 
+	if (!e->core->lanes.copies || !copy_send_is_full(e->core, key_of(e)->partition))
+		status = large_upload_put(e->core->shard, key_of(e), &name, &piece);
 	if (status == STATUS_RETRY)
 		request_reply_retry(e->core, e->request, WIRE_PUT_PART);
 	else

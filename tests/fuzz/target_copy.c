@@ -15,6 +15,8 @@
 static const struct copy_life life = { 0x0102030405060708, 0x0a000001 };
 
 static struct fixture fixture;
+static struct replay_table *replay;
+static struct recall_list *recalled;
 
 int LLVMFuzzerInitialize(int *argc, char ***argv)
 {
@@ -79,9 +81,12 @@ static void check_copied(const uint8_t *data, size_t size)
 
 static struct copy_apply *begin(void)
 {
-	struct copy_apply *apply = copy_apply_create(fixture.shard, 1);
+	struct copy_apply *apply;
 
-	FUZZ_CHECK(apply);
+	FUZZ_CHECK(replay_table_create(&replay, &(struct replay_options){ 2, 2, 1 }) == 0);
+	recalled = recall_list_create(replay, 1);
+	apply = copy_apply_create(fixture.shard, recalled, 1);
+	FUZZ_CHECK(recalled && apply);
 	partition_begin_copy(fixture_partition(&fixture));
 	FUZZ_CHECK(copy_apply_begin(apply, 0, COPY, life));
 	return apply;
@@ -103,6 +108,8 @@ static void end(struct copy_apply *apply)
 	partition_stats(partition, &stats);
 	FUZZ_CHECK(stats.items + stats.item_bytes + stats.digest + stats.parts == 0);
 	copy_apply_destroy(apply);
+	recall_list_destroy(recalled);
+	replay_table_destroy(replay);
 	for (uint32_t i = 0; i < 8; i++)
 		fixture_turn(&fixture);
 }

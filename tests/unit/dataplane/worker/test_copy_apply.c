@@ -71,7 +71,7 @@ static struct pair *pair_begin(size_t owner_bytes, size_t other_bytes, enum evic
 	fixture_open(&pair->other, &options);
 	memset(pair->other.secret.bytes, 0x31, sizeof(pair->other.secret.bytes));
 	pair->lane = copy_lane_create(PAYLOAD_MAX);
-	pair->apply = copy_apply_create(pair->other.shard, PARTITIONS);
+	pair->apply = copy_apply_create(pair->other.shard, NULL, PARTITIONS);
 	CU_ASSERT_FATAL(pair->lane && pair->apply);
 	copy_lane_begin(pair->lane, 1);
 	pair->turn = 1;
@@ -407,8 +407,10 @@ static void a_copy_without_memory_is_refused(void)
 	struct pair *pair = pair_begin((size_t)32 << 20, (size_t)4 << 20, EVICTION_NONE);
 	uint64_t number = 0;
 
-	for (uint32_t p = 0; p < PARTITIONS; p++)
+	for (uint32_t p = 0; p < PARTITIONS; p++) {
 		open_copy(pair, p);
+		copy_stream_check(&pair->streams[p]);
+	}
 	while (pair->refusals == 0 && number < 200000) {
 		put(pair, number++);
 		if (number % 16 == 0) {
@@ -427,6 +429,32 @@ static void a_copy_without_memory_is_refused(void)
 		if (pair->streams[p].partition)
 			compare_partition(pair, p);
 	}
+	pair_end(pair);
+}
+
+/* The owner hears of it, and writes a full lane more. */
+static void a_backup_says_in_time_that_it_is_full(void)
+{
+	struct pair *pair = pair_begin((size_t)32 << 20, (size_t)8 << 20, EVICTION_NONE);
+	uint64_t number = 0;
+
+	for (uint32_t p = 0; p < PARTITIONS; p++) {
+		open_copy(pair, p);
+		copy_stream_check(&pair->streams[p]);
+	}
+	while (!(pair->copied.flags & WIRE_COPIED_FULL) && pair->refusals == 0) {
+		for (uint32_t i = 0; i < 16; i++)
+			fixture_put(&pair->owner, ++number, 0);
+		travel(pair);
+		pass_time(pair, 1);
+	}
+	CU_ASSERT_EQUAL_FATAL(pair->refusals, 0);
+	while (copy_lane_room(pair->lane) > 0)
+		fixture_put(&pair->owner, ++number, 0);
+	settle(pair);
+	CU_ASSERT_EQUAL(pair->refusals, 0);
+	for (uint32_t p = 0; p < PARTITIONS; p++)
+		compare_partition(pair, p);
 	pair_end(pair);
 }
 
@@ -553,6 +581,7 @@ int main(void)
 		UNIT_TEST(copies_begin_in_the_middle),
 		UNIT_TEST(eviction_goes_with_the_owner),
 		UNIT_TEST(a_copy_without_memory_is_refused),
+		UNIT_TEST(a_backup_says_in_time_that_it_is_full),
 		UNIT_TEST(an_owner_evicts_for_a_full_backup),
 		UNIT_TEST(a_difference_is_found),
 		UNIT_TEST(a_closed_life_gets_no_answer),

@@ -370,6 +370,22 @@ static void nothing_is_lost_on_a_bad_network(void)
 	road_end(&road);
 }
 
+/* The backup may have acknowledged the first of its datagrams, and that answer may have been on its way since. */
+static void a_lease_counts_from_the_first_sending(void)
+{
+	struct copy_lane *lane = copy_lane_create(1472);
+	uint32_t size;
+
+	CU_ASSERT_PTR_NOT_NULL_FATAL(lane);
+	CU_ASSERT(copy_lane_ask(lane, 1));
+	CU_ASSERT_PTR_NOT_NULL(copy_lane_next(lane, 1000, &size));
+	copy_lane_tick(lane, 3000);
+	CU_ASSERT_PTR_NOT_NULL(copy_lane_next(lane, 3000, &size));
+	copy_lane_acknowledge(lane, 1, false, 5000);
+	CU_ASSERT_EQUAL(copy_lane_stats(lane)->acked_sent_ms, 1000);
+	copy_lane_destroy(lane);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -379,6 +395,7 @@ int main(void)
 		UNIT_TEST(a_gap_is_closed_at_once_and_a_lost_end_in_time),
 		UNIT_TEST(a_silent_node_is_asked_less_and_less),
 		UNIT_TEST(a_full_lane_takes_no_more_until_it_is_acknowledged),
+		UNIT_TEST(a_lease_counts_from_the_first_sending),
 		UNIT_TEST(nothing_is_lost_on_a_bad_network),
 		{ NULL, NULL },
 	};
