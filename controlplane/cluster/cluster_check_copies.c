@@ -4,14 +4,16 @@
 #include "controlplane/cluster/cluster_state.h"
 #include "dataplane/wire/wire_format.h"
 
-static uint32_t count_keepers(const struct findings *f)
+/* Members that take copies, without those in 'zone' unless that is 0. */
+static uint32_t count_keepers(const struct findings *f, uint64_t zone)
 {
 	uint32_t count = 0;
 
 	for (uint32_t i = 0; i < membership_index_end(cluster_members(f->cluster)); i++) {
 		const struct member *member = cluster_check_living(f, i);
 
-		count += member && member->node.state == NODE_ACTIVE && member->node.weight > 0;
+		count += member && member->node.state == NODE_ACTIVE && member->node.weight > 0 &&
+			 (zone == 0 || member->node.zone != zone);
 	}
 	return count;
 }
@@ -30,10 +32,47 @@ static void check_missing(struct findings *f, uint32_t wanted)
 	cluster_check_found(
 		f, "copies_missing", "%u partitions have fewer than %u copies, the first is %u: %s",
 		count, wanted + 1, first,
-		count_keepers(f) > wanted
+		count_keepers(f, 0) > wanted
 			? "do not stop a node until they are copied; if this message stays, the "
 			  "log of the owner says why"
 			: "start or add nodes with a cluster.weight above 0, one for each copy");
+}
+
+/* The zone that has the partition's owner and all its backups; 0 = none has. */
+static uint64_t find_only_zone(const struct cluster *cluster, uint32_t partition)
+{
+	const struct member *owner =
+		membership_find(cluster_members(cluster),
+				partition_map_owner(gossip_map(cluster->gossip), partition));
+	const struct node *backups[BACKUP_COUNT_MAX];
+	uint32_t count = cluster_find_backups(cluster, partition, backups);
+
+	if (!owner || count == 0)
+		return 0;
+	for (uint32_t i = 0; i < count; i++) {
+		if (backups[i]->zone != owner->node.zone)
+			return 0;
+	}
+	return owner->node.zone;
+}
+
+static void check_zones(struct findings *f)
+{
+	uint32_t count = 0, first = 0;
+
+	for (uint32_t p = 0; p < gossip_map(f->cluster->gossip)->partition_count; p++) {
+		uint64_t zone = find_only_zone(f->cluster, p);
+
+		if (zone != 0 && count_keepers(f, zone) > 0 && count++ == 0)
+			first = p;
+	}
+	if (count > 0)
+		cluster_check_found(
+			f, "copies_in_one_zone",
+			"%u partitions have all their copies in one zone, the first is %u: "
+			"their backups move by themselves; if this message stays, the log "
+			"of the owner says why",
+			count, first);
 }
 
 static void check_setting(struct findings *f)
@@ -56,6 +95,7 @@ void cluster_check_copies(struct findings *f)
 	if (wanted == 0)
 		return;
 	check_missing(f, wanted);
+	check_zones(f);
 	if (cluster_count_members(f->cluster) == 2)
 		cluster_check_found(f, "no_failover",
 				    "two members cannot fail over: if one dies, the other keeps "

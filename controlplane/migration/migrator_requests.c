@@ -179,11 +179,25 @@ int migrator_cancel(struct migrator *migrator, uint32_t partition, char *error)
 	return 0;
 }
 
+/* Until this node hears who serves a partition that it has handed to a backup, the map names this node, and the partition looks lost. */
+static bool is_handing_over(const struct migrator *migrator, uint32_t partition)
+{
+	return partition < migrator->map->partition_count &&
+	       partition_map_owner(migrator->map, partition) == migrator->self &&
+	       keeper_view(migrator->keeper, partition).is_in_step &&
+	       !partition_set_has(migrator->held, partition);
+}
+
 int migrator_claim(struct migrator *migrator, uint32_t partition, char *error)
 {
 	const struct migration_source *source = open_source(migrator, partition);
 	const struct migration_target *target = open_target(migrator, partition);
 
+	if (is_handing_over(migrator, partition))
+		return refuse(error, -EBUSY,
+			      "partition %u is changing its owner, and its data is not lost: see "
+			      "godwitctl partitions in a few seconds",
+			      partition);
 	if (!source && !target)
 		return refuse_none(partition, error);
 	if (source ? !migration_source_can_be_claimed(source)
