@@ -236,6 +236,15 @@ SOAK_FROM ?= $(shell date +%s)
 soak: $(BUILD)/simulate ## run the simulation of whole clusters on new seeds (SOAK_MINUTES=60); build/simulate --help says more
 	$< --seeds $(SOAK_FROM)000..18446744073709551615 --minutes $(SOAK_MINUTES)
 
+.PHONY: fast-simulate
+FAST_MAKE = $(MAKE) -B BUILD=$(BUILD)/fast CC=gcc AR=gcc-ar WERROR= $(BUILD)/fast/simulate
+FAST_FLAGS := -O2 -g0 -w -march=native -fomit-frame-pointer -fno-pie -no-pie -fno-plt
+fast-simulate: ## build build/fast/simulate, optimized by a profile: for runs of many thousand seeds
+	rm -rf $(BUILD)/fast
+	+$(FAST_MAKE) CFLAGS="$(FAST_FLAGS) -fprofile-generate"
+	$(BUILD)/fast/simulate --seeds 1..30 --copies any
+	+$(FAST_MAKE) CFLAGS="$(FAST_FLAGS) -fprofile-use -flto=auto"
+
 .PHONY: soak-copies
 soak-copies: all $(BUILD)/tests/integration/history_client ## kill a real node every ten seconds under a checked load (SOAK_MINUTES=10)
 	BUILD=$(BUILD) tests/integration/soak_copies.sh
@@ -254,7 +263,10 @@ $(BUILD)/tests/bench/bench_migration: $(BUILD)/obj/tests/bench/bench_migration.o
 	$(Q)$(LINK) -o $@ $^ -lcunit $(LIBS_CONTROL)
 
 .PHONY: negative-controls check-controls
+unit_of_control = $(shell sed -n 's/^Run: unit //p' tests/controls/$(1).patch)
 mutants = $(patsubst %,$(BUILD)/controls/%/simulate,$(1))
+UNIT_CONTROLS := $(patsubst tests/controls/%.patch,%,$(shell grep -ls '^Run: unit ' tests/controls/*.patch))
+CONTROL_UNITS := $(patsubst %.c,$(BUILD)/%,$(foreach name,$(UNIT_CONTROLS),$(call unit_of_control,$(name))))
 CONTROLS := $(patsubst tests/controls/%.patch,%,$(sort $(wildcard tests/controls/*.patch)))
 CONTROLS_CHEAP := replay-window held read-barrier
 
@@ -263,7 +275,7 @@ CONTROL_PROGRAMS := $(BUILD)/simulate $(BUILD)/failpoints $(BUILD)/handover
 $(BUILD)/handover: $(BUILD)/tests/model/handover
 	$(Q)cp $< $@
 
-negative-controls: $(call mutants,$(CONTROLS)) $(CONTROL_PROGRAMS) ## remove each protection in turn, and check that the simulation or the model notices
+negative-controls: $(call mutants,$(filter-out $(UNIT_CONTROLS),$(CONTROLS))) $(UNIT_CONTROLS:%=$(BUILD)/controls/%/unit) $(CONTROL_PROGRAMS) ## remove each protection in turn, and check that the simulation, the model or a unit test notices
 	@scripts/negative-controls $(BUILD)
 
 check-controls: $(call mutants,$(CONTROLS_CHEAP)) $(CONTROL_PROGRAMS) ## check that all negative controls still apply, and run two
@@ -288,6 +300,10 @@ $(BUILD)/controls/%/simulate: $(BUILD)/controls/%/changed $(BUILD)/obj/tests/sim
 		$(LINK) -o $(@D)/$$program $$(find $(@D) -name '*.c.o') $(BUILD)/obj/tests/simulation/$$program.o \
 		$(SIMULATION_OBJ) $(filter %.a,$^) -lcunit $(LIBS_CONTROL) || exit 1; done
 	$(Q)$(LINK) -o $(@D)/handover $$(find $(@D) -name '*.c.o') $(MODEL_OBJ) $(filter %.a,$^) $(LIBS_CONTROL)
+
+$(BUILD)/controls/%/unit: $(BUILD)/controls/%/changed $(CONTROL_UNITS) $(call obj,$(wildcard tests/unit/unit_*.c)) \
+		$(LIB_CONTROLPLANE) $(LIB_DATAPLANE) $(LIB_STORAGE)
+	$(Q)$(LINK) -o $@ $$(find $(@D) -name '*.c.o') $(call obj,$(call unit_of_control,$*)) $(filter %.o %.a,$^) -lcunit $(LIBS_CONTROL)
 
 .PHONY: model
 model: $(BUILD)/tests/model/handover ## visit every interleaving of a hand-over (two minutes; MODEL_DEEP=1: an hour)

@@ -7,6 +7,10 @@
 
 #define SETTLE_US_MAX (UINT64_C(240) * 1000000)
 #define FOUNDED_US 50000u
+#define WATCHING_CLIENT 2u
+/* A cluster that has not settled after so long waits for a time-out. Its clients then take that pause. */
+#define BUSY_SETTLE_US 2000000u
+#define WAITING_PAUSE_US 30000u
 #define CLOCK_ERROR_MS                                                                             \
 	20000000u /* more than all jumps and rates make; nothing is said of the time to live then */
 
@@ -162,6 +166,9 @@ static void create_clients(struct sim *sim)
 			.is_expiring = sim_has(sim, SIM_FAULT_EXPIRY),
 			.is_flushing = sim_has(sim, SIM_FAULT_FLUSH),
 			.may_recall = sim_has_copies(sim) && !sim_has(sim, SIM_FAULT_CLOCK),
+			.sends_late = sim_has(sim, SIM_FAULT_REPLAY) &&
+				      sim->options.copies != SIM_COPIES_ANY,
+			.is_watching = sim_has_copies(sim) && i == WATCHING_CLIENT,
 			.places = sim_has(sim, SIM_FAULT_REBIRTH) ? sim->places : NULL,
 			.seed = prng_next(&sim->prng),
 			.history = &sim->history,
@@ -189,6 +196,7 @@ static void choose(struct sim *sim)
 	sim->steps_left = sim->options.steps ? sim->options.steps : 20 + sim_below(sim, 80);
 	sim_history_init(&sim->history, 12 + sim_below(sim, SIM_KEY_MAX - 12),
 			 sim->partition_count);
+	sim->history.has_copies = sim_has_copies(sim);
 	sim->history.story = sim->options.story;
 	if (sim_has(sim, SIM_FAULT_FULL))
 		sim->session_count = 1 + prng_below(&sim->fault_prngs[SIM_FAULT_NUMBER_FULL],
@@ -298,6 +306,17 @@ static void trouble(struct sim *sim)
 	sim_run_for(sim, SETTLE_US_MAX, are_steps_done);
 }
 
+static bool settle(struct sim *sim)
+{
+	if (sim_has_copies(sim)) {
+		if (sim_run_for(sim, BUSY_SETTLE_US, sim_is_settled))
+			return true;
+		for (uint32_t i = 0; i < sim->client_count; i++)
+			sim->clients[i].options.pause_us = WAITING_PAUSE_US;
+	}
+	return sim_run_for(sim, SETTLE_US_MAX, sim_is_settled);
+}
+
 static void run_phases(struct sim *sim)
 {
 	if (!sim_run_for(sim, SETTLE_US_MAX, sim_are_all_joined)) {
@@ -309,11 +328,12 @@ static void run_phases(struct sim *sim)
 		 sim->history.key_count);
 	trouble(sim);
 	heal(sim);
-	if (!sim_run_for(sim, SETTLE_US_MAX, sim_is_settled)) {
+	if (!settle(sim)) {
 		sim_tell_unsettled(sim);
 		return;
 	}
 	sim_tell(sim, "all is settled");
+	sim->is_settled = true;
 	sim_check_records(sim);
 	sim_verify(sim);
 	if (sim->options.script)

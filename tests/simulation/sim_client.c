@@ -22,7 +22,6 @@
 #define UNANSWERED_MAX 4u
 #define MAP_PAUSE_US 50000u
 #define FILLED_SIZE_MAX 300u
-#define FRAME_SIZE 2048u
 /* Of the writes of registers. */
 #define PARTS_ONE_IN 3u
 /* Times to live are below 16 ms << 0..8: some end before the answer comes, some outlive a whole migration. */
@@ -35,6 +34,9 @@
 #define DEAF_ONE_IN 4u
 #define DEAF_US_MAX 5000000u
 #define HAUNT_ONE_IN 3u
+/* Twice as much is within RECALL_LIST_MS. */
+#define LATE_US_MAX 8000000u
+#define WATCH_US_MAX 80000u
 
 /* ---- values: number, key, and a filling that depends on both ---- */
 
@@ -248,7 +250,7 @@ static void transmit(struct sim_client *client, const struct unit_datagram *data
 {
 	const struct unit_client *session = session_of(client);
 	uint32_t shift = client->tries < 3 ? client->tries : 3;
-	uint8_t frame[FRAME_SIZE];
+	uint8_t frame[SIM_FRAME_SIZE];
 
 	client->options.send(client->options.context, frame,
 			     unit_frame(frame, session, worker_of(client), datagram));
@@ -273,7 +275,7 @@ static void greet(struct sim_client *client)
 static void ask_for_parts(const struct sim_client *client, struct wire_request_op *op,
 			  uint8_t value[WIRE_PUT_PART_SIZE + FILLED_SIZE_MAX])
 {
-	const uint32_t number = client->number * SIM_KEY_MAX + client->key;
+	const uint32_t number = client->upload;
 	const struct wire_put_part part = { number, op->value_size, 0, FILLED_SIZE_MAX };
 	const struct wire_upload upload = { number, op->value_size };
 
@@ -387,6 +389,7 @@ static void note_begin(struct sim_client *client)
 	client->give_up_us = client->now_us + SIM_OPERATION_MS * 1000;
 	client->is_sent = false;
 	client->is_part_there = false;
+	client->upload++;
 	client->ttl_ms = choose_ttl(client);
 	if (!is_write(client))
 		client->read = sim_history_begin_read(history_of(client), client->key);
@@ -414,7 +417,7 @@ static void haunt(struct sim_client *client)
 {
 	struct sim_history *history = history_of(client);
 	uint32_t write = sim_history_begin_write(history, client->key, false, 0);
-	uint8_t value[FILLED_SIZE_MAX], frame[FRAME_SIZE];
+	uint8_t value[FILLED_SIZE_MAX], frame[SIM_FRAME_SIZE];
 	const struct wire_request_op op = { .opcode = WIRE_SET,
 					    .key = (const uint8_t *)key_of(client)->name,
 					    .key_size = (uint16_t)strlen(key_of(client)->name),
@@ -431,12 +434,32 @@ static void haunt(struct sim_client *client)
 	sim_history_end_write(history, client->key, write, SIM_NOT_DONE);
 }
 
+/* The key that it has read last, unless another one is being written; sometimes any. It does not wait long for a reply that is held. */
+static void watch(struct sim_client *client)
+{
+	const struct sim_history *history = history_of(client);
+
+	for (uint32_t i = 0; i < history->key_count; i++) {
+		if (history->keys[i].is_under_way && chance(client, 2) == 0)
+			client->key = i;
+	}
+	if (chance(client, 2) == 0)
+		client->key = chance(client, history->key_count);
+	client->operation = SIM_GET;
+	start(client);
+	client->give_up_us = client->now_us + WATCH_US_MAX;
+}
+
 /* Reads anything, writes what is its own. */
 static void begin(struct sim_client *client)
 {
 	uint32_t count = history_of(client)->key_count;
 	uint32_t die = chance(client, 100);
 
+	if (client->options.is_watching) {
+		watch(client);
+		return;
+	}
 	client->key = chance(client, count);
 	client->operation = SIM_GET;
 	if (die < 8 && client->options.is_expiring && !key_of(client)->is_counter)
@@ -523,14 +546,33 @@ static bool recalls(struct sim_client *client)
 		client->recall = (struct wire_recall){ session->token, session->session_id,
 						       session->sequence, 0, opcode };
 		tell(client, "recalls", 0);
+		client->late = (struct sim_late_write){ .key = client->key,
+							.forgotten = key_of(client)->forgotten };
+		client->late.size = unit_frame(client->late.frame, session, worker_of(client),
+					       &client->datagram);
 		note_unsettled(client);
 	}
 	return client->recall.token != 0;
 }
 
+/* It has no effect, whoever owns the partition by now. Only a partition that was lost has forgotten the recall. */
+static void send_late(struct sim_client *client)
+{
+	struct sim_late_write *late = &client->late;
+
+	if (client->now_us < late->due_us + LATE_US_MAX &&
+	    history_of(client)->keys[late->key].forgotten == late->forgotten) {
+		tell(client, "sends the recalled write of key", late->key);
+		client->options.send(client->options.context, late->frame, late->size);
+	}
+	late->due_us = 0;
+}
+
 void sim_client_run(struct sim_client *client, uint64_t now_us)
 {
 	client->now_us = now_us;
+	if (client->late.due_us != 0 && client->late.due_us <= now_us)
+		send_late(client);
 	if (client->state == SIM_CLIENT_RESTING) {
 		if (waits_for_stall(client))
 			return;
@@ -639,6 +681,7 @@ static bool goes_on(struct sim_client *client, const struct wire_reply_op *op)
 	} else if (client->operation == SIM_GET && op->status == WIRE_VERSION_MISMATCH) {
 		client->part_version = op->version;
 	} else if (client->operation == SIM_SET && op->status == WIRE_NO_UPLOAD) {
+		client->upload++;
 		client->is_part_there = false;
 	} else if (op->opcode == WIRE_PUT_PART && op->status == WIRE_OK) {
 		client->is_part_there = true;
@@ -704,6 +747,8 @@ static void take_answer(struct sim_client *client, struct wire_reply_op *op)
 	tell(client, "recalled status", op->status);
 	client->recall.token = 0;
 	client->counts.recalled++;
+	if (client->options.sends_late)
+		client->late.due_us = client->now_us + chance(client, LATE_US_MAX);
 	if (op->status == WIRE_RETRY)
 		turn_elsewhere(client, 1000);
 	else
@@ -735,7 +780,7 @@ static void ask_for_map(struct sim_client *client, uint32_t map_version)
 				      .session_id = session->session_id,
 				      .token = session->token };
 	struct unit_datagram question = { .size = WIRE_HEADER_SIZE + WIRE_MAP_REQUEST_BODY_SIZE };
-	uint8_t frame[FRAME_SIZE];
+	uint8_t frame[SIM_FRAME_SIZE];
 
 	if (!may_move(client) || (int32_t)(map_version - client->map_version) <= 0 ||
 	    client->now_us < client->map_asked_us + MAP_PAUSE_US)

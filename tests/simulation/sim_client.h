@@ -21,6 +21,8 @@
 /* Until an operation is given up. */
 #define SIM_OPERATION_MS 4000u
 
+#define SIM_FRAME_SIZE 2048u
+
 /* Writes given up that a client remembers. */
 #define SIM_UNSETTLED_MAX 64u
 
@@ -62,6 +64,8 @@ struct sim_client_options {
 	bool is_expiring;  /* half of what it writes has a time to live */
 	bool is_flushing;  /* flushes a partition now and then */
 	bool may_recall;   /* asks other nodes about writes without an answer */
+	bool sends_late;   /* the first datagram of a recalled write arrives seconds later */
+	bool is_watching;  /* writes nothing, and reads the keys that others are writing */
 	/* Where each node is, when that may change, else NULL: node n is at place n. Looked at only to see whether the client is lost. */
 	const uint32_t *places;
 	uint64_t seed;
@@ -69,6 +73,15 @@ struct sim_client_options {
 	/* A frame for the node of its destination address. */
 	void (*send)(void *context, const uint8_t *frame, size_t size);
 	void *context;
+};
+
+/* The last write that was recalled. */
+struct sim_late_write {
+	uint64_t due_us;    /* 0 = it is not to be sent */
+	uint32_t key;
+	uint32_t forgotten; /* of the key, at the recall */
+	size_t size;
+	uint8_t frame[SIM_FRAME_SIZE];
 };
 
 /* Thread safety: none. */
@@ -98,6 +111,7 @@ struct sim_client {
 	struct sim_read read;
 	bool in_parts;         /* the value comes or goes in a part of its own */
 	bool is_part_there;    /* the node has it, and the write may follow */
+	uint32_t upload;       /* its number; another one for each attempt */
 	uint64_t part_version; /* of the value that is read */
 	uint64_t begun_us;
 	uint32_t node; /* the place of the one asked */
@@ -107,6 +121,7 @@ struct sim_client {
 	struct unit_datagram datagram;
 	uint64_t sent_us;          /* the write, for the first time */
 	struct wire_recall recall; /* the write that is asked about; token 0: none */
+	struct sim_late_write late;
 	bool is_asleep;
 	uint64_t deaf_until_us;  /* until then it believes nobody who names another owner */
 	struct unit_client over; /* a session that its node refused; token 0: none */

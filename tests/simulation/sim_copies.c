@@ -81,21 +81,48 @@ static struct partition_entry find_newest(const struct sim *sim, uint32_t partit
 	return newest.epoch >= epoch ? newest : (struct partition_entry){ 0 };
 }
 
+/* Whether a life that the entry names has voted for it or for a later one, and outlives node 'index'. */
+static bool has_survivor(const struct sim *sim, uint32_t index, uint32_t partition,
+			 const struct partition_entry *entry)
+{
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		const struct sim_node *node = sim->servers[i].node;
+		struct node_life life;
+
+		if (i == index || !node)
+			continue;
+		life = life_of(node);
+		if (partition_entry_names(entry, &life) &&
+		    partition_entry_compare(&gossip_vote_of(node->gossip, partition)->own, entry) >=
+			    0)
+			return true;
+	}
+	return false;
+}
+
+/* A backup that only a minority has voted for is not in step yet. */
+static bool is_survivor_known(const struct sim *sim, uint32_t index, uint32_t partition)
+{
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		const struct sim_node *node = sim->servers[i].node;
+
+		count += node && has_survivor(sim, index, partition, accepted_by(node, partition));
+	}
+	return 2 * count > sim_member_count(sim);
+}
+
 /* By votes alone, not by what a node has: a backup that was named too early, or has dropped its data, is no excuse. */
 bool sim_must_survive(struct sim *sim, uint32_t index, uint32_t partition, bool *is_voted)
 {
 	const struct partition_entry newest = find_newest(sim, partition);
 
 	*is_voted = newest.epoch != 0;
-	for (uint32_t i = 0; i < sim->node_count && *is_voted; i++) {
-		const struct sim_node *node = sim->servers[i].node;
-
-		if (i != index && node &&
-		    partition_entry_compare(&gossip_vote_of(node->gossip, partition)->own,
-					    &newest) == 0) {
-			sim->result->counts.survivals += newest.owner.id == sim_node_id(index);
-			return true;
-		}
+	if (*is_voted && has_survivor(sim, index, partition, &newest) &&
+	    (newest.owner.id != sim_node_id(index) || is_survivor_known(sim, index, partition))) {
+		sim->result->counts.survivals += newest.owner.id == sim_node_id(index);
+		return true;
 	}
 	sim->result->counts.losses += *is_voted;
 	return sim->forgives_nothing;

@@ -4,6 +4,8 @@
 
 #include <stdio.h>
 
+#include "controlplane/cluster/cluster_copies.h"
+
 #define ALL_PARTITIONS UINT32_MAX
 #define NO_PARTITION (UINT32_MAX - 1) /* the node is to be removed */
 #define TRY_US_MAX 1000000u
@@ -11,10 +13,15 @@
 #define QUIET_US 20000000u
 #define SLEEP_US 18000000u
 
-/* Who takes a partition without its owner's word must be its only owner (invariant 1). */
+/* Who takes a partition without its owner's word must be its only owner (invariant 1). Where the members vote, the operator has
+ * only asked for that vote: sim_check_promotion() judges its result.
+ */
 static void check_taken(struct sim *sim, uint32_t at, uint32_t partition)
 {
 	sim->is_given_up[partition] = true;
+	if (cluster_vacancy(sim_server_of(sim, at)->node->cluster, partition) ==
+	    CLUSTER_VACANCY_FORCED)
+		return;
 	for (uint32_t i = 0; i < sim->node_count; i++) {
 		const struct server *server = sim_server_of(sim, i);
 

@@ -47,6 +47,15 @@ static uint64_t now_ms(const struct sim_history *history)
 	return history->now_us / 1000;
 }
 
+/* The invariant that is violated when the write or count 'number' is lost: it was acknowledged, or only read. */
+static uint32_t loss_of(const struct sim_history *history, const struct sim_key *key,
+			uint32_t number, uint32_t without_copies)
+{
+	if (!history->has_copies)
+		return without_copies;
+	return number <= key->newest_done ? 9 : 10;
+}
+
 /* ---- registers ---- */
 
 static void make_room(struct sim_key *key)
@@ -109,6 +118,7 @@ void sim_history_end_write(struct sim_history *history, uint32_t number, uint32_
 		if (key->floor != write) /* a reader may have seen it already, and its end */
 			key->is_gone = false;
 		key->floor = write;
+		key->newest_done = write;
 		key->is_hazy = false;
 		return;
 	case SIM_NOT_DONE:
@@ -233,7 +243,7 @@ void sim_history_end_removal(struct sim_history *history, uint32_t number, uint3
 
 	if (!key->is_hazy && key->begun_in == key->forgotten &&
 	    (was_present ? !may_be : !may_be_absent(history, before, now_ms(history))))
-		sim_history_violate(history, was_present ? 3 : 2,
+		sim_history_violate(history, loss_of(history, key, key->before, was_present ? 3 : 2),
 				    "%s: removal %u found it %s; the last write was %u", key->name,
 				    write, was_present ? "present" : "absent", key->before);
 	/* What had expired where it was removed may be there yet by the clock of the partition's next owner. */
@@ -264,8 +274,8 @@ static void read_nothing(struct sim_history *history, struct sim_key *key,
 	bool is_gone;
 
 	if (write == UINT32_MAX) {
-		sim_history_violate(history, 2, "%s: absent, though write %u was done", key->name,
-				    read->floor);
+		sim_history_violate(history, loss_of(history, key, read->floor, 2),
+				    "%s: absent, though write %u was done", key->name, read->floor);
 		return;
 	}
 	is_gone = write > 0 && !key->writes[write].is_removal;
@@ -286,15 +296,16 @@ static void read_register(struct sim_history *history, struct sim_key *key,
 		sim_history_violate(history, 2, "%s: write %u is read, which was refused",
 				    key->name, write);
 	else if (write < read->floor)
-		sim_history_violate(history, 3, "%s: write %u is read, though %u was done before",
+		sim_history_violate(history, loss_of(history, key, read->floor, 3),
+				    "%s: write %u is read, though %u was done before",
 				    key->name, write, read->floor);
 	else if (!may_be_present(history, &key->writes[write], read->begun_ms))
 		sim_history_violate(history, 3, "%s: write %u is read, which has expired",
 				    key->name, write);
 	else if (write == read->floor && read->is_gone &&
 		 !may_come_back(history, &key->writes[write]))
-		sim_history_violate(history, 3, "%s: write %u is read, which was gone", key->name,
-				    write);
+		sim_history_violate(history, history->has_copies ? 10 : 3,
+				    "%s: write %u is read, which was gone", key->name, write);
 	else if (write > key->floor && is_fresh) {
 		key->floor = write;
 		key->is_gone = false;
@@ -371,7 +382,9 @@ void sim_history_end_count(struct sim_history *history, uint32_t number, enum si
 	if (outcome != SIM_DONE)
 		return;
 	if (count <= key->before || count < key->least || count > key->most)
-		sim_history_violate(history, 2, "%s: counted to %u, not %u..%u", key->name, count,
+		sim_history_violate(history,
+				    count > key->most ? 2 : loss_of(history, key, key->least, 2),
+				    "%s: counted to %u, not %u..%u", key->name, count,
 				    key->before + 1, key->most);
 	key->least = may_begin_anew(history) ? 0 : count;
 	if (count < key->most) {
@@ -379,6 +392,7 @@ void sim_history_end_count(struct sim_history *history, uint32_t number, enum si
 		key->anew_ms = now_ms(history);
 	}
 	key->most = count;
+	key->newest_done = count;
 }
 
 static void read_counter(struct sim_history *history, struct sim_key *key,
@@ -388,7 +402,8 @@ static void read_counter(struct sim_history *history, struct sim_key *key,
 	uint32_t most = may_be_old ? greater(key->most, key->most_before) : key->most;
 
 	if (count < read->floor || count > most)
-		sim_history_violate(history, count < read->floor ? 2 : 3,
+		sim_history_violate(history,
+				    count < read->floor ? loss_of(history, key, read->floor, 2) : 3,
 				    "%s: the counter reads %u, not %u..%u", key->name, count,
 				    read->floor, most);
 	else if (count > key->least && is_fresh && !may_begin_anew(history))

@@ -67,6 +67,7 @@ struct sim_key {
 	uint32_t fallen;    /* floor or least, the last time */
 	bool is_under_way;  /* a write */
 	uint64_t acknowledged; /* writes */
+	uint32_t newest_done;  /* write or count that was acknowledged last */
 	struct sim_mark marks[SIM_MOMENT_COUNT];
 	uint32_t begun_in;  /* 'forgotten' when the write under way began */
 	/* registers */
@@ -100,6 +101,7 @@ struct sim_history {
 	uint32_t clock_error_ms; /* how far a node's clock may be from it */
 	bool is_evicting;        /* anything may be gone at any time; but it does not come back */
 	bool is_flushing;        /* counters may begin anew at any time */
+	bool has_copies;         /* what is lost violates invariant 9 or 10 */
 	uint32_t flush_count;
 	uint32_t flush_capacity;
 	struct sim_flush *flushes;

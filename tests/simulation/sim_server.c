@@ -11,6 +11,8 @@
 #define BUSY_TURN_US 300u
 #define BUSY_DOUBLINGS_MAX 4u
 #define IDLE_TURN_US 10000u
+#define KEEPER_TURN_US 25000u /* with copies, whose datagrams keep the workers turning */
+#define SETTLED_TURN_US 100000u
 /* Frames that wait longer in a node that stands still are lost: its rings are small. What waits is executed within
  * SIM_SETTLE_MS, so that clients know when a write whose outcome is UNKNOWN can surprise them no more.
  */
@@ -24,7 +26,9 @@ static size_t memory_of(const struct sim *sim)
 {
 	if (sim->history.is_evicting)
 		return EVICTING_BYTES;
-	return sim_has(sim, SIM_FAULT_MEMORY) ? 4u << 20 : 16u << 20;
+	if (!sim_has(sim, SIM_FAULT_MEMORY))
+		return 16u << 20;
+	return sim_has_copies(sim) ? 5u << 20 : 4u << 20; /* backups keep a reserve */
 }
 
 /* A simulated port loses nothing that the watch would warn of. */
@@ -318,11 +322,25 @@ static uint64_t busy_turn_us(struct server *server)
 	return wait_us;
 }
 
+static uint64_t idle_turn_us(const struct sim *sim)
+{
+	if (sim->is_settled)
+		return SETTLED_TURN_US;
+	return sim_has_copies(sim) ? KEEPER_TURN_US : IDLE_TURN_US;
+}
+
+static uint64_t due_in_us(const struct sim *sim, const struct sim_node *node)
+{
+	uint64_t due_us = sim_node_due_us(node);
+
+	return due_us > sim->now_us ? due_us - sim->now_us : 1;
+}
+
 static void turn(struct sim *sim, const struct sim_event *event)
 {
 	struct server *server = sim_server_of(sim, event->node);
 	struct sim_node *node = server->node;
-	uint64_t wait_us = IDLE_TURN_US;
+	uint64_t wait_us;
 
 	if (event->at_us != server->turn_us)
 		return;
@@ -333,14 +351,10 @@ static void turn(struct sim *sim, const struct sim_event *event)
 		server->closed_us = sim->now_us;
 	sim_check_parking(sim, event->node);
 	check_migrations(sim, event->node);
-	if (migrator_is_idle(node->migrator) && dataplane_parked(&node->dataplane.dataplane) == 0) {
-		if (sim_node_due_us(node) < sim->now_us + wait_us)
-			wait_us = sim_node_due_us(node) > sim->now_us
-					  ? sim_node_due_us(node) - sim->now_us
-					  : 1;
-	} else {
+	if (migrator_is_idle(node->migrator) && dataplane_parked(&node->dataplane.dataplane) == 0)
+		wait_us = RTE_MIN(idle_turn_us(sim), due_in_us(sim, node));
+	else
 		wait_us = busy_turn_us(server);
-	}
 	sim_turn_in(sim, event->node, wait_us);
 }
 
@@ -413,9 +427,7 @@ static void happen(struct sim *sim, const struct sim_event *event)
 		break;
 	}
 	server->vain_turns = 0;
-	sim_turn_in(sim, event->node,
-		    sim_node_due_us(node) > sim->now_us + 1 ? sim_node_due_us(node) - sim->now_us
-							    : 1);
+	sim_turn_in(sim, event->node, due_in_us(sim, node));
 }
 
 void sim_happen_at_node(struct sim *sim, const struct sim_event *event)

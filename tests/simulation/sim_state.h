@@ -141,6 +141,7 @@ struct sim {
 	bool is_sealed;         /* the bus has a key */
 	uint32_t key_stage;     /* of the key files */
 	bool is_healed;
+	bool is_settled;
 	struct server servers[SIM_NODE_MAX];
 	uint32_t homes[SIM_NODE_MAX];  /* at which address of the bus each node is, */
 	uint32_t places[SIM_NODE_MAX]; /* and of the data network: below SIM_PLACE_MAX, no two the same */

@@ -2,6 +2,7 @@
 /* Runs seeds of the simulation: `build/simulate --help`. */
 #include <getopt.h>
 #include <inttypes.h>
+#include <malloc.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -411,6 +412,13 @@ static uint64_t run_seeds(const struct settings *settings, struct totals *totals
 	return failed;
 }
 
+/* Nodes are small and live for milliseconds, so clearing fresh pages for them is slow. */
+static void reuse_memory(void)
+{
+	mallopt(M_MMAP_THRESHOLD, 16 << 20);
+	mallopt(M_TRIM_THRESHOLD, 256 << 20);
+}
+
 int main(int argc, char **argv)
 {
 	const struct settings settings = read_settings(argc, argv);
@@ -418,6 +426,7 @@ int main(int argc, char **argv)
 	uint64_t failed;
 
 	unit_eal_init();
+	reuse_memory();
 	watch_signals();
 	failed = run_seeds(&settings, &totals);
 	print_totals(&totals);

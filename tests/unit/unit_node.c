@@ -32,13 +32,13 @@ static void require(bool what, const char *text)
 	}
 }
 
-/* One pool for the whole process: nodes come and go. */
+/* One pool for the whole process: nodes come and go. Its cache hands out the buffers that the CPU has used last. */
 static struct rte_mempool *mbuf_pool(void)
 {
 	struct rte_mempool *pool = rte_mempool_lookup("unit_node");
 
 	if (!pool)
-		pool = rte_pktmbuf_pool_create("unit_node", 2047, 0, sizeof(struct core_mail),
+		pool = rte_pktmbuf_pool_create("unit_node", 2047, 16, sizeof(struct core_mail),
 					       RTE_MBUF_DEFAULT_BUF_SIZE, SOCKET_ID_ANY);
 	require(pool, "no mbuf pool");
 	return pool;
@@ -86,7 +86,7 @@ static void create_shared(struct unit_node *node, const struct unit_node_options
 	shared->boot_id = 77 + options->life;
 	unit_node_mac(mac, options->number);
 	packet_local_init(&shared->local, mac, self.ipv4, UNIT_NODE_PORT, self.worker_count);
-	shared->pool = mbuf_pool();
+	shared->pool = node->pool = mbuf_pool();
 	memset(shared->key_secret.bytes, 0x5a, sizeof(shared->key_secret.bytes));
 	for (uint32_t p = 0; p < shared->partition_count; p++)
 		shared->worker_of[p] = (uint8_t)(p % shared->worker_count);
@@ -348,7 +348,7 @@ void unit_node_settle(struct unit_node *node)
 
 void unit_node_set_out_of_buffers(struct unit_node *node, bool is_out)
 {
-	node->shared->pool = is_out ? empty_pool() : mbuf_pool();
+	node->shared->pool = is_out ? empty_pool() : node->pool;
 }
 
 void unit_node_receive(struct unit_node *node, uint32_t worker, const uint8_t *const *frames,
@@ -356,12 +356,12 @@ void unit_node_receive(struct unit_node *node, uint32_t worker, const uint8_t *c
 {
 	struct rte_mbuf *mbufs[PORT_BURST_MAX];
 
-	if (node->shared->pool != mbuf_pool()) {
+	if (node->shared->pool != node->pool) {
 		node->missed += count;
 		count = 0;
 	}
 	for (uint32_t i = 0; i < count; i++) {
-		mbufs[i] = rte_pktmbuf_alloc(mbuf_pool());
+		mbufs[i] = rte_pktmbuf_alloc(node->pool);
 		require(mbufs[i], "out of mbufs: leaked?");
 		if (node->buffer_noise)
 			memset(mbufs[i]->buf_addr, node->buffer_noise, mbufs[i]->buf_len);

@@ -39,6 +39,7 @@ struct unit_node_options {
 /* Several cores in one thread. Answers gather in 'replies' until they are taken. */
 struct unit_node {
 	struct core_shared *shared;
+	struct rte_mempool *pool;
 	struct core *cores[WORKER_COUNT_MAX];
 	struct item_memory *memory;
 	struct grace_period *period;

@@ -96,6 +96,20 @@ static void a_member_that_has_forgotten_promises_no_epoch_again(void)
 	partition_votes_fini(&votes);
 }
 
+static void a_restarted_member_is_not_the_backup_that_it_was(void)
+{
+	struct partition_votes votes = { 0 };
+	struct vote_question question = accept_of(1, 1, alice, carol);
+
+	question.entry.backups[0].generation--;
+	CU_ASSERT_EQUAL(judge(&votes, &question).verdict, VOTE_YES);
+	CU_ASSERT_EQUAL(partition_votes_of(&votes, 0)->own.epoch, 0);
+	question = accept_of(1, 2, alice, carol);
+	judge(&votes, &question);
+	CU_ASSERT_EQUAL(partition_votes_of(&votes, 0)->own.change, 2);
+	partition_votes_fini(&votes);
+}
+
 /* ---- one ballot ---- */
 
 static struct vote_answer yes_to(const struct ballot *ballot)
@@ -503,6 +517,7 @@ int main(void)
 		UNIT_TEST(who_does_not_know_the_newest_entry_is_told),
 		UNIT_TEST(what_the_map_knows_stands_against_a_claim),
 		UNIT_TEST(a_member_that_has_forgotten_promises_no_epoch_again),
+		UNIT_TEST(a_restarted_member_is_not_the_backup_that_it_was),
 		UNIT_TEST(a_backup_has_to_accept_that_it_is_in_step),
 		UNIT_TEST(votes_of_members_that_count_others_do_not_count),
 		UNIT_TEST(who_is_outbid_asks_for_a_later_epoch),
