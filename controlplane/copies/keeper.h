@@ -71,6 +71,7 @@ struct keeper_counters {
 	uint64_t failed;
 	uint64_t failovers;
 	uint64_t handovers;
+	uint64_t deposals; /* partitions that were taken from this node without a hand-over */
 };
 
 /* Does nothing, and takes little memory, until the cluster wants copies.

@@ -187,6 +187,7 @@ void owner_step(struct keeper *keeper, struct kept *kept)
 {
 	follow_ballot(keeper, kept);
 	if (is_deposed(keeper, kept)) {
+		keeper->counters.deposals += kept_is(kept, KEEPER_OWNING);
 		kept->has_ballot = false;
 		stop_serving(keeper, kept);
 		keeper_command(keeper, kept, PARTITION_DEMOTE);

@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "controlplane/migration/migrator_host.h"
 #include "controlplane/migration/rebalancer.h"
 
 #define VIEW_COUNT_MAX 256u
@@ -15,6 +16,7 @@ struct rebalance_driver {
 	struct rebalancer rebalancer;
 	struct rebalancer_member members[NODE_COUNT_MAX]; /* of the last look */
 	struct partition_set running;
+	uint64_t deposals; /* that the rebalancer was told of */
 	struct migration_view views[VIEW_COUNT_MAX];
 };
 
@@ -119,6 +121,19 @@ static void look_at_ended(struct rebalance_driver *driver)
 	}
 }
 
+/* This node takes its share again once it can serve it. */
+static void look_at_deposals(struct rebalance_driver *driver)
+{
+	uint64_t deposals = keeper_counters(migrator_keeper(driver->options.migrator))->deposals;
+	const struct node *self = gossip_self(cluster_gossip(driver->options.cluster));
+
+	if (deposals == driver->deposals ||
+	    self->health.troubles & (NODE_TROUBLE_PORT_DOWN | NODE_TROUBLE_STALLED))
+		return;
+	driver->deposals = deposals;
+	rebalancer_deposed(&driver->rebalancer);
+}
+
 static void import(struct rebalance_driver *driver, uint32_t partition)
 {
 	char error[MIGRATOR_ERROR_SIZE];
@@ -156,6 +171,7 @@ void rebalance_driver_run(struct rebalance_driver *driver)
 
 	look_at_jobs(driver);
 	look_at_ended(driver);
+	look_at_deposals(driver);
 	view = look(driver, driver->members);
 	if (view.map->partition_count == 0)
 		return;

@@ -188,6 +188,11 @@ void rebalancer_ask(struct rebalancer *rebalancer, uint64_t now_ms)
 	settle(rebalancer, now_ms, 0);
 }
 
+void rebalancer_deposed(struct rebalancer *rebalancer)
+{
+	rebalancer->members = 0;
+}
+
 static void rest(struct rebalancer *rebalancer)
 {
 	move_to(rebalancer, REBALANCER_IDLE);

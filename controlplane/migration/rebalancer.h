@@ -92,6 +92,9 @@ void rebalancer_init(struct rebalancer *rebalancer, uint64_t seed);
 /* The operator wants one rebalance, whatever view->is_auto says. */
 void rebalancer_ask(struct rebalancer *rebalancer, uint64_t now_ms);
 
+/* Backups have taken over partitions of this node. That counts as a change of the members, even if nobody was declared dead. */
+void rebalancer_deposed(struct rebalancer *rebalancer);
+
 /* Call a few times a second. Fills 'orders' (REBALANCER_PARALLEL_MAX) with the partitions to import now;
  * returns how many.
  */

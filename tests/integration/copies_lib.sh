@@ -12,6 +12,11 @@ are_well() {
 	done
 }
 
+# has_copies NODE COUNT: whether all partitions have so many, as NODE sees it.
+has_copies() {
+	[ "$(ctl "$1" partitions | grep -c " $2/$2 ")" = 64 ]
+}
+
 # copies_form NODE...: until each partition has its owner and its backup.
 copies_form() {
 	local node

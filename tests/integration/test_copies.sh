@@ -33,6 +33,35 @@ test_a_killed_node_and_a_restarted_one_lose_nothing() {
 	sed -i "/^$counting\$/d" "$WORK/pids"
 }
 
+test_a_rolling_restart_takes_seconds_and_loses_nothing() {
+	local node since
+	copies_form a b c
+	checked_load_start
+	since=$SECONDS
+	for node in a b c; do
+		node_stop $node
+		cluster_start $node "${COPIES[@]}"
+		wait_until 40 is_well $node
+	done
+	echo "# $((SECONDS - since)) s for three nodes"
+	expect_in_time "for three nodes" 30 $since
+	checked_load_end
+	expect_match "outcome" "$OUTCOME" ' 0 failed, 0 unknown'
+}
+
+# The node stays a living member all the time.
+test_a_node_gets_its_share_back_when_its_data_cable_is_repaired() {
+	copies_form a b c
+	fill a 10
+	cable c data down
+	wait_until 15 owns a c 0
+	check_items a 10
+	cable c data up
+	wait_until 40 are_well a b c
+	has_share c || fail "c has not got its partitions back"
+	check_items c 10
+}
+
 test_two_nodes_and_a_witness_survive_a_cut_cable() {
 	cluster_net_create a b w
 	cluster_found a
