@@ -25,6 +25,7 @@ test_no_acknowledged_write_is_lost() {
 	done
 	echo "# $kills nodes killed"
 	checked_load_end
+	expect_match "outcome" "$OUTCOME" ' 0 failed'
 }
 
 run_tests
