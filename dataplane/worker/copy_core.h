@@ -208,7 +208,7 @@ void copy_wait_expire(struct core *core);
 
 /* ---- copy_recall.c: answers that outlive their owner ---- */
 
-/* Executes operations first..end-1 of a request that writes, and sends the backups their answers. */
+/* Executes operations first..end-1 of a request that writes, as far as the backups have memory, and sends them the answers. */
 void copy_recall_execute(struct core *core, struct request *request, uint32_t first, uint32_t end);
 /* Executes a RECALL. */
 struct execution;
