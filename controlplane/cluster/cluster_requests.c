@@ -86,7 +86,20 @@ static int refuse_owner(const struct cluster *cluster, const char *name, char *e
 		      name, owned, name, name);
 }
 
-/* A living owner votes a dead backup out within seconds. So one that is still named may have the last copy. */
+/* An owner repeats its entries until all members have them. If it has ended, this node may have missed the newest. */
+static bool may_be_outdated(const struct cluster *cluster, uint32_t partition)
+{
+	const struct partition_entry *entry = &gossip_vote_of(cluster->gossip, partition)->accepted;
+	const struct member *owner = membership_find(cluster_members(cluster), entry->owner.id);
+
+	if (entry->epoch == 0 || cluster_backups_wanted(cluster) == 0)
+		return false;
+	return !owner || member_state(owner) != MEMBER_ALIVE ||
+	       owner->node.generation != entry->owner.generation ||
+	       owner->node.id != partition_map_owner(gossip_map(cluster->gossip), partition);
+}
+
+/* A living owner votes a dead backup out within seconds. So one that may still be named may have the last copy. */
 static bool is_in_step(const struct cluster *cluster, const struct member *member)
 {
 	const struct node_life life = { member->node.id, member->node.generation };
@@ -95,8 +108,8 @@ static bool is_in_step(const struct cluster *cluster, const struct member *membe
 	for (uint32_t p = 0; p < map->partition_count; p++) {
 		const struct partition_entry *entry = &gossip_vote_of(cluster->gossip, p)->accepted;
 
-		if (entry->epoch >= partition_map_epoch(map, p) &&
-		    partition_entry_names(entry, &life))
+		if (may_be_outdated(cluster, p) || (entry->epoch >= partition_map_epoch(map, p) &&
+						    partition_entry_names(entry, &life)))
 			return true;
 	}
 	return false;

@@ -162,20 +162,9 @@ static void run(void *context, struct sim *sim)
 	sim_run_for(sim, (choice.strike == STRIKE_PAUSE ? 5 : 2) * SECOND_US, NULL);
 }
 
-static bool watch(void *context, struct sim *sim, const struct sim_event *event)
-{
-	(void)context, (void)sim, (void)event;
-	return false;
-}
-
-static void end(void *context, struct sim *sim)
-{
-	(void)context, (void)sim;
-}
-
 void copy_failpoint_choose(struct sim_options *options)
 {
-	static const struct sim_script script = { NULL, run, watch, end };
+	static const struct sim_script script = { .run = run };
 	bool has_two_faults = choice_of(options->seed).plot >= PLOT_BACKUP_DIES;
 
 	options->script = &script;

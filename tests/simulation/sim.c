@@ -93,7 +93,7 @@ static bool is_watch_over(struct sim *sim, const struct sim_event *event)
 {
 	const struct sim_script *script = sim->options.script;
 
-	return script && script->watch(script->context, sim, event);
+	return script && script->watch && script->watch(script->context, sim, event);
 }
 
 bool sim_run_for(struct sim *sim, uint64_t duration_us, bool (*is_done)(struct sim *sim))
@@ -336,7 +336,7 @@ static void run_phases(struct sim *sim)
 	sim->is_settled = true;
 	sim_check_records(sim);
 	sim_verify(sim);
-	if (sim->options.script)
+	if (sim->options.script && sim->options.script->end)
 		sim->options.script->end(sim->options.script->context, sim);
 }
 

@@ -93,7 +93,7 @@ struct sim_script {
 	void *context;
 	/* The cluster stands; when it returns everything heals. */
 	void (*run)(void *context, struct sim *sim);
-	/* After each event; true ends the sim_run_for() that is under way. */
+	/* After each event; true ends the sim_run_for() that is under way. This and the next may be NULL. */
 	bool (*watch)(void *context, struct sim *sim, const struct sim_event *event);
 	/* All is settled, and every key was read. */
 	void (*end)(void *context, struct sim *sim);

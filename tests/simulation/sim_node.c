@@ -135,6 +135,16 @@ void sim_node_set_wall(struct sim_node *node, int64_t wall_ms)
 	node->options.clock.wall_ms = wall_ms;
 }
 
+void sim_node_age_sessions(struct sim_node *node)
+{
+	for (uint32_t worker = 0; worker < node->options.worker_count; worker++) {
+		const struct session_table *table = node->dataplane.node.cores[worker]->sessions;
+
+		for (uint32_t i = 0; i < table->count_max; i++)
+			table->sessions[i].touched_ms = table->sessions[i].foreign_touched_ms = 0;
+	}
+}
+
 /* ---- what the cluster wants ---- */
 
 static void cluster_sends(void *context, const struct node_address *to, const uint8_t *bytes,
@@ -702,7 +712,7 @@ bool sim_node_is_settled(const struct sim_node *node)
 		const struct member *member = membership_at(members, i);
 
 		if (member && member_state(member) != MEMBER_ALIVE &&
-		    member_state(member) != MEMBER_LEFT)
+		    member_state(member) < MEMBER_LEFT)
 			return false;
 	}
 	return sim_node_is_open(node) && cluster_phase(node->cluster) == CLUSTER_MEMBER &&

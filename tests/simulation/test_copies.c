@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "tests/simulation/copy_failpoint.h"
+#include "tests/simulation/sim_state.h"
 #include "tests/unit/unit.h"
 
 static struct sim_counts run(const struct sim_options *options)
@@ -53,12 +54,45 @@ static void a_fault_at_any_step_loses_nothing(void)
 	}
 }
 
+/* Node 1 takes all partitions from node 0, which stays their backup. Node 2 misses those votes. Then node 0 is cut off, and node 1 restarts. */
+static void remove_the_last_copy(void *context, struct sim *sim)
+{
+	char error[CLUSTER_ERROR_SIZE];
+
+	(void)context;
+	sim->forgives_nothing = true;
+	sim_cut(sim, 1, 2);
+	for (uint32_t p = 0; p < sim->partition_count; p++) {
+		CU_ASSERT(sim_order(sim, 1, p));
+		sim_run_for(sim, 250000, NULL);
+	}
+	sim_crash_node(sim, 1);
+	sim_mend(sim);
+	for (uint32_t i = 1; i < sim->node_count; i++) {
+		sim_cut(sim, 0, i);
+		sim_cut(sim, i, 0);
+	}
+	sim_restart_node(sim, 1);
+	sim_run_for(sim, 15000000, NULL);
+	CU_ASSERT_NOT_EQUAL_FATAL(
+		sim_node_remove(sim->servers[2].node, sim->now_us, "node-0", false, error), 0);
+	CU_ASSERT_PTR_NOT_NULL(strstr(error, "last copy"));
+}
+
+static void a_member_that_missed_votes_does_not_remove_the_last_copy(void)
+{
+	static const struct sim_script script = { .run = remove_the_last_copy };
+
+	run(&(struct sim_options){ .seed = 1, .copies = 2, .node_count = 4, .script = &script });
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(moves_fail_no_request),
 		UNIT_TEST(partitions_outlive_their_owners_under_all_faults),
 		UNIT_TEST(a_fault_at_any_step_loses_nothing),
+		UNIT_TEST(a_member_that_missed_votes_does_not_remove_the_last_copy),
 		{ 0 },
 	};
 
