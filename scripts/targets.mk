@@ -301,8 +301,7 @@ $(BUILD)/controls/%/simulate: $(BUILD)/controls/%/changed $(BUILD)/obj/tests/sim
 		$(SIMULATION_OBJ) $(filter %.a,$^) -lcunit $(LIBS_CONTROL) || exit 1; done
 	$(Q)$(LINK) -o $(@D)/handover $$(find $(@D) -name '*.c.o') $(MODEL_OBJ) $(filter %.a,$^) $(LIBS_CONTROL)
 
-$(BUILD)/controls/%/unit: $(BUILD)/controls/%/changed $(CONTROL_UNITS) $(call obj,$(wildcard tests/unit/unit_*.c)) \
-		$(LIB_CONTROLPLANE) $(LIB_DATAPLANE) $(LIB_STORAGE)
+$(BUILD)/controls/%/unit: $(BUILD)/controls/%/changed $(CONTROL_UNITS) $(SIMULATION_OBJ) $(LIB_CONTROLPLANE) $(LIB_DATAPLANE) $(LIB_STORAGE)
 	$(Q)$(LINK) -o $@ $$(find $(@D) -name '*.c.o') $(call obj,$(call unit_of_control,$*)) $(filter %.o %.a,$^) -lcunit $(LIBS_CONTROL)
 
 .PHONY: model

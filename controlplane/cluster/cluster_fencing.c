@@ -56,6 +56,8 @@ static struct fence_told count_told(const struct cluster *cluster)
 			told.owing++;
 		told.whole += has_bit(fencing->whole, i);
 	}
+	if (cluster_backups_wanted(cluster) > 0)
+		told.stopped = membership_stopped_count(cluster_members(cluster));
 	return told;
 }
 

@@ -115,6 +115,16 @@ static bool is_in_step(const struct cluster *cluster, const struct member *membe
 	return false;
 }
 
+/* Votes need more members while several are stopped. That must not end before every partition has a living owner. */
+static bool are_stopped_needed(const struct cluster *cluster)
+{
+	bool is_any_open = false;
+
+	for (uint32_t p = 0; p < gossip_map(cluster->gossip)->partition_count; p++)
+		is_any_open |= may_be_outdated(cluster, p);
+	return is_any_open && membership_stopped_count(cluster_members(cluster)) > 1;
+}
+
 int cluster_remove(struct cluster *cluster, const char *name, char *error)
 {
 	const struct member *member = find_by_name(cluster, name);
@@ -133,6 +143,12 @@ int cluster_remove(struct cluster *cluster, const char *name, char *error)
 			      name);
 	if (partition_map_count_owned(gossip_map(cluster->gossip), member->node.id) > 0)
 		return refuse_owner(cluster, name, error);
+	if (member_state(member) == MEMBER_LEFT && are_stopped_needed(cluster))
+		return refuse(
+			error, -EBUSY,
+			"some partitions have no living owner, and %s may have voted on them: "
+			"start it again, or try again when godwitctl partitions shows none as lost",
+			name);
 	if (member_state(member) == MEMBER_DEAD && is_in_step(cluster, member))
 		return refuse(
 			error, -EBUSY,

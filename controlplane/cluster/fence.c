@@ -113,7 +113,7 @@ bool fence_answered(struct fence *fence, uint32_t round)
 /* Members that are lacking yet, by the shorter of the two ways. */
 static uint32_t count_lacking(const struct fence *fence, const struct fence_told *told)
 {
-	uint32_t members = told->others + 1;
+	uint32_t members = told->others + 1 + (fence->is_whole ? 0 : told->stopped);
 	uint32_t majority = members / 2 + 1;
 	uint32_t needed = members - majority + !fence->is_whole;
 	uint32_t of_whole = told->whole < needed ? needed - told->whole : 0;

@@ -41,10 +41,10 @@ enum fence_state {
 struct fence {
 	struct state_machine machine; /* enum fence_state */
 	uint32_t fence_ms;
-	uint32_t round;       /* of questions */
-	uint32_t outstanding; /* of this round */
-	uint32_t waits_for;   /* members that the last round lacked; not: alive and late */
-	bool is_whole;        /* the node's memory: it was open in this life */
+	uint32_t round;          /* of questions */
+	uint32_t outstanding;    /* of this round */
+	uint32_t waits_for;      /* members that the last round lacked; not: alive and late */
+	bool is_whole;           /* the node's memory: it was open in this life */
 	uint64_t sound_since_ms; /* open, and a majority seen; UINT64_MAX: not so */
 	uint64_t ticked_ms;
 	uint64_t retry_at_ms;
@@ -103,10 +103,11 @@ bool fence_answered(struct fence *fence, uint32_t round);
 
 /* What a round came to. */
 struct fence_told {
-	uint32_t others; /* members that did not leave, this node left aside */
-	uint32_t told;   /* of those */
-	uint32_t whole;  /* of those that told: their memory is whole */
-	uint32_t owing;  /* are alive and did not tell */
+	uint32_t others;  /* members that did not leave, this node left aside */
+	uint32_t told;    /* of those */
+	uint32_t whole;   /* of those that told: their memory is whole */
+	uint32_t owing;   /* are alive and did not tell */
+	uint32_t stopped; /* no members now, but their votes may be missing, like this node's own */
 };
 
 /* All have been asked, and none is outstanding. */

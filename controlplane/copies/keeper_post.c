@@ -66,13 +66,17 @@ static bool is_voter(const struct member *member)
 	return member && member_state(member) <= MEMBER_DEAD;
 }
 
+/* The number of which more than half have to agree. A node that stops may take its votes with it. Majorities before and after one stop still
+ * have a member in common, so only further stops count. If all who are left agree, there is nobody else to ask.
+ */
 static uint32_t count_voters(const struct keeper *keeper)
 {
+	uint32_t stopped = membership_stopped_count(keeper->members);
 	uint32_t count = 0;
 
 	for (uint32_t i = 0; i < membership_index_end(keeper->members); i++)
 		count += is_voter(membership_at(keeper->members, i));
-	return count;
+	return stopped > 1 ? RTE_MIN(count + stopped - 1, 2 * count - 1) : count;
 }
 
 static void ask_one(struct keeper *keeper, uint64_t id, const struct vote_question *question)

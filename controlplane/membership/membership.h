@@ -90,12 +90,12 @@ struct member {
 	uint64_t heard_ms;             /* last packet of its own */
 	uint64_t
 		overlap_ms; /* last packet of a life that ended without a good-bye, and the next began elsewhere; 0 = not so */
-	uint64_t items_lost;           /* by its last stop */
-	uint64_t loss_ms;              /* when this node heard of that */
-	bool was_met_leaving;          /* perhaps in a snapshot: its good-bye may have come before */
-	uint32_t confirmations_max;    /* k of this suspicion */
-	uint32_t record_size;          /* bytes; 0 = no record yet (own record, or a tombstone) */
-	uint8_t *record;               /* as its node encoded it, to relay */
+	uint64_t items_lost;        /* by its last stop */
+	uint64_t loss_ms;           /* when this node heard of that */
+	bool was_met_leaving;       /* perhaps in a snapshot: its good-bye may have come before */
+	uint32_t confirmations_max; /* k of this suspicion */
+	uint32_t record_size;       /* bytes; 0 = no record yet (own record, or a tombstone) */
+	uint8_t *record;            /* as its node encoded it, to relay */
 };
 
 static inline enum member_state member_state(const struct member *member)
@@ -256,6 +256,9 @@ const struct member *membership_pick(struct membership *membership, bool is_dead
 uint64_t membership_majority_seen_ms(const struct membership *membership, uint64_t now_ms);
 /* Within the last MEMBERSHIP_MAJORITY_WINDOW_MS. */
 bool membership_sees_majority(const struct membership *membership, uint64_t now_ms);
+
+/* Members that were stopped to start again, and are not back. They count in no majority, but may have been part of one. */
+uint32_t membership_stopped_count(const struct membership *membership);
 
 /* A hash of the members that count in majorities, and of their lives. Nodes that have the same one count the same votes. */
 uint64_t membership_lives(const struct membership *membership);

@@ -74,6 +74,18 @@ bool membership_sees_majority(const struct membership *membership, uint64_t now_
 		       MEMBERSHIP_MAJORITY_WINDOW_MS;
 }
 
+uint32_t membership_stopped_count(const struct membership *membership)
+{
+	uint32_t count = 0;
+
+	for (uint32_t i = 1; i < membership->table.end; i++) {
+		const struct member *member = membership->table.slots[i];
+
+		count += member && member_state(member) == MEMBER_LEFT && member->node.is_returning;
+	}
+	return count;
+}
+
 uint64_t membership_lives(const struct membership *membership)
 {
 	uint64_t lives = 0;

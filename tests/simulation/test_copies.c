@@ -54,6 +54,17 @@ static void a_fault_at_any_step_loses_nothing(void)
 	}
 }
 
+/* The nodes whose bits are set and the others do not hear each other. */
+static void split(struct sim *sim, uint32_t nodes)
+{
+	for (uint32_t from = 0; from < sim->node_count; from++) {
+		for (uint32_t to = 0; to < sim->node_count; to++) {
+			if ((nodes >> from & 1) != (nodes >> to & 1))
+				sim_cut(sim, from, to);
+		}
+	}
+}
+
 /* Node 1 takes all partitions from node 0, which stays their backup. Node 2 misses those votes. Then node 0 is cut off, and node 1 restarts. */
 static void remove_the_last_copy(void *context, struct sim *sim)
 {
@@ -68,10 +79,7 @@ static void remove_the_last_copy(void *context, struct sim *sim)
 	}
 	sim_crash_node(sim, 1);
 	sim_mend(sim);
-	for (uint32_t i = 1; i < sim->node_count; i++) {
-		sim_cut(sim, 0, i);
-		sim_cut(sim, i, 0);
-	}
+	split(sim, 1u << 0);
 	sim_restart_node(sim, 1);
 	sim_run_for(sim, 15000000, NULL);
 	CU_ASSERT_NOT_EQUAL_FATAL(
@@ -86,6 +94,51 @@ static void a_member_that_missed_votes_does_not_remove_the_last_copy(void)
 	run(&(struct sim_options){ .seed = 1, .copies = 2, .node_count = 4, .script = &script });
 }
 
+static void stop_at_once(struct sim *sim, uint32_t index)
+{
+	sim_node_stop(sim->servers[index].node, sim->now_us, 0);
+	sim_node_say_goodbye(sim->servers[index].node, sim->now_us);
+	sim_crash_node(sim, index);
+}
+
+/* Nodes 0, 1 and 2 vote out the backups 3 and 4. Then 0 and 1 stop, so that 3 and 4 are two of three members. Then 0 is back, and meets them. */
+static void stop_two_voters(void *context, struct sim *sim)
+{
+	char error[CLUSTER_ERROR_SIZE];
+
+	(void)context;
+	sim->forgives_nothing = true;
+	sim_run_for(sim, 1000000, NULL);
+	split(sim, 1u << 3 | 1u << 4);
+	sim_run_for(sim, 4000000, NULL);
+	stop_at_once(sim, 0);
+	stop_at_once(sim, 1);
+	sim_run_for(sim, 100000, NULL);
+	for (uint32_t i = 3; i <= 4; i++) {
+		static uint8_t state[SIM_EXCHANGE_SIZE_MAX];
+		enum gossip_scope scope;
+		int size = cluster_give_state(sim->servers[2].node->cluster, false,
+					      GOSSIP_SCOPE_ALL, state, sizeof(state));
+
+		cluster_take_state(sim->servers[i].node->cluster, state, (size_t)size, &scope);
+		CU_ASSERT_EQUAL(sim_node_sees(sim->servers[i].node, 0), MEMBER_LEFT);
+	}
+	CU_ASSERT_NOT_EQUAL(
+		sim_node_remove(sim->servers[3].node, sim->now_us, "node-1", false, error), 0);
+	sim_run_for(sim, 3000000, NULL);
+	sim_mend(sim);
+	split(sim, 1u << 2);
+	sim_restart_node(sim, 0);
+	sim_run_for(sim, 15000000, NULL);
+}
+
+static void members_that_stop_take_no_majority_with_them(void)
+{
+	static const struct sim_script script = { .run = stop_two_voters };
+
+	run(&(struct sim_options){ .seed = 1, .copies = 3, .node_count = 5, .script = &script });
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -93,6 +146,7 @@ int main(void)
 		UNIT_TEST(partitions_outlive_their_owners_under_all_faults),
 		UNIT_TEST(a_fault_at_any_step_loses_nothing),
 		UNIT_TEST(a_member_that_missed_votes_does_not_remove_the_last_copy),
+		UNIT_TEST(members_that_stop_take_no_majority_with_them),
 		{ 0 },
 	};
 
