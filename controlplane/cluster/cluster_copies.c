@@ -97,12 +97,25 @@ static void tell_listener(const struct cluster *cluster, uint64_t id,
 		listener->heard(listener->context, id, packet);
 }
 
+/* A member that votes is back, although it may count as dead for a while. Orders to give up its partitions are over. */
+static void end_orders_against(struct cluster *cluster, uint64_t id)
+{
+	const struct partition_map *map = gossip_map(cluster->gossip);
+
+	for (uint32_t p = 0; p < map->partition_count; p++) {
+		if (partition_map_owner(map, p) == id)
+			cluster->copies.forced[p] = 0;
+	}
+}
+
 void cluster_hear_votes(struct cluster *cluster, const struct gossip_action *action)
 {
 	const struct member *member = membership_find(cluster_members(cluster), action->id);
 
 	if (!cluster_is_counted(member))
 		return;
+	if (member_state(member) == MEMBER_DEAD)
+		end_orders_against(cluster, action->id);
 	if (action->votes->lives != membership_lives(cluster_members(cluster)) &&
 	    cluster_now(cluster) >= cluster->copies.compare_at_ms) {
 		cluster->copies.compare_at_ms = cluster_now(cluster) + COMPARE_MS;
@@ -254,10 +267,16 @@ enum cluster_vacancy cluster_vacancy(const struct cluster *cluster, uint32_t par
 		       : CLUSTER_VACANCY_OWN;
 }
 
-void cluster_fill_vacancy(struct cluster *cluster, uint32_t partition, uint32_t epoch)
+/* An order may have ended while the members voted. It is carried out all the same: they have deposed the owner, which must not serve on. */
+void cluster_fill_vacancy(struct cluster *cluster, uint32_t partition, uint32_t epoch,
+			  enum cluster_vacancy kind)
 {
+	const struct partition_map *map = gossip_map(cluster->gossip);
+	bool has_deposed = kind == CLUSTER_VACANCY_FORCED &&
+			   partition_map_epoch(map, partition) < epoch &&
+			   partition_map_owner(map, partition) != cluster->config.self.id;
+
 	cluster->copies.won[partition] = epoch;
-	if (cluster->copies.forced[partition] ==
-	    partition_map_epoch(gossip_map(cluster->gossip), partition))
+	if (has_deposed || cluster->copies.forced[partition] == partition_map_epoch(map, partition))
 		cluster_take_empty(cluster, partition);
 }

@@ -62,7 +62,8 @@ enum cluster_vacancy {
 /* Whether this node waits for such a vote. */
 enum cluster_vacancy cluster_vacancy(const struct cluster *cluster, uint32_t partition);
 
-/* This node has won it, in 'epoch'. */
-void cluster_fill_vacancy(struct cluster *cluster, uint32_t partition, uint32_t epoch);
+/* This node has won it, in 'epoch'. It was of that kind when the vote began. */
+void cluster_fill_vacancy(struct cluster *cluster, uint32_t partition, uint32_t epoch,
+			  enum cluster_vacancy kind);
 
 #endif

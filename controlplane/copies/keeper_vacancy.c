@@ -63,6 +63,7 @@ static void step_idle(struct keeper *keeper, struct kept *kept, enum cluster_vac
 	if (!keeper_is_due(keeper, &vacancy->ask_at_ms, SEARCH_MS) ||
 	    (vacancy->entry.epoch >= epoch && !search(keeper, kept, kind)))
 		return;
+	vacancy->kind = kind;
 	kept->entry = (struct partition_entry){ 0 };
 	keeper_move(keeper, kept, KEEPER_VACATING);
 	ballot_claim(&kept->ballot, keeper->now_ms, kept->partition, &vacancy->entry, &keeper->self,
@@ -79,7 +80,8 @@ void vacancy_step(struct keeper *keeper, struct kept *kept)
 		if (kind != CLUSTER_NO_VACANCY)
 			step_idle(keeper, kept, kind);
 	} else if (ballot->state == BALLOT_DECIDED) {
-		cluster_fill_vacancy(keeper->options.cluster, kept->partition, ballot->entry.epoch);
+		cluster_fill_vacancy(keeper->options.cluster, kept->partition, ballot->entry.epoch,
+				     kept->vacancy.kind);
 		keeper_move(keeper, kept, KEEPER_IDLE);
 	} else if (learn(keeper, &kept->vacancy, &ballot->rival) || ballot->state == BALLOT_LOST ||
 		   (kind == CLUSTER_NO_VACANCY && ballot->state == BALLOT_PROMISE)) {

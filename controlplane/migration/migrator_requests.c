@@ -108,7 +108,7 @@ static int begin(struct migrator *migrator, uint32_t partition, uint64_t generat
 
 int migrator_import(struct migrator *migrator, uint32_t partition, char *error)
 {
-	struct migrator_peer peer;
+	struct migrator_peer peer = { 0 };
 	int result;
 
 	/* What waits has its turn first, and what was done before is not in the way. */
