@@ -14,11 +14,9 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "storage/file_writer.h"
+
 #define SUFFIX ".tmp"
-/* Written and not yet on the disk, about. The kernel would let gigabytes gather, and then all who write to a disk wait. */
-#define WINDOW_SIZE (8u << 20)
-/* Given to the disk at once. The kernel keeps the CPU meanwhile, so it is little. */
-#define STEP_SIZE (256u << 10)
 #define LINKS_MAX 16u
 
 struct snapshot_file {
@@ -26,10 +24,8 @@ struct snapshot_file {
 	char temporary[PATH_MAX];
 	int fd; /* of the temporary file; -1 = there is none */
 	uint64_t id;
-	uint64_t size;
-	uint64_t given; /* up to here the kernel was told to write */
 	uint32_t number;
-	bool stays_cached;
+	struct file_writer writer;
 };
 
 /* ---- the path ---- */
@@ -217,6 +213,7 @@ void snapshot_file_close(struct snapshot_file *file)
 {
 	if (!file)
 		return;
+	file_writer_abort(&file->writer);
 	if (file->fd >= 0) {
 		unlink(file->temporary);
 		close(file->fd);
@@ -231,22 +228,6 @@ const char *snapshot_file_path(const struct snapshot_file *file)
 
 /* ---- writing ---- */
 
-static int write_at(int fd, uint64_t at, const uint8_t *bytes, size_t size)
-{
-	while (size > 0) {
-		ssize_t done = pwrite(fd, bytes, size, (off_t)at);
-
-		if (done < 0 && errno == EINTR)
-			continue;
-		if (done <= 0)
-			return done < 0 ? -errno : -EIO;
-		at += (uint64_t)done;
-		bytes += done;
-		size -= (size_t)done;
-	}
-	return 0;
-}
-
 int snapshot_file_begin(struct snapshot_file *file, uint64_t id, bool stays_cached)
 {
 	static const uint8_t no_head[SNAPSHOT_HEAD_SIZE];
@@ -254,51 +235,30 @@ int snapshot_file_begin(struct snapshot_file *file, uint64_t id, bool stays_cach
 
 	if (file->fd < 0)
 		result = open_temporary(file);
+	if (result != 0)
+		return result;
 	file->id = id;
-	file->size = SNAPSHOT_HEAD_SIZE;
-	file->given = 0;
 	file->number = 0;
-	file->stays_cached = stays_cached;
-	return result == 0 ? write_at(file->fd, 0, no_head, sizeof(no_head)) : result;
-}
-
-/* Has the disk begin with what is new, and waits for what it was given a window ago. */
-static int hurry_disk(struct snapshot_file *file)
-{
-	for (; file->size - file->given >= STEP_SIZE; file->given += STEP_SIZE) {
-		off_t old = (off_t)file->given - WINDOW_SIZE;
-
-		sync_file_range(file->fd, (off_t)file->given, STEP_SIZE, SYNC_FILE_RANGE_WRITE);
-		if (old < 0)
-			continue;
-		if (sync_file_range(file->fd, old, STEP_SIZE, SYNC_FILE_RANGE_WAIT_BEFORE) != 0 &&
-		    (errno == EIO || errno == ENOSPC))
-			return -errno; /* told once: fsync() would not tell it again */
-		if (!file->stays_cached)
-			posix_fadvise(file->fd, old, STEP_SIZE, POSIX_FADV_DONTNEED);
-	}
-	return 0;
+	file_writer_begin(&file->writer, file->fd, stays_cached);
+	return file_writer_append(&file->writer, no_head, sizeof(no_head));
 }
 
 int snapshot_file_append(struct snapshot_file *file, struct snapshot_section *section,
 			 uint8_t *contents)
 {
 	uint64_t span = snapshot_section_span(section->size);
-	int result;
 
 	section->number = file->number++;
 	section->file = file->id;
 	memset(contents + section->size, 0, SNAPSHOT_ROOM_BEHIND);
 	snapshot_section_seal(contents - SNAPSHOT_SECTION_HEAD_SIZE, section, contents);
-	result =
-		write_at(file->fd, file->size, contents - SNAPSHOT_SECTION_HEAD_SIZE, (size_t)span);
-	file->size += span;
-	return result == 0 ? hurry_disk(file) : result;
+	return file_writer_append(&file->writer, contents - SNAPSHOT_SECTION_HEAD_SIZE,
+				  (size_t)span);
 }
 
 uint64_t snapshot_file_size(const struct snapshot_file *file)
 {
-	return file->size;
+	return file->writer.size;
 }
 
 /* Without it the new name may be gone after a power failure; the file of the old one is then still there. */
@@ -337,10 +297,12 @@ int snapshot_file_commit(struct snapshot_file *file, struct snapshot_head *head,
 	int result;
 
 	head->id = file->id;
-	head->size = file->size;
+	head->size = file->writer.size;
 	head->head_size = SNAPSHOT_HEAD_SIZE;
 	snapshot_head_write(bytes, head);
-	result = write_at(file->fd, 0, bytes, sizeof(bytes));
+	result = file_writer_finish(&file->writer);
+	if (result == 0)
+		result = file_write_at(file->fd, 0, bytes, sizeof(bytes));
 	if (result == 0 && fsync(file->fd) != 0)
 		result = -errno;
 	if (result == 0 && keeps_old)
@@ -358,6 +320,7 @@ int snapshot_file_commit(struct snapshot_file *file, struct snapshot_head *head,
 
 void snapshot_file_abort(struct snapshot_file *file)
 {
+	file_writer_abort(&file->writer);
 	if (file->fd >= 0 && ftruncate(file->fd, 0) != 0) {
 		unlink(file->temporary);
 		close(file->fd);
@@ -417,7 +380,7 @@ int snapshot_file_note(const struct snapshot_file *file, const struct snapshot_h
 	}
 	section.size = snapshot_changes_write(contents, changes, count);
 	snapshot_section_seal(bytes, &section, contents);
-	result = write_at(fd, find_end(fd, head), bytes, snapshot_section_span(section.size));
+	result = file_write_at(fd, find_end(fd, head), bytes, snapshot_section_span(section.size));
 	if (result == 0 && fdatasync(fd) != 0)
 		result = -errno;
 	close(fd);

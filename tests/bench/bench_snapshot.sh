@@ -1,21 +1,30 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # How long a million items of 16 + 32 bytes take to save and to load, and what saving does to requests. As root, after `make`. The file
-# goes to $TMPDIR; ROUNDS (3) and RATE (30k requests a second) may be set.
+# goes to $TMPDIR; ROUNDS (3) and RATE (3k requests a second) may be set.
+#
+# The worker spins on CPU 0, and the node's other threads have the other CPUs, as in production. The generator interrupts the worker when it
+# has something to do: on a CPU that is idle in between, it would measure how long that takes to wake. SHARED=1 pins nothing.
 # shellcheck source=tests/integration/lib.sh
 . "$(dirname "$0")/../integration/lib.sh"
+
+ON_WORKER=() BESIDE=()
+if [ -z "${SHARED:-}" ]; then
+	NODE_DEFAULTS+=(--set data.cores=0 --set data.idle=spin)
+	ON_WORKER=(chrt --fifo 1 taskset -c 0) BESIDE=(taskset -c 1)
+fi
 
 start() {
 	node_start a --set data.port.kind=socket --set data.address=127.0.0.1/8 --set storage.memory=256M --set storage.snapshot="$WORK/snapshot"
 }
 
 bench() {
-	in_net a "$BUILD/godwit-bench" --server 127.0.0.1 --keys 1M --quiet "$@"
+	in_net a "${ON_WORKER[@]}" "$BUILD/godwit-bench" --server 127.0.0.1 --keys 1M --quiet "$@"
 }
 
 # Three seconds of 95 % GETs and 5 % SETs. Latency counts from the planned time, so a late generator hides nothing.
 latency() {
-	bench --mix get=95,set=5 --rate "${RATE:-30k}" --warmup 1 --duration 3 --late-share 100 --json - | python3 -c 'import json, sys
+	bench --mix get=95,set=5 --rate "${RATE:-3k}" --warmup 1 --duration 3 --late-share 100 --json - | "${BESIDE[@]}" python3 -c 'import json, sys
 print("GET p50 {p50:.0f} us, p99 {p99:.0f} us".format(**json.load(sys.stdin)["operations"]["get"]["latency_us"]))'
 }
 
@@ -26,7 +35,7 @@ took() {
 
 # Orders one save after the other over one connection, so that no program starts during the measurement.
 keep_saving() {
-	ip netns exec "$(net_name a)" python3 -c 'import http.client, time
+	ip netns exec "$(net_name a)" "${BESIDE[@]}" python3 -c 'import http.client, time
 node = http.client.HTTPConnection("127.0.0.1", 7780)
 while True:
     node.request("POST", "/v1/snapshot", "{}", {"Content-Type": "application/json"})
@@ -35,9 +44,9 @@ while True:
 	ORDERS=$!
 }
 
-# What the disk alone does to requests: another program replaces a file of the same size as often.
+# For comparison, another program replaces a file of the same size as often, through the page cache.
 keep_writing() {
-	python3 -c 'import os, sys, time
+	"${BESIDE[@]}" python3 -c 'import os, sys, time
 block = os.urandom(65536)
 while True:
     with open(sys.argv[1] + ".tmp", "wb", 0) as file:
