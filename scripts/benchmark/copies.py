@@ -1,19 +1,22 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""What a second copy costs: two nodes on UDP sockets, one on each CPU, with one copy and with two in turn."""
+"""What a second copy costs: two nodes, one on each CPU, on UDP sockets and on memif, with one copy and with two in turn."""
 import contextlib
 import json
+import os
 import pathlib
+import socket
 import statistics
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping, Sequence
 
 from benchmark.process import Failed, output_of
 from benchmark.run import FIGURES, Run, ops_per_s
-from benchmark.servers import godwitd
+from benchmark.servers import MEMCACHED_PORT, godwitd, is_listening
 
 ADDRESSES = "127.0.0.11", "127.0.0.12"
 KEYS = 100_000
 LOW_RATE = 2000
+WARMUP_SETS = 2048  # each buffer of a memif ring costs a page fault when it is first used
 SETTLE_S_MAX = 60
 
 
@@ -21,50 +24,92 @@ def ctl(run: Run, *words: str) -> str:
     return output_of([str(run.build / "godwitctl"), "--admin", f"{ADDRESSES[0]}:7780", "-o", "json", *words])
 
 
-def wait_until_settled(run: Run, copies: int) -> None:
-    """Each node owns half of the partitions, and each partition has its copies."""
+def wait_until_settled(run: Run, copies: int, owners: int) -> None:
+    """The first node owns its share of the partitions, and each partition has its copies."""
     deadline = time.monotonic() + SETTLE_S_MAX
     while time.monotonic() < deadline:
         partitions = json.loads(ctl(run, "partitions"))["partitions"]
         owned = sum(partition["owner"] == "n0" for partition in partitions)
-        if partitions and 2 * owned == len(partitions) and all(len(partition["backups"]) == copies - 1 for partition in partitions):
+        if partitions and owners * owned == len(partitions) and all(len(partition["backups"]) == copies - 1 for partition in partitions):
             return
         time.sleep(0.1)
     raise Failed(f"the two nodes do not share their partitions with {copies} copies")
 
 
 @contextlib.contextmanager
-def cluster(run: Run, folder: pathlib.Path, copies: int) -> Iterator[None]:
+def cluster(run: Run, folder: pathlib.Path, copies: int, ports: Sequence[Mapping[str, object]], owners: int) -> Iterator[None]:
     with contextlib.ExitStack() as nodes:
         for number, address in enumerate(ADDRESSES):
             home = folder / f"n{number}"
             home.mkdir()
             nodes.enter_context(godwitd(home, run.build, {
-                "node.name": home.name, "data.port.kind": "socket", "data.address": f"{address}/8", "data.cores": run.cpus[number],
-                "data.idle": "adaptive", "storage.memory": "128M", "admin.listen": f"{address}:7780", "cluster.listen": f"{address}:7800",
+                "node.name": home.name, "data.cores": run.cpus[number], "cluster.auto_rebalance": "on" if owners > 1 else "off",
+                "storage.memory": "128M", "admin.listen": f"{address}:7780", "cluster.listen": f"{address}:7800",
                 "cluster.insecure_bus": "on", "cluster.handover_ms": 0, "cluster.copies": copies,
-                "cluster.join": f"{ADDRESSES[0]}:7800" if number else "none"}))
+                "cluster.join": f"{ADDRESSES[0]}:7800" if number else "none", **ports[number]}))
             if number == 0:
                 ctl(run, "cluster", "create")
-        wait_until_settled(run, copies)
+        wait_until_settled(run, copies, owners)
         yield
 
 
-def measure_once(run: Run, copies: int) -> dict[str, float]:
+def measure_sockets(run: Run, copies: int) -> dict[str, float]:
     generator = [str(run.build / "godwit-bench"), "--server", ADDRESSES[0], "--follow-map", "--retries", "5", "--timeout", "200",
                  "--late-share", "100", "--outstanding", "128"]
     asks = "--keys", KEYS, "--duration", run.seconds
-    with run.folder() as folder, cluster(run, folder, copies):
+    ports = [{"data.port.kind": "socket", "data.address": f"{address}/8", "data.idle": "adaptive"} for address in ADDRESSES]
+    with run.folder() as folder, cluster(run, folder, copies, ports, owners=2):
         run.generate(generator, folder, "--load", KEYS, "--duration", 0)
         found = {name: ops_per_s(run.generate(generator, folder, *asks, *options)) for name, options in FIGURES.items()}
         calm = run.generate(generator, folder, *asks, "--mix", "set=1", "--rate", LOW_RATE)
     return found | {"set_p50_us": calm["operations"]["set"]["latency_us"]["p50"]}
 
 
+@contextlib.contextmanager
+def ahead_of_worker(cpu: int) -> Iterator[None]:
+    """This thread runs on the CPU whenever it is awake, although a worker spins there."""
+    cpus = os.sched_getaffinity(0)
+    try:
+        os.sched_setscheduler(0, os.SCHED_FIFO, os.sched_param(1))
+    except PermissionError as error:
+        raise Failed("the latency of copies over memif needs a real-time priority: run as root, with CAP_SYS_NICE") from error
+    os.sched_setaffinity(0, {cpu})
+    try:
+        yield
+    finally:
+        os.sched_setaffinity(0, cpus)
+        os.sched_setscheduler(0, os.SCHED_OTHER, os.sched_param(0))
+
+
+def time_set_us(client: socket.socket, number: int) -> float:
+    command = b"set %016d 0 0 32\r\n%032d\r\n" % (number, number)
+    time.sleep(1 / LOW_RATE)
+    start_ns = time.perf_counter_ns()
+    client.sendall(command)
+    if (answer := client.recv(256)) != b"STORED\r\n":
+        raise Failed(f"a set is answered {answer!r}")
+    return (time.perf_counter_ns() - start_ns) / 1000
+
+
+def measure_memif(run: Run, copies: int) -> dict[str, float]:
+    """A memif link has two ends, which the nodes take. So the first node owns all partitions, and its memcached port gets the SETs."""
+    with run.folder() as folder:
+        ports = [{"data.port.kind": "memif", "data.port.device": folder / "memif.sock", "data.port.role": role, "data.idle": "spin",
+                  "data.address": f"10.77.0.{2 + number}/24"} for number, role in enumerate(("server", "client"))]
+        ports[0] |= {"memcached.listen": f"127.0.0.1:{MEMCACHED_PORT}", "memcached.threads": 0}
+        with cluster(run, folder, copies, ports, owners=1):
+            deadline = time.monotonic() + SETTLE_S_MAX
+            while not is_listening(MEMCACHED_PORT) and time.monotonic() < deadline:
+                time.sleep(0.1)
+            with socket.create_connection(("127.0.0.1", MEMCACHED_PORT), 10) as client, ahead_of_worker(run.cpus[0]):
+                times_us = [time_set_us(client, number) for number in range(WARMUP_SETS + int(LOW_RATE * run.seconds))]
+    return {"memif_set_p50_us": statistics.median(times_us[WARMUP_SETS:])}
+
+
 def measure_copies(run: Run) -> None:
     run.need_network()
-    rounds = [{copies: measure_once(run, copies) for copies in (1, 2)} for _ in range(run.rounds)]
+    rounds = [{copies: measure_sockets(run, copies) | measure_memif(run, copies) for copies in (1, 2)} for _ in range(run.rounds)]
     found = {name: {copies: statistics.median(each[copies][name] for each in rounds) for copies in (1, 2)} for name in rounds[0][1]}
     run.others["copies"] = found
     for name, by_copies in found.items():
-        print(f"  {name:12s} one copy {by_copies[1]:12,.0f}   two {by_copies[2]:12,.0f}   x {by_copies[2] / by_copies[1]:.2f}", flush=True)
+        print(f"  {name:16s} one copy {by_copies[1]:12,.0f}   two {by_copies[2]:12,.0f}   x {by_copies[2] / by_copies[1]:.2f}", flush=True)
