@@ -7,9 +7,16 @@
 /* Between the beginnings of two rounds. */
 #define SPREAD_RETRY_MS 500u
 
+/* The votes of a node that leaves for good must stay with a majority of the others. One that only stops is still counted afterwards. */
 static bool is_known(const struct cluster *cluster)
 {
-	return 2 * (cluster->spread.taken + 1) > cluster_count_members(cluster);
+	uint32_t members = cluster_count_members(cluster);
+
+	if (cluster_is_in(cluster, CLUSTER_LEAVING) && !cluster->leaving.is_stopping &&
+	    cluster->leaving.is_map_handed_over && cluster_backups_wanted(cluster) > 0 &&
+	    members > 1)
+		return 2 * cluster->spread.taken > members - 1;
+	return 2 * (cluster->spread.taken + 1) > members;
 }
 
 static void ask_more(struct cluster *cluster)

@@ -148,6 +148,28 @@ static void members_that_stop_take_no_majority_with_them(void)
 	run(&(struct sim_options){ .seed = 1, .copies = 3, .node_count = 5, .script = &script });
 }
 
+static void leave_beside_a_cut(void *context, struct sim *sim)
+{
+	char error[CLUSTER_ERROR_SIZE];
+
+	(void)context;
+	sim_run_for(sim, 1000000, NULL);
+	split(sim, 1u << 2);
+	CU_ASSERT_EQUAL(sim_node_leave(sim->servers[1].node, sim->now_us, true, error), 0);
+	sim_run_for(sim, 15000000, NULL);
+	CU_ASSERT_EQUAL(sim->result->counts.departures, 0);
+}
+
+static void a_node_leaves_when_a_majority_of_the_others_has_its_votes(void)
+{
+	static const struct sim_script script = { .run = leave_beside_a_cut };
+	const struct sim_options options = {
+		.seed = 1, .copies = 2, .node_count = 3, .script = &script
+	};
+
+	CU_ASSERT_EQUAL(run(&options).departures, 1);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -157,6 +179,7 @@ int main(void)
 		UNIT_TEST(a_member_that_missed_votes_does_not_remove_the_last_copy),
 		UNIT_TEST(members_that_stop_take_no_majority_with_them),
 		UNIT_TEST(an_owner_that_is_back_keeps_what_was_claimed),
+		UNIT_TEST(a_node_leaves_when_a_majority_of_the_others_has_its_votes),
 		{ 0 },
 	};
 
