@@ -121,7 +121,7 @@ static uint32_t count_live(const struct godwit *client)
 		FUZZ_CHECK(places <= 1);
 		FUZZ_CHECK(!operation->request ||
 			   operation->request->operations[operation->request_index] == operation);
-		count += !operation->is_probe;
+		count += !operation->probed;
 	}
 	return count;
 }
