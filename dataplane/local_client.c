@@ -9,13 +9,19 @@
 #include <sys/random.h>
 
 #include "dataplane/wire/wire_partition.h"
+#include "dataplane/wire/wire_recall.h"
 #include "dataplane/worker/core_mailbox.h"
 #include "dataplane/worker/core_state.h"
 #include "dataplane/worker/request_local.h"
 
-/* Refused by a node that is not the owner, or not any more: who is it will be known soon. */
+/* Refused by a node that is not the owner, or not any more: who is it will be known soon. The wait doubles, because each question
+ * takes a sequence, and those of a failover would soon be too many for a write that is still open.
+ */
 #define REFUSED_WAIT_MS 10u
+#define REFUSED_WAIT_MS_MAX 80u
 #define ANSWERS_PER_POLL_MAX 64u
+#define RECALL_SIZE_MAX \
+	(WIRE_HEADER_SIZE + WIRE_REQUEST_OP_SIZE + WIRE_KEY_SIZE_MAX + WIRE_RECALL_SIZE)
 
 struct local_request {
 	uint32_t sequence; /* 0 = free */
@@ -23,6 +29,10 @@ struct local_request {
 	uint64_t due_ms;   /* when it is sent again */
 	uint64_t deadline_ms;
 	uint32_t interval_ms;
+	uint32_t refused_wait_ms;
+	uint32_t recalled;    /* sequence of the write, while a RECALL asks about it; else 0 */
+	uint32_t map_version; /* when the operation got its sequence, ... */
+	uint64_t opened_ms;   /* ... which was then */
 	bool is_unanswered;  /* a copy of this sequence is on its way */
 	bool is_ambiguous;   /* so were two at a time: an answer may be to either */
 	uint8_t last_status; /* why it was put off */
@@ -77,12 +87,13 @@ static void end_request(struct local_client *client, struct local_request *reque
 /* Without a final answer. */
 static void give_up(struct local_client *client, struct local_request *request)
 {
-	bool is_known = !request->is_unanswered && !request->is_ambiguous;
-	const struct local_answer answer = {
-		.outcome = is_known ? LOCAL_NOT_APPLIED : LOCAL_UNKNOWN,
-		.status = request->last_status,
-	};
+	struct local_answer answer = { .outcome = LOCAL_NOT_APPLIED,
+				       .status = request->last_status };
 
+	if (request->is_unanswered || request->is_ambiguous || request->recalled != 0)
+		answer.outcome = LOCAL_UNKNOWN;
+	else if (request->last_status == WIRE_UNAVAILABLE)
+		answer.outcome = LOCAL_ANSWERED; /* as at once without copies */
 	end_request(client, request, &answer);
 }
 
@@ -100,10 +111,33 @@ void local_client_destroy(struct local_client *client)
 
 /* ---- sending ---- */
 
+static struct wire_request_op operation_of(const struct local_request *request)
+{
+	struct wire_request_op op = { 0 };
+
+	wire_request_op_read(request->datagram + WIRE_HEADER_SIZE,
+			     request->datagram + request->size, &op);
+	return op;
+}
+
+/* Returns the size of the datagram. */
+static uint16_t write_recall(const struct local_client *client, const struct local_request *request,
+			     uint8_t datagram[RECALL_SIZE_MAX])
+{
+	const struct wire_request_op write = operation_of(request);
+	const struct wire_recall recall = { client->token, REQUEST_LOCAL_SESSION_ID,
+					    request->recalled, 0, write.opcode };
+	uint8_t value[WIRE_RECALL_SIZE];
+	const struct wire_request_op op = wire_recall_operation(&write, &recall, value);
+
+	return (uint16_t)(wire_request_op_write(datagram + WIRE_HEADER_SIZE, &op) - datagram);
+}
+
 static struct rte_mbuf *make_packet(const struct local_client *client,
 				    const struct local_request *request)
 {
-	const struct request_local made = {
+	uint8_t recall[RECALL_SIZE_MAX];
+	struct request_local made = {
 		.worker = request->worker,
 		.port = REQUEST_LOCAL_CONTROL,
 		.size = (uint16_t)request->size,
@@ -115,6 +149,10 @@ static struct rte_mbuf *make_packet(const struct local_client *client,
 			    .sequence = request->sequence },
 	};
 
+	if (request->recalled != 0) {
+		made.size = write_recall(client, request, recall);
+		made.datagram = recall;
+	}
 	return request_local_packet(client->shared, &made);
 }
 
@@ -138,23 +176,24 @@ static void send_copy(struct local_client *client, struct local_request *request
 	}
 }
 
-static uint32_t next_sequence(struct local_client *client)
+static void take_sequence(struct local_client *client, struct local_request *request,
+			  uint64_t now_ms)
 {
 	client->sequence += client->sequence == UINT32_MAX ? 2 : 1;
-	return client->sequence;
-}
-
-static void set_sequence(struct local_request *request, uint32_t sequence)
-{
-	request->sequence = sequence;
+	request->sequence = client->sequence;
 	request->is_unanswered = false;
 	request->is_ambiguous = false;
+	if (request->recalled != 0)
+		return;
+	request->map_version = client->shared->route->map_version;
+	request->opened_ms = now_ms;
 }
 
 static bool is_too_old(const struct local_client *client, const struct local_request *request)
 {
-	return request->sequence != 0 &&
-	       client->sequence - request->sequence >= REQUEST_LOCAL_SPAN_MAX;
+	uint32_t oldest = request->recalled != 0 ? request->recalled : request->sequence;
+
+	return request->sequence != 0 && client->sequence - oldest >= REQUEST_LOCAL_SPAN_MAX;
 }
 
 /* A free request if another sequence may be used; else NULL. */
@@ -192,14 +231,17 @@ int local_client_send(struct local_client *client, const struct wire_request_op 
 		return -EAGAIN;
 	request->worker = shared->worker_of[wire_partition_of(op->key, op->key_size,
 							      shared->partition_count)];
-	request->deadline_ms = now_ms + LOCAL_DEADLINE_MS;
+	request->deadline_ms =
+		now_ms + (shared->route->keeps_copies ? REQUEST_LOCAL_FAILOVER_MS : LOCAL_DEADLINE_MS);
 	request->interval_ms = REQUEST_LOCAL_REPEAT_MS;
+	request->refused_wait_ms = REFUSED_WAIT_MS;
+	request->recalled = 0;
 	request->last_status = WIRE_RETRY;
 	request->size = (uint32_t)(wire_request_op_write(request->datagram + WIRE_HEADER_SIZE, op) -
 				   request->datagram);
 	request->done = done;
 	request->context = context;
-	set_sequence(request, next_sequence(client));
+	take_sequence(client, request, now_ms);
 	client->open_count++;
 	send_copy(client, request, now_ms);
 	return 0;
@@ -250,8 +292,10 @@ static void put_off(struct local_request *request, uint64_t now_ms, uint64_t wai
 /* No copy of this sequence was executed or will be: a refusal stays, so the question needs another one. */
 static void ask_anew(struct local_client *client, struct local_request *request, uint64_t now_ms)
 {
-	set_sequence(request, next_sequence(client));
-	put_off(request, now_ms, REFUSED_WAIT_MS);
+	take_sequence(client, request, now_ms);
+	put_off(request, now_ms, request->refused_wait_ms);
+	if (request->refused_wait_ms < REFUSED_WAIT_MS_MAX)
+		request->refused_wait_ms *= 2;
 }
 
 /* Takes the client flags off the end of the value. */
@@ -278,10 +322,26 @@ static void take_reply(struct local_client *client, struct local_request *reques
 	request->last_status = reply->status;
 	if (reply->status == WIRE_RETRY)
 		put_off(request, now_ms, request_local_wait_ms(reply));
-	else if (reply->status == WIRE_NOT_OWNER)
+	else if (reply->status == WIRE_NOT_OWNER ||
+		 (reply->status == WIRE_UNAVAILABLE && client->shared->route->keeps_copies))
 		ask_anew(client, request, now_ms);
 	else
 		end_request(client, request, &answer);
+}
+
+/* The reply of a RECALL, which is no refusal. */
+static void take_recalled(struct local_client *client, struct local_request *request,
+			  struct wire_reply_op *reply, uint64_t now_ms)
+{
+	if (!wire_recall_conclude(reply, operation_of(request).opcode,
+				  now_ms - request->opened_ms)) {
+		give_up(client, request);
+		return;
+	}
+	request->recalled = 0;
+	if (reply->status == WIRE_RETRY) /* the write's own sequence is dropped from now on */
+		take_sequence(client, request, now_ms);
+	take_reply(client, request, reply, now_ms);
 }
 
 static void take_answer(struct local_client *client, const struct rte_mbuf *mbuf, uint64_t now_ms)
@@ -295,7 +355,11 @@ static void take_answer(struct local_client *client, const struct rte_mbuf *mbuf
 	if (!wire_header_read(payload, size, &header))
 		return;
 	request = find_open(client, &header);
-	if (request && wire_reply_op_read(payload + WIRE_HEADER_SIZE, payload + size, &reply))
+	if (!request || !wire_reply_op_read(payload + WIRE_HEADER_SIZE, payload + size, &reply))
+		return;
+	if (request->recalled != 0 && !wire_status_is_refusal(reply.status))
+		take_recalled(client, request, &reply, now_ms);
+	else
 		take_reply(client, request, &reply, now_ms);
 }
 
@@ -318,6 +382,25 @@ static bool is_due(const struct local_request *request, uint64_t now_ms)
 	       (now_ms >= request->due_ms || now_ms >= request->deadline_ms);
 }
 
+static bool needs_recall(const struct local_client *client, const struct local_request *request,
+			 uint64_t now_ms)
+{
+	return request->recalled == 0 && request->is_unanswered &&
+	       request_local_needs_recall(client->shared->route, request->map_version,
+					  now_ms - request->opened_ms) &&
+	       wire_opcode_rule(operation_of(request).opcode)->is_write;
+}
+
+static void repeat(struct local_client *client, struct local_request *request, uint64_t now_ms)
+{
+	if (needs_recall(client, request, now_ms)) {
+		request->recalled = request->sequence;
+		request->interval_ms = REQUEST_LOCAL_REPEAT_MS;
+		take_sequence(client, request, now_ms);
+	}
+	send_copy(client, request, now_ms);
+}
+
 bool local_client_poll(struct local_client *client, uint64_t now_ms)
 {
 	for (uint32_t i = 0; i < client->shared->worker_count; i++)
@@ -330,7 +413,7 @@ bool local_client_poll(struct local_client *client, uint64_t now_ms)
 		if (now_ms >= request->deadline_ms)
 			give_up(client, request);
 		else
-			send_copy(client, request, now_ms);
+			repeat(client, request, now_ms);
 	}
 	return client->open_count > 0;
 }

@@ -16,16 +16,16 @@ struct core_shared;
  *        | packet with the REPLY  <--ring-----  |
  *
  * A request is repeated, with the same sequence, until it was answered, like that of any client: so it is applied once, through losses on
- * the way to another node and changes of owners. The worker makes no system call for it: its answers are to be polled for.
+ * the way to another node and changes of owners. After a failover a write is recalled (wire_recall.h). The worker makes no system call for it: its answers are to be polled for.
  *
- * Thread safety: one thread, the node's control thread. Workers may run or not.
+ * Thread safety: one thread, the node's control thread, which also sets the routes. Workers may run or not.
  */
 struct local_client;
 
 /* Requests open at a time. */
 #define LOCAL_REQUESTS_MAX 64u
 
-/* A request without an answer is repeated until so long after it was made. */
+/* A request without an answer is repeated until so long after it was made; with copies, for REQUEST_LOCAL_FAILOVER_MS. */
 #define LOCAL_DEADLINE_MS 2000u
 
 enum local_outcome {

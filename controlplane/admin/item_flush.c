@@ -10,13 +10,16 @@
 #include "controlplane/admin/admin_body.h"
 #include "dataplane/wire/wire_partition.h"
 
-static_assert(ITEM_FLUSH_MS_MAX + LOCAL_DEADLINE_MS < ADMIN_TIMEOUT_S * 1000,
+/* It waits so long for its last requests. With copies they may take longer. */
+#define LAST_REQUESTS_MS_MAX 4000u
+
+static_assert(ITEM_FLUSH_MS_MAX + LAST_REQUESTS_MS_MAX < ADMIN_TIMEOUT_S * 1000,
 	      "the reply comes before the connection is closed");
 
 struct flush {
 	TAILQ_ENTRY(flush) link;
 	struct item_flushes *flushes;
-	struct admin_reply *reply;
+	struct admin_reply *reply; /* NULL: it was sent */
 	uint64_t end_ms; /* no request is made from then on */
 	uint32_t delay_ms;
 	uint32_t next;    /* partition to be asked */
@@ -49,10 +52,12 @@ static void reply_incomplete(const struct flush *flush, struct admin_reply *repl
 	admin_reply_header(reply, "Retry-After", "1");
 }
 
-static void finish(struct flush *flush)
+static void send_reply(struct flush *flush)
 {
 	struct admin_reply *reply = flush->reply;
 
+	if (!reply)
+		return;
 	if (flush->flushed == flush->flushes->partition_count)
 		reply->json = json_pack("{sI}", "partitions", (json_int_t)flush->flushed);
 	else if (flush->is_unsupported && flush->flushed == 0)
@@ -61,9 +66,15 @@ static void finish(struct flush *flush)
 				  "release, which cannot flush; upgrade it first");
 	else
 		reply_incomplete(flush, reply);
+	flush->reply = NULL;
+	admin_reply_finish(reply);
+}
+
+static void finish(struct flush *flush)
+{
+	send_reply(flush);
 	TAILQ_REMOVE(&flush->flushes->list, flush, link);
 	free(flush);
-	admin_reply_finish(reply);
 }
 
 /* ---- requests ---- */
@@ -119,6 +130,8 @@ bool item_flushes_poll(struct item_flushes *flushes, struct local_values *values
 			;
 		if (flush->open == 0 && !has_next(flush, now_ms))
 			finish(flush);
+		else if (now_ms >= flush->end_ms + LAST_REQUESTS_MS_MAX)
+			send_reply(flush);
 		flush = next;
 	}
 	return !TAILQ_EMPTY(&flushes->list);

@@ -34,6 +34,19 @@ static inline struct wire_recall wire_recall_read(const uint8_t at[WIRE_RECALL_S
 				     at[16], at[17] };
 }
 
+/* The RECALL of 'write'. It points into 'value', and to the write's key. */
+static inline struct wire_request_op wire_recall_operation(const struct wire_request_op *write,
+							   const struct wire_recall *recall,
+							   uint8_t value[WIRE_RECALL_SIZE])
+{
+	wire_recall_write(value, recall);
+	return (struct wire_request_op){ .opcode = WIRE_RECALL,
+					 .key = write->key,
+					 .key_size = write->key_size,
+					 .value = value,
+					 .value_size = WIRE_RECALL_SIZE };
+}
+
 /* The operation was not executed, and may be asked again. */
 static inline bool wire_status_is_refusal(uint8_t status)
 {

@@ -24,8 +24,6 @@
 
 /* Refused by a node that is not the owner, or not any more: who is it will be known soon. */
 #define REFUSED_WAIT_MS 5u
-/* A write without an answer for so long is recalled if its partition has another owner by then. */
-#define RECALL_MS 200u
 
 /* Whom the operations of a parcel are for. */
 enum destination {
@@ -315,7 +313,8 @@ static struct core_parcel *parcel_for(struct core_client *client, uint32_t desti
 
 static uint32_t silence_ms(const struct core_client *client)
 {
-	return client->core->route->keeps_copies ? CORE_CLIENT_FAILOVER_MS : CORE_CLIENT_SILENCE_MS;
+	return client->core->route->keeps_copies ? REQUEST_LOCAL_FAILOVER_MS
+						 : CORE_CLIENT_SILENCE_MS;
 }
 
 /* 'opcode' is asked for the first time. */
@@ -697,9 +696,9 @@ static bool has_successor(struct core_client *client, const struct core_parcel *
 {
 	const struct core *core = client->core;
 
-	return core->route->keeps_copies && parcel->has_write && parcel->is_unanswered &&
-	       core->now_ms >= parcel->opened_ms + RECALL_MS &&
-	       core->route->map_version != parcel->map_version;
+	return parcel->has_write && parcel->is_unanswered &&
+	       request_local_needs_recall(core->route, parcel->map_version,
+					  core->now_ms - parcel->opened_ms);
 }
 
 static void recall_all(struct core_client *client, struct core_parcel *parcel)
@@ -755,15 +754,11 @@ static struct wire_request_op recall_of(const struct core_question *question,
 					uint8_t value[WIRE_RECALL_SIZE])
 {
 	const struct wire_request_op write = operation_of(question);
-	struct wire_request_op op = successor(&write, WIRE_RECALL);
+	const struct wire_recall recall = { question->parcel->token, REQUEST_LOCAL_SESSION_ID,
+					    question->parcel->sequence, question->unanswered_index,
+					    write.opcode };
 
-	wire_recall_write(value,
-			  &(struct wire_recall){ question->parcel->token, REQUEST_LOCAL_SESSION_ID,
-						 question->parcel->sequence,
-						 question->unanswered_index, write.opcode });
-	op.value = value;
-	op.value_size = WIRE_RECALL_SIZE;
-	return op;
+	return wire_recall_operation(&write, &recall, value);
 }
 
 /* Puts the question into another parcel. False: there is none. */

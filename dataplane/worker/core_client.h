@@ -22,10 +22,8 @@ struct core_client;
 
 /* An operation that was put off, as during the hand-over of its partition, is asked again until so long after it was first asked. */
 #define CORE_CLIENT_DEADLINE_MS 10000u
-/* It is given up earlier when its owner has given no sign of life for so long. */
+/* It is given up earlier when its owner has given no sign of life for so long, or with copies for REQUEST_LOCAL_FAILOVER_MS. */
 #define CORE_CLIENT_SILENCE_MS 2000u
-/* The same where a backup may take over. */
-#define CORE_CLIENT_FAILOVER_MS 6000u
 
 enum core_outcome {
 	CORE_OPEN,

@@ -32,6 +32,19 @@ static inline uint16_t request_local_port(uint32_t worker)
 #define REQUEST_LOCAL_REPEAT_MS 50u
 #define REQUEST_LOCAL_REPEAT_MS_MAX 400u
 
+/* Where a backup may take over, a request waits so long for a sign of its owner. */
+#define REQUEST_LOCAL_FAILOVER_MS 6000u
+/* A write without an answer for so long is recalled if the map has changed by then. */
+#define REQUEST_LOCAL_RECALL_MS 200u
+
+/* Whether a write that was first sent 'age_ms' ago, under 'map_version', may wait for a node that does not own it any more. */
+static inline bool request_local_needs_recall(const struct route_table *route, uint32_t map_version,
+					      uint64_t age_ms)
+{
+	return route->keeps_copies && age_ms >= REQUEST_LOCAL_RECALL_MS &&
+	       route->map_version != map_version;
+}
+
 struct request_local {
 	uint32_t worker; /* that dispatches it */
 	uint16_t port;   /* who asks */

@@ -46,7 +46,7 @@ checked_load_start() {
 	wait_until 20 has_counted a op_set $((before + 1000))
 }
 
-# No answer was wrong, and all keys are as they must be. The client's last line is in OUTCOME.
+# No answer was wrong, and all keys are as they must be. The client's last line is in OUTCOME, its longest wait in SLOWEST_MS.
 checked_load_end() {
 	kill "$LOAD"
 	wait "$LOAD" || true
@@ -54,5 +54,7 @@ checked_load_end() {
 	cp "$WORK/history" "$WORK/output"
 	OUTCOME=$(tail -n 1 "$WORK/history")
 	echo "# $OUTCOME"
-	expect_match "outcome" "$OUTCOME" ' 0 wrong, 3000 verified'
+	expect_match "outcome" "$OUTCOME" ' 0 wrong, 3000 verified, ([0-9]+) ms'
+	# shellcheck disable=SC2034 # for the tests
+	SLOWEST_MS=${BASH_REMATCH[1]}
 }

@@ -83,4 +83,5 @@ def fill(client, megabytes):
     print(stored, offered - stored)
 
 
-{"store": store, "check": check, "fill": fill}[sys.argv[1]](Client(), *sys.argv[2:])
+if __name__ == "__main__":
+    {"store": store, "check": check, "fill": fill}[sys.argv[1]](Client(), *sys.argv[2:])

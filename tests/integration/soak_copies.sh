@@ -26,6 +26,7 @@ test_no_acknowledged_write_is_lost() {
 	echo "# $kills nodes killed"
 	checked_load_end
 	expect_match "outcome" "$OUTCOME" ' 0 failed'
+	expect_at_most "milliseconds of the slowest request" "$SLOWEST_MS" 1000
 }
 
 run_tests

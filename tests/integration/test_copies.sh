@@ -8,17 +8,48 @@
 # shellcheck source=tests/integration/copies_lib.sh
 . "$(dirname "$0")/copies_lib.sh"
 
-test_a_killed_node_and_a_restarted_one_lose_nothing() {
-	local counting
+# beside PROGRAM [ARGUMENT...]: a client of node a, until $WORK/stop is there.
+beside() {
+	ip netns exec "$(net_name a)" python3 -B "$TOP/tests/integration/$1.py" "${@:2}" "$WORK/stop" >"$WORK/$1.log" 2>&1 &
+	echo $! >>"$WORK/pids"
+	CLIENTS+=($!)
+}
+
+# Three nodes. libgodwit, memcached's protocol and HTTP each have a client that checks all answers.
+form_under_load() {
+	local key
+	CLIENTS=()
 	COPIES+=(--set data.workers=2 --set memcached.listen=127.0.0.1:11211)
 	copies_form a b c
 	expect_match "partitions" "$(ctl a partitions | sed -n 2p)" ' owned +2/2 +[abc]$'
 	checked_load_start 3000
-	ip netns exec "$(net_name a)" python3 "$TOP/tests/integration/memcached_counting.py" 127.0.0.1 >"$WORK/counting.log" 2>&1 &
-	counting=$!
-	echo $counting >>"$WORK/pids"
-	wait_until 20 test -s "$WORK/counting.log"
+	beside memcached_counting
+	beside http_load 16
+	beside large_writer
+	for key in count-63 counter-15 large-15; do
+		wait_until 20 item a exists $key >/dev/null 2>&1
+	done
 	wait_until 30 are_well a b c
+}
+
+# No request has failed, and each write was executed once.
+end_load() {
+	local pid key sum=0
+	touch "$WORK/stop"
+	for pid in "${CLIENTS[@]}"; do
+		wait "$pid" || fail "a client has failed"
+		sed -i "/^$pid\$/d" "$WORK/pids"
+	done
+	for key in $(seq 0 15); do
+		sum=$((sum + $(item a get "counter-$key")))
+	done
+	expect_equal "sum of HTTP's counters" $sum "$(cat "$WORK/http_load.log")"
+	checked_load_end
+	expect_match "outcome" "$OUTCOME" ' 0 failed, 0 unknown'
+}
+
+test_a_killed_node_and_a_restarted_one_lose_nothing() {
+	form_under_load
 	node_kill c
 	wait_until 10 owns a c 0
 	logged a 'the process of a member has ended' || fail "a has no proof of the end of c"
@@ -26,11 +57,16 @@ test_a_killed_node_and_a_restarted_one_lose_nothing() {
 	wait_until 40 are_well a b c
 	node_stop b
 	! logged b 'items are lost' || fail "b lost items"
-	checked_load_end
-	expect_match "outcome" "$OUTCOME" ' 0 failed, 0 unknown'
-	kill $counting || true
-	wait $counting || fail "memcached's client: $(cat "$WORK/counting.log")"
-	sed -i "/^$counting\$/d" "$WORK/pids"
+	end_load
+}
+
+# The client's time-out is 5 s.
+test_a_dead_host_fails_no_request() {
+	form_under_load
+	cable c control down
+	cable c data down
+	wait_until 15 owns a c 0
+	end_load
 }
 
 test_a_rolling_restart_takes_seconds_and_loses_nothing() {
@@ -60,6 +96,20 @@ test_a_node_gets_its_share_back_when_its_data_cable_is_repaired() {
 	wait_until 40 are_well a b c
 	has_share c || fail "c has not got its partitions back"
 	check_items c 10
+}
+
+test_one_of_two_nodes_keeps_all_until_the_operator_decides() {
+	cluster_net_create a b
+	cluster_found a "${COPIES[@]}"
+	cluster_start b "${COPIES[@]}"
+	wait_until 40 eval 'owns a b 32 && has_copies a 2'
+	fill a 10
+	node_kill b
+	wait_until 20 cluster_value_is a node.serving False
+	owns a b 32 || fail "a has taken over without a majority"
+	wait_until 30 ctl a cluster remove b --is-off >/dev/null 2>&1
+	wait_until 15 owns a a 64
+	check_items a 10
 }
 
 test_two_nodes_and_a_witness_survive_a_cut_cable() {

@@ -41,6 +41,7 @@ struct unit_cluster {
 	uint32_t epochs[UNIT_CLUSTER_NODES_MAX][UNIT_CLUSTER_PARTITIONS];
 	bool is_lost[UNIT_CLUSTER_NODES_MAX]; /* no other node has a session with it */
 	bool turns_away[UNIT_CLUSTER_NODES_MAX]; /* see route_table.h */
+	bool keeps_copies; /* all routes say so; the cores have to be prepared for it */
 
 	uint32_t inbox_count; /* frames for clients */
 	struct unit_flight inbox[UNIT_CLUSTER_INBOX_MAX];

@@ -9,6 +9,8 @@
 #include "dataplane/local_client.h"
 #include "dataplane/net/packet_format.h"
 #include "dataplane/wire/wire_partition.h"
+#include "dataplane/worker/copy_core.h"
+#include "dataplane/worker/request_local.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/unit_cluster.h"
 
@@ -453,6 +455,92 @@ static void nobodys_key_is_unavailable(void)
 	story_end(story);
 }
 
+/* ---- with copies ---- */
+
+static struct story *story_with_copies(uint32_t partition, char key[16])
+{
+	static const struct copy_settings settings = { .lease_ms = 1500 };
+	struct story *story = story_of_two(partition, key);
+
+	for (uint32_t i = 0; i < 4; i++)
+		CU_ASSERT_EQUAL(
+			copy_core_prepare(story->cluster.nodes[i / 2].cores[i % 2], &settings), 0);
+	story->cluster.keeps_copies = true;
+	unit_cluster_agree(&story->cluster, partition, B, 2);
+	return story;
+}
+
+/* B gets the INCREMENT or not, and nothing comes back for three seconds. Then A has the partition, with a copy that is 'age_ms' old. */
+static struct story *fail_over(bool loses_replies, uint64_t age_ms)
+{
+	char key[16];
+	struct story *story = story_with_copies(3, key);
+	struct core *heir = story->cluster.nodes[A].cores[1];
+
+	story->lose = UINT32_MAX;
+	story->loses_replies = loses_replies;
+	ask(story, increment(key));
+	for (uint32_t i = 0; i < 300; i++)
+		CU_ASSERT(look_after(story, 10));
+	answer_log_confirm(copy_apply_answers(heir->lanes.copies->apply, 3), heir->now_ms - age_ms);
+	unit_cluster_believe(&story->cluster, A, 3, A, 3);
+	return story;
+}
+
+static void a_write_that_the_next_owner_never_saw_is_sent_anew(void)
+{
+	struct story *story = fail_over(false, 10000);
+
+	CU_ASSERT_EQUAL(wait_for_end(story), LOCAL_ANSWERED);
+	CU_ASSERT_EQUAL(story->outcome.answer.status, WIRE_OK);
+	CU_ASSERT_EQUAL(wire_get_u64(story->outcome.value), 1);
+	CU_ASSERT_EQUAL(unit_node_counter(&story->cluster.nodes[A], "op_increment"), 1);
+	story_end(story);
+}
+
+static void a_write_that_is_older_than_the_copy_stays_unknown(void)
+{
+	struct story *story = fail_over(true, 1000);
+
+	CU_ASSERT_EQUAL(wait_for_end(story), LOCAL_UNKNOWN);
+	CU_ASSERT(story->now_ms - 1000 < REQUEST_LOCAL_FAILOVER_MS);
+	CU_ASSERT_EQUAL(unit_node_counter(&story->cluster.nodes[A], "op_increment"), 0);
+	story_end(story);
+}
+
+static void a_recalled_write_gets_its_first_answer(void)
+{
+	char key[16];
+	struct story *story = story_with_copies(3, key);
+
+	story->lose = UINT32_MAX;
+	story->loses_replies = true;
+	ask(story, increment(key));
+	for (uint32_t i = 0; i < 30; i++)
+		CU_ASSERT(look_after(story, 10));
+	story->lose = 0;
+	unit_cluster_agree(&story->cluster, 4, B, 2);
+	CU_ASSERT_EQUAL(wait_for_end(story), LOCAL_ANSWERED);
+	CU_ASSERT_EQUAL(story->outcome.answer.value_size, sizeof(uint64_t));
+	CU_ASSERT_EQUAL(wire_get_u64(story->outcome.value), 1);
+	CU_ASSERT_EQUAL(unit_node_counter(&story->cluster.nodes[B], "op_recall"), 1);
+	CU_ASSERT_EQUAL(unit_node_counter(&story->cluster.nodes[B], "op_increment"), 1);
+	story_end(story);
+}
+
+static void nobodys_key_is_waited_for(void)
+{
+	char key[16];
+	struct story *story = story_with_copies(3, key);
+
+	unit_cluster_agree(&story->cluster, 3, WIRE_MAP_NO_OWNER, 3);
+	ask(story, increment(key));
+	CU_ASSERT_EQUAL(wait_for_end(story), LOCAL_ANSWERED);
+	CU_ASSERT_EQUAL(story->outcome.answer.status, WIRE_UNAVAILABLE);
+	CU_ASSERT(story->now_ms - 1000 >= REQUEST_LOCAL_FAILOVER_MS);
+	story_end(story);
+}
+
 /* ---- nobody else's ---- */
 
 /* The local address cannot come from the network: neither as a client's nor through a FORWARD's answer. */
@@ -493,6 +581,10 @@ int main(void)
 		UNIT_TEST(a_node_that_cannot_be_reached_did_not_apply),
 		UNIT_TEST(a_refused_request_finds_the_next_owner),
 		UNIT_TEST(nobodys_key_is_unavailable),
+		UNIT_TEST(a_write_that_the_next_owner_never_saw_is_sent_anew),
+		UNIT_TEST(a_write_that_is_older_than_the_copy_stays_unknown),
+		UNIT_TEST(a_recalled_write_gets_its_first_answer),
+		UNIT_TEST(nobodys_key_is_waited_for),
 		UNIT_TEST(what_comes_by_the_network_is_never_local),
 		{ NULL, NULL },
 	};

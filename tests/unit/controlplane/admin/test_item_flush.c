@@ -205,6 +205,21 @@ static void time_ends_a_flush(void)
 	end();
 }
 
+/* With copies, requests wait for a failover. */
+static void the_reply_comes_before_the_connection_is_closed(void)
+{
+	begin();
+	CU_ASSERT(start("{}"));
+	CU_ASSERT(poll_at(0));
+	CU_ASSERT(poll_at(ADMIN_TIMEOUT_S * 1000 - 500));
+	CU_ASSERT_EQUAL(stage.finished, 1);
+	CU_ASSERT_EQUAL(stage.reply.status, 503);
+	answer_all(PARTITIONS, (struct local_answer){ 0 });
+	CU_ASSERT_FALSE(poll_at(ADMIN_TIMEOUT_S * 1000));
+	CU_ASSERT_EQUAL(stage.finished, 1);
+	end();
+}
+
 static void a_node_that_ends_replies(void)
 {
 	begin();
@@ -226,6 +241,7 @@ int main(void)
 		UNIT_TEST(partitions_that_were_not_flushed_are_told),
 		UNIT_TEST(an_older_member_is_told),
 		UNIT_TEST(time_ends_a_flush),
+		UNIT_TEST(the_reply_comes_before_the_connection_is_closed),
 		UNIT_TEST(a_node_that_ends_replies),
 		{ NULL, NULL },
 	};
