@@ -56,6 +56,15 @@ groups:
         for: 20m
         labels: {severity: warning}
         annotations: {summary: "Partitions are on their way, but none arrives."}
+      - alert: GodwitCopiesMissing
+        expr: godwit_problem{kind="copies_missing"}
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "Partitions have fewer copies than they should: another failure may lose data."}
+      - alert: GodwitFailover
+        expr: increase(godwit_failovers_total[15m]) > 0
+        labels: {severity: warning}
+        annotations: {summary: "The node has taken over partitions whose owner failed."}
       - alert: GodwitSnapshotFailing
         expr: godwit_snapshot_failing == 1
         for: 2m
@@ -67,7 +76,7 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "The snapshot is older than three intervals."}
       - alert: GodwitClusterProblem
-        expr: godwit_problem{kind!~"rebalancing|unserved|ownerless|no_majority|port_down|worker_stalled|full|sessions_full|snapshot_failed"}
+        expr: godwit_problem{kind!~"rebalancing|unserved|ownerless|no_majority|port_down|worker_stalled|full|sessions_full|snapshot_failed|copies_missing"}
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "The cluster has a problem that no other alert covers."}

@@ -96,6 +96,22 @@ tests:
         exp_samples: [{labels: '{alertname="GodwitMigrationStuck",instance="bad"}', value: 1}]
   - interval: 1m
     input_series:
+      - {series: 'godwit_problem{kind="copies_missing",job="godwit",instance="bad"}', values: 1+0x60}
+      - {series: 'godwit_problem{kind="copies_missing",job="godwit",instance="good"}', values: _x38 1+0x20}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{alertname="GodwitCopiesMissing",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'godwit_failovers_total{job="godwit",instance="bad"}', values: 0+0x35 21+0x25}
+      - {series: 'godwit_failovers_total{job="godwit",instance="good"}', values: 0+0x5 21+0x55}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{alertname="GodwitFailover",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
       - {series: 'godwit_snapshot_failing{job="godwit",instance="bad"}', values: 1+0x60}
       - {series: 'godwit_snapshot_failing{job="godwit",instance="good"}', values: 0+0x60}
     promql_expr_test:

@@ -60,6 +60,19 @@ def moves(browser):
     browser.wait("document.querySelector('#news').textContent.includes('The move of partition 5 has ended')")
 
 
+def backups(browser):
+    """The operator orders a second copy of what node a owns."""
+    detail = "document.querySelector('#partition-detail').textContent"
+    browser.open(REAL)
+    browser.wait("document.querySelectorAll('#partitions li').length === 64")
+    browser.run(f"{CELL.format(5)}.click(), document.querySelector('#partition-table').open = true")
+    browser.wait(f"{detail}.startsWith('Partition 5 belongs to a. Epoch')")
+    order("v1/cluster/copies", {"copies": 2})
+    browser.wait(f"{detail}.includes('2 of 2 copies, backed up by b.')", 30)
+    browser.wait("document.querySelector('#partition-rows').rows[5]?.cells[2].textContent === 'b'")
+    look_is_sound(browser)
+
+
 def names(browser):
     """Whatever nodes are called, and whatever is wrong with them, is text."""
     browser.open(PLAYED)

@@ -66,8 +66,9 @@ class Cluster:
             for i, name in enumerate(self.names)]}
 
     def partitions(self):
-        return {"map_version": str(up_ms() // 1000), "partitions": [
-            {"partition": p, "owner": self.owner(p)[0], "epoch": 3, "importer": None, "state": "migrating" if self.owner(p)[1] else "owned"}
+        return {"map_version": str(up_ms() // 1000), "copies": 1, "partitions": [
+            {"partition": p, "owner": self.owner(p)[0], "epoch": 3, "importer": None, "backups": [],
+             "state": "migrating" if self.owner(p)[1] else "owned"}
             for p in range(self.options.partitions)]}
 
     def migrations(self):

@@ -41,6 +41,12 @@ grows_to() {
 	[ "$(ctl "$1" -o json status | python3 -c 'import json, sys; print(json.load(sys.stdin)["items"]["count"])')" -ge "$2" ]
 }
 
+test_backups_are_shown() {
+	cluster_net_create a b
+	cluster_form a b
+	look backups
+}
+
 test_names_stay_text() {
 	net_create a
 	played --name '<img src=x onerror=alert(1)>' --problem '<script>document.title = '"'"'bad'"'"'</script>' --nodes 2 --moves 1

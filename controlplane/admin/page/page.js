@@ -90,15 +90,16 @@ const SOURCES = [
 	}],
 ];
 
-/** The list of partitions may be long. It changes with its version, while something moves, and when something is wrong. */
+/** The list of partitions may be long. It changes with its version, while something moves, and when something is wrong. Backups change at any time. */
 function isMapNew() {
 	const { cluster, problems } = shown.cluster ?? { cluster: {}, problems: [] };
 	return cluster.map_version !== grid.version || problems.length > 0 || grid.partitions.some((partition) => partition.state !== "owned") ||
-		shown.members.some((member) => member.importing + member.migrating > 0);
+		cluster.copies > 1 || grid.copies > 1 || shown.members.some((member) => member.importing + member.migrating > 0);
 }
 
 function takePartitions(answer) {
 	grid.version = answer.map_version;
+	grid.copies = answer.copies;
 	grid.partitions = answer.partitions;
 }
 

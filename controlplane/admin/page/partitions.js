@@ -1,6 +1,6 @@
 // The partitions as a grid in the colours of their owners, which pours over to the next owner while one moves.
 
-const grid = { version: null, partitions: [], jobs: new Map(), selected: -1, only: null, isFine: false };
+const grid = { version: null, copies: 1, partitions: [], jobs: new Map(), selected: -1, only: null, isFine: false };
 
 const WORDS = { owned: "is served", migrating: "is moving", fenced: "is not served at present", lost: "is lost: its owner is dead" };
 const isOut = (partition) => partition.state === "fenced" || partition.state === "lost";
@@ -15,6 +15,13 @@ function describe(partition) {
 	if (job)
 		return `Partition ${partition.partition} ${owner} and moves to ${job.to}: ${percent(shareOf(job))} copied`;
 	return `Partition ${partition.partition} ${owner}${isOut(partition) ? ` and ${WORDS[partition.state]}` : ""}`;
+}
+
+/** Where its other copies are; nothing in a cluster without copies. */
+function describeBackups({ backups }) {
+	if (grid.copies === 1)
+		return "";
+	return ` ${backups.length + 1} of ${grid.copies} copies${backups.length > 0 ? `, backed up by ${backups.join(" and ")}` : ""}.`;
 }
 
 function drawCell(cell, partition) {
@@ -38,12 +45,12 @@ function drawCell(cell, partition) {
 }
 
 function createRow(partition) {
-	return make("tr", {}, make("th", { scope: "row" }, String(partition.partition)), ...Array.from({ length: 4 }, () => make("td")));
+	return make("tr", {}, make("th", { scope: "row" }, String(partition.partition)), ...Array.from({ length: 5 }, () => make("td")));
 }
 
 function drawRow(row, partition) {
 	const job = grid.jobs.get(partition.partition);
-	const texts = [partition.owner ?? "nobody", partition.state, job?.to ?? partition.importer ?? "", String(partition.epoch)];
+	const texts = [partition.owner ?? "nobody", partition.backups.join(", "), partition.state, job?.to ?? partition.importer ?? "", String(partition.epoch)];
 	texts.forEach((text, i) => write(row.cells[i + 1], text));
 }
 
@@ -52,7 +59,7 @@ function drawDetail() {
 	if (!partition)
 		write(at("partition-detail"), "Select a partition to read about it, or a node to see which ones it owns.");
 	else
-		write(at("partition-detail"), `${describe(partition)}. Epoch ${partition.epoch}. To move it: godwitctl migrate ${partition.partition} NODE`);
+		write(at("partition-detail"), `${describe(partition)}.${describeBackups(partition)} Epoch ${partition.epoch}. To move it: godwitctl migrate ${partition.partition} NODE`);
 }
 
 function drawPartitions() {
