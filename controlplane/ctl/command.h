@@ -23,6 +23,13 @@ enum ctl_output {
 	CTL_OUTPUT_JSON,
 };
 
+/* Where an address comes from. The later ones say more clearly which node is meant. */
+enum ctl_origin {
+	CTL_BY_DEFAULT,
+	CTL_BY_ENVIRONMENT,
+	CTL_BY_OPTION,
+};
+
 /* The options all commands share, where to print, and how to wait. Strings are borrowed from argv and the
  * environment.
  */
@@ -30,6 +37,8 @@ struct ctl {
 	const char *server;     /* data address of a node, "IPV4[:PORT]": item commands */
 	const char *admin;      /* HTTP address of a node, "HOST:PORT": node and cluster commands */
 	const char *token_file; /* its first line is sent as the bearer token; NULL = none */
+	enum ctl_origin server_origin;
+	enum ctl_origin admin_origin;
 	enum ctl_output output;
 	uint32_t timeout_ms;
 	uint32_t watch_ms;  /* repeat the command after so long; 0 = once */

@@ -228,7 +228,7 @@ static enum ctl_exit run_flush(struct ctl *ctl, int argc, char **argv)
 	if (argc == 2 && (!item_ttl_read(argv[1], &delay_ms) || delay_ms == 0))
 		return command_usage(ctl, argv[0], "%s: expected a time such as 10s or 5m",
 				     argv[1]);
-	code = data_client_open(ctl, false, &client);
+	code = data_client_open_cluster(ctl, &client);
 	if (code != CTL_OK)
 		return code;
 	status = godwit_remove_all(client, delay_ms);

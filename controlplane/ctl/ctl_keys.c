@@ -42,6 +42,45 @@ static void set_path(struct listing *listing, const char *after)
 		listing->path[0] = '\0';
 }
 
+/* Whether one of 'nodes' is in the client's map. */
+static bool share_a_node(const struct godwit *client, const json_t *nodes)
+{
+	struct godwit_node known;
+
+	for (uint32_t index = 0; godwit_node(client, index, &known) == GODWIT_OK; index++) {
+		for (size_t i = 0; i < json_array_size(nodes); i++) {
+			const char *address = json_text_at(json_array_get(nodes, i), "data");
+
+			if (strcmp(address, known.address) == 0)
+				return true;
+		}
+	}
+	return false;
+}
+
+/* Keys come from the admin address. Unless the user has given it, it may be of another cluster than the data port. */
+static enum ctl_exit check_addresses(struct ctl *ctl)
+{
+	struct godwit *client;
+	json_t *reply = NULL;
+	enum ctl_exit code;
+
+	if (ctl->admin_origin == CTL_BY_OPTION)
+		return CTL_OK;
+	code = data_client_open(ctl, false, &client);
+	if (code != CTL_OK)
+		return code;
+	code = admin_get(ctl, "/v1/nodes", &reply);
+	if (code == CTL_OK && !share_a_node(client, json_object_get(reply, "nodes")))
+		code = command_fail(ctl, CTL_USAGE,
+				    "the data port %s and the admin address %s are not of the same "
+				    "cluster: give both --server and --admin",
+				    ctl->server, ctl->admin);
+	json_decref(reply);
+	godwit_close(client);
+	return code;
+}
+
 /* From the arguments: a prefix or nothing. */
 static enum ctl_exit open_listing(struct listing *listing, struct ctl *ctl, int argc, char **argv,
 				  const char *mode)
@@ -56,7 +95,7 @@ static enum ctl_exit open_listing(struct listing *listing, struct ctl *ctl, int 
 	if (!listing->prefix)
 		return command_fail(ctl, CTL_ERROR, "out of memory");
 	set_path(listing, NULL);
-	return CTL_OK;
+	return ctl->server_origin == CTL_BY_OPTION ? check_addresses(ctl) : CTL_OK;
 }
 
 static void close_listing(struct listing *listing)
@@ -220,7 +259,7 @@ static struct transfer *open_transfer(struct ctl *ctl, enum ctl_exit *code)
 	}
 	transfer->ctl = ctl;
 	transfer->get = GODWIT_OP_GET_FLAGS;
-	*code = data_client_open(ctl, false, &transfer->client);
+	*code = data_client_open_cluster(ctl, &transfer->client);
 	if (*code == CTL_OK)
 		return transfer;
 	free(transfer);
@@ -343,6 +382,9 @@ static enum ctl_exit run_export(struct ctl *ctl, int argc, char **argv)
 	enum ctl_exit code = open_listing(&listing, ctl, argc, argv, "");
 	struct transfer *transfer = code == CTL_OK ? open_transfer(ctl, &code) : NULL;
 
+	if (code == CTL_OK &&
+	    ctl->server_origin != CTL_BY_OPTION) /* else the listing has done it */
+		code = check_addresses(ctl);
 	while (next_page(&listing, &code))
 		export_page(transfer, listing.page);
 	if (code == CTL_OK)

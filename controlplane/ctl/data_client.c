@@ -30,3 +30,13 @@ enum ctl_exit data_client_open(struct ctl *ctl, bool no_wait, struct godwit **cl
 	return command_fail(ctl, item_view_exit(status), "%s: %s; is godwitd running there?",
 			    ctl->server, godwit_status_text(status));
 }
+
+enum ctl_exit data_client_open_cluster(struct ctl *ctl, struct godwit **client)
+{
+	if (ctl->admin_origin > ctl->server_origin)
+		return command_fail(ctl, CTL_USAGE,
+				    "nothing was done: this command goes to the data port %s, not "
+				    "to the admin address %s; name the data port with --server",
+				    ctl->server, ctl->admin);
+	return data_client_open(ctl, false, client);
+}

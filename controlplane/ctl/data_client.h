@@ -11,4 +11,7 @@
 /* Opens ctl->server. 'no_wait': does not ask for a session yet. CTL_OK, or another code after a line to ctl->err. */
 enum ctl_exit data_client_open(struct ctl *ctl, bool no_wait, struct godwit **client);
 
+/* The same for a command on all items. It is refused when the user has named only an admin address, which may be of another cluster. */
+enum ctl_exit data_client_open_cluster(struct ctl *ctl, struct godwit **client);
+
 #endif

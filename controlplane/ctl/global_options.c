@@ -24,12 +24,14 @@ struct global_option {
 static bool apply_server(struct ctl *ctl, const char *value)
 {
 	ctl->server = value;
+	ctl->server_origin = CTL_BY_OPTION;
 	return true;
 }
 
 static bool apply_admin(struct ctl *ctl, const char *value)
 {
 	ctl->admin = value;
+	ctl->admin_origin = CTL_BY_OPTION;
 	return true;
 }
 
@@ -83,12 +85,19 @@ static const char *environment(const char *name, const char *otherwise)
 	return value && value[0] ? value : otherwise;
 }
 
+static enum ctl_origin origin_of(const char *variable)
+{
+	return environment(variable, NULL) ? CTL_BY_ENVIRONMENT : CTL_BY_DEFAULT;
+}
+
 void global_options_init(struct ctl *ctl)
 {
 	*ctl = (struct ctl){
 		.server = environment("GODWIT_SERVER", client_default_server()),
 		.admin = environment("GODWIT_ADMIN", "127.0.0.1:7780"),
 		.token_file = environment("GODWIT_TOKEN_FILE", NULL),
+		.server_origin = origin_of("GODWIT_SERVER"),
+		.admin_origin = origin_of("GODWIT_ADMIN"),
 		.timeout_ms = TIMEOUT_DEFAULT_MS,
 		.out = stdout,
 		.err = stderr,

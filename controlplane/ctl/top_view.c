@@ -55,9 +55,10 @@ static void print_head(const json_t *replies, FILE *out)
 	if (problems > 0)
 		fprintf(out, "; %zu problem%s, see godwitctl cluster check", problems,
 			problems == 1 ? "" : "s");
-	fprintf(out, "\n%s operations/s, %s items, %s of %s for items used\n",
+	fprintf(out, "\n%s operations/s, %s items%s, %s of %s for items used\n",
 		table_count(a, sum_of(nodes, "operations_per_s")),
 		table_count(b, sum_of(nodes, "items")),
+		json_integer_at(replies, "cluster.cluster.copies") > 1 ? " including backups" : "",
 		table_bytes(c, sum_of(nodes, "allocated_bytes")),
 		table_bytes(d, sum_of(nodes, "limit_bytes")));
 }

@@ -38,6 +38,28 @@ test_what_was_exported_can_be_imported() {
 	node_stop a
 }
 
+# Two nodes that know nothing of each other. The defaults lead to the first.
+test_a_command_on_all_items_does_not_mix_up_two_clusters() {
+	local command
+	net_create a
+	socket_node 1 --set cluster.listen=none
+	socket_node 2 --set cluster.listen=none
+	ctl a set first 1 >/dev/null
+	ctl a --server 127.0.0.2 set second 2 >/dev/null
+	for command in flush import export; do
+		expect_equal "exit code of $command" "$(code_of ctl a --admin 127.0.0.2 $command </dev/null)" 2
+		expect_match "advice" "$(cat "$WORK/output")" 'name the data port with --server'
+	done
+	expect_equal "exit code with a variable" "$(GODWIT_ADMIN=127.0.0.2 code_of ctl a flush)" 2
+	for command in keys count largest export; do
+		expect_equal "exit code of $command" "$(code_of ctl a --server 127.0.0.2 $command)" 2
+		expect_match "reason" "$(cat "$WORK/output")" 'not of the same cluster'
+	done
+	expect_equal "exit code with a variable" "$(GODWIT_SERVER=127.0.0.2 code_of ctl a export)" 2
+	expect_equal "keys of the first" "$(ctl a --server 127.0.0.1 keys)" first
+	expect_equal "items of the second" "$(ctl a --server 127.0.0.2 --admin 127.0.0.2 export 2>/dev/null)" '{"key":"second","value":"2"}'
+}
+
 missing_keys() {
 	ctl a keys k | sort -u | comm -13 - "$WORK/keys" | wc -l
 }
