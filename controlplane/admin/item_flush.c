@@ -20,7 +20,7 @@ struct flush {
 	TAILQ_ENTRY(flush) link;
 	struct item_flushes *flushes;
 	struct admin_reply *reply; /* NULL: it was sent */
-	uint64_t end_ms; /* no request is made from then on */
+	uint64_t end_ms;           /* no request is made from then on */
 	uint32_t delay_ms;
 	uint32_t next;    /* partition to be asked */
 	uint32_t open;    /* requests */

@@ -382,8 +382,8 @@ static enum ctl_exit run_export(struct ctl *ctl, int argc, char **argv)
 	enum ctl_exit code = open_listing(&listing, ctl, argc, argv, "");
 	struct transfer *transfer = code == CTL_OK ? open_transfer(ctl, &code) : NULL;
 
-	if (code == CTL_OK &&
-	    ctl->server_origin != CTL_BY_OPTION) /* else the listing has done it */
+	/* Values come from the data port, so this is needed also without --server. */
+	if (code == CTL_OK && ctl->server_origin != CTL_BY_OPTION)
 		code = check_addresses(ctl);
 	while (next_page(&listing, &code))
 		export_page(transfer, listing.page);

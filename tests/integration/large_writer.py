@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""large_writer.py STOP_FILE: writes large values by HTTP and by memcached's protocol in turn, and reads each by the other, until the file is there."""
+"""large_writer.py STOP_FILE: writes large values by HTTP and by memcached's protocol in turn, and reads each by the other,
+until the file is there."""
 import http.client
 import itertools
 import os

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""memcached_counting.py STOP_FILE: counts 64 keys up and reads them until the file is there. Ends with an error at the first answer that is not exact."""
+"""memcached_counting.py STOP_FILE: counts 64 keys up and reads them until the file is there.
+Ends with an error at the first answer that is not exact."""
 import os
 import socket
 import sys
