@@ -69,8 +69,10 @@ static void hot_keys_stand_out_of_a_stream(void)
 	CU_ASSERT_EQUAL_FATAL(key_ranking_top(ranking, top, 20), 20);
 	for (uint32_t i = 0; i < 20; i++) {
 		uint32_t number = 0;
+		char key[KEY_SIZE_MAX + 1] = "";
 
-		sscanf((const char *)top[i].key, "key%u", &number);
+		memcpy(key, top[i].key, top[i].key_size);
+		sscanf(key, "key%u", &number);
 		CU_ASSERT_TRUE_FATAL(number >= 1 && number <= 25);
 		CU_ASSERT_TRUE(top[i].weight <= counts[number]);
 		CU_ASSERT_TRUE(top[i].weight >= counts[number] - 300000.0 / KEY_RANKING_SIZE);
