@@ -33,24 +33,27 @@ struct check {
 	bool is_running; /* a node of this name, most likely this one: what is in use may be its own */
 };
 
-/* Reads a line or a link of a process. */
-static void read_process(const char *process, const char *name, char *text, size_t size)
+/* Reads a line or a link of a process. False: this user may not. */
+static bool read_process(const char *process, const char *name, char *text, size_t size)
 {
 	char path[300];
+	bool is_allowed;
 	ssize_t got;
 	int fd;
 
 	snprintf(path, sizeof(path), "/proc/%s/%s", process, name);
 	got = readlink(path, text, size - 1);
 	fd = got < 0 ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+	is_allowed = got >= 0 || fd >= 0 || (errno != EACCES && errno != EPERM);
 	if (fd >= 0) {
 		got = read(fd, text, size - 1);
 		close(fd);
 	}
 	text[got > 0 ? got : 0] = '\0';
+	return is_allowed;
 }
 
-/* Whether another godwitd runs in this network namespace; what processes of others do not tell counts as yes. */
+/* Whether another godwitd runs in this network namespace; what processes of others do not tell counts as yes. One that has ended has no namespace. */
 static bool is_godwitd_here(void)
 {
 	char own_network[64], network[64], name[32], own_id[32];
@@ -66,8 +69,8 @@ static bool is_godwitd_here(void)
 		read_process(entry->d_name, "comm", name, sizeof(name));
 		if (strncmp(name, "godwitd", 7) != 0)
 			continue;
-		read_process(entry->d_name, "ns/net", network, sizeof(network));
-		is_here = !network[0] || strcmp(network, own_network) == 0;
+		is_here = !read_process(entry->d_name, "ns/net", network, sizeof(network)) ||
+			  strcmp(network, own_network) == 0;
 	}
 	if (processes)
 		closedir(processes);

@@ -66,10 +66,12 @@ test_check_config_is_not_misled_by_a_killed_node() {
 	net_create a
 	node_start a --set node.name=other
 	node_kill a
-	ip netns exec "$(net_name a)" python3 -c 'import signal, socket
-s = socket.create_server(("127.0.0.1", 7780)); print("listening", flush=True); signal.pause()' >"$WORK/rival" &
+	# the rival also keeps a godwitd that has ended as a zombie
+	ip netns exec "$(net_name a)" python3 -c 'import os, signal, socket, sys
+os.waitid(os.P_PID, os.spawnl(os.P_NOWAIT, sys.argv[1], "godwitd", "--version"), os.WEXITED | os.WNOWAIT)
+s = socket.create_server(("127.0.0.1", 7780)); print("listening", flush=True); signal.pause()' "$GODWITD" >"$WORK/rival" &
 	echo $! >>"$WORK/pids"
-	wait_until 10 grep -q listening "$WORK/rival"
+	wait_until 10 grep -qs listening "$WORK/rival"
 	expect_equal "exit code" "$(code_of in_net a "$GODWITD" --check-config --set node.name=other)" 1
 	expect_match "message" "$(cat "$WORK/output")" 'admin.listen: this address is in use'
 }
