@@ -128,8 +128,9 @@ uint16_t load_source_worker_of(const struct load_source *source, const struct op
 		return 0;
 	operation_key_write(key, key_size, operation->space, operation->key);
 	partition = wire_partition_of(key, key_size, source->partition_count);
-	return source->owners ? source->owners[partition]
-			      : (uint16_t)(partition % source->server_workers);
+	if (source->owners)
+		return source->owners[partition];
+	return (uint16_t)(partition % source->server_workers);
 }
 
 /* After the last operation: the next bin that holds any. */

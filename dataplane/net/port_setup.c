@@ -210,8 +210,10 @@ void port_setup_choose_mac(const struct port_opening *o, const struct rte_ether_
 {
 	struct port *port = o->port;
 	uint32_t ipv4 = o->options.ipv4;
+	struct rte_ether_addr wanted; /* aligned, as the option is not */
 
-	if (!rte_is_zero_ether_addr((const void *)o->options.mac))
+	memcpy(&wanted, o->options.mac, sizeof(wanted));
+	if (!rte_is_zero_ether_addr(&wanted))
 		memcpy(port->mac, o->options.mac, sizeof(port->mac));
 	else if (o->device.has_mac || ipv4 == 0)
 		memcpy(port->mac, own, sizeof(*own));
