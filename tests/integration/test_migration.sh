@@ -47,12 +47,20 @@ test_a_write_before_the_scan_stays_and_one_behind_it_is_shipped_and_both_are_at_
 	node_stop b
 }
 
+# moves_on PARTITION NODE: begins that move. False while gossip has not told NODE that the last one has ended.
+moves_on() {
+	local answer
+	answer=$(api "$2" POST /v1/migrations "{\"partition\": $1, \"node\": \"$2\"}")
+	[[ $answer != *"is on its way from"* ]] || return 1
+	expect_match "move of $1 to $2" "$answer" '"to": "'"$2"
+}
+
 # moves NODE...: all 8 partitions to each of them in turn.
 moves() {
 	local node partition
 	for node in "$@"; do
 		for partition in 0 1 2 3 4 5 6 7; do
-			move $partition "$node"
+			wait_until 10 moves_on $partition "$node"
 		done
 		wait_until 20 sees_partitions_of "$node"
 	done
