@@ -18,12 +18,12 @@ struct client_recall {
 
 bool client_recall_begin(struct client_operation *operation, const struct client_request *request)
 {
+	const struct wire_request_op write = { .key = client_operation_key(operation),
+					       .key_size = operation->key_size };
+	const struct wire_recall about = { request->token, request->session_id, request->sequence,
+					   (uint8_t)operation->request_index, operation->opcode };
 	uint8_t value[WIRE_RECALL_SIZE];
-	const struct wire_request_op op = { .opcode = WIRE_RECALL,
-					    .key = client_operation_key(operation),
-					    .key_size = operation->key_size,
-					    .value = value,
-					    .value_size = sizeof(value) };
+	const struct wire_request_op op = wire_recall_operation(&write, &about, value);
 	struct client_recall *recall = malloc(sizeof(*recall) + wire_request_op_size(&op));
 
 	if (!recall)
@@ -31,9 +31,6 @@ bool client_recall_begin(struct client_operation *operation, const struct client
 	*recall = (struct client_recall){ request->first_sent_us, operation->wire,
 					  operation->wire_size,   operation->value_size,
 					  operation->key_offset,  operation->opcode };
-	wire_recall_write(value, &(struct wire_recall){
-					 request->token, request->session_id, request->sequence,
-					 (uint8_t)operation->request_index, operation->opcode });
 	wire_request_op_write(recall->bytes, &op);
 	operation->recall = recall;
 	operation->wire = recall->bytes;
