@@ -47,6 +47,10 @@ CFLAGS_SERVER = $(needed)$(CFLAGS_COMMON) $(dpdk_cflags) -D_LGPL_SOURCE -DALLOW_
 CFLAGS_CONTROL = $(CFLAGS_SERVER) $(control_cflags)
 CFLAGS_CLIENT := $(CFLAGS_COMMON) -fPIC -fvisibility=hidden
 LINK = $(CC) $(CFLAGS) $(LDFLAGS) $(SANITIZE)
+# Unit tests are many, so their own code is built cheaply. The product's code in them is that of the libraries.
+# With OPT=... they are built like the product, with debug information.
+UNIT_CFLAGS := $(if $(filter file,$(origin OPT)),-O1 -g0)
+UNIT_LDFLAGS := $(if $(UNIT_CFLAGS),-Xlinker --strip-debug)
 LIBS_SERVER = $(dpdk_libs) -lurcu-qsbr -lurcu-common -lpthread -lm
 LIBS_CONTROL = $(control_libs) $(LIBS_SERVER)
 
@@ -129,6 +133,8 @@ $(BUILD)/obj/tests/%.o: tests/%.c | $(patsubst %.proto,$(BUILD)/gen/%.pb-c.h,$(P
 	$(call say,CC,$<)
 	$(Q)$(CC) $(CFLAGS_CONTROL) -c $< -o $@
 
+$(call obj,$(UNIT_SRC)): private CFLAGS_CONTROL += $(UNIT_CFLAGS)
+
 # The client library knows no DPDK: its objects are built apart, position independent, symbols hidden.
 $(BUILD)/client/%.o: %.c
 	@mkdir -p $(@D)
@@ -169,7 +175,7 @@ $(BUILD)/tests/unit/%: $(BUILD)/obj/tests/unit/%.o $(call obj,$(wildcard tests/u
 		$(LIB_CTL) $(LIB_CONTROLPLANE) $(LIB_LOADGEN) $(LIB_DATAPLANE) $(LIB_STORAGE) $(LIB_CLIENT)
 	@mkdir -p $(@D)
 	$(call say,LINK,$@)
-	$(Q)$(LINK) -o $@ $(filter %.o,$^) $(filter %.a,$^) -lcunit $(LIBS_CONTROL)
+	$(Q)$(LINK) $(UNIT_LDFLAGS) -o $@ $(filter %.o,$^) $(filter %.a,$^) -lcunit $(LIBS_CONTROL)
 
 $(BUILD)/tests/simulation/%: $(BUILD)/obj/tests/simulation/%.o $(call obj,$(SIMULATION_SHARED_SRC)) \
 		$(call obj,$(wildcard tests/unit/unit_*.c)) $(LIB_CONTROLPLANE) $(LIB_DATAPLANE) $(LIB_STORAGE)
