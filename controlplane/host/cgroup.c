@@ -4,11 +4,12 @@
 
 #include <inttypes.h>
 #include <limits.h>
+#include <linux/mount.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mount.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #define LINE_SIZE 4096u
@@ -230,7 +231,8 @@ static uint32_t read_mounted(struct reading *r)
 /* Opens a hierarchy for this process alone, without a mount point. 'names' of its controllers as /proc/self/cgroup names them, "" = version 2. */
 static int open_hierarchy(const char *names)
 {
-	int context = fsopen(names[0] ? "cgroup" : "cgroup2", FSOPEN_CLOEXEC);
+	/* glibc wraps these system calls only from 2.36 on. */
+	int context = (int)syscall(SYS_fsopen, names[0] ? "cgroup" : "cgroup2", FSOPEN_CLOEXEC);
 	char words[256], *rest, *word;
 	int mount = -1;
 
@@ -238,9 +240,9 @@ static int open_hierarchy(const char *names)
 		return -1;
 	snprintf(words, sizeof(words), "%s", names);
 	for (word = strtok_r(words, ",", &rest); word; word = strtok_r(NULL, ",", &rest))
-		fsconfig(context, FSCONFIG_SET_FLAG, word, NULL, 0);
-	if (fsconfig(context, FSCONFIG_CMD_CREATE, NULL, NULL, 0) == 0)
-		mount = fsmount(context, FSMOUNT_CLOEXEC, MOUNT_ATTR_RDONLY);
+		syscall(SYS_fsconfig, context, FSCONFIG_SET_FLAG, word, NULL, 0);
+	if (syscall(SYS_fsconfig, context, FSCONFIG_CMD_CREATE, NULL, NULL, 0) == 0)
+		mount = (int)syscall(SYS_fsmount, context, FSMOUNT_CLOEXEC, MOUNT_ATTR_RDONLY);
 	close(context);
 	return mount;
 }

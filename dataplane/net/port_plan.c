@@ -2,6 +2,7 @@
 /* Rules for all NICs, and a table of what single drivers do not say. */
 #include "dataplane/net/port_plan.h"
 
+#include <rte_bitops.h>
 #include <rte_ether.h>
 #include <string.h>
 

@@ -18,7 +18,7 @@ __attribute__((format(printf, 2, 0))) static int print(enum print_level level, c
 {
 	if (level == PRINT_DEBUG)
 		return 0;
-	return rte_vlog(RTE_LOG_NOTICE, RTE_LOGTYPE_PMD, format, arguments);
+	return rte_vlog(RTE_LOG_NOTICE, RTE_LOGTYPE_USER1, format, arguments);
 }
 
 /* The driver brings the libraries along; this program does not link them. */

@@ -4,6 +4,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <rte_bitops.h>
 #include <rte_malloc.h>
 #include <rte_ring.h>
 #include <stdio.h>

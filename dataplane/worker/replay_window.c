@@ -3,6 +3,7 @@
 #include "dataplane/worker/replay_window.h"
 
 #include <errno.h>
+#include <rte_bitops.h>
 #include <rte_common.h>
 #include <stdbool.h>
 #include <stdlib.h>

@@ -3,6 +3,7 @@
 #include "dataplane/worker/session.h"
 
 #include <errno.h>
+#include <rte_bitops.h>
 #include <rte_common.h>
 #include <stdlib.h>
 #include <string.h>
