@@ -335,8 +335,10 @@ static bool lacks_room(const struct connection *connection)
 {
 	const struct memcached_session *session = &connection->session;
 
-	return session->is_starved || (connection->input.size >= session->parser.need &&
-				       !session->first && connection->output.size == 0);
+	/* Gathered output waits for the rest of its reply, so no event of the socket follows it. */
+	return session->is_starved ||
+	       (connection->input.size >= session->parser.need && !session->first &&
+		connection->output.size == session->gathered);
 }
 
 /* Whether it waits for the client alone. */

@@ -1,0 +1,26 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# One node on loopback, where its buffers, threads and limits meet.
+. "$(dirname "$0")/lib.sh"
+# shellcheck source=tests/integration/cluster_lib.sh
+. "$(dirname "$0")/cluster_lib.sh"
+
+# lone_node [ARGUMENT...]
+lone_node() {
+	socket_node 1 --set cluster.bootstrap=on --set data.workers=1 --set memcached.listen=127.0.0.1:11211 "$@"
+	wait_until 10 logged a/1 'memcached: clients can connect'
+}
+
+# client CASE: of limits_client.py.
+client() {
+	in_net a env GODWIT_LIBRARY="$BUILD/libgodwit.so" PYTHONPATH="$TOP/dataplane/client/python" \
+		/usr/bin/python3 -B "$TOP/tests/integration/limits_client.py" "$1" >"$WORK/client" 2>&1 || fail "$(cat "$WORK/client")"
+}
+
+test_a_memcached_thread_answers_a_get_of_thousands_of_keys() {
+	net_create a
+	lone_node --set memcached.threads=1
+	client sparse_get
+}
+
+run_tests
