@@ -151,12 +151,14 @@ enum status shard_remove(struct shard *shard, struct shard_batch *batch, uint32_
  */
 uint64_t shard_flush(struct shard *shard, uint32_t partition, uint64_t at_ms);
 
-/* Whether items that are looked up may be flushed: then shard_is_flushed() tells. Any reader. */
+/* Whether items that are looked up may be flushed: then shard_is_flushed() tells. Any reader; one that is
+ * not the owner asks before its lookup.
+ */
 static inline bool shard_may_be_flushed(const struct shard *shard, uint64_t now_ms)
 {
 	const struct shard_head *head = (const struct shard_head *)(const void *)shard;
 
-	return now_ms >= __atomic_load_n(&head->flushed_from_ms, __ATOMIC_RELAXED);
+	return now_ms >= __atomic_load_n(&head->flushed_from_ms, __ATOMIC_ACQUIRE);
 }
 
 /* Whether an item of that partition counts as absent. Any reader. */

@@ -446,9 +446,13 @@ static bool admit(struct core *core, struct request *request, const struct reque
 
 /* ---- execution ---- */
 
-/* Looks up the keys of other workers, which are only read. */
+/* Looks up the keys of other workers, which are only read. The owner may end the sweep of a flush at any time,
+ * so whether there is one is asked before the lookup: afterwards the answer says nothing about what was found.
+ */
 static void look_up_foreign(struct core *core, uint32_t worker)
 {
+	struct shard *shard = core->shared->cores[worker]->shard;
+	const bool may_be_flushed = shard_may_be_flushed(shard, core->now_ms);
 	struct request_batch *batch = &core->batch;
 	struct shard_batch *foreign = &core->foreign;
 	uint8_t at[SHARD_BATCH_MAX];
@@ -461,9 +465,15 @@ static void look_up_foreign(struct core *core, uint32_t worker)
 		foreign->keys[foreign->count++] = batch->keys.keys[i];
 	}
 	if (foreign->count > 0)
-		shard_lookup(core->shared->cores[worker]->shard, foreign);
-	for (uint32_t i = 0; i < foreign->count; i++)
-		batch->keys.items[at[i]] = foreign->items[i];
+		shard_lookup(shard, foreign);
+	for (uint32_t i = 0; i < foreign->count; i++) {
+		struct item *item = foreign->items[i];
+
+		if (unlikely(may_be_flushed) && item &&
+		    shard_is_flushed(shard, foreign->keys[i].partition, item, core->now_ms))
+			item = NULL;
+		batch->keys.items[at[i]] = item;
+	}
 }
 
 /* Takes the lookup so many steps on: while memory is fetched more operations are read, or earlier ones executed. */

@@ -23,4 +23,10 @@ test_a_memcached_thread_answers_a_get_of_thousands_of_keys() {
 	client sparse_get
 }
 
+test_a_memcached_thread_reads_no_flushed_value() {
+	net_create a
+	lone_node --set memcached.threads=1
+	client get_after_flush
+}
+
 run_tests
