@@ -185,14 +185,23 @@ static void write_publication(struct client_transfer *transfer)
 	transfer->publication_size = head_size + WIRE_UPLOAD_SIZE + client_flags_size;
 }
 
+/* A part with its head is a value like any other: it fits the datagram and the node's limit. */
+static uint32_t put_part_size(const struct client_session *session,
+			      const struct client_operation *operation)
+{
+	if (session->value_size_max < WIRE_PUT_PART_SIZE)
+		return 0;
+	return smaller(wire_put_part_room(session->datagram_size_max, operation->key_size),
+		       session->value_size_max - WIRE_PUT_PART_SIZE);
+}
+
 static bool can_go_in_parts(const struct client_session *session,
 			    const struct client_operation *operation)
 {
 	return wire_opcode_rule(operation->opcode)->stores_value && !operation->transfer &&
 	       session->large_value_size_max > 0 &&
 	       operation->value_size <= session->large_value_size_max + WIRE_CLIENT_FLAGS_SIZE &&
-	       wire_put_part_room(session->datagram_size_max, operation->key_size) >=
-		       WIRE_PART_SIZE_MIN;
+	       put_part_size(session, operation) >= WIRE_PART_SIZE_MIN;
 }
 
 bool client_transfer_write(struct godwit *client, const struct client_session *session,
@@ -212,7 +221,7 @@ bool client_transfer_write(struct godwit *client, const struct client_session *s
 	transfer->upload = ++client->upload_number;
 	transfer->total = operation->value_size - (has_client_flags ? WIRE_CLIENT_FLAGS_SIZE : 0);
 	transfer->bytes = operation->wire + operation->wire_size - operation->value_size;
-	transfer->part_size = wire_put_part_room(session->datagram_size_max, operation->key_size);
+	transfer->part_size = put_part_size(session, operation);
 	write_publication(transfer);
 	start_next(client);
 	return true;

@@ -29,4 +29,11 @@ test_a_memcached_thread_reads_no_flushed_value() {
 	client get_after_flush
 }
 
+test_an_idle_node_puts_off_no_part_of_a_large_value() {
+	net_create a
+	lone_node
+	client large_writes
+	expect_equal "answers RETRY" "$(counter a status_retry | sed 's/^0$//')" ""
+}
+
 run_tests
