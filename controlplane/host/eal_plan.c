@@ -63,7 +63,8 @@ static uint32_t mtu_max(const struct options *options)
 {
 	if (options->data_mtu)
 		return options->data_mtu;
-	return options->port_kind == PORT_AF_PACKET || options->port_kind == PORT_AF_XDP
+	return options->port_kind == PORT_AF_PACKET || options->port_kind == PORT_AF_XDP ||
+			       options->port_kind == PORT_SOCKET
 		       ? PORT_MTU_MAX
 		       : RTE_ETHER_MTU;
 }

@@ -36,4 +36,10 @@ test_an_idle_node_puts_off_no_part_of_a_large_value() {
 	expect_equal "answers RETRY" "$(counter a status_retry | sed 's/^0$//')" ""
 }
 
+test_four_workers_start_with_the_mtu_of_loopback() {
+	net_create a
+	lone_node --set data.workers=4
+	client large_writes
+}
+
 run_tests
