@@ -27,7 +27,6 @@
 
 struct datagram_queue {
 	_Alignas(64) int fd;
-	bool is_segmenting; /* the kernel cuts a message into datagrams of one size */
 	uint16_t spare_count;
 	uint16_t answer_count;
 	struct port_refused refused;
@@ -93,7 +92,6 @@ static int open_queue(struct port_datagrams *datagrams, uint16_t queue,
 	if (q->fd < 0)
 		return failure_set(failure, -errno, "cannot open a UDP socket: %s",
 				   strerror(errno));
-	q->is_segmenting = true;
 	make_room(q->fd, datagrams->options.room);
 	return bind_queue(datagrams, queue, failure);
 }
@@ -320,7 +318,7 @@ static void add_frame(struct sending *sending, struct rte_mbuf *mbuf)
 	sending->parts[sending->frames++] =
 		(struct iovec){ rte_pktmbuf_mtod_offset(mbuf, void *, PACKET_HEADERS_SIZE),
 				next.size };
-	if (last && sending->queue->is_segmenting && fits_message(last, &next)) {
+	if (last && fits_message(last, &next)) {
 		last->frames++;
 		last->size += next.size;
 		last->is_closed = next.size < last->segment_size;
@@ -386,6 +384,24 @@ static void refuse(struct sending *sending, const struct message *message)
 	sending->queue->refused.bytes += message->size + message->frames * PACKET_HEADERS_SIZE;
 }
 
+/* Makes a message of each frame of one that was refused. Its route may be unable to cut messages, which says
+ * nothing about other routes or later times.
+ */
+static void split(struct sending *sending, uint32_t at, uint32_t first_frame)
+{
+	struct message *messages = &sending->headers[at];
+	const struct message whole = *messages;
+
+	memmove(messages + whole.frames, messages + 1,
+		(sending->messages - at - 1) * sizeof(*messages));
+	sending->messages += whole.frames - 1u;
+	for (uint32_t i = 0; i < whole.frames; i++) {
+		messages[i] = whole;
+		messages[i].frames = 1;
+		messages[i].size = (uint32_t)sending->parts[first_frame + i].iov_len;
+	}
+}
+
 /* Returns how many frames are done with: sent or refused. Fewer than all: there is no room now. */
 static uint32_t send_all(const struct port_datagrams *datagrams, struct sending *sending)
 {
@@ -398,10 +414,9 @@ static uint32_t send_all(const struct port_datagrams *datagrams, struct sending 
 		if (unlikely(sent < 0)) {
 			if (errno == EAGAIN || errno == EINTR || errno == ENOBUFS)
 				break;
-			/* the kernel, or the interface, cannot cut messages: from now on each frame is one */
-			if (sending->headers[done].frames > 1 && sending->queue->is_segmenting) {
-				sending->queue->is_segmenting = false;
-				break;
+			if (sending->headers[done].frames > 1) {
+				split(sending, done, frames);
+				continue;
 			}
 			refuse(sending, &sending->headers[done]);
 			sent = 1;
@@ -433,7 +448,6 @@ uint16_t port_datagrams_transmit(struct port_datagrams *datagrams, uint16_t inde
 	uint16_t done = 0;
 
 	while (done < count) {
-		bool was_segmenting = queue->is_segmenting;
 		uint16_t sent;
 
 		if (unlikely(is_arp(mbufs[done]))) {
@@ -442,7 +456,7 @@ uint16_t port_datagrams_transmit(struct port_datagrams *datagrams, uint16_t inde
 		}
 		sent = transmit_run(datagrams, queue, mbufs + done, (uint16_t)(count - done));
 		done = (uint16_t)(done + sent);
-		if (sent == 0 && was_segmenting == queue->is_segmenting)
+		if (sent == 0)
 			break;
 	}
 	return done;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* A port of UDP sockets: what clients on this host send becomes frames, and frames become datagrams. */
 #include <arpa/inet.h>
+#include <netinet/udp.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -230,12 +231,37 @@ static void an_address_that_cannot_be_had_is_explained(void)
 	CU_ASSERT_PTR_NULL(second);
 }
 
+/* A client with UDP_GRO receives in one piece what was sent as one message. */
+static void a_refused_message_leaves_later_ones_whole(void)
+{
+	const struct timeval limit = { .tv_sec = 5 };
+	const int on = 1;
+	struct port *port = open_port();
+	struct sockaddr_in client, nobody;
+	struct rte_mbuf *mbufs[6];
+	uint8_t bytes[1000];
+	int fd = open_client(&client);
+
+	CU_ASSERT_EQUAL_FATAL(setsockopt(fd, SOL_UDP, UDP_GRO, &on, sizeof(on)), 0);
+	CU_ASSERT_EQUAL_FATAL(setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit)), 0);
+	nobody = client;
+	nobody.sin_port = 0;
+	for (uint8_t i = 0; i < 6; i++)
+		mbufs[i] = frame_to(port, 0, i < 3 ? &nobody : &client, 100, i);
+	CU_ASSERT_EQUAL(port_transmit(port, 0, mbufs, 6), 6);
+	CU_ASSERT_EQUAL(recv(fd, bytes, sizeof(bytes), 0), 300);
+	CU_ASSERT_EQUAL(bytes[0], 3);
+	close(fd);
+	port_close(port);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_request_arrives_at_its_workers_queue),
 		UNIT_TEST(answers_leave_from_the_port_that_was_asked),
 		UNIT_TEST(what_the_kernel_refuses_is_told_and_stops_nobody),
+		UNIT_TEST(a_refused_message_leaves_later_ones_whole),
 		UNIT_TEST(the_port_answers_who_has_an_address),
 		UNIT_TEST(an_address_that_cannot_be_had_is_explained),
 		{ NULL, NULL },
