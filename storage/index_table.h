@@ -4,6 +4,7 @@
 #ifndef STORAGE_INDEX_TABLE_H
 #define STORAGE_INDEX_TABLE_H
 
+#include <assert.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -38,10 +39,13 @@ struct index_table {
 };
 
 /* The smallest and the largest number of entries. Tables hold 2^k - 1: rte_hash rounds its buckets
- * and its ring of free positions up to powers of two and keeps one position for itself.
+ * and its ring of free positions up to powers of two and keeps one position for itself. Before
+ * DPDK 23.11.7 it computes the offset of an entry in 32 bits, so that later entries overwrite the first.
  */
 #define INDEX_TABLE_ENTRY_MIN ((1u << 10) - 1)
-#define INDEX_TABLE_ENTRY_MAX ((1u << 30) - 1)
+#define INDEX_TABLE_ENTRY_MAX ((1u << 28) - 1)
+static_assert((uint64_t)INDEX_TABLE_ENTRY_MAX * sizeof(struct index_entry) <= UINT32_MAX,
+	      "rte_hash reaches every entry");
 
 /* A table that index_table_build() has yet to complete; NULL when there is no memory. 'name' is at
  * most 19 characters and unique in the process. 'entry_max' is 2^k - 1.
