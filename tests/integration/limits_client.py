@@ -3,8 +3,6 @@
 import socket
 import sys
 
-import godwit
-
 
 class Memcached:
     def __init__(self):
@@ -40,6 +38,8 @@ def get_after_flush():
 
 
 def large_writes():
+    import godwit  # the other cases also run with a sanitizer
+
     client = godwit.Client("127.0.0.1", timeout=10)
     for key in ("k", "a-longer-key-than-the-first"):
         for size in range(9000, 60000, 5000):

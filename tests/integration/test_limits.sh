@@ -30,6 +30,7 @@ test_a_memcached_thread_reads_no_flushed_value() {
 }
 
 test_an_idle_node_puts_off_no_part_of_a_large_value() {
+	! nm -D "$BUILD/libgodwit.so" | grep -q __asan || skip "Python cannot load a library with a sanitizer"
 	net_create a
 	lone_node
 	client large_writes
@@ -39,7 +40,7 @@ test_an_idle_node_puts_off_no_part_of_a_large_value() {
 test_four_workers_start_with_the_mtu_of_loopback() {
 	net_create a
 	lone_node --set data.workers=4
-	client large_writes
+	client sparse_get
 }
 
 run_tests
