@@ -192,6 +192,7 @@ static void fill_shared(struct dataplane *dp, struct core_shared *shared)
 	shared->started_ms =
 		(shared->clock_epoch_ns + core_clock_read_ns(CLOCK_MONOTONIC)) / 1000000u;
 	shared->idle_adaptive = o->idle == IDLE_ADAPTIVE;
+	shared->idle_yields = o->idle == IDLE_YIELD;
 	shared->skips_samples = o->skips_samples;
 	shared->port = dp->port;
 	shared->pool = dp->port->pool;

@@ -21,7 +21,13 @@
 enum idle_mode {
 	IDLE_SPIN,     /* polls always; owns its core */
 	IDLE_ADAPTIVE, /* after a while without packets sleeps shortly, offline for RCU */
+	IDLE_YIELD, /* polls always, and offers its CPU to other threads when there is no packet */
 };
+
+static inline const char *idle_mode_name(enum idle_mode idle)
+{
+	return idle == IDLE_SPIN ? "spin" : idle == IDLE_YIELD ? "yield" : "adaptive";
+}
 
 struct dataplane_options {
 	char name[DATAPLANE_NAME_SIZE]; /* prefix of DPDK object names, unique in the process; 1 to 8 characters */

@@ -80,6 +80,7 @@ uint64_t dataplane_barrier(const struct dataplane *dp)
 
 bool dataplane_barrier_passed(const struct dataplane *dp, uint64_t barrier)
 {
+	__atomic_thread_fence(__ATOMIC_SEQ_CST); /* for cores that sleep: see core_idle.c */
 	for (uint32_t i = 0; i < dataplane_core_count(dp); i++) {
 		const struct worker *worker = &dp->workers[i];
 

@@ -168,7 +168,7 @@ static void report_facts(const struct node_watch *watch, struct node_report *rep
 	report->ipv4_prefix = options->data_address.prefix;
 	report->udp_port = options->data_udp_port;
 	report->port_kind = kinds[options->port_kind];
-	report->idle = watch->facts.idle == IDLE_SPIN ? "spin" : "adaptive";
+	report->idle = idle_mode_name(watch->facts.idle);
 	report->partitions = options->storage_partitions;
 	report->memory_limit_bytes = options->storage_memory;
 	report->huge_pages = watch->facts.huge_pages;

@@ -40,7 +40,7 @@ static json_t *times_json(const struct request_times *times)
 
 	request_times_sum(times, &all);
 	add_times(array, "all", &all);
-	for (uint32_t i = 0; i < REQUEST_TIME_COUNT; i++)
+	for (uint32_t i = 0; i <= REQUEST_TIME_PAUSE; i++)
 		add_times(array, request_time_name(i), &times->of[i]);
 	return array;
 }

@@ -32,6 +32,7 @@ enum option_idle {
 	OPTION_IDLE_AUTO,
 	OPTION_IDLE_SPIN,
 	OPTION_IDLE_ADAPTIVE,
+	OPTION_IDLE_YIELD,
 };
 
 enum option_fencing {

@@ -101,6 +101,8 @@ static void plan_idle(struct planning *p)
 			host_cpu_time(p->host) >= threads && p->options->port_kind != PORT_SOCKET
 				? IDLE_SPIN
 				: IDLE_ADAPTIVE;
+	else if (p->options->data_idle == OPTION_IDLE_YIELD)
+		p->plan->idle = IDLE_YIELD;
 	else
 		p->plan->idle =
 			p->options->data_idle == OPTION_IDLE_SPIN ? IDLE_SPIN : IDLE_ADAPTIVE;

@@ -16,6 +16,7 @@
 #include <sys/timerfd.h>
 #include <unistd.h>
 
+#include "dataplane/worker/core_idle.h"
 #include "dataplane/worker/core_loop.h"
 
 /* Events of one call, and connections that a turn serves. */

@@ -1,45 +1,26 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Receive, execute, transmit, and be idle politely. */
+/* Receive, execute, transmit. */
 #include "dataplane/worker/core_loop.h"
 
 #include <errno.h>
 #include <rte_branch_prediction.h>
 #include <rte_cycles.h>
 #include <rte_malloc.h>
-#include <sys/prctl.h>
-#include <time.h>
 #include <urcu-qsbr.h>
 
 #include "dataplane/worker/core_burst.h"
+#include "dataplane/worker/core_idle.h"
 #include "dataplane/worker/core_outbox.h"
-#include "dataplane/worker/core_sharing.h"
 #include "dataplane/worker/partition_command.h"
 #include "dataplane/worker/request_local.h"
 #include "dataplane/worker/request_park.h"
 #include "dataplane/worker/request_watch.h"
-#include "dataplane/worker/thread_slice.h"
-#include "dataplane/worker/thread_urgency.h"
 
 /* Slots and entries that background work may touch per turn: little beside a burst, more when nobody waits. */
 #define BACKGROUND_WORK_BUSY 16u
 #define BACKGROUND_WORK_IDLE 256u
-
-/* Records and slots that a command of the control plane may touch per turn. */
-#define COMMAND_WORK_BUSY 32u
-#define COMMAND_WORK_IDLE 256u
-
-/* Adaptive idling: after so many turns without a packet sleep, longer each time. A sleep bounds the latency of the first
- * packet after a pause.
- */
-#define IDLE_TURNS_BEFORE_SLEEP 1000u
-#define IDLE_TURNS_BEFORE_SLEEP_WOKEN 1u /* by whatever comes */
-/* A worker that spins answers mail within these; it needs a system call to wake a core that sleeps. */
-#define IDLE_TURNS_BEFORE_SLEEP_BESIDE_SPINNING 16u
-#define IDLE_SLEEP_NS_MIN 50000u
-/* A sleep may take so much longer than asked; the kernel takes 50 microseconds otherwise. */
-#define TIMER_SLACK_NS 1000u
-/* A worker that shares its CPU has a little to do each time packets come, and whoever asked waits for it. */
-#define SLICE_NS 100000u
+/* After a slice of a move: enough to free what it dropped, and to grow the index for what it added. */
+#define BACKGROUND_WORK_MOVING 64u
 
 /* Of 'slots' - 1 pointers, a power of two. In plain memory: memzones are few. */
 static struct rte_ring *create_ring(const char *name, uint32_t slots)
@@ -67,6 +48,7 @@ int core_create(struct core **result, const struct core_parts *parts)
 	if (!core)
 		return -ENOMEM;
 	core_clock_init(&core->clock, parts->shared->clock_epoch_ns, rte_rdtsc(), rte_get_tsc_hz());
+	move_share_init(&core->lanes.share, rte_get_tsc_hz());
 	core->commands = create_ring("commands", PARTITION_COMMANDS_MAX + 1);
 	core->local_answers = create_ring("local", REQUEST_LOCAL_ANSWERS_MAX + 1);
 	if (!core->commands || !core->local_answers ||
@@ -331,10 +313,11 @@ bool core_turn(struct core *core)
 	core_outbox_flush(core);
 	if (packets > 0)
 		core_count(&core->counters, COUNT_BUSY_TURNS);
-	has_command = partition_command_run(core, packets > 0 ? COMMAND_WORK_BUSY
-							      : COMMAND_WORK_IDLE);
+	has_command = partition_command_turn(core, packets == 0);
 	shard_background(core->shard, core->now_ms,
-			 packets > 0 ? BACKGROUND_WORK_BUSY : BACKGROUND_WORK_IDLE);
+			 packets > 0 ? BACKGROUND_WORK_BUSY
+			 : has_command ? BACKGROUND_WORK_MOVING
+				       : BACKGROUND_WORK_IDLE);
 	core_count(&core->counters, COUNT_HEARTBEATS);
 	return packets > 0 || has_command;
 }
@@ -364,130 +347,21 @@ int core_socket(const struct core *core)
 	return port_datagrams_socket(datagrams, (uint16_t)core->index);
 }
 
-bool core_is_woken(const struct core *core)
-{
-	const struct core_shared *shared = core->shared;
-
-	return !core_is_worker(core) ||
-	       (core->guest.wait && shared->port->datagrams && shared->idle_adaptive);
-}
-
-/* Sleeps until something comes for the port or the guest, or mail. Mail that was sent before the sender could see that this core sleeps is seen
- * here.
- */
-static void wait_with_guest(struct core *core, uint32_t ns)
-{
-	struct core_guest *guest = &core->guest;
-
-	__atomic_store_n(&guest->is_asleep, 1, __ATOMIC_RELAXED);
-	__atomic_thread_fence(__ATOMIC_SEQ_CST);
-	if (!mailbox_has_mail(core->shared->mailboxes, core->index))
-		guest->wait(guest->context, ns);
-	__atomic_store_n(&guest->is_asleep, 0, __ATOMIC_RELAXED);
-}
-
-static void sleep_ns(struct core *core, uint32_t ns)
-{
-	core_count(&core->counters, COUNT_SLEEPS);
-	reader_offline(core->reader);
-	if (core->guest.wait)
-		wait_with_guest(core, ns);
-	else
-		port_wait(core->shared->port, (uint16_t)core->index, ns);
-	reader_online(core->reader);
-	request_watch_wake(core, rte_rdtsc(), ns);
-}
-
-struct idling {
-	uint32_t turns;      /* without anything to do, in a row */
-	uint64_t busy_turns; /* as counted after the turn before */
-	bool had_packets;    /* in the last turn */
-	bool is_urgent;      /* as the kernel has it */
-	struct core_sharing sharing;
-};
-
-static void note_turn(struct idling *idling, const struct core *core, bool was_busy)
-{
-	uint64_t busy_turns = core->counters.values[COUNT_BUSY_TURNS];
-
-	if (was_busy)
-		idling->turns = 0;
-	else if (idling->turns < UINT32_C(1) << 20)
-		idling->turns++;
-	idling->had_packets = busy_turns != idling->busy_turns;
-	idling->busy_turns = busy_turns;
-}
-
-static void set_urgency(struct idling *idling, bool is_urgent)
-{
-	if (is_urgent) {
-		idling->is_urgent = thread_urgency_begin();
-	} else if (idling->is_urgent) {
-		idling->is_urgent = false;
-		thread_urgency_end();
-		thread_slice_set(SLICE_NS);
-	}
-}
-
-/* After each turn of a worker that may sleep. False: no move needs its CPU. */
-static bool share_cpu(struct core *core, struct idling *idling)
-{
-	struct core_sharing *sharing = &idling->sharing;
-	bool was_urgent = sharing->is_urgent;
-	uint64_t start_ns;
-
-	core_sharing_step(sharing, core->now_ms, core->lanes.moving > 0,
-			  core_counters_asked(&core->counters));
-	if (sharing->is_urgent != was_urgent)
-		set_urgency(idling, sharing->is_urgent);
-	if (!sharing->is_on || idling->had_packets)
-		return sharing->is_on;
-	start_ns = core_clock_read_ns(CLOCK_MONOTONIC);
-	sleep_ns(core, CORE_SHARING_SLEEP_NS);
-	sharing->slept_ns += core_clock_read_ns(CLOCK_MONOTONIC) - start_ns;
-	return true;
-}
-
-/* After a turn without anything to do. */
-static void be_idle(struct core *core, const struct idling *idling)
-{
-	uint32_t turns;
-	uint32_t sleeps;
-	uint32_t ns;
-
-	if (!core->shared->idle_adaptive && core_is_worker(core))
-		return;
-	turns = core_is_woken(core) ? IDLE_TURNS_BEFORE_SLEEP_WOKEN : IDLE_TURNS_BEFORE_SLEEP;
-	if (!core->shared->idle_adaptive)
-		turns = IDLE_TURNS_BEFORE_SLEEP_BESIDE_SPINNING;
-	if (idling->turns < turns)
-		return;
-	sleeps = idling->turns - turns;
-	ns = IDLE_SLEEP_NS_MIN + sleeps * (IDLE_SLEEP_NS_MIN / 10);
-	sleep_ns(core, ns < CORE_SLEEP_NS_MAX ? ns : CORE_SLEEP_NS_MAX);
-}
-
 void core_run(struct core *core)
 {
-	struct idling idling = { 0 };
+	struct core_idle idle;
 
-	prctl(PR_SET_TIMERSLACK, TIMER_SLACK_NS);
-	if (core->shared->idle_adaptive)
-		thread_slice_set(SLICE_NS);
+	core_idle_init(&idle, core);
 	while (core->command_seen != CORE_STOP) {
-		note_turn(&idling, core,
-			  core_is_worker(core) ? core_turn(core) : turn_for_guest(core));
+		bool has_worked = core_is_worker(core) ? core_turn(core) : turn_for_guest(core);
+
 		/* the turn is over: it acted by the command of its start */
 		__atomic_store_n(&core->command_seen,
 				 __atomic_load_n(&core->shared->command, __ATOMIC_ACQUIRE),
 				 __ATOMIC_RELEASE);
 		reader_quiescent(core->reader);
-		if (core->shared->idle_adaptive && share_cpu(core, &idling))
-			continue;
-		if (idling.turns > 0)
-			be_idle(core, &idling);
+		core_idle_after_turn(&idle, core, has_worked);
 	}
-	set_urgency(&idling, false);
 }
 
 bool core_has_seen(const struct core *core, enum core_command command)

@@ -35,12 +35,6 @@ bool core_turn(struct core *core);
 /* The socket that the core's datagrams come by; -1: it has a device's queue, or none. */
 int core_socket(const struct core *core);
 
-/* Whether whatever comes ends a sleep at once, so that the core may sleep as soon as it has nothing to do. */
-bool core_is_woken(const struct core *core);
-
-/* The longest sleep: the control plane wakes nobody. */
-#define CORE_SLEEP_NS_MAX 500000u
-
 /* Turns until shared->command is CORE_STOP. The thread is a registered reader, 'core->reader'. */
 void core_run(struct core *core);
 

@@ -47,6 +47,7 @@ struct core_shared {
 	uint64_t clock_epoch_ns;    /* see core_clock.h */
 	uint64_t started_ms;        /* by the cores' clocks */
 	bool idle_adaptive;
+	bool idle_yields;
 	bool skips_samples; /* of keys */
 	struct port *port; /* NULL where a test moves the packets */
 	struct rte_mempool *pool;        /* of packets that a core sends unasked */
@@ -198,7 +199,7 @@ struct core {
 	struct core_parking parking;
 	struct rte_ring *commands;    /* of struct partition_command, from the control plane */
 	struct partition_lanes lanes; /* those that were looked at and are not done */
-	uint64_t routes_seen; /* serial of 'route': no request is being executed by an older one */
+	uint64_t routes_seen; /* serial of 'route': no request is being executed by an older one; UINT64_MAX: asleep */
 
 	struct core_outbox outboxes[WORKER_COUNT_MAX];
 	uint64_t outboxes_used; /* a bit each */

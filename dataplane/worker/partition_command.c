@@ -2,13 +2,18 @@
 /* The owner core's side of a migration. */
 #include "dataplane/worker/partition_command.h"
 
+#include <rte_cycles.h>
+
 #include "dataplane/worker/copy_core.h"
 #include "dataplane/worker/core_loop.h"
+#include "dataplane/worker/request_watch.h"
 
 /* A record that finds no memory waits so long for what is being freed or built. */
 #define APPLY_PATIENCE_MS 2000u
-/* Slots that one slice of an applied flush passes. */
-#define FLUSH_SLOTS_MAX 256u
+/* Records or slots of one step: their lookups overlap, and it takes a microsecond or two. */
+#define STEP_WORK 16u
+/* So many bytes of a value count as one more record. */
+#define BYTES_PER_WORK 384u
 
 static bool is_moving(const struct partition *partition)
 {
@@ -64,45 +69,33 @@ static uint32_t smaller(uint32_t a, uint32_t b)
 	return a < b ? a : b;
 }
 
-/* Of the next records, 'count' at most, those before a flush. */
-static uint32_t count_items(const struct record *records, uint32_t count)
+/* How many of the next records make a step: one at least, and none from a flush on. */
+static uint32_t count_items(const struct record *records, uint32_t count, uint32_t work_max)
 {
 	uint32_t items = 0;
 
-	while (items < count && !records[items].is_flush)
-		items++;
+	for (uint32_t work = 0; items < count && work < work_max && !records[items].is_flush; items++)
+		work += 1 + records[items].value_size / BYTES_PER_WORK;
 	return items;
 }
 
-/* Applies the next records, up to a flush, or a slice of that. False: there is more to do with it. */
-static bool apply_next(struct core *core, struct partition *partition,
-		       struct partition_command *command, uint32_t count_max, enum status *status)
+/* Applies the next records up to a flush, or a part of a flush. True: the command is done, well or not. */
+static bool apply(struct core *core, struct partition *partition, struct partition_command *command,
+		  uint32_t work_max)
 {
 	const struct record *records = command->records + command->records_applied;
-	uint32_t count = count_items(records, smaller(count_max, SHARD_BATCH_MAX));
-	uint32_t applied = 1;
+	uint32_t left = command->record_count - command->records_applied;
+	uint32_t count = count_items(records, smaller(left, SHARD_BATCH_MAX), work_max);
+	enum status status = STATUS_OK;
+	uint32_t applied = 0;
 
 	if (count > 0)
-		applied = shard_apply(core->shard, partition, records, count, status);
-	else if (!shard_apply_flush(core->shard, partition, records, FLUSH_SLOTS_MAX))
-		return false;
+		applied = shard_apply(core->shard, partition, records, count, &status);
+	else if (left > 0)
+		applied = shard_apply_flush(core->shard, partition, records, work_max);
 	command->records_applied += applied;
-	if (applied > 0)
+	if (applied > 0 || status == STATUS_OK)
 		command->stuck_since_ms = 0;
-	return true;
-}
-
-/* Applies up to 'count_max' records. True: the command is done, well or not. */
-static bool apply(struct core *core, struct partition *partition, struct partition_command *command,
-		  uint32_t count_max)
-{
-	uint32_t end = smaller(command->record_count, command->records_applied + count_max);
-	enum status status = STATUS_OK;
-
-	while (command->records_applied < end && status == STATUS_OK) {
-		if (!apply_next(core, partition, command, end - command->records_applied, &status))
-			return false;
-	}
 	if (status == STATUS_RETRY && command->stuck_since_ms == 0)
 		command->stuck_since_ms = core->now_ms;
 	command->is_ok = status == STATUS_OK;
@@ -129,7 +122,7 @@ static void note_move(struct core *core, const struct partition *partition, bool
 	core->lanes.moving -= was_moving;
 }
 
-/* One slice. True: the command is done. */
+/* One step. True: the command is done. */
 static bool run(struct core *core, struct partition *partition, struct partition_command *command,
 		uint32_t work_max)
 {
@@ -188,6 +181,12 @@ static void answer(const struct partition *partition, struct partition_command *
 
 /* ---- lanes: what waits, in the order of each partition ---- */
 
+static bool is_pressing(const struct partition_command *command)
+{
+	return command->kind == PARTITION_APPLY ? command->is_pressing
+						: command->kind != PARTITION_DROP;
+}
+
 static void push_lane(struct partition_lanes *lanes, struct partition_command *first)
 {
 	first->next_lane = NULL;
@@ -215,32 +214,43 @@ static void line_up(struct partition_lanes *lanes, struct partition_command *com
 		first = first->next_lane;
 	command->next = NULL;
 	command->last = command;
-	if (!first) {
+	lanes->pressing += is_pressing(command);
+	if (first) {
+		first->last->next = command;
+		first->last = command;
+	} else if (is_pressing(command) && lanes->first) {
+		command->next_lane = lanes->first;
+		lanes->first = command;
+	} else {
 		push_lane(lanes, command);
-		return;
 	}
-	first->last->next = command;
-	first->last = command;
 }
 
 /* What follows a command that is done; the latter is no longer the worker's once it is answered. */
 static void advance_lane(struct partition_lanes *lanes, const struct partition_command *done)
 {
+	lanes->pressing -= is_pressing(done);
 	if (!done->next)
 		return;
 	done->next->last = done->last;
 	push_lane(lanes, done->next);
 }
 
-static bool run_next(struct core *core, uint32_t work_max)
+static void take_command(struct core *core)
 {
 	struct partition_command *command;
-	struct partition *partition;
-	bool was_moving, is_over;
 
 	if (rte_ring_sc_dequeue(core->commands, (void **)&command) == 0)
 		line_up(&core->lanes, command);
-	command = pop_lane(&core->lanes);
+}
+
+/* One step of the partition whose turn it is. False: no command waits. */
+static bool run_next(struct core *core, uint32_t work_max)
+{
+	struct partition_command *command = pop_lane(&core->lanes);
+	struct partition *partition;
+	bool was_moving, is_over;
+
 	if (!command)
 		return false;
 	partition = shard_partition(core->shard, command->partition);
@@ -256,6 +266,23 @@ static bool run_next(struct core *core, uint32_t work_max)
 	return true;
 }
 
+static bool run_slice(struct core *core, bool is_idle)
+{
+	struct partition_lanes *lanes = &core->lanes;
+	uint64_t start = rte_rdtsc(), now = start, before;
+
+	if (lanes->pressing == 0 && !move_share_is_due(&lanes->share, start, is_idle))
+		return false;
+	do {
+		before = now;
+		run_next(core, STEP_WORK);
+		now = rte_rdtsc();
+	} while (lanes->first && move_share_has_room(&lanes->share, now - start, now - before));
+	move_share_charge(&lanes->share, start, now);
+	request_watch_slice(core, now - start);
+	return true;
+}
+
 /* All that the turn has written goes to the copies. Without a port the frames stay where they are. */
 static void send_copies(struct core *core)
 {
@@ -264,10 +291,23 @@ static void send_copies(struct core *core)
 	core_transmit(core);
 }
 
+bool partition_command_turn(struct core *core, bool is_idle)
+{
+	bool has_run;
+
+	take_command(core);
+	has_run = unlikely(core->lanes.first != NULL) && run_slice(core, is_idle);
+	if (unlikely(core->lanes.copies))
+		send_copies(core);
+	return has_run;
+}
+
 bool partition_command_run(struct core *core, uint32_t work_max)
 {
-	bool has_run = run_next(core, work_max);
+	bool has_run;
 
+	take_command(core);
+	has_run = run_next(core, work_max);
 	if (unlikely(core->lanes.copies))
 		send_copies(core);
 	return has_run;

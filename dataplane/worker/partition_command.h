@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "dataplane/worker/move_share.h"
 #include "storage/partition.h"
 #include "storage/partition_export.h"
 #include "storage/record.h"
@@ -56,6 +57,7 @@ struct partition_command {
 	struct partition_export *export;
 	const struct record *records;
 	uint32_t record_count;
+	bool is_pressing; /* APPLY: it does not wait for idle time */
 	uint32_t slot;  /* below COPY_SLOTS */
 	uint64_t copy;  /* its number, another one for each time that a copy is opened; not 0 */
 	uint64_t token; /* in what its owner sends, */
@@ -92,12 +94,17 @@ struct partition_lanes {
 	struct partition_command *first;
 	struct partition_command *last;
 	uint32_t moving; /* partitions of this worker that are being copied, in or out */
+	uint32_t pressing; /* commands that do not wait for idle time */
+	struct move_share share;
 	struct core_copies *copies; /* see copy_core.h; NULL: nobody has said anything of copies yet */
 };
 
-/* Runs a slice of the first command of the partition whose turn it is; 'work_max' bounds the records or slots touched, about (the
- * worker, once per turn). Returns whether there was one. Besides, it looks through the partitions that have commands, and has copies sent.
+/* Runs one slice of the commands if it is due (the worker, once per turn). Applying and dropping wait for a turn that 'is_idle', or for their
+ * floor (move_share.h); all other commands get a slice in every turn, and go first. Returns whether a command got on. Then it has copies sent.
  */
+bool partition_command_turn(struct core *core, bool is_idle);
+
+/* The same without a clock, for virtual time: one step, which touches about 'work_max' records or slots. */
 bool partition_command_run(struct core *core, uint32_t work_max);
 
 #endif

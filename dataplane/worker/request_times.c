@@ -86,7 +86,7 @@ uint64_t request_histogram_percentile_ns(const struct request_histogram *histogr
 
 const char *request_time_name(uint32_t time)
 {
-	static const char *const waits[] = { "parked", "pause" };
+	static const char *const waits[] = { "parked", "pause", "slice" };
 
 	if (time >= REQUEST_TIME_OPERATIONS)
 		return waits[time - REQUEST_TIME_OPERATIONS];

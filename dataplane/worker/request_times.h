@@ -59,6 +59,8 @@ enum request_time {
 	REQUEST_TIME_PARKED = REQUEST_TIME_OPERATIONS,
 	/* times of over a millisecond in which a worker did not look for requests: it had no CPU, or was busy */
 	REQUEST_TIME_PAUSE,
+	/* slices of a move's work in a worker: a request that comes meanwhile waits for the end of one */
+	REQUEST_TIME_SLICE,
 	REQUEST_TIME_COUNT
 };
 
@@ -66,7 +68,7 @@ struct request_times {
 	struct request_histogram of[REQUEST_TIME_COUNT];
 };
 
-/* "get", "set", ..., "parked", "pause". */
+/* "get", "set", ..., "parked", "pause", "slice". */
 const char *request_time_name(uint32_t time);
 
 void request_times_merge(struct request_times *into, const struct request_times *from);

@@ -139,6 +139,14 @@ void request_watch_pause(struct core *core, uint64_t tsc)
 		watch->turn_tsc = tsc; /* the first turn */
 }
 
+void request_watch_slice(struct core *core, uint64_t ticks)
+{
+	uint64_t ns = to_ns(core, ticks);
+
+	request_histogram_record(&core->watch->times.of[REQUEST_TIME_SLICE],
+				 request_time_bucket(ns), ns, 1);
+}
+
 /* What is processed next came 'ticks' before 'tsc', or 'ticks_max' at most. */
 static void begin(struct core *core, uint64_t tsc, uint64_t ticks, uint64_t ticks_max)
 {

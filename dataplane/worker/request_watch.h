@@ -110,6 +110,9 @@ void request_watch_end(struct core *core, uint64_t tsc);
 
 /* ---- what others tell ---- */
 
+/* A slice of a move's work took 'ticks'. */
+void request_watch_slice(struct core *core, uint64_t ticks);
+
 /* Operations first..end-1 of the batch, all of 'request', are executed next. To be called when core->watching is not 0. */
 void request_watch_note(struct core *core, const struct request *request, uint32_t first,
 			uint32_t end);

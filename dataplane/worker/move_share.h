@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A worker's share of a move: applying and dropping items in slices of its idle time. */
+#ifndef DATAPLANE_WORKER_MOVE_SHARE_H
+#define DATAPLANE_WORKER_MOVE_SHARE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* A slice is a row of small steps. It ends before a step that would take it beyond this time. */
+#define MOVE_SLICE_NS 4000u
+/* A worker that is never idle gives moves this part of its time, so that every move ends. */
+#define MOVE_FLOOR_PERCENT 3u
+
+/* Times are ticks of any one clock. Thread safety: none. */
+struct move_share {
+	uint64_t slice_ticks;
+	uint64_t due_at; /* from then on a slice runs although requests wait */
+};
+
+static inline void move_share_init(struct move_share *share, uint64_t ticks_per_s)
+{
+	*share = (struct move_share){ .slice_ticks = ticks_per_s * MOVE_SLICE_NS / 1000000000u };
+}
+
+/* Whether a slice runs now. 'is_idle': the last poll found no request. */
+static inline bool move_share_is_due(const struct move_share *share, uint64_t now, bool is_idle)
+{
+	return is_idle || now >= share->due_at;
+}
+
+/* Whether a slice that has taken 'spent' so far, 'step' of it for its last step, has room for another one. */
+static inline bool move_share_has_room(const struct move_share *share, uint64_t spent,
+				       uint64_t step)
+{
+	return spent + step <= share->slice_ticks;
+}
+
+/* A slice ran from 'start' to 'end'. One that took far too long has lost its CPU: that time was not the move's. */
+static inline void move_share_charge(struct move_share *share, uint64_t start, uint64_t end)
+{
+	uint64_t spent_max = 2 * share->slice_ticks;
+	uint64_t spent = end - start < spent_max ? end - start : spent_max;
+
+	share->due_at = end + spent * (100 - MOVE_FLOOR_PERCENT) / MOVE_FLOOR_PERCENT;
+}
+
+#endif
