@@ -18,14 +18,16 @@ demo: ## install what is missing, build, and show a cluster that grows and shrin
 	$(MAKE) all examples
 	scripts/demo
 
-test: ## install what is missing, build, run all tests (root; no huge pages needed)
+test: ## install what is missing, build, run the tests that are not marked slow (root; no huge pages needed)
 	scripts/install-deps
 	$(MAKE) all
 	+scripts/run-tests
 
-check: ## run everything that a release needs: the tests, a clang build, all tests under ASan and UBSan, tests with threads under TSan
+check: ## run everything that a release needs: all tests, controls and the model, a clang build, all tests under ASan and UBSan, tests with threads under TSan
 	scripts/install-deps check
-	$(MAKE) test
+	$(MAKE) test MORE_SUITES=integration-slow
+	$(MAKE) negative-controls
+	$(MAKE) model
 	$(MAKE) CC=clang BUILD=$(BUILD)/clang all build-tests
 	$(MAKE) check-units
 	$(MAKE) check-threads
@@ -68,8 +70,17 @@ UNIT_PYTHON := $(if $(SANITIZE),,$(wildcard tests/unit/*/*/*/test_*.py))
 unit: $(UNIT_BIN) $(LIB_CLIENT_SO) ## build and run the unit tests
 	GODWIT_LIBRARY=$(abspath $(LIB_CLIENT_SO)) scripts/run-units $(UNIT_BIN) $(UNIT_PYTHON)
 
-integration: all examples $(INTEGRATION_BIN) ## run real nodes in network namespaces (root; JOBS=1: one test program at a time)
+.PHONY: integration-quick integration-slow
+integration integration-quick integration-slow: all examples $(INTEGRATION_BIN)
+
+integration: ## run all cases with real nodes in network namespaces (root; JOBS=1: one test program at a time)
 	BUILD=$(BUILD) tests/integration/run
+
+integration-quick: ## run the cases that are not in tests/integration/slow_cases (root)
+	BUILD=$(BUILD) SELECT=quick tests/integration/run
+
+integration-slow: ## run the cases in tests/integration/slow_cases (root; SHARE=2/6: the second of six shares)
+	BUILD=$(BUILD) SELECT=$(or $(SHARE),slow) tests/integration/run
 
 .PHONY: vm-test
 vm-test: ## install what is missing, and try PCI NICs in an emulated machine (15 minutes; MACHINES=e1000e/iommu for one)

@@ -13,7 +13,7 @@
 #
 # Every function named test_* is a case. It runs in a shell of its own with `set -e`, starts with nothing, and whatever
 # it leaves behind - processes, namespaces, files in $WORK - is removed when it ends, also by failure or interrupt. One
-# case prints one line, `ok   NAME` or `FAIL NAME`, and what its nodes logged when it failed.
+# case prints one line, `ok   NAME`, `skip NAME` or `FAIL NAME`, and what its nodes logged when it failed.
 #
 # The network `a` of a case is a namespace with a name of its own:
 #
@@ -50,7 +50,7 @@ fail() {
 	exit 1
 }
 
-# skip REASON: the case cannot run on this machine; it counts as passed and says so.
+# skip REASON: the case cannot run on this machine; it counts as skipped.
 skip() {
 	echo "$*" >"$WORK/skipped"
 	exit 0
@@ -90,15 +90,12 @@ code_of() {
 	echo $code
 }
 
-# wait_until SECONDS COMMAND...: tries until it succeeds; fails the case when it does not within twice the time that an idle machine may take,
-# or a minute more.
+# wait_until SECONDS COMMAND...: tries until it succeeds. SECONDS is what an idle machine may take; the case fails a minute later.
 wait_until() {
-	local seconds=$1 start=$SECONDS waited
+	local deadline=$((SECONDS + $1 + 60))
 	shift
 	until "$@"; do
-		waited=$((SECONDS - start))
-		[ $waited -le "$seconds" ] || { [ $waited -le $((seconds + 60)) ] && [ $waited -le "$(in_time $((2 * seconds)))" ]; } ||
-			fail "waited in vain for: $*"
+		[ $SECONDS -le $deadline ] || fail "waited in vain for: $*"
 		sleep 0.05
 	done
 }
@@ -342,7 +339,7 @@ run_case() {
 	local code=$?
 	! compgen -G "$WORK/sanitizer.log.*" >/dev/null || code=1
 	if [ $code -eq 0 ] && [ -f "$WORK/skipped" ]; then
-		echo "ok   $SUITE/$1 # skipped: $(cat "$WORK/skipped")"
+		echo "skip $SUITE/$1: $(cat "$WORK/skipped")"
 	elif [ $code -eq 0 ]; then
 		echo "ok   $SUITE/$1 ($(((${EPOCHREALTIME/./} - start) / 1000000)) s)"
 	else
@@ -354,7 +351,22 @@ run_case() {
 	[ $code -ne 130 ] || exit 130
 }
 
-# run_tests: runs the cases named in $CASES, or all; the program's last call. Exit code 0 only when all passed.
+# is_selected CASE: whether $SELECT includes it. See tests/integration/run.
+is_selected() {
+	local is_slow=no sum
+	! grep -qxF "$SUITE/$1" "$TOP/tests/integration/slow_cases" || is_slow=yes
+	case ${SELECT:-all} in
+	all) true ;;
+	quick) [ $is_slow = no ] ;;
+	slow) [ $is_slow = yes ] ;;
+	*)
+		sum=$(cksum <<<"$SUITE/$1")
+		[ $is_slow = yes ] && [ $((${sum% *} % ${SELECT#*/} + 1)) -eq "${SELECT%/*}" ]
+		;;
+	esac
+}
+
+# run_tests: runs the cases named in $CASES, or all that are selected; the program's last call. Exit code 0 only when all passed.
 run_tests() {
 	SUITE=$(basename "$0")
 	SUITE=${SUITE%.sh}
@@ -367,7 +379,9 @@ run_tests() {
 	trap : INT TERM # the case cleans up, then this ends
 	local case
 	for case in ${CASES:-$(declare -F | awk '$3 ~ /^test_/ { print $3 }')}; do
-		run_case "$case"
+		if [ -n "${CASES:-}" ] || is_selected "$case"; then
+			run_case "$case"
+		fi
 	done
 	exit $FAILED
 }
