@@ -151,23 +151,45 @@ void client_values_free(struct godwit *client)
 	}
 }
 
-void godwit_close(struct godwit *client)
+static void end_all(struct godwit *client)
 {
 	struct client_operation *operation;
 
-	if (!client)
-		return;
 	client->pending_max = 0; /* callbacks submit in vain from here on */
 	while ((operation = TAILQ_FIRST(&client->live)))
 		client_complete_status(client, operation,
 				       is_in_doubt(operation) ? GODWIT_UNKNOWN : GODWIT_CLOSED);
 	client_session_leave_all(client);
-	client_values_free(client);
 	client_map_fini(&client->map);
 	client_map_fini(&client->fetch.pages);
 	client_session_destroy_all(client);
+}
+
+void godwit_close(struct godwit *client)
+{
+	if (!client)
+		return;
+	end_all(client);
+	client_values_free(client);
 	client_socket_close(&client->socket);
 	free(client);
+}
+
+/* An inherited socket neither sends nor receives, so the parent's sessions go on. */
+void client_renew_after_fork(struct godwit *client)
+{
+	uint32_t pending_max = client->pending_max;
+
+	if (*client->socket.is_own || client->is_in_callback)
+		return;
+	end_all(client);
+	client->pending_max = pending_max;
+	client->fetch = (struct client_map_fetch){ 0 };
+	client->reroute_us = CLIENT_FOREVER;
+	TAILQ_INIT(&client->active);
+	TAILQ_INIT(&client->outbox);
+	if (client_socket_renew(&client->socket))
+		start(client, true);
 }
 
 /* ---- operations ---- */
@@ -527,6 +549,7 @@ enum godwit_status godwit_submit(struct godwit *client, const struct godwit_oper
 {
 	if (!operation || !callback)
 		return GODWIT_INVALID_ARGUMENT;
+	client_renew_after_fork(client);
 	if (!client->is_in_callback)
 		client_now_us(client);
 	return client_submit(client, operation, callback, context);
@@ -536,6 +559,7 @@ void godwit_flush(struct godwit *client)
 {
 	if (client->is_in_callback)
 		return;
+	client_renew_after_fork(client);
 	client_now_us(client);
 	client_flush(client);
 }
@@ -546,6 +570,7 @@ size_t godwit_process(struct godwit *client)
 
 	if (client->is_in_callback)
 		return 0;
+	client_renew_after_fork(client);
 	client_process(client);
 	return client->stats.operations - before;
 }

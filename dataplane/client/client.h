@@ -85,6 +85,9 @@ enum godwit_status client_open(struct godwit **client, const char *seeds,
 			       const struct godwit_options *options,
 			       const struct client_world *world);
 
+/* In a child process: ends what the parent had under way, and begins anew with a socket of its own. */
+void client_renew_after_fork(struct godwit *client);
+
 /* Accepts an operation like godwit_submit(); without a callback 'context' is a struct godwit_result
  * to be filled, and the operation counts in client->blocked.
  */

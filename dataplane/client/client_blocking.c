@@ -50,6 +50,7 @@ static size_t run(struct godwit *client, describe_operation *describe, const voi
 			results[i] = (struct godwit_result){ .status = GODWIT_INVALID_ARGUMENT };
 		return 0;
 	}
+	client_renew_after_fork(client);
 	client_values_free(client);
 	client_now_us(client);
 	for (size_t i = 0; i < count; i++) {

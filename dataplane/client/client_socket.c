@@ -3,7 +3,9 @@
 #include "dataplane/client/client_socket.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
+#include <sys/mman.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -24,15 +26,46 @@ static int configure(int fd, const struct client_address *local, uint32_t buffer
 	return bind(fd, (const struct sockaddr *)&name, sizeof(name));
 }
 
+static int mark_as_own(struct client_socket *sock)
+{
+	void *page = mmap(NULL, 1, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+
+	if (page == MAP_FAILED)
+		return -1;
+	sock->is_own = page;
+	*sock->is_own = true;
+	(void)madvise(page, 1, MADV_WIPEONFORK); /* before Linux 4.14 a fork is not noticed */
+	return 0;
+}
+
+bool client_socket_renew(struct client_socket *sock)
+{
+	struct sockaddr_in name = { 0 };
+	socklen_t size = sizeof(name);
+	struct client_address local;
+	int fd = socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+
+	if (fd < 0)
+		return false;
+	(void)getsockname(sock->fd, (struct sockaddr *)&name, &size);
+	local = client_address_of_socket(&name);
+	local.port = 0;
+	*sock->is_own = configure(fd, &local, sock->buffer_bytes) == 0 &&
+			(fd == sock->fd || dup3(fd, sock->fd, O_CLOEXEC) >= 0);
+	if (fd != sock->fd)
+		close(fd);
+	return *sock->is_own;
+}
+
 enum godwit_status client_socket_open(struct client_socket *sock,
 				      const struct client_address *local, uint32_t buffer_bytes)
 {
-	*sock = (struct client_socket){ .fd = -1 };
+	*sock = (struct client_socket){ .fd = -1, .buffer_bytes = buffer_bytes };
 	sock->buffers = malloc((size_t)CLIENT_SOCKET_BURST * CLIENT_DATAGRAM_SIZE_MAX);
 	if (!sock->buffers)
 		return GODWIT_NO_MEMORY;
 	sock->fd = socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-	if (sock->fd < 0 || configure(sock->fd, local, buffer_bytes) < 0) {
+	if (sock->fd < 0 || configure(sock->fd, local, buffer_bytes) < 0 || mark_as_own(sock) < 0) {
 		int error = errno;
 
 		client_socket_close(sock);
@@ -46,6 +79,8 @@ void client_socket_close(struct client_socket *sock)
 {
 	if (sock->buffers && sock->fd >= 0)
 		close(sock->fd);
+	if (sock->is_own)
+		munmap(sock->is_own, 1);
 	free(sock->buffers);
 	*sock = (struct client_socket){ .fd = -1 };
 }
@@ -58,6 +93,8 @@ int client_socket_send(struct client_socket *sock, const struct client_datagram 
 	struct iovec vectors[CLIENT_SOCKET_BURST];
 	int sent;
 
+	if (!*sock->is_own)
+		return -EAGAIN;
 	if (count > CLIENT_SOCKET_BURST)
 		count = CLIENT_SOCKET_BURST;
 	for (size_t i = 0; i < count; i++) {
@@ -82,6 +119,8 @@ size_t client_socket_receive(struct client_socket *sock, struct client_datagram 
 	struct iovec vectors[CLIENT_SOCKET_BURST];
 	int received;
 
+	if (!*sock->is_own)
+		return 0;
 	for (size_t i = 0; i < CLIENT_SOCKET_BURST; i++) {
 		vectors[i] = (struct iovec){ sock->buffers + i * CLIENT_DATAGRAM_SIZE_MAX,
 					     CLIENT_DATAGRAM_SIZE_MAX };

@@ -16,6 +16,8 @@
 
 struct client_socket {
 	int fd;
+	uint32_t buffer_bytes;
+	uint8_t *is_own;  /* a page that the kernel clears in a child process */
 	uint8_t *buffers; /* CLIENT_SOCKET_BURST x CLIENT_DATAGRAM_SIZE_MAX */
 };
 
@@ -30,6 +32,8 @@ struct client_datagram {
  */
 enum godwit_status client_socket_open(struct client_socket *socket,
 				      const struct client_address *local, uint32_t buffer_bytes);
+/* Puts a new socket in the place of an inherited one: the same descriptor and host, another port. */
+bool client_socket_renew(struct client_socket *socket);
 /* Accepts one that could not be opened. */
 void client_socket_close(struct client_socket *socket);
 

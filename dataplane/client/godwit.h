@@ -27,8 +27,9 @@
  *     executes a repeated write only once.
  *
  * Thread safety: a handle is used by one thread at a time; different handles are independent. The
- * library starts no threads, keeps no global state, and touches no signals. A handle must not be
- * used on both sides of fork().
+ * library starts no threads, keeps no global state, and touches no signals. After fork() both
+ * processes can use a handle. The child's first operation opens a new socket under the same
+ * descriptor (add it to an epoll set again); what was pending ends in the child as at godwit_close().
  *
  * Order: operations that are in flight together (one batch, or several godwit_submit) may be
  * executed in any order. If the order matters, wait for a result before you submit the next operation.

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """The clients of test_limits.sh: limits_client.py CASE. The node is at 127.0.0.1."""
+import ctypes
+import os
 import socket
 import sys
 
@@ -45,6 +47,20 @@ def large_writes():
         for size in range(9000, 60000, 5000):
             client.set(key, b"v" * size)
             assert client.get(key) == b"v" * size
+
+
+def fork_in_c():
+    import godwit
+
+    client = godwit.Client("127.0.0.1", timeout=5)
+    client.set("parent", b"1")
+    for name in ("first", "second"):  # with the parent's session, the second write would count as a repetition
+        child = ctypes.PyDLL(None).fork()
+        if child == 0:
+            client.set(name, name.encode())
+            os._exit(0)
+        assert os.waitpid(child, 0)[1] == 0
+    assert [client.get(key) for key in ("parent", "first", "second")] == [b"1", b"first", b"second"]
 
 
 globals()[sys.argv[1]]()

@@ -43,4 +43,11 @@ test_four_workers_start_with_the_mtu_of_loopback() {
 	client sparse_get
 }
 
+test_children_of_a_fork_in_c_have_sessions_of_their_own() {
+	! nm -D "$BUILD/libgodwit.so" | grep -q __asan || skip "Python cannot load a library with a sanitizer"
+	net_create a
+	lone_node
+	client fork_in_c
+}
+
 run_tests
