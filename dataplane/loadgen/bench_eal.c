@@ -24,6 +24,7 @@
 /* Packet buffers: each queue's rings and caches, and what its worker holds. */
 #define MEMORY_MB 128u
 #define MEMORY_PER_QUEUE_MB 24u
+#define MEMORY_PER_SWITCH_PORT_MB 24u
 
 /* An argument vector for rte_eal_init; its strings live as long as it does, for EAL keeps pointers.
  */
@@ -129,7 +130,9 @@ static void add_devices(struct eal_args *args, const struct port_options *port)
 static void build_args(struct eal_args *args, const struct bench_options *options)
 {
 	uint32_t queues = RTE_MAX(options->worker_count, options->queues);
-	unsigned memory_mb = MEMORY_MB + queues * MEMORY_PER_QUEUE_MB;
+	uint32_t links = 1 + options->more_socket_count;
+	unsigned memory_mb = MEMORY_MB + links * queues * MEMORY_PER_QUEUE_MB +
+			     (links > 1 ? links * MEMORY_PER_SWITCH_PORT_MB : 0);
 
 	memset(args, 0, sizeof(*args));
 	write_lcores(options, args->lcores, sizeof(args->lcores));

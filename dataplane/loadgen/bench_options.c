@@ -71,6 +71,29 @@ static bool take_follow_map(struct parse *parse, const char *text)
 	return parse->options->follow_map = true;
 }
 
+/* Leaves the first socket of a list in port.device. */
+static bool split_sockets(struct parse *parse, const char *list)
+{
+	struct bench_options *options = parse->options;
+	char *socket = options->port.device;
+
+	for (;;) {
+		size_t length = strcspn(list, ",");
+
+		if (length == 0)
+			return bench_argument_refuse(&parse->argument,
+						     "expected memif:SOCKET,SOCKET...: one is empty");
+		snprintf(socket, DATAPLANE_TEXT_SIZE, "%.*s", (int)length, list);
+		if (list[length] == '\0')
+			return true;
+		if (options->more_socket_count == FRAME_SWITCH_PORTS_MAX - 1)
+			return bench_argument_refuse(&parse->argument, "more than %u memif sockets",
+						     FRAME_SWITCH_PORTS_MAX);
+		socket = options->more_sockets[options->more_socket_count++];
+		list += length + 1;
+	}
+}
+
 static bool take_port(struct parse *parse, const char *text)
 {
 	static const struct {
@@ -84,6 +107,7 @@ static bool take_port(struct parse *parse, const char *text)
 	};
 	struct port_options *port = &parse->options->port;
 
+	parse->options->more_socket_count = 0;
 	parse->options->over_port = strcmp(text, "socket") != 0;
 	if (!parse->options->over_port)
 		return true;
@@ -94,12 +118,30 @@ static bool take_port(struct parse *parse, const char *text)
 			continue;
 		port->kind = kinds[i].kind;
 		snprintf(port->device, sizeof(port->device), "%s", text + size);
-		return true;
+		return port->kind != PORT_MEMIF || split_sockets(parse, text + size);
 	}
 	return bench_argument_refuse(&parse->argument,
 				     "expected socket, memif:SOCKET, pci:ADDRESS, "
 				     "af_packet:INTERFACE or af_xdp:INTERFACE, not '%s'",
 				     text);
+}
+
+static bool take_round_trip(struct parse *parse, const char *text)
+{
+	return bench_argument_time(&parse->argument, text, "us", 0, 1e6,
+				   &parse->options->round_trip_us);
+}
+
+static bool take_loss(struct parse *parse, const char *text)
+{
+	return bench_argument_number(&parse->argument, text, 0.0, 100.0,
+				     &parse->options->loss_percent);
+}
+
+static bool take_turns(struct parse *parse, const char *text)
+{
+	(void)text;
+	return parse->options->takes_turns = true;
 }
 
 static bool take_ip(struct parse *parse, const char *text)
@@ -342,6 +384,18 @@ static bool take_retries(struct parse *parse, const char *text)
 	return bench_argument_u32(&parse->argument, text, 0, 200, &parse->options->retries);
 }
 
+static bool take_repeat_after(struct parse *parse, const char *text)
+{
+	return bench_argument_time(&parse->argument, text, "ms", 1, 60000,
+				   &parse->options->repeat_ms);
+}
+
+static bool take_steps(struct parse *parse, const char *text)
+{
+	(void)text;
+	return parse->options->steps = true;
+}
+
 static bool take_verify(struct parse *parse, const char *text)
 {
 	(void)text;
@@ -416,7 +470,12 @@ static const struct row rows[] = {
 	  "and forwards those for other nodes" },
 	{ "port", "KIND[:DEVICE]", take_port,
 	  "socket (default), or a DPDK port: memif:SOCKET, pci:ADDRESS, af_packet:INTERFACE, "
-	  "af_xdp:INTERFACE" },
+	  "af_xdp:INTERFACE; with memif:SOCKET,SOCKET... it is the switch between these nodes" },
+	{ "round-trip", "TIME", take_round_trip,
+	  "as a switch: time from one node to another and back; a plain number is microseconds "
+	  "(0)" },
+	{ "loss", "PERCENT", take_loss,
+	  "as a switch: share of the frames between nodes that it loses (0)" },
 	{ "ip", "ADDRESS[/BITS]", take_ip,
 	  "address of godwit-bench on a DPDK port (10.77.0.1/24)" },
 	{ "mac", "MAC", take_mac, "MAC address of godwit-bench on a DPDK port (that of the port)" },
@@ -431,6 +490,9 @@ static const struct row rows[] = {
 	{ "workers", "N", take_workers,
 	  "threads of the generator, each with its own queue and sessions (1)" },
 	{ "cpus", "LIST", take_cpus, "CPUs to pin the workers to, such as 1,2,3" },
+	{ "take-turns", NULL, take_turns,
+	  "share the CPU with the server: give it up when there is nothing to do, and on a DPDK "
+	  "port also every 40 us" },
 	{ "queues", "N", take_queues,
 	  "memif: number of queues, as many as the server has workers (same as --workers)" },
 	{ "sessions", "N", take_sessions,
@@ -473,6 +535,12 @@ static const struct row rows[] = {
 	  "time after which a request without reply counts as lost, or is sent again; a plain "
 	  "number is milliseconds, unlike in godwitctl (1000ms)" },
 	{ "retries", "N", take_retries, "how often a request without reply is sent again (0)" },
+	{ "repeat-after", "TIME", take_repeat_after,
+	  "in place of --retries, as libgodwit does with 20ms: send again after this time, then "
+	  "after 2, 4, 8, 8 ... times as long, until --timeout is over" },
+	{ "steps", NULL, take_steps,
+	  "in place of --rate, --warmup and --duration: read pause, peak, rate OPS or mark from "
+	  "standard input, and answer each line with the figures since the last one, as JSON" },
 	{ NULL, NULL, NULL, "Checks: a result that fails one of these is INVALID (exit code 3)" },
 	{ "verify", NULL, take_verify,
 	  "check every value and version returned, and at the end read back every key; needs "
@@ -590,14 +658,24 @@ static bool check_together(const struct parse *parse)
 		wrong = "--echo sends no values in parts: use smaller values";
 	else if (options->echo && !options->over_port)
 		wrong = "--echo needs a DPDK port: --port memif:SOCKET";
-	else if (options->follow_map && options->over_port)
-		wrong = "--follow-map needs kernel sockets: drop --port";
+	else if (options->echo && (options->follow_map || options->more_socket_count))
+		wrong = "--echo has one reflector and no map: drop --follow-map, and give one socket";
+	else if ((options->round_trip_us > 0 || options->loss_percent > 0) &&
+		 !options->more_socket_count)
+		wrong = "--round-trip and --loss act between nodes: give --port memif:SOCKET,SOCKET";
+	else if (options->more_socket_count && options->worker_count > 1)
+		wrong = "--workers: one thread is the switch between several memif sockets";
+	else if (options->repeat_ms > 0 && options->retries)
+		wrong = "--repeat-after repeats until --timeout is over: drop --retries";
+	else if (options->steps && (options->rate > 0 || options->interval_seconds > 0))
+		wrong = "--steps takes rates and intervals from standard input: drop --rate and "
+			"--interval";
 	else if (options->over_port && ntohl(options->server.s_addr) == options->port.ipv4)
 		wrong = "--ip: this is the server's address; give another address of the same "
 			"network";
 	else if (options->cpu_count && options->cpu_count < options->worker_count)
 		wrong = "--cpus: fewer CPUs than --workers";
-	else if (options->duration_seconds <= 0.0 && !options->load)
+	else if (options->duration_seconds <= 0.0 && !options->load && !options->steps)
 		wrong = "--duration 0 without --load leaves nothing to do";
 	else if (options->eal_argc && !options->over_port)
 		wrong = "EAL arguments after -- need a DPDK port: --port memif:SOCKET";

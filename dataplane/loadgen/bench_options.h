@@ -9,6 +9,7 @@
 #include <stdint.h>
 
 #include "dataplane/dataplane.h"
+#include "dataplane/loadgen/frame_switch.h"
 #include "dataplane/loadgen/load_settings.h"
 #include "dataplane/loadgen/server_choice.h"
 
@@ -30,6 +31,11 @@ struct bench_options {
 	bool follow_map;          /* ask the owners, not the server for everything */
 	bool over_port;           /* a DPDK port, else kernel sockets */
 	struct port_options port; /* with our own address */
+	uint32_t more_socket_count; /* memif: of further nodes, between which we are the switch */
+	char more_sockets[FRAME_SWITCH_PORTS_MAX - 1][DATAPLANE_TEXT_SIZE];
+	double round_trip_us; /* between those nodes */
+	double loss_percent;
+	bool takes_turns;
 	bool server_mac_known;
 	uint8_t server_mac[6];
 	bool checksum;
@@ -52,6 +58,8 @@ struct bench_options {
 	double interval_seconds; /* of the timeline; 0 = none */
 	double timeout_ms;
 	uint32_t retries;
+	double repeat_ms; /* 0 = by 'retries' */
+	bool steps;
 	/* judging */
 	bool verify;
 	bool missing_allowed;

@@ -23,6 +23,24 @@ uint64_t histogram_count(const struct histogram *histogram)
 	return count;
 }
 
+uint64_t histogram_count_above(const struct histogram *histogram, uint64_t value)
+{
+	uint64_t count = 0;
+
+	if (value >= histogram->max)
+		return 0;
+	for (uint32_t i = histogram_bucket_of(value) + 1; i < HISTOGRAM_BUCKET_COUNT; i++)
+		count += histogram->buckets[i];
+	return count;
+}
+
+void histogram_subtract(struct histogram *from, const struct histogram *earlier)
+{
+	for (uint32_t i = 0; i < HISTOGRAM_BUCKET_COUNT; i++)
+		from->buckets[i] -= earlier->buckets[i];
+	from->max = histogram_percentile(from, 100.0);
+}
+
 /* The largest value that belongs to a bucket. */
 static uint64_t bucket_highest(uint32_t bucket)
 {

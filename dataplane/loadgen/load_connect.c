@@ -226,6 +226,20 @@ static void open_places(struct load_worker *worker)
 	}
 }
 
+bool load_connect_redirect(struct load_worker *worker, const struct operation *operation,
+			   const struct wire_reply_op *reply)
+{
+	struct load_place owner;
+
+	if (!worker->map.is_followed || reply->value_size < WIRE_OWNER_SIZE)
+		return false;
+	owner = (struct load_place){ wire_get_u32(reply->value), wire_get_u16(reply->value + 4) };
+	load_map_redirect(&worker->map, load_source_partition_of(&worker->source, operation),
+			  owner);
+	open_places(worker);
+	return true;
+}
+
 void load_connect_take_map(struct load_worker *worker, struct flow *flow,
 			   const struct wire_header *header,
 			   const struct transport_datagram *datagram, uint64_t now)

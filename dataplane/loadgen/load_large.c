@@ -12,6 +12,8 @@
 #define PARTS_MAX 32u
 #define PARTS_SIZE_MAX 131072u
 
+#define LINE_COUNT_MAX 4096u
+
 struct lane {
 	struct flow *flow; /* NULL = free; an upload belongs to one session */
 	struct transfer transfer;
@@ -28,6 +30,7 @@ struct load_large {
 	uint32_t turn; /* lanes send a part each in turn */
 	struct lane lanes[LANES];
 	struct put_off_queue line;
+	struct put_off_operation in_line[LINE_COUNT_MAX];
 	uint8_t bytes[]; /* with a ledger: the largest value, for each lane */
 };
 
@@ -57,6 +60,8 @@ struct load_large *load_large_create(const struct load_worker *worker)
 
 	if (!large)
 		return NULL;
+	large->line =
+		(struct put_off_queue){ .capacity = LINE_COUNT_MAX, .operations = large->in_line };
 	large->datagram_size = datagram_size(worker);
 	large->parts_free = smaller(PARTS_MAX, PARTS_SIZE_MAX / large->datagram_size);
 	return large;
@@ -66,7 +71,7 @@ struct load_large *load_large_create(const struct load_worker *worker)
 
 bool load_large_has_room(const struct load_worker *worker)
 {
-	return put_off_count(&worker->large->line) + LOAD_OPS_MAX <= PUT_OFF_MAX;
+	return put_off_count(&worker->large->line) + LOAD_OPS_MAX <= LINE_COUNT_MAX;
 }
 
 bool load_large_add(struct load_worker *worker, const struct operation *operation, uint64_t planned)
@@ -101,7 +106,7 @@ static void begin(struct load_worker *worker, uint32_t index, uint64_t now)
 {
 	const struct load_settings *settings = worker->settings;
 	struct load_large *large = worker->large;
-	const struct put_off_operation *first = put_off_due(&large->line, now);
+	const struct put_off_operation *first = put_off_due(&large->line, 0, now);
 	struct flow *flow = first ? load_send_flow_for(worker, &first->operation) : NULL;
 	uint32_t room;
 
@@ -118,7 +123,7 @@ static void begin(struct load_worker *worker, uint32_t index, uint64_t now)
 		.bytes = settings->ledger ? large->bytes + (size_t)index * room : NULL,
 		.room = room,
 	};
-	put_off_take(&large->line);
+	put_off_take(&large->line, 0);
 }
 
 /* ---- requests ---- */

@@ -53,6 +53,16 @@ static uint16_t place_of(struct load_map *map, const struct wire_map_reply *page
 			server);
 }
 
+void load_map_redirect(struct load_map *map, uint32_t partition, struct load_place owner)
+{
+	uint16_t worker = (uint16_t)(owner.port - map->server_base_port);
+
+	if (owner.ipv4 == map->server_ipv4 && worker < map->server_workers)
+		map->owners[partition] = worker;
+	else if (owner.ipv4 != 0 && owner.port != 0)
+		map->owners[partition] = place_at(map, owner, map->owners[partition]);
+}
+
 static bool is_next_page(const struct load_map *map, const struct wire_header *header,
 			 const struct wire_map_reply *page)
 {

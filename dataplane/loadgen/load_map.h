@@ -57,6 +57,9 @@ static inline bool load_map_is_old(const struct load_map *map, uint32_t version)
 	return map->is_followed && !map->is_asked && (int32_t)(version - map->version) > 0;
 }
 
+/* A NOT_OWNER named 'owner' for 'partition': it gets the requests until the next map has come. */
+void load_map_redirect(struct load_map *map, uint32_t partition, struct load_place owner);
+
 /* Takes a page. True: another one is to be asked for, from 'next' on. After a page that cannot be used the map stays asked for: ask again
  * from the beginning, later.
  */

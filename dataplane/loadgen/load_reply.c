@@ -85,25 +85,44 @@ static void fail_to_load(struct load_worker *worker, unsigned status)
 			status == WIRE_NO_SPACE ? ": give it more memory, or load fewer keys" : "");
 }
 
-/* Asks again, soon, in a datagram of its own: a node passes on a datagram only when all its keys belong to one other node. */
-static void ask_again(struct load_worker *worker, const struct operation *operation, uint64_t now)
-{
-	uint64_t due = now + clock_ticks(&worker->settings->clock, PUT_OFF_US_DEFAULT / 1e6);
+/* Redirects of one operation that are followed without waiting: two nodes may name each other. */
+#define REDIRECTS_AT_ONCE 2u
 
-	if (put_off_add(&worker->put_off, operation, now, due))
-		return;
-	load_source_redo(&worker->source, operation);
-	worker->exhausted = false;
+/* When an operation that was not executed may be asked again. Follows a redirect. */
+static uint64_t take_refusal(struct load_worker *worker, struct operation *operation,
+			     const struct wire_reply_op *reply, uint64_t now)
+{
+	uint32_t us = PUT_OFF_US_DEFAULT;
+
+	if (reply->status == WIRE_RETRY && reply->value_size == 4)
+		us = wire_get_u32(reply->value);
+	if (reply->status == WIRE_NOT_OWNER) {
+		if (load_connect_redirect(worker, operation, reply) &&
+		    operation->redirects < REDIRECTS_AT_ONCE)
+			us = 0;
+		if (operation->redirects < UINT8_MAX)
+			operation->redirects++;
+	}
+	return now + clock_ticks(&worker->settings->clock, us / 1e6);
+}
+
+/* There is always room: see has_room_to_put_off(). */
+static void ask_again(struct load_worker *worker, const struct operation *operation,
+		      uint64_t planned, uint64_t due)
+{
+	if (!put_off_add(&worker->put_off, operation, planned, due))
+		load_worker_fail(worker, "too many operations wait to be asked again");
 }
 
 /* In the load phases every operation must come to an end that is not the server's passing mood. */
-static void take_load_outcome(struct load_worker *worker, const struct operation *operation,
-			      unsigned status, uint64_t now)
+static void take_load_outcome(struct load_worker *worker, struct operation *operation,
+			      const struct wire_reply_op *reply, uint64_t now)
 {
 	const struct load_settings *settings = worker->settings;
+	unsigned status = reply->status;
 
 	if (status == WIRE_RETRY || status == WIRE_UNAVAILABLE || status == WIRE_NOT_OWNER) {
-		ask_again(worker, operation, now);
+		ask_again(worker, operation, now, take_refusal(worker, operation, reply, now));
 	} else if (worker->phase.kind == LOAD_PRELOAD && status != WIRE_OK) {
 		fail_to_load(worker, status);
 	} else if (worker->phase.kind == LOAD_PRELOAD && in_ledger(settings->ledger, operation)) {
@@ -121,6 +140,7 @@ static void follow_up(struct load_worker *worker, const struct operation *operat
 		workload_insert_done(&worker->source.cursor, operation->key);
 	} else if (operation->kind == OPERATION_CAS_READ) {
 		cas.kind = OPERATION_CAS;
+		cas.redirects = 0;
 		cas.number = reply->version;
 		if (reply->status != WIRE_OK || !load_source_follow(&worker->source, &cas, now))
 			tally_add(&tally->cas_skipped, 1);
@@ -133,24 +153,15 @@ static bool is_passing(unsigned status)
 	return status == WIRE_RETRY || status == WIRE_NOT_OWNER;
 }
 
-/* The time that a RETRY asks to wait. */
-static uint64_t wait_ticks(const struct load_worker *worker, const struct wire_reply_op *reply)
-{
-	bool is_told = reply->status == WIRE_RETRY && reply->value_size == 4;
-	uint32_t us = is_told ? wire_get_u32(reply->value) : PUT_OFF_US_DEFAULT;
-
-	return clock_ticks(&worker->settings->clock, us / 1e6);
-}
-
 /* As a client does, asks again later, but no longer than the time-out after the planned time. False when it does not. */
 static bool put_off(struct load_worker *worker, struct operation *operation, uint64_t planned,
 		    const struct wire_reply_op *reply, uint64_t now)
 {
-	uint64_t due = now + wait_ticks(worker, reply);
+	uint64_t due = take_refusal(worker, operation, reply, now);
 
-	if (due - planned > worker->settings->timeout_ticks ||
-	    !put_off_add(&worker->put_off, operation, planned, due))
+	if (due - planned > worker->settings->timeout_ticks)
 		return false;
+	ask_again(worker, operation, planned, due);
 	operation->is_put_off = true;
 	return true;
 }
@@ -163,13 +174,14 @@ static void take_operation(struct load_worker *worker, struct operation *operati
 	if (__builtin_expect(is_passing(reply->status), 0) && worker->phase.kind == LOAD_RUN &&
 	    put_off(worker, operation, planned, reply, now)) {
 		tally_add(&tally->put_off, 1);
+		tally_add(&tally->not_owner, reply->status == WIRE_NOT_OWNER);
 		return;
 	}
 	tally_add(&tally->statuses[counted_as(operation)][reply->status], 1);
 	if (worker->settings->ledger)
 		verify(worker, operation, reply, tally);
 	if (worker->phase.kind != LOAD_RUN)
-		take_load_outcome(worker, operation, reply->status, now);
+		take_load_outcome(worker, operation, reply, now);
 	else if (operation->kind == OPERATION_INSERT || operation->kind == OPERATION_CAS_READ)
 		follow_up(worker, operation, reply, tally, now);
 }

@@ -96,8 +96,42 @@ static inline void complete(struct load_worker *worker, struct flow *flow, struc
 	tally_add(&load_worker_tally(worker, planned)->sent, 1);
 }
 
+/* Whether the server may refuse all that is on its way, and one more datagram. Otherwise new requests
+ * wait, which shows as latency: a full queue must not turn a RETRY into an error.
+ */
+static bool has_room_to_put_off(const struct load_worker *worker)
+{
+	return put_off_count(&worker->put_off) +
+		       (worker->outstanding + 1) * worker->source.ops_per_datagram <=
+	       worker->put_off.capacity;
+}
+
+/* A flow to 'server_worker' that can take the operations of one more datagram, or NULL. */
+static inline struct flow *flow_with_room(struct load_worker *worker, uint16_t server_worker)
+{
+	if (worker->large && !load_large_has_room(worker))
+		return NULL;
+	return choose_flow(worker, server_worker);
+}
+
+/* Makes datagrams[*built] of a request that has its operations, and counts it there, unless all of
+ * them are large writes.
+ */
+static inline void issue(struct load_worker *worker, struct flow *flow, struct request *request,
+			 uint64_t planned, uint64_t now, struct transport_datagram *datagrams,
+			 uint32_t *built)
+{
+	if (__builtin_expect(worker->large != NULL, 0))
+		request->op_count = (uint8_t)load_large_take_writes(
+			worker, flow_operations_of(flow, request), request->op_count, planned);
+	if (request->op_count > 0)
+		complete(worker, flow, request, planned, now, &datagrams[(*built)++]);
+	else
+		flow_end(flow, request);
+}
+
 /* Builds the next datagram of the phase, or of operations that follow others; false when there is
- * none, or no room. It is datagrams[*built], and counted there, unless all its operations are large writes.
+ * none, or no room.
  */
 static bool build(struct load_worker *worker, uint64_t planned, uint64_t now,
 		  struct transport_datagram *datagrams, uint32_t *built)
@@ -115,21 +149,15 @@ static bool build(struct load_worker *worker, uint64_t planned, uint64_t now,
 		worker->exhausted = true;
 		return false;
 	}
-	flow = choose_flow(worker, server_worker);
-	if (!flow || (worker->large && !load_large_has_room(worker)))
+	flow = flow_with_room(worker, server_worker);
+	if (!flow || !has_room_to_put_off(worker))
 		return false;
 	request = flow_begin(flow);
 	operations = flow_operations_of(flow, request);
 	request->op_count =
 		(uint8_t)(follows ? load_source_take_followups(source, operations, &planned)
 				  : load_source_take(source, operations));
-	if (__builtin_expect(worker->large != NULL, 0))
-		request->op_count = (uint8_t)load_large_take_writes(worker, operations,
-								    request->op_count, planned);
-	if (request->op_count > 0)
-		complete(worker, flow, request, planned, now, &datagrams[(*built)++]);
-	else
-		flow_end(flow, request);
+	issue(worker, flow, request, planned, now, datagrams, built);
 	return true;
 }
 
@@ -148,7 +176,8 @@ uint32_t load_send_closed(struct load_worker *worker, uint64_t now)
 {
 	struct transport_datagram datagrams[BURST];
 	/* who was put off waits as if there were no reply */
-	uint32_t waiting = worker->outstanding + put_off_count(&worker->put_off);
+	uint32_t ops = worker->source.ops_per_datagram;
+	uint32_t waiting = worker->outstanding + (put_off_count(&worker->put_off) + ops - 1) / ops;
 	uint32_t want = worker->settings->outstanding_max - waiting;
 	uint32_t built = 0;
 	uint32_t acquired;
@@ -165,28 +194,69 @@ uint32_t load_send_closed(struct load_worker *worker, uint64_t now)
 	return built;
 }
 
-/* The first operation that was put off and is due again, in a request of its own; false when there is none, or no room. */
-static bool build_put_off(struct load_worker *worker, uint64_t now,
-			  struct transport_datagram *datagram)
+/* Without the map its owner is unknown, and a node forwards a datagram only when all its keys belong
+ * to one other node.
+ */
+static bool goes_alone(const struct load_worker *worker, const struct operation *operation)
 {
-	const struct put_off_operation *due = put_off_due(&worker->put_off, now);
+	return operation->redirects > 0 && !worker->map.is_followed;
+}
+
+/* Takes the first operation that was put off, which is due and goes to 'server_worker', and those
+ * that can go with it: planned for the same time, so that they share a latency. Returns how many.
+ */
+static uint8_t take_put_off(struct load_worker *worker, uint16_t server_worker, uint64_t now,
+			    struct operation *operations)
+{
+	struct put_off_queue *queue = &worker->put_off;
+	const struct put_off_operation first = *put_off_at(queue, 0);
+	uint32_t most = goes_alone(worker, &first.operation) ? 1 : worker->source.ops_per_datagram;
+	uint32_t skipped = 0;
+	uint8_t count = 0;
+
+	operations[count++] = first.operation;
+	put_off_take(queue, 0);
+	while (count < most && skipped < most) {
+		const struct put_off_operation *next = put_off_due(queue, skipped, now);
+
+		if (!next || next->planned != first.planned)
+			break;
+		if (goes_alone(worker, &next->operation) ||
+		    load_source_worker_of(&worker->source, &next->operation) != server_worker) {
+			skipped++;
+			continue;
+		}
+		operations[count++] = next->operation;
+		put_off_take(queue, skipped);
+	}
+	return count;
+}
+
+/* Like build(), of operations that were put off and are due again. */
+static bool build_put_off(struct load_worker *worker, uint64_t now,
+			  struct transport_datagram *datagrams, uint32_t *built)
+{
+	const struct put_off_operation *due = put_off_due(&worker->put_off, 0, now);
 	struct request *request;
+	uint16_t server_worker;
 	struct flow *flow;
+	uint64_t planned;
 
 	if (!due)
 		return false;
-	/* each refused datagram of a load becomes many requests */
+	/* a refused datagram of a load may become many requests */
 	if (worker->phase.kind != LOAD_RUN &&
 	    worker->outstanding >= worker->settings->outstanding_max)
 		return false;
-	flow = load_send_flow_for(worker, &due->operation);
+	planned = due->planned;
+	server_worker = load_source_worker_of(&worker->source, &due->operation);
+	flow = flow_with_room(worker, server_worker);
 	if (!flow)
 		return false;
 	request = flow_begin(flow);
-	*flow_operations_of(flow, request) = due->operation;
-	request->op_count = 1;
-	complete(worker, flow, request, due->planned, now, datagram);
-	put_off_take(&worker->put_off);
+	request->op_count =
+		take_put_off(worker, server_worker, now, flow_operations_of(flow, request));
+	issue(worker, flow, request, planned, now, datagrams, built);
 	return true;
 }
 
@@ -196,11 +266,11 @@ uint32_t load_send_put_off(struct load_worker *worker, uint64_t now)
 	uint32_t built = 0;
 	uint32_t acquired;
 
-	if (!put_off_due(&worker->put_off, now))
+	if (!put_off_due(&worker->put_off, 0, now))
 		return 0;
 	acquired = worker->transport->ops->acquire(worker->transport, datagrams, BURST);
-	while (built < acquired && build_put_off(worker, now, &datagrams[built]))
-		built++;
+	while (built < acquired && build_put_off(worker, now, datagrams, &built))
+		;
 	send_built(worker, datagrams, built, acquired);
 	return built;
 }
@@ -276,7 +346,7 @@ uint32_t load_send_open(struct load_worker *worker, uint64_t now)
 
 uint64_t load_send_end(const struct load_worker *worker)
 {
-	if (worker->settings->datagrams_per_second <= 0.0)
+	if (worker->phase.datagrams_per_second <= 0.0)
 		return worker->phase.until;
 	if (arrival_peek(&worker->arrival) >= worker->phase.until)
 		return worker->phase.until;
@@ -288,7 +358,10 @@ void load_send_count_unsent(struct load_worker *worker)
 	uint64_t now = worker->phase.until + worker->settings->late_limit_ticks + 1;
 
 	while (arrival_peek(&worker->arrival) < worker->phase.until) {
-		count_lateness(worker, arrival_peek(&worker->arrival), now);
+		uint64_t planned = arrival_peek(&worker->arrival);
+
+		count_lateness(worker, planned, now);
+		tally_add(&load_worker_tally(worker, planned)->unsent, 1);
 		arrival_advance(&worker->arrival);
 	}
 }
@@ -304,6 +377,7 @@ void load_send_again(struct load_worker *worker, struct flow *flow, struct reque
 	encode(worker, flow, request, &datagram);
 	transport->ops->send(transport, &datagram, 1);
 	request->sent = now;
-	request->tries++;
+	if (request->tries < UINT8_MAX)
+		request->tries++;
 	tally_add(&load_worker_tally(worker, request->planned)->retried, 1);
 }

@@ -17,11 +17,9 @@ int load_source_init(struct load_source *source, const struct load_settings *set
 	source->server_workers = 1;
 	source->partition_count = 1;
 	source->full_bin = 1;
-	source->redo_max = settings->outstanding_max * settings->load_ops_per_datagram;
-	source->redo = calloc(source->redo_max, sizeof(*source->redo));
 	source->followups_max = FOLLOWUPS_MAX;
 	source->followups = calloc(source->followups_max, sizeof(*source->followups));
-	if (!source->redo || !source->followups)
+	if (!source->followups)
 		return -ENOMEM;
 	return workload_cursor_init(&source->cursor, &settings->workload, worker,
 				    settings->worker_count, settings->seed);
@@ -31,7 +29,6 @@ void load_source_fini(struct load_source *source)
 {
 	workload_cursor_fini(&source->cursor);
 	free(source->bins);
-	free(source->redo);
 	free(source->followups);
 	memset(source, 0, sizeof(*source));
 }
@@ -65,7 +62,6 @@ void load_source_begin(struct load_source *source, enum load_phase_kind phase)
 	source->phase = phase;
 	source->ops_per_datagram = phase == LOAD_RUN ? source->settings->ops_per_datagram
 						     : source->settings->load_ops_per_datagram;
-	source->redo_count = 0;
 	source->followups_tail = source->followups_head;
 	source->full_bin = source->server_workers;
 	for (uint16_t i = 0; source->bins && i < source->server_workers; i++)
@@ -103,31 +99,35 @@ bool load_source_next(struct load_source *source, struct operation *operation)
 		workload_next(&source->cursor, operation);
 		return true;
 	}
-	if (source->redo_count) {
-		*operation = source->redo[--source->redo_count];
-		return true;
-	}
 	if (source->next >= source->end || source->phase == LOAD_CONNECT)
 		return false;
 	set_key(&source->settings->workload, source->next, operation);
 	source->next += source->settings->worker_count;
 	operation->kind = source->phase == LOAD_PRELOAD ? OPERATION_SET : OPERATION_GET;
 	operation->is_put_off = false;
+	operation->redirects = 0;
 	operation->number =
 		source->phase == LOAD_PRELOAD ? workload_next_write(&source->cursor) : 0;
 	return true;
 }
 
-uint16_t load_source_worker_of(const struct load_source *source, const struct operation *operation)
+uint32_t load_source_partition_of(const struct load_source *source,
+				  const struct operation *operation)
 {
 	uint8_t key[WIRE_KEY_SIZE_MAX];
 	uint16_t key_size = source->settings->workload.format.key_size;
+
+	operation_key_write(key, key_size, operation->space, operation->key);
+	return wire_partition_of(key, key_size, source->partition_count);
+}
+
+uint16_t load_source_worker_of(const struct load_source *source, const struct operation *operation)
+{
 	uint32_t partition;
 
 	if (source->server_workers == 1)
 		return 0;
-	operation_key_write(key, key_size, operation->space, operation->key);
-	partition = wire_partition_of(key, key_size, source->partition_count);
+	partition = load_source_partition_of(source, operation);
 	if (source->owners)
 		return source->owners[partition];
 	return (uint16_t)(partition % source->server_workers);
@@ -150,8 +150,7 @@ bool load_source_gather(struct load_source *source, uint16_t *server_worker)
 {
 	*server_worker = 0;
 	if (source->server_workers == 1)
-		return source->redo_count ||
-		       (source->next < source->end && source->phase != LOAD_CONNECT);
+		return source->next < source->end && source->phase != LOAD_CONNECT;
 	while (source->full_bin == source->server_workers) {
 		struct operation operation;
 		struct load_bin *bin;
@@ -165,13 +164,6 @@ bool load_source_gather(struct load_source *source, uint16_t *server_worker)
 	}
 	*server_worker = source->full_bin;
 	return true;
-}
-
-void load_source_redo(struct load_source *source, const struct operation *operation)
-{
-	/* what is sent again was outstanding, and no more than redo_max can be */
-	if (source->redo_count < source->redo_max)
-		source->redo[source->redo_count++] = *operation;
 }
 
 bool load_source_follow(struct load_source *source, const struct operation *operation,

@@ -12,6 +12,7 @@ enum load_phase_kind {
 	LOAD_CONNECT, /* open all flows */
 	LOAD_PRELOAD, /* SET every key once, until acknowledged */
 	LOAD_RUN,     /* the mix, until the time is over */
+	LOAD_PAUSE,   /* no requests, until it is told to finish */
 	LOAD_VERIFY,  /* GET every key once, until answered */
 };
 
@@ -40,9 +41,6 @@ struct load_source {
 	const uint16_t *owners; /* server worker by partition; NULL = partition % server_workers */
 	uint16_t full_bin; /* index of a bin whose datagram is due, or server_workers */
 	struct load_bin *bins;
-	struct operation *redo; /* stack of operations the server asked to send again */
-	uint32_t redo_count;
-	uint32_t redo_max;
 	struct load_followup *followups; /* ring */
 	uint32_t followups_max;          /* power of two */
 	uint32_t followups_head;         /* counts all ever put in; index modulo followups_max */
@@ -107,11 +105,11 @@ static inline uint32_t load_source_take(struct load_source *source, struct opera
 	return count;
 }
 
+uint32_t load_source_partition_of(const struct load_source *source,
+				  const struct operation *operation);
+
 /* The server worker that owns the key of 'operation'. */
 uint16_t load_source_worker_of(const struct load_source *source, const struct operation *operation);
-
-/* The server asks to send 'operation' of a load phase again. */
-void load_source_redo(struct load_source *source, const struct operation *operation);
 
 /* 'operation' is to be sent, since 'since'; false when too many wait. */
 bool load_source_follow(struct load_source *source, const struct operation *operation,

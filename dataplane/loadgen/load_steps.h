@@ -26,6 +26,10 @@ void load_connect_take_map(struct load_worker *worker, struct flow *flow,
 			   const struct wire_header *header,
 			   const struct transport_datagram *datagram, uint64_t now);
 
+/* Takes the owner that a NOT_OWNER names; false when it names none, or the map is not followed. */
+bool load_connect_redirect(struct load_worker *worker, const struct operation *operation,
+			   const struct wire_reply_op *reply);
+
 /* Ends the sessions, so that they take no room at the server. The worker's thread has ended. */
 void load_connect_leave(struct load_worker *worker);
 
@@ -41,7 +45,7 @@ uint32_t load_send_closed(struct load_worker *worker, uint64_t now);
  */
 uint32_t load_send_open(struct load_worker *worker, uint64_t now);
 
-/* Sends operations that were put off and are due again; up to a burst of them. Returns how many. */
+/* Sends operations that were put off and are due again; up to a burst of datagrams. Returns how many. */
 uint32_t load_send_put_off(struct load_worker *worker, uint64_t now);
 
 /* The tick at which LOAD_RUN sends no more: what was planned before the end of an open loop may still

@@ -3,6 +3,8 @@
 #include "dataplane/loadgen/load_worker.h"
 
 #include <errno.h>
+#include <rte_bitops.h>
+#include <rte_common.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,6 +15,10 @@
 #define LOAD_TIMEOUT_SECONDS 0.05
 #define LOAD_TRIES_MAX 200u
 #define REST_MICROSECONDS_MAX 1000u
+#define REPEAT_DOUBLINGS_MAX 3u /* as in libgodwit */
+
+/* Datagrams whose operations may be on their way or put off at a time: twice the most of --outstanding. */
+#define DATAGRAMS_HELD_MAX 32768u
 
 struct load_worker *load_worker_create(const struct load_settings *settings, uint32_t index,
 				       struct transport *transport, const uint32_t *stop)
@@ -27,7 +33,12 @@ struct load_worker *load_worker_create(const struct load_settings *settings, uin
 	worker->index = index;
 	worker->measured = tally_create();
 	worker->rest = tally_create();
-	if (!worker->measured || !worker->rest ||
+	worker->put_off.capacity =
+		DATAGRAMS_HELD_MAX * rte_align32pow2(RTE_MAX(settings->ops_per_datagram,
+							     settings->load_ops_per_datagram));
+	worker->put_off.operations =
+		calloc(worker->put_off.capacity, sizeof(*worker->put_off.operations));
+	if (!worker->measured || !worker->rest || !worker->put_off.operations ||
 	    load_source_init(&worker->source, settings, index) < 0) {
 		load_worker_destroy(worker);
 		return NULL;
@@ -42,6 +53,7 @@ void load_worker_destroy(struct load_worker *worker)
 	for (uint32_t i = 0; i < worker->flow_count; i++)
 		flow_destroy(worker->flows[i]);
 	load_source_fini(&worker->source);
+	free(worker->put_off.operations);
 	free(worker->large);
 	free(worker->measured);
 	free(worker->rest);
@@ -61,25 +73,50 @@ void load_worker_fail(struct load_worker *worker, const char *format, ...)
 
 static bool must_stop(const struct load_worker *worker)
 {
-	return worker->failure[0] != '\0' || __atomic_load_n(worker->stop, __ATOMIC_RELAXED);
+	return worker->failure[0] != '\0' ||
+	       __atomic_load_n(worker->stop, __ATOMIC_RELAXED) == LOAD_ABORT;
+}
+
+static bool must_finish(const struct load_worker *worker)
+{
+	return __atomic_load_n(worker->stop, __ATOMIC_RELAXED) == LOAD_FINISH;
 }
 
 /* ---- requests without reply ---- */
 
+/* How long the last transmission of a request waits for its reply. */
+static uint64_t patience_ticks(const struct load_worker *worker, const struct request *request)
+{
+	const struct load_settings *settings = worker->settings;
+
+	if (worker->phase.kind != LOAD_RUN)
+		return clock_ticks(&settings->clock, LOAD_TIMEOUT_SECONDS);
+	if (settings->repeat_ticks == 0)
+		return settings->timeout_ticks;
+	return settings->repeat_ticks << RTE_MIN(request->tries - 1u, REPEAT_DOUBLINGS_MAX);
+}
+
+static bool may_repeat(const struct load_worker *worker, const struct request *request,
+		       uint64_t now)
+{
+	const struct load_settings *settings = worker->settings;
+
+	if (worker->phase.kind != LOAD_RUN)
+		return request->tries < LOAD_TRIES_MAX;
+	if (settings->repeat_ticks == 0)
+		return request->tries <= settings->retries;
+	return now - request->planned < settings->timeout_ticks;
+}
+
 static void expire_flow(struct load_worker *worker, struct flow *flow, uint64_t now)
 {
-	bool loads = worker->phase.kind != LOAD_RUN;
-	uint32_t tries_max = loads ? LOAD_TRIES_MAX : 1 + worker->settings->retries;
-	uint64_t timeout = loads ? clock_ticks(&worker->settings->clock, LOAD_TIMEOUT_SECONDS)
-				 : worker->settings->timeout_ticks;
-
 	for (uint32_t sequence = flow->sequence_oldest; sequence != flow->sequence_next;
 	     sequence++) {
 		struct request *request = flow_find(flow, sequence);
 
-		if (!request || now - request->sent < timeout)
+		if (!request || now - request->sent < patience_ticks(worker, request))
 			continue;
-		if (request->tries < tries_max)
+		if (may_repeat(worker, request, now))
 			load_send_again(worker, flow, request, now);
 		else
 			load_reply_give_up(worker, flow, request);
@@ -131,7 +168,7 @@ void load_worker_serve(struct load_worker *worker)
 
 static bool is_open_loop(const struct load_worker *worker)
 {
-	return worker->phase.kind == LOAD_RUN && worker->settings->datagrams_per_second > 0.0;
+	return worker->phase.kind == LOAD_RUN && worker->phase.datagrams_per_second > 0.0;
 }
 
 /* Nothing came and nothing is due: rests until the next planned time, or shortly. */
@@ -154,7 +191,8 @@ static bool may_send(const struct load_worker *worker, uint64_t now)
 {
 	if (worker->phase.kind == LOAD_RUN)
 		return now < load_send_end(worker);
-	return worker->phase.kind != LOAD_CONNECT && !worker->exhausted;
+	return worker->phase.kind != LOAD_CONNECT && worker->phase.kind != LOAD_PAUSE &&
+	       !worker->exhausted;
 }
 
 static bool is_complete(const struct load_worker *worker, uint64_t now)
@@ -162,13 +200,16 @@ static bool is_complete(const struct load_worker *worker, uint64_t now)
 	bool has_sent_all = worker->phase.kind == LOAD_RUN ? now >= load_send_end(worker) :
 							     worker->exhausted;
 
+	if (worker->phase.kind == LOAD_PAUSE)
+		return must_finish(worker);
 	return has_sent_all && worker->outstanding == 0 && put_off_count(&worker->put_off) == 0;
 }
 
 static void begin(struct load_worker *worker, const struct load_phase *phase)
 {
 	const struct load_settings *settings = worker->settings;
-	double expire_seconds = clock_seconds(&settings->clock, settings->timeout_ticks) / 8;
+	uint64_t patience = settings->repeat_ticks ? settings->repeat_ticks : settings->timeout_ticks;
+	double expire_seconds = clock_seconds(&settings->clock, patience) / 8;
 
 	worker->phase = *phase;
 	if (phase->kind != LOAD_RUN) {
@@ -187,7 +228,7 @@ static void begin(struct load_worker *worker, const struct load_phase *phase)
 	load_source_begin(&worker->source, phase->kind);
 	if (is_open_loop(worker))
 		arrival_init(&worker->arrival, phase->start,
-			     settings->clock.ticks_per_second / settings->datagrams_per_second,
+			     settings->clock.ticks_per_second / phase->datagrams_per_second,
 			     settings->seed + 1, worker->index);
 }
 
@@ -200,14 +241,16 @@ int load_worker_run(struct load_worker *worker, const struct load_phase *phase)
 		uint32_t moved = receive(worker);
 
 		now = clock_now();
+		if (must_finish(worker) && now < worker->phase.until)
+			worker->phase.until = now;
 		/* first: parts are bound to their sessions, other requests take any that has room */
 		if (worker->large)
 			moved += load_send_parts(worker, now);
+		if (put_off_count(&worker->put_off) > 0)
+			moved += load_send_put_off(worker, now);
 		if (may_send(worker, now))
 			moved += is_open_loop(worker) ? load_send_open(worker, now)
 						      : load_send_closed(worker, now);
-		if (put_off_count(&worker->put_off) > 0)
-			moved += load_send_put_off(worker, now);
 		if (now >= worker->expire_next)
 			look_after(worker, now);
 		if (moved == 0)

@@ -19,6 +19,14 @@ struct load_phase {
 	uint64_t start;        /* ticks */
 	uint64_t measure_from; /* LOAD_RUN: ticks; earlier is warm-up */
 	uint64_t until;        /* LOAD_RUN: ticks */
+	double datagrams_per_second; /* LOAD_RUN: per worker; 0 = closed loop */
+};
+
+/* What the creator of a worker may ask of a phase that runs. */
+enum load_stop {
+	LOAD_GO_ON,
+	LOAD_ABORT,
+	LOAD_FINISH, /* as if its time were over: what was planned is still sent and awaited */
 };
 
 /* Thread safety: the thread that runs a phase; others may read 'rest' and 'measured' meanwhile.
@@ -27,7 +35,7 @@ struct load_phase {
 struct load_worker {
 	const struct load_settings *settings;
 	struct transport *transport; /* the creator's */
-	const uint32_t *stop;        /* the creator's flag: nonzero ends a phase early */
+	const uint32_t *stop;        /* the creator's enum load_stop */
 	uint32_t index;
 	struct load_source source;
 	struct arrival arrival;

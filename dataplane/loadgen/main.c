@@ -92,6 +92,7 @@ static int fill_settings(struct bench *bench)
 	settings->datagrams_per_second = options->rate / options->ops / options->worker_count;
 	settings->timeout_ticks = clock_ticks(&settings->clock, options->timeout_ms / 1e3);
 	settings->retries = options->retries;
+	settings->repeat_ticks = clock_ticks(&settings->clock, options->repeat_ms / 1e3);
 	settings->late_limit_ticks = clock_ticks(&settings->clock, late_limit_us / 1e6);
 	settings->seed = options->seed;
 	if (!options->verify)
@@ -116,6 +117,11 @@ static int open_port_transports(struct bench *bench)
 		.server_mac_known = options->server_mac_known || options->echo,
 		.checksum = options->checksum,
 		.worker_count = (uint16_t)options->worker_count,
+		.more_socket_count = (uint16_t)options->more_socket_count,
+		.more_sockets = options->more_sockets,
+		.delay_ticks = clock_ticks(&bench->settings.clock, options->round_trip_us / 2e6),
+		.loss_share = options->loss_percent / 100.0,
+		.seed = options->seed,
 	};
 	int result;
 
@@ -166,6 +172,8 @@ static int open_transports(struct bench *bench)
 	if (result < 0 && bench->error[0] == '\0')
 		snprintf(bench->error, sizeof(bench->error), "cannot open the transport: %s",
 			 strerror(-result));
+	for (uint32_t i = 0; result == 0 && i < bench->options.worker_count; i++)
+		bench->transports[i]->takes_turns = bench->options.takes_turns;
 	return result;
 }
 
@@ -213,12 +221,16 @@ static enum exit_code run(struct bench *bench)
 		.progress_seconds = 1.0,
 		.progress = options->quiet ? NULL : stderr,
 		.progress_in_place = isatty(STDERR_FILENO),
+		.steps = options->steps ? stdout : NULL,
+		.steps_fd = STDIN_FILENO,
 		.stop_fd = bench->stop_fd,
 	};
 	struct runner_result result;
 	enum exit_code code;
 
 	runner_run(&bench->settings, &plan, bench->transports, &bench->threads, &result);
+	if (bench->link)
+		result.switched = transport_dpdk_switched(bench->link);
 	if (result.failure[0] != '\0' && result.measured_seconds <= 0) {
 		complain(result.failure);
 		code = EXIT_CANNOT_RUN;

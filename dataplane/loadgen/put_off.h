@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Operations that the server answered RETRY, each waiting for the time it named. */
+/* Operations that the server answered RETRY or NOT_OWNER, each waiting for its time. */
 #ifndef LOADGEN_PUT_OFF_H
 #define LOADGEN_PUT_OFF_H
 
@@ -7,9 +7,6 @@
 #include <stdint.h>
 
 #include "dataplane/loadgen/operation.h"
-
-/* Operations that may wait at a time. */
-#define PUT_OFF_MAX 4096u
 
 /* What a RETRY that names no time is taken for. */
 #define PUT_OFF_US_DEFAULT 1000u
@@ -25,9 +22,10 @@ struct put_off_operation {
  * Thread safety: one thread at a time.
  */
 struct put_off_queue {
-	uint32_t head; /* counts all ever put in; index modulo PUT_OFF_MAX */
-	uint32_t tail; /* counts all ever taken */
-	struct put_off_operation operations[PUT_OFF_MAX];
+	uint32_t head;                        /* counts those put in; index modulo 'capacity' */
+	uint32_t tail;                        /* counts those taken */
+	uint32_t capacity;                    /* a power of two */
+	struct put_off_operation *operations; /* so many; the creator's */
 };
 
 static inline uint32_t put_off_count(const struct put_off_queue *queue)
@@ -35,29 +33,40 @@ static inline uint32_t put_off_count(const struct put_off_queue *queue)
 	return queue->head - queue->tail;
 }
 
+/* The one that has 'index' others before it. */
+static inline struct put_off_operation *put_off_at(const struct put_off_queue *queue,
+						   uint32_t index)
+{
+	return &queue->operations[(queue->tail + index) & (queue->capacity - 1)];
+}
+
 /* False when too many wait. */
 static inline bool put_off_add(struct put_off_queue *queue, const struct operation *operation,
 			       uint64_t planned, uint64_t due)
 {
-	if (put_off_count(queue) == PUT_OFF_MAX)
+	if (put_off_count(queue) == queue->capacity)
 		return false;
-	queue->operations[queue->head++ % PUT_OFF_MAX] =
+	*put_off_at(queue, put_off_count(queue)) =
 		(struct put_off_operation){ *operation, planned, due };
+	queue->head++;
 	return true;
 }
 
-/* The first one, when its time has come, or NULL; stays the first one until put_off_take(). */
+/* The one at 'index' when there is one and its time has come, or NULL. */
 static inline const struct put_off_operation *put_off_due(const struct put_off_queue *queue,
-							   uint64_t now)
+							  uint32_t index, uint64_t now)
 {
-	const struct put_off_operation *first = &queue->operations[queue->tail % PUT_OFF_MAX];
+	const struct put_off_operation *one = put_off_at(queue, index);
 
-	return put_off_count(queue) > 0 && (int64_t)(now - first->due) >= 0 ? first : NULL;
+	return index < put_off_count(queue) && (int64_t)(now - one->due) >= 0 ? one : NULL;
 }
 
-static inline void put_off_take(struct put_off_queue *queue)
+/* Removes the one at 'index'; the first one takes its place. */
+static inline void put_off_take(struct put_off_queue *queue, uint32_t index)
 {
-	queue->tail++;
+	*put_off_at(queue, index) = *put_off_at(queue, 0);
+	if (++queue->tail == queue->head) /* a short queue stays within a few pages */
+		queue->head = queue->tail = 0;
 }
 
 #endif

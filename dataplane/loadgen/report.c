@@ -82,7 +82,8 @@ static void judge_answers(struct report *report)
 
 	if (lost > report->options->loss_limit_percent / 100.0)
 		blame(report, "%.3f %% of the datagrams got no reply", 100.0 * lost);
-	if (report->options->duration_seconds > 0 && measured->received_datagrams == 0 &&
+	if ((report->options->steps ? measured->sent > 0 : report->options->duration_seconds > 0) &&
+	    measured->received_datagrams == 0 &&
 	    report->result->failure[0] == '\0')
 		blame(report, "no reply came during the measured time");
 	if (measured->malformed)
@@ -214,9 +215,17 @@ static void print_measured(const struct report *report, FILE *file)
 		(unsigned long long)measured->lost, (unsigned long long)measured->sent,
 		100.0 * share(measured->lost, measured->sent),
 		(unsigned long long)measured->retried);
-	if (measured->put_off)
+	if (measured->put_off > measured->not_owner)
 		fprintf(file, "  put off        %llu operations were answered RETRY and asked again\n",
-			(unsigned long long)measured->put_off);
+			(unsigned long long)(measured->put_off - measured->not_owner));
+	if (measured->not_owner)
+		fprintf(file, "  redirected     %llu operations were answered NOT_OWNER and asked again\n",
+			(unsigned long long)measured->not_owner);
+	if (report->options->more_socket_count)
+		fprintf(file, "  between nodes  %llu frames passed, %llu lost by --loss, %llu dropped\n",
+			(unsigned long long)result->switched.passed,
+			(unsigned long long)result->switched.lost,
+			(unsigned long long)result->switched.dropped);
 	if (report->options->rate > 0)
 		fprintf(file, "  lateness       %llu of %llu planned (%.3f %%), at most %.1f us\n",
 			(unsigned long long)measured->late, (unsigned long long)measured->planned,
@@ -283,7 +292,7 @@ static json_t *json_config(const struct report *report)
 		options->duration_seconds, "seed", (json_int_t)options->seed);
 }
 
-static json_t *json_latency(const struct histogram *histogram)
+json_t *report_json_latency(const struct histogram *histogram)
 {
 	return json_pack("{s:f, s:f, s:f, s:f, s:f, s:f}", "mean", histogram_mean(histogram) / 1e3,
 			 "p50", percentile_us(histogram, 50), "p90", percentile_us(histogram, 90),
@@ -305,7 +314,7 @@ static json_t *json_operation(const struct tally *tally, unsigned kind)
 			 (json_int_t)tally->statuses[kind][WIRE_OK], "not_found",
 			 (json_int_t)tally->statuses[kind][WIRE_NOT_FOUND], "errors",
 			 (json_int_t)tally_errors(tally, kind), "statuses", statuses, "latency_us",
-			 json_latency(&tally->latency[kind]));
+			 report_json_latency(&tally->latency[kind]));
 }
 
 static json_t *json_operations(const struct tally *tally)
@@ -326,12 +335,13 @@ static json_t *json_datagrams(const struct report *report)
 	const struct tally *measured = result->measured;
 
 	return json_pack(
-		"{s:I, s:I, s:I, s:f, s:I, s:I, s:I, s:I, s:I, s:I}", "sent",
+		"{s:I, s:I, s:I, s:f, s:I, s:I, s:I, s:I, s:I, s:I, s:I}", "sent",
 		(json_int_t)measured->sent,
 		"received", (json_int_t)measured->received_datagrams, "lost",
 		(json_int_t)measured->lost, "loss_share", share(measured->lost, measured->sent),
 		"retried", (json_int_t)measured->retried, "put_off_ops",
-		(json_int_t)measured->put_off, "malformed", (json_int_t)measured->malformed, "need_hello", (json_int_t)measured->need_hello,
+		(json_int_t)measured->put_off, "not_owner_ops", (json_int_t)measured->not_owner,
+		"malformed", (json_int_t)measured->malformed, "need_hello", (json_int_t)measured->need_hello,
 		"unexpected", (json_int_t)(TOTAL(result, unexpected) + result->unexpected),
 		"send_errors", (json_int_t)result->send_errors);
 }
@@ -341,12 +351,12 @@ static json_t *json_lateness(const struct report *report)
 	const struct tally *measured = report->result->measured;
 
 	return json_pack(
-		"{s:I, s:I, s:f, s:f, s:f, s:I}", "planned", (json_int_t)measured->planned, "late",
+		"{s:I, s:I, s:f, s:f, s:f, s:I, s:I}", "planned", (json_int_t)measured->planned, "late",
 		(json_int_t)measured->late, "late_share", share(measured->late, measured->planned),
 		"limit_us",
 		clock_seconds(&report->settings->clock, report->settings->late_limit_ticks) * 1e6,
 		"max_us", clock_seconds(&report->settings->clock, measured->late_ticks_max) * 1e6,
-		"blocked", (json_int_t)measured->blocked);
+		"blocked", (json_int_t)measured->blocked, "unsent", (json_int_t)measured->unsent);
 }
 
 static json_t *json_reasons(const struct report *report)
@@ -384,6 +394,17 @@ static json_t *json_timeline(const struct runner_result *result)
 			 points);
 }
 
+static json_t *json_switch(const struct report *report)
+{
+	const struct frame_switch_counters *counters = &report->result->switched;
+
+	return json_pack("{s:f, s:f, s:I, s:I, s:I}", "round_trip_us",
+			 report->options->round_trip_us, "loss_percent",
+			 report->options->loss_percent, "passed", (json_int_t)counters->passed,
+			 "lost", (json_int_t)counters->lost, "dropped",
+			 (json_int_t)counters->dropped);
+}
+
 json_t *report_json(const struct report *report)
 {
 	const struct runner_result *result = report->result;
@@ -412,6 +433,8 @@ json_t *report_json(const struct report *report)
 		(int)result->server.datagram_size_max);
 	if (json && result->timeline)
 		json_object_set_new(json, "timeline", json_timeline(result));
+	if (json && report->options->more_socket_count)
+		json_object_set_new(json, "switch", json_switch(report));
 	return json;
 }
 

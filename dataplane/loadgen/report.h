@@ -43,4 +43,7 @@ int report_check_file(const char *path);
 /* Writes the JSON to the file 'path', "-" = standard output. 0 or -errno. */
 int report_write_json(const struct report *report, const char *path);
 
+/* Mean, percentiles and maximum in microseconds, of a histogram of nanoseconds. */
+json_t *report_json_latency(const struct histogram *histogram);
+
 #endif

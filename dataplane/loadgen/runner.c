@@ -11,10 +11,12 @@
 #include <time.h>
 
 #include "dataplane/loadgen/load_steps.h"
+#include "dataplane/loadgen/step.h"
 
 /* Time for all workers to be at their posts before the clock of a run starts. */
 #define RUN_LEAD_SECONDS 0.02
 #define POLL_MS 20
+#define POLL_FINISHING_MS 1
 
 struct runner {
 	const struct load_settings *settings;
@@ -24,11 +26,16 @@ struct runner {
 	struct load_worker *workers[LOAD_WORKERS_MAX];
 	uint32_t created;
 	struct load_phase phase;
-	uint32_t stop;    /* atomic flag: ends the phase early */
+	uint32_t stop;    /* atomic: enum load_stop */
 	uint32_t running; /* atomic: workers still in the phase */
 	uint64_t progress_ops;
 	uint64_t progress_at; /* ticks */
 	uint64_t point_at;    /* ticks: when the timeline gets its next point */
+	bool reads_steps;     /* until one asks for another load */
+	struct step_reader reader;
+	struct step step;   /* that one */
+	struct tally *told; /* all that was counted when the last step ended */
+	uint64_t told_at;   /* ticks */
 };
 
 /* One worker's thread body for one phase. */
@@ -44,7 +51,7 @@ static int run_post(void *argument)
 	int result = load_worker_run(post->worker, &runner->phase);
 
 	if (result < 0)
-		__atomic_store_n(&runner->stop, 1, __ATOMIC_RELAXED);
+		__atomic_store_n(&runner->stop, LOAD_ABORT, __ATOMIC_RELAXED);
 	__atomic_fetch_sub(&runner->running, 1, __ATOMIC_RELEASE);
 	while (__atomic_load_n(&runner->running, __ATOMIC_ACQUIRE))
 		load_worker_serve(post->worker);
@@ -68,19 +75,12 @@ static const char *phase_name(const struct runner *runner, uint64_t now)
 		return "load";
 	case LOAD_VERIFY:
 		return "verify";
+	case LOAD_PAUSE:
+		return "pause";
 	case LOAD_RUN:
 		break;
 	}
 	return now < runner->phase.measure_from ? "warm-up" : "run";
-}
-
-/* The latencies of all kinds together. */
-static void merge_latencies(struct histogram *into, const struct tally *tally)
-{
-	for (unsigned kind = 0; kind < OPERATION_KIND_COUNT; kind++) {
-		if (tally->latency[kind].max)
-			histogram_merge(into, &tally->latency[kind]);
-	}
 }
 
 static void print_progress(struct runner *runner, uint64_t now, struct tally *all,
@@ -91,7 +91,7 @@ static void print_progress(struct runner *runner, uint64_t now, struct tally *al
 	uint64_t ops = all->received_ops;
 
 	if (runner->phase.kind == LOAD_RUN)
-		merge_latencies(latency, all);
+		tally_merge_latencies(latency, all);
 	fprintf(runner->plan->progress, "%s%-7s %5.1f s %9.3f M ops/s",
 		runner->plan->progress_in_place ? "\r" : "", phase_name(runner, now),
 		clock_seconds(clock, now - runner->phase.start),
@@ -131,20 +131,68 @@ static void add_point(struct runner *runner, uint64_t now)
 	if (!latency)
 		return;
 	for (uint32_t i = 0; i < runner->created; i++)
-		merge_latencies(latency, runner->workers[i]->measured);
+		tally_merge_latencies(latency, runner->workers[i]->measured);
 	timeline_add(runner->result->timeline, latency,
 		     clock_seconds(clock, now - runner->phase.measure_from));
 	free(latency);
 }
 
-/* Sleeps a little; stops the run when asked to. */
+/* Writes what was counted since the last time, and begins the next step. */
+static void tell_step(struct runner *runner)
+{
+	const struct clock_rate *clock = &runner->settings->clock;
+	struct tally *step = tally_create();
+	uint64_t now = clock_now();
+	bool is_told = false;
+
+	if (step) {
+		merge(runner, step, step);
+		tally_subtract(step, runner->told);
+		tally_merge(runner->told, step);
+		is_told = step_write(runner->plan->steps, step,
+				     clock_seconds(clock, now - runner->told_at),
+				     clock_ns(clock, runner->settings->timeout_ticks));
+	}
+	free(step);
+	runner->told_at = now;
+	if (is_told)
+		return;
+	snprintf(runner->result->failure, sizeof(runner->result->failure),
+		 "cannot write the figures of a step: %s", strerror(errno));
+	__atomic_store_n(&runner->stop, LOAD_ABORT, __ATOMIC_RELAXED);
+}
+
+static void take_step(struct runner *runner)
+{
+	uint32_t going_on = LOAD_GO_ON;
+
+	runner->step = step_read(&runner->reader, runner->result->failure,
+				 sizeof(runner->result->failure));
+	if (runner->step.kind == STEP_MARK) {
+		tell_step(runner);
+	} else if (runner->step.kind != STEP_NONE) {
+		runner->reads_steps = false;
+		__atomic_compare_exchange_n(&runner->stop, &going_on, LOAD_FINISH, false,
+					    __ATOMIC_RELAXED, __ATOMIC_RELAXED);
+	}
+}
+
+/* Sleeps a little; stops the run, or takes the next step, when asked to. */
 static void watch(struct runner *runner)
 {
-	struct pollfd stop = { .fd = runner->plan->stop_fd, .events = POLLIN };
+	bool is_finishing = __atomic_load_n(&runner->stop, __ATOMIC_RELAXED) == LOAD_FINISH;
+	struct pollfd inputs[] = {
+		{ .fd = runner->plan->stop_fd, .events = POLLIN },
+		{ .fd = runner->reads_steps ? runner->reader.fd : -1, .events = POLLIN },
+	};
 
-	if (poll(&stop, 1, POLL_MS) > 0) {
+	if (poll(inputs, 2, is_finishing ? POLL_FINISHING_MS : POLL_MS) <= 0)
+		return;
+	if (inputs[0].revents) {
 		runner->result->interrupted = true;
-		__atomic_store_n(&runner->stop, 1, __ATOMIC_RELAXED);
+		__atomic_store_n(&runner->stop, LOAD_ABORT, __ATOMIC_RELAXED);
+	} else {
+		take_step(runner);
 	}
 }
 
@@ -193,15 +241,16 @@ static double run_phase(struct runner *runner, const struct load_phase *phase)
 	if (started < runner->created) {
 		snprintf(runner->result->failure, sizeof(runner->result->failure),
 			 "cannot start worker %u", started);
-		__atomic_store_n(&runner->stop, 1, __ATOMIC_RELAXED);
+		__atomic_store_n(&runner->stop, LOAD_ABORT, __ATOMIC_RELAXED);
 		__atomic_fetch_sub(&runner->running, runner->created - started, __ATOMIC_RELEASE);
 	}
 	watch_until_done(runner);
 	for (uint32_t i = 0; i < started; i++)
 		runner->threads->join(runner->threads->context, i);
 	take_failure(runner);
-	if (runner->result->failure[0] != '\0' || runner->stop)
+	if (runner->result->failure[0] != '\0' || runner->stop == LOAD_ABORT)
 		return -1.0;
+	runner->stop = LOAD_GO_ON;
 	return clock_seconds(&runner->settings->clock, clock_now() - begun);
 }
 
@@ -237,6 +286,7 @@ static int run_mix(struct runner *runner)
 		.start = start,
 		.measure_from = start + clock_ticks(clock, plan->warmup_seconds),
 		.until = start + clock_ticks(clock, plan->warmup_seconds + plan->duration_seconds),
+		.datagrams_per_second = runner->settings->datagrams_per_second,
 	};
 	uint64_t ended;
 
@@ -253,6 +303,42 @@ static int run_mix(struct runner *runner)
 		runner->result->measured_seconds = fmin(
 			clock_seconds(clock, ended - phase.measure_from), plan->duration_seconds);
 	return -1;
+}
+
+/* The load of 'step', until another step asks for a different one. */
+static double run_step(struct runner *runner, struct step step)
+{
+	const struct load_settings *settings = runner->settings;
+	uint64_t now = clock_now();
+	const struct load_phase phase = {
+		.kind = step.kind == STEP_PAUSE ? LOAD_PAUSE : LOAD_RUN,
+		.start = now,
+		.measure_from = now,
+		.until = INT64_MAX,
+		.datagrams_per_second =
+			step.ops_per_second / settings->ops_per_datagram / settings->worker_count,
+	};
+
+	runner->reads_steps = true;
+	return run_phase(runner, &phase);
+}
+
+static int run_steps(struct runner *runner)
+{
+	runner->reader.fd = runner->plan->steps_fd;
+	runner->step.kind = STEP_PAUSE;
+	runner->result->measured_from = unix_seconds();
+	tell_step(runner);
+	while (runner->step.kind != STEP_END) {
+		bool is_measured = runner->step.kind != STEP_PAUSE;
+		double seconds = run_step(runner, runner->step);
+
+		if (seconds < 0)
+			return -1;
+		runner->result->measured_seconds += is_measured ? seconds : 0;
+		tell_step(runner);
+	}
+	return runner->stop == LOAD_ABORT ? -1 : 0;
 }
 
 /* A phase that takes as long as it takes. */
@@ -277,12 +363,16 @@ static int run_phases(struct runner *runner)
 			return -1;
 		result->preload_keys = runner->settings->workload.key_count;
 	}
-	if (plan->duration_seconds > 0 && run_mix(runner) < 0)
+	if (plan->steps && run_steps(runner) < 0)
+		return -1;
+	if (!plan->steps && plan->duration_seconds > 0 && run_mix(runner) < 0)
 		return -1;
 	if (plan->verify) {
 		result->verify_seconds = run_simple(runner, LOAD_VERIFY);
 		if (result->verify_seconds < 0)
 			return -1;
+		if (plan->steps)
+			tell_step(runner);
 	}
 	return 0;
 }
@@ -293,7 +383,9 @@ static int create_workers(struct runner *runner, struct transport *const *transp
 
 	result->measured = tally_create();
 	result->rest = tally_create();
-	while (result->measured && result->rest &&
+	runner->told = tally_create();
+	runner->told_at = clock_now();
+	while (result->measured && result->rest && runner->told &&
 	       runner->created < runner->settings->worker_count) {
 		struct load_worker *worker =
 			load_worker_create(runner->settings, runner->created,
@@ -333,6 +425,7 @@ int runner_run(const struct load_settings *settings, const struct runner_plan *p
 		load_connect_leave(runner.workers[i]);
 		load_worker_destroy(runner.workers[i]);
 	}
+	free(runner.told);
 	return status;
 }
 

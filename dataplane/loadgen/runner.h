@@ -7,6 +7,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
+#include "dataplane/loadgen/frame_switch.h"
 #include "dataplane/loadgen/load_settings.h"
 #include "dataplane/loadgen/load_worker.h"
 #include "dataplane/loadgen/timeline.h"
@@ -20,6 +21,8 @@ struct runner_plan {
 	double progress_seconds; /* between progress lines */
 	FILE *progress;          /* NULL = none */
 	bool progress_in_place;  /* a terminal: each line overwrites the one before */
+	FILE *steps;             /* NULL, or in place of warm-up and duration: gets the figures ... */
+	int steps_fd;            /* ... of each step that is read from here */
 	int stop_fd;             /* readable = stop early; -1 = never */
 };
 
@@ -43,6 +46,7 @@ struct runner_result {
 	double verify_seconds;
 	uint64_t unexpected; /* frames that belong to no flow */
 	uint64_t send_errors;
+	struct frame_switch_counters switched; /* the caller's to fill */
 	bool interrupted;
 	char failure[256]; /* why the run ended early, "" = it did not */
 };

@@ -34,6 +34,31 @@ void tally_merge(struct tally *into, const struct tally *from)
 	}
 }
 
+static void subtract_counters(uint64_t *from, const uint64_t *earlier, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		from[i] -= earlier[i];
+}
+
+void tally_subtract(struct tally *from, const struct tally *earlier)
+{
+	subtract_counters((uint64_t *)from, (const uint64_t *)earlier,
+			  COUNTERS_SIZE / sizeof(uint64_t));
+	for (unsigned kind = 0; kind < OPERATION_KIND_COUNT; kind++) {
+		subtract_counters(from->statuses[kind], earlier->statuses[kind], WIRE_STATUS_COUNT);
+		if (earlier->latency[kind].max)
+			histogram_subtract(&from->latency[kind], &earlier->latency[kind]);
+	}
+}
+
+void tally_merge_latencies(struct histogram *into, const struct tally *tally)
+{
+	for (unsigned kind = 0; kind < OPERATION_KIND_COUNT; kind++) {
+		if (tally->latency[kind].max)
+			histogram_merge(into, &tally->latency[kind]);
+	}
+}
+
 uint64_t tally_ops(const struct tally *tally, unsigned kind)
 {
 	uint64_t ops = 0;

@@ -18,8 +18,10 @@ struct tally {
 	uint64_t sent;    /* datagrams of which the first transmission went out */
 	uint64_t retried; /* transmissions after the first */
 	uint64_t lost;    /* datagrams given up without reply */
-	uint64_t put_off; /* operations answered RETRY that were asked again */
+	uint64_t put_off; /* operations answered RETRY or NOT_OWNER that were asked again */
+	uint64_t not_owner; /* of these: the latter */
 	uint64_t late;    /* sent later than the limit after their planned time, or not at all */
+	uint64_t unsent;  /* of these: not at all */
 	uint64_t blocked; /* turns: a datagram was due, no flow had room for it */
 	uint64_t received_datagrams; /* replies, by the time they came in */
 	uint64_t received_ops;
@@ -45,6 +47,12 @@ static inline void tally_add(uint64_t *counter, uint64_t n)
 struct tally *tally_create(void);
 
 void tally_merge(struct tally *into, const struct tally *from);
+
+/* Takes away what an earlier state of the same tally had; 'late_ticks_max' stays. */
+void tally_subtract(struct tally *from, const struct tally *earlier);
+
+/* Adds the latencies of all kinds. */
+void tally_merge_latencies(struct histogram *into, const struct tally *tally);
 
 /* Operations of 'kind' that were answered, and those answered neither OK, nor NOT_FOUND, nor as a
  * conflict of writers (EXISTS_ALREADY, VERSION_MISMATCH).

@@ -3,6 +3,7 @@
 #ifndef LOADGEN_TRANSPORT_H
 #define LOADGEN_TRANSPORT_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 /* Datagrams per call. */
@@ -22,7 +23,7 @@ struct transport;
 
 struct transport_ops {
 	/* Gives flow 'flow' a local port of its own, and UDP port 'port' of the node at 'node_ipv4' (host byte order; 0 = the server)
-	 * as its peer; again when it has both: changes the peer. Only kernel sockets reach other nodes than the server. 0, or -errno
+	 * as its peer; again when it has both: changes the peer. 0, or -errno
 	 * with one line in 'error'.
 	 */
 	int (*open_flow)(struct transport *transport, uint32_t flow, uint32_t node_ipv4,
@@ -72,6 +73,7 @@ struct transport_ops {
 struct transport {
 	const struct transport_ops *ops;
 	uint32_t payload_size_max; /* bytes of UDP payload */
+	bool takes_turns;          /* the server needs this CPU too; the creator may set it */
 	uint64_t unexpected;       /* frames or datagrams received that belong to no flow */
 	uint64_t send_errors;      /* datagrams the device or kernel refused */
 };

@@ -7,6 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "dataplane/loadgen/frame_switch.h"
 #include "dataplane/loadgen/transport.h"
 #include "dataplane/net/port.h"
 
@@ -23,6 +24,12 @@ struct transport_dpdk_options {
 	bool checksum; /* send UDP checksums; without, the field is 0, which IPv4 allows */
 	uint16_t worker_count;
 	uint16_t queues; /* memif: as many as the server has workers, each answers by its own */
+	/* memif sockets of further nodes; then there is one worker, which is the switch between all */
+	uint16_t more_socket_count;
+	const char (*more_sockets)[DATAPLANE_TEXT_SIZE];
+	uint64_t delay_ticks; /* of the switch, one way */
+	double loss_share;
+	uint64_t seed;
 };
 
 /* What the workers' transports share. */
@@ -37,6 +44,9 @@ int transport_dpdk_open(struct transport_dpdk_link **link,
 
 /* All transports made from it are destroyed already. Accepts NULL. */
 void transport_dpdk_close(struct transport_dpdk_link *link);
+
+/* What its switch has done; zeros when it has none. While no worker runs. */
+struct frame_switch_counters transport_dpdk_switched(const struct transport_dpdk_link *link);
 
 /* The transport of worker 'worker' (0 .. worker_count - 1), which runs on an lcore. NULL when there
  * is no memory.

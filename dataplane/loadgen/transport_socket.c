@@ -195,7 +195,7 @@ static void rest(struct transport *transport, uint32_t microseconds)
 	struct transport_socket *s = socket_of(transport);
 	struct timespec time = { .tv_nsec = (long)microseconds * 1000 };
 
-	if (microseconds >= REST_MICROSECONDS_MIN)
+	if (microseconds >= REST_MICROSECONDS_MIN || transport->takes_turns)
 		ppoll(s->sockets, s->flow_count, &time, NULL);
 }
 

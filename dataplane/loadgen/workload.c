@@ -228,6 +228,7 @@ void workload_next_any(struct workload_cursor *cursor, struct operation *operati
 	operation->kind = (uint8_t)kind;
 	operation->space = operation_traits[kind].space;
 	operation->is_put_off = false;
+	operation->redirects = 0;
 	operation->number = operation_rule(kind)->is_write ? workload_next_write(cursor) : 0;
 	if (kind == OPERATION_INSERT)
 		return;

@@ -14,6 +14,7 @@ The server gets the first CPU, the generator the second. Parts (--only):
     batches      throughput by operations per request, of all of them
     tables       the storage engine in process, beside plain rte_hash and published tables
     stages       cycles of a request by stages of a burst
+    moves        partitions move between two nodes that serve: over memif, and through the kernel beside Redis and Valkey
     migration    scripts/bench-migration
     timeline     latency while partitions move
     plots        draws batches, latency and timeline from the result, as SVG
@@ -38,6 +39,7 @@ from benchmark.copies import measure_copies
 from benchmark.kernel import kernel, measure_kernel
 from benchmark.large import measure_large
 from benchmark.memif import measure_batches, measure_big, measure_latency, measure_peak, measure_workers
+from benchmark.moves import ROWS, measure_moves
 from benchmark.plots import draw
 from benchmark.process import Failed, output_of
 from benchmark.run import BIG_KEYS, KEY_SIZE, KEYS, VALUE_SIZE, Run
@@ -81,12 +83,17 @@ def draw_plots(run: Run) -> None:
 
 PARTS = {"peak": measure_peak, "latency": measure_latency, "big": measure_big, "workers": measure_workers, "kernel": measure_kernel,
          "clients": measure_clients, "large": measure_large, "copies": measure_copies,
-         "batches": measure_all_batches, "tables": measure_tables, "stages": measure_stages, "migration": measure_migration,
-         "timeline": measure_timeline, "plots": draw_plots}
+         "batches": measure_all_batches, "tables": measure_tables, "stages": measure_stages, "moves": measure_moves,
+         "migration": measure_migration, "timeline": measure_timeline, "plots": draw_plots}
 
 
 def numbers(text: str) -> list[int]:
     return [int(number) for number in text.split(",")]
+
+
+def option(text: str) -> tuple[str, str]:
+    name, value = text.split("=", 1)
+    return name, value
 
 
 def parse() -> argparse.Namespace:
@@ -95,14 +102,21 @@ def parse() -> argparse.Namespace:
                         version="%(prog)s " + (SCRIPTS.parent / "VERSION").read_text())
     parser.add_argument("--build", default="build")
     parser.add_argument("--rounds", type=int, help="5, quick 2")
-    parser.add_argument("--seconds", type=float, help="of each measured run: 3, quick 1")
-    parser.add_argument("--keys", type=int, default=KEYS, help="of all parts but big, tables, stages, migration, timeline (%(default)s)")
+    parser.add_argument("--seconds", type=float, help="of each measured run: 3, for moves 2; quick 1")
+    parser.add_argument("--keys", type=int, default=KEYS, help="of the parts with one node, but big, tables and stages (%(default)s)")
     parser.add_argument("--quick", action="store_true", help="two rounds of one second")
     parser.add_argument("--workers", type=numbers, default=[], help="numbers of workers for that part (2,4,8 as far as there are CPUs)")
     parser.add_argument("--plots", help="folder for drawings (BUILD/bench)")
     parser.add_argument("--inside", action="store_true", help=argparse.SUPPRESS)
     parser.add_argument("--only", default=",".join(PARTS), help="parts to run (%(default)s)")
+    moves = parser.add_argument_group("of the part moves")
+    moves.add_argument("--rows", type=lambda text: text.split(","), default=[], help=f"rows to measure ({','.join(ROWS)})")
+    moves.add_argument("--node-build", metavar="BUILD", help="take godwitd from there, to compare releases")
+    moves.add_argument("--set", type=option, action="append", default=[], metavar="KEY=VALUE", help="an option of both nodes")
+    moves.add_argument("--generator", default="", metavar="OPTIONS", help="more for godwit-bench: --generator='--round-trip 500us'")
     args = parser.parse_args()
+    if unknown := [row for row in args.rows if row not in ROWS]:
+        parser.error(f"--rows: there is no row '{unknown[0]}'; there are {', '.join(ROWS)}")
     if unknown := [part for part in args.only.split(",") if part not in PARTS]:
         parser.error(f"--only: there is no part '{unknown[0]}'; there are {', '.join(PARTS)}")
     return args
@@ -120,8 +134,9 @@ def main() -> None:
         figures.try_to_write(run.results)
         if run.has_network:
             output_of(["ip", "link", "set", "lo", "up"])
-        print(f"{KEY_SIZE}-byte keys, {VALUE_SIZE}-byte values, uniform; server on CPU {run.server_cpu}, generator on CPU "
-              f"{run.generator_cpu}")
+        if args.only != "moves":
+            print(f"{KEY_SIZE}-byte keys, {VALUE_SIZE}-byte values, uniform; server on CPU {run.server_cpu}, generator on CPU "
+                  f"{run.generator_cpu}")
         if run.machine["load_average"] > 0.5:
             print(f"bench: other processes use this machine (load average {run.machine['load_average']:.1f}): trust ratios only")
         for name in args.only.split(","):
@@ -129,7 +144,8 @@ def main() -> None:
     except (Failed, OSError, subprocess.SubprocessError) as error:
         sys.exit(f"bench: {error}")
     result = run.summary()
-    figures.print_table(result)
+    if run.figures.by_name:
+        figures.print_table(result)
     figures.print_verdict(result)
     figures.write(run.results, result)
     sys.exit(3 if run.invalid else 0)

@@ -20,6 +20,14 @@ class Failed(Exception):
     """Something could not be measured; its text says what and why."""
 
 
+def wait_until(what: str, is_so: Callable[[], bool], seconds: float = 60) -> None:
+    deadline = time.monotonic() + seconds
+    while not is_so():
+        if time.monotonic() > deadline:
+            raise Failed(f"waited {seconds:.0f} s in vain for {what}")
+        time.sleep(0.02)
+
+
 class Server:
     """A process that serves until the block ends."""
 

@@ -30,6 +30,11 @@ class Run:
         self.quick: bool = args.quick
         self.rounds: int = args.rounds or (2 if args.quick else 5)
         self.seconds: float = args.seconds or (1 if args.quick else 3)
+        self.seconds_given: float | None = args.seconds
+        self.rows: list[str] = args.rows
+        self.node_build = pathlib.Path(args.node_build or args.build)
+        self.node_options: dict[str, str] = dict(args.set)
+        self.generator_options: str = args.generator
         self.repeats_max = 1 if args.quick else REPEATS_MAX
         self.keys: int = args.keys
         self.workers: list[int] = args.workers

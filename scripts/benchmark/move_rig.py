@@ -1,0 +1,97 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Two ordinary nodes and their generator, over memif or through the kernel, ready for rounds."""
+import contextlib
+import dataclasses
+import os
+import pathlib
+import tempfile
+from collections.abc import Iterator, Mapping, Sequence
+
+from benchmark.layout import Layout, on_cpus
+from benchmark.move_round import Cluster, Data, Rounds
+from benchmark.pair import NAMES, Pair, pair
+from benchmark.process import output_of
+from benchmark.steps import stepped_load
+
+WITH_WRITES, ONLY_GETS = "get=95,set=5", "get=1"
+MEMORY = "1G"
+# libgodwit's times. A request that could not be sent within its time-out has failed.
+LIKE_LIBGODWIT = ["--follow-map", "--repeat-after", "20ms", "--timeout", "1s", "--late-limit", "1s"]
+
+
+@contextlib.contextmanager
+def on_cpu(cpu: int) -> Iterator[None]:
+    """This program stays there."""
+    cpus = os.sched_getaffinity(0)
+    os.sched_setaffinity(0, {cpu})
+    try:
+        yield
+    finally:
+        os.sched_setaffinity(0, cpus)
+
+
+@contextlib.contextmanager
+def scratch() -> Iterator[pathlib.Path]:
+    with tempfile.TemporaryDirectory(prefix="godwit-bench.") as folder:
+        yield pathlib.Path(folder)
+
+
+@dataclasses.dataclass
+class Rig:
+    """'failed' and 'wrong' count over all loads of Godwit that have ended."""
+    build: pathlib.Path
+    node_build: pathlib.Path
+    layout: Layout
+    seconds: float
+    node_options: Mapping[str, object] = dataclasses.field(default_factory=dict)
+    generator_options: Sequence[str] = ()
+    failed: int = 0
+    wrong: int = 0
+
+    def idle_mode(self) -> str:
+        """Nodes of older releases cannot yield."""
+        if not self.layout.takes_turns:
+            return "spin"
+        return "yield" if "or yield" in output_of([str(self.node_build / "godwitd"), "--help-config"]) else "adaptive"
+
+    @contextlib.contextmanager
+    def rounds(self, cluster: Cluster, folder: pathlib.Path, data: Data, generator: Sequence[object]) -> Iterator[Rounds]:
+        with stepped_load(generator, folder, data.keys) as load:
+            rounds = Rounds(cluster, load, data, self.seconds)
+            rounds.warm_up()
+            yield rounds
+
+    @contextlib.contextmanager
+    def godwit_rounds(self, nodes: Pair, folder: pathlib.Path, data: Data, cpus: Sequence[int], *options: object) -> Iterator[Rounds]:
+        generator = [*on_cpus(cpus), self.build / "godwit-bench", "--steps", "--quiet", "--verify", "--load", data.keys, "--value-size",
+                     data.value_size, "--ops", data.ops, *LIKE_LIBGODWIT, *options, *self.generator_options]
+        with self.rounds(nodes, folder, data, generator) as rounds:
+            yield rounds
+        self.failed += rounds.load.failed
+        self.wrong += rounds.load.wrong
+
+    @contextlib.contextmanager
+    def memif(self, data: Data, mix: str = WITH_WRITES, more: Mapping[str, object] | None = None) -> Iterator[Rounds]:
+        """Each thread is where the layout says; the generator is the switch."""
+        layout = self.layout
+        with scratch() as folder, on_cpu(layout.script):
+            options = [{"data.port.kind": "memif", "data.port.device": folder / f"{name}.sock", "data.address": f"10.77.0.{11 + number}/24",
+                        "data.idle": self.idle_mode(), "data.cores": layout.workers[number], "storage.memory": MEMORY,
+                        **(more or {}), **self.node_options} for number, name in enumerate(NAMES)]
+            inside = [on_cpus([worker, *control]) for worker, control in zip(layout.workers, layout.controls)]
+            asks = ["--port", "memif:" + ",".join(f"{folder}/{name}.sock" for name in NAMES), "--server", "10.77.0.11", "--mix", mix,
+                    "--cpus", layout.generator, *(["--take-turns"] if layout.takes_turns else [])]
+            with pair(self.node_build, folder, options, inside) as nodes, \
+                    self.godwit_rounds(nodes, folder, data, [layout.script], *asks) as rounds:
+                yield rounds
+
+    @contextlib.contextmanager
+    def sockets(self, data: Data, mix: str, more: Mapping[str, object] | None = None) -> Iterator[Rounds]:
+        """Nothing is pinned: the kernel places all threads on the layout's CPUs, as it does for the servers beside Godwit."""
+        options: list[dict[str, object]] = [
+            {"data.port.kind": "socket", "data.address": f"127.0.0.{11 + number}/8", "storage.memory": MEMORY, **(more or {}),
+             **self.node_options} for number in range(len(NAMES))]
+        asks = ["--server", "127.0.0.11", "--mix", mix, "--take-turns", "--sessions", 2, "--outstanding", 64]
+        with scratch() as folder, pair(self.node_build, folder, options, [on_cpus(self.layout.cpus)] * 2) as nodes, \
+                self.godwit_rounds(nodes, folder, data, self.layout.cpus, *asks) as rounds:
+            yield rounds

@@ -1,0 +1,163 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Two nodes with an encrypted bus on loopback, and moves of partitions between them. Needs a network namespace of its own."""
+import collections
+import contextlib
+import dataclasses
+import json
+import pathlib
+import re
+import socket
+import time
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+
+from benchmark.process import Failed, Server, output_of, wait_until
+from benchmark.servers import godwitd
+
+NAMES = "a", "b"
+PARTITIONS = 16
+ADMIN_PORT, BUS_PORT = 7791, 7901  # of the first node
+POLL_S = 0.003
+MOVE_S_MAX = 120
+ANSWER_S_MAX = 10
+
+
+class Node:
+    """Asked over one connection and with little parsing: who asks shares a CPU with the control threads."""
+
+    def __init__(self, name: str, server: Server) -> None:
+        self.name, self.server = name, server
+        self.port = ADMIN_PORT + NAMES.index(name)
+        self.connection: socket.socket | None = None
+
+    def close(self) -> None:
+        if self.connection:
+            self.connection.close()
+        self.connection = None
+
+    def exchange(self, request: bytes) -> tuple[int, bytes]:
+        self.connection = self.connection or socket.create_connection(("127.0.0.1", self.port), ANSWER_S_MAX)
+        self.connection.sendall(request)
+        answer = b""
+        while chunk := self.connection.recv(1 << 16):
+            answer += chunk
+            head, _, body = answer.partition(b"\r\n\r\n")
+            size = re.search(rb"(?i)content-length: (\d+)\r\n", answer[:len(head) + 2])
+            if size and answer != head and len(body) >= int(size[1]):
+                return int(head.split()[1]), body
+        raise ConnectionResetError(f"node {self.name} closed the connection")
+
+    def request(self, path: str, body: object = None) -> tuple[int, bytes]:
+        """Status and body of the answer to a GET, or with 'body' to a POST."""
+        text = "" if body is None else json.dumps(body)
+        request = (f"{'POST' if text else 'GET'} {path} HTTP/1.1\r\nHost: 127.0.0.1:{self.port}\r\nContent-Type: application/json\r\n"
+                   f"Content-Length: {len(text)}\r\n\r\n{text}").encode()
+        try:
+            return self.exchange(request)
+        except ConnectionError:  # a node closes connections that are idle
+            self.close()
+            return self.exchange(request)
+
+    def get(self, path: str) -> str:
+        status, body = self.request(path)
+        if status != 200:
+            raise Failed(f"node {self.name} answers {path} with {status}: {body.decode()}")
+        return body.decode()
+
+    def owned(self, by: str = "") -> set[int]:
+        """Its partitions or those of another node, as it sees it."""
+        return {each["partition"] for each in json.loads(self.get("/v1/partitions"))["partitions"] if each["owner"] == (by or self.name)}
+
+    def begins_to_take(self, partition: int) -> bool:
+        """False while it has as many jobs as it may, or the last move of this partition has not ended."""
+        status, body = self.request("/v1/migrations", {"partition": partition, "node": self.name})
+        if status not in (202, 409):
+            raise Failed(f"node {self.name} refuses partition {partition}: {body.decode()}")
+        return status == 202
+
+
+@dataclasses.dataclass
+class Moved:
+    share: float  # of all keys; 2 is there and back
+    seconds: float
+
+
+def repeat_for(seconds: float, move: Callable[[], Moved]) -> Moved:
+    """Whole moves, one after the other, until 'seconds' are over."""
+    start, share = time.monotonic(), 0.0
+    while time.monotonic() - start < seconds:
+        share += move().share
+    return Moved(share, time.monotonic() - start)
+
+
+class Pair:
+    def __init__(self, nodes: Iterable[Node]) -> None:
+        self.nodes = {node.name: node for node in nodes}
+        self.target = NAMES[1]  # of move_all()
+
+    def move(self, to: str, partitions: Iterable[int] = range(PARTITIONS), poll_s: float = POLL_S,
+             goes_on: Callable[[], bool] = lambda: True) -> Moved:
+        """Until the node owns these partitions. It gets the next one as soon as it has a free job: the refusal is the poll.
+
+        goes_on() is asked at each poll; after False no more moves begin.
+        """
+        node = self.nodes[to]
+        left = sorted(set(partitions) - node.owned())
+        begun: set[int] = set()
+        start = time.monotonic()
+        while left or not begun <= node.owned():
+            while left and node.begins_to_take(left[0]):
+                begun.add(left.pop(0))
+            if time.monotonic() - start > MOVE_S_MAX:
+                raise Failed(f"partitions do not move to {to}, {len(left)} have not begun:\n{node.get('/v1/migrations')}")
+            time.sleep(poll_s)
+            if not goes_on():
+                left = []
+        return Moved(len(begun) / PARTITIONS, time.monotonic() - start)
+
+    def move_all(self, goes_on: Callable[[], bool] = lambda: True) -> Moved:
+        """To one node, the next time back to the other."""
+        moved = self.move(self.target, goes_on=goes_on)
+        if len(self.nodes[self.target].owned()) == PARTITIONS:
+            self.target = NAMES[1 - NAMES.index(self.target)]
+        return moved
+
+    def move_for(self, seconds: float) -> Moved:
+        """A slow move is cut short after twice that time."""
+        end = time.monotonic() + 2 * seconds
+        return repeat_for(seconds, lambda: self.move_all(lambda: time.monotonic() < end))
+
+    def metrics(self) -> dict[str, float]:
+        """Sums over both nodes, by name with labels."""
+        sums: dict[str, float] = collections.defaultdict(float)
+        for node in self.nodes.values():
+            for line in node.get("/metrics").splitlines():
+                if line and not line.startswith("#"):
+                    name, value = line.rsplit(" ", 1)
+                    sums[name] += float(value)
+        return sums
+
+    def settle(self) -> None:
+        """Until the sources have dropped what they gave away."""
+        wait_until("the moves to end",
+                   lambda: not any(value for name, value in self.metrics().items() if name.startswith("godwit_migrations{")))
+
+
+@contextlib.contextmanager
+def pair(build: pathlib.Path, folder: pathlib.Path, options: Sequence[Mapping[str, object]],
+         inside: Sequence[Sequence[str]] = ((), ())) -> Iterator[Pair]:
+    """The first node owns all partitions. 'options' and 'inside', the command that runs it elsewhere, are by node."""
+    (folder / "key").write_text(output_of([str(build / "godwitctl"), "cluster", "key"]))
+    common = {"storage.partitions": PARTITIONS, "cluster.name": "bench", "cluster.key_file": folder / "key",
+              "cluster.auto_rebalance": "off", "cluster.handover_ms": 0}
+    with contextlib.ExitStack() as stack:
+        nodes = []
+        for number, name in enumerate(NAMES):
+            (folder / name).mkdir()
+            enters = {"cluster.join": f"127.0.0.1:{BUS_PORT}"} if number else {"cluster.bootstrap": "on"}
+            server = stack.enter_context(godwitd(folder / name, build, {
+                **common, **enters, "node.name": name, "admin.listen": f"127.0.0.1:{ADMIN_PORT + number}",
+                "cluster.listen": f"127.0.0.1:{BUS_PORT + number}", **options[number]}, inside[number]))
+            nodes.append(stack.enter_context(contextlib.closing(Node(name, server))))
+        wait_until("the second node to receive the partition map",
+                   lambda: len(nodes[1].owned(by=NAMES[0])) == PARTITIONS)
+        yield Pair(nodes)
