@@ -156,6 +156,11 @@ enum copy_room shard_copy_room(const struct shard *shard)
 	return left >= reserve ? COPY_ROOM_LITTLE : COPY_ROOM_NONE;
 }
 
+bool shard_is_freeing(const struct shard *shard)
+{
+	return shard->flushes.left > 0 || shard->retired_bytes > 0;
+}
+
 bool shard_is_full(const struct shard *shard)
 {
 	return shard->now_ms < shard->full_until_ms;

@@ -48,6 +48,8 @@ enum copy_room {
 };
 
 enum copy_room shard_copy_room(const struct shard *shard);
+/* Whether the room may grow by itself soon: flushed or removed items are not free yet. */
+bool shard_is_freeing(const struct shard *shard);
 
 /* A shard can evict only what it owns. Left alone, the fullest node would give up all of that for the copies of others. So owners evict for it. */
 

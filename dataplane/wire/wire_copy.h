@@ -62,6 +62,8 @@ enum wire_copied_flag {
 	WIRE_COPIED_CROWDED = 0x02,
 	/* The backup may not evict, and has room only for what is on its way: store nothing more. */
 	WIRE_COPIED_FULL = 0x04,
+	/* With FULL: memory is on its way back, as after a flush. Writes are to be repeated. */
+	WIRE_COPIED_FREEING = 0x08,
 };
 
 enum wire_refusal_reason {

@@ -238,9 +238,11 @@ struct answer_log *copy_apply_answers(struct copy_apply *apply, uint32_t partiti
 	return &apply->taken[partition].answers;
 }
 
-bool copy_apply_is_full(const struct copy_apply *apply)
+uint8_t copy_apply_fullness(const struct copy_apply *apply)
 {
-	return apply->copy_count > 0 && shard_copy_room(apply->shard) == COPY_ROOM_NONE;
+	if (apply->copy_count == 0 || shard_copy_room(apply->shard) != COPY_ROOM_NONE)
+		return 0;
+	return WIRE_COPIED_FULL | (shard_is_freeing(apply->shard) ? WIRE_COPIED_FREEING : 0);
 }
 
 /* ---- sources ---- */
@@ -720,8 +722,7 @@ void copy_apply_answer(struct copy_apply *apply, struct copy_source *source,
 	copied->flags = source->has_gap ? WIRE_COPIED_GAP : 0;
 	if (is_crowding(apply, source->life, now_ms))
 		copied->flags |= WIRE_COPIED_CROWDED;
-	if (copy_apply_is_full(apply))
-		copied->flags |= WIRE_COPIED_FULL;
+	copied->flags |= copy_apply_fullness(apply);
 	copied->refusal_count = (uint8_t)source->refused_count;
 	for (uint32_t i = 0; i < source->refused_count; i++)
 		copied->refusals[i] = source->refused[i].is;

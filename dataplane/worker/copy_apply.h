@@ -60,8 +60,8 @@ uint64_t copy_apply_answered_ms(const struct copy_apply *apply, uint32_t partiti
 /* What the owners of the partition have answered. It stays when the copy ends. */
 struct answer_log *copy_apply_answers(struct copy_apply *apply, uint32_t partition);
 
-/* Whether the free memory is needed for the writes that owners have on their way. */
-bool copy_apply_is_full(const struct copy_apply *apply);
+/* WIRE_COPIED_FULL, perhaps with WIRE_COPIED_FREEING, if the free memory is needed for the writes that owners have on their way; else 0. */
+uint8_t copy_apply_fullness(const struct copy_apply *apply);
 
 /* A lane as its end sees it. */
 struct copy_source;

@@ -106,7 +106,7 @@ bool copy_core_turn(struct core *core)
 
 	if (copies->arrival_count > 0)
 		copy_take_all(core);
-	copies->is_full = copy_apply_is_full(copies->apply);
+	copies->is_full = copy_apply_fullness(copies->apply) != 0;
 	if (copies->way_count == 0) {
 		copies->turn++;
 		return !copy_core_has_room(core);

@@ -47,7 +47,7 @@ struct copy_way {
 	uint32_t refused;              /* of those, by the other node */
 	bool is_changed;               /* a copy has ended: who waited for it may go */
 	bool is_tight;                 /* too little room: partitions rest */
-	bool is_full;                  /* the other node, by its last answer */
+	uint8_t flags;                 /* of the other node's last COPIED */
 	const struct route_peer *peer; /* by the routes of 'peer_serial'; NULL: not known now */
 	uint64_t peer_serial;
 };
@@ -172,8 +172,8 @@ void copy_send_renew(struct core *core, uint32_t partition);
 bool copy_send_is_leased(const struct core *core, const struct copy_out *out);
 /* The clock has moved: replies about partitions whose lease is over are looked at from now on. */
 void copy_send_end_leases(struct core *core);
-/* Whether this node or a backup of the partition has no memory for more items. */
-bool copy_send_is_full(const struct core *core, uint32_t partition);
+/* WIRE_OK if this node and the partition's backups have memory for more items. Else WIRE_RETRY if all that have none are freeing some, or WIRE_NO_SPACE. */
+enum wire_status copy_send_room(const struct core *core, uint32_t partition);
 /* A COPIED. Takes 'mbuf'. */
 void copy_send_acknowledge(struct core *core, struct rte_mbuf *mbuf,
 			   const struct packet_view *view);

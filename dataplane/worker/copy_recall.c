@@ -53,10 +53,11 @@ void copy_recall_execute(struct core *core, struct request *request, uint32_t fi
 		struct request_op *op = &core->batch.ops[i];
 		uint32_t partition = core->batch.keys.keys[i].partition;
 		const uint8_t *answer = request->at;
+		enum wire_status room = copy_send_room(core, partition);
 
-		if (unlikely(copy_send_is_full(core, partition)) && op->refusal == WIRE_OK &&
+		if (unlikely(room != WIRE_OK) && op->refusal == WIRE_OK &&
 		    may_need_memory(op->wire.opcode))
-			op->refusal = WIRE_NO_SPACE;
+			op->refusal = room;
 		request_execute(core, request, i);
 		if (op->refusal == WIRE_OK && wire_opcode_rule(op->wire.opcode)->is_write &&
 		    answer[WIRE_AT_REPLY_STATUS] != WIRE_RETRY)

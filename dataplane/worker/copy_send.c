@@ -277,15 +277,26 @@ void copy_send_renew(struct core *core, uint32_t partition)
 	copies->told[partition] = told;
 }
 
-bool copy_send_is_full(const struct core *core, uint32_t partition)
+static enum wire_status add_fullness(enum wire_status room, uint8_t flags)
+{
+	if (likely(!(flags & WIRE_COPIED_FULL)) || room == WIRE_NO_SPACE)
+		return room;
+	return flags & WIRE_COPIED_FREEING ? WIRE_RETRY : WIRE_NO_SPACE;
+}
+
+enum wire_status copy_send_room(const struct core *core, uint32_t partition)
 {
 	const struct core_copies *copies = core->lanes.copies;
 	const struct copy_outs *outs = &copies->out[partition];
-	bool is_full = copies->is_full;
+	enum wire_status room = WIRE_OK;
 
-	for (const struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++)
-		is_full |= out->is_needed && copies->ways[out->way].is_full;
-	return is_full;
+	if (unlikely(copies->is_full)) /* a flush may have come in this turn */
+		room = add_fullness(room, copy_apply_fullness(copies->apply));
+	for (const struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
+		if (out->is_needed)
+			room = add_fullness(room, copies->ways[out->way].flags);
+	}
+	return room;
 }
 
 /* ---- answers ---- */
@@ -343,7 +354,7 @@ void copy_send_acknowledge(struct core *core, struct rte_mbuf *mbuf, const struc
 		note_refusals(core, &copied); /* first: they are not acknowledged */
 		copy_lane_acknowledge(way->lane, copied.number, copied.flags & WIRE_COPIED_GAP,
 				      core->now_ms);
-		way->is_full = copied.flags & WIRE_COPIED_FULL;
+		way->flags = copied.flags;
 		if (copied.flags & WIRE_COPIED_CROWDED)
 			shard_ask_to_evict(core->shard);
 	}

@@ -120,9 +120,11 @@ void request_put_part(const struct execution *e)
 		.size = e->op->value_size - WIRE_PUT_PART_SIZE,
 		.bytes = e->op->value + WIRE_PUT_PART_SIZE,
 	};
-	enum status status = STATUS_NO_SPACE;
+	enum status status = STATUS_OK;
 
-	if (!e->core->lanes.copies || !copy_send_is_full(e->core, key_of(e)->partition))
+	if (e->core->lanes.copies)
+		status = (enum status)copy_send_room(e->core, key_of(e)->partition);
+	if (status == STATUS_OK)
 		status = large_upload_put(e->core->shard, key_of(e), &name, &piece);
 	if (status == STATUS_RETRY)
 		request_reply_retry(e->core, e->request, WIRE_PUT_PART);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "dataplane/worker/copy_core.h"
 #include "dataplane/worker/copy_stream.h"
 #include "storage/version.h"
 #include "tests/unit/storage/large_fixture.h"
@@ -432,10 +433,9 @@ static void a_copy_without_memory_is_refused(void)
 	pair_end(pair);
 }
 
-/* The owner hears of it, and writes a full lane more. */
-static void a_backup_says_in_time_that_it_is_full(void)
+/* Returns the number of items. */
+static uint64_t fill_backup(struct pair *pair)
 {
-	struct pair *pair = pair_begin((size_t)32 << 20, (size_t)8 << 20, EVICTION_NONE);
 	uint64_t number = 0;
 
 	for (uint32_t p = 0; p < PARTITIONS; p++) {
@@ -449,12 +449,71 @@ static void a_backup_says_in_time_that_it_is_full(void)
 		pass_time(pair, 1);
 	}
 	CU_ASSERT_EQUAL_FATAL(pair->refusals, 0);
+	return number;
+}
+
+/* The owner hears of it, and writes a full lane more. */
+static void a_backup_says_in_time_that_it_is_full(void)
+{
+	struct pair *pair = pair_begin((size_t)32 << 20, (size_t)8 << 20, EVICTION_NONE);
+	uint64_t number = fill_backup(pair);
+
 	while (copy_lane_room(pair->lane) > 0)
 		fixture_put(&pair->owner, ++number, 0);
 	settle(pair);
 	CU_ASSERT_EQUAL(pair->refusals, 0);
 	for (uint32_t p = 0; p < PARTITIONS; p++)
 		compare_partition(pair, p);
+	pair_end(pair);
+}
+
+/* What a write meets at a node that keeps the copies of 'apply', if any, and whose two backups have answered with these flags. */
+static enum wire_status room_at(struct copy_apply *apply, uint8_t first, uint8_t second)
+{
+	static struct core core;
+	static struct core_copies copies;
+	static struct copy_outs outs = { .slots = { { .is_needed = true, .way = 0 },
+						    { .is_needed = true, .way = 1 } },
+					 .slot_end = 2 };
+
+	core.lanes.copies = &copies;
+	copies.out = &outs;
+	copies.apply = apply;
+	copies.is_full = apply != NULL;
+	copies.ways[0].flags = first;
+	copies.ways[1].flags = second;
+	return copy_send_room(&core, 0);
+}
+
+/* From the flush until the memory is back, neither the backup nor its owner says NO_SPACE. */
+static void a_full_backup_that_is_flushed_has_writes_repeated(void)
+{
+	struct pair *pair = pair_begin((size_t)32 << 20, (size_t)8 << 20, EVICTION_NONE);
+	enum wire_status room = WIRE_RETRY;
+	uint8_t full;
+
+	fill_backup(pair);
+	settle(pair);
+	full = pair->copied.flags;
+	CU_ASSERT_EQUAL(room_at(pair->apply, 0, 0), WIRE_NO_SPACE);
+	CU_ASSERT_EQUAL(room_at(NULL, full, 0), WIRE_NO_SPACE);
+	for (uint32_t p = 0; p < PARTITIONS; p++)
+		shard_flush(pair->owner.shard, p, 0);
+	travel(pair);
+	CU_ASSERT_EQUAL(room_at(pair->apply, 0, 0), WIRE_RETRY);
+	CU_ASSERT_EQUAL(room_at(NULL, pair->copied.flags, 0), WIRE_RETRY);
+	CU_ASSERT_EQUAL(room_at(NULL, pair->copied.flags, full), WIRE_NO_SPACE);
+	CU_ASSERT_EQUAL(room_at(NULL, full, pair->copied.flags), WIRE_NO_SPACE);
+	/* No grace period ends: the sweep is over, but its items are not free. */
+	for (uint32_t i = 0; i < 100000 && shard_may_be_flushed(pair->other.shard, 1); i++)
+		shard_background(pair->other.shard, pair->other.now_ms, FIXTURE_WORK_MAX);
+	CU_ASSERT_FALSE(shard_may_be_flushed(pair->other.shard, 1));
+	CU_ASSERT_EQUAL(room_at(pair->apply, 0, 0), WIRE_RETRY);
+	for (uint32_t i = 0; i < 100000 && room == WIRE_RETRY; i++) {
+		pass_time(pair, 1);
+		room = room_at(pair->apply, 0, 0);
+	}
+	CU_ASSERT_EQUAL(room, WIRE_OK);
 	pair_end(pair);
 }
 
@@ -582,6 +641,7 @@ int main(void)
 		UNIT_TEST(eviction_goes_with_the_owner),
 		UNIT_TEST(a_copy_without_memory_is_refused),
 		UNIT_TEST(a_backup_says_in_time_that_it_is_full),
+		UNIT_TEST(a_full_backup_that_is_flushed_has_writes_repeated),
 		UNIT_TEST(an_owner_evicts_for_a_full_backup),
 		UNIT_TEST(a_difference_is_found),
 		UNIT_TEST(a_closed_life_gets_no_answer),
