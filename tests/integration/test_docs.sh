@@ -68,12 +68,12 @@ test_the_page_for_those_who_come_from_redis_or_memcached() {
 	expect_match "flags and time to live" "$(ctl a export small 2>&1)" '"ttl_ms":7[0-9]{6},"flags":7,"value":"two.r.nlines"'
 }
 
-# Fewer keys and seconds than there; a person gives the node the moment that it takes to start.
+# Fewer keys and seconds than there; a person gives the node the moment that it takes to start. The admin port opens after the data port.
 test_the_readme() {
 	net_create a
 	sed -n '/^## Try it/,/^## /s/^    //p' "$TOP/README.md" | sed -e '/^make/d' -e 's/ *#.*//' \
 		-e 's/--load 1M/--load 20k/; s/--duration 5/--duration 1/' \
-		-e 's|^./godwitd &|&\nuntil ./godwitctl ping; do sleep 0.2; done|' >"$WORK/commands"
+		-e 's|^./godwitd &|&\nuntil ./godwitctl status >/dev/null; do sleep 0.2; done|' >"$WORK/commands"
 	expect_match "commands" "$(cat "$WORK/commands")" 'godwitd &.*get greeting.*godwit-bench.*kill'
 	(cd "$BUILD" && in_net a timeout 60 bash -eux -c "$(cat "$WORK/commands")
 wait %1") >"$WORK/page.log" 2>&1 ||
