@@ -296,11 +296,10 @@ refused() {
 # Its worker holds the answer back until the node has been told to end, and refuses others. On a machine that stands still the answer
 # may be that there was none in time: an answer all the same.
 test_a_request_that_is_open_when_a_node_ends_is_answered() {
-	local asker status start
+	local asker status
 	net_create a
 	node_start a
 	expect_http 200 a PUT k -d value
-	start=$SECONDS
 	hold_worker a
 	in_net a curl -s -v -m 20 -o "$WORK/late" -w '%{http_code}' http://127.0.0.1:7780/v1/items/k \
 		>"$WORK/late.status" 2>"$WORK/late.trace" &
@@ -320,12 +319,11 @@ test_a_request_that_is_open_when_a_node_ends_is_answered() {
 	esac
 	node_end a
 	expect_equal "exit code" "$NODE_CODE" 0
-	expect_in_time "until it had ended" 15 "$start"
 }
 
-# Half a request is nothing to wait for.
+# Half a request is nothing to wait for. A node that waited would end itself with 1.
 test_a_node_does_not_wait_for_who_asks_nothing() {
-	local half start
+	local half
 	net_create a
 	node_start a
 	in_net a bash -c 'exec 3<>/dev/tcp/127.0.0.1/7780; printf "GET /v1/status HTTP/1.1\r\nHost: 127." >&3; touch "$0"; cat <&3' \
@@ -333,9 +331,7 @@ test_a_node_does_not_wait_for_who_asks_nothing() {
 	half=$!
 	echo $half >>"$WORK/pids"
 	wait_until 5 [ -e "$WORK/half" ]
-	start=$SECONDS
 	node_stop a
-	expect_in_time "until it had ended" 6 "$start"
 	wait $half || true
 	sed -i "/^$half\$/d" "$WORK/pids"
 }

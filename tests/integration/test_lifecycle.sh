@@ -16,21 +16,20 @@ test_starts_without_configuration_and_answers_ping() {
 	expect_match "log" "$(cat "$(node_log a)")" 'info node: stopped'
 }
 
+# A node that takes longer ends itself with 1.
 test_sigterm_and_sigint_end_with_0_within_5_seconds() {
-	local signal start
+	local signal
 	net_create a
 	for signal in TERM INT; do
 		node_start a
-		start=$SECONDS
 		node_signal a "$signal"
 		node_end a
 		expect_equal "exit code after SIG$signal" "$NODE_CODE" 0
-		expect_in_time "until it ended" 6 "$start"
 	done
 }
 
 test_a_node_under_load_drains_and_loses_no_answer() {
-	local start client code=0
+	local client code=0
 	net_create a
 	node_start a --set data.workers=2
 	ip netns exec "$(net_name a)" python3 "$TOP/tests/integration/protocol.py" count_until_silence \
@@ -38,9 +37,7 @@ test_a_node_under_load_drains_and_loses_no_answer() {
 	client=$!
 	echo $client >>"$WORK/pids"
 	wait_until 30 [ -e "$WORK/ready" ]
-	start=$SECONDS
 	node_stop a
-	expect_in_time "until it ended" 6 "$start"
 	wait $client || code=$?
 	sed -i "/^$client\$/d" "$WORK/pids"
 	expect_equal "exit code of the client" $code 0

@@ -245,9 +245,14 @@ test_another_machine_with_the_same_address_is_named() {
 	node_stop a
 }
 
-# A spare takes over: clients still have the MAC of the machine that had the address before.
+# hub_sends_to NET: whether the hub has the MAC of that network's eth0 for the node's address.
+hub_sends_to() {
+	[[ $(in_net hub ip neighbour show 10.78.0.1) == *"lladdr $(in_net "$1" cat /sys/class/net/eth0/address) "* ]]
+}
+
+# A spare takes over: clients still have the MAC of the machine that had the address before. They learn the new one without asking.
 test_clients_follow_an_address_to_another_machine() {
-	local i start
+	local i
 	net_create hub
 	ip -n "$(net_name hub)" link add br0 type bridge
 	ip -n "$(net_name hub)" link set br0 up
@@ -259,9 +264,8 @@ test_clients_follow_an_address_to_another_machine() {
 	done
 	for i in a b; do
 		node_start $i --set data.port.kind=af_packet --set data.port.device=eth0 --set data.address=10.78.0.1/24
-		start=$SECONDS
+		[ $i = a ] || wait_until 10 hub_sends_to b
 		wait_until 20 in_net hub "$GODWITCTL" --timeout 500ms -s 10.78.0.1 set key $i >/dev/null 2>&1
-		expect_in_time "until $i was reached" 10 "$start"
 		[ $i = b ] || node_stop a
 	done
 	node_stop b
