@@ -70,8 +70,18 @@ UNIT_PYTHON := $(if $(SANITIZE),,$(wildcard tests/unit/*/*/*/test_*.py))
 unit: $(UNIT_BIN) $(LIB_CLIENT_SO) ## build and run the unit tests
 	GODWIT_LIBRARY=$(abspath $(LIB_CLIENT_SO)) scripts/run-units $(UNIT_BIN) $(UNIT_PYTHON)
 
+# godwitd of an earlier release, from git, for test_two_releases.sh. Without the commit in this clone, its cases are skipped.
+LAST_RELEASE := $(if $(shell git rev-parse -q --verify '772d6b6^{commit}' 2>/dev/null),$(BUILD)/releases/772d6b6/godwitd)
+
+$(BUILD)/releases/%/godwitd:
+	$(call say,RELEASE,$*)
+	$(Q)rm -rf $(@D) && mkdir -p $(@D)/source && git archive $* | tar -x -C $(@D)/source
+	$(Q)env -i PATH="$$PATH" make -s -j$$(nproc) -C $(@D)/source OPT=-O1 CFLAGS=-g0 WERROR= build/godwitd >$(@D)/build.log
+	$(Q)mv $(@D)/source/build/godwitd $@ && rm -rf $(@D)/source
+
 .PHONY: integration-quick integration-slow
 integration integration-quick integration-slow: all examples $(INTEGRATION_BIN)
+integration integration-slow: $(LAST_RELEASE)
 
 integration: ## run all cases with real nodes in network namespaces (root; JOBS=1: one test program at a time)
 	BUILD=$(BUILD) tests/integration/run

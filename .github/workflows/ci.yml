@@ -26,7 +26,7 @@ jobs:
         run: apt-get update && apt-get install --yes --no-install-recommends ca-certificates git make
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0 # `make lint` asks the history which files are new
+          fetch-depth: 0 # `make lint` asks the history which files are new, and the tests build earlier releases
       - name: Let root use the checkout of the runner's user
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run

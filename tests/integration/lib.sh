@@ -79,6 +79,7 @@ in_time() {
 }
 
 # expect_in_time WHAT SECONDS SINCE: no more than SECONDS of an idle machine have passed since $SECONDS was SINCE.
+# Only for cases whose subject is a duration. Others wait for a state.
 expect_in_time() {
 	expect_at_most "seconds $1" $((SECONDS - $3)) "$(in_time "$2")"
 }
@@ -353,13 +354,14 @@ run_case() {
 
 # is_selected CASE: whether $SELECT includes it. See tests/integration/run.
 is_selected() {
-	local is_slow=no sum
-	! grep -qxF "$SUITE/$1" "$TOP/tests/integration/slow_cases" || is_slow=yes
+	local is_slow=yes line sum
+	line=$(grep -E "^$SUITE/$1( |\$)" "$TOP/tests/integration/slow_cases") || is_slow=no
 	case ${SELECT:-all} in
 	all) true ;;
 	quick) [ $is_slow = no ] ;;
 	slow) [ $is_slow = yes ] ;;
 	*)
+		[[ $line != *" every-share" ]] || return 0
 		sum=$(cksum <<<"$SUITE/$1")
 		[ $is_slow = yes ] && [ $((${sum% *} % ${SELECT#*/} + 1)) -eq "${SELECT%/*}" ]
 		;;

@@ -1,14 +1,21 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# Nodes of the first release and of this one form a cluster, which uses what both know. GODWIT_FIRST_RELEASE is godwitd as built from
-# commit 4939ce4:
-#
-#	mkdir /tmp/first && git archive 4939ce4 | tar x -C /tmp/first && make -s -C /tmp/first build/godwitd
-#	GODWIT_FIRST_RELEASE=/tmp/first/build/godwitd tests/integration/run tests/integration/test_two_releases.sh
+# Nodes of an earlier release, built from git, and of this one form a cluster, which uses what both know.
 # shellcheck source=tests/integration/lib.sh
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/integration/cluster_lib.sh
 . "$(dirname "$0")/cluster_lib.sh"
+# shellcheck source=tests/integration/copies_lib.sh
+. "$(dirname "$0")/copies_lib.sh"
+# shellcheck source=tests/integration/migration_lib.sh
+. "$(dirname "$0")/migration_lib.sh"
+
+# use_release COMMIT: OLD_GODWITD is godwitd of that commit.
+use_release() {
+	git -C "$TOP" rev-parse -q --verify "$1^{commit}" >/dev/null 2>&1 || skip "this clone lacks commit $1: git fetch --unshallow"
+	OLD_GODWITD=$BUILD/releases/$1/godwitd
+	build_target "${OLD_GODWITD#"$TOP"/}"
+}
 
 client() { # NODE ARGUMENT...
 	local node=$1
@@ -21,7 +28,7 @@ launch_first() {
 	local node=$1 others
 	shift
 	others=$(for file in "$WORK"/*.number; do echo "10.88.0.$(cat "$file"):7800"; done | paste -sd ,)
-	GODWITD=$GODWIT_FIRST_RELEASE node_launch "$node" --set node.name="$node" --set cluster.name=test \
+	GODWITD=$OLD_GODWITD node_launch "$node" --set node.name="$node" --set cluster.name=test \
 		--set cluster.listen="$(control_address "$node"):7800" --set cluster.key_file="$WORK/key" \
 		--set cluster.join="$others" --set cluster.probe_ms=250 --set data.port.kind=af_packet --set data.port.device=data \
 		--set data.address="$(data_address "$node")/24" --set cluster.auto_rebalance=off "$@"
@@ -38,7 +45,8 @@ owns_some() {
 }
 
 test_features_appear_with_the_last_upgrade() {
-	[ -n "${GODWIT_FIRST_RELEASE:-}" ] || skip "GODWIT_FIRST_RELEASE is not set"
+	OLD_GODWITD=${GODWIT_FIRST_RELEASE:-}
+	[ -n "$OLD_GODWITD" ] || use_release 4939ce4
 	cluster_net_create a b c
 	launch_first a --set cluster.bootstrap=on --set cluster.join=none
 	wait_until $READY_S_MAX node_is_ready a
@@ -67,6 +75,52 @@ test_features_appear_with_the_last_upgrade() {
 
 refused_at() {
 	ctl "$1" cluster check 2>&1 | grep -q 'c cannot join this cluster'
+}
+
+# owns_first AT NODE: whether NODE owns partition 0, as AT sees it.
+owns_first() {
+	ctl "$1" -o json partitions | fields partition owner state | grep -qx "0 $2 owned"
+}
+
+# move_first NODE: moves partition 0 there, unless it is there.
+move_first() {
+	local node
+	owns_first "$1" "$1" || move 0 "$1"
+	for node in a b c; do
+		wait_until 30 owns_first $node "$1"
+	done
+	wait_until 40 are_well a b c
+}
+
+# rolling_upgrade COPIES: c, b and a in turn. While a is old, a partition goes from it to the newest node and back.
+rolling_upgrade() {
+	local node
+	use_release 772d6b6
+	COPIES+=(--set cluster.copies="$1")
+	GODWITD=$OLD_GODWITD copies_form a b c
+	checked_load_start 3000
+	for node in c b a; do
+		[ "/proc/$(node_pid $node)/exe" -ef "$OLD_GODWITD" ] || fail "$node does not run the old release"
+		node_stop $node
+		! logged $node 'items are lost' || fail "$node lost items"
+		cluster_start $node "${COPIES[@]}"
+		wait_until 40 has_share $node
+		wait_until 40 are_well a b c
+		[ $node != a ] || break
+		move_first a
+		move_first $node
+		move_first a
+	done
+	checked_load_end
+	expect_match "outcome" "$OUTCOME" ' 0 failed, 0 unknown'
+}
+
+test_a_rolling_upgrade_with_one_copy_loses_nothing() {
+	rolling_upgrade 1
+}
+
+test_a_rolling_upgrade_with_two_copies_loses_nothing() {
+	rolling_upgrade 2
 }
 
 run_tests
