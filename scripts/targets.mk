@@ -299,7 +299,7 @@ $(BUILD)/handover: $(BUILD)/tests/model/handover
 negative-controls: $(call mutants,$(filter-out $(UNIT_CONTROLS),$(CONTROLS))) $(UNIT_CONTROLS:%=$(BUILD)/controls/%/unit) $(CONTROL_PROGRAMS) ## remove each protection in turn, and check that the simulation, the model or a unit test notices
 	@scripts/negative-controls $(BUILD)
 
-check-controls: $(call mutants,$(CONTROLS_CHEAP)) $(CONTROL_PROGRAMS) ## check that all negative controls still apply, and run two
+check-controls: $(call mutants,$(CONTROLS_CHEAP)) $(CONTROL_PROGRAMS) ## check that all negative controls still apply, and run three
 	@scripts/negative-controls --check $(BUILD) $(CONTROLS_CHEAP)
 
 # A product that lacks one protection, in the simulator, the matrix of failpoints and the model: the files that the patch changes, then
