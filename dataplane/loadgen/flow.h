@@ -27,6 +27,7 @@ struct request {
 	uint64_t planned; /* ticks: latency counts from here */
 	uint64_t sent;    /* ticks, of the last transmission */
 	uint32_t sequence;
+	uint32_t kept_before; /* the flow's 'kept_bytes' when it began */
 	uint8_t op_count; /* 0 = answered, the place is free */
 	uint8_t tries;    /* transmissions so far */
 	uint8_t lane;     /* of the large value that it is about, from 1 on; 0 = none */
@@ -43,6 +44,8 @@ struct flow {
 	uint32_t sequence_next;
 	uint32_t sequence_oldest; /* unanswered, or sequence_next */
 	uint32_t ops_max;         /* operations per request */
+	uint32_t kept_bytes;      /* of replies that the server has to remember, of all requests so far */
+	uint32_t kept_reserve;    /* the most that one more request adds */
 	uint64_t nonce;
 	uint64_t challenge;
 	uint64_t hello_sent; /* ticks, 0 = not yet */
@@ -62,11 +65,27 @@ void flow_destroy(struct flow *flow);
 /* The session must be granted anew by the server; what it has outstanding is kept. */
 void flow_renew(struct flow *flow);
 
+/* The server has to remember 'size' bytes of the newest request's reply, and no reply has more than 'size_max'. */
+static inline void flow_keep(struct flow *flow, uint32_t size, uint32_t size_max)
+{
+	flow->kept_bytes += size;
+	flow->kept_reserve = size_max;
+}
+
+/* Whether the server would still know the reply of the oldest unanswered request after one more. */
+static inline bool flow_is_remembered(const struct flow *flow)
+{
+	uint32_t before = flow->requests[flow->sequence_oldest % FLOW_SPAN_MAX].kept_before;
+
+	return flow->sequence_oldest == flow->sequence_next ||
+	       flow->kept_bytes - before + flow->kept_reserve <= WIRE_REPLAY_BYTES_MIN;
+}
+
 static inline bool flow_has_room(const struct flow *flow)
 {
 	return flow->state == FLOW_OPEN &&
 	       flow->sequence_next - flow->sequence_oldest < FLOW_SPAN_MAX &&
-	       flow->sequence_next < FLOW_SEQUENCE_LAST;
+	       flow->sequence_next < FLOW_SEQUENCE_LAST && flow_is_remembered(flow);
 }
 
 static inline struct request *flow_request_at(struct flow *flow, uint32_t sequence)
@@ -88,6 +107,7 @@ static inline struct request *flow_begin(struct flow *flow)
 	struct request *request = flow_request_at(flow, sequence);
 
 	request->sequence = sequence;
+	request->kept_before = flow->kept_bytes;
 	request->tries = 0;
 	request->lane = 0;
 	return request;

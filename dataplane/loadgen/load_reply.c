@@ -309,6 +309,41 @@ static void take_need_hello(struct flow *flow, struct tally *tally)
 		flow_renew(flow);
 }
 
+/* Whether all writes of a request were answered RETRY. The server then remembers nothing of it. */
+static bool is_forgotten(const struct request *request, const struct transport_datagram *datagram)
+{
+	const uint8_t *at = datagram->payload + WIRE_HEADER_SIZE;
+	bool writes = false;
+
+	for (uint32_t i = 0; i < request->op_count; i++) {
+		struct wire_reply_op reply;
+
+		at = wire_reply_op_read(at, datagram->payload + datagram->size, &reply);
+		if (!at)
+			return false;
+		if (!wire_opcode_rule(reply.opcode)->is_write)
+			continue;
+		if (reply.status != WIRE_RETRY)
+			return false;
+		writes = true;
+	}
+	return writes;
+}
+
+/* Another copy of a repeated request may still be executed, so its writes must keep their sequence:
+ * the same bytes go out again at the next look for requests without reply.
+ */
+static bool stays(struct load_worker *worker, struct request *request,
+		  const struct transport_datagram *datagram)
+{
+	if (request->tries == 1 || worker->phase.kind != LOAD_RUN ||
+	    worker->settings->repeat_ticks == 0 || !is_forgotten(request, datagram))
+		return false;
+	tally_add(&load_worker_tally(worker, request->planned)->put_off, request->op_count);
+	request->sent = 0;
+	return true;
+}
+
 static void take_answer(struct load_worker *worker, struct flow *flow, struct request *request,
 			const struct transport_datagram *datagram, uint64_t now)
 {
@@ -362,6 +397,6 @@ void load_reply_take(struct load_worker *worker, const struct transport_datagram
 		take_need_hello(flow, load_worker_tally(worker, request->planned));
 	else if (request->lane != 0)
 		take_part(worker, request, datagram, now);
-	else
+	else if (!stays(worker, request, datagram))
 		take_answer(worker, flow, request, datagram, now);
 }

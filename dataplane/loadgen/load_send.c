@@ -11,18 +11,29 @@
 static struct flow *search_flow(struct load_worker *worker, uint16_t server_worker)
 {
 	uint32_t stride = worker->map.is_followed ? 1 : worker->source.server_workers;
-	uint32_t start = worker->flow_next - worker->flow_next % stride + server_worker;
+	uint32_t last = worker->flow_next[server_worker];
+	uint32_t start = stride == 1 ? last : last - last % stride + server_worker;
 
 	for (uint32_t tried = 0; tried < worker->flow_count; tried += stride) {
 		uint32_t index = (start + tried) % worker->flow_count;
 
 		if (worker->flows[index]->server_worker == server_worker &&
 		    flow_has_room(worker->flows[index])) {
-			worker->flow_next = index;
+			worker->flow_next[server_worker] = (uint8_t)index;
 			return worker->flows[index];
 		}
 	}
 	return NULL;
+}
+
+static bool has_open_flow(const struct load_worker *worker, uint16_t server_worker)
+{
+	for (uint32_t i = 0; i < worker->flow_count; i++) {
+		if (worker->flows[i]->server_worker == server_worker &&
+		    worker->flows[i]->state == FLOW_OPEN)
+			return true;
+	}
+	return false;
 }
 
 /* A flow to 'server_worker' with room for one more request, or NULL: the last one used for as long
@@ -32,12 +43,13 @@ static struct flow *search_flow(struct load_worker *worker, uint16_t server_work
 static inline struct flow *choose_flow(struct load_worker *worker, uint16_t server_worker)
 {
 	const struct load_map *map = &worker->map;
-	struct flow *flow = worker->flows[worker->flow_next];
+	struct flow *flow = worker->flows[worker->flow_next[server_worker]];
 
 	if (flow->server_worker == server_worker && flow_has_room(flow))
 		return flow;
 	flow = search_flow(worker, server_worker);
-	if (flow || !map->is_followed || server_worker < map->server_workers)
+	if (flow || !map->is_followed || server_worker < map->server_workers ||
+	    has_open_flow(worker, server_worker))
 		return flow;
 	return search_flow(worker, server_worker % map->server_workers);
 }
@@ -81,6 +93,23 @@ static void encode(const struct load_worker *worker, struct flow *flow,
 	datagram->flow = flow->index;
 }
 
+/* A repeated write is answered only while the server remembers its reply. */
+static void note_reply(const struct load_worker *worker, struct flow *flow,
+		       const struct request *request)
+{
+	const struct operation *operations = flow_operations_of(flow, request);
+	uint32_t size = 0, size_max = worker->server.datagram_size_max;
+	bool writes = false;
+
+	for (uint32_t i = 0; i < request->op_count; i++)
+		writes |= operation_rule(operations[i].kind)->is_write;
+	for (uint32_t i = 0; writes && i < request->op_count; i++)
+		size += operation_reply_size_max(&worker->settings->workload.format,
+						 operations[i].kind);
+	if (size > WIRE_REPLAY_SMALL_REPLY_SIZE)
+		flow_keep(flow, RTE_MIN(WIRE_HEADER_SIZE + size, size_max), size_max);
+}
+
 /* Makes the datagram of a request that has its operations. */
 static inline void complete(struct load_worker *worker, struct flow *flow, struct request *request,
 			    uint64_t planned, uint64_t now, struct transport_datagram *datagram)
@@ -91,6 +120,8 @@ static inline void complete(struct load_worker *worker, struct flow *flow, struc
 	if (worker->settings->ledger)
 		note_sending(worker->settings->ledger, flow_operations_of(flow, request),
 			     request->op_count);
+	if (worker->settings->repeat_ticks || worker->phase.kind == LOAD_PRELOAD)
+		note_reply(worker, flow, request);
 	encode(worker, flow, request, datagram);
 	worker->outstanding++;
 	tally_add(&load_worker_tally(worker, planned)->sent, 1);

@@ -45,7 +45,7 @@ struct load_worker {
 	uint32_t flow_count;
 	struct load_map map;    /* followed, or empty */
 	uint32_t places_opened; /* of the map: those that have their flows */
-	uint32_t flow_next; /* the last one used; the search for room starts there */
+	uint8_t flow_next[LOAD_PLACE_COUNT_MAX]; /* by server worker: the last flow used; the search for room starts there */
 	struct wire_hello_reply server;
 	struct tally *measured;   /* of requests planned within the measured time */
 	struct tally *rest;       /* of all others */

@@ -28,10 +28,11 @@ class Layout:
 
 
 def choose_layout(available: Iterable[int]) -> Layout:
-    """Of two CPUs or more. The control threads of the nodes share out those beyond six."""
+    """The control threads of the nodes share out those beyond six."""
     cpus = sorted(available)
     if len(cpus) < CPUS_FOR_EACH_THREAD:
-        return Layout(cpus[0], (cpus[0], cpus[0]), ((cpus[1],), (cpus[1],)), cpus[1])
+        first, second = cpus[0], cpus[:2][-1]
+        return Layout(first, (first, first), ((second,), (second,)), second)
     return Layout(cpus[0], (cpus[1], cpus[2]), (tuple(cpus[4::2]), tuple(cpus[5::2])), cpus[3])
 
 

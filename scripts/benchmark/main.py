@@ -17,7 +17,7 @@ The server gets the first CPU, the generator the second. Parts (--only):
     moves        partitions move between two nodes that serve: over memif, and through the kernel beside Redis and Valkey
     migration    scripts/bench-migration
     timeline     latency while partitions move
-    plots        draws batches, latency and timeline from the result, as SVG
+    plots        draws batches, latency, moves and timeline from the result, as SVG
 
 Figures of different machines, or of different hours of a shared one, do not compare: the ratios to the echoes beside them do. When those
 two differ, the machine changed its pace meanwhile, and the figure is measured again. docs/bench.md explains every name of the result.

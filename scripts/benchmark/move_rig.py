@@ -15,6 +15,7 @@ from benchmark.steps import stepped_load
 
 WITH_WRITES, ONLY_GETS = "get=95,set=5", "get=1"
 MEMORY = "1G"
+SESSIONS, SESSIONS_BATCHED = 4, 32  # a node remembers the replies of only about 30 batches with writes in each
 # libgodwit's times. A request that could not be sent within its time-out has failed.
 LIKE_LIBGODWIT = ["--follow-map", "--repeat-after", "20ms", "--timeout", "1s", "--late-limit", "1s"]
 
@@ -31,8 +32,8 @@ def on_cpu(cpu: int) -> Iterator[None]:
 
 
 @contextlib.contextmanager
-def scratch() -> Iterator[pathlib.Path]:
-    with tempfile.TemporaryDirectory(prefix="godwit-bench.") as folder:
+def scratch(parent: str | None = None) -> Iterator[pathlib.Path]:
+    with tempfile.TemporaryDirectory(prefix="godwit-bench.", dir=parent) as folder:
         yield pathlib.Path(folder)
 
 
@@ -71,22 +72,23 @@ class Rig:
         self.wrong += rounds.load.wrong
 
     @contextlib.contextmanager
-    def memif(self, data: Data, mix: str = WITH_WRITES, more: Mapping[str, object] | None = None) -> Iterator[Rounds]:
+    def memif(self, data: Data) -> Iterator[tuple[Pair, Rounds]]:
         """Each thread is where the layout says; the generator is the switch."""
         layout = self.layout
         with scratch() as folder, on_cpu(layout.script):
             options = [{"data.port.kind": "memif", "data.port.device": folder / f"{name}.sock", "data.address": f"10.77.0.{11 + number}/24",
                         "data.idle": self.idle_mode(), "data.cores": layout.workers[number], "storage.memory": MEMORY,
-                        **(more or {}), **self.node_options} for number, name in enumerate(NAMES)]
+                        **self.node_options} for number, name in enumerate(NAMES)]
             inside = [on_cpus([worker, *control]) for worker, control in zip(layout.workers, layout.controls)]
-            asks = ["--port", "memif:" + ",".join(f"{folder}/{name}.sock" for name in NAMES), "--server", "10.77.0.11", "--mix", mix,
-                    "--cpus", layout.generator, *(["--take-turns"] if layout.takes_turns else [])]
+            asks = ["--port", "memif:" + ",".join(f"{folder}/{name}.sock" for name in NAMES), "--server", "10.77.0.11", "--mix",
+                    WITH_WRITES, "--sessions", SESSIONS_BATCHED if data.ops > 1 else SESSIONS, "--cpus", layout.generator,
+                    *(["--take-turns"] if layout.takes_turns else [])]
             with pair(self.node_build, folder, options, inside) as nodes, \
                     self.godwit_rounds(nodes, folder, data, [layout.script], *asks) as rounds:
-                yield rounds
+                yield nodes, rounds
 
     @contextlib.contextmanager
-    def sockets(self, data: Data, mix: str, more: Mapping[str, object] | None = None) -> Iterator[Rounds]:
+    def sockets(self, data: Data, mix: str, more: Mapping[str, object] | None = None) -> Iterator[tuple[Pair, Rounds]]:
         """Nothing is pinned: the kernel places all threads on the layout's CPUs, as it does for the servers beside Godwit."""
         options: list[dict[str, object]] = [
             {"data.port.kind": "socket", "data.address": f"127.0.0.{11 + number}/8", "storage.memory": MEMORY, **(more or {}),
@@ -94,4 +96,4 @@ class Rig:
         asks = ["--server", "127.0.0.11", "--mix", mix, "--take-turns", "--sessions", 2, "--outstanding", 64]
         with scratch() as folder, pair(self.node_build, folder, options, [on_cpus(self.layout.cpus)] * 2) as nodes, \
                 self.godwit_rounds(nodes, folder, data, self.layout.cpus, *asks) as rounds:
-            yield rounds
+            yield nodes, rounds

@@ -102,8 +102,8 @@ class Rounds:
         time.sleep(self.seconds * BEFORE_SHARE if before_s is None else before_s)
         before = self.load.tell("mark")
         speed = self.keys_per_s()
-        during = self.load.tell("pause")
         self.cluster.settle()
+        during = self.load.tell("pause")
         after = self.cluster.metrics()
         latencies = {f"{name}_{when}_us": step["latency_us"][name] for name in ("p50", "p99", "p99_9")
                      for when, step in (("before", before), ("during", during))}

@@ -7,31 +7,43 @@ from functools import partial
 from benchmark.layout import choose_layout
 from benchmark.move_rig import ONLY_GETS, WITH_WRITES, Rig
 from benchmark.move_round import Data, Figures, Rounds, medians
+from benchmark.plots import draw
+from benchmark.process import output_of
+from benchmark.resharding import Redis, Resharding, Valkey, resharding
 from benchmark.run import Run
+from benchmark.timeline import through_a_move
 
 DATA = {"v1000": Data(1000, 400_000), "v100": Data(100, 1_000_000), "v32x16": Data(32, 1_000_000, ops=16)}
+KERNEL_DATA = "v1000", "v100"
+PLOTTED = "v1000"
 KERNEL_RATE, FEW_RATE = 30_000, 200
 JOBS = 1, 4, 16
 SECONDS, SECONDS_QUICK = 2.0, 1.0
+KERNEL_BEFORE_S = 0.5
+REDIS_ROUNDS_MAX = 3
+
+BYPASS = "Without the kernel (memif), 5 % writes, half of the peak"
+KERNEL = f"Requests pass through the kernel: {KERNEL_RATE:,} GETs a second; 5 % writes at 80 % of the peak"
+FEW = f"Requests pass through the kernel: {FEW_RATE} GETs a second, values of 100 bytes"
 
 # Figure -> heading and format.
 COLUMNS = {"peak_per_s": ("peak/s", ",.0f"), "requests_per_s": ("requests/s", ",.0f"), "idle_mb_per_s": ("idle MB/s", ",.0f"),
            "mb_per_s": ("MB/s", ",.0f"), "keys_per_s": ("keys/s", ",.0f"), "speed_ratio": ("/ idle", ".2f"),
-           "p99_before_us": ("p99 before", ",.0f"), "p99_during_us": ("during", ",.0f"), "p99_9_before_us": ("p99.9 bef.", ",.0f"),
+           "p99_before_us": ("p99 before", ",.0f"), "p99_during_us": ("during", ",.0f"), "p99_9_before_us": ("p99.9 before", ",.0f"),
            "p99_9_during_us": ("during", ",.0f"), "slice_p99_9_us": ("slice p99.9", ",.1f"), "parked_median_us": ("parked p50", ",.0f"),
            "not_owner_ops": ("NOT_OWNER", ",.0f"), "retry_ops": ("RETRY", ",.0f")}
-WIDTH_MIN = 9
+WIDTH_MIN, NAME_WIDTH = 9, 24
 
 
 def print_heading(title: str) -> None:
-    print(f"\n{title}\n{'':24s}" + " ".join(f"{heading:>{max(WIDTH_MIN, len(heading))}s}" for heading, _ in COLUMNS.values()))
+    print(f"\n{title}\n{'':{NAME_WIDTH}s}" + " ".join(f"{heading:>{WIDTH_MIN}s}" for heading, _ in COLUMNS.values()))
 
 
 def print_row(name: str, row: Figures) -> None:
     cells = [f"{'-' if row.get(figure) is None else format(row[figure], form):>{max(WIDTH_MIN, len(heading))}s}"
              for figure, (heading, form) in COLUMNS.items()]
-    notes = [f"   {row[name]:,.0f} {name}" for name in ("failed", "overdue") if row.get(name)]
-    print(f"{name:24s}{' '.join(cells)}{''.join(notes)}", flush=True)
+    notes = [f"   {row[count]:,.0f} {count}" for count in ("failed", "wrong", "overdue") if row.get(count)]
+    print(f"  {name:{NAME_WIDTH - 2}s}{' '.join(cells)}{''.join(notes)}", flush=True)
 
 
 class Moves:
@@ -41,63 +53,99 @@ class Moves:
                        run.node_options, shlex.split(run.generator_options))
         self.data = {name: data.smaller(2 if run.quick else 1) for name, data in DATA.items()}
         self.found: Figures = {}
-        self.table: dict[str, Figures] = {}
+        self.tables: dict[str, dict[str, Figures]] = {BYPASS: {}, KERNEL: {}, FEW: {}}
 
-    def repeat(self, name: str, measure: Callable[[], Figures], rounds: int = 0) -> Figures:
+    def repeat(self, table: str, name: str, measure: Callable[[], Figures], rounds_max: int | None = None) -> Figures:
         found = []
-        for number in range(rounds or self.run.rounds):
+        for number in range(self.run.rounds)[:rounds_max]:
             found.append(measure())
-            print_row(f"  {name} #{number + 1}", found[-1])
-        self.table[name] = medians(found)
-        return self.table[name]
+            print_row(f"{name} #{number + 1}", found[-1])
+        row = self.tables[table][name] = medians(found)
+        return row
 
-    def near_peak(self, name: str, rounds: Rounds) -> Figures:
-        self.table[name] = rounds.near_peak()
-        print_row(f"  {name}", self.table[name])
-        return self.table[name]
+    def near_peak(self, table: str, name: str, rounds: Rounds) -> Figures:
+        row = self.tables[table][f"{name} at 80 %"] = rounds.near_peak()
+        print_row(f"{name} at 80 %", row)
+        return row
 
     def bypass(self, name: str) -> None:
         data = self.data[name]
-        with self.rig.memif(data) as rounds:
-            row = self.repeat(name, rounds.at_half_peak)
+        with self.rig.memif(data) as (nodes, rounds):
+            row = self.repeat(BYPASS, name, rounds.at_half_peak)
+            if name == PLOTTED:
+                self.run.others["move_timeline"] = through_a_move(nodes, rounds, rounds.peak() / 2)
             self.found[name] = {"value_size": data.value_size, "keys": data.keys, "ops_per_datagram": data.ops, **row,
-                                "at_80": self.near_peak(f"{name} at 80 %", rounds)}
+                                "at_80": self.near_peak(BYPASS, name, rounds)}
+
+    def through_kernel(self, name: str) -> Figures:
+        found: Figures = self.found.setdefault("kernel", {}).setdefault(name, {})
+        return found
+
+    def beside_gets(self, server: str, name: str, rounds: Rounds, rounds_max: int | None = None) -> Figures:
+        """Small values move slowly in all servers, so half the time is enough for whole moves."""
+        if name != KERNEL_DATA[0]:
+            rounds.seconds /= 2
+        row = self.repeat(KERNEL, f"{server} {name}", partial(rounds.compare, KERNEL_RATE, KERNEL_BEFORE_S), rounds_max)
+        self.through_kernel(name)[server] = row
+        return row
 
     def kernel(self, name: str) -> None:
-        with self.rig.sockets(self.data[name], ONLY_GETS) as rounds:
-            row = self.repeat(f"kernel {name}", partial(rounds.compare, KERNEL_RATE))
-        self.found.setdefault("kernel", {}).setdefault(name, {})["godwit"] = row
+        with self.rig.sockets(self.data[name], ONLY_GETS) as (_, rounds):
+            self.beside_gets("godwit", name, rounds)
+
+    def other(self, kind: type[Resharding], name: str) -> None:
+        """Its failures are told, and are not Godwit's."""
+        if why := kind.lacks(self.run.build):
+            print(f"  {kind.name} {name}: skipped, {why}")
+            return
+        with resharding(self.rig, kind, self.data[name]) as rounds:
+            row = self.beside_gets(kind.name, name, rounds, REDIS_ROUNDS_MAX if kind is Redis else None)
+        row |= {"failed": rounds.load.failed, "wrong": rounds.load.wrong, "version": output_of([kind.program, "--version"]).strip()}
 
     def kernel_near_peak(self) -> None:
-        for name in ("v1000", "v100"):
-            with self.rig.sockets(self.data[name], WITH_WRITES) as rounds:
-                row = self.near_peak(f"kernel {name} at 80 %", rounds)
-            self.found.setdefault("kernel", {}).setdefault(name, {})["godwit_at_80"] = row
+        for name in KERNEL_DATA:
+            with self.rig.sockets(self.data[name], WITH_WRITES) as (_, rounds):
+                self.through_kernel(name)["godwit_at_80"] = self.near_peak(KERNEL, f"godwit {name}", rounds)
 
     def jobs(self, count: int) -> None:
-        with self.rig.sockets(self.data["v100"], ONLY_GETS, {"migration.jobs": count}) as rounds:
+        with self.rig.sockets(self.data["v100"].smaller(2), ONLY_GETS, {"migration.jobs": count}) as (_, rounds):
             rounds.seconds /= 2
-            row = self.repeat(f"kernel, {count} jobs", partial(rounds.compare, FEW_RATE, 0))
+            row = self.repeat(FEW, f"jobs {count}", partial(rounds.compare, FEW_RATE, KERNEL_BEFORE_S))
         self.found.setdefault("few_requests", {})[f"jobs{count}"] = row
 
+    def conclude(self) -> Figures:
+        print_heading("moves, medians of the rounds; times in microseconds")
+        for title, rows in self.tables.items():
+            if rows:
+                print(title)
+            for name, row in rows.items():
+                print_row(name, row)
+        for name, servers in self.found.get("kernel", {}).items():
+            if "godwit" in servers and "valkey" in servers:
+                servers["ratio_to_valkey"] = servers["godwit"]["mb_per_s"] / servers["valkey"]["mb_per_s"]
+                print(f"{name} beside {KERNEL_RATE:,} GETs a second: Godwit moves {servers['ratio_to_valkey']:.2f} times Valkey's MB/s")
+        print(f"Godwit: {self.rig.failed} requests failed, {self.rig.wrong} values were wrong")
+        return {"failed": self.rig.failed, "wrong": self.rig.wrong, "layout": str(self.rig.layout), **self.found}
 
-ROWS: dict[str, Callable[[Moves], None]] = {
-    **{name: partial(Moves.bypass, name=name) for name in DATA},
-    **{f"kernel-{name}": partial(Moves.kernel, name=name) for name in ("v1000", "v100")},
-    "kernel-80": Moves.kernel_near_peak,
-    **{f"jobs-{count}": partial(Moves.jobs, count=count) for count in JOBS}}
+
+# Servers that are compared come one after the other, so that they meet the same pace of the machine.
+ROWS: dict[str, Callable[[Moves], None]] = {name: partial(Moves.bypass, name=name) for name in DATA}
+for each in KERNEL_DATA:
+    ROWS[f"kernel-{each}"] = partial(Moves.kernel, name=each)
+    ROWS[f"valkey-{each}"] = partial(Moves.other, kind=Valkey, name=each)
+    ROWS[f"redis-{each}"] = partial(Moves.other, kind=Redis, name=each)
+ROWS["kernel-80"] = Moves.kernel_near_peak
+ROWS |= {f"jobs-{count}": partial(Moves.jobs, count=count) for count in JOBS}
 
 
 def measure_moves(run: Run) -> None:
     run.need_network()
     moves = Moves(run)
-    print_heading(f"moves: {moves.rig.layout}; times in microseconds")
+    print_heading(f"moves; over memif, {moves.rig.layout}")
     for name in run.rows or ROWS:
         ROWS[name](moves)
-    print_heading("moves, medians")
-    for name, row in moves.table.items():
-        print_row(name, row)
-    print(f"failed requests {moves.rig.failed}, wrong values {moves.rig.wrong}")
-    run.others["moves"] = {"failed": moves.rig.failed, "wrong": moves.rig.wrong, "layout": str(moves.rig.layout), **moves.found}
+    run.others["moves"] = moves.conclude()
+    if "move_timeline" in run.others:
+        draw({"move_timeline": run.others["move_timeline"]}, run.plots)
     if moves.rig.failed or moves.rig.wrong:
         run.invalid.append({"options": ["moves"], "reasons": [f"{moves.rig.failed} requests failed, {moves.rig.wrong} values were wrong"]})

@@ -79,16 +79,23 @@ def draw_timeline(found: dict[str, Any], path: pathlib.Path) -> None:
     moved = [(0.0, 0.0), *[(float(at), float(count)) for at, count in found["moved"]], (end, float(partitions))]
     rates = [(at, interval["ops_per_s"] / 1000) for at, interval in middle]
     latencies = [[(at, interval["latency_us"][name] / 1000) for at, interval in middle] for name in ("p50", "p99")]
+    megabytes = found["keys"] * found["value_size"] / 1e6
+    title = f"Requests while {megabytes:,.0f} MB in {partitions} partitions move to another node"
+    begins = ""
+    if "began_s" in found:
+        title += f" in {found['seconds']:.1f} s"
+        begins = "".join(f'set arrow from {at}, graph 0 to {at}, graph 1 nohead dashtype 2 linewidth 0.6 linecolor rgb "{TEXT}"\n'
+                         for at in (found["began_s"], found["began_s"] + found["seconds"]))
     background = line(2, "partitions moved (right)", "axes x1y2 with fillsteps")
     draw_file(path, f"""
 set multiplot layout 2,1 margins 0.1,0.93,0.2,0.9 spacing 0.1 \
-    title "Requests while {partitions} partitions move to another node" textcolor rgb "{TEXT}"
+    title "{title}" textcolor rgb "{TEXT}"
 set border 11
 set xrange [0:{end}]
 set y2range [0:{partitions}]
 set y2tics {partitions // 4} textcolor rgb "{TEXT}"
 set style fill transparent solid 0.15 noborder
-""" + panel(f"""
+{begins}""" + panel(f"""
 set key off
 set ylabel "thousand requests/s"
 set yrange [0:{1.25 * max(rate for _, rate in rates)}]""", [background, line(3, "requests", "with lines")], [moved, rates]) + panel("""
@@ -102,7 +109,7 @@ set yrange [*:*]""", [background, line(0, "median", "with lines"), line(1, "99th
 
 
 DRAWINGS = {"gets_by_batch": (draw_batches, "gets-by-batch.svg"), "latency_by_load": (draw_latency, "latency-by-load.svg"),
-            "migration_timeline": (draw_timeline, "migration-timeline.svg")}
+            "migration_timeline": (draw_timeline, "migration-timeline.svg"), "move_timeline": (draw_timeline, "move.svg")}
 
 
 def draw(result: dict[str, Any], folder: pathlib.Path) -> None:

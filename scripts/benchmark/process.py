@@ -20,12 +20,12 @@ class Failed(Exception):
     """Something could not be measured; its text says what and why."""
 
 
-def wait_until(what: str, is_so: Callable[[], bool], seconds: float = 60) -> None:
+def wait_until(what: str, is_so: Callable[[], bool], seconds: float = 60, poll_s: float = 0.02) -> None:
     deadline = time.monotonic() + seconds
     while not is_so():
         if time.monotonic() > deadline:
             raise Failed(f"waited {seconds:.0f} s in vain for {what}")
-        time.sleep(0.02)
+        time.sleep(poll_s)
 
 
 class Server:

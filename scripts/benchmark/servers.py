@@ -44,7 +44,7 @@ def memcached(folder: pathlib.Path, inside: Sequence[str]) -> Server:
     return Server(folder / "memcached.log", argv, lambda _: is_listening(MEMCACHED_PORT))
 
 
-def redis(folder: pathlib.Path, inside: Sequence[str]) -> Server:
-    argv = [*inside, "redis-server", "--port", str(REDIS_PORT), "--bind", "127.0.0.1", "--save", "", "--appendonly", "no", "--dir",
-            str(folder)]
+def redis(folder: pathlib.Path, inside: Sequence[str], program: str = "redis-server", port: int = REDIS_PORT,
+          more: Sequence[str] = ()) -> Server:
+    argv = [*inside, program, "--port", str(port), "--bind", "127.0.0.1", "--save", "", "--appendonly", "no", "--dir", str(folder), *more]
     return Server(folder / "redis.log", argv, lambda log: "eady to accept" in log)

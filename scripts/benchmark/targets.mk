@@ -17,6 +17,8 @@ $(BUILD)/tests/bench/bench_stages: $(BUILD)/obj/tests/bench/bench_core.o $(BUILD
 	$(call say,LINK,$@)
 	$(Q)$(LINK) -Wl,--wrap=core_turn -o $@ $^ $(LIBS_SERVER)
 
+$(BUILD)/tests/bench/redis_load: LIBS_SERVER += -ljansson
+
 # The storage engine beside other tables, one of which is C++.
 $(BUILD)/obj/tests/bench/swiss_table.o: tests/bench/swiss_table.cc tests/bench/swiss_table.h
 	@mkdir -p $(@D)
@@ -43,7 +45,7 @@ $(BUILD)/tests/bench/bench_sharing: $(BUILD)/obj/tests/bench/bench_sharing.o $(B
 	$(Q)$(LINK) -Wl,--wrap=port_datagrams_receive,--wrap=port_datagrams_transmit,--wrap=port_datagrams_take_refused \
 		-o $@ $^ -lcunit $(LIBS_SERVER)
 
-BENCH_PROGRAMS := $(BENCH_TOOLS) $(BUILD)/tests/bench/bench_stages $(BUILD)/tests/bench/bench_table
+BENCH_PROGRAMS := $(BENCH_TOOLS) $(BUILD)/tests/bench/bench_stages $(BUILD)/tests/bench/bench_table $(BUILD)/tests/bench/redis_load
 BENCH = scripts/install-deps bench && $(MAKE) all $(BENCH_PROGRAMS) && scripts/bench --build $(BUILD)
 
 bench: ## measure a node beside the echo ceiling of this machine, memcached and Redis (root; BENCH_QUICK=1: two short rounds)

@@ -15,7 +15,7 @@ import sys
 import threading
 import time
 
-HEADING_S_MAX = 60
+HEADING_S_MAX = 180
 END_S_MAX = 10
 
 

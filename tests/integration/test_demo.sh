@@ -41,4 +41,9 @@ test_terminated_under_load() {
 	interrupt_demo 3 3 TERM one
 }
 
+test_interrupted_while_partitions_move_over_memif() {
+	build_target examples
+	interrupt_demo 9 2 TERM one
+}
+
 run_tests

@@ -213,6 +213,25 @@ static void test_unknown_words(void)
 	check_refused("--ops 4 fast", "'fast' is not an option");
 }
 
+static void test_the_switch(void)
+{
+	struct bench_options options;
+
+	check_taken(&options, "--port memif:/a,/b,/c --follow-map --round-trip 2ms --loss 0.5");
+	CU_ASSERT_STRING_EQUAL(options.port.device, "/a");
+	CU_ASSERT_EQUAL(options.more_socket_count, 2);
+	CU_ASSERT_STRING_EQUAL(options.more_sockets[1], "/c");
+	CU_ASSERT_DOUBLE_EQUAL(options.round_trip_us, 2000, 1e-6);
+	CU_ASSERT_DOUBLE_EQUAL(options.loss_percent, 0.5, 0);
+	check_refused("--port memif:/a,", "one is empty");
+	check_refused("--port memif:1,2,3,4,5,6,7,8,9", "more than 8 memif sockets");
+	check_refused("--port memif:/a --loss 1", "act between nodes");
+	check_refused("--port memif:/a,/b --workers 2", "one thread is the switch");
+	check_refused("--port memif:/a,/b --echo", "one reflector");
+	check_refused("--repeat-after 20 --retries 1", "drop --retries");
+	check_refused("--steps --rate 5", "drop --rate");
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -226,6 +245,7 @@ int main(void)
 		UNIT_TEST(test_bad_values_name_their_option),
 		UNIT_TEST(test_options_that_do_not_go_together),
 		UNIT_TEST(test_unknown_words),
+		UNIT_TEST(test_the_switch),
 		{ NULL, NULL },
 	};
 

@@ -188,6 +188,23 @@ static void test_sequences_never_wrap(void)
 	flow_destroy(flow);
 }
 
+static void test_no_reply_is_pushed_out_of_the_servers_memory(void)
+{
+	struct flow *flow = open_flow();
+	uint32_t count = 0;
+
+	for (; flow_has_room(flow); count++) {
+		begin(flow);
+		flow_keep(flow, 1000, 1472);
+	}
+	CU_ASSERT_EQUAL(count, 24);
+	flow_end(flow, flow_find(flow, 2));
+	CU_ASSERT_FALSE(flow_has_room(flow));
+	flow_end(flow, flow_find(flow, 1));
+	CU_ASSERT_TRUE(flow_has_room(flow));
+	flow_destroy(flow);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -200,6 +217,7 @@ int main(void)
 		UNIT_TEST(test_foreign_hello_replies_are_ignored),
 		UNIT_TEST(test_renewal_keeps_what_is_outstanding),
 		UNIT_TEST(test_sequences_never_wrap),
+		UNIT_TEST(test_no_reply_is_pushed_out_of_the_servers_memory),
 		{ NULL, NULL },
 	};
 

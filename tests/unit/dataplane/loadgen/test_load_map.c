@@ -110,6 +110,21 @@ static void test_partitions_without_an_owner_are_the_servers(void)
 	CU_ASSERT_EQUAL(map.places[map.owners[3]].ipv4, 0);
 }
 
+static void test_a_redirect_changes_one_partition(void)
+{
+	static struct load_map map;
+
+	load_map_init(&map, &server, 9000);
+	load_map_redirect(&map, 3, (struct load_place){ OTHER_IPV4, 7800 });
+	CU_ASSERT_EQUAL(map.places[map.owners[3]].ipv4, OTHER_IPV4);
+	CU_ASSERT_EQUAL(map.places[map.owners[5]].ipv4, 0);
+	load_map_redirect(&map, 3, (struct load_place){ 0, 0 });
+	CU_ASSERT_EQUAL(map.places[map.owners[3]].ipv4, OTHER_IPV4);
+	load_map_redirect(&map, 3, (struct load_place){ SERVER_IPV4, 7701 });
+	CU_ASSERT_EQUAL(map.places[map.owners[3]].port, 9001);
+	CU_ASSERT_EQUAL(map.place_count, 3);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -119,6 +134,7 @@ int main(void)
 		UNIT_TEST(test_a_map_of_several_pages_counts_when_it_is_whole),
 		UNIT_TEST(test_a_map_that_changes_between_two_pages_is_not_used),
 		UNIT_TEST(test_partitions_without_an_owner_are_the_servers),
+		UNIT_TEST(test_a_redirect_changes_one_partition),
 		{ NULL, NULL },
 	};
 

@@ -62,6 +62,7 @@ static void fill_settings(struct trial *trial)
 	settings->datagrams_per_second = options->rate / options->ops / options->worker_count;
 	settings->timeout_ticks = clock_ticks(&settings->clock, options->timeout_ms / 1e3);
 	settings->retries = options->retries;
+	settings->repeat_ticks = clock_ticks(&settings->clock, options->repeat_ms / 1e3);
 	settings->late_limit_ticks = clock_ticks(&settings->clock, 0.01);
 	settings->seed = options->seed;
 	settings->ledger =
@@ -73,6 +74,8 @@ static void fill_settings(struct trial *trial)
 		.warmup_seconds = options->warmup_seconds,
 		.duration_seconds = options->duration_seconds,
 		.interval_seconds = options->interval_seconds,
+		.steps = trial->plan.steps,
+		.steps_fd = trial->plan.steps_fd,
 		.stop_fd = trial->plan.stop_fd ? trial->plan.stop_fd : -1,
 	};
 }
@@ -500,6 +503,121 @@ static void test_datagrams_too_large_for_the_server_are_refused(void)
 	trial_fini(&trial);
 }
 
+static void test_operations_of_one_datagram_are_asked_again_together(void)
+{
+	struct trial trial;
+	const struct tally *measured;
+
+	trial_init(&trial, "get=1");
+	trial.options.ops = 16;
+	trial.responder->retry_each = 2;
+	trial_run(&trial);
+	measured = trial.result.measured;
+	CU_ASSERT(report_is_valid(&trial.report));
+	CU_ASSERT_EQUAL(tally_errors(measured, OPERATION_GET), 0);
+	/* 16, then 8, 4, 2, 1 ...: about six datagrams for 16 refusals */
+	CU_ASSERT(measured->sent > 0 && measured->sent < measured->put_off / 2);
+	trial_fini(&trial);
+}
+
+/* Over 5,000 wait at a time. */
+static void test_no_retry_is_an_error_because_many_wait(void)
+{
+	struct trial trial;
+
+	trial_init(&trial, "get=1");
+	trial.options.ops = 24;
+	trial.options.rate = 500e3;
+	trial.options.repeat_ms = 20;
+	trial.options.timeout_ms = 20000;
+	trial.options.load = false;
+	trial.options.verify = false;
+	trial.responder->retry_each = 8;
+	trial.responder->retry_us = 100000;
+	trial_run(&trial);
+	CU_ASSERT(trial.result.measured->put_off > 0);
+	CU_ASSERT_EQUAL(SUM(&trial, statuses[OPERATION_GET][WIRE_RETRY]), 0);
+	trial_fini(&trial);
+}
+
+static void test_repeats_go_on_until_the_timeout(void)
+{
+	struct trial trial;
+
+	trial_init(&trial, "get=50,increment=50");
+	trial.responder->drop_reply_each = 5;
+	trial.options.repeat_ms = 2;
+	trial_run(&trial);
+	CU_ASSERT(report_is_valid(&trial.report));
+	CU_ASSERT(trial.result.measured->retried > 0);
+	CU_ASSERT_EQUAL(SUM(&trial, lost), 0);
+	trial_fini(&trial);
+}
+
+/* Sent at 0, 20, 60 and 140 ms at the earliest; at 300 ms it is too late. */
+static void test_repeats_slow_down_and_end_as_loss(void)
+{
+	struct trial trial;
+
+	trial_init(&trial, "get=1");
+	trial.options.load = false;
+	trial.options.verify = false;
+	trial.options.repeat_ms = 20;
+	trial.options.timeout_ms = 250;
+	trial.responder->drop_reply_each = 1;
+	trial_run(&trial);
+	CU_ASSERT(SUM(&trial, sent) > 0);
+	CU_ASSERT_EQUAL(SUM(&trial, lost), SUM(&trial, sent));
+	CU_ASSERT(SUM(&trial, retried) <= 3 * SUM(&trial, sent));
+	CU_ASSERT_FALSE(report_is_valid(&trial.report));
+	trial_fini(&trial);
+}
+
+/* Runs the steps of 'input'; returns how many lines they wrote into 'output'. */
+static unsigned trial_run_steps(struct trial *trial, const char *input, char *output, size_t size)
+{
+	unsigned lines = 0;
+	int fds[2];
+
+	CU_ASSERT_EQUAL_FATAL(pipe(fds), 0);
+	CU_ASSERT_EQUAL_FATAL(write(fds[1], input, strlen(input)), (ssize_t)strlen(input));
+	close(fds[1]);
+	trial->plan.steps = fmemopen(output, size, "w");
+	trial->plan.steps_fd = fds[0];
+	trial_run(trial);
+	fclose(trial->plan.steps);
+	close(fds[0]);
+	for (; *output; output++)
+		lines += *output == '\n';
+	return lines;
+}
+
+static void test_each_step_is_answered_and_all_keys_are_verified(void)
+{
+	struct trial trial;
+	char output[8192];
+
+	trial_init(&trial, "get=50,set=50");
+	/* the load, four steps, the end of the input, the verification */
+	CU_ASSERT_EQUAL(
+		trial_run_steps(&trial, "peak\nmark\nrate 1k\npause\n", output, sizeof(output)), 7);
+	CU_ASSERT_EQUAL(trial.status, 0);
+	CU_ASSERT_PTR_NOT_NULL(strstr(output, "\"checked\":2000,\"wrong\":0,"));
+	trial_fini(&trial);
+}
+
+static void test_a_wrong_step_ends_the_run(void)
+{
+	struct trial trial;
+	char output[8192];
+
+	trial_init(&trial, "get=1");
+	CU_ASSERT_EQUAL(trial_run_steps(&trial, "fast\npeak\n", output, sizeof(output)), 1);
+	CU_ASSERT_EQUAL(trial.status, -1);
+	CU_ASSERT_PTR_NOT_NULL(strstr(trial.result.failure, "not 'fast'"));
+	trial_fini(&trial);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -523,6 +641,12 @@ int main(void)
 		UNIT_TEST(test_a_rate_nobody_can_hold_is_invalid),
 		UNIT_TEST(test_a_signal_ends_the_run_early),
 		UNIT_TEST(test_datagrams_too_large_for_the_server_are_refused),
+		UNIT_TEST(test_operations_of_one_datagram_are_asked_again_together),
+		UNIT_TEST(test_no_retry_is_an_error_because_many_wait),
+		UNIT_TEST(test_repeats_go_on_until_the_timeout),
+		UNIT_TEST(test_repeats_slow_down_and_end_as_loss),
+		UNIT_TEST(test_each_step_is_answered_and_all_keys_are_verified),
+		UNIT_TEST(test_a_wrong_step_ends_the_run),
 		{ NULL, NULL },
 	};
 

@@ -1,0 +1,65 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""godwit-bench as the switch between two nodes on memif; run by test_bench_switch.sh in a network namespace of its own.
+
+    bench_switch.py forwarded|moving BUILD FOLDER
+"""
+import pathlib
+import sys
+import time
+
+from benchmark.pair import NAMES, pair
+from benchmark.process import generator_result, wait_until
+from benchmark.steps import stepped_load
+
+KEYS = 2000
+ROUND_TRIP_US = 4000
+BUILD, FOLDER = map(pathlib.Path, sys.argv[2:])
+GENERATOR = [str(BUILD / "godwit-bench"), "--port", f"memif:{FOLDER}/a.sock,{FOLDER}/b.sock", "--server", "10.77.0.11", "--take-turns",
+             "--round-trip", f"{ROUND_TRIP_US}us", "--loss", "5", "--load", str(KEYS), "--verify", "--repeat-after", "20ms",
+             "--timeout", "20s", "--late-limit", "10s", "--queues", "2", "--mix", "get=6,set=2,increment=2"]
+
+
+def forwarded(nodes):
+    """The first node is asked for everything, and owns nothing."""
+    nodes.move_all()
+    result = generator_result([*GENERATOR, "--rate", "2000", "--warmup", "0", "--duration", "0.5"], FOLDER / "result.json")
+    print(result)
+    assert result["valid"] and result["verification"]["checked"] > KEYS
+    assert all(kind["errors"] == 0 for kind in result["operations"].values())
+    assert result["operations"]["get"]["latency_us"]["p50"] >= ROUND_TRIP_US
+    assert result["switch"]["lost"] > 0 and result["switch"]["passed"] > result["switch"]["lost"]
+    assert result["datagrams"]["retried"] > 0 and result["datagrams"]["lost"] == 0
+
+
+def moving(nodes):
+    """There and back, until batches have spanned both owners. In between, the second node is asked without the first."""
+    def forwards():
+        return sum(value for name, value in nodes.metrics().items() if name.startswith("godwit_forwards_sent_total"))
+
+    def is_asked_directly():
+        before = forwards()
+        load.tell("mark")
+        time.sleep(0.1)
+        return load.tell("mark")["answered"] > 0 and forwards() == before
+
+    def meets_not_owner():
+        nodes.move_all()
+        return load.tell("mark")["not_owner_ops"] > 0
+
+    with stepped_load([*GENERATOR, "--steps", "--quiet", "--follow-map", "--ops", 8], FOLDER, KEYS) as load:
+        load.tell("rate 40k")
+        nodes.move_all()
+        assert any(name.startswith("godwit_forwards_sent_total") for name in nodes.metrics())
+        wait_until("the generator to ask the second node", is_asked_directly, 20)
+        wait_until("a batch that spans two owners", meets_not_owner, 20)
+    assert (load.failed, load.wrong) == (0, 0)
+
+
+def main():
+    options = [{"data.port.kind": "memif", "data.port.device": FOLDER / f"{name}.sock", "data.address": f"10.77.0.{11 + number}/24",
+                "data.workers": 2, "data.idle": "adaptive", "storage.memory": "64M"} for number, name in enumerate(NAMES)]
+    with pair(BUILD, FOLDER, options) as nodes:
+        {"forwarded": forwarded, "moving": moving}[sys.argv[1]](nodes)
+
+
+main()
