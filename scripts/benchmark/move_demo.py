@@ -21,7 +21,7 @@ PATIENT = ["--timeout", "20s", "--late-limit", "10s"]
 def main(build: pathlib.Path) -> None:
     rig = Rig(build, build, choose_layout(os.sched_getaffinity(0)), SECONDS, {"storage.memory": "256M"}, PATIENT)
     print(f"{DATA.keys:,} values of {DATA.value_size:,} bytes move there and back; {rig.layout}", flush=True)
-    with rig.memif(DATA) as (_, rounds):
+    with rig.memif(DATA) as rounds:
         found = rounds.beside(rounds.peak() / 2)
     print(f"{found['requests_per_s']:,.0f} requests a second, {found['mb_per_s']:,.0f} MB/s moved, {rig.failed} failed, {rig.wrong} wrong, "
           f"p99 {found['p99_before_us']:,.0f} us before and {found['p99_during_us']:,.0f} us during")

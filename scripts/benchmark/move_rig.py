@@ -8,7 +8,7 @@ import tempfile
 from collections.abc import Iterator, Mapping, Sequence
 
 from benchmark.layout import Layout, on_cpus
-from benchmark.move_round import Cluster, Data, Rounds
+from benchmark.move_round import Data, GodwitRounds
 from benchmark.pair import NAMES, Pair, pair
 from benchmark.process import output_of
 from benchmark.steps import stepped_load
@@ -56,23 +56,18 @@ class Rig:
         return "yield" if "or yield" in output_of([str(self.node_build / "godwitd"), "--help-config"]) else "adaptive"
 
     @contextlib.contextmanager
-    def rounds(self, cluster: Cluster, folder: pathlib.Path, data: Data, generator: Sequence[object]) -> Iterator[Rounds]:
-        with stepped_load(generator, folder, data.keys) as load:
-            rounds = Rounds(cluster, load, data, self.seconds)
-            rounds.warm_up()
-            yield rounds
-
-    @contextlib.contextmanager
-    def godwit_rounds(self, nodes: Pair, folder: pathlib.Path, data: Data, cpus: Sequence[int], *options: object) -> Iterator[Rounds]:
+    def rounds(self, nodes: Pair, folder: pathlib.Path, data: Data, cpus: Sequence[int], *options: object) -> Iterator[GodwitRounds]:
         generator = [*on_cpus(cpus), self.build / "godwit-bench", "--steps", "--quiet", "--verify", "--load", data.keys, "--value-size",
                      data.value_size, "--ops", data.ops, *LIKE_LIBGODWIT, *options, *self.generator_options]
-        with self.rounds(nodes, folder, data, generator) as rounds:
+        with stepped_load(generator, folder, data.keys) as load:
+            rounds = GodwitRounds(nodes, load, data, self.seconds)
+            rounds.warm_up()
             yield rounds
-        self.failed += rounds.load.failed
-        self.wrong += rounds.load.wrong
+        self.failed += load.failed
+        self.wrong += load.wrong
 
     @contextlib.contextmanager
-    def memif(self, data: Data) -> Iterator[tuple[Pair, Rounds]]:
+    def memif(self, data: Data) -> Iterator[GodwitRounds]:
         """Each thread is where the layout says; the generator is the switch."""
         layout = self.layout
         with scratch() as folder, on_cpu(layout.script):
@@ -84,16 +79,16 @@ class Rig:
                     WITH_WRITES, "--sessions", SESSIONS_BATCHED if data.ops > 1 else SESSIONS, "--cpus", layout.generator,
                     *(["--take-turns"] if layout.takes_turns else [])]
             with pair(self.node_build, folder, options, inside) as nodes, \
-                    self.godwit_rounds(nodes, folder, data, [layout.script], *asks) as rounds:
-                yield nodes, rounds
+                    self.rounds(nodes, folder, data, [layout.script], *asks) as rounds:
+                yield rounds
 
     @contextlib.contextmanager
-    def sockets(self, data: Data, mix: str, more: Mapping[str, object] | None = None) -> Iterator[tuple[Pair, Rounds]]:
+    def sockets(self, data: Data, mix: str, more: Mapping[str, object] | None = None) -> Iterator[GodwitRounds]:
         """Nothing is pinned: the kernel places all threads on the layout's CPUs, as it does for the servers beside Godwit."""
         options: list[dict[str, object]] = [
             {"data.port.kind": "socket", "data.address": f"127.0.0.{11 + number}/8", "storage.memory": MEMORY, **(more or {}),
              **self.node_options} for number in range(len(NAMES))]
         asks = ["--server", "127.0.0.11", "--mix", mix, "--take-turns", "--sessions", 2, "--outstanding", 64]
         with scratch() as folder, pair(self.node_build, folder, options, [on_cpus(self.layout.cpus)] * 2) as nodes, \
-                self.godwit_rounds(nodes, folder, data, self.layout.cpus, *asks) as rounds:
-            yield nodes, rounds
+                self.rounds(nodes, folder, data, self.layout.cpus, *asks) as rounds:
+            yield rounds

@@ -7,11 +7,11 @@ import time
 from collections.abc import Mapping, Sequence
 from typing import Any, Protocol
 
-from benchmark.pair import Moved
+from benchmark.pair import PARTITIONS, Moved, Pair
 from benchmark.steps import Load
 
 WARMUP_S, WARMUP_RATE = 0.2, 1000
-PEAK_S = 0.8
+PEAK_S = 0.5
 BEFORE_SHARE = 0.5  # of the time of the moves
 
 Figures = dict[str, Any]
@@ -83,12 +83,6 @@ class Rounds:
             self.load.tell("pause")
         self.cluster.settle()
 
-    def peak(self) -> float:
-        self.begin("peak")
-        time.sleep(PEAK_S)
-        step = self.load.tell("pause")
-        return float(step["answered"] / step["seconds"])
-
     def idle(self) -> float:
         """Keys a second."""
         speed = self.keys_per_s()
@@ -118,6 +112,24 @@ class Rounds:
         idle = self.idle()
         found = self.beside(rate, before_s)
         return {**found, "idle_mb_per_s": self.mb(idle), "idle_keys_per_s": idle, "speed_ratio": found["keys_per_s"] / idle}
+
+
+@dataclasses.dataclass
+class GodwitRounds(Rounds):
+    cluster: Pair
+
+    def closed_loop(self) -> float:
+        self.begin("peak")
+        time.sleep(PEAK_S)
+        step = self.load.tell("pause")
+        return float(step["answered"] / step["seconds"])
+
+    def peak(self) -> float:
+        """The lower of two, for a move passes through both: with all partitions on one node, and with half on each."""
+        together = self.closed_loop()
+        self.cluster.move(self.cluster.target, range(PARTITIONS // 2))
+        self.cluster.settle()
+        return min(together, self.closed_loop())
 
     def at_half_peak(self) -> Figures:
         peak = self.peak()

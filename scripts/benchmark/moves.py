@@ -6,7 +6,7 @@ from functools import partial
 
 from benchmark.layout import choose_layout
 from benchmark.move_rig import ONLY_GETS, WITH_WRITES, Rig
-from benchmark.move_round import Data, Figures, Rounds, medians
+from benchmark.move_round import Data, Figures, GodwitRounds, Rounds, medians
 from benchmark.plots import draw
 from benchmark.process import output_of
 from benchmark.resharding import Redis, Resharding, Valkey, resharding
@@ -63,17 +63,17 @@ class Moves:
         row = self.tables[table][name] = medians(found)
         return row
 
-    def near_peak(self, table: str, name: str, rounds: Rounds) -> Figures:
+    def near_peak(self, table: str, name: str, rounds: GodwitRounds) -> Figures:
         row = self.tables[table][f"{name} at 80 %"] = rounds.near_peak()
         print_row(f"{name} at 80 %", row)
         return row
 
     def bypass(self, name: str) -> None:
         data = self.data[name]
-        with self.rig.memif(data) as (nodes, rounds):
+        with self.rig.memif(data) as rounds:
             row = self.repeat(BYPASS, name, rounds.at_half_peak)
             if name == PLOTTED:
-                self.run.others["move_timeline"] = through_a_move(nodes, rounds, rounds.peak() / 2)
+                self.run.others["move_timeline"] = through_a_move(rounds, rounds.peak() / 2)
             self.found[name] = {"value_size": data.value_size, "keys": data.keys, "ops_per_datagram": data.ops, **row,
                                 "at_80": self.near_peak(BYPASS, name, rounds)}
 
@@ -90,7 +90,7 @@ class Moves:
         return row
 
     def kernel(self, name: str) -> None:
-        with self.rig.sockets(self.data[name], ONLY_GETS) as (_, rounds):
+        with self.rig.sockets(self.data[name], ONLY_GETS) as rounds:
             self.beside_gets("godwit", name, rounds)
 
     def other(self, kind: type[Resharding], name: str) -> None:
@@ -104,11 +104,11 @@ class Moves:
 
     def kernel_near_peak(self) -> None:
         for name in KERNEL_DATA:
-            with self.rig.sockets(self.data[name], WITH_WRITES) as (_, rounds):
+            with self.rig.sockets(self.data[name], WITH_WRITES) as rounds:
                 self.through_kernel(name)["godwit_at_80"] = self.near_peak(KERNEL, f"godwit {name}", rounds)
 
     def jobs(self, count: int) -> None:
-        with self.rig.sockets(self.data["v100"].smaller(2), ONLY_GETS, {"migration.jobs": count}) as (_, rounds):
+        with self.rig.sockets(self.data["v100"].smaller(2), ONLY_GETS, {"migration.jobs": count}) as rounds:
             rounds.seconds /= 2
             row = self.repeat(FEW, f"jobs {count}", partial(rounds.compare, FEW_RATE, KERNEL_BEFORE_S))
         self.found.setdefault("few_requests", {})[f"jobs{count}"] = row

@@ -15,6 +15,7 @@ from benchmark.move_round import Data, Rounds
 from benchmark.pair import ANSWER_S_MAX, MOVE_S_MAX, POLL_S, Moved, repeat_for
 from benchmark.process import Failed, output_of, wait_until
 from benchmark.servers import REDIS_PORT, redis
+from benchmark.steps import stepped_load
 
 SLOT_LAST = 16383
 RESHARD_SLOTS = 2048  # at a time: all would take too long
@@ -136,5 +137,7 @@ def resharding(rig: Rig, kind: type[Resharding], data: Data) -> Iterator[Rounds]
         cluster = kind(peers, data.keys, inside)
         wait_until("the cluster to form", lambda: cluster.agree() and all("cluster_state:ok" in peer.ask("cluster info") for peer in peers))
         generator = [*inside, rig.build / GENERATOR, *(peer.port for peer in peers), data.keys, data.value_size]
-        with rig.rounds(cluster, folder, data, generator) as rounds:
+        with stepped_load(generator, folder, data.keys) as load:
+            rounds = Rounds(cluster, load, data, rig.seconds)
+            rounds.warm_up()
             yield rounds

@@ -4,8 +4,8 @@ import time
 
 from benchmark.layout import choose_layout
 from benchmark.move_rig import Rig
-from benchmark.move_round import Data, Figures, Rounds
-from benchmark.pair import PARTITIONS, Pair
+from benchmark.move_round import Data, Figures, GodwitRounds
+from benchmark.pair import PARTITIONS
 from benchmark.run import Run
 
 DATA = Data(100, 200_000)
@@ -14,9 +14,10 @@ BESIDE_S = 0.6  # before the move, and after it
 LOAD_SHARE = 0.1  # of the peak, which both nodes and the client reach on the same CPUs
 
 
-def through_a_move(nodes: Pair, rounds: Rounds, rate: float) -> Figures:
+def through_a_move(rounds: GodwitRounds, rate: float) -> Figures:
     """One move of all partitions, beside 'rate' operations a second."""
-    if nodes.nodes[nodes.target].owned():  # a move was cut short
+    nodes = rounds.cluster
+    if nodes.nodes[nodes.target].owned():  # a move is half done
         nodes.move_all()
         nodes.settle()
     target = nodes.nodes[nodes.target]
@@ -53,7 +54,7 @@ def through_a_move(nodes: Pair, rounds: Rounds, rate: float) -> Figures:
 def measure_timeline(run: Run) -> None:
     """Through the kernel."""
     run.need_network()
-    with Rig(run.build, run.build, choose_layout(run.cpus), run.seconds).sockets(DATA, "get=9,set=1") as (nodes, rounds):
-        found = run.others["migration_timeline"] = through_a_move(nodes, rounds, rounds.peak() * LOAD_SHARE)
+    with Rig(run.build, run.build, choose_layout(run.cpus), run.seconds).sockets(DATA, "get=9,set=1") as rounds:
+        found = run.others["migration_timeline"] = through_a_move(rounds, rounds.peak() * LOAD_SHARE)
     print(f"moving {PARTITIONS} partitions at {found['rate_ops_per_s']:,} requests a second took {found['seconds']:.1f} s; "
           f"{found['lost']} requests were lost")
