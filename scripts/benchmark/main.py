@@ -110,7 +110,8 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--inside", action="store_true", help=argparse.SUPPRESS)
     parser.add_argument("--only", default=",".join(PARTS), help="parts to run (%(default)s)")
     moves = parser.add_argument_group("of the part moves")
-    moves.add_argument("--rows", type=lambda text: text.split(","), default=[], help=f"rows to measure ({','.join(ROWS)})")
+    moves.add_argument("--rows", type=lambda text: list(ROWS) if text == "all" else text.split(","), default=[],
+                       help=f"all, or some of {', '.join(ROWS)} (those that do not end in -v100)")
     moves.add_argument("--node-build", metavar="BUILD", help="take godwitd from there, to compare releases")
     moves.add_argument("--set", type=option, action="append", default=[], metavar="KEY=VALUE", help="an option of both nodes")
     moves.add_argument("--generator", default="", metavar="OPTIONS", help="more for godwit-bench: --generator='--round-trip 500us'")

@@ -12,6 +12,7 @@ from benchmark.steps import Load
 
 WARMUP_S, WARMUP_RATE = 0.2, 1000
 PEAK_S = 0.5
+CALM_S = 1.1  # a node may hold moves back for a second after the last request
 BEFORE_SHARE = 0.5  # of the time of the moves
 
 Figures = dict[str, Any]
@@ -117,6 +118,10 @@ class Rounds:
 @dataclasses.dataclass
 class GodwitRounds(Rounds):
     cluster: Pair
+
+    def idle(self) -> float:
+        time.sleep(CALM_S)
+        return super().idle()
 
     def closed_loop(self) -> float:
         self.begin("peak")

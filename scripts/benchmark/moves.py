@@ -19,7 +19,7 @@ PLOTTED = "v1000"
 KERNEL_RATE, FEW_RATE = 30_000, 200
 JOBS = 1, 4, 16
 SECONDS, SECONDS_QUICK = 2.0, 1.0
-KERNEL_BEFORE_S = 0.5
+KERNEL_BEFORE_S, FEW_BEFORE_S = 0.5, 0.2
 REDIS_ROUNDS_MAX = 3
 
 BYPASS = "Without the kernel (memif), 5 % writes, half of the peak"
@@ -110,7 +110,7 @@ class Moves:
     def jobs(self, count: int) -> None:
         with self.rig.sockets(self.data["v100"].smaller(2), ONLY_GETS, {"migration.jobs": count}) as rounds:
             rounds.seconds /= 2
-            row = self.repeat(FEW, f"jobs {count}", partial(rounds.compare, FEW_RATE, KERNEL_BEFORE_S))
+            row = self.repeat(FEW, f"jobs {count}", partial(rounds.compare, FEW_RATE, FEW_BEFORE_S))
         self.found.setdefault("few_requests", {})[f"jobs{count}"] = row
 
     def conclude(self) -> Figures:
@@ -136,13 +136,14 @@ for each in KERNEL_DATA:
     ROWS[f"redis-{each}"] = partial(Moves.other, kind=Redis, name=each)
 ROWS["kernel-80"] = Moves.kernel_near_peak
 ROWS |= {f"jobs-{count}": partial(Moves.jobs, count=count) for count in JOBS}
+DEFAULT_ROWS = [name for name in ROWS if not name.endswith("-v100")]
 
 
 def measure_moves(run: Run) -> None:
     run.need_network()
     moves = Moves(run)
     print_heading(f"moves; over memif, {moves.rig.layout}")
-    for name in run.rows or ROWS:
+    for name in run.rows or DEFAULT_ROWS:
         ROWS[name](moves)
     run.others["moves"] = moves.conclude()
     if "move_timeline" in run.others:

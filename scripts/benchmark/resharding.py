@@ -18,7 +18,7 @@ from benchmark.servers import REDIS_PORT, redis
 from benchmark.steps import stepped_load
 
 SLOT_LAST = 16383
-RESHARD_SLOTS = 2048  # at a time: all would take too long
+RESHARD_SLOTS = 1024  # at a time: all would take too long
 RESHARD_KEYS = 1000  # of one MIGRATE; redis-cli's 10 are slower
 GENERATOR = "tests/bench/redis_load"
 
