@@ -347,12 +347,20 @@ void index_lookup_step(const struct index *index, const struct key_ref *keys, ui
 	fetch_buckets(buckets, keys, group_at(step, 0, count));
 }
 
-void index_prefetch(const struct index *index, const struct key_digest *digests, uint32_t count)
+void index_prefetch_buckets(const struct index *index, const struct key_digest *digests,
+			    uint32_t count)
 {
 	const struct index_buckets *buckets = own_buckets(index);
 
 	for (uint32_t i = 0; buckets && i < count; i++)
 		index_buckets_prefetch(buckets, digests[i].low);
+}
+
+void index_prefetch(const struct index *index, const struct key_digest *digests, uint32_t count)
+{
+	const struct index_buckets *buckets = own_buckets(index);
+
+	index_prefetch_buckets(index, digests, count);
 	for (uint32_t i = 0; buckets && i < count; i++)
 		index_buckets_guess(buckets, digests[i].low);
 }

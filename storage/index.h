@@ -74,6 +74,10 @@ void index_lookup(const struct index *index, const struct key_ref *keys, uint32_
 void index_lookup_step(const struct index *index, const struct key_ref *keys, uint32_t count,
 		       uint32_t step, struct item **items, int32_t *positions);
 
+/* The first half of index_prefetch(): the buckets alone, without waiting for them (owner). */
+void index_prefetch_buckets(const struct index *index, const struct key_digest *digests,
+			    uint32_t count);
+
 /* Fetches the buckets and entries of keys that are about to be removed, all at once (owner). */
 void index_prefetch(const struct index *index, const struct key_digest *digests, uint32_t count);
 

@@ -4,6 +4,7 @@
 #define STORAGE_INDEX_BUCKETS_H
 
 #include <emmintrin.h>
+#include <rte_prefetch.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -86,7 +87,9 @@ static inline uint32_t index_equal_tags(const struct index_bucket *bucket, uint6
 	return (uint32_t)_mm_movemask_epi8(_mm_packs_epi16(equal, _mm_setzero_si128()));
 }
 
-/* The position of the first key in its bucket with the same tag, or -1. */
+/* The position of the first key in its bucket with the same tag, or -1. Not with __builtin_prefetch(): gcc takes a call whose result nobody
+ * uses for one without effect, and removes it.
+ */
 static inline int32_t index_buckets_guess(const struct index_buckets *buckets, uint64_t digest)
 {
 	const struct index_bucket *bucket = &buckets->first[index_primary(buckets, digest)];
@@ -94,11 +97,11 @@ static inline int32_t index_buckets_guess(const struct index_buckets *buckets, u
 	int32_t position;
 
 	if (equal == 0) {
-		__builtin_prefetch(&buckets->first[index_secondary(buckets, digest)]);
+		rte_prefetch0(&buckets->first[index_secondary(buckets, digest)]);
 		return -1;
 	}
 	position = (int32_t)bucket->places[__builtin_ctz(equal)] - 1;
-	__builtin_prefetch(&buckets->entries[position]);
+	rte_prefetch0(&buckets->entries[position]);
 	return position;
 }
 

@@ -187,6 +187,10 @@ static inline void shard_mark_visited(struct item *item)
 uint32_t shard_apply(struct shard *shard, struct partition *partition, const struct record *records,
 		     uint32_t count, enum status *status);
 
+/* For a caller that applies 'count' records in steps of 'step', at most SHARD_BATCH_MAX: fetches what the steps after the next one need (owner). */
+void shard_apply_ahead(const struct shard *shard, const struct partition *partition,
+		       const struct record *records, uint32_t count, uint32_t step);
+
 /* Applies the record of a flush to an importing partition, passing at most 'slot_max' slots (owner): removes what is older. Returns whether
  * it is done; else it is to be called again, before any other record is applied.
  */

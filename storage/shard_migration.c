@@ -122,6 +122,38 @@ uint32_t shard_apply(struct shard *shard, struct partition *partition, const str
 	return applied;
 }
 
+/* A step that waited for memory at each of its stages would take five microseconds. So each step fetches one stage for each of the next ones:
+ *
+ *      this step    next                        second    third
+ *      is done      entries, or other buckets   buckets   records and keys, or items
+ */
+static void fetch_index(const struct shard *shard, const struct key_digest *digests, uint32_t count,
+			uint32_t step)
+{
+	uint32_t next = count < step ? count : step;
+
+	index_prefetch_buckets(shard->index, digests + next, count - next);
+	index_prefetch(shard->index, digests, next);
+}
+
+void shard_apply_ahead(const struct shard *shard, const struct partition *partition,
+		       const struct record *records, uint32_t count, uint32_t step)
+{
+	struct key_digest digests[2 * SHARD_BATCH_MAX];
+	uint32_t known = 0;
+
+	assert(step <= SHARD_BATCH_MAX);
+	for (uint32_t i = 4 * step; i < 5 * step && i < count; i++)
+		__builtin_prefetch(&records[i]);
+	for (uint32_t i = 3 * step; i < 4 * step && i < count; i++) {
+		__builtin_prefetch(records[i].key);
+		__builtin_prefetch(records[i].key + 64);
+	}
+	for (uint32_t i = step; i < 3 * step && i < count; i++)
+		digests[known++] = shard_key_of_record(shard, partition, &records[i]).digest;
+	fetch_index(shard, digests, known, step);
+}
+
 void shard_check_import(struct shard *shard, struct partition *partition)
 {
 	large_check_begin(shard, partition);
@@ -170,11 +202,31 @@ bool shard_apply_flush(struct shard *shard, struct partition *partition,
 	return true;
 }
 
+/* For the steps behind 'scan', each of 'step' slots: see fetch_index(). */
+static void drop_ahead(const struct shard *shard, const struct partition *partition,
+		       struct partition_scan scan, uint32_t step)
+{
+	const struct item *items[2 * SHARD_STEP_KEYS];
+	struct key_digest digests[2 * SHARD_STEP_KEYS];
+	uint32_t count = partition_scan_next(partition, &scan, 2 * step, items, 2 * step);
+
+	for (uint32_t i = 0; i < count; i++)
+		digests[i] = shard_digest_of(shard, items[i]);
+	fetch_index(shard, digests, count, step);
+	count = partition_scan_next(partition, &scan, step, items, step);
+	for (uint32_t i = 0; i < count; i++) {
+		__builtin_prefetch(items[i], 1);
+		__builtin_prefetch((const uint8_t *)items[i] + 32, 1);
+	}
+}
+
 bool shard_drop_slice(struct shard *shard, struct partition *partition, uint32_t slot_max)
 {
 	struct partition_scan scan;
 
 	partition_drop_open(partition, &scan);
 	drop_slots(shard, partition, &scan, slot_max, UINT64_MAX);
+	if (slot_max <= SHARD_STEP_KEYS)
+		drop_ahead(shard, partition, scan, slot_max);
 	return partition_drop_close(partition, &scan);
 }
