@@ -123,6 +123,14 @@ static int create_storage(const struct building *b)
 	return 0;
 }
 
+/* Larger buffers than those of the usual MTU would take more huge pages than a node is told to reserve. */
+static uint32_t parked_max(const struct port_options *port)
+{
+	bool bypasses = port->kind == PORT_PCI || port->kind == PORT_MEMIF;
+
+	return bypasses && port->mtu <= RTE_MBUF_DEFAULT_DATAROOM ? PARKED_BYPASS_MAX : PARKED_MAX;
+}
+
 static int open_port(const struct building *b)
 {
 	struct dataplane *dp = b->dataplane;
@@ -131,7 +139,9 @@ static int open_port(const struct building *b)
 		.queues = (uint16_t)dp->options.worker_count,
 		.udp_port_base = dp->options.udp_port_base,
 		.mbuf_private_size = sizeof(struct core_mail),
-		.mbufs_held = dataplane_core_count(dp) * MBUFS_PER_WORKER,
+		.mbufs_held =
+			dataplane_core_count(dp) * MBUFS_PER_WORKER +
+			dp->options.worker_count * (parked_max(&dp->options.port) - PARKED_MAX),
 		.step = dp->options.step,
 	};
 
@@ -191,6 +201,8 @@ static void fill_shared(struct dataplane *dp, struct core_shared *shared)
 	shared->clock_epoch_ns = core_clock_epoch();
 	shared->started_ms =
 		(shared->clock_epoch_ns + core_clock_read_ns(CLOCK_MONOTONIC)) / 1000000u;
+	shared->parked_max = parked_max(&o->port);
+	shared->polls_kernel = o->port.kind == PORT_SOCKET || o->port.kind == PORT_TAP;
 	shared->idle_adaptive = o->idle == IDLE_ADAPTIVE;
 	shared->idle_yields = o->idle == IDLE_YIELD;
 	shared->skips_samples = o->skips_samples;

@@ -27,7 +27,7 @@
  */
 #define MOVING_AFTER_MS 200u
 /* A worker that shares its CPU offers it to other threads after so much work for a move. */
-#define OFFER_NS 30000u
+#define OFFER_NS 60000u
 
 bool core_is_woken(const struct core *core)
 {
@@ -118,10 +118,12 @@ void core_idle_after_turn(struct core_idle *idle, struct core *core, bool has_wo
 		idle->moving_until_ms = core->now_ms + MOVING_AFTER_MS;
 	if (had_packets)
 		return;
-	if (is_worker && shared->idle_yields) {
-		if (!has_worked || rte_rdtsc() >= idle->offer_at_tsc)
+	if (has_worked) {
+		if (is_worker && rte_rdtsc() >= idle->offer_at_tsc)
 			offer_cpu(idle);
-	} else if (!has_worked) {
+	} else if (is_worker && shared->idle_yields) {
+		offer_cpu(idle);
+	} else {
 		be_idle(core, idle);
 	}
 }

@@ -48,7 +48,8 @@ int core_create(struct core **result, const struct core_parts *parts)
 	if (!core)
 		return -ENOMEM;
 	core_clock_init(&core->clock, parts->shared->clock_epoch_ns, rte_rdtsc(), rte_get_tsc_hz());
-	move_share_init(&core->lanes.share, rte_get_tsc_hz());
+	move_share_init(&core->lanes.share, rte_get_tsc_hz(),
+			parts->shared->polls_kernel ? MOVE_SLICE_KERNEL_NS : MOVE_SLICE_NS);
 	core->commands = create_ring("commands", PARTITION_COMMANDS_MAX + 1);
 	core->local_answers = create_ring("local", REQUEST_LOCAL_ANSWERS_MAX + 1);
 	if (!core->commands || !core->local_answers ||

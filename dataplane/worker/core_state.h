@@ -46,6 +46,8 @@ struct core_shared {
 	uint64_t boot_id;           /* another one at each start */
 	uint64_t clock_epoch_ns;    /* see core_clock.h */
 	uint64_t started_ms;        /* by the cores' clocks */
+	uint32_t parked_max;        /* requests of each worker; 0 = PARKED_MAX */
+	bool polls_kernel; /* each poll of the port is a system call */
 	bool idle_adaptive;
 	bool idle_yields;
 	bool skips_samples; /* of keys */
@@ -131,8 +133,11 @@ struct request_batch {
 	bool has_writes;
 };
 
-/* Requests that wait until a migrating partition has found its owner: so many at most, ... */
+/* Requests that wait until a migrating partition has found its owner: so many at most; behind a port that bypasses the kernel, a
+ * millisecond of four million datagrams a second ...
+ */
 #define PARKED_MAX 1024u
+#define PARKED_BYPASS_MAX 4096u
 /* ... and so long at most. The control plane ends the wait before that. */
 #define PARKED_MS_MAX 50u
 
@@ -147,7 +152,9 @@ struct core_parking {
 	uint64_t due_ms; /* when the oldest has waited long enough */
 	uint64_t looked_at; /* serial of the route table by which all were judged */
 	uint64_t since_ms; /* of the request that is being judged again; 0 = a new one */
-	struct parked_request requests[PARKED_MAX];
+	uint32_t pass_next; /* while the list is looked through: the next to be read ... */
+	uint32_t pass_end;  /* ... of so many */
+	struct parked_request requests[PARKED_BYPASS_MAX];
 };
 
 /* Packets on their way to one other worker. */

@@ -6,8 +6,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* A slice is a row of small steps. It ends before a step that would take it beyond this time. */
-#define MOVE_SLICE_NS 4000u
+/* A slice is a row of small steps. It ends before a step that would take it beyond this time. Where each poll is a system call, and a
+ * request spends longer than this in the kernel, slices are longer.
+ */
+#define MOVE_SLICE_NS 2500u
+#define MOVE_SLICE_KERNEL_NS 8000u
 /* A worker that is never idle gives moves this part of its time, so that every move ends. */
 #define MOVE_FLOOR_PERCENT 3u
 
@@ -17,9 +20,9 @@ struct move_share {
 	uint64_t due_at; /* from then on a slice runs although requests wait */
 };
 
-static inline void move_share_init(struct move_share *share, uint64_t ticks_per_s)
+static inline void move_share_init(struct move_share *share, uint64_t ticks_per_s, uint32_t slice_ns)
 {
-	*share = (struct move_share){ .slice_ticks = ticks_per_s * MOVE_SLICE_NS / 1000000000u };
+	*share = (struct move_share){ .slice_ticks = ticks_per_s * slice_ns / 1000000000u };
 }
 
 /* Whether a slice runs now. 'is_idle': the last poll found no request. */

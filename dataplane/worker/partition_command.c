@@ -10,8 +10,8 @@
 
 /* A record that finds no memory waits so long for what is being freed or built. */
 #define APPLY_PATIENCE_MS 2000u
-/* Records or slots of one step: their lookups overlap, and it takes a microsecond or two. */
-#define STEP_WORK 16u
+/* Records or slots of one step: their lookups overlap, and it takes about a microsecond. */
+#define STEP_WORK 8u
 /* So many bytes of a value count as one more record. */
 #define BYTES_PER_WORK 384u
 
@@ -89,10 +89,12 @@ static bool apply(struct core *core, struct partition *partition, struct partiti
 	enum status status = STATUS_OK;
 	uint32_t applied = 0;
 
-	if (count > 0)
+	if (count > 0) {
 		applied = shard_apply(core->shard, partition, records, count, &status);
-	else if (left > 0)
+		shard_apply_ahead(core->shard, partition, records, left, count);
+	} else if (left > 0) {
 		applied = shard_apply_flush(core->shard, partition, records, work_max);
+	}
 	command->records_applied += applied;
 	if (applied > 0 || status == STATUS_OK)
 		command->stuck_since_ms = 0;

@@ -23,8 +23,9 @@ bool request_park(struct core *core, struct rte_mbuf *mbuf, const struct packet_
 {
 	struct core_parking *parking = &core->parking;
 	uint64_t since_ms = parking->since_ms ? parking->since_ms : core->now_ms;
+	uint32_t parked_max = core->shared->parked_max ? core->shared->parked_max : PARKED_MAX;
 
-	if (parking->count == PARKED_MAX || is_over(core, since_ms)) {
+	if (parking->count == parked_max || is_over(core, since_ms)) {
 		core_count(&core->counters, COUNT_PARKED_REFUSED);
 		return false;
 	}
@@ -64,19 +65,22 @@ static void keep(struct core_parking *parking, const struct parked_request *park
 }
 
 /* The list is written anew from its start, never beyond what was read of it: each request read is kept, or parked again, at
- * most once.
+ * most once. A pass goes on after each burst where it was.
  */
-static uint32_t pass(struct core *core)
+static void pass(struct core *core)
 {
 	struct core_parking *parking = &core->parking;
-	uint32_t count = parking->count;
 	uint32_t gone = 0;
 
-	set_count(parking, 0);
-	for (uint32_t i = 0; i < count; i++) {
-		struct parked_request parked = parking->requests[i];
+	if (parking->pass_next == parking->pass_end) {
+		parking->pass_next = 0;
+		parking->pass_end = parking->count;
+		set_count(parking, 0);
+	}
+	while (parking->pass_next < parking->pass_end && gone < PORT_BURST_MAX) {
+		struct parked_request parked = parking->requests[parking->pass_next++];
 
-		if (gone == PORT_BURST_MAX || !may_go(core, &parked)) {
+		if (!may_go(core, &parked)) {
 			keep(parking, &parked);
 			continue;
 		}
@@ -87,16 +91,17 @@ static uint32_t pass(struct core *core)
 	}
 	parking->since_ms = 0;
 	request_flush(core);
-	return gone;
 }
 
 bool request_unpark(struct core *core)
 {
 	struct core_parking *parking = &core->parking;
 
-	if (likely(parking->looked_at == core->route->serial && core->now_ms < parking->due_ms))
+	if (likely(parking->looked_at == core->route->serial && core->now_ms < parking->due_ms &&
+		   parking->pass_next == parking->pass_end))
 		return false;
-	if (pass(core) == PORT_BURST_MAX)
+	pass(core);
+	if (parking->pass_next < parking->pass_end)
 		return true;
 	parking->looked_at = core->route->serial;
 	return false;

@@ -21,7 +21,8 @@
 bool request_park(struct core *core, struct rte_mbuf *mbuf, const struct packet_view *view,
 		  uint32_t partition);
 
-/* Dispatches requests that need wait no longer, PORT_BURST_MAX at most. Returns whether there may be more. To be called at the
+/* Dispatches requests that need wait no longer, PORT_BURST_MAX at most. Returns whether there may be more: then it is called
+ * again before anything else is dispatched. To be called at the
  * start of a turn, with core->route and core->now_ms of that turn, when core->parking.count is not 0.
  */
 bool request_unpark(struct core *core);

@@ -121,6 +121,37 @@ static struct partition_command *begin_apply(struct scene *scene, uint32_t parti
 	return submit(scene, partition, PARTITION_APPLY);
 }
 
+/* Turns of a worker whose floor is not due. */
+static void take_turns(struct scene *scene, bool is_idle)
+{
+	struct core *core = scene->data.node.cores[0];
+
+	for (uint32_t i = 0; i < TURNS_FEW; i++) {
+		core->lanes.share.due_at = UINT64_MAX;
+		partition_command_turn(core, is_idle);
+	}
+}
+
+static void batches_wait_for_idle_time_and_hand_overs_do_not(void)
+{
+	struct scene *scene = scene_open();
+	struct partition_command *batch, *deltas, *freeze;
+
+	wait_for(scene, submit(scene, 0, PARTITION_BEGIN_IMPORT));
+	wait_for(scene, submit(scene, 1, PARTITION_BEGIN_IMPORT));
+	freeze = submit(scene, 2, PARTITION_FREEZE);
+	deltas = submit(scene, 1, PARTITION_APPLY);
+	deltas->is_pressing = true;
+	take_turns(scene, false);
+	CU_ASSERT_TRUE(is_done(freeze) && is_done(deltas));
+	batch = submit(scene, 0, PARTITION_APPLY);
+	take_turns(scene, false);
+	CU_ASSERT_FALSE(is_done(batch));
+	take_turns(scene, true);
+	CU_ASSERT_TRUE(is_done(batch) && batch->is_ok);
+	scene_close(scene);
+}
+
 static void others_pass_one_that_waits_for_memory(void)
 {
 	struct scene *scene = scene_open();
@@ -282,6 +313,7 @@ static void a_partition_s_commands_are_done_in_order(void)
 int main(void)
 {
 	static const struct unit_test tests[] = {
+		UNIT_TEST(batches_wait_for_idle_time_and_hand_overs_do_not),
 		UNIT_TEST(others_pass_one_that_waits_for_memory),
 		UNIT_TEST(many_may_wait_for_memory_at_once),
 		UNIT_TEST(one_that_waits_too_long_fails),
