@@ -492,7 +492,7 @@ static const struct row rows[] = {
 	{ "cpus", "LIST", take_cpus, "CPUs to pin the workers to, such as 1,2,3" },
 	{ "take-turns", NULL, take_turns,
 	  "share the CPU with the server: give it up when there is nothing to do, and on a DPDK "
-	  "port also every 40 us" },
+	  "port also every 400 us" },
 	{ "queues", "N", take_queues,
 	  "memif: number of queues, as many as the server has workers (same as --workers)" },
 	{ "sessions", "N", take_sessions,

@@ -18,7 +18,7 @@
 #define BURST TRANSPORT_BURST_MAX
 #define HANDOVER_SIZE 4096u
 #define ARP_GAP_SECONDS 0.2
-#define TURN_SECONDS 40e-6
+#define TURN_SECONDS 400e-6
 
 static_assert(TRANSPORT_BURST_MAX <= PORT_BURST_MAX, "a burst is one call of the port");
 
