@@ -120,7 +120,7 @@ static void free_event(struct event *event)
 		event_free(event);
 }
 
-static void destroy(struct bus_channel *channel)
+static void leave_loop(struct bus_channel *channel)
 {
 	*channel->link = channel->next;
 	if (channel->next)
@@ -130,6 +130,11 @@ static void destroy(struct bus_channel *channel)
 	free_event(channel->readable);
 	free_event(channel->writable);
 	free_event(channel->timeout);
+}
+
+static void destroy(struct bus_channel *channel)
+{
+	leave_loop(channel);
 	if (channel->fd >= 0)
 		close(channel->fd);
 	if (channel->output)
@@ -582,6 +587,24 @@ static void set_socket_options(int fd)
 	setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &idle_s, sizeof(idle_s));
 }
 
+/* False without memory; it is in the list of 'shared' all the same. */
+static bool join_loop(struct bus_channel *channel, struct bus_channel_shared *shared)
+{
+	int fd = channel->fd;
+
+	channel->shared = shared;
+	channel->next = shared->channels;
+	channel->link = &shared->channels;
+	if (channel->next)
+		channel->next->link = &channel->next;
+	shared->channels = channel;
+	shared->channel_count++;
+	channel->readable = event_new(shared->base, fd, EV_READ | EV_PERSIST, on_readable, channel);
+	channel->writable = event_new(shared->base, fd, EV_WRITE, on_writable, channel);
+	channel->timeout = evtimer_new(shared->base, on_timeout, channel);
+	return channel->readable && channel->writable && channel->timeout;
+}
+
 /* Takes 'fd' in any case. NULL without memory. */
 static struct bus_channel *create(struct bus_channel_shared *shared, int fd,
 				  const struct node_address *address, bool is_opener)
@@ -592,23 +615,13 @@ static struct bus_channel *create(struct bus_channel_shared *shared, int fd,
 		close(fd);
 		return NULL;
 	}
-	channel->shared = shared;
-	channel->next = shared->channels;
-	channel->link = &shared->channels;
-	if (channel->next)
-		channel->next->link = &channel->next;
-	shared->channels = channel;
-	shared->channel_count++;
 	channel->fd = fd;
 	channel->address = *address;
 	channel->is_opener = is_opener;
 	state_machine_init(&channel->machine, &channel_kind,
 			   is_opener ? CHANNEL_CONNECTING : CHANNEL_GREETING);
 	channel->output = evbuffer_new();
-	channel->readable = event_new(shared->base, fd, EV_READ | EV_PERSIST, on_readable, channel);
-	channel->writable = event_new(shared->base, fd, EV_WRITE, on_writable, channel);
-	channel->timeout = evtimer_new(shared->base, on_timeout, channel);
-	if (!channel->output || !channel->readable || !channel->writable || !channel->timeout) {
+	if (!join_loop(channel, shared) || !channel->output) {
 		destroy(channel);
 		return NULL;
 	}
@@ -672,6 +685,25 @@ void bus_channel_accept(struct bus_channel_shared *shared, int fd, const struct 
 	event_add(channel->readable, NULL);
 	if (send_hello(channel) != 0)
 		destroy(channel);
+}
+
+void bus_channel_detach(struct bus_channel *channel)
+{
+	assert(is_in(channel, CHANNEL_OPEN) && !channel->is_busy);
+	leave_loop(channel);
+}
+
+int bus_channel_attach(struct bus_channel *channel, struct bus_channel_shared *shared)
+{
+	if (!join_loop(channel, shared)) {
+		destroy(channel);
+		return -ENOMEM;
+	}
+	channel->in.crypto = shared->crypto;
+	channel->out.crypto = shared->crypto;
+	event_add(channel->readable, NULL);
+	event_add(channel->writable, NULL);
+	return 0;
 }
 
 /* New ones are put in front. */
