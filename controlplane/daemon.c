@@ -294,6 +294,15 @@ static void stop_cluster(struct daemon *daemon)
 	cluster_daemon_destroy(daemon->membership);
 }
 
+/* Also as soon as a move has ended: the next one does not wait for a tick. */
+static void rebalance(void *context)
+{
+	struct daemon *daemon = context;
+
+	if (daemon->steering.rebalancer)
+		rebalance_driver_run(daemon->steering.rebalancer);
+}
+
 static int start_migrator(struct daemon *daemon, char *error)
 {
 	const struct migrator_daemon_options options = {
@@ -304,6 +313,9 @@ static int start_migrator(struct daemon *daemon, char *error)
 		.dataplane = daemon->dataplane,
 		.world = &daemon->process->world,
 		.log = daemon->log,
+		.courier_count = daemon->plan.courier_count,
+		.ended = rebalance,
+		.context = daemon,
 	};
 
 	return migrator_daemon_create(&daemon->migrations, &options, error, ERROR_SIZE);
@@ -368,6 +380,7 @@ static void look_at_health(struct daemon *daemon)
 		.cluster = daemon->cluster,
 		.is_stalled = node_watch_is_stalled(daemon->watch),
 		.is_snapshot_failing = snapshot_daemon_is_failing(daemon->snapshots),
+		.handover_ms = daemon->options->cluster_handover_ms,
 		.now_ms = world_now_ms(&daemon->process->world),
 	};
 
@@ -470,13 +483,6 @@ static void stop_watch(struct daemon *daemon)
 	node_watch_destroy(daemon->watch);
 }
 
-static void rebalance(void *context)
-{
-	struct daemon *daemon = context;
-
-	rebalance_driver_run(daemon->steering.rebalancer);
-}
-
 /* A node by itself has nobody to pass requests on to, and nothing to balance. */
 static int start_steering(struct daemon *daemon, char *error)
 {
@@ -519,6 +525,7 @@ static int start_steering(struct daemon *daemon, char *error)
 static void stop_steering(struct daemon *daemon)
 {
 	rebalance_driver_destroy(daemon->steering.rebalancer);
+	daemon->steering.rebalancer = NULL;
 	admin_relay_destroy(daemon->steering.relay);
 }
 

@@ -5,18 +5,23 @@
 #include <assert.h>
 #include <errno.h>
 #include <malloc.h>
+#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "controlplane/migration/cpu_wait.h"
+#include "controlplane/migration/give_way.h"
 #include "controlplane/migration/sync_links.h"
+#include "dataplane/worker/core_clock.h"
 
 static_assert(OPTION_MIGRATION_JOBS_MAX <= MIGRATION_JOBS_MAX, "as many as an operator asks for");
+static_assert(OPTION_MIGRATION_THREADS_MAX <= COURIER_COUNT_MAX, "likewise");
 
 /* Between two looks at the channels. */
 #define LINKS_TICK_MS 100u
-/* Between two looks at how long threads waited for a CPU. */
-#define CPU_WAIT_TICK_MS 20u
+/* Frames from this size on are batches: the thread gives way after each. */
+#define BATCH_SIZE_MIN 16384u
+/* Of the workers, for new backups, unless migration.cpu says otherwise. */
+#define BACKUP_CPU_PERMILLE 500u
 
 /* Buffers up to this size come from the heap, not from a mapping of their own. */
 #define HEAP_BUFFER_SIZE_MAX (16 << 20)
@@ -32,9 +37,10 @@ struct migrator_daemon {
 	struct sync_links *links; /* NULL = a node by itself */
 	struct event *timer;
 	uint64_t ticked_ms;
-	struct cpu_wait *cpu_wait; /* NULL = not started */
-	uint64_t waited_ms;        /* when it was looked at */
-	uint64_t waited_us;
+	struct courier_pool *couriers; /* NULL = none */
+	struct give_way way;
+	bool has_copied;   /* a batch, since the last offer of the CPU */
+	uint32_t ended;    /* jobs that the owner knows of */
 	bool is_heap_kept; /* partitions have moved since the kernel last got memory back */
 	uint64_t moved_ms; /* when one last did */
 	bool is_running; /* run() is on the stack: it sets the timer itself */
@@ -85,6 +91,8 @@ static void tick(struct migrator_daemon *daemon)
 		return;
 	daemon->ticked_ms = now_ms;
 	sync_links_tick(daemon->links);
+	if (daemon->couriers)
+		courier_pool_tick(daemon->couriers);
 }
 
 /* Each partition needs megabytes of buffers for some milliseconds. If the heap returned them every time, the next partition would pay for
@@ -109,6 +117,27 @@ static void return_heap(struct migrator_daemon *daemon)
 	}
 }
 
+static void give_way(struct migrator_daemon *daemon)
+{
+	uint64_t now_us = core_clock_read_ns(CLOCK_MONOTONIC) / 1000;
+
+	if (!give_way_is_due(&daemon->way, now_us) || !migrator_gives_way(daemon->migrator))
+		return;
+	sched_yield();
+	give_way_note(&daemon->way, now_us, core_clock_read_ns(CLOCK_MONOTONIC) / 1000);
+}
+
+static void tell_ended(struct migrator_daemon *daemon)
+{
+	uint32_t ended = migrator_ended(daemon->migrator);
+
+	if (ended == daemon->ended)
+		return;
+	daemon->ended = ended;
+	daemon->options.ended(daemon->options.context);
+}
+
+/* The offer of the CPU comes first: by now the last batch is in the socket, or with a worker. */
 static void on_timer(evutil_socket_t fd, short events, void *context)
 {
 	struct migrator_daemon *daemon = context;
@@ -116,8 +145,12 @@ static void on_timer(evutil_socket_t fd, short events, void *context)
 	(void)fd;
 	(void)events;
 	daemon->is_running = true;
+	if (daemon->has_copied)
+		give_way(daemon);
+	daemon->has_copied = false;
 	tick(daemon);
 	migrator_run(daemon->migrator);
+	tell_ended(daemon);
 	return_heap(daemon);
 	daemon->is_running = false;
 	set_timer(daemon);
@@ -139,6 +172,7 @@ static void on_frame(void *context, uint64_t node, const uint8_t *bytes, size_t 
 {
 	struct migrator_daemon *daemon = context;
 
+	daemon->has_copied |= size >= BATCH_SIZE_MIN;
 	migrator_take_frame(daemon->migrator, node, bytes, size);
 }
 
@@ -149,12 +183,35 @@ static void on_connected(void *context, uint64_t node)
 	migrator_connected(daemon->migrator, node);
 }
 
+static void on_courier(void *context)
+{
+	struct migrator_daemon *daemon = context;
+	const struct timeval now = { 0, 0 };
+
+	event_add(daemon->timer, &now);
+}
+
 static int create_links(struct migrator_daemon *daemon)
 {
-	const struct sync_links_host host = { daemon, find_address, on_frame, on_connected };
-	struct bus_transport *bus = daemon->options.bus;
+	const struct migrator_daemon_options *options = &daemon->options;
+	const struct courier_pool_options couriers = {
+		.count = options->courier_count,
+		.base = options->base,
+		.transport = options->bus,
+		.dataplane = options->dataplane,
+		.world = options->world,
+		.host = { daemon, find_address, on_frame, on_connected },
+		.wake = on_courier,
+	};
+	int result;
 
-	return bus ? sync_links_create(&daemon->links, bus, daemon->options.world, &host) : 0;
+	if (!options->bus)
+		return 0;
+	result = sync_links_create(&daemon->links, options->bus, options->world, &couriers.host);
+	if (result == 0 && couriers.count > 0)
+		result = courier_pool_create(&daemon->couriers, &couriers);
+	migrator_set_couriers(daemon->migrator, daemon->couriers);
+	return result;
 }
 
 /* ---- what the migrator wants ---- */
@@ -163,6 +220,7 @@ static void host_send(void *context, uint64_t node, const uint8_t *bytes, size_t
 {
 	struct migrator_daemon *daemon = context;
 
+	daemon->has_copied |= size >= BATCH_SIZE_MIN;
 	if (daemon->links)
 		sync_links_send(daemon->links, node, bytes, size);
 }
@@ -173,6 +231,8 @@ static void host_reset(void *context, uint64_t node)
 
 	if (daemon->links)
 		sync_links_reset(daemon->links, node);
+	if (daemon->couriers)
+		courier_pool_reset(daemon->couriers, node);
 }
 
 static void host_wake(void *context)
@@ -180,15 +240,12 @@ static void host_wake(void *context)
 	set_timer(context);
 }
 
-static uint64_t waited_us(struct migrator_daemon *daemon)
+/* 0 = no limit: none was set, or all of a CPU. */
+static uint32_t cpu_permille_of(const struct options *options)
 {
-	uint64_t now_ms = now_of(daemon);
-
-	if (now_ms - daemon->waited_ms >= CPU_WAIT_TICK_MS) {
-		daemon->waited_ms = now_ms;
-		daemon->waited_us = cpu_wait_us(daemon->cpu_wait);
-	}
-	return daemon->waited_us;
+	return options->migration_cpu == OPTION_AUTO || options->migration_cpu == 100
+		       ? 0
+		       : options->migration_cpu * 10;
 }
 
 static void host_load(void *context, struct copy_load *load)
@@ -197,9 +254,10 @@ static void host_load(void *context, struct copy_load *load)
 	struct core_counters counters;
 
 	dataplane_counters(daemon->options.dataplane, &counters);
-	*load = (struct copy_load){ .requests = core_counters_asked(&counters),
-				    .cpu_us = world_cpu_us(daemon->options.world),
-				    .waited_us = waited_us(daemon) };
+	*load = (struct copy_load){ .requests = core_counters_asked(&counters) };
+	if (cpu_permille_of(daemon->options.options) != 0)
+		load->cpu_us = world_cpu_us(daemon->options.world) +
+			       (daemon->couriers ? courier_pool_cpu_us(daemon->couriers) : 0);
 }
 
 /* ---- life ---- */
@@ -242,11 +300,10 @@ static int create_migrator(struct migrator_daemon *daemon)
 	migration_options_default(&migrator.migration);
 	migrator.migration.window = window_of(options, migrator.migration.batch_size);
 	migrator.migration.bytes_per_s = options->migration_rate;
-	/* All of it is no limit. */
-	if (options->migration_cpu < 100)
-		migrator.migration.cpu_permille = options->migration_cpu * 10;
-	else
-		migrator.migration.cpu_permille = 0;
+	migrator.migration.cpu_permille = cpu_permille_of(options);
+	migrator.backup_cpu_permille = options->migration_cpu == OPTION_AUTO
+					       ? BACKUP_CPU_PERMILLE
+					       : cpu_permille_of(options);
 	return migrator_create(&daemon->migrator, &migrator);
 }
 
@@ -285,9 +342,6 @@ int migrator_daemon_start(struct migrator_daemon *daemon)
 
 	if (result != 0)
 		return result;
-	daemon->cpu_wait = cpu_wait_create();
-	if (!daemon->cpu_wait)
-		return -ENOMEM;
 	keep_heap();
 	migrator_start(daemon->migrator);
 	set_timer(daemon);
@@ -317,7 +371,7 @@ void migrator_daemon_destroy(struct migrator_daemon *daemon)
 	if (!daemon)
 		return;
 	sync_links_destroy(daemon->links);
-	cpu_wait_destroy(daemon->cpu_wait);
+	courier_pool_destroy(daemon->couriers);
 	migrator_destroy(daemon->migrator);
 	if (daemon->timer)
 		event_free(daemon->timer);

@@ -17,6 +17,9 @@ struct migrator_daemon_options {
 	struct dataplane *dataplane;
 	const struct world *world;
 	struct log *log;
+	uint32_t courier_count;
+	void (*ended)(void *context); /* a job has: there is room for the next one */
+	void *context;
 };
 
 /* Thread safety: none; the event loop owns it. */

@@ -10,7 +10,7 @@
 #include "storage/limits.h"
 
 /* Workers, the control plane, and tests. */
-#define READER_COUNT_MAX (WORKER_COUNT_MAX + 8u)
+#define READER_COUNT_MAX (WORKER_COUNT_MAX + 16u)
 
 /* One thread registered with liburcu (QSBR): what it found under RCU stays valid until its next
  * quiescent state. It must pass one in each turn of its loop, or go offline before it sleeps: else

@@ -2,6 +2,8 @@
 /* From counters, the port and PINGs to a node's health. */
 #include "controlplane/admin/health_watch.h"
 
+#include "controlplane/cluster/cluster_copies.h"
+
 bool health_event_happens(struct health_event *event, uint64_t value, uint64_t now_ms)
 {
 	if (value != event->value) {
@@ -98,6 +100,23 @@ static void look_at_cluster(const struct health_source *source, struct node_heal
 	cluster_collect_losses(source->cluster, health);
 }
 
+/* Nothing is at stake where backups or a snapshot keep the items, where the operator wants no hand-over, or where nobody could take them. */
+static void look_at_handover(const struct health_source *source, struct node_health *health)
+{
+	const struct cluster *cluster = source->cluster;
+	uint64_t needed_ms;
+
+	if (source->handover_ms == 0 || cluster_config_of(cluster)->has_snapshots ||
+	    cluster_backups_wanted(cluster) > 0 ||
+	    membership_live_count(gossip_membership(cluster_gossip(cluster))) < 2)
+		return;
+	needed_ms = migrator_handover_ms(source->migrator);
+	if (needed_ms <= source->handover_ms)
+		return;
+	health->handover_needed_s = (uint32_t)((needed_ms + 999) / 1000);
+	health->handover_ms = source->handover_ms;
+}
+
 void health_watch_look(struct health_watch *watch, const struct health_source *source)
 {
 	struct node_health health = { 0 };
@@ -106,6 +125,7 @@ void health_watch_look(struct health_watch *watch, const struct health_source *s
 	look_at_counters(watch, source, &health);
 	look_at_port(source, &health);
 	look_at_cluster(source, &health);
+	look_at_handover(source, &health);
 	if (are_moves_short_of_memory(source->migrator))
 		health.troubles |= NODE_TROUBLE_MOVES_NO_MEMORY;
 	if (source->is_stalled)

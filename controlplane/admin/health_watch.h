@@ -37,6 +37,7 @@ struct health_source {
 	struct cluster *cluster;
 	bool is_stalled;
 	bool is_snapshot_failing;
+	uint32_t handover_ms;
 	uint64_t now_ms;
 };
 

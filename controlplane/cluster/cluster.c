@@ -372,6 +372,8 @@ void cluster_set_health(struct cluster *cluster, const struct node_health *healt
 	struct node self = *gossip_self(cluster->gossip);
 
 	self.health = *health;
+	if (cluster->leaving.is_stopping)
+		self.health.troubles |= NODE_TROUBLE_STOPPING;
 	self.health.probe_ms = settings->probe_ms;
 	self.health.rebalancing = settings->rebalancing;
 	cluster_collect_overlaps(cluster, &self.health);

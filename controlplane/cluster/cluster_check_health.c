@@ -107,6 +107,15 @@ static void check_node(struct findings *f, const struct node *node)
 				    "a worker of %s is stalled and answers no requests: move other "
 				    "programs off its CPU, or restart the node",
 				    node->name);
+	if (node->health.handover_needed_s > 0)
+		cluster_check_found(
+			f, "handover_too_short",
+			"%s would lose items if it were stopped: it needs about %u s to hand them "
+			"over, and cluster.handover_ms is %u. Run godwitctl cluster leave at its "
+			"admin "
+			"address before you stop it, then start it with a larger "
+			"cluster.handover_ms",
+			node->name, node->health.handover_needed_s, node->health.handover_ms);
 	if (node->health.troubles & NODE_TROUBLE_SNAPSHOT)
 		cluster_check_found(
 			f, "snapshot_failed",

@@ -14,6 +14,7 @@
 #define OPTION_COUNT_MAX 64u
 #define OPTION_EXPECTED_SIZE 160u
 
+#define OPTION_MIGRATION_THREADS_MAX 8u
 #define OPTION_MIGRATION_JOBS_MAX 64u
 
 /* Numbers that stand for words an option takes instead of a value. */
@@ -154,7 +155,8 @@ struct options {
 
 	uint32_t migration_jobs; /* at once, on each side */
 	uint64_t migration_rate; /* bytes per second; OPTION_NONE = no limit */
-	uint32_t migration_cpu;  /* percent */
+	uint32_t migration_cpu;  /* percent, or OPTION_AUTO */
+	uint32_t migration_threads; /* or OPTION_THREADS_AUTO */
 	uint64_t migration_ring; /* bytes */
 
 	struct option_listeners memcached_listen;

@@ -21,6 +21,7 @@ struct eal_plan {
 	bool huge_pages;
 	uint64_t huge_page_bytes;   /* of one */
 	uint64_t huge_pages_needed; /* for all of it, whether they are there or not */
+	uint32_t courier_count;     /* threads for moves, beside the control thread */
 	enum idle_mode idle;
 	char text[EAL_TEXT_SIZE]; /* of the arguments */
 	size_t text_used;

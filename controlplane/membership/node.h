@@ -133,4 +133,11 @@ bool node_announcement_equals(const struct node *a, const struct node *b);
 
 const char *node_state_name(enum node_state state);
 
+/* Whether its process was told to stop: what it does not hand over in time is lost. */
+static inline bool node_is_stopping(const struct node *node)
+{
+	return node->state == NODE_LEAVING &&
+	       (node->is_returning || (node->health.troubles & NODE_TROUBLE_STOPPING));
+}
+
 #endif

@@ -15,6 +15,7 @@ enum node_trouble {
 	NODE_TROUBLE_STALLED = 16,        /* a worker stands still */
 	NODE_TROUBLE_FENCED = 32,         /* a member, and serves none of its partitions */
 	NODE_TROUBLE_SNAPSHOT = 64,       /* the last snapshot could not be saved */
+	NODE_TROUBLE_STOPPING = 128, /* it has cluster.handover_ms to give its partitions away */
 };
 
 /* Members named at most. */
@@ -39,6 +40,9 @@ struct node_health {
 	uint32_t overlap_count;
 	uint64_t overlaps
 		[NODE_OVERLAP_MAX]; /* members whose earlier process may still serve, elsewhere */
+	/* Seconds that it needs to hand its items over, and cluster.handover_ms; both 0 unless that is too short. */
+	uint32_t handover_needed_s;
+	uint32_t handover_ms;
 	/* Settings that all members have in common; 0: the node does not tell. */
 	uint32_t probe_ms;
 	uint32_t rebalancing; /* enum node_rebalancing */

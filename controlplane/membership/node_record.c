@@ -182,6 +182,8 @@ static Godwit__NodeHealth *health_encode(const struct node_health *health,
 	memcpy(room->overlaps, health->overlaps, sizeof(room->overlaps));
 	message->overlaps = room->overlaps;
 	message->n_overlaps = health->overlap_count;
+	message->handover_needed_s = health->handover_needed_s;
+	message->handover_ms = health->handover_ms;
 	message->probe_ms = health->probe_ms;
 	message->rebalancing = health->rebalancing;
 	return godwit__node_health__get_packed_size(message) > 0 ? message : NULL;
@@ -194,6 +196,8 @@ static void health_decode(struct node_health *health, const Godwit__NodeHealth *
 		return;
 	health->troubles = message->troubles;
 	health->writes_refused = message->writes_refused;
+	health->handover_needed_s = message->handover_needed_s;
+	health->handover_ms = message->handover_ms;
 	health->probe_ms = message->probe_ms;
 	health->rebalancing = message->rebalancing;
 	for (size_t i = 0; i < message->n_silent && i < NODE_SILENT_MAX; i++)

@@ -46,7 +46,7 @@ void migration_options_default(struct migration_options *options)
 {
 	*options = (struct migration_options){
 		.bytes_per_s = 0,
-		.cpu_permille = 500,
+		.cpu_permille = 0,
 		.batch_size = 256 * 1024,
 		.window = 8,
 		.retry_ms = 200,

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Commands to the partition's worker; a scan and a ring that the control thread reads; frames kept until they are acknowledged. */
+/* Commands to the partition's worker; a scan, by a courier if there is one; a ring that the control thread reads; frames kept until they are acknowledged. */
 #include "controlplane/migration/migration_export.h"
 
 #include <assert.h>
 #include <errno.h>
+#include <rte_common.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -22,6 +23,17 @@ struct kept_frame {
 	size_t size;
 	uint64_t first;
 	uint64_t last; /* 0 = free */
+	struct courier_call send;
+};
+
+/* One batch of the scan. A courier has it to itself until its call is done. */
+struct scan_step {
+	struct courier_call call;
+	struct kept_frame *frame; /* NULL: none is under way */
+	uint64_t batch;
+	uint32_t size;
+	struct sync_batch_writer writer;
+	bool is_last;
 };
 
 struct migration_export {
@@ -35,10 +47,15 @@ struct migration_export {
 	bool is_marked; /* from MARK to UNMARKED */
 	bool is_told;   /* the machine knows that the mark stands: it may hear of deltas */
 	bool is_loss_told;
+	bool is_over; /* nothing is scanned any more */
 	uint64_t delta_told;
 	uint64_t delta_taken; /* from the ring */
 
-	uint32_t slice_size; /* bytes that a slice may fill; 0 = none may be made */
+	bool may_scan;
+	bool may_tell;
+	struct courier_route *route; /* NULL: no courier */
+	bool has_sought_route;
+	struct scan_step step;
 	uint32_t scan_size; /* bytes; 0 = no slice is asked for */
 	uint64_t scan_batch;
 	uint32_t drain_size; /* likewise */
@@ -57,11 +74,20 @@ static bool options_are_valid(const struct migration_export_options *options)
 	       options->window <= MIGRATION_WINDOW_MAX;
 }
 
+/* A batch is filled up to its size. The frame has room for a group of the largest records behind that, so that slots are never passed one by one. */
+static size_t batch_room(uint32_t size)
+{
+	size_t spare = (SCAN_GROUP_MAX - 1) * (size_t)SYNC_RECORD_SIZE_MAX;
+	size_t room = size + RTE_MIN(spare, (size_t)size - SYNC_BATCH_FRAME_SIZE_MIN);
+
+	return RTE_MIN(room, (size_t)SYNC_FRAME_SIZE_MAX);
+}
+
 /* Pages that no batch ever reaches are never made resident. */
 static bool take_frames(struct migration_export *export)
 {
 	uint32_t window = export->options.window;
-	size_t size = export->options.batch_size;
+	size_t size = batch_room(export->options.batch_size);
 
 	export->memory = malloc(2 * window * size);
 	if (!export->memory)
@@ -87,7 +113,8 @@ int migration_export_create(struct migration_export **result,
 		return -ENOMEM;
 	export->options = *options;
 	export->is_access_set = true;
-	export->slice_size = UINT32_MAX;
+	export->may_scan = true;
+	export->may_tell = true;
 	command_queue_init(&export->commands, options->dataplane, options->partition);
 	error = partition_export_create(&export->partition_export, options->ring_size);
 	if (error == 0 && !take_frames(export))
@@ -130,16 +157,26 @@ static void release(struct kept_frame *frames, uint64_t last)
 	}
 }
 
+/* MIGRATION_WINDOW_MAX: there is none. */
+static uint32_t place_of(const struct kept_frame *frames, uint64_t first, uint64_t last)
+{
+	uint32_t i = 0;
+
+	while (i < MIGRATION_WINDOW_MAX &&
+	       (frames[i].last != last || frames[i].first != first || last == 0))
+		i++;
+	return i;
+}
+
 static const uint8_t *find(const struct kept_frame *frames, uint64_t first, uint64_t last,
 			   size_t *size)
 {
-	for (uint32_t i = 0; i < MIGRATION_WINDOW_MAX; i++) {
-		if (frames[i].last == last && frames[i].first == first && last != 0) {
-			*size = frames[i].size;
-			return frames[i].bytes;
-		}
-	}
-	return NULL;
+	uint32_t i = place_of(frames, first, last);
+
+	if (i == MIGRATION_WINDOW_MAX)
+		return NULL;
+	*size = frames[i].size;
+	return frames[i].bytes;
 }
 
 const uint8_t *migration_export_batch(const struct migration_export *export, uint64_t batch,
@@ -154,18 +191,10 @@ const uint8_t *migration_export_deltas(const struct migration_export *export, ui
 	return find(export->deltas, first, last, size);
 }
 
-static uint32_t smaller(uint32_t a, uint32_t b)
+/* Bytes of a frame for which the machine has asked 'size'. */
+static uint32_t frame_size(const struct migration_export *export, uint32_t size)
 {
-	return a < b ? a : b;
-}
-
-static void open_frame(const struct migration_export *export, struct sync_batch_writer *writer,
-		       const struct kept_frame *frame, uint32_t size)
-{
-	if (size > export->options.batch_size)
-		size = export->options.batch_size;
-	sync_batch_writer_init(writer, frame->bytes,
-			       size > SYNC_BATCH_FRAME_SIZE_MIN ? size : SYNC_BATCH_FRAME_SIZE_MIN);
+	return RTE_MAX(RTE_MIN(size, export->options.batch_size), SYNC_BATCH_FRAME_SIZE_MIN);
 }
 
 /* For any record: what left the store or the ring must not be left behind. */
@@ -182,8 +211,8 @@ static void add(struct sync_batch_writer *writer, const struct record *record)
 	(void)is_added;
 }
 
-static void keep(const struct migration_export *export, struct sync_batch_writer *writer,
-		 struct kept_frame *frame, enum sync_frame_kind kind, uint64_t first, uint64_t last)
+static void seal(const struct migration_export *export, struct sync_batch_writer *writer,
+		 enum sync_frame_kind kind, uint64_t first)
 {
 	const struct sync_batch batch = { .kind = kind,
 					  .job = export->options.job,
@@ -191,7 +220,13 @@ static void keep(const struct migration_export *export, struct sync_batch_writer
 					  .partition = export->options.partition,
 					  .first = first };
 
-	frame->size = sync_batch_writer_finish(writer, &batch);
+	sync_batch_writer_finish(writer, &batch);
+}
+
+static void keep(struct kept_frame *frame, const struct sync_batch_writer *writer, uint64_t first,
+		 uint64_t last)
+{
+	frame->size = writer->size;
 	frame->first = first;
 	frame->last = last;
 }
@@ -202,7 +237,7 @@ static uint64_t written(const struct sync_batch_writer *writer)
 	return writer->size - SYNC_FRAME_HEADER_SIZE - SYNC_BATCH_HEADER_SIZE;
 }
 
-/* ---- what the control thread does itself ---- */
+/* ---- the scan and the ring ---- */
 
 static void answer(const struct migration_export *export,
 		   const struct migration_source_event *event)
@@ -246,39 +281,133 @@ static void add_items(struct sync_batch_writer *writer, const struct item *const
 	}
 }
 
-/* Passes slots until the frame is full or the slice long enough. */
-static void scan(struct partition *partition, struct sync_batch_writer *writer)
+/* Passes slots until the batch is full or the step long enough. The control thread, or a courier. */
+static void scan(struct migration_export *export, struct reader *reader)
 {
+	struct partition *partition = partition_of(export);
+	struct scan_step *step = &export->step;
+	struct sync_batch_writer *writer = &step->writer;
 	const struct item *items[SCAN_GROUP_MAX];
 	uint32_t slots = 0;
 
-	while (slots < SCAN_SLOTS_MAX && has_room(writer) && !partition_export_is_done(partition)) {
+	sync_batch_writer_init(writer, step->frame->bytes, batch_room(step->size));
+	reader_online(reader);
+	while (slots < SCAN_SLOTS_MAX && writer->size + SYNC_RECORD_SIZE_MAX <= step->size &&
+	       !partition_export_is_done(partition)) {
 		uint32_t group = slots_that_fit(writer);
 
 		add_items(writer, items, partition_export_take(partition, group, items));
 		slots += group;
 	}
+	reader_offline(reader);
+	step->is_last = partition_export_is_done(partition);
+	if (writer->count > 0)
+		seal(export, writer, SYNC_FRAME_BATCH, step->batch);
 }
 
-static void do_scan(struct migration_export *export)
+static void scan_by_courier(void *context, struct courier *courier)
 {
-	struct kept_frame *frame = free_frame(export->batches, export->options.window);
-	struct migration_source_event event = { .kind = SOURCE_ON_SCANNED };
-	struct partition *partition = partition_of(export);
-	struct sync_batch_writer writer;
+	scan(context, courier_reader(courier));
+}
 
-	open_frame(export, &writer, frame, smaller(export->scan_size, export->slice_size));
+static void send_by_courier(void *context, struct courier *courier)
+{
+	const struct kept_frame *frame = context;
+
+	courier_send(courier, frame->bytes, frame->size);
+}
+
+static bool has_calls(const struct migration_export *export)
+{
+	for (uint32_t i = 0; i < export->options.window; i++) {
+		if (!courier_call_is_done(&export->batches[i].send))
+			return true;
+	}
+	return !courier_call_is_done(&export->step.call);
+}
+
+static struct courier *courier_of(const struct migration_export *export)
+{
+	return export->route ? courier_route_courier(export->route) : NULL;
+}
+
+/* The route is sought before the first batch, for batches that go two ways overtake each other. When it breaks, what was on it is sent again,
+ * and the rest of the scan goes the same way.
+ */
+static void follow_route(struct migration_export *export)
+{
+	if (export->options.couriers && export->scan_size > 0 && !export->has_sought_route) {
+		export->has_sought_route = true;
+		export->route =
+			courier_pool_acquire(export->options.couriers, export->options.target);
+	}
+	if (export->route && (courier_route_is_broken(export->route) || export->is_over) &&
+	    !has_calls(export)) {
+		courier_route_release(export->route);
+		export->route = NULL;
+	}
+}
+
+/* A frame that was released may still be sent once more; calls run in order, so that is over before the courier fills it again. */
+static void begin_scan(struct migration_export *export)
+{
+	struct scan_step *step = &export->step;
+	struct courier *courier = courier_of(export);
+
+	if (export->route && !courier)
+		return;
+	step->frame = free_frame(export->batches, export->options.window);
+	step->batch = export->scan_batch;
+	step->size = frame_size(export, export->scan_size);
+	step->call.run = scan_by_courier;
+	step->call.context = export;
 	export->scan_size = 0;
-	reader_online(export->options.reader);
-	scan(partition, &writer);
-	reader_offline(export->options.reader);
-	if (writer.count > 0)
-		keep(export, &writer, frame, SYNC_FRAME_BATCH, export->scan_batch,
-		     export->scan_batch);
-	event.items = writer.count;
-	event.bytes = written(&writer);
-	event.is_done = partition_export_is_done(partition);
+	if (courier)
+		courier_submit(courier, &step->call);
+	else
+		scan(export, export->options.reader);
+}
+
+static void end_scan(struct migration_export *export)
+{
+	struct scan_step *step = &export->step;
+	struct migration_source_event event = { .kind = SOURCE_ON_SCANNED };
+
+	if (!step->frame || !courier_call_is_done(&step->call))
+		return;
+	if (step->writer.count > 0)
+		keep(step->frame, &step->writer, step->batch, step->batch);
+	step->frame = NULL;
+	event.items = step->writer.count;
+	event.bytes = written(&step->writer);
+	event.is_done = step->is_last;
 	answer(export, &event);
+}
+
+/* A job that has ended needs the answer, and no items. */
+static void skip_scan(struct migration_export *export)
+{
+	const struct migration_source_event event = { .kind = SOURCE_ON_SCANNED };
+
+	export->scan_size = 0;
+	answer(export, &event);
+}
+
+bool migration_export_send(struct migration_export *export, uint64_t batch)
+{
+	uint32_t i = place_of(export->batches, batch, batch);
+	struct courier *courier = courier_of(export);
+	struct kept_frame *frame;
+
+	if (!courier || i == MIGRATION_WINDOW_MAX)
+		return false;
+	frame = &export->batches[i];
+	if (courier_call_is_done(&frame->send)) {
+		frame->send.run = send_by_courier;
+		frame->send.context = frame;
+		courier_submit(courier, &frame->send);
+	}
+	return true;
 }
 
 static void do_drain(struct migration_export *export)
@@ -289,7 +418,7 @@ static void do_drain(struct migration_export *export)
 	struct sync_batch_writer writer;
 	struct record record;
 
-	open_frame(export, &writer, frame, export->drain_size);
+	sync_batch_writer_init(&writer, frame->bytes, frame_size(export, export->drain_size));
 	export->drain_size = 0;
 	while (has_room(&writer) && delta_ring_take(ring, &record))
 		add(&writer, &record);
@@ -298,8 +427,10 @@ static void do_drain(struct migration_export *export)
 	event.last = export->delta_taken + writer.count;
 	event.bytes = written(&writer);
 	export->delta_taken = event.last;
-	if (writer.count > 0)
-		keep(export, &writer, frame, SYNC_FRAME_DELTA, event.first, event.last);
+	if (writer.count > 0) {
+		seal(export, &writer, SYNC_FRAME_DELTA, event.first);
+		keep(frame, &writer, event.first, event.last);
+	}
 	answer(export, &event);
 }
 
@@ -313,7 +444,7 @@ static void tell_deltas(struct migration_export *export)
 	if (delta_ring_is_dirty(ring) && !export->is_loss_told) {
 		export->is_loss_told = true;
 		event.kind = SOURCE_ON_DELTAS_LOST;
-	} else if (event.last == export->delta_told) {
+	} else if (event.last == export->delta_told || !export->may_tell) {
 		return;
 	}
 	export->delta_told = event.last;
@@ -420,6 +551,7 @@ static void mark(struct migration_export *export, const struct migration_source_
 static void unmark(struct migration_export *export, const struct migration_source_action *action)
 {
 	export->is_told = false;
+	export->is_over = true;
 	command(export, action, export->is_begun ? PARTITION_END_EXPORT : PARTITION_BARRIER);
 }
 
@@ -469,6 +601,7 @@ bool migration_export_do(struct migration_export *export,
 		command(export, action, PARTITION_BARRIER);
 		return true;
 	case SOURCE_DO_DROP:
+		export->is_over = true;
 		command(export, action, PARTITION_DROP)->command.slot_max = DROP_SLOTS_MAX;
 		return true;
 	case SOURCE_DO_UNMARK:
@@ -485,23 +618,25 @@ static enum migration_pace pace(const struct migration_export *export)
 {
 	bool is_waiting = command_queue_is_waiting(&export->commands);
 
-	if ((export->scan_size > 0 && export->slice_size > 0) || export->drain_size > 0)
+	if ((export->scan_size > 0 && export->may_scan && !export->route) || export->drain_size > 0)
 		return MIGRATION_HURRIES;
 	if (is_waiting &&
 	    (export->access == PARTITION_WRITES_FENCED || export->access == PARTITION_ALL_FENCED))
 		return MIGRATION_PRESSES;
-	return is_waiting || export->is_marked || !export->is_access_set ? MIGRATION_WAITS
-									 : MIGRATION_RESTS;
+	return is_waiting || export->is_marked || export->route || !export->is_access_set
+		       ? MIGRATION_WAITS
+		       : MIGRATION_RESTS;
 }
 
-/* No command goes ahead of the access that it is to find. One is forgotten before it is answered, for the answer may bring
- * new ones.
+/* No command goes ahead of the access that it is to find, and none takes the partition from a courier that scans it. One is forgotten before
+ * it is answered, for the answer may bring new ones.
  */
 static void conclude_commands(struct migration_export *export)
 {
 	struct queued_command *oldest;
 
-	while (export->is_access_set && (oldest = command_queue_poll(&export->commands))) {
+	while (export->is_access_set && !export->step.frame &&
+	       (oldest = command_queue_poll(&export->commands))) {
 		struct queued_command done = *oldest;
 
 		command_queue_remove(&export->commands);
@@ -509,18 +644,31 @@ static void conclude_commands(struct migration_export *export)
 	}
 }
 
-void migration_export_limit(struct migration_export *export, uint32_t slice_size)
+void migration_export_allow(struct migration_export *export, bool may_scan, bool may_tell)
 {
-	export->slice_size = slice_size;
+	export->may_scan = may_scan;
+	export->may_tell = may_tell;
+}
+
+bool migration_export_scans_here(const struct migration_export *export)
+{
+	return export->scan_size > 0 && !export->route &&
+	       (export->has_sought_route || !export->options.couriers);
 }
 
 enum migration_pace migration_export_poll(struct migration_export *export)
 {
 	if (!export->is_access_set)
 		set_access(export, export->access);
+	end_scan(export);
+	if (export->scan_size > 0 && export->is_over)
+		skip_scan(export);
 	conclude_commands(export);
-	if (export->scan_size > 0 && export->slice_size > 0)
-		do_scan(export);
+	follow_route(export);
+	if (export->scan_size > 0 && export->may_scan) {
+		begin_scan(export);
+		end_scan(export);
+	}
 	if (export->drain_size > 0)
 		do_drain(export);
 	if (export->is_told)

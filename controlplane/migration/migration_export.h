@@ -7,12 +7,15 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "controlplane/migration/courier_pool.h"
 #include "controlplane/migration/migration_source.h"
 #include "dataplane/dataplane.h"
 
 struct migration_export_options {
 	struct dataplane *dataplane;
 	struct reader *reader; /* the control thread's; offline between calls */
+	struct courier_pool *couriers; /* NULL: the caller's thread scans and sends */
+	uint64_t target;               /* node id */
 	uint64_t job; /* in the frames it makes */
 	uint32_t attempt;
 	uint32_t partition;
@@ -34,7 +37,7 @@ struct migration_export;
 int migration_export_create(struct migration_export **export,
 			    const struct migration_export_options *options);
 
-/* When poll() said that it rests, or once the workers are stopped. Accepts NULL. */
+/* When poll() said that it rests, or once the workers and the couriers are stopped. Accepts NULL. */
 void migration_export_destroy(struct migration_export *export);
 
 /* Begins what 'action' asks for; false when it is none of the data plane's: CHECK_CAPACITY, SEND and SEND_*, RECORD_OWNER,
@@ -44,13 +47,19 @@ void migration_export_destroy(struct migration_export *export);
 bool migration_export_do(struct migration_export *export,
 			 const struct migration_source_action *action);
 
-/* Bytes that one slice of the scan may fill from now on; 0 = the scan has to wait. No limit at first. */
-void migration_export_limit(struct migration_export *export, uint32_t slice_size);
+/* Whether poll() may begin a batch of the scan from now on, and whether it may tell of new deltas. Both are allowed at first. */
+void migration_export_allow(struct migration_export *export, bool may_scan, bool may_tell);
+
+/* Whether the next poll() would scan, if it may, in the caller's thread. */
+bool migration_export_scans_here(const struct migration_export *export);
 
 /* Goes on with what is under way, one slice of a scan at most; tells the machine of new deltas or of their loss. From MARK to
  * UNMARKED it never rests.
  */
 enum migration_pace migration_export_poll(struct migration_export *export);
+
+/* Has a courier send the batch. False: there is none, and the caller sends it. */
+bool migration_export_send(struct migration_export *export, uint64_t batch);
 
 /* The frame (sync_frame.h) that SEND_BATCH and SEND_DELTAS name, sealed and ready; it lives until released. NULL: there is none. */
 const uint8_t *migration_export_batch(const struct migration_export *export, uint64_t batch,

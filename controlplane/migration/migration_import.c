@@ -27,6 +27,7 @@ struct migration_import {
 	struct partition_stats staged; /* after the latest command that was done */
 	enum partition_access access;  /* what requests meet here: wanted */
 	bool is_access_set;            /* no: there was no memory for it yet */
+	bool is_pressing;
 	/* Used in turn: applies begin and end in the same order. */
 	uint64_t apply_begun;
 	uint64_t apply_ended;
@@ -183,6 +184,7 @@ static void apply(struct migration_import *import, const struct sync_batch *batc
 	fill(buffer, batch);
 	added->command.records = buffer->records;
 	added->command.record_count = batch->count;
+	added->command.is_pressing = import->is_pressing;
 }
 
 /* From the word of the owner until this node serves, requests that know of it already wait. */
@@ -220,6 +222,11 @@ bool migration_import_do(struct migration_import *import,
 	default:
 		return false;
 	}
+}
+
+void migration_import_press(struct migration_import *import, bool is_pressing)
+{
+	import->is_pressing = is_pressing;
 }
 
 /* One is forgotten before it is answered, for the answer may bring new ones. */

@@ -32,6 +32,9 @@ void migration_import_destroy(struct migration_import *import);
  */
 bool migration_import_do(struct migration_import *import, const struct migration_target_action *action);
 
+/* Whether the worker applies what comes from now on also while requests wait. Not at first. */
+void migration_import_press(struct migration_import *import, bool is_pressing);
+
 /* Goes on with what is under way. */
 enum migration_pace migration_import_poll(struct migration_import *import);
 

@@ -74,7 +74,7 @@ enum migration_source_action_kind {
 	 */
 	SOURCE_DO_MARK,
 	SOURCE_DO_BARRIER, /* -> BARRIER_DONE: an RCU grace period of all workers */
-	/* -> SCANNED: move the cursor, read slots, keep up to 'size' bytes of records (always at least
+	/* -> SCANNED: move the cursor, read slots, keep about 'size' bytes of records (always at least
 	 * one record) as batch 'batch' until released. A slice without a record makes no batch.
 	 */
 	SOURCE_DO_SCAN,

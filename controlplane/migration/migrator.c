@@ -251,6 +251,16 @@ void migrator_destroy(struct migrator *migrator)
 	free(migrator);
 }
 
+void migrator_set_couriers(struct migrator *migrator, struct courier_pool *couriers)
+{
+	migrator->couriers = couriers;
+}
+
+uint32_t migrator_ended(const struct migrator *migrator)
+{
+	return migrator->past_count;
+}
+
 /* ---- the end ---- */
 
 void migrator_stop(struct migrator *migrator)

@@ -86,6 +86,9 @@ uint32_t migrator_past(const struct migrator *migrator, struct migration_past *p
 /* Jobs at work, those that only wait for a confirmation of the other end included. */
 uint32_t migrator_count(const struct migrator *migrator);
 
+/* About how long this node would need to hand over the items that it holds; 0: it holds none. */
+uint64_t migrator_handover_ms(const struct migrator *migrator);
+
 /* For /metrics and /v1/counters. */
 extern const struct counter_table migrator_counter_table;
 

@@ -35,7 +35,7 @@ struct keeper *migrator_create_keeper(struct migrator *migrator)
 		.log = options->log,
 		.sending_max = options->target_max,
 		.bytes_per_s = &options->migration.bytes_per_s,
-		.cpu_permille = options->migration.cpu_permille,
+		.cpu_permille = options->backup_cpu_permille,
 		.host = { migrator, is_migrating, room, wake },
 	});
 }

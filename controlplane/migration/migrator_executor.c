@@ -92,6 +92,8 @@ static struct migrator_task *start_export(struct migrator *migrator,
 	const struct migration_export_options export_options = {
 		.dataplane = options->dataplane,
 		.reader = options->reader,
+		.couriers = migrator->couriers,
+		.target = job->target,
 		.job = job->job,
 		.attempt = job->attempt,
 		.partition = job->partition,
@@ -141,7 +143,12 @@ static void send_batch(struct migrator *migrator, const struct migrator_task *ta
 	const uint8_t *frame = migration_export_batch(task->export, batch, &size);
 
 	assert(frame);
-	send_frame(migrator, to, frame, size);
+	if (!migration_export_send(task->export, batch)) {
+		send_frame(migrator, to, frame, size);
+		return;
+	}
+	migrator->counters.bytes_sent += size;
+	migrator->counters.bytes_by_couriers += size;
 }
 
 static void send_deltas(struct migrator *migrator, const struct migrator_task *task, uint64_t to,

@@ -10,6 +10,7 @@
 #include "controlplane/cluster/cluster.h"
 #include "controlplane/copies/keeper.h"
 #include "controlplane/migration/copy_budget.h"
+#include "controlplane/migration/courier_pool.h"
 #include "controlplane/migration/migrator.h"
 #include "controlplane/util/log.h"
 #include "controlplane/util/world.h"
@@ -37,6 +38,8 @@ struct migrator_options {
 	struct log *log;
 	uint32_t source_max;
 	uint32_t target_max;
+	uint32_t
+		backup_cpu_permille; /* of the workers, for new backups while there are requests; 0 = no limit */
 	uint64_t ring_size; /* bytes of a source's ring of deltas, a power of two */
 	uint64_t
 		memory_size; /* bytes that all items of the node may take; 0 = not known, or others are evicted */
@@ -53,6 +56,9 @@ void migrator_destroy(struct migrator *migrator);
 /* Hears of the cluster from now on; when the workers run. */
 void migrator_start(struct migrator *migrator);
 
+/* Jobs that begin from now on use them where they can. They are destroyed just before the migrator. */
+void migrator_set_couriers(struct migrator *migrator, struct courier_pool *couriers);
+
 /* A frame (sync_frame.h) of 'sender'; 'bytes' live as long as the call. */
 void migrator_take_frame(struct migrator *migrator, uint64_t sender, const uint8_t *bytes,
 			 size_t size);
@@ -66,6 +72,14 @@ void migrator_run(struct migrator *migrator);
 #define MIGRATOR_TICK_MS 100u
 /* Microseconds until then, 0 = at once, after what else there is to do. */
 uint64_t migrator_wait_us(const struct migrator *migrator);
+
+/* Whether the thread should offer its CPU to others between two batches: there are requests, none waits for a hand-over, and no node
+ * that stops waits for the copy.
+ */
+bool migrator_gives_way(const struct migrator *migrator);
+
+/* Jobs that have ended so far, well or not. */
+uint32_t migrator_ended(const struct migrator *migrator);
 
 /* The machines, for looking. */
 const struct migration_jobs *migrator_jobs(const struct migrator *migrator);

@@ -8,91 +8,132 @@
 #define TIMER_STEPS_MAX 64u
 /* While a worker has something to do for it: what is done is acknowledged, and that makes room for more. */
 #define WORKER_WAIT_US 250u
-/* The same while requests are served: to look costs time, too. While the budget is used up there is little else to do than to send new
- * writes.
- */
-#define WORKER_WAIT_SERVING_US 1000u
+/* The same at most while migration.cpu is used up: there is little else to do than to send new writes. */
 #define WORKER_WAIT_CLOSED_US 5000u
-/* While requests are parked until a worker has done something. To look without a pause would keep it from its CPU. */
-#define PARKED_WAIT_US 200u
+/* While requests are parked until a worker has done something. To look without a pause would keep it from a CPU that it shares. */
+#define PARKED_WAIT_US 15u
+/* A hand-over takes a millisecond. One that stays in a phase for so long waits for something that hurrying does not help. */
+#define HANDOVER_PHASE_MS_MAX 20u
 
-/* Bytes of the slices of all jobs together while requests are served: some 100 microseconds of work. */
-#define SLICES_SIZE_SERVING (64u * 1024u)
+/* Its items are lost unless they are handed over in time. */
+static bool is_stopping(const struct migrator *migrator, uint64_t node)
+{
+	const struct gossip *gossip = cluster_gossip(migrator->options.cluster);
+	const struct member *member = membership_find(gossip_membership(gossip), node);
 
-/* Whether requests are parked here until a partition has been handed over: nothing may delay that. */
-static bool is_handing_over(const struct migrator *migrator)
+	return member && node_is_stopping(&member->node);
+}
+
+bool migrator_is_held_back(const struct migrator *migrator, uint64_t source)
+{
+	return copy_budget_is_limited(&migrator->budget) && !is_stopping(migrator, source);
+}
+
+/* NULL unless the task is that of a target machine. */
+static const struct migration_target *target_of(const struct migrator_task *task)
+{
+	return task->kind == TASK_TARGET
+		       ? migration_jobs_target(task->migrator->jobs, task->partition)
+		       : NULL;
+}
+
+static bool is_hurried(const struct migrator_task *task)
+{
+	const struct migration_target *target = target_of(task);
+
+	if (task->kind == TASK_SOURCE)
+		return is_stopping(task->migrator, task->migrator->self);
+	return target && is_stopping(task->migrator, target->job.source);
+}
+
+/* Whether its source has parked requests, or is about to. */
+static bool is_handing_over(const struct migrator_task *task)
+{
+	if (migrator_now(task->migrator) - task->phase_since_ms >= HANDOVER_PHASE_MS_MAX)
+		return false;
+	if (task->kind == TASK_SOURCE)
+		return task->phase >= SOURCE_VERIFYING && task->phase <= SOURCE_COMMITTING;
+	return task->kind == TASK_TARGET && task->phase >= TARGET_VERIFIED &&
+	       task->phase <= TARGET_FINALIZING;
+}
+
+static bool has_task(const struct migrator *migrator, bool (*is)(const struct migrator_task *task))
 {
 	for (const struct migrator_task *task = migrator->tasks; task; task = task->next) {
-		const struct migration_source *source =
-			migration_jobs_source(migrator->jobs, task->partition);
-
-		if (task->pace == MIGRATION_PRESSES || (source && source->is_parking))
+		if (is(task))
 			return true;
 	}
 	return false;
 }
 
-/* Bytes that a source may copy now. */
-static uint32_t slice_size(struct migrator *migrator)
+bool migrator_gives_way(const struct migrator *migrator)
 {
-	uint32_t jobs = migration_jobs_count(migrator->jobs);
+	return copy_budget_is_serving(&migrator->budget) && !has_task(migrator, is_handing_over) &&
+	       !has_task(migrator, is_hurried);
+}
 
-	if (!copy_budget_is_serving(&migrator->budget))
-		return UINT32_MAX;
-	if (is_handing_over(migrator) ||
-	    !copy_budget_is_open(&migrator->budget, migrator_now(migrator)))
-		return 0;
-	return SLICES_SIZE_SERVING / (jobs > 0 ? jobs : 1);
+static bool has_budget(const struct migrator_task *task)
+{
+	struct migrator *migrator = task->migrator;
+
+	return copy_budget_is_open(&migrator->budget, migrator_now(migrator)) || is_hurried(task);
+}
+
+/* The job whose batch the control thread scans in this run: one, so that messages wait for no more, and each job in turn.
+ *
+ * None while requests are served and a partition is handed over. That begins with a FINAL, which follows all batches on the link. So when
+ * READY comes back and the fence goes up, no batch is left that its messages would queue behind.
+ */
+static struct migrator_task *choose_scan(const struct migrator *migrator)
+{
+	struct migrator_task *chosen = NULL;
+
+	if (copy_budget_is_serving(&migrator->budget) && has_task(migrator, is_handing_over))
+		return NULL;
+	for (struct migrator_task *task = migrator->tasks; task; task = task->next) {
+		if (task->export && migration_export_scans_here(task->export) &&
+		    (!chosen || task->scanned_at <= chosen->scanned_at))
+			chosen = task;
+	}
+	return chosen && has_budget(chosen) ? chosen : NULL;
 }
 
 /* What a target does not acknowledge holds its source back. */
-static bool may_acknowledge(const struct migrator_task *task)
-{
-	struct migrator *migrator = task->migrator;
-	const struct migration_target *target =
-		migration_jobs_target(migrator->jobs, task->partition);
-
-	return task->kind != TASK_TARGET || !target ||
-	       migration_target_state(target) != TARGET_RECEIVING ||
-	       copy_budget_is_open(&migrator->budget, migrator_now(migrator));
-}
-
-/* Whether the source has parked requests, or may do so at any moment. */
-static bool is_awaited(const struct migrator_task *task)
-{
-	const struct migration_target *target =
-		migration_jobs_target(task->migrator->jobs, task->partition);
-
-	return copy_budget_is_serving(&task->migrator->budget) && task->kind == TASK_TARGET &&
-	       target && migration_target_state(target) >= TARGET_VERIFIED &&
-	       migration_target_state(target) <= TARGET_FINALIZING;
-}
-
 static void poll_import(struct migrator_task *task)
 {
-	if (!may_acknowledge(task)) {
+	bool is_receiving = target_of(task) && task->phase <= TARGET_RECEIVING;
+
+	migration_import_press(task->import, !is_receiving || is_hurried(task));
+	if (task->phase == TARGET_RECEIVING && is_receiving && !has_budget(task))
 		task->pace = MIGRATION_WAITS;
-		return;
-	}
-	task->pace = migration_import_poll(task->import);
-	if (task->pace == MIGRATION_WAITS && is_awaited(task))
-		task->pace = MIGRATION_PRESSES;
+	else
+		task->pace = migration_import_poll(task->import);
 }
 
-static void poll_export(struct migrator_task *task)
+/* During the scan new writes are gathered for a millisecond: each block of them costs as much as a hundred items. */
+static void poll_export(struct migrator_task *task, bool is_chosen)
 {
-	migration_export_limit(task->export, slice_size(task->migrator));
+	uint64_t now_ms = migrator_now(task->migrator);
+	bool may_scan = migration_export_scans_here(task->export) ? is_chosen : has_budget(task);
+
+	migration_export_allow(task->export, may_scan,
+			       task->phase != SOURCE_COPYING || now_ms != task->polled_ms);
+	task->polled_ms = now_ms;
+	if (is_chosen)
+		task->scanned_at = ++task->migrator->scan_count;
 	task->pace = migration_export_poll(task->export);
 }
 
-static void poll_task(struct migrator_task *task)
+static void poll_task(struct migrator_task *task, bool is_chosen)
 {
 	if (task->export)
-		poll_export(task);
+		poll_export(task, is_chosen);
 	else if (task->import)
 		poll_import(task);
 	else
 		task->pace = MIGRATION_RESTS;
+	if (task->pace == MIGRATION_WAITS && is_handing_over(task))
+		task->pace = MIGRATION_PRESSES;
 }
 
 /* Bytes that the task's machine has seen to. */
@@ -152,16 +193,55 @@ static void charge(struct migrator *migrator)
 		copy_budget_rest(&migrator->budget, &load, migrator_now(migrator));
 }
 
+static void measure_speed(struct migrator *migrator)
+{
+	const struct handover_load sent = { migrator->counters.bytes_sent,
+					    migrator->counters.items_sent };
+
+	handover_speed_look(&migrator->speed, &sent, migrator_now(migrator),
+			    migrator->options.migration.bytes_per_s == 0 &&
+				    !copy_budget_is_limited(&migrator->budget));
+}
+
+uint64_t migrator_handover_ms(const struct migrator *migrator)
+{
+	const struct migrator_options *options = &migrator->options;
+	struct handover_load held = { 0 };
+	uint32_t jobs = 0;
+
+	for (uint32_t p = partition_set_next(migrator->held, 0); p < PARTITION_COUNT_MAX;
+	     p = partition_set_next(migrator->held, p + 1)) {
+		struct partition_stats stats;
+
+		partition_stats(dataplane_partition(options->dataplane, p), &stats);
+		held.bytes += stats.item_bytes;
+		held.items += stats.items + stats.parts;
+		jobs += jobs < options->source_max;
+	}
+	if (held.items == 0)
+		return 0;
+	return handover_time_ms(&migrator->speed, &held, options->migration.bytes_per_s * jobs);
+}
+
 void migrator_run(struct migrator *migrator)
 {
+	const struct migrator_task *chosen;
+
 	migrator_follow_majority(migrator);
 	charge(migrator);
 	migrator_follow_generation(migrator);
 	migrator_take_turn(migrator, NULL);
+	chosen = choose_scan(migrator);
 	for (struct migrator_task *task = migrator->tasks; task; task = task->next) {
-		poll_task(task);
+		poll_task(task, task == chosen);
 		measure(task);
 		migrator_take_turn(migrator, NULL);
+	}
+	measure_speed(migrator);
+	/* A job that was passed over has its turn next. */
+	for (struct migrator_task *task = migrator->tasks; chosen && task; task = task->next) {
+		if (task->export && migration_export_scans_here(task->export))
+			task->pace = MIGRATION_HURRIES;
 	}
 	run_timers(migrator);
 	migrator_reap(migrator);
@@ -170,27 +250,25 @@ void migrator_run(struct migrator *migrator)
 }
 
 /* Until the budget allows something, but not so long that much is left to do when a partition is handed over. */
-static uint64_t wait_serving_us(const struct migrator *migrator)
+static uint64_t worker_wait_us(const struct migrator *migrator)
 {
 	uint64_t closed_us =
 		copy_budget_closed_ms(&migrator->budget, migrator_now(migrator)) * 1000;
 
 	if (closed_us > WORKER_WAIT_CLOSED_US)
 		return WORKER_WAIT_CLOSED_US;
-	return closed_us > WORKER_WAIT_SERVING_US ? closed_us : WORKER_WAIT_SERVING_US;
+	return closed_us > WORKER_WAIT_US ? closed_us : WORKER_WAIT_US;
 }
 
-static uint64_t pace_us(const struct migrator *migrator, enum migration_pace pace)
+static uint64_t pace_us(const struct migrator_task *task)
 {
-	bool is_serving = copy_budget_is_serving(&migrator->budget);
-
-	switch (pace) {
+	switch (task->pace) {
 	case MIGRATION_HURRIES:
 		return 0;
 	case MIGRATION_PRESSES:
-		return is_serving ? PARKED_WAIT_US : 0;
+		return PARKED_WAIT_US;
 	case MIGRATION_WAITS:
-		return is_serving ? wait_serving_us(migrator) : WORKER_WAIT_US;
+		return is_hurried(task) ? WORKER_WAIT_US : worker_wait_us(task->migrator);
 	default:
 		return UINT64_MAX;
 	}
@@ -207,7 +285,7 @@ uint64_t migrator_wait_us(const struct migrator *migrator)
 		wait_us = deadline_ms > now_ms ? (deadline_ms - now_ms) * 1000 : 0;
 	wait_us = keeper_us < wait_us ? keeper_us : wait_us;
 	for (const struct migrator_task *task = migrator->tasks; task; task = task->next) {
-		uint64_t task_us = pace_us(migrator, task->pace);
+		uint64_t task_us = pace_us(task);
 
 		wait_us = task_us < wait_us ? task_us : wait_us;
 	}

@@ -6,6 +6,7 @@
 
 #include "controlplane/copies/keeper.h"
 #include "controlplane/migration/copy_budget.h"
+#include "controlplane/migration/handover_time.h"
 #include "controlplane/migration/migration_export.h"
 #include "controlplane/migration/migration_import.h"
 #include "controlplane/migration/migrator_host.h"
@@ -31,6 +32,8 @@ struct migrator_task {
 	bool is_over; /* to be destroyed when it rests */
 	uint32_t phase;          /* the state that its machine was last seen in, ... */
 	uint64_t phase_since_ms; /* ... and since when; 0 = it was not seen yet */
+	uint64_t scanned_at;     /* the migrator's scan_count after its last batch */
+	uint64_t polled_ms;
 
 	/* The rate of the last RATE_MS. */
 	uint64_t sampled_ms;
@@ -65,6 +68,7 @@ struct migrator_counters {
 	uint64_t in_done;
 	uint64_t in_failed;
 	uint64_t bytes_sent;
+	uint64_t bytes_by_couriers;
 	uint64_t bytes_received;
 	uint64_t items_sent;
 	uint64_t deltas_sent;
@@ -94,6 +98,9 @@ struct migrator {
 	struct partition_set announcing; /* new owners that a majority has to know of */
 	struct migrator_task *tasks;
 	struct copy_budget budget;
+	struct courier_pool *couriers; /* NULL: there are none */
+	uint64_t scan_count;           /* batches that the control thread has scanned */
+	struct handover_speed speed;
 
 	struct keeper *keeper;
 	uint32_t move_count;
@@ -137,6 +144,11 @@ void migrator_push_news(struct migrator *migrator, const struct migration_jobs_e
 void migrator_take_turn(struct migrator *migrator, const struct migration_jobs_actions *actions);
 /* Makes new machines when the node has a later generation than the present ones. */
 void migrator_follow_generation(struct migrator *migrator);
+
+/* --- migrator_pace.c: who has a turn --- */
+
+/* Whether migration.cpu holds back the job whose source is that node. */
+bool migrator_is_held_back(const struct migrator *migrator, uint64_t source);
 
 /* --- migrator_executor.c: what the machines decide, done --- */
 

@@ -16,7 +16,7 @@ static void view_source(const struct migrator *migrator, const struct migration_
 	view->peer = source->job.target;
 	view->state = migration_source_state_name(migration_source_state(source));
 	view->is_held_back = migration_source_state(source) == SOURCE_COPYING &&
-			     copy_budget_is_serving(&migrator->budget);
+			     migrator_is_held_back(migrator, source->job.source);
 	view->is_in_doubt = migration_source_is_in_doubt(source);
 	view->reason = source->reason;
 	view->items_expected = progress->items_expected;
@@ -37,7 +37,7 @@ static void view_target(const struct migrator *migrator, const struct migration_
 	view->peer = target->job.source;
 	view->state = migration_target_state_name(migration_target_state(target));
 	view->is_held_back = migration_target_state(target) == TARGET_RECEIVING &&
-			     copy_budget_is_serving(&migrator->budget);
+			     migrator_is_held_back(migrator, target->job.source);
 	view->is_in_doubt = migration_target_state(target) == TARGET_READY &&
 			    target->peer != MIGRATION_PEER_ALIVE;
 	view->reason = target->reason;
@@ -134,6 +134,8 @@ static const struct counter_row rows[] = {
 	  "Partitions that this node could not take over." },
 	{ "migration_bytes_sent", offsetof(struct migrator_counters, bytes_sent),
 	  "Bytes of migrations sent to other nodes, before encryption." },
+	{ "migration_bytes_by_threads", offsetof(struct migrator_counters, bytes_by_couriers),
+	  "Of the bytes sent, those that migration.threads scanned, encrypted and sent." },
 	{ "migration_bytes_received", offsetof(struct migrator_counters, bytes_received),
 	  "Bytes of migrations received from other nodes, after decryption." },
 	{ "migration_items_sent", offsetof(struct migrator_counters, items_sent),

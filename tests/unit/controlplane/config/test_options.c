@@ -369,7 +369,7 @@ static void values_of_the_wrong_type_or_range_are_refused(void)
 	refused("data:\n  mtu: 100\n",
 		"f:2: data.mtu: expected a number, 576..9000 or auto, not '100'\n");
 	refused("data:\n  idle: lazy\n",
-		"f:2: data.idle: expected auto, spin or adaptive, not 'lazy'\n");
+		"f:2: data.idle: expected auto, spin, adaptive or yield, not 'lazy'\n");
 	refused("storage:\n  memory: 1X\n",
 		"f:2: storage.memory: expected a size such as 512M or 4G, 16M..16T, not '1X'\n");
 	refused("storage:\n  memory: 99999999999999999999T\n",

@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* How the control thread copies in idle time: after each batch it offers its CPU to whoever else wants it. */
+#ifndef CONTROLPLANE_MIGRATION_GIVE_WAY_H
+#define CONTROLPLANE_MIGRATION_GIVE_WAY_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* An offer that nobody takes costs one system call. Beside threads that never sleep, each offer would cost a whole turn of the scheduler. So
+ * after it was away, the thread works for a part of that time before its next offer, and keeps this share of the CPU.
+ */
+#define GIVE_WAY_FLOOR_PERCENT 5u
+/* A longer absence earns no more: the machine stalled. */
+#define GIVE_WAY_ABSENCE_US_MAX 10000u
+
+/* All zero at the start. Thread safety: none. */
+struct give_way {
+	uint64_t due_us;
+};
+
+static inline bool give_way_is_due(const struct give_way *way, uint64_t now_us)
+{
+	return now_us >= way->due_us;
+}
+
+/* An offer was made at 'left_us', and the thread had its CPU back at 'back_us'. */
+static inline void give_way_note(struct give_way *way, uint64_t left_us, uint64_t back_us)
+{
+	uint64_t away_us = back_us - left_us;
+
+	if (away_us > GIVE_WAY_ABSENCE_US_MAX)
+		away_us = GIVE_WAY_ABSENCE_US_MAX;
+	way->due_us = back_us + away_us * GIVE_WAY_FLOOR_PERCENT / (100 - GIVE_WAY_FLOOR_PERCENT);
+}
+
+#endif

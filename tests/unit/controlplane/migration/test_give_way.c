@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The control thread's offers of its CPU, on a clock of microseconds. */
+#include "controlplane/migration/give_way.h"
+
+#include "tests/unit/unit.h"
+
+#define SECOND_US 1000000u
+#define BATCH_US 20u
+
+/* Microseconds of one second in which the thread copies, when others keep the CPU for 'taken_us' after each offer. */
+static uint64_t copy_for_a_second(uint64_t taken_us)
+{
+	struct give_way way = { 0 };
+	uint64_t copied = 0;
+
+	for (uint64_t now = 0; now < SECOND_US; now += BATCH_US, copied += BATCH_US) {
+		if (!give_way_is_due(&way, now))
+			continue;
+		give_way_note(&way, now, now + taken_us);
+		now += taken_us;
+	}
+	return copied;
+}
+
+static void a_cpu_that_nobody_wants_is_the_moves(void)
+{
+	CU_ASSERT_EQUAL(copy_for_a_second(0), SECOND_US);
+}
+
+static void beside_a_busy_thread_a_move_keeps_its_floor(void)
+{
+	uint64_t copied = copy_for_a_second(4000);
+
+	CU_ASSERT(copied >= SECOND_US * 5 / 100 && copied < SECOND_US * 6 / 100);
+}
+
+static void a_stall_of_the_machine_earns_little(void)
+{
+	struct give_way way = { 0 };
+
+	give_way_note(&way, 0, SECOND_US);
+	CU_ASSERT_TRUE(give_way_is_due(&way, SECOND_US + 1000));
+}
+
+int main(void)
+{
+	static const struct unit_test tests[] = {
+		UNIT_TEST(a_cpu_that_nobody_wants_is_the_moves),
+		UNIT_TEST(beside_a_busy_thread_a_move_keeps_its_floor),
+		UNIT_TEST(a_stall_of_the_machine_earns_little),
+		{ NULL, NULL },
+	};
+
+	return unit_run("give_way", tests);
+}
