@@ -92,7 +92,8 @@ move_first() {
 	wait_until 40 are_well a b c
 }
 
-# rolling_upgrade COPIES: c, b and a in turn. While a is old, a partition goes from it to the newest node and back.
+# rolling_upgrade COPIES [ARGUMENT...]: c, b and a in turn, which then get the arguments.
+# While a is old, a partition goes from it to the newest node and back.
 rolling_upgrade() {
 	local node
 	use_release 772d6b6
@@ -103,7 +104,7 @@ rolling_upgrade() {
 		[ "/proc/$(node_pid $node)/exe" -ef "$OLD_GODWITD" ] || fail "$node does not run the old release"
 		node_stop $node
 		! logged $node 'items are lost' || fail "$node lost items"
-		cluster_start $node "${COPIES[@]}"
+		cluster_start $node "${COPIES[@]}" "${@:2}"
 		wait_until 40 has_share $node
 		wait_until 40 are_well a b c
 		[ $node != a ] || break
@@ -115,8 +116,9 @@ rolling_upgrade() {
 	expect_match "outcome" "$OUTCOME" ' 0 failed, 0 unknown'
 }
 
+# Old nodes refuse the bus channels of further threads.
 test_a_rolling_upgrade_with_one_copy_loses_nothing() {
-	rolling_upgrade 1
+	rolling_upgrade 1 --set migration.threads=2
 }
 
 test_a_rolling_upgrade_with_two_copies_loses_nothing() {
