@@ -27,7 +27,7 @@
  */
 #define MOVING_AFTER_MS 200u
 /* A worker that shares its CPU offers it to other threads after so much work for a move. */
-#define OFFER_NS 60000u
+#define OFFER_NS 90000u
 
 bool core_is_woken(const struct core *core)
 {
@@ -52,14 +52,16 @@ static void wait_with_guest(struct core *core, uint32_t ns)
 }
 
 /* A core that sleeps executes nothing by old routes, so barriers do not wait for it. Going online has a full fence, as
- * dataplane_barrier_passed() has: who saw the core asleep has published routes that its next turn finds.
+ * dataplane_barrier_passed() has: who saw the core asleep has published routes that its next turn finds. Parked requests are
+ * to meet each set of routes, so a core that has some is waited for.
  */
 static void sleep_ns(struct core *core, uint32_t ns)
 {
 	uint64_t routes_seen = core->routes_seen;
 
 	core_count(&core->counters, COUNT_SLEEPS);
-	__atomic_store_n(&core->routes_seen, UINT64_MAX, __ATOMIC_RELEASE);
+	if (core->parking.count == 0)
+		__atomic_store_n(&core->routes_seen, UINT64_MAX, __ATOMIC_RELEASE);
 	reader_offline(core->reader);
 	if (core->guest.wait)
 		wait_with_guest(core, ns);

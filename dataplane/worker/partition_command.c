@@ -10,8 +10,6 @@
 
 /* A record that finds no memory waits so long for what is being freed or built. */
 #define APPLY_PATIENCE_MS 2000u
-/* Records or slots of one step: their lookups overlap, and it takes about a microsecond. */
-#define STEP_WORK 8u
 /* So many bytes of a value count as one more record. */
 #define BYTES_PER_WORK 384u
 
@@ -277,7 +275,7 @@ static bool run_slice(struct core *core, bool is_idle)
 		return false;
 	do {
 		before = now;
-		run_next(core, STEP_WORK);
+		run_next(core, lanes->share.step_work);
 		now = rte_rdtsc();
 	} while (lanes->first && move_share_has_room(&lanes->share, now - start, now - before));
 	move_share_charge(&lanes->share, start, now);
