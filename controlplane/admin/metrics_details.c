@@ -24,9 +24,9 @@ static bool is_shown(uint64_t limit_ns)
 	return limit_ns >= 1000 && (digits == 1 || digits == 25 || digits == 5);
 }
 
-/* 'label' is one beside "le", or "". 'is_fine': all ten limits of each decade are shown. */
+/* 'label' is one beside "le", or "". In the two decades from 'fine_ns' on, all ten limits are shown. */
 static void write_histogram(struct metrics_text *text, const char *name, const char *label,
-			    const struct request_histogram *histogram, bool is_fine)
+			    const struct request_histogram *histogram, uint64_t fine_ns)
 {
 	const char *comma = label[0] ? "," : "";
 	char braces[LABEL_SIZE + 2] = "";
@@ -35,10 +35,12 @@ static void write_histogram(struct metrics_text *text, const char *name, const c
 	if (label[0])
 		snprintf(braces, sizeof(braces), "{%s}", label);
 	for (uint32_t i = 0; i < REQUEST_TIME_LIMITS; i++) {
+		uint64_t limit_ns = request_time_limits_ns[i];
+
 		count += histogram->buckets[i];
-		if (is_fine || is_shown(request_time_limits_ns[i]))
+		if (is_shown(limit_ns) || (limit_ns >= fine_ns && limit_ns < 100 * fine_ns))
 			metrics_print(text, "%s_bucket{%s%sle=\"%g\"} %" PRIu64 "\n", name, label,
-				      comma, (double)request_time_limits_ns[i] / 1e9, count);
+				      comma, (double)limit_ns / 1e9, count);
 	}
 	count += histogram->buckets[REQUEST_TIME_LIMITS];
 	metrics_print(text, "%s_bucket{%s%sle=\"+Inf\"} %" PRIu64 "\n", name, label, comma, count);
@@ -58,19 +60,18 @@ static void write_times(const struct request_times *times, struct metrics_text *
 		    request_histogram_count(&times->of[i]) == 0)
 			continue;
 		snprintf(label, sizeof(label), "operation=\"%s\"", request_time_name(i));
-		write_histogram(text, "godwit_request_duration_seconds", label, &times->of[i], false);
+		write_histogram(text, "godwit_request_duration_seconds", label, &times->of[i], 0);
 	}
 	metrics_begin(text, "godwit_parked_duration_seconds", "histogram",
 		      "Time that requests waited because their partition was changing its owner.");
 	write_histogram(text, "godwit_parked_duration_seconds", "",
-			&times->of[REQUEST_TIME_PARKED], true);
+			&times->of[REQUEST_TIME_PARKED], 100000);
 	metrics_begin(text, "godwit_move_slice_seconds", "histogram",
 		      "Slices of work that workers did for moves between requests.");
-	write_histogram(text, "godwit_move_slice_seconds", "", &times->of[REQUEST_TIME_SLICE], true);
+	write_histogram(text, "godwit_move_slice_seconds", "", &times->of[REQUEST_TIME_SLICE], 1000);
 	metrics_begin(text, "godwit_worker_pause_seconds", "histogram",
 		      "Times of over a millisecond in which a worker did not look for requests.");
-	write_histogram(text, "godwit_worker_pause_seconds", "", &times->of[REQUEST_TIME_PAUSE],
-			false);
+	write_histogram(text, "godwit_worker_pause_seconds", "", &times->of[REQUEST_TIME_PAUSE], 0);
 }
 
 /* ---- memory ---- */
