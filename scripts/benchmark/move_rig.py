@@ -39,7 +39,7 @@ def scratch(parent: str | None = None) -> Iterator[pathlib.Path]:
 
 @dataclasses.dataclass
 class Rig:
-    """'failed' and 'wrong' count over all loads of Godwit that have ended."""
+    """'failed', 'wrong' and 'overdue' count over all loads of Godwit that have ended."""
     build: pathlib.Path
     node_build: pathlib.Path
     layout: Layout
@@ -48,6 +48,7 @@ class Rig:
     generator_options: Sequence[str] = ()
     failed: int = 0
     wrong: int = 0
+    overdue: int = 0
 
     def idle_mode(self) -> str:
         """Nodes of older releases cannot yield."""
@@ -65,6 +66,7 @@ class Rig:
             yield rounds
         self.failed += load.failed
         self.wrong += load.wrong
+        self.overdue += load.overdue
 
     @contextlib.contextmanager
     def memif(self, data: Data) -> Iterator[GodwitRounds]:

@@ -105,6 +105,8 @@ class Rounds:
         return {"offered_per_s": rate, "requests_per_s": during["answered"] / during["seconds"], "mb_per_s": self.mb(speed),
                 "keys_per_s": speed, **latencies, "max_during_us": during["latency_us"]["max"],
                 "slice_p99_9_us": quantile_us("godwit_move_slice_seconds", 0.999, metrics, after),
+                "slice_p99_us": quantile_us("godwit_move_slice_seconds", 0.99, metrics, after),
+                "slice_median_us": quantile_us("godwit_move_slice_seconds", 0.5, metrics, after),
                 "parked_median_us": quantile_us("godwit_parked_duration_seconds", 0.5, metrics, after),
                 **{name: during[name] for name in ("not_owner_ops", "retry_ops", "retried", "overdue")}}
 

@@ -16,13 +16,13 @@ Step = dict[str, Any]
 
 
 class Load:
-    """'failed' and 'wrong' count over all steps, also those that nobody measures."""
+    """'failed', 'wrong' and 'overdue' count over all steps, also those that nobody measures."""
 
     def __init__(self, process: "subprocess.Popen[bytes]", log: pathlib.Path) -> None:
         assert process.stdin and process.stdout
         self.commands, self.answers, self.log = process.stdin, process.stdout, log
         self.unread = b""
-        self.failed = self.wrong = 0
+        self.failed = self.wrong = self.overdue = 0
 
     def read(self) -> Step:
         while b"\n" not in self.unread:
@@ -42,6 +42,7 @@ class Load:
             print(f"  FAILED: {step['lost']} datagrams got no answer, {step['unsent']} were never sent, {step['errors']} operations were "
                   "refused", flush=True)
         self.failed += failed
+        self.overdue += step["overdue"]
         return step
 
     def tell(self, command: str) -> Step:
