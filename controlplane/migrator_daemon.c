@@ -74,7 +74,8 @@ static bool is_timer_set(const struct migrator_daemon *daemon, uint64_t wait_us)
 /* Never later than it is set already: whoever wakes the migrator often must not keep it from its turn. */
 static void set_timer(struct migrator_daemon *daemon)
 {
-	uint64_t wait_us = migrator_wait_us(daemon->migrator);
+	bool has_ended = migrator_ended(daemon->migrator) != daemon->ended;
+	uint64_t wait_us = has_ended ? 0 : migrator_wait_us(daemon->migrator);
 	struct timeval time;
 
 	if (daemon->is_running || is_timer_set(daemon, wait_us))
@@ -183,12 +184,10 @@ static void on_connected(void *context, uint64_t node)
 	migrator_connected(daemon->migrator, node);
 }
 
+/* At once: setting the timer again and again would keep it from firing while frames come. */
 static void on_courier(void *context)
 {
-	struct migrator_daemon *daemon = context;
-	const struct timeval now = { 0, 0 };
-
-	event_add(daemon->timer, &now);
+	on_timer(-1, 0, context);
 }
 
 static int create_links(struct migrator_daemon *daemon)

@@ -48,7 +48,19 @@ static uint64_t now_of(const struct courier_pool *pool)
 
 /* ---- a route's channel ---- */
 
-/* No other channel to its node is opened for 'pause_ms'. */
+static bool is_paused(const struct courier_pool *pool, uint64_t node)
+{
+	for (uint32_t i = 0; i < pool->options.count; i++) {
+		const struct courier_route *route = &pool->routes[i];
+
+		if (route->state == COURIER_ENDED && route->node == node &&
+		    now_of(pool) < route->free_at_ms)
+			return true;
+	}
+	return false;
+}
+
+/* No other channel to its node is opened for 'pause_ms'. One route is enough to remember that. */
 static void end(struct courier_route *route, uint32_t pause_ms)
 {
 	if (route->state == COURIER_FREE || route->state == COURIER_ENDED)
@@ -57,8 +69,10 @@ static void end(struct courier_route *route, uint32_t pause_ms)
 		courier_close_channel(route->courier);
 	bus_channel_close(route->channel);
 	route->channel = NULL;
+	if (!route->is_outgoing || is_paused(route->pool, route->node))
+		pause_ms = 0;
 	route->state = COURIER_ENDED;
-	route->free_at_ms = now_of(route->pool) + (route->is_outgoing ? pause_ms : 0);
+	route->free_at_ms = now_of(route->pool) + pause_ms;
 	eventfd_write(route->pool->bell, 1);
 }
 
@@ -215,19 +229,17 @@ static struct courier_route *open_route(struct courier_pool *pool, uint64_t node
 struct courier_route *courier_pool_acquire(struct courier_pool *pool, uint64_t node)
 {
 	struct courier_route *best = NULL, *opened = NULL;
-	bool may_open = true;
 
 	for (uint32_t i = 0; i < pool->options.count; i++) {
 		struct courier_route *route = &pool->routes[i];
 
-		if (route->state == COURIER_FREE || !route->is_outgoing || route->node != node)
+		if (route->state == COURIER_FREE || route->state == COURIER_ENDED ||
+		    !route->is_outgoing || route->node != node)
 			continue;
-		if (route->state == COURIER_ENDED)
-			may_open &= now_of(pool) >= route->free_at_ms;
-		else if (!best || route->job_count < best->job_count)
+		if (!best || route->job_count < best->job_count)
 			best = route;
 	}
-	if (may_open && (!best || best->job_count > 0))
+	if (!is_paused(pool, node) && (!best || best->job_count > 0))
 		opened = open_route(pool, node);
 	best = opened ? opened : best;
 	if (best)

@@ -13,6 +13,8 @@
 #define MEASURED_MS_MAX 60000u
 /* A longer time between two batches is a pause between moves, or a fault of the other node. */
 #define GAP_MS_MAX 100u
+/* To begin and to hand over one partition, beside other jobs. */
+#define PARTITION_MS UINT64_C(1)
 /* The others learn that the node stops, and wait until its members have settled. */
 #define PLAN_MS (REBALANCER_SETTLE_MS + 200u)
 
@@ -43,7 +45,7 @@ uint64_t handover_time_ms(const struct handover_speed *speed, const struct hando
 {
 	uint64_t work_per_ms =
 		speed->ms >= MEASURED_MS_MIN ? speed->work / speed->ms + 1 : WORK_PER_MS_ASSUMED;
-	uint64_t copy_ms = work_of(held) / work_per_ms;
+	uint64_t copy_ms = work_of(held) / work_per_ms + held->partitions * PARTITION_MS;
 	uint64_t limited_ms = bytes_per_s_max ? held->bytes * 1000 / bytes_per_s_max : 0;
 
 	return PLAN_MS + (copy_ms > limited_ms ? copy_ms : limited_ms);

@@ -10,6 +10,7 @@
 struct handover_load {
 	uint64_t bytes;
 	uint64_t items;
+	uint32_t partitions;
 };
 
 /* The speed of moves that nothing held back. All zero at the start. Thread safety: none. */

@@ -348,17 +348,25 @@ static void follow_route(struct migration_export *export)
 	}
 }
 
+/* A courier's channel could overtake ACCEPT, and the target would drop what came too early. So the first batch is a short one that follows
+ * ACCEPT on the sync link, and the courier sends nothing before it is acknowledged.
+ */
+static bool is_first_batch_kept(const struct migration_export *export)
+{
+	return place_of(export->batches, 1, 1) != MIGRATION_WINDOW_MAX;
+}
+
 /* A frame that was released may still be sent once more; calls run in order, so that is over before the courier fills it again. */
 static void begin_scan(struct migration_export *export)
 {
 	struct scan_step *step = &export->step;
 	struct courier *courier = courier_of(export);
 
-	if (export->route && !courier)
+	if (export->route && (!courier || is_first_batch_kept(export)))
 		return;
 	step->frame = free_frame(export->batches, export->options.window);
 	step->batch = export->scan_batch;
-	step->size = frame_size(export, export->scan_size);
+	step->size = frame_size(export, courier && step->batch == 1 ? 0 : export->scan_size);
 	step->call.run = scan_by_courier;
 	step->call.context = export;
 	export->scan_size = 0;
@@ -399,7 +407,7 @@ bool migration_export_send(struct migration_export *export, uint64_t batch)
 	struct courier *courier = courier_of(export);
 	struct kept_frame *frame;
 
-	if (!courier || i == MIGRATION_WINDOW_MAX)
+	if (!courier || batch == 1 || i == MIGRATION_WINDOW_MAX)
 		return false;
 	frame = &export->batches[i];
 	if (courier_call_is_done(&frame->send)) {
@@ -658,14 +666,19 @@ bool migration_export_scans_here(const struct migration_export *export)
 
 enum migration_pace migration_export_poll(struct migration_export *export)
 {
+	bool scanned_here;
+
 	if (!export->is_access_set)
 		set_access(export, export->access);
 	end_scan(export);
 	if (export->scan_size > 0 && export->is_over)
 		skip_scan(export);
 	conclude_commands(export);
+	scanned_here = migration_export_scans_here(export);
 	follow_route(export);
-	if (export->scan_size > 0 && export->may_scan) {
+	/* A job that has just found that it has no courier waits for its turn in this thread. */
+	if (export->scan_size > 0 && export->may_scan &&
+	    migration_export_scans_here(export) == scanned_here) {
 		begin_scan(export);
 		end_scan(export);
 	}

@@ -216,6 +216,18 @@ static void answer(struct migration_target *target, struct migration_target_acti
 	}
 }
 
+/* A source that has no free job answers at once, and may have one at any moment. To back off would leave it idle, also while it stops. */
+static void on_busy(struct migration_target *target, const struct sync_message *message)
+{
+	if (target->machine.state != TARGET_PREPARING)
+		return;
+	target->reason = message->reason;
+	if (message->reason != MIGRATION_AT_CAPACITY)
+		return;
+	target->retries = 0;
+	target->retry_at_ms = target->now_ms + (target->options->retry_ms + 9) / 10;
+}
+
 static void take_message(struct migration_target *target, struct migration_target_actions *actions,
 			 const struct sync_message *message)
 {
@@ -224,8 +236,7 @@ static void take_message(struct migration_target *target, struct migration_targe
 		on_accept(target, actions, message);
 		break;
 	case SYNC_BUSY:
-		if (target->machine.state == TARGET_PREPARING)
-			target->reason = message->reason;
+		on_busy(target, message);
 		break;
 	case SYNC_NOT_OWNER:
 		on_not_owner(target, actions, message);

@@ -2,6 +2,8 @@
 /* When a node's migrations have their turn, and how much they copy then: requests have the right of way. */
 #include "controlplane/migration/migrator_state.h"
 
+#include <rte_common.h>
+
 /* Over which the bytes per second of a job are measured. */
 #define RATE_MS 500u
 /* Timer steps before other events have their turn. */
@@ -82,13 +84,14 @@ static bool has_budget(const struct migrator_task *task)
 /* The job whose batch the control thread scans in this run: one, so that messages wait for no more, and each job in turn.
  *
  * None while requests are served and a partition is handed over. That begins with a FINAL, which follows all batches on the link. So when
- * READY comes back and the fence goes up, no batch is left that its messages would queue behind.
+ * READY comes back and the fence goes up, no batch is left that its messages would queue behind. A node that stops has no time for that.
  */
 static struct migrator_task *choose_scan(const struct migrator *migrator)
 {
 	struct migrator_task *chosen = NULL;
 
-	if (copy_budget_is_serving(&migrator->budget) && has_task(migrator, is_handing_over))
+	if (copy_budget_is_serving(&migrator->budget) && has_task(migrator, is_handing_over) &&
+	    !has_task(migrator, is_hurried))
 		return NULL;
 	for (struct migrator_task *task = migrator->tasks; task; task = task->next) {
 		if (task->export && migration_export_scans_here(task->export) &&
@@ -195,19 +198,18 @@ static void charge(struct migrator *migrator)
 
 static void measure_speed(struct migrator *migrator)
 {
-	const struct handover_load sent = { migrator->counters.bytes_sent,
-					    migrator->counters.items_sent };
+	const struct handover_load sent = { .bytes = migrator->counters.bytes_sent,
+					    .items = migrator->counters.items_sent };
 
 	handover_speed_look(&migrator->speed, &sent, migrator_now(migrator),
 			    migrator->options.migration.bytes_per_s == 0 &&
-				    !copy_budget_is_limited(&migrator->budget));
+				    !copy_budget_is_serving(&migrator->budget));
 }
 
 uint64_t migrator_handover_ms(const struct migrator *migrator)
 {
 	const struct migrator_options *options = &migrator->options;
 	struct handover_load held = { 0 };
-	uint32_t jobs = 0;
 
 	for (uint32_t p = partition_set_next(migrator->held, 0); p < PARTITION_COUNT_MAX;
 	     p = partition_set_next(migrator->held, p + 1)) {
@@ -216,11 +218,13 @@ uint64_t migrator_handover_ms(const struct migrator *migrator)
 		partition_stats(dataplane_partition(options->dataplane, p), &stats);
 		held.bytes += stats.item_bytes;
 		held.items += stats.items + stats.parts;
-		jobs += jobs < options->source_max;
+		held.partitions++;
 	}
 	if (held.items == 0)
 		return 0;
-	return handover_time_ms(&migrator->speed, &held, options->migration.bytes_per_s * jobs);
+	return handover_time_ms(&migrator->speed, &held,
+				options->migration.bytes_per_s *
+					RTE_MIN(held.partitions, options->target_max));
 }
 
 void migrator_run(struct migrator *migrator)

@@ -119,9 +119,9 @@ test_a_source_with_threads_survives_its_target() {
 	node_stop a
 }
 
-# With 1 % of a CPU for moves, 2,048 partitions would take minutes; and so they would at four for each tick of the plan.
+# The time is too short for 1 % of a CPU, and too short for one partition at each tick of the plan.
 test_a_node_that_stops_beside_clients_hands_everything_over() {
-	NODE_DEFAULTS+=(--set storage.partitions=2048 --set migration.cpu=1)
+	NODE_DEFAULTS+=(--set storage.partitions=1024 --set migration.cpu=1 --set migration.jobs=1)
 	form "--set cluster.handover_ms=45000" ""
 	clients_start get=1
 	node_stop a

@@ -13,8 +13,8 @@ static void send_batches(struct handover_speed *speed, uint32_t count, uint64_t 
 			 bool is_measured)
 {
 	for (uint32_t i = 0; i < count; i++) {
-		const struct handover_load sent = { speed->sent.bytes + 850000,
-						    speed->sent.items + 1000 };
+		const struct handover_load sent = { .bytes = speed->sent.bytes + 850000,
+						    .items = speed->sent.items + 1000 };
 
 		handover_speed_look(speed, &sent, speed->looked_ms + gap_ms, is_measured);
 	}
@@ -23,8 +23,10 @@ static void send_batches(struct handover_speed *speed, uint32_t count, uint64_t 
 static void without_moves_a_gigabyte_takes_a_second(void)
 {
 	const struct handover_speed speed = { 0 };
+	const struct handover_load scattered = { .bytes = 100, .items = 1, .partitions = 4096 };
 
 	CU_ASSERT_EQUAL(handover_time_ms(&speed, &ten_gb, 0), PLAN_MS + 10000);
+	CU_ASSERT_EQUAL(handover_time_ms(&speed, &scattered, 0), PLAN_MS + 4096);
 }
 
 static void a_limit_of_the_rate_counts_when_it_is_lower(void)

@@ -358,6 +358,21 @@ static void test_busy_is_asked_again_until_patience_ends(void)
 	check_failed(&stage, MIGRATION_AT_CAPACITY);
 }
 
+static void test_a_source_without_a_free_job_is_asked_again_soon_each_time(void)
+{
+	struct stage stage;
+
+	reach(&stage, TARGET_PREPARING);
+	for (uint32_t i = 0; i < 10; i++) {
+		hear(&stage,
+		     (struct sync_message){ .kind = SYNC_BUSY, .reason = MIGRATION_AT_CAPACITY });
+		stage.now_ms += 20;
+		CU_ASSERT_EQUAL(migration_target_deadline_ms(&stage.target), stage.now_ms);
+		feed_kind(&stage, TARGET_ON_TIMER);
+		CU_ASSERT_TRUE(has_sent(&stage, SYNC_PREPARE));
+	}
+}
+
 static void test_an_owner_nobody_told_of_is_learned(void)
 {
 	struct stage stage;
@@ -939,6 +954,7 @@ int main(void)
 		UNIT_TEST(test_committed_is_repeated_until_the_source_has_it),
 		UNIT_TEST(test_a_source_that_is_gone_needs_no_confirmation),
 		UNIT_TEST(test_busy_is_asked_again_until_patience_ends),
+		UNIT_TEST(test_a_source_without_a_free_job_is_asked_again_soon_each_time),
 		UNIT_TEST(test_an_owner_nobody_told_of_is_learned),
 		UNIT_TEST(test_a_transient_failure_leads_to_another_attempt),
 		UNIT_TEST(test_attempts_are_bounded),
