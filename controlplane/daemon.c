@@ -722,8 +722,7 @@ static void log_ready(const struct daemon *daemon)
 		 "memory_mib=%" PRIu64 " huge_pages=%s admin_port=%u",
 		 daemon->options->node_name, GODWIT_VERSION, text, daemon->options->data_udp_port,
 		 daemon->options->data_workers, daemon->options->port_device,
-		 idle_mode_name(daemon->plan.idle),
-		 daemon->options->storage_memory >> 20,
+		 idle_mode_name(daemon->plan.idle), daemon->options->storage_memory >> 20,
 		 dataplane_has_huge_pages(daemon->dataplane) ? "yes" : "no",
 		 daemon->options->admin_listen.port);
 }

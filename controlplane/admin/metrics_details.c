@@ -64,11 +64,12 @@ static void write_times(const struct request_times *times, struct metrics_text *
 	}
 	metrics_begin(text, "godwit_parked_duration_seconds", "histogram",
 		      "Time that requests waited because their partition was changing its owner.");
-	write_histogram(text, "godwit_parked_duration_seconds", "",
-			&times->of[REQUEST_TIME_PARKED], 100000);
+	write_histogram(text, "godwit_parked_duration_seconds", "", &times->of[REQUEST_TIME_PARKED],
+			100000);
 	metrics_begin(text, "godwit_move_slice_seconds", "histogram",
 		      "Slices of work that workers did for moves between requests.");
-	write_histogram(text, "godwit_move_slice_seconds", "", &times->of[REQUEST_TIME_SLICE], 1000);
+	write_histogram(text, "godwit_move_slice_seconds", "", &times->of[REQUEST_TIME_SLICE],
+			1000);
 	metrics_begin(text, "godwit_worker_pause_seconds", "histogram",
 		      "Times of over a millisecond in which a worker did not look for requests.");
 	write_histogram(text, "godwit_worker_pause_seconds", "", &times->of[REQUEST_TIME_PAUSE], 0);

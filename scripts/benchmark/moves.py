@@ -124,8 +124,10 @@ class Moves:
             if "godwit" in servers and "valkey" in servers:
                 servers["ratio_to_valkey"] = servers["godwit"]["mb_per_s"] / servers["valkey"]["mb_per_s"]
                 print(f"{name} beside {KERNEL_RATE:,} GETs a second: Godwit moves {servers['ratio_to_valkey']:.2f} times Valkey's MB/s")
-        print(f"Godwit: {self.rig.failed} requests failed, {self.rig.wrong} values were wrong, {self.rig.overdue} answers took over a second")
-        return {"failed": self.rig.failed, "wrong": self.rig.wrong, "overdue": self.rig.overdue, "layout": str(self.rig.layout), **self.found}
+        print(f"Godwit: {self.rig.failed} requests failed, {self.rig.wrong} values were wrong, "
+              f"{self.rig.overdue} answers took over a second")
+        return {"failed": self.rig.failed, "wrong": self.rig.wrong, "overdue": self.rig.overdue,
+                "layout": str(self.rig.layout), **self.found}
 
 
 # Servers that are compared come one after the other, so that they meet the same pace of the machine.
