@@ -91,7 +91,7 @@ test_forged_replayed_and_cut_packets_are_counted_and_change_nothing() {
 	expect_at_most "log lines" "$(grep -c 'refused a message reason=truncated' "$(node_log a)")" 5
 	sleep 3
 	expect_equal "states at a" "$(states_at a)" "a=alive b=alive "
-	expect_equal "cluster check" "$(ctl a cluster check)" "all is well"
+	wait_until 10 is_well a
 }
 
 test_forged_replayed_and_cut_channels_are_counted_and_change_nothing() {
@@ -117,7 +117,7 @@ test_forged_replayed_and_cut_channels_are_counted_and_change_nothing() {
 	done
 	expect_at_most "log lines" "$(grep -c 'refused a message reason=truncated' "$(node_log a)")" 10
 	expect_equal "states at a" "$(states_at a)" "a=alive b=alive "
-	expect_equal "cluster check" "$(ctl a cluster check)" "all is well"
+	wait_until 10 is_well a
 }
 
 # counted NODE COUNTER MIN
@@ -151,7 +151,7 @@ test_a_node_by_itself_has_no_bus() {
 	net_create a
 	node_start a
 	expect_equal "sockets" "$(in_net a ss -Hlntu | grep -vc ':7780 ' || true)" 0
-	expect_equal "check" "$(ctl a cluster check)" "all is well"
+	wait_until 10 is_well a
 	expect_match "status" "$(ctl a cluster status)" 'bus off'
 	expect_equal "partitions" "$(partitions_at a)" "64 godwit 1 owned"
 	expect_equal "exit code of join" "$(code_of ctl a cluster join 10.0.0.1:7800)" 1

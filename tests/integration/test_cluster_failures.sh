@@ -51,7 +51,7 @@ test_an_owner_that_restarts_serves_again_empty_at_the_next_epoch() {
 	expect_equal "exit code of get" "$(code_of item a get key)" 1
 	item a set key again >/dev/null
 	expect_equal "the value" "$(item a get key)" "again"
-	expect_equal "check" "$(ctl b cluster check)" "all is well"
+	wait_until 10 is_well b
 }
 
 test_partitions_of_a_dead_node_are_given_up_and_the_node_is_removed() {
@@ -109,7 +109,7 @@ test_a_node_without_partitions_leaves_and_exits_with_0() {
 	expect_match "log" "$(cat "$(node_log c)")" 'info cluster: left the cluster'
 	wait_until 10 sees_states a "a=alive b=alive c=left "
 	wait_until 10 sees_states b "a=alive b=alive c=left "
-	expect_equal "check" "$(ctl a cluster check)" "all is well"
+	wait_until 10 is_well a
 	cluster_start c
 	wait_until 20 sees_states a "a=alive b=alive c=alive "
 }

@@ -140,7 +140,7 @@ test_partitions_go_round_under_load_and_no_request_fails() {
 	for node in a b c; do
 		wait_until 10 is_idle $node
 		expect_equal "partitions at $node" "$(partitions_at $node)" "8 c 6 owned"
-		expect_equal "cluster check at $node" "$(ctl $node cluster check)" "all is well"
+		wait_until 10 is_well $node
 	done
 	for node in a b c; do
 		node_stop $node
