@@ -51,13 +51,21 @@ static void wait_not(void *context, int fd, uint64_t timeout_us)
 	fuzz_fail(__FILE__, __LINE__, "only blocking calls wait");
 }
 
-/* These four take the place of client_socket.c. */
+/* These five take the place of client_socket.c. */
 enum godwit_status client_socket_open(struct client_socket *socket,
 				      const struct client_address *local, uint32_t buffer_bytes)
 {
+	static uint8_t is_own = true;
+
 	(void)local, (void)buffer_bytes;
-	*socket = (struct client_socket){ .fd = 0 };
+	*socket = (struct client_socket){ .fd = 0, .is_own = &is_own };
 	return GODWIT_OK;
+}
+
+bool client_socket_renew(struct client_socket *socket)
+{
+	(void)socket;
+	fuzz_fail(__FILE__, __LINE__, "nothing forks");
 }
 
 void client_socket_close(struct client_socket *socket)
