@@ -4,10 +4,11 @@
 
 #include <errno.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <time.h>
 #include <urcu-qsbr.h>
+
+#include "storage/thread_start.h"
 
 struct grace_thread {
 	struct grace_period *period;
@@ -57,19 +58,6 @@ static void *grace_main(void *argument)
 	return NULL;
 }
 
-static int create_without_signals(struct grace_thread *thread)
-{
-	sigset_t all;
-	sigset_t old;
-	int error;
-
-	sigfillset(&all);
-	pthread_sigmask(SIG_SETMASK, &all, &old);
-	error = pthread_create(&thread->pthread, NULL, grace_main, thread);
-	pthread_sigmask(SIG_SETMASK, &old, NULL);
-	return -error;
-}
-
 int grace_thread_start(struct grace_thread **thread_out, struct grace_period *period,
 		       const struct grace_thread_options *options)
 {
@@ -83,7 +71,7 @@ int grace_thread_start(struct grace_thread **thread_out, struct grace_period *pe
 	thread->options = *options;
 	if (thread->options.sleep_us == 0)
 		thread->options.sleep_us = GRACE_SLEEP_US_DEFAULT;
-	error = create_without_signals(thread);
+	error = thread_start(&thread->pthread, grace_main, thread);
 	if (error) {
 		free(thread);
 		return error;

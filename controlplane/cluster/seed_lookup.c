@@ -6,12 +6,12 @@
 #include <errno.h>
 #include <netdb.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "controlplane/cluster/cluster_seeds.h"
 #include "controlplane/util/deadline.h"
+#include "storage/thread_start.h"
 
 /* One look at all names. Two have it, the control thread and its own; the last one frees it. */
 struct round {
@@ -91,17 +91,12 @@ static void *run_round(void *argument)
 
 static int start_thread(struct round *round)
 {
-	sigset_t all, old;
 	pthread_t thread;
-	int error;
+	int error = thread_start(&thread, run_round, round);
 
-	sigfillset(&all);
-	pthread_sigmask(SIG_SETMASK, &all, &old);
-	error = pthread_create(&thread, NULL, run_round, round);
-	pthread_sigmask(SIG_SETMASK, &old, NULL);
 	if (error == 0)
 		pthread_detach(thread);
-	return -error;
+	return error;
 }
 
 /* NULL when there is no memory, or no thread. */

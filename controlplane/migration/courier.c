@@ -5,12 +5,13 @@
 #include <assert.h>
 #include <pthread.h>
 #include <semaphore.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
 #include <time.h>
 #include <unistd.h>
+
+#include "storage/thread_start.h"
 
 /* Bytes of frames that wait for the control thread. The senders' windows hold less; more is lost, as on the way. */
 #define FRAME_BYTES_MAX BUS_CHANNEL_PENDING_MAX
@@ -246,15 +247,9 @@ uint64_t courier_cpu_us(const struct courier *courier)
 	return (uint64_t)time.tv_sec * 1000000 + (uint64_t)time.tv_nsec / 1000;
 }
 
-/* Signals are the control thread's. */
 static bool start(struct courier *courier)
 {
-	sigset_t all, old;
-
-	sigfillset(&all);
-	pthread_sigmask(SIG_SETMASK, &all, &old);
-	courier->is_started = pthread_create(&courier->thread, NULL, run, courier) == 0;
-	pthread_sigmask(SIG_SETMASK, &old, NULL);
+	courier->is_started = thread_start(&courier->thread, run, courier) == 0;
 	while (courier->is_started && sem_wait(&courier->has_begun) != 0)
 		;
 	return courier->reader != NULL;

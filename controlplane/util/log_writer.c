@@ -8,12 +8,12 @@
 #include <poll.h>
 #include <pthread.h>
 #include <sched.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "controlplane/util/deadline.h"
+#include "storage/thread_start.h"
 
 struct line {
 	size_t size;
@@ -139,16 +139,11 @@ static void *write_lines(void *argument)
 
 static int start_thread(struct log_writer *writer)
 {
-	sigset_t all, old;
-	int error;
+	int error = thread_start(&writer->thread, write_lines, writer);
 
-	sigfillset(&all);
-	pthread_sigmask(SIG_SETMASK, &all, &old);
-	error = pthread_create(&writer->thread, NULL, write_lines, writer);
-	pthread_sigmask(SIG_SETMASK, &old, NULL);
 	if (error == 0)
 		pthread_setname_np(writer->thread, "log");
-	return -error;
+	return error;
 }
 
 /* A standard stream that is closed (2>&-) would be the next file or socket that is opened, which would then get the log's lines. */

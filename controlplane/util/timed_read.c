@@ -6,13 +6,13 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "controlplane/util/deadline.h"
+#include "storage/thread_start.h"
 
 struct reading {
 	char *path;
@@ -91,18 +91,6 @@ static struct reading *create_reading(const char *path, size_t size_max, uint32_
 	return NULL;
 }
 
-static int start_thread(struct reading *reading, pthread_t *thread)
-{
-	sigset_t all, old;
-	int error;
-
-	sigfillset(&all);
-	pthread_sigmask(SIG_SETMASK, &all, &old);
-	error = pthread_create(thread, NULL, read_file, reading);
-	pthread_sigmask(SIG_SETMASK, &old, NULL);
-	return -error;
-}
-
 /* Whether the thread has ended in time; else the reading is its own from here on. */
 static bool wait_for(struct reading *reading, pthread_t thread)
 {
@@ -128,7 +116,7 @@ ssize_t timed_read(const char *path, void *bytes, size_t size_max, uint32_t ms_m
 
 	if (!reading)
 		return -ENOMEM;
-	result = start_thread(reading, &thread);
+	result = thread_start(&thread, read_file, reading);
 	if (result == 0) {
 		if (!wait_for(reading, thread))
 			return -ETIMEDOUT;
