@@ -11,9 +11,6 @@
  */
 #define TOMBSTONE_AGE_MS (UINT64_C(3600) * 1000)
 
-/* Of 64 different keys, two share a bit in one batch of nine. */
-#define FILTER_BITS 16384u
-
 static uint64_t tombstone_expiry(const struct shard *shard)
 {
 	return shard->now_ms > TOMBSTONE_AGE_MS ? shard->now_ms - TOMBSTONE_AGE_MS : 1;
@@ -44,17 +41,13 @@ struct item *shard_item_of_record(struct shard *shard, const struct key_ref *key
 /* False: all keys of the batch differ, as those of a scan do. Then no insert has to compare its key with all the others. */
 static bool may_repeat_a_key(const struct shard_batch *batch)
 {
-	uint64_t seen[FILTER_BITS / 64] = { 0 };
-	uint64_t again = 0;
+	bool is_repeated = false;
 
-	for (uint32_t i = 0; i < batch->count; i++) {
-		uint64_t at = batch->keys[i].digest.low % FILTER_BITS;
-		uint64_t bit = UINT64_C(1) << at % 64;
-
-		again |= seen[at / 64] & bit;
-		seen[at / 64] |= bit;
+	for (uint32_t i = 1; i < batch->count; i++) {
+		for (uint32_t j = 0; j < i; j++)
+			is_repeated |= batch->keys[i].digest.low == batch->keys[j].digest.low;
 	}
-	return again != 0;
+	return is_repeated;
 }
 
 static enum status apply_one(struct shard *shard, struct shard_batch *batch, uint32_t i,
@@ -102,11 +95,12 @@ struct key_ref shard_key_of_record(const struct shard *shard, const struct parti
 uint32_t shard_apply(struct shard *shard, struct partition *partition, const struct record *records,
 		     uint32_t count, enum status *status)
 {
-	struct shard_batch batch = { .count = count };
+	struct shard_batch batch; /* not cleared: that would cost as much as a record */
 	uint32_t applied = 0;
 	bool may_repeat;
 
 	assert(count <= SHARD_BATCH_MAX && partition_is_importing(partition));
+	batch.count = count;
 	for (uint32_t i = 0; i < count; i++)
 		batch.keys[i] = shard_key_of_record(shard, partition, &records[i]);
 	may_repeat = may_repeat_a_key(&batch);
@@ -143,11 +137,12 @@ void shard_apply_ahead(const struct shard *shard, const struct partition *partit
 	uint32_t known = 0;
 
 	assert(step <= SHARD_BATCH_MAX);
-	for (uint32_t i = 4 * step; i < 5 * step && i < count; i++)
-		__builtin_prefetch(&records[i]);
+	for (uint32_t i = 5 * step; i < 6 * step && i < count; i++)
+		__builtin_prefetch(&records[i].is_flush);
 	for (uint32_t i = 3 * step; i < 4 * step && i < count; i++) {
 		__builtin_prefetch(records[i].key);
 		__builtin_prefetch(records[i].key + 64);
+		__builtin_prefetch(records[i].key + 128);
 	}
 	for (uint32_t i = step; i < 3 * step && i < count; i++)
 		digests[known++] = shard_key_of_record(shard, partition, &records[i]).digest;

@@ -21,7 +21,8 @@
 #define BATCH_SIZE (256u * 1024u)
 #define TOTAL_BYTES 200000000u
 #define MOVES 3u
-#define COMMAND_WORK 256u
+#define TURNS_IN_A_ROW 64u /* so that reading the clock does not count */
+#define COMMAND_WORK (MOVE_SLICE_NS / MOVE_SLICE_NS_PER_WORK) /* a step of a worker */
 
 enum stage {
 	STAGE_SCAN,  /* source, control thread: slots, items, records, checksum */
@@ -109,14 +110,14 @@ static void wait_for_source(struct bench *bench)
 	}
 }
 
-/* A turn of the target's worker as when it has nothing else to do. Returns how long other threads would have worked. */
+/* Turns of the target's worker as when it has nothing else to do. Returns how long other threads would have worked. */
 static double turn_target(struct bench *bench)
 {
 	struct core *core = bench->target.node.cores[0];
 	double at;
 
-	partition_command_run(core, COMMAND_WORK);
-	shard_background(core->shard, core->now_ms, 64);
+	for (uint32_t i = 0; i < TURNS_IN_A_ROW && partition_command_run(core, COMMAND_WORK); i++)
+		shard_background(core->shard, core->now_ms, 64);
 	at = now_s();
 	shard_housekeeping(core->shard);
 	bench->target.node.period->completed = ++bench->target.node.period->started;
