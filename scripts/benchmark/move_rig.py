@@ -5,7 +5,8 @@ import dataclasses
 import os
 import pathlib
 import tempfile
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager
 
 from benchmark.layout import Layout, on_cpus
 from benchmark.move_round import Data, GodwitRounds
@@ -35,6 +36,11 @@ def on_cpu(cpu: int) -> Iterator[None]:
 def scratch(parent: str | None = None) -> Iterator[pathlib.Path]:
     with tempfile.TemporaryDirectory(prefix="godwit-bench.", dir=parent) as folder:
         yield pathlib.Path(folder)
+
+
+def ip(*commands: str) -> None:
+    for command in commands:
+        output_of(["ip", *command.split()])
 
 
 @dataclasses.dataclass
@@ -69,7 +75,7 @@ class Rig:
         self.overdue += load.overdue
 
     @contextlib.contextmanager
-    def memif(self, data: Data) -> Iterator[GodwitRounds]:
+    def memif(self, data: Data, mix: str = WITH_WRITES) -> Iterator[GodwitRounds]:
         """Each thread is where the layout says; the generator is the switch."""
         layout = self.layout
         with scratch() as folder, on_cpu(layout.script):
@@ -78,19 +84,43 @@ class Rig:
                         **self.node_options} for number, name in enumerate(NAMES)]
             inside = [on_cpus([worker, *control]) for worker, control in zip(layout.workers, layout.controls)]
             asks = ["--port", "memif:" + ",".join(f"{folder}/{name}.sock" for name in NAMES), "--server", "10.77.0.11", "--mix",
-                    WITH_WRITES, "--sessions", SESSIONS_BATCHED if data.ops > 1 else SESSIONS, "--cpus", layout.generator,
+                    mix, "--sessions", SESSIONS_BATCHED if data.ops > 1 else SESSIONS, "--cpus", layout.generator,
                     *(["--take-turns"] if layout.takes_turns else [])]
             with pair(self.node_build, folder, options, inside) as nodes, \
                     self.rounds(nodes, folder, data, [layout.script], *asks) as rounds:
                 yield rounds
 
     @contextlib.contextmanager
-    def sockets(self, data: Data, mix: str, more: Mapping[str, object] | None = None) -> Iterator[GodwitRounds]:
+    def through_kernel(self, data: Data, mix: str, ports: Sequence[Mapping[str, object]],
+                       connect: Callable[[], None] = lambda: None) -> Iterator[GodwitRounds]:
         """Nothing is pinned: the kernel places all threads on the layout's CPUs, as it does for the servers beside Godwit."""
-        options: list[dict[str, object]] = [
-            {"data.port.kind": "socket", "data.address": f"127.0.0.{11 + number}/8", "storage.memory": MEMORY, **(more or {}),
-             **self.node_options} for number in range(len(NAMES))]
-        asks = ["--server", "127.0.0.11", "--mix", mix, "--take-turns", "--sessions", 2, "--outstanding", 64]
-        with scratch() as folder, pair(self.node_build, folder, options, [on_cpus(self.layout.cpus)] * 2) as nodes, \
-                self.rounds(nodes, folder, data, self.layout.cpus, *asks) as rounds:
-            yield rounds
+        options = [{**port, "storage.memory": MEMORY, **self.node_options} for port in ports]
+        server = str(ports[0]["data.address"]).split("/", maxsplit=1)[0]
+        asks = ["--server", server, "--mix", mix, "--take-turns", "--sessions", 2, "--outstanding", 64]
+        with scratch() as folder, pair(self.node_build, folder, options, [on_cpus(self.layout.cpus)] * 2) as nodes:
+            connect()
+            with self.rounds(nodes, folder, data, self.layout.cpus, *asks) as rounds:
+                yield rounds
+
+    def sockets(self, data: Data, mix: str, more: Mapping[str, object] | None = None) -> AbstractContextManager[GodwitRounds]:
+        ports: list[dict[str, object]] = [{"data.port.kind": "socket", "data.address": f"127.0.0.{11 + number}/8", **(more or {})}
+                                          for number in range(len(NAMES))]
+        return self.through_kernel(data, mix, ports)
+
+    @contextlib.contextmanager
+    def on_bridge(self, data: Data, mix: str, kind: str) -> Iterator[GodwitRounds]:
+        """Ports of the kind tap, or af_packet on a veth pair, and the generator's address on one bridge."""
+        def connect() -> None:
+            for name in NAMES:
+                ip(f"link set data-{name} up", f"link set {'data' if kind == 'tap' else 'port'}-{name} master bridge up")
+
+        ports = [{"data.port.kind": kind, "data.port.device": f"data-{name}", "data.address": f"10.77.0.{11 + number}/24",
+                  **({"data.port.host_address": "none"} if kind == "tap" else {})} for number, name in enumerate(NAMES)]
+        with contextlib.ExitStack() as stack:
+            ip("link add bridge type bridge", "address add 10.77.0.1/24 dev bridge", "link set bridge up")
+            stack.callback(ip, "link delete bridge")
+            output_of(["ethtool", "-K", "bridge", "tx", "off"])  # else the kernel leaves checksums to a card that is not there
+            for name in NAMES if kind != "tap" else ():
+                ip(f"link add data-{name} type veth peer name port-{name}", f"link set data-{name} up", f"link set port-{name} up")
+                stack.callback(ip, f"link delete data-{name}")
+            yield stack.enter_context(self.through_kernel(data, mix, ports, connect))

@@ -14,6 +14,7 @@ WARMUP_S, WARMUP_RATE = 0.2, 1000
 PEAK_S = 0.5
 CALM_S = 1.1  # a node may hold moves back for a second after the last request
 BEFORE_SHARE = 0.5  # of the time of the moves
+SLICE_SECONDS = "godwit_move_slice_seconds_sum"
 
 Figures = dict[str, Any]
 
@@ -26,6 +27,12 @@ class Data:
 
     def smaller(self, divisor: int) -> "Data":
         return dataclasses.replace(self, keys=self.keys // divisor)
+
+
+@dataclasses.dataclass(frozen=True)
+class Speed:
+    keys_per_s: float
+    slice_share: float | None  # of one CPU, in all workers together
 
 
 class Cluster(Protocol):
@@ -64,9 +71,13 @@ class Rounds:
     data: Data
     seconds: float  # of moving, in each phase
 
-    def keys_per_s(self) -> float:
+    def move(self) -> Speed:
+        """Ends when the sources have dropped what they gave away. The speed counts only until the last change of owner."""
+        before = self.cluster.metrics().get(SLICE_SECONDS)
         moved = self.cluster.move_for(self.seconds)
-        return moved.share * self.data.keys / moved.seconds
+        share = None if before is None else (self.cluster.metrics()[SLICE_SECONDS] - before) / moved.seconds
+        self.cluster.settle()
+        return Speed(moved.share * self.data.keys / moved.seconds, share)
 
     def mb(self, keys: float) -> float:
         return keys * self.data.value_size / 1e6
@@ -84,11 +95,8 @@ class Rounds:
             self.load.tell("pause")
         self.cluster.settle()
 
-    def idle(self) -> float:
-        """Keys a second."""
-        speed = self.keys_per_s()
-        self.cluster.settle()
-        return speed
+    def idle(self) -> Speed:
+        return self.move()
 
     def beside(self, rate: float, before_s: float | None = None) -> Figures:
         """Moves beside 'rate' operations a second. 'before_s' is how long these run alone first."""
@@ -96,14 +104,14 @@ class Rounds:
         self.begin(f"rate {max(1, round(rate))}")
         time.sleep(self.seconds * BEFORE_SHARE if before_s is None else before_s)
         before = self.load.tell("mark")
-        speed = self.keys_per_s()
-        self.cluster.settle()
+        speed = self.move()
         during = self.load.tell("pause")
         after = self.cluster.metrics()
         latencies = {f"{name}_{when}_us": step["latency_us"][name] for name in ("p50", "p99", "p99_9")
                      for when, step in (("before", before), ("during", during))}
-        return {"offered_per_s": rate, "requests_per_s": during["answered"] / during["seconds"], "mb_per_s": self.mb(speed),
-                "keys_per_s": speed, **latencies, "max_during_us": during["latency_us"]["max"],
+        return {"offered_per_s": rate, "requests_per_s": during["answered"] / during["seconds"], "mb_per_s": self.mb(speed.keys_per_s),
+                "keys_per_s": speed.keys_per_s, "slice_share": speed.slice_share, **latencies,
+                "max_during_us": during["latency_us"]["max"],
                 "slice_p99_9_us": quantile_us("godwit_move_slice_seconds", 0.999, metrics, after),
                 "slice_p99_us": quantile_us("godwit_move_slice_seconds", 0.99, metrics, after),
                 "slice_median_us": quantile_us("godwit_move_slice_seconds", 0.5, metrics, after),
@@ -114,14 +122,15 @@ class Rounds:
         """The same, right after moves without requests."""
         idle = self.idle()
         found = self.beside(rate, before_s)
-        return {**found, "idle_mb_per_s": self.mb(idle), "idle_keys_per_s": idle, "speed_ratio": found["keys_per_s"] / idle}
+        return {**found, "idle_mb_per_s": self.mb(idle.keys_per_s), "idle_keys_per_s": idle.keys_per_s,
+                "idle_slice_share": idle.slice_share, "speed_ratio": found["keys_per_s"] / idle.keys_per_s}
 
 
 @dataclasses.dataclass
 class GodwitRounds(Rounds):
     cluster: Pair
 
-    def idle(self) -> float:
+    def idle(self) -> Speed:
         time.sleep(CALM_S)
         return super().idle()
 

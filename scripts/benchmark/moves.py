@@ -2,6 +2,7 @@
 """How fast partitions move between two nodes that serve, and what requests notice: without the kernel, and through it."""
 import shlex
 from collections.abc import Callable
+from contextlib import AbstractContextManager
 from functools import partial
 
 from benchmark.layout import choose_layout
@@ -18,19 +19,21 @@ KERNEL_DATA = "v1000", "v100"
 PLOTTED = "v1000"
 KERNEL_RATE, FEW_RATE = 30_000, 200
 JOBS = 1, 4, 16
+PORT_KINDS = "memif", "tap", "af_packet"  # beside socket, which the rows of JOBS have
 SECONDS, SECONDS_QUICK = 2.0, 1.0
 KERNEL_BEFORE_S, FEW_BEFORE_S = 0.5, 0.2
 REDIS_ROUNDS_MAX = 3
 
 BYPASS = "Without the kernel (memif), 5 % writes, half of the peak"
 KERNEL = f"Requests pass through the kernel: {KERNEL_RATE:,} GETs a second; 5 % writes at 80 % of the peak"
-FEW = f"Requests pass through the kernel: {FEW_RATE} GETs a second, values of 100 bytes"
+FEW = f"{FEW_RATE} GETs a second, values of 100 bytes; on socket ports unless the row names another kind"
 
 # Figure -> heading and format.
 COLUMNS = {"peak_per_s": ("peak/s", ",.0f"), "requests_per_s": ("requests/s", ",.0f"), "idle_mb_per_s": ("idle MB/s", ",.0f"),
            "mb_per_s": ("MB/s", ",.0f"), "keys_per_s": ("keys/s", ",.0f"), "speed_ratio": ("/ idle", ".2f"),
            "p99_before_us": ("p99 before", ",.0f"), "p99_during_us": ("during", ",.0f"), "p99_9_before_us": ("p99.9 before", ",.0f"),
            "p99_9_during_us": ("during", ",.0f"), "slice_p99_9_us": ("slice p99.9", ",.1f"), "parked_median_us": ("parked p50", ",.0f"),
+           "idle_slice_share": ("slices idle", ".2f"), "slice_share": ("loaded", ".2f"),
            "not_owner_ops": ("NOT_OWNER", ",.0f"), "retry_ops": ("RETRY", ",.0f")}
 WIDTH_MIN, NAME_WIDTH = 9, 24
 
@@ -107,11 +110,18 @@ class Moves:
             with self.rig.sockets(self.data[name], WITH_WRITES) as rounds:
                 self.through_kernel(name)["godwit_at_80"] = self.near_peak(KERNEL, f"godwit {name}", rounds)
 
-    def jobs(self, count: int) -> None:
-        with self.rig.sockets(self.data["v100"].smaller(2), ONLY_GETS, {"migration.jobs": count}) as rounds:
+    def beside_few(self, name: str, nodes: AbstractContextManager[GodwitRounds]) -> None:
+        with nodes as rounds:
             rounds.seconds /= 2
-            row = self.repeat(FEW, f"jobs {count}", partial(rounds.compare, FEW_RATE, FEW_BEFORE_S))
-        self.found.setdefault("few_requests", {})[f"jobs{count}"] = row
+            row = self.repeat(FEW, name, partial(rounds.compare, FEW_RATE, FEW_BEFORE_S))
+        self.found.setdefault("few_requests", {})[name.replace(" ", "")] = row
+
+    def jobs(self, count: int) -> None:
+        self.beside_few(f"jobs {count}", self.rig.sockets(self.data["v100"].smaller(2), ONLY_GETS, {"migration.jobs": count}))
+
+    def port(self, kind: str) -> None:
+        data = self.data["v100"].smaller(2)
+        self.beside_few(kind, self.rig.memif(data, ONLY_GETS) if kind == "memif" else self.rig.on_bridge(data, ONLY_GETS, kind))
 
     def conclude(self) -> Figures:
         print_heading("moves, medians of the rounds; times in microseconds")
@@ -138,6 +148,7 @@ for each in KERNEL_DATA:
     ROWS[f"redis-{each}"] = partial(Moves.other, kind=Redis, name=each)
 ROWS["kernel-80"] = Moves.kernel_near_peak
 ROWS |= {f"jobs-{count}": partial(Moves.jobs, count=count) for count in JOBS}
+ROWS |= {f"port-{kind}": partial(Moves.port, kind=kind) for kind in PORT_KINDS}
 DEFAULT_ROWS = [name for name in ROWS if not name.endswith("-v100")]
 
 
