@@ -94,7 +94,7 @@ class Rig:
     def through_kernel(self, data: Data, mix: str, ports: Sequence[Mapping[str, object]],
                        connect: Callable[[], None] = lambda: None) -> Iterator[GodwitRounds]:
         """Nothing is pinned: the kernel places all threads on the layout's CPUs, as it does for the servers beside Godwit."""
-        options = [{**port, "storage.memory": MEMORY, **self.node_options} for port in ports]
+        options: list[dict[str, object]] = [{**port, "storage.memory": MEMORY, **self.node_options} for port in ports]
         server = str(ports[0]["data.address"]).split("/", maxsplit=1)[0]
         asks = ["--server", server, "--mix", mix, "--take-turns", "--sessions", 2, "--outstanding", 64]
         with scratch() as folder, pair(self.node_build, folder, options, [on_cpus(self.layout.cpus)] * 2) as nodes:
