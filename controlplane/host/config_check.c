@@ -272,7 +272,8 @@ uint32_t config_check_machine(const struct options *given, FILE *errors)
 	host_read(&host);
 	host_choose_port(&chosen, error, sizeof(error));
 	look_at_cpus(&check, &host);
-	return check_files(&check) + check_port(&check) + check_memory(&check, &host) +
+	return check_files(&check) + check_port(&check) + host_check_network(options, errors) +
+	       check_memory(&check, &host) +
 	       check_address(&check, "admin.listen", &options->admin_listen, false) +
 	       check_memcached(&check) +
 	       check_address(&check, "cluster.listen", &options->cluster_listen, true);

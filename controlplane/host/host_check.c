@@ -4,6 +4,7 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <rte_ether.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <unistd.h>
@@ -55,7 +56,7 @@ bool host_choose_port(struct options *options, char *reason, size_t reason_size)
 }
 
 /* A tap takes its network from the interface that has it now: with the host's router in it the host would be cut off. */
-uint32_t host_check_router(const struct options *options, FILE *errors)
+static uint32_t check_router(const struct options *options, FILE *errors)
 {
 	const struct option_network *data = &options->data_address;
 	struct port_route out, to_router;
@@ -74,6 +75,26 @@ uint32_t host_check_router(const struct options *options, FILE *errors)
 		"lose its connection; choose another network, such as %s/24",
 		ipv4_text(out.gateway, router), out.interface, ipv4_text(free_address(), other));
 	return 1;
+}
+
+/* DPDK's drivers for these ports have a fixed largest frame; tap's has room for a VLAN tag. That of a card is known when it is open. */
+static uint32_t check_mtu(const struct options *options, FILE *errors)
+{
+	bool is_tap = options->port_kind == PORT_TAP;
+	uint32_t mtu_max = RTE_ETHER_MTU + (is_tap ? RTE_VLAN_HLEN : 0);
+
+	if ((!is_tap && options->port_kind != PORT_MEMIF) || options->data_mtu <= mtu_max)
+		return 0;
+	options_mistake(options, errors, "data.mtu",
+			"a %s port carries at most %u, not %u: lower it, or choose another "
+			"data.port.kind",
+			is_tap ? "tap" : "memif", mtu_max, options->data_mtu);
+	return 1;
+}
+
+uint32_t host_check_network(const struct options *options, FILE *errors)
+{
+	return check_mtu(options, errors) + check_router(options, errors);
 }
 
 /* ---- warnings ---- */

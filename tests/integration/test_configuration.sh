@@ -33,6 +33,15 @@ test_the_example_is_good_and_print_config_reads_back() {
 	cmp "$WORK/printed.yaml" "$WORK/again.yaml" || fail "what is printed does not read back"
 }
 
+test_check_config_refuses_an_mtu_that_the_port_cannot_carry() {
+	net_create a
+	expect_equal "exit code" "$(code_of in_net a "$GODWITD" --check-config --set data.mtu=1505)" 1
+	expect_match "message" "$(cat "$WORK/output")" 'data.mtu: a tap port carries at most 1504, not 1505'
+	expect_equal "exit code" "$(code_of in_net a "$GODWITD" --check-config --set data.mtu=1501 --set data.port.kind=memif \
+		--set "data.port.device=$WORK/memif")" 1
+	node_start a --set data.mtu=1504
+}
+
 test_check_config_looks_at_this_machine() {
 	net_create a
 	expect_equal "exit code" "$(code_of in_net a "$GODWITD" --check-config --set storage.memory=4T --set data.port.kind=af_packet \
