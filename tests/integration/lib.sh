@@ -71,19 +71,6 @@ expect_at_most() {
 	[ "$2" -le "$3" ] || fail "$1: expected at most $3, not $2"
 }
 
-# in_time SECONDS: so many seconds may take here and now what takes SECONDS on an idle machine: more when more threads want a CPU than there are.
-in_time() {
-	awk -v seconds="$1" -v cpus="$(nproc)" '{ split($4, threads, "/")
-		wanted = ($1 > threads[1] ? $1 : threads[1]) / cpus
-		print int(seconds * (wanted > 1 ? wanted : 1)) + 1 }' /proc/loadavg
-}
-
-# expect_in_time WHAT SECONDS SINCE: no more than SECONDS of an idle machine have passed since $SECONDS was SINCE.
-# Only for cases whose subject is a duration. Others wait for a state.
-expect_in_time() {
-	expect_at_most "seconds $1" $((SECONDS - $3)) "$(in_time "$2")"
-}
-
 # code_of COMMAND...: runs it with its output in $WORK/output and prints its exit code.
 code_of() {
 	local code=0

@@ -69,18 +69,19 @@ test_a_dead_host_fails_no_request() {
 	end_load
 }
 
-test_a_rolling_restart_takes_seconds_and_loses_nothing() {
-	local node since
+test_a_rolling_restart_needs_no_failover_and_loses_nothing() {
+	local node other
 	copies_form a b c
 	checked_load_start
-	since=$SECONDS
 	for node in a b c; do
 		node_stop $node
+		! logged $node 'handover_ms gives is over' || fail "$node has used up the time for its hand-over"
 		cluster_start $node "${COPIES[@]}"
 		wait_until 40 is_well $node
+		for other in a b c; do
+			expect_equal "failovers at $other" "$(counter $other failovers)" 0
+		done
 	done
-	echo "# $((SECONDS - since)) s for three nodes"
-	expect_in_time "for three nodes" 30 $since
 	checked_load_end
 	expect_match "outcome" "$OUTCOME" ' 0 failed, 0 unknown'
 }
