@@ -61,6 +61,7 @@ check-integration: ## run real nodes, clients and load generators under ASan and
 	+LSAN_OPTIONS=suppressions=$(CURDIR)/tests/leaks.supp:print_suppressions=0 $(ASAN_MAKE) integration
 
 include scripts/benchmark/targets.mk
+include tests/shapes/targets.mk
 
 INTEGRATION_BIN := $(patsubst %.c,$(BUILD)/%,$(wildcard tests/integration/*.c))
 

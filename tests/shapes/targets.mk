@@ -1,0 +1,21 @@
+# SPDX-License-Identifier: BSD-3-Clause
+# One suite of behaviour, through every door, in every shape. Included by scripts/targets.mk.
+.PHONY: shapes shapes-tools soak-shapes
+
+shapes-tools: $(BUILD)/tests/shapes/memif_cable $(BUILD)/tests/shapes/stock_buffers.so
+
+shapes: all shapes-tools ## run one suite through every client, on real nodes in shapes that cover every pair of values (root; SEED=1)
+	BUILD=$(BUILD) tests/shapes/run $(if $(SEED),--seed $(SEED))
+
+soak-shapes: all shapes-tools ## the same with new shapes and more requests (root; SOAK_MINUTES=60)
+	BUILD=$(BUILD) tests/shapes/run --minutes $(SOAK_MINUTES) $(if $(SEED),--seed $(SEED))
+
+$(BUILD)/tests/shapes/memif_cable: $(BUILD)/obj/tests/shapes/memif_cable.o $(LIB_DATAPLANE) $(LIB_STORAGE)
+	@mkdir -p $(@D)
+	$(call say,LINK,$@)
+	$(Q)$(LINK) -o $@ $^ $(LIBS_SERVER)
+
+$(BUILD)/tests/shapes/stock_buffers.so: tests/shapes/stock_buffers.c
+	@mkdir -p $(@D)
+	$(call say,CC,$<)
+	$(Q)$(CC) -std=gnu11 -O1 $(WARNINGS) -shared -fPIC -o $@ $<
