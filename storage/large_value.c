@@ -10,7 +10,7 @@
 #define ITEM_COST 64u
 
 static_assert(LARGE_PART_SIZE <= VALUE_SIZE_MAX, "a record holds a part");
-static_assert(LARGE_VALUE_SIZE_MAX / LARGE_PART_SIZE + 2 <= UINT16_MAX, "a part's key has 16 bits");
+static_assert(LARGE_PARTS_MAX <= UINT16_MAX, "a part's key has 16 bits");
 
 /* --- Layout --- */
 
@@ -110,35 +110,76 @@ static uint32_t smaller(uint32_t a, uint32_t b)
 	return a < b ? a : b;
 }
 
+/* 'parts' begin with number 'first', and have all of 'range'. */
+static bool copy_range(const struct large_manifest *manifest, struct item *const *parts,
+		       uint32_t first, struct large_range range, uint8_t *bytes)
+{
+	for (uint32_t number = large_part_at(manifest, range.offset); range.size > 0; number++) {
+		struct large_range part = large_part_range(manifest, number);
+		uint32_t skipped = range.offset - part.offset;
+		uint32_t size = smaller(part.size - skipped, range.size);
+
+		if (!parts[number - first])
+			return false;
+		memcpy(bytes, item_value(parts[number - first]) + skipped, size);
+		bytes += size;
+		range.offset += size;
+		range.size -= size;
+	}
+	return true;
+}
+
+bool large_parts_copy(const struct large_manifest *manifest, struct item *const *parts,
+		      struct large_range range, uint8_t *bytes)
+{
+	return copy_range(manifest, parts, 0, range, bytes);
+}
+
 bool large_value_read(const struct shard *shard, const struct partition *partition,
 		      const struct large_manifest *manifest, struct large_range range,
 		      uint8_t *bytes)
 {
-	uint32_t number = large_part_at(manifest, range.offset);
 	struct parts parts;
 
 	while (range.size > 0) {
+		uint32_t first = large_part_at(manifest, range.offset);
 		uint32_t end = large_part_at(manifest, range.offset + range.size - 1) + 1;
+		struct large_range last;
+		uint32_t size;
 
-		find_parts(shard, partition, manifest->id, number, end, &parts);
-		for (uint32_t i = 0; i < parts.count; i++, number++) {
-			struct large_range part = large_part_range(manifest, number);
-			uint32_t skipped = range.offset - part.offset;
-			uint32_t size = smaller(part.size - skipped, range.size);
+		find_parts(shard, partition, manifest->id, first, end, &parts);
+		last = large_part_range(manifest, first + parts.count - 1);
+		size = smaller(last.offset + last.size - range.offset, range.size);
+		if (!copy_range(manifest, parts.items, first,
+				(struct large_range){ range.offset, size }, bytes))
+			return false;
+		bytes += size;
+		range.offset += size;
+		range.size -= size;
+	}
+	return true;
+}
 
+bool large_parts_find(const struct shard *shard, const struct partition *partition,
+		      const struct large_manifest *manifest, struct item **all)
+{
+	uint32_t count = large_part_count(manifest);
+	struct parts parts;
+
+	for (uint32_t first = 0; first < count; first += parts.count) {
+		find_parts(shard, partition, manifest->id, first, count, &parts);
+		for (uint32_t i = 0; i < parts.count; i++) {
 			if (!parts.items[i])
 				return false;
-			memcpy(bytes, item_value(parts.items[i]) + skipped, size);
-			bytes += size;
-			range.offset += size;
-			range.size -= size;
+			all[first + i] = parts.items[i];
 		}
 	}
 	return true;
 }
 
-void large_parts_remove(struct shard *shard, struct partition *partition, uint64_t id,
-			uint32_t count, uint64_t version)
+/* They are retired, or put into 'kept' if that is not NULL. */
+static void remove_parts(struct shard *shard, struct partition *partition, uint64_t id,
+			 uint32_t count, uint64_t version, struct item **kept)
 {
 	struct partition_listener *listener = partition_listen(partition, NULL);
 	struct parts parts;
@@ -150,12 +191,25 @@ void large_parts_remove(struct shard *shard, struct partition *partition, uint64
 				partition_slot_prefetch(partition, parts.items[i]->slot);
 		}
 		for (uint32_t i = 0; i < parts.count; i++) {
-			if (parts.items[i])
-				shard_unpublish(shard, partition, parts.items[i],
-						parts.refs[i].digest, version);
+			struct item *part = parts.items[i];
+
+			if (part && kept) {
+				shard_unlink(shard, partition, part, parts.refs[i].digest, version);
+				item_flag_set(part, ITEM_RETIRED); /* compaction must not move it */
+				kept[first + i] = part;
+			} else if (part) {
+				shard_unpublish(shard, partition, part, parts.refs[i].digest,
+						version);
+			}
 		}
 	}
 	partition_listen(partition, listener);
+}
+
+void large_parts_remove(struct shard *shard, struct partition *partition, uint64_t id,
+			uint32_t count, uint64_t version)
+{
+	remove_parts(shard, partition, id, count, version, NULL);
 }
 
 void large_value_released(struct shard *shard, struct partition *partition, const struct item *old,
@@ -165,7 +219,8 @@ void large_value_released(struct shard *shard, struct partition *partition, cons
 
 	if (item && item_is_manifest(item) && large_manifest_of(item).id == manifest.id)
 		return;
-	large_parts_remove(shard, partition, manifest.id, large_part_count(&manifest), version);
+	remove_parts(shard, partition, manifest.id, large_part_count(&manifest), version,
+		     large_reads_keep(shard, partition, &manifest));
 }
 
 uint32_t large_parts_claim(const struct shard *shard, const struct partition *partition,

@@ -34,6 +34,8 @@
 /* A part fills a block of 8,192 bytes. */
 #define LARGE_PART_OVERHEAD (ITEM_HEADER_SIZE + LARGE_PART_KEY_SIZE)
 #define LARGE_PART_SIZE (8192u - LARGE_PART_OVERHEAD)
+/* Of a value that large_manifest_plan() has laid out. */
+#define LARGE_PARTS_MAX (LARGE_VALUE_SIZE_MAX / LARGE_PART_SIZE + 2)
 
 struct large_manifest {
 	uint64_t id;
@@ -162,8 +164,18 @@ bool large_value_read(const struct shard *shard, const struct partition *partiti
 		      const struct large_manifest *manifest, struct large_range range,
 		      uint8_t *bytes);
 
+/* Looks up all large_part_count() parts. False: one is missing. Also for any RCU reader, for whom they stay until its next quiescent state,
+ * even if the value is replaced meanwhile.
+ */
+bool large_parts_find(const struct shard *shard, const struct partition *partition,
+		      const struct large_manifest *manifest, struct item **all);
+
+/* As large_value_read(), from all the value's 'parts'; NULL is one that is missing. Any thread. */
+bool large_parts_copy(const struct large_manifest *manifest, struct item *const *parts,
+		      struct large_range range, uint8_t *bytes);
+
 /* Called when 'old', a manifest, was removed by the write 'version', or replaced by 'item' of that version: removes its parts, by the same write, unless
- * 'item' has taken them over. 'item' is NULL for a removal.
+ * 'item' has taken them over. 'item' is NULL for a removal. Readers may keep them for a moment: see large_read.h.
  */
 void large_value_released(struct shard *shard, struct partition *partition, const struct item *old,
 			  const struct item *item, uint64_t version);

@@ -25,6 +25,8 @@
 
 /* All uploads of large values take this share of the worker's memory at most. */
 #define UPLOAD_SHARE 16u
+/* Likewise replaced values that are still being read. */
+#define READ_SHARE 8u
 
 /* Bounds of work that a request may do when it finds no memory. */
 #define SHORTAGE_RECLAIM_MAX 64u
@@ -105,7 +107,8 @@ static int create_large(struct shard *shard, uint32_t value_size_max)
 	shard->uploads =
 		large_uploads_create(value_size_max, shard->memory_share / UPLOAD_SHARE);
 	shard->large_checks = large_checks_create(shard->owned_count);
-	return shard->uploads && shard->large_checks ? 0 : -ENOMEM;
+	shard->reads = large_reads_create(shard->memory_share / READ_SHARE);
+	return shard->uploads && shard->reads && shard->large_checks ? 0 : -ENOMEM;
 }
 
 static int create_parts(struct shard *shard, const struct shard_options *options)
@@ -172,6 +175,7 @@ void shard_destroy(struct shard *shard)
 	if (!shard)
 		return;
 	large_uploads_destroy(shard->uploads);
+	large_reads_destroy(shard->reads);
 	large_checks_destroy(shard->large_checks);
 	reclaim_destroy(shard->reclaim);
 	index_destroy(shard->index);
@@ -201,9 +205,8 @@ void shard_retire(struct shard *shard, struct item *item)
 	reclaim_retire(shard->reclaim, item, ARGUMENT_ITEM + size);
 }
 
-/* 'version' is the removal's, or 0: see partition_slot_release(). */
-void shard_unpublish(struct shard *shard, struct partition *partition, struct item *item,
-		     struct key_digest digest, uint64_t version)
+void shard_unlink(struct shard *shard, struct partition *partition, struct item *item,
+		  struct key_digest digest, uint64_t version)
 {
 	if (shard->flushes.left > 0)
 		partition_note_flushed(partition, item);
@@ -211,6 +214,13 @@ void shard_unpublish(struct shard *shard, struct partition *partition, struct it
 	partition_slot_release(partition, item, version);
 	if (item_has_expiry(item))
 		shard->expiring_items--;
+}
+
+/* 'version' is the removal's, or 0: see partition_slot_release(). */
+void shard_unpublish(struct shard *shard, struct partition *partition, struct item *item,
+		     struct key_digest digest, uint64_t version)
+{
+	shard_unlink(shard, partition, item, digest, version);
 	shard_retire(shard, item);
 }
 
@@ -233,6 +243,8 @@ uint32_t shard_remove_all(struct shard *shard, struct partition *partition, stru
 	uint32_t removed = 0;
 
 	for (uint32_t i = 0; i < count; i++) {
+		if (unlikely(item_is_manifest(items[i])))
+			large_reads_forget(shard, partition, large_manifest_of(items[i]).id);
 		remove_item(shard, partition, items[i], shard_digest_of(shard, items[i]));
 		removed += !(items[i]->flags & ITEM_TOMBSTONE);
 	}
@@ -343,6 +355,8 @@ static struct item *allocate_short(struct shard *shard, uint32_t size)
 	if (item)
 		return item;
 	shard->refused_size = size;
+	if (shard->policy != EVICTION_ON)
+		large_reads_give_way(shard);
 	shard_sweep_flushed(shard, SHORTAGE_SLOTS_MAX);
 	if (shard->expiring_items > 0)
 		expiry_hurry(&shard->expiry, shard_slot_count(shard));
@@ -376,7 +390,9 @@ enum status shard_refusal(const struct shard *shard)
 	index_stats(shard->index, &index);
 	if ((shard->policy == EVICTION_ON && index.entries > 0) || shard->flushes.left > 0)
 		return STATUS_RETRY;
-	return shard->retired_bytes >= shard->refused_size ? STATUS_RETRY : STATUS_NO_SPACE;
+	return shard->retired_bytes + large_reads_bytes(shard->reads) >= shard->refused_size
+		       ? STATUS_RETRY
+		       : STATUS_NO_SPACE;
 }
 
 void shard_item_discard(struct shard *shard, struct item *item)

@@ -204,6 +204,7 @@ uint32_t shard_background(struct shard *shard, uint64_t now_ms, uint32_t work_ma
 	work += compact(shard);
 	work += large_check_background(shard, work_max);
 	large_uploads_background(shard);
+	large_reads_background(shard);
 	return work;
 }
 

@@ -8,6 +8,7 @@
 #include "storage/index.h"
 #include "storage/item_memory.h"
 #include "storage/large_check.h"
+#include "storage/large_read.h"
 #include "storage/large_upload.h"
 #include "storage/large_value.h"
 #include "storage/shard.h"
@@ -55,6 +56,7 @@ struct shard {
 	uint64_t full_until_ms;  /* it had to evict shortly before */
 	bool is_asked_to_evict;  /* by a backup */
 	struct large_uploads *uploads;
+	struct large_reads *reads;
 	struct large_checks *large_checks;
 	uint64_t expired;
 	uint64_t evicted;
@@ -83,6 +85,9 @@ void shard_retire(struct shard *shard, struct item *item);
 /* 'version' is the removal's, or 0: see partition_slot_release(). */
 void shard_unpublish(struct shard *shard, struct partition *partition, struct item *item,
 		     struct key_digest digest, uint64_t version);
+/* The same, but the caller retires it. */
+void shard_unlink(struct shard *shard, struct partition *partition, struct item *item,
+		  struct key_digest digest, uint64_t version);
 /* Removes items that a walk has met. Returns how many were more than tombstones. */
 uint32_t shard_remove_all(struct shard *shard, struct partition *partition, struct item **items,
 			  uint32_t count);

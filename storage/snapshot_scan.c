@@ -10,7 +10,7 @@
 
 /* Slots passed by one call that finds few items. */
 #define SLOTS_MAX 16384u
-/* A client needs longer to write a large value than it takes to read it here, so that the second attempt succeeds as a rule. */
+/* An attempt fails only if the value is replaced while its parts are looked up. Each part takes its writer a lookup, too, and a copy of 8 KB. */
 #define ATTEMPTS_MAX 1000u
 
 void snapshot_scan_open(struct snapshot_scan *scan, const struct shard *shard,
@@ -126,21 +126,26 @@ static const struct item *find(const struct snapshot_scan *scan, const struct sn
 	return batch.items[0];
 }
 
-/* False: the value was overwritten meanwhile, and some of its parts are gone. */
+/* The parts are found first, which is quick; then they stay while they are copied, whatever is written. False: one is gone. */
 static bool read_value(const struct snapshot_scan *scan, const struct item *item, uint8_t *value)
 {
+	struct item *parts[LARGE_PARTS_MAX];
 	struct large_manifest manifest;
+	struct large_range all = { 0 };
 
 	if (!item_is_manifest(item)) {
 		memcpy(value, item_value(item), item_value_size(item));
 		return true;
 	}
 	manifest = large_manifest_of(item);
-	return large_value_read(scan->shard, scan->partition, &manifest,
-				(struct large_range){ 0, manifest.size }, value);
+	all.size = manifest.size;
+	if (large_part_count(&manifest) > LARGE_PARTS_MAX) /* laid out by another release */
+		return large_value_read(scan->shard, scan->partition, &manifest, all, value);
+	return large_parts_find(scan->shard, scan->partition, &manifest, parts) &&
+	       large_parts_copy(&manifest, parts, all, value);
 }
 
-/* What the key has now. 0: nothing; -EAGAIN: see read_value(). */
+/* What the key has now. 0: nothing; -EAGAIN: it was replaced meanwhile; -ENODATA: it lacks a part. */
 static int64_t write_present(const struct snapshot_scan *scan, const struct snapshot_key *key,
 			     uint64_t now_ms, size_t offset, struct snapshot_buffer *buffer)
 {
@@ -156,8 +161,12 @@ static int64_t write_present(const struct snapshot_scan *scan, const struct snap
 	size = snapshot_record_size(&record);
 	if (!snapshot_buffer_hold(buffer, offset + size + 8))
 		return -ENOMEM;
-	return read_value(scan, item, snapshot_record_write(buffer->bytes + offset, &record))
-		       ? (int64_t)size
+	if (read_value(scan, item, snapshot_record_write(buffer->bytes + offset, &record)))
+		return (int64_t)size;
+	/* a write replaces the manifest before it removes the parts, and a flush is announced before its sweep */
+	__atomic_thread_fence(__ATOMIC_ACQUIRE);
+	return find(scan, key) == item && is_wanted(item, partition_flushed(scan->partition), now_ms)
+		       ? -ENODATA
 		       : -EAGAIN;
 }
 
@@ -172,7 +181,7 @@ int64_t snapshot_scan_large(struct snapshot_scan *scan, uint64_t now_ms, size_t 
 		size = write_present(scan, key, now_ms, offset, buffer);
 		reader_offline(scan->reader);
 	}
-	if (size == -EAGAIN) {
+	if (size == -ENODATA) {
 		scan->missed++;
 		return 0;
 	}

@@ -33,7 +33,7 @@ struct snapshot_scan {
 	struct reader *reader;
 	struct partition_scan slots;
 	uint64_t items;  /* records so far */
-	uint64_t missed; /* large values that were overwritten each time they were read */
+	uint64_t missed; /* large values that lack a part, so that no client can read them either */
 	uint32_t large_count;
 	struct snapshot_key
 		large[SNAPSHOT_SCAN_GROUP]; /* found, and yet to be read by snapshot_scan_large() */
@@ -54,7 +54,8 @@ static inline bool snapshot_scan_is_done(const struct snapshot_scan *scan)
 }
 
 /* Writes the record of one of the large values, behind 'offset' bytes of 'buffer', and leaves 8 bytes of room behind it. Returns its size; 0: the key is gone
- * meanwhile, or 'missed' grew. -ENOMEM.
+ * meanwhile, or 'missed' grew. -ENOMEM; -EAGAIN: it was replaced during each of many attempts, and the snapshot must fail rather than
+ * lack it.
  */
 int64_t snapshot_scan_large(struct snapshot_scan *scan, uint64_t now_ms, size_t offset,
 			    struct snapshot_buffer *buffer);

@@ -164,8 +164,8 @@ static void succeed(struct snapshot_keeper *keeper, const struct snapshot_result
 		 result->head.size, result->took_ms);
 	if (result->missed > 0)
 		log_warning(keeper->options.log, "snapshot",
-			    "large values were left out, because they were overwritten each time "
-			    "they were read",
+			    "large values were left out, because parts of them were lost with "
+			    "their former owner",
 			    "items=%" PRIu64, result->missed);
 }
 

@@ -2,8 +2,11 @@
 /* Between operations and the uploads and parts of the shard. */
 #include "dataplane/worker/request_part.h"
 
+#include <sys/param.h>
+
 #include "dataplane/wire/wire_part.h"
 #include "dataplane/worker/copy_core.h"
+#include "storage/large_read.h"
 
 static_assert(WIRE_PART_SIZE_MIN == LARGE_PIECE_SIZE_MIN &&
 		      WIRE_UPLOADS_MAX == LARGE_UPLOADS_PER_SENDER,
@@ -16,88 +19,61 @@ static const struct key_ref *key_of(const struct execution *e)
 
 /* ---- GET_PART ---- */
 
-static uint32_t total_of(const struct item *item)
+/* Total, bytes, and client flags when they are asked for. False: a part of the value is lost, and nothing was answered. */
+static bool reply_part(const struct execution *e, const struct wire_get_part *part,
+		       const struct large_source *source)
 {
-	return item_is_manifest(item) ? large_manifest_of(item).size : item_value_size(item);
-}
+	uint32_t client_flags = e->op->flags & WIRE_CLIENT_FLAGS ? source->client_flags : 0;
+	uint32_t others = WIRE_PART_TOTAL_SIZE + (client_flags ? WIRE_CLIENT_FLAGS_SIZE : 0);
+	struct large_range range = { part->offset, source->size - part->offset };
+	uint8_t *value = e->request->at + WIRE_REPLY_OP_SIZE;
+	int64_t room = request_reply_room(e->request);
 
-/* False: a part of the value is lost. */
-static bool read_range(const struct execution *e, const struct item *item, struct large_range range,
-		       uint8_t *bytes)
-{
-	const struct shard *shard = e->core->shard;
-	struct large_manifest manifest;
-
-	if (!item_is_manifest(item)) {
-		rte_memcpy(bytes, item_value(item) + range.offset, range.size);
+	if (part->offset > source->size) {
+		reply(e, WIRE_BAD_REQUEST, source->version);
 		return true;
 	}
-	manifest = large_manifest_of(item);
-	return large_value_read(shard, shard_partition(shard, key_of(e)->partition), &manifest,
-				range, bytes);
-}
-
-static enum wire_status judge_part(const struct execution *e, const struct wire_get_part *part,
-				   const struct item *item, uint32_t total)
-{
-	if ((e->op->flags & WIRE_HAS_VERSION) && e->op->version != item->version)
-		return WIRE_VERSION_MISMATCH;
-	if (part->offset > total)
-		return WIRE_BAD_REQUEST;
-	return request_reply_room(e->request) <
-			       (int64_t)WIRE_PART_TOTAL_SIZE + WIRE_CLIENT_FLAGS_SIZE
-		       ? WIRE_TOO_LARGE
-		       : WIRE_OK;
-}
-
-static uint32_t smaller(uint32_t a, uint32_t b)
-{
-	return a < b ? a : b;
-}
-
-/* Total, bytes, and client flags when they are asked for. */
-static void reply_part(const struct execution *e, const struct wire_get_part *part,
-		       const struct item *item, uint32_t total)
-{
-	uint32_t client_flags = told_client_flags(e, item);
-	uint32_t others = WIRE_PART_TOTAL_SIZE + (client_flags ? WIRE_CLIENT_FLAGS_SIZE : 0);
-	struct large_range range = { part->offset, total - part->offset };
-	uint8_t *value = e->request->at + WIRE_REPLY_OP_SIZE;
-
-	range.size = smaller(range.size, (uint32_t)request_reply_room(e->request) - others);
-	if (part->size != 0)
-		range.size = smaller(range.size, part->size);
-	if (unlikely(!read_range(e, item, range, value + WIRE_PART_TOTAL_SIZE))) {
-		reply(e, WIRE_NOT_FOUND, 0);
-		return;
+	if (room < (int64_t)WIRE_PART_TOTAL_SIZE + WIRE_CLIENT_FLAGS_SIZE) {
+		reply(e, WIRE_TOO_LARGE, source->version);
+		return true;
 	}
-	request_reply_open(e->core, e->request, WIRE_GET_PART, WIRE_OK, item->version,
+	range.size = MIN(range.size, (uint32_t)room - others);
+	if (part->size != 0)
+		range.size = MIN(range.size, part->size);
+	if (unlikely(!large_read_copy(e->core->shard, key_of(e), source, range,
+				      value + WIRE_PART_TOTAL_SIZE)))
+		return false;
+	request_reply_open(e->core, e->request, WIRE_GET_PART, WIRE_OK, source->version,
 			   range.size + others);
-	wire_put_u32(value, total);
+	wire_put_u32(value, source->size);
 	if (client_flags) {
 		(value - WIRE_REPLY_OP_SIZE)[WIRE_AT_REPLY_FLAGS] = WIRE_REPLY_CLIENT_FLAGS;
 		wire_put_u32(value + WIRE_PART_TOTAL_SIZE + range.size, client_flags);
 	}
+	return true;
 }
 
 void request_get_part(const struct execution *e)
 {
 	const struct wire_get_part part = wire_get_part_read(e->op->value);
+	struct shard *shard = e->core->shard;
 	struct item *item = live_item(e);
-	enum wire_status refusal;
-	uint32_t total;
+	struct large_source source;
 
 	if (!item) {
 		reply(e, WIRE_NOT_FOUND, 0);
 		return;
 	}
 	shard_mark_visited(item);
-	total = total_of(item);
-	refusal = judge_part(e, &part, item, total);
-	if (refusal == WIRE_OK)
-		reply_part(e, &part, item, total);
-	else
-		reply(e, refusal, item->version);
+	if (!(e->op->flags & WIRE_HAS_VERSION) || e->op->version == item->version) {
+		source = large_read_present(item);
+		if (!reply_part(e, &part, &source))
+			reply(e, WIRE_NOT_FOUND, 0);
+	} else if (!large_read_replaced(shard, key_of(e), e->op->version, part.offset, &source) ||
+		   !reply_part(e, &part, &source)) {
+		large_read_offer(shard, key_of(e), item);
+		reply(e, WIRE_VERSION_MISMATCH, item->version);
+	}
 }
 
 /* ---- PUT_PART ---- */
