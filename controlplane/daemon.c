@@ -39,7 +39,7 @@
 #include "controlplane/start_guard.h"
 #include "dataplane/dataplane.h"
 #include "dataplane/dataplane_port.h"
-#include "dataplane/local_client.h"
+#include "dataplane/control_client.h"
 #include "dataplane/memcached/memcached_counters.h"
 
 #define ERROR_SIZE 512u
@@ -54,7 +54,7 @@
  */
 #define FINISH_MS_MAX 4500u
 #define MIGRATIONS_MS_MAX 1000u
-#define HTTP_MS_MAX (LOCAL_DEADLINE_MS + 200u)
+#define HTTP_MS_MAX (CORE_CLIENT_SILENCE_MS + 200u)
 #define ANSWERS_MS_MAX 200u
 #define STOP_S_MAX 5u
 
@@ -267,6 +267,7 @@ static int start_cluster(struct daemon *daemon, char *error)
 	seed_lookup_first(daemon->options, daemon->log);
 	result = cluster_config_make(&config, daemon->options, &daemon->process->world, error,
 				     ERROR_SIZE);
+	config.self.datagram_size_max = dataplane_datagram_size_max(daemon->dataplane);
 	config.has_snapshots = daemon->snapshots != NULL;
 	config.kept = snapshot_daemon_kept(daemon->snapshots);
 	if (result == 0)
@@ -611,17 +612,17 @@ static void stop_migrations(struct daemon *daemon)
 
 static int start_items(struct daemon *daemon, char *error)
 {
-	struct local_client *client;
+	struct control_client *client;
 
 	if (!daemon->admin)
 		return 0;
 	snprintf(error, ERROR_SIZE, "out of memory");
-	if (dataplane_local_client(daemon->dataplane, &client) != 0)
+	if (dataplane_control_client(daemon->dataplane, &client) != 0)
 		return -1;
 	daemon->items = item_service_create(control_loop_base(daemon->loop),
 					    &daemon->process->world, client);
 	if (!daemon->items) {
-		local_client_destroy(client);
+		control_client_destroy(client);
 		return -1;
 	}
 	if (admin_http_add_routes(daemon->admin, item_order_routes, daemon->items) != 0)

@@ -14,7 +14,6 @@
 #include <unistd.h>
 
 #include "dataplane/dataplane_state.h"
-#include "dataplane/local_client.h"
 #include "dataplane/net/failure.h"
 #include "dataplane/net/port_link.h"
 #include "dataplane/wire/wire_partition.h"
@@ -343,9 +342,9 @@ int dataplane_create(struct dataplane **dataplane, const struct dataplane_option
 	return 0;
 }
 
-int dataplane_local_client(struct dataplane *dp, struct local_client **client)
+uint32_t dataplane_datagram_size_max(const struct dataplane *dp)
 {
-	return local_client_create(client, dp->shared);
+	return dp->shared->datagram_size_max;
 }
 
 static void destroy_worker(struct worker *worker)

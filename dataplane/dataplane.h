@@ -53,7 +53,7 @@ struct dataplane_options {
 };
 
 struct dataplane;
-struct local_client;
+struct control_client;
 
 /* All that can fail at start is here: devices, memory, queues. On failure returns -errno and writes one line, what failed and
  * what to do, into 'error' (NUL-terminated, at most 'error_size' bytes). Called by the EAL main lcore after rte_eal_init.
@@ -61,8 +61,11 @@ struct local_client;
 int dataplane_create(struct dataplane **dataplane, const struct dataplane_options *options, char *error,
 		     size_t error_size);
 
-/* Makes a client for requests of the control plane, to be destroyed before the data plane: see local_client.h. 0 or -errno. */
-int dataplane_local_client(struct dataplane *dataplane, struct local_client **client);
+/* Makes a client for requests of the control plane, to be destroyed before the data plane: see control_client.h. 0 or -errno. */
+int dataplane_control_client(struct dataplane *dataplane, struct control_client **client);
+
+/* Bytes of the largest request that the port's MTU allows. */
+uint32_t dataplane_datagram_size_max(const struct dataplane *dataplane);
 
 /* Workers and guest cores together; the workers come first. */
 uint32_t dataplane_core_count(const struct dataplane *dataplane);

@@ -165,7 +165,8 @@ static int64_t write_present(const struct snapshot_scan *scan, const struct snap
 		return (int64_t)size;
 	/* a write replaces the manifest before it removes the parts, and a flush is announced before its sweep */
 	__atomic_thread_fence(__ATOMIC_ACQUIRE);
-	return find(scan, key) == item && is_wanted(item, partition_flushed(scan->partition), now_ms)
+	return find(scan, key) == item &&
+			       is_wanted(item, partition_flushed(scan->partition), now_ms)
 		       ? -ENODATA
 		       : -EAGAIN;
 }

@@ -5,9 +5,11 @@
 #include <arpa/inet.h>
 #include <assert.h>
 #include <errno.h>
+#include <event2/bufferevent.h>
 #include <event2/http.h>
 #include <event2/listener.h>
 #include <netinet/in.h>
+#include <poll.h>
 #include <sodium.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -468,6 +470,22 @@ static void on_finished(struct admin_reply *reply)
 void admin_reply_finish(struct admin_reply *reply)
 {
 	reply->finished(reply);
+}
+
+/* libevent does not read a connection while its request is being handled. */
+bool admin_reply_is_abandoned(const struct admin_reply *reply)
+{
+	const struct exchange *exchange = (const struct exchange *)reply;
+	struct pollfd peer = { .events = POLLRDHUP };
+	struct evhttp_connection *connection;
+
+	if (reply->finished != on_finished)
+		return false; /* of admin_http_call() */
+	connection = exchange->link ? evhttp_request_get_connection(exchange->request) : NULL;
+	if (!connection)
+		return true;
+	peer.fd = bufferevent_getfd(evhttp_connection_get_bufferevent(connection));
+	return poll(&peer, 1, 0) > 0;
 }
 
 static void enlist(struct exchange *exchange)

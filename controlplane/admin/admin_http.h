@@ -80,6 +80,9 @@ const struct admin_route *admin_route_find(const struct admin_route *routes,
  */
 void admin_reply_finish(struct admin_reply *reply);
 
+/* Whether the asker of a deferred reply has closed the connection, or its own direction of it: the two look the same. */
+bool admin_reply_is_abandoned(const struct admin_reply *reply);
+
 /* Makes the reply {"error": {"code": status, "message": ...}}. */
 void admin_reply_error(struct admin_reply *reply, int status, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
@@ -107,7 +110,7 @@ struct admin_http_options {
 	uint16_t port;
 	const char *token_file; /* "" = no token is asked for; outlives the server */
 	const struct log *log;  /* outlives the server */
-	size_t value_size_max;  /* bytes of an item's value: a body may have as many, or ADMIN_BODY_SIZE_MIN */
+	size_t value_size_max; /* bytes of an item's value: a body may have as many, or ADMIN_BODY_SIZE_MIN */
 };
 
 /* Listens. On failure returns -errno and writes one line, what failed and what to do, into 'error'.

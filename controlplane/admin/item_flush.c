@@ -79,20 +79,20 @@ static void finish(struct flush *flush)
 
 /* ---- requests ---- */
 
-static void on_answer(void *context, const struct local_answer *answer)
+static void on_answer(void *context, const struct control_answer *answer)
 {
 	struct flush *flush = context;
 
 	flush->open--;
 	flush->flushes->open--;
-	if (answer->outcome != LOCAL_ANSWERED)
+	if (answer->outcome != CORE_ANSWERED)
 		return;
 	flush->flushed += answer->status == WIRE_OK;
 	flush->is_unsupported |= answer->status == WIRE_UNSUPPORTED;
 }
 
 /* False: not now. */
-static bool send_next(struct flush *flush, struct local_values *values, uint64_t now_ms)
+static bool send_next(struct flush *flush, struct control_client *client, uint64_t now_ms)
 {
 	struct item_flushes *flushes = flush->flushes;
 	const struct wire_request_op op = {
@@ -102,9 +102,10 @@ static bool send_next(struct flush *flush, struct local_values *values, uint64_t
 		.key = flushes->keys[flush->next],
 		.key_size = WIRE_PARTITION_KEY_SIZE,
 	};
+	const struct control_caller caller = { .done = on_answer, .context = flush };
 
 	if (flushes->open == ITEM_FLUSH_OPEN_MAX ||
-	    local_values_send(values, &op, now_ms, on_answer, flush) != 0)
+	    control_client_send(client, &op, now_ms, &caller) != 0)
 		return false;
 	flush->next++;
 	flush->open++;
@@ -119,14 +120,14 @@ static bool has_next(const struct flush *flush, uint64_t now_ms)
 	       !flush->is_unsupported;
 }
 
-bool item_flushes_poll(struct item_flushes *flushes, struct local_values *values, uint64_t now_ms)
+bool item_flushes_poll(struct item_flushes *flushes, struct control_client *client, uint64_t now_ms)
 {
 	struct flush *flush = TAILQ_FIRST(&flushes->list);
 
 	while (flush) {
 		struct flush *next = TAILQ_NEXT(flush, link);
 
-		while (has_next(flush, now_ms) && send_next(flush, values, now_ms))
+		while (has_next(flush, now_ms) && send_next(flush, client, now_ms))
 			;
 		if (flush->open == 0 && !has_next(flush, now_ms))
 			finish(flush);

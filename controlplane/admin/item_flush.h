@@ -7,9 +7,9 @@
 #include <stdint.h>
 
 #include "controlplane/admin/admin_http.h"
-#include "dataplane/local_value.h"
+#include "dataplane/control_client.h"
 
-/* Requests of all flushes that are open at a time: most places of the local client are left to items. */
+/* Requests of all flushes that are open at a time: most places of the client are left to items. */
 #define ITEM_FLUSH_OPEN_MAX 16u
 /* A flush makes no more requests after this time; then it waits for those that are open. */
 #define ITEM_FLUSH_MS_MAX 5000u
@@ -24,7 +24,7 @@ struct item_flushes;
 /* NULL without memory. */
 struct item_flushes *item_flushes_create(uint32_t partition_count);
 
-/* Replies to what is open; to be called after the end of the local values that were used. Accepts NULL. */
+/* Replies to what is open; to be called after the end of the client that was used. Accepts NULL. */
 void item_flushes_destroy(struct item_flushes *flushes);
 
 /* Reads the request's body, {} or {"delay_ms": N}, and begins a flush, which item_flushes_poll() carries out. False after making the
@@ -33,9 +33,10 @@ void item_flushes_destroy(struct item_flushes *flushes);
 bool item_flushes_start(struct item_flushes *flushes, const struct admin_request *request,
 			uint64_t now_ms, struct admin_reply *reply);
 
-/* Sends what may be sent by 'values', and replies to what is done. Returns whether flushes are open: then call it again within about a
+/* Sends what may be sent by 'client', and replies to what is done. Returns whether flushes are open: then call it again within about a
  * millisecond.
  */
-bool item_flushes_poll(struct item_flushes *flushes, struct local_values *values, uint64_t now_ms);
+bool item_flushes_poll(struct item_flushes *flushes, struct control_client *client,
+		       uint64_t now_ms);
 
 #endif

@@ -264,7 +264,7 @@ static void reply_put_off(enum wire_opcode opcode, enum wire_status status,
 	else
 		reply_unavailable(reply, nothing_done(opcode),
 				  "nothing was done: the key's partition is changing its owner, or "
-				  "its node frees memory; try again");
+				  "its node frees memory or is busy with large values; try again");
 }
 
 /* An answer about the item, though no good one: nobody is refused. */
@@ -277,7 +277,7 @@ static void reply_about(struct admin_reply *reply, int status, uint64_t version,
 	reply->is_routine = true;
 }
 
-static void reply_ok(enum wire_opcode opcode, const struct local_answer *answer,
+static void reply_ok(enum wire_opcode opcode, const struct control_answer *answer,
 		     struct admin_reply *reply)
 {
 	if (answer->version != 0)
@@ -294,7 +294,7 @@ static void reply_ok(enum wire_opcode opcode, const struct local_answer *answer,
 	}
 }
 
-static void reply_status(enum wire_opcode opcode, const struct local_answer *answer,
+static void reply_status(enum wire_opcode opcode, const struct control_answer *answer,
 			 struct admin_reply *reply)
 {
 	switch ((enum wire_status)answer->status) {
@@ -312,7 +312,9 @@ static void reply_status(enum wire_opcode opcode, const struct local_answer *ans
 		reply_about(reply, 409, answer->version, "the item has another version; see ETag");
 		break;
 	case WIRE_TOO_LARGE:
-		admin_reply_error(reply, 413, "the value has more bytes than its node takes (storage.value_size_max)");
+		admin_reply_error(
+			reply, 413,
+			"the value has more bytes than its node takes (storage.value_size_max)");
 		break;
 	case WIRE_NO_SPACE:
 		admin_reply_error(reply, 507,
@@ -337,17 +339,18 @@ static void reply_status(enum wire_opcode opcode, const struct local_answer *ans
 	}
 }
 
-void item_http_answer(enum wire_opcode opcode, const struct local_answer *answer,
+void item_http_answer(enum wire_opcode opcode, const struct control_answer *answer,
 		      struct admin_reply *reply)
 {
 	switch (answer->outcome) {
-	case LOCAL_ANSWERED:
+	case CORE_ANSWERED:
 		reply_status(opcode, answer, reply);
 		break;
-	case LOCAL_NOT_APPLIED:
+	case CORE_NOT_APPLIED:
 		reply_put_off(opcode, (enum wire_status)answer->status, reply);
 		break;
-	case LOCAL_UNKNOWN:
+	case CORE_OPEN:
+	case CORE_UNKNOWN:
 		reply_unknown(opcode, reply);
 		break;
 	}
@@ -356,8 +359,7 @@ void item_http_answer(enum wire_opcode opcode, const struct local_answer *answer
 void item_http_too_large(uint32_t value_size, uint32_t value_size_max, struct admin_reply *reply)
 {
 	admin_reply_error(reply, 413,
-			  "a value of %" PRIu32
-			  " bytes is too large: at most %" PRIu32
+			  "a value of %" PRIu32 " bytes is too large: at most %" PRIu32
 			  " are allowed (storage.value_size_max)",
 			  value_size, value_size_max);
 }

@@ -8,14 +8,18 @@
 
 #include "controlplane/admin/item_flush.h"
 #include "controlplane/admin/item_http.h"
-#include "dataplane/local_value.h"
+#include "dataplane/control_client.h"
+#include "dataplane/worker/core_transfer.h"
 
 struct item_service {
 	const struct world *world;
-	struct local_values *values;
+	struct control_client *client;
 	struct item_flushes *flushes;
 	struct event *timer;
 };
+
+static_assert(CONTROL_LARGE_MS_MAX + CORE_TRANSFER_LAST_MS < ADMIN_TIMEOUT_S * 1000,
+	      "the reply comes before the connection is closed");
 
 /* An open request. */
 struct item_request {
@@ -28,16 +32,16 @@ static void on_timer(evutil_socket_t fd, short what, void *context)
 {
 	struct item_service *service = context;
 	uint64_t now_ms = world_now_ms(service->world);
-	bool is_open = local_values_poll(service->values, now_ms);
+	bool is_open = control_client_poll(service->client, now_ms);
 
 	(void)fd;
 	(void)what;
-	if (!item_flushes_poll(service->flushes, service->values, now_ms) && !is_open)
+	if (!item_flushes_poll(service->flushes, service->client, now_ms) && !is_open)
 		event_del(service->timer);
 }
 
 struct item_service *item_service_create(struct event_base *base, const struct world *world,
-					 struct local_client *client)
+					 struct control_client *client)
 {
 	struct item_service *service = calloc(1, sizeof(*service));
 
@@ -45,9 +49,9 @@ struct item_service *item_service_create(struct event_base *base, const struct w
 		return NULL;
 	service->world = world;
 	service->timer = event_new(base, -1, EV_PERSIST, on_timer, service);
-	service->flushes = item_flushes_create(local_client_partition_count(client));
-	if (service->timer && service->flushes &&
-	    local_values_create(&service->values, client) == 0)
+	service->flushes = item_flushes_create(control_client_partition_count(client));
+	service->client = client;
+	if (service->timer && service->flushes)
 		return service;
 	item_flushes_destroy(service->flushes);
 	if (service->timer)
@@ -60,19 +64,26 @@ void item_service_destroy(struct item_service *service)
 {
 	if (!service)
 		return;
-	local_values_destroy(service->values);
+	control_client_destroy(service->client);
 	item_flushes_destroy(service->flushes);
 	event_free(service->timer);
 	free(service);
 }
 
-static void on_answer(void *context, const struct local_answer *answer)
+static void on_answer(void *context, const struct control_answer *answer)
 {
 	struct item_request *request = context;
 
 	item_http_answer(request->opcode, answer, request->reply);
 	admin_reply_finish(request->reply);
 	free(request);
+}
+
+static bool has_gone(void *context)
+{
+	const struct item_request *request = context;
+
+	return admin_reply_is_abandoned(request->reply);
 }
 
 static void start_timer(struct item_service *service)
@@ -87,16 +98,17 @@ static void send_request(struct item_service *service, const struct wire_request
 			 struct item_request *request)
 {
 	struct admin_reply *reply = request->reply;
+	const struct control_caller caller = { on_answer, has_gone, request };
 
-	switch (local_values_send(service->values, op, world_now_ms(service->world), on_answer,
-				  request)) {
+	switch (control_client_send(service->client, op, world_now_ms(service->world), &caller)) {
 	case 0:
 		reply->is_deferred = true;
 		start_timer(service);
 		return;
 	case -EMSGSIZE:
 		item_http_too_large(request->value_size,
-				    local_values_size_max(service->values, op->key_size), reply);
+				    control_client_value_size_max(service->client, op->key_size),
+				    reply);
 		break;
 	default:
 		item_http_too_many(request->opcode, reply);

@@ -8,7 +8,7 @@
 #include "controlplane/admin/admin_http.h"
 #include "controlplane/util/world.h"
 
-struct local_client;
+struct control_client;
 
 /* Thread safety: control thread only. */
 struct item_service;
@@ -18,7 +18,7 @@ struct item_service;
 
 /* Takes 'client' when it succeeds; 'world' outlives the service. NULL without memory. */
 struct item_service *item_service_create(struct event_base *base, const struct world *world,
-					 struct local_client *client);
+					 struct control_client *client);
 
 /* Replies to what is open as if the time were over; to be called before its admin server ends. Accepts NULL. */
 void item_service_destroy(struct item_service *service);

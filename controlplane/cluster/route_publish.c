@@ -43,7 +43,8 @@ struct route_nodes {
 static struct route_peer peer_of(const struct node *self, const struct node *other)
 {
 	return (struct route_peer){ .token_in = node_session_token(other, self),
-				    .token_out = node_session_token(self, other) };
+				    .token_out = node_session_token(self, other),
+				    .datagram_size_max = other->datagram_size_max };
 }
 
 /* This node first, then all whom requests can be sent to. */

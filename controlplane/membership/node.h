@@ -75,15 +75,16 @@ struct node {
 	struct node_address control; /* gossip (UDP) and sync (TCP) */
 	struct node_address data;    /* worker w answers on port + w */
 	uint16_t workers;
-	uint16_t weight;    /* share of the partitions, relative to the other nodes' */
-	uint32_t memory_mb; /* for items; 0: an older release, which does not say it */
-	uint32_t fence_ms;  /* after which it stops serving when it is cut off; 0: likewise */
+	uint16_t weight;     /* share of the partitions, relative to the other nodes' */
+	uint32_t memory_mb;  /* for items; 0: an older release, which does not say it */
+	uint32_t fence_ms;   /* after which it stops serving when it is cut off; 0: likewise */
 	uint64_t items_lost; /* when LEFT: that nobody had taken over */
 	uint32_t
 		features; /* enum wire_feature: what its data plane understands; 0: an older release */
-	uint32_t backups; /* that each partition should have: cluster.copies less one */
-	uint32_t backups_serial; /* of the operator's order that set it; 0: it is configured */
-	uint32_t zone;           /* a hash of cluster.zone; 0: none */
+	uint32_t backups;           /* that each partition should have: cluster.copies less one */
+	uint32_t backups_serial;    /* of the operator's order that set it; 0: it is configured */
+	uint32_t zone;              /* a hash of cluster.zone; 0: none */
+	uint32_t datagram_size_max; /* that its data port takes; 0: an older release */
 	uint32_t map_version;
 	uint64_t map_stamp; /* of its partition map, see partition_map.h */
 	/* Announcements that start or explain a handshake. They never decide ownership. */

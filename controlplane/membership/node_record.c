@@ -14,6 +14,9 @@
  */
 #define DECODE_BUDGET_SIZE (64u * 1024u)
 
+/* With the smallest data.mtu. A record that says less is taken to say nothing. */
+#define NODE_DATAGRAM_SIZE_MIN 500u
+
 #define BITMAP_SIZE_MAX (PARTITION_COUNT_MAX / 8u)
 /* More gaps than this take as many bytes as the whole bitmap. */
 #define GAP_COUNT_MAX BITMAP_SIZE_MAX
@@ -228,6 +231,7 @@ static size_t size_of(Godwit__NodeRecord *record)
 	record->backups = 0;
 	record->backups_serial = 0;
 	record->zone = 0;
+	record->datagram_size_max = 0;
 	return godwit__node_record__get_packed_size(record);
 }
 
@@ -257,6 +261,7 @@ int node_record_encode(const struct node *node, uint8_t *bytes, size_t size_max)
 	record.backups = node->backups;
 	record.backups_serial = node->backups_serial;
 	record.zone = node->zone;
+	record.datagram_size_max = node->datagram_size_max;
 	record.control = node_address_encode(&node->control, &control);
 	record.data = node_address_encode(&node->data, &data);
 	record.workers = node->workers;
@@ -302,6 +307,8 @@ static int message_to_node(struct node *node, const Godwit__NodeRecord *record)
 	node->backups = record->backups < BACKUP_COUNT_MAX ? record->backups : BACKUP_COUNT_MAX;
 	node->backups_serial = record->backups_serial;
 	node->zone = record->zone;
+	if (record->datagram_size_max >= NODE_DATAGRAM_SIZE_MIN)
+		node->datagram_size_max = record->datagram_size_max;
 	node->workers = (uint16_t)record->workers;
 	node->weight = (uint16_t)record->weight;
 	node->map_version = record->map_version;

@@ -36,12 +36,13 @@ static void find_partition_keys(struct memcached_host *host, uint32_t partition_
 int memcached_host_init(struct memcached_host *host, uint64_t seed)
 {
 	const struct core_shared *shared = host->core->shared;
+	const struct core_client_world world = core_client_world_of(host->core);
 
 	host->entries = calloc(MEMCACHED_ENTRIES_MAX, sizeof(*host->entries));
 	host->partition_keys = calloc(shared->partition_count, sizeof(*host->partition_keys));
 	host->scratch = malloc(shared->datagram_size_max);
 	if (!host->entries || !host->partition_keys || !host->scratch ||
-	    core_client_create(&host->client, host->core, seed, memcached_entry_done, host) != 0) {
+	    core_client_create(&host->client, &world, seed, memcached_entry_done, host) != 0) {
 		memcached_host_fini(host);
 		return -ENOMEM;
 	}
@@ -281,7 +282,7 @@ static bool is_storable(const struct memcached_session *session,
 	uint32_t size = WIRE_HEADER_SIZE + WIRE_REQUEST_OP_SIZE + 8 + 4 + 4 + command->key_size;
 
 	return !command->is_too_large && command->value_size <= shared->value_size_max &&
-	       size + command->value_size <= shared->datagram_size_max;
+	       size + command->value_size <= core_client_datagram_size(session->host->client);
 }
 
 /* Whether it can be stored in parts. */

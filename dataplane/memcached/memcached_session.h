@@ -6,7 +6,8 @@
 #include "dataplane/memcached/memcached_counters.h"
 #include "dataplane/memcached/memcached_parser.h"
 #include "dataplane/memcached/memcached_reply.h"
-#include "dataplane/worker/core_client.h"
+#include "dataplane/worker/core_state.h"
+#include "dataplane/worker/core_transfer.h"
 
 /* Commands of a session are carried out in their order, as far as anybody can see:
  *
@@ -37,13 +38,6 @@ struct memcached_users {
 #define MEMCACHED_UPLOADS_MAX 8u
 #define MEMCACHED_PARTS_MAX 256u
 
-/* By what a value in parts is known to its owner. */
-struct memcached_upload {
-	uint64_t token;
-	uint32_t number; /* of the last one */
-	bool is_taken;
-};
-
 /* What the sessions of a core share. */
 struct memcached_host {
 	struct core *core;
@@ -67,7 +61,7 @@ struct memcached_host {
 	bool is_gathering; /* a single operation is not sent: the caller sends those of many sessions together */
 	bool lacks_memory;   /* for another one of these; whoever makes room clears it */
 	uint32_t part_count; /* on their way */
-	struct memcached_upload uploads[MEMCACHED_UPLOADS_MAX];
+	struct core_upload uploads[MEMCACHED_UPLOADS_MAX];
 };
 
 #define MEMCACHED_STATS_SIZE_MAX 16384u

@@ -5,12 +5,8 @@
 
 #include "dataplane/memcached/memcached_entry.h"
 
-/*      set ----> the client's bytes gather           get ----> TOO_LARGE
- *                PUT_PART, many at a time            GET_PART, one, tells the size
- *                SET with UPLOAD ----> the reply     GET_PART, many at a time
- *                     | NO_UPLOAD: the partition     the value is whole: the reply, piece by piece as the client reads
- *                     +-> has moved: all again            | VERSION_MISMATCH: it was overwritten
- *                                                         +-> begins anew
+/* A store gathers the client's bytes and then writes them. A read, after its GET was answered TOO_LARGE, reads the whole value and then tells it
+ * piece by piece, as the client takes it. core_transfer.h does the writing and reading.
  *
  * append and prepend with a large result read the value and its time to live, and store it with the new bytes by CAS. They begin again if
  * somebody else has written it meanwhile.
@@ -21,47 +17,42 @@
  * Without sockets and clocks, as the session.
  */
 
-/* Parts of one value on their way. */
-#define MEMCACHED_TRANSFER_PARTS_MAX 32u
+/* From its first part to its result, however often its owner puts it off or changes. */
+#define MEMCACHED_TRANSFER_MS_MAX 30000u
 /* Bytes of output behind which the rest of a value waits until they are sent. */
 #define MEMCACHED_TRANSFER_OUTPUT_SIZE 65536u
 
-struct memcached_part {
-	struct core_question question; /* first, so that it leads to the part */
-	struct memcached_transfer *transfer;
-	uint32_t offset;
-	uint32_t size; /* that was asked for, or sent */
+enum memcached_transfer_state {
+	TRANSFER_FILLING, /* the client's bytes gather */
+	TRANSFER_TO_READ, /* when the time has come */
+	TRANSFER_READING,
+	TRANSFER_TO_TIME, /* append and prepend: the time to live is to be asked for */
+	TRANSFER_TIMING,
+	TRANSFER_TO_WRITE, /* when an upload is free */
+	TRANSFER_WRITING,
+	TRANSFER_TO_REMOVE, /* what the key had, since the value that was to replace it was refused */
+	TRANSFER_REMOVING,
+	TRANSFER_DONE,
 };
 
 struct memcached_transfer {
 	struct memcached_session *session;
 	struct memcached_entry *entry;
-	bool is_store;
-	bool wants_bytes; /* of a read: not only its size */
-	bool is_total_known;
-	bool begins_anew; /* when no part is on its way */
-	bool is_asked;    /* the operation that ends a store */
+	enum memcached_transfer_state state;
 	bool is_told;     /* the reply's first line */
 	uint32_t total;   /* bytes of the value */
 	uint32_t missing; /* bytes that the client has not sent yet, with the value's end */
-	uint32_t part_size;
-	uint32_t next; /* offset of the next part */
-	uint32_t done; /* bytes that are there */
-	uint32_t told; /* bytes that have gone to the client */
+	uint32_t told;    /* bytes that have gone to the client */
 	uint32_t client_flags;
-	uint64_t version;
-	uint64_t wait_until_ms; /* before it asks again */
-	uint64_t deadline_ms;   /* until which it may begin anew; 0 = not under way yet */
-	uint32_t upload_count;  /* uploads of it that were lost to a move */
-	uint32_t room;          /* bytes of 'bytes' */
+	uint64_t began_ms;      /* 0 = not under way yet */
+	uint64_t wait_until_ms; /* before it reads again */
+	uint32_t room;          /* bytes of 'bytes' that count against the host's limit */
+	uint8_t *bytes;         /* the value, and its end or its client flags */
 	uint8_t *added;         /* what append or prepend brought; NULL = the command is neither */
 	uint32_t added_size;
-	uint64_t expires_at_ms; /* of the value that they add to; 0 = never */
-	struct memcached_upload *upload;
-	struct wire_request_op op; /* that stores the value; of a read only its key */
-	uint8_t *bytes;            /* the value and its end */
-	uint32_t open;             /* bit i: parts[i] is in use */
-	struct memcached_part parts[MEMCACHED_TRANSFER_PARTS_MAX];
+	uint64_t expires_at_ms;    /* of the value that they add to; 0 = never */
+	struct wire_request_op op; /* that stores the value, or a GET */
+	struct core_transfer parts;
 	uint8_t key[MEMCACHED_KEY_SIZE_MAX];
 };
 
@@ -95,7 +86,7 @@ void memcached_transfer_end(struct memcached_transfer *transfer);
 static inline struct memcached_session *
 memcached_transfer_session(const struct core_question *question)
 {
-	return ((const struct memcached_part *)question)->transfer->session;
+	return ((const struct memcached_transfer *)core_transfer_context(question))->session;
 }
 
 #endif

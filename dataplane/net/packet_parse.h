@@ -23,7 +23,7 @@ struct packet_local {
 	uint64_t mac_bits;   /* the first 8 bytes of a frame for us, ... */
 	uint64_t mac_mask;   /* ... compared under this mask */
 	uint32_t ipv4_bits;  /* the address as it stands in a frame */
-	bool is_shared;      /* the address is this host's, too: its programs may ask, also from loopback */
+	bool is_shared; /* the address is this host's, too: its programs may ask, also from loopback */
 };
 
 /* 'ipv4' in host byte order; port_base + port_count - 1 is at most 65535. */
@@ -52,7 +52,7 @@ struct packet_view {
 	 * bytes further into the frame, and source_* are the client's. Never set by packet_parse().
 	 */
 	bool is_forwarded;
-	bool is_local; /* the control thread's, see local_client.h. Never set by packet_parse(). */
+	bool is_local; /* the control thread's, see control_client.h. Never set by packet_parse(). */
 };
 static_assert(sizeof(struct packet_view) <= 64, "one cache line");
 

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <rte_branch_prediction.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "dataplane/wire/wire_opcode.h"
 #include "dataplane/wire/wire_partition.h"
@@ -43,6 +44,7 @@ struct core_parcel {
 	uint32_t interval_ms;
 	uint32_t map_version; /* when it was opened, ... */
 	uint64_t opened_ms;   /* ... which was then */
+	uint64_t sent_ms;     /* for the last time */
 	uint64_t due_ms;
 	uint16_t size;       /* of 'bytes' */
 	uint16_t reply_size; /* that its answers are expected to take */
@@ -58,7 +60,7 @@ struct core_parcel {
 };
 
 struct core_client {
-	struct core *core;
+	struct core_client_world world;
 	core_question_done *done;
 	void *context;
 	struct prng random;
@@ -81,6 +83,65 @@ struct core_client {
 	struct core_parcel parcels[PARCELS_MAX];
 };
 
+/* ---- the world ---- */
+
+static const struct route_table *route_of(const struct core_client *client)
+{
+	return *client->world.route;
+}
+
+uint64_t core_client_now_ms(const struct core_client *client)
+{
+	return *client->world.now_ms;
+}
+
+static bool is_control(const struct core_client *client)
+{
+	return client->world.index == CORE_CLIENT_CONTROL;
+}
+
+uint32_t core_client_datagram_size(const struct core_client *client)
+{
+	return route_datagram_size(route_of(client), client->world.shared->datagram_size_max);
+}
+
+bool core_client_fits(const struct core_client *client, const struct wire_request_op *op)
+{
+	uint32_t room = core_client_datagram_size(client) - WIRE_HEADER_SIZE;
+
+	return wire_request_op_size(op) <= room && WIRE_REPLY_OP_SIZE + op->value_size <= room &&
+	       op->value_size <= client->world.shared->value_size_max;
+}
+
+static void send_by_core(void *context, struct rte_mbuf *mbuf, uint32_t dispatcher)
+{
+	struct core *core = context;
+
+	/* each packet makes one frame at most, and a question for a station */
+	if (unlikely(core->tx_count + 2 > CORE_TX_MAX))
+		core_transmit(core);
+	if (dispatcher != core->index)
+		core_hand_over(core, mbuf, &core_mail(mbuf)->view, MAIL_REQUEST, dispatcher);
+	else
+		request_dispatch(core, mbuf, &core_mail(mbuf)->view);
+}
+
+static void flush_core(void *context)
+{
+	request_flush(context);
+}
+
+struct core_client_world core_client_world_of(struct core *core)
+{
+	return (struct core_client_world){ .shared = core->shared,
+					   .route = &core->route,
+					   .now_ms = &core->now_ms,
+					   .index = core->index,
+					   .send = send_by_core,
+					   .flush = flush_core,
+					   .context = core };
+}
+
 /* ---- life ---- */
 
 static uint64_t draw(struct core_client *client)
@@ -90,10 +151,10 @@ static uint64_t draw(struct core_client *client)
 	return token ? token : 1;
 }
 
-int core_client_create(struct core_client **result, struct core *core, uint64_t seed,
-		       core_question_done *done, void *context)
+int core_client_create(struct core_client **result, const struct core_client_world *world,
+		       uint64_t seed, core_question_done *done, void *context)
 {
-	size_t size = core->shared->datagram_size_max;
+	size_t size = world->shared->datagram_size_max;
 	struct core_client *client = calloc(1, sizeof(*client));
 	uint8_t *bytes = calloc(PARCELS_MAX, size); /* touched as far as it is needed */
 
@@ -102,7 +163,7 @@ int core_client_create(struct core_client **result, struct core *core, uint64_t 
 		free(bytes);
 		return -ENOMEM;
 	}
-	client->core = core;
+	client->world = *world;
 	client->done = done;
 	client->context = context;
 	prng_init(&client->random, seed);
@@ -135,8 +196,8 @@ void core_client_destroy(struct core_client *client)
 
 static uint32_t destination_of_read(struct core_client *client, uint32_t worker)
 {
-	if (worker == client->core->index ||
-	    (!client->core->route->keeps_copies && ++client->reads % READS_PER_MARK != 0))
+	if (worker == client->world.index ||
+	    (!route_of(client)->keeps_copies && ++client->reads % READS_PER_MARK != 0))
 		return TO_SELF;
 	return TO_READ_AT_OWNER | worker;
 }
@@ -144,9 +205,8 @@ static uint32_t destination_of_read(struct core_client *client, uint32_t worker)
 static uint32_t destination_of(struct core_client *client, const struct wire_request_op *op,
 			       bool is_write)
 {
-	const struct core *core = client->core;
-	const struct core_shared *shared = core->shared;
-	const struct route_table *route = core->route;
+	const struct core_shared *shared = client->world.shared;
+	const struct route_table *route = route_of(client);
 	uint32_t partition = wire_partition_of(op->key, op->key_size, shared->partition_count);
 	uint32_t worker = shared->worker_of[partition];
 	uint32_t node = route->owners[partition];
@@ -154,9 +214,9 @@ static uint32_t destination_of(struct core_client *client, const struct wire_req
 	if (unlikely(route->access[partition] >= ROUTE_WRITES_PARKED))
 		return TO_NOBODY_YET | partition;
 	if (likely(node == route->self || node == WIRE_MAP_NO_OWNER))
-		return !is_write               ? destination_of_read(client, worker)
-		       : worker != core->index ? TO_WORKER | worker
-					       : TO_SELF;
+		return !is_write                       ? destination_of_read(client, worker)
+		       : worker != client->world.index ? TO_WORKER | worker
+						       : TO_SELF;
 	if (!is_write)
 		return TO_NODE | node |
 		       (route->keeps_copies ? partition % route->nodes[node].worker_count << 12
@@ -184,7 +244,7 @@ static uint32_t reply_size_of(const struct core_client *client, const struct wir
 static bool has_room(const struct core_client *client, const struct core_parcel *parcel,
 		     const struct wire_request_op *op)
 {
-	uint32_t size_max = client->core->shared->datagram_size_max;
+	uint32_t size_max = core_client_datagram_size(client);
 
 	return parcel->count < CORE_PARCEL_OPERATIONS_MAX &&
 	       parcel->size + wire_request_op_size(op) <= size_max &&
@@ -229,8 +289,8 @@ static struct core_parcel *open_parcel(struct core_client *client, uint32_t dest
 	parcel->sequence = next_sequence(client);
 	parcel->token = client->token;
 	parcel->destination = destination;
-	parcel->map_version = client->core->route->map_version;
-	parcel->opened_ms = client->core->now_ms;
+	parcel->map_version = route_of(client)->map_version;
+	parcel->opened_ms = core_client_now_ms(client);
 	parcel->size = WIRE_HEADER_SIZE;
 	parcel->reply_size = WIRE_HEADER_SIZE;
 	parcel->interval_ms = REQUEST_LOCAL_REPEAT_MS;
@@ -313,17 +373,19 @@ static struct core_parcel *parcel_for(struct core_client *client, uint32_t desti
 
 static uint32_t silence_ms(const struct core_client *client)
 {
-	return client->core->route->keeps_copies ? REQUEST_LOCAL_FAILOVER_MS
-						 : CORE_CLIENT_SILENCE_MS;
+	return route_of(client)->keeps_copies ? REQUEST_LOCAL_FAILOVER_MS : CORE_CLIENT_SILENCE_MS;
 }
 
 /* 'opcode' is asked for the first time. */
 static void begin_time(const struct core_client *client, struct core_question *question,
 		       uint8_t opcode)
 {
+	uint64_t now_ms = core_client_now_ms(client);
+
 	question->is_write = wire_opcode_rule(opcode)->is_write;
-	question->asked_ms = client->core->now_ms;
-	question->deadline_ms = question->asked_ms + silence_ms(client);
+	question->deadline_ms = now_ms + silence_ms(client);
+	question->end_ms =
+		is_control(client) ? question->deadline_ms : now_ms + CORE_CLIENT_DEADLINE_MS;
 }
 
 static void begin_question(struct core_client *client, struct core_parcel *parcel,
@@ -394,33 +456,35 @@ static struct wire_request_op operation_of(const struct core_question *question)
 }
 
 /* The worker whose port and queue the parcel takes if it leaves the node; the same for all its copies. */
-static uint32_t entry_worker(const struct core *core, const struct core_parcel *parcel)
+static uint32_t entry_worker(const struct core_client *client, const struct core_parcel *parcel)
 {
-	const struct core_shared *shared = core->shared;
+	const struct core_shared *shared = client->world.shared;
 	struct wire_request_op op;
 
-	if (core_is_worker(core))
-		return core->index;
+	if (client->world.index < shared->worker_count)
+		return client->world.index;
 	op = operation_of(parcel->questions[0]);
 	return shared->worker_of[wire_partition_of(op.key, op.key_size, shared->partition_count)];
 }
 
 /* The core that dispatches a copy. One that is no worker cannot forward, so it keeps only reads that the routes of this turn serve here. */
-static uint32_t dispatcher_of(const struct core *core, const struct core_parcel *parcel,
+static uint32_t dispatcher_of(const struct core_client *client, const struct core_parcel *parcel,
 			      uint32_t worker)
 {
 	if (unlikely(parcel->destination >> 24 == TO_READ_AT_OWNER >> 24))
 		return parcel->destination & 0xff;
-	return parcel->destination == TO_SELF && !parcel->is_sent ? core->index : worker;
+	return parcel->destination == TO_SELF && !parcel->is_sent && !is_control(client)
+		       ? client->world.index
+		       : worker;
 }
 
 static struct rte_mbuf *make_packet(const struct core_client *client,
 				    const struct core_parcel *parcel, uint32_t worker)
 {
-	const struct core *core = client->core;
 	const struct request_local request = {
 		.worker = worker,
-		.port = request_local_port(core->index),
+		.port = is_control(client) ? REQUEST_LOCAL_CONTROL
+					   : request_local_port(client->world.index),
 		.size = parcel->size,
 		.datagram = parcel->bytes,
 		.header = { .kind = WIRE_REQUEST,
@@ -430,19 +494,19 @@ static struct rte_mbuf *make_packet(const struct core_client *client,
 			    .sequence = parcel->sequence },
 	};
 
-	return request_local_packet(core->shared, &request);
+	return request_local_packet(client->world.shared, &request);
 }
 
 /* Without memory it is lost, as on any way. */
-static void send_copy(struct core_client *client, struct core_parcel *parcel)
+static void transmit(struct core_client *client, struct core_parcel *parcel)
 {
-	struct core *core = client->core;
-	uint32_t worker = entry_worker(core, parcel);
-	uint32_t dispatcher = dispatcher_of(core, parcel, worker);
+	uint32_t worker = entry_worker(client, parcel);
+	uint32_t dispatcher = dispatcher_of(client, parcel, worker);
 	struct rte_mbuf *mbuf = make_packet(client, parcel, worker);
 
 	parcel->is_sent = true;
-	parcel->due_ms = core->now_ms + parcel->interval_ms;
+	parcel->sent_ms = core_client_now_ms(client);
+	parcel->due_ms = parcel->sent_ms + parcel->interval_ms;
 	parcel->interval_ms *= 2;
 	if (parcel->interval_ms > REQUEST_LOCAL_REPEAT_MS_MAX)
 		parcel->interval_ms = REQUEST_LOCAL_REPEAT_MS_MAX;
@@ -450,13 +514,7 @@ static void send_copy(struct core_client *client, struct core_parcel *parcel)
 		return;
 	parcel->is_ambiguous |= parcel->is_unanswered;
 	parcel->is_unanswered = true;
-	/* each packet makes one frame at most, and a question for a station */
-	if (unlikely(core->tx_count + 2 > CORE_TX_MAX))
-		core_transmit(core);
-	if (dispatcher != core->index)
-		core_hand_over(core, mbuf, &core_mail(mbuf)->view, MAIL_REQUEST, dispatcher);
-	else
-		request_dispatch(core, mbuf, &core_mail(mbuf)->view);
+	client->world.send(client->world.context, mbuf, dispatcher);
 }
 
 /* ---- answers ---- */
@@ -474,7 +532,7 @@ static void release(struct core_client *client, struct core_parcel *parcel)
 static void ask_again(struct core_client *client, struct core_question *question, uint64_t wait_ms)
 {
 	client->has_more |= wait_ms == 0;
-	question->due_ms = client->core->now_ms + wait_ms;
+	question->due_ms = core_client_now_ms(client) + wait_ms;
 	question->next = client->again;
 	client->again = question;
 }
@@ -508,12 +566,12 @@ static void finish(struct core_client *client, struct core_question *question,
 }
 
 /* Whether somebody is there who can do it, by the routes of this turn. */
-static bool has_owner(const struct core *core, const struct core_question *question)
+static bool has_owner(const struct core_client *client, const struct core_question *question)
 {
 	const struct wire_request_op op = operation_of(question);
-	const struct route_table *route = core->route;
+	const struct route_table *route = route_of(client);
 	uint16_t node = route->owners[wire_partition_of(op.key, op.key_size,
-							core->shared->partition_count)];
+							client->world.shared->partition_count)];
 
 	return node != WIRE_MAP_NO_OWNER &&
 	       (node == route->self || request_forward_reaches(&route->peers[node]));
@@ -522,18 +580,15 @@ static bool has_owner(const struct core *core, const struct core_question *quest
 /* Its owner lives, and puts it off. */
 static void note_sign(const struct core_client *client, struct core_question *question)
 {
-	uint64_t end_ms = question->asked_ms + CORE_CLIENT_DEADLINE_MS;
-
-	question->deadline_ms = client->core->now_ms + silence_ms(client);
-	if (question->deadline_ms > end_ms)
-		question->deadline_ms = end_ms;
+	question->deadline_ms =
+		MIN(core_client_now_ms(client) + silence_ms(client), question->end_ms);
 }
 
 /* Put off or refused: not executed. */
 static void take_refusal(struct core_client *client, struct core_question *question,
 			 uint64_t wait_ms)
 {
-	if (client->core->now_ms + wait_ms >= question->deadline_ms)
+	if (core_client_now_ms(client) + wait_ms >= question->deadline_ms)
 		finish(client, question, CORE_NOT_APPLIED);
 	else
 		ask_again(client, question, wait_ms);
@@ -559,7 +614,7 @@ static bool take_recalled(struct core_client *client, struct core_question *ques
 	struct wire_reply_op *reply = &question->reply;
 
 	if (!wire_recall_conclude(reply, write->bytes[question->unanswered_at],
-				  client->core->now_ms - write->opened_ms))
+				  core_client_now_ms(client) - write->opened_ms))
 		return false;
 	reply->value = memcpy(question->number, reply->value, sizeof(question->number));
 	end_recall(client, question);
@@ -582,10 +637,13 @@ static void take_reply(struct core_client *client, struct core_question *questio
 		break;
 	case WIRE_NOT_OWNER:
 		/* two nodes may each think for a while that the other one has it */
-		if (has_owner(client->core, question))
+		if (has_owner(client, question))
 			note_sign(client, question);
-		/* fall through */
+		take_refusal(client, question, REFUSED_WAIT_MS);
+		break;
 	case WIRE_UNAVAILABLE:
+		if (is_control(client) && !route_of(client)->keeps_copies)
+			core_question_limit(question, 0);
 		take_refusal(client, question, REFUSED_WAIT_MS);
 		break;
 	case WIRE_TOO_LARGE:
@@ -665,8 +723,8 @@ void core_client_answer(struct core_client *client, struct rte_mbuf *mbuf)
 		for (uint32_t i = 0; i < parcel->count; i++)
 			note_sign(client, parcel->questions[i]);
 		parcel->interval_ms = REQUEST_LOCAL_REPEAT_MS;
-		parcel->due_ms =
-			client->core->now_ms + request_local_wait_ms(&parcel->questions[0]->reply);
+		parcel->due_ms = core_client_now_ms(client) +
+				 request_local_wait_ms(&parcel->questions[0]->reply);
 		rte_pktmbuf_free(mbuf);
 		return;
 	}
@@ -694,11 +752,9 @@ static void give_up(struct core_client *client, struct core_parcel *parcel)
 /* Whether the parcel's writes may wait for a node that does not own them any more. */
 static bool has_successor(struct core_client *client, const struct core_parcel *parcel)
 {
-	const struct core *core = client->core;
-
 	return parcel->has_write && parcel->is_unanswered &&
-	       request_local_needs_recall(core->route, parcel->map_version,
-					  core->now_ms - parcel->opened_ms);
+	       request_local_needs_recall(route_of(client), parcel->map_version,
+					  core_client_now_ms(client) - parcel->opened_ms);
 }
 
 static void recall_all(struct core_client *client, struct core_parcel *parcel)
@@ -720,19 +776,26 @@ static void recall_all(struct core_client *client, struct core_parcel *parcel)
 
 static void look_at_parcels(struct core_client *client)
 {
-	uint64_t now_ms = client->core->now_ms;
+	uint64_t now_ms = core_client_now_ms(client);
 
 	for (uint32_t i = 0; i < PLACES; i++) {
 		struct core_parcel *parcel = client->places[i];
 
-		if (!parcel || !parcel->is_sent || now_ms < parcel->due_ms)
+		if (!parcel || !parcel->is_sent)
 			continue;
-		if (now_ms >= parcel->questions[0]->deadline_ms)
-			give_up(client, parcel);
-		else if (has_successor(client, parcel))
+		if (now_ms >= parcel->questions[0]->deadline_ms) {
+			/* the answer to a write that has just left tells more than "unknown" */
+			if (!parcel->has_write || !parcel->is_unanswered ||
+			    now_ms >= parcel->sent_ms + REQUEST_LOCAL_REPEAT_MS)
+				give_up(client, parcel);
+			continue;
+		}
+		if (now_ms < parcel->due_ms)
+			continue;
+		if (has_successor(client, parcel))
 			recall_all(client, parcel);
 		else
-			send_copy(client, parcel);
+			transmit(client, parcel);
 	}
 }
 
@@ -785,13 +848,16 @@ static bool move_question(struct core_client *client, struct core_question *ques
 static void look_at_questions(struct core_client *client)
 {
 	struct core_question *question = client->again;
+	uint64_t now_ms = core_client_now_ms(client);
 
 	client->has_more = false;
 	client->again = NULL;
 	while (question) {
 		struct core_question *next = question->next;
 
-		if (client->core->now_ms < question->due_ms || !move_question(client, question)) {
+		if (now_ms >= question->deadline_ms) {
+			finish(client, question, CORE_NOT_APPLIED);
+		} else if (now_ms < question->due_ms || !move_question(client, question)) {
 			question->next = client->again;
 			client->again = question;
 		}
@@ -813,9 +879,10 @@ static void send_filled(struct core_client *client, enum core_client_whom whom)
 		struct core_parcel *parcel = client->closed;
 
 		client->closed = parcel->next;
-		send_copy(client, parcel);
+		transmit(client, parcel);
 	}
-	request_flush(client->core);
+	if (client->world.flush)
+		client->world.flush(client->world.context);
 }
 
 void core_client_send(struct core_client *client, enum core_client_whom whom)
@@ -831,8 +898,8 @@ void core_client_poll(struct core_client *client)
 {
 	if (client->open_count == 0)
 		return;
-	if (client->core->now_ms != client->looked_ms) {
-		client->looked_ms = client->core->now_ms;
+	if (core_client_now_ms(client) != client->looked_ms) {
+		client->looked_ms = core_client_now_ms(client);
 		look_at_parcels(client);
 	}
 	if (client->again)
@@ -844,6 +911,12 @@ void core_client_poll(struct core_client *client)
 uint32_t core_client_open(const struct core_client *client)
 {
 	return client->open_count;
+}
+
+void core_question_limit(struct core_question *question, uint64_t end_ms)
+{
+	question->end_ms = MIN(question->end_ms, end_ms);
+	question->deadline_ms = MIN(question->deadline_ms, end_ms);
 }
 
 const uint8_t *core_question_key(const struct core_question *question, uint32_t *size)

@@ -1,20 +1,25 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Requests that a worker makes for clients of other protocols: packed, sent, repeated, matched with their answers. */
+/* The node's one client, for memcached's port and HTTP: requests are packed, sent, repeated, matched with their answers. */
 #ifndef DATAPLANE_WORKER_CORE_CLIENT_H
 #define DATAPLANE_WORKER_CORE_CLIENT_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "dataplane/worker/core_state.h"
+#include "dataplane/wire/wire_codec.h"
 
-/* What asks puts its operations into parcels, each a REQUEST as any client could send it, with all operations on their way to one owner. The
+struct core;
+struct core_shared;
+struct route_table;
+struct rte_mbuf;
+
+/* What asks puts its operations into parcels, each a REQUEST as any client could send it, with all operations on their way to one owner. A
  * worker dispatches them as it does with datagrams: so they are executed, parked, handed to another worker or forwarded to another node, and
  * applied once. Answers to what this worker executes are there when core_client_send() returns, others come by mail.
  *
  * Operations of one parcel are executed in their order. Nothing is said about the order of parcels.
  *
- * Thread safety: the core's own.
+ * Thread safety: one thread, a core or the control thread.
  */
 struct core_client;
 
@@ -24,6 +29,26 @@ struct core_client;
 #define CORE_CLIENT_DEADLINE_MS 10000u
 /* It is given up earlier when its owner has given no sign of life for so long, or with copies for REQUEST_LOCAL_FAILOVER_MS. */
 #define CORE_CLIENT_SILENCE_MS 2000u
+
+/* In place of a core's index. The control thread dispatches nothing itself. It has callers that want to know soon: nothing is asked for longer
+ * than a silence, and without copies a key that nobody owns is not waited for.
+ */
+#define CORE_CLIENT_CONTROL UINT32_MAX
+
+/* Where a client lives. */
+struct core_client_world {
+	const struct core_shared *shared;
+	const struct route_table *const *route; /* of this turn */
+	const uint64_t *now_ms;
+	uint32_t index; /* of the core, or CORE_CLIENT_CONTROL */
+	/* Takes a packet to the core that is to dispatch it. */
+	void (*send)(void *context, struct rte_mbuf *mbuf, uint32_t dispatcher);
+	void (*flush)(void *context); /* after some of them; may be NULL */
+	void *context;
+};
+
+/* That of a core, which calls core_client_answer() with what is for it. */
+struct core_client_world core_client_world_of(struct core *core);
 
 enum core_outcome {
 	CORE_OPEN,
@@ -49,7 +74,7 @@ struct core_question {
 	uint8_t number[sizeof(uint64_t)]; /* in the reply that was recalled */
 	uint64_t token;                   /* of the parcels that hold it; 0 = the client's */
 	uint64_t due_ms;
-	uint64_t asked_ms;
+	uint64_t end_ms;      /* whatever its owner does */
 	uint64_t deadline_ms; /* without another sign of its owner */
 	struct wire_reply_op reply;
 };
@@ -59,11 +84,19 @@ struct core_question {
  */
 typedef uint8_t core_question_done(void *context, struct core_question *question);
 
-/* 0 or -ENOMEM. 'seed' is random. Its core calls core_client_answer() with what is for it. */
-int core_client_create(struct core_client **client, struct core *core, uint64_t seed,
-		       core_question_done *done, void *context);
+/* 0 or -ENOMEM. 'seed' is random. */
+int core_client_create(struct core_client **client, const struct core_client_world *world,
+		       uint64_t seed, core_question_done *done, void *context);
 /* Forgets what is open. Accepts NULL. */
 void core_client_destroy(struct core_client *client);
+
+uint64_t core_client_now_ms(const struct core_client *client);
+
+/* Bytes of the largest datagram that every member takes. */
+uint32_t core_client_datagram_size(const struct core_client *client);
+
+/* Whether the operation fits such a datagram, and its value an item at every member. */
+bool core_client_fits(const struct core_client *client, const struct wire_request_op *op);
 
 /* For whom the operation is, by the routes of this turn. */
 uint32_t core_client_destination(struct core_client *client, const struct wire_request_op *op);
@@ -99,6 +132,9 @@ void core_client_poll(struct core_client *client);
 
 /* Questions that have no final answer. */
 uint32_t core_client_open(const struct core_client *client);
+
+/* The question, which was asked alone, is given up at 'end_ms' at the latest. */
+void core_question_limit(struct core_question *question, uint64_t end_ms);
 
 /* The operation's key, until core_question_end(). */
 const uint8_t *core_question_key(const struct core_question *question, uint32_t *size);

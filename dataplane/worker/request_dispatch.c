@@ -120,8 +120,8 @@ static void judge_route(const struct core *core, struct request_op *op, uint32_t
 }
 
 /* Refuses what this node, or this core, may not do on the operation's partition. */
-static void judge_owner(struct core *core, struct request_op *op, uint32_t partition,
-			bool by_route, struct request_summary *summary)
+static void judge_owner(struct core *core, struct request_op *op, uint32_t partition, bool by_route,
+			struct request_summary *summary)
 {
 	op->worker = core->shared->worker_of[partition];
 	summary->workers |= UINT64_C(1) << op->worker;
@@ -140,8 +140,8 @@ static void judge_owner(struct core *core, struct request_op *op, uint32_t parti
 static void make_keys(struct core *core, const struct request *request, uint32_t first,
 		      struct request_summary *summary)
 {
-	bool by_route = !core->route->serves_all || request->view->is_forwarded ||
-			!core_may_serve(core);
+	bool by_route =
+		!core->route->serves_all || request->view->is_forwarded || !core_may_serve(core);
 	const struct core_shared *shared = core->shared;
 	struct shard_batch *keys = &core->batch.keys;
 
@@ -168,9 +168,15 @@ static void make_keys(struct core *core, const struct request *request, uint32_t
 static void open_reply(struct core *core, struct request *request,
 		       const struct request_summary *summary, bool in_place)
 {
+	uint32_t size = core->shared->datagram_size_max;
+
+	/* it goes back through a node whose MTU may be smaller */
+	if (unlikely(request->view->is_forwarded))
+		size = RTE_MAX(route_datagram_size(core->route, size),
+			       RTE_MIN(WIRE_HEADER_SIZE + summary->reply_size_min, size));
 	request->reply = in_place ? request->payload + WIRE_HEADER_SIZE : core->scratch;
 	request->at = request->reply;
-	request->end = request->reply + core->shared->datagram_size_max - WIRE_HEADER_SIZE;
+	request->end = request->reply + size - WIRE_HEADER_SIZE;
 	request->reserved = summary->reply_size_min;
 }
 
@@ -266,6 +272,16 @@ static bool is_foreign_whole(const struct request *request, const struct request
 	       !view->is_forwarded;
 }
 
+/* Whether the owner's MTU lets it take the request, and answer it. */
+static bool fits_owner(const struct core *core, const struct request *request,
+		       const struct request_summary *summary)
+{
+	uint32_t size = core->route->peers[summary->foreign_node].datagram_size_max;
+
+	return size == 0 || (request->view->payload_size <= size &&
+			     WIRE_HEADER_SIZE + summary->reply_size_min <= size);
+}
+
 /* Sends the request to the owner of all its keys, if there is one other node that is; false: it stays here, and is
  * told whom to ask.
  */
@@ -276,7 +292,7 @@ static bool forward(struct core *core, struct request *request,
 	struct forward_target target = { .ownership = summary->ownership };
 	struct replay_binding binding;
 
-	if (!is_foreign_whole(request, summary))
+	if (!is_foreign_whole(request, summary) || !fits_owner(core, request, summary))
 		return false;
 	if (writes && core->lanes.copies &&
 	    !copy_recall_may_forward(core, summary->foreign_partition))

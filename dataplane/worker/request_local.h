@@ -7,7 +7,7 @@
 
 #include "dataplane/worker/core_state.h"
 
-/* Requests of the control thread (see local_client.h) come by mail, those of workers (see core_client.h) are dispatched by themselves. Their
+/* Requests of the control thread (see control_client.h) come by mail, those of workers (see core_client.h) are dispatched by themselves. Their
  * views say is_local, and by the source port who asked. In a FORWARD they are those of the address REQUEST_LOCAL_IPV4, from which nothing
  * can come by the port: packet_parse() drops it.
  *
@@ -46,9 +46,9 @@ static inline bool request_local_needs_recall(const struct route_table *route, u
 }
 
 struct request_local {
-	uint32_t worker; /* that dispatches it */
-	uint16_t port;   /* who asks */
-	uint16_t size;   /* of 'datagram' */
+	uint32_t worker;         /* that dispatches it */
+	uint16_t port;           /* who asks */
+	uint16_t size;           /* of 'datagram' */
 	const uint8_t *datagram; /* room for a header, and the operations */
 	struct wire_header header;
 };

@@ -234,6 +234,12 @@ struct route_table *route_publish(struct route_table **current, struct route_tab
 			table->access[i] = (uint8_t)access_by_owner(table, i);
 		table->serves_all &= table->access[i] == ROUTE_SERVED;
 	}
+	table->datagram_size_min = 0;
+	for (uint32_t i = 0; i < table->node_count; i++) {
+		if (table->peers[i].datagram_size_max != 0)
+			table->datagram_size_min =
+				route_datagram_size(table, table->peers[i].datagram_size_max);
+	}
 	index_peers(table);
 	rcu_assign_pointer(*current, table);
 	return before;

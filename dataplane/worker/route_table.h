@@ -25,10 +25,11 @@ enum route_access {
 
 /* What this node needs to exchange FORWARDs with another. */
 struct route_peer {
-	uint64_t token_in;  /* in what comes from it; 0 = there is no session with it */
-	uint64_t token_out; /* in what goes to it */
-	struct neighbor *neighbor; /* the next station on the way to it; NULL: not known */
-	struct peer_link *link;    /* whether it answers; NULL: not known */
+	uint64_t token_in;          /* in what comes from it; 0 = there is no session with it */
+	uint64_t token_out;         /* in what goes to it */
+	uint32_t datagram_size_max; /* that it takes in a FORWARD; 0 = it does not say */
+	struct neighbor *neighbor;  /* the next station on the way to it; NULL: not known */
+	struct peer_link *link;     /* whether it answers; NULL: not known */
 };
 
 /* Thread safety: filled by the control plane, read-only from route_publish() on, but for what neighbours learn.
@@ -38,6 +39,8 @@ struct route_table {
 	uint64_t serial;      /* grows with each published table of a data plane, which sets it */
 	uint32_t map_version; /* of the whole map; grows with each published change */
 	uint32_t features;    /* enum wire_feature: those that all nodes have */
+	uint32_t
+		datagram_size_min; /* the least of the peers' datagram_size_max; 0 = none says it */
 	uint16_t partition_count;
 	uint16_t node_count;
 	uint16_t self;   /* this node's index in 'nodes' */
@@ -53,7 +56,7 @@ struct route_table {
 	uint16_t *owners;         /* by partition: index into 'nodes', or WIRE_MAP_NO_OWNER */
 	uint32_t *epochs;         /* by partition: of its ownership */
 	uint8_t *access;          /* by partition: enum route_access */
-	uint16_t *sets;           /* nodes by address, for route_find_peer(); empty places are node_count */
+	uint16_t *sets; /* nodes by address, for route_find_peer(); empty places are node_count */
 	uint32_t set_mask;
 };
 
@@ -91,6 +94,14 @@ struct route_table *route_publish(struct route_table **current, struct route_tab
 static inline bool route_is_own(const struct route_table *table, uint32_t partition)
 {
 	return table->owners[partition] == table->self;
+}
+
+/* Bytes of the largest datagram that this node, which takes 'own_size', and all its peers take. */
+static inline uint32_t route_datagram_size(const struct route_table *table, uint32_t own_size)
+{
+	uint32_t size = table->datagram_size_min;
+
+	return size != 0 && size < own_size ? size : own_size;
 }
 
 enum route_side {

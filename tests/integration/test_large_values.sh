@@ -63,6 +63,35 @@ test_what_is_too_large_is_refused() {
 	node_stop a
 }
 
+# door_node NUMBER [ARGUMENT...]: on loopback, with memcached's port.
+door_node() {
+	socket_node "$1" --set memcached.listen="127.0.0.$1:11211" --set data.workers=1 "${@:2}"
+	wait_until 10 logged "a/$1" 'memcached: clients can connect'
+}
+
+# doors CASE ADDRESS...: of large_doors.py.
+doors() {
+	in_net a python3 -B "$TOP/tests/integration/large_doors.py" "$1" "$GODWITCTL" "${@:2}" >"$WORK/output" 2>&1 || fail "$1"
+}
+
+test_readers_and_snapshots_finish_beside_a_writer() {
+	local options=(--set cluster.bootstrap=on --set data.mtu=1500 --set storage.snapshot="$WORK/snapshot")
+	net_create a
+	door_node 1 "${options[@]}"
+	doors busy 127.0.0.1
+	node_kill a/1
+	door_node 1 "${options[@]}" --set storage.value_size_max=100K
+	doors kept 127.0.0.1
+}
+
+test_members_may_have_different_mtus() {
+	net_create a
+	door_node 1 --set cluster.bootstrap=on --set data.mtu=1500
+	door_node 2 --set cluster.join=127.0.0.1:7800 --set data.mtu=9000
+	wait_until 20 has_share n2
+	doors sizes 127.0.0.1 127.0.0.2
+}
+
 # rotate TIMES: all 4 partitions move to the next node, so many times.
 rotate() {
 	local i node partition

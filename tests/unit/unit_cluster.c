@@ -35,6 +35,8 @@ static void fill_peers(const struct unit_cluster *cluster, uint32_t node, struct
 			continue;
 		table->peers[other].token_in = token_of(other, node);
 		table->peers[other].token_out = token_of(node, other);
+		table->peers[other].datagram_size_max =
+			cluster->nodes[other].shared->datagram_size_max;
 	}
 }
 

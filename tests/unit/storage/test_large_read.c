@@ -48,7 +48,8 @@ static struct item *item_of(uint64_t number)
 /* Whether the piece at 'offset' of 'version' is given, as a worker would; it must be that of 'write'. */
 static bool get(uint64_t number, uint64_t version, uint64_t write, uint32_t offset)
 {
-	const struct large_range range = { offset, TOTAL - offset < PIECE ? TOTAL - offset : PIECE };
+	const struct large_range range = { offset,
+					   TOTAL - offset < PIECE ? TOTAL - offset : PIECE };
 	struct fixture_key key;
 	const struct key_ref ref = fixture_key(&fixture, number, &key);
 	struct large_source source = large_read_present(item_of(number));
@@ -88,6 +89,8 @@ static uint64_t items_in_memory(void)
 {
 	struct shard_stats stats;
 
+	pass(2); /* frees what was retired */
+	pass(2);
 	shard_stats(fixture.shard, &stats);
 	return stats.pool.items;
 }

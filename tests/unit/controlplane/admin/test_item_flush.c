@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Flushing all partitions, with a stand-in for the local values that answers as it is told. */
+/* Flushing all partitions, with a stand-in for the client that answers as it is told. */
 #include "controlplane/admin/item_flush.h"
 
 #include <errno.h>
@@ -11,8 +11,7 @@
 #define PARTITIONS 64u
 
 struct asked {
-	local_done *done;
-	void *context;
+	struct control_caller caller;
 	uint32_t partition;
 };
 
@@ -27,12 +26,12 @@ static struct stage {
 	struct admin_reply reply;
 } stage;
 
-int local_values_send(struct local_values *values, const struct wire_request_op *op,
-		      uint64_t now_ms, local_done *done, void *context)
+int control_client_send(struct control_client *client, const struct wire_request_op *op,
+			uint64_t now_ms, const struct control_caller *caller)
 {
 	uint32_t partition = wire_partition_of(op->key, op->key_size, PARTITIONS);
 
-	(void)values;
+	(void)client;
 	(void)now_ms;
 	if (stage.open_count == stage.room)
 		return -EAGAIN;
@@ -40,7 +39,7 @@ int local_values_send(struct local_values *values, const struct wire_request_op 
 	CU_ASSERT_EQUAL(op->flags, op->ttl_ms ? WIRE_HAS_TTL : 0);
 	stage.ttl_ms = op->ttl_ms;
 	stage.asked_count[partition]++;
-	stage.open[stage.open_count++] = (struct asked){ done, context, partition };
+	stage.open[stage.open_count++] = (struct asked){ *caller, partition };
 	return 0;
 }
 
@@ -81,20 +80,21 @@ static bool poll_at(uint64_t now_ms)
 }
 
 /* Answers all that is open; partitions from 'first_bad' on with 'bad'. */
-static void answer_all(uint32_t first_bad, struct local_answer bad)
+static void answer_all(uint32_t first_bad, struct control_answer bad)
 {
-	const struct local_answer good = { .status = WIRE_OK, .version = 1 };
+	const struct control_answer good = { CORE_ANSWERED, .status = WIRE_OK, .version = 1 };
 	uint32_t count = stage.open_count;
 
 	stage.open_count = 0;
 	for (uint32_t i = 0; i < count; i++) {
 		const struct asked *asked = &stage.open[i];
 
-		asked->done(asked->context, asked->partition < first_bad ? &good : &bad);
+		asked->caller.done(asked->caller.context,
+				   asked->partition < first_bad ? &good : &bad);
 	}
 }
 
-static void run(uint32_t first_bad, struct local_answer bad)
+static void run(uint32_t first_bad, struct control_answer bad)
 {
 	for (uint32_t turn = 0; turn < PARTITIONS && poll_at(turn); turn++) {
 		CU_ASSERT(stage.open_count <= ITEM_FLUSH_OPEN_MAX);
@@ -127,7 +127,7 @@ static void each_partition_is_flushed_once(void)
 		begin();
 		CU_ASSERT(start(rows[i].body));
 		CU_ASSERT(stage.reply.is_deferred);
-		run(PARTITIONS, (struct local_answer){ 0 });
+		run(PARTITIONS, (struct control_answer){ 0 });
 		for (uint32_t partition = 0; partition < PARTITIONS; partition++)
 			CU_ASSERT_EQUAL(stage.asked_count[partition], 1);
 		CU_ASSERT_EQUAL(stage.ttl_ms, rows[i].ttl_ms);
@@ -159,10 +159,10 @@ static void a_wrong_body_is_refused(void)
 
 static void partitions_that_were_not_flushed_are_told(void)
 {
-	static const struct local_answer bad[] = {
-		{ .status = WIRE_UNAVAILABLE },
-		{ LOCAL_NOT_APPLIED, .status = WIRE_RETRY },
-		{ LOCAL_UNKNOWN, .status = WIRE_OK },
+	static const struct control_answer bad[] = {
+		{ CORE_ANSWERED, .status = WIRE_UNAVAILABLE },
+		{ CORE_NOT_APPLIED, .status = WIRE_RETRY },
+		{ CORE_UNKNOWN, .status = WIRE_OK },
 	};
 
 	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
@@ -182,7 +182,7 @@ static void an_older_member_is_told(void)
 {
 	begin();
 	CU_ASSERT(start("{}"));
-	run(0, (struct local_answer){ .status = WIRE_UNSUPPORTED });
+	run(0, (struct control_answer){ CORE_ANSWERED, .status = WIRE_UNSUPPORTED });
 	CU_ASSERT_EQUAL(stage.reply.status, 501);
 	CU_ASSERT_PTR_NOT_NULL(strstr(message(), "nothing was deleted"));
 	end();
@@ -198,7 +198,7 @@ static void time_ends_a_flush(void)
 	CU_ASSERT_EQUAL(stage.open_count, 3);
 	CU_ASSERT(poll_at(ITEM_FLUSH_MS_MAX));
 	CU_ASSERT_EQUAL(stage.finished, 0);
-	answer_all(PARTITIONS, (struct local_answer){ 0 });
+	answer_all(PARTITIONS, (struct control_answer){ 0 });
 	CU_ASSERT_FALSE(poll_at(ITEM_FLUSH_MS_MAX));
 	CU_ASSERT_EQUAL(stage.finished, 1);
 	CU_ASSERT_PTR_NOT_NULL(strstr(message(), "only 3 of 64"));
@@ -214,7 +214,7 @@ static void the_reply_comes_before_the_connection_is_closed(void)
 	CU_ASSERT(poll_at(ADMIN_TIMEOUT_S * 1000 - 500));
 	CU_ASSERT_EQUAL(stage.finished, 1);
 	CU_ASSERT_EQUAL(stage.reply.status, 503);
-	answer_all(PARTITIONS, (struct local_answer){ 0 });
+	answer_all(PARTITIONS, (struct control_answer){ 0 });
 	CU_ASSERT_FALSE(poll_at(ADMIN_TIMEOUT_S * 1000));
 	CU_ASSERT_EQUAL(stage.finished, 1);
 	end();
@@ -225,7 +225,7 @@ static void a_node_that_ends_replies(void)
 	begin();
 	CU_ASSERT(start("{}"));
 	CU_ASSERT(poll_at(0));
-	answer_all(0, (struct local_answer){ .outcome = LOCAL_UNKNOWN });
+	answer_all(0, (struct control_answer){ .outcome = CORE_UNKNOWN });
 	item_flushes_destroy(stage.flushes);
 	stage.flushes = NULL;
 	CU_ASSERT_EQUAL(stage.finished, 1);

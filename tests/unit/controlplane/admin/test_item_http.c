@@ -235,63 +235,88 @@ static void answers_are_status_codes(void)
 {
 	static const struct {
 		enum wire_opcode opcode;
-		struct local_answer answer;
+		struct control_answer answer;
 		int status; /* 0 = 200 */
 		const char *etag;
 		const char *outcome;
 		bool is_routine;
 	} rows[] = {
-		{ WIRE_SET, { .status = WIRE_OK, .version = 9 }, 0, "\"9\"", "", false },
-		{ WIRE_CAS, { .status = WIRE_OK, .version = 9 }, 0, "\"9\"", "", false },
+		{ WIRE_SET,
+		  { CORE_ANSWERED, .status = WIRE_OK, .version = 9 },
+		  0,
+		  "\"9\"",
+		  "",
+		  false },
+		{ WIRE_CAS,
+		  { CORE_ANSWERED, .status = WIRE_OK, .version = 9 },
+		  0,
+		  "\"9\"",
+		  "",
+		  false },
 		{ WIRE_GET,
-		  { .status = WIRE_OK, .version = UINT64_MAX },
+		  { CORE_ANSWERED, .status = WIRE_OK, .version = UINT64_MAX },
 		  0,
 		  "\"18446744073709551615\"",
 		  "",
 		  false },
-		{ WIRE_DELETE, { .status = WIRE_OK, .version = 9 }, 204, "\"9\"", "", false },
-		{ WIRE_GET, { .status = WIRE_NOT_FOUND }, 404, "", "", true },
-		{ WIRE_CAS, { .status = WIRE_NOT_FOUND }, 404, "", "", true },
+		{ WIRE_DELETE,
+		  { CORE_ANSWERED, .status = WIRE_OK, .version = 9 },
+		  204,
+		  "\"9\"",
+		  "",
+		  false },
+		{ WIRE_GET, { CORE_ANSWERED, .status = WIRE_NOT_FOUND }, 404, "", "", true },
+		{ WIRE_CAS, { CORE_ANSWERED, .status = WIRE_NOT_FOUND }, 404, "", "", true },
 		{ WIRE_ADD,
-		  { .status = WIRE_EXISTS_ALREADY, .version = 3 },
+		  { CORE_ANSWERED, .status = WIRE_EXISTS_ALREADY, .version = 3 },
 		  409,
 		  "\"3\"",
 		  "",
 		  true },
 		{ WIRE_CAS,
-		  { .status = WIRE_VERSION_MISMATCH, .version = 3 },
+		  { CORE_ANSWERED, .status = WIRE_VERSION_MISMATCH, .version = 3 },
 		  409,
 		  "\"3\"",
 		  "",
 		  true },
-		{ WIRE_SET, { .status = WIRE_TOO_LARGE }, 413, "", "", false },
-		{ WIRE_SET, { .status = WIRE_NO_SPACE }, 507, "", "", false },
-		{ WIRE_SET, { .status = WIRE_UNAVAILABLE }, 503, "", "not applied", false },
-		{ WIRE_GET, { .status = WIRE_UNAVAILABLE }, 503, "", "not read", false },
-		{ WIRE_SET, { .status = WIRE_BAD_REQUEST }, 500, "", "", false },
-		{ WIRE_SET, { .status = WIRE_UNSUPPORTED }, 501, "", "", false },
-		{ WIRE_SET, { .status = 200 }, 500, "", "", false },
+		{ WIRE_SET, { CORE_ANSWERED, .status = WIRE_TOO_LARGE }, 413, "", "", false },
+		{ WIRE_SET, { CORE_ANSWERED, .status = WIRE_NO_SPACE }, 507, "", "", false },
 		{ WIRE_SET,
-		  { LOCAL_NOT_APPLIED, .status = WIRE_RETRY },
-		  503,
-		  "",
-		  "not applied",
-		  false },
-		{ WIRE_SET,
-		  { LOCAL_NOT_APPLIED, .status = WIRE_NOT_OWNER },
+		  { CORE_ANSWERED, .status = WIRE_UNAVAILABLE },
 		  503,
 		  "",
 		  "not applied",
 		  false },
 		{ WIRE_GET,
-		  { LOCAL_NOT_APPLIED, .status = WIRE_RETRY },
+		  { CORE_ANSWERED, .status = WIRE_UNAVAILABLE },
 		  503,
 		  "",
 		  "not read",
 		  false },
-		{ WIRE_SET, { LOCAL_UNKNOWN, .status = WIRE_RETRY }, 503, "", "unknown", false },
-		{ WIRE_DELETE, { LOCAL_UNKNOWN, .status = WIRE_RETRY }, 503, "", "unknown", false },
-		{ WIRE_GET, { LOCAL_UNKNOWN, .status = WIRE_RETRY }, 503, "", "not read", false },
+		{ WIRE_SET, { CORE_ANSWERED, .status = WIRE_BAD_REQUEST }, 500, "", "", false },
+		{ WIRE_SET, { CORE_ANSWERED, .status = WIRE_UNSUPPORTED }, 501, "", "", false },
+		{ WIRE_SET, { CORE_ANSWERED, .status = 200 }, 500, "", "", false },
+		{ WIRE_SET,
+		  { CORE_NOT_APPLIED, .status = WIRE_RETRY },
+		  503,
+		  "",
+		  "not applied",
+		  false },
+		{ WIRE_SET,
+		  { CORE_NOT_APPLIED, .status = WIRE_NOT_OWNER },
+		  503,
+		  "",
+		  "not applied",
+		  false },
+		{ WIRE_GET,
+		  { CORE_NOT_APPLIED, .status = WIRE_RETRY },
+		  503,
+		  "",
+		  "not read",
+		  false },
+		{ WIRE_SET, { CORE_UNKNOWN, .status = WIRE_RETRY }, 503, "", "unknown", false },
+		{ WIRE_DELETE, { CORE_UNKNOWN, .status = WIRE_RETRY }, 503, "", "unknown", false },
+		{ WIRE_GET, { CORE_UNKNOWN, .status = WIRE_RETRY }, 503, "", "not read", false },
 	};
 
 	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
@@ -312,9 +337,8 @@ static void answers_are_status_codes(void)
 
 static void a_value_is_the_body(void)
 {
-	const struct local_answer answer = {
-		.status = WIRE_OK, .version = 5, .value = (const uint8_t *)"a\0b", .value_size = 3
-	};
+	const struct control_answer answer = { CORE_ANSWERED, .status = WIRE_OK, .version = 5,
+					       .value = (const uint8_t *)"a\0b", .value_size = 3 };
 	struct exchange e;
 
 	exchange_init(&e, ADMIN_GET, "key");
@@ -328,7 +352,8 @@ static void a_value_is_the_body(void)
 
 static void client_flags_are_a_header(void)
 {
-	const struct local_answer answer = { .status = WIRE_OK, .client_flags = UINT32_MAX };
+	const struct control_answer answer = { CORE_ANSWERED, .status = WIRE_OK,
+					       .client_flags = UINT32_MAX };
 	struct exchange e;
 
 	exchange_init(&e, ADMIN_GET, "key");
@@ -339,7 +364,8 @@ static void client_flags_are_a_header(void)
 
 static void a_write_tells_the_version(void)
 {
-	const struct local_answer answer = { .status = WIRE_OK, .version = UINT64_C(1) << 60 };
+	const struct control_answer answer = { CORE_ANSWERED, .status = WIRE_OK,
+					       .version = UINT64_C(1) << 60 };
 	struct exchange e;
 
 	exchange_init(&e, ADMIN_PUT, "key");
@@ -356,9 +382,8 @@ static void what_was_not_sent_is_told(void)
 	exchange_init(&e, ADMIN_PUT, "key");
 	item_http_too_large(5000, 1400, &e.reply);
 	CU_ASSERT_EQUAL(e.reply.status, 413);
-	CU_ASSERT_STRING_EQUAL(
-		message(&e),
-		"a value of 5000 bytes is too large: at most 1400 are allowed (storage.value_size_max)");
+	CU_ASSERT_STRING_EQUAL(message(&e), "a value of 5000 bytes is too large: at most 1400 are "
+					    "allowed (storage.value_size_max)");
 	item_http_too_many(WIRE_GET, &e.reply);
 	CU_ASSERT_EQUAL(e.reply.status, 503);
 	CU_ASSERT_STRING_EQUAL(outcome(&e), "not read");

@@ -274,7 +274,8 @@ static void a_partition_moves_while_a_value_comes(void)
 	for (uint32_t i = 0; i < 3; i++)
 		turn(story);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(story->session.store);
-	CU_ASSERT(story->session.store->done > 0 && story->session.store->done < LARGE);
+	CU_ASSERT(story->session.store->parts.machine.done > 0 &&
+		  story->session.store->parts.machine.done < LARGE);
 	move(story, 2, 0, 1, 3);
 	expect_text(story, &talk->expected);
 	expect_value(story, key, LARGE, 1);
@@ -315,6 +316,24 @@ static void a_slow_upload_survives_the_move(void)
 	end(story);
 }
 
+/* No part waits too long, but all of them together do. */
+static void an_upload_ends_at_its_deadline(void)
+{
+	struct story *story = begin_spread(2, 1);
+	struct talk *talk = begin_talk(&talk_now);
+	char key[16];
+
+	begin_upload(story, talk, key, MIB);
+	for (uint32_t ms = 4000; ms < MEMCACHED_TRANSFER_MS_MAX; ms += 4000) {
+		hold_up(story, 4000);
+		pass(story, 20);
+	}
+	unit_node_set_access(&story->cluster.nodes[0], 2, ROUTE_REFUSED);
+	pass(story, 2000);
+	expect(story, "SERVER_ERROR not done, try again\r\n");
+	end(story);
+}
+
 static void a_partition_moves_while_a_value_is_read(void)
 {
 	struct story *story = begin_spread(2, 1);
@@ -336,7 +355,7 @@ static void a_partition_moves_while_a_value_is_read(void)
 	end(story);
 }
 
-/* What comes is one value, whole, not a mixture. */
+/* The reader finishes the value that it has begun; the next one gets the new value. */
 static void a_value_is_overwritten_while_it_is_read(void)
 {
 	struct story *story = begin_spread(2, 1);
@@ -344,7 +363,7 @@ static void a_value_is_overwritten_while_it_is_read(void)
 	struct wire_request_op op;
 	struct unit_datagram datagram;
 	uint8_t payload[2048];
-	char key[16], expected[64];
+	char key[16], get[32], expected[64];
 
 	store(story, key_in(2, key), LARGE, 1);
 	give(story, "get ", 4);
@@ -359,8 +378,14 @@ static void a_value_is_overwritten_while_it_is_read(void)
 	unit_request_begin(&datagram, &client);
 	unit_request_add(&datagram, &op);
 	CU_ASSERT(unit_cluster_exchange(&story->cluster, &client, 0, &datagram, payload) > 0);
+	begin_talk(&talk_now);
+	add(&talk_now.expected, "VALUE %s 7 %u\r\n", key, LARGE);
+	add_value(&talk_now.expected, LARGE, 1);
+	add(&talk_now.expected, "END\r\n");
+	expect_text(story, &talk_now.expected);
+	sprintf(get, "get %s\r\n", key);
 	sprintf(expected, "VALUE %s 0 3\r\nnew\r\nEND\r\n", key);
-	talk(story, "", expected);
+	talk(story, get, expected);
 	end(story);
 }
 
@@ -489,6 +514,7 @@ int main(void)
 		UNIT_TEST(a_partition_moves_while_a_value_comes),
 		UNIT_TEST(a_value_waits_for_the_copy_of_its_partition),
 		UNIT_TEST(a_slow_upload_survives_the_move),
+		UNIT_TEST(an_upload_ends_at_its_deadline),
 		UNIT_TEST(a_partition_moves_while_a_value_is_read),
 		UNIT_TEST(a_value_is_overwritten_while_it_is_read),
 		UNIT_TEST(append_and_prepend_outgrow_a_datagram),

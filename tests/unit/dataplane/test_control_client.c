@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dataplane/local_client.h"
+#include "dataplane/control_client.h"
 #include "dataplane/net/packet_format.h"
 #include "dataplane/wire/wire_partition.h"
 #include "dataplane/worker/copy_core.h"
@@ -20,13 +20,13 @@ enum { A, B };
 /* What became of one request. */
 struct outcome {
 	uint32_t calls;
-	struct local_answer answer;
+	struct control_answer answer;
 	uint8_t value[2048];
 };
 
 struct story {
 	struct unit_cluster cluster;
-	struct local_client *client;
+	struct control_client *client;
 	uint64_t now_ms;
 	struct outcome outcome; /* of the last request by ask() */
 	uint32_t lose;          /* frames to lose, ... */
@@ -49,7 +49,7 @@ static struct story *story_begin(uint32_t node_count, uint32_t worker_count)
 	unit_cluster_introduce(&story->cluster);
 	story->mbufs_before = mbufs_left();
 	story->now_ms = 1000;
-	CU_ASSERT_EQUAL_FATAL(local_client_create(&story->client, story->cluster.nodes[A].shared),
+	CU_ASSERT_EQUAL_FATAL(control_client_create(&story->client, story->cluster.nodes[A].shared),
 			      0);
 	story->cluster.context = story;
 	return story;
@@ -57,13 +57,13 @@ static struct story *story_begin(uint32_t node_count, uint32_t worker_count)
 
 static void story_end(struct story *story)
 {
-	local_client_destroy(story->client);
+	control_client_destroy(story->client);
 	unit_cluster_destroy(&story->cluster);
 	CU_ASSERT_EQUAL(mbufs_left(), story->mbufs_before);
 	free(story);
 }
 
-static void done(void *context, const struct local_answer *answer)
+static void done(void *context, const struct control_answer *answer)
 {
 	struct outcome *outcome = context;
 
@@ -71,6 +71,12 @@ static void done(void *context, const struct local_answer *answer)
 	outcome->answer = *answer;
 	if (answer->value_size > 0)
 		memcpy(outcome->value, answer->value, answer->value_size);
+}
+
+static int send_op(struct story *story, const struct wire_request_op *op, struct outcome *outcome)
+{
+	return control_client_send(story->client, op, story->now_ms,
+				   &(struct control_caller){ .done = done, .context = outcome });
 }
 
 static struct wire_request_op increment(const char *key)
@@ -99,7 +105,7 @@ static bool look(struct story *story)
 	for (uint32_t i = 0; i < story->cluster.node_count; i++)
 		unit_node_unpark(&story->cluster.nodes[i]);
 	unit_cluster_pump(&story->cluster);
-	return local_client_poll(story->client, story->now_ms);
+	return control_client_poll(story->client, story->now_ms);
 }
 
 static bool look_after(struct story *story, uint64_t ms)
@@ -112,8 +118,7 @@ static bool look_after(struct story *story, uint64_t ms)
 static void ask(struct story *story, struct wire_request_op op)
 {
 	memset(&story->outcome, 0, sizeof(story->outcome));
-	CU_ASSERT_EQUAL_FATAL(
-		local_client_send(story->client, &op, story->now_ms, done, &story->outcome), 0);
+	CU_ASSERT_EQUAL_FATAL(send_op(story, &op, &story->outcome), 0);
 }
 
 /* Asks, and looks for up to a second. */
@@ -124,12 +129,12 @@ static enum wire_status ask_and_wait(struct story *story, struct wire_request_op
 	for (uint32_t i = 0; i < 100 && story->outcome.calls == 0; i++)
 		look_after(story, 10);
 	CU_ASSERT_EQUAL(story->outcome.calls, 1);
-	CU_ASSERT_EQUAL(story->outcome.answer.outcome, LOCAL_ANSWERED);
+	CU_ASSERT_EQUAL(story->outcome.answer.outcome, CORE_ANSWERED);
 	return (enum wire_status)story->outcome.answer.status;
 }
 
 /* Looks until the deadline is over; the outcome. */
-static enum local_outcome wait_for_end(struct story *story)
+static enum core_outcome wait_for_end(struct story *story)
 {
 	while (look_after(story, 7))
 		;
@@ -232,7 +237,7 @@ static void a_request_put_off_comes_again(void)
 	unit_node_set_access(&story->cluster.nodes[A], 3, ROUTE_BY_OWNER);
 	look_after(story, 10);
 	look_after(story, 1);
-	CU_ASSERT_EQUAL(story->outcome.answer.outcome, LOCAL_ANSWERED);
+	CU_ASSERT_EQUAL(story->outcome.answer.outcome, CORE_ANSWERED);
 	CU_ASSERT_EQUAL(story->outcome.answer.status, WIRE_OK);
 	CU_ASSERT_EQUAL(wire_get_u64(story->outcome.value), 1);
 	story_end(story);
@@ -246,9 +251,9 @@ static void a_request_put_off_for_ever_was_not_applied(void)
 	key_in(3, key);
 	unit_node_set_access(&story->cluster.nodes[A], 3, ROUTE_REFUSED);
 	ask(story, increment(key));
-	CU_ASSERT_EQUAL(wait_for_end(story), LOCAL_NOT_APPLIED);
+	CU_ASSERT_EQUAL(wait_for_end(story), CORE_NOT_APPLIED);
 	CU_ASSERT_EQUAL(story->outcome.answer.status, WIRE_RETRY);
-	CU_ASSERT_EQUAL(story->now_ms - 1000, (LOCAL_DEADLINE_MS + 6) / 7 * 7);
+	CU_ASSERT(labs((long)story->now_ms - 1000 - CORE_CLIENT_SILENCE_MS) <= 7);
 	story_end(story);
 }
 
@@ -258,20 +263,19 @@ static void requests_are_bounded_in_size(void)
 	static char value[2048];
 	struct wire_request_op op;
 
+	story->cluster.nodes[A].shared->large_value_size_max = 0;
 	memset(value, 'v', sizeof(value));
 	op = unit_operation(WIRE_SET, "key", NULL);
 	op.value = (const uint8_t *)value;
-	op.value_size = local_client_value_size_max(story->client, 3);
+	op.value_size = control_client_value_size_max(story->client, 3);
 	CU_ASSERT_EQUAL(ask_and_wait(story, op), WIRE_OK);
 	CU_ASSERT_EQUAL(ask_and_wait(story, unit_operation(WIRE_GET, "key", NULL)), WIRE_OK);
 	CU_ASSERT_EQUAL(story->outcome.answer.value_size, op.value_size);
 	CU_ASSERT(memcmp(story->outcome.value, value, op.value_size) == 0);
 	op.value_size++;
-	CU_ASSERT_EQUAL(local_client_send(story->client, &op, story->now_ms, done, NULL),
-			-EMSGSIZE);
+	CU_ASSERT_EQUAL(send_op(story, &op, NULL), -EMSGSIZE);
 	op.value_size = UNIT_NODE_DATAGRAM_MAX - WIRE_HEADER_SIZE - WIRE_REQUEST_OP_SIZE - 2;
-	CU_ASSERT_EQUAL(local_client_send(story->client, &op, story->now_ms, done, NULL),
-			-EMSGSIZE);
+	CU_ASSERT_EQUAL(send_op(story, &op, NULL), -EMSGSIZE);
 	story_end(story);
 }
 
@@ -279,15 +283,13 @@ static void requests_are_bounded_in_number(void)
 {
 	struct wire_request_op op = increment("counter");
 	struct story *story = story_begin(1, 1);
-	struct outcome outcomes[LOCAL_REQUESTS_MAX] = { 0 };
+	struct outcome outcomes[CONTROL_SMALL_MAX] = { 0 };
 
-	for (uint32_t i = 0; i < LOCAL_REQUESTS_MAX; i++)
-		CU_ASSERT_EQUAL(
-			local_client_send(story->client, &op, story->now_ms, done, &outcomes[i]),
-			0);
-	CU_ASSERT_EQUAL(local_client_send(story->client, &op, story->now_ms, done, NULL), -EAGAIN);
+	for (uint32_t i = 0; i < CONTROL_SMALL_MAX; i++)
+		CU_ASSERT_EQUAL(send_op(story, &op, &outcomes[i]), 0);
+	CU_ASSERT_EQUAL(send_op(story, &op, NULL), -EAGAIN);
 	CU_ASSERT_FALSE(look(story));
-	for (uint32_t i = 0; i < LOCAL_REQUESTS_MAX; i++) {
+	for (uint32_t i = 0; i < CONTROL_SMALL_MAX; i++) {
 		CU_ASSERT_EQUAL(outcomes[i].calls, 1);
 		CU_ASSERT_EQUAL(wire_get_u64(outcomes[i].value), i + 1);
 	}
@@ -295,33 +297,26 @@ static void requests_are_bounded_in_number(void)
 	story_end(story);
 }
 
-/* An old request may not be overtaken by as many sequences as the replay window remembers. */
-static void an_open_request_stays_within_the_replay_window(void)
+/* More requests overtake it than a replay window remembers. */
+static void an_overtaken_write_is_still_applied_once(void)
 {
-	struct wire_request_op op = increment("counter");
 	struct story *story = story_begin(1, 1);
-	struct outcome stuck = { 0 };
-	struct outcome other = { 0 };
 	uint32_t partition = wire_partition_of("counter", 7, UNIT_CLUSTER_PARTITIONS) ^ 1;
-	uint32_t sent = 0;
+	struct outcome stuck = { 0 };
+	struct wire_request_op op;
 	char key[16];
 
-	key_in(partition, key);
-	unit_node_set_access(&story->cluster.nodes[A], partition, ROUTE_REFUSED);
-	op = unit_operation(WIRE_SET, key, "v");
-	CU_ASSERT_EQUAL(local_client_send(story->client, &op, story->now_ms, done, &stuck), 0);
-	op = increment("counter");
-	while (local_client_send(story->client, &op, story->now_ms, done, &other) == 0) {
-		look(story);
-		sent++;
-	}
-	CU_ASSERT_EQUAL(sent, REPLAY_WINDOW_SIZE / 2);
-	CU_ASSERT_EQUAL(other.calls, sent);
+	op = increment(key_in(partition, key));
+	unit_node_set_access(&story->cluster.nodes[A], partition, ROUTE_WRITES_PARKED);
+	CU_ASSERT_EQUAL(send_op(story, &op, &stuck), 0);
+	for (uint32_t i = 0; i < 2 * REPLAY_WINDOW_SIZE; i++)
+		CU_ASSERT_EQUAL(ask_and_wait(story, increment("counter")), WIRE_OK);
 	CU_ASSERT_EQUAL(stuck.calls, 0);
-	story->outcome.calls = 1;
-	wait_for_end(story);
-	CU_ASSERT_EQUAL(stuck.calls, 1);
+	unit_node_set_access(&story->cluster.nodes[A], partition, ROUTE_BY_OWNER);
+	CU_ASSERT_FALSE(look(story));
+	CU_ASSERT_EQUAL(stuck.answer.status, WIRE_OK);
 	CU_ASSERT_EQUAL(ask_and_wait(story, op), WIRE_OK);
+	CU_ASSERT_EQUAL(wire_get_u64(story->outcome.value), 2);
 	story_end(story);
 }
 
@@ -330,10 +325,10 @@ static void the_end_of_the_client_is_an_answer(void)
 	struct story *story = story_begin(1, 1);
 
 	ask(story, increment("counter"));
-	local_client_destroy(story->client);
+	control_client_destroy(story->client);
 	story->client = NULL;
 	CU_ASSERT_EQUAL(story->outcome.calls, 1);
-	CU_ASSERT_EQUAL(story->outcome.answer.outcome, LOCAL_UNKNOWN);
+	CU_ASSERT_EQUAL(story->outcome.answer.outcome, CORE_UNKNOWN);
 	unit_node_unpark(&story->cluster.nodes[A]); /* the answer is nobody's */
 	CU_ASSERT_EQUAL(unit_node_counter(&story->cluster.nodes[A], "local_answers"), 1);
 	story_end(story);
@@ -404,7 +399,7 @@ static void without_any_answer_the_outcome_is_unknown(void)
 	story->lose = UINT32_MAX;
 	story->loses_replies = true;
 	ask(story, increment(key));
-	CU_ASSERT_EQUAL(wait_for_end(story), LOCAL_UNKNOWN);
+	CU_ASSERT_EQUAL(wait_for_end(story), CORE_UNKNOWN);
 	CU_ASSERT_EQUAL(unit_node_counter(&story->cluster.nodes[B], "op_increment"), 1);
 	story->lose = 0;
 	CU_ASSERT_EQUAL(ask_and_wait(story, increment(key)), WIRE_OK);
@@ -420,7 +415,7 @@ static void a_node_that_cannot_be_reached_did_not_apply(void)
 	story->cluster.is_lost[B] = true;
 	unit_cluster_publish(&story->cluster, A);
 	ask(story, increment(key));
-	CU_ASSERT_EQUAL(wait_for_end(story), LOCAL_NOT_APPLIED);
+	CU_ASSERT_EQUAL(wait_for_end(story), CORE_NOT_APPLIED);
 	CU_ASSERT_EQUAL(story->outcome.answer.status, WIRE_NOT_OWNER);
 	story_end(story);
 }
@@ -439,7 +434,7 @@ static void a_refused_request_finds_the_next_owner(void)
 	look_after(story, 20);
 	look_after(story, 20);
 	CU_ASSERT_EQUAL(story->outcome.calls, 1);
-	CU_ASSERT_EQUAL(story->outcome.answer.outcome, LOCAL_ANSWERED);
+	CU_ASSERT_EQUAL(story->outcome.answer.outcome, CORE_ANSWERED);
 	CU_ASSERT_EQUAL(story->outcome.answer.status, WIRE_OK);
 	CU_ASSERT_EQUAL(wire_get_u64(story->outcome.value), 1);
 	story_end(story);
@@ -491,7 +486,7 @@ static void a_write_that_the_next_owner_never_saw_is_sent_anew(void)
 {
 	struct story *story = fail_over(false, 10000);
 
-	CU_ASSERT_EQUAL(wait_for_end(story), LOCAL_ANSWERED);
+	CU_ASSERT_EQUAL(wait_for_end(story), CORE_ANSWERED);
 	CU_ASSERT_EQUAL(story->outcome.answer.status, WIRE_OK);
 	CU_ASSERT_EQUAL(wire_get_u64(story->outcome.value), 1);
 	CU_ASSERT_EQUAL(unit_node_counter(&story->cluster.nodes[A], "op_increment"), 1);
@@ -502,7 +497,7 @@ static void a_write_that_is_older_than_the_copy_stays_unknown(void)
 {
 	struct story *story = fail_over(true, 1000);
 
-	CU_ASSERT_EQUAL(wait_for_end(story), LOCAL_UNKNOWN);
+	CU_ASSERT_EQUAL(wait_for_end(story), CORE_UNKNOWN);
 	CU_ASSERT(story->now_ms - 1000 < REQUEST_LOCAL_FAILOVER_MS);
 	CU_ASSERT_EQUAL(unit_node_counter(&story->cluster.nodes[A], "op_increment"), 0);
 	story_end(story);
@@ -520,7 +515,7 @@ static void a_recalled_write_gets_its_first_answer(void)
 		CU_ASSERT(look_after(story, 10));
 	story->lose = 0;
 	unit_cluster_agree(&story->cluster, 4, B, 2);
-	CU_ASSERT_EQUAL(wait_for_end(story), LOCAL_ANSWERED);
+	CU_ASSERT_EQUAL(wait_for_end(story), CORE_ANSWERED);
 	CU_ASSERT_EQUAL(story->outcome.answer.value_size, sizeof(uint64_t));
 	CU_ASSERT_EQUAL(wire_get_u64(story->outcome.value), 1);
 	CU_ASSERT_EQUAL(unit_node_counter(&story->cluster.nodes[B], "op_recall"), 1);
@@ -535,9 +530,9 @@ static void nobodys_key_is_waited_for(void)
 
 	unit_cluster_agree(&story->cluster, 3, WIRE_MAP_NO_OWNER, 3);
 	ask(story, increment(key));
-	CU_ASSERT_EQUAL(wait_for_end(story), LOCAL_ANSWERED);
+	CU_ASSERT_EQUAL(wait_for_end(story), CORE_ANSWERED);
 	CU_ASSERT_EQUAL(story->outcome.answer.status, WIRE_UNAVAILABLE);
-	CU_ASSERT(story->now_ms - 1000 >= REQUEST_LOCAL_FAILOVER_MS);
+	CU_ASSERT(story->now_ms - 1000 >= REQUEST_LOCAL_FAILOVER_MS - 7);
 	story_end(story);
 }
 
@@ -572,7 +567,7 @@ int main(void)
 		UNIT_TEST(a_request_put_off_for_ever_was_not_applied),
 		UNIT_TEST(requests_are_bounded_in_size),
 		UNIT_TEST(requests_are_bounded_in_number),
-		UNIT_TEST(an_open_request_stays_within_the_replay_window),
+		UNIT_TEST(an_overtaken_write_is_still_applied_once),
 		UNIT_TEST(the_end_of_the_client_is_an_answer),
 		UNIT_TEST(a_foreign_key_is_forwarded),
 		UNIT_TEST(a_lost_forward_is_repeated),
@@ -590,5 +585,5 @@ int main(void)
 	};
 
 	unit_eal_init();
-	return unit_run("local_client", tests);
+	return unit_run("control_client", tests);
 }

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "dataplane/local_value.h"
+#include "dataplane/control_client.h"
 #include "dataplane/wire/wire_codec.h"
 #include "dataplane/wire/wire_partition.h"
 #include "tests/unit/unit.h"
@@ -16,11 +16,11 @@ enum { A, B };
 
 struct story {
 	struct unit_cluster cluster;
-	struct local_values *values;
-	const struct local_client *client; /* of 'values' */
+	struct control_client *client;
+	bool has_gone;
 	uint64_t now_ms;
 	uint32_t calls;
-	struct local_answer answer;
+	struct control_answer answer;
 	uint8_t *bytes; /* of the answer */
 	uint64_t random;
 	uint32_t loses; /* one of so many frames between nodes; 0 = none */
@@ -42,7 +42,6 @@ static enum unit_fate decide(struct unit_cluster *cluster, uint32_t from, uint32
 static struct story *story_begin(uint32_t node_count)
 {
 	struct story *story = calloc(1, sizeof(*story));
-	struct local_client *client;
 
 	unit_cluster_create(&story->cluster, node_count, 2);
 	unit_cluster_introduce(&story->cluster);
@@ -50,21 +49,20 @@ static struct story *story_begin(uint32_t node_count)
 	story->cluster.decide = decide;
 	story->random = 3;
 	story->now_ms = 1000;
-	CU_ASSERT_EQUAL_FATAL(local_client_create(&client, story->cluster.nodes[A].shared), 0);
-	CU_ASSERT_EQUAL_FATAL(local_values_create(&story->values, client), 0);
-	story->client = client;
+	CU_ASSERT_EQUAL_FATAL(control_client_create(&story->client, story->cluster.nodes[A].shared),
+			      0);
 	return story;
 }
 
 static void story_end(struct story *story)
 {
-	local_values_destroy(story->values);
+	control_client_destroy(story->client);
 	unit_cluster_destroy(&story->cluster);
 	free(story->bytes);
 	free(story);
 }
 
-static void done(void *context, const struct local_answer *answer)
+static void done(void *context, const struct control_answer *answer)
 {
 	struct story *story = context;
 
@@ -74,6 +72,26 @@ static void done(void *context, const struct local_answer *answer)
 	story->bytes = malloc(answer->value_size + 1);
 	if (answer->value_size)
 		memcpy(story->bytes, answer->value, answer->value_size);
+}
+
+static bool has_gone(void *context)
+{
+	return ((struct story *)context)->has_gone;
+}
+
+static int send_op(struct story *story, const struct wire_request_op *op)
+{
+	return control_client_send(story->client, op, story->now_ms,
+				   &(struct control_caller){ done, has_gone, story });
+}
+
+/* Of the largest value in one SET. */
+static uint32_t small_size(uint32_t key_size)
+{
+	uint32_t head = WIRE_REQUEST_OP_SIZE + key_size;
+
+	return UNIT_NODE_DATAGRAM_MAX - WIRE_HEADER_SIZE -
+	       (head > WIRE_REPLY_OP_SIZE ? head : WIRE_REPLY_OP_SIZE);
 }
 
 static void fill(uint8_t *bytes, uint32_t size, uint32_t seed)
@@ -98,17 +116,17 @@ static void turn(struct story *story)
 	for (uint32_t i = 0; i < story->cluster.node_count; i++)
 		unit_node_unpark(&story->cluster.nodes[i]);
 	unit_cluster_pump(&story->cluster);
-	local_values_poll(story->values, story->now_ms);
+	control_client_poll(story->client, story->now_ms);
 }
 
 static enum wire_status ask(struct story *story, struct wire_request_op op)
 {
 	story->calls = 0;
-	CU_ASSERT_EQUAL_FATAL(local_values_send(story->values, &op, story->now_ms, done, story), 0);
+	CU_ASSERT_EQUAL_FATAL(send_op(story, &op), 0);
 	for (uint32_t i = 0; i < 20000 && story->calls == 0; i++)
 		turn(story);
 	CU_ASSERT_EQUAL(story->calls, 1);
-	CU_ASSERT_EQUAL(story->answer.outcome, LOCAL_ANSWERED);
+	CU_ASSERT_EQUAL(story->answer.outcome, CORE_ANSWERED);
 	return (enum wire_status)story->answer.status;
 }
 
@@ -169,7 +187,7 @@ static struct wire_request_op get_with_flags(const char *key)
 static void client_flags_come_back_with_values_of_any_size(void)
 {
 	struct story *story = story_begin(1);
-	uint32_t small = local_client_value_size_max(story->client, 1);
+	uint32_t small = small_size(1);
 	const uint32_t sizes[] = { 0, 10, small - 5, small - 4, small - 3, small, small + 1, SIZE };
 	uint8_t *bytes = malloc(SIZE + WIRE_CLIENT_FLAGS_SIZE);
 
@@ -192,7 +210,7 @@ static void client_flags_come_back_with_values_of_any_size(void)
 static void the_largest_small_value_may_expire(void)
 {
 	struct story *story = story_begin(1);
-	uint32_t size = local_client_value_size_max(story->client, 16);
+	uint32_t size = small_size(16);
 	uint8_t *bytes = malloc(size);
 	struct wire_request_op op;
 
@@ -209,7 +227,7 @@ static void the_largest_small_value_may_expire(void)
 static void an_older_node_refuses_client_flags_and_nothing_else(void)
 {
 	struct story *story = story_begin(1);
-	uint32_t small = local_client_value_size_max(story->client, 1);
+	uint32_t small = small_size(1);
 	uint8_t *bytes = malloc(small + WIRE_CLIENT_FLAGS_SIZE);
 
 	story->cluster.nodes[A].route->features = 0;
@@ -252,7 +270,7 @@ static void a_move_in_the_middle_costs_time_alone(void)
 	key_of_one(key);
 	fill(bytes, SIZE, 2);
 	op = set_of(key, bytes, SIZE);
-	CU_ASSERT_EQUAL_FATAL(local_values_send(story->values, &op, story->now_ms, done, story), 0);
+	CU_ASSERT_EQUAL_FATAL(send_op(story, &op), 0);
 	for (uint32_t i = 0; i < 5; i++)
 		turn(story);
 	unit_cluster_agree(&story->cluster, 1, B, 2);
@@ -268,24 +286,154 @@ static void a_move_in_the_middle_costs_time_alone(void)
 static void what_is_too_large_is_not_sent(void)
 {
 	struct story *story = story_begin(1);
-	uint32_t size = local_values_size_max(story->values, 1);
+	uint32_t size = control_client_value_size_max(story->client, 1);
 	uint8_t *bytes = calloc(1, size + 1);
 	struct wire_request_op op = set_of("k", bytes, size + 1);
 
-	CU_ASSERT_EQUAL(local_values_send(story->values, &op, story->now_ms, done, story),
-			-EMSGSIZE);
-	for (uint32_t i = 0; i < LOCAL_VALUES_MAX; i++) {
+	CU_ASSERT_EQUAL(send_op(story, &op), -EMSGSIZE);
+	for (uint32_t i = 0; i < CONTROL_UPLOADS_MAX; i++) {
 		op.value_size = 5000;
-		CU_ASSERT_EQUAL(local_values_send(story->values, &op, story->now_ms, done, story),
-				0);
+		CU_ASSERT_EQUAL(send_op(story, &op), 0);
 	}
-	CU_ASSERT_EQUAL(local_values_send(story->values, &op, story->now_ms, done, story), -EAGAIN);
+	CU_ASSERT_EQUAL(send_op(story, &op), -EAGAIN);
 	for (uint32_t i = 0; i < 200; i++)
 		turn(story);
-	CU_ASSERT_EQUAL(story->calls, LOCAL_VALUES_MAX);
-	CU_ASSERT_EQUAL(local_values_send(story->values, &op, story->now_ms, done, story), 0);
+	CU_ASSERT_EQUAL(story->calls, CONTROL_UPLOADS_MAX);
+	CU_ASSERT_EQUAL(send_op(story, &op), 0);
 	free(bytes);
 	story_end(story); /* with a value under way, which is told to be not applied */
+}
+
+/* Stores a value under a key of B's, and begins to read it. */
+static struct story *begin_reading(char key[16], uint8_t *bytes, uint32_t size)
+{
+	struct story *story = story_begin(2);
+	const struct wire_request_op get = unit_operation(WIRE_GET, key_of_one(key), NULL);
+
+	unit_cluster_agree(&story->cluster, 1, B, 2);
+	fill(bytes, size, 1);
+	CU_ASSERT_EQUAL(ask(story, set_of(key, bytes, size)), WIRE_OK);
+	story->calls = 0;
+	CU_ASSERT_EQUAL(send_op(story, &get), 0);
+	for (uint32_t i = 0; i < 4; i++)
+		turn(story);
+	CU_ASSERT_EQUAL(story->calls, 0);
+	return story;
+}
+
+static void count_write(void *context, const struct control_answer *answer)
+{
+	*(uint32_t *)context += answer->status == WIRE_OK;
+}
+
+static void a_reader_finishes_though_each_turn_brings_a_new_value(void)
+{
+	static uint8_t bytes[SIZE];
+	uint32_t writes = 0;
+	const struct control_caller writer = { .done = count_write, .context = &writes };
+	char key[16];
+	struct story *story = begin_reading(key, bytes, SIZE);
+	const struct wire_request_op set = set_of(key, bytes + 1, 3000);
+
+	for (uint32_t i = 0; i < 100 && story->calls == 0; i++) {
+		CU_ASSERT_EQUAL(control_client_send(story->client, &set, story->now_ms, &writer),
+				0);
+		turn(story);
+	}
+	CU_ASSERT(writes > 1);
+	CU_ASSERT_EQUAL_FATAL(story->answer.value_size, SIZE);
+	CU_ASSERT_EQUAL(memcmp(story->bytes, bytes, SIZE), 0);
+	check_value(story, key, bytes + 1, 3000);
+	story_end(story);
+}
+
+/* Returns the milliseconds until the read is answered. Each part comes within its own time, but all of them would take 13 seconds. */
+static uint64_t read_slowly(bool has_caller_gone)
+{
+	static uint8_t bytes[4 * SIZE];
+	char key[16];
+	struct story *story = begin_reading(key, bytes, sizeof(bytes));
+	uint64_t ms = 0;
+
+	story->has_gone = has_caller_gone;
+	for (; story->calls == 0 && ms < 20000; ms += 400) {
+		story->now_ms += 399;
+		unit_cluster_advance(&story->cluster, 399);
+		turn(story);
+	}
+	CU_ASSERT_EQUAL(story->answer.outcome, CORE_NOT_APPLIED);
+	CU_ASSERT_FALSE(control_client_poll(story->client, story->now_ms));
+	story_end(story);
+	return ms;
+}
+
+static void a_read_ends_at_its_deadline_or_when_its_caller_has_gone(void)
+{
+	CU_ASSERT(labs((long)read_slowly(false) - CONTROL_LARGE_MS_MAX) <= 400);
+	CU_ASSERT(labs((long)read_slowly(true) - CONTROL_GONE_MS) <= 600);
+}
+
+static void a_lowered_limit_leaves_values_readable(void)
+{
+	static uint8_t bytes[SIZE];
+	struct story *story = story_begin(1);
+
+	fill(bytes, SIZE, 1);
+	CU_ASSERT_EQUAL(ask(story, set_of("k", bytes, SIZE)), WIRE_OK);
+	story->cluster.nodes[A].shared->large_value_size_max = SIZE / 10;
+	check_value(story, "k", bytes, SIZE);
+	story_end(story);
+}
+
+/* The nodes of a story begin with the same MTU. */
+static void narrow(struct story *story, uint32_t node)
+{
+	struct core_shared *shared = story->cluster.nodes[node].shared;
+
+	shared->datagram_size_max = 600;
+	shared->value_size_max = 600 - WIRE_HEADER_SIZE - WIRE_REPLY_OP_SIZE;
+	unit_cluster_agree(&story->cluster, 1, B, 2);
+}
+
+static void members_may_have_different_mtus(void)
+{
+	static const uint32_t sizes[] = { 1000, 555, 560, 561, 565, SIZE };
+	static uint8_t bytes[SIZE];
+	char key[16];
+
+	fill(bytes, SIZE, 1);
+	for (uint32_t node = A; node <= B; node++) {
+		struct story *story = story_begin(2);
+
+		unit_cluster_agree(&story->cluster, 1, B, 2);
+		CU_ASSERT_EQUAL(ask(story, set_of(key_of_one(key), bytes, 1000)), WIRE_OK);
+		narrow(story, node);
+		check_value(story, key, bytes, 1000); /* one item, but two replies */
+		for (uint32_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
+			CU_ASSERT_EQUAL(ask(story, set_of(key, bytes, sizes[i])), WIRE_OK);
+			check_value(story, key, bytes, sizes[i]);
+		}
+		story_end(story);
+	}
+}
+
+static void a_write_goes_on_when_a_smaller_mtu_appears(void)
+{
+	static uint8_t bytes[SIZE];
+	struct story *story = story_begin(2);
+	char key[16];
+	const struct wire_request_op op = set_of(key_of_one(key), bytes, SIZE);
+
+	fill(bytes, SIZE, 1);
+	CU_ASSERT_EQUAL(send_op(story, &op), 0);
+	for (uint32_t i = 0; i < 3; i++)
+		turn(story);
+	narrow(story, B);
+	for (uint32_t i = 0; i < 1000 && story->calls == 0; i++)
+		turn(story);
+	CU_ASSERT_EQUAL(story->answer.status, WIRE_OK);
+	check_value(story, key, bytes, SIZE);
+	story_end(story);
 }
 
 int main(void)
@@ -298,9 +446,14 @@ int main(void)
 		UNIT_TEST(another_node_has_them_though_frames_are_lost),
 		UNIT_TEST(a_move_in_the_middle_costs_time_alone),
 		UNIT_TEST(what_is_too_large_is_not_sent),
+		UNIT_TEST(a_reader_finishes_though_each_turn_brings_a_new_value),
+		UNIT_TEST(a_read_ends_at_its_deadline_or_when_its_caller_has_gone),
+		UNIT_TEST(a_lowered_limit_leaves_values_readable),
+		UNIT_TEST(members_may_have_different_mtus),
+		UNIT_TEST(a_write_goes_on_when_a_smaller_mtu_appears),
 		{ NULL, NULL },
 	};
 
 	unit_eal_init();
-	return unit_run("local_value", tests);
+	return unit_run("core_transfer", tests);
 }
