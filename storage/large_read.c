@@ -285,17 +285,23 @@ bool large_read_copy(struct shard *shard, const struct key_ref *key,
 	struct large_read *read = source->read;
 	struct large_manifest manifest;
 
-	if (item && range.size < source->size)
-		read = note(shard, key, item);
-	if (read)
+	if (!item) {
 		count_part(shard, read, range);
-	if (item ? !item_is_manifest(item) : read->state == READ_COPIED) {
-		memcpy(bytes, (item ? item_value(item) : read->contents->bytes) + range.offset,
-		       range.size);
+		if (read->state == READ_KEPT)
+			return large_parts_copy(&read->manifest, read->contents->parts, range,
+						bytes);
+		if (read->state == READ_INDEXED)
+			return large_value_read(shard, partition, &read->manifest, range, bytes);
+		memcpy(bytes, read->contents->bytes + range.offset, range.size);
 		return true;
 	}
-	if (!item && read->state == READ_KEPT)
-		return large_parts_copy(&read->manifest, read->contents->parts, range, bytes);
-	manifest = item ? large_manifest_of(item) : read->manifest;
+	read = range.size < source->size ? note(shard, key, item) : NULL;
+	if (read)
+		count_part(shard, read, range);
+	if (!item_is_manifest(item)) {
+		memcpy(bytes, item_value(item) + range.offset, range.size);
+		return true;
+	}
+	manifest = large_manifest_of(item);
 	return large_value_read(shard, partition, &manifest, range, bytes);
 }

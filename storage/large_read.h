@@ -35,7 +35,7 @@ struct large_source {
 	uint32_t size;
 	uint32_t client_flags;
 	const struct item *item; /* that the key has; NULL: the value was replaced */
-	struct large_read *read; /* NULL: not noted */
+	struct large_read *read; /* that has it then */
 };
 
 /* Replaced values may take 'bytes_max' together, or one of them more. NULL: no memory. */
