@@ -42,12 +42,14 @@ struct control_request {
 	uint8_t key[WIRE_KEY_SIZE_MAX];
 };
 
+TAILQ_HEAD(control_requests, control_request);
+
 struct control_client {
 	const struct core_shared *shared;
 	const struct route_table *route;
 	uint64_t now_ms;
 	struct core_client *client;
-	TAILQ_HEAD(, control_request) requests;
+	struct control_requests requests;
 	uint32_t count;
 	uint32_t asked_count;
 	uint32_t upload_count; /* waiting ones too */

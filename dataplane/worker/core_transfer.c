@@ -8,7 +8,7 @@
 #include "storage/large_value.h"
 
 static_assert(CORE_TRANSFER_PARTS_MAX == 32, "a bit for each");
-static_assert(WIRE_TRANSFER_SIZE_MAX == LARGE_VALUE_SIZE_MAX, "all that is stored can be read");
+static_assert(LARGE_VALUE_SIZE_MAX < WIRE_TRANSFER_SIZE_MAX + 1, "all that is stored can be read");
 
 static uint32_t put_part_size(const struct core_transfer *transfer)
 {
