@@ -6,14 +6,9 @@
 #include <string.h>
 #include <sys/param.h>
 
-static bool is_read(const struct wire_transfer *transfer)
-{
-	return transfer->state == WIRE_TRANSFER_SIZING || transfer->state == WIRE_TRANSFER_READING;
-}
-
 static void begin_round(struct wire_transfer *transfer)
 {
-	transfer->state = is_read(transfer) ? WIRE_TRANSFER_SIZING : WIRE_TRANSFER_WRITING;
+	transfer->state = transfer->is_read ? WIRE_TRANSFER_SIZING : WIRE_TRANSFER_WRITING;
 	transfer->round++;
 	transfer->next = 0;
 	transfer->done = 0;
@@ -23,7 +18,9 @@ static void begin_round(struct wire_transfer *transfer)
 void wire_transfer_init_read(struct wire_transfer *transfer, struct wire_transfer_limits limits)
 {
 	assert(limits.part_size > 0);
-	*transfer = (struct wire_transfer){ .limits = limits, .state = WIRE_TRANSFER_SIZING };
+	*transfer = (struct wire_transfer){ .limits = limits,
+					    .is_read = true,
+					    .state = WIRE_TRANSFER_SIZING };
 }
 
 void wire_transfer_init_write(struct wire_transfer *transfer, struct wire_transfer_limits limits,
@@ -41,7 +38,7 @@ void wire_transfer_resize(struct wire_transfer *transfer, uint32_t part_size, ui
 	if (transfer->state >= WIRE_TRANSFER_PUBLISHING || part_size == transfer->limits.part_size)
 		return;
 	transfer->limits.part_size = part_size;
-	if (is_read(transfer))
+	if (transfer->is_read)
 		return;
 	transfer->upload = upload;
 	begin_round(transfer);
@@ -112,7 +109,7 @@ uint32_t wire_transfer_value_size(const struct wire_transfer *transfer,
 	if (wire_transfer_is_publication(part))
 		return WIRE_UPLOAD_SIZE +
 		       (whole->flags & WIRE_CLIENT_FLAGS ? WIRE_CLIENT_FLAGS_SIZE : 0);
-	return is_read(transfer) ? WIRE_GET_PART_SIZE : WIRE_PUT_PART_SIZE + part->size;
+	return transfer->is_read ? WIRE_GET_PART_SIZE : WIRE_PUT_PART_SIZE + part->size;
 }
 
 struct wire_request_op wire_transfer_request(const struct wire_transfer *transfer,
@@ -129,7 +126,7 @@ struct wire_request_op wire_transfer_request(const struct wire_transfer *transfe
 		if (whole->flags & WIRE_CLIENT_FLAGS)
 			memcpy(value + WIRE_UPLOAD_SIZE, whole->value + transfer->total,
 			       WIRE_CLIENT_FLAGS_SIZE);
-	} else if (is_read(transfer)) {
+	} else if (transfer->is_read) {
 		bool is_first = transfer->state == WIRE_TRANSFER_SIZING;
 
 		op.opcode = WIRE_GET_PART;
@@ -257,7 +254,7 @@ enum wire_transfer_verdict wire_transfer_take(struct wire_transfer *transfer,
 		transfer->version = reply->version;
 		return end(transfer, status);
 	}
-	if (is_read(transfer))
+	if (transfer->is_read)
 		return take_bytes(transfer, part, reply, bytes);
 	transfer->done += part->size;
 	return WIRE_TRANSFER_TAKEN;

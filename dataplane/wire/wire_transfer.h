@@ -62,6 +62,7 @@ struct wire_transfer {
 	struct wire_transfer_limits limits;
 
 	/* The caller may read these. */
+	bool is_read;
 	enum wire_transfer_state state;
 	uint8_t status;   /* enum wire_status, as if one reply had answered the whole operation */
 	uint64_t version; /* of the value that is read, or from the reply that ended it */
@@ -109,7 +110,7 @@ void wire_transfer_init_write(struct wire_transfer *transfer, struct wire_transf
 bool wire_transfer_next(struct wire_transfer *transfer, uint64_t now,
 			struct wire_transfer_part *part);
 
-/* The operation for a part that was just named. 'whole' is the operation as if it fitted a datagram: its key, its WIRE_CLIENT_FLAGS and,
+/* The operation for a part that was just named, or is sent again. 'whole' is the operation as if it fitted a datagram: its key, its WIRE_CLIENT_FLAGS and,
  * of a write, all the rest. The new operation's value is written to 'value', which takes wire_transfer_value_size() bytes. If
  * 'whole->value' is NULL, the caller puts a part's bytes behind the first WIRE_PUT_PART_SIZE itself, and has no client flags.
  */
