@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* A worker's large values: a few are under way, the others wait in line. Each counts as one outstanding request. */
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "dataplane/loadgen/load_steps.h"
-#include "dataplane/loadgen/transfer.h"
-#include "dataplane/wire/wire_part.h"
+#include "dataplane/loadgen/value_pattern.h"
+#include "dataplane/wire/wire_transfer.h"
 
 #define LANES WIRE_UPLOADS_MAX
 
@@ -16,11 +17,14 @@
 
 struct lane {
 	struct flow *flow; /* NULL = free; an upload belongs to one session */
-	struct transfer transfer;
+	struct operation operation;
+	struct wire_transfer transfer;
+	uint8_t *bytes;   /* gets a value that is read; NULL = it is not kept */
 	uint64_t planned; /* ticks, as the next two */
 	uint64_t begun;
 	uint64_t paused_until;
-	bool is_lost; /* a request got no reply */
+	bool is_lost;      /* a request got no reply */
+	bool is_too_large; /* the value is larger than any of this workload */
 };
 
 struct load_large {
@@ -34,14 +38,9 @@ struct load_large {
 	uint8_t bytes[]; /* with a ledger: the largest value, for each lane */
 };
 
-static uint32_t smaller(uint32_t a, uint32_t b)
-{
-	return a < b ? a : b;
-}
-
 static uint32_t datagram_size(const struct load_worker *worker)
 {
-	return smaller(worker->server.datagram_size_max, worker->transport->payload_size_max);
+	return MIN(worker->server.datagram_size_max, worker->transport->payload_size_max);
 }
 
 bool load_large_is_needed(const struct load_worker *worker, unsigned kind, uint32_t size)
@@ -63,7 +62,7 @@ struct load_large *load_large_create(const struct load_worker *worker)
 	large->line =
 		(struct put_off_queue){ .capacity = LINE_COUNT_MAX, .operations = large->in_line };
 	large->datagram_size = datagram_size(worker);
-	large->parts_free = smaller(PARTS_MAX, PARTS_SIZE_MAX / large->datagram_size);
+	large->parts_free = MIN(PARTS_MAX, PARTS_SIZE_MAX / large->datagram_size);
 	return large;
 }
 
@@ -105,41 +104,75 @@ uint32_t load_large_take_writes(struct load_worker *worker, struct operation *op
 static void begin(struct load_worker *worker, uint32_t index, uint64_t now)
 {
 	const struct load_settings *settings = worker->settings;
+	const struct operation_format *format = &settings->workload.format;
 	struct load_large *large = worker->large;
 	const struct put_off_operation *first = put_off_due(&large->line, 0, now);
 	struct flow *flow = first ? load_send_flow_for(worker, &first->operation) : NULL;
-	uint32_t room;
+	/* Whole words, as value_pattern_write_part() needs them. Replies to reads have room for as many. */
+	const struct wire_transfer_limits limits = {
+		.part_size = wire_put_part_room(large->datagram_size, format->key_size) & ~7u,
+		.window = PARTS_MAX,
+		.deadline = UINT64_MAX, /* see pause_lane() */
+	};
+	struct lane *lane = &large->lanes[index];
+	size_t room;
 
 	if (!flow)
 		return;
 	room = workload_value_size_max(&settings->workload);
-	large->lanes[index] =
-		(struct lane){ .flow = flow, .planned = first->planned, .begun = now };
-	large->lanes[index].transfer = (struct transfer){
-		.format = &settings->workload.format,
-		.operation = first->operation,
-		.datagram_size = large->datagram_size,
-		.upload = ++large->uploads,
-		.bytes = settings->ledger ? large->bytes + (size_t)index * room : NULL,
-		.room = room,
-	};
+	*lane = (struct lane){ .flow = flow,
+			       .operation = first->operation,
+			       .bytes = settings->ledger ? large->bytes + index * room : NULL,
+			       .planned = first->planned,
+			       .begun = now };
+	if (operation_rule(lane->operation.kind)->is_write)
+		wire_transfer_init_write(&lane->transfer, limits,
+					 operation_value_size(format, &lane->operation),
+					 ++large->uploads);
+	else
+		wire_transfer_init_read(&lane->transfer, limits);
 	put_off_take(&large->line, 0);
 }
 
 /* ---- requests ---- */
 
-/* A request remembers its step as the number of its only operation. */
-static uint32_t step_of(const struct lane *lane, const struct request *request)
+/* A request remembers its part in the place of its only operation. */
+static_assert(sizeof(struct wire_transfer_part) <= sizeof(struct operation), "it fits there");
+
+static struct wire_transfer_part part_of(const struct lane *lane, const struct request *request)
 {
-	return (uint32_t)flow_operations_of(lane->flow, request)->number;
+	struct wire_transfer_part part;
+
+	memcpy(&part, flow_operations_of(lane->flow, request), sizeof(part));
+	return part;
 }
 
 uint8_t *load_large_write(const struct load_worker *worker, const struct request *request,
 			  uint8_t *at)
 {
 	const struct lane *lane = &worker->large->lanes[request->lane - 1];
+	const struct wire_transfer_part part = part_of(lane, request);
+	uint8_t head[WIRE_REQUEST_OP_SIZE + 12 + WIRE_KEY_SIZE_MAX];
+	uint8_t value[WIRE_PUT_PART_SIZE];
+	struct wire_request_op whole = { 0 }, op;
+	uint8_t *bytes;
+	uint32_t size;
 
-	return transfer_write(&lane->transfer, step_of(lane, request), at);
+	wire_request_op_read(head,
+			     operation_write_head(&worker->settings->workload.format,
+						  &lane->operation, 0, 0, head),
+			     &whole);
+	whole.value = NULL; /* a part's bytes are made where they are sent */
+	op = wire_transfer_request(&lane->transfer, &part, &whole, value);
+	if (op.opcode != WIRE_PUT_PART)
+		return wire_request_op_write(at, &op);
+	size = op.value_size;
+	op.value_size = sizeof(value);
+	bytes = wire_request_op_write(at, &op);
+	wire_put_u32(at + 4, size);
+	value_pattern_write_part(bytes, part.offset, part.size, lane->operation.key,
+				 operation_write_number(&lane->operation));
+	return bytes + part.size;
 }
 
 /* Whether the lane may have a step to take. */
@@ -170,9 +203,9 @@ struct request *load_large_next(struct load_worker *worker, uint64_t now, struct
 		uint32_t index = large->turn++ % LANES;
 		struct lane *lane = &large->lanes[index];
 		struct request *request;
-		uint32_t step;
+		struct wire_transfer_part part;
 
-		if (!may_step(large, lane, now) || !transfer_next(&lane->transfer, &step))
+		if (!may_step(large, lane, now) || !wire_transfer_next(&lane->transfer, now, &part))
 			continue;
 		large->parts_free--;
 		*flow = lane->flow;
@@ -180,7 +213,7 @@ struct request *load_large_next(struct load_worker *worker, uint64_t now, struct
 		request->lane = (uint8_t)(index + 1);
 		request->op_count = 1;
 		request->planned = lane->planned;
-		flow_operations_of(lane->flow, request)->number = step;
+		memcpy(flow_operations_of(lane->flow, request), &part, sizeof(part));
 		return request;
 	}
 	return NULL;
@@ -188,32 +221,72 @@ struct request *load_large_next(struct load_worker *worker, uint64_t now, struct
 
 /* ---- replies ---- */
 
-/* The load phases try for as long as it takes, a run until its time-out. */
+/* A run tries until its time-out, the load phases longer. */
 static void pause_lane(const struct load_worker *worker, struct lane *lane, uint64_t now)
 {
 	const struct load_settings *settings = worker->settings;
 
 	lane->paused_until = now + clock_ticks(&settings->clock, PUT_OFF_US_DEFAULT / 1e6);
 	if (worker->phase.kind == LOAD_RUN && now - lane->begun > settings->timeout_ticks)
-		transfer_stop(&lane->transfer, WIRE_RETRY);
+		wire_transfer_stop(&lane->transfer, WIRE_RETRY);
+}
+
+static void take_part(struct load_worker *worker, struct lane *lane,
+		      const struct wire_transfer_part *part, const struct wire_reply_op *reply,
+		      uint64_t now)
+{
+	struct wire_transfer_bytes bytes;
+
+	switch (wire_transfer_take(&lane->transfer, part, reply, &bytes)) {
+	case WIRE_TRANSFER_SIZED:
+	case WIRE_TRANSFER_BYTES:
+		if (lane->transfer.total > workload_value_size_max(&worker->settings->workload)) {
+			lane->is_too_large = true;
+			wire_transfer_stop(&lane->transfer, WIRE_TOO_LARGE);
+		} else if (lane->bytes) {
+			memcpy(lane->bytes + bytes.offset, bytes.bytes, bytes.size);
+		}
+		break;
+	case WIRE_TRANSFER_AGAIN:
+	case WIRE_TRANSFER_ANEW:
+		pause_lane(worker, lane, now);
+		if (worker->phase.kind != LOAD_RUN)
+			load_reply_note_refusal(worker, reply->status, now);
+		break;
+	case WIRE_TRANSFER_TAKEN:
+		break;
+	}
 }
 
 void load_large_take(struct load_worker *worker, struct request *request,
 		     const struct wire_reply_op *reply, uint64_t now)
 {
-	static const struct wire_reply_op no_reply = { .status = WIRE_UNSUPPORTED };
 	struct lane *lane = &worker->large->lanes[request->lane - 1];
-	struct transfer *transfer = &lane->transfer;
+	const struct wire_transfer_part part = part_of(lane, request);
+	struct wire_transfer *transfer = &lane->transfer;
+	struct wire_reply_op result;
 
-	lane->is_lost |= !reply;
-	if (!transfer_take(transfer, step_of(lane, request), reply ? reply : &no_reply))
-		pause_lane(worker, lane, now);
+	if (reply) {
+		take_part(worker, lane, &part, reply, now);
+	} else {
+		lane->is_lost = true;
+		wire_transfer_stop(transfer, WIRE_UNAVAILABLE);
+		wire_transfer_put_back(transfer, &part);
+	}
 	flow_end(lane->flow, request);
 	worker->large->parts_free++;
-	if (!transfer_is_over(transfer))
+	if (!wire_transfer_is_over(transfer) || transfer->open > 0)
 		return;
 	lane->flow = NULL;
 	worker->outstanding--;
-	load_reply_take_large(worker, &transfer->operation, lane->planned,
-			      lane->is_lost ? NULL : &transfer->result, now);
+	result = (struct wire_reply_op){
+		.status = lane->is_too_large ? WIRE_TOO_LARGE : transfer->status,
+		.version = transfer->version,
+	};
+	if (result.status == WIRE_OK && !operation_rule(lane->operation.kind)->is_write) {
+		result.value = lane->bytes;
+		result.value_size = transfer->total;
+	}
+	load_reply_take_large(worker, &lane->operation, lane->planned,
+			      lane->is_lost ? NULL : &result, now);
 }

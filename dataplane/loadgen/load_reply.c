@@ -114,6 +114,21 @@ static void ask_again(struct load_worker *worker, const struct operation *operat
 		load_worker_fail(worker, "too many operations wait to be asked again");
 }
 
+void load_reply_note_refusal(struct load_worker *worker, unsigned status, uint64_t now)
+{
+	const struct load_settings *settings = worker->settings;
+	uint32_t seconds = settings->refused_seconds_max ? settings->refused_seconds_max
+							 : LOAD_REFUSED_SECONDS;
+
+	if (worker->refused_since == 0)
+		worker->refused_since = now;
+	if (now - worker->refused_since > clock_ticks(&settings->clock, seconds))
+		load_worker_fail(worker,
+				 "the server has answered nothing but '%s' for %u s of the load "
+				 "phase: run godwitctl cluster check",
+				 tally_status_name(status), seconds);
+}
+
 /* In the load phases every operation must come to an end that is not the server's passing mood. */
 static void take_load_outcome(struct load_worker *worker, struct operation *operation,
 			      const struct wire_reply_op *reply, uint64_t now)
@@ -123,11 +138,14 @@ static void take_load_outcome(struct load_worker *worker, struct operation *oper
 
 	if (status == WIRE_RETRY || status == WIRE_UNAVAILABLE || status == WIRE_NOT_OWNER) {
 		ask_again(worker, operation, now, take_refusal(worker, operation, reply, now));
-	} else if (worker->phase.kind == LOAD_PRELOAD && status != WIRE_OK) {
-		fail_to_load(worker, status);
-	} else if (worker->phase.kind == LOAD_PRELOAD && in_ledger(settings->ledger, operation)) {
-		ledger_expect(settings->ledger, operation->key);
+		load_reply_note_refusal(worker, status, now);
+		return;
 	}
+	worker->refused_since = 0;
+	if (worker->phase.kind == LOAD_PRELOAD && status != WIRE_OK)
+		fail_to_load(worker, status);
+	else if (worker->phase.kind == LOAD_PRELOAD && in_ledger(settings->ledger, operation))
+		ledger_expect(settings->ledger, operation->key);
 }
 
 /* What a reply means for operations still to come. */

@@ -30,6 +30,7 @@ struct load_settings {
 	double datagrams_per_second;    /* open loop: per worker; 0 = closed loop */
 	uint64_t timeout_ticks; /* without a reply for so long a request is sent again, or lost */
 	uint32_t retries;       /* transmissions after the first */
+	uint32_t refused_seconds_max; /* of a load phase; 0 = LOAD_REFUSED_SECONDS */
 	uint64_t repeat_ticks;  /* 0, or in place of 'retries': first wait for a reply, doubled each time */
 	uint64_t late_limit_ticks; /* sent so long after its planned time a datagram is late */
 	uint64_t seed;

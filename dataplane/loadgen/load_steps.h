@@ -114,4 +114,10 @@ uint8_t *load_large_write(const struct load_worker *worker, const struct request
 void load_large_take(struct load_worker *worker, struct request *request,
 		     const struct wire_reply_op *reply, uint64_t now);
 
+/* A load phase fails when nothing has been executed for so long. A failover takes less. */
+#define LOAD_REFUSED_SECONDS 30u
+
+/* An operation or a part of a load phase was refused with 'status', and will be asked again. */
+void load_reply_note_refusal(struct load_worker *worker, unsigned status, uint64_t now);
+
 #endif

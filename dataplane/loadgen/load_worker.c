@@ -219,6 +219,7 @@ static void begin(struct load_worker *worker, const struct load_phase *phase)
 	worker->exhausted = false;
 	worker->failure[0] = '\0';
 	worker->expire_next = 0;
+	worker->refused_since = 0;
 	worker->put_off.tail = worker->put_off.head;
 	if (phase->kind != LOAD_RUN || expire_seconds > LOAD_TIMEOUT_SECONDS / 4)
 		expire_seconds = LOAD_TIMEOUT_SECONDS / 4;

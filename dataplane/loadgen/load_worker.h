@@ -55,6 +55,8 @@ struct load_worker {
 	bool exhausted;       /* the phase has no more operations */
 	uint64_t expire_next; /* ticks: when to look for requests without reply again */
 	uint64_t expire_gap;
+	uint64_t
+		refused_since; /* ticks: a load phase has got nothing but refusals; 0 = it has not */
 	struct put_off_queue put_off;
 	struct load_large *large; /* NULL = every value fits a datagram */
 	char failure[256]; /* why the phase failed, "" = it did not */

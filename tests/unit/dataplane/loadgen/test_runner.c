@@ -232,6 +232,19 @@ static void test_lost_keys_are_found_as_missing(void)
 	trial_fini(&trial);
 }
 
+static void test_a_load_that_is_refused_for_ever_ends(void)
+{
+	struct trial trial;
+
+	trial_init(&trial, "get=1");
+	trial.responder->retry_each = 1;
+	trial.settings.refused_seconds_max = 1;
+	trial_run(&trial);
+	CU_ASSERT_NOT_EQUAL(trial.status, 0);
+	CU_ASSERT_PTR_NOT_NULL(strstr(trial.result.failure, "nothing but 'retry' for 1 s"));
+	trial_fini(&trial);
+}
+
 static void test_operations_answered_retry_are_loaded_again(void)
 {
 	struct trial trial;
@@ -627,6 +640,7 @@ int main(void)
 		UNIT_TEST(test_corrupted_values_are_found),
 		UNIT_TEST(test_forgotten_writes_are_found_as_stale),
 		UNIT_TEST(test_lost_keys_are_found_as_missing),
+		UNIT_TEST(test_a_load_that_is_refused_for_ever_ends),
 		UNIT_TEST(test_operations_answered_retry_are_loaded_again),
 		UNIT_TEST(test_operations_answered_retry_are_asked_again),
 		UNIT_TEST(test_operations_of_moved_partitions_are_asked_again),
