@@ -10,6 +10,9 @@
 
 #define KEY_SIZE 128u
 #define LIST_SIZE 1280u /* a list as one text */
+/* libyaml sets no limits, and takes a time that grows with the square of the depth. */
+#define FILE_SIZE_MAX (256u << 10)
+#define DEPTH_MAX 32u
 
 /* One file being read. */
 struct reading {
@@ -175,7 +178,33 @@ static bool load_document(struct reading *reading, yaml_parser_t *parser)
 	return false;
 }
 
-static void read_file(struct reading *reading, FILE *file)
+/* Other mistakes are found when the text is loaded. */
+static bool is_too_deep(struct reading *reading, const unsigned char *text, size_t size)
+{
+	yaml_parser_t parser;
+	yaml_event_t event;
+	uint32_t depth = 0;
+	bool is_over = false;
+
+	if (!yaml_parser_initialize(&parser))
+		return false;
+	yaml_parser_set_input_string(&parser, text, size);
+	while (!is_over && yaml_parser_parse(&parser, &event)) {
+		depth += event.type == YAML_SEQUENCE_START_EVENT ||
+			 event.type == YAML_MAPPING_START_EVENT;
+		depth -= event.type == YAML_SEQUENCE_END_EVENT ||
+			 event.type == YAML_MAPPING_END_EVENT;
+		if (depth > DEPTH_MAX)
+			mistake(reading, event.start_mark.line + 1, "",
+				"lists and sections are nested more than %u deep", DEPTH_MAX);
+		is_over = depth > DEPTH_MAX || event.type == YAML_STREAM_END_EVENT;
+		yaml_event_delete(&event);
+	}
+	yaml_parser_delete(&parser);
+	return depth > DEPTH_MAX;
+}
+
+static void read_text(struct reading *reading, const unsigned char *text, size_t size)
 {
 	yaml_parser_t parser;
 
@@ -183,7 +212,7 @@ static void read_file(struct reading *reading, FILE *file)
 		mistake(reading, 1, "", "out of memory");
 		return;
 	}
-	yaml_parser_set_input_file(&parser, file);
+	yaml_parser_set_input_string(&parser, text, size);
 	for (int documents = 0; load_document(reading, &parser); documents++) {
 		if (documents == 0)
 			read_document(reading);
@@ -193,6 +222,23 @@ static void read_file(struct reading *reading, FILE *file)
 		yaml_document_delete(reading->document);
 	}
 	yaml_parser_delete(&parser);
+}
+
+static void read_file(struct reading *reading, FILE *file)
+{
+	unsigned char *text = malloc(FILE_SIZE_MAX + 1);
+	size_t size = text ? fread(text, 1, FILE_SIZE_MAX + 1, file) : 0;
+
+	if (!text)
+		mistake(reading, 1, "", "out of memory");
+	else if (ferror(file))
+		mistake(reading, 0, "", "cannot read the file: %s", strerror(errno));
+	else if (size > FILE_SIZE_MAX)
+		mistake(reading, 0, "", "is larger than %u KiB: is it the right file?",
+			FILE_SIZE_MAX >> 10);
+	else if (!is_too_deep(reading, text, size))
+		read_text(reading, text, size);
+	free(text);
 }
 
 int options_load(struct options *options, const char *path, FILE *errors)

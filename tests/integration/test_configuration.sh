@@ -199,4 +199,12 @@ test_a_token_opens_the_admin_address_to_others() {
 	node_stop a
 }
 
+test_a_file_without_end_or_bottom_is_refused() {
+	expect_equal "exit code" "$(yes '# more' | code_of timeout 20 "$GODWITD" --check-config --config -)" 2
+	expect_match "message" "$(cat "$WORK/output")" 'is larger than 256 KiB'
+	head -c 200000 /dev/zero | tr '\0' '[' >"$WORK/deep.yaml"
+	expect_equal "exit code" "$(code_of timeout 20 "$GODWITD" --check-config --config "$WORK/deep.yaml")" 2
+	expect_match "message" "$(cat "$WORK/output")" 'deep.yaml:1: lists and sections are nested more than 32 deep'
+}
+
 run_tests
