@@ -180,7 +180,7 @@ void client_renew_after_fork(struct godwit *client)
 {
 	uint32_t pending_max = client->pending_max;
 
-	if (*client->socket.is_own || client->is_in_callback)
+	if (client_socket_is_own(&client->socket) || client->is_in_callback)
 		return;
 	end_all(client);
 	client->pending_max = pending_max;
@@ -309,7 +309,7 @@ void client_complete(struct godwit *client, struct client_operation *operation,
 		client_transfer_fail(client, operation, result->status);
 	if (operation->probed) /* another node may have answered, or the next pause may begin */
 		operation->probed->probe_after_us = client->now_us + client->retry_interval_us;
-	if (operation->probed || operation->is_part) {
+	if (operation->probed || operation->part_of) {
 		free(operation);
 		return;
 	}
@@ -386,11 +386,12 @@ static bool on_pong(struct godwit *client, struct client_address from,
 {
 	struct client_ping *ping = &client->ping;
 
-	if (ping->sequence == 0 || header->token != ping->token ||
-	    header->sequence != ping->sequence || ping->answered_us)
+	if (header->sequence == 0 || header->token != ping->token ||
+	    header->sequence > ping->sequence || ping->answered_us)
 		return false;
 	if (ping->address.port && !client_address_equal(from, ping->address))
 		return false;
+	ping->sent_us = ping->begun_us + header->sequence - 1;
 	ping->answered_us = client_now_us(client);
 	return true;
 }
@@ -408,8 +409,8 @@ static bool on_datagram(struct godwit *client, const struct client_datagram *dat
 		return false;
 	}
 	body_size = datagram->size - WIRE_HEADER_SIZE;
-	if (header.kind == WIRE_PONG)
-		return on_pong(client, datagram->address, &header);
+	if (header.kind == WIRE_PONG && on_pong(client, datagram->address, &header))
+		return true;
 	session = client_session_lookup(client, datagram->address);
 	if (!session)
 		return false;
@@ -418,6 +419,8 @@ static bool on_datagram(struct godwit *client, const struct client_datagram *dat
 		return client_session_on_reply(client, session, &header, body, body_size);
 	case WIRE_HELLO_REPLY:
 		return client_session_on_hello_reply(client, session, &header, body, body_size);
+	case WIRE_PONG:
+		return client_path_on_pong(client, session, &header, datagram->size);
 	case WIRE_MAP_REPLY:
 		return client_map_on_reply(client, session, &header, body, body_size);
 	default:
@@ -482,10 +485,16 @@ static void tick(struct godwit *client)
 
 void client_flush(struct godwit *client)
 {
+	struct client_session *first = TAILQ_FIRST(&client->active);
+	uint32_t charged = client->charged;
 	struct client_session *session;
 
 	TAILQ_FOREACH(session, &client->active, active_link)
 	client_session_fill(client, session, false);
+	if (first && client->charged != charged) { /* sessions take turns at the socket's room */
+		TAILQ_REMOVE(&client->active, first, active_link);
+		TAILQ_INSERT_TAIL(&client->active, first, active_link);
+	}
 	client_request_flush(client);
 }
 

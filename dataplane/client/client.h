@@ -30,8 +30,9 @@ struct client_value_sizes {
 struct client_ping {
 	struct client_address address; /* port 0 = any seed */
 	uint64_t token;
-	uint32_t sequence; /* 0 = no ping */
-	uint64_t sent_us;
+	uint32_t sequence; /* of the last attempt: 1 + microseconds since 'begun_us'; 0 = no ping */
+	uint64_t begun_us;
+	uint64_t sent_us;     /* the last attempt, then the one that was answered */
 	uint64_t answered_us; /* 0 = not yet */
 };
 
@@ -65,6 +66,7 @@ struct godwit {
 	uint64_t reroute_us;                   /* when the first of them is due */
 	uint32_t pending;
 	struct client_request_list outbox;
+	uint32_t charged;                      /* of socket.room, by all requests */
 	struct client_value_sizes value_sizes; /* of what was read lately, or written before that */
 
 	struct client_transfer_list transfers; /* in the order of their turns */

@@ -11,9 +11,10 @@ static void send_ping(struct godwit *client)
 	uint8_t bytes[WIRE_HEADER_SIZE];
 
 	header.token = ping->token;
-	header.sequence = ++ping->sequence;
-	wire_header_write(bytes, &header);
 	ping->sent_us = client_now_us(client);
+	ping->sequence = (uint32_t)(ping->sent_us - ping->begun_us) + 1;
+	header.sequence = ping->sequence;
+	wire_header_write(bytes, &header);
 	if (ping->address.port)
 		client_send(client, ping->address, bytes, sizeof(bytes));
 	for (uint32_t i = 0; !ping->address.port && i < client->seeds.address_count; i++)
@@ -35,7 +36,8 @@ enum godwit_status godwit_ping(struct godwit *client, const char *address, uint6
 	if (address && !client_address_parse(address, GODWIT_PORT_DEFAULT, &ping->address))
 		return GODWIT_INVALID_ARGUMENT;
 	ping->token = client->world.random(client->world.context);
-	deadline_us = client_now_us(client) + client->timeout_us;
+	ping->begun_us = client_now_us(client);
+	deadline_us = ping->begun_us + client->timeout_us;
 	send_ping(client);
 	while (!ping->answered_us && client->now_us < deadline_us) {
 		uint64_t again_us = ping->sent_us + client->retry_interval_us;

@@ -67,13 +67,17 @@ static void ask(struct godwit *client)
 				      .token = fetch->via->token,
 				      .map_version = client->map.version };
 
-	/* A page of its own sequence each time it is asked for, so that a late answer is not taken
-	 * for another page's.
-	 */
-	fetch->sequence = fetch->via->next_sequence++;
+	/* Each page has its own sequence, so that a late answer is not taken for another page's. */
+	if (fetch->tries == 0)
+		fetch->sequence = fetch->via->next_sequence++;
+	if (fetch->tries == TRIES_MAX - 1)
+		client_path_suspect(client, fetch->via, fetch->via->path.size_max);
 	header.sequence = fetch->sequence;
 	wire_header_write(bytes, &header);
 	wire_map_request_write(bytes + WIRE_HEADER_SIZE, (uint16_t)fetch->next);
+	if (fetch->via->path.size_max < fetch->via->datagram_size_max)
+		wire_map_request_limit(bytes + WIRE_HEADER_SIZE,
+				       (uint16_t)fetch->via->path.size_max);
 	fetch->sent_us = client->now_us;
 	fetch->tries++;
 	client_send(client, fetch->via->address, bytes, sizeof(bytes));
@@ -187,7 +191,7 @@ void client_map_tick(struct godwit *client)
 			ask_anybody(client, NULL);
 	} else if (fetch->via->state != CLIENT_SESSION_OPEN) {
 		ask_anybody(client, NULL);
-	} else if (client->now_us >= fetch->sent_us + client->retry_interval_us) {
+	} else if (client->now_us >= client_map_due_us(client)) {
 		if (fetch->tries < TRIES_MAX)
 			ask(client);
 		else
@@ -201,7 +205,8 @@ uint64_t client_map_due_us(const struct godwit *client)
 
 	if (!fetch->is_wanted)
 		return CLIENT_FOREVER;
-	return fetch->via ? fetch->sent_us + client->retry_interval_us : fetch->not_before_us;
+	return fetch->via ? fetch->sent_us + client_pace_patience_us(&fetch->via->pace, 0)
+			  : fetch->not_before_us;
 }
 
 /* ---- answers ---- */

@@ -15,9 +15,6 @@ static_assert((int)GODWIT_UNAVAILABLE == WIRE_UNAVAILABLE, "statuses are the wir
 static_assert(GODWIT_KEY_SIZE_MAX == WIRE_KEY_SIZE_MAX && GODWIT_TTL_NEVER == WIRE_TTL_NEVER,
 	      "limits are the wire's");
 
-/* More than any node takes, whatever its options are. */
-#define VALUE_SIZE_SANE (16u << 20)
-
 /* What an opcode with client flags has beside that without. */
 #define WITH_FLAGS 0x100u
 
@@ -142,7 +139,7 @@ enum godwit_status client_operation_create(struct client_operation **operation,
 
 	if (!is_valid(wanted))
 		return GODWIT_INVALID_ARGUMENT;
-	if (wanted->value_size > VALUE_SIZE_SANE)
+	if (wanted->value_size > WIRE_TRANSFER_SIZE_MAX)
 		return GODWIT_TOO_LARGE;
 	op = wire_view(wanted, numbers);
 	value = op.value;

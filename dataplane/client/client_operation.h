@@ -11,7 +11,7 @@
 
 #include "dataplane/client/client_address.h"
 #include "dataplane/client/godwit.h"
-#include "dataplane/wire/wire_codec.h"
+#include "dataplane/wire/wire_transfer.h"
 
 struct client_request;
 struct client_session;
@@ -49,10 +49,9 @@ struct client_operation {
 	struct client_recall *recall;     /* the write that it asks about, or NULL */
 	struct client_transfer *transfer; /* that brings its value in parts, or NULL */
 	struct client_transfer *part_of;  /* NULL for all that callers have made */
-	uint32_t part_offset;
-	uint32_t part_size;
-	bool is_part;     /* of a transfer, perhaps one that is over */
-	bool reads_after; /* a TOUCH that was a GET_AND_TOUCH */
+	struct wire_transfer_part part;   /* of a part, and of the write that publishes parts */
+	bool reads_after;                 /* a TOUCH that was a GET_AND_TOUCH ... */
+	bool reads_flags_after;           /* ... with client flags */
 	uint32_t value_size;
 	uint16_t key_size;
 	uint16_t key_offset;

@@ -5,19 +5,16 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "dataplane/client/client.h"
 #include "dataplane/client/client_recall.h"
 #include "dataplane/wire/wire_opcode.h"
+#include "dataplane/wire/wire_partition.h"
 #include "dataplane/wire/wire_recall.h"
 
 /* After this many redirections in a row an operation waits a moment: the nodes do not agree yet. */
 #define REDIRECT_COUNT_MAX 3u
-/* A datagram the path refuses as too long is made this many quarters as long, but not shorter than
- * the minimum.
- */
-#define SHRINK_QUARTERS 3u
-#define SHRINK_SIZE_MIN 512u
 /* Bytes of a value, guessed while none was read or written. */
 #define VALUE_SIZE_USUAL 64u
 #define VALUE_SIZE_SCALE 16
@@ -26,6 +23,10 @@
 #define ELSEWHERE_INTERVALS 5u
 /* After so many losses in a row a node may be dead, and its successor is asked about writes. */
 #define LOSSES_RECALL 3u
+/* No item has this version, so a fence deletes nothing. */
+#define FENCE_VERSION UINT64_MAX
+/* Bytes of a GET_PART's reply value that are not the item's. */
+#define PART_EXTRA_SIZE (WIRE_PART_TOTAL_SIZE + WIRE_CLIENT_FLAGS_SIZE)
 
 /* ---- sizes of values ---- */
 
@@ -59,10 +60,20 @@ static void note_value_size(struct godwit *client, uint32_t size, bool is_read)
 
 /* ---- building ---- */
 
+/* A node fills a reply up to its own size. On a narrower path only GET_PART, which names a size, may ask for a value. */
+static bool must_limit_replies(const struct client_session *session)
+{
+	return session->path.size_max < session->datagram_size_max &&
+	       session->large_value_size_max > 0;
+}
+
 static bool fits_alone(const struct client_session *session,
 		       const struct client_operation *operation)
 {
-	return WIRE_HEADER_SIZE + operation->wire_size <= session->datagram_size_max &&
+	if (operation->opcode == WIRE_GET_PART)
+		return operation->part.size + WIRE_CLIENT_FLAGS_SIZE <=
+		       wire_get_part_room(session->path.size_max);
+	return WIRE_HEADER_SIZE + operation->wire_size <= session->path.size_max &&
 	       operation->value_size <= session->value_size_max;
 }
 
@@ -75,34 +86,45 @@ struct load {
 	uint32_t size;
 	uint32_t reply_size;
 	uint32_t reply_size_guess;
+	uint32_t value_count;   /* replies with a value ... */
+	uint32_t limited_count; /* ... and those among them that are GETs, sent as GET_PART */
 	bool has_write;
-	bool has_value; /* in some reply */
 };
 
 static bool load_add(struct load *load, const struct client_session *session,
 		     const struct client_operation *operation)
 {
 	bool has_value = wire_opcode_rule(operation->opcode)->returns_value;
-	uint32_t reply_size = wire_opcode_reply_size(operation->opcode);
+	bool is_limited = operation->opcode == WIRE_GET && must_limit_replies(session);
+	uint32_t reply_size =
+		wire_opcode_reply_size(operation->opcode) + (is_limited ? PART_EXTRA_SIZE : 0);
 	struct load sum = *load;
 
 	sum.count++;
-	sum.size += operation->wire_size;
+	sum.size += operation->wire_size + (is_limited ? WIRE_GET_PART_SIZE : 0);
 	sum.reply_size += reply_size;
-	sum.reply_size_guess += reply_size + (has_value ? load->value_size : 0);
+	sum.reply_size_guess += reply_size + (has_value ? MAX(load->value_size, is_limited) : 0);
 	sum.has_write |= operation->is_write;
-	sum.has_value |= has_value;
+	sum.value_count += has_value;
+	sum.limited_count += is_limited;
 	if (load->count &&
 	    (operation->is_alone || sum.count > WIRE_OP_COUNT_MAX ||
-	     sum.size > session->datagram_size_max || sum.reply_size > session->datagram_size_max ||
-	     sum.reply_size_guess > session->datagram_size_max))
+	     sum.size > session->path.size_max || sum.reply_size_guess > session->path.size_max))
 		return false;
 	*load = sum;
 	return true;
 }
 
+static uint32_t reply_size_max_of(const struct client_session *session, const struct load *load)
+{
+	if (load->value_count == 0)
+		return load->reply_size;
+	return must_limit_replies(session) ? session->path.size_max : session->datagram_size_max;
+}
+
+/* Its count is 0 when nothing can be sent now. */
 static struct load measure(struct godwit *client, const struct client_session *owner,
-			   const struct client_session *session)
+			   struct client_session *session)
 {
 	bool may_write = client_session_may_write(client, owner, session);
 	struct load load = { .value_size = value_size_guess(client),
@@ -112,16 +134,25 @@ static struct load measure(struct godwit *client, const struct client_session *o
 	struct client_operation *operation = TAILQ_FIRST(&owner->queue);
 
 	while (operation && (may_write || !operation->is_write)) {
-		struct client_operation *next = TAILQ_NEXT(operation, list_link);
+		bool fits = fits_alone(session, operation);
 
-		if (!fits_alone(session, operation)) {
-			if (!client_transfer_write(client, session, operation))
-				client_complete_later(client, operation, GODWIT_TOO_LARGE);
-		} else if (!load_add(&load, session, operation) || operation->is_alone) {
+		if (operation->opcode == WIRE_GET_AND_TOUCH && must_limit_replies(session))
+			client_transfer_touch_first(operation);
+		if (fits && (!load_add(&load, session, operation) || operation->is_alone))
 			break;
+		if (fits) {
+			operation = TAILQ_NEXT(operation, list_link);
+			continue;
 		}
-		operation = next;
+		if (load.count || !client_path_may_risk(&session->path, operation->wire_size))
+			break;
+		client_transfer_split(client, session, operation);
+		operation = TAILQ_FIRST(&owner->queue);
 	}
+	if (load.has_write &&
+	    !client_path_may_risk(&session->path,
+				  MAX(load.size, reply_size_max_of(session, &load))))
+		load.count = 0;
 	return load;
 }
 
@@ -136,6 +167,7 @@ static struct client_request *create(struct client_session *session, const struc
 	*request = (struct client_request){ .session = session,
 					    .op_count = load->count,
 					    .live_count = load->count,
+					    .reply_size_max = reply_size_max_of(session, load),
 					    .size = load->size };
 	request->operations = (struct client_operation **)(request + 1);
 	request->opcodes = (uint8_t *)(request->operations + load->count);
@@ -143,7 +175,21 @@ static struct client_request *create(struct client_session *session, const struc
 	return request;
 }
 
-static void encode(const struct godwit *client, struct client_request *request)
+/* Whether operation 'i', which is live, is a GET that is sent as GET_PART. */
+static bool is_limited(const struct client_request *request, uint32_t i)
+{
+	return request->opcodes[i] == WIRE_GET_PART && request->operations[i]->opcode == WIRE_GET;
+}
+
+static uint32_t sent_size_of(const struct client_request *request, uint32_t i)
+{
+	return request->operations[i]->wire_size +
+	       (is_limited(request, i) ? WIRE_GET_PART_SIZE : 0);
+}
+
+/* Limited GETs share the room of the reply equally. */
+static void encode(const struct godwit *client, struct client_request *request,
+		   const struct load *load)
 {
 	struct wire_header header = { .kind = WIRE_REQUEST,
 				      .op_count = (uint8_t)request->op_count,
@@ -156,8 +202,24 @@ static void encode(const struct godwit *client, struct client_request *request)
 	wire_header_write(request->bytes, &header);
 	for (uint32_t i = 0; i < request->op_count; i++) {
 		memcpy(at, request->operations[i]->wire, request->operations[i]->wire_size);
-		at += request->operations[i]->wire_size;
+		if (load->limited_count && request->opcodes[i] == WIRE_GET) {
+			const struct wire_get_part first = { .size = (request->reply_size_max -
+								      load->reply_size) /
+								     load->limited_count };
+
+			at[0] = request->opcodes[i] = WIRE_GET_PART;
+			wire_put_u32(at + 4, WIRE_GET_PART_SIZE);
+			wire_get_part_write(at + request->operations[i]->wire_size, &first);
+		}
+		at += sent_size_of(request, i);
 	}
+}
+
+static void put_in_outbox(struct godwit *client, struct client_request *request)
+{
+	request->place = CLIENT_REQUEST_OUTBOX;
+	request->session->flying++;
+	TAILQ_INSERT_TAIL(&client->outbox, request, link);
 }
 
 /* Bytes the server keeps of the reply at most, out of those it counts. */
@@ -165,7 +227,7 @@ static uint32_t kept_bytes_of(const struct client_session *session, const struct
 {
 	if (!load->has_write)
 		return 0;
-	if (load->has_value)
+	if (load->value_count)
 		return session->datagram_size_max;
 	return load->reply_size <= WIRE_HEADER_SIZE + WIRE_REPLAY_SMALL_REPLY_SIZE
 		       ? 0
@@ -196,9 +258,11 @@ bool client_request_build(struct godwit *client, struct client_session *owner,
 	client_session_admit(session, request);
 	request->kept_bytes_before = session->kept_bytes;
 	session->kept_bytes += kept_bytes_of(session, &load);
-	encode(client, request);
-	request->place = CLIENT_REQUEST_OUTBOX;
-	TAILQ_INSERT_TAIL(&client->outbox, request, link);
+	encode(client, request, &load);
+	/* It is in the node's socket, which is taken to be like this one, or its reply is here. */
+	request->charge = client_socket_charge(MAX(request->size, request->reply_size_max));
+	client->charged += request->charge;
+	put_in_outbox(client, request);
 	return true;
 }
 
@@ -211,6 +275,8 @@ static struct client_request_list *list_of(struct godwit *client, struct client_
 		return &client->outbox;
 	case CLIENT_REQUEST_FLIGHT:
 		return &request->session->flight;
+	case CLIENT_REQUEST_OVERTAKEN:
+		return &request->session->overtaken;
 	case CLIENT_REQUEST_WAITING:
 		return &request->session->waiting;
 	case CLIENT_REQUEST_ORPHAN:
@@ -222,6 +288,14 @@ static struct client_request_list *list_of(struct godwit *client, struct client_
 static void take_out(struct godwit *client, struct client_request *request)
 {
 	TAILQ_REMOVE(list_of(client, request), request, link);
+	if (request->place == CLIENT_REQUEST_OUTBOX || request->place == CLIENT_REQUEST_FLIGHT)
+		request->session->flying--;
+}
+
+static void discharge(struct godwit *client, struct client_request *request)
+{
+	client->charged -= request->charge;
+	request->charge = 0;
 }
 
 /* Into WAITING or ORPHAN, sorted by when it is due. */
@@ -238,8 +312,9 @@ static void put_due(struct client_request_list *list, struct client_request *req
 }
 
 /* Ends a request that holds no operation any more, and is in no list. */
-static void destroy(struct client_request *request)
+static void destroy(struct godwit *client, struct client_request *request)
 {
+	discharge(client, request);
 	if (request->place != CLIENT_REQUEST_ORPHAN)
 		client_session_release(request->session, request);
 	free(request);
@@ -264,10 +339,10 @@ static struct client_operation *take_operation(struct client_request *request, u
 static void cut_out(struct client_request *request, uint32_t i)
 {
 	uint8_t *at = request->bytes + WIRE_HEADER_SIZE;
-	uint32_t wire_size = request->operations[i]->wire_size;
+	uint32_t wire_size = sent_size_of(request, i);
 
 	for (uint32_t before = 0; before < i; before++)
-		at += request->operations[before]->wire_size;
+		at += sent_size_of(request, before);
 	request->size -= wire_size;
 	memmove(at, at + wire_size, (size_t)(request->bytes + request->size - at));
 	request->op_count--;
@@ -294,7 +369,7 @@ void client_request_detach(struct godwit *client, struct client_operation *opera
 	if (request->live_count)
 		return;
 	take_out(client, request);
-	destroy(request);
+	destroy(client, request);
 }
 
 static void dissolve(struct godwit *client, struct client_request *request)
@@ -306,7 +381,7 @@ static void dissolve(struct godwit *client, struct client_request *request)
 		if (operation)
 			client_route(client, operation);
 	}
-	destroy(request);
+	destroy(client, request);
 }
 
 /* Reads may be asked of another node, when the map has changed meanwhile; a write stays where it
@@ -351,30 +426,103 @@ static void recall_all(struct godwit *client, struct client_request *request)
 	for (uint32_t i = 0; i < request->op_count; i++) {
 		struct client_operation *operation = take_operation(request, i);
 
-		if (operation && operation->is_write && !client_recall_begin(operation, request))
+		if (operation && operation->is_write &&
+		    (request->is_fence || !client_recall_begin(operation, request)))
 			client_complete_status(client, operation, GODWIT_UNKNOWN);
 		else if (operation)
 			client_route(client, operation);
 	}
-	destroy(request);
+	destroy(client, request);
+}
+
+static bool has_sent_write(const struct client_request *request)
+{
+	for (uint32_t i = 0; request->transmissions && i < request->op_count; i++)
+		if (request->operations[i] && request->operations[i]->is_write)
+			return true;
+	return false;
+}
+
+/* Not where the keys belong to several workers of the node: the fence would meet another replay window than the write. */
+static void make_fence(const struct godwit *client, struct client_request *request)
+{
+	const uint8_t *at = request->bytes + WIRE_HEADER_SIZE;
+	uint8_t key[WIRE_KEY_SIZE_MAX];
+	struct wire_request_op fence = { .opcode = WIRE_DELETE,
+					 .flags = WIRE_HAS_VERSION,
+					 .version = FENCE_VERSION,
+					 .key = key };
+	struct wire_request_op op;
+	uint32_t first_worker = 0;
+
+	while ((at = wire_request_op_read(at, request->bytes + request->size, &op))) {
+		uint32_t worker =
+			wire_partition_of(op.key, op.key_size, client->map.partition_count) %
+			request->session->worker_count;
+
+		if (fence.key_size == 0) {
+			first_worker = worker;
+			fence.key_size = op.key_size;
+			memcpy(key, op.key, op.key_size);
+		}
+		if (worker != first_worker)
+			return;
+	}
+	wire_request_op_write(request->bytes + WIRE_HEADER_SIZE, &fence);
+	request->bytes[WIRE_AT_OP_COUNT] = 1;
+	request->size = WIRE_HEADER_SIZE + (uint32_t)wire_request_op_size(&fence);
+	request->is_fence = true;
+}
+
+/* False: the request is gone. */
+static bool review(struct godwit *client, struct client_request *request)
+{
+	struct client_session *session = request->session;
+	bool is_too_long = request->size > session->path.size_max;
+	bool is_too_wide = is_too_long || (must_limit_replies(session) &&
+					   request->reply_size_max > session->path.size_max);
+
+	if (has_successor(client, request)) {
+		if (client->has_copies) {
+			recall_all(client, request);
+			return false;
+		}
+		client_session_ask_features(client, client->map.home);
+	}
+	if (is_misrouted(client, request) || (is_too_wide && !has_sent_write(request))) {
+		dissolve(client, request);
+		return false;
+	}
+	if (is_too_long)
+		make_fence(client, request);
+	if (session->losses_in_row) /* a dead node must not keep the socket from the others */
+		discharge(client, request);
+	return true;
+}
+
+void client_request_review_all(struct godwit *client, struct client_session *session)
+{
+	struct client_request_list *lists[] = { &session->overtaken, &session->flight };
+	struct client_request *next;
+
+	for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++)
+		for (struct client_request *at = TAILQ_FIRST(lists[i]); at; at = next) {
+			next = TAILQ_NEXT(at, link);
+			review(client, at);
+		}
 }
 
 void client_request_send_again(struct godwit *client, struct client_request *request)
 {
-	if (has_successor(client, request)) {
-		if (client->has_copies) {
-			recall_all(client, request);
-			return;
-		}
-		client_session_ask_features(client, client->map.home);
-	}
-	if (is_misrouted(client, request)) {
-		dissolve(client, request);
+	struct client_session *session = request->session;
+
+	if (!review(client, request))
 		return;
-	}
+	if (request->place != CLIENT_REQUEST_WAITING &&
+	    (request->transmissions > 1 || session->losses_in_row))
+		client_path_suspect(client, session, MAX(request->size, request->reply_size_max));
 	take_out(client, request);
-	request->place = CLIENT_REQUEST_OUTBOX;
-	TAILQ_INSERT_TAIL(&client->outbox, request, link);
+	put_in_outbox(client, request);
 }
 
 /* ---- sending ---- */
@@ -383,6 +531,7 @@ static void mark_sent(struct godwit *client, struct client_request *request, boo
 {
 	take_out(client, request);
 	request->place = CLIENT_REQUEST_FLIGHT;
+	request->session->flying++;
 	request->sent_us = client->now_us;
 	TAILQ_INSERT_TAIL(&request->session->flight, request, link);
 	if (!is_taken)
@@ -394,29 +543,17 @@ static void mark_sent(struct godwit *client, struct client_request *request, boo
 	request->transmissions++;
 }
 
-/* The path takes no datagram of this size: use smaller ones. One that was sent before counts as
- * lost.
- */
+/* The kernel knows that the path takes no datagram of this size. One that was sent before counts as lost. */
 static void on_too_long(struct godwit *client, struct client_request *request)
 {
-	struct client_session *session = request->session;
+	bool can_shrink = request->size > CLIENT_PATH_SIZE_MIN;
 
-	if (request->transmissions) {
+	if (can_shrink)
+		client_path_refused(client, request->session, request->size);
+	if (can_shrink && request->transmissions == 0)
+		dissolve(client, request);
+	else
 		mark_sent(client, request, false);
-		return;
-	}
-	if (request->live_count == 1 && session->large_value_size_max == 0) {
-		for (uint32_t i = 0; i < request->op_count; i++)
-			if (request->operations[i]) {
-				client_complete_later(client, request->operations[i],
-						      GODWIT_TOO_LARGE);
-				return;
-			}
-	}
-	session->datagram_size_max = request->size / 4 * SHRINK_QUARTERS;
-	if (session->datagram_size_max < SHRINK_SIZE_MIN)
-		session->datagram_size_max = SHRINK_SIZE_MIN;
-	dissolve(client, request);
 }
 
 /* One system call. False: nothing more can be sent now. */
@@ -684,7 +821,7 @@ static void stay(struct godwit *client, struct client_request *request,
 	}
 	take_out(client, request);
 	if (request->live_count == 0) {
-		destroy(request);
+		destroy(client, request);
 	} else if (request->place == CLIENT_REQUEST_ORPHAN) {
 		put_due(&request->session->orphans, request);
 		client_request_abandon(client, request);
@@ -705,7 +842,7 @@ static void end(struct godwit *client, struct client_request *request,
 		if (operation)
 			conclude(client, request, operation, &replies[i]);
 	}
-	destroy(request);
+	destroy(client, request);
 }
 
 /* Every operation ends with 'status'. */
@@ -719,7 +856,61 @@ static void end_all(struct godwit *client, struct client_request *request,
 		if (operation)
 			client_complete_status(client, operation, status);
 	}
-	destroy(request);
+	destroy(client, request);
+}
+
+/* Measures the round trip. What was sent before the request is lost, or held by the node. */
+static void note_answered(struct godwit *client, struct client_request *request)
+{
+	struct client_session *session = request->session;
+	uint64_t elapsed_us = client->now_us - request->sent_us;
+	struct client_request *earlier;
+
+	if (request->transmissions == 1)
+		client_pace_on_reply(&session->pace, elapsed_us);
+	else if (session->losses_in_row)
+		client_pace_on_late_reply(&session->pace, elapsed_us);
+	if (request->place != CLIENT_REQUEST_FLIGHT)
+		return;
+	while ((earlier = TAILQ_FIRST(&session->flight)) != request) {
+		take_out(client, earlier);
+		earlier->place = CLIENT_REQUEST_OVERTAKEN;
+		TAILQ_INSERT_TAIL(&session->overtaken, earlier, link);
+	}
+}
+
+/* Whether the node has executed the fence, and so never the write, which was too long to be one DELETE. */
+static bool is_fence_reply(uint8_t op_count, const uint8_t *body, size_t body_size)
+{
+	struct wire_reply_op reply = { 0 };
+
+	return op_count == 1 &&
+	       wire_reply_op_read(body, body + body_size, &reply) == body + body_size &&
+	       reply.opcode == WIRE_DELETE &&
+	       (reply.status == WIRE_NOT_FOUND || reply.status == WIRE_VERSION_MISMATCH);
+}
+
+/* Turns the reply to a limited GET into that to a GET: the whole value, or TOO_LARGE. */
+static void unwrap_limited(struct godwit *client, const struct client_session *session,
+			   struct wire_reply_op *reply)
+{
+	uint32_t flags_size = reply->flags & WIRE_REPLY_CLIENT_FLAGS ? WIRE_CLIENT_FLAGS_SIZE : 0;
+	uint32_t total;
+
+	reply->opcode = WIRE_GET;
+	if (reply->status != WIRE_OK)
+		return;
+	if (reply->value_size < WIRE_PART_TOTAL_SIZE + flags_size) {
+		reply->status = WIRE_BAD_REQUEST;
+		return;
+	}
+	total = wire_get_u32(reply->value);
+	reply->value += WIRE_PART_TOTAL_SIZE;
+	reply->value_size -= WIRE_PART_TOTAL_SIZE;
+	if (reply->value_size - flags_size == total)
+		return;
+	reply->status = WIRE_TOO_LARGE;
+	note_value_size(client, MIN(total, session->path.size_max), true);
 }
 
 bool client_request_resolve(struct godwit *client, struct client_request *request, uint8_t op_count,
@@ -727,12 +918,21 @@ bool client_request_resolve(struct godwit *client, struct client_request *reques
 {
 	struct wire_reply_op replies[WIRE_OP_COUNT_MAX];
 
-	if (is_refused_whole(op_count, body, body_size)) {
+	if (request->is_fence && is_fence_reply(op_count, body, body_size)) {
+		note_answered(client, request);
+		dissolve(client, request);
+		return true;
+	}
+	if (!request->is_fence && is_refused_whole(op_count, body, body_size)) {
 		end_all(client, request, GODWIT_BAD_REQUEST);
 		return true;
 	}
 	if (!read_replies(request, op_count, body, body_size, replies))
 		return false;
+	note_answered(client, request);
+	for (uint32_t i = 0; i < op_count; i++)
+		if (request->operations[i] && is_limited(request, i))
+			unwrap_limited(client, request->session, &replies[i]);
 	for (uint32_t i = 0; i < op_count; i++) {
 		uint8_t status = replies[i].status;
 
@@ -759,6 +959,7 @@ void client_request_orphan(struct godwit *client, struct client_request *request
 	if (request->place != CLIENT_REQUEST_ORPHAN)
 		client_session_release(session, request);
 	request->place = CLIENT_REQUEST_ORPHAN;
+	discharge(client, request);
 	for (uint32_t i = 0; i < request->op_count; i++) {
 		struct client_operation *operation = request->operations[i];
 
@@ -768,10 +969,11 @@ void client_request_orphan(struct godwit *client, struct client_request *request
 		client_route(client, operation);
 	}
 	if (request->live_count == 0) {
-		destroy(request);
+		destroy(client, request);
 		return;
 	}
-	request->due_us = client->now_us + client_session_patience_us(client, session);
+	request->due_us =
+		client->now_us + client_pace_patience_us(&session->pace, session->losses_in_row);
 	if (is_refused)
 		request->due_us = CLIENT_FOREVER;
 	put_due(&session->orphans, request);

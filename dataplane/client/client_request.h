@@ -11,19 +11,23 @@
 
 /*                   sent                answer
  *     OUTBOX ---------------> FLIGHT ------------> resolved
- *       ^                       | | RETRY
- *       |   no answer in time   | +------> WAITING --+
- *       +-----------------------+                    | the time is over
- *       +--------------------------------------------+
+ *       ^                     | | | RETRY
+ *       |      silence        | | +------> WAITING ---- the time is over --+
+ *       +---------------------+ | a later one is answered                  |
+ *       |                       +--------> OVERTAKEN -- no answer in time -+
+ *       +------------------------------------------------------------------+
  *
  *     any of them -- session forgotten, a write was sent --> ORPHAN: a late answer counts,
  *                                                            nothing is sent
  *
- * The same sequence and bytes, but for map_version, are sent each time.
+ * The same sequence and bytes, but for map_version, are sent each time. The exception is a write that has turned out too long
+ * for the path. A fence takes its place: a short write without effect, under the same sequence. A node executes one datagram of a
+ * sequence, so it either repeats its reply to the write, or answers the fence, and then the write can be sent anew.
  */
 enum client_request_place {
 	CLIENT_REQUEST_OUTBOX,
 	CLIENT_REQUEST_FLIGHT,
+	CLIENT_REQUEST_OVERTAKEN,
 	CLIENT_REQUEST_WAITING,
 	CLIENT_REQUEST_ORPHAN,
 };
@@ -41,6 +45,9 @@ struct client_request {
 	uint64_t sent_us;       /* the last one */
 	uint64_t due_us;        /* WAITING, ORPHAN; CLIENT_FOREVER = the next session decides */
 	bool has_value;         /* in its reply */
+	bool is_fence;
+	uint32_t reply_size_max;
+	uint32_t charge; /* its part of the client's 'charged' */
 	uint32_t op_count;
 	uint32_t live_count;                  /* operations not yet resolved */
 	uint64_t kept_bytes_before;           /* the session's kept_bytes when this one was made */
@@ -60,7 +67,10 @@ bool client_request_build(struct godwit *client, struct client_session *owner,
 /* Sends the outbox as far as the kernel takes it. */
 void client_request_flush(struct godwit *client);
 
-/* Puts a request from the flight or the waiting list back into the outbox. */
+/* Routes anew what was sent in 'session' and cannot be answered there: the node has a successor, or the path is too narrow. */
+void client_request_review_all(struct godwit *client, struct client_session *session);
+
+/* The same for one request, which otherwise goes back into the outbox. */
 void client_request_send_again(struct godwit *client, struct client_request *request);
 
 /* Judges the reply of 'op_count' operations in 'body'. False: malformed, nothing changed. Else
@@ -84,9 +94,6 @@ void client_request_judge_orphans(struct godwit *client, struct client_session *
 
 /* Gives up on an orphan. */
 void client_request_abandon(struct godwit *client, struct client_request *request);
-
-/* Routes all operations anew and destroys the request. Only when none of its writes was sent. */
-void client_request_dissolve(struct godwit *client, struct client_request *request);
 
 /* Takes 'operation' out of its request, and destroys the request with its last one. A request that was not sent yet will be
  * sent without it.

@@ -3,14 +3,13 @@
 #include "dataplane/client/client_session.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "dataplane/client/client.h"
 #include "dataplane/wire/wire_hello.h"
 
 /* After this many unanswered proofs the challenge may be too old for the server: greet again. */
 #define PROOF_COUNT_MAX 4u
-/* The patience doubles with each loss in a row, up to 2^3 times. */
-#define PATIENCE_DOUBLINGS_MAX 3u
 /* After this many losses or greetings in a row the map may be at fault. */
 #define LOSSES_SUSPECT 3u
 /* An address that was not reached is tried again after this time. */
@@ -55,8 +54,11 @@ struct client_session *client_session_find(struct godwit *client, struct client_
 	if (!session)
 		return NULL;
 	session->address = address;
+	client_pace_init(&session->pace, client->retry_interval_us, client->timeout_us,
+			 client->in_flight_max);
 	TAILQ_INIT(&session->queue);
 	TAILQ_INIT(&session->flight);
+	TAILQ_INIT(&session->overtaken);
 	TAILQ_INIT(&session->waiting);
 	TAILQ_INIT(&session->orphans);
 	session->next_of_bucket = client->buckets[bucket];
@@ -109,6 +111,7 @@ static void greet(struct godwit *client, struct client_session *session)
 	session->state = CLIENT_SESSION_GREETING;
 	session->nonce = client->world.random(client->world.context);
 	session->challenge = 0;
+	session->hello_first_us = client->now_us;
 	send_hello(client, session);
 }
 
@@ -158,6 +161,8 @@ void client_session_start(struct godwit *client, struct client_session *session)
 	if (session->state != CLIENT_SESSION_IDLE ||
 	    (client->now_us < session->greet_after_us && is_carried(client, session)))
 		return;
+	if (!session->boot_id && client->map.home) /* nodes are about equally far away */
+		client_pace_assume(&session->pace, client->map.home->pace.round_trip_us);
 	session->hello_count = 0;
 	greet(client, session);
 }
@@ -178,11 +183,6 @@ void client_session_leave_all(struct godwit *client)
 			wire_header_write(bytes, &header);
 			client_send(client, at->address, bytes, sizeof(bytes));
 		}
-}
-
-static uint32_t smaller(uint32_t a, uint32_t b)
-{
-	return a < b ? a : b;
 }
 
 /* When the node of 'session' was started again, at the latest, by this client's clock; CLIENT_FOREVER when that is not
@@ -217,14 +217,18 @@ static bool open_session(struct godwit *client, struct client_session *session,
 	session->worker_count = grant->worker_count;
 	session->value_size_max = grant->value_size_max;
 	session->large_value_size_max = grant->large_value_size_max;
-	session->datagram_size_max = smaller(grant->datagram_size_max, CLIENT_DATAGRAM_SIZE_MAX);
-	session->span_max = smaller(grant->replay_window_size / 2, CLIENT_SPAN_MAX);
+	session->datagram_size_max = MIN(grant->datagram_size_max, CLIENT_DATAGRAM_SIZE_MAX);
+	session->span_max = MIN(grant->replay_window_size / 2, CLIENT_SPAN_MAX);
+	/* A lost HELLO makes a step longer than the round trip, but seldom both steps. */
+	client_pace_assume(&session->pace,
+			   MIN(session->greeting_us, client->now_us - session->hello_first_us));
 	session->next_sequence = 1;
 	session->oldest_sequence = 1;
 	session->losses_in_row = 0;
 	session->is_wanted = false;
 	session->state = CLIENT_SESSION_OPEN;
 	client->stats.sessions_opened++;
+	client_path_init(client, session);
 	if (client->map.partition_count == 0)
 		client->fetch.not_before_us = client->now_us; /* all wait for it */
 	if (client->map.partition_count == 0 || is_restarted)
@@ -271,26 +275,23 @@ bool client_session_on_hello_reply(struct godwit *client, struct client_session 
 	}
 	session->state = CLIENT_SESSION_PROVING;
 	session->challenge = reply.challenge;
+	session->greeting_us = client->now_us - session->hello_first_us;
+	session->hello_first_us = client->now_us;
 	session->hello_count = 0;
 	send_hello(client, session);
 	return true;
 }
 
-static uint64_t doubled(uint64_t interval_us, uint32_t times)
-{
-	return interval_us << smaller(times, PATIENCE_DOUBLINGS_MAX);
-}
-
-static uint64_t hello_due_us(const struct godwit *client, const struct client_session *session)
+static uint64_t hello_due_us(const struct client_session *session)
 {
 	uint32_t losses = session->hello_count ? session->hello_count - 1 : 0;
 
-	return session->hello_sent_us + doubled(client->retry_interval_us, losses);
+	return session->hello_sent_us + client_pace_patience_us(&session->pace, losses);
 }
 
 static void tick_handshake(struct godwit *client, struct client_session *session)
 {
-	if (client->now_us < hello_due_us(client, session))
+	if (client->now_us < hello_due_us(session))
 		return;
 	session->is_unreached |= session->state == CLIENT_SESSION_GREETING && !session->boot_id &&
 				 session->hello_count >= LOSSES_SUSPECT;
@@ -302,7 +303,8 @@ static void tick_handshake(struct godwit *client, struct client_session *session
 	}
 	if (session->hello_count >= LOSSES_SUSPECT)
 		client_map_want(client, NULL, true);
-	if (session->state == CLIENT_SESSION_PROVING && session->hello_count >= PROOF_COUNT_MAX)
+	if (session->state == CLIENT_SESSION_PROVING && session->hello_count >= PROOF_COUNT_MAX &&
+	    client->now_us - session->hello_first_us >= 2 * session->greeting_us)
 		greet(client, session);
 	else
 		send_hello(client, session);
@@ -374,12 +376,27 @@ static bool is_within_window(const struct client_session *session)
 		       WIRE_REPLAY_BYTES_MIN;
 }
 
+/* A silent node gets little more than it has, but the window shrinks only for what turns out to be lost. */
+static bool has_window(const struct client_session *session)
+{
+	return session->flying <
+	       (session->losses_in_row ? CLIENT_WINDOW_MIN : session->pace.window);
+}
+
+static bool has_room(const struct godwit *client, const struct client_session *session)
+{
+	return client->charged == 0 ||
+	       client->charged + client_socket_charge(session->path.size_max) <=
+		       client->socket.room;
+}
+
 static bool can_send(const struct godwit *client, const struct client_session *session,
 		     const struct client_session *carrier)
 {
 	return carrier->state == CLIENT_SESSION_OPEN && session->queue_count &&
 	       carrier->outstanding < client->in_flight_max && is_within_window(carrier) &&
-	       !is_worn(carrier) &&
+	       !is_worn(carrier) && has_window(carrier) && has_room(client, carrier) &&
+	       carrier->path.state != CLIENT_PATH_AWAITED &&
 	       (!TAILQ_FIRST(&session->queue)->is_write ||
 		client_session_may_write(client, session, carrier));
 }
@@ -409,7 +426,7 @@ void client_session_fill(struct godwit *client, struct client_session *session, 
 
 	probe(client, session, carrier);
 	while (can_send(client, session, carrier)) {
-		if (only_full && session->queue_bytes < carrier->datagram_size_max &&
+		if (only_full && session->queue_bytes < carrier->path.size_max &&
 		    session->queue_count < WIRE_OP_COUNT_MAX)
 			return;
 		if (!client_request_build(client, session, carrier))
@@ -473,34 +490,63 @@ bool client_session_on_reply(struct godwit *client, struct client_session *sessi
 	    !client_request_resolve(client, request, header->op_count, body, body_size))
 		return false;
 	session->losses_in_row = 0;
+	session->quiet_since_us = client->now_us;
 	client_map_notice(client, session, header->map_version);
 	return true;
 }
 
 /* ---- time ---- */
 
-uint64_t client_session_patience_us(const struct godwit *client,
-				    const struct client_session *session)
+/* While replies come, requests that none of them has overtaken are only queued somewhere. */
+static uint64_t silence_due_us(const struct client_session *session)
 {
-	return doubled(client->retry_interval_us, session->losses_in_row);
+	const struct client_request *first = TAILQ_FIRST(&session->flight);
+
+	if (!first)
+		return CLIENT_FOREVER;
+	return MAX(first->sent_us, session->quiet_since_us) +
+	       client_pace_patience_us(&session->pace, session->losses_in_row);
 }
 
-static void tick_flight(struct godwit *client, struct client_session *session)
+static uint64_t loss_due_us(const struct client_request *request)
 {
-	uint64_t patience_us = client_session_patience_us(client, session);
-	struct client_request *request;
-	bool is_lost = false;
+	return request->sent_us +
+	       client_pace_patience_us(&request->session->pace, MAX(request->transmissions, 1) - 1);
+}
 
-	while ((request = TAILQ_FIRST(&session->flight)) &&
-	       client->now_us >= request->sent_us + patience_us) {
-		client_request_send_again(client, request);
-		is_lost = true;
-	}
-	if (!is_lost)
+/* The node may only be slow, so one request is sent again. The newest comes first: its reply overtakes all that are lost.
+ * Then the others take turns.
+ */
+static void tick_silence(struct godwit *client, struct client_session *session)
+{
+	struct client_request *request;
+
+	if (client->now_us < silence_due_us(session))
 		return;
+	client_request_review_all(client, session);
+	request = session->losses_in_row ? TAILQ_FIRST(&session->flight)
+					 : TAILQ_LAST(&session->flight, client_request_list);
+	if (request)
+		client_request_send_again(client, request);
+	session->quiet_since_us = client->now_us;
 	session->losses_in_row++;
 	if (session->losses_in_row >= LOSSES_SUSPECT)
 		client_map_want(client, NULL, true);
+}
+
+static void tick_overtaken(struct godwit *client, struct client_session *session)
+{
+	struct client_request *request = TAILQ_FIRST(&session->overtaken);
+
+	while (request && has_window(session)) {
+		struct client_request *next = TAILQ_NEXT(request, link);
+
+		if (client->now_us >= loss_due_us(request)) {
+			client_pace_on_loss(&session->pace, request->sent_us, client->now_us);
+			client_request_send_again(client, request);
+		}
+		request = next;
+	}
 }
 
 static void tick_lists(struct godwit *client, struct client_session *session)
@@ -517,7 +563,8 @@ static bool is_busy(const struct client_session *session)
 {
 	return session->queue_count || session->outstanding || !TAILQ_EMPTY(&session->orphans) ||
 	       session->state == CLIENT_SESSION_GREETING ||
-	       session->state == CLIENT_SESSION_PROVING;
+	       session->state == CLIENT_SESSION_PROVING ||
+	       client_path_due_us(session) != CLIENT_FOREVER;
 }
 
 void client_session_tick(struct godwit *client, struct client_session *session)
@@ -526,7 +573,10 @@ void client_session_tick(struct godwit *client, struct client_session *session)
 		tick_handshake(client, session);
 	else if (session->state == CLIENT_SESSION_IDLE && session->queue_count)
 		client_session_start(client, session); /* who carried for it may be lost */
-	tick_flight(client, session);
+	else if (session->state == CLIENT_SESSION_OPEN)
+		client_path_tick(client, session);
+	tick_silence(client, session);
+	tick_overtaken(client, session);
 	tick_lists(client, session);
 	if (session->state == CLIENT_SESSION_OPEN && is_worn(session) &&
 	    session->outstanding == 0) {
@@ -540,11 +590,6 @@ void client_session_tick(struct godwit *client, struct client_session *session)
 	TAILQ_REMOVE(&client->active, session, active_link);
 }
 
-static uint64_t earlier(uint64_t a, uint64_t b)
-{
-	return a < b ? a : b;
-}
-
 uint64_t client_session_due_us(const struct godwit *client, struct client_session *session)
 {
 	struct client_session *carrier = client_session_carrier(client, session);
@@ -556,15 +601,17 @@ uint64_t client_session_due_us(const struct godwit *client, struct client_sessio
 	if (is_write_waiting(client, session, carrier))
 		due_us = session->probe_after_us;
 	if (session->state == CLIENT_SESSION_IDLE && session->queue_count)
-		due_us = earlier(due_us, session->greet_after_us);
+		due_us = MIN(due_us, session->greet_after_us);
 	if (session->state == CLIENT_SESSION_GREETING || session->state == CLIENT_SESSION_PROVING)
-		due_us = earlier(due_us, hello_due_us(client, session));
-	if ((request = TAILQ_FIRST(&session->flight)))
-		due_us = earlier(due_us,
-				 request->sent_us + client_session_patience_us(client, session));
+		due_us = MIN(due_us, hello_due_us(session));
+	due_us = MIN(due_us, silence_due_us(session));
+	due_us = MIN(due_us, client_path_due_us(session));
+	for (request = TAILQ_FIRST(&session->overtaken); request && has_window(session);
+	     request = TAILQ_NEXT(request, link))
+		due_us = MIN(due_us, loss_due_us(request));
 	if ((request = TAILQ_FIRST(&session->waiting)))
-		due_us = earlier(due_us, request->due_us);
+		due_us = MIN(due_us, request->due_us);
 	if ((request = TAILQ_FIRST(&session->orphans)))
-		due_us = earlier(due_us, request->due_us);
+		due_us = MIN(due_us, request->due_us);
 	return due_us;
 }

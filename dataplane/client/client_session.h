@@ -11,6 +11,8 @@
 
 #include "dataplane/client/client_address.h"
 #include "dataplane/client/client_operation.h"
+#include "dataplane/client/client_pace.h"
+#include "dataplane/client/client_path.h"
 #include "dataplane/wire/wire_codec.h"
 
 struct godwit;
@@ -51,7 +53,9 @@ struct client_session {
 	uint64_t nonce;
 	uint64_t challenge;
 	uint64_t hello_sent_us;
-	uint32_t hello_count; /* sent in the present state */
+	uint32_t hello_count;    /* sent in the present state */
+	uint64_t hello_first_us; /* when the first of them was */
+	uint64_t greeting_us;    /* how long the challenge took to come */
 
 	/* While its address was never reached: see client_session_carrier(). */
 	bool is_unreached;
@@ -70,6 +74,9 @@ struct client_session {
 	uint32_t span_max;
 	uint16_t worker_count;
 
+	struct client_pace pace;
+	struct client_path path;
+
 	struct client_operation_list queue; /* not yet in a datagram */
 	uint32_t queue_count;
 	uint32_t queue_bytes;
@@ -80,9 +87,12 @@ struct client_session {
 	uint32_t outstanding;     /* requests in the ring */
 	struct client_request **ring;       /* by sequence modulo CLIENT_SPAN_MAX */
 	struct client_request_list flight;  /* sent; the one sent longest ago first */
+	struct client_request_list overtaken; /* a later one was answered; likewise */
 	struct client_request_list waiting; /* the server asked to wait; the one due first first */
 	struct client_request_list orphans; /* writes of a session the server forgot; likewise */
-	uint32_t losses_in_row;             /* time-outs since the last answer */
+	uint32_t flying;        /* requests in the outbox and in 'flight': what the window limits */
+	uint32_t losses_in_row; /* time-outs since the last answer */
+	uint64_t quiet_since_us; /* the last answer or time-out */
 };
 
 /* The session with the port at 'address', made if it is new. NULL without memory. It lives as long
@@ -129,10 +139,6 @@ void client_session_unqueue(struct client_session *session, struct client_operat
 /* Numbers 'request' by the next sequence and keeps it in the ring; the opposite. */
 void client_session_admit(struct client_session *session, struct client_request *request);
 void client_session_release(struct client_session *session, struct client_request *request);
-
-/* How long an answer is waited for at present. */
-uint64_t client_session_patience_us(const struct godwit *client,
-				    const struct client_session *session);
 
 /* Makes requests of what is queued and puts them into the outbox, as far as the flight limits
  * allow. 'only_full': leaves operations that would not fill a datagram.

@@ -10,16 +10,20 @@
 #include <unistd.h>
 
 /* Fragments are of no use, a Godwit node drops them: the kernel shall refuse too long datagrams. */
-static int configure(int fd, const struct client_address *local, uint32_t buffer_bytes)
+static int configure(struct client_socket *sock, int fd, const struct client_address *local)
 {
-	int bytes = buffer_bytes > INT32_MAX ? INT32_MAX : (int)buffer_bytes;
+	int bytes = sock->buffer_bytes > INT32_MAX ? INT32_MAX : (int)sock->buffer_bytes;
+	socklen_t size = sizeof(bytes);
 	int discover = IP_PMTUDISC_DO;
 	struct sockaddr_in name;
 
 	(void)setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &bytes, sizeof(bytes));
 	(void)setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &bytes, sizeof(bytes));
-	if (setsockopt(fd, IPPROTO_IP, IP_MTU_DISCOVER, &discover, sizeof(discover)) < 0)
+	if (getsockopt(fd, SOL_SOCKET, SO_RCVBUF, &bytes, &size) < 0 ||
+	    setsockopt(fd, IPPROTO_IP, IP_MTU_DISCOVER, &discover, sizeof(discover)) < 0)
 		return -1;
+	/* The kernel frees what was read only a quarter at a time. Another quarter is for duplicates. */
+	sock->room = (uint32_t)bytes / 2;
 	if (!local)
 		return 0;
 	client_address_to_socket(*local, &name);
@@ -34,7 +38,8 @@ static int mark_as_own(struct client_socket *sock)
 		return -1;
 	sock->is_own = page;
 	*sock->is_own = true;
-	(void)madvise(page, 1, MADV_WIPEONFORK); /* before Linux 4.14 a fork is not noticed */
+	if (madvise(page, 1, MADV_WIPEONFORK) < 0) /* before Linux 4.14, and in some sandboxes */
+		sock->owner = getpid();
 	return 0;
 }
 
@@ -50,10 +55,12 @@ bool client_socket_renew(struct client_socket *sock)
 	(void)getsockname(sock->fd, (struct sockaddr *)&name, &size);
 	local = client_address_of_socket(&name);
 	local.port = 0;
-	*sock->is_own = configure(fd, &local, sock->buffer_bytes) == 0 &&
+	*sock->is_own = configure(sock, fd, &local) == 0 &&
 			(fd == sock->fd || dup3(fd, sock->fd, O_CLOEXEC) >= 0);
 	if (fd != sock->fd)
 		close(fd);
+	if (sock->owner)
+		sock->owner = getpid();
 	return *sock->is_own;
 }
 
@@ -65,7 +72,7 @@ enum godwit_status client_socket_open(struct client_socket *sock,
 	if (!sock->buffers)
 		return GODWIT_NO_MEMORY;
 	sock->fd = socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-	if (sock->fd < 0 || configure(sock->fd, local, buffer_bytes) < 0 || mark_as_own(sock) < 0) {
+	if (sock->fd < 0 || configure(sock, sock->fd, local) < 0 || mark_as_own(sock) < 0) {
 		int error = errno;
 
 		client_socket_close(sock);
@@ -93,7 +100,7 @@ int client_socket_send(struct client_socket *sock, const struct client_datagram 
 	struct iovec vectors[CLIENT_SOCKET_BURST];
 	int sent;
 
-	if (!*sock->is_own)
+	if (!client_socket_is_own(sock))
 		return -EAGAIN;
 	if (count > CLIENT_SOCKET_BURST)
 		count = CLIENT_SOCKET_BURST;
@@ -119,7 +126,7 @@ size_t client_socket_receive(struct client_socket *sock, struct client_datagram 
 	struct iovec vectors[CLIENT_SOCKET_BURST];
 	int received;
 
-	if (!*sock->is_own)
+	if (!client_socket_is_own(sock))
 		return 0;
 	for (size_t i = 0; i < CLIENT_SOCKET_BURST; i++) {
 		vectors[i] = (struct iovec){ sock->buffers + i * CLIENT_DATAGRAM_SIZE_MAX,

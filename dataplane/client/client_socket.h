@@ -5,6 +5,7 @@
 
 #include <stddef.h>
 #include <stdint.h>
+#include <unistd.h>
 
 #include "dataplane/client/client_address.h"
 #include "dataplane/client/godwit.h"
@@ -16,8 +17,10 @@
 
 struct client_socket {
 	int fd;
-	uint32_t buffer_bytes;
+	uint32_t buffer_bytes; /* asked for */
+	uint32_t room;         /* for datagrams under way, as client_socket_charge() counts */
 	uint8_t *is_own;  /* a page that the kernel clears in a child process */
+	pid_t owner;      /* where the kernel cannot: the process; otherwise 0 */
 	uint8_t *buffers; /* CLIENT_SOCKET_BURST x CLIENT_DATAGRAM_SIZE_MAX */
 };
 
@@ -26,6 +29,22 @@ struct client_datagram {
 	const uint8_t *bytes;
 	size_t size;
 };
+
+/* False in a child process, until client_socket_renew(). */
+static inline bool client_socket_is_own(const struct client_socket *socket)
+{
+	return *socket->is_own && (socket->owner == 0 || socket->owner == getpid());
+}
+
+/* What a datagram of 'size' bytes takes of a socket's buffer: the kernel counts the memory that holds it, a power of two, and
+ * its bookkeeping.
+ */
+static inline uint32_t client_socket_charge(uint32_t size)
+{
+	const uint32_t overhead = 512;
+
+	return (2u << (31 - __builtin_clz(size + overhead - 1))) + overhead;
+}
 
 /* 'local' is the address to send from, port 0 = the kernel's choice, NULL = all of it is.
  * GODWIT_OK, GODWIT_SYSTEM_ERROR (errno), GODWIT_NO_MEMORY.

@@ -1,120 +1,104 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Windows of parts. */
+/* Memory, turns and operations for the transfers of large values. */
 #include "dataplane/client/client_transfer.h"
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "dataplane/client/client.h"
-#include "dataplane/wire/wire_format.h"
 #include "dataplane/wire/wire_opcode.h"
-
-static uint32_t smaller(uint32_t a, uint32_t b)
-{
-	return a < b ? a : b;
-}
 
 /* ---- parts ---- */
 
-static struct client_operation *make_get(const struct client_transfer *transfer, uint32_t offset,
-					 uint32_t size)
+static void free_part(struct godwit *client, struct client_operation *part)
 {
-	const struct wire_request_op op = {
-		.opcode = WIRE_GET_PART,
-		.flags = (uint8_t)((transfer->version ? WIRE_HAS_VERSION : 0) |
-				   (transfer->operation->wire[1] & WIRE_CLIENT_FLAGS)),
-		.version = transfer->version,
-		.key = client_operation_key(transfer->operation),
-		.key_size = transfer->operation->key_size,
-	};
-	const struct wire_get_part asked = { offset, size };
-	struct client_operation *part = client_operation_make(&op, WIRE_GET_PART_SIZE);
-
-	if (part)
-		wire_get_part_write(client_operation_value(part), &asked);
-	return part;
+	TAILQ_REMOVE(&part->part_of->parts, part, part_link);
+	client_detach(client, part);
+	TAILQ_REMOVE(&client->live, part, live_link);
+	free(part);
 }
 
-static struct client_operation *make_put(const struct client_transfer *transfer, uint32_t offset,
-					 uint32_t size)
-{
-	const struct wire_request_op op = {
-		.opcode = WIRE_PUT_PART,
-		.key = client_operation_key(transfer->operation),
-		.key_size = transfer->operation->key_size,
-	};
-	const struct wire_put_part sent = { .upload = transfer->upload,
-					    .total = transfer->total,
-					    .offset = offset,
-					    .part_size = (uint16_t)transfer->part_size };
-	struct client_operation *part = client_operation_make(&op, WIRE_PUT_PART_SIZE + size);
-
-	if (!part)
-		return NULL;
-	wire_put_part_write(client_operation_value(part), &sent);
-	memcpy(client_operation_value(part) + WIRE_PUT_PART_SIZE, transfer->bytes + offset, size);
-	return part;
-}
-
-/* False: there is no memory, and the operation ends. */
-static bool send_part(struct godwit *client, struct client_transfer *transfer, uint32_t offset,
-		      uint32_t size)
-{
-	struct client_operation *part = transfer->is_upload ? make_put(transfer, offset, size)
-							    : make_get(transfer, offset, size);
-
-	if (!part) {
-		client_complete_later(client, transfer->operation, GODWIT_NO_MEMORY);
-		return false;
-	}
-	part->part_of = transfer;
-	part->is_part = true;
-	part->part_offset = offset;
-	part->part_size = size;
-	part->is_alone = true;
-	part->deadline_us = transfer->operation->deadline_us;
-	TAILQ_INSERT_AFTER(&client->live, transfer->operation, part, live_link);
-	TAILQ_INSERT_TAIL(&transfer->parts, part, part_link);
-	transfer->part_count++;
-	client_route(client, part);
-	return true;
-}
-
-/* Before the size of a value that comes is known, one part alone is asked for. */
-static void send_parts(struct godwit *client, struct client_transfer *transfer)
-{
-	if (!transfer->is_total_known) {
-		send_part(client, transfer, 0, transfer->part_size);
-		return;
-	}
-	while (transfer->part_count < CLIENT_PARTS_MAX && transfer->next < transfer->total) {
-		uint32_t offset = transfer->next;
-		uint32_t size = smaller(transfer->total - offset, transfer->part_size);
-
-		transfer->next += size;
-		if (!send_part(client, transfer, offset, size))
-			return;
-	}
-}
-
-static void forget_part(struct client_transfer *transfer, struct client_operation *part)
-{
-	TAILQ_REMOVE(&transfer->parts, part, part_link);
-	transfer->part_count--;
-	part->part_of = NULL;
-}
-
-/* Takes back all parts that are under way. */
-static void cancel_parts(struct godwit *client, struct client_transfer *transfer)
+/* Parts that were sent keep their room in the socket until they are answered, unless 'all' are taken back. */
+static void take_back(struct godwit *client, struct client_transfer *transfer, bool all)
 {
 	struct client_operation *next;
 
 	for (struct client_operation *part = TAILQ_FIRST(&transfer->parts); part; part = next) {
 		next = TAILQ_NEXT(part, part_link);
-		forget_part(transfer, part);
-		client_detach(client, part);
-		TAILQ_REMOVE(&client->live, part, live_link);
-		free(part);
+		if (part->request && !all)
+			continue;
+		wire_transfer_put_back(&transfer->machine, &part->part);
+		free_part(client, part);
+	}
+}
+
+static void give_up(struct godwit *client, struct client_transfer *transfer,
+		    enum godwit_status status)
+{
+	wire_transfer_stop(&transfer->machine, (uint8_t)status);
+	take_back(client, transfer, false);
+	client_complete_later(client, transfer->operation, status);
+}
+
+static void publish(struct godwit *client, struct client_transfer *transfer,
+		    const struct wire_transfer_part *named)
+{
+	uint8_t value[WIRE_UPLOAD_SIZE + WIRE_CLIENT_FLAGS_SIZE];
+	const struct wire_request_op op =
+		wire_transfer_request(&transfer->machine, named, &transfer->whole, value);
+	struct client_operation *operation = transfer->operation;
+
+	take_back(client, transfer, true); /* those of earlier rounds */
+	wire_request_op_write(transfer->publication, &op);
+	operation->wire = transfer->publication;
+	operation->wire_size = (uint32_t)wire_request_op_size(&op);
+	operation->value_size = op.value_size;
+	operation->part = *named;
+	operation->is_alone = true;
+	client_route(client, operation);
+}
+
+static void send_part(struct godwit *client, struct client_transfer *transfer,
+		      const struct wire_transfer_part *named)
+{
+	uint8_t head[WIRE_PUT_PART_SIZE];
+	struct wire_request_op whole = transfer->whole;
+	struct client_operation *part;
+	struct wire_request_op op;
+	uint32_t value_size;
+
+	whole.value = NULL; /* the bytes are copied once, below */
+	op = wire_transfer_request(&transfer->machine, named, &whole, head);
+	value_size = op.value_size;
+	op.value_size = 0;
+	part = client_operation_make(&op, value_size);
+	if (!part) {
+		give_up(client, transfer, GODWIT_NO_MEMORY);
+		return;
+	}
+	memcpy(client_operation_value(part), head, MIN(value_size, sizeof(head)));
+	if (op.opcode == WIRE_PUT_PART)
+		memcpy(client_operation_value(part) + sizeof(head),
+		       transfer->whole.value + named->offset, named->size);
+	part->part_of = transfer;
+	part->part = *named;
+	part->is_alone = true;
+	part->deadline_us = transfer->operation->deadline_us;
+	TAILQ_INSERT_AFTER(&client->live, transfer->operation, part, live_link);
+	TAILQ_INSERT_TAIL(&transfer->parts, part, part_link);
+	client_route(client, part);
+}
+
+static void send_parts(struct godwit *client, struct client_transfer *transfer)
+{
+	struct wire_transfer_part named;
+
+	while (wire_transfer_next(&transfer->machine, client->now_us, &named)) {
+		if (wire_transfer_is_publication(&named))
+			publish(client, transfer, &named);
+		else
+			send_part(client, transfer, &named);
 	}
 }
 
@@ -136,19 +120,52 @@ static void start_next(struct godwit *client)
 	}
 }
 
-static struct client_transfer *begin(struct godwit *client, const struct client_session *session,
-				     struct client_operation *operation)
+/* 0: too few. A part with its head is a value like any other: it fits the datagram and the node's limit. */
+static uint32_t part_size_of(const struct client_session *session,
+			     const struct client_operation *operation)
 {
-	struct client_transfer *transfer = calloc(1, sizeof(*transfer));
+	uint32_t size = WIRE_HEADER_SIZE + WIRE_REQUEST_OP_SIZE + operation->key_size +
+			WIRE_PUT_PART_SIZE + WIRE_PART_SIZE_MIN;
 
-	if (!transfer)
-		return NULL;
+	if (!wire_opcode_rule(operation->opcode)->stores_value)
+		return wire_get_part_room(session->path.size_max) - WIRE_CLIENT_FLAGS_SIZE;
+	if (session->path.size_max < size ||
+	    session->value_size_max < WIRE_PUT_PART_SIZE + WIRE_PART_SIZE_MIN)
+		return 0;
+	return MIN(wire_put_part_room(session->path.size_max, operation->key_size),
+		   session->value_size_max - WIRE_PUT_PART_SIZE);
+}
+
+/* 'operation' is in no queue. */
+static void begin(struct godwit *client, const struct client_session *session,
+		  struct client_operation *operation)
+{
+	const struct wire_transfer_limits limits = { part_size_of(session, operation),
+						     CLIENT_PARTS_MAX, operation->deadline_us };
+	struct client_transfer *transfer = calloc(1, sizeof(*transfer));
+	struct wire_request_op *whole;
+
+	if (!transfer) {
+		client_complete_later(client, operation, GODWIT_NO_MEMORY);
+		return;
+	}
+	whole = &transfer->whole;
+	wire_request_op_read(operation->wire, operation->wire + operation->wire_size, whole);
+	if (operation->reads_flags_after)
+		whole->flags |= WIRE_CLIENT_FLAGS;
+	if (wire_opcode_rule(operation->opcode)->stores_value)
+		wire_transfer_init_write(&transfer->machine, limits,
+					 whole->value_size - (whole->flags & WIRE_CLIENT_FLAGS
+								      ? WIRE_CLIENT_FLAGS_SIZE
+								      : 0),
+					 ++client->upload_number);
+	else
+		wire_transfer_init_read(&transfer->machine, limits);
 	transfer->operation = operation;
-	transfer->total_max = session->large_value_size_max;
+	operation->transfer = transfer;
 	TAILQ_INIT(&transfer->parts);
 	TAILQ_INSERT_TAIL(&client->transfers, transfer, link);
-	operation->transfer = transfer;
-	return transfer;
+	start_next(client);
 }
 
 void client_transfer_end(struct godwit *client, struct client_operation *operation)
@@ -156,7 +173,7 @@ void client_transfer_end(struct godwit *client, struct client_operation *operati
 	struct client_transfer *transfer = operation->transfer;
 
 	operation->transfer = NULL;
-	cancel_parts(client, transfer);
+	take_back(client, transfer, true);
 	TAILQ_REMOVE(&client->transfers, transfer, link);
 	client->transfers_active -= transfer->is_active;
 	free(transfer->value);
@@ -165,34 +182,21 @@ void client_transfer_end(struct godwit *client, struct client_operation *operati
 		start_next(client);
 }
 
-/* ---- a value that goes ---- */
+/* ---- what fits no datagram ---- */
 
-/* The caller's operation as it follows the parts: its value is the number of the upload and the size. */
-static void write_publication(struct client_transfer *transfer)
+static void shrink_parts(struct godwit *client, const struct client_session *session,
+			 struct client_transfer *transfer)
 {
-	const struct client_operation *operation = transfer->operation;
-	const struct wire_upload upload = { transfer->upload, transfer->total };
-	uint32_t client_flags_size = operation->value_size - transfer->total;
-	uint32_t head_size = operation->wire_size - operation->value_size;
-	uint8_t *at = transfer->publication;
+	uint32_t part_size = part_size_of(session, transfer->operation);
 
-	memcpy(at, operation->wire, head_size);
-	at[1] |= WIRE_UPLOAD;
-	wire_put_u32(at + 4, WIRE_UPLOAD_SIZE + client_flags_size);
-	wire_upload_write(at + head_size, &upload);
-	memcpy(at + head_size + WIRE_UPLOAD_SIZE, transfer->bytes + transfer->total,
-	       client_flags_size);
-	transfer->publication_size = head_size + WIRE_UPLOAD_SIZE + client_flags_size;
-}
-
-/* A part with its head is a value like any other: it fits the datagram and the node's limit. */
-static uint32_t put_part_size(const struct client_session *session,
-			      const struct client_operation *operation)
-{
-	if (session->value_size_max < WIRE_PUT_PART_SIZE)
-		return 0;
-	return smaller(wire_put_part_room(session->datagram_size_max, operation->key_size),
-		       session->value_size_max - WIRE_PUT_PART_SIZE);
+	if (part_size == 0) {
+		give_up(client, transfer, GODWIT_TOO_LARGE);
+		return;
+	}
+	take_back(client, transfer, false);
+	if (part_size < transfer->machine.limits.part_size)
+		wire_transfer_resize(&transfer->machine, part_size, ++client->upload_number);
+	send_parts(client, transfer);
 }
 
 static bool can_go_in_parts(const struct client_session *session,
@@ -200,220 +204,104 @@ static bool can_go_in_parts(const struct client_session *session,
 {
 	return wire_opcode_rule(operation->opcode)->stores_value && !operation->transfer &&
 	       session->large_value_size_max > 0 &&
+	       operation->value_size > WIRE_CLIENT_FLAGS_SIZE &&
 	       operation->value_size <= session->large_value_size_max + WIRE_CLIENT_FLAGS_SIZE &&
-	       put_part_size(session, operation) >= WIRE_PART_SIZE_MIN;
+	       part_size_of(session, operation) > 0;
 }
 
-bool client_transfer_write(struct godwit *client, const struct client_session *session,
+void client_transfer_split(struct godwit *client, const struct client_session *session,
 			   struct client_operation *operation)
 {
-	bool has_client_flags = operation->wire[1] & WIRE_CLIENT_FLAGS;
-	struct client_transfer *transfer;
-
-	if (!can_go_in_parts(session, operation))
-		return false;
-	transfer = begin(client, session, operation);
-	if (!transfer)
-		return false;
 	client_detach(client, operation);
-	transfer->is_upload = true;
-	transfer->is_total_known = true;
-	transfer->upload = ++client->upload_number;
-	transfer->total = operation->value_size - (has_client_flags ? WIRE_CLIENT_FLAGS_SIZE : 0);
-	transfer->bytes = operation->wire + operation->wire_size - operation->value_size;
-	transfer->part_size = put_part_size(session, operation);
-	write_publication(transfer);
-	start_next(client);
-	return true;
-}
-
-static void publish(struct godwit *client, struct client_transfer *transfer)
-{
-	struct client_operation *operation = transfer->operation;
-
-	operation->wire = transfer->publication;
-	operation->wire_size = transfer->publication_size;
-	operation->value_size = WIRE_UPLOAD_SIZE;
-	operation->is_alone = true;
-	client_route(client, operation);
-}
-
-static void take_put(struct godwit *client, struct client_transfer *transfer, uint32_t size)
-{
-	transfer->done += size;
-	if (transfer->done == transfer->total)
-		publish(client, transfer);
+	if (operation->part_of)
+		shrink_parts(client, session, operation->part_of);
+	else if (can_go_in_parts(session, operation))
+		begin(client, session, operation);
 	else
-		send_parts(client, transfer);
+		client_complete_later(client, operation, GODWIT_TOO_LARGE);
 }
 
-static void send_all_again(struct godwit *client, struct client_transfer *transfer)
+/* A node with a full memory gives the value to GET_AND_TOUCH, too, but no large one. */
+void client_transfer_touch_first(struct client_operation *operation)
 {
-	transfer->next = 0;
-	transfer->done = 0;
-	send_parts(client, transfer);
-}
-
-/* ---- a value that comes ---- */
-
-static bool read_parts(struct godwit *client, const struct client_session *session,
-		       struct client_operation *operation, uint64_t version)
-{
-	struct client_transfer *transfer = begin(client, session, operation);
-
-	if (!transfer)
-		return false;
-	transfer->version = version;
-	transfer->part_size =
-		wire_get_part_room(session->datagram_size_max) - WIRE_CLIENT_FLAGS_SIZE;
-	start_next(client);
-	return true;
-}
-
-static void read_anew(struct godwit *client, struct client_transfer *transfer, uint64_t version)
-{
-	cancel_parts(client, transfer);
-	free(transfer->value);
-	transfer->value = NULL;
-	transfer->is_total_known = false;
-	transfer->version = version;
-	transfer->next = 0;
-	transfer->done = 0;
-	send_parts(client, transfer);
-}
-
-static void deliver(struct godwit *client, const struct client_transfer *transfer)
-{
-	const struct godwit_result result = { .status = GODWIT_OK,
-					      .value = transfer->value,
-					      .value_size = transfer->total,
-					      .version = transfer->version,
-					      .number = transfer->client_flags };
-
-	client_complete(client, transfer->operation, &result);
-}
-
-/* Makes room for the value, whose size the first part tells. */
-static enum godwit_status learn_total(struct client_transfer *transfer, uint32_t total,
-				      uint32_t size)
-{
-	if (total > transfer->total_max)
-		return GODWIT_TOO_LARGE;
-	transfer->value = malloc(total > 0 ? total : 1);
-	if (!transfer->value)
-		return GODWIT_NO_MEMORY;
-	transfer->total = total;
-	transfer->next = smaller(size, total);
-	transfer->is_total_known = true;
-	return GODWIT_OK;
-}
-
-/* 'offset' and 'size' are what was asked for. */
-static void take_get(struct godwit *client, struct client_transfer *transfer, uint32_t offset,
-		     uint32_t size, const struct wire_reply_op *reply)
-{
-	enum godwit_status status = GODWIT_OK;
-	uint32_t total = 0;
-	uint32_t got = 0;
-
-	if (reply->value_size >= WIRE_PART_TOTAL_SIZE) {
-		total = wire_get_u32(reply->value);
-		got = reply->value_size - WIRE_PART_TOTAL_SIZE;
-	}
-	if (reply->flags & WIRE_REPLY_CLIENT_FLAGS && got >= WIRE_CLIENT_FLAGS_SIZE) {
-		got -= WIRE_CLIENT_FLAGS_SIZE;
-		transfer->client_flags = wire_get_u32(reply->value + WIRE_PART_TOTAL_SIZE + got);
-	}
-	if (!transfer->is_total_known)
-		status = learn_total(transfer, total, size);
-	if (status == GODWIT_OK) {
-		size = smaller(size, transfer->total - offset);
-		if (total != transfer->total || got > size || (got == 0 && size > 0))
-			status = GODWIT_BAD_REQUEST; /* no sane answer */
-	}
-	if (status != GODWIT_OK) {
-		client_complete_status(client, transfer->operation, status);
-		return;
-	}
-	memcpy(transfer->value + offset, reply->value + WIRE_PART_TOTAL_SIZE, got);
-	transfer->done += got;
-	if (transfer->done == transfer->total)
-		deliver(client, transfer);
-	else if (got == size || send_part(client, transfer, offset + got, size - got))
-		send_parts(client, transfer);
+	operation->reads_after = true;
+	operation->reads_flags_after = operation->wire[1] & WIRE_CLIENT_FLAGS;
+	operation->opcode = WIRE_TOUCH;
+	operation->wire[0] = WIRE_TOUCH;
+	operation->wire[1] &= (uint8_t)~WIRE_CLIENT_FLAGS;
 }
 
 /* ---- answers ---- */
+
+static void finish(struct godwit *client, const struct client_transfer *transfer)
+{
+	const struct wire_transfer *machine = &transfer->machine;
+	struct godwit_result result = { .status = (enum godwit_status)machine->status };
+
+	if (machine->status == WIRE_OK) {
+		result.value = transfer->value;
+		result.value_size = machine->total;
+		result.version = machine->version;
+		result.number = machine->client_flags;
+	}
+	client_complete(client, transfer->operation, &result);
+}
 
 void client_transfer_take(struct godwit *client, struct client_operation *part,
 			  const struct wire_reply_op *reply)
 {
 	struct client_transfer *transfer = part->part_of;
-	uint32_t offset = part->part_offset;
-	uint32_t size = part->part_size;
+	struct wire_transfer_bytes bytes;
+	enum wire_transfer_verdict verdict =
+		wire_transfer_take(&transfer->machine, &part->part, reply, &bytes);
 
-	forget_part(transfer, part);
-	TAILQ_REMOVE(&client->live, part, live_link);
-	free(part);
-	if (reply->status == WIRE_OK && transfer->is_upload)
-		take_put(client, transfer, size);
-	else if (reply->status == WIRE_OK)
-		take_get(client, transfer, offset, size, reply);
-	else if (reply->status == WIRE_VERSION_MISMATCH)
-		read_anew(client, transfer, reply->version);
+	free_part(client, part);
+	if (verdict == WIRE_TRANSFER_SIZED) {
+		free(transfer->value);
+		transfer->value = malloc(MAX(transfer->machine.total, 1));
+		if (!transfer->value) {
+			client_complete_status(client, transfer->operation, GODWIT_NO_MEMORY);
+			return;
+		}
+	}
+	if (verdict == WIRE_TRANSFER_SIZED || verdict == WIRE_TRANSFER_BYTES)
+		memcpy(transfer->value + bytes.offset, bytes.bytes, bytes.size);
+	if (verdict == WIRE_TRANSFER_ANEW)
+		take_back(client, transfer, false);
+	if (verdict ==
+	    WIRE_TRANSFER_AGAIN) /* the requests wait and reroute; this is their last word */
+		wire_transfer_stop(&transfer->machine, reply->status);
+	if (transfer->machine.state == WIRE_TRANSFER_OVER)
+		finish(client, transfer);
 	else
-		client_complete_status(client, transfer->operation,
-				       (enum godwit_status)reply->status);
-}
-
-/* The path takes smaller datagrams than the node does: begins anew with smaller parts. */
-static void shrink_parts(struct godwit *client, struct client_transfer *transfer)
-{
-	cancel_parts(client, transfer);
-	transfer->part_size = transfer->part_size / 4 * 3;
-	transfer->upload = ++client->upload_number;
-	write_publication(transfer);
-	send_all_again(client, transfer);
+		send_parts(client, transfer);
 }
 
 void client_transfer_fail(struct godwit *client, struct client_operation *part,
 			  enum godwit_status status)
 {
-	struct client_transfer *transfer = part->part_of;
-
-	forget_part(transfer, part);
-	if (status == GODWIT_TOO_LARGE && transfer->is_upload &&
-	    transfer->part_size / 4 * 3 >= WIRE_PART_SIZE_MIN)
-		shrink_parts(client, transfer);
-	else
-		client_complete_later(client, transfer->operation, status);
-}
-
-/* A node with a full memory gives the value to GET_AND_TOUCH, too, but no large one. */
-static void touch_first(struct godwit *client, struct client_operation *operation)
-{
-	operation->wire[0] = WIRE_TOUCH;
-	operation->opcode = WIRE_TOUCH;
-	operation->reads_after = true;
-	client_route(client, operation);
+	TAILQ_REMOVE(&part->part_of->parts, part, part_link);
+	give_up(client, part->part_of, status);
 }
 
 bool client_transfer_go_on(struct godwit *client, const struct client_session *session,
 			   struct client_operation *operation, const struct wire_reply_op *reply)
 {
+	bool is_large = reply->status == WIRE_TOO_LARGE && reply->version != 0 &&
+			session->large_value_size_max > 0;
+	struct wire_transfer_bytes none;
+
 	if (reply->status == WIRE_NO_UPLOAD && operation->transfer) {
-		send_all_again(client, operation->transfer);
-		return true;
+		wire_transfer_take(&operation->transfer->machine, &operation->part, reply, &none);
+		send_parts(client, operation->transfer);
+	} else if ((reply->status == WIRE_OK && operation->reads_after) ||
+		   (is_large && operation->opcode == WIRE_GET)) {
+		begin(client, session, operation);
+	} else if (is_large && operation->opcode == WIRE_GET_AND_TOUCH) {
+		client_transfer_touch_first(operation);
+		client_route(client, operation);
+	} else {
+		return false;
 	}
-	if (reply->status == WIRE_OK && operation->reads_after)
-		return read_parts(client, session, operation, reply->version);
-	if (reply->status != WIRE_TOO_LARGE || reply->version == 0 ||
-	    session->large_value_size_max == 0)
-		return false;
-	if (operation->opcode == WIRE_GET)
-		return read_parts(client, session, operation, reply->version);
-	if (operation->opcode != WIRE_GET_AND_TOUCH)
-		return false;
-	touch_first(client, operation);
 	return true;
 }

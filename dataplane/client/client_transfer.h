@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Values that no datagram can carry: they come and go in parts, and callers need not know. */
+/* Large values in libgodwit: turns the parts that wire_transfer names into operations. */
 #ifndef DATAPLANE_CLIENT_CLIENT_TRANSFER_H
 #define DATAPLANE_CLIENT_CLIENT_TRANSFER_H
 
@@ -8,19 +8,12 @@
 #include <sys/queue.h>
 
 #include "dataplane/client/client_operation.h"
-#include "dataplane/wire/wire_codec.h"
-#include "dataplane/wire/wire_part.h"
+#include "dataplane/wire/wire_transfer.h"
 
-/*      GET ----> TOO_LARGE, version          SET that fits no datagram
- *      GET_PART, one, tells the size         PUT_PART, many at a time
- *      GET_PART, many at a time              SET with UPLOAD ----> OK
- *      the value is whole                         | NO_UPLOAD: the partition has moved
- *          | VERSION_MISMATCH: it was             +-> all parts again
- *          +-> overwritten: begins anew
- *
- * The caller's operation has the transfer, and ends with it. GET_AND_TOUCH is a TOUCH first, then the same as GET. Parts are
- * operations that no caller sees: they are routed, repeated and redirected like others, each in a datagram of its own, and are over
- * with the operation.
+/* A transfer begins when a GET is answered TOO_LARGE, or a write fits no datagram. The caller's operation has it, and ends with
+ * it. Parts are operations that no caller sees: they are routed, repeated and redirected like others, each in a datagram of its
+ * own. The write that publishes them is the caller's operation itself, with other bytes. GET_AND_TOUCH is a TOUCH first, then the
+ * same as GET.
  */
 
 /* Parts of one value under way, and values at a time; others wait for their turn. */
@@ -29,28 +22,14 @@
 
 struct client_transfer {
 	TAILQ_ENTRY(client_transfer) link;
-	struct client_operation *operation; /* the caller's */
+	struct client_operation *operation; /* the caller's ... */
+	struct wire_request_op whole;       /* ... as it was submitted */
 	struct client_operation_list parts; /* under way */
-	uint32_t part_count;
-	bool is_active; /* its turn has come */
-	bool is_upload;
-	bool is_total_known;
-	uint32_t total;     /* bytes of the value */
-	uint32_t total_max; /* that the node allows */
-	uint32_t part_size; /* bytes */
-	uint32_t next;      /* offset of the next part to be asked for, or sent */
-	uint32_t done;      /* bytes that are there */
-
-	/* Of a value that comes. */
-	uint64_t version;
-	uint32_t client_flags; /* of a value that comes, when they are asked for */
-	uint8_t *value;
-
-	/* Of one that goes: where it is, and the write that follows its parts. */
-	uint32_t upload;
-	const uint8_t *bytes;
-	uint32_t publication_size;
-	uint8_t publication[WIRE_REQUEST_OP_SIZE + 12 + WIRE_KEY_SIZE_MAX + WIRE_UPLOAD_SIZE + 4];
+	bool is_active;                     /* its turn has come */
+	uint8_t *value;                     /* that is read */
+	uint8_t publication[WIRE_REQUEST_OP_SIZE + 12 + WIRE_KEY_SIZE_MAX + WIRE_UPLOAD_SIZE +
+			    WIRE_CLIENT_FLAGS_SIZE];
+	struct wire_transfer machine;
 };
 
 TAILQ_HEAD(client_transfer_list, client_transfer);
@@ -58,15 +37,16 @@ TAILQ_HEAD(client_transfer_list, client_transfer);
 struct client_session;
 struct godwit;
 
-/* Takes 'operation', which fits no datagram of 'session', out of its queue, to bring its value in parts. False: it cannot be, and nothing
- * changed.
+/* Takes 'operation', which fits no datagram of 'session', out of its queue. It goes on in parts, or in smaller parts, or ends
+ * with GODWIT_TOO_LARGE. Other parts of its value may leave the queue too.
  */
-bool client_transfer_write(struct godwit *client, const struct client_session *session,
+void client_transfer_split(struct godwit *client, const struct client_session *session,
 			   struct client_operation *operation);
 
-/* Whether the answer of 'session' to 'operation', which was alone in its datagram and is in no queue now, leads to more: then it goes on by
- * itself.
- */
+/* Makes a GET_AND_TOUCH that is in no request a TOUCH, after which the value is read in parts. */
+void client_transfer_touch_first(struct client_operation *operation);
+
+/* Whether the answer of 'session' to 'operation', which is in no queue now, leads to more: then it goes on by itself. */
 bool client_transfer_go_on(struct godwit *client, const struct client_session *session,
 			   struct client_operation *operation, const struct wire_reply_op *reply);
 

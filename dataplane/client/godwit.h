@@ -109,17 +109,20 @@ struct godwit_options {
 	uint32_t connect_timeout_ms;
 
 	/* A datagram without an answer is sent again after this time. The time doubles with each
-	 * repetition, up to 8 times this value. Default 20.
+	 * repetition, up to 8 times this value. Where the measured round trip needs it, the library
+	 * waits longer. Default 20.
 	 */
 	uint32_t retry_interval_ms;
 
-	/* Datagrams in flight to each server port, 1..256. Default 64. */
+	/* Most datagrams in flight to each server port, 1..256; fewer after losses. Default 64. */
 	uint32_t in_flight_max;
 
 	/* Most operations that may be pending: accepted, and without an outcome yet. Default 65536. */
 	uint32_t pending_max;
 
-	/* Size of the kernel's send buffer and receive buffer, if it allows that. Default 4 MiB. */
+	/* Size of the kernel's send buffer and receive buffer, if it allows that (net.core.rmem_max).
+	 * No more is under way than the buffer that it grants holds. Default 4 MiB.
+	 */
 	uint32_t socket_buffer_bytes;
 
 	/* godwit_open() returns at once; operations wait for the first server. Default false. */
@@ -349,7 +352,7 @@ GODWIT_API enum godwit_status godwit_submit(struct godwit *client,
 					    const struct godwit_operation *operation,
 					    godwit_callback *callback, void *context);
 
-/* Sends what was submitted, as far as in_flight_max allows. */
+/* Sends what was submitted, as far as in_flight_max, the socket's buffer and losses allow. */
 GODWIT_API void godwit_flush(struct godwit *client);
 
 /* Reads what has arrived, sends what is due, and calls callbacks. Never waits. Returns how many

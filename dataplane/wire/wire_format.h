@@ -253,7 +253,7 @@ enum wire_forward_flag {
 	WIRE_FORWARD_OPEN = 0x04,              /* in replies: nothing is remembered, the same bytes may come again */
 };
 
-/* MAP_REQUEST body: 0 first_partition u16 | 2 zeros to WIRE_MAP_REQUEST_BODY_SIZE. Needs a session.
+/* MAP_REQUEST body: 0 first_partition u16 | 2 size_max u16 of the reply datagram, 0 = the node's | 4 zeros. Needs a session.
  * MAP_REPLY body:   0 partition_count u16 | 2 first_partition u16 | 4 owner_count u16 | 6 node_count u16 |
  *                   8 node_count x { ipv4 u32, base_port u16, worker_count u16 } | owner_count x u16 index into the nodes
  * As many partitions as fit; ask again from first_partition + owner_count. The index WIRE_MAP_NO_OWNER means nobody owns it.

@@ -19,6 +19,7 @@ enum map_offset {
 static_assert((unsigned)AT_NODES == WIRE_MAP_REPLY_BODY_SIZE, "the nodes follow the fixed part");
 
 #define OWNER_SIZE 2u
+#define AT_REQUEST_SIZE_MAX 2u
 
 /* ---- requests ---- */
 
@@ -34,6 +35,21 @@ bool wire_map_request_read(const uint8_t *body, size_t size, uint16_t *first_par
 		return false;
 	*first_partition = wire_get_u16(body);
 	return true;
+}
+
+void wire_map_request_limit(uint8_t *body, uint16_t datagram_size_max)
+{
+	wire_put_u16(body + AT_REQUEST_SIZE_MAX, datagram_size_max);
+}
+
+size_t wire_map_request_room(const uint8_t *body, size_t size, size_t datagram_size_max)
+{
+	size_t wanted =
+		size < WIRE_MAP_REQUEST_BODY_SIZE ? 0 : wire_get_u16(body + AT_REQUEST_SIZE_MAX);
+
+	if (wanted < WIRE_MAP_LIMIT_MIN || wanted > datagram_size_max)
+		wanted = datagram_size_max;
+	return wanted - WIRE_HEADER_SIZE;
 }
 
 /* ---- writing ---- */

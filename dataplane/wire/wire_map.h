@@ -29,6 +29,13 @@ void wire_map_request_write(uint8_t *body, uint16_t first_partition);
 /* False when 'size' is too little. */
 bool wire_map_request_read(const uint8_t *body, size_t size, uint16_t *first_partition);
 
+/* A client on a narrow path adds to its request how long the reply may be. Less than WIRE_MAP_LIMIT_MIN is no limit. */
+#define WIRE_MAP_LIMIT_MIN 256u
+void wire_map_request_limit(uint8_t *body, uint16_t datagram_size_max);
+
+/* Bytes for the body of the reply to the request 'body', at a node with datagrams of 'datagram_size_max'. */
+size_t wire_map_request_room(const uint8_t *body, size_t size, size_t datagram_size_max);
+
 /* Writes the body of a MAP_REPLY: the owners from 'first_partition' on, as many as fit 'room'
  * bytes, and the nodes that they name, renumbered. Returns its bytes; 0 when 'room' is under
  * WIRE_MAP_REPLY_BODY_SIZE. Pure.

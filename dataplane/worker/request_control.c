@@ -155,8 +155,9 @@ static void answer_map_request(struct core *core, struct rte_mbuf *mbuf,
 	}
 	wire_map_request_read(body, view->payload_size - WIRE_HEADER_SIZE, &first_partition);
 	core_count(&core->counters, COUNT_MAP_REQUESTS);
-	size = wire_map_reply_write(body, core->shared->datagram_size_max - WIRE_HEADER_SIZE, &map,
-				    first_partition);
+	size = wire_map_request_room(body, view->payload_size - WIRE_HEADER_SIZE,
+				     core->shared->datagram_size_max);
+	size = wire_map_reply_write(body, size, &map, first_partition);
 	core_send_reply(core, mbuf, view, WIRE_MAP_REPLY, WIRE_HEADER_SIZE + size);
 }
 

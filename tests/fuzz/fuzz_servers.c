@@ -103,13 +103,27 @@ void fuzz_servers_unask(struct fuzz_servers *servers)
 	servers->asked_count--;
 }
 
+/* It stands for a write that was too long: see client_request.h. */
+static bool is_fence(const struct wire_request_op *op)
+{
+	return op->opcode == WIRE_DELETE && op->version == UINT64_MAX;
+}
+
+static bool has_fence(const uint8_t *bytes, size_t size)
+{
+	struct wire_request_op op = { 0 };
+
+	return wire_request_op_read(bytes + WIRE_HEADER_SIZE, bytes + size, &op) && is_fence(&op);
+}
+
 static struct fuzz_asking *asking_of(struct fuzz_servers *servers, const struct wire_request_op *op)
 {
 	uint32_t number = op->key_size >= 4 ? wire_get_u32(op->key) : UINT32_MAX;
 
 	FUZZ_CHECK(number < servers->asked_count);
 	FUZZ_CHECK(op->key_size == 4 + number % (sizeof(servers->askings[0].key) - 4));
-	if (op->opcode == WIRE_EXISTS && servers->askings[number].opcode != WIRE_EXISTS)
+	if (is_fence(op) ||
+	    (op->opcode == WIRE_EXISTS && servers->askings[number].opcode != WIRE_EXISTS))
 		return &servers->probe;
 	FUZZ_CHECK(op->opcode == servers->askings[number].opcode);
 	return &servers->askings[number];
@@ -186,6 +200,7 @@ void fuzz_servers_take(struct fuzz_servers *servers, struct client_address addre
 		break;
 	case WIRE_HELLO:
 	case WIRE_MAP_REQUEST:
+	case WIRE_PING:
 	case WIRE_GOODBYE:
 		break;
 	default:
@@ -434,6 +449,21 @@ static void remember(struct fuzz_servers *servers, const struct fuzz_packet *pac
 	reply->sequence = sequence;
 }
 
+/* The sequence is used up, so what was sent under it before may be sent anew. */
+static void execute_fence(struct fuzz_servers *servers, const struct wire_header *header,
+			  struct fuzz_packet *packet)
+{
+	for (uint32_t i = 0; i < servers->asked_count; i++) {
+		struct fuzz_asking *asking = &servers->askings[i];
+
+		if (asking->token == header->token && asking->sequence == header->sequence)
+			asking->may_move = true;
+	}
+	wire_reply_op_write(packet->bytes + WIRE_HEADER_SIZE, WIRE_DELETE, WIRE_NOT_FOUND, 0, 0);
+	packet->bytes[WIRE_AT_OP_COUNT] = 1;
+	packet->size = WIRE_HEADER_SIZE + WIRE_REPLY_OP_SIZE;
+}
+
 static void answer_request(struct fuzz_servers *servers, struct fuzz_server *server,
 			   const struct fuzz_packet *question, struct fuzz_reader *choices,
 			   struct fuzz_packet *packet)
@@ -459,7 +489,9 @@ static void answer_request(struct fuzz_servers *servers, struct fuzz_server *ser
 	if (*answered & bit)
 		return;
 	put_header(servers, question, WIRE_REPLY, packet);
-	if (fuzz_u8(choices) >= 0xf8) {
+	if (has_fence(question->bytes, question->size)) {
+		execute_fence(servers, &header, packet);
+	} else if (fuzz_u8(choices) >= 0xf8) {
 		refuse_whole(servers, question, packet);
 	} else {
 		put_operations(servers, question, choices, packet, &verdict);
@@ -483,6 +515,9 @@ void fuzz_servers_answer(struct fuzz_servers *servers, uint32_t number, struct f
 		return;
 	if (kind == WIRE_HELLO) {
 		answer_hello(servers, server, &sent->packet, packet);
+	} else if (kind == WIRE_PING) {
+		*packet = sent->packet;
+		packet->bytes[WIRE_AT_KIND] = WIRE_PONG;
 	} else if (server->token == 0 ||
 		   wire_get_u64(sent->packet.bytes + WIRE_AT_TOKEN) != server->token) {
 		forget(servers, &sent->packet);
@@ -535,7 +570,8 @@ static void doubt(struct fuzz_servers *servers, const struct fuzz_packet *packet
 		memcmp(servers->sent[i].packet.bytes + WIRE_AT_TOKEN, packet->bytes + WIRE_AT_TOKEN,
 		       size) != 0))
 		i++;
-	if (i < FUZZ_SENT_MAX && i < servers->sent_next) {
+	if (i < FUZZ_SENT_MAX && i < servers->sent_next &&
+	    !has_fence(servers->sent[i].packet.bytes, servers->sent[i].packet.size)) {
 		const struct fuzz_packet *question = &servers->sent[i].packet;
 		const uint8_t *at = question->bytes + WIRE_HEADER_SIZE;
 		const uint8_t *end = question->bytes + question->size;

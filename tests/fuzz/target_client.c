@@ -57,8 +57,8 @@ enum godwit_status client_socket_open(struct client_socket *socket,
 {
 	static uint8_t is_own = true;
 
-	(void)local, (void)buffer_bytes;
-	*socket = (struct client_socket){ .fd = 0, .is_own = &is_own };
+	(void)local;
+	*socket = (struct client_socket){ .fd = 0, .room = buffer_bytes, .is_own = &is_own };
 	return GODWIT_OK;
 }
 
@@ -152,6 +152,33 @@ static void check_session(const struct client_session *session)
 		   session->outstanding == 0);
 }
 
+/* The window's and the socket's accounts agree with the requests that there are. */
+static void check_accounts(const struct godwit *client)
+{
+	const struct client_session *session;
+	uint32_t charged = 0;
+
+	TAILQ_FOREACH(session, &client->active, active_link)
+	{
+		uint32_t flying = 0;
+
+		for (uint32_t i = 0; session->outstanding && i < CLIENT_SPAN_MAX; i++) {
+			const struct client_request *request = session->ring[i];
+
+			if (!request)
+				continue;
+			charged += request->charge;
+			flying += request->place == CLIENT_REQUEST_OUTBOX ||
+				  request->place == CLIENT_REQUEST_FLIGHT;
+		}
+		FUZZ_CHECK(flying == session->flying);
+		FUZZ_CHECK(session->path.size_max <= session->datagram_size_max);
+	}
+	FUZZ_CHECK(charged == client->charged);
+	FUZZ_CHECK(charged <= client->socket.room ||
+		   charged <= client_socket_charge(CLIENT_DATAGRAM_SIZE_MAX));
+}
+
 static void check_client(const struct story *story)
 {
 	const struct godwit *client = story->client;
@@ -161,6 +188,7 @@ static void check_client(const struct story *story)
 	FUZZ_CHECK(client->pending == story->servers.asked_count - story->servers.told_count);
 	TAILQ_FOREACH(session, &client->active, active_link)
 	check_session(session);
+	check_accounts(client);
 	/* who waits for an outcome waits for a time, too */
 	FUZZ_CHECK(client->pending == 0 || godwit_timeout_ms(client) >= 0);
 }
@@ -374,6 +402,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	options.no_wait = true;
 	options.timeout_ms = 500;
 	options.in_flight_max = choice & 1 ? 2 : 0;
+	options.socket_buffer_bytes = choice & 8 ? 8000 : 0;
 	options.pending_max = choice & 2 ? 20 : 0;
 	FUZZ_CHECK(client_open(&story.client, "10.0.0.1:7700,10.0.0.2:7700", &options, &world) ==
 		   GODWIT_OK);

@@ -80,8 +80,13 @@ static int64_t value_of(struct run *run, const struct counter *counter)
 {
 	struct godwit_result result;
 	char text[32];
+	int tries = 0;
 
-	if (godwit_get(run->client, counter->key, counter->key_size, &result) != GODWIT_OK)
+	/* Where half of all round trips are lost, a read can time out. That says nothing about the count. */
+	do
+		godwit_get(run->client, counter->key, counter->key_size, &result);
+	while (result.status == GODWIT_TIMEOUT && ++tries < 5);
+	if (result.status != GODWIT_OK)
 		return 0;
 	snprintf(text, sizeof(text), "%.*s", (int)result.value_size, (const char *)result.value);
 	return strtoll(text, NULL, 10);

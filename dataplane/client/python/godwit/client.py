@@ -4,7 +4,7 @@ from typing import Any, AnyStr, Callable, Iterable, Mapping, Optional, TypeVar, 
 
 from godwit import batch, operation
 from godwit.errors import GodwitError
-from godwit.handle import Forks, Handle, Settings
+from godwit.handle import Handle, Settings
 from godwit.operation import Item, Key, Operation, Value
 
 T = TypeVar("T")
@@ -22,7 +22,7 @@ class Client:
     may have been executed, and other kinds of GodwitError when a node refuses.
 
     Threads: each thread that is in a call has a handle of libgodwit, with its own socket, for the time of the call. Handles are kept
-    for later calls. Processes: after a fork, parent and child can both use the client; the child opens handles of its own.
+    for later calls. Processes: after a fork, parent and child can both use the client; the child gets sockets of its own.
     """
 
     def __init__(self, servers: Union[str, Iterable[str]], *, timeout: float = 1.0, connect_timeout: float = 3.0,
@@ -183,9 +183,8 @@ class Client:
             return None
 
     def _take(self) -> Handle:
-        while handle := self._pop():
-            if handle.forks == Forks.count:
-                return handle
+        if handle := self._pop():
+            return handle
         if self._is_closed:
             raise GodwitError("the client is closed")
         return Handle(self._settings)

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """One handle of libgodwit. It is used by one thread at a time."""
 import ctypes
-import os
 from typing import NamedTuple, Optional, TypeVar
 
 from godwit import native
@@ -11,18 +10,6 @@ from godwit.operation import Operation, encode_ttl, exists
 
 T = TypeVar("T")
 TIMEOUT_S_MAX = 25
-
-
-class Forks:
-    """How often this process is a child of one that had loaded the package. Asking the kernel in each call would cost more."""
-    count = 0
-
-    @classmethod
-    def add(cls) -> None:
-        cls.count += 1
-
-
-os.register_at_fork(after_in_child=Forks.add)
 
 
 class Settings(NamedTuple):
@@ -45,7 +32,6 @@ class Handle:
     def __init__(self, settings: Settings, connect_timeout: float = 0) -> None:
         """Waits 'connect_timeout' seconds for a node; with 0 the first operations do that."""
         self.pointer: Optional[int] = None
-        self.forks = Forks.count
         self.result = native.Result()
         options = native.Options(struct_size=ctypes.sizeof(native.Options), timeout_ms=milliseconds("timeout", settings.timeout))
         if settings.local_address:
@@ -63,12 +49,8 @@ class Handle:
     def close(self) -> None:
         """Ends the sessions. In a child process they are the parent's: there only the copy of the socket is closed."""
         pointer, self.pointer = self.pointer, None
-        if pointer is None:
-            return
-        if self.forks == Forks.count:
+        if pointer is not None:
             LIBRARY.godwit_close(pointer)
-        else:
-            os.close(LIBRARY.godwit_fd(pointer))
 
     __del__ = close
 

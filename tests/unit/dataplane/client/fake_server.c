@@ -412,8 +412,8 @@ static void on_map_request(struct fake_server *fake, struct fake_port *port,
 			   const struct wire_header *header, const uint8_t *body, size_t size)
 {
 	struct wire_header answer = reply_header(fake, header, WIRE_MAP_REPLY);
-	uint32_t room =
-		fake->map_room ? fake->map_room : fake->datagram_size_max - WIRE_HEADER_SIZE;
+	size_t room = fake->map_room ? fake->map_room
+				     : wire_map_request_room(body, size, fake->datagram_size_max);
 	struct wire_map_node nodes[FAKE_NODE_MAX];
 	struct wire_map map = { fake->owners, nodes, (uint16_t)fake->partition_count,
 				(uint16_t)fake->node_count };
@@ -515,13 +515,14 @@ static bool happens(struct fake_server *fake, uint32_t percent)
 static void delay(struct fake_server *fake, struct fake_port *port, bool is_request,
 		  const uint8_t *bytes, size_t size)
 {
+	uint64_t delay_us = fake->round_trip_us ? fake->round_trip_us
+						: 1 + unit_random(&fake->random) % DELAY_US_MAX;
 	struct fake_delayed *delayed = &fake->delayed[fake->delayed_count];
 
 	if (fake->delayed_count == FAKE_DELAYED_MAX)
 		return; /* lost, as in a full queue */
 	fake->delayed_count++;
-	*delayed = (struct fake_delayed){ .due_us = fake->now_us + 1 +
-						    unit_random(&fake->random) % DELAY_US_MAX,
+	*delayed = (struct fake_delayed){ .due_us = fake->now_us + delay_us,
 					  .port = port,
 					  .is_request = is_request,
 					  .size = (uint32_t)size };
@@ -540,11 +541,13 @@ static void deliver(struct fake_server *fake, struct fake_port *port, bool is_re
 static void pass(struct fake_server *fake, struct fake_port *port, bool is_request,
 		 const uint8_t *bytes, size_t size)
 {
-	if (happens(fake, fake->drop_percent))
+	uint32_t size_max = is_request ? fake->request_size_max : fake->reply_size_max;
+
+	if (happens(fake, fake->drop_percent) || (size_max && size > size_max))
 		return;
 	if (happens(fake, fake->duplicate_percent))
 		delay(fake, port, is_request, bytes, size);
-	if (happens(fake, fake->delay_percent))
+	if (happens(fake, fake->delay_percent) || (fake->round_trip_us && !is_request))
 		delay(fake, port, is_request, bytes, size);
 	else
 		deliver(fake, port, is_request, bytes, size);
@@ -615,7 +618,8 @@ static void deliver_due(struct fake_server *fake)
 			i++;
 			continue;
 		}
-		fake->delayed[i] = fake->delayed[--fake->delayed_count];
+		memmove(&fake->delayed[i], &fake->delayed[i + 1],
+			(--fake->delayed_count - i) * sizeof(due)); /* in order */
 		deliver(fake, due.port, due.is_request, due.bytes, due.size);
 	}
 }

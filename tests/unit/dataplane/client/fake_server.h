@@ -103,6 +103,11 @@ struct fake_server {
 	uint32_t duplicate_percent;
 	uint32_t delay_percent; /* by up to 50 ms: they overtake one another */
 
+	/* The path: longer datagrams vanish (0 = none does), and each reply takes so long. */
+	uint32_t request_size_max;
+	uint32_t reply_size_max;
+	uint32_t round_trip_us;
+
 	/* Called for each REQUEST of a right session; true = dealt with. */
 	bool (*intercept)(struct fake_server *fake, struct fake_port *port,
 			  const struct wire_header *header, const uint8_t *bytes, size_t size);

@@ -335,33 +335,28 @@ static void what_the_kernel_refuses_is_not_in_doubt(void)
 }
 
 /* What a path cannot carry is cut into smaller datagrams; one operation alone cannot be cut. */
-static void datagrams_the_path_refuses_get_smaller(void)
+static void datagrams_the_kernel_refuses_get_smaller(void)
 {
 	static uint8_t value[65535];
 	struct godwit_operation set = { .opcode = GODWIT_OP_SET,
 					.key = "a",
 					.key_size = 1,
 					.value = value,
-					.value_size = 40000 };
+					.value_size = 1000 };
 	struct fake_server *fake = open_with(NULL);
 	struct client_session *session =
 		client_session_lookup(fake->client, fake->ports[0].address);
 	uint32_t counts[3] = { 0 };
 
-	session->datagram_size_max = 100000; /* more than UDP can carry */
-	session->value_size_max = 65535;
-	fake->ports[0].is_dead = true;
-	godwit_submit(fake->client, &set, count_result, counts);
-	godwit_submit(fake->client, &set, count_result, counts);
-	godwit_flush(fake->client);
-	CU_ASSERT(session->datagram_size_max > 40000 && session->datagram_size_max < 65508);
+	session->path.size_max = 70000; /* more than UDP can carry */
+	for (uint32_t i = 0; i < 68; i++)
+		godwit_submit(fake->client, &set, count_result, counts);
 	fake_server_settle(fake);
-	CU_ASSERT_EQUAL(counts[1], 1); /* sent alone; the other waits behind it, so long is it */
-	CU_ASSERT_EQUAL(counts[2], 1);
-	session->datagram_size_max = 100000;
-	session->losses_in_row = 0;
-	fake->client->heard_us = fake->now_us;
-	set.value_size = 65535;
+	CU_ASSERT_EQUAL(counts[0], 68);
+	CU_ASSERT_EQUAL(fake->executed, 68);
+	CU_ASSERT_EQUAL(session->path.size_max, FAKE_DATAGRAM_MAX);
+	session->path.size_max = 70000;
+	session->value_size_max = 65535;
 	CU_ASSERT_EQUAL(godwit_set(fake->client, "a", 1, value, 65535, 0, NULL), GODWIT_TOO_LARGE);
 	CU_ASSERT_EQUAL(session->outstanding, 0);
 	fake_server_destroy(fake);
@@ -553,8 +548,8 @@ static void spoiled_and_repeated_replies_are_ignored(void)
 	ignored = fake->client->stats.replies_ignored;
 	while (fake->client->stats.datagrams_received < fake->sent)
 		godwit_process(fake->client);
-	/* All that were sent but the handshake's two, the map, and one true reply. */
-	CU_ASSERT_EQUAL(fake->client->stats.replies_ignored, fake->sent - 4);
+	/* All that were sent but the handshake's two, two PONGs, the map, and one true reply. */
+	CU_ASSERT_EQUAL(fake->client->stats.replies_ignored, fake->sent - 6);
 	CU_ASSERT(ignored > 60);
 	fake_server_destroy(fake);
 }
@@ -612,7 +607,7 @@ int main(void)
 		UNIT_TEST(what_timed_out_unsent_is_not_sent_with_others),
 		UNIT_TEST(replies_in_flight_stay_inside_the_servers_memory),
 		UNIT_TEST(what_the_kernel_refuses_is_not_in_doubt),
-		UNIT_TEST(datagrams_the_path_refuses_get_smaller),
+		UNIT_TEST(datagrams_the_kernel_refuses_get_smaller),
 		UNIT_TEST(a_server_that_asks_to_wait_is_asked_again_then),
 		UNIT_TEST(a_read_that_is_refused_to_the_end_says_so),
 		UNIT_TEST(writes_refused_beside_an_executed_one_get_a_new_sequence),

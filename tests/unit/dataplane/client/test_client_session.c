@@ -46,7 +46,7 @@ static void opening_takes_two_hellos_and_a_map(void)
 
 	CU_ASSERT_EQUAL(fake->ports[0].hellos, 2);
 	CU_ASSERT_EQUAL(fake->map_requests, 1);
-	CU_ASSERT_EQUAL(fake->received, 3);
+	CU_ASSERT_EQUAL(fake->received, 5);
 	CU_ASSERT_EQUAL(fake->client->stats.sessions_opened, 1);
 	fake_server_destroy(fake);
 }

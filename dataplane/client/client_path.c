@@ -1,0 +1,168 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Rounds of PINGs that narrow down the size of a path. */
+#include "dataplane/client/client_path.h"
+
+#include <sys/param.h>
+
+#include "dataplane/client/client.h"
+
+/* Each round but the first divides the sizes in question by STEPS, and tries the full size twice. So a path counts as narrow
+ * after nine full datagrams were lost while short ones were not.
+ */
+#define ROUNDS 5u
+#define STEPS 4u
+#define SILENT_ROUNDS_MAX 3u
+/* Loss starts no search for so many waits after the last one. */
+#define PAUSE_PATIENCES 4u
+/* A narrow path is tried again after this time. */
+#define WIDEN_AFTER_US 5000000u
+
+static bool is_searching(const struct client_path *path)
+{
+	return path->state != CLIENT_PATH_SETTLED;
+}
+
+static void send_round(struct godwit *client, struct client_session *session)
+{
+	uint8_t bytes[CLIENT_DATAGRAM_SIZE_MAX] = { 0 };
+	struct client_path *path = &session->path;
+	const struct wire_header header = { .kind = WIRE_PING,
+					    .token = session->nonce,
+					    .sequence = ++path->sequence };
+
+	wire_header_write(bytes, &header);
+	path->since_us = client->now_us;
+	path->step = (path->failed - path->passed) / STEPS;
+	client_send(client, session->address, bytes, session->datagram_size_max);
+	if (path->round > 0) {
+		for (uint32_t i = 1; i < STEPS; i++)
+			client_send(client, session->address, bytes, path->passed + i * path->step);
+		client_send(client, session->address, bytes, session->datagram_size_max);
+	}
+	client_send(client, session->address, bytes, WIRE_HEADER_SIZE);
+}
+
+static void search(struct godwit *client, struct client_session *session,
+		   enum client_path_state state)
+{
+	struct client_path *path = &session->path;
+	bool is_running = is_searching(path);
+
+	path->state = state;
+	if (is_running)
+		return;
+	path->passed = MIN(CLIENT_PATH_SIZE_MIN, session->datagram_size_max);
+	path->failed = session->datagram_size_max;
+	path->round = 0;
+	path->silent_rounds = 0;
+	client_session_start(client, session);
+	send_round(client, session);
+}
+
+static void settle(struct godwit *client, struct client_session *session, uint32_t size)
+{
+	struct client_path *path = &session->path;
+
+	path->state = CLIENT_PATH_SETTLED;
+	path->is_tried = true;
+	path->size_max = size;
+	path->since_us = client->now_us;
+	if (size < session->datagram_size_max)
+		client_request_review_all(client, session);
+}
+
+/* All ports of a node have the same path. */
+void client_path_init(struct godwit *client, struct client_session *session)
+{
+	const struct client_session *home = client->map.home;
+	struct client_path *path = &session->path;
+
+	*path = (struct client_path){ .size_max = session->datagram_size_max };
+	if (session->datagram_size_max <= CLIENT_PATH_SIZE_MIN)
+		settle(client, session, session->datagram_size_max);
+	else if (home && home->path.is_tried && home->boot_id == session->boot_id &&
+		 home->address.ipv4 == session->address.ipv4)
+		settle(client, session, MIN(home->path.size_max, session->datagram_size_max));
+	else
+		search(client, session, CLIENT_PATH_SEARCHING);
+}
+
+bool client_path_may_risk(struct client_path *path, uint32_t size)
+{
+	if (size <= CLIENT_PATH_SIZE_MIN || path->is_tried)
+		return true;
+	path->state = CLIENT_PATH_AWAITED;
+	return false;
+}
+
+void client_path_suspect(struct godwit *client, struct client_session *session, uint32_t size)
+{
+	const struct client_path *path = &session->path;
+	uint64_t pause_us = PAUSE_PATIENCES * client_pace_patience_us(&session->pace, 0);
+
+	if (size <= CLIENT_PATH_SIZE_MIN || is_searching(path) ||
+	    client->now_us < path->since_us + pause_us)
+		return;
+	search(client, session, CLIENT_PATH_SEARCHING);
+}
+
+/* The guess holds if the search gets no answer. */
+void client_path_refused(struct godwit *client, struct client_session *session, uint32_t size)
+{
+	struct client_path *path = &session->path;
+
+	if (size <= path->size_max)
+		path->size_max = MAX(size / 4 * 3, CLIENT_PATH_SIZE_MIN);
+	search(client, session, CLIENT_PATH_AWAITED);
+}
+
+bool client_path_on_pong(struct godwit *client, struct client_session *session,
+			 const struct wire_header *header, size_t size)
+{
+	struct client_path *path = &session->path;
+
+	if (session->state != CLIENT_SESSION_OPEN || header->token != session->nonce ||
+	    size > session->datagram_size_max)
+		return false;
+	if (size == session->datagram_size_max) { /* also one that was only slow */
+		settle(client, session, session->datagram_size_max);
+		return true;
+	}
+	if (!is_searching(path))
+		return true;
+	path->passed = MAX(path->passed, (uint32_t)size);
+	if (size > WIRE_HEADER_SIZE || header->sequence != path->sequence)
+		return true;
+	if (path->round > 0)
+		path->failed = MIN(path->passed + path->step, session->datagram_size_max);
+	path->silent_rounds = 0;
+	if (++path->round < ROUNDS)
+		send_round(client, session);
+	else
+		settle(client, session, path->passed);
+	return true;
+}
+
+void client_path_tick(struct godwit *client, struct client_session *session)
+{
+	struct client_path *path = &session->path;
+
+	if (path->state == CLIENT_PATH_SETTLED && path->size_max < session->datagram_size_max &&
+	    client->now_us >= path->since_us + WIDEN_AFTER_US)
+		search(client, session, CLIENT_PATH_SEARCHING);
+	if (client->now_us < client_path_due_us(session))
+		return;
+	if (++path->silent_rounds < SILENT_ROUNDS_MAX)
+		send_round(client, session);
+	else
+		settle(client, session, path->size_max);
+}
+
+uint64_t client_path_due_us(const struct client_session *session)
+{
+	const struct client_path *path = &session->path;
+
+	if (session->state != CLIENT_SESSION_OPEN || !is_searching(path))
+		return CLIENT_FOREVER;
+	return path->since_us + client_pace_patience_us(&session->pace, path->silent_rounds);
+}
