@@ -4,9 +4,13 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -17,6 +21,14 @@
 #include "dataplane/dataplane_memcached.h"
 
 #define BACKLOG 1024
+
+/* An eighth of the descriptors, within these bounds, stays free for the admin address, other nodes and snapshots. */
+#define RESERVE_MIN 24u
+#define RESERVE_MAX 1024u
+/* That each thread that serves connections opens for itself. */
+#define FRONT_DESCRIPTORS 3u
+/* At the start no descriptor has a higher number. */
+#define DESCRIPTORS_COUNTED 4096u
 
 /* A set of users that workers may still look at when there is a newer one. */
 struct user_set {
@@ -175,11 +187,36 @@ int memcached_daemon_reload_users(struct memcached_daemon *daemon, char *error, 
 
 /* ---- life ---- */
 
+/* memcached.connections, or as many as the limit of open files allows. */
+static uint32_t connections_max(const struct options *options, const struct log *log)
+{
+	uint64_t fronts = (uint64_t)options->data_workers + options_memcached_threads(options);
+	uint64_t kept = FRONT_DESCRIPTORS * fronts + options->memcached_listen.count;
+	struct rlimit files;
+	uint64_t left;
+
+	if (getrlimit(RLIMIT_NOFILE, &files) != 0)
+		return options->memcached_connections;
+	for (int fd = 0; fd < (int)MIN(files.rlim_cur, DESCRIPTORS_COUNTED); fd++)
+		kept += fcntl(fd, F_GETFD) >= 0;
+	left = files.rlim_cur - MIN(kept, files.rlim_cur);
+	left -= MIN(left, MAX(RESERVE_MIN, MIN(files.rlim_cur / 8, RESERVE_MAX)));
+	if (left >= options->memcached_connections)
+		return options->memcached_connections;
+	left = MAX(left, 1);
+	log_warning(log, "memcached",
+		    "takes fewer connections than memcached.connections, because this process may "
+		    "open too few files: raise the limit (ulimit -n, LimitNOFILE=, docker run "
+		    "--ulimit nofile)",
+		    "connections=%" PRIu64 " files=%" PRIu64 " files_needed=%" PRIu64, left,
+		    (uint64_t)files.rlim_cur, options->memcached_connections + kept + RESERVE_MAX);
+	return (uint32_t)left;
+}
+
 static void make_options(struct dataplane_memcached_options *made, const struct options *options)
 {
 	memset(made, 0, sizeof(*made));
 	made->limits = (struct memcached_limits){
-		.connections_max = options->memcached_connections,
 		.idle_ms = options->memcached_idle_ms,
 		.line_size_max = options->memcached_line_size,
 		.output_size_max = (uint32_t)options->memcached_unread_size,
@@ -210,6 +247,7 @@ int memcached_daemon_create(struct memcached_daemon **result,
 		return -ENOMEM;
 	daemon->options = *options;
 	make_options(&made, options->options);
+	made.limits.connections_max = connections_max(options->options, options->log);
 	status = dataplane_memcached_create(&daemon->node, options->dataplane, &made);
 	if (status == 0)
 		status = read_users(daemon, SECRET_FILE_START_MS, error, error_size);

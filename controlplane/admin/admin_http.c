@@ -369,15 +369,25 @@ static void add_reply_header(struct evkeyvalq *headers, const struct admin_reply
 			  header->constant ? header->constant : header->value);
 }
 
+/* Of every reply. A page of another site can then neither run an item as a script nor learn whether it exists. */
+static struct evkeyvalq *begin_headers(struct evhttp_request *request)
+{
+	struct evkeyvalq *headers = evhttp_request_get_output_headers(request);
+
+	evhttp_add_header(headers, "Cache-Control", "no-store");
+	evhttp_add_header(headers, "Cross-Origin-Resource-Policy", "same-origin");
+	evhttp_add_header(headers, "X-Content-Type-Options", "nosniff");
+	return headers;
+}
+
 /* 'is_last': the connection ends behind it. */
 static void send_reply(struct evhttp_request *request, struct admin_reply *reply, bool is_last)
 {
-	struct evkeyvalq *headers = evhttp_request_get_output_headers(request);
+	struct evkeyvalq *headers = begin_headers(request);
 
 	write_text(reply);
 	evhttp_add_header(headers, "Content-Type",
 			  reply->content_type ? reply->content_type : "text/plain");
-	evhttp_add_header(headers, "Cache-Control", "no-store");
 	if (is_last)
 		evhttp_add_header(headers, "Connection", "close");
 	if (reply->status == 401)
@@ -553,10 +563,12 @@ static void on_request(struct evhttp_request *request, void *context)
 	char *path = evhttp_uridecode(raw ? raw : "", 0, &path_size);
 	struct exchange *exchange = path ? create_exchange(context, request) : NULL;
 
-	if (exchange)
+	if (exchange) {
 		handle(exchange, path, path_size);
-	else
-		evhttp_send_error(request, 503, NULL);
+	} else {
+		evhttp_add_header(begin_headers(request), "Connection", "close");
+		evhttp_send_reply(request, 503, NULL, NULL);
+	}
 	free(path);
 }
 
@@ -715,15 +727,15 @@ void admin_http_refuse(struct admin_http *http)
 	http->listener = NULL;
 }
 
-/* Reads until no connection has a whole request any more. */
-static void take_in_what_came(struct admin_http *http)
+/* Reads until no connection has a whole request any more, or the time is over. */
+static void take_in_what_came(struct admin_http *http, const bool *is_over)
 {
 	uint64_t begun;
 
 	do {
 		begun = http->begun;
 		event_base_loop(http->base, EVLOOP_NONBLOCK);
-	} while (http->begun != begun);
+	} while (http->begun != begun && !*is_over);
 }
 
 static void on_time_over(evutil_socket_t fd, short what, void *context)
@@ -743,9 +755,9 @@ void admin_http_drain(struct admin_http *http, uint32_t ms_max)
 
 	if (!http)
 		return;
-	take_in_what_came(http);
 	timer = event_new(http->base, -1, EV_TIMEOUT, on_time_over, &is_over);
 	if (timer && event_add(timer, &time) == 0) {
+		take_in_what_came(http, &is_over);
 		while (http->open && !is_over)
 			event_base_loop(http->base, EVLOOP_ONCE);
 	}

@@ -39,6 +39,8 @@ static void replace(struct evbuffer *output, size_t size_max)
 	evbuffer_add_printf(output,
 			    STATUS_LINE "Content Too Large\r\nContent-Type: application/json\r\n"
 					"Cache-Control: no-store\r\nConnection: close\r\n"
+					"Cross-Origin-Resource-Policy: same-origin\r\n"
+					"X-Content-Type-Options: nosniff\r\n"
 					"Content-Length: %d\r\n\r\n%s",
 			    size, body);
 }

@@ -9,11 +9,13 @@
 #include <unistd.h>
 
 #include "controlplane/admin/counter_watch.h"
+#include "storage/index_table.h"
 
 struct sample {
 	uint64_t at_ms;
 	uint64_t heartbeats[WORKER_COUNT_MAX];
 	uint64_t busy_turns[WORKER_COUNT_MAX];
+	uint64_t entries[WORKER_COUNT_MAX]; /* of the index: items, and parts of large ones */
 	uint64_t counters[REPORT_COUNTER_MAX];
 };
 
@@ -25,6 +27,7 @@ struct node_watch {
 	struct sample last, previous;
 	uint64_t beat_ms[WORKER_COUNT_MAX]; /* when its heartbeat was last seen to advance */
 	bool is_stalled[WORKER_COUNT_MAX];
+	bool is_index_full[WORKER_COUNT_MAX]; /* or nearly, and that was logged */
 	struct counter_watch warnings;
 };
 
@@ -54,6 +57,7 @@ static void take(const struct node_watch *watch, struct sample *sample)
 		source->worker_status(source->dataplane, worker, &status);
 		sample->heartbeats[worker] = status.heartbeats;
 		sample->busy_turns[worker] = status.busy_turns;
+		sample->entries[worker] = status.shard.pool.items;
 	}
 	read_counters(watch, sample->counters);
 }
@@ -112,6 +116,22 @@ static void judge_worker(struct node_watch *watch, uint32_t worker)
 	}
 }
 
+/* NO_SPACE alone would send the operator to storage.memory, which does not help here. */
+static void judge_index(struct node_watch *watch, uint32_t worker)
+{
+	uint64_t entries = watch->last.entries[worker];
+
+	if (entries < INDEX_TABLE_ENTRY_MAX / 10 * 9)
+		watch->is_index_full[worker] = false;
+	if (entries < INDEX_TABLE_ENTRY_MAX / 100 * 95 || watch->is_index_full[worker])
+		return;
+	watch->is_index_full[worker] = true;
+	log_warning(watch->facts.log, "worker",
+		    "has nearly as many items as one worker can hold, and refuses new keys beyond "
+		    "that, however much memory is free: raise data.workers, or add nodes",
+		    "worker=%u items=%" PRIu64 " limit=%u", worker, entries, INDEX_TABLE_ENTRY_MAX);
+}
+
 static void judge_counters(struct node_watch *watch)
 {
 	struct dataplane_port_status port;
@@ -132,8 +152,10 @@ void node_watch_sample(struct node_watch *watch)
 {
 	watch->previous = watch->last;
 	take(watch, &watch->last);
-	for (uint32_t worker = 0; worker < watch->source.worker_count; worker++)
+	for (uint32_t worker = 0; worker < watch->source.worker_count; worker++) {
 		judge_worker(watch, worker);
+		judge_index(watch, worker);
+	}
 	judge_counters(watch);
 }
 

@@ -89,6 +89,19 @@ static void judge_mtu(struct port_watch *watch, const struct dataplane_link *lin
 	watch->is_small = is_small;
 }
 
+static void judge_room(struct port_watch *watch, const struct dataplane_link *link)
+{
+	if (watch->told_room || link->room.granted >= link->room.wanted)
+		return;
+	watch->told_room = true;
+	log_warning(
+		watch->log, "port",
+		"the kernel grants smaller socket buffers than the node asked for, so bursts of "
+		"many clients are lost and sent again: run the command as root",
+		"granted=%u command=\"sysctl -w net.core.rmem_max=%u net.core.wmem_max=%u\"",
+		link->room.granted, link->room.wanted, link->room.wanted);
+}
+
 /* ---- the address ---- */
 
 static void judge_rival(struct port_watch *watch, const struct dataplane_link *link,
@@ -134,6 +147,7 @@ enum dataplane_arp port_watch_look(struct port_watch *watch, const struct datapl
 
 	judge_link(watch, link);
 	judge_mtu(watch, link);
+	judge_room(watch, link);
 	judge_rival(watch, link, now_ms);
 	if (is_up && !watch->is_up) {
 		watch->said = 0;

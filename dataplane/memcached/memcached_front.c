@@ -430,6 +430,8 @@ static uint32_t serve_together(struct memcached_front *front)
 
 /* ---- accepting ---- */
 
+#define TOO_MANY_CONNECTIONS "ERROR Too many open connections\r\n"
+
 static bool is_allowed(const struct memcached_networks *networks,
 		       const struct sockaddr_storage *address)
 {
@@ -464,7 +466,7 @@ static void deal(struct memcached_front *front, int fd)
 	if (__atomic_add_fetch(&node->connection_count, 1, __ATOMIC_RELAXED) >
 	    node->limits.connections_max) {
 		__atomic_sub_fetch(&node->connection_count, 1, __ATOMIC_RELAXED);
-		refuse(front, fd, "ERROR Too many open connections\r\n");
+		refuse(front, fd, TOO_MANY_CONNECTIONS);
 	} else if (to == front) {
 		open_connection(front, fd, EPOLL_CTL_ADD);
 	} else if (!watch(to->epoll, EPOLL_CTL_ADD, fd, EVENTS_OF_CONNECTION,
@@ -477,17 +479,23 @@ static void deal(struct memcached_front *front, int fd)
 /* Without a descriptor the connection would stay in the queue, and call without end. */
 static void refuse_by_spare(struct memcached_front *front, int listener)
 {
+	struct sockaddr_storage address = { 0 };
+	socklen_t size = sizeof(address);
 	int fd;
 
-	close(front->spare);
-	fd = accept4(listener, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
+	if (front->spare >= 0)
+		close(front->spare);
+	fd = accept4(listener, (struct sockaddr *)&address, &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
 	if (fd >= 0)
-		refuse(front, fd, NULL);
+		refuse(front, fd,
+		       is_allowed(&front->node->networks, &address) ? TOO_MANY_CONNECTIONS : NULL);
 	front->spare = epoll_create1(EPOLL_CLOEXEC);
 }
 
 static void accept_some(struct memcached_front *front, int listener)
 {
+	if (front->spare < 0) /* another thread took its number */
+		front->spare = epoll_create1(EPOLL_CLOEXEC);
 	for (uint32_t i = 0; i < ACCEPTS_MAX; i++) {
 		struct sockaddr_storage address = { 0 };
 		socklen_t size = sizeof(address);

@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "dataplane/net/port_claim.h"
@@ -90,9 +91,14 @@ static int create_devices(struct port_opening *o)
 		result = rte_eth_dev_info_get(o->port->device_ids[0], &o->info);
 	if (result == 0 && o->info.driver_name)
 		snprintf(o->port->driver, sizeof(o->port->driver), "%s", o->info.driver_name);
-	if (o->port->kind != PORT_MEMIF && o->port->kind != PORT_PCI)
-		o->port->interface = if_nametoindex(o->port->device);
-	return result;
+	if (result < 0 || o->port->kind == PORT_MEMIF || o->port->kind == PORT_PCI)
+		return result;
+	result = port_kernel_index(o->port->device);
+	if (result < 0)
+		return failure_set(o->failure, result, "cannot look up interface %s: %s",
+				   o->port->device, strerror(-result));
+	o->port->interface = (uint32_t)result;
+	return 0;
 }
 
 /* A card that several processes could open is one node's: vfio-pci sees to that itself. */
@@ -256,7 +262,7 @@ static int choose_mtu_of_host(struct port_opening *o)
 	port->queues = o->needs.queues;
 	port->transmit_queues = port->queues;
 	port->interface = port_kernel_interface_of(o->options.ipv4);
-	port_kernel_find(port->interface, &interface);
+	port_kernel_find(port->kernel_socket, port->interface, &interface);
 	memcpy(port->device, interface.name, sizeof(interface.name));
 	mtu = o->options.mtu ? o->options.mtu : interface.mtu;
 	port->mtu = (uint16_t)RTE_MIN(mtu, PORT_MTU_MAX);
@@ -324,8 +330,13 @@ int port_open(struct port **port_out, const struct port_options *options,
 		return failure_set(&failure, -ENOMEM,
 				   "no memory for a port: give DPDK more (EAL argument -m)");
 	port_log_init(&port->log);
-	result = port->kind == PORT_SOCKET ? open_sockets_alone(port->opening) :
-					     open_devices(port->opening);
+	port->kernel_socket = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	if (port->kernel_socket < 0)
+		result = failure_set(&failure, -errno, "cannot open a socket: %s", strerror(errno));
+	else if (port->kind == PORT_SOCKET)
+		result = open_sockets_alone(port->opening);
+	else
+		result = open_devices(port->opening);
 	port_log_stop(&port->log);
 	if (result < 0) {
 		port_close(port);
@@ -395,6 +406,8 @@ void port_close(struct port *port)
 		port_socket_close(&port->sockets[i]);
 	for (uint16_t i = 0; i < port->claim_count; i++)
 		close(port->claims[i]);
+	if (port->kernel_socket >= 0)
+		close(port->kernel_socket);
 	port_log_fini(&port->log);
 	port_datagrams_close(port->datagrams);
 	port_missed_destroy(port->missed);

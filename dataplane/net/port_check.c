@@ -49,7 +49,7 @@ static int check_tap(const struct port_options *options, const struct failure *f
 	if (strlen(name) >= IF_NAMESIZE)
 		return failure_set(failure, -EINVAL,
 				   "interface name '%s' is too long: 15 characters at most", name);
-	if (port_kernel_has_interface(name))
+	if (port_kernel_index(name) > 0)
 		return failure_set(failure, -EEXIST,
 				   "interface %s exists already: remove it (ip link delete %s) or "
 				   "choose another name; a second node on this host also needs its "
@@ -86,7 +86,7 @@ static int check_packet_socket(const struct port_options *options, const struct 
 				   "cannot open a packet socket (%s): run as root or with "
 				   "CAP_NET_RAW (docker run --cap-add NET_RAW)",
 				   strerror(-result));
-	if (!port_kernel_has_interface(options->device))
+	if (port_kernel_index(options->device) == 0)
 		return failure_set(failure, -ENODEV,
 				   "no network interface '%s': 'ip link' lists all interfaces",
 				   options->device);

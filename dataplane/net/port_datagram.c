@@ -412,7 +412,8 @@ static uint32_t send_all(const struct port_datagrams *datagrams, struct sending 
 		int sent = send_messages(datagrams, sending, done, frames);
 
 		if (unlikely(sent < 0)) {
-			if (errno == EAGAIN || errno == EINTR || errno == ENOBUFS)
+			if (errno == EAGAIN || errno == EINTR || errno == ENOBUFS ||
+			    errno == ENOMEM)
 				break;
 			if (sending->headers[done].frames > 1) {
 				split(sending, done, frames);
@@ -468,6 +469,17 @@ struct port_refused port_datagrams_take_refused(struct port_datagrams *datagrams
 
 	datagrams->queues[index].refused = (struct port_refused){ 0 };
 	return refused;
+}
+
+struct port_room port_datagrams_room(const struct port_datagrams *datagrams)
+{
+	struct port_room room = { datagrams->options.room, datagrams->options.room };
+	uint32_t doubled; /* the kernel adds as much for its bookkeeping */
+	socklen_t size = sizeof(doubled);
+
+	if (getsockopt(datagrams->queues[0].fd, SOL_SOCKET, SO_RCVBUF, &doubled, &size) == 0)
+		room.granted = doubled / 2;
+	return room;
 }
 
 uint64_t port_datagrams_missed(const struct port_datagrams *datagrams)

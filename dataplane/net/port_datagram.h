@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "dataplane/net/failure.h"
+#include "dataplane/net/port_link.h"
 #include "dataplane/net/port_socket.h"
 
 /* The kernel keeps Ethernet, IPv4 and UDP headers to itself, and the data plane works on frames. So this port writes headers before each
@@ -46,6 +47,9 @@ struct port_refused port_datagrams_take_refused(struct port_datagrams *datagrams
 void port_datagrams_wait(const struct port_datagrams *datagrams, uint16_t queue, uint32_t ns);
 /* The queue's socket, for a worker that waits for other descriptors too. */
 int port_datagrams_socket(const struct port_datagrams *datagrams, uint16_t queue);
+
+/* The kernel cuts what a process without rights asks for to net.core.rmem_max, and reports no error. */
+struct port_room port_datagrams_room(const struct port_datagrams *datagrams);
 
 /* Datagrams that the kernel dropped because a queue's room was full. */
 uint64_t port_datagrams_missed(const struct port_datagrams *datagrams);

@@ -17,11 +17,6 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-bool port_kernel_has_interface(const char *name)
-{
-	return if_nametoindex(name) != 0;
-}
-
 /* One ioctl on a throw-away socket. */
 static int interface_ioctl(unsigned long request, struct ifreq *ifreq)
 {
@@ -51,18 +46,30 @@ int port_kernel_mtu(const char *name)
 	return result < 0 ? result : ifreq.ifr_mtu;
 }
 
-bool port_kernel_find(uint32_t index, struct port_kernel_interface *interface)
+int port_kernel_index(const char *name)
 {
 	struct ifreq ifreq;
-	int mtu;
+	int result;
 
-	if (!if_indextoname(index, interface->name))
+	if (strlen(name) >= IF_NAMESIZE)
+		return 0;
+	interface_name(&ifreq, name);
+	result = interface_ioctl(SIOCGIFINDEX, &ifreq);
+	if (result < 0)
+		return result == -ENODEV ? 0 : result;
+	return ifreq.ifr_ifindex;
+}
+
+bool port_kernel_find(int fd, uint32_t index, struct port_kernel_interface *interface)
+{
+	struct ifreq ifreq = { .ifr_ifindex = (int)index };
+
+	if (ioctl(fd, SIOCGIFNAME, &ifreq) < 0 || ioctl(fd, SIOCGIFMTU, &ifreq) < 0)
 		return false;
-	mtu = port_kernel_mtu(interface->name);
-	interface_name(&ifreq, interface->name);
-	if (mtu < 0 || interface_ioctl(SIOCGIFFLAGS, &ifreq) < 0)
+	memcpy(interface->name, ifreq.ifr_name, sizeof(interface->name));
+	interface->mtu = (uint32_t)ifreq.ifr_mtu;
+	if (ioctl(fd, SIOCGIFFLAGS, &ifreq) < 0)
 		return false;
-	interface->mtu = (uint32_t)mtu;
 	interface->is_up = ifreq.ifr_flags & IFF_UP;
 	interface->has_carrier = ifreq.ifr_flags & IFF_RUNNING;
 	return true;

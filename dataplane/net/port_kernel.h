@@ -8,7 +8,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-bool port_kernel_has_interface(const char *name);
+/* The interface's number; 0 when there is none; -errno when the kernel could not be asked. */
+int port_kernel_index(const char *name);
 
 /* Bytes of IP packet, or -errno. */
 int port_kernel_mtu(const char *name);
@@ -20,8 +21,10 @@ struct port_kernel_interface {
 	bool has_carrier; /* and its other end is there */
 };
 
-/* Looks at interface number 'index', whatever its name is now. False when this network has none. */
-bool port_kernel_find(uint32_t index, struct port_kernel_interface *interface);
+/* Looks at interface number 'index', whatever its name is now. False when this network has none. 'fd' is any socket: a process
+ * that has run out of descriptors can still ask.
+ */
+bool port_kernel_find(int fd, uint32_t index, struct port_kernel_interface *interface);
 
 /* The number of this host's interface that has the address (host byte order); 0 = none has it. */
 uint32_t port_kernel_interface_of(uint32_t ipv4);

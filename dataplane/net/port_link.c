@@ -23,7 +23,7 @@ static enum port_link link_of_interface(const struct port *port, struct dataplan
 {
 	struct port_kernel_interface interface;
 
-	if (!port_kernel_find(port->interface, &interface))
+	if (!port_kernel_find(port->kernel_socket, port->interface, &interface))
 		return port->kind == PORT_TAP ? link_of_tap_file(port) : PORT_LINK_GONE;
 	if (port->kind == PORT_AF_PACKET &&
 	    !port_socket_is_bound(&port->sockets[0], port->interface))
@@ -51,5 +51,7 @@ void port_link_read(const struct port *port, struct dataplane_link *link)
 {
 	*link = (struct dataplane_link){ .mtu = port->mtu, .mtu_used = port->mtu };
 	snprintf(link->device, sizeof(link->device), "%s", port->device);
+	if (port->datagrams)
+		link->room = port_datagrams_room(port->datagrams);
 	link->state = port->interface ? link_of_interface(port, link) : link_of_device(port);
 }

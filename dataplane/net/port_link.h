@@ -16,11 +16,18 @@ enum port_link {
 	PORT_LINK_GONE, /* the interface is no more */
 };
 
+/* Bytes that the kernel may hold for a queue of a port of UDP sockets; 0 for other ports. */
+struct port_room {
+	uint32_t wanted;
+	uint32_t granted;
+};
+
 struct dataplane_link {
 	enum port_link state;
 	char device[DATAPLANE_TEXT_SIZE]; /* its present name */
 	uint32_t mtu;                     /* that it takes now ... */
 	uint32_t mtu_used;                /* ... and that the node goes by */
+	struct port_room room;
 	/* Another station that said it has the node's address, and when it last did; 0 = none did. */
 	uint8_t rival_mac[6];
 	uint64_t rival_heard_ms;

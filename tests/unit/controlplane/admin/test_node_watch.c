@@ -120,6 +120,24 @@ static void pass(struct fixture *f, uint64_t ms, bool both)
 	node_watch_sample(f->watch);
 }
 
+static void a_worker_near_its_limit_of_items_is_told_once(void)
+{
+	const char *line;
+	struct fixture f;
+
+	fixture_init(&f);
+	f.played.workers[0].shard.pool.items = 200000000;
+	f.played.workers[1].shard.pool.items = 260000000;
+	pass(&f, 1000, true);
+	pass(&f, 1000, true);
+	fflush(f.log.stream);
+	line = strstr(f.lines, "raise data.workers");
+	CU_ASSERT_PTR_NOT_NULL_FATAL(line);
+	CU_ASSERT_PTR_NOT_NULL(strstr(line, "worker=1 items=260000000 limit=268435455"));
+	CU_ASSERT_PTR_NULL(strstr(line + 1, "raise data.workers"));
+	fixture_fini(&f);
+}
+
 static void rates_are_those_of_the_last_interval(void)
 {
 	struct fixture f;
@@ -295,6 +313,7 @@ static void the_metrics_page_groups_counters_by_prefix(void)
 int main(void)
 {
 	static const struct unit_test tests[] = {
+		UNIT_TEST(a_worker_near_its_limit_of_items_is_told_once),
 		UNIT_TEST(rates_are_those_of_the_last_interval),
 		UNIT_TEST(before_the_first_interval_rates_are_zero),
 		UNIT_TEST(a_worker_without_heartbeat_is_told_once_and_its_return_too),

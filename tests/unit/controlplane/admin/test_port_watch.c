@@ -111,6 +111,21 @@ static void each_change_of_the_link_is_told_once(void)
 	fixture_fini(&f);
 }
 
+static void small_socket_buffers_are_told_once(void)
+{
+	struct fixture f;
+
+	fixture_init(&f, PORT_SOCKET);
+	f.link.room = (struct port_room){ .wanted = 4000000, .granted = 4000000 };
+	pass(&f, 1000);
+	CU_ASSERT_EQUAL(lines_with(&f, "\n"), 0);
+	f.link.room.granted = 212992;
+	pass(&f, 60000);
+	CU_ASSERT_EQUAL(
+		lines_with(&f, "granted=212992 command=\"sysctl -w net.core.rmem_max=4000000"), 1);
+	fixture_fini(&f);
+}
+
 static void a_link_that_comes_up_late_is_no_news_at_the_start(void)
 {
 	struct fixture f;
@@ -184,6 +199,7 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(an_address_is_asked_for_and_then_announced),
 		UNIT_TEST(each_change_of_the_link_is_told_once),
+		UNIT_TEST(small_socket_buffers_are_told_once),
 		UNIT_TEST(a_link_that_comes_up_late_is_no_news_at_the_start),
 		UNIT_TEST(the_kernel_alone_needs_no_announcement),
 		UNIT_TEST(an_interface_that_takes_less_than_before_is_told),
