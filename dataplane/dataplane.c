@@ -408,9 +408,10 @@ static bool keep_house(void *context)
 	struct dataplane *dp = context;
 	bool worked = item_memory_housekeeping(dp->memory);
 
-	for (uint32_t i = 0; i < dp->options.worker_count; i++)
-		worked |= shard_housekeeping(dp->workers[i].shard) |
-			  copy_core_housekeeping(dp->workers[i].core);
+	for (uint32_t i = 0; i < dp->options.worker_count; i++) {
+		worked |= shard_housekeeping(dp->workers[i].shard);
+		worked |= copy_core_housekeeping(dp->workers[i].core);
+	}
 	return worked;
 }
 
