@@ -152,7 +152,7 @@ uint8_t *load_large_write(const struct load_worker *worker, const struct request
 {
 	const struct lane *lane = &worker->large->lanes[request->lane - 1];
 	const struct wire_transfer_part part = part_of(lane, request);
-	uint8_t head[WIRE_REQUEST_OP_SIZE + 12 + WIRE_KEY_SIZE_MAX];
+	uint8_t head[WIRE_REQUEST_OP_SIZE + 12 + WIRE_KEY_SIZE_MAX] = { 0 };
 	uint8_t value[WIRE_PUT_PART_SIZE];
 	struct wire_request_op whole = { 0 }, op;
 	uint8_t *bytes;

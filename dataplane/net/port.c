@@ -186,8 +186,8 @@ static int set_host_address(struct port_opening *o)
 
 	if (port->kind != PORT_TAP || o->options.host_ipv4 == 0)
 		return 0;
-	result = port_kernel_set_address(port->device, o->options.host_ipv4,
-					 o->options.ipv4_prefix);
+	result =
+		port_kernel_set_address(port->device, o->options.host_ipv4, o->options.ipv4_prefix);
 	if (result < 0)
 		return failure_set(o->failure, result, "cannot set the address of interface %s: %s",
 				   port->device, strerror(-result));
@@ -385,7 +385,7 @@ static void stop_devices_in_interrupt_thread(const struct port *port)
 
 void port_close(struct port *port)
 {
-	struct rte_device *devices[WORKER_COUNT_MAX];
+	struct rte_device *devices[WORKER_COUNT_MAX] = { NULL };
 	struct rte_eth_dev_info info;
 
 	if (!port)
