@@ -461,7 +461,10 @@ static void complete(struct exchange *exchange)
 		evhttp_connection_set_closecb(connection, on_closed, exchange);
 	}
 	send_reply(request, &exchange->reply, !http->listener);
-	if (!connection)
+	/* libevent reads while it sends, and would drop the rest when the asker has closed its direction. It reads again for the next request. */
+	if (connection)
+		bufferevent_disable(evhttp_connection_get_bufferevent(connection), EV_READ);
+	else
 		destroy_exchange(exchange);
 }
 
@@ -486,7 +489,7 @@ void admin_reply_finish(struct admin_reply *reply)
 bool admin_reply_is_abandoned(const struct admin_reply *reply)
 {
 	const struct exchange *exchange = (const struct exchange *)reply;
-	struct pollfd peer = { .events = POLLRDHUP };
+	struct pollfd peer = { .events = 0 }; /* POLLERR and POLLHUP alone */
 	struct evhttp_connection *connection;
 
 	if (reply->finished != on_finished)

@@ -80,7 +80,9 @@ const struct admin_route *admin_route_find(const struct admin_route *routes,
  */
 void admin_reply_finish(struct admin_reply *reply);
 
-/* Whether the asker of a deferred reply has closed the connection, or its own direction of it: the two look the same. */
+/* Whether the connection of a deferred reply was reset. An orderly close does not count: it looks like an asker that has closed only its own
+ * direction, and still waits.
+ */
 bool admin_reply_is_abandoned(const struct admin_reply *reply);
 
 /* Makes the reply {"error": {"code": status, "message": ...}}. */

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/queue.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #define WAIT_MS 10000u
@@ -555,6 +556,54 @@ static void a_deferred_reply_may_outlive_the_asker(void)
 	fixture_fini(&f);
 }
 
+static int socket_of(const struct client *client)
+{
+	return bufferevent_getfd(evhttp_connection_get_bufferevent(client->connection));
+}
+
+static bool is_abandoned(const struct fixture *f, const struct client *client)
+{
+	(void)client;
+	return admin_reply_is_abandoned(f->seen.kept);
+}
+
+static void an_asker_that_has_closed_its_direction_still_waits(void)
+{
+	static const char text[1 << 20]; /* takes many writes */
+	struct client client;
+	struct fixture f;
+
+	connect_fixture(&f, &client, "/later");
+	CU_ASSERT_TRUE_FATAL(run_until(&f, &client, is_asked));
+	CU_ASSERT_EQUAL(shutdown(socket_of(&client), SHUT_WR), 0);
+	event_base_loop(f.base, EVLOOP_NONBLOCK);
+	CU_ASSERT_FALSE(is_abandoned(&f, &client));
+	evbuffer_add(f.seen.kept->text, text, sizeof(text));
+	f.seen.kept->content_type = "text/plain";
+	admin_reply_finish(f.seen.kept);
+	CU_ASSERT_TRUE(run_until(&f, &client, is_answered));
+	CU_ASSERT_EQUAL(client.status, 200);
+	CU_ASSERT_EQUAL(client.size, sizeof(text));
+	evhttp_connection_free(client.connection);
+	fixture_fini(&f);
+}
+
+static void a_reset_abandons_the_reply(void)
+{
+	const struct linger reset = { .l_onoff = 1 };
+	struct client client;
+	struct fixture f;
+
+	connect_fixture(&f, &client, "/later");
+	CU_ASSERT_TRUE_FATAL(run_until(&f, &client, is_asked));
+	setsockopt(socket_of(&client), SOL_SOCKET, SO_LINGER, &reset, sizeof(reset));
+	evhttp_connection_free(client.connection);
+	CU_ASSERT_TRUE(run_until(&f, &client, is_abandoned));
+	f.seen.kept->json = json_object();
+	admin_reply_finish(f.seen.kept);
+	fixture_fini(&f);
+}
+
 static void a_deferred_reply_may_outlive_the_server(void)
 {
 	struct client client;
@@ -689,6 +738,8 @@ int main(void)
 		UNIT_TEST(a_reply_may_come_later),
 		UNIT_TEST(a_deferred_reply_may_come_at_once),
 		UNIT_TEST(a_deferred_reply_may_outlive_the_asker),
+		UNIT_TEST(an_asker_that_has_closed_its_direction_still_waits),
+		UNIT_TEST(a_reset_abandons_the_reply),
 		UNIT_TEST(a_deferred_reply_may_outlive_the_server),
 		UNIT_TEST(an_open_request_is_answered_before_the_end),
 		UNIT_TEST(a_request_on_its_way_is_answered_before_the_end),
