@@ -172,7 +172,7 @@ static void open_reply(struct core *core, struct request *request,
 
 	/* it goes back through a node whose MTU may be smaller */
 	if (unlikely(request->view->is_forwarded))
-		size = RTE_MAX(route_datagram_size(core->route, size),
+		size = RTE_MAX(request_forward_reply_size_max(core, request),
 			       RTE_MIN(WIRE_HEADER_SIZE + summary->reply_size_min, size));
 	request->reply = in_place ? request->payload + WIRE_HEADER_SIZE : core->scratch;
 	request->at = request->reply;

@@ -205,12 +205,30 @@ uint32_t request_forward_ownership(const struct request *request)
 	return body.ownership;
 }
 
+/* The node that forwarded it. NULL: it was lost meanwhile. */
+static const struct route_peer *forwarder_of(const struct core *core, const struct request *request)
+{
+	uint32_t ipv4 = wire_get_u32(request->view->frame + PACKET_AT_IPV4_SOURCE);
+
+	return route_find_peer(core->route, ipv4, wire_get_u64(outside_of(request) + WIRE_AT_TOKEN),
+			       ROUTE_IN);
+}
+
+uint32_t request_forward_reply_size_max(const struct core *core, const struct request *request)
+{
+	uint32_t size = core->shared->datagram_size_max;
+	const struct route_peer *peer;
+
+	if (likely(route_datagram_size(core->route, size) == size))
+		return size;
+	peer = forwarder_of(core, request);
+	return peer && peer->datagram_size_max != 0 ? RTE_MIN(peer->datagram_size_max, size) : size;
+}
+
 void request_forward_answer(struct core *core, const struct request *request, size_t payload_size)
 {
 	uint8_t *outside = outside_of(request);
-	uint32_t ipv4 = wire_get_u32(request->view->frame + PACKET_AT_IPV4_SOURCE);
-	const struct route_peer *peer = route_find_peer(
-		core->route, ipv4, wire_get_u64(outside + WIRE_AT_TOKEN), ROUTE_IN);
+	const struct route_peer *peer = forwarder_of(core, request);
 
 	if (unlikely(!peer)) { /* it was lost while the request was parked */
 		core_drop(core, request->mbuf, DROP_FORWARD_FOREIGN);

@@ -75,6 +75,9 @@ void request_forward_answer(struct core *core, const struct request *request, si
 /* The ownership by which the other node forwarded the request. */
 uint32_t request_forward_ownership(const struct request *request);
 
+/* Bytes of the largest reply that both this node and the other one take. */
+uint32_t request_forward_reply_size_max(const struct core *core, const struct request *request);
+
 /* A FORWARD: dispatches the request in it, or drops it. Takes 'mbuf'. */
 void request_forward_receive(struct core *core, struct rte_mbuf *mbuf,
 			     const struct packet_view *view);

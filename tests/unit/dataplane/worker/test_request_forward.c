@@ -246,6 +246,23 @@ static void a_large_datagram_is_forwarded_whole(void)
 	story_end(story);
 }
 
+static void a_reply_is_as_large_as_its_way_back_allows(void)
+{
+	struct story *story = story_begin(3, 1);
+	char key[16], value[1001] = "";
+
+	memset(value, 'v', sizeof(value) - 1);
+	key_in(1, 0, key);
+	story->cluster.nodes[C].shared->datagram_size_max = 600;
+	unit_cluster_agree(&story->cluster, 1, B, 2);
+	CU_ASSERT_EQUAL(one(story, unit_operation(WIRE_SET, key, value)).status, WIRE_OK);
+	CU_ASSERT_TRUE(has_value(one(story, unit_operation(WIRE_GET, key, NULL)), value));
+	story->cluster.nodes[A].shared->datagram_size_max = 600;
+	unit_cluster_publish(&story->cluster, B);
+	CU_ASSERT_EQUAL(one(story, unit_operation(WIRE_GET, key, NULL)).status, WIRE_TOO_LARGE);
+	story_end(story);
+}
+
 /* The largest datagrams there may be fit a frame with a FORWARD around them, both ways. */
 static void the_largest_datagram_can_be_forwarded(void)
 {
@@ -719,6 +736,7 @@ int main(void)
 		UNIT_TEST(a_request_goes_to_the_owner_and_its_answer_comes_back),
 		UNIT_TEST(the_answer_comes_from_the_port_that_was_asked),
 		UNIT_TEST(a_large_datagram_is_forwarded_whole),
+		UNIT_TEST(a_reply_is_as_large_as_its_way_back_allows),
 		UNIT_TEST(the_largest_datagram_can_be_forwarded),
 		UNIT_TEST(keys_of_several_nodes_are_not_forwarded),
 		UNIT_TEST(the_owners_station_is_asked_for),
