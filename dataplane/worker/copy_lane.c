@@ -38,8 +38,9 @@ struct closed {
 struct copy_lane {
 	uint8_t *bytes;
 	uint64_t ring_size;
-	uint32_t payload_size_max;
+	uint32_t own_size_max; /* of payloads, as the ring is made for */
 	uint32_t id;
+	uint32_t payload_size_max;
 
 	uint64_t acked;
 	uint64_t next; /* to be sent */
@@ -75,7 +76,7 @@ struct copy_lane *copy_lane_create(uint32_t payload_size_max)
 
 	if (!lane)
 		return NULL;
-	lane->payload_size_max = payload_size_max;
+	lane->own_size_max = payload_size_max;
 	for (lane->ring_size = ALIGN; lane->ring_size < payload_size_max;)
 		lane->ring_size *= 2;
 	lane->ring_size *= PAYLOADS_MIN;
@@ -85,7 +86,7 @@ struct copy_lane *copy_lane_create(uint32_t payload_size_max)
 		return NULL;
 	}
 	memset(lane->bytes, 0xff, lane->ring_size); /* resident: no write waits for the kernel */
-	copy_lane_begin(lane, 0);
+	copy_lane_begin(lane, 0, 0);
 	return lane;
 }
 
@@ -97,12 +98,15 @@ void copy_lane_destroy(struct copy_lane *lane)
 	free(lane);
 }
 
-void copy_lane_begin(struct copy_lane *lane, uint32_t id)
+void copy_lane_begin(struct copy_lane *lane, uint32_t id, uint32_t other_size_max)
 {
 	size_t constant = offsetof(struct copy_lane, id);
 
 	memset((uint8_t *)lane + constant, 0, offsetof(struct copy_lane, closed) - constant);
 	lane->id = id;
+	lane->payload_size_max = other_size_max != 0 && other_size_max < lane->own_size_max
+					 ? other_size_max
+					 : lane->own_size_max;
 	lane->next = 1;
 	lane->window = WINDOW_FIRST;
 }

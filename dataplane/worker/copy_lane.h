@@ -30,8 +30,10 @@ struct copy_lane *copy_lane_create(uint32_t payload_size_max);
 /* Accepts NULL. */
 void copy_lane_destroy(struct copy_lane *lane);
 
-/* Begins with number 1, and forgets what it had. 'id' is higher than those of all lanes between the same two workers before. */
-void copy_lane_begin(struct copy_lane *lane, uint32_t id);
+/* Begins with number 1, and forgets what it had. 'id' is higher than those of all lanes between the same two workers before. Its datagrams are no larger
+ * than the other end takes: 'other_size_max' bytes, or 0 when that is not known.
+ */
+void copy_lane_begin(struct copy_lane *lane, uint32_t id, uint32_t other_size_max);
 
 /* Which copy a record is for. */
 struct copy_name {

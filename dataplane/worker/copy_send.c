@@ -54,6 +54,7 @@ static bool find_other(const struct core *core, const struct partition_command *
 	node = &route->nodes[peer - route->peers];
 	way->life = (struct copy_life){ command->token, command->ipv4 };
 	way->port = (uint16_t)(node->base_port + command->partition % node->worker_count);
+	way->peer = peer;
 	return true;
 }
 
@@ -92,6 +93,7 @@ static struct copy_way *find_place(struct core_copies *copies)
 
 static struct copy_way *find_way(struct core_copies *copies, const struct copy_way *wanted)
 {
+	uint32_t size_max = wanted->peer->datagram_size_max;
 	struct copy_way *way;
 
 	for (uint32_t i = 0; i < copies->way_count; i++) {
@@ -108,7 +110,7 @@ static struct copy_way *find_way(struct core_copies *copies, const struct copy_w
 		.port = wanted->port,
 		.lane_id = ++copies->lanes_begun,
 	};
-	copy_lane_begin(way->lane, way->lane_id);
+	copy_lane_begin(way->lane, way->lane_id, size_max ? size_max + WIRE_FORWARD_SIZE : 0);
 	return way;
 }
 

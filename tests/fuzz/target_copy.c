@@ -171,7 +171,7 @@ static void check_sending(const uint8_t *data, size_t size)
 	uint32_t sent_size;
 
 	FUZZ_CHECK(lane);
-	copy_lane_begin(lane, 1);
+	copy_lane_begin(lane, 1, 0);
 	for (uint64_t turn = 1; fuzz_left(&reader) > 0; turn++) {
 		uint8_t what = fuzz_u8(&reader);
 		uint64_t now_done;

@@ -5,6 +5,8 @@
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/integration/cluster_lib.sh
 . "$(dirname "$0")/cluster_lib.sh"
+# shellcheck source=tests/integration/copies_lib.sh
+. "$(dirname "$0")/copies_lib.sh"
 # shellcheck source=tests/integration/migration_lib.sh
 . "$(dirname "$0")/migration_lib.sh"
 
@@ -86,10 +88,16 @@ test_readers_and_snapshots_finish_beside_a_writer() {
 
 test_members_may_have_different_mtus() {
 	net_create a
-	door_node 1 --set cluster.bootstrap=on --set data.mtu=1500
-	door_node 2 --set cluster.join=127.0.0.1:7800 --set data.mtu=9000
+	door_node 1 --set cluster.bootstrap=on --set data.mtu=1500 "$@"
+	door_node 2 --set cluster.join=127.0.0.1:7800 --set data.mtu=9000 "$@"
 	wait_until 20 has_share n2
 	doors sizes 127.0.0.1 127.0.0.2
+}
+
+test_a_backup_may_have_a_smaller_mtu_than_its_owner() {
+	test_members_may_have_different_mtus --set cluster.copies=2
+	expect_equal "frames that were too long" "$(counter a drop_frame_oversized)" 0
+	wait_until 20 has_copies a 2
 }
 
 # rotate TIMES: all 4 partitions move to the next node, so many times.

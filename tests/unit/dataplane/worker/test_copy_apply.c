@@ -74,7 +74,7 @@ static struct pair *pair_begin(size_t owner_bytes, size_t other_bytes, enum evic
 	pair->lane = copy_lane_create(PAYLOAD_MAX);
 	pair->apply = copy_apply_create(pair->other.shard, NULL, PARTITIONS);
 	CU_ASSERT_FATAL(pair->lane && pair->apply);
-	copy_lane_begin(pair->lane, 1);
+	copy_lane_begin(pair->lane, 1, 0);
 	pair->turn = 1;
 	pair->random = 99;
 	return pair;

@@ -38,7 +38,7 @@ static void road_begin(struct road *road)
 	road->lane = copy_lane_create(PAYLOAD_MAX);
 	road->flights = malloc(FLIGHTS_MAX * sizeof(*road->flights));
 	CU_ASSERT_PTR_NOT_NULL_FATAL(road->lane);
-	copy_lane_begin(road->lane, LANE);
+	copy_lane_begin(road->lane, LANE, 0);
 	road->now_ms = 1000;
 	road->turn = 1;
 	road->random = 7;
