@@ -183,6 +183,10 @@ uint32_t core_transfer_ask(struct core_transfer *transfer, uint32_t count_max)
 		wire_transfer_resize(machine, put_part_size(transfer), ++transfer->upload->number);
 		give_up_parts(transfer);
 	}
+	/* a long key in a small datagram leaves no room for a part */
+	if (machine->state == WIRE_TRANSFER_WRITING &&
+	    machine->limits.part_size < WIRE_PART_SIZE_MIN)
+		fail(transfer, CORE_ANSWERED, WIRE_TOO_LARGE);
 	while (wire_transfer_next(machine, now_ms, &next)) {
 		uint32_t i = (uint32_t)__builtin_ctz(~transfer->open);
 

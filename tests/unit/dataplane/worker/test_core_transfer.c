@@ -390,14 +390,14 @@ static void narrow(struct story *story, uint32_t node)
 {
 	struct core_shared *shared = story->cluster.nodes[node].shared;
 
-	shared->datagram_size_max = 600;
-	shared->value_size_max = 600 - WIRE_HEADER_SIZE - WIRE_REPLY_OP_SIZE;
+	shared->datagram_size_max = 512;
+	shared->value_size_max = 512 - WIRE_HEADER_SIZE - WIRE_REPLY_OP_SIZE;
 	unit_cluster_agree(&story->cluster, 1, B, 2);
 }
 
 static void members_may_have_different_mtus(void)
 {
-	static const uint32_t sizes[] = { 1000, 555, 560, 561, 565, SIZE };
+	static const uint32_t sizes[] = { 1000, 467, 472, 473, 477, SIZE };
 	static uint8_t bytes[SIZE];
 	char key[16];
 
@@ -415,6 +415,19 @@ static void members_may_have_different_mtus(void)
 		}
 		story_end(story);
 	}
+}
+
+static void a_key_that_leaves_no_room_for_parts_makes_a_value_too_large(void)
+{
+	static uint8_t bytes[SIZE];
+	struct story *story = story_begin(2);
+	char key[KEY_SIZE_MAX + 1] = { 0 };
+
+	memset(key, 'k', KEY_SIZE_MAX);
+	narrow(story, A);
+	CU_ASSERT_EQUAL(ask(story, set_of(key, bytes, SIZE)), WIRE_TOO_LARGE);
+	CU_ASSERT_EQUAL(ask(story, set_of(key, bytes, 100)), WIRE_OK);
+	story_end(story);
 }
 
 static void a_write_goes_on_when_a_smaller_mtu_appears(void)
@@ -450,6 +463,7 @@ int main(void)
 		UNIT_TEST(a_read_ends_at_its_deadline_or_when_its_caller_has_gone),
 		UNIT_TEST(a_lowered_limit_leaves_values_readable),
 		UNIT_TEST(members_may_have_different_mtus),
+		UNIT_TEST(a_key_that_leaves_no_room_for_parts_makes_a_value_too_large),
 		UNIT_TEST(a_write_goes_on_when_a_smaller_mtu_appears),
 		{ NULL, NULL },
 	};
