@@ -14,8 +14,10 @@
 #include "storage/slot_space.h"
 #include "storage/version.h"
 
+#ifndef likely
 #define likely(x) __builtin_expect(!!(x), 1)
 #define unlikely(x) __builtin_expect(!!(x), 0)
+#endif
 
 struct partition *partition_create(uint32_t number, uint32_t index, struct slot_space *space)
 {

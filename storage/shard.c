@@ -35,7 +35,9 @@
 #define INSERTS_PER_STEP 4u
 #define INSERT_SLOTS_MAX 256u
 
+#ifndef unlikely
 #define unlikely(condition) __builtin_expect(!!(condition), 0)
+#endif
 
 /* --- Life --- */
 

@@ -20,6 +20,12 @@ void snapshot_scan_open(struct snapshot_scan *scan, const struct shard *shard,
 	partition_scan_open(partition, &scan->slots);
 }
 
+/* The owner may set other flags of the item meanwhile. */
+static bool is_large(const struct item *item)
+{
+	return __atomic_load_n(&item->flags, __ATOMIC_RELAXED) & ITEM_MANIFEST;
+}
+
 static bool is_wanted(const struct item *item, uint64_t flushed, uint64_t now_ms)
 {
 	uint8_t flags = __atomic_load_n(&item->flags, __ATOMIC_RELAXED);
@@ -84,7 +90,7 @@ static size_t scan_group(struct snapshot_scan *scan, uint64_t now_ms, uint8_t *b
 	for (uint32_t i = 0; i < count; i++) {
 		if (!is_wanted(items[i], flushed, now_ms))
 			continue;
-		if (item_is_manifest(items[i])) {
+		if (is_large(items[i])) {
 			note_large(scan, items[i]);
 			continue;
 		}
@@ -133,7 +139,7 @@ static bool read_value(const struct snapshot_scan *scan, const struct item *item
 	struct large_manifest manifest;
 	struct large_range all = { 0 };
 
-	if (!item_is_manifest(item)) {
+	if (!is_large(item)) {
 		memcpy(value, item_value(item), item_value_size(item));
 		return true;
 	}
@@ -156,7 +162,7 @@ static int64_t write_present(const struct snapshot_scan *scan, const struct snap
 	if (!item || !is_wanted(item, partition_flushed(scan->partition), now_ms))
 		return 0;
 	record = record_of(item);
-	if (item_is_manifest(item))
+	if (is_large(item))
 		record.value_size = large_manifest_of(item).size;
 	size = snapshot_record_size(&record);
 	if (!snapshot_buffer_hold(buffer, offset + size + 8))

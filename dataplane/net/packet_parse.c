@@ -9,7 +9,9 @@
 #include "dataplane/net/checksum.h"
 #include "dataplane/wire/wire_copy.h"
 
+#ifndef likely
 #define likely(x) __builtin_expect(!!(x), 1)
+#endif
 
 /* The first bytes of a frame that the fast test compares at once: our MAC, and the group bit of
  * the sender's.

@@ -11,8 +11,10 @@
 
 #include "dataplane/wire/wire_format.h"
 
+#ifndef likely
 #define likely(x) __builtin_expect(!!(x), 1)
 #define unlikely(x) __builtin_expect(!!(x), 0)
+#endif
 
 #define NONE UINT32_MAX
 #define POOL_NONE UINT16_MAX
