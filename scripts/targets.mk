@@ -32,6 +32,7 @@ check: ## run everything that a release needs: all tests, controls and the model
 	$(MAKE) check-units
 	$(MAKE) check-threads
 	$(MAKE) check-integration
+	$(MAKE) check-shapes
 
 .PHONY: lint lint-new
 lint: ## install what is missing, and check format, likely mistakes and types of new files (root; FILES=... for some)

@@ -3,7 +3,7 @@
 import os
 
 from cluster import wait_until
-from model import STORES, VALUE_SIZE_MAX, Failure, Request
+from model import FLUSH, STORES, VALUE_SIZE_MAX, Failure, Request
 
 HOUR = 3600
 NUMBERS = (0, 1, 41, -5, 2**63 - 1, -2**63, 2**64 - 1)
@@ -120,13 +120,19 @@ def flush(t):
     keys = [b"f%d" % i for i in range(t.batch_size)]
     fill = [Request("set", key, b"flushed") for key in keys] + [Request("set", b"large", bytes(20000))]
     filler = t.open("python")
-    for _ in range(3 * t.depth):
-        t.model.ask_many(filler, fill)
-        t.model.flush(t.door)
-        t.model.read(t.door, keys + [b"large"])
-        t.model.flush(t.door)
-        t.model.ask(t.door, Request("set", keys[0], b"new"))
-        t.model.read(filler, keys[:2])
+    # Memory is given back in the background, oldest items first. Each round is a chance to read the newest ones just when that ends.
+    reads = [Request("get", key) for key in keys[-100:] * (t.batch_size // 400 + 1) + [b"large"]]
+    for _ in range((30 if t.door.keeps_order else 2) * t.depth):
+        t.model.ask_many(filler, fill[-400:])
+        if t.door.keeps_order and t.shape["moving"] == "no":  # else a flush may have to be repeated
+            t.model.ask_many(t.door, [FLUSH] + reads)
+        else:
+            t.model.flush(t.door)
+            t.model.ask_many(t.door, reads)
+    t.model.ask_many(filler, fill)
+    t.model.flush(t.door)
+    t.model.ask(t.door, Request("set", keys[0], b"new"))
+    t.model.read(t.door, keys)
 
 
 def thrift(t):

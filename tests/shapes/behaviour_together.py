@@ -119,7 +119,7 @@ def crowd(t):
             connection.setblocking(False)
             connection.connect_ex((node.control, port))
         try:
-            serve(early)
+            serve(reversed(early))  # HTTP first, while its connection is open
         finally:
             for connection in connections:
                 connection.close()

@@ -24,7 +24,7 @@ def wait_until(what, is_reached):
 
 
 class Node:
-    """Any thread may call it. Its connection stays open, so it works while the node has no free descriptor."""
+    """Any thread may call it."""
 
     def __init__(self, word):
         self.name, self.data, self.control = word.split(",")
@@ -36,7 +36,7 @@ class Node:
         with self.lock:
             self.deadline = time.monotonic() + WAIT_S
             try:
-                if not self.stream or self.stream.has_ended():
+                if not self.stream or self.stream.is_stale():
                     self.stream = Stream((self.control, 7780), self._time_left)
                 self.stream.send(message(method, path, ["Content-Type: application/json"], json.dumps(body).encode() if body else b""))
                 status, _, answer = response(self.stream, method)

@@ -1,10 +1,19 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """What all ways into a cluster have in common: the requests and answers of model.py, and a deadline."""
+import collections
 import select
 import socket
 import time
 
-from model import KINDS, Failure
+from model import KINDS, READS, Failure
+
+
+def can_be_late(requests, late):
+    """Whether the requests with these indexes mean the same when they are sent again after all others."""
+    if len(requests) == 1 or all(request.kind in READS for request in requests):
+        return True
+    keys = collections.Counter(request.key for request in requests)
+    return all(keys[requests[i].key] == 1 for i in late)
 
 
 class Door:
@@ -41,7 +50,7 @@ class Door:
             answers = send(requests)
             give_up = self.deadline if len(requests) > 1 else give_up
             while busy := [i for i, answer in enumerate(answers) if answer.status == "busy"]:
-                if not self.may_be_busy or self.keeps_order and len({requests[i].key for i in busy}) < len(busy):
+                if not self.may_be_busy or self.keeps_order and not can_be_late(requests, busy):
                     raise Failure(f"{requests[busy[0]]} was not done: {answers[busy[0]].value}")
                 self.deadline = give_up
                 self.time_left()
@@ -71,19 +80,19 @@ class Stream:
         self.socket = socket.create_connection(address, time_left())
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.socket.setblocking(False)
-        self.unsent = memoryview(b"")
+        self.unsent, self.sent_at = memoryview(b""), time.monotonic()
         self.input, self.at = bytearray(), 0
 
     def close(self):
         self.socket.close()
 
-    def has_ended(self):
-        """Whether the node has closed it while no request was open. The HTTP interface does that after some time."""
-        return bool(select.select([self.socket], [], [], 0)[0]) and not self.socket.recv(1, socket.MSG_PEEK)
+    def is_stale(self):
+        """The HTTP interface closes a connection that is idle for ten seconds. A request must not cross that."""
+        return time.monotonic() - self.sent_at > 5
 
     def send(self, data):
         """When all that was sent before has its answer."""
-        self.unsent = memoryview(data)
+        self.unsent, self.sent_at = memoryview(data), time.monotonic()
         self._send_some()
 
     def until(self, end):

@@ -61,7 +61,7 @@ class HttpDoor(Door):
             self.streams.popitem()[1].close()
 
     def _stream(self, number):
-        if number in self.streams and self.streams[number].has_ended():
+        if number in self.streams and self.streams[number].is_stale():
             self.streams.pop(number).close()
         if number not in self.streams:
             self.streams[number] = Stream((self.node.control, 7780), self.time_left)

@@ -5,7 +5,7 @@ import itertools
 import re
 
 from door import Door, Stream
-from model import CONFLICT, KINDS, MISSING, OK, STORES, Answer, Failure
+from model import CONFLICT, FLUSH, KINDS, MISSING, OK, STORES, Answer, Failure
 
 is_text = re.compile(rb"[!-~]+").fullmatch
 MODES = {"set": b"S", "cas": b"S", "add": b"E", "replace": b"R", "append": b"A", "prepend": b"P"}
@@ -30,6 +30,8 @@ def text_command(request):
     if kind in MODES:
         version = b" %d" % request.version if kind == "cas" else b""
         return b"%s %s %d %d %d%s\r\n%s\r\n" % (kind.encode(), key, request.flags, request.ttl, len(request.value), version, request.value)
+    if kind == "flush":
+        return b"flush_all\r\n"
     if kind == "count":
         return b"%s %s %d\r\n" % (b"decr" if request.delta < 0 else b"incr", key, abs(request.delta))
     return {"get": b"gets %s\r\n" % key, "delete": b"delete %s\r\n" % key, "touch": b"touch %s %d\r\n" % (key, request.ttl),
@@ -96,8 +98,7 @@ class MemcachedDoor(Door):
         return answers
 
     def remove_all(self):
-        self._send(b"flush_all\r\n")
-        answer = plain_answer(self.stream.until(b"\r\n"))
+        answer = self.one(FLUSH)
         if answer.status not in ("ok", "busy"):
             raise Failure(f"the answer is {answer}")
         return answer

@@ -46,6 +46,7 @@ class Answer(NamedTuple):
         return self.status + "".join(f" {name}={brief(field)}" for name, field in zip(self._fields[1:], self[1:]) if field is not None)
 
 
+FLUSH = Request("flush", b"all")
 MISSING = Answer("missing")
 CONFLICT = Answer("conflict")
 OK = Answer("ok")
@@ -84,6 +85,8 @@ def execute(request, item):
     kind = request.kind
     if kind in ("increment", "count"):
         return calculate(request, item)
+    if kind == "flush":
+        return OK, None
     if len(request.value) > VALUE_SIZE_MAX:
         return Answer("too_large"), item
     if item is None and kind not in ("set", "add"):
@@ -122,6 +125,9 @@ class Model:
         """Raises a Failure unless the answer is right. 'or_else' has statuses that are right as well, and change nothing; but
         'missing' says that the item was evicted.
         """
+        if request.kind == "flush" and answer == OK:  # in a pipeline
+            self.items.clear()
+            return
         before = self.items.get(request.key)
         expected, after = execute(request, before)
         if not agrees(answer, expected):
