@@ -101,6 +101,13 @@ struct sim_script {
 
 #define SIM_COPIES_ANY UINT32_MAX
 
+/* What the nodes of a cluster with copies are. Sets of nodes have a bit for each. */
+struct sim_layout {
+	uint32_t witnesses; /* keep no data */
+	uint32_t remote;    /* are on the bus only, until all is healed */
+	uint32_t zones[SIM_NODE_MAX];
+};
+
 struct sim_options {
 	uint64_t seed;
 	uint32_t node_count;             /* 2..SIM_NODE_MAX; 0 = by the seed */
@@ -110,6 +117,7 @@ struct sim_options {
 	uint32_t copies; /* cluster.copies; 0 = 1; SIM_COPIES_ANY: operators change it */
 	FILE *story;                     /* where all that happens is told; NULL = nowhere */
 	const struct sim_script *script; /* NULL = steps drawn from the seed */
+	const struct sim_layout *layout; /* NULL = all keep data, in zones by the seed */
 };
 
 #define SIM_LIMIT_COUNT 3u
@@ -143,6 +151,8 @@ struct sim_counts {
 	uint64_t losses; /* with copies: partitions that died with the last life that had them */
 	uint64_t duration_us; /* of virtual time */
 	uint64_t longest_us;  /* of an operation that was done */
+	uint64_t outage_us;   /* the longest time in which a partition took no write, where watched */
+	uint64_t unrepaired;  /* partitions that lacked a copy for too long, likewise */
 };
 
 /* What a run came to. */

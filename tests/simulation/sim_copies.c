@@ -8,12 +8,26 @@
 
 void sim_configure_copies(const struct sim *sim, struct sim_node_options *options)
 {
+	const struct sim_layout *layout = sim->options.layout;
+
 	if (!sim_has_copies(sim))
 		return;
 	options->knows_copies = true;
 	options->backups = sim->options.copies == SIM_COPIES_ANY ? (uint32_t)(sim->options.seed % 3)
 								 : sim->options.copies - 1;
 	options->zone = sim->options.seed % 4 == 0 ? 1 + options->index % 2 : 0;
+	if (!layout)
+		return;
+	options->zone = layout->zones[options->index];
+	if (layout->witnesses >> options->index & 1)
+		options->weight = 0;
+}
+
+uint32_t sim_keeper_count(const struct sim *sim)
+{
+	const struct sim_layout *layout = sim->options.layout;
+
+	return sim_member_count(sim) - (layout ? (uint32_t)__builtin_popcount(layout->witnesses) : 0);
 }
 
 void sim_change_copies(struct sim *sim)
@@ -165,7 +179,7 @@ bool sim_are_copies_settled(const struct sim *sim, uint32_t partition)
 
 		if (node && (!view_of(node, partition).is_settled ||
 			     count != RTE_MIN(cluster_backups_wanted(node->cluster),
-					      sim_member_count(sim) - 1) ||
+					      sim_keeper_count(sim) - 1) ||
 			     (count > 0 &&
 			      cluster_find_backups(node->cluster, partition, backups) != count)))
 			return false;

@@ -20,6 +20,12 @@ static uint64_t delay(struct sim *sim)
 	return 20 + sim_below(sim, DELAY_US_MAX << sim_level(sim, SIM_FAULT_NUMBER_DELAY));
 }
 
+/* 'index' may be a client's. */
+static bool has_defect(const struct sim *sim, uint32_t index, uint32_t defects)
+{
+	return index < SIM_NODE_MAX && (sim->servers[index].defects & defects);
+}
+
 /* What a clogged link needs for so many bytes more, in microseconds. */
 static uint64_t queue(struct sim *sim, uint32_t from, uint32_t to, size_t size)
 {
@@ -40,6 +46,10 @@ static bool is_queued(struct sim *sim, const struct sim_event *event, size_t siz
 	const struct link *link;
 
 	*queued_us = 0;
+	if (event->kind == EVENT_FRAME && sim->servers[event->node].queue_us > 0) {
+		*queued_us = sim->servers[event->node].queue_us;
+		return !sim_is_chosen(sim, sim->servers[event->node].loss_percent);
+	}
 	if (event->kind == EVENT_CLIENT_FRAME || event->from >= SIM_NODE_MAX)
 		return true;
 	link = sim_link_of(sim, event->from, event->node);
@@ -299,6 +309,8 @@ static void send_frame(void *context, uint32_t from, const uint8_t *frame, size_
 								 : PACKET_AT_IPV4_DESTINATION)));
 	uint32_t client = is_arp(frame) ? UINT32_MAX : sim_client_of_frame(frame);
 
+	if (has_defect(sim, from, SIM_DEFECT_DATA_OUT))
+		return;
 	if (to < SIM_NODE_MAX)
 		throw_datagram(sim,
 			       (struct sim_event){ .kind = EVENT_FRAME, .node = to, .from = from },
@@ -374,8 +386,7 @@ void sim_ask(struct sim *sim, const struct sim_event *event)
 					  .life = event->life };
 
 	sim->is_answered = false;
-	if (server->node && event->home == sim->homes[event->node] &&
-	    !sim_link_of(sim, event->from, event->node)->is_cut)
+	if (server->node && event->home == sim->homes[event->node] && !sim_is_cut(sim, event))
 		take_ask(sim, event);
 	if (!sim->is_answered)
 		sim_push(sim, failed, ANSWER_MS_MAX * 1000, NULL, 0);
@@ -443,9 +454,45 @@ void sim_take_sync(struct sim *sim, const struct sim_event *event)
 				   event->bytes, event->size);
 }
 
+static bool is_frame_lost(struct sim *sim, uint32_t from, uint32_t to)
+{
+	uint32_t remote = sim->options.layout && !sim->is_healed ? sim->options.layout->remote : 0;
+
+	if (from >= SIM_NODE_MAX)
+		return has_defect(sim, to, SIM_DEFECT_DATA_IN);
+	return has_defect(sim, to, SIM_DEFECT_DATA_IN) || sim_link_of(sim, from, to)->is_data_cut ||
+	       (remote & (1u << from | 1u << to));
+}
+
+/* A connection needs both directions. */
+static bool meets_defect(struct sim *sim, const struct sim_event *event)
+{
+	uint32_t from = event->from, to = event->node;
+
+	if (event->kind == EVENT_FRAME)
+		return is_frame_lost(sim, from, to);
+	if (event->kind == EVENT_GOSSIP)
+		return has_defect(sim, from, SIM_DEFECT_BUS_OUT) ||
+		       has_defect(sim, to, SIM_DEFECT_BUS_IN | SIM_DEFECT_BUS_PORT);
+	return has_defect(sim, from, SIM_DEFECT_BUS) ||
+	       has_defect(sim, to, SIM_DEFECT_BUS | SIM_DEFECT_BUS_PORT);
+}
+
 bool sim_is_cut(struct sim *sim, const struct sim_event *event)
 {
-	return event->from < SIM_NODE_MAX && sim_link_of(sim, event->from, event->node)->is_cut;
+	return meets_defect(sim, event) ||
+	       (event->from < SIM_NODE_MAX && sim_link_of(sim, event->from, event->node)->is_cut);
+}
+
+void sim_repair(struct sim *sim)
+{
+	sim_tell(sim, "all defects are repaired");
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		sim->servers[i].defects = 0;
+		sim->servers[i].queue_us = 0;
+		for (uint32_t to = 0; to < sim->node_count; to++)
+			sim_link_of(sim, i, to)->is_data_cut = false;
+	}
 }
 
 void sim_cut(struct sim *sim, uint32_t from, uint32_t to)

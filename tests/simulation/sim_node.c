@@ -570,6 +570,12 @@ void sim_node_set_stalled(struct sim_node *node, uint64_t now_us, bool is_stalle
 	send_asks(node);
 }
 
+void sim_node_tell_health(struct sim_node *node, uint32_t troubles)
+{
+	cluster_set_health(node->cluster, &(struct node_health){ .troubles = troubles });
+	send_asks(node);
+}
+
 void sim_node_take_frame(struct sim_node *node, uint64_t now_us, const uint8_t *frame, size_t size)
 {
 	const uint8_t *frames[1] = { frame };

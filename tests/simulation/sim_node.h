@@ -136,6 +136,8 @@ uint32_t sim_node_home_at(uint32_t address);
 void sim_node_stall(struct sim_node *node, uint64_t workers);
 /* The watch of the workers says so. */
 void sim_node_set_stalled(struct sim_node *node, uint64_t now_us, bool is_stalled);
+/* What the daemon's health watch does for copies, in a turn; 'troubles' are enum node_trouble. */
+void sim_node_tell_health(struct sim_node *node, uint32_t troubles);
 
 /* What operators want: as cluster_leave() and rebalance_driver_ask(). */
 int sim_node_leave(struct sim_node *node, uint64_t now_us, bool is_leaving, char *error);

@@ -65,6 +65,11 @@ static void watch(struct sim *sim, uint32_t index)
 		return;
 	server->watched_us = sim->now_us;
 	node_watch_sample(server->watch);
+	if (sim_has_copies(sim))
+		sim_node_tell_health(
+			server->node,
+			(node_watch_is_stalled(server->watch) ? NODE_TROUBLE_STALLED : 0) |
+				(server->defects & SIM_DEFECT_LINK ? NODE_TROUBLE_PORT_DOWN : 0));
 	if (node_watch_is_stalled(server->watch) == was_stalled)
 		return;
 	sim->result->counts.stalls += !was_stalled;

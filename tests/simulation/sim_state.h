@@ -36,9 +36,22 @@ enum sim_event_kind {
 #define SIM_RATE_PPM_MIN (-250000)
 #define SIM_RATE_PPM_MAX 400000
 
+/* What is broken at one node. Its data network also leads to the clients. */
+enum sim_defect {
+	SIM_DEFECT_DATA_IN = 1,
+	SIM_DEFECT_DATA_OUT = 2,
+	SIM_DEFECT_DATA = SIM_DEFECT_DATA_IN | SIM_DEFECT_DATA_OUT,
+	SIM_DEFECT_LINK = 4, /* the data port says that it has none */
+	SIM_DEFECT_BUS_IN = 8,
+	SIM_DEFECT_BUS_OUT = 16,
+	SIM_DEFECT_BUS = SIM_DEFECT_BUS_IN | SIM_DEFECT_BUS_OUT,
+	SIM_DEFECT_BUS_PORT = 32, /* nothing reaches it, but connections that the node opens work */
+};
+
 /* What 'from' sends to 'to'. */
 struct link {
 	bool is_cut;
+	bool is_data_cut;
 	uint64_t connection; /* number of the channel; what an older one carried is lost */
 	bool is_broken;
 	uint64_t free_us; /* channels keep the order */
@@ -67,6 +80,9 @@ struct server {
 	bool saw_majority;  /* when its migrations were last looked at */
 	uint64_t stalled_until_us[SIM_WORKER_MAX];
 	uint64_t out_of_buffers_until_us;
+	uint32_t defects;      /* enum sim_defect */
+	uint32_t queue_us;     /* frames for it wait so long, */
+	uint32_t loss_percent; /* or find the queue full */
 	uint64_t looked_us; /* at what is parked */
 	uint64_t parked_since_us[SIM_PARTITION_MAX];
 	bool was_moving; /* a migration, after the turn before */
@@ -206,8 +222,10 @@ void sim_cut(struct sim *sim, uint32_t from, uint32_t to);
 /* All cuts end now; or some time within 'most_us'. */
 void sim_mend(struct sim *sim);
 void sim_mend_later(struct sim *sim, uint64_t most_us);
-/* Whether the event comes over a link that is cut. Cut nodes still hear clients. */
+/* Whether the event comes over a link that is cut, or meets a defect. Cut nodes still hear clients. */
 bool sim_is_cut(struct sim *sim, const struct sim_event *event);
+/* No node has a defect or a queue any more. */
+void sim_repair(struct sim *sim);
 
 /* The channel between the two breaks now, both ways; it is tried again. */
 void sim_break(struct sim *sim, uint32_t a, uint32_t b);
@@ -377,6 +395,8 @@ static inline bool sim_has_copies(const struct sim *sim)
 
 /* Adds what a node that starts says about copies. */
 void sim_configure_copies(const struct sim *sim, struct sim_node_options *options);
+/* Members that keep data. */
+uint32_t sim_keeper_count(const struct sim *sim);
 /* Perhaps an operator sets their number. */
 void sim_change_copies(struct sim *sim);
 /* The node is about to die: as a process, whose kernel tells the others, or with its host. */

@@ -3,12 +3,14 @@
 #include <getopt.h>
 #include <inttypes.h>
 #include <malloc.h>
+#include <rte_common.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "tests/simulation/broken_node.h"
 #include "tests/simulation/copy_failpoint.h"
 #include "tests/simulation/sim.h"
 #include "tests/unit/unit.h"
@@ -30,6 +32,8 @@ static const char usage[] =
 	"  --copies 1|2|3|any cluster.copies (default: 1); any: operators change it\n"
 	"  --copy-failpoints  each seed is one fault at one step of a move or a failover with "
 	"copies; 1..1600 are all\n"
+	"  --broken-node     each seed breaks one node of a cluster with copies, and then kills "
+	"it\n"
 	"  --steps K         moves and faults of each seed (default: by the seed)\n"
 	"  --verbose         tells all that happens\n"
 	"  --shrink          looks for the fewest steps and faults that still fail\n"
@@ -43,6 +47,7 @@ struct settings {
 	bool is_shrinking;
 	bool ends_at_failure;
 	bool has_failpoints;
+	bool breaks_node;
 	struct sim_options sim;
 };
 
@@ -141,6 +146,9 @@ static void read_option(struct settings *settings, int option, char *argument)
 	case 'p':
 		settings->has_failpoints = true;
 		return;
+	case 'b':
+		settings->breaks_node = true;
+		return;
 	case 'u':
 		settings->ends_at_failure = true;
 		return;
@@ -160,6 +168,7 @@ static struct settings read_settings(int argc, char **argv)
 						 { "nodes", required_argument, NULL, 'n' },
 						 { "copies", required_argument, NULL, 'c' },
 						 { "copy-failpoints", no_argument, NULL, 'p' },
+						 { "broken-node", no_argument, NULL, 'b' },
 						 { "steps", required_argument, NULL, 'k' },
 						 { "faults", required_argument, NULL, 'f' },
 						 { "verbose", no_argument, NULL, 'v' },
@@ -208,6 +217,7 @@ static void add(struct totals *totals, const struct sim_counts *counts)
 	}
 	if (counts->longest_us > totals->counts.longest_us)
 		totals->counts.longest_us = counts->longest_us;
+	totals->counts.outage_us = RTE_MAX(totals->counts.outage_us, counts->outage_us);
 }
 
 static void print_totals(const struct totals *totals)
@@ -226,6 +236,8 @@ static void print_totals(const struct totals *totals)
 		printf(", %" PRIu64 " partitions outlived their owner, %" PRIu64
 		       " had no backup in step",
 		       counts->survivals, counts->losses);
+	if (counts->outage_us)
+		printf(", longest outage %.2f s", (double)counts->outage_us / 1e6);
 	if (counts->recalled)
 		printf(", %" PRIu64 " writes recalled", counts->recalled);
 	if (counts->departures)
@@ -333,6 +345,8 @@ static void report(const struct settings *settings, struct sim_options *options)
 		printf(" --copies %u", options->copies);
 	if (settings->has_failpoints)
 		printf(" --copy-failpoints");
+	if (settings->breaks_node)
+		printf(" --broken-node");
 	printf(" --faults ");
 	print_faults(options->faults);
 	printf("%s\n", options->is_every_fault ? " --every-fault" : "");
@@ -390,6 +404,8 @@ static uint64_t run_seeds(const struct settings *settings, struct totals *totals
 		options.seed = seed;
 		if (settings->has_failpoints)
 			copy_failpoint_choose(&options);
+		if (settings->breaks_node)
+			broken_node_choose(&options);
 		options.story = settings->is_verbose ? stdout : NULL;
 		sim_run(&options, &result);
 		add(totals, &result.counts);
