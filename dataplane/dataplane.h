@@ -115,7 +115,7 @@ bool dataplane_barrier_passed(const struct dataplane *dataplane, uint64_t barrie
 /* Asks the other nodes of the routes whether they answer on the data network; to be called once a second. Requests are not forwarded to
  * those that do not, but answered NOT_OWNER.
  */
-void dataplane_ping_peers(struct dataplane *dataplane);
+void dataplane_ping_peers(struct dataplane *dataplane, uint64_t now_ms);
 
 /* The data address and first port of a node that does not answer. */
 struct dataplane_peer {

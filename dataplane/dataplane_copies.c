@@ -37,8 +37,8 @@ void dataplane_copy_status(const struct dataplane *dp, uint32_t partition, uint3
 	status->copy = __atomic_load_n(&from->copy, __ATOMIC_RELAXED);
 	status->version_acked = __atomic_load_n(&from->version_acked, __ATOMIC_RELAXED);
 	status->items_sent = __atomic_load_n(&from->items_sent, __ATOMIC_RELAXED);
-	status->acked_sent_ms = monotonic_ms(
-		dp, __atomic_load_n(&copy_lane_stats(copies->ways[way].lane)->acked_sent_ms,
+	status->answered_ms = monotonic_ms(
+		dp, __atomic_load_n(&copy_lane_stats(copies->ways[way].lane)->answered_ms,
 				    __ATOMIC_RELAXED));
 }
 
@@ -47,6 +47,13 @@ uint64_t dataplane_copy_answered_ms(const struct dataplane *dp, uint32_t partiti
 	const struct core_copies *copies = copies_of(dp, partition);
 
 	return copies ? monotonic_ms(dp, copy_apply_answered_ms(copies->apply, partition)) : 0;
+}
+
+uint64_t dataplane_copy_ignored_ms(const struct dataplane *dp, uint32_t partition)
+{
+	const struct core_copies *copies = copies_of(dp, partition);
+
+	return copies ? monotonic_ms(dp, copy_apply_ignored_ms(copies->apply, partition)) : 0;
 }
 
 int dataplane_keep_copies(struct dataplane *dp, const struct copy_settings *settings)

@@ -6,6 +6,7 @@
 #include <stdint.h>
 
 #include "dataplane/worker/copy_status.h"
+#include "dataplane/worker/peer_link.h"
 
 struct dataplane;
 
@@ -20,8 +21,16 @@ struct dataplane;
 void dataplane_copy_status(const struct dataplane *dataplane, uint32_t partition, uint32_t slot,
 			   struct copy_status *status);
 
-/* When this node last acknowledged anything to the node whose copy of the partition it takes; 0 = never. */
+/* When this node last acknowledged anything new to the node whose copy of the partition it takes; 0 = never. */
 uint64_t dataplane_copy_answered_ms(const struct dataplane *dataplane, uint32_t partition);
+/* When that node last sent on a lane that this one has closed or forgotten; 0 = never. */
+uint64_t dataplane_copy_ignored_ms(const struct dataplane *dataplane, uint32_t partition);
+
+/* Asks the node with that address and outgoing token more often than dataplane_ping_peers() does, for as long as it is called every few milliseconds. */
+void dataplane_probe_peer(struct dataplane *dataplane, uint32_t ipv4, uint64_t token,
+			  uint64_t now_ms);
+enum peer_reach dataplane_peer_reach(const struct dataplane *dataplane, uint32_t ipv4,
+				     uint64_t token);
 
 /* Prepares all workers for copies. Commands about them may follow once the workers go by routes that are set after this call. 0 or -ENOMEM. */
 int dataplane_keep_copies(struct dataplane *dataplane, const struct copy_settings *settings);

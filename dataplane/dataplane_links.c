@@ -3,6 +3,7 @@
 #include <rte_mbuf.h>
 #include <string.h>
 
+#include "dataplane/dataplane_copies.h"
 #include "dataplane/dataplane_state.h"
 #include "dataplane/net/packet_build.h"
 #include "dataplane/worker/core_mailbox.h"
@@ -11,11 +12,6 @@
 #define PINGS_MAX 64u
 /* The worker that sends them and gets the answers. */
 #define WORKER 0u
-
-static uint64_t now_ms_of(const struct dataplane *dp)
-{
-	return (dp->shared->clock_epoch_ns + core_clock_read_ns(CLOCK_MONOTONIC)) / 1000000u;
-}
 
 /* Hands a finished frame to the worker, which transmits it. One that finds no room is lost. */
 static void transmit(const struct dataplane *dp, struct rte_mbuf *mbuf, size_t frame_size)
@@ -74,17 +70,22 @@ static void send_ping(const struct dataplane *dp, const struct route_peer *peer,
 	transmit(dp, mbuf, packet_build_udp(frame, &flow, WIRE_HEADER_SIZE, UDP_CHECKSUM_SOFTWARE));
 }
 
-/* Whether a PING was due. */
-static bool ask_node(const struct dataplane *dp, uint16_t node, uint64_t now_ms)
+/* Whether a PING was due. A stalled worker hears no answers, and a full mailbox sends nothing: that is not the other node's silence. */
+static bool ask_node(const struct dataplane *dp, uint16_t node, bool is_urgent, uint64_t now_ms)
 {
+	uint64_t beats = core_counter_read(&dp->workers[WORKER].core->counters, COUNT_HEARTBEATS);
 	const struct route_peer *peer = &dp->shared->route->peers[node];
 	uint8_t mac[PACKET_MAC_SIZE];
 	bool is_known, ask;
 
-	if (!peer->link || !peer->neighbor || peer->token_out == 0 ||
-	    !peer_link_ask(peer->link, dp->shared->route->nodes[node].worker_count, now_ms))
+	if (!peer->link || !peer->neighbor || peer->token_out == 0 || peer->link->beats == beats ||
+	    !mailbox_has_room(dp->shared->mailboxes, WORKER, WORKER) ||
+	    !peer_link_ask(peer->link, dp->shared->route->nodes[node].worker_count, is_urgent,
+			   now_ms))
 		return false;
-	is_known = neighbor_find(peer->neighbor, now_ms, mac, &ask);
+	peer->link->beats = beats;
+	is_known = neighbor_find(peer->neighbor, dp->shared->clock_epoch_ns / 1000000u + now_ms,
+				 mac, &ask);
 	if (ask)
 		ask_for_station(dp, peer->neighbor->ipv4);
 	if (is_known)
@@ -93,21 +94,32 @@ static bool ask_node(const struct dataplane *dp, uint16_t node, uint64_t now_ms)
 	return true;
 }
 
-void dataplane_ping_peers(struct dataplane *dp)
+void dataplane_ping_peers(struct dataplane *dp, uint64_t now_ms)
 {
-	uint64_t beats = core_counter_read(&dp->workers[WORKER].core->counters, COUNT_HEARTBEATS);
-	uint64_t now_ms = now_ms_of(dp);
 	uint16_t node_count = dp->shared->route->node_count;
 	uint32_t sent = 0;
 
-	/* a worker that stands still hears no answers: that is not the others' silence */
-	if (beats == dp->ping_beats)
-		return;
-	dp->ping_beats = beats;
+	dp->ping_next++; /* the last ones may find the mailbox full: not the same each time */
 	for (uint16_t i = 0; i < node_count && sent < PINGS_MAX; i++) {
 		dp->ping_next = (uint16_t)((dp->ping_next + 1u) % node_count);
-		sent += ask_node(dp, dp->ping_next, now_ms);
+		sent += ask_node(dp, dp->ping_next, false, now_ms);
 	}
+}
+
+void dataplane_probe_peer(struct dataplane *dp, uint32_t ipv4, uint64_t token, uint64_t now_ms)
+{
+	const struct route_table *route = dp->shared->route;
+	const struct route_peer *peer = route_find_peer(route, ipv4, token, ROUTE_OUT);
+
+	if (peer)
+		ask_node(dp, (uint16_t)(peer - route->peers), true, now_ms);
+}
+
+enum peer_reach dataplane_peer_reach(const struct dataplane *dp, uint32_t ipv4, uint64_t token)
+{
+	const struct route_peer *peer = route_find_peer(dp->shared->route, ipv4, token, ROUTE_OUT);
+
+	return peer && peer->link ? peer_link_reach(peer->link) : PEER_UNSURE;
 }
 
 /* ---- probes of this node's own queues ---- */

@@ -37,7 +37,6 @@ struct dataplane {
 	struct grace_thread *grace_thread;
 	struct reclaim *old_routes; /* the control thread's, as are those two: no worker looks at them */
 	uint64_t route_serial;
-	uint64_t ping_beats;                 /* of worker 0 when others were last asked */
 	uint16_t ping_next;                  /* index of the node that was asked last */
 	bool is_link_up;                     /* at the last look */
 	struct port_trial trial;      /* of the port's transmit queues, since its link came up */

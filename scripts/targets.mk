@@ -269,7 +269,7 @@ fast-simulate: ## build build/fast/simulate, optimized by a profile: for runs of
 	+$(FAST_MAKE) CFLAGS="$(FAST_FLAGS) -fprofile-use -flto=auto"
 
 .PHONY: soak-copies
-soak-copies: all $(BUILD)/tests/integration/history_client ## kill a real node every ten seconds under a checked load (SOAK_MINUTES=10)
+soak-copies: all $(BUILD)/tests/integration/history_client ## break and kill one real node after the other under a checked load (SOAK_MINUTES=10)
 	BUILD=$(BUILD) tests/integration/soak_copies.sh
 
 gossip-cost: $(BUILD)/tests/simulation/gossip_cost ## print what gossip costs at 3 to 1,000 nodes

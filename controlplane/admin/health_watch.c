@@ -38,7 +38,7 @@ static void look_at_peers(const struct health_source *source, struct node_health
 	struct dataplane_peer peers[NODE_SILENT_MAX];
 	uint32_t count;
 
-	dataplane_ping_peers(source->dataplane);
+	dataplane_ping_peers(source->dataplane, source->now_ms);
 	count = dataplane_silent_peers(source->dataplane, peers, NODE_SILENT_MAX);
 	for (uint32_t i = 0; i < count; i++) {
 		uint64_t id = find_member(source->cluster, &peers[i]);

@@ -19,15 +19,6 @@ static uint32_t end_of(const struct findings *f)
 
 /* ---- the data network ---- */
 
-static bool says_silent(const struct node *node, uint64_t id)
-{
-	for (uint32_t i = 0; i < node->health.silent_count; i++) {
-		if (node->health.silent[i] == id)
-			return true;
-	}
-	return false;
-}
-
 static void check_pair(struct findings *f, const struct node *a, const struct node *b)
 {
 	char address_a[NODE_ADDRESS_TEXT_SIZE], address_b[NODE_ADDRESS_TEXT_SIZE];
@@ -40,7 +31,7 @@ static void check_pair(struct findings *f, const struct node *a, const struct no
 				    a->name, b->name, node_address_format(&a->data, address_a));
 		return;
 	}
-	if (!says_silent(a, b->id) && !says_silent(b, a->id))
+	if (!node_health_misses(&a->health, b->id) && !node_health_misses(&b->health, a->id))
 		return;
 	cluster_check_found(
 		f, "data_unreachable",

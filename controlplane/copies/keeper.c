@@ -232,6 +232,11 @@ static void run_all(struct keeper *keeper)
 		is_keeping |= !kept_is(&keeper->kept[p], KEEPER_IDLE);
 	}
 	keeper->sending_count = sending_count;
+	if (keeper->candidate_count > 0)
+		keeper->counters.deposals = keeper->deposals;
+	keeper_run_probes(keeper);
+	if (keeper->probes)
+		run_within(keeper, BUSY_US);
 	cluster_set_keeping(keeper->options.cluster, is_keeping);
 	if (keeper->are_routes_old)
 		cluster_publish(keeper->options.cluster);
@@ -286,8 +291,17 @@ static void hear_note(struct keeper *keeper, struct kept *kept, uint64_t from,
 		backup_hear(keeper, kept, from, note);
 		break;
 	case COPY_NOTE_SEARCH:
-	case COPY_NOTE_NOTHING:
+		backup_hear(keeper, kept, from, note);
 		vacancy_hear(keeper, kept, from, note);
+		break;
+	case COPY_NOTE_NOTHING:
+		sending_hear(keeper, kept, from, note);
+		vacancy_hear(keeper, kept, from, note);
+		break;
+	case COPY_NOTE_POLL:
+	case COPY_NOTE_REACHED:
+	case COPY_NOTE_UNREACHED:
+		keeper_hear_poll(keeper, from, note);
 		break;
 	case COPY_NOTE_SERVING:
 		kept->news = (struct partition_owner){ note->partition, note->epoch, from };
@@ -384,6 +398,7 @@ void keeper_destroy(struct keeper *keeper)
 	if (!keeper)
 		return;
 	cluster_listen(keeper->options.cluster, (struct cluster_listener){ 0 });
+	keeper_free_probes(keeper);
 	free(keeper->letters);
 	free(keeper->kept);
 	free(keeper);

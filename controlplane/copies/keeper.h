@@ -21,10 +21,11 @@ struct dataplane;
  *                           ^                                                                |
  *                           +------------ the other backups follow, or are voted out --------+
  *
- * Three rules keep every acknowledged write:
+ * Four rules keep every acknowledged write:
  * 1. Replies wait for a backup from before an entry names it until a majority has accepted one that does not.
  * 2. Only a life that the newest entry names takes the partition with data.
  * 3. It asks for votes only when the owner cannot answer any more.
+ * 4. No node gives up another one that has the data, unless that has ended, says so itself, is replaced, or is lost to a majority.
  */
 enum keeper_role {
 	KEEPER_IDLE,
@@ -71,7 +72,8 @@ struct keeper_counters {
 	uint64_t failed;
 	uint64_t failovers;
 	uint64_t handovers;
-	uint64_t deposals; /* partitions that were taken from this node without a hand-over */
+	/* Partitions that were taken from this node without a hand-over. They count once it reaches others again, and can take them back. */
+	uint64_t deposals;
 };
 
 /* Does nothing, and takes little memory, until the cluster wants copies.

@@ -124,22 +124,38 @@ static uint64_t answered_ms(const struct keeper *keeper, const struct kept *kept
 	return dataplane_copy_answered_ms(keeper->options.dataplane, kept->partition);
 }
 
-static bool is_owner_silent(const struct keeper *keeper, const struct kept *kept)
+/* An owner may still send although it serves no more: when it is troubled, or when its word that it has handed over does not come. */
+static bool is_owner_gone(struct keeper *keeper, const struct kept *kept)
 {
+	const struct backup_side *backup = &kept->backup;
 	uint64_t quiet_ms = RTE_MAX(answered_ms(keeper, kept), kept->since_ms);
 
-	if (keeper_has_ended(keeper, &kept->backup.peer))
+	if (keeper_has_ended(keeper, &backup->peer))
 		return keeper->now_ms >= quiet_ms + ENDED_MS;
-	return keeper->now_ms >= RTE_MAX(quiet_ms, keeper->awake_ms) + KEEPER_CLAIM_MS &&
-	       !(gossip_self(keeper->gossip)->health.troubles & NODE_TROUBLE_PORT_DOWN);
+	if (backup->expecting_ms != 0)
+		return keeper_is_lost(keeper, &backup->peer.life, backup->expecting_ms);
+	return keeper_is_lost(keeper, &backup->peer.life, quiet_ms) &&
+	       (keeper->now_ms >= RTE_MAX(quiet_ms, keeper->awake_ms) + KEEPER_CLAIM_MS ||
+		keeper_is_troubled(keeper_find(keeper, &backup->peer.life)));
+}
+
+/* A lane that was closed or forgotten while its owner was lost is never opened again. */
+static bool is_lane_closed(const struct keeper *keeper, const struct kept *kept)
+{
+	uint64_t ignored_ms = dataplane_copy_ignored_ms(keeper->options.dataplane, kept->partition);
+
+	return ignored_ms != 0 && keeper->now_ms < ignored_ms + KEEPER_LEASE_MS;
 }
 
 static void step_following(struct keeper *keeper, struct kept *kept)
 {
-	keeper->heard_ms = RTE_MAX(keeper->heard_ms, answered_ms(keeper, kept));
+	if (!kept->is_wanted || kept->entry.epoch == 0)
+		kept->backup.expecting_ms = 0;
+	else if (kept->backup.expecting_ms == 0)
+		kept->backup.expecting_ms = keeper->now_ms;
 	if (kept->backup.is_released || is_asked_to_resume(kept))
 		keeper_command(keeper, kept, PARTITION_STOP_COPY);
-	else if (is_owner_silent(keeper, kept))
+	else if (kept->backup.is_shut_out || is_owner_gone(keeper, kept))
 		keeper_command(keeper, kept, PARTITION_CLOSE_COPY);
 }
 
@@ -149,6 +165,7 @@ static void close_copy(struct keeper *keeper, struct kept *kept)
 	struct backup_side *backup = &kept->backup;
 
 	backup->is_whole |= kept->command.is_done;
+	backup->has_left_owner = kept->command.kind == PARTITION_CLOSE_COPY;
 	backup->version = kept->command.stats.version_last;
 	backup->claim_at_ms = answered_ms(keeper, kept) + KEEPER_CLAIM_MS;
 	keeper_move(keeper, kept, KEEPER_CLOSED);
@@ -178,15 +195,14 @@ static bool may_claim(const struct keeper *keeper, const struct kept *kept)
 }
 
 /* Whether a life that has all of the partition should stay in step after this node's claim. */
-static bool may_stay(const struct keeper *keeper, const struct kept *kept,
-		     const struct node_life *life)
+static bool may_stay(struct keeper *keeper, const struct kept *kept, const struct node_life *life)
 {
 	const struct backup_side *backup = &kept->backup;
-	const struct member *member = keeper_find(keeper, life);
 
-	return member && member_state(member) != MEMBER_DEAD && life->id != keeper->self.id &&
+	return life->id != keeper->self.id &&
 	       !cluster_is_end_proven(keeper->options.cluster, life) &&
-	       (life->id != backup->peer.life.id || backup->is_released || backup->is_releasing);
+	       (life->id != backup->peer.life.id || backup->is_released || backup->is_releasing) &&
+	       !keeper_is_lost(keeper, life, keeper->now_ms);
 }
 
 static void claim(struct keeper *keeper, struct kept *kept)
@@ -218,7 +234,7 @@ static void step_closed(struct keeper *keeper, struct kept *kept)
 		claim(keeper, kept);
 }
 
-static void leave_out_silent(const struct keeper *keeper, struct kept *kept)
+static void leave_out_silent(struct keeper *keeper, struct kept *kept)
 {
 	struct node_life backups[BACKUP_COUNT_MAX] = { 0 };
 
@@ -315,11 +331,14 @@ void backup_hear(struct keeper *keeper, struct kept *kept, uint64_t from,
 			backup->offer.kind = 0;
 	} else if (note->kind == COPY_NOTE_RELEASE) {
 		backup->is_released |= is_present;
+	} else if (note->kind == COPY_NOTE_SEARCH) {
+		backup->is_shut_out |= is_present && is_lane_closed(keeper, kept);
 	} else if (!is_present) {
 		backup->offer = *note;
 		backup->offerer = keeper_peer_of(keeper, from);
 	} else if (!kept_is(kept, KEEPER_FOLLOWING)) {
-		decline(keeper, from, note, COPY_REASON_BUSY);
+		if (!backup->has_left_owner || kept->entry.epoch == 0)
+			decline(keeper, from, note, COPY_REASON_BUSY);
 	} else if (kept->command_state == COMMAND_NONE) {
 		keeper_say(keeper, from, COPY_NOTE_READY, kept, backup->number);
 	}

@@ -8,9 +8,8 @@
 
 static bool is_candidate(const struct keeper *keeper, const struct member *member)
 {
-	return member && member_state(member) == MEMBER_ALIVE &&
-	       member->node.state == NODE_ACTIVE && member->node.weight > 0 &&
-	       !(member->node.health.troubles & (NODE_TROUBLE_PORT_DOWN | NODE_TROUBLE_STALLED)) &&
+	return keeper_may_reach(keeper, member) && member->node.state == NODE_ACTIVE &&
+	       member->node.weight > 0 &&
 	       !cluster_is_end_proven(
 		       keeper->options.cluster,
 		       &(struct node_life){ member->node.id, member->node.generation });
@@ -65,14 +64,26 @@ void keeper_look_at_members(struct keeper *keeper)
 	keeper->candidates_stamp = stamp;
 }
 
+bool keeper_is_voter(const struct member *member)
+{
+	return member && member_state(member) <= MEMBER_DEAD;
+}
+
+uint32_t keeper_index_of(const struct keeper *keeper, const struct member *member)
+{
+	uint32_t index = 0;
+
+	while (membership_at(keeper->members, index) != member)
+		index++;
+	return index;
+}
+
 const struct member *keeper_find(const struct keeper *keeper, const struct node_life *life)
 {
 	const struct member *member = membership_find(keeper->members, life->id);
 
-	return member && member_state(member) <= MEMBER_DEAD &&
-			       member->node.generation == life->generation
-		       ? member
-		       : NULL;
+	return keeper_is_voter(member) && member->node.generation == life->generation ? member
+										      : NULL;
 }
 
 struct keeper_peer keeper_peer_of(const struct keeper *keeper, uint64_t id)

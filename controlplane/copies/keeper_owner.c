@@ -187,7 +187,7 @@ void owner_step(struct keeper *keeper, struct kept *kept)
 {
 	follow_ballot(keeper, kept);
 	if (is_deposed(keeper, kept)) {
-		keeper->counters.deposals += kept_is(kept, KEEPER_OWNING);
+		keeper->deposals += kept_is(kept, KEEPER_OWNING);
 		kept->has_ballot = false;
 		stop_serving(keeper, kept);
 		keeper_command(keeper, kept, PARTITION_DEMOTE);
@@ -285,7 +285,8 @@ void owner_hear(struct keeper *keeper, struct kept *kept, uint64_t from,
 
 	if (note->kind == COPY_NOTE_HOLDING) {
 		answer_holder(keeper, kept, from, note->copy);
-	} else if (kept_is(kept, KEEPER_OWNING) && (owner->target == 0 || owner->target == from)) {
+	} else if (kept_is(kept, KEEPER_OWNING) && (owner->target == 0 || owner->target == from) &&
+		   keeper_may_reach(keeper, membership_find(keeper->members, from))) {
 		if (owner->target == 0)
 			owner->invite_at_ms = 0;
 		owner->target = from;

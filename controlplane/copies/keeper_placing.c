@@ -66,19 +66,22 @@ static bool is_usable(const struct sent_copy *copy)
 	return !copy->is_given_up && (copy->state == SENT_NEEDED || copy->is_named);
 }
 
-/* The member for a copy that is missing; 0: none is, or there is nobody. */
+/* The member for a copy that is missing or silent; 0: none is, or there is nobody. */
 static uint64_t find_missing(const struct keeper *keeper, const struct kept *kept)
 {
 	struct holders holders = { 0 };
+	uint32_t silent = 0;
 
 	add_holder(keeper, &holders, keeper->self.id);
 	for (uint32_t slot = 0; slot < COPY_SLOTS; slot++) {
 		const struct sent_copy *copy = &kept->owner.copies[slot];
 
-		if (is_usable(copy) && !is_leaving(keeper, copy))
-			add_holder(keeper, &holders, copy->peer.life.id);
+		if (!is_usable(copy) || is_leaving(keeper, copy))
+			continue;
+		add_holder(keeper, &holders, copy->peer.life.id);
+		silent += copy->is_silent;
 	}
-	return holders.count > keeper->backups_wanted
+	return holders.count - silent > keeper->backups_wanted
 		       ? 0
 		       : choose(keeper, kept, &holders, kept->owner.failures / 2);
 }
@@ -86,6 +89,7 @@ static uint64_t find_missing(const struct keeper *keeper, const struct kept *kep
 /* The higher ones stay. */
 enum rank {
 	RANK_NONE,
+	RANK_SILENT,
 	RANK_LEAVING,
 	RANK_NEW,
 	RANK_NAMED,
@@ -104,6 +108,8 @@ static enum rank rank_of(const struct keeper *keeper, const struct kept *kept,
 		return owner->failures < SUCCESSOR_FAILURES_MAX && find_missing(keeper, kept)
 			       ? RANK_LEAVING
 			       : RANK_NONE;
+	if (copy->is_silent)
+		return RANK_SILENT;
 	if (copy->peer.life.id == owner->target)
 		return RANK_TARGET;
 	for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++) {

@@ -61,11 +61,6 @@ void keeper_send_all(struct keeper *keeper)
 
 /* ---- ballots ---- */
 
-static bool is_voter(const struct member *member)
-{
-	return member && member_state(member) <= MEMBER_DEAD;
-}
-
 /* The number of which more than half have to agree. A node that stops may take its votes with it. Majorities before and after one stop still
  * have a member in common, so only further stops count. If all who are left agree, there is nobody else to ask.
  */
@@ -75,7 +70,7 @@ static uint32_t count_voters(const struct keeper *keeper)
 	uint32_t count = 0;
 
 	for (uint32_t i = 0; i < membership_index_end(keeper->members); i++)
-		count += is_voter(membership_at(keeper->members, i));
+		count += keeper_is_voter(membership_at(keeper->members, i));
 	return stopped > 1 ? RTE_MIN(count + stopped - 1, 2 * count - 1) : count;
 }
 
@@ -93,7 +88,7 @@ static void ask_others(struct keeper *keeper, const struct ballot *ballot,
 	for (uint32_t i = 1; i < membership_index_end(keeper->members); i++) {
 		const struct member *member = membership_at(keeper->members, i);
 
-		if (is_voter(member) && !ballot_has_answer_of(ballot, i) &&
+		if (keeper_is_voter(member) && !ballot_has_answer_of(ballot, i) &&
 		    (ballot->state != BALLOT_DECIDED || member_state(member) != MEMBER_DEAD))
 			ask_one(keeper, member->node.id, question);
 	}
@@ -144,12 +139,11 @@ void keeper_ask(struct keeper *keeper, struct kept *kept)
 void keeper_take_answers(struct keeper *keeper, uint64_t from, const struct vote_packet *packet)
 {
 	const struct member *sender = membership_find(keeper->members, from);
-	uint32_t voters = count_voters(keeper), index = 0;
+	uint32_t voters = count_voters(keeper), index;
 
 	if (!sender || packet->lives != membership_lives(keeper->members))
 		return;
-	while (membership_at(keeper->members, index) != sender)
-		index++;
+	index = keeper_index_of(keeper, sender);
 	for (uint32_t i = 0; i < packet->answer_count; i++) {
 		const struct vote_answer *answer = &packet->answers[i];
 		struct kept *kept;
@@ -167,12 +161,12 @@ void keeper_take_answers(struct keeper *keeper, uint64_t from, const struct vote
 	}
 }
 
-bool keeper_misses_backup(const struct keeper *keeper, const struct kept *kept, uint32_t i)
+bool keeper_misses_backup(struct keeper *keeper, const struct kept *kept, uint32_t i)
 {
 	const struct ballot *ballot = &kept->ballot;
 
 	return kept->has_ballot && lacks_yes(ballot, i) &&
 	       (ballot->entry.backups[i].id == find_newcomer(kept) ||
 		2 * ballot->yes > count_voters(keeper)) &&
-	       keeper->now_ms >= RTE_MAX(ballot->asked_ms, keeper->awake_ms) + KEEPER_LEASE_MS;
+	       keeper_is_lost(keeper, &ballot->entry.backups[i], ballot->asked_ms);
 }

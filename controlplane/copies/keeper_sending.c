@@ -5,8 +5,6 @@
 /* After a failure until the next invitation; doubled each time. */
 #define RETRY_MS 100u
 #define RETRY_DOUBLINGS_MAX 8u
-/* An owner that hears nobody on the data network may be the one that is cut off: its backups get the time to take over. */
-#define DEAF_MS (KEEPER_CLAIM_MS + KEEPER_LEASE_MS)
 
 static uint32_t slot_of(const struct kept *kept, const struct sent_copy *copy)
 {
@@ -98,31 +96,31 @@ static struct copy_status status_of(const struct keeper *keeper, const struct ke
 	return status;
 }
 
-static uint32_t patience_ms(const struct keeper *keeper, const struct sent_copy *copy,
-			    const struct member *member)
+/* Replies wait for a named copy until the members find its node lost. That node may also have dropped the copy, and closed the lane. */
+static void watch_silence(struct keeper *keeper, struct kept *kept, struct sent_copy *copy,
+			  uint64_t quiet_ms)
 {
-	bool is_deaf = keeper->now_ms > keeper->heard_ms + KEEPER_LEASE_MS / 2;
-
-	return copy->state == SENT_NEEDED && is_deaf && member_state(member) == MEMBER_ALIVE
-		       ? DEAF_MS
-		       : KEEPER_LEASE_MS;
+	if (copy->is_named ? keeper_is_lost(keeper, &copy->peer.life, quiet_ms) : copy->is_silent)
+		sending_fail(keeper, kept, copy, "the node does not answer");
+	else if (copy->is_silent && keeper_is_due(keeper, &copy->search_at_ms, KEEPER_LEASE_MS / 2))
+		keeper_say(keeper, copy->peer.life.id, COPY_NOTE_SEARCH, kept, copy->number);
 }
 
+/* A silent node has refused nothing: then the lane has run over. */
 void sending_watch(struct keeper *keeper, struct kept *kept, struct sent_copy *copy)
 {
-	const struct member *member = keeper_find(keeper, &copy->peer.life);
 	const struct copy_status status = status_of(keeper, kept, copy);
 	uint64_t quiet_ms = RTE_MAX(copy->since_ms, keeper->awake_ms);
 
-	quiet_ms = RTE_MAX(quiet_ms, status.acked_sent_ms);
-	keeper->heard_ms = RTE_MAX(keeper->heard_ms, status.acked_sent_ms);
-	if (!member || keeper_has_ended(keeper, &copy->peer))
+	quiet_ms = RTE_MAX(quiet_ms, status.answered_ms);
+	copy->is_silent = keeper->now_ms >= quiet_ms + KEEPER_LEASE_MS;
+	if (!keeper_find(keeper, &copy->peer.life) || keeper_has_ended(keeper, &copy->peer))
 		sending_fail(keeper, kept, copy, "the node has ended");
-	else if (status.state == COPY_REFUSED)
+	else if (status.state == COPY_REFUSED && !copy->is_silent)
 		sending_fail(keeper, kept, copy, "the node is full, or its copy differs");
-	else if (keeper->now_ms >= quiet_ms + patience_ms(keeper, copy, member))
-		sending_fail(keeper, kept, copy, "the node does not answer");
-	else if (copy->state == SENT_INVITED && !copy->is_given_up)
+	else if (!copy->is_given_up)
+		watch_silence(keeper, kept, copy, quiet_ms);
+	if (copy->state == SENT_INVITED && !copy->is_given_up)
 		invite(keeper, kept, copy);
 }
 
@@ -158,6 +156,9 @@ void sending_done(struct keeper *keeper, struct kept *kept)
 	if (command->kind == PARTITION_COPY_END) {
 		keeper_say(keeper, copy->peer.life.id, COPY_NOTE_DISMISS, kept, copy->number);
 		*copy = (struct sent_copy){ .state = SENT_NONE };
+	} else if (!command->is_ok && copy->is_named &&
+		   keeper_is_troubled(keeper_find(keeper, &copy->peer.life))) {
+		copy->state = SENT_INVITED; /* no lane leads to a member that is said to be dead */
 	} else if (!command->is_ok) {
 		sending_fail(keeper, kept, copy, "there is no working lane to the node");
 	} else if (command->kind == PARTITION_COPY_TO) {
@@ -174,7 +175,11 @@ void sending_hear(struct keeper *keeper, struct kept *kept, uint64_t from,
 {
 	struct sent_copy *copy = sending_find(kept, from);
 
-	if (!copy || copy->number != note->copy || copy->state != SENT_INVITED)
+	if (!copy || copy->number != note->copy)
+		return;
+	if (note->kind == COPY_NOTE_NOTHING)
+		sending_fail(keeper, kept, copy, "the node has dropped it");
+	if (copy->state != SENT_INVITED)
 		return;
 	if (note->kind == COPY_NOTE_READY)
 		set_state(keeper, copy, SENT_READY);

@@ -41,8 +41,10 @@ struct sent_copy {
 	uint64_t number;
 	uint64_t since_ms; /* of the state */
 	uint64_t tell_at_ms;
+	uint64_t search_at_ms;
 	bool is_named; /* by an entry that a majority has accepted, or may yet accept */
 	bool is_given_up;
+	bool is_silent; /* for a lease; a named one is then replaced, if that is possible */
 	bool is_for_move;
 };
 
@@ -68,12 +70,15 @@ struct backup_side {
 	uint64_t version; /* of the last write, once it is closed */
 	uint64_t claim_at_ms;
 	uint64_t tell_at_ms;
+	uint64_t expecting_ms; /* since then a hand-over to this node is due; 0 = none is */
 	uint64_t items_expected;
 	uint64_t bytes_expected;
 	bool is_whole;
 	bool is_dismissed;
-	bool is_released;       /* by the peer */
-	bool is_releasing;      /* to the peer */
+	bool has_left_owner; /* and is about to claim: a DECLINE would let the owner go on alone */
+	bool is_shut_out;    /* the peer waits for this copy on a lane that is closed here */
+	bool is_released;    /* by the peer */
+	bool is_releasing;   /* to the peer */
 	struct copy_note offer; /* an INVITE or RESUME that waits for its turn; kind 0 = none */
 	struct keeper_peer offerer;
 };
@@ -138,9 +143,9 @@ struct keeper {
 	uint64_t ran_ms;
 	uint64_t awake_ms; /* since then this thread has not stood still */
 	uint64_t wait_us;  /* from the last run to the next */
-	uint64_t heard_ms; /* when any node was last heard on the data network */
 	bool are_routes_old;
 	uint32_t sending_count;
+	uint64_t deposals;
 	struct log_limit failure_limit;
 
 	/* The members, as of this run. */
@@ -152,6 +157,8 @@ struct keeper {
 	uint64_t calm_ms; /* since then they have not changed, and nothing was rebalanced */
 	uint32_t candidate_count;
 	struct backup_candidate candidates[NODE_COUNT_MAX];
+
+	struct keeper_probe *probes; /* a list */
 
 	uint32_t letter_count;
 	uint32_t letter_max;
@@ -187,6 +194,24 @@ struct keeper_peer keeper_peer_of(const struct keeper *keeper, uint64_t id);
 /* Whether that process is certain to answer no client any more. */
 bool keeper_has_ended(const struct keeper *keeper, const struct keeper_peer *peer);
 
+/* Accepts NULL. */
+bool keeper_is_voter(const struct member *member);
+uint32_t keeper_index_of(const struct keeper *keeper, const struct member *member);
+
+/* --- keeper_poll.c --- */
+
+/* Whether a majority of the members does not reach the life, or it is no member any more. They are asked while this is called in each run, and the life
+ * is troubled or has been quiet since 'quiet_ms' for too long.
+ */
+bool keeper_is_lost(struct keeper *keeper, const struct node_life *life, uint64_t quiet_ms);
+/* Whether gossip says that something is wrong with the member. Accepts NULL. */
+bool keeper_is_troubled(const struct member *member);
+/* Whether it is neither that nor silent on the data network: only then it gets new copies. Accepts NULL. */
+bool keeper_may_reach(const struct keeper *keeper, const struct member *member);
+void keeper_run_probes(struct keeper *keeper);
+void keeper_free_probes(struct keeper *keeper);
+void keeper_hear_poll(struct keeper *keeper, uint64_t from, const struct copy_note *note);
+
 /* --- keeper_post.c --- */
 
 void keeper_tell(struct keeper *keeper, uint64_t to, const struct copy_note *note);
@@ -197,8 +222,8 @@ void keeper_say(struct keeper *keeper, uint64_t to, enum copy_note_kind kind,
 void keeper_ask(struct keeper *keeper, struct kept *kept);
 void keeper_take_answers(struct keeper *keeper, uint64_t from, const struct vote_packet *packet);
 void keeper_send_all(struct keeper *keeper);
-/* Whether the ballot has waited for too long for nothing but the yes of its backup number 'i'. */
-bool keeper_misses_backup(const struct keeper *keeper, const struct kept *kept, uint32_t i);
+/* Whether the ballot waits for nothing but the yes of its backup number 'i', which is lost. */
+bool keeper_misses_backup(struct keeper *keeper, const struct kept *kept, uint32_t i);
 
 /* --- keeper_sending.c: each copy of an owner --- */
 

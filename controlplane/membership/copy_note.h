@@ -20,8 +20,12 @@ enum copy_note_kind {
 	COPY_NOTE_CANCEL = 9,  /* target of a move: no longer */
 	COPY_NOTE_SERVING = 10, /* new owner, to all: epoch */
 	COPY_NOTE_SEARCH =
-		11, /* who is about to take the partition without data: do you have any? */
+		11, /* who would take the partition empty, or misses a backup: do you have any data? */
 	COPY_NOTE_NOTHING = 12, /* the answer, if it is no */
+	/* About a life, not a partition: 'copy' is its id, 'version' its generation, 'items' the asker's time. */
+	COPY_NOTE_POLL = 13, /* do you reach it? */
+	COPY_NOTE_REACHED = 14,
+	COPY_NOTE_UNREACHED = 15,
 	COPY_NOTE_KIND_COUNT,
 };
 

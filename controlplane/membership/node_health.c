@@ -4,6 +4,15 @@
 
 #include <string.h>
 
+bool node_health_misses(const struct node_health *health, uint64_t id)
+{
+	for (uint32_t i = 0; i < health->silent_count; i++) {
+		if (health->silent[i] == id)
+			return true;
+	}
+	return false;
+}
+
 static bool are_losses_equal(const struct node_health *a, const struct node_health *b)
 {
 	return a->loss_count == b->loss_count &&

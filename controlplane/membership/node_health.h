@@ -54,6 +54,9 @@ enum node_rebalancing {
 	NODE_REBALANCING_AUTOMATIC = 2, /* on */
 };
 
+/* Whether the node says that member 'id' does not answer it on the data network. */
+bool node_health_misses(const struct node_health *health, uint64_t id);
+
 /* Whether both say the same, writes_refused left aside: it changes all the time. */
 bool node_health_equals(const struct node_health *a, const struct node_health *b);
 

@@ -232,6 +232,7 @@ static size_t size_of(Godwit__NodeRecord *record)
 	record->backups_serial = 0;
 	record->zone = 0;
 	record->datagram_size_max = 0;
+	record->answers_polls = false;
 	return godwit__node_record__get_packed_size(record);
 }
 
@@ -262,6 +263,7 @@ int node_record_encode(const struct node *node, uint8_t *bytes, size_t size_max)
 	record.backups_serial = node->backups_serial;
 	record.zone = node->zone;
 	record.datagram_size_max = node->datagram_size_max;
+	record.answers_polls = node->answers_polls;
 	record.control = node_address_encode(&node->control, &control);
 	record.data = node_address_encode(&node->data, &data);
 	record.workers = node->workers;
@@ -309,6 +311,7 @@ static int message_to_node(struct node *node, const Godwit__NodeRecord *record)
 	node->zone = record->zone;
 	if (record->datagram_size_max >= NODE_DATAGRAM_SIZE_MIN)
 		node->datagram_size_max = record->datagram_size_max;
+	node->answers_polls = record->answers_polls;
 	node->workers = (uint16_t)record->workers;
 	node->weight = (uint16_t)record->weight;
 	node->map_version = record->map_version;

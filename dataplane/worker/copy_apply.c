@@ -29,6 +29,7 @@ struct life {
 	uint32_t copies;
 	uint64_t clock_ms;    /* its own, as last heard */
 	uint64_t answered_ms; /* naturally atomic */
+	uint64_t ignored_ms;  /* likewise */
 };
 
 /* The copy that a partition takes. */
@@ -231,6 +232,14 @@ uint64_t copy_apply_answered_ms(const struct copy_apply *apply, uint32_t partiti
 
 	return life == NOBODY ? 0
 			      : __atomic_load_n(&apply->lives[life].answered_ms, __ATOMIC_RELAXED);
+}
+
+uint64_t copy_apply_ignored_ms(const struct copy_apply *apply, uint32_t partition)
+{
+	uint8_t life = __atomic_load_n(&apply->taken[partition].life, __ATOMIC_RELAXED);
+
+	return life == NOBODY ? 0
+			      : __atomic_load_n(&apply->lives[life].ignored_ms, __ATOMIC_RELAXED);
 }
 
 struct answer_log *copy_apply_answers(struct copy_apply *apply, uint32_t partition)
@@ -655,6 +664,12 @@ static bool take_copy(struct copy_apply *apply, const uint8_t *at, const uint8_t
 	return true;
 }
 
+static struct copy_source *ignore(struct life *life, uint64_t now_ms)
+{
+	__atomic_store_n(&life->ignored_ms, now_ms, __ATOMIC_RELAXED);
+	return NULL;
+}
+
 struct copy_source *copy_apply_take(struct copy_apply *apply, struct copy_life is, uint16_t port,
 				    const uint8_t *body, size_t size, uint64_t now_ms)
 {
@@ -662,15 +677,21 @@ struct copy_source *copy_apply_take(struct copy_apply *apply, struct copy_life i
 	struct life *life = is.token == 0 ? NULL : find_life(apply, is);
 	struct copy_source *source;
 
-	if (!life || !life->is_open)
+	if (!life)
 		return NULL;
+	if (!life->is_open)
+		return ignore(life, now_ms);
 	source = find_source(apply, life, port);
-	if (!source || head.lane < source->lane)
+	if (!source)
+		return ignore(life, now_ms);
+	if (head.lane < source->lane)
 		return NULL;
 	if (head.lane > source->lane)
 		renew_source(source, head.lane);
 	if (source->is_closed)
-		return NULL;
+		return ignore(life, now_ms);
+	if (head.answered > source->number) /* this end has forgotten the lane */
+		return ignore(life, now_ms);
 	forget_refusals(source, head.answered);
 	apply->source = source;
 	apply->now_ms = now_ms;
@@ -680,6 +701,7 @@ struct copy_source *copy_apply_take(struct copy_apply *apply, struct copy_life i
 	    !take_copy(apply, body + WIRE_COPY_HEAD_SIZE, body + size))
 		return source;
 	source->number = head.number;
+	__atomic_store_n(&life->answered_ms, now_ms, __ATOMIC_RELAXED);
 	if (head.clock_ms > life->clock_ms)
 		life->clock_ms = head.clock_ms;
 	return source;
@@ -727,5 +749,4 @@ void copy_apply_answer(struct copy_apply *apply, struct copy_source *source,
 	for (uint32_t i = 0; i < source->refused_count; i++)
 		copied->refusals[i] = source->refused[i].is;
 	source->has_gap = false;
-	__atomic_store_n(&source->life->answered_ms, now_ms, __ATOMIC_RELAXED);
 }

@@ -16,7 +16,7 @@
  * What is acknowledged is done: a COPY that finds no memory for a while is not done yet, and comes again. A copy that cannot go on is refused by name, and
  * nothing else of the lane waits for it. Nothing is acknowledged on a lane that was closed.
  *
- * Thread safety: the worker alone, but for copy_apply_answered_ms().
+ * Thread safety: the worker alone, but for copy_apply_answered_ms() and copy_apply_ignored_ms().
  */
 struct copy_apply;
 
@@ -54,8 +54,12 @@ bool copy_apply_is_whole(const struct copy_apply *apply, uint32_t partition);
 /* The partition takes nothing more. Returns the clock of its owner, as last heard; 0: it took no copy. */
 uint64_t copy_apply_end(struct copy_apply *apply, uint32_t partition);
 
-/* When the life that sends the partition's copy was last answered, by the cores' clocks; 0 = never. Any thread. */
+/* When a new COPY of the life that sends the partition's copy was last done, by the cores' clocks; 0 = never. Any thread. A repeated one does not
+ * count: its answer gives no longer lease, and an owner that hears nothing repeats for ever.
+ */
 uint64_t copy_apply_answered_ms(const struct copy_apply *apply, uint32_t partition);
+/* Likewise, when it last sent on a lane that cannot go on: it is closed, forgotten, or one too many. */
+uint64_t copy_apply_ignored_ms(const struct copy_apply *apply, uint32_t partition);
 
 /* What the owners of the partition have answered. It stays when the copy ends. */
 struct answer_log *copy_apply_answers(struct copy_apply *apply, uint32_t partition);

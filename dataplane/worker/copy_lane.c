@@ -22,6 +22,8 @@
 #define REPEAT_MS_MAX 50u
 /* The longest round trip is forgotten by an eighth each time. */
 #define FORGET_MS 250u
+/* Without an answer for so long a lane only repeats: the other node then sees that this one hears nothing. */
+#define UNHEARD_MS 250u
 
 static_assert((COPY_LANE_COPIES_MAX & (COPY_LANE_COPIES_MAX - 1)) == 0, "a power of two");
 
@@ -59,6 +61,7 @@ struct copy_lane {
 	uint64_t gap_at;      /* all from this number on was sent again because of a gap */
 	uint64_t progress_ms; /* since then the same COPY is the next to be acknowledged */
 	uint32_t patience;    /* times that it was sent again: each doubles the wait */
+	bool is_unheard;
 	uint32_t round_trip_ms;
 	uint64_t forgotten_ms;
 	struct copy_lane_stats stats;
@@ -316,7 +319,8 @@ static void note_sent(struct copy_lane *lane, struct closed *copy, uint64_t now_
 bool copy_lane_has_more(const struct copy_lane *lane)
 {
 	return (lane->next <= lane->closed_last || lane->size > 0) &&
-	       lane->next <= lane->acked + lane->window;
+	       lane->next <= lane->acked + lane->window &&
+	       (!lane->is_unheard || lane->next <= lane->sent_max);
 }
 
 uint8_t *copy_lane_next(struct copy_lane *lane, uint64_t now_ms, uint32_t *size)
@@ -375,6 +379,7 @@ static void advance(struct copy_lane *lane, uint64_t number, uint64_t now_ms)
 	lane->stats.underway = (uint32_t)(lane->next - 1 - number);
 	lane->progress_ms = now_ms;
 	lane->patience = 0;
+	lane->is_unheard = false;
 }
 
 void copy_lane_acknowledge(struct copy_lane *lane, uint64_t number, bool has_gap, uint64_t now_ms)
@@ -404,6 +409,8 @@ void copy_lane_tick(struct copy_lane *lane, uint64_t now_ms)
 	if (repeat_ms(lane) < REPEAT_MS_MAX)
 		lane->patience++;
 	lane->progress_ms = now_ms;
+	lane->is_unheard = now_ms >= closed_at(lane, lane->acked + 1)->sent_ms + UNHEARD_MS &&
+			   now_ms >= lane->stats.answered_ms + UNHEARD_MS;
 	go_back(lane);
 }
 

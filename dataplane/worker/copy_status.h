@@ -32,8 +32,7 @@ enum copy_state {
 struct copy_status {
 	uint64_t copy; /* its number */
 	enum copy_state state;
-	uint64_t
-		acked_sent_ms; /* when the newest datagram was sent to that worker that it has acknowledged, empty ones too; 0 = none */
+	uint64_t answered_ms;   /* when that worker last acknowledged anything new; 0 = never */
 	uint64_t version_acked; /* the copy has all writes up to this one */
 	uint64_t items_sent;    /* of those that were there when it was opened */
 };

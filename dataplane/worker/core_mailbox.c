@@ -86,6 +86,11 @@ uint32_t mailbox_send(struct mailbox_grid *grid, uint32_t from, uint32_t to,
 	return sent;
 }
 
+bool mailbox_has_room(struct mailbox_grid *grid, uint32_t from, uint32_t to)
+{
+	return !rte_ring_full(ring_of(grid, from, to));
+}
+
 uint64_t mailbox_take_senders(struct mailbox_grid *grid, uint32_t to)
 {
 	uint64_t *senders = &grid->doorbells[to].senders;

@@ -25,6 +25,9 @@ void mailbox_grid_destroy(struct mailbox_grid *grid);
 uint32_t mailbox_send(struct mailbox_grid *grid, uint32_t from, uint32_t to,
 		      struct rte_mbuf **mbufs, uint32_t count);
 
+/* Whether one more packet finds room. The sender. */
+bool mailbox_has_room(struct mailbox_grid *grid, uint32_t from, uint32_t to);
+
 /* The senders (a bit each) that sent since the last call; the receiver must then empty their rings. */
 uint64_t mailbox_take_senders(struct mailbox_grid *grid, uint32_t to);
 

@@ -10,6 +10,15 @@
 #define PEER_LINK_ASK_MS 1000u
 /* So many PINGs in a row without an answer make a node silent. */
 #define PEER_LINK_MISSED_MAX 3u
+/* The same two while the node is in doubt. */
+#define PEER_LINK_URGENT_ASK_MS 100u
+#define PEER_LINK_URGENT_MISSED_MAX 20u
+
+enum peer_reach {
+	PEER_UNSURE,
+	PEER_ANSWERS,
+	PEER_SILENT,
+};
 
 /* The control thread sends a PING to one of the node's ports at a time, and goes on to the next port when it is answered. So a node is
  * silent when any of its ports is: requests are forwarded to all of them. Requests are not forwarded to a silent node.
@@ -25,6 +34,8 @@ struct peer_link {
 	uint32_t asked;      /* number of the last PING; 0 = none yet */
 	uint32_t first;      /* of the PINGs to this port */
 	uint64_t asked_ms;
+	uint64_t first_ms;
+	uint64_t beats;    /* of the worker that sends them, at the last one */
 	uint32_t answered; /* number of the last PING that was answered */
 	bool is_silent;
 };
@@ -32,11 +43,12 @@ struct peer_link {
 /* Judges what became of the PINGs so far. Returns true when another one is due: number 'asked', to 'port' + 'worker' of the node's
  * 'worker_count' ports; it is noted as sent.
  */
-bool peer_link_ask(struct peer_link *link, uint16_t worker_count, uint64_t now_ms);
+bool peer_link_ask(struct peer_link *link, uint16_t worker_count, bool is_urgent, uint64_t now_ms);
 
 /* PING 'number' was answered. */
 void peer_link_answered(struct peer_link *link, uint32_t number);
 
 bool peer_link_is_silent(const struct peer_link *link);
+enum peer_reach peer_link_reach(const struct peer_link *link);
 
 #endif

@@ -130,6 +130,7 @@ static void take(struct copy_apply *apply, struct fuzz_reader *reader, uint64_t 
 	memcpy(body, bytes, size);
 	if (is_next) {
 		wire_put_u64(body, *number + 1);
+		wire_put_u64(body + 8, wire_get_u64(body + 8) % (*number + 1));
 		wire_put_u32(body + 24, 1);
 	}
 	source = copy_apply_take(apply, life, PORT, body, size, fixture.now_ms);

@@ -88,7 +88,7 @@ static bool has_lively_backups(const struct sim_node *node, uint32_t partition)
 		dataplane_copy_status(&node->dataplane.dataplane, partition, slot, &status);
 		if (status.state == COPY_REFUSED ||
 		    (status.state == COPY_WHOLE &&
-		     status.acked_sent_ms + LIVELY_MS < node->now_us / 1000))
+		     status.answered_ms + LIVELY_MS < node->now_us / 1000))
 			return false;
 	}
 	return true;
@@ -182,7 +182,8 @@ static void strike(struct trial *trial, uint64_t duration_us)
 			sim->servers[i].defects = fault->defects;
 	}
 	if (fault->is_stall)
-		sim_stall_worker(sim, trial->victim, sim_below(sim, sim->worker_count), duration_us);
+		sim_stall_worker(sim, trial->victim, sim_below(sim, sim->worker_count),
+				 duration_us);
 	if (fault->is_pause)
 		server->paused_us = sim->now_us + duration_us;
 	if (fault->is_slow)
@@ -288,7 +289,8 @@ static void run(void *context, struct sim *sim)
 	sim->forgives_nothing = true;
 	prepare(&trial);
 	strike(&trial, duration_us);
-	trial.wants_share = trial.victim < trial.keepers && !trial.fault->is_pause && sim_below(sim, 3) == 0;
+	trial.wants_share =
+		trial.victim < trial.keepers && !trial.fault->is_pause && sim_below(sim, 3) == 0;
 	pass_time(&trial, RTE_MIN(duration_us, REPAIR_US), is_service_promised(&trial));
 	if (duration_us > REPAIR_US) {
 		check_repair(&trial);

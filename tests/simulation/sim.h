@@ -151,8 +151,8 @@ struct sim_counts {
 	uint64_t losses; /* with copies: partitions that died with the last life that had them */
 	uint64_t duration_us; /* of virtual time */
 	uint64_t longest_us;  /* of an operation that was done */
-	uint64_t outage_us;   /* the longest time in which a partition took no write, where watched */
-	uint64_t unrepaired;  /* partitions that lacked a copy for too long, likewise */
+	uint64_t outage_us; /* the longest time in which a partition took no write, where watched */
+	uint64_t unrepaired; /* partitions that lacked a copy for too long, likewise */
 };
 
 /* What a run came to. */

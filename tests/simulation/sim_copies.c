@@ -27,7 +27,8 @@ uint32_t sim_keeper_count(const struct sim *sim)
 {
 	const struct sim_layout *layout = sim->options.layout;
 
-	return sim_member_count(sim) - (layout ? (uint32_t)__builtin_popcount(layout->witnesses) : 0);
+	return sim_member_count(sim) -
+	       (layout ? (uint32_t)__builtin_popcount(layout->witnesses) : 0);
 }
 
 void sim_change_copies(struct sim *sim)

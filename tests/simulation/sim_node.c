@@ -289,6 +289,7 @@ static void make_self(struct sim_node *node, struct node *self)
 		.weight = options->weight,
 		.memory_mb = options->memory_mb,
 		.features = WIRE_FEATURES | (options->knows_copies ? WIRE_FEATURE_COPIES : 0),
+		.answers_polls = options->knows_copies,
 		.backups = options->backups,
 		.zone = options->zone,
 	};
@@ -572,6 +573,7 @@ void sim_node_set_stalled(struct sim_node *node, uint64_t now_us, bool is_stalle
 
 void sim_node_tell_health(struct sim_node *node, uint32_t troubles)
 {
+	dataplane_ping_peers(&node->dataplane.dataplane, now_ms(node));
 	cluster_set_health(node->cluster, &(struct node_health){ .troubles = troubles });
 	send_asks(node);
 }

@@ -2,6 +2,7 @@
 /* Clusters with copies: a sample of the seeds and failpoints of build/simulate. */
 #include <inttypes.h>
 
+#include "tests/simulation/broken_node.h"
 #include "tests/simulation/copy_failpoint.h"
 #include "tests/simulation/sim_state.h"
 #include "tests/unit/unit.h"
@@ -59,6 +60,16 @@ static void a_fault_at_any_step_loses_nothing(void)
 		struct sim_options options = { .seed = seed };
 
 		copy_failpoint_choose(&options);
+		run(&options);
+	}
+}
+
+static void a_broken_node_costs_nothing(void)
+{
+	for (uint64_t seed = 1; seed <= BROKEN_NODE_COUNT; seed++) {
+		struct sim_options options = { .seed = seed, .copies = seed % 4 == 1 ? 3 : 2 };
+
+		broken_node_choose(&options);
 		run(&options);
 	}
 }
@@ -176,6 +187,7 @@ int main(void)
 		UNIT_TEST(moves_fail_no_request),
 		UNIT_TEST(partitions_outlive_their_owners_under_all_faults),
 		UNIT_TEST(a_fault_at_any_step_loses_nothing),
+		UNIT_TEST(a_broken_node_costs_nothing),
 		UNIT_TEST(a_member_that_missed_votes_does_not_remove_the_last_copy),
 		UNIT_TEST(members_that_stop_take_no_majority_with_them),
 		UNIT_TEST(an_owner_that_is_back_keeps_what_was_claimed),

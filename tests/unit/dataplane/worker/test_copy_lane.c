@@ -386,6 +386,23 @@ static void a_lease_counts_from_the_first_sending(void)
 	copy_lane_destroy(lane);
 }
 
+static void a_lane_without_answers_only_repeats(void)
+{
+	struct copy_lane *lane = copy_lane_create(1472);
+	uint32_t size;
+
+	CU_ASSERT_PTR_NOT_NULL_FATAL(lane);
+	CU_ASSERT(copy_lane_ask(lane, 1));
+	CU_ASSERT_PTR_NOT_NULL(copy_lane_next(lane, 1000, &size));
+	copy_lane_tick(lane, 1300);
+	CU_ASSERT(copy_lane_ask(lane, 2));
+	CU_ASSERT_PTR_NOT_NULL(copy_lane_next(lane, 1300, &size));
+	CU_ASSERT_PTR_NULL(copy_lane_next(lane, 1300, &size));
+	copy_lane_acknowledge(lane, 1, false, 1400);
+	CU_ASSERT_PTR_NOT_NULL(copy_lane_next(lane, 1400, &size));
+	copy_lane_destroy(lane);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -397,6 +414,7 @@ int main(void)
 		UNIT_TEST(a_full_lane_takes_no_more_until_it_is_acknowledged),
 		UNIT_TEST(a_lease_counts_from_the_first_sending),
 		UNIT_TEST(nothing_is_lost_on_a_bad_network),
+		UNIT_TEST(a_lane_without_answers_only_repeats),
 		{ NULL, NULL },
 	};
 

@@ -11,7 +11,7 @@ static void run(struct peer_link *link, uint64_t *now_ms, uint32_t count, uint16
 {
 	for (uint32_t i = 0; i < count; i++) {
 		*now_ms += PEER_LINK_ASK_MS;
-		CU_ASSERT_TRUE(peer_link_ask(link, 4, *now_ms));
+		CU_ASSERT_TRUE(peer_link_ask(link, 4, false, *now_ms));
 		if (link->worker < open_count)
 			peer_link_answered(link, link->asked);
 	}
@@ -35,7 +35,7 @@ static void pings_keep_their_distance(void)
 	uint32_t count = 0;
 
 	for (uint64_t ms = 0; ms < 10000; ms += 10)
-		count += peer_link_ask(&link, 4, T0 + ms);
+		count += peer_link_ask(&link, 4, false, T0 + ms);
 	CU_ASSERT_EQUAL(count, 10000 / PEER_LINK_ASK_MS);
 }
 
@@ -77,6 +77,23 @@ static void a_late_answer_of_another_port_says_nothing(void)
 	CU_ASSERT_TRUE(peer_link_is_silent(&link));
 }
 
+/* One second of loss must not do, as when a link is full. */
+static void a_node_in_doubt_is_silent_after_two_seconds(void)
+{
+	struct peer_link link = { 0 };
+	uint64_t now_ms = T0;
+
+	run(&link, &now_ms, 1, 4);
+	CU_ASSERT_EQUAL(peer_link_reach(&link), PEER_ANSWERS);
+	for (uint64_t ms = 100; ms <= 2100; ms += 10) {
+		CU_ASSERT_NOT_EQUAL(peer_link_reach(&link), PEER_SILENT);
+		peer_link_ask(&link, 4, true, now_ms + ms);
+	}
+	CU_ASSERT_EQUAL(peer_link_reach(&link), PEER_SILENT);
+	peer_link_answered(&link, link.asked);
+	CU_ASSERT_EQUAL(peer_link_reach(&link), PEER_ANSWERS);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -85,6 +102,7 @@ int main(void)
 		UNIT_TEST(all_ports_are_asked_in_turn),
 		UNIT_TEST(one_closed_port_makes_it_silent_until_it_opens),
 		UNIT_TEST(a_late_answer_of_another_port_says_nothing),
+		UNIT_TEST(a_node_in_doubt_is_silent_after_two_seconds),
 		{ NULL, NULL },
 	};
 

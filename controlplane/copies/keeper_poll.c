@@ -1,0 +1,252 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Polls: a node counts as lost only when a majority of the members has tried to reach it, and failed. Decision 0022 has the argument. */
+#include <stdlib.h>
+
+#include "controlplane/copies/keeper_state.h"
+
+/* A partner that is quiet for so long is asked about. */
+#define DOUBT_MS 500u
+/* A member that answers no note for so long is not reached on the bus. */
+#define BUS_SILENT_MS 1000u
+/* A probe goes on for so long after the last interest in it, and an answer counts for so long after its question. */
+#define POLL_MS 1500u
+
+/* This node tries to reach one life, for itself or for others. */
+struct keeper_probe {
+	struct keeper_probe *next;
+	struct node_life life;
+	uint64_t wanted_ms;
+	uint64_t heard_ms; /* on the bus, or when the probe began */
+	uint64_t ask_at_ms;
+	bool says_unfit; /* of itself */
+
+	/* The poll, while this node has a doubt of its own. */
+	uint64_t doubted_ms;
+	bool is_lost;
+	uint64_t unreached_ms[NODE_COUNT_MAX]; /* by member: when it was asked, and then said so */
+};
+
+/* ---- what this node finds ---- */
+
+static struct keeper_probe *find_probe(const struct keeper *keeper, const struct node_life *life)
+{
+	struct keeper_probe *probe = keeper->probes;
+
+	while (probe && !node_life_equals(&probe->life, life))
+		probe = probe->next;
+	return probe;
+}
+
+/* NULL: no memory. */
+static struct keeper_probe *want_probe(struct keeper *keeper, const struct member *member)
+{
+	const struct node_life life = { member->node.id, member->node.generation };
+	struct keeper_probe *probe = find_probe(keeper, &life);
+
+	if (!probe) {
+		probe = calloc(1, sizeof(*probe));
+		if (!probe)
+			return NULL;
+		probe->life = life;
+		probe->heard_ms = keeper->now_ms;
+		probe->next = keeper->probes;
+		keeper->probes = probe;
+	}
+	probe->wanted_ms = keeper->now_ms;
+	return probe;
+}
+
+static bool is_unfit(const struct node *node)
+{
+	return node->health.troubles & (NODE_TROUBLE_PORT_DOWN | NODE_TROUBLE_STALLED);
+}
+
+bool keeper_is_troubled(const struct member *member)
+{
+	return member && (member_state(member) != MEMBER_ALIVE || is_unfit(&member->node));
+}
+
+static enum peer_reach data_reach(const struct keeper *keeper, const struct member *member)
+{
+	const struct keeper_peer peer = keeper_peer_of(keeper, member->node.id);
+
+	return dataplane_peer_reach(keeper->options.dataplane, peer.ipv4, peer.token_out);
+}
+
+bool keeper_may_reach(const struct keeper *keeper, const struct member *member)
+{
+	return member && !keeper_is_troubled(member) && data_reach(keeper, member) != PEER_SILENT;
+}
+
+/* An older release answers no poll, but gossip tells whether it lives. */
+static bool is_silent_on_bus(const struct keeper *keeper, const struct keeper_probe *probe,
+			     const struct member *member)
+{
+	return (member->node.answers_polls || member_state(member) != MEMBER_ALIVE) &&
+	       keeper->now_ms >= RTE_MAX(probe->heard_ms, keeper->awake_ms) + BUS_SILENT_MS;
+}
+
+/* No PING goes to a member that counts as dead. */
+static bool is_silent_on_data(const struct keeper *keeper, const struct keeper_probe *probe,
+			      const struct member *member)
+{
+	if (member_state(member) == MEMBER_DEAD)
+		return probe->says_unfit || is_unfit(&member->node);
+	return data_reach(keeper, member) == PEER_SILENT;
+}
+
+/* ---- the count ---- */
+
+/* What the record of an older release says in place of an answer. */
+static bool would_say_unreached(const struct keeper *keeper, const struct member *voter,
+				const struct member *member)
+{
+	const struct node_health *health = &voter->node.health;
+
+	if (voter == member)
+		return is_unfit(&member->node);
+	return (keeper->is_able && member_state(member) != MEMBER_ALIVE) ||
+	       (node_health_misses(health, member->node.id) &&
+		!node_health_misses(health, keeper->self.id));
+}
+
+static bool is_lost_to_majority(const struct keeper *keeper, const struct keeper_probe *probe,
+				const struct member *member)
+{
+	uint32_t voters = 1;
+	uint32_t unreached =
+		is_silent_on_bus(keeper, probe, member) || is_silent_on_data(keeper, probe, member);
+
+	for (uint32_t i = 1; i < membership_index_end(keeper->members); i++) {
+		const struct member *voter = membership_at(keeper->members, i);
+
+		if (!keeper_is_voter(voter))
+			continue;
+		voters++;
+		if (voter->node.answers_polls)
+			unreached += probe->unreached_ms[i] != 0 &&
+				     keeper->now_ms < probe->unreached_ms[i] + POLL_MS;
+		else
+			unreached += would_say_unreached(keeper, voter, member);
+	}
+	return 2 * unreached > voters && !is_unfit(gossip_self(keeper->gossip));
+}
+
+bool keeper_is_lost(struct keeper *keeper, const struct node_life *life, uint64_t quiet_ms)
+{
+	const struct member *member = keeper_find(keeper, life);
+	struct keeper_probe *probe;
+
+	if (!member)
+		return true;
+	if (keeper->now_ms < RTE_MAX(quiet_ms, keeper->awake_ms) + DOUBT_MS &&
+	    !keeper_is_troubled(member))
+		return false;
+	probe = want_probe(keeper, member);
+	if (!probe)
+		return false;
+	if (probe->doubted_ms != keeper->now_ms)
+		probe->is_lost = is_lost_to_majority(keeper, probe, member);
+	probe->doubted_ms = keeper->now_ms;
+	return probe->is_lost;
+}
+
+/* ---- questions and answers ---- */
+
+/* The life itself is always asked: its answer is the proof that the bus works both ways. */
+static void ask(struct keeper *keeper, const struct keeper_probe *probe)
+{
+	const struct copy_note note = { .kind = COPY_NOTE_POLL,
+					.copy = probe->life.id,
+					.version = probe->life.generation,
+					.items = keeper->now_ms };
+	bool is_doubted = keeper->now_ms <= probe->doubted_ms + KEEPER_REPEAT_MS;
+
+	for (uint32_t i = 1; i < membership_index_end(keeper->members); i++) {
+		const struct member *voter = membership_at(keeper->members, i);
+
+		if (keeper_is_voter(voter) && voter->node.answers_polls &&
+		    (is_doubted || voter->node.id == probe->life.id))
+			keeper_tell(keeper, voter->node.id, &note);
+	}
+}
+
+void keeper_run_probes(struct keeper *keeper)
+{
+	struct keeper_probe **place = &keeper->probes, *probe;
+
+	while ((probe = *place)) {
+		const struct keeper_peer peer = keeper_peer_of(keeper, probe->life.id);
+
+		if (keeper->now_ms >= probe->wanted_ms + POLL_MS) {
+			*place = probe->next;
+			free(probe);
+			continue;
+		}
+		dataplane_probe_peer(keeper->options.dataplane, peer.ipv4, peer.token_out,
+				     keeper->now_ms);
+		if (keeper_is_due(keeper, &probe->ask_at_ms, KEEPER_REPEAT_MS))
+			ask(keeper, probe);
+		place = &probe->next;
+	}
+}
+
+void keeper_free_probes(struct keeper *keeper)
+{
+	while (keeper->probes) {
+		struct keeper_probe *probe = keeper->probes;
+
+		keeper->probes = probe->next;
+		free(probe);
+	}
+}
+
+/* A member that does not reach the asker either may be cut off itself: its silent data network says nothing. */
+static bool finds_unreached(struct keeper *keeper, const struct member *asker,
+			    const struct member *member)
+{
+	const struct keeper_probe *probe;
+
+	if (member->node.id == keeper->self.id)
+		return is_unfit(&member->node);
+	probe = want_probe(keeper, member);
+	if (!probe || !want_probe(keeper, asker))
+		return false;
+	return is_silent_on_bus(keeper, probe, member) ||
+	       (is_silent_on_data(keeper, probe, member) &&
+		data_reach(keeper, asker) == PEER_ANSWERS);
+}
+
+static void take_answer(struct keeper *keeper, struct keeper_probe *probe,
+			const struct member *voter, const struct copy_note *note)
+{
+	uint64_t *unreached_ms = &probe->unreached_ms[keeper_index_of(keeper, voter)];
+	bool is_unreached = note->kind == COPY_NOTE_UNREACHED;
+
+	if (note->items > keeper->now_ms || note->items < *unreached_ms)
+		return;
+	*unreached_ms = is_unreached ? note->items : 0;
+	if (voter->node.id != probe->life.id)
+		return;
+	probe->heard_ms = keeper->now_ms;
+	probe->says_unfit = is_unreached;
+}
+
+void keeper_hear_poll(struct keeper *keeper, uint64_t from, const struct copy_note *note)
+{
+	const struct node_life life = { note->copy, note->version };
+	const struct member *sender = membership_find(keeper->members, from);
+	const struct member *member = keeper_find(keeper, &life);
+	struct keeper_probe *probe = find_probe(keeper, &life);
+	struct copy_note answer = *note;
+
+	if (!sender || !member)
+		return;
+	if (note->kind == COPY_NOTE_POLL) {
+		answer.kind = finds_unreached(keeper, sender, member) ? COPY_NOTE_UNREACHED
+								      : COPY_NOTE_REACHED;
+		keeper_tell(keeper, from, &answer);
+	} else if (probe) {
+		take_answer(keeper, probe, sender, note);
+	}
+}
