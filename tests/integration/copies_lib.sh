@@ -58,3 +58,41 @@ checked_load_end() {
 	# shellcheck disable=SC2034 # for the tests
 	SLOWEST_MS=${BASH_REMATCH[1]}
 }
+
+# ---- ways in which one node breaks ----
+
+# shellcheck disable=SC2034 # for the tests
+FAULTS=(stall pause data-in data-out data-both data-link data-slow control-in control-out control-both control-port)
+
+# fault NODE FAULT on|off. A locked port of a bridge takes frames only from addresses that it knows.
+fault() {
+	local node=$1 port=${2%-*}-$1 verb=add other
+	[ "$3" = on ] || verb=del
+	case $2:$3 in
+	stall:on) hold_worker "$node" ;;
+	stall:off) release_worker && rm "$WORK/hold" "$WORK/holding" ;;
+	pause:on) kill -STOP "$(node_pid "$node")" ;;
+	pause:off) kill -CONT "$(node_pid "$node")" ;;
+	*-in:*) in_net hub tc qdisc $verb dev "$port" root pfifo limit 0 ;;
+	*-out:on) in_net hub ip link set "$port" type bridge_slave locked on learning off fdb_flush ;;
+	*-out:off) in_net hub ip link set "$port" type bridge_slave locked off learning on ;;
+	*-both:on) in_net hub ip link set "$port" nomaster ;;
+	*-both:off) in_net hub ip link set "$port" master "${2%-*}" ;;
+	*-link:on) cable "$node" "${2%-*}" down ;;
+	*-link:off) cable "$node" "${2%-*}" up ;;
+	*-slow:*) in_net hub tc qdisc $verb dev "$port" root tbf rate 4mbit burst 20k limit 100k ;;
+	control-port:*)
+		for other in "$WORK"/*.number; do
+			in_net "$(basename "$other" .number)" ip rule $verb to "$(control_address "$node")" dport 7800 blackhole
+		done
+		;;
+	*) fail "no such fault: $2 $3" ;;
+	esac
+}
+
+# kill_broken NODE FAULT: it dies before the fault is repaired. A thread that is held ends only when it is let go.
+kill_broken() {
+	kill -KILL "$(node_pid "$1")"
+	[ "$2" = pause ] || fault "$1" "$2" off
+	node_reap "$1"
+}
