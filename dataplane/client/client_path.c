@@ -131,6 +131,8 @@ bool client_path_on_pong(struct godwit *client, struct client_session *session,
 	if (!is_searching(path))
 		return true;
 	path->passed = MAX(path->passed, (uint32_t)size);
+	if (path->passed >= path->failed) /* it was only slow */
+		path->failed = session->datagram_size_max;
 	if (size > WIRE_HEADER_SIZE || header->sequence != path->sequence)
 		return true;
 	if (path->round > 0)

@@ -215,6 +215,13 @@ static void encode(const struct godwit *client, struct client_request *request,
 	}
 }
 
+/* It is in the node's socket, which is taken to be like this one, or its reply is here. */
+static void charge(struct godwit *client, struct client_request *request)
+{
+	request->charge = client_socket_charge(MAX(request->size, request->reply_size_max));
+	client->charged += request->charge;
+}
+
 static void put_in_outbox(struct godwit *client, struct client_request *request)
 {
 	request->place = CLIENT_REQUEST_OUTBOX;
@@ -259,9 +266,7 @@ bool client_request_build(struct godwit *client, struct client_session *owner,
 	request->kept_bytes_before = session->kept_bytes;
 	session->kept_bytes += kept_bytes_of(session, &load);
 	encode(client, request, &load);
-	/* It is in the node's socket, which is taken to be like this one, or its reply is here. */
-	request->charge = client_socket_charge(MAX(request->size, request->reply_size_max));
-	client->charged += request->charge;
+	charge(client, request);
 	put_in_outbox(client, request);
 	return true;
 }
@@ -518,8 +523,9 @@ void client_request_send_again(struct godwit *client, struct client_request *req
 
 	if (!review(client, request))
 		return;
-	if (request->place != CLIENT_REQUEST_WAITING &&
-	    (request->transmissions > 1 || session->losses_in_row))
+	if (request->place == CLIENT_REQUEST_WAITING)
+		charge(client, request);
+	else if (request->transmissions > 1 || session->losses_in_row)
 		client_path_suspect(client, session, MAX(request->size, request->reply_size_max));
 	take_out(client, request);
 	put_in_outbox(client, request);
@@ -826,6 +832,7 @@ static void stay(struct godwit *client, struct client_request *request,
 		put_due(&request->session->orphans, request);
 		client_request_abandon(client, request);
 	} else {
+		discharge(client, request); /* it is in no socket, and other nodes need the room */
 		request->place = CLIENT_REQUEST_WAITING;
 		request->due_us = client->now_us + wait_us;
 		put_due(&request->session->waiting, request);
@@ -879,7 +886,9 @@ static void note_answered(struct godwit *client, struct client_request *request)
 	}
 }
 
-/* Whether the node has executed the fence, and so never the write, which was too long to be one DELETE. */
+/* Whether the node has executed the fence or refused it for good, and so never executes the write, which was too long to be one
+ * DELETE.
+ */
 static bool is_fence_reply(uint8_t op_count, const uint8_t *body, size_t body_size)
 {
 	struct wire_reply_op reply = { 0 };
@@ -887,7 +896,8 @@ static bool is_fence_reply(uint8_t op_count, const uint8_t *body, size_t body_si
 	return op_count == 1 &&
 	       wire_reply_op_read(body, body + body_size, &reply) == body + body_size &&
 	       reply.opcode == WIRE_DELETE &&
-	       (reply.status == WIRE_NOT_FOUND || reply.status == WIRE_VERSION_MISMATCH);
+	       (reply.status == WIRE_NOT_FOUND || reply.status == WIRE_VERSION_MISMATCH ||
+		reply.status == WIRE_NOT_OWNER || reply.status == WIRE_UNAVAILABLE);
 }
 
 /* Turns the reply to a limited GET into that to a GET: the whole value, or TOO_LARGE. */

@@ -183,6 +183,36 @@ static void a_dead_node_leaves_the_socket_to_the_others(void)
 	fake_server_destroy(fake);
 }
 
+static bool put_off_at_second_node(struct fake_server *fake, struct fake_port *port,
+				   const struct wire_header *header, const uint8_t *bytes,
+				   size_t size)
+{
+	uint8_t wait_us[4];
+
+	wire_put_u32(wait_us, 10000);
+	if (port->node == 1)
+		fake_server_refuse(fake, port, header, bytes, size, WIRE_RETRY, wait_us, 4);
+	return port->node == 1;
+}
+
+static void a_node_that_puts_writes_off_leaves_the_socket_to_the_others(void)
+{
+	struct godwit_options options = GODWIT_OPTIONS_INIT;
+	struct fake_server *fake;
+	size_t served = 0;
+
+	options.socket_buffer_bytes = 65536;
+	options.in_flight_max = 32;
+	fake = open_fake(2, &options);
+	fake->intercept = put_off_at_second_node;
+	describe(GODWIT_OP_SET, 1000);
+	for (uint32_t i = 0; i < COUNT; i++)
+		served += fake->owners[wire_partition_of(names[i], strlen(names[i]), 64)] == 0;
+	CU_ASSERT_EQUAL(godwit_execute(fake->client, operations, COUNT, results), served);
+	CU_ASSERT_EQUAL(fake->client->charged, 0);
+	fake_server_destroy(fake);
+}
+
 /* ---- the path ---- */
 
 static void writes_find_a_narrow_path_before_they_are_sent(void)
@@ -247,6 +277,39 @@ static void a_fence_gets_the_reply_of_a_write_that_was_executed(void)
 	fake_server_destroy(fake);
 }
 
+static void a_write_follows_its_partition_when_the_fence_is_refused(void)
+{
+	struct fake_server *fake = open_fake(2, NULL);
+	uint32_t partition = wire_partition_of("a", 1, 64);
+
+	godwit_set(fake->client, "a", 1, "x", 1, 0, NULL);
+	fake->request_size_max = 1000;
+	fake->owners[partition] ^= 1;
+	fake->map_version++;
+	describe(GODWIT_OP_APPEND, 500);
+	for (uint32_t i = 0; i < 2; i++) {
+		operations[i].key = "a";
+		operations[i].key_size = 1;
+	}
+	CU_ASSERT_EQUAL(godwit_execute(fake->client, operations, 2, results), 2);
+	CU_ASSERT_EQUAL(fake_server_find(fake, "a", 1)->value_size, 1001);
+	fake_server_destroy(fake);
+}
+
+static void a_slow_pong_leaves_the_sizes_of_a_search_in_order(void)
+{
+	struct fake_server *fake = open_fake(1, NULL);
+	struct client_session *session = session_of(fake);
+	const struct wire_header pong = { .token = session->nonce };
+
+	session->path.state = CLIENT_PATH_SEARCHING;
+	session->path.failed = 752;
+	client_path_on_pong(fake->client, session, &pong, 992);
+	CU_ASSERT_EQUAL(session->path.passed, 992);
+	CU_ASSERT_EQUAL(session->path.failed, FAKE_DATAGRAM_MAX);
+	fake_server_destroy(fake);
+}
+
 static void a_long_map_comes_by_a_narrow_path(void)
 {
 	struct fake_server *fake = fake_server_create(2, 1, 4096);
@@ -281,9 +344,12 @@ int main(void)
 		UNIT_TEST(a_flight_that_is_lost_whole_is_made_good_after_one_wait),
 		UNIT_TEST(replies_fit_a_small_socket),
 		UNIT_TEST(a_dead_node_leaves_the_socket_to_the_others),
+		UNIT_TEST(a_node_that_puts_writes_off_leaves_the_socket_to_the_others),
 		UNIT_TEST(writes_find_a_narrow_path_before_they_are_sent),
 		UNIT_TEST(writes_under_way_survive_a_path_that_narrows_and_widens),
 		UNIT_TEST(a_fence_gets_the_reply_of_a_write_that_was_executed),
+		UNIT_TEST(a_write_follows_its_partition_when_the_fence_is_refused),
+		UNIT_TEST(a_slow_pong_leaves_the_sizes_of_a_search_in_order),
 		UNIT_TEST(a_long_map_comes_by_a_narrow_path),
 		UNIT_TEST(loss_alone_narrows_no_path),
 		{ NULL, NULL },
