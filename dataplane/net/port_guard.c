@@ -13,6 +13,9 @@
 
 /* How long to wait where the kernel has no membarrier: stores become visible in far less. */
 #define FALLBACK_US 2000u
+/* Naps are counted, not time: a process that was stopped as a whole has not waited. */
+#define NAP_US 100u
+#define NAPS_MAX (PORT_GUARD_WAIT_MS * 1000 / NAP_US)
 
 struct guard_set {
 	const struct port_guard *guards; /* NULL = vacant */
@@ -59,32 +62,44 @@ void port_guards_close(const struct port_guard *guards)
 	pthread_mutex_unlock(&sets_lock);
 }
 
-/* Returns when the burst that is under way, if any, has ended. */
-static void wait_for_burst(const struct port_guard *guard)
+/* Waits until the burst that is under way, if any, has ended. False: it has not. */
+static bool wait_for_burst(const struct port_guard *guard)
 {
 	uint32_t bursts = __atomic_load_n(&guard->bursts, __ATOMIC_ACQUIRE);
 
-	while (bursts % 2 == 1 && __atomic_load_n(&guard->bursts, __ATOMIC_ACQUIRE) == bursts)
-		usleep(10);
+	for (uint32_t naps = 0; naps < NAPS_MAX; naps++) {
+		if (bursts % 2 == 0 || __atomic_load_n(&guard->bursts, __ATOMIC_ACQUIRE) != bursts)
+			return true;
+		usleep(NAP_US);
+	}
+	return false;
 }
 
-void port_guards_wait(const struct port_guard *guards, uint32_t count)
+static bool wait_for_bursts(const struct port_guard *guards, uint32_t count)
+{
+	for (uint32_t i = 0; i < count; i++)
+		if (!wait_for_burst(&guards[i]))
+			return false;
+	return true;
+}
+
+bool port_guards_wait(const struct port_guard *guards, uint32_t count)
 {
 	syscall(SYS_membarrier, MEMBARRIER_CMD_REGISTER_PRIVATE_EXPEDITED, 0, 0);
 	fence_all_threads();
-	for (uint32_t i = 0; i < count; i++)
-		wait_for_burst(&guards[i]);
+	return wait_for_bursts(guards, count);
 }
 
-__attribute__((unused)) static void wait_for_pollers(void)
+__attribute__((unused)) static bool wait_for_pollers(void)
 {
+	bool have_ended = true;
+
 	fence_all_threads();
 	pthread_mutex_lock(&sets_lock);
-	for (uint32_t i = 0; i < GUARD_SETS_MAX; i++) {
-		for (uint32_t j = 0; sets[i].guards && j < sets[i].count; j++)
-			wait_for_burst(&sets[i].guards[j]);
-	}
+	for (uint32_t i = 0; i < GUARD_SETS_MAX && have_ended; i++)
+		have_ended = !sets[i].guards || wait_for_bursts(sets[i].guards, sets[i].count);
 	pthread_mutex_unlock(&sets_lock);
+	return have_ended;
 }
 
 /* Takes the place of libc's, also for shared libraries: the driver is one. Not under ThreadSanitizer, whose runtime calls
@@ -93,8 +108,8 @@ __attribute__((unused)) static void wait_for_pollers(void)
 #ifndef __SANITIZE_THREAD__
 int munmap(void *address, size_t size)
 {
-	if (__atomic_load_n(&set_count, __ATOMIC_ACQUIRE) > 0)
-		wait_for_pollers();
+	if (__atomic_load_n(&set_count, __ATOMIC_ACQUIRE) > 0 && !wait_for_pollers())
+		return 0; /* the memory stays mapped */
 	return (int)syscall(SYS_munmap, address, size);
 }
 #endif

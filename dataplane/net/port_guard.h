@@ -18,6 +18,8 @@
  *      3. wait for each odd counter       bursts that may have seen the link up
  *      4. unmap                           bursts that begin now see it down, and touch nothing
  *
+ * If a burst does not end within PORT_GUARD_WAIT_MS, the memory stays mapped: a leak is better than a crash or a hang.
+ *
  * Costs a poller two plain stores per burst; the fence they need is paid for by the one who unmaps.
  *
  * Thread safety: a guard is written by the one thread that polls; open and close by any thread; munmap() by any thread that
@@ -27,14 +29,18 @@ struct port_guard {
 	_Alignas(64) uint32_t bursts; /* begun and ended: odd in a burst. Naturally atomic */
 };
 
+#define PORT_GUARD_WAIT_MS 1000u
+
 /* Makes munmap() wait for 'count' guards, which stay where they are until port_guards_close(). False when there are too many
  * already.
  */
 bool port_guards_open(struct port_guard *guards, uint32_t count);
 void port_guards_close(const struct port_guard *guards);
 
-/* Returns when every burst that was under way has ended: those that begin now see what the caller stored before. */
-void port_guards_wait(const struct port_guard *guards, uint32_t count);
+/* Waits until every burst that was under way has ended: those that begin now see what the caller stored before. False: one has
+ * not ended within PORT_GUARD_WAIT_MS.
+ */
+bool port_guards_wait(const struct port_guard *guards, uint32_t count);
 
 static inline void port_guard_enter(struct port_guard *guard)
 {

@@ -69,10 +69,15 @@ void port_restart_with(struct port *port, uint16_t queues)
 }
 
 /* Workers that are in the middle of a burst finish it first. */
-static void pause_workers(struct port *port)
+static int pause_workers(struct port_opening *o)
 {
+	struct port *port = o->port;
+
 	__atomic_store_n(&port->open_queues, 0, __ATOMIC_RELEASE);
-	port_guards_wait(port->guards, 2u * port->queues);
+	if (port_guards_wait(port->guards, 2u * port->queues))
+		return 0;
+	return failure_set(o->failure, -EBUSY,
+			   "a worker stalls in the driver: restart the node if this lasts");
 }
 
 static int stop_device(struct port_opening *o)
@@ -87,9 +92,10 @@ static int stop_device(struct port_opening *o)
 
 int port_restart(struct port *port, char *error, size_t error_size)
 {
-	static int (*const steps[])(struct port_opening *) = { stop_device, port_setup_configure,
-							       port_setup_queues, port_setup_start,
-							       port_setup_steering };
+	static int (*const steps[])(struct port_opening *) = {
+		pause_workers,     stop_device,      port_setup_configure,
+		port_setup_queues, port_setup_start, port_setup_steering,
+	};
 	const struct failure failure = { error, error_size };
 	int result = 0;
 
@@ -97,7 +103,6 @@ int port_restart(struct port *port, char *error, size_t error_size)
 	port->opening->failure = &failure;
 	port_log_fini(&port->log);
 	port_log_init(&port->log);
-	pause_workers(port);
 	for (size_t i = 0; i < RTE_DIM(steps) && result == 0; i++)
 		result = steps[i](port->opening);
 	port_log_stop(&port->log);
