@@ -16,12 +16,15 @@
 #include "controlplane/ctl/printable.h"
 #include "controlplane/ctl/table.h"
 #include "controlplane/util/json_bytes.h"
+#include "dataplane/wire/wire_transfer.h"
 
 #define PATH_SIZE 1024u
 /* Operations that share their datagrams. */
 #define BATCH_MAX 256u
 #define PROGRESS_EVERY 65536u
 #define COMPLAINTS_MAX 10u
+/* The largest value in base64, with each character escaped as \uXXXX, and room for the other fields. */
+#define LINE_SIZE_MAX (8 * (size_t)WIRE_TRANSFER_SIZE_MAX + (1u << 20))
 
 /* ---- pages of keys ---- */
 
@@ -432,6 +435,29 @@ static bool read_item(const char *line, size_t size, struct godwit_operation *se
 	return false;
 }
 
+/* As getline() of standard input, with a limit. Returns the line's size, 0 at the end, or -errno. */
+static ssize_t read_line(char **line, size_t *room)
+{
+	size_t size = 0;
+	int c = 0;
+
+	while (c != '\n' && (c = getchar_unlocked()) != EOF) {
+		if (size == LINE_SIZE_MAX)
+			return -EMSGSIZE;
+		if (size + 1 >= *room) {
+			char *larger = realloc(*line, 2 * *room + BUFSIZ);
+
+			if (!larger)
+				return -ENOMEM;
+			*line = larger;
+			*room = 2 * *room + BUFSIZ;
+		}
+		(*line)[size++] = (char)c;
+		(*line)[size] = '\0';
+	}
+	return ferror(stdin) ? -errno : (ssize_t)size;
+}
+
 static enum ctl_exit import_lines(struct transfer *transfer)
 {
 	struct ctl *ctl = transfer->ctl;
@@ -439,11 +465,11 @@ static enum ctl_exit import_lines(struct transfer *transfer)
 	uint64_t number = 0;
 	char *line = NULL;
 	size_t room = 0;
-	ssize_t size;
+	ssize_t size = 0;
 
-	while (code == CTL_OK && (size = getline(&line, &room, stdin)) >= 0) {
+	while (code == CTL_OK && (size = read_line(&line, &room)) > 0) {
 		number++;
-		if (line[strspn(line, " \t\r\n")] == '\0')
+		if (strspn(line, " \t\r\n") == (size_t)size)
 			continue;
 		if (read_item(line, (size_t)size, &transfer->operations[transfer->count]))
 			transfer->count++;
@@ -455,6 +481,14 @@ static enum ctl_exit import_lines(struct transfer *transfer)
 		if (transfer->count == BATCH_MAX)
 			import_batch(transfer);
 	}
+	if (size == -EMSGSIZE)
+		code = command_fail(ctl, CTL_ERROR,
+				    "line %" PRIu64 " is longer than %zu MiB: expected one item in "
+				    "each line, as godwitctl export prints it",
+				    number + 1, LINE_SIZE_MAX >> 20);
+	else if (size < 0)
+		code = command_fail(ctl, CTL_ERROR, "cannot read standard input: %s",
+				    strerror((int)-size));
 	free(line);
 	import_batch(transfer);
 	return code;

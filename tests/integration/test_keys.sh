@@ -35,6 +35,21 @@ test_what_was_exported_can_be_imported() {
 	expect_match "time to live" "$(ctl a ttl short-lived)" '^(1h|59m|35[0-9][0-9])'
 	expect_equal "exit code for a wrong line" "$(echo nonsense | code_of ctl a import)" 5
 	expect_match "message" "$(cat "$WORK/output")" 'line 1 is not an item'
+	expect_equal "exit code for an endless line" "$(code_of ctl a import </dev/zero)" 5
+	expect_match "message" "$(cat "$WORK/output")" 'line 1 is longer than 129 MiB'
+	expect_equal "exit code for a line of zeros" "$(head -c 9 /dev/zero | code_of ctl a import)" 5
+	expect_equal "exit code for a directory" "$(code_of ctl a import <"$WORK")" 5
+	expect_match "message" "$(cat "$WORK/output")" 'cannot read standard input'
+	node_stop a
+}
+
+# Base64 with each character escaped is the longest way to write a value.
+test_the_largest_value_is_imported_in_its_longest_escaping() {
+	net_create a
+	node_start a --set data.port.kind=socket --set storage.value_size_max=16M --set storage.memory=256M
+	python3 -c 'print("{\"key\": \"k\", \"value_base64\": \"" + "\\u0041" * 22369622 + "\\u003d" * 2 + "\"}")' |
+		ctl a --timeout 20s import 2>"$WORK/output" || fail "import"
+	expect_equal "bytes" "$(in_net a curl -s http://127.0.0.1:7780/v1/items/k | wc -c)" 16777216
 	node_stop a
 }
 
