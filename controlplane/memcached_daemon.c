@@ -16,15 +16,13 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "controlplane/util/listener_guard.h"
 #include "controlplane/config/memcached_users.h"
 #include "controlplane/util/secret_file.h"
 #include "dataplane/dataplane_memcached.h"
 
 #define BACKLOG 1024
 
-/* An eighth of the descriptors, within these bounds, stays free for the admin address, other nodes and snapshots. */
-#define RESERVE_MIN 24u
-#define RESERVE_MAX 1024u
 /* That each thread that serves connections opens for itself. */
 #define FRONT_DESCRIPTORS 3u
 /* At the start no descriptor has a higher number. */
@@ -200,7 +198,7 @@ static uint32_t connections_max(const struct options *options, const struct log 
 	for (int fd = 0; fd < (int)MIN(files.rlim_cur, DESCRIPTORS_COUNTED); fd++)
 		kept += fcntl(fd, F_GETFD) >= 0;
 	left = files.rlim_cur - MIN(kept, files.rlim_cur);
-	left -= MIN(left, MAX(RESERVE_MIN, MIN(files.rlim_cur / 8, RESERVE_MAX)));
+	left -= MIN(left, listener_reserve(files.rlim_cur));
 	if (left >= options->memcached_connections)
 		return options->memcached_connections;
 	left = MAX(left, 1);
@@ -209,7 +207,8 @@ static uint32_t connections_max(const struct options *options, const struct log 
 		    "open too few files: raise the limit (ulimit -n, LimitNOFILE=, docker run "
 		    "--ulimit nofile)",
 		    "connections=%" PRIu64 " files=%" PRIu64 " files_needed=%" PRIu64, left,
-		    (uint64_t)files.rlim_cur, options->memcached_connections + kept + RESERVE_MAX);
+		    (uint64_t)files.rlim_cur,
+		    options->memcached_connections + kept + listener_reserve(UINT64_MAX));
 	return (uint32_t)left;
 }
 

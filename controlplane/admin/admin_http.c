@@ -575,6 +575,17 @@ static void on_request(struct evhttp_request *request, void *context)
 	free(path);
 }
 
+static struct bufferevent *make_connection(struct event_base *base, void *context)
+{
+	struct bufferevent *connection = bufferevent_socket_new(base, -1, 0);
+	struct admin_http *http = context;
+
+	if (connection)
+		body_refusal_watch(connection, &http->body_size_max);
+	listener_guard_leave_reserve(&http->guard);
+	return connection;
+}
+
 /* ---- life ---- */
 
 static void warn_of_token(const struct secret_token *token, const char *path,
@@ -703,7 +714,9 @@ int admin_http_create(struct admin_http **http, struct event_base *base,
 	}
 	if (h && h->server) {
 		evhttp_set_max_body_size(h->server, (ev_ssize_t)h->body_size_max);
-		body_refusal_init(h->server, &h->body_size_max);
+		/* else a client that is still sending too large a body may not get to read the answer */
+		evhttp_set_flags(h->server, EVHTTP_SERVER_LINGERING_CLOSE);
+		evhttp_set_bevcb(h->server, make_connection, h);
 		evhttp_set_max_headers_size(h->server, ADMIN_HEADERS_SIZE_MAX);
 		evhttp_set_timeout(h->server, ADMIN_TIMEOUT_S);
 		evhttp_set_allowed_methods(h->server, UINT16_MAX);

@@ -11,6 +11,9 @@
 
 #define STATUS_LINE "HTTP/1.1 413 "
 #define PAGE "<HTML>"
+#define PAGE_TYPE "\r\nContent-Type: text/html\r\n"
+#define SECURITY_HEADERS                                                                           \
+	"Cross-Origin-Resource-Policy: same-origin\r\nX-Content-Type-Options: nosniff\r\n"
 
 static bool begins_with(struct evbuffer *buffer, const char *text)
 {
@@ -39,34 +42,37 @@ static void replace(struct evbuffer *output, size_t size_max)
 	evbuffer_add_printf(output,
 			    STATUS_LINE "Content Too Large\r\nContent-Type: application/json\r\n"
 					"Cache-Control: no-store\r\nConnection: close\r\n"
-					"Cross-Origin-Resource-Policy: same-origin\r\n"
-					"X-Content-Type-Options: nosniff\r\n"
-					"Content-Length: %d\r\n\r\n%s",
-			    size, body);
+					"%sContent-Length: %d\r\n\r\n%s",
+			    SECURITY_HEADERS, size, body);
+}
+
+/* Whether the buffer holds just a status line and the first header of a page of libevent. The node's replies begin with another one. */
+static bool is_start_of_page(struct evbuffer *output)
+{
+	char text[128] = "";
+	const char *line_end;
+
+	if (evbuffer_get_length(output) >= sizeof(text) || !begins_with(output, "HTTP/"))
+		return false;
+	evbuffer_copyout(output, text, sizeof(text) - 1);
+	line_end = strchr(text, '\r');
+	return line_end && strcmp(line_end, PAGE_TYPE) == 0;
 }
 
 static void on_output(struct evbuffer *output, const struct evbuffer_cb_info *info, void *context)
 {
 	const size_t *size_max = context;
 
-	if (info->n_added == 0 || !begins_with(output, STATUS_LINE))
+	if (info->n_added == 0)
 		return;
-	if (evbuffer_search(output, PAGE, strlen(PAGE), NULL).pos >= 0)
+	if (is_start_of_page(output))
+		evbuffer_add(output, SECURITY_HEADERS, strlen(SECURITY_HEADERS));
+	else if (begins_with(output, STATUS_LINE) &&
+		 evbuffer_search(output, PAGE, strlen(PAGE), NULL).pos >= 0)
 		replace(output, *size_max);
 }
 
-static struct bufferevent *make_connection(struct event_base *base, void *context)
+void body_refusal_watch(struct bufferevent *connection, const size_t *size_max)
 {
-	struct bufferevent *connection = bufferevent_socket_new(base, -1, 0);
-
-	if (connection)
-		evbuffer_add_cb(bufferevent_get_output(connection), on_output, context);
-	return connection;
-}
-
-void body_refusal_init(struct evhttp *server, const size_t *size_max)
-{
-	/* else the client, which is still sending, may meet a closed connection before it reads the answer */
-	evhttp_set_flags(server, EVHTTP_SERVER_LINGERING_CLOSE);
-	evhttp_set_bevcb(server, make_connection, (void *)(uintptr_t)size_max);
+	evbuffer_add_cb(bufferevent_get_output(connection), on_output, (void *)(uintptr_t)size_max);
 }

@@ -4,7 +4,17 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <sys/param.h>
+#include <sys/resource.h>
 #include <unistd.h>
+
+#define RESERVE_MIN 24u
+#define RESERVE_MAX 1024u
+
+uint64_t listener_reserve(uint64_t files)
+{
+	return MAX(RESERVE_MIN, MIN(files / 8, RESERVE_MAX));
+}
 
 /* The context is that of the listener's own callback, which may be libevent's. */
 static void on_error(struct evconnlistener *listener, void *context)
@@ -13,14 +23,24 @@ static void on_error(struct evconnlistener *listener, void *context)
 	evconnlistener_disable(listener);
 }
 
+/* The kernel gives the lowest free number, so the reserve is the highest numbers. */
 static bool has_free_descriptor(const struct listener_guard *guard)
 {
 	int fd = fcntl(evconnlistener_get_fd(guard->listener), F_DUPFD_CLOEXEC, 0);
+	struct rlimit files;
 
 	if (fd < 0)
 		return false;
 	close(fd);
-	return true;
+	return !guard->leaves_reserve || getrlimit(RLIMIT_NOFILE, &files) != 0 ||
+	       (uint64_t)fd + listener_reserve(files.rlim_cur) / 2 < files.rlim_cur;
+}
+
+void listener_guard_leave_reserve(struct listener_guard *guard)
+{
+	guard->leaves_reserve = true;
+	if (!has_free_descriptor(guard))
+		evconnlistener_disable(guard->listener);
 }
 
 static void on_timer(evutil_socket_t fd, short events, void *context)
@@ -34,9 +54,9 @@ static void on_timer(evutil_socket_t fd, short events, void *context)
 		evconnlistener_enable(guard->listener);
 	else if (log_limit_pass(&guard->limit, guard->log, &suppressed))
 		log_warning(guard->log, guard->module,
-			    "cannot accept new connections: all file descriptors are in use; close "
-			    "some connections, or start the node with a higher limit (ulimit -n, "
-			    "LimitNOFILE=)");
+			    "cannot accept new connections: all file descriptors are in use or "
+			    "reserved; close some connections, or start the node with a higher "
+			    "limit (ulimit -n, LimitNOFILE=)");
 }
 
 int listener_guard_init(struct listener_guard *guard, struct evconnlistener *listener,

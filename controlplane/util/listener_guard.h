@@ -22,11 +22,19 @@ struct listener_guard {
 	const struct log *log;
 	const char *module; /* as in log lines */
 	struct log_limit limit;
+	bool leaves_reserve;
 };
+
+/* Of a limit of 'files' descriptors, so many are not for memcached's clients. HTTP's clients may take half of these. The rest is for
+ * other nodes and snapshots.
+ */
+uint64_t listener_reserve(uint64_t files);
 
 /* Watches 'listener', which has its callback. 0 or -ENOMEM. */
 int listener_guard_init(struct listener_guard *guard, struct evconnlistener *listener,
 			const char *module, const struct log *log);
+/* To be called for each connection that a listener for clients accepts. It rests when the next one would take from the reserve. */
+void listener_guard_leave_reserve(struct listener_guard *guard);
 /* Before the listener is freed. Accepts one that is all zeros. */
 void listener_guard_fini(struct listener_guard *guard);
 

@@ -97,9 +97,14 @@ test_memcached_clients_leave_descriptors_to_the_node() {
 	wait_until 5 grep -qs 'ERROR Too many open connections' "$WORK/held.11211"
 	ctl a status >"$WORK/output" || fail "the admin address does not answer"
 
-	# The admin address takes the rest.
 	hold 7780 100
 	wait_until 5 logged a 'all file descriptors are in use'
+	local pid files
+	pid=$(node_pid a)
+	files=("/proc/$pid/fd"/*)
+	[ ${#files[@]} -le 120 ] || fail "HTTP's clients leave no reserve: ${#files[@]} of 128 descriptors are open"
+
+	prlimit --pid "$pid" --nofile=110: # none is free now
 	rm "$WORK/held.11211"
 	hold 11211 1
 	wait_until 5 grep -qs 'ERROR Too many open connections' "$WORK/held.11211"
@@ -113,7 +118,7 @@ test_other_sites_get_no_reply_of_the_admin_address() {
 	node_start a --set data.port.kind=socket
 	ctl a set k 'leak=42' >"$WORK/output"
 	head -c 3000000 /dev/zero >"$WORK/huge"
-	for request in /v1/items/k /v1/items/none /metrics / "/v1/items/k -T $WORK/huge"; do
+	for request in /v1/items/k /v1/items/none /metrics / "/v1/items/k -T $WORK/huge" "/ -H Content-Length:x -X PUT"; do
 		# shellcheck disable=SC2086 # a path, and perhaps options
 		in_net a curl -s -D "$WORK/head" -o /dev/null http://127.0.0.1:7780$request
 		expect_match "$request" "$(cat "$WORK/head")" 'Cross-Origin-Resource-Policy: same-origin'
