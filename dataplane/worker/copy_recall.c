@@ -57,7 +57,7 @@ void copy_recall_execute(struct core *core, struct request *request, uint32_t fi
 
 		if (unlikely(room != WIRE_OK) && op->refusal == WIRE_OK &&
 		    may_need_memory(op->wire.opcode))
-			op->refusal = room;
+			op->refusal = (uint8_t)room;
 		request_execute(core, request, i);
 		if (op->refusal == WIRE_OK && wire_opcode_rule(op->wire.opcode)->is_write &&
 		    answer[WIRE_AT_REPLY_STATUS] != WIRE_RETRY)
