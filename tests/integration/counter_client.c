@@ -2,10 +2,11 @@
 /* Counts on a node as fast as it answers, then compares: what was acknowledged must be there, and
  * no more than that and what is unknown.
  *
- *     counter_client ADDRESS SECONDS IN_FLIGHT NAME
+ *     counter_client ADDRESS SECONDS IN_FLIGHT NAME [CABLE]
  *
  * SIGTERM ends the counting sooner. Prints "N ok, N unknown, N other, N keys wrong, N sessions" and exits 0 unless a key is wrong.
- * NAME starts the keys' names.
+ * NAME starts the keys' names. CABLE is the process id of a lossy_link.py. It is told to stop its faults before the comparison: where
+ * half of all round trips are lost, about one read in a thousand rightly times out.
  */
 #include <godwit.h>
 #include <inttypes.h>
@@ -80,14 +81,13 @@ static int64_t value_of(struct run *run, const struct counter *counter)
 {
 	struct godwit_result result;
 	char text[32];
-	int tries = 0;
 
-	/* Where half of all round trips are lost, a read can time out. That says nothing about the count. */
-	do
-		godwit_get(run->client, counter->key, counter->key_size, &result);
-	while (result.status == GODWIT_TIMEOUT && ++tries < 5);
-	if (result.status != GODWIT_OK)
+	if (godwit_get(run->client, counter->key, counter->key_size, &result) == GODWIT_NOT_FOUND)
 		return 0;
+	if (result.status != GODWIT_OK) {
+		fprintf(stderr, "cannot read %s: status %d\n", counter->key, result.status);
+		return -1;
+	}
 	snprintf(text, sizeof(text), "%.*s", (int)result.value_size, (const char *)result.value);
 	return strtoll(text, NULL, 10);
 }
@@ -119,7 +119,7 @@ int main(int argc, char **argv)
 	static struct run run;
 	int wrong;
 
-	if (argc != 5 || godwit_open(&run.client, argv[1], NULL) != GODWIT_OK)
+	if (argc < 5 || godwit_open(&run.client, argv[1], NULL) != GODWIT_OK)
 		return 2;
 	signal(SIGTERM, on_signal);
 	run.end = seconds_now() + atof(argv[2]);
@@ -138,6 +138,8 @@ int main(int argc, char **argv)
 		poll(&fd, 1, godwit_timeout_ms(run.client));
 		godwit_process(run.client);
 	}
+	if (argc > 5 && atoi(argv[5]) > 0)
+		kill(atoi(argv[5]), SIGUSR1);
 	wrong = compare(&run);
 	godwit_close(run.client);
 	return wrong != 0;

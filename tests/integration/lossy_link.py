@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """A bad cable between two interfaces: loses, doubles and delays frames, so that they overtake each other. Usage: lossy_link.py
-DEVICE DEVICE LOSS DOUBLE DELAY, three shares of 1; runs until SIGTERM, then prints what it did. ARP passes unharmed."""
+DEVICE DEVICE LOSS DOUBLE DELAY, three shares of 1; runs until SIGTERM, then prints what it did. ARP passes unharmed, and
+after SIGUSR1 everything does."""
 
 import heapq
 import random
@@ -51,6 +52,9 @@ class Cable:
             else:
                 self.put(1 - end, frame)
 
+    def mend(self):
+        self.loss = self.double = self.delay = 0
+
     def put(self, end, frame):
         try:
             self.ends[end].send(frame)
@@ -75,6 +79,7 @@ def main():
     cable = Cable(sys.argv[1:3], *map(float, sys.argv[3:6]))
     stopped = []
     signal.signal(signal.SIGTERM, lambda *_: stopped.append(True))
+    signal.signal(signal.SIGUSR1, lambda *_: cable.mend())
     print("ready", flush=True)
     while not stopped:
         cable.turn()

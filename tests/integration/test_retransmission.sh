@@ -45,7 +45,7 @@ count_through() {
 	cable_start "${cable[@]}"
 	node_start n --set data.port.kind=af_packet --set data.port.device=eth0 "$@"
 	count=$(in_net c env LD_LIBRARY_PATH="$BUILD/stage/usr/local/lib" timeout 60 \
-		"$BUILD/tests/integration/counter_client" "$NODE_ADDRESS" 2 64 key) || code=$?
+		"$BUILD/tests/integration/counter_client" "$NODE_ADDRESS" 2 64 key "$CABLE_PID") || code=$?
 	echo "$count" >"$WORK/output"
 	expect_equal "exit code of the client ($count)" $code 0
 	expect_match "outcome" "$count" "^[1-9][0-9]+ ok, [0-9]+ unknown, 0 other, 0 keys wrong"
