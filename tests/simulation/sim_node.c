@@ -351,7 +351,7 @@ static void create_migrator(struct sim_node *node)
 		.target_max = node->options.job_max,
 		.ring_size = node->options.ring_size,
 		.migration = node->options.migration,
-		.host = { node, migrator_sends, migrator_resets, wake },
+		.host = { node, migrator_sends, migrator_resets, wake, NULL },
 	};
 
 	require(migrator_create(&node->migrator, &options) == 0, "no migrator");

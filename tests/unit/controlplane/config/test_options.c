@@ -244,8 +244,7 @@ static void what_only_looks_like_a_value_is_refused(void)
 static void files_of_other_systems_are_read(void)
 {
 	static const char *const files[] = {
-		"\xef\xbb\xbf"
-		"data:\n  workers: 2\n",
+		"\357\273\277data:\n  workers: 2\n",
 		"data:\r\n  workers: 2\r\n",
 		"data: {workers: '2'}\ncluster: {join: []}\nadmin: {token_file: ~}\n",
 	};

@@ -279,7 +279,7 @@ static inline void create_migrator(struct peer *peer)
 		.target_max = net->jobs_max,
 		.ring_size = 256u << 10,
 		.migration = net->migration,
-		.host = { peer, migrator_sends, migrator_resets, wake },
+		.host = { peer, migrator_sends, migrator_resets, wake, NULL },
 	};
 
 	CU_ASSERT_EQUAL_FATAL(migrator_create(&peer->migrator, &options), 0);

@@ -283,7 +283,7 @@ static void test_operations_answered_retry_are_asked_again(void)
 				tally_ops(measured, kind));
 	}
 	/* a tenth of all waited at least once */
-	CU_ASSERT(histogram_percentile(&measured->latency[OPERATION_GET], 95) >= 5000000 / 1.01);
+	CU_ASSERT(histogram_percentile(&measured->latency[OPERATION_GET], 95) >= 5000000 * 100 / 101);
 	trial_fini(&trial);
 }
 
