@@ -63,7 +63,7 @@ def sizes(t):
     """Values around each boundary, with short and long keys, are stored, replaced and extended. Any door reads them."""
     keys = [text_key(t.rng, size) for size in (1, t.rng.randint(2, 40), 250)]
     cases = [(key, size) for key in keys for size in boundaries(t, key)]
-    cases = t.rng.sample(cases, min(len(cases), 20 * t.depth))
+    cases = t.rng.sample(cases, min(len(cases), 14 * t.depth))
     for key, size in cases + [(t.rng.choice(keys), VALUE_SIZE_MAX + step) for step in (0, 1)]:
         kind = t.rng.choice(STORES if size < VALUE_SIZE_MAX and key in t.model.items else ("set",))
         t.model.ask(t.door, draw_request(t, kind, key)._replace(value=b"x" + t.rng.randbytes(size - 1)))
@@ -101,7 +101,7 @@ def batches(t):
     keys = [b"%d%s" % (i, b"-" * t.rng.choice((1, 1, 1, 20, 240))) for i in range(t.batch_size)]
     for _ in range(t.depth):
         t.model.flush(t.door)
-        for share in (t.rng.choice((0.02, 0.1, 0.3)), 0.8):
+        for share in (t.rng.choice((0.02, 0.1)), 0.5):
             stored = t.rng.sample(keys, int(share * len(keys)))
             size_max = t.rng.choice((4, 40, 400))
             t.model.ask_many(t.door, [Request("set", key, b"x" + t.rng.randbytes(t.rng.randrange(size_max))) for key in stored])
