@@ -9,6 +9,7 @@
 #define TESTS_THREAD_NOTES_H
 
 #ifdef _LGPL_SOURCE /* of the client library, which knows neither, it is not */
+#include <pthread.h>
 #include <rte_hash.h>
 #include <urcu-qsbr.h>
 
@@ -70,6 +71,22 @@ static inline int note_hash_lookup_bulk(const struct rte_hash *hash, const void 
 	return found;
 }
 
+/* TSan knows pthread_timedjoin_np(), but not pthread_clockjoin_np(). */
+static inline int note_clockjoin(pthread_t thread, void **result, clockid_t clock,
+				 const struct timespec *until)
+{
+	struct timespec now, real;
+	long long ns;
+
+	clock_gettime(clock, &now);
+	clock_gettime(CLOCK_REALTIME, &real);
+	ns = (real.tv_sec + until->tv_sec - now.tv_sec) * 1000000000LL + real.tv_nsec +
+	     until->tv_nsec - now.tv_nsec;
+	real = (struct timespec){ ns / 1000000000, ns % 1000000000 };
+	return pthread_timedjoin_np(thread, result, &real);
+}
+
+#define pthread_clockjoin_np note_clockjoin
 #undef rcu_quiescent_state
 #undef rcu_thread_offline
 #undef rcu_unregister_thread
