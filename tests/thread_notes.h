@@ -11,6 +11,7 @@
 #ifdef _LGPL_SOURCE /* of the client library, which knows neither, it is not */
 #include <pthread.h>
 #include <rte_hash.h>
+#include <rte_launch.h>
 #include <urcu-qsbr.h>
 
 void __tsan_acquire(void *address);
@@ -86,6 +87,16 @@ static inline int note_clockjoin(pthread_t thread, void **result, clockid_t cloc
 	return pthread_timedjoin_np(thread, result, &real);
 }
 
+/* A worker's last step is to unregister as a reader. */
+static inline int note_wait_lcore(unsigned lcore)
+{
+	int result = rte_eal_wait_lcore(lcore);
+
+	__tsan_acquire(&urcu_qsbr_gp);
+	return result;
+}
+
+#define rte_eal_wait_lcore note_wait_lcore
 #define pthread_clockjoin_np note_clockjoin
 #undef rcu_quiescent_state
 #undef rcu_thread_offline
