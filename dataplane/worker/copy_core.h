@@ -120,6 +120,7 @@ struct core_copies {
 	uint32_t walk_next;     /* the partition that is looked at next */
 	uint32_t check_next;
 	uint64_t ticked_ms;
+	uint64_t shedding_until_ms;
 
 	struct recall_list *recalled;
 	struct copy_apply *apply;
@@ -191,8 +192,10 @@ void copy_take_all(struct core *core);
 
 /* ---- copy_wait.c: replies ---- */
 
-/* Whether the writes of a request find room on all their ways, and their reply there, too; else it is to be answered RETRY. */
+/* Whether the writes of a request find room on all their ways, and their reply there, too; else it is to be answered RETRY ... */
 bool copy_wait_may_write(struct core *core, const struct request *request);
+/* ... or dropped, if this says so. Acknowledgements wait in the port's queue behind such requests, and an answer costs nearly as much as a write. */
+bool copy_wait_sheds(struct core *core, const struct request *request);
 /* Whether each copy of the partition has room for so many bytes of records. */
 bool copy_wait_may_tell(const struct core *core, uint32_t partition, uint32_t size);
 /* Notes what the answers to operations first..end-1 of the batch, from 'answer' on, have to wait for: for requests of several batches. */

@@ -323,6 +323,11 @@ bool copy_lane_has_more(const struct copy_lane *lane)
 	       (!lane->is_unheard || lane->next <= lane->sent_max);
 }
 
+bool copy_lane_is_unheard(const struct copy_lane *lane)
+{
+	return lane->is_unheard;
+}
+
 uint8_t *copy_lane_next(struct copy_lane *lane, uint64_t now_ms, uint32_t *size)
 {
 	struct closed *copy;

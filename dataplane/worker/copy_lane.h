@@ -59,6 +59,9 @@ bool copy_lane_ask(struct copy_lane *lane, uint64_t turn);
 /* Whether there may be something to send. */
 bool copy_lane_has_more(const struct copy_lane *lane);
 
+/* Whether it has waited so long for an answer that it only repeats. */
+bool copy_lane_is_unheard(const struct copy_lane *lane);
+
 /* The next datagram to send, of '*size' bytes, or NULL. It stands in the ring until the next call; its first WIRE_HEADER_SIZE bytes are the caller's. */
 uint8_t *copy_lane_next(struct copy_lane *lane, uint64_t now_ms, uint32_t *size);
 

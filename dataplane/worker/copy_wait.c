@@ -10,6 +10,9 @@
 
 /* After so long a reply is of no use: its client has given up, or soon will. */
 #define HELD_MS_MAX 20000u
+/* A worker that has not caught up with its port for so long is overloaded, and stays so until its lanes have had room for so long. */
+#define BEHIND_MS 2u
+#define SHEDDING_MS 100u
 /* Records are so much longer than their operation: the heads of a section, a write and its answer, and that answer. */
 #define RECORD_MORE (WIRE_COPY_SECTION_SIZE + 2 * WIRE_COPY_RECORD_SIZE + 16u)
 
@@ -91,6 +94,32 @@ bool copy_wait_may_write(struct core *core, const struct request *request)
 			return false;
 	}
 	copies->admitted_size += size;
+	return true;
+}
+
+/* A lane that is full because its backup is silent is no overload. */
+static bool are_lanes_moving(const struct core *core)
+{
+	const struct core_copies *copies = core->lanes.copies;
+
+	for (const struct copy_way *way = copies->ways; way < copies->ways + copies->way_count;
+	     way++) {
+		if (way->copies > 0 && (way->refused > 0 || copy_lane_is_unheard(way->lane)))
+			return false;
+	}
+	return true;
+}
+
+bool copy_wait_sheds(struct core *core, const struct request *request)
+{
+	struct core_copies *copies = core->lanes.copies;
+	bool is_behind = core->behind_ms != 0 && core->now_ms >= core->behind_ms + BEHIND_MS;
+
+	if (request->view->is_local || (!is_behind && core->now_ms >= copies->shedding_until_ms) ||
+	    !are_lanes_moving(core))
+		return false;
+	copies->shedding_until_ms = core->now_ms + SHEDDING_MS;
+	core_count(&core->counters, COUNT_WRITES_SHED);
 	return true;
 }
 

@@ -36,6 +36,7 @@
 	X(FORWARDS_STALE, forwards_stale, "of those, made for another epoch of the partition")     \
 	X(FORWARD_REPLIES, forward_replies, "replies of other nodes passed on to clients")         \
 	X(COPIES_SENT, copies_sent, "datagrams sent to backups, including repeated ones")          \
+	X(WRITES_SHED, writes_shed, "requests dropped because writes overload the node")           \
 	X(REPLIES_HELD, replies_held, "replies that waited for a backup")                          \
 	X(REQUESTS_PARKED, requests_parked, "requests that waited for the end of a migration")     \
 	X(PARKED_REFUSED, parked_refused, "of those, answered RETRY: too many, or for too long")   \

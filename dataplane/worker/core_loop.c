@@ -190,6 +190,10 @@ static uint32_t receive(struct core *core)
 	if (core->index >= port->queues || unlikely(core->command_seen != CORE_RUN))
 		return 0;
 	count = port_receive(port, (uint16_t)core->index, mbufs, PORT_BURST_MAX);
+	if (count < PORT_BURST_MAX)
+		core->behind_ms = 0;
+	else if (core->behind_ms == 0)
+		core->behind_ms = core->now_ms;
 	if (count == 0)
 		return 0;
 	request_watch_burst(core, read_clock(core), count);

@@ -194,6 +194,7 @@ struct core {
 	uint64_t now_ms;                 /* unix milliseconds */
 	const struct route_table *route; /* found under RCU at its start */
 	uint64_t arrived_tsc; /* when the packets that are processed came: see request_watch.h */
+	uint64_t behind_ms;   /* since then each burst from the port was full; 0 = the last one was not */
 	uint32_t watching;    /* enum request_watching: whether somebody wants to know about them */
 	uint32_t tx_count;
 	struct rte_mbuf *tx[CORE_TX_MAX];

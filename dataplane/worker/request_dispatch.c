@@ -373,7 +373,10 @@ static bool admit_new(struct core *core, struct request *request,
 		return false;
 	if (unlikely(core->lanes.copies) && !copy_wait_may_write(core, request)) {
 		replay_cancel(core->replay, request->ticket);
-		retry_whole(core, request, summary);
+		if (copy_wait_sheds(core, request))
+			rte_pktmbuf_free(request->mbuf);
+		else
+			retry_whole(core, request, summary);
 		return false;
 	}
 	request->has_ticket = true;

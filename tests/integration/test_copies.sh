@@ -99,6 +99,15 @@ test_a_node_gets_its_share_back_when_its_data_cable_is_repaired() {
 	check_items c 10
 }
 
+test_a_node_that_receives_nothing_takes_no_data_with_it() {
+	copies_form a b c
+	fill a 20
+	fault c data-in on
+	wait_until 15 eval 'owns a c 0 && has_copies a 2'
+	kill_broken c data-in
+	check_items a 20
+}
+
 test_one_of_two_nodes_keeps_all_until_the_operator_decides() {
 	cluster_net_create a b
 	cluster_found a "${COPIES[@]}"

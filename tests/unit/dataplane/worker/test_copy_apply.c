@@ -593,6 +593,26 @@ static void a_closed_life_gets_no_answer(void)
 	pair_end(pair);
 }
 
+/* Its owner would wait for ever, so the keeper has to learn of it. */
+static void a_forgotten_lane_is_noted(void)
+{
+	struct pair *pair = pair_begin((size_t)32 << 20, (size_t)32 << 20, EVICTION_NONE);
+	const struct copy_life other_life = { owner_life.token + 1, owner_life.ipv4 };
+
+	open_copy(pair, 0);
+	live(pair, 50);
+	settle(pair);
+	CU_ASSERT_EQUAL(copy_apply_ignored_ms(pair->apply, 0), 0);
+	CU_ASSERT(copy_apply_begin(pair->apply, 0, 98, other_life));
+	CU_ASSERT(copy_apply_begin(pair->apply, 0, 99, owner_life));
+	copy_lane_ask(pair->lane, pair->turn);
+	depart(pair);
+	CU_ASSERT_FATAL(pair->flight_count > 0);
+	CU_ASSERT_PTR_NULL(deliver(pair, &pair->flights[0]));
+	CU_ASSERT_NOT_EQUAL(copy_apply_ignored_ms(pair->apply, 0), 0);
+	pair_end(pair);
+}
+
 /* The new owner's clock is behind: nothing that had expired is there again, and what it writes lives as long as it says. */
 static void what_had_expired_does_not_come_back(void)
 {
@@ -645,6 +665,7 @@ int main(void)
 		UNIT_TEST(an_owner_evicts_for_a_full_backup),
 		UNIT_TEST(a_difference_is_found),
 		UNIT_TEST(a_closed_life_gets_no_answer),
+		UNIT_TEST(a_forgotten_lane_is_noted),
 		UNIT_TEST(what_had_expired_does_not_come_back),
 		{ NULL, NULL },
 	};
