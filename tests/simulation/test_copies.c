@@ -2,6 +2,9 @@
 /* Clusters with copies: a sample of the seeds and failpoints of build/simulate. */
 #include <inttypes.h>
 
+#include "controlplane/cluster/cluster_copies.h"
+#include "dataplane/dataplane_copies.h"
+#include "dataplane/worker/copy_core.h"
 #include "tests/simulation/broken_node.h"
 #include "tests/simulation/copy_failpoint.h"
 #include "tests/simulation/sim_state.h"
@@ -181,6 +184,49 @@ static void a_node_leaves_when_a_majority_of_the_others_has_its_votes(void)
 	CU_ASSERT_EQUAL(run(&options).departures, 1);
 }
 
+/* Node 1, the backup of all partitions, answers no lane any more, as if it had once found node 0 lost. Each reaches the other. */
+static void close_lanes(void *context, struct sim *sim)
+{
+	const struct unit_node *node = &sim->servers[1].node->dataplane.node;
+
+	(void)context;
+	sim_run_for(sim, 3000000, NULL);
+	for (uint32_t p = 0; p < sim->worker_count; p++) {
+		CU_ASSERT_FATAL(sim_is_backup(sim->servers[1].node, p));
+		copy_apply_close(node->cores[p]->lanes.copies->apply, p);
+	}
+}
+
+/* It also drops the copies, which node 0 still counts on. */
+static void close_lanes_and_drop(void *context, struct sim *sim)
+{
+	const struct sim_node *owner = sim->servers[0].node;
+
+	close_lanes(context, sim);
+	for (uint32_t p = 0; p < sim->partition_count; p++) {
+		struct vote_packet packet = { .note_count = 1 };
+		struct copy_status status;
+
+		dataplane_copy_status(&owner->dataplane.dataplane, p, 0, &status);
+		packet.notes[0] = (struct copy_note){ .kind = COPY_NOTE_DISMISS,
+						      .partition = p,
+						      .copy = status.copy };
+		cluster_tell_votes(owner->cluster, sim_node_id(1), &packet);
+	}
+	sim_run_for(sim, 100000, NULL);
+	CU_ASSERT_FALSE(sim_is_backup(sim->servers[1].node, 0));
+}
+
+static void no_owner_waits_for_ever_on_a_closed_lane(void)
+{
+	static const struct sim_script scripts[] = { { .run = close_lanes },
+						     { .run = close_lanes_and_drop } };
+
+	for (uint32_t i = 0; i < RTE_DIM(scripts); i++)
+		run(&(struct sim_options){
+			.seed = 1, .copies = 2, .node_count = 2, .script = &scripts[i] });
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -192,6 +238,7 @@ int main(void)
 		UNIT_TEST(members_that_stop_take_no_majority_with_them),
 		UNIT_TEST(an_owner_that_is_back_keeps_what_was_claimed),
 		UNIT_TEST(a_node_leaves_when_a_majority_of_the_others_has_its_votes),
+		UNIT_TEST(no_owner_waits_for_ever_on_a_closed_lane),
 		{ 0 },
 	};
 
