@@ -227,6 +227,30 @@ static void no_owner_waits_for_ever_on_a_closed_lane(void)
 			.seed = 1, .copies = 2, .node_count = 2, .script = &scripts[i] });
 }
 
+/* A refusal needs no poll. But the owner cannot have the members vote on it, and the backups take over. */
+static void refuse_beside_a_cut_bus(void *context, struct sim *sim)
+{
+	(void)context;
+	sim_run_for(sim, 3000000, NULL);
+	sim->forgives_nothing = true;
+	sim->servers[0].defects = SIM_DEFECT_BUS;
+	for (uint32_t i = 1; i < sim->node_count; i++) {
+		const struct unit_node *node = &sim->servers[i].node->dataplane.node;
+
+		for (uint32_t p = 0; p < sim->partition_count; p++)
+			copy_apply_stop(node->cores[p % sim->worker_count]->lanes.copies->apply, p);
+	}
+	sim_run_for(sim, 8000000, NULL);
+	sim_repair(sim);
+}
+
+static void an_owner_waits_for_the_vote_on_a_backup_that_refuses(void)
+{
+	static const struct sim_script script = { .run = refuse_beside_a_cut_bus };
+
+	run(&(struct sim_options){ .seed = 1, .copies = 2, .node_count = 3, .script = &script });
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -239,6 +263,7 @@ int main(void)
 		UNIT_TEST(an_owner_that_is_back_keeps_what_was_claimed),
 		UNIT_TEST(a_node_leaves_when_a_majority_of_the_others_has_its_votes),
 		UNIT_TEST(no_owner_waits_for_ever_on_a_closed_lane),
+		UNIT_TEST(an_owner_waits_for_the_vote_on_a_backup_that_refuses),
 		{ 0 },
 	};
 
