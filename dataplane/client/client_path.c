@@ -11,7 +11,9 @@
  */
 #define ROUNDS 5u
 #define STEPS 4u
-#define SILENT_ROUNDS_MAX 3u
+/* A round without a PONG is repeated: briefly while requests wait for it, else for long enough that a round trip that has grown ends. */
+#define SILENT_ROUNDS_AWAITED_MAX 3u
+#define SILENT_ROUNDS_MAX 10u
 /* Loss starts no search for so many waits after the last one. */
 #define PAUSE_PATIENCES 4u
 /* A narrow path is tried again after this time. */
@@ -28,9 +30,11 @@ static void send_round(struct godwit *client, struct client_session *session)
 	struct client_path *path = &session->path;
 	const struct wire_header header = { .kind = WIRE_PING,
 					    .token = session->nonce,
-					    .sequence = ++path->sequence };
+					    .sequence =
+						    path->sequence + (path->silent_rounds == 0) };
 
 	wire_header_write(bytes, &header);
+	path->sequence = (uint32_t)header.sequence;
 	path->since_us = client->now_us;
 	path->step = (path->failed - path->passed) / STEPS;
 	client_send(client, session->address, bytes, session->datagram_size_max);
@@ -154,7 +158,8 @@ void client_path_tick(struct godwit *client, struct client_session *session)
 		search(client, session, CLIENT_PATH_SEARCHING);
 	if (client->now_us < client_path_due_us(session))
 		return;
-	if (++path->silent_rounds < SILENT_ROUNDS_MAX)
+	if (++path->silent_rounds <
+	    (path->state == CLIENT_PATH_AWAITED ? SILENT_ROUNDS_AWAITED_MAX : SILENT_ROUNDS_MAX))
 		send_round(client, session);
 	else
 		settle(client, session, path->size_max);

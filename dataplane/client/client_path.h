@@ -35,7 +35,7 @@ struct client_path {
 	uint32_t step;     /* between the sizes of this round */
 	uint32_t round;
 	uint32_t silent_rounds; /* in a row */
-	uint32_t sequence;      /* of this round's PINGs */
+	uint32_t sequence;      /* of this round's PINGs, also when it is repeated */
 	uint64_t since_us;      /* when the round began, or the search ended */
 };
 

@@ -253,6 +253,21 @@ static void writes_under_way_survive_a_path_that_narrows_and_widens(void)
 	fake_server_destroy(fake);
 }
 
+static void a_path_may_narrow_and_grow_longer_at_once(void)
+{
+	struct godwit_options options = GODWIT_OPTIONS_INIT;
+	struct fake_server *fake;
+
+	options.timeout_ms = 4000;
+	fake = open_fake(1, &options);
+	CU_ASSERT_EQUAL(godwit_set(fake->client, "a", 1, value, 100, 0, NULL), GODWIT_OK);
+	fake->request_size_max = 1000;
+	fake->round_trip_us = 200000;
+	CU_ASSERT_EQUAL(godwit_append(fake->client, "a", 1, value, 1200, NULL), GODWIT_TOO_LARGE);
+	CU_ASSERT(session_of(fake)->path.size_max <= 1000);
+	fake_server_destroy(fake);
+}
+
 /* The write gets through, its reply does not, and then the path narrows. */
 static bool execute_and_narrow(struct fake_server *fake, struct fake_port *port,
 			       const struct wire_header *header, const uint8_t *bytes, size_t size)
@@ -347,6 +362,7 @@ int main(void)
 		UNIT_TEST(a_node_that_puts_writes_off_leaves_the_socket_to_the_others),
 		UNIT_TEST(writes_find_a_narrow_path_before_they_are_sent),
 		UNIT_TEST(writes_under_way_survive_a_path_that_narrows_and_widens),
+		UNIT_TEST(a_path_may_narrow_and_grow_longer_at_once),
 		UNIT_TEST(a_fence_gets_the_reply_of_a_write_that_was_executed),
 		UNIT_TEST(a_write_follows_its_partition_when_the_fence_is_refused),
 		UNIT_TEST(a_slow_pong_leaves_the_sizes_of_a_search_in_order),
