@@ -176,7 +176,7 @@ static uint32_t check_port(const struct check *check)
 	if (result == 0)
 		return 0;
 	options_mistake(check->options, check->errors, "data.port.device", "%s", error);
-	return (result == -EEXIST && !check->is_running) ||
+	return (result == -EEXIST && !check->is_running) || result == -EINVAL ||
 	       (result == -ENODEV && check->options->port_kind != PORT_TAP);
 }
 
@@ -247,14 +247,62 @@ static uint32_t check_address(const struct check *check, const char *key,
 	return (result == -EADDRINUSE && !check->is_running) || result == -EADDRNOTAVAIL;
 }
 
+static uint32_t check_apart(const struct check *check, const char *key,
+			    const struct option_endpoint *endpoint, const char *other_key,
+			    struct option_endpoint other)
+{
+	if (endpoint->port == 0 || endpoint->port != other.port ||
+	    (endpoint->ipv4 != other.ipv4 && endpoint->ipv4 != 0 && other.ipv4 != 0))
+		return 0;
+	options_mistake(check->options, check->errors, key,
+			"%s has the same address and port: choose another port", other_key);
+	return 1;
+}
+
+/* The bus has a TCP and a UDP socket; on a socket port each worker has a UDP port of this host. */
+static uint32_t check_bus(const struct check *check)
+{
+	const struct options *options = check->options;
+	const struct option_endpoint *bus = &options->cluster_listen;
+	uint32_t mistakes = check_address(check, "cluster.listen", bus, true) +
+			    check_apart(check, "cluster.listen", bus, "admin.listen",
+					options->admin_listen);
+
+	for (uint32_t i = 0; options->port_kind == PORT_SOCKET && i < options->data_workers; i++)
+		mistakes += check_apart(check, "cluster.listen", bus, "a worker (data.udp_port)",
+					(struct option_endpoint){ options->data_address.ipv4,
+								  options->data_udp_port + i });
+	return mistakes;
+}
+
+/* The node replaces a socket that is left over, and nothing else. */
+static uint32_t check_socket_path(const struct check *check, const char *path)
+{
+	struct stat about;
+
+	if (lstat(path, &about) != 0 || S_ISSOCK(about.st_mode))
+		return 0;
+	options_mistake(check->options, check->errors, "memcached.listen",
+			"%s exists and is no socket: name the socket's own path", path);
+	return 1;
+}
+
 static uint32_t check_memcached(const struct check *check)
 {
 	const struct option_listeners *listeners = &check->options->memcached_listen;
 	uint32_t mistakes = check_users(check);
 
-	for (uint32_t i = 0; i < listeners->count; i++)
-		mistakes += check_address(check, "memcached.listen", &listeners->items[i].endpoint,
-					  false);
+	for (uint32_t i = 0; i < listeners->count; i++) {
+		const struct option_endpoint *endpoint = &listeners->items[i].endpoint;
+
+		if (endpoint->port == 0)
+			mistakes += check_socket_path(check, listeners->items[i].path);
+		mistakes += check_address(check, "memcached.listen", endpoint, false) +
+			    check_apart(check, "memcached.listen", endpoint, "admin.listen",
+					check->options->admin_listen) +
+			    check_apart(check, "memcached.listen", endpoint, "cluster.listen",
+					check->options->cluster_listen);
+	}
 	return mistakes;
 }
 
@@ -272,9 +320,8 @@ uint32_t config_check_machine(const struct options *given, FILE *errors)
 	host_read(&host);
 	host_choose_port(&chosen, error, sizeof(error));
 	look_at_cpus(&check, &host);
-	return check_files(&check) + check_port(&check) + host_check_network(options, errors) +
+	return check_files(&check) + check_port(&check) + host_check_limits(options, errors) +
 	       check_memory(&check, &host) +
 	       check_address(&check, "admin.listen", &options->admin_listen, false) +
-	       check_memcached(&check) +
-	       check_address(&check, "cluster.listen", &options->cluster_listen, true);
+	       check_memcached(&check) + check_bus(&check);
 }

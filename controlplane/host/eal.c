@@ -8,14 +8,10 @@
 #include <rte_errno.h>
 #include <rte_log.h>
 #include <string.h>
-#include <sys/resource.h>
 #include <sys/types.h>
 #include <unistd.h>
 
 #include "dataplane/net/eal_folder.h"
-
-/* With fewer open files DPDK and the event loop abort. */
-#define FILES_MIN 32u
 
 /* One whole line of DPDK's log. */
 static void write_line(struct eal_log *eal_log)
@@ -170,8 +166,6 @@ static const char *reason(const struct eal_log *eal_log, const struct prints *pr
 /* What DPDK would end the process for without a usable reason. 0 or -errno. */
 static int check_host(char *error, size_t error_size)
 {
-	struct rlimit files;
-
 	if (access("/sys/devices/system/cpu", F_OK) != 0) {
 		snprintf(error, error_size,
 			 "there is no /sys here, and DPDK needs it to find CPUs and memory: mount "
@@ -183,14 +177,6 @@ static int check_host(char *error, size_t error_size)
 			 "there is no /sys/module here, and DPDK does not start without it: let the "
 			 "container have it (systemd-nspawn --bind-ro=/sys/module)");
 		return -ENOENT;
-	}
-	if (getrlimit(RLIMIT_NOFILE, &files) == 0 && files.rlim_cur < FILES_MIN) {
-		snprintf(error, error_size,
-			 "this process may open only %llu files, which is too few: raise the limit "
-			 "to 1024 or more (ulimit -n, LimitNOFILE= of systemd, docker run --ulimit "
-			 "nofile)",
-			 (unsigned long long)files.rlim_cur);
-		return -EMFILE;
 	}
 	return 0;
 }

@@ -4,18 +4,27 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
-#include <rte_ether.h>
 #include <inttypes.h>
 #include <limits.h>
+#include <rte_ether.h>
+#include <sys/param.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "controlplane/host/dataplane_options.h"
 #include "dataplane/net/port_check.h"
 #include "dataplane/net/port_host.h"
+#include "dataplane/net/port_kernel.h"
 #include "dataplane/net/port_pci.h"
 #include "dataplane/net/port_route.h"
 
 #define ERROR_SIZE 512u
+/* With fewer open files DPDK and the event loop abort. */
+#define FILES_MIN 32u
+/* Descriptors that any node has open before its first client: its own, and those of each worker and each thread with memcached's clients. */
+#define FILES_OF_NODE 14u
+#define FILES_OF_WORKER 5u
+#define FILES_OF_FRONT 4u
 
 static const char *ipv4_text(uint32_t ipv4, char text[INET_ADDRSTRLEN])
 {
@@ -92,9 +101,43 @@ static uint32_t check_mtu(const struct options *options, FILE *errors)
 	return 1;
 }
 
-uint32_t host_check_network(const struct options *options, FILE *errors)
+static uint32_t check_interface_mtu(const struct options *options, FILE *errors)
 {
-	return check_mtu(options, errors) + check_router(options, errors);
+	int mtu = options->port_kind == PORT_AF_PACKET ? port_kernel_mtu(options->port_device) : -1;
+
+	if (mtu < 0 || options->data_mtu <= (uint32_t)mtu)
+		return 0;
+	options_mistake(options, errors, "data.mtu",
+			"the interface has an MTU of %d, not %u: lower data.mtu, or raise the "
+			"interface's with 'ip link set'",
+			mtu, options->data_mtu);
+	return 1;
+}
+
+/* DPDK aborts when it has no descriptors for a worker. The node raises its limit to the hard one. */
+static uint32_t check_open_files(const struct options *options, FILE *errors)
+{
+	uint32_t threads = options_memcached_threads(options);
+	uint32_t fronts = options->memcached_listen.count > 0 && threads == 0 ? options->data_workers
+									      : threads;
+	uint32_t needed = MAX(FILES_MIN, FILES_OF_NODE + FILES_OF_WORKER * options->data_workers +
+						 FILES_OF_FRONT * fronts);
+	struct rlimit files;
+
+	if (getrlimit(RLIMIT_NOFILE, &files) != 0 || files.rlim_max >= needed)
+		return 0;
+	options_mistake(options, errors, "data.workers",
+			"this process may open only %llu files, which is too few: its threads need "
+			"%u; raise the limit to 1024 or more (ulimit -n, LimitNOFILE= of systemd, "
+			"docker run --ulimit nofile)",
+			(unsigned long long)files.rlim_max, needed);
+	return 1;
+}
+
+uint32_t host_check_limits(const struct options *options, FILE *errors)
+{
+	return check_mtu(options, errors) + check_interface_mtu(options, errors) +
+	       check_router(options, errors) + check_open_files(options, errors);
 }
 
 /* ---- warnings ---- */

@@ -23,8 +23,10 @@ bool host_choose_port(struct options *options, char *reason, size_t reason_size)
  */
 int host_find_port(const struct options *options, char *error, size_t error_size);
 
-/* Whether the port can carry data.mtu, and this host would keep its own connection. Returns the number of mistakes reported on 'errors'. */
-uint32_t host_check_network(const struct options *options, FILE *errors);
+/* Whether the port can carry data.mtu, this host would keep its own connection, and the process may open enough files. Returns the number
+ * of mistakes reported on 'errors'.
+ */
+uint32_t host_check_limits(const struct options *options, FILE *errors);
 
 /* Logs what lets a node start, but not work well: an address that this host's programs will not find there, more spinning workers
  * than CPUs. Call it before the port is open.

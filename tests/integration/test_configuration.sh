@@ -42,6 +42,28 @@ test_check_config_refuses_an_mtu_that_the_port_cannot_carry() {
 	node_start a --set data.mtu=1504
 }
 
+# check_refuses PATTERN [ARGUMENT...]: --check-config ends with 1 and says so; $FILES limits its open files.
+check_refuses() {
+	expect_equal "exit code" "$(code_of in_net a prlimit --nofile="${FILES:-1024}" "$GODWITD" --check-config "${@:2}")" 1
+	expect_match "message" "$(cat "$WORK/output")" "$1"
+}
+
+test_check_config_refuses_what_would_not_start() {
+	local sockets=(--set data.port.kind=socket --set data.address=127.0.0.1/8 --set cluster.insecure_bus=on --set cluster.bootstrap=on)
+	net_create a
+	in_net a ip link add near type veth peer name far
+	check_refuses 'the interface has an MTU of 1500, not 9000' --set data.port.kind=af_packet --set data.port.device=near --set data.mtu=9000
+	check_refuses "interface name 'a%d' has" --set 'data.port.device=a%d'
+	check_refuses 'admin.listen has the same address' "${sockets[@]}" --set cluster.listen=127.0.0.1:7780
+	check_refuses 'a worker .* has the same address' "${sockets[@]}" --set cluster.listen=127.0.0.1:7701 --set data.workers=2
+	check_refuses 'admin.listen has the same address' --set memcached.listen=127.0.0.1:7780
+	check_refuses 'exists and is no socket' --set "memcached.listen=$WORK"
+	FILES=128 check_refuses 'may open only 128 files' --set memcached.listen=127.0.0.1:11211 --set memcached.threads=63
+	FILES=128 check_refuses 'may open only 128 files' --set data.workers=32
+	expect_equal "exit code of the start" "$(code_of in_net a prlimit --nofile=128 "$GODWITD" --set data.workers=32)" 1
+	expect_match "message" "$(cat "$WORK/output")" 'may open only 128 files'
+}
+
 test_check_config_looks_at_this_machine() {
 	net_create a
 	expect_equal "exit code" "$(code_of in_net a "$GODWITD" --check-config --set storage.memory=4T --set data.port.kind=af_packet \
