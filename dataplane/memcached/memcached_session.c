@@ -281,7 +281,8 @@ static bool is_storable(const struct memcached_session *session,
 	/* with a version, a time to live and client flags */
 	uint32_t size = WIRE_HEADER_SIZE + WIRE_REQUEST_OP_SIZE + 8 + 4 + 4 + command->key_size;
 
-	return !command->is_too_large && command->value_size <= shared->value_size_max &&
+	return !command->is_too_large &&
+	       command->value_size + (command->client_flags ? 4 : 0) <= shared->value_size_max &&
 	       size + command->value_size <= core_client_datagram_size(session->host->client);
 }
 
