@@ -87,7 +87,29 @@ static inline int note_clockjoin(pthread_t thread, void **result, clockid_t cloc
 	return pthread_timedjoin_np(thread, result, &real);
 }
 
-/* A worker's last step is to unregister as a reader. */
+/* The wait for an lcore ends after all that the lcore did. */
+struct note_launch {
+	lcore_function_t *run;
+	void *argument;
+};
+
+static inline int note_run(void *argument)
+{
+	const struct note_launch *launch = argument;
+	int result = launch->run(launch->argument);
+
+	__tsan_release(&urcu_qsbr_gp);
+	return result;
+}
+
+static inline int note_remote_launch(lcore_function_t *run, void *argument, unsigned lcore)
+{
+	static struct note_launch launches[RTE_MAX_LCORE];
+
+	launches[lcore] = (struct note_launch){ run, argument };
+	return rte_eal_remote_launch(note_run, &launches[lcore], lcore);
+}
+
 static inline int note_wait_lcore(unsigned lcore)
 {
 	int result = rte_eal_wait_lcore(lcore);
@@ -96,6 +118,7 @@ static inline int note_wait_lcore(unsigned lcore)
 	return result;
 }
 
+#define rte_eal_remote_launch note_remote_launch
 #define rte_eal_wait_lcore note_wait_lcore
 #define pthread_clockjoin_np note_clockjoin
 #undef rcu_quiescent_state
