@@ -112,6 +112,8 @@ def main(job):
                 trial.begin(door)
                 with contextlib.nullcontext() if needs_rest else cluster.moving(random.Random(f"{job['seed']} {name} moves")):
                     function(trial)
+                if function is behaviour.sizes:  # backups hold values of every size, before the next flush hides that
+                    cluster.settle()
             print(f"passed {name} in {time.monotonic() - start:.2f} s, beside {cluster.moves - moves} moves", flush=True)
         except Failure as failure:
             print(f"failed {name}: {failure}", flush=True)
