@@ -264,9 +264,9 @@ static uint32_t check_bus(const struct check *check)
 {
 	const struct options *options = check->options;
 	const struct option_endpoint *bus = &options->cluster_listen;
-	uint32_t mistakes = check_address(check, "cluster.listen", bus, true) +
-			    check_apart(check, "cluster.listen", bus, "admin.listen",
-					options->admin_listen);
+	uint32_t mistakes =
+		check_address(check, "cluster.listen", bus, true) +
+		check_apart(check, "cluster.listen", bus, "admin.listen", options->admin_listen);
 
 	for (uint32_t i = 0; options->port_kind == PORT_SOCKET && i < options->data_workers; i++)
 		mistakes += check_apart(check, "cluster.listen", bus, "a worker (data.udp_port)",

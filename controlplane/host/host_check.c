@@ -118,8 +118,9 @@ static uint32_t check_interface_mtu(const struct options *options, FILE *errors)
 static uint32_t check_open_files(const struct options *options, FILE *errors)
 {
 	uint32_t threads = options_memcached_threads(options);
-	uint32_t fronts = options->memcached_listen.count > 0 && threads == 0 ? options->data_workers
-									      : threads;
+	uint32_t fronts = options->memcached_listen.count > 0 && threads == 0
+				  ? options->data_workers
+				  : threads;
 	uint32_t needed = MAX(FILES_MIN, FILES_OF_NODE + FILES_OF_WORKER * options->data_workers +
 						 FILES_OF_FRONT * fronts);
 	struct rlimit files;

@@ -50,9 +50,9 @@ static int check_tap(const struct port_options *options, const struct failure *f
 		return failure_set(failure, -EINVAL,
 				   "interface name '%s' is too long: 15 characters at most", name);
 	if (strpbrk(name, "%/: "))
-		return failure_set(failure, -EINVAL,
-				   "interface name '%s' has a '%%', '/', ':' or blank: choose another",
-				   name);
+		return failure_set(
+			failure, -EINVAL,
+			"interface name '%s' has a '%%', '/', ':' or blank: choose another", name);
 	if (port_kernel_index(name) > 0)
 		return failure_set(failure, -EEXIST,
 				   "interface %s exists already: remove it (ip link delete %s) or "
