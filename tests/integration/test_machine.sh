@@ -24,8 +24,7 @@ test_a_reply_that_the_network_refuses_holds_up_no_other() {
 	client set large "$(printf %01350d 1)" >/dev/null
 	ip -n "$(net_name b)" link set eth0 mtu 1280
 	expect_equal "small value" "$(client get small)" s
-	code_of client --timeout 300ms get large >/dev/null
-	expect_match "large value" "$(cat "$WORK/output")" "timed out"
+	expect_equal "large value, in parts" "$(client get large)" "$(printf %01350d 1)"
 	expect_equal "small value after it" "$(client get small)" s
 	[ "$(counter a drop_tx_full)" -gt 0 ] || fail "nobody counted the large replies"
 	# an interface that comes back sends again
