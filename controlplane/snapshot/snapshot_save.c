@@ -212,6 +212,10 @@ static int append_partitions(struct snapshot_save *save, struct snapshot_head *h
 					    .flags = SNAPSHOT_ESSENTIAL,
 					    .count = save->plan.count };
 
+	if (!snapshot_buffer_hold(&save->block, SNAPSHOT_ROOM_BEFORE +
+							SNAPSHOT_PARTITIONS_SIZE_MAX +
+							SNAPSHOT_ROOM_BEHIND))
+		return -ENOMEM;
 	section.size = snapshot_partitions_write(contents_of(save), save->options.partition_count,
 						 save->plan.rows, save->plan.count);
 	head->partitions_at = snapshot_file_size(save->options.file);

@@ -72,6 +72,16 @@ test_all_kinds_of_items_survive_a_stop_and_an_export() {
 	expect_match "advice" "$(cat "$WORK/output")" 'set storage.snapshot'
 }
 
+test_the_most_partitions_survive_a_stop() {
+	net_create a
+	start --set storage.partitions=4096
+	store 100 old
+	save
+	node_stop a
+	start --set storage.partitions=4096
+	has 100 old || fail "items are missing"
+}
+
 test_a_crash_keeps_what_an_order_or_the_schedule_has_saved() {
 	net_create a
 	start --set storage.snapshot_interval_ms=off
