@@ -179,9 +179,13 @@ static size_t take_held(struct memcached_front *front, struct held *held, uint8_
 static bool hold(struct memcached_front *front, struct held *held, const uint8_t *bytes,
 		 size_t size)
 {
+	const struct memcached_limits *limits = &front->node->limits;
+	/* However small the node is, one client may have all that its own limits allow. */
+	uint64_t one_client = (uint64_t)INPUT_SIZE + limits->output_size_max;
+
 	if (likely(size == 0))
 		return true;
-	if (front->held_size + size > front->node->limits.held_size_max)
+	if (front->held_size + size > RTE_MAX(limits->held_size_max, one_client))
 		return false;
 	held->bytes = malloc(size);
 	if (!held->bytes)
