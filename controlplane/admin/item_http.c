@@ -9,6 +9,8 @@
 #include <string.h>
 #include <sys/queue.h>
 
+#include "dataplane/wire/wire_ttl.h"
+
 /* ---- what is asked ---- */
 
 /* A decimal number of digits alone, at most 'max'. */
@@ -109,16 +111,19 @@ static bool read_delete_conditions(const struct admin_request *request, struct w
 static bool set_ttl(const char *text, const char *where, struct wire_request_op *op,
 		    struct admin_reply *reply)
 {
+	struct wire_ttl ttl;
 	uint64_t ttl_ms;
 
-	if (!read_number(text, strlen(text), UINT32_MAX, &ttl_ms)) {
+	if (!read_number(text, strlen(text), WIRE_TTL_MS_MAX, &ttl_ms)) {
 		admin_reply_error(reply, 400,
-				  "expected %s to be milliseconds, 0 (never) to %" PRIu32, where,
-				  UINT32_MAX);
+				  "expected %s to be milliseconds, 0 (never) to %" PRIu64, where,
+				  WIRE_TTL_MS_MAX);
 		return false;
 	}
-	op->ttl_ms = (uint32_t)ttl_ms;
-	op->flags |= WIRE_HAS_TTL;
+	ttl = wire_ttl_of(ttl_ms);
+	op->ttl_ms = ttl.count;
+	op->flags &= (uint8_t)~WIRE_TTL_SECONDS; /* of a header that the parameter overrides */
+	op->flags |= WIRE_HAS_TTL | (ttl.is_seconds ? WIRE_TTL_SECONDS : 0);
 	return true;
 }
 
@@ -324,8 +329,9 @@ static void reply_status(enum wire_opcode opcode, const struct control_answer *a
 		admin_reply_error(
 			reply, 501,
 			"nothing was stored: a member of the cluster has an older release, "
-			"which does not know client flags; upgrade it first, or send the "
-			"value without " ITEM_HTTP_FLAGS_HEADER);
+			"which does not know client flags or a time to live over 49.7 days; "
+			"upgrade it first, or send the value without " ITEM_HTTP_FLAGS_HEADER
+			" and with a shorter time");
 		break;
 	case WIRE_UNAVAILABLE:
 		reply_unavailable(

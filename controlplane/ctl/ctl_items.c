@@ -86,7 +86,7 @@ static enum ctl_exit set_value(struct ctl *ctl, const char *word,
 }
 
 static enum ctl_exit fill_operation(struct ctl *ctl, const struct item_command *command,
-				    const struct item_arguments *arguments,
+				    struct item_arguments *arguments,
 				    struct godwit_operation *operation, char **input)
 {
 	const char *const *words = arguments->words;
@@ -94,7 +94,6 @@ static enum ctl_exit fill_operation(struct ctl *ctl, const struct item_command *
 	operation->opcode = command->opcode;
 	operation->key = words[0];
 	operation->key_size = strlen(words[0]);
-	operation->ttl_ms = arguments->ttl_ms;
 	operation->version = arguments->version;
 	operation->has_initial = arguments->has_initial;
 	operation->initial = arguments->initial;
@@ -114,10 +113,10 @@ static enum ctl_exit fill_operation(struct ctl *ctl, const struct item_command *
 	    !item_number_read(words[command->delta_at], &operation->delta))
 		return command_usage(ctl, command->name, "'%s' is not a number",
 				     words[command->delta_at]);
-	if (command->ttl_at > 0 && !item_ttl_read(words[command->ttl_at], &operation->ttl_ms))
+	if (command->ttl_at > 0 && !item_ttl_read(words[command->ttl_at], &arguments->ttl_ms))
 		return command_usage(ctl, command->name, "%s: expected " ITEM_TTL_TEXT,
 				     words[command->ttl_at]);
-	if (operation->ttl_ms && operation->opcode == GODWIT_OP_INCREMENT &&
+	if (arguments->ttl_ms && operation->opcode == GODWIT_OP_INCREMENT &&
 	    !operation->has_initial)
 		return command_usage(ctl, command->name,
 				     "--ttl needs --initial: an existing item keeps its expiry");
@@ -146,18 +145,21 @@ static size_t value_size_max(const struct godwit *client, const struct godwit_op
 	return room < info.value_size_max ? room : info.value_size_max;
 }
 
-static enum ctl_exit execute(struct ctl *ctl, const struct godwit_operation *operation, bool is_raw)
+static enum ctl_exit execute(struct ctl *ctl, const struct godwit_operation *operation,
+			     const struct item_arguments *arguments)
 {
+	struct godwit_operation timed = *operation; /* its opcode may get another bit */
 	struct godwit_result result;
 	struct godwit *client;
 	enum ctl_exit code = data_client_open(ctl, false, &client);
 
 	if (code != CTL_OK)
 		return code;
-	godwit_execute(client, operation, 1, &result);
+	godwit_operation_set_ttl(&timed, arguments->ttl_ms);
+	godwit_execute(client, &timed, 1, &result);
 	if (result.status == GODWIT_TOO_LARGE)
-		result.value_size = value_size_max(client, operation);
-	code = item_view_result(ctl, operation, &result, is_raw);
+		result.value_size = value_size_max(client, &timed);
+	code = item_view_result(ctl, operation, &result, arguments->is_raw);
 	godwit_close(client);
 	return code;
 }
@@ -211,7 +213,7 @@ static enum ctl_exit run_item(struct ctl *ctl, int argc, char **argv)
 				     arguments.words[command->word_max]);
 	code = fill_operation(ctl, command, &arguments, &operation, &input);
 	if (code == CTL_OK)
-		code = execute(ctl, &operation, arguments.is_raw);
+		code = execute(ctl, &operation, &arguments);
 	free(input);
 	return code;
 }
@@ -225,9 +227,11 @@ static enum ctl_exit run_flush(struct ctl *ctl, int argc, char **argv)
 
 	if (argc > 2)
 		return command_usage(ctl, argv[0], "unexpected argument '%s'", argv[2]);
-	if (argc == 2 && (!item_ttl_read(argv[1], &delay_ms) || delay_ms == 0))
-		return command_usage(ctl, argv[0], "%s: expected a time such as 10s or 5m",
-				     argv[1]);
+	if (argc == 2 && (duration_parse(argv[1], &delay_ms) != 0 || delay_ms == 0))
+		return command_usage(
+			ctl, argv[0],
+			"%s: expected a time such as 10s or 5m, at most " DURATION_MAX_TEXT,
+			argv[1]);
 	code = data_client_open_cluster(ctl, &client);
 	if (code != CTL_OK)
 		return code;
@@ -285,7 +289,7 @@ static enum ctl_exit run_info(struct ctl *ctl, int argc, char **argv)
 	"programs get the\nbytes unchanged, with a newline after text; --raw never adds one.\n"
 #define TIME_DETAILS                                                                               \
 	"TIME is 250ms, 10s, 5m, 1h, 30d, a number of seconds, or never; at "                      \
-	"most " DURATION_MAX_TEXT ".\n"
+	"most " ITEM_TTL_MAX_TEXT ".\n"
 #define INPUT_DETAILS                                                                              \
 	"VALUE '-' is read from standard input. It may be left out when that is a file: "          \
 	"godwitctl set KEY <file\n"

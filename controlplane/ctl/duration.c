@@ -15,7 +15,7 @@ static const struct {
 	{ "m", 60000 }, { "h", 3600000 }, { "d", 86400000 },
 };
 
-int duration_parse(const char *text, uint32_t *ms)
+int duration_parse_long(const char *text, uint64_t ms_max, uint64_t *ms)
 {
 	const char *suffix = text + strspn(text, "0123456789.");
 	char *end;
@@ -26,10 +26,20 @@ int duration_parse(const char *text, uint32_t *ms)
 	for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++) {
 		if (strcmp(suffix, units[i].suffix) != 0)
 			continue;
-		if (number * units[i].ms > UINT32_MAX)
+		if (number * units[i].ms > (double)ms_max)
 			return -EINVAL;
-		*ms = (uint32_t)(number * units[i].ms + 0.5);
+		*ms = (uint64_t)(number * units[i].ms + 0.5);
 		return 0;
 	}
 	return -EINVAL;
+}
+
+int duration_parse(const char *text, uint32_t *ms)
+{
+	uint64_t long_ms;
+	int result = duration_parse_long(text, UINT32_MAX, &long_ms);
+
+	if (result == 0)
+		*ms = (uint32_t)long_ms;
+	return result;
 }

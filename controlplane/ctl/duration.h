@@ -13,4 +13,7 @@
  */
 int duration_parse(const char *text, uint32_t *ms);
 
+/* The same up to 'ms_max'. */
+int duration_parse_long(const char *text, uint64_t ms_max, uint64_t *ms);
+
 #endif

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "controlplane/ctl/duration.h"
+#include "dataplane/client/godwit.h"
 
 bool item_number_read(const char *text, int64_t *number)
 {
@@ -29,10 +30,11 @@ bool item_version_read(const char *text, uint64_t *version)
 	return errno == 0 && *end == '\0' && *text >= '0' && *text <= '9' && *version != 0;
 }
 
-bool item_ttl_read(const char *text, uint32_t *ttl_ms)
+bool item_ttl_read(const char *text, uint64_t *ttl_ms)
 {
 	*ttl_ms = 0;
-	return strcmp(text, "never") == 0 || (duration_parse(text, ttl_ms) == 0 && *ttl_ms > 0);
+	return strcmp(text, "never") == 0 ||
+	       (duration_parse_long(text, GODWIT_TTL_MS_MAX, ttl_ms) == 0 && *ttl_ms > 0);
 }
 
 static bool apply_ttl(struct item_arguments *arguments, const char *value)

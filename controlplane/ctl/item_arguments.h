@@ -14,8 +14,9 @@
 #define ITEM_WORD_MAX 4u
 
 /* What errors say a time to live may be. */
+#define ITEM_TTL_MAX_TEXT "136 years (49710d)"
 #define ITEM_TTL_TEXT                                                                              \
-	"a time such as 250ms, 10s, 5m, 1h or 30d, at most " DURATION_MAX_TEXT ", or never"
+	"a time such as 250ms, 10s, 5m, 1h or 30d, at most " ITEM_TTL_MAX_TEXT ", or never"
 
 /* Options a command may allow. */
 enum item_option {
@@ -29,7 +30,7 @@ enum item_option {
 struct item_arguments {
 	const char *words[ITEM_WORD_MAX]; /* borrowed from argv */
 	uint32_t word_count;
-	uint32_t ttl_ms; /* 0 = never expires */
+	uint64_t ttl_ms; /* 0 = never expires */
 	uint32_t client_flags;
 	bool is_raw;
 	bool has_initial;
@@ -49,6 +50,6 @@ bool item_number_read(const char *text, int64_t *number);
 bool item_version_read(const char *text, uint64_t *version);
 
 /* "10s", "250ms", ..., or "never" = 0; false when it is neither, or 0. */
-bool item_ttl_read(const char *text, uint32_t *ttl_ms);
+bool item_ttl_read(const char *text, uint64_t *ttl_ms);
 
 #endif

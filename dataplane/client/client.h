@@ -78,6 +78,7 @@ struct godwit {
 	size_t blocked;              /* operations the present blocking call waits for */
 	bool is_in_callback;
 	bool saw_foreign_version;
+	bool follows_progress; /* see client_transfer_follow_progress() */
 	bool has_copies; /* a node has said so: a partition without an owner may soon have one */
 	struct godwit_stats stats;
 };

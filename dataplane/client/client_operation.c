@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "dataplane/wire/wire_opcode.h"
+#include "dataplane/wire/wire_ttl.h"
 
 static_assert((int)GODWIT_OP_GET == WIRE_GET && (int)GODWIT_OP_TTL == WIRE_TTL &&
 		      (int)GODWIT_OP_FLUSH == WIRE_FLUSH && (int)GODWIT_OP_PREPEND == WIRE_PREPEND,
@@ -14,6 +15,7 @@ static_assert((int)GODWIT_OP_GET == WIRE_GET && (int)GODWIT_OP_TTL == WIRE_TTL &
 static_assert((int)GODWIT_UNAVAILABLE == WIRE_UNAVAILABLE, "statuses are the wire's");
 static_assert(GODWIT_KEY_SIZE_MAX == WIRE_KEY_SIZE_MAX && GODWIT_TTL_NEVER == WIRE_TTL_NEVER,
 	      "limits are the wire's");
+static_assert(GODWIT_TTL_MS_MAX == WIRE_TTL_MS_MAX, "so is the longest time to live");
 
 /* What an opcode with client flags has beside that without. */
 #define WITH_FLAGS 0x100u
@@ -28,15 +30,33 @@ static bool has_flags(const struct godwit_operation *wanted)
 	return wanted->opcode & WITH_FLAGS;
 }
 
+static uint32_t without_unit(enum godwit_opcode opcode)
+{
+	return opcode & ~(uint32_t)GODWIT_OP_TTL_SECONDS;
+}
+
+enum godwit_status godwit_operation_set_ttl(struct godwit_operation *operation, uint64_t ttl_ms)
+{
+	struct wire_ttl ttl;
+
+	if (!operation || ttl_ms > GODWIT_TTL_MS_MAX)
+		return GODWIT_INVALID_ARGUMENT;
+	ttl = wire_ttl_of(ttl_ms);
+	operation->opcode =
+		without_unit(operation->opcode) | (ttl.is_seconds ? GODWIT_OP_TTL_SECONDS : 0);
+	operation->ttl_ms = ttl.count;
+	return GODWIT_OK;
+}
+
 static bool is_known(const struct godwit_operation *wanted)
 {
 	uint8_t opcode = wire_opcode_of(wanted);
 
 	if (has_flags(wanted))
-		return wanted->opcode == (opcode | WITH_FLAGS) &&
+		return without_unit(wanted->opcode) == (opcode | WITH_FLAGS) &&
 		       wire_opcode_rule(opcode)->flags_allowed & WIRE_CLIENT_FLAGS &&
 		       opcode <= WIRE_TTL && wanted->delta >= 0 && wanted->delta <= UINT32_MAX;
-	return wanted->opcode == opcode && wire_opcode_is_known(opcode) &&
+	return without_unit(wanted->opcode) == opcode && wire_opcode_is_known(opcode) &&
 	       opcode != WIRE_GET_PART && opcode != WIRE_PUT_PART && opcode != WIRE_RECALL;
 }
 
@@ -65,7 +85,7 @@ static bool is_valid(const struct godwit_operation *wanted)
 /* Writes the value of INCREMENT or COUNT; returns its size. */
 static uint32_t write_numbers(const struct godwit_operation *wanted, uint8_t *numbers)
 {
-	bool is_count = wanted->opcode == GODWIT_OP_COUNT;
+	bool is_count = wire_opcode_of(wanted) == WIRE_COUNT;
 	bool is_down = is_count && wanted->delta < 0;
 	uint32_t size = is_count ? WIRE_COUNT_SIZE : 8;
 
@@ -103,6 +123,7 @@ static struct wire_request_op wire_view(const struct godwit_operation *wanted, u
 	if ((rule->flags_needed & WIRE_HAS_TTL) ||
 	    ((rule->flags_allowed & WIRE_HAS_TTL) && wanted->ttl_ms != GODWIT_NO_TTL)) {
 		op.flags |= WIRE_HAS_TTL;
+		op.flags |= wanted->opcode & GODWIT_OP_TTL_SECONDS ? WIRE_TTL_SECONDS : 0;
 		op.ttl_ms = wanted->ttl_ms;
 	}
 	return op;

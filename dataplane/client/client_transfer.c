@@ -231,6 +231,52 @@ void client_transfer_touch_first(struct client_operation *operation)
 	operation->wire[1] &= (uint8_t)~WIRE_CLIENT_FLAGS;
 }
 
+/* ---- progress ---- */
+
+/* A value that was begun so often, since others keep replacing it, gets no more time. */
+#define RENEWED_ROUNDS_MAX 8u
+
+void client_transfer_follow_progress(struct godwit *client)
+{
+	client->follows_progress = true;
+}
+
+static void renew(struct godwit *client, struct client_operation *operation)
+{
+	operation->deadline_us = client->now_us + client->timeout_us;
+	TAILQ_REMOVE(&client->live, operation, live_link);
+	TAILQ_INSERT_TAIL(&client->live, operation, live_link);
+}
+
+/* A publication is a write: its node remembers it only for so long. A deadline of 0 is an outcome that is settled. */
+static bool needs_more_time(const struct godwit *client, const struct client_transfer *transfer)
+{
+	uint64_t deadline_us = transfer->operation->deadline_us;
+
+	return transfer->machine.state < WIRE_TRANSFER_PUBLISHING &&
+	       transfer->machine.round < RENEWED_ROUNDS_MAX && deadline_us != 0 &&
+	       deadline_us < client->now_us + client->timeout_us - client->timeout_us / 16;
+}
+
+static void note_progress(struct godwit *client)
+{
+	struct client_transfer *transfer;
+	struct client_operation *part;
+
+	TAILQ_FOREACH(transfer, &client->transfers, link)
+	{
+		if (!needs_more_time(client, transfer))
+			continue;
+		renew(client, transfer->operation);
+		transfer->machine.limits.deadline = transfer->operation->deadline_us;
+		TAILQ_FOREACH(part, &transfer->parts, part_link)
+		{
+			if (part->deadline_us != 0)
+				renew(client, part);
+		}
+	}
+}
+
 /* ---- answers ---- */
 
 static void finish(struct godwit *client, const struct client_transfer *transfer)
@@ -256,6 +302,8 @@ void client_transfer_take(struct godwit *client, struct client_operation *part,
 		wire_transfer_take(&transfer->machine, &part->part, reply, &bytes);
 
 	free_part(client, part);
+	if (client->follows_progress && reply->status == WIRE_OK)
+		note_progress(client);
 	if (verdict == WIRE_TRANSFER_SIZED) {
 		free(transfer->value);
 		transfer->value = malloc(MAX(transfer->machine.total, 1));

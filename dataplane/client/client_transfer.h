@@ -37,6 +37,11 @@ TAILQ_HEAD(client_transfer_list, client_transfer);
 struct client_session;
 struct godwit;
 
+/* From now on the time-out of a large value counts from the last part that has arrived, of it or of another value that it shares
+ * the way with. For programs that would rather wait for a slow network than end within timeout_ms.
+ */
+void client_transfer_follow_progress(struct godwit *client);
+
 /* Takes 'operation', which fits no datagram of 'session', out of its queue. It goes on in parts, or in smaller parts, or ends
  * with GODWIT_TOO_LARGE. Other parts of its value may leave the queue too.
  */

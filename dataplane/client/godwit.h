@@ -15,9 +15,10 @@
  *
  * Keys are 1..GODWIT_KEY_SIZE_MAX bytes, values 0..value_size_max bytes (see godwit_info), both of
  * any bytes; sizes are in bytes. Times are in milliseconds; a time to live is 32 bits of them, so
- * 49.7 days at most. Each item has a version, a number that differs after each write; godwit_cas()
- * compares it. A value that fits no datagram comes and goes in parts; a call that takes or gives one is
- * like any other, but godwit_get_and_touch() then is a touch first and a read after it.
+ * 49.7 days at most, or 136 years by godwit_operation_set_ttl(). Each item has a version, a number
+ * that differs after each write; godwit_cas() compares it. A value that fits no datagram comes and goes
+ * in parts; a call that takes or gives one is like any other, but godwit_get_and_touch() then is a
+ * touch first and a read after it.
  *
  * Outcomes. Every call reports one of three things, and never guesses:
  *   - what the server answered (GODWIT_OK, GODWIT_NOT_FOUND, ...);
@@ -54,6 +55,7 @@ extern "C" {
 #define GODWIT_PORT_DEFAULT 7700
 #define GODWIT_KEY_SIZE_MAX 250
 #define GODWIT_TIMEOUT_MS_MAX 25000
+#define GODWIT_TTL_MS_MAX UINT64_C(4294967295000) /* for godwit_operation_set_ttl() */
 #define GODWIT_NO_TTL 0u            /* as a ttl_ms: the item never expires */
 #define GODWIT_TTL_NEVER UINT64_MAX /* as a result's ttl_ms: it has no expiry */
 
@@ -174,7 +176,8 @@ enum godwit_opcode {
 	GODWIT_OP_TTL = 12,           /* returns the time until expiry */
 
 	/* These need a cluster whose nodes all know them; otherwise the outcome is GODWIT_UNSUPPORTED. */
-	GODWIT_OP_FLUSH = 15,   /* removes all items of the key's partition; see godwit_remove_all() */
+	GODWIT_OP_FLUSH =
+		15, /* removes all items of the key's partition; see godwit_remove_all() */
 	GODWIT_OP_COUNT = 16,   /* like INCREMENT, for unsigned numbers: wraps at 2^64, ends at 0 */
 	GODWIT_OP_PREPEND = 17, /* adds value's bytes at the beginning of a present item */
 
@@ -187,6 +190,9 @@ enum godwit_opcode {
 	GODWIT_OP_REPLACE_FLAGS = 0x105,
 	GODWIT_OP_CAS_FLAGS = 0x106,
 	GODWIT_OP_GET_AND_TOUCH_FLAGS = 0x10a,
+
+	/* No operation, but a bit that godwit_operation_set_ttl() adds to one: its ttl_ms counts seconds. */
+	GODWIT_OP_TTL_SECONDS = 0x200,
 };
 
 /* One operation for the batch calls and the asynchronous calls. Leave the fields at 0 that the
@@ -201,7 +207,8 @@ struct godwit_operation {
 	uint64_t version; /* CAS; DELETE, COUNT (0 = any) */
 
 	/* SET ADD REPLACE CAS TOUCH GET_AND_TOUCH, and INCREMENT when it stores 'initial': time to
-	 * live from now on. GODWIT_NO_TTL = never expires; UINT32_MAX = 49.7 days is the longest.
+	 * live from now on. GODWIT_NO_TTL = never expires; UINT32_MAX = 49.7 days is the longest;
+	 * godwit_operation_set_ttl() sets longer ones.
 	 */
 	uint32_t ttl_ms;
 
@@ -213,6 +220,14 @@ struct godwit_operation {
 	int64_t delta;
 	int64_t initial;
 };
+
+/* Sets the time to live of 'operation', whose opcode is set already, for godwit_execute() or
+ * godwit_submit(). Beyond 49.7 days it is rounded to seconds, the opcode gets GODWIT_OP_TTL_SECONDS,
+ * and the outcome is GODWIT_UNSUPPORTED unless all nodes know that. GODWIT_OK, or
+ * GODWIT_INVALID_ARGUMENT if 'ttl_ms' is over GODWIT_TTL_MS_MAX (136 years): nothing was changed.
+ */
+GODWIT_API enum godwit_status godwit_operation_set_ttl(struct godwit_operation *operation,
+						       uint64_t ttl_ms);
 
 struct godwit_result {
 	enum godwit_status status;

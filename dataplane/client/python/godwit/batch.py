@@ -65,6 +65,9 @@ def get_many(handle: Handle, keys: list[AnyStr]) -> dict[AnyStr, bytes]:
 
 def set_many(handle: Handle, items: Mapping[AnyStr, Value], ttl: Optional[float]) -> None:
     """Stores a value for each key."""
+    if ttl is not None and operation.is_long(ttl):
+        execute(handle, [operation.set(key, value, ttl) for key, value in items.items()])
+        return
     results = _results(len(items))
     pieces = [piece for key, value in items.items() for piece in (operation.encode_key(key), operation.encode_value(value))]
     spans, _joined = _spans(pieces)

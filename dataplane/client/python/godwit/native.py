@@ -8,6 +8,8 @@ from typing import Any
 
 KEY_SIZE_MAX = 250
 TTL_MS_MAX = 2**32 - 1
+TTL_SECONDS_MAX = 2**32 - 1
+OP_TTL_SECONDS = 0x200
 TTL_NEVER = 2**64 - 1
 
 

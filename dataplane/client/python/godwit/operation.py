@@ -44,10 +44,19 @@ def encode_value(value: Value) -> bytes:
 
 
 def encode_ttl(seconds: float) -> int:
-    """Milliseconds to live."""
-    if not 0 < seconds <= native.TTL_MS_MAX / 1000:
-        raise ValueError(f"a time to live is above 0 and at most {native.TTL_MS_MAX // 1000} seconds, or None for ever; not {seconds}")
+    """Milliseconds to live, for calls that take 32 bits of them."""
+    _check_ttl(seconds, native.TTL_MS_MAX / 1000)
     return math.ceil(seconds * 1000)
+
+
+def is_long(ttl: float) -> bool:
+    """Whether a time to live has to be sent in seconds."""
+    return ttl > native.TTL_MS_MAX / 1000
+
+
+def _check_ttl(seconds: float, most: float) -> None:
+    if not 0 < seconds <= most:
+        raise ValueError(f"a time to live is above 0 and at most {int(most)} seconds, or None for ever; not {seconds}")
 
 
 def _checked(name: str, number: int, least: int, most: int) -> int:
@@ -70,13 +79,21 @@ class Operation(Generic[T]):
         if value is not None:
             self.native.value = data = encode_value(value)
             self.native.value_size = len(data)
-        if ttl is not None:
-            self.native.ttl_ms = encode_ttl(ttl)
         if version:
             self.native.version = version
         if flags is not None:
             self.native.opcode = Opcode[opcode.name + "_FLAGS"]
             self.native.delta = _checked("flags", flags, *FLAGS)
+        if ttl is not None:
+            self._set_ttl(ttl)
+
+    def _set_ttl(self, seconds: float) -> None:
+        _check_ttl(seconds, native.TTL_SECONDS_MAX)
+        if is_long(seconds):
+            self.native.opcode |= native.OP_TTL_SECONDS
+            self.native.ttl_ms = round(seconds)
+        else:
+            self.native.ttl_ms = encode_ttl(seconds)
 
     def outcome(self, result: native.Result) -> T:
         """What the caller gets for a result of the library, or an error. Copies the value."""
@@ -91,7 +108,7 @@ class Operation(Generic[T]):
 
     def name(self) -> str:
         """For messages."""
-        return f"{Opcode(self.native.opcode).name.lower()} {self.key!r}"
+        return f"{Opcode(self.native.opcode & ~native.OP_TTL_SECONDS).name.lower()} {self.key!r}"
 
 
 # ---- what is read from a result ----

@@ -73,7 +73,7 @@ static void mistakes_name_the_word(void)
 		{ "key --ttl x", ALL_OPTIONS, "--ttl x: expected a time" },
 		{ "key --ttl 0", ALL_OPTIONS, "--ttl 0: expected a time" },
 		{ "key --ttl 0", ALL_OPTIONS, "or never" },
-		{ "key --ttl 1440h", ALL_OPTIONS, "at most 49.7 days (1193h)" },
+		{ "key --ttl 49711d", ALL_OPTIONS, "at most 136 years (49710d)" },
 		{ "key --ttl 10s", ITEM_OPTION_RAW, "no option --ttl" },
 		{ "key --raw=1", ALL_OPTIONS, "--raw takes no value" },
 		{ "key --initial 1x", ALL_OPTIONS, "--initial 1x: expected a number" },
@@ -108,7 +108,7 @@ static void numbers_are_read_whole(void)
 
 static void times_may_be_never(void)
 {
-	uint32_t ttl_ms = 5;
+	uint64_t ttl_ms = 5;
 
 	CU_ASSERT_TRUE(item_ttl_read("never", &ttl_ms));
 	CU_ASSERT_EQUAL(ttl_ms, 0);
@@ -116,6 +116,8 @@ static void times_may_be_never(void)
 	CU_ASSERT_EQUAL(ttl_ms, 250);
 	CU_ASSERT_TRUE(item_ttl_read("2d", &ttl_ms));
 	CU_ASSERT_EQUAL(ttl_ms, 172800000);
+	CU_ASSERT_TRUE(item_ttl_read("365d", &ttl_ms));
+	CU_ASSERT_EQUAL(ttl_ms, UINT64_C(31536000000));
 	CU_ASSERT_FALSE(item_ttl_read("0ms", &ttl_ms));
 	CU_ASSERT_FALSE(item_ttl_read("soon", &ttl_ms));
 }

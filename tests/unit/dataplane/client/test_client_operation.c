@@ -163,6 +163,37 @@ static void what_the_wire_cannot_say_is_refused(void)
 	CU_ASSERT_PTR_NULL(none);
 }
 
+static void a_long_time_to_live_is_sent_in_seconds(void)
+{
+	static const struct {
+		uint64_t ttl_ms;
+		uint32_t sent;
+		uint8_t flags;
+	} rows[] = {
+		{ UINT64_C(31536000499), 31536000, WIRE_HAS_TTL | WIRE_TTL_SECONDS },
+		{ UINT32_MAX, UINT32_MAX, WIRE_HAS_TTL },
+		{ GODWIT_TTL_MS_MAX, UINT32_MAX, WIRE_HAS_TTL | WIRE_TTL_SECONDS },
+		{ GODWIT_NO_TTL, 0, 0 },
+	};
+	struct godwit_operation wanted = { .opcode = GODWIT_OP_COUNT, .key = "k", .key_size = 1 };
+
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		struct client_operation *operation;
+		struct wire_request_op op = { 0 };
+
+		CU_ASSERT_EQUAL(godwit_operation_set_ttl(&wanted, rows[i].ttl_ms), GODWIT_OK);
+		CU_ASSERT_EQUAL_FATAL(client_operation_create(&operation, &wanted), GODWIT_OK);
+		wire_request_op_read(operation->wire, operation->wire + operation->wire_size, &op);
+		CU_ASSERT_EQUAL(op.opcode, WIRE_COUNT);
+		CU_ASSERT_EQUAL(op.value_size, WIRE_COUNT_SIZE);
+		CU_ASSERT_EQUAL(op.flags, rows[i].flags);
+		CU_ASSERT_EQUAL(op.ttl_ms, rows[i].sent);
+		free(operation);
+	}
+	CU_ASSERT_EQUAL(godwit_operation_set_ttl(&wanted, GODWIT_TTL_MS_MAX + 1),
+			GODWIT_INVALID_ARGUMENT);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -172,6 +203,7 @@ int main(void)
 		UNIT_TEST(counts_carry_their_direction),
 		UNIT_TEST(client_flags_stand_behind_the_value),
 		UNIT_TEST(what_the_wire_cannot_say_is_refused),
+		UNIT_TEST(a_long_time_to_live_is_sent_in_seconds),
 		{ NULL, NULL },
 	};
 	int code = unit_run("client_operation", tests);

@@ -24,6 +24,8 @@ def expressions():
     yield from ((f"GODWIT_{status.name}", status.value) for status in native.Status)
     yield from ((f"GODWIT_OP_{opcode.name}", opcode.value) for opcode in native.Opcode)
     yield "GODWIT_KEY_SIZE_MAX", native.KEY_SIZE_MAX
+    yield "GODWIT_OP_TTL_SECONDS", native.OP_TTL_SECONDS
+    yield "GODWIT_TTL_MS_MAX", 1000 * native.TTL_SECONDS_MAX
     yield "GODWIT_TTL_NEVER", native.TTL_NEVER
 
 
