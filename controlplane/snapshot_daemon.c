@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The steps that the control thread waits for, and the reasons for which a file is refused. */
+/* The steps that the control thread waits for. */
 #include "controlplane/snapshot_daemon.h"
 
 #include <inttypes.h>
@@ -8,9 +8,8 @@
 #include <string.h>
 #include <time.h>
 
-#include "controlplane/membership/gossip_message.h"
+#include "controlplane/snapshot/snapshot_found.h"
 #include "controlplane/snapshot/snapshot_load.h"
-#include "storage/snapshot_salvage.h"
 
 /* A load or a last save that makes no progress for so long hangs. */
 #define STALL_S_MAX 120u
@@ -21,10 +20,8 @@
 struct snapshot_daemon {
 	struct snapshot_daemon_options options;
 	struct snapshot_file *file;
-	bool is_found; /* there was a file at the start, which the next three are of */
-	struct snapshot_reader reader;
-	struct snapshot_info info;
-	struct cluster_kept kept;
+	struct snapshot_found found;
+	bool is_loaded_in_part;
 	struct snapshot_restore *restore;
 	struct snapshot_keeper *keeper;
 	uint64_t asked_ms; /* for more time, */
@@ -58,73 +55,9 @@ static bool ask_for_time(struct snapshot_daemon *daemon, uint64_t progress)
 static int refuse_file(const struct snapshot_daemon *daemon, enum snapshot_outcome outcome,
 		       char *error, size_t error_size)
 {
-	struct snapshot_salvage salvage = { .now_ms = world_unix_ms(daemon->options.world) };
-	const char *path = snapshot_file_path(daemon->file);
-
-	if (outcome != SNAPSHOT_DAMAGED) {
-		snprintf(error, error_size,
-			 "cannot load %.160s: %s. To start without it, move it away", path,
-			 daemon->reader.problem);
-		return -1;
-	}
-	snapshot_salvage(&salvage, path);
-	snprintf(error, error_size,
-		 "cannot load %.160s: %s. %" PRIu64 " items can still be read: move the file away, "
-		 "start the node, and run godwitctl snapshot export FILE | godwitctl import",
-		 path, daemon->reader.problem, salvage.items);
+	snapshot_found_refuse(&daemon->found, outcome, snapshot_file_path(daemon->file),
+			      world_unix_ms(daemon->options.world), error, error_size);
 	return -1;
-}
-
-/* Under another name the node would take all its partitions for those of another member, and drop them. */
-static enum snapshot_outcome read_cluster(struct snapshot_daemon *daemon)
-{
-	const struct options *options = daemon->options.options;
-	const struct snapshot_info *info = &daemon->info;
-	struct gossip_state state;
-	bool is_own;
-
-	if (!info->cluster || options->cluster_listen.port == 0)
-		return SNAPSHOT_GOOD;
-	if (gossip_state_decode(&state, info->cluster, info->cluster_size) != 0) {
-		snprintf(daemon->reader.problem, SNAPSHOT_PROBLEM_SIZE,
-			 "what it says of the cluster cannot be read");
-		return SNAPSHOT_DAMAGED;
-	}
-	daemon->kept = (struct cluster_kept){ state.cluster_id, info->cluster, info->cluster_size };
-	is_own = state.sender == node_id_of_name(options->node_name);
-	gossip_state_release(&state);
-	if (is_own)
-		return SNAPSHOT_GOOD;
-	snprintf(daemon->reader.problem, SNAPSHOT_PROBLEM_SIZE,
-		 "a member with another node.name has saved it: give this node that name");
-	return SNAPSHOT_FOREIGN;
-}
-
-static enum snapshot_outcome read_file(struct snapshot_daemon *daemon)
-{
-	enum snapshot_outcome outcome =
-		snapshot_reader_open(&daemon->reader, snapshot_file_path(daemon->file));
-
-	if (outcome == SNAPSHOT_NONE)
-		return SNAPSHOT_GOOD;
-	daemon->is_found = true;
-	if (outcome == SNAPSHOT_GOOD)
-		outcome = snapshot_reader_info(&daemon->reader, &daemon->info);
-	if (outcome != SNAPSHOT_GOOD)
-		return outcome;
-	if (daemon->info.partition_count == daemon->options.options->storage_partitions)
-		return read_cluster(daemon);
-	/* as when a service is configured after its first start */
-	if (daemon->reader.head.items == 0 && !daemon->info.cluster) {
-		daemon->info.row_count = 0;
-		return SNAPSHOT_GOOD;
-	}
-	snprintf(daemon->reader.problem, SNAPSHOT_PROBLEM_SIZE,
-		 "it was saved with storage.partitions=%u: set that, or store its items in a "
-		 "running "
-		 "node with godwitctl snapshot export FILE | godwitctl import",
-		 daemon->info.partition_count);
-	return SNAPSHOT_FOREIGN;
 }
 
 static int open_file(struct snapshot_daemon *daemon, char *error, size_t error_size)
@@ -137,8 +70,14 @@ static int open_file(struct snapshot_daemon *daemon, char *error, size_t error_s
 		snprintf(error, error_size, "storage.snapshot: %s", problem);
 		return -1;
 	}
-	outcome = read_file(daemon);
-	return outcome == SNAPSHOT_GOOD ? 0 : refuse_file(daemon, outcome, error, error_size);
+	outcome = snapshot_found_open(&daemon->found, snapshot_file_path(daemon->file),
+				      daemon->options.options);
+	if (outcome != SNAPSHOT_GOOD)
+		return refuse_file(daemon, outcome, error, error_size);
+	if (daemon->found.exists)
+		snapshot_file_adopt(daemon->file, daemon->found.reader.fd,
+				    daemon->found.reader.head.id);
+	return 0;
 }
 
 int snapshot_daemon_create(struct snapshot_daemon **daemon,
@@ -167,17 +106,15 @@ void snapshot_daemon_destroy(struct snapshot_daemon *daemon)
 {
 	if (!daemon)
 		return;
-	if (daemon->is_found)
-		snapshot_reader_close(&daemon->reader);
 	snapshot_restore_destroy(daemon->restore);
-	snapshot_info_free(&daemon->info);
+	snapshot_found_close(&daemon->found);
 	snapshot_file_close(daemon->file);
 	free(daemon);
 }
 
 const struct cluster_kept *snapshot_daemon_kept(const struct snapshot_daemon *daemon)
 {
-	return daemon && daemon->is_found ? &daemon->kept : NULL;
+	return daemon && daemon->found.exists ? &daemon->found.kept : NULL;
 }
 
 /* ---- the start ---- */
@@ -196,8 +133,8 @@ static void wait_for_workers(void *context, uint64_t items)
 static enum snapshot_outcome load(struct snapshot_daemon *daemon, struct dataplane *dataplane)
 {
 	const struct snapshot_load_options options = {
-		.reader = &daemon->reader,
-		.info = &daemon->info,
+		.reader = &daemon->found.reader,
+		.info = &daemon->found.info,
 		.dataplane = dataplane,
 		.world = daemon->options.world,
 		.is_evicting = daemon->options.options->storage_eviction != EVICTION_NONE,
@@ -208,16 +145,18 @@ static enum snapshot_outcome load(struct snapshot_daemon *daemon, struct datapla
 	struct snapshot_loaded loaded;
 	enum snapshot_outcome outcome = snapshot_load(&options, &loaded);
 
-	snapshot_reader_close(&daemon->reader);
+	snapshot_reader_close(&daemon->found.reader);
 	if (outcome != SNAPSHOT_GOOD || is_signalled(daemon))
 		return outcome;
 	log_info(daemon->options.log, "snapshot", "loaded",
 		 "items=%" PRIu64 " expired=%" PRIu64 " ms=%" PRIu64, loaded.items, loaded.expired,
 		 loaded.took_ms);
+	daemon->is_loaded_in_part = loaded.left_out > 0;
 	if (loaded.left_out > 0)
 		log_warning(
 			daemon->options.log, "snapshot",
-			"items were evicted, because storage.memory is too small for all of them",
+			"items were evicted, because storage.memory is too small for all of them. "
+			"The next save keeps the file, with its date added to its name",
 			"items=%" PRIu64, loaded.left_out);
 	return outcome;
 }
@@ -235,10 +174,12 @@ static int start_keeper(struct snapshot_daemon *daemon, struct dataplane *datapl
 {
 	const struct snapshot_keeper_options options = {
 		.file = daemon->file,
-		.restore = snapshot_restore_create(&daemon->info, daemon->reader.head.saved_ms,
-						   cluster, dataplane, daemon->options.log),
-		.head = daemon->reader.head,
-		.is_without_cluster = daemon->kept.cluster_id == 0,
+		.restore = snapshot_restore_create(&daemon->found.info,
+						   daemon->found.reader.head.saved_ms, cluster,
+						   dataplane, daemon->options.log),
+		.head = daemon->found.reader.head,
+		.is_without_cluster = daemon->found.kept.cluster_id == 0,
+		.is_loaded_in_part = daemon->is_loaded_in_part,
 		.cluster = cluster,
 		.dataplane = dataplane,
 		.world = daemon->options.world,
@@ -264,7 +205,7 @@ int snapshot_daemon_start(struct snapshot_daemon *daemon, struct dataplane *data
 {
 	if (!daemon)
 		return 0;
-	if (daemon->is_found) {
+	if (daemon->found.exists) {
 		enum snapshot_outcome outcome = load(daemon, dataplane);
 
 		if (outcome != SNAPSHOT_GOOD)

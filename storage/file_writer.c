@@ -82,19 +82,26 @@ static int write_chunk(struct file_writer *writer)
 	return result;
 }
 
+/* It is only a hint where the system lacks the call. Any other error is told once: fsync() would not tell it again. */
+static int sync_step(int fd, off_t at, unsigned flags)
+{
+	if (sync_file_range(fd, at, STEP_SIZE, flags) == 0)
+		return 0;
+	return errno == ENOSYS || errno == EINVAL || errno == ESPIPE ? 0 : -errno;
+}
+
 /* Has the disk begin with what is new, and waits for what it was given a window ago. */
 static int hurry_disk(struct file_writer *writer)
 {
 	for (; writer->size - writer->given >= STEP_SIZE; writer->given += STEP_SIZE) {
 		off_t old = (off_t)writer->given - WINDOW_SIZE;
+		int result = sync_step(writer->fd, (off_t)writer->given, SYNC_FILE_RANGE_WRITE);
 
-		sync_file_range(writer->fd, (off_t)writer->given, STEP_SIZE, SYNC_FILE_RANGE_WRITE);
-		if (old < 0)
-			continue;
-		if (sync_file_range(writer->fd, old, STEP_SIZE, SYNC_FILE_RANGE_WAIT_BEFORE) != 0 &&
-		    (errno == EIO || errno == ENOSPC))
-			return -errno; /* told once: fsync() would not tell it again */
-		if (!writer->stays_cached)
+		if (result == 0 && old >= 0)
+			result = sync_step(writer->fd, old, SYNC_FILE_RANGE_WAIT_BEFORE);
+		if (result != 0)
+			return result;
+		if (old >= 0 && !writer->stays_cached)
 			posix_fadvise(writer->fd, old, STEP_SIZE, POSIX_FADV_DONTNEED);
 	}
 	return 0;

@@ -3,6 +3,7 @@
 #ifndef STORAGE_SNAPSHOT_FILE_H
 #define STORAGE_SNAPSHOT_FILE_H
 
+#include <limits.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -10,6 +11,9 @@
 
 /* PATH is the snapshot. PATH.tmp, in the same folder, is the next one while it is written, and empty otherwise. A node has it locked as long as it
  * runs, so that no other one uses the same path. When the next one is whole and on the disk, it gets the name PATH.
+ *
+ * Anybody may touch the folder at any time. Only a snapshot that was adopted or written here is replaced or added to; whatever else has the name
+ * PATH is kept as PATH.DATE. -ESTALE always means that somebody has interfered, and that a new save may succeed.
  *
  * Thread safety: one thread at a time; whoever writes may be another one than whoever opened it.
  */
@@ -27,8 +31,30 @@ void snapshot_file_close(struct snapshot_file *file);
 /* Whether a node could use 'path'; creates nothing. As snapshot_file_open(). */
 int snapshot_file_check(const char *path, char *problem);
 
-/* Where the snapshot really is. */
+/* Where the snapshot really is. A save may change it, when a symbolic link has changed. */
 const char *snapshot_file_path(const struct snapshot_file *file);
+
+/* The node loads the snapshot that 'fd' has open, whose head has 'id'. */
+void snapshot_file_adopt(struct snapshot_file *file, int fd, uint64_t id);
+
+/* What is at the path, compared with the snapshot that was last adopted or written. */
+enum snapshot_presence {
+	SNAPSHOT_IS_INTACT,
+	SNAPSHOT_IS_CHANGED, /* or it is a copy, or cannot be read any more */
+	SNAPSHOT_IS_MISSING,
+	SNAPSHOT_IS_OTHER,
+};
+
+/* Waits for the disk. */
+enum snapshot_presence snapshot_file_look(const struct snapshot_file *file);
+
+/* The files that were kept as PATH.DATE. */
+struct snapshot_aside {
+	uint32_t count;
+	char path[PATH_MAX]; /* of the last one */
+};
+
+const struct snapshot_aside *snapshot_file_aside(const struct snapshot_file *file);
 
 /* ---- writing the next one. 0 or -errno; after an error, snapshot_file_abort(). ---- */
 
@@ -49,15 +75,17 @@ int snapshot_file_append(struct snapshot_file *file, struct snapshot_section *se
 uint64_t snapshot_file_size(const struct snapshot_file *file);
 
 /* Gives the file its head, sees to it that all is on the disk, and puts it in the place of the old one. 'head' says when, how many items, their memory;
- * 'partitions_at' is where that section was added. With 'keeps_old' the old one stays beside it, as PATH.SAVED, a date.
+ * 'partitions_at' is where that section was added. With 'keeps_old' the old one is kept even if it is this node's own.
  */
 int snapshot_file_commit(struct snapshot_file *file, struct snapshot_head *head, bool keeps_old);
 
 /* The old one stays, and the disk has its space back. */
 void snapshot_file_abort(struct snapshot_file *file);
 
-/* Adds changes to the snapshot that is there, which 'head' is the head of. Waits for the disk. */
-int snapshot_file_note(const struct snapshot_file *file, const struct snapshot_head *head,
+/* Adds changes to the snapshot that is there, which 'head' is the head of. Waits for the disk. -EMLINK: the file has a second name, which may be a
+ * backup, and stays as it is.
+ */
+int snapshot_file_note(struct snapshot_file *file, const struct snapshot_head *head,
 		       const struct snapshot_change *changes, uint32_t count);
 
 #endif

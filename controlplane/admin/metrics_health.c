@@ -51,6 +51,8 @@ static void write_snapshots(const struct snapshot_keeper *snapshots, struct metr
 		  "Snapshots saved.");
 	write_one(text, "godwit_snapshot_failures_total", "counter", (double)status.failures,
 		  "Saves that failed.");
+	write_one(text, "godwit_snapshot_kept_total", "counter", status.aside->count,
+		  "Files that were kept as FILE.DATE instead of being replaced.");
 	write_one(text, "godwit_snapshot_failing", "gauge", status.error != 0,
 		  "Whether the last save has failed.");
 	write_one(text, "godwit_snapshot_interval_seconds", "gauge", status.interval_ms / 1000.0,

@@ -33,6 +33,8 @@ static json_t *snapshot_here(const struct inspection *inspection)
 			 "file", file_json(&status));
 	if (json)
 		json_bytes_set(json, "path", status.path, strlen(status.path));
+	if (json && status.aside->count > 0)
+		json_bytes_set(json, "kept", status.aside->path, strlen(status.aside->path));
 	return json;
 }
 

@@ -111,6 +111,14 @@ static void check_dead(struct findings *f, const struct node *node)
 				    "%s is dead, and its backups take over its %u partitions when "
 				    "a majority of the members agrees: start it again",
 				    node->name, owned);
+	else if (cluster_config_of(f->cluster)->has_snapshots)
+		cluster_check_found(f, "member_dead",
+				    "%s is dead and has the only copy of %u partitions: start it "
+				    "again with its "
+				    "snapshot, on any machine. If it is off for good and that file "
+				    "is lost, run "
+				    "godwitctl cluster remove %s --is-off",
+				    node->name, uncopied, node->name);
 	else
 		cluster_check_found(
 			f, "member_dead",

@@ -70,7 +70,9 @@ static void check_full(struct findings *f, const struct node *node)
 			" writes were answered NO_SPACE recently; delete items, or %sstart it "
 			"again with more storage.memory or with storage.eviction: on%s",
 			node->name, node->health.writes_refused, is_alone ? "" : "add a node, or ",
-			is_alone ? ", which empties it" : "");
+			is_alone && !cluster_config_of(f->cluster)->has_snapshots
+				? ", which empties it"
+				: "");
 	if (node->health.troubles & NODE_TROUBLE_MOVES_NO_MEMORY)
 		cluster_check_found(
 			f, "moves_no_memory",

@@ -6,6 +6,8 @@
 
 /* Members asked at once. */
 #define FENCE_ASK_MAX 64u
+/* Between two lines that say the same about waiting. */
+#define WAITING_LOG_MS 30000u
 
 static bool has_bit(const uint64_t *words, uint32_t index)
 {
@@ -77,20 +79,25 @@ static const struct member *find_silent_dead(const struct cluster *cluster)
 static void log_waiting(struct cluster *cluster)
 {
 	const struct member *dead = find_silent_dead(cluster);
-	uint32_t waits_for = cluster->fence.waits_for, suppressed;
+	struct cluster_fencing *fencing = &cluster->fencing;
+	uint32_t waits_for = cluster->fence.waits_for;
+	bool is_repeated = waits_for == fencing->waits_for_logged;
 
-	if (waits_for == 0 ||
-	    !log_limit_pass(&cluster->fencing.limit, cluster->options.log, &suppressed))
+	if (waits_for == 0 || (is_repeated && cluster_now(cluster) < fencing->log_at_ms))
 		return;
-	if (dead)
-		log_warning(cluster->options.log, "cluster",
-			    "waits for the state of more members before it serves its partitions: "
-			    "start dead members again, or, if this one is off for good, run the "
-			    "command",
-			    "more=%u members=%u node=%s "
-			    "command=\"godwitctl cluster remove %s --is-off\"",
-			    waits_for, cluster_count_members(cluster), dead->node.name,
-			    dead->node.name);
+	fencing->waits_for_logged = waits_for;
+	fencing->log_at_ms = cluster_now(cluster) + WAITING_LOG_MS;
+	/* not at first: a member that is starting may have the only copy of its items */
+	if (dead && is_repeated)
+		log_warning(
+			cluster->options.log, "cluster",
+			"waits for the state of more members before it serves its partitions: "
+			"start dead members again, or, if this one is off for good, give up the "
+			"items that only it has with the command",
+			"more=%u members=%u node=%s "
+			"command=\"godwitctl cluster remove %s --is-off\"",
+			waits_for, cluster_count_members(cluster), dead->node.name,
+			dead->node.name);
 	else
 		log_warning(cluster->options.log, "cluster",
 			    "waits for the state of more members before it serves its partitions: "
@@ -171,6 +178,7 @@ void cluster_follow_fence(struct cluster *cluster, enum fence_step step)
 				  "after_ms=%u", cluster->config.fence_ms);
 		break;
 	case FENCE_DO_OPEN:
+		cluster->fencing.waits_for_logged = 0;
 		gossip_set_whole(cluster->gossip);
 		log_info(cluster->options.log, "cluster",
 			 "reached a majority of the members: serves its partitions", "nodes=%u",
@@ -320,8 +328,12 @@ static void take_back(struct cluster *cluster)
 	}
 	if (count > 0)
 		log_warning(cluster->options.log, "cluster",
-			    "serves the partitions that it had before it ended, but empty: their "
-			    "data was in its memory only",
+			    cluster->config.has_snapshots ? "serves partitions that it had before "
+							    "it ended, but empty: its snapshot "
+							    "is missing, or does not have them"
+							  : "serves the partitions that it had "
+							    "before it ended, but empty: their "
+							    "data was in its memory only",
 			    "partitions=%u", count);
 }
 

@@ -33,7 +33,8 @@ struct cluster_fencing {
 	uint64_t whole[CLUSTER_MEMBER_WORDS]; /* of those, whose memory is whole */
 	uint64_t teller;                      /* whose state was just fed in; 0: nobody's */
 	bool is_teller_whole;
-	struct log_limit limit;
+	uint32_t waits_for_logged; /* in the last line about waiting; 0 = none */
+	uint64_t log_at_ms;        /* when that is repeated */
 };
 
 /* While the node gives its partitions away. */

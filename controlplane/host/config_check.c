@@ -20,8 +20,10 @@
 #include "controlplane/host/eal.h"
 #include "controlplane/host/host.h"
 #include "controlplane/host/host_check.h"
+#include "controlplane/snapshot/snapshot_found.h"
 #include "dataplane/net/eal_folder.h"
 #include "storage/snapshot_file.h"
+#include "storage/snapshot_salvage.h"
 
 #define ERROR_SIZE 512u
 
@@ -129,13 +131,42 @@ static uint32_t check_users(const struct check *check)
 	return judge_file(check, result, "memcached.password_file", error);
 }
 
+/* Reads all of the file, as a start would. -EACCES: this user cannot. */
+static int read_snapshot(const struct check *check, char *error)
+{
+	const struct options *options = check->options;
+	const char *path = options->storage_snapshot;
+	struct snapshot_salvage salvage = { .now_ms = world_unix_ms(check->log->world) };
+	struct snapshot_found found = { 0 };
+	enum snapshot_outcome outcome = snapshot_found_open(&found, path, options);
+
+	if (outcome == SNAPSHOT_GOOD && found.exists) {
+		outcome = snapshot_salvage(&salvage, path);
+		memcpy(found.reader.problem, salvage.problem, sizeof(salvage.problem));
+	}
+	if (outcome != SNAPSHOT_GOOD)
+		snapshot_found_refuse(&found, outcome, path, salvage.now_ms, error, ERROR_SIZE);
+	else if (salvage.items > 0 && salvage.head.memory > options->storage_memory)
+		log_warning(check->log, "snapshot",
+			    "its items took more than storage.memory, and may not fit: raise that",
+			    "megabytes=%" PRIu64, (salvage.head.memory >> 20) + 1);
+	snapshot_found_close(&found);
+	if (outcome == SNAPSHOT_GOOD)
+		return 0;
+	return outcome == SNAPSHOT_UNREADABLE && access(path, R_OK) != 0 ? -errno : -EINVAL;
+}
+
 static uint32_t check_snapshot(const struct check *check)
 {
-	const char *path = check->options->storage_snapshot;
-	char problem[SNAPSHOT_FILE_PROBLEM_SIZE] = "";
+	char error[ERROR_SIZE] = "";
+	int result;
 
-	return judge_file(check, path[0] ? snapshot_file_check(path, problem) : 0,
-			  "storage.snapshot", problem);
+	if (check->options->storage_snapshot[0] == '\0')
+		return 0;
+	result = snapshot_file_check(check->options->storage_snapshot, error);
+	if (result == 0)
+		result = read_snapshot(check, error);
+	return judge_file(check, result, "storage.snapshot", error);
 }
 
 static uint32_t check_files(const struct check *check)

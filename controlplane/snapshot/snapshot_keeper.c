@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -16,6 +17,10 @@
 #define SETTLED_MS 2000u
 /* After a save or a note that failed. */
 #define RETRY_MS 30000u
+/* Between two looks at the file. It doubles while each look finds the file disturbed. */
+#define LOOK_MS 500u
+/* Saves in a row that are begun anew because somebody has interfered. */
+#define REPEATS_MAX 3u
 #define NEVER UINT64_MAX
 
 struct snapshot_keeper {
@@ -26,6 +31,8 @@ struct snapshot_keeper {
 	struct snapshot_note note;
 	struct snapshot_save *save; /* NULL = none is under way */
 	bool is_confirmed;          /* that save */
+	bool is_rewriting;          /* that save has only what was loaded */
+	uint32_t repeats;
 	bool is_ordered;
 	bool is_stopped;
 	uint32_t orphans_planned; /* snapshot_restore_orphans() when that save began */
@@ -33,6 +40,12 @@ struct snapshot_keeper {
 	uint64_t save_at_ms;
 	uint64_t settled_at_ms;
 	uint64_t note_at_ms; /* earliest */
+	uint64_t look_at_ms;
+	uint32_t look_ms;
+	enum snapshot_presence presence; /* at the last look */
+	/* Copies of what the file tells, which a save may change meanwhile. */
+	char path[PATH_MAX];
+	struct snapshot_aside aside;
 };
 
 static uint64_t now_of(const struct snapshot_keeper *keeper)
@@ -88,40 +101,108 @@ static bool is_waiting(const struct snapshot_keeper *keeper)
 		partition_set_is_empty(cluster_held(cluster)));
 }
 
+/* Whether the node has loaded a file, has not begun to serve, and that file is not there any more. */
+static bool must_rewrite(const struct snapshot_keeper *keeper)
+{
+	return keeper->options.head.saved_ms != 0 && keeper->presence != SNAPSHOT_IS_INTACT;
+}
+
+static bool may_save(const struct snapshot_keeper *keeper)
+{
+	return !is_waiting(keeper) || must_rewrite(keeper);
+}
+
 /* Whether the file has items that the operator may want to export. */
 static bool has_orphans(const struct snapshot_keeper *keeper)
 {
-	return snapshot_restore_orphans(keeper->options.restore) > keeper->orphans_kept;
+	return snapshot_restore_orphans(keeper->options.restore) > keeper->orphans_kept ||
+	       (keeper->options.is_loaded_in_part && keeper->status.saves == 0);
+}
+
+/* ---- the real file ---- */
+
+/* Only while no thread has the file. */
+static void read_names(struct snapshot_keeper *keeper)
+{
+	const struct snapshot_aside *aside = snapshot_file_aside(keeper->options.file);
+
+	snprintf(keeper->path, sizeof(keeper->path), "%s",
+		 snapshot_file_path(keeper->options.file));
+	if (aside->count == keeper->aside.count)
+		return;
+	keeper->aside = *aside;
+	log_warning(keeper->options.log, "snapshot",
+		    "kept a file that may have items which this node does not have. To store them, "
+		    "run godwitctl snapshot export FILE | godwitctl import; then delete it",
+		    "file=\"%s\"", aside->path);
+}
+
+static void conclude_look(struct snapshot_keeper *keeper, enum snapshot_presence presence)
+{
+	static const char *const findings[] = {
+		[SNAPSHOT_IS_CHANGED] = "the file was changed, so this node saves again",
+		[SNAPSHOT_IS_MISSING] = "the file is gone, so this node saves again",
+		[SNAPSHOT_IS_OTHER] =
+			"another file is in the place of the snapshot: this node keeps "
+			"it, and saves again. To restore a backup, stop the node first",
+	};
+	bool is_news = presence != keeper->presence;
+
+	keeper->presence = presence;
+	if (presence == SNAPSHOT_IS_INTACT)
+		keeper->look_ms = LOOK_MS;
+	else if (is_news && keeper->look_ms < RETRY_MS)
+		keeper->look_ms *= 2;
+	keeper->look_at_ms = now_of(keeper) + keeper->look_ms;
+	if (presence == SNAPSHOT_IS_INTACT || !is_news || !may_save(keeper))
+		return;
+	log_warning(keeper->options.log, "snapshot", findings[presence], "path=\"%s\"",
+		    keeper->path);
+	keeper->status.head = (struct snapshot_head){ 0 };
+	memset(keeper->ledger.filed, 0, sizeof(keeper->ledger.filed));
+	keeper->is_ordered = true;
 }
 
 /* ---- notes ---- */
 
-static void conclude_note(struct snapshot_keeper *keeper, int error)
+static void fail_note(struct snapshot_keeper *keeper, int error)
 {
-	if (error == 0) {
-		snapshot_ledger_note(&keeper->ledger, keeper->note.changes, keeper->note.count);
-		return;
-	}
 	keeper->note_at_ms = now_of(keeper) + RETRY_MS;
 	keeper->save_at_ms = now_of(keeper);
-	log_warning(keeper->options.log, "snapshot", "cannot add to the file, and saves a new one",
-		    "reason=\"%s\"", strerror(-error));
+	if (error != -EMLINK && keeper->presence == SNAPSHOT_IS_INTACT)
+		log_warning(keeper->options.log, "snapshot",
+			    "cannot add to the file, and saves a new one", "reason=\"%s\"",
+			    strerror(-error));
 }
 
-/* False: there is nothing to note, or it cannot be done. */
+static void end_note(struct snapshot_keeper *keeper)
+{
+	struct snapshot_note *note = &keeper->note;
+	int error = snapshot_note_end(note);
+
+	if (error == 0 && !note->is_look)
+		snapshot_ledger_note(&keeper->ledger, note->changes, note->count);
+	conclude_look(keeper, note->presence);
+	if (error != 0)
+		fail_note(keeper, error);
+}
+
+/* False: there is nothing to note and no look is due, or it cannot be done. */
 static bool begin_note(struct snapshot_keeper *keeper)
 {
 	struct snapshot_note *note = &keeper->note;
 	int error;
 
 	note->count = snapshot_ledger_changes(&keeper->ledger, !has_orphans(keeper), note->changes);
-	if (note->count == 0 || now_of(keeper) < keeper->note_at_ms)
+	note->is_look = note->count == 0 || now_of(keeper) < keeper->note_at_ms;
+	if (note->is_look && (keeper->is_ordered || now_of(keeper) < keeper->look_at_ms))
 		return false;
 	note->file = keeper->options.file;
 	note->head = keeper->status.head;
+	keeper->look_at_ms = now_of(keeper) + keeper->look_ms;
 	error = snapshot_note_begin(note);
-	if (error != 0)
-		conclude_note(keeper, error);
+	if (error != 0 && !note->is_look)
+		fail_note(keeper, error);
 	return error == 0;
 }
 
@@ -138,6 +219,14 @@ static void schedule(struct snapshot_keeper *keeper)
 
 static void fail(struct snapshot_keeper *keeper, int error)
 {
+	if (error == -ESTALE && keeper->repeats++ < REPEATS_MAX) {
+		log_warning(keeper->options.log, "snapshot",
+			    "the folder was changed during the save, so this node saves again",
+			    "path=\"%s\"", keeper->path);
+		keeper->is_ordered = true;
+		return;
+	}
+	keeper->repeats = 0;
 	if (error != keeper->status.error)
 		log_error(
 			keeper->options.log, "snapshot",
@@ -154,11 +243,14 @@ static void succeed(struct snapshot_keeper *keeper, const struct snapshot_result
 	snapshot_ledger_file(&keeper->ledger, snapshot_save_plan(keeper->save));
 	keeper->orphans_kept = keeper->orphans_planned;
 	keeper->note_at_ms = 0;
+	keeper->repeats = 0;
+	keeper->presence = SNAPSHOT_IS_INTACT;
 	keeper->status.head = result->head;
 	keeper->status.took_ms = result->took_ms;
 	keeper->status.error = 0;
 	keeper->status.saves++;
-	schedule(keeper);
+	if (!keeper->is_rewriting)
+		schedule(keeper);
 	log_info(keeper->options.log, "snapshot", "saved",
 		 "items=%" PRIu64 " bytes=%" PRIu64 " ms=%" PRIu64, result->head.items,
 		 result->head.size, result->took_ms);
@@ -176,6 +268,7 @@ static void begin_save(struct snapshot_keeper *keeper)
 		.dataplane = keeper->options.dataplane,
 		.world = keeper->options.world,
 		.partition_count = keeper->ledger.partition_count,
+		.saved_ms = is_waiting(keeper) ? keeper->options.head.saved_ms : 0,
 		.is_last = keeper->is_stopped,
 		.keeps_old = has_orphans(keeper),
 	};
@@ -183,6 +276,7 @@ static void begin_save(struct snapshot_keeper *keeper)
 
 	keeper->is_ordered = false;
 	keeper->is_confirmed = false;
+	keeper->is_rewriting = is_waiting(keeper);
 	keeper->settled_at_ms = NEVER;
 	keeper->orphans_planned = snapshot_restore_orphans(keeper->options.restore);
 	snapshot_ledger_plan(&keeper->ledger, &keeper->plan);
@@ -199,7 +293,15 @@ static bool stays_member(const struct cluster *cluster)
 		gossip_self(cluster_gossip(cluster))->is_returning);
 }
 
-static void confirm_save(struct snapshot_keeper *keeper)
+/* The file says of the cluster what the loaded one did: the node may be in none yet, or in another one. */
+static void confirm_rewrite(struct snapshot_keeper *keeper)
+{
+	const struct cluster_kept *kept = cluster_config_of(keeper->options.cluster)->kept;
+
+	snapshot_save_confirm(keeper->save, kept->state, kept->state_size);
+}
+
+static void confirm_with_state(struct snapshot_keeper *keeper)
 {
 	struct cluster *cluster = keeper->options.cluster;
 	uint8_t *state = malloc(GOSSIP_STATE_SIZE_MAX);
@@ -208,8 +310,6 @@ static void confirm_save(struct snapshot_keeper *keeper)
 	if (state && stays_member(cluster))
 		size = cluster_give_state(cluster, false, GOSSIP_SCOPE_ALL, state,
 					  GOSSIP_STATE_SIZE_MAX);
-	keeper->is_confirmed = true;
-	snapshot_ledger_confirm(&keeper->ledger, snapshot_save_plan(keeper->save));
 	if (size < 0)
 		snapshot_save_cancel(keeper->save);
 	else
@@ -217,10 +317,21 @@ static void confirm_save(struct snapshot_keeper *keeper)
 	free(state);
 }
 
+static void confirm_save(struct snapshot_keeper *keeper)
+{
+	keeper->is_confirmed = true;
+	snapshot_ledger_confirm(&keeper->ledger, snapshot_save_plan(keeper->save));
+	if (keeper->is_rewriting)
+		confirm_rewrite(keeper);
+	else
+		confirm_with_state(keeper);
+}
+
 static void end_save(struct snapshot_keeper *keeper, bool is_wanted)
 {
 	const struct snapshot_result *result = snapshot_save_wait(keeper->save);
 
+	read_names(keeper);
 	if (result->error == 0)
 		succeed(keeper, result);
 	else if (is_wanted)
@@ -246,7 +357,7 @@ static bool is_due(const struct snapshot_keeper *keeper)
 {
 	uint64_t now_ms = now_of(keeper);
 
-	if (is_waiting(keeper))
+	if (!may_save(keeper))
 		return false;
 	return keeper->is_ordered || (!keeper->is_stopped && (now_ms >= keeper->save_at_ms ||
 							      now_ms >= keeper->settled_at_ms));
@@ -261,7 +372,7 @@ void snapshot_keeper_tick(struct snapshot_keeper *keeper)
 	if (look_at_partitions(keeper))
 		keeper->settled_at_ms = now_of(keeper) + SETTLED_MS;
 	if (keeper->note.is_running && snapshot_note_is_done(&keeper->note))
-		conclude_note(keeper, snapshot_note_end(&keeper->note));
+		end_note(keeper);
 	if (keeper->save) {
 		follow_save(keeper);
 		return;
@@ -275,18 +386,24 @@ void snapshot_keeper_tick(struct snapshot_keeper *keeper)
 
 void snapshot_keeper_order(struct snapshot_keeper *keeper)
 {
-	keeper->is_ordered = !is_waiting(keeper);
+	keeper->is_ordered = may_save(keeper);
 }
 
-void snapshot_keeper_stop(struct snapshot_keeper *keeper)
+static void end_work(struct snapshot_keeper *keeper)
 {
 	keeper->is_stopped = true;
 	if (keeper->note.is_running)
-		conclude_note(keeper, snapshot_note_end(&keeper->note));
+		end_note(keeper);
 	if (keeper->save) {
 		snapshot_save_cancel(keeper->save);
 		end_save(keeper, false);
 	}
+}
+
+void snapshot_keeper_stop(struct snapshot_keeper *keeper)
+{
+	end_work(keeper);
+	conclude_look(keeper, snapshot_file_look(keeper->options.file));
 }
 
 void snapshot_keeper_status(const struct snapshot_keeper *keeper, struct snapshot_status *status)
@@ -297,10 +414,10 @@ void snapshot_keeper_status(const struct snapshot_keeper *keeper, struct snapsho
 	status->partitions = snapshot_ledger_covered(&keeper->ledger);
 	if (status->head.saved_ms != 0 && now_ms > status->head.saved_ms)
 		status->age_ms = now_ms - status->head.saved_ms;
-	if (is_waiting(keeper))
-		status->activity = SNAPSHOT_WAITING;
-	else if (keeper->save || keeper->is_ordered)
+	if (may_save(keeper) && (keeper->save || keeper->is_ordered))
 		status->activity = SNAPSHOT_SAVING;
+	else if (is_waiting(keeper))
+		status->activity = SNAPSHOT_WAITING;
 }
 
 struct snapshot_keeper *snapshot_keeper_create(const struct snapshot_keeper_options *options)
@@ -310,7 +427,11 @@ struct snapshot_keeper *snapshot_keeper_create(const struct snapshot_keeper_opti
 	if (!keeper)
 		return NULL;
 	keeper->options = *options;
-	keeper->status.path = snapshot_file_path(options->file);
+	keeper->status.path = keeper->path;
+	keeper->status.aside = &keeper->aside;
+	keeper->presence = options->head.saved_ms != 0 ? SNAPSHOT_IS_INTACT : SNAPSHOT_IS_MISSING;
+	keeper->look_ms = LOOK_MS;
+	read_names(keeper);
 	keeper->status.interval_ms = options->interval_ms;
 	keeper->status.head = options->head;
 	keeper->settled_at_ms = NEVER;
@@ -330,6 +451,6 @@ struct snapshot_keeper *snapshot_keeper_create(const struct snapshot_keeper_opti
 void snapshot_keeper_destroy(struct snapshot_keeper *keeper)
 {
 	if (keeper)
-		snapshot_keeper_stop(keeper);
+		end_work(keeper);
 	free(keeper);
 }

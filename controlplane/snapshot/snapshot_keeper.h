@@ -12,6 +12,7 @@ struct snapshot_keeper_options {
 	struct snapshot_restore *restore; /* no step was made yet; the keeper makes them */
 	struct snapshot_head head;        /* of the file that was loaded; all 0 = none */
 	bool is_without_cluster;          /* there is no file, or it names no cluster */
+	bool is_loaded_in_part;           /* items of the file did not fit */
 	struct cluster *cluster;
 	struct dataplane *dataplane;
 	const struct world *world;
@@ -22,7 +23,7 @@ struct snapshot_keeper_options {
 enum snapshot_activity {
 	SNAPSHOT_IDLE,
 	SNAPSHOT_SAVING,  /* or is about to */
-	SNAPSHOT_WAITING, /* for the cluster: the file stays as it is, and orders are ignored */
+	SNAPSHOT_WAITING, /* for the cluster: it saves only if its file is gone */
 };
 
 struct snapshot_status {
@@ -36,6 +37,7 @@ struct snapshot_status {
 	uint64_t took_ms;          /* the last good save */
 	uint64_t saves;            /* good ones */
 	uint64_t failures;
+	const struct snapshot_aside *aside;
 	int error; /* of the last save: 0 or -errno */
 };
 

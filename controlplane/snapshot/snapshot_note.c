@@ -8,7 +8,10 @@ static void *run(void *context)
 {
 	struct snapshot_note *note = context;
 
-	note->error = snapshot_file_note(note->file, &note->head, note->changes, note->count);
+	note->presence = snapshot_file_look(note->file);
+	note->error = note->is_look ? 0
+				    : snapshot_file_note(note->file, &note->head, note->changes,
+							 note->count);
 	__atomic_store_n(&note->is_done, true, __ATOMIC_RELEASE);
 	return NULL;
 }

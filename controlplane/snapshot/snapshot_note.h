@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Changes on their way to the end of a snapshot, by a thread: the control thread must not wait for a disk. */
+/* A look at a snapshot, and changes on their way to its end, by a thread: the control thread must not wait for a disk. */
 #ifndef CONTROLPLANE_SNAPSHOT_SNAPSHOT_NOTE_H
 #define CONTROLPLANE_SNAPSHOT_SNAPSHOT_NOTE_H
 
@@ -9,18 +9,20 @@
 
 /* Thread safety: the control thread fills it in, and leaves it and the file alone while 'is_running'. */
 struct snapshot_note {
-	const struct snapshot_file *file;
+	struct snapshot_file *file;
 	struct snapshot_head head;
+	bool is_look; /* it adds nothing */
 	uint32_t count;
 	struct snapshot_change changes[PARTITION_COUNT_MAX];
 
 	bool is_running; /* from begin to end */
 	bool is_done;    /* naturally atomic */
 	int error;
+	enum snapshot_presence presence;
 	pthread_t thread;
 };
 
-/* Begins snapshot_file_note(). 0 or -errno. */
+/* Begins snapshot_file_look() and snapshot_file_note(). 0 or -errno. */
 int snapshot_note_begin(struct snapshot_note *note);
 bool snapshot_note_is_done(const struct snapshot_note *note);
 /* Waits until it is done. 0 or -errno. */

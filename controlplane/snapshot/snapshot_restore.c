@@ -4,6 +4,8 @@
 
 #include <stdlib.h>
 
+#include "controlplane/cluster/cluster_copies.h"
+
 /*             good           the file has            the worker           a majority
  *      LOADED ----> NOTING -- the epoch --> FINAL -- is done --> TAKEN -- knows ----> DONE
  *         |                                   |                    |                   ^
@@ -49,16 +51,27 @@ static enum stage forget(const struct snapshot_restore *restore, const struct en
 	return DONE;
 }
 
-/* Whether the partition's owner has been running since the file was saved. Any other may have crashed before it saved what it took over. */
-static bool has_heir(const struct snapshot_restore *restore, uint32_t partition)
+/* Whether a backup has taken the partition over from this node, and still runs. Only that leads to the very next epoch: who takes a partition
+ * empty spends one on the vote. Any other owner may have got it empty, or may have crashed before it saved.
+ */
+static bool has_heir(const struct snapshot_restore *restore, const struct snapshot_partition *row)
 {
 	const struct gossip *gossip = cluster_gossip(restore->cluster);
 	const struct member *owner = membership_find(
-		gossip_membership(gossip), partition_map_owner(gossip_map(gossip), partition));
+		gossip_membership(gossip), partition_map_owner(gossip_map(gossip), row->partition));
 
-	return owner && owner->node.id != gossip_self(gossip)->id &&
+	return cluster_config_of(restore->cluster)->kept->cluster_id == gossip_cluster_id(gossip) &&
+	       cluster_backups_wanted(restore->cluster) > 0 &&
+	       partition_map_epoch(gossip_map(gossip), row->partition) == row->epoch_last + 1 &&
+	       owner && owner->node.id != gossip_self(gossip)->id &&
 	       member_state(owner) <= MEMBER_SUSPECT &&
 	       cluster_config_started_ms(owner->node.generation) < restore->saved_ms;
+}
+
+/* Of a partition that is not going to be served: whether the file may have the only copy of its items. */
+static bool is_orphan(const struct snapshot_restore *restore, const struct entry *entry)
+{
+	return entry->row.items > 0 && !has_heir(restore, &entry->row);
 }
 
 /* Asked twice, because the cluster may change while the disk and the worker do their part. */
@@ -78,22 +91,23 @@ static enum stage judge(struct snapshot_restore *restore, struct entry *entry)
 	if (fate == CLUSTER_KEPT_IS_GOOD &&
 	    cluster_take_kept(cluster, row->partition, row->epoch_last) == 0)
 		return TAKEN;
-	if (row->items > 0 &&
-	    (fate == CLUSTER_KEPT_IS_STRANGE || !has_heir(restore, row->partition)))
-		restore->orphans++;
+	restore->orphans += is_orphan(restore, entry);
 	return OLD;
 }
 
-static enum stage wait_for_majority(struct snapshot_restore *restore, uint32_t partition)
+static enum stage wait_for_majority(struct snapshot_restore *restore, const struct entry *entry)
 {
 	const struct gossip *gossip = cluster_gossip(restore->cluster);
+	uint32_t partition = entry->row.partition;
 
 	if (partition_set_has(cluster_held(restore->cluster), partition)) {
 		restore->served++;
 		return DONE;
 	}
-	return partition_map_owner(gossip_map(gossip), partition) == gossip_self(gossip)->id ? TAKEN
-											     : OLD;
+	if (partition_map_owner(gossip_map(gossip), partition) == gossip_self(gossip)->id)
+		return TAKEN;
+	restore->orphans += is_orphan(restore, entry);
+	return OLD;
 }
 
 /* Whoever brings the partition to this node drops what is there first. From then on its contents are not the snapshot's. */
@@ -107,13 +121,16 @@ static enum stage next_stage(struct snapshot_restore *restore, struct entry *ent
 	if ((entry->stage == FINAL || entry->stage == DROPPING) &&
 	    !partition_command_is_done(&entry->command))
 		return entry->stage;
-	if (is_dropped(restore, entry))
+	if (is_dropped(restore, entry)) {
+		if (entry->stage < OLD)
+			restore->orphans += is_orphan(restore, entry);
 		return forget(restore, entry);
+	}
 	switch (entry->stage) {
 	case NOTING:
 		return is_noted && submit(restore, entry, PARTITION_FINALIZE) ? FINAL : NOTING;
 	case TAKEN:
-		return wait_for_majority(restore, entry->row.partition);
+		return wait_for_majority(restore, entry);
 	case OLD:
 		/* a partition that is final and empty may have become a backup, which needs no drop */
 		if (entry->command.kind == PARTITION_FINALIZE && entry->command.stats.items == 0)
@@ -169,7 +186,16 @@ const struct snapshot_partition *snapshot_restore_row(const struct snapshot_rest
 
 uint32_t snapshot_restore_orphans(const struct snapshot_restore *restore)
 {
-	return restore->orphans;
+	uint32_t orphans = restore->orphans;
+
+	/* those that were dropped since the last step */
+	for (uint32_t p = 0; p < restore->count && restore->open > 0; p++) {
+		const struct entry *entry = &restore->entries[p];
+
+		if (entry->stage != DONE && entry->stage < OLD && is_dropped(restore, entry))
+			orphans += is_orphan(restore, entry);
+	}
+	return orphans;
 }
 
 struct snapshot_restore *snapshot_restore_create(const struct snapshot_info *info,

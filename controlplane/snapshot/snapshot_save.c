@@ -259,7 +259,9 @@ static int work(struct snapshot_save *save)
 	uint64_t id = world_random_u64(save->options.world);
 	int result;
 
-	save->result.head.saved_ms = world_unix_ms(save->options.world);
+	save->result.head.saved_ms = save->options.saved_ms != 0
+					     ? save->options.saved_ms
+					     : world_unix_ms(save->options.world);
 	if (!snapshot_buffer_hold(&save->block,
 				  SNAPSHOT_ROOM_BEFORE + BLOCK_SIZE + SNAPSHOT_ROOM_BEHIND))
 		return -ENOMEM;

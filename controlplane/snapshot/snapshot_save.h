@@ -34,6 +34,8 @@ struct snapshot_save_options {
 	struct dataplane *dataplane;
 	const struct world *world;
 	uint32_t partition_count;
+	uint64_t
+		saved_ms; /* unix: the time of the items, if they are as they were loaded; 0 = now */
 	bool is_last;   /* nobody is served any more: as fast as it can; and it will be read soon */
 	bool keeps_old; /* see snapshot_file_commit() */
 };

@@ -20,6 +20,9 @@ is_refused() {
 	node_end a
 	expect_equal "exit code" "$NODE_CODE" 1
 	expect_match "log" "$(cat "$(node_log a)")" "$1"
+	expect_equal "exit code of --check-config" \
+		"$(code_of in_net a "$GODWITD" --check-config "${ALONE[@]}" --set storage.snapshot="$WORK/snapshot" "${@:2}")" 1
+	expect_match "--check-config" "$(cat "$WORK/output")" "$1"
 	cmp "$WORK/before" "$WORK/snapshot" || fail "the file has changed"
 }
 
@@ -145,6 +148,32 @@ test_a_damaged_file_is_refused_and_the_rest_can_be_imported() {
 	start
 	"$GODWITCTL" snapshot export "$WORK/damaged" 2>/dev/null | ctl a import 2>/dev/null
 	has "$left" old || fail "expected $left items, not $(ctl a count)"
+}
+
+test_a_running_node_notices_what_happens_to_its_file() {
+	net_create a
+	start
+	store 100 old
+	save
+	mv "$WORK/snapshot" "$WORK/backup"
+	wait_until 10 file_has "$WORK/snapshot" 100
+	logged a 'the file is gone' || fail "it does not say that the file is gone"
+	store 200 new
+	mv "$WORK/backup" "$WORK/snapshot"
+	wait_until 10 file_has "$WORK/snapshot" 200
+	file_has "$WORK"/snapshot.2* 100 || fail "the backup is gone"
+	wait_until 10 logged a 'kept a file .*snapshot\.2'
+}
+
+test_a_file_that_did_not_fit_is_kept() {
+	local n
+	net_create a
+	start --set storage.memory=64M
+	for n in $(seq 40); do head -c 1000000 /dev/zero | ctl a set "large-$n" - >/dev/null; done
+	node_stop a
+	start --set storage.memory=32M --set storage.eviction=on
+	node_stop a
+	file_has "$WORK"/snapshot.2* 40 || fail "the whole file is gone"
 }
 
 # A disk of 256 KiB at $DISK, which goes with the process that has it mounted.
@@ -277,6 +306,37 @@ test_a_file_that_is_strange_to_the_cluster_is_put_aside() {
 	wait_until 10 logged a/2 'snapshot: saved'
 	has 1000 old || fail "the cluster's items have changed"
 	file_has "$WORK"/n2.2* 50 || fail "the node's own items are gone"
+}
+
+test_files_of_772d6b6_open() {
+	net_create a
+	cp "$TOP/tests/integration/snapshots/772d6b6-alone.snapshot" "$WORK/snapshot"
+	start --set storage.partitions=16
+	has 20 old || fail "items of a single node are missing"
+	node_stop a
+	for n in 1 2; do
+		cp "$TOP/tests/integration/snapshots/772d6b6-n$n.snapshot" "$WORK/n$n"
+		member $n
+	done
+	wait_until 30 has 20 old
+}
+
+# As when a member starts once before its volume is mounted.
+test_a_file_is_kept_when_its_partitions_were_served_empty() {
+	local items
+	net_create a
+	form 2
+	wait_until 10 ctl a snapshot save >/dev/null 2>&1
+	node_kill a/2
+	mv "$WORK/n2" "$WORK/volume"
+	items=$("$GODWITCTL" snapshot export "$WORK/volume" 2>/dev/null | wc -l)
+	member 2
+	wait_until 30 ctl a count >/dev/null 2>&1
+	node_stop a/2
+	mv "$WORK/volume" "$WORK/n2"
+	member 2
+	wait_until 30 logged a/2 'kept a file'
+	file_has "$WORK"/n2.2* "$items" || fail "its items are gone"
 }
 
 run_tests

@@ -282,6 +282,7 @@ static void changes_are_read_until_one_was_cut_short(void)
 	struct snapshot_head head, other;
 	struct stat about;
 	struct found found;
+	int fd;
 
 	CU_ASSERT_EQUAL(save(file, 5, &head, false), 0);
 	CU_ASSERT_EQUAL(snapshot_file_note(file, &head, later, 2), 0);
@@ -297,7 +298,10 @@ static void changes_are_read_until_one_was_cut_short(void)
 	CU_ASSERT_EQUAL(found.info, SNAPSHOT_GOOD);
 	CU_ASSERT_EQUAL(found.about.row_count, 2);
 	forget(&found);
-	/* the next one takes its place */
+	/* the next one takes its place, after a start */
+	fd = open(path, O_RDONLY);
+	snapshot_file_adopt(file, fd, head.id);
+	close(fd);
 	CU_ASSERT_EQUAL(snapshot_file_note(file, &head, lost, 1), 0);
 	look(&found);
 	CU_ASSERT_EQUAL(found.about.row_count, 1);

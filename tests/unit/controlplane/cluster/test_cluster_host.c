@@ -608,16 +608,20 @@ static void a_node_that_waits_for_a_dead_member_logs_the_command_that_removes_it
 	struct fleet *fleet = create_with_half_of_a_majority_forgotten();
 	FILE *silent = fleet->log.stream;
 	char *text = NULL;
+	uint32_t lines = 0;
 	size_t size;
 
 	fleet->log.stream = open_memstream(&text, &size);
 	fleet->log.level = LOG_LEVEL_WARNING;
 	CU_ASSERT_PTR_NOT_NULL_FATAL(fleet->log.stream);
-	run(fleet, 20000);
+	run(fleet, 30000);
 	fclose(fleet->log.stream);
 	fleet->log.stream = silent;
 	CU_ASSERT_PTR_NOT_NULL(strstr(text, "waits for the state of more members"));
 	CU_ASSERT_PTR_NOT_NULL(strstr(text, "command=\"godwitctl cluster remove n2 --is-off\""));
+	for (const char *at = text; (at = strstr(at, "waits for the state")); at++)
+		lines++;
+	CU_ASSERT_TRUE(lines <= 4); /* two nodes wait */
 	free(text);
 	destroy(fleet);
 }

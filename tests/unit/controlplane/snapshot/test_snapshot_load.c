@@ -44,6 +44,7 @@ static struct snapshot_file *open_place(void)
 	char problem[SNAPSHOT_FILE_PROBLEM_SIZE];
 	struct snapshot_file *file;
 
+	unlink(path);
 	CU_ASSERT_EQUAL_FATAL(snapshot_file_open(&file, path, problem), 0);
 	return file;
 }

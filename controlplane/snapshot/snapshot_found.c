@@ -1,0 +1,85 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The reasons for which a file is refused. */
+#include "controlplane/snapshot/snapshot_found.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "controlplane/membership/gossip_message.h"
+#include "storage/snapshot_salvage.h"
+
+void snapshot_found_refuse(const struct snapshot_found *found, enum snapshot_outcome outcome,
+			   const char *path, uint64_t now_ms, char *error, size_t error_size)
+{
+	struct snapshot_salvage salvage = { .now_ms = now_ms };
+
+	if (outcome != SNAPSHOT_DAMAGED) {
+		snprintf(error, error_size,
+			 "cannot load %.160s: %s. To start without it, move it away", path,
+			 found->reader.problem);
+		return;
+	}
+	snapshot_salvage(&salvage, path);
+	snprintf(error, error_size,
+		 "cannot load %.160s: %s. %" PRIu64 " items can still be read: move the file away, "
+		 "start the node, and run godwitctl snapshot export FILE | godwitctl import",
+		 path, found->reader.problem, salvage.items);
+}
+
+/* Under another name the node would take all its partitions for those of another member, and drop them. */
+static enum snapshot_outcome read_cluster(struct snapshot_found *found,
+					  const struct options *options)
+{
+	const struct snapshot_info *info = &found->info;
+	struct gossip_state state;
+	bool is_own;
+
+	if (!info->cluster || options->cluster_listen.port == 0)
+		return SNAPSHOT_GOOD;
+	if (gossip_state_decode(&state, info->cluster, info->cluster_size) != 0) {
+		snprintf(found->reader.problem, SNAPSHOT_PROBLEM_SIZE,
+			 "what it says of the cluster cannot be read");
+		return SNAPSHOT_DAMAGED;
+	}
+	found->kept = (struct cluster_kept){ state.cluster_id, info->cluster, info->cluster_size };
+	is_own = state.sender == node_id_of_name(options->node_name);
+	gossip_state_release(&state);
+	if (is_own)
+		return SNAPSHOT_GOOD;
+	snprintf(found->reader.problem, SNAPSHOT_PROBLEM_SIZE,
+		 "a member with another node.name has saved it: give this node that name");
+	return SNAPSHOT_FOREIGN;
+}
+
+enum snapshot_outcome snapshot_found_open(struct snapshot_found *found, const char *path,
+					  const struct options *options)
+{
+	enum snapshot_outcome outcome = snapshot_reader_open(&found->reader, path);
+
+	if (outcome == SNAPSHOT_NONE)
+		return SNAPSHOT_GOOD;
+	found->exists = true;
+	if (outcome == SNAPSHOT_GOOD)
+		outcome = snapshot_reader_info(&found->reader, &found->info);
+	if (outcome != SNAPSHOT_GOOD)
+		return outcome;
+	if (found->info.partition_count == options->storage_partitions)
+		return read_cluster(found, options);
+	/* as when a service is configured after its first start */
+	if (found->reader.head.items == 0 && !found->info.cluster) {
+		found->info.row_count = 0;
+		return SNAPSHOT_GOOD;
+	}
+	snprintf(found->reader.problem, SNAPSHOT_PROBLEM_SIZE,
+		 "it was saved with storage.partitions=%u: set that, or store its items in a "
+		 "running node with godwitctl snapshot export FILE | godwitctl import",
+		 found->info.partition_count);
+	return SNAPSHOT_FOREIGN;
+}
+
+void snapshot_found_close(struct snapshot_found *found)
+{
+	if (found->exists)
+		snapshot_reader_close(&found->reader);
+	snapshot_info_free(&found->info);
+}
