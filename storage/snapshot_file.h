@@ -82,7 +82,7 @@ int snapshot_file_commit(struct snapshot_file *file, struct snapshot_head *head,
 /* The old one stays, and the disk has its space back. */
 void snapshot_file_abort(struct snapshot_file *file);
 
-/* Adds changes to the snapshot that is there, which 'head' is the head of. Waits for the disk. -EMLINK: the file has a second name, which may be a
+/* Adds changes to the snapshot that is there, which 'head' is the head of; none say that it is outdated. Waits for the disk. -EMLINK: the file has a second name, which may be a
  * backup, and stays as it is.
  */
 int snapshot_file_note(struct snapshot_file *file, const struct snapshot_head *head,

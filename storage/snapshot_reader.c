@@ -207,6 +207,7 @@ static enum snapshot_outcome take_other(struct snapshot_reader *reader,
 		info->cluster_size = section->size;
 		*buffer = (struct snapshot_buffer){ 0 };
 	} else if (section->kind == SNAPSHOT_CHANGES) {
+		info->is_outdated |= section->count == 0;
 		for (uint32_t i = 0;
 		     i < section->count && (i + 1) * SNAPSHOT_CHANGE_SIZE <= section->size; i++)
 			apply_change(info, snapshot_change_at(buffer->bytes, i));

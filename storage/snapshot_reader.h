@@ -42,6 +42,7 @@ struct snapshot_info {
 		rows; /* as the changes behind the file left them: those that are another node's by now are gone */
 	uint8_t *cluster; /* NULL: it was a node by itself */
 	uint32_t cluster_size;
+	bool is_outdated; /* the node has taken writes since it saved */
 };
 
 /* Opens the file at 'path'. GOOD; DAMAGED: its head is lost, and what can be found can still be read; else there is nothing to close. */

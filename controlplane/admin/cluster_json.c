@@ -126,11 +126,28 @@ static json_t *problems_json(const struct cluster *cluster)
 	return array;
 }
 
+static json_t *loss_json(const struct cluster *cluster)
+{
+	struct partition_loss loss;
+	json_t *partitions;
+
+	cluster_find_loss(cluster, &loss);
+	if (loss.last_ms == 0)
+		return json_null();
+	partitions = json_array();
+	for (uint32_t p = partition_set_next(&loss.partitions, 0); p < PARTITION_COUNT_MAX;
+	     p = partition_set_next(&loss.partitions, p + 1))
+		json_array_append_new(partitions, json_integer(p));
+	return json_pack("{so sI sI}", "partitions", partitions, "first_unix_ms",
+			 (json_int_t)loss.first_ms, "last_unix_ms", (json_int_t)loss.last_ms);
+}
+
 json_t *cluster_json(struct cluster *cluster)
 {
-	return json_pack("{so so so so so si}", "cluster", head_json(cluster), "node",
+	return json_pack("{so so so so so so si}", "cluster", head_json(cluster), "node",
 			 self_json(cluster), "bus", bus_json(cluster), "gossip",
-			 gossip_json(cluster), "problems", problems_json(cluster), "claims_pending",
+			 gossip_json(cluster), "problems", problems_json(cluster), "loss",
+			 loss_json(cluster), "claims_pending",
 			 (int)cluster_claims_pending(cluster));
 }
 

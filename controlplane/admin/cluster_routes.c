@@ -123,6 +123,15 @@ static void handle_copies(void *context, const struct admin_request *request,
 		reply_outcome(reply, cluster_set_copies(context, copies, error), error, context);
 }
 
+static void handle_accept_loss(void *context, const struct admin_request *request,
+			       struct admin_reply *reply)
+{
+	if (!admin_body_read(request, reply, "{}", "{!}"))
+		return;
+	cluster_accept_losses(context);
+	reply_outcome(reply, 0, "", context);
+}
+
 static void handle_reload_keys(void *context, const struct admin_request *request,
 			       struct admin_reply *reply)
 {
@@ -141,6 +150,7 @@ const struct admin_route cluster_routes[] = {
 	{ ADMIN_POST, "/v1/cluster/leave", handle_leave },
 	{ ADMIN_POST, "/v1/cluster/remove", handle_remove },
 	{ ADMIN_POST, "/v1/cluster/copies", handle_copies },
+	{ ADMIN_POST, "/v1/cluster/accept-loss", handle_accept_loss },
 	{ ADMIN_POST, "/v1/cluster/reload-keys", handle_reload_keys },
 	{ ADMIN_GET, NULL, NULL },
 };

@@ -42,6 +42,22 @@ static void write_cluster(const struct cluster *cluster, struct metrics_text *te
 	}
 }
 
+static void write_loss(const struct cluster *cluster, struct metrics_text *text)
+{
+	char list[PARTITION_LOSS_TEXT_SIZE];
+	struct partition_loss loss;
+
+	cluster_find_loss(cluster, &loss);
+	write_one(text, "godwit_loss_partitions", "gauge", partition_set_count(&loss.partitions),
+		  "Partitions of the cluster that have lost items, until that is accepted.");
+	if (loss.last_ms == 0)
+		return;
+	metrics_begin(text, "godwit_loss_time_seconds", "gauge",
+		      "Unix time of the last such loss.");
+	metrics_print(text, "godwit_loss_time_seconds{partitions=\"%s\"} %.15g\n",
+		      partition_loss_format(&loss, list), (double)loss.last_ms / 1000);
+}
+
 static void write_snapshots(const struct snapshot_keeper *snapshots, struct metrics_text *text)
 {
 	struct snapshot_status status;
@@ -69,6 +85,7 @@ void metrics_health_write(const struct cluster *cluster, const struct snapshot_k
 			  struct metrics_text *text)
 {
 	write_cluster(cluster, text);
+	write_loss(cluster, text);
 	if (snapshots)
 		write_snapshots(snapshots, text);
 }

@@ -402,6 +402,7 @@ uint32_t cluster_moves_left(const struct cluster *cluster)
 
 void cluster_hold(struct cluster *cluster, uint32_t partition, bool is_held)
 {
+	partition_set_remove(&cluster->forgiven, partition);
 	if (is_held)
 		partition_set_add(&cluster->held, partition);
 	else

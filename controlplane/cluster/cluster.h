@@ -86,6 +86,8 @@ int cluster_give_up(struct cluster *cluster, const char *name, char *error);
 int cluster_claim(struct cluster *cluster, uint32_t partition, char *error);
 /* Partitions that this node has taken, and serves once a majority knows of it. */
 uint32_t cluster_claims_pending(const struct cluster *cluster);
+/* The losses that this node knows of are not told any more, by any member. */
+void cluster_accept_losses(struct cluster *cluster);
 /* Reads the key file again. */
 int cluster_reload_keys(struct cluster *cluster, char *error);
 
@@ -108,6 +110,8 @@ const struct partition_set *cluster_held(const struct cluster *cluster);
 bool cluster_is_lost_here(const struct cluster *cluster, uint32_t partition);
 /* The dead member that gave or took the partition when it was heard last, and may bring its data; NULL = none. */
 const struct member *cluster_find_bringer(const struct cluster *cluster, uint32_t partition);
+/* The partitions that have lost items, in the whole cluster. */
+void cluster_find_loss(const struct cluster *cluster, struct partition_loss *loss);
 /* All 0 without a bus. */
 void cluster_bus_counters(const struct cluster *cluster, struct bus_counters *counters);
 /* Another cluster of the same name and key that was met lately; "" = none. */
@@ -138,8 +142,11 @@ void cluster_set_load(struct cluster *cluster, const struct node_load *load);
 void cluster_set_health(struct cluster *cluster, const struct node_health *health);
 /* For how long the members tell what the stop of one of them has cost. */
 #define CLUSTER_LOSS_MS 3600000u
-/* Adds that to 'health'. */
-void cluster_collect_losses(const struct cluster *cluster, struct node_health *health);
+/* Adds that to 'health', and the partitions that have lost items. */
+void cluster_collect_losses(struct cluster *cluster, struct node_health *health);
+/* 'partition' has lost items. 'saved_ms' is the Unix time of the file with LOSS_OLDER_FILE, else 0. */
+void cluster_note_loss(struct cluster *cluster, uint32_t partition, enum loss_cause cause,
+		       uint64_t saved_ms);
 
 /* Partitions that a rebalance under way has yet to move, all nodes together. */
 void cluster_set_moves_left(struct cluster *cluster, uint32_t moves_left);

@@ -35,7 +35,7 @@ void cluster_check_copies(struct findings *findings);
 
 /* --- cluster_losses.c --- */
 
-/* Members that lost items when they were stopped. */
+/* Members that lost items when they were stopped, and partitions that were taken without all of theirs. */
 void cluster_check_losses(struct findings *findings);
 
 #endif

@@ -259,6 +259,9 @@ int cluster_take_empty(struct cluster *cluster, uint32_t partition)
 
 	if (result != 0)
 		return result;
+	if (!partition_set_has(&cluster->forgiven, partition))
+		cluster_note_loss(cluster, partition, LOSS_EMPTY, 0);
+	partition_set_remove(&cluster->forgiven, partition);
 	partition_set_add(&cluster->taken, partition);
 	cluster_confirm(cluster, partition);
 	return 0;

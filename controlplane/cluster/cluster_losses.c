@@ -1,9 +1,16 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Items that were lost when a node was stopped: it says so with its good-bye, and the others tell the operator, also when it runs again. */
+/* Items that were lost: with a node that was stopped, which says so with its good-bye, or when a partition was taken without them. All members tell
+ * the operator, until the operator accepts it.
+ */
 #include <inttypes.h>
+#include <stdio.h>
+#include <time.h>
 
 #include "controlplane/cluster/cluster_check_parts.h"
 #include "controlplane/cluster/cluster_state.h"
+#include "controlplane/membership/gossip_message.h"
+
+#define TIME_SIZE 32u
 
 void cluster_tell_loss(struct cluster *cluster, uint64_t items)
 {
@@ -13,14 +20,88 @@ void cluster_tell_loss(struct cluster *cluster, uint64_t items)
 	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });
 }
 
-void cluster_collect_losses(const struct cluster *cluster, struct node_health *health)
+void cluster_find_loss(const struct cluster *cluster, struct partition_loss *loss)
 {
+	*loss = cluster->loss;
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_at(cluster_members(cluster), i);
+
+		if (member)
+			partition_loss_merge(loss, &member->node.health.lost);
+	}
+}
+
+static void hear_members(struct cluster *cluster)
+{
+	struct partition_loss loss;
+
+	cluster_find_loss(cluster, &loss);
+	if (loss.accepted_ms != cluster->loss.accepted_ms)
+		cluster->loss_accepted_at_ms = cluster_now(cluster);
+	cluster->loss = loss;
+}
+
+/* Later than all that is known, whatever the clocks say. */
+static uint64_t next_ms(const struct partition_loss *loss)
+{
+	return (loss->last_ms > loss->accepted_ms ? loss->last_ms : loss->accepted_ms) + 1;
+}
+
+void cluster_note_loss(struct cluster *cluster, uint32_t partition, enum loss_cause cause,
+		       uint64_t saved_ms)
+{
+	uint64_t now_ms = world_unix_ms(cluster->options.world);
+	struct partition_loss loss = { .first_ms = now_ms,
+				       .saved_ms = saved_ms,
+				       .node = cluster->config.self.id,
+				       .causes = cause };
+
+	hear_members(cluster);
+	loss.last_ms = now_ms > next_ms(&cluster->loss) ? now_ms : next_ms(&cluster->loss);
+	partition_set_add(&loss.partitions, partition);
+	partition_loss_merge(&cluster->loss, &loss);
+}
+
+void cluster_recall_losses(struct cluster *cluster)
+{
+	const struct cluster_kept *kept = cluster->config.kept;
+	struct gossip_state state;
+	struct node node;
+
+	if (!kept || kept->cluster_id != gossip_cluster_id(cluster->gossip) ||
+	    gossip_state_decode(&state, kept->state, kept->state_size) != 0)
+		return;
+	for (uint32_t i = 0; i < state.record_count; i++) {
+		if (node_record_decode(&node, state.records[i].bytes, state.records[i].size) == 0)
+			partition_loss_merge(&cluster->loss, &node.health.lost);
+	}
+	gossip_state_release(&state);
+}
+
+void cluster_accept_losses(struct cluster *cluster)
+{
+	struct node_health health = gossip_self(cluster->gossip)->health;
+
+	hear_members(cluster);
+	cluster->loss = (struct partition_loss){ .accepted_ms = next_ms(&cluster->loss) };
+	cluster->loss_accepted_at_ms = cluster_now(cluster);
+	log_info(cluster->options.log, "cluster", "the operator has accepted the losses");
+	health.loss_count = 0;
+	health.lost = cluster->loss;
+	cluster_set_health(cluster, &health);
+}
+
+void cluster_collect_losses(struct cluster *cluster, struct node_health *health)
+{
+	hear_members(cluster);
+	health->lost = cluster->loss;
 	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)) &&
 			     health->loss_count < NODE_LOSS_MAX;
 	     i++) {
 		const struct member *member = membership_at(cluster_members(cluster), i);
 
 		if (member && member_state(member) != MEMBER_REMOVED && member->items_lost > 0 &&
+		    member->loss_ms >= cluster->loss_accepted_at_ms &&
 		    cluster_now(cluster) - member->loss_ms < CLUSTER_LOSS_MS)
 			health->losses[health->loss_count++] =
 				(struct node_loss){ member->node.id, member->items_lost };
@@ -42,7 +123,7 @@ static uint32_t add_losses(struct node_loss *losses, uint32_t count,
 	return count;
 }
 
-void cluster_check_losses(struct findings *f)
+static void check_stops(struct findings *f, uint64_t accepted_ms)
 {
 	struct node_loss losses[NODE_LOSS_MAX];
 	uint32_t count = 0;
@@ -51,7 +132,7 @@ void cluster_check_losses(struct findings *f)
 	for (uint32_t i = 0; i < membership_index_end(cluster_members(f->cluster)); i++) {
 		const struct member *member = cluster_check_living(f, i);
 
-		if (member)
+		if (member && member->node.health.lost.accepted_ms == accepted_ms)
 			count = add_losses(losses, count, &member->node.health);
 	}
 	for (uint32_t i = 0; i < count; i++)
@@ -60,8 +141,51 @@ void cluster_check_losses(struct findings *f)
 			"%s lost %" PRIu64 " items when it was stopped, because no other node took "
 			"them over in time: load them again. Before you stop another node, raise "
 			"cluster.handover_ms, or give the other nodes more memory; the log of the "
-			"stopped node has the reason. To ignore this loss, run godwitctl cluster "
-			"check --accept-data-loss",
+			"stopped node has the reason. Then run godwitctl cluster accept-loss",
 			membership_name(cluster_members(f->cluster), losses[i].id, name),
 			losses[i].items);
+}
+
+static const char *format_time(uint64_t unix_ms, char text[TIME_SIZE])
+{
+	time_t seconds = (time_t)(unix_ms / 1000);
+	struct tm time = { 0 };
+
+	gmtime_r(&seconds, &time);
+	strftime(text, TIME_SIZE, "%Y-%m-%dT%H:%M:%SZ", &time);
+	return text;
+}
+
+static void check_partitions(struct findings *f, const struct partition_loss *loss)
+{
+	char list[PARTITION_LOSS_TEXT_SIZE], name[NODE_NAME_SIZE], time[TIME_SIZE];
+	char since[TIME_SIZE + 16] = "", file[TIME_SIZE + 64] = "";
+
+	if (loss->last_ms >= loss->first_ms + 10000)
+		snprintf(since, sizeof(since), " and since %s", format_time(loss->first_ms, time));
+	if (loss->causes & LOSS_OLDER_FILE)
+		snprintf(file, sizeof(file),
+			 " Taken from a snapshot that may lack writes after %s.",
+			 format_time(loss->saved_ms, time));
+	cluster_check_found(
+		f, "items_lost",
+		"%u partitions (%s) %s items, on %s at %s%s.%s%s%s Load the items again if you "
+		"need "
+		"them, then run godwitctl cluster accept-loss",
+		partition_set_count(&loss->partitions), partition_loss_format(loss, list),
+		loss->causes == LOSS_OLDER_FILE ? "may have lost" : "lost their",
+		membership_name(cluster_members(f->cluster), loss->node, name),
+		format_time(loss->last_ms, time), since,
+		loss->causes & LOSS_EMPTY ? " Taken empty." : "", file,
+		loss->causes & LOSS_OTHER_CLUSTER ? " A snapshot was of another cluster." : "");
+}
+
+void cluster_check_losses(struct findings *f)
+{
+	struct partition_loss loss;
+
+	cluster_find_loss(f->cluster, &loss);
+	check_stops(f, loss.accepted_ms);
+	if (loss.last_ms != 0)
+		check_partitions(f, &loss);
 }

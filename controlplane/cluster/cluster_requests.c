@@ -210,6 +210,8 @@ int cluster_claim(struct cluster *cluster, uint32_t partition, char *error)
 			      "partition %u is being migrated: wait until that is done (see "
 			      "godwitctl migrations)",
 			      partition);
+	if (!partition_set_has(&cluster->given_up, partition))
+		partition_set_add(&cluster->forgiven, partition); /* by --accept-data-loss */
 	if (cluster_insist_on_kept(cluster, partition))
 		return 0;
 	if (cluster_needs_vote(cluster, partition))

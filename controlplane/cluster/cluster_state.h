@@ -99,6 +99,10 @@ struct cluster {
 	struct log_limit stranger_limit;
 	struct cluster_applicant refused;
 
+	struct partition_loss loss;    /* with what members have said, up to the last look */
+	uint64_t loss_accepted_at_ms;  /* when this node last heard of an acceptance */
+	struct partition_set forgiven; /* the operator has accepted their loss in advance */
+
 	uint32_t moves_left; /* of a rebalance */
 
 	struct cluster_news news;
@@ -205,6 +209,11 @@ bool cluster_needs_vote(const struct cluster *cluster, uint32_t partition);
 void cluster_force_vacancy(struct cluster *cluster, uint32_t partition);
 /* The partition is then taken in a later epoch than this one. */
 uint32_t cluster_epoch_seen(const struct cluster *cluster, uint32_t partition);
+
+/* --- cluster_losses.c --- */
+
+/* Takes over the losses that an earlier life knew of this cluster. */
+void cluster_recall_losses(struct cluster *cluster);
 
 /* --- cluster_overlaps.c --- */
 

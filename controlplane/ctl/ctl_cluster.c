@@ -352,6 +352,13 @@ static enum ctl_exit run_copies(struct ctl *ctl, int argc, char **argv)
 	return post(ctl, "/v1/cluster/copies", json_pack("{si}", "copies", argv[1][0] - '0'));
 }
 
+static enum ctl_exit run_accept_loss(struct ctl *ctl, int argc, char **argv)
+{
+	enum ctl_exit code = no_arguments(ctl, "cluster accept-loss", argc, argv);
+
+	return code == CTL_OK ? post(ctl, "/v1/cluster/accept-loss", json_object()) : code;
+}
+
 static enum ctl_exit run_reload_keys(struct ctl *ctl, int argc, char **argv)
 {
 	enum ctl_exit code = no_arguments(ctl, "cluster reload-keys", argc, argv);
@@ -452,11 +459,12 @@ const struct command commands_cluster[] = {
 	  run_status, COMMAND_LOOKS },
 	{ "cluster check", "[--accept-data-loss]",
 	  "say what is wrong and what to do; exit code 1 if there is anything",
-	  "If a node lost items when it was stopped, the command reports that for an hour, even if "
-	  "the node runs again.\n"
-	  "--accept-data-loss leaves it out: for caches, or when you have loaded the items "
-	  "again.\n",
+	  "A loss of items is reported until you run godwitctl cluster accept-loss.\n"
+	  "--accept-data-loss leaves losses out of this one check: for caches.\n",
 	  run_check, COMMAND_LOOKS },
+	{ "cluster accept-loss", "", "end the reports of items that were lost so far",
+	  "Holds for the whole cluster. A later loss is reported again.\n", run_accept_loss,
+	  COMMAND_CHANGES },
 	{ "cluster copies", "1|2|3", "set how many nodes keep each partition",
 	  "Holds for the whole cluster, in place of cluster.copies, as long as any member runs.\n"
 	  "godwitctl cluster check tells when all copies are made.\n",

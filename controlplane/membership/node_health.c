@@ -29,7 +29,8 @@ bool node_health_equals(const struct node_health *a, const struct node_health *b
 {
 	return a->troubles == b->troubles && a->silent_count == b->silent_count &&
 	       memcmp(a->silent, b->silent, a->silent_count * sizeof(a->silent[0])) == 0 &&
-	       are_losses_equal(a, b) && are_overlaps_equal(a, b) && a->probe_ms == b->probe_ms &&
+	       are_losses_equal(a, b) && partition_loss_equals(&a->lost, &b->lost) &&
+	       are_overlaps_equal(a, b) && a->probe_ms == b->probe_ms &&
 	       a->rebalancing == b->rebalancing && a->handover_needed_s == b->handover_needed_s &&
 	       a->handover_ms == b->handover_ms;
 }

@@ -6,6 +6,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "controlplane/membership/partition_loss.h"
+
 /* Bits; their numbers are on the wire: never change one. */
 enum node_trouble {
 	NODE_TROUBLE_FULL = 1,            /* writes are answered NO_SPACE */
@@ -37,6 +39,7 @@ struct node_health {
 		[NODE_SILENT_MAX]; /* members that do not answer this node on the data network */
 	uint32_t loss_count;
 	struct node_loss losses[NODE_LOSS_MAX]; /* lately, of members that this node knows */
+	struct partition_loss lost; /* in the whole cluster, as far as this node knows */
 	uint32_t overlap_count;
 	uint64_t overlaps
 		[NODE_OVERLAP_MAX]; /* members whose earlier process may still serve, elsewhere */

@@ -161,7 +161,39 @@ struct health_message {
 	uint64_t losers[NODE_LOSS_MAX];
 	uint64_t items_lost[NODE_LOSS_MAX];
 	uint64_t overlaps[NODE_OVERLAP_MAX];
+	Godwit__PartitionLoss lost;
+	struct set_message lost_partitions;
 };
+
+static Godwit__PartitionLoss *loss_encode(const struct partition_loss *loss,
+					  struct health_message *room)
+{
+	if (loss->accepted_ms == 0 && loss->last_ms == 0)
+		return NULL;
+	godwit__partition_loss__init(&room->lost);
+	room->lost.accepted_ms = loss->accepted_ms;
+	room->lost.last_ms = loss->last_ms;
+	room->lost.first_ms = loss->first_ms;
+	room->lost.saved_ms = loss->saved_ms;
+	room->lost.node = loss->node;
+	room->lost.causes = loss->causes;
+	room->lost.partitions = set_encode(&loss->partitions, &room->lost_partitions);
+	return &room->lost;
+}
+
+/* One that makes no sense is none. */
+static void loss_decode(struct partition_loss *loss, const Godwit__PartitionLoss *message)
+{
+	struct partition_loss told = { .accepted_ms = message->accepted_ms,
+				       .last_ms = message->last_ms,
+				       .first_ms = message->first_ms,
+				       .saved_ms = message->saved_ms,
+				       .node = message->node,
+				       .causes = message->causes };
+
+	if (set_decode(&told.partitions, message->partitions) == 0)
+		partition_loss_merge(loss, &told);
+}
 
 static Godwit__NodeHealth *health_encode(const struct node_health *health,
 					 struct health_message *room)
@@ -187,6 +219,7 @@ static Godwit__NodeHealth *health_encode(const struct node_health *health,
 	message->n_overlaps = health->overlap_count;
 	message->handover_needed_s = health->handover_needed_s;
 	message->handover_ms = health->handover_ms;
+	message->lost = loss_encode(&health->lost, room);
 	message->probe_ms = health->probe_ms;
 	message->rebalancing = health->rebalancing;
 	return godwit__node_health__get_packed_size(message) > 0 ? message : NULL;
@@ -203,6 +236,8 @@ static void health_decode(struct node_health *health, const Godwit__NodeHealth *
 	health->handover_ms = message->handover_ms;
 	health->probe_ms = message->probe_ms;
 	health->rebalancing = message->rebalancing;
+	if (message->lost)
+		loss_decode(&health->lost, message->lost);
 	for (size_t i = 0; i < message->n_silent && i < NODE_SILENT_MAX; i++)
 		health->silent[health->silent_count++] = message->silent[i];
 	for (size_t i = 0; i < message->n_losers && i < message->n_items_lost && i < NODE_LOSS_MAX;

@@ -8,10 +8,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include <rte_common.h>
+
 #include "controlplane/cluster/cluster_host.h"
 #include "controlplane/membership/gossip_message.h"
 #include "controlplane/snapshot/snapshot_ledger.h"
 #include "controlplane/snapshot/snapshot_note.h"
+#include "dataplane/dataplane_shard.h"
 
 /* A partition that has moved is in no node's file. It is saved when none has come or gone for so long. */
 #define SETTLED_MS 2000u
@@ -39,7 +42,10 @@ struct snapshot_keeper {
 	uint32_t orphans_kept;    /* of those, in files that were put aside */
 	uint64_t save_at_ms;
 	uint64_t settled_at_ms;
-	uint64_t note_at_ms; /* earliest */
+	uint64_t note_at_ms;                    /* earliest */
+	bool is_marked;                         /* the file says that it is outdated */
+	uint64_t versions[PARTITION_COUNT_MAX]; /* the file has all writes up to these */
+	uint64_t versions_planned[PARTITION_COUNT_MAX];
 	uint64_t look_at_ms;
 	uint32_t look_ms;
 	enum snapshot_presence presence; /* at the last look */
@@ -165,6 +171,38 @@ static void conclude_look(struct snapshot_keeper *keeper, enum snapshot_presence
 
 /* ---- notes ---- */
 
+static uint64_t version_of(const struct snapshot_keeper *keeper, uint32_t partition)
+{
+	return partition_version(dataplane_partition(keeper->options.dataplane, partition));
+}
+
+/* Of a partition that was loaded and is not served yet; else 0. */
+static uint64_t loaded_version(const struct snapshot_keeper *keeper, uint32_t partition)
+{
+	const struct snapshot_partition *row =
+		snapshot_restore_row(keeper->options.restore, partition);
+
+	return row ? row->version : 0;
+}
+
+/* The next start has to know whether a crash has cost writes. */
+static bool must_mark(const struct snapshot_keeper *keeper)
+{
+	const struct snapshot_ledger *ledger = &keeper->ledger;
+
+	if (keeper->is_marked)
+		return false;
+	if (snapshot_restore_is_outdated(keeper->options.restore) && keeper->status.saves > 0 &&
+	    keeper->presence == SNAPSHOT_IS_INTACT)
+		return true;
+	for (uint32_t p = 0; p < ledger->partition_count; p++) {
+		if (ledger->filed[p].epoch_last != 0 && ledger->present[p].epoch_last != 0 &&
+		    version_of(keeper, p) > keeper->versions[p])
+			return true;
+	}
+	return false;
+}
+
 static void fail_note(struct snapshot_keeper *keeper, int error)
 {
 	keeper->note_at_ms = now_of(keeper) + RETRY_MS;
@@ -180,8 +218,10 @@ static void end_note(struct snapshot_keeper *keeper)
 	struct snapshot_note *note = &keeper->note;
 	int error = snapshot_note_end(note);
 
-	if (error == 0 && !note->is_look)
+	if (error == 0 && !note->is_look) {
 		snapshot_ledger_note(&keeper->ledger, note->changes, note->count);
+		keeper->is_marked |= note->count == 0;
+	}
 	conclude_look(keeper, note->presence);
 	if (error != 0)
 		fail_note(keeper, error);
@@ -194,7 +234,8 @@ static bool begin_note(struct snapshot_keeper *keeper)
 	int error;
 
 	note->count = snapshot_ledger_changes(&keeper->ledger, !has_orphans(keeper), note->changes);
-	note->is_look = note->count == 0 || now_of(keeper) < keeper->note_at_ms;
+	note->is_look =
+		(note->count == 0 && !must_mark(keeper)) || now_of(keeper) < keeper->note_at_ms;
 	if (note->is_look && (keeper->is_ordered || now_of(keeper) < keeper->look_at_ms))
 		return false;
 	note->file = keeper->options.file;
@@ -243,6 +284,8 @@ static void succeed(struct snapshot_keeper *keeper, const struct snapshot_result
 	snapshot_ledger_file(&keeper->ledger, snapshot_save_plan(keeper->save));
 	keeper->orphans_kept = keeper->orphans_planned;
 	keeper->note_at_ms = 0;
+	keeper->is_marked = false;
+	memcpy(keeper->versions, keeper->versions_planned, sizeof(keeper->versions));
 	keeper->repeats = 0;
 	keeper->presence = SNAPSHOT_IS_INTACT;
 	keeper->status.head = result->head;
@@ -280,6 +323,12 @@ static void begin_save(struct snapshot_keeper *keeper)
 	keeper->settled_at_ms = NEVER;
 	keeper->orphans_planned = snapshot_restore_orphans(keeper->options.restore);
 	snapshot_ledger_plan(&keeper->ledger, &keeper->plan);
+	for (uint32_t p = 0; p < keeper->ledger.partition_count; p++)
+		keeper->versions_planned[p] =
+			RTE_MAX(version_of(keeper, p), loaded_version(keeper, p));
+	for (uint32_t i = 0; i < keeper->plan.count; i++)
+		keeper->plan.rows[i].version =
+			loaded_version(keeper, keeper->plan.rows[i].partition);
 	error = snapshot_save_begin(&keeper->save, &options, &keeper->plan);
 	if (error != 0)
 		fail(keeper, error);
@@ -440,7 +489,9 @@ struct snapshot_keeper *snapshot_keeper_create(const struct snapshot_keeper_opti
 	for (uint32_t p = 0; p < keeper->ledger.partition_count; p++) {
 		if (snapshot_restore_row(options->restore, p))
 			keeper->ledger.filed[p] = keeper->ledger.present[p];
+		keeper->versions[p] = loaded_version(keeper, p);
 	}
+	keeper->is_marked = snapshot_restore_is_outdated(options->restore);
 	schedule(keeper);
 	/* After a crash a member finds its cluster by the file, and its items count only in the cluster that the file names. */
 	if (cluster_config_of(options->cluster)->has_bus && options->is_without_cluster)

@@ -25,6 +25,7 @@ struct snapshot_restore {
 	struct dataplane *dataplane;
 	const struct log *log;
 	uint64_t saved_ms;
+	bool is_outdated;
 	uint32_t loaded; /* these four count partitions */
 	uint32_t open;
 	uint32_t served;
@@ -89,8 +90,15 @@ static enum stage judge(struct snapshot_restore *restore, struct entry *entry)
 		return NOTING;
 	}
 	if (fate == CLUSTER_KEPT_IS_GOOD &&
-	    cluster_take_kept(cluster, row->partition, row->epoch_last) == 0)
+	    cluster_take_kept(cluster, row->partition, row->epoch_last) == 0) {
+		if (restore->is_outdated)
+			cluster_note_loss(cluster, row->partition, LOSS_OLDER_FILE,
+					  restore->saved_ms);
 		return TAKEN;
+	}
+	if (fate == CLUSTER_KEPT_IS_STRANGE && row->items > 0 &&
+	    cluster_config_of(cluster)->kept->cluster_id != 0)
+		cluster_note_loss(cluster, row->partition, LOSS_OTHER_CLUSTER, 0);
 	restore->orphans += is_orphan(restore, entry);
 	return OLD;
 }
@@ -174,6 +182,11 @@ bool snapshot_restore_is_done(const struct snapshot_restore *restore)
 	return restore->open == 0;
 }
 
+bool snapshot_restore_is_outdated(const struct snapshot_restore *restore)
+{
+	return restore->is_outdated && restore->open > 0;
+}
+
 const struct snapshot_partition *snapshot_restore_row(const struct snapshot_restore *restore,
 						      uint32_t partition)
 {
@@ -212,6 +225,7 @@ struct snapshot_restore *snapshot_restore_create(const struct snapshot_info *inf
 	restore->dataplane = dataplane;
 	restore->log = log;
 	restore->saved_ms = saved_ms;
+	restore->is_outdated = info->is_outdated;
 	restore->count = config->partition_count;
 	restore->loaded = info->row_count;
 	restore->open = info->row_count;

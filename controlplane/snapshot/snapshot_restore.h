@@ -21,6 +21,8 @@ void snapshot_restore_destroy(struct snapshot_restore *restore);
 /* Does what can be done without waiting. 'is_noted': the file has the epochs that snapshot_restore_row() tells, or cannot be written. */
 void snapshot_restore_step(struct snapshot_restore *restore, bool is_noted);
 bool snapshot_restore_is_done(const struct snapshot_restore *restore);
+/* Whether partitions wait that are of a file which lacks later writes. */
+bool snapshot_restore_is_outdated(const struct snapshot_restore *restore);
 
 /* The epochs of a partition whose data is here and not served yet; else NULL. */
 const struct snapshot_partition *snapshot_restore_row(const struct snapshot_restore *restore,

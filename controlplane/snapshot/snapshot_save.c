@@ -149,7 +149,7 @@ static void conclude(struct snapshot_save *save, const struct snapshot_scan *sca
 	struct partition_stats stats;
 
 	partition_stats(scan->partition, &stats);
-	row->version = stats.version_last;
+	row->version = stats.version_last > row->version ? stats.version_last : row->version;
 	row->flushed = partition_flushed(scan->partition);
 	row->flush_at_ms = partition_flush_at_ms(scan->partition);
 	row->items = scan->items;

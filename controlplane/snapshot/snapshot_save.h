@@ -23,7 +23,7 @@ enum snapshot_save_state {
 	SNAPSHOT_SAVE_DONE,
 };
 
-/* What is to be saved: 'partition', 'epoch' and 'epoch_last' of each row are the control thread's, the rest is found out. Ascending. */
+/* What is to be saved: 'partition', 'epoch' and 'epoch_last' of each row are the control thread's, 'version' may be a floor, the rest is found out. Ascending. */
 struct snapshot_plan {
 	uint32_t count;
 	struct snapshot_partition rows[PARTITION_COUNT_MAX];

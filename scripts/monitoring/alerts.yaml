@@ -13,6 +13,10 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations: {summary: "Requests for some keys fail."}
+      - alert: GodwitItemsLost
+        expr: godwit_loss_time_seconds
+        labels: {severity: critical}
+        annotations: {summary: "Partitions {{ $labels.partitions }} have lost items, last at {{ $value | humanizeTimestamp }}."}
       - alert: GodwitLinkDown
         expr: godwit_port_up == 0
         for: 1m
@@ -76,7 +80,7 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "The snapshot is older than three intervals."}
       - alert: GodwitClusterProblem
-        expr: godwit_problem{kind!~"rebalancing|unserved|ownerless|no_majority|port_down|worker_stalled|full|sessions_full|snapshot_failed|copies_missing"}
+        expr: godwit_problem{kind!~"rebalancing|unserved|ownerless|no_majority|port_down|worker_stalled|full|sessions_full|snapshot_failed|copies_missing|items_lost"}
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "The cluster has a problem that no other alert covers."}

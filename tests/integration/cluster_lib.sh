@@ -147,6 +147,16 @@ is_well() {
 	[ "$(ctl "$1" cluster check 2>&1)" = "all is well" ]
 }
 
+# accept_loss NODE [REGEX]: waits until that node tells of lost partitions and of nothing else, and accepts the loss.
+accept_loss() {
+	wait_until 30 tells_only_loss "$1" "${2:-lost their items}"
+	ctl "$1" cluster accept-loss >/dev/null
+}
+
+tells_only_loss() {
+	[ "$(ctl "$1" cluster check --accept-data-loss 2>&1)" = "all is well" ] && [[ $(ctl "$1" cluster check) =~ $2 ]]
+}
+
 # fill NODE COUNT: so many items of that node.
 fill() {
 	local i

@@ -70,6 +70,7 @@ test_one_of_two_is_gone_for_good() {
 	wait_until 30 finds a 'b is dead and has the only copy of 1 partitions'
 	wait_until 20 cluster_value_is a node.serving False
 	follow a "$(hint a 'cluster remove b --is-off')"
+	accept_loss a '1 partitions \(0\) lost their items, on a at 2'
 	wait_until 15 is_well a
 	wait_until 5 owns a a 64
 	item a set key value >/dev/null
@@ -100,6 +101,7 @@ test_two_of_three_are_gone_for_good() {
 		wait_until 10 finds a 'this node cannot reach a majority .*cluster remove [bc] --is-off'
 		follow a "$(hint a 'cluster remove [^ ]+ --is-off')"
 	done
+	accept_loss a
 	wait_until 20 is_well a
 	item a set key value >/dev/null
 }
@@ -126,7 +128,7 @@ test_a_founder_that_comes_back_joins_those_who_miss_it() {
 		wait_until 15 logged a 'found members of a cluster that knows this node'
 		wait_until 30 sees_states b "a=alive b=alive c=alive "
 	done
-	wait_until 20 is_well a
+	wait_until 20 eval 'ctl a cluster check --accept-data-loss >/dev/null'
 }
 
 run_tests

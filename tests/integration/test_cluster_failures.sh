@@ -51,7 +51,11 @@ test_an_owner_that_restarts_serves_again_empty_at_the_next_epoch() {
 	expect_equal "exit code of get" "$(code_of item a get key)" 1
 	item a set key again >/dev/null
 	expect_equal "the value" "$(item a get key)" "again"
+	wait_until 10 tells_only_loss c '64 partitions \(0-63\) lost their items, on a'
+	expect_match "metrics" "$(in_net c curl -s http://127.0.0.1:7780/metrics)" 'godwit_loss_time_seconds.partitions="0-63". 1'
+	accept_loss b
 	wait_until 10 is_well b
+	wait_until 10 is_well a
 }
 
 test_partitions_of_a_dead_node_are_given_up_and_the_node_is_removed() {

@@ -117,6 +117,9 @@ test_items_lost_by_a_stop_are_told_when_the_node_is_back() {
 		wait_until 30 accepts_loss $node
 		expect_match "check at $node" "$(ctl $node cluster check)" 'b lost [0-9]+ items when it was stopped'
 	done
+	accept_loss b
+	wait_until 10 is_well a
+	wait_until 10 is_well b
 }
 
 # cluster_start_again NODE [ARGUMENT...]

@@ -85,14 +85,26 @@ test_the_most_partitions_survive_a_stop() {
 	has 100 old || fail "items are missing"
 }
 
+is_longer() {
+	[ "$(stat -c %s "$1")" -gt "$2" ]
+}
+
 test_a_crash_keeps_what_an_order_or_the_schedule_has_saved() {
+	local size
 	net_create a
 	start --set storage.snapshot_interval_ms=off
 	store 100 saved
 	save
+	node_kill a
+	start --set storage.snapshot_interval_ms=off
+	is_well a || fail "it tells of a loss, but nothing was written after the save"
+	size=$(stat -c %s "$WORK/snapshot")
 	store 100 later
+	wait_until 10 is_longer "$WORK/snapshot" "$size"
 	node_kill a
 	start --set storage.snapshot_interval_ms=1s
+	accept_loss a 'may have lost items.*may lack writes after 2'
+	is_well a || fail "the loss is still told"
 	has 100 saved || fail "the order has not saved"
 	store 200 later
 	wait_until 10 file_has "$WORK/snapshot" 200

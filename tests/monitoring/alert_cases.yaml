@@ -20,6 +20,15 @@ tests:
         exp_samples: [{labels: '{alertname="GodwitPartitionsUnserved",instance="bad"}', value: 1}]
   - interval: 1m
     input_series:
+      - {series: 'godwit_loss_time_seconds{job="godwit",instance="bad",partitions="3,5-9"}', values: 1800000000+0x60}
+      - {series: 'godwit_problem{job="godwit",instance="bad",kind="items_lost"}', values: 1+0x60}
+      - {series: 'godwit_loss_time_seconds{job="godwit",instance="good",partitions="3"}', values: 1800000000+0x5 stale}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{alertname="GodwitItemsLost",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
       - {series: 'godwit_port_up{job="godwit",instance="bad"}', values: 0+0x60}
       - {series: 'godwit_port_up{job="godwit",instance="good"}', values: 1+0x60}
     promql_expr_test:

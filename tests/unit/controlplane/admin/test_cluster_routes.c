@@ -89,6 +89,14 @@ int cluster_reload_keys(struct cluster *cluster, char *error)
 	return order(error);
 }
 
+static uint32_t acceptances;
+
+void cluster_accept_losses(struct cluster *cluster)
+{
+	(void)cluster;
+	acceptances++;
+}
+
 json_t *cluster_json(struct cluster *cluster)
 {
 	(void)cluster;
@@ -180,6 +188,9 @@ static void orders_are_carried_out_and_the_phase_is_told(void)
 	CU_ASSERT_EQUAL(post("/v1/cluster/copies", "{\"copies\": 2}"), 200);
 	CU_ASSERT_EQUAL(post("/v1/cluster/copies", "{\"copies\": 4}"), 400);
 	CU_ASSERT_EQUAL(post("/v1/cluster/reload-keys", NULL), 200);
+	CU_ASSERT_EQUAL(post("/v1/cluster/accept-loss", "{\"partition\": 1}"), 400);
+	CU_ASSERT_EQUAL(post("/v1/cluster/accept-loss", NULL), 200);
+	CU_ASSERT_EQUAL(acceptances, 1);
 	CU_ASSERT_EQUAL(post("/v1/cluster/leave", NULL), 200);
 	CU_ASSERT_TRUE(stage.is_leaving);
 	CU_ASSERT_EQUAL(post("/v1/cluster/leave", "{\"cancel\": true}"), 200);

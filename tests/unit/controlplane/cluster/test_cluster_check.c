@@ -368,6 +368,40 @@ static void this_node_tells_what_others_lost_for_an_hour(void)
 	stage_end(stage);
 }
 
+static void lost_partitions_are_told_until_the_operator_accepts_it(void)
+{
+	struct stage *stage = stage_begin();
+	struct node taker = node_of(1);
+	struct node_health health = { 0 };
+
+	taker.health.lost = (struct partition_loss){
+		.first_ms = 86400000, .last_ms = 86400000, .node = taker.id, .causes = LOSS_EMPTY
+	};
+	taker.health.lost.partitions.words[0] = 0x1d;
+	tell(stage, &taker);
+	CU_ASSERT_TRUE(
+		has(stage, "items_lost", "(0,2-4) lost their items, on n1 at 1970-01-02T00:00"));
+	/* also when the node that said it has forgotten it */
+	cluster_collect_losses(stage->cluster, &health);
+	taker.health.lost = (struct partition_loss){ 0 };
+	taker.generation++;
+	tell(stage, &taker);
+	CU_ASSERT_TRUE(has(stage, "items_lost", "4 partitions"));
+	cluster_accept_losses(stage->cluster);
+	taker.health.lost = health.lost;
+	taker.record_version++;
+	tell(stage, &taker);
+	CU_ASSERT_TRUE(is_well(stage));
+	/* a later one, whatever the clock says */
+	cluster_note_loss(stage->cluster, 1, LOSS_OLDER_FILE, 1000);
+	CU_ASSERT_TRUE(has(stage, "items_lost", "(1) may have lost items"));
+	taker.health.lost = (struct partition_loss){ .accepted_ms = UINT64_MAX / 2 };
+	taker.record_version++;
+	tell(stage, &taker);
+	CU_ASSERT_TRUE(is_well(stage));
+	stage_end(stage);
+}
+
 static void a_node_that_is_refused_is_told(void)
 {
 	struct stage *stage = stage_begin();
@@ -447,6 +481,7 @@ int main(void)
 		UNIT_TEST(what_the_next_restart_has_to_wait_for_is_told),
 		UNIT_TEST(partitions_of_a_stopped_node_wait_for_it),
 		UNIT_TEST(items_lost_by_a_stop_are_told_once),
+		UNIT_TEST(lost_partitions_are_told_until_the_operator_accepts_it),
 		UNIT_TEST(this_node_tells_what_others_lost_for_an_hour),
 		UNIT_TEST(a_node_that_is_refused_is_told),
 		UNIT_TEST(a_node_without_features_in_use_may_not_join),
