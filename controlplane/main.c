@@ -38,6 +38,7 @@ static enum exit_code run_logged(struct process *process)
 		return EXIT_CANNOT_START;
 	}
 	event_log_catch(&process->log);
+	options_warn(&process->options, &process->log);
 	raise_file_limit();
 	code = daemon_run(process);
 	event_log_catch(NULL);
@@ -53,6 +54,16 @@ static enum exit_code check_config(const struct options *options)
 	return EXIT_STOPPED;
 }
 
+static enum exit_code print_config(struct process *process)
+{
+	const struct log log = { stderr, LOG_LEVEL_WARNING, &process->world };
+
+	world_os_init(&process->world);
+	options_warn(&process->options, &log);
+	options_print(&process->options, stdout);
+	return EXIT_STOPPED;
+}
+
 static enum exit_code act(struct process *process)
 {
 	if (command_line_options(&process->line, &process->options, stderr) != 0)
@@ -61,8 +72,7 @@ static enum exit_code act(struct process *process)
 	case COMMAND_LINE_CHECK_CONFIG:
 		return check_config(&process->options);
 	case COMMAND_LINE_PRINT_CONFIG:
-		options_print(&process->options, stdout);
-		return EXIT_STOPPED;
+		return print_config(process);
 	default:
 		return run_logged(process);
 	}

@@ -167,7 +167,8 @@ static int read_users(struct memcached_daemon *daemon, uint32_t ms_max, char *er
 		snprintf(error, error_size, "out of memory");
 		return -ENOMEM;
 	}
-	result = memcached_users_read(&set->users, path, ms_max, error, error_size);
+	result = memcached_users_read(&set->users, path, ms_max, daemon->options.log, error,
+				      error_size);
 	if (result != 0) {
 		free(set);
 		return result;

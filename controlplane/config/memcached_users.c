@@ -2,6 +2,7 @@
 /* Lines to users, each as clients say it: "NAME PASSWORD". */
 #include "controlplane/config/memcached_users.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -23,14 +24,42 @@ static bool add_user(struct memcached_users *users, const struct secret_line *li
 	return true;
 }
 
+/* Why the user of a good line may not be able to log in; NULL: no reason is seen. */
+static const char *doubt_line(const struct secret_line *line)
+{
+	const char *colon = memchr(line->text, ':', line->size);
+	const char *password = colon + 1, *last = line->text + line->size - 1;
+
+	for (const char *at = line->text; at < last; at++) {
+		if (!isblank((unsigned char)*at))
+			continue;
+		if (at <= password)
+			return "a blank in the name or beside the colon is part of what the user "
+			       "has "
+			       "to send: write NAME:PASSWORD without it";
+		if (at[1] == '#')
+			return "the comment is part of the password: put it in a line of its own";
+	}
+	if (password < last && (*password == '"' || *password == '\'') && *last == *password)
+		return "the quotation marks are part of the password: remove them";
+	if (*password == '$' && password < last &&
+	    (password[1] == '{' || memchr(password + 1, '$', (size_t)(last - password))))
+		return "a variable or a hash is taken as the password itself: write the password";
+	return NULL;
+}
+
 static int read_lines(struct memcached_users *users, const struct secret_file *file,
-		      const char *path, char *error, size_t error_size)
+		      const char *path, const struct log *log, char *error, size_t error_size)
 {
 	struct secret_line line = { 0 };
 
 	while (secret_line_next(&line, file->text, file->size)) {
-		if (add_user(users, &line))
+		if (add_user(users, &line)) {
+			if (doubt_line(&line))
+				log_warning(log, "memcached", doubt_line(&line), "at=\"%.200s:%u\"",
+					    path, line.number);
 			continue;
+		}
 		snprintf(
 			error, error_size,
 			"%.200s:%u: expected NAME:PASSWORD, at most %zu characters, and at most %u "
@@ -45,7 +74,7 @@ static int read_lines(struct memcached_users *users, const struct secret_file *f
 }
 
 int memcached_users_read(struct memcached_users *users, const char *path, uint32_t ms_max,
-			 char *error, size_t error_size)
+			 const struct log *log, char *error, size_t error_size)
 {
 	struct secret_file file;
 	int result = secret_file_read(&file, path, ms_max);
@@ -54,7 +83,7 @@ int memcached_users_read(struct memcached_users *users, const char *path, uint32
 	if (result != 0)
 		snprintf(error, error_size, "cannot read %.200s: %s", path, file.problem);
 	else
-		result = read_lines(users, &file, path, error, error_size);
+		result = read_lines(users, &file, path, log, error, error_size);
 	secret_file_forget(&file);
 	return result;
 }

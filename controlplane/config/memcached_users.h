@@ -6,12 +6,13 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "controlplane/util/log.h"
 #include "dataplane/memcached/memcached_session.h"
 
 /* Reads lines "NAME:PASSWORD" from the file at 'path', as memcached does for -Y. It may take 'ms_max'. 0, or -errno after writing what is wrong
- * into 'error'.
+ * into 'error'. Lines that were probably meant otherwise are taken as they are, with a warning in 'log'.
  */
 int memcached_users_read(struct memcached_users *users, const char *path, uint32_t ms_max,
-			 char *error, size_t error_size);
+			 const struct log *log, char *error, size_t error_size);
 
 #endif

@@ -8,6 +8,7 @@
 #include <stddef.h>
 #include <string.h>
 
+#include "controlplane/config/option_doubt.h"
 #include "controlplane/config/option_value.h"
 #include "controlplane/membership/node.h"
 #include "controlplane/util/spelling.h"
@@ -355,22 +356,48 @@ bool options_is_mistaken(const struct options *options, const char *section)
 	return options->mistaken & section_bit(section);
 }
 
+static bool is_control(char c)
+{
+	return (unsigned char)c < ' ' || c == 0x7f;
+}
+
+/* Control characters would steer the terminal, or not be seen at all. Returns whether there were some. */
+static bool print_visibly(const char *text, FILE *out)
+{
+	bool has_control = false;
+
+	for (; *text; text++) {
+		has_control |= is_control(*text);
+		fprintf(out, is_control(*text) ? "\\x%02x" : "%c", *text);
+	}
+	return has_control;
+}
+
 void options_refuse_unknown(struct options *options, const char *key, FILE *errors)
 {
 	const char *nearest = nearest_key(key);
 
 	options_note_mistake(options, nearest ? nearest : key);
-	fprintf(errors, "%s: unknown key; ", key);
+	print_visibly(key, errors);
+	fputs(": unknown key; ", errors);
 	if (nearest)
 		fprintf(errors, "did you mean %s? ", nearest);
 	fputs("godwitd --help-config lists all keys\n", errors);
 }
 
-int options_set(struct options *options, const char *key, const char *text,
-		struct option_origin origin, FILE *errors)
+static void refuse_value(const struct option *option, const char *text, FILE *errors)
+{
+	char expected[OPTION_EXPECTED_SIZE];
+
+	fprintf(errors, "%s: expected %s, not '", option->key,
+		option_value_expected(option, expected));
+	fputs(print_visibly(text, errors) ? "': it has a control character\n" : "'\n", errors);
+}
+
+int options_set_as(struct options *options, const char *key, const char *text,
+		   enum option_form form, struct option_origin origin, FILE *errors)
 {
 	const struct option *option = option_find(key);
-	char expected[OPTION_EXPECTED_SIZE];
 
 	if (!option) {
 		print_origin(errors, origin);
@@ -379,13 +406,42 @@ int options_set(struct options *options, const char *key, const char *text,
 	}
 	if (option_value_parse(option, text, value_of(options, option)) != 0) {
 		print_origin(errors, origin);
-		fprintf(errors, "%s: expected %s, not '%s'\n", key,
-			option_value_expected(option, expected), text);
+		refuse_value(option, text, errors);
 		options_note_mistake(options, key);
 		return -EINVAL;
 	}
 	options->origins[option - table] = origin;
+	options->doubts[option - table] =
+		option_doubt(option, text, form, value_of(options, option));
 	return 0;
+}
+
+int options_set(struct options *options, const char *key, const char *text,
+		struct option_origin origin, FILE *errors)
+{
+	return options_set_as(options, key, text, OPTION_FORM_PLAIN, origin, errors);
+}
+
+void options_note_doubt(struct options *options, const char *key, const char *doubt)
+{
+	options->doubts[option_find(key) - table] = doubt;
+}
+
+void options_warn(const struct options *options, const struct log *log)
+{
+	for (size_t i = 0; i < TABLE_SIZE; i++) {
+		struct option_origin origin = options->origins[i];
+		char value[OPTION_VALUE_SIZE], line[16] = "";
+
+		if (!options->doubts[i])
+			continue;
+		if (origin.line)
+			snprintf(line, sizeof(line), ":%u", origin.line);
+		log_warning(log, "config", options->doubts[i],
+			    "key=%s value=\"%.200s\" at=\"%.200s%s\"", table[i].key,
+			    options_value_text(options, table[i].key, value),
+			    origin.source ? origin.source : "", line);
+	}
 }
 
 int options_set_pair(struct options *options, const char *pair, FILE *errors)
@@ -491,9 +547,9 @@ static bool is_plain(const char *text, bool is_text)
 	       text[strlen(text) - 1] != ':' && !(is_text && has_other_meaning(text));
 }
 
-static void print_scalar(const char *text, bool is_text, FILE *out)
+static void print_scalar(const char *text, bool is_text, bool is_doubted, FILE *out)
 {
-	if (is_plain(text, is_text)) {
+	if (is_plain(text, is_text) && !is_doubted) {
 		fputs(text, out);
 		return;
 	}
@@ -533,9 +589,12 @@ void options_print(const struct options *options, FILE *out)
 		int depth = print_sections(table[i].key, previous, out);
 
 		fprintf(out, "%*s%s: ", depth * 2, "", strrchr(table[i].key, '.') + 1);
-		print_scalar(
-			option_value_format(&table[i], value_of_const(options, &table[i]), text),
-			table[i].type == OPTION_TEXT || table[i].type == OPTION_MAC, out);
+		option_value_format(&table[i], value_of_const(options, &table[i]), text);
+		print_scalar(text, table[i].type == OPTION_TEXT || table[i].type == OPTION_MAC,
+			     table[i].type == OPTION_TEXT &&
+				     option_doubt(&table[i], text, OPTION_FORM_PLAIN,
+						  value_of_const(options, &table[i])),
+			     out);
 		fputc('\n', out);
 		previous = table[i].key;
 	}

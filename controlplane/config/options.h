@@ -173,6 +173,7 @@ struct options {
 	uint32_t dpdk_telemetry; /* bool */
 
 	struct option_origin origins[OPTION_COUNT_MAX]; /* in the order of the table */
+	const char *doubts[OPTION_COUNT_MAX];           /* likewise; see options_warn() */
 	uint64_t mistaken; /* sections with a mistake; see options_is_mistaken() */
 };
 
@@ -188,6 +189,18 @@ void options_init(struct options *options);
 int options_set(struct options *options, const char *key, const char *text,
 		struct option_origin origin, FILE *errors);
 
+/* How a value was written in a file. */
+enum option_form {
+	OPTION_FORM_PLAIN,
+	OPTION_FORM_QUOTED,
+	OPTION_FORM_LIST,   /* whose entries were joined */
+	OPTION_FORM_TAGGED, /* with a tag that is not YAML's own */
+};
+
+/* The same for a value that may not be plain. */
+int options_set_as(struct options *options, const char *key, const char *text,
+		   enum option_form form, struct option_origin origin, FILE *errors);
+
 /* Sets what the YAML file at 'path' (which must outlive 'options') says. All mistakes are reported,
  * not only the first; -EINVAL if there was one, -errno when the file cannot be read.
  */
@@ -200,6 +213,12 @@ int options_set_pair(struct options *options, const char *pair, FILE *errors);
  * missing. Resolves "auto" where it depends on other options alone. Returns the number of mistakes reported.
  */
 uint32_t options_check(struct options *options, FILE *errors);
+
+/* Notes what is doubtful about the value of 'key', which is an option; 'doubt' is a constant. */
+void options_note_doubt(struct options *options, const char *key, const char *doubt);
+
+/* Logs a warning for each value that was accepted, but probably means something else than was meant. */
+void options_warn(const struct options *options, const struct log *log);
 
 /* Lets checked options ask for PORT_SOCKET, if nothing was said about port and address. False: something was, and nothing changed. */
 bool options_use_sockets(struct options *options);

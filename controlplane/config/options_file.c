@@ -75,6 +75,16 @@ static bool join_list(const struct reading *reading, const yaml_node_t *node, ch
 	return true;
 }
 
+static enum option_form form_of(const yaml_node_t *node)
+{
+	if (node->tag && node->tag[0] == '!' && node->tag[1])
+		return OPTION_FORM_TAGGED;
+	if (node->type != YAML_SCALAR_NODE)
+		return OPTION_FORM_LIST;
+	return node->data.scalar.style == YAML_PLAIN_SCALAR_STYLE ? OPTION_FORM_PLAIN
+								  : OPTION_FORM_QUOTED;
+}
+
 static void read_option(struct reading *reading, const char *key, size_t line,
 			const yaml_node_t *node)
 {
@@ -95,10 +105,12 @@ static void read_option(struct reading *reading, const char *key, size_t line,
 			node->type == YAML_MAPPING_NODE ? "section" : "list like this");
 		return;
 	}
-	if (options_set(reading->options, key, text,
-			(struct option_origin){ reading->path, (uint32_t)line },
-			reading->errors) != 0)
+	if (options_set_as(reading->options, key, text, form_of(node),
+			   (struct option_origin){ reading->path, (uint32_t)line },
+			   reading->errors) != 0)
 		reading->mistakes++;
+	else if (node->type == YAML_SCALAR_NODE && strlen(text) != node->data.scalar.length)
+		options_note_doubt(reading->options, key, "it ends at its \\0: remove that");
 }
 
 static void read_section(struct reading *reading, const char *section, const yaml_node_t *node);
@@ -146,6 +158,17 @@ static void read_document(struct reading *reading)
 		mistake(reading, line_of(root), "", "expected sections such as 'data:'");
 }
 
+/* The library tells only the offset of a byte that it cannot decode. */
+static size_t line_at(const yaml_parser_t *parser, size_t offset)
+{
+	size_t line = 1;
+
+	for (size_t i = 0; i < offset && parser->input.string.start + i < parser->input.string.end;
+	     i++)
+		line += parser->input.string.start[i] == '\n';
+	return line;
+}
+
 /* What YAML's library says of two frequent mistakes helps nobody. */
 static void report_syntax(struct reading *reading, const yaml_parser_t *parser)
 {
@@ -157,7 +180,7 @@ static void report_syntax(struct reading *reading, const yaml_parser_t *parser)
 			"not valid YAML: there is a tab in column %zu; indent with spaces",
 			parser->mark.column + 1);
 	else if (parser->error == YAML_READER_ERROR)
-		mistake(reading, 0, "",
+		mistake(reading, line_at(parser, parser->problem_offset), "",
 			"not valid YAML: byte %zu is not text (%s): save the file as UTF-8",
 			parser->problem_offset + 1, parser->problem);
 	else

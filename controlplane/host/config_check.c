@@ -125,7 +125,7 @@ static uint32_t check_users(const struct check *check)
 	int result = 0;
 
 	if (file[0] && can_be_read_twice(file))
-		result = memcached_users_read(&users, file, SECRET_FILE_START_MS, error,
+		result = memcached_users_read(&users, file, SECRET_FILE_START_MS, check->log, error,
 					      sizeof(error));
 	explicit_bzero(&users, sizeof(users));
 	return judge_file(check, result, "memcached.password_file", error);
@@ -348,6 +348,7 @@ uint32_t config_check_machine(const struct options *given, FILE *errors)
 	char error[ERROR_SIZE];
 
 	world_os_init(&world);
+	options_warn(options, &log);
 	host_read(&host);
 	host_choose_port(&chosen, error, sizeof(error));
 	look_at_cpus(&check, &host);

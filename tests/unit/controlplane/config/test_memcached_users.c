@@ -9,6 +9,10 @@
 
 #include "tests/unit/unit.h"
 
+static struct world world;
+static struct log warnings = { NULL, LOG_LEVEL_WARNING, &world };
+static char warned[512]; /* of the last file */
+
 /* Reads a file with 'text'; whether it is good. */
 static bool read_text(const char *text, struct memcached_users *users, char error[512])
 {
@@ -18,7 +22,11 @@ static bool read_text(const char *text, struct memcached_users *users, char erro
 
 	CU_ASSERT_FATAL(fd >= 0 && write(fd, text, strlen(text)) == (ssize_t)strlen(text));
 	close(fd);
-	result = memcached_users_read(users, path, 1000, error, 512);
+	world_os_init(&world);
+	warned[0] = '\0';
+	warnings.stream = fmemopen(warned, sizeof(warned), "w");
+	result = memcached_users_read(users, path, 1000, &warnings, error, 512);
+	fclose(warnings.stream);
 	unlink(path);
 	return result == 0;
 }
@@ -36,6 +44,29 @@ static void reads_names_and_passwords(void)
 	CU_ASSERT_EQUAL(memcmp(users.items[1].text, "bob with: colon and blank", 25), 0);
 }
 
+static void warns_of_lines_that_were_meant_otherwise(void)
+{
+	static const char *const rows[][2] = {
+		{ "shop: secret\n", "a blank" },
+		{ "shop :secret\n", "a blank" },
+		{ "shop:secret # web shop\n", "the comment" },
+		{ "shop:\"secret\"\n", "quotation marks" },
+		{ "shop:${secret}\n", "a variable" },
+		{ "shop:$2y$05$secret\n", "a hash" },
+	};
+	struct memcached_users users;
+	char error[512];
+
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		CU_ASSERT(read_text(rows[i][0], &users, error));
+		CU_ASSERT_EQUAL(users.items[0].size, strlen(rows[i][0]) - 1);
+		CU_ASSERT(strstr(warned, rows[i][1]) && strstr(warned, ":1\""));
+		CU_ASSERT_PTR_NULL(strstr(warned, "secret"));
+	}
+	CU_ASSERT(read_text("shop:two words#$\nann:$\n", &users, error));
+	CU_ASSERT_STRING_EQUAL(warned, "");
+}
+
 static void says_what_is_wrong(void)
 {
 	static const char *const wrong[] = { "ann\n", ":secret\n", "ann:\n", "a:b\nc\n" };
@@ -49,7 +80,8 @@ static void says_what_is_wrong(void)
 	}
 	CU_ASSERT_FALSE(read_text("", &users, error));
 	CU_ASSERT_PTR_NOT_NULL(strstr(error, "expected a line NAME:PASSWORD"));
-	CU_ASSERT_NOT_EQUAL(memcached_users_read(&users, "/nonexistent", 1000, error, 512), 0);
+	CU_ASSERT_NOT_EQUAL(
+		memcached_users_read(&users, "/nonexistent", 1000, &warnings, error, 512), 0);
 	CU_ASSERT_PTR_NOT_NULL(strstr(error, "cannot read /nonexistent"));
 }
 
@@ -57,6 +89,7 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(reads_names_and_passwords),
+		UNIT_TEST(warns_of_lines_that_were_meant_otherwise),
 		UNIT_TEST(says_what_is_wrong),
 		{ NULL, NULL },
 	};

@@ -147,6 +147,7 @@ static void sets_the_same(const char *pair, const char *same)
 	options_init(&b);
 	CU_ASSERT_EQUAL(options_set_pair(&a, pair, stdout), 0);
 	CU_ASSERT_EQUAL(options_set_pair(&b, same, stdout), 0);
+	memset(a.doubts, 0, sizeof(a.doubts)); /* a warning changes no meaning */
 	if (memcmp(&a, &b, sizeof(a)) != 0)
 		printf("%s is not %s\n", pair, same);
 	CU_ASSERT_EQUAL(memcmp(&a, &b, sizeof(a)), 0);
@@ -412,9 +413,9 @@ static void broken_yaml_names_the_line(void)
 	refused("data: {workers: 1\n", "f:2: not valid YAML: did not find expected ',' or '}'\n");
 	refused("data:\n\tworkers: 1\n",
 		"f:2: not valid YAML: there is a tab in column 1; indent with spaces\n");
-	refused("data:\n  workers: \x01\n",
-		"f: not valid YAML: byte 18 is not text (control characters are not allowed): save "
-		"the file as UTF-8\n");
+	refused("data:\n  workers: \x01\n", "f:2: not valid YAML: byte 18 is not text (control "
+					    "characters are not allowed): save "
+					    "the file as UTF-8\n");
 }
 
 static void all_mistakes_are_reported(void)

@@ -1,0 +1,132 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* For each type of option, what people and templates write when they mean something else. */
+#include "controlplane/config/option_doubt.h"
+
+#include <ctype.h>
+#include <string.h>
+
+#define DIGITS "0123456789"
+
+static bool is_one_of(const char *text, const char *const *words)
+{
+	while (*words && strcasecmp(text, *words) != 0)
+		words++;
+	return *words != NULL;
+}
+
+/* ---- names and paths ---- */
+
+/* What YAML, Python, Ruby, Go and JavaScript print for no value, and for yes and no. */
+static bool says_no_text(const char *text)
+{
+	static const char *const words[] = {
+		"null", "~",   "nil", "<nil>", "undefined", "<no value>", "none",     "auto", "on",
+		"off",  "yes", "no",  "true",  "false",     "enabled",    "disabled", NULL,
+	};
+
+	return is_one_of(text, words);
+}
+
+static const char *doubt_any_text(const char *text, enum option_form form)
+{
+	size_t size = strlen(text);
+
+	if (form == OPTION_FORM_LIST)
+		return "a list is taken as one text: write the text without brackets or dashes";
+	if (size == 0)
+		return NULL;
+	if (strchr(text, '$') || strstr(text, "{{") || strncmp(text, "~/", 2) == 0)
+		return "godwitd does not replace variables or '~': write what they stand for";
+	if (text[0] == ' ' || text[size - 1] == ' ')
+		return "the blank at its beginning or end is part of it: remove it";
+	if (size >= 2 && strchr("\"'", text[0]) && text[size - 1] == text[0])
+		return "the quotation marks are part of it: remove them";
+	return NULL;
+}
+
+/* Options of text that have no words are names. The others are files and devices, and their words became "". */
+static const char *doubt_text(const struct option *option, const char *text, enum option_form form,
+			      const char *value)
+{
+	bool is_name = !option->words[0].text;
+
+	if (!value[0])
+		return NULL;
+	if (is_name && form != OPTION_FORM_QUOTED && says_no_text(text))
+		return "this word is taken as a name: leave the option out for the default, or put "
+		       "the name in quotation marks in the file";
+	if (!is_name && (says_no_text(text) || text[strspn(text, DIGITS)] == '\0'))
+		return "this is no switch, but is taken as the name of a file or device: write the "
+		       "whole path or name";
+	return doubt_any_text(text, form);
+}
+
+/* ---- numbers ---- */
+
+static const char *doubt_digits(const char *text)
+{
+	size_t whole = strspn(text, DIGITS);
+	const char *rest = text + whole;
+
+	if (whole >= 1 && whole <= 3 && text[0] != '0' && rest[0] == '.' &&
+	    strspn(rest + 1, DIGITS) == 3 && tolower((unsigned char)rest[4]) != 'e')
+		return "the point is a decimal point: write thousands without one, and decimals "
+		       "with other than three digits";
+	if (text[0] == '0' && whole - strspn(text, "0") >= 2)
+		return "it is decimal here, but octal to YAML's tools: write it without leading "
+		       "zeros";
+	return NULL;
+}
+
+static const char *doubt_size(const char *text)
+{
+	const char *unit = text + strspn(text, DIGITS ". ");
+
+	if (isupper((unsigned char)unit[0]) && strcmp(unit + 1, "b") == 0)
+		return "sizes count bytes, not bits: write B, or an eighth of the number";
+	return doubt_digits(text);
+}
+
+/* ---- networks ---- */
+
+static const char *doubt_networks(const char *text, const struct option_networks *list)
+{
+	if (list->count == 0 && strcmp(text, "none") != 0)
+		return "without any network, every host is allowed: write 127.0.0.1 to allow no "
+		       "other host, or none to allow all";
+	for (uint32_t i = 0; i < list->count; i++) {
+		const struct option_network *network = &list->items[i];
+
+		if (network->prefix == 32 && network->ipv4 == 0)
+			return "0.0.0.0 alone is the address of no host: write 0.0.0.0/0 for all";
+		if (network->prefix < 32 && (uint32_t)(network->ipv4 << network->prefix) != 0)
+			return "the address of a host with a prefix allows its whole network: "
+			       "write "
+			       "the address alone, or that of the network";
+	}
+	return NULL;
+}
+
+const char *option_doubt(const struct option *option, const char *text, enum option_form form,
+			 const void *value)
+{
+	const char *trimmed = text + strspn(text, " ");
+
+	if (form == OPTION_FORM_TAGGED)
+		return "godwitd ignores tags such as !env, and takes the text behind them: write "
+		       "the "
+		       "value itself";
+	switch (option->type) {
+	case OPTION_TEXT:
+		return doubt_text(option, text, form, value);
+	case OPTION_NUMBER:
+	case OPTION_TIME:
+		return doubt_digits(trimmed);
+	case OPTION_SIZE:
+		return doubt_size(trimmed);
+	case OPTION_NETWORKS:
+		return doubt_networks(form == OPTION_FORM_LIST ? "" : trimmed, value);
+	default:
+		return NULL;
+	}
+}
