@@ -4,9 +4,11 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "controlplane/util/json_bytes.h"
+#include "controlplane/util/key_pack.h"
 #include "storage/large_value.h"
 
 /* Items that are fetched from memory at once. */
@@ -54,6 +56,37 @@ static int add_key(json_t *keys, const struct item *item, uint64_t now_ms)
 	return json_array_append_new(keys, key) | result;
 }
 
+/* Where the keys of a page go. Both are NULL when they are only counted. */
+struct sink {
+	json_t *keys;
+	uint8_t *packed; /* KEY_PAGE_PACKED_SIZE_MAX bytes */
+	size_t packed_size;
+};
+
+/* For another group, after 'count' keys. */
+static bool has_room(const struct sink *sink, int64_t count)
+{
+	if (!sink->packed)
+		return !sink->keys || count + GROUP <= KEY_PAGE_KEYS_MAX;
+	return count + GROUP <= KEY_PACK_COUNT_MAX &&
+	       sink->packed_size + GROUP * KEY_PACK_ENTRY_SIZE_MAX <= KEY_PAGE_PACKED_SIZE_MAX;
+}
+
+static int add(struct sink *sink, const struct item *item, uint64_t now_ms)
+{
+	const struct key_entry entry = { .version = item->version,
+					 .expires_at_ms = item_expires_at_ms(item),
+					 .value_size = value_size(item),
+					 .key_size = item->key_size,
+					 .key = item_key(item) };
+
+	if (sink->keys)
+		return add_key(sink->keys, item, now_ms);
+	sink->packed_size =
+		(size_t)(key_pack_write(sink->packed + sink->packed_size, &entry) - sink->packed);
+	return 0;
+}
+
 /* A walk that began at this epoch goes on, over no more slots than there are now; another one begins anew. */
 static void open_walk(const struct partition *partition, uint32_t epoch, struct key_cursor *cursor,
 		      struct partition_scan *scan)
@@ -74,9 +107,9 @@ static void close_walk(const struct partition_scan *scan, struct key_cursor *cur
 		*cursor = (struct key_cursor){ .partition = cursor->partition + 1 };
 }
 
-/* Walks until the page is full; 'keys' is NULL when they are only counted. Negative: out of memory. */
+/* Walks until the page is full. Negative: out of memory. */
 static int64_t walk(const struct partition *partition, struct partition_scan *scan,
-		    const struct key_query *query, uint64_t now_ms, json_t *keys)
+		    const struct key_query *query, uint64_t now_ms, struct sink *sink)
 {
 	uint32_t end = scan->next + KEY_PAGE_SLOTS_MAX;
 	const struct item *items[GROUP];
@@ -84,7 +117,7 @@ static int64_t walk(const struct partition *partition, struct partition_scan *sc
 	int result = 0;
 
 	while (scan->next < end && !partition_scan_is_done(scan) && result == 0 &&
-	       (!keys || found + GROUP <= KEY_PAGE_KEYS_MAX)) {
+	       has_room(sink, found)) {
 		uint32_t count =
 			partition_scan_next(partition, scan, end - scan->next, items, GROUP);
 
@@ -94,8 +127,8 @@ static int64_t walk(const struct partition *partition, struct partition_scan *sc
 			if (!is_wanted(partition, items[i], query, now_ms))
 				continue;
 			found++;
-			if (keys)
-				result |= add_key(keys, items[i], now_ms);
+			if (!query->is_count)
+				result |= add(sink, items[i], now_ms);
 		}
 	}
 	return result == 0 ? found : -1;
@@ -115,21 +148,32 @@ json_t *key_page_make(const struct partition *partition, struct reader *reader, 
 		      uint64_t now_ms, struct key_query *query)
 {
 	struct partition_scan scan;
-	json_t *keys;
+	struct sink sink = { 0 };
+	json_t *page = NULL;
 	int64_t found;
 
 	if (query->is_count && query->prefix_size == 0)
 		return count_whole(partition, &query->cursor);
-	keys = query->is_count ? NULL : json_array();
+	if (!query->is_count && query->is_packed)
+		sink.packed = malloc(KEY_PAGE_PACKED_SIZE_MAX);
+	else if (!query->is_count)
+		sink.keys = json_array();
+	if (!query->is_count && !sink.keys && !sink.packed)
+		return NULL;
 	reader_online(reader);
 	open_walk(partition, epoch, &query->cursor, &scan);
-	found = walk(partition, &scan, query, now_ms, keys);
+	found = walk(partition, &scan, query, now_ms, &sink);
 	close_walk(&scan, &query->cursor);
 	reader_offline(reader);
 	if (query->is_count)
-		return json_pack("{sI}", "count", (json_int_t)found);
-	if (found >= 0)
-		return json_pack("{so}", "keys", keys);
-	json_decref(keys);
-	return NULL;
+		page = json_pack("{sI}", "count", (json_int_t)found);
+	else if (sink.packed)
+		page = json_pack("{so sI}", "packed",
+				 json_stringn_nocheck((const char *)sink.packed, sink.packed_size),
+				 "now_ms", (json_int_t)now_ms);
+	else if (found >= 0)
+		page = json_pack("{sO}", "keys", sink.keys);
+	json_decref(sink.keys);
+	free(sink.packed);
+	return page;
 }

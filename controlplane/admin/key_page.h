@@ -14,6 +14,7 @@
 /* Slots that a page passes at most, some 500 microseconds of the control thread, and keys that it has at most. */
 #define KEY_PAGE_SLOTS_MAX 8192u
 #define KEY_PAGE_KEYS_MAX 1000u
+#define KEY_PAGE_PACKED_SIZE_MAX (160u << 10)
 
 /* Where the next page begins: what a walk would need to go on. */
 struct key_cursor {
@@ -33,12 +34,14 @@ struct key_query {
 	struct key_cursor cursor;
 	const char *prefix; /* of the keys that are wanted; any bytes */
 	size_t prefix_size;
-	bool is_count; /* tell how many there are, not which */
+	bool is_count;  /* tell how many there are, not which */
+	bool is_packed; /* tell them as key_pack.h has it */
 };
 
-/* A page of the partition that the cursor names, which this node owns at 'epoch': {"keys": [...]} or {"count": N}. Moves the cursor,
- * to the next partition at the end of this one. A key that is there all the time is in exactly one page, unless its partition moves
- * to another node meanwhile: then it may be in two. 'now_ms' is unix time. NULL: out of memory.
+/* A page of the partition that the cursor names, which this node owns at 'epoch': {"keys": [...]}, {"count": N} or
+ * {"packed": BYTES, "now_ms": N}, whose string is no text and cannot be dumped. Moves the cursor, to the next partition at the end of this one. A key that is there all the
+ * time is in exactly one page, unless its partition moves to another node meanwhile: then it may be in two. 'now_ms' is unix
+ * time. NULL: out of memory.
  *
  * Thread safety: any registered reader, which is offline before and after.
  */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* GET /v1/keys: each page comes from the node that owns the partition it is about. */
+#include <event2/buffer.h>
 #include <event2/http.h>
 #include <stdlib.h>
 #include <string.h>
@@ -48,7 +49,34 @@ static void answer(const struct migration_routes *routes, struct key_query *quer
 		add_next(reply->json, &query->cursor, map->partition_count);
 }
 
+/* Takes packed keys out of the page; NULL if it has none. */
+static json_t *take_packed(json_t *page)
+{
+	json_t *packed = json_incref(json_object_get(page, "packed"));
+
+	json_object_del(page, "packed");
+	return packed;
+}
+
 /* ---- from the operator ---- */
+
+/* They follow the JSON as they are. */
+static void append_packed(struct admin_reply *reply)
+{
+	json_t *packed = take_packed(reply->json);
+	char *head;
+
+	if (!packed)
+		return;
+	head = json_dumps(reply->json, JSON_COMPACT);
+	json_decref(reply->json);
+	reply->json = NULL;
+	if (head && evbuffer_add(reply->text, head, strlen(head)) == 0 &&
+	    evbuffer_add(reply->text, json_string_value(packed), json_string_length(packed)) == 0)
+		reply->content_type = "application/octet-stream";
+	free(head);
+	json_decref(packed);
+}
 
 static bool read_parameter(const struct evkeyval *parameter, struct key_query *query)
 {
@@ -59,8 +87,13 @@ static bool read_parameter(const struct evkeyval *parameter, struct key_query *q
 	}
 	if (strcmp(parameter->key, "after") == 0)
 		return key_cursor_read(&query->cursor, parameter->value);
-	query->is_count = strcmp(parameter->key, "count") == 0;
-	return query->is_count && strcmp(parameter->value, "1") == 0;
+	if (strcmp(parameter->key, "count") == 0)
+		query->is_count = true;
+	else if (strcmp(parameter->key, "packed") == 0)
+		query->is_packed = true;
+	else
+		return false;
+	return strcmp(parameter->value, "1") == 0;
 }
 
 /* The query borrows from 'parameters'. */
@@ -88,7 +121,8 @@ static void relay_query(const struct migration_routes *routes, const struct node
 	json_t *body;
 
 	key_cursor_write(&query->cursor, after);
-	body = json_pack("{ss sb}", "after", after, "count", query->is_count);
+	body = json_pack("{ss sb sb}", "after", after, "count", query->is_count, "packed",
+			 query->is_packed);
 	json_bytes_set(body, "prefix", query->prefix, query->prefix_size);
 	routes_relay(routes, owner, ADMIN_GET, PATH_KEYS, body, reply);
 	json_decref(body);
@@ -111,9 +145,12 @@ static void find_page(const struct migration_routes *routes, struct key_query *q
 	}
 	id = partition_map_owner(map, partition);
 	owner = membership_find(routes_members(routes), id);
-	if (id == routes_self(routes)->id)
+	if (id == routes_self(routes)->id) {
 		answer(routes, query, reply);
-	else if (owner && member_state(owner) <= MEMBER_SUSPECT && routes->relay)
+		append_packed(reply);
+		return;
+	}
+	if (owner && member_state(owner) <= MEMBER_SUSPECT && routes->relay)
 		relay_query(routes, &owner->node, query, reply);
 	else
 		admin_reply_error(reply, 503,
@@ -145,12 +182,26 @@ const struct admin_route key_routes[] = {
 
 /* ---- from another member ---- */
 
+/* The relay carries nothing but JSON. */
+static void encode_packed(struct admin_reply *reply)
+{
+	json_t *packed = take_packed(reply->json);
+
+	if (packed && json_bytes_set_base64(reply->json, "packed", json_string_value(packed),
+					    json_string_length(packed)) != 0) {
+		json_decref(reply->json);
+		reply->json = NULL;
+	}
+	json_decref(packed);
+}
+
 void routes_keys_here(void *context, const struct admin_request *request, struct admin_reply *reply)
 {
 	const struct migration_routes *routes = context;
 	const char *after = json_string_value(json_object_get(request->body, "after"));
 	struct key_query query = {
 		.is_count = json_is_true(json_object_get(request->body, "count")),
+		.is_packed = json_is_true(json_object_get(request->body, "packed")),
 	};
 	char *prefix = json_bytes_get(request->body, "prefix", &query.prefix_size);
 
@@ -161,5 +212,6 @@ void routes_keys_here(void *context, const struct admin_request *request, struct
 	else
 		admin_reply_error(reply, 400,
 				  "expected {\"after\": \"NEXT\", \"prefix\": \"...\"}");
+	encode_packed(reply);
 	free(prefix);
 }

@@ -60,6 +60,24 @@ static void on_failure(enum evhttp_request_error failure, void *context)
 	exchange->failure = failure;
 }
 
+/* Bytes that follow the JSON of a reply that is not of that type become its member "packed". */
+static json_t *read_body(struct evhttp_request *request, const char *bytes, size_t size)
+{
+	const char *type =
+		evhttp_find_header(evhttp_request_get_input_headers(request), "Content-Type");
+	json_error_t end;
+	json_t *body;
+
+	if (!type || strcmp(type, "application/octet-stream") != 0)
+		return json_loadb(bytes, size, 0, NULL);
+	body = json_loadb(bytes, size, JSON_DISABLE_EOF_CHECK, &end);
+	if (body)
+		json_object_set_new(
+			body, "packed",
+			json_stringn_nocheck(bytes + end.position, size - (size_t)end.position));
+	return body;
+}
+
 /* With no request the connection was made and then failed; with a status of 0 it was never made. */
 static void on_reply(struct evhttp_request *request, void *context)
 {
@@ -74,7 +92,7 @@ static void on_reply(struct evhttp_request *request, void *context)
 		size = evbuffer_get_length(input);
 		if (size > 0)
 			exchange->body =
-				json_loadb((const char *)evbuffer_pullup(input, -1), size, 0, NULL);
+				read_body(request, (const char *)evbuffer_pullup(input, -1), size);
 	}
 	event_base_loopbreak(exchange->base);
 }
@@ -283,9 +301,24 @@ enum ctl_exit admin_get(struct ctl *ctl, const char *path, json_t **reply)
 	return code == CTL_UNKNOWN ? CTL_UNREACHABLE : code;
 }
 
+enum ctl_exit admin_get_if_known(struct ctl *ctl, const char *path, json_t **reply)
+{
+	struct exchange exchange = { .base = event_base_new() };
+	enum ctl_exit code;
+
+	if (!exchange.base)
+		return command_fail(ctl, CTL_ERROR, "out of memory");
+	code = run_exchange(ctl, &exchange, EVHTTP_REQ_GET, path, NULL);
+	if (code == CTL_OK && exchange.status != HTTP_BADREQUEST)
+		code = judge(ctl, &exchange, reply);
+	json_decref(exchange.body);
+	event_base_free(exchange.base);
+	return code == CTL_UNKNOWN ? CTL_UNREACHABLE : code;
+}
+
 enum ctl_exit admin_post(struct ctl *ctl, const char *path, const json_t *json, json_t **reply)
 {
-	uint32_t waited_s = 0, wait_s;
+	uint32_t waited_s = 0, wait_s = 0;
 
 	for (;;) {
 		enum ctl_exit code = request(ctl, EVHTTP_REQ_POST, path, json, reply, &wait_s);

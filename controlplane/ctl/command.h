@@ -71,6 +71,8 @@ struct command {
  */
 extern const struct command commands_items[];
 extern const struct command commands_keys[];
+extern const struct command commands_export[];
+extern const struct command commands_import[];
 extern const struct command commands_snapshots[];
 extern const struct command commands_node[];
 extern const struct command commands_requests[];
@@ -112,6 +114,10 @@ bool command_read_partition(const char *text, json_int_t *partition);
 
 /* What ctl->pause is, unless a test says otherwise. */
 void command_pause(struct ctl *ctl, uint32_t ms);
+
+/* The time of day, and a time that never jumps. */
+uint64_t command_unix_ms(void);
+uint64_t command_steady_ms(void);
 
 /* Begins a line of progress, which overwrites the one before; false when nobody watches: print none. */
 bool command_begin_progress(struct ctl *ctl);

@@ -13,8 +13,9 @@
 #include "controlplane/ctl/printable.h"
 
 const struct command *const command_tables[] = {
-	commands_items,    commands_keys,    commands_snapshots,  commands_node, commands_top,
-	commands_requests, commands_cluster, commands_migrations, NULL,
+	commands_items, commands_keys, commands_export,   commands_import,  commands_snapshots,
+	commands_node,  commands_top,  commands_requests, commands_cluster, commands_migrations,
+	NULL,
 };
 
 /* How many leading words of argv spell 'name', 0 when they do not. */
@@ -178,6 +179,24 @@ void command_pause(struct ctl *ctl, uint32_t ms)
 
 	(void)ctl;
 	nanosleep(&time, NULL);
+}
+
+static uint64_t clock_ms(clockid_t clock)
+{
+	struct timespec now;
+
+	clock_gettime(clock, &now);
+	return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
+uint64_t command_unix_ms(void)
+{
+	return clock_ms(CLOCK_REALTIME);
+}
+
+uint64_t command_steady_ms(void)
+{
+	return clock_ms(CLOCK_MONOTONIC);
 }
 
 bool command_begin_progress(struct ctl *ctl)

@@ -3,14 +3,15 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <string.h>
-#include <time.h>
 
 #include "controlplane/ctl/admin_client.h"
 #include "controlplane/ctl/command.h"
+#include "controlplane/ctl/item_line.h"
 #include "controlplane/ctl/json_path.h"
+#include "controlplane/ctl/progress.h"
 #include "controlplane/ctl/request_view.h"
+#include "controlplane/ctl/snapshot_spool.h"
 #include "controlplane/ctl/table.h"
-#include "controlplane/util/json_bytes.h"
 #include "storage/snapshot_salvage.h"
 
 #define PATH "/v1/snapshot"
@@ -152,19 +153,18 @@ static enum ctl_exit run_save(struct ctl *ctl, int argc, char **argv)
 
 /* ---- files ---- */
 
-static uint64_t unix_ms(void)
-{
-	struct timespec now;
-
-	clock_gettime(CLOCK_REALTIME, &now);
-	return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
-
 /* CTL_NO: it is damaged, and the rest was read. */
 static enum ctl_exit read_file(struct ctl *ctl, struct snapshot_salvage *salvage, const char *path)
 {
-	enum snapshot_outcome outcome = snapshot_salvage(salvage, path);
+	struct snapshot_spool spool;
+	enum ctl_exit code = snapshot_spool_open(&spool, ctl, path);
+	enum snapshot_outcome outcome = SNAPSHOT_NONE;
 
+	if (code == CTL_OK)
+		outcome = snapshot_salvage(salvage, spool.path);
+	snapshot_spool_close(&spool);
+	if (code != CTL_OK)
+		return code;
 	if (outcome == SNAPSHOT_GOOD)
 		return CTL_OK;
 	return command_fail(ctl, outcome == SNAPSHOT_DAMAGED ? CTL_NO : CTL_ERROR, "%s: %s", path,
@@ -173,7 +173,7 @@ static enum ctl_exit read_file(struct ctl *ctl, struct snapshot_salvage *salvage
 
 static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
 {
-	struct snapshot_salvage salvage = { .now_ms = unix_ms() };
+	struct snapshot_salvage salvage = { .now_ms = command_unix_ms() };
 	enum ctl_exit code;
 
 	if (argc != 2)
@@ -192,32 +192,34 @@ struct printer {
 	FILE *out;
 	uint64_t now_ms;
 	int error; /* 0 or an errno */
+	struct progress progress;
 };
 
 static void print_record(void *context, const struct snapshot_record *record)
 {
 	struct printer *printer = context;
-	json_t *item = json_object();
-	int result = json_bytes_set(item, "key", record->key, record->key_size);
+	const struct item_line item = {
+		.key = record->key,
+		.key_size = record->key_size,
+		.value = record->value,
+		.value_size = record->value_size,
+		.flags = record->client_flags,
+		.expires_at_ms = record->expires_at_ms,
+		.ttl_ms = record->expires_at_ms ? record->expires_at_ms - printer->now_ms : 0,
+	};
 
-	if (record->expires_at_ms != 0)
-		result |= json_object_set_new(
-			item, "ttl_ms",
-			json_integer((json_int_t)(record->expires_at_ms - printer->now_ms)));
-	if (record->client_flags != 0)
-		result |= json_object_set_new(item, "flags", json_integer(record->client_flags));
-	result |= json_bytes_set(item, "value", record->value, record->value_size);
-	if (result != 0)
-		printer->error = ENOMEM;
-	else if (json_dumpf(item, printer->out, JSON_COMPACT) != 0 ||
-		 fputc('\n', printer->out) == EOF)
+	if (printer->error != 0)
+		return;
+	item_line_write(&item, printer->out);
+	if (ferror(printer->out))
 		printer->error = errno;
-	json_decref(item);
+	printer->progress.count++;
+	progress_show(&printer->progress);
 }
 
 static enum ctl_exit run_export(struct ctl *ctl, int argc, char **argv)
 {
-	struct printer printer = { .out = ctl->out, .now_ms = unix_ms() };
+	struct printer printer = { .out = ctl->out, .now_ms = command_unix_ms() };
 	struct snapshot_salvage salvage = { .now_ms = printer.now_ms,
 					    .take = print_record,
 					    .context = &printer };
@@ -225,6 +227,7 @@ static enum ctl_exit run_export(struct ctl *ctl, int argc, char **argv)
 
 	if (argc != 2)
 		return command_usage(ctl, "snapshot export", "expected one file");
+	progress_init(&printer.progress, ctl, "exported", true);
 	code = read_file(ctl, &salvage, argv[1]);
 	if (fflush(ctl->out) != 0)
 		printer.error = errno;
@@ -232,9 +235,13 @@ static enum ctl_exit run_export(struct ctl *ctl, int argc, char **argv)
 		return command_fail(ctl, CTL_ERROR, "cannot write the output: %s",
 				    strerror(printer.error));
 	if (code != CTL_ERROR)
-		fprintf(ctl->err, "%" PRIu64 " items exported\n", salvage.items);
+		progress_end(&printer.progress, "");
 	return code;
 }
+
+#define PIPE_DETAILS                                                                               \
+	"FILE may be a pipe, or - for standard input. A pipe is copied to $TMPDIR or /var/tmp "    \
+	"first.\n"
 
 const struct command commands_snapshots[] = {
 	{ "snapshot save", "", "save the items of all nodes to their disks, and wait for it",
@@ -246,10 +253,12 @@ const struct command commands_snapshots[] = {
 	  "FAILURE says why the last save has failed.\n",
 	  run_status, COMMAND_LOOKS },
 	{ "snapshot check", "FILE", "verify a snapshot file and count its items",
-	  "Needs no node. The exit code is 1 if the file is damaged.\n", run_check, COMMAND_LOOKS },
+	  "Needs no node. The exit code is 1 if the file is damaged.\n" PIPE_DETAILS, run_check,
+	  COMMAND_LOOKS },
 	{ "snapshot export", "FILE", "print the items of a snapshot file, a line of JSON each",
 	  "godwitctl snapshot export FILE | godwitctl import\n\n"
-	  "Needs no node. Of a damaged file it prints what can be read, and exits with 1.\n",
+	  "Needs no node. Of a damaged file it prints what can be read, and exits with "
+	  "1.\n" PIPE_DETAILS,
 	  run_export, COMMAND_LOOKS },
 	{ 0 },
 };

@@ -47,6 +47,26 @@ static size_t character_size(const unsigned char *at, size_t size)
 	return needed;
 }
 
+size_t printable_utf8_size(const void *bytes, size_t size)
+{
+	const unsigned char *text = bytes;
+	unsigned char all = 0;
+	size_t good = 0;
+
+	for (size_t i = 0; i < size; i++)
+		all |= text[i];
+	if (all < 0x80)
+		return size;
+	while (good < size) {
+		size_t step = character_size(text + good, size - good);
+
+		if (step == 0)
+			break;
+		good += step;
+	}
+	return good;
+}
+
 /* C0, DEL, or C1 in two bytes. */
 static bool is_control(const unsigned char *at)
 {

@@ -16,6 +16,9 @@ void printable_write(const void *bytes, size_t size, const char *kept, FILE *out
 /* Whether printable_write() would print all of it as it is. */
 bool printable_is_text(const void *bytes, size_t size, const char *kept);
 
+/* How many of the bytes, from the first on, are UTF-8. */
+size_t printable_utf8_size(const void *bytes, size_t size);
+
 /* printf of a piece of a line; no control character comes out, nor those of the format. Prints nothing when out of
  * memory.
  */

@@ -28,15 +28,21 @@ static json_t *encode(const void *bytes, size_t size)
 	return string;
 }
 
+int json_bytes_set_base64(json_t *object, const char *name, const void *bytes, size_t size)
+{
+	char encoded[NAME_SIZE_MAX];
+
+	encoded_name(name, encoded);
+	return json_object_set_new(object, encoded, encode(bytes, size));
+}
+
 int json_bytes_set(json_t *object, const char *name, const void *bytes, size_t size)
 {
 	json_t *text = memchr(bytes, 0, size) ? NULL : json_stringn(bytes, size);
-	char encoded[NAME_SIZE_MAX];
 
 	if (text)
 		return json_object_set_new(object, name, text);
-	encoded_name(name, encoded);
-	return json_object_set_new(object, encoded, encode(bytes, size));
+	return json_bytes_set_base64(object, name, bytes, size);
 }
 
 static void *decode(const char *text, size_t text_size, size_t *size)

@@ -42,6 +42,13 @@ test_the_pages_about_snapshots_and_security() {
 	expect_match "output" "$(cat "$WORK/page.log")" 'refused without the token'
 }
 
+test_the_page_about_export() {
+	net_create a
+	node_start a
+	run_page export.md "$WORK"
+	expect_match "output" "$(cat "$WORK/page.log")" '1 items imported.*1 items exported.*1 items imported'
+}
+
 test_the_runbook_and_the_page_about_sizing() {
 	net_create a
 	node_start a --set storage.snapshot="$WORK/snapshot"

@@ -30,13 +30,13 @@ test_what_was_exported_can_be_imported() {
 	expect_equal "counted in a new node" "$(ctl a count)" 0
 	ctl a import <"$WORK/items" 2>"$WORK/said"
 	expect_equal "said" "$(cat "$WORK/said")" "5 items imported"
-	ctl a export 2>/dev/null | sed 's/"ttl_ms":[0-9]*/"ttl_ms"/' | sort >"$WORK/again"
-	expect_equal "exported again" "$(cat "$WORK/again")" "$(sed 's/"ttl_ms":[0-9]*/"ttl_ms"/' "$WORK/items" | sort)"
+	ctl a export 2>/dev/null | sed 's/_ms":[0-9]*/_ms"/g' | sort >"$WORK/again"
+	expect_equal "exported again" "$(cat "$WORK/again")" "$(sed 's/_ms":[0-9]*/_ms"/g' "$WORK/items" | sort)"
 	expect_match "time to live" "$(ctl a ttl short-lived)" '^(1h|59m|35[0-9][0-9])'
 	expect_equal "exit code for a wrong line" "$(echo nonsense | code_of ctl a import)" 5
 	expect_match "message" "$(cat "$WORK/output")" 'line 1 is not an item'
 	expect_equal "exit code for an endless line" "$(code_of ctl a import </dev/zero)" 5
-	expect_match "message" "$(cat "$WORK/output")" 'line 1 is longer than 129 MiB'
+	expect_match "message" "$(cat "$WORK/output")" 'line 1 is not an item.*zero byte'
 	expect_equal "exit code for a line of zeros" "$(head -c 9 /dev/zero | code_of ctl a import)" 5
 	expect_equal "exit code for a directory" "$(code_of ctl a import <"$WORK")" 5
 	expect_match "message" "$(cat "$WORK/output")" 'cannot read standard input'

@@ -2,6 +2,7 @@
 /* Pages of a partition's keys, while nothing changes and while everything does. */
 #include "controlplane/admin/key_page.h"
 #include "controlplane/util/json_bytes.h"
+#include "controlplane/util/key_pack.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/unit_dataplane.h"
 
@@ -91,6 +92,38 @@ static void each_key_is_in_one_page_while_others_come_and_go(void)
 	CU_ASSERT_EQUAL(query.cursor.end, 0);
 	for (uint32_t i = 0; i < KEY_COUNT; i++)
 		CU_ASSERT_EQUAL(seen[i], 1);
+	unit_dataplane_destroy(&dataplane);
+}
+
+static void packed_pages_have_each_key_once_with_its_expiry(void)
+{
+	struct key_query query = { .cursor = { .partition = PARTITION },
+				   .prefix = "",
+				   .is_packed = true };
+	uint32_t right = 0;
+
+	begin();
+	fill(0, KEY_COUNT, NOW_MS + 7);
+	while (query.cursor.partition == PARTITION) {
+		json_t *page = next_page(&query, EPOCH);
+		size_t size = 0;
+		uint8_t *packed = json_bytes_get(page, "packed", &size);
+		struct key_entry entry;
+		uint32_t entries = 0;
+
+		for (const uint8_t *at = packed; (at = key_pack_read(at, packed + size, &entry));
+		     entries++) {
+			uint64_t number;
+
+			memcpy(&number, at - sizeof(number), sizeof(number));
+			right += seen[number]++ == 0 && entry.expires_at_ms == NOW_MS + 7 &&
+				 entry.value_size == 8;
+		}
+		CU_ASSERT(entries <= KEY_PACK_COUNT_MAX);
+		free(packed);
+		json_decref(page);
+	}
+	CU_ASSERT_EQUAL(right, KEY_COUNT);
 	unit_dataplane_destroy(&dataplane);
 }
 
@@ -193,6 +226,7 @@ int main(void)
 		UNIT_TEST(expired_items_are_left_out_and_others_tell_their_time),
 		UNIT_TEST(a_walk_begins_anew_at_another_epoch_and_stays_within_the_slots_there_are),
 		UNIT_TEST(a_cursor_is_four_numbers),
+		UNIT_TEST(packed_pages_have_each_key_once_with_its_expiry),
 		{ NULL, NULL },
 	};
 

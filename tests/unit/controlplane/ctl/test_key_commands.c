@@ -78,12 +78,32 @@ static void a_list_that_ends_early_is_a_failure(void)
 	ctl_run_fini(&run);
 }
 
+static void a_partition_that_nobody_serves_is_not_waited_for_without_end(void)
+{
+	static const struct fake_step steps[] = {
+		{ .request = "GET /v1/keys?prefix=",
+		  .status = 200,
+		  .reply = "{\"keys\": [], \"next\": \"1.0.0.0\", \"retry_after_ms\": 20000}" },
+		{ .request = "GET /v1/keys?prefix=&after=1.0.0.0",
+		  .status = 200,
+		  .reply = "{\"keys\": [], \"next\": \"1.0.0.0\", \"retry_after_ms\": 20000}" },
+		{ 0 },
+	};
+	struct ctl_run run;
+
+	ctl_run_steps(&run, steps, CTL_WORDS("keys"));
+	CU_ASSERT_EQUAL(run.code, CTL_ERROR);
+	CU_ASSERT_PTR_NOT_NULL(strstr(run.err, "no node has served partition 1"));
+	ctl_run_fini(&run);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(keys_come_page_by_page_and_steer_no_terminal),
 		UNIT_TEST(counts_are_added_up),
 		UNIT_TEST(a_list_that_ends_early_is_a_failure),
+		UNIT_TEST(a_partition_that_nobody_serves_is_not_waited_for_without_end),
 		{ NULL, NULL },
 	};
 

@@ -1,0 +1,296 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* godwitctl export: keys and times of expiry come from the admin address, page by page, and values from the data port. */
+#include <assert.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "controlplane/ctl/item_line.h"
+#include "controlplane/ctl/json_path.h"
+#include "controlplane/ctl/key_listing.h"
+#include "controlplane/ctl/progress.h"
+#include "controlplane/ctl/transfer.h"
+#include "controlplane/util/json_bytes.h"
+#include "controlplane/util/key_pack.h"
+
+static_assert(KEY_PACK_COUNT_MAX <= TRANSFER_COUNT_MAX, "a page is one job");
+
+/* Clocks that differ by less count as the same. */
+#define CLOCK_SLACK_MS 500u
+
+enum entry_state {
+	ENTRY_LISTED,
+	ENTRY_CHANGED, /* since it was listed: its expiry may be that of another value */
+	ENTRY_ASKED,   /* for its expiry again */
+	ENTRY_DONE,
+};
+
+struct entry {
+	struct key_entry listed; /* the time is by this host's clock; version 0 = not known */
+	enum entry_state state;
+};
+
+struct export
+{
+	struct ctl *ctl;
+	struct transfer *transfer;
+	struct progress progress;
+	enum godwit_opcode get; /* without client flags where the cluster does not know them */
+	int write_error;
+
+	uint8_t *packed; /* the keys of the page */
+	size_t count;
+	struct entry entries[TRANSFER_COUNT_MAX];
+};
+
+/* ---- from a page to entries ---- */
+
+/* The page of an older release. */
+static uint8_t *pack_keys(const json_t *keys, size_t *size)
+{
+	uint8_t *packed = malloc(json_array_size(keys) * KEY_PACK_ENTRY_SIZE_MAX + 1), *at = packed;
+	uint64_t now_ms = command_unix_ms();
+
+	for (size_t i = 0; at && i < json_array_size(keys); i++) {
+		const json_t *key = json_array_get(keys, i);
+		uint64_t ttl_ms = json_integer_at(key, "ttl_ms");
+		size_t key_size = 0;
+		uint8_t *bytes = json_bytes_get(key, "key", &key_size);
+		const struct key_entry entry = { .expires_at_ms = ttl_ms ? now_ms + ttl_ms : 0,
+						 .value_size =
+							 (uint32_t)json_integer_at(key, "size"),
+						 .key_size = (uint8_t)key_size,
+						 .key = bytes };
+
+		at = bytes && key_size <= GODWIT_KEY_SIZE_MAX ? key_pack_write(at, &entry) : NULL;
+		free(bytes);
+	}
+	if (!at) {
+		free(packed);
+		return NULL;
+	}
+	*size = (size_t)(at - packed);
+	return packed;
+}
+
+/* What makes a time of the page's node one of this host, as the import will read it. */
+static uint64_t clock_shift_ms(const json_t *page, uint64_t asked_ms)
+{
+	uint64_t there_ms = json_integer_at(page, "now_ms"), now_ms = command_unix_ms();
+
+	if (there_ms == 0 ||
+	    (there_ms + CLOCK_SLACK_MS >= asked_ms && there_ms <= now_ms + CLOCK_SLACK_MS))
+		return 0;
+	return (asked_ms + now_ms) / 2 - there_ms; /* wraps if the node is ahead */
+}
+
+static bool read_page(struct export *export, const json_t *page, uint64_t asked_ms)
+{
+	const json_t *keys = json_object_get(page, "keys");
+	uint64_t shift_ms = clock_shift_ms(page, asked_ms);
+	const uint8_t *at;
+	size_t size = 0;
+
+	free(export->packed);
+	at = export->packed = keys ? pack_keys(keys, &size) : json_bytes_get(page, "packed", &size);
+	for (export->count = 0; at && at < export->packed + size; export->count++) {
+		struct entry *entry = &export->entries[export->count];
+
+		if (export->count == TRANSFER_COUNT_MAX)
+			return false;
+		entry->state = ENTRY_LISTED;
+		at = key_pack_read(at, export->packed + size, &entry->listed);
+		if (entry->listed.expires_at_ms != 0)
+			entry->listed.expires_at_ms += shift_ms;
+	}
+	return at != NULL;
+}
+
+/* ---- from entries to lines ---- */
+
+static bool describe_get(void *context, size_t i, struct godwit_operation *operation,
+			 size_t *reply_size)
+{
+	const struct export *export = context;
+	const struct entry *entry = &export->entries[i];
+
+	operation->opcode = export->get;
+	operation->key = entry->listed.key;
+	operation->key_size = entry->listed.key_size;
+	*reply_size = entry->listed.value_size;
+	return (entry->state == ENTRY_LISTED || entry->state == ENTRY_ASKED) &&
+	       export->write_error == 0;
+}
+
+static bool describe_ttl(void *context, size_t i, struct godwit_operation *operation,
+			 size_t *reply_size)
+{
+	const struct entry *entry = &((const struct export *)context)->entries[i];
+
+	(void)reply_size;
+	operation->opcode = GODWIT_OP_TTL;
+	operation->key = entry->listed.key;
+	operation->key_size = entry->listed.key_size;
+	return entry->state == ENTRY_CHANGED;
+}
+
+static void print_item(struct export *export, const struct key_entry *listed,
+		       const struct godwit_result *result)
+{
+	uint64_t now_ms = export->transfer->now_ms;
+	const struct item_line item = {
+		.key = listed->key,
+		.key_size = listed->key_size,
+		.value = result->value,
+		.value_size = result->value_size,
+		.flags = (uint32_t)result->number,
+		.expires_at_ms = listed->expires_at_ms,
+		.ttl_ms =
+			listed->expires_at_ms ? MAX(listed->expires_at_ms, now_ms + 1) - now_ms : 0,
+	};
+
+	if (export->write_error != 0)
+		return;
+	item_line_write(&item, export->ctl->out);
+	if (ferror_unlocked(export->ctl->out))
+		export->write_error = errno;
+	export->progress.count++;
+	progress_show(&export->progress);
+}
+
+/* An item that is gone by now is none. */
+static void take_value(void *context, size_t i, const struct godwit_result *result)
+{
+	struct export *export = context;
+	struct entry *entry = &export->entries[i];
+	const struct key_entry *listed = &entry->listed;
+	bool has_changed =
+		(listed->version != 0 && listed->version != result->version) ||
+		(listed->expires_at_ms != 0 && listed->expires_at_ms <= export->transfer->now_ms);
+
+	if (result->status == GODWIT_OK && entry->state == ENTRY_LISTED && has_changed) {
+		entry->state = ENTRY_CHANGED;
+		entry->listed.value_size = (uint32_t)result->value_size;
+		return;
+	}
+	entry->state = ENTRY_DONE;
+	if (result->status == GODWIT_OK)
+		print_item(export, listed, result);
+}
+
+static void take_ttl(void *context, size_t i, const struct godwit_result *result)
+{
+	struct export *export = context;
+	struct entry *entry = &export->entries[i];
+
+	entry->state = result->status == GODWIT_OK ? ENTRY_ASKED : ENTRY_DONE;
+	entry->listed.expires_at_ms =
+		result->ttl_ms == GODWIT_TTL_NEVER ? 0 : export->transfer->now_ms + result->ttl_ms;
+}
+
+static bool get_values(struct export *export)
+{
+	const struct transfer_job gets = { export->count, export, describe_get, take_value };
+
+	if (transfer_run(export->transfer, &gets))
+		return true;
+	if (export->transfer->status != GODWIT_UNSUPPORTED || export->get == GODWIT_OP_GET)
+		return false;
+	export->get = GODWIT_OP_GET;
+	return transfer_run(export->transfer, &gets);
+}
+
+static enum ctl_exit export_page(struct export *export)
+{
+	const struct transfer_job ttls = { export->count, export, describe_ttl, take_ttl };
+	struct transfer *transfer = export->transfer;
+	bool is_whole = get_values(export) && transfer_run(transfer, &ttls) && get_values(export);
+	const struct key_entry *failed = &export->entries[transfer->failed].listed;
+
+	if (export->write_error == 0 && fflush(export->ctl->out) != 0)
+		export->write_error = errno;
+	if (export->write_error != 0)
+		return command_fail(export->ctl, CTL_ERROR,
+				    "cannot write the output, and its last line may be cut off: %s",
+				    strerror(export->write_error));
+	if (!is_whole || transfer_is_interrupted())
+		return transfer_complain(transfer, "", failed->key, failed->key_size);
+	return CTL_OK;
+}
+
+/* ---- the command ---- */
+
+/* A place within a partition would not outlast a restart of its node. */
+static enum ctl_exit export_pages(struct export *export, struct key_listing *listing)
+{
+	uint64_t asked_ms = command_unix_ms();
+	struct ctl *ctl = export->ctl;
+	enum ctl_exit code = CTL_OK;
+
+	progress_init(&export->progress, ctl, "exported", true);
+	for (; key_listing_next(listing, &code); asked_ms = command_unix_ms()) {
+		if (read_page(export, listing->page, asked_ms))
+			code = export_page(export);
+		else
+			code = command_fail(ctl, CTL_ERROR,
+					    "the list of keys from %s cannot be read", ctl->admin);
+	}
+	if (code == CTL_OK)
+		progress_end(&export->progress, "");
+	else
+		command_fail(ctl, code,
+			     "the export is not complete; to continue, run it again with "
+			     "--from-partition %" PRIu32 ", and append the output",
+			     listing->partition);
+	return code;
+}
+
+static enum ctl_exit export_listing(struct ctl *ctl, struct key_listing *listing)
+{
+	struct export *export = calloc(1, sizeof(*export));
+	enum ctl_exit code;
+
+	if (!export)
+		return command_fail(ctl, CTL_ERROR, "out of memory");
+	export->ctl = ctl;
+	export->get = GODWIT_OP_GET_FLAGS;
+	export->transfer = transfer_open(ctl, &code);
+	/* Values come from the data port, so this is needed also without --server. */
+	if (code == CTL_OK && ctl->server_origin != CTL_BY_OPTION)
+		code = key_listing_check_addresses(ctl);
+	if (code == CTL_OK)
+		code = export_pages(export, listing);
+	transfer_close(export->transfer);
+	free(export->packed);
+	free(export);
+	return code;
+}
+
+static enum ctl_exit run_export(struct ctl *ctl, int argc, char **argv)
+{
+	const char *from = command_take_option(&argc, argv, "--from-partition");
+	struct key_listing listing;
+	json_int_t partition = 0;
+	enum ctl_exit code;
+
+	if (from && !command_read_partition(from, &partition))
+		return command_usage(ctl, "export", "--from-partition %s: expected a number", from);
+	code = key_listing_open(&listing, ctl, argc, argv, KEY_LISTING_PACKED);
+	if (from)
+		key_listing_start_at(&listing, (uint32_t)partition);
+	if (code == CTL_OK)
+		code = export_listing(ctl, &listing);
+	key_listing_close(&listing);
+	return code;
+}
+
+const struct command commands_export[] = {
+	{ "export", "[PREFIX] [--from-partition N]",
+	  "print items with their values, a line of JSON each",
+	  "godwitctl export >items.json; godwitctl import <items.json\n\n" KEY_LISTING_DETAILS
+	  "After a failure the command stops, and names the partition to continue with.\n",
+	  run_export, COMMAND_LOOKS },
+	{ 0 },
+};

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* An item as a line of JSON: what the exports print and the import reads. */
+#ifndef CONTROLPLANE_CTL_ITEM_LINE_H
+#define CONTROLPLANE_CTL_ITEM_LINE_H
+
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+
+/* Key and value are borrowed. */
+struct item_line {
+	const uint8_t *key;
+	size_t key_size;
+	const uint8_t *value;
+	size_t value_size;
+	uint32_t flags;
+	uint64_t expires_at_ms; /* unix; 0 = not given */
+	uint64_t
+		ttl_ms; /* 0 = not given. Counts only without expires_at_ms; older releases know no other */
+};
+
+/* Bytes that are UTF-8 without zeros are written as text, others in base64. ferror() tells of failures. */
+void item_line_write(const struct item_line *item, FILE *out);
+
+#endif

@@ -1,0 +1,507 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A table of members, and for each the forms that leave no doubt. */
+#include "controlplane/ctl/item_reader.h"
+
+#include <ctype.h>
+#include <inttypes.h>
+#include <openssl/evp.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "dataplane/client/godwit.h"
+#include "dataplane/wire/wire_transfer.h"
+
+#define NAME_SIZE_MAX 40u
+#define DIGITS "0123456789"
+/* March 1973. A time before that counts seconds, or is a time to live. */
+#define EXPIRES_AT_MS_MIN 1e11
+/* By so much the clock of the export may be ahead. */
+#define CLOCK_SLACK_MS 86400000u
+
+struct member {
+	const char *name;
+	bool (*read)(struct item_reader *reader, const struct member *member,
+		     struct item_line *item);
+	bool is_key;
+	bool is_base64;
+};
+
+struct item_reader *item_reader_create(int fd, uint64_t now_ms)
+{
+	struct item_reader *reader = calloc(1, sizeof(*reader));
+
+	if (!reader)
+		return NULL;
+	reader->now_ms = now_ms;
+	reader->start_line = 1;
+	json_scan_init(&reader->scan, fd);
+	return reader;
+}
+
+void item_reader_destroy(struct item_reader *reader)
+{
+	if (!reader)
+		return;
+	free(reader->name.bytes);
+	free(reader->key.bytes);
+	free(reader->value.bytes);
+	free(reader->other.bytes);
+	free(reader);
+}
+
+bool item_reader_start_at(struct item_reader *reader, uint64_t line)
+{
+	reader->start_line = line;
+	reader->may_be_in_array = line > 1;
+	return json_scan_skip_to(&reader->scan, line);
+}
+
+bool item_reader_is_dry(const struct item_reader *reader)
+{
+	const struct text_input *input = &reader->scan.input;
+
+	for (const uint8_t *at = input->at; at < input->end; at++) {
+		if (*at == '{')
+			return false;
+	}
+	return text_input_is_dry(input);
+}
+
+/* ---- keys and values ---- */
+
+static bool is_whole_number(const char *word)
+{
+	word += *word == '-';
+	return *word && word[strspn(word, DIGITS)] == '\0';
+}
+
+/* Leaves the digits alone, in the usual alphabet: base64 comes in lines, without padding, and with the alphabet for URLs. */
+static bool tidy_base64(struct json_scan *scan, struct json_scan_text *text)
+{
+	bool is_padded = false;
+	size_t kept = 0;
+
+	for (size_t i = 0; i < text->size; i++) {
+		uint8_t c = text->bytes[i];
+
+		if (isalnum(c) && !is_padded) {
+			text->bytes[kept++] = c;
+			continue;
+		}
+		is_padded |= c == '=';
+		if (c == '=' || isspace(c))
+			continue;
+		c = c == '-' ? '+' : c == '_' ? '/' : c;
+		if (is_padded || (c != '+' && c != '/'))
+			return json_scan_fail(scan, "it is not base64: byte %zu (0x%02x) %s", i + 1,
+					      c,
+					      is_padded ? "is behind a '='" : "is no digit of it");
+		text->bytes[kept++] = c;
+	}
+	text->size = kept;
+	return true;
+}
+
+/* In place: each byte is written before the digits that it is made of. Bits that are left over are 0 unless digits are missing. */
+static bool decode_base64(struct json_scan *scan, struct json_scan_text *text)
+{
+	uint8_t last[4] = { 'A', 'A', 'A', 'A' }, bytes[3];
+	size_t rest, whole;
+
+	if (!tidy_base64(scan, text))
+		return false;
+	rest = text->size % 4;
+	whole = text->size - rest;
+	memcpy(last, text->bytes + whole, rest);
+	EVP_DecodeBlock(text->bytes, text->bytes, (int)whole);
+	text->size = whole / 4 * 3;
+	if (rest == 0)
+		return true;
+	if (rest == 1 || EVP_DecodeBlock(bytes, last, 4) != 3 || bytes[rest - 1] != 0)
+		return json_scan_fail(scan, "it is not base64: its end is missing");
+	memcpy(text->bytes + text->size, bytes, rest - 1);
+	text->size += rest - 1;
+	return true;
+}
+
+/* Digits stand for themselves. Of 1.50 or true nobody knows which bytes they were. '*is_given' is false for null. */
+static bool read_bare_bytes(struct json_scan *scan, const struct member *member,
+			    struct json_scan_text *text, bool *is_given)
+{
+	char word[JSON_SCAN_WORD_SIZE];
+	int c = json_scan_peek(scan);
+
+	if (c == '{' || c == '[')
+		return json_scan_fail(scan,
+				      "expected text, not %s: turn it into text first, as with "
+				      "json.dumps() or jq's tojson",
+				      c == '{' ? "an object" : "an array");
+	json_scan_word(scan, word);
+	*is_given = strcmp(word, "null") != 0;
+	if (!word[0])
+		return json_scan_expected(scan, "text in quotation marks");
+	if (!*is_given)
+		return true;
+	if (member->is_base64 || !is_whole_number(word) || strlen(word) == sizeof(word) - 1)
+		return json_scan_fail(scan, "expected text in quotation marks, not %s", word);
+	free(text->bytes);
+	text->bytes = (uint8_t *)strdup(word);
+	text->size = text->room = text->bytes ? strlen(word) : 0;
+	return text->bytes || json_scan_fail(scan, "there is no memory to read it");
+}
+
+static bool read_quoted_bytes(struct json_scan *scan, const struct member *member,
+			      struct json_scan_text *text)
+{
+	size_t size_max = member->is_key ? GODWIT_KEY_SIZE_MAX : WIRE_TRANSFER_SIZE_MAX;
+	size_t text_size_max = member->is_base64 ? size_max / 2 * 3 : size_max; /* with line ends */
+
+	if (!json_scan_text(scan, text, text_size_max))
+		return false;
+	if (member->is_base64 && text->size <= text_size_max && !decode_base64(scan, text))
+		return false;
+	return text->size <= size_max ||
+	       json_scan_fail(scan, "it has more than %zu bytes, the most that a %s can have",
+			      size_max, member->is_key ? "key" : "value");
+}
+
+/* A table has columns for both forms, of which one is empty. */
+static bool read_bytes(struct item_reader *reader, const struct member *member,
+		       struct item_line *item)
+{
+	const uint8_t **bytes = member->is_key ? &item->key : &item->value;
+	size_t *size = member->is_key ? &item->key_size : &item->value_size;
+	struct json_scan_text *text = member->is_key ? &reader->key : &reader->value;
+	struct json_scan *scan = &reader->scan;
+	bool is_given = true;
+
+	if (*size > 0)
+		text = &reader->other;
+	if (json_scan_peek(scan) == '"' ? !read_quoted_bytes(scan, member, text)
+					: !read_bare_bytes(scan, member, text, &is_given))
+		return false;
+	if (!is_given)
+		return true;
+	if (*size > 0)
+		return text->size == 0 ||
+		       json_scan_fail(scan, "the %s is given both as text and in base64",
+				      member->is_key ? "key" : "value");
+	*bytes = text->bytes;
+	*size = text->size;
+	return true;
+}
+
+/* ---- numbers ---- */
+
+struct number {
+	char word[JSON_SCAN_WORD_SIZE];
+	bool is_quoted;
+	bool is_given;
+	double value;
+};
+
+static bool read_quoted_word(struct item_reader *reader, char word[JSON_SCAN_WORD_SIZE])
+{
+	struct json_scan_text *text = &reader->other;
+	size_t start = 0, end;
+
+	if (!json_scan_text(&reader->scan, text, JSON_SCAN_WORD_SIZE - 1))
+		return false;
+	end = text->size;
+	if (end >= JSON_SCAN_WORD_SIZE || memchr(text->bytes, 0, end))
+		return json_scan_fail(&reader->scan, "expected a number, not such a text");
+	while (start < end && isspace(text->bytes[start]))
+		start++;
+	while (start < end && isspace(text->bytes[end - 1]))
+		end--;
+	memcpy(word, text->bytes + start, end - start);
+	word[end - start] = '\0';
+	return true;
+}
+
+static bool read_word(struct item_reader *reader, struct number *number)
+{
+	number->is_quoted = json_scan_peek(&reader->scan) == '"';
+	if (number->is_quoted)
+		return read_quoted_word(reader, number->word);
+	json_scan_word(&reader->scan, number->word);
+	return number->word[0] || json_scan_expected(&reader->scan, "a number");
+}
+
+/* "60.000" is sixty thousand in half of the world's spreadsheets. */
+static bool may_have_thousands(const char *word)
+{
+	size_t before = strspn(word, DIGITS);
+
+	return before >= 1 && before <= 3 && word[0] != '0' && word[before] == '.' &&
+	       strspn(word + before + 1, DIGITS) == 3 && word[before + 4] == '\0';
+}
+
+/* An empty cell is null, "" or NaN, as the program likes. */
+static bool read_number(struct item_reader *reader, struct number *number)
+{
+	const char *word = number->word;
+	char *end;
+
+	if (!read_word(reader, number))
+		return false;
+	number->is_given = word[0] && strcmp(word, "null") != 0 && strcmp(word, "NaN") != 0;
+	if (!number->is_given)
+		return true;
+	number->value = strtod(word, &end);
+	if (*end || (word[strspn(word, DIGITS ".eE+-")] && strcmp(word, "Infinity") != 0))
+		return json_scan_fail(&reader->scan,
+				      "expected a number without a unit or commas, not '%s'", word);
+	if (number->is_quoted && may_have_thousands(word))
+		return json_scan_fail(&reader->scan,
+				      "the point in '%s' may separate thousands or decimals: write "
+				      "the number without it",
+				      word);
+	return true;
+}
+
+/* Redis says -1 of a key that never expires, and Godwit's Python package infinity. */
+static bool is_time(const struct number *number)
+{
+	return number->is_given && number->value != -1 && strcmp(number->word, "Infinity") != 0;
+}
+
+static uint64_t rounded_up(double value)
+{
+	return (uint64_t)value + ((double)(uint64_t)value < value);
+}
+
+static bool read_ttl(struct item_reader *reader, const struct member *member,
+		     struct item_line *item)
+{
+	struct number number = { 0 };
+
+	(void)member;
+	if (!read_number(reader, &number))
+		return false;
+	if (!is_time(&number))
+		return true;
+	if (number.value == 0)
+		return json_scan_fail(
+			&reader->scan,
+			"0 may mean 'never' or 'now': write null for an item that never "
+			"expires, and leave out one that has expired");
+	if (number.value < 0 || number.value > (double)GODWIT_TTL_MS_MAX)
+		return json_scan_fail(&reader->scan,
+				      "expected milliseconds up to %" PRIu64
+				      " (136 years), or null or -1 for never, not %s",
+				      GODWIT_TTL_MS_MAX, number.word);
+	item->ttl_ms = rounded_up(number.value);
+	return true;
+}
+
+static bool read_expiry(struct item_reader *reader, const struct member *member,
+			struct item_line *item)
+{
+	struct number number = { 0 };
+
+	(void)member;
+	if (!read_number(reader, &number))
+		return false;
+	if (!is_time(&number))
+		return true;
+	if (number.value < EXPIRES_AT_MS_MIN ||
+	    number.value > (double)(reader->now_ms + GODWIT_TTL_MS_MAX + CLOCK_SLACK_MS))
+		return json_scan_fail(&reader->scan,
+				      "expected milliseconds since 1970, such as %" PRIu64
+				      ", or null for never, not %s",
+				      reader->now_ms, number.word);
+	if (strchr(number.word, 'E') && strlen(number.word) <= strlen("1.23456E+12"))
+		return json_scan_fail(
+			&reader->scan,
+			"%s is rounded to hours, as a spreadsheet shows it: write all "
+			"its digits",
+			number.word);
+	item->expires_at_ms = rounded_up(number.value);
+	return true;
+}
+
+static bool read_flags(struct item_reader *reader, const struct member *member,
+		       struct item_line *item)
+{
+	struct number number = { 0 };
+
+	(void)member;
+	if (!read_number(reader, &number))
+		return false;
+	if (!number.is_given)
+		return true;
+	if (number.value < 0 || number.value > UINT32_MAX ||
+	    (double)(uint32_t)number.value != number.value)
+		return json_scan_fail(&reader->scan,
+				      "expected a whole number from 0 to %" PRIu32 ", not %s",
+				      UINT32_MAX, number.word);
+	item->flags = (uint32_t)number.value;
+	return true;
+}
+
+/* What `keys` and `get` print beside an item says nothing that could be stored. */
+static bool skip_remark(struct item_reader *reader, const struct member *member,
+			struct item_line *item)
+{
+	struct number unused;
+
+	(void)member;
+	(void)item;
+	return read_word(reader, &unused);
+}
+
+/* ---- objects ---- */
+
+static const struct member members[] = {
+	{ .name = "key", .read = read_bytes, .is_key = true },
+	{ .name = "value", .read = read_bytes },
+	{ .name = "expires_at_ms", .read = read_expiry },
+	{ .name = "ttl_ms", .read = read_ttl },
+	{ .name = "flags", .read = read_flags },
+	{ .name = "key_base64", .read = read_bytes, .is_key = true, .is_base64 = true },
+	{ .name = "value_base64", .read = read_bytes, .is_base64 = true },
+	{ .name = "size", .read = skip_remark },
+	{ .name = "version", .read = skip_remark },
+	{ .name = "status", .read = skip_remark },
+};
+
+/* PowerShell writes Key and Value. */
+static const struct member *find_member(const struct json_scan_text *name)
+{
+	for (size_t i = 0; i < sizeof(members) / sizeof(members[0]); i++) {
+		if (strlen(members[i].name) == name->size &&
+		    strncasecmp(members[i].name, (const char *)name->bytes, name->size) == 0)
+			return &members[i];
+	}
+	return NULL;
+}
+
+/* '*seen' has a bit for each member that was read. */
+static bool read_member(struct item_reader *reader, struct item_line *item, uint32_t *seen)
+{
+	struct json_scan_text *name = &reader->name;
+	struct json_scan *scan = &reader->scan;
+	const struct member *member;
+
+	reader->member = NULL;
+	if (json_scan_peek(scan) != '"')
+		return json_scan_expected(scan, "the name of a member in quotation marks");
+	if (!json_scan_text(scan, name, NAME_SIZE_MAX))
+		return false;
+	member = find_member(name);
+	if (!member)
+		return json_scan_fail(
+			scan,
+			"unknown member \"%.*s\": an item has key or key_base64, value "
+			"or value_base64, and may have expires_at_ms, ttl_ms and flags",
+			(int)(name->size < NAME_SIZE_MAX ? name->size : NAME_SIZE_MAX),
+			(const char *)name->bytes);
+	reader->member = member->name;
+	if (*seen & 1u << (member - members))
+		return json_scan_fail(scan, "it is given twice");
+	*seen |= 1u << (member - members);
+	if (json_scan_peek(scan) != ':')
+		return json_scan_expected(scan, "':'");
+	json_scan_take(scan);
+	return member->read(reader, member, item);
+}
+
+static bool check_item(struct item_reader *reader, const struct item_line *item)
+{
+	reader->member = item->key_size == 0 ? "key" : !item->value ? "value" : NULL;
+	if (!reader->member)
+		return true;
+	return json_scan_fail(&reader->scan, item->key && item->key_size == 0
+						     ? "it is empty"
+						     : "it is missing or null");
+}
+
+/* The brace is next. */
+static bool read_object(struct item_reader *reader, struct item_line *item)
+{
+	struct json_scan *scan = &reader->scan;
+	uint32_t seen = 0;
+
+	*item = (struct item_line){ 0 };
+	json_scan_take(scan);
+	while (json_scan_peek(scan) != '}') {
+		uint64_t line;
+		int c;
+
+		if (!read_member(reader, item, &seen))
+			return false;
+		line = scan->line;
+		c = json_scan_peek(scan);
+		if (c == ',') {
+			json_scan_take(scan);
+		} else if (c != '}') {
+			scan->line = line; /* the next line is not to blame */
+			return json_scan_expected(scan, "',' or '}' after it");
+		}
+	}
+	json_scan_take(scan);
+	reader->end_line = scan->line;
+	return check_item(reader, item);
+}
+
+/* ---- between objects ---- */
+
+/* Files that were joined have one before each part. */
+static bool take_byte_order_mark(struct json_scan *scan)
+{
+	for (const char *mark = "\xef\xbb\xbf"; *mark; mark++, json_scan_take(scan)) {
+		if (text_input_peek(&scan->input) != (uint8_t)*mark)
+			return false;
+	}
+	return true;
+}
+
+/* Takes what only frames items. Returns the byte after that, or TEXT_INPUT_END. */
+static int skip_frame(struct item_reader *reader)
+{
+	struct json_scan *scan = &reader->scan;
+
+	for (;;) {
+		int c = json_scan_peek(scan);
+
+		if (c == 0xef && take_byte_order_mark(scan))
+			continue;
+		if (c == '[' && !reader->is_in_array) {
+			reader->is_in_array = true;
+		} else if (c == ']' && (reader->is_in_array || reader->may_be_in_array)) {
+			reader->is_in_array = reader->may_be_in_array = false;
+		} else if (c != ',' && c != 0x1e && c != 0x1a) { /* of jq --seq, and of DOS */
+			return c;
+		}
+		json_scan_take(scan);
+	}
+}
+
+static void note_start(struct item_reader *reader)
+{
+	reader->member = NULL;
+	reader->line = reader->scan.line;
+	reader->place = reader->line == reader->end_line ? reader->place + 1 : 1;
+	if (reader->place == 1)
+		reader->start_line = reader->line;
+}
+
+enum item_reader_outcome item_reader_next(struct item_reader *reader, struct item_line *item)
+{
+	struct json_scan *scan = &reader->scan;
+	int c = skip_frame(reader);
+
+	note_start(reader);
+	if (c == '{' && read_object(reader, item))
+		return ITEM_READER_ITEM;
+	if (scan->input.error != 0)
+		return ITEM_READER_UNREADABLE;
+	if (c == TEXT_INPUT_END && !reader->is_in_array)
+		return ITEM_READER_END;
+	if (c != '{')
+		json_scan_expected(scan, c == TEXT_INPUT_END
+						 ? "']'"
+						 : "JSON like {\"key\": ..., \"value\": ...}");
+	return ITEM_READER_BAD;
+}

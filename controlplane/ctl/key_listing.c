@@ -1,0 +1,143 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* GET /v1/keys, from one 'next' to the other. */
+#include "controlplane/ctl/key_listing.h"
+
+#include <event2/http.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "controlplane/ctl/admin_client.h"
+#include "controlplane/ctl/data_client.h"
+#include "controlplane/ctl/json_path.h"
+
+#define PATH_SIZE 1024u
+/* For a partition that nobody serves. A failover takes less. */
+#define WAIT_MS_MAX 30000u
+
+/* Whether one of 'nodes' is in the client's map. */
+static bool share_a_node(const struct godwit *client, const json_t *nodes)
+{
+	struct godwit_node known;
+
+	for (uint32_t index = 0; godwit_node(client, index, &known) == GODWIT_OK; index++) {
+		for (size_t i = 0; i < json_array_size(nodes); i++) {
+			const char *address = json_text_at(json_array_get(nodes, i), "data");
+
+			if (strcmp(address, known.address) == 0)
+				return true;
+		}
+	}
+	return false;
+}
+
+enum ctl_exit key_listing_check_addresses(struct ctl *ctl)
+{
+	struct godwit *client;
+	json_t *reply = NULL;
+	enum ctl_exit code;
+
+	if (ctl->admin_origin == CTL_BY_OPTION)
+		return CTL_OK;
+	code = data_client_open(ctl, false, &client);
+	if (code != CTL_OK)
+		return code;
+	code = admin_get(ctl, "/v1/nodes", &reply);
+	if (code == CTL_OK && !share_a_node(client, json_object_get(reply, "nodes")))
+		code = command_fail(ctl, CTL_USAGE,
+				    "the data port %s and the admin address %s are not of the same "
+				    "cluster: give both --server and --admin",
+				    ctl->server, ctl->admin);
+	json_decref(reply);
+	godwit_close(client);
+	return code;
+}
+
+enum ctl_exit key_listing_open(struct key_listing *listing, struct ctl *ctl, int argc, char **argv,
+			       enum key_listing_form form)
+{
+	*listing = (struct key_listing){ .ctl = ctl, .form = form };
+	if (argc > 2)
+		return command_usage(ctl, argv[0], "unexpected argument '%s'", argv[2]);
+	if (argc == 2 && strlen(argv[1]) > GODWIT_KEY_SIZE_MAX)
+		return command_usage(ctl, argv[0], "a key has at most %d bytes",
+				     GODWIT_KEY_SIZE_MAX);
+	listing->prefix = evhttp_uriencode(argc == 2 ? argv[1] : "", -1, 0);
+	if (!listing->prefix)
+		return command_fail(ctl, CTL_ERROR, "out of memory");
+	return ctl->server_origin == CTL_BY_OPTION ? key_listing_check_addresses(ctl) : CTL_OK;
+}
+
+void key_listing_close(struct key_listing *listing)
+{
+	json_decref(listing->page);
+	free(listing->prefix);
+}
+
+void key_listing_start_at(struct key_listing *listing, uint32_t partition)
+{
+	snprintf(listing->after, sizeof(listing->after), "%" PRIu32 ".0.0.0", partition);
+}
+
+static const char *path_of(const struct key_listing *listing, char path[PATH_SIZE])
+{
+	static const char *const forms[] = { [KEY_LISTING_KEYS] = "",
+					     [KEY_LISTING_COUNT] = "&count=1",
+					     [KEY_LISTING_PACKED] = "&packed=1" };
+
+	snprintf(path, PATH_SIZE, "/v1/keys?prefix=%s%s%s%s", listing->prefix, forms[listing->form],
+		 listing->after[0] ? "&after=" : "", listing->after);
+	return path;
+}
+
+static enum ctl_exit get_page(struct key_listing *listing)
+{
+	char path[PATH_SIZE];
+
+	if (listing->form == KEY_LISTING_PACKED) {
+		enum ctl_exit code =
+			admin_get_if_known(listing->ctl, path_of(listing, path), &listing->page);
+
+		if (code != CTL_OK || listing->page)
+			return code;
+		listing->form = KEY_LISTING_KEYS;
+	}
+	return admin_get(listing->ctl, path_of(listing, path), &listing->page);
+}
+
+static enum ctl_exit wait_if_asked(struct key_listing *listing)
+{
+	uint32_t wait_ms =
+		(uint32_t)MIN(json_integer_at(listing->page, "retry_after_ms"), WAIT_MS_MAX);
+	struct ctl *ctl = listing->ctl;
+
+	listing->waited_ms = wait_ms ? listing->waited_ms + wait_ms : 0;
+	if (listing->waited_ms > WAIT_MS_MAX)
+		return command_fail(ctl, CTL_ERROR,
+				    "no node has served partition %" PRIu32
+				    " for %u s: godwitctl cluster check says what to do",
+				    listing->partition, WAIT_MS_MAX / 1000);
+	if (wait_ms)
+		ctl->pause(ctl, wait_ms);
+	return CTL_OK;
+}
+
+bool key_listing_next(struct key_listing *listing, enum ctl_exit *code)
+{
+	const char *next;
+
+	json_decref(listing->page);
+	listing->page = NULL;
+	if (*code != CTL_OK || listing->is_over)
+		return false;
+	listing->partition = (uint32_t)strtoul(listing->after, NULL, 10);
+	*code = get_page(listing);
+	if (*code != CTL_OK)
+		return false;
+	next = json_string_value(json_object_get(listing->page, "next"));
+	listing->is_over = !next;
+	snprintf(listing->after, sizeof(listing->after), "%s", next ? next : "");
+	*code = wait_if_asked(listing);
+	return *code == CTL_OK;
+}

@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* How many items an export or import has done: on a terminal while it runs, and anywhere at its end. */
+#ifndef CONTROLPLANE_CTL_PROGRESS_H
+#define CONTROLPLANE_CTL_PROGRESS_H
+
+#include "controlplane/ctl/command.h"
+
+struct progress {
+	uint64_t count; /* the caller adds to it */
+	FILE *err;
+	const char *verb;
+	bool is_watched;
+	uint64_t due_ms;
+};
+
+/* 'verb' is "exported" or "imported". Nothing is shown between items that are printed to a terminal. */
+void progress_init(struct progress *progress, const struct ctl *ctl, const char *verb,
+		   bool prints_items);
+
+/* Shows the count, a few times a second at most. The cursor stays before it, so a message overwrites it. */
+void progress_show(struct progress *progress);
+
+/* Prints the last count; 'remark' follows it in its line. */
+void progress_end(const struct progress *progress, const char *remark);
+
+#endif
