@@ -250,7 +250,9 @@ static void health_decode(struct node_health *health, const Godwit__NodeHealth *
 
 /* ---- records ---- */
 
-/* Bytes it takes; when these are too many, without what others can do without: its health, then what older releases do not say. */
+/* Bytes it takes; when these are too many, without what others can do without: its health, then sizes, times and load. What copies
+ * depend on always stays.
+ */
 static size_t size_of(Godwit__NodeRecord *record)
 {
 	size_t size = godwit__node_record__get_packed_size(record);
@@ -263,11 +265,9 @@ static size_t size_of(Godwit__NodeRecord *record)
 		return size;
 	record->memory_mb = 0;
 	record->fence_ms = 0;
-	record->backups = 0;
-	record->backups_serial = 0;
-	record->zone = 0;
 	record->datagram_size_max = 0;
-	record->answers_polls = false;
+	record->load_item_bytes = 0;
+	record->load_operations_per_s = 0;
 	return godwit__node_record__get_packed_size(record);
 }
 

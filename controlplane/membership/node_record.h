@@ -12,7 +12,7 @@
 #include "controlplane/membership/node.h"
 
 /* The two partition sets take at most 519 bytes each, the rest less than 206: any record fits one
- * gossip packet. The node's health, memory and fence are left out when they do not fit beside them. What a later version adds must fit as well.
+ * gossip packet. The node's health, memory, fence and load are left out when they do not fit beside them. What a later version adds must fit as well.
  */
 #define NODE_RECORD_SIZE_MAX 1248u
 
