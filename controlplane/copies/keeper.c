@@ -301,6 +301,7 @@ static void hear_note(struct keeper *keeper, struct kept *kept, uint64_t from,
 	case COPY_NOTE_POLL:
 	case COPY_NOTE_REACHED:
 	case COPY_NOTE_UNREACHED:
+	case COPY_NOTE_ABSTAINED:
 		keeper_hear_poll(keeper, from, note);
 		break;
 	case COPY_NOTE_SERVING:

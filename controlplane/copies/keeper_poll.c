@@ -11,6 +11,12 @@
 /* A probe goes on for so long after the last interest in it, and an answer counts for so long after its question. */
 #define POLL_MS 1500u
 
+/* A member's last one. */
+struct poll_answer {
+	enum copy_note_kind kind; /* 0 = none yet */
+	uint64_t asked_ms;
+};
+
 /* This node tries to reach one life, for itself or for others. */
 struct keeper_probe {
 	struct keeper_probe *next;
@@ -23,7 +29,7 @@ struct keeper_probe {
 	/* The poll, while this node has a doubt of its own. */
 	uint64_t doubted_ms;
 	bool is_lost;
-	uint64_t unreached_ms[NODE_COUNT_MAX]; /* by member: when it was asked, and then said so */
+	struct poll_answer answers[NODE_COUNT_MAX]; /* by member */
 };
 
 /* ---- what this node finds ---- */
@@ -97,19 +103,27 @@ static bool is_silent_on_data(const struct keeper *keeper, const struct keeper_p
 
 /* ---- the count ---- */
 
-/* What the record of an older release says in place of an answer. */
-static bool would_say_unreached(const struct keeper *keeper, const struct member *voter,
-				const struct member *member)
+/* What the record of an older release says in place of an answer. A node whose own bus is broken soon suspects all others: so a suspicion
+ * proves nothing, and a death only while the voter is heard.
+ */
+static enum copy_note_kind infer_answer(const struct keeper *keeper, const struct member *voter,
+					const struct member *member)
 {
 	const struct node_health *health = &voter->node.health;
 
 	if (voter == member)
-		return is_unfit(&member->node);
-	return (keeper->is_able && member_state(member) != MEMBER_ALIVE) ||
-	       (node_health_misses(health, member->node.id) &&
-		!node_health_misses(health, keeper->self.id));
+		return is_unfit(&member->node) ? COPY_NOTE_UNREACHED : COPY_NOTE_REACHED;
+	if (member_state(voter) != MEMBER_ALIVE)
+		return COPY_NOTE_REACHED;
+	if (keeper->is_able && member_state(member) == MEMBER_DEAD)
+		return COPY_NOTE_UNREACHED;
+	if (!node_health_misses(health, member->node.id))
+		return COPY_NOTE_REACHED;
+	return node_health_misses(health, keeper->self.id) ? COPY_NOTE_ABSTAINED
+							   : COPY_NOTE_UNREACHED;
 }
 
+/* Who does not answer counts against the poll. The life itself never abstains, so this node alone is no majority. */
 static bool is_lost_to_majority(const struct keeper *keeper, const struct keeper_probe *probe,
 				const struct member *member)
 {
@@ -119,15 +133,16 @@ static bool is_lost_to_majority(const struct keeper *keeper, const struct keeper
 
 	for (uint32_t i = 1; i < membership_index_end(keeper->members); i++) {
 		const struct member *voter = membership_at(keeper->members, i);
+		enum copy_note_kind answer = COPY_NOTE_REACHED;
 
 		if (!keeper_is_voter(voter))
 			continue;
-		voters++;
-		if (voter->node.answers_polls)
-			unreached += probe->unreached_ms[i] != 0 &&
-				     keeper->now_ms < probe->unreached_ms[i] + POLL_MS;
-		else
-			unreached += would_say_unreached(keeper, voter, member);
+		if (!voter->node.answers_polls)
+			answer = infer_answer(keeper, voter, member);
+		else if (keeper->now_ms < probe->answers[i].asked_ms + POLL_MS)
+			answer = probe->answers[i].kind;
+		voters += answer != COPY_NOTE_ABSTAINED;
+		unreached += answer == COPY_NOTE_UNREACHED;
 	}
 	return 2 * unreached > voters && !is_unfit(gossip_self(keeper->gossip));
 }
@@ -202,34 +217,37 @@ void keeper_free_probes(struct keeper *keeper)
 }
 
 /* A member that does not reach the asker either may be cut off itself: its silent data network says nothing. */
-static bool finds_unreached(struct keeper *keeper, const struct member *asker,
-			    const struct member *member)
+static enum copy_note_kind find_answer(struct keeper *keeper, const struct member *asker,
+				       const struct member *member)
 {
 	const struct keeper_probe *probe;
 
 	if (member->node.id == keeper->self.id)
-		return is_unfit(&member->node);
+		return is_unfit(&member->node) ? COPY_NOTE_UNREACHED : COPY_NOTE_REACHED;
 	probe = want_probe(keeper, member);
 	if (!probe || !want_probe(keeper, asker))
-		return false;
-	return is_silent_on_bus(keeper, probe, member) ||
-	       (is_silent_on_data(keeper, probe, member) &&
-		data_reach(keeper, asker) == PEER_ANSWERS);
+		return COPY_NOTE_REACHED;
+	if (is_silent_on_bus(keeper, probe, member))
+		return COPY_NOTE_UNREACHED;
+	if (!is_silent_on_data(keeper, probe, member))
+		return COPY_NOTE_REACHED;
+	if (data_reach(keeper, asker) == PEER_ANSWERS)
+		return COPY_NOTE_UNREACHED;
+	return data_reach(keeper, asker) == PEER_SILENT ? COPY_NOTE_ABSTAINED : COPY_NOTE_REACHED;
 }
 
 static void take_answer(struct keeper *keeper, struct keeper_probe *probe,
 			const struct member *voter, const struct copy_note *note)
 {
-	uint64_t *unreached_ms = &probe->unreached_ms[keeper_index_of(keeper, voter)];
-	bool is_unreached = note->kind == COPY_NOTE_UNREACHED;
+	struct poll_answer *answer = &probe->answers[keeper_index_of(keeper, voter)];
 
-	if (note->items > keeper->now_ms || note->items < *unreached_ms)
+	if (note->items > keeper->now_ms || note->items < answer->asked_ms)
 		return;
-	*unreached_ms = is_unreached ? note->items : 0;
+	*answer = (struct poll_answer){ note->kind, note->items };
 	if (voter->node.id != probe->life.id)
 		return;
 	probe->heard_ms = keeper->now_ms;
-	probe->says_unfit = is_unreached;
+	probe->says_unfit = note->kind == COPY_NOTE_UNREACHED;
 }
 
 void keeper_hear_poll(struct keeper *keeper, uint64_t from, const struct copy_note *note)
@@ -243,8 +261,7 @@ void keeper_hear_poll(struct keeper *keeper, uint64_t from, const struct copy_no
 	if (!sender || !member)
 		return;
 	if (note->kind == COPY_NOTE_POLL) {
-		answer.kind = finds_unreached(keeper, sender, member) ? COPY_NOTE_UNREACHED
-								      : COPY_NOTE_REACHED;
+		answer.kind = find_answer(keeper, sender, member);
 		keeper_tell(keeper, from, &answer);
 	} else if (probe) {
 		take_answer(keeper, probe, sender, note);

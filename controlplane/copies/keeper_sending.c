@@ -106,7 +106,6 @@ static void watch_silence(struct keeper *keeper, struct kept *kept, struct sent_
 		keeper_say(keeper, copy->peer.life.id, COPY_NOTE_SEARCH, kept, copy->number);
 }
 
-/* A silent node has refused nothing: then the lane has run over. */
 void sending_watch(struct keeper *keeper, struct kept *kept, struct sent_copy *copy)
 {
 	const struct copy_status status = status_of(keeper, kept, copy);
@@ -116,7 +115,7 @@ void sending_watch(struct keeper *keeper, struct kept *kept, struct sent_copy *c
 	copy->is_silent = keeper->now_ms >= quiet_ms + KEEPER_LEASE_MS;
 	if (!keeper_find(keeper, &copy->peer.life) || keeper_has_ended(keeper, &copy->peer))
 		sending_fail(keeper, kept, copy, "the node has ended");
-	else if (status.state == COPY_REFUSED && !copy->is_silent)
+	else if (status.state == COPY_REFUSED)
 		sending_fail(keeper, kept, copy, "the node is full, or its copy differs");
 	else if (!copy->is_given_up)
 		watch_silence(keeper, kept, copy, quiet_ms);

@@ -26,6 +26,7 @@ enum copy_note_kind {
 	COPY_NOTE_POLL = 13, /* do you reach it? */
 	COPY_NOTE_REACHED = 14,
 	COPY_NOTE_UNREACHED = 15,
+	COPY_NOTE_ABSTAINED = 16, /* reaches neither it nor the asker on the data network */
 	COPY_NOTE_KIND_COUNT,
 };
 

@@ -27,15 +27,16 @@ static void set_state(struct core_copies *copies, struct copy_out *out, enum cop
 	__atomic_store_n(&out->status.state, state, __ATOMIC_RELEASE);
 }
 
-/* The other node does not take the copy. */
-static void refuse(struct core_copies *copies, struct copy_out *out)
+/* The copy gets no more writes. */
+static void break_off(struct core_copies *copies, struct copy_out *out, enum copy_state state)
 {
-	if (!is_open(out) || out->status.state == COPY_REFUSED)
+	if (!is_open(out))
 		return;
 	copy_stream_close(&out->stream);
-	copies->ways[out->way].refused += out->is_needed;
+	copies->ways[out->way].refused +=
+		out->is_needed && !copy_state_is_broken(out->status.state);
 	copies->told[out->stream.name.partition] = 0;
-	set_state(copies, out, COPY_REFUSED);
+	set_state(copies, out, state);
 }
 
 /* ---- ways ---- */
@@ -201,7 +202,7 @@ void copy_send_end(struct core *core, struct copy_out *out)
 		return;
 	way = &copies->ways[out->way];
 	copy_stream_close(&out->stream);
-	way->refused -= out->is_needed && out->status.state == COPY_REFUSED;
+	way->refused -= out->is_needed && copy_state_is_broken(out->status.state);
 	way->needed -= out->is_needed;
 	way->copies--;
 	way->is_changed = true;
@@ -250,10 +251,16 @@ static void renew_mark(struct core_copies *copies, struct copy_out *out)
 	uint64_t done = copy_lane_done(copies->ways[out->way].lane);
 	uint64_t acked = out->marked_version;
 
-	if (out->stream.is_broken)
-		refuse(copies, out);
-	if (out->status.state == COPY_REFUSED || done < out->marked_turn)
+	if (out->stream.is_broken && !copy_state_is_broken(out->status.state)) {
+		out->marked_turn = copies->turn;
+		break_off(copies, out, COPY_OVERFLOWED);
+	}
+	if (done < out->marked_turn)
 		return;
+	if (copy_state_is_broken(out->status.state)) {
+		set_state(copies, out, COPY_REFUSED);
+		return;
+	}
 	out->marked_version = partition_version(out->stream.partition);
 	out->marked_turn = copies->turn;
 	if (done == UINT64_MAX)
@@ -333,7 +340,7 @@ static void note_refusals(struct core *core, const struct wire_copied *copied)
 			struct copy_out *out = &copies->out[refusal->partition].slots[slot];
 
 			if (out->status.copy == refusal->copy)
-				refuse(copies, out);
+				break_off(copies, out, COPY_REFUSED);
 		}
 	}
 }
@@ -392,7 +399,7 @@ static void walk(struct core *core, struct copy_out *out)
 	}
 	__atomic_store_n(&out->status.items_sent, out->stream.items_sent, __ATOMIC_RELAXED);
 	if (out->stream.is_broken)
-		refuse(copies, out);
+		break_off(copies, out, COPY_REFUSED);
 	else if (out->is_checked &&
 		 copy_lane_done(copies->ways[out->way].lane) >= out->checked_turn)
 		set_state(copies, out, COPY_WHOLE);

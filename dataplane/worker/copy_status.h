@@ -23,7 +23,17 @@ enum copy_state {
 	COPY_SENDING, /* what was there when it was opened is on its way */
 	COPY_WHOLE,   /* the other node has acknowledged all of it, and gets each write since */
 	COPY_REFUSED, /* the other node does not take it (any more), has no memory for it, or lives anew; until PARTITION_COPY_END */
+	/* A write found no room in the lane of a needed copy. This node may be the broken one, so the copy counts as refused only when the other
+	 * node has acknowledged all that was in the lane.
+	 */
+	COPY_OVERFLOWED,
 };
+
+/* Whether the copy lacks writes, and gets no more. */
+static inline bool copy_state_is_broken(enum copy_state state)
+{
+	return state >= COPY_REFUSED;
+}
 
 /* Times are of the monotonic clock, in milliseconds, as dataplane_serve_until() has them.
  *

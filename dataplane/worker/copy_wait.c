@@ -73,7 +73,7 @@ bool copy_wait_may_tell(const struct core *core, uint32_t partition, uint32_t si
 	for (const struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
 		if (out->way == COPY_WAY_NONE)
 			continue;
-		if (out->status.state == COPY_REFUSED
+		if (copy_state_is_broken(out->status.state)
 			    ? out->is_needed
 			    : !has_room(core, &copies->ways[out->way], size))
 			return false;
@@ -223,7 +223,7 @@ static bool waits_for(const struct core_copies *copies, const struct held_reply 
 	outs = &copies->out[held->partition];
 	for (const struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
 		if (out->is_needed && out->way == i && out->needed_turn <= held->turn)
-			return is_behind || out->status.state == COPY_REFUSED;
+			return is_behind || copy_state_is_broken(out->status.state);
 	}
 	return false;
 }

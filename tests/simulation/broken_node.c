@@ -86,7 +86,7 @@ static bool has_lively_backups(const struct sim_node *node, uint32_t partition)
 		struct copy_status status;
 
 		dataplane_copy_status(&node->dataplane.dataplane, partition, slot, &status);
-		if (status.state == COPY_REFUSED ||
+		if (copy_state_is_broken(status.state) ||
 		    (status.state == COPY_WHOLE &&
 		     status.answered_ms + LIVELY_MS < node->now_us / 1000))
 			return false;

@@ -19,6 +19,7 @@ void sim_configure_copies(const struct sim *sim, struct sim_node_options *option
 	if (!layout)
 		return;
 	options->zone = layout->zones[options->index];
+	options->is_older = layout->older >> options->index & 1;
 	if (layout->witnesses >> options->index & 1)
 		options->weight = 0;
 }

@@ -289,7 +289,7 @@ static void make_self(struct sim_node *node, struct node *self)
 		.weight = options->weight,
 		.memory_mb = options->memory_mb,
 		.features = WIRE_FEATURES | (options->knows_copies ? WIRE_FEATURE_COPIES : 0),
-		.answers_polls = options->knows_copies,
+		.answers_polls = options->knows_copies && !options->is_older,
 		.backups = options->backups,
 		.zone = options->zone,
 	};

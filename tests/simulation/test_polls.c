@@ -1,0 +1,158 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Polls in situations that the faults of broken_node.c do not bring about. Node 0 owns all partitions, and is the broken one. */
+#include <inttypes.h>
+
+#include "dataplane/worker/copy_core.h"
+#include "tests/simulation/sim_state.h"
+#include "tests/unit/unit.h"
+
+#define SECOND_US UINT64_C(1000000)
+
+static void run(uint64_t seed, uint32_t node_count, const struct sim_layout *layout,
+		void (*story)(void *context, struct sim *sim))
+{
+	const struct sim_script script = { .run = story };
+	struct sim_result result;
+
+	sim_run(&(struct sim_options){ .seed = seed,
+				       .copies = 2,
+				       .node_count = node_count,
+				       .layout = layout,
+				       .script = &script },
+		&result);
+	if (result.violation.invariant != 0)
+		printf("seed %" PRIu64 ": %s\n", seed, result.violation.story);
+	CU_ASSERT_EQUAL(result.violation.invariant, 0);
+}
+
+static bool is_copied(struct sim *sim)
+{
+	for (uint32_t p = 0; p < sim->partition_count; p++) {
+		if (!sim_are_copies_settled(sim, p))
+			return false;
+	}
+	return true;
+}
+
+static void begin(struct sim *sim)
+{
+	for (uint32_t i = 0; i < sim->client_count; i++)
+		sim->clients[i].options.pause_us = SECOND_US / 10;
+	sim_run_for(sim, 4 * SECOND_US, NULL);
+	CU_ASSERT(is_copied(sim));
+	sim->forgives_nothing = true;
+}
+
+static bool is_taken_over(struct sim *sim)
+{
+	for (uint32_t p = 0; p < sim->partition_count; p++) {
+		if (!sim_node_serves(sim->servers[1].node, p) &&
+		    !sim_node_serves(sim->servers[2].node, p))
+			return false;
+	}
+	return true;
+}
+
+static void die(struct sim *sim)
+{
+	sim_crash_node(sim, 0);
+	sim_repair(sim);
+	CU_ASSERT(sim_run_for(sim, 15 * SECOND_US, is_taken_over));
+}
+
+/* As a burst of evictions does. */
+static void overflow_lanes(struct sim *sim)
+{
+	const struct unit_node *node = &sim->servers[0].node->dataplane.node;
+
+	for (uint32_t p = 0; p < sim->partition_count; p++) {
+		struct copy_outs *outs = &node->cores[p % sim->worker_count]->lanes.copies->out[p];
+
+		for (struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
+			while (out->stream.partition && !out->stream.is_broken)
+				copy_stream_check(&out->stream);
+		}
+	}
+}
+
+static void overflow_while_deaf(void *context, struct sim *sim)
+{
+	(void)context;
+	begin(sim);
+	sim->servers[0].defects = SIM_DEFECT_DATA_IN;
+	sim_run_for(sim, SECOND_US / 10, NULL);
+	overflow_lanes(sim);
+	CU_ASSERT(sim_run_for(sim, 5 * SECOND_US, is_taken_over));
+	die(sim);
+}
+
+static void a_lane_that_overflows_is_no_refusal(void)
+{
+	run(1, 3, NULL, overflow_while_deaf);
+}
+
+static void overflow_while_healthy(void *context, struct sim *sim)
+{
+	const struct keeper *keeper = migrator_keeper(sim->servers[0].node->migrator);
+	uint64_t failed;
+
+	(void)context;
+	begin(sim);
+	failed = keeper_counters(keeper)->failed;
+	overflow_lanes(sim);
+	sim_run_for(sim, SECOND_US, NULL);
+	CU_ASSERT_EQUAL(keeper_counters(keeper)->failed - failed, sim->partition_count);
+	CU_ASSERT(is_copied(sim));
+}
+
+static void a_backup_that_answers_after_an_overflow_is_copied_anew(void)
+{
+	run(1, 2, NULL, overflow_while_healthy);
+}
+
+static void cut_data_cable(void *context, struct sim *sim)
+{
+	(void)context;
+	begin(sim);
+	sim->servers[0].defects = SIM_DEFECT_DATA;
+	CU_ASSERT(sim_run_for(sim, 5 * SECOND_US, is_taken_over));
+	die(sim);
+}
+
+static void a_witness_without_data_network_abstains(void)
+{
+	static const struct sim_layout layout = { .witnesses = 1u << 3, .remote = 1u << 3 };
+
+	run(1, 4, &layout, cut_data_cable);
+}
+
+static void break_bus(void *context, struct sim *sim)
+{
+	(void)context;
+	begin(sim);
+	sim->servers[0].defects = SIM_DEFECT_BUS_IN;
+	sim_run_for(sim, 12 * SECOND_US, NULL);
+	die(sim);
+}
+
+static void older_members_make_no_majority_of_one_node(void)
+{
+	static const struct sim_layout layout = { .older = 1u << 1 | 1u << 2 };
+
+	for (uint64_t seed = 1; seed <= 24; seed++)
+		run(seed, 3, &layout, break_bus);
+}
+
+int main(void)
+{
+	static const struct unit_test tests[] = {
+		UNIT_TEST(a_lane_that_overflows_is_no_refusal),
+		UNIT_TEST(a_backup_that_answers_after_an_overflow_is_copied_anew),
+		UNIT_TEST(a_witness_without_data_network_abstains),
+		UNIT_TEST(older_members_make_no_majority_of_one_node),
+		{ 0 },
+	};
+
+	unit_eal_init();
+	return unit_run("polls", tests);
+}
