@@ -3,6 +3,7 @@
 #include "dataplane/net/port_packet.h"
 
 #include <dirent.h>
+#include <dlfcn.h>
 #include <errno.h>
 #include <linux/if_packet.h>
 #include <stdbool.h>
@@ -38,6 +39,63 @@ uint32_t port_packet_find(int sockets[WORKER_COUNT_MAX], uint32_t interface)
 	if (folder)
 		closedir(folder);
 	return count;
+}
+
+/* ---- fanout groups ---- */
+
+#define FANOUT_ID_MASK 0xffffu
+
+static int set_option(int fd, int level, int name, const void *value, socklen_t size)
+{
+	int (*next)(int, int, int, const void *, socklen_t);
+
+	*(void **)&next = dlsym(RTLD_NEXT, "setsockopt");
+	return next(fd, level, name, value, size);
+}
+
+static int join_group(int fd, uint32_t fanout)
+{
+	return set_option(fd, SOL_PACKET, PACKET_FANOUT, &fanout, sizeof(fanout));
+}
+
+/* The group that another queue of the same port has joined. */
+static bool find_group(int fd, uint32_t *id)
+{
+	struct sockaddr_ll address = { 0 };
+	socklen_t size = sizeof(address);
+	int sockets[WORKER_COUNT_MAX];
+	uint32_t count = 0;
+
+	if (getsockname(fd, (struct sockaddr *)&address, &size) == 0)
+		count = port_packet_find(sockets, (uint32_t)address.sll_ifindex);
+	for (uint32_t i = 0; i < count; i++) {
+		uint32_t fanout = 0;
+
+		size = sizeof(fanout);
+		if (getsockopt(sockets[i], SOL_PACKET, PACKET_FANOUT, &fanout, &size) == 0 &&
+		    fanout != 0) {
+			*id = fanout & FANOUT_ID_MASK;
+			return true;
+		}
+	}
+	return false;
+}
+
+/* DPDK's driver numbers its group by process id XOR interface index, has no argument for another number, and fails if another interface of the
+ * network namespace has that one. So this function stands in for libc's, and then lets the kernel choose a free number.
+ */
+int setsockopt(int fd, int level, int name, const void *value, socklen_t size)
+{
+	uint32_t mode, id;
+
+	if (level != SOL_PACKET || name != PACKET_FANOUT || size != sizeof(mode))
+		return set_option(fd, level, name, value, size);
+	mode = *(const uint32_t *)value & ~FANOUT_ID_MASK;
+	if (find_group(fd, &id))
+		return join_group(fd, mode | id);
+	if (set_option(fd, level, name, value, size) == 0)
+		return 0;
+	return join_group(fd, mode | PACKET_FANOUT_FLAG_UNIQUEID << 16);
 }
 
 /* ---- rings ---- */
