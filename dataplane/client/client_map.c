@@ -16,6 +16,8 @@
 /* Another node than the one that refuses is looked for so many intervals, and not again for so long. */
 #define ELSEWHERE_INTERVALS 5u
 #define ELSEWHERE_PAUSE_US 1000000u
+/* A node that was tried in such a search comes after all others for so long: it may be cut off with the one that refuses. */
+#define TRIED_US 30000000u
 
 void client_map_fini(struct client_map *map)
 {
@@ -33,6 +35,14 @@ void client_map_want(struct godwit *client, struct client_session *prefer, bool 
 		client->fetch.prefer = prefer;
 }
 
+static void note_tried(struct godwit *client, const struct client_session *session)
+{
+	for (uint32_t i = 0; i < CLIENT_BUCKET_COUNT; i++)
+		for (struct client_session *at = client->buckets[i]; at; at = at->next_of_bucket)
+			if (at->boot_id == session->boot_id)
+				at->tried_us = client->now_us;
+}
+
 bool client_map_want_elsewhere(struct godwit *client, struct client_session *session)
 {
 	struct client_map_fetch *fetch = &client->fetch;
@@ -42,6 +52,7 @@ bool client_map_want_elsewhere(struct godwit *client, struct client_session *ses
 	if (client->map.node_count < 2 && client->seeds.address_count < 2)
 		return false;
 	client_map_want(client, NULL, false);
+	note_tried(client, session);
 	fetch->via = NULL;
 	fetch->not_before_us = client->now_us;
 	fetch->avoid = session;
@@ -90,8 +101,19 @@ static void restart(struct godwit *client)
 	client->fetch.tries = 0;
 }
 
-static bool is_better(const struct client_session *a, const struct client_session *b)
+/* 0: it does not matter now. */
+static uint64_t tried_us(const struct godwit *client, const struct client_session *session)
 {
+	return client->fetch.avoid && client->now_us < session->tried_us + TRIED_US
+		       ? session->tried_us
+		       : 0;
+}
+
+static bool is_better(const struct godwit *client, const struct client_session *a,
+		      const struct client_session *b)
+{
+	if (b && tried_us(client, a) != tried_us(client, b))
+		return tried_us(client, a) < tried_us(client, b);
 	return !b || a->losses_in_row < b->losses_in_row;
 }
 
@@ -101,8 +123,8 @@ static bool may_ask(const struct client_map_fetch *fetch, const struct client_se
 	       (!fetch->avoid || fetch->avoid->boot_id != session->boot_id);
 }
 
-/* The one preferred, else the open session with the fewest losses, another than 'failed' if there
- * is any.
+/* The one preferred, else the open session whose turn it is, with the fewest losses, another than
+ * 'failed' if there is any.
  */
 static struct client_session *choose(struct godwit *client, const struct client_session *failed)
 {
@@ -113,7 +135,8 @@ static struct client_session *choose(struct godwit *client, const struct client_
 	best = NULL;
 	for (uint32_t i = 0; i < CLIENT_BUCKET_COUNT; i++)
 		for (struct client_session *at = client->buckets[i]; at; at = at->next_of_bucket)
-			if (may_ask(&client->fetch, at) && at != failed && is_better(at, best))
+			if (may_ask(&client->fetch, at) && at != failed &&
+			    is_better(client, at, best))
 				best = at;
 	return best;
 }
@@ -159,14 +182,35 @@ static void greet_some(struct godwit *client)
 	}
 }
 
+/* All nodes with a session have been tried. The map of a minority names no others any more, but earlier maps did. */
+static void greet_others(struct godwit *client)
+{
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < CLIENT_BUCKET_COUNT && count < GREETED_AT_ONCE; i++) {
+		struct client_session *at = client->buckets[client->fetch.bucket_next];
+
+		client->fetch.bucket_next = (client->fetch.bucket_next + 1) % CLIENT_BUCKET_COUNT;
+		for (; at; at = at->next_of_bucket) {
+			count += at->state != CLIENT_SESSION_OPEN;
+			greet(client, at->address);
+		}
+	}
+	greet_some(client);
+}
+
 static void ask_anybody(struct godwit *client, struct client_session *failed)
 {
 	struct client_map_fetch *fetch = &client->fetch;
 
 	restart(client);
 	fetch->via = choose(client, failed);
-	if (!fetch->via || failed)
+	if (fetch->avoid && (!fetch->via || tried_us(client, fetch->via) != 0))
+		greet_others(client);
+	else if (!fetch->via || failed)
 		greet_some(client);
+	if (fetch->avoid && fetch->via)
+		note_tried(client, fetch->via);
 	if (!fetch->via && failed && failed->state == CLIENT_SESSION_OPEN)
 		fetch->via = failed;
 	fetch->prefer = NULL;

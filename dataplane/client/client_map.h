@@ -36,6 +36,7 @@ struct client_map_fetch {
 	struct client_session *avoid;  /* whose node is not asked, NULL = none, ... */
 	uint64_t avoid_until_us;       /* ... and how long another one is looked for */
 	uint64_t elsewhere_after_us;   /* the next such search */
+	uint32_t bucket_next;          /* whose sessions it greets */
 	struct client_session *via;    /* who is being asked; NULL = not running */
 	uint32_t sequence;
 	uint64_t sent_us;

@@ -421,7 +421,7 @@ static void on_map_request(struct fake_server *fake, struct fake_port *port,
 	uint16_t first;
 
 	fake->map_requests++;
-	if (fake->is_split && port->node == 0) {
+	if (fake->split >> port->node & 1) {
 		map.owners = (const uint16_t[PARTITION_COUNT_MAX]){ 0 };
 		answer.map_version = 1;
 	}

@@ -95,7 +95,7 @@ struct fake_server {
 	bool tells;          /* HELLO_REPLY has the new fields */
 	uint32_t tells_node; /* added to the number of the node that it names */
 	uint64_t started_us;
-	bool is_split; /* node 0 believes that it owns all, by map version 1 */
+	uint32_t split; /* these nodes, a bit each, believe that node 0 owns all, by map version 1 */
 	uint32_t lose; /* so many datagrams of the client, now */
 
 	/* Faults, in percent of the datagrams, in both directions. */

@@ -385,12 +385,49 @@ static void another_node_is_asked_when_one_may_not_serve(void)
 	CU_ASSERT_EQUAL(godwit_set(fake->client, key, size, "x", 1, 0, NULL), GODWIT_OK);
 	fake->boot_id++; /* of the node that is greeted from now on */
 	move_all_to(fake, 1);
-	fake->is_split = true;
+	fake->split = 1;
 	fake->intercept = be_cut_off;
 	CU_ASSERT_EQUAL(godwit_set(fake->client, key, size, "x", 1, 0, NULL), GODWIT_OK);
 	CU_ASSERT_EQUAL(godwit_get(fake->client, key, size, NULL), GODWIT_OK);
 	CU_ASSERT_EQUAL(fake->client->map.version, 2);
 	fake_server_destroy(fake);
+}
+
+/* Node 0 and 'partner' are cut off. The handle has a session with the third node, or has only seen it in a map. */
+static void leave_a_minority(uint32_t partner, bool has_session)
+{
+	struct fake_server *fake = fake_server_create(3, 1, 8);
+	enum godwit_status status = GODWIT_UNAVAILABLE;
+	uint32_t third = 3 - partner;
+	uint64_t end_us;
+	char key[16];
+	size_t size;
+
+	CU_ASSERT_EQUAL_FATAL(fake_server_open(fake, NULL), GODWIT_OK);
+	for (uint32_t node = 0; node < 3; node++) {
+		size = fake_server_key_in(fake, node, 0, key);
+		if (node != third || has_session)
+			CU_ASSERT_EQUAL(godwit_get(fake->client, key, size, NULL),
+					GODWIT_NOT_FOUND);
+		fake->boot_id++; /* each node has its own */
+	}
+	move_all_to(fake, (uint16_t)third);
+	fake->split = 1u | 1u << partner;
+	fake->intercept = be_cut_off;
+	size = fake_server_key_in(fake, 0, 0, key);
+	for (end_us = fake->now_us + 3000000; status != GODWIT_OK && fake->now_us < end_us;
+	     fake->now_us += 100000)
+		status = godwit_set(fake->client, key, size, "x", 1, 0, NULL);
+	CU_ASSERT_EQUAL(status, GODWIT_OK);
+	fake_server_destroy(fake);
+}
+
+static void a_handle_does_not_stay_with_a_minority_of_two(void)
+{
+	for (uint32_t partner = 1; partner <= 2; partner++) {
+		leave_a_minority(partner, true);
+		leave_a_minority(partner, false);
+	}
 }
 
 /* After a restart with other numbers of partitions and workers, and a younger map. */
@@ -442,7 +479,7 @@ static void what_is_refused_after_the_new_map_goes_where_it_says(void)
 	CU_ASSERT_EQUAL(godwit_set(fake->client, key, size, "x", 1, 0, NULL), GODWIT_OK);
 	fake->boot_id++;
 	move_all_to(fake, 1);
-	fake->is_split = true;
+	fake->split = 1;
 	fake->intercepted = 0;
 	fake->intercept = refuse_the_second_late;
 	submit_get(fake, key, size, &first);
@@ -556,6 +593,7 @@ int main(void)
 		UNIT_TEST(a_moved_partition_is_followed),
 		UNIT_TEST(writes_follow_too_and_are_executed_once),
 		UNIT_TEST(a_repeated_write_follows_when_its_node_disowns_it),
+		UNIT_TEST(a_handle_does_not_stay_with_a_minority_of_two),
 		UNIT_TEST(without_an_owner_the_cluster_says_unavailable),
 		UNIT_TEST(nodes_that_never_agree_are_asked_with_pauses),
 		UNIT_TEST(reads_leave_a_dead_node_for_its_heir),
