@@ -197,6 +197,7 @@ static void fill_shared(struct dataplane *dp, struct core_shared *shared)
 	shared->datagram_size_max = datagram_size;
 	shared->value_size_max = value_size < VALUE_SIZE_MAX ? value_size : VALUE_SIZE_MAX;
 	shared->large_value_size_max = o->value_size_max;
+	shared->backups_min = o->backups_min;
 	shared->clock_epoch_ns = core_clock_epoch();
 	shared->started_ms =
 		(shared->clock_epoch_ns + core_clock_read_ns(CLOCK_MONOTONIC)) / 1000000u;

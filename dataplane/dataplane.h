@@ -46,6 +46,7 @@ struct dataplane_options {
 	uint32_t capacity_initial; /* items each worker's first table holds; 0 = default */
 	enum eviction eviction;
 	uint32_t value_size_max; /* bytes of a value that comes and goes in parts; 0 = none does */
+	uint32_t backups_min;    /* cluster.copies_min less one */
 	uint32_t session_count_max; /* per worker; 0 = default */
 	struct network_list allowed; /* whose hosts may be clients; empty = all */
 	const char **

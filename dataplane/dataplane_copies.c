@@ -56,6 +56,12 @@ uint64_t dataplane_copy_ignored_ms(const struct dataplane *dp, uint32_t partitio
 	return copies ? monotonic_ms(dp, copy_apply_ignored_ms(copies->apply, partition)) : 0;
 }
 
+void dataplane_set_backups(struct dataplane *dp, uint32_t partition, uint32_t count)
+{
+	if (dp->shared->backups[partition] != count) /* workers keep the cache line */
+		__atomic_store_n(&dp->shared->backups[partition], (uint8_t)count, __ATOMIC_RELAXED);
+}
+
 int dataplane_keep_copies(struct dataplane *dp, const struct copy_settings *settings)
 {
 	int result = 0;

@@ -32,6 +32,9 @@ void dataplane_probe_peer(struct dataplane *dataplane, uint32_t ipv4, uint64_t t
 enum peer_reach dataplane_peer_reach(const struct dataplane *dataplane, uint32_t ipv4,
 				     uint64_t token);
 
+/* So many backups of the partition are in step: 0 until this is called. Workers know it before they get a later command. */
+void dataplane_set_backups(struct dataplane *dataplane, uint32_t partition, uint32_t count);
+
 /* Prepares all workers for copies. Commands about them may follow once the workers go by routes that are set after this call. 0 or -ENOMEM. */
 int dataplane_keep_copies(struct dataplane *dataplane, const struct copy_settings *settings);
 

@@ -19,6 +19,9 @@ static const struct {
 	{ "status_no_space", 1, "storage.memory", "memory",
 	  "full: writes are refused; raise storage.memory, set storage.eviction: on, or add nodes",
 	  "there is room again" },
+	{ "status_too_few_copies", 1, "cluster.copies_min", "copies",
+	  "too few are in step, so writes are refused: run godwitctl cluster check",
+	  "has refused no write lately" },
 	{ "drop_session_table_full", 1, "data.sessions", "sessions",
 	  "all are in use, so new clients get no answer: raise data.sessions, or change programs "
 	  "to keep one client handle open",

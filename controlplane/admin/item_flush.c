@@ -26,6 +26,7 @@ struct flush {
 	uint32_t open;    /* requests */
 	uint32_t flushed; /* partitions */
 	bool is_unsupported;
+	bool lacks_copies;
 };
 
 TAILQ_HEAD(flush_list, flush);
@@ -44,9 +45,11 @@ static void reply_incomplete(const struct flush *flush, struct admin_reply *repl
 	admin_reply_error(
 		reply, 503,
 		"only %" PRIu32 " of %" PRIu32
-		" partitions were flushed: the others have no node that serves them now, or "
-		"it did not answer in time; see /v1/cluster, then send the request again",
-		flush->flushed, flush->flushes->partition_count);
+		" partitions were flushed: %s; see /v1/cluster, then send the request again",
+		flush->flushed, flush->flushes->partition_count,
+		flush->lacks_copies ? "others have fewer copies in step than cluster.copies_min"
+				    : "the others have no node that serves them now, or it did not "
+				      "answer in time");
 	json_object_set_new(json_object_get(reply->json, "error"), "partitions",
 			    json_integer(flush->flushed));
 	admin_reply_header(reply, "Retry-After", "1");
@@ -89,6 +92,7 @@ static void on_answer(void *context, const struct control_answer *answer)
 		return;
 	flush->flushed += answer->status == WIRE_OK;
 	flush->is_unsupported |= answer->status == WIRE_UNSUPPORTED;
+	flush->lacks_copies |= answer->status == WIRE_TOO_FEW_COPIES;
 }
 
 /* False: not now. */

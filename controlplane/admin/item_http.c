@@ -333,6 +333,13 @@ static void reply_status(enum wire_opcode opcode, const struct control_answer *a
 			"upgrade it first, or send the value without " ITEM_HTTP_FLAGS_HEADER
 			" and with a shorter time");
 		break;
+	case WIRE_TOO_FEW_COPIES:
+		reply_unavailable(reply, nothing_done(opcode),
+				  "nothing was done: this key has fewer copies in step than "
+				  "cluster.copies_min; see godwitctl cluster check");
+		json_object_set_new(json_object_get(reply->json, "error"), "reason",
+				    json_string("too_few_copies"));
+		break;
 	case WIRE_UNAVAILABLE:
 		reply_unavailable(
 			reply, nothing_done(opcode),

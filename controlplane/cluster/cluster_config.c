@@ -110,6 +110,7 @@ int cluster_config_make(struct cluster_config *config, const struct options *opt
 	config->is_fencing = options->cluster_fencing == OPTION_FENCING_MAJORITY;
 	config->fence_ms = options->cluster_fence_ms;
 	config->probe_ms = options->cluster_probe_ms;
+	config->copies_min = options->cluster_copies_min;
 	config->acknowledges_locally = options->cluster_acknowledges_locally;
 	config->takes_proof = options->cluster_proof;
 	config->self.health.troubles = NODE_TROUBLE_FENCED; /* until it has joined */

@@ -31,6 +31,7 @@ struct cluster_config {
 	bool is_fencing;
 	uint32_t fence_ms;
 	uint32_t probe_ms;
+	uint32_t copies_min;             /* cluster.copies_min */
 	bool acknowledges_locally;       /* writes do not wait for backups */
 	bool takes_proof;                /* cluster.proof */
 	bool has_snapshots;              /* what this node has survives its process */

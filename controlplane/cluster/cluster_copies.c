@@ -56,6 +56,11 @@ int cluster_set_copies(struct cluster *cluster, int64_t copies, char *error)
 
 	if (copies < 1 || copies > 1 + BACKUP_COUNT_MAX)
 		return refuse(error, -EINVAL, "expected 1 to %u copies", 1 + BACKUP_COUNT_MAX);
+	if (copies < cluster->config.copies_min)
+		return refuse(error, -EINVAL,
+			      "expected at least cluster.copies_min, %u, or no write would be "
+			      "taken: lower that option on every node first",
+			      cluster->config.copies_min);
 	if (!cluster->config.has_bus)
 		return refuse(error, -ENOTSUP, CLUSTER_TEXT_NO_BUS);
 	if (!fence_is_open(&cluster->fence) || !cluster_sees_majority(cluster))

@@ -147,6 +147,7 @@ struct options {
 	uint32_t cluster_fencing;        /* enum option_fencing */
 	uint32_t cluster_fence_ms;
 	uint32_t cluster_copies;
+	uint32_t cluster_copies_min;
 	uint32_t cluster_acknowledges_locally; /* 0 or 1 */
 	uint32_t cluster_proof;                /* 0 or 1 */
 	char cluster_zone[OPTION_TEXT_SIZE];

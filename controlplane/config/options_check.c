@@ -292,6 +292,11 @@ static uint32_t check_bus_key(struct options *options, FILE *errors)
 
 static uint32_t check_copies(struct options *options, FILE *errors)
 {
+	if (options->cluster_copies_min > options->cluster_copies) {
+		options_mistake(options, errors, "cluster.copies_min",
+				"expected at most cluster.copies, or no write would be taken");
+		return 1;
+	}
 	if (options->cluster_copies == 1 || options->cluster_fencing == OPTION_FENCING_MAJORITY)
 		return 0;
 	options_mistake(options, errors, "cluster.copies",

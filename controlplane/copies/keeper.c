@@ -158,6 +158,16 @@ static void follow_news(struct keeper *keeper, struct kept *kept)
 	kept->news.epoch = 0;
 }
 
+/* Those that the members have decided on: only they may take over. */
+static uint32_t count_backups(const struct kept *kept)
+{
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++)
+		count += is_owner(kept) && kept->entry.backups[i].id != 0;
+	return count;
+}
+
 static void run_one(struct keeper *keeper, struct kept *kept)
 {
 	follow_news(keeper, kept);
@@ -166,6 +176,7 @@ static void run_one(struct keeper *keeper, struct kept *kept)
 		end_parking(keeper, kept);
 	if (kept->command_state == COMMAND_NONE)
 		step(keeper, kept);
+	dataplane_set_backups(keeper->options.dataplane, kept->partition, count_backups(kept));
 	submit(keeper, kept);
 	if (kept->has_ballot)
 		keeper_ask(keeper, kept);

@@ -62,6 +62,7 @@ void dataplane_options_make(struct dataplane_options *target, const struct optio
 	target->capacity_initial = options->storage_capacity;
 	target->eviction = (enum eviction)options->storage_eviction;
 	target->value_size_max = (uint32_t)options->storage_value_size_max;
+	target->backups_min = options->cluster_copies_min > 1 ? options->cluster_copies_min - 1 : 0;
 	target->session_count_max = options->data_sessions;
 	allow_clients(&target->allowed, options);
 }

@@ -897,7 +897,8 @@ static bool is_fence_reply(uint8_t op_count, const uint8_t *body, size_t body_si
 	       wire_reply_op_read(body, body + body_size, &reply) == body + body_size &&
 	       reply.opcode == WIRE_DELETE &&
 	       (reply.status == WIRE_NOT_FOUND || reply.status == WIRE_VERSION_MISMATCH ||
-		reply.status == WIRE_NOT_OWNER || reply.status == WIRE_UNAVAILABLE);
+		reply.status == WIRE_NOT_OWNER || reply.status == WIRE_UNAVAILABLE ||
+		reply.status == WIRE_TOO_FEW_COPIES);
 }
 
 /* Turns the reply to a limited GET into that to a GET: the whole value, or TOO_LARGE. */

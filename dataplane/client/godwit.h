@@ -74,6 +74,7 @@ enum godwit_status {
 	GODWIT_NOT_OWNER = 9,    /* the node that owns the key was not found before the time-out */
 	GODWIT_RETRY = 10,       /* the server asked to try later until the time-out passed */
 	GODWIT_UNAVAILABLE = 11, /* no node serves the key's partition at present */
+	GODWIT_TOO_FEW_COPIES = 14, /* a write: fewer copies are in step than cluster.copies_min */
 
 	/* Determined by the library. */
 	GODWIT_UNKNOWN = 64,          /* a write was sent, no answer came: see "Outcomes" above */

@@ -136,7 +136,8 @@ static void take_load_outcome(struct load_worker *worker, struct operation *oper
 	const struct load_settings *settings = worker->settings;
 	unsigned status = reply->status;
 
-	if (status == WIRE_RETRY || status == WIRE_UNAVAILABLE || status == WIRE_NOT_OWNER) {
+	if (status == WIRE_RETRY || status == WIRE_UNAVAILABLE || status == WIRE_NOT_OWNER ||
+	    status == WIRE_TOO_FEW_COPIES) {
 		ask_again(worker, operation, now, take_refusal(worker, operation, reply, now));
 		load_reply_note_refusal(worker, status, now);
 		return;

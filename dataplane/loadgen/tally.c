@@ -93,6 +93,7 @@ const char *tally_status_name(unsigned status)
 		[WIRE_UNAVAILABLE] = "unavailable",
 		[WIRE_NEED_HELLO] = "need_hello",
 		[WIRE_NO_UPLOAD] = "no_upload",
+		[WIRE_TOO_FEW_COPIES] = "too_few_copies",
 	};
 
 	return names[status];

@@ -132,6 +132,8 @@ enum memcached_result memcached_result_of_status(uint8_t status)
 		return MEMCACHED_TOO_LARGE;
 	case WIRE_NO_SPACE:
 		return MEMCACHED_NO_MEMORY;
+	case WIRE_TOO_FEW_COPIES:
+		return MEMCACHED_TOO_FEW_COPIES;
 	default:
 		return MEMCACHED_REFUSED;
 	}

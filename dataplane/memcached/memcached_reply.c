@@ -40,6 +40,7 @@ const char *memcached_reply_error(uint8_t result)
 		[MEMCACHED_UNKNOWN] = "SERVER_ERROR may be done or not\r\n",
 		[MEMCACHED_REFUSED] =
 			"SERVER_ERROR not all nodes of the cluster can do this yet\r\n",
+		[MEMCACHED_TOO_FEW_COPIES] = "SERVER_ERROR not done, too few copies\r\n",
 		[MEMCACHED_BAD_DATA] = "CLIENT_ERROR bad data chunk\r\n",
 	};
 

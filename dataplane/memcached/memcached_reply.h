@@ -14,9 +14,10 @@ enum memcached_result {
 	MEMCACHED_NO_NUMBER,
 	MEMCACHED_TOO_LARGE,
 	MEMCACHED_NO_MEMORY,
-	MEMCACHED_NOT_YET,  /* not done, for too long: a partition has no owner that answers */
-	MEMCACHED_UNKNOWN,  /* it may have been done */
-	MEMCACHED_REFUSED,  /* not all nodes can do it */
+	MEMCACHED_NOT_YET, /* not done, for too long: a partition has no owner that answers */
+	MEMCACHED_UNKNOWN, /* it may have been done */
+	MEMCACHED_REFUSED, /* not all nodes can do it */
+	MEMCACHED_TOO_FEW_COPIES,
 	MEMCACHED_BAD_DATA, /* the value has another end than its size says */
 	MEMCACHED_RESULT_COUNT,
 };

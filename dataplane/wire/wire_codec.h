@@ -227,6 +227,8 @@ static inline const uint8_t *wire_reply_op_read(const uint8_t *at, const uint8_t
 	op->opcode = at[0];
 	op->status = at[1];
 	op->flags = at[2];
+	if (op->status == WIRE_UNAVAILABLE && (op->flags & WIRE_REPLY_TOO_FEW_COPIES))
+		op->status = WIRE_TOO_FEW_COPIES;
 	op->value_size = wire_get_u32(at + 4);
 	op->version = wire_get_u64(at + 8);
 	op->value = at + WIRE_REPLY_OP_SIZE;
@@ -240,8 +242,8 @@ static inline uint8_t *wire_reply_op_write(uint8_t *at, uint8_t opcode, uint8_t 
 					   uint64_t version, uint32_t value_size)
 {
 	at[0] = opcode;
-	at[1] = status;
-	at[2] = 0;
+	at[1] = status == WIRE_TOO_FEW_COPIES ? WIRE_UNAVAILABLE : status;
+	at[2] = status == WIRE_TOO_FEW_COPIES ? WIRE_REPLY_TOO_FEW_COPIES : 0;
 	at[3] = 0;
 	wire_put_u32(at + 4, value_size);
 	wire_put_u64(at + 8, version);

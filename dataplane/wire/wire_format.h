@@ -118,6 +118,7 @@ enum wire_reply_flag {
 	WIRE_REPLY_CLIENT_FLAGS =
 		0x01, /* the value ends with a u32 of the item's client flags, which are not 0 */
 	WIRE_REPLY_NOT_SEEN = 0x02, /* of RECALL: the node has no answer of that write */
+	WIRE_REPLY_TOO_FEW_COPIES = 0x04, /* of UNAVAILABLE: see WIRE_TOO_FEW_COPIES */
 };
 
 #define WIRE_CLIENT_FLAGS_SIZE 4u
@@ -200,7 +201,11 @@ enum wire_status {
 	WIRE_UNAVAILABLE = 11, /* no owner may answer now */
 	WIRE_NEED_HELLO = 12,  /* never on the wire as a status: a REPLY with op_count 0 */
 	WIRE_NO_UPLOAD = 13,   /* UPLOAD: unknown, or parts are missing; see wire_part.h */
-	WIRE_STATUS_COUNT = 14,
+	/* A write whose partition has fewer copies in step than cluster.copies_min. Earlier clients drop a reply with an unknown status, so
+	 * on the wire this one is UNAVAILABLE with a flag: wire_codec.h converts.
+	 */
+	WIRE_TOO_FEW_COPIES = 14,
+	WIRE_STATUS_COUNT = 15,
 };
 #define WIRE_OWNER_SIZE 12u
 

@@ -135,7 +135,7 @@ static void reply_remembered(const struct execution *e, struct replay_ticket tic
 		at = wire_reply_op_read(at, end, &op);
 	if (!at || op.status >= WIRE_STATUS_COUNT)
 		reply_not_seen(e, 0);
-	else if (wire_status_is_refusal(op.status))
+	else if (wire_status_is_refusal(op.status) || op.status == WIRE_TOO_FEW_COPIES)
 		reply_not_seen(e, reach_ms);
 	else
 		reply_known(e, op.status, op.version,

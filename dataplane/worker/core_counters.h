@@ -81,6 +81,8 @@
 	X(STATUS_UNAVAILABLE, status_unavailable, "operations answered UNAVAILABLE")               \
 	X(NEED_HELLOS, need_hellos, "requests answered NEED_HELLO: no valid session")              \
 	X(STATUS_NO_UPLOAD, status_no_upload, "operations answered NO_UPLOAD")                     \
+	X(STATUS_TOO_FEW_COPIES, status_too_few_copies,                                            \
+	  "writes answered TOO_FEW_COPIES: fewer are in step than cluster.copies_min")             \
 	X(HEARTBEATS, heartbeats, "rounds of the polling loop")                                    \
 	X(BUSY_TURNS, busy_turns, "rounds that found a packet")                                    \
 	X(SLEEPS, sleeps, "short sleeps while no packets came")
@@ -97,7 +99,7 @@ enum core_counter {
 static_assert(COUNT_OP_GET + WIRE_RECALL - WIRE_GET == COUNT_OP_RECALL,
 	      "op_* in the order of enum wire_opcode");
 static_assert(COUNT_STATUS_OK + WIRE_NEED_HELLO == COUNT_NEED_HELLOS &&
-		      COUNT_STATUS_OK + WIRE_NO_UPLOAD == COUNT_STATUS_NO_UPLOAD,
+		      COUNT_STATUS_OK + WIRE_TOO_FEW_COPIES == COUNT_STATUS_TOO_FEW_COPIES,
 	      "status_* in the order of enum wire_status");
 
 /* Thread safety: the owner core adds; any thread reads single counters, which are naturally atomic. */

@@ -47,6 +47,7 @@ struct core_shared {
 	uint64_t clock_epoch_ns;    /* see core_clock.h */
 	uint64_t started_ms;        /* by the cores' clocks */
 	uint32_t parked_max;        /* requests of each worker; 0 = PARKED_MAX */
+	uint32_t backups_min;       /* writes to a partition with fewer in step are refused */
 	bool polls_kernel; /* each poll of the port is a system call */
 	bool idle_adaptive;
 	bool idle_yields;
@@ -63,6 +64,7 @@ struct core_shared {
 	_Alignas(64) struct route_table *route; /* RCU; published by the control plane */
 	uint32_t command; /* enum core_command; naturally atomic, written by the control plane */
 	uint64_t serves_until_ms; /* by the cores' clocks; 0 = for ever. Likewise */
+	uint8_t backups[PARTITION_COUNT_MAX]; /* in step, of this node's partitions. Likewise */
 };
 
 /* Why a packet is in a mailbox. */

@@ -64,9 +64,11 @@ static const uint8_t *read_ops(struct core *core, const struct request *request,
 	return at;
 }
 
+/* A node that has just started knows no RECALL yet, but the partition's next owner will: UNSUPPORTED would end the write as unknown. */
 static void refuse(struct request_op *op, enum wire_status refusal)
 {
-	if (op->refusal == WIRE_OK)
+	if (op->refusal == WIRE_OK ||
+	    (op->refusal == WIRE_UNSUPPORTED && op->wire.opcode == WIRE_RECALL))
 		op->refusal = (uint8_t)refusal;
 }
 
@@ -537,6 +539,20 @@ static void renew_replaced(struct core *core, uint32_t first, uint32_t end)
 	}
 }
 
+/* Also before this node keeps any copies. */
+static void refuse_uncopied(struct core *core, uint32_t first, uint32_t end)
+{
+	const struct core_shared *shared = core->shared;
+
+	for (uint32_t i = first; i < end; i++) {
+		const uint8_t *backups = &shared->backups[core->batch.keys.keys[i].partition];
+
+		if (__atomic_load_n(backups, __ATOMIC_RELAXED) < shared->backups_min &&
+		    wire_opcode_rule(core->batch.ops[i].wire.opcode)->is_write)
+			refuse(&core->batch.ops[i], WIRE_TOO_FEW_COPIES);
+	}
+}
+
 /* Executes operations first..end-1 of the batch, all of one request. */
 static void execute(struct core *core, struct request *request, uint32_t first, uint32_t end)
 {
@@ -545,6 +561,8 @@ static void execute(struct core *core, struct request *request, uint32_t first, 
 	look_up(core, shard_lookup_steps(end));
 	if (unlikely(core->batch.has_writes) && !request->has_ticket && end - first > 1)
 		renew_replaced(core, first, end);
+	if (request->has_ticket && unlikely(core->shared->backups_min > 0))
+		refuse_uncopied(core, first, end);
 	if (unlikely(core->lanes.copies) && request->has_ticket) {
 		copy_recall_execute(core, request, first, end);
 		return;

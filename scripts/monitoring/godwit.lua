@@ -22,8 +22,10 @@ local OPCODES = {
 local STATUSES = {
 	[0] = "OK", [1] = "NOT_FOUND", [2] = "EXISTS_ALREADY", [3] = "VERSION_MISMATCH", [4] = "NOT_A_NUMBER", [5] = "TOO_LARGE",
 	[6] = "NO_SPACE", [7] = "BAD_REQUEST", [8] = "UNSUPPORTED", [9] = "NOT_OWNER", [10] = "RETRY", [11] = "UNAVAILABLE",
-	[12] = "NEED_HELLO", [13] = "NO_UPLOAD",
+	[12] = "NEED_HELLO", [13] = "NO_UPLOAD", [14] = "TOO_FEW_COPIES",
 }
+-- The last one is sent as UNAVAILABLE with a flag.
+local UNAVAILABLE, TOO_FEW_COPIES, REPLY_TOO_FEW_COPIES = 11, 14, 0x04
 local RECORDS = {
 	[1] = "PUT", [2] = "TOUCH", [3] = "REMOVE", [4] = "FLUSH", [5] = "PARTS", [6] = "PIECE", [7] = "CHECK",
 }
@@ -253,11 +255,12 @@ local function dissect_reply_op(tvb, at, tree)
 	if tvb:len() - at < 16 then return nil end
 	local opcode, status, value_size = tvb(at, 1):uint(), tvb(at + 1, 1):uint(), tvb(at + 4, 4):uint()
 	if value_size > tvb:len() - at - 16 then return nil end
+	if status == UNAVAILABLE and bit.band(tvb(at + 2, 1):uint(), REPLY_TOO_FEW_COPIES) ~= 0 then status = TOO_FEW_COPIES end
 
 	local name, result = OPCODES[opcode] or ("opcode " .. opcode), STATUSES[status] or ("status " .. status)
 	local op = tree:add(godwit, tvb(at, 16 + value_size), name .. ": " .. result)
 	op:add(f.opcode, tvb(at, 1))
-	op:add(f.status, tvb(at + 1, 1))
+	op:add(f.status, tvb(at + 1, 1), status)
 	op:add(f.flags, tvb(at + 2, 1))
 	op:add(f.value_size, tvb(at + 4, 4))
 	add_version(op, tvb(at + 8, 8))

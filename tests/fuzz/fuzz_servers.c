@@ -658,6 +658,7 @@ void fuzz_servers_judge(struct fuzz_servers *servers, struct fuzz_asking *asking
 	asking->is_told = true;
 	servers->told_count++;
 	FUZZ_CHECK(result->status <= GODWIT_UNAVAILABLE ||
+		   result->status == GODWIT_TOO_FEW_COPIES ||
 		   (result->status >= GODWIT_UNKNOWN && result->status <= GODWIT_CLOSED));
 	if (asking->was_lied_about)
 		return;

@@ -67,6 +67,38 @@ test_with_local_acknowledgements_replies_do_not_wait() {
 	items check
 }
 
+# writes_are taken|refused NODE
+writes_are() {
+	local check=(env GODWIT_LIBRARY="$BUILD/libgodwit.so" PYTHONPATH="$TOP/dataplane/client/python"
+		python3 -B "$TOP/tests/integration/copies_min.py" "$1")
+	in_net hub "${check[@]}" "$(data_address "$2")"
+	in_net "$2" "${check[@]}"
+}
+
+# Two nodes and a witness: after a death there is nowhere to make a copy. The witness forwards what it is asked.
+test_every_door_refuses_writes_while_copies_are_too_few() {
+	COPIES+=(--set cluster.copies_min=2)
+	cluster_net_create a b w
+	cluster_found a "${COPIES[@]}"
+	expect_equal "exit code before the first copies" "$(code_of item a set key early)" 5
+	cluster_launch b "${COPIES[@]}"
+	cluster_launch w "${COPIES[@]}" --set cluster.weight=0
+	wait_until 40 are_well a b w
+	writes_are taken a
+	[ "$(code_of ctl a cluster copies 1)" != 0 ] || fail "fewer copies than the minimum were set"
+	expect_match "fewer copies" "$(cat "$WORK/output")" "at least cluster.copies_min"
+	kill_at_once b
+	wait_until 10 owns w b 0
+	writes_are refused a
+	writes_are refused w
+	expect_equal "exit code" "$(code_of item a set key new)" 5
+	expect_match "godwitctl" "$(cat "$WORK/output")" "fewer copies than cluster.copies_min"
+	expect_match "metric" "$(in_net a curl -s -m 5 http://127.0.0.1:7780/metrics)" 'status="too_few_copies"[^ ]* [1-9]'
+	cluster_start b "${COPIES[@]}"
+	wait_until 40 are_well a b w
+	writes_are taken w
+}
+
 test_a_full_cluster_refuses_writes_and_keeps_its_copies() {
 	local stored refused
 	COPIES+=(--set storage.memory=16M --set storage.eviction=none)

@@ -13,7 +13,7 @@ OPCODES = {name: number for number, name in enumerate(
     "GET SET DELETE ADD REPLACE CAS INCREMENT APPEND TOUCH GET_AND_TOUCH EXISTS TTL GET_PART PUT_PART "
     "FLUSH COUNT PREPEND".split(), 1)}
 STATUSES = ("OK NOT_FOUND EXISTS VERSION_MISMATCH NOT_A_NUMBER TOO_LARGE NO_SPACE BAD_REQUEST UNSUPPORTED "
-            "NOT_OWNER RETRY UNAVAILABLE NEED_HELLO NO_UPLOAD").split()
+            "NOT_OWNER RETRY UNAVAILABLE NEED_HELLO NO_UPLOAD TOO_FEW_COPIES").split()
 HAS_VERSION, HAS_TTL = 1, 2
 TTL_NEVER = 2**64 - 1
 
@@ -64,6 +64,8 @@ def parse_replies(datagram):
     replies = []
     for _ in range(count):
         opcode, status, zero, size, version = struct.unpack_from(">BBHIQ", datagram, at)
+        if (status, zero) == (11, 0x0400):
+            status, zero = 14, 0
         assert zero == 0
         at += 16
         assert at + size <= len(datagram)

@@ -116,6 +116,7 @@ struct sim_options {
 	uint32_t faults;                 /* enum sim_fault, of which the seed takes some */
 	bool is_every_fault;             /* the seed takes all of them */
 	uint32_t copies; /* cluster.copies; 0 = 1; SIM_COPIES_ANY: operators change it */
+	uint32_t copies_min;             /* cluster.copies_min; 0 = 1 */
 	FILE *story;                     /* where all that happens is told; NULL = nowhere */
 	const struct sim_script *script; /* NULL = steps drawn from the seed */
 	const struct sim_layout *layout; /* NULL = all keep data, in zones by the seed */

@@ -222,6 +222,10 @@ static void finish(struct sim_client *client, enum sim_outcome outcome, uint32_t
 	tell(client, outcomes[outcome], number);
 	if (is_write(client))
 		end_write(client, outcome, number);
+	if (is_write(client) && outcome == SIM_DONE && history_of(client)->has_copies_min &&
+	    history_of(client)->copied_us[key_of(client)->partition] < client->begun_us)
+		sim_history_violate(history_of(client), 13, "%s: written with too few copies",
+				    key_of(client)->name);
 	if (outcome == SIM_DONE) {
 		client->counts.done++;
 		if (took_us > client->counts.longest_us)
@@ -722,6 +726,12 @@ static void take_result(struct sim_client *client, const struct wire_reply_op *o
 	case WIRE_RETRY:
 		client->state = SIM_CLIENT_PAUSING;
 		client->due_us = client->now_us + 5000;
+		return;
+	case WIRE_TOO_FEW_COPIES:
+		if (!is_write(client) || !history_of(client)->has_copies_min)
+			sim_history_violate(history_of(client), 13, "%s: refused without a reason",
+					    key_of(client)->name);
+		finish(client, SIM_NOT_DONE, 0);
 		return;
 	case WIRE_UNAVAILABLE:
 	case WIRE_NO_SPACE:

@@ -14,7 +14,6 @@
 
 #define SIM_NODE_MAX 5u
 #define SIM_WORKER_MAX 2u
-#define SIM_PARTITION_MAX 16u
 /* Addresses of the data network that nodes may have: UNIT_NODE_IPV4 + 0.. */
 #define SIM_PLACE_MAX 8u
 

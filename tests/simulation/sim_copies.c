@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Clusters with copies: how they are set up, and what must hold of them. */
 #include "controlplane/cluster/cluster_copies.h"
+#include "dataplane/worker/copy_core.h"
 #include "tests/simulation/sim_state.h"
 
 #define CHANGE_STEPS 12u
@@ -15,6 +16,7 @@ void sim_configure_copies(const struct sim *sim, struct sim_node_options *option
 	options->knows_copies = true;
 	options->backups = sim->options.copies == SIM_COPIES_ANY ? (uint32_t)(sim->options.seed % 3)
 								 : sim->options.copies - 1;
+	options->backups_min = RTE_MAX(sim->options.copies_min, 1u) - 1;
 	options->zone = sim->options.seed % 4 == 0 ? 1 + options->index % 2 : 0;
 	if (!layout)
 		return;
@@ -160,6 +162,30 @@ void sim_check_promotion(struct sim *sim, uint32_t index, uint32_t partition, ui
 				    "node %u serves partition %u in epoch %u, which the members "
 				    "gave to another",
 				    index, partition, epoch);
+}
+
+/* ---- cluster.copies_min ---- */
+
+/* The node's own, and those that its worker waits for. */
+static uint32_t count_copies(const struct sim *sim, const struct sim_node *node, uint32_t partition)
+{
+	const struct core_copies *copies =
+		node->dataplane.node.cores[partition % sim->worker_count]->lanes.copies;
+	uint32_t count = 1;
+
+	for (uint32_t slot = 0; copies && slot < COPY_SLOTS; slot++)
+		count += copies->out[partition].slots[slot].is_needed;
+	return count;
+}
+
+void sim_note_copies(struct sim *sim, uint32_t index)
+{
+	const struct sim_node *node = sim->servers[index].node;
+
+	for (uint32_t p = 0; node && sim->options.copies_min > 1 && p < sim->partition_count; p++) {
+		if (count_copies(sim, node, p) >= sim->options.copies_min)
+			sim->history.copied_us[p] = sim->now_us;
+	}
 }
 
 /* ---- at the end ---- */

@@ -7,6 +7,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
+#define SIM_PARTITION_MAX 16u
 #define SIM_KEY_MAX 96u
 #define SIM_STORY_SIZE 240u
 
@@ -102,6 +103,8 @@ struct sim_history {
 	bool is_evicting;        /* anything may be gone at any time; but it does not come back */
 	bool is_flushing;        /* counters may begin anew at any time */
 	bool has_copies;         /* what is lost violates invariant 9 or 10 */
+	bool has_copies_min;
+	uint64_t copied_us[SIM_PARTITION_MAX]; /* when each last had that many; kept by the simulation */
 	uint32_t flush_count;
 	uint32_t flush_capacity;
 	struct sim_flush *flushes;

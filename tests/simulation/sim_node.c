@@ -386,6 +386,7 @@ static void create_dataplane(struct sim_node *node)
 	};
 
 	unit_dataplane_create(&node->dataplane, &options);
+	node->dataplane.node.shared->backups_min = node->options.backups_min;
 	unit_node_advance(&node->dataplane.node,
 			  node->told_ms + (uint64_t)node->options.clock.wall_ms);
 	node->dataplane.node.shared->clock_epoch_ns =

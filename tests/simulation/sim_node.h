@@ -73,6 +73,7 @@ struct sim_node_options {
 	uint16_t weight;
 	uint32_t backups;
 	bool knows_copies; /* it says so in its record */
+	uint32_t backups_min;
 	bool is_older;     /* likewise: it answers no polls */
 	uint32_t zone;
 	uint32_t memory_mb;      /* that it says it has; 0 = it does not */

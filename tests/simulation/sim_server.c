@@ -437,6 +437,8 @@ static void happen(struct sim *sim, const struct sim_event *event)
 
 void sim_happen_at_node(struct sim *sim, const struct sim_event *event)
 {
+	sim_note_copies(sim, event->node);
 	happen(sim, event);
+	sim_note_copies(sim, event->node);
 	end_if_wanted(sim, event->node);
 }

@@ -407,6 +407,8 @@ void sim_prove_death(struct sim *sim, uint32_t index);
 bool sim_must_survive(struct sim *sim, uint32_t index, uint32_t partition, bool *is_voted);
 /* The node begins to serve the partition in a new epoch (invariant 11). */
 void sim_check_promotion(struct sim *sim, uint32_t index, uint32_t partition, uint32_t epoch);
+/* Notes the partitions that have cluster.copies_min at the node now (invariant 13). */
+void sim_note_copies(struct sim *sim, uint32_t index);
 /* Whether the node is a backup of the partition. */
 bool sim_is_backup(const struct sim_node *node, uint32_t partition);
 /* Whether the partition has its number of backups, all members know them, and they are equal to it (invariant 5). */

@@ -30,6 +30,7 @@ static const char usage[] =
 	"  --until-failure   ends with the first seed that fails\n"
 	"  --nodes N         nodes of each cluster (default: by the seed)\n"
 	"  --copies 1|2|3|any cluster.copies (default: 1); any: operators change it\n"
+	"  --copies-min N    cluster.copies_min (default: 1)\n"
 	"  --copy-failpoints  each seed is one fault at one step of a move or a failover with "
 	"copies; 1..1600 are all\n"
 	"  --broken-node     each seed breaks one node of a cluster with copies, and then kills "
@@ -123,6 +124,9 @@ static void read_option(struct settings *settings, int option, char *argument)
 	case 'n':
 		settings->sim.node_count = (uint32_t)read_number(argument, 2, SIM_NODE_MAX);
 		return;
+	case 'C':
+		settings->sim.copies_min = (uint32_t)read_number(argument, 1, 3);
+		return;
 	case 'c':
 		settings->sim.copies = strcmp(argument, "any") == 0
 					       ? SIM_COPIES_ANY
@@ -167,6 +171,7 @@ static struct settings read_settings(int argc, char **argv)
 						 { "minutes", required_argument, NULL, 'm' },
 						 { "nodes", required_argument, NULL, 'n' },
 						 { "copies", required_argument, NULL, 'c' },
+						 { "copies-min", required_argument, NULL, 'C' },
 						 { "copy-failpoints", no_argument, NULL, 'p' },
 						 { "broken-node", no_argument, NULL, 'b' },
 						 { "steps", required_argument, NULL, 'k' },
@@ -343,6 +348,8 @@ static void report(const struct settings *settings, struct sim_options *options)
 		printf(" --copies any");
 	else if (options->copies)
 		printf(" --copies %u", options->copies);
+	if (options->copies_min)
+		printf(" --copies-min %u", options->copies_min);
 	if (settings->has_failpoints)
 		printf(" --copy-failpoints");
 	if (settings->breaks_node)

@@ -48,6 +48,51 @@ static void partitions_outlive_their_owners_under_all_faults(void)
 	CU_ASSERT(recalled > 0);
 }
 
+static void no_write_is_taken_with_too_few_copies(void)
+{
+	uint64_t refused = 0;
+
+	for (uint64_t seed = 1; seed <= 4; seed++)
+		refused += run(&(struct sim_options){ .seed = seed,
+						      .copies = 2 + seed % 2,
+						      .copies_min = 2,
+						      .faults = SIM_FAULT_CRASH })
+				   .failed;
+	CU_ASSERT(refused > 0);
+}
+
+/* Node 0 owns all partitions. */
+static void move_all(void *context, struct sim *sim)
+{
+	uint64_t refused = 0;
+
+	(void)context;
+	sim_run_for(sim, 3000000, NULL);
+	for (uint32_t i = 0; i < sim->client_count; i++)
+		refused += sim->clients[i].counts.failed;
+	for (uint32_t turn = 1; turn <= sim->node_count; turn++) {
+		for (uint32_t p = 0; p < sim->partition_count; p++)
+			sim_order(sim, (p + turn) % sim->node_count, p);
+		sim_run_for(sim, 500000, NULL);
+	}
+	for (uint32_t i = 0; i < sim->client_count; i++)
+		refused -= sim->clients[i].counts.failed;
+	CU_ASSERT_EQUAL(refused, 0);
+}
+
+static void moves_never_leave_too_few_copies(void)
+{
+	static const struct sim_script script = { .run = move_all };
+
+	for (uint32_t copies = 2; copies <= 3; copies++)
+		CU_ASSERT(run(&(struct sim_options){ .seed = 1,
+						     .copies = copies,
+						     .copies_min = copies,
+						     .node_count = 4,
+						     .script = &script })
+				  .moves > 0);
+}
+
 /* In this seed an operator claims a partition while no vote is possible. Its owner then votes before anybody sees it alive. */
 static void an_owner_that_is_back_keeps_what_was_claimed(void)
 {
@@ -256,6 +301,8 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(moves_fail_no_request),
 		UNIT_TEST(partitions_outlive_their_owners_under_all_faults),
+		UNIT_TEST(no_write_is_taken_with_too_few_copies),
+		UNIT_TEST(moves_never_leave_too_few_copies),
 		UNIT_TEST(a_fault_at_any_step_loses_nothing),
 		UNIT_TEST(a_broken_node_costs_nothing),
 		UNIT_TEST(a_member_that_missed_votes_does_not_remove_the_last_copy),

@@ -11,7 +11,8 @@ Client waits for results, AsyncClient is for asyncio. docs/python.md in Godwit's
 """
 from godwit.aio import AsyncClient
 from godwit.client import Client
-from godwit.errors import (GodwitError, NoSpaceError, NotANumberError, OutcomeUnknownError, TooLargeError, UnavailableError)
+from godwit.errors import (GodwitError, NoSpaceError, NotANumberError, OutcomeUnknownError, TooFewCopiesError, TooLargeError,
+                           UnavailableError)
 from godwit.native import VERSION as __version__
 from godwit.operation import Item, Operation
 
@@ -24,6 +25,7 @@ __all__ = [
     "NotANumberError",
     "Operation",
     "OutcomeUnknownError",
+    "TooFewCopiesError",
     "TooLargeError",
     "UnavailableError",
     "__version__",

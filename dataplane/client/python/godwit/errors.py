@@ -18,6 +18,10 @@ class UnavailableError(GodwitError, ConnectionError):
     """The cluster did not answer or refused for the whole time-out. The operation was not executed; it is safe to repeat it."""
 
 
+class TooFewCopiesError(UnavailableError):
+    """A write was refused: fewer copies of its key are in step than cluster.copies_min. It is safe to repeat it later."""
+
+
 class OutcomeUnknownError(GodwitError, TimeoutError):
     """A write was sent, and no answer came within the time-out. It was executed once, or not at all."""
 
@@ -42,6 +46,7 @@ _ERRORS: dict[int, tuple[type[GodwitError], str]] = {
     Status.NOT_OWNER: (UnavailableError, "Nothing was changed. 'godwitctl cluster check' says what is wrong"),
     Status.RETRY: (UnavailableError, "Nothing was changed. Try again later"),
     Status.UNAVAILABLE: (UnavailableError, "Nothing was changed. 'godwitctl cluster check' says what is wrong"),
+    Status.TOO_FEW_COPIES: (TooFewCopiesError, "Nothing was changed. 'godwitctl cluster check' says what is wrong"),
     Status.UNKNOWN: (OutcomeUnknownError, "It may have been executed: read the key before you repeat it"),
     Status.TIMEOUT: (UnavailableError, "Try again, or give the client a longer time-out"),
     Status.NO_SERVER: (UnavailableError, "Nothing was sent. Check the address, that godwitd runs there, and that its UDP ports can be "

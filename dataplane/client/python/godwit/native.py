@@ -27,6 +27,7 @@ class Status(enum.IntEnum):
     NOT_OWNER = 9
     RETRY = 10
     UNAVAILABLE = 11
+    TOO_FEW_COPIES = 14
     UNKNOWN = 64
     TIMEOUT = 65
     NO_SERVER = 66

@@ -429,6 +429,27 @@ static void a_partition_without_owner_is_unavailable(void)
 	story_end(&story);
 }
 
+/* As a node that has not joined yet: it keeps no copies, but its cluster may. */
+static void only_an_owner_says_that_it_cannot_recall(void)
+{
+	static const uint8_t about[24] = { 1 };
+	struct wire_request_op op;
+	struct story story;
+	char key[16];
+
+	story_begin(&story, 0);
+	key_of(&story, 0, 0, key);
+	op = unit_operation(WIRE_RECALL, key, NULL);
+	op.value = about;
+	op.value_size = sizeof(about);
+	CU_ASSERT_EQUAL(one(&story, 0, op).status, WIRE_UNSUPPORTED);
+	publish_without(&story,
+			wire_partition_of(key, strlen(key), story.node.shared->partition_count),
+			WIRE_MAP_NO_OWNER);
+	CU_ASSERT_EQUAL(one(&story, 0, op).status, WIRE_UNAVAILABLE);
+	story_end(&story);
+}
+
 static void a_node_whose_time_is_over_answers_for_nothing_of_its_own(void)
 {
 	struct story story;
@@ -500,6 +521,7 @@ int main(void)
 		UNIT_TEST(a_full_mailbox_drops_by_name),
 		UNIT_TEST(another_nodes_partition_is_answered_with_its_address),
 		UNIT_TEST(a_partition_without_owner_is_unavailable),
+		UNIT_TEST(only_an_owner_says_that_it_cannot_recall),
 		UNIT_TEST(a_node_whose_time_is_over_answers_for_nothing_of_its_own),
 		UNIT_TEST(many_refusals_fit_their_datagram),
 		{ NULL, NULL },
