@@ -16,6 +16,18 @@ static bool is_one_of(const char *text, const char *const *words)
 
 /* ---- names and paths ---- */
 
+bool option_doubt_is_pasted(const char *text)
+{
+	static const char *const characters[] = { "\u00a0", "\u200b", "\u202f", "\ufeff",
+						  "\u2018", "\u201c", "\u201d", "\u201e" };
+
+	for (size_t i = 0; i < sizeof(characters) / sizeof(characters[0]); i++) {
+		if (strstr(text, characters[i]))
+			return true;
+	}
+	return false;
+}
+
 /* What YAML, Python, Ruby, Go and JavaScript print for no value, and for yes and no. */
 static bool says_no_text(const char *text)
 {
@@ -37,6 +49,9 @@ static const char *doubt_any_text(const char *text, enum option_form form)
 		return NULL;
 	if (strchr(text, '$') || strstr(text, "{{") || strncmp(text, "~/", 2) == 0)
 		return "godwitd does not replace variables or '~': write what they stand for";
+	if (option_doubt_is_pasted(text))
+		return "an invisible character or a typographic quotation mark is part of it: type "
+		       "it anew";
 	if (text[0] == ' ' || text[size - 1] == ' ')
 		return "the blank at its beginning or end is part of it: remove it";
 	if (size >= 2 && strchr("\"'", text[0]) && text[size - 1] == text[0])

@@ -394,7 +394,12 @@ static void refuse_value(const struct option *option, const char *text, FILE *er
 
 	fprintf(errors, "%s: expected %s, not '", option->key,
 		option_value_expected(option, expected));
-	fputs(print_visibly(text, errors) ? "': it has a control character\n" : "'\n", errors);
+	if (print_visibly(text, errors))
+		fputs("': it has a control character\n", errors);
+	else if (option_doubt_is_pasted(text))
+		fputs("': it has an invisible character or a typographic quotation mark\n", errors);
+	else
+		fputs("'\n", errors);
 }
 
 int options_set_as(struct options *options, const char *key, const char *text,

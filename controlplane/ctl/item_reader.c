@@ -237,7 +237,7 @@ static bool may_have_thousands(const char *word)
 	       strspn(word + before + 1, DIGITS) == 3 && word[before + 4] == '\0';
 }
 
-/* An empty cell is null, "" or NaN, as the program likes. */
+/* An empty cell is null or "". NaN may be one too, or what a calculation has left. */
 static bool read_number(struct item_reader *reader, struct number *number)
 {
 	const char *word = number->word;
@@ -245,9 +245,11 @@ static bool read_number(struct item_reader *reader, struct number *number)
 
 	if (!read_word(reader, number))
 		return false;
-	number->is_given = word[0] && strcmp(word, "null") != 0 && strcmp(word, "NaN") != 0;
+	number->is_given = word[0] && strcmp(word, "null") != 0;
 	if (!number->is_given)
 		return true;
+	if (strcasecmp(word, "NaN") == 0)
+		return json_scan_fail(&reader->scan, "NaN is no number: write null for none");
 	number->value = strtod(word, &end);
 	if (*end || (word[strspn(word, DIGITS ".eE+-")] && strcmp(word, "Infinity") != 0))
 		return json_scan_fail(&reader->scan,

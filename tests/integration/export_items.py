@@ -122,7 +122,7 @@ def forms():
                       (": 4", (": 4.0", ': "4"')), ('"17"', ("17",)),
                       ("+/8", ("-_8", "+/\\r\\n8", "+\\/8")), ("==", ("", "==\\n")),
                       ('"17"', [f'"17", "value": {empty}, "ttl_ms": {empty}, "flags": {empty}' for empty in ("null", '""')]),
-                      ('"17"', [f'"17", "ttl_ms": {never}, "size": 61' for never in ("-1", "NaN", "Infinity")])):
+                      ('"17"', [f'"17", "ttl_ms": {never}, "size": 61' for never in ("-1", "Infinity")])):
         yield from (clean.replace(old, new).encode() for new in news)
 
 

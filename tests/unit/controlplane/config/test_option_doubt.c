@@ -47,6 +47,7 @@ static void a_doubtful_value_keeps_its_meaning_and_gets_a_warning(void)
 		{ "cluster.zone: None", "taken as a name", "value=\"None\"" },
 		{ "cluster.zone: 'east '", "the blank", "value=\"east \"" },
 		{ "cluster.name: '\"shop\"'", "quotation marks", "shop" },
+		{ "cluster.zone: east\u00a0", "an invisible character", "key=cluster.zone" },
 		{ "cluster.name: !env NAME", "ignores tags", "value=\"NAME\"" },
 		{ "node.name: auto", "taken as a name", "value=\"auto\"" },
 		{ "memcached.connections: 10.000", "decimal point", "value=\"10\"" },

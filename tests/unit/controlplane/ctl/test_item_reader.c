@@ -61,6 +61,7 @@ static void a_refusal_names_line_member_and_cause(void)
 		{ VALUE_AND("\"ttl_ms\": \"60s\""), "ttl_ms", "without a unit" },
 		{ VALUE_AND("\"ttl_ms\": \"60,000\""), "ttl_ms", "or commas" },
 		{ VALUE_AND("\"ttl_ms\": \"60.000\""), "ttl_ms", "thousands or decimals" },
+		{ VALUE_AND("\"ttl_ms\": NaN"), "ttl_ms", "write null" },
 		{ VALUE_AND("\"ttl_ms\": true"), "ttl_ms", "not 'true'" },
 		{ VALUE_AND("\"ttl_ms\": [1]"), "ttl_ms", "expected a number" },
 		{ VALUE_AND("\"expires_at_ms\": 1800000000"), "expires_at_ms", "since 1970" },
