@@ -6,13 +6,19 @@
 #include <string.h>
 
 #include "controlplane/ctl/item_view.h"
+#include "dataplane/client/client_transfer.h"
 
-enum ctl_exit data_client_open(struct ctl *ctl, bool no_wait, struct godwit **client)
+/* Repetitions of what only waits in a queue would fill a slow network. */
+#define BULK_RETRY_INTERVAL_MS 100u
+
+static enum ctl_exit open_with(struct ctl *ctl, bool no_wait, uint32_t retry_interval_ms,
+			       struct godwit **client)
 {
 	struct godwit_options options = GODWIT_OPTIONS_INIT;
 	enum godwit_status status;
 
 	options.no_wait = no_wait;
+	options.retry_interval_ms = retry_interval_ms;
 	options.connect_timeout_ms = ctl->timeout_ms;
 	options.timeout_ms =
 		ctl->timeout_ms < GODWIT_TIMEOUT_MS_MAX ? ctl->timeout_ms : GODWIT_TIMEOUT_MS_MAX;
@@ -31,12 +37,32 @@ enum ctl_exit data_client_open(struct ctl *ctl, bool no_wait, struct godwit **cl
 			    ctl->server, godwit_status_text(status));
 }
 
-enum ctl_exit data_client_open_cluster(struct ctl *ctl, struct godwit **client)
+enum ctl_exit data_client_open(struct ctl *ctl, bool no_wait, struct godwit **client)
+{
+	return open_with(ctl, no_wait, 0, client);
+}
+
+static enum ctl_exit open_cluster(struct ctl *ctl, uint32_t retry_interval_ms,
+				  struct godwit **client)
 {
 	if (ctl->admin_origin > ctl->server_origin)
 		return command_fail(ctl, CTL_USAGE,
 				    "nothing was done: this command goes to the data port %s, not "
 				    "to the admin address %s; name the data port with --server",
 				    ctl->server, ctl->admin);
-	return data_client_open(ctl, false, client);
+	return open_with(ctl, false, retry_interval_ms, client);
+}
+
+enum ctl_exit data_client_open_cluster(struct ctl *ctl, struct godwit **client)
+{
+	return open_cluster(ctl, 0, client);
+}
+
+enum ctl_exit data_client_open_bulk(struct ctl *ctl, struct godwit **client)
+{
+	enum ctl_exit code = open_cluster(ctl, BULK_RETRY_INTERVAL_MS, client);
+
+	if (code == CTL_OK)
+		client_transfer_follow_progress(*client);
+	return code;
 }

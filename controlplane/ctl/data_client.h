@@ -14,4 +14,7 @@ enum ctl_exit data_client_open(struct ctl *ctl, bool no_wait, struct godwit **cl
 /* The same for a command on all items. It is refused when the user has named only an admin address, which may be of another cluster. */
 enum ctl_exit data_client_open_cluster(struct ctl *ctl, struct godwit **client);
 
+/* The same for one that fills the network. It waits longer before it repeats a datagram, and for large values as long as parts arrive. */
+enum ctl_exit data_client_open_bulk(struct ctl *ctl, struct godwit **client);
+
 #endif

@@ -10,10 +10,9 @@
 
 #include "controlplane/ctl/data_client.h"
 #include "controlplane/ctl/printable.h"
-#include "dataplane/client/client_transfer.h"
 
 #define SLICE_BYTES_MIN 2048u
-#define SLICE_BYTES_FIRST 32768u
+#define SLICE_BYTES_FIRST 8192u
 #define SLICE_MS_MAX 1000u
 /* Bytes of an operation and its reply beside key and value, roughly. */
 #define OVERHEAD_SIZE 24u
@@ -58,12 +57,11 @@ struct transfer *transfer_open(struct ctl *ctl, enum ctl_exit *code)
 	}
 	transfer->ctl = ctl;
 	transfer->slice_bytes = SLICE_BYTES_FIRST;
-	*code = data_client_open_cluster(ctl, &transfer->client);
+	*code = data_client_open_bulk(ctl, &transfer->client);
 	if (*code != CTL_OK) {
 		free(transfer);
 		return NULL;
 	}
-	client_transfer_follow_progress(transfer->client);
 	mallopt(M_TRIM_THRESHOLD, 4 * TRANSFER_BYTES_MAX); /* the next slice needs the same pages */
 	catch_signals();
 	return transfer;

@@ -71,6 +71,7 @@ struct godwit {
 
 	struct client_transfer_list transfers; /* in the order of their turns */
 	uint32_t transfers_active;
+	uint32_t parts_max;     /* under way for each value, with follows_progress */
 	uint32_t upload_number; /* of the last one */
 
 	struct client_ping ping;

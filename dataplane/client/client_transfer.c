@@ -83,6 +83,7 @@ static void send_part(struct godwit *client, struct client_transfer *transfer,
 		       transfer->whole.value + named->offset, named->size);
 	part->part_of = transfer;
 	part->part = *named;
+	part->made_us = client->now_us;
 	part->is_alone = true;
 	part->deadline_us = transfer->operation->deadline_us;
 	TAILQ_INSERT_AFTER(&client->live, transfer->operation, part, live_link);
@@ -94,6 +95,8 @@ static void send_parts(struct godwit *client, struct client_transfer *transfer)
 {
 	struct wire_transfer_part named;
 
+	if (client->follows_progress)
+		transfer->machine.limits.window = client->parts_max;
 	while (wire_transfer_next(&transfer->machine, client->now_us, &named)) {
 		if (wire_transfer_is_publication(&named))
 			publish(client, transfer, &named);
@@ -239,6 +242,7 @@ void client_transfer_touch_first(struct client_operation *operation)
 void client_transfer_follow_progress(struct godwit *client)
 {
 	client->follows_progress = true;
+	client->parts_max = 1;
 }
 
 static void renew(struct godwit *client, struct client_operation *operation)
@@ -258,11 +262,15 @@ static bool needs_more_time(const struct godwit *client, const struct client_tra
 	       deadline_us < client->now_us + client->timeout_us - client->timeout_us / 16;
 }
 
-static void note_progress(struct godwit *client)
+static void note_progress(struct godwit *client, const struct client_operation *arrived)
 {
 	struct client_transfer *transfer;
 	struct client_operation *part;
 
+	if (client->now_us - arrived->made_us < client->timeout_us / 8)
+		client->parts_max += client->parts_max < CLIENT_PARTS_MAX;
+	else
+		client->parts_max -= client->parts_max > 1;
 	TAILQ_FOREACH(transfer, &client->transfers, link)
 	{
 		if (!needs_more_time(client, transfer))
@@ -301,9 +309,9 @@ void client_transfer_take(struct godwit *client, struct client_operation *part,
 	enum wire_transfer_verdict verdict =
 		wire_transfer_take(&transfer->machine, &part->part, reply, &bytes);
 
-	free_part(client, part);
 	if (client->follows_progress && reply->status == WIRE_OK)
-		note_progress(client);
+		note_progress(client, part);
+	free_part(client, part);
 	if (verdict == WIRE_TRANSFER_SIZED) {
 		free(transfer->value);
 		transfer->value = malloc(MAX(transfer->machine.total, 1));

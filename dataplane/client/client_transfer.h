@@ -38,7 +38,8 @@ struct client_session;
 struct godwit;
 
 /* From now on the time-out of a large value counts from the last part that has arrived, of it or of another value that it shares
- * the way with. For programs that would rather wait for a slow network than end within timeout_ms.
+ * the way with, and no more parts are under way than arrive in an eighth of it. For programs that would rather wait for a slow network
+ * than end within timeout_ms.
  */
 void client_transfer_follow_progress(struct godwit *client);
 

@@ -78,12 +78,15 @@ test_large_values_cross_a_slow_link_in_little_memory() {
 	ctl a flush
 	in_net a tc qdisc change dev lo root tbf rate 4mbit burst 128kb limit 256kb
 	check large 20000 100
+	ctl a flush
+	in_net a tc qdisc change dev lo root tbf rate 1mbit burst 80kb limit 1mb # 32 parts take more than the time-out
+	check large 600000 1
 	in_net a tc qdisc delete dev lo root
 	! nm -D "$GODWITCTL" | grep -q __asan || return 0 # which reserves terabytes
 	(
 		ulimit -v 150000
 		python3 -c 'for i in range(10): print("{\"key\": \"%d\", \"value\": \"%s\"}" % (i, "v" * 2**24))' | ctl a import 2>"$WORK/output"
-		expect_equal "lines" "$(ctl a export 2>"$WORK/output" | wc -l)" 110
+		expect_equal "lines" "$(ctl a export 2>"$WORK/output" | wc -l)" 11
 	) || fail "with 150 MB"
 }
 
