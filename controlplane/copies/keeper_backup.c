@@ -224,10 +224,19 @@ static void claim(struct keeper *keeper, struct kept *kept)
 	kept->has_ballot = true;
 }
 
+/* The owner's question may still be on its way. If this node accepted it without the data, the backup that it replaces could never claim. */
+static bool may_be_named(const struct keeper *keeper, const struct kept *kept)
+{
+	return keeper_find(keeper, &kept->backup.peer.life) &&
+	       cluster_vacancy(keeper->options.cluster, kept->partition) == CLUSTER_NO_VACANCY;
+}
+
 static void step_closed(struct keeper *keeper, struct kept *kept)
 {
-	if (!kept->backup.is_whole || kept->entry.epoch == 0)
+	if (!kept->backup.is_whole || (kept->entry.epoch == 0 && !may_be_named(keeper, kept)))
 		drop(keeper, kept);
+	else if (kept->entry.epoch == 0)
+		return;
 	else if (is_asked_to_resume(kept))
 		resume(keeper, kept);
 	else if (may_claim(keeper, kept))
