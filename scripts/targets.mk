@@ -294,11 +294,22 @@ CONTROLS := $(patsubst tests/controls/%.patch,%,$(sort $(wildcard tests/controls
 CONTROLS_CHEAP := replay-window held read-barrier
 
 CONTROL_PROGRAMS := $(BUILD)/simulate $(BUILD)/failpoints $(BUILD)/handover
+KEEPERS_CONTROLS := $(patsubst tests/controls/%.patch,$(BUILD)/controls/%/keepers,$(shell grep -ls '^Run: keepers ' tests/controls/*.patch))
+
+# Its objects stand in for the cluster and the data plane, which are then not taken from the libraries.
+KEEPERS_OBJ := $(call obj,$(wildcard tests/model/keepers/*.c) tests/model/model_visited.c)
+
+$(BUILD)/keepers: $(KEEPERS_OBJ) $(LIB_CONTROLPLANE) $(LIB_DATAPLANE) $(LIB_STORAGE)
+	$(call say,LINK,$@)
+	$(Q)$(LINK) -o $@ $^ $(LIBS_CONTROL)
+
+$(BUILD)/controls/%/keepers: $(BUILD)/controls/%/changed $(KEEPERS_OBJ) $(LIB_CONTROLPLANE) $(LIB_DATAPLANE) $(LIB_STORAGE)
+	$(Q)$(LINK) -o $@ $$(find $(@D) -name '*.c.o') $(filter %.o %.a,$^) $(LIBS_CONTROL)
 
 $(BUILD)/handover: $(BUILD)/tests/model/handover
 	$(Q)cp $< $@
 
-negative-controls: $(call mutants,$(filter-out $(UNIT_CONTROLS),$(CONTROLS))) $(UNIT_CONTROLS:%=$(BUILD)/controls/%/unit) $(CONTROL_PROGRAMS) ## remove each protection in turn, and check that the simulation, the model or a unit test notices
+negative-controls: $(call mutants,$(filter-out $(UNIT_CONTROLS),$(CONTROLS))) $(UNIT_CONTROLS:%=$(BUILD)/controls/%/unit) $(KEEPERS_CONTROLS) $(BUILD)/keepers $(CONTROL_PROGRAMS) ## remove each protection in turn, and check that the simulation, the model or a unit test notices
 	@scripts/negative-controls $(BUILD)
 
 check-controls: $(call mutants,$(CONTROLS_CHEAP)) $(CONTROL_PROGRAMS) ## check that all negative controls still apply, and run three
@@ -328,8 +339,12 @@ $(BUILD)/controls/%/unit: $(BUILD)/controls/%/changed $(CONTROL_UNITS) $(SIMULAT
 	$(Q)$(LINK) -o $@ $$(find $(@D) -name '*.c.o') $(call obj,$(call unit_of_control,$*)) $(filter %.o %.a,$^) -lcunit $(LIBS_CONTROL)
 
 .PHONY: model
-model: $(BUILD)/tests/model/handover ## visit every interleaving of a hand-over (two minutes; MODEL_DEEP=1: an hour)
+model: $(BUILD)/tests/model/handover model-keepers ## visit every interleaving of a hand-over (two minutes; MODEL_DEEP=1: an hour), after model-keepers
 	@scripts/model $< $(if $(MODEL_DEEP),deep)
+
+.PHONY: model-keepers
+model-keepers: $(BUILD)/keepers ## try faults, deaths and late messages at every step of three nodes with copies (under a minute)
+	@scripts/model $< keepers
 
 .PHONY: coverage
 COVERAGE_BUILD := $(BUILD)/coverage

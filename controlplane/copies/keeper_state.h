@@ -124,6 +124,27 @@ struct kept {
 	struct vacancy_side vacancy;
 };
 
+/* A member's last answer to a poll. */
+struct poll_answer {
+	enum copy_note_kind kind; /* 0 = none yet */
+	uint64_t asked_ms;
+};
+
+/* This node tries to reach one life, for itself or for others. */
+struct keeper_probe {
+	struct keeper_probe *next;
+	struct node_life life;
+	uint64_t wanted_ms;
+	uint64_t heard_ms; /* on the bus, or when the probe began */
+	uint64_t ask_at_ms;
+	bool says_unfit; /* of itself */
+
+	/* The poll, while this node has a doubt of its own. */
+	uint64_t doubted_ms;
+	bool is_lost;
+	struct poll_answer answers[NODE_COUNT_MAX]; /* by member */
+};
+
 /* What is to be sent to one member at the end of the run. */
 struct keeper_letter {
 	uint64_t to;

@@ -125,7 +125,7 @@ static void print_counts(const struct model *model)
 	const struct counts *counts = &model->counts;
 
 	printf("%llu states, %llu transitions, at most %llu deep\n",
-	       (unsigned long long)counts->states, (unsigned long long)counts->transitions,
+	       (unsigned long long)model->visited.count, (unsigned long long)counts->transitions,
 	       (unsigned long long)counts->depth_max);
 	printf("jobs that ended on the way: %llu migrated, %llu aborted, %llu taken back, %llu "
 	       "claimed; "
@@ -143,9 +143,7 @@ int main(int argc, char **argv)
 	if (!model)
 		return EXIT_FAILURE;
 	read_arguments(model, argc, argv, &table_bits);
-	model->visited_mask = (UINT64_C(1) << table_bits) - 1;
-	model->visited = calloc(model->visited_mask + 1, sizeof(*model->visited));
-	if (!model->visited)
+	if (!visited_init(&model->visited, table_bits))
 		return EXIT_FAILURE;
 	set_options(&model->options);
 	begin(model);

@@ -5,10 +5,10 @@
 
 #include <stdbool.h>
 #include <stdint.h>
-#include <xxhash.h>
 
 /* The tables of a node's machines are needed as they are, to copy them from state to state. */
 #include "controlplane/migration/migration_jobs_state.h"
+#include "tests/model/model_visited.h"
 
 /* What may happen at any time, in any order, is one transition each:
  *
@@ -153,7 +153,6 @@ struct state {
 };
 
 struct counts {
-	uint64_t states;
 	uint64_t transitions;
 	uint64_t depth_max;
 	uint64_t migrated; /* transitions in which a source or target came to that end */
@@ -176,8 +175,7 @@ struct model {
 	const struct message *arriving; /* whose records are applied */
 	const char *violation;
 
-	XXH128_hash_t *visited; /* a table of hashes; zero = free */
-	uint64_t visited_mask;
+	struct visited visited;
 	const char *path[DEPTH_MAX]; /* what led here */
 	uint32_t path_nodes[DEPTH_MAX];
 	uint32_t depth;

@@ -1,9 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The states that were visited, by a hash of what can matter later. */
-#define XXH_INLINE_ALL
 #include "tests/model/model.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -50,11 +48,11 @@ static int compare_messages(const void *a, const void *b)
 	return memcmp(a, b, sizeof(struct message));
 }
 
-static XXH128_hash_t hash_of(const struct state *from)
+bool model_visit(struct model *model)
 {
 	static struct state state;
 
-	state = *from;
+	state = model->state;
 	for (uint32_t i = 0; i < NODES; i++) {
 		struct node *node = &state.nodes[i];
 		uint64_t now_ms = node->now_ms;
@@ -71,27 +69,5 @@ static XXH128_hash_t hash_of(const struct state *from)
 		node->now_ms = 0;
 	}
 	qsort(state.messages, state.message_count, sizeof(state.messages[0]), compare_messages);
-	return XXH3_128bits(&state, sizeof(state));
-}
-
-/* Whether the present state is new. */
-bool model_visit(struct model *model)
-{
-	XXH128_hash_t hash = hash_of(&model->state);
-	uint64_t at = hash.low64 & model->visited_mask;
-
-	hash.high64 |= 1; /* never the mark of a free place */
-	for (;; at = (at + 1) & model->visited_mask) {
-		if (model->visited[at].high64 == 0)
-			break;
-		if (XXH128_isEqual(model->visited[at], hash))
-			return false;
-	}
-	if (model->counts.states > model->visited_mask / 4 * 3) {
-		fprintf(stderr, "model: more states than the table has room for\n");
-		exit(2);
-	}
-	model->visited[at] = hash;
-	model->counts.states++;
-	return true;
+	return visited_add(&model->visited, &state, sizeof(state));
 }

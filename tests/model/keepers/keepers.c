@@ -1,0 +1,116 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Faults, repairs, deaths and late messages at every step of three keepers: `keepers [--faults N] [--repairs N] [--deaths N] [--late N]
+ * [--copies 2|3] [--witness 0|1] [--move 0|1] [--table-bits N]`.
+ */
+#include "tests/model/keepers/keepers.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define START_MS 100000u
+/* Until then the first copies are made. */
+#define SETTLE_MS 2000u
+
+static bool read_option(struct model *model, uint32_t *table_bits, const char *name,
+			const char *text)
+{
+	struct budgets *budgets = &model->state.budgets;
+	const struct {
+		const char *name;
+		uint32_t *value;
+		uint32_t min;
+		uint32_t max;
+	} options[] = {
+		{ "--faults", &budgets->faults, 0, 3 }, { "--repairs", &budgets->repairs, 0, 3 },
+		{ "--deaths", &budgets->deaths, 0, 1 }, { "--late", &budgets->late, 0, LATE_MAX },
+		{ "--copies", &model->copies, 2, 3 },   { "--witness", &model->has_witness, 0, 1 },
+		{ "--move", &model->moves, 0, 1 },      { "--table-bits", table_bits, 16, 32 },
+	};
+
+	for (uint32_t i = 0; text && i < RTE_DIM(options); i++) {
+		if (strcmp(name, options[i].name) != 0)
+			continue;
+		*options[i].value = (uint32_t)strtoul(text, NULL, 10);
+		return *options[i].value >= options[i].min && *options[i].value <= options[i].max;
+	}
+	return false;
+}
+
+static void begin(struct model *model)
+{
+	struct state *state = &model->state;
+
+	model->config.partition_count = 1;
+	model->is_service_promised = state->budgets.faults <= 1;
+	state->now_ms = state->served_ms = START_MS;
+	state->victim = NODES;
+	for (uint32_t i = 0; i < NODES; i++)
+		host_init(model, i);
+	while (state->now_ms < START_MS + SETTLE_MS || state->queue_count > 0)
+		search_step(model);
+	model->begin_ms = state->now_ms;
+	if (model->moves)
+		state->sites[1].is_wanting = keeper_want(model->hosts[1].keeper, 0, true);
+}
+
+static void tell_entry(const char *name, const struct partition_entry *entry)
+{
+	printf(", %s %u.%u of nodes", name, entry->epoch, entry->change);
+	for (uint32_t i = 0; i <= BACKUP_COUNT_MAX; i++) {
+		if (partition_entry_life(entry, i)->id != 0)
+			printf(" %u", index_of(partition_entry_life(entry, i)->id));
+	}
+}
+
+static void tell_node(const struct host *host)
+{
+	const struct kept *kept = &host->keeper->kept[0];
+
+	printf("node %u is %s, has promised %u", host->index,
+	       host->site->is_dead ? "dead" : state_machine_state_name(&kept->machine),
+	       host->site->vote.promised);
+	tell_entry("accepted", &host->site->vote.accepted);
+	if (!kept_is_decided(kept))
+		tell_entry("asks for", &kept->ballot.entry);
+	printf("\n");
+}
+
+static void tell_story(const struct model *model)
+{
+	printf("violated: %s, at %.2f s\n", model->violation,
+	       (double)(model->state.now_ms - model->begin_ms) / 1000);
+	for (uint32_t i = 0; i < NODES; i++)
+		tell_node(&model->hosts[i]);
+	for (uint32_t i = 0; i < model->depth; i++) {
+		const struct choice *choice = &model->path[i];
+
+		printf("  %3u  at %.2f s, before %s, node %u: %s\n", i + 1,
+		       (double)choice->at_ms / 1000, choice->before, choice->node, choice->what);
+	}
+}
+
+int main(int argc, char **argv)
+{
+	static struct model model;
+	uint32_t table_bits = 24;
+
+	model.copies = 2;
+	for (int i = 1; i < argc; i += 2) {
+		if (!read_option(&model, &table_bits, argv[i], argv[i + 1])) {
+			fprintf(stderr,
+				"keepers: %s is unknown or out of range: see " __FILE__ "\n",
+				argv[i]);
+			return 2;
+		}
+	}
+	if (!visited_init(&model.visited, table_bits))
+		return 2;
+	begin(&model);
+	search_all(&model);
+	printf("%" PRIu64 " states, %" PRIu64 " takeovers, longest outage %.2f s\n",
+	       model.visited.count, model.takeovers, (double)model.outage_ms / 1000);
+	if (model.violation)
+		tell_story(&model);
+	return model.violation ? EXIT_FAILURE : EXIT_SUCCESS;
+}

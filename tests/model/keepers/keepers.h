@@ -1,0 +1,217 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A model of three keepers with one partition, and the search through all of its states. */
+#ifndef TESTS_MODEL_KEEPERS_KEEPERS_H
+#define TESTS_MODEL_KEEPERS_KEEPERS_H
+
+#include <stddef.h>
+
+#include "controlplane/copies/keeper_state.h"
+#include "tests/model/model_visited.h"
+
+/* Keepers, polls, ballots and votes are the product's. Gossip and workers are a few lines each.
+ *
+ * Time passes in ticks, and all that is sent arrives within the tick, in order. Before each tick, and before each message that is no poll, the
+ * search also tries each of these, as far as their budgets go:
+ *
+ *   - a node gets one of the faults; all faults are repaired;
+ *   - a node dies, with or without proof: the first broken one, if there is one;
+ *   - the message is held back; a message that was held back arrives. One that never does is lost.
+ *
+ * What is checked after each step, by the numbers of docs/copies-internals.md:
+ *    9  a node that may answer has the last acknowledged write
+ *   11  at most one node may answer
+ *   12  with one fault at most: a write is acknowledged at least every OUTAGE_MS, where the members can tell who is broken
+ */
+#define NODES 3u
+#define TICK_MS 250u
+#define OUTAGE_MS 5000u
+#define QUEUE_MAX 64u
+#define LATE_MAX 2u
+#define CHOICES_MAX 16u
+
+enum defect {
+	DEFECT_DATA_IN = 1,
+	DEFECT_DATA_OUT = 2,
+	DEFECT_DATA = DEFECT_DATA_IN | DEFECT_DATA_OUT,
+	DEFECT_LINK = 4, /* the node knows that it has none */
+	DEFECT_BUS_IN = 8,
+	DEFECT_BUS_OUT = 16,
+	DEFECT_BUS = DEFECT_BUS_IN | DEFECT_BUS_OUT,
+	DEFECT_PAUSE = 32,
+	DEFECT_PAIR = 64, /* no data passes between it and the next node */
+};
+
+/* A copy that a worker sends. */
+struct lane {
+	struct copy_status status;
+	uint64_t leased_ms; /* until then */
+	uint32_t to;
+	bool is_needed;
+	bool is_unheard; /* it only repeats */
+};
+
+struct worker {
+	uint64_t version; /* of the last write that it has */
+	uint64_t taking;  /* the number of that copy; 0 = none */
+	uint64_t closed;  /* likewise: its lane is not answered */
+	uint64_t answered_ms;
+	uint64_t ignored_ms;
+	bool is_whole;
+	bool is_fenced;
+	struct lane lanes[COPY_SLOTS];
+};
+
+/* What a node knows of another. */
+struct sight {
+	uint32_t bus_silent_ms;
+	uint32_t data_silent_ms;
+	uint32_t troubles;
+	uint32_t has_ended;
+};
+
+/* The members of a keeper_probe before its answers, and those of the members that there are. */
+#define PROBE_SIZE (offsetof(struct keeper_probe, answers) + NODES * sizeof(struct poll_answer))
+
+/* A keeper between two steps. */
+struct keeper_image {
+	uint8_t keeper[offsetof(struct keeper, candidates) +
+		       NODES * sizeof(struct backup_candidate)];
+	struct kept kept;
+	uint32_t probe_count;
+	uint8_t probes[NODES][PROBE_SIZE];
+};
+
+struct site {
+	uint32_t defects;
+	bool is_dead;
+	bool is_held;
+	bool is_wanting;
+	uint64_t numbers_drawn;
+	struct partition_owner owner; /* by its map */
+	struct partition_vote vote;
+	struct sight sights[NODES];
+	struct worker worker;
+};
+
+enum message_kind {
+	MESSAGE_QUESTION,
+	MESSAGE_ANSWER,
+	MESSAGE_NOTE,
+};
+
+struct message {
+	enum message_kind kind;
+	uint32_t from;
+	uint32_t to;
+	union {
+		struct vote_question question;
+		struct vote_answer answer;
+		struct copy_note note;
+	};
+};
+
+/* What is left. */
+struct budgets {
+	uint32_t faults;
+	uint32_t repairs;
+	uint32_t deaths;
+	uint32_t late;
+};
+
+struct state {
+	uint64_t now_ms;
+	uint64_t acked;      /* version of the last acknowledged write */
+	uint64_t served_ms;  /* when that was, or the last fault, repair or death */
+	uint64_t changed_ms; /* the last of those three; 0 = none yet */
+	uint32_t victim;     /* NODES = none yet */
+	struct budgets budgets;
+	struct site sites[NODES];
+	struct keeper_image images[NODES]; /* up to date only while the search chooses */
+	uint32_t late_count;
+	struct message late[LATE_MAX];
+	uint32_t queue_count;
+	struct message queue[QUEUE_MAX]; /* last: only its beginning counts */
+};
+
+/* What a keeper takes for its cluster, gossip, membership and data plane. */
+struct host {
+	struct model *model;
+	struct site *site;
+	uint32_t index;
+	struct keeper *keeper;
+	struct cluster_listener listener;
+	struct world world;
+	struct log log;
+	uint32_t lease_ms;
+	struct member members[NODES]; /* itself first. These three show the site */
+	struct partition_map map;
+	struct partition_set held;
+};
+
+struct choice {
+	uint64_t at_ms;
+	const char *before;
+	const char *what;
+	uint32_t node;
+};
+
+struct model {
+	uint32_t copies;
+	uint32_t has_witness; /* the last node */
+	uint32_t moves;       /* the partition, from node 0 to node 1, as the search begins */
+	bool is_service_promised;
+	uint64_t begin_ms;
+	struct cluster_config config;
+	struct state state;
+	struct host hosts[NODES];
+	struct visited visited;
+	uint64_t takeovers; /* steps in which a node became the owner */
+	uint64_t outage_ms; /* the longest */
+	const char *violation;
+	uint32_t depth;
+	struct choice path[CHOICES_MAX];
+};
+
+/* Each seven bits of an id are a pause of its ballots. */
+static inline uint64_t id_of(uint32_t index)
+{
+	return (index + 1) * UINT64_C(0x0102040810204081);
+}
+
+static inline uint32_t index_of(uint64_t id)
+{
+	return (uint32_t)(id & 0x7f) - 1;
+}
+
+static inline bool is_running(const struct site *site)
+{
+	return !site->is_dead && !(site->defects & DEFECT_PAUSE);
+}
+
+/* --- keepers_cluster.c --- */
+
+/* Node 0 owns the partition. */
+void host_init(struct model *model, uint32_t index);
+/* Until its keeper has nothing more to do. */
+void host_run(struct host *host);
+void host_take(struct host *host, const struct message *message);
+/* A tick's gossip. */
+void host_gossip(struct host *host);
+void host_prove_end(struct host *host, uint32_t index);
+bool host_takes_for_dead(const struct host *host, uint32_t index);
+bool bus_carries(const struct state *state, uint32_t from, uint32_t to);
+
+/* --- keepers_worker.c --- */
+
+/* A tick's PINGs, a write if it may, and what its lanes send. */
+void worker_tick(struct host *host);
+bool worker_may_answer(const struct host *host);
+
+/* --- keepers_search.c --- */
+
+/* The next message arrives, or else time passes. */
+void search_step(struct model *model);
+/* All that can follow the present state. Ends at the first violation, with the path to it. */
+void search_all(struct model *model);
+
+#endif

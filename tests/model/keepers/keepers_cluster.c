@@ -1,0 +1,381 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What a keeper asks of its cluster, in place of the product's functions. Members never restart, join or leave. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "controlplane/cluster/cluster_deaths.h"
+#include "controlplane/membership/node_session.h"
+#include "tests/model/keepers/keepers.h"
+
+#define SUSPECT_MS 1000u
+#define DEAD_MS 3000u
+#define LIVES 1u
+#define RUNS_MAX 32u
+
+static struct host *host_of(const void *handle)
+{
+	return (struct host *)(uintptr_t)handle;
+}
+
+/* ---- the bus ---- */
+
+bool bus_carries(const struct state *state, uint32_t from, uint32_t to)
+{
+	return !(state->sites[from].defects & DEFECT_BUS_OUT) && is_running(&state->sites[to]) &&
+	       !(state->sites[to].defects & DEFECT_BUS_IN);
+}
+
+/* With what the message says still to be filled in; NULL: it is lost. */
+static struct message *post(const struct host *host, uint64_t id, enum message_kind kind)
+{
+	struct state *state = &host->model->state;
+	struct message *message = &state->queue[state->queue_count];
+
+	if (!bus_carries(state, host->index, index_of(id)))
+		return NULL;
+	if (state->queue_count++ == QUEUE_MAX)
+		abort();
+	memset(message, 0, sizeof(*message));
+	message->kind = kind;
+	message->from = host->index;
+	message->to = index_of(id);
+	return message;
+}
+
+void cluster_tell_votes(struct cluster *cluster, uint64_t id, const struct vote_packet *packet)
+{
+	struct message *message;
+
+	for (uint32_t i = 0; i < packet->question_count; i++) {
+		if ((message = post(host_of(cluster), id, MESSAGE_QUESTION)))
+			message->question = packet->questions[i];
+	}
+	for (uint32_t i = 0; i < packet->note_count; i++) {
+		if ((message = post(host_of(cluster), id, MESSAGE_NOTE)))
+			message->note = packet->notes[i];
+	}
+}
+
+/* ---- members ---- */
+
+bool host_takes_for_dead(const struct host *host, uint32_t index)
+{
+	return host->site->sights[index].bus_silent_ms >= DEAD_MS;
+}
+
+static void show_site(struct host *host)
+{
+	for (struct member *member = host->members; member < host->members + NODES; member++) {
+		const struct sight *sight = &host->site->sights[index_of(member->node.id)];
+
+		member->node.health.troubles = sight->troubles;
+		member->machine.state = sight->bus_silent_ms >= DEAD_MS      ? MEMBER_DEAD
+					: sight->bus_silent_ms >= SUSPECT_MS ? MEMBER_SUSPECT
+									     : MEMBER_ALIVE;
+	}
+	host->map.partitions[0] = host->site->owner;
+	host->held.words[0] = host->site->is_held;
+}
+
+void host_gossip(struct host *host)
+{
+	const struct state *state = &host->model->state;
+
+	for (uint32_t i = 0; i < NODES; i++) {
+		const struct site *other = &state->sites[i];
+		struct sight *sight = &host->site->sights[i];
+
+		if (i != host->index &&
+		    !(bus_carries(state, host->index, i) && bus_carries(state, i, host->index))) {
+			sight->bus_silent_ms = RTE_MIN(sight->bus_silent_ms + TICK_MS, DEAD_MS);
+			continue;
+		}
+		sight->bus_silent_ms = 0;
+		sight->troubles = other->defects & DEFECT_LINK ? NODE_TROUBLE_PORT_DOWN : 0;
+		cluster_learn((struct cluster *)host, &other->owner);
+	}
+}
+
+const struct member *membership_at(const struct membership *membership, uint32_t index)
+{
+	return &host_of(membership)->members[index];
+}
+
+const struct member *membership_find(const struct membership *membership, uint64_t id)
+{
+	const struct host *host = host_of(membership);
+
+	return id == 0 ? NULL : &host->members[(index_of(id) + NODES - host->index) % NODES];
+}
+
+uint32_t membership_index_end(const struct membership *membership __rte_unused)
+{
+	return NODES;
+}
+
+uint64_t membership_lives(const struct membership *membership __rte_unused)
+{
+	return LIVES;
+}
+
+uint32_t membership_stopped_count(const struct membership *membership __rte_unused)
+{
+	return 0;
+}
+
+const char *membership_name(const struct membership *membership __rte_unused,
+			    uint64_t id __rte_unused, char text[NODE_NAME_SIZE])
+{
+	text[0] = '\0';
+	return text;
+}
+
+uint64_t node_session_token(const struct node *from, const struct node *to)
+{
+	return from->id << 3 ^ to->id;
+}
+
+const struct node *gossip_self(const struct gossip *gossip)
+{
+	return &host_of(gossip)->members[0].node;
+}
+
+const struct membership *gossip_membership(const struct gossip *gossip)
+{
+	return (const struct membership *)gossip;
+}
+
+bool cluster_sees_majority(const struct cluster *cluster)
+{
+	const struct host *host = host_of(cluster);
+
+	return member_state(&host->members[1]) == MEMBER_ALIVE ||
+	       member_state(&host->members[2]) == MEMBER_ALIVE;
+}
+
+bool cluster_is_serving(const struct cluster *cluster)
+{
+	return cluster_sees_majority(cluster);
+}
+
+bool cluster_is_end_proven(const struct cluster *cluster, const struct node_life *life)
+{
+	return life->id != 0 && host_of(cluster)->site->sights[index_of(life->id)].has_ended;
+}
+
+/* ---- the map and votes ---- */
+
+const struct partition_map *gossip_map(const struct gossip *gossip)
+{
+	return &host_of(gossip)->map;
+}
+
+bool cluster_learn(struct cluster *cluster, const struct partition_owner *owner)
+{
+	struct host *host = host_of(cluster);
+
+	if (owner->epoch <= host->site->owner.epoch)
+		return false;
+	host->site->owner = *owner;
+	host->site->is_held &= owner->owner == id_of(host->index);
+	show_site(host);
+	return true;
+}
+
+const struct partition_set *cluster_held(const struct cluster *cluster)
+{
+	return &host_of(cluster)->held;
+}
+
+void cluster_hold(struct cluster *cluster, uint32_t partition __rte_unused, bool is_held)
+{
+	host_of(cluster)->site->is_held = is_held;
+	show_site(host_of(cluster));
+}
+
+const struct partition_vote *gossip_vote_of(const struct gossip *gossip,
+					    uint32_t partition __rte_unused)
+{
+	return &host_of(gossip)->site->vote;
+}
+
+bool cluster_vote(struct cluster *cluster, const struct vote_question *question,
+		  struct vote_answer *answer)
+{
+	const struct host *host = host_of(cluster);
+	struct partition_votes votes = { &host->site->vote };
+
+	return partition_votes_judge(&votes, &(struct node_life){ id_of(host->index), 1 },
+				     host->site->owner.epoch, question, answer);
+}
+
+/* ---- what never changes here ---- */
+
+const struct gossip *cluster_gossip(const struct cluster *cluster)
+{
+	return (const struct gossip *)cluster;
+}
+
+const struct cluster_config *cluster_config_of(const struct cluster *cluster)
+{
+	return &host_of(cluster)->model->config;
+}
+
+uint32_t cluster_backups_wanted(const struct cluster *cluster)
+{
+	return host_of(cluster)->model->copies - 1;
+}
+
+enum cluster_phase cluster_phase(const struct cluster *cluster __rte_unused)
+{
+	return CLUSTER_MEMBER;
+}
+
+uint32_t cluster_moves_left(const struct cluster *cluster __rte_unused)
+{
+	return 0;
+}
+
+void cluster_publish(struct cluster *cluster __rte_unused)
+{
+}
+
+void cluster_set_keeping(struct cluster *cluster __rte_unused, bool is_keeping __rte_unused)
+{
+}
+
+enum cluster_vacancy cluster_vacancy(const struct cluster *cluster __rte_unused,
+				     uint32_t partition __rte_unused)
+{
+	return CLUSTER_NO_VACANCY;
+}
+
+void cluster_fill_vacancy(struct cluster *cluster __rte_unused, uint32_t partition __rte_unused,
+			  uint32_t epoch __rte_unused, enum cluster_vacancy kind __rte_unused)
+{
+	abort();
+}
+
+uint64_t cluster_stopped_at_ms(const struct cluster *cluster __rte_unused,
+			       const struct member *member __rte_unused)
+{
+	abort();
+}
+
+/* ---- the keeper ---- */
+
+void cluster_listen(struct cluster *cluster, struct cluster_listener listener)
+{
+	host_of(cluster)->listener = listener;
+}
+
+void host_run(struct host *host)
+{
+	struct site *site = host->site;
+	uint32_t runs = 0;
+
+	show_site(host);
+	if (site->is_wanting && site->is_held)
+		site->is_wanting = !keeper_want(host->keeper, 0, false);
+	do
+		keeper_run(host->keeper);
+	while (keeper_wait_us(host->keeper) < 1000 && ++runs < RUNS_MAX);
+}
+
+void host_take(struct host *host, const struct message *message)
+{
+	static struct vote_packet packet = { .lives = LIVES };
+	struct vote_answer answer;
+	struct message *reply;
+
+	if (message->kind == MESSAGE_QUESTION) {
+		cluster_vote((struct cluster *)host, &message->question, &answer);
+		if ((reply = post(host, id_of(message->from), MESSAGE_ANSWER)))
+			reply->answer = answer;
+		return;
+	}
+	packet.answer_count = message->kind == MESSAGE_ANSWER;
+	packet.answers[0] = message->answer;
+	packet.note_count = message->kind == MESSAGE_NOTE;
+	packet.notes[0] = message->note;
+	show_site(host);
+	host->listener.heard(host->listener.context, id_of(message->from), &packet);
+	host_run(host);
+}
+
+void host_prove_end(struct host *host, uint32_t index)
+{
+	host->site->sights[index].has_ended = true;
+	host->listener.heard(host->listener.context, id_of(index), NULL);
+	host_run(host);
+}
+
+static uint64_t now_ms(void *context)
+{
+	return host_of(context)->model->state.now_ms;
+}
+
+/* Numbers of copies: each is another one. */
+static void random_bytes(void *context, void *bytes, size_t size)
+{
+	const struct host *host = context;
+	uint64_t number = ++host->site->numbers_drawn << 8 | host->index << 1;
+
+	memcpy(bytes, &number, RTE_MIN(size, sizeof(number)));
+}
+
+static bool is_migrating(void *context __rte_unused, uint32_t partition __rte_unused)
+{
+	return false;
+}
+
+static uint64_t room(void *context __rte_unused)
+{
+	return 0;
+}
+
+static void wake(void *context __rte_unused)
+{
+}
+
+static struct node describe(const struct model *model, uint32_t index)
+{
+	return (struct node){
+		.id = id_of(index),
+		.generation = 1,
+		.state = NODE_ACTIVE,
+		.data = node_address_ipv4((uint32_t)id_of(index), 1),
+		.weight = model->has_witness && index == NODES - 1 ? 0 : NODE_WEIGHT_DEFAULT,
+		.answers_polls = true,
+	};
+}
+
+void host_init(struct model *model, uint32_t index)
+{
+	static const uint64_t no_limit;
+	struct host *host = &model->hosts[index];
+	const struct keeper_options options = {
+		.cluster = (struct cluster *)host,
+		.dataplane = (struct dataplane *)host,
+		.world = &host->world,
+		.log = &host->log,
+		.sending_max = BACKUP_COUNT_MAX,
+		.bytes_per_s = &no_limit,
+		.host = { host, is_migrating, room, wake },
+	};
+
+	host->model = model;
+	host->index = index;
+	host->site = &model->state.sites[index];
+	host->site->owner = (struct partition_owner){ .epoch = 1, .owner = id_of(0) };
+	host->site->is_held = index == 0;
+	host->world =
+		(struct world){ .now_ms = now_ms, .random_bytes = random_bytes, .context = host };
+	host->log = (struct log){ stderr, LOG_LEVEL_ERROR, &host->world };
+	host->map.partition_count = 1;
+	for (uint32_t i = 0; i < NODES; i++)
+		host->members[i].node = describe(model, (index + i) % NODES);
+	host->keeper = keeper_create(&options);
+	if (!host->keeper)
+		abort();
+}

@@ -1,0 +1,301 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The search: at each step, all choices that the budgets allow, depth first. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "tests/model/keepers/keepers.h"
+
+/* The first fault or death comes within this time, which has a whole move; all else within the next. */
+#define FIRST_MS 500u
+#define CHOICES_MS 6000u
+
+static const struct {
+	const char *name;
+	uint32_t defects;
+} faults[] = {
+	{ "its data port receives nothing", DEFECT_DATA_IN },
+	{ "its data port sends nothing", DEFECT_DATA_OUT },
+	{ "its data cable carries nothing", DEFECT_DATA },
+	{ "its data port has no link", DEFECT_DATA | DEFECT_LINK },
+	{ "its bus receives nothing", DEFECT_BUS_IN },
+	{ "its bus sends nothing", DEFECT_BUS_OUT },
+	{ "both its cables carry nothing", DEFECT_DATA | DEFECT_BUS },
+	{ "it is paused", DEFECT_PAUSE },
+	{ "no data passes to the next node", DEFECT_PAIR },
+};
+
+/* ---- keepers as bytes ---- */
+
+static void save_keeper(struct keeper_image *image, struct keeper *keeper)
+{
+	memset(&keeper->counters, 0, sizeof(keeper->counters));
+	memset(&keeper->failure_limit, 0, sizeof(keeper->failure_limit));
+	memcpy(image->keeper, keeper, sizeof(image->keeper));
+	image->kept = keeper->kept[0];
+	image->probe_count = 0;
+	memset(image->probes, 0, sizeof(image->probes));
+	for (const struct keeper_probe *probe = keeper->probes; probe; probe = probe->next) {
+		uint8_t *bytes = image->probes[image->probe_count++];
+
+		memcpy(bytes, probe, PROBE_SIZE);
+		memset(&bytes[offsetof(struct keeper_probe, next)], 0, sizeof(uintptr_t));
+	}
+}
+
+static void load_keeper(struct keeper *keeper, const struct keeper_image *image)
+{
+	memcpy(keeper, image->keeper, sizeof(image->keeper));
+	keeper->kept[0] = image->kept;
+	keeper_free_probes(keeper);
+	for (uint32_t i = image->probe_count; i-- > 0;) {
+		struct keeper_probe *probe = malloc(sizeof(*probe));
+
+		if (!probe)
+			abort();
+		memcpy(probe, image->probes[i], PROBE_SIZE);
+		probe->next = keeper->probes;
+		keeper->probes = probe;
+	}
+}
+
+static size_t size_of(const struct state *state)
+{
+	return offsetof(struct state, queue) + state->queue_count * sizeof(*state->queue);
+}
+
+/* ---- steps ---- */
+
+/* Two that do not reach each other need a third node for data. */
+static bool is_service_promised(const struct model *model)
+{
+	const struct state *state = &model->state;
+
+	return model->is_service_promised &&
+	       (state->victim == NODES || !(state->sites[state->victim].defects & DEFECT_PAIR) ||
+		state->sites[state->victim].is_dead || (model->copies == 2 && !model->has_witness));
+}
+
+static void check(struct model *model)
+{
+	const struct state *state = &model->state;
+	uint32_t count = 0;
+
+	for (const struct host *host = model->hosts; host < model->hosts + NODES; host++) {
+		if (!worker_may_answer(host))
+			continue;
+		if (++count > 1)
+			model->violation = "invariant 11: two nodes may answer";
+		else if (host->site->worker.version < state->acked)
+			model->violation = "invariant 9: an acknowledged write is missing";
+	}
+	if (is_service_promised(model))
+		model->outage_ms = RTE_MAX(model->outage_ms, state->now_ms - state->served_ms);
+	if (model->outage_ms > OUTAGE_MS)
+		model->violation = "invariant 12: no write is taken for too long";
+}
+
+static struct message take_first(struct state *state)
+{
+	const struct message first = state->queue[0];
+
+	memmove(state->queue, state->queue + 1, --state->queue_count * sizeof(first));
+	return first;
+}
+
+static void deliver(struct model *model, struct message message)
+{
+	if (is_running(&model->state.sites[message.to]))
+		host_take(&model->hosts[message.to], &message);
+	check(model);
+}
+
+static bool is_poll(const struct message *message)
+{
+	return message->kind == MESSAGE_NOTE && message->note.kind >= COPY_NOTE_POLL;
+}
+
+/* The duel of two claims ends by pauses that are shorter than a tick. False: none ends before 'until_ms'. */
+static bool end_pause(struct model *model, uint64_t until_ms)
+{
+	struct host *first = NULL;
+
+	for (struct host *host = model->hosts; host < model->hosts + NODES; host++) {
+		const struct kept *kept = host->keeper->kept;
+
+		if (!is_running(host->site) || !kept || !kept->has_ballot ||
+		    kept->ballot.pause_until_ms <= model->state.now_ms ||
+		    kept->ballot.pause_until_ms >= until_ms)
+			continue;
+		first = host;
+		until_ms = kept->ballot.pause_until_ms;
+	}
+	if (!first)
+		return false;
+	model->state.now_ms = until_ms;
+	host_run(first);
+	return true;
+}
+
+static void pass_time(struct model *model)
+{
+	uint64_t tick_ms = (model->state.now_ms / TICK_MS + 1) * TICK_MS;
+
+	if (end_pause(model, tick_ms))
+		return;
+	model->state.now_ms = tick_ms;
+	for (struct host *host = model->hosts; host < model->hosts + NODES; host++) {
+		if (!is_running(host->site))
+			continue;
+		host_gossip(host);
+		worker_tick(host);
+		host_run(host);
+		check(model);
+	}
+}
+
+void search_step(struct model *model)
+{
+	struct state *state = &model->state;
+
+	if (state->queue_count == 0)
+		pass_time(model);
+	else
+		deliver(model, take_first(state));
+	while (state->queue_count > 0 && is_poll(&state->queue[0]))
+		deliver(model, take_first(state));
+}
+
+/* ---- choices ---- */
+
+static const char *name_next(const struct state *state)
+{
+	if (state->queue_count == 0)
+		return "a tick";
+	if (state->queue[0].kind == MESSAGE_NOTE)
+		return "a note";
+	return state->queue[0].kind == MESSAGE_ANSWER ? "a vote" : "a question";
+}
+
+/* Goes on from the present state, which 'what' has made of 'before', and back. */
+static void go_on(struct model *model, const struct state *before, const char *what, uint32_t node)
+{
+	if (model->depth == CHOICES_MAX)
+		abort();
+	model->path[model->depth++] =
+		(struct choice){ before->now_ms - model->begin_ms, name_next(before), what, node };
+	search_all(model);
+	if (model->violation)
+		return; /* the path stays, to be told */
+	model->depth--;
+	memcpy(&model->state, before, size_of(before));
+	for (uint32_t i = 0; i < NODES; i++)
+		load_keeper(model->hosts[i].keeper, &before->images[i]);
+}
+
+/* Outages count anew. */
+static void spend(struct state *state, uint32_t *budget, uint32_t node)
+{
+	--*budget;
+	state->served_ms = state->changed_ms = state->now_ms;
+	if (state->victim == NODES)
+		state->victim = node;
+}
+
+static void try_faults(struct model *model, const struct state *before, uint32_t node)
+{
+	for (uint32_t i = 0; i < RTE_DIM(faults) && !model->violation; i++) {
+		spend(&model->state, &model->state.budgets.faults, node);
+		model->state.sites[node].defects |= faults[i].defects;
+		go_on(model, before, faults[i].name, node);
+	}
+}
+
+static void try_repair(struct model *model, const struct state *before)
+{
+	spend(&model->state, &model->state.budgets.repairs, before->victim);
+	for (uint32_t i = 0; i < NODES; i++)
+		model->state.sites[i].defects = 0;
+	go_on(model, before, "all is repaired", before->victim);
+}
+
+static void try_deaths(struct model *model, const struct state *before, uint32_t node)
+{
+	struct state *state = &model->state;
+
+	for (uint32_t has_proof = 0; has_proof <= 1 && !model->violation; has_proof++) {
+		spend(state, &state->budgets.deaths, node);
+		state->sites[node].is_dead = true;
+		for (uint32_t i = 0; i < NODES && has_proof; i++) {
+			if (is_running(&state->sites[i]))
+				host_prove_end(&model->hosts[i], node);
+		}
+		go_on(model, before, has_proof ? "its process is killed" : "its host dies", node);
+	}
+}
+
+static void try_late(struct model *model, const struct state *before)
+{
+	struct state *state = &model->state;
+
+	if (before->queue_count > 0 && before->budgets.late > 0 && !model->violation) {
+		state->budgets.late--;
+		state->late[state->late_count++] = take_first(state);
+		go_on(model, before, "that message is held back", before->queue[0].to);
+	}
+	for (uint32_t i = 0; i < before->late_count && !model->violation; i++) {
+		state->late[i] = state->late[--state->late_count];
+		memset(&state->late[state->late_count], 0, sizeof(*state->late));
+		deliver(model, before->late[i]);
+		go_on(model, before, "a message arrives late", before->late[i].to);
+	}
+}
+
+static void try_all(struct model *model, const struct state *before)
+{
+	bool is_first = before->victim == NODES;
+
+	try_late(model, before);
+	if (is_first ? before->now_ms > model->begin_ms + FIRST_MS
+		     : before->sites[before->victim].is_dead)
+		return;
+	for (uint32_t node = 0; node < NODES; node++) {
+		if (before->budgets.faults > 0)
+			try_faults(model, before, node);
+		if (before->budgets.deaths > 0 && (is_first || node == before->victim))
+			try_deaths(model, before, node);
+	}
+	if (before->budgets.repairs > 0 && !is_first && !model->violation)
+		try_repair(model, before);
+}
+
+static bool has_choices(const struct model *model)
+{
+	return model->state.now_ms <= model->begin_ms + CHOICES_MS;
+}
+
+/* Long after the last choice, and no outage is under way that has to end. */
+static bool is_over(const struct model *model)
+{
+	const struct state *state = &model->state;
+
+	return !has_choices(model) && state->now_ms > state->changed_ms + OUTAGE_MS &&
+	       (state->now_ms < state->served_ms + TICK_MS || !is_service_promised(model));
+}
+
+void search_all(struct model *model)
+{
+	struct state *state = &model->state;
+	struct state before;
+
+	while (!model->violation && !is_over(model)) {
+		for (uint32_t i = 0; i < NODES; i++)
+			save_keeper(&state->images[i], model->hosts[i].keeper);
+		if (!visited_add(&model->visited, state, size_of(state)))
+			return;
+		memcpy(&before, state, size_of(state));
+		if (has_choices(model))
+			try_all(model, &before);
+		if (!model->violation)
+			search_step(model);
+	}
+}

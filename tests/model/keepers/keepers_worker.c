@@ -1,0 +1,300 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What a keeper asks of its data plane, in place of the product's functions. A partition is the version of its last write. */
+#include <stdlib.h>
+
+#include "storage/version.h"
+#include "tests/model/keepers/keepers.h"
+
+/* PINGs are judged as in peer_link.c. */
+#define UNSURE_MS (PEER_LINK_URGENT_MISSED_MAX / 4 * PEER_LINK_URGENT_ASK_MS)
+#define SILENT_MS (PEER_LINK_URGENT_MISSED_MAX * PEER_LINK_URGENT_ASK_MS)
+
+static struct host *host_of(const void *handle)
+{
+	return (struct host *)(uintptr_t)handle;
+}
+
+static bool is_pair_cut(const struct state *state, uint32_t a, uint32_t b)
+{
+	return (state->sites[a].defects & DEFECT_PAIR) && b == (a + 1) % NODES;
+}
+
+/* No route leads to a member that counts as dead, or from one. */
+static bool data_carries(const struct model *model, uint32_t from, uint32_t to)
+{
+	const struct state *state = &model->state;
+
+	return !(state->sites[from].defects & DEFECT_DATA_OUT) && is_running(&state->sites[to]) &&
+	       !(state->sites[to].defects & DEFECT_DATA_IN) && !is_pair_cut(state, from, to) &&
+	       !is_pair_cut(state, to, from) && !host_takes_for_dead(&model->hosts[from], to) &&
+	       !host_takes_for_dead(&model->hosts[to], from);
+}
+
+/* ---- lanes ---- */
+
+/* A COPY and its COPIED. A repeated one is no sign of life, and a new one follows as soon as it is acknowledged. */
+static void exchange(const struct host *host, struct lane *lane)
+{
+	struct model *model = host->model;
+	struct worker *other = &model->state.sites[lane->to].worker;
+	bool is_answered = data_carries(model, lane->to, host->index);
+	bool is_new = !lane->is_unheard || is_answered;
+	uint64_t now_ms = model->state.now_ms;
+
+	lane->is_unheard = true;
+	if (!data_carries(model, host->index, lane->to))
+		return;
+	if (other->closed == lane->status.copy) {
+		other->ignored_ms = now_ms;
+		return;
+	}
+	if (other->taking == lane->status.copy && is_new) {
+		other->version = host->site->worker.version;
+		other->is_whole = true;
+		other->answered_ms = now_ms;
+	}
+	if (!is_answered)
+		return;
+	lane->is_unheard = false;
+	lane->status.answered_ms = now_ms;
+	lane->status.state = other->taking == lane->status.copy ? COPY_WHOLE : COPY_REFUSED;
+	if (lane->status.state != COPY_WHOLE)
+		return;
+	lane->status.version_acked = other->version;
+	lane->leased_ms = now_ms + host->lease_ms;
+}
+
+/* Whether the copies that replies wait for have just acknowledged all. */
+static bool exchange_all(const struct host *host)
+{
+	struct lane *lanes = host->site->worker.lanes;
+	bool is_acknowledged = true;
+
+	for (struct lane *lane = lanes; lane < lanes + COPY_SLOTS; lane++) {
+		if (lane->status.state != COPY_NONE && lane->status.state != COPY_REFUSED)
+			exchange(host, lane);
+		is_acknowledged &=
+			!lane->is_needed || (lane->status.state == COPY_WHOLE && !lane->is_unheard);
+	}
+	return is_acknowledged;
+}
+
+/* A paused node counts: it may wake at any time. */
+bool worker_may_answer(const struct host *host)
+{
+	const struct worker *worker = &host->site->worker;
+	bool may_answer = !host->site->is_dead && host->site->is_held && !worker->is_fenced;
+
+	for (const struct lane *lane = worker->lanes; lane < worker->lanes + COPY_SLOTS; lane++)
+		may_answer &= !lane->is_needed || (lane->status.state == COPY_WHOLE &&
+						   host->model->state.now_ms < lane->leased_ms);
+	return may_answer;
+}
+
+static void ping(const struct host *host, uint32_t to)
+{
+	struct sight *sight = &host->site->sights[to];
+	bool is_answered = data_carries(host->model, host->index, to) &&
+			   data_carries(host->model, to, host->index);
+
+	sight->data_silent_ms =
+		is_answered ? 0 : RTE_MIN(sight->data_silent_ms + TICK_MS, SILENT_MS);
+}
+
+/* The write comes by memcached's port, so it reaches a node without data network, too. It counts as service only where other clients would. */
+void worker_tick(struct host *host)
+{
+	struct state *state = &host->model->state;
+	struct worker *worker = &host->site->worker;
+	bool is_writing = host->site->is_held && !worker->is_fenced;
+
+	for (uint32_t i = 1; i < NODES; i++)
+		ping(host, (host->index + i) % NODES);
+	if (is_writing)
+		worker->version = version_make(host->site->owner.epoch, state->now_ms);
+	if (!exchange_all(host) || !is_writing)
+		return;
+	if (worker->version < state->acked)
+		host->model->violation = "invariant 11: a deposed owner acknowledges a write";
+	state->acked = worker->version;
+	if (!(host->site->defects & DEFECT_DATA))
+		state->served_ms = state->now_ms;
+}
+
+/* ---- commands ---- */
+
+static bool open_lane(const struct host *host, const struct partition_command *command)
+{
+	struct lane *lane = &host->site->worker.lanes[command->slot];
+	bool is_resumed = command->kind == PARTITION_COPY_ON;
+
+	if (host_takes_for_dead(host, index_of(command->ipv4)))
+		return false;
+	*lane = (struct lane){
+		.status = { .copy = command->copy,
+			    .state = is_resumed ? COPY_WHOLE : COPY_SENDING },
+		.to = index_of(command->ipv4),
+		.is_needed = is_resumed,
+	};
+	exchange(host, lane);
+	return true;
+}
+
+static bool need(const struct host *host, struct lane *lane)
+{
+	if (lane->status.state != COPY_WHOLE)
+		return false;
+	lane->is_needed = true;
+	exchange(host, lane);
+	return lane->status.state == COPY_WHOLE && !lane->is_unheard;
+}
+
+static void demote(struct worker *worker)
+{
+	for (uint32_t slot = 0; slot < COPY_SLOTS; slot++)
+		worker->lanes[slot] = (struct lane){ 0 };
+}
+
+static bool execute_at_owner(const struct host *host, const struct partition_command *command)
+{
+	struct worker *worker = &host->site->worker;
+
+	switch (command->kind) {
+	case PARTITION_COPY_TO:
+	case PARTITION_COPY_ON:
+		return open_lane(host, command);
+	case PARTITION_COPY_NEED:
+		return need(host, &worker->lanes[command->slot]);
+	case PARTITION_COPY_END:
+		worker->lanes[command->slot] = (struct lane){ 0 };
+		return true;
+	case PARTITION_COPY_DRAIN:
+		if (!exchange_all(host))
+			return false;
+		/* fall through */
+	case PARTITION_DEMOTE:
+		demote(worker);
+		return true;
+	default:
+		abort();
+	}
+}
+
+int dataplane_submit(struct dataplane *dataplane, struct partition_command *command)
+{
+	const struct host *host = host_of(dataplane);
+	struct worker *worker = &host->site->worker;
+
+	command->is_ok = true;
+	switch (command->kind) {
+	case PARTITION_BEGIN_COPY:
+	case PARTITION_RESUME_COPY:
+		worker->taking = command->copy;
+		break;
+	case PARTITION_CLOSE_COPY:
+		worker->closed = worker->taking;
+		/* fall through */
+	case PARTITION_STOP_COPY:
+		worker->taking = 0;
+		command->is_done = worker->is_whole;
+		break;
+	case PARTITION_DROP:
+		*worker =
+			(struct worker){ .closed = worker->closed, .is_fenced = worker->is_fenced };
+		break;
+	case PARTITION_FINALIZE:
+		host->model->takeovers++;
+		break;
+	default:
+		command->is_ok = execute_at_owner(host, command);
+	}
+	command->stats.version_last = worker->version;
+	command->is_finished = true;
+	return 0;
+}
+
+int dataplane_set_access(struct dataplane *dataplane, uint32_t partition __rte_unused,
+			 enum partition_access access)
+{
+	host_of(dataplane)->site->worker.is_fenced = access != PARTITION_BY_ROUTE;
+	return 0;
+}
+
+int dataplane_keep_copies(struct dataplane *dataplane, const struct copy_settings *settings)
+{
+	host_of(dataplane)->lease_ms = settings->lease_ms;
+	return 0;
+}
+
+/* ---- what the worker tells ---- */
+
+void dataplane_copy_status(const struct dataplane *dataplane, uint32_t partition __rte_unused,
+			   uint32_t slot, struct copy_status *status)
+{
+	*status = host_of(dataplane)->site->worker.lanes[slot].status;
+}
+
+uint64_t dataplane_copy_answered_ms(const struct dataplane *dataplane,
+				    uint32_t partition __rte_unused)
+{
+	return host_of(dataplane)->site->worker.answered_ms;
+}
+
+uint64_t dataplane_copy_ignored_ms(const struct dataplane *dataplane,
+				   uint32_t partition __rte_unused)
+{
+	return host_of(dataplane)->site->worker.ignored_ms;
+}
+
+enum peer_reach dataplane_peer_reach(const struct dataplane *dataplane, uint32_t ipv4,
+				     uint64_t token __rte_unused)
+{
+	const struct host *host = host_of(dataplane);
+	uint32_t silent_ms = host->site->sights[index_of(ipv4)].data_silent_ms;
+
+	if (host_takes_for_dead(host, index_of(ipv4)))
+		return PEER_UNSURE;
+	if (silent_ms >= SILENT_MS)
+		return PEER_SILENT;
+	return silent_ms > UNSURE_MS ? PEER_UNSURE : PEER_ANSWERS;
+}
+
+struct partition *dataplane_partition(const struct dataplane *dataplane,
+				      uint32_t partition __rte_unused)
+{
+	return (struct partition *)host_of(dataplane);
+}
+
+void partition_stats(const struct partition *partition, struct partition_stats *stats)
+{
+	*stats = (struct partition_stats){ .version_last =
+						   host_of(partition)->site->worker.version };
+}
+
+/* ---- what takes no time here, or makes no difference ---- */
+
+uint64_t dataplane_barrier(const struct dataplane *dataplane __rte_unused)
+{
+	return 0;
+}
+
+bool dataplane_barrier_passed(const struct dataplane *dataplane __rte_unused,
+			      uint64_t barrier __rte_unused)
+{
+	return true;
+}
+
+void dataplane_probe_peer(struct dataplane *dataplane __rte_unused, uint32_t ipv4 __rte_unused,
+			  uint64_t token __rte_unused, uint64_t now_ms __rte_unused)
+{
+}
+
+void dataplane_set_backups(struct dataplane *dataplane __rte_unused,
+			   uint32_t partition __rte_unused, uint32_t count __rte_unused)
+{
+}
+
+void dataplane_set_copy_pace(struct dataplane *dataplane __rte_unused,
+			     uint64_t bytes_per_s __rte_unused, uint32_t cpu_permille __rte_unused)
+{
+}
