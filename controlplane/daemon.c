@@ -126,10 +126,15 @@ static void close_snapshot(struct daemon *daemon)
 	snapshot_daemon_destroy(daemon->snapshots);
 }
 
+static const struct keeper *copies_of(const struct daemon *daemon)
+{
+	return migrator_keeper(migrator_daemon_migrator(daemon->migrations));
+}
+
 static int start_snapshot(struct daemon *daemon, char *error)
 {
 	return snapshot_daemon_start(daemon->snapshots, daemon->dataplane, daemon->membership,
-				     error, ERROR_SIZE);
+				     copies_of(daemon), error, ERROR_SIZE);
 }
 
 /* Without a file the workers serve at once, and a signal may end the start right after their first write. */
@@ -731,8 +736,9 @@ static void log_ready(const struct daemon *daemon)
 /* Until a signal, or until the cluster ends the node. After a signal it hands over first. */
 static void serve(struct daemon *daemon)
 {
-	const struct node_stop stop = { daemon->loop, daemon->cluster, daemon->dataplane,
-					daemon->log, daemon->options->cluster_handover_ms };
+	const struct node_stop stop = { daemon->loop,      daemon->cluster,
+					copies_of(daemon), daemon->dataplane,
+					daemon->log,       daemon->options->cluster_handover_ms };
 	int signal = control_loop_run(daemon->loop);
 
 	control_loop_guard_stop(STOP_S_MAX);

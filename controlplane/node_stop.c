@@ -2,6 +2,7 @@
 /* The hand-over is the cluster's; here it gets its time, and what is left is counted. */
 #include "controlplane/node_stop.h"
 #include "controlplane/cluster/cluster_copies.h"
+#include "controlplane/copies/last_copy.h"
 
 #include <inttypes.h>
 
@@ -13,17 +14,26 @@ struct left {
 	uint64_t items;
 };
 
+/* Whether this node has the partition, and no other one that is thought alive has. */
+static bool is_only_here(const struct node_stop *stop, uint32_t partition)
+{
+	const struct node *backups[BACKUP_COUNT_MAX];
+	uint32_t count = cluster_find_backups(stop->cluster, partition, backups);
+
+	if (partition_set_has(cluster_held(stop->cluster), partition))
+		return count == 0;
+	return count == 1 && backups[0] == gossip_self(cluster_gossip(stop->cluster)) &&
+	       last_copy_is_here(stop->copies, stop->cluster, partition, true);
+}
+
 static struct left count_left(const struct node_stop *stop)
 {
-	const struct partition_set *held = cluster_held(stop->cluster);
 	struct left left = { 0, 0 };
 
-	for (uint32_t p = partition_set_next(held, 0); p < PARTITION_COUNT_MAX;
-	     p = partition_set_next(held, p + 1)) {
-		const struct node *backups[BACKUP_COUNT_MAX];
+	for (uint32_t p = 0; p < gossip_map(cluster_gossip(stop->cluster))->partition_count; p++) {
 		struct partition_stats stats;
 
-		if (cluster_find_backups(stop->cluster, p, backups) > 0)
+		if (!is_only_here(stop, p))
 			continue;
 		partition_stats(dataplane_partition(stop->dataplane, p), &stats);
 		left.partitions++;

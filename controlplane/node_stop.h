@@ -7,12 +7,14 @@
 
 #include "controlplane/cluster/cluster.h"
 #include "controlplane/control_loop.h"
+#include "controlplane/copies/keeper.h"
 #include "controlplane/util/log.h"
 #include "dataplane/dataplane.h"
 
 struct node_stop {
 	struct control_loop *loop;
 	struct cluster *cluster;
+	const struct keeper *copies;
 	const struct dataplane *dataplane;
 	const struct log *log;
 	uint32_t handover_ms; /* at most */

@@ -170,7 +170,7 @@ static void tick(void *context)
 }
 
 static int start_keeper(struct snapshot_daemon *daemon, struct dataplane *dataplane,
-			struct cluster *cluster)
+			struct cluster *cluster, const struct keeper *copies)
 {
 	const struct snapshot_keeper_options options = {
 		.file = daemon->file,
@@ -181,6 +181,7 @@ static int start_keeper(struct snapshot_daemon *daemon, struct dataplane *datapl
 		.is_without_cluster = daemon->found.kept.cluster_id == 0,
 		.is_loaded_in_part = daemon->is_loaded_in_part,
 		.cluster = cluster,
+		.copies = copies,
 		.dataplane = dataplane,
 		.world = daemon->options.world,
 		.log = daemon->options.log,
@@ -201,7 +202,8 @@ static int start_keeper(struct snapshot_daemon *daemon, struct dataplane *datapl
 }
 
 int snapshot_daemon_start(struct snapshot_daemon *daemon, struct dataplane *dataplane,
-			  struct cluster_daemon *cluster, char *error, size_t error_size)
+			  struct cluster_daemon *cluster, const struct keeper *copies, char *error,
+			  size_t error_size)
 {
 	if (!daemon)
 		return 0;
@@ -215,7 +217,7 @@ int snapshot_daemon_start(struct snapshot_daemon *daemon, struct dataplane *data
 		cluster_daemon_start(cluster);
 	}
 	snprintf(error, error_size, "out of memory");
-	return start_keeper(daemon, dataplane, cluster_daemon_cluster(cluster));
+	return start_keeper(daemon, dataplane, cluster_daemon_cluster(cluster), copies);
 }
 
 /* ---- the end ---- */

@@ -37,7 +37,8 @@ const struct cluster_kept *snapshot_daemon_kept(const struct snapshot_daemon *da
  * Without one it is called before the workers start.
  */
 int snapshot_daemon_start(struct snapshot_daemon *daemon, struct dataplane *dataplane,
-			  struct cluster_daemon *cluster, char *error, size_t error_size);
+			  struct cluster_daemon *cluster, const struct keeper *copies, char *error,
+			  size_t error_size);
 /* When the workers have stopped: saves for the last time if 'saves'. False: that failed, and is logged. Changes the time of control_loop_guard_stop(). */
 bool snapshot_daemon_stop(struct snapshot_daemon *daemon, bool saves);
 

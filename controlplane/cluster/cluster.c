@@ -374,6 +374,9 @@ void cluster_set_health(struct cluster *cluster, const struct node_health *healt
 	self.health = *health;
 	if (cluster->leaving.is_stopping)
 		self.health.troubles |= NODE_TROUBLE_STOPPING;
+	self.health.troubles &= ~(uint32_t)NODE_TROUBLE_RESTORING;
+	if (cluster_may_lack_data(cluster))
+		self.health.troubles |= NODE_TROUBLE_RESTORING;
 	self.health.probe_ms = settings->probe_ms;
 	self.health.rebalancing = settings->rebalancing;
 	cluster_collect_overlaps(cluster, &self.health);
@@ -522,6 +525,8 @@ int cluster_create(struct cluster **cluster, const struct cluster_options *optio
 	if (!new)
 		return -ENOMEM;
 	new->config = *options->config;
+	if (new->config.has_snapshots)
+		new->config.self.health.troubles |= NODE_TROUBLE_RESTORING;
 	new->options = *options;
 	new->tick_at_ms = cluster_now(new) + CLUSTER_TICK_MS;
 	state_machine_init(&new->machine, &phase_kind, CLUSTER_WAITING);

@@ -255,8 +255,11 @@ const struct member *cluster_find_bringer(const struct cluster *cluster, uint32_
 
 int cluster_take_empty(struct cluster *cluster, uint32_t partition)
 {
-	int result = cluster_take(cluster, partition, cluster_epoch_seen(cluster, partition));
+	int result;
 
+	if (cluster_pass_to_kept(cluster, partition))
+		return 0;
+	result = cluster_take(cluster, partition, cluster_epoch_seen(cluster, partition));
 	if (result != 0)
 		return result;
 	if (!partition_set_has(&cluster->forgiven, partition))
@@ -327,7 +330,7 @@ static void take_back(struct cluster *cluster)
 		    !partition_set_has(&cluster->restoring, p) && !partition_set_has(&moving, p) &&
 		    !is_awaited(cluster, p) && !cluster_needs_vote(cluster, p) &&
 		    cluster_take_empty(cluster, p) == 0)
-			count++;
+			count += partition_set_has(&cluster->taken, p);
 	}
 	if (count > 0)
 		log_warning(cluster->options.log, "cluster",

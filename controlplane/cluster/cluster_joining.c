@@ -12,6 +12,7 @@ void cluster_became_member(struct cluster *cluster)
 	cluster_move(cluster, CLUSTER_MEMBER);
 	cluster->join.reason[0] = '\0';
 	cluster_recall_losses(cluster);
+	cluster_restoring_joined(cluster);
 	log_info(cluster->options.log, "cluster", "member",
 		 "name=%s id=%016" PRIx64 " nodes=%u partitions=%u", cluster->config.name,
 		 gossip_cluster_id(cluster->gossip),

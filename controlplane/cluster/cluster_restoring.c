@@ -17,6 +17,15 @@ void cluster_restoring_init(struct cluster *cluster)
 						      .size = kept->state_size });
 }
 
+void cluster_restoring_joined(struct cluster *cluster)
+{
+	const struct cluster_kept *kept = cluster->config.kept;
+
+	if (kept && kept->cluster_id == gossip_cluster_id(cluster->gossip) &&
+	    !partition_set_is_empty(&cluster->restoring))
+		gossip_offer(cluster->gossip, cluster->kept_versions);
+}
+
 bool cluster_resume(struct cluster *cluster)
 {
 	const struct cluster_kept *kept = cluster->config.kept;
@@ -54,6 +63,30 @@ static bool may_judge(const struct cluster *cluster)
 	       cluster_sees_majority(cluster) && !cluster_is_overlapped(cluster);
 }
 
+bool cluster_may_lack_data(const struct cluster *cluster)
+{
+	if (!cluster->config.has_snapshots)
+		return false;
+	for (uint32_t p = 0; p < gossip_map(cluster->gossip)->partition_count; p++) {
+		if (cluster_is_lost_here(cluster, p))
+			return true;
+	}
+	return !cluster->fence.is_whole;
+}
+
+/* Whether what waits here of another node's partition may turn out to be the newest that is left. */
+static bool may_be_needed(const struct cluster *cluster, uint32_t partition)
+{
+	const struct member *owner =
+		membership_find(cluster_members(cluster),
+				partition_map_owner(gossip_map(cluster->gossip), partition));
+
+	if (cluster->kept_versions[partition] == 0 || cluster_backups_wanted(cluster) == 0)
+		return false;
+	return !owner || member_state(owner) != MEMBER_ALIVE ||
+	       (owner->node.health.troubles & NODE_TROUBLE_RESTORING);
+}
+
 enum cluster_kept_fate cluster_judge_kept(const struct cluster *cluster, uint32_t partition,
 					  uint32_t epoch, uint32_t epoch_last)
 {
@@ -67,13 +100,59 @@ enum cluster_kept_fate cluster_judge_kept(const struct cluster *cluster, uint32_
 		return CLUSTER_KEPT_IS_STRANGE;
 	if (!may_judge(cluster))
 		return CLUSTER_KEPT_WAITS;
+	if (!is_mine(cluster, partition) && may_be_needed(cluster, partition))
+		return CLUSTER_KEPT_WAITS;
 	if (!cluster_is_lost_here(cluster, partition) ||
-	    partition_map_epoch(map, partition) < epoch ||
-	    partition_map_epoch(map, partition) > epoch_last)
+	    partition_map_epoch(map, partition) < epoch)
 		return CLUSTER_KEPT_IS_OLD;
 	if (is_brought(cluster, partition) && !partition_set_has(&cluster->insisted, partition))
 		return CLUSTER_KEPT_WAITS;
-	return cluster_needs_vote(cluster, partition) ? CLUSTER_KEPT_WAITS : CLUSTER_KEPT_IS_GOOD;
+	if (cluster_needs_vote(cluster, partition))
+		return CLUSTER_KEPT_WAITS;
+	return partition_map_epoch(map, partition) > epoch_last ? CLUSTER_KEPT_IS_LAST
+								: CLUSTER_KEPT_IS_GOOD;
+}
+
+void cluster_offer_kept(struct cluster *cluster, uint32_t partition, uint64_t version)
+{
+	cluster->kept_versions[partition] = version;
+}
+
+/* Only after a vote: it keeps a later life of this node from taking the same epoch, should this one end before a majority knows. */
+bool cluster_pass_to_newer(struct cluster *cluster, uint32_t partition)
+{
+	const struct gossip_offer *offer = gossip_find_offer(cluster->gossip, partition);
+	uint32_t won = cluster_epoch_seen(cluster, partition);
+	struct partition_owner owner;
+	char name[NODE_NAME_SIZE];
+
+	if (!offer || offer->version <= cluster->kept_versions[partition] ||
+	    won == partition_map_epoch(gossip_map(cluster->gossip), partition))
+		return false;
+	owner = (struct partition_owner){ partition, won + 1, offer->life.id };
+	gossip_forget_offer(cluster->gossip, partition);
+	if (!cluster_learn(cluster, &owner))
+		return false;
+	cluster->are_routes_old = true;
+	log_info(cluster->options.log, "cluster",
+		 "gives a partition to the member whose snapshot has its newest items",
+		 "partition=%u node=%s", partition,
+		 membership_name(cluster_members(cluster), owner.owner, name));
+	return true;
+}
+
+bool cluster_pass_to_kept(struct cluster *cluster, uint32_t partition)
+{
+	if (cluster_pass_to_newer(cluster, partition))
+		return true;
+	if (!partition_set_has(&cluster->restoring, partition))
+		return false;
+	if (is_mine(cluster, partition))
+		return true;
+	/* the operator has given its owner up */
+	partition_set_add(&cluster->insisted, partition);
+	cluster->are_routes_old = true;
+	return cluster_take(cluster, partition, cluster_epoch_seen(cluster, partition)) == 0;
 }
 
 uint32_t cluster_kept_epoch(const struct cluster *cluster, uint32_t partition, uint32_t epoch_last)
@@ -81,6 +160,15 @@ uint32_t cluster_kept_epoch(const struct cluster *cluster, uint32_t partition, u
 	uint32_t epoch = cluster_epoch_seen(cluster, partition);
 
 	return (epoch > epoch_last ? epoch : epoch_last) + 1;
+}
+
+static void end_restoring(struct cluster *cluster, uint32_t partition)
+{
+	partition_set_remove(&cluster->restoring, partition);
+	partition_set_remove(&cluster->insisted, partition);
+	cluster->kept_versions[partition] = 0;
+	if (partition_set_is_empty(&cluster->restoring))
+		gossip_offer(cluster->gossip, NULL);
 }
 
 /* Without a bus there is nobody who has to know. */
@@ -91,7 +179,7 @@ int cluster_take_kept(struct cluster *cluster, uint32_t partition, uint32_t epoc
 
 	if (result != 0)
 		return result;
-	partition_set_remove(&cluster->restoring, partition);
+	end_restoring(cluster, partition);
 	if (cluster->config.has_bus) {
 		partition_set_add(&cluster->taken, partition);
 		cluster_confirm(cluster, partition);
@@ -105,8 +193,7 @@ int cluster_take_kept(struct cluster *cluster, uint32_t partition, uint32_t epoc
 /* A founder never had any. Another node takes the partition back empty, if it is this node's, and says so. */
 void cluster_forget_kept(struct cluster *cluster, uint32_t partition)
 {
-	partition_set_remove(&cluster->restoring, partition);
-	partition_set_remove(&cluster->insisted, partition);
+	end_restoring(cluster, partition);
 	if (cluster->is_founder && cluster_is_lost_here(cluster, partition))
 		cluster_hold(cluster, partition, true);
 	cluster_settle(cluster);
@@ -114,7 +201,7 @@ void cluster_forget_kept(struct cluster *cluster, uint32_t partition)
 
 bool cluster_insist_on_kept(struct cluster *cluster, uint32_t partition)
 {
-	if (!partition_set_has(&cluster->restoring, partition))
+	if (!partition_set_has(&cluster->restoring, partition) || !is_mine(cluster, partition))
 		return false;
 	partition_set_add(&cluster->insisted, partition);
 	return true;

@@ -22,16 +22,30 @@ struct cluster_kept {
  *
  * The partitions are not served, nor taken back empty, until their data was judged, and then taken or forgotten. That data is right as long as no other node
  * has owned the partition since it was saved: 'epoch' was this node's then, and so were all up to 'epoch_last'.
+ *
+ * Older data is better than none. With copies it waits while the owner may turn out to have nothing. Whoever wins the vote that no life has the
+ * partition makes the member with the newest data its owner, which then takes it like one of its own.
  */
 enum cluster_kept_fate {
 	CLUSTER_KEPT_WAITS,      /* nobody can tell yet */
 	CLUSTER_KEPT_IS_GOOD,    /* take it */
-	CLUSTER_KEPT_IS_OLD,     /* another node owns the partition, or has owned it since */
+	CLUSTER_KEPT_IS_LAST,    /* it has had later epochs, but nothing is left of them: take it */
+	CLUSTER_KEPT_IS_OLD,     /* newer data is served */
 	CLUSTER_KEPT_IS_STRANGE, /* this node is in another cluster now */
 };
 
 enum cluster_kept_fate cluster_judge_kept(const struct cluster *cluster, uint32_t partition,
 					  uint32_t epoch, uint32_t epoch_last);
+
+/* Tells the members that data of 'partition' up to 'version' waits here; 0: not any more. */
+void cluster_offer_kept(struct cluster *cluster, uint32_t partition, uint64_t version);
+
+/* For a partition that this node may take without its data. True: a snapshot has it, so its node owns it now; or it is this node's own, and
+ * waits for its judgement.
+ */
+bool cluster_pass_to_kept(struct cluster *cluster, uint32_t partition);
+/* The part of that for another member's snapshot, if it is newer than what waits here. */
+bool cluster_pass_to_newer(struct cluster *cluster, uint32_t partition);
 
 /* The epoch at which good data of 'partition' is going to be taken. */
 uint32_t cluster_kept_epoch(const struct cluster *cluster, uint32_t partition, uint32_t epoch_last);
@@ -47,9 +61,12 @@ void cluster_forget_kept(struct cluster *cluster, uint32_t partition);
 /* --- For the files that make the cluster --- */
 
 void cluster_restoring_init(struct cluster *cluster);
+void cluster_restoring_joined(struct cluster *cluster);
+/* For NODE_TROUBLE_RESTORING. */
+bool cluster_may_lack_data(const struct cluster *cluster);
 /* Goes on with the cluster that was kept. False: there is none. */
 bool cluster_resume(struct cluster *cluster);
-/* The operator gives up what a dead member may have of the partition: what was kept here counts then. False: nothing was kept. */
+/* The operator gives up what a dead member may have of the partition: what was kept here counts then. False: nothing was kept, or it is another node's. */
 bool cluster_insist_on_kept(struct cluster *cluster, uint32_t partition);
 
 #endif

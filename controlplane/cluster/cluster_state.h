@@ -81,6 +81,7 @@ struct cluster {
 	struct partition_set awaited; /* own, lost, and a dead member may bring them: said so */
 	struct partition_set restoring; /* whose data may have been kept, see cluster_restoring.h */
 	struct partition_set insisted;  /* of those: the operator wants it, whatever a dead member has */
+	uint64_t kept_versions[PARTITION_COUNT_MAX]; /* of those: see cluster_offer_kept() */
 	bool is_founder;                /* of this cluster, in this life */
 	bool is_excluded;    /* removed, or the name is another's: serves nothing any more */
 	bool are_routes_old; /* publish at the end of this turn */
@@ -193,7 +194,7 @@ void cluster_collect_moving(const struct cluster *cluster, struct partition_set 
  */
 void cluster_tick_take_back(struct cluster *cluster);
 /* This node takes 'partition' without data, and serves it when a majority knows: else its next life would not, and take the
- * same epoch. Errors of cluster_take().
+ * same epoch. If a snapshot has the partition, cluster_pass_to_kept() is done instead. Errors of cluster_take().
  */
 int cluster_take_empty(struct cluster *cluster, uint32_t partition);
 /* A majority knows who owns 'partition'. */

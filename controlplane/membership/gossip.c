@@ -68,6 +68,7 @@ void gossip_destroy(struct gossip *gossip)
 	membership_destroy(gossip->membership);
 	gossip_queue_fini(&gossip->queue);
 	partition_votes_fini(&gossip->votes);
+	free(gossip->offers);
 	free(gossip->actions);
 	free(gossip);
 }

@@ -188,4 +188,17 @@ uint64_t gossip_cluster_id(const struct gossip *gossip);
 /* Pieces of news that are not told often enough yet. */
 uint32_t gossip_pending(const struct gossip *gossip);
 
+/* --- What members have loaded from their snapshots, and do not serve. Whole states tell it, so a node has heard it when its fence opens. --- */
+
+struct gossip_offer {
+	struct node_life life;
+	uint64_t version; /* the highest in that data */
+};
+
+/* This node's: a version for each partition, 0 where it has nothing. Borrowed, and read anew for each state. NULL: nothing. */
+void gossip_offer(struct gossip *gossip, const uint64_t *versions);
+/* The newest that a living member has offered, which may have dropped it since; NULL: there is none. */
+const struct gossip_offer *gossip_find_offer(const struct gossip *gossip, uint32_t partition);
+void gossip_forget_offer(struct gossip *gossip, uint32_t partition);
+
 #endif

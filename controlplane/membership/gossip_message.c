@@ -313,6 +313,8 @@ int gossip_state_encode(const struct gossip_state *state, uint8_t *bytes, size_t
 	room->message.scope = state->scope;
 	room->message.reply_to = node_address_encode(&state->reply_to, &room->reply_to);
 	result = state_contents(room, state);
+	room->message.kept_versions = (uint64_t *)state->kept_versions;
+	room->message.n_kept_versions = state->kept_versions ? state->partition_count : 0;
 	if (state->votes)
 		room->message.votes = votes_encode(state->votes, state->partition_count);
 	size = result == 0 ? godwit__cluster_state__get_packed_size(&room->message) : 0;
@@ -363,6 +365,8 @@ static int message_to_state(struct gossip_state *state, const Godwit__ClusterSta
 	if (error == 0)
 		error = votes_check(message->votes);
 	state->votes_told = message->votes;
+	if (message->n_kept_versions > 0 && message->n_kept_versions == state->partition_count)
+		state->kept_versions = message->kept_versions;
 	return error;
 }
 

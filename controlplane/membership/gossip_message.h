@@ -103,6 +103,7 @@ struct gossip_state {
 	struct partition_owner *owners; /* partition_count; epoch 0 where none is known */
 	const struct partition_votes *votes; /* to be encoded; NULL = none */
 	const Godwit__PartitionVotes *votes_told; /* decoded and checked; NULL = none */
+	const uint64_t *kept_versions; /* partition_count, see gossip_offer(); NULL = none */
 	void *memory;
 };
 

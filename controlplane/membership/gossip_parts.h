@@ -21,6 +21,8 @@ struct gossip {
 	struct partition_map map;
 	struct partition_votes votes;
 	struct vote_packet votes_taken; /* of the last packet with answers or notes */
+	const uint64_t *offered;        /* see gossip_offer() */
+	struct gossip_offer *offers;    /* of others, by partition; NULL = there never was one */
 	struct gossip_queue queue;
 	struct gossip_counters counters;
 	uint32_t push_pull_interval_ms;
@@ -93,6 +95,11 @@ void gossip_call(struct gossip *gossip, const struct node_address *to, uint64_t 
 /* Sends a packet of votes, without news. */
 void gossip_send_votes(struct gossip *gossip, struct gossip_packet *packet,
 		       const struct node_address *to, uint64_t about);
+
+/* --- gossip_offers.c --- */
+
+/* What the sender of a state with a map offers takes the place of what it offered before. */
+void gossip_take_offers(struct gossip *gossip, const struct gossip_state *state);
 
 /* --- gossip_receive.c --- */
 

@@ -217,6 +217,7 @@ int gossip_state(struct gossip *gossip, bool is_request, enum gossip_scope scope
 		.partition_count = gossip->map.partition_count,
 		.owners = gossip->map.partitions,
 		.votes = scope == GOSSIP_SCOPE_ALL ? &gossip->votes : NULL,
+		.kept_versions = gossip->offered,
 	};
 	int size = encode_state(gossip, &state, bytes, size_max);
 

@@ -18,6 +18,8 @@ enum node_trouble {
 	NODE_TROUBLE_FENCED = 32,         /* a member, and serves none of its partitions */
 	NODE_TROUBLE_SNAPSHOT = 64,       /* the last snapshot could not be saved */
 	NODE_TROUBLE_STOPPING = 128, /* it has cluster.handover_ms to give its partitions away */
+	NODE_TROUBLE_RESTORING =
+		256, /* it has snapshots, and may own partitions without their data */
 };
 
 /* Members named at most. */

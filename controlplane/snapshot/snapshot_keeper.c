@@ -11,6 +11,7 @@
 #include <rte_common.h>
 
 #include "controlplane/cluster/cluster_host.h"
+#include "controlplane/copies/last_copy.h"
 #include "controlplane/membership/gossip_message.h"
 #include "controlplane/snapshot/snapshot_ledger.h"
 #include "controlplane/snapshot/snapshot_note.h"
@@ -74,9 +75,12 @@ static struct snapshot_tenure find_tenure(const struct snapshot_keeper *keeper, 
 	if (row)
 		return (struct snapshot_tenure){ row->epoch, row->epoch_last, drops };
 	/* In the middle of a hand-over, which may still fail. A migration changes the map first, a move to a backup stops serving first. */
-	if (is_held != is_owned && keeper->ledger.present[p].drops == drops)
+	if (is_held != is_owned && keeper->ledger.present[p].epoch_last != 0 &&
+	    keeper->ledger.present[p].drops == drops)
 		return keeper->ledger.present[p];
-	if (!is_held || !is_owned)
+	if ((!is_held || !is_owned) &&
+	    !last_copy_is_here(keeper->options.copies, keeper->options.cluster, p,
+			       keeper->is_stopped))
 		return (struct snapshot_tenure){ 0 };
 	epoch = partition_map_epoch(gossip_map(gossip), p);
 	return (struct snapshot_tenure){ epoch, epoch, drops };

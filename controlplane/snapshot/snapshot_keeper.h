@@ -3,6 +3,7 @@
 #ifndef CONTROLPLANE_SNAPSHOT_SNAPSHOT_KEEPER_H
 #define CONTROLPLANE_SNAPSHOT_SNAPSHOT_KEEPER_H
 
+#include "controlplane/copies/keeper.h"
 #include "controlplane/snapshot/snapshot_restore.h"
 #include "storage/snapshot_file.h"
 
@@ -14,6 +15,7 @@ struct snapshot_keeper_options {
 	bool is_without_cluster;          /* there is no file, or it names no cluster */
 	bool is_loaded_in_part;           /* items of the file did not fit */
 	struct cluster *cluster;
+	const struct keeper *copies;
 	struct dataplane *dataplane;
 	const struct world *world;
 	const struct log *log;

@@ -15,6 +15,7 @@ enum stage { DONE, LOADED, NOTING, FINAL, TAKEN, OLD, DROPPING };
 
 struct entry {
 	enum stage stage;
+	bool is_last;   /* see CLUSTER_KEPT_IS_LAST */
 	uint32_t drops; /* dataplane_drops() after the load */
 	struct snapshot_partition row;
 	struct partition_command command;
@@ -82,16 +83,21 @@ static enum stage judge(struct snapshot_restore *restore, struct entry *entry)
 	struct cluster *cluster = restore->cluster;
 	enum cluster_kept_fate fate =
 		cluster_judge_kept(cluster, row->partition, row->epoch, row->epoch_last);
+	bool is_wanted = fate == CLUSTER_KEPT_IS_GOOD || fate == CLUSTER_KEPT_IS_LAST;
 
 	if (fate == CLUSTER_KEPT_WAITS)
 		return entry->stage;
-	if (fate == CLUSTER_KEPT_IS_GOOD && entry->stage == LOADED) {
+	if (entry->stage == LOADED && is_wanted && cluster_pass_to_newer(cluster, row->partition))
+		return LOADED;
+	cluster_offer_kept(cluster, row->partition, 0);
+	if (entry->stage == LOADED && is_wanted) {
+		entry->is_last = fate == CLUSTER_KEPT_IS_LAST;
 		row->epoch_last = cluster_kept_epoch(cluster, row->partition, row->epoch_last);
 		return NOTING;
 	}
 	if (fate == CLUSTER_KEPT_IS_GOOD &&
 	    cluster_take_kept(cluster, row->partition, row->epoch_last) == 0) {
-		if (restore->is_outdated)
+		if (restore->is_outdated || entry->is_last)
 			cluster_note_loss(cluster, row->partition, LOSS_OLDER_FILE,
 					  restore->saved_ms);
 		return TAKEN;
@@ -235,6 +241,7 @@ struct snapshot_restore *snapshot_restore_create(const struct snapshot_info *inf
 		restore->entries[p] = (struct entry){ .stage = LOADED,
 						      .drops = dataplane_drops(dataplane, p),
 						      .row = info->rows[i] };
+		cluster_offer_kept(cluster, p, info->rows[i].version);
 	}
 	for (uint32_t p = 0; config->kept && p < restore->count; p++) {
 		if (restore->entries[p].stage == DONE)

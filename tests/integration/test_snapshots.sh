@@ -320,6 +320,51 @@ test_a_file_that_is_strange_to_the_cluster_is_put_aside() {
 	file_has "$WORK"/n2.2* 50 || fail "the node's own items are gone"
 }
 
+# Two members, each the backup of the other. Node 1 is then left with the last copy of node 2's partitions, and is restarted.
+restart_with_the_last_copy() {
+	NODE_DEFAULTS+=(--set cluster.copies=2)
+	net_create a
+	form 2
+	wait_until 30 eval '[ "$(ctl a partitions | grep -c " 2/2 ")" = 16 ]'
+	wait_until 10 ctl a snapshot save >/dev/null 2>&1
+	store 1000 new
+	node_kill a/2
+	wait_until 30 sees_states a "n1=alive n2=dead "
+	node_stop a/1
+	member 1
+}
+
+test_a_stop_saves_the_last_copy() {
+	restart_with_the_last_copy
+	wait_until 30 ctl a cluster remove n2 --is-off >/dev/null 2>&1
+	wait_until 30 has 1000 new
+}
+
+test_the_last_copy_wins_over_the_older_file_of_its_owner() {
+	restart_with_the_last_copy
+	member 2
+	wait_until 30 has 1000 new
+}
+
+# Node 1 takes over from node 2, and loses that with its disk.
+test_the_file_of_an_earlier_owner_counts() {
+	NODE_DEFAULTS+=(--set cluster.copies=2)
+	net_create a
+	form 2
+	member 3 --set cluster.weight=0
+	wait_until 30 is_well a
+	wait_until 10 ctl a snapshot save >/dev/null 2>&1
+	cp "$WORK/n1" "$WORK/backup"
+	node_kill a/2
+	wait_until 30 owns a n1 16
+	node_kill a/1
+	mv "$WORK/backup" "$WORK/n1"
+	member 2
+	member 1
+	wait_until 30 has 1000 old
+	wait_until 10 eval 'ctl a cluster check | grep -q "8 partitions .* may have lost items"'
+}
+
 test_files_of_772d6b6_open() {
 	net_create a
 	cp "$TOP/tests/integration/snapshots/772d6b6-alone.snapshot" "$WORK/snapshot"

@@ -739,7 +739,7 @@ static void what_another_node_has_had_since_is_old(void)
 	run(fleet, 5000);
 	CU_ASSERT_EQUAL(cluster_judge_kept(node->cluster, 2, 1, 1), CLUSTER_KEPT_IS_GOOD);
 	CU_ASSERT_EQUAL(cluster_judge_kept(node->cluster, 3, 1, 1), CLUSTER_KEPT_IS_OLD);
-	CU_ASSERT_EQUAL(cluster_judge_kept(node->cluster, 4, 1, 1), CLUSTER_KEPT_IS_OLD);
+	CU_ASSERT_EQUAL(cluster_judge_kept(node->cluster, 4, 1, 1), CLUSTER_KEPT_IS_LAST);
 	CU_ASSERT_EQUAL(cluster_judge_kept(node->cluster, 4, 1, 3), CLUSTER_KEPT_IS_GOOD);
 	CU_ASSERT_EQUAL(cluster_take_kept(node->cluster, 3, 3), -ESTALE);
 	node->kept.cluster_id++;
