@@ -41,6 +41,7 @@
 #include "dataplane/dataplane_port.h"
 #include "dataplane/control_client.h"
 #include "dataplane/memcached/memcached_counters.h"
+#include "storage/version.h"
 
 #define ERROR_SIZE 512u
 #define SAMPLE_INTERVAL_MS 1000u
@@ -92,6 +93,7 @@ struct daemon {
 	struct secrets_reload secrets;
 	struct seed_lookup *names;
 	struct service_manager manager;
+	bool starts_anew;
 	bool is_stopping;
 	uint64_t finish_by_ms;    /* once it stops */
 	enum exit_code exit_code; /* when the cluster ended the loop */
@@ -217,6 +219,7 @@ static int start_dataplane(struct daemon *daemon, char *error)
 
 	dataplane_options_make(&options, daemon->options, &daemon->plan);
 	options.step = &daemon->guard.step;
+	options.sequence_first = version_first_sequence(world_unix_ms(&daemon->process->world));
 	result = dataplane_create(&daemon->dataplane, &options, error, ERROR_SIZE);
 	if (result == 0)
 		log_port(daemon);
@@ -248,10 +251,12 @@ static void end_by_cluster(void *context, enum cluster_end why)
 		[CLUSTER_END_LEFT] = EXIT_STOPPED,
 		[CLUSTER_END_CANNOT_JOIN] = EXIT_CANNOT_START,
 		[CLUSTER_END_EXCLUDED] = EXIT_EXCLUDED,
+		[CLUSTER_END_YIELDS] = EXIT_STOPPED,
 	};
 	struct daemon *daemon = context;
 
 	daemon->exit_code = codes[why];
+	daemon->starts_anew = why == CLUSTER_END_YIELDS;
 	control_loop_end(daemon->loop);
 }
 
@@ -743,7 +748,9 @@ static void serve(struct daemon *daemon)
 
 	control_loop_guard_stop(STOP_S_MAX);
 	daemon->is_stopping = true;
-	service_manager_tell(&daemon->manager, "STOPPING=1\nSTATUS=stopping");
+	daemon->starts_anew &= signal == 0;
+	if (!daemon->starts_anew)
+		service_manager_tell(&daemon->manager, "STOPPING=1\nSTATUS=stopping");
 	log_info(daemon->log, "node", "stopping", "signal=%s", signal ? strsignal(signal) : "none");
 	if (signal)
 		node_stop_hand_over(&stop);
@@ -813,6 +820,7 @@ enum exit_code daemon_run(struct process *process)
 	service_manager_open(&daemon->manager);
 	start_guard_begin(&daemon->guard, daemon->log, eal_abandon);
 	code = run(daemon);
+	process->starts_anew = daemon->starts_anew;
 	start_guard_end(&daemon->guard);
 	service_manager_close(&daemon->manager);
 	free(daemon);

@@ -23,6 +23,7 @@ struct process {
 	struct world world;
 	struct log log;
 	struct log_writer *log_writer;
+	bool starts_anew; /* after daemon_run(): the node wants another life at once */
 };
 
 /* Starts the node, runs it until it is told to stop or its cluster ends it, and stops it. */

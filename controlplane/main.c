@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* godwitd: what the command line asks for; a node runs with its log and signals around it. */
+#include <limits.h>
+#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/resource.h>
@@ -87,13 +89,29 @@ static enum exit_code end_output(const struct process *process, enum exit_code c
 	return EXIT_CANNOT_START;
 }
 
+/* In the same process, so that it needs nobody who starts it. DPDK has changed the CPUs of this thread, and leaves descriptors open. */
+static enum exit_code start_anew(char **argv, const cpu_set_t *cpus)
+{
+	char path[PATH_MAX] = "";
+
+	alarm(0);
+	sched_setaffinity(0, sizeof(*cpus), cpus);
+	close_range(STDERR_FILENO + 1, UINT_MAX, CLOSE_RANGE_CLOEXEC);
+	if (readlink("/proc/self/exe", path, sizeof(path) - 1) > 0)
+		execv(path, argv);
+	fputs("godwitd: cannot start anew by itself: start it again\n", stderr);
+	return EXIT_CANNOT_START;
+}
+
 int main(int argc, char **argv)
 {
 	struct process *process = calloc(1, sizeof(*process));
 	enum exit_code code = EXIT_STOPPED;
+	cpu_set_t cpus = { 0 };
 
 	if (!process)
 		return EXIT_CANNOT_START;
+	sched_getaffinity(0, sizeof(cpus), &cpus);
 	if (command_line_parse(&process->line, argc, argv, stderr) != 0)
 		code = EXIT_USAGE;
 	else if (process->line.action == COMMAND_LINE_HELP)
@@ -104,6 +122,8 @@ int main(int argc, char **argv)
 		puts("godwitd " GODWIT_VERSION);
 	else
 		code = act(process);
+	if (code == EXIT_STOPPED && process->starts_anew)
+		code = start_anew(argv, &cpus);
 	code = end_output(process, code);
 	free(process);
 	return (int)code;

@@ -74,11 +74,16 @@ void partition_set_epoch(struct partition *partition, uint32_t epoch)
 	__atomic_store_n(&partition->epoch, epoch, __ATOMIC_RELAXED);
 }
 
+void partition_set_sequence_first(struct partition *partition, uint64_t sequence)
+{
+	partition->sequence_first = sequence;
+}
+
 uint64_t partition_version_next(struct partition *partition)
 {
 	uint64_t base = version_make(partition->epoch, 0);
 	uint64_t last = partition->version_last;
-	uint64_t next = (last > base ? last : base) + 1;
+	uint64_t next = (likely(last > base) ? last : base + partition->sequence_first) + 1;
 
 	__atomic_store_n(&partition->version_last, next, __ATOMIC_RELAXED);
 	return next;

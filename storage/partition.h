@@ -132,6 +132,8 @@ void partition_destroy(struct partition *partition);
  * earlier epoch.
  */
 uint64_t partition_version_next(struct partition *partition);
+/* The first write of each epoch gets the sequence after this one; 0 at first. */
+void partition_set_sequence_first(struct partition *partition, uint64_t sequence);
 
 /* A free slot, or SLOT_NONE when the address space reserved for slots is used up. It stays empty
  * for readers.

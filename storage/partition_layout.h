@@ -58,6 +58,7 @@ struct partition {
 	bool is_resting;       /* see partition_rest() */
 	struct partition_export *export; /* NULL: it is not migrating */
 	struct partition_listener *listener; /* NULL: nobody listens */
+	uint64_t sequence_first;             /* see version_first_sequence() */
 	uint64_t former_version; /* items up to this version expire by a clock that has reached at least ... */
 	uint64_t former_clock_ms; /* ... this: that of the partition's former owner. Naturally atomic, as is that */
 };

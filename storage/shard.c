@@ -53,20 +53,22 @@ static void free_retired(void *context, void *object, uint32_t argument)
 	item_pool_free_retired(shard->pool, object, argument - ARGUMENT_ITEM);
 }
 
-static int create_partitions(struct shard *shard, uint32_t worker_index, uint32_t worker_count)
+static int create_partitions(struct shard *shard, const struct shard_options *options)
 {
+	uint32_t worker_count = options->worker_count;
 	uint32_t owned_max = shard->partition_count / worker_count + 1;
 
 	shard->by_number = calloc(shard->partition_count, sizeof(*shard->by_number));
 	shard->partitions = calloc(owned_max, sizeof(*shard->partitions));
 	if (!shard->by_number || !shard->partitions)
 		return -ENOMEM;
-	for (uint32_t i = worker_index; i < shard->partition_count; i += worker_count) {
+	for (uint32_t i = options->worker_index; i < shard->partition_count; i += worker_count) {
 		struct partition *partition =
 			partition_create(i, shard->owned_count, &shard->slots);
 
 		if (!partition)
 			return -ENOMEM;
+		partition_set_sequence_first(partition, options->sequence_first);
 		shard->by_number[i] = partition;
 		shard->partitions[shard->owned_count++] = partition;
 	}
@@ -122,7 +124,7 @@ static int create_parts(struct shard *shard, const struct shard_options *options
 	int error = create_slots(shard, options->worker_count);
 
 	if (error == 0)
-		error = create_partitions(shard, options->worker_index, options->worker_count);
+		error = create_partitions(shard, options);
 	if (error == 0)
 		error = item_pool_create(&shard->pool, options->memory);
 	if (error == 0)

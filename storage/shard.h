@@ -38,6 +38,7 @@ struct shard_options {
 	uint32_t worker_count; /* partition p belongs to worker p % worker_count */
 	uint32_t partition_count;  /* of the cluster */
 	uint32_t capacity_initial; /* items the first table holds; it grows online. 0: by memory */
+	uint64_t sequence_first;   /* see version_first_sequence() */
 	enum eviction eviction;
 	uint32_t value_size_max; /* bytes of a value in parts, at most LARGE_VALUE_SIZE_MAX; 0 = there are none */
 	struct item_memory *memory;  /* shared by the shards of a node; outlives them */

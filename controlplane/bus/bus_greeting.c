@@ -49,6 +49,7 @@ static void peer_encode(const struct bus_peer *peer, struct peer_message *room)
 	message->cluster = peer->cluster_id;
 	message->partition_count = peer->partition_count;
 	message->may_found = peer->may_found;
+	message->remembered = peer->remembered;
 	message->data = node_address_encode(&peer->data, &room->data);
 	message->workers = peer->workers;
 	message->features = peer->features;
@@ -69,6 +70,7 @@ static int peer_decode(struct bus_peer *peer, const Godwit__Peer *message)
 	peer->cluster_id = message->cluster;
 	peer->partition_count = message->partition_count;
 	peer->may_found = message->may_found;
+	peer->remembered = message->remembered;
 	peer->workers = (uint16_t)message->workers;
 	peer->features = message->features;
 	return 0;

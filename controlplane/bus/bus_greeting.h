@@ -28,7 +28,15 @@ struct bus_peer {
 	uint16_t workers;         /* with ports from that of 'data' on */
 	uint32_t features;        /* see struct node */
 	bool may_found; /* not a member yet, and founds a cluster when it finds none */
+	/* It is going to continue the cluster of its snapshot, or waits for its members: bus_peer_bits() of each of them. 0 = neither. */
+	uint64_t remembered;
 };
+
+/* Two bits that stand for a node in a set of a few. In a large set most nodes seem to be. */
+static inline uint64_t bus_peer_bits(uint64_t id)
+{
+	return UINT64_C(1) << (id % 64) | UINT64_C(1) << (id / 64 % 64);
+}
 
 /* Why a node does not take part in a channel. Numbers are on the wire: never change one. */
 enum bus_refusal {

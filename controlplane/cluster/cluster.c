@@ -269,6 +269,7 @@ static void tick(struct cluster *cluster)
 		break;
 	}
 	if (cluster->config.has_bus && gossip_is_joined(cluster->gossip)) {
+		cluster_tick_resumed(cluster);
 		cluster_tick_fence(cluster);
 		cluster_tick_take_back(cluster);
 		cluster_tick_given_up(cluster);

@@ -44,6 +44,7 @@ enum cluster_end {
 	CLUSTER_END_LEFT,        /* all went as asked */
 	CLUSTER_END_CANNOT_JOIN, /* the configuration does not fit the cluster; logged */
 	CLUSTER_END_EXCLUDED, /* removed by the operator, or the name is another node's; logged */
+	CLUSTER_END_YIELDS, /* it has created a cluster by mistake, and is to start anew and join the old one */
 };
 
 struct bus_counters;
@@ -101,6 +102,8 @@ const struct gossip *cluster_gossip(const struct cluster *cluster);
 enum fence_state cluster_fence_state(const struct cluster *cluster);
 /* Members that have to tell yet before the fence opens, by the last round of questions; 0 = none, or it is open. */
 uint32_t cluster_fence_waits_for(const struct cluster *cluster);
+/* See CLUSTER_END_YIELDS. */
+bool cluster_has_yielded(const struct cluster *cluster);
 /* Whether this node answers for the partitions it owns. */
 bool cluster_is_serving(const struct cluster *cluster);
 bool cluster_sees_majority(const struct cluster *cluster);

@@ -32,6 +32,7 @@ const struct member *cluster_check_living(const struct findings *findings, uint3
 
 static void check_phase(struct findings *f)
 {
+	const struct cluster_kept *kept = cluster_config_of(f->cluster)->kept;
 	enum cluster_phase phase = cluster_phase(f->cluster);
 
 	if (phase == CLUSTER_WAITING && cluster_config_of(f->cluster)->is_joining)
@@ -45,6 +46,13 @@ static void check_phase(struct findings *f)
 			f, "no_cluster",
 			"this node is in no cluster: run godwitctl cluster create, or godwitctl "
 			"cluster join ADDRESS:PORT with the address of a member");
+	else if (phase == CLUSTER_JOINING && kept && kept->cluster_id != 0)
+		cluster_check_found(
+			f, "joining",
+			"this node has not joined yet: %s. If no member runs, godwitctl "
+			"cluster create continues the cluster of its snapshot",
+			cluster_join_reason(f->cluster)[0] ? cluster_join_reason(f->cluster)
+							   : "it is looking for its cluster");
 	else if (phase == CLUSTER_JOINING)
 		cluster_check_found(
 			f, "joining", "this node has not joined yet: %s",

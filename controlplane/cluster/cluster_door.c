@@ -36,6 +36,9 @@ void cluster_introduce(const struct cluster *cluster, struct bus_peer *self)
 		.workers = node->workers,
 		.features = node->features,
 		.may_found = cluster->config.may_found && cluster_is_in(cluster, CLUSTER_JOINING),
+		.remembered = !gossip_is_joined(cluster->gossip) || cluster->is_resumed
+				      ? cluster->remembered
+				      : 0,
 	};
 	strcpy(self->name, node->name);
 }
@@ -146,6 +149,12 @@ static enum bus_refusal admit(struct cluster *cluster, const struct bus_open *op
 	const struct bus_peer *peer = &open->peer;
 	enum bus_refusal refusal = admit_stranger(cluster, peer, detail);
 
+	if (peer->remembered != 0 && peer->id != cluster->config.self.id &&
+	    (refusal == BUS_ACCEPTED || refusal == BUS_REFUSED_NOT_MEMBER) &&
+	    cluster_meet_remembering(cluster, peer)) {
+		snprintf(detail, BUS_DETAIL_SIZE, "this node starts anew to join the old cluster");
+		return BUS_REFUSED_NOT_MEMBER;
+	}
 	if (refusal != BUS_ACCEPTED)
 		return refusal;
 	if (peer->cluster_id != 0 && peer->cluster_id != gossip_cluster_id(cluster->gossip)) {

@@ -5,12 +5,18 @@
 #include <inttypes.h>
 #include <string.h>
 
+/* So long a founder that is still alone gives way to the cluster that it was a member of; one without items always does. */
+#define YIELD_MS 600000u
+/* Between two calls of a seed by a node that continues its cluster. */
+#define SEED_CALL_MS 1000u
+
 void cluster_became_member(struct cluster *cluster)
 {
 	if (cluster_is_in(cluster, CLUSTER_MEMBER))
 		return;
 	cluster_move(cluster, CLUSTER_MEMBER);
 	cluster->join.reason[0] = '\0';
+	cluster->member_ms = cluster_now(cluster);
 	cluster_recall_losses(cluster);
 	cluster_restoring_joined(cluster);
 	log_info(cluster->options.log, "cluster", "member",
@@ -74,10 +80,12 @@ void cluster_join_failed(struct cluster *cluster, const struct node_address *to,
 void cluster_start_joining(struct cluster *cluster, bool may_found, bool is_asked)
 {
 	cluster->is_join_asked = is_asked;
-	join_policy_init(&cluster->join, cluster->config.self.id, may_found,
+	join_policy_init(&cluster->join, cluster->config.self.id,
+			 may_found || (cluster->remembered != 0 && !is_asked),
 			 cluster->seed_count > 0 ? JOIN_FOUND_MS
 						 : join_policy_alone_ms(cluster->config.probe_ms),
 			 cluster_now(cluster));
+	cluster->join.remembers = cluster->remembered != 0;
 	cluster_move(cluster, CLUSTER_JOINING);
 	if (cluster->seed_count > 0)
 		cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_JOIN,
@@ -90,20 +98,82 @@ void cluster_tick_joining(struct cluster *cluster)
 	follow(cluster, join_policy_tick(&cluster->join, cluster_now(cluster)));
 }
 
-/* A founder that waits whether there is a cluster hears one: its earlier life was a member. */
-void cluster_hear_members(struct cluster *cluster, const struct node_address *from)
+static bool has_seed(const struct cluster *cluster, const struct node_address *address)
 {
-	if (!cluster_is_in(cluster, CLUSTER_JOINING) || cluster->seed_count > 0)
+	for (uint32_t i = 0; i < cluster->seed_count; i++) {
+		if (node_address_equals(&cluster->seeds[i], address))
+			return true;
+	}
+	return false;
+}
+
+static void join_also(struct cluster *cluster, const struct node_address *member)
+{
+	if (has_seed(cluster, member) || cluster->seed_count == GOSSIP_SEED_COUNT_MAX)
 		return;
-	cluster->seeds[cluster->seed_count++] = *from;
+	cluster->seeds[cluster->seed_count++] = *member;
 	log_info(cluster->options.log, "cluster",
 		 "found members of a cluster that knows this node: joins it instead of creating a "
 		 "new one");
-	join_policy_init(&cluster->join, cluster->config.self.id, true, JOIN_FOUND_MS,
-			 cluster_now(cluster));
+	if (cluster->join.found_at_ms < cluster_now(cluster) + JOIN_FOUND_MS)
+		cluster->join.found_at_ms = cluster_now(cluster) + JOIN_FOUND_MS;
 	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_JOIN,
 						     .seeds = cluster->seeds,
 						     .seed_count = cluster->seed_count });
+}
+
+/* A founder that waits whether there is a cluster hears one: its earlier life was a member. */
+void cluster_hear_members(struct cluster *cluster, const struct node_address *from)
+{
+	if (cluster_is_in(cluster, CLUSTER_JOINING) && cluster->seed_count == 0)
+		join_also(cluster, from);
+}
+
+/* Whether this node was a member of what 'peer' remembers, and has created another cluster since that nobody will miss. */
+static bool must_yield(const struct cluster *cluster, const struct bus_peer *peer)
+{
+	uint64_t bits = bus_peer_bits(cluster->config.self.id);
+	uint64_t age_ms = cluster_now(cluster) - cluster->member_ms;
+
+	if (!cluster->is_founder || !cluster_is_in(cluster, CLUSTER_MEMBER) ||
+	    (peer->remembered & bits) != bits || membership_index_end(cluster_members(cluster)) > 1)
+		return false;
+	return age_ms < YIELD_MS || gossip_self(cluster->gossip)->load.items == 0;
+}
+
+bool cluster_meet_remembering(struct cluster *cluster, const struct bus_peer *peer)
+{
+	if (cluster_is_in(cluster, CLUSTER_JOINING) && cluster->join.may_found) {
+		join_policy_meet(&cluster->join, cluster_now(cluster), peer);
+		if (peer->cluster_id != 0 && cluster->config.may_found)
+			join_also(cluster, &peer->control);
+	}
+	if (cluster->has_yielded || !must_yield(cluster, peer))
+		return cluster->has_yielded;
+	log_warning(cluster->options.log, "cluster",
+		    "a member of this node's earlier cluster is back with its snapshot: this node "
+		    "gives up the cluster that it has created, starts anew, and joins the old one",
+		    "node=%s", peer->name);
+	cluster->has_yielded = true;
+	cluster_end_process(cluster, CLUSTER_END_YIELDS);
+	return true;
+}
+
+bool cluster_has_yielded(const struct cluster *cluster)
+{
+	return cluster->has_yielded;
+}
+
+void cluster_tick_resumed(struct cluster *cluster)
+{
+	cluster->is_resumed &= !cluster->fence.is_whole;
+	if (!cluster->is_resumed || cluster->seed_count == 0 ||
+	    cluster_now(cluster) < cluster->seed_at_ms)
+		return;
+	cluster->seed_at_ms = cluster_now(cluster) + SEED_CALL_MS;
+	cluster_exchange(cluster, &cluster->seeds[cluster->seed_next++ % cluster->seed_count],
+			 GOSSIP_SCOPE_ALL,
+			 (struct cluster_exchange_purpose){ .kind = CLUSTER_EXCHANGE_GOSSIP });
 }
 
 void cluster_start(struct cluster *cluster)

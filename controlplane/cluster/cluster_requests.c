@@ -30,7 +30,9 @@ static int need_waiting(const struct cluster *cluster, char *error)
 
 int cluster_found(struct cluster *cluster, char *error)
 {
-	int result = need_waiting(cluster, error);
+	const struct cluster_kept *kept = cluster->config.kept;
+	bool continues = cluster_is_in(cluster, CLUSTER_JOINING) && kept && kept->cluster_id != 0;
+	int result = continues ? 0 : need_waiting(cluster, error);
 
 	if (result == 0)
 		cluster_start_founding(cluster);

@@ -3,6 +3,26 @@
 #include "controlplane/cluster/cluster_restoring.h"
 
 #include "controlplane/cluster/cluster_state.h"
+#include "controlplane/membership/gossip_message.h"
+
+static uint64_t recall_members(const struct cluster *cluster, const struct cluster_kept *kept)
+{
+	struct gossip_state state;
+	uint64_t bits = 0;
+	struct node node;
+
+	if (kept->cluster_id == 0 ||
+	    gossip_state_decode(&state, kept->state, kept->state_size) != 0)
+		return 0;
+	for (uint32_t i = 0; i < state.record_count; i++) {
+		if (node_record_decode(&node, state.records[i].bytes, state.records[i].size) == 0 &&
+		    node.id != cluster->config.self.id &&
+		    (node.state != NODE_LEFT || node.is_returning))
+			bits |= bus_peer_bits(node.id);
+	}
+	gossip_state_release(&state);
+	return bits;
+}
 
 void cluster_restoring_init(struct cluster *cluster)
 {
@@ -12,6 +32,7 @@ void cluster_restoring_init(struct cluster *cluster)
 		return;
 	for (uint32_t p = 0; p < cluster->config.partition_count; p++)
 		partition_set_add(&cluster->restoring, p);
+	cluster->remembered = recall_members(cluster, kept);
 	cluster_step(cluster, &(struct gossip_event){ .kind = GOSSIP_REMEMBER,
 						      .bytes = kept->state,
 						      .size = kept->state_size });
@@ -35,6 +56,7 @@ bool cluster_resume(struct cluster *cluster)
 	log_info(cluster->options.log, "cluster",
 		 "found no member, and continues the cluster that this node knew before it ended: "
 		 "it serves as soon as a majority of the members is back");
+	cluster->is_resumed = true;
 	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_RESUME });
 	return gossip_is_joined(cluster->gossip);
 }

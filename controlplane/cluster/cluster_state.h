@@ -93,6 +93,14 @@ struct cluster {
 	uint32_t seed_count;
 	struct node_address seeds[GOSSIP_SEED_COUNT_MAX];
 
+	uint64_t
+		remembered; /* as in struct bus_peer, of the other members that the snapshot names */
+	bool is_resumed;    /* it continues that cluster */
+	uint32_t seed_next;  /* to be called then, */
+	uint64_t seed_at_ms; /* and when */
+	uint64_t member_ms;  /* since when */
+	bool has_yielded;    /* see CLUSTER_END_YIELDS */
+
 	struct cluster_leaving leaving;
 	struct partition_set given_up; /* of members that the operator said are off; to be taken */
 	char stranger[CLUSTER_STRANGER_SIZE];
@@ -176,6 +184,10 @@ void cluster_join_failed(struct cluster *cluster, const struct node_address *to,
 /* An authentic datagram came while this node is in no cluster. */
 void cluster_hear_members(struct cluster *cluster, const struct node_address *from);
 void cluster_tick_joining(struct cluster *cluster);
+/* 'peer' opens a channel, and remembers a cluster. True: this node gives its own up for that one. */
+bool cluster_meet_remembering(struct cluster *cluster, const struct bus_peer *peer);
+/* A node that continues its cluster calls its seeds until enough members are back: they may have new addresses. */
+void cluster_tick_resumed(struct cluster *cluster);
 
 /* --- cluster_fencing.c: what this node may serve --- */
 

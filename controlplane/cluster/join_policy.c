@@ -28,15 +28,17 @@ enum join_verdict join_policy_tick(struct join_policy *policy, uint64_t now_ms)
 	return policy->may_found && now_ms >= policy->found_at_ms ? JOIN_FOUND : JOIN_GO_ON;
 }
 
-/* Of two that both look for a cluster and may found one, the one with the smaller id does. */
-static void defer_to(struct join_policy *policy, uint64_t now_ms, const struct bus_peer *peer)
+/* A cluster that is remembered goes before a new one. Of two that may found one, the one with the smaller id does. */
+void join_policy_meet(struct join_policy *policy, uint64_t now_ms, const struct bus_peer *peer)
 {
-	if (peer->may_found && peer->id < policy->self_id)
+	if (!policy->remembers &&
+	    (peer->remembered != 0 || (peer->may_found && peer->id < policy->self_id)))
 		policy->found_at_ms = now_ms + JOIN_DEFER_MS;
 }
 
 static enum join_verdict name_taken(struct join_policy *policy, uint64_t now_ms)
 {
+	policy->found_at_ms = now_ms + JOIN_DEFER_MS; /* there is a cluster */
 	if (policy->name_taken_since_ms == 0)
 		policy->name_taken_since_ms = now_ms;
 	return now_ms - policy->name_taken_since_ms >= JOIN_NAME_TAKEN_MS ? JOIN_GIVE_UP
@@ -48,7 +50,7 @@ static enum join_verdict judge_refusal(struct join_policy *policy, uint64_t now_
 {
 	switch (close->refusal) {
 	case BUS_REFUSED_NOT_MEMBER:
-		defer_to(policy, now_ms, &close->peer);
+		join_policy_meet(policy, now_ms, &close->peer);
 		return join_policy_tick(policy, now_ms);
 	case BUS_REFUSED_NAME:
 	case BUS_REFUSED_DATA:

@@ -15,7 +15,7 @@
 #define JOIN_FOUND_ALONE_PROBES 4u
 #define JOIN_FOUND_ALONE_MS_MIN 1000u
 #define JOIN_FOUND_ALONE_MS_MAX 10000u
-/* A founder with a smaller id was seen: its cluster is waited for. */
+/* A founder with a smaller id was seen, or a node that remembers a cluster: its cluster is waited for. */
 #define JOIN_DEFER_MS 10000u
 /* How long the own name or data address may be taken: who had it before has to be declared dead. */
 #define JOIN_NAME_TAKEN_MS 20000u
@@ -32,6 +32,7 @@ enum join_verdict {
 struct join_policy {
 	uint64_t self_id;
 	bool may_found;
+	bool remembers; /* a cluster, which it continues instead of founding one: it waits for nobody */
 	uint64_t found_at_ms;          /* when it founds a cluster, if it may */
 	uint64_t name_taken_since_ms;  /* or the data address; 0 = not taken */
 	char reason[JOIN_REASON_SIZE]; /* of the last answer, or of giving up; "" = none yet */
@@ -43,6 +44,9 @@ void join_policy_init(struct join_policy *policy, uint64_t self_id, bool may_fou
 
 /* The time to look without seeds, in a cluster of that probe interval. */
 uint32_t join_policy_alone_ms(uint32_t probe_ms);
+
+/* 'peer' was met, and is in no cluster with this node. */
+void join_policy_meet(struct join_policy *policy, uint64_t now_ms, const struct bus_peer *peer);
 
 /* An attempt at 'seed' ended without a state. */
 enum join_verdict join_policy_failed(struct join_policy *policy, uint64_t now_ms,

@@ -37,6 +37,7 @@ struct snapshot_keeper {
 	bool is_confirmed;          /* that save */
 	bool is_rewriting;          /* that save has only what was loaded */
 	uint32_t repeats;
+	uint32_t member_count; /* at the last tick */
 	bool is_ordered;
 	bool is_stopped;
 	uint32_t orphans_planned; /* snapshot_restore_orphans() when that save began */
@@ -100,6 +101,22 @@ static bool look_at_partitions(struct snapshot_keeper *keeper)
 		*known = found;
 	}
 	return has_moved;
+}
+
+/* Returns whether a member has come. A file that lacks it would let this node continue the cluster with too small a majority. */
+static bool look_at_members(struct snapshot_keeper *keeper)
+{
+	const struct membership *members =
+		gossip_membership(cluster_gossip(keeper->options.cluster));
+	uint32_t before = keeper->member_count;
+
+	keeper->member_count = 1;
+	for (uint32_t i = 1; i < membership_index_end(members); i++) {
+		const struct member *member = membership_at(members, i);
+
+		keeper->member_count += member && member_state(member) <= MEMBER_DEAD;
+	}
+	return before != 0 && keeper->member_count > before;
 }
 
 static bool is_waiting(const struct snapshot_keeper *keeper)
@@ -338,10 +355,10 @@ static void begin_save(struct snapshot_keeper *keeper)
 		fail(keeper, error);
 }
 
-/* A node that has left for good must not continue its cluster when it is started again. */
+/* A node that has left for good, or has yielded, must not continue its cluster when it is started again. */
 static bool stays_member(const struct cluster *cluster)
 {
-	return cluster_config_of(cluster)->has_bus &&
+	return cluster_config_of(cluster)->has_bus && !cluster_has_yielded(cluster) &&
 	       (cluster_phase(cluster) != CLUSTER_LEFT ||
 		gossip_self(cluster_gossip(cluster))->is_returning);
 }
@@ -420,9 +437,10 @@ static bool is_due(const struct snapshot_keeper *keeper)
 
 void snapshot_keeper_tick(struct snapshot_keeper *keeper)
 {
+	bool has_grown = look_at_members(keeper);
 	bool is_noted;
 
-	if (look_at_partitions(keeper))
+	if (look_at_partitions(keeper) || has_grown)
 		keeper->settled_at_ms = now_of(keeper) + SETTLED_MS;
 	if (keeper->note.is_running && snapshot_note_is_done(&keeper->note))
 		end_note(keeper);

@@ -365,6 +365,64 @@ test_the_file_of_an_earlier_owner_counts() {
 	wait_until 10 eval 'ctl a cluster check | grep -q "8 partitions .* may have lost items"'
 }
 
+# founder NUMBER [ARGUMENT...]: a member that has all three as seeds; node 1 may create a cluster.
+founder() {
+	member "$1" --set cluster.join=127.0.0.1:7800,127.0.0.2:7800,127.0.0.3:7800 \
+		--set cluster.bootstrap="$([ "$1" = 1 ] && echo on || echo off)" "${@:2}"
+}
+
+# Node 1 loses its file in a power cut. LEFT: the items of the others.
+cut_power() {
+	net_create a
+	form 2 3
+	wait_until 10 ctl a snapshot save >/dev/null 2>&1
+	kill -s STOP "$(node_pid a/1)" "$(node_pid a/2)" "$(node_pid a/3)"
+	for n in 1 2 3; do node_kill a/$n; done
+	LEFT=$((1000 - $("$GODWITCTL" snapshot export "$WORK/n1" 2>/dev/null | wc -l)))
+	mv "$WORK/n1" "$WORK/lost"
+}
+
+test_a_cluster_goes_on_without_bootstrap() {
+	cut_power
+	mv "$WORK/lost" "$WORK/n1"
+	for n in 3 2 1; do founder $n --set cluster.bootstrap=off; done
+	wait_until 30 has 1000 old
+	wait_until 30 is_well a
+}
+
+test_an_empty_founder_joins_those_who_remember() {
+	cut_power
+	for n in 2 3 1; do founder $n; done
+	wait_until 30 has $LEFT old
+	accept_loss a
+}
+
+test_an_empty_founder_that_came_first_gives_way() {
+	cut_power
+	founder 1
+	wait_until 10 ctl a set meanwhile value >/dev/null 2>&1
+	member 2
+	member 3
+	wait_until 40 has $LEFT old
+	wait_until 10 logged a/1 'kept a file'
+	file_has "$WORK"/n1.2* 1 || fail "what it was given meanwhile is gone"
+}
+
+test_a_version_is_not_given_twice() {
+	local versions=()
+	net_create a
+	start
+	node_stop a
+	cp "$WORK/snapshot" "$WORK/backup"
+	for file in "$WORK/snapshot" "$WORK/snapshot" none none; do
+		cp "$WORK/backup" "$WORK/snapshot"
+		start --set storage.snapshot="$file"
+		versions+=("$(ctl a set key value)")
+		node_stop a
+	done
+	expect_equal "different versions" "$(printf '%s\n' "${versions[@]}" | sort -u | wc -l)" 4
+}
+
 test_files_of_772d6b6_open() {
 	net_create a
 	cp "$TOP/tests/integration/snapshots/772d6b6-alone.snapshot" "$WORK/snapshot"
