@@ -49,7 +49,7 @@ bool client_map_want_elsewhere(struct godwit *client, struct client_session *ses
 
 	if (client->now_us < fetch->elsewhere_after_us)
 		return fetch->is_wanted && fetch->avoid;
-	if (client->map.node_count < 2 && client->seeds.address_count < 2)
+	if (!fetch->knows_others && client->seeds.address_count < 2)
 		return false;
 	client_map_want(client, NULL, false);
 	note_tried(client, session);
@@ -182,9 +182,12 @@ static void greet_some(struct godwit *client)
 	}
 }
 
-/* All nodes with a session have been tried. The map of a minority names no others any more, but earlier maps did. */
+/* All nodes with a session have been tried. The map of a minority names no others any more, but earlier maps did. Greetings end with
+ * the search, so nobody is asked in its first interval.
+ */
 static void greet_others(struct godwit *client)
 {
+	uint64_t began_us = client->fetch.elsewhere_after_us - ELSEWHERE_PAUSE_US;
 	uint32_t count = 0;
 
 	for (uint32_t i = 0; i < CLIENT_BUCKET_COUNT && count < GREETED_AT_ONCE; i++) {
@@ -197,6 +200,8 @@ static void greet_others(struct godwit *client)
 		}
 	}
 	greet_some(client);
+	if (count > 0 && client->now_us < began_us + client->retry_interval_us)
+		client->fetch.via = NULL;
 }
 
 static void ask_anybody(struct godwit *client, struct client_session *failed)
@@ -356,6 +361,7 @@ static void install(struct godwit *client, struct client_session *home)
 	client_map_fini(map);
 	*map = fetch->pages;
 	map->home = home;
+	fetch->knows_others |= map->node_count > 1;
 	fetch->pages = (struct client_map){ 0 };
 	reroute(client);
 }

@@ -32,6 +32,7 @@ struct client_map {
 struct client_map_fetch {
 	bool is_wanted;
 	bool is_forced; /* an older version is taken too: the cluster may have been started anew */
+	bool knows_others; /* a map has named several nodes; that of a minority may name one */
 	struct client_session *prefer; /* who knows of a newer map, NULL = anybody */
 	struct client_session *avoid;  /* whose node is not asked, NULL = none, ... */
 	uint64_t avoid_until_us;       /* ... and how long another one is looked for */

@@ -422,7 +422,9 @@ static void on_map_request(struct fake_server *fake, struct fake_port *port,
 
 	fake->map_requests++;
 	if (fake->split >> port->node & 1) {
-		map.owners = (const uint16_t[PARTITION_COUNT_MAX]){ 0 };
+		static const uint16_t first_node[PARTITION_COUNT_MAX];
+
+		map.owners = first_node;
 		answer.map_version = 1;
 	}
 	if (!wire_map_request_read(body, size, &first))

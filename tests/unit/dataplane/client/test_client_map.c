@@ -367,7 +367,7 @@ static void a_write_waits_until_the_way_is_known(void)
 static bool be_cut_off(struct fake_server *fake, struct fake_port *port,
 		       const struct wire_header *header, const uint8_t *bytes, size_t size)
 {
-	if (port->node != 0)
+	if (!(fake->split >> port->node & 1))
 		return false;
 	fake_server_refuse(fake, port, header, bytes, size, WIRE_UNAVAILABLE, NULL, 0);
 	return true;
