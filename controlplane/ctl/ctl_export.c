@@ -222,6 +222,16 @@ static enum ctl_exit export_page(struct export *export)
 
 /* ---- the command ---- */
 
+/* Items of the last page that were not printed, since the data port has failed. */
+static uint64_t count_failed(const struct export *export)
+{
+	uint64_t count = 0;
+
+	for (size_t i = 0; export->transfer->status != GODWIT_OK && i < export->count; i++)
+		count += export->entries[i].state != ENTRY_DONE;
+	return count;
+}
+
 /* A place within a partition would not outlast a restart of its node. */
 static enum ctl_exit export_pages(struct export *export, struct key_listing *listing)
 {
@@ -237,13 +247,13 @@ static enum ctl_exit export_pages(struct export *export, struct key_listing *lis
 			code = command_fail(ctl, CTL_ERROR,
 					    "the list of keys from %s cannot be read", ctl->admin);
 	}
-	if (code == CTL_OK)
-		progress_end(&export->progress, "");
-	else
+	if (code != CTL_OK)
 		command_fail(ctl, code,
 			     "the export is not complete; to continue, run it again with "
 			     "--from-partition %" PRIu32 ", and append the output",
 			     listing->partition);
+	if (code == CTL_OK || count_failed(export) > 0)
+		progress_end(&export->progress, count_failed(export));
 	return code;
 }
 

@@ -12,6 +12,7 @@
 #include "controlplane/ctl/transfer.h"
 #include "dataplane/wire/wire_partition.h"
 
+#define HASH_COUNT (1u << 31)
 #define BUCKET_COUNT (8 * TRANSFER_COUNT_MAX)
 /* A node counts a time to live from when the value has arrived. After a slice that took longer, the expiry is set again. */
 #define LATE_MS 500u
@@ -32,6 +33,7 @@ struct import {
 	struct item_reader *reader;
 	struct progress progress;
 	uint64_t expired;
+	uint64_t failed;    /* lines of the last batch that were not stored */
 	uint64_t stop_line; /* after a failure: all before it is stored */
 
 	size_t count;
@@ -95,7 +97,7 @@ static void take_touch(void *context, size_t i, const struct godwit_result *resu
 	(void)result;
 	entry->is_done = true;
 	import->expired += entry->has_expired;
-	import->progress.count += entry->line_count - entry->has_expired;
+	import->progress.count += entry->line_count;
 	progress_show(&import->progress);
 }
 
@@ -119,6 +121,8 @@ static enum ctl_exit fail_to_store(struct import *import)
 	while (first->is_done && first + 1 < import->entries + import->count)
 		first++;
 	import->stop_line = first->start_line;
+	for (size_t i = 0; i < import->count; i++)
+		import->failed += import->entries[i].is_done ? 0 : import->entries[i].line_count;
 	snprintf(where, sizeof(where), "line %" PRIu64 ": ", failed->line);
 	return transfer_complain(import->transfer, where, failed->item.key, failed->item.key_size);
 }
@@ -141,7 +145,9 @@ static enum ctl_exit store_batch(struct import *import)
 /* The entry with the item's key, or a new one. Operations of a batch have no order, so the later line takes the earlier one's place. */
 static struct entry *entry_for(struct import *import, const struct item_line *item)
 {
-	uint32_t at = wire_partition_of(item->key, item->key_size, BUCKET_COUNT);
+	/* The high bits: an export goes by partitions, whose keys share the low ones. */
+	uint32_t at = wire_partition_of(item->key, item->key_size, HASH_COUNT) /
+		      (HASH_COUNT / BUCKET_COUNT);
 	struct entry *entry;
 
 	for (; import->buckets[at] != 0; at = (at + 1) % BUCKET_COUNT) {
@@ -216,9 +222,30 @@ static enum ctl_exit import_lines(struct import *import)
 									: fail_to_read(import);
 }
 
+static void print_notes(const struct import *import)
+{
+	const struct item_reader *reader = import->reader;
+
+	if (reader->zero_ttl_line != 0)
+		command_fail(
+			import->ctl, CTL_OK,
+			"warning: line %" PRIu64 ": \"ttl_ms\": 0 is taken as 'never expires', "
+			"also in later lines; write null for that, and leave out what has expired",
+			reader->zero_ttl_line);
+	if (reader->unknown_line != 0)
+		command_fail(import->ctl, CTL_OK,
+			     "warning: line %" PRIu64
+			     ": the unknown member \"%s\" is left out, as are "
+			     "later ones; godwitctl help import lists the known ones",
+			     reader->unknown_line, reader->unknown_name);
+	if (import->expired > 0)
+		command_fail(import->ctl, CTL_OK,
+			     "%" PRIu64 " of the items had expired, so their keys are deleted",
+			     import->expired);
+}
+
 static enum ctl_exit import_from(struct import *import, uint64_t line)
 {
-	char remark[48] = "";
 	enum ctl_exit code;
 
 	if (!item_reader_start_at(import->reader, line))
@@ -228,14 +255,13 @@ static enum ctl_exit import_from(struct import *import, uint64_t line)
 					      "the input ends before line %" PRIu64, line);
 	progress_init(&import->progress, import->ctl, "imported", false);
 	code = import_lines(import);
+	print_notes(import);
 	if (code != CTL_OK)
 		command_fail(import->ctl, code,
 			     "to continue, give the same input to: godwitctl import --from-line "
 			     "%" PRIu64,
 			     import->stop_line);
-	if (import->expired > 0)
-		snprintf(remark, sizeof(remark), ", %" PRIu64 " had expired", import->expired);
-	progress_end(&import->progress, remark);
+	progress_end(&import->progress, import->failed);
 	return code;
 }
 
@@ -282,6 +308,8 @@ const struct command commands_import[] = {
 	  "  value, or value_base64  up to storage.value_size_max bytes\n"
 	  "  expires_at_ms           optional: milliseconds since 1970\n"
 	  "  ttl_ms                  optional: milliseconds from now; only without expires_at_ms\n"
+	  "  ttl_at_export_ms        optional: if ttl_ms differs from it, expires_at_ms is "
+	  "ignored\n"
 	  "  flags                   optional: client flags, 0 to 4294967295\n"
 	  "Of lines with the same key the last one counts. One that has expired deletes its key.\n"
 	  "The exit code is 0 only if every line was read and stored. After a failure the command\n"

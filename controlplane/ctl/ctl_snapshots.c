@@ -235,7 +235,7 @@ static enum ctl_exit run_export(struct ctl *ctl, int argc, char **argv)
 		return command_fail(ctl, CTL_ERROR, "cannot write the output: %s",
 				    strerror(printer.error));
 	if (code != CTL_ERROR)
-		progress_end(&printer.progress, "");
+		progress_end(&printer.progress, 0);
 	return code;
 }
 

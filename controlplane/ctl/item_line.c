@@ -83,6 +83,8 @@ void item_line_write(const struct item_line *item, FILE *out)
 {
 	write_bytes("{\"key", item->key, item->key_size, out);
 	write_number(",\"expires_at_ms\":", item->expires_at_ms, out);
+	if (item->expires_at_ms != 0)
+		write_number(",\"ttl_at_export_ms\":", item->ttl_ms, out);
 	write_number(",\"ttl_ms\":", item->ttl_ms, out);
 	write_number(",\"flags\":", item->flags, out);
 	write_bytes(",\"value", item->value, item->value_size, out);

@@ -15,11 +15,14 @@ struct item_line {
 	size_t value_size;
 	uint32_t flags;
 	uint64_t expires_at_ms; /* unix; 0 = not given */
-	uint64_t
-		ttl_ms; /* 0 = not given. Counts only without expires_at_ms; older releases know no other */
+	uint64_t ttl_ms;        /* 0 = not given. Counts only without expires_at_ms */
 };
 
-/* Bytes that are UTF-8 without zeros are written as text, others in base64. ferror() tells of failures. */
+/* Bytes that are UTF-8 without zeros are written as text, others in base64. ferror() tells of failures.
+ *
+ * Older releases, and scripts that were written for them, know only ttl_ms. So a line with both times has a copy of it, ttl_at_export_ms,
+ * by which the reader sees that a script has changed or removed it.
+ */
 void item_line_write(const struct item_line *item, FILE *out);
 
 #endif

@@ -8,10 +8,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "controlplane/util/spelling.h"
 #include "dataplane/client/godwit.h"
 #include "dataplane/wire/wire_transfer.h"
 
-#define NAME_SIZE_MAX 40u
+#define NAME_SIZE_MAX 4096u
 #define DIGITS "0123456789"
 /* March 1973. A time before that counts seconds, or is a time to live. */
 #define EXPIRES_AT_MS_MIN 1e11
@@ -184,6 +185,7 @@ static bool read_bytes(struct item_reader *reader, const struct member *member,
 		return true;
 	if (*size > 0)
 		return text->size == 0 ||
+		       (text->size == *size && memcmp(text->bytes, *bytes, *size) == 0) ||
 		       json_scan_fail(scan, "the %s is given both as text and in base64",
 				      member->is_key ? "key" : "value");
 	*bytes = text->bytes;
@@ -237,7 +239,13 @@ static bool may_have_thousands(const char *word)
 	       strspn(word + before + 1, DIGITS) == 3 && word[before + 4] == '\0';
 }
 
-/* An empty cell is null or "". NaN may be one too, or what a calculation has left. */
+static bool says_none(const char *word)
+{
+	return !word[0] || strcmp(word, "null") == 0 || strcasecmp(word, "none") == 0 ||
+	       strcasecmp(word, "false") == 0 || strcasecmp(word, "never") == 0;
+}
+
+/* NaN may be an empty cell, or what a calculation has left. */
 static bool read_number(struct item_reader *reader, struct number *number)
 {
 	const char *word = number->word;
@@ -245,7 +253,7 @@ static bool read_number(struct item_reader *reader, struct number *number)
 
 	if (!read_word(reader, number))
 		return false;
-	number->is_given = word[0] && strcmp(word, "null") != 0;
+	number->is_given = !says_none(word);
 	if (!number->is_given)
 		return true;
 	if (strcasecmp(word, "NaN") == 0)
@@ -273,28 +281,39 @@ static uint64_t rounded_up(double value)
 	return (uint64_t)value + ((double)(uint64_t)value < value);
 }
 
-static bool read_ttl(struct item_reader *reader, const struct member *member,
-		     struct item_line *item)
+/* 0 is 'never' in all of Godwit, but 'now' to Redis. */
+static bool read_duration(struct item_reader *reader, uint64_t *ms)
 {
 	struct number number = { 0 };
 
-	(void)member;
 	if (!read_number(reader, &number))
 		return false;
 	if (!is_time(&number))
 		return true;
-	if (number.value == 0)
-		return json_scan_fail(
-			&reader->scan,
-			"0 may mean 'never' or 'now': write null for an item that never "
-			"expires, and leave out one that has expired");
+	if (number.value == 0 && reader->zero_ttl_line == 0)
+		reader->zero_ttl_line = reader->scan.line;
 	if (number.value < 0 || number.value > (double)GODWIT_TTL_MS_MAX)
 		return json_scan_fail(&reader->scan,
 				      "expected milliseconds up to %" PRIu64
 				      " (136 years), or null or -1 for never, not %s",
 				      GODWIT_TTL_MS_MAX, number.word);
-	item->ttl_ms = rounded_up(number.value);
+	*ms = rounded_up(number.value);
 	return true;
+}
+
+static bool read_ttl(struct item_reader *reader, const struct member *member,
+		     struct item_line *item)
+{
+	(void)member;
+	return read_duration(reader, &item->ttl_ms);
+}
+
+static bool read_ttl_at_export(struct item_reader *reader, const struct member *member,
+			       struct item_line *item)
+{
+	(void)member;
+	(void)item;
+	return read_duration(reader, &reader->ttl_at_export_ms);
 }
 
 static bool read_expiry(struct item_reader *reader, const struct member *member,
@@ -346,11 +365,9 @@ static bool read_flags(struct item_reader *reader, const struct member *member,
 static bool skip_remark(struct item_reader *reader, const struct member *member,
 			struct item_line *item)
 {
-	struct number unused;
-
 	(void)member;
 	(void)item;
-	return read_word(reader, &unused);
+	return json_scan_skip_value(&reader->scan, &reader->other, WIRE_TRANSFER_SIZE_MAX);
 }
 
 /* ---- objects ---- */
@@ -360,6 +377,7 @@ static const struct member members[] = {
 	{ .name = "value", .read = read_bytes },
 	{ .name = "expires_at_ms", .read = read_expiry },
 	{ .name = "ttl_ms", .read = read_ttl },
+	{ .name = "ttl_at_export_ms", .read = read_ttl_at_export },
 	{ .name = "flags", .read = read_flags },
 	{ .name = "key_base64", .read = read_bytes, .is_key = true, .is_base64 = true },
 	{ .name = "value_base64", .read = read_bytes, .is_base64 = true },
@@ -379,8 +397,58 @@ static const struct member *find_member(const struct json_scan_text *name)
 	return NULL;
 }
 
-/* '*seen' has a bit for each member that was read. */
-static bool read_member(struct item_reader *reader, struct item_line *item, uint32_t *seen)
+/* What was seen of an object. */
+struct seen {
+	uint32_t members; /* a bit for each */
+	bool has_time;
+	bool has_flags;
+	char like_time[ITEM_READER_NAME_SIZE]; /* unknown members; "" = none */
+	char like_flags[ITEM_READER_NAME_SIZE];
+};
+
+static bool is_like(const char *name, const char *known)
+{
+	return spelling_is_close(spelling_distance(name, known), known);
+}
+
+/* What other servers and their clients call it. */
+static bool is_like_time(const char *name)
+{
+	static const char *const parts[] = { "expir",   "exptime", "to_live", "tolive", "lifetime",
+					     "max_age", "maxage",  "timeout", "until" };
+	static const char *const names[] = { "ex", "px", "exat", "pxat", "exp", "pttl" };
+
+	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
+		if (strcasestr(name, parts[i]))
+			return true;
+	}
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+		if (strcasecmp(name, names[i]) == 0)
+			return true;
+	}
+	return (strcasestr(name, "ttl") && !strcasestr(name, "ttle")) || is_like(name, "ttl_ms");
+}
+
+/* Older releases left out all that they did not know, and scripts rely on that. */
+static bool skip_unknown(struct item_reader *reader, struct seen *seen)
+{
+	bool is_null = json_scan_peek(&reader->scan) == 'n';
+	char name[ITEM_READER_NAME_SIZE];
+
+	snprintf(name, sizeof(name), "%.*s", (int)reader->name.size,
+		 (const char *)reader->name.bytes);
+	if (reader->unknown_line == 0) {
+		reader->unknown_line = reader->scan.line;
+		memcpy(reader->unknown_name, name, sizeof(name));
+	}
+	if (!is_null && is_like_time(name))
+		memcpy(seen->like_time, name, sizeof(name));
+	else if (!is_null && (strcasestr(name, "flag") || spelling_distance(name, "flags") == 1))
+		memcpy(seen->like_flags, name, sizeof(name));
+	return skip_remark(reader, NULL, NULL);
+}
+
+static bool read_member(struct item_reader *reader, struct item_line *item, struct seen *seen)
 {
 	struct json_scan_text *name = &reader->name;
 	struct json_scan *scan = &reader->scan;
@@ -391,22 +459,38 @@ static bool read_member(struct item_reader *reader, struct item_line *item, uint
 		return json_scan_expected(scan, "the name of a member in quotation marks");
 	if (!json_scan_text(scan, name, NAME_SIZE_MAX))
 		return false;
+	if (name->size > NAME_SIZE_MAX)
+		return json_scan_fail(scan, "the name of a member has more than %u bytes",
+				      NAME_SIZE_MAX);
 	member = find_member(name);
-	if (!member)
-		return json_scan_fail(
-			scan,
-			"unknown member \"%.*s\": an item has key or key_base64, value "
-			"or value_base64, and may have expires_at_ms, ttl_ms and flags",
-			(int)(name->size < NAME_SIZE_MAX ? name->size : NAME_SIZE_MAX),
-			(const char *)name->bytes);
-	reader->member = member->name;
-	if (*seen & 1u << (member - members))
-		return json_scan_fail(scan, "it is given twice");
-	*seen |= 1u << (member - members);
+	reader->member = member ? member->name : NULL;
 	if (json_scan_peek(scan) != ':')
 		return json_scan_expected(scan, "':'");
 	json_scan_take(scan);
+	if (!member)
+		return skip_unknown(reader, seen);
+	if (seen->members & 1u << (member - members))
+		return json_scan_fail(scan, "it is given twice");
+	seen->members |= 1u << (member - members);
+	seen->has_time |= member->read == read_ttl || member->read == read_expiry;
+	seen->has_flags |= member->read == read_flags;
 	return member->read(reader, member, item);
+}
+
+/* An item must not lose its time or its flags because they have another name. */
+static bool check_unknown(struct item_reader *reader, const struct seen *seen)
+{
+	if (seen->like_time[0] && !seen->has_time)
+		return json_scan_fail(&reader->scan,
+				      "unknown member \"%s\": write a time as ttl_ms or "
+				      "expires_at_ms, or add \"ttl_ms\": null for none",
+				      seen->like_time);
+	if (seen->like_flags[0] && !seen->has_flags)
+		return json_scan_fail(&reader->scan,
+				      "unknown member \"%s\": write client flags as flags, or add "
+				      "\"flags\": 0 for none",
+				      seen->like_flags);
+	return true;
 }
 
 static bool check_item(struct item_reader *reader, const struct item_line *item)
@@ -423,9 +507,10 @@ static bool check_item(struct item_reader *reader, const struct item_line *item)
 static bool read_object(struct item_reader *reader, struct item_line *item)
 {
 	struct json_scan *scan = &reader->scan;
-	uint32_t seen = 0;
+	struct seen seen = { 0 };
 
 	*item = (struct item_line){ 0 };
+	reader->ttl_at_export_ms = 0;
 	json_scan_take(scan);
 	while (json_scan_peek(scan) != '}') {
 		uint64_t line;
@@ -444,7 +529,9 @@ static bool read_object(struct item_reader *reader, struct item_line *item)
 	}
 	json_scan_take(scan);
 	reader->end_line = scan->line;
-	return check_item(reader, item);
+	if (reader->ttl_at_export_ms != 0 && reader->ttl_at_export_ms != item->ttl_ms)
+		item->expires_at_ms = 0; /* a script has changed or removed ttl_ms */
+	return check_item(reader, item) && check_unknown(reader, &seen);
 }
 
 /* ---- between objects ---- */
@@ -497,6 +584,8 @@ enum item_reader_outcome item_reader_next(struct item_reader *reader, struct ite
 	note_start(reader);
 	if (c == '{' && read_object(reader, item))
 		return ITEM_READER_ITEM;
+	if (c == '{' && reader->unknown_line >= reader->line)
+		reader->unknown_line = 0; /* the whole item is refused */
 	if (scan->input.error != 0)
 		return ITEM_READER_UNREADABLE;
 	if (c == TEXT_INPUT_END && !reader->is_in_array)

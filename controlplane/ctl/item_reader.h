@@ -13,7 +13,9 @@ enum item_reader_outcome {
 	ITEM_READER_UNREADABLE, /* 'scan.input.error' says why */
 };
 
-/* A line is taken as it is meant or refused; nothing in it is left out. Memory is that of one item, however long the line is. */
+#define ITEM_READER_NAME_SIZE 41u
+
+/* A line is taken as it is meant, or as older releases took it and with a note, or refused. Memory is that of one item, however long the line is. */
 struct item_reader {
 	/* Of the last item, good or bad: */
 	uint64_t line;       /* where it begins */
@@ -21,8 +23,14 @@ struct item_reader {
 	uint64_t start_line; /* a reader that starts there comes to it */
 	const char *member;  /* that is wrong; NULL = none is to blame */
 
+	/* The first lines with what may be meant otherwise; 0 = none so far: */
+	uint64_t zero_ttl_line; /* taken as 'never' */
+	uint64_t unknown_line;  /* with a member that is left out */
+	char unknown_name[ITEM_READER_NAME_SIZE];
+
 	uint64_t now_ms;
-	uint64_t end_line; /* of the item before */
+	uint64_t ttl_at_export_ms; /* of the present item; 0 = not given */
+	uint64_t end_line;         /* of the item before */
 	bool is_in_array;
 	bool may_be_in_array; /* whose beginning was skipped */
 	struct json_scan_text name, key, value, other;

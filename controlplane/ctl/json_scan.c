@@ -13,6 +13,7 @@
 
 #define EACH_BYTE(byte) (UINT64_C(0x0101010101010101) * (byte))
 #define ROOM_MIN 256u
+#define DEPTH_MAX 64u
 /* Bytes of the input that a message shows. */
 #define SAMPLE_SIZE 24u
 
@@ -263,5 +264,52 @@ bool json_scan_text(struct json_scan *scan, struct json_scan_text *text, size_t 
 		if (take_if(scan, '\\') && !read_escape(scan, text))
 			return false;
 	}
+	return true;
+}
+
+/* ---- values that nobody needs ---- */
+
+static bool skip_plain(struct json_scan *scan, struct json_scan_text *text, size_t size_max)
+{
+	char word[JSON_SCAN_WORD_SIZE];
+
+	if (json_scan_peek(scan) == '"')
+		return json_scan_text(scan, text, size_max) &&
+		       (text->size <= size_max ||
+			json_scan_fail(scan, "a text has more than %zu bytes", size_max));
+	json_scan_word(scan, word);
+	return word[0] || json_scan_expected(scan, "a value");
+}
+
+/* It ends with its line at the latest: a bracket that is missing must not swallow the lines behind it. */
+bool json_scan_skip_value(struct json_scan *scan, struct json_scan_text *text, size_t size_max)
+{
+	uint64_t line = 0;
+	char ends[DEPTH_MAX];
+	size_t depth = 0;
+
+	do {
+		int c = json_scan_peek(scan);
+
+		if (depth == 0)
+			line = scan->line;
+		if (scan->line != line) {
+			scan->line = line;
+			return json_scan_fail(scan,
+					      "a member that is left out does not end in its line");
+		}
+		if (c == '{' || c == '[') {
+			if (depth == DEPTH_MAX)
+				return json_scan_fail(scan, "it has more than %u levels",
+						      DEPTH_MAX);
+			ends[depth++] = c == '{' ? '}' : ']';
+			json_scan_take(scan);
+		} else if (depth > 0 && (c == ends[depth - 1] || c == ',' || c == ':')) {
+			depth -= c == ends[depth - 1];
+			json_scan_take(scan);
+		} else if (!skip_plain(scan, text, size_max)) {
+			return false;
+		}
+	} while (depth > 0);
 	return true;
 }

@@ -24,8 +24,10 @@ void progress_show(struct progress *progress)
 	progress->due_ms = command_steady_ms() + INTERVAL_MS;
 }
 
-void progress_end(const struct progress *progress, const char *remark)
+void progress_end(const struct progress *progress, uint64_t failed)
 {
-	fprintf(progress->err, "%" PRIu64 " items %s%s%s\n", progress->count, progress->verb,
-		remark, progress->is_watched ? "\033[K" : "");
+	fprintf(progress->err, "%" PRIu64 " items %s", progress->count, progress->verb);
+	if (failed > 0)
+		fprintf(progress->err, ", %" PRIu64 " not", failed);
+	fputs(progress->is_watched ? "\033[K\n" : "\n", progress->err);
 }

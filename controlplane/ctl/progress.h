@@ -20,7 +20,7 @@ void progress_init(struct progress *progress, const struct ctl *ctl, const char 
 /* Shows the count, a few times a second at most. The cursor stays before it, so a message overwrites it. */
 void progress_show(struct progress *progress);
 
-/* Prints the last count; 'remark' follows it in its line. */
-void progress_end(const struct progress *progress, const char *remark);
+/* Prints the summary, which scripts read: "7 items imported", and ", 2 not" if some have failed. */
+void progress_end(const struct progress *progress, uint64_t failed);
 
 #endif

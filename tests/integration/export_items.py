@@ -147,6 +147,27 @@ def old_file(path):
         expect_item(node, key, value, item.get("flags", 0), (before + left, time.time() + left) if left else None)
 
 
+def old_scripts():
+    """Scripts that were written for 772d6b6 know only ttl_ms, and read the last line."""
+    node = Node()
+    node.set(b"edited", b"v", expiry=3600)
+    fresh = json.loads(ctl("export", "edited")[0])
+    stale = {**fresh, "expires_at_ms": fresh["expires_at_ms"] - 86400000}
+    for item in (fresh, stale):
+        for name, value, left in (("ttl_ms", 600000, 600), ("ttl_ms", None, None), ("expires_at_ms", None, fresh["ttl_ms"] / 1000)):
+            before = time.time()
+            line = {member: given for member, given in {**item, name: value}.items() if given is not None}
+            assert ctl("import", given=json.dumps(line).encode())[1] == "1 items imported\n"
+            expect_item(node, b"edited", b"v", 0, left and (before + left, time.time() + left))
+    said = ctl("import", given=json.dumps(stale).encode())[1]
+    assert not node.get(b"edited") and "1 of the items had expired" in said and said.endswith("\n1 items imported\n"), said
+    said = ctl("import", given=b'{"key": "edited", "value": "v", "ttl_ms": 0, "id": 1}\n' * 2)[1].splitlines()
+    assert len(said) == 3 and 'line 1: "ttl_ms": 0' in said[0] and 'line 1: the unknown member "id"' in said[1], said
+    expect_item(node, b"edited", b"v")
+    said = ctl("import", given=b'{"key": "k", "value": "%s"}\n' % (b"v" * 1100000), code=5)[1]
+    assert said.endswith("\n0 items imported, 1 not\n"), said
+
+
 def stops():
     node = Node()
     lines = [json.dumps({"key": f"k{i}", "value": "v"}).encode() + b"\n" for i in range(1, 20001)]

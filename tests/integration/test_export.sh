@@ -39,6 +39,7 @@ test_files_of_other_programs_and_of_the_last_release_are_imported() {
 	start
 	check usual_files
 	check old_file "$TOP/tests/integration/files/export-772d6b6.jsonl"
+	check old_scripts
 	check progress
 }
 
@@ -95,8 +96,8 @@ test_a_snapshot_is_read_from_a_pipe() {
 	head -c 300000 /dev/urandom | ctl a set large - --ttl 1h >/dev/null
 	node_stop a
 	expect_equal "checked" "$(gzip <"$WORK/snapshot" | zcat | "$GODWITCTL" snapshot check -)" "$("$GODWITCTL" snapshot check "$WORK/snapshot")"
-	expect_equal "exported" "$("$GODWITCTL" snapshot export <(cat "$WORK/snapshot") 2>/dev/null | sed 's/"ttl_ms":[0-9]*//' | cksum)" \
-		"$("$GODWITCTL" snapshot export - <"$WORK/snapshot" 2>/dev/null | grep '"expires_at_ms":' | sed 's/"ttl_ms":[0-9]*//' | cksum)"
+	expect_equal "exported" "$("$GODWITCTL" snapshot export <(cat "$WORK/snapshot") 2>/dev/null | sed 's/"ttl_[a-z_]*":[0-9]*//g' | cksum)" \
+		"$("$GODWITCTL" snapshot export - <"$WORK/snapshot" 2>/dev/null | grep '"expires_at_ms":' | sed 's/"ttl_[a-z_]*":[0-9]*//g' | cksum)"
 	expect_equal "exit code if it is cut off" "$(head -c 200000 "$WORK/snapshot" | code_of "$GODWITCTL" snapshot check /dev/stdin)" 1
 	expect_equal "exit code if it has no end" "$(yes | code_of "$GODWITCTL" snapshot check -)" 5
 	expect_match "message" "$(cat "$WORK/output")" 'not a snapshot'

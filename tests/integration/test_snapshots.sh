@@ -46,7 +46,7 @@ file_has() {
 }
 
 contents() {
-	ctl a export 2>/dev/null | sed 's/"expires_at_ms":[0-9]*,"ttl_ms":[0-9]\{7\},/"ttl":"hours",/' | sort | cksum
+	ctl a export 2>/dev/null | sed 's/"expires_at_ms":[0-9]*,"ttl_at_export_ms":[0-9]*,"ttl_ms":[0-9]\{7\},/"ttl":"hours",/' | sort | cksum
 }
 
 test_all_kinds_of_items_survive_a_stop_and_an_export() {

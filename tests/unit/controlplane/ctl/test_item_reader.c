@@ -40,7 +40,7 @@ static void expect_refusal(const char *bytes, size_t size, uint64_t line, const 
 		;
 	is_right = outcome == ITEM_READER_BAD && reader->scan.line == line &&
 		   strcmp(reader->member ? reader->member : "", member) == 0 &&
-		   strstr(reader->scan.problem, cause);
+		   strstr(reader->scan.problem, cause) && reader->unknown_line == 0;
 	if (!is_right)
 		fprintf(stderr, "%.80s: %s\n", bytes, reader->scan.problem);
 	CU_ASSERT(is_right);
@@ -55,7 +55,11 @@ static void a_refusal_names_line_member_and_cause(void)
 		const char *cause;
 	} rows[] = {
 		{ VALUE_AND("\"ttl\": 60"), "", "unknown member \"ttl\"" },
-		{ VALUE_AND("\"ttl_ms\": 0"), "ttl_ms", "'never' or 'now'" },
+		{ VALUE_AND("\"tll_ms\": 60"), "", "unknown member \"tll_ms\"" },
+		{ VALUE_AND("\"ExpiresAt\": \"2030\""), "", "write a time as" },
+		{ VALUE_AND("\"flag\": 1, \"ttl_ms\": 1"), "", "write client flags as" },
+		{ VALUE_AND("\"tags\": [1"), "", "expected a value" },
+		{ VALUE_AND("\"a\": {\"b\": {") "\n" GOOD "}}", "", "does not end in its line" },
 		{ VALUE_AND("\"ttl_ms\": -2"), "ttl_ms", "not -2" },
 		{ VALUE_AND("\"ttl_ms\": 1e400"), "ttl_ms", "136 years" },
 		{ VALUE_AND("\"ttl_ms\": \"60s\""), "ttl_ms", "without a unit" },
@@ -102,6 +106,29 @@ static void a_refusal_names_line_member_and_cause(void)
 		expect_refusal(text, (size_t)size, 3, rows[i].member, rows[i].cause);
 	}
 	expect_refusal(GOOD "\n\0" GOOD, 2 * sizeof(GOOD), 2, "", "zero byte");
+}
+
+static void expect_times(const char *text, uint64_t expires_at_ms, uint64_t ttl_ms)
+{
+	struct item_reader *reader = open_bytes(text, strlen(text));
+	struct item_line item;
+
+	CU_ASSERT_EQUAL_FATAL(item_reader_next(reader, &item), ITEM_READER_ITEM);
+	CU_ASSERT(item.value_size == 1 && item.value[0] == 'v' && item.flags == 0);
+	CU_ASSERT(item.expires_at_ms == expires_at_ms && item.ttl_ms == ttl_ms);
+	CU_ASSERT_EQUAL(item_reader_next(reader, &item), ITEM_READER_END);
+	close_reader(reader);
+}
+
+static void what_the_last_release_took_rightly_is_taken(void)
+{
+	expect_times(VALUE_AND("\"ttl_ms\": 0"), 0, 0);
+	expect_times(VALUE_AND("\"ttl_ms\": null, \"flags\": null"), 0, 0);
+	expect_times(VALUE_AND("\"ttl_ms\": \"never\", \"flags\": false"), 0, 0);
+	expect_times(VALUE_AND("\"settled\": 7, \"tags\": [\"]\", {\"key\": []}], \"\": 1"), 0, 0);
+	expect_times(VALUE_AND("\"status\": {\"a\": true}, \"ttl\": null"), 0, 0);
+	expect_times(VALUE_AND("\"ttl\": 5, \"ttl_ms\": 5000"), 0, 5000);
+	expect_times(VALUE_AND("\"value_base64\": \"dg==\""), 0, 0);
 }
 
 static void what_is_too_long_is_not_read_to_its_end(void)
@@ -162,6 +189,7 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_refusal_names_line_member_and_cause),
+		UNIT_TEST(what_the_last_release_took_rightly_is_taken),
 		UNIT_TEST(what_is_too_long_is_not_read_to_its_end),
 		UNIT_TEST(characters_may_be_split_between_reads),
 		UNIT_TEST(each_item_can_be_reached_from_its_start_line),
