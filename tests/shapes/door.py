@@ -91,8 +91,8 @@ class Stream:
         return time.monotonic() - self.sent_at > 5
 
     def send(self, data):
-        """When all that was sent before has its answer."""
-        self.unsent, self.sent_at = memoryview(data), time.monotonic()
+        """The rest of a request that was refused early goes first."""
+        self.unsent, self.sent_at = memoryview(bytes(self.unsent) + data), time.monotonic()
         self._send_some()
 
     def until(self, end):
