@@ -71,6 +71,7 @@ struct memcached_front {
 	bool has_served_since_alarm;
 	int spare; /* descriptor that is given up to refuse a connection when there is no other */
 	uint64_t held_size;
+	uint64_t held_size_max;
 	uint64_t looked_ms;
 	uint64_t idle_looked_ms;
 	uint64_t stalled_looked_ms;
@@ -179,13 +180,9 @@ static size_t take_held(struct memcached_front *front, struct held *held, uint8_
 static bool hold(struct memcached_front *front, struct held *held, const uint8_t *bytes,
 		 size_t size)
 {
-	const struct memcached_limits *limits = &front->node->limits;
-	/* However small the node is, one client may have all that its own limits allow. */
-	uint64_t one_client = (uint64_t)INPUT_SIZE + limits->output_size_max;
-
 	if (likely(size == 0))
 		return true;
-	if (front->held_size + size > RTE_MAX(limits->held_size_max, one_client))
+	if (front->held_size + size > front->held_size_max)
 		return false;
 	held->bytes = malloc(size);
 	if (!held->bytes)
@@ -782,6 +779,9 @@ int memcached_front_create(struct memcached_node *node, struct core *core)
 	front->spare = -1;
 	front->bell = -1;
 	front->alarm = -1;
+	/* However small the node is, one client may have all that its own limits allow. */
+	front->held_size_max = RTE_MAX(node->limits.held_size_max,
+				       (uint64_t)INPUT_SIZE + node->limits.output_size_max);
 	front->host = (struct memcached_host){ .core = core,
 					       .counters = &front->counters,
 					       .users = &node->users,
