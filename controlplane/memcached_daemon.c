@@ -23,8 +23,6 @@
 
 #define BACKLOG 1024
 
-/* That each thread that serves connections opens for itself. */
-#define FRONT_DESCRIPTORS 3u
 /* At the start no descriptor has a higher number. */
 #define DESCRIPTORS_COUNTED 4096u
 
@@ -189,8 +187,9 @@ int memcached_daemon_reload_users(struct memcached_daemon *daemon, char *error, 
 /* memcached.connections, or as many as the limit of open files allows. */
 static uint32_t connections_max(const struct options *options, const struct log *log)
 {
-	uint64_t fronts = (uint64_t)options->data_workers + options_memcached_threads(options);
-	uint64_t kept = FRONT_DESCRIPTORS * fronts + options->memcached_listen.count;
+	uint64_t kept = options->memcached_listen.count +
+			dataplane_memcached_descriptors(options->data_workers,
+							options_memcached_threads(options));
 	struct rlimit files;
 	uint64_t left;
 

@@ -26,6 +26,13 @@ static int make_fronts(struct memcached_node *node, const struct dataplane_optio
 	return status;
 }
 
+uint32_t dataplane_memcached_descriptors(uint32_t worker_count, uint32_t guest_core_count)
+{
+	if (guest_core_count == 0)
+		return MEMCACHED_FRONT_DESCRIPTORS * worker_count;
+	return MEMCACHED_FRONT_DESCRIPTORS * guest_core_count + worker_count; /* their bells */
+}
+
 int dataplane_memcached_create(struct memcached_node **result, struct dataplane *dp,
 			       const struct dataplane_memcached_options *options)
 {

@@ -16,6 +16,9 @@ struct dataplane_memcached_options {
 	(WIRE_FEATURE_CLIENT_FLAGS | WIRE_FEATURE_TTL_SECONDS | WIRE_FEATURE_FLUSH |               \
 	 WIRE_FEATURE_COUNT | WIRE_FEATURE_PREPEND)
 
+/* Descriptors that dataplane_memcached_create() opens at most. */
+uint32_t dataplane_memcached_descriptors(uint32_t worker_count, uint32_t guest_core_count);
+
 /* Gives each guest core a front; each worker if there are none. Before the workers start. 0 or -errno. */
 int dataplane_memcached_create(struct memcached_node **node, struct dataplane *dataplane,
 			       const struct dataplane_memcached_options *options);

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "controlplane/host/dataplane_options.h"
+#include "dataplane/dataplane_memcached.h"
 #include "dataplane/net/port_check.h"
 #include "dataplane/net/port_host.h"
 #include "dataplane/net/port_kernel.h"
@@ -21,10 +22,9 @@
 #define ERROR_SIZE 512u
 /* With fewer open files DPDK and the event loop abort. */
 #define FILES_MIN 32u
-/* Descriptors that any node has open before its first client: its own, and those of each worker and each thread with memcached's clients. */
+/* Descriptors that any node has open before its first client: its own, and those of each worker. */
 #define FILES_OF_NODE 14u
 #define FILES_OF_WORKER 5u
-#define FILES_OF_FRONT 4u
 
 static const char *ipv4_text(uint32_t ipv4, char text[INET_ADDRSTRLEN])
 {
@@ -117,14 +117,13 @@ static uint32_t check_interface_mtu(const struct options *options, FILE *errors)
 /* DPDK aborts when it has no descriptors for a worker. The node raises its limit to the hard one. */
 static uint32_t check_open_files(const struct options *options, FILE *errors)
 {
-	uint32_t threads = options_memcached_threads(options);
-	uint32_t fronts = options->memcached_listen.count > 0 && threads == 0
-				  ? options->data_workers
-				  : threads;
-	uint32_t needed = MAX(FILES_MIN, FILES_OF_NODE + FILES_OF_WORKER * options->data_workers +
-						 FILES_OF_FRONT * fronts);
+	uint32_t needed = FILES_OF_NODE + FILES_OF_WORKER * options->data_workers;
 	struct rlimit files;
 
+	if (options->memcached_listen.count > 0)
+		needed += dataplane_memcached_descriptors(options->data_workers,
+							  options_memcached_threads(options));
+	needed = MAX(needed, FILES_MIN);
 	if (getrlimit(RLIMIT_NOFILE, &files) != 0 || files.rlim_max >= needed)
 		return 0;
 	options_mistake(options, errors, "data.workers",

@@ -26,6 +26,9 @@ struct memcached_networks {
 
 struct memcached_front;
 
+/* That a front opens for itself. */
+#define MEMCACHED_FRONT_DESCRIPTORS 4u
+
 /* What the fronts of a node share. */
 struct memcached_node {
 	struct core_shared *shared;
