@@ -181,6 +181,12 @@ static inline uint8_t *item_value_unpublished(struct item *item)
 	return item->bytes + item->key_size;
 }
 
+/* Any thread: the owner may set or clear a flag meanwhile. */
+static inline uint8_t item_flags(const struct item *item)
+{
+	return __atomic_load_n(&item->flags, __ATOMIC_RELAXED);
+}
+
 /* --- The owner of a published item: an exporter may read its flags meanwhile --- */
 
 static inline void item_flag_set(struct item *item, enum item_flag flag)

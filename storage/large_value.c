@@ -100,8 +100,7 @@ static void find_parts(const struct shard *shard, const struct partition *partit
 	}
 	index_lookup(shard->index, parts->refs, parts->count, parts->items);
 	for (uint32_t i = 0; i < parts->count; i++) {
-		if (parts->items[i] &&
-		    (__atomic_load_n(&parts->items[i]->flags, __ATOMIC_RELAXED) & ITEM_TOMBSTONE))
+		if (parts->items[i] && (item_flags(parts->items[i]) & ITEM_TOMBSTONE))
 			parts->items[i] = NULL;
 	}
 }

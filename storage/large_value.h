@@ -120,7 +120,7 @@ static inline struct large_manifest large_manifest_read(const uint8_t *bytes)
 
 static inline bool item_is_manifest(const struct item *item)
 {
-	return __atomic_load_n(&item->flags, __ATOMIC_RELAXED) & ITEM_MANIFEST;
+	return item_flags(item) & ITEM_MANIFEST;
 }
 
 /* The manifest that the item is. */

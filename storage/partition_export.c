@@ -125,7 +125,7 @@ static void prefetch_item(const struct partition *partition, uint32_t slot)
 static bool is_live(const struct item *item, uint64_t flushed)
 {
 	return item->version > flushed &&
-	       !(__atomic_load_n(&item->flags, __ATOMIC_RELAXED) & ITEM_TOMBSTONE);
+	       !(item_flags(item) & ITEM_TOMBSTONE);
 }
 
 uint32_t partition_export_take(struct partition *partition, uint32_t slot_max,

@@ -33,7 +33,7 @@ static inline struct record record_of_item(const struct item *item)
 		.value = item_value(item),
 		.value_size = (uint16_t)item_value_size(item),
 		.key_size = item->key_size,
-		.large = item->flags & ITEM_LARGE,
+		.large = item_flags(item) & ITEM_LARGE,
 	};
 }
 

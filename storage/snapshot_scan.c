@@ -23,12 +23,12 @@ void snapshot_scan_open(struct snapshot_scan *scan, const struct shard *shard,
 /* The owner may set other flags of the item meanwhile. */
 static bool is_large(const struct item *item)
 {
-	return __atomic_load_n(&item->flags, __ATOMIC_RELAXED) & ITEM_MANIFEST;
+	return item_flags(item) & ITEM_MANIFEST;
 }
 
 static bool is_wanted(const struct item *item, uint64_t flushed, uint64_t now_ms)
 {
-	uint8_t flags = __atomic_load_n(&item->flags, __ATOMIC_RELAXED);
+	uint8_t flags = item_flags(item);
 
 	return !(flags & (ITEM_TOMBSTONE | ITEM_PART)) && item->version > flushed &&
 	       !item_is_expired(item, now_ms);

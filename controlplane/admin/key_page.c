@@ -32,7 +32,7 @@ void key_cursor_write(const struct key_cursor *cursor, char text[KEY_CURSOR_TEXT
 static bool is_wanted(const struct partition *partition, const struct item *item,
 		      const struct key_query *query, uint64_t now_ms)
 {
-	return !(item->flags & ITEM_PART) && !item_is_expired(item, now_ms) &&
+	return !(item_flags(item) & ITEM_PART) && !item_is_expired(item, now_ms) &&
 	       !partition_is_flushed(partition, item, now_ms) &&
 	       item->key_size >= query->prefix_size &&
 	       memcmp(item_key(item), query->prefix, query->prefix_size) == 0;
