@@ -8,6 +8,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "storage/thread_start.h"
+
 /* How often the thread looks. */
 #define LOOK_NS 100000000
 /* The log's thread needs far less to write the last lines. */
@@ -113,13 +115,8 @@ static void *wait_for_signals(void *argument)
 /* With all signals blocked: the thread takes those that it waits for. */
 static bool start_thread(struct start_guard *guard)
 {
-	sigset_t all, blocked;
-	int error;
+	int error = thread_start(&guard->thread, wait_for_signals, guard);
 
-	sigfillset(&all);
-	pthread_sigmask(SIG_SETMASK, &all, &blocked);
-	error = pthread_create(&guard->thread, NULL, wait_for_signals, guard);
-	pthread_sigmask(SIG_SETMASK, &blocked, NULL);
 	if (error == 0)
 		pthread_setname_np(guard->thread, "start");
 	return error == 0;
