@@ -121,7 +121,8 @@ static uint32_t check_open_files(const struct options *options, FILE *errors)
 	struct rlimit files;
 
 	if (options->memcached_listen.count > 0)
-		needed += dataplane_memcached_descriptors(options->data_workers,
+		needed += options->memcached_listen.count +
+			  dataplane_memcached_descriptors(options->data_workers,
 							  options_memcached_threads(options));
 	needed = MAX(needed, FILES_MIN);
 	if (getrlimit(RLIMIT_NOFILE, &files) != 0 || files.rlim_max >= needed)
