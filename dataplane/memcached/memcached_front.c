@@ -176,14 +176,12 @@ static size_t take_held(struct memcached_front *front, struct held *held, uint8_
 	return size;
 }
 
-/* False: there is no memory, or too much waits already. */
+/* False: there is no memory. */
 static bool hold(struct memcached_front *front, struct held *held, const uint8_t *bytes,
 		 size_t size)
 {
 	if (likely(size == 0))
 		return true;
-	if (front->held_size + size > front->held_size_max)
-		return false;
 	held->bytes = malloc(size);
 	if (!held->bytes)
 		return false;
@@ -358,12 +356,36 @@ static bool is_finished(const struct connection *connection)
 	       (session->is_over || connection->input.size < session->parser.need);
 }
 
-/* Keeps what could not be read or written now. False: too much waits. */
+static size_t held_size_of(const struct connection *connection)
+{
+	return connection->input.size + connection->output.size;
+}
+
+/* Makes room for 'size' bytes by closing the connection that holds most, if that holds as many. False: there is no room. */
+static bool make_room(struct memcached_front *front, size_t size)
+{
+	struct connection *largest = front->open.oldest;
+
+	if (likely(front->held_size + size <= front->held_size_max))
+		return true;
+	for (struct connection *other = largest; other; other = other->younger) {
+		if (held_size_of(other) > held_size_of(largest))
+			largest = other;
+	}
+	if (held_size_of(largest) < size)
+		return false;
+	count(front, MEMCACHED_COUNT_SLOW_KICKS);
+	lose(front, largest);
+	return true;
+}
+
+/* Keeps what could not be read or written now. False: too much waits, and this connection would hold most. */
 static bool hold_rest(struct memcached_front *front, struct connection *connection,
 		      const uint8_t *input, size_t input_size,
 		      const struct memcached_output *output)
 {
-	if (hold(front, &connection->input, input, input_size) &&
+	if (make_room(front, input_size + output->used) &&
+	    hold(front, &connection->input, input, input_size) &&
 	    hold(front, &connection->output, output->bytes, output->used))
 		return true;
 	count(front, MEMCACHED_COUNT_SLOW_KICKS);

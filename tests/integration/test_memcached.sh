@@ -158,7 +158,7 @@ test_clients_that_do_wrong_harm_nobody() {
 
 test_one_client_has_its_limits_on_a_small_node() {
 	net_create a
-	memcached_node 1 --set storage.memory=32M --set memcached.threads=2 --set memcached.unread_size=4M
+	memcached_node 1 --set storage.memory=32M --set memcached.threads=1 --set memcached.unread_size=4M
 	in_net a /usr/bin/python3 "$HERE/memcached_small_node.py" 127.0.0.1 >"$WORK/small" 2>&1 || fail "$(cat "$WORK/small")"
 }
 
