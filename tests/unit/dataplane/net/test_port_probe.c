@@ -29,14 +29,12 @@ static uint16_t by_hash(const struct card *card, uint16_t port, uint32_t target)
 
 static uint16_t without_the_last(const struct card *card, uint16_t port, uint32_t target)
 {
-	(void)target;
-	return port + 1u == card->queues ? LOST : port % card->queues;
+	return port + 1u == card->queues ? LOST : by_rule(card, port, target);
 }
 
 static uint16_t without_port_2(const struct card *card, uint16_t port, uint32_t target)
 {
-	(void)target;
-	return port == 2 ? LOST : port % card->queues;
+	return port == 2 ? LOST : by_rule(card, port, target);
 }
 
 /* Sends the probes of the present round: what comes back is in 'counts' at once, or 'late' rounds later. */
