@@ -7,7 +7,6 @@
 #include <inttypes.h>
 #include <limits.h>
 #include <rte_ether.h>
-#include <sys/param.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -20,10 +19,8 @@
 #include "dataplane/net/port_route.h"
 
 #define ERROR_SIZE 512u
-/* With fewer open files DPDK and the event loop abort. */
-#define FILES_MIN 32u
-/* Descriptors that any node has open before its first client: its own, and those of each worker. */
-#define FILES_OF_NODE 14u
+/* Descriptors of a node with a tap, a snapshot and a few connections, and those of each worker. */
+#define FILES_OF_NODE 26u
 #define FILES_OF_WORKER 5u
 
 static const char *ipv4_text(uint32_t ipv4, char text[INET_ADDRSTRLEN])
@@ -124,7 +121,6 @@ static uint32_t check_open_files(const struct options *options, FILE *errors)
 		needed += options->memcached_listen.count +
 			  dataplane_memcached_descriptors(options->data_workers,
 							  options_memcached_threads(options));
-	needed = MAX(needed, FILES_MIN);
 	if (getrlimit(RLIMIT_NOFILE, &files) != 0 || files.rlim_max >= needed)
 		return 0;
 	options_mistake(options, errors, "data.workers",

@@ -23,22 +23,35 @@ static void on_error(struct evconnlistener *listener, void *context)
 	evconnlistener_disable(listener);
 }
 
-/* The kernel gives the lowest free number, so the reserve is the highest numbers. */
-static bool has_free_descriptor(const struct listener_guard *guard)
+/* Or -1. */
+static int lowest_free_descriptor(const struct listener_guard *guard)
 {
 	int fd = fcntl(evconnlistener_get_fd(guard->listener), F_DUPFD_CLOEXEC, 0);
+
+	if (fd >= 0)
+		close(fd);
+	return fd;
+}
+
+/* The kernel gives the lowest free number, so the reserve is the highest numbers. A node whose threads have taken a part of it shares the rest. */
+static bool has_free_descriptor(const struct listener_guard *guard)
+{
+	int fd = lowest_free_descriptor(guard);
 	struct rlimit files;
+	uint64_t reserve;
 
 	if (fd < 0)
 		return false;
-	close(fd);
-	return !guard->leaves_reserve || getrlimit(RLIMIT_NOFILE, &files) != 0 ||
-	       (uint64_t)fd + listener_reserve(files.rlim_cur) / 2 < files.rlim_cur;
+	if (guard->first_free == 0 || getrlimit(RLIMIT_NOFILE, &files) != 0)
+		return true;
+	reserve = files.rlim_cur - MIN((uint64_t)guard->first_free, files.rlim_cur);
+	return (uint64_t)fd + MIN(reserve, listener_reserve(files.rlim_cur)) / 2 < files.rlim_cur;
 }
 
 void listener_guard_leave_reserve(struct listener_guard *guard)
 {
-	guard->leaves_reserve = true;
+	if (guard->first_free == 0)
+		guard->first_free = MAX(lowest_free_descriptor(guard), 0);
 	if (!has_free_descriptor(guard))
 		evconnlistener_disable(guard->listener);
 }

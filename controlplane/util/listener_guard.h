@@ -22,7 +22,7 @@ struct listener_guard {
 	const struct log *log;
 	const char *module; /* as in log lines */
 	struct log_limit limit;
-	bool leaves_reserve;
+	int first_free; /* the lowest free descriptor at its first client; 0 = it leaves no reserve */
 };
 
 /* Of a limit of 'files' descriptors, so many are not for memcached's clients. HTTP's clients may take half of these. The rest is for

@@ -112,6 +112,17 @@ test_memcached_clients_leave_descriptors_to_the_node() {
 	! logged a 'interface was removed' || fail "a lack of descriptors is taken for a missing interface"
 }
 
+test_a_node_with_few_spare_descriptors_takes_several_operators() {
+	printf '#!/bin/sh\nexec prlimit --nofile=68 "%s" "$@"\n' "$GODWITD" >"$WORK/godwitd"
+	chmod +x "$WORK/godwitd"
+	net_create a
+	GODWITD=$WORK/godwitd node_start a --set data.port.kind=socket --set data.workers=8
+	in_net a python3 -c 'import http.client
+for client in [http.client.HTTPConnection("127.0.0.1", 7780, timeout=5) for _ in range(4)]:
+    client.request("GET", "/v1/status")
+    assert client.getresponse().read()' >"$WORK/output" 2>&1 || fail "the admin address does not take four connections"
+}
+
 test_other_sites_get_no_reply_of_the_admin_address() {
 	local request
 	net_create a
