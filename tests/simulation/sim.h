@@ -27,7 +27,7 @@
 	FAULT(BREAK, break, 7, "the channels between two nodes break")                             \
 	FAULT(CANCEL, cancel, 7, "an operator cancels")                                            \
 	TRAIT(MEMORY, memory, "nodes have little memory")                                          \
-	TRAIT(RING, ring, "rings of deltas run over")                                              \
+	TRAIT(RING, ring, "copies are slow, and deltas pile up")                                   \
 	TRAIT(EXPIRY, expiry, "values expire; in some seeds full nodes evict")                     \
 	FAULT(STALL, stall, 6,                                                                     \
 	      "a worker core stands still, some time beyond what is noticed; the others go on")    \

@@ -406,7 +406,8 @@ static void note_begin(struct sim_client *client)
 		client->number =
 			sim_history_begin_write(history_of(client), client->key,
 						client->operation == SIM_REMOVE, client->ttl_ms);
-	client->in_parts = client->operation == SIM_SET && client->number % PARTS_ONE_IN == 0;
+	client->in_parts = client->operation == SIM_SET && client->number % PARTS_ONE_IN == 0 &&
+			   !client->options.writes_whole;
 }
 
 static void start(struct sim_client *client)

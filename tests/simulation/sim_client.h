@@ -59,6 +59,7 @@ struct sim_client_options {
 	uint32_t worker_count; /* of each node */
 	uint32_t partition_count;
 	uint32_t pause_us; /* between two operations, about */
+	bool writes_whole; /* never in parts, which wait for room in the ring of deltas */
 	bool is_stale;     /* sleeps, keeps old owners, sends with sessions that are over */
 	bool is_expiring;  /* half of what it writes has a time to live */
 	bool is_flushing;  /* flushes a partition now and then */

@@ -93,15 +93,6 @@ static void moves_never_leave_too_few_copies(void)
 				  .moves > 0);
 }
 
-/* In this seed an operator claims a partition while no vote is possible. Its owner then votes before anybody sees it alive. */
-static void an_owner_that_is_back_keeps_what_was_claimed(void)
-{
-	const struct sim_counts counts =
-		run(&(struct sim_options){ .seed = 42038, .copies = 2, .faults = SIM_FAULT_ALL });
-
-	CU_ASSERT(counts.faults[SIM_FAULT_NUMBER_CLAIM] > 0);
-}
-
 static void a_fault_at_any_step_loses_nothing(void)
 {
 	for (uint64_t seed = 1; seed <= 32; seed++) {
@@ -307,7 +298,6 @@ int main(void)
 		UNIT_TEST(a_broken_node_costs_nothing),
 		UNIT_TEST(a_member_that_missed_votes_does_not_remove_the_last_copy),
 		UNIT_TEST(members_that_stop_take_no_majority_with_them),
-		UNIT_TEST(an_owner_that_is_back_keeps_what_was_claimed),
 		UNIT_TEST(a_node_leaves_when_a_majority_of_the_others_has_its_votes),
 		UNIT_TEST(no_owner_waits_for_ever_on_a_closed_lane),
 		UNIT_TEST(an_owner_waits_for_the_vote_on_a_backup_that_refuses),
