@@ -21,7 +21,10 @@ static struct gossip_packet packet_of(uint32_t questions, uint32_t answers, uint
 					.cluster_id = UINT64_MAX,
 					.kind = GOSSIP_VOTES,
 					.map_stamp = UINT64_MAX,
-					.votes = { UINT64_MAX, questions, answers, notes } };
+					.votes = { .lives = UINT64_MAX,
+						   .question_count = questions,
+						   .answer_count = answers,
+						   .note_count = notes } };
 
 	for (uint32_t i = 0; i < VOTE_PACKET_MAX; i++) {
 		packet.votes.questions[i] =

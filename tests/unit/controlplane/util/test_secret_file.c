@@ -140,7 +140,7 @@ static void *write_to_fifo(void *fifo)
 	fd = open(fifo, O_WRONLY);
 	CU_ASSERT_EQUAL(write(fd, TOKEN, 8), 8);
 	usleep(50000);
-	CU_ASSERT_EQUAL(write(fd, TOKEN + 8, 8), 8);
+	CU_ASSERT_EQUAL(write(fd, &TOKEN[8], 8), 8);
 	close(fd);
 	return NULL;
 }
