@@ -188,6 +188,7 @@ int log_writer_create(struct log_writer **writer, struct log *log, int fd)
 void log_writer_destroy(struct log_writer *writer, uint32_t ms_max)
 {
 	const struct timespec until = deadline_after_ms(ms_max);
+	bool has_ended;
 
 	if (!writer)
 		return;
@@ -201,9 +202,10 @@ void log_writer_destroy(struct log_writer *writer, uint32_t ms_max)
 	}
 	pthread_detach(writer->thread);
 	pthread_mutex_lock(&writer->lock);
-	writer->is_left = !writer->has_ended;
-	pthread_mutex_unlock(&writer->lock);
-	if (!writer->is_left)
+	has_ended = writer->has_ended;
+	writer->is_left = !has_ended;
+	pthread_mutex_unlock(&writer->lock); /* a thread that is left may free it from here on */
+	if (has_ended)
 		free_writer(writer);
 }
 
