@@ -20,7 +20,8 @@ static int end_by(int signal, void (*handler)(int))
 
 	if (pid == 0) {
 		prctl(PR_SET_DUMPABLE, 0);
-		if (handler)
+		/* ASan has handlers of its own for faults */
+		if (handler || signal == SIGBUS || signal == SIGFPE || signal == SIGSEGV)
 			(void)!sigaction(signal, &(struct sigaction){ .sa_handler = handler },
 					 NULL);
 		signals_prepare();

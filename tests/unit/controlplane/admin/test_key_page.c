@@ -187,6 +187,7 @@ static void a_walk_begins_anew_at_another_epoch_and_stays_within_the_slots_there
 		.cursor = { .partition = PARTITION, .slot = 3, .end = 5, .epoch = EPOCH },
 		.prefix = ""
 	};
+	json_t *page;
 
 	begin();
 	fill(0, 4, 0);
@@ -196,7 +197,9 @@ static void a_walk_begins_anew_at_another_epoch_and_stays_within_the_slots_there
 	json_decref(next_page(&query, EPOCH));
 	CU_ASSERT_EQUAL(query.cursor.partition, PARTITION + 1);
 	query.cursor = (struct key_cursor){ PARTITION, 1, 4, EPOCH + 1 };
-	note(next_page(&query, EPOCH));
+	page = next_page(&query, EPOCH);
+	note(page);
+	json_decref(page);
 	for (uint32_t i = 0; i < 4; i++)
 		CU_ASSERT_EQUAL(seen[i], 1);
 	unit_dataplane_destroy(&dataplane);
