@@ -226,12 +226,6 @@ static void print_notes(const struct import *import)
 {
 	const struct item_reader *reader = import->reader;
 
-	if (reader->zero_ttl_line != 0)
-		command_fail(
-			import->ctl, CTL_OK,
-			"warning: line %" PRIu64 ": \"ttl_ms\": 0 is taken as 'never expires', "
-			"also in later lines; write null for that, and leave out what has expired",
-			reader->zero_ttl_line);
 	if (reader->unknown_line != 0)
 		command_fail(import->ctl, CTL_OK,
 			     "warning: line %" PRIu64

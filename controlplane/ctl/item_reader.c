@@ -290,8 +290,10 @@ static bool read_duration(struct item_reader *reader, uint64_t *ms)
 		return false;
 	if (!is_time(&number))
 		return true;
-	if (number.value == 0 && reader->zero_ttl_line == 0)
-		reader->zero_ttl_line = reader->scan.line;
+	if (number.value == 0)
+		return json_scan_fail(&reader->scan,
+				      "0 may mean 'never expires' or 'has expired': write null, "
+				      "or leave the item out");
 	if (number.value < 0 || number.value > (double)GODWIT_TTL_MS_MAX)
 		return json_scan_fail(&reader->scan,
 				      "expected milliseconds up to %" PRIu64

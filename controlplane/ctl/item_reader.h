@@ -23,9 +23,7 @@ struct item_reader {
 	uint64_t start_line; /* a reader that starts there comes to it */
 	const char *member;  /* that is wrong; NULL = none is to blame */
 
-	/* The first lines with what may be meant otherwise; 0 = none so far: */
-	uint64_t zero_ttl_line; /* taken as 'never' */
-	uint64_t unknown_line;  /* with a member that is left out */
+	uint64_t unknown_line; /* the first with a member that is left out; 0 = none so far */
 	char unknown_name[ITEM_READER_NAME_SIZE];
 
 	uint64_t now_ms;

@@ -161,8 +161,8 @@ def old_scripts():
             expect_item(node, b"edited", b"v", 0, left and (before + left, time.time() + left))
     said = ctl("import", given=json.dumps(stale).encode())[1]
     assert not node.get(b"edited") and "1 of the items had expired" in said and said.endswith("\n1 items imported\n"), said
-    said = ctl("import", given=b'{"key": "edited", "value": "v", "ttl_ms": 0, "id": 1}\n' * 2)[1].splitlines()
-    assert len(said) == 3 and 'line 1: "ttl_ms": 0' in said[0] and 'line 1: the unknown member "id"' in said[1], said
+    said = ctl("import", given=b'{"key": "edited", "value": "v", "id": 1}\n' * 2)[1].splitlines()
+    assert len(said) == 2 and 'line 1: the unknown member "id"' in said[0], said
     expect_item(node, b"edited", b"v")
     said = ctl("import", given=b'{"key": "k", "value": "%s"}\n' % (b"v" * 1100000), code=5)[1]
     assert said.endswith("\n0 items imported, 1 not\n"), said

@@ -66,6 +66,7 @@ static void a_refusal_names_line_member_and_cause(void)
 		{ VALUE_AND("\"ttl_ms\": \"60,000\""), "ttl_ms", "or commas" },
 		{ VALUE_AND("\"ttl_ms\": \"60.000\""), "ttl_ms", "thousands or decimals" },
 		{ VALUE_AND("\"ttl_ms\": NaN"), "ttl_ms", "write null" },
+		{ VALUE_AND("\"ttl_ms\": 0"), "ttl_ms", "write null" },
 		{ VALUE_AND("\"ttl_ms\": true"), "ttl_ms", "not 'true'" },
 		{ VALUE_AND("\"ttl_ms\": [1]"), "ttl_ms", "expected a number" },
 		{ VALUE_AND("\"expires_at_ms\": 1800000000"), "expires_at_ms", "since 1970" },
@@ -122,7 +123,6 @@ static void expect_times(const char *text, uint64_t expires_at_ms, uint64_t ttl_
 
 static void what_the_last_release_took_rightly_is_taken(void)
 {
-	expect_times(VALUE_AND("\"ttl_ms\": 0"), 0, 0);
 	expect_times(VALUE_AND("\"ttl_ms\": null, \"flags\": null"), 0, 0);
 	expect_times(VALUE_AND("\"ttl_ms\": \"never\", \"flags\": false"), 0, 0);
 	expect_times(VALUE_AND("\"settled\": 7, \"tags\": [\"]\", {\"key\": []}], \"\": 1"), 0, 0);
