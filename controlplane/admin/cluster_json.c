@@ -120,8 +120,9 @@ static json_t *problems_json(const struct cluster *cluster)
 	uint32_t count = problems ? cluster_check(cluster, problems) : 0;
 
 	for (uint32_t i = 0; array && i < count; i++)
-		json_array_append_new(array, json_pack("{ss ss}", "kind", problems[i].kind, "text",
-						       problems[i].text));
+		json_array_append_new(array, json_pack("{ss ss so*}", "kind", problems[i].kind,
+						       "text", problems[i].text, "notice",
+						       problems[i].is_notice ? json_true() : NULL));
 	free(problems);
 	return array;
 }

@@ -17,6 +17,7 @@ void cluster_check_found(struct findings *findings, const char *kind, const char
 		return;
 	problem = &findings->problems[findings->count++];
 	problem->kind = kind;
+	problem->is_notice = false;
 	va_start(arguments, format);
 	vsnprintf(problem->text, sizeof(problem->text), format, arguments);
 	va_end(arguments);

@@ -3,6 +3,7 @@
 #ifndef CONTROLPLANE_CLUSTER_CLUSTER_CHECK_H
 #define CONTROLPLANE_CLUSTER_CLUSTER_CHECK_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "controlplane/cluster/cluster.h"
@@ -12,6 +13,7 @@
 
 struct cluster_problem {
 	const char *kind; /* "member_dead": for scripts */
+	bool is_notice;   /* it tells of the past, and does not fail the check */
 	char text[CLUSTER_PROBLEM_SIZE];
 };
 

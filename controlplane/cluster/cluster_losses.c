@@ -156,10 +156,12 @@ static const char *format_time(uint64_t unix_ms, char text[TIME_SIZE])
 	return text;
 }
 
+/* A notice, because scripts wait for the check to pass after a crash, and nothing but the operator ends this finding. */
 static void check_partitions(struct findings *f, const struct partition_loss *loss)
 {
 	char list[PARTITION_LOSS_TEXT_SIZE], name[NODE_NAME_SIZE], time[TIME_SIZE];
 	char since[TIME_SIZE + 16] = "", file[TIME_SIZE + 64] = "";
+	uint32_t index = f->count;
 
 	if (loss->last_ms >= loss->first_ms + 10000)
 		snprintf(since, sizeof(since), " and since %s", format_time(loss->first_ms, time));
@@ -170,14 +172,15 @@ static void check_partitions(struct findings *f, const struct partition_loss *lo
 	cluster_check_found(
 		f, "items_lost",
 		"%u partitions (%s) %s items, on %s at %s%s.%s%s%s Load the items again if you "
-		"need "
-		"them, then run godwitctl cluster accept-loss",
+		"need them, then run godwitctl cluster accept-loss",
 		partition_set_count(&loss->partitions), partition_loss_format(loss, list),
 		loss->causes == LOSS_OLDER_FILE ? "may have lost" : "lost their",
 		membership_name(cluster_members(f->cluster), loss->node, name),
 		format_time(loss->last_ms, time), since,
 		loss->causes & LOSS_EMPTY ? " Taken empty." : "", file,
 		loss->causes & LOSS_OTHER_CLUSTER ? " A snapshot was of another cluster." : "");
+	if (f->count > index)
+		f->problems[index].is_notice = true;
 }
 
 void cluster_check_losses(struct findings *f)

@@ -75,21 +75,32 @@ static enum ctl_exit get_settled(struct ctl *ctl, bool (*is_unsettled)(const jso
 	}
 }
 
+/* The problems that are no notices, of one kind or (NULL) of all. */
+static size_t count_faults(const json_t *cluster, const char *kind)
+{
+	const json_t *problem;
+	size_t i, count = 0;
+
+	json_array_foreach(json_object_get(cluster, "problems"), i, problem)
+	{
+		count += !json_is_true(json_object_get(problem, "notice")) &&
+			 (!kind || strcmp(json_text_at(problem, "kind"), kind) == 0);
+	}
+	return count;
+}
+
 /* A member that has just joined may serve already: the news of that comes a moment later. */
 static bool awaits_only_members(const json_t *cluster)
 {
-	const json_t *problems = json_object_get(cluster, "problems");
+	size_t count = count_faults(cluster, NULL);
 
-	for (size_t i = 0; i < json_array_size(problems); i++) {
-		if (strcmp(json_text_at(json_array_get(problems, i), "kind"), "member_fenced") != 0)
-			return false;
-	}
-	return json_array_size(problems) > 0;
+	return count > 0 && count == count_faults(cluster, "member_fenced");
 }
 
 static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
 {
 	bool is_loss_accepted = command_take_word(&argc, argv, "--accept-data-loss");
+	bool is_strict = command_take_word(&argc, argv, "--strict");
 	enum ctl_exit code = no_arguments(ctl, "cluster check", argc, argv);
 	json_t *cluster;
 
@@ -103,7 +114,8 @@ static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
 		code = command_print_json(ctl, json_value_at(cluster, "problems"));
 	else if (cluster_view_problems(cluster, ctl->out) == 0)
 		fputs("all is well\n", ctl->out);
-	if (code == CTL_OK && json_array_size(json_value_at(cluster, "problems")) > 0)
+	if (code == CTL_OK && (is_strict ? json_array_size(json_value_at(cluster, "problems"))
+					 : count_faults(cluster, NULL)) > 0)
 		code = CTL_NO;
 	json_decref(cluster);
 	return code;
@@ -457,9 +469,10 @@ const struct command commands_cluster[] = {
 	  run_remove, COMMAND_CHANGES },
 	{ "cluster status", "", "show the cluster as this node sees it, and what is wrong", NULL,
 	  run_status, COMMAND_LOOKS },
-	{ "cluster check", "[--accept-data-loss]",
+	{ "cluster check", "[--strict] [--accept-data-loss]",
 	  "say what is wrong and what to do; exit code 1 if there is anything",
 	  "A loss of items is reported until you run godwitctl cluster accept-loss.\n"
+	  "Partitions that have lost items give exit code 1 only with --strict.\n"
 	  "--accept-data-loss leaves losses out of this one check: for caches.\n",
 	  run_check, COMMAND_LOOKS },
 	{ "cluster accept-loss", "", "end the reports of items that were lost so far",

@@ -128,7 +128,7 @@ test_a_founder_that_comes_back_joins_those_who_miss_it() {
 		wait_until 15 logged a 'found members of a cluster that knows this node'
 		wait_until 30 sees_states b "a=alive b=alive c=alive "
 	done
-	wait_until 20 eval 'ctl a cluster check --accept-data-loss >/dev/null'
+	wait_until 20 ctl a cluster check >/dev/null
 }
 
 run_tests

@@ -53,6 +53,8 @@ test_an_owner_that_restarts_serves_again_empty_at_the_next_epoch() {
 	expect_equal "the value" "$(item a get key)" "again"
 	wait_until 10 tells_only_loss c '64 partitions \(0-63\) lost their items, on a'
 	expect_match "metrics" "$(in_net c curl -s http://127.0.0.1:7780/metrics)" 'godwit_loss_time_seconds.partitions="0-63". 1'
+	wait_until 10 ctl c cluster check >/dev/null
+	expect_equal "exit code of a strict check" "$(code_of ctl c cluster check --strict)" 1
 	accept_loss b
 	wait_until 10 is_well b
 	wait_until 10 is_well a

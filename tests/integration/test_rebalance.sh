@@ -81,7 +81,7 @@ test_a_rebalance_survives_the_death_of_the_node_it_is_for() {
 	wait_until 40 owns a c 21
 	wait_until 10 none_moves b
 	wait_until 10 sees_states b "a=alive b=alive c=alive "
-	wait_until 10 eval 'ctl b cluster check --accept-data-loss >/dev/null'
+	wait_until 10 ctl b cluster check >/dev/null
 	fill c 12
 	check_items a 12
 }

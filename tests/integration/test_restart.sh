@@ -116,6 +116,7 @@ test_items_lost_by_a_stop_are_told_when_the_node_is_back() {
 	for node in a b; do
 		wait_until 30 accepts_loss $node
 		expect_match "check at $node" "$(ctl $node cluster check)" 'b lost [0-9]+ items when it was stopped'
+		expect_equal "exit code at $node" "$(code_of ctl $node cluster check)" 1
 	done
 	accept_loss b
 	wait_until 10 is_well a
