@@ -44,6 +44,8 @@
 #include "storage/version.h"
 
 #define ERROR_SIZE 512u
+/* For a start in the same process, during which the watchdog hears nothing. As TimeoutStartSec of the unit. */
+#define START_ANEW_S_MAX 600u
 #define SAMPLE_INTERVAL_MS 1000u
 /* The cluster is told of the load with every so manieth sample. */
 #define LOAD_SAMPLES 5u
@@ -65,7 +67,7 @@ static_assert(FINISH_MS_MAX > MIGRATIONS_MS_MAX + HTTP_MS_MAX + ANSWERS_MS_MAX &
 
 /* All parts of one node. */
 struct daemon {
-	const struct process *process;
+	struct process *process;
 	struct start_guard guard;
 	struct options *options; /* these two are the process's */
 	struct log *log;
@@ -749,7 +751,9 @@ static void serve(struct daemon *daemon)
 	control_loop_guard_stop(STOP_S_MAX);
 	daemon->is_stopping = true;
 	daemon->starts_anew &= signal == 0;
-	if (!daemon->starts_anew)
+	if (daemon->starts_anew)
+		cluster_format_seeds(daemon->cluster, daemon->process->rejoin);
+	else
 		service_manager_tell(&daemon->manager, "STOPPING=1\nSTATUS=stopping");
 	log_info(daemon->log, "node", "stopping", "signal=%s", signal ? strsignal(signal) : "none");
 	if (signal)
@@ -820,7 +824,8 @@ enum exit_code daemon_run(struct process *process)
 	service_manager_open(&daemon->manager);
 	start_guard_begin(&daemon->guard, daemon->log, eal_abandon);
 	code = run(daemon);
-	process->starts_anew = daemon->starts_anew;
+	if (daemon->starts_anew)
+		service_manager_ask_for_time(&daemon->manager, START_ANEW_S_MAX);
 	start_guard_end(&daemon->guard);
 	service_manager_close(&daemon->manager);
 	free(daemon);

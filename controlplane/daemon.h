@@ -3,6 +3,7 @@
 #ifndef CONTROLPLANE_DAEMON_H
 #define CONTROLPLANE_DAEMON_H
 
+#include "controlplane/cluster/cluster.h"
 #include "controlplane/config/command_line.h"
 #include "controlplane/config/options.h"
 #include "controlplane/util/log.h"
@@ -23,7 +24,8 @@ struct process {
 	struct world world;
 	struct log log;
 	struct log_writer *log_writer;
-	bool starts_anew; /* after daemon_run(): the node wants another life at once */
+	/* After daemon_run(): the node wants another life at once, with this cluster.join; "" = it does not. */
+	char rejoin[CLUSTER_SEEDS_TEXT_SIZE];
 };
 
 /* Starts the node, runs it until it is told to stop or its cluster ends it, and stops it. */

@@ -4,6 +4,7 @@
 #include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -89,17 +90,42 @@ static enum exit_code end_output(const struct process *process, enum exit_code c
 	return EXIT_CANNOT_START;
 }
 
-/* In the same process, so that it needs nobody who starts it. DPDK has changed the CPUs of this thread, and leaves descriptors open. */
-static enum exit_code start_anew(char **argv, const cpu_set_t *cpus)
+/* 'argv' with two more words, behind all options and before what is for DPDK. NULL: out of memory. */
+static char **add_options(const struct command_line *line, char **argv, char *first, char *second)
 {
-	char path[PATH_MAX] = "";
+	size_t at = (size_t)(line->eal - argv), count = at + (size_t)line->eal_count;
+	char **words = calloc(count + 3, sizeof(*words));
 
+	if (!words)
+		return NULL;
+	at -= strcmp(argv[at - 1], "--") == 0;
+	memcpy(words, argv, at * sizeof(*words));
+	words[at] = first;
+	words[at + 1] = second;
+	memcpy(words + at + 2, argv + at, (count - at) * sizeof(*words));
+	return words;
+}
+
+/* In the same process, so that it needs nobody who starts it. The next life cannot create a cluster, so this does not repeat. DPDK has
+ * changed the CPUs of this thread, and leaves descriptors open.
+ */
+static enum exit_code start_anew(const struct process *process, char **argv, const cpu_set_t *cpus)
+{
+	char path[PATH_MAX] = "", join[CLUSTER_SEEDS_TEXT_SIZE + 32];
+	char bootstrap[] = "--set=cluster.bootstrap=off";
+	char **words = add_options(&process->line, argv, bootstrap, join);
+
+	snprintf(join, sizeof(join), "--set=cluster.join=%s", process->rejoin);
 	alarm(0);
 	sched_setaffinity(0, sizeof(*cpus), cpus);
 	close_range(STDERR_FILENO + 1, UINT_MAX, CLOSE_RANGE_CLOEXEC);
-	if (readlink("/proc/self/exe", path, sizeof(path) - 1) > 0)
-		execv(path, argv);
-	fputs("godwitd: cannot start anew by itself: start it again\n", stderr);
+	if (words && readlink("/proc/self/exe", path, sizeof(path) - 1) > 0)
+		execv(path, words);
+	if (words)
+		execvp(words[0], words); /* an upgrade has replaced the program */
+	free(words);
+	fprintf(stderr, "godwitd: cannot start anew by itself: start it again with %s %s\n",
+		bootstrap, join);
 	return EXIT_CANNOT_START;
 }
 
@@ -122,8 +148,8 @@ int main(int argc, char **argv)
 		puts("godwitd " GODWIT_VERSION);
 	else
 		code = act(process);
-	if (code == EXIT_STOPPED && process->starts_anew)
-		code = start_anew(argv, &cpus);
+	if (code == EXIT_STOPPED && process->rejoin[0] != '\0')
+		code = start_anew(process, argv, &cpus);
 	code = end_output(process, code);
 	free(process);
 	return (int)code;

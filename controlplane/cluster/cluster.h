@@ -102,8 +102,9 @@ const struct gossip *cluster_gossip(const struct cluster *cluster);
 enum fence_state cluster_fence_state(const struct cluster *cluster);
 /* Members that have to tell yet before the fence opens, by the last round of questions; 0 = none, or it is open. */
 uint32_t cluster_fence_waits_for(const struct cluster *cluster);
-/* See CLUSTER_END_YIELDS. */
-bool cluster_has_yielded(const struct cluster *cluster);
+/* After CLUSTER_END_YIELDS: where the old cluster is, as a value of cluster.join. */
+#define CLUSTER_SEEDS_TEXT_SIZE 1024u
+void cluster_format_seeds(const struct cluster *cluster, char text[CLUSTER_SEEDS_TEXT_SIZE]);
 /* Whether this node answers for the partitions it owns. */
 bool cluster_is_serving(const struct cluster *cluster);
 bool cluster_sees_majority(const struct cluster *cluster);

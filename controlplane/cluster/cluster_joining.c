@@ -3,6 +3,7 @@
 #include "controlplane/cluster/cluster_state.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 /* So long a founder that is still alone gives way to the cluster that it was a member of; one without items always does. */
@@ -129,14 +130,17 @@ void cluster_hear_members(struct cluster *cluster, const struct node_address *fr
 		join_also(cluster, from);
 }
 
-/* Whether this node was a member of what 'peer' remembers, and has created another cluster since that nobody will miss. */
+/* Whether this node was a member of what 'peer' remembers, and has created another cluster since that nobody will miss. Its items outlive
+ * the restart only in a snapshot; their count is a second old, so a node without snapshots never yields.
+ */
 static bool must_yield(const struct cluster *cluster, const struct bus_peer *peer)
 {
 	uint64_t bits = bus_peer_bits(cluster->config.self.id);
 	uint64_t age_ms = cluster_now(cluster) - cluster->member_ms;
 
-	if (!cluster->is_founder || !cluster_is_in(cluster, CLUSTER_MEMBER) ||
-	    (peer->remembered & bits) != bits || membership_index_end(cluster_members(cluster)) > 1)
+	if (!cluster->is_founder || !cluster->config.has_snapshots ||
+	    !cluster_is_in(cluster, CLUSTER_MEMBER) || (peer->remembered & bits) != bits ||
+	    membership_index_end(cluster_members(cluster)) > 1)
 		return false;
 	return age_ms < YIELD_MS || gossip_self(cluster->gossip)->load.items == 0;
 }
@@ -155,13 +159,27 @@ bool cluster_meet_remembering(struct cluster *cluster, const struct bus_peer *pe
 		    "gives up the cluster that it has created, starts anew, and joins the old one",
 		    "node=%s", peer->name);
 	cluster->has_yielded = true;
+	if (!has_seed(cluster, &peer->control)) {
+		cluster->seed_count += cluster->seed_count < GOSSIP_SEED_COUNT_MAX;
+		cluster->seeds[cluster->seed_count - 1] = peer->control;
+	}
 	cluster_end_process(cluster, CLUSTER_END_YIELDS);
 	return true;
 }
 
-bool cluster_has_yielded(const struct cluster *cluster)
+_Static_assert(CLUSTER_SEEDS_TEXT_SIZE > GOSSIP_SEED_COUNT_MAX * NODE_ADDRESS_TEXT_SIZE,
+	       "all seeds fit");
+
+void cluster_format_seeds(const struct cluster *cluster, char text[CLUSTER_SEEDS_TEXT_SIZE])
 {
-	return cluster->has_yielded;
+	char address[NODE_ADDRESS_TEXT_SIZE];
+	size_t size = 0;
+
+	text[0] = '\0';
+	for (uint32_t i = 0; i < cluster->seed_count; i++)
+		size += (size_t)snprintf(text + size, CLUSTER_SEEDS_TEXT_SIZE - size, "%s%s",
+					 i > 0 ? "," : "",
+					 node_address_format(&cluster->seeds[i], address));
 }
 
 void cluster_tick_resumed(struct cluster *cluster)

@@ -355,10 +355,10 @@ static void begin_save(struct snapshot_keeper *keeper)
 		fail(keeper, error);
 }
 
-/* A node that has left for good, or has yielded, must not continue its cluster when it is started again. */
+/* A node that has left for good must not continue its cluster when it is started again. */
 static bool stays_member(const struct cluster *cluster)
 {
-	return cluster_config_of(cluster)->has_bus && !cluster_has_yielded(cluster) &&
+	return cluster_config_of(cluster)->has_bus &&
 	       (cluster_phase(cluster) != CLUSTER_LEFT ||
 		gossip_self(cluster_gossip(cluster))->is_returning);
 }

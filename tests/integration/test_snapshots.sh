@@ -406,6 +406,27 @@ test_an_empty_founder_that_came_first_gives_way() {
 	wait_until 40 has $LEFT old
 	wait_until 10 logged a/1 'kept a file'
 	file_has "$WORK"/n1.2* 1 || fail "what it was given meanwhile is gone"
+	accept_loss a 'A snapshot was of another cluster'
+}
+
+# It has neither seeds nor cluster.bootstrap, and its port has to be made again.
+test_a_founder_by_command_gives_way_once() {
+	cut_power
+	member 1 --set data.port.kind=tap --set data.port.device=gw0 --set data.address=10.90.0.2/24 --
+	ctl a cluster create >/dev/null
+	member 2
+	member 3
+	wait_until 40 sees_states a "n1=alive n2=alive n3=alive "
+	expect_equal "starts" "$(grep -c ' node: ready ' "$(node_log a/1)")" 2
+}
+
+test_a_founder_without_snapshots_keeps_its_items() {
+	cut_power
+	founder 1 --set storage.snapshot=none
+	wait_until 10 ctl a set meanwhile value >/dev/null 2>&1
+	member 2
+	accept_loss a 'A snapshot was of another cluster'
+	expect_equal "the item" "$(ctl a get meanwhile)" value
 }
 
 test_a_version_is_not_given_twice() {
