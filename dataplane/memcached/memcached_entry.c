@@ -426,7 +426,10 @@ static void tell_result(struct memcached_session *session, const struct memcache
 
 	if (answer.result == MEMCACHED_DONE)
 		answer.result = session->aside_result;
+	if (answer.result == MEMCACHED_TOO_FEW_COPIES && session->may_have_flushed)
+		answer.result = MEMCACHED_UNKNOWN;
 	session->aside_result = MEMCACHED_DONE;
+	session->may_have_flushed = false;
 	if (memcached_reply_error(answer.result))
 		count_error(session->host->counters, answer.result);
 	output->used += (size_t)(memcached_reply_write(at, &entry->form, &answer) - at);
@@ -440,6 +443,9 @@ static void put_aside(struct memcached_session *session, const struct memcached_
 	uint64_t ms;
 
 	if (entry->kind == ENTRY_SILENT) {
+		if (entry->form.verb == MEMCACHED_FLUSH &&
+		    (result == MEMCACHED_DONE || result == MEMCACHED_UNKNOWN))
+			session->may_have_flushed = true;
 		if (memcached_reply_error((uint8_t)result))
 			session->aside_result = (uint8_t)result;
 		return;

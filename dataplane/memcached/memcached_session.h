@@ -89,7 +89,8 @@ struct memcached_session {
 		*store; /* one of these, which the client sends: nothing behind it is done before */
 	uint64_t short_since_ms; /* that a value found no memory; 0 = none waits for it */
 	uint8_t aside_result; /* enum memcached_result of operations that have no reply of their own */
-	uint32_t step;        /* of the next command, done before it had to wait */
+	bool may_have_flushed; /* one of those, its partition */
+	uint32_t step;         /* of the next command, done before it had to wait */
 	int64_t aside_ttl_s;
 	size_t gathered; /* bytes at the end of the output that are a reply without its end */
 	struct memcached_parser parser;

@@ -249,6 +249,25 @@ static void what_cannot_be_done_is_said(void)
 	end(story);
 }
 
+/* "not done" is said only if nothing was. */
+static void a_flush_of_some_partitions_is_not_called_refused(void)
+{
+	struct story *story = begin(1, 1);
+	struct core_shared *shared = story->cluster.nodes[0].shared;
+	char key[16], input[128];
+
+	key_in(3, key);
+	sprintf(input, "set %s 0 0 1\r\nx\r\n", key);
+	talk(story, input, "STORED\r\n");
+	shared->backups_min = 1;
+	shared->backups[3] = 1;
+	sprintf(input, "flush_all\r\nget %s\r\n", key);
+	talk(story, input, "SERVER_ERROR may be done or not\r\nEND\r\n");
+	shared->backups[3] = 0;
+	talk(story, "flush_all\r\n", "SERVER_ERROR not done, too few copies\r\n");
+	end(story);
+}
+
 /* Frames between nodes that get lost are sent again, and nothing is applied twice. */
 static enum unit_fate lose_every_third(struct unit_cluster *cluster, uint32_t from, uint32_t to,
 				       const uint8_t *frame, size_t size)
@@ -374,6 +393,7 @@ int main(void)
 		UNIT_TEST(what_is_put_off_is_asked_again),
 		UNIT_TEST(two_nodes_may_refuse_for_a_while),
 		UNIT_TEST(what_cannot_be_done_is_said),
+		UNIT_TEST(a_flush_of_some_partitions_is_not_called_refused),
 		UNIT_TEST(losses_are_made_up_for),
 		UNIT_TEST(too_large_values_leave_nothing),
 		UNIT_TEST(values_come_whole),
