@@ -117,7 +117,8 @@ static void adapt(struct transfer *transfer, size_t bytes, bool has_losses)
 static bool may_pass(enum godwit_status status)
 {
 	return status == GODWIT_TIMEOUT || status == GODWIT_UNKNOWN || status == GODWIT_NO_SERVER ||
-	       status == GODWIT_RETRY || status == GODWIT_NOT_OWNER || status == GODWIT_UNAVAILABLE;
+	       status == GODWIT_RETRY || status == GODWIT_NOT_OWNER ||
+	       status == GODWIT_UNAVAILABLE || status == GODWIT_TOO_FEW_COPIES;
 }
 
 /* Hands out the results. Returns how many are to be repeated; their indexes are moved to the front. */
