@@ -40,6 +40,15 @@ def is_refused(write, *arguments):
     return False
 
 
+def execute(raw, *operations):
+    """The replies. RETRY comes while a partition moves, or a node that forwards has no session with the owner yet."""
+    deadline = time.monotonic() + 10
+    while (replies := raw.execute(*operations))[0].status == "RETRY":
+        assert time.monotonic() < deadline, "put off for ever"
+        time.sleep(0.01)
+    return replies
+
+
 def tcp_takes():
     assert http("PUT", f"items/{KEY}", b"2")[0] < 300
     assert memcached(b"set key 0 0 1\r\n7") == b"STORED\r\n"
@@ -58,7 +67,7 @@ def tcp_refuses():
 
 
 def udp_takes(client, raw):
-    assert raw.execute(wire.operation("SET", KEY.encode(), b"3"))[0].status == "OK"
+    assert execute(raw, wire.operation("SET", KEY.encode(), b"3"))[0].status == "OK"
     client.set(KEY, LARGE)
     client.set(KEY, b"7")
 
@@ -69,7 +78,7 @@ def udp_refuses(client, raw):
         while not is_refused(client.delete, f"absent-{number}"):
             assert time.monotonic() < deadline, "writes are still taken"
     assert is_refused(client.set, KEY, b"8") and is_refused(client.set, KEY, LARGE) and is_refused(client.delete, KEY)
-    replies = raw.execute(wire.operation("SET", KEY.encode(), b"8"), wire.operation("GET", KEY.encode()))
+    replies = execute(raw, wire.operation("SET", KEY.encode(), b"8"), wire.operation("GET", KEY.encode()))
     assert [reply.status for reply in replies] == ["TOO_FEW_COPIES", "OK"], replies
     # All that a client of an earlier release looks at.
     answer = raw.ask(raw.request(wire.operation("SET", KEY.encode(), b"8")), sequence=raw.sequence)
