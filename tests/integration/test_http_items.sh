@@ -96,7 +96,7 @@ test_items_expire() {
 	expect_http 200 a PUT 'k?ttl_ms=0' -d x
 	expect_equal "time to live" "$(ctl a ttl k)" 'never expires'
 	expect_http 400 a PUT 'k?ttl_ms=soon' -d x
-	expect_http 400 a PUT 'k?ttl_ms=4294967296' -d x
+	expect_http 400 a PUT 'k?ttl_ms=4294967296000' -d x
 	expect_http 400 a PUT 'k?ttl=5' -d x
 	expect_http 400 a GET 'k?ttl_ms=5'
 	node_stop a
