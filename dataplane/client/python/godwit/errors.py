@@ -66,6 +66,8 @@ def error_of(status: int, what: str) -> Exception:
     if status == Status.SYSTEM_ERROR:
         text += f": {os.strerror(ctypes.get_errno())}"
     kind, advice = _ERRORS.get(status, (GodwitError, ""))
+    if what == "remove_all":  # it is one operation for each partition
+        advice = advice.replace("Nothing was changed", "Some partitions may be empty already")
     return kind(f"{what}: {text}. {advice}".rstrip(". "))
 
 
