@@ -72,6 +72,7 @@ static void on_timer(evutil_socket_t fd, short events, void *context)
 	(void)fd;
 	(void)events;
 	cluster_turn(daemon->cluster);
+	cluster_publish_losses(daemon->cluster);
 	ask_neighbours(daemon);
 	if (daemon->ends)
 		end_watch_tick(daemon->ends);

@@ -62,6 +62,17 @@ void cluster_note_loss(struct cluster *cluster, uint32_t partition, enum loss_ca
 	partition_loss_merge(&cluster->loss, &loss);
 }
 
+void cluster_publish_losses(struct cluster *cluster)
+{
+	struct node_health health;
+
+	if (cluster->loss.last_ms <= gossip_self(cluster->gossip)->health.lost.last_ms)
+		return;
+	health = gossip_self(cluster->gossip)->health;
+	health.lost = cluster->loss;
+	cluster_set_health(cluster, &health);
+}
+
 void cluster_recall_losses(struct cluster *cluster)
 {
 	const struct cluster_kept *kept = cluster->config.kept;

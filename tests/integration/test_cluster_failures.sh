@@ -46,6 +46,8 @@ test_an_owner_that_restarts_serves_again_empty_at_the_next_epoch() {
 	expect_equal "partitions at b" "$(partitions_at b)" "64 a 1 lost"
 	cluster_start a
 	wait_until 30 logged a 'warning cluster: serves the partitions that it had before it ended, but empty.* partitions=64'
+	wait_until 10 item a set first value >/dev/null
+	[[ $(ctl b cluster check; ctl c cluster check) =~ 'lost their items' ]] || fail "a serves before another member knows of the loss"
 	wait_until 10 sees_partitions b "64 a 2 owned"
 	wait_until 10 sees_partitions c "64 a 2 owned"
 	expect_equal "exit code of get" "$(code_of item a get key)" 1
