@@ -303,6 +303,11 @@ case_clean() {
 	fi
 }
 
+# An interpreter that was built without a sanitizer cannot load a library with one.
+skip_when_sanitized() {
+	! nm -D "$BUILD/libgodwit.so" | grep -q __asan || skip "built with a sanitizer"
+}
+
 show_logs() {
 	local log
 	for log in "$WORK"/*.log "$WORK"/sanitizer.log.* "$WORK/output"; do

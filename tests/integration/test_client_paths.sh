@@ -10,7 +10,7 @@
 
 # client NETWORK ARGUMENT...
 client() {
-	! nm -D "$BUILD/libgodwit.so" | grep -q __asan || skip "built with a sanitizer"
+	skip_when_sanitized
 	in_net "$1" env GODWIT_LIBRARY="$BUILD/libgodwit.so" PYTHONPATH="$TOP/dataplane/client/python" PYTHONDONTWRITEBYTECODE=1 \
 		timeout 60 python3 "$TOP/tests/integration/client_paths.py" "${@:2}" >"$WORK/output" 2>&1 || fail "client_paths.py $2"
 }
@@ -58,7 +58,7 @@ test_socket_buffers_of_212992_bytes_lose_nothing() {
 			return syscall(SYS_setsockopt, fd, level, name, value, size);
 		}
 	EOF
-	! nm -D "$BUILD/libgodwit.so" | grep -q __asan || skip "built with a sanitizer"
+	skip_when_sanitized
 	net_create a
 	LD_PRELOAD=$WORK/small.so node_start a --set data.port.kind=socket
 	LD_PRELOAD=$WORK/small.so client a stock 127.0.0.1

@@ -77,6 +77,7 @@ writes_are() {
 
 # Two nodes and a witness: after a death there is nowhere to make a copy. The witness forwards what it is asked.
 test_every_door_refuses_writes_while_copies_are_too_few() {
+	skip_when_sanitized
 	COPIES+=(--set cluster.copies_min=2)
 	cluster_net_create a b w
 	cluster_found a "${COPIES[@]}"

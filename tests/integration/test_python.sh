@@ -19,11 +19,6 @@ python_client() {
 		timeout 60 python3 "$TOP/tests/integration/python_client.py" "$@"
 }
 
-# An interpreter that was built without a sanitizer cannot load a library with one.
-skip_when_sanitized() {
-	! nm -D "$BUILD/libgodwit.so" | grep -q __asan || skip "built with a sanitizer"
-}
-
 # page_prints PROGRAM OUTPUT: what a program of the page does with the installed package.
 page_prints() {
 	page_program python.md "$1" >"$WORK/$1"
