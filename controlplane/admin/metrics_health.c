@@ -50,10 +50,10 @@ static void write_loss(const struct cluster *cluster, struct metrics_text *text)
 	cluster_find_loss(cluster, &loss);
 	write_one(text, "godwit_loss_partitions", "gauge", partition_set_count(&loss.partitions),
 		  "Partitions of the cluster that have lost items, until that is accepted.");
-	if (loss.last_ms == 0)
-		return;
 	metrics_begin(text, "godwit_loss_time_seconds", "gauge",
 		      "Unix time of the last such loss.");
+	if (loss.last_ms == 0)
+		return;
 	metrics_print(text, "godwit_loss_time_seconds{partitions=\"%s\"} %.15g\n",
 		      partition_loss_format(&loss, list), (double)loss.last_ms / 1000);
 }
