@@ -361,14 +361,14 @@ static size_t held_size_of(const struct connection *connection)
 	return connection->input.size + connection->output.size;
 }
 
-/* Makes room for 'size' bytes by closing the connection that holds most, if that holds as many. False: there is no room. */
-static bool make_room(struct memcached_front *front, size_t size)
+/* Makes room for 'size' bytes of 'connection' by closing the one that holds most, if that holds as many. False: there is no room. */
+static bool make_room(struct memcached_front *front, struct connection *connection, size_t size)
 {
-	struct connection *largest = front->open.oldest;
+	struct connection *largest = connection; /* holds nothing while it is served */
 
 	if (likely(front->held_size + size <= front->held_size_max))
 		return true;
-	for (struct connection *other = largest; other; other = other->younger) {
+	for (struct connection *other = front->open.oldest; other; other = other->younger) {
 		if (held_size_of(other) > held_size_of(largest))
 			largest = other;
 	}
@@ -384,7 +384,7 @@ static bool hold_rest(struct memcached_front *front, struct connection *connecti
 		      const uint8_t *input, size_t input_size,
 		      const struct memcached_output *output)
 {
-	if (make_room(front, input_size + output->used) &&
+	if (make_room(front, connection, input_size + output->used) &&
 	    hold(front, &connection->input, input, input_size) &&
 	    hold(front, &connection->output, output->bytes, output->used))
 		return true;
