@@ -3,6 +3,7 @@
 #include "controlplane/ctl/item_reader.h"
 
 #include <ctype.h>
+#include <float.h>
 #include <inttypes.h>
 #include <openssl/evp.h>
 #include <stdlib.h>
@@ -245,6 +246,21 @@ static bool says_none(const char *word)
 	       strcasecmp(word, "false") == 0 || strcasecmp(word, "never") == 0;
 }
 
+/* What an export has written needs no strtod(), which would take a fifth of the time of an import. */
+static bool take_digits(struct number *number)
+{
+	uint64_t value = 0;
+	size_t size = 0;
+
+	for (; size < DBL_DIG && isdigit((uint8_t)number->word[size]); size++)
+		value = value * 10 + (uint64_t)(number->word[size] - '0');
+	if (size == 0 || number->word[size] != '\0')
+		return false;
+	number->value = (double)value;
+	number->is_given = true;
+	return true;
+}
+
 /* NaN may be an empty cell, or what a calculation has left. */
 static bool read_number(struct item_reader *reader, struct number *number)
 {
@@ -253,6 +269,8 @@ static bool read_number(struct item_reader *reader, struct number *number)
 
 	if (!read_word(reader, number))
 		return false;
+	if (take_digits(number))
+		return true;
 	number->is_given = !says_none(word);
 	if (!number->is_given)
 		return true;

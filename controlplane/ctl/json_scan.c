@@ -110,16 +110,23 @@ bool json_scan_expected(struct json_scan *scan, const char *wanted)
 
 /* ---- words ---- */
 
+static bool is_in_word(int c)
+{
+	return (c >= '0' && c <= '9') || ((c | 0x20) >= 'a' && (c | 0x20) <= 'z') || c == '.' ||
+	       c == '-' || c == '+';
+}
+
 void json_scan_word(struct json_scan *scan, char word[JSON_SCAN_WORD_SIZE])
 {
+	struct text_input *input = &scan->input;
 	size_t size = 0;
 
-	for (; size < JSON_SCAN_WORD_SIZE - 1; json_scan_take(scan)) {
-		int c = text_input_peek(&scan->input);
+	while (size < JSON_SCAN_WORD_SIZE - 1 && is_in_word(text_input_peek(input))) {
+		const uint8_t *at = input->at, *end = input->end;
 
-		if (c == TEXT_INPUT_END || (!isalnum(c) && c != '.' && c != '-' && c != '+'))
-			break;
-		word[size++] = (char)c;
+		while (size < JSON_SCAN_WORD_SIZE - 1 && at < end && is_in_word(*at))
+			word[size++] = (char)*at++;
+		input->at = at;
 	}
 	word[size] = '\0';
 }
