@@ -121,6 +121,8 @@ struct core_copies {
 	uint32_t check_next;
 	uint64_t ticked_ms;
 	uint64_t shedding_until_ms;
+	uint64_t all_turned_ms;           /* when each worker was last seen to have made a turn */
+	uint64_t beats[WORKER_COUNT_MAX]; /* their heartbeats then */
 
 	struct recall_list *recalled;
 	struct copy_apply *apply;

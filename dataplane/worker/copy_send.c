@@ -14,6 +14,9 @@
 #define IDLE_SHARE 10u
 /* So much of a lane is left to removals: two full nodes must be able to evict. */
 #define TIGHT_SHARE 8u
+/* The other workers are looked at so often, and no COPY goes while one has made no turn for so long: shares of the lease. */
+#define LOOK_SHARE 20u
+#define STALL_SHARE 2u
 
 static bool is_open(const struct copy_out *out)
 {
@@ -466,6 +469,33 @@ static void tick_way(struct core *core, struct copy_way *way)
 		rest_all(core, way, is_tight);
 }
 
+static void look_at_workers(struct core *core)
+{
+	struct core_copies *copies = core->lanes.copies;
+	const struct core_shared *shared = core->shared;
+	uint64_t beats[WORKER_COUNT_MAX];
+
+	if (core->now_ms < copies->all_turned_ms + copies->settings.lease_ms / LOOK_SHARE)
+		return;
+	for (uint32_t i = 0; i < shared->worker_count; i++) {
+		beats[i] = core_counter_read(&shared->cores[i]->counters, COUNT_HEARTBEATS);
+		if (i != core->index && beats[i] == copies->beats[i])
+			return;
+	}
+	memcpy(copies->beats, beats, shared->worker_count * sizeof(*beats));
+	copies->all_turned_ms = core->now_ms;
+}
+
+/* A stalled worker may have the frames of any partition, and the backups wait out the lease of the last COPY before they take over. So the
+ * whole node falls silent soon after one worker does.
+ */
+static bool waits_for_worker(const struct core *core)
+{
+	const struct core_copies *copies = core->lanes.copies;
+
+	return core->now_ms >= copies->all_turned_ms + copies->settings.lease_ms / STALL_SHARE;
+}
+
 void copy_send_prepare(struct core *core)
 {
 	struct core_copies *copies = core->lanes.copies;
@@ -474,6 +504,7 @@ void copy_send_prepare(struct core *core)
 	if (core->now_ms == copies->ticked_ms)
 		return;
 	copies->ticked_ms = core->now_ms;
+	look_at_workers(core);
 	for (uint32_t i = 0; i < copies->way_count; i++) {
 		if (copies->ways[i].copies > 0)
 			tick_way(core, &copies->ways[i]);
@@ -557,6 +588,8 @@ void copy_send_transmit(struct core *core)
 {
 	struct core_copies *copies = core->lanes.copies;
 
+	if (unlikely(waits_for_worker(core)))
+		return;
 	for (uint32_t i = 0; i < copies->way_count; i++) {
 		struct copy_way *way = &copies->ways[i];
 		const struct route_peer *peer;

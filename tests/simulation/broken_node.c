@@ -94,11 +94,20 @@ static bool has_lively_backups(const struct sim_node *node, uint32_t partition)
 	return true;
 }
 
-/* Whether the node would acknowledge a client's write now. */
+/* A port that spreads frames by a hash gives some of each partition's to every worker. */
+static bool has_stalled_worker(const struct sim *sim, const struct server *server)
+{
+	for (uint32_t i = 0; i < sim->worker_count; i++) {
+		if (server->stalled_until_us[i] > sim->now_us)
+			return true;
+	}
+	return false;
+}
+
+/* Whether the node would acknowledge any client's write now. */
 static bool takes_writes(const struct sim *sim, const struct server *server, uint32_t partition)
 {
-	return server->node && server->paused_us <= sim->now_us &&
-	       server->stalled_until_us[partition % sim->worker_count] <= sim->now_us &&
+	return server->node && server->paused_us <= sim->now_us && !has_stalled_worker(sim, server) &&
 	       !(server->defects & SIM_DEFECT_DATA) && sim_node_serves(server->node, partition) &&
 	       has_lively_backups(server->node, partition);
 }
