@@ -4,13 +4,11 @@
  */
 #include <inttypes.h>
 #include <stdio.h>
-#include <time.h>
 
 #include "controlplane/cluster/cluster_check_parts.h"
 #include "controlplane/cluster/cluster_state.h"
 #include "controlplane/membership/gossip_message.h"
-
-#define TIME_SIZE 32u
+#include "controlplane/util/utc_text.h"
 
 void cluster_tell_loss(struct cluster *cluster, uint64_t items)
 {
@@ -157,29 +155,20 @@ static void check_stops(struct findings *f, uint64_t accepted_ms)
 			losses[i].items);
 }
 
-static const char *format_time(uint64_t unix_ms, char text[TIME_SIZE])
-{
-	time_t seconds = (time_t)(unix_ms / 1000);
-	struct tm time = { 0 };
-
-	gmtime_r(&seconds, &time);
-	strftime(text, TIME_SIZE, "%Y-%m-%dT%H:%M:%SZ", &time);
-	return text;
-}
-
 /* A notice, because scripts wait for the check to pass after a crash, and nothing but the operator ends this finding. */
 static void check_partitions(struct findings *f, const struct partition_loss *loss)
 {
-	char list[PARTITION_LOSS_TEXT_SIZE], name[NODE_NAME_SIZE], time[TIME_SIZE];
-	char since[TIME_SIZE + 16] = "", file[TIME_SIZE + 64] = "";
+	char list[PARTITION_LOSS_TEXT_SIZE], name[NODE_NAME_SIZE], time[UTC_TEXT_SIZE];
+	char since[UTC_TEXT_SIZE + 16] = "", file[UTC_TEXT_SIZE + 64] = "";
 	uint32_t index = f->count;
 
 	if (loss->last_ms >= loss->first_ms + 10000)
-		snprintf(since, sizeof(since), " and since %s", format_time(loss->first_ms, time));
+		snprintf(since, sizeof(since), " and since %s",
+			 utc_text(time, loss->first_ms, UTC_SECONDS));
 	if (loss->causes & LOSS_OLDER_FILE)
 		snprintf(file, sizeof(file),
 			 " Taken from a snapshot that may lack writes after %s.",
-			 format_time(loss->saved_ms, time));
+			 utc_text(time, loss->saved_ms, UTC_SECONDS));
 	cluster_check_found(
 		f, "items_lost",
 		"%u partitions (%s) %s items, on %s at %s%s.%s%s%s Load the items again if you "
@@ -187,7 +176,7 @@ static void check_partitions(struct findings *f, const struct partition_loss *lo
 		partition_set_count(&loss->partitions), partition_loss_format(loss, list),
 		loss->causes == LOSS_OLDER_FILE ? "may have lost" : "lost their",
 		membership_name(cluster_members(f->cluster), loss->node, name),
-		format_time(loss->last_ms, time), since,
+		utc_text(time, loss->last_ms, UTC_SECONDS), since,
 		loss->causes & LOSS_EMPTY ? " Taken empty." : "", file,
 		loss->causes & LOSS_OTHER_CLUSTER ? " A snapshot was of another cluster." : "");
 	if (f->count > index)

@@ -6,12 +6,12 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "controlplane/ctl/json_path.h"
 #include "controlplane/ctl/printable.h"
 #include "controlplane/ctl/table.h"
 #include "controlplane/util/json_bytes.h"
+#include "controlplane/util/utc_text.h"
 
 /* ---- times ---- */
 
@@ -102,32 +102,17 @@ void request_view_silent(const json_t *reply, FILE *out)
 
 /* ---- slow requests ---- */
 
-#define MOMENT_SIZE 32u
-
-/* As in the log. */
-static const char *moment(char text[MOMENT_SIZE], uint64_t unix_ms)
-{
-	time_t seconds = (time_t)(unix_ms / 1000);
-	struct tm time;
-	size_t size;
-
-	gmtime_r(&seconds, &time);
-	size = strftime(text, MOMENT_SIZE, "%Y-%m-%dT%H:%M:%S", &time);
-	snprintf(text + size, MOMENT_SIZE - size, ".%03uZ", (unsigned)(unix_ms % 1000));
-	return text;
-}
-
 static int add_slow(struct table *table, const json_t *slow)
 {
 	bool is_move = strcmp(json_text_at(slow, "cause"), "move") == 0;
-	char when[MOMENT_SIZE], took[TABLE_NUMBER_SIZE];
+	char when[UTC_TEXT_SIZE], took[TABLE_NUMBER_SIZE];
 	char *key = request_view_key(slow);
 	int result;
 
 	if (!key)
 		return -ENOMEM;
 	result = table_add(table, "%s\t%s\t%" PRIu64 "\t%s\t%s\t%s\t%s\t%s",
-			   moment(when, json_integer_at(slow, "at_unix_ms")),
+			   utc_text(when, json_integer_at(slow, "at_unix_ms"), UTC_MILLISECONDS),
 			   table_latency(took, json_number_at(slow, "us")),
 			   json_integer_at(slow, "requests"), json_text_at(slow, "node"),
 			   is_move ? "its partition moved" : "the worker was busy or had no CPU",

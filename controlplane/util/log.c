@@ -4,7 +4,8 @@
 
 #include <stdarg.h>
 #include <string.h>
-#include <time.h>
+
+#include "controlplane/util/utc_text.h"
 
 const char *log_level_name(enum log_level level)
 {
@@ -17,17 +18,12 @@ const char *log_level_name(enum log_level level)
 static size_t line_begin(const struct log *log, enum log_level level, const char *module,
 			 const char *message, char *line, size_t size)
 {
-	uint64_t unix_ms = world_unix_ms(log->world);
-	time_t seconds = (time_t)(unix_ms / 1000);
-	struct tm time;
-	size_t used;
-	int more;
+	char time[UTC_TEXT_SIZE];
+	int written = snprintf(line, size, "%s %s %s: %s",
+			       utc_text(time, world_unix_ms(log->world), UTC_MILLISECONDS),
+			       log_level_name(level), module, message);
+	size_t used = written > 0 ? (size_t)written : 0;
 
-	gmtime_r(&seconds, &time);
-	used = strftime(line, size, "%Y-%m-%dT%H:%M:%S", &time);
-	more = snprintf(line + used, size - used, ".%03uZ %s %s: %s", (unsigned)(unix_ms % 1000),
-			log_level_name(level), module, message);
-	used += more > 0 ? (size_t)more : 0;
 	return used < size ? used : size - 1;
 }
 
