@@ -154,11 +154,11 @@ struct options {
 	uint32_t cluster_probe_ms;
 	uint32_t cluster_handover_ms;
 
-	uint32_t migration_jobs; /* at once, on each side */
-	uint64_t migration_rate; /* bytes per second; OPTION_NONE = no limit */
-	uint32_t migration_cpu;  /* percent, or OPTION_AUTO */
+	uint32_t migration_jobs;    /* at once, on each side */
+	uint64_t migration_rate;    /* bytes per second; OPTION_NONE = no limit */
+	uint32_t migration_cpu;     /* percent, or OPTION_AUTO */
 	uint32_t migration_threads; /* or OPTION_THREADS_AUTO */
-	uint64_t migration_ring; /* bytes */
+	uint64_t migration_ring;    /* bytes */
 
 	struct option_listeners memcached_listen;
 	uint32_t memcached_threads;
@@ -193,9 +193,10 @@ int options_set(struct options *options, const char *key, const char *text,
 /* How a value was written in a file. */
 enum option_form {
 	OPTION_FORM_PLAIN,
+	OPTION_FORM_FOLDED, /* plain, over several lines */
 	OPTION_FORM_QUOTED,
 	OPTION_FORM_LIST,   /* whose entries were joined */
-	OPTION_FORM_TAGGED, /* with a tag that is not YAML's own */
+	OPTION_FORM_TAGGED, /* with a tag that is not YAML's own, or !!binary */
 };
 
 /* The same for a value that may not be plain. */

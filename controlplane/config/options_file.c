@@ -77,12 +77,14 @@ static bool join_list(const struct reading *reading, const yaml_node_t *node, ch
 
 static enum option_form form_of(const yaml_node_t *node)
 {
-	if (node->tag && node->tag[0] == '!' && node->tag[1])
+	if (node->tag && ((node->tag[0] == '!' && node->tag[1]) ||
+			  strcmp((const char *)node->tag, "tag:yaml.org,2002:binary") == 0))
 		return OPTION_FORM_TAGGED;
 	if (node->type != YAML_SCALAR_NODE)
 		return OPTION_FORM_LIST;
-	return node->data.scalar.style == YAML_PLAIN_SCALAR_STYLE ? OPTION_FORM_PLAIN
-								  : OPTION_FORM_QUOTED;
+	if (node->data.scalar.style != YAML_PLAIN_SCALAR_STYLE)
+		return OPTION_FORM_QUOTED;
+	return node->end_mark.line > node->start_mark.line ? OPTION_FORM_FOLDED : OPTION_FORM_PLAIN;
 }
 
 static void read_option(struct reading *reading, const char *key, size_t line,
