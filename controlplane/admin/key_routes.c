@@ -136,11 +136,14 @@ static void find_page(const struct migration_routes *routes, struct key_query *q
 	const struct member *owner;
 	uint64_t id;
 
+	if (map->partition_count == 0) {
+		admin_reply_error(reply, 409, "this node is not in a cluster at present");
+		return;
+	}
 	if (partition >= map->partition_count) {
-		admin_reply_error(reply, map->partition_count ? 400 : 409,
-				  map->partition_count
-					  ? "'after' is not the 'next' of a page of this cluster"
-					  : "this node is not in a cluster at present");
+		admin_reply_error(reply, 400,
+				  "a list cannot begin at partition %u: this cluster has 0 to %u",
+				  partition, map->partition_count - 1);
 		return;
 	}
 	id = partition_map_owner(map, partition);

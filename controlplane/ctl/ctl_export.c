@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
+#include <stdio_ext.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -202,6 +203,16 @@ static bool get_values(struct export *export)
 	return transfer_run(export->transfer, &gets);
 }
 
+/* What is left in the buffer is dropped: it would follow a gap. */
+static enum ctl_exit fail_to_write(struct export *export)
+{
+	__fpurge(export->ctl->out);
+	clearerr(export->ctl->out);
+	return command_fail(export->ctl, CTL_ERROR,
+			    "cannot write the output, and its last line may be cut off: %s",
+			    strerror(export->write_error));
+}
+
 static enum ctl_exit export_page(struct export *export)
 {
 	const struct transfer_job ttls = { export->count, export, describe_ttl, take_ttl };
@@ -212,9 +223,7 @@ static enum ctl_exit export_page(struct export *export)
 	if (export->write_error == 0 && fflush(export->ctl->out) != 0)
 		export->write_error = errno;
 	if (export->write_error != 0)
-		return command_fail(export->ctl, CTL_ERROR,
-				    "cannot write the output, and its last line may be cut off: %s",
-				    strerror(export->write_error));
+		return fail_to_write(export);
 	if (!is_whole || transfer_is_interrupted())
 		return transfer_complain(transfer, "", failed->key, failed->key_size);
 	return CTL_OK;
@@ -238,16 +247,18 @@ static enum ctl_exit export_pages(struct export *export, struct key_listing *lis
 	uint64_t asked_ms = command_unix_ms();
 	struct ctl *ctl = export->ctl;
 	enum ctl_exit code = CTL_OK;
+	bool has_begun = false;
 
 	progress_init(&export->progress, ctl, "exported", true);
 	for (; key_listing_next(listing, &code); asked_ms = command_unix_ms()) {
+		has_begun = true;
 		if (read_page(export, listing->page, asked_ms))
 			code = export_page(export);
 		else
 			code = command_fail(ctl, CTL_ERROR,
 					    "the list of keys from %s cannot be read", ctl->admin);
 	}
-	if (code != CTL_OK)
+	if (code != CTL_OK && has_begun)
 		command_fail(ctl, code,
 			     "the export is not complete; to continue, run it again with "
 			     "--from-partition %" PRIu32 ", and append the output",

@@ -226,12 +226,14 @@ static void print_notes(const struct import *import)
 {
 	const struct item_reader *reader = import->reader;
 
-	if (reader->unknown_line != 0)
+	for (size_t i = 0; i < reader->unknown_count; i++)
 		command_fail(import->ctl, CTL_OK,
 			     "warning: line %" PRIu64
-			     ": the unknown member \"%s\" is left out, as are "
-			     "later ones; godwitctl help import lists the known ones",
-			     reader->unknown_line, reader->unknown_name);
+			     ": the unknown member \"%s\" is left out, there and later%s; "
+			     "godwitctl help import lists the known ones",
+			     reader->unknown[i].line, reader->unknown[i].name,
+			     i + 1 == ITEM_READER_UNKNOWN_MAX ? ", and further ones are not named"
+							      : "");
 	if (import->expired > 0)
 		command_fail(import->ctl, CTL_OK,
 			     "%" PRIu64 " of the items had expired, so their keys are deleted",

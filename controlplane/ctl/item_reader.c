@@ -449,6 +449,19 @@ static bool is_like_time(const char *name)
 	return (strcasestr(name, "ttl") && !strcasestr(name, "ttle")) || is_like(name, "ttl_ms");
 }
 
+static void note_unknown(struct item_reader *reader, const char name[ITEM_READER_NAME_SIZE])
+{
+	size_t i = 0;
+
+	while (i < reader->unknown_count && strcmp(reader->unknown[i].name, name) != 0)
+		i++;
+	if (i < reader->unknown_count || i == ITEM_READER_UNKNOWN_MAX)
+		return;
+	reader->unknown[i].line = reader->scan.line;
+	memcpy(reader->unknown[i].name, name, ITEM_READER_NAME_SIZE);
+	reader->unknown_count++;
+}
+
 /* Older releases left out all that they did not know, and scripts rely on that. */
 static bool skip_unknown(struct item_reader *reader, struct seen *seen)
 {
@@ -457,10 +470,7 @@ static bool skip_unknown(struct item_reader *reader, struct seen *seen)
 
 	snprintf(name, sizeof(name), "%.*s", (int)reader->name.size,
 		 (const char *)reader->name.bytes);
-	if (reader->unknown_line == 0) {
-		reader->unknown_line = reader->scan.line;
-		memcpy(reader->unknown_name, name, sizeof(name));
-	}
+	note_unknown(reader, name);
 	if (!is_null && is_like_time(name))
 		memcpy(seen->like_time, name, sizeof(name));
 	else if (!is_null && (strcasestr(name, "flag") || spelling_distance(name, "flags") == 1))
@@ -599,13 +609,13 @@ static void note_start(struct item_reader *reader)
 enum item_reader_outcome item_reader_next(struct item_reader *reader, struct item_line *item)
 {
 	struct json_scan *scan = &reader->scan;
+	size_t unknown_before = reader->unknown_count;
 	int c = skip_frame(reader);
 
 	note_start(reader);
 	if (c == '{' && read_object(reader, item))
 		return ITEM_READER_ITEM;
-	if (c == '{' && reader->unknown_line >= reader->line)
-		reader->unknown_line = 0; /* the whole item is refused */
+	reader->unknown_count = unknown_before; /* the whole item is refused */
 	if (scan->input.error != 0)
 		return ITEM_READER_UNREADABLE;
 	if (c == TEXT_INPUT_END && !reader->is_in_array)

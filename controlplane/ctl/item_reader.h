@@ -14,6 +14,7 @@ enum item_reader_outcome {
 };
 
 #define ITEM_READER_NAME_SIZE 41u
+#define ITEM_READER_UNKNOWN_MAX 16u
 
 /* A line is taken as it is meant, or as older releases took it and with a note, or refused. Memory is that of one item, however long the line is. */
 struct item_reader {
@@ -23,8 +24,12 @@ struct item_reader {
 	uint64_t start_line; /* a reader that starts there comes to it */
 	const char *member;  /* that is wrong; NULL = none is to blame */
 
-	uint64_t unknown_line; /* the first with a member that is left out; 0 = none so far */
-	char unknown_name[ITEM_READER_NAME_SIZE];
+	/* The first few names of members that are left out, each with its first line. */
+	size_t unknown_count;
+	struct {
+		uint64_t line;
+		char name[ITEM_READER_NAME_SIZE];
+	} unknown[ITEM_READER_UNKNOWN_MAX];
 
 	uint64_t now_ms;
 	uint64_t ttl_at_export_ms; /* of the present item; 0 = not given */

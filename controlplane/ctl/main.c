@@ -6,12 +6,14 @@
 
 #include "controlplane/ctl/dispatch.h"
 #include "controlplane/ctl/global_options.h"
+#include "controlplane/util/standard_streams.h"
 
 int main(int argc, char **argv)
 {
 	struct ctl ctl;
 	enum ctl_exit code;
 
+	standard_streams_fill();
 	global_options_init(&ctl);
 	if (global_options_take(&ctl, &argc, argv) != CTL_OK)
 		return CTL_USAGE;
@@ -19,7 +21,7 @@ int main(int argc, char **argv)
 	code = dispatch(&ctl, argc - 1, argv + 1);
 	errno = 0;
 	if (fflush(ctl.out) != 0 || ferror(ctl.out))
-		return (int)command_fail(&ctl, CTL_ERROR, "cannot write the output: %s",
-					 strerror(errno ? errno : EIO));
+		return (int)command_fail(&ctl, CTL_ERROR, "cannot write the output%s%s",
+					 errno ? ": " : "", errno ? strerror(errno) : "");
 	return (int)code;
 }

@@ -17,6 +17,8 @@
 /* Bytes of an operation and its reply beside key and value, roughly. */
 #define OVERHEAD_SIZE 24u
 #define ATTEMPTS_MAX 3u
+/* A datagram of the smallest MTU has room for a part of a large value beside such a key. */
+#define KEY_SIZE_AT_ANY_MTU 196u
 
 /* ---- signals ---- */
 
@@ -181,11 +183,14 @@ bool transfer_run(struct transfer *transfer, const struct transfer_job *job)
 
 /* ---- failures ---- */
 
-static const char *advice_for(enum godwit_status status)
+static const char *advice_for(enum godwit_status status, size_t key_size)
 {
 	switch (status) {
 	case GODWIT_TOO_LARGE:
-		return "; raise storage.value_size_max";
+		return key_size <= KEY_SIZE_AT_ANY_MTU ? "; raise storage.value_size_max"
+						       : "; raise storage.value_size_max, or "
+							 "data.mtu if that is below 630: "
+							 "it leaves no room beside so long a key";
 	case GODWIT_NO_SPACE:
 		return "; raise storage.memory, or add a node";
 	case GODWIT_UNSUPPORTED:
@@ -207,6 +212,6 @@ enum ctl_exit transfer_complain(const struct transfer *transfer, const char *whe
 	fprintf(err, "godwitctl: %s", where);
 	printable_write(key, key_size, "", err);
 	fprintf(err, ": %s%s\n", godwit_status_text(transfer->status),
-		advice_for(transfer->status));
+		advice_for(transfer->status, key_size));
 	return CTL_ERROR;
 }

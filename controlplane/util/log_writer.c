@@ -3,7 +3,6 @@
 #include "controlplane/util/log_writer.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <poll.h>
 #include <pthread.h>
@@ -13,6 +12,7 @@
 #include <unistd.h>
 
 #include "controlplane/util/deadline.h"
+#include "controlplane/util/standard_streams.h"
 #include "storage/thread_start.h"
 
 struct line {
@@ -146,17 +146,6 @@ static int start_thread(struct log_writer *writer)
 	return error;
 }
 
-/* A standard stream that is closed (2>&-) would be the next file or socket that is opened, which would then get the log's lines. */
-static void fill_standard_streams(void)
-{
-	int fd = open("/dev/null", O_RDWR);
-
-	while (fd >= 0 && fd <= STDERR_FILENO)
-		fd = dup(fd);
-	if (fd >= 0)
-		close(fd);
-}
-
 int log_writer_create(struct log_writer **writer, struct log *log, int fd)
 {
 	const cookie_io_functions_t functions = { .write = take };
@@ -165,7 +154,7 @@ int log_writer_create(struct log_writer **writer, struct log *log, int fd)
 
 	if (!new)
 		return -ENOMEM;
-	fill_standard_streams();
+	standard_streams_fill();
 	new->world = *log->world;
 	new->fd = fd;
 	pthread_mutex_init(&new->lock, NULL);

@@ -161,8 +161,8 @@ def old_scripts():
             expect_item(node, b"edited", b"v", 0, left and (before + left, time.time() + left))
     said = ctl("import", given=json.dumps(stale).encode())[1]
     assert not node.get(b"edited") and "1 of the items had expired" in said and said.endswith("\n1 items imported\n"), said
-    said = ctl("import", given=b'{"key": "edited", "value": "v", "id": 1}\n' * 2)[1].splitlines()
-    assert len(said) == 2 and 'line 1: the unknown member "id"' in said[0], said
+    said = ctl("import", given=b'{"key": "edited", "value": "v", "id": 1}\n' * 2 + b'{"key": "edited", "value": "v", "due": 1}')[1].splitlines()
+    assert len(said) == 3 and 'line 1: the unknown member "id"' in said[0] and 'line 3: the unknown member "due"' in said[1], said
     expect_item(node, b"edited", b"v")
     said = ctl("import", given=b'{"key": "k", "value": "%s"}\n' % (b"v" * 1100000), code=5)[1]
     assert said.endswith("\n0 items imported, 1 not\n"), said
@@ -203,6 +203,12 @@ def stops():
     with open("/dev/full", "wb") as full:
         done = subprocess.run([*CTL, "export"], stdout=full, stderr=subprocess.PIPE, check=False)
     assert done.returncode == 5 and b"No space left" in done.stderr and b"--from-partition 0" in done.stderr, done
+    assert done.stderr.count(b"cannot write") == 1, done
+    said = ctl("export", "--from-partition", "64", code=5)[1]
+    assert "this cluster has 0 to 63" in said and "again" not in said, said
+    for command, closed in (("import", 0), ("export", 1)):
+        done = subprocess.run([*CTL, command], stderr=subprocess.PIPE, preexec_fn=lambda fd=closed: os.close(fd), check=False, timeout=20)
+        assert done.returncode == 5 and b"Bad file descriptor" in done.stderr, done
 
 
 def changes():

@@ -40,7 +40,7 @@ static void expect_refusal(const char *bytes, size_t size, uint64_t line, const 
 		;
 	is_right = outcome == ITEM_READER_BAD && reader->scan.line == line &&
 		   strcmp(reader->member ? reader->member : "", member) == 0 &&
-		   strstr(reader->scan.problem, cause) && reader->unknown_line == 0;
+		   strstr(reader->scan.problem, cause) && reader->unknown_count == 0;
 	if (!is_right)
 		fprintf(stderr, "%.80s: %s\n", bytes, reader->scan.problem);
 	CU_ASSERT(is_right);
