@@ -49,6 +49,12 @@ void cluster_start_founding(struct cluster *cluster)
 		log_info(cluster->options.log, "cluster",
 			 "items are kept in memory only: they are lost if this node ends before "
 			 "other nodes have taken them over");
+	if (!cluster->config.has_snapshots && cluster->seed_count > 0)
+		log_warning(
+			cluster->options.log, "cluster",
+			"no node of cluster.join is a member, or none is reached: if the cluster "
+			"exists already, this is a second one, so stop this node. Set "
+			"cluster.bootstrap: off once the cluster runs");
 	cluster->is_founder = true;
 	for (uint32_t p = 0; p < cluster->config.partition_count; p++) {
 		if (!partition_set_has(&cluster->restoring, p))
@@ -123,11 +129,19 @@ static void join_also(struct cluster *cluster, const struct node_address *member
 						     .seed_count = cluster->seed_count });
 }
 
-/* A founder that waits whether there is a cluster hears one: its earlier life was a member. */
+/* A founder that waits whether there is a cluster hears one: its earlier life was a member. It creates none while that calls, even if its own
+ * questions get no answer.
+ */
 void cluster_hear_members(struct cluster *cluster, const struct node_address *from)
 {
-	if (cluster_is_in(cluster, CLUSTER_JOINING) && cluster->seed_count == 0)
+	bool would_create = cluster->join.may_found && !cluster->join.remembers;
+
+	if (!cluster_is_in(cluster, CLUSTER_JOINING))
+		return;
+	if (cluster->seed_count == 0 || would_create)
 		join_also(cluster, from);
+	if (would_create)
+		cluster->join.found_at_ms = cluster_now(cluster) + JOIN_DEFER_MS;
 }
 
 /* Whether this node was a member of what 'peer' remembers, and has created another cluster since that nobody will miss. Its items outlive

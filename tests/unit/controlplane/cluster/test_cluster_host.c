@@ -36,8 +36,9 @@ struct member_node {
 	uint32_t index;
 	struct cluster *cluster; /* NULL: it is dead */
 	uint64_t generation;
-	bool is_cut;  /* hears nobody, and nobody hears it */
-	bool is_mute; /* its rounds are not answered yet */
+	bool is_cut;    /* hears nobody, and nobody hears it */
+	bool is_mute;   /* its rounds are not answered yet */
+	bool lacks_tcp; /* its exchanges fail */
 	bool has_ended;
 	bool turns_away;
 	enum cluster_end end;
@@ -183,7 +184,7 @@ static void exchange(struct member_node *node, const struct ask *ask)
 	enum gossip_scope scope;
 	int size;
 
-	if (!is_heard(fleet, node->index, index_of(&ask->to))) {
+	if (!is_heard(fleet, node->index, index_of(&ask->to)) || node->lacks_tcp) {
 		fail(node, ask);
 		return;
 	}
@@ -390,6 +391,24 @@ static void what_a_node_had_is_served_again_when_a_majority_knows(void)
 	CU_ASSERT_TRUE(partition_set_has(&node->served, PARTITIONS - 1));
 	CU_ASSERT_EQUAL(epoch_at(&fleet->nodes[1], 0), 2);
 	CU_ASSERT_EQUAL(epoch_at(node, 0), 2);
+	destroy(fleet);
+}
+
+static void a_founder_that_members_call_creates_no_second_cluster(void)
+{
+	struct fleet *fleet = create();
+	struct member_node *node = &fleet->nodes[0];
+	uint64_t id = gossip_cluster_id(cluster_gossip(node->cluster));
+
+	kill_node(node);
+	node->may_found = node->lacks_tcp = true;
+	cluster_start(start(fleet, 0)->cluster);
+	run(fleet, 60000);
+	CU_ASSERT_EQUAL(cluster_phase(node->cluster), CLUSTER_JOINING);
+	node->lacks_tcp = false;
+	run(fleet, 10000);
+	CU_ASSERT_EQUAL(cluster_phase(node->cluster), CLUSTER_MEMBER);
+	CU_ASSERT_EQUAL(gossip_cluster_id(cluster_gossip(node->cluster)), id);
 	destroy(fleet);
 }
 
@@ -1074,6 +1093,7 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(the_founder_serves_and_those_that_join_serve_nothing),
 		UNIT_TEST(what_a_node_had_is_served_again_when_a_majority_knows),
+		UNIT_TEST(a_founder_that_members_call_creates_no_second_cluster),
 		UNIT_TEST(what_is_claimed_during_a_round_is_confirmed_by_the_next),
 		UNIT_TEST(a_node_that_is_cut_off_serves_nothing_until_it_has_asked_the_others),
 		UNIT_TEST(the_operator_gives_up_what_a_dead_node_had),
