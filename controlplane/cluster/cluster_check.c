@@ -31,6 +31,12 @@ const struct member *cluster_check_living(const struct findings *findings, uint3
 	return member && member_state(member) <= MEMBER_SUSPECT ? member : NULL;
 }
 
+bool cluster_check_has_ended(const struct findings *findings, const struct node *node)
+{
+	return cluster_is_end_proven(findings->cluster,
+				     &(struct node_life){ node->id, node->generation });
+}
+
 static void check_phase(struct findings *f)
 {
 	const struct cluster_kept *kept = cluster_config_of(f->cluster)->kept;
@@ -151,6 +157,12 @@ static void check_members(struct findings *f)
 					    "%s does not answer: wait a few seconds until it "
 					    "answers again or is declared dead",
 					    member->node.name);
+		else if (cluster_check_living(f, i) && cluster_check_has_ended(f, &member->node))
+			cluster_check_found(
+				f, "member_suspect",
+				"the process of %s has ended: start it again before you "
+				"stop another node",
+				member->node.name);
 	}
 	if (membership_live_count(membership) > 1 && membership_health(membership) > 0)
 		cluster_check_found(f, "unwell",
@@ -287,7 +299,8 @@ static void check_strangers(struct findings *f)
 			f, "other_cluster",
 			"there is a second cluster with the same name, at %s: keep the one that "
 			"has your data; stop each node of the other one, and start it again with "
-			"cluster.join set to a member of the one you keep",
+			"cluster.bootstrap: off and cluster.join set to a member of the one you "
+			"keep. This message stays for 30 s after that",
 			cluster_stranger(f->cluster));
 	if (counters->map_count_mismatch > 0)
 		cluster_check_found(f, "partition_count",

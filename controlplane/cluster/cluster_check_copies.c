@@ -35,7 +35,9 @@ static void check_missing(struct findings *f, uint32_t wanted)
 		count_keepers(f, 0) > wanted
 			? "do not stop a node until they are copied; if this message stays, the "
 			  "log of the owner says why"
-			: "start or add nodes with a cluster.weight above 0, one for each copy");
+			: "start or add nodes with a cluster.weight above 0, one for each copy, "
+			  "and "
+			  "do not stop a node until then");
 }
 
 /* The zone that has the partition's owner and all its backups; 0 = none has. */
@@ -87,11 +89,25 @@ static void check_setting(struct findings *f)
 				    old->node.name);
 }
 
+/* A number that was set by command outlasts a restart with a higher minimum. */
+static void check_minimum(struct findings *f, uint32_t copies)
+{
+	uint32_t minimum = cluster_config_of(f->cluster)->copies_min;
+
+	if (cluster_phase(f->cluster) == CLUSTER_MEMBER && copies < minimum)
+		cluster_check_found(f, "copies_below_minimum",
+				    "this node refuses all writes, because the cluster keeps %u of "
+				    "the %u copies that its cluster.copies_min asks for: run "
+				    "godwitctl cluster copies %u",
+				    copies, minimum, minimum);
+}
+
 void cluster_check_copies(struct findings *f)
 {
 	uint32_t wanted = cluster_backups_wanted(f->cluster);
 
 	check_setting(f);
+	check_minimum(f, wanted + 1);
 	if (wanted == 0)
 		return;
 	check_missing(f, wanted);

@@ -191,7 +191,7 @@ void cluster_check_shares(struct findings *f)
 			"%u partitions are on their way to other nodes: do not stop a node "
 			"before they have arrived (see godwitctl migrations)",
 			cluster_moves_left(f->cluster));
-	else if (node)
+	else if (node && !cluster_check_has_ended(f, node))
 		cluster_check_found(
 			f, "no_share",
 			"%s has no partitions yet, though its cluster.weight is above 0: do not "

@@ -17,6 +17,9 @@ cluster_check_found(struct findings *findings, const char *kind, const char *for
 /* The member of that index if it is thought alive; NULL: there is none. */
 const struct member *cluster_check_living(const struct findings *findings, uint32_t index);
 
+/* Whether the end of its process is proven. Gossip takes seconds to find that out. */
+bool cluster_check_has_ended(const struct findings *findings, const struct node *node);
+
 /* --- cluster_check_health.c: what nodes say of themselves, and what does not fit together --- */
 
 /* Members that do not reach each other on the data network, or have one data address. */

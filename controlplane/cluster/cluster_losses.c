@@ -148,9 +148,10 @@ static void check_stops(struct findings *f, uint64_t accepted_ms)
 		cluster_check_found(
 			f, "items_lost",
 			"%s lost %" PRIu64 " items when it was stopped, because no other node took "
-			"them over in time: load them again. Before you stop another node, raise "
-			"cluster.handover_ms, or give the other nodes more memory; the log of the "
-			"stopped node has the reason. Then run godwitctl cluster accept-loss",
+			"them over: load them again. The log of the stopped node has the reason. "
+			"Before you stop another node, see that one runs that can take its items, "
+			"with enough memory and within cluster.handover_ms. Then run godwitctl "
+			"cluster accept-loss",
 			membership_name(cluster_members(f->cluster), losses[i].id, name),
 			losses[i].items);
 }

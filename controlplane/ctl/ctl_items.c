@@ -243,6 +243,11 @@ static enum ctl_exit run_flush(struct ctl *ctl, int argc, char **argv)
 		return command_fail(ctl, item_view_exit(status),
 				    "nothing was deleted: a member has an older release, which "
 				    "cannot do it; upgrade it first");
+	if (status == GODWIT_TOO_FEW_COPIES)
+		return command_fail(ctl, item_view_exit(status),
+				    "not all partitions were emptied, because some have fewer copies "
+				    "than cluster.copies_min: run the command again when godwitctl "
+				    "cluster check finds none missing");
 	return command_fail(ctl, item_view_exit(status),
 			    "%s: not all partitions were emptied: run the command again",
 			    godwit_status_text(status));

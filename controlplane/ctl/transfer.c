@@ -193,6 +193,8 @@ static const char *advice_for(enum godwit_status status, size_t key_size)
 							 "it leaves no room beside so long a key";
 	case GODWIT_NO_SPACE:
 		return "; raise storage.memory, or add a node";
+	case GODWIT_TOO_FEW_COPIES:
+		return "; run godwitctl cluster check";
 	case GODWIT_UNSUPPORTED:
 		return "; a member has an older release, which knows neither client flags nor "
 		       "times "

@@ -96,6 +96,8 @@ test_every_door_refuses_writes_while_copies_are_too_few() {
 	expect_match "godwitctl" "$(cat "$WORK/output")" "fewer copies than cluster.copies_min"
 	expect_equal "exit code of import" "$(code_of item a import <<<'{"key": "key", "value": "new"}')" 5
 	expect_match "import" "$(cat "$WORK/output")" "copies_min at present; run godwitctl cluster check"
+	expect_equal "exit code of flush" "$(code_of item a flush)" 5
+	expect_match "flush" "$(cat "$WORK/output")" "some have fewer copies than cluster.copies_min"
 	expect_match "metric" "$(in_net a curl -s -m 5 http://127.0.0.1:7780/metrics)" 'status="too_few_copies"[^ ]* [1-9]'
 	cluster_start b "${COPIES[@]}"
 	wait_until 40 are_well a b w

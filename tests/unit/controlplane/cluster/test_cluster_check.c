@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* What nodes say of themselves, and what does not fit together, is found; an older node, which says less, is not accused. */
 #include "controlplane/cluster/cluster_check.h"
+#include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/cluster/cluster_host.h"
 
 #include <errno.h>
@@ -91,7 +92,7 @@ static struct node node_of(uint32_t index)
 	return node;
 }
 
-static struct stage *stage_begin(void)
+static struct stage *stage_begin_with(uint32_t copies_min)
 {
 	struct stage *stage = calloc(1, sizeof(*stage));
 	char error[CLUSTER_ERROR_SIZE];
@@ -108,6 +109,7 @@ static struct stage *stage_begin(void)
 		.auto_rebalance = true,
 		.fence_ms = 5000,
 		.probe_ms = 500,
+		.copies_min = copies_min,
 	};
 	stage->config.self.health.probe_ms = 500;
 	stage->config.self.health.rebalancing = NODE_REBALANCING_AUTOMATIC;
@@ -125,6 +127,11 @@ static struct stage *stage_begin(void)
 	CU_ASSERT_EQUAL_FATAL(cluster_create(&stage->cluster, &options), 0);
 	CU_ASSERT_EQUAL_FATAL(cluster_found(stage->cluster, error), 0);
 	return stage;
+}
+
+static struct stage *stage_begin(void)
+{
+	return stage_begin_with(1);
 }
 
 static void stage_end(struct stage *stage)
@@ -189,6 +196,28 @@ static void an_older_node_is_not_accused(void)
 	CU_ASSERT_TRUE(is_well(stage));
 	tell(stage, &other);
 	CU_ASSERT_TRUE(is_well(stage));
+	stage_end(stage);
+}
+
+static void a_process_that_has_ended_is_told_at_once_and_gets_no_share(void)
+{
+	struct stage *stage = stage_begin();
+	struct node other = node_of(1);
+
+	other.weight = NODE_WEIGHT_DEFAULT;
+	tell(stage, &other);
+	CU_ASSERT_TRUE(has(stage, "no_share", "n1"));
+	cluster_prove_end(stage->cluster, &(struct node_life){ other.id, other.generation });
+	CU_ASSERT_TRUE(has(stage, "member_suspect", "n1 has ended"));
+	CU_ASSERT_EQUAL(stage->problem_count, 1);
+	stage_end(stage);
+}
+
+static void fewer_copies_than_the_minimum_are_told(void)
+{
+	struct stage *stage = stage_begin_with(2);
+
+	CU_ASSERT_TRUE(has(stage, "copies_below_minimum", "cluster copies 2"));
 	stage_end(stage);
 }
 
@@ -474,6 +503,8 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(an_older_node_is_not_accused),
+		UNIT_TEST(a_process_that_has_ended_is_told_at_once_and_gets_no_share),
+		UNIT_TEST(fewer_copies_than_the_minimum_are_told),
 		UNIT_TEST(each_trouble_of_each_member_is_told),
 		UNIT_TEST(two_that_do_not_reach_each_other_are_told_once),
 		UNIT_TEST(two_with_one_data_address_are_told),
