@@ -8,6 +8,8 @@
 #include <string.h>
 #include <time.h>
 
+#include "controlplane/cluster/cluster_host.h"
+#include "controlplane/snapshot/snapshot_advice.h"
 #include "controlplane/snapshot/snapshot_found.h"
 #include "controlplane/snapshot/snapshot_load.h"
 
@@ -24,6 +26,7 @@ struct snapshot_daemon {
 	bool is_loaded_in_part;
 	struct snapshot_restore *restore;
 	struct snapshot_keeper *keeper;
+	struct cluster *cluster;
 	uint64_t asked_ms; /* for more time, */
 	uint64_t progress; /* at so many items or bytes */
 };
@@ -161,12 +164,28 @@ static enum snapshot_outcome load(struct snapshot_daemon *daemon, struct datapla
 	return outcome;
 }
 
+/* A check that follows a failed save, or the save that mends it, must not wait for the next look at the node's health. */
+static void tell_health(const struct snapshot_daemon *daemon)
+{
+	const struct node *self = gossip_self(cluster_gossip(daemon->cluster));
+	bool is_told = self->health.troubles & NODE_TROUBLE_SNAPSHOT;
+	struct node_health health;
+
+	if (is_told == snapshot_daemon_is_failing(daemon))
+		return;
+	health = self->health;
+	health.troubles ^= NODE_TROUBLE_SNAPSHOT;
+	cluster_set_health(daemon->cluster, &health);
+}
+
 static void tick(void *context)
 {
 	const struct snapshot_daemon *daemon = context;
 
-	if (daemon->keeper)
-		snapshot_keeper_tick(daemon->keeper);
+	if (!daemon->keeper)
+		return;
+	snapshot_keeper_tick(daemon->keeper);
+	tell_health(daemon);
 }
 
 static int start_keeper(struct snapshot_daemon *daemon, struct dataplane *dataplane,
@@ -188,6 +207,7 @@ static int start_keeper(struct snapshot_daemon *daemon, struct dataplane *datapl
 		.interval_ms = daemon->options.options->storage_snapshot_interval_ms,
 	};
 
+	daemon->cluster = cluster;
 	daemon->restore = options.restore;
 	daemon->keeper = options.restore ? snapshot_keeper_create(&options) : NULL;
 	if (!daemon->keeper)
@@ -231,7 +251,7 @@ static int save_and_wait(struct snapshot_daemon *daemon)
 	control_loop_guard_stop(STALL_S_MAX);
 	snapshot_keeper_order(daemon->keeper);
 	do {
-		tick(daemon);
+		snapshot_keeper_tick(daemon->keeper);
 		pause_shortly();
 		snapshot_keeper_status(daemon->keeper, &status);
 		if (ask_for_time(daemon, status.bytes_written))
@@ -246,11 +266,13 @@ static bool save_last(struct snapshot_daemon *daemon)
 	uint32_t patience_ms = daemon->options.options->cluster_handover_ms;
 	int error = save_and_wait(daemon);
 	uint64_t end_ms = now_of(daemon) + patience_ms;
+	char text[LOG_LINE_SIZE];
 
+	snprintf(text, sizeof(text), "waits with its exit until it can save: %s now",
+		 snapshot_remedy(error));
 	if (error != 0 && patience_ms > 0)
-		log_error(daemon->options.log, "snapshot",
-			  "waits with its exit until it can save: make room on the disk now",
-			  "seconds=%u reason=\"%s\"", patience_ms / 1000, strerror(-error));
+		log_error(daemon->options.log, "snapshot", text, "seconds=%u reason=\"%s\"",
+			  patience_ms / 1000, strerror(-error));
 	while (error != 0 && now_of(daemon) < end_ms) {
 		nanosleep(&(struct timespec){ REPEAT_MS / 1000, 0 }, NULL);
 		error = save_and_wait(daemon);
@@ -287,5 +309,5 @@ bool snapshot_daemon_is_failing(const struct snapshot_daemon *daemon)
 
 	if (snapshot_daemon_keeper(daemon))
 		snapshot_keeper_status(daemon->keeper, &status);
-	return status.error != 0;
+	return status.failure != NULL;
 }

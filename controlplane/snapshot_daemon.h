@@ -44,7 +44,7 @@ bool snapshot_daemon_stop(struct snapshot_daemon *daemon, bool saves);
 
 /* From start to stop; else NULL. */
 struct snapshot_keeper *snapshot_daemon_keeper(const struct snapshot_daemon *daemon);
-/* Whether the last save has failed. */
+/* Whether the last save has failed, or its file is changed or gone. */
 bool snapshot_daemon_is_failing(const struct snapshot_daemon *daemon);
 
 #endif

@@ -136,9 +136,10 @@ static int check_folder(const char *path, char *problem)
 		return tell(problem, -ENOENT, "the folder %.100s does not exist: create it",
 			    folder);
 	if (access(folder, W_OK | X_OK) != 0)
-		return tell(problem, -errno,
-			    "cannot write to the folder %.100s: %s; the node's user needs to",
-			    folder, strerror(errno));
+		return tell(problem, -errno, "cannot write to the folder %.100s: %s. %s", folder,
+			    strerror(errno),
+			    errno == EACCES ? "Let the node's user write to it, with chown or chmod"
+					    : "Make it writable, or choose another folder");
 	return 0;
 }
 
@@ -195,10 +196,25 @@ static bool is_as_left(const struct snapshot_file *file, const struct stat *abou
 	       about->st_mtim.tv_nsec == file->own.st_mtim.tv_nsec;
 }
 
+/* Of a file that is as it was left. A program can set the time of modification back, but not this one. */
+static enum snapshot_presence examine_status(const struct snapshot_file *file,
+					     const struct stat *about)
+{
+	const struct stat *own = &file->own;
+
+	if (about->st_nlink != own->st_nlink || about->st_mode != own->st_mode ||
+	    about->st_uid != own->st_uid || about->st_gid != own->st_gid)
+		return SNAPSHOT_IS_TOUCHED;
+	return about->st_ctim.tv_sec == own->st_ctim.tv_sec &&
+			       about->st_ctim.tv_nsec == own->st_ctim.tv_nsec
+		       ? SNAPSHOT_IS_INTACT
+		       : SNAPSHOT_IS_CHANGED;
+}
+
 static enum snapshot_presence examine(const struct snapshot_file *file, const char *path)
 {
 	struct stat about;
-	bool is_own;
+	bool has_own_id;
 	int fd;
 
 	if (lstat(path, &about) != 0)
@@ -209,12 +225,17 @@ static enum snapshot_presence examine(const struct snapshot_file *file, const ch
 	if (fd < 0 && !is_as_left(file, &about))
 		return SNAPSHOT_IS_OTHER;
 	if (fd < 0)
-		return errno == EACCES ? SNAPSHOT_IS_CHANGED : SNAPSHOT_IS_INTACT;
-	is_own = has_id(fd, file->own_id);
+		return errno == EACCES ? SNAPSHOT_IS_CHANGED : examine_status(file, &about);
+	has_own_id = has_id(fd, file->own_id);
 	close(fd);
-	if (!is_own)
+	if (!has_own_id)
 		return SNAPSHOT_IS_OTHER;
-	return is_as_left(file, &about) ? SNAPSHOT_IS_INTACT : SNAPSHOT_IS_CHANGED;
+	return is_as_left(file, &about) ? examine_status(file, &about) : SNAPSHOT_IS_CHANGED;
+}
+
+static bool is_own(enum snapshot_presence presence)
+{
+	return presence != SNAPSHOT_IS_MISSING && presence != SNAPSHOT_IS_OTHER;
 }
 
 /* It looks where the next start would. */
@@ -226,8 +247,7 @@ enum snapshot_presence snapshot_file_look(const struct snapshot_file *file)
 	if (resolve(path, file->given, problem) != 0)
 		return SNAPSHOT_IS_OTHER;
 	presence = examine(file, path);
-	return presence == SNAPSHOT_IS_INTACT && strcmp(path, file->path) != 0 ? SNAPSHOT_IS_CHANGED
-									       : presence;
+	return is_own(presence) && strcmp(path, file->path) != 0 ? SNAPSHOT_IS_CHANGED : presence;
 }
 
 void snapshot_file_adopt(struct snapshot_file *file, int fd, uint64_t id)
@@ -250,6 +270,24 @@ static int add_name(const char *path, const struct stat *about, const char *name
 	return errno != EEXIST && rename(path, name) == 0 ? 0 : -errno;
 }
 
+/* A file that this user cannot read may be one, and so may a link. */
+static bool may_be_snapshot(const char *path)
+{
+	struct snapshot_head head;
+	enum snapshot_outcome outcome;
+	struct stat about;
+	int fd;
+
+	if (stat(path, &about) != 0 || !S_ISREG(about.st_mode))
+		return false;
+	fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+	if (fd < 0)
+		return true;
+	outcome = read_head(fd, &head);
+	close(fd);
+	return outcome != SNAPSHOT_FOREIGN && outcome != SNAPSHOT_NONE;
+}
+
 /* Gives what is at 'path' the name PATH.DATE. It may still have its old name, too. */
 static int put_aside(struct snapshot_file *file, const char *path)
 {
@@ -269,6 +307,7 @@ static int put_aside(struct snapshot_file *file, const char *path)
 	}
 	if (result == 0 && strcmp(name, file->aside.path) != 0) {
 		strcpy(file->aside.path, name);
+		file->aside.is_snapshot = may_be_snapshot(name);
 		file->aside.count++;
 	}
 	return result;
@@ -370,8 +409,9 @@ static int claim(struct snapshot_file *file, char *problem)
 			    "another running node uses this path: give each node its own");
 	if (result == 0 || result == -ENOSPC || result == -EDQUOT)
 		return 0;
-	return tell(problem, result, "cannot create %.100s: %s", file->temporary,
-		    strerror(-result));
+	return tell(problem, result, "cannot create %.100s: %s%s", file->temporary,
+		    strerror(-result),
+		    result == -EACCES ? ". If no other node uses this path, delete that file" : "");
 }
 
 int snapshot_file_open(struct snapshot_file **result, const char *path, char *problem)
@@ -521,11 +561,6 @@ static void pass_rights_on(const struct snapshot_file *file)
 	fchmod(file->fd, (about.st_mode & 0666) | 0600);
 }
 
-static bool is_own(enum snapshot_presence presence)
-{
-	return presence == SNAPSHOT_IS_INTACT || presence == SNAPSHOT_IS_CHANGED;
-}
-
 static int check_beginning(const struct snapshot_file *file)
 {
 	uint64_t id;
@@ -628,7 +663,9 @@ static int check_notable(const struct snapshot_file *file, int fd, const struct 
 		return -errno;
 	if (!is_as_left(file, &about) || !has_id(fd, head->id))
 		return -ESTALE;
-	return about.st_nlink > 1 ? -EMLINK : 0;
+	if (about.st_nlink > 1)
+		return -EMLINK;
+	return examine_status(file, &about) == SNAPSHOT_IS_INTACT ? 0 : -ESTALE;
 }
 
 int snapshot_file_note(struct snapshot_file *file, const struct snapshot_head *head,

@@ -69,8 +69,8 @@ static void write_snapshots(const struct snapshot_keeper *snapshots, struct metr
 		  "Saves that failed.");
 	write_one(text, "godwit_snapshot_kept_total", "counter", status.aside->count,
 		  "Files that were kept as FILE.DATE instead of being replaced.");
-	write_one(text, "godwit_snapshot_failing", "gauge", status.error != 0,
-		  "Whether the last save has failed.");
+	write_one(text, "godwit_snapshot_failing", "gauge", status.failure != NULL,
+		  "Whether the last save has failed, or its file is changed or gone.");
 	write_one(text, "godwit_snapshot_interval_seconds", "gauge", status.interval_ms / 1000.0,
 		  "Time between two saves; 0 without a schedule.");
 	write_one(text, "godwit_snapshot_duration_seconds", "gauge", (double)status.took_ms / 1000,

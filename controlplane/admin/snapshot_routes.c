@@ -28,9 +28,8 @@ static json_t *snapshot_here(const struct inspection *inspection)
 		return json_pack("{ss}", "state", "off");
 	snapshot_keeper_status(inspection->snapshots, &status);
 	json = json_pack("{ss ss? sI sI so}", "state", states[status.activity], "failure",
-			 status.error ? strerror(-status.error) : NULL, "bytes_written",
-			 (json_int_t)status.bytes_written, "took_ms", (json_int_t)status.took_ms,
-			 "file", file_json(&status));
+			 status.failure, "bytes_written", (json_int_t)status.bytes_written,
+			 "took_ms", (json_int_t)status.took_ms, "file", file_json(&status));
 	if (json)
 		json_bytes_set(json, "path", status.path, strlen(status.path));
 	if (json && status.aside->count > 0)

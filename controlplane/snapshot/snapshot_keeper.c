@@ -13,16 +13,16 @@
 #include "controlplane/cluster/cluster_host.h"
 #include "controlplane/copies/last_copy.h"
 #include "controlplane/membership/gossip_message.h"
+#include "controlplane/snapshot/snapshot_advice.h"
 #include "controlplane/snapshot/snapshot_ledger.h"
 #include "controlplane/snapshot/snapshot_note.h"
+#include "controlplane/snapshot/snapshot_watch.h"
 #include "dataplane/dataplane_shard.h"
 
 /* A partition that has moved is in no node's file. It is saved when none has come or gone for so long. */
 #define SETTLED_MS 2000u
 /* After a save or a note that failed. */
 #define RETRY_MS 30000u
-/* Between two looks at the file. It doubles while each look finds the file disturbed. */
-#define LOOK_MS 500u
 /* Saves in a row that are begun anew because somebody has interfered. */
 #define REPEATS_MAX 3u
 #define NEVER UINT64_MAX
@@ -48,9 +48,7 @@ struct snapshot_keeper {
 	bool is_marked;                         /* the file says that it is outdated */
 	uint64_t versions[PARTITION_COUNT_MAX]; /* the file has all writes up to these */
 	uint64_t versions_planned[PARTITION_COUNT_MAX];
-	uint64_t look_at_ms;
-	uint32_t look_ms;
-	enum snapshot_presence presence; /* at the last look */
+	struct snapshot_watch watch;
 	/* Copies of what the file tells, which a save may change meanwhile. */
 	char path[PATH_MAX];
 	struct snapshot_aside aside;
@@ -131,7 +129,7 @@ static bool is_waiting(const struct snapshot_keeper *keeper)
 /* Whether the node has loaded a file, has not begun to serve, and that file is not there any more. */
 static bool must_rewrite(const struct snapshot_keeper *keeper)
 {
-	return keeper->options.head.saved_ms != 0 && keeper->presence != SNAPSHOT_IS_INTACT;
+	return keeper->options.head.saved_ms != 0 && keeper->watch.presence != SNAPSHOT_IS_INTACT;
 }
 
 static bool may_save(const struct snapshot_keeper *keeper)
@@ -159,35 +157,37 @@ static void read_names(struct snapshot_keeper *keeper)
 		return;
 	keeper->aside = *aside;
 	log_warning(keeper->options.log, "snapshot",
-		    "kept a file that may have items which this node does not have. To store them, "
-		    "run godwitctl snapshot export FILE | godwitctl import; then delete it",
+		    aside->is_snapshot
+			    ? "kept a file that may have items which this node does not have. To "
+			      "store all its items, run " SNAPSHOT_IMPORT_ADVICE
+			      ". Delete it when you do not need it"
+			    : "kept something that was in the way and is no snapshot: delete it if "
+			      "you do not need it",
 		    "file=\"%s\"", aside->path);
 }
 
 static void conclude_look(struct snapshot_keeper *keeper, enum snapshot_presence presence)
 {
-	static const char *const findings[] = {
-		[SNAPSHOT_IS_CHANGED] = "the file was changed, so this node saves again",
-		[SNAPSHOT_IS_MISSING] = "the file is gone, so this node saves again",
-		[SNAPSHOT_IS_OTHER] =
-			"another file is in the place of the snapshot: this node keeps "
-			"it, and saves again. To restore a backup, stop the node first",
-	};
-	bool is_news = presence != keeper->presence;
+	char text[LOG_LINE_SIZE];
 
-	keeper->presence = presence;
-	if (presence == SNAPSHOT_IS_INTACT)
-		keeper->look_ms = LOOK_MS;
-	else if (is_news && keeper->look_ms < RETRY_MS)
-		keeper->look_ms *= 2;
-	keeper->look_at_ms = now_of(keeper) + keeper->look_ms;
-	if (presence == SNAPSHOT_IS_INTACT || !is_news || !may_save(keeper))
+	if (!snapshot_watch_see(&keeper->watch, presence,
+				!is_waiting(keeper) || keeper->options.head.saved_ms != 0,
+				now_of(keeper)))
 		return;
-	log_warning(keeper->options.log, "snapshot", findings[presence], "path=\"%s\"",
-		    keeper->path);
+	if (presence == SNAPSHOT_IS_TOUCHED) {
+		log_info(keeper->options.log, "snapshot",
+			 "the file has other links or rights, so this node saves again");
+		return;
+	}
+	snprintf(text, sizeof(text), "%s, so this node saves again%s", keeper->watch.trouble,
+		 presence == SNAPSHOT_IS_OTHER
+			 ? " and keeps that file. To restore a backup, stop the node first"
+			 : "");
+	log_warning(keeper->options.log, "snapshot", text, "path=\"%s\" wait_ms=%" PRIu64,
+		    keeper->path,
+		    RTE_MAX(keeper->watch.repair_at_ms, now_of(keeper)) - now_of(keeper));
 	keeper->status.head = (struct snapshot_head){ 0 };
 	memset(keeper->ledger.filed, 0, sizeof(keeper->ledger.filed));
-	keeper->is_ordered = true;
 }
 
 /* ---- notes ---- */
@@ -214,7 +214,7 @@ static bool must_mark(const struct snapshot_keeper *keeper)
 	if (keeper->is_marked)
 		return false;
 	if (snapshot_restore_is_outdated(keeper->options.restore) && keeper->status.saves > 0 &&
-	    keeper->presence == SNAPSHOT_IS_INTACT)
+	    keeper->watch.presence == SNAPSHOT_IS_INTACT)
 		return true;
 	for (uint32_t p = 0; p < ledger->partition_count; p++) {
 		if (ledger->filed[p].epoch_last != 0 && ledger->present[p].epoch_last != 0 &&
@@ -228,7 +228,7 @@ static void fail_note(struct snapshot_keeper *keeper, int error)
 {
 	keeper->note_at_ms = now_of(keeper) + RETRY_MS;
 	keeper->save_at_ms = now_of(keeper);
-	if (error != -EMLINK && keeper->presence == SNAPSHOT_IS_INTACT)
+	if (error != -EMLINK && keeper->watch.presence == SNAPSHOT_IS_INTACT)
 		log_warning(keeper->options.log, "snapshot",
 			    "cannot add to the file, and saves a new one", "reason=\"%s\"",
 			    strerror(-error));
@@ -257,11 +257,11 @@ static bool begin_note(struct snapshot_keeper *keeper)
 	note->count = snapshot_ledger_changes(&keeper->ledger, !has_orphans(keeper), note->changes);
 	note->is_look =
 		(note->count == 0 && !must_mark(keeper)) || now_of(keeper) < keeper->note_at_ms;
-	if (note->is_look && (keeper->is_ordered || now_of(keeper) < keeper->look_at_ms))
+	if (note->is_look && (keeper->is_ordered || now_of(keeper) < keeper->watch.look_at_ms))
 		return false;
 	note->file = keeper->options.file;
 	note->head = keeper->status.head;
-	keeper->look_at_ms = now_of(keeper) + keeper->look_ms;
+	keeper->watch.look_at_ms = now_of(keeper) + SNAPSHOT_LOOK_MS;
 	error = snapshot_note_begin(note);
 	if (error != 0 && !note->is_look)
 		fail_note(keeper, error);
@@ -281,6 +281,9 @@ static void schedule(struct snapshot_keeper *keeper)
 
 static void fail(struct snapshot_keeper *keeper, int error)
 {
+	char text[LOG_LINE_SIZE];
+
+	snapshot_watch_saved(&keeper->watch, false);
 	if (error == -ESTALE && keeper->repeats++ < REPEATS_MAX) {
 		log_warning(keeper->options.log, "snapshot",
 			    "the folder was changed during the save, so this node saves again",
@@ -289,12 +292,10 @@ static void fail(struct snapshot_keeper *keeper, int error)
 		return;
 	}
 	keeper->repeats = 0;
+	snprintf(text, sizeof(text), "cannot save, and will try again: %s", snapshot_remedy(error));
 	if (error != keeper->status.error)
-		log_error(
-			keeper->options.log, "snapshot",
-			"cannot save, and will try again; the last snapshot is kept: see that the "
-			"folder can be written and has room for two snapshots",
-			"path=\"%s\" reason=\"%s\"", keeper->status.path, strerror(-error));
+		log_error(keeper->options.log, "snapshot", text, "path=\"%s\" reason=\"%s\"",
+			  keeper->status.path, strerror(-error));
 	keeper->status.error = error;
 	keeper->status.failures++;
 	schedule(keeper);
@@ -308,7 +309,7 @@ static void succeed(struct snapshot_keeper *keeper, const struct snapshot_result
 	keeper->is_marked = false;
 	memcpy(keeper->versions, keeper->versions_planned, sizeof(keeper->versions));
 	keeper->repeats = 0;
-	keeper->presence = SNAPSHOT_IS_INTACT;
+	snapshot_watch_saved(&keeper->watch, true);
 	keeper->status.head = result->head;
 	keeper->status.took_ms = result->took_ms;
 	keeper->status.error = 0;
@@ -429,6 +430,8 @@ static bool is_due(const struct snapshot_keeper *keeper)
 
 	if (!may_save(keeper))
 		return false;
+	if (!keeper->is_stopped && snapshot_watch_is_repair_due(&keeper->watch, now_ms))
+		return true;
 	return keeper->is_ordered || (!keeper->is_stopped && (now_ms >= keeper->save_at_ms ||
 							      now_ms >= keeper->settled_at_ms));
 }
@@ -482,6 +485,7 @@ void snapshot_keeper_status(const struct snapshot_keeper *keeper, struct snapsho
 	uint64_t now_ms = world_unix_ms(keeper->options.world);
 
 	*status = keeper->status;
+	status->failure = status->error != 0 ? strerror(-status->error) : keeper->watch.trouble;
 	status->partitions = snapshot_ledger_covered(&keeper->ledger);
 	if (status->head.saved_ms != 0 && now_ms > status->head.saved_ms)
 		status->age_ms = now_ms - status->head.saved_ms;
@@ -500,8 +504,8 @@ struct snapshot_keeper *snapshot_keeper_create(const struct snapshot_keeper_opti
 	keeper->options = *options;
 	keeper->status.path = keeper->path;
 	keeper->status.aside = &keeper->aside;
-	keeper->presence = options->head.saved_ms != 0 ? SNAPSHOT_IS_INTACT : SNAPSHOT_IS_MISSING;
-	keeper->look_ms = LOOK_MS;
+	keeper->watch.presence =
+		options->head.saved_ms != 0 ? SNAPSHOT_IS_INTACT : SNAPSHOT_IS_MISSING;
 	read_names(keeper);
 	keeper->status.interval_ms = options->interval_ms;
 	keeper->status.head = options->head;

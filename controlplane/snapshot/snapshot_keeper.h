@@ -40,7 +40,8 @@ struct snapshot_status {
 	uint64_t saves;            /* good ones */
 	uint64_t failures;
 	const struct snapshot_aside *aside;
-	int error; /* of the last save: 0 or -errno */
+	int error;           /* of the last save: 0 or -errno */
+	const char *failure; /* that error, or what has happened to the file; NULL = all is well */
 };
 
 /* Thread safety: none; the control thread owns it. Only stop and destroy wait for the disk. */

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "controlplane/cluster/cluster_copies.h"
+#include "controlplane/snapshot/snapshot_advice.h"
 
 /*             good           the file has            the worker           a majority
  *      LOADED ----> NOTING -- the epoch --> FINAL -- is done --> TAKEN -- knows ----> DONE
@@ -165,8 +166,8 @@ static void log_end(const struct snapshot_restore *restore)
 			"items were left out that the cluster may not have: the file is of another "
 			"cluster, or their partitions have changed owners since. The next save "
 			"keeps "
-			"the file, with its date added to its name. To store all its items, run "
-			"godwitctl snapshot export FILE | godwitctl import",
+			"the file, with its date added to its name. To store all its items, "
+			"run " SNAPSHOT_IMPORT_ADVICE,
 			"partitions=%u", restore->orphans);
 }
 

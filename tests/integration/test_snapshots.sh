@@ -174,7 +174,26 @@ test_a_running_node_notices_what_happens_to_its_file() {
 	mv "$WORK/backup" "$WORK/snapshot"
 	wait_until 10 file_has "$WORK/snapshot" 200
 	file_has "$WORK"/snapshot.2* 100 || fail "the backup is gone"
-	wait_until 10 logged a 'kept a file .*snapshot\.2'
+	wait_until 10 logged a 'kept a file .*overwrites newer values.*snapshot\.2'
+}
+
+# Removes the file as soon as it is there, until all reports tell of it at once.
+removal_is_told() {
+	rm -f "$WORK/snapshot"
+	ctl a snapshot status | grep -q 'idle .*the file is gone' &&
+		in_net a curl -s http://127.0.0.1:7780/metrics | grep '^godwit_snapshot_failing 1' >/dev/null &&
+		! is_well a
+}
+
+test_a_save_that_waits_is_told_as_a_failure() {
+	net_create a
+	start
+	store 100 old
+	save
+	wait_until 60 removal_is_told
+	save
+	is_well a || fail "the failure is still told"
+	file_has "$WORK/snapshot" 100 || fail "the order has not saved"
 }
 
 test_a_file_that_did_not_fit_is_kept() {
@@ -213,7 +232,7 @@ test_a_full_disk_loses_nothing() {
 	expect_equal "exit code" "$(code_of ctl a snapshot save)" 5
 	expect_match "reason" "$(cat "$WORK/output")" 'has not saved: No space left'
 	expect_match "metrics" "$(in_net a curl -s http://127.0.0.1:7780/metrics)" 'godwit_snapshot_failing 1'
-	wait_until 10 eval 'ctl a cluster check 2>&1 | grep -q "cannot save snapshots"'
+	expect_match "check" "$(ctl a cluster check 2>&1 || true)" 'cannot save snapshots'
 	file_has "$DISK/snapshot" 100 || fail "the old snapshot is gone"
 	node_signal a TERM
 	wait_until 10 logged a 'make room on the disk now'

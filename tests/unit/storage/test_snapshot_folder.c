@@ -356,16 +356,81 @@ static void nothing_is_lost_whatever_others_do(void)
 	CU_ASSERT_TRUE(run.disturbances > 2 * SEEDS);
 }
 
+/* Size and time of modification stay. The clock of a file system is coarse, so it goes on until that has moved. */
+static void change_in_secret(const char *path)
+{
+	int fd = open(path, O_WRONLY);
+	struct stat before, after;
+
+	CU_ASSERT_EQUAL_FATAL(fstat(fd, &before), 0);
+	do {
+		CU_ASSERT_EQUAL(pwrite(fd, "X", 1, SNAPSHOT_HEAD_SIZE), 1);
+		CU_ASSERT_EQUAL(futimens(fd, (struct timespec[]){ before.st_atim, before.st_mtim }),
+				0);
+		CU_ASSERT_EQUAL_FATAL(fstat(fd, &after), 0);
+	} while (memcmp(&before.st_ctim, &after.st_ctim, sizeof(after.st_ctim)) == 0);
+	close(fd);
+}
+
+static void a_note_is_no_change_and_hides_none(void)
+{
+	struct snapshot_file *file;
+	struct snapshot_head head;
+
+	CU_ASSERT_EQUAL_FATAL(mkdir("data", 0700), 0);
+	file = start();
+	CU_ASSERT_EQUAL(save(file, &head), 0);
+	CU_ASSERT_EQUAL(snapshot_file_note(file, &head, NULL, 0), 0);
+	CU_ASSERT_EQUAL(snapshot_file_look(file), SNAPSHOT_IS_INTACT);
+	change_in_secret(PATH);
+	CU_ASSERT_EQUAL(snapshot_file_note(file, &head, NULL, 0), -ESTALE);
+	CU_ASSERT_EQUAL(snapshot_file_look(file), SNAPSHOT_IS_CHANGED);
+	snapshot_file_close(file);
+	clean();
+}
+
+static void replace_by_link_to_device(const char *path)
+{
+	move_away(path);
+	CU_ASSERT_EQUAL(symlink("/dev/null", path), 0);
+}
+
+static void replace_by_text(const char *path)
+{
+	move_away(path);
+	CU_ASSERT_TRUE(write_file(path, (const uint8_t *)"notes", 5));
+}
+
+static void it_tells_whether_it_has_kept_a_snapshot(void)
+{
+	static void (*const kinds[])(const char *) = { replace_by_backup, replace_by_link,
+						       replace_by_no_file,
+						       replace_by_link_to_device, replace_by_text };
+	struct snapshot_file *file;
+	struct snapshot_head head;
+
+	CU_ASSERT_EQUAL_FATAL(mkdir("data", 0700), 0);
+	file = start();
+	for (uint32_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
+		kinds[i](PATH);
+		CU_ASSERT_EQUAL(save(file, &head), 0);
+		CU_ASSERT_EQUAL(snapshot_file_aside(file)->count, i + 1);
+		CU_ASSERT_EQUAL(snapshot_file_aside(file)->is_snapshot, i < 2);
+	}
+	snapshot_file_close(file);
+	clean();
+}
+
 static void a_look_tells_what_happened(void)
 {
 	static const struct {
 		void (*disturb)(const char *path);
 		enum snapshot_presence presence;
-	} cases[] = { { back_up_by_link, SNAPSHOT_IS_INTACT },
-		      { move_away, SNAPSHOT_IS_MISSING },
-		      { replace_by_copy, SNAPSHOT_IS_CHANGED },
-		      { replace_by_link, SNAPSHOT_IS_OTHER },
-		      { replace_by_backup, SNAPSHOT_IS_OTHER } };
+	} cases[] = {
+		{ back_up_by_link, SNAPSHOT_IS_TOUCHED }, { change_in_secret, SNAPSHOT_IS_CHANGED },
+		{ move_away, SNAPSHOT_IS_MISSING },       { replace_by_copy, SNAPSHOT_IS_CHANGED },
+		{ replace_by_link, SNAPSHOT_IS_OTHER },   { replace_by_backup, SNAPSHOT_IS_OTHER }
+	};
 	struct snapshot_file *file;
 	struct snapshot_head head;
 
@@ -432,6 +497,8 @@ int main(void)
 		UNIT_TEST(enter_folder),
 		UNIT_TEST(nothing_is_lost_whatever_others_do),
 		UNIT_TEST(a_look_tells_what_happened),
+		UNIT_TEST(a_note_is_no_change_and_hides_none),
+		UNIT_TEST(it_tells_whether_it_has_kept_a_snapshot),
 		UNIT_TEST(the_next_file_has_the_rights_of_the_last),
 		UNIT_TEST(every_error_of_the_disk_fails_the_save),
 		UNIT_TEST(remove_folder),

@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What messages about snapshots advise. */
+#ifndef CONTROLPLANE_SNAPSHOT_SNAPSHOT_ADVICE_H
+#define CONTROLPLANE_SNAPSHOT_SNAPSHOT_ADVICE_H
+
+#include <errno.h>
+
+#define SNAPSHOT_IMPORT_ADVICE                                                                     \
+	"godwitctl snapshot export FILE | godwitctl import, which overwrites newer values and "    \
+	"brings back deleted keys"
+
+/* What to do about a save that has failed with 'error', which is -errno. */
+static inline const char *snapshot_remedy(int error)
+{
+	switch (-error) {
+	case ENOSPC:
+	case EDQUOT:
+		return "make room on the disk";
+	case EACCES:
+	case EPERM:
+		return "let the node's user write to the folder with chown or chmod";
+	case EROFS:
+		return "mount the disk for writing";
+	case ENOENT:
+	case ENOTDIR:
+		return "create the folder again";
+	case EFBIG:
+		return "raise the node's limit of file size";
+	case ENOMEM:
+	case EAGAIN:
+	case EMFILE:
+	case ENFILE:
+		return "raise the node's limits of memory, threads and open files";
+	default:
+		return "check the disk, and that no other program uses the folder";
+	}
+}
+
+#endif
