@@ -51,9 +51,13 @@ static enum exit_code run_logged(struct process *process)
 
 static enum exit_code check_config(const struct options *options)
 {
-	if (config_check_machine(options, stderr) != 0)
+	bool has_doubts;
+
+	if (config_check_machine(options, stderr, &has_doubts) != 0)
 		return EXIT_CANNOT_START;
-	puts("the configuration is good");
+	puts(has_doubts ? "the node may not start: the options are correct, but see whether the "
+			  "lines above apply to the user that it runs as"
+			: "the configuration is good");
 	return EXIT_STOPPED;
 }
 

@@ -77,6 +77,7 @@ static int open_file(struct snapshot_daemon *daemon, char *error, size_t error_s
 				      daemon->options.options);
 	if (outcome != SNAPSHOT_GOOD)
 		return refuse_file(daemon, outcome, error, error_size);
+	snapshot_found_warn(&daemon->found, snapshot_file_path(daemon->file), daemon->options.log);
 	if (daemon->found.exists)
 		snapshot_file_adopt(daemon->file, daemon->found.reader.fd,
 				    daemon->found.reader.head.id);
@@ -198,6 +199,7 @@ static int start_keeper(struct snapshot_daemon *daemon, struct dataplane *datapl
 						   dataplane, daemon->options.log),
 		.head = daemon->found.reader.head,
 		.is_without_cluster = daemon->found.kept.cluster_id == 0,
+		.is_of_member = daemon->found.is_of_member,
 		.is_loaded_in_part = daemon->is_loaded_in_part,
 		.cluster = cluster,
 		.copies = copies,

@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <libgen.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -23,7 +24,6 @@
 #include "controlplane/snapshot/snapshot_found.h"
 #include "dataplane/net/eal_folder.h"
 #include "storage/snapshot_file.h"
-#include "storage/snapshot_salvage.h"
 
 #define ERROR_SIZE 512u
 
@@ -33,6 +33,7 @@ struct check {
 	const struct log *log; /* for warnings */
 	FILE *errors;
 	bool is_running; /* a node of this name, most likely this one: what is in use may be its own */
+	bool *has_doubts; /* something was told that keeps the node from starting, or not, depending on its user */
 };
 
 /* Reads a line or a link of a process. False: this user may not. */
@@ -114,7 +115,8 @@ static uint32_t judge_file(const struct check *check, int result, const char *ke
 		return 0;
 	options_mistake(check->options, check->errors, key, "%s",
 			strncmp(error, key, size - 2) == 0 ? error + size : error);
-	return result != -EACCES; /* the node may be another user */
+	*check->has_doubts |= result == -EACCES; /* the node may be another user */
+	return result != -EACCES;
 }
 
 static uint32_t check_users(const struct check *check)
@@ -136,24 +138,42 @@ static int read_snapshot(const struct check *check, char *error)
 {
 	const struct options *options = check->options;
 	const char *path = options->storage_snapshot;
-	struct snapshot_salvage salvage = { .now_ms = world_unix_ms(check->log->world) };
+	uint64_t now_ms = world_unix_ms(check->log->world);
 	struct snapshot_found found = { 0 };
 	enum snapshot_outcome outcome = snapshot_found_open(&found, path, options);
 
-	if (outcome == SNAPSHOT_GOOD && found.exists) {
-		outcome = snapshot_salvage(&salvage, path);
-		memcpy(found.reader.problem, salvage.problem, sizeof(salvage.problem));
-	}
+	if (outcome == SNAPSHOT_GOOD && found.exists)
+		outcome = snapshot_found_verify(&found, path, now_ms);
 	if (outcome != SNAPSHOT_GOOD)
-		snapshot_found_refuse(&found, outcome, path, salvage.now_ms, error, ERROR_SIZE);
-	else if (salvage.items > 0 && salvage.head.memory > options->storage_memory)
+		snapshot_found_refuse(&found, outcome, path, now_ms, error, ERROR_SIZE);
+	else if (found.salvage.items > 0 && found.salvage.head.memory > options->storage_memory)
 		log_warning(check->log, "snapshot",
 			    "its items took more than storage.memory, and may not fit: raise that",
-			    "megabytes=%" PRIu64, (salvage.head.memory >> 20) + 1);
+			    "megabytes=%" PRIu64, (found.salvage.head.memory >> 20) + 1);
+	if (outcome == SNAPSHOT_GOOD)
+		snapshot_found_warn(&found, path, check->log);
 	snapshot_found_close(&found);
 	if (outcome == SNAPSHOT_GOOD)
 		return 0;
 	return outcome == SNAPSHOT_UNREADABLE && access(path, R_OK) != 0 ? -errno : -EINVAL;
+}
+
+/* Root can read a backup that root has put in place; the node, which probably owns the folder, cannot. */
+static int check_snapshot_owner(const char *path, char *error)
+{
+	char copy[PATH_MAX];
+	struct stat file, folder;
+
+	snprintf(copy, sizeof(copy), "%.*s", PATH_MAX - 1, path);
+	if (geteuid() != 0 || stat(path, &file) != 0 || stat(dirname(copy), &folder) != 0 ||
+	    folder.st_uid == 0 || folder.st_uid == file.st_uid || (file.st_mode & S_IROTH) ||
+	    ((file.st_mode & S_IRGRP) && file.st_gid == folder.st_gid))
+		return 0;
+	snprintf(error, ERROR_SIZE,
+		 "%.160s has another owner than its folder. If the node runs as user %u, give "
+		 "the file to that user with chown",
+		 path, (unsigned)folder.st_uid);
+	return -EACCES;
 }
 
 static uint32_t check_snapshot(const struct check *check)
@@ -166,6 +186,8 @@ static uint32_t check_snapshot(const struct check *check)
 	result = snapshot_file_check(check->options->storage_snapshot, error);
 	if (result == 0)
 		result = read_snapshot(check, error);
+	if (result == 0)
+		result = check_snapshot_owner(check->options->storage_snapshot, error);
 	return judge_file(check, result, "storage.snapshot", error);
 }
 
@@ -207,6 +229,7 @@ static uint32_t check_port(const struct check *check)
 	if (result == 0)
 		return 0;
 	options_mistake(check->options, check->errors, "data.port.device", "%s", error);
+	*check->has_doubts |= result != -EEXIST;
 	return (result == -EEXIST && !check->is_running) || result == -EINVAL ||
 	       (result == -ENODEV && check->options->port_kind != PORT_TAP);
 }
@@ -233,6 +256,7 @@ static void look_at_cpus(const struct check *check, const struct host *host)
 		options_mistake(check->options, check->errors, "data.cores",
 				"CPU %u does not exist, or this process may not use it",
 				cores->cpus[i]);
+		*check->has_doubts = true;
 		return;
 	}
 }
@@ -275,6 +299,7 @@ static uint32_t check_address(const struct check *check, const char *key,
 		: result == -EADDRNOTAVAIL
 			? "this machine does not have this address: 'ip address' lists those it has"
 			: strerror(-result));
+	*check->has_doubts |= result != -EADDRINUSE;
 	return (result == -EADDRINUSE && !check->is_running) || result == -EADDRNOTAVAIL;
 }
 
@@ -337,16 +362,17 @@ static uint32_t check_memcached(const struct check *check)
 	return mistakes;
 }
 
-uint32_t config_check_machine(const struct options *given, FILE *errors)
+uint32_t config_check_machine(const struct options *given, FILE *errors, bool *has_doubts)
 {
 	struct options chosen = *given;
 	const struct options *options = &chosen;
 	struct world world;
 	const struct log log = { errors, LOG_LEVEL_WARNING, &world };
-	const struct check check = { options, &log, errors, is_node_running(options) };
+	const struct check check = { options, &log, errors, is_node_running(options), has_doubts };
 	struct host host;
 	char error[ERROR_SIZE];
 
+	*has_doubts = false;
 	world_os_init(&world);
 	options_warn(options, &log);
 	host_read(&host);

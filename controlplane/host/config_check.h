@@ -3,6 +3,7 @@
 #ifndef CONTROLPLANE_HOST_CONFIG_CHECK_H
 #define CONTROLPLANE_HOST_CONFIG_CHECK_H
 
+#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 
@@ -12,8 +13,8 @@
  * device that is not there, more memory than there is, addresses that are not this machine's.
  *
  * What may be different when the node starts is only told: a privilege or CPU that whoever checks lacks, and an address or interface in use while a
- * node of this name runs, since that is probably the one.
+ * node of this name runs, since that is probably the one. All but the last set '*has_doubts'.
  */
-uint32_t config_check_machine(const struct options *options, FILE *errors);
+uint32_t config_check_machine(const struct options *options, FILE *errors, bool *has_doubts);
 
 #endif

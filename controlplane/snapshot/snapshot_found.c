@@ -2,27 +2,67 @@
 /* The reasons for which a file is refused. */
 #include "controlplane/snapshot/snapshot_found.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
+#include <unistd.h>
 
 #include "controlplane/membership/gossip_message.h"
-#include "storage/snapshot_salvage.h"
+#include "controlplane/snapshot/snapshot_advice.h"
+
+enum snapshot_outcome snapshot_found_verify(struct snapshot_found *found, const char *path,
+					    uint64_t now_ms)
+{
+	enum snapshot_outcome outcome;
+
+	found->salvage.now_ms = now_ms;
+	outcome = snapshot_salvage(&found->salvage, path);
+	found->is_verified = true;
+	memcpy(found->reader.problem, found->salvage.problem, SNAPSHOT_PROBLEM_SIZE);
+	return outcome;
+}
+
+void snapshot_found_warn(const struct snapshot_found *found, const char *path,
+			 const struct log *log)
+{
+	if (found->is_of_member)
+		log_warning(
+			log, "snapshot",
+			"a member of a cluster has saved this file, but this node has no "
+			"cluster.listen: it runs by itself, with that member's items only. If that "
+			"is a mistake, start it with its cluster options. The first write or "
+			"godwitctl snapshot save renames the file to FILE.DATE: then put that back "
+			"while the node is stopped, or the cluster loses these items",
+			"path=\"%s\"", path);
+}
 
 void snapshot_found_refuse(const struct snapshot_found *found, enum snapshot_outcome outcome,
 			   const char *path, uint64_t now_ms, char *error, size_t error_size)
 {
 	struct snapshot_salvage salvage = { .now_ms = now_ms };
 
+	if (outcome == SNAPSHOT_UNREADABLE && access(path, R_OK) != 0 && errno == EACCES) {
+		snprintf(error, error_size,
+			 "cannot load %.160s: %s. Give it to the node's user with chown, or let "
+			 "that "
+			 "user read it with chmod",
+			 path, found->reader.problem);
+		return;
+	}
 	if (outcome != SNAPSHOT_DAMAGED) {
 		snprintf(error, error_size,
 			 "cannot load %.160s: %s. To start without it, move it away", path,
 			 found->reader.problem);
 		return;
 	}
-	snapshot_salvage(&salvage, path);
+	if (found->is_verified)
+		salvage = found->salvage;
+	else
+		snapshot_salvage(&salvage, path);
 	snprintf(error, error_size,
 		 "cannot load %.160s: %s. %" PRIu64 " items can still be read: move the file away, "
-		 "start the node, and run godwitctl snapshot export FILE | godwitctl import",
+		 "start the node, and run " SNAPSHOT_IMPORT_ADVICE,
 		 path, found->reader.problem, salvage.items);
 }
 
@@ -34,7 +74,8 @@ static enum snapshot_outcome read_cluster(struct snapshot_found *found,
 	struct gossip_state state;
 	bool is_own;
 
-	if (!info->cluster || options->cluster_listen.port == 0)
+	found->is_of_member = info->cluster && options->cluster_listen.port == 0;
+	if (!info->cluster || found->is_of_member)
 		return SNAPSHOT_GOOD;
 	if (gossip_state_decode(&state, info->cluster, info->cluster_size) != 0) {
 		snprintf(found->reader.problem, SNAPSHOT_PROBLEM_SIZE,

@@ -5,7 +5,8 @@
 
 #include "controlplane/cluster/cluster_restoring.h"
 #include "controlplane/config/options.h"
-#include "storage/snapshot_reader.h"
+#include "controlplane/util/log.h"
+#include "storage/snapshot_salvage.h"
 
 /* Zeroed at first. Thread safety: none. */
 struct snapshot_found {
@@ -13,6 +14,9 @@ struct snapshot_found {
 	struct snapshot_reader reader;
 	struct snapshot_info info;
 	struct cluster_kept kept;
+	bool is_of_member; /* a member has saved it, and this node has no bus */
+	bool is_verified;  /* else the next is nothing */
+	struct snapshot_salvage salvage;
 };
 
 /* Reads all of the file at 'path' but its items. GOOD also if there is none; else the reader has the problem. To be closed in any case. */
@@ -20,7 +24,15 @@ enum snapshot_outcome snapshot_found_open(struct snapshot_found *found, const ch
 					  const struct options *options);
 void snapshot_found_close(struct snapshot_found *found);
 
-/* Writes why the file is refused, which the reader knows, and what to do. Reads all of a damaged one. 'now_ms' is Unix time. */
+/* After a good opening: reads the items too, and keeps none. If it is not GOOD, the reader has the problem. 'now_ms' is Unix time. */
+enum snapshot_outcome snapshot_found_verify(struct snapshot_found *found, const char *path,
+					    uint64_t now_ms);
+
+/* Logs what is doubtful about a file that is good. */
+void snapshot_found_warn(const struct snapshot_found *found, const char *path,
+			 const struct log *log);
+
+/* Writes why the file is refused, which the reader knows, and what to do. Reads all of a damaged one, unless it is verified. 'now_ms' is Unix time. */
 void snapshot_found_refuse(const struct snapshot_found *found, enum snapshot_outcome outcome,
 			   const char *path, uint64_t now_ms, char *error, size_t error_size);
 

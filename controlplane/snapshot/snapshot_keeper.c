@@ -137,11 +137,18 @@ static bool may_save(const struct snapshot_keeper *keeper)
 	return !is_waiting(keeper) || must_rewrite(keeper);
 }
 
+/* Whether the file is still the one that a member has saved. Nothing is added to it: epochs of a node by itself mean nothing in the cluster. */
+static bool is_borrowed(const struct snapshot_keeper *keeper)
+{
+	return keeper->options.is_of_member && keeper->status.saves == 0;
+}
+
 /* Whether the file has items that the operator may want to export. */
 static bool has_orphans(const struct snapshot_keeper *keeper)
 {
 	return snapshot_restore_orphans(keeper->options.restore) > keeper->orphans_kept ||
-	       (keeper->options.is_loaded_in_part && keeper->status.saves == 0);
+	       (keeper->options.is_loaded_in_part && keeper->status.saves == 0) ||
+	       is_borrowed(keeper);
 }
 
 /* ---- the real file ---- */
@@ -175,8 +182,9 @@ static void conclude_look(struct snapshot_keeper *keeper, enum snapshot_presence
 				now_of(keeper)))
 		return;
 	if (presence == SNAPSHOT_IS_TOUCHED) {
-		log_info(keeper->options.log, "snapshot",
-			 "the file has other links or rights, so this node saves again");
+		if (!is_borrowed(keeper))
+			log_info(keeper->options.log, "snapshot",
+				 "the file has other links or rights, so this node saves again");
 		return;
 	}
 	snprintf(text, sizeof(text), "%s, so this node saves again%s", keeper->watch.trouble,
@@ -255,8 +263,8 @@ static bool begin_note(struct snapshot_keeper *keeper)
 	int error;
 
 	note->count = snapshot_ledger_changes(&keeper->ledger, !has_orphans(keeper), note->changes);
-	note->is_look =
-		(note->count == 0 && !must_mark(keeper)) || now_of(keeper) < keeper->note_at_ms;
+	note->is_look = is_borrowed(keeper) || (note->count == 0 && !must_mark(keeper)) ||
+			now_of(keeper) < keeper->note_at_ms;
 	if (note->is_look && (keeper->is_ordered || now_of(keeper) < keeper->watch.look_at_ms))
 		return false;
 	note->file = keeper->options.file;
@@ -424,12 +432,29 @@ static void follow_save(struct snapshot_keeper *keeper)
 		end_save(keeper, true);
 }
 
+static bool has_writes(const struct snapshot_keeper *keeper)
+{
+	for (uint32_t p = 0; p < keeper->ledger.partition_count; p++) {
+		if (version_of(keeper, p) > keeper->versions[p])
+			return true;
+	}
+	return false;
+}
+
+/* Whether a member's file is in its place, and no save has failed. It stays there for the member's next start until a client writes. */
+static bool spares_file(const struct snapshot_keeper *keeper)
+{
+	return is_borrowed(keeper) && keeper->status.error == 0 && !keeper->watch.trouble;
+}
+
 static bool is_due(const struct snapshot_keeper *keeper)
 {
 	uint64_t now_ms = now_of(keeper);
 
 	if (!may_save(keeper))
 		return false;
+	if (spares_file(keeper))
+		return keeper->is_ordered || has_writes(keeper);
 	if (!keeper->is_stopped && snapshot_watch_is_repair_due(&keeper->watch, now_ms))
 		return true;
 	return keeper->is_ordered || (!keeper->is_stopped && (now_ms >= keeper->save_at_ms ||
@@ -460,7 +485,9 @@ void snapshot_keeper_tick(struct snapshot_keeper *keeper)
 
 void snapshot_keeper_order(struct snapshot_keeper *keeper)
 {
-	keeper->is_ordered = may_save(keeper);
+	bool is_needless = keeper->is_stopped && spares_file(keeper) && !has_writes(keeper);
+
+	keeper->is_ordered = may_save(keeper) && !is_needless;
 }
 
 static void end_work(struct snapshot_keeper *keeper)

@@ -14,6 +14,7 @@ struct snapshot_keeper_options {
 	struct snapshot_head head;        /* of the file that was loaded; all 0 = none */
 	bool is_without_cluster;          /* there is no file, or it names no cluster */
 	bool is_loaded_in_part;           /* items of the file did not fit */
+	bool is_of_member;                /* see snapshot_found */
 	struct cluster *cluster;
 	const struct keeper *copies;
 	struct dataplane *dataplane;

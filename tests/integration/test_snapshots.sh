@@ -328,6 +328,51 @@ test_an_old_file_does_not_bring_back_what_others_own() {
 	is_refused 'another node.name' --set storage.partitions=16 --set cluster.listen=127.0.0.3:7800 --set cluster.insecure_bus=on
 }
 
+test_a_member_that_is_started_by_itself_spares_its_file() {
+	local key alone=(--set storage.partitions=16 --set storage.snapshot="$WORK/n2" --set storage.snapshot_interval_ms=1s)
+	net_create a
+	cp "$TOP"/tests/integration/snapshots/772d6b6-n2.snapshot "$WORK/n2"
+	cp "$WORK/n2" "$WORK/before"
+	expect_equal "exit code of the check" "$(code_of in_net a "$GODWITD" --check-config "${ALONE[@]}" "${alone[@]}")" 0
+	expect_match "check" "$(cat "$WORK/output")" 'a member of a cluster has saved this file'
+	start "${alone[@]}"
+	logged a 'a member of a cluster has saved this file' || fail "no warning"
+	key=$(ctl a export 2>/dev/null | grep -o 'key-[0-9]*' | sed -n 1p)
+	chmod 640 "$WORK/n2"
+	node_stop a
+	cmp "$WORK/before" "$WORK/n2" || fail "the file has changed"
+	start "${alone[@]}"
+	ctl a delete "$key" >/dev/null
+	wait_until 10 logged a 'kept a file'
+	cmp "$WORK/before" "$WORK"/n2.2* || fail "the member's file is gone"
+	store 100 new
+	node_stop a
+	file_has "$WORK/n2" 100 || fail "its own writes are lost"
+}
+
+# last_line_of_check [COMMAND...]: of a check that ends with 0.
+last_line_of_check() {
+	in_net a "$@" "$GODWITD" --check-config "${ALONE[@]}" --set storage.partitions=16 --set storage.snapshot="$WORK/state/snapshot" \
+		2>"$WORK/output" || echo "exit code $?"
+}
+
+test_check_config_has_doubts_when_rights_are_missing() {
+	local user=(setpriv --reuid=65534 --regid=65534 --clear-groups)
+	net_create a
+	chmod 755 "$WORK"
+	install -d "$WORK/state"
+	expect_match "root's folder" "$(last_line_of_check "${user[@]}")" '^the node may not start[^0-9]*$'
+	expect_match "advice" "$(cat "$WORK/output")" 'cannot write to the folder.*chown'
+	chown 65534 "$WORK/state"
+	install -m 600 "$TOP/tests/integration/snapshots/772d6b6-alone.snapshot" "$WORK/state/snapshot"
+	expect_match "root's file" "$(last_line_of_check "${user[@]}")" '^the node may not start[^0-9]*$'
+	expect_match "advice" "$(cat "$WORK/output")" 'cannot load.*chown'
+	expect_match "root's file, checked by root" "$(last_line_of_check)" '^the node may not start[^0-9]*$'
+	chown 65534 "$WORK/state/snapshot"
+	expect_equal "the user's file" "$(last_line_of_check "${user[@]}")" 'the configuration is good'
+	expect_equal "the user's file, checked by root" "$(last_line_of_check)" 'the configuration is good'
+}
+
 test_a_file_that_is_strange_to_the_cluster_is_put_aside() {
 	net_create a
 	start --set storage.partitions=16 --set storage.snapshot="$WORK/n2"
