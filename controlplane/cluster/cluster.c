@@ -378,6 +378,7 @@ void cluster_set_health(struct cluster *cluster, const struct node_health *healt
 	self.health.troubles &= ~(uint32_t)NODE_TROUBLE_RESTORING;
 	if (cluster_may_lack_data(cluster))
 		self.health.troubles |= NODE_TROUBLE_RESTORING;
+	self.health.troubles |= settings->troubles & NODE_TROUBLE_CRASHED;
 	self.health.probe_ms = settings->probe_ms;
 	self.health.rebalancing = settings->rebalancing;
 	cluster_collect_overlaps(cluster, &self.health);
@@ -407,10 +408,12 @@ uint32_t cluster_moves_left(const struct cluster *cluster)
 void cluster_hold(struct cluster *cluster, uint32_t partition, bool is_held)
 {
 	partition_set_remove(&cluster->forgiven, partition);
-	if (is_held)
+	if (is_held) {
 		partition_set_add(&cluster->held, partition);
-	else
+		partition_set_remove(&cluster->unserved, partition);
+	} else {
 		partition_set_remove(&cluster->held, partition);
+	}
 	cluster->are_routes_old = true;
 }
 
@@ -528,6 +531,8 @@ int cluster_create(struct cluster **cluster, const struct cluster_options *optio
 	new->config = *options->config;
 	if (new->config.has_snapshots)
 		new->config.self.health.troubles |= NODE_TROUBLE_RESTORING;
+	if (new->config.has_snapshots && (!new->config.kept || new->config.kept->is_outdated))
+		new->config.self.health.troubles |= NODE_TROUBLE_CRASHED;
 	new->options = *options;
 	new->tick_at_ms = cluster_now(new) + CLUSTER_TICK_MS;
 	state_machine_init(&new->machine, &phase_kind, CLUSTER_WAITING);

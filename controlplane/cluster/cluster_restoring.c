@@ -135,6 +135,40 @@ enum cluster_kept_fate cluster_judge_kept(const struct cluster *cluster, uint32_
 								: CLUSTER_KEPT_IS_GOOD;
 }
 
+static bool has_life(const struct gossip_state *state, const struct node *life)
+{
+	struct node node;
+
+	for (uint32_t i = 0; i < state->record_count; i++) {
+		if (node_record_decode(&node, state->records[i].bytes, state->records[i].size) ==
+			    0 &&
+		    node.id == life->id)
+			return node.generation == life->generation;
+	}
+	return false;
+}
+
+bool cluster_has_crashed_since_kept(const struct cluster *cluster)
+{
+	const struct cluster_kept *kept = cluster->config.kept;
+	struct gossip_state state;
+	bool has_crashed = false;
+
+	if (cluster_backups_wanted(cluster) == 0 || kept->cluster_id == 0)
+		return false;
+	if (gossip_state_decode(&state, kept->state, kept->state_size) != 0)
+		return true;
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_at(cluster_members(cluster), i);
+
+		has_crashed |= member && member->node.weight > 0 &&
+			       (member->node.health.troubles & NODE_TROUBLE_CRASHED) &&
+			       !has_life(&state, &member->node);
+	}
+	gossip_state_release(&state);
+	return has_crashed;
+}
+
 void cluster_offer_kept(struct cluster *cluster, uint32_t partition, uint64_t version)
 {
 	cluster->kept_versions[partition] = version;
@@ -202,6 +236,7 @@ int cluster_take_kept(struct cluster *cluster, uint32_t partition, uint32_t epoc
 	if (result != 0)
 		return result;
 	end_restoring(cluster, partition);
+	partition_set_add(&cluster->unserved, partition);
 	if (cluster->config.has_bus) {
 		partition_set_add(&cluster->taken, partition);
 		cluster_confirm(cluster, partition);
@@ -210,6 +245,11 @@ int cluster_take_kept(struct cluster *cluster, uint32_t partition, uint32_t epoc
 	}
 	cluster_settle(cluster);
 	return 0;
+}
+
+bool cluster_has_served_kept(const struct cluster *cluster, uint32_t partition)
+{
+	return !partition_set_has(&cluster->unserved, partition);
 }
 
 /* A founder never had any. Another node takes the partition back empty, if it is this node's, and says so. */

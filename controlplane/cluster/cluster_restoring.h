@@ -15,6 +15,7 @@ struct cluster_kept {
 	uint64_t cluster_id;  /* 0 = it was in no cluster, and the rest is nothing */
 	const uint8_t *state; /* what that life would have told a member, GOSSIP_SCOPE_ALL */
 	uint32_t state_size;
+	bool is_outdated; /* that life may have gone on after it saved */
 };
 
 /* A node that finds no member goes on with the cluster that it knew, which so survives that all its nodes end: fenced, until enough members are back. One that
@@ -37,6 +38,11 @@ enum cluster_kept_fate {
 enum cluster_kept_fate cluster_judge_kept(const struct cluster *cluster, uint32_t partition,
 					  uint32_t epoch, uint32_t epoch_last);
 
+/* Whether a member has crashed since the state was kept. With copies it may have taken partitions over before that, and nobody may remember: votes are
+ * in no file until the next save.
+ */
+bool cluster_has_crashed_since_kept(const struct cluster *cluster);
+
 /* Tells the members that data of 'partition' up to 'version' waits here; 0: not any more. */
 void cluster_offer_kept(struct cluster *cluster, uint32_t partition, uint64_t version);
 
@@ -54,6 +60,9 @@ uint32_t cluster_kept_epoch(const struct cluster *cluster, uint32_t partition, u
  * -ESTALE and others of gossip_claim(): it is not good any more.
  */
 int cluster_take_kept(struct cluster *cluster, uint32_t partition, uint32_t epoch);
+
+/* Of a partition that was taken so: whether it has been served. It may have moved on since, and left a backup here. */
+bool cluster_has_served_kept(const struct cluster *cluster, uint32_t partition);
 
 /* There is no data of 'partition' here. It is as with a node that has kept nothing. */
 void cluster_forget_kept(struct cluster *cluster, uint32_t partition);

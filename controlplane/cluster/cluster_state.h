@@ -40,8 +40,8 @@ struct cluster_fencing {
 /* While the node gives its partitions away. */
 struct cluster_leaving {
 	bool is_map_handed_over; /* a majority knows, or is told, who has what */
-	uint64_t drained_ms; /* since when; 0 = there is something left */
-	bool turns_away;     /* clients are told to ask other nodes; for good */
+	uint64_t drained_ms;     /* since when; 0 = there is something left */
+	bool turns_away;         /* clients are told to ask other nodes; for good */
 	uint64_t goodbye_until_ms;
 	bool has_items;
 	bool is_stopping;    /* the process is told to end, */
@@ -77,12 +77,13 @@ struct cluster {
 	struct cluster_copies copies;
 	uint64_t tick_at_ms;
 	struct partition_set held;
-	struct partition_set taken;   /* without data; held once a majority knows of it */
-	struct partition_set awaited; /* own, lost, and a dead member may bring them: said so */
+	struct partition_set taken;     /* without data; held once a majority knows of it */
+	struct partition_set awaited;   /* own, lost, and a dead member may bring them: said so */
 	struct partition_set restoring; /* whose data may have been kept, see cluster_restoring.h */
-	struct partition_set insisted;  /* of those: the operator wants it, whatever a dead member has */
+	struct partition_set
+		insisted; /* of those: the operator wants it, whatever a dead member has */
 	uint64_t kept_versions[PARTITION_COUNT_MAX]; /* of those: see cluster_offer_kept() */
-	bool is_founder;                /* of this cluster, in this life */
+	bool is_founder;                             /* of this cluster, in this life */
 	bool is_excluded;    /* removed, or the name is another's: serves nothing any more */
 	bool are_routes_old; /* publish at the end of this turn */
 	bool is_ended;
@@ -110,6 +111,7 @@ struct cluster {
 
 	struct partition_loss loss;    /* with what members have said, up to the last look */
 	uint64_t loss_accepted_at_ms;  /* when this node last heard of an acceptance */
+	struct partition_set unserved; /* taken from the snapshot, and not held since */
 	struct partition_set forgiven; /* the operator has accepted their loss in advance */
 
 	uint32_t moves_left; /* of a rebalance */

@@ -20,6 +20,7 @@ enum node_trouble {
 	NODE_TROUBLE_STOPPING = 128, /* it has cluster.handover_ms to give its partitions away */
 	NODE_TROUBLE_RESTORING =
 		256, /* it has snapshots, and may own partitions without their data */
+	NODE_TROUBLE_CRASHED = 512, /* it has snapshots, and began without the file of a stop */
 };
 
 /* Members named at most. */

@@ -82,7 +82,8 @@ static enum snapshot_outcome read_cluster(struct snapshot_found *found,
 			 "what it says of the cluster cannot be read");
 		return SNAPSHOT_DAMAGED;
 	}
-	found->kept = (struct cluster_kept){ state.cluster_id, info->cluster, info->cluster_size };
+	found->kept = (struct cluster_kept){ state.cluster_id, info->cluster, info->cluster_size,
+					     info->is_outdated };
 	is_own = state.sender == node_id_of_name(options->node_name);
 	gossip_state_release(&state);
 	if (is_own)

@@ -10,6 +10,7 @@
 
 #include <rte_common.h>
 
+#include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/cluster/cluster_host.h"
 #include "controlplane/copies/last_copy.h"
 #include "controlplane/membership/gossip_message.h"
@@ -36,6 +37,7 @@ struct snapshot_keeper {
 	struct snapshot_save *save; /* NULL = none is under way */
 	bool is_confirmed;          /* that save */
 	bool is_rewriting;          /* that save has only what was loaded */
+	bool is_marking;            /* that save says that it is outdated */
 	uint32_t repeats;
 	uint32_t member_count; /* at the last tick */
 	bool is_ordered;
@@ -117,13 +119,23 @@ static bool look_at_members(struct snapshot_keeper *keeper)
 	return before != 0 && keeper->member_count > before;
 }
 
+/* Whether the node has items that it has not loaded: it serves them, or keeps their last copy. */
+static bool has_new_items(const struct snapshot_keeper *keeper)
+{
+	for (uint32_t p = 0; p < keeper->ledger.partition_count; p++) {
+		if (!snapshot_restore_row(keeper->options.restore, p) &&
+		    find_tenure(keeper, p).epoch_last != 0)
+			return true;
+	}
+	return !partition_set_is_empty(cluster_held(keeper->options.cluster));
+}
+
 static bool is_waiting(const struct snapshot_keeper *keeper)
 {
 	const struct cluster *cluster = keeper->options.cluster;
 
 	return !gossip_is_joined(cluster_gossip(cluster)) ||
-	       (!snapshot_restore_is_done(keeper->options.restore) &&
-		partition_set_is_empty(cluster_held(cluster)));
+	       (!snapshot_restore_is_done(keeper->options.restore) && !has_new_items(keeper));
 }
 
 /* Whether the node has loaded a file, has not begun to serve, and that file is not there any more. */
@@ -214,6 +226,12 @@ static uint64_t loaded_version(const struct snapshot_keeper *keeper, uint32_t pa
 	return row ? row->version : 0;
 }
 
+/* A mark that follows the first write is late for those before it. With copies every loss is told, so there it comes first. */
+static bool marks_in_advance(const struct snapshot_keeper *keeper)
+{
+	return cluster_backups_wanted(keeper->options.cluster) > 0 && !keeper->is_stopped;
+}
+
 /* The next start has to know whether a crash has cost writes. */
 static bool must_mark(const struct snapshot_keeper *keeper)
 {
@@ -221,8 +239,8 @@ static bool must_mark(const struct snapshot_keeper *keeper)
 
 	if (keeper->is_marked)
 		return false;
-	if (snapshot_restore_is_outdated(keeper->options.restore) && keeper->status.saves > 0 &&
-	    keeper->watch.presence == SNAPSHOT_IS_INTACT)
+	if (keeper->watch.presence == SNAPSHOT_IS_INTACT && marks_in_advance(keeper) &&
+	    (snapshot_restore_is_taking(keeper->options.restore) || !is_waiting(keeper)))
 		return true;
 	for (uint32_t p = 0; p < ledger->partition_count; p++) {
 		if (ledger->filed[p].epoch_last != 0 && ledger->present[p].epoch_last != 0 &&
@@ -314,7 +332,7 @@ static void succeed(struct snapshot_keeper *keeper, const struct snapshot_result
 	snapshot_ledger_file(&keeper->ledger, snapshot_save_plan(keeper->save));
 	keeper->orphans_kept = keeper->orphans_planned;
 	keeper->note_at_ms = 0;
-	keeper->is_marked = false;
+	keeper->is_marked = keeper->is_marking;
 	memcpy(keeper->versions, keeper->versions_planned, sizeof(keeper->versions));
 	keeper->repeats = 0;
 	snapshot_watch_saved(&keeper->watch, true);
@@ -343,12 +361,15 @@ static void begin_save(struct snapshot_keeper *keeper)
 		.partition_count = keeper->ledger.partition_count,
 		.saved_ms = is_waiting(keeper) ? keeper->options.head.saved_ms : 0,
 		.is_last = keeper->is_stopped,
+		.is_outdated = snapshot_restore_is_outdated(keeper->options.restore) ||
+			       (marks_in_advance(keeper) && !is_waiting(keeper)),
 		.keeps_old = has_orphans(keeper),
 	};
 	int error;
 
 	keeper->is_ordered = false;
 	keeper->is_confirmed = false;
+	keeper->is_marking = options.is_outdated;
 	keeper->is_rewriting = is_waiting(keeper);
 	keeper->settled_at_ms = NEVER;
 	keeper->orphans_planned = snapshot_restore_orphans(keeper->options.restore);
@@ -470,13 +491,13 @@ void snapshot_keeper_tick(struct snapshot_keeper *keeper)
 
 	if (look_at_partitions(keeper) || has_grown)
 		keeper->settled_at_ms = now_of(keeper) + SETTLED_MS;
-	if (keeper->note.is_running && snapshot_note_is_done(&keeper->note))
+	if (keeper->note.job.is_running && snapshot_job_is_done(&keeper->note.job))
 		end_note(keeper);
 	if (keeper->save) {
 		follow_save(keeper);
 		return;
 	}
-	is_noted = !keeper->note.is_running && !begin_note(keeper);
+	is_noted = !keeper->note.job.is_running && !begin_note(keeper);
 	if (is_noted && is_due(keeper))
 		begin_save(keeper);
 	else if (!keeper->is_stopped)
@@ -493,7 +514,7 @@ void snapshot_keeper_order(struct snapshot_keeper *keeper)
 static void end_work(struct snapshot_keeper *keeper)
 {
 	keeper->is_stopped = true;
-	if (keeper->note.is_running)
+	if (keeper->note.job.is_running)
 		end_note(keeper);
 	if (keeper->save) {
 		snapshot_save_cancel(keeper->save);

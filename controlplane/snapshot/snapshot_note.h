@@ -3,11 +3,10 @@
 #ifndef CONTROLPLANE_SNAPSHOT_SNAPSHOT_NOTE_H
 #define CONTROLPLANE_SNAPSHOT_SNAPSHOT_NOTE_H
 
-#include <pthread.h>
-
+#include "controlplane/snapshot/snapshot_job.h"
 #include "storage/snapshot_file.h"
 
-/* Thread safety: the control thread fills it in, and leaves it and the file alone while 'is_running'. */
+/* Thread safety: the control thread fills it in, and leaves it and the file alone while the job runs. */
 struct snapshot_note {
 	struct snapshot_file *file;
 	struct snapshot_head head;
@@ -15,16 +14,13 @@ struct snapshot_note {
 	uint32_t count;
 	struct snapshot_change changes[PARTITION_COUNT_MAX];
 
-	bool is_running; /* from begin to end */
-	bool is_done;    /* naturally atomic */
+	struct snapshot_job job;
 	int error;
 	enum snapshot_presence presence;
-	pthread_t thread;
 };
 
 /* Begins snapshot_file_look() and snapshot_file_note(). 0 or -errno. */
 int snapshot_note_begin(struct snapshot_note *note);
-bool snapshot_note_is_done(const struct snapshot_note *note);
 /* Waits until it is done. 0 or -errno. */
 int snapshot_note_end(struct snapshot_note *note);
 

@@ -28,6 +28,7 @@ struct snapshot_restore {
 	const struct log *log;
 	uint64_t saved_ms;
 	bool is_outdated;
+	bool is_taking;
 	uint32_t loaded; /* these four count partitions */
 	uint32_t open;
 	uint32_t served;
@@ -94,11 +95,13 @@ static enum stage judge(struct snapshot_restore *restore, struct entry *entry)
 	if (entry->stage == LOADED && is_wanted) {
 		entry->is_last = fate == CLUSTER_KEPT_IS_LAST;
 		row->epoch_last = cluster_kept_epoch(cluster, row->partition, row->epoch_last);
+		restore->is_taking = true;
 		return NOTING;
 	}
 	if (fate == CLUSTER_KEPT_IS_GOOD &&
 	    cluster_take_kept(cluster, row->partition, row->epoch_last) == 0) {
-		if (restore->is_outdated || entry->is_last)
+		if (restore->is_outdated || entry->is_last ||
+		    cluster_has_crashed_since_kept(cluster))
 			cluster_note_loss(cluster, row->partition, LOSS_OLDER_FILE,
 					  restore->saved_ms);
 		return TAKEN;
@@ -115,10 +118,6 @@ static enum stage wait_for_majority(struct snapshot_restore *restore, const stru
 	const struct gossip *gossip = cluster_gossip(restore->cluster);
 	uint32_t partition = entry->row.partition;
 
-	if (partition_set_has(cluster_held(restore->cluster), partition)) {
-		restore->served++;
-		return DONE;
-	}
 	if (partition_map_owner(gossip_map(gossip), partition) == gossip_self(gossip)->id)
 		return TAKEN;
 	restore->orphans += is_orphan(restore, entry);
@@ -131,8 +130,19 @@ static bool is_dropped(const struct snapshot_restore *restore, const struct entr
 	return dataplane_drops(restore->dataplane, entry->row.partition) != entry->drops;
 }
 
+/* From then on its contents are the migrator's. Much may happen between two steps, for none is made during a save. */
+static bool is_served(const struct snapshot_restore *restore, const struct entry *entry)
+{
+	return entry->stage == TAKEN &&
+	       cluster_has_served_kept(restore->cluster, entry->row.partition);
+}
+
 static enum stage next_stage(struct snapshot_restore *restore, struct entry *entry, bool is_noted)
 {
+	if (is_served(restore, entry)) {
+		restore->served++;
+		return DONE;
+	}
 	if ((entry->stage == FINAL || entry->stage == DROPPING) &&
 	    !partition_command_is_done(&entry->command))
 		return entry->stage;
@@ -156,6 +166,17 @@ static enum stage next_stage(struct snapshot_restore *restore, struct entry *ent
 	}
 }
 
+static void log_stage(const struct snapshot_restore *restore, const struct entry *entry)
+{
+	static const char *const names[] = { "done",  "loaded", "noting",  "final",
+					     "taken", "old",    "dropping" };
+	const struct gossip *gossip = cluster_gossip(restore->cluster);
+
+	log_debug(restore->log, "snapshot", "stage", "node=%s partition=%u stage=%s epoch=%u",
+		  gossip_self(gossip)->name, entry->row.partition, names[entry->stage],
+		  partition_map_epoch(gossip_map(gossip), entry->row.partition));
+}
+
 static void log_end(const struct snapshot_restore *restore)
 {
 	log_info(restore->log, "snapshot", "restored", "partitions=%u left_out=%u", restore->served,
@@ -175,10 +196,13 @@ void snapshot_restore_step(struct snapshot_restore *restore, bool is_noted)
 {
 	for (uint32_t p = 0; p < restore->count && restore->open > 0; p++) {
 		struct entry *entry = &restore->entries[p];
+		enum stage before = entry->stage;
 
 		if (entry->stage == DONE)
 			continue;
 		entry->stage = next_stage(restore, entry, is_noted);
+		if (entry->stage != before)
+			log_stage(restore, entry);
 		if (entry->stage == DONE && --restore->open == 0)
 			log_end(restore);
 	}
@@ -194,12 +218,18 @@ bool snapshot_restore_is_outdated(const struct snapshot_restore *restore)
 	return restore->is_outdated && restore->open > 0;
 }
 
+bool snapshot_restore_is_taking(const struct snapshot_restore *restore)
+{
+	return restore->is_taking;
+}
+
 const struct snapshot_partition *snapshot_restore_row(const struct snapshot_restore *restore,
 						      uint32_t partition)
 {
 	const struct entry *entry = &restore->entries[partition];
 
-	if (entry->stage == DONE || entry->stage == OLD || is_dropped(restore, entry))
+	if (entry->stage == DONE || entry->stage == OLD || is_dropped(restore, entry) ||
+	    is_served(restore, entry))
 		return NULL;
 	return &entry->row;
 }
@@ -212,7 +242,8 @@ uint32_t snapshot_restore_orphans(const struct snapshot_restore *restore)
 	for (uint32_t p = 0; p < restore->count && restore->open > 0; p++) {
 		const struct entry *entry = &restore->entries[p];
 
-		if (entry->stage != DONE && entry->stage < OLD && is_dropped(restore, entry))
+		if (entry->stage != DONE && entry->stage < OLD && is_dropped(restore, entry) &&
+		    !is_served(restore, entry))
 			orphans += is_orphan(restore, entry);
 	}
 	return orphans;

@@ -24,6 +24,9 @@ bool snapshot_restore_is_done(const struct snapshot_restore *restore);
 /* Whether partitions wait that are of a file which lacks later writes. */
 bool snapshot_restore_is_outdated(const struct snapshot_restore *restore);
 
+/* Whether a partition is served, or about to be. */
+bool snapshot_restore_is_taking(const struct snapshot_restore *restore);
+
 /* The epochs of a partition whose data is here and not served yet; else NULL. */
 const struct snapshot_partition *snapshot_restore_row(const struct snapshot_restore *restore,
 						      uint32_t partition);

@@ -1,18 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The thread: partitions in groups, a block of one after a block of another, so that all workers of a later start have something to do. */
+/* Partitions in groups, a block of one after a block of another, so that all workers of a later start have something to do. */
 #include "controlplane/snapshot/snapshot_save.h"
 
 #include <errno.h>
-#include <pthread.h>
-#include <semaphore.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
-#include "controlplane/snapshot/snapshot_thread.h"
+#include "controlplane/snapshot/snapshot_job.h"
 #include "dataplane/dataplane_shard.h"
-#include "dataplane/worker/thread_slice.h"
 #include "storage/snapshot_scan.h"
 
 /* Partitions that are scanned side by side. */
@@ -21,21 +17,19 @@
 #define BLOCK_SIZE (64u << 10)
 /* Scanned between two pauses: some 50 microseconds of work. */
 #define SLICE_SIZE (32u << 10)
-#define PAUSE_NS 100000
 /* After the last request the node counts as serving for so long. */
 #define SERVING_MS 100u
 
 struct snapshot_save {
 	struct snapshot_save_options options;
-	pthread_t thread;
-	sem_t confirmed;
+	struct snapshot_job job; /* the scan, then the end of the file */
+	enum snapshot_save_state state;
 	uint64_t begun_ms;
-	uint32_t state; /* these four are naturally atomic */
-	uint32_t is_cancelled;
+	uint32_t is_cancelled; /* these three are naturally atomic */
 	uint64_t items;
 	uint64_t bytes;
 
-	/* the thread's, until it is DONE; 'plan' and 'cluster' are the control thread's while it is ASKING */
+	/* the job's, while one runs */
 	struct reader *reader;
 	struct snapshot_buffer block;
 	uint64_t requests; /* at the last look */
@@ -49,11 +43,6 @@ struct snapshot_save {
 static bool is_cancelled(const struct snapshot_save *save)
 {
 	return __atomic_load_n(&save->is_cancelled, __ATOMIC_RELAXED);
-}
-
-static void set_state(struct snapshot_save *save, enum snapshot_save_state state)
-{
-	__atomic_store_n(&save->state, (uint32_t)state, __ATOMIC_RELEASE);
 }
 
 /* ---- requests have the right of way ---- */
@@ -73,7 +62,7 @@ static void give_way(struct snapshot_save *save)
 		save->requests = counters.values[COUNT_REQUESTS];
 		save->asked_ms = now_ms;
 	}
-	nanosleep(&(struct timespec){ 0, PAUSE_NS }, NULL);
+	snapshot_job_pause();
 }
 
 /* ---- items ---- */
@@ -246,15 +235,17 @@ static int finish(struct snapshot_save *save)
 	result = append_partitions(save, head);
 	if (result == 0)
 		result = append_cluster(save);
+	if (result == 0 && save->options.is_outdated)
+		result = append(save, &(struct snapshot_section){ .kind = SNAPSHOT_CHANGES });
 	head->memory = dataplane_memory_used(save->options.dataplane);
 	snprintf(head->release, sizeof(head->release), "%s", GODWIT_VERSION);
 	return result == 0 ? snapshot_file_commit(save->options.file, head, save->options.keeps_old)
 			   : result;
 }
 
-/* ---- the thread ---- */
+/* ---- the two jobs ---- */
 
-static int work(struct snapshot_save *save)
+static int scan(struct snapshot_save *save)
 {
 	uint64_t id = world_random_u64(save->options.world);
 	int result;
@@ -266,31 +257,55 @@ static int work(struct snapshot_save *save)
 				  SNAPSHOT_ROOM_BEFORE + BLOCK_SIZE + SNAPSHOT_ROOM_BEHIND))
 		return -ENOMEM;
 	result = snapshot_file_begin(save->options.file, id, save->options.is_last);
-	if (result == 0)
-		result = save_items(save);
-	if (result != 0)
-		return result;
-	set_state(save, SNAPSHOT_SAVE_ASKING);
-	while (sem_wait(&save->confirmed) != 0)
-		;
-	set_state(save, SNAPSHOT_SAVE_FINISHING);
-	return is_cancelled(save) ? -ECANCELED : finish(save);
+	return result == 0 ? save_items(save) : result;
 }
 
-static void *run(void *context)
+static void set_result(struct snapshot_save *save, int error)
+{
+	save->result.error = error;
+	if (error != 0)
+		snapshot_file_abort(save->options.file);
+	save->result.took_ms = world_now_ms(save->options.world) - save->begun_ms;
+}
+
+static void work_on_items(void *context, struct reader *reader)
 {
 	struct snapshot_save *save = context;
 
-	save->reader = dataplane_reader_register(save->options.dataplane, "snapshot");
-	thread_slice_set(PAUSE_NS); /* or each pause lasts the whole turn of a thread that polls */
-	save->result.error = save->reader ? work(save) : -ENOMEM;
-	if (save->result.error != 0)
-		snapshot_file_abort(save->options.file);
-	if (save->reader)
-		dataplane_reader_unregister(save->reader);
-	save->result.took_ms = world_now_ms(save->options.world) - save->begun_ms;
-	set_state(save, SNAPSHOT_SAVE_DONE);
-	return NULL;
+	save->reader = reader;
+	set_result(save, reader ? scan(save) : -ENOMEM);
+}
+
+static void work_on_end(void *context, struct reader *reader)
+{
+	struct snapshot_save *save = context;
+
+	(void)reader;
+	set_result(save, is_cancelled(save) ? -ECANCELED : finish(save));
+}
+
+/* ---- the control thread ---- */
+
+static void begin_end(struct snapshot_save *save)
+{
+	int error;
+
+	save->job = (struct snapshot_job){ .work = work_on_end, .context = save };
+	error = snapshot_job_begin(&save->job);
+	save->state = error == 0 ? SNAPSHOT_SAVE_FINISHING : SNAPSHOT_SAVE_DONE;
+	if (error != 0)
+		set_result(save, error);
+}
+
+static void end_job(struct snapshot_save *save)
+{
+	snapshot_job_end(&save->job);
+	if (save->state == SNAPSHOT_SAVE_FINISHING || save->result.error != 0)
+		save->state = SNAPSHOT_SAVE_DONE;
+	else if (is_cancelled(save))
+		begin_end(save);
+	else
+		save->state = SNAPSHOT_SAVE_ASKING;
 }
 
 int snapshot_save_begin(struct snapshot_save **result, const struct snapshot_save_options *options,
@@ -305,10 +320,11 @@ int snapshot_save_begin(struct snapshot_save **result, const struct snapshot_sav
 	save->options = *options;
 	save->plan = *plan;
 	save->begun_ms = world_now_ms(options->world);
-	sem_init(&save->confirmed, 0, 0);
-	error = snapshot_thread_start(&save->thread, run, save);
+	save->job = (struct snapshot_job){ .work = work_on_items,
+					   .context = save,
+					   .dataplane = options->dataplane };
+	error = snapshot_job_begin(&save->job);
 	if (error != 0) {
-		sem_destroy(&save->confirmed);
 		free(save);
 		return error;
 	}
@@ -316,10 +332,12 @@ int snapshot_save_begin(struct snapshot_save **result, const struct snapshot_sav
 	return 0;
 }
 
-void snapshot_save_progress(const struct snapshot_save *save, struct snapshot_progress *progress)
+void snapshot_save_progress(struct snapshot_save *save, struct snapshot_progress *progress)
 {
+	if (save->job.is_running && snapshot_job_is_done(&save->job))
+		end_job(save);
 	*progress = (struct snapshot_progress){
-		.state = (enum snapshot_save_state)__atomic_load_n(&save->state, __ATOMIC_ACQUIRE),
+		.state = save->state,
 		.items = __atomic_load_n(&save->items, __ATOMIC_RELAXED),
 		.bytes = __atomic_load_n(&save->bytes, __ATOMIC_RELAXED),
 	};
@@ -340,24 +358,25 @@ void snapshot_save_confirm(struct snapshot_save *save, const uint8_t *cluster, u
 		snapshot_save_cancel(save);
 		return;
 	}
-	sem_post(&save->confirmed);
+	begin_end(save);
 }
 
 void snapshot_save_cancel(struct snapshot_save *save)
 {
 	__atomic_store_n(&save->is_cancelled, 1, __ATOMIC_RELAXED);
-	sem_post(&save->confirmed);
+	if (save->state == SNAPSHOT_SAVE_ASKING)
+		begin_end(save);
 }
 
 const struct snapshot_result *snapshot_save_wait(struct snapshot_save *save)
 {
-	pthread_join(save->thread, NULL);
+	while (save->job.is_running)
+		end_job(save);
 	return &save->result;
 }
 
 void snapshot_save_destroy(struct snapshot_save *save)
 {
-	sem_destroy(&save->confirmed);
 	free(save->block.bytes);
 	free(save->cluster);
 	free(save);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* One snapshot on its way to the disk, by a thread of its own, while the node serves. */
+/* One snapshot on its way to the disk, by jobs of its own, while the node serves. */
 #ifndef CONTROLPLANE_SNAPSHOT_SNAPSHOT_SAVE_H
 #define CONTROLPLANE_SNAPSHOT_SNAPSHOT_SAVE_H
 
@@ -36,8 +36,9 @@ struct snapshot_save_options {
 	uint32_t partition_count;
 	uint64_t
 		saved_ms; /* unix: the time of the items, if they are as they were loaded; 0 = now */
-	bool is_last;   /* nobody is served any more: as fast as it can; and it will be read soon */
-	bool keeps_old; /* see snapshot_file_commit() */
+	bool is_last; /* nobody is served any more: as fast as it can; and it will be read soon */
+	bool is_outdated; /* the file says from the start that it may lack later writes */
+	bool keeps_old;   /* see snapshot_file_commit() */
 };
 
 struct snapshot_progress {
@@ -61,7 +62,7 @@ struct snapshot_save;
 int snapshot_save_begin(struct snapshot_save **save, const struct snapshot_save_options *options,
 			const struct snapshot_plan *plan);
 
-void snapshot_save_progress(const struct snapshot_save *save, struct snapshot_progress *progress);
+void snapshot_save_progress(struct snapshot_save *save, struct snapshot_progress *progress);
 
 /* The rows, while it is ASKING or DONE. Those that the caller sets to epoch 0 while it is ASKING are left out. */
 struct snapshot_plan *snapshot_save_plan(struct snapshot_save *save);

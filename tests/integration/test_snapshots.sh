@@ -284,7 +284,7 @@ restart_all() {
 	for n in 1 2 3; do member $n; done
 }
 
-# The second crash comes before any new save.
+# survive_crashes_and_a_stop [REPORT]: what the crashes leave in the check. The second crash comes before any new save.
 survive_crashes_and_a_stop() {
 	net_create a
 	form 2 3
@@ -293,6 +293,7 @@ survive_crashes_and_a_stop() {
 		restart_all KILL
 		wait_until 30 has 1000 old
 	done
+	[ $# = 0 ] || accept_loss a "$1"
 	store 1000 new
 	wait_until 30 is_well a
 	restart_all TERM
@@ -306,7 +307,7 @@ test_a_cluster_survives_that_all_nodes_crash_or_stop() {
 
 test_a_cluster_with_copies_survives_it_too() {
 	NODE_DEFAULTS+=(--set cluster.copies=2)
-	survive_crashes_and_a_stop
+	survive_crashes_and_a_stop '16 partitions .* may have lost items'
 }
 
 test_an_old_file_does_not_bring_back_what_others_own() {
@@ -426,7 +427,7 @@ test_the_file_of_an_earlier_owner_counts() {
 	member 2
 	member 1
 	wait_until 30 has 1000 old
-	wait_until 10 eval 'ctl a cluster check | grep -q "8 partitions .* may have lost items"'
+	wait_until 10 eval 'ctl a cluster check | grep -q "16 partitions .* may have lost items"'
 }
 
 # founder NUMBER [ARGUMENT...]: a member that has all three as seeds; node 1 may create a cluster.

@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Work on a snapshot, done by a thread of its own: the control thread must not wait for a disk. */
+#ifndef CONTROLPLANE_SNAPSHOT_SNAPSHOT_JOB_H
+#define CONTROLPLANE_SNAPSHOT_SNAPSHOT_JOB_H
+
+#include <pthread.h>
+
+#include "dataplane/dataplane.h"
+
+/* Thread safety: the control thread fills it in, and leaves it and what the work uses alone while 'is_running'. */
+struct snapshot_job {
+	/* 'reader' is offline; NULL without 'dataplane', or without memory. */
+	void (*work)(void *context, struct reader *reader);
+	void *context;
+	struct dataplane *dataplane; /* whose items it reads; NULL = none */
+
+	bool is_running; /* from begin to end */
+	bool is_done;    /* naturally atomic */
+	pthread_t thread;
+};
+
+/* 0 or -errno. */
+int snapshot_job_begin(struct snapshot_job *job);
+bool snapshot_job_is_done(struct snapshot_job *job);
+/* Waits until it is done, if it runs. */
+void snapshot_job_end(struct snapshot_job *job);
+
+/* For the work: lets others have the CPU for a moment. */
+void snapshot_job_pause(void);
+
+#endif
