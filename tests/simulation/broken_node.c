@@ -275,6 +275,11 @@ static void die(struct trial *trial)
 	if (sim_below(sim, 2))
 		sim_prove_death(sim, trial->victim);
 	sim_crash_node(sim, trial->victim);
+	if (sim_has(sim, SIM_FAULT_WIPE))
+		sim_wipe(sim, trial->victim);
+	if (sim_has(sim, SIM_FAULT_DISKS))
+		sim_push(sim, (struct sim_event){ .kind = EVENT_RESTART, .node = trial->victim },
+			 sim_below(sim, OUTAGE_US_MAX), NULL, 0);
 	sim_repair(sim);
 	pass_time(trial, OUTAGE_US_MAX + 2 * LOOK_US, trial->layout->node_count > 2);
 }
@@ -327,7 +332,7 @@ void broken_node_choose(struct sim_options *options)
 	static const struct sim_script script = { .run = run, .end = end };
 
 	options->script = &script;
-	options->faults = 0;
+	options->faults &= options->is_every_fault ? SIM_FAULT_SNAPSHOT | SIM_FAULT_WIPE : 0;
 	options->copies = options->copies == 3 ? 3 : 2;
 	options->node_count = layout_of(options->seed)->node_count;
 	options->layout = &layout_of(options->seed)->is;

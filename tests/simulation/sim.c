@@ -10,6 +10,8 @@
 #define WATCHING_CLIENT 2u
 /* A cluster that has not settled after so long waits for a time-out. Its clients then take that pause. */
 #define BUSY_SETTLE_US 2000000u
+/* Nodes that find no member have continued the cluster of their files by then. */
+#define RESUME_US_MAX 10000000u
 #define WAITING_PAUSE_US 30000u
 #define CLOCK_ERROR_MS                                                                             \
 	20000000u /* more than all jumps and rates make; nothing is said of the time to live then */
@@ -85,6 +87,10 @@ static void happen(struct sim *sim, struct sim_event *event)
 		return;
 	case EVENT_CLAIM:
 		sim_try_claim(sim, event);
+		return;
+	case EVENT_CRASH:
+	case EVENT_STOP:
+		sim_strike(sim, event);
 		return;
 	}
 }
@@ -192,11 +198,12 @@ static void choose(struct sim *sim)
 	sim->client_count = 2 + sim_below(sim, SIM_CLIENT_MAX - 1);
 	sim->faults = sim->options.faults;
 	if (!sim->options.is_every_fault)
-		sim->faults &= (uint32_t)prng_next(&sim->prng);
+		sim->faults &= prng_next(&sim->prng);
 	sim->steps_left = sim->options.steps ? sim->options.steps : 20 + sim_below(sim, 80);
 	sim_history_init(&sim->history, 12 + sim_below(sim, SIM_KEY_MAX - 12),
 			 sim->partition_count);
 	sim->history.has_copies = sim_has_copies(sim);
+	sim->history.checks_versions = sim_has_fixed_copies(sim);
 	sim->history.story = sim->options.story;
 	if (sim_has(sim, SIM_FAULT_FULL))
 		sim->session_count = 1 + prng_below(&sim->fault_prngs[SIM_FAULT_NUMBER_FULL],
@@ -229,6 +236,7 @@ static void begin(struct sim *sim)
 	for (uint32_t i = 0; i < sim->node_count; i++)
 		sim->places[i] = i;
 	sim_draw_sizes(sim);
+	sim_draw_disks(sim);
 	for (uint32_t i = 0; i < sim->node_count; i++) {
 		if (!sim->servers[i].is_away)
 			sim_start_node(sim, i);
@@ -315,6 +323,11 @@ static bool settle(struct sim *sim)
 		for (uint32_t i = 0; i < sim->client_count; i++)
 			sim->clients[i].options.pause_us = WAITING_PAUSE_US;
 	}
+	if (sim->faults & SIM_FAULT_DISKS) {
+		if (sim_run_for(sim, RESUME_US_MAX, sim_is_settled))
+			return true;
+		sim_continue_alone(sim);
+	}
 	return sim_run_for(sim, SETTLE_US_MAX, sim_is_settled);
 }
 
@@ -337,6 +350,7 @@ static void run_phases(struct sim *sim)
 	sim->is_settled = true;
 	sim_check_records(sim);
 	sim_verify(sim);
+	sim_check_losses_told(sim);
 	if (sim->options.script && sim->options.script->end)
 		sim->options.script->end(sim->options.script->context, sim);
 }
@@ -374,8 +388,10 @@ void sim_run(const struct sim_options *options, struct sim_result *result)
 	begin(sim);
 	run_phases(sim);
 	collect(sim);
-	for (uint32_t i = 0; i < sim->node_count; i++)
+	for (uint32_t i = 0; i < sim->node_count; i++) {
 		sim_stop_node(sim, i);
+		sim_disk_destroy(sim->servers[i].disk);
+	}
 	event_heap_fini(&sim->heap);
 	sim_forget_arrivals(sim);
 	sim_history_fini(&sim->history);

@@ -59,7 +59,15 @@
 	FAULT(SETTINGS, settings, 12,                                                              \
 	      "operators change keys and cluster.auto_rebalance, and order members to found or "   \
 	      "join; nodes tell their memory")                                                     \
-	TRAIT(FLUSH, flush, "clients flush partitions")
+	TRAIT(FLUSH, flush, "clients flush partitions")                                            \
+	FAULT(SNAPSHOT, snapshot, 6,                                                               \
+	      "a node crashes or is stopped at once, and starts from its snapshot; operators "     \
+	      "save")                                                                              \
+	FAULT(WIPE, wipe, 3, "a node crashes and loses its disk")                                  \
+	FAULT(BLACKOUT, blackout, 2, "nodes crash one after the other, up to all of them")         \
+	FAULT(LAST, last, 2, "the last node that has a copy of a partition is stopped")
+
+#define SIM_FAULT_BIT(number) (UINT64_C(1) << (number))
 
 /* clang-format off */
 enum sim_fault_number {
@@ -72,12 +80,14 @@ enum sim_fault_number {
 };
 
 enum sim_fault {
-#define FAULT(symbol, name, percent, text) SIM_FAULT_##symbol = 1 << SIM_FAULT_NUMBER_##symbol,
-#define TRAIT(symbol, name, text) SIM_FAULT_##symbol = 1 << SIM_FAULT_NUMBER_##symbol,
+#define FAULT(symbol, name, percent, text) SIM_FAULT_##symbol = SIM_FAULT_BIT(SIM_FAULT_NUMBER_##symbol),
+#define TRAIT(symbol, name, text) SIM_FAULT_##symbol = SIM_FAULT_BIT(SIM_FAULT_NUMBER_##symbol),
 	SIM_FAULTS(FAULT, TRAIT)
 #undef FAULT
 #undef TRAIT
-	SIM_FAULT_ALL = (1 << SIM_FAULT_COUNT) - 1,
+	SIM_FAULT_ALL = SIM_FAULT_BIT(SIM_FAULT_COUNT) - 1,
+	/* With 2 or 3 copies any of these gives the nodes disks. Other clusters do not take them. */
+	SIM_FAULT_DISKS = SIM_FAULT_SNAPSHOT | SIM_FAULT_WIPE | SIM_FAULT_BLACKOUT | SIM_FAULT_LAST,
 };
 /* clang-format on */
 
@@ -113,7 +123,7 @@ struct sim_options {
 	uint64_t seed;
 	uint32_t node_count;             /* 2..SIM_NODE_MAX; 0 = by the seed */
 	uint32_t steps;                  /* faults and moves begun; 0 = by the seed */
-	uint32_t faults;                 /* enum sim_fault, of which the seed takes some */
+	uint64_t faults;                 /* enum sim_fault, of which the seed takes some */
 	bool is_every_fault;             /* the seed takes all of them */
 	uint32_t copies; /* cluster.copies; 0 = 1; SIM_COPIES_ANY: operators change it */
 	uint32_t copies_min;             /* cluster.copies_min; 0 = 1 */
@@ -151,6 +161,8 @@ struct sim_counts {
 		survivals; /* partitions whose owner died while a backup was in step: nothing was forgiven */
 	uint64_t recalled; /* writes whose outcome a RECALL told */
 	uint64_t losses; /* with copies: partitions that died with the last life that had them */
+	uint64_t restored; /* partitions that were taken from a file */
+	uint64_t told;     /* times that acknowledged writes were lost, which has to be told */
 	uint64_t duration_us; /* of virtual time */
 	uint64_t longest_us;  /* of an operation that was done */
 	uint64_t outage_us; /* the longest time in which a partition took no write, where watched */

@@ -43,6 +43,7 @@ static void check_owner(struct sim *sim, uint32_t node, uint32_t partition, uint
 		sim->is_given_up[partition] = false;
 		sim->is_handed[partition] = is_handed(sim, node, partition);
 	}
+	sim_check_served(sim, node, partition, epoch);
 	sim->epochs[partition] = epoch;
 	sim->owners[partition] = owner;
 }
@@ -62,16 +63,22 @@ static uint32_t latest_epoch(const struct sim *sim, uint32_t partition)
 	return latest;
 }
 
+/* Votes are not written to a disk when they are given. */
+static bool has_majority_forgotten(const struct sim *sim)
+{
+	return (sim->faults & SIM_FAULT_DISKS) && 2 * sim_down_count(sim) >= sim_member_count(sim);
+}
+
 void sim_forget_epochs(struct sim *sim)
 {
 	for (uint32_t p = 0; p < sim->partition_count; p++) {
 		uint32_t epoch = latest_epoch(sim, p);
 
-		if (epoch >= sim->epochs[p] || !sim->is_handed[p])
+		if (epoch >= sim->epochs[p] || (!sim->is_handed[p] && !has_majority_forgotten(sim)))
 			continue;
-		sim_tell(sim, "known limit 3: nobody is left who heard of epoch %u of partition %u",
-			 sim->epochs[p], p);
-		sim->result->counts.limits[2]++;
+		sim_tell(sim, "%snobody is left who heard of epoch %u of partition %u",
+			 sim->is_handed[p] ? "known limit 3: " : "", sim->epochs[p], p);
+		sim->result->counts.limits[2] += sim->is_handed[p];
 		sim->epochs[p] = epoch;
 		sim->owners[p] = SIM_OWNER_UNKNOWN;
 	}

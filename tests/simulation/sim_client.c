@@ -700,6 +700,23 @@ static bool goes_on(struct sim_client *client, const struct wire_reply_op *op)
 	return true;
 }
 
+static void see_version(struct sim_client *client, const struct wire_reply_op *op)
+{
+	uint32_t number = 0;
+
+	if (!history_of(client)->checks_versions || client->operation == SIM_ASK_TTL ||
+	    client->operation == SIM_FLUSH)
+		return;
+	if (client->operation == SIM_GET)
+		number = read_value(client, *op);
+	else if (client->operation == SIM_SET)
+		number = client->number;
+	else if (client->operation == SIM_COUNT_UP)
+		number = (uint32_t)wire_get_u64(op->value);
+	sim_history_see_version(history_of(client), client->key, client->begun_us, op->version,
+				number);
+}
+
 static void take_result(struct sim_client *client, const struct wire_reply_op *op)
 {
 	bool is_ok = op->status == WIRE_OK;
@@ -715,6 +732,8 @@ static void take_result(struct sim_client *client, const struct wire_reply_op *o
 	switch (op->status) {
 	case WIRE_OK:
 	case WIRE_NOT_FOUND:
+		if (is_ok)
+			see_version(client, op);
 		if (!is_write(client))
 			take_read(client, op, is_ok);
 		finish(client, SIM_DONE,

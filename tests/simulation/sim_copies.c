@@ -124,9 +124,13 @@ static bool is_survivor_known(const struct sim *sim, uint32_t index, uint32_t pa
 	uint32_t count = 0;
 
 	for (uint32_t i = 0; i < sim->node_count; i++) {
-		const struct sim_node *node = sim->servers[i].node;
+		const struct server *server = &sim->servers[i];
 
-		count += node && has_survivor(sim, index, partition, accepted_by(node, partition));
+		if (server->node)
+			count += has_survivor(sim, index, partition,
+					      accepted_by(server->node, partition));
+		else if (server->disk && !server->is_away)
+			count += has_survivor(sim, index, partition, &server->accepted[partition]);
 	}
 	return 2 * count > sim_member_count(sim);
 }
@@ -144,6 +148,20 @@ bool sim_must_survive(struct sim *sim, uint32_t index, uint32_t partition, bool 
 	}
 	sim->result->counts.losses += *is_voted;
 	return sim->forgives_nothing;
+}
+
+const struct node_life *sim_find_last_owner(const struct sim *sim, uint32_t index,
+					    uint32_t partition)
+{
+	const struct sim_node *node = sim->servers[index].node;
+	const struct partition_entry *own = &gossip_vote_of(node->gossip, partition)->own;
+	const struct partition_entry newest = find_newest(sim, partition);
+	const struct node_life life = life_of(node);
+
+	if (newest.epoch == 0 || !partition_entry_names(&newest, &life) ||
+	    partition_entry_compare(own, &newest) < 0 || has_survivor(sim, index, partition, &newest))
+		return NULL;
+	return &own->owner;
 }
 
 static struct keeper_view view_of(const struct sim_node *node, uint32_t partition)

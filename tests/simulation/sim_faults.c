@@ -34,7 +34,7 @@ const char *sim_fault_text(uint32_t bit)
 static void throw_fault(struct sim *sim, uint32_t i)
 {
 	sim->chance = &sim->fault_prngs[i];
-	if (sim_is_chosen(sim, faults[i].percent) && sim_has(sim, 1u << i))
+	if (sim_is_chosen(sim, faults[i].percent) && sim_has(sim, SIM_FAULT_BIT(i)))
 		sim_throw(sim, i);
 	sim->chance = &sim->prng;
 }

@@ -30,7 +30,7 @@ static uint32_t choose_fault(struct sim *sim)
 	uint32_t taken[SIM_FAULT_COUNT], count = 0;
 
 	for (uint32_t i = 0; i < SIM_FAULT_COUNT; i++) {
-		if (is_aimed(i) && sim_has(sim, 1u << i))
+		if (is_aimed(i) && sim_has(sim, SIM_FAULT_BIT(i)))
 			taken[count++] = i;
 	}
 	return count ? taken[sim_below(sim, count)] : SIM_FAULT_COUNT;

@@ -19,6 +19,7 @@
 static void check_taken(struct sim *sim, uint32_t at, uint32_t partition)
 {
 	sim->is_given_up[partition] = true;
+	sim->is_loss_accepted[partition] = true;
 	if (cluster_vacancy(sim_server_of(sim, at)->node->cluster, partition) ==
 	    CLUSTER_VACANCY_FORCED)
 		return;

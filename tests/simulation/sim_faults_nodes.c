@@ -4,10 +4,8 @@
 
 #define WALL_MS_MAX 3600000u
 
-/* Kills the node, unless that were too many: a cluster without a disk lives as long as a majority remembers. It starts anew
- * within so long.
- */
-static bool kill(struct sim *sim, uint32_t node, uint32_t most_us)
+/* A cluster without a disk lives as long as a majority remembers. */
+bool sim_kill(struct sim *sim, uint32_t node, uint32_t most_us)
 {
 	if (!sim->servers[node].node || 2 * (sim_down_count(sim) + 1) >= sim_member_count(sim))
 		return false;
@@ -19,7 +17,7 @@ static bool kill(struct sim *sim, uint32_t node, uint32_t most_us)
 
 bool sim_act_crash(struct sim *sim)
 {
-	return kill(sim, sim_any_node(sim), 20000000);
+	return sim_kill(sim, sim_any_node(sim), 20000000);
 }
 
 static void set_wall(struct sim *sim, uint32_t index, int64_t wall_ms)
@@ -68,7 +66,7 @@ bool sim_act_rebirth(struct sim *sim)
 	uint32_t node = sim_any_node(sim);
 	bool is_moving = sim_below(sim, 2), is_moving_data = sim_below(sim, 2);
 
-	if (!kill(sim, node, 5000000))
+	if (!sim_kill(sim, node, 5000000))
 		return false;
 	if (is_moving) {
 		sim->homes[node]++;
@@ -110,16 +108,10 @@ bool sim_act_stop(struct sim *sim)
 {
 	uint32_t index = sim_any_node(sim), within_ms = 1000u << sim_below(sim, 6);
 	uint32_t down = sim_down_count(sim);
-	struct server *server = sim_server_of(sim, index);
 
-	if (!server->node || server->paused_us > sim->now_us || server->is_stopping ||
-	    !is_anyone_left(sim, index) || (down > 0 && 2 * (down + 1) >= sim_member_count(sim)))
+	if (!is_anyone_left(sim, index) || (down > 0 && 2 * (down + 1) >= sim_member_count(sim)))
 		return false;
-	sim_tell(sim, "node %u is told to stop within %u ms", index, within_ms);
-	server->is_stopping = true;
-	sim_node_stop(server->node, sim->now_us, within_ms);
-	sim_turn_in(sim, index, 1);
-	return true;
+	return sim_tell_to_stop(sim, index, within_ms);
 }
 
 bool sim_act_cancel(struct sim *sim)

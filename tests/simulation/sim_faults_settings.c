@@ -61,6 +61,8 @@ static bool order_cluster(struct sim *sim)
 
 	if (!node || cluster_phase(node->cluster) == CLUSTER_WAITING)
 		return false;
+	if (cluster_phase(node->cluster) == CLUSTER_JOINING && sim_snapshots_kept(node->snapshots))
+		return false; /* it would continue the cluster of its file */
 	if (cluster_found(node->cluster, error) == 0 ||
 	    cluster_join(node->cluster, &seed, 1, error) == 0)
 		sim_history_violate(&sim->history, 1,

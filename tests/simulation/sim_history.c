@@ -24,8 +24,10 @@ void sim_history_init(struct sim_history *history, uint32_t key_count, uint32_t 
 
 void sim_history_fini(struct sim_history *history)
 {
-	for (uint32_t i = 0; i < history->key_count; i++)
+	for (uint32_t i = 0; i < history->key_count; i++) {
 		free(history->keys[i].writes);
+		free(history->keys[i].versions);
+	}
 	free(history->flushes);
 }
 
@@ -464,6 +466,42 @@ void sim_history_end_ttl(struct sim_history *history, uint32_t number, const str
 		read_nothing(history, key, &rest, read->forgotten == key->forgotten);
 }
 
+/* ---- versions ---- */
+
+static void insert_version(struct sim_key *key, uint32_t at, struct sim_version seen)
+{
+	if (key->version_count == key->version_capacity) {
+		key->version_capacity = key->version_capacity ? 2 * key->version_capacity : 64;
+		key->versions = realloc(key->versions, key->version_capacity * sizeof(seen));
+		if (!key->versions)
+			abort();
+	}
+	memmove(&key->versions[at + 1], &key->versions[at],
+		(key->version_count++ - at) * sizeof(seen));
+	key->versions[at] = seen;
+}
+
+void sim_history_see_version(struct sim_history *history, uint32_t index, uint64_t begun_us,
+			     uint64_t version, uint32_t number)
+{
+	struct sim_key *key = &history->keys[index];
+	struct sim_fate *fate = &history->fates[key->partition];
+	uint32_t at = key->version_count;
+
+	if (!history->checks_versions || version == 0)
+		return;
+	if (begun_us >= fate->since_us && version > fate->version)
+		fate->version = version;
+	while (at > 0 && key->versions[at - 1].version > version)
+		at--;
+	if (at == 0 || key->versions[at - 1].version != version)
+		insert_version(key, at, (struct sim_version){ version, number });
+	else if (key->versions[at - 1].number != number)
+		sim_history_violate(history, 18, "%s: version %llx is that of %u and of %u",
+				    key->name, (unsigned long long)version,
+				    key->versions[at - 1].number, number);
+}
+
 /* ---- losses that are allowed ---- */
 
 /* From now on it holds what was known at the mark, or anything newer. */
@@ -494,6 +532,7 @@ void sim_history_forget(struct sim_history *history, uint32_t partition)
 {
 	static const struct sim_mark nothing = { 0 };
 
+	history->fates[partition].is_orphan = true;
 	lose_flushes(history, partition);
 	for (uint32_t i = 0; i < history->key_count; i++) {
 		struct sim_key *key = &history->keys[i];

@@ -60,6 +60,20 @@ struct sim_mark {
 	bool is_gone;
 };
 
+/* A version that a client was told, and the write or count that it was told with. */
+struct sim_version {
+	uint64_t version;
+	uint32_t number;
+};
+
+/* What clients were told of a partition, and what has become of it. */
+struct sim_fate {
+	uint64_t version;  /* the highest, of operations that began */
+	uint64_t since_us; /* after its last loss */
+	bool is_orphan;    /* no life had to survive, and nobody has served it since */
+	bool must_be_told; /* writes were lost, and the operator has not accepted that */
+};
+
 struct sim_key {
 	uint32_t partition;
 	bool is_counter;
@@ -85,6 +99,9 @@ struct sim_key {
 	uint32_t most_before; /* evicted after it may have reached this, it began anew, */
 	uint64_t anew_ms;     /* the last time then: reads that had begun may have seen it */
 	uint32_t before;      /* floor or least, when the write under way began */
+	uint32_t version_count;
+	uint32_t version_capacity;
+	struct sim_version *versions; /* ascending */
 };
 
 /* What is damaged, repeated or of a later version has no effect, and is counted. */
@@ -104,6 +121,8 @@ struct sim_history {
 	bool is_flushing;        /* counters may begin anew at any time */
 	bool has_copies;         /* what is lost violates invariant 9 or 10 */
 	bool has_copies_min;
+	bool checks_versions;
+	struct sim_fate fates[SIM_PARTITION_MAX];
 	uint64_t copied_us[SIM_PARTITION_MAX]; /* when each last had that many; kept by the simulation */
 	uint32_t flush_count;
 	uint32_t flush_capacity;
@@ -166,6 +185,10 @@ void sim_history_end_read(struct sim_history *history, uint32_t key, const struc
 /* A register was asked how long it has to live: 'left_ms' is UINT64_MAX for ever. */
 void sim_history_end_ttl(struct sim_history *history, uint32_t key, const struct sim_read *read,
 			 bool is_present, uint64_t left_ms);
+
+/* An operation that began at 'begun_us' was told this version: of write or count 'number', or with 0 of a removal (invariant 18). */
+void sim_history_see_version(struct sim_history *history, uint32_t key, uint64_t begun_us,
+			     uint64_t version, uint32_t number);
 
 /* The partition's only owner died: what it held is gone, or an older state comes back. */
 void sim_history_forget(struct sim_history *history, uint32_t partition);

@@ -26,6 +26,13 @@ static bool has_defect(const struct sim *sim, uint32_t index, uint32_t defects)
 	return index < SIM_NODE_MAX && (sim->servers[index].defects & defects);
 }
 
+/* A connection needs both directions of both cables. */
+static bool is_channel_cut(struct sim *sim, uint32_t from, uint32_t to)
+{
+	return sim_link_of(sim, from, to)->is_cut || has_defect(sim, from, SIM_DEFECT_BUS) ||
+	       has_defect(sim, to, SIM_DEFECT_BUS);
+}
+
 /* What a clogged link needs for so many bytes more, in microseconds. */
 static uint64_t queue(struct sim *sim, uint32_t from, uint32_t to, size_t size)
 {
@@ -244,7 +251,7 @@ static void send_sync(void *context, uint32_t from, uint32_t to, const uint8_t *
 
 	if (link->is_broken)
 		return;
-	if (link->is_cut) {
+	if (is_channel_cut(sim, from, to)) {
 		link->is_broken = true;
 		sim_reconnect_later(sim, from, to);
 		return;
@@ -406,7 +413,8 @@ void sim_reconnect(struct sim *sim, const struct sim_event *event)
 
 	if (!there->is_broken)
 		return;
-	if (there->is_cut || back->is_cut || !is_awake(sim, event->node) ||
+	if (is_channel_cut(sim, event->from, event->node) ||
+	    is_channel_cut(sim, event->node, event->from) || !is_awake(sim, event->node) ||
 	    !is_awake(sim, event->from)) {
 		sim_reconnect_later(sim, event->from, event->node);
 		return;
@@ -425,7 +433,7 @@ void sim_take_answer(struct sim *sim, const struct sim_event *event)
 	uint32_t address = sim_node_address(event->from, event->home);
 	uint64_t malformed = gossip_counters(node->gossip)->refused_malformed;
 
-	if (event->kind == EVENT_UNANSWERED || sim_link_of(sim, event->from, event->node)->is_cut)
+	if (event->kind == EVENT_UNANSWERED || is_channel_cut(sim, event->from, event->node))
 		sim_node_unanswered(node, sim->now_us, address, (enum sim_purpose)event->partition,
 				    (uint32_t)event->number);
 	else
@@ -440,7 +448,7 @@ void sim_take_sync(struct sim *sim, const struct sim_event *event)
 
 	if (event->number != link->connection)
 		return;
-	if (link->is_cut) {
+	if (is_channel_cut(sim, event->from, event->node)) {
 		link->connection++;
 		link->is_broken = true;
 		sim_reconnect_later(sim, event->from, event->node);

@@ -11,6 +11,7 @@
 #include "dataplane/net/packet_format.h"
 #include "dataplane/wire/wire_codec.h"
 #include "dataplane/wire/wire_opcode.h"
+#include "storage/version.h"
 
 #define FENCE_MS 5000u
 #define SLICE_CPU_US 25u
@@ -309,6 +310,8 @@ static void make_config(struct sim_node *node, struct cluster_config *config)
 		.is_fencing = true,
 		.fence_ms = FENCE_MS,
 		.probe_ms = MEMBERSHIP_PROBE_INTERVAL_MS,
+		.has_snapshots = node->snapshots != NULL,
+		.kept = sim_snapshots_kept(node->snapshots),
 	};
 	make_self(node, &config->self);
 	for (uint32_t i = 0; i < node->options.node_count; i++) {
@@ -383,6 +386,8 @@ static void create_dataplane(struct sim_node *node)
 		.session_count = node->options.session_count,
 		.number = node->options.place,
 		.life = node->options.generation,
+		.sequence_first =
+			node->options.knows_copies ? version_first_sequence(unix_ms(node)) : 0,
 	};
 
 	unit_dataplane_create(&node->dataplane, &options);
@@ -391,6 +396,15 @@ static void create_dataplane(struct sim_node *node)
 			  node->told_ms + (uint64_t)node->options.clock.wall_ms);
 	node->dataplane.node.shared->clock_epoch_ns =
 		(node->dataplane.node.cores[0]->now_ms - node->told_ms) * 1000000u;
+}
+
+static void open_snapshots(struct sim_node *node)
+{
+	char name[NODE_NAME_SIZE];
+
+	make_name(name, node->options.index);
+	if (node->options.disk)
+		node->snapshots = sim_snapshots_create(node, name);
 }
 
 struct sim_node *sim_node_create(const struct sim_node_options *options)
@@ -406,11 +420,13 @@ struct sim_node *sim_node_create(const struct sim_node_options *options)
 	node->world = (struct world){ now_ms, unix_ms, random_bytes, cpu_us, node };
 	node->log = *options->log;
 	node->log.world = &node->world;
+	open_snapshots(node);
 	create_dataplane(node);
 	create_cluster(node);
 	unit_dataplane_turn(&node->dataplane);
 	create_migrator(node);
 	create_rebalancer(node);
+	sim_snapshots_load(node->snapshots);
 	return node;
 }
 
@@ -418,10 +434,12 @@ void sim_node_destroy(struct sim_node *node)
 {
 	if (!node)
 		return;
+	sim_snapshots_end(node->snapshots);
 	rebalance_driver_destroy(node->rebalancer);
 	migrator_destroy(node->migrator);
 	cluster_destroy(node->cluster);
 	unit_dataplane_destroy(&node->dataplane);
+	sim_snapshots_destroy(node->snapshots);
 	free(node);
 }
 
@@ -430,12 +448,14 @@ void sim_node_found(struct sim_node *node)
 	char error[CLUSTER_ERROR_SIZE];
 
 	require(cluster_found(node->cluster, error) == 0, error);
+	sim_snapshots_start(node->snapshots);
 	send_asks(node);
 }
 
 void sim_node_join(struct sim_node *node)
 {
 	cluster_start(node->cluster);
+	sim_snapshots_start(node->snapshots);
 	send_asks(node);
 }
 
@@ -454,7 +474,7 @@ int sim_node_leave(struct sim_node *node, uint64_t now_us, bool is_leaving, char
 void sim_node_stop(struct sim_node *node, uint64_t now_us, uint32_t within_ms)
 {
 	set_clocks(node, now_us);
-	cluster_stop(node->cluster, within_ms, true);
+	cluster_stop(node->cluster, within_ms, !node->snapshots);
 	send_asks(node);
 }
 
@@ -529,8 +549,11 @@ void sim_node_turn(struct sim_node *node, uint64_t now_us)
 	set_clocks(node, now_us);
 	unit_dataplane_turn(&node->dataplane);
 	cluster_turn(node->cluster);
+	if (node->options.knows_copies)
+		cluster_publish_losses(node->cluster);
 	rebalance(node);
 	migrator_run(node->migrator);
+	sim_snapshots_turn(node->snapshots);
 	send_asks(node);
 	send_frames(node);
 }
@@ -574,8 +597,11 @@ void sim_node_set_stalled(struct sim_node *node, uint64_t now_us, bool is_stalle
 
 void sim_node_tell_health(struct sim_node *node, uint32_t troubles)
 {
+	struct node_health health = { .troubles = troubles };
+
 	dataplane_ping_peers(&node->dataplane.dataplane, now_ms(node));
-	cluster_set_health(node->cluster, &(struct node_health){ .troubles = troubles });
+	cluster_collect_losses(node->cluster, &health);
+	cluster_set_health(node->cluster, &health);
 	send_asks(node);
 }
 

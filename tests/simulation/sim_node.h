@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* One life of a simulated node: production data plane, storage, cluster and migrator, without threads, sockets, clocks. */
+/* One life of a simulated node: production data plane, storage, cluster, migrator and snapshots, without threads, sockets, clocks. */
 #ifndef TESTS_SIMULATION_SIM_NODE_H
 #define TESTS_SIMULATION_SIM_NODE_H
 
@@ -13,6 +13,7 @@
 #include "controlplane/migration/rebalance_driver.h"
 #include "controlplane/util/log.h"
 #include "storage/prng.h"
+#include "tests/simulation/sim_snapshots.h"
 #include "tests/unit/unit_dataplane.h"
 
 /* What a whole state is sent for; told when the answer has come. */
@@ -79,6 +80,7 @@ struct sim_node_options {
 	uint32_t memory_mb;      /* that it says it has; 0 = it does not */
 	bool is_auto;            /* rebalances when the members change */
 	uint64_t rebalance_seed; /* so that it changes nothing of what the node draws */
+	struct sim_disk *disk;   /* NULL: no storage.snapshot */
 	struct sim_node_host host;
 	const struct log *log;
 };
@@ -107,6 +109,7 @@ struct sim_node {
 	const struct partition_set *held; /* likewise */
 	struct migrator *migrator;
 	struct rebalance_driver *rebalancer;
+	struct sim_snapshots *snapshots; /* NULL without a disk */
 	uint64_t rebalance_us; /* of its next look */
 	uint32_t ask_count;
 	struct sim_ask asks[SIM_NODE_ASK_MAX];

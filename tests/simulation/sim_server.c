@@ -126,6 +126,7 @@ void sim_start_node(struct sim *sim, uint32_t index)
 		.place = sim->places[index],
 		.seed = prng_next(&sim->prng),
 		.now_us = sim->now_us,
+		.disk = server->disk,
 		.log = &sim->log,
 		.host = sim_network_host(sim),
 	};
@@ -145,12 +146,15 @@ void sim_start_node(struct sim *sim, uint32_t index)
 	memset(server->parked_since_us, 0, sizeof(server->parked_since_us));
 	memset(server->fenced_since_us, 0, sizeof(server->fenced_since_us));
 	memset(server->stalled_until_us, 0, sizeof(server->stalled_until_us));
+	memset(server->served, 0, sizeof(server->served));
+	server->taken = 0;
 	server->out_of_buffers_until_us = 0;
 	server->bus = sim_create_bus(sim);
 	server->key_stage = sim->key_stage;
 	server->node = sim_node_create(&options);
 	create_watch(sim, server);
 	sim_tell(sim, "node %u starts, life %" PRIu64, index, server->life);
+	sim_note_file(sim, index);
 	sim_turn_in(sim, index, 1);
 }
 
@@ -169,9 +173,13 @@ void sim_stop_node(struct sim *sim, uint32_t index)
 /* The process is gone, and its channels with it. */
 static void take_down(struct sim *sim, uint32_t index)
 {
+	struct server *server = sim_server_of(sim, index);
+
+	for (uint32_t p = 0; server->disk && p < sim->partition_count; p++)
+		server->accepted[p] = gossip_vote_of(server->node->gossip, p)->accepted;
 	sim_stop_node(sim, index);
+	server->is_back = false;
 	sim_forget_epochs(sim);
-	sim_server_of(sim, index)->is_back = false;
 	for (uint32_t i = 0; i < sim->node_count; i++) {
 		sim_link_of(sim, index, i)->connection++;
 		sim_link_of(sim, i, index)->connection++;
@@ -221,6 +229,19 @@ void sim_restart_node(struct sim *sim, uint32_t index)
 		return;
 	sim_start_node(sim, index);
 	sim_node_join(sim_server_of(sim, index)->node);
+}
+
+bool sim_tell_to_stop(struct sim *sim, uint32_t index, uint32_t within_ms)
+{
+	struct server *server = sim_server_of(sim, index);
+
+	if (!server->node || server->paused_us > sim->now_us || server->is_stopping)
+		return false;
+	sim_tell(sim, "node %u is told to stop within %u ms", index, within_ms);
+	server->is_stopping = true;
+	sim_node_stop(server->node, sim->now_us, within_ms);
+	sim_turn_in(sim, index, 1);
+	return true;
 }
 
 void sim_node_ended(void *context, uint32_t node, enum cluster_end end)
@@ -292,6 +313,10 @@ static void end_if_wanted(struct sim *sim, uint32_t index)
 {
 	if (!sim_server_of(sim, index)->has_ended)
 		return;
+	if (sim_server_of(sim, index)->has_left && sim_server_of(sim, index)->disk) {
+		sim_snapshots_save_last(sim_server_of(sim, index)->node->snapshots);
+		sim_check_last_save(sim, index);
+	}
 	if (sim_server_of(sim, index)->is_stopping && sim_server_of(sim, index)->has_left) {
 		end_stopped(sim, index);
 		return;
@@ -351,6 +376,8 @@ static void turn(struct sim *sim, const struct sim_event *event)
 		return;
 	sim_node_turn(node, sim->now_us);
 	watch(sim, event->node);
+	if (!server->is_back && sim_node_is_open(node))
+		sim_note_meetings(sim, event->node);
 	server->is_back |= sim_node_is_open(node);
 	if (!sim_node_is_open(node))
 		server->closed_us = sim->now_us;
@@ -440,5 +467,6 @@ void sim_happen_at_node(struct sim *sim, const struct sim_event *event)
 	sim_note_copies(sim, event->node);
 	happen(sim, event);
 	sim_note_copies(sim, event->node);
+	sim_check_taken(sim, event->node);
 	end_if_wanted(sim, event->node);
 }

@@ -40,7 +40,7 @@ bool sim_is_chosen(struct sim *sim, uint32_t percent)
 	return percent > 0 && sim_below(sim, 100) < percent;
 }
 
-bool sim_has(const struct sim *sim, uint32_t faults)
+bool sim_has(const struct sim *sim, uint64_t faults)
 {
 	return !sim->is_healed && (sim->faults & faults);
 }

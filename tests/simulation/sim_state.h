@@ -25,6 +25,8 @@ enum sim_event_kind {
 	EVENT_MEND,  /* a cut of limited time ends */
 	EVENT_CLAIM, /* at 'node', of the partition or of all of 'from'; 'number' more tries */
 	EVENT_PROOF, /* 'node' learns that the process of 'from' in generation 'number' has ended */
+	EVENT_CRASH, /* of 'node'; it loses its disk if 'number' */
+	EVENT_STOP,  /* 'node' is told to stop within 'number' ms */
 };
 
 #define SIM_OWNER_UNKNOWN UINT64_MAX
@@ -90,6 +92,15 @@ struct server {
 	struct log watch_log;
 	struct node_watch *watch; /* whether workers stand still */
 	uint64_t watched_us;
+	struct sim_disk *disk; /* NULL: the nodes have none */
+	uint32_t served[SIM_PARTITION_MAX]; /* the epoch in which this life has last served each */
+	uint64_t taken;                     /* partitions (bits) that it is taking without a life's data */
+	/* The version of each partition in the file that this life has loaded; 0 if a life has had the partition since. */
+	uint64_t filed[SIM_PARTITION_MAX];
+	uint64_t met_us[SIM_NODE_MAX];      /* the present life of each other node; 0 = not yet */
+	uint32_t won[SIM_PARTITION_MAX];    /* the epoch of the last vote that no life has the partition, */
+	uint64_t won_us[SIM_PARTITION_MAX]; /* and when it won that */
+	struct partition_entry accepted[SIM_PARTITION_MAX]; /* when its last life ended */
 };
 
 /* A fault that lasts. */
@@ -150,7 +161,7 @@ struct sim {
 	uint32_t worker_count;
 	uint32_t partition_count;
 	uint32_t client_count;
-	uint32_t faults;
+	uint64_t faults;
 	uint32_t steps_left;
 	bool is_auto;           /* nodes rebalance when members change */
 	uint32_t session_count; /* of a worker; 0 = enough for all clients */
@@ -172,6 +183,8 @@ struct sim {
 	struct sim_claim claims[SIM_PARTITION_MAX];
 	/* By an operator: the next owner may have nothing of it. */
 	bool is_given_up[SIM_PARTITION_MAX];
+	bool is_loss_accepted[SIM_PARTITION_MAX]; /* by a claim, in advance */
+	uint64_t disks_busy_until_us;             /* a series of crashes goes on */
 	struct prng copies_prng;
 	bool forgives_nothing; /* a script has seen to it that fewer nodes fail than there are copies */
 
@@ -193,7 +206,7 @@ void sim_trace(struct sim *sim, const struct sim_event *event);
 uint32_t sim_below(struct sim *sim, uint32_t bound);
 bool sim_is_chosen(struct sim *sim, uint32_t percent);
 /* Whether the seed took the fault, or one of them, and nothing is healed yet. */
-bool sim_has(const struct sim *sim, uint32_t faults);
+bool sim_has(const struct sim *sim, uint64_t faults);
 
 /* Plans an event; copies the bytes. */
 void sim_push(struct sim *sim, struct sim_event event, uint64_t delay_us, const void *bytes,
@@ -293,6 +306,9 @@ uint32_t sim_member_count(const struct sim *sim);
 /* Those of them that know nothing: dead, or not yet back. */
 uint32_t sim_down_count(const struct sim *sim);
 
+/* The operator stops it, if it is up and awake; whether it was. It starts again. */
+bool sim_tell_to_stop(struct sim *sim, uint32_t index, uint32_t within_ms);
+
 /* Its cluster wants the process to end: it does so soon, and is started again. */
 void sim_node_ended(void *context, uint32_t node, enum cluster_end end);
 /* Ends the node, if it is up. */
@@ -333,10 +349,26 @@ SIM_FAULTS(FAULT, TRAIT)
 #undef FAULT
 #undef TRAIT
 
+/* ---- sim_faults_nodes.c ---- */
+
+/* Kills the node, unless then no majority would remember; whether it did. It starts anew within so long. */
+bool sim_kill(struct sim *sim, uint32_t node, uint32_t most_us);
+
 /* ---- sim_faults_claims.c ---- */
 
 /* An operator tries to take partitions, now and perhaps again. */
 void sim_try_claim(struct sim *sim, const struct sim_event *event);
+
+/* ---- sim_faults_disks.c ---- */
+
+/* Whether nodes have disks, and how fast these are. */
+void sim_draw_disks(struct sim *sim);
+/* The node, which is down, loses its disk, unless no other one knows the cluster. */
+void sim_wipe(struct sim *sim, uint32_t index);
+/* A node whose file knows no other member waits for its seeds. If no node is a member, an operator tells it to continue its cluster. */
+void sim_continue_alone(struct sim *sim);
+/* EVENT_CRASH and EVENT_STOP. */
+void sim_strike(struct sim *sim, const struct sim_event *event);
 
 /* ---- sim_faults_resize.c ---- */
 
@@ -393,6 +425,12 @@ static inline bool sim_has_copies(const struct sim *sim)
 	return sim->options.copies > 1;
 }
 
+/* Whether their number stays the same, so that votes decide on every change of an owner. */
+static inline bool sim_has_fixed_copies(const struct sim *sim)
+{
+	return sim_has_copies(sim) && sim->options.copies != SIM_COPIES_ANY;
+}
+
 /* Adds what a node that starts says about copies. */
 void sim_configure_copies(const struct sim *sim, struct sim_node_options *options);
 /* Members that keep data. */
@@ -405,6 +443,8 @@ void sim_announce_death(struct sim *sim, uint32_t index);
 void sim_prove_death(struct sim *sim, uint32_t index);
 /* Whether the partition has to survive the death of the node, which is still up (invariant 9); 'is_voted': else, whether votes say so. */
 bool sim_must_survive(struct sim *sim, uint32_t index, uint32_t partition, bool *is_voted);
+/* The owner that the newest entry names, if it also names the life of the node and no other that runs; else NULL. */
+const struct node_life *sim_find_last_owner(const struct sim *sim, uint32_t index, uint32_t partition);
 /* The node begins to serve the partition in a new epoch (invariant 11). */
 void sim_check_promotion(struct sim *sim, uint32_t index, uint32_t partition, uint32_t epoch);
 /* Notes the partitions that have cluster.copies_min at the node now (invariant 13). */
@@ -413,6 +453,21 @@ void sim_note_copies(struct sim *sim, uint32_t index);
 bool sim_is_backup(const struct sim_node *node, uint32_t partition);
 /* Whether the partition has its number of backups, all members know them, and they are equal to it (invariant 5). */
 bool sim_are_copies_settled(const struct sim *sim, uint32_t partition);
+
+/* ---- sim_checks_losses.c ---- */
+
+/* The node has just started. */
+void sim_note_file(struct sim *sim, uint32_t index);
+/* The node has reached a majority for the first time in this life. */
+void sim_note_meetings(struct sim *sim, uint32_t index);
+/* Looks at the partitions that the node has begun to take from its file, or empty (invariants 14 and 15). */
+void sim_check_taken(struct sim *sim, uint32_t index);
+/* The node serves the partition in the newest epoch: notes whether writes are lost. */
+void sim_check_served(struct sim *sim, uint32_t index, uint32_t partition, uint32_t epoch);
+/* The node has made its last save, and is about to end (invariant 16). */
+void sim_check_last_save(struct sim *sim, uint32_t index);
+/* All is settled (invariant 17). */
+void sim_check_losses_told(struct sim *sim);
 
 /* ---- sim_checks_moves.c ---- */
 

@@ -70,9 +70,10 @@ static void fail(const char *message, const char *what)
 	exit(2);
 }
 
-static uint32_t read_faults(char *list)
+static uint64_t read_faults(char *list)
 {
-	uint32_t faults = 0, bit;
+	uint64_t faults = 0;
+	uint32_t bit;
 
 	if (strcmp(list, "all") == 0)
 		return SIM_FAULT_ALL;
@@ -83,7 +84,7 @@ static uint32_t read_faults(char *list)
 			;
 		if (!sim_fault_name(bit))
 			fail("no such fault: ", name);
-		faults |= 1u << bit;
+		faults |= SIM_FAULT_BIT(bit);
 	}
 	return faults;
 }
@@ -214,6 +215,8 @@ static void add(struct totals *totals, const struct sim_counts *counts)
 	totals->counts.survivals += counts->survivals;
 	totals->counts.recalled += counts->recalled;
 	totals->counts.losses += counts->losses;
+	totals->counts.restored += counts->restored;
+	totals->counts.told += counts->told;
 	totals->counts.expired += counts->expired;
 	totals->counts.evicted += counts->evicted;
 	for (uint32_t i = 0; i < SIM_LIMIT_COUNT; i++) {
@@ -241,6 +244,9 @@ static void print_totals(const struct totals *totals)
 		printf(", %" PRIu64 " partitions outlived their owner, %" PRIu64
 		       " had no backup in step",
 		       counts->survivals, counts->losses);
+	if (counts->restored + counts->told)
+		printf(", %" PRIu64 " partitions taken from a file, %" PRIu64 " losses to tell",
+		       counts->restored, counts->told);
 	if (counts->outage_us)
 		printf(", longest outage %.2f s", (double)counts->outage_us / 1e6);
 	if (counts->recalled)
@@ -269,7 +275,7 @@ static void print_totals(const struct totals *totals)
 		       counts->limits[i], counts->limit_writes[i]);
 }
 
-static bool is_failing(const struct sim_options *options, uint32_t steps, uint32_t faults)
+static bool is_failing(const struct sim_options *options, uint32_t steps, uint64_t faults)
 {
 	struct sim_options tried = *options;
 	struct sim_result result;
@@ -287,9 +293,9 @@ static void shrink(struct sim_options *options)
 	uint32_t least = 1, most = options->steps ? options->steps : 100;
 
 	for (uint32_t bit = 0; sim_fault_name(bit); bit++) {
-		if ((options->faults & 1u << bit) &&
-		    is_failing(options, options->steps, options->faults & ~(1u << bit)))
-			options->faults &= ~(1u << bit);
+		if ((options->faults & SIM_FAULT_BIT(bit)) &&
+		    is_failing(options, options->steps, options->faults & ~(SIM_FAULT_BIT(bit))))
+			options->faults &= ~(SIM_FAULT_BIT(bit));
 	}
 	if (is_failing(options, most, options->faults))
 		options->steps = most;
@@ -303,12 +309,12 @@ static void shrink(struct sim_options *options)
 	}
 }
 
-static void print_faults(uint32_t faults)
+static void print_faults(uint64_t faults)
 {
 	const char *comma = "";
 
 	for (uint32_t bit = 0; sim_fault_name(bit); bit++) {
-		if (!(faults & 1u << bit))
+		if (!(faults & SIM_FAULT_BIT(bit)))
 			continue;
 		printf("%s%s", comma, sim_fault_name(bit));
 		comma = ",";

@@ -559,7 +559,7 @@ static void run_with(uint32_t fault, struct sim_counts *counts)
 	memset(counts, 0, sizeof(*counts));
 	for (uint64_t seed = 1; seed <= FAULT_SEEDS; seed++) {
 		const struct sim_options options = {
-			.seed = seed, .steps = 60, .faults = 1u << fault, .is_every_fault = true
+			.seed = seed, .steps = 60, .faults = SIM_FAULT_BIT(fault), .is_every_fault = true
 		};
 		struct sim_result result;
 
@@ -646,7 +646,7 @@ static void partitions_move_whatever_the_fault(void)
 		for (uint64_t seed = 1; seed <= MOVING_SEEDS; seed++) {
 			const struct sim_options options = { .seed = seed,
 							     .steps = 40,
-							     .faults = 1u << fault,
+							     .faults = SIM_FAULT_BIT(fault),
 							     .is_every_fault = true };
 			struct sim_result result;
 
@@ -671,7 +671,7 @@ static void seeds_that_failed_once_do_not(void)
 	static const struct {
 		uint64_t seed;
 		uint32_t node_count;
-		uint32_t faults; /* 0 = all until versions; of these, or of all, the seed takes some; else each */
+		uint64_t faults; /* 0 = all until versions; of these, or of all, the seed takes some; else each */
 	} seeds[] = {
 		/* A claim entered during a round of spreading was taken for told. */
 		{ 760, 0, 0 },

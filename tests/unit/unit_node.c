@@ -118,6 +118,7 @@ static void create_core(struct unit_node *node, const struct unit_node_options *
 	struct shard_options shard = {
 		.name = name,
 		.worker_index = i,
+		.sequence_first = options->sequence_first,
 		.worker_count = node->shared->worker_count,
 		.partition_count = node->shared->partition_count,
 		.capacity_initial = 2047,

@@ -1,0 +1,229 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What must hold when the lives of a partition end: the newest file counts, and what is lost is told. Versions say what is newer. */
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "controlplane/cluster/cluster_copies.h"
+#include "controlplane/cluster/cluster_state.h"
+#include "tests/simulation/sim_state.h"
+
+static uint64_t version_at(const struct sim_node *node, uint32_t partition)
+{
+	return partition_version(unit_dataplane_partition(&node->dataplane, partition));
+}
+
+/* NULL: the file does not have the partition. */
+static const struct snapshot_partition *find_row(const struct snapshot_info *info,
+						 uint32_t partition)
+{
+	for (uint32_t i = 0; i < info->row_count; i++) {
+		if (info->rows[i].partition == partition)
+			return &info->rows[i];
+	}
+	return NULL;
+}
+
+static uint64_t version_in(const struct snapshot_info *info, uint32_t partition)
+{
+	const struct snapshot_partition *row = find_row(info, partition);
+
+	return row ? row->version : 0;
+}
+
+/* How the node sees this very life; MEMBER_UNKNOWN: it knows another one, or none. */
+static enum member_state state_of(const struct sim_node *node, const struct node_life *life)
+{
+	const struct member *member = membership_find(gossip_membership(node->gossip), life->id);
+
+	return member && member->node.generation == life->generation ? member_state(member)
+								     : MEMBER_UNKNOWN;
+}
+
+/* ---- files at a start ---- */
+
+static bool sees_alive(const struct sim_node *node, const struct sim_node *other)
+{
+	const struct node_life life = { other->id, gossip_self(other->gossip)->generation };
+
+	return state_of(node, &life) == MEMBER_ALIVE;
+}
+
+void sim_note_file(struct sim *sim, uint32_t index)
+{
+	struct server *server = sim_server_of(sim, index);
+
+	for (uint32_t p = 0; server->disk && p < sim->partition_count; p++) {
+		server->filed[p] = sim_is_copied(sim, p)
+					   ? 0
+					   : version_in(&server->node->snapshots->found.info, p);
+		server->won[p] = 0;
+	}
+	for (uint32_t i = 0; i < sim->node_count; i++)
+		server->met_us[i] = sim->servers[i].met_us[index] = 0;
+}
+
+void sim_note_meetings(struct sim *sim, uint32_t index)
+{
+	struct server *server = sim_server_of(sim, index);
+
+	for (uint32_t i = 0; server->disk && i < sim->node_count; i++) {
+		struct server *other = sim_server_of(sim, i);
+
+		if (i != index && other->node && server->met_us[i] == 0 &&
+		    sees_alive(server->node, other->node))
+			server->met_us[i] = other->met_us[index] = sim->now_us;
+	}
+}
+
+/* Nobody waits for a member that is down or out of reach. */
+static bool counts_for(const struct sim *sim, uint32_t index, uint32_t other, uint32_t partition)
+{
+	const struct server *server = &sim->servers[index];
+
+	return other == index || (sim->servers[other].node && server->met_us[other] != 0 &&
+				  server->met_us[other] <= server->won_us[partition] &&
+				  sees_alive(server->node, sim->servers[other].node));
+}
+
+static void check_newest_file(struct sim *sim, uint32_t index, uint32_t partition, uint64_t version)
+{
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		if (sim->servers[i].filed[partition] > version &&
+		    counts_for(sim, index, i, partition))
+			sim_history_violate(&sim->history, 15,
+					    "node %u takes partition %u with version %" PRIx64
+					    ", and node %u has loaded %" PRIx64,
+					    index, partition, version, i,
+					    sim->servers[i].filed[partition]);
+	}
+}
+
+static void check_taken(struct sim *sim, uint32_t index, uint32_t partition)
+{
+	const struct sim_node *node = sim->servers[index].node;
+	const struct sim_fate *fate = &sim->history.fates[partition];
+	bool is_from_file = snapshot_restore_row(node->snapshots->restore, partition) != NULL;
+	uint64_t version = is_from_file ? version_at(node, partition) : 0;
+
+	sim_tell(sim, "node %u takes partition %u %s", index, partition,
+		 is_from_file ? "from its file" : "empty");
+	sim->result->counts.restored += is_from_file;
+	if (version < fate->version && !fate->is_orphan && !sim->is_given_up[partition])
+		sim_history_violate(&sim->history, 14,
+				    "node %u takes partition %u with version %" PRIx64
+				    ", and a node that lives has %" PRIx64,
+				    index, partition, version, fate->version);
+	check_newest_file(sim, index, partition, version);
+}
+
+void sim_check_taken(struct sim *sim, uint32_t index)
+{
+	struct server *server = sim_server_of(sim, index);
+	uint64_t taken, begun;
+
+	if (!server->disk)
+		return;
+	for (uint32_t p = 0; p < sim->partition_count; p++) {
+		if (server->won[p] != server->node->cluster->copies.won[p])
+			server->won_us[p] = sim->now_us;
+		server->won[p] = server->node->cluster->copies.won[p];
+	}
+	taken = server->node->cluster->taken.words[0];
+	begun = taken & ~server->taken;
+	server->taken = taken;
+	for (; begun != 0; begun &= begun - 1)
+		check_taken(sim, index, (uint32_t)__builtin_ctzll(begun));
+}
+
+/* ---- the file at a stop ---- */
+
+/* An owner that was stopped has saved the partition itself; of one that has just died the node cannot know. */
+static bool has_last_copy(const struct sim *sim, uint32_t index, uint32_t partition)
+{
+	const struct sim_node *node = sim->servers[index].node;
+	const struct node_life *owner = sim_find_last_owner(sim, index, partition);
+
+	if (!owner || sim->history.fates[partition].is_orphan)
+		return false;
+	if (owner->id == node->id)
+		return true;
+	return state_of(node, owner) != MEMBER_LEFT &&
+	       (state_of(node, owner) != MEMBER_ALIVE ||
+		cluster_is_end_proven(node->cluster, owner));
+}
+
+void sim_check_last_save(struct sim *sim, uint32_t index)
+{
+	struct snapshot_info info = { 0 };
+	struct snapshot_reader reader;
+
+	if (snapshot_reader_open(&reader, snapshot_file_path(&sim->servers[index].disk->file)) ==
+		    SNAPSHOT_GOOD &&
+	    snapshot_reader_info(&reader, &info) != SNAPSHOT_GOOD)
+		abort();
+	snapshot_reader_close(&reader);
+	for (uint32_t p = 0; p < sim->partition_count; p++) {
+		if (version_in(&info, p) < sim->history.fates[p].version &&
+		    has_last_copy(sim, index, p))
+			sim_history_violate(&sim->history, 16,
+					    "node %u stops, and does not save the last copy of "
+					    "partition %u",
+					    index, p);
+	}
+	snapshot_info_free(&info);
+}
+
+/* ---- losses ---- */
+
+void sim_check_served(struct sim *sim, uint32_t index, uint32_t partition, uint32_t epoch)
+{
+	struct server *server = sim_server_of(sim, index);
+	struct sim_fate *fate = &sim->history.fates[partition];
+	uint64_t version;
+
+	if (!sim->history.checks_versions || !server->node || server->served[partition] == epoch)
+		return;
+	server->served[partition] = epoch;
+	version = version_at(server->node, partition);
+	if (version < fate->version) {
+		sim_tell(sim, "partition %u has lost the writes from %" PRIx64 " to %" PRIx64,
+			 partition, version, fate->version);
+		sim->result->counts.told += !sim->is_loss_accepted[partition];
+		fate->must_be_told |= !sim->is_loss_accepted[partition];
+		fate->version = 0;
+		fate->since_us = sim->now_us;
+	}
+	fate->is_orphan = false;
+	sim->is_loss_accepted[partition] = false;
+	for (uint32_t i = 0; i < sim->node_count; i++)
+		sim->servers[i].filed[partition] = 0;
+}
+
+/* The first partition whose loss a member does not tell; 'partition_count': there is none. */
+static uint32_t find_untold(const struct sim *sim, uint32_t *index)
+{
+	for (*index = 0; *index < sim->node_count; ++*index) {
+		const struct sim_node *node = sim->servers[*index].node;
+		struct partition_loss loss;
+
+		if (!node)
+			continue;
+		cluster_find_loss(node->cluster, &loss);
+		for (uint32_t p = 0; p < sim->partition_count; p++) {
+			if (sim->history.fates[p].must_be_told &&
+			    !partition_set_has(&loss.partitions, p))
+				return p;
+		}
+	}
+	return sim->partition_count;
+}
+
+void sim_check_losses_told(struct sim *sim)
+{
+	uint32_t index, partition = find_untold(sim, &index);
+
+	if (partition < sim->partition_count)
+		sim_history_violate(&sim->history, 17,
+				    "partition %u has lost writes, and node %u does not tell",
+				    partition, index);
+}

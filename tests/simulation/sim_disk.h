@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A node's disk, which outlives its process. It stands in for storage/snapshot_file.c and controlplane/snapshot/snapshot_job.c, which are then not taken
+ * from the libraries: the file is in memory, and a job is done when it has been asked for often enough.
+ */
+#ifndef TESTS_SIMULATION_SIM_DISK_H
+#define TESTS_SIMULATION_SIM_DISK_H
+
+#include "storage/prng.h"
+#include "storage/reader.h"
+#include "storage/snapshot_file.h"
+
+struct snapshot_file {
+	int fd;      /* -1: there is none */
+	int next_fd; /* of the one that is being written */
+	uint64_t next_id;
+	uint64_t next_size;
+	uint32_t next_number;
+	bool is_off; /* the process has died: nothing of it reaches the disk any more */
+	char path[32];
+};
+
+/* Thread safety: none. */
+struct sim_disk {
+	struct snapshot_file file;
+	struct prng prng;
+	uint32_t interval_ms; /* storage.snapshot_interval_ms */
+	uint32_t ticks_max;   /* that a job takes beyond the first */
+	uint32_t ticks_left;  /* of the one that runs */
+};
+
+struct sim_disk *sim_disk_create(uint64_t seed, uint32_t interval_ms, uint32_t ticks_max);
+/* Accepts NULL. */
+void sim_disk_destroy(struct sim_disk *disk);
+
+bool sim_disk_has_file(const struct sim_disk *disk);
+void sim_disk_wipe(struct sim_disk *disk);
+
+/* Jobs are those of this disk from now on, and read items as 'reader'. */
+void sim_disk_select(struct sim_disk *disk, struct reader *reader);
+
+#endif

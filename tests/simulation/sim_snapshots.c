@@ -1,0 +1,147 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Calls only: every decision is the product's. */
+#include "tests/simulation/sim_snapshots.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "controlplane/snapshot/snapshot_load.h"
+#include "tests/simulation/sim_node.h"
+
+/* Of the workers, in a load. */
+#define LOAD_TURNS_MAX 100000u
+
+static void require(bool what, const char *text)
+{
+	if (!what) {
+		fprintf(stderr, "sim_snapshots: %s\n", text);
+		abort();
+	}
+}
+
+static void select_disk(const struct sim_snapshots *snapshots)
+{
+	sim_disk_select(snapshots->node->options.disk, &snapshots->node->dataplane.reader);
+}
+
+struct sim_snapshots *sim_snapshots_create(struct sim_node *node, const char *name)
+{
+	struct sim_snapshots *snapshots = calloc(1, sizeof(*snapshots));
+	struct snapshot_file *file = &node->options.disk->file;
+	struct options options = { .storage_partitions = node->options.partition_count,
+				   .cluster_listen.port = GOSSIP_PORT_DEFAULT };
+
+	require(snapshots, "no memory");
+	snapshots->node = node;
+	file->is_off = false;
+	snprintf(options.node_name, sizeof(options.node_name), "%s", name);
+	require(snapshot_found_open(&snapshots->found, snapshot_file_path(file), &options) ==
+			SNAPSHOT_GOOD,
+		snapshots->found.reader.problem);
+	return snapshots;
+}
+
+const struct cluster_kept *sim_snapshots_kept(const struct sim_snapshots *snapshots)
+{
+	return snapshots && snapshots->found.exists ? &snapshots->found.kept : NULL;
+}
+
+static void turn_workers(void *context, uint64_t items)
+{
+	struct sim_snapshots *snapshots = context;
+
+	(void)items;
+	require(snapshots->load_turns++ < LOAD_TURNS_MAX, "the load does not end");
+	unit_dataplane_turn(&snapshots->node->dataplane);
+}
+
+void sim_snapshots_load(struct sim_snapshots *snapshots)
+{
+	static const int no_signal;
+	struct snapshot_load_options options = { .signal = &no_signal,
+						 .wait = turn_workers,
+						 .context = snapshots };
+	struct snapshot_loaded loaded;
+
+	if (!sim_snapshots_kept(snapshots))
+		return;
+	options.reader = &snapshots->found.reader;
+	options.info = &snapshots->found.info;
+	options.dataplane = &snapshots->node->dataplane.dataplane;
+	options.world = &snapshots->node->world;
+	options.is_evicting = snapshots->node->options.is_evicting;
+	require(snapshot_load(&options, &loaded) == SNAPSHOT_GOOD, options.reader->problem);
+	snapshots->is_loaded_in_part = loaded.left_out > 0;
+}
+
+void sim_snapshots_start(struct sim_snapshots *snapshots)
+{
+	struct snapshot_keeper_options options;
+	struct sim_node *node;
+
+	if (!snapshots)
+		return;
+	node = snapshots->node;
+	snapshots->restore = snapshot_restore_create(
+		&snapshots->found.info, snapshots->found.reader.head.saved_ms, node->cluster,
+		&node->dataplane.dataplane, &node->log);
+	require(snapshots->restore, "no memory");
+	options = (struct snapshot_keeper_options){
+		.file = &node->options.disk->file,
+		.restore = snapshots->restore,
+		.head = snapshots->found.reader.head,
+		.is_without_cluster = snapshots->found.kept.cluster_id == 0,
+		.is_loaded_in_part = snapshots->is_loaded_in_part,
+		.cluster = node->cluster,
+		.copies = migrator_keeper(node->migrator),
+		.dataplane = &node->dataplane.dataplane,
+		.world = &node->world,
+		.log = &node->log,
+		.interval_ms = node->options.disk->interval_ms,
+	};
+	snapshots->keeper = snapshot_keeper_create(&options);
+	require(snapshots->keeper, "no memory");
+}
+
+void sim_snapshots_turn(struct sim_snapshots *snapshots)
+{
+	if (!snapshots || !snapshots->keeper || snapshots->node->now_us < snapshots->tick_us)
+		return;
+	snapshots->tick_us = snapshots->node->now_us + SNAPSHOT_KEEPER_TICK_MS * 1000;
+	select_disk(snapshots);
+	snapshot_keeper_tick(snapshots->keeper);
+}
+
+void sim_snapshots_save_last(struct sim_snapshots *snapshots)
+{
+	struct snapshot_status status;
+
+	if (!snapshots)
+		return;
+	select_disk(snapshots);
+	snapshot_keeper_stop(snapshots->keeper);
+	snapshot_keeper_order(snapshots->keeper);
+	do {
+		snapshot_keeper_tick(snapshots->keeper);
+		snapshot_keeper_status(snapshots->keeper, &status);
+	} while (status.activity == SNAPSHOT_SAVING);
+	require(status.error == 0, "the last save fails");
+}
+
+void sim_snapshots_end(struct sim_snapshots *snapshots)
+{
+	if (!snapshots)
+		return;
+	select_disk(snapshots);
+	snapshots->node->options.disk->file.is_off = true;
+	snapshot_keeper_destroy(snapshots->keeper);
+}
+
+void sim_snapshots_destroy(struct sim_snapshots *snapshots)
+{
+	if (!snapshots)
+		return;
+	snapshot_restore_destroy(snapshots->restore);
+	snapshot_found_close(&snapshots->found);
+	free(snapshots);
+}

@@ -1,0 +1,265 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Clusters with copies and snapshots: a sample of seeds, and scripts for what seeds have found. */
+#include <inttypes.h>
+
+#include "tests/simulation/broken_node.h"
+#include "tests/simulation/sim_state.h"
+#include "tests/unit/unit.h"
+
+#define SECOND_US UINT64_C(1000000)
+
+static struct sim_counts run(const struct sim_options *options)
+{
+	struct sim_result result;
+
+	sim_run(options, &result);
+	if (result.violation.invariant != 0)
+		printf("seed %" PRIu64 ": invariant %u: %s\n", options->seed,
+		       result.violation.invariant, result.violation.story);
+	CU_ASSERT_EQUAL(result.violation.invariant, 0);
+	return result.counts;
+}
+
+static void files_count_and_losses_are_told(void)
+{
+	uint64_t restored = 0, told = 0;
+
+	for (uint64_t seed = 1; seed <= 8; seed++) {
+		const struct sim_counts counts =
+			run(&(struct sim_options){ .seed = seed,
+						   .copies = 2 + seed % 2,
+						   .faults = SIM_FAULT_DISKS,
+						   .is_every_fault = true });
+
+		restored += counts.restored;
+		told += counts.told;
+	}
+	CU_ASSERT(restored > 0);
+	CU_ASSERT(told > 0);
+}
+
+static void a_broken_node_costs_nothing_with_or_without_its_disk(void)
+{
+	for (uint64_t seed = 1; seed <= 14; seed++) {
+		struct sim_options options = { .seed = seed,
+					       .faults = seed % 2 ? SIM_FAULT_SNAPSHOT
+								  : SIM_FAULT_WIPE,
+					       .is_every_fault = true };
+
+		broken_node_choose(&options);
+		run(&options);
+	}
+}
+
+/* ---- scripts: node 0 owns all partitions at first ---- */
+
+static struct sim_counts play(void (*scene)(void *context, struct sim *sim), uint32_t node_count)
+{
+	const struct sim_script script = { .run = scene };
+
+	return run(&(struct sim_options){ .seed = 7,
+					  .copies = 2,
+					  .node_count = node_count,
+					  .faults = SIM_FAULT_SNAPSHOT,
+					  .is_every_fault = true,
+					  .script = &script });
+}
+
+/* Until the copies are made, and the saves that follow a start. The disks are fast. */
+static void prepare(struct sim *sim)
+{
+	for (uint32_t i = 0; i < sim->node_count; i++)
+		sim->servers[i].disk->ticks_max = 0;
+	sim_run_for(sim, 3 * SECOND_US, NULL);
+}
+
+static void set_idle(struct sim *sim, bool is_idle)
+{
+	for (uint32_t i = 0; i < sim->client_count; i++) {
+		sim->clients[i].is_idle = is_idle;
+		if (sim->clients[i].due_us == UINT64_MAX)
+			sim->clients[i].due_us = sim->now_us;
+		sim_plan_client(sim, i);
+	}
+}
+
+static void crash_all(struct sim *sim)
+{
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		if (sim->servers[i].node)
+			sim_crash_node(sim, i);
+	}
+}
+
+static void start_all(struct sim *sim)
+{
+	for (uint32_t i = 0; i < sim->node_count; i++)
+		sim_restart_node(sim, i);
+}
+
+static void stop_at_once(struct sim *sim, uint32_t index)
+{
+	CU_ASSERT(sim_tell_to_stop(sim, index, 0));
+	sim_run_for(sim, 1000, NULL);
+	CU_ASSERT_PTR_NULL(sim->servers[index].node);
+}
+
+/* The first writes after a save are acknowledged before anything can be added to the file. */
+static void crash_after_first_writes(void *context, struct sim *sim)
+{
+	uint64_t writes;
+
+	(void)context;
+	prepare(sim);
+	set_idle(sim, true);
+	sim_run_for(sim, SECOND_US / 5, NULL);
+	snapshot_keeper_order(sim->servers[0].node->snapshots->keeper);
+	sim_run_for(sim, SECOND_US / 5, NULL);
+	writes = sim->history.writes;
+	set_idle(sim, false);
+	for (uint32_t i = 0; i < 1000 && sim->history.writes < writes + 2; i++)
+		sim_run_for(sim, 100, NULL);
+	crash_all(sim);
+}
+
+static void the_first_write_after_a_save_is_told_as_lost(void)
+{
+	CU_ASSERT(play(crash_after_first_writes, 2).told > 0);
+}
+
+/* Node 0 has the file of a stop. Node 1 takes over, and crashes before any file knows that. */
+static void forget_a_failover(void *context, struct sim *sim)
+{
+	(void)context;
+	prepare(sim);
+	sim->servers[1].disk->ticks_max = UINT16_MAX;
+	set_idle(sim, true);
+	sim_run_for(sim, SECOND_US / 5, NULL);
+	stop_at_once(sim, 0);
+	for (uint32_t i = 0; i < sim->client_count; i++) {
+		sim->clients[i].gone = 1u << 0;
+		sim->clients[i].refuge = 1;
+	}
+	set_idle(sim, false);
+	sim_run_for(sim, 900000, NULL);
+	CU_ASSERT(sim_node_serves(sim->servers[1].node, 0));
+	crash_all(sim);
+	sim->servers[1].disk->ticks_max = 0;
+}
+
+static void a_failover_that_all_have_forgotten_is_told(void)
+{
+	CU_ASSERT(play(forget_a_failover, 2).told > 0);
+}
+
+static void expect_no_report(struct sim *sim)
+{
+	struct partition_loss loss;
+
+	CU_ASSERT_FATAL(sim_run_for(sim, 30 * SECOND_US, sim_is_settled));
+	cluster_find_loss(sim->servers[0].node->cluster, &loss);
+	CU_ASSERT_EQUAL(loss.last_ms, 0);
+}
+
+static void stop_all_twice(void *context, struct sim *sim)
+{
+	(void)context;
+	prepare(sim);
+	for (uint32_t round = 0; round < 2; round++) {
+		for (uint32_t i = 0; i < sim->node_count; i++)
+			stop_at_once(sim, i);
+		expect_no_report(sim);
+	}
+}
+
+static void a_cluster_that_is_stopped_tells_no_loss(void)
+{
+	CU_ASSERT(play(stop_all_twice, 3).restored > 0);
+}
+
+static bool is_restored(struct sim *sim)
+{
+	return sim_node_serves(sim->servers[0].node, 0);
+}
+
+static bool is_taking(struct sim *sim)
+{
+	return sim->servers[0].taken & 1;
+}
+
+/* A save keeps node 0 from looking at what it has restored. Meanwhile it serves a partition, hands it over, and is its backup. */
+static void move_during_a_save(void *context, struct sim *sim)
+{
+	struct server *owner = sim_server_of(sim, 0);
+
+	(void)context;
+	prepare(sim);
+	crash_all(sim);
+	start_all(sim);
+	for (uint32_t i = 0; i < 200000 && !is_taking(sim); i++)
+		sim_run_for(sim, 50, NULL);
+	owner->node->snapshots->tick_us = UINT64_MAX;
+	CU_ASSERT_FATAL(sim_run_for(sim, SECOND_US, is_restored));
+	sim_run_for(sim, SECOND_US, NULL);
+	CU_ASSERT(sim_order(sim, 1, 0));
+	sim_run_for(sim, SECOND_US, NULL);
+	CU_ASSERT(sim_is_backup(owner->node, 0));
+	set_idle(sim, true);
+	sim_run_for(sim, SECOND_US / 5, NULL);
+	owner->node->snapshots->tick_us = 0;
+	sim_run_for(sim, SECOND_US / 5, NULL);
+	sim_prove_death(sim, 1);
+	sim_crash_node(sim, 1);
+}
+
+static void a_restore_drops_no_backup(void)
+{
+	play(move_during_a_save, 2);
+}
+
+/* Node 1 has loaded partitions that it does not own, and waits what becomes of them. Then it has the last copy of another one. */
+static void stop_during_a_restore(void *context, struct sim *sim)
+{
+	struct sim_node *backup;
+
+	(void)context;
+	prepare(sim);
+	CU_ASSERT(sim_order(sim, 1, 0));
+	sim_run_for(sim, 3 * SECOND_US, NULL);
+	CU_ASSERT(sim_order(sim, 0, 0));
+	sim->servers[1].node->snapshots->tick_us = UINT64_MAX;
+	sim_run_for(sim, 3 * SECOND_US, NULL);
+	sim_crash_node(sim, 1);
+	sim_restart_node(sim, 1);
+	backup = sim->servers[1].node;
+	backup->snapshots->tick_us = UINT64_MAX;
+	sim_run_for(sim, 5 * SECOND_US, NULL);
+	CU_ASSERT(sim_is_backup(backup, 1));
+	CU_ASSERT_FALSE(snapshot_restore_is_done(backup->snapshots->restore));
+	sim_prove_death(sim, 0);
+	sim_crash_node(sim, 0);
+	sim_run_for(sim, SECOND_US / 10, NULL);
+	stop_at_once(sim, 1);
+}
+
+static void a_node_that_is_still_restoring_saves_its_last_copies(void)
+{
+	play(stop_during_a_restore, 2);
+}
+
+int main(void)
+{
+	static const struct unit_test tests[] = {
+		UNIT_TEST(files_count_and_losses_are_told),
+		UNIT_TEST(a_broken_node_costs_nothing_with_or_without_its_disk),
+		UNIT_TEST(the_first_write_after_a_save_is_told_as_lost),
+		UNIT_TEST(a_failover_that_all_have_forgotten_is_told),
+		UNIT_TEST(a_cluster_that_is_stopped_tells_no_loss),
+		UNIT_TEST(a_restore_drops_no_backup),
+		UNIT_TEST(a_node_that_is_still_restoring_saves_its_last_copies),
+		{ 0 },
+	};
+
+	unit_eal_init();
+	return unit_run("disks", tests);
+}
