@@ -6,23 +6,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "dataplane/worker/copy_window.h"
+
 #define PAYLOADS_MIN 128u /* full ones that the ring holds */
 #define ALIGN 8u
 /* COPYs that a value in pieces may want. */
 #define PIECES_MAX 12u
 #define FIRST_SECTION (WIRE_HEADER_SIZE + WIRE_COPY_HEAD_SIZE)
 
-/* COPYs under way at most: fewer after a loss, more with each that arrives. */
-#define WINDOW_MIN 8u
-#define WINDOW_FIRST 64u
-#define WINDOW_MAX 512u
-
-/* After twice the round trip, and within these bounds, a COPY is sent again. Clocks have milliseconds: 2 of them are more than one. */
-#define REPEAT_MS_MIN 2u
-#define REPEAT_MS_MAX 50u
-/* The longest round trip is forgotten by an eighth each time. */
-#define FORGET_MS 250u
-/* Without an answer for so long a lane only repeats: the other node then sees that this one hears nothing. */
+/* Without an answer for so long a lane does not move. */
 #define UNHEARD_MS 250u
 
 static_assert((COPY_LANE_COPIES_MAX & (COPY_LANE_COPIES_MAX - 1)) == 0, "a power of two");
@@ -32,7 +24,8 @@ struct closed {
 	uint64_t at;      /* position in the ring */
 	uint64_t turn;    /* of its first record */
 	uint64_t sent_ms; /* for the first time */
-	uint32_t size;    /* bytes */
+	uint32_t last_ms; /* the last time, in 32 bits */
+	uint16_t size;    /* bytes */
 	bool is_repeated;
 };
 
@@ -57,13 +50,10 @@ struct copy_lane {
 	uint16_t record_count;  /* likewise */
 	uint32_t section_count; /* of the open COPY */
 
-	uint32_t window;
+	struct copy_window window;
 	uint64_t gap_at;      /* all from this number on was sent again because of a gap */
 	uint64_t progress_ms; /* since then the same COPY is the next to be acknowledged */
-	uint32_t patience;    /* times that it was sent again: each doubles the wait */
 	bool is_unheard;
-	uint32_t round_trip_ms;
-	uint64_t forgotten_ms;
 	struct copy_lane_stats stats;
 	struct closed closed[COPY_LANE_COPIES_MAX];
 };
@@ -111,7 +101,7 @@ void copy_lane_begin(struct copy_lane *lane, uint32_t id, uint32_t other_size_ma
 					 ? other_size_max
 					 : lane->own_size_max;
 	lane->next = 1;
-	lane->window = WINDOW_FIRST;
+	copy_window_begin(&lane->window);
 }
 
 static struct closed *closed_at(struct copy_lane *lane, uint64_t number)
@@ -188,7 +178,7 @@ static bool open_copy(struct copy_lane *lane, uint64_t turn)
 static void close_copy(struct copy_lane *lane)
 {
 	*closed_at(lane, ++lane->closed_last) =
-		(struct closed){ .at = lane->at, .turn = lane->turn, .size = lane->size };
+		(struct closed){ .at = lane->at, .turn = lane->turn, .size = (uint16_t)lane->size };
 	lane->at += aligned(lane->size);
 	lane->size = 0;
 }
@@ -310,6 +300,7 @@ static void note_sent(struct copy_lane *lane, struct closed *copy, uint64_t now_
 		copy->is_repeated = true;
 		lane->stats.repeated++;
 	}
+	copy->last_ms = (uint32_t)now_ms;
 	if (lane->next == lane->acked + 1)
 		lane->progress_ms = now_ms;
 	lane->stats.sent_ms = now_ms;
@@ -319,8 +310,12 @@ static void note_sent(struct copy_lane *lane, struct closed *copy, uint64_t now_
 bool copy_lane_has_more(const struct copy_lane *lane)
 {
 	return (lane->next <= lane->closed_last || lane->size > 0) &&
-	       lane->next <= lane->acked + lane->window &&
-	       (!lane->is_unheard || lane->next <= lane->sent_max);
+	       lane->next <= lane->acked + lane->window.size;
+}
+
+bool copy_lane_is_backed_up(const struct copy_lane *lane)
+{
+	return lane->closed_last >= lane->acked + lane->window.size;
 }
 
 bool copy_lane_is_unheard(const struct copy_lane *lane)
@@ -345,45 +340,27 @@ uint8_t *copy_lane_next(struct copy_lane *lane, uint64_t now_ms, uint32_t *size)
 	return payload_at(lane, copy->at);
 }
 
-/* All that is not acknowledged is sent again. */
-static void go_back(struct copy_lane *lane)
-{
-	lane->next = lane->acked + 1;
-	lane->window = lane->window / 2 > WINDOW_MIN ? lane->window / 2 : WINDOW_MIN;
-}
-
 /* ---- answers ---- */
-
-static void note_round_trip(struct copy_lane *lane, const struct closed *copy, uint64_t now_ms)
-{
-	uint32_t ms = (uint32_t)(now_ms - copy->sent_ms);
-
-	if (copy->is_repeated)
-		return;
-	if (ms > lane->round_trip_ms)
-		lane->round_trip_ms = ms;
-	if (now_ms < lane->forgotten_ms + FORGET_MS)
-		return;
-	lane->forgotten_ms = now_ms;
-	lane->round_trip_ms -= (lane->round_trip_ms + 7) / 8;
-}
 
 static void advance(struct copy_lane *lane, uint64_t number, uint64_t now_ms)
 {
 	const struct closed *copy = closed_at(lane, number);
+	const struct copy_progress progress = {
+		.count = (uint32_t)(number - lane->acked),
+		.underway = (uint32_t)(lane->sent_max - lane->acked),
+		.first_ms = (uint32_t)(now_ms - copy->sent_ms),
+		.last_ms = (uint32_t)now_ms - copy->last_ms,
+		.is_repeated = copy->is_repeated,
+	};
 
-	note_round_trip(lane, copy, now_ms);
+	copy_window_advance(&lane->window, &progress, now_ms);
 	lane->stats.acked_sent_ms = copy->sent_ms;
 	lane->stats.answered_ms = now_ms;
-	lane->window += (uint32_t)(number - lane->acked);
-	if (lane->window > WINDOW_MAX)
-		lane->window = WINDOW_MAX;
 	lane->acked = number;
 	if (lane->next <= number)
 		lane->next = number + 1;
 	lane->stats.underway = (uint32_t)(lane->next - 1 - number);
 	lane->progress_ms = now_ms;
-	lane->patience = 0;
 	lane->is_unheard = false;
 }
 
@@ -393,30 +370,26 @@ void copy_lane_acknowledge(struct copy_lane *lane, uint64_t number, bool has_gap
 		return;
 	if (number > lane->acked)
 		advance(lane, number, now_ms);
+	else if (!has_gap)
+		copy_window_note_double(&lane->window, now_ms);
 	/* once for each gap: what was on its way behind it will say so, too */
 	if (!has_gap || lane->gap_at == number + 1 || lane->next == number + 1)
 		return;
 	lane->gap_at = number + 1;
-	go_back(lane);
-}
-
-static uint64_t repeat_ms(const struct copy_lane *lane)
-{
-	uint64_t ms = (uint64_t)(2 * lane->round_trip_ms + REPEAT_MS_MIN) << lane->patience;
-
-	return ms < REPEAT_MS_MAX ? ms : REPEAT_MS_MAX;
+	copy_window_note_gap(&lane->window, lane->stats.underway);
+	lane->next = lane->acked + 1;
 }
 
 void copy_lane_tick(struct copy_lane *lane, uint64_t now_ms)
 {
-	if (lane->next == lane->acked + 1 || now_ms < lane->progress_ms + repeat_ms(lane))
+	if (lane->next == lane->acked + 1 ||
+	    now_ms < lane->progress_ms + copy_window_wait_ms(&lane->window))
 		return;
-	if (repeat_ms(lane) < REPEAT_MS_MAX)
-		lane->patience++;
+	copy_window_time_out(&lane->window);
 	lane->progress_ms = now_ms;
 	lane->is_unheard = now_ms >= closed_at(lane, lane->acked + 1)->sent_ms + UNHEARD_MS &&
 			   now_ms >= lane->stats.answered_ms + UNHEARD_MS;
-	go_back(lane);
+	lane->next = lane->acked + 1;
 }
 
 uint64_t copy_lane_done(const struct copy_lane *lane)

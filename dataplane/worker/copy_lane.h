@@ -14,7 +14,7 @@
  *                  \_______________ ring ______________________/
  *
  * The open COPY is closed when it is sent or full. It is sent at once unless COPYs enough are on their way: then it gathers more. What is not acknowledged
- * in time is sent again, with all that follows it, for the other end forgets what comes too early.
+ * in time is sent again, with all that follows it, for the other end forgets what comes too early. copy_window.h says how many and when.
  *
  * A turn is one round of the worker's loop, counted by the caller: "all up to turn t is done" stands for any number of records and lanes.
  *
@@ -25,7 +25,7 @@ struct copy_lane;
 /* COPYs that are not acknowledged, at most. */
 #define COPY_LANE_COPIES_MAX 1024u
 
-/* Datagrams have 'payload_size_max' bytes at most; the ring holds 128 of them and more. NULL: no memory. */
+/* Datagrams have 'payload_size_max' bytes at most, less than 65,536; the ring holds 128 of them and more. NULL: no memory. */
 struct copy_lane *copy_lane_create(uint32_t payload_size_max);
 /* Accepts NULL. */
 void copy_lane_destroy(struct copy_lane *lane);
@@ -58,6 +58,9 @@ bool copy_lane_ask(struct copy_lane *lane, uint64_t turn);
 
 /* Whether there may be something to send. */
 bool copy_lane_has_more(const struct copy_lane *lane);
+
+/* Whether it has as many COPYs as may be on their way: what is put now has to wait. */
+bool copy_lane_is_backed_up(const struct copy_lane *lane);
 
 /* Whether it has waited so long for an answer that it only repeats. */
 bool copy_lane_is_unheard(const struct copy_lane *lane);

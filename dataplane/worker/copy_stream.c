@@ -9,7 +9,7 @@
 
 /* The walk leaves so much of the lane to writes. */
 #define WALK_ROOM_SHARE 2u
-/* It does not fill the other node's queue either: others ask that node, too. */
+/* It does not fill the other node's queue either: others ask that node, too. Nor the lane, where writes would wait behind it. */
 #define WALK_UNDERWAY_MAX 8u
 
 static struct copy_stream *stream_of(struct partition_listener *listener)
@@ -259,7 +259,8 @@ static void walk_some(struct copy_stream *stream, uint32_t slot_max)
 
 bool copy_stream_may_walk(const struct copy_stream *stream)
 {
-	return has_room(stream) && copy_lane_stats(stream->lane)->underway < WALK_UNDERWAY_MAX;
+	return has_room(stream) && !copy_lane_is_backed_up(stream->lane) &&
+	       copy_lane_stats(stream->lane)->underway < WALK_UNDERWAY_MAX;
 }
 
 bool copy_stream_walk(struct copy_stream *stream, uint32_t slot_max)
