@@ -3,6 +3,8 @@
 #include "controlplane/admin/health_watch.h"
 
 #include "controlplane/cluster/cluster_copies.h"
+#include "controlplane/copies/keeper.h"
+#include "controlplane/migration/migrator_host.h"
 
 bool health_event_happens(struct health_event *event, uint64_t value, uint64_t now_ms)
 {
@@ -33,6 +35,22 @@ static uint64_t find_member(const struct cluster *cluster, const struct dataplan
 	return 0;
 }
 
+static void add_silent(struct node_health *health, uint64_t id)
+{
+	if (id != 0 && health->silent_count < NODE_SILENT_MAX && !node_health_misses(health, id))
+		health->silent[health->silent_count++] = id;
+}
+
+/* PINGs are small. A path that loses only large frames shows in the lanes. */
+static void look_at_lanes(const struct health_source *source, struct node_health *health)
+{
+	const struct keeper *keeper = migrator_keeper(source->migrator);
+	uint32_t count = gossip_map(cluster_gossip(source->cluster))->partition_count;
+
+	for (uint32_t partition = 0; partition < count; partition++)
+		add_silent(health, keeper_view(keeper, partition).awaited);
+}
+
 static void look_at_peers(const struct health_source *source, struct node_health *health)
 {
 	struct dataplane_peer peers[NODE_SILENT_MAX];
@@ -40,12 +58,8 @@ static void look_at_peers(const struct health_source *source, struct node_health
 
 	dataplane_ping_peers(source->dataplane, source->now_ms);
 	count = dataplane_silent_peers(source->dataplane, peers, NODE_SILENT_MAX);
-	for (uint32_t i = 0; i < count; i++) {
-		uint64_t id = find_member(source->cluster, &peers[i]);
-
-		if (id != 0)
-			health->silent[health->silent_count++] = id;
-	}
+	for (uint32_t i = 0; i < count; i++)
+		add_silent(health, find_member(source->cluster, &peers[i]));
 }
 
 static void look_at_counters(struct health_watch *watch, const struct health_source *source,
@@ -122,6 +136,7 @@ void health_watch_look(struct health_watch *watch, const struct health_source *s
 	struct node_health health = { 0 };
 
 	look_at_peers(source, &health);
+	look_at_lanes(source, &health);
 	look_at_counters(watch, source, &health);
 	look_at_port(source, &health);
 	look_at_cluster(source, &health);

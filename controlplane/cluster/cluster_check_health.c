@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/cluster/resize.h"
 
 static const struct membership *members_of(const struct findings *f)
@@ -36,10 +37,15 @@ static void check_pair(struct findings *f, const struct node *a, const struct no
 	cluster_check_found(
 		f, "data_unreachable",
 		"%s (%s) and %s (%s) cannot reach each other on the data network, so they cannot "
-		"forward requests to each other: allow UDP between them in both directions, one "
-		"port for each worker; nodes in different networks need data.gateway",
+		"forward requests to each other%s: allow UDP between them in both directions, one "
+		"port for each worker, with frames as large as data.mtu; nodes in different "
+		"networks "
+		"need data.gateway",
 		a->name, node_address_format(&a->data, address_a), b->name,
-		node_address_format(&b->data, address_b));
+		node_address_format(&b->data, address_b),
+		cluster_backups_wanted(f->cluster) > 0
+			? ", and writes to partitions that both keep wait"
+			: "");
 }
 
 void cluster_check_data_network(struct findings *f)

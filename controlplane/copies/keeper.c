@@ -367,6 +367,19 @@ bool keeper_want(struct keeper *keeper, uint32_t partition, bool is_wanted)
 	return true;
 }
 
+/* Where either node has another trouble, that is the cause. */
+static uint64_t find_awaited(const struct keeper *keeper, const struct kept *kept)
+{
+	for (uint32_t slot = 0; slot < COPY_SLOTS; slot++) {
+		const struct sent_copy *copy = &kept->owner.copies[slot];
+
+		if (copy->state == SENT_NEEDED && copy->is_silent && keeper->is_able &&
+		    !keeper_is_troubled(keeper_find(keeper, &copy->peer.life)))
+			return copy->peer.life.id;
+	}
+	return 0;
+}
+
 struct keeper_view keeper_view(const struct keeper *keeper, uint32_t partition)
 {
 	const struct kept *kept = keeper->kept ? &keeper->kept[partition] : NULL;
@@ -381,6 +394,7 @@ struct keeper_view keeper_view(const struct keeper *keeper, uint32_t partition)
 		.lacks_memory = kept->lacks_memory,
 		.items_expected = kept->backup.items_expected,
 		.bytes_expected = kept->backup.bytes_expected,
+		.awaited = find_awaited(keeper, kept),
 	};
 }
 

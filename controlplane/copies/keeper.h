@@ -101,6 +101,7 @@ struct keeper_view {
 	bool lacks_memory;       /* for the partition, since it was last wanted */
 	uint64_t items_expected; /* of the copy that it takes */
 	uint64_t bytes_expected;
+	uint64_t awaited; /* a member that writes wait for: its lane is not answered; 0 = none */
 };
 
 struct keeper_view keeper_view(const struct keeper *keeper, uint32_t partition);

@@ -126,6 +126,31 @@ static void a_witness_without_data_network_abstains(void)
 	run(1, 4, &layout, cut_data_cable);
 }
 
+static uint64_t awaited_by_owner(struct sim *sim)
+{
+	return keeper_view(migrator_keeper(sim->servers[0].node->migrator), 0).awaited;
+}
+
+/* For cluster check. With a broken bus the lane is silent, too, but the data network is not the cause. */
+static void lose_copies(void *context, struct sim *sim)
+{
+	(void)context;
+	begin(sim);
+	CU_ASSERT_EQUAL(awaited_by_owner(sim), 0);
+	sim_link_of(sim, 0, 1)->is_data_cut = true;
+	sim_run_for(sim, 2 * SECOND_US, NULL);
+	CU_ASSERT_EQUAL(awaited_by_owner(sim), gossip_self(sim->servers[1].node->gossip)->id);
+	sim->servers[0].defects = SIM_DEFECT_BUS;
+	sim_run_for(sim, 6 * SECOND_US, NULL);
+	CU_ASSERT_EQUAL(awaited_by_owner(sim), 0);
+	sim_repair(sim);
+}
+
+static void an_owner_names_the_backup_that_writes_wait_for(void)
+{
+	run(1, 2, NULL, lose_copies);
+}
+
 static void break_bus(void *context, struct sim *sim)
 {
 	(void)context;
@@ -149,6 +174,7 @@ int main(void)
 		UNIT_TEST(a_lane_that_overflows_is_no_refusal),
 		UNIT_TEST(a_backup_that_answers_after_an_overflow_is_copied_anew),
 		UNIT_TEST(a_witness_without_data_network_abstains),
+		UNIT_TEST(an_owner_names_the_backup_that_writes_wait_for),
 		UNIT_TEST(older_members_make_no_majority_of_one_node),
 		{ 0 },
 	};
