@@ -20,8 +20,9 @@ static uint32_t end_of(const struct findings *f)
 
 /* ---- the data network ---- */
 
-static void check_pair(struct findings *f, const struct node *a, const struct node *b)
+static void check_pair(struct findings *f, const struct member *first, const struct member *second)
 {
+	const struct node *a = &first->node, *b = &second->node;
 	char address_a[NODE_ADDRESS_TEXT_SIZE], address_b[NODE_ADDRESS_TEXT_SIZE];
 
 	if (node_shares_data_port(a, b)) {
@@ -32,6 +33,9 @@ static void check_pair(struct findings *f, const struct node *a, const struct no
 				    a->name, b->name, node_address_format(&a->data, address_a));
 		return;
 	}
+	/* a lane is silent, too, when the bus is broken; that is told elsewhere */
+	if (member_state(first) != MEMBER_ALIVE || member_state(second) != MEMBER_ALIVE)
+		return;
 	if (!node_health_misses(&a->health, b->id) && !node_health_misses(&b->health, a->id))
 		return;
 	cluster_check_found(
@@ -57,7 +61,7 @@ void cluster_check_data_network(struct findings *f)
 			const struct member *b = cluster_check_living(f, j);
 
 			if (b)
-				check_pair(f, &a->node, &b->node);
+				check_pair(f, a, b);
 		}
 	}
 }
