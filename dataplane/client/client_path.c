@@ -16,6 +16,8 @@
 #define SILENT_ROUNDS_MAX 10u
 /* Loss starts no search for so many waits after the last one. */
 #define PAUSE_PATIENCES 4u
+/* A full link loses datagrams, too, and searches fill it more. So each round but the first makes that pause longer, up to WIDEN_AFTER_US. */
+#define PAUSE_US_PER_ROUND UINT64_C(400000)
 /* A narrow path is tried again after this time. */
 #define WIDEN_AFTER_US 5000000u
 
@@ -36,6 +38,7 @@ static void send_round(struct godwit *client, struct client_session *session)
 	wire_header_write(bytes, &header);
 	path->sequence = (uint32_t)header.sequence;
 	path->since_us = client->now_us;
+	path->rounds_lately++;
 	path->step = (path->failed - path->passed) / STEPS;
 	client_send(client, session->address, bytes, session->datagram_size_max);
 	if (path->round > 0) {
@@ -101,12 +104,16 @@ bool client_path_may_risk(struct client_path *path, uint32_t size)
 
 void client_path_suspect(struct godwit *client, struct client_session *session, uint32_t size)
 {
-	const struct client_path *path = &session->path;
-	uint64_t pause_us = PAUSE_PATIENCES * client_pace_patience_us(&session->pace, 0);
+	struct client_path *path = &session->path;
+	uint64_t earned_us = (MAX(path->rounds_lately, 1) - 1) * PAUSE_US_PER_ROUND;
+	uint64_t pause_us = MAX(PAUSE_PATIENCES * client_pace_patience_us(&session->pace, 0),
+				MIN(earned_us, WIDEN_AFTER_US));
 
 	if (size <= CLIENT_PATH_SIZE_MIN || is_searching(path) ||
 	    client->now_us < path->since_us + pause_us)
 		return;
+	if (client->now_us >= path->since_us + 2 * pause_us)
+		path->rounds_lately = 0;
 	search(client, session, CLIENT_PATH_SEARCHING);
 }
 

@@ -36,6 +36,7 @@ struct client_path {
 	uint32_t round;
 	uint32_t silent_rounds; /* in a row */
 	uint32_t sequence;      /* of this round's PINGs, also when it is repeated */
+	uint32_t rounds_lately; /* sent, also by the searches just before this one */
 	uint64_t since_us;      /* when the round began, or the search ended */
 };
 

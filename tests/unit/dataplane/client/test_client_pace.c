@@ -349,6 +349,23 @@ static void loss_alone_narrows_no_path(void)
 	fake_server_destroy(fake);
 }
 
+/* A full link loses long datagrams, too. PINGs must not fill it more. */
+static void searches_grow_rare_while_loss_goes_on(void)
+{
+	struct godwit_options options = GODWIT_OPTIONS_INIT;
+	struct fake_server *fake;
+	uint64_t began_us;
+
+	options.timeout_ms = 10000;
+	fake = open_fake(1, &options);
+	fake->drop_percent = 40;
+	began_us = fake->now_us;
+	while (fake->now_us < began_us + 60000000)
+		godwit_set(fake->client, "a", 1, value, 1200, 0, NULL);
+	CU_ASSERT(session_of(fake)->path.sequence < 60); /* rounds */
+	fake_server_destroy(fake);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -368,6 +385,7 @@ int main(void)
 		UNIT_TEST(a_slow_pong_leaves_the_sizes_of_a_search_in_order),
 		UNIT_TEST(a_long_map_comes_by_a_narrow_path),
 		UNIT_TEST(loss_alone_narrows_no_path),
+		UNIT_TEST(searches_grow_rare_while_loss_goes_on),
 		{ NULL, NULL },
 	};
 
