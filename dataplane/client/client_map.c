@@ -109,12 +109,32 @@ static uint64_t tried_us(const struct godwit *client, const struct client_sessio
 		       : 0;
 }
 
+/* The session with the most losses; NULL: none has any. */
+static const struct client_session *find_silent(const struct godwit *client)
+{
+	const struct client_session *silent = NULL;
+
+	for (uint32_t i = 0; i < CLIENT_BUCKET_COUNT; i++)
+		for (struct client_session *at = client->buckets[i]; at; at = at->next_of_bucket)
+			if (at->state == CLIENT_SESSION_OPEN &&
+			    at->losses_in_row > (silent ? silent->losses_in_row : 0))
+				silent = at;
+	return silent;
+}
+
+/* A node that holds requests back may still answer at its other ports, with a map that the others have left behind. */
+static uint32_t losses_of(const struct client_session *session, const struct client_session *silent)
+{
+	return silent && silent->boot_id == session->boot_id ? silent->losses_in_row
+							     : session->losses_in_row;
+}
+
 static bool is_better(const struct godwit *client, const struct client_session *a,
-		      const struct client_session *b)
+		      const struct client_session *b, const struct client_session *silent)
 {
 	if (b && tried_us(client, a) != tried_us(client, b))
 		return tried_us(client, a) < tried_us(client, b);
-	return !b || a->losses_in_row < b->losses_in_row;
+	return !b || losses_of(a, silent) < losses_of(b, silent);
 }
 
 static bool may_ask(const struct client_map_fetch *fetch, const struct client_session *session)
@@ -128,6 +148,7 @@ static bool may_ask(const struct client_map_fetch *fetch, const struct client_se
  */
 static struct client_session *choose(struct godwit *client, const struct client_session *failed)
 {
+	const struct client_session *silent = find_silent(client);
 	struct client_session *best = client->fetch.prefer;
 
 	if (best && best != failed && may_ask(&client->fetch, best))
@@ -136,7 +157,7 @@ static struct client_session *choose(struct godwit *client, const struct client_
 	for (uint32_t i = 0; i < CLIENT_BUCKET_COUNT; i++)
 		for (struct client_session *at = client->buckets[i]; at; at = at->next_of_bucket)
 			if (may_ask(&client->fetch, at) && at != failed &&
-			    is_better(client, at, best))
+			    is_better(client, at, best, silent))
 				best = at;
 	return best;
 }

@@ -583,6 +583,67 @@ static void a_map_that_changes_while_it_is_read_is_read_again(void)
 	fake_server_destroy(fake);
 }
 
+/* Its other ports answer, but perhaps with an old map. */
+static void a_node_with_a_silent_port_is_not_asked_for_the_map(void)
+{
+	for (uint32_t silent = 0; silent < 6; silent++) {
+		struct fake_server *fake = open_cluster(3, 2, 64);
+		struct godwit *client = fake->client;
+
+		CU_ASSERT_EQUAL(godwit_set_many(client, pairs, KEY_COUNT, 0, results), KEY_COUNT);
+		for (uint32_t i = 0; i < fake->port_count; i++) {
+			struct client_session *at =
+				client_session_lookup(client, fake->ports[i].address);
+
+			at->boot_id = fake->ports[i].node;
+			at->losses_in_row = i == silent ? 3 : 0;
+		}
+		client->fetch.not_before_us = 0;
+		client_map_want(client, NULL, true);
+		client_map_tick(client);
+		CU_ASSERT_NOT_EQUAL(client->fetch.via->boot_id, fake->ports[silent].node);
+		fake_server_destroy(fake);
+	}
+}
+
+static bool is_recalled_at_last;
+
+/* Node 0 takes the write and falls silent. Node 1 puts the RECALL off, and is replaced by node 2 meanwhile. */
+static bool put_recall_off(struct fake_server *fake, struct fake_port *port,
+			   const struct wire_header *header, const uint8_t *bytes, size_t size)
+{
+	if (port->node == 1)
+		fake_server_refuse(fake, port, header, bytes, size, WIRE_RETRY, NULL, 0);
+	if (port->node == 0 && fake->owners[0] == 0)
+		move_all_to(fake, 1);
+	if (port->node == 1 && --fake->countdown == 0) {
+		move_all_to(fake, 2);
+		fake->map_version--; /* its replies tell of no newer map */
+	}
+	is_recalled_at_last |= port->node == 2 && bytes[WIRE_HEADER_SIZE] == WIRE_RECALL;
+	return true;
+}
+
+static void a_recall_that_is_put_off_looks_for_a_newer_owner(void)
+{
+	struct fake_server *fake = fake_server_create(3, 1, 64);
+	struct godwit_options options = GODWIT_OPTIONS_INIT;
+	char key[16];
+	size_t size = fake_server_key_in(fake, 0, 0, key);
+
+	options.timeout_ms = 3000;
+	CU_ASSERT_EQUAL_FATAL(fake_server_open(fake, &options), GODWIT_OK);
+	CU_ASSERT_EQUAL(godwit_set_many(fake->client, pairs, KEY_COUNT, 0, results), KEY_COUNT);
+	for (uint32_t i = 0; i < fake->port_count; i++)
+		client_session_lookup(fake->client, fake->ports[i].address)->boot_id = i;
+	fake->client->has_copies = true;
+	fake->intercept = put_recall_off;
+	fake->countdown = 10;
+	godwit_set(fake->client, key, size, "x", 1, 0, NULL);
+	CU_ASSERT_TRUE(is_recalled_at_last);
+	fake_server_destroy(fake);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -609,6 +670,8 @@ int main(void)
 		UNIT_TEST(a_cluster_made_anew_is_learned),
 		UNIT_TEST(malformed_maps_are_ignored),
 		UNIT_TEST(a_map_that_changes_while_it_is_read_is_read_again),
+		UNIT_TEST(a_node_with_a_silent_port_is_not_asked_for_the_map),
+		UNIT_TEST(a_recall_that_is_put_off_looks_for_a_newer_owner),
 		{ NULL, NULL },
 	};
 
