@@ -18,6 +18,7 @@
 #define ELSEWHERE_PAUSE_US 1000000u
 /* A node that was tried in such a search comes after all others for so long: it may be cut off with the one that refuses. */
 #define TRIED_US 30000000u
+#define SILENT_MAX 128u
 
 void client_map_fini(struct client_map *map)
 {
@@ -109,28 +110,37 @@ static uint64_t tried_us(const struct godwit *client, const struct client_sessio
 		       : 0;
 }
 
-/* The session with the most losses; NULL: none has any. */
-static const struct client_session *find_silent(const struct godwit *client)
-{
-	const struct client_session *silent = NULL;
+/* The first few sessions that have losses. */
+struct silent {
+	uint32_t count;
+	const struct client_session *sessions[SILENT_MAX];
+};
 
+static void find_silent(const struct godwit *client, struct silent *silent)
+{
+	silent->count = 0;
 	for (uint32_t i = 0; i < CLIENT_BUCKET_COUNT; i++)
 		for (struct client_session *at = client->buckets[i]; at; at = at->next_of_bucket)
-			if (at->state == CLIENT_SESSION_OPEN &&
-			    at->losses_in_row > (silent ? silent->losses_in_row : 0))
-				silent = at;
-	return silent;
+			if (at->state == CLIENT_SESSION_OPEN && at->losses_in_row > 0 &&
+			    silent->count < SILENT_MAX)
+				silent->sessions[silent->count++] = at;
 }
 
 /* A node that holds requests back may still answer at its other ports, with a map that the others have left behind. */
-static uint32_t losses_of(const struct client_session *session, const struct client_session *silent)
+static uint32_t losses_of(const struct client_session *session, const struct silent *silent)
 {
-	return silent && silent->boot_id == session->boot_id ? silent->losses_in_row
-							     : session->losses_in_row;
+	uint32_t losses = session->losses_in_row;
+
+	for (uint32_t i = 0; i < silent->count; i++) {
+		if (silent->sessions[i]->boot_id == session->boot_id &&
+		    silent->sessions[i]->losses_in_row > losses)
+			losses = silent->sessions[i]->losses_in_row;
+	}
+	return losses;
 }
 
 static bool is_better(const struct godwit *client, const struct client_session *a,
-		      const struct client_session *b, const struct client_session *silent)
+		      const struct client_session *b, const struct silent *silent)
 {
 	if (b && tried_us(client, a) != tried_us(client, b))
 		return tried_us(client, a) < tried_us(client, b);
@@ -148,16 +158,17 @@ static bool may_ask(const struct client_map_fetch *fetch, const struct client_se
  */
 static struct client_session *choose(struct godwit *client, const struct client_session *failed)
 {
-	const struct client_session *silent = find_silent(client);
 	struct client_session *best = client->fetch.prefer;
+	struct silent silent;
 
 	if (best && best != failed && may_ask(&client->fetch, best))
 		return best;
 	best = NULL;
+	find_silent(client, &silent);
 	for (uint32_t i = 0; i < CLIENT_BUCKET_COUNT; i++)
 		for (struct client_session *at = client->buckets[i]; at; at = at->next_of_bucket)
 			if (may_ask(&client->fetch, at) && at != failed &&
-			    is_better(client, at, best, silent))
+			    is_better(client, at, best, &silent))
 				best = at;
 	return best;
 }

@@ -161,8 +161,10 @@ void client_path_tick(struct godwit *client, struct client_session *session)
 	struct client_path *path = &session->path;
 
 	if (path->state == CLIENT_PATH_SETTLED && path->size_max < session->datagram_size_max &&
-	    client->now_us >= path->since_us + WIDEN_AFTER_US)
+	    client->now_us >= path->since_us + WIDEN_AFTER_US) {
+		path->rounds_lately = 0; /* no loss has caused this one */
 		search(client, session, CLIENT_PATH_SEARCHING);
+	}
 	if (client->now_us < client_path_due_us(session))
 		return;
 	if (++path->silent_rounds <

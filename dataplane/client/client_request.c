@@ -770,8 +770,8 @@ static void take_reply(struct godwit *client, const struct client_request *reque
 			operation->part_of->operation->refusal = operation->refusal;
 	}
 	if (reply->status == WIRE_RETRY) {
-		/* an owner that was replaced may not know it, and wait for ever */
-		if (operation->recall)
+		/* An owner that was replaced may not know it, and wait for ever. A fetch that is forced must not be turned to that one. */
+		if (operation->recall && !client->fetch.is_forced)
 			client_map_want_elsewhere(client, session);
 		client_route_later(client, operation, client->now_us + wait_us_of(client, reply));
 	} else if (reply->status == WIRE_NOT_OWNER) {
