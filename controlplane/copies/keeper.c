@@ -367,14 +367,18 @@ bool keeper_want(struct keeper *keeper, uint32_t partition, bool is_wanted)
 	return true;
 }
 
-/* Where either node has another trouble, that is the cause. */
+/* Where either node has another trouble, that is the cause. A stalled worker is known as one before a claim would be due. */
 static uint64_t find_awaited(const struct keeper *keeper, const struct kept *kept)
 {
 	for (uint32_t slot = 0; slot < COPY_SLOTS; slot++) {
 		const struct sent_copy *copy = &kept->owner.copies[slot];
+		struct copy_status status;
 
-		if (copy->state == SENT_NEEDED && copy->is_silent && keeper->is_able &&
-		    !keeper_is_troubled(keeper_find(keeper, &copy->peer.life)))
+		if (copy->state != SENT_NEEDED || !copy->is_silent || !keeper->is_able ||
+		    keeper_is_troubled(keeper_find(keeper, &copy->peer.life)))
+			continue;
+		dataplane_copy_status(keeper->options.dataplane, kept->partition, slot, &status);
+		if (keeper->now_ms >= status.answered_ms + KEEPER_CLAIM_MS)
 			return copy->peer.life.id;
 	}
 	return 0;

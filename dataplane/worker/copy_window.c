@@ -19,13 +19,18 @@
 /* On a slow link it is doubled so often, and only up to this time: a few losses in a row must not cost the lease. */
 #define SLOW_PATIENCE_MAX 2u
 #define WAIT_MS_DOUBLED 400u
-/* One late answer, as after a pause of the other node, must not make the next loss expensive: a round trip counts as no more than twice the
- * recent one and this.
+/* The late answers after a pause of the other node must not make the next loss expensive: a round trip counts as no more than twice the
+ * recent one and this, and of answers that come together only the first raises it.
  */
 #define RISE_MS 200u
 #define ROUND_TRIP_MS_MAX 1500u
 /* The longest round trip is forgotten by an eighth each time. */
 #define FORGET_MS 250u
+/* A queue that stays long for this time, though the lane has only one COPY in it, may be a way that has become longer. But only by so
+ * much: it may also be the queue of other lanes.
+ */
+#define ALONE_MS 3000u
+#define LONGER_WAY_MS_MAX 300u
 
 void copy_window_begin(struct copy_window *window)
 {
@@ -34,8 +39,13 @@ void copy_window_begin(struct copy_window *window)
 
 static void note_round_trip(struct copy_window *window, uint32_t ms, uint64_t now_ms)
 {
-	ms = RTE_MIN(ms, 2 * window->recent_ms + RISE_MS);
+	bool may_rise = now_ms >= window->risen_ms + QUEUE_SHORT_MS;
+
+	ms = RTE_MIN(ms, may_rise ? 2 * window->recent_ms + RISE_MS
+				  : RTE_MAX(window->recent_ms, RISE_MS));
 	ms = RTE_MIN(ms, ROUND_TRIP_MS_MAX);
+	if (ms > window->recent_ms)
+		window->risen_ms = now_ms;
 	window->recent_ms = RTE_MAX(ms, window->recent_ms * 3 / 4);
 	window->longest_ms = RTE_MAX(ms, window->longest_ms);
 	if (now_ms < window->forgotten_ms + FORGET_MS)
@@ -49,6 +59,18 @@ static uint32_t queued_ms(const struct copy_window *window, uint32_t round_trip_
 	return round_trip_ms > window->shortest_ms ? round_trip_ms - window->shortest_ms : 0;
 }
 
+static void note_shortest(struct copy_window *window, const struct copy_progress *progress,
+			  uint64_t now_ms)
+{
+	if (window->size > 1 || queued_ms(window, progress->last_ms) < QUEUE_LONG_MS)
+		window->alone_ms = 0;
+	else if (window->alone_ms == 0)
+		window->alone_ms = now_ms;
+	else if (now_ms >= window->alone_ms + ALONE_MS && !progress->is_repeated)
+		window->shortest_ms = RTE_MAX(window->shortest_ms, LONGER_WAY_MS_MAX);
+	window->shortest_ms = RTE_MIN(window->shortest_ms, progress->first_ms);
+}
+
 static void resize(struct copy_window *window, uint32_t size)
 {
 	window->size = size == 0 ? 1 : RTE_MIN(size, WINDOW_MAX);
@@ -60,7 +82,7 @@ void copy_window_advance(struct copy_window *window, const struct copy_progress 
 {
 	uint32_t ms = progress->last_ms;
 
-	window->shortest_ms = RTE_MIN(window->shortest_ms, progress->first_ms);
+	note_shortest(window, progress, now_ms);
 	window->doubtful_ms = progress->is_repeated ? progress->first_ms : 0;
 	if (!progress->is_repeated || ms > window->recent_ms)
 		note_round_trip(window, ms, now_ms);

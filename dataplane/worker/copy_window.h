@@ -26,6 +26,8 @@ struct copy_window {
 	uint32_t recent_ms;  /* rises at once, and falls with each answer */
 	uint32_t longest_ms; /* rises at once, and falls with time */
 	uint64_t forgotten_ms;
+	uint64_t risen_ms;    /* when 'recent_ms' last did */
+	uint64_t alone_ms;    /* since then one COPY at a time was answered late; 0 = not so */
 	uint32_t doubtful_ms; /* of the last COPY, if that was repeated without need; 0 = none */
 };
 

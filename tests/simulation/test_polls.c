@@ -139,6 +139,8 @@ static void lose_copies(void *context, struct sim *sim)
 	CU_ASSERT_EQUAL(awaited_by_owner(sim), 0);
 	sim_link_of(sim, 0, 1)->is_data_cut = true;
 	sim_run_for(sim, 2 * SECOND_US, NULL);
+	CU_ASSERT_EQUAL(awaited_by_owner(sim), 0); /* it may be a stall that is not noticed yet */
+	sim_run_for(sim, 2 * SECOND_US, NULL);
 	CU_ASSERT_EQUAL(awaited_by_owner(sim), gossip_self(sim->servers[1].node->gossip)->id);
 	sim->servers[0].defects = SIM_DEFECT_BUS;
 	sim_run_for(sim, 6 * SECOND_US, NULL);

@@ -186,14 +186,17 @@ static void a_deep_queue_is_not_filled(void)
 
 static void a_long_way_is_no_queue(void)
 {
-	begin();
-	way.delay_ms = 300;
-	way.backlog = 32;
-	run(5000);
-	run(3000);
-	CU_ASSERT_EQUAL(way.offered / VALUE_SIZE / 20, way.useful / VALUE_SIZE / 20);
-	CU_ASSERT(way.useful >= (uint64_t)9 * LANE_COUNT * way.backlog * VALUE_SIZE);
-	end();
+	for (uint32_t quick_ms = 0; quick_ms <= 100; quick_ms += 100) {
+		begin();
+		way.backlog = 32;
+		run(quick_ms); /* then the way becomes longer */
+		way.delay_ms = 300;
+		run(quick_ms ? 12000 : 5000);
+		run(3000);
+		CU_ASSERT_EQUAL(way.offered / VALUE_SIZE / 20, way.useful / VALUE_SIZE / 20);
+		CU_ASSERT(way.useful >= (uint64_t)9 * LANE_COUNT * way.backlog * VALUE_SIZE);
+		end();
+	}
 }
 
 /* How long a write takes whose COPY is lost. */
@@ -226,17 +229,20 @@ static void a_link_that_is_quick_again_repeats_quickly(void)
 	end();
 }
 
-static void one_late_answer_costs_no_lease(void)
+static void late_answers_after_a_pause_cost_no_lease(void)
 {
 	uint32_t size;
 
 	begin();
 	put(0);
 	run(1);
-	put(0);
-	CU_ASSERT_PTR_NOT_NULL(copy_lane_next(way.lanes[0], way.now_ms, &size));
+	for (uint32_t i = 0; i < 3; i++) {
+		put(0);
+		CU_ASSERT_PTR_NOT_NULL(copy_lane_next(way.lanes[0], way.now_ms, &size));
+	}
 	way.now_ms += 1200;
-	arrive(&(struct frame){ .number = 2 });
+	for (uint64_t number = 2; number <= 4; number++)
+		arrive(&(struct frame){ .number = number });
 	CU_ASSERT(lose_one() < LEASE_MS / 3);
 	end();
 }
@@ -286,7 +292,7 @@ int main(void)
 		UNIT_TEST(a_deep_queue_is_not_filled),
 		UNIT_TEST(a_long_way_is_no_queue),
 		UNIT_TEST(a_link_that_is_quick_again_repeats_quickly),
-		UNIT_TEST(one_late_answer_costs_no_lease),
+		UNIT_TEST(late_answers_after_a_pause_cost_no_lease),
 		UNIT_TEST(losses_are_not_taken_for_a_long_round_trip),
 		UNIT_TEST(a_lane_that_waits_is_backed_up),
 		{ NULL, NULL },
