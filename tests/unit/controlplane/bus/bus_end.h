@@ -216,6 +216,16 @@ static inline bool is_opened(const struct end *end)
 	return end->opened_count > 0;
 }
 
+static inline bool has_accepted(const struct end *end)
+{
+	return end->accepted != NULL;
+}
+
+static inline bool has_frame(const struct end *end)
+{
+	return end->frames > 0;
+}
+
 static inline bool is_closed(const struct end *end)
 {
 	return end->closed > 0;

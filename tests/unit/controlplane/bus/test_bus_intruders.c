@@ -214,11 +214,6 @@ static bool has_refused_opener(const struct end *end)
 	return counters_of(end).channels.refused == 1;
 }
 
-static bool has_accepted(const struct end *end)
-{
-	return end->accepted != NULL;
-}
-
 static void test_an_authentic_request_that_makes_no_sense_is_refused(void)
 {
 	struct bus_open open = request_of_n7();

@@ -279,7 +279,7 @@ static void test_an_insecure_bus_works_without_keys(void)
 	open_to(&a, &b.address, "echo");
 	CU_ASSERT_TRUE_FATAL(run_until(is_opened, &a));
 	CU_ASSERT_EQUAL(bus_channel_send(a.opened, "x", 1), 0);
-	run_for_ms(50);
+	CU_ASSERT_TRUE(run_until(has_frame, &a));
 	CU_ASSERT_EQUAL(a.frames, 1);
 	end_fini(&a);
 	end_fini(&b);
@@ -308,8 +308,8 @@ static void test_a_peer_that_goes_away_is_told_to_both_owners(void)
 	open_to(&a, &b.address, "echo");
 	CU_ASSERT_TRUE_FATAL(run_until(is_opened, &a));
 	bus_channel_send(a.opened, "x", 1);
-	run_for_ms(50);
-	CU_ASSERT_PTR_NOT_NULL_FATAL(b.accepted);
+	CU_ASSERT_TRUE_FATAL(run_until(has_frame, &a));
+	CU_ASSERT_TRUE_FATAL(has_accepted(&b));
 	bus_channel_close(b.accepted);
 	CU_ASSERT_TRUE(run_until(is_closed, &a));
 	CU_ASSERT_EQUAL(a.close.kind, BUS_CLOSE_BY_PEER);
