@@ -55,9 +55,12 @@ static enum exit_code check_config(const struct options *options)
 
 	if (config_check_machine(options, stderr, &has_doubts) != 0)
 		return EXIT_CANNOT_START;
-	puts(has_doubts ? "the node may not start: the options are correct, but see whether the "
-			  "lines above apply to the user that it runs as"
-			: "the configuration is good");
+	puts("the configuration is good"); /* scripts match this */
+	fflush(stdout);
+	if (has_doubts)
+		fputs("the node may not start: the options are correct, but see whether the lines "
+		      "above apply to the user that it runs as\n",
+		      stderr);
 	return EXIT_STOPPED;
 }
 

@@ -334,6 +334,7 @@ test_a_member_that_is_started_by_itself_spares_its_file() {
 	net_create a
 	cp "$TOP"/tests/integration/snapshots/772d6b6-n2.snapshot "$WORK/n2"
 	cp "$WORK/n2" "$WORK/before"
+	chmod 600 "$WORK/n2"
 	expect_equal "exit code of the check" "$(code_of in_net a "$GODWITD" --check-config "${ALONE[@]}" "${alone[@]}")" 0
 	expect_match "check" "$(cat "$WORK/output")" 'a member of a cluster has saved this file'
 	start "${alone[@]}"
@@ -343,6 +344,10 @@ test_a_member_that_is_started_by_itself_spares_its_file() {
 	node_stop a
 	cmp "$WORK/before" "$WORK/n2" || fail "the file has changed"
 	start "${alone[@]}"
+	chmod 640 "$WORK/n2" # only its ctime changes
+	node_stop a
+	cmp "$WORK/before" "$WORK/n2" || fail "the file has changed after a chmod to the same mode"
+	start "${alone[@]}"
 	ctl a delete "$key" >/dev/null
 	wait_until 10 logged a 'kept a file'
 	cmp "$WORK/before" "$WORK"/n2.2* || fail "the member's file is gone"
@@ -351,10 +356,12 @@ test_a_member_that_is_started_by_itself_spares_its_file() {
 	file_has "$WORK/n2" 100 || fail "its own writes are lost"
 }
 
-# last_line_of_check [COMMAND...]: of a check that ends with 0.
+# last_line_of_check [COMMAND...]: of both streams, of a check that ends with 0 and has the usual line on stdout.
 last_line_of_check() {
-	in_net a "$@" "$GODWITD" --check-config "${ALONE[@]}" --set storage.partitions=16 --set storage.snapshot="$WORK/state/snapshot" \
-		2>"$WORK/output" || echo "exit code $?"
+	local check=(in_net a "$@" "$GODWITD" --check-config "${ALONE[@]}" --set storage.partitions=16 --set storage.snapshot="$WORK/state/snapshot")
+	[[ $("${check[@]}" 2>/dev/null) == 'the configuration is good' ]] || echo "another stdout"
+	"${check[@]}" >"$WORK/output" 2>&1 || echo "exit code $?"
+	tail -n 1 "$WORK/output"
 }
 
 test_check_config_has_doubts_when_rights_are_missing() {
