@@ -208,7 +208,7 @@ static enum snapshot_presence examine_status(const struct snapshot_file *file,
 	return about->st_ctim.tv_sec == own->st_ctim.tv_sec &&
 			       about->st_ctim.tv_nsec == own->st_ctim.tv_nsec
 		       ? SNAPSHOT_IS_INTACT
-		       : SNAPSHOT_IS_CHANGED;
+		       : SNAPSHOT_IS_TOUCHED;
 }
 
 static enum snapshot_presence examine(const struct snapshot_file *file, const char *path)

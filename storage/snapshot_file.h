@@ -40,7 +40,7 @@ void snapshot_file_adopt(struct snapshot_file *file, int fd, uint64_t id);
 /* What is at the path, compared with the snapshot that was last adopted or written. */
 enum snapshot_presence {
 	SNAPSHOT_IS_INTACT,
-	SNAPSHOT_IS_TOUCHED, /* it has other links, another owner or mode. That would hide a change */
+	SNAPSHOT_IS_TOUCHED, /* only its links, owner, mode or ctime differ. That may hide a change */
 	SNAPSHOT_IS_CHANGED, /* or it is a copy, or cannot be read any more */
 	SNAPSHOT_IS_MISSING,
 	SNAPSHOT_IS_OTHER,

@@ -196,7 +196,7 @@ static void conclude_look(struct snapshot_keeper *keeper, enum snapshot_presence
 	if (presence == SNAPSHOT_IS_TOUCHED) {
 		if (!is_borrowed(keeper))
 			log_info(keeper->options.log, "snapshot",
-				 "the file has other links or rights, so this node saves again");
+				 "the file's links or rights were set, so this node saves again");
 		return;
 	}
 	snprintf(text, sizeof(text), "%s, so this node saves again%s", keeper->watch.trouble,

@@ -384,7 +384,7 @@ static void a_note_is_no_change_and_hides_none(void)
 	CU_ASSERT_EQUAL(snapshot_file_look(file), SNAPSHOT_IS_INTACT);
 	change_in_secret(PATH);
 	CU_ASSERT_EQUAL(snapshot_file_note(file, &head, NULL, 0), -ESTALE);
-	CU_ASSERT_EQUAL(snapshot_file_look(file), SNAPSHOT_IS_CHANGED);
+	CU_ASSERT_EQUAL(snapshot_file_look(file), SNAPSHOT_IS_TOUCHED);
 	snapshot_file_close(file);
 	clean();
 }
@@ -427,7 +427,7 @@ static void a_look_tells_what_happened(void)
 		void (*disturb)(const char *path);
 		enum snapshot_presence presence;
 	} cases[] = {
-		{ back_up_by_link, SNAPSHOT_IS_TOUCHED }, { change_in_secret, SNAPSHOT_IS_CHANGED },
+		{ back_up_by_link, SNAPSHOT_IS_TOUCHED }, { change_in_secret, SNAPSHOT_IS_TOUCHED },
 		{ move_away, SNAPSHOT_IS_MISSING },       { replace_by_copy, SNAPSHOT_IS_CHANGED },
 		{ replace_by_link, SNAPSHOT_IS_OTHER },   { replace_by_backup, SNAPSHOT_IS_OTHER }
 	};
