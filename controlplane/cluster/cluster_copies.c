@@ -167,6 +167,18 @@ uint32_t cluster_find_backups(const struct cluster *cluster, uint32_t partition,
 	return count;
 }
 
+bool cluster_may_miss_entry(const struct cluster *cluster, uint32_t partition)
+{
+	const struct partition_entry *entry = &gossip_vote_of(cluster->gossip, partition)->accepted;
+	const struct member *owner = membership_find(cluster_members(cluster), entry->owner.id);
+
+	if (entry->epoch == 0 || cluster_backups_wanted(cluster) == 0)
+		return false;
+	return !owner || member_state(owner) != MEMBER_ALIVE ||
+	       owner->node.generation != entry->owner.generation ||
+	       owner->node.id != partition_map_owner(gossip_map(cluster->gossip), partition);
+}
+
 uint32_t cluster_count_uncopied(const struct cluster *cluster, uint64_t id)
 {
 	const struct partition_map *map = gossip_map(cluster->gossip);

@@ -88,19 +88,6 @@ static int refuse_owner(const struct cluster *cluster, const char *name, char *e
 		      name, owned, name, name);
 }
 
-/* An owner repeats its entries until all members have them. If it has ended, this node may have missed the newest. */
-static bool may_be_outdated(const struct cluster *cluster, uint32_t partition)
-{
-	const struct partition_entry *entry = &gossip_vote_of(cluster->gossip, partition)->accepted;
-	const struct member *owner = membership_find(cluster_members(cluster), entry->owner.id);
-
-	if (entry->epoch == 0 || cluster_backups_wanted(cluster) == 0)
-		return false;
-	return !owner || member_state(owner) != MEMBER_ALIVE ||
-	       owner->node.generation != entry->owner.generation ||
-	       owner->node.id != partition_map_owner(gossip_map(cluster->gossip), partition);
-}
-
 /* A living owner votes a dead backup out within seconds. So one that may still be named may have the last copy. */
 static bool is_in_step(const struct cluster *cluster, const struct member *member)
 {
@@ -110,8 +97,9 @@ static bool is_in_step(const struct cluster *cluster, const struct member *membe
 	for (uint32_t p = 0; p < map->partition_count; p++) {
 		const struct partition_entry *entry = &gossip_vote_of(cluster->gossip, p)->accepted;
 
-		if (may_be_outdated(cluster, p) || (entry->epoch >= partition_map_epoch(map, p) &&
-						    partition_entry_names(entry, &life)))
+		if (cluster_may_miss_entry(cluster, p) ||
+		    (entry->epoch >= partition_map_epoch(map, p) &&
+		     partition_entry_names(entry, &life)))
 			return true;
 	}
 	return false;
@@ -123,7 +111,7 @@ static bool are_stopped_needed(const struct cluster *cluster)
 	bool is_any_open = false;
 
 	for (uint32_t p = 0; p < gossip_map(cluster->gossip)->partition_count; p++)
-		is_any_open |= may_be_outdated(cluster, p);
+		is_any_open |= cluster_may_miss_entry(cluster, p);
 	return is_any_open && membership_stopped_count(cluster_members(cluster)) > 1;
 }
 

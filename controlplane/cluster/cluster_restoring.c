@@ -96,6 +96,16 @@ bool cluster_may_lack_data(const struct cluster *cluster)
 	return !cluster->fence.is_whole;
 }
 
+/* Whether the votes show an owner that may not have taken the partition yet: it was given it and has won no vote, or the map does not have the result of a vote.
+ * Its record tells that only a second later. This ends when it takes the partition, with or without a backup.
+ */
+static bool is_changing_hands(const struct cluster *cluster, uint32_t partition)
+{
+	return cluster_may_miss_entry(cluster, partition) ||
+	       gossip_vote_of(cluster->gossip, partition)->accepted.epoch >
+		       partition_map_epoch(gossip_map(cluster->gossip), partition);
+}
+
 /* Whether what waits here of another node's partition may turn out to be the newest that is left. */
 static bool may_be_needed(const struct cluster *cluster, uint32_t partition)
 {
@@ -106,7 +116,8 @@ static bool may_be_needed(const struct cluster *cluster, uint32_t partition)
 	if (cluster->kept_versions[partition] == 0 || cluster_backups_wanted(cluster) == 0)
 		return false;
 	return !owner || member_state(owner) != MEMBER_ALIVE ||
-	       (owner->node.health.troubles & NODE_TROUBLE_RESTORING);
+	       (owner->node.health.troubles & NODE_TROUBLE_RESTORING) ||
+	       is_changing_hands(cluster, partition);
 }
 
 enum cluster_kept_fate cluster_judge_kept(const struct cluster *cluster, uint32_t partition,
@@ -135,17 +146,40 @@ enum cluster_kept_fate cluster_judge_kept(const struct cluster *cluster, uint32_
 								: CLUSTER_KEPT_IS_GOOD;
 }
 
-static bool has_life(const struct gossip_state *state, const struct node *life)
+static bool find_record(const struct gossip_state *state, uint64_t id, struct node *node)
 {
-	struct node node;
-
 	for (uint32_t i = 0; i < state->record_count; i++) {
-		if (node_record_decode(&node, state->records[i].bytes, state->records[i].size) ==
+		if (node_record_decode(node, state->records[i].bytes, state->records[i].size) ==
 			    0 &&
-		    node.id == life->id)
-			return node.generation == life->generation;
+		    node->id == id)
+			return true;
 	}
 	return false;
+}
+
+static bool has_rumor(const struct gossip_state *state, const struct membership_rumor *rumor)
+{
+	for (uint32_t i = 0; i < state->rumor_count; i++) {
+		if (state->rumors[i].id == rumor->id && state->rumors[i].kind == rumor->kind &&
+		    state->rumors[i].generation == rumor->generation)
+			return true;
+	}
+	return false;
+}
+
+/* Whether the member may have forgotten votes that it gave after 'state'. A witness votes too. */
+static bool has_crashed_since(const struct gossip_state *state, const struct member *member)
+{
+	struct node then;
+	bool is_known = find_record(state, member->node.id, &then);
+	bool is_same_life = is_known && then.generation == member->node.generation;
+
+	if (!is_same_life && (member->node.health.troubles & NODE_TROUBLE_CRASHED))
+		return true;
+	if (member_state(member) != MEMBER_DEAD && member_state(member) != MEMBER_REMOVED)
+		return false;
+	return is_known && !(is_same_life && then.state == NODE_LEFT) &&
+	       !has_rumor(state, &member->rumor);
 }
 
 bool cluster_has_crashed_since_kept(const struct cluster *cluster)
@@ -161,9 +195,7 @@ bool cluster_has_crashed_since_kept(const struct cluster *cluster)
 	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
 		const struct member *member = membership_at(cluster_members(cluster), i);
 
-		has_crashed |= member && member->node.weight > 0 &&
-			       (member->node.health.troubles & NODE_TROUBLE_CRASHED) &&
-			       !has_life(&state, &member->node);
+		has_crashed |= member && has_crashed_since(&state, member);
 	}
 	gossip_state_release(&state);
 	return has_crashed;

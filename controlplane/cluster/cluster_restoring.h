@@ -38,7 +38,7 @@ enum cluster_kept_fate {
 enum cluster_kept_fate cluster_judge_kept(const struct cluster *cluster, uint32_t partition,
 					  uint32_t epoch, uint32_t epoch_last);
 
-/* Whether a member has crashed since the state was kept. With copies it may have taken partitions over before that, and nobody may remember: votes are
+/* Whether a member has crashed, died or been removed since the state was kept. With copies it may have taken partitions over before that, and nobody may remember: votes are
  * in no file until the next save.
  */
 bool cluster_has_crashed_since_kept(const struct cluster *cluster);

@@ -218,6 +218,8 @@ void cluster_serve_taken(struct cluster *cluster, uint32_t partition);
 
 void cluster_tick_copies(struct cluster *cluster);
 void cluster_hear_votes(struct cluster *cluster, const struct gossip_action *action);
+/* An owner repeats its entries until all members have them. If it has ended, this node may have missed the newest. */
+bool cluster_may_miss_entry(const struct cluster *cluster, uint32_t partition);
 /* Whether the members have to vote before this node takes the partition empty or from a snapshot. */
 bool cluster_needs_vote(const struct cluster *cluster, uint32_t partition);
 /* The operator wants that vote. */
