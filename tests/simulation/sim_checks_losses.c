@@ -75,6 +75,21 @@ void sim_note_meetings(struct sim *sim, uint32_t index)
 	}
 }
 
+/* What a member has offered is forgotten while it counts as dead, and an operator may give it up then. */
+static void note_partings(const struct sim *sim, struct server *server)
+{
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		const struct sim_node *other = sim->servers[i].node;
+		struct node_life life;
+
+		if (!other || server->met_us[i] == 0)
+			continue;
+		life = (struct node_life){ other->id, gossip_self(other->gossip)->generation };
+		if (state_of(server->node, &life) == MEMBER_DEAD)
+			server->met_us[i] = UINT64_MAX;
+	}
+}
+
 /* Nobody waits for a member that is down or out of reach. */
 static bool counts_for(const struct sim *sim, uint32_t index, uint32_t other, uint32_t partition)
 {
@@ -116,13 +131,30 @@ static void check_taken(struct sim *sim, uint32_t index, uint32_t partition)
 	check_newest_file(sim, index, partition, version);
 }
 
+/* A report names all partitions that were ever lost. A new one is about those that the node has taken and not yet served. */
+static void see_report(struct sim *sim, struct server *server)
+{
+	const struct partition_loss *loss = &server->node->cluster->loss;
+	const struct partition_map *map = gossip_map(server->node->gossip);
+
+	if (loss->node != server->node->id || loss->last_ms == server->noted_ms)
+		return;
+	server->noted_ms = loss->last_ms;
+	for (uint32_t p = 0; p < sim->partition_count; p++)
+		sim->history.fates[p].is_noted |= partition_set_has(&loss->partitions, p) &&
+						  partition_map_owner(map, p) == loss->node &&
+						  partition_map_epoch(map, p) != server->served[p];
+}
+
 void sim_check_taken(struct sim *sim, uint32_t index)
 {
 	struct server *server = sim_server_of(sim, index);
 	uint64_t taken, begun;
 
+	see_report(sim, server);
 	if (!server->disk)
 		return;
+	note_partings(sim, server);
 	for (uint32_t p = 0; p < sim->partition_count; p++) {
 		if (server->won[p] != server->node->cluster->copies.won[p])
 			server->won_us[p] = sim->now_us;
@@ -183,6 +215,7 @@ void sim_check_served(struct sim *sim, uint32_t index, uint32_t partition, uint3
 
 	if (!sim->history.checks_versions || !server->node || server->served[partition] == epoch)
 		return;
+	see_report(sim, server);
 	server->served[partition] = epoch;
 	version = version_at(server->node, partition);
 	if (version < fate->version) {
@@ -190,10 +223,16 @@ void sim_check_served(struct sim *sim, uint32_t index, uint32_t partition, uint3
 			 partition, version, fate->version);
 		sim->result->counts.told += !sim->is_loss_accepted[partition];
 		fate->must_be_told |= !sim->is_loss_accepted[partition];
+		if (!fate->is_noted && !sim->is_loss_accepted[partition])
+			sim_history_violate(&sim->history, 17,
+					    "partition %u has lost writes, and no node has noted "
+					    "that since it was last served",
+					    partition);
 		fate->version = 0;
 		fate->since_us = sim->now_us;
 	}
 	fate->is_orphan = false;
+	fate->is_noted = false;
 	sim->is_loss_accepted[partition] = false;
 	for (uint32_t i = 0; i < sim->node_count; i++)
 		sim->servers[i].filed[partition] = 0;

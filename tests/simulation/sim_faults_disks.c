@@ -30,11 +30,29 @@ static bool is_saved(const struct server *server)
 	return !server->is_away && sim_disk_has_file(server->disk);
 }
 
+/* The file of a node that has left names no cluster, also after it has started again. */
+static bool remembers_cluster(const struct server *server)
+{
+	const struct node *self = server->node ? gossip_self(server->node->gossip) : NULL;
+	struct snapshot_info info = { 0 };
+	struct snapshot_reader reader;
+	bool remembers;
+
+	if (!is_saved(server) || (self && self->state != NODE_ACTIVE && !self->is_returning))
+		return false;
+	remembers = snapshot_reader_open(&reader, snapshot_file_path(&server->disk->file)) ==
+			    SNAPSHOT_GOOD &&
+		    snapshot_reader_info(&reader, &info) == SNAPSHOT_GOOD && info.cluster;
+	snapshot_reader_close(&reader);
+	snapshot_info_free(&info);
+	return remembers;
+}
+
 /* No simulated node creates a cluster a second time. */
 static bool is_saved_by_other(const struct sim *sim, uint32_t index)
 {
 	for (uint32_t i = 0; i < sim->node_count; i++) {
-		if (i != index && is_saved(&sim->servers[i]))
+		if (i != index && remembers_cluster(&sim->servers[i]))
 			return true;
 	}
 	return false;

@@ -71,6 +71,7 @@ struct sim_fate {
 	uint64_t version;  /* the highest, of operations that began */
 	uint64_t since_us; /* after its last loss */
 	bool is_orphan;    /* no life had to survive, and nobody has served it since */
+	bool is_noted;     /* a node has noted a loss of it since it was last served */
 	bool must_be_told; /* writes were lost, and the operator has not accepted that */
 };
 

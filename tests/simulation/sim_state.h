@@ -94,10 +94,11 @@ struct server {
 	uint64_t watched_us;
 	struct sim_disk *disk; /* NULL: the nodes have none */
 	uint32_t served[SIM_PARTITION_MAX]; /* the epoch in which this life has last served each */
+	uint64_t noted_ms;                  /* of the last loss that the node itself has noted */
 	uint64_t taken;                     /* partitions (bits) that it is taking without a life's data */
 	/* The version of each partition in the file that this life has loaded; 0 if a life has had the partition since. */
 	uint64_t filed[SIM_PARTITION_MAX];
-	uint64_t met_us[SIM_NODE_MAX];      /* the present life of each other node; 0 = not yet */
+	uint64_t met_us[SIM_NODE_MAX];      /* the present life of each other node; 0 = not yet, UINT64_MAX = thought dead since */
 	uint32_t won[SIM_PARTITION_MAX];    /* the epoch of the last vote that no life has the partition, */
 	uint64_t won_us[SIM_PARTITION_MAX]; /* and when it won that */
 	struct partition_entry accepted[SIM_PARTITION_MAX]; /* when its last life ended */

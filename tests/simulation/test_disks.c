@@ -2,6 +2,7 @@
 /* Clusters with copies and snapshots: a sample of seeds, and scripts for what seeds have found. */
 #include <inttypes.h>
 
+#include "controlplane/cluster/cluster_state.h"
 #include "tests/simulation/broken_node.h"
 #include "tests/simulation/sim_state.h"
 #include "tests/unit/unit.h"
@@ -51,18 +52,44 @@ static void a_broken_node_costs_nothing_with_or_without_its_disk(void)
 	}
 }
 
+/* The only other file names no cluster; a member that was given up is back when the vote ends. */
+static void seeds_that_misled_the_checks(void)
+{
+	static const uint64_t seeds[] = { 4100476, 4100996 };
+
+	for (uint32_t i = 0; i < RTE_DIM(seeds); i++)
+		run(&(struct sim_options){
+			.seed = seeds[i], .copies = 3, .faults = SIM_FAULT_ALL });
+}
+
 /* ---- scripts: node 0 owns all partitions at first ---- */
+
+static const struct sim_layout with_witness = { .witnesses = 1u << 2 };
+
+static struct sim_options stage(const struct sim_script *script, uint32_t node_count,
+				const struct sim_layout *layout)
+{
+	return (struct sim_options){ .seed = 7,
+				     .copies = 2,
+				     .node_count = node_count,
+				     .faults = SIM_FAULT_SNAPSHOT,
+				     .is_every_fault = true,
+				     .script = script,
+				     .layout = layout };
+}
+
+static struct sim_counts play_in(void (*scene)(void *context, struct sim *sim), uint32_t node_count,
+				 const struct sim_layout *layout)
+{
+	const struct sim_script script = { .run = scene };
+	const struct sim_options options = stage(&script, node_count, layout);
+
+	return run(&options);
+}
 
 static struct sim_counts play(void (*scene)(void *context, struct sim *sim), uint32_t node_count)
 {
-	const struct sim_script script = { .run = scene };
-
-	return run(&(struct sim_options){ .seed = 7,
-					  .copies = 2,
-					  .node_count = node_count,
-					  .faults = SIM_FAULT_SNAPSHOT,
-					  .is_every_fault = true,
-					  .script = &script });
+	return play_in(scene, node_count, NULL);
 }
 
 /* Until the copies are made, and the saves that follow a start. The disks are fast. */
@@ -132,7 +159,8 @@ static void forget_a_failover(void *context, struct sim *sim)
 {
 	(void)context;
 	prepare(sim);
-	sim->servers[1].disk->ticks_max = UINT16_MAX;
+	for (uint32_t i = 1; i < sim->node_count; i++)
+		sim->servers[i].disk->ticks_max = UINT16_MAX;
 	set_idle(sim, true);
 	sim_run_for(sim, SECOND_US / 5, NULL);
 	stop_at_once(sim, 0);
@@ -144,7 +172,8 @@ static void forget_a_failover(void *context, struct sim *sim)
 	sim_run_for(sim, 900000, NULL);
 	CU_ASSERT(sim_node_serves(sim->servers[1].node, 0));
 	crash_all(sim);
-	sim->servers[1].disk->ticks_max = 0;
+	for (uint32_t i = 1; i < sim->node_count; i++)
+		sim->servers[i].disk->ticks_max = 0;
 }
 
 static void a_failover_that_all_have_forgotten_is_told(void)
@@ -175,6 +204,7 @@ static void stop_all_twice(void *context, struct sim *sim)
 static void a_cluster_that_is_stopped_tells_no_loss(void)
 {
 	CU_ASSERT(play(stop_all_twice, 3).restored > 0);
+	CU_ASSERT(play_in(stop_all_twice, 3, &with_witness).restored > 0);
 }
 
 static bool is_restored(struct sim *sim)
@@ -247,16 +277,153 @@ static void a_node_that_is_still_restoring_saves_its_last_copies(void)
 	play(stop_during_a_restore, 2);
 }
 
+/* Node 1 never comes back with its file, so only the witness could have known of the failover. */
+static void give_up_the_heir(void *context, struct sim *sim)
+{
+	char error[CLUSTER_ERROR_SIZE];
+
+	forget_a_failover(context, sim);
+	sim_wipe(sim, 1);
+	sim_restart_node(sim, 0);
+	sim_restart_node(sim, 2);
+	sim_run_for(sim, 20 * SECOND_US, NULL);
+	CU_ASSERT_EQUAL(cluster_give_up(sim->servers[0].node->cluster, "node-1", error), 0);
+	CU_ASSERT(sim_run_for(sim, 30 * SECOND_US, is_restored));
+}
+
+static void a_failover_to_a_member_that_is_given_up_is_told(void)
+{
+	CU_ASSERT(play_in(give_up_the_heir, 3, &with_witness).told > 0);
+}
+
+static void hold_snapshots(struct sim *sim, uint32_t index, bool is_held)
+{
+	sim->servers[index].node->snapshots->tick_us = is_held ? UINT64_MAX : 0;
+}
+
+static bool is_passed(struct sim *sim)
+{
+	return partition_map_owner(gossip_map(sim->servers[2].node->gossip), 0) == sim_node_id(1);
+}
+
+/* Nodes 0, 1 and 2 have ever newer files of partition 0, and node 3 knows that node 0 owns it. */
+static void save_three_ages(struct sim *sim)
+{
+	prepare(sim);
+	for (uint32_t i = 0; i < 3; i++) {
+		hold_snapshots(sim, i, true);
+		CU_ASSERT(sim_order(sim, (i + 1) % 3, 0));
+		sim_run_for(sim, 4 * SECOND_US, NULL);
+	}
+	snapshot_keeper_order(sim->servers[3].node->snapshots->keeper);
+	sim_run_for(sim, SECOND_US, NULL);
+}
+
+/* Node 0 has not heard of node 2's file, and gives the partition to node 1. Node 2 judges before node 1's record says that it lacks data. */
+static void pass_a_partition_twice(void *context, struct sim *sim)
+{
+	struct sim_node *newest;
+	uint64_t version;
+
+	(void)context;
+	save_three_ages(sim);
+	crash_all(sim);
+	start_all(sim);
+	for (uint32_t i = 0; i < 3; i++)
+		hold_snapshots(sim, i, true);
+	newest = sim->servers[2].node;
+	version = newest->cluster->kept_versions[0];
+	cluster_offer_kept(newest->cluster, 0, 0);
+	sim_run_for(sim, 10 * SECOND_US, NULL);
+	hold_snapshots(sim, 0, false);
+	for (uint32_t i = 0; i < 500 && !is_passed(sim); i++) {
+		sim->servers[1].watched_us = sim->now_us;
+		sim_run_for(sim, SECOND_US / 100, NULL);
+	}
+	CU_ASSERT(is_passed(sim));
+	cluster_offer_kept(newest->cluster, 0, version);
+	cluster_exchange(newest->cluster, &gossip_self(sim->servers[1].node->gossip)->control,
+			 GOSSIP_SCOPE_ALL,
+			 (struct cluster_exchange_purpose){ .kind = CLUSTER_EXCHANGE_GOSSIP });
+	hold_snapshots(sim, 2, false);
+	sim_run_for(sim, SECOND_US / 2, NULL);
+	CU_ASSERT_PTR_NOT_NULL(snapshot_restore_row(newest->snapshots->restore, 0));
+	hold_snapshots(sim, 1, false);
+	sim_run_for(sim, 5 * SECOND_US, NULL);
+	CU_ASSERT(sim_node_serves(newest, 0));
+}
+
+static void the_newest_file_waits_for_an_owner_that_was_given_the_partition(void)
+{
+	play(pass_a_partition_twice, 4);
+}
+
+/* Node 1 has an old file of partition 0. No copy reaches it, so no entry is ever made in the epoch in which node 0 takes the partition. */
+static void restore_without_a_backup(void *context, struct sim *sim)
+{
+	(void)context;
+	prepare(sim);
+	CU_ASSERT(sim_order(sim, 1, 0));
+	sim_run_for(sim, 4 * SECOND_US, NULL);
+	hold_snapshots(sim, 1, true);
+	CU_ASSERT(sim_order(sim, 0, 0));
+	sim_run_for(sim, 4 * SECOND_US, NULL);
+	crash_all(sim);
+	sim->servers[1].defects = SIM_DEFECT_DATA | SIM_DEFECT_LINK;
+	start_all(sim);
+	hold_snapshots(sim, 0, true);
+	sim_run_for(sim, 10 * SECOND_US, NULL);
+	CU_ASSERT_FALSE(snapshot_restore_is_done(sim->servers[1].node->snapshots->restore));
+	hold_snapshots(sim, 0, false);
+	sim_run_for(sim, 5 * SECOND_US, NULL);
+	CU_ASSERT_FALSE(sim_is_backup(sim->servers[1].node, 0));
+	CU_ASSERT(snapshot_restore_is_done(sim->servers[1].node->snapshots->restore));
+	sim_repair(sim);
+}
+
+static void an_old_file_does_not_wait_for_a_backup(void)
+{
+	play(restore_without_a_backup, 2);
+}
+
+/* After a loss that is told, the check is made to believe that a move loses a write. */
+static void feign_a_second_loss(void *context, struct sim *sim)
+{
+	crash_after_first_writes(context, sim);
+	start_all(sim);
+	CU_ASSERT_FATAL(sim_run_for(sim, 30 * SECOND_US, sim_is_settled));
+	sim_run_for(sim, SECOND_US, NULL);
+	CU_ASSERT_EQUAL(sim->history.violation.invariant, 0);
+	sim->history.fates[0].version = UINT64_MAX;
+	CU_ASSERT(sim_order(sim, 1, 0));
+	sim_run_for(sim, 3 * SECOND_US, NULL);
+}
+
+static void an_earlier_report_hides_no_loss_from_the_check(void)
+{
+	const struct sim_script script = { .run = feign_a_second_loss };
+	const struct sim_options options = stage(&script, 2, NULL);
+	struct sim_result result;
+
+	sim_run(&options, &result);
+	CU_ASSERT_EQUAL(result.violation.invariant, 17);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(files_count_and_losses_are_told),
 		UNIT_TEST(a_broken_node_costs_nothing_with_or_without_its_disk),
+		UNIT_TEST(seeds_that_misled_the_checks),
 		UNIT_TEST(the_first_write_after_a_save_is_told_as_lost),
 		UNIT_TEST(a_failover_that_all_have_forgotten_is_told),
 		UNIT_TEST(a_cluster_that_is_stopped_tells_no_loss),
 		UNIT_TEST(a_restore_drops_no_backup),
 		UNIT_TEST(a_node_that_is_still_restoring_saves_its_last_copies),
+		UNIT_TEST(a_failover_to_a_member_that_is_given_up_is_told),
+		UNIT_TEST(the_newest_file_waits_for_an_owner_that_was_given_the_partition),
+		UNIT_TEST(an_old_file_does_not_wait_for_a_backup),
+		UNIT_TEST(an_earlier_report_hides_no_loss_from_the_check),
 		{ 0 },
 	};
 
