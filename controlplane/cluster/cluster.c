@@ -529,6 +529,8 @@ int cluster_create(struct cluster **cluster, const struct cluster_options *optio
 	if (!new)
 		return -ENOMEM;
 	new->config = *options->config;
+	new->config.self.generation =
+		cluster_generation_after_kept(new->config.kept, &new->config.self);
 	if (new->config.has_snapshots)
 		new->config.self.health.troubles |= NODE_TROUBLE_RESTORING;
 	if (new->config.has_snapshots && (!new->config.kept || new->config.kept->is_outdated))

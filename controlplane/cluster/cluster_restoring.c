@@ -157,6 +157,22 @@ static bool find_record(const struct gossip_state *state, uint64_t id, struct no
 	return false;
 }
 
+/* The step is this life's own. With a step of 1, two lives that start from one file would get the same generation. */
+uint64_t cluster_generation_after_kept(const struct cluster_kept *kept, const struct node *self)
+{
+	uint64_t generation = self->generation;
+	struct gossip_state state;
+	struct node then;
+
+	if (!kept || kept->cluster_id == 0 ||
+	    gossip_state_decode(&state, kept->state, kept->state_size) != 0)
+		return generation;
+	if (find_record(&state, self->id, &then) && then.generation >= generation)
+		generation = then.generation + 1 + (generation & UINT16_MAX);
+	gossip_state_release(&state);
+	return generation;
+}
+
 static bool has_rumor(const struct gossip_state *state, const struct membership_rumor *rumor)
 {
 	for (uint32_t i = 0; i < state->rumor_count; i++) {

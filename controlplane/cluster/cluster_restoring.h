@@ -9,6 +9,7 @@
 #include "controlplane/membership/partition_map.h"
 
 struct cluster;
+struct node;
 
 /* As the configuration has it from the start (cluster_config.kept). */
 struct cluster_kept {
@@ -69,6 +70,8 @@ void cluster_forget_kept(struct cluster *cluster, uint32_t partition);
 
 /* --- For the files that make the cluster --- */
 
+/* That of 'self', or a later one than the kept life's if the clock was set back. 'kept' may be NULL. */
+uint64_t cluster_generation_after_kept(const struct cluster_kept *kept, const struct node *self);
 void cluster_restoring_init(struct cluster *cluster);
 void cluster_restoring_joined(struct cluster *cluster);
 /* For NODE_TROUBLE_RESTORING. */

@@ -52,10 +52,10 @@ static void a_broken_node_costs_nothing_with_or_without_its_disk(void)
 	}
 }
 
-/* The only other file names no cluster; a member that was given up is back when the vote ends. */
-static void seeds_that_misled_the_checks(void)
+/* The only other file names no cluster; a member that was given up is back when the vote ends; two lives start from one file with a clock that was set back. */
+static void seeds_that_have_failed(void)
 {
-	static const uint64_t seeds[] = { 4100476, 4100996 };
+	static const uint64_t seeds[] = { 4100476, 4100996, 4200258 };
 
 	for (uint32_t i = 0; i < RTE_DIM(seeds); i++)
 		run(&(struct sim_options){
@@ -414,7 +414,7 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(files_count_and_losses_are_told),
 		UNIT_TEST(a_broken_node_costs_nothing_with_or_without_its_disk),
-		UNIT_TEST(seeds_that_misled_the_checks),
+		UNIT_TEST(seeds_that_have_failed),
 		UNIT_TEST(the_first_write_after_a_save_is_told_as_lost),
 		UNIT_TEST(a_failover_that_all_have_forgotten_is_told),
 		UNIT_TEST(a_cluster_that_is_stopped_tells_no_loss),
