@@ -157,7 +157,8 @@ static void check_members(struct findings *f)
 					    "%s does not answer: wait a few seconds until it "
 					    "answers again or is declared dead",
 					    member->node.name);
-		else if (cluster_check_living(f, i) && cluster_check_has_ended(f, &member->node))
+		else if (member && member_state(member) == MEMBER_ALIVE &&
+			 cluster_check_has_ended(f, &member->node))
 			cluster_check_found(
 				f, "member_suspect",
 				"the process of %s has ended: start it again before you "

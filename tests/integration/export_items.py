@@ -161,7 +161,8 @@ def old_scripts():
             expect_item(node, b"edited", b"v", 0, left and (before + left, time.time() + left))
     said = ctl("import", given=json.dumps(stale).encode())[1]
     assert not node.get(b"edited") and "1 of the items had expired" in said and said.endswith("\n1 items imported\n"), said
-    said = ctl("import", given=b'{"key": "edited", "value": "v", "id": 1}\n' * 2 + b'{"key": "edited", "value": "v", "due": 1}')[1].splitlines()
+    lines = b'{"key": "edited", "value": "v", "id": 1}\n' * 2 + b'{"key": "edited", "value": "v", "due": 1}'
+    said = ctl("import", given=lines)[1].splitlines()
     assert len(said) == 3 and 'line 1: the unknown member "id"' in said[0] and 'line 3: the unknown member "due"' in said[1], said
     expect_item(node, b"edited", b"v")
     said = ctl("import", given=b'{"key": "k", "value": "%s"}\n' % (b"v" * 1100000), code=5)[1]

@@ -107,8 +107,9 @@ static bool has_stalled_worker(const struct sim *sim, const struct server *serve
 /* Whether the node would acknowledge any client's write now. */
 static bool takes_writes(const struct sim *sim, const struct server *server, uint32_t partition)
 {
-	return server->node && server->paused_us <= sim->now_us && !has_stalled_worker(sim, server) &&
-	       !(server->defects & SIM_DEFECT_DATA) && sim_node_serves(server->node, partition) &&
+	return server->node && server->paused_us <= sim->now_us &&
+	       !has_stalled_worker(sim, server) && !(server->defects & SIM_DEFECT_DATA) &&
+	       sim_node_serves(server->node, partition) &&
 	       has_lively_backups(server->node, partition);
 }
 

@@ -159,7 +159,8 @@ const struct node_life *sim_find_last_owner(const struct sim *sim, uint32_t inde
 	const struct node_life life = life_of(node);
 
 	if (newest.epoch == 0 || !partition_entry_names(&newest, &life) ||
-	    partition_entry_compare(own, &newest) < 0 || has_survivor(sim, index, partition, &newest))
+	    partition_entry_compare(own, &newest) < 0 ||
+	    has_survivor(sim, index, partition, &newest))
 		return NULL;
 	return &own->owner;
 }
