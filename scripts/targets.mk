@@ -335,8 +335,12 @@ $(BUILD)/controls/%/simulate: $(BUILD)/controls/%/changed $(BUILD)/obj/tests/sim
 		$(SIMULATION_OBJ) $(filter %.a,$^) -lcunit $(LIBS_CONTROL) || exit 1; done
 	$(Q)$(LINK) -o $(@D)/handover $$(find $(@D) -name '*.c.o') $(MODEL_OBJ) $(filter %.a,$^) $(LIBS_CONTROL)
 
+# The simulation has stand-ins for some files of the product, so only its own tests are linked with it.
+helpers_of_unit = $(if $(filter tests/simulation/%,$(1)),$(SIMULATION_OBJ),$(call obj,$(wildcard tests/unit/unit_*.c)))
+
 $(BUILD)/controls/%/unit: $(BUILD)/controls/%/changed $(CONTROL_UNITS) $(SIMULATION_OBJ) $(LIB_CONTROLPLANE) $(LIB_DATAPLANE) $(LIB_STORAGE)
-	$(Q)$(LINK) -o $@ $$(find $(@D) -name '*.c.o') $(call obj,$(call unit_of_control,$*)) $(filter %.o %.a,$^) -lcunit $(LIBS_CONTROL)
+	$(Q)$(LINK) -o $@ $$(find $(@D) -name '*.c.o') $(call obj,$(call unit_of_control,$*)) \
+		$(call helpers_of_unit,$(call unit_of_control,$*)) $(filter %.a,$^) -lcunit $(LIBS_CONTROL)
 
 .PHONY: model
 model: $(BUILD)/tests/model/handover model-keepers ## visit every interleaving of a hand-over (two minutes; MODEL_DEEP=1: an hour), after model-keepers
