@@ -64,6 +64,8 @@ enum wire_copied_flag {
 	WIRE_COPIED_FULL = 0x04,
 	/* With FULL: memory is on its way back, as after a flush. Writes are to be repeated. */
 	WIRE_COPIED_FREEING = 0x08,
+	/* A COPY has come again that was done already. */
+	WIRE_COPIED_DOUBLE = 0x10,
 };
 
 enum wire_refusal_reason {

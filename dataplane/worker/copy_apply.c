@@ -54,6 +54,7 @@ struct copy_source {
 	uint32_t done;           /* records of the next, when it has found no memory */
 	uint64_t stuck_since_ms; /* 0 = it goes on */
 	bool has_gap;
+	bool has_double;
 	bool is_closed;
 	uint32_t refused_count;
 	struct refused refused[WIRE_REFUSALS_MAX];
@@ -693,6 +694,7 @@ struct copy_source *copy_apply_take(struct copy_apply *apply, struct copy_life i
 	if (head.answered > source->number) /* this end has forgotten the lane */
 		return ignore(life, now_ms);
 	forget_refusals(source, head.answered);
+	source->has_double |= head.number <= source->number;
 	apply->source = source;
 	apply->now_ms = now_ms;
 	source->has_gap |= head.number > source->number + 1;
@@ -741,7 +743,9 @@ void copy_apply_answer(struct copy_apply *apply, struct copy_source *source,
 {
 	copied->number = source->number;
 	copied->lane = source->lane;
-	copied->flags = source->has_gap ? WIRE_COPIED_GAP : 0;
+	copied->flags = (source->has_gap ? WIRE_COPIED_GAP : 0) |
+			(source->has_double ? WIRE_COPIED_DOUBLE : 0);
+	source->has_double = false;
 	if (is_crowding(apply, source->life, now_ms))
 		copied->flags |= WIRE_COPIED_CROWDED;
 	copied->flags |= copy_apply_fullness(apply);

@@ -364,13 +364,15 @@ static void advance(struct copy_lane *lane, uint64_t number, uint64_t now_ms)
 	lane->is_unheard = false;
 }
 
-void copy_lane_acknowledge(struct copy_lane *lane, uint64_t number, bool has_gap, uint64_t now_ms)
+void copy_lane_acknowledge(struct copy_lane *lane, uint64_t number, uint8_t flags, uint64_t now_ms)
 {
+	bool has_gap = flags & WIRE_COPIED_GAP;
+
 	if (number < lane->acked || number > lane->sent_max)
 		return;
 	if (number > lane->acked)
 		advance(lane, number, now_ms);
-	else if (!has_gap)
+	else if (!has_gap && (flags & WIRE_COPIED_DOUBLE))
 		copy_window_note_double(&lane->window, now_ms);
 	/* once for each gap: what was on its way behind it will say so, too */
 	if (!has_gap || lane->gap_at == number + 1 || lane->next == number + 1)

@@ -62,14 +62,14 @@ bool copy_lane_has_more(const struct copy_lane *lane);
 /* Whether it has as many COPYs as may be on their way: what is put now has to wait. */
 bool copy_lane_is_backed_up(const struct copy_lane *lane);
 
-/* Whether it has waited so long for an answer that it only repeats. */
+/* Whether it has repeated a COPY, and heard nothing new for a quarter of a second. */
 bool copy_lane_is_unheard(const struct copy_lane *lane);
 
 /* The next datagram to send, of '*size' bytes, or NULL. It stands in the ring until the next call; its first WIRE_HEADER_SIZE bytes are the caller's. */
 uint8_t *copy_lane_next(struct copy_lane *lane, uint64_t now_ms, uint32_t *size);
 
-/* COPIED says so. Numbers that were not sent are ignored. */
-void copy_lane_acknowledge(struct copy_lane *lane, uint64_t number, bool has_gap, uint64_t now_ms);
+/* COPIED says so, with these enum wire_copied_flag. Numbers that were not sent are ignored. */
+void copy_lane_acknowledge(struct copy_lane *lane, uint64_t number, uint8_t flags, uint64_t now_ms);
 
 /* To be called when the clock moves: sends again what waits for too long. */
 void copy_lane_tick(struct copy_lane *lane, uint64_t now_ms);

@@ -364,8 +364,7 @@ void copy_send_acknowledge(struct core *core, struct rte_mbuf *mbuf, const struc
 	}
 	if (copied.lane == way->lane_id) {
 		note_refusals(core, &copied); /* first: they are not acknowledged */
-		copy_lane_acknowledge(way->lane, copied.number, copied.flags & WIRE_COPIED_GAP,
-				      core->now_ms);
+		copy_lane_acknowledge(way->lane, copied.number, copied.flags, core->now_ms);
 		way->flags = copied.flags;
 		if (copied.flags & WIRE_COPIED_CROWDED)
 			shard_ask_to_evict(core->shard);

@@ -84,8 +84,7 @@ void copy_window_advance(struct copy_window *window, const struct copy_progress 
 
 	note_shortest(window, progress, now_ms);
 	window->doubtful_ms = progress->is_repeated ? progress->first_ms : 0;
-	if (!progress->is_repeated || ms > window->recent_ms)
-		note_round_trip(window, ms, now_ms);
+	note_round_trip(window, ms, now_ms);
 	window->patience = 0;
 	window->credit += progress->count;
 	if (queued_ms(window, ms) >= QUEUE_LONG_MS)

@@ -44,7 +44,7 @@ void copy_window_begin(struct copy_window *window);
 
 void copy_window_advance(struct copy_window *window, const struct copy_progress *progress,
 			 uint64_t now_ms);
-/* An answer without news and without a gap: a COPY has arrived twice. */
+/* A COPY has arrived twice. */
 void copy_window_note_double(struct copy_window *window, uint64_t now_ms);
 void copy_window_note_gap(struct copy_window *window, uint32_t underway);
 void copy_window_time_out(struct copy_window *window);

@@ -184,7 +184,8 @@ static void check_sending(const uint8_t *data, size_t size)
 				   sent_size <= BODY_MAX);
 		if (what & 4)
 			copy_lane_acknowledge(lane, fuzz_number(&reader, what & 64 ? 8 : 1),
-					      what & 8, now_ms);
+					      what & 8 ? WIRE_COPIED_GAP : WIRE_COPIED_DOUBLE,
+					      now_ms);
 		if (what & 16)
 			copy_lane_tick(lane, now_ms += what);
 		now_done = copy_lane_done(lane);

@@ -129,8 +129,8 @@ static void answer(struct pair *pair, struct copy_source *source)
 	copy_apply_answer(pair->apply, source, &pair->copied, pair->owner.now_ms);
 	pair->refusals += pair->copied.refusal_count;
 	if (chance(pair, 100) >= pair->loss)
-		copy_lane_acknowledge(pair->lane, pair->copied.number,
-				      pair->copied.flags & WIRE_COPIED_GAP, pair->owner.now_ms);
+		copy_lane_acknowledge(pair->lane, pair->copied.number, pair->copied.flags,
+				      pair->owner.now_ms);
 }
 
 /* What was sent in this turn, and what was late, arrives; some of it not, or once more later. */

@@ -161,7 +161,8 @@ static uint32_t depart(struct road *road)
 
 static void answer(struct road *road)
 {
-	copy_lane_acknowledge(road->lane, road->number, road->has_gap, road->now_ms);
+	copy_lane_acknowledge(road->lane, road->number, road->has_gap ? WIRE_COPIED_GAP : 0,
+			      road->now_ms);
 	road->has_gap = false;
 }
 
@@ -242,9 +243,9 @@ static void a_turn_is_done_when_all_of_it_is_acknowledged(void)
 	depart(&road); /* turn 1 ends */
 	CU_ASSERT_EQUAL(copy_lane_done(road.lane), 0);
 	put(&road, 2);
-	copy_lane_acknowledge(road.lane, 1, false, road.now_ms);
+	copy_lane_acknowledge(road.lane, 1, 0, road.now_ms);
 	CU_ASSERT_EQUAL(copy_lane_done(road.lane), 1);
-	copy_lane_acknowledge(road.lane, 2, false, road.now_ms); /* it was not even sent */
+	copy_lane_acknowledge(road.lane, 2, 0, road.now_ms); /* it was not even sent */
 	CU_ASSERT_EQUAL(copy_lane_done(road.lane), 1);
 	depart(&road);
 	travel(&road);
@@ -381,7 +382,7 @@ static void a_lease_counts_from_the_first_sending(void)
 	CU_ASSERT_PTR_NOT_NULL(copy_lane_next(lane, 1000, &size));
 	copy_lane_tick(lane, 3000);
 	CU_ASSERT_PTR_NOT_NULL(copy_lane_next(lane, 3000, &size));
-	copy_lane_acknowledge(lane, 1, false, 5000);
+	copy_lane_acknowledge(lane, 1, 0, 5000);
 	CU_ASSERT_EQUAL(copy_lane_stats(lane)->acked_sent_ms, 1000);
 	copy_lane_destroy(lane);
 }
@@ -398,7 +399,7 @@ static void a_lane_without_answers_only_repeats(void)
 	CU_ASSERT(copy_lane_ask(lane, 2));
 	CU_ASSERT_PTR_NOT_NULL(copy_lane_next(lane, 1300, &size));
 	CU_ASSERT_PTR_NULL(copy_lane_next(lane, 1300, &size));
-	copy_lane_acknowledge(lane, 1, false, 1400);
+	copy_lane_acknowledge(lane, 1, 0, 1400);
 	CU_ASSERT_PTR_NOT_NULL(copy_lane_next(lane, 1400, &size));
 	copy_lane_destroy(lane);
 }

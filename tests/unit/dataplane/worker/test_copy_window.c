@@ -25,6 +25,8 @@ struct link {
 	uint32_t queue_ms_max;
 	uint32_t delay_ms; /* behind the queue */
 	uint32_t backlog;  /* writes that each lane has to do, at any time */
+	bool is_hesitant; /* the other end does a COPY only when it comes again, as a full node may */
+	bool has_put_off[LANE_COUNT];
 
 	uint64_t now_ms;
 	uint64_t busy_until; /* in bytes since time 0 */
@@ -114,12 +116,18 @@ static void send_all(uint32_t i)
 static void arrive(const struct frame *frame)
 {
 	uint64_t *number = &way.numbers[frame->lane];
+	uint8_t flags = 0;
 
-	if (frame->number == *number + 1) {
+	if (frame->number != *number + 1) {
+		flags = frame->number > *number ? WIRE_COPIED_GAP : WIRE_COPIED_DOUBLE;
+	} else if (!way.is_hesitant || way.has_put_off[frame->lane]) {
 		++*number;
 		way.useful += frame->size;
+		way.has_put_off[frame->lane] = false;
+	} else {
+		way.has_put_off[frame->lane] = true;
 	}
-	copy_lane_acknowledge(way.lanes[frame->lane], *number, frame->number > *number, way.now_ms);
+	copy_lane_acknowledge(way.lanes[frame->lane], *number, flags, way.now_ms);
 }
 
 static void note_silence(uint32_t i)
@@ -268,6 +276,20 @@ static void losses_are_not_taken_for_a_long_round_trip(void)
 	end();
 }
 
+/* Its answers have no news, but they are not late. */
+static void a_node_that_wants_each_copy_twice_is_no_long_way(void)
+{
+	begin();
+	narrow(8, 3000, 2);
+	way.bytes_per_ms = 1000000;
+	way.busy_until = 0;
+	way.is_hesitant = true;
+	run(10000);
+	run(5000);
+	CU_ASSERT(way.silent_ms_max <= 100);
+	end();
+}
+
 /* So the walk of a new copy puts no more into it. */
 static void a_lane_that_waits_is_backed_up(void)
 {
@@ -294,6 +316,7 @@ int main(void)
 		UNIT_TEST(a_link_that_is_quick_again_repeats_quickly),
 		UNIT_TEST(late_answers_after_a_pause_cost_no_lease),
 		UNIT_TEST(losses_are_not_taken_for_a_long_round_trip),
+		UNIT_TEST(a_node_that_wants_each_copy_twice_is_no_long_way),
 		UNIT_TEST(a_lane_that_waits_is_backed_up),
 		{ NULL, NULL },
 	};
