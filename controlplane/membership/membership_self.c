@@ -43,7 +43,7 @@ static void outbid(struct membership *membership, uint64_t now_ms, uint64_t gene
 {
 	struct node *self = &membership_self_member(membership)->node;
 
-	self->generation = generation + 1;
+	self->generation = node_generation_after(self, generation);
 	membership->counters.generation_bids++;
 	self_changed(membership, actions);
 	if (!membership->is_joined)

@@ -142,4 +142,10 @@ static inline bool node_is_stopping(const struct node *node)
 	       (node->is_returning || (node->health.troubles & NODE_TROUBLE_STOPPING));
 }
 
+/* A generation for 'self' that is later than that one. The step is this life's own, so two lives that outbid the same one differ. */
+static inline uint64_t node_generation_after(const struct node *self, uint64_t generation)
+{
+	return generation + 1 + (self->generation & UINT16_MAX);
+}
+
 #endif

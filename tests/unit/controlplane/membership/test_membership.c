@@ -377,7 +377,7 @@ static void test_patience_is_for_the_silent(void)
 	begin();
 	hear(2, 1, 1, 1);
 	for (uint32_t i = 0; i < 3; i++)
-		hear_rumor(RUMOR_SUSPECT, SELF_ID, 100 + i, 1 + i, 2);
+		hear_rumor(RUMOR_SUSPECT, SELF_ID, 100, 1 + i, 2);
 	CU_ASSERT(membership_health(machine) > 1);
 	ping = timers_until(MEMBERSHIP_SEND_PING);
 	pinged_ms = now_ms;
@@ -551,14 +551,15 @@ static void test_a_node_outbids_its_earlier_life(void)
 	now_ms = 1000;
 	CU_ASSERT_EQUAL_FATAL(membership_create(&machine, &options, &self, now_ms), 0);
 	hear(SELF_ID, 500, 7, 7);
-	CU_ASSERT_EQUAL(membership_self(machine)->generation, 501);
+	/* by a step that another life would not take */
+	CU_ASSERT_EQUAL(membership_self(machine)->generation, 500 + 1 + 100);
 	CU_ASSERT_PTR_NOT_NULL(action(MEMBERSHIP_SPREAD_RECORD));
 	/* even when that life was removed: joining again is a deliberate act */
-	hear_rumor(RUMOR_REMOVED, SELF_ID, 600, 1, 2);
-	CU_ASSERT_EQUAL(membership_self(machine)->generation, 601);
+	hear_rumor(RUMOR_REMOVED, SELF_ID, 700, 1, 2);
+	CU_ASSERT_EQUAL(membership_self(machine)->generation, 700 + 1 + 601);
 	step(&joined);
 	hear(SELF_ID, 500, 9, 9);
-	CU_ASSERT_EQUAL(membership_self(machine)->generation, 601);
+	CU_ASSERT_EQUAL(membership_self(machine)->generation, 700 + 1 + 601);
 	CU_ASSERT_EQUAL(membership_counters(machine)->generation_bids, 2);
 	end();
 }
@@ -569,7 +570,7 @@ static void test_two_nodes_of_one_name_are_a_conflict(void)
 
 	begin();
 	for (uint64_t i = 0; i < MEMBERSHIP_CONFLICT_COUNT_MAX; i++) {
-		hear(SELF_ID, 200 + 10 * i, 1, 1);
+		hear(SELF_ID, membership_self(machine)->generation + 10, 1, 1);
 		is_reported |= action(MEMBERSHIP_ID_CONFLICT) != NULL;
 		CU_ASSERT_EQUAL(is_reported, i + 1 == MEMBERSHIP_CONFLICT_COUNT_MAX);
 	}
