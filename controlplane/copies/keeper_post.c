@@ -164,9 +164,13 @@ void keeper_take_answers(struct keeper *keeper, uint64_t from, const struct vote
 bool keeper_misses_backup(struct keeper *keeper, const struct kept *kept, uint32_t i)
 {
 	const struct ballot *ballot = &kept->ballot;
+	bool is_newcomer;
 
-	return kept->has_ballot && lacks_yes(ballot, i) &&
-	       (ballot->entry.backups[i].id == find_newcomer(kept) ||
-		2 * ballot->yes > count_voters(keeper)) &&
+	if (!kept->has_ballot || !lacks_yes(ballot, i))
+		return false;
+	is_newcomer = ballot->entry.backups[i].id == find_newcomer(kept);
+	if (is_newcomer && ballot->outdated > 0) /* it has refused, and nobody else is asked */
+		return true;
+	return (is_newcomer || 2 * ballot->yes > count_voters(keeper)) &&
 	       keeper_is_lost(keeper, &ballot->entry.backups[i], ballot->asked_ms);
 }
