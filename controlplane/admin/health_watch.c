@@ -48,7 +48,7 @@ static void look_at_lanes(const struct health_source *source, struct node_health
 	uint32_t count = gossip_map(cluster_gossip(source->cluster))->partition_count;
 
 	for (uint32_t partition = 0; partition < count; partition++)
-		add_silent(health, keeper_view(keeper, partition).awaited);
+		add_silent(health, keeper_find_awaited(keeper, partition));
 }
 
 static void look_at_peers(const struct health_source *source, struct node_health *health)

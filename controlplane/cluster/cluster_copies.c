@@ -7,8 +7,10 @@
 #include "controlplane/cluster/cluster_state.h"
 #include "dataplane/wire/wire_format.h"
 
-/* Between two exchanges with members that count other lives than this node. */
+/* Between two exchanges with members that count other lives than this node, or whose offers it lacks. */
 #define COMPARE_MS 500u
+/* No node is voted out for its silence within so long after it was last heard. */
+#define UNDOUBTED_MS 750u
 
 /* ---- the setting ---- */
 
@@ -113,6 +115,15 @@ static void end_orders_against(struct cluster *cluster, uint64_t id)
 	}
 }
 
+static void compare_with(struct cluster *cluster, const struct member *member)
+{
+	if (cluster_now(cluster) < cluster->copies.compare_at_ms)
+		return;
+	cluster->copies.compare_at_ms = cluster_now(cluster) + COMPARE_MS;
+	cluster_exchange(cluster, &member->node.control, GOSSIP_SCOPE_ALL,
+			 (struct cluster_exchange_purpose){ .kind = CLUSTER_EXCHANGE_GOSSIP });
+}
+
 void cluster_hear_votes(struct cluster *cluster, const struct gossip_action *action)
 {
 	const struct member *member = membership_find(cluster_members(cluster), action->id);
@@ -121,13 +132,8 @@ void cluster_hear_votes(struct cluster *cluster, const struct gossip_action *act
 		return;
 	if (member_state(member) == MEMBER_DEAD)
 		end_orders_against(cluster, action->id);
-	if (action->votes->lives != membership_lives(cluster_members(cluster)) &&
-	    cluster_now(cluster) >= cluster->copies.compare_at_ms) {
-		cluster->copies.compare_at_ms = cluster_now(cluster) + COMPARE_MS;
-		cluster_exchange(
-			cluster, &member->node.control, GOSSIP_SCOPE_ALL,
-			(struct cluster_exchange_purpose){ .kind = CLUSTER_EXCHANGE_GOSSIP });
-	}
+	if (action->votes->lives != membership_lives(cluster_members(cluster)))
+		compare_with(cluster, member);
 	tell_listener(cluster, action->id, action->votes);
 }
 
@@ -202,19 +208,36 @@ void cluster_prove_end(struct cluster *cluster, const struct node_life *life)
 {
 	char name[NODE_NAME_SIZE];
 
-	cluster->copies.ended[cluster->copies.ended_count++ % CLUSTER_ENDED_MAX] = *life;
+	cluster->copies.ended[cluster->copies.ended_count++ % CLUSTER_ENDED_MAX] =
+		(struct ended_life){ *life, cluster_now(cluster) };
 	log_info(cluster->options.log, "copies", "the process of a member has ended", "node=%s",
 		 membership_name(cluster_members(cluster), life->id, name));
 	tell_listener(cluster, life->id, NULL);
 }
 
-bool cluster_is_end_proven(const struct cluster *cluster, const struct node_life *life)
+static const struct ended_life *find_ended(const struct cluster *cluster,
+					   const struct node_life *life)
 {
 	for (uint32_t i = 0; i < CLUSTER_ENDED_MAX && i < cluster->copies.ended_count; i++) {
-		if (node_life_equals(&cluster->copies.ended[i], life))
-			return true;
+		if (node_life_equals(&cluster->copies.ended[i].life, life))
+			return &cluster->copies.ended[i];
 	}
-	return false;
+	return NULL;
+}
+
+bool cluster_is_end_proven(const struct cluster *cluster, const struct node_life *life)
+{
+	return find_ended(cluster, life) != NULL;
+}
+
+void cluster_go_on_without(struct cluster *cluster, uint32_t partition,
+			   const struct node_life *life, uint64_t heard_ms)
+{
+	const struct ended_life *ended = find_ended(cluster, life);
+
+	if ((ended ? ended->at_ms : cluster_now(cluster)) > heard_ms + UNDOUBTED_MS &&
+	    membership_may_have_forgotten(cluster_members(cluster), heard_ms))
+		cluster_note_loss(cluster, partition, LOSS_FORGOTTEN_VOTE, 0);
 }
 
 /* ---- partitions that are to be taken without their data ---- */
@@ -282,6 +305,15 @@ enum cluster_vacancy cluster_vacancy(const struct cluster *cluster, uint32_t par
 	return partition_set_has(&moving, partition) || cluster_find_bringer(cluster, partition)
 		       ? CLUSTER_NO_VACANCY
 		       : CLUSTER_VACANCY_OWN;
+}
+
+bool cluster_gather_offers(struct cluster *cluster)
+{
+	const struct member *untold = gossip_find_untold(cluster->gossip);
+
+	if (untold)
+		compare_with(cluster, untold);
+	return !untold;
 }
 
 /* An order may have ended while the members voted. It is carried out all the same: they have deposed the owner, which must not serve on. */

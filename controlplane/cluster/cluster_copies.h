@@ -48,6 +48,12 @@ void cluster_set_keeping(struct cluster *cluster, bool is_keeping);
 void cluster_prove_end(struct cluster *cluster, const struct node_life *life);
 bool cluster_is_end_proven(const struct cluster *cluster, const struct node_life *life);
 
+/* The members have agreed that this node goes on with its copy of the partition, without 'life', which had one too and was last heard at
+ * 'heard_ms'. They may have agreed to the opposite before, and forgotten that in a crash: then a loss is noted.
+ */
+void cluster_go_on_without(struct cluster *cluster, uint32_t partition,
+			   const struct node_life *life, uint64_t heard_ms);
+
 /* --- Partitions that are to be taken without their data ---
  *
  * Where backups may exist, the members vote first. So no backup takes the partition at the same time.
@@ -61,6 +67,9 @@ enum cluster_vacancy {
 
 /* Whether this node waits for such a vote. */
 enum cluster_vacancy cluster_vacancy(const struct cluster *cluster, uint32_t partition);
+
+/* Whether all living members have told what their snapshots offer. If not, one is asked. */
+bool cluster_gather_offers(struct cluster *cluster);
 
 /* This node has won it, in 'epoch'. It was of that kind when the vote began. */
 void cluster_fill_vacancy(struct cluster *cluster, uint32_t partition, uint32_t epoch,

@@ -172,14 +172,17 @@ static void check_partitions(struct findings *f, const struct partition_loss *lo
 			 utc_text(time, loss->saved_ms, UTC_SECONDS));
 	cluster_check_found(
 		f, "items_lost",
-		"%u partitions (%s) %s items, on %s at %s%s.%s%s%s Load the items again if you "
+		"%u partitions (%s) %s items, on %s at %s%s.%s%s%s%s Load the items again if you "
 		"need them, then run godwitctl cluster accept-loss",
 		partition_set_count(&loss->partitions), partition_loss_format(loss, list),
-		loss->causes == LOSS_OLDER_FILE ? "may have lost" : "lost their",
+		loss->causes & (LOSS_EMPTY | LOSS_OTHER_CLUSTER) ? "lost their" : "may have lost",
 		membership_name(cluster_members(f->cluster), loss->node, name),
 		utc_text(time, loss->last_ms, UTC_SECONDS), since,
 		loss->causes & LOSS_EMPTY ? " Taken empty." : "", file,
-		loss->causes & LOSS_OTHER_CLUSTER ? " A snapshot was of another cluster." : "");
+		loss->causes & LOSS_OTHER_CLUSTER ? " A snapshot was of another cluster." : "",
+		loss->causes & LOSS_FORGOTTEN_VOTE
+			? " The copy that outlived a majority may be behind."
+			: "");
 	if (f->count > index)
 		f->problems[index].is_notice = true;
 }

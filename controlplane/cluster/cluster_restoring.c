@@ -157,7 +157,6 @@ static bool find_record(const struct gossip_state *state, uint64_t id, struct no
 	return false;
 }
 
-/* The step is this life's own. With a step of 1, two lives that start from one file would get the same generation. */
 uint64_t cluster_generation_after_kept(const struct cluster_kept *kept, const struct node *self)
 {
 	uint64_t generation = self->generation;
@@ -168,7 +167,7 @@ uint64_t cluster_generation_after_kept(const struct cluster_kept *kept, const st
 	    gossip_state_decode(&state, kept->state, kept->state_size) != 0)
 		return generation;
 	if (find_record(&state, self->id, &then) && then.generation >= generation)
-		generation = then.generation + 1 + (generation & UINT16_MAX);
+		generation = node_generation_after(self, then.generation);
 	gossip_state_release(&state);
 	return generation;
 }
@@ -225,16 +224,17 @@ void cluster_offer_kept(struct cluster *cluster, uint32_t partition, uint64_t ve
 /* Only after a vote: it keeps a later life of this node from taking the same epoch, should this one end before a majority knows. */
 bool cluster_pass_to_newer(struct cluster *cluster, uint32_t partition)
 {
-	const struct gossip_offer *offer = gossip_find_offer(cluster->gossip, partition);
 	uint32_t won = cluster_epoch_seen(cluster, partition);
+	struct gossip_offer offer;
 	struct partition_owner owner;
 	char name[NODE_NAME_SIZE];
 
-	if (!offer || offer->version <= cluster->kept_versions[partition] ||
+	if (!gossip_find_offer(cluster->gossip, partition, &offer) ||
+	    offer.version <= cluster->kept_versions[partition] ||
 	    won == partition_map_epoch(gossip_map(cluster->gossip), partition))
 		return false;
-	owner = (struct partition_owner){ partition, won + 1, offer->life.id };
-	gossip_forget_offer(cluster->gossip, partition);
+	owner = (struct partition_owner){ partition, won + 1, offer.life.id };
+	gossip_forget_offer(cluster->gossip, partition, offer.life.id);
 	if (!cluster_learn(cluster, &owner))
 		return false;
 	cluster->are_routes_old = true;

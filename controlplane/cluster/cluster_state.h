@@ -54,12 +54,17 @@ struct cluster_leaving {
 /* Proofs that are remembered: each is needed only until the member is declared dead. */
 #define CLUSTER_ENDED_MAX 16u
 
+struct ended_life {
+	struct node_life life;
+	uint64_t at_ms; /* of the proof */
+};
+
 struct cluster_copies {
 	struct cluster_listener listener;
 	bool is_keeping;
 	uint64_t compare_at_ms;
 	uint32_t ended_count; /* ever */
-	struct node_life ended[CLUSTER_ENDED_MAX];
+	struct ended_life ended[CLUSTER_ENDED_MAX];
 	uint64_t forced_ms;                   /* when the operator last gave up a partition */
 	uint32_t forced[PARTITION_COUNT_MAX]; /* the epoch in which it was given up */
 	uint32_t won

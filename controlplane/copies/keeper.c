@@ -368,16 +368,16 @@ bool keeper_want(struct keeper *keeper, uint32_t partition, bool is_wanted)
 }
 
 /* Where either node has another trouble, that is the cause. A stalled worker is known as one before a claim would be due. */
-static uint64_t find_awaited(const struct keeper *keeper, const struct kept *kept)
+uint64_t keeper_find_awaited(const struct keeper *keeper, uint32_t partition)
 {
-	for (uint32_t slot = 0; slot < COPY_SLOTS; slot++) {
-		const struct sent_copy *copy = &kept->owner.copies[slot];
+	for (uint32_t slot = 0; keeper->kept && slot < COPY_SLOTS; slot++) {
+		const struct sent_copy *copy = &keeper->kept[partition].owner.copies[slot];
 		struct copy_status status;
 
 		if (copy->state != SENT_NEEDED || !copy->is_silent || !keeper->is_able ||
 		    keeper_is_troubled(keeper_find(keeper, &copy->peer.life)))
 			continue;
-		dataplane_copy_status(keeper->options.dataplane, kept->partition, slot, &status);
+		dataplane_copy_status(keeper->options.dataplane, partition, slot, &status);
 		if (keeper->now_ms >= status.answered_ms + KEEPER_CLAIM_MS)
 			return copy->peer.life.id;
 	}
@@ -398,7 +398,6 @@ struct keeper_view keeper_view(const struct keeper *keeper, uint32_t partition)
 		.lacks_memory = kept->lacks_memory,
 		.items_expected = kept->backup.items_expected,
 		.bytes_expected = kept->backup.bytes_expected,
-		.awaited = find_awaited(keeper, kept),
 	};
 }
 

@@ -101,10 +101,11 @@ struct keeper_view {
 	bool lacks_memory;       /* for the partition, since it was last wanted */
 	uint64_t items_expected; /* of the copy that it takes */
 	uint64_t bytes_expected;
-	uint64_t awaited; /* a member that writes wait for: its lane is not answered; 0 = none */
 };
 
 struct keeper_view keeper_view(const struct keeper *keeper, uint32_t partition);
+/* A member that writes of the partition wait for: its lane is not answered; 0 = none. */
+uint64_t keeper_find_awaited(const struct keeper *keeper, uint32_t partition);
 const struct keeper_counters *keeper_counters(const struct keeper *keeper);
 
 #endif

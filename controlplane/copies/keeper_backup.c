@@ -44,6 +44,7 @@ static void turn_to_offer(const struct keeper *keeper, struct backup_side *backu
 		.number = offer.copy,
 		.first = { .epoch = offer.epoch, .change = is_resumed ? 0 : offer.change + 1 },
 		.version = backup->version,
+		.heard_ms = keeper->now_ms,
 		.claim_at_ms = keeper->now_ms + KEEPER_CLAIM_MS,
 		.tell_at_ms = keeper->now_ms + HOLDING_MS,
 		.items_expected = offer.items,
@@ -167,6 +168,7 @@ static void close_copy(struct keeper *keeper, struct kept *kept)
 	backup->is_whole |= kept->command.is_done;
 	backup->has_left_owner = kept->command.kind == PARTITION_CLOSE_COPY;
 	backup->version = kept->command.stats.version_last;
+	backup->heard_ms = RTE_MAX(backup->heard_ms, answered_ms(keeper, kept));
 	backup->claim_at_ms = answered_ms(keeper, kept) + KEEPER_CLAIM_MS;
 	keeper_move(keeper, kept, KEEPER_CLOSED);
 }
@@ -217,6 +219,8 @@ static void claim(struct keeper *keeper, struct kept *kept)
 		if (may_stay(keeper, kept, life))
 			backups[count++] = *life;
 	}
+	if (kept->backup.former.epoch == 0)
+		kept->backup.former = kept->entry;
 	keeper_move(keeper, kept, KEEPER_CLAIMING);
 	ballot_claim(&kept->ballot, keeper->now_ms, kept->partition, &kept->entry, &keeper->self,
 		     RTE_MAX(seen, kept->entry.epoch));

@@ -21,6 +21,13 @@ void owner_begin(struct keeper *keeper, struct kept *kept)
 
 void owner_promote(struct keeper *keeper, struct kept *kept)
 {
+	for (uint32_t i = 0; i <= BACKUP_COUNT_MAX; i++) {
+		const struct node_life *life = partition_entry_life(&kept->backup.former, i);
+
+		if (life->id != 0 && !partition_entry_names(&kept->ballot.entry, life))
+			cluster_go_on_without(keeper->options.cluster, kept->partition, life,
+					      kept->backup.heard_ms);
+	}
 	kept->entry = kept->ballot.entry;
 	kept->owner = (struct owner_side){ 0 };
 	keeper_move(keeper, kept, KEEPER_PROMOTING);
@@ -93,6 +100,8 @@ static void follow_ballot(struct keeper *keeper, struct kept *kept)
 		struct sent_copy *copy = &kept->owner.copies[slot];
 
 		if (copy->is_named && !partition_entry_names(&kept->entry, &copy->peer.life)) {
+			cluster_go_on_without(keeper->options.cluster, kept->partition,
+					      &copy->peer.life, copy->heard_ms);
 			copy->is_named = false;
 			copy->is_given_up = true;
 		}
@@ -211,6 +220,7 @@ static void step_down(struct keeper *keeper, struct kept *kept, const struct sen
 	kept->backup = (struct backup_side){
 		.first = kept->entry,
 		.version = kept->command.stats.version_last,
+		.heard_ms = keeper->now_ms,
 		.claim_at_ms = keeper->now_ms + KEEPER_LEASE_MS,
 		.is_whole = true,
 	};

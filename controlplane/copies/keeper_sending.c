@@ -57,6 +57,7 @@ struct sent_copy *sending_begin(struct keeper *keeper, struct kept *kept, struct
 		if (copy->state != SENT_NONE)
 			continue;
 		*copy = (struct sent_copy){ .peer = peer,
+					    .heard_ms = keeper->now_ms,
 					    .number = world_random_u64(keeper->options.world) | 1 };
 		set_state(keeper, copy, SENT_INVITED);
 		invite(keeper, kept, copy);
@@ -111,6 +112,7 @@ void sending_watch(struct keeper *keeper, struct kept *kept, struct sent_copy *c
 	const struct copy_status status = status_of(keeper, kept, copy);
 	uint64_t quiet_ms = RTE_MAX(copy->since_ms, keeper->awake_ms);
 
+	copy->heard_ms = RTE_MAX(copy->heard_ms, status.answered_ms);
 	quiet_ms = RTE_MAX(quiet_ms, status.answered_ms);
 	copy->is_silent = keeper->now_ms >= quiet_ms + KEEPER_LEASE_MS;
 	if (!keeper_find(keeper, &copy->peer.life) || keeper_has_ended(keeper, &copy->peer))

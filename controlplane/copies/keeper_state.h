@@ -40,6 +40,7 @@ struct sent_copy {
 	struct keeper_peer peer;
 	uint64_t number;
 	uint64_t since_ms; /* of the state */
+	uint64_t heard_ms; /* its last acknowledgement, or its beginning */
 	uint64_t tell_at_ms;
 	uint64_t search_at_ms;
 	bool is_named; /* by an entry that a majority has accepted, or may yet accept */
@@ -68,6 +69,8 @@ struct backup_side {
 	struct partition_entry
 		first;    /* epoch and change of the first entry that may be about this copy */
 	uint64_t version; /* of the last write, once it is closed */
+	struct partition_entry former; /* by which this node first claimed */
+	uint64_t heard_ms;             /* the last COPY, once it is closed, or its beginning */
 	uint64_t claim_at_ms;
 	uint64_t tell_at_ms;
 	uint64_t expecting_ms; /* since then a hand-over to this node is due; 0 = none is */
@@ -243,7 +246,7 @@ void keeper_say(struct keeper *keeper, uint64_t to, enum copy_note_kind kind,
 void keeper_ask(struct keeper *keeper, struct kept *kept);
 void keeper_take_answers(struct keeper *keeper, uint64_t from, const struct vote_packet *packet);
 void keeper_send_all(struct keeper *keeper);
-/* Whether the ballot waits for nothing but the yes of its backup number 'i', which is lost. */
+/* Whether the ballot waits for nothing but the yes of its backup number 'i', which is lost or will never give it. */
 bool keeper_misses_backup(struct keeper *keeper, const struct kept *kept, uint32_t i);
 
 /* --- keeper_sending.c: each copy of an owner --- */

@@ -80,6 +80,8 @@ void vacancy_step(struct keeper *keeper, struct kept *kept)
 		if (kind != CLUSTER_NO_VACANCY)
 			step_idle(keeper, kept, kind);
 	} else if (ballot->state == BALLOT_DECIDED) {
+		if (!cluster_gather_offers(keeper->options.cluster))
+			return;
 		cluster_fill_vacancy(keeper->options.cluster, kept->partition, ballot->entry.epoch,
 				     kept->vacancy.kind);
 		keeper_move(keeper, kept, KEEPER_IDLE);

@@ -68,7 +68,7 @@ void gossip_destroy(struct gossip *gossip)
 	membership_destroy(gossip->membership);
 	gossip_queue_fini(&gossip->queue);
 	partition_votes_fini(&gossip->votes);
-	free(gossip->offers);
+	gossip_free_offers(gossip);
 	free(gossip->actions);
 	free(gossip);
 }

@@ -48,7 +48,7 @@ enum gossip_event_kind {
 	 * the same cluster again
 	 */
 	GOSSIP_REMEMBER,
-	GOSSIP_RESUME, /* goes on as a member of that cluster, without having heard anybody */
+	GOSSIP_RESUME,      /* goes on as a member of that cluster, without having heard anybody */
 	GOSSIP_UPDATE_SELF, /* node: what this node wants to say from now on */
 	GOSSIP_REMOVE,      /* id: the operator removes that member, which is dead or has left */
 	GOSSIP_STALLED,     /* is_stalled: whether a worker core of this node stands still */
@@ -197,8 +197,10 @@ struct gossip_offer {
 
 /* This node's: a version for each partition, 0 where it has nothing. Borrowed, and read anew for each state. NULL: nothing. */
 void gossip_offer(struct gossip *gossip, const uint64_t *versions);
-/* The newest that a living member has offered, which may have dropped it since; NULL: there is none. */
-const struct gossip_offer *gossip_find_offer(const struct gossip *gossip, uint32_t partition);
-void gossip_forget_offer(struct gossip *gossip, uint32_t partition);
+/* The newest that a living member has offered, which may have dropped it since; false: there is none. */
+bool gossip_find_offer(const struct gossip *gossip, uint32_t partition, struct gossip_offer *best);
+void gossip_forget_offer(struct gossip *gossip, uint32_t partition, uint64_t id);
+/* A living member that has not told this node what it offers; NULL: there is none. */
+const struct member *gossip_find_untold(const struct gossip *gossip);
 
 #endif

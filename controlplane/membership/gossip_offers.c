@@ -1,49 +1,103 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* For each partition, the member that has loaded its newest data from a snapshot. */
+/* What each member has loaded from its snapshot, as it has last told. */
 #include "controlplane/membership/gossip_parts.h"
 
 #include <stdlib.h>
+#include <string.h>
+
+struct member_offers {
+	struct node_life life;
+	uint32_t count; /* of versions; 0 = it offers nothing */
+	uint64_t versions[];
+};
 
 void gossip_offer(struct gossip *gossip, const uint64_t *versions)
 {
 	gossip->offered = versions;
 }
 
-const struct gossip_offer *gossip_find_offer(const struct gossip *gossip, uint32_t partition)
+static const struct member *find_living(const struct gossip *gossip, uint32_t index)
 {
-	const struct gossip_offer *offer = gossip->offers ? &gossip->offers[partition] : NULL;
-	const struct member *member;
+	const struct member *member = membership_at(gossip->membership, index);
 
-	if (!offer || offer->version == 0)
-		return NULL;
-	member = membership_find(gossip->membership, offer->life.id);
-	if (!member || member_state(member) > MEMBER_SUSPECT ||
-	    member->node.generation != offer->life.generation)
-		return NULL;
-	return offer;
+	return member && member_state(member) <= MEMBER_SUSPECT ? member : NULL;
 }
 
-void gossip_forget_offer(struct gossip *gossip, uint32_t partition)
+/* NULL: no member lives at that index, or it has told nothing in its present life. */
+static struct member_offers *find_offers(const struct gossip *gossip, uint32_t index)
 {
-	if (gossip->offers)
-		gossip->offers[partition].version = 0;
+	const struct member *member = find_living(gossip, index);
+	struct member_offers *offers = gossip->offers[index];
+
+	if (!member || !offers || offers->life.id != member->node.id)
+		return NULL;
+	return offers->life.generation == member->node.generation ? offers : NULL;
 }
 
-/* Without memory nothing is offered: the file is then kept for the operator. */
+bool gossip_find_offer(const struct gossip *gossip, uint32_t partition, struct gossip_offer *best)
+{
+	*best = (struct gossip_offer){ 0 };
+	for (uint32_t i = 1; i < membership_index_end(gossip->membership); i++) {
+		const struct member_offers *offers = find_offers(gossip, i);
+
+		if (offers && partition < offers->count &&
+		    offers->versions[partition] > best->version)
+			*best = (struct gossip_offer){ offers->life, offers->versions[partition] };
+	}
+	return best->version != 0;
+}
+
+void gossip_forget_offer(struct gossip *gossip, uint32_t partition, uint64_t id)
+{
+	for (uint32_t i = 1; i < membership_index_end(gossip->membership); i++) {
+		struct member_offers *offers = find_offers(gossip, i);
+
+		if (offers && offers->life.id == id && partition < offers->count)
+			offers->versions[partition] = 0;
+	}
+}
+
+const struct member *gossip_find_untold(const struct gossip *gossip)
+{
+	for (uint32_t i = 1; i < membership_index_end(gossip->membership); i++) {
+		if (find_living(gossip, i) && !find_offers(gossip, i))
+			return find_living(gossip, i);
+	}
+	return NULL;
+}
+
+/* Without memory the member has told nothing, and is asked again. */
+static void keep_offers(struct member_offers **place, const struct gossip_state *state)
+{
+	uint32_t count = state->kept_versions ? state->partition_count : 0;
+	size_t size = count * sizeof(*state->kept_versions);
+
+	free(*place);
+	*place = malloc(sizeof(**place) + size);
+	if (!*place)
+		return;
+	**place = (struct member_offers){ { state->sender, state->generation }, count };
+	if (count > 0)
+		memcpy((*place)->versions, state->kept_versions, size);
+}
+
 void gossip_take_offers(struct gossip *gossip, const struct gossip_state *state)
 {
-	if (state->partition_count != gossip->map.partition_count ||
-	    state->sender == membership_self(gossip->membership)->id)
+	if (state->partition_count != gossip->map.partition_count)
 		return;
-	if (state->kept_versions && !gossip->offers)
-		gossip->offers = calloc(PARTITION_COUNT_MAX, sizeof(*gossip->offers));
-	for (uint32_t p = 0; gossip->offers && p < state->partition_count; p++) {
-		const struct gossip_offer *best = gossip_find_offer(gossip, p);
-		uint64_t version = state->kept_versions ? state->kept_versions[p] : 0;
+	for (uint32_t i = 1; i < membership_index_end(gossip->membership); i++) {
+		const struct member *member = membership_at(gossip->membership, i);
 
-		if (!best || best->life.id == state->sender || version > best->version)
-			gossip->offers[p] =
-				(struct gossip_offer){ { state->sender, state->generation },
-						       version };
+		if (member && member->node.id == state->sender &&
+		    member->node.generation <= state->generation)
+			keep_offers(&gossip->offers[i], state);
+	}
+}
+
+void gossip_free_offers(struct gossip *gossip)
+{
+	for (uint32_t i = 0; i < NODE_COUNT_MAX; i++) {
+		free(gossip->offers[i]);
+		gossip->offers[i] = NULL;
 	}
 }

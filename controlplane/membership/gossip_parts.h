@@ -20,9 +20,9 @@ struct gossip {
 	struct membership *membership;
 	struct partition_map map;
 	struct partition_votes votes;
-	struct vote_packet votes_taken; /* of the last packet with answers or notes */
-	const uint64_t *offered;        /* see gossip_offer() */
-	struct gossip_offer *offers;    /* of others, by partition; NULL = there never was one */
+	struct vote_packet votes_taken;               /* of the last packet with answers or notes */
+	const uint64_t *offered;                      /* see gossip_offer() */
+	struct member_offers *offers[NODE_COUNT_MAX]; /* by member; NULL = none were told */
 	struct gossip_queue queue;
 	struct gossip_counters counters;
 	uint32_t push_pull_interval_ms;
@@ -41,7 +41,7 @@ struct gossip {
 	uint64_t map_pull_at_ms;  /* earliest */
 	uint64_t life_pull_at_ms; /* earliest */
 	uint64_t map_stamp_told;  /* in this node's record */
-	const uint8_t *kept; /* see GOSSIP_REMEMBER; NULL = nothing */
+	const uint8_t *kept;      /* see GOSSIP_REMEMBER; NULL = nothing */
 	size_t kept_size;
 	struct node_address seeds[GOSSIP_SEED_COUNT_MAX];
 	uint32_t seed_count;
@@ -100,6 +100,7 @@ void gossip_send_votes(struct gossip *gossip, struct gossip_packet *packet,
 
 /* What the sender of a state with a map offers takes the place of what it offered before. */
 void gossip_take_offers(struct gossip *gossip, const struct gossip_state *state);
+void gossip_free_offers(struct gossip *gossip);
 
 /* --- gossip_receive.c --- */
 

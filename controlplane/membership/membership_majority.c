@@ -86,6 +86,26 @@ uint32_t membership_stopped_count(const struct membership *membership)
 	return count;
 }
 
+/* Members that leave pass their votes on, so at least one must have lost its memory. */
+bool membership_may_have_forgotten(const struct membership *membership, uint64_t since_ms)
+{
+	uint32_t lost = 0, left = 0, steady = 1;
+
+	for (uint32_t i = 1; i < membership->table.end; i++) {
+		const struct member *member = membership->table.slots[i];
+
+		if (!member)
+			continue;
+		if (member->restarted_ms != 0 && member->restarted_ms >= since_ms)
+			lost++;
+		else if (member_state(member) <= MEMBER_DEAD)
+			steady++;
+		else if (member->since_ms >= since_ms)
+			++*(member_state(member) == MEMBER_LEFT ? &left : &lost);
+	}
+	return lost > 0 && lost + left > steady;
+}
+
 uint64_t membership_lives(const struct membership *membership)
 {
 	uint64_t lives = 0;

@@ -98,10 +98,11 @@ static void record_of_member(struct membership *membership, uint64_t now_ms, uin
 	if (node_compare_age(node, &old) <= 0 || !keep_record(member, event))
 		return;
 	note_loss(member, now_ms, &old, is_restarted);
-	if (is_restarted)
+	if (is_restarted) {
+		member->restarted_ms = now_ms;
 		member->overlap_ms = may_overlap(member, &old) ? member->heard_ms : 0;
-	if (is_restarted)
 		membership_spread(actions, MEMBERSHIP_RESTARTED, index);
+	}
 	membership_change_state(membership, now_ms, index, state_by_record(member, is_restarted),
 				actions);
 	if (is_restarted || node->incarnation != old.incarnation ||

@@ -10,6 +10,8 @@ enum loss_cause {
 	LOSS_EMPTY = 1,         /* taken without its data */
 	LOSS_OLDER_FILE = 2,    /* taken from a snapshot that may lack later writes */
 	LOSS_OTHER_CLUSTER = 4, /* a member's snapshot was of another cluster */
+	LOSS_FORGOTTEN_VOTE =
+		8, /* a majority has crashed, and the copy that is left may have been voted out */
 };
 
 /* Zeroed at first. Times are Unix milliseconds. Thread safety: none. */

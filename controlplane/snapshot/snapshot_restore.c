@@ -29,6 +29,8 @@ struct snapshot_restore {
 	uint64_t saved_ms;
 	bool is_outdated;
 	bool is_taking;
+	bool has_looked_for_crash; /* in this step */
+	bool has_member_crashed;
 	uint32_t loaded; /* these four count partitions */
 	uint32_t open;
 	uint32_t served;
@@ -78,6 +80,14 @@ static bool is_orphan(const struct snapshot_restore *restore, const struct entry
 	return entry->row.items > 0 && !has_heir(restore, &entry->row);
 }
 
+static bool has_member_crashed(struct snapshot_restore *restore)
+{
+	if (!restore->has_looked_for_crash)
+		restore->has_member_crashed = cluster_has_crashed_since_kept(restore->cluster);
+	restore->has_looked_for_crash = true;
+	return restore->has_member_crashed;
+}
+
 /* Asked twice, because the cluster may change while the disk and the worker do their part. */
 static enum stage judge(struct snapshot_restore *restore, struct entry *entry)
 {
@@ -100,8 +110,7 @@ static enum stage judge(struct snapshot_restore *restore, struct entry *entry)
 	}
 	if (fate == CLUSTER_KEPT_IS_GOOD &&
 	    cluster_take_kept(cluster, row->partition, row->epoch_last) == 0) {
-		if (restore->is_outdated || entry->is_last ||
-		    cluster_has_crashed_since_kept(cluster))
+		if (restore->is_outdated || entry->is_last || has_member_crashed(restore))
 			cluster_note_loss(cluster, row->partition, LOSS_OLDER_FILE,
 					  restore->saved_ms);
 		return TAKEN;
@@ -194,6 +203,7 @@ static void log_end(const struct snapshot_restore *restore)
 
 void snapshot_restore_step(struct snapshot_restore *restore, bool is_noted)
 {
+	restore->has_looked_for_crash = false;
 	for (uint32_t p = 0; p < restore->count && restore->open > 0; p++) {
 		struct entry *entry = &restore->entries[p];
 		enum stage before = entry->stage;

@@ -327,6 +327,7 @@ static bool settle(struct sim *sim)
 		if (sim_run_for(sim, RESUME_US_MAX, sim_is_settled))
 			return true;
 		sim_continue_alone(sim);
+		sim_remove_forgotten(sim);
 	}
 	return sim_run_for(sim, SETTLE_US_MAX, sim_is_settled);
 }

@@ -131,6 +131,12 @@ static void check_taken(struct sim *sim, uint32_t index, uint32_t partition)
 	check_newest_file(sim, index, partition, version);
 }
 
+static bool is_promoting(const struct sim_node *node, uint32_t partition)
+{
+	return node->migrator &&
+	       keeper_view(migrator_keeper(node->migrator), partition).role == KEEPER_PROMOTING;
+}
+
 /* A report names all partitions that were ever lost. A new one is about those that the node has taken and not yet served. */
 static void see_report(struct sim *sim, struct server *server)
 {
@@ -140,10 +146,14 @@ static void see_report(struct sim *sim, struct server *server)
 	if (loss->node != server->node->id || loss->last_ms == server->noted_ms)
 		return;
 	server->noted_ms = loss->last_ms;
-	for (uint32_t p = 0; p < sim->partition_count; p++)
-		sim->history.fates[p].is_noted |= partition_set_has(&loss->partitions, p) &&
-						  partition_map_owner(map, p) == loss->node &&
-						  partition_map_epoch(map, p) != server->served[p];
+	for (uint32_t p = 0; p < sim->partition_count; p++) {
+		bool is_taken = is_promoting(server->node, p) ||
+				(partition_map_owner(map, p) == loss->node &&
+				 partition_map_epoch(map, p) != server->served[p]);
+
+		sim->history.fates[p].is_noted |=
+			is_taken && partition_set_has(&loss->partitions, p);
+	}
 }
 
 void sim_check_taken(struct sim *sim, uint32_t index)

@@ -91,8 +91,8 @@ static bool remove_node(struct sim *sim, uint32_t at, uint32_t of)
 	bool is_off = !sim_server_of(sim, of)->node;
 	char error[CLUSTER_ERROR_SIZE], name[NODE_NAME_SIZE];
 
-	if (sim_server_of(sim, of)->is_away || sim_node_sees(node, of) == MEMBER_LEFT)
-		return false; /* it has left: nobody misses it */
+	if (sim_node_sees(node, of) == MEMBER_LEFT)
+		return false; /* nobody misses it */
 	snprintf(name, sizeof(name), "node-%u", of);
 	if (sim_node_remove(sim_server_of(sim, at)->node, sim->now_us, name, is_off, error) != 0)
 		return false;
@@ -103,6 +103,21 @@ static bool remove_node(struct sim *sim, uint32_t at, uint32_t of)
 			partition_map_owner(gossip_map(node->gossip), p) == sim_node_id(of) ||
 			is_moved_by(node, sim_node_id(of), p);
 	return true;
+}
+
+void sim_remove_forgotten(struct sim *sim)
+{
+	for (uint32_t of = 0; of < sim->node_count; of++) {
+		for (uint32_t at = 0; at < sim->node_count && sim->servers[of].is_away; at++) {
+			const struct sim_node *node = sim->servers[at].node;
+
+			if (node && sim_node_sees(node, of) == MEMBER_DEAD &&
+			    remove_node(sim, at, of)) {
+				sim_turn_in(sim, at, 1);
+				break;
+			}
+		}
+	}
 }
 
 static void plan_try(struct sim *sim, struct sim_event event)
@@ -116,7 +131,8 @@ static void plan_try(struct sim *sim, struct sim_event event)
 static bool try_now(struct sim *sim, const struct sim_event *event)
 {
 	if (event->partition == NO_PARTITION)
-		return remove_node(sim, event->node, event->from);
+		return !sim_server_of(sim, event->from)->is_away &&
+		       remove_node(sim, event->node, event->from);
 	return event->partition == ALL_PARTITIONS ? claim_all_of(sim, event->node, event->from)
 						  : claim_one(sim, event->node, event->partition);
 }

@@ -359,6 +359,8 @@ bool sim_kill(struct sim *sim, uint32_t node, uint32_t most_us);
 
 /* An operator tries to take partitions, now and perhaps again. */
 void sim_try_claim(struct sim *sim, const struct sim_event *event);
+/* An operator removes the nodes that have left for good, where all who knew that have crashed before they saved. */
+void sim_remove_forgotten(struct sim *sim);
 
 /* ---- sim_faults_disks.c ---- */
 

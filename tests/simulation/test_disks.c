@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "controlplane/cluster/cluster_state.h"
+#include "controlplane/membership/gossip_parts.h"
 #include "tests/simulation/broken_node.h"
 #include "tests/simulation/sim_state.h"
 #include "tests/unit/unit.h"
@@ -358,6 +359,131 @@ static void the_newest_file_waits_for_an_owner_that_was_given_the_partition(void
 	play(pass_a_partition_twice, 4);
 }
 
+/* The member with the newest file has offered it, and loses it before node 0 judges. */
+static void lose_the_newest_file(void *context, struct sim *sim)
+{
+	(void)context;
+	save_three_ages(sim);
+	crash_all(sim);
+	start_all(sim);
+	hold_snapshots(sim, 0, true);
+	sim_run_for(sim, 10 * SECOND_US, NULL);
+	sim_crash_node(sim, 2);
+	sim_wipe(sim, 2);
+	sim_restart_node(sim, 2);
+	sim_run_for(sim, 2 * SECOND_US, NULL);
+	hold_snapshots(sim, 0, false);
+	sim_run_for(sim, 5 * SECOND_US, NULL);
+	CU_ASSERT(sim_node_serves(sim->servers[1].node, 0));
+}
+
+static void the_second_newest_file_counts_when_the_newest_is_gone(void)
+{
+	play(lose_the_newest_file, 4);
+}
+
+/* Node 0 hears no offer until it has won the vote that no life has partition 0. */
+static void miss_the_offers(void *context, struct sim *sim)
+{
+	struct sim_node *owner;
+
+	(void)context;
+	save_three_ages(sim);
+	crash_all(sim);
+	start_all(sim);
+	owner = sim->servers[0].node;
+	for (uint32_t i = 0; i < 200000 && gossip_vote_of(owner->gossip, 0)->accepted.epoch == 0;
+	     i++) {
+		gossip_free_offers(owner->cluster->gossip);
+		sim_run_for(sim, 100, NULL);
+	}
+	sim_run_for(sim, 5 * SECOND_US, NULL);
+	CU_ASSERT(sim_node_serves(sim->servers[2].node, 0));
+}
+
+static void a_member_that_has_just_come_back_is_asked_for_its_file(void)
+{
+	play(miss_the_offers, 4);
+}
+
+/* Two of three nodes vote the third out, go on, and crash before any file knows that. */
+static void forget_a_vote(struct sim *sim, uint32_t survivor)
+{
+	struct partition_loss loss;
+
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		hold_snapshots(sim, i, true);
+		if (i == survivor)
+			continue;
+		sim_cut(sim, i, survivor);
+		sim_cut(sim, survivor, i);
+	}
+	for (uint32_t i = 0; i < sim->client_count; i++) {
+		sim->clients[i].gone = 1u << survivor;
+		sim->clients[i].refuge = (survivor + 1) % 3;
+	}
+	sim_run_for(sim, 8 * SECOND_US, NULL);
+	CU_ASSERT(sim_node_serves(sim->servers[(survivor + 1) % 3].node, 0) ||
+		  sim_node_serves(sim->servers[(survivor + 2) % 3].node, 0));
+	sim_crash_node(sim, (survivor + 1) % 3);
+	sim_crash_node(sim, (survivor + 2) % 3);
+	sim_mend(sim);
+	hold_snapshots(sim, survivor, false);
+	sim_restart_node(sim, (survivor + 1) % 3);
+	sim_restart_node(sim, (survivor + 2) % 3);
+	sim_run_for(sim, 10 * SECOND_US, NULL);
+	cluster_find_loss(sim->servers[survivor].node->cluster, &loss);
+	CU_ASSERT(loss.causes & LOSS_FORGOTTEN_VOTE);
+	CU_ASSERT(partition_set_has(&loss.partitions, 0));
+}
+
+static void outvote_the_backup(void *context, struct sim *sim)
+{
+	(void)context;
+	prepare(sim);
+	forget_a_vote(sim, sim_is_backup(sim->servers[1].node, 0) ? 1 : 2);
+}
+
+static void outvote_the_owner(void *context, struct sim *sim)
+{
+	(void)context;
+	prepare(sim);
+	forget_a_vote(sim, 0);
+}
+
+static void a_vote_that_a_majority_has_forgotten_is_told(void)
+{
+	CU_ASSERT(play(outvote_the_backup, 3).told > 0);
+	play(outvote_the_owner, 3);
+}
+
+/* The survivor sees both processes end while it is in step, so there was no time for a vote. */
+static void kill_two_of_three(void *context, struct sim *sim)
+{
+	const uint32_t *survivor = context;
+
+	prepare(sim);
+	for (uint32_t i = 1; i < 3; i++) {
+		sim_prove_death(sim, (*survivor + i) % 3);
+		sim_crash_node(sim, (*survivor + i) % 3);
+	}
+	sim_run_for(sim, 5 * SECOND_US, NULL);
+	for (uint32_t i = 1; i < 3; i++)
+		sim_restart_node(sim, (*survivor + i) % 3);
+	expect_no_report(sim);
+}
+
+static void the_last_of_three_copies_tells_no_loss(void)
+{
+	for (uint32_t survivor = 0; survivor < 2; survivor++) {
+		const struct sim_script script = { .run = kill_two_of_three, .context = &survivor };
+		struct sim_options options = stage(&script, 3, NULL);
+
+		options.copies = 3;
+		run(&options);
+	}
+}
+
 /* Node 1 has an old file of partition 0. No copy reaches it, so no entry is ever made in the epoch in which node 0 takes the partition. */
 static void restore_without_a_backup(void *context, struct sim *sim)
 {
@@ -422,6 +548,10 @@ int main(void)
 		UNIT_TEST(a_node_that_is_still_restoring_saves_its_last_copies),
 		UNIT_TEST(a_failover_to_a_member_that_is_given_up_is_told),
 		UNIT_TEST(the_newest_file_waits_for_an_owner_that_was_given_the_partition),
+		UNIT_TEST(the_second_newest_file_counts_when_the_newest_is_gone),
+		UNIT_TEST(a_member_that_has_just_come_back_is_asked_for_its_file),
+		UNIT_TEST(a_vote_that_a_majority_has_forgotten_is_told),
+		UNIT_TEST(the_last_of_three_copies_tells_no_loss),
 		UNIT_TEST(an_old_file_does_not_wait_for_a_backup),
 		UNIT_TEST(an_earlier_report_hides_no_loss_from_the_check),
 		{ 0 },

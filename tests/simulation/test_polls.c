@@ -2,6 +2,7 @@
 /* Polls in situations that the faults of broken_node.c do not bring about. Node 0 owns all partitions, and is the broken one. */
 #include <inttypes.h>
 
+#include "controlplane/cluster/cluster_copies.h"
 #include "dataplane/worker/copy_core.h"
 #include "tests/simulation/sim_state.h"
 #include "tests/unit/unit.h"
@@ -128,7 +129,7 @@ static void a_witness_without_data_network_abstains(void)
 
 static uint64_t awaited_by_owner(struct sim *sim)
 {
-	return keeper_view(migrator_keeper(sim->servers[0].node->migrator), 0).awaited;
+	return keeper_find_awaited(migrator_keeper(sim->servers[0].node->migrator), 0);
 }
 
 /* For cluster check. With a broken bus the lane is silent, too, but the data network is not the cause. */
@@ -170,6 +171,31 @@ static void older_members_make_no_majority_of_one_node(void)
 		run(seed, 3, &layout, break_bus);
 }
 
+/* The target of a move has accepted a claim of the backup that no other member has heard of. So it refuses the entry that would name it. */
+static void move_to_one_who_knows_more(void *context, struct sim *sim)
+{
+	struct vote_question claim = { .kind = VOTE_ACCEPT };
+	const struct partition_entry *entry;
+	struct vote_answer answer;
+	uint32_t target;
+
+	(void)context;
+	begin(sim);
+	target = sim_is_backup(sim->servers[1].node, 0) ? 2 : 1;
+	entry = &gossip_vote_of(sim->servers[0].node->gossip, 0)->accepted;
+	claim.entry =
+		(struct partition_entry){ .epoch = entry->epoch + 1, .owner = entry->backups[0] };
+	CU_ASSERT(cluster_vote(sim->servers[target].node->cluster, &claim, &answer));
+	CU_ASSERT(sim_order(sim, target, 0));
+	sim_run_for(sim, 5 * SECOND_US, NULL);
+	CU_ASSERT(sim_node_serves(sim->servers[target].node, 0));
+}
+
+static void a_new_backup_that_refuses_its_entry_holds_up_no_vote(void)
+{
+	run(1, 3, NULL, move_to_one_who_knows_more);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -178,6 +204,7 @@ int main(void)
 		UNIT_TEST(a_witness_without_data_network_abstains),
 		UNIT_TEST(an_owner_names_the_backup_that_writes_wait_for),
 		UNIT_TEST(older_members_make_no_majority_of_one_node),
+		UNIT_TEST(a_new_backup_that_refuses_its_entry_holds_up_no_vote),
 		{ 0 },
 	};
 

@@ -163,6 +163,18 @@ bool cluster_is_end_proven(const struct cluster *cluster, const struct node_life
 	return life->id != 0 && host_of(cluster)->site->sights[index_of(life->id)].has_ended;
 }
 
+/* No node of the model starts again, and none has a snapshot. */
+void cluster_go_on_without(struct cluster *cluster __rte_unused, uint32_t partition __rte_unused,
+			   const struct node_life *life __rte_unused,
+			   uint64_t heard_ms __rte_unused)
+{
+}
+
+bool cluster_gather_offers(struct cluster *cluster __rte_unused)
+{
+	return true;
+}
+
 /* ---- the map and votes ---- */
 
 const struct partition_map *gossip_map(const struct gossip *gossip)
