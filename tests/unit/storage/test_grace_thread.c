@@ -186,15 +186,12 @@ static void readers_stop(struct node *node, pthread_t *threads, const struct rea
 	}
 }
 
-/* At least until a grace period has ended, which takes its time on a machine that is busy. */
 static void write_for_ms(struct node *node, uint64_t ms)
 {
 	uint64_t end_ms = now_ms() + ms;
-	uint64_t late_ms = end_ms + WAIT_MS;
 	uint64_t random = 7;
 
-	for (uint64_t version = CELL_COUNT;
-	     now_ms() < end_ms || (node->freed == 0 && now_ms() < late_ms); version++) {
+	for (uint64_t version = CELL_COUNT; now_ms() < end_ms; version++) {
 		publish(node, (uint32_t)(unit_random(&random) % CELL_COUNT), version);
 		reclaim_poll(node->reclaim, 32);
 	}
@@ -220,7 +217,9 @@ static void test_readers_never_see_freed_memory(void)
 	struct reading readings[READERS];
 
 	readers_start(node, threads, readings, READERS);
-	write_for_ms(node, RUN_MS);
+	/* Until a grace period has ended, which takes its time on a machine that is busy. */
+	for (uint32_t ms = 0; node->freed == 0 && ms < WAIT_MS; ms += RUN_MS)
+		write_for_ms(node, RUN_MS);
 	CU_ASSERT(node->freed > 0);
 	CU_ASSERT(wait_until_all_is_freed(node));
 	readers_stop(node, threads, readings, READERS);
@@ -232,14 +231,16 @@ static void test_nothing_is_freed_while_a_reader_stalls(void)
 	struct node *node = node_start();
 	struct reading reading;
 	pthread_t thread;
-	uint64_t freed;
+	uint64_t checked, freed;
 
 	readers_start(node, &thread, &reading, 1);
 	CU_ASSERT(wait_until_all_is_freed(node));
-	__atomic_store_n(&node->must_stall, true, __ATOMIC_RELAXED);
-	pause_us(
-		20000); /* the reader is in its endless read side, or offline for the last 100 us */
+	__atomic_store_n(&node->must_stall, true, __ATOMIC_SEQ_CST);
+	checked = __atomic_load_n(&reading.checked, __ATOMIC_SEQ_CST);
+	while (__atomic_load_n(&reading.checked, __ATOMIC_RELAXED) < checked + 4096)
+		pause_us(50); /* until the reader is in its endless read side */
 	freed = node->freed;
+	publish(node, 0, 1000);
 	write_for_ms(node, 50);
 	CU_ASSERT_EQUAL(node->freed, freed);
 	CU_ASSERT(reclaim_pending(node->reclaim) > 0);
