@@ -51,6 +51,7 @@ lint 0 '0 passed, 0 failed'
 
 printf 'int f( void );\n' >format.h
 printf 'int f(void);\n\nint f(void)\n{\n\tint a[2] = { 0 };\n\n\treturn a[2];\n}\n' >array.c
+printf '#include <stdlib.h>\n\nvoid end(void *p)\n{\n\tfree(p);\n}\n\nvoid twice(void *p, void (*f)(void *))\n{\n\tf = end;\n\tf(p);\n\tf(p);\n}\n' >twice.c
 printf 'static inline int g(int a)\n{\n\treturn a == 1 || a == 1;\n}\n' >redundant.h
 printf '#!/bin/sh\nunused=1\n' >shell
 printf 'import os\n' >unused.py
@@ -58,9 +59,10 @@ mkdir tests
 printf 'def f(x):\n    return x\n' | tee untyped.py >tests/untyped.py
 commit "add mistakes"
 printf '#include "redundant.h"\n' >not_added.c
-lint 1 '2 passed, 6 failed'
+lint 1 '2 passed, 7 failed'
 finds array.c cppcheck 'out of bounds'
 finds format.h clang-format 'should be clang-formatted'
+finds twice.c clang-tidy clang-analyzer-unix.Malloc
 finds not_added.c clang-tidy 'redundant.h:3:.*misc-redundant-expression'
 finds shell shellcheck 'unused appears unused'
 finds untyped.py mypy 'missing a type annotation'
