@@ -45,12 +45,15 @@ CFLAGS_COMMON := -std=gnu11 $(OPT) -g -fno-omit-frame-pointer -fno-strict-overfl
 # _LGPL_SOURCE lets liburcu inline its fast paths.
 CFLAGS_SERVER = $(needed)$(CFLAGS_COMMON) $(dpdk_cflags) -D_LGPL_SOURCE -DALLOW_EXPERIMENTAL_API
 CFLAGS_CONTROL = $(CFLAGS_SERVER) $(control_cflags)
+CFLAGS_TESTS = $(CFLAGS_CONTROL) -isystem tests/include
 CFLAGS_CLIENT := $(CFLAGS_COMMON) -fPIC -fvisibility=hidden
 LINK = $(CC) $(CFLAGS) $(LDFLAGS) $(SANITIZE)
 # Unit tests are many, so their own code is built cheaply. The product's code in them is that of the libraries.
 # With OPT=... they are built like the product, with debug information.
 UNIT_CFLAGS := $(if $(filter file,$(origin OPT)),-O1 -g0)
 UNIT_LDFLAGS := $(if $(UNIT_CFLAGS),-Xlinker --strip-debug)
+# Tests are hundreds of programs, and gold links them in half the time.
+LINK_TEST := $(LINK) $(if $(and $(UNIT_CFLAGS),$(shell command -v ld.gold)),-fuse-ld=gold)
 LIBS_SERVER = $(dpdk_libs) -lurcu-qsbr -lurcu-common -lpthread -lm
 LIBS_CONTROL = $(control_libs) $(LIBS_SERVER)
 
@@ -131,9 +134,9 @@ $(BUILD)/obj/controlplane/%.o: controlplane/%.c | $(patsubst %.proto,$(BUILD)/ge
 $(BUILD)/obj/tests/%.o: tests/%.c | $(patsubst %.proto,$(BUILD)/gen/%.pb-c.h,$(PROTO_SRC))
 	@mkdir -p $(@D)
 	$(call say,CC,$<)
-	$(Q)$(CC) $(CFLAGS_CONTROL) -c $< -o $@
+	$(Q)$(CC) $(CFLAGS_TESTS) -c $< -o $@
 
-$(call obj,$(UNIT_SRC)): private CFLAGS_CONTROL += $(UNIT_CFLAGS)
+$(call obj,$(UNIT_SRC)): private CFLAGS_TESTS += $(UNIT_CFLAGS)
 
 # The client library knows no DPDK: its objects are built apart, position independent, symbols hidden.
 $(BUILD)/client/%.o: %.c
@@ -175,7 +178,7 @@ $(BUILD)/tests/unit/%: $(BUILD)/obj/tests/unit/%.o $(call obj,$(wildcard tests/u
 		$(LIB_CTL) $(LIB_CONTROLPLANE) $(LIB_LOADGEN) $(LIB_DATAPLANE) $(LIB_STORAGE) $(LIB_CLIENT)
 	@mkdir -p $(@D)
 	$(call say,LINK,$@)
-	$(Q)$(LINK) $(UNIT_LDFLAGS) -o $@ $(filter %.o,$^) $(filter %.a,$^) -lcunit $(LIBS_CONTROL)
+	$(Q)$(LINK_TEST) $(UNIT_LDFLAGS) -o $@ $(filter %.o,$^) $(filter %.a,$^) -lcunit $(LIBS_CONTROL)
 
 $(BUILD)/tests/simulation/%: $(BUILD)/obj/tests/simulation/%.o $(call obj,$(SIMULATION_SHARED_SRC)) \
 		$(call obj,$(wildcard tests/unit/unit_*.c)) $(LIB_CONTROLPLANE) $(LIB_DATAPLANE) $(LIB_STORAGE)
@@ -187,7 +190,7 @@ $(BUILD)/tests/fuzz/%: $(BUILD)/obj/tests/fuzz/%.o $(call obj,$(FUZZ_SHARED_SRC)
 		$(LIB_CTL) $(LIB_CONTROLPLANE) $(LIB_DATAPLANE) $(LIB_STORAGE) $(LIB_CLIENT)
 	@mkdir -p $(@D)
 	$(call say,LINK,$@)
-	$(Q)$(LINK) $(if $(LIBFUZZER),-fsanitize=fuzzer) -o $@ $(filter %.o,$^) $(filter %.a,$^) -lcunit $(LIBS_CONTROL)
+	$(Q)$(LINK_TEST) $(if $(LIBFUZZER),-fsanitize=fuzzer) -o $@ $(filter %.o,$^) $(filter %.a,$^) -lcunit $(LIBS_CONTROL)
 
 $(BUILD)/tests/model/%: $(BUILD)/obj/tests/model/%.o $(call obj,$(wildcard tests/model/model_*.c)) \
 		$(LIB_CONTROLPLANE) $(LIB_DATAPLANE) $(LIB_STORAGE)

@@ -25,7 +25,7 @@ test: ## install what is missing, build, run the tests that are not marked slow 
 
 check: ## run everything that a release needs: all tests, controls and the model, a clang build, all tests under ASan and UBSan, tests with threads under TSan
 	scripts/install-deps check
-	$(MAKE) test MORE_SUITES=integration-slow
+	$(MAKE) test ALL_SEEDS=1 MORE_SUITES=integration-slow
 	$(MAKE) negative-controls
 	$(MAKE) model
 	$(MAKE) CC=clang BUILD=$(BUILD)/clang all build-tests
@@ -35,19 +35,19 @@ check: ## run everything that a release needs: all tests, controls and the model
 	$(MAKE) check-shapes
 
 .PHONY: lint lint-new
-lint: ## install what is missing, and check format, likely mistakes and types of new files (root; FILES=... for some)
+lint: ## install what is missing, and check format, likely mistakes and types of new files (root; FILES=... for some; LINT_DEEP=1 follows longer paths)
 	scripts/install-deps lint
 	$(MAKE) --no-print-directory lint-new
 
 # C is compiled as in the build, generated headers included.
 lint-new: $(patsubst %.proto,$(BUILD)/gen/%.pb-c.h,$(PROTO_SRC)) $(BUILD)/gen/status_page_text.h
 	@tests/test_lint.sh
-	@scripts/lint $(FILES) -- $(CFLAGS_CONTROL) -include tests/lint_notes.h
+	@scripts/lint $(FILES) -- $(CFLAGS_TESTS) -include tests/lint_notes.h
 
 ASAN_MAKE = $(MAKE) BUILD=$(BUILD)/asan OPT=-O1 SANITIZE="$(SANITIZE_FLAGS)"
 
 check-units: ## run units, simulation and fuzz corpora under ASan and UBSan
-	+$(ASAN_MAKE) unit fuzz-corpus simulation
+	+$(ASAN_MAKE) ALL_SEEDS=1 unit fuzz-corpus simulation
 
 # TSan sees nothing of DPDK and liburcu: tests/thread_notes.h tells it. Tests with workers on lcores are left out: the memory that
 # rte_malloc() hands from one to the other would be a report each time. Addresses must not be random beyond what TSan knows.
@@ -91,7 +91,7 @@ integration: ## run all cases with real nodes in network namespaces (root; JOBS=
 integration-quick: ## run the cases that are not in tests/integration/slow_cases (root)
 	BUILD=$(BUILD) SELECT=quick tests/integration/run
 
-integration-slow: ## run the cases in tests/integration/slow_cases (root; SHARE=2/6: the second of six shares)
+integration-slow: ## run the cases in tests/integration/slow_cases (root; SHARE=2/10: the second of ten shares)
 	BUILD=$(BUILD) SELECT=$(or $(SHARE),slow) tests/integration/run
 
 .PHONY: vm-test
@@ -240,8 +240,11 @@ clean: ## remove build/
 # ---- many nodes in one process ----
 .PHONY: simulation gossip-cost
 
-simulation: $(SIMULATION_TEST_BIN) ## run the tests that simulate many nodes in virtual time
-	scripts/run-units $(SIMULATION_TEST_BIN)
+# They start first, so that no CPU is idle at the end.
+SIMULATION_LONGEST := %/test_sim %/test_failpoints
+
+simulation: $(SIMULATION_TEST_BIN) ## run the tests that simulate many nodes in virtual time (ALL_SEEDS=1: as make check does)
+	scripts/run-units $(filter $(SIMULATION_LONGEST),$^) $(filter-out $(SIMULATION_LONGEST),$^)
 
 $(BUILD)/simulate: $(BUILD)/tests/simulation/simulate
 	$(Q)cp $< $@
@@ -331,9 +334,9 @@ $(BUILD)/controls/%/simulate: $(BUILD)/controls/%/changed $(BUILD)/obj/tests/sim
 		$(BUILD)/obj/tests/simulation/failpoints.o $(SIMULATION_OBJ) $(MODEL_OBJ) \
 		$(LIB_CONTROLPLANE) $(LIB_DATAPLANE) $(LIB_STORAGE)
 	$(Q)for program in failpoints simulate; do \
-		$(LINK) -o $(@D)/$$program $$(find $(@D) -name '*.c.o') $(BUILD)/obj/tests/simulation/$$program.o \
+		$(LINK_TEST) -o $(@D)/$$program $$(find $(@D) -name '*.c.o') $(BUILD)/obj/tests/simulation/$$program.o \
 		$(SIMULATION_OBJ) $(filter %.a,$^) -lcunit $(LIBS_CONTROL) || exit 1; done
-	$(Q)$(LINK) -o $(@D)/handover $$(find $(@D) -name '*.c.o') $(MODEL_OBJ) $(filter %.a,$^) $(LIBS_CONTROL)
+	$(Q)$(LINK_TEST) -o $(@D)/handover $$(find $(@D) -name '*.c.o') $(MODEL_OBJ) $(filter %.a,$^) $(LIBS_CONTROL)
 
 # The simulation has stand-ins for some files of the product, so only its own tests are linked with it.
 helpers_of_unit = $(if $(filter tests/simulation/%,$(1)),$(SIMULATION_OBJ),$(call obj,$(wildcard tests/unit/unit_*.c)))
@@ -360,7 +363,7 @@ COVERAGE_FLAGS := BUILD=$(COVERAGE_BUILD) OPT=-Og SANITIZE="--coverage -Wno-erro
 coverage: ## run the tests with coverage, and print lines and branches run by folder (COVERAGE_SUITES=...)
 	find $(COVERAGE_BUILD) -name '*.gcda' -delete 2>/dev/null || true
 	$(MAKE) $(COVERAGE_FLAGS) all build-tests examples $(patsubst $(BUILD)/%,$(COVERAGE_BUILD)/%,$(INTEGRATION_BIN))
-	-+END_GENTLY=1 $(MAKE) -k -j1 $(COVERAGE_FLAGS) $(COVERAGE_SUITES)
+	-+END_GENTLY=1 ALL_SEEDS=1 $(MAKE) -k -j1 $(COVERAGE_FLAGS) $(COVERAGE_SUITES)
 	scripts/coverage $(COVERAGE_BUILD)
 
 # ---- fuzzing ----

@@ -2,17 +2,20 @@
 /* Whole clusters of production nodes under seeded faults; and that the judge of what clients saw can find fault. */
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "tests/simulation/sim.h"
 #include "tests/unit/unit.h"
 
-#define SEEDS 200u
-#define CALM_SEEDS 20u
+/* `make check` and CI run all seeds, `make test` the first ones. */
+#define FEW_OR_ALL(few, all) (getenv("ALL_SEEDS") ? (all) : (few))
+#define SEEDS FEW_OR_ALL(50u, 200u)
+#define CALM_SEEDS FEW_OR_ALL(5u, 20u)
 /* No request waits longer when nothing goes wrong, moved or not: the wait for a fence, and for an answer of the new owner. */
 #define LONGEST_US_MAX 100000u
-#define FAULT_SEEDS 10u
-#define MOVING_SEEDS 3u
+#define FAULT_SEEDS FEW_OR_ALL(5u, 10u)
+#define MOVING_SEEDS FEW_OR_ALL(1u, 3u)
 #define KEYS 6u
 #define COUNTER 0u
 #define REGISTER 1u
