@@ -156,6 +156,22 @@ static void see_report(struct sim *sim, struct server *server)
 	}
 }
 
+/* A member drops what it has loaded once it knows an owner that has data, though that may be fenced and never serve. */
+static void note_heirs(struct sim *sim, struct server *server)
+{
+	const struct partition_map *map = gossip_map(server->node->gossip);
+
+	for (uint32_t p = 0; p < sim->partition_count; p++) {
+		for (uint32_t i = 0; server->filed[p] != 0 && i < sim->node_count; i++) {
+			const struct sim_node *owner = sim->servers[i].node;
+
+			if (owner && owner->id == partition_map_owner(map, p) &&
+			    partition_set_has(cluster_held(owner->cluster), p))
+				server->filed[p] = 0;
+		}
+	}
+}
+
 void sim_check_taken(struct sim *sim, uint32_t index)
 {
 	struct server *server = sim_server_of(sim, index);
@@ -165,6 +181,7 @@ void sim_check_taken(struct sim *sim, uint32_t index)
 	if (!server->disk)
 		return;
 	note_partings(sim, server);
+	note_heirs(sim, server);
 	for (uint32_t p = 0; p < sim->partition_count; p++) {
 		if (server->won[p] != server->node->cluster->copies.won[p])
 			server->won_us[p] = sim->now_us;
