@@ -40,7 +40,7 @@ static void check_owner(struct sim *sim, uint32_t node, uint32_t partition, uint
 		sim_check_promotion(sim, node, partition, epoch);
 		if (sim->is_given_up[partition])
 			sim_history_forget(&sim->history, partition);
-		sim->is_given_up[partition] = false;
+		sim->is_given_up[partition] &= sim_is_vacated(sim, partition, epoch);
 		sim->is_handed[partition] = is_handed(sim, node, partition);
 	}
 	sim_check_served(sim, node, partition, epoch);

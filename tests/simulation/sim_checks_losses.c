@@ -260,7 +260,7 @@ void sim_check_served(struct sim *sim, uint32_t index, uint32_t partition, uint3
 	}
 	fate->is_orphan = false;
 	fate->is_noted = false;
-	sim->is_loss_accepted[partition] = false;
+	sim->is_loss_accepted[partition] &= sim_is_vacated(sim, partition, epoch);
 	for (uint32_t i = 0; i < sim->node_count; i++)
 		sim->servers[i].filed[partition] = 0;
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Clusters with copies: how they are set up, and what must hold of them. */
 #include "controlplane/cluster/cluster_copies.h"
+#include "controlplane/cluster/cluster_state.h"
 #include "dataplane/worker/copy_core.h"
 #include "tests/simulation/sim_state.h"
 
@@ -168,6 +169,19 @@ const struct node_life *sim_find_last_owner(const struct sim *sim, uint32_t inde
 static struct keeper_view view_of(const struct sim_node *node, uint32_t partition)
 {
 	return keeper_view(migrator_keeper(node->migrator), partition);
+}
+
+bool sim_is_vacated(const struct sim *sim, uint32_t partition, uint32_t epoch)
+{
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		const struct sim_node *node = sim->servers[i].node;
+
+		if (node && node->migrator &&
+		    (view_of(node, partition).role == KEEPER_VACATING ||
+		     node->cluster->copies.won[partition] > epoch))
+			return true;
+	}
+	return false;
 }
 
 /* That it has all data is checked by the clients. */

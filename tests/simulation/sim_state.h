@@ -454,6 +454,8 @@ void sim_check_promotion(struct sim *sim, uint32_t index, uint32_t partition, ui
 void sim_note_copies(struct sim *sim, uint32_t index);
 /* Whether the node is a backup of the partition. */
 bool sim_is_backup(const struct sim_node *node, uint32_t partition);
+/* Whether a vote to take the partition without the data of that epoch is under way, or won. Its owner may come back meanwhile. */
+bool sim_is_vacated(const struct sim *sim, uint32_t partition, uint32_t epoch);
 /* Whether the partition has its number of backups, all members know them, and they are equal to it (invariant 5). */
 bool sim_are_copies_settled(const struct sim *sim, uint32_t partition);
 
