@@ -142,10 +142,11 @@ static void see_report(struct sim *sim, struct server *server)
 {
 	const struct partition_loss *loss = &server->node->cluster->loss;
 	const struct partition_map *map = gossip_map(server->node->gossip);
+	bool is_new = loss->last_ms != server->noted_ms;
 
-	if (loss->node != server->node->id || loss->last_ms == server->noted_ms)
-		return;
 	server->noted_ms = loss->last_ms;
+	if (loss->node != server->node->id || !is_new)
+		return;
 	for (uint32_t p = 0; p < sim->partition_count; p++) {
 		bool is_taken = is_promoting(server->node, p) ||
 				(partition_map_owner(map, p) == loss->node &&

@@ -636,6 +636,7 @@ static void take_hello(struct sim_client *client, const struct wire_header *head
 		return;
 	}
 	session->session_id = header->session_id;
+	client->map_version = 0; /* the node may have restarted */
 	session->token = header->token;
 	session->sequence = 0;
 	approach(client);
