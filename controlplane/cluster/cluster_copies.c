@@ -9,8 +9,10 @@
 
 /* Between two exchanges with members that count other lives than this node, or whose offers it lacks. */
 #define COMPARE_MS 500u
-/* No node is voted out for its silence within so long after it was last heard. */
+/* No poll finds a node lost within so long after it was last heard on a lane, ... */
 #define UNDOUBTED_MS 750u
+/* ... unless its bus has been silent for longer than this and a probe. */
+#define BUS_UNDOUBTED_MS 1000u
 
 /* ---- the setting ---- */
 
@@ -206,10 +208,13 @@ void cluster_set_keeping(struct cluster *cluster, bool is_keeping)
 
 void cluster_prove_end(struct cluster *cluster, const struct node_life *life)
 {
+	uint64_t now_ms = cluster_now(cluster);
+	uint64_t silent_ms = now_ms - membership_majority_seen_ms(cluster_members(cluster), now_ms);
 	char name[NODE_NAME_SIZE];
 
 	cluster->copies.ended[cluster->copies.ended_count++ % CLUSTER_ENDED_MAX] =
-		(struct ended_life){ *life, cluster_now(cluster) };
+		(struct ended_life){ *life, now_ms,
+				     silent_ms <= BUS_UNDOUBTED_MS + cluster->config.probe_ms };
 	log_info(cluster->options.log, "copies", "the process of a member has ended", "node=%s",
 		 membership_name(cluster_members(cluster), life->id, name));
 	tell_listener(cluster, life->id, NULL);
@@ -235,7 +240,8 @@ void cluster_go_on_without(struct cluster *cluster, uint32_t partition,
 {
 	const struct ended_life *ended = find_ended(cluster, life);
 
-	if ((ended ? ended->at_ms : cluster_now(cluster)) > heard_ms + UNDOUBTED_MS &&
+	if ((ended && ended->was_in_touch ? ended->at_ms : cluster_now(cluster)) >
+		    heard_ms + UNDOUBTED_MS &&
 	    membership_may_have_forgotten(cluster_members(cluster), heard_ms))
 		cluster_note_loss(cluster, partition, LOSS_FORGOTTEN_VOTE, 0);
 }

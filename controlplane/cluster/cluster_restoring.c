@@ -189,7 +189,7 @@ static bool has_crashed_since(const struct gossip_state *state, const struct mem
 	bool is_known = find_record(state, member->node.id, &then);
 	bool is_same_life = is_known && then.generation == member->node.generation;
 
-	if (!is_same_life && (member->node.health.troubles & NODE_TROUBLE_CRASHED))
+	if (is_known && !is_same_life && (member->node.health.troubles & NODE_TROUBLE_CRASHED))
 		return true;
 	if (member_state(member) != MEMBER_DEAD && member_state(member) != MEMBER_REMOVED)
 		return false;

@@ -56,7 +56,8 @@ struct cluster_leaving {
 
 struct ended_life {
 	struct node_life life;
-	uint64_t at_ms; /* of the proof */
+	uint64_t at_ms;    /* of the proof */
+	bool was_in_touch; /* this node, with a majority */
 };
 
 struct cluster_copies {

@@ -88,7 +88,8 @@ struct member {
 	uint64_t suspicion_end_ms;     /* while SUSPECT */
 	uint64_t last_call_ms;         /* while SUSPECT: when to ask once more; 0 = asked */
 	uint64_t heard_ms;             /* last packet of its own */
-	uint64_t restarted_ms;         /* when this node last learned of a new life; 0 = never */
+	uint64_t life_ms;              /* when this node learned of its present life */
+	uint64_t crashed_ms;           /* and last of one that followed no good-bye; 0 = never */
 	uint64_t
 		overlap_ms; /* last packet of a life that ended without a good-bye, and the next began elsewhere; 0 = not so */
 	uint64_t items_lost;        /* by its last stop */
@@ -261,7 +262,7 @@ bool membership_sees_majority(const struct membership *membership, uint64_t now_
 /* Members that were stopped to start again, and are not back. They count in no majority, but may have been part of one. */
 uint32_t membership_stopped_count(const struct membership *membership);
 
-/* Whether so many members have restarted, left or been removed since then that a majority may have decided something which nobody remembers. */
+/* Whether so many members have crashed, stopped or been removed since then that a majority may have decided something which nobody remembers. */
 bool membership_may_have_forgotten(const struct membership *membership, uint64_t since_ms);
 
 /* A hash of the members that count in majorities, and of their lives. Nodes that have the same one count the same votes. */

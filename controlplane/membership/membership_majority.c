@@ -86,24 +86,30 @@ uint32_t membership_stopped_count(const struct membership *membership)
 	return count;
 }
 
-/* Members that leave pass their votes on, so at least one must have lost its memory. */
+/* Members that stop pass their votes on, so at least one must have lost its memory. Of one that is new nothing is known: it may have voted in
+ * an earlier life.
+ */
 bool membership_may_have_forgotten(const struct membership *membership, uint64_t since_ms)
 {
-	uint32_t lost = 0, left = 0, steady = 1;
+	uint32_t changed = 0, steady = 1;
+	bool has_crash = false;
 
 	for (uint32_t i = 1; i < membership->table.end; i++) {
 		const struct member *member = membership->table.slots[i];
+		bool is_counted;
 
 		if (!member)
 			continue;
-		if (member->restarted_ms != 0 && member->restarted_ms >= since_ms)
-			lost++;
-		else if (member_state(member) <= MEMBER_DEAD)
-			steady++;
-		else if (member->since_ms >= since_ms)
-			++*(member_state(member) == MEMBER_LEFT ? &left : &lost);
+		is_counted = member_state(member) <= MEMBER_DEAD;
+		if ((is_counted ? member->life_ms : member->since_ms) <= since_ms) {
+			steady += is_counted;
+			continue;
+		}
+		changed++;
+		has_crash |=
+			member->crashed_ms > since_ms || member_state(member) == MEMBER_REMOVED;
 	}
-	return lost > 0 && lost + left > steady;
+	return has_crash && changed > steady;
 }
 
 uint64_t membership_lives(const struct membership *membership)

@@ -35,6 +35,7 @@ static void record_of_stranger(struct membership *membership, uint64_t now_ms,
 		return;
 	}
 	member->heard_ms = now_ms; /* as good as heard: it has only just been met */
+	member->life_ms = now_ms;
 	member->was_met_leaving = member->node.state == NODE_LEAVING;
 	if (state == MEMBER_ALIVE)
 		prober_add(&membership->prober, index);
@@ -99,7 +100,9 @@ static void record_of_member(struct membership *membership, uint64_t now_ms, uin
 		return;
 	note_loss(member, now_ms, &old, is_restarted);
 	if (is_restarted) {
-		member->restarted_ms = now_ms;
+		member->life_ms = now_ms;
+		if (member_state(member) != MEMBER_LEFT)
+			member->crashed_ms = now_ms;
 		member->overlap_ms = may_overlap(member, &old) ? member->heard_ms : 0;
 		membership_spread(actions, MEMBERSHIP_RESTARTED, index);
 	}

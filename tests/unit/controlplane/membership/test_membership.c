@@ -807,6 +807,51 @@ static void test_the_majority_is_of_all_who_did_not_leave(void)
 	end();
 }
 
+static void hear_good_bye(uint64_t id, uint64_t generation)
+{
+	struct node node = node_of(id, generation, 1, 9);
+
+	node.state = NODE_LEFT;
+	hear_node(&node);
+}
+
+/* Members 2 and 3 are known, and then a second passes. Returns its beginning. */
+static uint64_t begin_with_three(void)
+{
+	begin();
+	hear(2, 1, 1, 1);
+	hear(3, 1, 1, 1);
+	now_ms += 1000;
+	return now_ms - 1000;
+}
+
+static void test_a_majority_that_crashes_may_forget(void)
+{
+	uint64_t since_ms = begin_with_three();
+
+	hear(2, 2, 1, 1);
+	CU_ASSERT_FALSE(membership_may_have_forgotten(machine, since_ms));
+	hear(3, 2, 1, 1);
+	CU_ASSERT_TRUE(membership_may_have_forgotten(machine, since_ms));
+	hear(4, 1, 1, 1); /* a new member remembers nothing */
+	CU_ASSERT_TRUE(membership_may_have_forgotten(machine, since_ms));
+	CU_ASSERT_FALSE(membership_may_have_forgotten(machine, now_ms));
+	end();
+}
+
+static void test_members_that_stop_forget_only_with_a_crash(void)
+{
+	uint64_t since_ms = begin_with_three();
+
+	hear_good_bye(2, 1);
+	hear(2, 2, 1, 1);
+	hear_good_bye(3, 1);
+	CU_ASSERT_FALSE(membership_may_have_forgotten(machine, since_ms));
+	hear(2, 3, 1, 1);
+	CU_ASSERT_TRUE(membership_may_have_forgotten(machine, since_ms));
+	end();
+}
+
 /* It hears the others, who do not hear it. */
 static void test_a_stalled_node_sees_no_majority(void)
 {
@@ -999,6 +1044,8 @@ int main(void)
 		UNIT_TEST(test_a_change_of_self_is_spread_at_once),
 		UNIT_TEST(test_records_are_kept_as_they_came),
 		UNIT_TEST(test_the_majority_is_of_all_who_did_not_leave),
+		UNIT_TEST(test_a_majority_that_crashes_may_forget),
+		UNIT_TEST(test_members_that_stop_forget_only_with_a_crash),
 		UNIT_TEST(test_a_stalled_node_sees_no_majority),
 		UNIT_TEST(test_a_cut_off_node_notices_soon),
 		UNIT_TEST(test_a_suspect_is_asked_once_more),
