@@ -117,11 +117,11 @@ static void end_orders_against(struct cluster *cluster, uint64_t id)
 	}
 }
 
-static void compare_with(struct cluster *cluster, const struct member *member)
+static void compare_with(struct cluster *cluster, const struct member *member, uint64_t *at_ms)
 {
-	if (cluster_now(cluster) < cluster->copies.compare_at_ms)
+	if (cluster_now(cluster) < *at_ms)
 		return;
-	cluster->copies.compare_at_ms = cluster_now(cluster) + COMPARE_MS;
+	*at_ms = cluster_now(cluster) + COMPARE_MS;
 	cluster_exchange(cluster, &member->node.control, GOSSIP_SCOPE_ALL,
 			 (struct cluster_exchange_purpose){ .kind = CLUSTER_EXCHANGE_GOSSIP });
 }
@@ -135,7 +135,7 @@ void cluster_hear_votes(struct cluster *cluster, const struct gossip_action *act
 	if (member_state(member) == MEMBER_DEAD)
 		end_orders_against(cluster, action->id);
 	if (action->votes->lives != membership_lives(cluster_members(cluster)))
-		compare_with(cluster, member);
+		compare_with(cluster, member, &cluster->copies.compare_at_ms);
 	tell_listener(cluster, action->id, action->votes);
 }
 
@@ -313,13 +313,21 @@ enum cluster_vacancy cluster_vacancy(const struct cluster *cluster, uint32_t par
 		       : CLUSTER_VACANCY_OWN;
 }
 
-bool cluster_gather_offers(struct cluster *cluster)
+bool cluster_gather_offers(struct cluster *cluster, uint32_t partition, uint64_t since_ms)
 {
 	const struct member *untold = gossip_find_untold(cluster->gossip);
 
+	if (untold && cluster_now(cluster) < since_ms + CLUSTER_GATHER_MS) {
+		compare_with(cluster, untold, &cluster->copies.gather_at_ms);
+		return false;
+	}
 	if (untold)
-		compare_with(cluster, untold);
-	return !untold;
+		log_warning(
+			cluster->options.log, "copies",
+			"takes a partition without knowing whether a member has a snapshot of it: "
+			"check that TCP reaches that member's cluster.listen",
+			"partition=%u node=%s", partition, untold->node.name);
+	return true;
 }
 
 /* An order may have ended while the members voted. It is carried out all the same: they have deposed the owner, which must not serve on. */

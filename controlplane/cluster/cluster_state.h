@@ -64,6 +64,7 @@ struct cluster_copies {
 	struct cluster_listener listener;
 	bool is_keeping;
 	uint64_t compare_at_ms;
+	uint64_t gather_at_ms;
 	uint32_t ended_count; /* ever */
 	struct ended_life ended[CLUSTER_ENDED_MAX];
 	uint64_t forced_ms;                   /* when the operator last gave up a partition */

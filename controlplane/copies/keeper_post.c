@@ -169,7 +169,10 @@ bool keeper_misses_backup(struct keeper *keeper, const struct kept *kept, uint32
 	if (!kept->has_ballot || !lacks_yes(ballot, i))
 		return false;
 	is_newcomer = ballot->entry.backups[i].id == find_newcomer(kept);
-	if (is_newcomer && ballot->outdated > 0) /* it has refused, and nobody else is asked */
+	/* nobody else is asked before it, though it has refused or only this node does not reach it */
+	if (is_newcomer &&
+	    (ballot->outdated > 0 ||
+	     keeper->now_ms >= RTE_MAX(ballot->asked_ms, keeper->awake_ms) + KEEPER_CLAIM_MS))
 		return true;
 	return (is_newcomer || 2 * ballot->yes > count_voters(keeper)) &&
 	       keeper_is_lost(keeper, &ballot->entry.backups[i], ballot->asked_ms);

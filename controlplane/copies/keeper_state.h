@@ -246,7 +246,7 @@ void keeper_say(struct keeper *keeper, uint64_t to, enum copy_note_kind kind,
 void keeper_ask(struct keeper *keeper, struct kept *kept);
 void keeper_take_answers(struct keeper *keeper, uint64_t from, const struct vote_packet *packet);
 void keeper_send_all(struct keeper *keeper);
-/* Whether the ballot waits for nothing but the yes of its backup number 'i', which is lost or will never give it. */
+/* Whether the ballot waits for nothing but the yes of its backup number 'i', which is lost, or is new and does not give it. */
 bool keeper_misses_backup(struct keeper *keeper, const struct kept *kept, uint32_t i);
 
 /* --- keeper_sending.c: each copy of an owner --- */

@@ -80,7 +80,8 @@ void vacancy_step(struct keeper *keeper, struct kept *kept)
 		if (kind != CLUSTER_NO_VACANCY)
 			step_idle(keeper, kept, kind);
 	} else if (ballot->state == BALLOT_DECIDED) {
-		if (!cluster_gather_offers(keeper->options.cluster))
+		if (!cluster_gather_offers(keeper->options.cluster, kept->partition,
+					   ballot->asked_ms))
 			return;
 		cluster_fill_vacancy(keeper->options.cluster, kept->partition, ballot->entry.epoch,
 				     kept->vacancy.kind);

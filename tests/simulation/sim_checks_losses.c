@@ -131,10 +131,10 @@ static void check_taken(struct sim *sim, uint32_t index, uint32_t partition)
 	check_newest_file(sim, index, partition, version);
 }
 
-static bool is_promoting(const struct sim_node *node, uint32_t partition)
+static enum keeper_role role_of(const struct sim_node *node, uint32_t partition)
 {
-	return node->migrator &&
-	       keeper_view(migrator_keeper(node->migrator), partition).role == KEEPER_PROMOTING;
+	return node->migrator ? keeper_view(migrator_keeper(node->migrator), partition).role
+			      : KEEPER_IDLE;
 }
 
 /* A report names all partitions that were ever lost. A new one is about those that the node has taken and not yet served. */
@@ -148,7 +148,7 @@ static void see_report(struct sim *sim, struct server *server)
 	if (loss->node != server->node->id || !is_new)
 		return;
 	for (uint32_t p = 0; p < sim->partition_count; p++) {
-		bool is_taken = is_promoting(server->node, p) ||
+		bool is_taken = role_of(server->node, p) == KEEPER_PROMOTING ||
 				(partition_map_owner(map, p) == loss->node &&
 				 partition_map_epoch(map, p) != server->served[p]);
 
@@ -173,6 +173,25 @@ static void note_heirs(struct sim *sim, struct server *server)
 	}
 }
 
+/* No other member counts once the wait for one has run out; the node's clock may be twice as fast. */
+static void note_vote(const struct sim *sim, struct server *server, uint32_t partition)
+{
+	const struct cluster *cluster = server->node->cluster;
+	uint64_t *vacating_us = &server->vacating_us[partition];
+
+	if (server->won[partition] != cluster->copies.won[partition]) {
+		bool is_late = *vacating_us != 0 && gossip_find_untold(cluster->gossip) &&
+			       sim->now_us >= *vacating_us + CLUSTER_GATHER_MS * 1000 / 2;
+
+		server->won_us[partition] = is_late ? 0 : sim->now_us;
+	}
+	server->won[partition] = cluster->copies.won[partition];
+	if (role_of(server->node, partition) != KEEPER_VACATING)
+		*vacating_us = 0;
+	else if (*vacating_us == 0)
+		*vacating_us = sim->now_us;
+}
+
 void sim_check_taken(struct sim *sim, uint32_t index)
 {
 	struct server *server = sim_server_of(sim, index);
@@ -183,11 +202,8 @@ void sim_check_taken(struct sim *sim, uint32_t index)
 		return;
 	note_partings(sim, server);
 	note_heirs(sim, server);
-	for (uint32_t p = 0; p < sim->partition_count; p++) {
-		if (server->won[p] != server->node->cluster->copies.won[p])
-			server->won_us[p] = sim->now_us;
-		server->won[p] = server->node->cluster->copies.won[p];
-	}
+	for (uint32_t p = 0; p < sim->partition_count; p++)
+		note_vote(sim, server, p);
 	taken = server->node->cluster->taken.words[0];
 	begun = taken & ~server->taken;
 	server->taken = taken;

@@ -100,7 +100,8 @@ struct server {
 	uint64_t filed[SIM_PARTITION_MAX];
 	uint64_t met_us[SIM_NODE_MAX];      /* the present life of each other node; 0 = not yet, UINT64_MAX = thought dead since */
 	uint32_t won[SIM_PARTITION_MAX];    /* the epoch of the last vote that no life has the partition, */
-	uint64_t won_us[SIM_PARTITION_MAX]; /* and when it won that */
+	uint64_t won_us[SIM_PARTITION_MAX]; /* and when it won that; 0 = without the offers of all members */
+	uint64_t vacating_us[SIM_PARTITION_MAX]; /* since then it has been at that vote; 0 = it is not */
 	struct partition_entry accepted[SIM_PARTITION_MAX]; /* when its last life ended */
 };
 

@@ -170,7 +170,8 @@ void cluster_go_on_without(struct cluster *cluster __rte_unused, uint32_t partit
 {
 }
 
-bool cluster_gather_offers(struct cluster *cluster __rte_unused)
+bool cluster_gather_offers(struct cluster *cluster __rte_unused, uint32_t partition __rte_unused,
+			   uint64_t since_ms __rte_unused)
 {
 	return true;
 }
