@@ -6,6 +6,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "dataplane/memcached/memcached_binary.h"
+
 /* The level of compatibility: clients compare it, and some refuse to talk to a server below 1. Godwit's own release is in `stats`. */
 #define MEMCACHED_VERSION "1.6.99"
 
@@ -25,8 +27,8 @@ enum memcached_verb {
 	MEMCACHED_DEBUG, /* me */
 	MEMCACHED_FLUSH,
 	MEMCACHED_STATS,
-	MEMCACHED_QUIT,
-	MEMCACHED_BINARY, /* the binary protocol, which is refused; 'value' = the header of the request */
+	MEMCACHED_QUIT, /* the connection ends; a binary one may have an answer, as MEMCACHED_SAY */
+	MEMCACHED_SASL, /* list, auth and step: 'key' = the mechanism, 'value' = its message */
 };
 
 /* Letters of flags whose values a meta command wants back, and the opaque that it gets back. */
@@ -47,6 +49,7 @@ struct memcached_meta {
 struct memcached_command {
 	uint8_t verb;      /* enum memcached_verb */
 	bool is_meta;      /* then 'meta' is filled */
+	bool is_binary;    /* then 'binary' is filled */
 	bool is_quiet;     /* noreply, q */
 	bool wants_cas;    /* gets, gats */
 	bool ends_line;    /* the last key of its line */
@@ -61,13 +64,15 @@ struct memcached_command {
 	uint32_t client_flags;
 	const uint8_t *key;
 	const uint8_t *value;
-	const char *text; /* a line with its end; of STATS: NUL-terminated argument */
-	int64_t expiry;   /* as clients write it, see memcached_expiry.h; of FLUSH: the delay */
+	const char *
+		text; /* a line with its end, or a binary answer's value; of STATS: NUL-terminated argument */
+	int64_t expiry; /* as clients write it, see memcached_expiry.h; of FLUSH: the delay */
 	uint64_t cas;
 	uint64_t delta;
 	uint64_t initial;
 	int64_t initial_expiry;
 	struct memcached_meta meta;
+	struct memcached_binary binary;
 };
 
 #endif

@@ -5,22 +5,16 @@
 #include <rte_branch_prediction.h>
 #include <stdio.h>
 
+#include "dataplane/memcached/memcached_binary_reply.h"
 #include "dataplane/memcached/memcached_number.h"
 #include "dataplane/memcached/memcached_transfer.h"
 
 /* ---- the list ---- */
 
-/* Of a command that has none, what the entry needs to remember goes where meta commands have their opaque. */
+/* The argument of stats goes where meta commands have their opaque. */
 static void keep_argument(struct memcached_entry *entry, const struct memcached_command *command)
 {
-	uint8_t *kept = entry->form.meta.opaque;
-
-	if (entry->kind == ENTRY_STATS) {
-		snprintf((char *)kept, MEMCACHED_OPAQUE_MAX, "%s", command->text);
-	} else if (entry->kind == ENTRY_BINARY) {
-		kept[0] = command->value[1];
-		memcpy(kept + 1, command->value + 12, 4);
-	}
+	snprintf((char *)entry->form.meta.opaque, MEMCACHED_OPAQUE_MAX, "%s", command->text);
 }
 
 struct memcached_entry *memcached_entry_add(struct memcached_session *session,
@@ -45,12 +39,15 @@ struct memcached_entry *memcached_entry_add(struct memcached_session *session,
 	entry->breaks_reply = command->breaks_reply;
 	entry->form.verb = command->verb;
 	entry->form.is_meta = command->is_meta;
+	entry->form.is_binary = command->is_binary;
 	entry->form.is_quiet = command->is_quiet;
 	entry->form.wants_cas = command->wants_cas;
 	entry->form.is_down = command->is_down;
+	if (command->is_binary)
+		entry->form.binary = command->binary;
 	if (command->is_meta)
 		entry->form.meta = command->meta;
-	else if (unlikely(kind >= ENTRY_STATS))
+	else if (unlikely(kind == ENTRY_STATS))
 		keep_argument(entry, command);
 	if (session->last)
 		session->last->next = entry;
@@ -149,9 +146,11 @@ static enum memcached_result result_of_expired(uint8_t verb, enum memcached_resu
 	return result;
 }
 
+/* The binary protocol's touch is a gat that leaves the value out. */
 static bool is_read(const struct memcached_entry *entry)
 {
-	return entry->form.verb == MEMCACHED_GET || entry->form.verb == MEMCACHED_DEBUG;
+	return entry->form.verb == MEMCACHED_GET || entry->form.verb == MEMCACHED_DEBUG ||
+	       (entry->form.verb == MEMCACHED_TOUCH && entry->form.is_binary);
 }
 
 static enum memcached_result result_of(const struct memcached_entry *entry)
@@ -162,7 +161,10 @@ static enum memcached_result result_of(const struct memcached_entry *entry)
 	if (unlikely(entry->refusal != MEMCACHED_DONE) || !has_operation(entry))
 		return (enum memcached_result)entry->refusal;
 	if (unlikely(entry->is_large) && is_read(entry))
-		return MEMCACHED_DONE;
+		return entry->form.verb == MEMCACHED_TOUCH &&
+				       question->reply.status == WIRE_NO_SPACE
+			       ? MEMCACHED_NO_MEMORY
+			       : MEMCACHED_DONE;
 	if (unlikely(question->outcome != CORE_ANSWERED))
 		return question->outcome == CORE_UNKNOWN ? MEMCACHED_UNKNOWN : MEMCACHED_NOT_YET;
 	result = memcached_result_of_status(question->reply.status);
@@ -417,6 +419,34 @@ static void tell_reply(struct memcached_session *session, const struct memcached
 	output->used += (size_t)(memcached_reply_write(at, &entry->form, &answer) - at);
 }
 
+/* A binary multi-get is a row of getkq that a noop or a get ends. memcached never fails one of the row, and clients that meet an error there stop
+ * reading, and then take the rest for the answers to their next requests. So the request that ends the row tells the error.
+ */
+static void tell_binary_reply(struct memcached_session *session, struct memcached_entry *entry,
+			      struct memcached_output *output)
+{
+	const struct memcached_form *form = &entry->form;
+	uint8_t *at = output->bytes + output->used;
+	struct memcached_answer answer;
+
+	if (unlikely(session->keys_result != MEMCACHED_DONE) && form->verb == MEMCACHED_GET &&
+	    !form->is_quiet) {
+		entry->refusal = session->keys_result;
+		session->keys_result = MEMCACHED_DONE;
+	}
+	read_answer(session, entry, &answer);
+	count_result(session->host->counters, entry, answer.result);
+	if (form->is_quiet && form->binary.wants_key &&
+	    unlikely(memcached_reply_error(answer.result))) {
+		session->keys_result = answer.result;
+		return;
+	}
+	/* "too large" is said of the request's own value, not of what it would add up to */
+	if (unlikely(answer.result == MEMCACHED_TOO_LARGE) && memcached_entry_extends(entry))
+		answer.result = MEMCACHED_ABSENT;
+	output->used += (size_t)(memcached_binary_reply_write(at, form, &answer) - at);
+}
+
 /* Of a command without an operation of its own: what became of those that were silent. */
 static void tell_result(struct memcached_session *session, const struct memcached_entry *entry,
 			struct memcached_output *output)
@@ -432,7 +462,11 @@ static void tell_result(struct memcached_session *session, const struct memcache
 	session->may_have_flushed = false;
 	if (memcached_reply_error(answer.result))
 		count_error(session->host->counters, answer.result);
-	output->used += (size_t)(memcached_reply_write(at, &entry->form, &answer) - at);
+	if (entry->form.is_binary)
+		at = memcached_binary_reply_write(at, &entry->form, &answer);
+	else
+		at = memcached_reply_write(at, &entry->form, &answer);
+	output->used = (size_t)(at - output->bytes);
 }
 
 /* What is not yet told, or not by itself. */
@@ -476,19 +510,57 @@ static void tell_text(struct memcached_session *session, const struct memcached_
 	session->is_broken = false;
 }
 
-static void tell(struct memcached_session *session, const struct memcached_entry *entry,
-		 struct memcached_output *output)
+static void tell_binary_text(struct memcached_session *session, const struct memcached_entry *entry,
+			     struct memcached_output *output)
 {
-	struct memcached_host *host = session->host;
-	const uint8_t *kept = entry->form.meta.opaque;
+	const struct memcached_binary *request = &entry->form.binary;
 	uint8_t *at = output->bytes + output->used;
 
+	if (request->status != BINARY_OK && request->status != BINARY_AUTH_GOES_ON)
+		count_error(session->host->counters, MEMCACHED_DONE);
+	if (unlikely(session->keys_result != MEMCACHED_DONE) && entry->form.verb == MEMCACHED_SAY &&
+	    request->opcode == BINARY_NOOP) {
+		at = memcached_binary_reply_fail(at, request, session->keys_result);
+		session->keys_result = MEMCACHED_DONE;
+	} else if (!entry->form.is_quiet) {
+		at = memcached_binary_reply_say(at, request, entry->text);
+	}
+	output->used = (size_t)(at - output->bytes);
+}
+
+/* Not inlined: its page would be on the stack of every reply. */
+static __attribute__((noinline)) uint8_t *
+write_binary_stats(struct memcached_host *host, const struct memcached_form *form, uint8_t *at)
+{
+	uint8_t lines[MEMCACHED_STATS_SIZE_MAX + sizeof("END\r\n")];
+	const uint8_t *end = host->stats(host, (const char *)form->meta.opaque, lines);
+
+	return memcached_binary_reply_stats(at, MEMCACHED_STATS_SIZE_MAX, &form->binary, lines,
+					    (size_t)(end - lines));
+}
+
+static void tell_stats(struct memcached_host *host, const struct memcached_form *form,
+		       struct memcached_output *output)
+{
+	uint8_t *at = output->bytes + output->used;
+
+	at = form->is_binary ? write_binary_stats(host, form, at)
+			     : host->stats(host, (const char *)form->meta.opaque, at);
+	output->used = (size_t)(at - output->bytes);
+}
+
+static void tell(struct memcached_session *session, struct memcached_entry *entry,
+		 struct memcached_output *output)
+{
 	switch ((enum memcached_entry_kind)entry->kind) {
 	case ENTRY_KEY:
 		tell_key(session, entry, output);
 		break;
 	case ENTRY_REPLY:
-		tell_reply(session, entry, output);
+		if (entry->form.is_binary)
+			tell_binary_reply(session, entry, output);
+		else
+			tell_reply(session, entry, output);
 		break;
 	case ENTRY_TTL:
 	case ENTRY_SILENT:
@@ -498,16 +570,16 @@ static void tell(struct memcached_session *session, const struct memcached_entry
 		tell_result(session, entry, output);
 		break;
 	case ENTRY_TEXT:
-		tell_text(session, entry, output);
+		if (entry->form.is_binary)
+			tell_binary_text(session, entry, output);
+		else
+			tell_text(session, entry, output);
 		break;
 	case ENTRY_KEYS_END:
 		end_keys(session, output);
 		break;
 	case ENTRY_STATS:
-		output->used += (size_t)(host->stats(host, (const char *)kept, at) - at);
-		break;
-	case ENTRY_BINARY:
-		output->used += (size_t)(memcached_reply_refuse_binary(at, kept[0], kept + 1) - at);
+		tell_stats(session->host, &entry->form, output);
 		break;
 	}
 }
@@ -521,7 +593,7 @@ size_t memcached_output_size_min(const struct memcached_host *host)
 }
 
 /* Tells the reply of a command whose value no datagram can carry, as far as there is room. False: there is more. */
-static bool tell_large(struct memcached_session *session, const struct memcached_entry *entry,
+static bool tell_large(struct memcached_session *session, struct memcached_entry *entry,
 		       struct memcached_output *output)
 {
 	if (!entry->transfer->is_told)
@@ -550,7 +622,7 @@ bool memcached_entries_tell(struct memcached_session *session, struct memcached_
 	size_t size_min = memcached_output_size_min(session->host);
 
 	while (session->first) {
-		const struct memcached_entry *entry = session->first;
+		struct memcached_entry *entry = session->first;
 
 		if (!is_due(session))
 			return true;

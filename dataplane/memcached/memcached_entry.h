@@ -18,7 +18,6 @@ enum memcached_entry_kind {
 	ENTRY_TEXT,
 	ENTRY_KEYS_END,
 	ENTRY_STATS,
-	ENTRY_BINARY,
 };
 
 struct memcached_entry {

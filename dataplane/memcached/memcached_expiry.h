@@ -29,11 +29,9 @@ static inline struct memcached_expiry memcached_expiry_after_ms(int64_t ms)
 					  .ttl = ms < UINT32_MAX ? (uint32_t)ms : UINT32_MAX };
 }
 
-/* 'now_ms' is Unix time. Only 32 bits of 'said' count, as with memcached: clients send -1 as 4294967295. */
-static inline struct memcached_expiry memcached_expiry_read(int64_t said, uint64_t now_ms)
+/* 'now_ms' is Unix time. The binary protocol has 32 bits without a sign for 'seconds'. */
+static inline struct memcached_expiry memcached_expiry_of_seconds(int64_t seconds, uint64_t now_ms)
 {
-	int64_t seconds = (int32_t)said;
-
 	if (seconds == 0)
 		return (struct memcached_expiry){ .flags = WIRE_HAS_TTL };
 	if (seconds < 0)
@@ -41,6 +39,12 @@ static inline struct memcached_expiry memcached_expiry_read(int64_t said, uint64
 	if (seconds <= MEMCACHED_RELATIVE_S_MAX)
 		return memcached_expiry_after_ms(seconds * 1000);
 	return memcached_expiry_after_ms(seconds * 1000 - (int64_t)now_ms);
+}
+
+/* In text only 32 bits of 'said' count, with a sign, as with memcached: clients send -1 as 4294967295. */
+static inline struct memcached_expiry memcached_expiry_read(int64_t said, uint64_t now_ms)
+{
+	return memcached_expiry_of_seconds((int32_t)said, now_ms);
 }
 
 #endif

@@ -4,15 +4,13 @@
 
 #include <limits.h>
 
+#include "dataplane/memcached/memcached_binary_parser.h"
 #include "dataplane/memcached/memcached_meta.h"
 #include "dataplane/memcached/memcached_number.h"
 
 #define ERROR "ERROR\r\n"
 #define BAD_FORMAT "CLIENT_ERROR bad command line format\r\n"
 #define BAD_EXPIRY "CLIENT_ERROR invalid exptime argument\r\n"
-
-#define BINARY_MAGIC 0x80u
-#define BINARY_HEADER_SIZE 24u
 
 /* Words of a line that are looked at; more are too many for every command. */
 #define WORDS_MAX 24u
@@ -518,23 +516,6 @@ static size_t skip(struct memcached_place *place, const uint8_t *bytes, size_t s
 	return end ? (size_t)(end + 1 - bytes) : size;
 }
 
-/* The first byte of a connection tells whether its client speaks the binary protocol. */
-static size_t parse_first(struct memcached_parser *parser, const uint8_t *bytes, size_t size,
-			  struct memcached_command *command)
-{
-	if (size > 0 && bytes[0] != BINARY_MAGIC) {
-		parser->place.has_begun = true;
-		return 0;
-	}
-	parser->need = BINARY_HEADER_SIZE;
-	if (size < BINARY_HEADER_SIZE)
-		return 0;
-	command->verb = MEMCACHED_BINARY;
-	command->value = bytes;
-	command->value_size = BINARY_HEADER_SIZE;
-	return size;
-}
-
 static size_t parse_next(struct memcached_parser *parser, const uint8_t *bytes, size_t size,
 			 struct memcached_command *command)
 {
@@ -571,11 +552,13 @@ size_t memcached_parse(struct memcached_parser *parser, const uint8_t *bytes, si
 		taken = skip(place, bytes, size);
 	if (place->skip > 0 || place->skips_line || taken == size)
 		return taken;
-	if (!place->has_begun) {
-		size_t refused = parse_first(parser, bytes, size, command);
-
-		if (!place->has_begun)
-			return refused;
+	if (place->dialect != MEMCACHED_DIALECT_TEXT) {
+		if (place->dialect == MEMCACHED_DIALECT_OPEN)
+			place->dialect = bytes[0] == BINARY_REQUEST ? MEMCACHED_DIALECT_BINARY
+								    : MEMCACHED_DIALECT_TEXT;
+		if (place->dialect == MEMCACHED_DIALECT_BINARY)
+			return taken +
+			       memcached_binary_parse(parser, bytes + taken, size - taken, command);
 	}
 	return taken + parse_next(parser, bytes + taken, size - taken, command);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Bytes in, commands out: memcached's text protocol with its meta commands. */
+/* Bytes in, commands out: memcached's text protocol with its meta commands, or its binary protocol. */
 #ifndef DATAPLANE_MEMCACHED_MEMCACHED_PARSER_H
 #define DATAPLANE_MEMCACHED_MEMCACHED_PARSER_H
 
@@ -10,12 +10,19 @@
 #define MEMCACHED_KEY_SIZE_MAX 250u
 #define MEMCACHED_LINE_SIZE_MAX 2048u /* by default, with its end */
 
+/* The first byte of a connection chooses. */
+enum memcached_dialect {
+	MEMCACHED_DIALECT_OPEN,
+	MEMCACHED_DIALECT_TEXT,
+	MEMCACHED_DIALECT_BINARY,
+};
+
 /* Where the parser stands between two calls. A copy of it takes the parser back. */
 struct memcached_place {
 	uint64_t skip;   /* bytes still to be thrown away */
 	int64_t expiry;  /* of gat */
 	bool skips_line; /* and then all to the end of a line */
-	bool has_begun;  /* the first byte tells the binary protocol */
+	uint8_t dialect; /* enum memcached_dialect */
 	bool has_keys;   /* a line of keys is not at its end; how it began: */
 	bool has_key;
 	bool wants_cas;

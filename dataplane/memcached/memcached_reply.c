@@ -248,19 +248,3 @@ uint8_t *memcached_reply_write(uint8_t *at, const struct memcached_form *form,
 	return form->verb == MEMCACHED_GET ? write_item(at, form, answer)
 					   : write_line(at, form, answer);
 }
-
-#define BINARY_HEADER_SIZE 24u
-#define BINARY_NOT_SUPPORTED 0x83u
-
-uint8_t *memcached_reply_refuse_binary(uint8_t *at, uint8_t opcode, const uint8_t opaque[4])
-{
-	static const char text[] = "the binary protocol is not supported: set the client to text";
-
-	memset(at, 0, BINARY_HEADER_SIZE);
-	at[0] = 0x81; /* a response */
-	at[1] = opcode;
-	at[7] = BINARY_NOT_SUPPORTED;
-	at[11] = sizeof(text) - 1;
-	memcpy(at + 12, opaque, 4);
-	return write_text(at + BINARY_HEADER_SIZE, text);
-}

@@ -24,12 +24,14 @@ enum memcached_result {
 
 /* What is kept of a command until its answer is there. */
 struct memcached_form {
-	uint8_t verb; /* enum memcached_verb */
-	bool is_meta; /* then 'meta' is filled */
+	uint8_t verb;   /* enum memcached_verb */
+	bool is_meta;   /* then 'meta' is filled */
+	bool is_binary; /* then 'binary' is filled */
 	bool is_quiet;
 	bool wants_cas;
 	bool is_down; /* decr */
 	struct memcached_meta meta;
+	struct memcached_binary binary;
 };
 
 struct memcached_answer {
@@ -48,14 +50,11 @@ struct memcached_answer {
 /* Bytes that an answer takes beside its value. */
 #define MEMCACHED_REPLY_SIZE_MAX 640u
 
-/* Writes the answer, which may be nothing; returns the byte behind it. */
+/* Writes the answer to a text or meta command, which may be nothing; returns the byte behind it. */
 uint8_t *memcached_reply_write(uint8_t *at, const struct memcached_form *form,
 			       const struct memcached_answer *answer);
 
 /* The line for a result that is an error, whatever the command; NULL: it is none. */
 const char *memcached_reply_error(uint8_t result);
-
-/* Writes the refusal of the binary protocol as its clients understand it; returns the byte behind it. 'opcode' and 'opaque' are the request's. */
-uint8_t *memcached_reply_refuse_binary(uint8_t *at, uint8_t opcode, const uint8_t opaque[4]);
 
 #endif

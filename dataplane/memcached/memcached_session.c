@@ -169,7 +169,11 @@ static void set_expiry(struct wire_request_op *op, const struct memcached_expiry
 
 static struct memcached_expiry expiry_of(const struct memcached_session *session, int64_t said)
 {
-	return memcached_expiry_read(said, session->host->core->now_ms);
+	uint64_t now_ms = session->host->core->now_ms;
+
+	return session->parser.place.dialect == MEMCACHED_DIALECT_BINARY
+		       ? memcached_expiry_of_seconds(said, now_ms)
+		       : memcached_expiry_read(said, now_ms);
 }
 
 static void set_cas(struct wire_request_op *op, const struct memcached_command *command)
@@ -215,7 +219,7 @@ static bool ask_value(struct memcached_session *session, const struct memcached_
 	question.knows_ttl = touches;
 	question.ttl_s = seconds_of(expiry);
 	question.op.flags |= WIRE_CLIENT_FLAGS;
-	question.kind = command->is_meta ? ENTRY_REPLY : ENTRY_KEY;
+	question.kind = command->is_meta || command->is_binary ? ENTRY_REPLY : ENTRY_KEY;
 	return ask(session, &question);
 }
 
@@ -379,7 +383,7 @@ static bool act_store_large(struct memcached_session *session, const struct ques
 	if (command->is_too_large)
 		session->parser.place.skip = 0;
 	else
-		memcached_transfer_fill(transfer, command->value, (size_t)command->value_size + 2);
+		memcached_transfer_fill(transfer, command->value, transfer->missing);
 	return true;
 }
 
@@ -394,6 +398,14 @@ static bool act_extend(struct memcached_session *session, struct question *quest
 	return true;
 }
 
+/* An owner's append has no condition, so one with a CAS value takes the way of a large one, which reads the item and stores it by CAS. */
+static bool act_extend_if_same(struct memcached_session *session, struct question *question)
+{
+	if (!(session->host->core->route->features & WIRE_FEATURE_LARGE_VALUES))
+		return act_refuse_value(session, question->command, MEMCACHED_REFUSED);
+	return act_store_large(session, question);
+}
+
 static bool act_store(struct memcached_session *session, const struct memcached_command *command)
 {
 	bool keeps_expiry = command->verb == MEMCACHED_APPEND || command->verb == MEMCACHED_PREPEND;
@@ -403,6 +415,8 @@ static bool act_store(struct memcached_session *session, const struct memcached_
 
 	if (is_large && !is_divisible(session, command))
 		return act_refuse_value(session, command, MEMCACHED_TOO_LARGE);
+	if (keeps_expiry && command->has_cas)
+		return act_extend_if_same(session, &question);
 	if (keeps_expiry)
 		return is_large ? act_store_large(session, &question)
 				: act_extend(session, &question);
@@ -434,6 +448,9 @@ static bool act_touch(struct memcached_session *session, const struct memcached_
 	struct memcached_expiry expiry = expiry_of(session, command->expiry);
 	struct question question = question_of(command, expiry.is_over ? WIRE_DELETE : WIRE_TOUCH);
 
+	/* its answer has the client flags, which only a read tells */
+	if (command->is_binary)
+		return act_get(session, command);
 	if (!expiry.is_over)
 		set_expiry(&question.op, &expiry);
 	return ask(session, &question);
@@ -524,16 +541,24 @@ static bool act_stats(struct memcached_session *session, const struct memcached_
 
 static bool act_quit(struct memcached_session *session, const struct memcached_command *command)
 {
-	(void)command;
+	if (command->is_binary)
+		memcached_entry_add(session, ENTRY_TEXT, command);
 	session->is_over = true;
 	return true;
 }
 
-static bool act_binary(struct memcached_session *session, const struct memcached_command *command)
+/* NULL: nobody has to log in. */
+static const struct memcached_users *users_of(const struct memcached_host *host)
 {
-	memcached_entry_add(session, ENTRY_BINARY, command);
-	session->is_over = true;
-	return true;
+	return unlikely(host->users) ? __atomic_load_n(host->users, __ATOMIC_ACQUIRE) : NULL;
+}
+
+static bool act_sasl(struct memcached_session *session, const struct memcached_command *command)
+{
+	struct memcached_command answer = *command;
+
+	memcached_sasl(session, users_of(session->host), &answer);
+	return act_say(session, &answer);
 }
 
 typedef bool act_fn(struct memcached_session *session, const struct memcached_command *command);
@@ -546,19 +571,16 @@ static act_fn *const acts[] = {
 	[MEMCACHED_DELETE] = act_delete,    [MEMCACHED_COUNT] = act_count,
 	[MEMCACHED_TOUCH] = act_touch,      [MEMCACHED_DEBUG] = act_debug,
 	[MEMCACHED_FLUSH] = act_flush,      [MEMCACHED_STATS] = act_stats,
-	[MEMCACHED_QUIT] = act_quit,        [MEMCACHED_BINARY] = act_binary,
+	[MEMCACHED_QUIT] = act_quit,        [MEMCACHED_SASL] = act_sasl,
 };
 
 /* ---- all ---- */
 
 static bool act(struct memcached_session *session, struct memcached_command *command)
 {
-	const struct memcached_users *users = NULL;
+	const struct memcached_users *users = users_of(session->host);
 
-	if (unlikely(session->host->users))
-		users = __atomic_load_n(session->host->users, __ATOMIC_ACQUIRE);
-	if (unlikely(users && !session->is_known) && command->verb != MEMCACHED_BINARY &&
-	    command->verb != MEMCACHED_QUIT)
+	if (unlikely(users && !session->is_known))
 		memcached_log_in(session, users, command);
 	if (!acts[command->verb](session, command))
 		return false;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* One client of memcached's protocol: its bytes become operations, their answers its replies, in order. Without sockets and clocks. */
+/* One client of memcached's protocol, text or binary: its bytes become operations, their answers its replies, in order. Without sockets and clocks. */
 #ifndef DATAPLANE_MEMCACHED_MEMCACHED_SESSION_H
 #define DATAPLANE_MEMCACHED_MEMCACHED_SESSION_H
 
@@ -81,6 +81,7 @@ struct memcached_session {
 	bool has_write;      /* one of them writes */
 	bool is_over;        /* the client said goodbye, or is refused: nothing more is read */
 	bool is_known;       /* the user has logged in */
+	bool awaits_step;    /* SASL has asked the client for its name and password */
 	bool is_broken;      /* an error was said instead of the reply that is being written */
 	bool is_starved;     /* it waits for what others use: to be run in the next turn, too */
 	bool is_extending; /* its last command adds to a large value: nothing behind it is begun */
@@ -90,7 +91,8 @@ struct memcached_session {
 	uint64_t short_since_ms; /* that a value found no memory; 0 = none waits for it */
 	uint8_t aside_result; /* enum memcached_result of operations that have no reply of their own */
 	bool may_have_flushed; /* one of those, its partition */
-	uint32_t step;         /* of the next command, done before it had to wait */
+	uint8_t keys_result; /* enum memcached_result of a binary multi-get that has not come to its end */
+	uint32_t step; /* of the next command, done before it had to wait */
 	int64_t aside_ttl_s;
 	size_t gathered; /* bytes at the end of the output that are a reply without its end */
 	struct memcached_parser parser;

@@ -134,6 +134,8 @@ static void say_general(struct page *page, const struct memcached_node *node)
 
 static void say_settings(struct page *page, const struct memcached_node *node)
 {
+	const char *has_users = __atomic_load_n(&node->users, __ATOMIC_RELAXED) ? "yes" : "no";
+
 	say_number(page, "maxbytes", node->memory_limit_bytes);
 	say_number(page, "maxconns", node->limits.connections_max);
 	say_number(page, "num_threads", node->front_count);
@@ -145,9 +147,9 @@ static void say_settings(struct page *page, const struct memcached_node *node)
 	say(page, "cas_enabled", "yes");
 	say(page, "flush_enabled", "yes");
 	say(page, "dump_enabled", "no");
-	say(page, "binding_protocol", "ascii");
-	say(page, "auth_enabled_ascii", "%s",
-	    __atomic_load_n(&node->users, __ATOMIC_RELAXED) ? "yes" : "no");
+	say(page, "binding_protocol", "auto-negotiate");
+	say(page, "auth_enabled_sasl", "%s", has_users);
+	say(page, "auth_enabled_ascii", "%s", has_users);
 }
 
 /* All items are of one class here: enough for tools that add up classes. */

@@ -15,6 +15,13 @@ static struct memcached_host *host_of(const struct memcached_transfer *transfer)
 	return transfer->session->host;
 }
 
+/* Bytes behind a value, as the client sends and reads it. */
+static uint32_t end_size_of(const struct memcached_transfer *transfer)
+{
+	return transfer->session->parser.place.dialect == MEMCACHED_DIALECT_BINARY ? 0
+										   : VALUE_END_SIZE;
+}
+
 /* ---- memory ---- */
 
 /* A value that has all memory for itself may be of any size. */
@@ -101,7 +108,8 @@ struct memcached_transfer *memcached_transfer_begin_store(struct memcached_sessi
 	}
 	transfer->op = *op;
 	transfer->op.key = transfer->key;
-	transfer->missing = command->value_size + VALUE_END_SIZE;
+	transfer->missing = command->value_size + end_size_of(transfer);
+	transfer->cas = command->cas;
 	transfer->client_flags = command->client_flags;
 	return transfer;
 }
@@ -121,7 +129,7 @@ void memcached_transfer_attach(struct memcached_transfer *transfer, struct memca
 size_t memcached_transfer_fill(struct memcached_transfer *transfer, const uint8_t *bytes,
 			       size_t size)
 {
-	uint8_t *end = transfer->bytes + transfer->total + VALUE_END_SIZE;
+	uint8_t *end = transfer->bytes + transfer->total + end_size_of(transfer);
 
 	if (size > transfer->missing)
 		size = transfer->missing;
@@ -130,7 +138,7 @@ size_t memcached_transfer_fill(struct memcached_transfer *transfer, const uint8_
 	memcpy(end - transfer->missing, bytes, size);
 	transfer->missing -= (uint32_t)size;
 	if (transfer->missing == 0 &&
-	    memcmp(transfer->bytes + transfer->total, VALUE_END, VALUE_END_SIZE) != 0)
+	    memcmp(transfer->bytes + transfer->total, VALUE_END, end_size_of(transfer)) != 0)
 		transfer->entry->refusal = MEMCACHED_BAD_DATA;
 	return size;
 }
@@ -172,7 +180,20 @@ static bool has_lasted(const struct memcached_transfer *transfer, uint32_t ms)
 	return host_of(transfer)->core->now_ms >= transfer->began_ms + ms;
 }
 
-/* Asks 'opcode' of the key by the entry's own question. */
+/* Asks by the entry's own question. */
+static bool ask_op(struct memcached_transfer *transfer, const struct wire_request_op *op,
+		   enum memcached_transfer_state next)
+{
+	if (!core_client_ask_alone(host_of(transfer)->client, &transfer->entry->question, op, 0))
+		return has_lasted(transfer, MEMCACHED_TRANSFER_MS_MAX)
+			       ? refuse(transfer, MEMCACHED_NOT_YET)
+			       : starve(transfer);
+	transfer->session->open_count++;
+	transfer->session->parcel = 0;
+	return go_to(transfer, next);
+}
+
+/* Asks 'opcode' of the key. */
 static bool ask(struct memcached_transfer *transfer, uint8_t opcode,
 		enum memcached_transfer_state next)
 {
@@ -180,13 +201,7 @@ static bool ask(struct memcached_transfer *transfer, uint8_t opcode,
 					    .key = transfer->key,
 					    .key_size = transfer->op.key_size };
 
-	if (!core_client_ask_alone(host_of(transfer)->client, &transfer->entry->question, &op, 0))
-		return has_lasted(transfer, MEMCACHED_TRANSFER_MS_MAX)
-			       ? refuse(transfer, MEMCACHED_NOT_YET)
-			       : starve(transfer);
-	transfer->session->open_count++;
-	transfer->session->parcel = 0;
-	return go_to(transfer, next);
+	return ask_op(transfer, &op, next);
 }
 
 /* Returns whether the read or write is over. */
@@ -244,11 +259,26 @@ static bool go_on_reading(struct memcached_transfer *transfer)
 		return refuse(transfer, memcached_result_of_status(machine->status));
 	if (!transfer->bytes && wants_bytes(transfer->entry))
 		return read_again(transfer, 1);
+	if (transfer->cas != 0 && transfer->cas != machine->version)
+		return refuse(transfer, MEMCACHED_CHANGED);
 	transfer->client_flags = machine->client_flags;
 	return go_to(transfer, transfer->added ? TRANSFER_TO_TIME : TRANSFER_DONE);
 }
 
 /* ---- writing ---- */
+
+/* The value that is extended keeps its expiry, however long the parts take. */
+static void keep_expiry(const struct memcached_transfer *transfer, struct wire_request_op *op)
+{
+	int64_t left_ms = (int64_t)(transfer->expires_at_ms - host_of(transfer)->core->now_ms);
+	struct memcached_expiry expiry = memcached_expiry_after_ms(MAX(left_ms, 1));
+
+	if (transfer->expires_at_ms == 0)
+		return;
+	op->flags &= (uint8_t)~WIRE_TTL_SECONDS;
+	op->flags |= expiry.flags;
+	op->ttl_ms = expiry.ttl;
+}
 
 static bool begin_writing(struct memcached_transfer *transfer)
 {
@@ -262,6 +292,10 @@ static bool begin_writing(struct memcached_transfer *transfer)
 		op.value_size += WIRE_CLIENT_FLAGS_SIZE;
 		wire_put_u32(transfer->bytes + transfer->total, transfer->client_flags);
 	}
+	keep_expiry(transfer, &op);
+	/* what is stored in parts is no number for incr, however short it is */
+	if (transfer->added && transfer->cas != 0 && core_client_fits(host->client, &op))
+		return ask_op(transfer, &op, TRANSFER_STORING);
 	if (core_transfer_write(&transfer->parts, &op, host->uploads, MEMCACHED_UPLOADS_MAX,
 				transfer->began_ms + MEMCACHED_TRANSFER_MS_MAX))
 		return go_to(transfer, TRANSFER_WRITING);
@@ -275,16 +309,7 @@ static bool go_on_writing(struct memcached_transfer *transfer)
 	struct core_transfer *parts = &transfer->parts;
 	uint8_t status;
 
-	/* the value that is extended keeps its expiry, however long the parts take */
-	if (transfer->expires_at_ms != 0) {
-		int64_t left_ms =
-			(int64_t)(transfer->expires_at_ms - host_of(transfer)->core->now_ms);
-		struct memcached_expiry expiry = memcached_expiry_after_ms(MAX(left_ms, 1));
-
-		parts->whole.flags &= (uint8_t)~WIRE_TTL_SECONDS;
-		parts->whole.flags |= expiry.flags;
-		parts->whole.ttl_ms = expiry.ttl;
-	}
+	keep_expiry(transfer, &parts->whole);
 	if (!move_parts(transfer))
 		return false;
 	status = parts->machine.status;
@@ -333,7 +358,7 @@ static bool extend(struct memcached_transfer *transfer)
 	if (question->outcome == CORE_OPEN)
 		return false;
 	if (question->outcome != CORE_ANSWERED || question->reply.status != WIRE_OK ||
-	    transfer->added_size == 0)
+	    (transfer->added_size == 0 && !transfer->entry->form.is_binary))
 		return go_to(transfer, TRANSFER_DONE);
 	ttl_ms = wire_get_u64(question->reply.value);
 	core_question_end(host_of(transfer)->client, question);
@@ -385,6 +410,7 @@ static bool step(struct memcached_transfer *transfer)
 		return go_on_writing(transfer);
 	case TRANSFER_TO_REMOVE:
 		return ask(transfer, WIRE_DELETE, TRANSFER_REMOVING);
+	case TRANSFER_STORING:
 	case TRANSFER_REMOVING:
 		return transfer->entry->question.outcome != CORE_OPEN &&
 		       go_to(transfer, TRANSFER_DONE);
@@ -437,7 +463,7 @@ bool memcached_transfer_write(struct memcached_transfer *transfer, struct memcac
 {
 	/* a line may follow */
 	size_t room = MIN(output->size, MEMCACHED_TRANSFER_OUTPUT_SIZE) - 16;
-	uint32_t left = transfer->total + VALUE_END_SIZE - transfer->told;
+	uint32_t left = transfer->total + end_size_of(transfer) - transfer->told;
 
 	if (!is_read(transfer) || !transfer->bytes || transfer->entry->refusal != MEMCACHED_DONE)
 		return true;

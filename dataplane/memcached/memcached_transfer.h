@@ -9,7 +9,7 @@
  * piece by piece, as the client takes it. core_transfer.h does the writing and reading.
  *
  * append and prepend with a large result read the value and its time to live, and store it with the new bytes by CAS. They begin again if
- * somebody else has written it meanwhile.
+ * somebody else has written it meanwhile. With a CAS value they go this way whatever their size, and end if the item has another version.
  *
  * Each belongs to an entry, and is under way when that is the first one of its session. So what came before is done, and nothing that
  * comes behind a store, and no write behind a read, is begun.
@@ -30,6 +30,7 @@ enum memcached_transfer_state {
 	TRANSFER_TIMING,
 	TRANSFER_TO_WRITE, /* when an upload is free */
 	TRANSFER_WRITING,
+	TRANSFER_STORING, /* instead, where the result of an append with a CAS value fits a datagram */
 	TRANSFER_TO_REMOVE, /* what the key had, since the value that was to replace it was refused */
 	TRANSFER_REMOVING,
 	TRANSFER_DONE,
@@ -50,6 +51,7 @@ struct memcached_transfer {
 	uint8_t *bytes;         /* the value, and its end or its client flags */
 	uint8_t *added;         /* what append or prepend brought; NULL = the command is neither */
 	uint32_t added_size;
+	uint64_t cas;              /* that the value must have to which they add; 0 = any */
 	uint64_t expires_at_ms;    /* of the value that they add to; 0 = never */
 	struct wire_request_op op; /* that stores the value, or a GET */
 	struct core_transfer parts;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* memcached's protocol: however the bytes of a client are cut into reads, they are the same commands, and the parser keeps within them. */
+/* memcached's protocol, text and binary: however the bytes of a client are cut into reads, they are the same commands, and the parser keeps within them. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -36,21 +36,45 @@ static uint64_t digest_of(const struct memcached_command *command)
 
 	for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++)
 		digest = (digest ^ numbers[i]) * UINT64_C(0x100000001b3);
+	if (command->is_binary) {
+		const uint64_t more[] = {
+			command->binary.opaque, command->binary.opcode,
+			command->binary.status, command->binary.wants_key,
+			command->is_down,       command->creates,
+			command->initial,       (uint64_t)command->initial_expiry
+		};
+
+		digest = add_bytes(digest, more, sizeof(more));
+	}
 	digest = add_bytes(digest, command->key, command->key_size);
 	if (command->value)
 		digest = add_bytes(digest, command->value, command->value_size);
 	return command->text ? add_bytes(digest, command->text, strlen(command->text)) : digest;
 }
 
+/* Nothing but the protocol's own refusals, and no operation without a key. */
+static void check_binary(const struct memcached_command *command)
+{
+	bool is_answer = command->verb == MEMCACHED_SAY || command->verb == MEMCACHED_QUIT;
+
+	FUZZ_CHECK(!command->is_meta);
+	FUZZ_CHECK(is_answer || command->binary.status == BINARY_OK);
+	if (command->verb >= MEMCACHED_GET && command->verb <= MEMCACHED_TOUCH)
+		FUZZ_CHECK(command->key_size > 0);
+	FUZZ_CHECK(command->is_too_large == (command->value_size > VALUE_SIZE_MAX));
+}
+
 static void check_command(const struct memcached_command *command)
 {
-	FUZZ_CHECK(command->verb <= MEMCACHED_BINARY);
+	FUZZ_CHECK(command->verb <= MEMCACHED_SASL);
 	FUZZ_CHECK(command->key_size <= MEMCACHED_KEY_SIZE_MAX);
 	FUZZ_CHECK(!command->value || command->value_size <= VALUE_SIZE_MAX);
 	if (command->is_meta && command->verb != MEMCACHED_SAY)
 		FUZZ_CHECK(command->meta.return_count <= MEMCACHED_RETURNS_MAX &&
 			   command->meta.opaque_size <= MEMCACHED_OPAQUE_MAX);
-	if (command->verb == MEMCACHED_SAY)
+	if (command->is_binary)
+		check_binary(command);
+	else if (command->verb == MEMCACHED_SAY)
 		FUZZ_CHECK(strlen(command->text) > 2 &&
 			   strcmp(command->text + strlen(command->text) - 2, "\r\n") == 0);
 }
@@ -80,11 +104,13 @@ static void read_all(struct reading *reading, const uint8_t *data, size_t size, 
 			reading->digests[reading->count++] = digest_of(&command);
 		}
 		free(bytes);
-		if (command.verb == MEMCACHED_BINARY) /* the connection ends */
+		if (command.is_binary && command.verb == MEMCACHED_QUIT) /* the connection ends */
 			return;
 		if (command.verb != MEMCACHED_NOTHING)
 			continue;
 		FUZZ_CHECK(parser.need > given - at);
+		/* what a connection's input has room for */
+		FUZZ_CHECK(parser.need <= MEMCACHED_LINE_SIZE_MAX + VALUE_SIZE_MAX + 2);
 		if (given == size)
 			return;
 		given = given + step < size ? given + step : size;

@@ -2,10 +2,11 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Programs as people have them, on Debian's client libraries: what they store comes back, whatever happens to the nodes meanwhile.
 
-    memcached_clients.py pymemcache|pylibmc|django|large SECONDS HOST:PORT...     each process has one of the nodes
+    memcached_clients.py pymemcache|pylibmc|pylibmc_binary|bmemcached|django|large SECONDS HOST:PORT...
 
-Exits 0 when no command failed and nothing was lost.
+Each process has one of the nodes. Exits 0 when no command failed and nothing was lost.
 """
+import functools
 import multiprocessing
 import os
 import sys
@@ -46,8 +47,8 @@ def use_pymemcache(address: str, number: int, until: float) -> int:
     return rounds
 
 
-def use_pylibmc(address: str, number: int, until: float) -> int:
-    client = pylibmc.Client([address], behaviors={"tcp_nodelay": True, "cas": True, "receive_timeout": 10_000_000})
+def use_pylibmc(address: str, number: int, until: float, binary: bool = False) -> int:
+    client = pylibmc.Client([address], binary=binary, behaviors={"tcp_nodelay": True, "cas": True, "receive_timeout": 10_000_000})
     rounds = 0
     client.set(f"l{number}:count", 0)
     while time.monotonic() < until:
@@ -63,6 +64,30 @@ def use_pylibmc(address: str, number: int, until: float) -> int:
         expect("delete_multi", client.delete_multi(list(things)), True)
         expect("get", client.get(f"l{number}:text"), None)
     expect("count", client.get(f"l{number}:count"), rounds)
+    return rounds
+
+
+def use_bmemcached(address: str, number: int, until: float) -> int:
+    import bmemcached
+
+    client = bmemcached.Client([address], socket_timeout=20)
+    rounds = 0
+    client.delete(f"m{number}:count")
+    while time.monotonic() < until:
+        rounds += 1
+        key = f"m{number}:text"
+        things = {key: "text", f"m{number}:list": [rounds, None], f"m{number}:large": os.urandom(200000)}
+        expect("set_multi", client.set_multi(things), [])
+        expect("get_multi", client.get_multi([*things, "missing"]) == things, True)
+        value, cas = client.gets(key)
+        expect("cas", client.cas(key, value + "!", cas), True)
+        expect("cas with an old version", client.cas(key, "?", cas), False)
+        expect("add", client.add(key, "x"), False)
+        expect("get", client.get(key), "text!")
+        expect("incr with a first value", client.incr(f"m{number}:count", 1, default=1), rounds)
+        expect("delete_multi", client.delete_multi(list(things)), True)
+        expect("replace", client.replace(key, "x"), False)
+    expect("stats", "curr_items" in client.stats()[address], True)
     return rounds
 
 
@@ -137,7 +162,10 @@ def run(use: typing.Callable[[str, int, float], int], address: str, number: int,
 
 
 def main() -> int:
-    use = {"pymemcache": use_pymemcache, "pylibmc": use_pylibmc, "django": use_django, "large": use_large}[sys.argv[1]]
+    uses: dict[str, typing.Callable[[str, int, float], int]] = {
+        "pymemcache": use_pymemcache, "pylibmc": use_pylibmc, "pylibmc_binary": functools.partial(use_pylibmc, binary=True),
+        "bmemcached": use_bmemcached, "django": use_django, "large": use_large}
+    use = uses[sys.argv[1]]
     until = time.monotonic() + float(sys.argv[2])
     # not threads: pylibmc mixes up what they get by gets()
     clients = [multiprocessing.Process(target=run, args=(use, *client, until)) for client in zip(sys.argv[3:], range(100))]

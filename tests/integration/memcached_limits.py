@@ -71,10 +71,14 @@ with connect() as bad:
     for number in range(1, stored):
         expect("delete", ask(bad, b"delete full%d\r\n" % number, b"\r\n"), b"DELETED\r\n")
 
-# the binary protocol
+# a binary header that is wrong is answered without its body, and ends its connection
 with connect() as bad:
-    answer = ask(bad, b"\x80\x0a" + bytes(10) + b"1234" + bytes(8), b"never")
-    expect("binary", (answer[:2], answer[12:16], b"not supported" in answer), (b"\x81\x0a", b"1234", True))
+    answer = ask(bad, b"\x80\x00\xff\xff" + bytes(4) + b"\xff\xff\xff\xff1234" + bytes(8), b"never")
+    expect("binary key of 64 KB", (answer[:2], answer[6:8], answer[12:16]), (b"\x81\x00", b"\x00\x04", b"1234"))
+with connect() as bad:
+    answer = ask(bad, b"\x80\x0e\x00\x01" + bytes(4) + b"\xff\xff\xff\xff1234" + bytes(8) + b"a", b"Too large.")
+    expect("binary value of 4 GB", answer[6:8], b"\x00\x03")
+    expect("get beside it", len(ask(good, b"get a\r\n", b"END\r\n")), 1023)
 
 # who does not read is not read, and gets all when it does
 with connect() as slow:

@@ -18,21 +18,37 @@ memcached_node() {
 	wait_until 10 logged "a/$1" 'memcached: clients can connect'
 }
 
-test_the_same_bytes_get_the_same_answer() {
+# start_memcached: makes the network, with Debian's server at 127.0.0.1:11311.
+start_memcached() {
 	command -v memcached >/dev/null || skip "there is no memcached to compare with"
 	net_create a
-	memcached_node 1
 	ip netns exec "$(net_name a)" memcached -u nobody -l 127.0.0.1 -p 11311 -U 0 >"$WORK/memcached.log" 2>&1 &
 	echo $! >>"$WORK/pids"
 	wait_until 10 in_net a memcping --servers=127.0.0.1:11311
+}
+
+test_the_same_bytes_get_the_same_answer() {
+	start_memcached
+	memcached_node 1
 	in_net a /usr/bin/python3 "$HERE/memcached_same.py" 127.0.0.1:11311 127.0.0.1:11211 >"$WORK/same" 2>&1 || fail "$(cat "$WORK/same")"
 	node_stop a/1
+}
+
+test_the_same_binary_requests_get_the_same_responses() {
+	start_memcached
+	memcached_node 1
+	memcached_node 2 --set memcached.threads=1
+	wait_until 20 has_share n2
+	in_net a /usr/bin/python3 "$HERE/memcached_same_binary.py" 127.0.0.1:11311 127.0.0.2:11211 >"$WORK/same" 2>&1 ||
+		fail "$(cat "$WORK/same")"
 }
 
 test_libmemcached_finds_it_capable() {
 	net_create a
 	memcached_node 1
 	in_net a memccapable -h 127.0.0.1 -p 11211 -a >"$WORK/capable" 2>&1 || fail "$(cat "$WORK/capable")"
+	in_net a memccapable -h 127.0.0.1 -p 11211 -b >"$WORK/capable" 2>&1 || fail "$(cat "$WORK/capable")"
+	expect_match "memcstat in binary" "$(in_net a memcstat --binary --servers=127.0.0.1:11211)" 'curr_items'
 	expect_match "memcstat" "$(in_net a memcstat --servers=127.0.0.1:11211)" 'curr_items'
 }
 
@@ -93,6 +109,42 @@ test_no_command_fails_while_partitions_move() {
 	# alone, for it removes all items
 	start_client memccapable memccapable -h 127.0.0.2 -p 11211 -a
 	move_during 64 3 memccapable
+}
+
+test_no_binary_request_fails_while_partitions_move() {
+	net_create a
+	memcached_node 1
+	memcached_node 2 --set memcached.threads=2
+	memcached_node 3
+	wait_until 20 has_share n3
+	start_client dalli ruby "$HERE/memcached_client.rb" 3 127.0.0.1:11211
+	start_client sessions php "$HERE/memcached_sessions.php" 3 127.0.0.2:11211
+	start_client bmemcached /usr/bin/python3 "$HERE/memcached_clients.py" bmemcached 3 127.0.0.2:11211 127.0.0.3:11211
+	start_client pylibmc /usr/bin/python3 "$HERE/memcached_clients.py" pylibmc_binary 3 127.0.0.3:11211
+	move_during 64 3 dalli sessions bmemcached pylibmc
+}
+
+test_binary_clients_log_in() {
+	net_create a
+	printf 'user:secret\n' >"$WORK/users"
+	chmod 600 "$WORK/users"
+	memcached_node 1 --set memcached.password_file="$WORK/users"
+	local python='import bmemcached, sys
+sys.exit(not bmemcached.Client(["127.0.0.1:11211"], *sys.argv[1:], socket_timeout=20).set("a", "b"))'
+	log_in_with ruby "$HERE/memcached_client.rb" 0 127.0.0.1:11211
+	log_in_with php "$HERE/memcached_sessions.php" 0 127.0.0.1:11211
+	log_in_with /usr/bin/python3 -c "$python"
+}
+
+# log_in_with COMMAND...: a client that takes a name and a password behind its arguments gets in with the right ones alone.
+log_in_with() {
+	local before
+	before=$(counter a memcached_auth_errors)
+	in_net a "$@" user secret >"$WORK/said" 2>&1 || fail "$1 did not get in: $(cat "$WORK/said")"
+	[ "$(code_of in_net a "$@")" != 0 ] || fail "$1 got in without a password"
+	expect_equal "refused passwords" "$(counter a memcached_auth_errors)" "$before"
+	[ "$(code_of in_net a "$@" user wrong)" != 0 ] || fail "$1 got in with a wrong password"
+	[ "$(counter a memcached_auth_errors)" -gt "$before" ] || fail "$1 failed for another reason: $(cat "$WORK/output")"
 }
 
 test_values_of_a_megabyte_stay_whole_while_partitions_move() {

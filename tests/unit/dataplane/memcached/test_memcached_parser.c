@@ -54,7 +54,6 @@ static void add_command(struct story *story, const struct memcached_command *com
 		[MEMCACHED_COUNT] = "count",     [MEMCACHED_TOUCH] = "touch",
 		[MEMCACHED_DEBUG] = "debug",     [MEMCACHED_FLUSH] = "flush",
 		[MEMCACHED_STATS] = "stats",     [MEMCACHED_QUIT] = "quit",
-		[MEMCACHED_BINARY] = "binary",
 	};
 
 	if (command->verb == MEMCACHED_SAY) {
@@ -78,7 +77,7 @@ static void add_command(struct story *story, const struct memcached_command *com
 		add(story, " N%" PRId64 "=%" PRIu64, command->initial_expiry, command->initial);
 	if (command->is_too_large)
 		add(story, " (too large: %u)", command->value_size);
-	else if (command->value && command->verb != MEMCACHED_BINARY)
+	else if (command->value)
 		add(story, " '%.*s'", (int)command->value_size, (const char *)command->value);
 	if (command->verb == MEMCACHED_STATS)
 		add(story, " '%s'", command->text);
@@ -361,12 +360,10 @@ static void reads_any_number_of_keys(void)
 	CU_ASSERT_EQUAL(at, size);
 }
 
-static void knows_the_binary_protocol(void)
+static void only_the_first_byte_chooses_binary(void)
 {
-	static const char noop[24] = { (char)0x80, 0x0a };
 	static const char late[] = "version\r\n\x80\n";
 
-	check_sized(noop, sizeof(noop), "binary");
 	check_sized(late, sizeof(late) - 1, "VERSION 1.6.99; ERROR");
 }
 
@@ -398,7 +395,7 @@ int main(void)
 		UNIT_TEST(reads_meta_commands),
 		UNIT_TEST(ends_lines_without_end),
 		UNIT_TEST(reads_any_number_of_keys),
-		UNIT_TEST(knows_the_binary_protocol),
+		UNIT_TEST(only_the_first_byte_chooses_binary),
 		UNIT_TEST(a_place_takes_it_back),
 		{ NULL, NULL },
 	};

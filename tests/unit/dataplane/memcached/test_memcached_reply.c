@@ -114,16 +114,6 @@ static void tells_meta_commands(void)
 	check(quiet, MEMCACHED_CHANGED, "EX\r\n");
 }
 
-static void refuses_the_binary_protocol(void)
-{
-	static const uint8_t head[24] = { 0x81, 0x0a, [7] = 0x83, [11] = 60, [12] = 1, 2, 3, 4 };
-	uint8_t bytes[128];
-	const uint8_t *end = memcached_reply_refuse_binary(bytes, 0x0a, head + 12);
-
-	CU_ASSERT_EQUAL(end - bytes, 24 + 60);
-	CU_ASSERT_EQUAL(memcmp(bytes, head, sizeof(head)), 0);
-}
-
 static void base64_comes_back(void)
 {
 	uint64_t seed = 7;
@@ -186,13 +176,9 @@ static void times_are_memcached_s(void)
 int main(void)
 {
 	static const struct unit_test tests[] = {
-		UNIT_TEST(tells_text_commands),
-		UNIT_TEST(tells_meta_commands),
-		UNIT_TEST(refuses_the_binary_protocol),
-		UNIT_TEST(base64_comes_back),
-		UNIT_TEST(base64_is_strict),
-		UNIT_TEST(times_are_memcached_s),
-		{ NULL, NULL },
+		UNIT_TEST(tells_text_commands),   UNIT_TEST(tells_meta_commands),
+		UNIT_TEST(base64_comes_back),     UNIT_TEST(base64_is_strict),
+		UNIT_TEST(times_are_memcached_s), { NULL, NULL },
 	};
 
 	return unit_run("memcached_reply", tests);
