@@ -323,7 +323,8 @@ static bool act_store_expired(struct memcached_session *session,
 	bool is_add = command->verb == MEMCACHED_ADD;
 	struct question question = question_of(command, is_add ? WIRE_EXISTS : WIRE_DELETE);
 
-	question.is_over = true;
+	question.is_over =
+		is_add || !command->has_cas; /* else the removal's result is the command's */
 	if (!is_add)
 		set_cas(&question.op, command);
 	return ask(session, &question);

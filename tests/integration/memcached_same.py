@@ -49,6 +49,7 @@ CONVERSATIONS = [
     b"touch n 10\r\ntouch nope 10\r\ntouch n 10 noreply\r\ntouch n\r\ntouch n x\r\ntouch n 0 foo\r\ntouch n -1\r\nget n\r\n",
     b"set a 7 0 2\r\nhi\r\ngat 10 a nope a\r\ngats 0 a\r\ngat 0 a\r\ngat -1 a\r\nget a\r\n",
     b"add e 0 2678400 0\r\n\r\nget e\r\nset e 0 0 1\r\nx\r\nadd e 0 2678400 0\r\n\r\nreplace e 0 -1 1\r\ny\r\nget e\r\n",
+    b"cas gone 0 -1 1 7\r\nx\r\nms gone 1 T-1 C7\r\nx\r\nget gone\r\n",
     b"set a 7 0 2\r\nhi\r\nflush_all\r\nget a\r\nset a 7 0 2\r\nhi\r\nget a\r\nflush_all x\r\nflush_all 0 0 0\r\n"
     b"flush_all noreply\r\nget a\r\n",
     b"verbosity\r\nverbosity 0\r\nverbosity x\r\nverbosity 0 noreply\r\nverbosity 0 2 3\r\n",
