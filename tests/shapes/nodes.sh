@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # Starts the nodes of one shape, runs a command where their clients are, and stops them. tests/shapes/run calls it:
 #
-#	SHAPE="port=tap mtu=1500 ..." MEMORY=32M TOOLS=FOLDER [OPTIONS="KEY=VALUE ..."] nodes.sh COMMAND...
+#	SHAPE="port=tap mtu=1500 ..." TOOLS=FOLDER [OPTIONS="KEY=VALUE ..."] nodes.sh COMMAND...
 #
 # The networks are those of cluster_lib.sh, with the clients in the hub. Each kind of port reaches the hub's bridge in its own way:
 #
@@ -84,7 +84,7 @@ launch() {
 		network=hub data=127.0.0.$2 prefix=8 control=127.0.0.$2
 	fi
 	options=(node.name="$1" data.address="$data/$prefix" data.port.kind="${shape[port]}" data.workers="${shape[workers]}"
-		storage.memory="$MEMORY" storage.partitions=16 storage.eviction="${shape[eviction]}"
+		storage.memory=32M storage.partitions=16 storage.eviction="${shape[eviction]}"
 		admin.listen="$control:7780" admin.token_file="$WORK/token"
 		memcached.listen="$control:11211" memcached.allow=10.88.0.0/24 memcached.threads="${shape[threads]}"
 		cluster.listen="$control:7800" cluster.key_file="$WORK/key" cluster.copies="${shape[copies]}"
