@@ -429,8 +429,8 @@ static void tell_binary_reply(struct memcached_session *session, struct memcache
 	uint8_t *at = output->bytes + output->used;
 	struct memcached_answer answer;
 
-	if (unlikely(session->keys_result != MEMCACHED_DONE) && form->verb == MEMCACHED_GET &&
-	    !form->is_quiet) {
+	if (unlikely(session->keys_result != MEMCACHED_DONE) &&
+	    (form->binary.opcode == BINARY_GET || form->binary.opcode == BINARY_GETK)) {
 		entry->refusal = session->keys_result;
 		session->keys_result = MEMCACHED_DONE;
 	}
@@ -438,7 +438,8 @@ static void tell_binary_reply(struct memcached_session *session, struct memcache
 	count_result(session->host->counters, entry, answer.result);
 	if (form->is_quiet && form->binary.wants_key &&
 	    unlikely(memcached_reply_error(answer.result))) {
-		session->keys_result = answer.result;
+		if (session->keys_result != MEMCACHED_UNKNOWN)
+			session->keys_result = answer.result;
 		return;
 	}
 	/* "too large" is said of the request's own value, not of what it would add up to */

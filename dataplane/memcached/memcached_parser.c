@@ -552,11 +552,11 @@ size_t memcached_parse(struct memcached_parser *parser, const uint8_t *bytes, si
 		taken = skip(place, bytes, size);
 	if (place->skip > 0 || place->skips_line || taken == size)
 		return taken;
-	if (place->dialect != MEMCACHED_DIALECT_TEXT) {
-		if (place->dialect == MEMCACHED_DIALECT_OPEN)
-			place->dialect = bytes[0] == BINARY_REQUEST ? MEMCACHED_DIALECT_BINARY
-								    : MEMCACHED_DIALECT_TEXT;
-		if (place->dialect == MEMCACHED_DIALECT_BINARY)
+	if (parser->dialect != MEMCACHED_DIALECT_TEXT) {
+		if (parser->dialect == MEMCACHED_DIALECT_OPEN)
+			parser->dialect = bytes[0] == BINARY_REQUEST ? MEMCACHED_DIALECT_BINARY
+								     : MEMCACHED_DIALECT_TEXT;
+		if (parser->dialect == MEMCACHED_DIALECT_BINARY)
 			return taken +
 			       memcached_binary_parse(parser, bytes + taken, size - taken, command);
 	}

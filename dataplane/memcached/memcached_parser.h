@@ -22,7 +22,6 @@ struct memcached_place {
 	uint64_t skip;   /* bytes still to be thrown away */
 	int64_t expiry;  /* of gat */
 	bool skips_line; /* and then all to the end of a line */
-	uint8_t dialect; /* enum memcached_dialect */
 	bool has_keys;   /* a line of keys is not at its end; how it began: */
 	bool has_key;
 	bool wants_cas;
@@ -36,6 +35,7 @@ struct memcached_place {
  */
 struct memcached_parser {
 	struct memcached_place place;
+	uint8_t dialect; /* enum memcached_dialect */
 	uint32_t line_size_max;
 	uint32_t value_size_max; /* larger ones are thrown away, and their commands told so */
 	size_t need; /* after MEMCACHED_NOTHING: how many bytes there must be for the next call to find more */

@@ -171,7 +171,7 @@ static struct memcached_expiry expiry_of(const struct memcached_session *session
 {
 	uint64_t now_ms = session->host->core->now_ms;
 
-	return session->parser.place.dialect == MEMCACHED_DIALECT_BINARY
+	return session->parser.dialect == MEMCACHED_DIALECT_BINARY
 		       ? memcached_expiry_of_seconds(said, now_ms)
 		       : memcached_expiry_read(said, now_ms);
 }

@@ -18,8 +18,7 @@ static struct memcached_host *host_of(const struct memcached_transfer *transfer)
 /* Bytes behind a value, as the client sends and reads it. */
 static uint32_t end_size_of(const struct memcached_transfer *transfer)
 {
-	return transfer->session->parser.place.dialect == MEMCACHED_DIALECT_BINARY ? 0
-										   : VALUE_END_SIZE;
+	return transfer->session->parser.dialect == MEMCACHED_DIALECT_BINARY ? 0 : VALUE_END_SIZE;
 }
 
 /* ---- memory ---- */

@@ -405,6 +405,25 @@ static void a_multi_get_fails_at_its_end(void)
 	ASK(SETQ, .key = lost, .value = "x");
 	sprintf(expected, "1:0 c f7 k%s 'x', 2:86, 3:0, 5:86, 6:86, 7:0 c f7 'x', 8:86", key);
 	exchange(story, expected);
+	/* a gat is carried out, so it cannot say "not done" */
+	ASK(GETKQ, .key = lost);
+	ASK(GAT, .key = key);
+	ASK(NOOP);
+	exchange(story, "1:0 c f7 'x', 2:86");
+	end(story);
+}
+
+/* The parser is taken back while the removal waits for the value to be sent. */
+static void a_first_request_that_waits_stays_binary(void)
+{
+	struct story *story = begin_spread();
+
+	ASK(SETQ, .key = "a", .value = large);
+	exchange(story, "");
+	connect_again(story);
+	ASK(GAT, .key = "a", .expiry = 2592001);
+	ASK(NOOP);
+	exchange(story, "0:0 c f7 LARGE, 1:0");
 	end(story);
 }
 
@@ -577,6 +596,7 @@ int main(void)
 		UNIT_TEST(large_values_come_back),
 		UNIT_TEST(a_full_node_touches_nothing),
 		UNIT_TEST(a_multi_get_fails_at_its_end),
+		UNIT_TEST(a_first_request_that_waits_stays_binary),
 		UNIT_TEST(failures_of_the_cluster_have_the_words_of_text),
 		UNIT_TEST(stats_keep_within_their_room),
 		UNIT_TEST(a_wrong_header_ends_the_connection),
