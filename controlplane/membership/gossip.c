@@ -26,8 +26,9 @@ static int create_parts(struct gossip *gossip, const struct gossip_options *opti
 		error = gossip_queue_init(&gossip->queue, member_max, partition_max);
 	if (error)
 		return error;
+	/* a join takes two states: the answer, and the kept one */
 	gossip->action_max =
-		ACTIONS_PER_MEMBER * member_max + partition_max + GOSSIP_ACTIONS_BESIDES;
+		2 * ACTIONS_PER_MEMBER * member_max + partition_max + GOSSIP_ACTIONS_BESIDES;
 	gossip->actions = calloc(gossip->action_max, sizeof(*gossip->actions));
 	return gossip->actions ? 0 : -ENOMEM;
 }

@@ -300,6 +300,30 @@ static bool is_leaving(const struct gossip *gossip, uint64_t id)
 	return member && member->node.state != NODE_ACTIVE;
 }
 
+/* False: there is nothing, or it is of no cluster. */
+static bool decode_kept(const struct gossip *gossip, struct gossip_state *state)
+{
+	if (gossip->kept_size == 0 ||
+	    gossip_state_decode(state, gossip->kept, gossip->kept_size) != 0)
+		return false;
+	if (state->cluster_id != 0)
+		return true;
+	gossip_state_release(state);
+	return false;
+}
+
+/* Who is joined may have started from an older file than this node, and must not take too few members for a majority. */
+static void recall_members(struct gossip *gossip, uint64_t now_ms)
+{
+	struct gossip_state state;
+
+	if (!decode_kept(gossip, &state))
+		return;
+	if (state.cluster_id == gossip->cluster_id)
+		take_members(gossip, now_ms, &state);
+	gossip_state_release(&state);
+}
+
 static void take_state(struct gossip *gossip, uint64_t now_ms, const struct gossip_state *state)
 {
 	const struct node *node = membership_self(gossip->membership);
@@ -316,6 +340,8 @@ static void take_state(struct gossip *gossip, uint64_t now_ms, const struct goss
 		state_taken(gossip, state);
 	if (gossip->is_joining && !state->is_request && state->scope == GOSSIP_SCOPE_ALL) {
 		gossip->cluster_id = state->cluster_id;
+		if (!state->is_whole)
+			recall_members(gossip, now_ms);
 		gossip_become_member(gossip, now_ms);
 	}
 }
@@ -347,18 +373,6 @@ void gossip_on_state(struct gossip *gossip, uint64_t now_ms, const struct gossip
 }
 
 /* ---- what an earlier life knew ---- */
-
-/* False: there is nothing, or it is of no cluster. */
-static bool decode_kept(const struct gossip *gossip, struct gossip_state *state)
-{
-	if (gossip->kept_size == 0 ||
-	    gossip_state_decode(state, gossip->kept, gossip->kept_size) != 0)
-		return false;
-	if (state->cluster_id != 0)
-		return true;
-	gossip_state_release(state);
-	return false;
-}
 
 void gossip_recall_map(struct gossip *gossip, uint64_t now_ms)
 {

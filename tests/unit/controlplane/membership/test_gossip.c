@@ -142,6 +142,45 @@ static bool has_record_of(const struct gossip_packet *packet, uint64_t id, struc
 
 /* ---- joining ---- */
 
+/* Node 2 has a file that knows node 3, and joins node 1, which does not. */
+static bool brings_its_members(bool is_seed_whole)
+{
+	static uint8_t file[GOSSIP_STATE_SIZE_MAX];
+	struct gossip *first = create(1, 100), *earlier = create(2, 100), *joiner = create(2, 200);
+	const struct gossip_event found = { .kind = GOSSIP_BOOTSTRAP,
+					    .partition_count = 64,
+					    .id = 7 };
+	const struct node_address seed = gossip_self(first)->control;
+	struct gossip_event remember = { .kind = GOSSIP_REMEMBER, .bytes = file };
+	struct gossip *other = create(3, 100);
+	bool has_brought;
+
+	take(first, &found);
+	take(earlier, &found);
+	take(other, &found);
+	give_state(other, earlier, true, GOSSIP_SCOPE_ALL);
+	remember.size = (size_t)gossip_state(earlier, false, GOSSIP_SCOPE_ALL, file, sizeof(file));
+	if (is_seed_whole)
+		gossip_set_whole(first);
+	take(joiner, &remember);
+	take(joiner,
+	     &(struct gossip_event){ .kind = GOSSIP_JOIN, .seeds = &seed, .seed_count = 1 });
+	give_state(first, joiner, false, GOSSIP_SCOPE_ALL);
+	CU_ASSERT_TRUE(gossip_is_joined(joiner));
+	has_brought = membership_find(gossip_membership(joiner), 3) != NULL;
+	gossip_destroy(first);
+	gossip_destroy(earlier);
+	gossip_destroy(other);
+	gossip_destroy(joiner);
+	return has_brought;
+}
+
+static void test_a_joiner_brings_its_members_to_a_cluster_that_has_just_started(void)
+{
+	CU_ASSERT_TRUE(brings_its_members(false));
+	CU_ASSERT_FALSE(brings_its_members(true));
+}
+
 static void test_a_joiner_learns_members_and_map(void)
 {
 	struct gossip *first = create_first(1), *joiner = create(2, 200);
@@ -670,9 +709,8 @@ static struct gossip *start_again(size_t kept_size)
 {
 	struct gossip *second = create(2, 200);
 
-	take(second, &(struct gossip_event){ .kind = GOSSIP_REMEMBER,
-					     .bytes = kept,
-					     .size = kept_size });
+	take(second,
+	     &(struct gossip_event){ .kind = GOSSIP_REMEMBER, .bytes = kept, .size = kept_size });
 	CU_ASSERT_FALSE(gossip_is_joined(second));
 	return second;
 }
@@ -751,8 +789,7 @@ static bool ask_for_vote(struct gossip *asker, struct gossip *voter, struct vote
 					   .id = gossip_self(voter)->id,
 					   .votes = &questions };
 	const struct gossip_action *action = find(take(asker, &tell), GOSSIP_SEND);
-	struct gossip_event packet = { .kind = GOSSIP_PACKET,
-				       .from = gossip_self(asker)->control };
+	struct gossip_event packet = { .kind = GOSSIP_PACKET, .from = gossip_self(asker)->control };
 
 	CU_ASSERT_PTR_NOT_NULL_FATAL(action);
 	packet.bytes = action->bytes;
@@ -775,7 +812,9 @@ static void test_a_member_votes_when_it_knows_all_and_counts_the_same(void)
 	struct gossip *first = create_first(1), *second = create(2, 100);
 	const struct node third = node_of(3, 100);
 	const struct node_address address = gossip_self(first)->control;
-	const struct gossip_event join = { .kind = GOSSIP_JOIN, .seeds = &address, .seed_count = 1 };
+	const struct gossip_event join = { .kind = GOSSIP_JOIN,
+					   .seeds = &address,
+					   .seed_count = 1 };
 	struct vote_packet answers;
 
 	take(second, &join);
@@ -803,7 +842,9 @@ static void test_who_starts_anew_takes_over_what_others_have_accepted(void)
 		VOTE_ACCEPT, 5, { 1, 1, { 1, 100 }, { { 2, 100 } } }, 0, 0
 	};
 	const struct node_address address = gossip_self(first)->control;
-	const struct gossip_event join = { .kind = GOSSIP_JOIN, .seeds = &address, .seed_count = 1 };
+	const struct gossip_event join = { .kind = GOSSIP_JOIN,
+					   .seeds = &address,
+					   .seed_count = 1 };
 	struct vote_answer answer;
 
 	gossip_set_whole(first);
@@ -819,6 +860,7 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(test_a_joiner_learns_members_and_map),
+		UNIT_TEST(test_a_joiner_brings_its_members_to_a_cluster_that_has_just_started),
 		UNIT_TEST(test_a_joiner_tries_its_seeds_until_one_answers),
 		UNIT_TEST(test_a_map_of_another_size_is_refused),
 		UNIT_TEST(test_clusters_founded_apart_do_not_merge),
