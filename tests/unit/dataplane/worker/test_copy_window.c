@@ -283,6 +283,7 @@ static void a_node_that_wants_each_copy_twice_is_no_long_way(void)
 	narrow(8, 3000, 2);
 	way.bytes_per_ms = 1000000;
 	way.busy_until = 0;
+	way.backlog = 1;
 	way.is_hesitant = true;
 	run(10000);
 	run(5000);
