@@ -62,6 +62,13 @@ void sim_note_file(struct sim *sim, uint32_t index)
 		server->met_us[i] = sim->servers[i].met_us[index] = 0;
 }
 
+/* A life has begun. Members drop what they have loaded, though it may end before it serves. */
+static void forget_files(struct sim *sim, uint32_t partition)
+{
+	for (uint32_t i = 0; i < sim->node_count; i++)
+		sim->servers[i].filed[partition] = 0;
+}
+
 void sim_note_meetings(struct sim *sim, uint32_t index)
 {
 	struct server *server = sim_server_of(sim, index);
@@ -207,8 +214,12 @@ void sim_check_taken(struct sim *sim, uint32_t index)
 	taken = server->node->cluster->taken.words[0];
 	begun = taken & ~server->taken;
 	server->taken = taken;
-	for (; begun != 0; begun &= begun - 1)
-		check_taken(sim, index, (uint32_t)__builtin_ctzll(begun));
+	for (; begun != 0; begun &= begun - 1) {
+		uint32_t partition = (uint32_t)__builtin_ctzll(begun);
+
+		check_taken(sim, index, partition);
+		forget_files(sim, partition);
+	}
 }
 
 /* ---- the file at a stop ---- */
@@ -278,8 +289,7 @@ void sim_check_served(struct sim *sim, uint32_t index, uint32_t partition, uint3
 	fate->is_orphan = false;
 	fate->is_noted = false;
 	sim->is_loss_accepted[partition] &= sim_is_vacated(sim, partition, epoch);
-	for (uint32_t i = 0; i < sim->node_count; i++)
-		sim->servers[i].filed[partition] = 0;
+	forget_files(sim, partition);
 }
 
 /* The first partition whose loss a member does not tell; 'partition_count': there is none. */
