@@ -484,6 +484,27 @@ static void the_last_of_three_copies_tells_no_loss(void)
 	}
 }
 
+/* No file has the votes, so the owner does not know after its crash that node 1 is in step. */
+static void remove_after_a_crash(void *context, struct sim *sim)
+{
+	char error[CLUSTER_ERROR_SIZE] = "";
+
+	(void)context;
+	prepare(sim);
+	sim_cut(sim, 0, 1);
+	sim_cut(sim, 1, 0);
+	sim_crash_node(sim, 0);
+	sim_restart_node(sim, 0);
+	sim_run_for(sim, 15 * SECOND_US, NULL);
+	CU_ASSERT(sim_node_remove(sim->servers[0].node, sim->now_us, "node-1", false, error) != 0);
+	CU_ASSERT_PTR_NOT_NULL(strstr(error, "last copy"));
+}
+
+static void a_node_that_has_just_started_does_not_remove_the_last_copy(void)
+{
+	play(remove_after_a_crash, 2);
+}
+
 /* Node 1 has an old file of partition 0. No copy reaches it, so no entry is ever made in the epoch in which node 0 takes the partition. */
 static void restore_without_a_backup(void *context, struct sim *sim)
 {
@@ -552,6 +573,7 @@ int main(void)
 		UNIT_TEST(a_member_that_has_just_come_back_is_asked_for_its_file),
 		UNIT_TEST(a_vote_that_a_majority_has_forgotten_is_told),
 		UNIT_TEST(the_last_of_three_copies_tells_no_loss),
+		UNIT_TEST(a_node_that_has_just_started_does_not_remove_the_last_copy),
 		UNIT_TEST(an_old_file_does_not_wait_for_a_backup),
 		UNIT_TEST(an_earlier_report_hides_no_loss_from_the_check),
 		{ 0 },
