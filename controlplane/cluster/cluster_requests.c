@@ -89,15 +89,14 @@ static int refuse_owner(const struct cluster *cluster, const char *name, char *e
 }
 
 /* A living owner votes a dead backup out within seconds. So one that may still be named may have the last copy. A node that has
- * just started does not know who is named.
+ * just started, or was cut off, does not know who is named.
  */
 static bool is_in_step(const struct cluster *cluster, const struct member *member)
 {
 	const struct node_life life = { member->node.id, member->node.generation };
 	const struct partition_map *map = gossip_map(cluster->gossip);
 
-	if (!cluster->fence.is_whole && cluster_backups_wanted(cluster) > 0 &&
-	    member_state(member) == MEMBER_DEAD)
+	if (!fence_is_open(&cluster->fence) && cluster_backups_wanted(cluster) > 0)
 		return true;
 	for (uint32_t p = 0; p < map->partition_count; p++) {
 		const struct partition_entry *entry = &gossip_vote_of(cluster->gossip, p)->accepted;
