@@ -148,7 +148,7 @@ void cluster_set_health(struct cluster *cluster, const struct node_health *healt
 #define CLUSTER_LOSS_MS 3600000u
 /* Adds that to 'health', and the partitions that have lost items. */
 void cluster_collect_losses(struct cluster *cluster, struct node_health *health);
-/* Puts a new loss into this node's record. After each turn: then the members that confirm a taken partition hear of its loss, too. */
+/* Puts a new loss, its own or a member's, into this node's record. After each turn: then the members that confirm a taken partition hear of its loss, too. */
 void cluster_publish_losses(struct cluster *cluster);
 /* 'partition' has lost items. 'saved_ms' is the Unix time of the file with LOSS_OLDER_FILE, else 0. */
 void cluster_note_loss(struct cluster *cluster, uint32_t partition, enum loss_cause cause,

@@ -64,6 +64,7 @@ void cluster_publish_losses(struct cluster *cluster)
 {
 	struct node_health health;
 
+	hear_members(cluster); /* now: the record that tells of a loss ends with its life */
 	if (cluster->loss.last_ms <= gossip_self(cluster->gossip)->health.lost.last_ms)
 		return;
 	health = gossip_self(cluster->gossip)->health;

@@ -63,6 +63,16 @@ static void seeds_that_have_failed(void)
 			.seed = seeds[i], .copies = 3, .faults = SIM_FAULT_ALL });
 }
 
+/* A node that was cut off is asked to remove the last copy; a node dies soon after it has told of a loss. */
+static void seeds_that_have_failed_with_two_copies(void)
+{
+	static const uint64_t seeds[] = { 9508425, 9520865, 9525114 };
+
+	for (uint32_t i = 0; i < RTE_DIM(seeds); i++)
+		run(&(struct sim_options){
+			.seed = seeds[i], .copies = 2, .faults = SIM_FAULT_ALL });
+}
+
 /* ---- scripts: node 0 owns all partitions at first ---- */
 
 static const struct sim_layout with_witness = { .witnesses = 1u << 2 };
@@ -562,6 +572,7 @@ int main(void)
 		UNIT_TEST(files_count_and_losses_are_told),
 		UNIT_TEST(a_broken_node_costs_nothing_with_or_without_its_disk),
 		UNIT_TEST(seeds_that_have_failed),
+		UNIT_TEST(seeds_that_have_failed_with_two_copies),
 		UNIT_TEST(the_first_write_after_a_save_is_told_as_lost),
 		UNIT_TEST(a_failover_that_all_have_forgotten_is_told),
 		UNIT_TEST(a_cluster_that_is_stopped_tells_no_loss),
