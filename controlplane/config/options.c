@@ -95,6 +95,9 @@ static const struct option table[] = {
 	  .words = { { "auto", OPTION_AUTO } },
 	  .help = "Packets that each receive queue and each send queue holds. `auto`: 4096 for af_packet, 1024 for the others. af_packet locks 4 KB of memory for each packet; if `ulimit -l` does not allow that, its queues hold fewer." },
 
+	{ .key = "storage.mode", FIELD(OPTION_WORD, storage_mode), .value_default = "store",
+	  .words = { { "store", OPTION_MODE_STORE }, { "cache", OPTION_MODE_CACHE } },
+	  .help = "`store` keeps items until they are deleted or expire. `cache` may lose them: `storage.eviction` is `on` unless you set it." },
 	{ .key = "storage.memory", FIELD(OPTION_SIZE, storage_memory),
 	  BOUNDS(16ull << 20, 16ull << 40), .value_default = "1G",
 	  .help = "Memory for items. The index and packet buffers need more memory in addition." },
@@ -337,14 +340,19 @@ static const char *nearest_key(const char *key)
 	return nearest;
 }
 
-/* The section of 'key' as a bit: the number of its first row. 0 when there is none. */
+/* The section of 'key' as a bit: its number among the sections. 0 when there is none. */
 static uint64_t section_bit(const char *key)
 {
 	size_t size = strcspn(key, ".");
+	uint64_t bit = 1;
 
 	for (size_t i = 0; i < TABLE_SIZE; i++) {
-		if (strncmp(table[i].key, key, size) == 0 && table[i].key[size] == '.')
-			return UINT64_C(1) << i;
+		const char *row = table[i].key;
+
+		if (i > 0 && strncmp(row, table[i - 1].key, strcspn(row, ".") + 1) != 0)
+			bit <<= 1;
+		if (strncmp(row, key, size) == 0 && row[size] == '.')
+			return bit;
 	}
 	return 0;
 }

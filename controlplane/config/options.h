@@ -11,7 +11,7 @@
 #include "dataplane/dataplane.h"
 
 #define OPTION_TEXT_SIZE 256u
-#define OPTION_COUNT_MAX 64u
+#define OPTION_COUNT_MAX 96u
 #define OPTION_EXPECTED_SIZE 160u
 
 #define OPTION_MIGRATION_THREADS_MAX 8u
@@ -34,6 +34,11 @@ enum option_idle {
 	OPTION_IDLE_SPIN,
 	OPTION_IDLE_ADAPTIVE,
 	OPTION_IDLE_YIELD,
+};
+
+enum option_mode {
+	OPTION_MODE_STORE,
+	OPTION_MODE_CACHE,
 };
 
 enum option_fencing {
@@ -122,6 +127,7 @@ struct options {
 	uint32_t port_host_address;
 	uint32_t port_ring_size;
 
+	uint32_t storage_mode; /* enum option_mode */
 	uint64_t storage_memory;
 	uint32_t storage_partitions;
 	uint64_t storage_value_size_max;

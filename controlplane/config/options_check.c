@@ -195,6 +195,27 @@ static uint32_t check_port(struct options *options, FILE *errors)
 	return mistakes;
 }
 
+/* What the user has said stays. But a file may say it only because it was written for a store, as the package's is. */
+static uint32_t apply_mode(struct options *options, FILE *errors)
+{
+	struct option_origin eviction = options_origin(options, "storage.eviction");
+
+	(void)errors;
+	if (options->storage_mode != OPTION_MODE_CACHE)
+		return 0;
+	if (!eviction.source)
+		options->storage_eviction = EVICTION_ON;
+	if (eviction.line && options->storage_eviction == EVICTION_NONE)
+		options_note_doubt(options, "storage.eviction",
+				   "this cache refuses writes when it is full: remove this line, "
+				   "unless you want that");
+	if (options_origin(options, "storage.snapshot").line && options->storage_snapshot[0])
+		options_note_doubt(options, "storage.snapshot",
+				   "this cache has a snapshot, so deleted items can come back at a "
+				   "start: remove this line, unless you want that");
+	return 0;
+}
+
 static uint32_t check_admin(struct options *options, FILE *errors)
 {
 	if (options->admin_listen.port == 0 || options->admin_listen.ipv4 >> 24 == 127 ||
@@ -357,6 +378,7 @@ uint32_t options_check(struct options *options, FILE *errors)
 		{ check_network, { "data", "" } },
 		{ check_workers, { "data", "storage" } },
 		{ check_port, { "data", "storage" } },
+		{ apply_mode, { "storage", "" } },
 		{ check_admin, { "admin", "" } },
 		{ check_memcached, { "memcached", "" } },
 		{ check_memcached_threads, { "memcached", "data" } },

@@ -210,6 +210,47 @@ static void a_tap_gets_an_address_for_the_host(void)
 	free(f.errors);
 }
 
+static const char *doubt_of(const struct options *options)
+{
+	for (size_t i = 0; i < OPTION_COUNT_MAX; i++) {
+		if (options->doubts[i])
+			return options->doubts[i];
+	}
+	return "";
+}
+
+static void a_cache_evicts_unless_told_otherwise(void)
+{
+	struct fixture f;
+
+	PARSE(&f, "--set", "storage.mode=cache");
+	CU_ASSERT_EQUAL(f.options.storage_mode, OPTION_MODE_CACHE);
+	CU_ASSERT_EQUAL(f.options.storage_eviction, EVICTION_ON);
+	CU_ASSERT_STRING_EQUAL(f.options.storage_snapshot, "");
+	free(f.errors);
+	PARSE(&f, "--set", "storage.eviction=none", "--set", "storage.snapshot=/s", "--set",
+	      "storage.mode=cache");
+	CU_ASSERT_EQUAL(f.options.storage_eviction, EVICTION_NONE);
+	CU_ASSERT_STRING_EQUAL(f.options.storage_snapshot, "/s");
+	CU_ASSERT_STRING_EQUAL(doubt_of(&f.options), "");
+	free(f.errors);
+}
+
+static void the_snapshot_of_the_package_is_pointed_out_to_a_cache(void)
+{
+	struct fixture f;
+
+	PARSE(&f, "--config", "scripts/service/godwitd.yaml");
+	CU_ASSERT_EQUAL(f.options.storage_mode, OPTION_MODE_STORE);
+	CU_ASSERT_EQUAL(f.options.storage_eviction, EVICTION_NONE);
+	CU_ASSERT_STRING_EQUAL(doubt_of(&f.options), "");
+	free(f.errors);
+	PARSE(&f, "--config", "scripts/service/godwitd.yaml", "--set", "storage.mode=cache");
+	CU_ASSERT_EQUAL(f.options.storage_eviction, EVICTION_ON);
+	CU_ASSERT_PTR_NOT_NULL(strstr(doubt_of(&f.options), "this cache has a snapshot"));
+	free(f.errors);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -221,6 +262,8 @@ int main(void)
 		UNIT_TEST(options_reach_the_data_plane),
 		UNIT_TEST(this_host_is_a_client_beside_those_that_are_allowed),
 		UNIT_TEST(a_tap_gets_an_address_for_the_host),
+		UNIT_TEST(a_cache_evicts_unless_told_otherwise),
+		UNIT_TEST(the_snapshot_of_the_package_is_pointed_out_to_a_cache),
 		{ NULL, NULL },
 	};
 
