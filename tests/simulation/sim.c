@@ -6,6 +6,8 @@
 #include <string.h>
 
 #define SETTLE_US_MAX (UINT64_C(240) * 1000000)
+/* A storm of messages lets no time pass. */
+#define EVENT_COUNT_MAX 50000000u
 #define FOUNDED_US 50000u
 #define WATCHING_CLIENT 2u
 /* A cluster that has not settled after so long waits for a time-out. Its clients then take that pause. */
@@ -115,6 +117,8 @@ bool sim_run_for(struct sim *sim, uint64_t duration_us, bool (*is_done)(struct s
 		sim->now_us = event.at_us;
 		sim->history.now_us = event.at_us;
 		sim->result->counts.events++;
+		if (sim->result->counts.events == EVENT_COUNT_MAX)
+			sim_history_violate(&sim->history, 5, "events do not come to an end");
 		sim_trace(sim, &event);
 		happen(sim, &event);
 		is_over = is_watch_over(sim, &event);

@@ -629,6 +629,8 @@ static void take_hello(struct sim_client *client, const struct wire_header *head
 	if (client->state != SIM_CLIENT_GREETING || !wire_hello_reply_read(body, size, &reply) ||
 	    reply.client_nonce != client->nonce)
 		return;
+	if (reply.stage == WIRE_HELLO_CHALLENGE && reply.challenge == client->challenge)
+		return;
 	client->tries = 0;
 	if (reply.stage == WIRE_HELLO_CHALLENGE) {
 		client->challenge = reply.challenge;
