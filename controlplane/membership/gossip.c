@@ -303,7 +303,6 @@ void gossip_become_member(struct gossip *gossip, uint64_t now_ms)
 {
 	struct membership_event event = { .kind = MEMBERSHIP_JOINED };
 
-	gossip_recall_map(gossip, now_ms);
 	gossip_step_membership(gossip, now_ms, &event);
 	gossip_tell(gossip, now_ms, GOSSIP_TOPIC_RECORD, GOSSIP_SELF, true);
 	gossip->is_joined = true;

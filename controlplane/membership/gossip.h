@@ -45,7 +45,7 @@ enum gossip_event_kind {
 	/* seeds, seed_count: asks those that may be members of some cluster to call this node, by a packet that all releases know */
 	GOSSIP_ASK_FOR_CALLS,
 	/* bytes, size: what an earlier life of this node would have told a member (gossip_state); they outlive the machine. Its map counts once this node is in
-	 * the same cluster again; so do its members, unless it joins through one whose memory is whole
+	 * the same cluster again; so do its members, unless it joins through one that stays and whose memory is whole
 	 */
 	GOSSIP_REMEMBER,
 	GOSSIP_RESUME,      /* goes on as a member of that cluster, without having heard anybody */

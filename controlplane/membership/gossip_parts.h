@@ -107,8 +107,8 @@ void gossip_free_offers(struct gossip *gossip);
 void gossip_on_packet(struct gossip *gossip, uint64_t now_ms, const struct gossip_event *event);
 void gossip_on_state(struct gossip *gossip, uint64_t now_ms, const struct gossip_event *event);
 void gossip_on_resume(struct gossip *gossip, uint64_t now_ms);
-/* This node has joined a cluster: what it remembers of that one's map may be news to all. */
-void gossip_recall_map(struct gossip *gossip, uint64_t now_ms);
+/* What this node remembers of the cluster that it joins may be news to all. Without a cluster it takes the remembered one. */
+void gossip_recall(struct gossip *gossip, uint64_t now_ms, bool with_members);
 
 /* Returns whether it was news. */
 bool gossip_take_owner(struct gossip *gossip, uint64_t now_ms, const struct partition_owner *owner);

@@ -300,30 +300,6 @@ static bool is_leaving(const struct gossip *gossip, uint64_t id)
 	return member && member->node.state != NODE_ACTIVE;
 }
 
-/* False: there is nothing, or it is of no cluster. */
-static bool decode_kept(const struct gossip *gossip, struct gossip_state *state)
-{
-	if (gossip->kept_size == 0 ||
-	    gossip_state_decode(state, gossip->kept, gossip->kept_size) != 0)
-		return false;
-	if (state->cluster_id != 0)
-		return true;
-	gossip_state_release(state);
-	return false;
-}
-
-/* Who is joined may have started from an older file than this node, and must not take too few members for a majority. */
-static void recall_members(struct gossip *gossip, uint64_t now_ms)
-{
-	struct gossip_state state;
-
-	if (!decode_kept(gossip, &state))
-		return;
-	if (state.cluster_id == gossip->cluster_id)
-		take_members(gossip, now_ms, &state);
-	gossip_state_release(&state);
-}
-
 static void take_state(struct gossip *gossip, uint64_t now_ms, const struct gossip_state *state)
 {
 	const struct node *node = membership_self(gossip->membership);
@@ -340,8 +316,9 @@ static void take_state(struct gossip *gossip, uint64_t now_ms, const struct goss
 		state_taken(gossip, state);
 	if (gossip->is_joining && !state->is_request && state->scope == GOSSIP_SCOPE_ALL) {
 		gossip->cluster_id = state->cluster_id;
-		if (!state->is_whole)
-			recall_members(gossip, now_ms);
+		/* Too few members would count as a majority: the sender may have started from an older file, or was the only other voter. */
+		gossip_recall(gossip, now_ms,
+			      !state->is_whole || is_leaving(gossip, state->sender));
 		gossip_become_member(gossip, now_ms);
 	}
 }
@@ -374,26 +351,30 @@ void gossip_on_state(struct gossip *gossip, uint64_t now_ms, const struct gossip
 
 /* ---- what an earlier life knew ---- */
 
-void gossip_recall_map(struct gossip *gossip, uint64_t now_ms)
+void gossip_recall(struct gossip *gossip, uint64_t now_ms, bool with_members)
 {
 	struct gossip_state state;
 
-	if (!decode_kept(gossip, &state))
+	if (gossip->kept_size == 0 ||
+	    gossip_state_decode(&state, gossip->kept, gossip->kept_size) != 0)
 		return;
-	if (state.cluster_id == gossip->cluster_id && take_map(gossip, now_ms, &state))
-		gossip_add_action(gossip, GOSSIP_MAP_CHANGED);
+	if (gossip->cluster_id == 0)
+		gossip->cluster_id = state.cluster_id;
+	if (state.cluster_id != 0 && state.cluster_id == gossip->cluster_id) {
+		if (with_members)
+			take_members(gossip, now_ms, &state);
+		if (take_map(gossip, now_ms, &state))
+			gossip_add_action(gossip, GOSSIP_MAP_CHANGED);
+	}
 	gossip_state_release(&state);
 }
 
 /* No member is taken at this word: whether they live will turn out, and nobody has told what he knows. */
 void gossip_on_resume(struct gossip *gossip, uint64_t now_ms)
 {
-	struct gossip_state state;
-
-	if (gossip->is_joined || !decode_kept(gossip, &state))
+	if (gossip->is_joined)
 		return;
-	take_members(gossip, now_ms, &state);
-	gossip->cluster_id = state.cluster_id;
-	gossip_state_release(&state);
-	gossip_become_member(gossip, now_ms);
+	gossip_recall(gossip, now_ms, true);
+	if (gossip->cluster_id != 0)
+		gossip_become_member(gossip, now_ms);
 }

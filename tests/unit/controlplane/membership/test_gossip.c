@@ -143,7 +143,7 @@ static bool has_record_of(const struct gossip_packet *packet, uint64_t id, struc
 /* ---- joining ---- */
 
 /* Node 2 has a file that knows node 3, and joins node 1, which does not. */
-static bool brings_its_members(bool is_seed_whole)
+static bool brings_its_members(bool is_seed_whole, bool has_seed_left)
 {
 	static uint8_t file[GOSSIP_STATE_SIZE_MAX];
 	struct gossip *first = create(1, 100), *earlier = create(2, 100), *joiner = create(2, 200);
@@ -162,6 +162,8 @@ static bool brings_its_members(bool is_seed_whole)
 	remember.size = (size_t)gossip_state(earlier, false, GOSSIP_SCOPE_ALL, file, sizeof(file));
 	if (is_seed_whole)
 		gossip_set_whole(first);
+	if (has_seed_left)
+		take(first, &(struct gossip_event){ .kind = GOSSIP_GOODBYE });
 	take(joiner, &remember);
 	take(joiner,
 	     &(struct gossip_event){ .kind = GOSSIP_JOIN, .seeds = &seed, .seed_count = 1 });
@@ -177,8 +179,9 @@ static bool brings_its_members(bool is_seed_whole)
 
 static void test_a_joiner_brings_its_members_to_a_cluster_that_has_just_started(void)
 {
-	CU_ASSERT_TRUE(brings_its_members(false));
-	CU_ASSERT_FALSE(brings_its_members(true));
+	CU_ASSERT_TRUE(brings_its_members(false, false));
+	CU_ASSERT_FALSE(brings_its_members(true, false));
+	CU_ASSERT_TRUE(brings_its_members(true, true));
 }
 
 static void test_a_joiner_learns_members_and_map(void)
