@@ -11,6 +11,8 @@
  *      LOADED ----> NOTING -- the epoch --> FINAL -- is done --> TAKEN -- knows ----> DONE
  *         |                                   |                    |                   ^
  *         +------------- not good ------------+--------------------+-> OLD -> DROPPING +
+ *
+ * The items are on offer until they are TAKEN or OLD. A partition that went to another node and has come back goes from FINAL to NOTING again.
  */
 enum stage { DONE, LOADED, NOTING, FINAL, TAKEN, OLD, DROPPING };
 
@@ -95,14 +97,13 @@ static enum stage judge(struct snapshot_restore *restore, struct entry *entry)
 	struct cluster *cluster = restore->cluster;
 	enum cluster_kept_fate fate =
 		cluster_judge_kept(cluster, row->partition, row->epoch, row->epoch_last);
-	bool is_wanted = fate == CLUSTER_KEPT_IS_GOOD || fate == CLUSTER_KEPT_IS_LAST;
+	bool needs_epoch = fate == CLUSTER_KEPT_IS_LAST ||
+			   (fate == CLUSTER_KEPT_IS_GOOD && entry->stage == LOADED);
 
-	if (fate == CLUSTER_KEPT_WAITS)
+	if (fate == CLUSTER_KEPT_WAITS ||
+	    (needs_epoch && cluster_pass_to_newer(cluster, row->partition)))
 		return entry->stage;
-	if (entry->stage == LOADED && is_wanted && cluster_pass_to_newer(cluster, row->partition))
-		return LOADED;
-	cluster_offer_kept(cluster, row->partition, 0);
-	if (entry->stage == LOADED && is_wanted) {
+	if (needs_epoch) {
 		entry->is_last = fate == CLUSTER_KEPT_IS_LAST;
 		row->epoch_last = cluster_kept_epoch(cluster, row->partition, row->epoch_last);
 		restore->is_taking = true;
@@ -118,6 +119,7 @@ static enum stage judge(struct snapshot_restore *restore, struct entry *entry)
 	if (fate == CLUSTER_KEPT_IS_STRANGE && row->items > 0 &&
 	    cluster_config_of(cluster)->kept->cluster_id != 0)
 		cluster_note_loss(cluster, row->partition, LOSS_OTHER_CLUSTER, 0);
+	cluster_offer_kept(cluster, row->partition, 0);
 	restore->orphans += is_orphan(restore, entry);
 	return OLD;
 }
