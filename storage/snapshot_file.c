@@ -635,24 +635,35 @@ void snapshot_file_abort(struct snapshot_file *file)
 
 /* ---- changes ---- */
 
-/* Behind all that is there, be it a change that was cut short: readers stop at the first one that is damaged, so it is replaced. */
-static uint64_t find_end(int fd, const struct snapshot_head *head)
+/* 1: a whole section is at 'at'. 0: none. Or -ENOMEM. */
+static int read_whole_section(int fd, uint64_t at, struct snapshot_section *section)
 {
-	uint8_t bytes[SNAPSHOT_SECTION_HEAD_SIZE + PARTITION_COUNT_MAX * SNAPSHOT_CHANGE_SIZE];
+	uint8_t head[SNAPSHOT_SECTION_HEAD_SIZE], *contents;
+	bool is_whole;
+
+	if (pread(fd, head, sizeof(head), (off_t)at) != (ssize_t)sizeof(head) ||
+	    !snapshot_section_read(section, head))
+		return 0;
+	contents = malloc(section->size + 1u);
+	if (!contents)
+		return -ENOMEM;
+	is_whole = pread(fd, contents, section->size, (off_t)(at + sizeof(head))) ==
+			   (ssize_t)section->size &&
+		   snapshot_section_is_whole(head, contents, section->size);
+	free(contents);
+	return is_whole;
+}
+
+/* Behind all that is there, be it a change that was cut short: readers stop at the first one that is damaged, so it is replaced. */
+static int find_end(int fd, const struct snapshot_head *head, uint64_t *at)
+{
 	struct snapshot_section section;
-	uint64_t at = head->size;
+	int result;
 
-	for (;;) {
-		ssize_t got = pread(fd, bytes, sizeof(bytes), (off_t)at);
-
-		if (got < (ssize_t)SNAPSHOT_SECTION_HEAD_SIZE ||
-		    !snapshot_section_read(&section, bytes) ||
-		    section.size + SNAPSHOT_SECTION_HEAD_SIZE > (size_t)got ||
-		    !snapshot_section_is_whole(bytes, bytes + SNAPSHOT_SECTION_HEAD_SIZE,
-					       section.size))
-			return at;
-		at += snapshot_section_span(section.size);
-	}
+	*at = head->size;
+	while ((result = read_whole_section(fd, *at, &section)) > 0)
+		*at += snapshot_section_span(section.size);
+	return result;
 }
 
 static int check_notable(const struct snapshot_file *file, int fd, const struct snapshot_head *head)
@@ -668,27 +679,27 @@ static int check_notable(const struct snapshot_file *file, int fd, const struct 
 	return examine_status(file, &about) == SNAPSHOT_IS_INTACT ? 0 : -ESTALE;
 }
 
-int snapshot_file_note(struct snapshot_file *file, const struct snapshot_head *head,
-		       const struct snapshot_change *changes, uint32_t count)
+int snapshot_file_extend(struct snapshot_file *file, const struct snapshot_head *head,
+			 struct snapshot_section *section, uint8_t *contents)
 {
-	uint8_t bytes[SNAPSHOT_SECTION_HEAD_SIZE + PARTITION_COUNT_MAX * SNAPSHOT_CHANGE_SIZE];
-	struct snapshot_section section = { .kind = SNAPSHOT_CHANGES,
-					    .count = count,
-					    .file = head->id };
-	uint8_t *contents = bytes + SNAPSHOT_SECTION_HEAD_SIZE;
+	uint8_t *bytes = contents - SNAPSHOT_ROOM_BEFORE;
 	int fd = open_as_it_is(file->path, O_RDWR);
+	uint64_t end;
 	int result;
 
 	if (fd < 0)
 		return -errno;
 	result = check_notable(file, fd, head);
+	if (result == 0)
+		result = find_end(fd, head, &end);
 	if (result != 0) {
 		close(fd);
 		return result;
 	}
-	section.size = snapshot_changes_write(contents, changes, count);
-	snapshot_section_seal(bytes, &section, contents);
-	result = file_write_at(fd, find_end(fd, head), bytes, snapshot_section_span(section.size));
+	section->file = head->id;
+	memset(contents + section->size, 0, SNAPSHOT_ROOM_BEHIND);
+	snapshot_section_seal(bytes, section, contents);
+	result = file_write_at(fd, end, bytes, snapshot_section_span(section->size));
 	if (result == 0 && fdatasync(fd) != 0)
 		result = -errno;
 	snapshot_file_adopt(file, fd, head->id);

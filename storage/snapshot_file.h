@@ -84,10 +84,22 @@ int snapshot_file_commit(struct snapshot_file *file, struct snapshot_head *head,
 /* The old one stays, and the disk has its space back. */
 void snapshot_file_abort(struct snapshot_file *file);
 
-/* Adds changes to the snapshot that is there, which 'head' is the head of; none say that it is outdated. Waits for the disk. -EMLINK: the file has a second name, which may be a
- * backup, and stays as it is.
+/* Adds a section, given as for snapshot_file_append(), to the snapshot that is there, which 'head' is the head of. Waits for the disk. -EMLINK: the file has a second name,
+ * which may be a backup, and stays as it is.
  */
-int snapshot_file_note(struct snapshot_file *file, const struct snapshot_head *head,
-		       const struct snapshot_change *changes, uint32_t count);
+int snapshot_file_extend(struct snapshot_file *file, const struct snapshot_head *head,
+			 struct snapshot_section *section, uint8_t *contents);
+
+/* Extends it by changes; none say that it is outdated. */
+static inline int snapshot_file_note(struct snapshot_file *file, const struct snapshot_head *head,
+				     const struct snapshot_change *changes, uint32_t count)
+{
+	uint8_t bytes[SNAPSHOT_ROOM_BEFORE + PARTITION_COUNT_MAX * SNAPSHOT_CHANGE_SIZE +
+		      SNAPSHOT_ROOM_BEHIND];
+	struct snapshot_section section = { .kind = SNAPSHOT_CHANGES, .count = count };
+
+	section.size = snapshot_changes_write(bytes + SNAPSHOT_ROOM_BEFORE, changes, count);
+	return snapshot_file_extend(file, head, &section, bytes + SNAPSHOT_ROOM_BEFORE);
+}
 
 #endif

@@ -11,7 +11,7 @@
 
 /* A file is a head and sections, all numbers little-endian, each section at a multiple of 8 bytes:
  *
- *      | head | items | items | ... | partitions | cluster | changes | changes ...
+ *      | head | items | items | ... | partitions | cluster | changes | cluster ...
  *                                                          ^ head.size: what is behind it came later
  *
  * What a later release adds must leave this readable: a section of a new kind that may be skipped, fields behind those that are known

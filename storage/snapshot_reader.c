@@ -206,6 +206,11 @@ static enum snapshot_outcome take_other(struct snapshot_reader *reader,
 		info->cluster = buffer->bytes;
 		info->cluster_size = section->size;
 		*buffer = (struct snapshot_buffer){ 0 };
+	} else if (section->kind == SNAPSHOT_CLUSTER) {
+		free(info->later_cluster);
+		info->later_cluster = buffer->bytes;
+		info->later_cluster_size = section->size;
+		*buffer = (struct snapshot_buffer){ 0 };
 	} else if (section->kind == SNAPSHOT_CHANGES) {
 		info->is_outdated |= section->count == 0;
 		for (uint32_t i = 0;
@@ -267,6 +272,7 @@ void snapshot_info_free(struct snapshot_info *info)
 {
 	free(info->rows);
 	free(info->cluster);
+	free(info->later_cluster);
 	*info = (struct snapshot_info){ 0 };
 }
 

@@ -42,6 +42,8 @@ struct snapshot_info {
 		rows; /* as the changes behind the file left them: those that are another node's by now are gone */
 	uint8_t *cluster; /* NULL: it was a node by itself */
 	uint32_t cluster_size;
+	uint8_t *later_cluster; /* the last that was added to the finished file; NULL: none */
+	uint32_t later_cluster_size;
 	bool is_outdated; /* the node has taken writes since it saved */
 };
 

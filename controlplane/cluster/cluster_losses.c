@@ -79,7 +79,7 @@ void cluster_recall_losses(struct cluster *cluster)
 	struct node node;
 
 	if (!kept || kept->cluster_id != gossip_cluster_id(cluster->gossip) ||
-	    gossip_state_decode(&state, kept->state, kept->state_size) != 0)
+	    gossip_state_decode(&state, kept->latest, kept->latest_size) != 0)
 		return;
 	for (uint32_t i = 0; i < state.record_count; i++) {
 		if (node_record_decode(&node, state.records[i].bytes, state.records[i].size) == 0)

@@ -12,7 +12,7 @@ static uint64_t recall_members(const struct cluster *cluster, const struct clust
 	struct node node;
 
 	if (kept->cluster_id == 0 ||
-	    gossip_state_decode(&state, kept->state, kept->state_size) != 0)
+	    gossip_state_decode(&state, kept->latest, kept->latest_size) != 0)
 		return 0;
 	for (uint32_t i = 0; i < state.record_count; i++) {
 		if (node_record_decode(&node, state.records[i].bytes, state.records[i].size) == 0 &&
@@ -34,8 +34,8 @@ void cluster_restoring_init(struct cluster *cluster)
 		partition_set_add(&cluster->restoring, p);
 	cluster->remembered = recall_members(cluster, kept);
 	cluster_step(cluster, &(struct gossip_event){ .kind = GOSSIP_REMEMBER,
-						      .bytes = kept->state,
-						      .size = kept->state_size });
+						      .bytes = kept->latest,
+						      .size = kept->latest_size });
 }
 
 void cluster_restoring_joined(struct cluster *cluster)
@@ -164,7 +164,7 @@ uint64_t cluster_generation_after_kept(const struct cluster_kept *kept, const st
 	struct node then;
 
 	if (!kept || kept->cluster_id == 0 ||
-	    gossip_state_decode(&state, kept->state, kept->state_size) != 0)
+	    gossip_state_decode(&state, kept->latest, kept->latest_size) != 0)
 		return generation;
 	if (find_record(&state, self->id, &then) && then.generation >= generation)
 		generation = node_generation_after(self, then.generation);

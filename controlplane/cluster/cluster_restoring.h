@@ -17,6 +17,9 @@ struct cluster_kept {
 	const uint8_t *state; /* what that life would have told a member, GOSSIP_SCOPE_ALL */
 	uint32_t state_size;
 	bool is_outdated; /* that life may have gone on after it saved */
+	/* The last state that was added to the file since the save, or else 'state' again. */
+	const uint8_t *latest;
+	uint32_t latest_size;
 };
 
 /* A node that finds no member goes on with the cluster that it knew, which so survives that all its nodes end: fenced, until enough members are back. One that

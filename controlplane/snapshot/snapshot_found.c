@@ -77,13 +77,19 @@ static enum snapshot_outcome read_cluster(struct snapshot_found *found,
 	found->is_of_member = info->cluster && options->cluster_listen.port == 0;
 	if (!info->cluster || found->is_of_member)
 		return SNAPSHOT_GOOD;
-	if (gossip_state_decode(&state, info->cluster, info->cluster_size) != 0) {
+	found->kept = (struct cluster_kept){
+		.state = info->cluster,
+		.state_size = info->cluster_size,
+		.is_outdated = info->is_outdated,
+		.latest = info->later_cluster ? info->later_cluster : info->cluster,
+		.latest_size = info->later_cluster ? info->later_cluster_size : info->cluster_size,
+	};
+	if (gossip_state_decode(&state, found->kept.latest, found->kept.latest_size) != 0) {
 		snprintf(found->reader.problem, SNAPSHOT_PROBLEM_SIZE,
 			 "what it says of the cluster cannot be read");
 		return SNAPSHOT_DAMAGED;
 	}
-	found->kept = (struct cluster_kept){ state.cluster_id, info->cluster, info->cluster_size,
-					     info->is_outdated };
+	found->kept.cluster_id = state.cluster_id;
 	is_own = state.sender == node_id_of_name(options->node_name);
 	gossip_state_release(&state);
 	if (is_own)

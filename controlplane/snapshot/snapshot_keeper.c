@@ -39,7 +39,12 @@ struct snapshot_keeper {
 	bool is_rewriting;          /* that save has only what was loaded */
 	bool is_marking;            /* that save says that it is outdated */
 	uint32_t repeats;
-	uint32_t member_count; /* at the last tick */
+	uint64_t member_ids[NODE_COUNT_MAX]; /* by index, at the last tick; 0 = none */
+	uint32_t arrivals;                   /* ticks at which a member had come */
+	uint32_t arrivals_planned;           /* of those, known to that save or note */
+	uint32_t arrivals_filed;
+	uint64_t cluster_planned;
+	uint64_t cluster_filed; /* the id that the file names; 0 = none */
 	bool is_ordered;
 	bool is_stopped;
 	uint32_t orphans_planned; /* snapshot_restore_orphans() when that save began */
@@ -108,15 +113,17 @@ static bool look_at_members(struct snapshot_keeper *keeper)
 {
 	const struct membership *members =
 		gossip_membership(cluster_gossip(keeper->options.cluster));
-	uint32_t before = keeper->member_count;
+	bool has_come = false;
 
-	keeper->member_count = 1;
 	for (uint32_t i = 1; i < membership_index_end(members); i++) {
 		const struct member *member = membership_at(members, i);
+		uint64_t id = member && member_state(member) <= MEMBER_DEAD ? member->node.id : 0;
 
-		keeper->member_count += member && member_state(member) <= MEMBER_DEAD;
+		has_come |= id != 0 && id != keeper->member_ids[i];
+		keeper->member_ids[i] = id;
 	}
-	return before != 0 && keeper->member_count > before;
+	keeper->arrivals += has_come;
+	return has_come;
 }
 
 /* Whether the node has items that it has not loaded: it serves them, or keeps their last copy. */
@@ -250,6 +257,42 @@ static bool must_mark(const struct snapshot_keeper *keeper)
 	return false;
 }
 
+/* A node that has left for good must not continue its cluster when it is started again. */
+static bool stays_member(const struct cluster *cluster)
+{
+	return cluster_config_of(cluster)->has_bus &&
+	       (cluster_phase(cluster) != CLUSTER_LEFT ||
+		gossip_self(cluster_gossip(cluster))->is_returning);
+}
+
+/* A save may be far off, and none is made during a restore. */
+static bool must_add_members(const struct snapshot_keeper *keeper)
+{
+	const struct gossip *gossip = cluster_gossip(keeper->options.cluster);
+
+	return keeper->arrivals != keeper->arrivals_filed &&
+	       keeper->watch.presence == SNAPSHOT_IS_INTACT && gossip_is_joined(gossip) &&
+	       keeper->cluster_filed == gossip_cluster_id(gossip) &&
+	       stays_member(keeper->options.cluster) && !keeper->is_stopped;
+}
+
+static int plan_members(struct snapshot_keeper *keeper)
+{
+	uint8_t *state = malloc(SNAPSHOT_NOTE_STATE_SIZE);
+	int size = state ? cluster_give_state(keeper->options.cluster, false, GOSSIP_SCOPE_ALL,
+					      state + SNAPSHOT_ROOM_BEFORE, GOSSIP_STATE_SIZE_MAX)
+			 : -ENOMEM;
+
+	if (size < 0) {
+		free(state);
+		return size;
+	}
+	keeper->note.state = state;
+	keeper->note.state_size = (uint32_t)size;
+	keeper->arrivals_planned = keeper->arrivals;
+	return 0;
+}
+
 static void fail_note(struct snapshot_keeper *keeper, int error)
 {
 	keeper->note_at_ms = now_of(keeper) + RETRY_MS;
@@ -263,9 +306,12 @@ static void fail_note(struct snapshot_keeper *keeper, int error)
 static void end_note(struct snapshot_keeper *keeper)
 {
 	struct snapshot_note *note = &keeper->note;
+	bool has_members = note->state != NULL;
 	int error = snapshot_note_end(note);
 
-	if (error == 0 && !note->is_look) {
+	if (error == 0 && has_members) {
+		keeper->arrivals_filed = keeper->arrivals_planned;
+	} else if (error == 0 && !note->is_look) {
 		snapshot_ledger_note(&keeper->ledger, note->changes, note->count);
 		keeper->is_marked |= note->count == 0;
 	}
@@ -278,17 +324,21 @@ static void end_note(struct snapshot_keeper *keeper)
 static bool begin_note(struct snapshot_keeper *keeper)
 {
 	struct snapshot_note *note = &keeper->note;
+	bool has_members = must_add_members(keeper);
 	int error;
 
 	note->count = snapshot_ledger_changes(&keeper->ledger, !has_orphans(keeper), note->changes);
-	note->is_look = is_borrowed(keeper) || (note->count == 0 && !must_mark(keeper)) ||
+	note->is_look = is_borrowed(keeper) ||
+			(!has_members && note->count == 0 && !must_mark(keeper)) ||
 			now_of(keeper) < keeper->note_at_ms;
 	if (note->is_look && (keeper->is_ordered || now_of(keeper) < keeper->watch.look_at_ms))
 		return false;
 	note->file = keeper->options.file;
 	note->head = keeper->status.head;
 	keeper->watch.look_at_ms = now_of(keeper) + SNAPSHOT_LOOK_MS;
-	error = snapshot_note_begin(note);
+	error = has_members && !note->is_look ? plan_members(keeper) : 0;
+	if (error == 0)
+		error = snapshot_note_begin(note);
 	if (error != 0 && !note->is_look)
 		fail_note(keeper, error);
 	return error == 0;
@@ -331,6 +381,8 @@ static void succeed(struct snapshot_keeper *keeper, const struct snapshot_result
 {
 	snapshot_ledger_file(&keeper->ledger, snapshot_save_plan(keeper->save));
 	keeper->orphans_kept = keeper->orphans_planned;
+	keeper->arrivals_filed = keeper->arrivals_planned;
+	keeper->cluster_filed = keeper->cluster_planned;
 	keeper->note_at_ms = 0;
 	keeper->is_marked = keeper->is_marking;
 	memcpy(keeper->versions, keeper->versions_planned, sizeof(keeper->versions));
@@ -385,19 +437,13 @@ static void begin_save(struct snapshot_keeper *keeper)
 		fail(keeper, error);
 }
 
-/* A node that has left for good must not continue its cluster when it is started again. */
-static bool stays_member(const struct cluster *cluster)
-{
-	return cluster_config_of(cluster)->has_bus &&
-	       (cluster_phase(cluster) != CLUSTER_LEFT ||
-		gossip_self(cluster_gossip(cluster))->is_returning);
-}
-
 /* The file says of the cluster what the loaded one did: the node may be in none yet, or in another one. */
 static void confirm_rewrite(struct snapshot_keeper *keeper)
 {
 	const struct cluster_kept *kept = cluster_config_of(keeper->options.cluster)->kept;
 
+	keeper->arrivals_planned = 0;
+	keeper->cluster_planned = kept->cluster_id;
 	snapshot_save_confirm(keeper->save, kept->state, kept->state_size);
 }
 
@@ -410,6 +456,8 @@ static void confirm_with_state(struct snapshot_keeper *keeper)
 	if (state && stays_member(cluster))
 		size = cluster_give_state(cluster, false, GOSSIP_SCOPE_ALL, state,
 					  GOSSIP_STATE_SIZE_MAX);
+	keeper->arrivals_planned = keeper->arrivals;
+	keeper->cluster_planned = size > 0 ? gossip_cluster_id(cluster_gossip(cluster)) : 0;
 	if (size < 0)
 		snapshot_save_cancel(keeper->save);
 	else
@@ -558,6 +606,8 @@ struct snapshot_keeper *snapshot_keeper_create(const struct snapshot_keeper_opti
 	keeper->status.interval_ms = options->interval_ms;
 	keeper->status.head = options->head;
 	keeper->settled_at_ms = NEVER;
+	if (cluster_config_of(options->cluster)->kept)
+		keeper->cluster_filed = cluster_config_of(options->cluster)->kept->cluster_id;
 	keeper->ledger.partition_count = cluster_config_of(options->cluster)->partition_count;
 	look_at_partitions(keeper);
 	for (uint32_t p = 0; p < keeper->ledger.partition_count; p++) {

@@ -242,6 +242,8 @@ static void begin(struct sim *sim)
 	sim_draw_sizes(sim);
 	sim_draw_disks(sim);
 	for (uint32_t i = 0; i < sim->node_count; i++) {
+		if (sim->options.layout)
+			sim->servers[i].is_away |= sim->options.layout->away >> i & 1;
 		if (!sim->servers[i].is_away)
 			sim_start_node(sim, i);
 	}

@@ -115,6 +115,7 @@ struct sim_script {
 struct sim_layout {
 	uint32_t witnesses; /* keep no data */
 	uint32_t remote;    /* are on the bus only, until all is healed */
+	uint32_t away;      /* are no members at first */
 	uint32_t older;     /* say in their records that they answer no polls */
 	uint32_t zones[SIM_NODE_MAX];
 };

@@ -144,22 +144,20 @@ void snapshot_file_abort(struct snapshot_file *file)
 	file->next_fd = -1;
 }
 
-int snapshot_file_note(struct snapshot_file *file, const struct snapshot_head *head,
-		       const struct snapshot_change *changes, uint32_t count)
+int snapshot_file_extend(struct snapshot_file *file, const struct snapshot_head *head,
+			 struct snapshot_section *section, uint8_t *contents)
 {
-	uint8_t bytes[SNAPSHOT_ROOM_BEFORE + PARTITION_COUNT_MAX * SNAPSHOT_CHANGE_SIZE];
-	struct snapshot_section section = { .kind = SNAPSHOT_CHANGES,
-					    .count = count,
-					    .file = head->id };
+	uint8_t *bytes = contents - SNAPSHOT_ROOM_BEFORE;
 
 	if (file->is_off)
 		return 0;
 	if (file->fd < 0)
 		return -ENOENT;
-	section.size = snapshot_changes_write(bytes + SNAPSHOT_ROOM_BEFORE, changes, count);
-	snapshot_section_seal(bytes, &section, bytes + SNAPSHOT_ROOM_BEFORE);
+	section->file = head->id;
+	memset(contents + section->size, 0, SNAPSHOT_ROOM_BEHIND);
+	snapshot_section_seal(bytes, section, contents);
 	write_at(file->fd, (uint64_t)lseek(file->fd, 0, SEEK_END), bytes,
-		 snapshot_section_span(section.size));
+		 snapshot_section_span(section->size));
 	return 0;
 }
 

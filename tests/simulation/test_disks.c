@@ -416,18 +416,88 @@ static void a_member_that_has_just_come_back_is_asked_for_its_file(void)
 	play(miss_the_offers, 4);
 }
 
+static void set_apart(struct sim *sim, uint32_t index)
+{
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		if (i == index)
+			continue;
+		sim_cut(sim, i, index);
+		sim_cut(sim, index, i);
+	}
+}
+
+/* Node 2 is about to serve the newest file when it is cut off. An operator gives it up, and it is back before anybody serves. */
+static void interrupt_a_restore(void *context, struct sim *sim)
+{
+	struct partition_claims claims;
+	struct sim_node *newest;
+
+	(void)context;
+	save_three_ages(sim);
+	crash_all(sim);
+	start_all(sim);
+	newest = sim->servers[2].node;
+	for (uint32_t i = 0;
+	     i < 20000 && partition_is_importing(unit_dataplane_partition(&newest->dataplane, 0));
+	     i++)
+		sim_run_for(sim, 1000, NULL);
+	for (uint32_t i = 0; i < 3; i++)
+		hold_snapshots(sim, i, true);
+	set_apart(sim, 2);
+	sim_run_for(sim, 15 * SECOND_US, NULL);
+	CU_ASSERT_EQUAL(sim_node_claim(sim->servers[3].node, sim->now_us, 0, &claims), 0);
+	sim_run_for(sim, 5 * SECOND_US, NULL);
+	CU_ASSERT(partition_map_owner(gossip_map(sim->servers[3].node->gossip), 0) != newest->id);
+	sim_mend(sim);
+	sim_run_for(sim, 12 * SECOND_US, NULL);
+	for (uint32_t i = 0; i < 3; i++)
+		hold_snapshots(sim, i, false);
+	sim_run_for(sim, 5 * SECOND_US, NULL);
+	CU_ASSERT(sim_node_serves(newest, 0));
+}
+
+static void a_file_is_on_offer_until_it_is_taken(void)
+{
+	play(interrupt_a_restore, 4);
+}
+
+/* Node 2 joins, and the others crash before their next save. */
+static void crash_after_a_join(void *context, struct sim *sim)
+{
+	(void)context;
+	prepare(sim);
+	for (uint32_t i = 0; i < 2; i++) {
+		sim->servers[i].disk->interval_ms = 0;
+		sim_crash_node(sim, i);
+		sim_restart_node(sim, i);
+		sim_run_for(sim, 6 * SECOND_US, NULL);
+	}
+	sim_restart_node(sim, 2);
+	sim_run_for(sim, SECOND_US / 2, NULL);
+	set_apart(sim, 2);
+	sim_crash_node(sim, 0);
+	sim_crash_node(sim, 1);
+	sim_restart_node(sim, 0);
+	sim_restart_node(sim, 1);
+	sim_run_for(sim, 10 * SECOND_US, NULL);
+	CU_ASSERT(gossip_is_joined(sim->servers[0].node->gossip));
+	CU_ASSERT(sim_node_sees(sim->servers[0].node, 2) <= MEMBER_DEAD);
+	CU_ASSERT_FALSE(sim_node_is_open(sim->servers[0].node));
+}
+
+static void a_member_that_has_just_joined_is_not_forgotten(void)
+{
+	play_in(crash_after_a_join, 3, &(struct sim_layout){ .away = 1u << 2 });
+}
+
 /* Two of three nodes vote the third out, go on, and crash before any file knows that. */
 static void forget_a_vote(struct sim *sim, uint32_t survivor)
 {
 	struct partition_loss loss;
 
-	for (uint32_t i = 0; i < sim->node_count; i++) {
+	for (uint32_t i = 0; i < sim->node_count; i++)
 		hold_snapshots(sim, i, true);
-		if (i == survivor)
-			continue;
-		sim_cut(sim, i, survivor);
-		sim_cut(sim, survivor, i);
-	}
+	set_apart(sim, survivor);
 	for (uint32_t i = 0; i < sim->client_count; i++) {
 		sim->clients[i].gone = 1u << survivor;
 		sim->clients[i].refuge = (survivor + 1) % 3;
@@ -582,6 +652,8 @@ int main(void)
 		UNIT_TEST(the_newest_file_waits_for_an_owner_that_was_given_the_partition),
 		UNIT_TEST(the_second_newest_file_counts_when_the_newest_is_gone),
 		UNIT_TEST(a_member_that_has_just_come_back_is_asked_for_its_file),
+		UNIT_TEST(a_file_is_on_offer_until_it_is_taken),
+		UNIT_TEST(a_member_that_has_just_joined_is_not_forgotten),
 		UNIT_TEST(a_vote_that_a_majority_has_forgotten_is_told),
 		UNIT_TEST(the_last_of_three_copies_tells_no_loss),
 		UNIT_TEST(a_node_that_has_just_started_does_not_remove_the_last_copy),

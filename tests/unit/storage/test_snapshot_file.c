@@ -312,6 +312,35 @@ static void changes_are_read_until_one_was_cut_short(void)
 	count_files(true);
 }
 
+/* Larger than any list of changes. */
+static void the_last_cluster_that_was_added_is_read(void)
+{
+	enum { SIZE = 100001 };
+	static const struct snapshot_change lost[] = { { 2, 0 } };
+	static uint8_t bytes[SNAPSHOT_ROOM_BEFORE + SIZE + SNAPSHOT_ROOM_BEHIND];
+	uint8_t *contents = bytes + SNAPSHOT_ROOM_BEFORE;
+	struct snapshot_file *file = open_place();
+	struct snapshot_head head;
+	struct found found;
+
+	CU_ASSERT_EQUAL(save(file, 5, &head, false), 0);
+	for (uint8_t i = 1; i <= 3; i++) {
+		struct snapshot_section section = { .kind = SNAPSHOT_CLUSTER, .size = SIZE };
+
+		memset(contents, i, SIZE);
+		CU_ASSERT_EQUAL(snapshot_file_extend(file, &head, &section, contents), 0);
+	}
+	CU_ASSERT_EQUAL(snapshot_file_note(file, &head, lost, 1), 0);
+	look(&found);
+	CU_ASSERT_EQUAL(found.about.row_count, 1);
+	CU_ASSERT_EQUAL_FATAL(found.about.later_cluster_size, SIZE);
+	CU_ASSERT_EQUAL(memcmp(found.about.later_cluster, contents, SIZE), 0);
+	CU_ASSERT_NOT_EQUAL(found.about.cluster[0], 3);
+	forget(&found);
+	snapshot_file_close(file);
+	count_files(true);
+}
+
 /* ---- the place ---- */
 
 static void a_place_has_one_user(void)
@@ -425,6 +454,7 @@ int main(void)
 		UNIT_TEST(a_truncated_one_is_read_up_to_its_end),
 		UNIT_TEST(what_must_not_be_skipped_is_refused),
 		UNIT_TEST(changes_are_read_until_one_was_cut_short),
+		UNIT_TEST(the_last_cluster_that_was_added_is_read),
 		UNIT_TEST(a_place_has_one_user),
 		UNIT_TEST(leftovers_are_removed),
 		UNIT_TEST(one_that_was_not_used_is_kept),

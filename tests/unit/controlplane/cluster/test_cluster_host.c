@@ -701,7 +701,11 @@ static void save(struct member_node *node)
 
 	CU_ASSERT_TRUE_FATAL(size > 0);
 	node->kept = (struct cluster_kept){ gossip_cluster_id(cluster_gossip(node->cluster)),
-					    node->state, (uint32_t)size, false };
+					    node->state,
+					    (uint32_t)size,
+					    false,
+					    node->state,
+					    (uint32_t)size };
 }
 
 static void what_was_kept_is_served_with_its_data(void)
