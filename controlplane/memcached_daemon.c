@@ -3,6 +3,7 @@
 #include "controlplane/memcached_daemon.h"
 
 #include <arpa/inet.h>
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -19,6 +20,7 @@
 #include "controlplane/util/listener_guard.h"
 #include "controlplane/config/memcached_users.h"
 #include "controlplane/util/secret_file.h"
+#include "controlplane/util/token_bucket.h"
 #include "dataplane/dataplane_memcached.h"
 
 #define BACKLOG 1024
@@ -32,6 +34,14 @@ struct user_set {
 	struct user_set *older;
 };
 
+/* Between two lines about one kind of refusal. */
+#define REFUSAL_LOG_S 60u
+
+struct refusal_log {
+	struct token_bucket seconds;
+	uint64_t seen[WORKER_COUNT_MAX];
+};
+
 struct memcached_daemon {
 	struct memcached_daemon_options options;
 	struct memcached_node *node;
@@ -40,6 +50,7 @@ struct memcached_daemon {
 	int sockets[OPTION_LISTENERS_MAX];
 	bool is_listening;
 	uint64_t lacking; /* the member that was last logged */
+	struct refusal_log refusals[MEMCACHED_REFUSAL_KINDS];
 };
 
 /* ---- sockets ---- */
@@ -70,13 +81,19 @@ static void remove_left_over(const struct sockaddr_un *address)
 	close(fd);
 }
 
-static int bind_path(int fd, const char *path)
+/* Nobody can connect before the mode is set, since the socket does not listen yet. */
+static int bind_path(int fd, const char *path, uint32_t mode)
 {
 	struct sockaddr_un address = { .sun_family = AF_UNIX };
+	struct stat status;
 
 	memcpy(address.sun_path, path, strlen(path) + 1);
 	remove_left_over(&address);
-	return bind(fd, (const struct sockaddr *)&address, sizeof(address));
+	if (bind(fd, (const struct sockaddr *)&address, sizeof(address)) != 0)
+		return -1;
+	if (mode == OPTION_AUTO && stat(path, &status) == 0)
+		mode = (status.st_mode & 0777) | OPTION_SOCKET_GROUP;
+	return chmod(path, mode);
 }
 
 static int bind_endpoint(int fd, const struct option_endpoint *endpoint)
@@ -110,12 +127,13 @@ static const char *advice(int error)
 static int open_socket(struct memcached_daemon *daemon, const struct option_listener *listener,
 		       char *error, size_t error_size)
 {
+	uint32_t mode = daemon->options.options->memcached_socket_mode;
 	bool is_path = listener->endpoint.port == 0;
 	int fd = socket(is_path ? AF_UNIX : AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	char text[OPTION_PATH_SIZE];
 	int result;
 
-	if (fd >= 0 && (is_path ? bind_path(fd, listener->path)
+	if (fd >= 0 && (is_path ? bind_path(fd, listener->path, mode)
 				: bind_endpoint(fd, &listener->endpoint)) == 0) {
 		daemon->sockets[daemon->socket_count++] = fd;
 		return 0;
@@ -212,6 +230,50 @@ static uint32_t connections_max(const struct options *options, const struct log 
 	return (uint32_t)left;
 }
 
+/* "NAME|ADDRESS|PORT ...": clients look a name without an address up. */
+static void list_servers(char text[MEMCACHED_SERVERS_SIZE], const struct option_endpoints *servers)
+{
+	size_t used = 0;
+
+	static_assert(OPTION_ENDPOINT_COUNT_MAX * (OPTION_HOST_SIZE + 8) < MEMCACHED_SERVERS_SIZE,
+		      "all of them fit");
+	for (uint32_t i = 0; i < servers->count; i++) {
+		const struct in_addr ipv4 = { htonl(servers->items[i].ipv4) };
+		char address[INET_ADDRSTRLEN];
+
+		inet_ntop(AF_INET, &ipv4, address, sizeof(address));
+		used += (size_t)snprintf(text + used, MEMCACHED_SERVERS_SIZE - used, "%s%s|%s|%u",
+					 used ? " " : "", address, address, servers->items[i].port);
+	}
+	for (uint32_t i = 0; i < servers->host_count; i++)
+		used += (size_t)snprintf(text + used, MEMCACHED_SERVERS_SIZE - used, "%s%s||%u",
+					 used ? " " : "", servers->hosts[i].name,
+					 servers->hosts[i].port);
+}
+
+static void make_settings(struct memcached_settings *settings, const struct options *options)
+{
+	settings->forbids_flush = !options->memcached_flush_all;
+	settings->forbids_listing = !options->memcached_list_keys;
+	settings->evicts = options->storage_eviction != EVICTION_NONE;
+	settings->backlog = BACKLOG;
+	list_servers(settings->servers, &options->memcached_servers);
+	for (uint32_t i = options->memcached_listen.count; i-- > 0;) {
+		const struct option_listener *listener = &options->memcached_listen.items[i];
+		const struct in_addr ipv4 = { htonl(listener->endpoint.ipv4) };
+		struct stat status;
+
+		if (listener->endpoint.port != 0) {
+			settings->port = (uint16_t)listener->endpoint.port;
+			inet_ntop(AF_INET, &ipv4, settings->address, sizeof(settings->address));
+		} else if (stat(listener->path, &status) == 0) {
+			snprintf(settings->path, sizeof(settings->path), "%s", listener->path);
+			settings->socket_mode = status.st_mode & 0777;
+		}
+	}
+}
+
+/* When the sockets are bound. */
 static void make_options(struct dataplane_memcached_options *made, const struct options *options)
 {
 	memset(made, 0, sizeof(*made));
@@ -220,6 +282,7 @@ static void make_options(struct dataplane_memcached_options *made, const struct 
 		.line_size_max = options->memcached_line_size,
 		.output_size_max = (uint32_t)options->memcached_unread_size,
 	};
+	make_settings(&made->settings, options);
 	made->networks.count = options->memcached_allow.count;
 	for (uint32_t i = 0; i < made->networks.count; i++) {
 		const struct option_network *network = &options->memcached_allow.items[i];
@@ -235,6 +298,7 @@ int memcached_daemon_create(struct memcached_daemon **result,
 {
 	struct dataplane_memcached_options made;
 	struct memcached_daemon *daemon;
+	uint32_t connections;
 	int status;
 
 	*result = NULL;
@@ -245,13 +309,17 @@ int memcached_daemon_create(struct memcached_daemon **result,
 	if (!daemon)
 		return -ENOMEM;
 	daemon->options = *options;
+	for (uint32_t kind = 0; kind < MEMCACHED_REFUSAL_KINDS; kind++)
+		token_bucket_init(&daemon->refusals[kind].seconds, 1, 1,
+				  world_now_ms(options->log->world));
+	connections = connections_max(options->options, options->log);
+	status = open_sockets(daemon, error, error_size);
 	make_options(&made, options->options);
-	made.limits.connections_max = connections_max(options->options, options->log);
-	status = dataplane_memcached_create(&daemon->node, options->dataplane, &made);
+	made.limits.connections_max = connections;
+	if (status == 0)
+		status = dataplane_memcached_create(&daemon->node, options->dataplane, &made);
 	if (status == 0)
 		status = read_users(daemon, SECRET_FILE_START_MS, error, error_size);
-	if (status == 0)
-		status = open_sockets(daemon, error, error_size);
 	if (status == 0)
 		*result = daemon;
 	else
@@ -273,6 +341,44 @@ void memcached_daemon_destroy(struct memcached_daemon *daemon)
 		free(set);
 	}
 	free(daemon);
+}
+
+/* ---- refusals ---- */
+
+/* Each line counts those since the one before, and names the client of one of the last. */
+static void log_refusals(struct memcached_daemon *daemon)
+{
+	static const char *const messages[MEMCACHED_REFUSAL_KINDS] = {
+		/* clang-format off */
+		[MEMCACHED_REFUSAL_COMMAND] = "refused commands that are unknown or malformed",
+		[MEMCACHED_REFUSAL_FORBIDDEN] = "refused commands that memcached.flush_all or memcached.list_keys forbids",
+		[MEMCACHED_REFUSAL_LOGIN] = "refused clients without a name and password of memcached.password_file",
+		[MEMCACHED_REFUSAL_TOO_LARGE] = "refused values that are larger than storage.value_size_max",
+		[MEMCACHED_REFUSAL_NO_MEMORY] = "refused values for lack of memory: raise storage.memory, or set storage.mode to cache",
+		[MEMCACHED_REFUSAL_CLUSTER] = "commands have failed in the cluster: see godwitctl cluster check",
+		[MEMCACHED_REFUSAL_STRANGER] = "refused connections from outside memcached.allow",
+		[MEMCACHED_REFUSAL_TOO_MANY] = "refused connections: raise memcached.connections, or the limit of open files",
+		[MEMCACHED_REFUSAL_SLOW] = "closed connections of slow clients, whose bytes took too much memory",
+		/* clang-format on */
+	};
+	uint64_t now_ms = world_now_ms(daemon->options.log->world);
+	char client[MEMCACHED_CLIENT_TEXT_SIZE];
+
+	for (uint32_t kind = 0; kind < MEMCACHED_REFUSAL_KINDS; kind++) {
+		struct refusal_log *log = &daemon->refusals[kind];
+		struct memcached_refusal news;
+
+		if (!token_bucket_is_open(&log->seconds, now_ms))
+			continue;
+		news = dataplane_memcached_refusals(daemon->node, kind, log->seen);
+		if (news.count == 0)
+			continue;
+		token_bucket_spend(&log->seconds, REFUSAL_LOG_S + 1); /* one was saved up */
+		log_warning(daemon->options.log, "memcached", messages[kind],
+			    "count=%" PRIu64 " client=%s answer=\"%.*s\"", news.count,
+			    memcached_client_text(news.client, client),
+			    (int)strcspn(news.answer, "\r"), news.answer);
+	}
 }
 
 /* ---- when ---- */
@@ -322,6 +428,8 @@ static void start_listening(struct memcached_daemon *daemon)
 
 void memcached_daemon_look(struct memcached_daemon *daemon)
 {
+	if (daemon)
+		log_refusals(daemon);
 	if (!daemon || daemon->is_listening || is_waiting(daemon))
 		return;
 	daemon->is_listening = true;

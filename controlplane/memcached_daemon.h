@@ -30,7 +30,7 @@ int memcached_daemon_create(struct memcached_daemon **daemon,
 /* When the workers have stopped. Accepts NULL. */
 void memcached_daemon_destroy(struct memcached_daemon *daemon);
 
-/* To be called about once a second: lets clients connect when it is time. Accepts NULL. */
+/* To be called about once a second: lets clients connect when it is time, and logs what they were refused. Accepts NULL. */
 void memcached_daemon_look(struct memcached_daemon *daemon);
 
 /* Reads the password file again; 0, or -errno and 'error': nothing changed. Accepts NULL. */

@@ -45,6 +45,7 @@ int dataplane_memcached_create(struct memcached_node **result, struct dataplane 
 	node->shared = dp->shared;
 	node->limits = options->limits;
 	node->networks = options->networks;
+	node->settings = options->settings;
 	node->memory_limit_bytes = dp->options.memory_limit_bytes;
 	status = make_fronts(node, &dp->options);
 	if (status == 0)
@@ -81,4 +82,23 @@ void dataplane_memcached_counters(const struct memcached_node *node,
 	memset(sums, 0, sizeof(*sums));
 	for (uint32_t i = 0; i < node->front_count; i++)
 		memcached_counters_sum(sums, memcached_front_counters(node->fronts[i]));
+}
+
+struct memcached_refusal dataplane_memcached_refusals(const struct memcached_node *node,
+						      enum memcached_refusal_kind kind,
+						      uint64_t seen[WORKER_COUNT_MAX])
+{
+	struct memcached_refusal news = { 0 };
+
+	for (uint32_t i = 0; i < node->front_count; i++) {
+		struct memcached_refusal own =
+			memcached_refusal_read(&memcached_front_refusals(node->fronts[i])[kind]);
+
+		if (own.count == seen[i])
+			continue;
+		news = (struct memcached_refusal){ news.count + own.count - seen[i], own.client,
+						   own.answer };
+		seen[i] = own.count;
+	}
+	return news;
 }

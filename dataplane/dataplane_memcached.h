@@ -9,6 +9,7 @@
 struct dataplane_memcached_options {
 	struct memcached_limits limits; /* but for 'held_size_max' */
 	struct memcached_networks networks;
+	struct memcached_settings settings;
 };
 
 /* What all nodes of a cluster must understand before clients are served. */
@@ -35,5 +36,10 @@ void dataplane_memcached_set_users(struct memcached_node *node,
 /* As dataplane_counters(), of memcached_counter_table. */
 void dataplane_memcached_counters(const struct memcached_node *node,
 				  struct memcached_counters *sums);
+
+/* What the fronts have refused of one kind since 'seen', which has a count for each front, is zero at first, and is moved on. */
+struct memcached_refusal dataplane_memcached_refusals(const struct memcached_node *node,
+						      enum memcached_refusal_kind kind,
+						      uint64_t seen[WORKER_COUNT_MAX]);
 
 #endif

@@ -8,22 +8,13 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "storage/partition.h"
+#include "dataplane/memcached/key_walk.h"
 #include "storage/reader.h"
 
 /* Slots that a page passes at most, some 500 microseconds of the control thread, and keys that it has at most. */
 #define KEY_PAGE_SLOTS_MAX 8192u
 #define KEY_PAGE_KEYS_MAX 1000u
 #define KEY_PAGE_PACKED_SIZE_MAX (160u << 10)
-
-/* Where the next page begins: what a walk would need to go on. */
-struct key_cursor {
-	uint32_t partition;
-	uint32_t slot;
-	uint32_t
-		end; /* slots of the partition when the walk over it began; 0 = it has yet to begin */
-	uint32_t epoch; /* of the partition then: at another one its keys are in other slots */
-};
 
 /* Four numbers with points between them. */
 #define KEY_CURSOR_TEXT_SIZE 48u

@@ -276,6 +276,20 @@ static int parse_endpoints(const struct option *option, const char *text, void *
 	return 0;
 }
 
+/* A port alone is on loopback; an address alone has memcached's port. */
+static int parse_short_listener(const struct option *option, const char *text, void *value)
+{
+	char whole[OPTION_PATH_SIZE + 16];
+
+	if (strchr(text, ':'))
+		return parse_listener(option, text, value);
+	if (text[strspn(text, "0123456789")] == '\0')
+		snprintf(whole, sizeof(whole), "localhost:%s", text);
+	else
+		snprintf(whole, sizeof(whole), "%s:%u", text, OPTION_MEMCACHED_PORT);
+	return parse_listener(option, whole, value);
+}
+
 static int add_listener(const struct option *option, void *value, const char *text)
 {
 	struct option_listener listener = { 0 };
@@ -283,7 +297,7 @@ static int add_listener(const struct option *option, void *value, const char *te
 
 	if (text[0] == '/')
 		snprintf(listener.path, sizeof(listener.path), "%s", text);
-	else if (parse_listener(option, text, &listener.endpoint) != 0)
+	else if (parse_short_listener(option, text, &listener.endpoint) != 0)
 		return -EINVAL;
 	for (uint32_t i = 0; i < list->count; i++) {
 		if (memcmp(&list->items[i], &listener, sizeof(listener)) == 0)

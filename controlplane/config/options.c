@@ -18,9 +18,9 @@
 #include "storage/limits.h"
 
 #define FIELD(kind, member)                                                                        \
-	.type = kind, .offset = offsetof(struct options, member),                                  \
+	.type = (kind), .offset = offsetof(struct options, member),                                \
 	.size = sizeof(((struct options *)0)->member)
-#define BOUNDS(lowest, highest) .min = lowest, .max = highest
+#define BOUNDS(lowest, highest) .min = (lowest), .max = (highest)
 #define TEXT_MAX (OPTION_TEXT_SIZE - 1)
 
 /* Options of one section stand together, its own before those of sections inside it: options_print
@@ -228,7 +228,24 @@ static const struct option table[] = {
 	{ .key = "memcached.listen", FIELD(OPTION_LISTENERS, memcached_listen),
 	  BOUNDS(1, UINT16_MAX), .value_default = "off",
 	  .words = { { "off", OPTION_NONE } },
-	  .help = "Where memcached's clients connect, usually port 11211. A path is that of a Unix socket. An address that is not loopback needs `memcached.allow` or `memcached.password_file`." },
+	  .help = "Where memcached's clients connect, usually port 11211. A port alone is on 127.0.0.1, and an address alone has port 11211. A path is that of a Unix socket. An address that is not loopback needs `memcached.allow` or `memcached.password_file`." },
+	{ .key = "memcached.socket_mode", FIELD(OPTION_WORD, memcached_socket_mode),
+	  .value_default = "auto",
+	  .words = { { "auto", OPTION_AUTO }, { "owner", OPTION_SOCKET_OWNER },
+		      { "group", OPTION_SOCKET_GROUP }, { "all", OPTION_SOCKET_ALL } },
+	  .help = "Who may use the Unix sockets of `memcached.listen`: the node's user (mode 0600), also its group (0660), or all (0666). `auto`: user and group, and others if the umask lets them." },
+	{ .key = "memcached.servers", FIELD(OPTION_ENDPOINTS, memcached_servers),
+	  BOUNDS(1, UINT16_MAX), .value_default = "auto",
+	  .words = { { "auto", OPTION_AUTO } },
+	  .help = "The servers that `config get cluster` tells clients to use. `auto`: the address at which the client has reached this node." },
+	{ .key = "memcached.flush_all", FIELD(OPTION_WORD, memcached_flush_all),
+	  .value_default = "on",
+	  .words = { { "off", false }, { "on", true } },
+	  .help = "Whether these clients may empty the cluster by `flush_all`." },
+	{ .key = "memcached.list_keys", FIELD(OPTION_WORD, memcached_list_keys),
+	  .value_default = "on",
+	  .words = { { "off", false }, { "on", true } },
+	  .help = "Whether they may list keys by `lru_crawler metadump` and `stats cachedump`." },
 	{ .key = "memcached.threads", FIELD(OPTION_NUMBER, memcached_threads),
 	  BOUNDS(0, WORKER_COUNT_MAX - 1), .value_default = "auto",
 	  .words = { { "auto", OPTION_THREADS_AUTO } },
@@ -372,8 +389,8 @@ static bool is_control(char c)
 	return (unsigned char)c < ' ' || c == 0x7f;
 }
 
-/* Control characters would steer the terminal, or not be seen at all. Returns whether there were some. */
-static bool print_visibly(const char *text, FILE *out)
+/* Control characters would steer the terminal, or not be seen at all. */
+bool options_print_visibly(const char *text, FILE *out)
 {
 	bool has_control = false;
 
@@ -389,7 +406,7 @@ void options_refuse_unknown(struct options *options, const char *key, FILE *erro
 	const char *nearest = nearest_key(key);
 
 	options_note_mistake(options, nearest ? nearest : key);
-	print_visibly(key, errors);
+	options_print_visibly(key, errors);
 	fputs(": unknown key; ", errors);
 	if (nearest)
 		fprintf(errors, "did you mean %s? ", nearest);
@@ -402,7 +419,7 @@ static void refuse_value(const struct option *option, const char *text, FILE *er
 
 	fprintf(errors, "%s: expected %s, not '", option->key,
 		option_value_expected(option, expected));
-	if (print_visibly(text, errors))
+	if (options_print_visibly(text, errors))
 		fputs("': it has a control character\n", errors);
 	else if (option_doubt_is_pasted(text))
 		fputs("': it has an invisible character or a typographic quotation mark\n", errors);

@@ -46,6 +46,13 @@ enum option_fencing {
 	OPTION_FENCING_NONE,
 };
 
+/* Who may use a Unix socket: its mode. */
+enum option_socket_mode {
+	OPTION_SOCKET_OWNER = 0600,
+	OPTION_SOCKET_GROUP = 0660,
+	OPTION_SOCKET_ALL = 0666,
+};
+
 struct option_network {
 	uint32_t ipv4; /* host byte order */
 	uint32_t prefix;
@@ -73,6 +80,7 @@ struct option_endpoints {
 
 /* Where to listen: an address, or the path of a Unix socket. */
 #define OPTION_LISTENERS_MAX 8u
+#define OPTION_MEMCACHED_PORT 11211u
 #define OPTION_PATH_SIZE 108u
 struct option_listeners {
 	uint32_t count; /* 0 = off */
@@ -167,6 +175,10 @@ struct options {
 	uint64_t migration_ring;    /* bytes */
 
 	struct option_listeners memcached_listen;
+	uint32_t memcached_socket_mode; /* enum option_socket_mode, or OPTION_AUTO */
+	struct option_endpoints memcached_servers;
+	uint32_t memcached_flush_all; /* bool */
+	uint32_t memcached_list_keys; /* bool */
 	uint32_t memcached_threads;
 	struct option_networks memcached_allow;
 	char memcached_password_file[OPTION_TEXT_SIZE];
@@ -243,6 +255,9 @@ bool options_is_mistaken(const struct options *options, const char *section);
 
 /* Reports that there is no option 'key', and which one was probably meant. The caller has written where. */
 void options_refuse_unknown(struct options *options, const char *key, FILE *errors);
+
+/* Prints a user's text with its control characters as \xNN. Returns whether there were some. */
+bool options_print_visibly(const char *text, FILE *out);
 
 /* --- Reading --- */
 

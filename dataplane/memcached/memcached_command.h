@@ -29,6 +29,14 @@ enum memcached_verb {
 	MEMCACHED_STATS,
 	MEMCACHED_QUIT, /* the connection ends; a binary one may have an answer, as MEMCACHED_SAY */
 	MEMCACHED_SASL, /* list, auth and step: 'key' = the mechanism, 'value' = its message */
+	MEMCACHED_LIST, /* keys: 'delta' of them at most, in 'list_form' */
+	MEMCACHED_SERVERS, /* config get cluster */
+};
+
+enum memcached_list_form {
+	MEMCACHED_LIST_METADUMP,
+	MEMCACHED_LIST_MGDUMP,
+	MEMCACHED_LIST_CACHEDUMP,
 };
 
 /* Letters of flags whose values a meta command wants back, and the opaque that it gets back. */
@@ -47,18 +55,20 @@ struct memcached_meta {
 
 /* Keys, values and texts are borrowed: from the bytes that were parsed, and from the parser. */
 struct memcached_command {
-	uint8_t verb;      /* enum memcached_verb */
-	bool is_meta;      /* then 'meta' is filled */
-	bool is_binary;    /* then 'binary' is filled */
-	bool is_quiet;     /* noreply, q */
-	bool wants_cas;    /* gets, gats */
-	bool ends_line;    /* the last key of its line */
-	bool breaks_reply; /* said instead of all that the line's keys before would have got */
-	bool has_expiry;   /* 'expiry' was given, in commands that need none */
-	bool has_cas;      /* only if the item has the version 'cas' */
-	bool is_down;      /* decr */
-	bool creates;      /* a counter that is not there: by 'initial' and 'initial_expiry' */
-	bool is_too_large; /* its value is thrown away */
+	uint8_t verb;         /* enum memcached_verb */
+	bool is_meta;         /* then 'meta' is filled */
+	bool is_binary;       /* then 'binary' is filled */
+	bool is_quiet;        /* noreply, q */
+	bool wants_cas;       /* gets, gats */
+	bool ends_line;       /* the last key of its line */
+	bool breaks_reply;    /* said instead of all that the line's keys before would have got */
+	bool has_expiry;      /* 'expiry' was given, in commands that need none */
+	bool has_cas;         /* only if the item has the version 'cas' */
+	bool is_down;         /* decr */
+	bool creates;         /* a counter that is not there: by 'initial' and 'initial_expiry' */
+	bool is_too_large;    /* its value is thrown away */
+	uint8_t list_form;    /* enum memcached_list_form */
+	uint8_t refusal_kind; /* enum memcached_refusal_kind, if what it is told is an error */
 	uint8_t key_size;
 	uint32_t value_size;
 	uint32_t client_flags;

@@ -2,6 +2,7 @@
 /* From the answers of operations to replies, in the order of the commands. */
 #include "dataplane/memcached/memcached_entry.h"
 
+#include <assert.h>
 #include <rte_branch_prediction.h>
 #include <stdio.h>
 
@@ -31,6 +32,7 @@ struct memcached_entry *memcached_entry_add(struct memcached_session *session,
 	entry->text = command->text;
 	entry->kind = (uint8_t)kind;
 	entry->refusal = MEMCACHED_DONE;
+	entry->refusal_kind = command->refusal_kind;
 	entry->is_over = false;
 	entry->removes_if_refused = false;
 	entry->is_large = false;
@@ -285,13 +287,27 @@ static void read_answer(const struct memcached_session *session,
 
 /* ---- counters ---- */
 
-static void count_error(struct memcached_counters *counters, uint8_t result)
+void memcached_count_refusal(struct memcached_session *session, enum memcached_refusal_kind kind,
+			     const char *answer)
 {
-	memcached_count(counters, MEMCACHED_COUNT_ERRORS);
-	if (result == MEMCACHED_TOO_LARGE)
-		memcached_count(counters, MEMCACHED_COUNT_STORE_TOO_LARGE);
-	else if (result == MEMCACHED_NO_MEMORY)
-		memcached_count(counters, MEMCACHED_COUNT_STORE_NO_MEMORY);
+	memcached_count(session->host->counters, MEMCACHED_COUNT_ERRORS);
+	memcached_refusal_note(&session->host->refusals[kind], session->client, answer);
+}
+
+static void count_error(struct memcached_session *session, uint8_t result)
+{
+	enum memcached_refusal_kind kind = MEMCACHED_REFUSAL_CLUSTER;
+
+	if (result == MEMCACHED_TOO_LARGE) {
+		memcached_count(session->host->counters, MEMCACHED_COUNT_STORE_TOO_LARGE);
+		kind = MEMCACHED_REFUSAL_TOO_LARGE;
+	} else if (result == MEMCACHED_NO_MEMORY) {
+		memcached_count(session->host->counters, MEMCACHED_COUNT_STORE_NO_MEMORY);
+		kind = MEMCACHED_REFUSAL_NO_MEMORY;
+	} else if (result == MEMCACHED_NO_NUMBER || result == MEMCACHED_BAD_DATA) {
+		kind = MEMCACHED_REFUSAL_COMMAND;
+	}
+	memcached_count_refusal(session, kind, memcached_reply_error(result));
 }
 
 static void count_hit(struct memcached_counters *counters, uint8_t result,
@@ -325,7 +341,7 @@ static void count_result(struct memcached_counters *counters, const struct memca
 	if (entry->form.is_meta)
 		memcached_count(counters, MEMCACHED_COUNT_CMD_META);
 	if (unlikely(memcached_reply_error(result)))
-		count_error(counters, result);
+		count_error(entry->session, result);
 	switch (entry->form.verb) {
 	case MEMCACHED_GET:
 		memcached_count(counters, MEMCACHED_COUNT_CMD_GET);
@@ -462,7 +478,7 @@ static void tell_result(struct memcached_session *session, const struct memcache
 	session->aside_result = MEMCACHED_DONE;
 	session->may_have_flushed = false;
 	if (memcached_reply_error(answer.result))
-		count_error(session->host->counters, answer.result);
+		count_error(session, answer.result);
 	if (entry->form.is_binary)
 		at = memcached_binary_reply_write(at, &entry->form, &answer);
 	else
@@ -494,14 +510,17 @@ static void put_aside(struct memcached_session *session, const struct memcached_
 
 static bool is_error(const char *text)
 {
-	return strncmp(text, "ERROR", 5) == 0 || strstr(text, "_ERROR ");
+	return strncmp(text, "ERROR", 5) == 0 || strstr(text, "_ERROR ") ||
+	       strncmp(text, "BADCLASS", 8) == 0 || strncmp(text, "Error", 5) == 0;
 }
 
 static void tell_text(struct memcached_session *session, const struct memcached_entry *entry,
 		      struct memcached_output *output)
 {
 	if (is_error(entry->text))
-		count_error(session->host->counters, MEMCACHED_DONE);
+		memcached_count_refusal(session, entry->refusal_kind, entry->text);
+	if (entry->form.is_quiet)
+		return;
 	if (!entry->breaks_reply) {
 		write_text(output, entry->text);
 		return;
@@ -518,7 +537,7 @@ static void tell_binary_text(struct memcached_session *session, const struct mem
 	uint8_t *at = output->bytes + output->used;
 
 	if (request->status != BINARY_OK && request->status != BINARY_AUTH_GOES_ON)
-		count_error(session->host->counters, MEMCACHED_DONE);
+		memcached_count_refusal(session, entry->refusal_kind, "a binary status");
 	if (unlikely(session->keys_result != MEMCACHED_DONE) && entry->form.verb == MEMCACHED_SAY &&
 	    request->opcode == BINARY_NOOP) {
 		at = memcached_binary_reply_fail(at, request, session->keys_result);
@@ -529,25 +548,56 @@ static void tell_binary_text(struct memcached_session *session, const struct mem
 	output->used = (size_t)(at - output->bytes);
 }
 
+/* A page that is refused is one line: ERROR or CLIENT_ERROR. The shortest page is OK. */
+static void count_refused_page(struct memcached_session *session, const uint8_t *page)
+{
+	if (memcmp(page, "ERR", 3) == 0 || memcmp(page, "CLI", 3) == 0)
+		memcached_count_refusal(session, MEMCACHED_REFUSAL_COMMAND,
+					"an error to stats or config");
+}
+
 /* Not inlined: its page would be on the stack of every reply. */
-static __attribute__((noinline)) uint8_t *
-write_binary_stats(struct memcached_host *host, const struct memcached_form *form, uint8_t *at)
+static __attribute__((noinline)) uint8_t *write_binary_stats(struct memcached_session *session,
+							     const struct memcached_form *form,
+							     uint8_t *at)
 {
 	uint8_t lines[MEMCACHED_STATS_SIZE_MAX + sizeof("END\r\n")];
-	const uint8_t *end = host->stats(host, (const char *)form->meta.opaque, lines);
+	const uint8_t *end =
+		session->host->stats(session->host, (const char *)form->meta.opaque, lines);
 
+	count_refused_page(session, lines);
 	return memcached_binary_reply_stats(at, MEMCACHED_STATS_SIZE_MAX, &form->binary, lines,
 					    (size_t)(end - lines));
 }
 
-static void tell_stats(struct memcached_host *host, const struct memcached_form *form,
-		       struct memcached_output *output)
+static void tell_page(struct memcached_session *session, const struct memcached_entry *entry,
+		      struct memcached_output *output)
+{
+	struct memcached_host *host = session->host;
+	uint8_t *at = output->bytes + output->used;
+	const uint8_t *end;
+
+	if (entry->form.is_binary) {
+		end = write_binary_stats(session, &entry->form, at);
+	} else {
+		end = entry->kind == ENTRY_SERVERS
+			      ? host->servers(session, at)
+			      : host->stats(host, (const char *)entry->form.meta.opaque, at);
+		count_refused_page(session, at);
+	}
+	output->used += (size_t)(end - at);
+}
+
+/* One piece; then other clients have their turn. */
+static void tell_list(struct memcached_session *session, struct memcached_output *output)
 {
 	uint8_t *at = output->bytes + output->used;
+	const uint8_t *end = memcached_listing_write(&session->listing, session->host->core, at,
+						     output->bytes + output->size);
 
-	at = form->is_binary ? write_binary_stats(host, form, at)
-			     : host->stats(host, (const char *)form->meta.opaque, at);
-	output->used = (size_t)(at - output->bytes);
+	static_assert(MEMCACHED_LISTING_ROOM_MIN <= MEMCACHED_STATS_SIZE_MAX, "there is room");
+	output->used += (size_t)(end - at);
+	session->is_starved = true;
 }
 
 static void tell(struct memcached_session *session, struct memcached_entry *entry,
@@ -580,7 +630,11 @@ static void tell(struct memcached_session *session, struct memcached_entry *entr
 		end_keys(session, output);
 		break;
 	case ENTRY_STATS:
-		tell_stats(session->host, &entry->form, output);
+	case ENTRY_SERVERS:
+		tell_page(session, entry, output);
+		break;
+	case ENTRY_LIST:
+		tell_list(session, output);
 		break;
 	}
 }
@@ -633,6 +687,8 @@ bool memcached_entries_tell(struct memcached_session *session, struct memcached_
 			tell(session, entry, output);
 		else if (!tell_large(session, entry, output))
 			return false;
+		if (unlikely(entry->kind == ENTRY_LIST) && session->listing.is_open)
+			return true;
 		remove_first(session);
 	}
 	return true;

@@ -18,6 +18,8 @@ enum memcached_entry_kind {
 	ENTRY_TEXT,
 	ENTRY_KEYS_END,
 	ENTRY_STATS,
+	ENTRY_SERVERS,
+	ENTRY_LIST, /* the session's */
 };
 
 struct memcached_entry {
@@ -27,6 +29,7 @@ struct memcached_entry {
 	const char *text;
 	uint8_t kind; /* enum memcached_entry_kind */
 	uint8_t refusal; /* enum memcached_result that is told, whatever the operation was answered; DONE = none */
+	uint8_t refusal_kind; /* of ENTRY_TEXT: the command's */
 	bool is_over;
 	bool removes_if_refused;
 	bool ends_line;
@@ -53,6 +56,10 @@ void memcached_entry_take_back(struct memcached_session *session, struct memcach
 
 /* What an operation's status tells the client. */
 enum memcached_result memcached_result_of_status(uint8_t status);
+
+/* Counts a command as refused, and notes it for the log. 'answer' is a constant. */
+void memcached_count_refusal(struct memcached_session *session, enum memcached_refusal_kind kind,
+			     const char *answer);
 
 /* As core_question_done. */
 uint8_t memcached_entry_done(void *context, struct core_question *question);

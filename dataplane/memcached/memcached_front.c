@@ -147,10 +147,21 @@ static void join(struct ages *ages, struct connection *connection, uint64_t now_
 	ages->youngest = connection;
 }
 
+/* For "stats conns"; 'client' 0: the descriptor is about to be closed. */
+static void show(const struct memcached_front *front, int fd, uint64_t client)
+{
+	if ((uint32_t)fd >= MEMCACHED_PEERS_MAX)
+		return;
+	__atomic_store_n(&front->node->peers[fd].active_ms, front->core->now_ms, __ATOMIC_RELAXED);
+	__atomic_store_n(&front->node->peers[fd].client, client, __ATOMIC_RELAXED);
+}
+
 static void note_activity(struct memcached_front *front, struct connection *connection)
 {
 	if (connection->active_ms == front->core->now_ms)
 		return;
+	if (connection->active_ms / 1000 != front->core->now_ms / 1000)
+		show(front, connection->fd, connection->session.client);
 	leave(&front->open, connection);
 	join(&front->open, connection, front->core->now_ms);
 }
@@ -198,11 +209,46 @@ static void count(struct memcached_front *front, enum memcached_counter counter)
 	memcached_count(&front->counters, counter);
 }
 
+static uint64_t client_of(const struct sockaddr_storage *address)
+{
+	struct sockaddr_in internet;
+
+	if (address->ss_family != AF_INET)
+		return MEMCACHED_CLIENT_UNIX;
+	memcpy(&internet, address, sizeof(internet));
+	return memcached_client_of(ntohl(internet.sin_addr.s_addr), ntohs(internet.sin_port));
+}
+
+/* getpeername() would not tell of a client that has gone, though its commands are still to be read. */
+static uint64_t client_at(int fd)
+{
+	struct sockaddr_storage address = { 0 };
+	socklen_t size = sizeof(struct sockaddr_in);
+
+	getsockopt(fd, SOL_SOCKET, SO_PEERNAME, &address, &size);
+	return client_of(&address);
+}
+
+static void count_rejected(struct memcached_front *front, enum memcached_refusal_kind kind,
+			   uint64_t client, const char *answer)
+{
+	count(front, MEMCACHED_COUNT_REJECTED_CONNECTIONS);
+	memcached_refusal_note(&front->host.refusals[kind], client, answer ? answer : "none");
+}
+
+static void count_slow(struct memcached_front *front, const struct connection *connection)
+{
+	count(front, MEMCACHED_COUNT_SLOW_KICKS);
+	memcached_refusal_note(&front->host.refusals[MEMCACHED_REFUSAL_SLOW],
+			       connection->session.client, "none");
+}
+
 /* Takes the descriptor. */
 static void open_connection(struct memcached_front *front, int fd, int operation)
 {
 	const struct memcached_limits *limits = &front->node->limits;
 	struct connection *connection = calloc(1, sizeof(*connection));
+	const uint64_t client = client_at(fd);
 	const int on = 1;
 
 	if (!connection ||
@@ -210,7 +256,7 @@ static void open_connection(struct memcached_front *front, int fd, int operation
 		free(connection);
 		close(fd);
 		__atomic_sub_fetch(&front->node->connection_count, 1, __ATOMIC_RELAXED);
-		count(front, MEMCACHED_COUNT_REJECTED_CONNECTIONS);
+		count_rejected(front, MEMCACHED_REFUSAL_TOO_MANY, client, NULL);
 		return;
 	}
 	setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on)); /* fails for Unix sockets */
@@ -218,6 +264,8 @@ static void open_connection(struct memcached_front *front, int fd, int operation
 	connection->fd = fd;
 	memcached_session_init(&connection->session, &front->host, limits->line_size_max,
 			       front->core->shared->value_size_max);
+	connection->session.client = client;
+	show(front, fd, client);
 	join(&front->open, connection, front->core->now_ms);
 	front->connection_count++;
 	count(front, MEMCACHED_COUNT_TOTAL_CONNECTIONS);
@@ -229,6 +277,7 @@ static void lose(struct memcached_front *front, struct connection *connection)
 	if (connection->is_lost)
 		return;
 	connection->is_lost = true;
+	show(front, connection->fd, 0);
 	close(connection->fd);
 	leave(&front->open, connection);
 	join(&front->lost, connection, front->core->now_ms);
@@ -374,7 +423,7 @@ static bool make_room(struct memcached_front *front, struct connection *connecti
 	}
 	if (held_size_of(largest) < size)
 		return false;
-	count(front, MEMCACHED_COUNT_SLOW_KICKS);
+	count_slow(front, largest);
 	lose(front, largest);
 	return true;
 }
@@ -388,7 +437,7 @@ static bool hold_rest(struct memcached_front *front, struct connection *connecti
 	    hold(front, &connection->input, input, input_size) &&
 	    hold(front, &connection->output, output->bytes, output->used))
 		return true;
-	count(front, MEMCACHED_COUNT_SLOW_KICKS);
+	count_slow(front, connection);
 	return false;
 }
 
@@ -472,12 +521,13 @@ static bool is_allowed(const struct memcached_networks *networks,
 	return false;
 }
 
-static void refuse(struct memcached_front *front, int fd, const char *text)
+static void refuse(struct memcached_front *front, int fd, enum memcached_refusal_kind kind,
+		   const char *text)
 {
+	count_rejected(front, kind, client_at(fd), text);
 	if (text)
 		send(fd, text, strlen(text), MSG_NOSIGNAL | MSG_DONTWAIT);
 	close(fd);
-	count(front, MEMCACHED_COUNT_REJECTED_CONNECTIONS);
 }
 
 /* Gives the connection to the workers in turn. */
@@ -489,13 +539,13 @@ static void deal(struct memcached_front *front, int fd)
 	if (__atomic_add_fetch(&node->connection_count, 1, __ATOMIC_RELAXED) >
 	    node->limits.connections_max) {
 		__atomic_sub_fetch(&node->connection_count, 1, __ATOMIC_RELAXED);
-		refuse(front, fd, TOO_MANY_CONNECTIONS);
+		refuse(front, fd, MEMCACHED_REFUSAL_TOO_MANY, TOO_MANY_CONNECTIONS);
 	} else if (to == front) {
 		open_connection(front, fd, EPOLL_CTL_ADD);
 	} else if (!watch(to->epoll, EPOLL_CTL_ADD, fd, EVENTS_OF_CONNECTION,
 			  tag(fd, EVENT_ARRIVAL))) {
 		__atomic_sub_fetch(&node->connection_count, 1, __ATOMIC_RELAXED);
-		refuse(front, fd, NULL);
+		refuse(front, fd, MEMCACHED_REFUSAL_TOO_MANY, NULL);
 	}
 }
 
@@ -509,9 +559,10 @@ static void refuse_by_spare(struct memcached_front *front, int listener)
 	if (front->spare >= 0)
 		close(front->spare);
 	fd = accept4(listener, (struct sockaddr *)&address, &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
-	if (fd >= 0)
-		refuse(front, fd,
-		       is_allowed(&front->node->networks, &address) ? TOO_MANY_CONNECTIONS : NULL);
+	if (fd >= 0 && is_allowed(&front->node->networks, &address))
+		refuse(front, fd, MEMCACHED_REFUSAL_TOO_MANY, TOO_MANY_CONNECTIONS);
+	else if (fd >= 0)
+		refuse(front, fd, MEMCACHED_REFUSAL_STRANGER, NULL);
 	front->spare = epoll_create1(EPOLL_CLOEXEC);
 }
 
@@ -533,7 +584,7 @@ static void accept_some(struct memcached_front *front, int listener)
 		if (is_allowed(&front->node->networks, &address))
 			deal(front, fd);
 		else
-			refuse(front, fd, NULL);
+			refuse(front, fd, MEMCACHED_REFUSAL_STRANGER, NULL);
 	}
 }
 
@@ -673,7 +724,7 @@ static void end_stalled(struct memcached_front *front)
 		struct connection *younger = connection->younger;
 
 		if (connection->session.large_count > 0 && connection->session.open_count == 0) {
-			count(front, MEMCACHED_COUNT_SLOW_KICKS);
+			count_slow(front, connection);
 			lose(front, connection);
 		}
 		connection = younger;
@@ -749,6 +800,16 @@ static uint8_t *tell_stats(struct memcached_host *host, const char *argument, ui
 	return memcached_stats_write(front->node, argument, at);
 }
 
+static uint8_t *tell_servers(struct memcached_session *session, uint8_t *at)
+{
+	const struct memcached_front *front = session->host->context;
+	struct sockaddr_storage address = { 0 };
+	socklen_t size = sizeof(address);
+
+	getsockname(((struct connection *)session)->fd, (struct sockaddr *)&address, &size);
+	return memcached_servers_write(front->node, client_of(&address), at);
+}
+
 /* Edge-triggered, so that they need not be read. */
 static bool watch_bell(const struct memcached_front *front, int fd)
 {
@@ -809,6 +870,9 @@ int memcached_front_create(struct memcached_node *node, struct core *core)
 					       .users = &node->users,
 					       .ready = session_ready,
 					       .stats = tell_stats,
+					       .servers = tell_servers,
+					       .forbids_flush = node->settings.forbids_flush,
+					       .forbids_listing = node->settings.forbids_listing,
 					       .large_size_max = node->limits.held_size_max,
 					       .context = front };
 	result = make(front);
@@ -863,4 +927,9 @@ void memcached_front_destroy(struct memcached_front *front)
 const struct memcached_counters *memcached_front_counters(const struct memcached_front *front)
 {
 	return &front->counters;
+}
+
+const struct memcached_refusal *memcached_front_refusals(const struct memcached_front *front)
+{
+	return front->host.refusals;
 }

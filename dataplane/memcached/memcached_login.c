@@ -40,6 +40,7 @@ static void judge_text(struct memcached_session *session, const struct memcached
 	command->verb = MEMCACHED_SAY;
 	command->text = session->is_known ? "STORED\r\n" : "CLIENT_ERROR unauthenticated\r\n";
 	command->is_quiet = false;
+	command->refusal_kind = MEMCACHED_REFUSAL_LOGIN;
 	command->breaks_reply = false;
 	session->parser.place.skips_line |= session->parser.place.has_keys;
 	session->parser.place.has_keys = false;
@@ -53,6 +54,7 @@ static void judge_binary(struct memcached_command *command)
 	    command->binary.opcode == BINARY_VERSION)
 		return;
 	command->verb = MEMCACHED_QUIT;
+	command->refusal_kind = MEMCACHED_REFUSAL_LOGIN;
 	command->text = NULL;
 	command->is_quiet = false;
 	command->binary.status = BINARY_AUTH_FAILED;
@@ -124,6 +126,7 @@ void memcached_sasl(struct memcached_session *session, const struct memcached_us
 	} else {
 		command->binary.status = (uint8_t)authenticate(session, users, command);
 		command->text = session->is_known ? "Authenticated" : NULL;
+		command->refusal_kind = MEMCACHED_REFUSAL_LOGIN;
 	}
 	command->verb = MEMCACHED_SAY;
 }

@@ -9,6 +9,7 @@
 #include "dataplane/memcached/memcached_number.h"
 
 #define ERROR "ERROR\r\n"
+#define HTTP "none: it speaks HTTP, and is closed"
 #define BAD_FORMAT "CLIENT_ERROR bad command line format\r\n"
 #define BAD_EXPIRY "CLIENT_ERROR invalid exptime argument\r\n"
 
@@ -328,11 +329,105 @@ static size_t parse_verbosity(struct memcached_parser *parser, const struct line
 	return line->size;
 }
 
+static size_t parse_noreply(struct memcached_parser *parser, const struct line *line,
+			    struct memcached_command *command)
+{
+	(void)parser;
+	read_noreply(command, line);
+	return line->size;
+}
+
+static size_t parse_config(struct memcached_parser *parser, const struct line *line,
+			   struct memcached_command *command)
+{
+	(void)parser;
+	if (!memcached_word_is(line->words[1], "get") ||
+	    !memcached_word_is(line->words[2], "cluster"))
+		say(command, ERROR);
+	return line->size;
+}
+
+/* ---- lists of keys ---- */
+
+/* memcached has classes by size, 1 to 63. Here all items are of the first. */
+#define CLASS_OF_ALL 1u
+#define CLASS_MAX 63u
+
+static void list(struct memcached_command *command, enum memcached_list_form form, uint64_t count)
+{
+	command->verb = MEMCACHED_LIST;
+	command->list_form = (uint8_t)form;
+	command->delta = count;
+}
+
+/* "all", "hash" or "1,2,3". False: it is none of them. */
+static bool read_classes(struct memcached_word word, bool *has_items)
+{
+	const uint8_t *end = word.at + word.size;
+
+	*has_items = memcached_word_is(word, "all") || memcached_word_is(word, "hash");
+	if (*has_items)
+		return true;
+	for (const uint8_t *at = word.at; at < end;) {
+		const uint8_t *comma = memchr(at, ',', (size_t)(end - at));
+		const struct memcached_word one = { at, (uint32_t)((comma ? comma : end) - at) };
+		uint64_t number;
+
+		if (!memcached_read_u64(one, &number) || number == 0 || number > CLASS_MAX)
+			return false;
+		*has_items |= number == CLASS_OF_ALL;
+		at = comma ? comma + 1 : end;
+	}
+	return true;
+}
+
+/* Expired items are removed all the time, so a crawl needs no order. */
+static size_t parse_crawler(struct memcached_parser *parser, const struct line *line,
+			    struct memcached_command *command)
+{
+	bool is_crawl = memcached_word_is(line->words[1], "crawl");
+	bool is_mgdump = memcached_word_is(line->words[1], "mgdump");
+	bool has_items;
+
+	(void)parser;
+	if (!is_crawl && !is_mgdump && !memcached_word_is(line->words[1], "metadump"))
+		say(command, ERROR);
+	else if (!read_classes(line->words[2], &has_items))
+		say(command, "BADCLASS invalid class id\r\n");
+	else if (is_crawl)
+		say(command, "OK\r\n");
+	else
+		list(command, is_mgdump ? MEMCACHED_LIST_MGDUMP : MEMCACHED_LIST_METADUMP,
+		     has_items ? UINT64_MAX : 0);
+	return line->size;
+}
+
+/* Clients ask for one class after the other, until one is refused. */
+static size_t parse_cachedump(const struct line *line, struct memcached_command *command)
+{
+	uint64_t number, limit;
+
+	if (line->count < 4)
+		say(command, "CLIENT_ERROR bad command line\r\n");
+	else if (!memcached_read_u64(line->words[2], &number) ||
+		 !memcached_read_u64(line->words[3], &limit))
+		say(command, BAD_FORMAT);
+	else if (number > CLASS_MAX)
+		say(command, "CLIENT_ERROR Illegal slab id\r\n");
+	else if (number != CLASS_OF_ALL)
+		list(command, MEMCACHED_LIST_CACHEDUMP, 0);
+	else
+		list(command, MEMCACHED_LIST_CACHEDUMP, limit == 0 ? UINT64_MAX : limit);
+	return line->size;
+}
+
 static size_t parse_stats(struct memcached_parser *parser, const struct line *line,
 			  struct memcached_command *command)
 {
 	size_t used = 0;
 
+	if (line->count > 1 && memcached_word_is(line->words[1], "cachedump"))
+		return parse_cachedump(line, command);
 	for (uint32_t i = 1; i < line->count && i < WORDS_MAX; i++) {
 		if (used + line->words[i].size + 2 > sizeof(parser->argument))
 			break;
@@ -445,11 +540,14 @@ static const struct name {
 	{ NAME("stats"), MEMCACHED_STATS, 1, UINT8_MAX, parse_stats, NULL },
 	{ NAME("quit"), MEMCACHED_QUIT, 1, UINT8_MAX, NULL, NULL },
 	{ NAME("shutdown"), MEMCACHED_SAY, 1, UINT8_MAX, NULL, "ERROR: shutdown not enabled\r\n" },
-	{ NAME("cache_memlimit"), MEMCACHED_SAY, 2, 3, NULL,
+	{ NAME("cache_memlimit"), MEMCACHED_SAY, 2, 3, parse_noreply,
 	  "SERVER_ERROR the limit cannot change while the node runs: set storage.memory\r\n" },
-	{ NAME("GET"), MEMCACHED_QUIT, 2, UINT8_MAX, NULL,
-	  NULL }, /* HTTP: a browser, or a request that somebody smuggles */
-	{ NAME("POST"), MEMCACHED_QUIT, 2, UINT8_MAX, NULL, NULL },
+	{ NAME("refresh_certs"), MEMCACHED_SAY, 1, 2, parse_noreply, "Error TLS not enabled\r\n" },
+	{ NAME("lru_crawler"), MEMCACHED_SAY, 3, 3, parse_crawler, NULL },
+	{ NAME("config"), MEMCACHED_SERVERS, 3, 3, parse_config, NULL },
+	/* a browser, or a request that somebody smuggles; the text is for the log */
+	{ NAME("GET"), MEMCACHED_QUIT, 2, UINT8_MAX, NULL, HTTP },
+	{ NAME("POST"), MEMCACHED_QUIT, 2, UINT8_MAX, NULL, HTTP },
 };
 
 static const struct name *find_name(const struct line *line)

@@ -521,10 +521,25 @@ static bool act_flush(struct memcached_session *session, const struct memcached_
 
 /* ---- others ---- */
 
+/* Also what is quiet has an entry, so that an error is counted. */
 static bool act_say(struct memcached_session *session, const struct memcached_command *command)
 {
-	if (!command->is_quiet)
-		memcached_entry_add(session, ENTRY_TEXT, command);
+	memcached_entry_add(session, ENTRY_TEXT, command);
+	return true;
+}
+
+static bool act_list(struct memcached_session *session, const struct memcached_command *command)
+{
+	session->listing = (struct memcached_listing){ .left = command->delta,
+						       .form = command->list_form,
+						       .is_open = true };
+	memcached_entry_add(session, ENTRY_LIST, command);
+	return true;
+}
+
+static bool act_servers(struct memcached_session *session, const struct memcached_command *command)
+{
+	memcached_entry_add(session, ENTRY_SERVERS, command);
 	return true;
 }
 
@@ -544,6 +559,8 @@ static bool act_quit(struct memcached_session *session, const struct memcached_c
 {
 	if (command->is_binary)
 		memcached_entry_add(session, ENTRY_TEXT, command);
+	else if (command->text)
+		memcached_count_refusal(session, MEMCACHED_REFUSAL_COMMAND, command->text);
 	session->is_over = true;
 	return true;
 }
@@ -573,9 +590,30 @@ static act_fn *const acts[] = {
 	[MEMCACHED_TOUCH] = act_touch,      [MEMCACHED_DEBUG] = act_debug,
 	[MEMCACHED_FLUSH] = act_flush,      [MEMCACHED_STATS] = act_stats,
 	[MEMCACHED_QUIT] = act_quit,        [MEMCACHED_SASL] = act_sasl,
+	[MEMCACHED_LIST] = act_list,        [MEMCACHED_SERVERS] = act_servers,
 };
 
 /* ---- all ---- */
+
+/* Turns a command that the operator has switched off into memcached's answer to it. */
+static void forbid(const struct memcached_host *host, struct memcached_command *command)
+{
+	if (command->verb == MEMCACHED_FLUSH && host->forbids_flush)
+		command->text = "CLIENT_ERROR flush_all not allowed\r\n";
+	else if (command->verb == MEMCACHED_LIST && host->forbids_listing)
+		command->text = command->list_form == MEMCACHED_LIST_CACHEDUMP
+					? "CLIENT_ERROR stats cachedump not allowed\r\n"
+					: "ERROR metadump not allowed\r\n";
+	else
+		return;
+	command->verb = MEMCACHED_SAY;
+	command->refusal_kind = MEMCACHED_REFUSAL_FORBIDDEN;
+	if (!command->is_binary)
+		return;
+	command->text = NULL;
+	command->is_quiet = false;
+	command->binary.status = BINARY_AUTH_FAILED;
+}
 
 static bool act(struct memcached_session *session, struct memcached_command *command)
 {
@@ -583,6 +621,8 @@ static bool act(struct memcached_session *session, struct memcached_command *com
 
 	if (unlikely(users && !session->is_known))
 		memcached_log_in(session, users, command);
+	if (unlikely(command->verb == MEMCACHED_FLUSH || command->verb == MEMCACHED_LIST))
+		forbid(session->host, command);
 	if (!acts[command->verb](session, command))
 		return false;
 	session->step = 0;
@@ -605,7 +645,7 @@ static size_t take(struct memcached_session *session, const uint8_t *bytes, size
 	if (unlikely(session->store))
 		return memcached_transfer_fill(session->store, bytes, size);
 	while (!session->is_over && !session->store && !session->is_extending &&
-	       has_room(session)) {
+	       !session->listing.is_open && has_room(session)) {
 		struct memcached_place before = parser->place;
 		struct memcached_command command;
 		size_t taken = memcached_parse(parser, bytes + done, size - done, &command);

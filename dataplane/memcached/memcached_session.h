@@ -4,7 +4,9 @@
 #define DATAPLANE_MEMCACHED_MEMCACHED_SESSION_H
 
 #include "dataplane/memcached/memcached_counters.h"
+#include "dataplane/memcached/memcached_listing.h"
 #include "dataplane/memcached/memcached_parser.h"
+#include "dataplane/memcached/memcached_refusal.h"
 #include "dataplane/memcached/memcached_reply.h"
 #include "dataplane/worker/core_state.h"
 #include "dataplane/worker/core_transfer.h"
@@ -49,6 +51,10 @@ struct memcached_host {
 	void (*ready)(struct memcached_session *session);
 	/* Writes the answer to "stats ARGUMENT"; returns the byte behind it. There is room for MEMCACHED_STATS_SIZE_MAX. */
 	uint8_t *(*stats)(struct memcached_host *host, const char *argument, uint8_t *at);
+	/* The same for "config get cluster". */
+	uint8_t *(*servers)(struct memcached_session *session, uint8_t *at);
+	bool forbids_flush;
+	bool forbids_listing;
 	void *context;           /* of the functions */
 	uint64_t large_size_max; /* of 'large_size'; a single value may have more */
 
@@ -62,6 +68,7 @@ struct memcached_host {
 	bool lacks_memory;   /* for another one of these; whoever makes room clears it */
 	uint32_t part_count; /* on their way */
 	struct core_upload uploads[MEMCACHED_UPLOADS_MAX];
+	struct memcached_refusal refusals[MEMCACHED_REFUSAL_KINDS];
 };
 
 #define MEMCACHED_STATS_SIZE_MAX 16384u
@@ -95,6 +102,8 @@ struct memcached_session {
 	uint32_t step; /* of the next command, done before it had to wait */
 	int64_t aside_ttl_s;
 	size_t gathered; /* bytes at the end of the output that are a reply without its end */
+	uint64_t client; /* see memcached_refusal.h; set by whoever knows it */
+	struct memcached_listing listing; /* nothing behind one that is open is begun */
 	struct memcached_parser parser;
 };
 

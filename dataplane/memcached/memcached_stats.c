@@ -38,28 +38,49 @@ static void say_number(struct page *page, const char *name, uint64_t number)
 
 /* All workers of the node together. */
 struct totals {
-	struct memcached_counters counters;
+	uint64_t sums[MEMCACHED_SUM_COUNT]; /* the counters, and enum memcached_sum */
 	uint64_t items;
 	uint64_t item_bytes;
-	uint64_t expired;
-	uint64_t evicted;
 };
 
-static void add_up(const struct memcached_node *node, struct totals *totals)
+static void add_up_since_start(const struct memcached_node *node, struct totals *totals)
 {
+	struct memcached_counters counters = { 0 };
+
 	memset(totals, 0, sizeof(*totals));
 	for (uint32_t i = 0; i < node->front_count; i++)
-		memcached_counters_sum(&totals->counters,
-				       memcached_front_counters(node->fronts[i]));
+		memcached_counters_sum(&counters, memcached_front_counters(node->fronts[i]));
+	memcpy(totals->sums, counters.values, sizeof(counters.values));
 	for (uint32_t i = 0; i < node->shared->worker_count; i++) {
 		struct shard_stats shard;
 
 		shard_stats(node->shared->cores[i]->shard, &shard);
 		totals->items += shard.items;
 		totals->item_bytes += shard.item_bytes;
-		totals->expired += shard.expired;
-		totals->evicted += shard.evicted;
+		totals->sums[MEMCACHED_SUM_EXPIRED] += shard.expired;
+		totals->sums[MEMCACHED_SUM_EVICTED] += shard.evicted;
 	}
+}
+
+/* Since "stats reset". Another thread may reset meanwhile, at higher sums. */
+static void add_up(const struct memcached_node *node, struct totals *totals)
+{
+	add_up_since_start(node, totals);
+	for (uint32_t i = 0; i < MEMCACHED_SUM_COUNT; i++) {
+		uint64_t before = __atomic_load_n(&node->sums_at_reset[i], __ATOMIC_RELAXED);
+
+		totals->sums[i] -= before < totals->sums[i] ? before : totals->sums[i];
+	}
+}
+
+/* The counters themselves go on, for /metrics. */
+static void reset(struct memcached_node *node)
+{
+	struct totals totals;
+
+	add_up_since_start(node, &totals);
+	for (uint32_t i = 0; i < MEMCACHED_SUM_COUNT; i++)
+		__atomic_store_n(&node->sums_at_reset[i], totals.sums[i], __ATOMIC_RELAXED);
 }
 
 static void say_process(struct page *page, const struct memcached_node *node)
@@ -122,22 +143,31 @@ static void say_general(struct page *page, const struct memcached_node *node)
 	say_process(page, node);
 	for (uint32_t i = 0; i < MEMCACHED_COUNTER_COUNT; i++)
 		say_number(page, memcached_counter_table.rows[i].name + strlen("memcached_"),
-			   totals.counters.values[i]);
+			   totals.sums[i]);
 	say_number(page, "limit_maxbytes", node->memory_limit_bytes);
 	say_number(page, "bytes", totals.item_bytes);
 	say_number(page, "curr_items", totals.items);
-	say_number(page, "total_items", totals.counters.values[MEMCACHED_COUNT_CMD_SET]);
-	say_number(page, "evictions", totals.evicted);
-	say_number(page, "reclaimed", totals.expired);
+	say_number(page, "total_items", totals.sums[MEMCACHED_COUNT_CMD_SET]);
+	say_number(page, "evictions", totals.sums[MEMCACHED_SUM_EVICTED]);
+	say_number(page, "reclaimed", totals.sums[MEMCACHED_SUM_EXPIRED]);
 	say_zeros(page);
 }
 
 static void say_settings(struct page *page, const struct memcached_node *node)
 {
+	const struct memcached_settings *settings = &node->settings;
 	const char *has_users = __atomic_load_n(&node->users, __ATOMIC_RELAXED) ? "yes" : "no";
 
 	say_number(page, "maxbytes", node->memory_limit_bytes);
 	say_number(page, "maxconns", node->limits.connections_max);
+	say_number(page, "tcpport", settings->port);
+	say_number(page, "udpport", 0);
+	say(page, "inter", "%s", settings->port ? settings->address : "NULL");
+	say_number(page, "verbosity", 0);
+	say(page, "evictions", "%s", settings->evicts ? "on" : "off");
+	say(page, "domain_socket", "%s", settings->path[0] ? settings->path : "NULL");
+	say(page, "umask", "%o", settings->socket_mode);
+	say_number(page, "tcp_backlog", settings->backlog);
 	say_number(page, "num_threads", node->front_count);
 	say_number(page, "idle_timeout", node->limits.idle_ms / 1000);
 	say_number(page, "item_size_max",
@@ -145,8 +175,12 @@ static void say_settings(struct page *page, const struct memcached_node *node)
 			   ? node->shared->large_value_size_max
 			   : node->shared->value_size_max);
 	say(page, "cas_enabled", "yes");
-	say(page, "flush_enabled", "yes");
-	say(page, "dump_enabled", "no");
+	say(page, "flush_enabled", "%s", settings->forbids_flush ? "no" : "yes");
+	say(page, "dump_enabled", "%s", settings->forbids_listing ? "no" : "yes");
+	say(page, "maxconns_fast", "yes");
+	say(page, "shutdown_command", "no");
+	say(page, "detail_enabled", "no");
+	say(page, "ssl_enabled", "no");
 	say(page, "binding_protocol", "auto-negotiate");
 	say(page, "auth_enabled_sasl", "%s", has_users);
 	say(page, "auth_enabled_ascii", "%s", has_users);
@@ -163,11 +197,10 @@ static void say_items(struct page *page, const struct memcached_node *node)
 	say_number(page, "items:1:number", totals.items);
 	say_number(page, "items:1:age", 0);
 	say_number(page, "items:1:mem_requested", totals.item_bytes);
-	say_number(page, "items:1:evicted", totals.evicted);
+	say_number(page, "items:1:evicted", totals.sums[MEMCACHED_SUM_EVICTED]);
 	say_number(page, "items:1:evicted_time", 0);
-	say_number(page, "items:1:outofmemory",
-		   totals.counters.values[MEMCACHED_COUNT_STORE_NO_MEMORY]);
-	say_number(page, "items:1:reclaimed", totals.expired);
+	say_number(page, "items:1:outofmemory", totals.sums[MEMCACHED_COUNT_STORE_NO_MEMORY]);
+	say_number(page, "items:1:reclaimed", totals.sums[MEMCACHED_SUM_EXPIRED]);
 }
 
 static void say_slabs(struct page *page, const struct memcached_node *node)
@@ -188,40 +221,105 @@ static void say_slabs(struct page *page, const struct memcached_node *node)
 	say_number(page, "total_malloced", totals.item_bytes);
 }
 
-static void say_sizes(struct page *page, const struct memcached_node *node)
+const char *memcached_client_text(uint64_t client, char text[MEMCACHED_CLIENT_TEXT_SIZE])
 {
-	(void)node;
-	say(page, "sizes_status", "disabled");
+	if (client == MEMCACHED_CLIENT_UNIX)
+		snprintf(text, MEMCACHED_CLIENT_TEXT_SIZE, "unix");
+	else
+		snprintf(text, MEMCACHED_CLIENT_TEXT_SIZE, "%u.%u.%u.%u:%u",
+			 (uint8_t)(client >> 40), (uint8_t)(client >> 32), (uint8_t)(client >> 24),
+			 (uint8_t)(client >> 16), (uint16_t)client);
+	return text;
 }
 
-static void say_nothing(struct page *page, const struct memcached_node *node)
+/* As many as fit the page. */
+static void say_connections(struct page *page, const struct memcached_node *node)
 {
-	(void)page;
-	(void)node;
+	uint64_t now_ms = node->shared->cores[0]->now_ms;
+	char name[48], text[MEMCACHED_CLIENT_TEXT_SIZE];
+
+	for (uint32_t fd = 0; fd < MEMCACHED_PEERS_MAX && page->end - page->at > 128; fd++) {
+		uint64_t client = __atomic_load_n(&node->peers[fd].client, __ATOMIC_RELAXED);
+		uint64_t active_ms = __atomic_load_n(&node->peers[fd].active_ms, __ATOMIC_RELAXED);
+
+		if (client == 0)
+			continue;
+		snprintf(name, sizeof(name), "%u:addr", fd);
+		say(page, name, "%s%s", client == MEMCACHED_CLIENT_UNIX ? "" : "tcp:",
+		    memcached_client_text(client, text));
+		snprintf(name, sizeof(name), "%u:secs_since_last_cmd", fd);
+		say_number(page, name, now_ms > active_ms ? now_ms / 1000 - active_ms / 1000 : 0);
+	}
 }
 
-uint8_t *memcached_stats_write(const struct memcached_node *node, const char *argument, uint8_t *at)
+static uint8_t *write_text(uint8_t *at, const char *text)
+{
+	return mempcpy(at, text, strlen(text));
+}
+
+/* Whether the argument begins with these words. */
+static bool begins(const char *argument, const char *words)
+{
+	size_t size = strlen(words);
+
+	return strncmp(argument, words, size) == 0 && (!argument[size] || argument[size] == ' ');
+}
+
+uint8_t *memcached_stats_write(struct memcached_node *node, const char *argument, uint8_t *at)
 {
 	static const struct {
 		const char *argument;
 		void (*say)(struct page *page, const struct memcached_node *node);
+		const char *end;
 	} pages[] = {
-		{ "", say_general },          { "settings", say_settings },
-		{ "items", say_items },       { "slabs", say_slabs },
-		{ "sizes", say_sizes },       { "conns", say_nothing },
-		{ "cachedump", say_nothing },
+		{ "", say_general, "END\r\n" },
+		{ "settings", say_settings, "END\r\n" },
+		{ "items", say_items, "END\r\n" },
+		{ "slabs", say_slabs, "END\r\n" },
+		{ "conns", say_connections, "END\r\n" },
+		{ "reset", NULL, "RESET\r\n" },
+		{ "extstore", NULL, "END\r\n" },
+		{ "sizes", NULL, "STAT sizes_status disabled\r\nEND\r\n" },
+		{ "sizes_disable", NULL, "STAT sizes_status disabled\r\n" },
+		{ "sizes_enable", NULL,
+		  "STAT sizes_status error\r\nSTAT sizes_error use godwitctl largest\r\n" },
+		{ "detail on", NULL, "ERROR no statistics by prefix: use godwitctl hot\r\n" },
+		{ "detail off", NULL, "OK\r\n" },
+		{ "detail dump", NULL, "END\r\n" },
+		{ "detail", NULL, "CLIENT_ERROR usage: stats detail on|off|dump\r\n" },
 	};
 	struct page page = { at, at + MEMCACHED_STATS_SIZE_MAX };
-	size_t size = strcspn(argument, " ");
 
-	if (strcmp(argument, "reset") == 0)
-		return (uint8_t *)mempcpy(at, "RESET\r\n", 7);
+	if (begins(argument, "reset"))
+		reset(node);
 	for (size_t i = 0; i < sizeof(pages) / sizeof(pages[0]); i++) {
-		if (strlen(pages[i].argument) != size ||
-		    memcmp(pages[i].argument, argument, size) != 0)
+		if (!begins(argument, pages[i].argument))
 			continue;
-		pages[i].say(&page, node);
-		return (uint8_t *)mempcpy(page.at, "END\r\n", 5);
+		if (pages[i].say)
+			pages[i].say(&page, node);
+		return write_text(page.at, pages[i].end);
 	}
-	return (uint8_t *)mempcpy(at, "ERROR\r\n", 7);
+	return write_text(at, "ERROR\r\n");
+}
+
+/* The form of ElastiCache's auto discovery. Clients take a list whose version is higher, and ours can change only at a start. */
+uint8_t *memcached_servers_write(const struct memcached_node *node, uint64_t asked, uint8_t *at)
+{
+	char body[MEMCACHED_SERVERS_SIZE + 32], address[MEMCACHED_CLIENT_TEXT_SIZE];
+	uint64_t version = node->shared->started_ms / 1000;
+	int size;
+
+	memcached_client_text(asked, address);
+	address[strcspn(address, ":")] = '\0';
+	if (node->settings.servers[0])
+		size = snprintf(body, sizeof(body), "%" PRIu64 "\n%s\n", version,
+				node->settings.servers);
+	else if (asked != MEMCACHED_CLIENT_UNIX)
+		size = snprintf(body, sizeof(body), "%" PRIu64 "\n%s|%s|%u\n", version, address,
+				address, (uint16_t)asked);
+	else
+		return write_text(at,
+				  "ERROR a Unix socket has no address: set memcached.servers\r\n");
+	return at + snprintf((char *)at, MEMCACHED_STATS_SIZE_MAX,
+			     "CONFIG cluster 0 %d\r\n%s\r\nEND\r\n", size, body);
 }

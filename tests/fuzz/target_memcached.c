@@ -66,7 +66,7 @@ static void check_binary(const struct memcached_command *command)
 
 static void check_command(const struct memcached_command *command)
 {
-	FUZZ_CHECK(command->verb <= MEMCACHED_SASL);
+	FUZZ_CHECK(command->verb <= MEMCACHED_SERVERS);
 	FUZZ_CHECK(command->key_size <= MEMCACHED_KEY_SIZE_MAX);
 	FUZZ_CHECK(!command->value || command->value_size <= VALUE_SIZE_MAX);
 	if (command->is_meta && command->verb != MEMCACHED_SAY)

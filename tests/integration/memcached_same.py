@@ -53,6 +53,9 @@ CONVERSATIONS = [
     b"set a 7 0 2\r\nhi\r\nflush_all\r\nget a\r\nset a 7 0 2\r\nhi\r\nget a\r\nflush_all x\r\nflush_all 0 0 0\r\n"
     b"flush_all noreply\r\nget a\r\n",
     b"verbosity\r\nverbosity 0\r\nverbosity x\r\nverbosity 0 noreply\r\nverbosity 0 2 3\r\n",
+    b"stats detail\r\nstats detail off\r\nstats detail dump\r\nstats sizes_disable\r\nstats reset x\r\nrefresh_certs\r\nmisbehave\r\n",
+    b"stats cachedump\r\nstats cachedump x 0\r\nstats cachedump 63 0\r\nstats cachedump 64 0\r\ncache_memlimit 64 noreply\r\n",
+    b"lru_crawler\r\nlru_crawler foo\r\nlru_crawler metadump\r\nlru_crawler crawl 0\r\nconfig\r\n",
     b"shutdown\r\nslabs\r\nlru\r\nstats foo\r\nstats sizes\r\nmx a\r\nmget a\r\n",
     b"quit\r\nversion\r\n",
     b"mn\r\nmn foo\r\nmg\r\nmg a\r\nset a 7 0 2\r\nhi\r\nmg a\r\nmg a v\r\nmg a f v t s k c\r\nmg a k O123 v q\r\n",

@@ -54,6 +54,7 @@ static void add_command(struct story *story, const struct memcached_command *com
 		[MEMCACHED_COUNT] = "count",     [MEMCACHED_TOUCH] = "touch",
 		[MEMCACHED_DEBUG] = "debug",     [MEMCACHED_FLUSH] = "flush",
 		[MEMCACHED_STATS] = "stats",     [MEMCACHED_QUIT] = "quit",
+		[MEMCACHED_LIST] = "list",       [MEMCACHED_SERVERS] = "servers",
 	};
 
 	if (command->verb == MEMCACHED_SAY) {
@@ -260,7 +261,14 @@ static void reads_other_commands(void)
 		{ "verbosity 1\r\nverbosity\r\nverbosity x\r\nverbosity 1 noreply\r\n",
 		  "OK; ERROR; " BAD "; (quiet) OK" },
 		{ "stats\r\nstats settings\r\nstats cachedump 1 10\r\n",
-		  "stats ''; stats 'settings'; stats 'cachedump 1 10'" },
+		  "stats ''; stats 'settings'; list" },
+		{ "stats cachedump 1\r\nstats cachedump x 0\r\nstats cachedump 64 0\r\n",
+		  "CLIENT_ERROR bad command line; " BAD "; CLIENT_ERROR Illegal slab id" },
+		{ "lru_crawler metadump all\r\nlru_crawler crawl 1,2\r\nlru_crawler metadump\r\n",
+		  "list; OK; ERROR" },
+		{ "lru_crawler metadump 0\r\nlru_crawler metadump 1,x\r\nlru_crawler sleep 1\r\n",
+		  "BADCLASS invalid class id; BADCLASS invalid class id; ERROR" },
+		{ "config get cluster\r\nconfig get other\r\nconfig\r\n", "servers; ERROR; ERROR" },
 		{ "quit\r\n", "quit" },
 		{ "shutdown\r\n", "ERROR: shutdown not enabled" },
 		{ "GET / HTTP/1.1\r\n", "quit" },

@@ -1,0 +1,136 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* From items to lines. Other clients than memcached's store keys of any bytes, and none of them may end a word or a line. */
+#include "dataplane/memcached/memcached_listing.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include "dataplane/memcached/memcached_base64.h"
+#include "dataplane/memcached/memcached_command.h"
+#include "dataplane/memcached/memcached_number.h"
+
+/* Items that are fetched from memory at once, and the bytes of a line: each of its key's as three, and the rest. */
+#define GROUP 16u
+#define LINE_SIZE_MAX (3u * UINT8_MAX + 128u)
+#define GROUP_SIZE_MAX (GROUP * LINE_SIZE_MAX + sizeof("END\r\n"))
+static_assert(GROUP_SIZE_MAX <= MEMCACHED_LISTING_ROOM_MIN, "each piece makes progress");
+
+static uint8_t *write_text(uint8_t *at, const char *text)
+{
+	return mempcpy(at, text, strlen(text));
+}
+
+/* As in a URL. */
+static uint8_t *write_encoded(uint8_t *at, const uint8_t *key, uint32_t size)
+{
+	for (uint32_t i = 0; i < size; i++) {
+		uint8_t byte = key[i], letter = byte | 0x20;
+
+		if ((letter >= 'a' && letter <= 'z') || (byte >= '0' && byte <= '9') ||
+		    (byte != 0 && strchr("-._~", byte))) {
+			*at++ = byte;
+			continue;
+		}
+		*at++ = '%';
+		*at++ = (uint8_t) "0123456789ABCDEF"[byte >> 4];
+		*at++ = (uint8_t) "0123456789ABCDEF"[byte & 15];
+	}
+	return at;
+}
+
+static bool is_word(const struct item *item)
+{
+	const uint8_t *key = item_key(item);
+
+	for (uint32_t i = 0; i < item->key_size; i++) {
+		if (key[i] <= ' ' || key[i] == 0x7f)
+			return false;
+	}
+	return true;
+}
+
+/* Unix time; 0 = never. */
+static uint64_t expiry_s(const struct item *item)
+{
+	return (item_expires_at_ms(item) + 999) / 1000;
+}
+
+/* Items do not know when they were read last. */
+static uint8_t *write_metadump(uint8_t *at, const struct item *item)
+{
+	uint64_t expiry = expiry_s(item);
+
+	at = write_encoded(write_text(at, "key="), item_key(item), item->key_size);
+	at = write_text(at, " exp=");
+	at = expiry == 0 ? write_text(at, "-1") : memcached_write_u64(at, expiry);
+	at = memcached_write_u64(write_text(at, " la=0 cas="), item->version);
+	at = write_text(at, " fetch=no cls=1 size=");
+	at = memcached_write_u64(at, (uint64_t)item->key_size + key_walk_value_size(item));
+	return write_text(at, "\n");
+}
+
+static uint8_t *write_mgdump(uint8_t *at, const struct item *item)
+{
+	at = write_text(at, "mg ");
+	if (is_word(item))
+		return write_text(mempcpy(at, item_key(item), item->key_size), "\r\n");
+	return write_text(memcached_base64_write(at, item_key(item), item->key_size), " b\r\n");
+}
+
+/* This form has no way to encode a key. */
+static uint8_t *write_cachedump(uint8_t *at, const struct item *item)
+{
+	if (!is_word(item))
+		return at;
+	at = mempcpy(write_text(at, "ITEM "), item_key(item), item->key_size);
+	at = memcached_write_u64(write_text(at, " ["), key_walk_value_size(item));
+	at = memcached_write_u64(write_text(at, " b; "), expiry_s(item));
+	return write_text(at, " s]\r\n");
+}
+
+static const struct {
+	uint8_t *(*write)(uint8_t *at, const struct item *item);
+	const char *end;
+} forms[] = {
+	[MEMCACHED_LIST_METADUMP] = { write_metadump, "END\r\n" },
+	[MEMCACHED_LIST_MGDUMP] = { write_mgdump, "EN\r\n" },
+	[MEMCACHED_LIST_CACHEDUMP] = { write_cachedump, "END\r\n" },
+};
+
+static uint8_t *write_items(struct memcached_listing *listing, const struct core *core, uint8_t *at,
+			    const uint8_t *end)
+{
+	uint32_t partition = listing->cursor.partition;
+	const struct core *owner = core->shared->cores[core->shared->worker_of[partition]];
+	const struct item *items[GROUP];
+	struct key_walk walk;
+
+	key_walk_open(&walk, shard_partition(owner->shard, partition),
+		      core->route->epochs[partition], &listing->cursor, MEMCACHED_LISTING_SLOTS_MAX,
+		      core->now_ms);
+	while (!key_walk_is_over(&walk) && (size_t)(end - at) >= GROUP_SIZE_MAX) {
+		uint32_t count = key_walk_next(&walk, items, GROUP);
+
+		for (uint32_t i = 0; i < count && listing->left > 0; i++) {
+			const uint8_t *before = at;
+
+			at = forms[listing->form].write(at, items[i]);
+			listing->left -= at != before;
+		}
+	}
+	key_walk_close(&walk, &listing->cursor);
+	return at;
+}
+
+uint8_t *memcached_listing_write(struct memcached_listing *listing, const struct core *core,
+				 uint8_t *at, const uint8_t *end)
+{
+	struct key_cursor *cursor = &listing->cursor;
+	uint32_t partition_count = core->shared->partition_count;
+
+	while (cursor->partition < partition_count && !route_is_own(core->route, cursor->partition))
+		*cursor = (struct key_cursor){ .partition = cursor->partition + 1 };
+	listing->is_open = cursor->partition < partition_count && listing->left > 0;
+	return listing->is_open ? write_items(listing, core, at, end)
+				: write_text(at, forms[listing->form].end);
+}
