@@ -14,11 +14,15 @@ enum letter {
 	LETTER_CHECK_CONFIG,
 	LETTER_PRINT_CONFIG,
 	LETTER_HELP_CONFIG,
+	LETTER_MEMCACHED,
+	LETTER_MEMCACHED_CONFIG,
 };
 
 static const struct option long_options[] = {
 	{ "config", required_argument, NULL, LETTER_CONFIG },
 	{ "set", required_argument, NULL, LETTER_SET },
+	{ "memcached", no_argument, NULL, LETTER_MEMCACHED },
+	{ "memcached-config", required_argument, NULL, LETTER_MEMCACHED_CONFIG },
 	{ "check-config", no_argument, NULL, LETTER_CHECK_CONFIG },
 	{ "print-config", no_argument, NULL, LETTER_PRINT_CONFIG },
 	{ "help", no_argument, NULL, LETTER_HELP },
@@ -36,6 +40,9 @@ void command_line_print_help(FILE *out)
 	      "\n"
 	      "  -c, --config FILE     read options from a YAML file\n"
 	      "      --set KEY=VALUE   set one option, after the file; may be repeated\n"
+	      "      --memcached ARGUMENT...  be a cache with memcached's arguments: -m 64 -p "
+	      "11211\n"
+	      "      --memcached-config FILE  the same from a file such as /etc/memcached.conf\n"
 	      "      --check-config    check the options and exit: 0 when all is well\n"
 	      "      --print-config    print all options with their values and exit\n"
 	      "      --help-config     print all options with a description\n"
@@ -52,6 +59,42 @@ static int mistake(FILE *errors, const char *what, const char *word)
 	return -EINVAL;
 }
 
+/* Whether the word is "--" or a long option of godwitd. */
+static bool is_own(const char *word)
+{
+	size_t size;
+
+	if (strncmp(word, "--", 2) != 0)
+		return false;
+	size = strcspn(word + 2, "=");
+	for (const struct option *option = long_options; option->name; option++) {
+		if (strlen(option->name) == size && strncmp(option->name, word + 2, size) == 0)
+			return true;
+	}
+	return word[2] == '\0';
+}
+
+/* memcached's arguments reach to the next word of our own, since some short ones are the same. */
+static int take_memcached(struct memcached_arguments *memcached, char **argv, FILE *errors)
+{
+	if (memcached->words)
+		return mistake(errors, "more than one", argv[optind - 1]);
+	memcached->words = argv + optind - 1;
+	for (memcached->count = 1; argv[optind] && !is_own(argv[optind]); optind++)
+		memcached->count++;
+	return 0;
+}
+
+static int refuse_unknown(char **argv, FILE *errors)
+{
+	if (optopt <= 0 || optopt >= LETTER_SET || !strchr("mpltIsaFMYduUP", optopt))
+		return mistake(errors, "unknown option", argv[optind - 1]);
+	fprintf(errors,
+		"godwitd: unknown option '-%c'; memcached's arguments go behind --memcached\n",
+		optopt);
+	return -EINVAL;
+}
+
 static int apply(struct command_line *line, int letter, char **argv, FILE *errors)
 {
 	switch (letter) {
@@ -64,6 +107,13 @@ static int apply(struct command_line *line, int letter, char **argv, FILE *error
 		if (line->set_count == COMMAND_LINE_SET_MAX)
 			return mistake(errors, "too many --set options:", optarg);
 		line->sets[line->set_count++] = optarg;
+		return 0;
+	case LETTER_MEMCACHED:
+		return take_memcached(&line->memcached, argv, errors);
+	case LETTER_MEMCACHED_CONFIG:
+		if (line->memcached.path)
+			return mistake(errors, "more than one file of memcached:", optarg);
+		line->memcached.path = optarg;
 		return 0;
 	case LETTER_CHECK_CONFIG:
 		line->action = COMMAND_LINE_CHECK_CONFIG;
@@ -83,7 +133,7 @@ static int apply(struct command_line *line, int letter, char **argv, FILE *error
 	case ':':
 		return mistake(errors, "a value is missing after", argv[optind - 1]);
 	default:
-		return mistake(errors, "unknown option", argv[optind - 1]);
+		return refuse_unknown(argv, errors);
 	}
 }
 
@@ -111,10 +161,15 @@ int command_line_options(const struct command_line *line, struct options *option
 	options_init(options);
 	if (line->config)
 		result = options_load(options, line->config, errors);
+	if (result == -ENOENT && line->config[strspn(line->config, "0123456789")] == '\0')
+		fputs("godwitd: memcached's -c goes behind --memcached\n", errors);
 	for (uint32_t i = 0; i < line->set_count; i++) {
 		if (options_set_pair(options, line->sets[i], errors) != 0)
 			result = -EINVAL;
 	}
+	if ((line->memcached.path || line->memcached.words) &&
+	    memcached_arguments_apply(&line->memcached, options, errors) != 0)
+		result = -EINVAL;
 	if (options_check(options, errors) != 0)
 		result = -EINVAL;
 	return result ? -EINVAL : 0;

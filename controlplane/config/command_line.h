@@ -6,6 +6,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
+#include "controlplane/config/memcached_arguments.h"
 #include "controlplane/config/options.h"
 
 enum command_line_action {
@@ -23,6 +24,7 @@ enum command_line_action {
 struct command_line {
 	enum command_line_action action;
 	const char *config; /* NULL = none */
+	struct memcached_arguments memcached;
 	uint32_t set_count;
 	const char *sets[COMMAND_LINE_SET_MAX]; /* "KEY=VALUE" */
 	int eal_count;
@@ -32,8 +34,8 @@ struct command_line {
 /* 0, or -EINVAL after one line on 'errors'. */
 int command_line_parse(struct command_line *line, int argc, char **argv, FILE *errors);
 
-/* Options as the command line wants them: defaults, then the file, then the pairs, checked. 0, or
- * -EINVAL after one line for each mistake on 'errors'.
+/* Options as the command line wants them: defaults, then the file, memcached's arguments, the pairs; checked.
+ * 0, or -EINVAL after one line for each mistake on 'errors'.
  */
 int command_line_options(const struct command_line *line, struct options *options, FILE *errors);
 

@@ -52,6 +52,44 @@ test_libmemcached_finds_it_capable() {
 	expect_match "memcstat" "$(in_net a memcstat --servers=127.0.0.1:11211)" 'curr_items'
 }
 
+# say TEXT: the answers of 127.0.0.1:11211, without carriage returns.
+say() {
+	printf '%b\r\nquit\r\n' "$1" | in_net a nc 127.0.0.1 11211 | tr -d '\r'
+}
+
+test_memcacheds_arguments_and_tools_work() {
+	local tool=(timeout 20 perl /usr/share/memcached/scripts/memcached-tool 127.0.0.1:11211)
+	net_create a
+	node_start a/1 --memcached -l 127.0.0.1 -t 2 -F --set memcached.threads=1
+	wait_until 10 logged a/1 'memcached: clients can connect'
+	say "$(printf 'set k%%%s 3 0 1 noreply\\r\\nx\\r\\n' {1..3000})mn" >/dev/null
+	expect_equal "keys" "$(in_net a "${tool[@]}" keys 2>/dev/null | cut -d ' ' -f 1 | sort -u | grep -c '^key=k%25')" 3000
+	expect_equal "dump" "$(in_net a "${tool[@]}" dump 5 2>/dev/null | grep -c '^add k%[0-9]* 3 0 1')" 5
+	expect_equal "flush_all" "$(say flush_all)" 'CLIENT_ERROR flush_all not allowed'
+	expect_equal "settings" "$(say 'stats settings' | grep -E 'tcpport|evictions|flush_enabled' | xargs)" \
+		'STAT tcpport 11211 STAT evictions on STAT flush_enabled no'
+	expect_match "conns" "$(say 'stats conns')" ':addr tcp:127.0.0.1:'
+	expect_equal "after a reset" "$(say 'stats reset\r\nget a\r\nstats' | grep -E ' (cmd_[gs]et|curr_items) ' | xargs)" \
+		'STAT cmd_get 1 STAT cmd_set 0 STAT curr_items 3000'
+	expect_equal "the node's own counter" "$(counter a memcached_cmd_set)" 3000
+	expect_equal "servers" "$(say 'config get cluster' | sed 2d | xargs)" 'CONFIG cluster 0 37 127.0.0.1|127.0.0.1|11211 END'
+	wait_until 10 logged a/1 'forbids count=1 client=127.0.0.1:[0-9]* answer="CLIENT_ERROR flush_all not allowed"'
+	# a later line of another kind shows that the log was written again
+	say 'flush_all\r\nsecret' >/dev/null
+	wait_until 10 logged a/1 'unknown or malformed count=1 client=127.0.0.1:'
+	expect_equal "lines about flush_all" "$(grep -c 'forbids\|secret' "$(node_log a/1)")" 1
+}
+
+test_the_socket_has_its_mode_and_the_servers_are_told() {
+	net_create a
+	umask 077
+	memcached_node 1 --set "memcached.listen=11211,$WORK/m.sock" --set memcached.servers=10.0.0.1:11211,two:11212
+	expect_equal "mode" "$(stat -c %a "$WORK/m.sock")" 660
+	expect_equal "servers" "$(say 'config get cluster' | sed -n 3p)" '10.0.0.1|10.0.0.1|11211 two||11212'
+	socket_node 2 --set cluster.bootstrap=on --set "memcached.listen=$WORK/n.sock" --set memcached.socket_mode=owner
+	expect_equal "mode that is set" "$(stat -c %a "$WORK/n.sock")" 600
+}
+
 # start_client NAME COMMAND...: in the background; $WORK/NAME.code gets its exit code.
 start_client() {
 	local name=$1

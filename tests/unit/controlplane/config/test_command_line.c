@@ -6,6 +6,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define WORDS_MAX 80
 
@@ -251,6 +252,114 @@ static void the_snapshot_of_the_package_is_pointed_out_to_a_cache(void)
 	free(f.errors);
 }
 
+/* The options are good, and have these lines among those of --print-config. Frees the fixture. */
+static void prints(struct fixture *f, const char *const *lines)
+{
+	char *text = NULL;
+	size_t size;
+	FILE *out = open_memstream(&text, &size);
+
+	CU_ASSERT_EQUAL(f->result, 0);
+	options_print(&f->options, out);
+	fclose(out);
+	for (; *lines; lines++) {
+		char line[128];
+
+		snprintf(line, sizeof(line), "  %s\n", *lines);
+		CU_ASSERT_PTR_NOT_NULL(strstr(text, line));
+		if (!strstr(text, line))
+			fprintf(stderr, "missing: %s%s", line, f->errors);
+	}
+	free(text);
+	free(f->errors);
+}
+
+#define PRINTS(fixture, ...) prints(fixture, (const char *const[]){ __VA_ARGS__, NULL })
+
+static void memcacheds_arguments_make_a_cache(void)
+{
+	struct fixture f;
+
+	PARSE(&f, "--memcached", "-m", "128", "-p11311", "--listen=127.0.0.2,localhost:9", "-c",
+	      "500", "-t", "2", "-I", "2m", "-FX", "-U", "0", "-o", "idle_timeout=30");
+	CU_ASSERT_STRING_EQUAL(f.errors, "");
+	PRINTS(&f, "mode: cache", "eviction: on", "memory: 128M", "connections: 500", "workers: 2",
+	       "listen: '127.0.0.2:11311,127.0.0.1:9'", "value_size_max: 2M", "flush_all: off",
+	       "list_keys: off", "idle_ms: 30000", "kind: socket", "idle: adaptive");
+	PARSE(&f, "--memcached", "-M", "-s", "/run/m", "-l", "10.0.0.1", "-a", "0770");
+	PRINTS(&f, "eviction: none", "listen: /run/m", "socket_mode: group", "memory: 64M");
+	PARSE(&f, "--memcached", "-s", "/run/m");
+	PRINTS(&f, "socket_mode: owner");
+	PARSE(&f, "--memcached");
+	CU_ASSERT_PTR_NOT_NULL(strstr(f.errors, "-l is missing"));
+	PRINTS(&f, "listen: 127.0.0.1:11211");
+	PARSE(&f, "--memcached", "-Y", "/etc/users");
+	PRINTS(&f, "listen: 0.0.0.0:11211", "password_file: /etc/users");
+}
+
+static void memcacheds_arguments_stand_between_file_and_pairs(void)
+{
+	struct fixture f;
+
+	PARSE(&f, "-c", "scripts/service/godwitd.yaml", "--memcached", "-c", "9", "-m", "32", "-t",
+	      "2", "--set=data.workers=3", "--check-config", "--", "-m", "5");
+	CU_ASSERT_EQUAL(f.line.action, COMMAND_LINE_CHECK_CONFIG);
+	CU_ASSERT_EQUAL(f.line.eal_count, 2);
+	PRINTS(&f, "mode: cache", "snapshot: none", "connections: 9", "memory: 32M", "workers: 3");
+}
+
+static void debians_file_is_read(void)
+{
+	static const char text[] =
+		"# comment\n-d\nlogfile /var/log/memcached.log\n\n -m 96 # more\n"
+		"-p \"11212\"\r\n-u memcache\n-l 127.0.0.1\n-l ::1\n-P /run/pid";
+	static const char *const notes[] = { ":2: -d is ignored", ":3: logfile is ignored",
+					     ":7: -u is ignored", ":9: ::1 is ignored",
+					     ":10: -P is ignored" };
+	char path[] = "/tmp/godwit-memcached-XXXXXX";
+	int fd = mkstemp(path);
+	struct fixture f;
+
+	CU_ASSERT_EQUAL_FATAL(write(fd, text, strlen(text)), (ssize_t)strlen(text));
+	PARSE(&f, "--memcached-config", path);
+	for (size_t i = 0; i < sizeof(notes) / sizeof(notes[0]); i++)
+		CU_ASSERT_PTR_NOT_NULL(strstr(f.errors, notes[i]));
+	PRINTS(&f, "mode: cache", "memory: 96M", "listen: 127.0.0.1:11212");
+	close(fd);
+	unlink(path);
+}
+
+static void what_has_no_equal_is_named(void)
+{
+	REFUSED("godwitd: unknown option '-m'; memcached's arguments go behind --memcached\n", "-m",
+		"64");
+	REFUSED("--memcached: -Z: there is no TLS: remove this, and put a TLS proxy before the "
+		"node\n"
+		"--memcached: -U: memcached's protocol is not served over UDP: remove this\n"
+		"--memcached: -a: expected an octal mode, such as 0770\n"
+		"--memcached: -q: this is no argument of memcached 1.6 that godwitd knows\n"
+		"--memcached: \\x1b: this is no argument of memcached 1.6 that godwitd knows\n"
+		"--memcached: -m: its value is missing\n",
+		"--memcached", "-Z", "-U", "11211", "-a", "rw", "-q", "\x1b", "-m");
+	REFUSED("--memcached: memcached.listen: expected loopback addresses or paths; any other "
+		"address needs memcached.allow (the networks of its clients) or "
+		"memcached.password_file\n",
+		"--memcached", "-l", "0.0.0.0");
+	REFUSED("/none: cannot read the file: No such file or directory\n", "--memcached-config",
+		"/none");
+	REFUSED("/dev/zero:1: the line or the file is too long, or no text: is it the right "
+		"file?\n",
+		"--memcached-config", "/dev/zero");
+}
+
+static void a_port_or_an_address_alone_is_enough_to_listen(void)
+{
+	struct fixture f;
+
+	PARSE(&f, "--set", "memcached.listen=11311,127.0.0.2,localhost");
+	PRINTS(&f, "listen: '127.0.0.1:11311,127.0.0.2:11211,127.0.0.1:11211'");
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -264,6 +373,11 @@ int main(void)
 		UNIT_TEST(a_tap_gets_an_address_for_the_host),
 		UNIT_TEST(a_cache_evicts_unless_told_otherwise),
 		UNIT_TEST(the_snapshot_of_the_package_is_pointed_out_to_a_cache),
+		UNIT_TEST(memcacheds_arguments_make_a_cache),
+		UNIT_TEST(memcacheds_arguments_stand_between_file_and_pairs),
+		UNIT_TEST(debians_file_is_read),
+		UNIT_TEST(what_has_no_equal_is_named),
+		UNIT_TEST(a_port_or_an_address_alone_is_enough_to_listen),
 		{ NULL, NULL },
 	};
 
