@@ -92,7 +92,7 @@ static int bind_path(int fd, const char *path, uint32_t mode)
 	if (bind(fd, (const struct sockaddr *)&address, sizeof(address)) != 0)
 		return -1;
 	if (mode == OPTION_AUTO && stat(path, &status) == 0)
-		mode = (status.st_mode & 0777) | OPTION_SOCKET_GROUP;
+		mode = (status.st_mode & OPTION_SOCKET_ALL) | OPTION_SOCKET_GROUP;
 	return chmod(path, mode);
 }
 

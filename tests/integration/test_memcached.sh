@@ -83,11 +83,12 @@ test_memcacheds_arguments_and_tools_work() {
 test_the_socket_has_its_mode_and_the_servers_are_told() {
 	net_create a
 	umask 077
-	memcached_node 1 --set "memcached.listen=11211,$WORK/m.sock" --set memcached.servers=10.0.0.1:11211,two:11212
+	node_start a/1 --set data.port.kind=socket --set "memcached.listen=11211,$WORK/m.sock" --set memcached.servers=10.0.0.1:11211,two:11212
 	expect_equal "mode" "$(stat -c %a "$WORK/m.sock")" 660
 	expect_equal "servers" "$(say 'config get cluster' | sed -n 3p)" '10.0.0.1|10.0.0.1|11211 two||11212'
-	socket_node 2 --set cluster.bootstrap=on --set "memcached.listen=$WORK/n.sock" --set memcached.socket_mode=owner
-	expect_equal "mode that is set" "$(stat -c %a "$WORK/n.sock")" 600
+	node_stop a/1
+	node_start a/1 --memcached -s "$WORK/n.sock" -a 0777
+	expect_equal "mode that is set" "$(stat -c %a "$WORK/n.sock")" 666
 }
 
 # start_client NAME COMMAND...: in the background; $WORK/NAME.code gets its exit code.
