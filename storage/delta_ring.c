@@ -11,7 +11,7 @@
 #include <sys/mman.h>
 
 /* Beside flags of items: the record is a flush. */
-#define ENTRY_FLUSH ITEM_ALLOCATED
+#define ENTRY_FLUSH ITEM_RETIRED
 
 /* What stands before key and value; both together are rounded up to ENTRY_ALIGN. */
 struct entry {
@@ -121,7 +121,8 @@ static void write_entry(struct entry *entry, const struct record *record)
 	entry->client_flags = record->client_flags;
 	entry->value_size = record->value_size;
 	entry->key_size = record->key_size;
-	entry->flags = (uint8_t)(record->large | (record->is_tombstone ? ITEM_TOMBSTONE : 0) |
+	entry->flags = (uint8_t)(record->large | record->marks |
+				 (record->is_tombstone ? ITEM_TOMBSTONE : 0) |
 				 (record->is_flush ? ENTRY_FLUSH : 0));
 	entry->version = record->version;
 	entry->expires_at_ms = record->expires_at_ms;
@@ -180,6 +181,7 @@ bool delta_ring_take(struct delta_ring *ring, struct record *record)
 		.value_size = entry->value_size,
 		.key_size = entry->key_size,
 		.large = entry->flags & ITEM_LARGE,
+		.marks = entry->flags & ITEM_MARKS,
 		.is_tombstone = entry->flags & ITEM_TOMBSTONE,
 		.is_flush = entry->flags & ENTRY_FLUSH,
 	};

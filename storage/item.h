@@ -25,15 +25,15 @@
  * Only this file reads 'layout'; others call the functions below.
  *
  * Thread safety: everything but 'flags' is written before the item is published and never after, so
- * any RCU reader may read it without a fence beyond rcu_dereference. 'flags' is written by the
- * owner core alone. An item found under RCU lives until the reader's next quiescent state.
+ * any RCU reader may read it without a fence beyond rcu_dereference. Any reader may set ITEM_USE
+ * in 'flags'; all else there is the owner's. An item found under RCU lives until the reader's next quiescent state.
  */
 struct item {
 	uint64_t version; /* epoch << 40 | sequence */
 	uint32_t slot;    /* in its partition; stable for the life of the key */
 	uint16_t layout;  /* bytes of the value, and ITEM_HAS_* */
 	uint8_t key_size; /* bytes */
-	uint8_t flags;    /* enum item_flag; written by the owner core only */
+	uint8_t flags;    /* enum item_flag; once it is published, read by item_flags() */
 	uint8_t bytes[];
 };
 
@@ -50,9 +50,9 @@ static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "the low 6 bytes of an 
 static_assert(VALUE_SIZE_MAX <= ITEM_VALUE_SIZE_MASK, "the value's size fits");
 
 enum item_flag {
-	ITEM_ALLOCATED = 1 << 0, /* the pool handed this block out; clear in a free block */
-	ITEM_VISITED = 1 << 1,   /* read since the eviction hand last passed */
-	ITEM_RETIRED = 1 << 2,   /* unpublished; freed after a grace period */
+	ITEM_USED = 1 << 0,      /* an operation has found the key since it was inserted */
+	ITEM_VISITED = 1 << 1,   /* one has since the eviction hand last passed */
+	ITEM_RETIRED = 1 << 2,   /* unpublished; freed after a grace period. Set in a free block, too */
 	ITEM_TOMBSTONE = 1 << 3, /* of an import: the key was removed; expired for whoever looks */
 	ITEM_PART = 1 << 4,      /* some bytes of a large value: see large_value.h */
 	ITEM_MANIFEST = 1 << 5,  /* the key has a large value; this tells its parts */
@@ -65,6 +65,12 @@ struct item_attributes {
 };
 
 #define ITEM_LARGE (ITEM_PART | ITEM_MANIFEST)
+#define ITEM_USE (ITEM_USED | ITEM_VISITED)
+
+/* The flags that travel with an item to other nodes: in record.marks, the ring of deltas and the records of copies, all as they are here. A new
+ * one is added here, and gets a bit in controlplane/migration/sync_record.c.
+ */
+#define ITEM_MARKS ITEM_USE
 
 #define ITEM_SIZE_MAX                                                                              \
 	(ITEM_HEADER_SIZE + KEY_SIZE_MAX + VALUE_SIZE_MAX + ITEM_CLIENT_FLAGS_SIZE +               \
@@ -187,16 +193,27 @@ static inline uint8_t item_flags(const struct item *item)
 	return __atomic_load_n(&item->flags, __ATOMIC_RELAXED);
 }
 
-/* --- The owner of a published item: an exporter may read its flags meanwhile --- */
-
-static inline void item_flag_set(struct item *item, enum item_flag flag)
+static inline bool item_is_marked_used(const struct item *item)
 {
-	__atomic_store_n(&item->flags, (uint8_t)(item->flags | flag), __ATOMIC_RELAXED);
+	return (item_flags(item) & ITEM_USE) == ITEM_USE;
+}
+
+/* A reader that is not the owner. It undoes no store of the owner. The owner's store may undo this one: then the next read marks the item. */
+static inline void item_mark_used(struct item *item)
+{
+	__atomic_fetch_or(&item->flags, ITEM_USE, __ATOMIC_RELAXED);
+}
+
+/* --- The owner of a published item: others may read its flags meanwhile --- */
+
+static inline void item_flag_set(struct item *item, unsigned flag)
+{
+	__atomic_store_n(&item->flags, (uint8_t)(item_flags(item) | flag), __ATOMIC_RELAXED);
 }
 
 static inline void item_flag_clear(struct item *item, enum item_flag flag)
 {
-	__atomic_store_n(&item->flags, (uint8_t)(item->flags & ~flag), __ATOMIC_RELAXED);
+	__atomic_store_n(&item->flags, (uint8_t)(item_flags(item) & ~flag), __ATOMIC_RELAXED);
 }
 
 #endif

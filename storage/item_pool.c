@@ -91,6 +91,8 @@ struct item_pool {
 	uint32_t victim_next;     /* block of the victim to look at next */
 	uint32_t round_class;     /* looked at in the next call, whatever happened in it */
 	uint64_t sank[2];         /* bit i: a slab of class i sank since compaction last looked */
+	uint32_t slabs_wanted;    /* see item_pool_want_slabs() */
+	bool is_stuck;            /* the last try to empty a slab has failed */
 	uint32_t draining_count;
 	struct cds_list_head draining;
 
@@ -165,6 +167,8 @@ static void slab_init(struct item_pool *pool, struct size_class *class, struct i
 	slab->is_draining = false;
 	class->blocks += slab->block_count;
 	counter_add(&pool->stats.slabs, 1);
+	counter_add(&pool->stats.slabs_taken, 1);
+	counter_add(&pool->stats.bytes_in_blocks, (uint64_t)slab->block_count * class->block_size);
 	ASAN_POISON_MEMORY_REGION(block_at(pool, slab, 0), ITEM_SLAB_SIZE);
 }
 
@@ -174,6 +178,8 @@ static void slab_release(struct item_pool *pool, struct item_slab *slab)
 	ASAN_UNPOISON_MEMORY_REGION(block_at(pool, slab, 0), ITEM_SLAB_SIZE);
 	slab->pool = NULL;
 	counter_subtract(&pool->stats.slabs, 1);
+	counter_subtract(&pool->stats.bytes_in_blocks,
+			 (uint64_t)slab->block_count * pool->classes[slab->item_class].block_size);
 	item_memory_give(pool->memory, slab);
 }
 
@@ -209,7 +215,7 @@ static void draining_slab_sank(struct item_pool *pool, struct item_slab *slab)
 static void slab_give_block(struct item_pool *pool, struct item_slab *slab, struct item *item)
 {
 	ASAN_UNPOISON_MEMORY_REGION(item, ITEM_HEADER_SIZE);
-	item->flags = 0; /* undefined as yet in a block that was cached but not handed out */
+	item->flags = ITEM_RETIRED; /* undefined as yet in a block that was cached but not handed out */
 	item->version = (uintptr_t)slab->free_items;
 	slab->free_items = item;
 	if (--slab->used != slab->threshold)
@@ -344,7 +350,6 @@ struct item *item_pool_alloc(struct item_pool *pool, uint32_t size)
 	counter_add(&pool->stats.bytes_allocated, class->block_size);
 	ASAN_UNPOISON_MEMORY_REGION(item, size);
 	memset(item, 0, ITEM_HEADER_SIZE);
-	item->flags = ITEM_ALLOCATED;
 	return item;
 }
 
@@ -352,8 +357,7 @@ void item_pool_free(struct item_pool *pool, struct item *item)
 {
 	uint32_t size = item_size(item);
 
-	assert(item->flags & ITEM_ALLOCATED);
-	item->flags = 0;
+	item->flags = ITEM_RETIRED;
 	item_pool_free_retired(pool, item, size);
 }
 
@@ -404,6 +408,7 @@ static void drain_start(struct item_pool *pool, struct size_class *class)
 	class->drained_at = pool->calls;
 	pool->victim = slab;
 	pool->victim_next = 0;
+	pool->is_stuck = false;
 }
 
 static void drain_cancel(struct item_pool *pool)
@@ -414,6 +419,7 @@ static void drain_cancel(struct item_pool *pool)
 	cds_list_del(&slab->list);
 	pool->draining_count--;
 	pool->victim = NULL;
+	pool->is_stuck = true;
 	slab->is_draining = false;
 	class->blocks += slab->block_count;
 	class->items_draining -= slab->used;
@@ -448,6 +454,61 @@ static struct size_class *next_in_round(struct item_pool *pool, uint32_t slabs_f
 	return class_is_sparse(pool, class) ? class : NULL;
 }
 
+/* Of those that are wanted: neither free nor being emptied. */
+static uint32_t slabs_missing(const struct item_pool *pool)
+{
+	uint32_t coming = item_memory_slabs_free(pool->memory) + pool->draining_count;
+
+	return pool->slabs_wanted > coming ? pool->slabs_wanted - coming : 0;
+}
+
+/* Bytes in free blocks, if the class's items fit into one slab fewer; else 0. */
+static uint64_t class_surplus(const struct size_class *class)
+{
+	uint64_t blocks = class->blocks - (class->items - class->items_draining);
+
+	if (blocks == 0 || blocks < ITEM_SLAB_SIZE / class->block_size)
+		return 0;
+	return blocks * class->block_size;
+}
+
+/* Empties a slab of the class with the most free memory, though that leaves it nothing to spare. */
+static void drain_for_want(struct item_pool *pool)
+{
+	struct size_class *best = NULL;
+	uint64_t surplus_max = 0;
+
+	for (uint32_t i = 0; i < ITEM_CLASS_COUNT; i++) {
+		uint64_t surplus = class_surplus(&pool->classes[i]);
+
+		if (surplus > surplus_max) {
+			surplus_max = surplus;
+			best = &pool->classes[i];
+		}
+	}
+	pool->is_stuck = !best;
+	if (!best)
+		return;
+	release_kept(pool, best);
+	if (slabs_missing(pool) > 0 && best->bands_filled && class_surplus(best) > 0)
+		drain_start(pool, best);
+}
+
+void item_pool_want_slabs(struct item_pool *pool, uint32_t count)
+{
+	pool->slabs_wanted = count;
+}
+
+uint32_t item_pool_slabs_lacking(const struct item_pool *pool)
+{
+	return pool->is_stuck ? slabs_missing(pool) : 0;
+}
+
+bool item_pool_is_pressed(const struct item_pool *pool)
+{
+	return pool->slabs_wanted > 0 && pool->slabs_wanted > item_memory_slabs_free(pool->memory);
+}
+
 static bool choose_victim(struct item_pool *pool)
 {
 	uint32_t slabs_free = item_memory_slabs_free(pool->memory);
@@ -456,6 +517,10 @@ static bool choose_victim(struct item_pool *pool)
 	if (slabs_free > item_memory_slab_count(pool->memory) / 4 * 3 ||
 	    pool->draining_count >= DRAINING_SLABS_MAX)
 		return false;
+	if (slabs_missing(pool) > 0)
+		drain_for_want(pool);
+	if (pool->victim)
+		return true;
 	class = next_sunken(pool);
 	if (!class)
 		class = next_in_round(pool, slabs_free);
@@ -470,8 +535,7 @@ static bool choose_victim(struct item_pool *pool)
 /* Whether the caller left the item that was named last where it is. */
 static bool named_was_refused(const struct item_pool *pool)
 {
-	return pool->victim && pool->named && (pool->named->flags & ITEM_ALLOCATED) &&
-	       !(pool->named->flags & ITEM_RETIRED);
+	return pool->victim && pool->named && !(item_flags(pool->named) & ITEM_RETIRED);
 }
 
 struct item *item_pool_compact_next(struct item_pool *pool, uint32_t block_max)
@@ -486,7 +550,7 @@ struct item *item_pool_compact_next(struct item_pool *pool, uint32_t block_max)
 		for (; block_max > 0 && pool->victim_next < pool->victim->touched; block_max--) {
 			struct item *item = block_at(pool, pool->victim, pool->victim_next++);
 
-			if ((item->flags & ITEM_ALLOCATED) && !(item->flags & ITEM_RETIRED)) {
+			if (!(item_flags(item) & ITEM_RETIRED)) {
 				pool->named = item;
 				return item;
 			}
@@ -582,11 +646,18 @@ uint32_t item_pool_block_size(uint32_t size)
 	return item_class_block_size(item_class_of_size(size));
 }
 
+uint64_t item_pool_slabs(const struct item_pool *pool)
+{
+	return pool->stats.slabs;
+}
+
 void item_pool_stats(const struct item_pool *pool, struct item_pool_stats *stats)
 {
 	stats->items = counter_read(&pool->stats.items);
 	stats->bytes_requested = counter_read(&pool->stats.bytes_requested);
 	stats->bytes_allocated = counter_read(&pool->stats.bytes_allocated);
+	stats->bytes_in_blocks = counter_read(&pool->stats.bytes_in_blocks);
+	stats->slabs_taken = counter_read(&pool->stats.slabs_taken);
 	stats->slabs = counter_read(&pool->stats.slabs);
 	stats->slabs_emptied = counter_read(&pool->stats.slabs_emptied);
 }

@@ -3,6 +3,7 @@
 #ifndef STORAGE_ITEM_POOL_H
 #define STORAGE_ITEM_POOL_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "storage/item.h"
@@ -27,6 +28,8 @@ struct item_pool_stats {
 	uint64_t items;           /* blocks handed out */
 	uint64_t bytes_requested; /* sum of item sizes */
 	uint64_t bytes_allocated; /* sum of block sizes */
+	uint64_t bytes_in_blocks; /* the same with the free blocks of its slabs */
+	uint64_t slabs_taken;     /* from the node, ever */
 	uint64_t slabs;           /* slabs this core holds */
 	uint64_t slabs_emptied;   /* slabs that compaction gave back */
 };
@@ -38,12 +41,12 @@ int item_pool_create(struct item_pool **pool, struct item_memory *memory);
 void item_pool_destroy(struct item_pool *pool);
 
 /* A block of at least 'size' bytes (ITEM_HEADER_SIZE..ITEM_SIZE_MAX), 8-byte aligned,
- * ITEM_ALLOCATED set, the rest of the header zero. NULL when the node's memory limit is reached.
+ * its header zero. NULL when the node's memory limit is reached.
  * The caller lays the item out, so that its item_size() is 'size', before it frees it.
  */
 struct item *item_pool_alloc(struct item_pool *pool, uint32_t size);
 
-/* Gives back a block from this pool, not another core's. In a free one ITEM_ALLOCATED is clear. */
+/* Gives back a block from this pool, not another core's. In a free one ITEM_RETIRED is set. */
 void item_pool_free(struct item_pool *pool, struct item *item);
 
 /* The same for an item of 'size' bytes that has ITEM_RETIRED, long after anybody used it: does not wait for its memory. It
@@ -53,6 +56,9 @@ void item_pool_free_retired(struct item_pool *pool, struct item *item, uint32_t 
 
 /* The bytes a request for 'size' bytes really takes. */
 uint32_t item_pool_block_size(uint32_t size);
+
+/* Slabs that it holds. */
+uint64_t item_pool_slabs(const struct item_pool *pool);
 
 void item_pool_stats(const struct item_pool *pool, struct item_pool_stats *stats);
 
@@ -73,5 +79,12 @@ void item_pool_stats(const struct item_pool *pool, struct item_pool_stats *stats
  * call between requests, not within one.
  */
 struct item *item_pool_compact_next(struct item_pool *pool, uint32_t block_max);
+
+/* While fewer than 'count' slabs of the node are free or being emptied, any slab is worth emptying whose items fit into the rest of its class. */
+void item_pool_want_slabs(struct item_pool *pool, uint32_t count);
+/* Whether fewer are free than are wanted. */
+bool item_pool_is_pressed(const struct item_pool *pool);
+/* How many of them compaction cannot empty unless items go. */
+uint32_t item_pool_slabs_lacking(const struct item_pool *pool);
 
 #endif

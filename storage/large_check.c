@@ -70,7 +70,7 @@ static bool is_wrong(const struct shard *shard, const struct partition *partitio
 	struct large_manifest manifest;
 
 	if (phase == CHECK_PARTS)
-		return (item->flags & ITEM_PART) && (item->flags & ITEM_VISITED);
+		return (item_flags(item) & ITEM_PART) && (item_flags(item) & ITEM_VISITED);
 	if (!item_is_manifest(item))
 		return false;
 	manifest = large_manifest_of(item);

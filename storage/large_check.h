@@ -12,7 +12,7 @@
  *      1  each manifest claims its parts; a value that lacks one is removed
  *      2  each part that was not claimed is removed
  *
- * Items of an import are marked ITEM_VISITED. A part keeps the mark until it is claimed; parts written later never have it, and eviction
+ * Parts of an import are marked ITEM_VISITED. A part keeps the mark until it is claimed; parts written later never have it, and eviction
  * passes over them. The removals are ordinary writes. While the partition moves on, the check rests, and its next owner makes a new one.
  *
  * Thread safety: the owner core alone.

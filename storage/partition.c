@@ -144,12 +144,12 @@ static uintptr_t slot_word(const struct item *item)
 /* 'count' is 1, or -1 when the item goes. */
 static void count_unusual(struct partition *partition, const struct item *item, uint64_t count)
 {
-	if (item->flags & ITEM_TOMBSTONE) {
+	if (item_flags(item) & ITEM_TOMBSTONE) {
 		counter_add(&partition->tombstones, count);
 		return;
 	}
 	counter_add(&partition->digest, count * version_digest(item->version));
-	if (item->flags & ITEM_PART) {
+	if (item_flags(item) & ITEM_PART) {
 		counter_add(&partition->parts, count);
 		return;
 	}
@@ -161,7 +161,7 @@ static void count_unusual(struct partition *partition, const struct item *item, 
 
 static void count_in(struct partition *partition, const struct item *item)
 {
-	if (unlikely(item->flags & ITEM_UNUSUAL)) {
+	if (unlikely(item_flags(item) & ITEM_UNUSUAL)) {
 		count_unusual(partition, item, 1);
 		return;
 	}
@@ -172,7 +172,7 @@ static void count_in(struct partition *partition, const struct item *item)
 
 static void count_out(struct partition *partition, const struct item *item)
 {
-	if (unlikely(item->flags & ITEM_UNUSUAL)) {
+	if (unlikely(item_flags(item) & ITEM_UNUSUAL)) {
 		count_unusual(partition, item, UINT64_MAX);
 		return;
 	}
@@ -184,7 +184,7 @@ static void count_out(struct partition *partition, const struct item *item)
 static void count_replaced(struct partition *partition, const struct item *item,
 			   const struct item *old)
 {
-	if (unlikely((item->flags | old->flags) & ITEM_UNUSUAL)) {
+	if (unlikely((item_flags(item) | item_flags(old)) & ITEM_UNUSUAL)) {
 		count_out(partition, old);
 		count_in(partition, item);
 		return;
@@ -323,7 +323,7 @@ void partition_end_flushing(struct partition *partition)
 
 void partition_note_flushed(const struct partition *partition, struct item *item)
 {
-	if (item->version <= partition->flushed && !(item->flags & ITEM_TOMBSTONE))
+	if (item->version <= partition->flushed && !(item_flags(item) & ITEM_TOMBSTONE))
 		item_flag_set(item, ITEM_TOMBSTONE);
 }
 
@@ -350,6 +350,12 @@ struct partition_listener *partition_listen(struct partition *partition,
 	partition->listener = listener;
 	partition_note_watchers(partition);
 	return before;
+}
+
+bool partition_tell_used(struct partition *partition, const struct item *item)
+{
+	return !partition->is_watched || !partition->listener ||
+	       partition->listener->used(partition->listener, item);
 }
 
 void partition_tell_parts_removed(struct partition *partition, uint64_t id, uint32_t count,

@@ -25,6 +25,8 @@ struct partition_listener {
 	/* Parts 0..'count'-1 of the value 'id', which has no manifest, were removed by the write 'version'. */
 	void (*parts_removed)(struct partition_listener *listener, uint64_t id, uint32_t count,
 			      uint64_t version);
+	/* 'item' was used for the first time. That is no write. False: there is no room to tell of it now. */
+	bool (*used)(struct partition_listener *listener, const struct item *item);
 	/* Whether parts of large values may be written now. */
 	bool (*has_room)(const struct partition_listener *listener);
 };
@@ -34,6 +36,9 @@ struct partition;
 /* From now on 'listener' is told, or nobody (NULL). Returns who was told before (owner). */
 struct partition_listener *partition_listen(struct partition *partition,
 					    struct partition_listener *listener);
+
+/* False: the listener wants to be told again. */
+bool partition_tell_used(struct partition *partition, const struct item *item);
 
 /* For large_upload.c: parts that nobody can name were removed. */
 void partition_tell_parts_removed(struct partition *partition, uint64_t id, uint32_t count,

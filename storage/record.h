@@ -18,6 +18,7 @@ struct record {
 	uint16_t value_size;  /* bytes; 0 in a tombstone */
 	uint8_t key_size;     /* 1..KEY_SIZE_MAX bytes */
 	uint8_t large;        /* ITEM_PART or ITEM_MANIFEST, as in the item's flags; 0 = neither */
+	uint8_t marks;        /* of ITEM_MARKS, likewise; 0 = none, or the sender does not tell */
 	bool is_tombstone;
 	bool is_flush; /* now, or at 'expires_at_ms' when that is not 0; the key means nothing */
 };
@@ -34,6 +35,7 @@ static inline struct record record_of_item(const struct item *item)
 		.value_size = (uint16_t)item_value_size(item),
 		.key_size = item->key_size,
 		.large = item_flags(item) & ITEM_LARGE,
+		.marks = item_flags(item) & ITEM_MARKS,
 	};
 }
 
@@ -44,7 +46,7 @@ static inline struct record record_of_removal(const struct item *item, uint64_t 
 		.version = version,
 		.key = item_key(item),
 		.key_size = item->key_size,
-		.large = item->flags & ITEM_PART,
+		.large = item_flags(item) & ITEM_PART,
 		.is_tombstone = true,
 	};
 }

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "storage/counter.h"
+#include "storage/partition_listener.h"
 #include "storage/shard_state.h"
 
 /* Entries of the first table when nobody says: one per so many bytes of the worker's share of
@@ -35,6 +36,9 @@
 #define INSERTS_PER_STEP 4u
 #define INSERT_SLOTS_MAX 256u
 
+#ifndef likely
+#define likely(condition) __builtin_expect(!!(condition), 1)
+#endif
 #ifndef unlikely
 #define unlikely(condition) __builtin_expect(!!(condition), 0)
 #endif
@@ -76,8 +80,7 @@ static int create_partitions(struct shard *shard, const struct shard_options *op
 	shard->expiry.walk.partition_count = shard->owned_count;
 	shard->growth = shard->expiry.walk;
 	shard->expiry.walk.skips_frozen = true;
-	shard->clock.walk = shard->expiry.walk;
-	return 0;
+	return eviction_init(&shard->clock, &shard->expiry.walk);
 }
 
 /* As many slots as the node's memory can hold of the smallest items. */
@@ -186,6 +189,7 @@ void shard_destroy(struct shard *shard)
 	item_pool_destroy(shard->pool);
 	for (uint32_t i = 0; i < shard->owned_count; i++)
 		partition_destroy(shard->partitions[i]);
+	eviction_fini(&shard->clock);
 	free(shard->partitions);
 	free(shard->by_number);
 	slot_space_fini(&shard->slots);
@@ -250,7 +254,7 @@ uint32_t shard_remove_all(struct shard *shard, struct partition *partition, stru
 		if (unlikely(item_is_manifest(items[i])))
 			large_reads_forget(shard, partition, large_manifest_of(items[i]).id);
 		remove_item(shard, partition, items[i], shard_digest_of(shard, items[i]));
-		removed += !(items[i]->flags & ITEM_TOMBSTONE);
+		removed += !(item_flags(items[i]) & ITEM_TOMBSTONE);
 	}
 	return removed;
 }
@@ -290,6 +294,15 @@ void shard_lookup_step(const struct shard *shard, struct shard_batch *batch, uin
 		return;
 	for (uint32_t i = first; i < first + SHARD_STEP_KEYS && i < batch->count; i++)
 		fetch_rest(shard, batch, i, will_write);
+}
+
+/* An item that stays without ITEM_USED comes here again with its next read. */
+void shard_mark_used(const struct shard *shard, uint32_t partition, struct item *item)
+{
+	bool is_told = (item_flags(item) & ITEM_USED) ||
+		       partition_tell_used(shard->by_number[partition], item);
+
+	item_flag_set(item, is_told ? ITEM_USE : ITEM_VISITED);
 }
 
 /* --- Batches --- */
@@ -333,20 +346,6 @@ static void grow_by_insert(struct shard *shard)
 	shard_move_some(shard, INSERT_SLOTS_MAX);
 }
 
-/* Whether so many blocks are free, or will be, that compaction is sure to gain a slab: half of all, and a slab for each class besides.
- * To evict more would empty the cache while that slab is on its way.
- */
-static bool awaits_compaction(const struct shard *shard)
-{
-	struct item_pool_stats pool;
-	uint64_t held;
-
-	item_pool_stats(shard->pool, &pool);
-	held = pool.slabs * ITEM_SLAB_SIZE;
-	return held - pool.bytes_allocated + shard->retired_bytes >
-	       held / 2 + (uint64_t)ITEM_CLASS_COUNT * ITEM_SLAB_SIZE;
-}
-
 /* What can be done for a request that found no memory: free what is due, and make sure the next one
  * fares better.
  */
@@ -364,10 +363,8 @@ static struct item *allocate_short(struct shard *shard, uint32_t size)
 	shard_sweep_flushed(shard, SHORTAGE_SLOTS_MAX);
 	if (shard->expiring_items > 0)
 		expiry_hurry(&shard->expiry, shard_slot_count(shard));
-	if (shard->policy == EVICTION_ON &&
-	    eviction_note_shortage(&shard->clock, shard->retired_bytes) &&
-	    !awaits_compaction(shard))
-		shard_evict(shard, SHORTAGE_SLOTS_MAX);
+	if (shard->policy == EVICTION_ON)
+		shard_evict_for_write(shard, SHORTAGE_SLOTS_MAX);
 	return NULL;
 }
 
@@ -418,7 +415,7 @@ void shard_replace_item(struct shard *shard, struct partition *partition,
 	if (shard->flushes.left > 0)
 		partition_note_flushed(partition, old);
 	item->slot = old->slot;
-	item->flags |= old->flags & ITEM_VISITED;
+	item->flags |= item_flags(old) & ITEM_USE;
 	index_replace_at(shard->index, batch->keys[i].digest, batch->positions[i], old, item);
 	partition_slot_publish(partition, item, old);
 	count_expiring(shard, item, old);
@@ -440,6 +437,8 @@ enum status shard_insert_item(struct shard *shard, struct partition *partition,
 	}
 	partition_slot_publish(partition, item, NULL);
 	count_expiring(shard, item, NULL);
+	if (likely(!shard->clock.is_arriving) || !partition_is_importing(partition))
+		eviction_note_insert(&shard->clock, item_size(item));
 	grow_by_insert(shard);
 	return STATUS_OK;
 }
@@ -452,6 +451,7 @@ enum status shard_put(struct shard *shard, struct shard_batch *batch, uint32_t i
 
 	item->version = partition_version_next(partition);
 	if (old) {
+		item->flags |= ITEM_USE;
 		shard_replace_item(shard, partition, batch, i, item, old);
 		if (unlikely(item_is_manifest(old)))
 			large_value_released(shard, partition, old, item, item->version);

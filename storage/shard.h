@@ -111,7 +111,7 @@ static inline struct item *shard_batch_item(const struct shard *shard, struct sh
 {
 	struct item *item = batch->items[i];
 
-	return item && (item->flags & ITEM_RETIRED) ? shard_lookup_again(shard, batch, i) : item;
+	return item && (item_flags(item) & ITEM_RETIRED) ? shard_lookup_again(shard, batch, i) : item;
 }
 
 /* A new, unpublished item for 'key' with room for 'value_size' bytes, key and attributes copied,
@@ -131,7 +131,7 @@ enum status shard_refusal(const struct shard *shard);
 void shard_item_discard(struct shard *shard, struct item *item);
 
 /* Publishes 'item' under batch->keys[i], replacing batch->items[i] if any, with the partition's
- * next version (owner).
+ * next version (owner). To replace an item is to use it.
  *
  * Takes 'item' on STATUS_OK, and 'item->version' then tells the version. On STATUS_NO_SPACE and
  * STATUS_RETRY nothing changed and the caller still owns 'item'.
@@ -169,14 +169,10 @@ bool shard_is_flushed(const struct shard *shard, uint32_t partition, const struc
 /* Carries out what has fallen due (owner). To be called before the writes of the moment 'now_ms', if shard_may_be_flushed(): they come after it. */
 void shard_flush_due(struct shard *shard, uint64_t now_ms);
 
-/* Marks an item as read, for eviction (owner; others skip it). A store only when the mark is not
- * there yet.
+/* An operation has found the item, of that partition, and item_is_marked_used() is false (owner; others call item_mark_used()). The partition's
+ * copies are told of its first use.
  */
-static inline void shard_mark_visited(struct item *item)
-{
-	if (!(item->flags & ITEM_VISITED))
-		item_flag_set(item, ITEM_VISITED);
-}
+void shard_mark_used(const struct shard *shard, uint32_t partition, struct item *item);
 
 /* --- Migration: what the target does with the records it gets --- */
 
@@ -198,7 +194,10 @@ void shard_apply_ahead(const struct shard *shard, const struct partition *partit
 bool shard_apply_flush(struct shard *shard, struct partition *partition,
 		       const struct record *record, uint32_t slot_max);
 
-/* An import that was finalized is checked for what its source did not ship (owner): see large_check.h. */
+/* Items of a partition or of a new copy are arriving, here or at a backup that may ask this shard to evict (owner): see eviction.h. */
+void shard_note_arrival(struct shard *shard);
+
+/* An import that was finalized is checked for what its source did not ship (owner): see large_check.h. Eviction learns of it, too. */
 void shard_check_import(struct shard *shard, struct partition *partition);
 
 /* Drops the items of a partition that is staged, or was handed over, passing at most 'slot_max'

@@ -10,6 +10,8 @@
 #define SLICE_RECLAIM_SHORT 128u
 #define BETWEEN_BURSTS_MS 1u /* longer without a write: there are none */
 #define SLICE_RELOCATED_MAX 8u
+/* When writes may be waiting for a slab; a slab's bytes at most. */
+#define SLICE_RELOCATED_PRESSED 256u
 #define SLICE_BLOCKS_MAX 64u
 #define SLICE_EVICTION_FACTOR 4u /* demand decides about eviction: it may take more than others */
 
@@ -58,21 +60,32 @@ static void memory_state(const struct shard *shard, struct eviction_memory *memo
 	item_pool_stats(shard->pool, &pool);
 	memory->share = shard->memory_share;
 	memory->held = pool.slabs * ITEM_SLAB_SIZE;
-	memory->held_free = memory->held - pool.bytes_allocated;
+	memory->held_free = pool.bytes_in_blocks - pool.bytes_allocated;
 	memory->node_free = (uint64_t)item_memory_slabs_free(shard->memory) * ITEM_SLAB_SIZE;
 	memory->underway = shard->retired_bytes;
+	memory->lacking = (uint64_t)item_pool_slabs_lacking(shard->pool) * ITEM_SLAB_SIZE;
+	memory->slabs_taken = pool.slabs_taken;
+	memory->is_arriving = shard->clock.is_arriving;
 	memory->grace_periods = __atomic_load_n(&shard->period->completed, __ATOMIC_RELAXED);
 }
 
-uint32_t shard_evict(struct shard *shard, uint32_t slot_max)
+uint32_t shard_evict(struct shard *shard, uint32_t work_max)
 {
-	struct item *items[SLOT_WALK_ITEMS];
-	uint32_t count;
-	uint32_t passed = eviction_sweep(&shard->clock, shard->now_ms, slot_max, items, &count);
+	struct eviction_choice choice;
+	uint32_t work = eviction_sweep(&shard->clock, shard->now_ms, work_max, &choice);
 
 	counter_add(&shard->evicted,
-		    shard_remove_all(shard, shard->clock.walk.partition, items, count));
-	return passed;
+		    shard_remove_all(shard, choice.partition, choice.items, choice.count));
+	return work;
+}
+
+void shard_evict_for_write(struct shard *shard, uint32_t work_max)
+{
+	struct eviction_memory memory;
+
+	memory_state(shard, &memory);
+	if (eviction_note_shortage(&shard->reserve, &memory, shard->now_ms))
+		shard_evict(shard, work_max);
 }
 
 static uint32_t sweep_expired(struct shard *shard, uint32_t work_max)
@@ -102,11 +115,15 @@ static uint32_t evict_ahead(struct shard *shard, uint32_t work_max)
 	uint64_t retired_enough;
 	uint32_t work = 0;
 
-	if (shard->policy != EVICTION_ON || !memory_runs_out(shard))
+	if (shard->policy != EVICTION_ON)
+		return 0;
+	eviction_tick(&shard->clock, item_pool_slabs(shard->pool) * ITEM_SLAB_SIZE, shard->now_ms);
+	if (!memory_runs_out(shard))
 		return 0;
 	memory_state(shard, &memory);
 	retired_enough =
-		shard->retired_bytes + eviction_deficit(&shard->clock, &memory, shard->now_ms);
+		shard->retired_bytes + eviction_deficit(&shard->reserve, &memory, shard->now_ms);
+	item_pool_want_slabs(shard->pool, eviction_slabs_wanted(&shard->reserve, &memory));
 	if (shard->retired_bytes < retired_enough)
 		shard->full_until_ms = shard->now_ms + FULL_MS;
 	while (shard->retired_bytes < retired_enough && work < work_max * SLICE_EVICTION_FACTOR)
@@ -128,7 +145,7 @@ static uint32_t evict_for_backup(struct shard *shard, uint32_t work_max)
 
 static uint32_t partition_number_of(const struct shard *shard, const struct item *item)
 {
-	if (item->flags & ITEM_PART)
+	if (item_flags(item) & ITEM_PART)
 		return large_part_partition(item_key(item));
 	return shard->partition_of(item_key(item), item->key_size, shard->partition_count);
 }
@@ -146,7 +163,9 @@ static bool relocate(struct shard *shard, struct item *item)
 		copy = item_pool_alloc(shard->pool, size);
 	if (!copy)
 		return false;
-	memcpy(copy, item, size);
+	memcpy(copy, item, offsetof(struct item, flags));
+	copy->flags = item_flags(item); /* a reader may be marking it */
+	memcpy(copy->bytes, item->bytes, size - ITEM_HEADER_SIZE);
 	index_replace(shard->index, shard_digest_of(shard, item), item, copy);
 	partition = shard->by_number[partition_number_of(shard, item)];
 	partition_slot_publish(partition, copy, item);
@@ -157,9 +176,12 @@ static bool relocate(struct shard *shard, struct item *item)
 
 static uint32_t compact(struct shard *shard)
 {
+	uint32_t moved_max =
+		item_pool_is_pressed(shard->pool) ? SLICE_RELOCATED_PRESSED : SLICE_RELOCATED_MAX;
+	uint64_t retired_max = shard->retired_bytes + ITEM_SLAB_SIZE;
 	uint32_t moved = 0;
 
-	while (moved < SLICE_RELOCATED_MAX) {
+	while (moved < moved_max && shard->retired_bytes < retired_max) {
 		struct item *item = item_pool_compact_next(shard->pool, SLICE_BLOCKS_MAX);
 
 		if (!item || !relocate(shard, item))

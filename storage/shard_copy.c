@@ -53,8 +53,16 @@ static enum status touch(struct shard *shard, struct shard_batch *batch, uint32_
 		return STATUS_NOT_FOUND;
 	whole.value = item_value(old);
 	whole.value_size = (uint16_t)item_value_size(old);
-	whole.large = old->flags & ITEM_LARGE;
+	whole.large = item_flags(old) & ITEM_LARGE;
 	return put(shard, batch, i, &whole);
+}
+
+static void mark_used(const struct shard *shard, struct shard_batch *batch, uint32_t i)
+{
+	struct item *item = shard_batch_item(shard, batch, i);
+
+	if (item)
+		item_flag_set(item, ITEM_USE);
 }
 
 static void remove_item(struct shard *shard, struct shard_batch *batch, uint32_t i,
@@ -86,7 +94,8 @@ static bool is_in_order(const struct partition *partition, const struct copied_w
 
 	if (write->kind == COPIED_FLUSH && write->record.expires_at_ms == 0)
 		return version > partition_version(partition);
-	return write->kind == COPIED_MARK || version > partition_flushed(partition);
+	return write->kind == COPIED_MARK || write->kind == COPIED_USE ||
+	       version > partition_flushed(partition);
 }
 
 static enum status write_one(struct shard *shard, struct shard_batch *batch, uint32_t i,
@@ -116,6 +125,9 @@ static enum status write_one(struct shard *shard, struct shard_batch *batch, uin
 		large_parts_remove(shard, partition, write->part_id, write->part_count,
 				   record->version);
 		break;
+	case COPIED_USE:
+		mark_used(shard, batch, i);
+		return STATUS_OK;
 	case COPIED_MARK:
 		break;
 	}
@@ -159,6 +171,11 @@ enum copy_room shard_copy_room(const struct shard *shard)
 bool shard_is_freeing(const struct shard *shard)
 {
 	return shard->flushes.left > 0 || shard->retired_bytes > 0;
+}
+
+bool shard_evicts(const struct shard *shard)
+{
+	return shard->policy == EVICTION_ON;
 }
 
 bool shard_is_full(const struct shard *shard)

@@ -23,6 +23,7 @@ enum copied_kind {
 	COPIED_FLUSH,  /* all items are flushed: now, or at 'expires_at_ms' when that is not 0 */
 	COPIED_PARTS,  /* parts 0..part_count-1 of the value 'part_id' are gone */
 	COPIED_MARK,   /* nothing but the version */
+	COPIED_USE,    /* the key's item was used; no write, and without a version */
 };
 
 struct copied_write {
@@ -53,6 +54,7 @@ bool shard_is_freeing(const struct shard *shard);
 
 /* A shard can evict only what it owns. Left alone, the fullest node would give up all of that for the copies of others. So owners evict for it. */
 
+bool shard_evicts(const struct shard *shard);
 /* Whether it had to evict just now. */
 bool shard_is_full(const struct shard *shard);
 /* Bytes of keys and values: the mean of the partitions in use that are no copies. */

@@ -31,8 +31,8 @@ struct item *shard_item_of_record(struct shard *shard, const struct key_ref *key
 	if (record->value_size > 0)
 		memcpy(item_value_unpublished(item), record->value, record->value_size);
 	item->version = record->version;
-	item->flags |= ITEM_VISITED;
-	item->flags |= record->large;
+	/* a part is marked until its manifest claims it: see large_check.h */
+	item->flags |= record->large | (record->large & ITEM_PART ? ITEM_VISITED : record->marks);
 	if (record->is_tombstone)
 		item->flags |= ITEM_TOMBSTONE;
 	return item;
@@ -100,6 +100,7 @@ uint32_t shard_apply(struct shard *shard, struct partition *partition, const str
 	bool may_repeat;
 
 	assert(count <= SHARD_BATCH_MAX && partition_is_importing(partition));
+	shard_note_arrival(shard);
 	batch.count = count;
 	for (uint32_t i = 0; i < count; i++)
 		batch.keys[i] = shard_key_of_record(shard, partition, &records[i]);
@@ -152,6 +153,14 @@ void shard_apply_ahead(const struct shard *shard, const struct partition *partit
 void shard_check_import(struct shard *shard, struct partition *partition)
 {
 	large_check_begin(shard, partition);
+	if (shard->policy == EVICTION_ON)
+		eviction_note_owned(&shard->clock, partition, shard->now_ms);
+}
+
+void shard_note_arrival(struct shard *shard)
+{
+	if (shard->policy == EVICTION_ON)
+		eviction_note_arrival(&shard->clock, shard->now_ms);
 }
 
 /* Drops the items up to 'version' in the next slots, 'slot_max' at most. */

@@ -4,6 +4,7 @@
 #define STORAGE_SHARD_STATE_H
 
 #include "storage/eviction.h"
+#include "storage/eviction_reserve.h"
 #include "storage/expiry.h"
 #include "storage/index.h"
 #include "storage/item_memory.h"
@@ -43,6 +44,7 @@ struct shard {
 	struct slot_space slots;
 	struct expiry expiry;
 	struct eviction_clock clock;
+	struct eviction_reserve reserve;
 	struct flush_sweep flushes;
 	struct slot_walk growth; /* over the items whose entries move to a larger table */
 	uint32_t growth_debt;    /* inserts since the last step of growth */
@@ -75,7 +77,7 @@ static inline struct key_digest shard_digest_of(const struct shard *shard, const
 {
 	struct key_digest digest = key_digest(shard->secret, item_key(item), item->key_size);
 
-	return item->flags & ITEM_PART ? large_part_digest(digest) : digest;
+	return item_flags(item) & ITEM_PART ? large_part_digest(digest) : digest;
 }
 
 /* --- shard.c: items come and go --- */
@@ -103,7 +105,7 @@ void shard_note_inserted(struct shard_batch *batch, uint32_t i, struct item *ite
 
 /* --- shard_migration.c --- */
 
-/* An item for the record, not yet published; NULL without memory. It counts as read: a copy knows nothing of what its readers did. */
+/* An item for the record, not yet published; NULL without memory. */
 struct item *shard_item_of_record(struct shard *shard, const struct key_ref *key,
 				  const struct record *record);
 /* Its key in the partition. */
@@ -123,7 +125,9 @@ uint32_t shard_sweep_flushed(struct shard *shard, uint32_t slot_max);
 
 /* Moves the entries of a few more items to the larger table. Returns the slots passed. */
 uint32_t shard_move_some(struct shard *shard, uint32_t slot_max);
-/* Evicts what was not read lately among the next slots. Returns the slots passed. */
-uint32_t shard_evict(struct shard *shard, uint32_t slot_max);
+/* Evicts what was not read lately among the next items. Returns the work done: see eviction_sweep(). */
+uint32_t shard_evict(struct shard *shard, uint32_t work_max);
+/* A write found no memory in a shard that evicts: the next one shall fare better. */
+void shard_evict_for_write(struct shard *shard, uint32_t work_max);
 
 #endif

@@ -17,6 +17,7 @@ struct migration_job {
 	uint32_t attempt;
 	uint32_t partition;
 	uint32_t epoch; /* the source owns the partition at it, the target at the next */
+	uint8_t marks;  /* at the source: those of ITEM_MARKS that the target knows */
 	uint64_t source; /* node ids */
 	uint64_t source_generation;
 	uint64_t target;

@@ -291,6 +291,7 @@ static void scan(struct migration_export *export, struct reader *reader)
 	uint32_t slots = 0;
 
 	sync_batch_writer_init(writer, step->frame->bytes, batch_room(step->size));
+	writer->marks = export->options.marks;
 	reader_online(reader);
 	while (slots < SCAN_SLOTS_MAX && writer->size + SYNC_RECORD_SIZE_MAX <= step->size &&
 	       !partition_export_is_done(partition)) {
@@ -427,6 +428,7 @@ static void do_drain(struct migration_export *export)
 	struct record record;
 
 	sync_batch_writer_init(&writer, frame->bytes, frame_size(export, export->drain_size));
+	writer.marks = export->options.marks;
 	export->drain_size = 0;
 	while (has_room(&writer) && delta_ring_take(ring, &record))
 		add(&writer, &record);

@@ -19,6 +19,7 @@ struct migration_export_options {
 	uint64_t job; /* in the frames it makes */
 	uint32_t attempt;
 	uint32_t partition;
+	uint8_t marks;       /* of ITEM_MARKS: those that the target knows */
 	uint32_t batch_size; /* these two as in struct migration_options */
 	uint32_t window;
 	uint64_t ring_size; /* bytes of the ring of deltas, a power of two */

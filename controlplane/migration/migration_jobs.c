@@ -330,6 +330,7 @@ static void start_source(struct migration_jobs *jobs, struct source_job *job,
 		.source_generation = jobs->options.generation,
 		.target = prepare->sender,
 		.target_generation = prepare->generation,
+		.marks = (uint8_t)prepare->marks,
 	};
 
 	job->is_used = true;

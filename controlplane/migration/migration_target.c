@@ -154,7 +154,10 @@ void target_move(struct migration_target *target, struct migration_target_action
 static void send_prepare(const struct migration_target *target,
 			 struct migration_target_actions *actions)
 {
-	target_send(target, actions, SYNC_PREPARE)->epoch = target->job.epoch;
+	struct sync_message *prepare = target_send(target, actions, SYNC_PREPARE);
+
+	prepare->epoch = target->job.epoch;
+	prepare->marks = ITEM_MARKS;
 }
 
 /* Sources of earlier versions may not tell the size: then it shows when the memory is full. */

@@ -37,6 +37,7 @@ size_t sync_message_encode(const struct sync_message *message, uint8_t *bytes)
 	control.version = message->version;
 	control.phase = message->phase;
 	control.is_question = message->is_question;
+	control.marks = message->marks;
 	size = godwit__sync_control__get_packed_size(&control);
 	assert(SYNC_FRAME_HEADER_SIZE + size <= SYNC_MESSAGE_FRAME_SIZE_MAX);
 	godwit__sync_control__pack(&control, bytes + SYNC_FRAME_HEADER_SIZE);
@@ -66,6 +67,7 @@ static void copy(struct sync_message *message, const Godwit__SyncControl *contro
 		.version = control->version,
 		.phase = control->phase,
 		.is_question = control->is_question,
+		.marks = control->marks,
 	};
 }
 

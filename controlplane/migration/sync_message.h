@@ -12,7 +12,7 @@
 
 /* Numbers are on the wire: never change one. T = target, S = source. */
 enum sync_message_kind {
-	SYNC_PREPARE = 1,   /* T->S  epoch: give me the partition that you own at 'epoch' */
+	SYNC_PREPARE = 1,   /* T->S  epoch, marks: give me the partition that you own at 'epoch' */
 	SYNC_ACCEPT = 2,    /* S->T  items, item_bytes: about so much is coming */
 	SYNC_BUSY = 3,      /* S->T  reason, busy_job: not now */
 	SYNC_NOT_OWNER = 4, /* both  owner, epoch: as far as the sender knows */
@@ -62,6 +62,7 @@ struct sync_message {
 	uint64_t version; /* the highest ever given in the partition */
 	uint32_t phase;
 	bool is_question;
+	uint32_t marks; /* of ITEM_MARKS: those that records may have */
 };
 
 /* Bytes of the largest control frame. */

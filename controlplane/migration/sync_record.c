@@ -38,6 +38,12 @@ static_assert((unsigned)AT_FLAGS + 1 == SYNC_RECORD_HEADER_SIZE, "the key follow
 #define RECORD_FLAGS_KNOWN                                                                         \
 	(RECORD_TOMBSTONE | RECORD_CLIENT_FLAGS | RECORD_PART | RECORD_FLUSH | RECORD_MANIFEST)
 
+#define USE_SHIFT 14
+#define VALUE_SIZE_MASK ((1u << USE_SHIFT) - 1)
+static_assert(VALUE_SIZE_MAX + SYNC_CLIENT_FLAGS_SIZE <= VALUE_SIZE_MASK, "two bits are left");
+static_assert(ITEM_USED == 1 && ITEM_VISITED == 2, "they go on the wire as they are");
+static_assert(ITEM_MARKS == ITEM_USE, "each mark has its bit in a record");
+
 #define RECORDS_AT (SYNC_FRAME_HEADER_SIZE + SYNC_BATCH_HEADER_SIZE)
 
 void sync_batch_writer_init(struct sync_batch_writer *writer, uint8_t *bytes, size_t size_max)
@@ -47,6 +53,7 @@ void sync_batch_writer_init(struct sync_batch_writer *writer, uint8_t *bytes, si
 	writer->size_max = size_max;
 	writer->size = RECORDS_AT;
 	writer->count = 0;
+	writer->marks = 0;
 }
 
 static uint8_t flags_of(const struct record *record)
@@ -63,6 +70,7 @@ bool sync_batch_writer_add(struct sync_batch_writer *writer, const struct record
 	uint32_t value_size =
 		record->value_size + (record->client_flags ? SYNC_CLIENT_FLAGS_SIZE : 0);
 	size_t size = SYNC_RECORD_HEADER_SIZE + (size_t)record->key_size + value_size;
+	uint32_t marks = record->marks & writer->marks;
 	uint8_t *at = writer->bytes + writer->size;
 
 	if (size > writer->size_max - writer->size)
@@ -70,7 +78,7 @@ bool sync_batch_writer_add(struct sync_batch_writer *writer, const struct record
 	wire_put_u64(at + AT_VERSION, record->version);
 	wire_put_u16(at + AT_EXPIRES_HIGH, (uint16_t)(record->expires_at_ms >> 32));
 	wire_put_u32(at + AT_EXPIRES_LOW, (uint32_t)record->expires_at_ms);
-	wire_put_u16(at + AT_VALUE_SIZE, (uint16_t)value_size);
+	wire_put_u16(at + AT_VALUE_SIZE, (uint16_t)(value_size | (marks & ITEM_USE) << USE_SHIFT));
 	at[AT_KEY_SIZE] = record->key_size;
 	at[AT_FLAGS] = flags_of(record);
 	at += SYNC_RECORD_HEADER_SIZE;
@@ -145,7 +153,8 @@ static size_t read_record(const uint8_t *at, size_t size, struct record *record)
 	record->expires_at_ms = (uint64_t)wire_get_u16(at + AT_EXPIRES_HIGH) << 32 |
 				wire_get_u32(at + AT_EXPIRES_LOW);
 	record->client_flags = 0;
-	record->value_size = wire_get_u16(at + AT_VALUE_SIZE);
+	record->value_size = wire_get_u16(at + AT_VALUE_SIZE) & VALUE_SIZE_MASK;
+	record->marks = (uint8_t)(wire_get_u16(at + AT_VALUE_SIZE) >> USE_SHIFT);
 	record->key_size = at[AT_KEY_SIZE];
 	record->large = (uint8_t)((at[AT_FLAGS] & RECORD_PART ? ITEM_PART : 0) |
 				  (at[AT_FLAGS] & RECORD_MANIFEST ? ITEM_MANIFEST : 0));

@@ -31,6 +31,9 @@
  * Flags: 0x01 a tombstone; 0x02 the value ends with 4 bytes of client flags, which are not 0; 0x04 a part, 0x10 the manifest of a
  * large value (storage/large_value.h); 0x08 a flush of the partition, at once or when 'expires at' has come. Older nodes refuse a batch with any
  * but the first: nobody uses the others before all members know them.
+ *
+ * Marks are sent only to a target whose PREPARE has named them. The value size has 14 bits; above them 0x4000 is ITEM_USED and 0x8000 is
+ * ITEM_VISITED. The flags 0x20, 0x40 and 0x80 are free for further marks.
  */
 #define SYNC_BATCH_HEADER_SIZE 28u
 #define SYNC_RECORD_HEADER_SIZE 18u
@@ -69,6 +72,7 @@ struct sync_batch_writer {
 	size_t size_max;
 	size_t size;
 	uint32_t count;
+	uint8_t marks; /* of ITEM_MARKS: those that are written; none, unless the caller sets them */
 };
 
 /* 'size_max' is SYNC_BATCH_FRAME_SIZE_MIN..SYNC_FRAME_SIZE_MAX bytes. */

@@ -9,7 +9,7 @@
  *
  * COPY:     0 number u64 | 8 answered u64 | 16 clock_ms u64 | 24 lane u32 | 28 zero u32 | 32 sections, to the end of the datagram
  * section:  0 copy u64 | 8 partition u16 | 10 record_count u16 | 12 records
- * record:   0 kind u8 | 1 flags u8 | 2 value_size u16 | 4 client_flags u32 | 8 version u64 | 16 key_size u8 | 17 zero u8 | 18 expires_at_ms u48 |
+ * record:   0 kind u8 | 1 flags u8 | 2 value_size u16 | 4 client_flags u32 | 8 version u64 | 16 key_size u8 | 17 marks u8 | 18 expires_at_ms u48 |
  *           24 key | value
  *
  * COPIED:   0 number u64 | 8 lane u32 | 12 flags u8 | 13 refusal_count u8 | 14 zero u16 | 16 refusals
@@ -43,12 +43,19 @@ enum wire_copy_kind {
 		8, /* of a client's write: 'flags' is its status; value: tag u64, and its number u64 if it has one; no key */
 	/* A write that must be dropped for so long; value: token u64, session_id u32, sequence u32, ms u32; no key. */
 	WIRE_COPY_RECALLED = 9,
+	WIRE_COPY_USE = 10, /* the key was used for the first time; only after WIRE_COPIED_EVICTS */
 };
 
 enum wire_copy_flag {
 	WIRE_COPY_CONTINUED = 0x01, /* PUT: the bytes of PIECEs come before the value */
 	WIRE_COPY_PART = 0x10,      /* PUT, REMOVE: a part of a large value, */
 	WIRE_COPY_MANIFEST = 0x20,  /* or what names its parts */
+};
+
+/* Of PUT and TOUCH. A node ignores those that it does not know. */
+enum wire_copy_mark {
+	WIRE_COPY_USED = 0x01,    /* since the key was inserted */
+	WIRE_COPY_VISITED = 0x02, /* lately */
 };
 
 #define WIRE_COPY_PARTS_SIZE 12u
@@ -66,6 +73,8 @@ enum wire_copied_flag {
 	WIRE_COPIED_FREEING = 0x08,
 	/* A COPY has come again that was done already. */
 	WIRE_COPIED_DOUBLE = 0x10,
+	/* The backup evicts when it is an owner: tell it which items are used. */
+	WIRE_COPIED_EVICTS = 0x20,
 };
 
 enum wire_refusal_reason {
@@ -134,6 +143,7 @@ static inline const uint8_t *wire_copy_section_read(const uint8_t *at, const uin
 struct wire_copy_record {
 	uint8_t kind;     /* enum wire_copy_kind, or what a newer release has */
 	uint8_t flags;    /* enum wire_copy_flag */
+	uint8_t marks;    /* enum wire_copy_mark */
 	uint8_t key_size; /* bytes */
 	uint16_t value_size;
 	uint32_t client_flags;
@@ -154,7 +164,8 @@ static inline uint8_t *wire_copy_record_write(uint8_t *at, const struct wire_cop
 	wire_put_u64(at, (uint64_t)record->kind << 56 | (uint64_t)record->flags << 48 |
 				 (uint64_t)record->value_size << 32 | record->client_flags);
 	wire_put_u64(at + 8, record->version);
-	wire_put_u64(at + 16, (uint64_t)record->key_size << 56 | record->expires_at_ms);
+	wire_put_u64(at + 16, (uint64_t)record->key_size << 56 | (uint64_t)record->marks << 48 |
+				      record->expires_at_ms);
 	at += WIRE_COPY_RECORD_SIZE;
 	if (record->key_size > 0)
 		memcpy(at, record->key, record->key_size);
@@ -180,6 +191,7 @@ static inline const uint8_t *wire_copy_record_read(const uint8_t *at, const uint
 	record->version = wire_get_u64(at + 8);
 	last = wire_get_u64(at + 16);
 	record->key_size = (uint8_t)(last >> 56);
+	record->marks = (uint8_t)(last >> 48);
 	record->expires_at_ms = last & WIRE_COPY_EXPIRY_MAX;
 	if (room < wire_copy_record_size(record))
 		return NULL;

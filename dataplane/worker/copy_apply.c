@@ -18,6 +18,8 @@
 
 static_assert((int)WIRE_COPY_PART == ITEM_PART && (int)WIRE_COPY_MANIFEST == ITEM_MANIFEST,
 	      "flags of items go on the wire as they are");
+static_assert((int)WIRE_COPY_USED == ITEM_USED && (int)WIRE_COPY_VISITED == ITEM_VISITED,
+	      "so do their marks");
 static_assert(WIRE_COPY_SECTIONS_MAX <= WIRE_REFUSALS_MAX, "all copies of a COPY may be refused");
 static_assert(COPY_LIVES_MAX <= NOBODY, "a life has a number of 8 bits");
 
@@ -403,6 +405,7 @@ static struct copied_write *add_write(struct copy_apply *apply, uint16_t partiti
 			.value = record->value,
 			.value_size = record->value_size,
 			.large = record->flags & ITEM_LARGE,
+			.marks = record->marks & ITEM_MARKS,
 		},
 	};
 	return write;
@@ -490,6 +493,8 @@ static bool take_put(struct copy_apply *apply, uint16_t partition,
 		give_up(apply, partition, WIRE_REFUSED_NO_SPACE);
 		return true;
 	}
+	if (!apply->taken[partition].is_whole)
+		shard_note_arrival(apply->shard);
 	if (record->flags & WIRE_COPY_CONTINUED)
 		return take_last_piece(apply, partition, record);
 	add_write(apply, partition, COPIED_PUT, record);
@@ -608,6 +613,8 @@ static bool take_record(struct copy_apply *apply, uint16_t partition,
 		return take_answer(apply, partition, record);
 	case WIRE_COPY_RECALLED:
 		return take_recalled(apply, partition, record);
+	case WIRE_COPY_USE:
+		return take_keyed(apply, partition, COPIED_USE, record);
 	}
 	give_up(apply, partition, WIRE_REFUSED_MALFORMED);
 	return true;
@@ -745,6 +752,8 @@ void copy_apply_answer(struct copy_apply *apply, struct copy_source *source,
 	copied->lane = source->lane;
 	copied->flags = (source->has_gap ? WIRE_COPIED_GAP : 0) |
 			(source->has_double ? WIRE_COPIED_DOUBLE : 0);
+	if (shard_evicts(apply->shard))
+		copied->flags |= WIRE_COPIED_EVICTS;
 	source->has_double = false;
 	if (is_crowding(apply, source->life, now_ms))
 		copied->flags |= WIRE_COPIED_CROWDED;

@@ -54,6 +54,7 @@ struct copy_lane {
 	uint64_t gap_at;      /* all from this number on was sent again because of a gap */
 	uint64_t progress_ms; /* since then the same COPY is the next to be acknowledged */
 	bool is_unheard;
+	bool wants_use;
 	struct copy_lane_stats stats;
 	struct closed closed[COPY_LANE_COPIES_MAX];
 };
@@ -307,6 +308,11 @@ static void note_sent(struct copy_lane *lane, struct closed *copy, uint64_t now_
 	lane->stats.sent++;
 }
 
+bool copy_lane_wants_use(const struct copy_lane *lane)
+{
+	return lane->wants_use;
+}
+
 bool copy_lane_has_more(const struct copy_lane *lane)
 {
 	return (lane->next <= lane->closed_last || lane->size > 0) &&
@@ -370,6 +376,7 @@ void copy_lane_acknowledge(struct copy_lane *lane, uint64_t number, uint8_t flag
 
 	if (number < lane->acked || number > lane->sent_max)
 		return;
+	lane->wants_use = flags & WIRE_COPIED_EVICTS;
 	if (number > lane->acked)
 		advance(lane, number, now_ms);
 	else if (!has_gap && (flags & WIRE_COPIED_DOUBLE))

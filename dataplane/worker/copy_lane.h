@@ -56,6 +56,9 @@ bool copy_lane_put(struct copy_lane *lane, struct copy_name name,
  */
 bool copy_lane_ask(struct copy_lane *lane, uint64_t turn);
 
+/* Whether the other end has said that it takes WIRE_COPY_USE. */
+bool copy_lane_wants_use(const struct copy_lane *lane);
+
 /* Whether there may be something to send. */
 bool copy_lane_has_more(const struct copy_lane *lane);
 

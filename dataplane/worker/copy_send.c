@@ -384,6 +384,7 @@ static bool walk_in_time(const struct core *core, struct copy_out *out)
 	if (!copy_pace_allows(pace, out->walk_at_us, core_counters_asked(&core->counters),
 			      core->now_ms))
 		return false;
+	shard_note_arrival(core->shard);
 	is_done = copy_stream_walk(&out->stream, WALK_SLOTS);
 	copy_pace_charge(pace, &out->walk_at_us, out->stream.bytes_sent - before, core->now_ms);
 	return is_done;

@@ -27,7 +27,8 @@ static void put_item(struct copy_stream *stream, const struct item *item)
 {
 	const struct wire_copy_record record = {
 		.kind = WIRE_COPY_PUT,
-		.flags = item->flags & ITEM_LARGE,
+		.flags = item_flags(item) & ITEM_LARGE,
+		.marks = item_flags(item) & ITEM_MARKS,
 		.key_size = item->key_size,
 		.value_size = (uint16_t)item_value_size(item),
 		.client_flags = item_client_flags(item),
@@ -52,10 +53,10 @@ static bool is_ahead(const struct copy_stream *stream, const struct item *item)
 static bool keeps_value(const struct copy_stream *stream, const struct item *item,
 			const struct item *old)
 {
-	return old && !(old->flags & ITEM_TOMBSTONE) &&
+	return old && !(item_flags(old) & ITEM_TOMBSTONE) &&
 	       old->version > partition_flushed(stream->partition) &&
 	       item_value_size(old) == item_value_size(item) &&
-	       (old->flags & ITEM_LARGE) == (item->flags & ITEM_LARGE) &&
+	       (item_flags(old) & ITEM_LARGE) == (item_flags(item) & ITEM_LARGE) &&
 	       memcmp(item_value(old), item_value(item), item_value_size(item)) == 0;
 }
 
@@ -63,7 +64,8 @@ static void put_touch(struct copy_stream *stream, const struct item *item)
 {
 	const struct wire_copy_record record = {
 		.kind = WIRE_COPY_TOUCH,
-		.flags = item->flags & ITEM_LARGE,
+		.flags = item_flags(item) & ITEM_LARGE,
+		.marks = item_flags(item) & ITEM_MARKS,
 		.key_size = item->key_size,
 		.client_flags = item_client_flags(item),
 		.version = item->version,
@@ -120,7 +122,7 @@ static void put_removal(struct copy_stream *stream, const struct item *item, uin
 {
 	const struct wire_copy_record record = {
 		.kind = WIRE_COPY_REMOVE,
-		.flags = item->flags & ITEM_PART,
+		.flags = item_flags(item) & ITEM_PART,
 		.key_size = item->key_size,
 		.version = version,
 		.key = item_key(item),
@@ -183,13 +185,33 @@ static bool have_all_room(const struct partition_listener *listener)
 	return !stream;
 }
 
+/* Like the walk, it leaves room for writes. */
+static bool on_used(struct partition_listener *listener, const struct item *item)
+{
+	const struct wire_copy_record record = { .kind = WIRE_COPY_USE,
+						 .key_size = item->key_size,
+						 .key = item_key(item) };
+	bool is_told = true;
+
+	for (struct copy_stream *stream = stream_of(listener); stream; stream = stream->next) {
+		if (!copy_lane_wants_use(stream->lane) || is_ahead(stream, item))
+			continue;
+		if (has_room(stream))
+			put(stream, &record);
+		else
+			is_told = false;
+	}
+	return is_told;
+}
+
 /* ---- life ---- */
 
 void copy_stream_resume(struct copy_stream *stream, struct partition *partition,
 			struct copy_lane *lane, struct copy_name name, const uint64_t *turn)
 {
 	*stream = (struct copy_stream){
-		.listener = { on_put, on_removed, on_flushed, on_parts_removed, have_all_room },
+		.listener = { on_put, on_removed, on_flushed, on_parts_removed, on_used,
+			      have_all_room },
 		.partition = partition,
 		.lane = lane,
 		.turn = turn,
@@ -228,7 +250,7 @@ void copy_stream_close(struct copy_stream *stream)
 
 static bool is_there(const struct copy_stream *stream, const struct item *item)
 {
-	return !(item->flags & ITEM_TOMBSTONE) &&
+	return !(item_flags(item) & ITEM_TOMBSTONE) &&
 	       item->version > partition_flushed(stream->partition);
 }
 

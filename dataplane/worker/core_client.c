@@ -30,7 +30,7 @@
 enum destination {
 	TO_SELF = 0,                /* this worker, and reads of all partitions of this node */
 	TO_WORKER = 1 << 24,        /* | worker: writes */
-	TO_READ_AT_OWNER = 6 << 24, /* | worker: some of the reads of its partitions */
+	TO_READ_AT_OWNER = 6 << 24, /* | worker: with copies, the reads of its partitions */
 	TO_NODE = 2 << 24,          /* | node, with copies also the worker there: reads */
 	TO_NODE_WORKER = 3 << 24, /* | node, worker there and worker here that it passes: writes */
 	TO_NOBODY_YET = 4 << 24,  /* | partition: changes its owner */
@@ -68,7 +68,6 @@ struct core_client {
 	uint32_t sequence;       /* of the last parcel */
 	uint32_t wraps;          /* of 'sequence': tokens of askers change with it */
 	uint32_t sequence_first; /* no parcel of this token before it is open */
-	uint32_t reads;
 	uint32_t open_count; /* questions */
 	uint32_t value_size; /* that answers are likely to have */
 	uint32_t filling_count;
@@ -189,15 +188,10 @@ void core_client_destroy(struct core_client *client)
 
 /* ---- whom to ask ---- */
 
-/* Only owners mark items as read, and a full node evicts what is not marked. So every so manieth read of another worker's item is done there:
- * items that are read often are marked.
- */
-#define READS_PER_MARK 16u
-
-static uint32_t destination_of_read(struct core_client *client, uint32_t worker)
+/* With copies a reply may have to wait for the backup, and only the owner knows. */
+static uint32_t destination_of_read(const struct core_client *client, uint32_t worker)
 {
-	if (worker == client->world.index ||
-	    (!route_of(client)->keeps_copies && ++client->reads % READS_PER_MARK != 0))
+	if (worker == client->world.index || !route_of(client)->keeps_copies)
 		return TO_SELF;
 	return TO_READ_AT_OWNER | worker;
 }

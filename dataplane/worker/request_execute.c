@@ -27,8 +27,6 @@ static inline void execute_get(const struct execution *e)
 		reply(e, WIRE_NOT_FOUND, 0);
 		return;
 	}
-	if (e->core->batch.ops[e->i].worker == e->core->index)
-		shard_mark_visited(item);
 	if (likely(value_fits(e, item)))
 		reply_value(e, item, WIRE_OK, item->version);
 	else
@@ -114,7 +112,7 @@ static void execute_cas(const struct execution *e)
 
 static void execute_delete(const struct execution *e)
 {
-	const struct item *item = live_item(e);
+	const struct item *item = peek_item(e);
 	uint64_t version = 0;
 	enum status status;
 

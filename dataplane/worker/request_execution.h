@@ -31,7 +31,7 @@ static inline bool is_flushed(const struct execution *e, const struct item *item
 }
 
 /* What the key maps to; an expired or flushed item is none. */
-static inline struct item *live_item(const struct execution *e)
+static inline struct item *peek_item(const struct execution *e)
 {
 	struct request_batch *batch = &e->core->batch;
 	struct item *item = batch->keys.items[e->i];
@@ -42,6 +42,21 @@ static inline struct item *live_item(const struct execution *e)
 	if (!item || item_is_expired(item, e->core->now_ms))
 		return NULL;
 	return is_flushed(e, item) ? NULL : item;
+}
+
+/* The same, and it counts as use, for eviction. */
+static inline struct item *live_item(const struct execution *e)
+{
+	const struct core *core = e->core;
+	struct item *item = peek_item(e);
+
+	if (!item || likely(item_is_marked_used(item)))
+		return item;
+	if (core->batch.ops[e->i].worker == core->index)
+		shard_mark_used(core->shard, core->batch.keys.keys[e->i].partition, item);
+	else
+		item_mark_used(item);
+	return item;
 }
 
 /* ---- answers ---- */

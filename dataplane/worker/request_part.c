@@ -64,7 +64,6 @@ void request_get_part(const struct execution *e)
 		reply(e, WIRE_NOT_FOUND, 0);
 		return;
 	}
-	shard_mark_visited(item);
 	if (!(e->op->flags & WIRE_HAS_VERSION) || e->op->version == item->version) {
 		source = large_read_present(item);
 		if (!reply_part(e, &part, &source))

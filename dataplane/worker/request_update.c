@@ -157,7 +157,7 @@ static struct item *create_touched(const struct execution *e, const struct item 
 	if (!item)
 		return NULL;
 	rte_memcpy(item_value_unpublished(item), item_value(old), item_value_size(old));
-	item->flags |= old->flags & ITEM_MANIFEST; /* it takes over the parts */
+	item->flags |= item_flags(old) & ITEM_MANIFEST; /* it takes over the parts */
 	return item;
 }
 

@@ -35,7 +35,7 @@ RULES = [
     ("replay", r"", r"replay_window"),
     ("index", r"begin_lookup|finish_lookup|shard_lookup.*", r""),
     ("index", r"", r"storage/index|rte_hash"),
-    ("value", r"reply_value|live_item|item_value|shard_mark_visited", r""),
+    ("value", r"reply_value|live_item|item_value|peek_item|_mark_used", r""),
     ("store", r"create_item|publish|execute_(set|put|store).*", r""),
     ("background", r"shard_background|reclaim_poll|partition_command_run", r""),
     ("store", r"", r"storage/"),

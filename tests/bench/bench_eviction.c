@@ -86,7 +86,7 @@ static bool read_through(struct cache *cache, uint64_t key)
 	};
 	shard_lookup(cache->shard, &batch);
 	if (batch.items[0]) {
-		shard_mark_visited(batch.items[0]);
+		item_mark_used(batch.items[0]);
 		return true;
 	}
 	item = shard_item_create(cache->shard, &batch.keys[0], VALUE_SIZE,

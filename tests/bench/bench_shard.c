@@ -168,7 +168,8 @@ static void get_batch(struct bench *bench)
 
 		if (!item)
 			abort();
-		shard_mark_visited(item);
+		if (!item_is_marked_used(item))
+			shard_mark_used(bench->shard, bench->batch.keys[i].partition, item);
 		memcpy(bench->reply[i], item_value(item), VALUE_SIZE);
 	}
 }

@@ -58,7 +58,6 @@ static void check_records(const uint8_t *data, size_t size)
 	for (; (next = wire_copy_record_read(at, end, &record)) != NULL; at = next) {
 		FUZZ_CHECK(next <= end && (size_t)(next - at) == wire_copy_record_size(&record));
 		FUZZ_CHECK(wire_copy_record_write(copy, &record) == copy + (next - at));
-		copy[17] = at[17]; /* zero */
 		FUZZ_CHECK(memcmp(copy, at, (size_t)(next - at)) == 0);
 	}
 }

@@ -64,6 +64,7 @@ static void check_batch(const struct sync_frame *frame)
 	if (sync_batch_decode(&batch, frame) != 0)
 		return;
 	sync_batch_writer_init(&writer, bytes, sizeof(bytes));
+	writer.marks = ITEM_MARKS;
 	while (sync_batch_next(&batch, &offset, &record)) {
 		check_record(&record, frame);
 		FUZZ_CHECK(sync_batch_writer_add(&writer, &record));

@@ -52,7 +52,7 @@ static bool read_through(struct fixture *fixture, uint64_t number, uint64_t *ref
 
 	fixture_batch_one(fixture, &batch, &key, number);
 	if (batch.items[0]) {
-		shard_mark_visited(batch.items[0]);
+		item_mark_used(batch.items[0]);
 		return true;
 	}
 	*refused += put_sized(fixture, &batch, VALUE_SIZE) != STATUS_OK;
@@ -309,59 +309,279 @@ static void a_held_grace_period_costs_the_reserve_and_no_more(void)
 
 /* --- The hand --- */
 
-static struct eviction_clock clock_of(struct partition *const *partitions, uint32_t count)
+/* The first item that a new hand takes. */
+static struct item *first_victim(const struct fixture *fixture)
 {
-	return (struct eviction_clock){ .walk = { .partitions = partitions,
-						  .partition_count = count } };
+	struct partition *partitions[PARTITIONS];
+	const struct slot_walk walk = { .partitions = partitions, .partition_count = PARTITIONS };
+	struct eviction_choice choice;
+	struct eviction_clock clock;
+	uint32_t steps = 0;
+
+	for (uint32_t i = 0; i < PARTITIONS; i++)
+		partitions[i] = shard_partition(fixture->shard, i);
+	CU_ASSERT_EQUAL_FATAL(eviction_init(&clock, &walk), 0);
+	for (uint32_t i = 0; i <= EVICTION_YOUNG_STEPS; i++) {
+		eviction_note_insert(&clock, 1);
+		eviction_tick(&clock, 0, FIXTURE_NOW_MS);
+	}
+	do {
+		eviction_sweep(&clock, FIXTURE_NOW_MS, 1, &choice);
+	} while (choice.count == 0 && ++steps < 100);
+	eviction_fini(&clock);
+	CU_ASSERT_EQUAL_FATAL(choice.count, 1);
+	return choice.items[0];
 }
 
 static void the_hand_spares_what_was_read(void)
 {
-	struct item *items[SLOT_WALK_ITEMS];
-	struct partition *partitions[PARTITIONS];
-	struct eviction_clock clock = clock_of(partitions, PARTITIONS);
 	struct fixture fixture;
-	uint32_t count, rounds = 0;
 
 	open_cache(&fixture);
-	for (uint32_t i = 0; i < PARTITIONS; i++)
-		partitions[i] = shard_partition(fixture.shard, i);
 	for (uint64_t i = 0; i < 8; i++)
 		CU_ASSERT_EQUAL(fixture_put(&fixture, i, 1), STATUS_OK);
 	for (uint64_t i = 0; i < 8; i++) {
 		if (i != 5)
-			shard_mark_visited(fixture_get(&fixture, i));
+			item_mark_used(fixture_get(&fixture, i));
 	}
-	do {
-		eviction_sweep(&clock, FIXTURE_NOW_MS, 1, items, &count);
-	} while (count == 0 && ++rounds < 100);
-	CU_ASSERT_EQUAL(count, 1);
-	CU_ASSERT_PTR_EQUAL(items[0], fixture_get(&fixture, 5));
+	CU_ASSERT_PTR_EQUAL(first_victim(&fixture), fixture_get(&fixture, 5));
 	fixture_close(&fixture);
 }
 
 static void the_hand_takes_what_is_expired(void)
 {
-	struct item *items[SLOT_WALK_ITEMS];
-	struct partition *partitions[PARTITIONS];
-	struct eviction_clock clock = clock_of(partitions, PARTITIONS);
 	struct fixture fixture;
 	struct shard_batch batch;
 	struct fixture_key key;
-	uint32_t count, rounds = 0;
 
 	open_cache(&fixture);
-	for (uint32_t i = 0; i < PARTITIONS; i++)
-		partitions[i] = shard_partition(fixture.shard, i);
+	CU_ASSERT_EQUAL(fixture_put(&fixture, 0, 1), STATUS_OK);
+	item_mark_used(fixture_get(&fixture, 0));
 	fixture_batch_one(&fixture, &batch, &key, 3);
 	CU_ASSERT_EQUAL(fixture_batch_put(&fixture, &batch, 0, 3, 1, FIXTURE_NOW_MS), STATUS_OK);
-	shard_mark_visited(batch.items[0]);
-	do {
-		eviction_sweep(&clock, FIXTURE_NOW_MS, 1, items, &count);
-	} while (count == 0 && ++rounds < 100);
-	CU_ASSERT_EQUAL(count, 1);
-	CU_ASSERT_PTR_EQUAL(items[0], batch.items[0]);
+	item_mark_used(batch.items[0]);
+	CU_ASSERT_PTR_EQUAL(first_victim(&fixture), batch.items[0]);
 	fixture_close(&fixture);
+}
+
+/* --- What a full cache keeps --- */
+
+#define MANY_PARTITIONS 64u
+
+static void open_large_cache(struct fixture *fixture, const char *name, size_t bytes)
+{
+	const struct fixture_options options = { .name = name,
+						 .memory_bytes = bytes,
+						 .partition_count = MANY_PARTITIONS,
+						 .eviction = EVICTION_ON };
+
+	fixture_open(fixture, &options);
+}
+
+/* As a client does it: again until there is memory. Returns how often it was refused. */
+static uint32_t store(struct fixture *fixture, uint64_t number, uint32_t value_size)
+{
+	struct shard_batch batch;
+	struct fixture_key key;
+	uint32_t refused = 0;
+
+	fixture_batch_one(fixture, &batch, &key, number);
+	while (put_sized(fixture, &batch, value_size) != STATUS_OK && ++refused < 10000)
+		fixture_turn(fixture);
+	CU_ASSERT_FATAL(refused < 10000);
+	if (unit_random(&number) % 8 == 0)
+		fixture_turn(fixture);
+	return refused;
+}
+
+static void a_new_item_has_time_to_be_read(void)
+{
+	struct fixture fixture;
+	uint64_t missing = 0;
+
+	open_large_cache(&fixture, NULL, 4 << 20);
+	for (uint64_t i = 0; i < 60000; i++) {
+		store(&fixture, i, 200);
+		missing += i >= 1850 && !fixture_get(&fixture, i - 1850);
+	}
+	CU_ASSERT(fixture_items(&fixture) < 18500);
+	CU_ASSERT_EQUAL(missing, 0);
+	fixture_close(&fixture);
+}
+
+/* Bytes of items that 8 writes, each of a new size, cost a cache of 'size_count' sizes. */
+static uint64_t cost_of_a_new_size(uint32_t size_count)
+{
+	struct shard_stats before, after;
+	struct fixture fixture;
+	uint64_t number = 0, refused = 0;
+
+	open_large_cache(&fixture, NULL, 16 << 20);
+	for (; number < 100000; number++)
+		store(&fixture, number, 200 + 50 * (uint32_t)(number / 64 % size_count));
+	for (uint32_t i = 0; i < 100; i++)
+		fixture_turn(&fixture);
+	shard_stats(fixture.shard, &before);
+	CU_ASSERT(before.pool.bytes_allocated > (16 << 20) / 10 * 9);
+	for (uint32_t size = 1000; size <= 8000; size += 1000) {
+		refused += store(&fixture, number++, size);
+		for (uint32_t i = 0; i < 1000; i++)
+			fixture_turn(&fixture);
+	}
+	CU_ASSERT(refused > 0 || size_count > 1); /* with several sizes, slabs are kept free */
+	shard_stats(fixture.shard, &after);
+	fixture_close(&fixture);
+	return before.item_bytes > after.item_bytes ? before.item_bytes - after.item_bytes : 0;
+}
+
+static void a_new_size_costs_about_one_slab(void)
+{
+	CU_ASSERT(cost_of_a_new_size(1) <= 12 * ITEM_SLAB_SIZE);
+	CU_ASSERT(cost_of_a_new_size(8) <= 12 * ITEM_SLAB_SIZE);
+}
+
+/* Other sizes have slabs that are nearly empty. Their free blocks are of no use to the size that is written. */
+static void rare_sizes_cause_no_endless_compaction(void)
+{
+	struct shard_stats stats;
+	struct fixture fixture;
+	uint64_t refused = 0;
+
+	open_large_cache(&fixture, NULL, 8 << 20);
+	for (uint64_t i = 0; i < 150000; i++)
+		refused += store(&fixture, i, i % 500 ? 200 : 400 + 200 * (uint32_t)(i / 500 % 10));
+	shard_stats(fixture.shard, &stats);
+	CU_ASSERT(stats.relocated < 15000);
+	CU_ASSERT(refused < 150);
+	CU_ASSERT(stats.item_bytes > (8 << 20) / 4 * 3);
+	fixture_close(&fixture);
+}
+
+static void apply_item(struct fixture *to, struct partition *partition, const struct item *item)
+{
+	const struct record record = record_of_item(item);
+	enum status status;
+	uint32_t tries = 0;
+
+	while (shard_apply(to->shard, partition, &record, 1, &status) == 0 && ++tries < 10000)
+		fixture_turn(to);
+	CU_ASSERT_EQUAL_FATAL(status, STATUS_OK);
+}
+
+static void move_partition(struct fixture *from, struct fixture *to, uint32_t number)
+{
+	struct partition *source = shard_partition(from->shard, number);
+	struct partition *target = shard_partition(to->shard, number);
+	struct partition_scan scan;
+	const struct item *item;
+
+	partition_begin_import(target);
+	partition_scan_open(source, &scan);
+	while (!partition_scan_is_done(&scan)) {
+		if (partition_scan_next(source, &scan, 1, &item, 1) == 1)
+			apply_item(to, target, item);
+		if (scan.next % 32 == 0)
+			fixture_turn(to);
+	}
+	partition_finalize_import(target, 1, partition_version(source));
+	shard_check_import(to->shard, target);
+}
+
+static struct fixture *node_of(struct fixture *nodes, uint64_t number)
+{
+	return &nodes[fixture_partition_of(&number, sizeof(number), MANY_PARTITIONS) % 2];
+}
+
+/* Two caches of 18,000 items each have been full for long, and the hand has taken the mark from some of the keys 0..'used'-1. One gets all
+ * partitions of the other, while nobody reads. Returns how many of those keys it has.
+ */
+static uint64_t used_after_a_move(uint64_t used, bool is_rest_read_once)
+{
+	struct fixture nodes[2];
+	uint64_t present = 0;
+
+	open_large_cache(&nodes[0], "stays", 4 << 20);
+	open_large_cache(&nodes[1], "leaves", 4 << 20);
+	for (uint64_t i = 0; i < 70000 * 4; i++) {
+		uint64_t number = i % 4 ? (i - i / 4 - 1) % used : used + i / 4;
+		struct fixture *node = node_of(nodes, number);
+
+		if (!fixture_get(node, number))
+			store(node, number, 200);
+		if (number < used || (is_rest_read_once && i % 28 == 0))
+			item_mark_used(fixture_get(node, number));
+	}
+	for (uint32_t i = 1; i < MANY_PARTITIONS; i += 2)
+		move_partition(&nodes[1], &nodes[0], i);
+	for (uint64_t i = 0; i < used; i++)
+		present += fixture_get(&nodes[0], i) != NULL;
+	fixture_close(&nodes[0]);
+	fixture_close(&nodes[1]);
+	return present;
+}
+
+static void a_full_target_keeps_what_is_used(void)
+{
+	CU_ASSERT_EQUAL(used_after_a_move(5000, false), 5000);
+	CU_ASSERT(used_after_a_move(5000, true) >= 5000 / 100 * 95);
+	CU_ASSERT(used_after_a_move(15000, false) >= 15000 / 100 * 95);
+}
+
+/* Of 10,000 reads, in a node of 8 MB. */
+static uint64_t hits_with_workers(uint32_t worker_count)
+{
+	static const char *const names[] = { "w0", "w1", "w2", "w3" };
+	const struct trace_options reads = { .seed = 5, .key_count = 100000, .theta = 0.8 };
+	struct fixture fixture, one;
+	struct shard_options options = { .worker_count = worker_count,
+					 .partition_count = MANY_PARTITIONS,
+					 .eviction = EVICTION_ON,
+					 .period = &fixture.period,
+					 .secret = &fixture.secret,
+					 .partition_of = fixture_partition_of };
+	struct shard *shards[4] = { NULL };
+	struct trace trace;
+	uint64_t hits = 0;
+
+	open_large_cache(&fixture, NULL, 8 << 20);
+	options.memory = fixture.memory;
+	for (uint32_t i = 0; i < worker_count; i++) {
+		options.name = names[i];
+		options.worker_index = i;
+		CU_ASSERT_EQUAL_FATAL(shard_create(&shards[i], &options), 0);
+	}
+	one = fixture;
+	trace_open(&trace, &reads);
+	for (uint32_t i = 0; i < 400000; i++) {
+		uint64_t number = trace_next(&trace);
+		struct shard_batch batch;
+		struct fixture_key key;
+
+		one.shard = shards[fixture_key(&one, number, &key).partition % worker_count];
+		fixture_batch_one(&one, &batch, &key, number);
+		hits += i >= 200000 && batch.items[0];
+		if (batch.items[0])
+			item_mark_used(batch.items[0]);
+		else
+			put_sized(&one, &batch, 400);
+		for (uint32_t w = 0; i % 32 == 0 && w < worker_count; w++)
+			shard_background(shards[w], fixture.now_ms + i / 100, FIXTURE_WORK_MAX);
+		if (i % 32 == 0)
+			fixture_grace(&fixture);
+	}
+	for (uint32_t i = 0; i < worker_count; i++)
+		shard_destroy(shards[i]);
+	fixture_close(&fixture);
+	return hits / 20;
+}
+
+static void workers_hit_as_often_as_one(void)
+{
+	uint64_t one = hits_with_workers(1);
+
+	CU_ASSERT(one > 5000);
+	CU_ASSERT(hits_with_workers(2) + 50 >= one);
+	CU_ASSERT(hits_with_workers(4) + 50 >= one);
 }
 
 /* --- Batches --- */
@@ -412,7 +632,7 @@ static void a_batch_copes_with_eviction_under_it(void)
 	struct fixture fixture;
 	struct shard_batch batch;
 	struct fixture_key keys[SHARD_BATCH_MAX];
-	uint64_t number = 0, wrong = 0;
+	uint64_t number = 4000, wrong = 0; /* the keys of a batch differ */
 	uint32_t evicted = 0;
 
 	open_cache(&fixture);
@@ -450,7 +670,7 @@ static bool soak_step(struct fixture *fixture, uint64_t *writes, uint64_t *rando
 	wrong = batch.items[0] &&
 		(writes[number] == 0 || !fixture_value_is(batch.items[0], number, writes[number]));
 	if (batch.items[0])
-		shard_mark_visited(batch.items[0]);
+		item_mark_used(batch.items[0]);
 	if (step % 4 == 0) {
 		shard_remove(fixture->shard, &batch, 0, &version);
 		writes[number] = 0;
@@ -518,7 +738,7 @@ static void waiting_for_a_slab_does_not_empty_the_cache(void)
 		status = put_sized(&fixture, &batch, 40);
 	}
 	CU_ASSERT_EQUAL(status, STATUS_OK);
-	CU_ASSERT(fixture_items(&fixture) > count / 6);
+	CU_ASSERT(fixture_items(&fixture) > count / 10 * 9);
 	fixture_close(&fixture);
 }
 
@@ -534,6 +754,11 @@ int main(void)
 		UNIT_TEST(a_held_grace_period_costs_the_reserve_and_no_more),
 		UNIT_TEST(the_hand_spares_what_was_read),
 		UNIT_TEST(the_hand_takes_what_is_expired),
+		UNIT_TEST(a_new_item_has_time_to_be_read),
+		UNIT_TEST(a_new_size_costs_about_one_slab),
+		UNIT_TEST(rare_sizes_cause_no_endless_compaction),
+		UNIT_TEST(a_full_target_keeps_what_is_used),
+		UNIT_TEST(workers_hit_as_often_as_one),
 		UNIT_TEST(a_batch_copes_with_eviction_under_it),
 		UNIT_TEST(what_is_found_is_the_last_write),
 		{ NULL, NULL },

@@ -97,7 +97,7 @@ static bool held_is_intact(const struct held *held)
 {
 	uint64_t state = held->pattern;
 
-	if (held->item->version != held->pattern || !(held->item->flags & ITEM_ALLOCATED) ||
+	if (held->item->version != held->pattern ||
 	    item_size(held->item) != held->size)
 		return false;
 	for (uint32_t i = 0; i < held->size - ITEM_HEADER_SIZE; i++) {
@@ -287,7 +287,7 @@ static void test_huge_pages_are_a_wish(void)
 static void test_a_new_item_is_blank_also_when_reused(void)
 {
 	struct fixture fixture;
-	struct item blank = { .flags = ITEM_ALLOCATED };
+	struct item blank = { 0 };
 
 	fixture_init(&fixture, MIB);
 	for (uint32_t round = 0; round < 3; round++) {
@@ -299,7 +299,7 @@ static void test_a_new_item_is_blank_also_when_reused(void)
 		memset(item, 0xff, 100);
 		item_lay_out(item, 100 - ITEM_HEADER_SIZE, 0, (struct item_attributes){ 0 });
 		item_pool_free(fixture.pool, item);
-		CU_ASSERT_FALSE(item->flags & ITEM_ALLOCATED);
+		CU_ASSERT(item->flags & ITEM_RETIRED);
 	}
 	CU_ASSERT_EQUAL(pool_stats(&fixture).items, 0);
 	CU_ASSERT_EQUAL(pool_stats(&fixture).bytes_requested, 0);

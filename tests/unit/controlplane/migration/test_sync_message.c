@@ -297,6 +297,30 @@ static void test_client_flags_stand_behind_the_value(void)
 	CU_ASSERT_FALSE(sync_batch_next(&batch, &offset, &record));
 }
 
+/* An older release would refuse the batch. */
+static void test_marks_go_only_to_a_target_that_knows_them(void)
+{
+	struct record record = item("apple", "red", 1), read;
+	uint8_t plain[FRAME_SIZE], bytes[FRAME_SIZE];
+	size_t size = write_one(plain, &record);
+	struct sync_batch_writer writer;
+	struct sync_batch batch;
+
+	for (record.marks = 0; record.marks <= ITEM_USE; record.marks++) {
+		size_t offset = 0;
+
+		CU_ASSERT_EQUAL(write_one(bytes, &record), size);
+		CU_ASSERT_EQUAL(memcmp(bytes, plain, size), 0);
+		sync_batch_writer_init(&writer, bytes, FRAME_SIZE);
+		writer.marks = ITEM_MARKS;
+		CU_ASSERT(sync_batch_writer_add(&writer, &record));
+		CU_ASSERT_EQUAL(sync_batch_writer_finish(&writer, &batch_ids), size);
+		CU_ASSERT_EQUAL_FATAL(decode_batch(&batch, bytes, size), 0);
+		CU_ASSERT_FATAL(sync_batch_next(&batch, &offset, &read));
+		CU_ASSERT(read.marks == record.marks && read.value_size == 3);
+	}
+}
+
 static void test_the_largest_record_fits_the_smallest_buffer(void)
 {
 	static uint8_t bytes[SYNC_BATCH_FRAME_SIZE_MIN];
@@ -425,6 +449,7 @@ int main(void)
 		UNIT_TEST(test_any_flipped_bit_of_a_frame_is_found),
 		UNIT_TEST(test_records_come_back_equal),
 		UNIT_TEST(test_client_flags_stand_behind_the_value),
+		UNIT_TEST(test_marks_go_only_to_a_target_that_knows_them),
 		UNIT_TEST(test_the_largest_record_fits_the_smallest_buffer),
 		UNIT_TEST(test_a_batch_cut_at_any_byte_is_refused),
 		UNIT_TEST(test_malformed_records_are_refused),

@@ -544,6 +544,90 @@ static void an_owner_evicts_for_a_full_backup(void)
 	pair_end(pair);
 }
 
+/* A read, as the owner's worker does it. */
+static void use(struct pair *pair, uint64_t number)
+{
+	struct item *item = fixture_get(&pair->owner, number);
+
+	if (!item_is_marked_used(item))
+		shard_mark_used(pair->owner.shard,
+				fixture_partition_of(&number, sizeof(number), PARTITIONS), item);
+}
+
+/* Of the keys below 'count', every 'step'th is marked at the backup, and no other. */
+static bool backup_knows_use(struct pair *pair, uint64_t count, uint64_t step)
+{
+	uint64_t wrong = 0;
+
+	settle(pair);
+	for (uint64_t i = 0; i < count; i++)
+		wrong += item_is_marked_used(fixture_get(&pair->other, i)) != (i % step == 0);
+	return wrong == 0;
+}
+
+static struct pair *pair_with_items(enum eviction eviction, uint64_t count, uint64_t used_step)
+{
+	struct pair *pair = pair_begin((size_t)32 << 20, (size_t)32 << 20, eviction);
+
+	for (uint64_t i = 0; i < count; i++) {
+		CU_ASSERT_EQUAL_FATAL(fixture_put(&pair->owner, i, 1), STATUS_OK);
+		if (i % used_step == 0)
+			use(pair, i);
+		pass_time(pair, 0);
+	}
+	for (uint32_t p = 0; p < PARTITIONS; p++) {
+		open_copy(pair, p);
+		while (!copy_stream_walk(&pair->streams[p], 64)) {
+			travel(pair);
+			pass_time(pair, 1);
+		}
+	}
+	return pair;
+}
+
+static void a_backup_learns_what_is_used(void)
+{
+	const uint64_t count = 12000; /* more than a lane holds */
+	struct pair *pair = pair_with_items(EVICTION_ON, count, 8);
+
+	CU_ASSERT(backup_knows_use(pair, count, 8));
+	for (uint64_t i = 0; i < count; i += 4) {
+		use(pair, i);
+		travel(pair);
+	}
+	CU_ASSERT(backup_knows_use(pair, count, 4));
+	for (uint64_t i = 2; i < count; i += 4) {
+		CU_ASSERT_EQUAL(fixture_put(&pair->owner, i, 2), STATUS_OK);
+		travel(pair);
+	}
+	CU_ASSERT(backup_knows_use(pair, count, 2));
+	/* Reads that find the lane full break no copy, and later ones tell what they could not. */
+	for (uint64_t i = 0; i < count; i++)
+		use(pair, i);
+	CU_ASSERT_FALSE(backup_knows_use(pair, count, 1));
+	for (uint64_t i = 0; i < count; i++) {
+		use(pair, i);
+		travel(pair);
+	}
+	CU_ASSERT(backup_knows_use(pair, count, 1));
+	for (uint32_t p = 0; p < PARTITIONS; p++)
+		CU_ASSERT_FALSE(pair->streams[p].is_broken);
+	compare(pair);
+	pair_end(pair);
+}
+
+/* An older release would refuse the record, and the copy with it. */
+static void a_backup_that_does_not_ask_is_sent_no_reads(void)
+{
+	struct pair *pair = pair_with_items(EVICTION_NONE, KEYS, KEYS);
+
+	settle(pair);
+	for (uint64_t i = 0; i < KEYS; i++)
+		use(pair, i);
+	CU_ASSERT_EQUAL(copy_lane_done(pair->lane), UINT64_MAX);
+	pair_end(pair);
+}
+
 static void a_difference_is_found(void)
 {
 	struct pair *pair = pair_begin((size_t)32 << 20, (size_t)32 << 20, EVICTION_NONE);
@@ -663,6 +747,8 @@ int main(void)
 		UNIT_TEST(a_backup_says_in_time_that_it_is_full),
 		UNIT_TEST(a_full_backup_that_is_flushed_has_writes_repeated),
 		UNIT_TEST(an_owner_evicts_for_a_full_backup),
+		UNIT_TEST(a_backup_learns_what_is_used),
+		UNIT_TEST(a_backup_that_does_not_ask_is_sent_no_reads),
 		UNIT_TEST(a_difference_is_found),
 		UNIT_TEST(a_closed_life_gets_no_answer),
 		UNIT_TEST(a_forgotten_lane_is_noted),

@@ -121,6 +121,51 @@ static void every_worker_answers_for_every_key(void)
 	story_end(&story);
 }
 
+static uint8_t use_of(const struct story *story, uint32_t worker, uint32_t partition)
+{
+	const struct partition *owned = shard_partition(story->node.cores[worker]->shard, partition);
+	struct partition_scan scan;
+	const struct item *item;
+
+	partition_scan_open(owned, &scan);
+	CU_ASSERT_EQUAL_FATAL(partition_scan_next(owned, &scan, UINT32_MAX, &item, 1), 1);
+	return item_flags(item) & ITEM_USE;
+}
+
+static void whatever_finds_an_item_marks_it_at_any_port(void)
+{
+	const char *key = "key0";
+	const struct wire_request_op ops[] = {
+		unit_operation(WIRE_GET, key, NULL),
+		unit_operation(WIRE_EXISTS, key, NULL),
+		unit_operation(WIRE_TTL, key, NULL),
+		unit_operation(WIRE_TOUCH, key, NULL),
+		unit_operation(WIRE_GET_AND_TOUCH, key, NULL),
+		unit_operation(WIRE_SET, key, "2"),
+		unit_operation(WIRE_ADD, key, "2"),
+		unit_operation(WIRE_REPLACE, key, "2"),
+		unit_operation(WIRE_APPEND, key, "2"),
+		unit_operation(WIRE_INCREMENT, key, "12345678"),
+	};
+	struct story story;
+	uint32_t partition;
+
+	story_begin(&story, 0);
+	partition = wire_partition_of(key, strlen(key), story.node.shared->partition_count);
+	for (uint32_t i = 0; i < WORKERS * sizeof(ops) / sizeof(ops[0]); i++) {
+		struct wire_request_op op = ops[i / WORKERS];
+
+		if (op.opcode == WIRE_TOUCH || op.opcode == WIRE_GET_AND_TOUCH)
+			op.flags = WIRE_HAS_TTL;
+		one(&story, 0, unit_operation(WIRE_SET, key, "1"));
+		CU_ASSERT_EQUAL(use_of(&story, partition % WORKERS, partition), 0);
+		one(&story, i % WORKERS, op);
+		CU_ASSERT_EQUAL(use_of(&story, partition % WORKERS, partition), ITEM_USE);
+		one(&story, 0, unit_operation(WIRE_DELETE, key, NULL));
+	}
+	story_end(&story);
+}
+
 static void a_frame_on_another_queue_reaches_the_worker_of_its_port(void)
 {
 	struct story story;
@@ -511,6 +556,7 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(every_worker_answers_for_every_key),
+		UNIT_TEST(whatever_finds_an_item_marks_it_at_any_port),
 		UNIT_TEST(a_frame_on_another_queue_reaches_the_worker_of_its_port),
 		UNIT_TEST(a_write_handed_over_is_applied_once),
 		UNIT_TEST(a_batch_of_one_owner_is_handed_over_whole),

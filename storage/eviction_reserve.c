@@ -1,0 +1,125 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The reserve grows at once and shrinks slowly. */
+#include "storage/eviction_reserve.h"
+
+#include <sys/param.h>
+
+#include "storage/item_memory.h"
+
+/* Bounds of the reserve: shares of what the shard holds, and bytes. */
+#define BLOCKS_SHARE_MIN 64u
+#define BLOCKS_SHARE_MAX 4u
+#define BLOCKS_MIN_MAX ((uint64_t)16 << 20)
+#define SLABS_SHARE_MAX 8u
+#define ARRIVING_SHARE_MAX 16u
+
+/* A shard that holds so much more than its share keeps as much free for the others. */
+#define GIVE_SHARE 64u
+
+/* Every so often the reserve shrinks by a share. */
+#define SHRINK_PERIOD_MS 1000u
+#define SHRINK_SHARE 16u
+
+/* What is retired is free when so many grace periods have ended: one may have begun before. */
+#define PERIODS_TO_FREE 2u
+
+static uint64_t blocks_min(const struct eviction_memory *memory)
+{
+	return MIN(memory->held / BLOCKS_SHARE_MIN, BLOCKS_MIN_MAX);
+}
+
+static uint64_t blocks_max(const struct eviction_memory *memory)
+{
+	return memory->held / BLOCKS_SHARE_MAX;
+}
+
+static uint64_t doubled(uint64_t bytes, uint64_t bytes_max, const struct eviction_memory *memory)
+{
+	if (memory->is_arriving)
+		bytes_max = memory->held / ARRIVING_SHARE_MAX;
+	return MAX(bytes, MIN(2 * bytes, bytes_max));
+}
+
+uint32_t eviction_slabs_wanted(const struct eviction_reserve *reserve,
+			       const struct eviction_memory *memory)
+{
+	uint64_t gift = MAX(memory->share / GIVE_SHARE, ITEM_SLAB_SIZE);
+	uint64_t bytes = reserve->slab_bytes;
+
+	if (memory->held > memory->share + gift)
+		bytes = MAX(bytes, gift);
+	return (uint32_t)((bytes + ITEM_SLAB_SIZE / 2) / ITEM_SLAB_SIZE);
+}
+
+static void shrink(struct eviction_reserve *reserve, uint64_t now_ms)
+{
+	if (now_ms < reserve->shrunk_at_ms + SHRINK_PERIOD_MS)
+		return;
+	reserve->block_bytes -= reserve->block_bytes / SHRINK_SHARE;
+	reserve->slab_bytes -= reserve->slab_bytes / SHRINK_SHARE;
+	reserve->shrunk_at_ms = now_ms;
+}
+
+/* No size has free blocks for a whole slab, and what was evicted last has come back. */
+static bool is_scattered(const struct eviction_reserve *reserve,
+			 const struct eviction_memory *memory)
+{
+	return memory->lacking > 0 &&
+	       (memory->underway == 0 ||
+		memory->grace_periods >= reserve->grown_at_period + PERIODS_TO_FREE);
+}
+
+uint64_t eviction_deficit(struct eviction_reserve *reserve, const struct eviction_memory *memory,
+			  uint64_t now_ms)
+{
+	uint64_t usable = memory->held_free + memory->node_free + memory->underway;
+	uint64_t slabs = MIN((uint64_t)eviction_slabs_wanted(reserve, memory) * ITEM_SLAB_SIZE,
+			     memory->held / SLABS_SHARE_MAX);
+	uint64_t wanted;
+
+	shrink(reserve, now_ms);
+	if (is_scattered(reserve, memory) && usable >= reserve->block_bytes + slabs) {
+		reserve->block_bytes = usable - slabs + ITEM_SLAB_SIZE;
+		reserve->grown_at_period = memory->grace_periods;
+	}
+	reserve->block_bytes =
+		MAX(MIN(reserve->block_bytes, blocks_max(memory)), blocks_min(memory));
+	wanted = MIN(reserve->block_bytes + slabs, blocks_max(memory));
+	return usable < wanted ? wanted - usable : 0;
+}
+
+static void want_blocks(struct eviction_reserve *reserve, const struct eviction_memory *memory)
+{
+	if (memory->grace_periods == reserve->grown_at_period)
+		return;
+	reserve->block_bytes = doubled(reserve->block_bytes, blocks_max(memory), memory);
+	reserve->grown_at_period = memory->grace_periods;
+}
+
+static void want_slabs(struct eviction_reserve *reserve, const struct eviction_memory *memory)
+{
+	uint64_t taken = (memory->slabs_taken - reserve->grown_at_slabs) * ITEM_SLAB_SIZE;
+
+	if (taken >= reserve->slab_bytes) {
+		reserve->slab_bytes =
+			doubled(reserve->slab_bytes, memory->held / SLABS_SHARE_MAX, memory);
+		reserve->grown_at_slabs = memory->slabs_taken;
+	}
+	reserve->slab_bytes = MAX(reserve->slab_bytes, ITEM_SLAB_SIZE);
+}
+
+bool eviction_note_shortage(struct eviction_reserve *reserve, const struct eviction_memory *memory,
+			    uint64_t now_ms)
+{
+	uint64_t blocks = MAX(reserve->block_bytes, blocks_min(memory));
+
+	reserve->shrunk_at_ms = now_ms;
+	if (memory->held_free <= blocks / 2) {
+		want_blocks(reserve, memory);
+		return memory->underway <= blocks;
+	}
+	want_slabs(reserve, memory);
+	/* A shard with few slabs for each size may have more free blocks than any reserve, and no slab to spare. */
+	return memory->lacking > 0 && memory->held_free >= blocks_max(memory) &&
+	       memory->underway <= ITEM_SLAB_SIZE;
+}
