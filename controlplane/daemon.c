@@ -311,9 +311,10 @@ static void stop_cluster(struct daemon *daemon)
 static void rebalance(void *context)
 {
 	struct daemon *daemon = context;
+	struct partition_set claimed;
 
 	if (daemon->steering.rebalancer)
-		rebalance_driver_run(daemon->steering.rebalancer);
+		rebalance_driver_run(daemon->steering.rebalancer, &claimed);
 }
 
 static int start_migrator(struct daemon *daemon, char *error)

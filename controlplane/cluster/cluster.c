@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "controlplane/bus/bus_transport.h"
+#include "controlplane/cluster/cluster_deaths.h"
 #include "controlplane/cluster/route_publish.h"
 
 /* Timer steps before other events have their turn. */
@@ -80,9 +81,12 @@ void cluster_publish(struct cluster *cluster)
 					 .membership = cluster_members(cluster),
 					 .held = &cluster->held,
 					 .is_serving = cluster_is_serving(cluster),
-					 .turns_away = cluster->leaving.turns_away };
-	struct route_table *table = route_publish_make(&view);
+					 .turns_away = cluster->leaving.turns_away,
+					 .lost = &cluster->lost };
+	struct route_table *table;
 
+	cluster_collect_lost(cluster, &cluster->lost);
+	table = route_publish_make(&view);
 	if (table) {
 		cluster->are_routes_old = false;
 		cluster_renew_lease(cluster);
@@ -95,7 +99,7 @@ static int publish_nothing(struct cluster *cluster)
 {
 	struct partition_map *map = malloc(sizeof(*map));
 	struct partition_set none = { { 0 } };
-	struct route_view view = { map, cluster_members(cluster), &none, false, false };
+	struct route_view view = { map, cluster_members(cluster), &none, false, false, NULL };
 	struct route_table *table;
 
 	if (!map)
@@ -273,6 +277,7 @@ static void tick(struct cluster *cluster)
 		cluster_tick_fence(cluster);
 		cluster_tick_take_back(cluster);
 		cluster_tick_given_up(cluster);
+		cluster_tick_lost(cluster);
 		cluster_tick_spread(cluster);
 		cluster_tick_copies(cluster);
 	}
@@ -381,6 +386,7 @@ void cluster_set_health(struct cluster *cluster, const struct node_health *healt
 	self.health.troubles |= settings->troubles & NODE_TROUBLE_CRASHED;
 	self.health.probe_ms = settings->probe_ms;
 	self.health.rebalancing = settings->rebalancing;
+	self.health.is_cache = settings->is_cache;
 	cluster_collect_overlaps(cluster, &self.health);
 	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });
 }

@@ -175,6 +175,13 @@ void cluster_check_settings(struct findings *f)
 					    rebalancing_name(own->rebalancing), self->name,
 					    rebalancing_name(other->rebalancing),
 					    member->node.name);
+		if (other->is_cache != own->is_cache)
+			cluster_check_found(
+				f, "settings_differ",
+				"storage.mode is cache at %s and store at %s: start one "
+				"of them again with the value of the other",
+				own->is_cache ? self->name : member->node.name,
+				own->is_cache ? member->node.name : self->name);
 	}
 }
 

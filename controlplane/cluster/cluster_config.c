@@ -99,6 +99,7 @@ int cluster_config_make(struct cluster_config *config, const struct options *opt
 		 options->cluster_name);
 	make_self(&config->self, options, world);
 	config->partition_count = options->storage_partitions;
+	config->self.health.is_cache = options->storage_mode == OPTION_MODE_CACHE;
 	config->has_bus = options->cluster_listen.port != 0;
 	if (!config->has_bus)
 		return 0;

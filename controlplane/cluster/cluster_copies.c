@@ -4,6 +4,7 @@
 
 #include <errno.h>
 
+#include "controlplane/cluster/cluster_deaths.h"
 #include "controlplane/cluster/cluster_state.h"
 #include "dataplane/wire/wire_format.h"
 
@@ -257,7 +258,7 @@ bool cluster_needs_vote(const struct cluster *cluster, uint32_t partition)
 	if (won > epoch && won >= vote->promised)
 		return false;
 	return (vote->accepted.epoch > 0 && vote->accepted.epoch >= epoch) ||
-	       cluster_backups_wanted(cluster) > 0;
+	       cluster_backups_wanted(cluster) > 0 || cluster_takes_over_caches(cluster);
 }
 
 uint32_t cluster_epoch_seen(const struct cluster *cluster, uint32_t partition)

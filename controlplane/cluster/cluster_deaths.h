@@ -7,10 +7,12 @@
 #ifndef CONTROLPLANE_CLUSTER_CLUSTER_DEATHS_H
 #define CONTROLPLANE_CLUSTER_CLUSTER_DEATHS_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct cluster;
 struct member;
+struct partition_set;
 
 #define CLUSTER_NEVER UINT64_MAX
 
@@ -27,5 +29,20 @@ uint64_t cluster_majority_since_ms(const struct cluster *cluster);
  */
 const struct member *cluster_find_unheard_server(const struct cluster *cluster, uint32_t partition,
 						 uint64_t *left_ms);
+
+/* Whether the partition's owner is known to be dead, and nobody is about to take its data over. */
+bool cluster_is_lost(const struct cluster *cluster, uint32_t partition);
+
+void cluster_collect_lost(const struct cluster *cluster, struct partition_set *lost);
+
+/* Has the routes published when time alone has changed that. */
+void cluster_tick_lost(struct cluster *cluster);
+
+/* Whether this node is a cache whose members can all vote. It then takes no partition empty without a vote: others do so by themselves, too. */
+bool cluster_takes_over_caches(const struct cluster *cluster);
+
+/* Whether members that are gone may have the partition, and all of them were caches. '*dead_ms' is for how long the last one is gone. */
+bool cluster_is_left_by_caches(const struct cluster *cluster, uint32_t partition,
+			       uint64_t *dead_ms);
 
 #endif

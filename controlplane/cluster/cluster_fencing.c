@@ -262,7 +262,8 @@ int cluster_take_empty(struct cluster *cluster, uint32_t partition)
 	result = cluster_take(cluster, partition, cluster_epoch_seen(cluster, partition));
 	if (result != 0)
 		return result;
-	if (!partition_set_has(&cluster->forgiven, partition))
+	if (!partition_set_has(&cluster->forgiven, partition) &&
+	    !cluster->config.self.health.is_cache)
 		cluster_note_loss(cluster, partition, LOSS_EMPTY, 0);
 	partition_set_remove(&cluster->forgiven, partition);
 	partition_set_add(&cluster->taken, partition);

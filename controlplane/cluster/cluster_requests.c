@@ -215,8 +215,12 @@ int cluster_claim(struct cluster *cluster, uint32_t partition, char *error)
 	if (result != 0)
 		return refuse(error, result, "cannot take partition %u: %s", partition,
 			      strerror(-result));
-	log_warning(cluster->options.log, "cluster", "the operator gave up a partition's data",
-		    "partition=%u", partition);
+	if (cluster->config.self.health.is_cache)
+		log_info(cluster->options.log, "cluster", "takes a lost partition over, empty",
+			 "partition=%u", partition);
+	else
+		log_warning(cluster->options.log, "cluster",
+			    "the operator gave up a partition's data", "partition=%u", partition);
 	cluster_settle(cluster);
 	return 0;
 }

@@ -85,6 +85,7 @@ struct cluster {
 	uint64_t tick_at_ms;
 	struct partition_set held;
 	struct partition_set taken;     /* without data; held once a majority knows of it */
+	struct partition_set lost;      /* as the routes have them, see cluster_is_lost() */
 	struct partition_set awaited;   /* own, lost, and a dead member may bring them: said so */
 	struct partition_set restoring; /* whose data may have been kept, see cluster_restoring.h */
 	struct partition_set

@@ -95,9 +95,11 @@ static struct route_table *make(const struct route_view *view, struct route_node
 	table->map_version = partition_map_version32(view->map);
 	table->features = membership_features(view->membership);
 	table->turns_away = view->turns_away;
+	table->is_cache = membership_self(view->membership)->health.is_cache;
 	memcpy(table->peers, nodes->peers, nodes->count * sizeof(*nodes->peers));
 	for (uint16_t p = 0; p < table->partition_count; p++) {
-		table->owners[p] = owner_of(view, p, nodes);
+		table->is_lost[p] = view->lost && partition_set_has(view->lost, p);
+		table->owners[p] = table->is_lost[p] ? WIRE_MAP_NO_OWNER : owner_of(view, p, nodes);
 		table->epochs[p] = partition_map_epoch(view->map, p);
 	}
 	return table;

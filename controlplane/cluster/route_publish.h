@@ -18,8 +18,9 @@ struct route_view {
 	 * that an earlier life of it had.
 	 */
 	const struct partition_set *held;
-	bool is_serving; /* false: fenced, or not a member (any more) */
-	bool turns_away; /* see route_table.h */
+	bool is_serving;                  /* false: fenced, or not a member (any more) */
+	bool turns_away;                  /* see route_table.h */
+	const struct partition_set *lost; /* see cluster_is_lost(); NULL = none */
 };
 
 /* A new table: this node owns what the map gives it, it holds and may serve; partitions of members

@@ -23,8 +23,7 @@ static uint32_t count_neighbours(const struct backup_question *question,
 	return count;
 }
 
-/* Exponentially distributed, so that each is the least in proportion to its weight. */
-static double draw(const struct backup_candidate *candidate, uint32_t partition)
+double backup_draw(const struct backup_candidate *candidate, uint32_t partition)
 {
 	struct prng prng = { candidate->id ^ prng_next(&(struct prng){ partition }) };
 
@@ -45,7 +44,8 @@ static const struct backup_candidate *find_best(const struct backup_question *qu
 			seen = 1;
 			best = candidate;
 		} else if (best && neighbours == least && seen++ < BACKUP_SPREAD_MAX &&
-			   draw(candidate, question->partition) < draw(best, question->partition)) {
+			   backup_draw(candidate, question->partition) <
+				   backup_draw(best, question->partition)) {
 			best = candidate;
 		}
 	}

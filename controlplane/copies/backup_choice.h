@@ -24,6 +24,9 @@ struct backup_question {
 	uint32_t turn; /* 0 for the best one; after failures 1, 2, ... give all others in turn */
 };
 
+/* Exponentially distributed, so that each candidate has the least in proportion to its weight. */
+double backup_draw(const struct backup_candidate *candidate, uint32_t partition);
+
 /* A candidate that is no holder, if possible in a zone without one, drawn by weight and always the same; NULL: there is none. */
 const struct backup_candidate *backup_choose(const struct backup_question *question);
 

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "controlplane/cluster/cluster_copies.h"
+#include "controlplane/cluster/cluster_deaths.h"
 
 #define SERVICE "watch"
 /* The end of any further member is noticed when its lease is over. */
@@ -115,6 +116,19 @@ static void add_partners(struct end_watch *watch)
 	}
 }
 
+/* Any cache may be the heir of any other. */
+static void add_caches(struct end_watch *watch)
+{
+	const struct membership *members = gossip_membership(cluster_gossip(watch->cluster));
+
+	for (uint32_t i = 1; i < membership_index_end(members); i++) {
+		const struct member *member = membership_at(members, i);
+
+		if (member && member->node.health.is_cache)
+			add(watch, &(struct node_life){ member->node.id, member->node.generation });
+	}
+}
+
 void end_watch_tick(struct end_watch *watch)
 {
 	uint64_t now_ms = world_now_ms(watch->world);
@@ -123,6 +137,8 @@ void end_watch_tick(struct end_watch *watch)
 		return;
 	watch->tick_at_ms = now_ms + TICK_MS;
 	add_partners(watch);
+	if (cluster_takes_over_caches(watch->cluster))
+		add_caches(watch);
 	for (struct watched *watched = watch->watched; watched < watch->watched + WATCHED_MAX;
 	     watched++) {
 		if (!find_living(watch, &watched->life)) {

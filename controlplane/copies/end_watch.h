@@ -6,7 +6,7 @@
 #include "controlplane/bus/bus_transport.h"
 #include "controlplane/cluster/cluster.h"
 
-/* This node keeps an idle channel to each member that it shares a partition with. A node never closes such a channel while its workers run.
+/* This node keeps an idle channel to each member that it shares a partition with, and a cache to all caches. A node never closes such a channel while its workers run.
  * The proof is that the channel is closed in order, and that a new connection is refused right after that. A reset or a time-out proves
  * nothing: firewalls and broken networks cause them, too. The proof goes to cluster_prove_end().
  *

@@ -52,6 +52,7 @@ struct node_health {
 	/* Settings that all members have in common; 0: the node does not tell. */
 	uint32_t probe_ms;
 	uint32_t rebalancing; /* enum node_rebalancing */
+	bool is_cache;        /* storage.mode */
 };
 
 enum node_rebalancing {

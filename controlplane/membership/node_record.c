@@ -222,6 +222,7 @@ static Godwit__NodeHealth *health_encode(const struct node_health *health,
 	message->lost = loss_encode(&health->lost, room);
 	message->probe_ms = health->probe_ms;
 	message->rebalancing = health->rebalancing;
+	message->is_cache = health->is_cache;
 	return godwit__node_health__get_packed_size(message) > 0 ? message : NULL;
 }
 
@@ -236,6 +237,7 @@ static void health_decode(struct node_health *health, const Godwit__NodeHealth *
 	health->handover_ms = message->handover_ms;
 	health->probe_ms = message->probe_ms;
 	health->rebalancing = message->rebalancing;
+	health->is_cache = message->is_cache;
 	if (message->lost)
 		loss_decode(&health->lost, message->lost);
 	for (size_t i = 0; i < message->n_silent && i < NODE_SILENT_MAX; i++)

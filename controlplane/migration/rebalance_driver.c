@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "controlplane/migration/cache_takeover.h"
 #include "controlplane/migration/migrator_host.h"
 #include "controlplane/migration/rebalancer.h"
 
@@ -163,12 +164,13 @@ static void log_change(const struct rebalance_driver *driver, uint32_t before)
 		log_info(driver->options.log, "rebalance", "is done");
 }
 
-void rebalance_driver_run(struct rebalance_driver *driver)
+void rebalance_driver_run(struct rebalance_driver *driver, struct partition_set *claimed)
 {
 	uint32_t orders[REBALANCER_PARALLEL_MAX];
 	uint32_t before = driver->rebalancer.machine.state, count;
 	struct rebalancer_view view;
 
+	cache_takeover_run(driver->options.cluster, driver->options.migrator, claimed);
 	look_at_jobs(driver);
 	look_at_ended(driver);
 	look_at_deposals(driver);

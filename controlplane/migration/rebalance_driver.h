@@ -28,8 +28,8 @@ int rebalance_driver_create(struct rebalance_driver **driver,
 /* Accepts NULL. */
 void rebalance_driver_destroy(struct rebalance_driver *driver);
 
-/* Looks, and begins the imports that are due; called every REBALANCE_DRIVER_TICK_MS. */
-void rebalance_driver_run(struct rebalance_driver *driver);
+/* Looks, and begins the imports that are due; called every REBALANCE_DRIVER_TICK_MS. '*claimed': see cache_takeover_run(). */
+void rebalance_driver_run(struct rebalance_driver *driver, struct partition_set *claimed);
 #define REBALANCE_DRIVER_TICK_MS 50u
 
 /* The operator wants one rebalance: this node takes its part of it. */

@@ -30,10 +30,11 @@ static bool allocate(struct route_table *table)
 	table->owners = calloc(table->partition_count, sizeof(*table->owners));
 	table->epochs = calloc(table->partition_count, sizeof(*table->epochs));
 	table->access = calloc(table->partition_count, sizeof(*table->access));
+	table->is_lost = calloc(table->partition_count, sizeof(*table->is_lost));
 	table->sets = calloc(places, sizeof(*table->sets));
 	table->set_mask = places - 1;
 	return table->nodes && table->peers && table->owners && table->epochs && table->access &&
-	       table->sets;
+	       table->is_lost && table->sets;
 }
 
 /* All zero but for the sizes. */
@@ -81,6 +82,8 @@ struct route_table *route_table_copy(const struct route_table *table)
 	copy->features = table->features;
 	copy->self = table->self;
 	copy->turns_away = table->turns_away;
+	copy->is_cache = table->is_cache;
+	memcpy(copy->is_lost, table->is_lost, partition_count * sizeof(*table->is_lost));
 	memcpy(copy->nodes, table->nodes, table->node_count * sizeof(*table->nodes));
 	memcpy(copy->owners, table->owners, partition_count * sizeof(*table->owners));
 	memcpy(copy->epochs, table->epochs, partition_count * sizeof(*table->epochs));
@@ -108,6 +111,7 @@ void route_table_destroy(struct route_table *table)
 	free(table->peers);
 	free(table->owners);
 	free(table->epochs);
+	free(table->is_lost);
 	free(table->access);
 	free(table->sets);
 	free(table);

@@ -127,6 +127,7 @@ struct sim_options {
 	uint64_t faults;                 /* enum sim_fault, of which the seed takes some */
 	bool is_every_fault;             /* the seed takes all of them */
 	uint32_t copies; /* cluster.copies; 0 = 1; SIM_COPIES_ANY: operators change it */
+	bool is_cache; /* storage.mode: cache; only with copies other than 1 */
 	uint32_t copies_min;             /* cluster.copies_min; 0 = 1 */
 	FILE *story;                     /* where all that happens is told; NULL = nowhere */
 	const struct sim_script *script; /* NULL = steps drawn from the seed */
@@ -162,6 +163,7 @@ struct sim_counts {
 		survivals; /* partitions whose owner died while a backup was in step: nothing was forgiven */
 	uint64_t recalled; /* writes whose outcome a RECALL told */
 	uint64_t losses; /* with copies: partitions that died with the last life that had them */
+	uint64_t takeovers; /* partitions that a cache claimed by itself */
 	uint64_t restored; /* partitions that were taken from a file */
 	uint64_t told;     /* times that acknowledged writes were lost, which has to be told */
 	uint64_t duration_us; /* of virtual time */

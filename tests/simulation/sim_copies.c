@@ -15,6 +15,7 @@ void sim_configure_copies(const struct sim *sim, struct sim_node_options *option
 	if (!sim_has_copies(sim))
 		return;
 	options->knows_copies = true;
+	options->is_cache = sim->options.is_cache;
 	options->backups = sim->options.copies == SIM_COPIES_ANY ? (uint32_t)(sim->options.seed % 3)
 								 : sim->options.copies - 1;
 	options->backups_min = RTE_MAX(sim->options.copies_min, 1u) - 1;

@@ -36,6 +36,15 @@ static void check_taken(struct sim *sim, uint32_t at, uint32_t partition)
 	}
 }
 
+void sim_note_takeover(void *context, uint32_t node, uint32_t partition)
+{
+	struct sim *sim = context;
+
+	sim_tell(sim, "node %u takes partition %u over by itself", node, partition);
+	sim->result->counts.takeovers++;
+	check_taken(sim, node, partition);
+}
+
 /* All that the map gives to the node: those that were taken are the first of them. */
 static bool claim_all_of(struct sim *sim, uint32_t at, uint32_t of)
 {

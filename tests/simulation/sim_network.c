@@ -341,6 +341,7 @@ struct sim_node_host sim_network_host(struct sim *sim)
 		.reset = reset,
 		.ended = sim_node_ended,
 		.routed = sim_check_routes,
+		.claimed = sim_note_takeover,
 	};
 }
 

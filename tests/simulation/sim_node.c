@@ -293,6 +293,7 @@ static void make_self(struct sim_node *node, struct node *self)
 		.answers_polls = options->knows_copies && !options->is_older,
 		.backups = options->backups,
 		.zone = options->zone,
+		.health.is_cache = options->is_cache,
 	};
 	make_name(self->name, options->index);
 	random_bytes(node, self->session_secret, sizeof(self->session_secret));
@@ -538,10 +539,16 @@ static void send_frames(struct sim_node *node)
 
 static void rebalance(struct sim_node *node)
 {
+	const struct sim_node_host *host = &node->options.host;
+	struct partition_set claimed;
+
 	if (node->now_us < node->rebalance_us)
 		return;
 	node->rebalance_us = node->now_us + REBALANCE_DRIVER_TICK_MS * 1000;
-	rebalance_driver_run(node->rebalancer);
+	rebalance_driver_run(node->rebalancer, &claimed);
+	for (uint32_t p = partition_set_next(&claimed, 0); p < PARTITION_COUNT_MAX;
+	     p = partition_set_next(&claimed, p + 1))
+		host->claimed(host->context, node->options.index, p);
 }
 
 void sim_node_turn(struct sim_node *node, uint64_t now_us)

@@ -42,6 +42,8 @@ struct sim_node_host {
 	void (*ended)(void *context, uint32_t node, enum cluster_end end);
 	/* The node serves other partitions than before, or others see other owners. */
 	void (*routed)(void *context, uint32_t node, const struct route_table *table);
+	/* The node, a cache, has claimed a lost partition. */
+	void (*claimed)(void *context, uint32_t node, uint32_t partition);
 };
 
 /* A node's clocks. */
@@ -75,6 +77,7 @@ struct sim_node_options {
 	uint32_t backups;
 	bool knows_copies; /* it says so in its record */
 	uint32_t backups_min;
+	bool is_cache;
 	bool is_older;     /* likewise: it answers no polls */
 	uint32_t zone;
 	uint32_t memory_mb;      /* that it says it has; 0 = it does not */

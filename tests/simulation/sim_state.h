@@ -362,6 +362,8 @@ bool sim_kill(struct sim *sim, uint32_t node, uint32_t most_us);
 void sim_try_claim(struct sim *sim, const struct sim_event *event);
 /* An operator removes the nodes that have left for good, where all who knew that have crashed before they saved. */
 void sim_remove_forgotten(struct sim *sim);
+/* See sim_node_host.claimed. */
+void sim_note_takeover(void *context, uint32_t node, uint32_t partition);
 
 /* ---- sim_faults_disks.c ---- */
 

@@ -30,6 +30,7 @@ static const char usage[] =
 	"  --until-failure   ends with the first seed that fails\n"
 	"  --nodes N         nodes of each cluster (default: by the seed)\n"
 	"  --copies 1|2|3|any cluster.copies (default: 1); any: operators change it\n"
+	"  --cache           storage.mode: cache; with --copies 2, 3 or any\n"
 	"  --copies-min N    cluster.copies_min (default: 1)\n"
 	"  --copy-failpoints  each seed is one fault at one step of a move or a failover with "
 	"copies; 1..1600 are all\n"
@@ -125,6 +126,9 @@ static void read_option(struct settings *settings, int option, char *argument)
 	case 'n':
 		settings->sim.node_count = (uint32_t)read_number(argument, 2, SIM_NODE_MAX);
 		return;
+	case 'a':
+		settings->sim.is_cache = true;
+		return;
 	case 'C':
 		settings->sim.copies_min = (uint32_t)read_number(argument, 1, 3);
 		return;
@@ -173,6 +177,7 @@ static struct settings read_settings(int argc, char **argv)
 						 { "nodes", required_argument, NULL, 'n' },
 						 { "copies", required_argument, NULL, 'c' },
 						 { "copies-min", required_argument, NULL, 'C' },
+{ "cache", no_argument, NULL, 'a' },
 						 { "copy-failpoints", no_argument, NULL, 'p' },
 						 { "broken-node", no_argument, NULL, 'b' },
 						 { "steps", required_argument, NULL, 'k' },
@@ -216,6 +221,7 @@ static void add(struct totals *totals, const struct sim_counts *counts)
 	totals->counts.recalled += counts->recalled;
 	totals->counts.losses += counts->losses;
 	totals->counts.restored += counts->restored;
+	totals->counts.takeovers += counts->takeovers;
 	totals->counts.told += counts->told;
 	totals->counts.expired += counts->expired;
 	totals->counts.evicted += counts->evicted;
@@ -247,6 +253,8 @@ static void print_totals(const struct totals *totals)
 	if (counts->restored + counts->told)
 		printf(", %" PRIu64 " partitions taken from a file, %" PRIu64 " losses to tell",
 		       counts->restored, counts->told);
+	if (counts->takeovers)
+		printf(", %" PRIu64 " lost partitions claimed", counts->takeovers);
 	if (counts->outage_us)
 		printf(", longest outage %.2f s", (double)counts->outage_us / 1e6);
 	if (counts->recalled)
@@ -354,6 +362,8 @@ static void report(const struct settings *settings, struct sim_options *options)
 		printf(" --copies any");
 	else if (options->copies)
 		printf(" --copies %u", options->copies);
+	if (options->is_cache)
+		printf(" --cache");
 	if (options->copies_min)
 		printf(" --copies-min %u", options->copies_min);
 	if (settings->has_failpoints)
