@@ -387,6 +387,7 @@ void cluster_set_health(struct cluster *cluster, const struct node_health *healt
 	self.health.probe_ms = settings->probe_ms;
 	self.health.rebalancing = settings->rebalancing;
 	self.health.is_cache = settings->is_cache;
+	self.health.is_unfenced = settings->is_unfenced;
 	cluster_collect_overlaps(cluster, &self.health);
 	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });
 }

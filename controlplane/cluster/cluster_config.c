@@ -109,6 +109,7 @@ int cluster_config_make(struct cluster_config *config, const struct options *opt
 	config->may_found = options->cluster_bootstrap;
 	config->auto_rebalance = options->cluster_auto_rebalance;
 	config->is_fencing = options->cluster_fencing == OPTION_FENCING_MAJORITY;
+	config->self.health.is_unfenced = config->self.health.is_cache && !config->is_fencing;
 	config->fence_ms = options->cluster_fence_ms;
 	config->probe_ms = options->cluster_probe_ms;
 	config->copies_min = options->cluster_copies_min;

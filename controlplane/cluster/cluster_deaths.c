@@ -90,11 +90,21 @@ bool cluster_is_lost(const struct cluster *cluster, uint32_t partition)
 	       cluster_find_backups(cluster, partition, backups) == 0;
 }
 
+/* Whether a living member is winning the partition by a vote that the map does not show yet. */
+static bool is_being_taken(const struct cluster *cluster, uint32_t partition)
+{
+	const struct partition_entry *entry = &gossip_vote_of(cluster->gossip, partition)->accepted;
+	const struct member *heir = membership_find(cluster_members(cluster), entry->owner.id);
+
+	return entry->epoch > partition_map_epoch(gossip_map(cluster->gossip), partition) && heir &&
+	       member_state(heir) == MEMBER_ALIVE;
+}
+
 void cluster_collect_lost(const struct cluster *cluster, struct partition_set *lost)
 {
 	partition_set_clear(lost);
 	for (uint32_t p = 0; p < gossip_map(cluster->gossip)->partition_count; p++) {
-		if (cluster_is_lost(cluster, p))
+		if (cluster_is_lost(cluster, p) && !is_being_taken(cluster, p))
 			partition_set_add(lost, p);
 	}
 }
@@ -109,7 +119,8 @@ void cluster_tick_lost(struct cluster *cluster)
 
 bool cluster_takes_over_caches(const struct cluster *cluster)
 {
-	return cluster->config.self.health.is_cache && cluster->config.has_bus &&
+	return node_health_allows_takeover(&cluster->config.self.health) &&
+	       cluster->config.has_bus &&
 	       !membership_find_lacking(cluster_members(cluster), WIRE_FEATURE_COPIES);
 }
 
@@ -125,7 +136,7 @@ bool cluster_is_left_by_caches(const struct cluster *cluster, uint32_t partition
 		    !may_have(cluster, member, partition) ||
 		    (member_state(member) > MEMBER_DEAD && member->node.id != owner))
 			continue;
-		if (!member->node.health.is_cache)
+		if (!node_health_allows_takeover(&member->node.health))
 			return false;
 		if (cluster_now(cluster) - member->since_ms < *dead_ms)
 			*dead_ms = cluster_now(cluster) - member->since_ms;

@@ -33,6 +33,7 @@ const struct member *cluster_find_unheard_server(const struct cluster *cluster, 
 /* Whether the partition's owner is known to be dead, and nobody is about to take its data over. */
 bool cluster_is_lost(const struct cluster *cluster, uint32_t partition);
 
+/* Those of them that no request should wait for. */
 void cluster_collect_lost(const struct cluster *cluster, struct partition_set *lost);
 
 /* Has the routes published when time alone has changed that. */

@@ -255,6 +255,10 @@ const struct member *cluster_find_bringer(const struct cluster *cluster, uint32_
 
 int cluster_take_empty(struct cluster *cluster, uint32_t partition)
 {
+	const struct member *owner =
+		membership_find(cluster_members(cluster),
+				partition_map_owner(gossip_map(cluster->gossip), partition));
+	bool is_missed = !owner || !owner->node.health.is_cache;
 	int result;
 
 	if (cluster_pass_to_kept(cluster, partition))
@@ -262,8 +266,7 @@ int cluster_take_empty(struct cluster *cluster, uint32_t partition)
 	result = cluster_take(cluster, partition, cluster_epoch_seen(cluster, partition));
 	if (result != 0)
 		return result;
-	if (!partition_set_has(&cluster->forgiven, partition) &&
-	    !cluster->config.self.health.is_cache)
+	if (!partition_set_has(&cluster->forgiven, partition) && is_missed)
 		cluster_note_loss(cluster, partition, LOSS_EMPTY, 0);
 	partition_set_remove(&cluster->forgiven, partition);
 	partition_set_add(&cluster->taken, partition);

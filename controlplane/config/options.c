@@ -97,7 +97,7 @@ static const struct option table[] = {
 
 	{ .key = "storage.mode", FIELD(OPTION_WORD, storage_mode), .value_default = "store",
 	  .words = { { "store", OPTION_MODE_STORE }, { "cache", OPTION_MODE_CACHE } },
-	  .help = "`store` keeps items until they are deleted or expire. `cache` may lose them: `storage.eviction` is `on` unless you set it." },
+	  .help = "`store` keeps items until they are deleted or expire. `cache` may lose them: `storage.eviction` is `on` unless you set it, the keys of a dead node are missing, and the other nodes take its partitions over empty." },
 	{ .key = "storage.memory", FIELD(OPTION_SIZE, storage_memory),
 	  BOUNDS(16ull << 20, 16ull << 40), .value_default = "1G",
 	  .help = "Memory for items. The index and packet buffers need more memory in addition." },
@@ -195,7 +195,7 @@ static const struct option table[] = {
 	{ .key = "cluster.fencing", FIELD(OPTION_WORD, cluster_fencing),
 	  .value_default = "majority",
 	  .words = { { "majority", OPTION_FENCING_MAJORITY }, { "none", OPTION_FENCING_NONE } },
-	  .help = "What a node does when it cannot reach a majority of the members: `majority` stops serving its partitions, so that no value has two owners; `none` keeps serving, for caches." },
+	  .help = "What a node does when it cannot reach a majority of the members: `majority` stops serving its partitions, so that no value has two owners; `none` keeps serving, and then no cache takes over its partitions." },
 	{ .key = "cluster.fence_ms", FIELD(OPTION_TIME, cluster_fence_ms), BOUNDS(3000, 60000),
 	  .value_default = "5000",
 	  .help = "Milliseconds without a majority until the node stops serving." },

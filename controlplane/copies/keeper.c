@@ -176,6 +176,7 @@ static void run_one(struct keeper *keeper, struct kept *kept)
 		end_parking(keeper, kept);
 	if (kept->command_state == COMMAND_NONE)
 		step(keeper, kept);
+	assert(keeper->has_lanes || kept_is(kept, KEEPER_IDLE) || kept_is(kept, KEEPER_VACATING));
 	dataplane_set_backups(keeper->options.dataplane, kept->partition, count_backups(kept));
 	submit(keeper, kept);
 	if (kept->has_ballot)
@@ -190,22 +191,36 @@ static void run_one(struct keeper *keeper, struct kept *kept)
 
 /* ---- all partitions ---- */
 
+/* Lanes make reads slower. A cache without copies only votes on lost partitions, and needs none. */
+static bool needs_lanes(const struct keeper *keeper)
+{
+	return keeper->is_asked_for_lanes || cluster_backups_wanted(keeper->options.cluster) > 0 ||
+	       !cluster_config_of(keeper->options.cluster)->self.health.is_cache;
+}
+
+static bool make_roles(struct keeper *keeper, uint32_t partition_count)
+{
+	keeper->kept = calloc(partition_count, sizeof(*keeper->kept));
+	for (uint32_t p = 0; keeper->kept && p < partition_count; p++) {
+		keeper->kept[p].partition = p;
+		state_machine_init(&keeper->kept[p].machine, &role_kind, KEEPER_IDLE);
+	}
+	return keeper->kept != NULL;
+}
+
+/* Makes what is missing. False: no memory. */
 static bool start(struct keeper *keeper)
 {
 	const struct cluster_config *config = cluster_config_of(keeper->options.cluster);
 	const struct copy_settings settings = { KEEPER_LEASE_MS, config->acknowledges_locally };
 
-	if (dataplane_keep_copies(keeper->options.dataplane, &settings) != 0)
-		return false;
-	keeper->kept = calloc(config->partition_count, sizeof(*keeper->kept));
-	if (!keeper->kept)
-		return false;
-	for (uint32_t p = 0; p < config->partition_count; p++) {
-		keeper->kept[p].partition = p;
-		state_machine_init(&keeper->kept[p].machine, &role_kind, KEEPER_IDLE);
+	if (!keeper->has_lanes && needs_lanes(keeper)) {
+		if (dataplane_keep_copies(keeper->options.dataplane, &settings) != 0)
+			return false;
+		keeper->has_lanes = true;
+		cluster_publish(keeper->options.cluster);
 	}
-	cluster_publish(keeper->options.cluster);
-	return true;
+	return keeper->kept || make_roles(keeper, config->partition_count);
 }
 
 static bool has_work(const struct keeper *keeper)
@@ -235,8 +250,9 @@ static void run_all(struct keeper *keeper)
 	bool is_keeping = false;
 
 	keeper_look_at_members(keeper);
-	dataplane_set_copy_pace(keeper->options.dataplane, *keeper->options.bytes_per_s,
-				keeper->options.cpu_permille);
+	if (keeper->has_lanes)
+		dataplane_set_copy_pace(keeper->options.dataplane, *keeper->options.bytes_per_s,
+					keeper->options.cpu_permille);
 	for (uint32_t p = 0; p < keeper->map->partition_count; p++) {
 		run_one(keeper, &keeper->kept[p]);
 		sending_count += count_sending(&keeper->kept[p]);
@@ -267,7 +283,7 @@ void keeper_run(struct keeper *keeper)
 	keeper->ran_ms = keeper->now_ms;
 	keeper->wait_us = REST_US;
 	if ((phase == CLUSTER_MEMBER || phase == CLUSTER_LEAVING) &&
-	    (keeper->kept || (has_work(keeper) && start(keeper))))
+	    (keeper->kept || has_work(keeper)) && start(keeper))
 		run_all(keeper);
 }
 
@@ -285,6 +301,11 @@ uint64_t keeper_wait_us(const struct keeper *keeper)
 static void hear_note(struct keeper *keeper, struct kept *kept, uint64_t from,
 		      const struct copy_note *note)
 {
+	if (!keeper->has_lanes && note->kind != COPY_NOTE_SEARCH &&
+	    note->kind != COPY_NOTE_NOTHING) {
+		keeper->is_asked_for_lanes = true;
+		return; /* it is said again */
+	}
 	switch (note->kind) {
 	case COPY_NOTE_READY:
 	case COPY_NOTE_DECLINE:
@@ -354,7 +375,8 @@ bool keeper_want(struct keeper *keeper, uint32_t partition, bool is_wanted)
 {
 	struct kept *kept;
 
-	if (!keeper->kept && !start(keeper))
+	keeper->is_asked_for_lanes = true;
+	if (!start(keeper))
 		return false;
 	kept = &keeper->kept[partition];
 	kept->is_wanted = is_wanted;

@@ -71,6 +71,9 @@ static uint32_t count_voters(const struct keeper *keeper)
 
 	for (uint32_t i = 0; i < membership_index_end(keeper->members); i++)
 		count += keeper_is_voter(membership_at(keeper->members, i));
+	/* a cache's vote on an empty partition has nothing to forget */
+	if (!keeper->has_lanes)
+		return count;
 	return stopped > 1 ? RTE_MIN(count + stopped - 1, 2 * count - 1) : count;
 }
 

@@ -162,6 +162,8 @@ struct keeper {
 	struct keeper_counters counters;
 	struct kept *kept; /* by partition; NULL until copies are wanted */
 	bool is_addressed; /* another node has sent a note before that */
+	bool is_asked_for_lanes;
+	bool has_lanes; /* the workers are ready for copies */
 
 	uint64_t now_ms;
 	uint64_t ran_ms;

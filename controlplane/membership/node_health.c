@@ -32,5 +32,6 @@ bool node_health_equals(const struct node_health *a, const struct node_health *b
 	       are_losses_equal(a, b) && partition_loss_equals(&a->lost, &b->lost) &&
 	       are_overlaps_equal(a, b) && a->probe_ms == b->probe_ms &&
 	       a->rebalancing == b->rebalancing && a->handover_needed_s == b->handover_needed_s &&
-	       a->handover_ms == b->handover_ms && a->is_cache == b->is_cache;
+	       a->handover_ms == b->handover_ms && a->is_cache == b->is_cache &&
+	       a->is_unfenced == b->is_unfenced;
 }

@@ -53,6 +53,7 @@ struct node_health {
 	uint32_t probe_ms;
 	uint32_t rebalancing; /* enum node_rebalancing */
 	bool is_cache;        /* storage.mode */
+	bool is_unfenced;     /* cluster.fencing: none; only a cache tells */
 };
 
 enum node_rebalancing {
@@ -60,6 +61,12 @@ enum node_rebalancing {
 	NODE_REBALANCING_ASKED = 1,     /* cluster.auto_rebalance: off */
 	NODE_REBALANCING_AUTOMATIC = 2, /* on */
 };
+
+/* Whether others may take the node's partitions over when it is dead, and it theirs. Without a fence it would serve them on. */
+static inline bool node_health_allows_takeover(const struct node_health *health)
+{
+	return health->is_cache && !health->is_unfenced;
+}
 
 /* Whether the node says that member 'id' does not answer it on the data network. */
 bool node_health_misses(const struct node_health *health, uint64_t id);

@@ -223,6 +223,7 @@ static Godwit__NodeHealth *health_encode(const struct node_health *health,
 	message->probe_ms = health->probe_ms;
 	message->rebalancing = health->rebalancing;
 	message->is_cache = health->is_cache;
+	message->is_unfenced = health->is_unfenced;
 	return godwit__node_health__get_packed_size(message) > 0 ? message : NULL;
 }
 
@@ -238,6 +239,7 @@ static void health_decode(struct node_health *health, const Godwit__NodeHealth *
 	health->probe_ms = message->probe_ms;
 	health->rebalancing = message->rebalancing;
 	health->is_cache = message->is_cache;
+	health->is_unfenced = message->is_unfenced;
 	if (message->lost)
 		loss_decode(&health->lost, message->lost);
 	for (size_t i = 0; i < message->n_silent && i < NODE_SILENT_MAX; i++)

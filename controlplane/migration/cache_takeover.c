@@ -6,6 +6,8 @@
 #include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/cluster/cluster_deaths.h"
 #include "controlplane/copies/backup_choice.h"
+#include "controlplane/migration/migration_jobs.h"
+#include "controlplane/migration/migrator_host.h"
 #include "controlplane/migration/partition_claim.h"
 
 /* If the heir has not taken a partition for so long, it is drawn anew. */
@@ -24,7 +26,7 @@ static bool is_heir(const struct cluster *cluster, uint32_t partition, uint64_t 
 
 		if (!member || member_state(member) != MEMBER_ALIVE ||
 		    member->node.state != NODE_ACTIVE || member->node.weight == 0 ||
-		    !member->node.health.is_cache)
+		    !node_health_allows_takeover(&member->node.health))
 			continue;
 		drawn = backup_draw(&(struct backup_candidate){ .id = member->node.id,
 								.weight = member->node.weight },
@@ -53,6 +55,20 @@ static bool falls_here(const struct cluster *cluster, uint32_t partition)
 	       is_heir(cluster, partition, dead_ms / TURN_MS);
 }
 
+/* What has arrived of a move before its writes were held back lacks later deletes. True: such an import is given up. */
+static bool cancel_import(struct migrator *migrator, uint32_t partition)
+{
+	const struct migration_target *target =
+		migration_jobs_target(migrator_jobs(migrator), partition);
+	char error[MIGRATOR_ERROR_SIZE];
+
+	if (!target || !migration_target_can_be_claimed(target) ||
+	    migration_target_state(target) == TARGET_READY)
+		return false;
+	migrator_cancel(migrator, partition, error);
+	return true;
+}
+
 void cache_takeover_run(struct cluster *cluster, struct migrator *migrator,
 			struct partition_set *claimed)
 {
@@ -62,7 +78,8 @@ void cache_takeover_run(struct cluster *cluster, struct migrator *migrator,
 	if (!cluster_takes_over_caches(cluster))
 		return;
 	for (uint32_t p = 0; p < gossip_map(cluster_gossip(cluster))->partition_count; p++) {
-		if (falls_here(cluster, p) && partition_claim(cluster, migrator, p, &claims) == 0)
+		if (falls_here(cluster, p) && !cancel_import(migrator, p) &&
+		    partition_claim(cluster, migrator, p, &claims) == 0)
 			partition_set_add(claimed, p);
 	}
 }

@@ -176,6 +176,29 @@ static enum memcached_result result_of(const struct memcached_entry *entry)
 	return unlikely(entry->is_over) ? result_of_expired(entry->form.verb, result) : result;
 }
 
+/* What a cache says when the key's owner does not answer. A delete keeps its error: if the owner is only cut off, the item may come back. */
+static enum memcached_result result_in_cache(const struct memcached_entry *entry,
+					     enum memcached_result result)
+{
+	if (entry->form.verb == MEMCACHED_GET || entry->form.verb == MEMCACHED_DEBUG)
+		return MEMCACHED_ABSENT;
+	if (result == MEMCACHED_UNKNOWN || entry->is_over)
+		return result;
+	switch (entry->form.verb) {
+	case MEMCACHED_TOUCH:
+	case MEMCACHED_COUNT:
+		return MEMCACHED_ABSENT;
+	case MEMCACHED_SET:
+	case MEMCACHED_ADD:
+	case MEMCACHED_REPLACE:
+	case MEMCACHED_APPEND:
+	case MEMCACHED_PREPEND:
+		return MEMCACHED_NOT_STORED;
+	default:
+		return result;
+	}
+}
+
 /* A value that could not be stored removes the one before it. */
 static bool is_to_remove(struct memcached_entry *entry)
 {
@@ -267,6 +290,11 @@ static void read_answer(const struct memcached_session *session,
 	const struct wire_reply_op *reply = &entry->question.reply;
 
 	answer->result = (uint8_t)result_of(entry);
+	if (unlikely(answer->result == MEMCACHED_NOT_YET || answer->result == MEMCACHED_UNKNOWN)) {
+		memcached_count(session->host->counters, MEMCACHED_COUNT_UNANSWERED);
+		if (session->host->core->route->is_cache)
+			answer->result = (uint8_t)result_in_cache(entry, answer->result);
+	}
 	answer->ttl_s = entry->knows_ttl ? entry->ttl_s : session->aside_ttl_s;
 	answer->cas = reply->version;
 	answer->value_size = 0;

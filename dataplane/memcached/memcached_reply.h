@@ -8,9 +8,10 @@
 /* What became of a command. */
 enum memcached_result {
 	MEMCACHED_DONE,
-	MEMCACHED_ABSENT,  /* there is no such item */
-	MEMCACHED_PRESENT, /* there is one: add stores nothing */
-	MEMCACHED_CHANGED, /* it has another version */
+	MEMCACHED_ABSENT,     /* there is no such item */
+	MEMCACHED_PRESENT,    /* there is one: add stores nothing */
+	MEMCACHED_CHANGED,    /* it has another version */
+	MEMCACHED_NOT_STORED, /* a cache has no owner for it */
 	MEMCACHED_NO_NUMBER,
 	MEMCACHED_TOO_LARGE,
 	MEMCACHED_NO_MEMORY,

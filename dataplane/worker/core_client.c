@@ -68,8 +68,8 @@ struct core_client {
 	uint32_t sequence;       /* of the last parcel */
 	uint32_t wraps;          /* of 'sequence': tokens of askers change with it */
 	uint32_t sequence_first; /* no parcel of this token before it is open */
-	uint32_t open_count; /* questions */
-	uint32_t value_size; /* that answers are likely to have */
+	uint32_t open_count;     /* questions */
+	uint32_t value_size;     /* that answers are likely to have */
 	uint32_t filling_count;
 	struct core_parcel *filling[FILLING_MAX];
 	struct core_parcel *closed; /* full, not sent */
@@ -559,13 +559,18 @@ static void finish(struct core_client *client, struct core_question *question,
 	ask_again(client, question, 0);
 }
 
+static uint32_t partition_of(const struct core_client *client, const struct core_question *question)
+{
+	const struct wire_request_op op = operation_of(question);
+
+	return wire_partition_of(op.key, op.key_size, client->world.shared->partition_count);
+}
+
 /* Whether somebody is there who can do it, by the routes of this turn. */
 static bool has_owner(const struct core_client *client, const struct core_question *question)
 {
-	const struct wire_request_op op = operation_of(question);
 	const struct route_table *route = route_of(client);
-	uint16_t node = route->owners[wire_partition_of(op.key, op.key_size,
-							client->world.shared->partition_count)];
+	uint16_t node = route->owners[partition_of(client, question)];
 
 	return node != WIRE_MAP_NO_OWNER &&
 	       (node == route->self || request_forward_reaches(&route->peers[node]));
@@ -636,7 +641,8 @@ static void take_reply(struct core_client *client, struct core_question *questio
 		take_refusal(client, question, REFUSED_WAIT_MS);
 		break;
 	case WIRE_UNAVAILABLE:
-		if (is_control(client) && !route_of(client)->keeps_copies)
+		if ((is_control(client) && !route_of(client)->keeps_copies) ||
+		    route_of(client)->is_lost[partition_of(client, question)])
 			core_question_limit(question, 0);
 		take_refusal(client, question, REFUSED_WAIT_MS);
 		break;

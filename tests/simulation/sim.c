@@ -207,7 +207,7 @@ static void choose(struct sim *sim)
 	sim_history_init(&sim->history, 12 + sim_below(sim, SIM_KEY_MAX - 12),
 			 sim->partition_count);
 	sim->history.has_copies = sim_has_copies(sim);
-	sim->history.checks_versions = sim_has_fixed_copies(sim) && !sim->options.is_cache;
+	sim->history.checks_versions = sim_has_fixed_copies(sim);
 	sim->history.story = sim->options.story;
 	if (sim_has(sim, SIM_FAULT_FULL))
 		sim->session_count = 1 + prng_below(&sim->fault_prngs[SIM_FAULT_NUMBER_FULL],

@@ -273,6 +273,7 @@ void sim_check_served(struct sim *sim, uint32_t index, uint32_t partition, uint3
 	see_report(sim, server);
 	server->served[partition] = epoch;
 	version = version_at(server->node, partition);
+	sim->is_loss_accepted[partition] |= sim->options.is_cache;
 	if (version < fate->version) {
 		sim_tell(sim, "partition %u has lost the writes from %" PRIx64 " to %" PRIx64,
 			 partition, version, fate->version);

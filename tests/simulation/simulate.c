@@ -177,7 +177,7 @@ static struct settings read_settings(int argc, char **argv)
 						 { "nodes", required_argument, NULL, 'n' },
 						 { "copies", required_argument, NULL, 'c' },
 						 { "copies-min", required_argument, NULL, 'C' },
-{ "cache", no_argument, NULL, 'a' },
+						 { "cache", no_argument, NULL, 'a' },
 						 { "copy-failpoints", no_argument, NULL, 'p' },
 						 { "broken-node", no_argument, NULL, 'b' },
 						 { "steps", required_argument, NULL, 'k' },

@@ -64,6 +64,8 @@ static void kill_the_owner(void *context, struct sim *sim)
 	CU_ASSERT(sim_run_for(sim, 3 * SECOND_US, are_all_taken));
 	CU_ASSERT(count_served_by(sim, 1) > 0 && count_served_by(sim, 2) > 0);
 	CU_ASSERT_FALSE(is_known_as_lost(sim));
+	for (uint32_t i = 1; i < 3; i++)
+		CU_ASSERT_FALSE(sim->servers[i].node->dataplane.node.shared->route->keeps_copies);
 	cluster_find_loss(sim->servers[1].node->cluster, &loss);
 	CU_ASSERT_EQUAL(loss.last_ms, 0);
 }
@@ -98,17 +100,76 @@ static void a_store_waits_for_the_operator(void)
 	CU_ASSERT_EQUAL(play(cut_the_owner_off, false).takeovers, 0);
 }
 
-static void lose_a_store(void *context, struct sim *sim)
+static void lose_an_owner(struct sim *sim, bool is_cache, bool is_unfenced)
 {
 	struct cluster *owner = sim->servers[0].node->cluster;
 	struct node_health health = gossip_self(owner->gossip)->health;
 
-	(void)context;
-	owner->config.self.health.is_cache = false;
+	owner->config.self.health.is_cache = is_cache;
+	owner->config.self.health.is_unfenced = is_unfenced;
 	cluster_set_health(owner, &health);
 	sim_run_for(sim, 2 * SECOND_US, NULL);
 	sim_crash_node(sim, 0);
-	sim_run_for(sim, 30 * SECOND_US, NULL);
+	sim_run_for(sim, 20 * SECOND_US, NULL);
+}
+
+static void lose_a_store(void *context, struct sim *sim)
+{
+	(void)context;
+	lose_an_owner(sim, false, false);
+}
+
+static void lose_an_unfenced_cache(void *context, struct sim *sim)
+{
+	(void)context;
+	lose_an_owner(sim, true, true);
+}
+
+static void a_node_without_a_fence_is_not_succeeded(void)
+{
+	CU_ASSERT_EQUAL(play(lose_an_unfenced_cache, true).takeovers, 0);
+}
+
+static void lose_a_cache(void *context, struct sim *sim)
+{
+	(void)context;
+	lose_an_owner(sim, true, false);
+}
+
+static void a_backup_goes_first(void)
+{
+	const struct sim_script script = { .run = lose_a_cache };
+	const struct sim_counts counts = run(&(struct sim_options){
+		.seed = 1, .copies = 2, .node_count = 3, .is_cache = true, .script = &script });
+
+	CU_ASSERT(counts.survivals > 0);
+	CU_ASSERT_EQUAL(counts.takeovers + counts.losses, 0);
+}
+
+static void stop_two_and_kill_one(void *context, struct sim *sim)
+{
+	(void)context;
+	sim_run_for(sim, 2 * SECOND_US, NULL);
+	for (uint32_t i = 3; i < 5; i++) {
+		CU_ASSERT(sim_tell_to_stop(sim, i, 0));
+		sim->servers[i].is_away = true;
+		sim_run_for(sim, SECOND_US / 2, NULL);
+	}
+	sim_prove_death(sim, 0);
+	sim_crash_node(sim, 0);
+	CU_ASSERT(sim_run_for(sim, 8 * SECOND_US, are_all_taken));
+	CU_ASSERT(!sim->servers[3].node && !sim->servers[4].node);
+}
+
+static void stopped_members_hold_up_no_takeover(void)
+{
+	const struct sim_script script = { .run = stop_two_and_kill_one };
+
+	run(&(struct sim_options){ .seed = ONE_COPY_SEED,
+				   .copies = SIM_COPIES_ANY,
+				   .node_count = 5,
+				   .is_cache = true,
+				   .script = &script });
 }
 
 static void a_cache_does_not_empty_a_store(void)
@@ -147,7 +208,7 @@ static void caches_outlive_all_faults(void)
 {
 	uint64_t takeovers = 0;
 
-	for (uint64_t seed = 3; seed <= 30; seed += 3)
+	for (uint64_t seed = 1; seed <= 15; seed++)
 		takeovers += run(&(struct sim_options){ .seed = seed,
 							.copies = SIM_COPIES_ANY,
 							.is_cache = true,
@@ -163,6 +224,9 @@ int main(void)
 		UNIT_TEST(an_owner_that_is_cut_off_is_succeeded_after_its_fence),
 		UNIT_TEST(a_store_waits_for_the_operator),
 		UNIT_TEST(a_cache_does_not_empty_a_store),
+		UNIT_TEST(a_node_without_a_fence_is_not_succeeded),
+		UNIT_TEST(a_backup_goes_first),
+		UNIT_TEST(stopped_members_hold_up_no_takeover),
 		UNIT_TEST(of_two_heirs_the_vote_chooses_one),
 		UNIT_TEST(caches_outlive_all_faults),
 		{ 0 },

@@ -249,6 +249,35 @@ static void what_cannot_be_done_is_said(void)
 	end(story);
 }
 
+/* talk() waits for one second at most. */
+static void a_lost_partition_costs_no_wait(void)
+{
+	struct story *story = begin(1, 1);
+	char key[16], other[16], input[256], output[256];
+	struct route_table *route;
+
+	key_in(3, key);
+	key_in(4, other);
+	sprintf(input, "set %s 0 0 1\r\nx\r\n", other);
+	talk(story, input, "STORED\r\n");
+	unit_cluster_agree(&story->cluster, 3, WIRE_MAP_NO_OWNER, 2);
+	route = story->cluster.nodes[0].route;
+	route->is_lost[3] = true;
+	sprintf(input, "get %s %s\r\n", key, other);
+	talk(story, input, "SERVER_ERROR not done, try again\r\n");
+	route->is_cache = true;
+	sprintf(output, "VALUE %s 0 1\r\nx\r\nEND\r\n", other);
+	talk(story, input, output);
+	sprintf(input,
+		"set %s 0 0 1\r\nx\r\nms %s 1\r\nx\r\nmg %s v\r\nincr %s 1\r\ntouch %s 1\r\n", key,
+		key, key, key, key);
+	talk(story, input, "NOT_STORED\r\nNS\r\nEN\r\nNOT_FOUND\r\nNOT_FOUND\r\n");
+	sprintf(input, "delete %s\r\nset %s 0 -1 1\r\nx\r\n", key, key);
+	talk(story, input,
+	     "SERVER_ERROR not done, try again\r\nSERVER_ERROR not done, try again\r\n");
+	end(story);
+}
+
 /* "not done" is said only if nothing was. */
 static void a_flush_of_some_partitions_is_not_called_refused(void)
 {
@@ -393,6 +422,7 @@ int main(void)
 		UNIT_TEST(what_is_put_off_is_asked_again),
 		UNIT_TEST(two_nodes_may_refuse_for_a_while),
 		UNIT_TEST(what_cannot_be_done_is_said),
+		UNIT_TEST(a_lost_partition_costs_no_wait),
 		UNIT_TEST(a_flush_of_some_partitions_is_not_called_refused),
 		UNIT_TEST(losses_are_made_up_for),
 		UNIT_TEST(too_large_values_leave_nothing),
