@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""memcached's protocol over TCP: a node and memcached take turns under the same load, each with one thread on the same CPU.
+"""memcached's protocols over TCP: a node and memcached take turns under the same load, each with one thread on the same CPU.
 
 The load comes from libmemcached's memcaslap. That cannot pipeline, so pipelines come from tests/bench/memcached_load.c. Operations are
 counted by the server's own `stats`, over the same time as the CPU time of all its threads.
@@ -21,6 +21,7 @@ CONNECTIONS = 50
 KEYS = CONNECTIONS * 1024  # memcaslap's least window for each connection
 WARMUP_S = 0.2
 START_S_MAX = 30
+PROTOCOLS = ("text", "binary")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -28,6 +29,7 @@ class Load:
     command: str
     keys: int = 1  # of one get
     depth: int = 1  # of the pipeline
+    is_binary: bool = False
 
 
 LOADS = {"get1": Load("get"), "set1": Load("set"), "get16": Load("get", depth=16), "set16": Load("set", depth=16),
@@ -48,7 +50,7 @@ def memcaslap(bench: Kernel, load: Load, seconds: int) -> list[str]:
     path = bench.folder / "memcaslap.cnf"
     path.write_text(f"key\n{KEY_SIZE} {KEY_SIZE} 1\nvalue\n{VALUE_SIZE} {VALUE_SIZE} 1\ncmd\n0 {sets}\n1 {1 - sets}\n")
     return ["memcaslap", f"--servers=127.0.0.1:{MEMCACHED_PORT}", "--threads=1", f"--concurrency={CONNECTIONS}", "--win_size=1k",
-            f"--division={load.keys}", f"--cfg_cmd={path}", f"--time={seconds}s"]
+            f"--division={load.keys}", f"--cfg_cmd={path}", f"--time={seconds}s", *(["--binary"] if load.is_binary else [])]
 
 
 @contextlib.contextmanager
@@ -58,8 +60,9 @@ def generator(bench: Kernel, load: Load) -> Iterator[None]:
     if load.depth == 1:
         argv = [*bench.on_generator, *memcaslap(bench, load, seconds)]
     else:
-        output_of(bench.memcached_load("tcp", "set", load.depth, CONNECTIONS, KEYS, 0))
-        argv = bench.memcached_load("tcp", "get-each" if load.command == "get" else "set", load.depth, CONNECTIONS, KEYS, seconds)
+        way = "binary" if load.is_binary else "tcp"
+        output_of(bench.memcached_load(way, "set", load.depth, CONNECTIONS, KEYS, 0))
+        argv = bench.memcached_load(way, "get-each" if load.command == "get" else "set", load.depth, CONNECTIONS, KEYS, seconds)
     before = operations_done(load)
     with Server(bench.folder / "generator.log", argv, lambda _: operations_done(load) > before + KEYS // 10) as asker:
         yield
@@ -83,24 +86,30 @@ def measure(bench: Kernel, server: Server, name: str, load: Load) -> float:
 def node(bench: Kernel) -> Server:
     options = {"data.port.kind": "socket", "data.address": "127.0.0.1/8", "storage.memory": "1G", "memcached.threads": 0,
                "memcached.listen": f"127.0.0.1:{MEMCACHED_PORT}"}
-    server = godwitd(bench.folder, bench.run.build, options, bench.on_server)
+    server = godwitd(bench.folder, bench.run.node_build, options, bench.on_server)
     server.ready = lambda _: is_listening(MEMCACHED_PORT)
     return server
+
+
+def compare(bench: Kernel, protocol: str) -> None:
+    loads = {name: dataclasses.replace(load, is_binary=protocol == "binary") for name, load in LOADS.items()}
+    ratios: dict[str, list[float]] = {name: [] for name in loads}
+    for number in range(bench.run.rounds):
+        print(f"memcached's {protocol} protocol, round {number + 1}, {CONNECTIONS} connections")
+        for name, load in loads.items():
+            with node(bench) as server:
+                ours = measure(bench, server, f"{protocol}_{name}_godwit", load)
+            with memcached(bench.folder, bench.on_server) as server:
+                ratios[name].append(ours / measure(bench, server, f"{protocol}_{name}_memcached", load))
+    bench.run.others[f"{protocol}_ratios"] = ratios
+    print(f"{protocol}: operations per CPU second, times memcached's: " +
+          ", ".join(f"{name} {statistics.median(values):.2f}" for name, values in ratios.items()))
 
 
 def measure_clients(run: Run) -> None:
     if not (shutil.which("memcached") and shutil.which("memcaslap")):
         print("memcached's protocol: skipped, memcached or memcaslap is not installed (scripts/install-deps bench)")
         return
-    ratios: dict[str, list[float]] = {name: [] for name in LOADS}
     with kernel(run) as bench:
-        for number in range(run.rounds):
-            print(f"memcached's protocol, round {number + 1}, {CONNECTIONS} connections")
-            for name, load in LOADS.items():
-                with node(bench) as server:
-                    ours = measure(bench, server, f"text_{name}_godwit", load)
-                with memcached(bench.folder, bench.on_server) as server:
-                    ratios[name].append(ours / measure(bench, server, f"text_{name}_memcached", load))
-    run.others["text_ratios"] = ratios
-    print("operations per CPU second, times memcached's: " +
-          ", ".join(f"{name} {statistics.median(values):.2f}" for name, values in ratios.items()))
+        for protocol in run.protocols:
+            compare(bench, protocol)

@@ -8,7 +8,7 @@ The server gets the first CPU, the generator the second. Parts (--only):
     big          8 million keys: memory per item, and GETs that miss every cache
     workers      2, 4 and 8 workers, where there are two CPUs for each
     kernel       what passes through the kernel: Godwit over tap and UDP sockets, memcached, Redis
-    clients      memcached's protocol over TCP: Godwit and memcached under the same load
+    clients      memcached's text and binary protocol over TCP: Godwit and memcached under the same load
     large        latency of small GETs beside values of 1 MB
     copies       two nodes with one copy of each partition, and with two
     batches      throughput by operations per request, of all of them
@@ -34,7 +34,7 @@ import subprocess
 import sys
 
 from benchmark import figures
-from benchmark.clients import measure_clients
+from benchmark.clients import PROTOCOLS, measure_clients
 from benchmark.copies import measure_copies
 from benchmark.kernel import kernel, measure_kernel
 from benchmark.large import measure_large
@@ -109,15 +109,19 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--plots", help="folder for drawings (BUILD/bench)")
     parser.add_argument("--inside", action="store_true", help=argparse.SUPPRESS)
     parser.add_argument("--only", default=",".join(PARTS), help="parts to run (%(default)s)")
+    parser.add_argument("--node-build", metavar="BUILD", help="for clients and moves: take godwitd from there, to compare releases")
+    parser.add_argument("--protocols", type=lambda text: text.split(","), default=list(PROTOCOLS),
+                        help=f"of the part clients ({','.join(PROTOCOLS)})")
     moves = parser.add_argument_group("of the part moves")
     moves.add_argument("--rows", type=lambda text: list(ROWS) if text == "all" else text.split(","), default=[],
                        help=f"all, or some of {', '.join(ROWS)} (those that do not end in -v100)")
-    moves.add_argument("--node-build", metavar="BUILD", help="take godwitd from there, to compare releases")
     moves.add_argument("--set", type=option, action="append", default=[], metavar="KEY=VALUE", help="an option of both nodes")
     moves.add_argument("--generator", default="", metavar="OPTIONS", help="more for godwit-bench: --generator='--round-trip 500us'")
     args = parser.parse_args()
     if unknown := [row for row in args.rows if row not in ROWS]:
         parser.error(f"--rows: there is no row '{unknown[0]}'; there are {', '.join(ROWS)}")
+    if unknown := [name for name in args.protocols if name not in PROTOCOLS]:
+        parser.error(f"--protocols: there is no protocol '{unknown[0]}'; there are {', '.join(PROTOCOLS)}")
     if unknown := [part for part in args.only.split(",") if part not in PARTS]:
         parser.error(f"--only: there is no part '{unknown[0]}'; there are {', '.join(PARTS)}")
     return args

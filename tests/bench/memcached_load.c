@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Loads a server of memcached's protocol on this host with GETs or SETs of 16-byte keys and 32-byte values, in a closed loop, and checks every reply.
  *
- * Usage: memcached_load PORT udp|tcp get|get-each|set BATCH OUTSTANDING KEYS SECONDS
+ * Usage: memcached_load PORT udp|tcp|binary get|get-each|set BATCH OUTSTANDING KEYS SECONDS
  *
+ *      binary        the binary protocol, over TCP; it has get-each and set. The others speak text
  *      BATCH         operations of a request: one GET of so many keys, or so many GETs (get-each) or SETs in a row
  *      OUTSTANDING   requests that wait for their replies: one on each TCP connection, or so many over four UDP sockets
- *      KEYS          of which keys are chosen evenly; all must be there. With SECONDS = 0 each is stored once, by tcp
+ *      KEYS          of which keys are chosen evenly; all must be there. With SECONDS = 0 each is stored once, not by udp
  *
  * Prints one line of JSON. It is as cheap as this can be (prepared requests, many datagrams per system call), so that the server is what
  * limits the result.
@@ -28,8 +29,8 @@
 #define VALUE "0123456789abcdef0123456789abcdef"
 #define BATCH_MAX 64u
 #define OUTSTANDING_MAX 256u
-#define REQUEST_MAX (BATCH_MAX * 72u + 16u)
-#define REPLY_MAX (BATCH_MAX * 72u + 16u)
+#define REQUEST_MAX (BATCH_MAX * 80u + 16u)
+#define REPLY_MAX (BATCH_MAX * 80u + 16u)
 #define UDP_SOCKETS 4u
 #define UDP_BURST_MAX (OUTSTANDING_MAX / UDP_SOCKETS)
 #define UDP_HEADER 8u /* request id, sequence and total, of two bytes each, and two reserved */
@@ -38,22 +39,65 @@
 #define LOST_SECONDS 1.0
 #define SOCKET_ROOM (4 << 20)
 
+struct bytes {
+	const char *at;
+	uint32_t size;
+};
+
+#define BYTES(literal)                                                                             \
+	{                                                                                          \
+		literal, sizeof(literal) - 1                                                       \
+	}
+
 /* A request: 'head', then 'unit' for each operation, with its key at 'key_at', then 'tail'. */
 struct format {
-	const char *head;
-	const char *unit;
+	struct bytes head;
+	struct bytes unit;
 	uint32_t key_at;
-	const char *tail;
+	struct bytes tail;
 	uint32_t reply_unit; /* bytes that each operation adds to the reply */
-	const char *reply_tail;
+	struct bytes reply_tail;
+	uint32_t reply_rest; /* bytes behind 'reply_tail' that may be any */
 };
 
 #define KEY_ROOM "0000000000000000"
-static const struct format get_format = { "get", " " KEY_ROOM, 1, "\r\n", 63, "END\r\n" };
-static const struct format get_each_format = { "", "get " KEY_ROOM "\r\n", 4, "", 63, "END\r\n" };
-static const struct format set_format = { "", "set " KEY_ROOM " 0 0 32\r\n" VALUE "\r\n",
-					  4,  "",
-					  0,  "STORED\r\n" };
+static const struct format get_format = {
+	.head = BYTES("get"),
+	.unit = BYTES(" " KEY_ROOM),
+	.key_at = 1,
+	.tail = BYTES("\r\n"),
+	.reply_unit = 63,
+	.reply_tail = BYTES("END\r\n"),
+};
+static const struct format get_each_format = {
+	.unit = BYTES("get " KEY_ROOM "\r\n"),
+	.key_at = 4,
+	.reply_unit = 63,
+	.reply_tail = BYTES("END\r\n"),
+};
+static const struct format set_format = {
+	.unit = BYTES("set " KEY_ROOM " 0 0 32\r\n" VALUE "\r\n"),
+	.key_at = 4,
+	.reply_tail = BYTES("STORED\r\n"),
+};
+
+/* A binary header of 24 bytes: magic, opcode, sizes of key and extras, type, status, size of the body, opaque and CAS value. */
+#define ZERO4 "\0\0\0\0"
+#define HEADER(opcode, extras, body)                                                               \
+	"\x80" opcode "\0\x10" extras ZERO4 "\0\0" body ZERO4 ZERO4 ZERO4
+static const struct format binary_get_format = {
+	.unit = BYTES(HEADER("\0", "\0", "\x10") KEY_ROOM),
+	.key_at = 24,
+	.reply_unit = 28, /* header and flags */
+	.reply_tail = BYTES(VALUE),
+};
+static const struct format binary_set_format = {
+	.unit = BYTES(HEADER("\x01", "\x08", "\x38") ZERO4 ZERO4 KEY_ROOM VALUE),
+	.key_at = 32,
+	.reply_unit = 8,
+	.reply_tail = BYTES("\x81\x01\0\0" ZERO4 ZERO4 ZERO4),
+	.reply_rest = 8, /* the CAS value */
+};
 
 struct request {
 	int fd;
@@ -117,7 +161,7 @@ static void write_key(uint8_t *at, uint64_t key)
 /* New keys in a request that was made before. */
 static void renew(struct load *load, struct request *request)
 {
-	uint32_t unit_size = (uint32_t)strlen(load->format->unit);
+	uint32_t unit_size = load->format->unit.size;
 	uint8_t *at = request->out + load->head_size + load->format->key_at;
 
 	for (uint32_t i = 0; i < load->batch; i++, at += unit_size)
@@ -126,9 +170,9 @@ static void renew(struct load *load, struct request *request)
 	request->sent_at = now_ns();
 }
 
-static uint8_t *append(uint8_t *at, const char *text)
+static uint8_t *append(uint8_t *at, struct bytes bytes)
 {
-	return (uint8_t *)stpcpy((char *)at, text);
+	return bytes.size > 0 ? mempcpy(at, bytes.at, bytes.size) : at;
 }
 
 /* 'id' is what a datagram's reply repeats. */
@@ -153,15 +197,15 @@ static void make(struct load *load, struct request *request, uint16_t id)
 /* Takes a piece of the reply; whether it is whole now. */
 static bool take(struct load *load, struct request *request, const uint8_t *bytes, size_t size)
 {
-	const char *tail = load->format->reply_tail;
-	size_t tail_size = strlen(tail);
+	struct bytes tail = load->format->reply_tail;
+	uint32_t tail_at = load->reply_size - load->format->reply_rest - tail.size;
 
 	if (request->received + size <= load->reply_size) {
 		memcpy(request->in + request->received, bytes, size);
 		request->received += (uint32_t)size;
 		if (request->received < load->reply_size)
 			return false;
-		if (memcmp(request->in + load->reply_size - tail_size, tail, tail_size) == 0)
+		if (memcmp(request->in + tail_at, tail.at, tail.size) == 0)
 			return true;
 	}
 	fprintf(stderr, "%.*s\n", (int)size, (const char *)bytes);
@@ -383,12 +427,17 @@ static void parse(struct load *load, char **argv)
 {
 	bool sets = strcmp(argv[3], "set") == 0;
 	bool is_pipeline = sets || strcmp(argv[3], "get-each") == 0;
+	bool is_binary = strcmp(argv[2], "binary") == 0;
 
 	load->server = (struct sockaddr_in){ .sin_family = AF_INET,
 					     .sin_port = htons((uint16_t)atoi(argv[1])),
 					     .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
 	load->is_udp = strcmp(argv[2], "udp") == 0;
 	load->format = sets ? &set_format : is_pipeline ? &get_each_format : &get_format;
+	if (is_binary && !is_pipeline)
+		fail("binary has no GET of several keys: use get-each");
+	if (is_binary)
+		load->format = sets ? &binary_set_format : &binary_get_format;
 	load->batch = (uint32_t)atoi(argv[4]);
 	load->outstanding = (uint32_t)atoi(argv[5]);
 	load->keys = strtoull(argv[6], NULL, 10);
@@ -398,9 +447,8 @@ static void parse(struct load *load, char **argv)
 	    load->outstanding > OUTSTANDING_MAX || load->keys == 0 ||
 	    (load->is_udp && is_pipeline && load->batch > 1))
 		fail("out of range");
-	load->reply_size =
-		load->batch * load->format->reply_unit +
-		(is_pipeline ? load->batch : 1) * (uint32_t)strlen(load->format->reply_tail);
+	load->reply_size = load->batch * load->format->reply_unit +
+			   (is_pipeline ? load->batch : 1) * load->format->reply_tail.size;
 }
 
 int main(int argc, char **argv)
@@ -410,8 +458,8 @@ int main(int argc, char **argv)
 	double rate;
 
 	if (argc != 8)
-		fail("usage: memcached_load PORT udp|tcp get|get-each|set BATCH OUTSTANDING KEYS "
-		     "SECONDS");
+		fail("usage: memcached_load PORT udp|tcp|binary get|get-each|set BATCH OUTSTANDING "
+		     "KEYS SECONDS");
 	parse(&load, argv);
 	load.requests = calloc(load.outstanding, sizeof(*load.requests));
 	if (!load.requests || events < 0)
