@@ -357,6 +357,7 @@ void item_pool_free(struct item_pool *pool, struct item *item)
 {
 	uint32_t size = item_size(item);
 
+	assert(!(item->flags & ITEM_RETIRED)); /* it is free already, or waits for a grace period */
 	item->flags = ITEM_RETIRED;
 	item_pool_free_retired(pool, item, size);
 }

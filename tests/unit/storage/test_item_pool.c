@@ -297,6 +297,7 @@ static void test_a_new_item_is_blank_also_when_reused(void)
 		CU_ASSERT_EQUAL(memcmp(item, &blank, sizeof(blank)), 0);
 		CU_ASSERT_EQUAL((uintptr_t)item % 8, 0);
 		memset(item, 0xff, 100);
+		item->flags &= (uint8_t)~ITEM_RETIRED;
 		item_lay_out(item, 100 - ITEM_HEADER_SIZE, 0, (struct item_attributes){ 0 });
 		item_pool_free(fixture.pool, item);
 		CU_ASSERT(item->flags & ITEM_RETIRED);
@@ -504,7 +505,7 @@ static void test_compaction_waits_for_retired_items(void)
 	CU_ASSERT_EQUAL(slabs_free(&fixture), free_before);
 	CU_ASSERT(all_intact(&fixture));
 	for (uint32_t i = 0; i < retired_count; i++)
-		item_pool_free(fixture.pool, retired[i]);
+		item_pool_free_retired(fixture.pool, retired[i], 400);
 	CU_ASSERT(slabs_free(&fixture) > free_before);
 	CU_ASSERT_EQUAL(pool_stats(&fixture).slabs_emptied, slabs_free(&fixture) - free_before);
 	fixture_fini(&fixture);
