@@ -26,7 +26,7 @@ struct entry {
 
 #define ENTRY_ALIGN 8u
 #define HUGE_PAGE_SIZE ((size_t)2 << 20)
-#define ENTRY_SIZE_MAX (sizeof(struct entry) + KEY_SIZE_MAX + VALUE_SIZE_MAX + ENTRY_ALIGN)
+#define ENTRY_SIZE_MAX (sizeof(struct entry) + KEY_SIZE_MAX + ITEM_BODY_SIZE_MAX + ENTRY_ALIGN)
 
 static_assert(sizeof(struct entry) % ENTRY_ALIGN == 0, "entries are aligned");
 static_assert(2 * ENTRY_SIZE_MAX <= DELTA_RING_SIZE_MIN, "a record fits behind a filler");
@@ -122,6 +122,7 @@ static void write_entry(struct entry *entry, const struct record *record)
 	entry->value_size = record->value_size;
 	entry->key_size = record->key_size;
 	entry->flags = (uint8_t)(record->large | record->marks |
+				 (record->is_stamped ? ITEM_STAMPED : 0) |
 				 (record->is_tombstone ? ITEM_TOMBSTONE : 0) |
 				 (record->is_flush ? ENTRY_FLUSH : 0));
 	entry->version = record->version;
@@ -182,6 +183,7 @@ bool delta_ring_take(struct delta_ring *ring, struct record *record)
 		.key_size = entry->key_size,
 		.large = entry->flags & ITEM_LARGE,
 		.marks = entry->flags & ITEM_MARKS,
+		.is_stamped = entry->flags & ITEM_STAMPED,
 		.is_tombstone = entry->flags & ITEM_TOMBSTONE,
 		.is_flush = entry->flags & ENTRY_FLUSH,
 	};

@@ -20,6 +20,8 @@
  *      +---------+------+--------+----------+-------+-----+-------+--------------+---------+
  *                                                                  0 or 4 bytes   0 or 6
  *
+ * With ITEM_STAMPED a stamp follows the value. Both together are the item's body, which travels to other nodes in one piece.
+ *
  * Its partition is not in it: those who write know it from the key, those who walk over slots from the walk.
  *
  * Only this file reads 'layout'; others call the functions below.
@@ -31,7 +33,7 @@
 struct item {
 	uint64_t version; /* epoch << 40 | sequence */
 	uint32_t slot;    /* in its partition; stable for the life of the key */
-	uint16_t layout;  /* bytes of the value, and ITEM_HAS_* */
+	uint16_t layout;  /* bytes of the body, and ITEM_HAS_* */
 	uint8_t key_size; /* bytes */
 	uint8_t flags;    /* enum item_flag; once it is published, read by item_flags() */
 	uint8_t bytes[];
@@ -44,10 +46,12 @@ struct item {
 #define ITEM_HEADER_SIZE 16u
 #define ITEM_CLIENT_FLAGS_SIZE 4u
 #define ITEM_EXPIRY_SIZE 6u
+#define ITEM_STAMP_SIZE 9u
+#define ITEM_BODY_SIZE_MAX (VALUE_SIZE_MAX + ITEM_STAMP_SIZE)
 static_assert(sizeof(struct item) == ITEM_HEADER_SIZE, "the header is 16 bytes");
 static_assert(offsetof(struct item, bytes) == ITEM_HEADER_SIZE, "no padding before the key");
 static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "the low 6 bytes of an expiry come first");
-static_assert(VALUE_SIZE_MAX <= ITEM_VALUE_SIZE_MASK, "the value's size fits");
+static_assert(ITEM_BODY_SIZE_MAX <= ITEM_VALUE_SIZE_MASK, "the body's size fits");
 
 enum item_flag {
 	ITEM_USED = 1 << 0,      /* an operation has found the key since it was inserted */
@@ -56,6 +60,19 @@ enum item_flag {
 	ITEM_TOMBSTONE = 1 << 3, /* of an import: the key was removed; expired for whoever looks */
 	ITEM_PART = 1 << 4,      /* some bytes of a large value: see large_value.h */
 	ITEM_MANIFEST = 1 << 5,  /* the key has a large value; this tells its parts */
+	ITEM_STAMPED = 1 << 6,   /* it has a stamp; never changes once it is published */
+};
+
+/* What memcached's clients know of an item beside its version. As bytes: cas u64, little-endian, and marks u8. */
+struct item_stamp {
+	uint64_t cas;  /* its CAS value; 0 = the version is */
+	uint8_t marks; /* enum item_stamp_mark */
+};
+
+enum item_stamp_mark {
+	STAMP_STALE = 0x01,  /* it was invalidated, and is served until it is renewed */
+	STAMP_TAKEN = 0x02,  /* a client was told to renew it */
+	STAMP_VACANT = 0x04, /* it was made for that alone, and has no value yet */
 };
 
 /* What an item has beside key and value; it costs memory only where it is not 0. */
@@ -73,7 +90,7 @@ struct item_attributes {
 #define ITEM_MARKS ITEM_USE
 
 #define ITEM_SIZE_MAX                                                                              \
-	(ITEM_HEADER_SIZE + KEY_SIZE_MAX + VALUE_SIZE_MAX + ITEM_CLIENT_FLAGS_SIZE +               \
+	(ITEM_HEADER_SIZE + KEY_SIZE_MAX + ITEM_BODY_SIZE_MAX + ITEM_CLIENT_FLAGS_SIZE +           \
 	 ITEM_EXPIRY_SIZE)
 
 /* --- Any reader --- */
@@ -83,9 +100,25 @@ static inline const uint8_t *item_key(const struct item *item)
 	return item->bytes;
 }
 
-static inline uint32_t item_value_size(const struct item *item)
+/* Any thread: the owner may set or clear a flag meanwhile. */
+static inline uint8_t item_flags(const struct item *item)
+{
+	return __atomic_load_n(&item->flags, __ATOMIC_RELAXED);
+}
+
+static inline bool item_is_stamped(const struct item *item)
+{
+	return __builtin_expect(item_flags(item) & ITEM_STAMPED, 0);
+}
+
+static inline uint32_t item_body_size(const struct item *item)
 {
 	return item->layout & ITEM_VALUE_SIZE_MASK;
+}
+
+static inline uint32_t item_value_size(const struct item *item)
+{
+	return item_is_stamped(item) ? item_body_size(item) - ITEM_STAMP_SIZE : item_body_size(item);
 }
 
 static inline const uint8_t *item_value(const struct item *item)
@@ -93,10 +126,26 @@ static inline const uint8_t *item_value(const struct item *item)
 	return item->bytes + item->key_size;
 }
 
-/* Bytes of key and value. */
+/* Bytes of key and body. */
 static inline uint32_t item_payload_size(const struct item *item)
 {
-	return item->key_size + item_value_size(item);
+	return item->key_size + item_body_size(item);
+}
+
+/* Its 'cas' is never 0. An item without a stamp has its version there, and no marks. */
+static inline struct item_stamp item_stamp(const struct item *item)
+{
+	struct item_stamp stamp = { 0 };
+
+	if (item_is_stamped(item)) {
+		const uint8_t *at = item->bytes + item_payload_size(item) - ITEM_STAMP_SIZE;
+
+		memcpy(&stamp.cas, at, sizeof(stamp.cas));
+		stamp.marks = at[sizeof(stamp.cas)];
+	}
+	if (stamp.cas == 0)
+		stamp.cas = item->version;
+	return stamp;
 }
 
 static inline uint32_t item_client_flags(const struct item *item)
@@ -187,10 +236,14 @@ static inline uint8_t *item_value_unpublished(struct item *item)
 	return item->bytes + item->key_size;
 }
 
-/* Any thread: the owner may set or clear a flag meanwhile. */
-static inline uint8_t item_flags(const struct item *item)
+/* For an item that was laid out with ITEM_STAMP_SIZE more bytes than its value has. */
+static inline void item_stamp_write(struct item *item, struct item_stamp stamp)
 {
-	return __atomic_load_n(&item->flags, __ATOMIC_RELAXED);
+	uint8_t *at = item->bytes + item_payload_size(item) - ITEM_STAMP_SIZE;
+
+	memcpy(at, &stamp.cas, sizeof(stamp.cas));
+	at[sizeof(stamp.cas)] = stamp.marks;
+	item->flags |= ITEM_STAMPED;
 }
 
 static inline bool item_is_marked_used(const struct item *item)

@@ -19,6 +19,7 @@ struct record {
 	uint8_t key_size;     /* 1..KEY_SIZE_MAX bytes */
 	uint8_t large;        /* ITEM_PART or ITEM_MANIFEST, as in the item's flags; 0 = neither */
 	uint8_t marks;        /* of ITEM_MARKS, likewise; 0 = none, or the sender does not tell */
+	bool is_stamped;      /* the value is the body of an item with ITEM_STAMPED */
 	bool is_tombstone;
 	bool is_flush; /* now, or at 'expires_at_ms' when that is not 0; the key means nothing */
 };
@@ -32,11 +33,18 @@ static inline struct record record_of_item(const struct item *item)
 		.client_flags = item_client_flags(item),
 		.key = item_key(item),
 		.value = item_value(item),
-		.value_size = (uint16_t)item_value_size(item),
+		.value_size = (uint16_t)item_body_size(item),
 		.key_size = item->key_size,
 		.large = item_flags(item) & ITEM_LARGE,
 		.marks = item_flags(item) & ITEM_MARKS,
+		.is_stamped = item_is_stamped(item),
 	};
+}
+
+/* Bytes of a body without its stamp; more than any value has if there is no room for the stamp. */
+static inline uint32_t record_bare_size(uint32_t body_size, bool is_stamped)
+{
+	return body_size - (is_stamped ? ITEM_STAMP_SIZE : 0);
 }
 
 /* The record of the removal of 'item' by the write 'version'; borrows the item. */

@@ -42,7 +42,21 @@ static enum status put(struct shard *shard, struct shard_batch *batch, uint32_t 
 	return item ? publish(shard, batch, i, item) : shard_refusal(shard);
 }
 
-/* The record with the value that the key has. */
+/* Not inlined: few records need its buffer. */
+static __attribute__((noinline)) enum status put_stamped(struct shard *shard,
+							 struct shard_batch *batch, uint32_t i,
+							 struct record *bare, const uint8_t *stamp)
+{
+	uint8_t body[ITEM_BODY_SIZE_MAX];
+
+	memcpy(body, bare->value, bare->value_size);
+	memcpy(body + bare->value_size, stamp, ITEM_STAMP_SIZE);
+	bare->value = body;
+	bare->value_size += ITEM_STAMP_SIZE;
+	return put(shard, batch, i, bare);
+}
+
+/* The record with the value that the key has. Its own value is the stamp, if there is one. */
 static enum status touch(struct shard *shard, struct shard_batch *batch, uint32_t i,
 			 const struct record *record)
 {
@@ -54,7 +68,8 @@ static enum status touch(struct shard *shard, struct shard_batch *batch, uint32_
 	whole.value = item_value(old);
 	whole.value_size = (uint16_t)item_value_size(old);
 	whole.large = item_flags(old) & ITEM_LARGE;
-	return put(shard, batch, i, &whole);
+	return record->is_stamped ? put_stamped(shard, batch, i, &whole, record->value)
+				  : put(shard, batch, i, &whole);
 }
 
 static void mark_used(const struct shard *shard, struct shard_batch *batch, uint32_t i)

@@ -26,12 +26,14 @@ static bool is_large(const struct item *item)
 	return item_flags(item) & ITEM_MANIFEST;
 }
 
+/* A snapshot has no stamps: an item that is stale or vacant would come back as a good one. */
 static bool is_wanted(const struct item *item, uint64_t flushed, uint64_t now_ms)
 {
 	uint8_t flags = item_flags(item);
 
 	return !(flags & (ITEM_TOMBSTONE | ITEM_PART)) && item->version > flushed &&
-	       !item_is_expired(item, now_ms);
+	       !item_is_expired(item, now_ms) &&
+	       !(item_stamp(item).marks & (STAMP_STALE | STAMP_VACANT));
 }
 
 static struct snapshot_record record_of(const struct item *item)

@@ -35,12 +35,14 @@ static_assert((unsigned)AT_FLAGS + 1 == SYNC_RECORD_HEADER_SIZE, "the key follow
 #define RECORD_PART 0x04u
 #define RECORD_FLUSH 0x08u
 #define RECORD_MANIFEST 0x10u
+#define RECORD_STAMPED 0x20u
 #define RECORD_FLAGS_KNOWN                                                                         \
-	(RECORD_TOMBSTONE | RECORD_CLIENT_FLAGS | RECORD_PART | RECORD_FLUSH | RECORD_MANIFEST)
+	(RECORD_TOMBSTONE | RECORD_CLIENT_FLAGS | RECORD_PART | RECORD_FLUSH | RECORD_MANIFEST | \
+	 RECORD_STAMPED)
 
 #define USE_SHIFT 14
 #define VALUE_SIZE_MASK ((1u << USE_SHIFT) - 1)
-static_assert(VALUE_SIZE_MAX + SYNC_CLIENT_FLAGS_SIZE <= VALUE_SIZE_MASK, "two bits are left");
+static_assert(ITEM_BODY_SIZE_MAX + SYNC_CLIENT_FLAGS_SIZE <= VALUE_SIZE_MASK, "two bits are left");
 static_assert(ITEM_USED == 1 && ITEM_VISITED == 2, "they go on the wire as they are");
 static_assert(ITEM_MARKS == ITEM_USE, "each mark has its bit in a record");
 
@@ -60,6 +62,7 @@ static uint8_t flags_of(const struct record *record)
 {
 	return (uint8_t)((record->is_tombstone ? RECORD_TOMBSTONE : 0) |
 			 (record->client_flags ? RECORD_CLIENT_FLAGS : 0) |
+			 (record->is_stamped ? RECORD_STAMPED : 0) |
 			 (record->is_flush ? RECORD_FLUSH : 0) |
 			 (record->large & ITEM_PART ? RECORD_PART : 0) |
 			 (record->large & ITEM_MANIFEST ? RECORD_MANIFEST : 0));
@@ -111,9 +114,9 @@ static bool large_record_is_valid(const struct record *record)
 	struct large_manifest manifest;
 
 	if (record->large == ITEM_PART)
-		return record->key_size == LARGE_PART_KEY_SIZE;
+		return record->key_size == LARGE_PART_KEY_SIZE && !record->is_stamped;
 	if (record->large != ITEM_MANIFEST || record->is_tombstone ||
-	    record->value_size != LARGE_MANIFEST_SIZE)
+	    record_bare_size(record->value_size, record->is_stamped) != LARGE_MANIFEST_SIZE)
 		return false;
 	manifest = large_manifest_read(record->value);
 	return large_manifest_is_valid(&manifest);
@@ -125,11 +128,11 @@ static bool record_is_valid(const struct record *record)
 		return false;
 	if (record->version == 0 || record->key_size == 0 || record->key_size > KEY_SIZE_MAX)
 		return false;
+	if (record_bare_size(record->value_size, record->is_stamped) > VALUE_SIZE_MAX)
+		return false;
 	if (record->is_flush)
 		return record->value_size == 0 && !record->is_tombstone;
-	if (record->is_tombstone)
-		return record->value_size == 0 && record->expires_at_ms == 0;
-	return record->value_size <= VALUE_SIZE_MAX;
+	return !record->is_tombstone || (record->value_size == 0 && record->expires_at_ms == 0);
 }
 
 /* Takes the client flags off the end of a value of 'value_size' bytes; false when there are none. */
@@ -159,6 +162,7 @@ static size_t read_record(const uint8_t *at, size_t size, struct record *record)
 	record->large = (uint8_t)((at[AT_FLAGS] & RECORD_PART ? ITEM_PART : 0) |
 				  (at[AT_FLAGS] & RECORD_MANIFEST ? ITEM_MANIFEST : 0));
 	record->is_tombstone = at[AT_FLAGS] & RECORD_TOMBSTONE;
+	record->is_stamped = at[AT_FLAGS] & RECORD_STAMPED;
 	record->is_flush = at[AT_FLAGS] & RECORD_FLUSH;
 	record->key = at + SYNC_RECORD_HEADER_SIZE;
 	record->value = record->key + record->key_size;

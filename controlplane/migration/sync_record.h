@@ -9,7 +9,7 @@
 #include <stdint.h>
 
 #include "controlplane/migration/sync_frame.h"
-#include "storage/limits.h"
+#include "storage/item.h"
 
 /* The payload of a BATCH or DELTA frame, numbers in network byte order:
  *
@@ -29,17 +29,18 @@
  *      +----------+-----------------+-------------+-----------+------+=====+=======+
  *
  * Flags: 0x01 a tombstone; 0x02 the value ends with 4 bytes of client flags, which are not 0; 0x04 a part, 0x10 the manifest of a
- * large value (storage/large_value.h); 0x08 a flush of the partition, at once or when 'expires at' has come. Older nodes refuse a batch with any
+ * large value (storage/large_value.h); 0x08 a flush of the partition, at once or when 'expires at' has come; 0x20 a stamp (storage/item.h)
+ * follows the value, before the client flags. Older nodes refuse a batch with any
  * but the first: nobody uses the others before all members know them.
  *
  * Marks are sent only to a target whose PREPARE has named them. The value size has 14 bits; above them 0x4000 is ITEM_USED and 0x8000 is
- * ITEM_VISITED. The flags 0x20, 0x40 and 0x80 are free for further marks.
+ * ITEM_VISITED. The flags 0x40 and 0x80 are free for further marks.
  */
 #define SYNC_BATCH_HEADER_SIZE 28u
 #define SYNC_RECORD_HEADER_SIZE 18u
 #define SYNC_CLIENT_FLAGS_SIZE 4u
 #define SYNC_RECORD_SIZE_MAX                                                                       \
-	(SYNC_RECORD_HEADER_SIZE + KEY_SIZE_MAX + VALUE_SIZE_MAX + SYNC_CLIENT_FLAGS_SIZE)
+	(SYNC_RECORD_HEADER_SIZE + KEY_SIZE_MAX + ITEM_BODY_SIZE_MAX + SYNC_CLIENT_FLAGS_SIZE)
 
 /* Bytes that any single record needs, in a frame of its own. */
 #define SYNC_BATCH_FRAME_SIZE_MIN                                                                  \

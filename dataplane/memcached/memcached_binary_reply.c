@@ -83,7 +83,7 @@ static const uint8_t statuses[MEMCACHED_RESULT_COUNT] = {
 /* What only a cluster can suffer has the words of the text protocol, without the first one and the line's end. */
 static uint8_t *write_failure(uint8_t *at, const struct memcached_form *form, uint8_t result)
 {
-	bool extends = form->verb == MEMCACHED_APPEND || form->verb == MEMCACHED_PREPEND;
+	bool extends = memcached_verb_extends(form->verb);
 	uint8_t status =
 		extends && result == MEMCACHED_ABSENT ? BINARY_NOT_STORED : statuses[result];
 	const char *text = message_of(status);

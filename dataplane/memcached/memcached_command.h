@@ -33,6 +33,11 @@ enum memcached_verb {
 	MEMCACHED_SERVERS, /* config get cluster */
 };
 
+static inline bool memcached_verb_extends(uint8_t verb)
+{
+	return verb == MEMCACHED_APPEND || verb == MEMCACHED_PREPEND;
+}
+
 enum memcached_list_form {
 	MEMCACHED_LIST_METADUMP,
 	MEMCACHED_LIST_MGDUMP,
@@ -48,15 +53,29 @@ struct memcached_meta {
 	uint8_t opaque_size;
 	bool wants_value;                    /* v */
 	bool wants_ttl;                      /* t */
+	bool wants_size;                     /* s */
 	bool has_binary_key;                 /* b: the key came in base64, and goes back in it */
 	char returns[MEMCACHED_RETURNS_MAX]; /* in the order of the request */
 	uint8_t opaque[MEMCACHED_OPAQUE_MAX];
 };
 
+/* What the flags of a meta command ask beyond those of other commands. Times are as clients write them. */
+struct memcached_wishes {
+	bool peeks;                  /* u */
+	bool wants_use;              /* h */
+	bool invalidates;            /* I */
+	bool empties;                /* x */
+	bool renews_later;           /* R stands behind T, and looks at its time */
+	bool tells_touch;            /* so does t */
+	int64_t renewal;             /* R; 0 = none */
+	int64_t told_initial_expiry; /* what t tells of an item that the command makes */
+	uint64_t new_cas;            /* E; 0 = none */
+};
+
 /* Keys, values and texts are borrowed: from the bytes that were parsed, and from the parser. */
 struct memcached_command {
 	uint8_t verb;         /* enum memcached_verb */
-	bool is_meta;         /* then 'meta' is filled */
+	bool is_meta;         /* then 'meta' and 'wishes' are filled */
 	bool is_binary;       /* then 'binary' is filled */
 	bool is_quiet;        /* noreply, q */
 	bool wants_cas;       /* gets, gats */
@@ -65,7 +84,7 @@ struct memcached_command {
 	bool has_expiry;      /* 'expiry' was given, in commands that need none */
 	bool has_cas;         /* only if the item has the version 'cas' */
 	bool is_down;         /* decr */
-	bool creates;         /* a counter that is not there: by 'initial' and 'initial_expiry' */
+	bool creates;         /* an item that is not there: by 'initial' and 'initial_expiry' */
 	bool is_too_large;    /* its value is thrown away */
 	uint8_t list_form;    /* enum memcached_list_form */
 	uint8_t refusal_kind; /* enum memcached_refusal_kind, if what it is told is an error */
@@ -82,6 +101,7 @@ struct memcached_command {
 	uint64_t initial;
 	int64_t initial_expiry;
 	struct memcached_meta meta;
+	struct memcached_wishes wishes;
 	struct memcached_binary binary;
 };
 

@@ -35,7 +35,10 @@ struct memcached_entry *memcached_entry_add(struct memcached_session *session,
 	entry->refusal_kind = command->refusal_kind;
 	entry->is_over = false;
 	entry->removes_if_refused = false;
+	entry->removes_after = false;
+	entry->holds = false;
 	entry->is_large = false;
+	entry->value_size = command->value_size;
 	entry->transfer = NULL;
 	entry->ends_line = command->ends_line;
 	entry->breaks_reply = command->breaks_reply;
@@ -44,6 +47,8 @@ struct memcached_entry *memcached_entry_add(struct memcached_session *session,
 	entry->form.is_binary = command->is_binary;
 	entry->form.is_quiet = command->is_quiet;
 	entry->form.wants_cas = command->wants_cas;
+	entry->form.has_cas = command->has_cas;
+	entry->form.has_expiry = command->has_expiry;
 	entry->form.is_down = command->is_down;
 	if (command->is_binary)
 		entry->form.binary = command->binary;
@@ -99,8 +104,8 @@ static void remove_first(struct memcached_session *session)
 	if (unlikely(entry->is_large)) {
 		memcached_transfer_end(entry->transfer);
 		session->large_count--;
-		session->is_extending &= !memcached_entry_extends(entry);
 	}
+	session->is_held &= !entry->holds;
 	if (has_operation(entry) && likely(entry->question.parcel))
 		core_question_end(session->host->client, &entry->question);
 	free_entry(session, entry);
@@ -139,13 +144,15 @@ enum memcached_result memcached_result_of_status(uint8_t status)
 }
 
 /* Of an item that expires at once another operation tells what became of it. */
-static enum memcached_result result_of_expired(uint8_t verb, enum memcached_result result)
+static enum memcached_result result_of_expired(const struct memcached_form *form,
+					       enum memcached_result result)
 {
-	if (verb == MEMCACHED_ADD && result == MEMCACHED_DONE)
+	bool needs_none =
+		form->verb == MEMCACHED_ADD || (form->verb == MEMCACHED_SET && !form->has_cas);
+
+	if (form->verb == MEMCACHED_ADD && result == MEMCACHED_DONE)
 		return MEMCACHED_PRESENT;
-	if ((verb == MEMCACHED_ADD || verb == MEMCACHED_SET) && result == MEMCACHED_ABSENT)
-		return MEMCACHED_DONE;
-	return result;
+	return needs_none && result == MEMCACHED_ABSENT ? MEMCACHED_DONE : result;
 }
 
 /* The binary protocol's touch is a gat that leaves the value out. */
@@ -173,7 +180,7 @@ static enum memcached_result result_of(const struct memcached_entry *entry)
 	/* the value came all the same */
 	if (unlikely(result == MEMCACHED_NO_MEMORY) && entry->form.verb == MEMCACHED_GET)
 		return MEMCACHED_DONE;
-	return unlikely(entry->is_over) ? result_of_expired(entry->form.verb, result) : result;
+	return unlikely(entry->is_over) ? result_of_expired(&entry->form, result) : result;
 }
 
 /* What a cache says when the key's owner does not answer. A delete keeps its error: if the owner is only cut off, the item may come back. */
@@ -212,14 +219,33 @@ static bool is_to_remove(struct memcached_entry *entry)
 	return true;
 }
 
+static bool may_be_large(const struct memcached_entry *entry)
+{
+	const struct wire_reply_op *reply = &entry->question.reply;
+
+	return reply->status == WIRE_TOO_LARGE || reply->opcode == WIRE_TOUCH ||
+	       reply->opcode == WIRE_META || (reply->flags & WIRE_REPLY_STALE) ||
+	       entry->removes_after;
+}
+
+/* Of META's OK. */
+static bool lacks_value(const struct memcached_entry *entry)
+{
+	const struct wire_reply_op *reply = &entry->question.reply;
+
+	return memcached_form_wants_value(&entry->form) &&
+	       reply->value_size - WIRE_META_FOUND_SIZE != wire_meta_found_read(reply->value).size;
+}
+
 /* A value that no reply takes is read in parts, when all before it was told. gat touches it first; a full node cannot, and gives it all the same.
+ * Any other read that needs a further step goes that way, too.
  * Returns what is to be asked next; 0 = nothing.
  */
 static uint8_t find_large(struct memcached_entry *entry)
 {
 	const struct wire_reply_op *reply = &entry->question.reply;
 
-	if (!is_read(entry) || entry->question.outcome != CORE_ANSWERED)
+	if (!is_read(entry) || entry->is_large || entry->question.outcome != CORE_ANSWERED)
 		return 0;
 	if (reply->opcode == WIRE_TOUCH) {
 		entry->is_large = reply->status == WIRE_OK || reply->status == WIRE_NO_SPACE;
@@ -227,6 +253,11 @@ static uint8_t find_large(struct memcached_entry *entry)
 		if (reply->opcode == WIRE_GET_AND_TOUCH)
 			return WIRE_TOUCH;
 		entry->is_large = true;
+	} else if (reply->status == WIRE_OK) {
+		entry->is_large =
+			reply->opcode == WIRE_META
+				? lacks_value(entry)
+				: entry->removes_after || memcached_entry_has_to_claim(entry);
 	}
 	entry->session->large_count += entry->is_large;
 	return 0;
@@ -241,7 +272,8 @@ static void find_large_result(const struct memcached_host *host, struct memcache
 		return;
 	entry->is_large = true;
 	entry->session->large_count++;
-	entry->session->is_extending = true;
+	entry->holds = true;
+	entry->session->is_held = true;
 }
 
 static void note_answer(struct memcached_host *host, struct memcached_session *session)
@@ -256,7 +288,6 @@ static void note_answer(struct memcached_host *host, struct memcached_session *s
 uint8_t memcached_entry_done(void *context, struct core_question *question)
 {
 	struct memcached_entry *entry = (struct memcached_entry *)question;
-	uint8_t opcode = question->reply.opcode;
 
 	if (unlikely(question->is_part)) {
 		note_answer(context, memcached_transfer_session(question));
@@ -264,8 +295,7 @@ uint8_t memcached_entry_done(void *context, struct core_question *question)
 	}
 	if (unlikely(is_to_remove(entry)))
 		return WIRE_DELETE;
-	if (unlikely(question->reply.status == WIRE_TOO_LARGE || opcode == WIRE_TOUCH) &&
-	    find_large(entry) != 0)
+	if (unlikely(may_be_large(entry)) && find_large(entry) != 0)
 		return WIRE_TOUCH;
 	if (unlikely(memcached_entry_extends(entry)))
 		find_large_result(context, entry);
@@ -284,6 +314,20 @@ static void read_value(const struct wire_reply_op *reply, struct memcached_answe
 	answer->client_flags = wire_get_u32(reply->value + answer->value_size);
 }
 
+/* The OK of a META that reads. */
+static void read_found(const struct memcached_entry *entry, struct memcached_answer *answer)
+{
+	const struct wire_reply_op *reply = &entry->question.reply;
+	const struct wire_meta_found found = wire_meta_found_read(reply->value);
+
+	answer->value = reply->value + WIRE_META_FOUND_SIZE;
+	answer->value_size = found.size;
+	answer->client_flags = found.client_flags;
+	answer->ttl_s = reply->flags & WIRE_REPLY_CREATED
+				? entry->initial_ttl_s
+				: memcached_entry_ttl_s(entry, found.ttl_s);
+}
+
 static void read_answer(const struct memcached_session *session,
 			const struct memcached_entry *entry, struct memcached_answer *answer)
 {
@@ -295,9 +339,10 @@ static void read_answer(const struct memcached_session *session,
 		if (session->host->core->route->is_cache)
 			answer->result = (uint8_t)result_in_cache(entry, answer->result);
 	}
-	answer->ttl_s = entry->knows_ttl ? entry->ttl_s : session->aside_ttl_s;
+	answer->ttl_s = session->aside_ttl_s;
+	answer->marks = reply->flags;
 	answer->cas = reply->version;
-	answer->value_size = 0;
+	answer->value_size = entry->value_size;
 	answer->number = 0;
 	answer->is_value_apart = false;
 	if (unlikely(entry->is_large)) {
@@ -309,7 +354,9 @@ static void read_answer(const struct memcached_session *session,
 		return;
 	if (entry->form.verb == MEMCACHED_COUNT && reply->value_size == sizeof(uint64_t))
 		answer->number = wire_get_u64(reply->value);
-	else
+	else if (unlikely(reply->opcode == WIRE_META) && is_read(entry))
+		read_found(entry, answer);
+	else if (is_read(entry))
 		read_value(reply, answer);
 }
 
@@ -349,7 +396,8 @@ static void count_store(struct memcached_counters *counters, const struct memcac
 			uint8_t result)
 {
 	memcached_count(counters, MEMCACHED_COUNT_CMD_SET);
-	if (entry->question.reply.opcode != WIRE_CAS || memcached_entry_extends(entry))
+	if (!entry->form.has_cas || entry->form.verb == MEMCACHED_ADD ||
+	    memcached_entry_extends(entry))
 		return;
 	if (result == MEMCACHED_CHANGED)
 		memcached_count(counters, MEMCACHED_COUNT_CAS_BADVAL);
@@ -374,8 +422,7 @@ static void count_result(struct memcached_counters *counters, const struct memca
 	case MEMCACHED_GET:
 		memcached_count(counters, MEMCACHED_COUNT_CMD_GET);
 		count_hit(counters, result, MEMCACHED_COUNT_GET_HITS, MEMCACHED_COUNT_GET_MISSES);
-		if (entry->question.reply.opcode == WIRE_GET_AND_TOUCH ||
-		    entry->question.reply.opcode == WIRE_TOUCH)
+		if (entry->form.has_expiry)
 			count_touch(counters, result);
 		break;
 	case MEMCACHED_DELETE:
@@ -451,6 +498,13 @@ static void tell_key(struct memcached_session *session, const struct memcached_e
 		end_keys(session, output);
 }
 
+/* "too large" is said of the command's own value, not of what it would add up to. */
+static void hide_sum(const struct memcached_entry *entry, struct memcached_answer *answer)
+{
+	if (unlikely(answer->result == MEMCACHED_TOO_LARGE) && memcached_entry_extends(entry))
+		answer->result = MEMCACHED_NOT_STORED;
+}
+
 static void tell_reply(struct memcached_session *session, const struct memcached_entry *entry,
 		       struct memcached_output *output)
 {
@@ -460,6 +514,7 @@ static void tell_reply(struct memcached_session *session, const struct memcached
 	read_answer(session, entry, &answer);
 	session->aside_ttl_s = -1;
 	count_result(session->host->counters, entry, answer.result);
+	hide_sum(entry, &answer);
 	output->used += (size_t)(memcached_reply_write(at, &entry->form, &answer) - at);
 }
 
@@ -486,9 +541,7 @@ static void tell_binary_reply(struct memcached_session *session, struct memcache
 			session->keys_result = answer.result;
 		return;
 	}
-	/* "too large" is said of the request's own value, not of what it would add up to */
-	if (unlikely(answer.result == MEMCACHED_TOO_LARGE) && memcached_entry_extends(entry))
-		answer.result = MEMCACHED_ABSENT;
+	hide_sum(entry, &answer);
 	output->used += (size_t)(memcached_binary_reply_write(at, form, &answer) - at);
 }
 
@@ -522,18 +575,18 @@ static void put_aside(struct memcached_session *session, const struct memcached_
 	uint64_t ms;
 
 	if (entry->kind == ENTRY_SILENT) {
-		if (entry->form.verb == MEMCACHED_FLUSH &&
-		    (result == MEMCACHED_DONE || result == MEMCACHED_UNKNOWN))
+		if (result == MEMCACHED_DONE || result == MEMCACHED_UNKNOWN)
 			session->may_have_flushed = true;
 		if (memcached_reply_error((uint8_t)result))
 			session->aside_result = (uint8_t)result;
 		return;
 	}
-	session->aside_ttl_s = entry->ttl_s;
+	session->aside_ttl_s = entry->initial_ttl_s;
 	if (result != MEMCACHED_DONE || reply->value_size != sizeof(ms))
 		return;
 	ms = wire_get_u64(reply->value);
-	session->aside_ttl_s = ms == WIRE_TTL_NEVER ? -1 : (int64_t)((ms + 999) / 1000);
+	session->aside_ttl_s = memcached_entry_ttl_s(
+		entry, ms == WIRE_TTL_NEVER ? WIRE_META_NEVER : (uint32_t)((ms + 999) / 1000));
 }
 
 static bool is_error(const char *text)

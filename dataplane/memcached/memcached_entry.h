@@ -4,6 +4,7 @@
 #define DATAPLANE_MEMCACHED_MEMCACHED_ENTRY_H
 
 #include "dataplane/memcached/memcached_session.h"
+#include "dataplane/wire/wire_meta.h"
 
 struct memcached_transfer;
 
@@ -32,18 +33,46 @@ struct memcached_entry {
 	uint8_t refusal_kind; /* of ENTRY_TEXT: the command's */
 	bool is_over;
 	bool removes_if_refused;
+	bool removes_after; /* a read with a time that is past */
+	bool holds;         /* see is_held of the session */
 	bool ends_line;
 	bool breaks_reply;
-	bool is_large;  /* its value comes or goes by 'transfer' */
-	bool knows_ttl; /* 'ttl_s' is what the item has left; of ENTRY_TTL: if there is none yet */
+	bool is_large;       /* its value comes or goes by 'transfer' */
+	bool knows_ttl;      /* 'ttl_s' is told of an item that is there, not what it had left */
+	uint32_t value_size; /* of the command */
 	int64_t ttl_s;
+	int64_t initial_ttl_s;               /* is told of an item that the command makes */
 	struct memcached_transfer *transfer; /* NULL: has not begun */
 	struct memcached_form form;
 };
 
 static inline bool memcached_entry_extends(const struct memcached_entry *entry)
 {
-	return entry->form.verb == MEMCACHED_APPEND || entry->form.verb == MEMCACHED_PREPEND;
+	return memcached_verb_extends(entry->form.verb);
+}
+
+/* What t tells of an item that had so long left, or WIRE_META_NEVER. */
+static inline int64_t memcached_entry_ttl_s(const struct memcached_entry *entry, uint32_t left_s)
+{
+	if (entry->knows_ttl)
+		return entry->ttl_s;
+	return left_s == WIRE_META_NEVER ? -1 : (int64_t)left_s;
+}
+
+/* Whether the reply to a read has the value. */
+static inline bool memcached_form_wants_value(const struct memcached_form *form)
+{
+	return form->is_meta ? form->meta.wants_value : form->verb == MEMCACHED_GET;
+}
+
+/* Whether a plain GET has found a stale item that nobody was told to renew, for an mg: then the owner has to choose. */
+static inline bool memcached_entry_has_to_claim(const struct memcached_entry *entry)
+{
+	const struct wire_reply_op *reply = &entry->question.reply;
+
+	return (reply->flags & (WIRE_REPLY_STALE | WIRE_REPLY_TAKEN)) == WIRE_REPLY_STALE &&
+	       reply->opcode == WIRE_GET && entry->form.is_meta &&
+	       entry->form.verb == MEMCACHED_GET;
 }
 
 /* Adds the last entry; there is one free. */

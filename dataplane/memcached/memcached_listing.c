@@ -63,7 +63,7 @@ static uint8_t *write_metadump(uint8_t *at, const struct item *item)
 	at = write_encoded(write_text(at, "key="), item_key(item), item->key_size);
 	at = write_text(at, " exp=");
 	at = expiry == 0 ? write_text(at, "-1") : memcached_write_u64(at, expiry);
-	at = memcached_write_u64(write_text(at, " la=0 cas="), item->version);
+	at = memcached_write_u64(write_text(at, " la=0 cas="), item_stamp(item).cas);
 	at = write_text(at, " fetch=no cls=1 size=");
 	at = memcached_write_u64(at, (uint64_t)item->key_size + key_walk_value_size(item));
 	return write_text(at, "\n");

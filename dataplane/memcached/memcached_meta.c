@@ -26,13 +26,13 @@ static const char *returns_of(uint8_t verb)
 {
 	switch (verb) {
 	case MEMCACHED_GET:
-		return "tfsckO";
+		return "tfsckOh";
 	case MEMCACHED_COUNT:
 		return "tckO";
 	case MEMCACHED_DELETE:
 		return "kO";
 	default:
-		return "ckO";
+		return "ckOs";
 	}
 }
 
@@ -43,7 +43,13 @@ static const char *give_back(const struct reading *reading, char letter)
 	if (!strchr(returns_of(command->verb), letter))
 		return NULL;
 	command->meta.returns[command->meta.return_count++] = letter;
-	command->meta.wants_ttl |= letter == 't';
+	command->meta.wants_size |= letter == 's';
+	command->wishes.wants_use |= letter == 'h';
+	if (letter != 't')
+		return NULL;
+	command->meta.wants_ttl = true;
+	command->wishes.tells_touch = command->has_expiry;
+	command->wishes.told_initial_expiry = command->initial_expiry;
 	return NULL;
 }
 
@@ -82,6 +88,7 @@ static const char *read_client_flags(struct memcached_command *command, struct m
 	return NULL;
 }
 
+/* mg and ma carry their flags out in their order: of T and N the later one counts for a new item. */
 static const char *read_numbers(struct memcached_command *command, char letter,
 				struct memcached_word token)
 {
@@ -91,6 +98,8 @@ static const char *read_numbers(struct memcached_command *command, char letter,
 	case 'T':
 		command->has_expiry = true;
 		is_good = memcached_read_i64(token, &command->expiry);
+		if (command->verb != MEMCACHED_SET)
+			command->initial_expiry = command->expiry;
 		break;
 	case 'N':
 		command->creates = true;
@@ -107,7 +116,11 @@ static const char *read_numbers(struct memcached_command *command, char letter,
 		is_good = memcached_read_u64(token, &command->initial);
 		break;
 	case 'R':
-		is_good = memcached_read_u64(token, &(uint64_t){ 0 });
+		command->wishes.renews_later = command->has_expiry;
+		is_good = memcached_read_i64(token, &command->wishes.renewal);
+		break;
+	case 'E':
+		is_good = memcached_read_u64(token, &command->wishes.new_cas);
 		break;
 	}
 	return is_good ? NULL : BAD_TOKEN;
@@ -130,14 +143,24 @@ static const char *read_flag(struct reading *reading, struct memcached_word flag
 		return NULL;
 	case 'c':
 	case 'f':
+	case 'h':
 	case 'k':
 	case 's':
 	case 't':
 		return give_back(reading, letter);
-	case 'h':
-	case 'l':
 	case 'u':
+		command->wishes.peeks = true;
+		return NULL;
 	case 'I':
+		command->wishes.invalidates = true;
+		return NULL;
+	case 'x':
+		command->wishes.empties = true;
+		return NULL;
+	case 'l': /* items do not know when they were read last */
+		return command->verb == MEMCACHED_GET ? BAD_FLAG : NULL;
+	case 'L': /* for proxies */
+	case 'P':
 		return NULL;
 	case 'O':
 		return read_opaque(reading, token);
@@ -152,6 +175,7 @@ static const char *read_flag(struct reading *reading, struct memcached_word flag
 	case 'D':
 	case 'J':
 	case 'R':
+	case 'E':
 		return read_numbers(command, letter, token);
 	default:
 		return BAD_FLAG;
@@ -174,7 +198,7 @@ static const char *set_mode(struct memcached_command *command, char mode)
 		command->verb = MEMCACHED_PREPEND;
 		return NULL;
 	case 'R':
-		command->verb = MEMCACHED_REPLACE;
+		command->verb = command->has_cas ? MEMCACHED_SET : MEMCACHED_REPLACE;
 		return NULL;
 	default:
 		return "CLIENT_ERROR invalid mode for ms M token\r\n";
@@ -186,25 +210,6 @@ static const char *set_direction(struct memcached_command *command, char mode)
 	command->is_down = mode == 'D' || mode == '-';
 	return mode == 0 || strchr("I+D-", mode) ? NULL
 						 : "CLIENT_ERROR invalid mode for ma M token\r\n";
-}
-
-/* Flags that are well formed, but ask for what is not known here: when an item was read last, which client is to renew it, that it is stale. */
-static bool is_beyond(const struct reading *reading)
-{
-	const struct memcached_command *command = reading->command;
-
-	switch (command->verb) {
-	case MEMCACHED_GET:
-		return has_seen(reading, 'h') || has_seen(reading, 'l') || command->creates ||
-		       has_seen(reading, 'R');
-	case MEMCACHED_DELETE:
-		return has_seen(reading, 'I');
-	case MEMCACHED_APPEND:
-	case MEMCACHED_PREPEND:
-		return command->has_cas;
-	default:
-		return command->has_cas && has_seen(reading, 'I');
-	}
 }
 
 static const char *read_flags(struct reading *reading, const struct memcached_word *flags,
@@ -227,7 +232,10 @@ static const char *read_flags(struct reading *reading, const struct memcached_wo
 		refusal = set_mode(command, reading->mode);
 	if (!refusal && command->verb == MEMCACHED_COUNT)
 		refusal = set_direction(command, reading->mode);
-	return !refusal && is_beyond(reading) ? BAD_FLAG : refusal;
+	/* for these C0 is no condition */
+	if (command->verb == MEMCACHED_COUNT || memcached_verb_extends(command->verb))
+		command->has_cas = command->cas != 0;
+	return refusal;
 }
 
 const char *memcached_meta_read(struct memcached_command *command,
@@ -240,6 +248,7 @@ const char *memcached_meta_read(struct memcached_command *command,
 	command->is_meta = true;
 	command->delta = 1;
 	command->meta = (struct memcached_meta){ 0 };
+	command->wishes = (struct memcached_wishes){ 0 };
 	refusal = read_flags(&reading, flags, count);
 	return refusal && is_terse && !strstr(refusal, "invalid mode")
 		       ? "CLIENT_ERROR invalid or duplicate flag\r\n"

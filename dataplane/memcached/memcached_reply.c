@@ -4,6 +4,7 @@
 
 #include "dataplane/memcached/memcached_base64.h"
 #include "dataplane/memcached/memcached_number.h"
+#include "dataplane/wire/wire_format.h"
 
 static uint8_t *write_bytes(uint8_t *at, const void *bytes, size_t size)
 {
@@ -160,6 +161,8 @@ static uint8_t *write_return(uint8_t *at, char letter, const struct memcached_fo
 		return write_seconds(at, answer->ttl_s);
 	case 'f':
 		return memcached_write_u64(at, answer->client_flags);
+	case 'h':
+		return write_text(at, answer->marks & WIRE_REPLY_USED ? "1" : "0");
 	case 's':
 		return memcached_write_u64(at, answer->value_size);
 	default:
@@ -181,6 +184,15 @@ static uint8_t *write_returns(uint8_t *at, const struct memcached_form *form,
 			at = write_return(at, letter, form, answer);
 	}
 	return at;
+}
+
+static uint8_t *write_marks(uint8_t *at, uint8_t marks)
+{
+	if (marks & WIRE_REPLY_TAKEN)
+		at = write_text(at, " Z");
+	if (marks & WIRE_REPLY_STALE)
+		at = write_text(at, " X");
+	return marks & WIRE_REPLY_WON ? write_text(at, " W") : at;
 }
 
 static bool is_suppressed(const struct memcached_form *form, uint8_t result)
@@ -209,6 +221,8 @@ static uint8_t *write_meta(uint8_t *at, const struct memcached_form *form,
 		at = write_bytes(at, code_of(form->verb, answer->result), 2);
 	}
 	at = write_returns(at, form, answer);
+	if (form->verb == MEMCACHED_GET && answer->result == MEMCACHED_DONE)
+		at = write_marks(at, answer->marks);
 	at = write_bytes(at, "\r\n", 2);
 	if (!has_value)
 		return at;

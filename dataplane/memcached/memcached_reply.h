@@ -30,6 +30,8 @@ struct memcached_form {
 	bool is_binary; /* then 'binary' is filled */
 	bool is_quiet;
 	bool wants_cas;
+	bool has_cas;
+	bool has_expiry;
 	bool is_down; /* decr */
 	struct memcached_meta meta;
 	struct memcached_binary binary;
@@ -38,6 +40,7 @@ struct memcached_form {
 struct memcached_answer {
 	uint8_t result;      /* enum memcached_result */
 	bool is_value_apart; /* the value and its end are not written, but follow */
+	uint8_t marks;       /* of mg: enum wire_reply_flag */
 	uint32_t key_size;
 	uint32_t value_size;
 	uint32_t client_flags;

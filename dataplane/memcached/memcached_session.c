@@ -6,6 +6,7 @@
 #include <rte_branch_prediction.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "dataplane/memcached/memcached_entry.h"
 #include "dataplane/memcached/memcached_expiry.h"
@@ -120,9 +121,13 @@ struct question {
 	bool is_over; /* the item expires at once, so another operation stands for the command's */
 	bool is_barrier_passed; /* it may be on its way together with others of its command */
 	bool removes_if_refused;
-	bool knows_ttl; /* 'ttl_s' is what the item has left */
-	int64_t ttl_s;
 };
+
+/* Whether all members know CAS values apart from versions, and META. */
+static bool has_meta(const struct memcached_session *session)
+{
+	return memcached_host_has_meta(session->host);
+}
 
 /* False: it has to wait. */
 static bool ask(struct memcached_session *session, const struct question *question)
@@ -145,8 +150,6 @@ static bool ask(struct memcached_session *session, const struct question *questi
 	}
 	entry->is_over = question->is_over;
 	entry->removes_if_refused = question->removes_if_refused;
-	entry->knows_ttl = question->knows_ttl;
-	entry->ttl_s = question->ttl_s;
 	note_open(session, parcel, is_write, bit);
 	return true;
 }
@@ -156,7 +159,6 @@ static struct question question_of(const struct memcached_command *command, uint
 	return (struct question){
 		.command = command,
 		.kind = ENTRY_REPLY,
-		.ttl_s = -1,
 		.op = { .opcode = opcode, .key = command->key, .key_size = command->key_size },
 	};
 }
@@ -176,10 +178,18 @@ static struct memcached_expiry expiry_of(const struct memcached_session *session
 		       : memcached_expiry_read(said, now_ms);
 }
 
-static void set_cas(struct wire_request_op *op, const struct memcached_command *command)
+static void use_cas(const struct memcached_session *session, struct wire_request_op *op)
+{
+	if (likely(has_meta(session)))
+		op->flags |= WIRE_BY_CAS;
+}
+
+static void set_cas(const struct memcached_session *session, struct wire_request_op *op,
+		    const struct memcached_command *command)
 {
 	if (!command->has_cas)
 		return;
+	use_cas(session, op);
 	op->flags |= WIRE_HAS_VERSION;
 	op->version = command->cas;
 }
@@ -188,76 +198,171 @@ static void set_cas(struct wire_request_op *op, const struct memcached_command *
 static int64_t seconds_of(const struct memcached_expiry *expiry)
 {
 	if (expiry->ttl == 0)
-		return -1;
+		return expiry->is_over ? 0 : -1;
 	return expiry->flags & WIRE_TTL_SECONDS ? expiry->ttl : (expiry->ttl + INT64_C(999)) / 1000;
+}
+
+static bool refuse(struct memcached_session *session, const struct memcached_command *command,
+		   enum memcached_result refusal)
+{
+	memcached_entry_add(session, ENTRY_RESULT, command)->refusal = (uint8_t)refusal;
+	return true;
+}
+
+/* ---- meta ---- */
+
+static int64_t seconds_said(const struct memcached_session *session, int64_t said)
+{
+	const struct memcached_expiry expiry = expiry_of(session, said);
+
+	return seconds_of(&expiry);
+}
+
+/* What a META adds to the command's operation. The owner looks only at what that operation takes. */
+static struct wire_meta meta_of(const struct memcached_session *session,
+				const struct memcached_command *command)
+{
+	const struct memcached_wishes *wishes = &command->wishes;
+	struct wire_meta meta = { .client_flags = command->client_flags };
+
+	if (command->has_expiry && !memcached_verb_extends(command->verb) &&
+	    expiry_of(session, command->expiry).is_over)
+		meta.mode |= WIRE_META_EXPIRE;
+	if (command->creates &&
+	    (command->verb == MEMCACHED_GET || command->verb == MEMCACHED_COUNT ||
+	     memcached_verb_extends(command->verb))) {
+		int64_t seconds = seconds_said(session, command->initial_expiry);
+
+		meta.mode |= WIRE_META_CREATE;
+		meta.initial_ttl_s = seconds == 0 ? WIRE_META_OVER : (uint32_t)MAX(seconds, 0);
+	}
+	if (!command->is_meta)
+		return meta;
+	meta.mode |= (wishes->peeks ? WIRE_META_PEEK : 0) |
+		     (wishes->renews_later ? WIRE_META_RENEW_LATER : 0) |
+		     (wishes->empties ? WIRE_META_EMPTY : 0);
+	if (wishes->invalidates && !memcached_verb_extends(command->verb))
+		meta.mode |= WIRE_META_INVALIDATE;
+	meta.renew_s = (uint32_t)MAX(seconds_said(session, wishes->renewal), 0);
+	meta.cas = wishes->new_cas;
+	return meta;
+}
+
+/* Asks the question's operation in a META. */
+static bool ask_in_meta(struct memcached_session *session, struct question *question,
+			const struct wire_meta *meta)
+{
+	struct wire_request_op *op = &question->op;
+
+	if (!has_meta(session))
+		return refuse(session, question->command, MEMCACHED_REFUSED);
+	if (op->value_size > 0)
+		memmove(session->host->scratch, op->value, op->value_size);
+	wire_meta_wrap(op, session->host->scratch, meta);
+	return ask(session, question);
+}
+
+/* For the last entry: t tells what the flags before it have made of the item's time. */
+static void note_times(struct memcached_session *session, const struct memcached_command *command)
+{
+	struct memcached_entry *entry = session->last;
+
+	entry->knows_ttl = command->is_meta && command->wishes.tells_touch;
+	if (!command->is_meta)
+		return;
+	entry->ttl_s = seconds_said(session, command->expiry);
+	entry->initial_ttl_s = seconds_said(session, command->wishes.told_initial_expiry);
 }
 
 /* ---- reads ---- */
 
-/* Asks for the time that the item has left, which the next reply is to tell. */
+/* The first step of a command: asks for the time that the item has left, which the next reply is to tell. */
 static bool ask_ttl(struct memcached_session *session, const struct memcached_command *command)
 {
 	struct question question = question_of(command, WIRE_TTL);
 
+	if (session->step > 0)
+		return true;
 	question.kind = ENTRY_TTL;
-	if (command->creates) {
-		struct memcached_expiry expiry = expiry_of(session, command->initial_expiry);
-
-		question.ttl_s = seconds_of(&expiry);
-	}
-	return ask(session, &question);
+	if (!ask(session, &question))
+		return false;
+	note_times(session, command);
+	session->step = 1;
+	return true;
 }
 
-static bool ask_value(struct memcached_session *session, const struct memcached_command *command,
-		      const struct memcached_expiry *expiry)
+static bool wants_ttl(const struct memcached_command *command)
 {
-	bool touches = command->has_expiry && !expiry->is_over;
-	struct question question = question_of(command, touches ? WIRE_GET_AND_TOUCH : WIRE_GET);
-
-	if (touches)
-		set_expiry(&question.op, expiry);
-	question.knows_ttl = touches;
-	question.ttl_s = seconds_of(expiry);
-	question.op.flags |= WIRE_CLIENT_FLAGS;
-	question.kind = command->is_meta || command->is_binary ? ENTRY_REPLY : ENTRY_KEY;
-	return ask(session, &question);
+	return command->is_meta && command->meta.wants_ttl;
 }
 
-static bool ask_removal(struct memcached_session *session, const struct memcached_command *command)
+/* Whether the owner has more to do than a GET or a GET_AND_TOUCH does. Older members can touch, and need not heed u. */
+static bool needs_meta(const struct memcached_session *session,
+		       const struct memcached_command *command,
+		       const struct memcached_expiry *expiry)
 {
-	struct question question = question_of(command, WIRE_DELETE);
+	const struct memcached_wishes *wishes = &command->wishes;
 
-	question.kind = ENTRY_SILENT;
-	return ask(session, &question);
+	if (likely(!command->is_meta))
+		return expiry->is_over && has_meta(session);
+	return command->creates || wishes->renewal != 0 || wishes->wants_use ||
+	       ((command->has_expiry || wishes->peeks) && has_meta(session));
 }
 
-/* Up to three steps: the time left, the value, and the end of an item that expires at once. */
+static bool ask_found(struct memcached_session *session, struct question *question)
+{
+	const struct memcached_command *command = question->command;
+	struct wire_meta meta = meta_of(session, command);
+
+	if (command->is_meta ? command->meta.wants_value : command->verb == MEMCACHED_GET)
+		meta.mode |= WIRE_META_VALUE;
+	if (!ask_in_meta(session, question, &meta))
+		return false;
+	note_times(session, command);
+	return true;
+}
+
+static bool ask_value(struct memcached_session *session, struct question *question)
+{
+	const struct memcached_command *command = question->command;
+
+	if (wants_ttl(command) && !ask_ttl(session, command))
+		return false;
+	if (question->op.flags & WIRE_HAS_TTL)
+		question->op.opcode = WIRE_GET_AND_TOUCH;
+	question->op.flags |= WIRE_CLIENT_FLAGS;
+	if (question->kind == ENTRY_REPLY || command->wants_cas || command->has_expiry)
+		use_cas(session, &question->op);
+	return ask(session, question);
+}
+
+/* With a time that is past, the owner reads and removes. A transfer does it if the value is large, or a member is older. */
 static bool act_get(struct memcached_session *session, const struct memcached_command *command)
 {
+	struct question question = question_of(command, WIRE_GET);
 	struct memcached_expiry expiry = { 0 };
 
-	if (command->has_expiry)
+	if (command->has_expiry) {
 		expiry = expiry_of(session, command->expiry);
-	if (session->step == 0 && command->is_meta && command->meta.wants_ttl &&
-	    !command->has_expiry && !ask_ttl(session, command))
+		set_expiry(&question.op, &expiry);
+	}
+	question.kind = command->is_meta || command->is_binary ? ENTRY_REPLY : ENTRY_KEY;
+	if (unlikely(needs_meta(session, command, &expiry)) ? !ask_found(session, &question)
+							    : !ask_value(session, &question))
 		return false;
-	if (session->step == 0)
-		session->step = 1;
-	if (session->step == 1 && !ask_value(session, command, &expiry))
-		return false;
-	session->step = 2;
-	return !expiry.is_over || ask_removal(session, command);
+	if (unlikely(expiry.is_over)) {
+		session->last->removes_after = true;
+		session->last->holds = true;
+		session->is_held = true;
+	}
+	return true;
 }
 
 static bool act_debug(struct memcached_session *session, const struct memcached_command *command)
 {
 	struct question question = question_of(command, WIRE_GET);
 
-	if (session->step == 0 && !ask_ttl(session, command))
-		return false;
-	session->step = 1;
-	question.op.flags = WIRE_CLIENT_FLAGS;
-	return ask(session, &question);
+	return ask_ttl(session, command) && ask_value(session, &question);
 }
 
 /* ---- writes ---- */
@@ -277,13 +382,22 @@ static void set_value(const struct memcached_session *session, struct wire_reque
 	wire_put_u32(session->host->scratch + command->value_size, command->client_flags);
 }
 
+/* ms with E, or with I and C. */
+static bool stores_stamp(const struct memcached_command *command)
+{
+	return command->is_meta &&
+	       (command->wishes.new_cas != 0 || (command->wishes.invalidates && command->has_cas &&
+						 command->verb == MEMCACHED_SET));
+}
+
 /* Whether the command's value fits an item and a request: no parts are needed. */
 static bool is_storable(const struct memcached_session *session,
 			const struct memcached_command *command)
 {
 	const struct core_shared *shared = session->host->core->shared;
 	/* with a version, a time to live and client flags */
-	uint32_t size = WIRE_HEADER_SIZE + WIRE_REQUEST_OP_SIZE + 8 + 4 + 4 + command->key_size;
+	uint32_t size = WIRE_HEADER_SIZE + WIRE_REQUEST_OP_SIZE + 8 + 4 + 4 + command->key_size +
+			(stores_stamp(command) ? WIRE_META_SIZE : 0);
 
 	return !command->is_too_large &&
 	       command->value_size + (command->client_flags ? 4 : 0) <= shared->value_size_max &&
@@ -323,10 +437,9 @@ static bool act_store_expired(struct memcached_session *session,
 	bool is_add = command->verb == MEMCACHED_ADD;
 	struct question question = question_of(command, is_add ? WIRE_EXISTS : WIRE_DELETE);
 
-	question.is_over =
-		is_add || !command->has_cas; /* else the removal's result is the command's */
+	question.is_over = true;
 	if (!is_add)
-		set_cas(&question.op, command);
+		set_cas(session, &question.op, command);
 	return ask(session, &question);
 }
 
@@ -336,10 +449,8 @@ static bool act_refuse_value(struct memcached_session *session,
 {
 	struct question question = question_of(command, WIRE_DELETE);
 
-	if (command->verb != MEMCACHED_SET || command->has_cas) {
-		memcached_entry_add(session, ENTRY_RESULT, command)->refusal = (uint8_t)refusal;
-		return true;
-	}
+	if (command->verb != MEMCACHED_SET || command->has_cas)
+		return refuse(session, command, refusal);
 	if (!ask(session, &question))
 		return false;
 	session->last->refusal = (uint8_t)refusal;
@@ -378,6 +489,9 @@ static bool act_store_large(struct memcached_session *session, const struct ques
 	session->short_since_ms = 0;
 	if (!transfer)
 		return true;
+	if (stores_stamp(command) || command->creates)
+		transfer->meta = meta_of(session, command);
+	transfer->is_wrapped = stores_stamp(command);
 	entry = memcached_entry_add(session, ENTRY_REPLY, command);
 	entry->removes_if_refused = question->removes_if_refused;
 	memcached_transfer_attach(transfer, entry);
@@ -399,49 +513,72 @@ static bool act_extend(struct memcached_session *session, struct question *quest
 	return true;
 }
 
-/* An owner's append has no condition, so one with a CAS value takes the way of a large one, which reads the item and stores it by CAS. */
-static bool act_extend_if_same(struct memcached_session *session, struct question *question)
+/* An owner's append has no condition, makes no item, and tells no size. */
+static bool is_plain_extension(const struct memcached_command *command)
+{
+	return !command->has_cas && !command->creates && !stores_stamp(command) &&
+	       !(command->is_meta && command->meta.wants_size);
+}
+
+/* Any other takes the way of a large one, which reads the item and stores it by CAS. */
+static bool act_extend_by_cas(struct memcached_session *session, struct question *question)
 {
 	if (!(session->host->core->route->features & WIRE_FEATURE_LARGE_VALUES))
-		return act_refuse_value(session, question->command, MEMCACHED_REFUSED);
+		return refuse(session, question->command, MEMCACHED_REFUSED);
 	return act_store_large(session, question);
 }
 
 static bool act_store(struct memcached_session *session, const struct memcached_command *command)
 {
-	bool keeps_expiry = command->verb == MEMCACHED_APPEND || command->verb == MEMCACHED_PREPEND;
+	bool extends = memcached_verb_extends(command->verb);
 	struct question question = question_of(command, opcode_of(command));
 	struct memcached_expiry expiry = { 0 };
 	bool is_large = !is_storable(session, command);
+	bool is_wrapped = stores_stamp(command);
+	struct wire_meta meta;
 
 	if (is_large && !is_divisible(session, command))
 		return act_refuse_value(session, command, MEMCACHED_TOO_LARGE);
-	if (keeps_expiry && command->has_cas)
-		return act_extend_if_same(session, &question);
-	if (keeps_expiry)
+	if (unlikely(is_wrapped) && !has_meta(session))
+		return refuse(session, command, MEMCACHED_REFUSED);
+	if (extends && !is_plain_extension(command))
+		return act_extend_by_cas(session, &question);
+	if (extends)
 		return is_large ? act_store_large(session, &question)
 				: act_extend(session, &question);
 	if (command->has_expiry)
 		expiry = expiry_of(session, command->expiry);
-	if (expiry.is_over)
+	if (expiry.is_over && !is_wrapped)
 		return act_store_expired(session, command);
 	if (expiry.ttl > 0)
 		set_expiry(&question.op, &expiry);
 	if (question.op.opcode == WIRE_CAS)
-		set_cas(&question.op, command);
+		set_cas(session, &question.op, command);
 	question.removes_if_refused = question.op.opcode == WIRE_SET;
 	if (is_large)
 		return act_store_large(session, &question);
 	set_value(session, &question.op, command);
-	return ask(session, &question);
+	if (likely(!is_wrapped))
+		return ask(session, &question);
+	meta = meta_of(session, command);
+	return ask_in_meta(session, &question, &meta);
 }
 
 static bool act_delete(struct memcached_session *session, const struct memcached_command *command)
 {
 	struct question question = question_of(command, WIRE_DELETE);
+	struct wire_meta meta;
 
-	set_cas(&question.op, command);
-	return ask(session, &question);
+	set_cas(session, &question.op, command);
+	if (!command->is_meta || !(command->wishes.invalidates || command->wishes.empties))
+		return ask(session, &question);
+	if (command->has_expiry) {
+		const struct memcached_expiry expiry = expiry_of(session, command->expiry);
+
+		set_expiry(&question.op, &expiry);
+	}
+	meta = meta_of(session, command);
+	return ask_in_meta(session, &question, &meta);
 }
 
 static bool act_touch(struct memcached_session *session, const struct memcached_command *command)
@@ -452,42 +589,51 @@ static bool act_touch(struct memcached_session *session, const struct memcached_
 	/* its answer has the client flags, which only a read tells */
 	if (command->is_binary)
 		return act_get(session, command);
-	if (!expiry.is_over)
-		set_expiry(&question.op, &expiry);
+	set_expiry(&question.op, &expiry);
+	use_cas(session, &question.op);
 	return ask(session, &question);
 }
 
-/* COUNT's value: delta u64, mode u8, [initial u64]. */
-enum count_mode {
-	COUNT_DOWN = 1,
-	COUNT_SETS_TTL = 2,
-};
+/* COUNT has one ttl, and none that is over. Older members get the nearest to that. */
+static bool counts_in_meta(const struct memcached_session *session,
+			   const struct memcached_command *command,
+			   const struct memcached_expiry *expiry)
+{
+	bool has_two_times = command->creates && command->has_expiry &&
+			     command->initial_expiry != command->expiry;
+
+	return stores_stamp(command) || ((has_two_times || expiry->is_over) && has_meta(session));
+}
 
 static bool act_count(struct memcached_session *session, const struct memcached_command *command)
 {
 	struct question question = question_of(command, WIRE_COUNT);
 	struct memcached_expiry expiry = { 0 };
-	uint8_t value[17];
+	uint8_t value[WIRE_COUNT_INITIAL_SIZE];
+	struct wire_meta meta;
+	bool is_wrapped;
 
-	if (session->step == 0 && command->is_meta && command->meta.wants_ttl &&
-	    !ask_ttl(session, command))
+	if (wants_ttl(command) && !ask_ttl(session, command))
 		return false;
-	session->step = 1;
-	if (command->creates || command->has_expiry) {
+	if (command->creates || command->has_expiry)
 		expiry = expiry_of(session,
 				   command->has_expiry ? command->expiry : command->initial_expiry);
-		if (expiry.is_over)
-			expiry = memcached_expiry_after_ms(1);
-		set_expiry(&question.op, &expiry);
-	}
-	set_cas(&question.op, command);
+	is_wrapped = counts_in_meta(session, command, &expiry);
+	if (expiry.is_over)
+		expiry = memcached_expiry_after_ms(1);
+	set_expiry(&question.op, &expiry);
+	set_cas(session, &question.op, command);
+	use_cas(session, &question.op);
 	wire_put_u64(value, command->delta);
-	value[8] = (uint8_t)((command->is_down ? COUNT_DOWN : 0) |
-			     (command->has_expiry ? COUNT_SETS_TTL : 0));
-	wire_put_u64(value + 9, command->initial);
+	value[WIRE_AT_COUNT_MODE] = (uint8_t)((command->is_down ? WIRE_COUNT_DOWN : 0) |
+					      (command->has_expiry ? WIRE_COUNT_SETS_TTL : 0));
+	wire_put_u64(value + WIRE_COUNT_SIZE, command->initial);
 	question.op.value = value;
-	question.op.value_size = command->creates ? 17 : 9;
-	return ask(session, &question);
+	question.op.value_size = command->creates ? WIRE_COUNT_INITIAL_SIZE : WIRE_COUNT_SIZE;
+	if (likely(!is_wrapped))
+		return ask(session, &question);
+	meta = meta_of(session, command);
+	return ask_in_meta(session, &question, &meta);
 }
 
 /* One operation for each partition, all on their way together. */
@@ -644,7 +790,7 @@ static size_t take(struct memcached_session *session, const uint8_t *bytes, size
 
 	if (unlikely(session->store))
 		return memcached_transfer_fill(session->store, bytes, size);
-	while (!session->is_over && !session->store && !session->is_extending &&
+	while (!session->is_over && !session->store && !session->is_held &&
 	       !session->listing.is_open && has_room(session)) {
 		struct memcached_place before = parser->place;
 		struct memcached_command command;
@@ -669,6 +815,7 @@ bool memcached_session_run(struct memcached_session *session, const uint8_t *byt
 		size_t taken = take(session, bytes + *done, size - *done);
 		uint32_t open_count = session->open_count;
 		uint32_t large_count = session->large_count;
+		bool is_held = session->is_held;
 
 		*done += taken;
 		if (open_count > 0 &&
@@ -677,7 +824,7 @@ bool memcached_session_run(struct memcached_session *session, const uint8_t *byt
 		if (!memcached_entries_tell(session, output))
 			return false;
 		if (taken == 0 && session->open_count >= open_count &&
-		    session->large_count >= large_count)
+		    session->large_count >= large_count && session->is_held >= is_held)
 			return true;
 	}
 }

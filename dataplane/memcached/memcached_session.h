@@ -71,6 +71,11 @@ struct memcached_host {
 	struct memcached_refusal refusals[MEMCACHED_REFUSAL_KINDS];
 };
 
+static inline bool memcached_host_has_meta(const struct memcached_host *host)
+{
+	return host->core->route->features & WIRE_FEATURE_META;
+}
+
 #define MEMCACHED_STATS_SIZE_MAX 16384u
 
 /* Fills the rest of 'host', of which everything above 'free' but 'client' is set. 0 or -ENOMEM. */
@@ -91,7 +96,7 @@ struct memcached_session {
 	bool awaits_step;    /* SASL has asked the client for its name and password */
 	bool is_broken;      /* an error was said instead of the reply that is being written */
 	bool is_starved;     /* it waits for what others use: to be run in the next turn, too */
-	bool is_extending; /* its last command adds to a large value: nothing behind it is begun */
+	bool is_held; /* its last command may write in a later step: nothing behind it is begun */
 	uint32_t large_count; /* of entries whose values no datagram can carry */
 	struct memcached_transfer
 		*store; /* one of these, which the client sends: nothing behind it is done before */

@@ -31,7 +31,7 @@ static bool make_room(struct memcached_transfer *transfer, uint32_t total)
 
 	if (host->large_size == transfer->added_size ||
 	    host->large_size + size <= host->large_size_max)
-		transfer->bytes = malloc(size + WIRE_CLIENT_FLAGS_SIZE);
+		transfer->bytes = malloc(size + WIRE_CLIENT_FLAGS_SIZE + WIRE_META_SIZE);
 	if (!transfer->bytes) {
 		host->lacks_memory = true;
 		return false;
@@ -54,10 +54,7 @@ static void drop_bytes(struct memcached_transfer *transfer)
 /* Whether the reply has the value, or append or prepend need it; otherwise its size will do. */
 static bool wants_bytes(const struct memcached_entry *entry)
 {
-	if (memcached_entry_extends(entry))
-		return true;
-	return entry->form.is_meta ? entry->form.meta.wants_value
-				   : entry->form.verb == MEMCACHED_GET;
+	return memcached_entry_extends(entry) || memcached_form_wants_value(&entry->form);
 }
 
 /* As core_transfer_room. */
@@ -183,6 +180,8 @@ static bool has_lasted(const struct memcached_transfer *transfer, uint32_t ms)
 static bool ask_op(struct memcached_transfer *transfer, const struct wire_request_op *op,
 		   enum memcached_transfer_state next)
 {
+	if (transfer->entry->question.parcel)
+		core_question_end(host_of(transfer)->client, &transfer->entry->question);
 	if (!core_client_ask_alone(host_of(transfer)->client, &transfer->entry->question, op, 0))
 		return has_lasted(transfer, MEMCACHED_TRANSFER_MS_MAX)
 			       ? refuse(transfer, MEMCACHED_NOT_YET)
@@ -197,6 +196,7 @@ static bool ask(struct memcached_transfer *transfer, uint8_t opcode,
 		enum memcached_transfer_state next)
 {
 	const struct wire_request_op op = { .opcode = opcode,
+					    .flags = opcode == WIRE_EXISTS ? WIRE_BY_CAS : 0,
 					    .key = transfer->key,
 					    .key_size = transfer->op.key_size };
 
@@ -228,7 +228,123 @@ static bool read_again(struct memcached_transfer *transfer, uint32_t wait_ms)
 	return go_to(transfer, TRANSFER_TO_READ);
 }
 
+/* What became of the entry's own question, which is not open. */
+static enum memcached_result result_of_question(const struct memcached_transfer *transfer)
+{
+	const struct core_question *question = &transfer->entry->question;
+
+	if (question->outcome == CORE_ANSWERED)
+		return memcached_result_of_status(question->reply.status);
+	return question->outcome == CORE_UNKNOWN ? MEMCACHED_UNKNOWN : MEMCACHED_NOT_YET;
+}
+
+static bool is_asking(const struct memcached_transfer *transfer)
+{
+	return transfer->entry->question.outcome == CORE_OPEN;
+}
+
+static bool is_read(const struct memcached_transfer *transfer)
+{
+	return transfer->op.opcode == WIRE_GET && !memcached_entry_extends(transfer->entry);
+}
+
 /* ---- reading ---- */
+
+static void note_found(struct memcached_transfer *transfer)
+{
+	const struct wire_reply_op *reply = &transfer->entry->question.reply;
+
+	transfer->found_cas = reply->version;
+	transfer->found_marks = reply->flags;
+}
+
+/* Asks the owner whether this client is the one to renew a stale item. */
+static bool claim(struct memcached_transfer *transfer)
+{
+	struct wire_request_op op = transfer->op;
+	uint8_t value[WIRE_META_SIZE];
+
+	wire_meta_wrap(&op, value, &(struct wire_meta){ 0 });
+	return ask_op(transfer, &op, TRANSFER_CLAIMING);
+}
+
+/* If the owner cannot write now, the item is stale, and nobody has won. */
+static bool take_claim(struct memcached_transfer *transfer)
+{
+	if (is_asking(transfer))
+		return false;
+	if (transfer->entry->question.outcome != CORE_ANSWERED)
+		return refuse(transfer, result_of_question(transfer));
+	if (result_of_question(transfer) == MEMCACHED_DONE)
+		note_found(transfer);
+	return go_to(transfer, TRANSFER_TO_READ);
+}
+
+static bool end_reading(struct memcached_transfer *transfer)
+{
+	return go_to(transfer, transfer->entry->removes_after ? TRANSFER_TO_REMOVE : TRANSFER_DONE);
+}
+
+/* The value is that of a later write than the one that was found. */
+static bool forget_found(struct memcached_transfer *transfer)
+{
+	transfer->found_cas = transfer->parts.machine.version;
+	transfer->found_marks &= (uint8_t) ~(WIRE_REPLY_STALE | WIRE_REPLY_TAKEN);
+	return end_reading(transfer);
+}
+
+/* Parts tell a version. If that is not the CAS value that was found, the item has a stamp, or was written meanwhile. */
+static bool compare_found(struct memcached_transfer *transfer)
+{
+	if (transfer->found_cas == transfer->parts.machine.version)
+		return end_reading(transfer);
+	return transfer->found_cas != 0 && memcached_host_has_meta(host_of(transfer))
+		       ? go_to(transfer, TRANSFER_TO_CHECK)
+		       : forget_found(transfer);
+}
+
+static bool take_check(struct memcached_transfer *transfer)
+{
+	if (is_asking(transfer))
+		return false;
+	return result_of_question(transfer) == MEMCACHED_DONE &&
+			       transfer->entry->question.reply.version == transfer->found_cas
+		       ? end_reading(transfer)
+		       : forget_found(transfer);
+}
+
+/* A read whose item could not be removed fails. */
+static bool take_removal(struct memcached_transfer *transfer)
+{
+	if (is_asking(transfer))
+		return false;
+	if (is_read(transfer) && memcached_reply_error(result_of_question(transfer)))
+		return refuse(transfer, result_of_question(transfer));
+	return go_to(transfer, TRANSFER_DONE);
+}
+
+/* ms with N has found nothing to add to, and stores its own bytes. */
+static bool begin_creating(struct memcached_transfer *transfer)
+{
+	uint32_t ttl_s = transfer->meta.initial_ttl_s;
+
+	if (ttl_s == WIRE_META_OVER) {
+		transfer->total = transfer->added_size;
+		transfer->entry->question.reply = (struct wire_reply_op){ .status = WIRE_OK };
+		return go_to(transfer, TRANSFER_DONE);
+	}
+	drop_bytes(transfer);
+	if (!make_room(transfer, 0))
+		return read_again(transfer, 1);
+	memcpy(transfer->bytes, transfer->added, transfer->added_size);
+	transfer->total = transfer->added_size;
+	transfer->client_flags = transfer->meta.client_flags;
+	transfer->expires_at_ms =
+		ttl_s ? host_of(transfer)->core->now_ms + UINT64_C(1000) * ttl_s : 0;
+	transfer->op.opcode = WIRE_ADD;
+	transfer->op.flags = 0;
+	return go_to(transfer, TRANSFER_TO_WRITE);
+}
 
 static bool begin_reading(struct memcached_transfer *transfer)
 {
@@ -254,14 +370,14 @@ static bool go_on_reading(struct memcached_transfer *transfer)
 		return false;
 	if (transfer->parts.outcome != CORE_ANSWERED)
 		return refuse(transfer, MEMCACHED_NOT_YET);
+	if (machine->status == WIRE_NOT_FOUND && (transfer->meta.mode & WIRE_META_CREATE))
+		return begin_creating(transfer);
 	if (machine->status != WIRE_OK && machine->status != WIRE_RETRY)
 		return refuse(transfer, memcached_result_of_status(machine->status));
 	if (!transfer->bytes && wants_bytes(transfer->entry))
 		return read_again(transfer, 1);
-	if (transfer->cas != 0 && transfer->cas != machine->version)
-		return refuse(transfer, MEMCACHED_CHANGED);
 	transfer->client_flags = machine->client_flags;
-	return go_to(transfer, transfer->added ? TRANSFER_TO_TIME : TRANSFER_DONE);
+	return transfer->added ? go_to(transfer, TRANSFER_TO_TIME) : compare_found(transfer);
 }
 
 /* ---- writing ---- */
@@ -292,14 +408,36 @@ static bool begin_writing(struct memcached_transfer *transfer)
 		wire_put_u32(transfer->bytes + transfer->total, transfer->client_flags);
 	}
 	keep_expiry(transfer, &op);
+	if (transfer->is_wrapped)
+		wire_meta_wrap(&op, transfer->bytes, &transfer->meta);
 	/* what is stored in parts is no number for incr, however short it is */
-	if (transfer->added && transfer->cas != 0 && core_client_fits(host->client, &op))
+	if (transfer->added && core_client_fits(host->client, &op))
 		return ask_op(transfer, &op, TRANSFER_STORING);
 	if (core_transfer_write(&transfer->parts, &op, host->uploads, MEMCACHED_UPLOADS_MAX,
 				transfer->began_ms + MEMCACHED_TRANSFER_MS_MAX))
 		return go_to(transfer, TRANSFER_WRITING);
 	return has_lasted(transfer, MEMCACHED_TRANSFER_MS_MAX) ? refuse(transfer, MEMCACHED_NOT_YET)
 							       : starve(transfer);
+}
+
+/* Whether append or prepend have met another client's write, and begin again. */
+static bool is_overtaken(const struct memcached_transfer *transfer)
+{
+	const struct core_question *question = &transfer->entry->question;
+
+	if (!transfer->added || question->outcome != CORE_ANSWERED)
+		return false;
+	if (question->reply.status == WIRE_NOT_FOUND)
+		return transfer->meta.mode & WIRE_META_CREATE;
+	return question->reply.status == WIRE_EXISTS_ALREADY ||
+	       (question->reply.status == WIRE_VERSION_MISMATCH && transfer->cas == 0);
+}
+
+static bool take_stored(struct memcached_transfer *transfer)
+{
+	if (is_asking(transfer))
+		return false;
+	return is_overtaken(transfer) ? read_again(transfer, 0) : go_to(transfer, TRANSFER_DONE);
 }
 
 static bool go_on_writing(struct memcached_transfer *transfer)
@@ -318,7 +456,7 @@ static bool go_on_writing(struct memcached_transfer *transfer)
 						  .version = parts->machine.version };
 	if (parts->outcome != CORE_ANSWERED)
 		return go_to(transfer, TRANSFER_DONE);
-	if (status == WIRE_VERSION_MISMATCH && transfer->added)
+	if (is_overtaken(transfer))
 		return read_again(transfer, 0);
 	if (status == WIRE_TOO_LARGE || status == WIRE_NO_SPACE)
 		return refuse(transfer, memcached_result_of_status(status));
@@ -356,8 +494,9 @@ static bool extend(struct memcached_transfer *transfer)
 
 	if (question->outcome == CORE_OPEN)
 		return false;
-	if (question->outcome != CORE_ANSWERED || question->reply.status != WIRE_OK ||
-	    (transfer->added_size == 0 && !transfer->entry->form.is_binary))
+	if (is_overtaken(transfer))
+		return read_again(transfer, 0);
+	if (question->outcome != CORE_ANSWERED || question->reply.status != WIRE_OK)
 		return go_to(transfer, TRANSFER_DONE);
 	ttl_ms = wire_get_u64(question->reply.value);
 	core_question_end(host_of(transfer)->client, question);
@@ -371,7 +510,9 @@ static bool extend(struct memcached_transfer *transfer)
 		ttl_ms == WIRE_TTL_NEVER ? 0 : host_of(transfer)->core->now_ms + ttl_ms;
 	transfer->op.opcode = WIRE_CAS;
 	transfer->op.flags = WIRE_HAS_VERSION;
-	transfer->op.version = transfer->parts.machine.version;
+	transfer->op.version = transfer->cas ? transfer->cas : transfer->parts.machine.version;
+	if (transfer->cas != 0 && memcached_host_has_meta(host_of(transfer)))
+		transfer->op.flags |= WIRE_BY_CAS;
 	return go_to(transfer, TRANSFER_TO_WRITE);
 }
 
@@ -380,6 +521,8 @@ static bool extend(struct memcached_transfer *transfer)
 /* The time counts from when the client has said all. */
 static bool begin(struct memcached_transfer *transfer)
 {
+	const struct wire_reply_op *reply = &transfer->entry->question.reply;
+
 	if (transfer->missing > 0)
 		return false;
 	transfer->began_ms = host_of(transfer)->core->now_ms;
@@ -387,7 +530,16 @@ static bool begin(struct memcached_transfer *transfer)
 		return go_to(transfer, TRANSFER_DONE);
 	if (memcached_entry_extends(transfer->entry))
 		return begin_extending(transfer);
-	return go_to(transfer, transfer->bytes ? TRANSFER_TO_WRITE : TRANSFER_TO_READ);
+	if (transfer->bytes)
+		return go_to(transfer, TRANSFER_TO_WRITE);
+	note_found(transfer);
+	if (reply->opcode == WIRE_META) {
+		transfer->knows_ttl = true;
+		transfer->ttl_s = memcached_entry_ttl_s(transfer->entry,
+							wire_meta_found_read(reply->value).ttl_s);
+	}
+	return go_to(transfer, memcached_entry_has_to_claim(transfer->entry) ? TRANSFER_TO_CLAIM
+									     : TRANSFER_TO_READ);
 }
 
 static bool step(struct memcached_transfer *transfer)
@@ -395,10 +547,18 @@ static bool step(struct memcached_transfer *transfer)
 	switch (transfer->state) {
 	case TRANSFER_FILLING:
 		return begin(transfer);
+	case TRANSFER_TO_CLAIM:
+		return claim(transfer);
+	case TRANSFER_CLAIMING:
+		return take_claim(transfer);
 	case TRANSFER_TO_READ:
 		return begin_reading(transfer);
 	case TRANSFER_READING:
 		return go_on_reading(transfer);
+	case TRANSFER_TO_CHECK:
+		return ask(transfer, WIRE_EXISTS, TRANSFER_CHECKING);
+	case TRANSFER_CHECKING:
+		return take_check(transfer);
 	case TRANSFER_TO_TIME:
 		return ask(transfer, WIRE_TTL, TRANSFER_TIMING);
 	case TRANSFER_TIMING:
@@ -410,9 +570,9 @@ static bool step(struct memcached_transfer *transfer)
 	case TRANSFER_TO_REMOVE:
 		return ask(transfer, WIRE_DELETE, TRANSFER_REMOVING);
 	case TRANSFER_STORING:
+		return take_stored(transfer);
 	case TRANSFER_REMOVING:
-		return transfer->entry->question.outcome != CORE_OPEN &&
-		       go_to(transfer, TRANSFER_DONE);
+		return take_removal(transfer);
 	case TRANSFER_DONE:
 		break;
 	}
@@ -440,22 +600,21 @@ bool memcached_transfer_run(struct memcached_entry *entry)
 
 /* ---- telling ---- */
 
-static bool is_read(const struct memcached_transfer *transfer)
-{
-	return transfer->op.opcode == WIRE_GET && !memcached_entry_extends(transfer->entry);
-}
-
 void memcached_transfer_answer(const struct memcached_transfer *transfer,
 			       struct memcached_answer *answer)
 {
 	answer->key = transfer->key;
 	answer->key_size = transfer->op.key_size;
 	answer->client_flags = transfer->client_flags;
+	if (answer->result == MEMCACHED_DONE)
+		answer->value_size = transfer->total;
 	if (!is_read(transfer))
 		return;
 	answer->is_value_apart = true;
-	answer->value_size = transfer->total;
-	answer->cas = transfer->parts.machine.version;
+	answer->cas = transfer->found_cas;
+	answer->marks = transfer->found_marks;
+	if (transfer->knows_ttl)
+		answer->ttl_s = transfer->ttl_s;
 }
 
 bool memcached_transfer_write(struct memcached_transfer *transfer, struct memcached_output *output)

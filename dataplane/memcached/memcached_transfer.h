@@ -9,7 +9,11 @@
  * piece by piece, as the client takes it. core_transfer.h does the writing and reading.
  *
  * append and prepend with a large result read the value and its time to live, and store it with the new bytes by CAS. They begin again if
- * somebody else has written it meanwhile. With a CAS value they go this way whatever their size, and end if the item has another version.
+ * somebody else has written it meanwhile. With a CAS value they go this way whatever their size, and end if the item has another one. So do
+ * those of ms with N, E or s.
+ *
+ * Other reads that need a further step come here, too: an mg that has found a stale item claims it first, and a gat with a time that is
+ * past removes the item afterwards.
  *
  * Each belongs to an entry, and is under way when that is the first one of its session. So what came before is done, and nothing that
  * comes behind a store, and no write behind a read, is begun.
@@ -24,14 +28,18 @@
 
 enum memcached_transfer_state {
 	TRANSFER_FILLING, /* the client's bytes gather */
+	TRANSFER_TO_CLAIM,
+	TRANSFER_CLAIMING,
 	TRANSFER_TO_READ, /* when the time has come */
 	TRANSFER_READING,
+	TRANSFER_TO_CHECK, /* whether the CAS value that was found first is that of the value */
+	TRANSFER_CHECKING,
 	TRANSFER_TO_TIME, /* append and prepend: the time to live is to be asked for */
 	TRANSFER_TIMING,
 	TRANSFER_TO_WRITE, /* when an upload is free */
 	TRANSFER_WRITING,
-	TRANSFER_STORING, /* instead, where the result of an append with a CAS value fits a datagram */
-	TRANSFER_TO_REMOVE, /* what the key had, since the value that was to replace it was refused */
+	TRANSFER_STORING, /* instead, where the result of an append fits a datagram */
+	TRANSFER_TO_REMOVE, /* what the key had, since the value that was to replace it was refused, or its time is past */
 	TRANSFER_REMOVING,
 	TRANSFER_DONE,
 };
@@ -48,10 +56,16 @@ struct memcached_transfer {
 	uint64_t began_ms;      /* 0 = not under way yet */
 	uint64_t wait_until_ms; /* before it reads again */
 	uint32_t room;          /* bytes of 'bytes' that count against the host's limit */
-	uint8_t *bytes;         /* the value, and its end or its client flags */
+	uint8_t *bytes;         /* the value, and its end or what follows it in a request */
 	uint8_t *added;         /* what append or prepend brought; NULL = the command is neither */
 	uint32_t added_size;
-	uint64_t cas;              /* that the value must have to which they add; 0 = any */
+	uint64_t cas;        /* that the value must have to which they add; 0 = any */
+	uint64_t found_cas;  /* of a read: what the owner has told of the item, ... */
+	uint8_t found_marks; /* ... with enum wire_reply_flag */
+	bool knows_ttl;
+	int64_t ttl_s;
+	bool is_wrapped; /* 'op' goes in a META */
+	struct wire_meta meta;
 	uint64_t expires_at_ms;    /* of the value that they add to; 0 = never */
 	struct wire_request_op op; /* that stores the value, or a GET */
 	struct core_transfer parts;

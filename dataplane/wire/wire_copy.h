@@ -31,7 +31,7 @@
 enum wire_copy_kind {
 	WIRE_COPY_PUT = 1, /* the key has this value */
 	WIRE_COPY_TOUCH =
-		2, /* the key's value has this version, expiry and these client flags; no value */
+		2, /* the key's value has this version, expiry and these client flags; value: its stamp, if it has one */
 	WIRE_COPY_REMOVE = 3, /* the key has no value any more */
 	WIRE_COPY_FLUSH =
 		4, /* all values are flushed: now, or at 'expires_at_ms' when that is not 0; no key */
@@ -44,6 +44,8 @@ enum wire_copy_kind {
 	/* A write that must be dropped for so long; value: token u64, session_id u32, sequence u32, ms u32; no key. */
 	WIRE_COPY_RECALLED = 9,
 	WIRE_COPY_USE = 10, /* the key was used for the first time; only after WIRE_COPIED_EVICTS */
+	/* PUT of an item with a stamp, which follows the value. An older release would not see a flag, and take it for a part of the value. */
+	WIRE_COPY_PUT_STAMPED = 11,
 };
 
 enum wire_copy_flag {

@@ -82,9 +82,11 @@ enum wire_request_flag {
 	WIRE_CLIENT_FLAGS = 0x04, /* writes: the value ends with a u32 of them; reads: tell them */
 	WIRE_UPLOAD = 0x08,       /* the value is what PUT_PART has brought */
 	WIRE_TTL_SECONDS = 0x10,  /* ttl_ms counts seconds */
+	/* Versions are CAS values, as memcached has them: see wire_meta.h. Sent while the cluster has WIRE_FEATURE_META. */
+	WIRE_BY_CAS = 0x20,
 };
 #define WIRE_REQUEST_FLAGS_BASE 0x03u /* of every release */
-#define WIRE_REQUEST_FLAGS_KNOWN 0x1fu
+#define WIRE_REQUEST_FLAGS_KNOWN 0x1fu /* with those that are the bit of their feature */
 
 /* What not every release understands. An operation that needs a feature is executed while all nodes of the cluster have it, which
  * HELLO_REPLY tells; else its answer is UNSUPPORTED. A feature that is a request flag has the flag's bit.
@@ -98,6 +100,7 @@ enum wire_feature {
 	WIRE_FEATURE_PREPEND = 0x80,
 	WIRE_FEATURE_COPIES =
 		0x100, /* COPY, COPIED and RECALL. Clients are told only by nodes that keep copies */
+	WIRE_FEATURE_META = 0x200, /* META and BY_CAS: items may have stamps */
 };
 
 /* Reply operation:
@@ -119,6 +122,13 @@ enum wire_reply_flag {
 		0x01, /* the value ends with a u32 of the item's client flags, which are not 0 */
 	WIRE_REPLY_NOT_SEEN = 0x02, /* of RECALL: the node has no answer of that write */
 	WIRE_REPLY_TOO_FEW_COPIES = 0x04, /* of UNAVAILABLE: see WIRE_TOO_FEW_COPIES */
+	/* Of GET with BY_CAS, and of META's GET: the item as it was found. */
+	WIRE_REPLY_STALE = 0x08,
+	WIRE_REPLY_TAKEN = 0x10, /* another client was told to renew it */
+	/* Of META's GET alone. */
+	WIRE_REPLY_WON = 0x20,  /* this client is to renew it */
+	WIRE_REPLY_USED = 0x40, /* the key was used before */
+	WIRE_REPLY_CREATED = 0x80,
 };
 
 #define WIRE_CLIENT_FLAGS_SIZE 4u
@@ -150,6 +160,7 @@ enum wire_reply_flag {
  *                number may have blanks behind it. With HAS_VERSION only that version: VERSION_MISMATCH.
  * PREPEND        as APPEND, at the beginning
  * RECALL         what became of a write whose answer never came: see wire_recall.h
+ * META           another operation, with what memcached's meta commands add to it: see wire_meta.h
  */
 enum wire_opcode {
 	WIRE_GET = 1,
@@ -170,7 +181,8 @@ enum wire_opcode {
 	WIRE_COUNT = 16,
 	WIRE_PREPEND = 17,
 	WIRE_RECALL = 18,
-	WIRE_OPCODE_COUNT = 19,
+	WIRE_META = 19,
+	WIRE_OPCODE_COUNT = 20,
 };
 #define WIRE_TTL_NEVER UINT64_MAX
 

@@ -11,7 +11,7 @@
 /* What this release understands, of enum wire_feature. */
 #define WIRE_FEATURES                                                                              \
 	(WIRE_FEATURE_CLIENT_FLAGS | WIRE_FEATURE_LARGE_VALUES | WIRE_FEATURE_TTL_SECONDS |        \
-	 WIRE_FEATURE_FLUSH | WIRE_FEATURE_COUNT | WIRE_FEATURE_PREPEND)
+	 WIRE_FEATURE_FLUSH | WIRE_FEATURE_COUNT | WIRE_FEATURE_PREPEND | WIRE_FEATURE_META)
 
 struct wire_opcode_rule {
 	uint8_t flags_allowed; /* of enum wire_request_flag */
@@ -52,10 +52,10 @@ static inline uint32_t wire_opcode_reply_size(uint32_t opcode)
 	return WIRE_REPLY_OP_SIZE + wire_opcode_rule(opcode)->number_size;
 }
 
-/* Request flags that 'features' allow. */
+/* Request flags that 'features' allow. Members learn of a feature at different times, and a read must not fail for that: so BY_CAS needs none. */
 static inline uint32_t wire_request_flags(uint32_t features)
 {
-	return WIRE_REQUEST_FLAGS_BASE | (features & WIRE_REQUEST_FLAGS_KNOWN);
+	return WIRE_REQUEST_FLAGS_BASE | WIRE_BY_CAS | (features & WIRE_REQUEST_FLAGS_KNOWN);
 }
 
 /* Whether the value, whose size is within the rule's limits, can be what the opcode and the flags say. */

@@ -6,6 +6,8 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "dataplane/wire/wire_meta.h"
+
 static void begin_round(struct wire_transfer *transfer)
 {
 	transfer->state = transfer->is_read ? WIRE_TRANSFER_SIZING : WIRE_TRANSFER_WRITING;
@@ -107,8 +109,7 @@ uint32_t wire_transfer_value_size(const struct wire_transfer *transfer,
 				  const struct wire_request_op *whole)
 {
 	if (wire_transfer_is_publication(part))
-		return WIRE_UPLOAD_SIZE +
-		       (whole->flags & WIRE_CLIENT_FLAGS ? WIRE_CLIENT_FLAGS_SIZE : 0);
+		return WIRE_UPLOAD_SIZE + wire_trailer_size(whole);
 	return transfer->is_read ? WIRE_GET_PART_SIZE : WIRE_PUT_PART_SIZE + part->size;
 }
 
@@ -123,9 +124,9 @@ struct wire_request_op wire_transfer_request(const struct wire_transfer *transfe
 		op.flags |= WIRE_UPLOAD;
 		wire_upload_write(value,
 				  &(struct wire_upload){ transfer->upload, transfer->total });
-		if (whole->flags & WIRE_CLIENT_FLAGS)
+		if (wire_trailer_size(whole) > 0)
 			memcpy(value + WIRE_UPLOAD_SIZE, whole->value + transfer->total,
-			       WIRE_CLIENT_FLAGS_SIZE);
+			       wire_trailer_size(whole));
 	} else if (transfer->is_read) {
 		bool is_first = transfer->state == WIRE_TRANSFER_SIZING;
 

@@ -63,7 +63,7 @@ struct copy_source {
 	uint64_t piece_copy;    /* whose value is coming in pieces: of this copy, ... */
 	uint64_t piece_version; /* ... the item of this version, ... */
 	uint32_t piece_size;    /* ... so many bytes up to now */
-	uint8_t pieces[VALUE_SIZE_MAX];
+	uint8_t pieces[ITEM_BODY_SIZE_MAX];
 };
 
 struct copy_apply {
@@ -381,6 +381,12 @@ static bool write_all(struct copy_apply *apply)
 	return true;
 }
 
+static bool is_stamped(const struct wire_copy_record *record)
+{
+	return record->kind == WIRE_COPY_PUT_STAMPED ||
+	       (record->kind == WIRE_COPY_TOUCH && record->value_size == ITEM_STAMP_SIZE);
+}
+
 static struct copied_write *add_write(struct copy_apply *apply, uint16_t partition,
 				      enum copied_kind kind, const struct wire_copy_record *record)
 {
@@ -406,6 +412,7 @@ static struct copied_write *add_write(struct copy_apply *apply, uint16_t partiti
 			.value_size = record->value_size,
 			.large = record->flags & ITEM_LARGE,
 			.marks = record->marks & ITEM_MARKS,
+			.is_stamped = is_stamped(record),
 		},
 	};
 	return write;
@@ -435,7 +442,7 @@ static bool take_piece(struct copy_apply *apply, uint16_t partition,
 		source->piece_size = 0;
 	source->piece_copy = apply->taken[partition].copy;
 	source->piece_version = record->version;
-	if (source->piece_size + record->value_size > VALUE_SIZE_MAX) {
+	if (source->piece_size + record->value_size > ITEM_BODY_SIZE_MAX) {
 		give_up(apply, partition, WIRE_REFUSED_MALFORMED);
 		return true;
 	}
@@ -452,7 +459,8 @@ static bool take_last_piece(struct copy_apply *apply, uint16_t partition,
 	struct copied_write *write;
 
 	if (!is_going_on(apply, partition, record) ||
-	    source->piece_size + record->value_size > VALUE_SIZE_MAX) {
+	    record_bare_size(source->piece_size + record->value_size, is_stamped(record)) >
+		    VALUE_SIZE_MAX) {
 		give_up(apply, partition, WIRE_REFUSED_DIFFERS);
 		return true;
 	}
@@ -468,14 +476,16 @@ static bool take_last_piece(struct copy_apply *apply, uint16_t partition,
 
 static bool makes_sense(const struct wire_copy_record *record)
 {
+	uint32_t size = record_bare_size(record->value_size, is_stamped(record));
 	struct large_manifest manifest;
 
+	/* the last piece may have less than the stamp */
 	if (record->key_size == 0 || record->key_size > KEY_SIZE_MAX ||
-	    record->value_size > VALUE_SIZE_MAX)
+	    (size > VALUE_SIZE_MAX && !(record->flags & WIRE_COPY_CONTINUED)))
 		return false;
 	if (!(record->flags & WIRE_COPY_MANIFEST))
 		return true;
-	if (record->value_size != LARGE_MANIFEST_SIZE || (record->flags & WIRE_COPY_PART))
+	if (size != LARGE_MANIFEST_SIZE || (record->flags & WIRE_COPY_PART))
 		return false;
 	manifest = large_manifest_read(record->value);
 	return large_manifest_is_valid(&manifest);
@@ -504,7 +514,8 @@ static bool take_put(struct copy_apply *apply, uint16_t partition,
 static bool take_keyed(struct copy_apply *apply, uint16_t partition, enum copied_kind kind,
 		       const struct wire_copy_record *record)
 {
-	if (record->key_size > 0 && record->key_size <= KEY_SIZE_MAX && record->value_size == 0)
+	if (record->key_size > 0 && record->key_size <= KEY_SIZE_MAX &&
+	    (record->value_size == 0 || is_stamped(record)))
 		add_write(apply, partition, kind, record);
 	else
 		give_up(apply, partition, WIRE_REFUSED_MALFORMED);
@@ -595,6 +606,7 @@ static bool take_record(struct copy_apply *apply, uint16_t partition,
 		return false;
 	switch ((enum wire_copy_kind)record->kind) {
 	case WIRE_COPY_PUT:
+	case WIRE_COPY_PUT_STAMPED:
 		return take_put(apply, partition, record);
 	case WIRE_COPY_TOUCH:
 		return take_keyed(apply, partition, COPIED_TOUCH, record);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Backups get the answer of each write, so that a client can ask the next owner for it. */
+#include "dataplane/wire/wire_meta.h"
 #include "dataplane/wire/wire_recall.h"
 #include "dataplane/worker/copy_core.h"
 #include "dataplane/worker/request_execute.h"
@@ -39,8 +40,10 @@ static void tell_backups(struct copy_outs *outs, uint64_t tag, const uint8_t *an
 	}
 }
 
-static bool may_need_memory(uint8_t opcode)
+static bool may_need_memory(const struct wire_request_op *op)
 {
+	uint8_t opcode = wire_meta_opcode(op);
+
 	return wire_opcode_rule(opcode)->is_write && opcode != WIRE_DELETE &&
 	       opcode != WIRE_FLUSH && opcode != WIRE_TOUCH && opcode != WIRE_GET_AND_TOUCH;
 }
@@ -56,7 +59,7 @@ void copy_recall_execute(struct core *core, struct request *request, uint32_t fi
 		enum wire_status room = copy_send_room(core, partition);
 
 		if (unlikely(room != WIRE_OK) && op->refusal == WIRE_OK &&
-		    may_need_memory(op->wire.opcode))
+		    may_need_memory(&op->wire))
 			op->refusal = (uint8_t)room;
 		request_execute(core, request, i);
 		if (op->refusal == WIRE_OK && wire_opcode_rule(op->wire.opcode)->is_write &&

@@ -26,11 +26,11 @@ static void put(struct copy_stream *stream, const struct wire_copy_record *recor
 static void put_item(struct copy_stream *stream, const struct item *item)
 {
 	const struct wire_copy_record record = {
-		.kind = WIRE_COPY_PUT,
+		.kind = item_is_stamped(item) ? WIRE_COPY_PUT_STAMPED : WIRE_COPY_PUT,
 		.flags = item_flags(item) & ITEM_LARGE,
 		.marks = item_flags(item) & ITEM_MARKS,
 		.key_size = item->key_size,
-		.value_size = (uint16_t)item_value_size(item),
+		.value_size = (uint16_t)item_body_size(item),
 		.client_flags = item_client_flags(item),
 		.version = item->version,
 		.expires_at_ms = item_expires_at_ms(item),
@@ -71,6 +71,8 @@ static void put_touch(struct copy_stream *stream, const struct item *item)
 		.version = item->version,
 		.expires_at_ms = item_expires_at_ms(item),
 		.key = item_key(item),
+		.value = item_value(item) + item_value_size(item),
+		.value_size = item_is_stamped(item) ? ITEM_STAMP_SIZE : 0,
 	};
 
 	put(stream, &record);

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
+#include "dataplane/wire/wire_meta.h"
 #include "dataplane/wire/wire_opcode.h"
 #include "dataplane/wire/wire_partition.h"
 #include "dataplane/wire/wire_recall.h"
@@ -611,10 +612,14 @@ static bool take_recalled(struct core_client *client, struct core_question *ques
 {
 	const struct core_parcel *write = question->unanswered;
 	struct wire_reply_op *reply = &question->reply;
+	struct wire_request_op op = { 0 };
 
-	if (!wire_recall_conclude(reply, write->bytes[question->unanswered_at],
+	wire_request_op_read(write->bytes + question->unanswered_at, write->bytes + write->size,
+			     &op);
+	if (!wire_recall_conclude(reply, wire_meta_opcode(&op),
 				  core_client_now_ms(client) - write->opened_ms))
 		return false;
+	reply->opcode = op.opcode;
 	reply->value = memcpy(question->number, reply->value, sizeof(question->number));
 	end_recall(client, question);
 	return true;
@@ -807,7 +812,7 @@ static struct wire_request_op successor(const struct wire_request_op *op, uint8_
 					.key_size = op->key_size };
 
 	if (opcode == WIRE_TOUCH) {
-		next.flags = op->flags & (WIRE_HAS_TTL | WIRE_TTL_SECONDS);
+		next.flags = op->flags & (WIRE_HAS_TTL | WIRE_TTL_SECONDS | WIRE_BY_CAS);
 		next.ttl_ms = op->ttl_ms;
 	}
 	return next;

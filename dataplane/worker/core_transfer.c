@@ -4,6 +4,7 @@
 
 #include <assert.h>
 
+#include "dataplane/wire/wire_meta.h"
 #include "dataplane/worker/core_state.h"
 #include "storage/large_value.h"
 
@@ -35,7 +36,6 @@ void core_transfer_read(struct core_transfer *transfer, const struct wire_reques
 bool core_transfer_write(struct core_transfer *transfer, const struct wire_request_op *write,
 			 struct core_upload *uploads, uint32_t upload_count, uint64_t deadline_ms)
 {
-	uint32_t flags_size = write->flags & WIRE_CLIENT_FLAGS ? WIRE_CLIENT_FLAGS_SIZE : 0;
 	struct wire_transfer_limits limits = { 0, CORE_TRANSFER_PARTS_MAX, deadline_ms };
 	struct core_upload *upload = uploads;
 
@@ -49,8 +49,8 @@ bool core_transfer_write(struct core_transfer *transfer, const struct wire_reque
 	transfer->whole = *write;
 	transfer->outcome = CORE_ANSWERED;
 	limits.part_size = put_part_size(transfer);
-	wire_transfer_init_write(&transfer->machine, limits, write->value_size - flags_size,
-				 ++upload->number);
+	wire_transfer_init_write(&transfer->machine, limits,
+				 write->value_size - wire_trailer_size(write), ++upload->number);
 	return true;
 }
 

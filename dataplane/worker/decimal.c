@@ -46,6 +46,23 @@ bool decimal_read_unsigned(const uint8_t *text, uint32_t size, uint64_t *value)
 	return true;
 }
 
+static bool is_space(uint8_t byte)
+{
+	return byte == ' ' || (byte >= '\t' && byte <= '\r');
+}
+
+bool decimal_read_loosely(const uint8_t *text, uint32_t size, uint64_t *value)
+{
+	uint32_t first = 0, end;
+
+	while (first < size && is_space(text[first]))
+		first++;
+	first += first < size && text[first] == '+';
+	for (end = first; end < size && !is_space(text[end]) && text[end] != '\0';)
+		end++;
+	return decimal_read_unsigned(text + first, end - first, value);
+}
+
 uint32_t decimal_write_unsigned(uint8_t *text, uint64_t value)
 {
 	uint8_t digits[DECIMAL_SIZE_MAX];

@@ -21,6 +21,9 @@ uint32_t decimal_write(uint8_t *text, int64_t value);
  * where a number got shorter.
  */
 bool decimal_read_unsigned(const uint8_t *text, uint32_t size, uint64_t *value);
+
+/* As memcached reads a counter: white space and a '+' may come first, and anything may follow white space or a zero byte. */
+bool decimal_read_loosely(const uint8_t *text, uint32_t size, uint64_t *value);
 uint32_t decimal_write_unsigned(uint8_t *text, uint64_t value);
 
 #endif

@@ -5,6 +5,7 @@
 #include "dataplane/worker/copy_core.h"
 #include "dataplane/worker/request_execution.h"
 #include "dataplane/worker/request_forward.h"
+#include "dataplane/worker/request_meta.h"
 #include "dataplane/worker/request_part.h"
 #include "dataplane/worker/request_update.h"
 
@@ -18,6 +19,19 @@ static_assert((int)STATUS_OK == WIRE_OK && (int)STATUS_NOT_FOUND == WIRE_NOT_FOU
 
 /* ---- reads ---- */
 
+/* The item is large, or has a stamp. */
+static void reply_unusual(const struct execution *e, const struct item *item)
+{
+	uint8_t *answer = e->request->at;
+
+	if (value_fits(e, item))
+		reply_value(e, item, WIRE_OK, version_for(e, item));
+	else
+		reply(e, WIRE_TOO_LARGE, version_for(e, item));
+	if (e->op->flags & WIRE_BY_CAS)
+		answer[WIRE_AT_REPLY_FLAGS] |= reply_flags_of(item_stamp(item));
+}
+
 static inline void execute_get(const struct execution *e)
 {
 	struct item *item = live_item(e);
@@ -27,8 +41,10 @@ static inline void execute_get(const struct execution *e)
 		reply(e, WIRE_NOT_FOUND, 0);
 		return;
 	}
-	if (likely(value_fits(e, item)))
-		reply_value(e, item, WIRE_OK, item->version);
+	if (unlikely(item_flags(item) & (ITEM_MANIFEST | ITEM_STAMPED)))
+		reply_unusual(e, item);
+	else if (likely(bytes_fit(e, item, item_body_size(item))))
+		reply_bytes(e, item, item_body_size(item), WIRE_OK, item->version);
 	else
 		reply(e, WIRE_TOO_LARGE, item->version);
 }
@@ -37,7 +53,7 @@ static void execute_exists(const struct execution *e)
 {
 	const struct item *item = live_item(e);
 
-	reply(e, item ? WIRE_OK : WIRE_NOT_FOUND, item ? item->version : 0);
+	reply(e, item ? WIRE_OK : WIRE_NOT_FOUND, item ? version_for(e, item) : 0);
 }
 
 static void execute_ttl(const struct execution *e)
@@ -104,8 +120,8 @@ static void execute_cas(const struct execution *e)
 
 	if (!item)
 		reply(e, WIRE_NOT_FOUND, 0);
-	else if (item->version != e->op->version)
-		reply(e, WIRE_VERSION_MISMATCH, item->version);
+	else if (version_for(e, item) != e->op->version)
+		reply(e, WIRE_VERSION_MISMATCH, version_for(e, item));
 	else
 		execute_set(e);
 }
@@ -120,8 +136,8 @@ static void execute_delete(const struct execution *e)
 		reply(e, WIRE_NOT_FOUND, 0);
 		return;
 	}
-	if ((e->op->flags & WIRE_HAS_VERSION) && item->version != e->op->version) {
-		reply(e, WIRE_VERSION_MISMATCH, item->version);
+	if ((e->op->flags & WIRE_HAS_VERSION) && version_for(e, item) != e->op->version) {
+		reply(e, WIRE_VERSION_MISMATCH, version_for(e, item));
 		return;
 	}
 	status = shard_remove(e->core->shard, &e->core->batch.keys, e->i, &version);
@@ -136,6 +152,11 @@ static void execute_flush(const struct execution *e)
 }
 
 /* ---- the table ---- */
+
+static request_handler *const in_meta[WIRE_OPCODE_COUNT] = {
+	[WIRE_SET] = execute_set, [WIRE_ADD] = execute_add,       [WIRE_REPLACE] = execute_replace,
+	[WIRE_CAS] = execute_cas, [WIRE_DELETE] = execute_delete, [WIRE_COUNT] = request_count,
+};
 
 static void execute_refused(const struct execution *e, enum wire_status refusal)
 {
@@ -153,7 +174,7 @@ static void execute_refused(const struct execution *e, enum wire_status refusal)
 static void execute(struct core *core, struct request *request, uint32_t i)
 {
 	const struct request_op *op = &core->batch.ops[i];
-	const struct execution e = { core, request, &op->wire, i };
+	const struct execution e = { core, request, &op->wire, i, NULL };
 
 	request->reserved -= wire_opcode_reply_size(op->wire.opcode);
 	if (unlikely(op->refusal != WIRE_OK)) {
@@ -216,6 +237,9 @@ static void execute(struct core *core, struct request *request, uint32_t i)
 	case WIRE_RECALL:
 		copy_recall_answer(&e);
 		break;
+	case WIRE_META:
+		request_meta(&e, in_meta);
+		break;
 	/* Refused as long as no node says that it has the feature. */
 	case WIRE_OPCODE_COUNT:
 		break;
@@ -237,7 +261,7 @@ __attribute__((flatten)) static void execute_plain_get(struct core *core, struct
 						       uint32_t i)
 {
 	static const struct wire_request_op get = { .opcode = WIRE_GET };
-	const struct execution e = { core, request, &get, i };
+	const struct execution e = { core, request, &get, i, NULL };
 
 	request->reserved -= WIRE_REPLY_OP_SIZE;
 	core_count_op(&core->counters, WIRE_GET);

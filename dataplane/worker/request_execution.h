@@ -10,12 +10,20 @@
 #include "dataplane/worker/request_reply.h"
 #include "storage/large_value.h"
 
+/* What META decides about the item that the operation in it makes. */
+struct execution_extra {
+	struct item_stamp stamp; /* all 0 = it gets none */
+	bool sets_expiry;
+	uint64_t expires_at_ms;
+};
+
 /* One operation in execution. A handler reads it first and writes the reply last, for both may be the same bytes. */
 struct execution {
 	struct core *core;
 	struct request *request;
 	const struct wire_request_op *op;
-	uint32_t i; /* in the batch */
+	uint32_t i;                          /* in the batch */
+	const struct execution_extra *extra; /* NULL, but in a META */
 };
 
 /* Whether the item counts as absent since its partition was flushed; it may be another worker's. */
@@ -59,7 +67,25 @@ static inline struct item *live_item(const struct execution *e)
 	return item;
 }
 
+/* The item's version, as the operation compares and tells it. */
+static inline uint64_t version_for(const struct execution *e, const struct item *item)
+{
+	return e->op->flags & WIRE_BY_CAS ? item_stamp(item).cas : item->version;
+}
+
+/* Whether all members can take an item with a stamp. */
+static inline bool may_stamp(const struct execution *e)
+{
+	return e->core->route->features & WIRE_FEATURE_META;
+}
+
 /* ---- answers ---- */
+
+static inline uint8_t reply_flags_of(struct item_stamp stamp)
+{
+	return (stamp.marks & STAMP_STALE ? WIRE_REPLY_STALE : 0) |
+	       (stamp.marks & STAMP_TAKEN ? WIRE_REPLY_TAKEN : 0);
+}
 
 static inline void reply(const struct execution *e, enum wire_status status, uint64_t version)
 {
@@ -79,19 +105,23 @@ static inline uint32_t told_client_flags(const struct execution *e, const struct
 	return unlikely(e->op->flags & WIRE_CLIENT_FLAGS) ? item_client_flags(item) : 0;
 }
 
-static inline bool value_fits(const struct execution *e, const struct item *item)
+/* For an item whose value has 'size' bytes, and is no manifest. */
+static inline bool bytes_fit(const struct execution *e, const struct item *item, uint32_t size)
 {
 	uint32_t flags_size = told_client_flags(e, item) ? WIRE_CLIENT_FLAGS_SIZE : 0;
 
-	return item_value_size(item) + flags_size <= request_reply_room(e->request) &&
-	       !item_is_manifest(item);
+	return size + flags_size <= request_reply_room(e->request);
 }
 
-static inline void reply_value(const struct execution *e, const struct item *item,
+static inline bool value_fits(const struct execution *e, const struct item *item)
+{
+	return bytes_fit(e, item, item_value_size(item)) && !item_is_manifest(item);
+}
+
+static inline void reply_bytes(const struct execution *e, const struct item *item, uint32_t size,
 			       enum wire_status status, uint64_t version)
 {
 	uint32_t client_flags = told_client_flags(e, item);
-	uint32_t size = item_value_size(item);
 	uint8_t *value = request_reply_open(e->core, e->request, e->op->opcode, status, version,
 					    size + (client_flags ? WIRE_CLIENT_FLAGS_SIZE : 0));
 
@@ -100,6 +130,12 @@ static inline void reply_value(const struct execution *e, const struct item *ite
 		(value - WIRE_REPLY_OP_SIZE)[WIRE_AT_REPLY_FLAGS] = WIRE_REPLY_CLIENT_FLAGS;
 		wire_put_u32(value + size, client_flags);
 	}
+}
+
+static inline void reply_value(const struct execution *e, const struct item *item,
+			       enum wire_status status, uint64_t version)
+{
+	reply_bytes(e, item, item_value_size(item), status, version);
 }
 
 /* The reply to a write that was not done. */
@@ -134,10 +170,44 @@ static inline bool is_readable(const struct execution *e, uint32_t value_size,
 	       e->core->shared->value_size_max;
 }
 
+/* As create_item(), with a stamp unless that is all 0. */
+static inline struct item *create_stamped(const struct execution *e, uint32_t value_size,
+					  struct item_attributes attributes,
+					  struct item_stamp stamp)
+{
+	bool has_stamp = stamp.cas != 0 || stamp.marks != 0;
+	struct item *item =
+		shard_item_create(e->core->shard, &e->core->batch.keys.keys[e->i],
+				  value_size + (has_stamp ? ITEM_STAMP_SIZE : 0), attributes);
+
+	if (item && has_stamp)
+		item_stamp_write(item, stamp);
+	return item;
+}
+
+/* A new item with the value and client flags of 'old'. */
+static inline struct item *create_like(const struct execution *e, const struct item *old,
+				       uint64_t expires_at_ms, struct item_stamp stamp)
+{
+	const struct item_attributes attributes = { expires_at_ms, item_client_flags(old) };
+	struct item *item = create_stamped(e, item_value_size(old), attributes, stamp);
+
+	if (!item)
+		return NULL;
+	rte_memcpy(item_value_unpublished(item), item_value(old), item_value_size(old));
+	item->flags |= item_flags(old) & ITEM_MANIFEST; /* it takes over the parts */
+	return item;
+}
+
 /* A new item for the key, not yet published; NULL without memory. */
 static inline struct item *create_item(const struct execution *e, uint32_t value_size,
 				       struct item_attributes attributes)
 {
+	if (unlikely(e->extra)) {
+		if (e->extra->sets_expiry)
+			attributes.expires_at_ms = e->extra->expires_at_ms;
+		return create_stamped(e, value_size, attributes, e->extra->stamp);
+	}
 	return shard_item_create(e->core->shard, &e->core->batch.keys.keys[e->i], value_size,
 				 attributes);
 }

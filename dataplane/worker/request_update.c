@@ -79,14 +79,15 @@ static uint64_t count_on(const struct execution *e, uint64_t number)
 static void count_item(const struct execution *e, const struct item *item)
 {
 	struct item_attributes attributes = item_attributes(item);
+	bool (*read)(const uint8_t *, uint32_t, uint64_t *) =
+		e->op->flags & WIRE_BY_CAS ? decimal_read_loosely : decimal_read_unsigned;
 	uint64_t number;
 
-	if ((e->op->flags & WIRE_HAS_VERSION) && item->version != e->op->version) {
-		reply(e, WIRE_VERSION_MISMATCH, item->version);
+	if ((e->op->flags & WIRE_HAS_VERSION) && version_for(e, item) != e->op->version) {
+		reply(e, WIRE_VERSION_MISMATCH, version_for(e, item));
 		return;
 	}
-	if (item_is_manifest(item) ||
-	    !decimal_read_unsigned(item_value(item), item_value_size(item), &number)) {
+	if (item_is_manifest(item) || !read(item_value(item), item_value_size(item), &number)) {
 		reply(e, WIRE_NOT_A_NUMBER, item->version);
 		return;
 	}
@@ -147,28 +148,29 @@ void request_prepend(const struct execution *e)
 
 /* ---- another expiry ---- */
 
-static struct item *create_touched(const struct execution *e, const struct item *old)
+/* It has a new version in any case. A stamp that is there stays; BY_CAS makes one, so that the CAS value stays. */
+static enum wire_status touch(const struct execution *e, const struct item *old, uint64_t *version)
 {
-	struct item_attributes attributes = item_attributes(old);
-	struct item *item;
+	bool has_stamp = item_is_stamped(old) || ((e->op->flags & WIRE_BY_CAS) && may_stamp(e));
+	const struct item_stamp stamp = has_stamp ? item_stamp(old) : (struct item_stamp){ 0 };
+	struct item *item = create_like(e, old, expiry_of(e), stamp);
+	enum wire_status status = publish(e, item, version);
 
-	attributes.expires_at_ms = expiry_of(e);
-	item = create_item(e, item_value_size(old), attributes);
-	if (!item)
-		return NULL;
-	rte_memcpy(item_value_unpublished(item), item_value(old), item_value_size(old));
-	item->flags |= item_flags(old) & ITEM_MANIFEST; /* it takes over the parts */
-	return item;
+	if (status == WIRE_OK)
+		*version = version_for(e, item);
+	return status;
 }
 
 void request_touch(const struct execution *e)
 {
 	const struct item *old = live_item(e);
+	uint64_t version = 0;
+	enum wire_status status = old ? touch(e, old, &version) : WIRE_NOT_FOUND;
 
-	if (old)
-		publish_and_reply(e, create_touched(e, old));
+	if (status == WIRE_OK)
+		reply(e, WIRE_OK, version);
 	else
-		reply(e, WIRE_NOT_FOUND, 0);
+		reply_undone(e, status);
 }
 
 /* Either both, or, when the value finds no room in the reply, neither. A full node cannot store the item anew, and gives its
@@ -186,15 +188,15 @@ void request_get_and_touch(const struct execution *e)
 		return;
 	}
 	if (!value_fits(e, old)) {
-		reply(e, WIRE_TOO_LARGE, old->version);
+		reply(e, WIRE_TOO_LARGE, version_for(e, old));
 		return;
 	}
-	status = publish(e, create_touched(e, old), &version);
+	status = touch(e, old, &version);
 	if (status == WIRE_OK)
 		/* 'old' is retired, and ours to read until the turn's end */
 		reply_value(e, old, WIRE_OK, version);
 	else if (status == WIRE_NO_SPACE)
-		reply_value(e, old, WIRE_NO_SPACE, old->version);
+		reply_value(e, old, WIRE_NO_SPACE, version_for(e, old));
 	else
 		reply_undone(e, status);
 }

@@ -7,6 +7,7 @@
 #include "dataplane/net/packet_build.h"
 #include "dataplane/wire/wire_hello.h"
 #include "dataplane/wire/wire_map.h"
+#include "dataplane/wire/wire_meta.h"
 #include "dataplane/wire/wire_partition.h"
 #include "dataplane/worker/request_execute.h"
 #include "tests/fuzz/fuzz_frame.h"
@@ -80,12 +81,25 @@ static bool has_value(uint8_t opcode)
 	       opcode == WIRE_CAS || opcode == WIRE_APPEND;
 }
 
+static void add_meta(struct story *story, struct wire_request_op *op, uint8_t *value)
+{
+	struct wire_meta meta = { .mode = fuzz_u8(&story->reader) };
+
+	meta.initial_ttl_s = (uint32_t)fuzz_u8(&story->reader) - 1;
+	meta.renew_s = fuzz_u8(&story->reader);
+	meta.cas = fuzz_u8(&story->reader);
+	op->opcode = fuzz_u8(&story->reader) % (WIRE_OPCODE_COUNT + 1);
+	op->value_size = fuzz_u8(&story->reader) % 32;
+	fill_value(story, value, op->value_size);
+	wire_meta_wrap(op, value, &meta);
+}
+
 /* Adds an operation; false when the datagram is full. */
 static bool add_operation(struct story *story)
 {
 	uint8_t value[1500];
 	uint8_t key[WIRE_KEY_SIZE_MAX];
-	uint8_t opcode = (uint8_t)(fuzz_u8(&story->reader) % (WIRE_OPCODE_COUNT + 1));
+	uint8_t opcode = (uint8_t)(fuzz_u8(&story->reader) % WIRE_OPCODE_COUNT); /* 0 is unknown */
 	struct wire_request_op op = {
 		.opcode = opcode,
 		.flags = flags_of(story, opcode),
@@ -99,6 +113,8 @@ static bool add_operation(struct story *story)
 	else if (has_value(opcode))
 		op.value_size = value_size_of(story);
 	fill_value(story, value, op.value_size);
+	if (opcode == WIRE_META)
+		add_meta(story, &op, value);
 	if (op.flags & WIRE_HAS_TTL)
 		op.ttl_ms = fuzz_u16(&story->reader);
 	if (op.flags & WIRE_HAS_VERSION)

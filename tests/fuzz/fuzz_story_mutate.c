@@ -55,6 +55,8 @@ static void put_operation(struct writer *writer, unsigned *seed)
 		 opcode == WIRE_CAS || opcode == WIRE_APPEND)
 		put(writer, fuzz_below(seed, 14));
 	put(writer, fuzz_below(seed, 64)); /* what the value is filled with */
+	for (uint32_t i = 0; opcode == WIRE_META && i < 7; i++) /* see add_meta() */
+		put(writer, i == 0 ? byte_of(seed) : fuzz_below(seed, 2) * fuzz_below(seed, 20));
 	if (has_ttl || opcode == WIRE_TOUCH || opcode == WIRE_GET_AND_TOUCH) {
 		put(writer, fuzz_below(seed, 2));
 		put(writer, byte_of(seed));

@@ -46,6 +46,14 @@ static uint64_t digest_of(const struct memcached_command *command)
 
 		digest = add_bytes(digest, more, sizeof(more));
 	}
+	if (command->is_meta) {
+		const struct memcached_wishes *wishes = &command->wishes;
+		const uint64_t more[] = { wishes->peeks, wishes->invalidates, wishes->empties,
+					  wishes->new_cas, (uint64_t)wishes->renewal };
+
+		FUZZ_CHECK(command->meta.return_count <= MEMCACHED_RETURNS_MAX);
+		digest = add_bytes(digest, more, sizeof(more));
+	}
 	digest = add_bytes(digest, command->key, command->key_size);
 	if (command->value)
 		digest = add_bytes(digest, command->value, command->value_size);

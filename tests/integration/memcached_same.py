@@ -75,6 +75,8 @@ CONVERSATIONS = [
     b"ma mm\r\nma mm q\r\nma mm N0\r\nma mm v\r\nma mm D10 v t c k O1\r\nma mm MD D5 v\r\nma mm M+ D5\r\nma mm Mi v\r\n"
     b"ma mm Mincr v\r\nma mm q v\r\n",
     b"ma nn N30 J13 v t\r\nma nn v t\r\nma nn Dx\r\nma nn z\r\nset s 0 0 1\r\nx\r\nma s\r\n",
+    b"ms nope 1 MR C5\r\nx\r\nms fresh 1 Pa Lb\r\nx\r\nmg fresh h u\r\nmg fresh h\r\nmg fresh h t T200\r\n",
+    b"set big 0 0 600000\r\n" + b"x" * 600000 + b"\r\nappend big 0 0 600000\r\n" + b"x" * 600000 + b"\r\nmg big s\r\n",
     b"me nope\r\nme\r\n",
     b"get " + b" ".join(b"k%d" % i for i in range(5000)) + b"\r\nversion\r\n",
     b"GET / HTTP/1.1\r\n\r\n",

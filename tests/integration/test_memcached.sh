@@ -34,13 +34,22 @@ test_the_same_bytes_get_the_same_answer() {
 	node_stop a/1
 }
 
-test_the_same_binary_requests_get_the_same_responses() {
+# compare_at_random binary|text
+compare_at_random() {
 	start_memcached
 	memcached_node 1
 	memcached_node 2 --set memcached.threads=1
 	wait_until 20 has_share n2
-	in_net a /usr/bin/python3 "$HERE/memcached_same_binary.py" 127.0.0.1:11311 127.0.0.2:11211 >"$WORK/same" 2>&1 ||
-		fail "$(cat "$WORK/same")"
+	in_net a /usr/bin/python3 "$HERE/memcached_same_random.py" "$1" 127.0.0.1:11311 127.0.0.2:11211 "${SEED:-1}" "${PIPELINES:-500}" \
+		>"$WORK/same" 2>&1 || fail "$(cat "$WORK/same")"
+}
+
+test_the_same_binary_requests_get_the_same_responses() {
+	compare_at_random binary
+}
+
+test_the_same_text_and_meta_commands_get_the_same_answers() {
+	compare_at_random text
 }
 
 test_libmemcached_finds_it_capable() {
@@ -161,6 +170,20 @@ test_no_binary_request_fails_while_partitions_move() {
 	start_client bmemcached /usr/bin/python3 "$HERE/memcached_clients.py" bmemcached 3 127.0.0.2:11211 127.0.0.3:11211
 	start_client pylibmc /usr/bin/python3 "$HERE/memcached_clients.py" pylibmc_binary 3 127.0.0.3:11211
 	move_during 64 3 dalli sessions bmemcached pylibmc
+}
+
+test_one_client_wins_through_moves_and_a_failover() {
+	local stampede=(/usr/bin/python3 "$HERE/memcached_stampede.py")
+	net_create a
+	memcached_node 1 --set cluster.copies=2
+	memcached_node 2 --set cluster.copies=2 --set memcached.threads=1
+	memcached_node 3 --set cluster.copies=2
+	wait_until 20 has_share n3
+	start_client race "${stampede[@]}" race "$WORK/items" 127.0.0.{1,2,3}:11211
+	move_during 64 3 race
+	wait_until 60 ctl a cluster check
+	node_kill a/3
+	in_net a "${stampede[@]}" check "$WORK/items" 127.0.0.2:11211 >"$WORK/said" 2>&1 || fail "$(cat "$WORK/said")"
 }
 
 test_binary_clients_log_in() {

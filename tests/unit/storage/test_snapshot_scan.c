@@ -184,11 +184,37 @@ static void a_large_value_is_whole_though_it_is_overwritten(void)
 	fixture_close(&fixture);
 }
 
+/* They would come back as good items. */
+static void stale_and_vacant_items_are_left_out(void)
+{
+	static const uint8_t marks[] = { 0, STAMP_TAKEN, STAMP_STALE, STAMP_TAKEN | STAMP_VACANT };
+	static struct seen seen;
+	struct fixture fixture;
+
+	open_fixture(&fixture);
+	for (uint64_t number = 0; number < sizeof(marks); number++) {
+		struct shard_batch batch;
+		struct fixture_key key;
+		struct item *item;
+
+		fixture_batch_one(&fixture, &batch, &key, number);
+		item = shard_item_create(fixture.shard, &batch.keys[0], ITEM_STAMP_SIZE,
+					 (struct item_attributes){ 0 });
+		CU_ASSERT_PTR_NOT_NULL_FATAL(item);
+		item_stamp_write(item, (struct item_stamp){ 5, marks[number] });
+		CU_ASSERT_EQUAL(shard_put(fixture.shard, &batch, 0, item), STATUS_OK);
+	}
+	scan(&fixture, &seen, NULL);
+	CU_ASSERT(seen.records == 2 && seen.count[0] == 1 && seen.count[1] == 1);
+	fixture_close(&fixture);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(each_item_is_written_once),
 		UNIT_TEST(flushed_items_are_gone),
+		UNIT_TEST(stale_and_vacant_items_are_left_out),
 		UNIT_TEST(a_key_that_is_there_all_the_time_is_found),
 		UNIT_TEST(a_large_value_is_whole_though_it_is_overwritten),
 		{ NULL, NULL },

@@ -177,7 +177,7 @@ static void every_command_takes_them(void)
 	add(&talk->expected,
 	    "x\r\nEND\r\nSTORED\r\nVALUE a 0 1\r\nx\r\nEND\r\nVALUE a 0 1\r\nx\r\nEND\r\nEND\r\n");
 	end_talk(story, talk);
-	CU_ASSERT_EQUAL(story->counters.values[MEMCACHED_COUNT_TOUCH_HITS], 1);
+	CU_ASSERT_EQUAL(story->counters.values[MEMCACHED_COUNT_TOUCH_HITS], 2);
 	end(story);
 }
 
@@ -430,7 +430,7 @@ static void an_append_that_is_refused_changes_nothing(void)
 	add(&talk->input, "append a 0 0 1\r\nx\r\nappend b 0 0 5000\r\n");
 	add_value(&talk->input, 5000, 2);
 	add(&talk->input, "get b\r\n");
-	add(&talk->expected, "SERVER_ERROR object too large for cache\r\nNOT_STORED\r\nEND\r\n");
+	add(&talk->expected, "NOT_STORED\r\nNOT_STORED\r\nEND\r\n");
 	end_talk(story, talk);
 	expect_value(story, "a", MIB, 1);
 	CU_ASSERT_EQUAL(story->session.host->large_size, 0);

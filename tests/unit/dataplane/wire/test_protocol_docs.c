@@ -297,6 +297,7 @@ static void kinds_opcodes_and_statuses_have_their_numbers(void)
 		{ WIRE_COUNT, "COUNT" },
 		{ WIRE_PREPEND, "PREPEND" },
 		{ WIRE_RECALL, "RECALL" },
+		{ WIRE_META, "META" },
 		{ WIRE_OK, "OK" },
 		{ WIRE_NOT_FOUND, "NOT_FOUND" },
 		{ WIRE_EXISTS_ALREADY, "EXISTS" },
@@ -333,6 +334,7 @@ static void features_have_their_bits(void)
 		{ WIRE_FEATURE_COUNT, "COUNT" },
 		{ WIRE_FEATURE_PREPEND, "PREPEND" },
 		{ WIRE_FEATURE_COPIES, "RECALL" },
+		{ WIRE_FEATURE_META, "META, request flag BY_CAS" },
 	};
 	char text[80];
 

@@ -191,6 +191,7 @@ static bool is_same_item(struct pair *pair, const struct item *item, uint32_t p)
 	copy = batch.items[0];
 	return copy && copy->version == item->version && copy->layout == item->layout &&
 	       (copy->flags & ITEM_LARGE) == (item->flags & ITEM_LARGE) &&
+	       item_is_stamped(copy) == item_is_stamped(item) &&
 	       memcmp(copy->bytes, item->bytes, item_size(item) - ITEM_HEADER_SIZE) == 0;
 }
 
@@ -238,9 +239,10 @@ static void put(struct pair *pair, uint64_t number)
 			  chance(pair, 4) ? 0 : pair->owner.now_ms + chance(pair, 3000));
 }
 
-/* The same value with another expiry and other client flags. */
+/* The same value with another expiry and other client flags, and every other time with a stamp. */
 static void touch(struct pair *pair, uint64_t number)
 {
+	bool has_stamp = pair->writes % 2;
 	struct shard_batch batch;
 	struct fixture_key key;
 	struct item *item, *old;
@@ -251,13 +253,16 @@ static void touch(struct pair *pair, uint64_t number)
 								      batch.keys[0].partition)))
 		return;
 	item = shard_item_create(
-		pair->owner.shard, &batch.keys[0], item_value_size(old),
+		pair->owner.shard, &batch.keys[0],
+		item_value_size(old) + (has_stamp ? ITEM_STAMP_SIZE : 0),
 		(struct item_attributes){ .expires_at_ms = pair->owner.now_ms + 5000,
 					  .client_flags = chance(pair, 3) });
 	if (!item)
 		return;
 	memcpy(item_value_unpublished(item), item_value(old), item_value_size(old));
 	item->flags |= old->flags & ITEM_MANIFEST;
+	if (has_stamp)
+		item_stamp_write(item, (struct item_stamp){ pair->writes, STAMP_STALE });
 	if (shard_put(pair->owner.shard, &batch, 0, item) != STATUS_OK)
 		shard_item_discard(pair->owner.shard, item);
 }

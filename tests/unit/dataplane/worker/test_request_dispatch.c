@@ -272,7 +272,7 @@ static void an_operation_may_be_refused_alone(void)
 		{ WIRE_OPCODE_COUNT, 0, 0, WIRE_UNSUPPORTED },
 		{ 255, 0, 0, WIRE_UNSUPPORTED },
 		{ WIRE_FLUSH, 0, 1, WIRE_BAD_REQUEST },
-		{ WIRE_GET, 0x20, 0, WIRE_UNSUPPORTED },
+		{ WIRE_GET, 0x40, 0, WIRE_UNSUPPORTED },
 		{ WIRE_SET, 0x80, 0, WIRE_UNSUPPORTED },
 		{ WIRE_GET, WIRE_HAS_TTL, 0, WIRE_BAD_REQUEST },
 		{ WIRE_GET, WIRE_HAS_VERSION, 0, WIRE_BAD_REQUEST },
@@ -291,6 +291,8 @@ static void an_operation_may_be_refused_alone(void)
 		{ WIRE_INCREMENT, 0, 24, WIRE_BAD_REQUEST },
 		{ WIRE_EXISTS, 0, 1, WIRE_BAD_REQUEST },
 		{ WIRE_TTL, WIRE_HAS_TTL, 0, WIRE_BAD_REQUEST },
+		{ WIRE_META, 0, 23, WIRE_BAD_REQUEST },
+		{ WIRE_META, 0, 24, WIRE_BAD_REQUEST }, /* it holds no known operation */
 	};
 	struct story story;
 	char before[32] = "";

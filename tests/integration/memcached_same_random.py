@@ -1,17 +1,19 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Says the same binary requests to memcached and to a node, and expects the same responses: odd ones first, then random pipelines.
+"""Says the same random pipelines to memcached and to a node, and expects the same responses. In binary, odd requests come first.
 
-    memcached_same_binary.py MEMCACHED NODE [SEED [PIPELINES]]     each server is HOST:PORT
+    memcached_same_random.py binary|text MEMCACHED NODE [SEED [PIPELINES]]     each server is HOST:PORT
 
 Exits 0 when all responses were the same.
 """
 import concurrent.futures
 import random
+import re
 import socket
 import struct
 import sys
 import time
+from typing import Any
 
 import memcached_packets as p
 from memcached_packets import Request, Response
@@ -19,6 +21,7 @@ from memcached_packets import Request, Response
 LAST = 0xfffffffe  # the opaque of the noop that ends a pipeline
 KNOWN_CAS = 1  # stands for the CAS value that the server told last of the key
 WRONG_CAS = 1 << 62
+KNOWN, FORMER = "<known>", "<former>"  # in text: the CAS value that the server told last of the key, and the one before it
 TOUCHES = (p.TOUCH, p.GAT, p.GATQ, p.GATK, p.GATKQ)
 PAST = struct.pack(">I", 2592001)  # as an expiry
 STORE = struct.pack(">II", 7, 0)
@@ -41,6 +44,8 @@ class Server:
         self.connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.stream = self.connection.makefile("rb")
 
+
+class BinaryServer(Server):
     def say(self, said: bytes) -> list[Response | None]:
         """The responses up to that of a noop behind 'said', or to the connection's end, which is None."""
         sent = self.writer.submit(self.connection.sendall, said + Request(p.NOOP).packed(LAST))
@@ -54,7 +59,9 @@ class Server:
             self.connect()
         return responses
 
-    def ask(self, requests: list[Request]) -> list[Response | None]:
+    def ask(self, requests: list[Request] | bytes) -> list[Response | None]:
+        if isinstance(requests, bytes):
+            return self.say(requests)
         known = [r._replace(cas=self.versions.get(r.key, WRONG_CAS)) if r.cas == KNOWN_CAS else r for r in requests]
         responses = self.say(b"".join(request.packed(opaque) for opaque, request in enumerate(known)))
         return [self.normal(r, requests[r.opaque]) if r and r.opaque != LAST else r for r in responses]
@@ -62,10 +69,11 @@ class Server:
     def normal(self, response: Response, request: Request) -> Response:
         """Without what differs on purpose. A CAS value becomes 1 if it is the key's last one, else 2.
 
-        A touch may or may not change it, and that of an item which expires at once means nothing.
+        That of an item which expires at once means nothing.
         """
         if response.cas:
-            is_same = response.opcode in TOUCHES or request.extras.endswith(PAST) or self.versions.get(request.key) == response.cas
+            is_gone = request.extras.endswith(PAST) and response.opcode not in TOUCHES
+            is_same = is_gone or self.versions.get(request.key) == response.cas
             self.versions[request.key] = response.cas
             response = response._replace(cas=1 if is_same else 2)
         if response.opcode == p.VERSION and response.value.startswith(b"1.6."):
@@ -135,16 +143,76 @@ def random_request(dice: random.Random, now: int) -> Request:
     return dice.choice((Request(p.NOOP), Request(p.VERSION), Request(p.SETQ, b"word", STORE, b"word"), Request(p.FLUSHQ)))
 
 
-def random_pipeline(dice: random.Random, now: int) -> list[Request]:
-    requests: list[Request] = []
-    touched = set()
-    for _ in range(dice.choice((1, 2, 5, 30))):
-        request = random_request(dice, now)
-        # here a touch gives the item another CAS value
-        requests.append(request._replace(cas=0) if request.key in touched else request)
-        if request.opcode in TOUCHES:
-            touched.add(request.key)
-    return requests
+class TextServer(Server):
+    def __init__(self, address: str) -> None:
+        super().__init__(address)
+        self.former: dict[bytes, int] = {}
+
+    def ask(self, commands: list[tuple[str, str]]) -> list[tuple[str, bytes]]:
+        """Each command, which comes with its key, and its answer."""
+        said = "".join(command.replace(KNOWN, str(self.versions.get(key.encode(), WRONG_CAS)))
+                       .replace(FORMER, str(self.former.get(key.encode(), WRONG_CAS))) + "\r\nmn\r\n" for key, command in commands)
+        sent = self.writer.submit(self.connection.sendall, said.encode())
+        answers = [(command.replace("k" * 250, "k...")[:80], self.normal(key.encode(), b"".join(iter(self.line, b"MN\r\n")))) for key, command in commands]
+        sent.result()
+        return answers
+
+    def line(self) -> bytes:
+        return self.stream.readline() or sys.exit("the connection was closed")
+
+    def normal(self, key: bytes, answer: bytes) -> bytes:
+        """Times are rounded, and a CAS value says whether it is the key's last one."""
+        def compare(cas: re.Match[bytes]) -> bytes:
+            if self.versions.get(key) == int(cas[2]):
+                return cas[1] + b"SAME"
+            self.former[key] = self.versions.get(key, WRONG_CAS)
+            self.versions[key] = int(cas[2])
+            return cas[1] + b"NEW"
+        answer = re.sub(rb"( c|VALUE \S+ \d+ \d+ )([1-9]\d*)", compare, answer)
+        return re.sub(rb" t(\d+)", lambda left: b" t%d" % round(int(left[1]), -4), answer)
+
+
+def random_command(dice: random.Random, now: int) -> tuple[str, str]:
+    """A key and a command for it. Counters are neither read as values nor made stale: memcached changes some of them in place."""
+    is_number = dice.random() < 0.25
+    key = f"n{dice.randrange(3)}" if is_number else dice.choice(("t0", "t1", "t2", "t3", "k" * 250))
+    is_past = dice.random() < 0.1
+    expiry, initial = (dice.choice((-1, 2592001, 10000) if is_past else (0, 10000, 30000, now + 50000)) for _ in range(2))
+    cas = dice.choice((KNOWN, KNOWN, FORMER, WRONG_CAS))
+    size = dice.choice((0, 1, 10, 100, 1300 + dice.randrange(150), 8100 + dice.randrange(200), 20000))
+    value = dice.choice(("0", "9", str(2**64 - 1), " 12", "+12", "12\n", "1 2", "x")) if is_number else dice.choice("xyz") * size
+    quiet = dice.choice(("", "", "", " noreply"))
+    delta = dice.choice((0, 1, 50, 2**64 - 1))
+
+    def flags(*all_flags: str) -> str:
+        """Some of them, in any order. Of an item that expires at once, time and CAS value mean nothing."""
+        some = [flag for flag in (*all_flags, "k", "O7") if dice.random() < 0.35 and not (is_past and flag in "tc")]
+        return " ".join(dice.sample(some, len(some)))
+
+    store = dice.choice(("set", "add", "replace") if is_number else ("set", "add", "replace", "append", "prepend"))
+    mode = dice.choice("SSER" if is_number else "SSSERAP")
+    stale = [] if is_number else ["I"]
+    commands = [
+        f"{store} {key} {dice.choice((0, 7))} {expiry} {len(value)}{quiet}\r\n{value}",
+        f"cas {key} 3 {expiry} {len(value)} {cas}{quiet}\r\n{value}",
+        f"ms {key} {len(value)} M{mode} {flags('c', 'q', 'F9', f'T{expiry}', f'C{cas}', *stale)}\r\n{value}",
+        f"touch {key} {expiry}{quiet}",
+        f"md {key} {flags('q', f'C{cas}', f'T{expiry}', *stale * (not is_past))}",
+    ]
+    if is_number:
+        counting = flags("v", "t", "c", "MD", f"D{delta}", "J5", f"C{cas}", "T10000", dice.choice(("q", f"N{initial}")))
+        commands += [
+            f"{dice.choice(('incr', 'decr'))} {key} {delta}{quiet}",
+            f"ma {key} {counting}" + f"\r\ntouch {key} 10000" * ("T" in counting),  # memcached 1.6.18 loses that T
+            f"mg {key} {flags('c', 't', 'f', f'T{expiry}')}",
+        ] * 2
+    else:
+        commands += [
+            f"{dice.choice(('get', 'gets', f'gat {expiry}', f'gats {expiry}'))} {key}",
+            f"mg {key} {flags('v', 'c', 't', 'f', 's', 'q')}",
+            f"mg {key} {flags('v', 'c', 't', 'f', 's', 'q', 'u', f'T{expiry}', f'N{initial}', 'R20000')}",
+        ] * 2 + [f"md {key} I"]
+    return key, dice.choice(commands) if dice.random() < 0.98 else f"delete {key}{quiet}"
 
 
 def short(packets: object) -> str:
@@ -154,13 +222,16 @@ def short(packets: object) -> str:
 
 
 def main() -> int:
-    memcached, node = Server(sys.argv[1]), Server(sys.argv[2])
-    seed = int(sys.argv[3]) if len(sys.argv) > 3 else 1
-    count = int(sys.argv[4]) if len(sys.argv) > 4 else 500
+    is_binary = {"binary": True, "text": False}[sys.argv[1]]
+    memcached, node = (BinaryServer(address) if is_binary else TextServer(address) for address in sys.argv[2:4])
+    seed = int(sys.argv[4]) if len(sys.argv) > 4 else 1
+    count = int(sys.argv[5]) if len(sys.argv) > 5 else 500
     dice, now = random.Random(seed), int(time.time())
-    conversations = [*odd_requests(), *odd_bytes(), *(random_pipeline(dice, now) for _ in range(count))]
+    make = random_request if is_binary else random_command
+    conversations: list[Any] = [*odd_requests(), *odd_bytes()] if is_binary else []
+    conversations += ([make(dice, now) for _ in range(dice.choice((1, 2, 5, 30)))] for _ in range(count))
     for number, said in enumerate(conversations):
-        expected, answered = (server.say(said) if isinstance(said, bytes) else server.ask(said) for server in (memcached, node))
+        expected, answered = memcached.ask(said), node.ask(said)
         if expected != answered:  # from here on their items may differ
             print(f"seed {seed}, conversation {number}\nsaid {short(said)}")
             print(f"only memcached {short([r for r in expected if r not in answered])}")

@@ -1,0 +1,105 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* META: an operation with what memcached's meta commands add to it, carried out by the owner in one step. */
+#ifndef DATAPLANE_WIRE_WIRE_META_H
+#define DATAPLANE_WIRE_WIRE_META_H
+
+#include "dataplane/wire/wire_codec.h"
+
+/* An item's CAS value is its version, unless a stamp (storage/item.h) tells another one. With BY_CAS an operation compares and tells CAS
+ * values instead of versions, and a touch leaves the CAS value as it is. Nothing is stamped before the cluster has WIRE_FEATURE_META.
+ *
+ * META has the flags, key and value of the operation in it: GET, DELETE, SET, ADD, REPLACE, CAS or COUNT. Behind that value:
+ *
+ *      0 opcode u8 | 1 mode u8 | 2 zero u16 | 4 initial_ttl_s u32 | 8 renew_s u32 | 12 client_flags u32 | 16 cas u64
+ *
+ * Its reply is that of the operation. But GET's OK has:  0 ttl_s u32 | 4 size u32 | 8 client_flags u32 | 12 the value, if it is wanted and fits
+ */
+#define WIRE_META_SIZE 24u
+#define WIRE_META_FOUND_SIZE 12u
+
+#define WIRE_META_NEVER UINT32_MAX /* as the ttl_s that was found */
+#define WIRE_META_OVER UINT32_MAX  /* as initial_ttl_s: it expires at once */
+
+enum wire_meta_mode {
+	WIRE_META_VALUE = 0x01,  /* GET: tell the value */
+	WIRE_META_PEEK = 0x02,   /* GET: this is no use of the item */
+	WIRE_META_CREATE = 0x04, /* GET, COUNT: an absent key gets an item, for initial_ttl_s */
+	WIRE_META_EXPIRE = 0x08, /* instead of a ttl: the item expires at once */
+	WIRE_META_RENEW_LATER = 0x10, /* GET: renew_s is compared with the new ttl */
+	WIRE_META_INVALIDATE =
+		0x20, /* DELETE keeps the item, as stale. CAS stores a stale one if its CAS value is lower */
+	WIRE_META_EMPTY = 0x40, /* DELETE keeps the key, with an empty value and client_flags */
+};
+#define WIRE_META_MODES_KNOWN 0x7fu
+
+struct wire_meta {
+	uint8_t mode;           /* enum wire_meta_mode */
+	uint32_t initial_ttl_s; /* 0 = never expires */
+	uint32_t renew_s;       /* GET: an item with less time left is to be renewed */
+	uint32_t client_flags;
+	uint64_t cas; /* of an item that is new or changed; 0 = its version */
+};
+
+/* Makes 'op' a META. Its value is at 'value', with room for WIRE_META_SIZE more bytes. */
+static inline void wire_meta_wrap(struct wire_request_op *op, uint8_t *value,
+				  const struct wire_meta *meta)
+{
+	uint8_t *at = value + op->value_size;
+
+	wire_put_u32(at, (uint32_t)op->opcode << 24 | (uint32_t)meta->mode << 16);
+	wire_put_u32(at + 4, meta->initial_ttl_s);
+	wire_put_u32(at + 8, meta->renew_s);
+	wire_put_u32(at + 12, meta->client_flags);
+	wire_put_u64(at + 16, meta->cas);
+	op->opcode = WIRE_META;
+	op->value = value;
+	op->value_size += WIRE_META_SIZE;
+}
+
+/* Makes a META, whose value has WIRE_META_SIZE bytes at least, the operation in it. */
+static inline struct wire_meta wire_meta_unwrap(struct wire_request_op *op)
+{
+	const uint8_t *at = op->value + op->value_size - WIRE_META_SIZE;
+
+	op->opcode = at[0];
+	op->value_size -= WIRE_META_SIZE;
+	return (struct wire_meta){ .mode = at[1],
+				   .initial_ttl_s = wire_get_u32(at + 4),
+				   .renew_s = wire_get_u32(at + 8),
+				   .client_flags = wire_get_u32(at + 12),
+				   .cas = wire_get_u64(at + 16) };
+}
+
+/* That of the operation in a META; else the operation's own. */
+static inline uint8_t wire_meta_opcode(const struct wire_request_op *op)
+{
+	return op->opcode == WIRE_META ? op->value[op->value_size - WIRE_META_SIZE] : op->opcode;
+}
+
+/* Bytes of a store's value that are not the item's: client flags, and what META adds. */
+static inline uint32_t wire_trailer_size(const struct wire_request_op *op)
+{
+	return (op->flags & WIRE_CLIENT_FLAGS ? WIRE_CLIENT_FLAGS_SIZE : 0) +
+	       (op->opcode == WIRE_META ? WIRE_META_SIZE : 0);
+}
+
+struct wire_meta_found {
+	uint32_t ttl_s; /* before the operation, rounded up */
+	uint32_t size;  /* of the value */
+	uint32_t client_flags;
+};
+
+static inline void wire_meta_found_write(uint8_t *at, const struct wire_meta_found *found)
+{
+	wire_put_u32(at, found->ttl_s);
+	wire_put_u32(at + 4, found->size);
+	wire_put_u32(at + 8, found->client_flags);
+}
+
+static inline struct wire_meta_found wire_meta_found_read(const uint8_t *at)
+{
+	return (struct wire_meta_found){ wire_get_u32(at), wire_get_u32(at + 4),
+					 wire_get_u32(at + 8) };
+}
+
+#endif

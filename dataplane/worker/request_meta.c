@@ -1,0 +1,237 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Each change of a stamp is a write with a version of its own. So moves and copies carry it, and its reply waits for the backups. */
+#include "dataplane/worker/request_meta.h"
+
+#include "dataplane/wire/wire_meta.h"
+#include "dataplane/worker/request_execution.h"
+
+/* An item that expires at once did so this long ago: the clocks of other threads and of backups may be behind. */
+#define PAST_MS 60000u
+
+/* ---- times ---- */
+
+static uint64_t past(const struct execution *e)
+{
+	return e->core->now_ms > PAST_MS ? e->core->now_ms - PAST_MS : 1;
+}
+
+static uint64_t initial_expiry(const struct execution *e, const struct wire_meta *meta)
+{
+	if (meta->initial_ttl_s == WIRE_META_OVER)
+		return past(e);
+	return meta->initial_ttl_s ? e->core->now_ms + UINT64_C(1000) * meta->initial_ttl_s : 0;
+}
+
+/* What the operation says, or else 'before'. */
+static uint64_t next_expiry(const struct execution *e, const struct wire_meta *meta,
+			    uint64_t before)
+{
+	if (meta->mode & WIRE_META_EXPIRE)
+		return past(e);
+	return e->op->flags & WIRE_HAS_TTL ? expiry_of(e) : before;
+}
+
+static uint32_t seconds_until(const struct execution *e, uint64_t expires_at_ms)
+{
+	if (expires_at_ms == 0)
+		return WIRE_META_NEVER;
+	if (expires_at_ms <= e->core->now_ms)
+		return 0;
+	return (uint32_t)RTE_MIN((expires_at_ms - e->core->now_ms + 999) / 1000,
+				 (uint64_t)WIRE_META_NEVER - 1);
+}
+
+/* ---- GET ---- */
+
+static void reply_found(const struct execution *e, const struct wire_meta_found *found,
+			const uint8_t *value, uint64_t cas, uint8_t flags)
+{
+	uint8_t *answer = e->request->at;
+	uint8_t *at = request_reply_open(e->core, e->request, WIRE_META, WIRE_OK, cas,
+					 WIRE_META_FOUND_SIZE + (value ? found->size : 0));
+
+	answer[WIRE_AT_REPLY_FLAGS] = flags;
+	wire_meta_found_write(at, found);
+	if (value)
+		rte_memcpy(at + WIRE_META_FOUND_SIZE, value, found->size);
+}
+
+/* The client that makes the item is to renew it. Without memory for it the key is missing, as with memcached. */
+static void get_absent(const struct execution *e, const struct wire_meta *meta)
+{
+	const struct item_attributes attributes = { .expires_at_ms = initial_expiry(e, meta) };
+	const struct item_stamp stamp = { meta->cas, STAMP_TAKEN | STAMP_VACANT };
+	enum wire_status status = WIRE_NOT_FOUND;
+	uint64_t cas = 0;
+
+	if (meta->mode & WIRE_META_CREATE)
+		status = publish(e, create_stamped(e, 0, attributes, stamp), &cas);
+	if (status != WIRE_RETRY)
+		core_count(&e->core->counters, COUNT_GET_MISSES);
+	if (status == WIRE_OK)
+		reply_found(e, &(struct wire_meta_found){ .ttl_s = WIRE_META_NEVER }, NULL,
+			    meta->cas ? meta->cas : cas, WIRE_REPLY_WON | WIRE_REPLY_CREATED);
+	else
+		reply_undone(e, status == WIRE_RETRY ? WIRE_RETRY : WIRE_NOT_FOUND);
+}
+
+static bool wins(const struct execution *e, const struct wire_meta *meta, const struct item *item)
+{
+	uint64_t expires_at_ms = item_expires_at_ms(item);
+	uint8_t marks = item_stamp(item).marks;
+
+	if (marks & STAMP_TAKEN)
+		return false;
+	if (meta->mode & WIRE_META_RENEW_LATER)
+		expires_at_ms = next_expiry(e, meta, expires_at_ms);
+	return (marks & STAMP_STALE) || seconds_until(e, expires_at_ms) < meta->renew_s;
+}
+
+/* Stores what a GET changes of the item, which stays ours to read until the turn's end. */
+static enum wire_status change(const struct execution *e, const struct wire_meta *meta,
+			       const struct item *item, bool is_won)
+{
+	uint64_t expires_at_ms = next_expiry(e, meta, item_expires_at_ms(item));
+	struct item_stamp stamp = { 0 };
+	uint64_t version;
+
+	if (meta->mode & WIRE_META_EXPIRE)
+		return (enum wire_status)shard_remove(e->core->shard, &e->core->batch.keys, e->i,
+						      &version);
+	if (!is_won && expires_at_ms == item_expires_at_ms(item))
+		return WIRE_OK;
+	if (may_stamp(e) || item_is_stamped(item))
+		stamp = item_stamp(item);
+	stamp.marks |= is_won ? STAMP_TAKEN : 0;
+	return publish(e, create_like(e, item, expires_at_ms, stamp), &version);
+}
+
+/* A value that does not fit is read in parts afterwards, so its item is not removed. A full node tells the item and changes nothing. */
+static void get(const struct execution *e, struct wire_meta *meta)
+{
+	const struct item *item = peek_item(e);
+	struct wire_meta_found found;
+	enum wire_status status;
+	bool has_value, is_won;
+	uint8_t flags;
+
+	if (!item) {
+		get_absent(e, meta);
+		return;
+	}
+	flags = reply_flags_of(item_stamp(item)) |
+		(item_flags(item) & ITEM_USED ? WIRE_REPLY_USED : 0);
+	if (!(meta->mode & WIRE_META_PEEK))
+		live_item(e);
+	found = (struct wire_meta_found){
+		.ttl_s = seconds_until(e, item_expires_at_ms(item)),
+		.size = item_is_manifest(item) ? large_manifest_of(item).size
+					       : item_value_size(item),
+		.client_flags = item_client_flags(item),
+	};
+	has_value = (meta->mode & WIRE_META_VALUE) && !item_is_manifest(item) &&
+		    WIRE_META_FOUND_SIZE + found.size <= request_reply_room(e->request);
+	is_won = wins(e, meta, item);
+	if ((meta->mode & WIRE_META_VALUE) && !has_value)
+		meta->mode &= (uint8_t)~WIRE_META_EXPIRE;
+	status = change(e, meta, item, is_won);
+	if (status == WIRE_RETRY)
+		reply_undone(e, status);
+	else
+		reply_found(e, &found, has_value ? item_value(item) : NULL, item_stamp(item).cas,
+			    flags | (is_won && status == WIRE_OK ? WIRE_REPLY_WON : 0));
+}
+
+/* ---- writes ---- */
+
+/* A DELETE that keeps the key. False: the item is to go after all, also if there is no memory to keep it. */
+static bool keep(const struct execution *e, const struct wire_meta *meta)
+{
+	const struct item_stamp stamp = { meta->cas,
+					  meta->mode & WIRE_META_INVALIDATE ? STAMP_STALE : 0 };
+	const struct item_attributes empty = { expiry_of(e), meta->client_flags };
+	const struct item *old = peek_item(e);
+	enum wire_status status;
+	struct item *item;
+	uint64_t cas = 0;
+
+	if (!old || !(meta->mode & (WIRE_META_INVALIDATE | WIRE_META_EMPTY)) ||
+	    (meta->mode & WIRE_META_EXPIRE) ||
+	    ((e->op->flags & WIRE_HAS_VERSION) && version_for(e, old) != e->op->version))
+		return false;
+	item = meta->mode & WIRE_META_EMPTY
+		       ? create_stamped(e, 0, empty, stamp)
+		       : create_like(e, old, next_expiry(e, meta, item_expires_at_ms(old)), stamp);
+	status = publish(e, item, &cas);
+	if (status == WIRE_OK)
+		reply(e, WIRE_OK, cas);
+	else if (status == WIRE_RETRY)
+		reply_undone(e, status);
+	return status == WIRE_OK || status == WIRE_RETRY;
+}
+
+/* What the new item gets. A CAS that comes too late becomes a SET if it may store a stale item. */
+static struct execution_extra plan(const struct execution *e, const struct wire_meta *meta,
+				   struct wire_request_op *op)
+{
+	struct execution_extra extra = { .stamp.cas = meta->cas,
+					 .sets_expiry = meta->mode & WIRE_META_EXPIRE,
+					 .expires_at_ms = past(e) };
+	const struct item *old = peek_item(e);
+
+	if (!old && (meta->mode & WIRE_META_CREATE)) {
+		extra.sets_expiry = true;
+		extra.expires_at_ms = initial_expiry(e, meta);
+	} else if (old && op->opcode == WIRE_CAS && (meta->mode & WIRE_META_INVALIDATE) &&
+		   op->version < version_for(e, old)) {
+		op->opcode = WIRE_SET;
+		extra.stamp.marks = STAMP_STALE | (item_stamp(old).marks & STAMP_TAKEN);
+		extra.sets_expiry = true;
+		extra.expires_at_ms = item_expires_at_ms(old);
+	}
+	return extra;
+}
+
+/* ---- all ---- */
+
+static enum wire_status judge(const struct execution *e, const struct wire_meta *meta,
+			      request_handler *const handlers[WIRE_OPCODE_COUNT])
+{
+	bool needs_stamp = meta->cas != 0 || meta->renew_s != 0 ||
+			   (meta->mode & WIRE_META_INVALIDATE) ||
+			   (e->op->opcode == WIRE_GET && (meta->mode & WIRE_META_CREATE));
+	struct wire_request_op op = *e->op;
+
+	if ((meta->mode & ~WIRE_META_MODES_KNOWN) || (needs_stamp && !may_stamp(e)))
+		return WIRE_UNSUPPORTED;
+	if (op.opcode != WIRE_GET && (!wire_opcode_is_known(op.opcode) || !handlers[op.opcode]))
+		return WIRE_BAD_REQUEST;
+	op.flags &= (uint8_t)~WIRE_BY_CAS;
+	if (op.opcode == WIRE_GET || op.opcode == WIRE_DELETE)
+		op.flags &= (uint8_t) ~(WIRE_HAS_TTL | WIRE_TTL_SECONDS);
+	return wire_opcode_judge(&op, e->core->route->features);
+}
+
+void request_meta(const struct execution *e, request_handler *const handlers[WIRE_OPCODE_COUNT])
+{
+	struct wire_request_op op = *e->op;
+	struct wire_meta meta = wire_meta_unwrap(&op);
+	struct execution inner = { e->core, e->request, &op, e->i, NULL };
+	enum wire_status status = judge(&inner, &meta, handlers);
+	uint8_t *answer = e->request->at;
+	struct execution_extra extra;
+
+	if (status != WIRE_OK) {
+		reply(e, status, 0);
+	} else if (op.opcode == WIRE_GET) {
+		get(&inner, &meta);
+	} else if (op.opcode != WIRE_DELETE || !keep(&inner, &meta)) {
+		extra = plan(&inner, &meta, &op);
+		inner.extra = &extra;
+		handlers[op.opcode](&inner);
+		if (meta.cas != 0 && op.opcode != WIRE_DELETE &&
+		    answer[WIRE_AT_REPLY_STATUS] == WIRE_OK)
+			wire_put_u64(answer + 8, meta.cas);
+	}
+	answer[0] = WIRE_META;
+}

@@ -1,0 +1,213 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* CAS values that a touch leaves alone, and the flags against stampedes: wherever the item is, and however large. */
+#include <inttypes.h>
+#include <stdarg.h>
+
+#include "tests/unit/dataplane/memcached/memcached_story.h"
+
+#define REFUSED "SERVER_ERROR not all nodes of the cluster can do this yet\r\n"
+#define LARGE 20000u
+
+/* A small value, one that fits a reply only without META's numbers, and one in parts. */
+static const uint32_t sizes[] = { 2, 1380, LARGE };
+static char value[LARGE + 1];
+
+/* Two texts may be in use at a time. */
+__attribute__((format(printf, 1, 2))) static const char *text(const char *format, ...)
+{
+	static char texts[2][4 * LARGE];
+	static uint32_t turns;
+	char *result = texts[turns++ % 2];
+	va_list arguments;
+
+	va_start(arguments, format);
+	vsnprintf(result, sizeof(texts[0]), format, arguments);
+	va_end(arguments);
+	return result;
+}
+
+/* Node 1 owns all. */
+static struct story *begin_elsewhere(uint32_t size)
+{
+	struct story *story = begin(3, 2);
+
+	for (uint32_t p = 0; p < UNIT_CLUSTER_PARTITIONS; p++)
+		unit_cluster_agree(&story->cluster, p, 1, 2);
+	unit_cluster_introduce(&story->cluster);
+	memset(value, 'v', size);
+	value[size] = '\0';
+	talk(story, text("set a 7 1000 %u\r\n%s\r\n", size, value), "STORED\r\n");
+	return story;
+}
+
+static void move_all(struct story *story, uint32_t from, uint16_t to, uint32_t epoch)
+{
+	for (uint32_t p = 0; p < UNIT_CLUSTER_PARTITIONS; p++) {
+		unit_cluster_move_data(&story->cluster, p, from, to, epoch);
+		unit_cluster_agree(&story->cluster, p, to, epoch);
+	}
+	unit_cluster_introduce(&story->cluster);
+}
+
+static void forget_feature(struct story *story, uint32_t node)
+{
+	story->cluster.nodes[node].route->features &= ~(uint32_t)WIRE_FEATURE_META;
+}
+
+static uint64_t cas_of_a(struct story *story)
+{
+	const char *answer;
+
+	give(story, "me a\r\n", 6);
+	for (uint32_t i = 0; i < 200 && (i == 0 || story->session.first); i++)
+		turn(story);
+	answer = strstr(said(story), " cas=");
+	CU_ASSERT_PTR_NOT_NULL_FATAL(answer);
+	return answer ? strtoull(answer + 5, NULL, 10) : 0;
+}
+
+static void a_touch_leaves_the_cas_value(void)
+{
+	for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
+		struct story *story = begin_elsewhere(sizes[i]);
+		uint64_t cas = cas_of_a(story);
+
+		talk(story, "touch a 100\r\ngats 200 a\r\nmg a t T300 c v\r\n",
+		     text("TOUCHED\r\nVALUE a 7 %u %" PRIu64 "\r\n%s\r\nEND\r\nVA %u t200 c%" PRIu64
+			  "\r\n%s\r\n",
+			  sizes[i], cas, value, sizes[i], cas, value));
+		move_all(story, 1, 2, 3);
+		talk(story, "gets a\r\nmg a t\r\n",
+		     text("VALUE a 7 %u %" PRIu64 "\r\n%s\r\nEND\r\nHD t300\r\n", sizes[i], cas,
+			  value));
+		talk(story, text("cas a 0 0 %u %" PRIu64 "\r\n%s\r\n", sizes[i], cas, value),
+		     "STORED\r\n");
+		talk(story, text("touch a 5\r\ncas a 0 0 1 %" PRIu64 "\r\nx\r\n", cas),
+		     "TOUCHED\r\nEXISTS\r\n");
+		cas = cas_of_a(story);
+		talk(story,
+		     text("ms a 1 MA s C%" PRIu64 "\r\nx\r\nmd a C%" PRIu64 "\r\n", cas, cas),
+		     text("HD s%u\r\nEX\r\n", sizes[i] + 1));
+		end(story);
+	}
+}
+
+static void one_client_wins(void)
+{
+	for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
+		struct story *story = begin_elsewhere(sizes[i]);
+		uint64_t cas = cas_of_a(story);
+
+		talk(story, "mg n v t N30\r\nmg a R1000\r\nmg a R2000 v\r\n",
+		     text("VA 0 t-1 W\r\n\r\nHD\r\nVA %u W\r\n%s\r\n", sizes[i], value));
+		move_all(story, 1, 2, 3);
+		talk(story, "mg n N50 t\r\nmg a R2000 c\r\n",
+		     text("HD t30 Z\r\nHD c%" PRIu64 " Z\r\n", cas));
+		talk(story, "md a I T50\r\n", "HD\r\n");
+		move_all(story, 2, 0, 4);
+		talk(story, "mg a t f v\r\nmg a\r\nmg a s\r\n",
+		     text("VA %u t50 f7 X W\r\n%s\r\nHD Z X\r\nHD s%u Z X\r\n", sizes[i], value,
+			  sizes[i]));
+		talk(story,
+		     text("ms a %u C%" PRIu64 "\r\n%s\r\nms a %u I T9 F3 C%" PRIu64
+			  "\r\n%s\r\nmg a t f s\r\n",
+			  sizes[i], cas, value, sizes[i], cas, value),
+		     text("EX\r\nHD\r\nHD t50 f3 s%u Z X\r\n", sizes[i]));
+		talk(story, text("ms a 1 I C%" PRIu64 "\r\nx\r\nmg a t\r\n", cas_of_a(story)),
+		     "HD\r\nHD t-1\r\n");
+		end(story);
+	}
+}
+
+/* Debian's memcached, 1.6.18, has none of these. */
+static void flags_of_later_releases(void)
+{
+	for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
+		struct story *story = begin_elsewhere(sizes[i]);
+
+		talk(story, text("ms a %u E5 F2 c s\r\n%s\r\ngets a\r\n", sizes[i], value),
+		     text("HD c5 s%u\r\nVALUE a 2 %u 5\r\n%s\r\nEND\r\n", sizes[i], sizes[i],
+			  value));
+		talk(story, "ms a 1 MP E6 c\r\nx\r\nmd a I E7 C6\r\nmg a c s\r\n",
+		     text("HD c6\r\nHD\r\nHD c7 s%u X W\r\n", sizes[i] + 1));
+		talk(story, "md a x F4 T20\r\nmg a v f t\r\nmd a C7\r\nmd b x\r\n",
+		     "HD\r\nVA 0 f4 t20\r\n\r\nEX\r\nNF\r\n");
+		talk(story,
+		     text("ms b %u MA N30 F9\r\n%s\r\nms b 1 MA N70 s\r\nx\r\nmg b t f\r\n",
+			  sizes[i], value),
+		     text("HD\r\nHD s%u\r\nHD t30 f9\r\n", sizes[i] + 1));
+		talk(story, "mg c N0 E8 c\r\nma n N0 J4 E9 c v\r\nma n C9 E10 c v\r\nma n C9\r\n",
+		     "HD c8 W\r\nVA 1 c9\r\n4\r\nVA 1 c10\r\n5\r\nEX\r\n");
+		end(story);
+	}
+}
+
+static void use_is_told(void)
+{
+	struct story *story = begin_elsewhere(2);
+
+	talk(story, "mg a h u t\r\nmg a h\r\nmg a h\r\n", "HD h0 t1000\r\nHD h0\r\nHD h1\r\n");
+	end(story);
+}
+
+static void a_time_that_is_past_reads_and_removes(void)
+{
+	for (size_t i = 0; i < 2 * sizeof(sizes) / sizeof(sizes[0]); i++) {
+		struct story *story = begin_elsewhere(sizes[i / 2]);
+
+		if (i % 2)
+			forget_feature(story, 0);
+		talk(story, "gat -1 b a a\r\nget a\r\n",
+		     text("VALUE a 7 %u\r\n%s\r\nEND\r\nEND\r\n", sizes[i / 2], value));
+		end(story);
+	}
+}
+
+/* The owner may learn later than the client's node that all members have the feature. */
+static void nothing_is_stamped_beside_an_older_member(void)
+{
+	for (uint32_t node = 0; node < 2; node++) {
+		struct story *story = begin_elsewhere(2);
+		uint64_t cas = cas_of_a(story);
+
+		forget_feature(story, node);
+		talk(story, "touch a 100\r\ngat 200 a\r\nmg a t T300 u\r\nmg a t\r\n",
+		     "TOUCHED\r\nVALUE a 7 2\r\nvv\r\nEND\r\nHD t200\r\nHD t300\r\n");
+		CU_ASSERT_EQUAL(cas_of_a(story), cas + 3);
+		talk(story, "mg b N30\r\nmg a R30\r\nmd a I\r\nms a 1 E5\r\nx\r\nmg a v\r\n",
+		     REFUSED REFUSED REFUSED REFUSED "VA 2\r\nvv\r\n");
+		end(story);
+	}
+}
+
+static void a_cache_misses_without_an_owner(void)
+{
+	struct story *story = begin(1, 1);
+	uint32_t partition = wire_partition_of("a", 1, UNIT_CLUSTER_PARTITIONS);
+
+	unit_cluster_agree(&story->cluster, partition, WIRE_MAP_NO_OWNER, 2);
+	story->cluster.nodes[0].route->is_cache = true;
+	story->cluster.nodes[0].route->is_lost[partition] = true;
+	talk(story,
+	     "mg a v N30\r\nmg a T5\r\ngat -1 a\r\nms a 1 E5\r\nx\r\nms a 1 MA N5\r\nx\r\nma a "
+	     "E5\r\nmd a I\r\n",
+	     "EN\r\nEN\r\nEND\r\nNS\r\nNS\r\nNF\r\nSERVER_ERROR not done, try again\r\n");
+	end(story);
+}
+
+int main(void)
+{
+	static const struct unit_test tests[] = {
+		UNIT_TEST(a_touch_leaves_the_cas_value),
+		UNIT_TEST(one_client_wins),
+		UNIT_TEST(flags_of_later_releases),
+		UNIT_TEST(use_is_told),
+		UNIT_TEST(a_time_that_is_past_reads_and_removes),
+		UNIT_TEST(nothing_is_stamped_beside_an_older_member),
+		UNIT_TEST(a_cache_misses_without_an_owner),
+		{ NULL, NULL },
+	};
+
+	unit_eal_init();
+	return unit_run("memcached_meta", tests);
+}
