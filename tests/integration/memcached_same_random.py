@@ -153,7 +153,8 @@ class TextServer(Server):
         said = "".join(command.replace(KNOWN, str(self.versions.get(key.encode(), WRONG_CAS)))
                        .replace(FORMER, str(self.former.get(key.encode(), WRONG_CAS))) + "\r\nmn\r\n" for key, command in commands)
         sent = self.writer.submit(self.connection.sendall, said.encode())
-        answers = [(command.replace("k" * 250, "k...")[:80], self.normal(key.encode(), b"".join(iter(self.line, b"MN\r\n")))) for key, command in commands]
+        answers = [(command.replace("k" * 250, "k...")[:80], self.normal(key.encode(), b"".join(iter(self.line, b"MN\r\n"))))
+                   for key, command in commands]
         sent.result()
         return answers
 
