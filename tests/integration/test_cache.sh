@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # Three nodes with storage.mode: cache, of which n3 is killed. Clients have their default settings and are connected to the survivors.
-
-# The network and the helpers of test_memcached.sh, without its cases.
-# shellcheck source=/dev/null
-. <(sed '/^test_.*() {$/,/^}$/d; /^run_tests$/d' "$(dirname "$0")/test_memcached.sh")
+. "$(dirname "$0")/lib.sh"
+# shellcheck source=tests/integration/cluster_lib.sh
+. "$(dirname "$0")/cluster_lib.sh"
+# shellcheck source=tests/integration/memcached_lib.sh
+. "$(dirname "$0")/memcached_lib.sh"
 # shellcheck source=tests/integration/copies_lib.sh
 . "$(dirname "$0")/copies_lib.sh"
 
