@@ -384,7 +384,6 @@ static void put_listen(struct translation *t)
 		t->origin = t->listen_origin;
 	if (t->path[0]) {
 		put(t, "memcached.listen", t->path);
-		put_default(t, "memcached.socket_mode", "owner");
 		return;
 	}
 	if (!t->has_address)
@@ -407,8 +406,11 @@ int memcached_arguments_apply(const struct memcached_arguments *arguments, struc
 	snprintf(t.port, sizeof(t.port), "%u", OPTION_MEMCACHED_PORT);
 	/* whatever a file of Godwit's says, which may be the package's */
 	put(&t, "storage.mode", "cache");
-	put(&t, "storage.eviction", "on");
-	put(&t, "storage.snapshot", "none");
+	if (options->storage_mode == OPTION_MODE_CACHE) {
+		put(&t, "storage.eviction", "on");
+		put(&t, "storage.snapshot", "none");
+	}
+	put_default(&t, "memcached.socket_mode", "owner");
 	put_default(&t, "storage.memory", "64M");
 	put_default(&t, "memcached.connections", "1024");
 	put_default(&t, "data.idle", "adaptive");

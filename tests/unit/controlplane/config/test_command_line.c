@@ -290,6 +290,8 @@ static void memcacheds_arguments_make_a_cache(void)
 	PRINTS(&f, "eviction: none", "listen: /run/m", "socket_mode: group", "memory: 64M");
 	PARSE(&f, "--memcached", "-s", "/run/m");
 	PRINTS(&f, "socket_mode: owner");
+	PARSE(&f, "--memcached", "--set", "memcached.listen=/run/m", "--set", "storage.mode=store");
+	PRINTS(&f, "socket_mode: owner", "mode: store", "eviction: none");
 	PARSE(&f, "--memcached");
 	CU_ASSERT_PTR_NOT_NULL(strstr(f.errors, "-l is missing"));
 	PRINTS(&f, "listen: 127.0.0.1:11211");
