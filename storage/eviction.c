@@ -89,14 +89,15 @@ static uint32_t take_step(struct slot_walk *walk, uint32_t work_max, struct item
 
 /* --- The hand --- */
 
-/* When a round has found nothing, items grow older without a write: else young ones would stay for ever. */
+/* When a round has found only young items, they grow older without a write: else they would stay for ever. */
 static void note_round(struct eviction_clock *clock)
 {
 	if (clock->hand.partition_next != 0 || !partition_scan_is_done(&clock->hand.scan))
 		return;
-	if (!clock->has_taken)
+	if (!clock->has_taken && clock->has_met_young)
 		grow_older(clock);
 	clock->has_taken = false;
+	clock->has_met_young = false;
 }
 
 static uint32_t move_hand(struct eviction_clock *clock, uint64_t now_ms, uint32_t work_max,
@@ -114,6 +115,7 @@ static uint32_t move_hand(struct eviction_clock *clock, uint64_t now_ms, uint32_
 		if (item_flags(item) & ITEM_PART)
 			continue; /* it goes with its manifest */
 		rank = rank_of(item, place, now_ms);
+		clock->has_met_young |= rank == RANK_YOUNG;
 		if (rank == RANK_VISITED) {
 			item_flag_set(item, ITEM_USED);
 			item_flag_clear(item, ITEM_VISITED);

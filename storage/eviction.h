@@ -47,6 +47,7 @@ struct eviction_clock {
 	bool is_picking;    /* in a partition, for its 'rank_min' */
 	bool is_picked_out; /* only visited items are left */
 	bool has_taken;     /* in this round of the hand */
+	bool has_met_young; /* likewise */
 };
 
 /* For the partitions of 'walk'. 0 or -ENOMEM. */

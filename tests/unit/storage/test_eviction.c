@@ -409,6 +409,39 @@ static void a_new_item_has_time_to_be_read(void)
 	fixture_close(&fixture);
 }
 
+static void rest_all(struct fixture *fixture, bool is_resting)
+{
+	for (uint32_t p = 0; p < fixture->partition_count; p++)
+		partition_rest(shard_partition(fixture->shard, p), is_resting);
+}
+
+/* As when the way to a backup is full. */
+static void items_stay_young_while_partitions_rest(void)
+{
+	struct fixture fixture;
+	struct shard_batch batch;
+	struct fixture_key key;
+	uint64_t number = 0, first, missing = 0;
+
+	open_large_cache(&fixture, NULL, 4 << 20);
+	while (number < 40000)
+		store(&fixture, number++, 200);
+	first = number - 1000;
+	rest_all(&fixture, true);
+	for (uint32_t i = 0; i < 2000; i++) {
+		fixture_batch_one(&fixture, &batch, &key, number);
+		number += put_sized(&fixture, &batch, 200) == STATUS_OK;
+		fixture_turn(&fixture);
+	}
+	rest_all(&fixture, false);
+	for (uint32_t i = 0; i < 500; i++)
+		store(&fixture, number++, 200);
+	for (uint64_t i = first + 500; i < first + 1000; i++)
+		missing += !fixture_get(&fixture, i);
+	CU_ASSERT_EQUAL(missing, 0);
+	fixture_close(&fixture);
+}
+
 /* Bytes of items that 8 writes, each of a new size, cost a cache of 'size_count' sizes. */
 static uint64_t cost_of_a_new_size(uint32_t size_count)
 {
@@ -755,6 +788,7 @@ int main(void)
 		UNIT_TEST(the_hand_spares_what_was_read),
 		UNIT_TEST(the_hand_takes_what_is_expired),
 		UNIT_TEST(a_new_item_has_time_to_be_read),
+		UNIT_TEST(items_stay_young_while_partitions_rest),
 		UNIT_TEST(a_new_size_costs_about_one_slab),
 		UNIT_TEST(rare_sizes_cause_no_endless_compaction),
 		UNIT_TEST(a_full_target_keeps_what_is_used),
