@@ -37,7 +37,7 @@
 	X(STORE_NO_MEMORY, store_no_memory, "values refused because memory is full")               \
 	X(AUTH_CMDS, auth_cmds, "attempts to log in")                                              \
 	X(AUTH_ERRORS, auth_errors, "of those, refused")                                           \
-	X(ERRORS, errors, "commands answered with an error")                                       \
+	X(ERRORS, errors, "commands refused with an error, also if that is not sent")              \
 	X(UNANSWERED, unanswered, "keys whose owner is dead, or did not answer in time")           \
 	X(BYTES_READ, bytes_read, "bytes received from clients")                                   \
 	X(BYTES_WRITTEN, bytes_written, "bytes sent to clients")

@@ -15,11 +15,6 @@
 #define GROUP_SIZE_MAX (GROUP * LINE_SIZE_MAX + sizeof("END\r\n"))
 static_assert(GROUP_SIZE_MAX <= MEMCACHED_LISTING_ROOM_MIN, "each piece makes progress");
 
-static uint8_t *write_text(uint8_t *at, const char *text)
-{
-	return mempcpy(at, text, strlen(text));
-}
-
 /* As in a URL. */
 static uint8_t *write_encoded(uint8_t *at, const uint8_t *key, uint32_t size)
 {
@@ -60,21 +55,22 @@ static uint8_t *write_metadump(uint8_t *at, const struct item *item)
 {
 	uint64_t expiry = expiry_s(item);
 
-	at = write_encoded(write_text(at, "key="), item_key(item), item->key_size);
-	at = write_text(at, " exp=");
-	at = expiry == 0 ? write_text(at, "-1") : memcached_write_u64(at, expiry);
-	at = memcached_write_u64(write_text(at, " la=0 cas="), item_stamp(item).cas);
-	at = write_text(at, " fetch=no cls=1 size=");
+	at = write_encoded(memcached_write_text(at, "key="), item_key(item), item->key_size);
+	at = memcached_write_text(at, " exp=");
+	at = expiry == 0 ? memcached_write_text(at, "-1") : memcached_write_u64(at, expiry);
+	at = memcached_write_u64(memcached_write_text(at, " la=0 cas="), item_stamp(item).cas);
+	at = memcached_write_text(at, " fetch=no cls=1 size=");
 	at = memcached_write_u64(at, (uint64_t)item->key_size + key_walk_value_size(item));
-	return write_text(at, "\n");
+	return memcached_write_text(at, "\n");
 }
 
 static uint8_t *write_mgdump(uint8_t *at, const struct item *item)
 {
-	at = write_text(at, "mg ");
+	at = memcached_write_text(at, "mg ");
 	if (is_word(item))
-		return write_text(mempcpy(at, item_key(item), item->key_size), "\r\n");
-	return write_text(memcached_base64_write(at, item_key(item), item->key_size), " b\r\n");
+		return memcached_write_text(mempcpy(at, item_key(item), item->key_size), "\r\n");
+	return memcached_write_text(memcached_base64_write(at, item_key(item), item->key_size),
+				    " b\r\n");
 }
 
 /* This form has no way to encode a key. */
@@ -82,10 +78,10 @@ static uint8_t *write_cachedump(uint8_t *at, const struct item *item)
 {
 	if (!is_word(item))
 		return at;
-	at = mempcpy(write_text(at, "ITEM "), item_key(item), item->key_size);
-	at = memcached_write_u64(write_text(at, " ["), key_walk_value_size(item));
-	at = memcached_write_u64(write_text(at, " b; "), expiry_s(item));
-	return write_text(at, " s]\r\n");
+	at = mempcpy(memcached_write_text(at, "ITEM "), item_key(item), item->key_size);
+	at = memcached_write_u64(memcached_write_text(at, " ["), key_walk_value_size(item));
+	at = memcached_write_u64(memcached_write_text(at, " b; "), expiry_s(item));
+	return memcached_write_text(at, " s]\r\n");
 }
 
 static const struct {
@@ -132,5 +128,5 @@ uint8_t *memcached_listing_write(struct memcached_listing *listing, const struct
 		*cursor = (struct key_cursor){ .partition = cursor->partition + 1 };
 	listing->is_open = cursor->partition < partition_count && listing->left > 0;
 	return listing->is_open ? write_items(listing, core, at, end)
-				: write_text(at, forms[listing->form].end);
+				: memcached_write_text(at, forms[listing->form].end);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Numbers as memcached reads and writes them. */
+/* Words and numbers as memcached reads and writes them. */
 #ifndef DATAPLANE_MEMCACHED_MEMCACHED_NUMBER_H
 #define DATAPLANE_MEMCACHED_MEMCACHED_NUMBER_H
 
@@ -16,6 +16,11 @@ struct memcached_word {
 static inline bool memcached_word_is(struct memcached_word word, const char *text)
 {
 	return word.size == strlen(text) && memcmp(word.at, text, word.size) == 0;
+}
+
+static inline uint8_t *memcached_write_text(uint8_t *at, const char *text)
+{
+	return mempcpy(at, text, strlen(text));
 }
 
 /* Tabs, line feeds and the like; words hold no spaces. */

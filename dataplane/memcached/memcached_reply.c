@@ -12,11 +12,6 @@ static uint8_t *write_bytes(uint8_t *at, const void *bytes, size_t size)
 	return at + size;
 }
 
-static uint8_t *write_text(uint8_t *at, const char *text)
-{
-	return write_bytes(at, text, strlen(text));
-}
-
 static uint8_t *write_value(uint8_t *at, const uint8_t *value, uint32_t size)
 {
 	if (size > 0)
@@ -100,7 +95,7 @@ static uint8_t *write_line(uint8_t *at, const struct memcached_form *form,
 	if (form->is_quiet)
 		return at;
 	if (form->verb != MEMCACHED_COUNT || answer->result != MEMCACHED_DONE)
-		return write_text(at, line_of(form->verb, answer->result));
+		return memcached_write_text(at, line_of(form->verb, answer->result));
 	at = memcached_write_u64(at, answer->number);
 	return write_bytes(at, "\r\n", 2);
 }
@@ -162,7 +157,7 @@ static uint8_t *write_return(uint8_t *at, char letter, const struct memcached_fo
 	case 'f':
 		return memcached_write_u64(at, answer->client_flags);
 	case 'h':
-		return write_text(at, answer->marks & WIRE_REPLY_USED ? "1" : "0");
+		return memcached_write_text(at, answer->marks & WIRE_REPLY_USED ? "1" : "0");
 	case 's':
 		return memcached_write_u64(at, answer->value_size);
 	default:
@@ -189,10 +184,10 @@ static uint8_t *write_returns(uint8_t *at, const struct memcached_form *form,
 static uint8_t *write_marks(uint8_t *at, uint8_t marks)
 {
 	if (marks & WIRE_REPLY_TAKEN)
-		at = write_text(at, " Z");
+		at = memcached_write_text(at, " Z");
 	if (marks & WIRE_REPLY_STALE)
-		at = write_text(at, " X");
-	return marks & WIRE_REPLY_WON ? write_text(at, " W") : at;
+		at = memcached_write_text(at, " X");
+	return marks & WIRE_REPLY_WON ? memcached_write_text(at, " W") : at;
 }
 
 static bool is_suppressed(const struct memcached_form *form, uint8_t result)
@@ -238,11 +233,11 @@ static uint8_t *write_debug(uint8_t *at, const struct memcached_form *form,
 		return write_bytes(at, "EN\r\n", 4);
 	at = write_bytes(at, "ME ", 3);
 	at = write_key(at, form, answer);
-	at = write_text(at, " exp=");
+	at = memcached_write_text(at, " exp=");
 	at = write_seconds(at, answer->ttl_s);
-	at = write_text(at, " cas=");
+	at = memcached_write_text(at, " cas=");
 	at = memcached_write_u64(at, answer->cas);
-	at = write_text(at, " size=");
+	at = memcached_write_text(at, " size=");
 	at = memcached_write_u64(at, answer->value_size);
 	return write_bytes(at, "\r\n", 2);
 }
@@ -255,7 +250,7 @@ uint8_t *memcached_reply_write(uint8_t *at, const struct memcached_form *form,
 	const char *error = memcached_reply_error(answer->result);
 
 	if (error)
-		return form->is_quiet && !form->is_meta ? at : write_text(at, error);
+		return form->is_quiet && !form->is_meta ? at : memcached_write_text(at, error);
 	if (form->verb == MEMCACHED_DEBUG)
 		return write_debug(at, form, answer);
 	if (form->is_meta)

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "dataplane/memcached/memcached_front.h"
+#include "dataplane/memcached/memcached_number.h"
 
 struct page {
 	uint8_t *at;
@@ -92,7 +93,9 @@ static void say_process(struct page *page, const struct memcached_node *node)
 	getrusage(RUSAGE_SELF, &usage);
 	say_number(page, "pid", (uint64_t)getpid());
 	say_number(page, "uptime",
-		   (node->shared->cores[0]->now_ms - node->shared->started_ms) / 1000);
+		   (__atomic_load_n(&node->shared->cores[0]->now_ms, __ATOMIC_RELAXED) -
+		    node->shared->started_ms) /
+			   1000);
 	say_number(page, "time", (uint64_t)now.tv_sec);
 	say(page, "version", "%s", MEMCACHED_VERSION);
 	say(page, "godwit_version", "%s", GODWIT_VERSION);
@@ -235,7 +238,7 @@ const char *memcached_client_text(uint64_t client, char text[MEMCACHED_CLIENT_TE
 /* As many as fit the page. */
 static void say_connections(struct page *page, const struct memcached_node *node)
 {
-	uint64_t now_ms = node->shared->cores[0]->now_ms;
+	uint64_t now_ms = __atomic_load_n(&node->shared->cores[0]->now_ms, __ATOMIC_RELAXED);
 	char name[48], text[MEMCACHED_CLIENT_TEXT_SIZE];
 
 	for (uint32_t fd = 0; fd < MEMCACHED_PEERS_MAX && page->end - page->at > 128; fd++) {
@@ -250,11 +253,6 @@ static void say_connections(struct page *page, const struct memcached_node *node
 		snprintf(name, sizeof(name), "%u:secs_since_last_cmd", fd);
 		say_number(page, name, now_ms > active_ms ? now_ms / 1000 - active_ms / 1000 : 0);
 	}
-}
-
-static uint8_t *write_text(uint8_t *at, const char *text)
-{
-	return mempcpy(at, text, strlen(text));
 }
 
 /* Whether the argument begins with these words. */
@@ -297,9 +295,9 @@ uint8_t *memcached_stats_write(struct memcached_node *node, const char *argument
 			continue;
 		if (pages[i].say)
 			pages[i].say(&page, node);
-		return write_text(page.at, pages[i].end);
+		return memcached_write_text(page.at, pages[i].end);
 	}
-	return write_text(at, "ERROR\r\n");
+	return memcached_write_text(at, "ERROR\r\n");
 }
 
 /* The form of ElastiCache's auto discovery. Clients take a list whose version is higher, and ours can change only at a start. */
@@ -318,8 +316,8 @@ uint8_t *memcached_servers_write(const struct memcached_node *node, uint64_t ask
 		size = snprintf(body, sizeof(body), "%" PRIu64 "\n%s|%s|%u\n", version, address,
 				address, (uint16_t)asked);
 	else
-		return write_text(at,
-				  "ERROR a Unix socket has no address: set memcached.servers\r\n");
+		return memcached_write_text(
+			at, "ERROR a Unix socket has no address: set memcached.servers\r\n");
 	return at + snprintf((char *)at, MEMCACHED_STATS_SIZE_MAX,
 			     "CONFIG cluster 0 %d\r\n%s\r\nEND\r\n", size, body);
 }
