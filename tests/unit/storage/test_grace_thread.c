@@ -61,7 +61,7 @@ static void on_free(void *context, void *object, uint32_t argument)
 	(void)argument;
 	memset(item->bytes, 0xdd, ITEM_BYTES - 8);
 	node->freed++;
-	item_pool_free(node->pool, item);
+	item_pool_free_retired(node->pool, item, ITEM_HEADER_SIZE + ITEM_BYTES);
 }
 
 static bool on_housekeeping(void *context)
