@@ -15,7 +15,7 @@ def text_key(rng, size):
 
 
 def draw_request(t, kind, key):
-    rng, item = t.rng, t.model.items.get(key)
+    rng, item = t.rng, t.model.seen_by(t.door, key)
     request = Request(kind, key)
     if kind in STORES + ("touch", "get_and_touch"):
         request = request._replace(ttl=rng.choice((0, 0, HOUR, 5 * HOUR)))

@@ -24,6 +24,7 @@ class Door:
     keeps_order = False  # of the requests of many()
     set_removes_after = ()  # statuses of a set after which the old value is gone
     appends_to_large_values = False
+    tells_cas = False  # in place of versions: a touch leaves it alone
 
     def __init__(self, node, cluster):
         self.node = node

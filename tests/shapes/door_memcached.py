@@ -68,6 +68,7 @@ class MemcachedDoor(Door):
     keeps_order = True
     set_removes_after = ("too_large", "full")  # as memcached does
     appends_to_large_values = True
+    tells_cas = True
 
     def __init__(self, node, cluster):
         super().__init__(node, cluster)

@@ -57,6 +57,8 @@ class Item(NamedTuple):
     flags: int
     ttl: int
     version: int | None = None  # None: no door has told it yet
+    is_stamped: bool = False  # memcached's door has touched it, and tells 'cas' instead of the version
+    cas: int | None = None
 
 
 def brief(field):
@@ -99,7 +101,7 @@ def execute(request, item):
         value = item.value + request.value if kind == "append" else request.value + item.value
         return (OK, Item(value, item.flags, item.ttl)) if len(value) <= VALUE_SIZE_MAX else (Answer("too_large"), item)
     if kind in ("touch", "get_and_touch"):
-        return Answer("ok", None if kind == "touch" else item.value, item.flags), Item(item.value, item.flags, request.ttl)
+        return Answer("ok", None if kind == "touch" else item.value, item.flags), item._replace(ttl=request.ttl, version=None)
     if kind in READS:
         return Answer("ok", item.value if kind == "get" else None, item.flags, item.version, ttl=item.ttl), item
     return OK, None
@@ -121,6 +123,11 @@ class Model:
     def __init__(self):
         self.items = {}
 
+    def seen_by(self, door, key):
+        """The item, with the version that this door tells. None is no item."""
+        item = self.items.get(key)
+        return item._replace(version=item.cas) if item and item.is_stamped and door.tells_cas else item
+
     def check(self, door, request, answer, or_else=()):
         """Raises a Failure unless the answer is right. 'or_else' has statuses that are right as well, and change nothing; but
         'missing' says that the item was evicted.
@@ -128,8 +135,12 @@ class Model:
         if request.kind == "flush" and answer == OK:  # in a pipeline
             self.items.clear()
             return
-        before = self.items.get(request.key)
+        before = self.seen_by(door, request.key)
         expected, after = execute(request, before)
+        stamps = door.tells_cas and request.kind in ("touch", "get_and_touch") and answer.status == expected.status == "ok"
+        if stamps:
+            expected = expected._replace(version=before.version)
+            after = after._replace(version=before.version, is_stamped=True)
         if not agrees(answer, expected):
             if answer.status not in or_else:
                 raise Failure(f"{door}: {request}: expected {expected}, not {answer}")
@@ -142,7 +153,9 @@ class Model:
         if answer.status == "ok" and answer.version is not None and after.version is None:
             if before is not None and after is not before and answer.version == before.version and after.value != before.value:
                 raise Failure(f"{door}: {request}: another value has the same version {answer.version}")
-            after = Item(after.value, after.flags, after.ttl, answer.version)
+            after = after._replace(version=answer.version)
+        if after.is_stamped and door.tells_cas:
+            after = after._replace(cas=after.version, version=None if stamps else self.items[request.key].version)
         self.items[request.key] = after
 
     def ask(self, door, request, or_else=()):
