@@ -63,6 +63,8 @@ enum wire_copy_mark {
 #define WIRE_COPY_PARTS_SIZE 12u
 #define WIRE_COPY_CHECK_SIZE 16u
 #define WIRE_COPY_RECALLED_SIZE 20u
+/* An ANSWER whose reply told a CAS value that is not 'version': tag u64, number u64 or 0, that value u64. Only with WIRE_FEATURE_META. */
+#define WIRE_COPY_ANSWER_CAS_SIZE 24u
 
 enum wire_copied_flag {
 	/* A later COPY has come, and is forgotten: send again from the next number on. */

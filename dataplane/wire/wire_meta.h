@@ -76,6 +76,12 @@ static inline uint8_t wire_meta_opcode(const struct wire_request_op *op)
 	return op->opcode == WIRE_META ? op->value[op->value_size - WIRE_META_SIZE] : op->opcode;
 }
 
+/* Whether the version field of its reply may be a CAS value, which says nothing about the order of writes. */
+static inline bool wire_tells_cas(const struct wire_request_op *op)
+{
+	return op->opcode == WIRE_META || (op->flags & WIRE_BY_CAS);
+}
+
 /* Bytes of a store's value that are not the item's: client flags, and what META adds. */
 static inline uint32_t wire_trailer_size(const struct wire_request_op *op)
 {

@@ -8,7 +8,8 @@
 
 struct logged_answer {
 	uint64_t tag; /* names the write; 0 = none */
-	uint64_t version;
+	uint64_t version; /* that the copy must have for the answer to be true */
+	uint64_t told;    /* in the reply's version field: that version, or a CAS value */
 	uint64_t number;
 	uint64_t at_ms : 56; /* when it came */
 	uint64_t status : 8;
@@ -24,7 +25,7 @@ struct answer_log {
 	uint64_t count; /* ever */
 	uint64_t
 		since_ms; /* every later write is here, or in the replay window; 0 = nothing is known */
-	uint64_t removals_since_ms; /* the same for DELETE, if that is later */
+	uint64_t removals_since_ms; /* the same for DELETE and META, if that is later */
 	bool has_open_write;        /* records have come since the last answer */
 	bool has_open_removal;      /* which is usual: items expire */
 };

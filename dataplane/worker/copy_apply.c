@@ -571,6 +571,9 @@ static bool take_answer(struct copy_apply *apply, uint16_t partition,
 		       &(struct logged_answer){
 			       .tag = wire_get_u64(record->value),
 			       .version = record->version,
+			       .told = record->value_size >= WIRE_COPY_ANSWER_CAS_SIZE
+					       ? wire_get_u64(record->value + 16)
+					       : record->version,
 			       .number = record->value_size >= 2 * sizeof(uint64_t)
 						 ? wire_get_u64(record->value + 8)
 						 : 0,

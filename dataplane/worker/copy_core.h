@@ -24,7 +24,7 @@
  *        |<----------------| the reply has waited
  *
  * A reply tells of the newest version that is in it; it waits while the copy may lack that. So a read waits, too, when it would tell what could still
- * be lost. NOT_FOUND has no version: it tells of the partition's last removal, or of the time.
+ * be lost. NOT_FOUND has no version: it tells of the partition's last removal, or of the time. A CAS value is no version: see copy_wait_version().
  *
  * A worker has a struct core_copies once its node keeps copies; without one nothing here costs more than a comparison.
  *
@@ -200,8 +200,13 @@ bool copy_wait_may_write(struct core *core, const struct request *request);
 bool copy_wait_sheds(struct core *core, const struct request *request);
 /* Whether each copy of the partition has room for so many bytes of records. */
 bool copy_wait_may_tell(const struct core *core, uint32_t partition, uint32_t size);
+/* The version that 'answer', to operation 'i' of the batch, tells of; 0 = none. Behind a CAS value that is the version of the item which the operation
+ * has found or made, or the partition's newest if it has removed the item.
+ */
+uint64_t copy_wait_version(const struct core *core, uint32_t i, const uint8_t *answer);
 /* Notes what the answers to operations first..end-1 of the batch, from 'answer' on, have to wait for: for requests of several batches. */
-void copy_wait_note(struct core *core, uint32_t first, uint32_t end, const uint8_t *answer);
+void copy_wait_note(struct core *core, const struct request *request, uint32_t first, uint32_t end,
+		    const uint8_t *answer);
 /* Takes the request, which is executed, if its reply has to wait. */
 bool copy_wait_hold(struct core *core, struct request *request);
 /* Lets replies go as long as core->tx has room. */

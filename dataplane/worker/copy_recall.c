@@ -20,18 +20,27 @@ static uint64_t tag_of(uint64_t token, uint32_t sequence, uint8_t index)
 
 /* ---- at the owner ---- */
 
-static void tell_backups(struct copy_outs *outs, uint64_t tag, const uint8_t *answer)
+/* Of operation 'i' of the batch. */
+static void tell_backups(const struct core *core, uint32_t i, uint64_t tag, const uint8_t *answer)
 {
-	uint8_t value[2 * sizeof(uint64_t)];
+	struct copy_outs *outs = &core->lanes.copies->out[core->batch.keys.keys[i].partition];
+	const uint64_t told = wire_get_u64(answer + 8);
+	uint8_t value[WIRE_COPY_ANSWER_CAS_SIZE] = { 0 };
 	struct wire_copy_record record = { .kind = WIRE_COPY_ANSWER,
 					   .flags = answer[WIRE_AT_REPLY_STATUS],
-					   .version = wire_get_u64(answer + 8),
+					   .version = told,
 					   .value = value,
 					   .value_size = sizeof(tag) };
 
 	wire_put_u64(value, tag);
 	if (wire_get_u32(answer + 4) == sizeof(uint64_t)) {
 		memcpy(value + sizeof(tag), answer + WIRE_REPLY_OP_SIZE, sizeof(uint64_t));
+		record.value_size = 2 * sizeof(uint64_t);
+	}
+	if (unlikely(wire_tells_cas(&core->batch.ops[i].wire)))
+		record.version = copy_wait_version(core, i, answer);
+	if (unlikely(record.version != told) && (core->route->features & WIRE_FEATURE_META)) {
+		wire_put_u64(value + 2 * sizeof(uint64_t), told);
 		record.value_size = sizeof(value);
 	}
 	for (struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
@@ -64,7 +73,7 @@ void copy_recall_execute(struct core *core, struct request *request, uint32_t fi
 		request_execute(core, request, i);
 		if (op->refusal == WIRE_OK && wire_opcode_rule(op->wire.opcode)->is_write &&
 		    answer[WIRE_AT_REPLY_STATUS] != WIRE_RETRY)
-			tell_backups(&core->lanes.copies->out[partition],
+			tell_backups(core, i,
 				     tag_of(wire->token, wire->sequence, request->executed),
 				     answer);
 	}
@@ -175,7 +184,8 @@ void copy_recall_answer(const struct execution *e)
 							  core->batch.keys.keys[e->i].partition);
 	const struct logged_answer *found =
 		answer_log_find(log, tag_of(recall.token, recall.sequence, recall.index));
-	uint64_t reach_ms = answer_log_reach_ms(log, recall.opcode == WIRE_DELETE, core->now_ms);
+	bool may_remove = recall.opcode == WIRE_DELETE || recall.opcode == WIRE_META;
+	uint64_t reach_ms = answer_log_reach_ms(log, may_remove, core->now_ms);
 	struct replay_ticket ticket;
 
 	if (recall.token == 0) {
@@ -183,7 +193,7 @@ void copy_recall_answer(const struct execution *e)
 		return;
 	}
 	if (found) {
-		reply_known(e, found->status, found->version, found->number);
+		reply_known(e, found->status, found->told, found->number);
 		return;
 	}
 	switch (replay_begin(core->replay, recall.session_id, recall.token, recall.sequence,

@@ -2,6 +2,7 @@
 /* Replies that wait for copies: who has to, for which lanes, and until when. */
 #include <rte_cycles.h>
 
+#include "dataplane/wire/wire_meta.h"
 #include "dataplane/worker/copy_core.h"
 #include "dataplane/worker/core_outbox.h"
 #include "dataplane/worker/request_forward.h"
@@ -46,6 +47,8 @@ static uint32_t records_size(const struct core *core, const struct request *requ
 		size += RECORD_MORE;
 		if (opcode == WIRE_APPEND || opcode == WIRE_PREPEND)
 			size += core->shared->value_size_max;
+		else if (wire_tells_cas(&core->batch.ops[i].wire))
+			size += ITEM_STAMP_SIZE + sizeof(uint64_t); /* and the answer's CAS value */
 	}
 	return size;
 }
@@ -135,11 +138,21 @@ static uint64_t absent_since_ms(const struct core *core, uint32_t i)
 	return item_is_expired(item, core->now_ms) ? item_expires_at_ms(item) : core->now_ms;
 }
 
-/* The version that an answer tells of. One that names none, such as NOT_A_NUMBER, may tell of the newest. */
-static uint64_t version_told(const struct copy_out *out, const uint8_t *answer)
+uint64_t copy_wait_version(const struct core *core, uint32_t i, const uint8_t *answer)
 {
+	const struct shard_batch *keys = &core->batch.keys;
 	uint64_t version = wire_get_u64(answer + 8);
 
+	if (version == 0 || !wire_tells_cas(&core->batch.ops[i].wire))
+		return version;
+	return keys->items[i]
+		       ? keys->items[i]->version
+		       : partition_version(shard_partition(core->shard, keys->keys[i].partition));
+}
+
+/* An answer that names no version, such as NOT_A_NUMBER, may tell of the newest. */
+static uint64_t version_told(const struct copy_out *out, const uint8_t *answer, uint64_t version)
+{
 	if (answer[WIRE_AT_REPLY_STATUS] == WIRE_NOT_FOUND)
 		return out->stream.removed;
 	return version ? version : partition_version(out->stream.partition);
@@ -168,7 +181,7 @@ static void wait_for(struct copy_need *need, uint8_t way, uint16_t partition)
 	need->lanes |= UINT64_C(1) << way;
 }
 
-static void judge(struct core *core, uint32_t i, const uint8_t *answer)
+static void judge(struct core *core, uint32_t i, const uint8_t *answer, uint64_t version)
 {
 	struct core_copies *copies = core->lanes.copies;
 	uint16_t partition = core->batch.keys.keys[i].partition;
@@ -185,27 +198,37 @@ static void judge(struct core *core, uint32_t i, const uint8_t *answer)
 			copies->noted.has_no_room |=
 				!copy_lane_ask(copies->ways[out->way].lane, copies->turn);
 		else if (copies->settings.answers_at_once ||
-			 version_told(out, answer) <= out->status.version_acked)
+			 version_told(out, answer, version) <= out->status.version_acked)
 			continue;
 		wait_for(&copies->noted, out->way, partition);
 	}
 }
 
 /* Most answers are about versions that the copy has: one comparison each. Those without a version, 0, are looked at, too. */
-void copy_wait_note(struct core *core, uint32_t first, uint32_t end, const uint8_t *answer)
+static __rte_always_inline void note(struct core *core, uint32_t first, uint32_t end,
+				     const uint8_t *answer, bool tells_cas)
 {
 	const uint64_t *told = core->lanes.copies->told;
 
-	if (unlikely(core->now_ms != core->lanes.copies->leases_ms))
-		copy_send_end_leases(core);
-
 	for (uint32_t i = first; i < end; i++) {
-		uint64_t version = wire_get_u64(answer + 8);
+		uint64_t version =
+			tells_cas ? copy_wait_version(core, i, answer) : wire_get_u64(answer + 8);
 
 		if (unlikely(version - 1 >= told[core->batch.keys.keys[i].partition]))
-			judge(core, i, answer);
+			judge(core, i, answer, version);
 		answer += WIRE_REPLY_OP_SIZE + wire_get_u32(answer + 4);
 	}
+}
+
+void copy_wait_note(struct core *core, const struct request *request, uint32_t first, uint32_t end,
+		    const uint8_t *answer)
+{
+	if (unlikely(core->now_ms != core->lanes.copies->leases_ms))
+		copy_send_end_leases(core);
+	if (unlikely(request->tells_cas))
+		note(core, first, end, answer, true);
+	else
+		note(core, first, end, answer, false);
 }
 
 /* ---- holding ---- */
@@ -351,7 +374,7 @@ bool copy_wait_hold(struct core *core, struct request *request)
 	/* A guest receives without reading the clock. Leases count by a time after the request came. */
 	if (request->view->is_local && core->shared->port)
 		core->now_ms = core_clock_now_ms(&core->clock, rte_rdtsc());
-	copy_wait_note(core, request->op_first, request->op_end, request->reply);
+	copy_wait_note(core, request, request->op_first, request->op_end, request->reply);
 	if (likely(copies->noted.lanes == 0))
 		return false;
 	if (!request->has_ticket &&

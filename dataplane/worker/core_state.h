@@ -120,6 +120,7 @@ struct request {
 	bool has_ticket;      /* it writes, and is marked in the replay window */
 	bool is_open;         /* its answer is RETRY, and the same bytes may come again */
 	uint8_t executed;     /* with a ticket, on a node that keeps copies: operations so far */
+	bool tells_cas;       /* some reply may have a CAS value for its version */
 	uint32_t writes_open; /* with a ticket: writes that were not put off by RETRY */
 	struct replay_ticket ticket;
 };

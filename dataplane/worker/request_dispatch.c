@@ -6,6 +6,7 @@
 
 #include "dataplane/wire/wire_partition.h"
 #include "dataplane/wire/wire_opcode.h"
+#include "dataplane/wire/wire_meta.h"
 #include "dataplane/worker/copy_core.h"
 #include "dataplane/worker/core_outbox.h"
 #include "dataplane/worker/request_execute.h"
@@ -22,6 +23,7 @@ struct request_summary {
 	uint32_t reply_size_min; /* bytes */
 	uint32_t write_count;
 	bool has_part;    /* GET_PART, PUT_PART or RECALL: its value is read when it is executed */
+	bool tells_cas;   /* wire_tells_cas() of one of them */
 	uint64_t workers; /* that own its keys, a bit each */
 
 	uint32_t foreign_count;     /* operations on partitions of other nodes */
@@ -58,6 +60,7 @@ static const uint8_t *read_ops(struct core *core, const struct request *request,
 		summary->write_count += wire_opcode_rule(op->wire.opcode)->is_write;
 		summary->has_part |=
 			wire_opcode_is_part(op->wire.opcode) || op->wire.opcode == WIRE_RECALL;
+		summary->tells_cas |= wire_tells_cas(&op->wire);
 		summary->reply_size_min += wire_opcode_reply_size(op->wire.opcode);
 	}
 	keys->count += count;
@@ -180,6 +183,7 @@ static void open_reply(struct core *core, struct request *request,
 	request->at = request->reply;
 	request->end = request->reply + size - WIRE_HEADER_SIZE;
 	request->reserved = summary->reply_size_min;
+	request->tells_cas = summary->tells_cas;
 }
 
 /* For a reply that is built while the operations are read one by one. */
@@ -686,7 +690,7 @@ static void dispatch_large(struct core *core, struct request *request)
 			look_up_all_foreign(core);
 			execute(core, request, 0, keys->count);
 			if (core->lanes.copies)
-				copy_wait_note(core, 0, keys->count, answers);
+				copy_wait_note(core, request, 0, keys->count, answers);
 		}
 		finish(core, request);
 	}
