@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 struct logged_answer {
-	uint64_t tag; /* names the write; 0 = none */
+	uint64_t tag;     /* names the write; 0 = none */
 	uint64_t version; /* that the copy must have for the answer to be true */
 	uint64_t told;    /* in the reply's version field: that version, or a CAS value */
 	uint64_t number;

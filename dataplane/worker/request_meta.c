@@ -87,12 +87,12 @@ static bool wins(const struct execution *e, const struct wire_meta *meta, const 
 	return (marks & STAMP_STALE) || seconds_until(e, expires_at_ms) < meta->renew_s;
 }
 
-/* Stores what a GET changes of the item, which stays ours to read until the turn's end. */
+/* Stores what a GET changes of the item, which stays ours to read until the turn's end. A touch sets '*touched'. */
 static enum wire_status change(const struct execution *e, const struct wire_meta *meta,
-			       const struct item *item, bool is_won)
+			       const struct item *item, bool is_won, const struct item **touched)
 {
 	uint64_t expires_at_ms = next_expiry(e, meta, item_expires_at_ms(item));
-	struct item_stamp stamp = { 0 };
+	struct item_stamp stamp = item_stamp(item);
 	uint64_t version;
 
 	if (meta->mode & WIRE_META_EXPIRE)
@@ -100,9 +100,9 @@ static enum wire_status change(const struct execution *e, const struct wire_meta
 						      &version);
 	if (!is_won && expires_at_ms == item_expires_at_ms(item))
 		return WIRE_OK;
-	if (may_stamp(e) || item_is_stamped(item))
-		stamp = item_stamp(item);
-	stamp.marks |= is_won ? STAMP_TAKEN : 0;
+	if (!is_won)
+		return publish_touched(e, item, expires_at_ms, true, touched);
+	stamp.marks |= STAMP_TAKEN;
 	return publish(e, create_like(e, item, expires_at_ms, stamp), &version);
 }
 
@@ -110,6 +110,7 @@ static enum wire_status change(const struct execution *e, const struct wire_meta
 static void get(const struct execution *e, struct wire_meta *meta)
 {
 	const struct item *item = peek_item(e);
+	const struct item *touched = item;
 	struct wire_meta_found found;
 	enum wire_status status;
 	bool has_value, is_won;
@@ -134,11 +135,11 @@ static void get(const struct execution *e, struct wire_meta *meta)
 	is_won = wins(e, meta, item);
 	if ((meta->mode & WIRE_META_VALUE) && !has_value)
 		meta->mode &= (uint8_t)~WIRE_META_EXPIRE;
-	status = change(e, meta, item, is_won);
+	status = change(e, meta, item, is_won, &touched);
 	if (status == WIRE_RETRY)
 		reply_undone(e, status);
 	else
-		reply_found(e, &found, has_value ? item_value(item) : NULL, item_stamp(item).cas,
+		reply_found(e, &found, has_value ? item_value(item) : NULL, item_stamp(touched).cas,
 			    flags | (is_won && status == WIRE_OK ? WIRE_REPLY_WON : 0));
 }
 

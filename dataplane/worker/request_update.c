@@ -148,13 +148,12 @@ void request_prepend(const struct execution *e)
 
 /* ---- another expiry ---- */
 
-/* It has a new version in any case. A stamp that is there stays; BY_CAS makes one, so that the CAS value stays. */
+/* It has a new version in any case. With BY_CAS the CAS value stays. */
 static enum wire_status touch(const struct execution *e, const struct item *old, uint64_t *version)
 {
-	bool has_stamp = item_is_stamped(old) || ((e->op->flags & WIRE_BY_CAS) && may_stamp(e));
-	const struct item_stamp stamp = has_stamp ? item_stamp(old) : (struct item_stamp){ 0 };
-	struct item *item = create_like(e, old, expiry_of(e), stamp);
-	enum wire_status status = publish(e, item, version);
+	const struct item *item = old;
+	enum wire_status status =
+		publish_touched(e, old, expiry_of(e), e->op->flags & WIRE_BY_CAS, &item);
 
 	if (status == WIRE_OK)
 		*version = version_for(e, item);

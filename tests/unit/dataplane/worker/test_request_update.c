@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "dataplane/wire/wire_meta.h"
 #include "dataplane/wire/wire_opcode.h"
 #include "dataplane/worker/decimal.h"
 #include "tests/unit/dataplane/worker/story.h"
@@ -327,6 +328,39 @@ static void what_a_member_lacks_is_unsupported(void)
 	story_end(&story);
 }
 
+/* All memory belongs to one size class, and a stamp needs another. */
+static void a_full_node_touches_without_a_stamp(void)
+{
+	struct wire_request_op touch = unit_operation(WIRE_TOUCH, "k00000", NULL);
+	struct wire_request_op get = unit_operation(WIRE_GET, "k00000", NULL);
+	uint8_t trailer[WIRE_META_SIZE];
+	struct wire_reply_op touched;
+	char key[16], value[201] = { 0 };
+	struct story story;
+	uint32_t count = 0;
+
+	story_begin_sized(&story, 1u << 20);
+	memset(value, 'v', sizeof(value) - 1);
+	do {
+		unit_node_settle_once(&story.node); /* lets the index grow */
+		snprintf(key, sizeof(key), "k%05u", count++);
+	} while (with_ttl(&story, WIRE_SET, key, value, 9000).status == WIRE_OK);
+	CHECK_STATUS(simple(&story, WIRE_DELETE, "k00001", NULL), WIRE_OK);
+	touch.flags = get.flags = WIRE_HAS_TTL | WIRE_BY_CAS;
+	touch.ttl_ms = 20000;
+	get.ttl_ms = 30000;
+	wire_meta_wrap(&get, trailer, &(struct wire_meta){ 0 });
+	for (uint32_t i = 0; i < 2; i++) {
+		unit_node_settle(&story.node);
+		touched = one(&story, i ? get : touch);
+		CHECK_STATUS(touched, WIRE_OK);
+		CU_ASSERT_EQUAL(touched.version,
+				simple(&story, WIRE_EXISTS, "k00000", NULL).version);
+		check_number(simple(&story, WIRE_TTL, "k00000", NULL), i ? 30000 : 20000);
+	}
+	story_end(&story);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -340,6 +374,7 @@ int main(void)
 		UNIT_TEST(a_write_without_room_for_its_client_flags_is_refused),
 		UNIT_TEST(a_ttl_may_count_seconds),
 		UNIT_TEST(what_a_member_lacks_is_unsupported),
+		UNIT_TEST(a_full_node_touches_without_a_stamp),
 		{ NULL, NULL },
 	};
 
