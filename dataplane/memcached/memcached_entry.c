@@ -196,6 +196,8 @@ static enum memcached_result result_in_cache(const struct memcached_entry *entry
 	case MEMCACHED_COUNT:
 		return MEMCACHED_ABSENT;
 	case MEMCACHED_SET:
+		/* memcached never says NOT_STORED to cas */
+		return entry->form.has_cas ? MEMCACHED_ABSENT : MEMCACHED_NOT_STORED;
 	case MEMCACHED_ADD:
 	case MEMCACHED_REPLACE:
 	case MEMCACHED_APPEND:

@@ -192,11 +192,11 @@ static bool ask_op(struct memcached_transfer *transfer, const struct wire_reques
 }
 
 /* Asks 'opcode' of the key. */
-static bool ask(struct memcached_transfer *transfer, uint8_t opcode,
+static bool ask(struct memcached_transfer *transfer, uint8_t opcode, uint8_t flags,
 		enum memcached_transfer_state next)
 {
 	const struct wire_request_op op = { .opcode = opcode,
-					    .flags = opcode == WIRE_EXISTS ? WIRE_BY_CAS : 0,
+					    .flags = flags,
 					    .key = transfer->key,
 					    .key_size = transfer->op.key_size };
 
@@ -250,12 +250,18 @@ static bool is_read(const struct memcached_transfer *transfer)
 
 /* ---- reading ---- */
 
+#define STAMP_MARKS (WIRE_REPLY_STALE | WIRE_REPLY_TAKEN)
+
+/* A client that has won stays the winner, whatever is found later. */
 static void note_found(struct memcached_transfer *transfer)
 {
 	const struct wire_reply_op *reply = &transfer->entry->question.reply;
+	uint8_t kept = transfer->found_marks & (WIRE_REPLY_WON | WIRE_REPLY_USED);
 
 	transfer->found_cas = reply->version;
-	transfer->found_marks = reply->flags;
+	transfer->found_marks = reply->flags | kept;
+	if (kept & WIRE_REPLY_WON)
+		transfer->found_marks &= (uint8_t)~WIRE_REPLY_TAKEN;
 }
 
 /* Asks the owner whether this client is the one to renew a stale item. */
@@ -289,7 +295,7 @@ static bool end_reading(struct memcached_transfer *transfer)
 static bool forget_found(struct memcached_transfer *transfer)
 {
 	transfer->found_cas = transfer->parts.machine.version;
-	transfer->found_marks &= (uint8_t) ~(WIRE_REPLY_STALE | WIRE_REPLY_TAKEN);
+	transfer->found_marks &= (uint8_t)~STAMP_MARKS;
 	return end_reading(transfer);
 }
 
@@ -303,14 +309,42 @@ static bool compare_found(struct memcached_transfer *transfer)
 		       : forget_found(transfer);
 }
 
+/* Whether the reply tells marks, and the value that was read may have some. Without any before and after, only an empty one may: N makes those.
+ * So a key that is overwritten all the time can be read.
+ */
+static bool may_have_marks(const struct memcached_transfer *transfer)
+{
+	const struct memcached_entry *entry = transfer->entry;
+
+	return entry->form.is_meta && entry->form.verb == MEMCACHED_GET &&
+	       (((transfer->found_marks | entry->question.reply.flags) & STAMP_MARKS) ||
+		transfer->total == 0 || entry->question.outcome != CORE_ANSWERED);
+}
+
+/* The item is not the one that was found. A value must not be told with the marks of another, so it begins again with what is there now. */
+static bool find_again(struct memcached_transfer *transfer)
+{
+	note_found(transfer);
+	if (memcached_entry_has_to_claim(transfer->entry) &&
+	    !has_lasted(transfer, CORE_CLIENT_DEADLINE_MS))
+		return go_to(transfer, TRANSFER_TO_CLAIM);
+	return read_again(transfer, 0);
+}
+
 static bool take_check(struct memcached_transfer *transfer)
 {
+	enum memcached_result result;
+	bool is_there;
+
 	if (is_asking(transfer))
 		return false;
-	return result_of_question(transfer) == MEMCACHED_DONE &&
-			       transfer->entry->question.reply.version == transfer->found_cas
-		       ? end_reading(transfer)
-		       : forget_found(transfer);
+	result = result_of_question(transfer);
+	is_there = result == MEMCACHED_DONE || result == MEMCACHED_TOO_LARGE;
+	if (is_there && transfer->entry->question.reply.version == transfer->found_cas)
+		return end_reading(transfer);
+	if (!may_have_marks(transfer))
+		return forget_found(transfer);
+	return is_there ? find_again(transfer) : refuse(transfer, result);
 }
 
 /* A read whose item could not be removed fails. */
@@ -377,7 +411,9 @@ static bool go_on_reading(struct memcached_transfer *transfer)
 	if (!transfer->bytes && wants_bytes(transfer->entry))
 		return read_again(transfer, 1);
 	transfer->client_flags = machine->client_flags;
-	return transfer->added ? go_to(transfer, TRANSFER_TO_TIME) : compare_found(transfer);
+	if (!transfer->added)
+		return compare_found(transfer);
+	return go_to(transfer, transfer->cas != 0 ? TRANSFER_TO_COMPARE : TRANSFER_TO_TIME);
 }
 
 /* ---- writing ---- */
@@ -430,7 +466,7 @@ static bool is_overtaken(const struct memcached_transfer *transfer)
 	if (question->reply.status == WIRE_NOT_FOUND)
 		return transfer->meta.mode & WIRE_META_CREATE;
 	return question->reply.status == WIRE_EXISTS_ALREADY ||
-	       (question->reply.status == WIRE_VERSION_MISMATCH && transfer->cas == 0);
+	       question->reply.status == WIRE_VERSION_MISMATCH;
 }
 
 static bool take_stored(struct memcached_transfer *transfer)
@@ -485,6 +521,20 @@ static bool begin_extending(struct memcached_transfer *transfer)
 	return go_to(transfer, TRANSFER_TO_READ);
 }
 
+/* The client's CAS value is compared here, and the store compares the version: a touch changes only that, and must not be undone. */
+static bool take_comparison(struct memcached_transfer *transfer)
+{
+	if (is_asking(transfer))
+		return false;
+	if (is_overtaken(transfer))
+		return read_again(transfer, 0);
+	if (result_of_question(transfer) != MEMCACHED_DONE)
+		return go_to(transfer, TRANSFER_DONE);
+	return transfer->entry->question.reply.version == transfer->cas
+		       ? go_to(transfer, TRANSFER_TO_TIME)
+		       : refuse(transfer, MEMCACHED_CHANGED);
+}
+
 /* When its time to live is known, the value that was read becomes the one to be stored. */
 static bool extend(struct memcached_transfer *transfer)
 {
@@ -510,9 +560,7 @@ static bool extend(struct memcached_transfer *transfer)
 		ttl_ms == WIRE_TTL_NEVER ? 0 : host_of(transfer)->core->now_ms + ttl_ms;
 	transfer->op.opcode = WIRE_CAS;
 	transfer->op.flags = WIRE_HAS_VERSION;
-	transfer->op.version = transfer->cas ? transfer->cas : transfer->parts.machine.version;
-	if (transfer->cas != 0 && memcached_host_has_meta(host_of(transfer)))
-		transfer->op.flags |= WIRE_BY_CAS;
+	transfer->op.version = transfer->parts.machine.version;
 	return go_to(transfer, TRANSFER_TO_WRITE);
 }
 
@@ -556,11 +604,17 @@ static bool step(struct memcached_transfer *transfer)
 	case TRANSFER_READING:
 		return go_on_reading(transfer);
 	case TRANSFER_TO_CHECK:
-		return ask(transfer, WIRE_EXISTS, TRANSFER_CHECKING);
+		return ask(transfer, WIRE_GET, WIRE_BY_CAS, TRANSFER_CHECKING);
 	case TRANSFER_CHECKING:
 		return take_check(transfer);
+	case TRANSFER_TO_COMPARE:
+		return ask(transfer, WIRE_EXISTS,
+			   memcached_host_has_meta(host_of(transfer)) ? WIRE_BY_CAS : 0,
+			   TRANSFER_COMPARING);
+	case TRANSFER_COMPARING:
+		return take_comparison(transfer);
 	case TRANSFER_TO_TIME:
-		return ask(transfer, WIRE_TTL, TRANSFER_TIMING);
+		return ask(transfer, WIRE_TTL, 0, TRANSFER_TIMING);
 	case TRANSFER_TIMING:
 		return extend(transfer);
 	case TRANSFER_TO_WRITE:
@@ -568,7 +622,7 @@ static bool step(struct memcached_transfer *transfer)
 	case TRANSFER_WRITING:
 		return go_on_writing(transfer);
 	case TRANSFER_TO_REMOVE:
-		return ask(transfer, WIRE_DELETE, TRANSFER_REMOVING);
+		return ask(transfer, WIRE_DELETE, 0, TRANSFER_REMOVING);
 	case TRANSFER_STORING:
 		return take_stored(transfer);
 	case TRANSFER_REMOVING:

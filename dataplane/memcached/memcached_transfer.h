@@ -9,7 +9,7 @@
  * piece by piece, as the client takes it. core_transfer.h does the writing and reading.
  *
  * append and prepend with a large result read the value and its time to live, and store it with the new bytes by CAS. They begin again if
- * somebody else has written it meanwhile. With a CAS value they go this way whatever their size, and end if the item has another one. So do
+ * somebody else has written or touched it meanwhile. With a CAS value they go this way whatever their size, and end if the item has another one. So do
  * those of ms with N, E or s.
  *
  * Other reads that need a further step come here, too: an mg that has found a stale item claims it first, and a gat with a time that is
@@ -34,6 +34,8 @@ enum memcached_transfer_state {
 	TRANSFER_READING,
 	TRANSFER_TO_CHECK, /* whether the CAS value that was found first is that of the value */
 	TRANSFER_CHECKING,
+	TRANSFER_TO_COMPARE, /* append and prepend: whether the item has the client's CAS value */
+	TRANSFER_COMPARING,
 	TRANSFER_TO_TIME, /* append and prepend: the time to live is to be asked for */
 	TRANSFER_TIMING,
 	TRANSFER_TO_WRITE, /* when an upload is free */

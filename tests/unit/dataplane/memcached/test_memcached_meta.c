@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdarg.h>
 
+#include "dataplane/memcached/memcached_transfer.h"
 #include "tests/unit/dataplane/memcached/memcached_story.h"
 
 #define REFUSED "SERVER_ERROR not all nodes of the cluster can do this yet\r\n"
@@ -192,7 +193,87 @@ static void a_cache_misses_without_an_owner(void)
 	     "mg a v N30\r\nmg a T5\r\ngat -1 a\r\nms a 1 E5\r\nx\r\nms a 1 MA N5\r\nx\r\nma a "
 	     "E5\r\nmd a I\r\n",
 	     "EN\r\nEN\r\nEND\r\nNS\r\nNS\r\nNF\r\nSERVER_ERROR not done, try again\r\n");
+	talk(story, "cas a 0 0 1 5\r\nx\r\nms a 1 C5\r\nx\r\n", "NOT_FOUND\r\nNF\r\n");
 	end(story);
+}
+
+/* ---- another client comes between the steps of a transfer ---- */
+
+static void stop_at(struct story *story, const char *input, enum memcached_transfer_state state)
+{
+	const struct memcached_entry *entry = NULL;
+
+	give(story, input, strlen(input));
+	for (uint32_t i = 0; i < 200; i++) {
+		turn(story);
+		entry = story->session.first;
+		if (!entry || (entry->transfer && entry->transfer->state == state))
+			break;
+	}
+	CU_ASSERT_FATAL(entry && entry->transfer && entry->transfer->state == state);
+}
+
+/* Asks the owner of "a"; with 'meta', in a META. */
+static void interfere(struct story *story, struct wire_request_op op, const struct wire_meta *meta)
+{
+	static uint16_t port = 5000;
+	struct unit_client client = { .ipv4 = 0x0a000063, .port = port++, .node = 1 };
+	uint8_t payload[2048], trailer[WIRE_META_SIZE];
+	struct unit_datagram datagram;
+
+	if (meta)
+		wire_meta_wrap(&op, trailer, meta);
+	unit_cluster_hello(&story->cluster, &client);
+	unit_request_begin(&datagram, &client);
+	unit_request_add(&datagram, &op);
+	CU_ASSERT_FATAL(unit_cluster_exchange(&story->cluster, &client, 0, &datagram, payload) > 0);
+	CU_ASSERT_EQUAL(payload[WIRE_HEADER_SIZE + WIRE_AT_REPLY_STATUS], WIRE_OK);
+}
+
+static void stale_bytes_are_not_told_as_fresh_ones(void)
+{
+	for (uint32_t loses = 0; loses < 2; loses++) {
+		struct story *story = begin_elsewhere(LARGE);
+
+		talk(story, loses ? "md a I\r\nmg a\r\n" : "md a I\r\n",
+		     loses ? "HD\r\nHD X W\r\n" : "HD\r\n");
+		stop_at(story, "mg a v\r\n", TRANSFER_READING);
+		interfere(story, unit_operation(WIRE_SET, "a", "new"), NULL);
+		talk(story, "", loses ? "VA 3\r\nnew\r\n" : "VA 3 W\r\nnew\r\n");
+		end(story);
+	}
+}
+
+static void a_vacant_item_is_not_told_as_a_value(void)
+{
+	struct story *story = begin_elsewhere(LARGE);
+
+	give(story, "mg a v\r\n", 8);
+	while (story->session.large_count == 0)
+		turn(story);
+	interfere(story, unit_operation(WIRE_DELETE, "a", NULL), NULL);
+	interfere(story, unit_operation(WIRE_GET, "a", NULL),
+		  &(struct wire_meta){ .mode = WIRE_META_CREATE });
+	talk(story, "", "VA 0 Z\r\n\r\n");
+	end(story);
+}
+
+static void an_append_does_not_undo_a_touch(void)
+{
+	for (size_t i = 0; i < 2 * sizeof(sizes) / sizeof(sizes[0]); i++) {
+		struct story *story = begin_elsewhere(sizes[i / 2]);
+		struct wire_request_op touch = unit_operation(WIRE_TOUCH, "a", NULL);
+
+		touch.flags = WIRE_HAS_TTL | WIRE_BY_CAS;
+		stop_at(story,
+			i % 2 ? "ms a 1 MA s\r\nx\r\n"
+			      : text("ms a 1 MA s C%" PRIu64 "\r\nx\r\n", cas_of_a(story)),
+			TRANSFER_TIMING);
+		interfere(story, touch, NULL);
+		talk(story, "mg a t\r\n", text("HD s%u\r\nHD t-1\r\n", sizes[i / 2] + 1));
+		talk(story, "ms a 1 MA C1\r\nx\r\n", "EX\r\n");
+		end(story);
+	}
 }
 
 int main(void)
@@ -205,6 +286,9 @@ int main(void)
 		UNIT_TEST(a_time_that_is_past_reads_and_removes),
 		UNIT_TEST(nothing_is_stamped_beside_an_older_member),
 		UNIT_TEST(a_cache_misses_without_an_owner),
+		UNIT_TEST(stale_bytes_are_not_told_as_fresh_ones),
+		UNIT_TEST(a_vacant_item_is_not_told_as_a_value),
+		UNIT_TEST(an_append_does_not_undo_a_touch),
 		{ NULL, NULL },
 	};
 
