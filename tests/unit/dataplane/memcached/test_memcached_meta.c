@@ -216,8 +216,8 @@ static void stop_at(struct story *story, const char *input, enum memcached_trans
 /* Asks the owner of "a"; with 'meta', in a META. */
 static void interfere(struct story *story, struct wire_request_op op, const struct wire_meta *meta)
 {
-	static uint16_t port = 5000;
-	struct unit_client client = { .ipv4 = 0x0a000063, .port = port++, .node = 1 };
+	static uint16_t next_port = 5000;
+	struct unit_client client = { .ipv4 = 0x0a000063, .port = next_port++, .node = 1 };
 	uint8_t payload[2048], trailer[WIRE_META_SIZE];
 	struct unit_datagram datagram;
 
