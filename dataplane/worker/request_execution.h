@@ -231,30 +231,6 @@ static inline enum wire_status publish(const struct execution *e, struct item *i
 	return WIRE_OK;
 }
 
-/* Publishes 'old' with another expiry. A stamp that is there stays. Else 'keeps_cas' makes one, if there is memory for it: a touch does not fail
- * for that. '*item' is set on WIRE_OK.
- */
-static inline enum wire_status publish_touched(const struct execution *e, const struct item *old,
-					       uint64_t expires_at_ms, bool keeps_cas,
-					       const struct item **item)
-{
-	enum wire_status status = WIRE_NO_SPACE;
-	struct item *touched = NULL;
-	uint64_t version;
-
-	if (item_is_stamped(old) || (keeps_cas && may_stamp(e))) {
-		touched = create_like(e, old, expires_at_ms, item_stamp(old));
-		status = publish(e, touched, &version);
-	}
-	if (status == WIRE_NO_SPACE && !item_is_stamped(old)) {
-		touched = create_like(e, old, expires_at_ms, (struct item_stamp){ 0 });
-		status = publish(e, touched, &version);
-	}
-	if (status == WIRE_OK)
-		*item = touched;
-	return status;
-}
-
 static inline void publish_and_reply(const struct execution *e, struct item *item)
 {
 	uint64_t version = 0;

@@ -4,6 +4,7 @@
 
 #include "dataplane/wire/wire_meta.h"
 #include "dataplane/worker/request_execution.h"
+#include "dataplane/worker/request_update.h"
 
 /* An item that expires at once did so this long ago: the clocks of other threads and of backups may be behind. */
 #define PAST_MS 60000u
@@ -101,7 +102,7 @@ static enum wire_status change(const struct execution *e, const struct wire_meta
 	if (!is_won && expires_at_ms == item_expires_at_ms(item))
 		return WIRE_OK;
 	if (!is_won)
-		return publish_touched(e, item, expires_at_ms, true, touched);
+		return request_publish_touched(e, item, expires_at_ms, true, touched);
 	stamp.marks |= STAMP_TAKEN;
 	return publish(e, create_like(e, item, expires_at_ms, stamp), &version);
 }

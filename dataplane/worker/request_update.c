@@ -148,12 +148,33 @@ void request_prepend(const struct execution *e)
 
 /* ---- another expiry ---- */
 
+enum wire_status request_publish_touched(const struct execution *e, const struct item *old,
+					 uint64_t expires_at_ms, bool keeps_cas,
+					 const struct item **item)
+{
+	enum wire_status status = WIRE_NO_SPACE;
+	struct item *touched = NULL;
+	uint64_t version;
+
+	if (item_is_stamped(old) || (keeps_cas && may_stamp(e))) {
+		touched = create_like(e, old, expires_at_ms, item_stamp(old));
+		status = publish(e, touched, &version);
+	}
+	if (status == WIRE_NO_SPACE && !item_is_stamped(old)) {
+		touched = create_like(e, old, expires_at_ms, (struct item_stamp){ 0 });
+		status = publish(e, touched, &version);
+	}
+	if (status == WIRE_OK)
+		*item = touched;
+	return status;
+}
+
 /* It has a new version in any case. With BY_CAS the CAS value stays. */
 static enum wire_status touch(const struct execution *e, const struct item *old, uint64_t *version)
 {
 	const struct item *item = old;
 	enum wire_status status =
-		publish_touched(e, old, expiry_of(e), e->op->flags & WIRE_BY_CAS, &item);
+		request_publish_touched(e, old, expiry_of(e), e->op->flags & WIRE_BY_CAS, &item);
 
 	if (status == WIRE_OK)
 		*version = version_for(e, item);

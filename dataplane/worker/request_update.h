@@ -3,7 +3,13 @@
 #ifndef DATAPLANE_WORKER_REQUEST_UPDATE_H
 #define DATAPLANE_WORKER_REQUEST_UPDATE_H
 
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "dataplane/wire/wire_format.h"
+
 struct execution;
+struct item;
 
 /* Each executes the operation of its name (wire_format.h) and answers it. What it does not change, the new item has from the old one. */
 void request_increment(const struct execution *e);
@@ -12,5 +18,12 @@ void request_append(const struct execution *e);
 void request_prepend(const struct execution *e);
 void request_touch(const struct execution *e);
 void request_get_and_touch(const struct execution *e);
+
+/* Publishes 'old' with another expiry. A stamp that is there stays. Else 'keeps_cas' makes one, if there is memory for it: a touch does not fail
+ * for that. '*item' is set on WIRE_OK.
+ */
+enum wire_status request_publish_touched(const struct execution *e, const struct item *old,
+					 uint64_t expires_at_ms, bool keeps_cas,
+					 const struct item **item);
 
 #endif
