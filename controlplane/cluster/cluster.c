@@ -82,10 +82,12 @@ void cluster_publish(struct cluster *cluster)
 					 .held = &cluster->held,
 					 .is_serving = cluster_is_serving(cluster),
 					 .turns_away = cluster->leaving.turns_away,
-					 .lost = &cluster->lost };
+					 .lost = &cluster->lost,
+					 .is_cut_off = cluster_is_cut_off(cluster) };
 	struct route_table *table;
 
 	cluster_collect_lost(cluster, &cluster->lost);
+	cluster->is_cut_off = view.is_cut_off;
 	table = route_publish_make(&view);
 	if (table) {
 		cluster->are_routes_old = false;
@@ -99,7 +101,7 @@ static int publish_nothing(struct cluster *cluster)
 {
 	struct partition_map *map = malloc(sizeof(*map));
 	struct partition_set none = { { 0 } };
-	struct route_view view = { map, cluster_members(cluster), &none, false, false, NULL };
+	struct route_view view = { map, cluster_members(cluster), &none, false, false, NULL, false };
 	struct route_table *table;
 
 	if (!map)

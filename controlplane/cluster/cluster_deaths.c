@@ -109,12 +109,19 @@ void cluster_collect_lost(const struct cluster *cluster, struct partition_set *l
 	}
 }
 
+bool cluster_is_cut_off(const struct cluster *cluster)
+{
+	return gossip_is_joined(cluster->gossip) && !cluster_is_serving(cluster) &&
+	       !cluster_sees_majority(cluster);
+}
+
 void cluster_tick_lost(struct cluster *cluster)
 {
 	struct partition_set lost;
 
 	cluster_collect_lost(cluster, &lost);
-	cluster->are_routes_old |= memcmp(&lost, &cluster->lost, sizeof(lost)) != 0;
+	cluster->are_routes_old |= memcmp(&lost, &cluster->lost, sizeof(lost)) != 0 ||
+				   cluster_is_cut_off(cluster) != cluster->is_cut_off;
 }
 
 bool cluster_takes_over_caches(const struct cluster *cluster)

@@ -36,7 +36,10 @@ bool cluster_is_lost(const struct cluster *cluster, uint32_t partition);
 /* Those of them that no request should wait for. */
 void cluster_collect_lost(const struct cluster *cluster, struct partition_set *lost);
 
-/* Has the routes published when time alone has changed that. */
+/* Whether this member is fenced, and sees no majority. */
+bool cluster_is_cut_off(const struct cluster *cluster);
+
+/* Has the routes published when time alone has changed either. */
 void cluster_tick_lost(struct cluster *cluster);
 
 /* Whether this node is a cache whose members can all vote. It then takes no partition empty without a vote: others do so by themselves, too. */

@@ -86,6 +86,7 @@ struct cluster {
 	struct partition_set held;
 	struct partition_set taken;     /* without data; held once a majority knows of it */
 	struct partition_set lost;      /* as the routes have them, see cluster_is_lost() */
+	bool is_cut_off;                /* likewise, see cluster_is_cut_off() */
 	struct partition_set awaited;   /* own, lost, and a dead member may bring them: said so */
 	struct partition_set restoring; /* whose data may have been kept, see cluster_restoring.h */
 	struct partition_set

@@ -98,8 +98,10 @@ static struct route_table *make(const struct route_view *view, struct route_node
 	table->is_cache = membership_self(view->membership)->health.is_cache;
 	memcpy(table->peers, nodes->peers, nodes->count * sizeof(*nodes->peers));
 	for (uint16_t p = 0; p < table->partition_count; p++) {
-		table->is_lost[p] = view->lost && partition_set_has(view->lost, p);
-		table->owners[p] = table->is_lost[p] ? WIRE_MAP_NO_OWNER : owner_of(view, p, nodes);
+		bool is_lost = view->lost && partition_set_has(view->lost, p);
+
+		table->is_lost[p] = is_lost || view->is_cut_off;
+		table->owners[p] = is_lost ? WIRE_MAP_NO_OWNER : owner_of(view, p, nodes);
 		table->epochs[p] = partition_map_epoch(view->map, p);
 	}
 	return table;

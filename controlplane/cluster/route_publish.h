@@ -21,6 +21,7 @@ struct route_view {
 	bool is_serving;                  /* false: fenced, or not a member (any more) */
 	bool turns_away;                  /* see route_table.h */
 	const struct partition_set *lost; /* see cluster_is_lost(); NULL = none */
+	bool is_cut_off; /* fenced, and no majority is in sight: nothing is worth waiting for */
 };
 
 /* A new table: this node owns what the map gives it, it holds and may serve; partitions of members

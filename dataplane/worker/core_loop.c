@@ -320,7 +320,7 @@ bool core_turn(struct core *core)
 		core_count(&core->counters, COUNT_BUSY_TURNS);
 	has_command = partition_command_turn(core, packets == 0);
 	shard_background(core->shard, core->now_ms,
-			 packets > 0   ? BACKGROUND_WORK_BUSY
+			 packets > 0 ? BACKGROUND_WORK_BUSY
 			 : has_command ? BACKGROUND_WORK_MOVING
 				       : BACKGROUND_WORK_IDLE);
 	core_count(&core->counters, COUNT_HEARTBEATS);

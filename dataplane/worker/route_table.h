@@ -56,7 +56,7 @@ struct route_table {
 	struct route_peer *peers; /* of each node; zero for 'self' */
 	uint16_t *owners;         /* by partition: index into 'nodes', or WIRE_MAP_NO_OWNER */
 	uint32_t *epochs;         /* by partition: of its ownership */
-	bool *is_lost;            /* by partition: it has no owner, and waiting for one is no use */
+	bool *is_lost;            /* by partition: if no owner serves it, waiting is no use */
 	uint8_t *access;          /* by partition: enum route_access */
 	uint16_t *sets; /* nodes by address, for route_find_peer(); empty places are node_count */
 	uint32_t set_mask;

@@ -154,4 +154,13 @@ test_with_two_copies_it_stays_capable_in_binary() {
 	capable_survives 2 -b
 }
 
+# A client whose time-out is shorter than the node's wait connects again and repeats, without end.
+test_a_node_without_a_majority_keeps_no_client_waiting() {
+	cache_form 16
+	node_kill a/2
+	node_kill a/3
+	wait_until 20 logged a/1 'cannot reach a majority'
+	expect_equal "misses" "$(in_net a timeout 20 ruby -rdalli -e 'c = Dalli::Client.new("127.0.0.1"); p (1..40).count { |i| c.get("k#{i}").nil? }')" 40
+}
+
 run_tests

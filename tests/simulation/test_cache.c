@@ -87,6 +87,7 @@ static void cut_the_owner_off(void *context, struct sim *sim)
 	for (uint32_t i = 0; i < 150 && count_served_by(sim, 1) + count_served_by(sim, 2) == 0; i++)
 		sim_run_for(sim, SECOND_US / 10, NULL);
 	CU_ASSERT_EQUAL(count_served_by(sim, 0), 0);
+	CU_ASSERT(sim->servers[0].node->dataplane.node.shared->route->is_lost[0]);
 	CU_ASSERT_EQUAL(sim_run_for(sim, SECOND_US, are_all_taken), sim->options.is_cache);
 }
 
