@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/migration/cache_takeover.h"
 #include "controlplane/migration/migrator_host.h"
 #include "controlplane/migration/rebalancer.h"
@@ -135,11 +136,22 @@ static void look_at_deposals(struct rebalance_driver *driver)
 	rebalancer_deposed(&driver->rebalancer);
 }
 
+/* With copies a partition comes over the data network. */
+static bool is_out_of_reach(const struct cluster *cluster, uint32_t partition)
+{
+	const struct gossip *gossip = cluster_gossip(cluster);
+
+	return cluster_backups_wanted(cluster) > 0 &&
+	       node_health_misses(&gossip_self(gossip)->health,
+				  partition_map_owner(gossip_map(gossip), partition));
+}
+
 static void import(struct rebalance_driver *driver, uint32_t partition)
 {
-	char error[MIGRATOR_ERROR_SIZE];
+	char error[MIGRATOR_ERROR_SIZE] = "its owner does not answer on the data network";
 
-	if (migrator_import(driver->options.migrator, partition, error) == 0)
+	if (!is_out_of_reach(driver->options.cluster, partition) &&
+	    migrator_import(driver->options.migrator, partition, error) == 0)
 		return;
 	log_debug(driver->options.log, "rebalance", "not yet", "partition=%u error=\"%s\"",
 		  partition, error);

@@ -93,6 +93,40 @@ static void moves_never_leave_too_few_copies(void)
 				  .moves > 0);
 }
 
+static bool has_share(struct sim *sim)
+{
+	const struct sim_node *node = sim->servers[1].node;
+
+	return partition_map_count_owned(gossip_map(node->gossip), node->id) > 0;
+}
+
+/* Node 0 owns all partitions. */
+static void rebalance_beside_a_silent_owner(void *context, struct sim *sim)
+{
+	struct sim_node *node = sim->servers[1].node;
+	struct node_health health = { .silent_count = 1, .silent = { sim_node_id(0) } };
+
+	(void)context;
+	sim_run_for(sim, 2000000, NULL);
+	cluster_set_health(node->cluster, &health);
+	sim_node_rebalance(node, sim->now_us);
+	for (uint32_t i = 0; i < 500; i++) {
+		health.troubles = gossip_self(node->gossip)->health.troubles;
+		cluster_set_health(node->cluster, &health);
+		CU_ASSERT_FALSE_FATAL(sim_run_for(sim, 10000, has_share));
+	}
+	health.silent_count = 0;
+	cluster_set_health(node->cluster, &health);
+	CU_ASSERT(sim_run_for(sim, 3000000, has_share));
+}
+
+static void no_share_is_taken_from_an_owner_out_of_reach(void)
+{
+	static const struct sim_script script = { .run = rebalance_beside_a_silent_owner };
+
+	run(&(struct sim_options){ .seed = 1, .copies = 2, .node_count = 3, .script = &script });
+}
+
 static void a_fault_at_any_step_loses_nothing(void)
 {
 	for (uint64_t seed = 1; seed <= 32; seed++) {
@@ -294,6 +328,7 @@ int main(void)
 		UNIT_TEST(partitions_outlive_their_owners_under_all_faults),
 		UNIT_TEST(no_write_is_taken_with_too_few_copies),
 		UNIT_TEST(moves_never_leave_too_few_copies),
+		UNIT_TEST(no_share_is_taken_from_an_owner_out_of_reach),
 		UNIT_TEST(a_fault_at_any_step_loses_nothing),
 		UNIT_TEST(a_broken_node_costs_nothing),
 		UNIT_TEST(a_member_that_missed_votes_does_not_remove_the_last_copy),
