@@ -68,6 +68,8 @@ class MemcachedDoor(Door):
     keeps_order = True
     set_removes_after = ("too_large", "full")  # as memcached does
     appends_to_large_values = True
+    calls_long_results_refused = True  # NOT_STORED, as memcached says
+    counts_padded_numbers = True
     tells_cas = True
 
     def __init__(self, node, cluster):

@@ -4,6 +4,7 @@ import re
 from typing import NamedTuple
 
 VALUE_SIZE_MAX = 1 << 20  # the default of storage.value_size_max
+PADDED = re.compile(rb"\s*\+?(\d{1,20})(\s.*)?", re.DOTALL)  # a number, as memcached reads it
 
 READS = ("get", "exists", "ttl")
 STORES = ("set", "add", "replace", "cas")
@@ -137,6 +138,11 @@ class Model:
             return
         before = self.seen_by(door, request.key)
         expected, after = execute(request, before)
+        padded = door.counts_padded_numbers and request.kind == "count" and before and PADDED.fullmatch(before.value)
+        if padded and int(padded[1]) < 2**64:
+            expected, after = execute(request, before._replace(value=b"%d" % int(padded[1])))
+        if door.calls_long_results_refused and expected.status == "too_large" and len(request.value) <= VALUE_SIZE_MAX:
+            expected = CONFLICT
         stamps = door.tells_cas and request.kind in ("touch", "get_and_touch") and answer.status == expected.status == "ok"
         if stamps:
             expected = expected._replace(version=before.version)
