@@ -23,6 +23,8 @@ ANSWERED = ("arp_requests", "icmp_echoes", "hellos_challenged", "hellos_granted"
             "requests", "requests_refused", "requests_repeated", "goodbyes")
 WITNESSES = {b"witness:%d" % i: b"unharmed %d " % i * (i % 60) for i in range(200)}
 
+META, BY_CAS = 19, 0x20  # an opcode and a flag whose answers fate.py does not foretell
+
 
 class Admin:
     """The node's status, over one HTTP connection."""
@@ -311,7 +313,7 @@ def in_session(p):
         p.send(f"{name} after another, truncated", [p.request(s, operation("SET", b"victim", b"x") + op[:n], 2)
                                                     for n in range(len(op))])
         p.send(f"{name} changed", [p.request(s, wrong) for wrong in changed_operation(p.rng, op)])
-    opcodes = {*range(20), 127, 255} - {wire.OPCODES["FLUSH"]}
+    opcodes = {*range(21), 127, 255} - {wire.OPCODES["FLUSH"], META}
     p.send("opcodes and flags", [p.request(s, operation(o, b"victim", v, flags=f)) for o in opcodes
                                  for f in (0, 1, 2, 3, 4, 128, 255) for v in (b"", bytes(12), bytes(16), bytes(28))])
     p.send("op_count", [p.request(s, operation("GET", b"k") * 9, c) for c in range(256)])
@@ -332,7 +334,8 @@ def changed_operation(rng, op):
     """But no FLUSH: it would rightly remove what others have stored."""
     for at in range(len(op)):
         for value in {0, 1, 250, 255, op[at] ^ 1, op[at] ^ 0x80, rng.randrange(256)} - {op[at]}:
-            if at > 0 or value != wire.OPCODES["FLUSH"]:
+            is_left_out = value in (wire.OPCODES["FLUSH"], META) if at == 0 else at == 1 and BY_CAS <= value < 2 * BY_CAS
+            if not is_left_out:
                 yield op[:at] + bytes([value]) + op[at + 1:]
 
 
