@@ -10,7 +10,7 @@
 
 #include "controlplane/daemon.h"
 #include "controlplane/host/config_check.h"
-#include "controlplane/signals.h"
+#include "controlplane/process/signals.h"
 #include "controlplane/util/event_log.h"
 
 /* What the log's readers have left after that. */

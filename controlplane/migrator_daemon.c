@@ -11,7 +11,7 @@
 
 #include "controlplane/migration/give_way.h"
 #include "controlplane/migration/sync_links.h"
-#include "dataplane/worker/core_clock.h"
+#include "dataplane/core/core_clock.h"
 
 static_assert(OPTION_MIGRATION_JOBS_MAX <= MIGRATION_JOBS_MAX, "as many as an operator asks for");
 static_assert(OPTION_MIGRATION_THREADS_MAX <= COURIER_COUNT_MAX, "likewise");

@@ -4,8 +4,8 @@
 #define CONTROLPLANE_SNAPSHOT_DAEMON_H
 
 #include "controlplane/cluster_daemon.h"
-#include "controlplane/control_loop.h"
-#include "controlplane/service_manager.h"
+#include "controlplane/process/control_loop.h"
+#include "controlplane/process/service_manager.h"
 #include "controlplane/snapshot/snapshot_keeper.h"
 
 /* All is borrowed. */

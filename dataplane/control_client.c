@@ -10,9 +10,9 @@
 #include <sys/random.h>
 
 #include "dataplane/dataplane_state.h"
-#include "dataplane/worker/core_mailbox.h"
+#include "dataplane/core/core_mailbox.h"
 #include "dataplane/worker/core_transfer.h"
-#include "dataplane/worker/request_local.h"
+#include "dataplane/core/request_local.h"
 
 /* Large values whose parts are under way, while the others wait; and those parts, of all and of one. */
 #define TRANSFERS_MAX 8u

@@ -17,9 +17,9 @@
 #include "dataplane/net/failure.h"
 #include "dataplane/net/port_link.h"
 #include "dataplane/wire/wire_partition.h"
-#include "dataplane/worker/copy_core.h"
+#include "dataplane/replication/copy_core.h"
 #include "dataplane/worker/core_loop.h"
-#include "dataplane/worker/request_local.h"
+#include "dataplane/core/request_local.h"
 
 /* Packets that wait in one mailbox: enough for a few bursts, more where senders are few. */
 #define MAILBOX_CAPACITY_FEW 511u

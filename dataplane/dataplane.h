@@ -9,9 +9,9 @@
 
 #include "dataplane/net/network_list.h"
 #include "dataplane/net/port_options.h"
-#include "dataplane/worker/core_counters.h"
-#include "dataplane/worker/partition_command.h"
-#include "dataplane/worker/route_table.h"
+#include "dataplane/core/core_counters.h"
+#include "dataplane/core/partition_command.h"
+#include "dataplane/core/route_table.h"
 #include "storage/limits.h"
 #include "storage/reader.h"
 #include "storage/shard.h"

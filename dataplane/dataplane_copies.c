@@ -3,7 +3,7 @@
 #include "dataplane/dataplane_copies.h"
 
 #include "dataplane/dataplane_state.h"
-#include "dataplane/worker/copy_core.h"
+#include "dataplane/replication/copy_core.h"
 
 /* NULL: the partition's worker has nothing to do with copies yet. */
 static struct core_copies *copies_of(const struct dataplane *dp, uint32_t partition)

@@ -5,8 +5,8 @@
 
 #include <stdint.h>
 
-#include "dataplane/worker/copy_status.h"
-#include "dataplane/worker/peer_link.h"
+#include "dataplane/replication/copy_status.h"
+#include "dataplane/core/peer_link.h"
 
 struct dataplane;
 

@@ -6,7 +6,7 @@
 #include "dataplane/dataplane_copies.h"
 #include "dataplane/dataplane_state.h"
 #include "dataplane/net/packet_build.h"
-#include "dataplane/worker/core_mailbox.h"
+#include "dataplane/core/core_mailbox.h"
 
 /* PINGs sent at once: with more nodes than that each has its turn less often. */
 #define PINGS_MAX 64u

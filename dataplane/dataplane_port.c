@@ -8,7 +8,7 @@
 #include "dataplane/net/packet_build.h"
 #include "dataplane/net/port_link.h"
 #include "dataplane/net/port_restart.h"
-#include "dataplane/worker/core_mailbox.h"
+#include "dataplane/core/core_mailbox.h"
 
 void dataplane_link(const struct dataplane *dp, struct dataplane_link *link)
 {

@@ -11,7 +11,7 @@
 #include "dataplane/dataplane_port.h"
 #include "dataplane/net/port_probe.h"
 #include "dataplane/net/port_trial.h"
-#include "dataplane/worker/core_state.h"
+#include "dataplane/core/core_state.h"
 #include "storage/grace_thread.h"
 #include "storage/item_memory.h"
 #include "storage/reclaim.h"

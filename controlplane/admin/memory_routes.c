@@ -2,7 +2,7 @@
 /* GET /v1/memory: what the memory of each node is used for, and how much of it is in which partition. */
 #include "controlplane/admin/inspection_parts.h"
 #include "controlplane/util/process_usage.h"
-#include "dataplane/dataplane_memory.h"
+#include "dataplane/inspect/dataplane_memory.h"
 
 /* Those that this node owns, or that are on their way to it. */
 static json_t *partitions_json(const struct inspection *inspection)

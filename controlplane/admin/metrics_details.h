@@ -6,7 +6,7 @@
 #include "controlplane/admin/metrics_text.h"
 #include "controlplane/migration/migrator.h"
 #include "controlplane/migration/migrator_phases.h"
-#include "dataplane/dataplane_memory.h"
+#include "dataplane/inspect/dataplane_memory.h"
 #include "dataplane/dataplane_port.h"
 #include "dataplane/worker/request_times.h"
 

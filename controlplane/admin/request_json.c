@@ -9,7 +9,7 @@
 #include "controlplane/admin/inspection_parts.h"
 #include "controlplane/util/json_bytes.h"
 #include "dataplane/wire/wire_partition.h"
-#include "dataplane/worker/request_local.h"
+#include "dataplane/core/request_local.h"
 
 /* ---- times ---- */
 

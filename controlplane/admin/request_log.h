@@ -7,7 +7,7 @@
 
 #include "controlplane/admin/key_ranking.h"
 #include "controlplane/util/world.h"
-#include "dataplane/dataplane_watch.h"
+#include "dataplane/inspect/dataplane_watch.h"
 
 /* How the data plane is asked; a test plays its own. */
 struct request_source {

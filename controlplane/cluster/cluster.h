@@ -16,7 +16,7 @@
 #include "controlplane/membership/gossip.h"
 #include "controlplane/util/log.h"
 #include "controlplane/util/refusal.h"
-#include "dataplane/worker/route_table.h"
+#include "dataplane/core/route_table.h"
 
 /*               found, or no bus
  *      WAITING ------------------> MEMBER ---------> LEAVING ---------> LEFT

@@ -5,7 +5,7 @@
 
 #include <stdint.h>
 
-#include "dataplane/worker/counter_table.h"
+#include "dataplane/core/counter_table.h"
 
 extern const struct counter_table cluster_counter_table;
 

@@ -8,7 +8,7 @@
 #include "controlplane/membership/membership.h"
 #include "controlplane/membership/partition_map.h"
 #include "controlplane/membership/partition_set.h"
-#include "dataplane/worker/route_table.h"
+#include "dataplane/core/route_table.h"
 
 /* What decides where requests go; borrowed. */
 struct route_view {

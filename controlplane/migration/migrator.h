@@ -11,7 +11,7 @@
 #include "controlplane/migration/migration.h"
 #include "controlplane/migration/migration_jobs.h"
 #include "controlplane/util/refusal.h"
-#include "dataplane/worker/counter_table.h"
+#include "dataplane/core/counter_table.h"
 
 #define MIGRATOR_ERROR_SIZE REFUSAL_TEXT_SIZE
 

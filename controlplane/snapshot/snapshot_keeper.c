@@ -18,7 +18,7 @@
 #include "controlplane/snapshot/snapshot_ledger.h"
 #include "controlplane/snapshot/snapshot_note.h"
 #include "controlplane/snapshot/snapshot_watch.h"
-#include "dataplane/dataplane_shard.h"
+#include "dataplane/inspect/dataplane_shard.h"
 
 /* A partition that has moved is in no node's file. It is saved when none has come or gone for so long. */
 #define SETTLED_MS 2000u

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "controlplane/snapshot/snapshot_job.h"
-#include "dataplane/dataplane_shard.h"
+#include "dataplane/inspect/dataplane_shard.h"
 #include "storage/snapshot_scan.h"
 
 /* Partitions that are scanned side by side. */

@@ -6,7 +6,7 @@
 #include <stdint.h>
 
 #include "controlplane/util/log.h"
-#include "dataplane/worker/counter_table.h"
+#include "dataplane/core/counter_table.h"
 
 /* Whoever reads the log may stop reading for as long as he likes: a terminal after Ctrl-S, a paused `docker attach`, a log shipper that
  * hangs, a file system that does not answer. A write() would then hold up the thread that logs, and with the control thread the node.

@@ -5,7 +5,7 @@
 
 #include <stdint.h>
 
-#include "dataplane/worker/counter_table.h"
+#include "dataplane/core/counter_table.h"
 
 /* X(CONSTANT, name, help): `stats` says "name", the node's counters and metrics "memcached_name". */
 #define MEMCACHED_COUNTERS(X)                                                                      \

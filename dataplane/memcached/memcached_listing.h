@@ -4,7 +4,7 @@
 #define DATAPLANE_MEMCACHED_MEMCACHED_LISTING_H
 
 #include "dataplane/memcached/key_walk.h"
-#include "dataplane/worker/core_state.h"
+#include "dataplane/core/core_state.h"
 
 /* Slots that one piece passes at most, and bytes of room that it needs. */
 #define MEMCACHED_LISTING_SLOTS_MAX 256u

@@ -8,7 +8,7 @@
 #include "dataplane/memcached/memcached_parser.h"
 #include "dataplane/memcached/memcached_refusal.h"
 #include "dataplane/memcached/memcached_reply.h"
-#include "dataplane/worker/core_state.h"
+#include "dataplane/core/core_state.h"
 #include "dataplane/worker/core_transfer.h"
 
 /* Commands of a session are carried out in their order, as far as anybody can see:

@@ -3,7 +3,7 @@
 #ifndef DATAPLANE_WORKER_CORE_BELL_H
 #define DATAPLANE_WORKER_CORE_BELL_H
 
-#include "dataplane/worker/core_state.h"
+#include "dataplane/core/core_state.h"
 
 /* Thread safety: opened and closed while no core runs. */
 struct core_bell {

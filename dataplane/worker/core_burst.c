@@ -6,10 +6,10 @@
 #include <rte_prefetch.h>
 #include <string.h>
 
-#include "dataplane/worker/core_outbox.h"
+#include "dataplane/core/core_outbox.h"
 #include "dataplane/worker/request_control.h"
 #include "dataplane/worker/request_dispatch.h"
-#include "dataplane/worker/request_reply.h"
+#include "dataplane/core/request_reply.h"
 
 /* How many frames ahead of the parser memory is fetched. */
 #define PREFETCH_AHEAD 4u

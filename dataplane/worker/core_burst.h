@@ -3,7 +3,7 @@
 #ifndef DATAPLANE_WORKER_CORE_BURST_H
 #define DATAPLANE_WORKER_CORE_BURST_H
 
-#include "dataplane/worker/core_state.h"
+#include "dataplane/core/core_state.h"
 
 /* Both take 'count' packets, at most PORT_BURST_MAX, and leave at most one answer for each in core->tx, and an ARP request beside
  * it, behind those that are there already, or put it into an outbox. The caller has set core->now_ms and core->route, and moves what

@@ -12,10 +12,10 @@
 #include "dataplane/wire/wire_partition.h"
 #include "dataplane/wire/wire_recall.h"
 #include "dataplane/worker/core_loop.h"
-#include "dataplane/worker/core_outbox.h"
+#include "dataplane/core/core_outbox.h"
 #include "dataplane/worker/request_dispatch.h"
 #include "dataplane/worker/request_forward.h"
-#include "dataplane/worker/request_local.h"
+#include "dataplane/core/request_local.h"
 #include "storage/prng.h"
 
 /* Parcels in use, and those of them that are being filled. */

@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "dataplane/worker/core_state.h"
+#include "dataplane/core/core_state.h"
 
 /* The longest sleep: the control plane wakes nobody. */
 #define CORE_SLEEP_NS_MAX 500000u

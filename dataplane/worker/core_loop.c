@@ -10,9 +10,9 @@
 
 #include "dataplane/worker/core_burst.h"
 #include "dataplane/worker/core_idle.h"
-#include "dataplane/worker/core_outbox.h"
-#include "dataplane/worker/partition_command.h"
-#include "dataplane/worker/request_local.h"
+#include "dataplane/core/core_outbox.h"
+#include "dataplane/core/partition_command.h"
+#include "dataplane/core/request_local.h"
 #include "dataplane/worker/request_park.h"
 #include "dataplane/worker/request_watch.h"
 

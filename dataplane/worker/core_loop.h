@@ -5,7 +5,7 @@
 
 #include <stdbool.h>
 
-#include "dataplane/worker/core_state.h"
+#include "dataplane/core/core_state.h"
 
 /* What makes a core, beside what its node shares. */
 struct core_parts {

@@ -5,7 +5,7 @@
 #include <assert.h>
 
 #include "dataplane/wire/wire_meta.h"
-#include "dataplane/worker/core_state.h"
+#include "dataplane/core/core_state.h"
 #include "storage/large_value.h"
 
 static_assert(CORE_TRANSFER_PARTS_MAX == 32, "a bit for each");

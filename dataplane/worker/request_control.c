@@ -7,11 +7,11 @@
 #include "dataplane/net/port_probe.h"
 #include "dataplane/wire/wire_hello.h"
 #include "dataplane/wire/wire_map.h"
-#include "dataplane/worker/copy_core.h"
-#include "dataplane/worker/core_outbox.h"
+#include "dataplane/replication/copy_core.h"
+#include "dataplane/core/core_outbox.h"
 #include "dataplane/worker/request_dispatch.h"
 #include "dataplane/worker/request_forward.h"
-#include "dataplane/worker/request_reply.h"
+#include "dataplane/core/request_reply.h"
 
 static uint8_t *payload_of(struct rte_mbuf *mbuf)
 {

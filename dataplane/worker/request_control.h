@@ -6,7 +6,7 @@
 #include <rte_prefetch.h>
 #include <stdbool.h>
 
-#include "dataplane/worker/core_state.h"
+#include "dataplane/core/core_state.h"
 
 /* Whether the sender holds the session that its datagram names: one of this core, or of another one
  * of the node.

@@ -7,13 +7,13 @@
 #include "dataplane/wire/wire_partition.h"
 #include "dataplane/wire/wire_opcode.h"
 #include "dataplane/wire/wire_meta.h"
-#include "dataplane/worker/copy_core.h"
-#include "dataplane/worker/core_outbox.h"
+#include "dataplane/replication/copy_core.h"
+#include "dataplane/core/core_outbox.h"
 #include "dataplane/worker/request_execute.h"
 #include "dataplane/worker/request_forward.h"
-#include "dataplane/worker/request_local.h"
+#include "dataplane/core/request_local.h"
 #include "dataplane/worker/request_park.h"
-#include "dataplane/worker/request_reply.h"
+#include "dataplane/core/request_reply.h"
 #include "dataplane/worker/request_watch.h"
 
 /* What the operations of a datagram amount to. The last part is about those that are not simply served

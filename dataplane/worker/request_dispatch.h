@@ -3,7 +3,7 @@
 #ifndef DATAPLANE_WORKER_REQUEST_DISPATCH_H
 #define DATAPLANE_WORKER_REQUEST_DISPATCH_H
 
-#include "dataplane/worker/core_state.h"
+#include "dataplane/core/core_state.h"
 
 /* What becomes of a REQUEST, in this order:
  *

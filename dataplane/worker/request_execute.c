@@ -2,7 +2,7 @@
 /* Reads, whole new values, removals, and which handler executes what. */
 #include "dataplane/worker/request_execute.h"
 
-#include "dataplane/worker/copy_core.h"
+#include "dataplane/replication/copy_core.h"
 #include "dataplane/worker/request_execution.h"
 #include "dataplane/worker/request_forward.h"
 #include "dataplane/worker/request_meta.h"

@@ -5,7 +5,7 @@
 
 #include <stdint.h>
 
-#include "dataplane/worker/core_state.h"
+#include "dataplane/core/core_state.h"
 
 /* Executes operation 'i' of the core's batch, which was looked up, and adds its reply to 'request'. An operation that was refused
  * only gets its reply. Bytes of the operation itself are not read any more once its reply is written.

@@ -6,8 +6,8 @@
 #include <rte_branch_prediction.h>
 
 #include "dataplane/wire/wire_opcode.h"
-#include "dataplane/worker/core_state.h"
-#include "dataplane/worker/request_reply.h"
+#include "dataplane/core/core_state.h"
+#include "dataplane/core/request_reply.h"
 #include "storage/large_value.h"
 
 /* What META decides about the item that the operation in it makes. */

@@ -4,10 +4,10 @@
 
 #include <rte_branch_prediction.h>
 
-#include "dataplane/worker/core_outbox.h"
+#include "dataplane/core/core_outbox.h"
 #include "dataplane/worker/request_dispatch.h"
-#include "dataplane/worker/request_local.h"
-#include "dataplane/worker/request_reply.h"
+#include "dataplane/core/request_local.h"
+#include "dataplane/core/request_reply.h"
 
 /* The client's datagram stays where it is in its buffer; headers come and go before it:
  *

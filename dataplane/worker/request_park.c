@@ -4,7 +4,7 @@
 
 #include <rte_branch_prediction.h>
 
-#include "dataplane/worker/core_outbox.h"
+#include "dataplane/core/core_outbox.h"
 #include "dataplane/worker/request_dispatch.h"
 #include "dataplane/worker/request_watch.h"
 

@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "dataplane/worker/core_state.h"
+#include "dataplane/core/core_state.h"
 
 /* A parked request is nothing yet: not marked in a replay window, not looked up. It is dispatched anew when what it waits
  * for is decided: executed here, forwarded to the new owner, or refused; its copies likewise, and the replay windows tell

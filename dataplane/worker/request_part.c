@@ -5,7 +5,7 @@
 #include <sys/param.h>
 
 #include "dataplane/wire/wire_part.h"
-#include "dataplane/worker/copy_core.h"
+#include "dataplane/replication/copy_core.h"
 #include "storage/large_read.h"
 
 static_assert(WIRE_PART_SIZE_MIN == LARGE_PIECE_SIZE_MIN &&

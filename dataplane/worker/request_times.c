@@ -4,7 +4,7 @@
 
 #include <assert.h>
 
-#include "dataplane/worker/core_counters.h"
+#include "dataplane/core/core_counters.h"
 
 #define DECADE(ns)                                                                                 \
 	UINT64_C(ns), UINT64_C(ns) * 12 / 10, UINT64_C(ns) * 15 / 10, UINT64_C(ns) * 2,            \

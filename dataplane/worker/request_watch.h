@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "dataplane/worker/core_state.h"
+#include "dataplane/core/core_state.h"
 #include "dataplane/worker/request_note.h"
 #include "dataplane/worker/request_times.h"
 

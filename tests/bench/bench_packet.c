@@ -9,8 +9,8 @@
 
 #include "dataplane/net/packet_build.h"
 #include "dataplane/net/packet_parse.h"
-#include "dataplane/worker/replay_window.h"
-#include "dataplane/worker/session.h"
+#include "dataplane/core/replay_window.h"
+#include "dataplane/core/session.h"
 
 #define ROUNDS 30u
 #define REPEATS 10000u

@@ -2,8 +2,8 @@
 /* What another node says about copies: COPY to a worker that takes some, COPIED to one that sends. */
 #include <string.h>
 
-#include "dataplane/worker/copy_apply.h"
-#include "dataplane/worker/copy_lane.h"
+#include "dataplane/replication/copy_apply.h"
+#include "dataplane/replication/copy_lane.h"
 #include "storage/item_memory.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/unit/storage/shard_fixture.h"

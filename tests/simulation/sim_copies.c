@@ -2,7 +2,7 @@
 /* Clusters with copies: how they are set up, and what must hold of them. */
 #include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/cluster/cluster_state.h"
-#include "dataplane/worker/copy_core.h"
+#include "dataplane/replication/copy_core.h"
 #include "tests/simulation/sim_state.h"
 
 #define CHANGE_STEPS 12u

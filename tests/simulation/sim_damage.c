@@ -8,7 +8,7 @@
 
 #include "dataplane/net/packet_format.h"
 #include "dataplane/wire/wire_codec.h"
-#include "dataplane/worker/counter_table.h"
+#include "dataplane/core/counter_table.h"
 
 /* One's complement checksums find any burst of up to 15 bits. */
 #define BURST_BITS_MAX 15u

@@ -4,7 +4,7 @@
 
 #include "controlplane/cluster/cluster_copies.h"
 #include "dataplane/dataplane_copies.h"
-#include "dataplane/worker/copy_core.h"
+#include "dataplane/replication/copy_core.h"
 #include "tests/simulation/broken_node.h"
 #include "tests/simulation/copy_failpoint.h"
 #include "tests/simulation/sim_state.h"

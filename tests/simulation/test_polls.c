@@ -3,7 +3,7 @@
 #include <inttypes.h>
 
 #include "controlplane/cluster/cluster_copies.h"
-#include "dataplane/worker/copy_core.h"
+#include "dataplane/replication/copy_core.h"
 #include "tests/simulation/sim_state.h"
 #include "tests/unit/unit.h"
 

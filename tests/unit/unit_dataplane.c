@@ -7,7 +7,7 @@
 #include <string.h>
 #include <urcu-qsbr.h>
 
-#include "dataplane/worker/copy_core.h"
+#include "dataplane/replication/copy_core.h"
 #include "dataplane/worker/core_loop.h"
 
 #define WORK_PER_TURN 32u

@@ -8,8 +8,8 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "dataplane/worker/core_state.h"
-#include "dataplane/worker/partition_command.h"
+#include "dataplane/core/core_state.h"
+#include "dataplane/core/partition_command.h"
 
 #define UNIT_NODE_IPV4 0x0a010101u
 #define UNIT_NODE_PORT 7700u

@@ -9,8 +9,8 @@
 #include "dataplane/control_client.h"
 #include "dataplane/net/packet_format.h"
 #include "dataplane/wire/wire_partition.h"
-#include "dataplane/worker/copy_core.h"
-#include "dataplane/worker/request_local.h"
+#include "dataplane/replication/copy_core.h"
+#include "dataplane/core/request_local.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/unit_cluster.h"
 

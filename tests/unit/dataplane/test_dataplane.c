@@ -13,7 +13,7 @@
 #include "dataplane/net/port.h"
 #include "dataplane/wire/wire_hello.h"
 #include "dataplane/wire/wire_partition.h"
-#include "dataplane/worker/core_state.h"
+#include "dataplane/core/core_state.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/unit_node.h"
 #include "tests/unit/unit_scan.h"

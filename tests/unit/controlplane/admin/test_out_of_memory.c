@@ -19,7 +19,7 @@
 #include "controlplane/cluster/cluster_exchange.h"
 #include "controlplane/cluster_daemon.h"
 #include "controlplane/config/options.h"
-#include "controlplane/control_loop.h"
+#include "controlplane/process/control_loop.h"
 #include "controlplane/membership/gossip.h"
 #include "controlplane/membership/gossip_message.h"
 #include "controlplane/membership/membership.h"

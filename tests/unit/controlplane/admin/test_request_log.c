@@ -7,7 +7,7 @@
 
 #include "controlplane/admin/request_json.h"
 #include "controlplane/util/json_bytes.h"
-#include "dataplane/worker/request_local.h"
+#include "dataplane/core/request_local.h"
 #include "tests/unit/unit.h"
 
 #define WORKERS 2u

@@ -10,7 +10,7 @@
 
 #include "dataplane/memcached/memcached_session.h"
 #include "dataplane/wire/wire_partition.h"
-#include "dataplane/worker/request_local.h"
+#include "dataplane/core/request_local.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/unit_cluster.h"
 

@@ -16,8 +16,8 @@
 #include "dataplane/wire/wire_hello.h"
 #include "dataplane/wire/wire_map.h"
 #include "dataplane/wire/wire_partition.h"
-#include "dataplane/worker/replay_window.h"
-#include "dataplane/worker/session.h"
+#include "dataplane/core/replay_window.h"
+#include "dataplane/core/session.h"
 #include "storage/limits.h"
 #include "tests/unit/unit.h"
 

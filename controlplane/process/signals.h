@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What signals do to a node that runs, those apart that end it: control_loop.h has them. */
+#ifndef CONTROLPLANE_PROCESS_SIGNALS_H
+#define CONTROLPLANE_PROCESS_SIGNALS_H
+
+/* Most signals end a process that does not expect them, and a node's data with it. A program with this file ignores SIGHUP, SIGUSR1 and
+ * SIGUSR2 from its start on.
+ *
+ * From this call on it also ignores signals that come from job control, a timer, a limit or a profiler, and all real-time signals. Signals
+ * that report a fault in the program (and SIGQUIT, which asks for a core dump) still end it, but give other threads a moment to write the
+ * last log lines. Signals that the starting program had blocked are let in. A signal that already has a handler keeps it: a profiler or a
+ * debugger has installed it.
+ */
+void signals_prepare(void);
+
+#endif

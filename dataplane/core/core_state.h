@@ -1,0 +1,240 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* All that one worker core owns, and what the cores of a node share. */
+#ifndef DATAPLANE_CORE_CORE_STATE_H
+#define DATAPLANE_CORE_CORE_STATE_H
+
+#include <assert.h>
+#include <rte_mbuf.h>
+#include <rte_ring.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "dataplane/net/packet_parse.h"
+#include "dataplane/net/port.h"
+#include "dataplane/wire/wire_codec.h"
+#include "dataplane/core/core_clock.h"
+#include "dataplane/core/core_counters.h"
+#include "dataplane/core/core_mailbox.h"
+#include "dataplane/core/partition_command.h"
+#include "dataplane/core/replay_window.h"
+#include "dataplane/core/route_table.h"
+#include "dataplane/core/session.h"
+#include "storage/reader.h"
+#include "storage/shard.h"
+
+struct core;
+struct request_watch;
+
+/* UDP payload of the largest frame a port carries. */
+#define DATAGRAM_SIZE_MAX (PORT_MTU_MAX - PACKET_IPV4_SIZE - PACKET_UDP_SIZE)
+
+/* What the loops do. */
+enum core_command {
+	CORE_RUN,
+	CORE_DRAIN, /* receive nothing more from the port, answer what is in the mailboxes */
+	CORE_STOP,
+};
+
+/* One node's data plane as its cores see it: constant while they run, but 'route' and 'command'. */
+struct core_shared {
+	struct packet_local local; /* MAC, IPv4 address and UDP ports of the node */
+	uint32_t worker_count;
+	uint32_t partition_count;   /* a power of two */
+	uint32_t datagram_size_max; /* bytes of UDP payload that fit the port's MTU */
+	uint32_t value_size_max;    /* bytes of a value that fits a reply of its own */
+	uint32_t large_value_size_max; /* bytes of a value that comes and goes in parts; 0 = none does */
+	uint64_t boot_id;           /* another one at each start */
+	uint64_t clock_epoch_ns;    /* see core_clock.h */
+	uint64_t started_ms;        /* by the cores' clocks */
+	uint32_t parked_max;        /* requests of each worker; 0 = PARKED_MAX */
+	uint32_t backups_min;       /* writes to a partition with fewer in step are refused */
+	bool polls_kernel; /* each poll of the port is a system call */
+	bool idle_adaptive;
+	bool idle_yields;
+	bool skips_samples; /* of keys */
+	struct port *port; /* NULL where a test moves the packets */
+	struct rte_mempool *pool;        /* of packets that a core sends unasked */
+	struct mailbox_grid *mailboxes;
+	struct neighbor rival; /* another station that said it has this node's address */
+	/* By worker, the last probe that came back to its port, see port_probe.h. Naturally atomic, written by that worker. */
+	uint32_t probes[WORKER_COUNT_MAX];
+	struct key_secret key_secret;
+	struct core *cores[WORKER_COUNT_MAX];
+	uint8_t worker_of[PARTITION_COUNT_MAX]; /* partition -> worker */
+	_Alignas(64) struct route_table *route; /* RCU; published by the control plane */
+	uint32_t command; /* enum core_command; naturally atomic, written by the control plane */
+	uint64_t serves_until_ms; /* by the cores' clocks; 0 = for ever. Likewise */
+	uint8_t backups[PARTITION_COUNT_MAX]; /* in step, of this node's partitions. Likewise */
+};
+
+/* Why a packet is in a mailbox. */
+enum mail_kind {
+	MAIL_DATAGRAM, /* to the worker of its UDP port */
+	MAIL_REQUEST,  /* to the worker that owns all its keys; the session is checked, or the control thread's */
+	MAIL_TRANSMIT, /* a finished frame, to a worker that has a queue */
+	MAIL_GOODBYE,  /* of a session that has ended, to each worker in turn */
+	MAIL_ANSWER,   /* to a request of a worker's guest */
+};
+
+/* A packet's private area, filled when it is put into a mailbox. */
+struct core_mail {
+	struct packet_view view; /* but for MAIL_TRANSMIT */
+	uint8_t kind;            /* enum mail_kind */
+	uint8_t queue;           /* that received the packet */
+	uint8_t reserved[2];
+	uint32_t arrived; /* core_stamp() of its arrival, or of the control thread's mail anything */
+};
+static_assert(sizeof(struct core_mail) % RTE_MBUF_PRIV_ALIGN == 0, "an mbuf's private area");
+
+/* A short time stamp: 25 ns at 2.6 GHz, and the same number again after more than a minute. */
+#define CORE_STAMP_SHIFT 6u
+static inline uint32_t core_stamp(uint64_t tsc)
+{
+	return (uint32_t)(tsc >> CORE_STAMP_SHIFT);
+}
+
+static inline struct core_mail *core_mail(struct rte_mbuf *mbuf)
+{
+	return rte_mbuf_to_priv(mbuf);
+}
+
+/* One operation of a batch; its key is the batch's key of the same index. */
+struct request_op {
+	struct wire_request_op wire;
+	uint8_t refusal; /* enum wire_status: WIRE_OK = execute */
+	uint8_t worker;  /* that owns the partition */
+};
+
+/* One REQUEST datagram between its parse and its reply. */
+struct request {
+	struct rte_mbuf *mbuf;
+	const struct packet_view *view;
+	uint8_t *payload; /* of the datagram: the request, in the end the reply */
+	uint8_t *
+		reply; /* where the reply operations are built: in the payload, or in the core's scratch */
+	uint8_t *at;          /* where the next one goes */
+	uint8_t *end;         /* behind the last byte it may take */
+	uint32_t reserved;    /* bytes that the operations not yet executed take at least */
+	uint16_t op_first;    /* of its operations in the batch */
+	uint16_t op_end;      /* behind the last one */
+	bool has_ticket;      /* it writes, and is marked in the replay window */
+	bool is_open;         /* its answer is RETRY, and the same bytes may come again */
+	uint8_t executed;     /* with a ticket, on a node that keeps copies: operations so far */
+	bool tells_cas;       /* some reply may have a CAS value for its version */
+	uint32_t writes_open; /* with a ticket: writes that were not put off by RETRY */
+	struct replay_ticket ticket;
+};
+
+/* Operations of one or more requests that are looked up together. */
+struct request_batch {
+	struct shard_batch keys;
+	struct request_op ops[SHARD_BATCH_MAX];
+	struct request requests[SHARD_BATCH_MAX];
+	uint32_t request_count;
+	uint32_t begun;           /* operations whose lookup has begun: the first so many */
+	uint64_t foreign_workers; /* whose items are read here */
+	bool has_writes;
+};
+
+/* Requests that wait until a migrating partition has found its owner: so many at most; behind a port that bypasses the kernel, a
+ * millisecond of four million datagrams a second ...
+ */
+#define PARKED_MAX 1024u
+#define PARKED_BYPASS_MAX 4096u
+/* ... and so long at most. The control plane ends the wait before that. */
+#define PARKED_MS_MAX 50u
+
+struct parked_request {
+	struct rte_mbuf *mbuf; /* its view is in its private area */
+	uint64_t since_ms;
+	uint32_t partition; /* that it waits for */
+};
+
+struct core_parking {
+	uint32_t count; /* naturally atomic */
+	uint64_t due_ms; /* when the oldest has waited long enough */
+	uint64_t looked_at; /* serial of the route table by which all were judged */
+	uint64_t since_ms; /* of the request that is being judged again; 0 = a new one */
+	uint32_t pass_next; /* while the list is looked through: the next to be read ... */
+	uint32_t pass_end;  /* ... of so many */
+	struct parked_request requests[PARKED_BYPASS_MAX];
+};
+
+/* Packets on their way to one other worker. */
+struct core_outbox {
+	uint32_t count;
+	struct rte_mbuf *mbufs[PORT_BURST_MAX];
+};
+
+/* Who lives in a core beside its port, such as clients of another protocol: called by the core, in its thread. All zeros: nobody. */
+struct core_guest {
+	uint32_t (*turn)(void *context); /* once each turn; returns how much there was to do */
+	void (*answer)(void *context, struct rte_mbuf *mbuf); /* to one of its requests; takes it, and dispatches nothing */
+	void (*wait)(void *context, uint32_t ns); /* sleeps in place of port_wait(), offline for RCU */
+	void (*wake)(void *context); /* ends that sleep; any thread */
+	void *context;
+	uint32_t is_asleep; /* naturally atomic; who sends mail then wakes it */
+};
+
+/* Frames of one turn that wait for transmission: every frame received or taken from a mailbox makes at most one, and perhaps an ARP
+ * request beside it.
+ */
+#define CORE_TX_MAX (3u * PORT_BURST_MAX)
+
+/* Thread safety: everything belongs to one thread, but 'counters', 'command_seen', 'routes_seen' and 'parking.count', which are
+ * naturally atomic, the other ends of 'commands' and 'local_answers', and the functions of 'shard' and 'sessions' that their headers allow to others.
+ */
+struct core {
+	struct core_shared *shared;
+	uint32_t index;
+	struct shard *shard; /* NULL, as the next two: see core_is_worker() */
+	struct session_table *sessions;
+	struct replay_table *replay;
+	struct reader *reader;
+	struct core_clock clock;
+
+	/* This turn. */
+	uint64_t now_ms;                 /* unix milliseconds */
+	const struct route_table *route; /* found under RCU at its start */
+	uint64_t arrived_tsc; /* when the packets that are processed came: see request_watch.h */
+	uint64_t behind_ms;   /* since then each burst from the port was full; 0 = the last one was not */
+	uint32_t watching;    /* enum request_watching: whether somebody wants to know about them */
+	uint32_t tx_count;
+	struct rte_mbuf *tx[CORE_TX_MAX];
+	struct packet_view views[PORT_BURST_MAX];
+	struct request_batch batch;
+	struct shard_batch foreign; /* keys of another worker */
+	uint8_t scratch[DATAGRAM_SIZE_MAX];
+
+	struct core_guest guest;
+	struct core_parking parking;
+	struct rte_ring *commands;    /* of struct partition_command, from the control plane */
+	struct partition_lanes lanes; /* those that were looked at and are not done */
+	uint64_t routes_seen; /* serial of 'route': no request is being executed by an older one; UINT64_MAX: asleep */
+
+	struct core_outbox outboxes[WORKER_COUNT_MAX];
+	uint64_t outboxes_used; /* a bit each */
+	struct rte_ring *local_answers; /* of mbufs, to the control thread; see request_local.h */
+	uint64_t mail_senders;  /* whose mail was not all taken in the last turn */
+	uint32_t command_seen;  /* enum core_command */
+	struct request_watch *watch;
+	struct core_counters counters;
+};
+
+/* Cores behind the workers exist for their guests alone. They have no partitions, queue or sessions: they read the workers' shards, and mail
+ * everything else to a worker.
+ */
+static inline bool core_is_worker(const struct core *core)
+{
+	return core->shard != NULL;
+}
+
+/* Whether this node may still answer for what it owns, by dataplane_serve_until(). */
+static inline bool core_may_serve(const struct core *core)
+{
+	uint64_t until_ms = __atomic_load_n(&core->shared->serves_until_ms, __ATOMIC_RELAXED);
+
+	return until_ms == 0 || core->now_ms < until_ms;
+}
+
+#endif

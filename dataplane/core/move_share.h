@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A worker's share of a move: applying and dropping items in slices of its idle time. */
+#ifndef DATAPLANE_CORE_MOVE_SHARE_H
+#define DATAPLANE_CORE_MOVE_SHARE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* A slice is a row of small steps. It ends before a step that would take it beyond this time. Where each poll is a system call, and a
+ * request spends longer than this in the kernel, slices are longer.
+ */
+#define MOVE_SLICE_NS 1500u
+#define MOVE_SLICE_KERNEL_NS 6000u
+/* A step takes a record or slot for so much of a slice's time, so that a slice has room for two or three. */
+#define MOVE_SLICE_NS_PER_WORK 375u
+/* A worker that is never idle gives moves this part of its time, so that every move ends. */
+#define MOVE_FLOOR_PERCENT 3u
+
+/* Times are ticks of any one clock. Thread safety: none. */
+struct move_share {
+	uint32_t step_work; /* records or slots */
+	uint64_t slice_ticks;
+	uint64_t due_at; /* from then on a slice runs although requests wait */
+};
+
+static inline void move_share_init(struct move_share *share, uint64_t ticks_per_s,
+				   uint32_t slice_ns)
+{
+	*share = (struct move_share){ .step_work = slice_ns / MOVE_SLICE_NS_PER_WORK,
+				      .slice_ticks = ticks_per_s * slice_ns / 1000000000u };
+}
+
+/* Whether a slice runs now. 'is_idle': the last poll found no request. */
+static inline bool move_share_is_due(const struct move_share *share, uint64_t now, bool is_idle)
+{
+	return is_idle || now >= share->due_at;
+}
+
+/* Whether a slice that has taken 'spent' so far, 'step' of it for its last step, has room for another one. */
+static inline bool move_share_has_room(const struct move_share *share, uint64_t spent,
+				       uint64_t step)
+{
+	return spent + step <= share->slice_ticks;
+}
+
+/* A slice ran from 'start' to 'end'. One that took far too long has lost its CPU: that time was not the move's. */
+static inline void move_share_charge(struct move_share *share, uint64_t start, uint64_t end)
+{
+	uint64_t spent_max = 2 * share->slice_ticks;
+	uint64_t spent = end - start < spent_max ? end - start : spent_max;
+
+	share->due_at = end + spent * (100 - MOVE_FLOOR_PERCENT) / MOVE_FLOOR_PERCENT;
+}
+
+#endif

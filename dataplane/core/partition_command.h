@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What the control plane asks a partition's owner core to do, and the core's answer. */
+#ifndef DATAPLANE_CORE_PARTITION_COMMAND_H
+#define DATAPLANE_CORE_PARTITION_COMMAND_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "dataplane/core/move_share.h"
+#include "storage/partition.h"
+#include "storage/partition_export.h"
+#include "storage/record.h"
+
+/* What the control thread asks of a partition's worker: the only words for it, on both sides. */
+enum partition_command_kind {
+	PARTITION_BARRIER, /* nothing: the control thread only waits until all workers go by the present routes */
+	/* Source: */
+	PARTITION_BEGIN_EXPORT, /* export: watches writes from now on; the scan may begin */
+	PARTITION_END_EXPORT,   /* export is the caller's again */
+	PARTITION_SNAPSHOT,     /* only tells */
+	PARTITION_FREEZE,       /* nothing expires or is evicted any more */
+	PARTITION_THAW,
+	PARTITION_DROP, /* slot_max: drops a part of what was handed over or staged; is_done */
+	/* Target: */
+	PARTITION_BEGIN_IMPORT, /* fails if the partition is not empty: DROP first */
+	PARTITION_APPLY,    /* records, record_count; fails without memory, after a part of them */
+	PARTITION_FINALIZE, /* epoch, version: the import is the partition */
+	/* Owner of a partition that other nodes keep copies of: */
+	PARTITION_COPY_TO, /* slot, copy, ipv4, token: sends all that is there, and each write from now on. Fails without a session or a lane */
+	PARTITION_COPY_ON, /* likewise, for a copy that is equal to the partition: it is needed at once. Before FINALIZE */
+	PARTITION_COPY_NEED, /* slot: no reply goes from now on before the copy has what it tells. Fails unless the copy is COPY_WHOLE */
+	PARTITION_COPY_END,  /* slot: sends no more; replies that waited for it go */
+	PARTITION_COPY_DRAIN, /* waits until the needed copies have all, then as DEMOTE, but replies go. Fails if that takes long */
+	PARTITION_DEMOTE, /* ends all copies, and drops replies that wait for them; the partition becomes a copy that takes nothing */
+
+	/* A node that keeps a copy: */
+	PARTITION_BEGIN_COPY, /* copy, ipv4, token: the partition, which is empty, takes what is sent of this copy. FINALIZE and DROP end it */
+	PARTITION_RESUME_COPY, /* likewise, for a partition that is a copy: it keeps its items */
+	PARTITION_STOP_COPY,   /* takes nothing more; is_done: the copy is whole */
+	PARTITION_CLOSE_COPY,  /* likewise, and the lanes of its owner are not answered any more */
+};
+
+/* One command to the owner of 'partition'. It runs in slices between bursts of packets, at the end of a turn: it sees all writes of
+ * requests that were judged by an older route table than any published before the submission, and none that was parked by a
+ * newer one. The commands of one partition run one after the other, as submitted. Partitions take turns, a slice each: none waits
+ * for what another one is waiting for, such as memory.
+ *
+ * Thread safety: the control plane fills and submits it, then leaves it and what it points to alone until
+ * partition_command_is_done(). If the workers are stopped before, it is never done.
+ */
+struct partition_command {
+	enum partition_command_kind kind;
+	uint32_t partition;
+	uint32_t epoch;
+	uint32_t slot_max;
+	uint64_t version;
+	struct partition_export *export;
+	const struct record *records;
+	uint32_t record_count;
+	bool is_pressing; /* APPLY: it does not wait for idle time */
+	uint32_t slot;  /* below COPY_SLOTS */
+	uint64_t copy;  /* its number, another one for each time that a copy is opened; not 0 */
+	uint64_t token; /* in what its owner sends, */
+	uint32_t ipv4;  /* and the address of the other node: see route_find_peer() */
+
+	/* The answer. The numbers are of the moment after it, between two writes. */
+	bool is_ok;
+	bool is_done;        /* DROP: nothing is left */
+	uint64_t delta_last; /* the newest record of the export's ring; 0 = no export */
+	struct partition_stats stats;
+
+	/* The worker's. */
+	uint32_t records_applied;
+	uint64_t awaited_turn;   /* that copies have to acknowledge */
+	uint64_t stuck_since_ms; /* no record could be applied since; 0 = it goes on */
+	struct partition_command *next;      /* of the same partition */
+	struct partition_command *last;      /* likewise; known of the first */
+	struct partition_command *next_lane; /* the first of another partition; likewise */
+	bool is_finished;                    /* naturally atomic */
+};
+
+static inline bool partition_command_is_done(const struct partition_command *command)
+{
+	return __atomic_load_n(&command->is_finished, __ATOMIC_ACQUIRE);
+}
+
+struct core;
+
+/* Commands that a worker has not yet looked at, at most. It looks at one in each turn, whatever those before wait for. */
+#define PARTITION_COMMANDS_MAX 255u
+
+/* The partitions of a worker that have commands to be done, in the order of their turns: the first command of each. */
+struct partition_lanes {
+	struct partition_command *first;
+	struct partition_command *last;
+	uint32_t moving; /* partitions of this worker that are being copied, in or out */
+	uint32_t pressing; /* commands that do not wait for idle time */
+	struct move_share share;
+	struct core_copies *copies; /* see copy_core.h; NULL: nobody has said anything of copies yet */
+};
+
+/* Runs one slice of the commands if it is due (the worker, once per turn). Applying and dropping wait for a turn that 'is_idle', or for their
+ * floor (move_share.h); all other commands get a slice in every turn, and go first. Returns whether a command got on. Then it has copies sent.
+ */
+bool partition_command_turn(struct core *core, bool is_idle);
+
+/* The same without a clock, for virtual time: one step, which touches about 'work_max' records or slots. */
+bool partition_command_run(struct core *core, uint32_t work_max);
+
+#endif

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What a node's memory is used for. */
+#ifndef DATAPLANE_INSPECT_DATAPLANE_MEMORY_H
+#define DATAPLANE_INSPECT_DATAPLANE_MEMORY_H
+
+#include <stdint.h>
+
+struct dataplane;
+
+/* Bytes. The first three make the memory for items. */
+struct dataplane_memory {
+	uint64_t data; /* keys and values */
+	uint64_t
+		overhead; /* what items take beside these: headers, rounding, blocks that wait to be used again */
+	uint64_t free;    /* left of the limit */
+	uint64_t index;   /* tables and slots, as far as they are used */
+	uint64_t packets; /* buffers */
+};
+
+/* Numbers of about one moment. Any thread. */
+void dataplane_memory(const struct dataplane *dataplane, struct dataplane_memory *memory);
+
+#endif

@@ -1,0 +1,83 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What one worker takes of the partitions that other nodes own: in order, without gaps, and acknowledged only when it is done. */
+#ifndef DATAPLANE_REPLICATION_COPY_APPLY_H
+#define DATAPLANE_REPLICATION_COPY_APPLY_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "dataplane/wire/wire_copy.h"
+#include "dataplane/replication/answer_log.h"
+#include "dataplane/replication/recall_list.h"
+#include "storage/shard_copy.h"
+
+/* A copy is taken from one life of a node, which its token names; a life sends by several lanes, one from each of its workers.
+ *
+ * What is acknowledged is done: a COPY that finds no memory for a while is not done yet, and comes again. A copy that cannot go on is refused by name, and
+ * nothing else of the lane waits for it. Nothing is acknowledged on a lane that was closed.
+ *
+ * Thread safety: the worker alone, but for copy_apply_answered_ms() and copy_apply_ignored_ms().
+ */
+struct copy_apply;
+
+/* Lives, and lanes, that a worker takes copies from at a time. */
+#define COPY_LIVES_MAX 64u
+#define COPY_SOURCES_MAX 64u
+/* A record that finds no memory waits so long for what is being freed; then its copy is refused. */
+#define COPY_PATIENCE_MS 250u
+
+/* NULL: no memory. The shard and the list outlive it. */
+struct copy_apply *copy_apply_create(struct shard *shard, struct recall_list *recalled,
+				     uint32_t partition_count);
+/* Accepts NULL. */
+void copy_apply_destroy(struct copy_apply *apply);
+
+/* One life of another node, by what it sends. */
+struct copy_life {
+	uint64_t token;
+	uint32_t ipv4;
+};
+
+/* The partition, one of this worker, takes copy 'copy' from now on. False: too many lives send copies. */
+bool copy_apply_begin(struct copy_apply *apply, uint32_t partition, uint64_t copy,
+		      struct copy_life life);
+
+/* The barrier before a claim: the present lanes of the life that sends the partition's copy are never answered again, so their leases end. */
+void copy_apply_close(struct copy_apply *apply, uint32_t partition);
+
+/* This copy is refused from now on; its lane goes on. */
+void copy_apply_stop(struct copy_apply *apply, uint32_t partition);
+
+/* Whether the copy has once been found equal to its owner's partition. */
+bool copy_apply_is_whole(const struct copy_apply *apply, uint32_t partition);
+
+/* The partition takes nothing more. Returns the clock of its owner, as last heard; 0: it took no copy. */
+uint64_t copy_apply_end(struct copy_apply *apply, uint32_t partition);
+
+/* When a new COPY of the life that sends the partition's copy was last done, by the cores' clocks; 0 = never. Any thread. A repeated one does not
+ * count: its answer gives no longer lease, and an owner that hears nothing repeats for ever.
+ */
+uint64_t copy_apply_answered_ms(const struct copy_apply *apply, uint32_t partition);
+/* Likewise, when it last sent on a lane that cannot go on: it is closed, forgotten, or one too many. */
+uint64_t copy_apply_ignored_ms(const struct copy_apply *apply, uint32_t partition);
+
+/* What the owners of the partition have answered. It stays when the copy ends. */
+struct answer_log *copy_apply_answers(struct copy_apply *apply, uint32_t partition);
+
+/* WIRE_COPIED_FULL, perhaps with WIRE_COPIED_FREEING, if the free memory is needed for the writes that owners have on their way; else 0. */
+uint8_t copy_apply_fullness(const struct copy_apply *apply);
+
+/* A lane as its end sees it. */
+struct copy_source;
+
+/* Does what a COPY says that has come from UDP port 'port' of a life: 'size' bytes behind the wire header, at least WIRE_COPY_HEAD_SIZE. Returns whom
+ * to answer, once for all COPYs of a burst; NULL: nobody.
+ */
+struct copy_source *copy_apply_take(struct copy_apply *apply, struct copy_life life, uint16_t port,
+				    const uint8_t *body, size_t size, uint64_t now_ms);
+
+/* The answer, up to the last COPY that was taken. */
+void copy_apply_answer(struct copy_apply *apply, struct copy_source *source,
+		       struct wire_copied *copied, uint64_t now_ms);
+
+#endif

@@ -1,0 +1,94 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* One worker's writes on their way to one worker of another node: gathered into datagrams, numbered, and kept until they are done there. */
+#ifndef DATAPLANE_REPLICATION_COPY_LANE_H
+#define DATAPLANE_REPLICATION_COPY_LANE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "dataplane/wire/wire_copy.h"
+
+/* All copies between two workers share a lane, so that one datagram carries the records of a whole burst:
+ *
+ *      records --> open COPY --> closed COPYs, numbered --> sent --> acknowledged
+ *                  \_______________ ring ______________________/
+ *
+ * The open COPY is closed when it is sent or full. It is sent at once unless COPYs enough are on their way: then it gathers more. What is not acknowledged
+ * in time is sent again, with all that follows it, for the other end forgets what comes too early. copy_window.h says how many and when.
+ *
+ * A turn is one round of the worker's loop, counted by the caller: "all up to turn t is done" stands for any number of records and lanes.
+ *
+ * Thread safety: one thread. Time and sending are the caller's.
+ */
+struct copy_lane;
+
+/* COPYs that are not acknowledged, at most. */
+#define COPY_LANE_COPIES_MAX 1024u
+
+/* Datagrams have 'payload_size_max' bytes at most, less than 65,536; the ring holds 128 of them and more. NULL: no memory. */
+struct copy_lane *copy_lane_create(uint32_t payload_size_max);
+/* Accepts NULL. */
+void copy_lane_destroy(struct copy_lane *lane);
+
+/* Begins with number 1, and forgets what it had. 'id' is higher than those of all lanes between the same two workers before. Its datagrams are no larger
+ * than the other end takes: 'other_size_max' bytes, or 0 when that is not known.
+ */
+void copy_lane_begin(struct copy_lane *lane, uint32_t id, uint32_t other_size_max);
+
+/* Which copy a record is for. */
+struct copy_name {
+	uint64_t copy;
+	uint16_t partition;
+};
+
+/* Bytes of records, each with WIRE_COPY_RECORD_SIZE and WIRE_COPY_SECTION_SIZE, that are sure to find room. */
+uint32_t copy_lane_room(const struct copy_lane *lane);
+
+/* Bytes of records that an empty lane takes. */
+uint32_t copy_lane_room_max(const struct copy_lane *lane);
+
+/* Adds a record, which is copied. One that fits no datagram goes in pieces. False: no room, and nothing was added. */
+bool copy_lane_put(struct copy_lane *lane, struct copy_name name,
+		   const struct wire_copy_record *record, uint64_t turn);
+
+/* Makes sure that a COPY is sent that was closed in this turn or later, though it may be empty: its acknowledgement tells that the other node still takes
+ * what is sent. False: no room.
+ */
+bool copy_lane_ask(struct copy_lane *lane, uint64_t turn);
+
+/* Whether the other end has said that it takes WIRE_COPY_USE. */
+bool copy_lane_wants_use(const struct copy_lane *lane);
+
+/* Whether there may be something to send. */
+bool copy_lane_has_more(const struct copy_lane *lane);
+
+/* Whether it has as many COPYs as may be on their way: what is put now has to wait. */
+bool copy_lane_is_backed_up(const struct copy_lane *lane);
+
+/* Whether it has repeated a COPY, and heard nothing new for a quarter of a second. */
+bool copy_lane_is_unheard(const struct copy_lane *lane);
+
+/* The next datagram to send, of '*size' bytes, or NULL. It stands in the ring until the next call; its first WIRE_HEADER_SIZE bytes are the caller's. */
+uint8_t *copy_lane_next(struct copy_lane *lane, uint64_t now_ms, uint32_t *size);
+
+/* COPIED says so, with these enum wire_copied_flag. Numbers that were not sent are ignored. */
+void copy_lane_acknowledge(struct copy_lane *lane, uint64_t number, uint8_t flags, uint64_t now_ms);
+
+/* To be called when the clock moves: sends again what waits for too long. */
+void copy_lane_tick(struct copy_lane *lane, uint64_t now_ms);
+
+/* All records up to this turn are acknowledged; UINT64_MAX: all there are. */
+uint64_t copy_lane_done(const struct copy_lane *lane);
+
+struct copy_lane_stats {
+	uint64_t
+		acked_sent_ms; /* when the newest COPY was first sent that is acknowledged; 0 = none is */
+	uint64_t sent_ms;     /* when the last one was sent; 0 = never */
+	uint64_t answered_ms; /* when the last new acknowledgement came; 0 = never */
+	uint64_t sent;        /* datagrams, repeated ones too */
+	uint64_t repeated;
+	uint32_t underway; /* COPYs sent and not acknowledged */
+};
+const struct copy_lane_stats *copy_lane_stats(const struct copy_lane *lane);
+
+#endif

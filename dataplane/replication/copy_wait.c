@@ -1,0 +1,524 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Replies that wait for copies: who has to, for which lanes, and until when. */
+#include <rte_cycles.h>
+
+#include "dataplane/wire/wire_meta.h"
+#include "dataplane/replication/copy_core.h"
+#include "dataplane/core/core_outbox.h"
+#include "dataplane/worker/request_forward.h"
+#include "dataplane/core/request_local.h"
+#include "dataplane/core/request_reply.h"
+
+/* After so long a reply is of no use: its client has given up, or soon will. */
+#define HELD_MS_MAX 20000u
+/* A worker that has not caught up with its port for so long is overloaded, and stays so until its lanes have had room for so long. */
+#define BEHIND_MS 2u
+#define SHEDDING_MS 100u
+/* Records are so much longer than their operation: the heads of a section, a write and its answer, and that answer. */
+#define RECORD_MORE (WIRE_COPY_SECTION_SIZE + 2 * WIRE_COPY_RECORD_SIZE + 16u)
+
+/* ---- room ---- */
+
+static uint32_t frame_size_max(const struct core *core)
+{
+	return core->shared->datagram_size_max + WIRE_FORWARD_SIZE + PACKET_HEADERS_SIZE;
+}
+
+/* Whether the lane takes so many bytes more than were let in since the last turn, and its list the replies of a whole batch. An empty lane takes any
+ * request: it could never have more room.
+ */
+static bool has_room(const struct core *core, const struct copy_way *way, uint32_t size)
+{
+	uint32_t admitted = core->lanes.copies->admitted_size;
+
+	return (copy_lane_room(way->lane) >= size + admitted ||
+		(admitted == 0 && copy_lane_done(way->lane) == UINT64_MAX)) &&
+	       reply_hold_has_room(way->held, SHARD_BATCH_MAX, frame_size_max(core));
+}
+
+/* Bytes that its records take at most. */
+static uint32_t records_size(const struct core *core, const struct request *request)
+{
+	uint32_t size = request->view->payload_size;
+
+	for (uint32_t i = request->op_first; i < request->op_end; i++) {
+		uint8_t opcode = core->batch.ops[i].wire.opcode;
+
+		size += RECORD_MORE;
+		if (opcode == WIRE_APPEND || opcode == WIRE_PREPEND)
+			size += core->shared->value_size_max;
+		else if (wire_tells_cas(&core->batch.ops[i].wire))
+			size += ITEM_STAMP_SIZE + sizeof(uint64_t); /* and the answer's CAS value */
+	}
+	return size;
+}
+
+/* A request of several batches is not looked at one by one: all lanes must have room. */
+static bool may_write_large(const struct core *core, const struct request *request)
+{
+	const struct core_copies *copies = core->lanes.copies;
+	uint32_t size = request->view->payload_size + request->view->wire.op_count * RECORD_MORE;
+
+	for (uint32_t i = 0; i < copies->way_count; i++) {
+		const struct copy_way *way = &copies->ways[i];
+
+		if (way->copies > 0 && (way->refused > 0 || !has_room(core, way, size)))
+			return false;
+	}
+	return true;
+}
+
+bool copy_wait_may_tell(const struct core *core, uint32_t partition, uint32_t size)
+{
+	const struct core_copies *copies = core->lanes.copies;
+	const struct copy_outs *outs = &copies->out[partition];
+
+	for (const struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
+		if (out->way == COPY_WAY_NONE)
+			continue;
+		if (copy_state_is_broken(out->status.state)
+			    ? out->is_needed
+			    : !has_room(core, &copies->ways[out->way], size))
+			return false;
+	}
+	return true;
+}
+
+bool copy_wait_may_write(struct core *core, const struct request *request)
+{
+	struct core_copies *copies = core->lanes.copies;
+	uint32_t size = records_size(core, request);
+
+	if (unlikely(request->view->wire.op_count > SHARD_BATCH_MAX))
+		return may_write_large(core, request);
+
+	for (uint32_t i = request->op_first; i < request->op_end; i++) {
+		if (!copy_wait_may_tell(core, core->batch.keys.keys[i].partition, size))
+			return false;
+	}
+	copies->admitted_size += size;
+	return true;
+}
+
+/* A lane that is full because its backup is silent is no overload. */
+static bool are_lanes_moving(const struct core *core)
+{
+	const struct core_copies *copies = core->lanes.copies;
+
+	for (const struct copy_way *way = copies->ways; way < copies->ways + copies->way_count;
+	     way++) {
+		if (way->copies > 0 && (way->refused > 0 || copy_lane_is_unheard(way->lane)))
+			return false;
+	}
+	return true;
+}
+
+bool copy_wait_sheds(struct core *core, const struct request *request)
+{
+	struct core_copies *copies = core->lanes.copies;
+	bool is_behind = core->behind_ms != 0 && core->now_ms >= core->behind_ms + BEHIND_MS;
+
+	if (request->view->is_local || (!is_behind && core->now_ms >= copies->shedding_until_ms) ||
+	    !are_lanes_moving(core))
+		return false;
+	copies->shedding_until_ms = core->now_ms + SHEDDING_MS;
+	core_count(&core->counters, COUNT_WRITES_SHED);
+	return true;
+}
+
+/* ---- who waits ---- */
+
+/* The answer says that there is nothing, because its time is over. Returns when that was, 0 = it is for another reason. */
+static uint64_t absent_since_ms(const struct core *core, uint32_t i)
+{
+	const struct item *item = core->batch.keys.items[i];
+
+	if (!item)
+		return 0;
+	return item_is_expired(item, core->now_ms) ? item_expires_at_ms(item) : core->now_ms;
+}
+
+uint64_t copy_wait_version(const struct core *core, uint32_t i, const uint8_t *answer)
+{
+	const struct shard_batch *keys = &core->batch.keys;
+	uint64_t version = wire_get_u64(answer + 8);
+
+	if (version == 0 || !wire_tells_cas(&core->batch.ops[i].wire))
+		return version;
+	return keys->items[i]
+		       ? keys->items[i]->version
+		       : partition_version(shard_partition(core->shard, keys->keys[i].partition));
+}
+
+/* An answer that names no version, such as NOT_A_NUMBER, may tell of the newest. */
+static uint64_t version_told(const struct copy_out *out, const uint8_t *answer, uint64_t version)
+{
+	if (answer[WIRE_AT_REPLY_STATUS] == WIRE_NOT_FOUND)
+		return out->stream.removed;
+	return version ? version : partition_version(out->stream.partition);
+}
+
+/* Whether an answer is only as good as the time of the last COPY that was acknowledged: the lease is over, or it tells that an item has expired, or that
+ * a write is recalled.
+ */
+static bool needs_word(const struct core *core, uint32_t i, const struct copy_out *out,
+		       const uint8_t *answer)
+{
+	const struct copy_lane *lane = core->lanes.copies->ways[out->way].lane;
+
+	return !copy_send_is_leased(core, out) ||
+	       (answer[WIRE_AT_REPLY_FLAGS] & WIRE_REPLY_NOT_SEEN) ||
+	       (answer[WIRE_AT_REPLY_STATUS] == WIRE_NOT_FOUND &&
+		absent_since_ms(core, i) > copy_lane_stats(lane)->acked_sent_ms);
+}
+
+static void wait_for(struct copy_need *need, uint8_t way, uint16_t partition)
+{
+	if (need->lanes == 0)
+		need->partition = partition;
+	else if (need->partition != partition)
+		need->partition = HELD_SEVERAL;
+	need->lanes |= UINT64_C(1) << way;
+}
+
+static void judge(struct core *core, uint32_t i, const uint8_t *answer, uint64_t version)
+{
+	struct core_copies *copies = core->lanes.copies;
+	uint16_t partition = core->batch.keys.keys[i].partition;
+	const struct copy_outs *outs = &copies->out[partition];
+
+	if (core->batch.ops[i].refusal != WIRE_OK || answer[WIRE_AT_REPLY_STATUS] == WIRE_RETRY ||
+	    core->batch.ops[i].wire.opcode == WIRE_PUT_PART)
+		return;
+	copy_send_renew(core, partition);
+	for (const struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
+		if (!out->is_needed)
+			continue;
+		if (needs_word(core, i, out, answer))
+			copies->noted.has_no_room |=
+				!copy_lane_ask(copies->ways[out->way].lane, copies->turn);
+		else if (copies->settings.answers_at_once ||
+			 version_told(out, answer, version) <= out->status.version_acked)
+			continue;
+		wait_for(&copies->noted, out->way, partition);
+	}
+}
+
+/* Most answers are about versions that the copy has: one comparison each. Those without a version, 0, are looked at, too. */
+static __rte_always_inline void note(struct core *core, uint32_t first, uint32_t end,
+				     const uint8_t *answer, bool tells_cas)
+{
+	const uint64_t *told = core->lanes.copies->told;
+
+	for (uint32_t i = first; i < end; i++) {
+		uint64_t version =
+			tells_cas ? copy_wait_version(core, i, answer) : wire_get_u64(answer + 8);
+
+		if (unlikely(version - 1 >= told[core->batch.keys.keys[i].partition]))
+			judge(core, i, answer, version);
+		answer += WIRE_REPLY_OP_SIZE + wire_get_u32(answer + 4);
+	}
+}
+
+void copy_wait_note(struct core *core, const struct request *request, uint32_t first, uint32_t end,
+		    const uint8_t *answer)
+{
+	if (unlikely(core->now_ms != core->lanes.copies->leases_ms))
+		copy_send_end_leases(core);
+	if (unlikely(request->tells_cas))
+		note(core, first, end, answer, true);
+	else
+		note(core, first, end, answer, false);
+}
+
+/* ---- holding ---- */
+
+static bool waits_for(const struct core_copies *copies, const struct held_reply *held, uint8_t i)
+{
+	const struct copy_way *way = &copies->ways[i];
+	bool is_behind = copy_lane_done(way->lane) < held->turn;
+	const struct copy_outs *outs;
+
+	if (!is_behind && way->refused == 0)
+		return false;
+	if (held->partition == HELD_SEVERAL)
+		return way->needed > 0;
+	outs = &copies->out[held->partition];
+	for (const struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
+		if (out->is_needed && out->way == i && out->needed_turn <= held->turn)
+			return is_behind || copy_state_is_broken(out->status.state);
+	}
+	return false;
+}
+
+/* The first lane that the reply still waits for; COPY_WAY_NONE: it may go. */
+static uint8_t next_way(const struct core_copies *copies, const struct held_reply *held)
+{
+	for (uint64_t lanes = held->lanes; lanes; lanes &= lanes - 1) {
+		uint8_t i = (uint8_t)__builtin_ctzll(lanes);
+
+		if (waits_for(copies, held, i))
+			return i;
+	}
+	return COPY_WAY_NONE;
+}
+
+static bool is_lost(const struct core_copies *copies, const struct held_reply *held)
+{
+	return copies->lost_turn >= held->turn &&
+	       (held->partition == HELD_SEVERAL ||
+		copies->out[held->partition].lost_turn >= held->turn);
+}
+
+/* Its write stays unknown to the client: copies of it get no answer. */
+static void forget_write(struct core *core, const struct held_reply *held)
+{
+	if (held->has_ticket)
+		replay_commit(core->replay, held->ticket, 0, NULL, REPLAY_RING_SIZE);
+}
+
+/* The reply as a frame, which is taken back from those to be sent. NULL: it cannot be sent any more. */
+static struct rte_mbuf *finish_frame(struct core *core, const struct request *request, size_t size)
+{
+	uint32_t before = core->tx_count;
+
+	if (request->view->is_forwarded)
+		request_forward_answer(core, request, WIRE_HEADER_SIZE + size);
+	else
+		core_send_reply(core, request->mbuf, request->view, WIRE_REPLY,
+				WIRE_HEADER_SIZE + size);
+	return core->tx_count > before ? core->tx[--core->tx_count] : NULL;
+}
+
+/* The same for a request of the node itself: there is no frame. */
+static struct rte_mbuf *finish_local(const struct request *request, size_t size)
+{
+	struct rte_mbuf *mbuf = request->mbuf;
+
+	mbuf->data_len = (uint16_t)(PACKET_AT_UDP_PAYLOAD + WIRE_HEADER_SIZE + size);
+	mbuf->ol_flags = 0;
+	return mbuf;
+}
+
+static void fill(const struct core *core, struct held_reply *held, const struct request *request,
+		 const struct rte_mbuf *mbuf)
+{
+	const struct packet_view *view = request->view;
+
+	held->turn = core->lanes.copies->turn;
+	held->lanes = core->lanes.copies->noted.lanes;
+	held->partition = core->lanes.copies->noted.partition;
+	held->since_ms = core->now_ms;
+	held->token = view->wire.token;
+	held->session_id = view->wire.session_id;
+	held->ticket = request->ticket;
+	held->has_ticket = request->has_ticket && !request->is_open;
+	held->is_local = view->is_local;
+	held->local_port = view->is_local ? view->source_port : 0;
+	held->is_offloaded = mbuf->ol_flags != 0;
+	held->queue = copy_core_queue(core);
+	if (view == &core_mail(request->mbuf)->view)
+		held->queue = core_mail(request->mbuf)->queue;
+	held->replies_at = PACKET_AT_UDP_PAYLOAD + WIRE_HEADER_SIZE;
+	if (view->is_forwarded)
+		held->replies_at = (uint16_t)(held->replies_at + WIRE_FORWARD_SIZE);
+	memcpy(held->frame, rte_pktmbuf_mtod(mbuf, const void *), held->size);
+}
+
+/* Takes 'mbuf', the finished reply. */
+static void hold(struct core *core, const struct request *request, struct rte_mbuf *mbuf)
+{
+	const struct copy_need *need = &core->lanes.copies->noted;
+	struct copy_way *way = &core->lanes.copies->ways[__builtin_ctzll(need->lanes)];
+	struct held_reply *held = reply_hold_add(way->held, mbuf->data_len);
+
+	if (likely(held)) {
+		fill(core, held, request, mbuf);
+		core_count(&core->counters, COUNT_REPLIES_HELD);
+	} else if (request->has_ticket) { /* not after copy_wait_may_write() */
+		replay_commit(core->replay, request->ticket, 0, NULL, REPLAY_RING_SIZE);
+	}
+	rte_pktmbuf_free(mbuf);
+}
+
+/* A read whose reply cannot wait: each of its answers becomes RETRY, which is no longer. */
+static size_t put_off(struct core *core, const struct request *request)
+{
+	const uint8_t *from = request->reply;
+	uint8_t *to = request->reply;
+
+	while (from < request->at) {
+		uint8_t opcode = from[0];
+
+		from += WIRE_REPLY_OP_SIZE + wire_get_u32(from + 4);
+		to = wire_reply_op_write(to, opcode, WIRE_RETRY, 0, 0);
+		core_count(&core->counters, COUNT_STATUS_RETRY);
+	}
+	return (size_t)(to - request->reply);
+}
+
+/* What the request is remembered by once its reply goes, if it writes. */
+static void settle_ticket(struct core *core, struct request *request)
+{
+	request->is_open = request->has_ticket && request->writes_open == 0;
+	if (request->is_open)
+		replay_cancel(core->replay, request->ticket);
+}
+
+bool copy_wait_hold(struct core *core, struct request *request)
+{
+	struct core_copies *copies = core->lanes.copies;
+	size_t size = (size_t)(request->at - request->reply);
+	struct rte_mbuf *mbuf;
+
+	/* A guest receives without reading the clock. Leases count by a time after the request came. */
+	if (request->view->is_local && core->shared->port)
+		core->now_ms = core_clock_now_ms(&core->clock, rte_rdtsc());
+	copy_wait_note(core, request, request->op_first, request->op_end, request->reply);
+	if (likely(copies->noted.lanes == 0))
+		return false;
+	if (!request->has_ticket &&
+	    (copies->noted.has_no_room ||
+	     !reply_hold_has_room(copies->ways[__builtin_ctzll(copies->noted.lanes)].held,
+				  SHARD_BATCH_MAX, frame_size_max(core)))) {
+		request->at = request->reply + put_off(core, request);
+		copies->noted = (struct copy_need){ 0 };
+		return false;
+	}
+	settle_ticket(core, request);
+	if (request->reply == core->scratch)
+		rte_memcpy(request->payload + WIRE_HEADER_SIZE, core->scratch, size);
+	mbuf = request->view->is_local ? finish_local(request, size)
+				       : finish_frame(core, request, size);
+	if (mbuf)
+		hold(core, request, mbuf);
+	else if (request->has_ticket && !request->is_open)
+		replay_commit(core->replay, request->ticket, 0, NULL, REPLAY_RING_SIZE);
+	copies->noted = (struct copy_need){ 0 };
+	return true;
+}
+
+/* ---- letting go ---- */
+
+static void remember(struct core *core, const struct held_reply *held)
+{
+	const uint8_t *replies = held->frame + held->replies_at;
+
+	if (held->has_ticket)
+		replay_commit(core->replay, held->ticket,
+			      (replies - WIRE_HEADER_SIZE)[WIRE_AT_OP_COUNT], replies,
+			      (size_t)held->size - held->replies_at);
+}
+
+static void send_local(struct core *core, const struct held_reply *held, struct rte_mbuf *mbuf)
+{
+	struct packet_view *view = &core_mail(mbuf)->view;
+
+	*view = (struct packet_view){ .source_port = held->local_port, .is_local = true };
+	request_local_answer(core, mbuf, (size_t)held->size - PACKET_AT_UDP_PAYLOAD);
+}
+
+/* False: there is no buffer now. */
+static bool send_held(struct core *core, const struct held_reply *held)
+{
+	struct rte_mbuf *mbuf = rte_pktmbuf_alloc(core->shared->pool);
+
+	if (unlikely(!mbuf))
+		return false;
+	rte_memcpy(rte_pktmbuf_mtod(mbuf, void *), held->frame, held->size);
+	core_mail(mbuf)->queue = held->queue;
+	remember(core, held);
+	if (held->is_local) {
+		send_local(core, held, mbuf);
+		return true;
+	}
+	core_send(core, mbuf, held->size);
+	if (held->is_offloaded)
+		core_offload_checksums(mbuf);
+	return true;
+}
+
+/* False: it stays where it is. */
+static bool move_to(struct core *core, const struct held_reply *held, uint8_t way)
+{
+	struct held_reply *moved = reply_hold_add(core->lanes.copies->ways[way].held, held->size);
+
+	if (moved)
+		memcpy(moved, held, sizeof(*held) + held->size);
+	return moved != NULL;
+}
+
+/* Whether the reply left lane 'from'. */
+static bool let_go(struct core *core, const struct held_reply *held, uint8_t from)
+{
+	uint8_t way;
+
+	if (unlikely(is_lost(core->lanes.copies, held))) {
+		forget_write(core, held);
+		return true;
+	}
+	way = next_way(core->lanes.copies, held);
+	if (way == from)
+		return false;
+	return way == COPY_WAY_NONE ? send_held(core, held) : move_to(core, held, way);
+}
+
+/* In order, up to the first that has to wait for what is not acknowledged yet. Those of a refused copy are passed: they wait for its end. */
+static void release(struct core *core, uint8_t i)
+{
+	struct copy_way *way = &core->lanes.copies->ways[i];
+	uint64_t done = way->copies > 0 ? copy_lane_done(way->lane) : UINT64_MAX;
+	struct held_reply *held = reply_hold_first(way->held);
+
+	while (held && copy_core_has_room(core) && (way->is_changed || held->turn <= done)) {
+		struct held_reply *next = reply_hold_next(way->held, held);
+
+		if (let_go(core, held, i))
+			reply_hold_remove(way->held, held);
+		held = next;
+	}
+	if (!held)
+		way->is_changed = false;
+}
+
+void copy_wait_release(struct core *core)
+{
+	struct core_copies *copies = core->lanes.copies;
+
+	copies->admitted_size = 0;
+	for (uint32_t i = 0; i < copies->way_count; i++) {
+		if (reply_hold_count(copies->ways[i].held) > 0)
+			release(core, (uint8_t)i);
+	}
+}
+
+void copy_wait_expire(struct core *core)
+{
+	struct core_copies *copies = core->lanes.copies;
+
+	for (uint32_t i = 0; i < copies->way_count; i++) {
+		struct reply_hold *list = copies->ways[i].held;
+		struct held_reply *held;
+
+		while ((held = reply_hold_first(list)) &&
+		       core->now_ms >= held->since_ms + HELD_MS_MAX) {
+			forget_write(core, held);
+			reply_hold_remove(list, held);
+		}
+	}
+}
+
+void copy_wait_forget(struct core *core, uint32_t session_id, uint64_t token)
+{
+	struct core_copies *copies = core->lanes.copies;
+
+	for (uint32_t i = 0; i < copies->way_count; i++) {
+		struct reply_hold *list = copies->ways[i].held;
+
+		for (struct held_reply *held = reply_hold_first(list); held;
+		     held = reply_hold_next(list, held)) {
+			if (held->session_id == session_id && held->token == token)
+				held->has_ticket = false;
+		}
+	}
+}

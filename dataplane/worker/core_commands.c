@@ -1,0 +1,314 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A worker runs the control plane's commands to its partitions. */
+#include "dataplane/core/partition_command.h"
+
+#include <rte_cycles.h>
+
+#include "dataplane/replication/copy_core.h"
+#include "dataplane/worker/core_loop.h"
+#include "dataplane/worker/request_watch.h"
+
+/* A record that finds no memory waits so long for what is being freed or built. */
+#define APPLY_PATIENCE_MS 2000u
+/* So many bytes of a value count as one more record. */
+#define BYTES_PER_WORK 384u
+
+static bool is_moving(const struct partition *partition)
+{
+	return (partition_is_importing(partition) && !partition_is_copy(partition)) ||
+	       partition_export_of(partition);
+}
+
+static bool begin_export(struct partition *partition, struct partition_command *command)
+{
+	if (partition_is_importing(partition) || partition_export_of(partition))
+		return false;
+	partition_begin_export(partition, command->export);
+	return true;
+}
+
+static bool begin_import(struct partition *partition)
+{
+	struct partition_stats stats;
+
+	partition_stats(partition, &stats);
+	if (stats.items + stats.tombstones + stats.parts > 0 || partition_is_importing(partition) ||
+	    partition_export_of(partition))
+		return false;
+	partition_begin_import(partition);
+	return true;
+}
+
+static bool finalize(struct core *core, struct partition *partition,
+		     const struct partition_command *command)
+{
+	uint64_t clock_ms = copy_core_end_taking(core, command->partition);
+
+	if (!partition_is_importing(partition))
+		return false;
+	partition_finalize_import(partition, command->epoch, command->version);
+	shard_keep_clock(core->shard, partition, clock_ms);
+	shard_check_import(core->shard, partition);
+	return true;
+}
+
+static void freeze(struct partition *partition, bool is_frozen)
+{
+	if (partition_is_importing(partition))
+		return;
+	if (is_frozen)
+		partition_freeze(partition);
+	else
+		partition_thaw(partition);
+}
+
+static uint32_t smaller(uint32_t a, uint32_t b)
+{
+	return a < b ? a : b;
+}
+
+/* How many of the next records make a step: one at least, and none from a flush on. */
+static uint32_t count_items(const struct record *records, uint32_t count, uint32_t work_max)
+{
+	uint32_t items = 0;
+
+	for (uint32_t work = 0; items < count && work < work_max && !records[items].is_flush; items++)
+		work += 1 + records[items].value_size / BYTES_PER_WORK;
+	return items;
+}
+
+/* Applies the next records up to a flush, or a part of a flush. True: the command is done, well or not. */
+static bool apply(struct core *core, struct partition *partition, struct partition_command *command,
+		  uint32_t work_max)
+{
+	const struct record *records = command->records + command->records_applied;
+	uint32_t left = command->record_count - command->records_applied;
+	uint32_t count = count_items(records, smaller(left, SHARD_BATCH_MAX), work_max);
+	enum status status = STATUS_OK;
+	uint32_t applied = 0;
+
+	if (count > 0) {
+		applied = shard_apply(core->shard, partition, records, count, &status);
+		shard_apply_ahead(core->shard, partition, records, left, count);
+	} else if (left > 0) {
+		applied = shard_apply_flush(core->shard, partition, records, work_max);
+	}
+	command->records_applied += applied;
+	if (applied > 0 || status == STATUS_OK)
+		command->stuck_since_ms = 0;
+	if (status == STATUS_RETRY && command->stuck_since_ms == 0)
+		command->stuck_since_ms = core->now_ms;
+	command->is_ok = status == STATUS_OK;
+	return command->records_applied == command->record_count || status == STATUS_NO_SPACE ||
+	       (status == STATUS_RETRY &&
+		core->now_ms - command->stuck_since_ms >= APPLY_PATIENCE_MS);
+}
+
+/* Drops at most 'slot_max' slots of those that the command allows. True: it is done. */
+static bool drop(struct core *core, struct partition *partition, struct partition_command *command,
+		 uint32_t slot_max)
+{
+	uint32_t slots = smaller(command->slot_max, slot_max);
+
+	command->is_done = shard_drop_slice(core->shard, partition, slots);
+	command->slot_max -= slots;
+	return command->is_done || command->slot_max == 0;
+}
+
+/* Counts the partitions that are being copied. */
+static void note_move(struct core *core, const struct partition *partition, bool was_moving)
+{
+	core->lanes.moving += is_moving(partition);
+	core->lanes.moving -= was_moving;
+}
+
+/* One step. True: the command is done. */
+static bool run(struct core *core, struct partition *partition, struct partition_command *command,
+		uint32_t work_max)
+{
+	command->is_ok = true;
+	switch (command->kind) {
+	case PARTITION_BEGIN_EXPORT:
+		command->is_ok = begin_export(partition, command);
+		break;
+	case PARTITION_END_EXPORT:
+		partition_end_export(partition);
+		break;
+	case PARTITION_BARRIER:
+	case PARTITION_SNAPSHOT:
+		break;
+	case PARTITION_FREEZE:
+	case PARTITION_THAW:
+		freeze(partition, command->kind == PARTITION_FREEZE);
+		break;
+	case PARTITION_DROP:
+		copy_core_drop(core, command->partition);
+		return drop(core, partition, command, work_max);
+	case PARTITION_BEGIN_IMPORT:
+		command->is_ok = begin_import(partition);
+		break;
+	case PARTITION_APPLY:
+		if (partition_is_importing(partition))
+			return apply(core, partition, command, work_max);
+		command->is_ok = false;
+		break;
+	case PARTITION_FINALIZE:
+		command->is_ok = finalize(core, partition, command);
+		break;
+	case PARTITION_COPY_TO:
+	case PARTITION_COPY_ON:
+	case PARTITION_COPY_NEED:
+	case PARTITION_COPY_END:
+	case PARTITION_COPY_DRAIN:
+	case PARTITION_DEMOTE:
+	case PARTITION_BEGIN_COPY:
+	case PARTITION_RESUME_COPY:
+	case PARTITION_STOP_COPY:
+	case PARTITION_CLOSE_COPY:
+		return copy_core_command(core, partition, command);
+	}
+	return true;
+}
+
+static void answer(const struct partition *partition, struct partition_command *command)
+{
+	struct partition_export *export = partition_export_of(partition);
+
+	command->delta_last = export ? delta_ring_last(partition_export_ring(export)) : 0;
+	partition_stats(partition, &command->stats);
+	__atomic_store_n(&command->is_finished, true, __ATOMIC_RELEASE);
+}
+
+/* ---- lanes: what waits, in the order of each partition ---- */
+
+static bool is_pressing(const struct partition_command *command)
+{
+	return command->kind == PARTITION_APPLY ? command->is_pressing
+						: command->kind != PARTITION_DROP;
+}
+
+static void push_lane(struct partition_lanes *lanes, struct partition_command *first)
+{
+	first->next_lane = NULL;
+	if (lanes->first)
+		lanes->last->next_lane = first;
+	else
+		lanes->first = first;
+	lanes->last = first;
+}
+
+static struct partition_command *pop_lane(struct partition_lanes *lanes)
+{
+	struct partition_command *first = lanes->first;
+
+	if (first)
+		lanes->first = first->next_lane;
+	return first;
+}
+
+static void line_up(struct partition_lanes *lanes, struct partition_command *command)
+{
+	struct partition_command *first = lanes->first;
+
+	while (first && first->partition != command->partition)
+		first = first->next_lane;
+	command->next = NULL;
+	command->last = command;
+	lanes->pressing += is_pressing(command);
+	if (first) {
+		first->last->next = command;
+		first->last = command;
+	} else if (is_pressing(command) && lanes->first) {
+		command->next_lane = lanes->first;
+		lanes->first = command;
+	} else {
+		push_lane(lanes, command);
+	}
+}
+
+/* What follows a command that is done; the latter is no longer the worker's once it is answered. */
+static void advance_lane(struct partition_lanes *lanes, const struct partition_command *done)
+{
+	lanes->pressing -= is_pressing(done);
+	if (!done->next)
+		return;
+	done->next->last = done->last;
+	push_lane(lanes, done->next);
+}
+
+static void take_command(struct core *core)
+{
+	struct partition_command *command;
+
+	if (rte_ring_sc_dequeue(core->commands, (void **)&command) == 0)
+		line_up(&core->lanes, command);
+}
+
+/* One step of the partition whose turn it is. False: no command waits. */
+static bool run_next(struct core *core, uint32_t work_max)
+{
+	struct partition_command *command = pop_lane(&core->lanes);
+	struct partition *partition;
+	bool was_moving, is_over;
+
+	if (!command)
+		return false;
+	partition = shard_partition(core->shard, command->partition);
+	was_moving = is_moving(partition);
+	is_over = run(core, partition, command, work_max);
+	note_move(core, partition, was_moving);
+	if (is_over) {
+		advance_lane(&core->lanes, command);
+		answer(partition, command);
+	} else {
+		push_lane(&core->lanes, command);
+	}
+	return true;
+}
+
+static bool run_slice(struct core *core, bool is_idle)
+{
+	struct partition_lanes *lanes = &core->lanes;
+	uint64_t start = rte_rdtsc(), now = start, before;
+
+	if (lanes->pressing == 0 && !move_share_is_due(&lanes->share, start, is_idle))
+		return false;
+	do {
+		before = now;
+		run_next(core, lanes->share.step_work);
+		now = rte_rdtsc();
+	} while (lanes->first && move_share_has_room(&lanes->share, now - start, now - before));
+	move_share_charge(&lanes->share, start, now);
+	request_watch_slice(core, now - start);
+	return true;
+}
+
+/* All that the turn has written goes to the copies. Without a port the frames stay where they are. */
+static void send_copies(struct core *core)
+{
+	while (copy_core_turn(core) && core->shared->port)
+		core_transmit(core);
+	core_transmit(core);
+}
+
+bool partition_command_turn(struct core *core, bool is_idle)
+{
+	bool has_run;
+
+	take_command(core);
+	has_run = unlikely(core->lanes.first != NULL) && run_slice(core, is_idle);
+	if (unlikely(core->lanes.copies))
+		send_copies(core);
+	return has_run;
+}
+
+bool partition_command_run(struct core *core, uint32_t work_max)
+{
+	bool has_run;
+
+	take_command(core);
+	has_run = run_next(core, work_max);
+	if (unlikely(core->lanes.copies))
+		send_copies(core);
+	return has_run;
+}

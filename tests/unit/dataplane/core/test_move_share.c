@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A worker's share of a move, on a clock of nanoseconds. */
+#include "dataplane/core/move_share.h"
+
+#include "tests/unit/unit.h"
+
+#define SECOND_NS UINT64_C(1000000000)
+#define TURN_NS 500u
+
+/* Nanoseconds of one second that go to a move whose steps take 'step_ns'. */
+static uint64_t work_for_a_second(bool is_idle, uint64_t step_ns, uint64_t *slice_ns_max)
+{
+	struct move_share share;
+	uint64_t worked = 0;
+
+	*slice_ns_max = 0;
+	move_share_init(&share, SECOND_NS, MOVE_SLICE_NS);
+	for (uint64_t now = 1; now < SECOND_NS; now += TURN_NS) {
+		uint64_t spent = 0;
+
+		if (!move_share_is_due(&share, now, is_idle))
+			continue;
+		do
+			spent += step_ns;
+		while (move_share_has_room(&share, spent, step_ns));
+		move_share_charge(&share, now, now + spent);
+		now += spent;
+		worked += spent;
+		*slice_ns_max = spent > *slice_ns_max ? spent : *slice_ns_max;
+	}
+	return worked;
+}
+
+static void an_idle_worker_gives_its_time_in_short_slices(void)
+{
+	uint64_t slice_ns;
+
+	CU_ASSERT(work_for_a_second(true, 700, &slice_ns) > SECOND_NS * 7 / 10);
+	CU_ASSERT_EQUAL(slice_ns, 1400);
+}
+
+static void a_worker_that_is_never_idle_gives_three_percent(void)
+{
+	for (uint64_t step_ns = 300; step_ns < 3000; step_ns *= 2) {
+		uint64_t slice_ns, worked = work_for_a_second(false, step_ns, &slice_ns);
+
+		CU_ASSERT(worked > SECOND_NS * 29 / 1000 && worked < SECOND_NS * 31 / 1000);
+	}
+}
+
+static void time_without_a_cpu_is_not_held_against_the_move(void)
+{
+	struct move_share share;
+
+	move_share_init(&share, SECOND_NS, MOVE_SLICE_NS);
+	move_share_charge(&share, 0, SECOND_NS);
+	CU_ASSERT_FALSE(move_share_is_due(&share, SECOND_NS + 50000, false));
+	CU_ASSERT_TRUE(move_share_is_due(&share, SECOND_NS + 100000, false));
+}
+
+int main(void)
+{
+	static const struct unit_test tests[] = {
+		UNIT_TEST(an_idle_worker_gives_its_time_in_short_slices),
+		UNIT_TEST(a_worker_that_is_never_idle_gives_three_percent),
+		UNIT_TEST(time_without_a_cpu_is_not_held_against_the_move),
+		{ NULL, NULL },
+	};
+
+	return unit_run("move_share", tests);
+}

@@ -1,0 +1,294 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A reply may tell a CAS value. What waits for the backup, and what the backup remembers, goes by the version all the same. */
+#include "dataplane/wire/wire_meta.h"
+#include "dataplane/wire/wire_partition.h"
+#include "dataplane/wire/wire_recall.h"
+#include "dataplane/replication/copy_core.h"
+#include "tests/unit/unit.h"
+#include "tests/unit/unit_cluster.h"
+
+#define OWNER 0u
+#define BACKUP 1u
+#define KEY "k"
+#define HUGE_CAS (UINT64_MAX - 1)
+
+static struct unit_cluster cluster;
+static struct unit_client client;
+static uint32_t partition;
+static uint8_t payload[2048];
+static struct wire_reply_op reply;
+static bool withholds;           /* all that the backup sends to the owner */
+static uint32_t answer_size_max; /* of the values of ANSWER records */
+
+static void note_answers(const uint8_t *at, const uint8_t *end)
+{
+	struct wire_copy_section section;
+	struct wire_copy_record record;
+
+	while (at && (at = wire_copy_section_read(at, end, &section))) {
+		for (uint32_t i = 0; at && i < section.record_count; i++) {
+			at = wire_copy_record_read(at, end, &record);
+			if (at && record.kind == WIRE_COPY_ANSWER)
+				answer_size_max = RTE_MAX(answer_size_max, record.value_size);
+		}
+	}
+}
+
+static enum unit_fate decide(struct unit_cluster *network, uint32_t from, uint32_t to,
+			     const uint8_t *frame, size_t size)
+{
+	const uint8_t *datagram = frame + PACKET_AT_UDP_PAYLOAD;
+
+	(void)network;
+	if (to == BACKUP && datagram[WIRE_AT_KIND] == WIRE_COPY)
+		note_answers(datagram + WIRE_HEADER_SIZE + WIRE_COPY_HEAD_SIZE, frame + size);
+	return withholds && from == BACKUP && to == OWNER ? UNIT_DELAY : UNIT_DELIVER;
+}
+
+static void pass(uint32_t ms)
+{
+	for (uint32_t i = 0; i < ms; i++) {
+		unit_cluster_advance(&cluster, 1);
+		unit_node_turn(&cluster.nodes[OWNER]);
+		unit_node_turn(&cluster.nodes[BACKUP]);
+		unit_cluster_pump(&cluster);
+	}
+}
+
+static void order(uint32_t node, enum partition_command_kind kind)
+{
+	struct partition_command command = {
+		.kind = kind,
+		.partition = partition,
+		.copy = 1,
+		.epoch = 2,
+		.version = partition_version(
+			shard_partition(cluster.nodes[node].cores[0]->shard, partition)),
+		.token = cluster.nodes[OWNER].route->peers[BACKUP].token_out,
+		.ipv4 = UNIT_NODE_IPV4 + (node == OWNER ? BACKUP : OWNER),
+	};
+
+	unit_node_submit(&cluster.nodes[node], &command);
+	while (!partition_command_is_done(&command))
+		pass(1);
+	CU_ASSERT_FATAL(command.is_ok);
+	pass(10);
+}
+
+/* Whether a reply has come; the first of its operations is in 'reply'. */
+static bool take(void)
+{
+	size_t size = unit_cluster_take(&cluster, &client, 0, payload);
+
+	return size > 0 && wire_reply_op_read(payload + WIRE_HEADER_SIZE, payload + size, &reply);
+}
+
+static bool ask_times(struct wire_request_op op, uint32_t count)
+{
+	struct unit_datagram datagram;
+	uint8_t frame[2048];
+
+	unit_request_begin(&datagram, &client);
+	for (uint32_t i = 0; i < count; i++)
+		unit_request_add(&datagram, &op);
+	unit_cluster_send(&cluster, frame, unit_frame(frame, &client, 0, &datagram));
+	pass(2);
+	return take();
+}
+
+static bool ask(struct wire_request_op op)
+{
+	return ask_times(op, 1);
+}
+
+/* The backup is in step, and has KEY. */
+static void begin(void)
+{
+	struct wire_request_op set = unit_operation(WIRE_SET, KEY, "1");
+
+	unit_cluster_create(&cluster, 2, 1);
+	cluster.keeps_copies = cluster.holds_delayed = true;
+	cluster.decide = decide;
+	withholds = false;
+	answer_size_max = 0;
+	partition = wire_partition_of(KEY, 1, UNIT_CLUSTER_PARTITIONS);
+	for (uint32_t node = 0; node < 2; node++)
+		CU_ASSERT_EQUAL_FATAL(copy_core_prepare(cluster.nodes[node].cores[0],
+							&(struct copy_settings){ 1500, false }),
+				      0);
+	unit_cluster_agree(&cluster, partition, OWNER, 1);
+	unit_cluster_introduce(&cluster);
+	client = (struct unit_client){ .ipv4 = 0x0a000063, .port = 5000 };
+	unit_cluster_hello(&cluster, &client);
+	order(BACKUP, PARTITION_BEGIN_COPY);
+	order(OWNER, PARTITION_COPY_TO);
+	order(OWNER, PARTITION_COPY_NEED);
+	set.flags = WIRE_HAS_TTL;
+	set.ttl_ms = 30000;
+	CU_ASSERT_FATAL(ask(set));
+	pass(1000);
+}
+
+static struct wire_request_op in_meta(uint8_t opcode, const char *text, struct wire_meta meta)
+{
+	static uint8_t value[64];
+	struct wire_request_op op = unit_operation(opcode, KEY, text);
+
+	if (text)
+		memcpy(value, text, op.value_size);
+	wire_meta_wrap(&op, value, &meta);
+	return op;
+}
+
+static struct wire_request_op by_cas(uint8_t opcode)
+{
+	struct wire_request_op op = unit_operation(opcode, KEY, NULL);
+
+	op.flags = WIRE_BY_CAS;
+	if (wire_opcode_rule(opcode)->is_write) {
+		op.flags |= WIRE_HAS_TTL;
+		op.ttl_ms = 99000;
+	}
+	return op;
+}
+
+/* ---- replies ---- */
+
+static void check_held(struct wire_request_op op, uint32_t count)
+{
+	withholds = true;
+	CU_ASSERT_FALSE(ask_times(op, count));
+	withholds = false;
+	while (cluster.flight_count > 0)
+		unit_cluster_release(&cluster, 0);
+	pass(2);
+	CU_ASSERT(take());
+	CU_ASSERT_EQUAL(reply.status, WIRE_OK);
+}
+
+static void a_write_waits_whatever_cas_value_it_tells(void)
+{
+	begin();
+	check_held(in_meta(WIRE_GET, NULL, (struct wire_meta){ .renew_s = 60 }), 1);
+	CU_ASSERT(reply.flags & WIRE_REPLY_WON);
+	check_held(by_cas(WIRE_TOUCH), 1);
+	check_held(by_cas(WIRE_TOUCH), SHARD_BATCH_MAX + 1);
+	check_held(by_cas(WIRE_GET_AND_TOUCH), 1);
+	check_held(in_meta(WIRE_SET, "2", (struct wire_meta){ .cas = 1 }), 1);
+	check_held(in_meta(WIRE_GET, NULL, (struct wire_meta){ .mode = WIRE_META_EXPIRE }), 1);
+	check_held(
+		in_meta(WIRE_GET, NULL, (struct wire_meta){ .mode = WIRE_META_CREATE, .cas = 1 }),
+		1);
+	unit_cluster_destroy(&cluster);
+}
+
+static void a_read_waits_only_for_its_own_item(void)
+{
+	char other[8] = "a";
+
+	begin();
+	while (wire_partition_of(other, 1, UNIT_CLUSTER_PARTITIONS) != partition ||
+	       other[0] == KEY[0])
+		other[0]++;
+	CU_ASSERT(ask(in_meta(WIRE_SET, "2", (struct wire_meta){ .cas = HUGE_CAS })));
+	CU_ASSERT(ask(by_cas(WIRE_GET)));
+	withholds = true;
+	CU_ASSERT_FALSE(ask(unit_operation(WIRE_SET, other, "1")));
+	CU_ASSERT(ask(by_cas(WIRE_GET)));
+	CU_ASSERT_EQUAL(reply.version, HUGE_CAS);
+	CU_ASSERT_FALSE(ask(in_meta(WIRE_SET, "3", (struct wire_meta){ .cas = 1 })));
+	CU_ASSERT_FALSE(ask(by_cas(WIRE_GET)));
+	CU_ASSERT_FALSE(ask(by_cas(WIRE_EXISTS)));
+	unit_cluster_destroy(&cluster);
+}
+
+/* ---- the answer log ---- */
+
+/* The backup takes over, and is asked about the client's last datagram. */
+static void recall(uint8_t opcode)
+{
+	const struct wire_request_op write = unit_operation(opcode, KEY, NULL);
+	const struct wire_recall last = { client.token, client.session_id, client.sequence, 0,
+					  opcode };
+	uint8_t value[WIRE_RECALL_SIZE];
+
+	order(BACKUP, PARTITION_FINALIZE);
+	unit_cluster_believe(&cluster, BACKUP, partition, BACKUP, 2);
+	client = (struct unit_client){ .ipv4 = 0x0a000063, .port = 5001, .node = BACKUP };
+	unit_cluster_hello(&cluster, &client);
+	CU_ASSERT_FATAL(ask(wire_recall_operation(&write, &last, value)));
+}
+
+static void the_next_owner_tells_the_cas_value(void)
+{
+	uint8_t value[WIRE_COUNT_SIZE + WIRE_META_SIZE] = { [7] = 5 };
+	struct wire_request_op count = unit_operation(WIRE_COUNT, KEY, NULL);
+
+	begin();
+	count.value_size = WIRE_COUNT_SIZE;
+	wire_meta_wrap(&count, value, &(struct wire_meta){ .cas = HUGE_CAS });
+	CU_ASSERT(ask(count));
+	recall(WIRE_META);
+	CU_ASSERT_FALSE(reply.flags & WIRE_REPLY_NOT_SEEN);
+	CU_ASSERT_EQUAL(reply.version, HUGE_CAS);
+	CU_ASSERT_EQUAL(wire_get_u64(reply.value), 6);
+	unit_cluster_destroy(&cluster);
+}
+
+static struct answer_log *backup_log(void)
+{
+	return copy_apply_answers(cluster.nodes[BACKUP].cores[0]->lanes.copies->apply, partition);
+}
+
+static void a_touch_that_the_copy_lacks_is_forgotten(void)
+{
+	begin();
+	CU_ASSERT(ask(by_cas(WIRE_TOUCH)));
+	/* as if the copy had stayed at the version before, which is the CAS value */
+	answer_log_close(backup_log(), reply.version, 0);
+	recall(WIRE_TOUCH);
+	CU_ASSERT(reply.flags & WIRE_REPLY_NOT_SEEN);
+	unit_cluster_destroy(&cluster);
+}
+
+static void an_older_member_gets_no_longer_answer(void)
+{
+	begin();
+	cluster.nodes[OWNER].route->features &= ~(uint32_t)WIRE_FEATURE_META;
+	CU_ASSERT(ask(by_cas(WIRE_TOUCH)));
+	CU_ASSERT(ask(in_meta(WIRE_GET, NULL, (struct wire_meta){ .mode = WIRE_META_EXPIRE })));
+	CU_ASSERT_EQUAL(answer_size_max, sizeof(uint64_t));
+	unit_cluster_destroy(&cluster);
+}
+
+static void a_removal_without_its_answer_may_be_of_a_meta(void)
+{
+	static const uint8_t opcodes[] = { WIRE_SET, WIRE_DELETE, WIRE_META };
+
+	for (size_t i = 0; i < sizeof(opcodes); i++) {
+		begin();
+		client.sequence++;
+		order(BACKUP, PARTITION_STOP_COPY);
+		backup_log()->has_open_removal = true;
+		recall(opcodes[i]);
+		CU_ASSERT(reply.flags & WIRE_REPLY_NOT_SEEN);
+		CU_ASSERT_EQUAL(wire_get_u64(reply.value) >= 1000, opcodes[i] == WIRE_SET);
+		unit_cluster_destroy(&cluster);
+	}
+}
+
+int main(void)
+{
+	static const struct unit_test tests[] = {
+		UNIT_TEST(a_write_waits_whatever_cas_value_it_tells),
+		UNIT_TEST(a_read_waits_only_for_its_own_item),
+		UNIT_TEST(the_next_owner_tells_the_cas_value),
+		UNIT_TEST(a_touch_that_the_copy_lacks_is_forgotten),
+		UNIT_TEST(an_older_member_gets_no_longer_answer),
+		UNIT_TEST(a_removal_without_its_answer_may_be_of_a_meta),
+		{ NULL, NULL },
+	};
+
+	unit_eal_init();
+	return unit_run("copy_stamps", tests);
+}

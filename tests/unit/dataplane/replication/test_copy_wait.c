@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* When a write that finds its lane full is dropped, and when it is answered RETRY. */
+#include "dataplane/replication/copy_core.h"
+
+#include "tests/unit/unit.h"
+
+#define T0 UINT64_C(1000000)
+
+static struct core core;
+static struct core_copies copies;
+
+static void begin(void)
+{
+	copies = (struct core_copies){ .way_count = 1 };
+	copies.ways[0] = (struct copy_way){ .lane = copy_lane_create(1472), .copies = 1 };
+	CU_ASSERT_PTR_NOT_NULL_FATAL(copies.ways[0].lane);
+	core.lanes.copies = &copies;
+	core.behind_ms = 0;
+}
+
+static bool sheds_at(uint64_t now_ms, bool is_local)
+{
+	const struct packet_view view = { .is_local = is_local };
+
+	core.now_ms = now_ms;
+	return copy_wait_sheds(&core, &(struct request){ .view = &view });
+}
+
+static void only_a_worker_that_is_behind_sheds_and_goes_on_for_a_while(void)
+{
+	begin();
+	CU_ASSERT_FALSE(sheds_at(T0, false));
+	core.behind_ms = T0;
+	CU_ASSERT_FALSE(sheds_at(T0 + 1, false));
+	CU_ASSERT_FALSE(sheds_at(T0 + 5, true));
+	CU_ASSERT_TRUE(sheds_at(T0 + 5, false));
+	core.behind_ms = 0;
+	CU_ASSERT_TRUE(sheds_at(T0 + 50, false));
+	CU_ASSERT_FALSE(sheds_at(T0 + 200, false));
+	CU_ASSERT_EQUAL(core_counter_read(&core.counters, COUNT_WRITES_SHED), 2);
+	copy_lane_destroy(copies.ways[0].lane);
+}
+
+static void clients_are_told_while_a_backup_is_silent(void)
+{
+	uint32_t size;
+
+	begin();
+	core.behind_ms = T0;
+	CU_ASSERT(copy_lane_ask(copies.ways[0].lane, 1));
+	CU_ASSERT_PTR_NOT_NULL(copy_lane_next(copies.ways[0].lane, T0, &size));
+	copy_lane_tick(copies.ways[0].lane, T0 + 300);
+	CU_ASSERT_FALSE(sheds_at(T0 + 300, false));
+	copy_lane_destroy(copies.ways[0].lane);
+}
+
+int main(void)
+{
+	static const struct unit_test tests[] = {
+		UNIT_TEST(only_a_worker_that_is_behind_sheds_and_goes_on_for_a_while),
+		UNIT_TEST(clients_are_told_while_a_backup_is_silent),
+		{ NULL, NULL },
+	};
+
+	return unit_run("copy_wait", tests);
+}
