@@ -352,7 +352,7 @@ uint32_t dataplane_datagram_size_max(const struct dataplane *dp)
 static void destroy_worker(struct worker *worker)
 {
 	if (worker->core)
-		copy_core_destroy(worker->core->lanes.copies);
+		copy_core_destroy(worker->core->replication);
 	core_destroy(worker->core);
 	shard_destroy(worker->shard);
 	session_table_destroy(worker->sessions);

@@ -6,11 +6,11 @@
 #include "dataplane/replication/copy_core.h"
 
 /* NULL: the partition's worker has nothing to do with copies yet. */
-static struct core_copies *copies_of(const struct dataplane *dp, uint32_t partition)
+static struct replication *copies_of(const struct dataplane *dp, uint32_t partition)
 {
 	const struct core *core = dp->workers[dp->shared->worker_of[partition]].core;
 
-	return __atomic_load_n(&core->lanes.copies, __ATOMIC_ACQUIRE);
+	return __atomic_load_n(&core->replication, __ATOMIC_ACQUIRE);
 }
 
 /* Of the cores' clocks, which tell unix time; 0 stays 0. */
@@ -22,15 +22,15 @@ static uint64_t monotonic_ms(const struct dataplane *dp, uint64_t unix_ms)
 void dataplane_copy_status(const struct dataplane *dp, uint32_t partition, uint32_t slot,
 			   struct copy_status *status)
 {
-	const struct core_copies *copies = copies_of(dp, partition);
+	const struct replication *replication = copies_of(dp, partition);
 	const struct copy_status *from;
 	uint8_t way;
 
 	*status = (struct copy_status){ .state = COPY_NONE };
-	if (!copies)
+	if (!replication)
 		return;
-	from = &copies->out[partition].slots[slot].status;
-	way = __atomic_load_n(&copies->out[partition].slots[slot].way, __ATOMIC_ACQUIRE);
+	from = &replication->out[partition].slots[slot].status;
+	way = __atomic_load_n(&replication->out[partition].slots[slot].way, __ATOMIC_ACQUIRE);
 	if (way == COPY_WAY_NONE)
 		return;
 	status->state = __atomic_load_n(&from->state, __ATOMIC_ACQUIRE);
@@ -38,22 +38,24 @@ void dataplane_copy_status(const struct dataplane *dp, uint32_t partition, uint3
 	status->version_acked = __atomic_load_n(&from->version_acked, __ATOMIC_RELAXED);
 	status->items_sent = __atomic_load_n(&from->items_sent, __ATOMIC_RELAXED);
 	status->answered_ms = monotonic_ms(
-		dp, __atomic_load_n(&copy_lane_stats(copies->ways[way].lane)->answered_ms,
+		dp, __atomic_load_n(&copy_lane_stats(replication->ways[way].lane)->answered_ms,
 				    __ATOMIC_RELAXED));
 }
 
 uint64_t dataplane_copy_answered_ms(const struct dataplane *dp, uint32_t partition)
 {
-	const struct core_copies *copies = copies_of(dp, partition);
+	const struct replication *replication = copies_of(dp, partition);
 
-	return copies ? monotonic_ms(dp, copy_apply_answered_ms(copies->apply, partition)) : 0;
+	return replication ? monotonic_ms(dp, copy_apply_answered_ms(replication->apply, partition))
+			   : 0;
 }
 
 uint64_t dataplane_copy_ignored_ms(const struct dataplane *dp, uint32_t partition)
 {
-	const struct core_copies *copies = copies_of(dp, partition);
+	const struct replication *replication = copies_of(dp, partition);
 
-	return copies ? monotonic_ms(dp, copy_apply_ignored_ms(copies->apply, partition)) : 0;
+	return replication ? monotonic_ms(dp, copy_apply_ignored_ms(replication->apply, partition))
+			   : 0;
 }
 
 void dataplane_set_backups(struct dataplane *dp, uint32_t partition, uint32_t count)
@@ -77,6 +79,6 @@ void dataplane_set_copy_pace(struct dataplane *dp, uint64_t bytes_per_s, uint32_
 	uint32_t workers = dp->options.worker_count;
 
 	for (uint32_t i = 0; i < workers; i++)
-		copy_pace_set(&dp->workers[i].core->lanes.copies->pace, bytes_per_s,
+		copy_pace_set(&dp->workers[i].core->replication->pace, bytes_per_s,
 			      (cpu_permille + workers - 1) / workers);
 }

@@ -225,7 +225,7 @@ $(STAGE)/installed: $(LIB_CLIENT_SO) $(BUILD)/install/libgodwit.a dataplane/clie
 	$(Q)$(MAKE) --no-print-directory install-client DESTDIR=$(STAGE) PREFIX=/usr/local LIBDIR=/usr/local/lib >$(BUILD)/stage.log
 	@touch $@
 
-check-includes: ## fail if a file includes a header of a higher layer
+check-includes: ## fail on an include of a higher layer, a circle of modules, or a folder that is too full
 	@scripts/check-includes
 
 check-specification: ## fail if docs/specification.md names something that does not exist, or a test that does not run

@@ -23,6 +23,7 @@
 #include "storage/shard.h"
 
 struct core;
+struct replication;
 struct request_watch;
 
 /* UDP payload of the largest frame a port carries. */
@@ -190,6 +191,8 @@ struct core {
 	struct shard *shard; /* NULL, as the next two: see core_is_worker() */
 	struct session_table *sessions;
 	struct replay_table *replay;
+	struct replication *
+		replication; /* NULL until the node keeps copies; set once, by the control thread */
 	struct reader *reader;
 	struct core_clock clock;
 

@@ -84,8 +84,6 @@ static inline bool partition_command_is_done(const struct partition_command *com
 	return __atomic_load_n(&command->is_finished, __ATOMIC_ACQUIRE);
 }
 
-struct core;
-
 /* Commands that a worker has not yet looked at, at most. It looks at one in each turn, whatever those before wait for. */
 #define PARTITION_COMMANDS_MAX 255u
 
@@ -96,15 +94,6 @@ struct partition_lanes {
 	uint32_t moving; /* partitions of this worker that are being copied, in or out */
 	uint32_t pressing; /* commands that do not wait for idle time */
 	struct move_share share;
-	struct core_copies *copies; /* see copy_core.h; NULL: nobody has said anything of copies yet */
 };
-
-/* Runs one slice of the commands if it is due (the worker, once per turn). Applying and dropping wait for a turn that 'is_idle', or for their
- * floor (move_share.h); all other commands get a slice in every turn, and go first. Returns whether a command got on. Then it has copies sent.
- */
-bool partition_command_turn(struct core *core, bool is_idle);
-
-/* The same without a clock, for virtual time: one step, which touches about 'work_max' records or slots. */
-bool partition_command_run(struct core *core, uint32_t work_max);
 
 #endif

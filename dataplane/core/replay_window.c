@@ -372,6 +372,14 @@ void replay_commit(struct replay_table *table, struct replay_ticket ticket, uint
 	slot->size = (uint16_t)size;
 }
 
+void replay_commit_unknown(struct replay_table *table, struct replay_ticket ticket)
+{
+	struct replay_slot *slot = in_progress(table, ticket);
+
+	if (slot)
+		slot->size = REPLAY_SIZE_FORGOTTEN;
+}
+
 void replay_cancel(struct replay_table *table, struct replay_ticket ticket)
 {
 	struct replay_slot *slot = in_progress(table, ticket);

@@ -151,6 +151,9 @@ enum replay_verdict replay_begin(struct replay_table *table, uint32_t session_id
 void replay_commit(struct replay_table *table, struct replay_ticket ticket, uint8_t op_count,
 		   const uint8_t *replies, size_t size);
 
+/* Instead of a commit: the write was executed, but its reply is lost. Its retransmissions will get REPLAY_FORGOTTEN. */
+void replay_commit_unknown(struct replay_table *table, struct replay_ticket ticket);
+
 /* Forgets the session's window: the session is over, so that no copy of its writes is let in. No ticket
  * of it is open.
  */

@@ -53,13 +53,25 @@ static inline void request_reply_retry(struct core *core, struct request *reques
 		wire_put_u32(value, REQUEST_RETRY_US);
 }
 
-/* Queues a finished frame of 'frame_size' bytes for transmission. */
-static inline void core_send(struct core *core, struct rte_mbuf *mbuf, size_t frame_size)
+/* The mbuf holds a finished frame of 'frame_size' bytes. */
+static inline void core_set_frame(struct rte_mbuf *mbuf, size_t frame_size)
 {
 	mbuf->data_len = (uint16_t)frame_size;
 	mbuf->pkt_len = (uint32_t)frame_size;
 	mbuf->ol_flags = 0;
+}
+
+/* Queues such an mbuf for transmission. */
+static inline void core_send_frame(struct core *core, struct rte_mbuf *mbuf)
+{
 	core->tx[core->tx_count++] = mbuf;
+}
+
+/* Both at once. */
+static inline void core_send(struct core *core, struct rte_mbuf *mbuf, size_t frame_size)
+{
+	core_set_frame(mbuf, frame_size);
+	core_send_frame(core, mbuf);
 }
 
 /* Lets the port fill the checksums of a frame whose UDP checksum is left to it. */
@@ -76,6 +88,23 @@ static inline enum udp_checksum core_checksum(const struct core *core, bool is_a
 				     core->shared->port && core->shared->port->tx_fills_checksums);
 }
 
+/* From this core's UDP port to 'port' of 'ipv4', whose next hop is 'mac'. */
+static inline struct packet_flow core_flow_to(const struct core *core, uint32_t ipv4, uint16_t port,
+					      const uint8_t mac[PACKET_MAC_SIZE])
+{
+	const struct packet_local *local = &core->shared->local;
+	struct packet_flow flow = {
+		.source_ipv4 = local->ipv4,
+		.destination_ipv4 = ipv4,
+		.source_port = (uint16_t)(local->port_base + core->index),
+		.destination_port = port,
+	};
+
+	memcpy(flow.source_mac, local->mac, PACKET_MAC_SIZE);
+	memcpy(flow.destination_mac, mac, PACKET_MAC_SIZE);
+	return flow;
+}
+
 /* Sends the datagram of 'payload_size' bytes that stands in the mbuf, headers to be written. */
 static inline void core_send_flow(struct core *core, struct rte_mbuf *mbuf,
 				  const struct packet_flow *flow, size_t payload_size,
@@ -90,31 +119,40 @@ static inline void core_send_flow(struct core *core, struct rte_mbuf *mbuf,
 		core_offload_checksums(mbuf);
 }
 
-/* Sends the datagram back to where it came from: its payload of 'payload_size' bytes is in place, but
+/* Makes a frame that takes the datagram back to where it came from: its payload of 'payload_size' bytes is in place, but
  * for the kind.
  */
-static inline void core_send_back(struct core *core, struct rte_mbuf *mbuf,
-				  const struct packet_view *view, enum wire_kind kind,
-				  size_t payload_size)
+static inline void core_build_back(const struct core *core, struct rte_mbuf *mbuf,
+				   const struct packet_view *view, enum wire_kind kind,
+				   size_t payload_size)
 {
 	uint8_t *frame = rte_pktmbuf_mtod(mbuf, uint8_t *);
 	enum udp_checksum checksum = core_checksum(core, view->udp_checksum_absent);
 
 	frame[PACKET_AT_UDP_PAYLOAD + WIRE_AT_KIND] = (uint8_t)kind;
-	core_send(core, mbuf, packet_build_reply(frame, payload_size, checksum));
+	core_set_frame(mbuf, packet_build_reply(frame, payload_size, checksum));
 	if (checksum == UDP_CHECKSUM_OFFLOAD)
 		core_offload_checksums(mbuf);
 }
 
 /* The same for an answer, which tells the version of the node's map. */
-static inline void core_send_reply(struct core *core, struct rte_mbuf *mbuf,
-				   const struct packet_view *view, enum wire_kind kind,
-				   size_t payload_size)
+static inline void core_build_reply(const struct core *core, struct rte_mbuf *mbuf,
+				    const struct packet_view *view, enum wire_kind kind,
+				    size_t payload_size)
 {
 	uint8_t *payload = rte_pktmbuf_mtod_offset(mbuf, uint8_t *, PACKET_AT_UDP_PAYLOAD);
 
 	wire_put_u32(payload + WIRE_AT_MAP_VERSION, core->route->map_version);
-	core_send_back(core, mbuf, view, kind, payload_size);
+	core_build_back(core, mbuf, view, kind, payload_size);
+}
+
+/* Builds an answer, and sends it. */
+static inline void core_send_reply(struct core *core, struct rte_mbuf *mbuf,
+				   const struct packet_view *view, enum wire_kind kind,
+				   size_t payload_size)
+{
+	core_build_reply(core, mbuf, view, kind, payload_size);
+	core_send_frame(core, mbuf);
 }
 
 /* The end of a packet that gets no answer. */

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A worker's copies: their life, their turn, and the control plane's commands. */
+/* Memory for replication, the order of its turn, and each command about copies. */
 #include "dataplane/replication/copy_core.h"
 
 #include <errno.h>
 #include <stdlib.h>
 
-#include "dataplane/core/partition_command.h"
+#include "dataplane/replication/copy_send.h"
+#include "dataplane/replication/copy_take.h"
+#include "dataplane/replication/copy_wait.h"
 
 /* Bytes of replies that wait for a lane: so many of the largest, and many more of writes. */
 #define HELD_FRAMES 256u
@@ -14,61 +16,62 @@
 
 /* ---- life ---- */
 
-static struct core_copies *create(const struct core *core)
+static struct replication *create(const struct core *core)
 {
 	uint32_t partition_count = core->shared->partition_count;
-	struct core_copies *copies = calloc(1, sizeof(*copies));
+	struct replication *replication = calloc(1, sizeof(*replication));
 
-	if (!copies)
+	if (!replication)
 		return NULL;
-	copies->told = malloc(partition_count * sizeof(*copies->told));
-	copies->out = calloc(partition_count, sizeof(*copies->out));
-	copies->recalled = recall_list_create(core->replay, partition_count);
-	copies->apply = copy_apply_create(core->shard, copies->recalled, partition_count);
-	if (!copies->told || !copies->out || !copies->recalled || !copies->apply) {
-		copy_core_destroy(copies);
+	replication->told = malloc(partition_count * sizeof(*replication->told));
+	replication->out = calloc(partition_count, sizeof(*replication->out));
+	replication->recalled = recall_list_create(core->replay, partition_count);
+	replication->apply = copy_apply_create(core->shard, replication->recalled, partition_count);
+	if (!replication->told || !replication->out || !replication->recalled ||
+	    !replication->apply) {
+		copy_core_destroy(replication);
 		return NULL;
 	}
 	for (uint32_t p = 0; p < partition_count; p++) {
-		copies->told[p] = UINT64_MAX;
+		replication->told[p] = UINT64_MAX;
 		for (uint32_t slot = 0; slot < COPY_SLOTS; slot++)
-			copies->out[p].slots[slot].way = COPY_WAY_NONE;
+			replication->out[p].slots[slot].way = COPY_WAY_NONE;
 	}
-	copies->turn = 1;
-	copies->walk_next = core->index;
-	copies->check_next = core->index;
-	return copies;
+	replication->turn = 1;
+	replication->walk_next = core->index;
+	replication->check_next = core->index;
+	return replication;
 }
 
 int copy_core_prepare(struct core *core, const struct copy_settings *settings)
 {
-	struct core_copies *copies;
+	struct replication *replication;
 
-	if (core->lanes.copies)
+	if (core->replication)
 		return 0;
-	copies = create(core);
-	if (!copies)
+	replication = create(core);
+	if (!replication)
 		return -ENOMEM;
-	copies->settings = *settings;
-	__atomic_store_n(&core->lanes.copies, copies, __ATOMIC_RELEASE);
+	replication->settings = *settings;
+	__atomic_store_n(&core->replication, replication, __ATOMIC_RELEASE);
 	return 0;
 }
 
-void copy_core_destroy(struct core_copies *copies)
+void copy_core_destroy(struct replication *replication)
 {
-	if (!copies)
+	if (!replication)
 		return;
-	for (uint32_t i = 0; i < copies->way_count; i++) {
-		copy_lane_destroy(copies->ways[i].lane);
-		reply_hold_destroy(copies->ways[i].held);
+	for (uint32_t i = 0; i < replication->way_count; i++) {
+		copy_lane_destroy(replication->ways[i].lane);
+		reply_hold_destroy(replication->ways[i].held);
 	}
-	copy_lane_destroy(copies->spare_lane);
-	reply_hold_destroy(copies->spare_held);
-	copy_apply_destroy(copies->apply);
-	recall_list_destroy(copies->recalled);
-	free(copies->out);
-	free(copies->told);
-	free(copies);
+	copy_lane_destroy(replication->spare_lane);
+	reply_hold_destroy(replication->spare_held);
+	copy_apply_destroy(replication->apply);
+	recall_list_destroy(replication->recalled);
+	free(replication->out);
+	free(replication->told);
+	free(replication);
 }
 
 /* Of the largest datagram between nodes. */
@@ -79,22 +82,22 @@ static uint32_t payload_size_max(const struct core *core)
 
 bool copy_core_housekeeping(struct core *core)
 {
-	struct core_copies *copies = __atomic_load_n(&core->lanes.copies, __ATOMIC_ACQUIRE);
+	struct replication *replication = __atomic_load_n(&core->replication, __ATOMIC_ACQUIRE);
 	struct copy_lane *lane;
 	uint32_t size = 4096;
 
-	if (!copies || !__atomic_load_n(&copies->wants_spare, __ATOMIC_RELAXED) ||
-	    __atomic_load_n(&copies->spare_lane, __ATOMIC_ACQUIRE))
+	if (!replication || !__atomic_load_n(&replication->wants_spare, __ATOMIC_RELAXED) ||
+	    __atomic_load_n(&replication->spare_lane, __ATOMIC_ACQUIRE))
 		return false;
 	while (size < HELD_FRAMES * payload_size_max(core))
 		size *= 2;
-	if (!copies->spare_held)
-		copies->spare_held = reply_hold_create(size);
-	lane = copies->spare_held ? copy_lane_create(payload_size_max(core)) : NULL;
+	if (!replication->spare_held)
+		replication->spare_held = reply_hold_create(size);
+	lane = replication->spare_held ? copy_lane_create(payload_size_max(core)) : NULL;
 	if (!lane)
 		return false; /* it is tried again */
-	__atomic_store_n(&copies->wants_spare, 0, __ATOMIC_RELAXED);
-	__atomic_store_n(&copies->spare_lane, lane, __ATOMIC_RELEASE);
+	__atomic_store_n(&replication->wants_spare, 0, __ATOMIC_RELAXED);
+	__atomic_store_n(&replication->spare_lane, lane, __ATOMIC_RELEASE);
 	return true;
 }
 
@@ -102,27 +105,32 @@ bool copy_core_housekeeping(struct core *core)
 
 bool copy_core_turn(struct core *core)
 {
-	struct core_copies *copies = core->lanes.copies;
+	struct replication *replication = core->replication;
 
-	if (copies->arrival_count > 0)
+	if (replication->arrival_count > 0)
 		copy_take_all(core);
-	copies->is_full = copy_apply_fullness(copies->apply) != 0;
-	if (copies->way_count == 0) {
-		copies->turn++;
-		return !copy_core_has_room(core);
+	replication->is_full = copy_apply_fullness(replication->apply) != 0;
+	if (replication->way_count == 0) {
+		replication->turn++;
+		return !replication_may_send(core);
 	}
-	copy_send_prepare(core);
+	copy_send_walk(core);
+	if (core->now_ms != replication->ticked_ms) {
+		replication->ticked_ms = core->now_ms;
+		copy_send_tick(core);
+		copy_wait_expire(core);
+	}
 	copy_send_transmit(core);
 	copy_wait_release(core);
-	copies->turn++;
-	return !copy_core_has_room(core);
+	replication->turn++;
+	return !replication_may_send(core);
 }
 
 /* ---- commands ---- */
 
 static void begin_awaiting(const struct core *core, struct partition_command *command)
 {
-	command->awaited_turn = core->lanes.copies->turn;
+	command->awaited_turn = core->replication->turn;
 	command->stuck_since_ms = core->now_ms;
 }
 
@@ -136,13 +144,13 @@ static bool has_caught_up(const struct core *core, const struct copy_out *out,
 			  const struct partition_command *command)
 {
 	return out->status.state == COPY_WHOLE && !out->stream.is_broken &&
-	       copy_lane_done(core->lanes.copies->ways[out->way].lane) >= command->awaited_turn;
+	       copy_lane_done(core->replication->ways[out->way].lane) >= command->awaited_turn;
 }
 
 /* Replies wait from the first slice on; after a failure, until the copy is ended. */
 static bool need(struct core *core, struct partition_command *command)
 {
-	struct copy_out *out = &core->lanes.copies->out[command->partition].slots[command->slot];
+	struct copy_out *out = &core->replication->out[command->partition].slots[command->slot];
 
 	if (out->status.state == COPY_WHOLE && !out->is_needed) {
 		begin_awaiting(core, command);
@@ -156,14 +164,14 @@ static void demote(struct core *core, struct partition *partition)
 {
 	for (uint32_t slot = 0; slot < COPY_SLOTS; slot++)
 		copy_send_end(core,
-			      &core->lanes.copies->out[partition_number(partition)].slots[slot]);
+			      &core->replication->out[partition_number(partition)].slots[slot]);
 	partition_become_copy(partition);
 }
 
 /* No request reaches the partition meanwhile. The last check gives the copies its version. */
 static bool drain(struct core *core, struct partition *partition, struct partition_command *command)
 {
-	struct copy_out *slots = core->lanes.copies->out[command->partition].slots;
+	struct copy_out *slots = core->replication->out[command->partition].slots;
 	bool is_first = command->stuck_since_ms == 0;
 
 	if (is_first) {
@@ -187,7 +195,7 @@ static bool take_from(struct core *core, const struct partition_command *command
 	const struct copy_life life = { command->token, command->ipv4 };
 
 	return command->copy != 0 && command->token != 0 &&
-	       copy_apply_begin(core->lanes.copies->apply, command->partition, command->copy, life);
+	       copy_apply_begin(core->replication->apply, command->partition, command->copy, life);
 }
 
 static bool begin_copy(struct core *core, struct partition *partition,
@@ -206,10 +214,10 @@ static bool begin_copy(struct core *core, struct partition *partition,
 bool copy_core_command(struct core *core, struct partition *partition,
 		       struct partition_command *command)
 {
-	struct core_copies *copies = core->lanes.copies;
+	struct replication *replication = core->replication;
 
-	command->is_ok = copies != NULL;
-	if (!copies)
+	command->is_ok = replication != NULL;
+	if (!replication)
 		return true;
 	switch (command->kind) {
 	case PARTITION_COPY_TO:
@@ -218,13 +226,14 @@ bool copy_core_command(struct core *core, struct partition *partition,
 	case PARTITION_COPY_NEED:
 		return need(core, command);
 	case PARTITION_COPY_END:
-		copy_send_end(core, &copies->out[command->partition].slots[command->slot]);
+		copy_send_end(core, &replication->out[command->partition].slots[command->slot]);
 		return true;
 	case PARTITION_COPY_DRAIN:
 		return drain(core, partition, command);
 	case PARTITION_DEMOTE:
-		copies->out[command->partition].lost_ms = core->now_ms;
-		copies->out[command->partition].lost_turn = copies->lost_turn = copies->turn;
+		replication->out[command->partition].lost_ms = core->now_ms;
+		replication->out[command->partition].lost_turn = replication->lost_turn =
+			replication->turn;
 		demote(core, partition);
 		return true;
 	case PARTITION_BEGIN_COPY:
@@ -234,11 +243,11 @@ bool copy_core_command(struct core *core, struct partition *partition,
 		command->is_ok = partition_is_copy(partition) && take_from(core, command);
 		return true;
 	case PARTITION_CLOSE_COPY:
-		copy_apply_close(copies->apply, command->partition);
+		copy_apply_close(replication->apply, command->partition);
 		/* fall through */
 	case PARTITION_STOP_COPY:
-		copy_apply_stop(copies->apply, command->partition);
-		command->is_done = copy_apply_is_whole(copies->apply, command->partition);
+		copy_apply_stop(replication->apply, command->partition);
+		command->is_done = copy_apply_is_whole(replication->apply, command->partition);
 		return true;
 	default:
 		return true;
@@ -247,14 +256,14 @@ bool copy_core_command(struct core *core, struct partition *partition,
 
 uint64_t copy_core_end_taking(struct core *core, uint32_t partition)
 {
-	return core->lanes.copies ? copy_apply_end(core->lanes.copies->apply, partition) : 0;
+	return core->replication ? copy_apply_end(core->replication->apply, partition) : 0;
 }
 
 void copy_core_drop(struct core *core, uint32_t partition)
 {
-	if (!core->lanes.copies)
+	if (!core->replication)
 		return;
-	copy_apply_end(core->lanes.copies->apply, partition);
-	recall_list_clear(core->lanes.copies->recalled, partition);
-	answer_log_clear(copy_apply_answers(core->lanes.copies->apply, partition));
+	copy_apply_end(core->replication->apply, partition);
+	recall_list_clear(core->replication->recalled, partition);
+	answer_log_clear(copy_apply_answers(core->replication->apply, partition));
 }

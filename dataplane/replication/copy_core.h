@@ -1,147 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Copies as part of a worker's loop: partitions that it sends to other nodes, those that it takes from them, and replies that wait. */
+/* A worker's replication as a whole: its life, its turn, and the control plane's commands. */
 #ifndef DATAPLANE_REPLICATION_COPY_CORE_H
 #define DATAPLANE_REPLICATION_COPY_CORE_H
 
-#include <stdbool.h>
-#include <stdint.h>
-
-#include "dataplane/replication/copy_apply.h"
-#include "dataplane/replication/copy_lane.h"
-#include "dataplane/replication/copy_pace.h"
-#include "dataplane/replication/copy_status.h"
-#include "dataplane/replication/copy_stream.h"
-#include "dataplane/core/core_state.h"
-#include "dataplane/replication/reply_hold.h"
-
-/*      client            owner's worker                       the other node's worker
- *        | SET             |                                     |
- *        |---------------->| executes it                         |
- *        |                 | COPY {what was written in this turn}|
- *        |                 |------------------------------------>| does it again
- *        |                 |                   COPIED {number}   |
- *        |             OK  |<------------------------------------|
- *        |<----------------| the reply has waited
- *
- * A reply tells of the newest version that is in it; it waits while the copy may lack that. So a read waits, too, when it would tell what could still
- * be lost. NOT_FOUND has no version: it tells of the partition's last removal, or of the time. A CAS value is no version: see copy_wait_version().
- *
- * A worker has a struct core_copies once its node keeps copies; without one nothing here costs more than a comparison.
- *
- * Thread safety: the worker alone, but for the functions that say otherwise.
- */
-
-/* Lanes of a worker: one for each worker of another node that its copies go to. */
-#define COPY_WAYS_MAX 32u
-#define COPY_WAY_NONE UINT8_MAX
-
-/* Where a lane leads, and who waits for it. */
-struct copy_way {
-	struct copy_lane *lane;  /* NULL: the place was never used */
-	struct reply_hold *held; /* replies that wait for this lane first */
-	struct copy_life life;   /* by what is sent to it */
-	uint16_t port;           /* UDP, of its worker */
-	uint32_t lane_id;
-	uint32_t copies;               /* that go this way */
-	uint32_t needed;               /* of those, by replies */
-	uint32_t refused;              /* of those, by the other node */
-	bool is_changed;               /* a copy has ended: who waited for it may go */
-	bool is_tight;                 /* too little room: partitions rest */
-	uint8_t flags;                 /* of the other node's last COPIED */
-	const struct route_peer *peer; /* by the routes of 'peer_serial'; NULL: not known now */
-	uint64_t peer_serial;
-};
-
-/* One copy of a partition of this worker that goes to another node. */
-struct copy_out {
-	struct copy_stream stream;
-	struct copy_status status;
-	uint8_t way; /* COPY_WAY_NONE: no copy is open */
-	bool is_needed;
-	bool is_checked;       /* the check behind the walk was sent, */
-	uint64_t checked_turn; /* in this turn */
-	uint64_t checked_ms;   /* likewise, or a later one */
-	uint64_t needed_turn;  /* the first one whose replies wait */
-	uint64_t marked_turn;  /* when this is done, the copy has all up to ... */
-	uint64_t marked_version;
-	uint64_t walk_at_us;    /* the walk waits until then, to keep to its rate */
-	uint64_t recalled_next; /* position in the recall list, of those that the copy lacks */
-};
-
-/* All copies of a partition. */
-struct copy_outs {
-	uint32_t slot_end; /* no copy is open in this slot or a later one */
-	uint64_t lost_ms;  /* when another node last took it without a hand-over */
-	uint64_t
-		lost_turn; /* replies up to this turn are dropped: another node owns the partition */
-	struct copy_out slots[COPY_SLOTS];
-};
-
-static inline const struct copy_out *copy_outs_end(const struct copy_outs *outs)
-{
-	return outs->slots + outs->slot_end;
-}
-
-/* COPYs of a turn: those of a burst from the port, and some by mail. More are forgotten, and sent again. */
-#define COPY_ARRIVALS_MAX (4u * PORT_BURST_MAX)
-
-struct copy_arrival {
-	struct rte_mbuf *mbuf;
-	const struct packet_view *view;
-	struct copy_source *source; /* whom to answer; NULL: nobody */
-	bool is_done;
-};
-
-/* What a reply has to wait for. */
-struct copy_need {
-	uint64_t lanes;
-	uint16_t partition;
-	bool has_no_room; /* it cannot wait */
-};
-
-struct core_copies {
-	uint64_t turn;
-	struct copy_settings settings;
-	struct copy_pace pace;
-	uint64_t leases_ms; /* when they were last looked at */
-	uint64_t
-		lost_turn; /* a partition was lost then: replies up to it that tell of several are dropped */
-	uint64_t *
-		told; /* by partition: replies about newer versions are looked at; UINT64_MAX: none are */
-	struct copy_outs *out;  /* by partition */
-	struct copy_need noted; /* of the request that is being executed, up to now */
-	uint32_t
-		admitted_size; /* bytes of records of the requests that were let in since the last turn */
-	struct copy_way ways[COPY_WAYS_MAX];
-	uint32_t way_count; /* places that were ever used, the first ones */
-	uint32_t lanes_begun;
-	uint32_t open_count;    /* copies */
-	uint32_t sending_count; /* of those, COPY_SENDING */
-	uint32_t walk_next;     /* the partition that is looked at next */
-	uint32_t check_next;
-	uint64_t ticked_ms;
-	uint64_t shedding_until_ms;
-	uint64_t all_turned_ms;           /* when each worker was last seen to have made a turn */
-	uint64_t beats[WORKER_COUNT_MAX]; /* their heartbeats then */
-
-	struct recall_list *recalled;
-	struct copy_apply *apply;
-	bool is_full; /* this node, as of the last turn */
-	uint32_t arrival_count;
-	struct copy_arrival arrivals[COPY_ARRIVALS_MAX]; /* in this turn */
-
-	/* Memory for one more lane, made by the housekeeping thread when it is wanted. Naturally atomic. */
-	struct copy_lane *spare_lane;
-	struct reply_hold *spare_held;
-	uint32_t wants_spare;
-};
-
-/* ---- copy_core.c ---- */
+#include "dataplane/replication/replication_state.h"
 
 /* Gives a core what it needs for copies, unless it has it: before the first command about them (the control thread). 0 or -ENOMEM. */
 int copy_core_prepare(struct core *core, const struct copy_settings *settings);
 /* With the core. Accepts NULL. */
-void copy_core_destroy(struct core_copies *copies);
+void copy_core_destroy(struct replication *replication);
 /* Makes memory that the worker waits for. Returns whether it did anything (housekeeper). */
 bool copy_core_housekeeping(struct core *core);
 
@@ -151,7 +18,6 @@ bool copy_core_housekeeping(struct core *core);
 bool copy_core_turn(struct core *core);
 
 /* One slice of a command about copies. False: it is not over. */
-struct partition_command;
 bool copy_core_command(struct core *core, struct partition *partition,
 		       struct partition_command *command);
 
@@ -159,89 +25,5 @@ bool copy_core_command(struct core *core, struct partition *partition,
 uint64_t copy_core_end_taking(struct core *core, uint32_t partition);
 /* The same when it is dropped. */
 void copy_core_drop(struct core *core, uint32_t partition);
-
-/* ---- copy_send.c: the owner ---- */
-
-/* Opens the copy of a partition. False: it has to wait for memory. '*is_ok' tells whether there is a way. */
-bool copy_send_open(struct core *core, struct partition *partition,
-		    const struct partition_command *command, bool *is_ok);
-/* Accepts a copy that is not open. */
-void copy_send_end(struct core *core, struct copy_out *out);
-/* Replies wait for the copy from now on. */
-void copy_send_need(struct core *core, struct copy_out *out);
-/* What the partition's copies have: updates copies->told and their status. */
-void copy_send_renew(struct core *core, uint32_t partition);
-/* Whether this node may answer for the copy's partition without asking. */
-bool copy_send_is_leased(const struct core *core, const struct copy_out *out);
-/* The clock has moved: replies about partitions whose lease is over are looked at from now on. */
-void copy_send_end_leases(struct core *core);
-/* WIRE_OK if this node and the partition's backups have memory for more items. Else WIRE_RETRY if all that have none are freeing some, or WIRE_NO_SPACE. */
-enum wire_status copy_send_room(const struct core *core, uint32_t partition);
-/* A COPIED. Takes 'mbuf'. */
-void copy_send_acknowledge(struct core *core, struct rte_mbuf *mbuf,
-			   const struct packet_view *view);
-/* Walks, checks, keeps lanes alive. */
-void copy_send_prepare(struct core *core);
-/* Puts datagrams into core->tx as long as there is room. */
-void copy_send_transmit(struct core *core);
-
-/* ---- copy_take.c: the other node ---- */
-
-/* A COPY; it is done at the end of the burst. Takes 'mbuf'. */
-void copy_take_receive(struct core *core, struct rte_mbuf *mbuf, const struct packet_view *view);
-/* Does them, and answers each lane once. */
-void copy_take_all(struct core *core);
-
-/* ---- copy_wait.c: replies ---- */
-
-/* Whether the writes of a request find room on all their ways, and their reply there, too; else it is to be answered RETRY ... */
-bool copy_wait_may_write(struct core *core, const struct request *request);
-/* ... or dropped, if this says so. Acknowledgements wait in the port's queue behind such requests, and an answer costs nearly as much as a write. */
-bool copy_wait_sheds(struct core *core, const struct request *request);
-/* Whether each copy of the partition has room for so many bytes of records. */
-bool copy_wait_may_tell(const struct core *core, uint32_t partition, uint32_t size);
-/* The version that 'answer', to operation 'i' of the batch, tells of; 0 = none. Behind a CAS value that is the version of the item which the operation
- * has found or made, or the partition's newest if it has removed the item.
- */
-uint64_t copy_wait_version(const struct core *core, uint32_t i, const uint8_t *answer);
-/* Notes what the answers to operations first..end-1 of the batch, from 'answer' on, have to wait for: for requests of several batches. */
-void copy_wait_note(struct core *core, const struct request *request, uint32_t first, uint32_t end,
-		    const uint8_t *answer);
-/* Takes the request, which is executed, if its reply has to wait. */
-bool copy_wait_hold(struct core *core, struct request *request);
-/* Lets replies go as long as core->tx has room. */
-void copy_wait_release(struct core *core);
-/* The session is over: what its writes were answered is not remembered. */
-void copy_wait_forget(struct core *core, uint32_t session_id, uint64_t token);
-/* Drops replies that have waited for too long. */
-void copy_wait_expire(struct core *core);
-
-/* ---- copy_recall.c: answers that outlive their owner ---- */
-
-/* Executes operations first..end-1 of a request that writes, as far as the backups have memory, and sends them the answers. */
-void copy_recall_execute(struct core *core, struct request *request, uint32_t first, uint32_t end);
-/* Executes a RECALL. */
-struct execution;
-void copy_recall_answer(const struct execution *e);
-/* Sends a new copy some of the writes that were recalled before it was opened. True: it has been sent all. */
-bool copy_recall_pass_on(const struct core *core, struct copy_out *out);
-/* False right after this node has lost the partition: a write that has waited here may have been recalled and sent anew meanwhile. */
-bool copy_recall_may_forward(const struct core *core, uint32_t partition);
-
-/* ---- for all of them ---- */
-
-/* Whether core->tx takes one frame more, and perhaps an ARP request. */
-static inline bool copy_core_has_room(const struct core *core)
-{
-	return core->tx_count + 2 <= CORE_TX_MAX;
-}
-
-/* The queue for a packet that is no answer. */
-static inline uint8_t copy_core_queue(const struct core *core)
-{
-	const struct port *port = core->shared->port;
-
-	return port && core->index < port->queues ? (uint8_t)core->index : 0;
-}
 
 #endif

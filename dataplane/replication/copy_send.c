@@ -1,13 +1,16 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The owner's side of copies: ways to other nodes, what goes there, and what they have. */
-#include "dataplane/replication/copy_core.h"
-#include "dataplane/core/partition_command.h"
+/* Lanes, leases, the walk for a new backup, and acknowledgements. */
+#include "dataplane/replication/copy_send.h"
+
+#include "dataplane/core/peer_send.h"
 #include "dataplane/core/request_reply.h"
 #include "storage/shard_copy.h"
 
 /* Slots that one turn walks over, and partitions that it looks at for one to walk. */
 #define WALK_SLOTS 64u
 #define WALK_PARTITIONS 64u
+/* Recalled writes that a new copy is sent in one turn. */
+#define PASSED_ON_MAX 32u
 /* A whole copy is compared so often. */
 #define CHECK_MS 1000u
 /* An idle lane says so often that the owner lives, and is answered: a share of the lease. */
@@ -23,23 +26,23 @@ static bool is_open(const struct copy_out *out)
 	return out->way != COPY_WAY_NONE;
 }
 
-static void set_state(struct core_copies *copies, struct copy_out *out, enum copy_state state)
+static void set_state(struct replication *replication, struct copy_out *out, enum copy_state state)
 {
-	copies->sending_count -= out->status.state == COPY_SENDING;
-	copies->sending_count += state == COPY_SENDING;
+	replication->sending_count -= out->status.state == COPY_SENDING;
+	replication->sending_count += state == COPY_SENDING;
 	__atomic_store_n(&out->status.state, state, __ATOMIC_RELEASE);
 }
 
 /* The copy gets no more writes. */
-static void break_off(struct core_copies *copies, struct copy_out *out, enum copy_state state)
+static void break_off(struct replication *replication, struct copy_out *out, enum copy_state state)
 {
 	if (!is_open(out))
 		return;
 	copy_stream_close(&out->stream);
-	copies->ways[out->way].refused +=
+	replication->ways[out->way].refused +=
 		out->is_needed && !copy_state_is_broken(out->status.state);
-	copies->told[out->stream.name.partition] = 0;
-	set_state(copies, out, state);
+	replication->told[out->stream.name.partition] = 0;
+	set_state(replication, out, state);
 }
 
 /* ---- ways ---- */
@@ -74,37 +77,37 @@ static bool is_free(const struct copy_way *way)
 }
 
 /* A place with memory; NULL: there is none yet. */
-static struct copy_way *find_place(struct core_copies *copies)
+static struct copy_way *find_place(struct replication *replication)
 {
 	struct copy_way *way;
 
-	for (uint32_t i = 0; i < copies->way_count; i++) {
-		if (is_free(&copies->ways[i]))
-			return &copies->ways[i];
+	for (uint32_t i = 0; i < replication->way_count; i++) {
+		if (is_free(&replication->ways[i]))
+			return &replication->ways[i];
 	}
-	if (copies->way_count == COPY_WAYS_MAX ||
-	    !__atomic_load_n(&copies->spare_lane, __ATOMIC_ACQUIRE)) {
-		__atomic_store_n(&copies->wants_spare, 1, __ATOMIC_RELAXED);
+	if (replication->way_count == COPY_WAYS_MAX ||
+	    !__atomic_load_n(&replication->spare_lane, __ATOMIC_ACQUIRE)) {
+		__atomic_store_n(&replication->wants_spare, 1, __ATOMIC_RELAXED);
 		return NULL;
 	}
-	way = &copies->ways[copies->way_count++];
-	way->lane = copies->spare_lane;
-	way->held = copies->spare_held;
-	copies->spare_held = NULL;
-	__atomic_store_n(&copies->spare_lane, NULL, __ATOMIC_RELEASE);
+	way = &replication->ways[replication->way_count++];
+	way->lane = replication->spare_lane;
+	way->held = replication->spare_held;
+	replication->spare_held = NULL;
+	__atomic_store_n(&replication->spare_lane, NULL, __ATOMIC_RELEASE);
 	return way;
 }
 
-static struct copy_way *find_way(struct core_copies *copies, const struct copy_way *wanted)
+static struct copy_way *find_way(struct replication *replication, const struct copy_way *wanted)
 {
 	uint32_t size_max = wanted->peer->datagram_size_max;
 	struct copy_way *way;
 
-	for (uint32_t i = 0; i < copies->way_count; i++) {
-		if (leads_to(&copies->ways[i], wanted))
-			return &copies->ways[i];
+	for (uint32_t i = 0; i < replication->way_count; i++) {
+		if (leads_to(&replication->ways[i], wanted))
+			return &replication->ways[i];
 	}
-	way = find_place(copies);
+	way = find_place(replication);
 	if (!way)
 		return NULL;
 	*way = (struct copy_way){
@@ -112,7 +115,7 @@ static struct copy_way *find_way(struct core_copies *copies, const struct copy_w
 		.held = way->held,
 		.life = wanted->life,
 		.port = wanted->port,
-		.lane_id = ++copies->lanes_begun,
+		.lane_id = ++replication->lanes_begun,
 	};
 	copy_lane_begin(way->lane, way->lane_id, size_max ? size_max + WIRE_FORWARD_SIZE : 0);
 	return way;
@@ -134,22 +137,22 @@ static const struct route_peer *peer_of(struct core *core, struct copy_way *way)
 
 void copy_send_need(struct core *core, struct copy_out *out)
 {
-	struct core_copies *copies = core->lanes.copies;
+	struct replication *replication = core->replication;
 
-	copies->ways[out->way].needed++;
-	copies->told[out->stream.name.partition] = 0;
+	replication->ways[out->way].needed++;
+	replication->told[out->stream.name.partition] = 0;
 	out->is_needed = true;
-	out->needed_turn = copies->turn;
+	out->needed_turn = replication->turn;
 	out->marked_version = partition_version(out->stream.partition);
-	out->marked_turn = copies->turn;
+	out->marked_turn = replication->turn;
 	copy_stream_check(&out->stream);
 }
 
 bool copy_send_open(struct core *core, struct partition *partition,
 		    const struct partition_command *command, bool *is_ok)
 {
-	struct core_copies *copies = core->lanes.copies;
-	struct copy_outs *outs = &copies->out[command->partition];
+	struct replication *replication = core->replication;
+	struct copy_outs *outs = &replication->out[command->partition];
 	struct copy_out *out = &outs->slots[command->slot];
 	const struct copy_name name = { command->copy, (uint16_t)command->partition };
 	bool is_resumed = command->kind == PARTITION_COPY_ON;
@@ -160,59 +163,59 @@ bool copy_send_open(struct core *core, struct partition *partition,
 	if (is_open(out) || partition_is_importing(partition) != is_resumed ||
 	    !find_other(core, command, &wanted))
 		return true;
-	way = find_way(copies, &wanted);
+	way = find_way(replication, &wanted);
 	if (!way)
-		return copies->way_count == COPY_WAYS_MAX;
+		return replication->way_count == COPY_WAYS_MAX;
 	*is_ok = true;
-	*out = (struct copy_out){ .way = (uint8_t)(way - copies->ways),
+	*out = (struct copy_out){ .way = (uint8_t)(way - replication->ways),
 				  .status = { .copy = command->copy } };
 	outs->slot_end = RTE_MAX(outs->slot_end, command->slot + 1);
-	copies->open_count++;
+	replication->open_count++;
 	way->copies++;
 	if (is_resumed) {
-		copy_stream_resume(&out->stream, partition, way->lane, name, &copies->turn);
+		copy_stream_resume(&out->stream, partition, way->lane, name, &replication->turn);
 		copy_send_need(core, out);
 	} else {
-		copy_stream_open(&out->stream, partition, way->lane, name, &copies->turn);
-		out->recalled_next = recall_list_first(copies->recalled, command->partition);
-		answer_log_confirm(copy_apply_answers(copies->apply, command->partition),
+		copy_stream_open(&out->stream, partition, way->lane, name, &replication->turn);
+		out->recalled_next = recall_list_first(replication->recalled, command->partition);
+		answer_log_confirm(copy_apply_answers(replication->apply, command->partition),
 				   core->now_ms);
 	}
-	set_state(copies, out, is_resumed ? COPY_WHOLE : COPY_SENDING);
+	set_state(replication, out, is_resumed ? COPY_WHOLE : COPY_SENDING);
 	return true;
 }
 
 /* While a lane is nearly full nothing expires or is evicted by itself in its partitions. */
 static void update_rest(struct core *core, uint32_t partition)
 {
-	const struct core_copies *copies = core->lanes.copies;
-	const struct copy_outs *outs = &copies->out[partition];
+	const struct replication *replication = core->replication;
+	const struct copy_outs *outs = &replication->out[partition];
 	bool is_tight = false;
 
 	for (const struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++)
-		is_tight |= is_open(out) && copies->ways[out->way].is_tight;
+		is_tight |= is_open(out) && replication->ways[out->way].is_tight;
 	partition_rest(shard_partition(core->shard, partition), is_tight);
 }
 
 void copy_send_end(struct core *core, struct copy_out *out)
 {
-	struct core_copies *copies = core->lanes.copies;
+	struct replication *replication = core->replication;
 	uint32_t partition = out->stream.name.partition;
-	struct copy_outs *outs = &copies->out[partition];
+	struct copy_outs *outs = &replication->out[partition];
 	struct copy_way *way;
 
 	if (!is_open(out))
 		return;
-	way = &copies->ways[out->way];
+	way = &replication->ways[out->way];
 	copy_stream_close(&out->stream);
 	way->refused -= out->is_needed && copy_state_is_broken(out->status.state);
 	way->needed -= out->is_needed;
 	way->copies--;
 	way->is_changed = true;
-	copies->open_count--;
+	replication->open_count--;
 	out->is_needed = false;
 	out->way = COPY_WAY_NONE;
-	set_state(copies, out, COPY_NONE);
+	set_state(replication, out, COPY_NONE);
 	while (outs->slot_end > 0 && !is_open(&outs->slots[outs->slot_end - 1]))
 		outs->slot_end--;
 	update_rest(core, partition);
@@ -222,13 +225,13 @@ void copy_send_end(struct core *core, struct copy_out *out)
 static bool is_way_leased(const struct core *core, const struct copy_way *way)
 {
 	return core->now_ms <
-	       copy_lane_stats(way->lane)->acked_sent_ms + core->lanes.copies->settings.lease_ms;
+	       copy_lane_stats(way->lane)->acked_sent_ms + core->replication->settings.lease_ms;
 }
 
 /* The lane's lease counts for a copy once the other node has accepted its first check as a needed one. */
 bool copy_send_is_leased(const struct core *core, const struct copy_out *out)
 {
-	const struct copy_way *way = &core->lanes.copies->ways[out->way];
+	const struct copy_way *way = &core->replication->ways[out->way];
 
 	return out->status.state == COPY_WHOLE && is_way_leased(core, way) &&
 	       copy_lane_done(way->lane) >= out->needed_turn;
@@ -236,36 +239,38 @@ bool copy_send_is_leased(const struct core *core, const struct copy_out *out)
 
 void copy_send_end_leases(struct core *core)
 {
-	struct core_copies *copies = core->lanes.copies;
+	struct replication *replication = core->replication;
 	bool is_any_over = false;
 
-	copies->leases_ms = core->now_ms;
-	for (uint32_t i = 0; i < copies->way_count; i++)
-		is_any_over |= copies->ways[i].needed > 0 && !is_way_leased(core, &copies->ways[i]);
+	replication->leases_ms = core->now_ms;
+	for (uint32_t i = 0; i < replication->way_count; i++)
+		is_any_over |= replication->ways[i].needed > 0 &&
+			       !is_way_leased(core, &replication->ways[i]);
 	if (is_any_over)
-		memset(copies->told, 0, core->shared->partition_count * sizeof(*copies->told));
+		memset(replication->told, 0,
+		       core->shared->partition_count * sizeof(*replication->told));
 }
 
 /* A mark is a version and the turn in which it was the newest: when that turn is done, the copy has all up to it. So nobody has to look through what is
  * acknowledged, and no reply waits much longer than it must.
  */
-static void renew_mark(struct core_copies *copies, struct copy_out *out)
+static void renew_mark(struct replication *replication, struct copy_out *out)
 {
-	uint64_t done = copy_lane_done(copies->ways[out->way].lane);
+	uint64_t done = copy_lane_done(replication->ways[out->way].lane);
 	uint64_t acked = out->marked_version;
 
 	if (out->stream.is_broken && !copy_state_is_broken(out->status.state)) {
-		out->marked_turn = copies->turn;
-		break_off(copies, out, COPY_OVERFLOWED);
+		out->marked_turn = replication->turn;
+		break_off(replication, out, COPY_OVERFLOWED);
 	}
 	if (done < out->marked_turn)
 		return;
 	if (copy_state_is_broken(out->status.state)) {
-		set_state(copies, out, COPY_REFUSED);
+		set_state(replication, out, COPY_REFUSED);
 		return;
 	}
 	out->marked_version = partition_version(out->stream.partition);
-	out->marked_turn = copies->turn;
+	out->marked_turn = replication->turn;
 	if (done == UINT64_MAX)
 		acked = out->marked_version;
 	__atomic_store_n(&out->status.version_acked, acked, __ATOMIC_RELAXED);
@@ -273,20 +278,20 @@ static void renew_mark(struct core_copies *copies, struct copy_out *out)
 
 void copy_send_renew(struct core *core, uint32_t partition)
 {
-	struct core_copies *copies = core->lanes.copies;
-	struct copy_outs *outs = &copies->out[partition];
+	struct replication *replication = core->replication;
+	struct copy_outs *outs = &replication->out[partition];
 	uint64_t told = UINT64_MAX;
 
 	for (struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
 		if (!out->is_needed)
 			continue;
-		renew_mark(copies, out);
+		renew_mark(replication, out);
 		if (!copy_send_is_leased(core, out))
 			told = 0;
-		else if (!copies->settings.answers_at_once)
+		else if (!replication->settings.answers_at_once)
 			told = RTE_MIN(told, out->status.version_acked);
 	}
-	copies->told[partition] = told;
+	replication->told[partition] = told;
 }
 
 static enum wire_status add_fullness(enum wire_status room, uint8_t flags)
@@ -298,15 +303,15 @@ static enum wire_status add_fullness(enum wire_status room, uint8_t flags)
 
 enum wire_status copy_send_room(const struct core *core, uint32_t partition)
 {
-	const struct core_copies *copies = core->lanes.copies;
-	const struct copy_outs *outs = &copies->out[partition];
+	const struct replication *replication = core->replication;
+	const struct copy_outs *outs = &replication->out[partition];
 	enum wire_status room = WIRE_OK;
 
-	if (unlikely(copies->is_full)) /* a flush may have come in this turn */
-		room = add_fullness(room, copy_apply_fullness(copies->apply));
+	if (unlikely(replication->is_full)) /* a flush may have come in this turn */
+		room = add_fullness(room, copy_apply_fullness(replication->apply));
 	for (const struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
 		if (out->is_needed)
-			room = add_fullness(room, copies->ways[out->way].flags);
+			room = add_fullness(room, replication->ways[out->way].flags);
 	}
 	return room;
 }
@@ -318,10 +323,10 @@ static struct copy_way *way_of(struct core *core, const struct packet_view *view
 {
 	const struct route_peer *peer =
 		route_find_peer(core->route, view->source_ipv4, view->wire.token, ROUTE_IN);
-	struct core_copies *copies = core->lanes.copies;
+	struct replication *replication = core->replication;
 
-	for (uint32_t i = 0; peer && i < copies->way_count; i++) {
-		struct copy_way *way = &copies->ways[i];
+	for (uint32_t i = 0; peer && i < replication->way_count; i++) {
+		struct copy_way *way = &replication->ways[i];
 
 		if (way->copies > 0 && way->life.token == peer->token_out &&
 		    way->port == view->source_port)
@@ -332,7 +337,7 @@ static struct copy_way *way_of(struct core *core, const struct packet_view *view
 
 static void note_refusals(struct core *core, const struct wire_copied *copied)
 {
-	struct core_copies *copies = core->lanes.copies;
+	struct replication *replication = core->replication;
 
 	for (uint32_t i = 0; i < copied->refusal_count; i++) {
 		const struct wire_refusal *refusal = &copied->refusals[i];
@@ -340,17 +345,17 @@ static void note_refusals(struct core *core, const struct wire_copied *copied)
 		if (refusal->partition >= core->shared->partition_count)
 			continue;
 		for (uint32_t slot = 0; slot < COPY_SLOTS; slot++) {
-			struct copy_out *out = &copies->out[refusal->partition].slots[slot];
+			struct copy_out *out = &replication->out[refusal->partition].slots[slot];
 
 			if (out->status.copy == refusal->copy)
-				break_off(copies, out, COPY_REFUSED);
+				break_off(replication, out, COPY_REFUSED);
 		}
 	}
 }
 
 void copy_send_acknowledge(struct core *core, struct rte_mbuf *mbuf, const struct packet_view *view)
 {
-	struct copy_way *way = core->lanes.copies ? way_of(core, view) : NULL;
+	struct copy_way *way = core->replication ? way_of(core, view) : NULL;
 	struct wire_copied copied;
 
 	if (!way) {
@@ -372,12 +377,45 @@ void copy_send_acknowledge(struct core *core, struct rte_mbuf *mbuf, const struc
 	rte_pktmbuf_free(mbuf);
 }
 
+/* ---- recalled writes ---- */
+
+void copy_send_recalled(const struct core *core, struct copy_out *out,
+			const struct recalled_write *write)
+{
+	uint8_t value[WIRE_COPY_RECALLED_SIZE];
+
+	if (!out->stream.partition || write->until_ms <= core->now_ms)
+		return;
+	wire_put_u64(value, write->token);
+	wire_put_u32(value + 8, write->session_id);
+	wire_put_u32(value + 12, write->sequence);
+	wire_put_u32(value + 16,
+		     (uint32_t)RTE_MIN(write->until_ms - core->now_ms, (uint64_t)RECALL_LIST_MS));
+	copy_stream_tell(&out->stream, &(struct wire_copy_record){ .kind = WIRE_COPY_RECALLED,
+								   .value = value,
+								   .value_size = sizeof(value) });
+}
+
+/* Sends a new backup some of the writes that were recalled before it was opened. True: it has been sent all. */
+static bool pass_on_recalled(const struct core *core, struct copy_out *out)
+{
+	for (uint32_t i = 0; i < PASSED_ON_MAX && copy_stream_may_walk(&out->stream); i++) {
+		const struct recalled_write *write =
+			recall_list_next(core->replication->recalled, &out->recalled_next);
+
+		if (!write)
+			break;
+		copy_send_recalled(core, out, write);
+	}
+	return out->recalled_next == 0;
+}
+
 /* ---- each turn ---- */
 
 /* Some slots, if the pace allows it. True: the walk has come to the end. */
 static bool walk_in_time(const struct core *core, struct copy_out *out)
 {
-	struct copy_pace *pace = &core->lanes.copies->pace;
+	struct copy_pace *pace = &core->replication->pace;
 	uint64_t before = out->stream.bytes_sent;
 	bool is_done;
 
@@ -393,19 +431,19 @@ static bool walk_in_time(const struct core *core, struct copy_out *out)
 /* The walk over what was there; behind it the other node compares, and when it has done so the copy is whole. */
 static void walk(struct core *core, struct copy_out *out)
 {
-	struct core_copies *copies = core->lanes.copies;
+	struct replication *replication = core->replication;
 
-	if (!out->is_checked && copy_recall_pass_on(core, out) && walk_in_time(core, out)) {
+	if (!out->is_checked && pass_on_recalled(core, out) && walk_in_time(core, out)) {
 		out->is_checked = true;
-		out->checked_turn = copies->turn;
+		out->checked_turn = replication->turn;
 		out->checked_ms = core->now_ms;
 	}
 	__atomic_store_n(&out->status.items_sent, out->stream.items_sent, __ATOMIC_RELAXED);
 	if (out->stream.is_broken)
-		break_off(copies, out, COPY_REFUSED);
+		break_off(replication, out, COPY_REFUSED);
 	else if (out->is_checked &&
-		 copy_lane_done(copies->ways[out->way].lane) >= out->checked_turn)
-		set_state(copies, out, COPY_WHOLE);
+		 copy_lane_done(replication->ways[out->way].lane) >= out->checked_turn)
+		set_state(replication, out, COPY_WHOLE);
 }
 
 /* The next of this worker's partitions. */
@@ -416,14 +454,14 @@ static uint32_t step(const struct core *core, uint32_t partition)
 	return next < core->shared->partition_count ? next : core->index;
 }
 
-static void walk_next(struct core *core)
+void copy_send_walk(struct core *core)
 {
-	struct core_copies *copies = core->lanes.copies;
+	struct replication *replication = core->replication;
 
-	for (uint32_t i = 0; i < WALK_PARTITIONS && copies->sending_count > 0; i++) {
-		struct copy_outs *outs = &copies->out[copies->walk_next];
+	for (uint32_t i = 0; i < WALK_PARTITIONS && replication->sending_count > 0; i++) {
+		struct copy_outs *outs = &replication->out[replication->walk_next];
 
-		copies->walk_next = step(core, copies->walk_next);
+		replication->walk_next = step(core, replication->walk_next);
 		for (struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
 			if (out->status.state != COPY_SENDING)
 				continue;
@@ -435,14 +473,14 @@ static void walk_next(struct core *core)
 
 static void look_at_next(struct core *core)
 {
-	struct core_copies *copies = core->lanes.copies;
-	struct copy_outs *outs = &copies->out[copies->check_next];
+	struct replication *replication = core->replication;
+	struct copy_outs *outs = &replication->out[replication->check_next];
 
-	copy_send_renew(core, copies->check_next);
-	copies->check_next = step(core, copies->check_next);
+	copy_send_renew(core, replication->check_next);
+	replication->check_next = step(core, replication->check_next);
 	for (struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
 		if (out->status.state != COPY_WHOLE || core->now_ms < out->checked_ms + CHECK_MS ||
-		    copies->ways[out->way].is_tight)
+		    replication->ways[out->way].is_tight)
 			continue;
 		out->checked_ms = core->now_ms;
 		copy_stream_check(&out->stream);
@@ -459,31 +497,31 @@ static void rest_all(struct core *core, struct copy_way *way, bool is_tight)
 
 static void tick_way(struct core *core, struct copy_way *way)
 {
-	uint32_t idle_ms = core->lanes.copies->settings.lease_ms / IDLE_SHARE;
+	uint32_t idle_ms = core->replication->settings.lease_ms / IDLE_SHARE;
 	bool is_tight = copy_lane_room(way->lane) < copy_lane_room_max(way->lane) / TIGHT_SHARE;
 
 	copy_lane_tick(way->lane, core->now_ms);
 	if (core->now_ms >= copy_lane_stats(way->lane)->sent_ms + idle_ms)
-		copy_lane_ask(way->lane, core->lanes.copies->turn);
+		copy_lane_ask(way->lane, core->replication->turn);
 	if (is_tight != way->is_tight)
 		rest_all(core, way, is_tight);
 }
 
 static void look_at_workers(struct core *core)
 {
-	struct core_copies *copies = core->lanes.copies;
+	struct replication *replication = core->replication;
 	const struct core_shared *shared = core->shared;
 	uint64_t beats[WORKER_COUNT_MAX];
 
-	if (core->now_ms < copies->all_turned_ms + copies->settings.lease_ms / LOOK_SHARE)
+	if (core->now_ms < replication->all_turned_ms + replication->settings.lease_ms / LOOK_SHARE)
 		return;
 	for (uint32_t i = 0; i < shared->worker_count; i++) {
 		beats[i] = core_counter_read(&shared->cores[i]->counters, COUNT_HEARTBEATS);
-		if (i != core->index && beats[i] == copies->beats[i])
+		if (i != core->index && beats[i] == replication->beats[i])
 			return;
 	}
-	memcpy(copies->beats, beats, shared->worker_count * sizeof(*beats));
-	copies->all_turned_ms = core->now_ms;
+	memcpy(replication->beats, beats, shared->worker_count * sizeof(*beats));
+	replication->all_turned_ms = core->now_ms;
 }
 
 /* A stalled worker may have the frames of any partition, and the backups wait out the lease of the last COPY before they take over. So the
@@ -491,110 +529,61 @@ static void look_at_workers(struct core *core)
  */
 static bool waits_for_worker(const struct core *core)
 {
-	const struct core_copies *copies = core->lanes.copies;
+	const struct replication *replication = core->replication;
 
-	return core->now_ms >= copies->all_turned_ms + copies->settings.lease_ms / STALL_SHARE;
+	return core->now_ms >=
+	       replication->all_turned_ms + replication->settings.lease_ms / STALL_SHARE;
 }
 
-void copy_send_prepare(struct core *core)
+void copy_send_tick(struct core *core)
 {
-	struct core_copies *copies = core->lanes.copies;
+	struct replication *replication = core->replication;
 
-	walk_next(core);
-	if (core->now_ms == copies->ticked_ms)
-		return;
-	copies->ticked_ms = core->now_ms;
 	look_at_workers(core);
-	for (uint32_t i = 0; i < copies->way_count; i++) {
-		if (copies->ways[i].copies > 0)
-			tick_way(core, &copies->ways[i]);
+	for (uint32_t i = 0; i < replication->way_count; i++) {
+		if (replication->ways[i].copies > 0)
+			tick_way(core, &replication->ways[i]);
 	}
 	look_at_next(core);
-	copy_wait_expire(core);
 }
 
 /* ---- datagrams ---- */
 
-static void ask_for(struct core *core, uint32_t ipv4)
-{
-	const struct packet_local *local = &core->shared->local;
-	struct rte_mbuf *mbuf = rte_pktmbuf_alloc(core->shared->pool);
-
-	if (!mbuf)
-		return; /* it is asked again */
-	core_count(&core->counters, COUNT_ARP_QUESTIONS);
-	core_mail(mbuf)->queue = copy_core_queue(core);
-	core_send(core, mbuf,
-		  packet_build_arp_request(rte_pktmbuf_mtod(mbuf, uint8_t *), local->mac,
-					   local->ipv4, ipv4));
-}
-
-/* Whether the next station is known. */
-static bool find_station(struct core *core, const struct route_peer *peer,
-			 uint8_t mac[PACKET_MAC_SIZE])
-{
-	bool is_known;
-	bool ask;
-
-	if (!peer->neighbor)
-		return false;
-	is_known = neighbor_find(peer->neighbor, core->now_ms, mac, &ask);
-	if (unlikely(ask))
-		ask_for(core, peer->neighbor->ipv4);
-	return is_known;
-}
-
-/* Copied, for the driver frees what it sent. Without a buffer it is lost, and sent again. */
-static void send_copy(struct core *core, const struct copy_way *way, struct packet_flow *flow,
-		      uint8_t *payload, uint32_t size)
-{
-	const struct wire_header header = {
-		.kind = WIRE_COPY,
-		.token = way->life.token,
-		.map_version = core->route->map_version,
-	};
-	struct rte_mbuf *mbuf = rte_pktmbuf_alloc(core->shared->pool);
-
-	if (unlikely(!mbuf))
-		return;
-	wire_header_write(payload, &header);
-	rte_memcpy(rte_pktmbuf_mtod_offset(mbuf, uint8_t *, PACKET_AT_UDP_PAYLOAD), payload, size);
-	core_mail(mbuf)->queue = copy_core_queue(core);
-	core_count(&core->counters, COUNT_COPIES_SENT);
-	core_send_flow(core, mbuf, flow, size, false);
-}
-
+/* A stream packet is copied, for the driver frees what it sent. Without a buffer it is lost, and retransmitted. */
 static void transmit(struct core *core, struct copy_way *way, const struct route_peer *peer)
 {
-	const struct packet_local *local = &core->shared->local;
-	struct packet_flow flow = {
-		.source_ipv4 = local->ipv4,
-		.destination_ipv4 = way->life.ipv4,
-		.source_port = (uint16_t)(local->port_base + core->index),
-		.destination_port = way->port,
-	};
-	uint8_t *payload;
+	struct peer_address address = { .ipv4 = way->life.ipv4, .port = way->port };
+	const uint8_t *payload;
 	uint32_t size;
 
-	memcpy(flow.source_mac, local->mac, PACKET_MAC_SIZE);
-	if (!find_station(core, peer, flow.destination_mac))
+	if (peer_resolve(core, peer, replication_queue(core), &address) != NEXT_HOP_KNOWN)
 		return;
-	while (copy_core_has_room(core) &&
-	       (payload = copy_lane_next(way->lane, core->now_ms, &size)))
-		send_copy(core, way, &flow, payload, size);
+	while (replication_may_send(core) &&
+	       (payload = copy_lane_next(way->lane, core->now_ms, &size))) {
+		struct rte_mbuf *mbuf = rte_pktmbuf_alloc(core->shared->pool);
+
+		if (unlikely(!mbuf))
+			continue;
+		rte_memcpy(rte_pktmbuf_mtod_offset(mbuf, uint8_t *, PACKET_AT_UDP_PAYLOAD), payload,
+			   size);
+		core_mail(mbuf)->queue = replication_queue(core);
+		core_count(&core->counters, COUNT_COPIES_SENT);
+		peer_send(core, mbuf, &address, WIRE_COPY, size);
+	}
 }
 
 void copy_send_transmit(struct core *core)
 {
-	struct core_copies *copies = core->lanes.copies;
+	struct replication *replication = core->replication;
 
 	if (unlikely(waits_for_worker(core)))
 		return;
-	for (uint32_t i = 0; i < copies->way_count; i++) {
-		struct copy_way *way = &copies->ways[i];
+	for (uint32_t i = 0; i < replication->way_count; i++) {
+		struct copy_way *way = &replication->ways[i];
 		const struct route_peer *peer;
 
-		if (way->copies == 0 || !copy_lane_has_more(way->lane) || !copy_core_has_room(core))
+		if (way->copies == 0 || !copy_lane_has_more(way->lane) ||
+		    !replication_may_send(core))
 			continue;
 		peer = peer_of(core, way);
 		if (peer)

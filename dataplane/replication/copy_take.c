@@ -1,19 +1,20 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The other node's side of copies: COPYs of a burst are done together, and each lane is answered once. */
-#include "dataplane/replication/copy_core.h"
+/* The COPYs of a burst are applied together, and each lane is answered once. */
+#include "dataplane/replication/copy_take.h"
+
 #include "dataplane/core/request_reply.h"
 
 void copy_take_receive(struct core *core, struct rte_mbuf *mbuf, const struct packet_view *view)
 {
-	struct core_copies *copies = core->lanes.copies;
+	struct replication *replication = core->replication;
 
-	if (!copies || copies->arrival_count == COPY_ARRIVALS_MAX) {
+	if (!replication || replication->arrival_count == COPY_ARRIVALS_MAX) {
 		core_drop(core, mbuf, DROP_COPY_FOREIGN);
 		return;
 	}
 	if (view != &core_mail(mbuf)->view) /* from this core's own queue */
-		core_mail(mbuf)->queue = copy_core_queue(core);
-	copies->arrivals[copies->arrival_count++] =
+		core_mail(mbuf)->queue = replication_queue(core);
+	replication->arrivals[replication->arrival_count++] =
 		(struct copy_arrival){ .mbuf = mbuf, .view = view };
 }
 
@@ -21,7 +22,7 @@ static struct copy_source *take(struct core *core, const struct packet_view *vie
 {
 	const struct copy_life life = { view->wire.token, view->source_ipv4 };
 
-	return copy_apply_take(core->lanes.copies->apply, life, view->source_port,
+	return copy_apply_take(core->replication->apply, life, view->source_port,
 			       view->payload + WIRE_HEADER_SIZE,
 			       view->payload_size - WIRE_HEADER_SIZE, core->now_ms);
 }
@@ -40,18 +41,18 @@ static void answer(struct core *core, const struct copy_arrival *arrival)
 		core_drop(core, arrival->mbuf, DROP_COPY_FOREIGN);
 		return;
 	}
-	copy_apply_answer(core->lanes.copies->apply, arrival->source, &copied, core->now_ms);
+	copy_apply_answer(core->replication->apply, arrival->source, &copied, core->now_ms);
 	wire_put_u64(payload + WIRE_AT_TOKEN, peer->token_out);
 	size = wire_copied_write(payload + WIRE_HEADER_SIZE, &copied);
 	core_send_reply(core, arrival->mbuf, view, WIRE_COPIED, WIRE_HEADER_SIZE + size);
 }
 
-static bool is_last(const struct core_copies *copies, uint32_t i)
+static bool is_last(const struct replication *replication, uint32_t i)
 {
-	const struct copy_source *source = copies->arrivals[i].source;
+	const struct copy_source *source = replication->arrivals[i].source;
 
-	for (uint32_t later = i + 1; later < copies->arrival_count; later++) {
-		if (copies->arrivals[later].source == source)
+	for (uint32_t later = i + 1; later < replication->arrival_count; later++) {
+		if (replication->arrivals[later].source == source)
 			return false;
 	}
 	return true;
@@ -60,25 +61,25 @@ static bool is_last(const struct core_copies *copies, uint32_t i)
 /* Those that were done and wait for nothing but room in core->tx are answered by the next call. */
 void copy_take_all(struct core *core)
 {
-	struct core_copies *copies = core->lanes.copies;
+	struct replication *replication = core->replication;
 	uint32_t left = 0;
 
-	for (uint32_t i = 0; i < copies->arrival_count; i++) {
-		struct copy_arrival *arrival = &copies->arrivals[i];
+	for (uint32_t i = 0; i < replication->arrival_count; i++) {
+		struct copy_arrival *arrival = &replication->arrivals[i];
 
 		if (!arrival->is_done)
 			arrival->source = take(core, arrival->view);
 		arrival->is_done = true;
 	}
-	for (uint32_t i = 0; i < copies->arrival_count; i++) {
-		if (!copies->arrivals[i].source)
-			core_drop(core, copies->arrivals[i].mbuf, DROP_COPY_FOREIGN);
-		else if (!is_last(copies, i))
-			rte_pktmbuf_free(copies->arrivals[i].mbuf);
-		else if (copy_core_has_room(core))
-			answer(core, &copies->arrivals[i]);
+	for (uint32_t i = 0; i < replication->arrival_count; i++) {
+		if (!replication->arrivals[i].source)
+			core_drop(core, replication->arrivals[i].mbuf, DROP_COPY_FOREIGN);
+		else if (!is_last(replication, i))
+			rte_pktmbuf_free(replication->arrivals[i].mbuf);
+		else if (replication_may_send(core))
+			answer(core, &replication->arrivals[i]);
 		else
-			copies->arrivals[left++] = copies->arrivals[i];
+			replication->arrivals[left++] = replication->arrivals[i];
 	}
-	copies->arrival_count = left;
+	replication->arrival_count = left;
 }

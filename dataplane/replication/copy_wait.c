@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Replies that wait for copies: who has to, for which lanes, and until when. */
+#include "dataplane/replication/copy_wait.h"
+
 #include <rte_cycles.h>
 
-#include "dataplane/wire/wire_meta.h"
-#include "dataplane/replication/copy_core.h"
-#include "dataplane/core/core_outbox.h"
-#include "dataplane/worker/request_forward.h"
 #include "dataplane/core/request_local.h"
 #include "dataplane/core/request_reply.h"
+#include "dataplane/wire/wire_meta.h"
+#include "dataplane/replication/copy_send.h"
 
 /* After so long a reply is of no use: its client has given up, or soon will. */
 #define HELD_MS_MAX 20000u
@@ -29,7 +29,7 @@ static uint32_t frame_size_max(const struct core *core)
  */
 static bool has_room(const struct core *core, const struct copy_way *way, uint32_t size)
 {
-	uint32_t admitted = core->lanes.copies->admitted_size;
+	uint32_t admitted = core->replication->admitted_size;
 
 	return (copy_lane_room(way->lane) >= size + admitted ||
 		(admitted == 0 && copy_lane_done(way->lane) == UINT64_MAX)) &&
@@ -56,11 +56,11 @@ static uint32_t records_size(const struct core *core, const struct request *requ
 /* A request of several batches is not looked at one by one: all lanes must have room. */
 static bool may_write_large(const struct core *core, const struct request *request)
 {
-	const struct core_copies *copies = core->lanes.copies;
+	const struct replication *replication = core->replication;
 	uint32_t size = request->view->payload_size + request->view->wire.op_count * RECORD_MORE;
 
-	for (uint32_t i = 0; i < copies->way_count; i++) {
-		const struct copy_way *way = &copies->ways[i];
+	for (uint32_t i = 0; i < replication->way_count; i++) {
+		const struct copy_way *way = &replication->ways[i];
 
 		if (way->copies > 0 && (way->refused > 0 || !has_room(core, way, size)))
 			return false;
@@ -70,15 +70,15 @@ static bool may_write_large(const struct core *core, const struct request *reque
 
 bool copy_wait_may_tell(const struct core *core, uint32_t partition, uint32_t size)
 {
-	const struct core_copies *copies = core->lanes.copies;
-	const struct copy_outs *outs = &copies->out[partition];
+	const struct replication *replication = core->replication;
+	const struct copy_outs *outs = &replication->out[partition];
 
 	for (const struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
 		if (out->way == COPY_WAY_NONE)
 			continue;
 		if (copy_state_is_broken(out->status.state)
 			    ? out->is_needed
-			    : !has_room(core, &copies->ways[out->way], size))
+			    : !has_room(core, &replication->ways[out->way], size))
 			return false;
 	}
 	return true;
@@ -86,7 +86,7 @@ bool copy_wait_may_tell(const struct core *core, uint32_t partition, uint32_t si
 
 bool copy_wait_may_write(struct core *core, const struct request *request)
 {
-	struct core_copies *copies = core->lanes.copies;
+	struct replication *replication = core->replication;
 	uint32_t size = records_size(core, request);
 
 	if (unlikely(request->view->wire.op_count > SHARD_BATCH_MAX))
@@ -96,17 +96,17 @@ bool copy_wait_may_write(struct core *core, const struct request *request)
 		if (!copy_wait_may_tell(core, core->batch.keys.keys[i].partition, size))
 			return false;
 	}
-	copies->admitted_size += size;
+	replication->admitted_size += size;
 	return true;
 }
 
 /* A lane that is full because its backup is silent is no overload. */
 static bool are_lanes_moving(const struct core *core)
 {
-	const struct core_copies *copies = core->lanes.copies;
+	const struct replication *replication = core->replication;
 
-	for (const struct copy_way *way = copies->ways; way < copies->ways + copies->way_count;
-	     way++) {
+	for (const struct copy_way *way = replication->ways;
+	     way < replication->ways + replication->way_count; way++) {
 		if (way->copies > 0 && (way->refused > 0 || copy_lane_is_unheard(way->lane)))
 			return false;
 	}
@@ -115,13 +115,14 @@ static bool are_lanes_moving(const struct core *core)
 
 bool copy_wait_sheds(struct core *core, const struct request *request)
 {
-	struct core_copies *copies = core->lanes.copies;
+	struct replication *replication = core->replication;
 	bool is_behind = core->behind_ms != 0 && core->now_ms >= core->behind_ms + BEHIND_MS;
 
-	if (request->view->is_local || (!is_behind && core->now_ms >= copies->shedding_until_ms) ||
+	if (request->view->is_local ||
+	    (!is_behind && core->now_ms >= replication->shedding_until_ms) ||
 	    !are_lanes_moving(core))
 		return false;
-	copies->shedding_until_ms = core->now_ms + SHEDDING_MS;
+	replication->shedding_until_ms = core->now_ms + SHEDDING_MS;
 	core_count(&core->counters, COUNT_WRITES_SHED);
 	return true;
 }
@@ -161,10 +162,10 @@ static uint64_t version_told(const struct copy_out *out, const uint8_t *answer, 
 /* Whether an answer is only as good as the time of the last COPY that was acknowledged: the lease is over, or it tells that an item has expired, or that
  * a write is recalled.
  */
-static bool needs_word(const struct core *core, uint32_t i, const struct copy_out *out,
-		       const uint8_t *answer)
+static bool needs_fresh_ack(const struct core *core, uint32_t i, const struct copy_out *out,
+			    const uint8_t *answer)
 {
-	const struct copy_lane *lane = core->lanes.copies->ways[out->way].lane;
+	const struct copy_lane *lane = core->replication->ways[out->way].lane;
 
 	return !copy_send_is_leased(core, out) ||
 	       (answer[WIRE_AT_REPLY_FLAGS] & WIRE_REPLY_NOT_SEEN) ||
@@ -183,9 +184,9 @@ static void wait_for(struct copy_need *need, uint8_t way, uint16_t partition)
 
 static void judge(struct core *core, uint32_t i, const uint8_t *answer, uint64_t version)
 {
-	struct core_copies *copies = core->lanes.copies;
+	struct replication *replication = core->replication;
 	uint16_t partition = core->batch.keys.keys[i].partition;
-	const struct copy_outs *outs = &copies->out[partition];
+	const struct copy_outs *outs = &replication->out[partition];
 
 	if (core->batch.ops[i].refusal != WIRE_OK || answer[WIRE_AT_REPLY_STATUS] == WIRE_RETRY ||
 	    core->batch.ops[i].wire.opcode == WIRE_PUT_PART)
@@ -194,13 +195,13 @@ static void judge(struct core *core, uint32_t i, const uint8_t *answer, uint64_t
 	for (const struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
 		if (!out->is_needed)
 			continue;
-		if (needs_word(core, i, out, answer))
-			copies->noted.has_no_room |=
-				!copy_lane_ask(copies->ways[out->way].lane, copies->turn);
-		else if (copies->settings.answers_at_once ||
+		if (needs_fresh_ack(core, i, out, answer))
+			replication->noted.has_no_room |=
+				!copy_lane_ask(replication->ways[out->way].lane, replication->turn);
+		else if (replication->settings.answers_at_once ||
 			 version_told(out, answer, version) <= out->status.version_acked)
 			continue;
-		wait_for(&copies->noted, out->way, partition);
+		wait_for(&replication->noted, out->way, partition);
 	}
 }
 
@@ -208,7 +209,7 @@ static void judge(struct core *core, uint32_t i, const uint8_t *answer, uint64_t
 static __rte_always_inline void note(struct core *core, uint32_t first, uint32_t end,
 				     const uint8_t *answer, bool tells_cas)
 {
-	const uint64_t *told = core->lanes.copies->told;
+	const uint64_t *told = core->replication->told;
 
 	for (uint32_t i = first; i < end; i++) {
 		uint64_t version =
@@ -223,7 +224,7 @@ static __rte_always_inline void note(struct core *core, uint32_t first, uint32_t
 void copy_wait_note(struct core *core, const struct request *request, uint32_t first, uint32_t end,
 		    const uint8_t *answer)
 {
-	if (unlikely(core->now_ms != core->lanes.copies->leases_ms))
+	if (unlikely(core->now_ms != core->replication->leases_ms))
 		copy_send_end_leases(core);
 	if (unlikely(request->tells_cas))
 		note(core, first, end, answer, true);
@@ -233,9 +234,10 @@ void copy_wait_note(struct core *core, const struct request *request, uint32_t f
 
 /* ---- holding ---- */
 
-static bool waits_for(const struct core_copies *copies, const struct held_reply *held, uint8_t i)
+static bool waits_for(const struct replication *replication, const struct held_reply *held,
+		      uint8_t i)
 {
-	const struct copy_way *way = &copies->ways[i];
+	const struct copy_way *way = &replication->ways[i];
 	bool is_behind = copy_lane_done(way->lane) < held->turn;
 	const struct copy_outs *outs;
 
@@ -243,7 +245,7 @@ static bool waits_for(const struct core_copies *copies, const struct held_reply 
 		return false;
 	if (held->partition == HELD_SEVERAL)
 		return way->needed > 0;
-	outs = &copies->out[held->partition];
+	outs = &replication->out[held->partition];
 	for (const struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
 		if (out->is_needed && out->way == i && out->needed_turn <= held->turn)
 			return is_behind || copy_state_is_broken(out->status.state);
@@ -252,62 +254,40 @@ static bool waits_for(const struct core_copies *copies, const struct held_reply 
 }
 
 /* The first lane that the reply still waits for; COPY_WAY_NONE: it may go. */
-static uint8_t next_way(const struct core_copies *copies, const struct held_reply *held)
+static uint8_t next_way(const struct replication *replication, const struct held_reply *held)
 {
 	for (uint64_t lanes = held->lanes; lanes; lanes &= lanes - 1) {
 		uint8_t i = (uint8_t)__builtin_ctzll(lanes);
 
-		if (waits_for(copies, held, i))
+		if (waits_for(replication, held, i))
 			return i;
 	}
 	return COPY_WAY_NONE;
 }
 
-static bool is_lost(const struct core_copies *copies, const struct held_reply *held)
+static bool is_lost(const struct replication *replication, const struct held_reply *held)
 {
-	return copies->lost_turn >= held->turn &&
+	return replication->lost_turn >= held->turn &&
 	       (held->partition == HELD_SEVERAL ||
-		copies->out[held->partition].lost_turn >= held->turn);
+		replication->out[held->partition].lost_turn >= held->turn);
 }
 
-/* Its write stays unknown to the client: copies of it get no answer. */
+/* Its write stays unknown to the client: retransmissions get no answer. */
 static void forget_write(struct core *core, const struct held_reply *held)
 {
 	if (held->has_ticket)
-		replay_commit(core->replay, held->ticket, 0, NULL, REPLAY_RING_SIZE);
-}
-
-/* The reply as a frame, which is taken back from those to be sent. NULL: it cannot be sent any more. */
-static struct rte_mbuf *finish_frame(struct core *core, const struct request *request, size_t size)
-{
-	uint32_t before = core->tx_count;
-
-	if (request->view->is_forwarded)
-		request_forward_answer(core, request, WIRE_HEADER_SIZE + size);
-	else
-		core_send_reply(core, request->mbuf, request->view, WIRE_REPLY,
-				WIRE_HEADER_SIZE + size);
-	return core->tx_count > before ? core->tx[--core->tx_count] : NULL;
-}
-
-/* The same for a request of the node itself: there is no frame. */
-static struct rte_mbuf *finish_local(const struct request *request, size_t size)
-{
-	struct rte_mbuf *mbuf = request->mbuf;
-
-	mbuf->data_len = (uint16_t)(PACKET_AT_UDP_PAYLOAD + WIRE_HEADER_SIZE + size);
-	mbuf->ol_flags = 0;
-	return mbuf;
+		replay_commit_unknown(core->replay, held->ticket);
 }
 
 static void fill(const struct core *core, struct held_reply *held, const struct request *request,
-		 const struct rte_mbuf *mbuf)
+		 const struct copy_need *need)
 {
+	const struct rte_mbuf *mbuf = request->mbuf;
 	const struct packet_view *view = request->view;
 
-	held->turn = core->lanes.copies->turn;
-	held->lanes = core->lanes.copies->noted.lanes;
-	held->partition = core->lanes.copies->noted.partition;
+	held->turn = core->replication->turn;
+	held->lanes = need->lanes;
+	held->partition = need->partition;
 	held->since_ms = core->now_ms;
 	held->token = view->wire.token;
 	held->session_id = view->wire.session_id;
@@ -316,7 +296,7 @@ static void fill(const struct core *core, struct held_reply *held, const struct 
 	held->is_local = view->is_local;
 	held->local_port = view->is_local ? view->source_port : 0;
 	held->is_offloaded = mbuf->ol_flags != 0;
-	held->queue = copy_core_queue(core);
+	held->queue = replication_queue(core);
 	if (view == &core_mail(request->mbuf)->view)
 		held->queue = core_mail(request->mbuf)->queue;
 	held->replies_at = PACKET_AT_UDP_PAYLOAD + WIRE_HEADER_SIZE;
@@ -325,20 +305,18 @@ static void fill(const struct core *core, struct held_reply *held, const struct 
 	memcpy(held->frame, rte_pktmbuf_mtod(mbuf, const void *), held->size);
 }
 
-/* Takes 'mbuf', the finished reply. */
-static void hold(struct core *core, const struct request *request, struct rte_mbuf *mbuf)
+void copy_wait_hold(struct core *core, const struct request *request, const struct copy_need *need)
 {
-	const struct copy_need *need = &core->lanes.copies->noted;
-	struct copy_way *way = &core->lanes.copies->ways[__builtin_ctzll(need->lanes)];
-	struct held_reply *held = reply_hold_add(way->held, mbuf->data_len);
+	struct copy_way *way = &core->replication->ways[__builtin_ctzll(need->lanes)];
+	struct held_reply *held = reply_hold_add(way->held, request->mbuf->data_len);
 
 	if (likely(held)) {
-		fill(core, held, request, mbuf);
+		fill(core, held, request, need);
 		core_count(&core->counters, COUNT_REPLIES_HELD);
 	} else if (request->has_ticket) { /* not after copy_wait_may_write() */
-		replay_commit(core->replay, request->ticket, 0, NULL, REPLAY_RING_SIZE);
+		replay_commit_unknown(core->replay, request->ticket);
 	}
-	rte_pktmbuf_free(mbuf);
+	rte_pktmbuf_free(request->mbuf);
 }
 
 /* A read whose reply cannot wait: each of its answers becomes RETRY, which is no longer. */
@@ -357,45 +335,27 @@ static size_t put_off(struct core *core, const struct request *request)
 	return (size_t)(to - request->reply);
 }
 
-/* What the request is remembered by once its reply goes, if it writes. */
-static void settle_ticket(struct core *core, struct request *request)
+struct copy_need copy_wait_need(struct core *core, struct request *request)
 {
-	request->is_open = request->has_ticket && request->writes_open == 0;
-	if (request->is_open)
-		replay_cancel(core->replay, request->ticket);
-}
-
-bool copy_wait_hold(struct core *core, struct request *request)
-{
-	struct core_copies *copies = core->lanes.copies;
-	size_t size = (size_t)(request->at - request->reply);
-	struct rte_mbuf *mbuf;
+	struct replication *replication = core->replication;
+	struct copy_need need;
 
 	/* A guest receives without reading the clock. Leases count by a time after the request came. */
 	if (request->view->is_local && core->shared->port)
 		core->now_ms = core_clock_now_ms(&core->clock, rte_rdtsc());
 	copy_wait_note(core, request, request->op_first, request->op_end, request->reply);
-	if (likely(copies->noted.lanes == 0))
-		return false;
+	need = replication->noted;
+	if (likely(need.lanes == 0))
+		return need;
+	replication->noted = (struct copy_need){ 0 };
 	if (!request->has_ticket &&
-	    (copies->noted.has_no_room ||
-	     !reply_hold_has_room(copies->ways[__builtin_ctzll(copies->noted.lanes)].held,
+	    (need.has_no_room ||
+	     !reply_hold_has_room(replication->ways[__builtin_ctzll(need.lanes)].held,
 				  SHARD_BATCH_MAX, frame_size_max(core)))) {
 		request->at = request->reply + put_off(core, request);
-		copies->noted = (struct copy_need){ 0 };
-		return false;
+		return (struct copy_need){ 0 };
 	}
-	settle_ticket(core, request);
-	if (request->reply == core->scratch)
-		rte_memcpy(request->payload + WIRE_HEADER_SIZE, core->scratch, size);
-	mbuf = request->view->is_local ? finish_local(request, size)
-				       : finish_frame(core, request, size);
-	if (mbuf)
-		hold(core, request, mbuf);
-	else if (request->has_ticket && !request->is_open)
-		replay_commit(core->replay, request->ticket, 0, NULL, REPLAY_RING_SIZE);
-	copies->noted = (struct copy_need){ 0 };
-	return true;
+	return need;
 }
 
 /* ---- letting go ---- */
@@ -441,7 +401,7 @@ static bool send_held(struct core *core, const struct held_reply *held)
 /* False: it stays where it is. */
 static bool move_to(struct core *core, const struct held_reply *held, uint8_t way)
 {
-	struct held_reply *moved = reply_hold_add(core->lanes.copies->ways[way].held, held->size);
+	struct held_reply *moved = reply_hold_add(core->replication->ways[way].held, held->size);
 
 	if (moved)
 		memcpy(moved, held, sizeof(*held) + held->size);
@@ -453,11 +413,11 @@ static bool let_go(struct core *core, const struct held_reply *held, uint8_t fro
 {
 	uint8_t way;
 
-	if (unlikely(is_lost(core->lanes.copies, held))) {
+	if (unlikely(is_lost(core->replication, held))) {
 		forget_write(core, held);
 		return true;
 	}
-	way = next_way(core->lanes.copies, held);
+	way = next_way(core->replication, held);
 	if (way == from)
 		return false;
 	return way == COPY_WAY_NONE ? send_held(core, held) : move_to(core, held, way);
@@ -466,11 +426,11 @@ static bool let_go(struct core *core, const struct held_reply *held, uint8_t fro
 /* In order, up to the first that has to wait for what is not acknowledged yet. Those of a refused copy are passed: they wait for its end. */
 static void release(struct core *core, uint8_t i)
 {
-	struct copy_way *way = &core->lanes.copies->ways[i];
+	struct copy_way *way = &core->replication->ways[i];
 	uint64_t done = way->copies > 0 ? copy_lane_done(way->lane) : UINT64_MAX;
 	struct held_reply *held = reply_hold_first(way->held);
 
-	while (held && copy_core_has_room(core) && (way->is_changed || held->turn <= done)) {
+	while (held && replication_may_send(core) && (way->is_changed || held->turn <= done)) {
 		struct held_reply *next = reply_hold_next(way->held, held);
 
 		if (let_go(core, held, i))
@@ -483,21 +443,21 @@ static void release(struct core *core, uint8_t i)
 
 void copy_wait_release(struct core *core)
 {
-	struct core_copies *copies = core->lanes.copies;
+	struct replication *replication = core->replication;
 
-	copies->admitted_size = 0;
-	for (uint32_t i = 0; i < copies->way_count; i++) {
-		if (reply_hold_count(copies->ways[i].held) > 0)
+	replication->admitted_size = 0;
+	for (uint32_t i = 0; i < replication->way_count; i++) {
+		if (reply_hold_count(replication->ways[i].held) > 0)
 			release(core, (uint8_t)i);
 	}
 }
 
 void copy_wait_expire(struct core *core)
 {
-	struct core_copies *copies = core->lanes.copies;
+	struct replication *replication = core->replication;
 
-	for (uint32_t i = 0; i < copies->way_count; i++) {
-		struct reply_hold *list = copies->ways[i].held;
+	for (uint32_t i = 0; i < replication->way_count; i++) {
+		struct reply_hold *list = replication->ways[i].held;
 		struct held_reply *held;
 
 		while ((held = reply_hold_first(list)) &&
@@ -510,10 +470,10 @@ void copy_wait_expire(struct core *core)
 
 void copy_wait_forget(struct core *core, uint32_t session_id, uint64_t token)
 {
-	struct core_copies *copies = core->lanes.copies;
+	struct replication *replication = core->replication;
 
-	for (uint32_t i = 0; i < copies->way_count; i++) {
-		struct reply_hold *list = copies->ways[i].held;
+	for (uint32_t i = 0; i < replication->way_count; i++) {
+		struct reply_hold *list = replication->ways[i].held;
 
 		for (struct held_reply *held = reply_hold_first(list); held;
 		     held = reply_hold_next(list, held)) {

@@ -169,7 +169,7 @@ static void process_mail(struct core *core, struct rte_mbuf *mbuf)
 		request_dispatch(core, mbuf, &mail->view);
 		break;
 	case MAIL_TRANSMIT:
-		core->tx[core->tx_count++] = mbuf;
+		core_send_frame(core, mbuf);
 		break;
 	case MAIL_GOODBYE:
 		request_forget_session(core, mbuf, &mail->view);

@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A worker runs the control plane's commands to its partitions. */
-#include "dataplane/core/partition_command.h"
+/* Commands wait in a list for each partition, and run in slices. */
+#include "dataplane/worker/core_commands.h"
 
 #include <rte_cycles.h>
 
 #include "dataplane/replication/copy_core.h"
-#include "dataplane/worker/core_loop.h"
 #include "dataplane/worker/request_watch.h"
 
 /* A record that finds no memory waits so long for what is being freed or built. */
@@ -283,32 +282,14 @@ static bool run_slice(struct core *core, bool is_idle)
 	return true;
 }
 
-/* All that the turn has written goes to the copies. Without a port the frames stay where they are. */
-static void send_copies(struct core *core)
-{
-	while (copy_core_turn(core) && core->shared->port)
-		core_transmit(core);
-	core_transmit(core);
-}
-
 bool partition_command_turn(struct core *core, bool is_idle)
 {
-	bool has_run;
-
 	take_command(core);
-	has_run = unlikely(core->lanes.first != NULL) && run_slice(core, is_idle);
-	if (unlikely(core->lanes.copies))
-		send_copies(core);
-	return has_run;
+	return unlikely(core->lanes.first != NULL) && run_slice(core, is_idle);
 }
 
 bool partition_command_run(struct core *core, uint32_t work_max)
 {
-	bool has_run;
-
 	take_command(core);
-	has_run = run_next(core, work_max);
-	if (unlikely(core->lanes.copies))
-		send_copies(core);
-	return has_run;
+	return run_next(core, work_max);
 }

@@ -8,12 +8,13 @@
 #include <rte_malloc.h>
 #include <urcu-qsbr.h>
 
-#include "dataplane/worker/core_burst.h"
-#include "dataplane/worker/core_idle.h"
 #include "dataplane/core/core_outbox.h"
-#include "dataplane/core/partition_command.h"
 #include "dataplane/core/request_local.h"
-#include "dataplane/worker/request_park.h"
+#include "dataplane/replication/copy_core.h"
+#include "dataplane/worker/core_burst.h"
+#include "dataplane/worker/core_commands.h"
+#include "dataplane/worker/core_idle.h"
+#include "dataplane/worker/request_dispatch.h"
 #include "dataplane/worker/request_watch.h"
 
 /* Slots and entries that background work may touch per turn: little beside a burst, more when nobody waits. */
@@ -277,6 +278,15 @@ void core_transmit(struct core *core)
 		flush_tx_of_mail(core);
 }
 
+void core_replicate(struct core *core)
+{
+	if (likely(!core->replication))
+		return;
+	while (copy_core_turn(core) && core->shared->port)
+		core_transmit(core);
+	core_transmit(core);
+}
+
 /* Lets the guest serve its clients. */
 static uint32_t serve_guest(struct core *core)
 {
@@ -319,6 +329,7 @@ bool core_turn(struct core *core)
 	if (packets > 0)
 		core_count(&core->counters, COUNT_BUSY_TURNS);
 	has_command = partition_command_turn(core, packets == 0);
+	core_replicate(core);
 	shard_background(core->shard, core->now_ms,
 			 packets > 0 ? BACKGROUND_WORK_BUSY
 			 : has_command ? BACKGROUND_WORK_MOVING

@@ -27,7 +27,10 @@ void core_take_route(struct core *core);
 /* Transmits the frames that were made since the last time, for a guest that makes many; without a port they stay. */
 void core_transmit(struct core *core);
 
-/* One turn: unpark, receive, execute, mailboxes, the guest, transmit, a slice of background work. Returns whether there was
+/* Replication's part of a turn: sends the turn's writes to the backups, and the replies that need wait no longer. Without a port the frames stay. */
+void core_replicate(struct core *core);
+
+/* One turn: unpark, receive, execute, mailboxes, the guest, commands, replication, a slice of background work. Returns whether there was
  * a packet. The caller then passes a quiescent state.
  */
 bool core_turn(struct core *core);

@@ -7,7 +7,9 @@
 #include "dataplane/net/port_probe.h"
 #include "dataplane/wire/wire_hello.h"
 #include "dataplane/wire/wire_map.h"
-#include "dataplane/replication/copy_core.h"
+#include "dataplane/replication/copy_send.h"
+#include "dataplane/replication/copy_take.h"
+#include "dataplane/replication/copy_wait.h"
 #include "dataplane/core/core_outbox.h"
 #include "dataplane/worker/request_dispatch.h"
 #include "dataplane/worker/request_forward.h"
@@ -117,7 +119,8 @@ static void answer_hello(struct core *core, struct rte_mbuf *mbuf, const struct 
 static void answer_ping(struct core *core, struct rte_mbuf *mbuf, const struct packet_view *view)
 {
 	core_count(&core->counters, COUNT_PINGS);
-	core_send_back(core, mbuf, view, WIRE_PONG, view->payload_size);
+	core_build_back(core, mbuf, view, WIRE_PONG, view->payload_size);
+	core_send_frame(core, mbuf);
 }
 
 /* Another node answers a PING of this one: see peer_link.h, and port_probe.h. A packet that came by mail was received by another worker. */
@@ -167,7 +170,7 @@ void request_forget_session(struct core *core, struct rte_mbuf *mbuf,
 	uint32_t next = (core->index + 1) % core->shared->worker_count;
 
 	request_flush(core); /* no write of the session is under way then, but those whose replies wait */
-	if (unlikely(core->lanes.copies))
+	if (unlikely(core->replication))
 		copy_wait_forget(core, view->wire.session_id, view->wire.token);
 	replay_forget(core->replay, view->wire.session_id, view->wire.token);
 	if (next == session_worker(view->wire.session_id))
@@ -213,7 +216,8 @@ void request_control(struct core *core, struct rte_mbuf *mbuf, const struct pack
 		end_session(core, mbuf, view);
 		break;
 	case WIRE_FORWARD:
-		request_forward_receive(core, mbuf, view);
+		if (request_forward_receive(core, mbuf, view))
+			request_dispatch(core, mbuf, &core_mail(mbuf)->view);
 		break;
 	case WIRE_FORWARD_REPLY:
 		request_forward_return(core, mbuf, view);

@@ -7,7 +7,7 @@
 #include "dataplane/wire/wire_partition.h"
 #include "dataplane/wire/wire_opcode.h"
 #include "dataplane/wire/wire_meta.h"
-#include "dataplane/replication/copy_core.h"
+#include "dataplane/replication/replication_hooks.h"
 #include "dataplane/core/core_outbox.h"
 #include "dataplane/worker/request_execute.h"
 #include "dataplane/worker/request_forward.h"
@@ -193,28 +193,39 @@ static void open_reply_beside(struct core *core, struct request *request,
 	open_reply(core, request, summary, request->view->wire.op_count == 1);
 }
 
-static void send_reply(struct core *core, const struct request *request, size_t replies_size)
+/* Makes a frame of the reply that stands in the request's mbuf. False: it cannot be sent any more, and was dropped. */
+static inline bool build_frame(struct core *core, const struct request *request,
+			       size_t replies_size)
 {
-	if (unlikely(request->view->is_forwarded)) {
-		request_forward_answer(core, request, WIRE_HEADER_SIZE + replies_size);
-		return;
-	}
-	if (unlikely(request->view->is_local)) {
-		request_local_answer(core, request->mbuf, WIRE_HEADER_SIZE + replies_size);
-		return;
-	}
-	core_send_reply(core, request->mbuf, request->view, WIRE_REPLY,
-			WIRE_HEADER_SIZE + replies_size);
+	size_t size = WIRE_HEADER_SIZE + replies_size;
+
+	if (unlikely(request->view->is_forwarded))
+		return request_forward_build_answer(core, request, size);
+	if (unlikely(request->view->is_local)) /* it needs no headers */
+		core_set_frame(request->mbuf, PACKET_AT_UDP_PAYLOAD + size);
+	else
+		core_build_reply(core, request->mbuf, request->view, WIRE_REPLY, size);
+	return true;
 }
 
-/* Sends what was built since open_reply(). */
-static void close_reply(struct core *core, const struct request *request)
+static void send_reply(struct core *core, const struct request *request, size_t replies_size)
+{
+	if (!build_frame(core, request, replies_size))
+		return;
+	if (unlikely(request->view->is_local))
+		request_local_answer(core, request->mbuf, WIRE_HEADER_SIZE + replies_size);
+	else
+		core_send_frame(core, request->mbuf);
+}
+
+/* Puts what was built since open_reply() into the request's mbuf. Returns its size. */
+static inline size_t close_reply(const struct core *core, const struct request *request)
 {
 	size_t size = (size_t)(request->at - request->reply);
 
 	if (request->reply == core->scratch)
 		rte_memcpy(request->payload + WIRE_HEADER_SIZE, core->scratch, size);
-	send_reply(core, request, size);
+	return size;
 }
 
 static void refuse_whole(struct core *core, const struct request *request)
@@ -245,7 +256,7 @@ static void refuse_each(struct core *core, struct request *request,
 		else
 			request_reply_status(core, request, op.opcode, status, 0);
 	}
-	close_reply(core, request);
+	send_reply(core, request, close_reply(core, request));
 }
 
 /* The same bytes may come again. */
@@ -300,19 +311,18 @@ static bool forward(struct core *core, struct request *request,
 
 	if (!is_foreign_whole(request, summary) || !fits_owner(core, request, summary))
 		return false;
-	if (writes && core->lanes.copies &&
-	    !copy_recall_may_forward(core, summary->foreign_partition))
+	if (writes && !replication_may_forward(core, summary->foreign_partition))
 		return false;
 	switch (request_forward_to_owner(core, summary->foreign_node, summary->foreign_partition,
 					 &target)) {
-	case FORWARD_NO_SESSION:
+	case NEXT_HOP_NONE:
 		return false;
-	case FORWARD_ASKING:
+	case NEXT_HOP_ASKED:
 		if (writes)
 			replay_cancel(core->replay, request->ticket);
 		retry_whole(core, request, summary);
 		return true;
-	case FORWARD_READY:
+	case NEXT_HOP_KNOWN:
 		break;
 	}
 	if (writes) {
@@ -336,13 +346,13 @@ static void forward_again(struct core *core, struct request *request,
 		return;
 	}
 	switch (request_forward_to_bound(core, &binding, &target)) {
-	case FORWARD_READY:
+	case NEXT_HOP_KNOWN:
 		request_forward_send(core, request, &target, true);
 		break;
-	case FORWARD_ASKING:
+	case NEXT_HOP_ASKED:
 		retry_whole(core, request, summary);
 		break;
-	case FORWARD_NO_SESSION:
+	case NEXT_HOP_NONE:
 		core_drop(core, request->mbuf, DROP_FORWARD_NO_PEER);
 		break;
 	}
@@ -373,13 +383,16 @@ static bool is_rightly_here(struct core *core, struct request *request,
 static bool admit_new(struct core *core, struct request *request,
 		      const struct request_summary *summary)
 {
+	enum write_admission admission;
+
 	if (unlikely(request->view->is_forwarded) && !is_rightly_here(core, request, summary))
 		return false;
 	if (unlikely(summary->foreign_count > 0) && forward(core, request, summary))
 		return false;
-	if (unlikely(core->lanes.copies) && !copy_wait_may_write(core, request)) {
+	admission = replication_admit(core, request);
+	if (unlikely(admission != WRITE_ADMITTED)) {
 		replay_cancel(core->replay, request->ticket);
-		if (copy_wait_sheds(core, request))
+		if (admission == WRITE_SHED)
 			rte_pktmbuf_free(request->mbuf);
 		else
 			retry_whole(core, request, summary);
@@ -560,6 +573,8 @@ static void refuse_uncopied(struct core *core, uint32_t first, uint32_t end)
 /* Executes operations first..end-1 of the batch, all of one request. */
 static void execute(struct core *core, struct request *request, uint32_t first, uint32_t end)
 {
+	const bool is_replicated = replication_covers(core, request);
+
 	if (unlikely(core->watching))
 		request_watch_note(core, request, first, end);
 	look_up(core, shard_lookup_steps(end));
@@ -567,35 +582,46 @@ static void execute(struct core *core, struct request *request, uint32_t first, 
 		renew_replaced(core, first, end);
 	if (request->has_ticket && unlikely(core->shared->backups_min > 0))
 		refuse_uncopied(core, first, end);
-	if (unlikely(core->lanes.copies) && request->has_ticket) {
-		copy_recall_execute(core, request, first, end);
-		return;
-	}
-	for (uint32_t i = first; i < end; i++)
+	for (uint32_t i = first; i < end; i++) {
+		const uint8_t *answer = request->at;
+
+		if (is_replicated)
+			replication_before_write(core, i);
 		request_execute(core, request, i);
+		if (is_replicated)
+			replication_after_operation(core, request, i, answer);
+	}
 }
 
 /* The replay window remembers the reply unless each of its writes was put off: then the same request
- * may come again.
+ * may come again. A reply that is held is remembered when it goes, so that retransmissions wait, too.
  */
-static void remember(struct core *core, struct request *request)
+static void remember(struct core *core, struct request *request, bool is_held)
 {
 	request->is_open = request->writes_open == 0;
 	if (request->is_open)
 		replay_cancel(core->replay, request->ticket);
-	else
+	else if (!is_held)
 		replay_commit(core->replay, request->ticket, request->view->wire.op_count,
 			      request->reply, (size_t)(request->at - request->reply));
 }
 
 static void finish(struct core *core, struct request *request)
 {
+	struct copy_need need;
+	bool is_held = replication_before_reply(core, request, &need);
+	size_t size;
+
 	core_count(&core->counters, COUNT_REQUESTS);
-	if (unlikely(core->lanes.copies) && copy_wait_hold(core, request))
-		return;
 	if (request->has_ticket)
-		remember(core, request);
-	close_reply(core, request);
+		remember(core, request, is_held);
+	size = close_reply(core, request);
+	if (likely(!is_held))
+		send_reply(core, request, size);
+	else if (build_frame(core, request, size))
+		replication_hold(core, request, &need);
+	else if (request->has_ticket && !request->is_open)
+		replay_commit_unknown(core->replay, request->ticket);
 }
 
 void request_flush(struct core *core)
@@ -689,8 +715,7 @@ static void dispatch_large(struct core *core, struct request *request)
 			core->batch.has_writes = request->has_ticket;
 			look_up_all_foreign(core);
 			execute(core, request, 0, keys->count);
-			if (core->lanes.copies)
-				copy_wait_note(core, request, 0, keys->count, answers);
+			replication_note_batch(core, request, answers);
 		}
 		finish(core, request);
 	}
@@ -717,4 +742,19 @@ void request_dispatch(struct core *core, struct rte_mbuf *mbuf, const struct pac
 		dispatch_small(core, request);
 	else
 		dispatch_large(core, request);
+}
+
+bool request_unpark(struct core *core)
+{
+	struct rte_mbuf *mbuf;
+
+	if (!request_park_begin_burst(core))
+		return false;
+	for (uint32_t count = 1; count <= PORT_BURST_MAX && (mbuf = request_park_next(core));
+	     count++) {
+		request_watch_unparked(core, mbuf, count);
+		request_dispatch(core, mbuf, &core_mail(mbuf)->view);
+	}
+	request_flush(core);
+	return request_park_end_burst(core);
 }

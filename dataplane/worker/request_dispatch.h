@@ -30,4 +30,10 @@ void request_dispatch(struct core *core, struct rte_mbuf *mbuf, const struct pac
 /* Executes what is in the batch. */
 void request_flush(struct core *core);
 
+/* Dispatches parked requests that need wait no longer, PORT_BURST_MAX at most. Returns whether there may be more: then it is called
+ * again before anything else is dispatched. To be called at the
+ * start of a turn, with core->route and core->now_ms of that turn, when core->parking.count is not 0.
+ */
+bool request_unpark(struct core *core);
+
 #endif

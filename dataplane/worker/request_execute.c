@@ -2,7 +2,7 @@
 /* Reads, whole new values, removals, and which handler executes what. */
 #include "dataplane/worker/request_execute.h"
 
-#include "dataplane/replication/copy_core.h"
+#include "dataplane/replication/copy_recall.h"
 #include "dataplane/worker/request_execution.h"
 #include "dataplane/worker/request_forward.h"
 #include "dataplane/worker/request_meta.h"
@@ -235,7 +235,7 @@ static void execute(struct core *core, struct request *request, uint32_t i)
 		request_prepend(&e);
 		break;
 	case WIRE_RECALL:
-		copy_recall_answer(&e);
+		copy_recall_answer(core, request, i);
 		break;
 	case WIRE_META:
 		request_meta(&e, in_meta);

@@ -5,7 +5,6 @@
 #include <rte_branch_prediction.h>
 
 #include "dataplane/core/core_outbox.h"
-#include "dataplane/worker/request_dispatch.h"
 #include "dataplane/core/request_local.h"
 #include "dataplane/core/request_reply.h"
 
@@ -15,101 +14,56 @@
  *      | Ethernet, IPv4, UDP | header | body       |  client's datagram  |
  */
 
-/* ---- the way ---- */
-
-static void ask_for(struct core *core, struct rte_mempool *pool, uint32_t ipv4)
-{
-	const struct packet_local *local = &core->shared->local;
-	struct rte_mbuf *mbuf = rte_pktmbuf_alloc(pool);
-
-	if (!mbuf)
-		return; /* it is asked again */
-	core_count(&core->counters, COUNT_ARP_QUESTIONS);
-	core_mail(mbuf)->queue = 0;
-	core_send(core, mbuf,
-		  packet_build_arp_request(rte_pktmbuf_mtod(mbuf, uint8_t *), local->mac,
-					   local->ipv4, ipv4));
-}
-
-/* Finds the station on the way to the target's peer. */
-static enum forward_way find_station(struct core *core, struct forward_target *target)
-{
-	struct neighbor *neighbor = target->peer->neighbor;
-	bool is_known;
-	bool ask;
-
-	if (!neighbor)
-		return FORWARD_NO_SESSION;
-	is_known = neighbor_find(neighbor, core->now_ms, target->mac, &ask);
-	if (unlikely(ask))
-		ask_for(core, core->shared->pool, neighbor->ipv4);
-	return is_known ? FORWARD_READY : FORWARD_ASKING;
-}
+/* ---- where to ---- */
 
 bool request_forward_reaches(const struct route_peer *peer)
 {
 	return peer->token_out != 0 && !(peer->link && peer_link_is_silent(peer->link));
 }
 
-enum forward_way request_forward_to_owner(struct core *core, uint16_t node, uint32_t partition,
-					  struct forward_target *target)
+enum next_hop request_forward_to_owner(struct core *core, uint16_t node, uint32_t partition,
+				       struct forward_target *target)
 {
-	const struct wire_map_node *address = &core->route->nodes[node];
+	const struct wire_map_node *owner = &core->route->nodes[node];
+	const struct route_peer *peer = &core->route->peers[node];
 
-	target->peer = &core->route->peers[node];
-	target->ipv4 = address->ipv4;
-	target->port = (uint16_t)(address->base_port + partition % address->worker_count);
-	return request_forward_reaches(target->peer) ? find_station(core, target)
-						     : FORWARD_NO_SESSION;
+	if (!request_forward_reaches(peer))
+		return NEXT_HOP_NONE;
+	target->address.ipv4 = owner->ipv4;
+	target->address.port = (uint16_t)(owner->base_port + partition % owner->worker_count);
+	return peer_resolve(core, peer, 0, &target->address);
 }
 
-enum forward_way request_forward_to_bound(struct core *core, const struct replay_binding *binding,
-					  struct forward_target *target)
+enum next_hop request_forward_to_bound(struct core *core, const struct replay_binding *binding,
+				       struct forward_target *target)
 {
-	target->peer = route_find_peer(core->route, binding->ipv4, binding->token, ROUTE_OUT);
-	target->ipv4 = binding->ipv4;
-	target->port = binding->port;
+	const struct route_peer *peer =
+		route_find_peer(core->route, binding->ipv4, binding->token, ROUTE_OUT);
+
+	if (!peer)
+		return NEXT_HOP_NONE;
+	target->address.ipv4 = binding->ipv4;
+	target->address.port = binding->port;
 	target->ownership = binding->ownership;
-	return target->peer ? find_station(core, target) : FORWARD_NO_SESSION;
+	return peer_resolve(core, peer, 0, &target->address);
 }
 
 struct replay_binding request_forward_binding(const struct forward_target *target)
 {
 	return (struct replay_binding){
-		.token = target->peer->token_out,
-		.ipv4 = target->ipv4,
+		.token = target->address.token,
+		.ipv4 = target->address.ipv4,
 		.ownership = target->ownership,
-		.port = target->port,
+		.port = target->address.port,
 	};
 }
 
 /* ---- at the entry node: there ---- */
 
-static struct packet_flow flow_to(const struct core *core, uint32_t ipv4, uint16_t port,
-				  const uint8_t mac[PACKET_MAC_SIZE])
-{
-	const struct packet_local *local = &core->shared->local;
-	struct packet_flow flow = {
-		.source_ipv4 = local->ipv4,
-		.destination_ipv4 = ipv4,
-		.source_port = (uint16_t)(local->port_base + core->index),
-		.destination_port = port,
-	};
-
-	memcpy(flow.source_mac, local->mac, PACKET_MAC_SIZE);
-	memcpy(flow.destination_mac, mac, PACKET_MAC_SIZE);
-	return flow;
-}
-
-static void write_forward(const struct core *core, uint8_t *payload, const struct request *request,
+static void write_forward(uint8_t *payload, const struct request *request,
 			  const struct forward_target *target, bool writes)
 {
 	const struct packet_view *view = request->view;
-	const struct wire_header header = {
-		.kind = WIRE_FORWARD,
-		.token = target->peer->token_out,
-		.map_version = core->route->map_version,
-	};
 	struct wire_forward body = {
 		.client_ipv4 = view->source_ipv4,
 		.client_port = view->source_port,
@@ -121,14 +75,12 @@ static void write_forward(const struct core *core, uint8_t *payload, const struc
 	body.flags |= writes ? WIRE_FORWARD_WRITES : 0;
 	body.flags |= view->udp_checksum_absent ? WIRE_FORWARD_CHECKSUM_ABSENT : 0;
 	memcpy(body.client_mac, packet_source_mac(view), sizeof(body.client_mac));
-	wire_header_write(payload, &header);
 	wire_forward_write(payload + WIRE_HEADER_SIZE, &body);
 }
 
 void request_forward_send(struct core *core, const struct request *request,
 			  const struct forward_target *target, bool writes)
 {
-	struct packet_flow flow = flow_to(core, target->ipv4, target->port, target->mac);
 	uint8_t *frame;
 
 	if (unlikely(rte_pktmbuf_headroom(request->mbuf) < WIRE_FORWARD_SIZE)) {
@@ -136,15 +88,15 @@ void request_forward_send(struct core *core, const struct request *request,
 		return;
 	}
 	frame = (uint8_t *)rte_pktmbuf_prepend(request->mbuf, WIRE_FORWARD_SIZE);
-	write_forward(core, frame + PACKET_AT_UDP_PAYLOAD, request, target, writes);
+	write_forward(frame + PACKET_AT_UDP_PAYLOAD, request, target, writes);
 	core_count(&core->counters, COUNT_FORWARDS_SENT);
-	core_send_flow(core, request->mbuf, &flow, WIRE_FORWARD_SIZE + request->view->payload_size,
-		       false);
+	peer_send(core, request->mbuf, &target->address, WIRE_FORWARD,
+		  WIRE_FORWARD_SIZE + request->view->payload_size);
 }
 
 /* ---- at the owner ---- */
 
-/* The other node's address is fresh: the frame came from its station, if that is its own. */
+/* The other node's address is fresh: the frame came from its next hop, if that is its own. */
 static void hear_from(const struct core *core, const struct route_peer *peer,
 		      const struct packet_view *view)
 {
@@ -169,7 +121,7 @@ static bool read_inside(const struct packet_view *view, struct packet_view *insi
 	       inside->wire.kind == WIRE_REQUEST;
 }
 
-void request_forward_receive(struct core *core, struct rte_mbuf *mbuf,
+bool request_forward_receive(struct core *core, struct rte_mbuf *mbuf,
 			     const struct packet_view *view)
 {
 	const struct route_peer *peer =
@@ -178,17 +130,17 @@ void request_forward_receive(struct core *core, struct rte_mbuf *mbuf,
 
 	if (!peer) {
 		core_drop(core, mbuf, DROP_FORWARD_FOREIGN);
-		return;
+		return false;
 	}
 	if (!read_inside(view, &inside)) {
 		core_drop(core, mbuf, DROP_FORWARD_BAD);
-		return;
+		return false;
 	}
 	hear_from(core, peer, view);
 	core_count(&core->counters, COUNT_FORWARDS_RECEIVED);
 	core_stow(core, mbuf, view);
 	core_mail(mbuf)->view = inside;
-	request_dispatch(core, mbuf, &core_mail(mbuf)->view);
+	return true;
 }
 
 /* Of a forwarded request: the FORWARD around it. */
@@ -225,22 +177,24 @@ uint32_t request_forward_reply_size_max(const struct core *core, const struct re
 	return peer && peer->datagram_size_max != 0 ? RTE_MIN(peer->datagram_size_max, size) : size;
 }
 
-void request_forward_answer(struct core *core, const struct request *request, size_t payload_size)
+bool request_forward_build_answer(struct core *core, const struct request *request,
+				  size_t payload_size)
 {
 	uint8_t *outside = outside_of(request);
 	const struct route_peer *peer = forwarder_of(core, request);
 
 	if (unlikely(!peer)) { /* it was lost while the request was parked */
 		core_drop(core, request->mbuf, DROP_FORWARD_FOREIGN);
-		return;
+		return false;
 	}
 	request->payload[WIRE_AT_KIND] = WIRE_REPLY;
 	wire_put_u32(request->payload + WIRE_AT_MAP_VERSION, core->route->map_version);
 	wire_put_u64(outside + WIRE_AT_TOKEN, peer->token_out);
 	if (request->is_open)
 		outside[WIRE_HEADER_SIZE + WIRE_AT_FORWARD_FLAGS] |= WIRE_FORWARD_OPEN;
-	core_send_reply(core, request->mbuf, request->view, WIRE_FORWARD_REPLY,
-			WIRE_FORWARD_SIZE + payload_size);
+	core_build_reply(core, request->mbuf, request->view, WIRE_FORWARD_REPLY,
+			 WIRE_FORWARD_SIZE + payload_size);
+	return true;
 }
 
 /* ---- at the entry node: back ---- */
@@ -270,7 +224,7 @@ static void send_to_client(struct core *core, struct rte_mbuf *mbuf,
 			   const struct wire_forward *body, size_t payload_size)
 {
 	struct packet_flow flow =
-		flow_to(core, body->client_ipv4, body->client_port, body->client_mac);
+		core_flow_to(core, body->client_ipv4, body->client_port, body->client_mac);
 
 	flow.source_port = body->entry_port;
 	rte_pktmbuf_adj(mbuf, WIRE_FORWARD_SIZE);

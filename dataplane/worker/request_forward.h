@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "dataplane/core/core_state.h"
+#include "dataplane/core/peer_send.h"
 
 /*      client           entry node                      owner
  *        | REQUEST         |                              |
@@ -36,29 +37,20 @@
 
 /* Where a request is sent. */
 struct forward_target {
-	const struct route_peer *peer;
-	uint32_t ipv4;
-	uint16_t port;
+	struct peer_address address;
 	uint32_t ownership; /* see FORWARD in wire_format.h */
-	uint8_t mac[PACKET_MAC_SIZE];
-};
-
-enum forward_way {
-	FORWARD_READY,
-	FORWARD_ASKING,     /* its station has been asked for: later */
-	FORWARD_NO_SESSION, /* the node is not known well enough, or lost */
 };
 
 /* Whether requests can be forwarded to the node: there is a session with it, and it answers. */
 bool request_forward_reaches(const struct route_peer *peer);
 
-/* The way to worker 'partition' % workers of 'node'; 'ownership' is the caller's. */
-enum forward_way request_forward_to_owner(struct core *core, uint16_t node, uint32_t partition,
-					  struct forward_target *target);
+/* Finds worker 'partition' % workers of 'node'; 'ownership' is the caller's. */
+enum next_hop request_forward_to_owner(struct core *core, uint16_t node, uint32_t partition,
+				       struct forward_target *target);
 
-/* The way to where a write was sent before. */
-enum forward_way request_forward_to_bound(struct core *core, const struct replay_binding *binding,
-					  struct forward_target *target);
+/* Finds where a write was sent before. */
+enum next_hop request_forward_to_bound(struct core *core, const struct replay_binding *binding,
+				       struct forward_target *target);
 
 /* What replay_bind() is to remember of 'target'. */
 struct replay_binding request_forward_binding(const struct forward_target *target);
@@ -67,10 +59,11 @@ struct replay_binding request_forward_binding(const struct forward_target *targe
 void request_forward_send(struct core *core, const struct request *request,
 			  const struct forward_target *target, bool writes);
 
-/* Sends the answer to a forwarded request, of 'payload_size' bytes with its header, back to the node that forwarded
- * it. Takes its mbuf.
+/* Makes a frame of the answer to a forwarded request, of 'payload_size' bytes with its header, to the node that forwarded
+ * it. False: that node is lost, and the request's mbuf was dropped.
  */
-void request_forward_answer(struct core *core, const struct request *request, size_t payload_size);
+bool request_forward_build_answer(struct core *core, const struct request *request,
+				  size_t payload_size);
 
 /* The ownership by which the other node forwarded the request. */
 uint32_t request_forward_ownership(const struct request *request);
@@ -78,8 +71,8 @@ uint32_t request_forward_ownership(const struct request *request);
 /* Bytes of the largest reply that both this node and the other one take. */
 uint32_t request_forward_reply_size_max(const struct core *core, const struct request *request);
 
-/* A FORWARD: dispatches the request in it, or drops it. Takes 'mbuf'. */
-void request_forward_receive(struct core *core, struct rte_mbuf *mbuf,
+/* A FORWARD. True: the view in the private area of 'mbuf' is that of the request in it, to be dispatched. False: it was dropped. */
+bool request_forward_receive(struct core *core, struct rte_mbuf *mbuf,
 			     const struct packet_view *view);
 
 /* A FORWARD_REPLY: passes the answer on to the client, or drops it. Takes 'mbuf'. */

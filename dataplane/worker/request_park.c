@@ -5,8 +5,6 @@
 #include <rte_branch_prediction.h>
 
 #include "dataplane/core/core_outbox.h"
-#include "dataplane/worker/request_dispatch.h"
-#include "dataplane/worker/request_watch.h"
 
 static void set_count(struct core_parking *parking, uint32_t count)
 {
@@ -67,40 +65,41 @@ static void keep(struct core_parking *parking, const struct parked_request *park
 /* The list is written anew from its start, never beyond what was read of it: each request read is kept, or parked again, at
  * most once. A pass goes on after each burst where it was.
  */
-static void pass(struct core *core)
+bool request_park_begin_burst(struct core *core)
 {
 	struct core_parking *parking = &core->parking;
-	uint32_t gone = 0;
 
-	if (parking->pass_next == parking->pass_end) {
-		parking->pass_next = 0;
-		parking->pass_end = parking->count;
-		set_count(parking, 0);
-	}
-	while (parking->pass_next < parking->pass_end && gone < PORT_BURST_MAX) {
-		struct parked_request parked = parking->requests[parking->pass_next++];
-
-		if (!may_go(core, &parked)) {
-			keep(parking, &parked);
-			continue;
-		}
-		gone++;
-		parking->since_ms = parked.since_ms;
-		request_watch_unparked(core, parked.mbuf, gone);
-		request_dispatch(core, parked.mbuf, &core_mail(parked.mbuf)->view);
-	}
-	parking->since_ms = 0;
-	request_flush(core);
+	if (parking->pass_next < parking->pass_end)
+		return true;
+	if (likely(parking->looked_at == core->route->serial && core->now_ms < parking->due_ms))
+		return false;
+	parking->pass_next = 0;
+	parking->pass_end = parking->count;
+	set_count(parking, 0);
+	return true;
 }
 
-bool request_unpark(struct core *core)
+struct rte_mbuf *request_park_next(struct core *core)
 {
 	struct core_parking *parking = &core->parking;
 
-	if (likely(parking->looked_at == core->route->serial && core->now_ms < parking->due_ms &&
-		   parking->pass_next == parking->pass_end))
-		return false;
-	pass(core);
+	while (parking->pass_next < parking->pass_end) {
+		struct parked_request parked = parking->requests[parking->pass_next++];
+
+		if (may_go(core, &parked)) {
+			parking->since_ms = parked.since_ms;
+			return parked.mbuf;
+		}
+		keep(parking, &parked);
+	}
+	return NULL;
+}
+
+bool request_park_end_burst(struct core *core)
+{
+	struct core_parking *parking = &core->parking;
+
+	parking->since_ms = 0;
 	if (parking->pass_next < parking->pass_end)
 		return true;
 	parking->looked_at = core->route->serial;

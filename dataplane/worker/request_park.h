@@ -21,10 +21,11 @@
 bool request_park(struct core *core, struct rte_mbuf *mbuf, const struct packet_view *view,
 		  uint32_t partition);
 
-/* Dispatches requests that need wait no longer, PORT_BURST_MAX at most. Returns whether there may be more: then it is called
- * again before anything else is dispatched. To be called at the
- * start of a turn, with core->route and core->now_ms of that turn, when core->parking.count is not 0.
- */
-bool request_unpark(struct core *core);
+/* A pass over the parked requests, in bursts. False: none has to be looked at now. */
+bool request_park_begin_burst(struct core *core);
+/* Takes out the next one that need wait no longer; NULL: the pass is at its end. If it is parked again, its time goes on. */
+struct rte_mbuf *request_park_next(struct core *core);
+/* Returns whether the pass needs another burst. */
+bool request_park_end_burst(struct core *core);
 
 #endif

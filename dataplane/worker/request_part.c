@@ -5,7 +5,7 @@
 #include <sys/param.h>
 
 #include "dataplane/wire/wire_part.h"
-#include "dataplane/replication/copy_core.h"
+#include "dataplane/replication/replication_hooks.h"
 #include "storage/large_read.h"
 
 static_assert(WIRE_PART_SIZE_MIN == LARGE_PIECE_SIZE_MIN &&
@@ -95,10 +95,8 @@ void request_put_part(const struct execution *e)
 		.size = e->op->value_size - WIRE_PUT_PART_SIZE,
 		.bytes = e->op->value + WIRE_PUT_PART_SIZE,
 	};
-	enum status status = STATUS_OK;
+	enum status status = (enum status)replication_room(e->core, key_of(e)->partition);
 
-	if (e->core->lanes.copies)
-		status = (enum status)copy_send_room(e->core, key_of(e)->partition);
 	if (status == STATUS_OK)
 		status = large_upload_put(e->core->shard, key_of(e), &name, &piece);
 	if (status == STATUS_RETRY)

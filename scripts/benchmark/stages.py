@@ -40,9 +40,9 @@ RULES = [
     ("background", r"shard_background|reclaim_poll|partition_command_run", r""),
     ("store", r"", r"storage/"),
     ("reply", r"", r"request_(reply|execute)|packet_build|checksum"),
-    ("reply", r"close_reply|open_reply.*|send_reply|finish|remember|core_send.*", r""),
+    ("reply", r"close_reply|open_reply.*|build_frame|send_reply|finish|remember|core_send.*", r""),
     ("dispatch", r"", r"request_dispatch|core_burst|core_state"),
-    ("turn", r"", r"core_(loop|outbox|mailbox|clock|counters)|partition_command|request_park"),
+    ("turn", r"", r"core_(loop|outbox|mailbox|clock|counters|commands)|partition_command|request_park"),
 ]
 STAGES = list(dict.fromkeys(stage for stage, _, _ in RULES)) + ["other"]
 OTHER_SHARE_MAX = 0.05

@@ -15,6 +15,7 @@
 #include "controlplane/migration/migration_export.h"
 #include "controlplane/migration/migration_import.h"
 #include "controlplane/migration/sync_record.h"
+#include "dataplane/worker/core_commands.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/unit_dataplane.h"
 

@@ -203,12 +203,12 @@ void sim_check_promotion(struct sim *sim, uint32_t index, uint32_t partition, ui
 /* The node's own, and those that its worker waits for. */
 static uint32_t count_copies(const struct sim *sim, const struct sim_node *node, uint32_t partition)
 {
-	const struct core_copies *copies =
-		node->dataplane.node.cores[partition % sim->worker_count]->lanes.copies;
+	const struct replication *replication =
+		node->dataplane.node.cores[partition % sim->worker_count]->replication;
 	uint32_t count = 1;
 
-	for (uint32_t slot = 0; copies && slot < COPY_SLOTS; slot++)
-		count += copies->out[partition].slots[slot].is_needed;
+	for (uint32_t slot = 0; replication && slot < COPY_SLOTS; slot++)
+		count += replication->out[partition].slots[slot].is_needed;
 	return count;
 }
 

@@ -263,7 +263,7 @@ static void close_lanes(void *context, struct sim *sim)
 	sim_run_for(sim, 3000000, NULL);
 	for (uint32_t p = 0; p < sim->worker_count; p++) {
 		CU_ASSERT_FATAL(sim_is_backup(sim->servers[1].node, p));
-		copy_apply_close(node->cores[p]->lanes.copies->apply, p);
+		copy_apply_close(node->cores[p]->replication->apply, p);
 	}
 }
 
@@ -308,7 +308,7 @@ static void refuse_beside_a_cut_bus(void *context, struct sim *sim)
 		const struct unit_node *node = &sim->servers[i].node->dataplane.node;
 
 		for (uint32_t p = 0; p < sim->partition_count; p++)
-			copy_apply_stop(node->cores[p % sim->worker_count]->lanes.copies->apply, p);
+			copy_apply_stop(node->cores[p % sim->worker_count]->replication->apply, p);
 	}
 	sim_run_for(sim, 8000000, NULL);
 	sim_repair(sim);

@@ -67,7 +67,7 @@ static void overflow_lanes(struct sim *sim)
 	const struct unit_node *node = &sim->servers[0].node->dataplane.node;
 
 	for (uint32_t p = 0; p < sim->partition_count; p++) {
-		struct copy_outs *outs = &node->cores[p % sim->worker_count]->lanes.copies->out[p];
+		struct copy_outs *outs = &node->cores[p % sim->worker_count]->replication->out[p];
 
 		for (struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
 			while (out->stream.partition && !out->stream.is_broken)

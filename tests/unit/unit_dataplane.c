@@ -8,6 +8,7 @@
 #include <urcu-qsbr.h>
 
 #include "dataplane/replication/copy_core.h"
+#include "dataplane/worker/core_commands.h"
 #include "dataplane/worker/core_loop.h"
 
 #define WORK_PER_TURN 32u
@@ -57,6 +58,7 @@ void unit_dataplane_destroy(struct unit_dataplane *dataplane)
 static void work(struct core *core)
 {
 	partition_command_run(core, WORK_PER_TURN);
+	core_replicate(core);
 	shard_background(core->shard, core->now_ms, WORK_PER_TURN);
 	core_count(&core->counters, COUNT_HEARTBEATS);
 }

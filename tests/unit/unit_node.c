@@ -13,9 +13,10 @@
 #include "dataplane/wire/wire_partition.h"
 #include "dataplane/replication/copy_core.h"
 #include "dataplane/worker/core_burst.h"
+#include "dataplane/worker/core_commands.h"
 #include "dataplane/worker/core_loop.h"
 #include "dataplane/core/core_outbox.h"
-#include "dataplane/worker/request_park.h"
+#include "dataplane/worker/request_dispatch.h"
 #include "storage/item_memory.h"
 #include "tests/unit/unit.h"
 
@@ -170,7 +171,7 @@ void unit_node_destroy(struct unit_node *node)
 		struct core *core = node->cores[i];
 
 		shard_destroy(core->shard);
-		copy_core_destroy(core->lanes.copies);
+		copy_core_destroy(core->replication);
 		session_table_destroy(core->sessions);
 		replay_table_destroy(core->replay);
 		core_destroy(core);
@@ -205,7 +206,7 @@ static void take_frames(struct unit_node *node, struct core *core)
 /* What the core has to send, its copies included. */
 static void collect(struct unit_node *node, struct core *core)
 {
-	bool has_more = core->lanes.copies != NULL;
+	bool has_more = core->replication != NULL;
 
 	take_frames(node, core);
 	while (has_more) {
@@ -316,6 +317,7 @@ void unit_node_turn(struct unit_node *node)
 		if (is_stalled(node, i))
 			continue;
 		partition_command_run(node->cores[i], 32);
+		core_replicate(node->cores[i]);
 		collect(node, node->cores[i]);
 	}
 	unit_node_settle_once(node);
@@ -329,6 +331,7 @@ void unit_node_command(struct unit_node *node, struct partition_command *command
 	unit_node_submit(node, command);
 	while (!partition_command_is_done(command)) {
 		partition_command_run(core, 32);
+		core_replicate(core);
 		unit_node_settle_once(node);
 	}
 }

@@ -477,7 +477,7 @@ static struct story *fail_over(bool loses_replies, uint64_t age_ms)
 	ask(story, increment(key));
 	for (uint32_t i = 0; i < 300; i++)
 		CU_ASSERT(look_after(story, 10));
-	answer_log_confirm(copy_apply_answers(heir->lanes.copies->apply, 3), heir->now_ms - age_ms);
+	answer_log_confirm(copy_apply_answers(heir->replication->apply, 3), heir->now_ms - age_ms);
 	unit_cluster_believe(&story->cluster, A, 3, A, 3);
 	return story;
 }

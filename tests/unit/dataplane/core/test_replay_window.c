@@ -96,6 +96,17 @@ static void copy_of_a_running_write_waits(void)
 	replay_table_destroy(table);
 }
 
+static void write_with_a_lost_reply_is_not_executed_again(void)
+{
+	struct replay_table *table = make(0, 0, 0);
+	struct replay_ticket ticket;
+
+	CU_ASSERT_EQUAL(begin(table, 1, &ticket), REPLAY_NEW);
+	replay_commit_unknown(table, ticket);
+	CU_ASSERT_EQUAL(begin(table, 1, &ticket), REPLAY_FORGOTTEN);
+	replay_table_destroy(table);
+}
+
 static void refused_write_may_come_again(void)
 {
 	struct replay_table *table = make(0, 0, 0);
@@ -447,6 +458,7 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(copy_gets_the_same_bytes),
 		UNIT_TEST(copy_of_a_running_write_waits),
+		UNIT_TEST(write_with_a_lost_reply_is_not_executed_again),
 		UNIT_TEST(refused_write_may_come_again),
 		UNIT_TEST(refused_write_does_not_revive_an_older_one),
 		UNIT_TEST(sequence_zero_is_never_executed),

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dataplane/replication/copy_core.h"
+#include "dataplane/replication/copy_send.h"
 #include "dataplane/replication/copy_stream.h"
 #include "storage/version.h"
 #include "tests/unit/storage/large_fixture.h"
@@ -476,17 +476,17 @@ static void a_backup_says_in_time_that_it_is_full(void)
 static enum wire_status room_at(struct copy_apply *apply, uint8_t first, uint8_t second)
 {
 	static struct core core;
-	static struct core_copies copies;
+	static struct replication replication;
 	static struct copy_outs outs = { .slots = { { .is_needed = true, .way = 0 },
 						    { .is_needed = true, .way = 1 } },
 					 .slot_end = 2 };
 
-	core.lanes.copies = &copies;
-	copies.out = &outs;
-	copies.apply = apply;
-	copies.is_full = apply != NULL;
-	copies.ways[0].flags = first;
-	copies.ways[1].flags = second;
+	core.replication = &replication;
+	replication.out = &outs;
+	replication.apply = apply;
+	replication.is_full = apply != NULL;
+	replication.ways[0].flags = first;
+	replication.ways[1].flags = second;
 	return copy_send_room(&core, 0);
 }
 

@@ -237,7 +237,7 @@ static void the_next_owner_tells_the_cas_value(void)
 
 static struct answer_log *backup_log(void)
 {
-	return copy_apply_answers(cluster.nodes[BACKUP].cores[0]->lanes.copies->apply, partition);
+	return copy_apply_answers(cluster.nodes[BACKUP].cores[0]->replication->apply, partition);
 }
 
 static void a_touch_that_the_copy_lacks_is_forgotten(void)

@@ -1,20 +1,20 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* When a write that finds its lane full is dropped, and when it is answered RETRY. */
-#include "dataplane/replication/copy_core.h"
+#include "dataplane/replication/copy_wait.h"
 
 #include "tests/unit/unit.h"
 
 #define T0 UINT64_C(1000000)
 
 static struct core core;
-static struct core_copies copies;
+static struct replication replication;
 
 static void begin(void)
 {
-	copies = (struct core_copies){ .way_count = 1 };
-	copies.ways[0] = (struct copy_way){ .lane = copy_lane_create(1472), .copies = 1 };
-	CU_ASSERT_PTR_NOT_NULL_FATAL(copies.ways[0].lane);
-	core.lanes.copies = &copies;
+	replication = (struct replication){ .way_count = 1 };
+	replication.ways[0] = (struct copy_way){ .lane = copy_lane_create(1472), .copies = 1 };
+	CU_ASSERT_PTR_NOT_NULL_FATAL(replication.ways[0].lane);
+	core.replication = &replication;
 	core.behind_ms = 0;
 }
 
@@ -38,7 +38,7 @@ static void only_a_worker_that_is_behind_sheds_and_goes_on_for_a_while(void)
 	CU_ASSERT_TRUE(sheds_at(T0 + 50, false));
 	CU_ASSERT_FALSE(sheds_at(T0 + 200, false));
 	CU_ASSERT_EQUAL(core_counter_read(&core.counters, COUNT_WRITES_SHED), 2);
-	copy_lane_destroy(copies.ways[0].lane);
+	copy_lane_destroy(replication.ways[0].lane);
 }
 
 static void clients_are_told_while_a_backup_is_silent(void)
@@ -47,11 +47,11 @@ static void clients_are_told_while_a_backup_is_silent(void)
 
 	begin();
 	core.behind_ms = T0;
-	CU_ASSERT(copy_lane_ask(copies.ways[0].lane, 1));
-	CU_ASSERT_PTR_NOT_NULL(copy_lane_next(copies.ways[0].lane, T0, &size));
-	copy_lane_tick(copies.ways[0].lane, T0 + 300);
+	CU_ASSERT(copy_lane_ask(replication.ways[0].lane, 1));
+	CU_ASSERT_PTR_NOT_NULL(copy_lane_next(replication.ways[0].lane, T0, &size));
+	copy_lane_tick(replication.ways[0].lane, T0 + 300);
 	CU_ASSERT_FALSE(sheds_at(T0 + 300, false));
-	copy_lane_destroy(copies.ways[0].lane);
+	copy_lane_destroy(replication.ways[0].lane);
 }
 
 int main(void)

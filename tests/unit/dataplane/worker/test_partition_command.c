@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* A worker's commands: in order for each partition, and no partition waits for another. */
-#include "dataplane/core/partition_command.h"
+#include "dataplane/worker/core_commands.h"
 
 #include <errno.h>
 #include <stdlib.h>

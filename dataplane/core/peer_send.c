@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The next hop to a peer, and the headers of what goes there. */
+#include "dataplane/core/peer_send.h"
+
+#include "dataplane/core/request_reply.h"
+
+static void send_arp_request(struct core *core, uint32_t ipv4, uint8_t queue)
+{
+	const struct packet_local *local = &core->shared->local;
+	struct rte_mbuf *mbuf = rte_pktmbuf_alloc(core->shared->pool);
+
+	if (!mbuf)
+		return; /* it is asked again */
+	core_count(&core->counters, COUNT_ARP_QUESTIONS);
+	core_mail(mbuf)->queue = queue;
+	core_send(core, mbuf,
+		  packet_build_arp_request(rte_pktmbuf_mtod(mbuf, uint8_t *), local->mac,
+					   local->ipv4, ipv4));
+}
+
+enum next_hop peer_resolve(struct core *core, const struct route_peer *peer, uint8_t queue,
+			   struct peer_address *address)
+{
+	bool is_known;
+	bool ask;
+
+	if (!peer->neighbor)
+		return NEXT_HOP_NONE;
+	address->token = peer->token_out;
+	is_known = neighbor_find(peer->neighbor, core->now_ms, address->next_hop, &ask);
+	if (unlikely(ask))
+		send_arp_request(core, peer->neighbor->ipv4, queue);
+	return is_known ? NEXT_HOP_KNOWN : NEXT_HOP_ASKED;
+}
+
+void peer_send(struct core *core, struct rte_mbuf *mbuf, const struct peer_address *address,
+	       enum wire_kind kind, size_t payload_size)
+{
+	const struct packet_flow flow =
+		core_flow_to(core, address->ipv4, address->port, address->next_hop);
+	const struct wire_header header = {
+		.kind = (uint8_t)kind,
+		.token = address->token,
+		.map_version = core->route->map_version,
+	};
+
+	wire_header_write(rte_pktmbuf_mtod_offset(mbuf, uint8_t *, PACKET_AT_UDP_PAYLOAD), &header);
+	core_send_flow(core, mbuf, &flow, payload_size, false);
+}

@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Datagrams from a worker to a worker of another node: FORWARDs and stream packets. */
+#ifndef DATAPLANE_CORE_PEER_SEND_H
+#define DATAPLANE_CORE_PEER_SEND_H
+
+#include "dataplane/core/core_state.h"
+
+/* Thread safety: the core's own. */
+
+/* A worker of a peer. */
+struct peer_address {
+	uint32_t ipv4;
+	uint16_t port;
+	uint8_t next_hop[PACKET_MAC_SIZE];
+	uint64_t token; /* of the session with the peer */
+};
+
+enum next_hop {
+	NEXT_HOP_KNOWN,
+	NEXT_HOP_ASKED, /* by ARP: later */
+	NEXT_HOP_NONE,  /* the node is not known well enough, or lost */
+};
+
+/* Fills in the next hop and the token of 'address'. May put an ARP request for the port's 'queue' into core->tx. */
+enum next_hop peer_resolve(struct core *core, const struct route_peer *peer, uint8_t queue,
+			   struct peer_address *address);
+
+/* Sends the datagram of 'payload_size' bytes that stands in 'mbuf', which it takes. Writes all headers, the protocol's too. */
+void peer_send(struct core *core, struct rte_mbuf *mbuf, const struct peer_address *address,
+	       enum wire_kind kind, size_t payload_size);
+
+#endif

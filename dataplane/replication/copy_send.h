@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The owner's side of replication: lanes to peers, what goes there, and what the backups have. */
+#ifndef DATAPLANE_REPLICATION_COPY_SEND_H
+#define DATAPLANE_REPLICATION_COPY_SEND_H
+
+#include "dataplane/replication/replication_state.h"
+
+/* Opens the copy of a partition. False: it has to wait for memory. '*is_ok' tells whether there is a way. */
+bool copy_send_open(struct core *core, struct partition *partition,
+		    const struct partition_command *command, bool *is_ok);
+/* Accepts a copy that is not open. */
+void copy_send_end(struct core *core, struct copy_out *out);
+/* Replies wait for the copy from now on. */
+void copy_send_need(struct core *core, struct copy_out *out);
+/* What the partition's copies have: updates copies->told and their status. */
+void copy_send_renew(struct core *core, uint32_t partition);
+/* Whether this node may answer for the copy's partition without asking. */
+bool copy_send_is_leased(const struct core *core, const struct copy_out *out);
+/* The clock has moved: replies about partitions whose lease is over are looked at from now on. */
+void copy_send_end_leases(struct core *core);
+/* WIRE_OK if this node and the partition's backups have memory for more items. Else WIRE_RETRY if all that have none are freeing some, or WIRE_NO_SPACE. */
+enum wire_status copy_send_room(const struct core *core, uint32_t partition);
+/* A COPIED. Takes 'mbuf'. */
+void copy_send_acknowledge(struct core *core, struct rte_mbuf *mbuf,
+			   const struct packet_view *view);
+/* Tells a backup that 'write' must never be executed. */
+void copy_send_recalled(const struct core *core, struct copy_out *out,
+			const struct recalled_write *write);
+/* Once each turn: walks a part of a partition for a new backup. */
+void copy_send_walk(struct core *core);
+/* When the clock has moved: checks backups, keeps lanes alive. */
+void copy_send_tick(struct core *core);
+/* Puts datagrams into core->tx as long as there is room. */
+void copy_send_transmit(struct core *core);
+
+#endif

@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Where the request path calls replication: before a write, after each operation, before the reply. */
+#ifndef DATAPLANE_REPLICATION_REPLICATION_HOOKS_H
+#define DATAPLANE_REPLICATION_REPLICATION_HOOKS_H
+
+#include "dataplane/wire/wire_meta.h"
+#include "dataplane/wire/wire_opcode.h"
+#include "dataplane/replication/copy_recall.h"
+#include "dataplane/replication/copy_send.h"
+#include "dataplane/replication/copy_wait.h"
+
+/* Replication calls nothing of the request path back. On a node that keeps no copies each of these is one comparison.
+ *
+ * Thread safety: the core's own.
+ */
+
+/* ---- before a write ---- */
+
+enum write_admission {
+	WRITE_ADMITTED,
+	WRITE_PUT_OFF, /* a lane is full: it is to be answered RETRY */
+	WRITE_SHED,    /* the worker is overloaded, too: it is to be dropped */
+};
+
+/* For a request that writes, before any of it is executed. */
+static inline enum write_admission replication_admit(struct core *core,
+						     const struct request *request)
+{
+	if (likely(!core->replication) || copy_wait_may_write(core, request))
+		return WRITE_ADMITTED;
+	return copy_wait_sheds(core, request) ? WRITE_SHED : WRITE_PUT_OFF;
+}
+
+/* Whether a write to another node's partition may be forwarded there. */
+static inline bool replication_may_forward(const struct core *core, uint32_t partition)
+{
+	return !core->replication || copy_recall_may_forward(core, partition);
+}
+
+/* WIRE_OK if the partition and its backups have memory for more items; else the answer to what needs some. */
+static inline enum wire_status replication_room(const struct core *core, uint32_t partition)
+{
+	return core->replication ? copy_send_room(core, partition) : WIRE_OK;
+}
+
+/* Whether the operations of the request are to pass the next two. */
+static inline bool replication_covers(const struct core *core, const struct request *request)
+{
+	return unlikely(core->replication) && request->has_ticket;
+}
+
+/* Refuses operation 'i' of the batch if it may need memory that is not there. */
+static inline void replication_before_write(struct core *core, uint32_t i)
+{
+	enum wire_status room = copy_send_room(core, core->batch.keys.keys[i].partition);
+	struct request_op *op = &core->batch.ops[i];
+	uint8_t opcode;
+
+	if (likely(room == WIRE_OK) || op->refusal != WIRE_OK)
+		return;
+	opcode = wire_meta_opcode(&op->wire);
+	if (wire_opcode_rule(opcode)->is_write && opcode != WIRE_DELETE && opcode != WIRE_FLUSH &&
+	    opcode != WIRE_TOUCH && opcode != WIRE_GET_AND_TOUCH)
+		op->refusal = (uint8_t)room;
+}
+
+/* ---- after each operation ---- */
+
+/* The shard has put the write into the streams. Its 'answer' follows it there. */
+static inline void replication_after_operation(struct core *core, struct request *request,
+					       uint32_t i, const uint8_t *answer)
+{
+	copy_recall_note(core, request, i, answer);
+}
+
+/* ---- before the reply ---- */
+
+/* For a request of several batches, before the batch is emptied: 'answers' are those of its operations. */
+static inline void replication_note_batch(struct core *core, const struct request *request,
+					  const uint8_t *answers)
+{
+	if (core->replication)
+		copy_wait_note(core, request, 0, core->batch.keys.count, answers);
+}
+
+/* Whether the reply has to wait for backups. Then its frame is for replication_hold(), with '*need'. */
+static inline bool replication_before_reply(struct core *core, struct request *request,
+					    struct copy_need *need)
+{
+	if (likely(!core->replication))
+		return false;
+	*need = copy_wait_need(core, request);
+	return need->lanes != 0;
+}
+
+static inline void replication_hold(struct core *core, const struct request *request,
+				    const struct copy_need *need)
+{
+	copy_wait_hold(core, request, need);
+}
+
+#endif

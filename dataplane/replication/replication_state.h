@@ -1,0 +1,153 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A worker's replication: the streams that it sends to backups, those that it applies, and replies that wait. */
+#ifndef DATAPLANE_REPLICATION_REPLICATION_STATE_H
+#define DATAPLANE_REPLICATION_REPLICATION_STATE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "dataplane/core/core_state.h"
+#include "dataplane/replication/copy_apply.h"
+#include "dataplane/replication/copy_lane.h"
+#include "dataplane/replication/copy_pace.h"
+#include "dataplane/replication/copy_status.h"
+#include "dataplane/replication/copy_stream.h"
+#include "dataplane/replication/reply_hold.h"
+
+/*      client            owner's worker                       the other node's worker
+ *        | SET             |                                     |
+ *        |---------------->| executes it                         |
+ *        |                 | COPY {what was written in this turn}|
+ *        |                 |------------------------------------>| does it again
+ *        |                 |                   COPIED {number}   |
+ *        |             OK  |<------------------------------------|
+ *        |<----------------| the reply has waited
+ *
+ * A reply tells of the newest version that is in it; it waits while the copy may lack that. So a read waits, too, when it would tell what could still
+ * be lost. NOT_FOUND has no version: it tells of the partition's last removal, or of the time. A CAS value is no version: see copy_wait_version().
+ *
+ * A worker has a struct replication once its node keeps copies; without one nothing here costs more than a comparison.
+ *
+ * Thread safety: the worker alone, but for the functions that say otherwise.
+ */
+
+/* Lanes of a worker: one for each worker of another node that its copies go to. */
+#define COPY_WAYS_MAX 32u
+#define COPY_WAY_NONE UINT8_MAX
+
+/* Where a lane leads, and who waits for it. */
+struct copy_way {
+	struct copy_lane *lane;  /* NULL: the place was never used */
+	struct reply_hold *held; /* replies that wait for this lane first */
+	struct copy_life life;   /* by what is sent to it */
+	uint16_t port;           /* UDP, of its worker */
+	uint32_t lane_id;
+	uint32_t copies;               /* that go this way */
+	uint32_t needed;               /* of those, by replies */
+	uint32_t refused;              /* of those, by the other node */
+	bool is_changed;               /* a copy has ended: who waited for it may go */
+	bool is_tight;                 /* too little room: partitions rest */
+	uint8_t flags;                 /* of the other node's last COPIED */
+	const struct route_peer *peer; /* by the routes of 'peer_serial'; NULL: not known now */
+	uint64_t peer_serial;
+};
+
+/* One copy of a partition of this worker that goes to another node. */
+struct copy_out {
+	struct copy_stream stream;
+	struct copy_status status;
+	uint8_t way; /* COPY_WAY_NONE: no copy is open */
+	bool is_needed;
+	bool is_checked;       /* the check behind the walk was sent, */
+	uint64_t checked_turn; /* in this turn */
+	uint64_t checked_ms;   /* likewise, or a later one */
+	uint64_t needed_turn;  /* the first one whose replies wait */
+	uint64_t marked_turn;  /* when this is done, the copy has all up to ... */
+	uint64_t marked_version;
+	uint64_t walk_at_us;    /* the walk waits until then, to keep to its rate */
+	uint64_t recalled_next; /* position in the recall list, of those that the copy lacks */
+};
+
+/* All copies of a partition. */
+struct copy_outs {
+	uint32_t slot_end; /* no copy is open in this slot or a later one */
+	uint64_t lost_ms;  /* when another node last took it without a hand-over */
+	uint64_t
+		lost_turn; /* replies up to this turn are dropped: another node owns the partition */
+	struct copy_out slots[COPY_SLOTS];
+};
+
+static inline const struct copy_out *copy_outs_end(const struct copy_outs *outs)
+{
+	return outs->slots + outs->slot_end;
+}
+
+/* COPYs of a turn: those of a burst from the port, and some by mail. More are forgotten, and sent again. */
+#define COPY_ARRIVALS_MAX (4u * PORT_BURST_MAX)
+
+struct copy_arrival {
+	struct rte_mbuf *mbuf;
+	const struct packet_view *view;
+	struct copy_source *source; /* whom to answer; NULL: nobody */
+	bool is_done;
+};
+
+/* What a reply has to wait for. */
+struct copy_need {
+	uint64_t lanes;
+	uint16_t partition;
+	bool has_no_room; /* it cannot wait */
+};
+
+struct replication {
+	uint64_t turn;
+	struct copy_settings settings;
+	struct copy_pace pace;
+	uint64_t leases_ms; /* when they were last looked at */
+	uint64_t
+		lost_turn; /* a partition was lost then: replies up to it that tell of several are dropped */
+	uint64_t *
+		told; /* by partition: replies about newer versions are looked at; UINT64_MAX: none are */
+	struct copy_outs *out;  /* by partition */
+	struct copy_need noted; /* of the request that is being executed, up to now */
+	uint32_t
+		admitted_size; /* bytes of records of the requests that were let in since the last turn */
+	struct copy_way ways[COPY_WAYS_MAX];
+	uint32_t way_count; /* places that were ever used, the first ones */
+	uint32_t lanes_begun;
+	uint32_t open_count;    /* copies */
+	uint32_t sending_count; /* of those, COPY_SENDING */
+	uint32_t walk_next;     /* the partition that is looked at next */
+	uint32_t check_next;
+	uint64_t ticked_ms;
+	uint64_t shedding_until_ms;
+	uint64_t all_turned_ms;           /* when each worker was last seen to have made a turn */
+	uint64_t beats[WORKER_COUNT_MAX]; /* their heartbeats then */
+
+	struct recall_list *recalled;
+	struct copy_apply *apply;
+	bool is_full; /* this node, as of the last turn */
+	uint32_t arrival_count;
+	struct copy_arrival arrivals[COPY_ARRIVALS_MAX]; /* in this turn */
+
+	/* Memory for one more lane, made by the housekeeping thread when it is wanted. Naturally atomic. */
+	struct copy_lane *spare_lane;
+	struct reply_hold *spare_held;
+	uint32_t wants_spare;
+};
+
+/* Whether core->tx takes one frame more, and perhaps an ARP request. */
+static inline bool replication_may_send(const struct core *core)
+{
+	return core->tx_count + 2 <= CORE_TX_MAX;
+}
+
+/* The queue for a packet that is no answer. */
+static inline uint8_t replication_queue(const struct core *core)
+{
+	const struct port *port = core->shared->port;
+
+	return port && core->index < port->queues ? (uint8_t)core->index : 0;
+}
+
+#endif
