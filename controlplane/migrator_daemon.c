@@ -10,7 +10,7 @@
 #include <stdlib.h>
 
 #include "controlplane/migration/give_way.h"
-#include "controlplane/migration/sync_links.h"
+#include "controlplane/sync/sync_links.h"
 #include "dataplane/core/core_clock.h"
 
 static_assert(OPTION_MIGRATION_JOBS_MAX <= MIGRATION_JOBS_MAX, "as many as an operator asks for");
@@ -20,8 +20,6 @@ static_assert(OPTION_MIGRATION_THREADS_MAX <= COURIER_COUNT_MAX, "likewise");
 #define LINKS_TICK_MS 100u
 /* Frames from this size on are batches: the thread gives way after each. */
 #define BATCH_SIZE_MIN 16384u
-/* Of the workers, for new backups, unless migration.cpu says otherwise. */
-#define BACKUP_CPU_PERMILLE 500u
 
 /* Buffers up to this size come from the heap, not from a mapping of their own. */
 #define HEAP_BUFFER_SIZE_MAX (16 << 20)
@@ -290,6 +288,7 @@ static int create_migrator(struct migrator_daemon *daemon)
 		.log = daemon->options.log,
 		.source_max = source_max(options),
 		.target_max = options->migration_jobs,
+		.backlog_max = (uint32_t)(options->migration_ring / 2),
 		.ring_size = options->migration_ring,
 		.memory_size =
 			options->storage_eviction == EVICTION_NONE ? options->storage_memory : 0,
@@ -300,9 +299,6 @@ static int create_migrator(struct migrator_daemon *daemon)
 	migrator.migration.window = window_of(options, migrator.migration.batch_size);
 	migrator.migration.bytes_per_s = options->migration_rate;
 	migrator.migration.cpu_permille = cpu_permille_of(options);
-	migrator.backup_cpu_permille = options->migration_cpu == OPTION_AUTO
-					       ? BACKUP_CPU_PERMILLE
-					       : cpu_permille_of(options);
 	return migrator_create(&daemon->migrator, &migrator);
 }
 

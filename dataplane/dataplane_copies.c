@@ -34,6 +34,7 @@ void dataplane_copy_status(const struct dataplane *dp, uint32_t partition, uint3
 	if (way == COPY_WAY_NONE)
 		return;
 	status->state = __atomic_load_n(&from->state, __ATOMIC_ACQUIRE);
+	status->refusal = __atomic_load_n(&from->refusal, __ATOMIC_RELAXED);
 	status->copy = __atomic_load_n(&from->copy, __ATOMIC_RELAXED);
 	status->version_acked = __atomic_load_n(&from->version_acked, __ATOMIC_RELAXED);
 	status->items_sent = __atomic_load_n(&from->items_sent, __ATOMIC_RELAXED);
@@ -64,21 +65,23 @@ void dataplane_set_backups(struct dataplane *dp, uint32_t partition, uint32_t co
 		__atomic_store_n(&dp->shared->backups[partition], (uint8_t)count, __ATOMIC_RELAXED);
 }
 
-int dataplane_keep_copies(struct dataplane *dp, const struct copy_settings *settings)
+int dataplane_keep_copies(struct dataplane *dp, const struct copy_settings *settings,
+			  bool has_backups)
 {
 	int result = 0;
 
 	for (uint32_t i = 0; i < dp->options.worker_count && result == 0; i++)
-		result = copy_core_prepare(dp->workers[i].core, settings);
-	dp->keeps_copies = result == 0;
+		result = copy_core_prepare(dp->workers[i].core, settings, has_backups);
+	dp->keeps_copies |= has_backups && result == 0;
 	return result;
 }
 
-void dataplane_set_copy_pace(struct dataplane *dp, uint64_t bytes_per_s, uint32_t cpu_permille)
+void dataplane_set_walk_pace(struct dataplane *dp, uint64_t bytes_per_s, uint32_t cpu_permille)
 {
 	uint32_t workers = dp->options.worker_count;
+	uint32_t permille = cpu_permille != 0 ? cpu_permille : 500;
 
 	for (uint32_t i = 0; i < workers; i++)
 		copy_pace_set(&dp->workers[i].core->replication->pace, bytes_per_s,
-			      (cpu_permille + workers - 1) / workers);
+			      (permille + workers - 1) / workers);
 }

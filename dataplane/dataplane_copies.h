@@ -35,13 +35,16 @@ enum peer_reach dataplane_peer_reach(const struct dataplane *dataplane, uint32_t
 /* So many backups of the partition are in step: 0 until this is called. Workers know it before they get a later command. */
 void dataplane_set_backups(struct dataplane *dataplane, uint32_t partition, uint32_t count);
 
-/* Prepares all workers for copies. Commands about them may follow once the workers go by routes that are set after this call. 0 or -ENOMEM. */
-int dataplane_keep_copies(struct dataplane *dataplane, const struct copy_settings *settings);
-
-/* What is there when a copy is opened is sent with so many bytes per second at most. While there are requests, all copies together take that
- * share of one CPU at most. 0 = no limit. After dataplane_keep_copies().
+/* Prepares all workers for copies. Commands about them may follow once the workers go by routes that are set after this call. 
+ * Only with 'has_backups' requests pay for that, and replies may wait; it stays so. 0 or -ENOMEM.
  */
-void dataplane_set_copy_pace(struct dataplane *dataplane, uint64_t bytes_per_s,
+int dataplane_keep_copies(struct dataplane *dataplane, const struct copy_settings *settings,
+			  bool has_backups);
+
+/* A walk (replication/legacy/) sends so many bytes per second at most. While there are requests, all copies together take that
+ * share of one CPU at most. 0 = no limit, and half of a CPU. After dataplane_keep_copies().
+ */
+void dataplane_set_walk_pace(struct dataplane *dataplane, uint64_t bytes_per_s,
 			     uint32_t cpu_permille);
 
 #endif

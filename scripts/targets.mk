@@ -241,7 +241,7 @@ clean: ## remove build/
 .PHONY: simulation gossip-cost
 
 # They start first, so that no CPU is idle at the end.
-SIMULATION_LONGEST := %/test_sim %/test_failpoints
+SIMULATION_LONGEST := %/test_sim %/test_copies %/test_disks
 
 simulation: $(SIMULATION_TEST_BIN) ## run the tests that simulate many nodes in virtual time (ALL_SEEDS=1: as make check does)
 	scripts/run-units $(filter $(SIMULATION_LONGEST),$^) $(filter-out $(SIMULATION_LONGEST),$^)
@@ -294,7 +294,7 @@ mutants = $(patsubst %,$(BUILD)/controls/%/simulate,$(1))
 UNIT_CONTROLS := $(patsubst tests/controls/%.patch,%,$(shell grep -ls '^Run: unit ' tests/controls/*.patch))
 CONTROL_UNITS := $(patsubst %.c,$(BUILD)/%,$(foreach name,$(UNIT_CONTROLS),$(call unit_of_control,$(name))))
 CONTROLS := $(patsubst tests/controls/%.patch,%,$(sort $(wildcard tests/controls/*.patch)))
-CONTROLS_CHEAP := replay-window held read-barrier
+CONTROLS_CHEAP := replay-window held legacy-read-barrier
 
 CONTROL_PROGRAMS := $(BUILD)/simulate $(BUILD)/failpoints $(BUILD)/handover
 KEEPERS_CONTROLS := $(patsubst tests/controls/%.patch,$(BUILD)/controls/%/keepers,$(shell grep -ls '^Run: keepers ' tests/controls/*.patch))

@@ -19,8 +19,8 @@
  * an upload is of a fixed size in memory besides them. Nobody can find its parts before the manifest is published. Parts of an upload that
  * ends otherwise are removed; so is the rest of one that nobody goes on with for LARGE_UPLOAD_IDLE_MS.
  *
- * While a partition is copied to another node, parts go the way of all writes. They are refused for a moment when the ring that
- * takes them is half full: large values can slow down, but not fail, the copy. The copy's node knows nothing of the upload: it
+ * While a partition is copied to another node, parts go the way of all writes. They are refused for a moment when
+ * partition_export_has_room() says so. The copy's node knows nothing of the upload: it
  * has to begin again there, and its parts are removed (large_check.h). So it is after every change of the partition's epoch.
  *
  * Thread safety: the owner core alone.

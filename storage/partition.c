@@ -365,10 +365,22 @@ void partition_tell_parts_removed(struct partition *partition, uint64_t id, uint
 		partition->listener->parts_removed(partition->listener, id, count, version);
 }
 
-void partition_begin_copy(struct partition *partition)
+void partition_begin_copy(struct partition *partition, bool is_merging)
 {
 	partition_begin_import(partition);
 	partition->is_copy = true;
+	partition->is_merging = is_merging;
+}
+
+bool partition_is_merging(const struct partition *partition)
+{
+	return partition->is_merging;
+}
+
+void partition_end_merging(struct partition *partition)
+{
+	partition->is_merging = false;
+	partition->is_flushing |= partition->tombstones > 0;
 }
 
 void partition_become_copy(struct partition *partition)
@@ -444,6 +456,7 @@ void partition_finalize_import(struct partition *partition, uint32_t epoch, uint
 	partition_set_epoch(partition, epoch);
 	partition->mode = PARTITION_LIVE;
 	partition->is_copy = false;
+	partition->is_merging = false;
 }
 
 void partition_drop_open(const struct partition *partition, struct partition_scan *scan)
@@ -460,6 +473,7 @@ bool partition_drop_close(struct partition *partition, const struct partition_sc
 	if (is_dropped) {
 		partition->mode = PARTITION_LIVE;
 		partition->is_copy = false;
+		partition->is_merging = false;
 		set_flushed(partition, 0, 0);
 	}
 	return is_dropped;

@@ -94,8 +94,13 @@ void partition_finalize_import(struct partition *partition, uint32_t epoch, uint
 
 /* --- Copies of other nodes' partitions: see shard_copy.h. All (owner). --- */
 
-/* From LIVE to STAGING, for a copy. The partition is empty. partition_finalize_import() ends it, too. */
-void partition_begin_copy(struct partition *partition);
+/* From LIVE to STAGING, for a copy. The partition is empty. partition_finalize_import() ends it, too. While it 'is_merging', the batches of a scan and
+ * the owner's writes come in any order: the newer version of a key wins, and removals leave tombstones.
+ */
+void partition_begin_copy(struct partition *partition, bool is_merging);
+bool partition_is_merging(const struct partition *partition);
+/* To be called through shard_end_merging(). */
+void partition_end_merging(struct partition *partition);
 /* The same for a partition that this node has owned: it keeps its items. */
 void partition_become_copy(struct partition *partition);
 bool partition_is_copy(const struct partition *partition);

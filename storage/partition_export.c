@@ -3,59 +3,24 @@
 #include "storage/partition_export.h"
 
 #include <assert.h>
-#include <errno.h>
-#include <stdlib.h>
 #include <urcu-qsbr.h>
 
+#include "storage/counter.h"
 #include "storage/partition_layout.h"
 #include "storage/partition_listener.h"
 
-struct partition_export {
-	_Alignas(64)
-		uint32_t cursor;   /* first slot not yet passed: naturally atomic, the scanner's */
-	_Alignas(64) uint32_t end; /* first slot the scan leaves out; constant since the begin */
-	struct delta_ring *ring;
-};
-
-int partition_export_create(struct partition_export **result, size_t ring_size)
-{
-	struct partition_export *export = aligned_alloc(64, sizeof(*export));
-	int error;
-
-	*result = NULL;
-	if (!export)
-		return -ENOMEM;
-	*export = (struct partition_export){ 0 };
-	error = delta_ring_create(&export->ring, ring_size);
-	if (error != 0) {
-		free(export);
-		return error;
-	}
-	*result = export;
-	return 0;
-}
-
-void partition_export_destroy(struct partition_export *export)
-{
-	if (!export)
-		return;
-	delta_ring_destroy(export->ring);
-	free(export);
-}
-
-struct delta_ring *partition_export_ring(const struct partition_export *export)
-{
-	return export->ring;
-}
-
 /* --- The owner --- */
 
-void partition_begin_export(struct partition *partition, struct partition_export *export)
+void partition_begin_export(struct partition *partition, struct partition_export *export,
+			    uint64_t since)
 {
 	assert(!partition->export);
-	export->cursor = 0;
-	export->end = (uint32_t)partition->slot_count;
-	__atomic_store_n(&partition->export, export, __ATOMIC_RELEASE);
+	partition->export = export;
+	partition->scan_cursor = 0;
+	partition->scan_end = (uint32_t)partition->slot_count;
+	partition->scan_since = since;
+	partition->is_scan_flushed = false;
+	counter_subtract(&partition->shipped, partition->shipped);
 	partition_note_watchers(partition);
 	if (partition->flush_at_ms != 0)
 		partition_export_flush(partition, partition->version_last, partition->flush_at_ms);
@@ -63,7 +28,7 @@ void partition_begin_export(struct partition *partition, struct partition_export
 
 void partition_end_export(struct partition *partition)
 {
-	__atomic_store_n(&partition->export, NULL, __ATOMIC_RELAXED);
+	partition->export = NULL;
 	partition_note_watchers(partition);
 }
 
@@ -74,40 +39,55 @@ struct partition_export *partition_export_of(const struct partition *partition)
 
 bool partition_is_key_migrated(const struct partition *partition, uint32_t slot)
 {
-	const struct partition_export *export = partition->export;
-
-	return slot < __atomic_load_n(&export->cursor, __ATOMIC_RELAXED) || slot >= export->end;
+	return slot < __atomic_load_n(&partition->scan_cursor, __ATOMIC_RELAXED) ||
+	       slot >= partition->scan_end || partition->is_scan_flushed;
 }
 
 bool partition_export_has_room(const struct partition *partition)
 {
 	const struct partition_listener *listener = partition->listener;
+	struct partition_export *export = partition->export;
 
-	return (!partition->export || delta_ring_is_half_empty(partition->export->ring)) &&
+	return (!export || !export->has_room || export->has_room(export)) &&
 	       (!listener || listener->has_room(listener));
 }
 
+uint64_t partition_export_shipped(const struct partition *partition)
+{
+	return counter_read(&partition->shipped);
+}
+
+static void ship(struct partition *partition, const struct record *record)
+{
+	counter_add(&partition->shipped, 1);
+	partition->export->ship(partition->export, record);
+}
+
+/* After an earlier scan the target may have any key, wherever the cursor is. */
 void partition_export_write(struct partition *partition, const struct item *item, uint64_t removal)
 {
 	struct record record = removal ? record_of_removal(item, removal) : record_of_item(item);
 
 	__atomic_thread_fence(__ATOMIC_SEQ_CST);
-	if (partition_is_key_migrated(partition, item->slot))
-		delta_ring_put(partition->export->ring, &record);
+	if (partition_is_key_migrated(partition, item->slot) ||
+	    (removal && partition->scan_since != 0))
+		ship(partition, &record);
 }
 
 void partition_export_flush(struct partition *partition, uint64_t version, uint64_t at_ms)
 {
 	struct record record = record_of_flush(version, at_ms);
 
-	delta_ring_put(partition->export->ring, &record);
+	if (at_ms == 0)
+		__atomic_store_n(&partition->is_scan_flushed, true, __ATOMIC_RELAXED);
+	ship(partition, &record);
 }
 
 /* --- The scanner --- */
 
 void partition_mark_key_migrated(struct partition *partition, uint32_t slot)
 {
-	__atomic_store_n(&partition->export->cursor, slot + 1, __ATOMIC_RELAXED);
+	__atomic_store_n(&partition->scan_cursor, slot + 1, __ATOMIC_RELAXED);
 	__atomic_thread_fence(__ATOMIC_SEQ_CST);
 }
 
@@ -122,38 +102,45 @@ static void prefetch_item(const struct partition *partition, uint32_t slot)
 	__builtin_prefetch((const uint8_t *)slot_item(word) + 64);
 }
 
-static bool is_live(const struct item *item, uint64_t flushed)
+static bool is_wanted(const struct item *item, uint64_t since)
 {
-	return item->version > flushed &&
-	       !(item_flags(item) & ITEM_TOMBSTONE);
+	return item->version >= since && !(item_flags(item) & ITEM_TOMBSTONE);
+}
+
+/* Who has read an item that was published after a flush sees that there was one. */
+static bool is_flushed(const struct partition *partition)
+{
+	__atomic_thread_fence(__ATOMIC_ACQUIRE);
+	return __atomic_load_n(&partition->is_scan_flushed, __ATOMIC_RELAXED);
 }
 
 uint32_t partition_export_take(struct partition *partition, uint32_t slot_max,
 			       const struct item **items)
 {
-	const struct partition_export *export = partition->export;
-	uint32_t first = export->cursor;
-	uint32_t left = export->end - first;
+	uint32_t first = partition->scan_cursor;
+	uint32_t left = partition->scan_end - first;
 	uint32_t end = first + (slot_max < left ? slot_max : left);
-	uint64_t flushed = partition_flushed(partition);
+	uint64_t since = partition_flushed(partition) + 1;
 	uint32_t count = 0;
 
 	if (first == end)
 		return 0;
-	for (uint32_t slot = end; slot < export->end && slot - end < slot_max; slot++)
+	if (since < partition->scan_since)
+		since = partition->scan_since;
+	for (uint32_t slot = end; slot < partition->scan_end && slot - end < slot_max; slot++)
 		prefetch_item(partition, slot);
 	partition_mark_key_migrated(partition, end - 1);
 	for (uint32_t slot = first; slot < end; slot++) {
 		uintptr_t word =
 			__atomic_load_n(partition_slot_at(partition, slot), __ATOMIC_CONSUME);
 
-		if (slot_has_item(word) && is_live(slot_item(word), flushed))
+		if (slot_has_item(word) && is_wanted(slot_item(word), since))
 			items[count++] = slot_item(word);
 	}
-	return count;
+	return is_flushed(partition) ? 0 : count;
 }
 
 bool partition_export_is_done(const struct partition *partition)
 {
-	return partition->export->cursor >= partition->export->end;
+	return partition->scan_cursor >= partition->scan_end || is_flushed(partition);
 }

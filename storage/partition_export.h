@@ -8,36 +8,37 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "storage/delta_ring.h"
 #include "storage/item.h"
 #include "storage/partition.h"
+#include "storage/record.h"
 
 /* While a partition migrates, its owner serves on and another thread, the scanner, walks its slots
  * once, up to those that were in use at the beginning. A key whose slot the scan has passed, or
- * will never reach, is "migrated": each write to it, and each removal, is copied into the delta
- * ring. So scan and deltas together are the partition, whatever happens in between:
+ * will never reach, is "migrated": each write to it, and each removal, is shipped by the
+ * owner. So scan and shipped writes together are the partition, whatever happens in between:
  *
  *      slots:   0 ........ cursor ............ end ............
  *               | migrated |  the scan's, yet  | migrated     |
  *
- * Nothing falls between scan and ring:
+ * Nothing falls between the two:
  *
  *      owner, writing slot s            scanner, passing slot s
  *      1  slots[s] = item               1  cursor = s + 1
  *      2  full fence                    2  full fence
  *      3  read cursor: s < cursor?      3  read slots[s]
- *         then copy into the ring
+ *         then ship the write
  *
  * Of two full fences one comes first in the single order of all of them. If it is the owner's, the
  * scanner's read sees the item, or a later one, of which the same is true. If it is the scanner's,
- * the owner's read sees the cursor behind s, and the write goes into the ring. Both may happen: the
+ * the owner's read sees the cursor behind s, and the write is shipped. Both may happen: the
  * record arrives twice, and versions make that harmless. A removal is a write of "nothing": either
- * the scanner finds the slot without the item, or the ring gets a tombstone. Writes before the
+ * the scanner finds the slot without the item, or a tombstone is shipped. Writes before the
  * export began are before it in the owner's program order, and the scanner begins after the owner
  * said so.
  *
- * A flush goes into the ring wherever the cursor is. The target removes what is older, and takes no older record any more: the scanner may
- * have read an item just before it was flushed. A flush that is yet to come goes into the ring when the export begins.
+ * A flush is shipped wherever the cursor is, and ends the scan: every key is migrated from then on. So no scanned item is newer than a flush that the
+ * target has yet to get. It takes no older record after the flush: the scanner may have read an item just before. A flush that is yet to come is
+ * shipped when the export begins.
  *
  * A key that is removed and inserted again may change its slot across the cursor in either
  * direction; each of its writes obeys the rule for the slot it was made in, and the newest version
@@ -46,16 +47,19 @@
  * Thread safety: functions marked (owner) are called by the worker that owns the partition, those
  * marked (scanner) by one other thread, a registered RCU reader, between the owner's begin and end.
  */
-struct partition_export;
+struct partition_export {
+	/* Called within the write. It must not write to the shard. */
+	void (*ship)(struct partition_export *export, const struct record *record);
+	/* Whether parts of large values may be written now; NULL = always. */
+	bool (*has_room)(struct partition_export *export);
+};
 
-/* An export whose ring has 'ring_size' bytes, see delta_ring_create(). 0, -ENOMEM or -EINVAL. */
-int partition_export_create(struct partition_export **export, size_t ring_size);
-/* After partition_end_export(), or before the begin. Accepts NULL. */
-void partition_export_destroy(struct partition_export *export);
-
-/* From now on writes are watched (owner). The partition has no other export. */
-void partition_begin_export(struct partition *partition, struct partition_export *export);
-/* The owner touches the export no more; without an export it does nothing (owner). */
+/* From now on writes are shipped (owner). The scan leaves out items that are older than the version 'since'. The partition has no other export, and
+ * no scanner of an earlier one.
+ */
+void partition_begin_export(struct partition *partition, struct partition_export *export,
+			    uint64_t since);
+/* Nothing is shipped any more; without an export it does nothing (owner). A scanner may still finish its batch. */
 void partition_end_export(struct partition *partition);
 
 /* NULL: it has none (owner). */
@@ -77,16 +81,14 @@ void partition_mark_key_migrated(struct partition *partition, uint32_t slot);
 uint32_t partition_export_take(struct partition *partition, uint32_t slot_max,
 			       const struct item **items);
 
-/* Whether every slot was passed (scanner). */
+/* Whether every slot was passed, or a flush has ended the scan (scanner). */
 bool partition_export_is_done(const struct partition *partition);
 
-/* Whether the parts of large values may be written now: not while the ring of an export is half full, so that the writes that
- * cannot be put off find room (owner).
- */
+/* Whether the parts of large values may be written now: they must leave room for the writes that cannot be put off (owner). */
 bool partition_export_has_room(const struct partition *partition);
 
-/* What the owner puts in and the scanner takes out. */
-struct delta_ring *partition_export_ring(const struct partition_export *export);
+/* Records that were shipped since the export began. Any thread. */
+uint64_t partition_export_shipped(const struct partition *partition);
 
 /* --- For partition.c --- */
 

@@ -55,12 +55,20 @@ struct partition {
 	uint8_t mode;          /* enum partition_mode */
 	bool is_flushing;      /* flushed items may be in its slots */
 	bool is_copy;          /* staging; another node owns it */
+	bool is_merging;       /* see partition_begin_copy() */
 	bool is_resting;       /* see partition_rest() */
 	struct partition_export *export; /* NULL: it is not migrating */
 	struct partition_listener *listener; /* NULL: nobody listens */
 	uint64_t sequence_first;             /* see version_first_sequence() */
 	uint64_t former_version; /* items up to this version expire by a clock that has reached at least ... */
 	uint64_t former_clock_ms; /* ... this: that of the partition's former owner. Naturally atomic, as is that */
+
+	/* The scan of partition_export.h. */
+	uint64_t scan_since;
+	uint32_t scan_end;    /* the first slot that it leaves out */
+	bool is_scan_flushed; /* naturally atomic */
+	_Alignas(64) uint64_t shipped;
+	_Alignas(64) uint32_t scan_cursor; /* the first slot not yet passed: naturally atomic, the scanner's */
 };
 
 static_assert(offsetof(struct partition, tombstones) == 64, "one cache line for writes");

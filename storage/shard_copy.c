@@ -113,6 +113,23 @@ static bool is_in_order(const struct partition *partition, const struct copied_w
 	       version > partition_flushed(partition);
 }
 
+/* The scan may yet bring an older item of the key, or have brought a newer one. A part of a large value is an item like any other. */
+static enum status merge(struct shard *shard, struct shard_batch *batch, uint32_t i,
+			 const struct copied_write *write)
+{
+	struct record record = write->record;
+
+	if (write->kind == COPIED_TOUCH || write->kind == COPIED_PARTS)
+		return STATUS_BAD_REQUEST;
+	record.is_tombstone = write->kind == COPIED_REMOVE;
+	return shard_merge(shard, batch, i, &record, true);
+}
+
+static bool changes_items(enum copied_kind kind)
+{
+	return kind <= COPIED_PARTS && kind != COPIED_FLUSH;
+}
+
 static enum status write_one(struct shard *shard, struct shard_batch *batch, uint32_t i,
 			     const struct copied_write *write)
 {
@@ -123,6 +140,8 @@ static enum status write_one(struct shard *shard, struct shard_batch *batch, uin
 	assert(partition_is_copy(partition));
 	if (!is_in_order(partition, write))
 		return STATUS_BAD_REQUEST;
+	if (partition_is_merging(partition) && changes_items(write->kind))
+		return merge(shard, batch, i, write);
 	switch (write->kind) {
 	case COPIED_PUT:
 		status = put(shard, batch, i, record);

@@ -9,9 +9,9 @@
 #include "storage/record.h"
 #include "storage/shard.h"
 
-/* The owner's worker tells each write in order (partition_listener.h), and between them what was there before, item by item. Whoever does them in that
- * order, each once, has the owner's partition: the last word about a key is the truth. In between nothing happens to a copy by itself: it neither
- * expires nor evicts.
+/* A copy begins by merging what partition_export.h scans and ships. Once it is equal to its partition, the owner's worker tells each write in order
+ * (partition_listener.h). Whoever does them in that order, each once, has the owner's partition: the last word about a key is the truth. In between
+ * nothing happens to a copy by itself: it neither expires nor evicts.
  *
  * Thread safety: the owner core of the shard alone.
  */
@@ -40,6 +40,9 @@ struct copied_write {
  */
 uint32_t shard_copy_writes(struct shard *shard, const struct copied_write *writes, uint32_t count,
 			   enum status *status);
+
+/* The copy has all batches of the scan, and takes writes in order from now on. Its tombstones are swept in the background. */
+void shard_end_merging(struct shard *shard, struct partition *partition);
 
 /* A shard that may not evict keeps a reserve, because it cannot refuse a write that the owner has executed. */
 enum copy_room {

@@ -85,6 +85,19 @@ void shard_flush_due(struct shard *shard, uint64_t now_ms)
 
 /* ---- the sweep ---- */
 
+void shard_end_merging(struct shard *shard, struct partition *partition)
+{
+	if (!partition_is_merging(partition))
+		return;
+	shard->flushes.left -= partition_is_flushing(partition);
+	partition_end_merging(partition);
+	shard->flushes.left += partition_is_flushing(partition);
+	/* a sweep that is under way may have passed tombstones */
+	if (shard->partitions[shard->flushes.next] == partition)
+		shard->flushes.is_open = false;
+	publish(shard);
+}
+
 static void sweep_next_partition(struct shard *shard)
 {
 	shard->flushes.next = (shard->flushes.next + 1) % shard->owned_count;
@@ -115,7 +128,8 @@ static void sweep_slots(struct shard *shard, struct partition *partition, uint32
 	for (uint32_t i = 0; i < count; i++) {
 		struct item *item = (struct item *)items[i]; /* the owner may write it */
 
-		if (item->version <= shard->flushes.version)
+		if (item->version <= shard->flushes.version ||
+		    ((item_flags(item) & ITEM_TOMBSTONE) && !partition_is_merging(partition)))
 			shard_unpublish(shard, partition, item, shard_digest_of(shard, item), 0);
 	}
 }

@@ -52,8 +52,8 @@ static bool may_repeat_a_key(const struct shard_batch *batch)
 	return is_repeated;
 }
 
-static enum status apply_one(struct shard *shard, struct shard_batch *batch, uint32_t i,
-			     const struct record *record, bool may_repeat)
+enum status shard_merge(struct shard *shard, struct shard_batch *batch, uint32_t i,
+			const struct record *record, bool may_repeat)
 {
 	struct partition *partition = shard->by_number[batch->keys[i].partition];
 	struct item *old = shard_batch_item(shard, batch, i);
@@ -113,7 +113,8 @@ uint32_t shard_apply(struct shard *shard, struct partition *partition, const str
 	while (applied < count && *status == STATUS_OK) {
 		/* the source may have read it just before it was flushed */
 		if (version_is_newer(records[applied].version, partition_flushed(partition)))
-			*status = apply_one(shard, &batch, applied, &records[applied], may_repeat);
+			*status =
+				shard_merge(shard, &batch, applied, &records[applied], may_repeat);
 		applied += *status == STATUS_OK;
 	}
 	return applied;

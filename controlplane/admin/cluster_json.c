@@ -152,6 +152,20 @@ json_t *cluster_json(struct cluster *cluster)
 			 (int)cluster_claims_pending(cluster));
 }
 
+/* Moves, and new backups: their owner sends them, and any other node takes them. */
+static uint32_t count_marks(const struct partition_map *map, const struct node *node, bool is_source)
+{
+	const struct partition_set *syncing = &node->syncing_partitions;
+	struct partition_set marks = is_source ? node->migrating_partitions : node->importing_partitions;
+
+	for (uint32_t p = partition_set_next(syncing, 0); p < map->partition_count;
+	     p = partition_set_next(syncing, p + 1)) {
+		if ((partition_map_owner(map, p) == node->id) == is_source)
+			partition_set_add(&marks, p);
+	}
+	return partition_set_count(&marks);
+}
+
 static json_t *node_json(const struct cluster *cluster, const struct member *member)
 {
 	const struct partition_map *map = gossip_map(cluster_gossip(cluster));
@@ -164,8 +178,8 @@ static json_t *node_json(const struct cluster *cluster, const struct member *mem
 			 (json_int_t)node->incarnation, "control", address_json(&node->control),
 			 "data", address_json(&node->data), "workers", node->workers, "weight",
 			 node->weight, "partitions", partition_map_count_owned(map, node->id),
-			 "importing", partition_set_count(&node->importing_partitions), "migrating",
-			 partition_set_count(&node->migrating_partitions), "items",
+			 "importing", count_marks(map, node, false), "migrating",
+			 count_marks(map, node, true), "items",
 			 (json_int_t)node->load.items, "item_bytes",
 			 (json_int_t)node->load.item_bytes, "operations_per_s",
 			 (json_int_t)node->load.operations_per_s);

@@ -6,8 +6,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "controlplane/migration/migration_source.h"
-#include "controlplane/migration/migration_target.h"
 #include "controlplane/util/process_usage.h"
 
 /* ---- histograms ---- */
@@ -115,7 +113,7 @@ static double count_moves(const struct metrics_details *details, bool is_source,
 	uint32_t count = 0;
 
 	for (uint32_t i = 0; i < details->move_count; i++)
-		count += details->moves[i].is_source == is_source &&
+		count += !details->moves[i].is_backup && details->moves[i].is_source == is_source &&
 			 strcmp(details->moves[i].state, phase_name(is_source, phase)) == 0;
 	return count;
 }

@@ -47,7 +47,7 @@ json_t *migration_view_json(const struct migration_view *view, const struct migr
 	uint64_t from = view->is_source ? names->self : view->peer;
 	uint64_t to = view->is_source ? view->peer : names->self;
 
-	return json_pack("{si so si so so ss ss sb so sI sI sI sI sI sI so sI}", "partition",
+	return json_pack("{si so si so so ss ss sb so sI sI sI sI sI sI so sI ss}", "partition",
 			 view->partition, "job", hex_json(view->job), "attempt", view->attempt,
 			 "from", name_json(names, from), "to", name_json(names, to), "role",
 			 view->is_source ? "source" : "target", "phase", view->state, "in_doubt",
@@ -56,7 +56,8 @@ json_t *migration_view_json(const struct migration_view *view, const struct migr
 			 (json_int_t)view->items_expected, "bytes", (json_int_t)view->bytes,
 			 "bytes_expected", (json_int_t)view->bytes_expected, "deltas",
 			 (json_int_t)view->deltas, "bytes_per_s", (json_int_t)view->bytes_per_s,
-			 "eta_ms", eta_json(view), "running_ms", (json_int_t)view->started_ms);
+			 "eta_ms", eta_json(view), "running_ms", (json_int_t)view->started_ms,
+			 "kind", view->is_backup ? "backup" : "move");
 }
 
 json_t *migration_past_json(const struct migration_past *past, const struct migration_names *names)

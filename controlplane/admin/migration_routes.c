@@ -80,7 +80,7 @@ static bool has_job(const struct migration_routes *routes, uint32_t partition)
 	bool is_found = false;
 
 	for (uint32_t i = 0; i < count; i++)
-		is_found = is_found || views[i].partition == partition;
+		is_found = is_found || (views[i].partition == partition && !views[i].is_backup);
 	free(views);
 	return is_found;
 }

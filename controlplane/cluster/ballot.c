@@ -12,6 +12,7 @@ static void ask_anew(struct ballot *ballot, uint64_t now_ms)
 {
 	ballot->asked_ms = now_ms;
 	ballot->ask_at_ms = now_ms;
+	ballot->is_promised = false;
 	ballot->yes = 0;
 	ballot->outbid = 0;
 	ballot->outdated = 0;
@@ -166,10 +167,19 @@ static void propose(struct ballot *ballot, uint64_t now_ms)
 	ask_anew(ballot, now_ms);
 }
 
+void ballot_go_on(struct ballot *ballot, uint64_t now_ms)
+{
+	ballot->is_held = false;
+	if (ballot->is_promised)
+		propose(ballot, now_ms);
+}
+
 static void conclude(struct ballot *ballot, uint64_t now_ms, uint32_t member_count)
 {
 	if (is_accepted(ballot, member_count)) {
-		if (ballot->state == BALLOT_PROMISE) {
+		if (ballot->is_held) {
+			ballot->is_promised = true;
+		} else if (ballot->state == BALLOT_PROMISE) {
 			propose(ballot, now_ms);
 		} else {
 			ballot->state = BALLOT_DECIDED;
@@ -196,7 +206,7 @@ void ballot_take(struct ballot *ballot, uint64_t now_ms, uint32_t member, uint64
 
 void ballot_tick(struct ballot *ballot, uint64_t now_ms, uint64_t lives)
 {
-	bool is_open = ballot->state <= BALLOT_ACCEPT;
+	bool is_open = ballot->state <= BALLOT_ACCEPT && !ballot->is_promised;
 
 	if (ballot->lives != lives)
 		ask_anew(ballot, now_ms);

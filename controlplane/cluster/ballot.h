@@ -42,6 +42,8 @@ struct ballot {
 	struct partition_entry known; /* the newest that this life may build on */
 	struct partition_entry rival; /* the newest that a member has answered with */
 	bool is_claim;
+	bool is_held;     /* a claim stops short of ACCEPT, ... */
+	bool is_promised; /* ... and a majority has promised the present question */
 
 	/* Of the present question: */
 	uint64_t asked_ms; /* first */
@@ -67,6 +69,14 @@ void ballot_change(struct ballot *ballot, uint64_t now_ms, uint32_t partition,
 void ballot_claim(struct ballot *ballot, uint64_t now_ms, uint32_t partition,
 		  const struct partition_entry *newest, const struct node_life *self,
 		  uint32_t epoch_seen);
+
+/* The claim that was just begun only gathers promises, which bind nobody to anything about data, until ballot_go_on(). */
+static inline void ballot_hold(struct ballot *ballot)
+{
+	ballot->is_held = true;
+}
+
+void ballot_go_on(struct ballot *ballot, uint64_t now_ms);
 
 /* The ballot, which is not lost, asks for these backups instead. A claim keeps only those that the entry it builds on names. */
 void ballot_amend(struct ballot *ballot, uint64_t now_ms,

@@ -404,6 +404,14 @@ void cluster_announce(struct cluster *cluster, const struct partition_set *impor
 	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });
 }
 
+void cluster_announce_backups(struct cluster *cluster, const struct partition_set *syncing)
+{
+	struct node self = *gossip_self(cluster->gossip);
+
+	self.syncing_partitions = *syncing;
+	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });
+}
+
 void cluster_set_moves_left(struct cluster *cluster, uint32_t moves_left)
 {
 	cluster->moves_left = moves_left;

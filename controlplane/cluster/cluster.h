@@ -161,6 +161,8 @@ uint32_t cluster_moves_left(const struct cluster *cluster);
 /* Announces what this node imports and migrates; goes out at once. */
 void cluster_announce(struct cluster *cluster, const struct partition_set *importing,
 		      const struct partition_set *migrating);
+/* The same for the new backups that it sends or takes. */
+void cluster_announce_backups(struct cluster *cluster, const struct partition_set *syncing);
 
 /* This node has the data of 'partition' (not any more). Routes follow at the next publication. */
 void cluster_hold(struct cluster *cluster, uint32_t partition, bool is_held);

@@ -43,6 +43,13 @@ uint32_t cluster_backups_wanted(const struct cluster *cluster)
 		       : 0;
 }
 
+bool cluster_moves_by_vote(const struct cluster *cluster)
+{
+	return cluster_backups_wanted(cluster) > 0 ||
+	       (cluster->config.has_bus &&
+		!membership_find_lacking(cluster_members(cluster), WIRE_FEATURE_FULL_SYNC));
+}
+
 static void announce_setting(struct cluster *cluster, uint32_t backups, uint32_t serial)
 {
 	struct node self = *gossip_self(cluster->gossip);
@@ -258,14 +265,18 @@ bool cluster_needs_vote(const struct cluster *cluster, uint32_t partition)
 	if (won > epoch && won >= vote->promised)
 		return false;
 	return (vote->accepted.epoch > 0 && vote->accepted.epoch >= epoch) ||
-	       cluster_backups_wanted(cluster) > 0 || cluster_takes_over_caches(cluster);
+	       cluster_moves_by_vote(cluster) || cluster_takes_over_caches(cluster);
 }
 
+/* With one copy the partition is taken in the epoch that was won, as an heir takes it. */
 uint32_t cluster_epoch_seen(const struct cluster *cluster, uint32_t partition)
 {
 	uint32_t epoch = partition_map_epoch(gossip_map(cluster->gossip), partition);
+	uint32_t won = cluster->copies.won[partition];
 
-	return cluster->copies.won[partition] > epoch ? cluster->copies.won[partition] : epoch;
+	if (won <= epoch)
+		return epoch;
+	return cluster_backups_wanted(cluster) == 0 ? won - 1 : won;
 }
 
 /* The operator's order holds as long as the partition has the same owner, and that one does not come back. */
@@ -316,7 +327,8 @@ enum cluster_vacancy cluster_vacancy(const struct cluster *cluster, uint32_t par
 
 bool cluster_gather_offers(struct cluster *cluster, uint32_t partition, uint64_t since_ms)
 {
-	const struct member *untold = gossip_find_untold(cluster->gossip);
+	const struct member *untold =
+		cluster_backups_wanted(cluster) > 0 ? gossip_find_untold(cluster->gossip) : NULL;
 
 	if (untold && cluster_now(cluster) < since_ms + CLUSTER_GATHER_MS) {
 		compare_with(cluster, untold, &cluster->copies.gather_at_ms);

@@ -12,6 +12,9 @@
  */
 uint32_t cluster_backups_wanted(const struct cluster *cluster);
 
+/* False only with one copy, while a member lacks WIRE_FEATURE_FULL_SYNC. */
+bool cluster_moves_by_vote(const struct cluster *cluster);
+
 /* The operator's order; as the others in cluster.h. */
 int cluster_set_copies(struct cluster *cluster, int64_t copies, char *error);
 

@@ -229,7 +229,8 @@ bool cluster_pass_to_newer(struct cluster *cluster, uint32_t partition)
 	struct partition_owner owner;
 	char name[NODE_NAME_SIZE];
 
-	if (!gossip_find_offer(cluster->gossip, partition, &offer) ||
+	if (cluster_backups_wanted(cluster) == 0 ||
+	    !gossip_find_offer(cluster->gossip, partition, &offer) ||
 	    offer.version <= cluster->kept_versions[partition] ||
 	    won == partition_map_epoch(gossip_map(cluster->gossip), partition))
 		return false;

@@ -7,11 +7,18 @@
 
 #include "controlplane/copies/keeper_state.h"
 
-/* Between two runs: at rest, while something is under way, and right after a worker got a command. */
+/* Between two runs: at rest, while something is under way, right after a worker got a command, and while requests wait for that worker. To look
+ * without a pause would keep it from a CPU that it shares.
+ */
 #define REST_US 50000u
 #define BUSY_US 10000u
 #define COMMAND_US 250u
+#define PARKED_US 15u
 #define COMMAND_FRESH_MS 5u
+/* A hand-over takes a millisecond. One that stays in a role for so long waits for something that hurrying does not help. */
+#define HAND_OVER_MS 20u
+/* Changes of a partition's role in one run. */
+#define STEPS_MAX 3u
 /* A thread that has not run for so long knows nothing about the silence of others. */
 #define STILL_MS 500u
 /* Requests wait for a hand-over for so long at most; then they are refused. */
@@ -24,7 +31,7 @@ static const struct state_machine_kind role_kind = {
 	.state_count = KEEPER_ROLE_COUNT,
 	.state_names = { "idle", "owning", "following", "closed", "claiming", "promoting", "dropping", "vacating" },
 	.allowed = {
-		[KEEPER_IDLE] = TO(OWNING) | TO(FOLLOWING) | TO(VACATING),
+		[KEEPER_IDLE] = TO(OWNING) | TO(FOLLOWING) | TO(VACATING) | TO(DROPPING),
 		[KEEPER_OWNING] = TO(IDLE) | TO(CLOSED),
 		[KEEPER_FOLLOWING] = TO(CLOSED) | TO(DROPPING) | TO(IDLE),
 		[KEEPER_CLOSED] = TO(FOLLOWING) | TO(CLAIMING) | TO(DROPPING),
@@ -45,7 +52,9 @@ void keeper_move(struct keeper *keeper, struct kept *kept, enum keeper_role role
 {
 	state_machine_move(&kept->machine, role, kept);
 	kept->since_ms = keeper->now_ms;
-	kept->has_ballot &= role == KEEPER_PROMOTING || role == KEEPER_OWNING;
+	kept->has_ballot &=
+		role == KEEPER_PROMOTING || role == KEEPER_OWNING ||
+		(kept->ballot.is_held && role >= KEEPER_CLOSED && role <= KEEPER_CLAIMING);
 	run_within(keeper, COMMAND_US);
 	log_debug(keeper->options.log, "copies", "role", "node=%s partition=%u role=%s entry=%u.%u",
 		  gossip_self(keeper->gossip)->name, kept->partition,
@@ -60,43 +69,24 @@ bool keeper_is_due(const struct keeper *keeper, uint64_t *at_ms, uint32_t interv
 	return true;
 }
 
-static bool is_owner(const struct kept *kept)
-{
-	return kept_is(kept, KEEPER_OWNING) || kept_is(kept, KEEPER_PROMOTING);
-}
-
 /* ---- commands ---- */
 
 struct partition_command *keeper_command(struct keeper *keeper, struct kept *kept,
 					 enum partition_command_kind kind)
 {
-	assert(kept->command_state == COMMAND_NONE);
+	assert(!kept->has_command);
 	kept->command = (struct partition_command){ .kind = kind, .partition = kept->partition };
-	kept->command_state = COMMAND_WAITING;
+	kept->has_command = true;
 	kept->command_ms = keeper->now_ms;
-	kept->barrier = dataplane_barrier(keeper->options.dataplane);
 	return &kept->command;
-}
-
-static void submit(struct keeper *keeper, struct kept *kept)
-{
-	struct dataplane *dataplane = keeper->options.dataplane;
-
-	if (kept->command_state == COMMAND_WAITING &&
-	    dataplane_barrier_passed(dataplane, kept->barrier) &&
-	    dataplane_submit(dataplane, &kept->command) == 0)
-		kept->command_state = COMMAND_SUBMITTED;
-	if (kept->command_state != COMMAND_NONE &&
-	    keeper->now_ms < kept->command_ms + COMMAND_FRESH_MS)
-		run_within(keeper, COMMAND_US);
 }
 
 static void conclude(struct keeper *keeper, struct kept *kept)
 {
-	if (kept->command_state != COMMAND_SUBMITTED || !partition_command_is_done(&kept->command))
+	if (!kept->has_command || !partition_command_is_done(&kept->command))
 		return;
-	kept->command_state = COMMAND_NONE;
-	if (is_owner(kept))
+	kept->has_command = false;
+	if (kept_is_owner(kept))
 		owner_done(keeper, kept);
 	else
 		backup_done(keeper, kept);
@@ -104,9 +94,34 @@ static void conclude(struct keeper *keeper, struct kept *kept)
 
 /* ---- one partition ---- */
 
-static bool is_mine(const struct keeper *keeper, const struct kept *kept)
+static bool is_orphan(const struct keeper *keeper, uint32_t partition)
 {
-	return partition_map_owner(keeper->map, kept->partition) == keeper->self.id;
+	uint64_t owner = partition_map_owner(keeper->map, partition);
+
+	return owner != 0 && owner != gossip_self(keeper->gossip)->id &&
+	       partition_set_has(cluster_held(keeper->options.cluster), partition);
+}
+
+void keeper_tell_forgotten(struct keeper *keeper, const struct kept *kept)
+{
+	char name[NODE_NAME_SIZE];
+
+	keeper->counters.forgotten++;
+	log_warning(keeper->options.log, "migration",
+		    "another node took a partition of this one: its data is deleted here",
+		    "partition=%u owner=%s epoch=%u", kept->partition,
+		    membership_name(keeper->members,
+				    partition_map_owner(keeper->map, kept->partition), name),
+		    partition_map_epoch(keeper->map, kept->partition));
+}
+
+static void forget(struct keeper *keeper, struct kept *kept)
+{
+	keeper_tell_forgotten(keeper, kept);
+	cluster_hold(keeper->options.cluster, kept->partition, false);
+	cluster_publish(keeper->options.cluster);
+	kept->giving.target = 0;
+	backup_drop(keeper, kept);
 }
 
 static void step_idle(struct keeper *keeper, struct kept *kept)
@@ -115,8 +130,11 @@ static void step_idle(struct keeper *keeper, struct kept *kept)
 
 	if (host->is_migrating(host->context, kept->partition))
 		return;
-	if (partition_set_has(cluster_held(keeper->options.cluster), kept->partition)) {
-		if (is_mine(keeper, kept) && keeper->backups_wanted > 0)
+	if (is_orphan(keeper, kept->partition)) {
+		forget(keeper, kept);
+	} else if (partition_set_has(cluster_held(keeper->options.cluster), kept->partition)) {
+		if (kept_is_mine(keeper, kept) &&
+		    (keeper->backups_wanted > 0 || kept->giving.target != 0))
 			owner_begin(keeper, kept);
 	} else if (kept->backup.offer.kind != 0) {
 		backup_take_offer(keeper, kept);
@@ -131,7 +149,7 @@ static void step(struct keeper *keeper, struct kept *kept)
 		step_idle(keeper, kept);
 	else if (kept_is(kept, KEEPER_VACATING))
 		vacancy_step(keeper, kept);
-	else if (is_owner(kept))
+	else if (kept_is_owner(kept))
 		owner_step(keeper, kept);
 	else
 		backup_step(keeper, kept);
@@ -139,10 +157,11 @@ static void step(struct keeper *keeper, struct kept *kept)
 
 static void end_parking(struct keeper *keeper, struct kept *kept)
 {
-	bool goes_on =
-		kept_is(kept, KEEPER_OWNING)
-			? kept->command_state != COMMAND_NONE
-			: is_mine(keeper, kept) && keeper->now_ms < kept->since_ms + PARKING_MS;
+	const struct sent_copy *copy = sending_find_new(kept);
+	bool goes_on = kept_is(kept, KEEPER_OWNING)
+			       ? kept->has_command || (copy && copy->is_cold)
+			       : kept_is_mine(keeper, kept) &&
+					 keeper->now_ms < kept->since_ms + PARKING_MS;
 
 	if (goes_on)
 		return;
@@ -164,84 +183,99 @@ static uint32_t count_backups(const struct kept *kept)
 	uint32_t count = 0;
 
 	for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++)
-		count += is_owner(kept) && kept->entry.backups[i].id != 0;
+		count += kept_is_owner(kept) && kept->entry.backups[i].id != 0;
 	return count;
 }
 
-static void run_one(struct keeper *keeper, struct kept *kept)
+static bool is_handing_over(const struct keeper *keeper, const struct kept *kept)
 {
-	follow_news(keeper, kept);
-	conclude(keeper, kept);
-	if (kept->is_parking)
-		end_parking(keeper, kept);
-	if (kept->command_state == COMMAND_NONE)
-		step(keeper, kept);
-	assert(keeper->has_lanes || kept_is(kept, KEEPER_IDLE) || kept_is(kept, KEEPER_VACATING));
-	dataplane_set_backups(keeper->options.dataplane, kept->partition, count_backups(kept));
-	submit(keeper, kept);
-	if (kept->has_ballot)
-		keeper_ask(keeper, kept);
-	if (kept->is_wanted && !is_mine(keeper, kept) &&
-	    keeper_is_due(keeper, &kept->want_at_ms, KEEPER_REPEAT_MS))
-		keeper_say(keeper, partition_map_owner(keeper->map, kept->partition),
-			   COPY_NOTE_WANT, kept, 1);
+	if (kept_is(kept, KEEPER_OWNING))
+		return kept->is_parking && keeper->now_ms < kept->command_ms + HAND_OVER_MS;
+	if (kept_is(kept, KEEPER_IDLE) || kept->machine.state >= KEEPER_DROPPING)
+		return false;
+	return (kept->is_parking || kept->backup.is_released) &&
+	       keeper->now_ms < RTE_MAX(kept->since_ms, kept->command_ms) + HAND_OVER_MS;
+}
+
+static void plan_run(struct keeper *keeper, const struct kept *kept)
+{
+	const struct sent_copy *copy = sending_find_new(kept);
+	bool is_pressed = is_handing_over(keeper, kept);
+
+	keeper->is_handing_over |= is_pressed;
+	if ((kept->has_command || (copy && copy->state == SENT_CHECKING)) &&
+	    keeper->now_ms < kept->command_ms + COMMAND_FRESH_MS)
+		run_within(keeper, is_pressed ? PARKED_US : COMMAND_US);
 	if (!keeper_view(keeper, kept->partition).is_settled)
 		run_within(keeper, BUSY_US);
 }
 
-/* ---- all partitions ---- */
-
-/* Lanes make reads slower. A cache without copies only votes on lost partitions, and needs none. */
-static bool needs_lanes(const struct keeper *keeper)
+static void run_one(struct keeper *keeper, struct kept *kept)
 {
-	return keeper->is_asked_for_lanes || cluster_backups_wanted(keeper->options.cluster) > 0 ||
-	       !cluster_config_of(keeper->options.cluster)->self.health.is_cache;
+	uint32_t role = KEEPER_ROLE_COUNT;
+
+	follow_news(keeper, kept);
+	conclude(keeper, kept);
+	if (kept->is_parking)
+		end_parking(keeper, kept);
+	moves_step(keeper, kept);
+	for (uint32_t i = 0; i < STEPS_MAX && !kept->has_command && role != kept->machine.state;
+	     i++) {
+		role = kept->machine.state;
+		step(keeper, kept);
+	}
+	dataplane_set_backups(keeper->options.dataplane, kept->partition, count_backups(kept));
+	if (kept->has_command)
+		command_submit(keeper->options.dataplane, &kept->command);
+	if (kept->has_ballot)
+		keeper_ask(keeper, kept);
+	plan_run(keeper, kept);
 }
 
-static bool make_roles(struct keeper *keeper, uint32_t partition_count)
+/* ---- all partitions ---- */
+
+/* Backups make reads slower. A cluster without any does not pay for that. */
+bool keeper_prepare(struct keeper *keeper, enum copy_kind kind)
 {
-	keeper->kept = calloc(partition_count, sizeof(*keeper->kept));
-	for (uint32_t p = 0; keeper->kept && p < partition_count; p++) {
+	const struct copy_settings settings = {
+		KEEPER_LEASE_MS, cluster_config_of(keeper->options.cluster)->acknowledges_locally,
+		keeper->options.backlog_max
+	};
+	bool has_backups = keeper->has_backups || kind != COPY_HEIR;
+
+	if (keeper->has_lanes && has_backups == keeper->has_backups)
+		return true;
+	if (dataplane_keep_copies(keeper->options.dataplane, &settings, has_backups) != 0)
+		return false;
+	keeper->has_lanes = true;
+	keeper->has_backups = has_backups;
+	cluster_publish(keeper->options.cluster);
+	return true;
+}
+
+/* False: no memory. */
+static bool make_roles(struct keeper *keeper)
+{
+	uint32_t count = cluster_config_of(keeper->options.cluster)->partition_count;
+
+	if (keeper->kept)
+		return true;
+	keeper->kept = calloc(count, sizeof(*keeper->kept));
+	for (uint32_t p = 0; keeper->kept && p < count; p++) {
 		keeper->kept[p].partition = p;
 		state_machine_init(&keeper->kept[p].machine, &role_kind, KEEPER_IDLE);
 	}
 	return keeper->kept != NULL;
 }
 
-/* Makes what is missing. False: no memory. */
-static bool start(struct keeper *keeper)
-{
-	const struct cluster_config *config = cluster_config_of(keeper->options.cluster);
-	const struct copy_settings settings = { KEEPER_LEASE_MS, config->acknowledges_locally };
-
-	if (!keeper->has_lanes && needs_lanes(keeper)) {
-		if (dataplane_keep_copies(keeper->options.dataplane, &settings) != 0)
-			return false;
-		keeper->has_lanes = true;
-		cluster_publish(keeper->options.cluster);
-	}
-	return keeper->kept || make_roles(keeper, config->partition_count);
-}
-
 static bool has_work(const struct keeper *keeper)
 {
 	for (uint32_t p = 0; p < keeper->map->partition_count; p++) {
-		if (cluster_vacancy(keeper->options.cluster, p) != CLUSTER_NO_VACANCY)
+		if (cluster_vacancy(keeper->options.cluster, p) != CLUSTER_NO_VACANCY ||
+		    is_orphan(keeper, p))
 			return true;
 	}
-	return keeper->is_addressed || cluster_backups_wanted(keeper->options.cluster) > 0;
-}
-
-static uint32_t count_sending(const struct kept *kept)
-{
-	uint32_t count = 0;
-
-	for (uint32_t slot = 0; slot < COPY_SLOTS; slot++) {
-		const struct sent_copy *copy = &kept->owner.copies[slot];
-
-		count += copy->state != SENT_NONE && !copy->is_named;
-	}
-	return count;
+	return cluster_backups_wanted(keeper->options.cluster) > 0;
 }
 
 static void run_all(struct keeper *keeper)
@@ -250,14 +284,19 @@ static void run_all(struct keeper *keeper)
 	bool is_keeping = false;
 
 	keeper_look_at_members(keeper);
-	if (keeper->has_lanes)
-		dataplane_set_copy_pace(keeper->options.dataplane, *keeper->options.bytes_per_s,
-					keeper->options.cpu_permille);
+	if (keeper->backups_wanted > 0 && !keeper_prepare(keeper, COPY_BACKUP))
+		return;
+	if (keeper->has_backups)
+		dataplane_set_walk_pace(keeper->options.dataplane,
+					keeper->options.syncs->options->bytes_per_s,
+					keeper->options.syncs->options->cpu_permille);
 	for (uint32_t p = 0; p < keeper->map->partition_count; p++) {
 		run_one(keeper, &keeper->kept[p]);
-		sending_count += count_sending(&keeper->kept[p]);
+		sending_count += sending_find_new(&keeper->kept[p]) != NULL;
 		is_keeping |= !kept_is(&keeper->kept[p], KEEPER_IDLE);
 	}
+	if (sending_count < keeper->sending_count) /* others may have waited for that */
+		run_within(keeper, COMMAND_US);
 	keeper->sending_count = sending_count;
 	if (keeper->candidate_count > 0)
 		keeper->counters.deposals = keeper->deposals;
@@ -271,27 +310,34 @@ static void run_all(struct keeper *keeper)
 	keeper_send_all(keeper);
 }
 
-void keeper_run(struct keeper *keeper)
+bool keeper_run(struct keeper *keeper)
 {
 	enum cluster_phase phase = cluster_phase(keeper->options.cluster);
 
 	keeper->now_ms = world_now_ms(keeper->options.world);
 	if (keeper->now_ms < keeper->ran_ms + keeper->wait_us / 1000)
-		return;
+		return false;
 	if (keeper->now_ms > keeper->ran_ms + STILL_MS)
 		keeper->awake_ms = keeper->now_ms;
 	keeper->ran_ms = keeper->now_ms;
 	keeper->wait_us = REST_US;
+	keeper->is_handing_over = false;
 	if ((phase == CLUSTER_MEMBER || phase == CLUSTER_LEAVING) &&
-	    (keeper->kept || has_work(keeper)) && start(keeper))
+	    (keeper->kept || has_work(keeper)) && make_roles(keeper))
 		run_all(keeper);
+	return true;
+}
+
+bool keeper_is_handing_over(const struct keeper *keeper)
+{
+	return keeper->is_handing_over;
 }
 
 uint64_t keeper_wait_us(const struct keeper *keeper)
 {
 	uint64_t past_us = (world_now_ms(keeper->options.world) - keeper->ran_ms) * 1000;
 
-	if (!keeper->kept)
+	if (!keeper->kept || (keeper->wait_us == REST_US && !keeper->has_backups))
 		return UINT64_MAX;
 	return past_us < keeper->wait_us ? keeper->wait_us - past_us : 0;
 }
@@ -301,20 +347,26 @@ uint64_t keeper_wait_us(const struct keeper *keeper)
 static void hear_note(struct keeper *keeper, struct kept *kept, uint64_t from,
 		      const struct copy_note *note)
 {
-	if (!keeper->has_lanes && note->kind != COPY_NOTE_SEARCH &&
-	    note->kind != COPY_NOTE_NOTHING) {
-		keeper->is_asked_for_lanes = true;
-		return; /* it is said again */
-	}
 	switch (note->kind) {
 	case COPY_NOTE_READY:
-	case COPY_NOTE_DECLINE:
+	case COPY_NOTE_PROMISED:
 		sending_hear(keeper, kept, from, note);
 		break;
+	case COPY_NOTE_DECLINE:
+		sending_hear(keeper, kept, from, note);
+		heir_hear(keeper, kept, from, note);
+		break;
+	case COPY_NOTE_BID:
+	case COPY_NOTE_HAND_OVER:
+		heir_hear(keeper, kept, from, note);
+		break;
 	case COPY_NOTE_HOLDING:
+		owner_hear_holder(keeper, kept, from, note->copy);
+		break;
 	case COPY_NOTE_WANT:
 	case COPY_NOTE_CANCEL:
-		owner_hear(keeper, kept, from, note);
+	case COPY_NOTE_STATUS:
+		moves_hear(keeper, kept, from, note);
 		break;
 	case COPY_NOTE_INVITE:
 	case COPY_NOTE_RESUME:
@@ -344,20 +396,23 @@ static void hear_note(struct keeper *keeper, struct kept *kept, uint64_t from,
 	}
 }
 
-static void hurry(struct keeper *keeper)
+void keeper_hurry(struct keeper *keeper)
 {
 	keeper->wait_us = 0;
+}
+
+void keeper_wake(struct keeper *keeper)
+{
+	keeper_hurry(keeper);
 	keeper->options.host.wake(keeper->options.host.context);
 }
 
-/* What comes before the start is said again. */
 static void hear(void *context, uint64_t from, const struct vote_packet *packet)
 {
 	struct keeper *keeper = context;
 
 	keeper->now_ms = world_now_ms(keeper->options.world);
-	keeper->is_addressed |= packet != NULL;
-	if (packet && keeper->kept) {
+	if (packet && make_roles(keeper)) {
 		keeper_take_answers(keeper, from, packet);
 		for (uint32_t i = 0; i < packet->note_count; i++) {
 			const struct copy_note *note = &packet->notes[i];
@@ -366,66 +421,29 @@ static void hear(void *context, uint64_t from, const struct vote_packet *packet)
 				hear_note(keeper, &keeper->kept[note->partition], from, note);
 		}
 	}
-	hurry(keeper);
+	keeper_wake(keeper);
 }
 
 /* ---- for this node's other parts ---- */
 
-bool keeper_want(struct keeper *keeper, uint32_t partition, bool is_wanted)
+bool keeper_want(struct keeper *keeper, uint32_t partition, uint64_t job)
 {
 	struct kept *kept;
 
-	keeper->is_asked_for_lanes = true;
-	if (!start(keeper))
+	if (!make_roles(keeper))
 		return false;
 	kept = &keeper->kept[partition];
-	kept->is_wanted = is_wanted;
-	kept->want_at_ms = 0;
-	kept->lacks_memory = false;
-	if (!is_wanted && !is_mine(keeper, kept))
-		keeper_say(keeper, partition_map_owner(keeper->map, partition), COPY_NOTE_CANCEL,
-			   kept, 1);
-	hurry(keeper);
+	if (job == 0 && kept->taking.job != 0 && !kept_is_mine(keeper, kept))
+		keeper_tell(keeper, partition_map_owner(keeper->map, partition),
+			    &(struct copy_note){ .kind = COPY_NOTE_CANCEL,
+						 .partition = partition,
+						 .copy = kept->taking.job,
+						 .obstacle = kept->taking.obstacle });
+	kept->taking = (struct taking_side){ .job = job };
+	if (job != 0)
+		kept->progress = (struct sync_progress){ 0 };
+	keeper_wake(keeper);
 	return true;
-}
-
-/* Where either node has another trouble, that is the cause. A stalled worker is known as one before a claim would be due. */
-uint64_t keeper_find_awaited(const struct keeper *keeper, uint32_t partition)
-{
-	for (uint32_t slot = 0; keeper->kept && slot < COPY_SLOTS; slot++) {
-		const struct sent_copy *copy = &keeper->kept[partition].owner.copies[slot];
-		struct copy_status status;
-
-		if (copy->state != SENT_NEEDED || !copy->is_silent || !keeper->is_able ||
-		    keeper_is_troubled(keeper_find(keeper, &copy->peer.life)))
-			continue;
-		dataplane_copy_status(keeper->options.dataplane, partition, slot, &status);
-		if (keeper->now_ms >= status.answered_ms + KEEPER_CLAIM_MS)
-			return copy->peer.life.id;
-	}
-	return 0;
-}
-
-struct keeper_view keeper_view(const struct keeper *keeper, uint32_t partition)
-{
-	const struct kept *kept = keeper->kept ? &keeper->kept[partition] : NULL;
-
-	if (!kept)
-		return (struct keeper_view){ .role = KEEPER_IDLE, .is_settled = true };
-	return (struct keeper_view){
-		.role = (enum keeper_role)kept->machine.state,
-		.is_in_step = !kept_is(kept, KEEPER_IDLE) && kept->entry.epoch != 0,
-		.is_settled = kept->machine.state <= KEEPER_FOLLOWING && kept_is_decided(kept) &&
-			      kept->command_state == COMMAND_NONE && count_sending(kept) == 0,
-		.lacks_memory = kept->lacks_memory,
-		.items_expected = kept->backup.items_expected,
-		.bytes_expected = kept->backup.bytes_expected,
-	};
-}
-
-const struct keeper_counters *keeper_counters(const struct keeper *keeper)
-{
-	return &keeper->counters;
 }
 
 /* ---- life ---- */

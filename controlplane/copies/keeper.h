@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Keeps the copies of partitions: finds backups for this node's, is a backup of others', and takes over. */
+/* Keeps the copies of partitions: finds backups for this node's, is a backup of others', hands over and takes over. */
 #ifndef CONTROLPLANE_COPIES_KEEPER_H
 #define CONTROLPLANE_COPIES_KEEPER_H
 
 #include "controlplane/cluster/cluster.h"
+#include "controlplane/sync/migration.h"
 #include "controlplane/util/log.h"
 #include "controlplane/util/world.h"
 
 struct dataplane;
+struct full_syncs;
 
 /* What this node does for one partition:
  *
@@ -26,6 +28,8 @@ struct dataplane;
  * 2. Only a life that the newest entry names takes the partition with data.
  * 3. It asks for votes only when the owner cannot answer any more.
  * 4. No node gives up another one that has the data, unless that has ended, says so itself, is replaced, or is lost to a majority.
+ *
+ * Without backups the target of a move, the heir, is named by no entry before its own, and no reply waits for it: see keeper_heir.c.
  */
 enum keeper_role {
 	KEEPER_IDLE,
@@ -44,10 +48,13 @@ enum keeper_role {
 /* A backup claims so long after its last acknowledgement: the owner's clock may run half as fast. */
 #define KEEPER_CLAIM_MS (2 * KEEPER_LEASE_MS + 250u)
 
+/* The number of every move whose target runs a release without full syncs. Its owner cannot refuse it. */
+#define KEEPER_UNNUMBERED 1u
+
 /* None of them calls the keeper, except to look. */
 struct keeper_host {
 	void *context;
-	/* Whether a migration works on the partition's data. */
+	/* Whether a migration of legacy/ works on the partition's data. */
 	bool (*is_migrating)(void *context, uint32_t partition);
 	/* Bytes that items may still take; 0 = not known. */
 	uint64_t (*room)(void *context);
@@ -60,9 +67,11 @@ struct keeper_options {
 	struct dataplane *dataplane;
 	const struct world *world;
 	struct log *log;
-	uint32_t sending_max;        /* new copies that this node sends at once */
-	const uint64_t *bytes_per_s; /* of each; 0 = no limit. Outlives the keeper */
-	uint32_t cpu_permille;       /* of all, while there are requests; 0 = no limit */
+	struct full_syncs *syncs;
+	uint32_t
+		sending_max; /* full syncs that this node sends at once, if one is for a new backup ... */
+	uint32_t giving_max;  /* ... and if it is for a move */
+	uint32_t backlog_max; /* see struct copy_settings */
 	struct keeper_host host;
 };
 
@@ -70,13 +79,19 @@ struct keeper_counters {
 	uint64_t begun;
 	uint64_t resumed;
 	uint64_t failed;
+	uint64_t
+		differed; /* copies that were not equal to their partition: never, unless there is a fault */
 	uint64_t failovers;
-	uint64_t handovers;
+	uint64_t
+		forgotten; /* partitions that another node took while this one served them without backups */
+	uint64_t deltas_sent;
+	uint64_t refused_busy; /* these two count WANTs */
+	uint64_t refused_owner;
 	/* Partitions that were taken from this node without a hand-over. They count once it reaches others again, and can take them back. */
 	uint64_t deposals;
 };
 
-/* Does nothing, and takes little memory, until the cluster wants copies.
+/* Does nothing, and takes little memory, until the cluster wants copies or a partition moves.
  *
  * Thread safety: none; the control thread owns it. It knows no socket and no clock.
  */
@@ -87,23 +102,39 @@ struct keeper *keeper_create(const struct keeper_options *options);
 /* Once the workers are stopped. Accepts NULL. */
 void keeper_destroy(struct keeper *keeper);
 
-/* Does what is due. To be called several times a second, and when keeper_wait_us() is over. */
-void keeper_run(struct keeper *keeper);
+/* Does what is due; false: nothing was. To be called several times a second, and when keeper_wait_us() is over. */
+bool keeper_run(struct keeper *keeper);
 uint64_t keeper_wait_us(const struct keeper *keeper);
+/* A full sync has news. */
+void keeper_hurry(struct keeper *keeper);
+/* Whether requests wait for a hand-over that this node takes part in, and that is not stalled. */
+bool keeper_is_handing_over(const struct keeper *keeper);
 
-/* Whether this node asks the partition's owner to hand it over. False: there is no memory. */
-bool keeper_want(struct keeper *keeper, uint32_t partition, bool is_wanted);
+/* This node asks the partition's owner to hand it over, by the move of that number; 0 = no longer. False: there is no memory. */
+bool keeper_want(struct keeper *keeper, uint32_t partition, uint64_t job);
+/* This node, the owner, ends the move that is asked of it. */
+void keeper_refuse(struct keeper *keeper, uint32_t partition);
+/* The other end of a move is dead, and the operator accepts the loss of what only that has: this node takes the partition with its own items. */
+void keeper_insist(struct keeper *keeper, uint32_t partition);
 
 struct keeper_view {
 	enum keeper_role role;
-	bool is_in_step;         /* an entry names this node */
-	bool is_settled;         /* no vote, command or first copy is under way */
-	bool lacks_memory;       /* for the partition, since it was last wanted */
-	uint64_t items_expected; /* of the copy that it takes */
-	uint64_t bytes_expected;
+	bool is_in_step;  /* an entry names this node */
+	bool is_settled;  /* no vote, command or first copy is under way */
+	bool has_heir;    /* it is an heir, or has handed over to one */
+	bool may_be_last; /* it has all items of a partition that is between two owners */
 };
 
 struct keeper_view keeper_view(const struct keeper *keeper, uint32_t partition);
+/* What operators see, without times, rates and names. False: this node gives the partition to nobody. */
+bool keeper_view_giving(const struct keeper *keeper, uint32_t partition,
+			struct migration_view *view);
+/* Of a partition that is wanted. 'reason' is the last obstacle. Returns when its owner last said that it is at work. */
+uint64_t keeper_view_taking(const struct keeper *keeper, uint32_t partition,
+			    struct migration_view *view);
+/* False: this node neither sends nor takes a new backup of it, apart from a move. */
+bool keeper_view_backup(const struct keeper *keeper, uint32_t partition,
+			struct migration_view *view);
 /* A member that writes of the partition wait for: its lane is not answered; 0 = none. */
 uint64_t keeper_find_awaited(const struct keeper *keeper, uint32_t partition);
 const struct keeper_counters *keeper_counters(const struct keeper *keeper);

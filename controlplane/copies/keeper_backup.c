@@ -24,8 +24,12 @@ static void decline(struct keeper *keeper, uint64_t to, const struct copy_note *
 					 .reason = reason });
 }
 
-static void drop(struct keeper *keeper, struct kept *kept)
+void backup_drop(struct keeper *keeper, struct kept *kept)
 {
+	if (kept_has_heir(kept) && !kept->backup.is_releasing)
+		keeper_say(keeper, kept->backup.peer.life.id, COPY_NOTE_DECLINE, kept,
+			   kept->backup.number);
+	full_sync_end(keeper->options.syncs, kept->partition);
 	kept->entry = (struct partition_entry){ 0 };
 	keeper_move(keeper, kept, KEEPER_DROPPING);
 	keeper_command(keeper, kept, PARTITION_DROP)->slot_max = UINT32_MAX;
@@ -42,13 +46,12 @@ static void turn_to_offer(const struct keeper *keeper, struct backup_side *backu
 	*backup = (struct backup_side){
 		.peer = backup->offerer,
 		.number = offer.copy,
+		.kind = (enum copy_kind)offer.kind_of_copy,
 		.first = { .epoch = offer.epoch, .change = is_resumed ? 0 : offer.change + 1 },
 		.version = backup->version,
 		.heard_ms = keeper->now_ms,
 		.claim_at_ms = keeper->now_ms + KEEPER_CLAIM_MS,
 		.tell_at_ms = keeper->now_ms + HOLDING_MS,
-		.items_expected = offer.items,
-		.bytes_expected = offer.bytes,
 		.is_whole = is_resumed,
 	};
 }
@@ -60,29 +63,42 @@ static void follow(struct keeper *keeper, struct kept *kept, enum partition_comm
 	command->copy = kept->backup.number;
 	command->token = kept->backup.peer.token_in;
 	command->ipv4 = kept->backup.peer.ipv4;
+	command->is_walked = kept->backup.kind == COPY_WALKED;
+	command->keeps_reserve = kept->backup.kind != COPY_HEIR;
 	keeper_move(keeper, kept, KEEPER_FOLLOWING);
 }
 
-static enum copy_reason judge_invitation(const struct keeper *keeper, const struct copy_note *offer)
+static enum copy_reason judge_invitation(struct keeper *keeper, const struct kept *kept)
 {
+	const struct copy_note *offer = &kept->backup.offer;
 	uint64_t room = keeper->options.host.room(keeper->options.host.context);
 	uint64_t size = offer->bytes + offer->items * ITEM_HEADER_SIZE;
+	bool is_heir = offer->kind_of_copy == COPY_HEIR;
 
-	if (offer->kind != COPY_NOTE_INVITE || !keeper->is_able ||
+	if (offer->kind != COPY_NOTE_INVITE || offer->kind_of_copy >= COPY_KIND_COUNT ||
+	    (is_heir && kept->taking.job == 0) || !keeper->is_able ||
 	    cluster_phase(keeper->options.cluster) != CLUSTER_MEMBER ||
 	    offer->epoch < partition_map_epoch(keeper->map, offer->partition))
 		return COPY_REASON_BUSY;
-	return room != 0 && room < size + size / SPARE_SHARE ? COPY_REASON_NO_MEMORY
-							     : COPY_REASON_NONE;
+	if (!is_heir)
+		size += size / SPARE_SHARE;
+	return (room != 0 && room < size) ||
+			       !keeper_prepare(keeper, (enum copy_kind)offer->kind_of_copy)
+		       ? COPY_REASON_NO_MEMORY
+		       : COPY_REASON_NONE;
 }
 
 void backup_take_offer(struct keeper *keeper, struct kept *kept)
 {
 	struct backup_side *backup = &kept->backup;
-	enum copy_reason reason = judge_invitation(keeper, &backup->offer);
+	enum copy_reason reason;
 
+	if (full_sync_find(keeper->options.syncs, kept->partition))
+		return; /* an earlier one is ending */
+	reason = judge_invitation(keeper, kept);
 	if (reason != COPY_REASON_NONE) {
-		kept->lacks_memory |= reason == COPY_REASON_NO_MEMORY;
+		if (reason == COPY_REASON_NO_MEMORY)
+			kept->taking.obstacle = MIGRATION_OUT_OF_MEMORY;
 		decline(keeper, backup->offerer.life.id, &backup->offer, reason);
 		backup->offer.kind = 0;
 		return;
@@ -91,8 +107,50 @@ void backup_take_offer(struct keeper *keeper, struct kept *kept)
 	kept->news = (struct partition_owner){ kept->partition, backup->offer.epoch,
 					       backup->offerer.life.id };
 	kept->entry = (struct partition_entry){ 0 };
+	kept->progress = (struct sync_progress){ .items_expected = backup->offer.items,
+						 .bytes_expected = backup->offer.bytes };
+	kept->taking.attempt++;
 	turn_to_offer(keeper, backup);
 	follow(keeper, kept, PARTITION_BEGIN_COPY);
+}
+
+/* The worker is ready for the copy. */
+static void begin_taking(struct keeper *keeper, struct kept *kept)
+{
+	const struct backup_side *backup = &kept->backup;
+	const struct full_sync_name name = { kept->partition, backup->number,
+					     backup->peer.life.id };
+
+	if (kept->command.kind == PARTITION_BEGIN_COPY && backup->kind != COPY_WALKED &&
+	    !full_sync_receive(keeper->options.syncs, name))
+		backup_drop(keeper, kept);
+	else
+		keeper_say(keeper, name.peer, COPY_NOTE_READY, kept, name.copy);
+}
+
+/* Notes how far it has come, and ends it when the owner has gone on. False: it has failed. */
+static bool watch_sync(struct keeper *keeper, struct kept *kept)
+{
+	const struct full_sync *sync = full_sync_find(keeper->options.syncs, kept->partition);
+	struct partition_stats stats;
+
+	if (kept->backup.kind == COPY_WALKED && kept->entry.epoch == 0) {
+		partition_stats(dataplane_partition(keeper->options.dataplane, kept->partition),
+				&stats);
+		kept->progress.items = stats.items + stats.parts;
+		kept->progress.bytes = stats.item_bytes;
+	}
+	if (!sync || sync->is_source || sync->state == FULL_SYNC_ENDING)
+		return true;
+	kept->progress.items = sync->items;
+	kept->progress.bytes = sync->bytes;
+	if (sync->state == FULL_SYNC_FAILED) {
+		kept->taking.obstacle = sync->reason;
+		return false;
+	}
+	if (kept->entry.epoch != 0 || kept->has_ballot || !kept_is(kept, KEEPER_FOLLOWING))
+		full_sync_end(keeper->options.syncs, kept->partition);
+	return true;
 }
 
 /* Whether a later owner than the present one has won with an entry that names this node, and wants to go on with its copy. */
@@ -112,6 +170,7 @@ static void resume(struct keeper *keeper, struct kept *kept)
 	const struct copy_note offer = kept->backup.offer;
 
 	turn_to_offer(keeper, &kept->backup);
+	kept->giving.target = 0;
 	if (offer.version == kept->backup.version)
 		follow(keeper, kept, PARTITION_RESUME_COPY);
 	else
@@ -150,7 +209,7 @@ static bool is_lane_closed(const struct keeper *keeper, const struct kept *kept)
 
 static void step_following(struct keeper *keeper, struct kept *kept)
 {
-	if (!kept->is_wanted || kept->entry.epoch == 0)
+	if (kept->taking.job == 0 || kept->entry.epoch == 0)
 		kept->backup.expecting_ms = 0;
 	else if (kept->backup.expecting_ms == 0)
 		kept->backup.expecting_ms = keeper->now_ms;
@@ -207,9 +266,20 @@ static bool may_stay(struct keeper *keeper, const struct kept *kept, const struc
 	       !keeper_is_lost(keeper, life, keeper->now_ms);
 }
 
-static void claim(struct keeper *keeper, struct kept *kept)
+void backup_bid(struct keeper *keeper, struct kept *kept, const struct partition_entry *known)
 {
 	uint32_t seen = gossip_vote_of(keeper->gossip, kept->partition)->promised;
+
+	/* a no to the earlier ground may still be on its way */
+	if (kept->has_ballot && partition_entry_compare(known, &kept->ballot.known) > 0)
+		seen = RTE_MAX(seen, kept->ballot.entry.epoch);
+	ballot_claim(&kept->ballot, keeper->now_ms, kept->partition, known, &keeper->self,
+		     RTE_MAX(seen, known->epoch));
+	kept->has_ballot = true;
+}
+
+void backup_claim(struct keeper *keeper, struct kept *kept)
+{
 	struct node_life backups[BACKUP_COUNT_MAX] = { 0 };
 	uint32_t count = 0;
 
@@ -222,10 +292,8 @@ static void claim(struct keeper *keeper, struct kept *kept)
 	if (kept->backup.former.epoch == 0)
 		kept->backup.former = kept->entry;
 	keeper_move(keeper, kept, KEEPER_CLAIMING);
-	ballot_claim(&kept->ballot, keeper->now_ms, kept->partition, &kept->entry, &keeper->self,
-		     RTE_MAX(seen, kept->entry.epoch));
+	backup_bid(keeper, kept, &kept->entry);
 	ballot_amend(&kept->ballot, keeper->now_ms, backups);
-	kept->has_ballot = true;
 }
 
 /* The owner's question may still be on its way. If this node accepted it without the data, the backup that it replaces could never claim. */
@@ -238,13 +306,13 @@ static bool may_be_named(const struct keeper *keeper, const struct kept *kept)
 static void step_closed(struct keeper *keeper, struct kept *kept)
 {
 	if (!kept->backup.is_whole || (kept->entry.epoch == 0 && !may_be_named(keeper, kept)))
-		drop(keeper, kept);
+		backup_drop(keeper, kept);
 	else if (kept->entry.epoch == 0)
 		return;
 	else if (is_asked_to_resume(kept))
 		resume(keeper, kept);
 	else if (may_claim(keeper, kept))
-		claim(keeper, kept);
+		backup_claim(keeper, kept);
 }
 
 static void leave_out_silent(struct keeper *keeper, struct kept *kept)
@@ -263,7 +331,7 @@ static void leave_out_silent(struct keeper *keeper, struct kept *kept)
 static void step_claiming(struct keeper *keeper, struct kept *kept)
 {
 	if (kept->ballot.state == BALLOT_LOST)
-		drop(keeper, kept);
+		backup_drop(keeper, kept);
 	else if (is_asked_to_resume(kept))
 		keeper_move(keeper, kept, KEEPER_CLOSED);
 	else if (kept->ballot.state == BALLOT_DECIDED)
@@ -287,9 +355,13 @@ static void remind_peer(struct keeper *keeper, struct kept *kept)
 
 	if (backup->is_releasing && !kept_is(kept, KEEPER_CLOSED))
 		return;
-	if (keeper_is_due(keeper, &backup->tell_at_ms,
-			  backup->is_releasing ? KEEPER_REPEAT_MS : HOLDING_MS) &&
-	    keeper_find(keeper, &backup->peer.life))
+	if (!keeper_is_due(keeper, &backup->tell_at_ms,
+			   backup->is_releasing ? KEEPER_REPEAT_MS : HOLDING_MS) ||
+	    !keeper_find(keeper, &backup->peer.life))
+		return;
+	if (backup->is_releasing && backup->kind == COPY_HEIR)
+		keeper_tell(keeper, backup->peer.life.id, &backup->hand_over);
+	else
 		keeper_say(keeper, backup->peer.life.id,
 			   backup->is_releasing ? COPY_NOTE_RELEASE : COPY_NOTE_HOLDING, kept,
 			   backup->number);
@@ -302,12 +374,14 @@ void backup_step(struct keeper *keeper, struct kept *kept)
 	if (partition_entry_compare(own, &kept->backup.first) >= 0 &&
 	    partition_entry_compare(own, &kept->entry) > 0)
 		kept->entry = *own;
-	if (kept->backup.is_dismissed || is_left_out(keeper, kept)) {
-		drop(keeper, kept);
+	if (kept->backup.is_dismissed || is_left_out(keeper, kept) || !watch_sync(keeper, kept)) {
+		backup_drop(keeper, kept);
 		return;
 	}
 	remind_peer(keeper, kept);
-	if (kept_is(kept, KEEPER_FOLLOWING))
+	if (kept_has_heir(kept))
+		heir_step(keeper, kept);
+	else if (kept_is(kept, KEEPER_FOLLOWING))
 		step_following(keeper, kept);
 	else if (kept_is(kept, KEEPER_CLOSED))
 		step_closed(keeper, kept);
@@ -319,16 +393,32 @@ void backup_done(struct keeper *keeper, struct kept *kept)
 {
 	const struct partition_command *command = &kept->command;
 
-	if (command->kind == PARTITION_DROP)
+	switch (command->kind) {
+	case PARTITION_DROP:
+		kept->giving.target = 0;
 		keeper_move(keeper, kept, KEEPER_IDLE);
-	else if (command->kind == PARTITION_STOP_COPY || command->kind == PARTITION_CLOSE_COPY)
+		break;
+	case PARTITION_VERIFY:
+		heir_verified(keeper, kept);
+		break;
+	case PARTITION_STOP_COPY:
+	case PARTITION_CLOSE_COPY:
 		close_copy(keeper, kept);
-	else if (command->is_ok)
-		keeper_say(keeper, kept->backup.peer.life.id, COPY_NOTE_READY, kept,
-			   kept->backup.number);
-	else
-		keeper_move(keeper, kept,
-			    command->kind == PARTITION_RESUME_COPY ? KEEPER_CLOSED : KEEPER_IDLE);
+		break;
+	case PARTITION_COPY_DRAIN: /* to an heir */
+	case PARTITION_DEMOTE:
+		if (!command->is_ok)
+			keeper_command(keeper, kept, PARTITION_DEMOTE);
+		break;
+	default:
+		if (command->is_ok)
+			begin_taking(keeper, kept);
+		else
+			keeper_move(keeper, kept,
+				    command->kind == PARTITION_RESUME_COPY ? KEEPER_CLOSED
+									   : KEEPER_IDLE);
+		break;
+	}
 }
 
 void backup_hear(struct keeper *keeper, struct kept *kept, uint64_t from,
@@ -343,16 +433,16 @@ void backup_hear(struct keeper *keeper, struct kept *kept, uint64_t from,
 		if (note->copy == backup->offer.copy)
 			backup->offer.kind = 0;
 	} else if (note->kind == COPY_NOTE_RELEASE) {
-		backup->is_released |= is_present;
+		backup->is_released |= is_present && backup->kind != COPY_HEIR;
 	} else if (note->kind == COPY_NOTE_SEARCH) {
 		backup->is_shut_out |= is_present && is_lane_closed(keeper, kept);
 	} else if (!is_present) {
 		backup->offer = *note;
 		backup->offerer = keeper_peer_of(keeper, from);
 	} else if (!kept_is(kept, KEEPER_FOLLOWING)) {
-		if (!backup->has_left_owner || kept->entry.epoch == 0)
+		if (!backup->is_verified && (!backup->has_left_owner || kept->entry.epoch == 0))
 			decline(keeper, from, note, COPY_REASON_BUSY);
-	} else if (kept->command_state == COMMAND_NONE) {
+	} else if (!kept->has_command) {
 		keeper_say(keeper, from, COPY_NOTE_READY, kept, backup->number);
 	}
 }

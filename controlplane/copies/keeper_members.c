@@ -4,6 +4,7 @@
 
 #include "controlplane/copies/keeper_state.h"
 #include "controlplane/membership/node_session.h"
+#include "dataplane/wire/wire_format.h"
 #include "storage/prng.h"
 
 static bool is_candidate(const struct keeper *keeper, const struct member *member)
@@ -62,6 +63,14 @@ void keeper_look_at_members(struct keeper *keeper)
 	if (stamp != keeper->candidates_stamp || cluster_moves_left(keeper->options.cluster) > 0)
 		keeper->calm_ms = keeper->now_ms;
 	keeper->candidates_stamp = stamp;
+}
+
+bool keeper_can_sync(const struct keeper *keeper, uint64_t id)
+{
+	const struct member *member = membership_find(keeper->members, id);
+
+	return member && (member->node.features & gossip_self(keeper->gossip)->features &
+			  WIRE_FEATURE_FULL_SYNC);
 }
 
 bool keeper_is_voter(const struct member *member)

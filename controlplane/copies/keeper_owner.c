@@ -4,8 +4,6 @@
 
 #include "controlplane/copies/keeper_state.h"
 
-/* A target that has not asked for so long wants the partition no more. */
-#define TARGET_MS 1000u
 /* Between two attempts to hand over. */
 #define HAND_OVER_PAUSE_MS 1000u
 
@@ -91,7 +89,7 @@ static void follow_ballot(struct keeper *keeper, struct kept *kept)
 		if (keeper_misses_backup(keeper, kept, i))
 			sending_fail(keeper, kept,
 				     sending_find(kept, kept->ballot.entry.backups[i].id),
-				     "the node does not vote");
+				     MIGRATION_PEER_SILENT, "the node does not vote");
 	}
 	if (!kept->has_ballot || kept->ballot.state != BALLOT_DECIDED)
 		return;
@@ -144,13 +142,12 @@ static void watch_copies(struct keeper *keeper, struct kept *kept)
 {
 	struct owner_side *owner = &kept->owner;
 
-	if (keeper->now_ms >= owner->target_until_ms)
-		owner->target = 0;
 	for (struct sent_copy *copy = owner->copies; copy < owner->copies + COPY_SLOTS; copy++) {
 		if (copy->state == SENT_NONE)
 			continue;
 		sending_watch(keeper, kept, copy);
-		if (copy->is_for_move && !copy->is_named && copy->peer.life.id != owner->target)
+		if (copy->is_for_move && !copy->is_named &&
+		    copy->peer.life.id != kept->giving.target)
 			copy->is_given_up = true;
 	}
 }
@@ -167,24 +164,38 @@ static bool is_steady(const struct kept *kept)
 	return kept_is_decided(kept);
 }
 
+bool owner_park(struct keeper *keeper, struct kept *kept, enum partition_access access)
+{
+	if (dataplane_set_access(keeper->options.dataplane, kept->partition, access) != 0)
+		return false;
+	kept->is_parking = true;
+	return true;
+}
+
 static void hand_over(struct keeper *keeper, struct kept *kept, const struct sent_copy *target)
 {
 	if (!keeper_is_due(keeper, &kept->owner.hand_over_at_ms, HAND_OVER_PAUSE_MS) ||
-	    dataplane_set_access(keeper->options.dataplane, kept->partition,
-				 PARTITION_ALL_FENCED) != 0)
+	    !owner_park(keeper, kept, PARTITION_ALL_FENCED))
 		return;
-	kept->is_parking = true;
 	keeper_command(keeper, kept, PARTITION_COPY_DRAIN)->slot =
 		(uint32_t)(target - kept->owner.copies);
 }
 
+static void finalize(struct keeper *keeper, struct kept *kept)
+{
+	struct partition_command *command = keeper_command(keeper, kept, PARTITION_FINALIZE);
+
+	command->epoch = kept->entry.epoch;
+	command->version = kept->backup.hand_over.version;
+}
+
 static void step_steady(struct keeper *keeper, struct kept *kept)
 {
-	const struct sent_copy *target = sending_find(kept, kept->owner.target);
+	const struct sent_copy *target = sending_find(kept, kept->giving.target);
 
 	if (kept_is(kept, KEEPER_PROMOTING))
-		keeper_command(keeper, kept, PARTITION_FINALIZE)->epoch = kept->entry.epoch;
-	else if (keeper->backups_wanted == 0)
+		finalize(keeper, kept);
+	else if (keeper->backups_wanted == 0 && kept->giving.target == 0 && !kept->is_parking)
 		keeper_move(keeper, kept, KEEPER_IDLE);
 	else if (keeper->is_able && target)
 		hand_over(keeper, kept, target);
@@ -197,8 +208,14 @@ void owner_step(struct keeper *keeper, struct kept *kept)
 	follow_ballot(keeper, kept);
 	if (is_deposed(keeper, kept)) {
 		keeper->deposals += kept_is(kept, KEEPER_OWNING);
+		if (keeper->backups_wanted == 0 && kept_is(kept, KEEPER_OWNING) &&
+		    !kept_is_mine(keeper, kept))
+			keeper_tell_forgotten(keeper, kept);
 		kept->has_ballot = false;
+		kept->giving.target = 0;
+		kept->giving.obstacle = MIGRATION_SUPERSEDED;
 		stop_serving(keeper, kept);
+		full_sync_end(keeper->options.syncs, kept->partition);
 		keeper_command(keeper, kept, PARTITION_DEMOTE);
 		return;
 	}
@@ -215,7 +232,7 @@ void owner_step(struct keeper *keeper, struct kept *kept)
 /* ---- commands that are done ---- */
 
 /* This node still has all that was acknowledged. If nobody goes on with it or votes it out, it claims the partition again. */
-static void step_down(struct keeper *keeper, struct kept *kept, const struct sent_copy *successor)
+void owner_step_down(struct keeper *keeper, struct kept *kept, const struct sent_copy *successor)
 {
 	kept->backup = (struct backup_side){
 		.first = kept->entry,
@@ -227,11 +244,22 @@ static void step_down(struct keeper *keeper, struct kept *kept, const struct sen
 	if (successor) {
 		kept->backup.peer = successor->peer;
 		kept->backup.number = successor->number;
+		kept->backup.kind = successor->kind;
 		kept->backup.is_releasing = true;
-		keeper->counters.handovers++;
+		stop_serving(keeper, kept);
 	}
 	kept->owner = (struct owner_side){ 0 };
 	keeper_move(keeper, kept, KEEPER_CLOSED);
+}
+
+static const char *tell_takeover(const struct backup_side *was)
+{
+	if (was->is_released)
+		return "a partition was taken over";
+	if (was->is_releasing)
+		return "took a partition back: the target of its move has not taken it";
+	return was->kind == COPY_HEIR ? "took over a partition without its owner, which is dead"
+				      : "took over a partition whose owner has failed";
 }
 
 static void serve(struct keeper *keeper, struct kept *kept)
@@ -242,13 +270,13 @@ static void serve(struct keeper *keeper, struct kept *kept)
 	keeper_move(keeper, kept, KEEPER_OWNING);
 	enter_map(keeper, kept);
 	cluster_hold(keeper->options.cluster, kept->partition, true);
-	keeper->counters.failovers += !was->is_released;
-	log_info(keeper->options.log, "copies",
-		 was->is_released ? "a partition was taken over"
-				  : "took over a partition whose owner has failed",
-		 "partition=%u from=%s epoch=%u items=%" PRIu64, kept->partition,
-		 membership_name(keeper->members, was->peer.life.id, name), kept->entry.epoch,
-		 kept->command.stats.items);
+	keeper->counters.failovers += !was->is_released && was->kind != COPY_HEIR;
+	kept->giving.target = 0;
+	kept->giving.obstacle = MIGRATION_PEER_SILENT;
+	log_info(keeper->options.log, was->kind == COPY_HEIR ? "migration" : "copies",
+		 tell_takeover(was), "partition=%u from=%s epoch=%u items=%" PRIu64,
+		 kept->partition, membership_name(keeper->members, was->peer.life.id, name),
+		 kept->entry.epoch, kept->command.stats.items);
 }
 
 void owner_done(struct keeper *keeper, struct kept *kept)
@@ -258,13 +286,14 @@ void owner_done(struct keeper *keeper, struct kept *kept)
 		serve(keeper, kept);
 		break;
 	case PARTITION_COPY_DRAIN:
-		if (!kept->command.is_ok)
-			break;
-		stop_serving(keeper, kept);
-		step_down(keeper, kept, &kept->owner.copies[kept->command.slot]);
+		if (kept->command.is_ok)
+			owner_step_down(keeper, kept, &kept->owner.copies[kept->command.slot]);
+		break;
+	case PARTITION_FREEZE:
+		heir_hand_over(keeper, kept);
 		break;
 	case PARTITION_DEMOTE:
-		step_down(keeper, kept, NULL);
+		owner_step_down(keeper, kept, NULL);
 		break;
 	default:
 		sending_done(keeper, kept);
@@ -275,7 +304,7 @@ void owner_done(struct keeper *keeper, struct kept *kept)
 /* ---- notes ---- */
 
 /* Right after a hand-over the other backups hear from the new owner. */
-static void answer_holder(struct keeper *keeper, struct kept *kept, uint64_t from, uint64_t number)
+void owner_hear_holder(struct keeper *keeper, struct kept *kept, uint64_t from, uint64_t number)
 {
 	const struct sent_copy *copy = sending_find(kept, from);
 
@@ -286,21 +315,4 @@ static void answer_holder(struct keeper *keeper, struct kept *kept, uint64_t fro
 	else if (!kept_is(kept, KEEPER_OWNING) &&
 		 keeper->now_ms >= kept->since_ms + KEEPER_CLAIM_MS)
 		keeper_say(keeper, from, COPY_NOTE_RELEASE, kept, number);
-}
-
-void owner_hear(struct keeper *keeper, struct kept *kept, uint64_t from,
-		const struct copy_note *note)
-{
-	struct owner_side *owner = &kept->owner;
-
-	if (note->kind == COPY_NOTE_HOLDING) {
-		answer_holder(keeper, kept, from, note->copy);
-	} else if (kept_is(kept, KEEPER_OWNING) && (owner->target == 0 || owner->target == from) &&
-		   keeper_may_reach(keeper, membership_find(keeper->members, from))) {
-		if (owner->target == 0)
-			owner->invite_at_ms = 0;
-		owner->target = from;
-		owner->target_until_ms =
-			note->kind == COPY_NOTE_WANT ? keeper->now_ms + TARGET_MS : 0;
-	}
 }

@@ -110,7 +110,7 @@ static enum rank rank_of(const struct keeper *keeper, const struct kept *kept,
 			       : RANK_NONE;
 	if (copy->is_silent)
 		return RANK_SILENT;
-	if (copy->peer.life.id == owner->target)
+	if (copy->peer.life.id == kept->giving.target)
 		return RANK_TARGET;
 	for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++) {
 		if (copy->peer.life.id == owner->best[i])
@@ -156,10 +156,11 @@ static uint64_t find_better(const struct keeper *keeper, struct kept *kept)
 void placing_invite(struct keeper *keeper, struct kept *kept)
 {
 	struct owner_side *owner = &kept->owner;
-	uint64_t id = owner->target;
+	uint64_t id = kept->giving.target;
 	struct sent_copy *copy;
 
-	if (keeper->now_ms < owner->invite_at_ms)
+	if (keeper->now_ms < owner->invite_at_ms ||
+	    (id != 0 && keeper->sending_count >= keeper->options.giving_max))
 		return;
 	if (keeper->now_ms > owner->invite_at_ms + FORGET_MS)
 		owner->failures = 0;
@@ -167,11 +168,14 @@ void placing_invite(struct keeper *keeper, struct kept *kept)
 		id = find_missing(keeper, kept);
 	if (id == 0)
 		id = find_better(keeper, kept);
-	if (id == 0 || sending_find(kept, id))
+	if (id == 0 || sending_find(kept, id) ||
+	    (keeper->backups_wanted == 0 && !keeper_can_sync(keeper, id)) ||
+	    !keeper_prepare(keeper, keeper->backups_wanted == 0 ? COPY_HEIR : COPY_BACKUP))
 		return;
 	copy = sending_begin(keeper, kept, keeper_peer_of(keeper, id));
 	if (!copy)
 		return;
-	copy->is_for_move = id == owner->target;
+	copy->is_for_move = id == kept->giving.target;
+	kept->giving.attempt += copy->is_for_move;
 	keeper->sending_count++;
 }

@@ -51,11 +51,16 @@ bool keeper_is_troubled(const struct member *member)
 	return member && (member_state(member) != MEMBER_ALIVE || is_unfit(&member->node));
 }
 
+enum peer_reach keeper_data_reach(const struct keeper *keeper, const struct keeper_peer *peer)
+{
+	return dataplane_peer_reach(keeper->options.dataplane, peer->ipv4, peer->token_out);
+}
+
 static enum peer_reach data_reach(const struct keeper *keeper, const struct member *member)
 {
 	const struct keeper_peer peer = keeper_peer_of(keeper, member->node.id);
 
-	return dataplane_peer_reach(keeper->options.dataplane, peer.ipv4, peer.token_out);
+	return keeper_data_reach(keeper, &peer);
 }
 
 bool keeper_may_reach(const struct keeper *keeper, const struct member *member)

@@ -64,15 +64,15 @@ void keeper_send_all(struct keeper *keeper)
 /* The number of which more than half have to agree. A node that stops may take its votes with it. Majorities before and after one stop still
  * have a member in common, so only further stops count. If all who are left agree, there is nobody else to ask.
  */
-static uint32_t count_voters(const struct keeper *keeper)
+static uint32_t count_voters(const struct keeper *keeper, const struct kept *kept)
 {
 	uint32_t stopped = membership_stopped_count(keeper->members);
 	uint32_t count = 0;
 
 	for (uint32_t i = 0; i < membership_index_end(keeper->members); i++)
 		count += keeper_is_voter(membership_at(keeper->members, i));
-	/* a cache's vote on an empty partition has nothing to forget */
-	if (!keeper->has_lanes)
+	/* without backups a vote on an empty partition has nothing to forget */
+	if (!keeper->has_backups && kept_is(kept, KEEPER_VACATING))
 		return count;
 	return stopped > 1 ? RTE_MIN(count + stopped - 1, 2 * count - 1) : count;
 }
@@ -136,13 +136,13 @@ void keeper_ask(struct keeper *keeper, struct kept *kept)
 	if (!ballot_has_answer_of(ballot, 0) &&
 	    cluster_vote(keeper->options.cluster, &question, &answer))
 		ballot_take(ballot, keeper->now_ms, 0, keeper->self.id, keeper->lives,
-			    count_voters(keeper), &answer);
+			    count_voters(keeper, kept), &answer);
 }
 
 void keeper_take_answers(struct keeper *keeper, uint64_t from, const struct vote_packet *packet)
 {
 	const struct member *sender = membership_find(keeper->members, from);
-	uint32_t voters = count_voters(keeper), index;
+	uint32_t index;
 
 	if (!sender || packet->lives != membership_lives(keeper->members))
 		return;
@@ -157,8 +157,8 @@ void keeper_take_answers(struct keeper *keeper, uint64_t from, const struct vote
 			continue;
 		kept = &keeper->kept[answer->partition];
 		newcomer = find_newcomer(kept);
-		ballot_take(&kept->ballot, keeper->now_ms, index, from, packet->lives, voters,
-			    answer);
+		ballot_take(&kept->ballot, keeper->now_ms, index, from, packet->lives,
+			    count_voters(keeper, kept), answer);
 		if (find_newcomer(kept) != newcomer)
 			kept->ballot.ask_at_ms = 0;
 	}
@@ -177,6 +177,6 @@ bool keeper_misses_backup(struct keeper *keeper, const struct kept *kept, uint32
 	    (ballot->outdated > 0 ||
 	     keeper->now_ms >= RTE_MAX(ballot->asked_ms, keeper->awake_ms) + KEEPER_CLAIM_MS))
 		return true;
-	return (is_newcomer || 2 * ballot->yes > count_voters(keeper)) &&
+	return (is_newcomer || 2 * ballot->yes > count_voters(keeper, kept)) &&
 	       keeper_is_lost(keeper, &ballot->entry.backups[i], ballot->asked_ms);
 }

@@ -10,6 +10,7 @@
 #include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/copies/backup_choice.h"
 #include "controlplane/copies/keeper.h"
+#include "controlplane/sync/full_sync.h"
 #include "controlplane/util/state_machine.h"
 #include "dataplane/dataplane.h"
 #include "dataplane/dataplane_copies.h"
@@ -30,13 +31,24 @@ enum sent_state {
 	SENT_NONE,
 	SENT_INVITED,
 	SENT_READY,
-	SENT_SENDING,
-	SENT_NEEDED, /* replies wait for it, and it has all that was answered before */
+	SENT_SYNCING,
+	SENT_CHECKING, /* until the other node has found its copy equal */
+	SENT_NEEDED,   /* replies wait for it, and it has all that was answered before */
+};
+
+/* How far the last full sync of a partition has come. */
+struct sync_progress {
+	uint64_t items_expected;
+	uint64_t bytes_expected;
+	uint64_t items;
+	uint64_t bytes;
+	uint64_t deltas;
 };
 
 /* A copy that this node sends. */
 struct sent_copy {
 	enum sent_state state;
+	enum copy_kind kind;
 	struct keeper_peer peer;
 	uint64_t number;
 	uint64_t since_ms; /* of the state */
@@ -47,6 +59,30 @@ struct sent_copy {
 	bool is_given_up;
 	bool is_silent; /* for a lease; a named one is then replaced, if that is possible */
 	bool is_for_move;
+	uint32_t rescans;   /* for writes that found no room in the lane */
+	uint64_t ask_at_ms; /* the worker, whether the scan was the last one */
+	/* Of an heir: */
+	bool is_cold;         /* no lane leads to it, so writes wait during the full sync */
+	uint64_t promised_ms; /* when it said that it has the promises of a majority; 0 = not yet */
+};
+
+/* The move that is asked of this node: from WANT until the partition has its next owner, or stays. */
+struct giving_side {
+	uint64_t target; /* 0 = there is none */
+	uint64_t job;
+	uint64_t heard_ms; /* its last WANT */
+	uint32_t attempt;
+	enum migration_reason obstacle; /* of the last attempt */
+	uint64_t refused_job;           /* the last one that was cancelled */
+};
+
+/* The move that this node asks for. */
+struct taking_side {
+	uint64_t job; /* 0 = there is none */
+	uint32_t attempt;
+	enum migration_reason obstacle;
+	uint64_t tell_at_ms;
+	uint64_t served_ms; /* when the owner last said that it is at work */
 };
 
 /* OWNING and PROMOTING. */
@@ -54,8 +90,6 @@ struct owner_side {
 	struct sent_copy copies[COPY_SLOTS];
 	uint32_t failures; /* in a row */
 	uint64_t invite_at_ms;
-	uint64_t target;          /* the member that wants the partition ... */
-	uint64_t target_until_ms; /* ... unless it stops saying so */
 	uint64_t hand_over_at_ms;
 	uint64_t renew_at_ms;
 	uint64_t best[BACKUP_COUNT_MAX]; /* where its backups should be, ... */
@@ -66,6 +100,7 @@ struct owner_side {
 struct backup_side {
 	struct keeper_peer peer; /* the owner, or whom this node has handed over to */
 	uint64_t number;
+	enum copy_kind kind;
 	struct partition_entry
 		first;    /* epoch and change of the first entry that may be about this copy */
 	uint64_t version; /* of the last write, once it is closed */
@@ -74,14 +109,16 @@ struct backup_side {
 	uint64_t claim_at_ms;
 	uint64_t tell_at_ms;
 	uint64_t expecting_ms; /* since then a hand-over to this node is due; 0 = none is */
-	uint64_t items_expected;
-	uint64_t bytes_expected;
 	bool is_whole;
 	bool is_dismissed;
 	bool has_left_owner; /* and is about to claim: a DECLINE would let the owner go on alone */
 	bool is_shut_out;    /* the peer waits for this copy on a lane that is closed here */
 	bool is_released;    /* by the peer */
 	bool is_releasing;   /* to the peer */
+	bool is_insisting;   /* see keeper_insist() */
+	struct copy_note hand_over; /* to or from an heir; kind 0 = none yet */
+	bool is_asked_to_bid;
+	bool is_verified;       /* the heir has what that names */
 	struct copy_note offer; /* an INVITE or RESUME that waits for its turn; kind 0 = none */
 	struct keeper_peer offerer;
 };
@@ -95,12 +132,6 @@ struct vacancy_side {
 	uint64_t ask_at_ms;
 };
 
-enum command_state {
-	COMMAND_NONE,
-	COMMAND_WAITING, /* until all workers go by the routes of its time */
-	COMMAND_SUBMITTED,
-};
-
 /* One partition. It has at most one command and one ballot at a time. */
 struct kept {
 	uint32_t partition;
@@ -109,19 +140,18 @@ struct kept {
 	struct partition_entry entry; /* the newest that this node may build on; epoch 0 = none */
 	struct partition_owner news;  /* heard, and not yet in the map; epoch 0 = none */
 
-	enum command_state command_state;
+	bool has_command;
 	uint64_t command_ms;
-	uint64_t barrier;
 	struct partition_command command;
 
 	bool has_ballot;
 	struct ballot ballot;
 
 	bool is_parking; /* requests wait here for the next owner */
-	bool is_wanted;
-	bool lacks_memory;
-	uint64_t want_at_ms;
 
+	struct sync_progress progress;
+	struct giving_side giving;
+	struct taking_side taking;
 	struct owner_side owner;
 	struct backup_side backup;
 	struct vacancy_side vacancy;
@@ -160,16 +190,16 @@ struct keeper {
 	const struct membership *members;
 	const struct partition_map *map;
 	struct keeper_counters counters;
-	struct kept *kept; /* by partition; NULL until copies are wanted */
-	bool is_addressed; /* another node has sent a note before that */
-	bool is_asked_for_lanes;
-	bool has_lanes; /* the workers are ready for copies */
+	struct kept *kept; /* by partition; NULL until there is work */
+	bool has_lanes;    /* the workers are ready for full syncs, ... */
+	bool has_backups;  /* ... and for replies that wait */
 
 	uint64_t now_ms;
 	uint64_t ran_ms;
 	uint64_t awake_ms; /* since then this thread has not stood still */
 	uint64_t wait_us;  /* from the last run to the next */
 	bool are_routes_old;
+	bool is_handing_over;
 	uint32_t sending_count;
 	uint64_t deposals;
 	struct log_limit failure_limit;
@@ -201,12 +231,35 @@ static inline bool kept_is_decided(const struct kept *kept)
 	return !kept->has_ballot || kept->ballot.state == BALLOT_DECIDED;
 }
 
+static inline bool kept_is_owner(const struct kept *kept)
+{
+	return kept_is(kept, KEEPER_OWNING) || kept_is(kept, KEEPER_PROMOTING);
+}
+
+static inline bool kept_is_mine(const struct keeper *keeper, const struct kept *kept)
+{
+	return partition_map_owner(keeper->map, kept->partition) == keeper->self.id;
+}
+
+/* Whether this node is an heir, or has handed over to one. */
+static inline bool kept_has_heir(const struct kept *kept)
+{
+	return kept->backup.kind == COPY_HEIR && kept->machine.state >= KEEPER_FOLLOWING &&
+	       kept->machine.state <= KEEPER_PROMOTING;
+}
+
 /* --- keeper.c --- */
 
 void keeper_move(struct keeper *keeper, struct kept *kept, enum keeper_role role);
 /* The partition's next command; the caller fills in the rest. */
 struct partition_command *keeper_command(struct keeper *keeper, struct kept *kept,
 					 enum partition_command_kind kind);
+/* Readies the workers for copies of that kind. False: no memory. */
+bool keeper_prepare(struct keeper *keeper, enum copy_kind kind);
+/* Somebody has claimed a partition without backups while this node was cut off. */
+void keeper_tell_forgotten(struct keeper *keeper, const struct kept *kept);
+/* The next run comes at once. */
+void keeper_wake(struct keeper *keeper);
 /* Whether '*at_ms' has come; then it is set 'interval_ms' ahead. */
 bool keeper_is_due(const struct keeper *keeper, uint64_t *at_ms, uint32_t interval_ms);
 
@@ -220,6 +273,9 @@ struct keeper_peer keeper_peer_of(const struct keeper *keeper, uint64_t id);
 /* Whether that process is certain to answer no client any more. */
 bool keeper_has_ended(const struct keeper *keeper, const struct keeper_peer *peer);
 
+/* Whether the member is known, and has WIRE_FEATURE_FULL_SYNC. */
+bool keeper_can_sync(const struct keeper *keeper, uint64_t id);
+
 /* Accepts NULL. */
 bool keeper_is_voter(const struct member *member);
 uint32_t keeper_index_of(const struct keeper *keeper, const struct member *member);
@@ -232,6 +288,7 @@ uint32_t keeper_index_of(const struct keeper *keeper, const struct member *membe
 bool keeper_is_lost(struct keeper *keeper, const struct node_life *life, uint64_t quiet_ms);
 /* Whether gossip says that something is wrong with the member. Accepts NULL. */
 bool keeper_is_troubled(const struct member *member);
+enum peer_reach keeper_data_reach(const struct keeper *keeper, const struct keeper_peer *peer);
 /* Whether it is neither that nor silent on the data network: only then it gets new copies. Accepts NULL. */
 bool keeper_may_reach(const struct keeper *keeper, const struct member *member);
 void keeper_run_probes(struct keeper *keeper);
@@ -258,7 +315,11 @@ struct sent_copy *sending_begin(struct keeper *keeper, struct kept *kept, struct
 /* NULL: none goes to that member. */
 struct sent_copy *sending_find(struct kept *kept, uint64_t id);
 void sending_fail(struct keeper *keeper, struct kept *kept, struct sent_copy *copy,
-		  const char *reason);
+		  enum migration_reason reason, const char *text);
+/* The one that no entry names yet; NULL: there is none. */
+const struct sent_copy *sending_find_new(const struct kept *kept);
+struct copy_status sending_status(const struct keeper *keeper, const struct kept *kept,
+				  const struct sent_copy *copy);
 /* Repeats its invitation, and notices when it fails. */
 void sending_watch(struct keeper *keeper, struct kept *kept, struct sent_copy *copy);
 /* Gives the worker the copy's next command, if there is one. */
@@ -275,6 +336,25 @@ void placing_select(struct keeper *keeper, struct kept *kept,
 /* Begins a copy, if one is missing or in the wrong place. */
 void placing_invite(struct keeper *keeper, struct kept *kept);
 
+/* --- keeper_moves.c: who wants a partition --- */
+
+/* Asks the owner while this node wants the partition, and forgets a target that asks no more. */
+void moves_step(struct keeper *keeper, struct kept *kept);
+void moves_hear(struct keeper *keeper, struct kept *kept, uint64_t from,
+		const struct copy_note *note);
+
+/* --- keeper_heir.c: the hand-over without backups --- */
+
+/* At the owner: a step for the copy, and the end of PARTITION_FREEZE. */
+void heir_offer(struct keeper *keeper, struct kept *kept, struct sent_copy *copy);
+void heir_hand_over(struct keeper *keeper, struct kept *kept);
+/* In place of backup_step(), while kept_has_heir(). */
+void heir_step(struct keeper *keeper, struct kept *kept);
+/* PARTITION_VERIFY is done. */
+void heir_verified(struct keeper *keeper, struct kept *kept);
+void heir_hear(struct keeper *keeper, struct kept *kept, uint64_t from,
+	       const struct copy_note *note);
+
 /* --- The roles: a step while no command is under way, the end of a command, and a note --- */
 
 void owner_begin(struct keeper *keeper, struct kept *kept);
@@ -282,10 +362,17 @@ void owner_begin(struct keeper *keeper, struct kept *kept);
 void owner_promote(struct keeper *keeper, struct kept *kept);
 void owner_step(struct keeper *keeper, struct kept *kept);
 void owner_done(struct keeper *keeper, struct kept *kept);
-void owner_hear(struct keeper *keeper, struct kept *kept, uint64_t from,
-		const struct copy_note *note);
+void owner_hear_holder(struct keeper *keeper, struct kept *kept, uint64_t from, uint64_t number);
+/* Parks the partition's requests. False: no memory. */
+bool owner_park(struct keeper *keeper, struct kept *kept, enum partition_access access);
+/* It serves no more, and keeps its items as a copy. 'successor' may be NULL. */
+void owner_step_down(struct keeper *keeper, struct kept *kept, const struct sent_copy *successor);
 
 void backup_take_offer(struct keeper *keeper, struct kept *kept);
+void backup_drop(struct keeper *keeper, struct kept *kept);
+/* Asks for the next epoch, on the ground of 'known'. */
+void backup_bid(struct keeper *keeper, struct kept *kept, const struct partition_entry *known);
+void backup_claim(struct keeper *keeper, struct kept *kept);
 void backup_step(struct keeper *keeper, struct kept *kept);
 void backup_done(struct keeper *keeper, struct kept *kept);
 void backup_hear(struct keeper *keeper, struct kept *kept, uint64_t from,

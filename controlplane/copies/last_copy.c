@@ -11,6 +11,8 @@ bool last_copy_is_here(const struct keeper *keeper, const struct cluster *cluste
 	const struct node_life *life = &gossip_vote_of(gossip, partition)->own.owner;
 	const struct member *owner;
 
+	if (keeper_view(keeper, partition).may_be_last)
+		return true;
 	if (life->id == 0 || partition_set_has(cluster_held(cluster), partition) ||
 	    !keeper_view(keeper, partition).is_in_step)
 		return false;

@@ -216,7 +216,7 @@ static bool look_at_rebalance(struct ctl *ctl, const json_t *list, uint64_t move
 				moves);
 		return true;
 	}
-	*idle_looks = json_array_size(json_value_at(list, "jobs")) > 0 ? 0 : *idle_looks + 1;
+	*idle_looks = migration_view_has_move(json_value_at(list, "jobs")) ? 0 : *idle_looks + 1;
 	if (*idle_looks < IDLE_LOOKS_MAX)
 		return false;
 	*code = command_fail(
@@ -295,7 +295,8 @@ const struct command commands_migrations[] = {
 	{ "migrations", "",
 	  "show the migrations that run in the whole cluster, and the last ones that ended",
 	  "LEFT is the estimated time until everything is copied. NOTE says why a migration does "
-	  "not proceed. --watch shows progress.\n",
+	  "not proceed. --watch shows progress.\n"
+	  "With the NOTE \"new backup\" the partition is copied, and keeps its owner.\n",
 	  run_migrations, COMMAND_LOOKS },
 	{ "migrations rate", "SIZE | none",
 	  "limit how fast each partition is copied away from this node",

@@ -39,14 +39,21 @@ static const char *time_left(char text[TABLE_NUMBER_SIZE], const json_t *job)
 		       : "?";
 }
 
-/* Why it is stuck, when it is. */
+static bool is_backup(const json_t *job)
+{
+	return strcmp(json_text_at(job, "kind"), "backup") == 0;
+}
+
+/* That it is no move; why it is stuck, when it is. */
 static const char *note_of(char text[NOTE_SIZE], const json_t *job)
 {
 	const char *reason = json_text_at(job, "reason");
 	uint64_t attempt = json_integer_at(job, "attempt");
 
 	text[0] = '\0';
-	if (json_is_true_at(job, "in_doubt"))
+	if (is_backup(job))
+		snprintf(text, NOTE_SIZE, "new backup%s%s", reason[0] ? ", " : "", reason);
+	else if (json_is_true_at(job, "in_doubt"))
 		snprintf(text, NOTE_SIZE, "in doubt: decided, and the other node does not answer");
 	else if (reason[0] && attempt > 1)
 		snprintf(text, NOTE_SIZE, "%s (attempt %" PRIu64 ")", reason, attempt);
@@ -194,12 +201,25 @@ const json_t *migration_view_find(const json_t *jobs, uint64_t partition, const 
 
 	json_array_foreach(jobs, i, job)
 	{
-		if (json_integer_at(job, "partition") == partition &&
+		if (!is_backup(job) && json_integer_at(job, "partition") == partition &&
 		    strcmp(json_text_at(job, "to"), to) == 0 &&
 		    json_integer_at(job, "ended_ms_ago") <= ago_ms_max)
 			return job;
 	}
 	return NULL;
+}
+
+bool migration_view_has_move(const json_t *jobs)
+{
+	const json_t *job;
+	size_t i;
+
+	json_array_foreach(jobs, i, job)
+	{
+		if (!is_backup(job))
+			return true;
+	}
+	return false;
 }
 
 static int add_move(struct table *table, const json_t *move)

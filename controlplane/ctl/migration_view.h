@@ -4,6 +4,7 @@
 #define CONTROLPLANE_CTL_MIGRATION_VIEW_H
 
 #include <jansson.h>
+#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 
@@ -23,11 +24,14 @@ void migration_view_job(const json_t *job, FILE *out);
 /* Prints how a job ended, in one line: "partition 7 has moved from a to b: 1.2K items, ..." */
 void migration_view_end(const json_t *past, FILE *out);
 
-/* The job on 'partition' that goes 'to', in the array 'jobs'; NULL when there is none. Of jobs that ended,
+/* The move of 'partition' that goes 'to', in the array 'jobs'; NULL when there is none. Of jobs that ended,
  * those that did so more than 'ago_ms_max' ago are left out.
  */
 const json_t *migration_view_find(const json_t *jobs, uint64_t partition, const char *to,
 				  uint64_t ago_ms_max);
+
+/* Whether the array 'jobs' has one that is no new backup. */
+bool migration_view_has_move(const json_t *jobs);
 
 /* Prints the reply of POST /v1/rebalance with dry_run. 0, or -ENOMEM. */
 int migration_view_moves(const json_t *plan, FILE *out);

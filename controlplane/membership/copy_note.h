@@ -7,8 +7,8 @@
 
 /* Numbers are on the wire: never change one. */
 enum copy_note_kind {
-	COPY_NOTE_INVITE = 1,  /* owner: take this copy; epoch, change, items, bytes */
-	COPY_NOTE_READY = 2,   /* backup: send it */
+	COPY_NOTE_INVITE = 1, /* owner: take this copy; kind_of_copy, epoch, change, items, bytes */
+	COPY_NOTE_READY = 2,  /* backup: send it */
 	COPY_NOTE_DECLINE = 3, /* backup: does not take it; reason */
 	COPY_NOTE_DISMISS = 4, /* owner: no entry counts on it any more, drop it */
 	COPY_NOTE_HOLDING =
@@ -16,8 +16,8 @@ enum copy_note_kind {
 	COPY_NOTE_RESUME =
 		6, /* new owner: go on with what you have, as this copy; epoch, version */
 	COPY_NOTE_RELEASE = 7, /* former owner: serves no more, claim the partition */
-	COPY_NOTE_WANT = 8,    /* target of a move: bring me in step, and hand the partition over */
-	COPY_NOTE_CANCEL = 9,  /* target of a move: no longer */
+	COPY_NOTE_WANT = 8, /* target of a move, whose number is 'copy': hand the partition over */
+	COPY_NOTE_CANCEL = 9,   /* target of a move: no longer; obstacle */
 	COPY_NOTE_SERVING = 10, /* new owner, to all: epoch */
 	COPY_NOTE_SEARCH =
 		11, /* who would take the partition empty, or misses a backup: do you have any data? */
@@ -27,7 +27,23 @@ enum copy_note_kind {
 	COPY_NOTE_REACHED = 14,
 	COPY_NOTE_UNREACHED = 15,
 	COPY_NOTE_ABSTAINED = 16, /* reaches neither it nor the asker on the data network */
+	/* Only to members with WIRE_FEATURE_FULL_SYNC. */
+	COPY_NOTE_STATUS = 17,   /* owner, in answer to WANT: obstacle */
+	COPY_NOTE_BID = 18,      /* owner, to its heir: ask the members for the next epoch */
+	COPY_NOTE_PROMISED = 19, /* heir: a majority has promised it */
+	COPY_NOTE_HAND_OVER =
+		20, /* owner: serves no more, claim it if you have this; version, items, digest */
 	COPY_NOTE_KIND_COUNT,
+};
+
+/* On the wire, too. */
+enum copy_kind {
+	COPY_WALKED =
+		0, /* a backup whose items the owner's worker sends: one end lacks WIRE_FEATURE_FULL_SYNC */
+	COPY_BACKUP = 1, /* a backup whose items come by a full sync */
+	COPY_HEIR =
+		2, /* likewise, in a cluster without backups: it is to be the owner, and no reply waits for it */
+	COPY_KIND_COUNT,
 };
 
 enum copy_reason {
@@ -47,6 +63,9 @@ struct copy_note {
 	uint64_t version; /* of the partition's last write */
 	uint64_t items;
 	uint64_t bytes;
+	uint32_t kind_of_copy; /* enum copy_kind, or what a newer release has */
+	uint32_t obstacle;     /* enum migration_reason, likewise */
+	uint64_t digest;
 };
 
 #endif

@@ -363,6 +363,7 @@ static void on_goodbye(struct gossip *gossip, uint64_t now_ms)
 	self.state = NODE_LEFT;
 	partition_set_clear(&self.importing_partitions);
 	partition_set_clear(&self.migrating_partitions);
+	partition_set_clear(&self.syncing_partitions);
 	event.node = &self;
 	gossip_step_membership(gossip, now_ms, &event);
 	for (uint32_t i = 1; i < membership_index_end(gossip->membership); i++) {

@@ -306,7 +306,7 @@ uint32_t membership_features(const struct membership *membership)
 			features &= member->node.features;
 	}
 	return features & membership_self(membership)->features &
-	       ~(uint32_t)WIRE_FEATURE_COPIES;
+	       ~(uint32_t)(WIRE_FEATURE_COPIES | WIRE_FEATURE_FULL_SYNC);
 }
 
 const struct member *membership_find_lacking(const struct membership *membership, uint32_t features)

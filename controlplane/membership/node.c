@@ -139,7 +139,8 @@ bool node_announcement_equals(const struct node *a, const struct node *b)
 	       node_health_equals(&a->health, &b->health) && a->answers_polls == b->answers_polls &&
 	       memcmp(a->session_secret, b->session_secret, NODE_SECRET_SIZE) == 0 &&
 	       partition_set_equals(&a->importing_partitions, &b->importing_partitions) &&
-	       partition_set_equals(&a->migrating_partitions, &b->migrating_partitions);
+	       partition_set_equals(&a->migrating_partitions, &b->migrating_partitions) &&
+	       partition_set_equals(&a->syncing_partitions, &b->syncing_partitions);
 }
 
 bool node_content_equals(const struct node *a, const struct node *b)

@@ -91,6 +91,8 @@ struct node {
 	/* Announcements that start or explain a handshake. They never decide ownership. */
 	struct partition_set importing_partitions;
 	struct partition_set migrating_partitions;
+	/* New backups that it sends or takes. People see them as migrating and importing; unlike moves they hold nothing up. */
+	struct partition_set syncing_partitions;
 	struct node_load load;
 	struct node_health health;
 	/* For node_session_token(). Drawn at each start; zero: a node without. For members only, so no log line

@@ -264,6 +264,7 @@ static size_t size_of(Godwit__NodeRecord *record)
 	if (size <= NODE_RECORD_SIZE_MAX)
 		return size;
 	record->health = NULL;
+	record->syncing_partitions = NULL;
 	size = godwit__node_record__get_packed_size(record);
 	if (size <= NODE_RECORD_SIZE_MAX)
 		return size;
@@ -279,7 +280,7 @@ int node_record_encode(const struct node *node, uint8_t *bytes, size_t size_max)
 {
 	Godwit__NodeRecord record = GODWIT__NODE_RECORD__INIT;
 	struct node_address_message control, data;
-	struct set_message importing, migrating;
+	struct set_message importing, migrating, syncing;
 	struct health_message health;
 	uint8_t secret[NODE_SECRET_SIZE];
 	char name[NODE_NAME_SIZE];
@@ -311,6 +312,7 @@ int node_record_encode(const struct node *node, uint8_t *bytes, size_t size_max)
 	record.map_stamp = node->map_stamp;
 	record.importing_partitions = set_encode(&node->importing_partitions, &importing);
 	record.migrating_partitions = set_encode(&node->migrating_partitions, &migrating);
+	record.syncing_partitions = set_encode(&node->syncing_partitions, &syncing);
 	record.load_items = node->load.items;
 	record.load_item_bytes = node->load.item_bytes;
 	record.load_operations_per_s = node->load.operations_per_s;
@@ -363,6 +365,7 @@ static int message_to_node(struct node *node, const Godwit__NodeRecord *record)
 	    node_address_decode(&node->data, record->data) != 0 ||
 	    set_decode(&node->importing_partitions, record->importing_partitions) != 0 ||
 	    set_decode(&node->migrating_partitions, record->migrating_partitions) != 0 ||
+	    set_decode(&node->syncing_partitions, record->syncing_partitions) != 0 ||
 	    secret_decode(node->session_secret, &record->session_secret) != 0)
 		return -EINVAL;
 	return 0;

@@ -110,6 +110,9 @@ static void note_encode(const struct copy_note *note, Godwit__CopyNote *message)
 	message->version = note->version;
 	message->items = note->items;
 	message->bytes = note->bytes;
+	message->kind_of_copy = note->kind_of_copy;
+	message->digest = note->digest;
+	message->obstacle = note->obstacle;
 }
 
 /* A kind or reason of a later release is none that this one knows, and does no harm. */
@@ -126,6 +129,9 @@ static int note_decode(struct copy_note *note, const Godwit__CopyNote *message)
 	note->version = message->version;
 	note->items = message->items;
 	note->bytes = message->bytes;
+	note->kind_of_copy = message->kind_of_copy;
+	note->digest = message->digest;
+	note->obstacle = message->obstacle;
 	note->reason = message->reason <= COPY_REASON_NO_MEMORY ? (enum copy_reason)message->reason
 								: COPY_REASON_BUSY;
 	return 0;

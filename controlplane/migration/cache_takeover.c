@@ -6,7 +6,6 @@
 #include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/cluster/cluster_deaths.h"
 #include "controlplane/copies/backup_choice.h"
-#include "controlplane/migration/migration_jobs.h"
 #include "controlplane/migration/migrator_host.h"
 #include "controlplane/migration/partition_claim.h"
 
@@ -58,12 +57,9 @@ static bool falls_here(const struct cluster *cluster, uint32_t partition)
 /* What has arrived of a move before its writes were held back lacks later deletes. True: such an import is given up. */
 static bool cancel_import(struct migrator *migrator, uint32_t partition)
 {
-	const struct migration_target *target =
-		migration_jobs_target(migrator_jobs(migrator), partition);
 	char error[MIGRATOR_ERROR_SIZE];
 
-	if (!target || !migration_target_can_be_claimed(target) ||
-	    migration_target_state(target) == TARGET_READY)
+	if (!migrator_has_unfenced_copy(migrator, partition))
 		return false;
 	migrator_cancel(migrator, partition, error);
 	return true;

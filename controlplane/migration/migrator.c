@@ -1,193 +1,97 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The turns of a node's migrations: what happens becomes events for the machines, what they answer is done (migrator_executor.c). */
-#include "controlplane/migration/migrator_state.h"
-
-#include <assert.h>
+/* A migrator's life, and the frames of other nodes. */
 #include <errno.h>
 #include <stdlib.h>
 
-/* Answers that may be under way for one machine, and news of the cluster for all of them. */
-#define EVENTS_PER_SOURCE 32u
-#define EVENTS_PER_TARGET (MIGRATION_TARGET_APPLY_MAX + 8u)
-#define EVENTS_OF_NEWS (4u * NODE_COUNT_MAX)
+#include "controlplane/migration/legacy/legacy.h"
+#include "controlplane/migration/migrator_state.h"
+#include "storage/item.h"
 
-/* ---- events ---- */
+/* ---- this node and the others ---- */
 
-void migrator_push(struct migrator *migrator, const struct migrator_event *event)
+static const struct membership *members_of(const struct migrator *migrator)
 {
-	uint32_t at = (migrator->event_first + migrator->event_count) % migrator->event_max;
-
-	assert(migrator->event_count < migrator->event_max);
-	migrator->events[at] = *event;
-	migrator->event_count++;
+	return gossip_membership(cluster_gossip(migrator->options.cluster));
 }
 
-void migrator_push_news(struct migrator *migrator, const struct migration_jobs_event *news)
+const char *migrator_name(const struct migrator *migrator, uint64_t node, char text[NODE_NAME_SIZE])
 {
-	const struct migrator_event event = { .event = *news };
-
-	migrator_push(migrator, &event);
+	return membership_name(members_of(migrator), node, text);
 }
 
-/* A hint of an attempt that is over means nothing to the next one. */
-static bool is_stale(const struct migrator *migrator, const struct migrator_event *event)
+const struct member *migrator_find_living(const struct migrator *migrator, uint64_t node)
 {
-	const struct migration_source *source;
+	const struct member *member = membership_find(members_of(migrator), node);
 
-	if (event->event.kind != JOBS_ON_SOURCE)
-		return false;
-	source = migration_jobs_source(migrator->jobs, event->event.partition);
-	return !source || source->job.job != event->job || source->job.attempt != event->attempt;
+	return member && member_state(member) <= MEMBER_SUSPECT ? member : NULL;
 }
 
-/* ---- turns ---- */
-
-static void step(struct migrator *migrator, const struct migration_jobs_event *event)
+uint64_t migrator_room(const struct migrator *migrator)
 {
-	const struct migration_jobs_actions actions =
-		migration_jobs_step(migrator->jobs, migrator_now(migrator), event);
+	const struct dataplane *dataplane = migrator->options.dataplane;
+	uint64_t size = migrator->options.memory_size, used = 0;
+	struct worker_status status;
 
-	migrator_execute(migrator, &actions);
-}
-
-static void tell_owner(struct migrator *migrator, uint32_t partition)
-{
-	const struct migration_jobs_event event = { .kind = JOBS_ON_OWNER, .partition = partition };
-
-	migrator->told[partition] = migrator->map->partitions[partition];
-	step(migrator, &event);
-}
-
-static bool is_told(const struct migrator *migrator, uint32_t partition)
-{
-	const struct partition_owner *told = &migrator->told[partition];
-	const struct partition_owner *entry = &migrator->map->partitions[partition];
-
-	return told->epoch == entry->epoch && told->owner == entry->owner;
-}
-
-/* No machine decides anything before it knows the map as it is. */
-static void follow_map(struct migrator *migrator)
-{
-	const struct partition_map *map = migrator->map;
-
-	while (migrator->stamp_told != map->stamp || migrator->count_told != map->partition_count) {
-		migrator->stamp_told = map->stamp;
-		migrator->count_told = map->partition_count;
-		for (uint32_t p = 0; p < map->partition_count; p++) {
-			if (!is_told(migrator, p))
-				tell_owner(migrator, p);
-		}
+	if (size == 0)
+		return 0;
+	for (uint32_t i = 0; i < dataplane_worker_count(dataplane); i++) {
+		dataplane_worker_status(dataplane, i, &status);
+		used += status.shard.item_bytes + status.shard.items * ITEM_HEADER_SIZE;
 	}
+	return used < size ? size - used : 1;
 }
 
-static void take_events(struct migrator *migrator)
+static void wake(void *context)
 {
-	follow_map(migrator);
-	while (migrator->event_count > 0) {
-		struct migrator_event event = migrator->events[migrator->event_first];
+	const struct migrator_host *host = &((struct migrator *)context)->options.host;
 
-		migrator->event_first = (migrator->event_first + 1) % migrator->event_max;
-		migrator->event_count--;
-		event.event.source = &event.source;
-		event.event.target = &event.target;
-		if (!is_stale(migrator, &event))
-			step(migrator, &event.event);
-		follow_map(migrator);
-	}
-}
-
-static void end_turn(struct migrator *migrator)
-{
-	const struct migrator_host *host = &migrator->options.host;
-
-	take_events(migrator);
-	migrator->is_in_turn = false;
 	host->wake(host->context);
 }
 
-void migrator_take_turn(struct migrator *migrator, const struct migration_jobs_actions *actions)
+static void on_member_restarted(void *context, uint64_t id)
 {
-	if (migrator->is_in_turn)
-		return;
-	migrator->is_in_turn = true;
-	if (actions)
-		migrator_execute(migrator, actions);
-	end_turn(migrator);
+	struct migrator *migrator = context;
+
+	migrator->options.host.reset(migrator->options.host.context, id);
+	keeper_hurry(migrator->keeper);
 }
 
-/* ---- the machines of this generation ---- */
-
-static int create_jobs(struct migrator *migrator, uint64_t generation)
+static void on_member_changed(void *context, uint64_t id, enum member_state before,
+			      enum member_state after)
 {
-	const struct migrator_options *options = &migrator->options;
-	const struct migration_jobs_options jobs_options = {
-		.self = migrator->self,
-		.generation = generation,
-		.seed = world_random_u64(options->world),
-		.source_max = options->source_max,
-		.target_max = options->target_max,
-		.migration = options->migration,
-		.map = migrator->map,
-		.held = migrator->held,
-	};
-	struct migration_jobs *jobs;
-	int result = migration_jobs_create(&jobs, &jobs_options, migrator_now(migrator));
-
-	if (result != 0)
-		return result;
-	migration_jobs_destroy(migrator->jobs);
-	migrator->jobs = jobs;
-	migrator->generation = generation;
-	migrator_push_news(migrator,
-			   &(struct migration_jobs_event){ .kind = JOBS_ON_MAJORITY,
-							   .is_ok = migrator->is_majority_seen });
-	return 0;
+	(void)before;
+	if (after >= MEMBER_DEAD)
+		on_member_restarted(context, id);
 }
 
-/* A node that finds an older life of its own in the cluster outbids it, before it is a member. */
-void migrator_follow_generation(struct migrator *migrator)
-{
-	const struct gossip *gossip = cluster_gossip(migrator->options.cluster);
-	uint64_t generation = gossip_self(gossip)->generation;
+/* ---- frames ---- */
 
-	if (generation != migrator->generation && !migrator->tasks && !migrator->is_in_turn)
-		create_jobs(migrator, generation);
-}
-
-/* ---- frames of other nodes ---- */
-
-static void take_message(struct migrator *migrator, uint64_t sender, const struct sync_frame *frame)
+/* False: it makes no sense. */
+static bool take_message(struct migrator *migrator, uint64_t sender, const struct sync_frame *frame)
 {
 	struct sync_message message;
-	const struct migration_jobs_event event = { .kind = JOBS_ON_MESSAGE, .message = &message };
 	int result = sync_message_decode(&message, frame);
 
-	if (result == -ENOTSUP)
-		return;
-	if (result != 0 || message.sender != sender) {
-		migrator->counters.malformed++;
-		return;
-	}
-	if (migrator->is_stopping && message.kind == SYNC_PREPARE)
-		return;
-	step(migrator, &event);
-	/* A job that has just begun knows nothing of its peer yet. */
-	if (message.kind == SYNC_PREPARE)
-		migrator_tell_peer(migrator, sender);
+	if (result != 0 || message.sender != sender)
+		return result == -ENOTSUP;
+	if (message.attempt == FULL_SYNC_ATTEMPT)
+		full_syncs_take_message(&migrator->syncs, &message);
+	else
+		legacy_take_frame(migrator, sender, &message, NULL);
+	return true;
 }
 
-static void take_records(struct migrator *migrator, uint64_t sender, const struct sync_frame *frame)
+static bool take_records(struct migrator *migrator, uint64_t sender, const struct sync_frame *frame)
 {
 	struct sync_batch batch;
-	const struct migration_jobs_event event = { .kind = JOBS_ON_BATCH,
-						    .batch = &batch,
-						    .sender = sender };
 
 	if (sync_batch_decode(&batch, frame) != 0)
-		migrator->counters.malformed++;
+		return false;
+	if (batch.attempt == FULL_SYNC_ATTEMPT && batch.kind == SYNC_FRAME_BATCH)
+		full_syncs_take_batch(&migrator->syncs, sender, &batch);
 	else
-		step(migrator, &event);
+		legacy_take_frame(migrator, sender, NULL, &batch);
+	return true;
 }
 
 void migrator_take_frame(struct migrator *migrator, uint64_t sender, const uint8_t *bytes,
@@ -195,23 +99,52 @@ void migrator_take_frame(struct migrator *migrator, uint64_t sender, const uint8
 {
 	struct sync_frame frame;
 
-	assert(!migrator->is_in_turn);
 	if (sync_frame_decode(&frame, bytes, size) != 0) {
 		migrator->counters.malformed++;
 		return;
 	}
-	migrator_follow_generation(migrator);
 	migrator->counters.bytes_received += size;
-	migrator->is_in_turn = true;
-	take_events(migrator);
-	if (frame.kind == SYNC_FRAME_CONTROL)
-		take_message(migrator, sender, &frame);
-	else
-		take_records(migrator, sender, &frame);
-	end_turn(migrator);
+	if (frame.kind == SYNC_FRAME_CONTROL ? !take_message(migrator, sender, &frame)
+					     : !take_records(migrator, sender, &frame))
+		migrator->counters.malformed++;
+	wake(migrator);
+}
+
+void migrator_connected(struct migrator *migrator, uint64_t node)
+{
+	full_syncs_connected(&migrator->syncs, node);
+	legacy_connected(migrator, node);
+	wake(migrator);
 }
 
 /* ---- life ---- */
+
+static bool is_migrating(void *context, uint32_t partition)
+{
+	return legacy_has_task(context, partition);
+}
+
+static uint64_t room(void *context)
+{
+	return migrator_room(context);
+}
+
+static struct keeper *create_keeper(struct migrator *migrator)
+{
+	const struct migrator_options *options = &migrator->options;
+
+	return keeper_create(&(struct keeper_options){
+		.cluster = options->cluster,
+		.dataplane = options->dataplane,
+		.world = options->world,
+		.log = options->log,
+		.syncs = &migrator->syncs,
+		.sending_max = options->target_max,
+		.giving_max = options->source_max,
+		.backlog_max = options->backlog_max,
+		.host = { migrator, is_migrating, room, wake },
+	});
+}
 
 int migrator_create(struct migrator **migrator, const struct migrator_options *options)
 {
@@ -225,13 +158,16 @@ int migrator_create(struct migrator **migrator, const struct migrator_options *o
 	new->self = gossip_self(gossip)->id;
 	new->map = gossip_map(gossip);
 	new->held = cluster_held(options->cluster);
+	new->syncs = (struct full_syncs){ .options = &new->options.migration,
+					  .dataplane = options->dataplane,
+					  .reader = options->reader,
+					  .world = options->world,
+					  .self = gossip_self(gossip),
+					  .send = options->host.send,
+					  .context = options->host.context };
 	copy_budget_init(&new->budget, options->migration.cpu_permille, migrator_now(new));
-	new->event_max = options->source_max *EVENTS_PER_SOURCE +
-			 options->target_max *EVENTS_PER_TARGET + EVENTS_OF_NEWS;
-	new->events = calloc(new->event_max, sizeof(*new->events));
-	new->keeper = migrator_create_keeper(new);
-	result = new->events &&new->keeper ? create_jobs(new, gossip_self(gossip)->generation)
-					   : -ENOMEM;
+	new->keeper = create_keeper(new);
+	result = new->keeper ? legacy_create(new) : -ENOMEM;
 	if (result != 0) {
 		migrator_destroy(new);
 		return result;
@@ -244,16 +180,30 @@ void migrator_destroy(struct migrator *migrator)
 {
 	if (!migrator)
 		return;
-	migrator_destroy_tasks(migrator);
+	while (migrator->jobs) {
+		struct migrator_job *job = migrator->jobs;
+
+		migrator->jobs = job->next;
+		free(job);
+	}
+	legacy_destroy(migrator);
 	keeper_destroy(migrator->keeper);
-	migration_jobs_destroy(migrator->jobs);
-	free(migrator->events);
+	full_syncs_fini(&migrator->syncs);
 	free(migrator);
+}
+
+void migrator_start(struct migrator *migrator)
+{
+	migrator->observer = (struct cluster_observer){ .context = migrator,
+							.member_changed = on_member_changed,
+							.member_restarted = on_member_restarted };
+	cluster_observe(migrator->options.cluster, &migrator->observer);
+	legacy_start(migrator);
 }
 
 void migrator_set_couriers(struct migrator *migrator, struct courier_pool *couriers)
 {
-	migrator->couriers = couriers;
+	migrator->syncs.couriers = couriers;
 }
 
 uint32_t migrator_ended(const struct migrator *migrator)
@@ -261,43 +211,30 @@ uint32_t migrator_ended(const struct migrator *migrator)
 	return migrator->past_count;
 }
 
+const struct keeper *migrator_keeper(const struct migrator *migrator)
+{
+	return migrator->keeper;
+}
+
 /* ---- the end ---- */
 
 void migrator_stop(struct migrator *migrator)
 {
 	migrator->is_stopping = true;
-	for (const struct migrator_task *task = migrator->tasks; task; task = task->next)
-		migrator_push_news(migrator,
-				   &(struct migration_jobs_event){ .kind = JOBS_ON_CANCEL,
-								   .partition = task->partition });
-	migrator_take_turn(migrator, NULL);
-}
-
-static bool is_source_decided(const struct migrator *migrator, uint32_t partition)
-{
-	const struct migration_source *source = migration_jobs_source(migrator->jobs, partition);
-
-	return !source || migration_source_state(source) > SOURCE_COMMITTING;
-}
-
-static bool is_target_decided(const struct migrator *migrator, uint32_t partition)
-{
-	const struct migration_target *target = migration_jobs_target(migrator->jobs, partition);
-
-	return !target || migration_target_state(target) > TARGET_FINALIZING;
+	keeper_hurry(migrator->keeper);
+	legacy_stop(migrator);
 }
 
 bool migrator_is_decided(const struct migrator *migrator)
 {
-	for (const struct migrator_task *task = migrator->tasks; task; task = task->next) {
-		if (!is_source_decided(migrator, task->partition) ||
-		    !is_target_decided(migrator, task->partition))
+	for (const struct migrator_job *job = migrator->jobs; job; job = job->next) {
+		if (!job->view.is_backup && !(job->view.is_source && job->view.phase == SOURCE_DROPPING))
 			return false;
 	}
-	return true;
+	return legacy_is_decided(migrator);
 }
 
 bool migrator_is_idle(const struct migrator *migrator)
 {
-	return !migrator->tasks;
+	return !migrator->jobs && !migrator->syncs.first && legacy_is_idle(migrator);
 }

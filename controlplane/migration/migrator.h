@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The migrations of this node at work: the machines of migration_jobs.h on the data plane, the cluster and the bus. */
+/* The moves and new backups of this node: what operators and the plan ask of them, and see of them. keeper.h and full_sync.h do the work. */
 #ifndef CONTROLPLANE_MIGRATION_MIGRATOR_H
 #define CONTROLPLANE_MIGRATION_MIGRATOR_H
 
@@ -8,8 +8,7 @@
 #include <stdint.h>
 
 #include "controlplane/membership/node.h"
-#include "controlplane/migration/migration.h"
-#include "controlplane/migration/migration_jobs.h"
+#include "controlplane/sync/migration.h"
 #include "controlplane/util/refusal.h"
 #include "dataplane/core/counter_table.h"
 
@@ -42,26 +41,6 @@ void migrator_set_rate(struct migrator *migrator, uint64_t bytes_per_s);
 
 /* --- What is known --- */
 
-/* One job for people; numbers as far as this end knows them. */
-struct migration_view {
-	uint32_t partition;
-	bool is_source;
-	uint64_t job;
-	uint32_t attempt;
-	uint64_t peer; /* node id of the other end */
-	const char *state;
-	bool is_in_doubt;             /* decided, and the other end does not answer */
-	bool is_held_back;            /* its copy gives way to requests */
-	enum migration_reason reason; /* why it waits or failed; MIGRATION_NO_REASON = it goes on */
-	uint64_t items_expected;
-	uint64_t bytes_expected;
-	uint64_t items;
-	uint64_t bytes;
-	uint64_t deltas;
-	uint64_t bytes_per_s; /* lately */
-	uint64_t started_ms;  /* ago */
-};
-
 /* Fills up to 'view_max' views, ascending by partition; returns how many. */
 uint32_t migrator_list(const struct migrator *migrator, struct migration_view *views,
 		       uint32_t view_max);
@@ -83,7 +62,10 @@ struct migration_past {
 uint32_t migrator_past(const struct migrator *migrator, struct migration_past *past,
 		       uint32_t past_max);
 
-/* Jobs at work, those that only wait for a confirmation of the other end included. */
+/* Whether a claim would take a copy whose source may have acknowledged later writes. */
+bool migrator_has_unfenced_copy(const struct migrator *migrator, uint32_t partition);
+
+/* Moves at work, those that only wait for a confirmation of the other end included. */
 uint32_t migrator_count(const struct migrator *migrator);
 
 /* About how long this node would need to hand over the items that it holds; 0: it holds none. */

@@ -10,7 +10,7 @@
 #include "controlplane/cluster/cluster.h"
 #include "controlplane/copies/keeper.h"
 #include "controlplane/migration/copy_budget.h"
-#include "controlplane/migration/courier_pool.h"
+#include "controlplane/sync/courier_pool.h"
 #include "controlplane/migration/migrator.h"
 #include "controlplane/util/log.h"
 #include "controlplane/util/world.h"
@@ -38,9 +38,8 @@ struct migrator_options {
 	struct log *log;
 	uint32_t source_max;
 	uint32_t target_max;
-	uint32_t
-		backup_cpu_permille; /* of the workers, for new backups while there are requests; 0 = no limit */
-	uint64_t ring_size; /* bytes of a source's ring of deltas, a power of two */
+	uint32_t backlog_max; /* see struct copy_settings */
+	uint64_t ring_size; /* bytes of a legacy source's ring of deltas, a power of two */
 	uint64_t
 		memory_size; /* bytes that all items of the node may take; 0 = not known, or others are evicted */
 	struct migration_options migration;
@@ -81,8 +80,7 @@ bool migrator_gives_way(const struct migrator *migrator);
 /* Jobs that have ended so far, well or not. */
 uint32_t migrator_ended(const struct migrator *migrator);
 
-/* The machines, for looking. */
-const struct migration_jobs *migrator_jobs(const struct migrator *migrator);
+/* For looking. */
 const struct keeper *migrator_keeper(const struct migrator *migrator);
 
 /* --- The end --- */
@@ -93,7 +91,5 @@ void migrator_stop(struct migrator *migrator);
 bool migrator_is_decided(const struct migrator *migrator);
 /* Whether nothing is under way at all. */
 bool migrator_is_idle(const struct migrator *migrator);
-/* Whether new owners wait until a majority knows of them. */
-bool migrator_is_announcing(const struct migrator *migrator);
 
 #endif

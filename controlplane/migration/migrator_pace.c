@@ -4,18 +4,14 @@
 
 #include <rte_common.h>
 
-/* Over which the bytes per second of a job are measured. */
-#define RATE_MS 500u
-/* Timer steps before other events have their turn. */
-#define TIMER_STEPS_MAX 64u
+#include "controlplane/migration/legacy/legacy.h"
+
 /* While a worker has something to do for it: what is done is acknowledged, and that makes room for more. */
 #define WORKER_WAIT_US 250u
 /* The same at most while migration.cpu is used up: there is little else to do than to send new writes. */
 #define WORKER_WAIT_CLOSED_US 5000u
 /* While requests are parked until a worker has done something. To look without a pause would keep it from a CPU that it shares. */
 #define PARKED_WAIT_US 15u
-/* A hand-over takes a millisecond. One that stays in a phase for so long waits for something that hurrying does not help. */
-#define HANDOVER_PHASE_MS_MAX 20u
 
 /* Its items are lost unless they are handed over in time. */
 static bool is_stopping(const struct migrator *migrator, uint64_t node)
@@ -31,152 +27,65 @@ bool migrator_is_held_back(const struct migrator *migrator, uint64_t source)
 	return copy_budget_is_limited(&migrator->budget) && !is_stopping(migrator, source);
 }
 
-/* NULL unless the task is that of a target machine. */
-static const struct migration_target *target_of(const struct migrator_task *task)
+bool migrator_has_budget(struct migrator *migrator, uint64_t source)
 {
-	return task->kind == TASK_TARGET
-		       ? migration_jobs_target(task->migrator->jobs, task->partition)
-		       : NULL;
+	return copy_budget_is_open(&migrator->budget, migrator_now(migrator)) ||
+	       is_stopping(migrator, source);
 }
 
-static bool is_hurried(const struct migrator_task *task)
+static uint64_t source_of(const struct migrator *migrator, const struct full_sync *sync)
 {
-	const struct migration_target *target = target_of(task);
-
-	if (task->kind == TASK_SOURCE)
-		return is_stopping(task->migrator, task->migrator->self);
-	return target && is_stopping(task->migrator, target->job.source);
+	return sync->is_source ? migrator->self : sync->name.peer;
 }
 
-/* Whether its source has parked requests, or is about to. */
-static bool is_handing_over(const struct migrator_task *task)
+/* Whether requests are served, and no node that stops waits for a copy. */
+static bool has_time(const struct migrator *migrator)
 {
-	if (migrator_now(task->migrator) - task->phase_since_ms >= HANDOVER_PHASE_MS_MAX)
-		return false;
-	if (task->kind == TASK_SOURCE)
-		return task->phase >= SOURCE_VERIFYING && task->phase <= SOURCE_COMMITTING;
-	return task->kind == TASK_TARGET && task->phase >= TARGET_VERIFIED &&
-	       task->phase <= TARGET_FINALIZING;
-}
-
-static bool has_task(const struct migrator *migrator, bool (*is)(const struct migrator_task *task))
-{
-	for (const struct migrator_task *task = migrator->tasks; task; task = task->next) {
-		if (is(task))
-			return true;
+	for (const struct full_sync *sync = migrator->syncs.first; sync; sync = sync->next) {
+		if (is_stopping(migrator, source_of(migrator, sync)))
+			return false;
 	}
-	return false;
+	return copy_budget_is_serving(&migrator->budget);
 }
 
 bool migrator_gives_way(const struct migrator *migrator)
 {
-	return copy_budget_is_serving(&migrator->budget) && !has_task(migrator, is_handing_over) &&
-	       !has_task(migrator, is_hurried);
+	return has_time(migrator) && !keeper_is_handing_over(migrator->keeper);
 }
 
-static bool has_budget(const struct migrator_task *task)
-{
-	struct migrator *migrator = task->migrator;
-
-	return copy_budget_is_open(&migrator->budget, migrator_now(migrator)) || is_hurried(task);
-}
-
-/* The job whose batch the control thread scans in this run: one, so that messages wait for no more, and each job in turn.
- *
- * None while requests are served and a partition is handed over. That begins with a FINAL, which follows all batches on the link. So when
- * READY comes back and the fence goes up, no batch is left that its messages would queue behind. A node that stops has no time for that.
+/* The job whose batch the control thread scans in this run: one, so that messages wait for no more, and each job in turn. None while requests wait
+ * for a hand-over; a node that stops has no time for that.
  */
-static struct migrator_task *choose_scan(const struct migrator *migrator)
+static const struct full_sync *choose_scan(struct migrator *migrator)
 {
-	struct migrator_task *chosen = NULL;
+	const struct full_sync *chosen = NULL;
 
-	if (copy_budget_is_serving(&migrator->budget) && has_task(migrator, is_handing_over) &&
-	    !has_task(migrator, is_hurried))
+	if (keeper_is_handing_over(migrator->keeper) && has_time(migrator))
 		return NULL;
-	for (struct migrator_task *task = migrator->tasks; task; task = task->next) {
-		if (task->export && migration_export_scans_here(task->export) &&
-		    (!chosen || task->scanned_at <= chosen->scanned_at))
-			chosen = task;
+	for (const struct full_sync *sync = migrator->syncs.first; sync; sync = sync->next) {
+		if (full_sync_scans_here(sync) &&
+		    (!chosen || sync->scanned_at <= chosen->scanned_at))
+			chosen = sync;
 	}
-	return chosen && has_budget(chosen) ? chosen : NULL;
+	return chosen && migrator_has_budget(migrator, migrator->self) ? chosen : NULL;
 }
 
-/* What a target does not acknowledge holds its source back. */
-static void poll_import(struct migrator_task *task)
+static void run_syncs(struct migrator *migrator)
 {
-	bool is_receiving = target_of(task) && task->phase <= TARGET_RECEIVING;
+	const struct full_sync *chosen = choose_scan(migrator);
 
-	migration_import_press(task->import, !is_receiving || is_hurried(task));
-	if (task->phase == TARGET_RECEIVING && is_receiving && !has_budget(task))
-		task->pace = MIGRATION_WAITS;
-	else
-		task->pace = migration_import_poll(task->import);
-}
+	for (struct full_sync *sync = migrator->syncs.first; sync; sync = sync->next) {
+		uint64_t source = source_of(migrator, sync);
 
-/* During the scan new writes are gathered for a millisecond: each block of them costs as much as a hundred items. */
-static void poll_export(struct migrator_task *task, bool is_chosen)
-{
-	uint64_t now_ms = migrator_now(task->migrator);
-	bool may_scan = migration_export_scans_here(task->export) ? is_chosen : has_budget(task);
-
-	migration_export_allow(task->export, may_scan,
-			       task->phase != SOURCE_COPYING || now_ms != task->polled_ms);
-	task->polled_ms = now_ms;
-	if (is_chosen)
-		task->scanned_at = ++task->migrator->scan_count;
-	task->pace = migration_export_poll(task->export);
-}
-
-static void poll_task(struct migrator_task *task, bool is_chosen)
-{
-	if (task->export)
-		poll_export(task, is_chosen);
-	else if (task->import)
-		poll_import(task);
-	else
-		task->pace = MIGRATION_RESTS;
-	if (task->pace == MIGRATION_WAITS && is_handing_over(task))
-		task->pace = MIGRATION_PRESSES;
-}
-
-/* Bytes that the task's machine has seen to. */
-static uint64_t bytes_of(const struct migrator_task *task)
-{
-	const struct migration_source *source;
-	const struct migration_target *target;
-
-	if (task->kind == TASK_SOURCE) {
-		source = migration_jobs_source(task->migrator->jobs, task->partition);
-		return source ? source->progress.bytes : 0;
+		full_sync_poll(sync,
+			       full_sync_scans_here(sync) ? sync == chosen
+							  : migrator_has_budget(migrator, source),
+			       is_stopping(migrator, source));
+		/* one that was passed over has its turn next */
+		if (chosen && full_sync_scans_here(sync))
+			sync->pace = MIGRATION_HURRIES;
 	}
-	target = migration_jobs_target(task->migrator->jobs, task->partition);
-	return target ? target->progress.bytes : 0;
-}
-
-static void measure(struct migrator_task *task)
-{
-	uint64_t now_ms = migrator_now(task->migrator), bytes = bytes_of(task);
-
-	if (now_ms - task->sampled_ms < RATE_MS)
-		return;
-	/* A new attempt counts from 0. */
-	task->bytes_per_s = bytes < task->sampled_bytes ? 0
-							: (bytes - task->sampled_bytes) * 1000 /
-								  (now_ms - task->sampled_ms);
-	task->sampled_ms = now_ms;
-	task->sampled_bytes = bytes;
-}
-
-static void run_timers(struct migrator *migrator)
-{
-	const struct migration_jobs_event event = { .kind = JOBS_ON_TIMER };
-
-	for (uint32_t i = 0; i < TIMER_STEPS_MAX; i++) {
-		if (migration_jobs_deadline_ms(migrator->jobs) > migrator_now(migrator))
-			break;
-		migrator_push_news(migrator, &event);
-		migrator_take_turn(migrator, NULL);
-	}
+	full_syncs_reap(&migrator->syncs);
 }
 
 /* All that the control thread does while partitions are copied counts: it does little else, and cannot tell the kernel's part in sending and
@@ -190,7 +99,7 @@ static void charge(struct migrator *migrator)
 	if (!host->load)
 		return;
 	host->load(host->context, &load);
-	if (migrator->tasks)
+	if (!migrator_is_idle(migrator))
 		copy_budget_charge(&migrator->budget, &load, migrator_now(migrator));
 	else
 		copy_budget_rest(&migrator->budget, &load, migrator_now(migrator));
@@ -198,8 +107,8 @@ static void charge(struct migrator *migrator)
 
 static void measure_speed(struct migrator *migrator)
 {
-	const struct handover_load sent = { .bytes = migrator->counters.bytes_sent,
-					    .items = migrator->counters.items_sent };
+	const struct handover_load sent = { .bytes = migrator->syncs.counters.bytes_sent,
+					    .items = migrator->syncs.counters.items_sent };
 
 	handover_speed_look(&migrator->speed, &sent, migrator_now(migrator),
 			    migrator->options.migration.bytes_per_s == 0 &&
@@ -227,30 +136,25 @@ uint64_t migrator_handover_ms(const struct migrator *migrator)
 					RTE_MIN(held.partitions, options->target_max));
 }
 
+static void run_keeper(struct migrator *migrator)
+{
+	if (migrator->syncs.has_news)
+		keeper_hurry(migrator->keeper);
+	migrator->syncs.has_news = false;
+	if (keeper_run(migrator->keeper))
+		migrator_follow_keeper(migrator);
+}
+
+/* The keeper comes first: requests may wait for it, and a batch takes long. */
 void migrator_run(struct migrator *migrator)
 {
-	const struct migrator_task *chosen;
-
-	migrator_follow_majority(migrator);
 	charge(migrator);
-	migrator_follow_generation(migrator);
-	migrator_take_turn(migrator, NULL);
-	chosen = choose_scan(migrator);
-	for (struct migrator_task *task = migrator->tasks; task; task = task->next) {
-		poll_task(task, task == chosen);
-		measure(task);
-		migrator_take_turn(migrator, NULL);
-	}
+	run_keeper(migrator);
+	run_syncs(migrator);
+	if (migrator->syncs.has_news)
+		run_keeper(migrator);
+	legacy_run(migrator);
 	measure_speed(migrator);
-	/* A job that was passed over has its turn next. */
-	for (struct migrator_task *task = migrator->tasks; chosen && task; task = task->next) {
-		if (task->export && migration_export_scans_here(task->export))
-			task->pace = MIGRATION_HURRIES;
-	}
-	run_timers(migrator);
-	migrator_reap(migrator);
-	migrator_run_copies(migrator);
-	migrator_forget_orphans(migrator);
 }
 
 /* Until the budget allows something, but not so long that much is left to do when a partition is handed over. */
@@ -264,15 +168,16 @@ static uint64_t worker_wait_us(const struct migrator *migrator)
 	return closed_us > WORKER_WAIT_US ? closed_us : WORKER_WAIT_US;
 }
 
-static uint64_t pace_us(const struct migrator_task *task)
+uint64_t migrator_pace_us(const struct migrator *migrator, enum migration_pace pace,
+			  uint64_t source)
 {
-	switch (task->pace) {
+	switch (pace) {
 	case MIGRATION_HURRIES:
 		return 0;
 	case MIGRATION_PRESSES:
 		return PARKED_WAIT_US;
 	case MIGRATION_WAITS:
-		return is_hurried(task) ? WORKER_WAIT_US : worker_wait_us(task->migrator);
+		return is_stopping(migrator, source) ? WORKER_WAIT_US : worker_wait_us(migrator);
 	default:
 		return UINT64_MAX;
 	}
@@ -280,18 +185,10 @@ static uint64_t pace_us(const struct migrator_task *task)
 
 uint64_t migrator_wait_us(const struct migrator *migrator)
 {
-	uint64_t deadline_ms = migration_jobs_deadline_ms(migrator->jobs);
-	uint64_t now_ms = migrator_now(migrator);
-	uint64_t wait_us = MIGRATOR_TICK_MS * 1000u;
-	uint64_t keeper_us = keeper_wait_us(migrator->keeper);
+	uint64_t wait_us = RTE_MIN(keeper_wait_us(migrator->keeper), legacy_wait_us(migrator));
 
-	if (deadline_ms < now_ms + MIGRATOR_TICK_MS)
-		wait_us = deadline_ms > now_ms ? (deadline_ms - now_ms) * 1000 : 0;
-	wait_us = keeper_us < wait_us ? keeper_us : wait_us;
-	for (const struct migrator_task *task = migrator->tasks; task; task = task->next) {
-		uint64_t task_us = pace_us(task);
-
-		wait_us = task_us < wait_us ? task_us : wait_us;
-	}
-	return wait_us;
+	for (const struct full_sync *sync = migrator->syncs.first; sync; sync = sync->next)
+		wait_us = RTE_MIN(
+			wait_us, migrator_pace_us(migrator, sync->pace, source_of(migrator, sync)));
+	return RTE_MIN(wait_us, (uint64_t)MIGRATOR_TICK_MS * 1000);
 }

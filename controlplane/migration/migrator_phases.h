@@ -5,8 +5,7 @@
 
 #include <stdint.h>
 
-#include "controlplane/migration/migration_source.h"
-#include "controlplane/migration/migration_target.h"
+#include "controlplane/sync/migration.h"
 
 struct migrator;
 

@@ -3,70 +3,18 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "controlplane/migration/legacy/legacy.h"
 #include "controlplane/migration/migrator_state.h"
 
-static void view_source(const struct migrator *migrator, const struct migration_source *source,
-			struct migration_view *view)
+static struct migration_view view_job(const struct migrator *migrator, const struct migrator_job *job)
 {
-	const struct migration_source_progress *progress = &source->progress;
+	struct migration_view view = job->view;
 
-	view->is_source = true;
-	view->job = source->job.job;
-	view->attempt = source->job.attempt;
-	view->peer = source->job.target;
-	view->state = migration_source_state_name(migration_source_state(source));
-	view->is_held_back = migration_source_state(source) == SOURCE_COPYING &&
-			     migrator_is_held_back(migrator, source->job.source);
-	view->is_in_doubt = migration_source_is_in_doubt(source);
-	view->reason = source->reason;
-	view->items_expected = progress->items_expected;
-	view->bytes_expected = progress->bytes_expected;
-	view->items = progress->items;
-	view->bytes = progress->bytes;
-	view->deltas = progress->deltas;
-	view->started_ms = migrator_now(migrator) - progress->started_at_ms;
-}
-
-static void view_target(const struct migrator *migrator, const struct migration_target *target,
-			struct migration_view *view)
-{
-	const struct migration_target_progress *progress = &target->progress;
-
-	view->job = target->job.job;
-	view->attempt = target->job.attempt;
-	view->peer = target->job.source;
-	view->state = migration_target_state_name(migration_target_state(target));
-	view->is_held_back = migration_target_state(target) == TARGET_RECEIVING &&
-			     migrator_is_held_back(migrator, target->job.source);
-	view->is_in_doubt = migration_target_state(target) == TARGET_READY &&
-			    target->peer != MIGRATION_PEER_ALIVE;
-	view->reason = target->reason;
-	view->items_expected = progress->items_expected;
-	view->bytes_expected = progress->bytes_expected;
-	view->items = progress->records;
-	view->bytes = progress->bytes;
-	view->deltas = target->delta_applied;
-	view->started_ms = migrator_now(migrator) - progress->started_at_ms;
-}
-
-/* False: no machine works on it any more. */
-static bool view_task(const struct migrator_task *task, struct migration_view *view)
-{
-	const struct migrator *migrator = task->migrator;
-	const struct migration_source *source =
-		migration_jobs_source(migrator->jobs, task->partition);
-	const struct migration_target *target =
-		migration_jobs_target(migrator->jobs, task->partition);
-
-	*view = (struct migration_view){ .partition = task->partition,
-					 .bytes_per_s = task->bytes_per_s };
-	if (task->kind == TASK_SOURCE && source)
-		view_source(migrator, source, view);
-	else if (task->kind == TASK_TARGET && target)
-		view_target(migrator, target, view);
-	else
-		return false;
-	return !task->is_over;
+	view.is_held_back = view.phase == (view.is_source ? (uint32_t)SOURCE_COPYING : (uint32_t)TARGET_RECEIVING) &&
+			    migrator_is_held_back(migrator, view.is_source ? migrator->self : view.peer);
+	view.bytes_per_s = job->rate.bytes_per_s;
+	view.started_ms = migrator_now(migrator) - job->started_ms;
+	return view;
 }
 
 static int compare(const void *a, const void *b)
@@ -79,13 +27,14 @@ static int compare(const void *a, const void *b)
 uint32_t migrator_list(const struct migrator *migrator, struct migration_view *views,
 		       uint32_t view_max)
 {
-	uint32_t count = 0;
+	uint32_t count = legacy_list(migrator, views, view_max);
 
-	for (const struct migrator_task *task = migrator->tasks; task && count < view_max;
-	     task = task->next)
-		count += view_task(task, &views[count]);
-	for (uint32_t i = 0; i < migrator->move_count && count < view_max; i++)
-		migrator_view_move(migrator, &migrator->moves[i], &views[count++]);
+	for (const struct migrator_job *job = migrator->jobs; job && count < view_max; job = job->next)
+		views[count++] = view_job(migrator, job);
+	for (struct migration_view *view = views; view < views + count; view++)
+		view->state = view->is_source
+				      ? migration_source_state_name((enum migration_source_state)view->phase)
+				      : migration_target_state_name((enum migration_target_state)view->phase);
 	qsort(views, count, sizeof(*views), compare);
 	return count;
 }
@@ -108,7 +57,11 @@ uint32_t migrator_past(const struct migrator *migrator, struct migration_past *p
 
 uint32_t migrator_count(const struct migrator *migrator)
 {
-	return migration_jobs_count(migrator->jobs) + migrator->move_count;
+	uint32_t count = legacy_count(migrator);
+
+	for (const struct migrator_job *job = migrator->jobs; job; job = job->next)
+		count += !job->view.is_backup;
+	return count;
 }
 
 const struct migrator_phases *migrator_phases(const struct migrator *migrator)
@@ -132,29 +85,29 @@ static const struct counter_row rows[] = {
 	  "Partitions that this node took over." },
 	{ "migrations_in_failed", offsetof(struct migrator_counters, in_failed),
 	  "Partitions that this node could not take over." },
-	{ "migration_bytes_sent", offsetof(struct migrator_counters, bytes_sent),
+	{ "migration_bytes_sent", offsetof(struct migrator_counters, syncs.bytes_sent),
 	  "Bytes of migrations sent to other nodes, before encryption." },
-	{ "migration_bytes_by_threads", offsetof(struct migrator_counters, bytes_by_couriers),
+	{ "migration_bytes_by_threads", offsetof(struct migrator_counters, syncs.bytes_by_couriers),
 	  "Of the bytes sent, those that migration.threads scanned, encrypted and sent." },
 	{ "migration_bytes_received", offsetof(struct migrator_counters, bytes_received),
 	  "Bytes of migrations received from other nodes, after decryption." },
-	{ "migration_items_sent", offsetof(struct migrator_counters, items_sent),
+	{ "migration_items_sent", offsetof(struct migrator_counters, syncs.items_sent),
 	  "Items copied from partitions that this node sends." },
-	{ "migration_deltas_sent", offsetof(struct migrator_counters, deltas_sent),
-	  "Writes sent after the copy of their item, including repeated ones." },
-	{ "migration_records_received", offsetof(struct migrator_counters, records_received),
-	  "Items, writes and removals received." },
+	{ "migration_deltas_sent", offsetof(struct migrator_counters, copies.deltas_sent),
+	  "Writes to items that the scan of their partition had passed." },
+	{ "migration_records_received", offsetof(struct migrator_counters, syncs.records_received),
+	  "Records that came over the bus: the items of scans, and new writes of an older release." },
 	{ "migration_malformed", offsetof(struct migrator_counters, malformed),
 	  "Migration frames that could not be decoded, or came from the wrong node." },
-	{ "migration_unknown", offsetof(struct migrator_counters, jobs.unknown),
+	{ "migration_unknown", offsetof(struct migrator_counters, syncs.unknown),
 	  "Messages of migrations that have ended, or that this node does not know." },
-	{ "migration_refused_busy", offsetof(struct migrator_counters, jobs.refused_busy),
+	{ "migration_refused_busy", offsetof(struct migrator_counters, copies.refused_busy),
 	  "Requests of other nodes that were put off because this node was busy." },
-	{ "migration_refused_owner", offsetof(struct migrator_counters, jobs.refused_owner),
+	{ "migration_refused_owner", offsetof(struct migrator_counters, copies.refused_owner),
 	  "Requests of other nodes for a partition that this node does not own." },
-	{ "migration_lost", offsetof(struct migrator_counters, jobs.lost),
+	{ "migration_lost", offsetof(struct migrator_counters, lost),
 	  "Partitions that went back to their source because this node had restarted." },
-	{ "migration_forgotten", offsetof(struct migrator_counters, forgotten),
+	{ "migration_forgotten", offsetof(struct migrator_counters, copies.forgotten),
 	  "Partitions dropped because another node claimed them." },
 	{ "backups_begun", offsetof(struct migrator_counters, copies.begun),
 	  "Copies of a whole partition that this node began to send to a backup." },
@@ -162,6 +115,8 @@ static const struct counter_row rows[] = {
 	  "Backups that stayed in step without copying when this node took a partition over." },
 	{ "backups_failed", offsetof(struct migrator_counters, copies.failed),
 	  "Backups that this node gave up: they died, were silent, or refused." },
+	{ "copies_differed", offsetof(struct migrator_counters, copies.differed),
+	  "Copies that were found to differ from their partition, and were not used. Please report them." },
 	{ "failovers", offsetof(struct migrator_counters, copies.failovers),
 	  "Partitions that this node took over because their owner had failed." },
 	/* clang-format on */
@@ -174,14 +129,8 @@ void migrator_counters(const void *context, uint64_t *values)
 	const struct migrator *migrator = context;
 	struct migrator_counters counters = migrator->counters;
 
-	counters.jobs = *migration_jobs_counters(migrator->jobs);
+	counters.syncs = migrator->syncs.counters;
 	counters.copies = *keeper_counters(migrator->keeper);
-	counters.out_started += counters.copies.handovers;
-	counters.out_done += counters.copies.handovers;
+	legacy_add_counters(migrator, &counters);
 	counter_table_read(&migrator_counter_table, &counters, values);
-}
-
-const struct migration_jobs *migrator_jobs(const struct migrator *migrator)
-{
-	return migrator->jobs;
 }

@@ -87,7 +87,7 @@ static void look_at_jobs(struct rebalance_driver *driver)
 
 	partition_set_clear(&driver->running);
 	for (uint32_t i = 0; i < count; i++) {
-		if (!driver->views[i].is_source)
+		if (!driver->views[i].is_source && !driver->views[i].is_backup)
 			partition_set_add(&driver->running, driver->views[i].partition);
 	}
 }

@@ -193,6 +193,7 @@ struct core {
 	struct replay_table *replay;
 	struct replication *
 		replication; /* NULL until the node keeps copies; set once, by the control thread */
+	bool has_backups; /* likewise, after it: requests pass replication_hooks.h */
 	struct reader *reader;
 	struct core_clock clock;
 

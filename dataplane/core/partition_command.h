@@ -14,23 +14,22 @@
 /* What the control thread asks of a partition's worker: the only words for it, on both sides. */
 enum partition_command_kind {
 	PARTITION_BARRIER, /* nothing: the control thread only waits until all workers go by the present routes */
-	/* Source: */
-	PARTITION_BEGIN_EXPORT, /* export: watches writes from now on; the scan may begin */
-	PARTITION_END_EXPORT,   /* export is the caller's again */
-	PARTITION_SNAPSHOT,     /* only tells */
-	PARTITION_FREEZE,       /* nothing expires or is evicted any more */
-	PARTITION_THAW,
-	PARTITION_DROP, /* slot_max: drops a part of what was handed over or staged; is_done */
-	/* Target: */
-	PARTITION_BEGIN_IMPORT, /* fails if the partition is not empty: DROP first */
+	PARTITION_FREEZE, /* nothing expires or is evicted any more */
+	PARTITION_DROP,   /* slot_max: drops a part of what was handed over or staged; is_done */
+	PARTITION_BEGIN_IMPORT, /* of a snapshot; fails if the partition is not empty */
 	PARTITION_APPLY,    /* records, record_count; fails without memory, after a part of them */
-	PARTITION_FINALIZE, /* epoch, version: the import is the partition */
+	PARTITION_FINALIZE, /* epoch, version: the import, or the copy, is the partition */
+
 	/* Owner of a partition that other nodes keep copies of: */
-	PARTITION_COPY_TO, /* slot, copy, ipv4, token: sends all that is there, and each write from now on. Fails without a session or a lane */
-	PARTITION_COPY_ON, /* likewise, for a copy that is equal to the partition: it is needed at once. Before FINALIZE */
+	PARTITION_COPY_TO, /* slot, copy, ipv4, token: begins an export, whose writes go into a lane. Fails without a session or a lane */
+	/* slot: the other node has all batches. is_done: it is sent a check, and each write in order from now on; else another export has begun, for
+	 * writes that found no room. Fails while the lane has to drain first.
+	 */
+	PARTITION_COPY_SYNCED,
+	PARTITION_COPY_ON, /* as COPY_TO, for a copy that is equal to the partition: it is needed at once. Before FINALIZE */
 	PARTITION_COPY_NEED, /* slot: no reply goes from now on before the copy has what it tells. Fails unless the copy is COPY_WHOLE */
 	PARTITION_COPY_END,  /* slot: sends no more; replies that waited for it go */
-	PARTITION_COPY_DRAIN, /* waits until the needed copies have all, then as DEMOTE, but replies go. Fails if that takes long */
+	PARTITION_COPY_DRAIN, /* slot: waits until that copy and the needed ones have all, then as DEMOTE, but replies go. Fails if that takes long */
 	PARTITION_DEMOTE, /* ends all copies, and drops replies that wait for them; the partition becomes a copy that takes nothing */
 
 	/* A node that keeps a copy: */
@@ -38,6 +37,14 @@ enum partition_command_kind {
 	PARTITION_RESUME_COPY, /* likewise, for a partition that is a copy: it keeps its items */
 	PARTITION_STOP_COPY,   /* takes nothing more; is_done: the copy is whole */
 	PARTITION_CLOSE_COPY,  /* likewise, and the lanes of its owner are not answered any more */
+	/* version, items, digest: waits for the write 'version', and takes nothing more; is_done: that has come. Fails unless the copy is equal. */
+	PARTITION_VERIFY,
+
+	/* For controlplane/migration/legacy/: */
+	PARTITION_BEGIN_EXPORT, /* export: ships writes from now on; the scan may begin */
+	PARTITION_END_EXPORT,   /* export is the caller's again */
+	PARTITION_STATS,        /* only tells */
+	PARTITION_THAW,
 };
 
 /* One command to the owner of 'partition'. It runs in slices between bursts of packets, at the end of a turn: it sees all writes of
@@ -51,22 +58,39 @@ enum partition_command_kind {
 struct partition_command {
 	enum partition_command_kind kind;
 	uint32_t partition;
-	uint32_t epoch;
-	uint32_t slot_max;
-	uint64_t version;
-	struct partition_export *export;
-	const struct record *records;
-	uint32_t record_count;
-	bool is_pressing; /* APPLY: it does not wait for idle time */
-	uint32_t slot;  /* below COPY_SLOTS */
-	uint64_t copy;  /* its number, another one for each time that a copy is opened; not 0 */
-	uint64_t token; /* in what its owner sends, */
-	uint32_t ipv4;  /* and the address of the other node: see route_find_peer() */
+	uint32_t slot;     /* below COPY_SLOTS */
+	uint32_t slot_max; /* of the partition's slots */
+	union {
+		struct { /* FINALIZE, VERIFY */
+			uint64_t version;
+			uint32_t epoch;
+			uint64_t items;
+			uint64_t digest;
+		};
+		struct { /* APPLY */
+			const struct record *records;
+			uint32_t record_count;
+			bool is_pressing; /* it does not wait for idle time */
+		};
+		struct { /* about one copy */
+			uint64_t copy;  /* its number, another one for each time that a copy is opened; not 0 */
+			uint64_t token; /* in what its owner sends, */
+			uint32_t ipv4;  /* and the address of the other node: see route_find_peer() */
+			bool is_walked; /* no full sync: see replication/legacy/ */
+			bool keeps_reserve; /* BEGIN_COPY: see shard_copy.h */
+			bool is_cold;   /* no lane: writes are parked, and the partition is frozen */
+		};
+		struct partition_export *export;
+	};
+
+	/* The control thread's: see command_submit(). */
+	uint64_t barrier;
+	bool is_submitted;
 
 	/* The answer. The numbers are of the moment after it, between two writes. */
 	bool is_ok;
 	bool is_done;        /* DROP: nothing is left */
-	uint64_t delta_last; /* the newest record of the export's ring; 0 = no export */
+	uint64_t shipped;    /* see partition_export_shipped() */
 	struct partition_stats stats;
 
 	/* The worker's. */

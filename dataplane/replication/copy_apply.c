@@ -40,6 +40,7 @@ struct taken {
 	uint8_t life;  /* naturally atomic */
 	bool is_refused;
 	bool is_whole;
+	bool keeps_reserve;
 	struct answer_log answers;
 };
 
@@ -71,6 +72,7 @@ struct copy_apply {
 	struct recall_list *recalled;
 	uint32_t partition_count;
 	uint32_t copy_count;
+	uint32_t new_count;
 	struct taken *taken;           /* by partition */
 	struct logged_answer *answers; /* of all of them; touched as far as they are used */
 
@@ -168,7 +170,7 @@ static struct life *meet_life(struct copy_apply *apply, struct copy_life is)
 }
 
 bool copy_apply_begin(struct copy_apply *apply, uint32_t partition, uint64_t copy,
-		      struct copy_life is)
+		      struct copy_life is, bool keeps_reserve)
 {
 	struct life *life;
 
@@ -179,12 +181,30 @@ bool copy_apply_begin(struct copy_apply *apply, uint32_t partition, uint64_t cop
 	life->is_open = true;
 	life->copies++;
 	apply->copy_count++;
+	apply->new_count++;
+	apply->taken[partition].keeps_reserve = keeps_reserve;
 	apply->taken[partition].copy = copy;
 	apply->taken[partition].is_refused = false;
 	apply->taken[partition].is_whole = false;
 	__atomic_store_n(&apply->taken[partition].life, (uint8_t)(life - apply->lives),
 			 __ATOMIC_RELAXED);
 	return true;
+}
+
+bool copy_apply_takes(const struct copy_apply *apply, uint32_t partition)
+{
+	return apply->taken[partition].copy != 0 && !apply->taken[partition].is_refused;
+}
+
+bool copy_apply_has_room(const struct copy_apply *apply, uint32_t partition)
+{
+	return !apply->taken[partition].keeps_reserve ||
+	       shard_copy_room(apply->shard) == COPY_ROOM_ENOUGH;
+}
+
+uint32_t copy_apply_new_count(const struct copy_apply *apply)
+{
+	return apply->new_count;
 }
 
 void copy_apply_stop(struct copy_apply *apply, uint32_t partition)
@@ -221,6 +241,7 @@ uint64_t copy_apply_end(struct copy_apply *apply, uint32_t partition)
 	life = &apply->lives[taken->life];
 	life->copies--;
 	apply->copy_count--;
+	apply->new_count -= !taken->is_whole;
 	answer_log_close(&taken->answers,
 			 partition_version(shard_partition(apply->shard, partition)),
 			 apply->now_ms);
@@ -498,8 +519,7 @@ static bool take_put(struct copy_apply *apply, uint16_t partition,
 		give_up(apply, partition, WIRE_REFUSED_MALFORMED);
 		return true;
 	}
-	if (!apply->taken[partition].is_whole &&
-	    shard_copy_room(apply->shard) != COPY_ROOM_ENOUGH) {
+	if (!apply->taken[partition].is_whole && !copy_apply_has_room(apply, partition)) {
 		give_up(apply, partition, WIRE_REFUSED_NO_SPACE);
 		return true;
 	}
@@ -555,7 +575,9 @@ static bool take_check(struct copy_apply *apply, uint16_t partition,
 		give_up(apply, partition, WIRE_REFUSED_DIFFERS);
 	if (apply->taken[partition].is_refused)
 		return true;
+	apply->new_count -= !apply->taken[partition].is_whole;
 	apply->taken[partition].is_whole = true;
+	shard_end_merging(apply->shard, shard_partition(apply->shard, partition));
 	answer_log_confirm(&apply->taken[partition].answers, apply->now_ms);
 	return true;
 }

@@ -38,9 +38,17 @@ struct copy_life {
 	uint32_t ipv4;
 };
 
-/* The partition, one of this worker, takes copy 'copy' from now on. False: too many lives send copies. */
+/* The partition, one of this worker, takes copy 'copy' from now on. False: too many lives send copies.
+ * With 'keeps_reserve' it is refused when the shard has too little room for a new one.
+ */
 bool copy_apply_begin(struct copy_apply *apply, uint32_t partition, uint64_t copy,
-		      struct copy_life life);
+		      struct copy_life life, bool keeps_reserve);
+/* Whether it does, and has not refused it. */
+bool copy_apply_takes(const struct copy_apply *apply, uint32_t partition);
+/* Whether a copy that is not whole yet may grow. */
+bool copy_apply_has_room(const struct copy_apply *apply, uint32_t partition);
+/* Copies that are taken, and are not whole yet. */
+uint32_t copy_apply_new_count(const struct copy_apply *apply);
 
 /* The barrier before a claim: the present lanes of the life that sends the partition's copy are never answered again, so their leases end. */
 void copy_apply_close(struct copy_apply *apply, uint32_t partition);

@@ -38,22 +38,23 @@ static struct replication *create(const struct core *core)
 			replication->out[p].slots[slot].way = COPY_WAY_NONE;
 	}
 	replication->turn = 1;
-	replication->walk_next = core->index;
+	replication->new_next = core->index;
 	replication->check_next = core->index;
 	return replication;
 }
 
-int copy_core_prepare(struct core *core, const struct copy_settings *settings)
+int copy_core_prepare(struct core *core, const struct copy_settings *settings, bool has_backups)
 {
-	struct replication *replication;
+	struct replication *replication = core->replication ? core->replication : create(core);
 
-	if (core->replication)
-		return 0;
-	replication = create(core);
 	if (!replication)
 		return -ENOMEM;
-	replication->settings = *settings;
-	__atomic_store_n(&core->replication, replication, __ATOMIC_RELEASE);
+	if (!core->replication) {
+		replication->settings = *settings;
+		__atomic_store_n(&core->replication, replication, __ATOMIC_RELEASE);
+	}
+	if (has_backups)
+		__atomic_store_n(&core->has_backups, true, __ATOMIC_RELEASE);
 	return 0;
 }
 
@@ -109,12 +110,12 @@ bool copy_core_turn(struct core *core)
 
 	if (replication->arrival_count > 0)
 		copy_take_all(core);
-	replication->is_full = copy_apply_fullness(replication->apply) != 0;
-	if (replication->way_count == 0) {
+	replication->is_full = core->has_backups && copy_apply_fullness(replication->apply) != 0;
+	if (replication->way_count == 0 || (!core->has_backups && replication->open_count == 0)) {
 		replication->turn++;
 		return !replication_may_send(core);
 	}
-	copy_send_walk(core);
+	copy_send_look_at_new(core);
 	if (core->now_ms != replication->ticked_ms) {
 		replication->ticked_ms = core->now_ms;
 		copy_send_tick(core);
@@ -165,6 +166,7 @@ static void demote(struct core *core, struct partition *partition)
 	for (uint32_t slot = 0; slot < COPY_SLOTS; slot++)
 		copy_send_end(core,
 			      &core->replication->out[partition_number(partition)].slots[slot]);
+	partition_end_export(partition);
 	partition_become_copy(partition);
 }
 
@@ -172,22 +174,70 @@ static void demote(struct core *core, struct partition *partition)
 static bool drain(struct core *core, struct partition *partition, struct partition_command *command)
 {
 	struct copy_out *slots = core->replication->out[command->partition].slots;
-	bool is_first = command->stuck_since_ms == 0;
+	bool is_first = command->stuck_since_ms == 0, is_hopeless;
 
 	if (is_first) {
 		begin_awaiting(core, command);
 		partition_freeze(partition);
 	}
+	is_hopeless = is_late(core, command);
 	for (struct copy_out *out = slots; out < slots + COPY_SLOTS; out++) {
 		if (is_first && out->status.state == COPY_WHOLE)
 			copy_stream_check(&out->stream);
-		command->is_ok &= !out->is_needed || has_caught_up(core, out, command);
+		if (out->way == COPY_WAY_NONE || (!out->is_needed && out != &slots[command->slot]))
+			continue;
+		command->is_ok &= has_caught_up(core, out, command);
+		is_hopeless |= copy_state_is_broken(out->status.state);
 	}
 	if (command->is_ok)
 		demote(core, partition);
-	else if (is_late(core, command))
+	else if (is_hopeless)
 		partition_thaw(partition);
-	return command->is_ok || is_late(core, command);
+	return command->is_ok || is_hopeless;
+}
+
+static void ship_nothing(struct partition_export *export, const struct record *record)
+{
+	(void)export, (void)record;
+}
+
+/* The commands about a copy without a lane. */
+static void run_cold(struct partition *partition, struct partition_command *command)
+{
+	static struct partition_export nowhere = { .ship = ship_nothing };
+
+	command->is_done = true;
+	command->is_ok = !partition_is_importing(partition);
+	if (!command->is_ok)
+		return;
+	partition_end_export(partition);
+	if (command->kind == PARTITION_COPY_TO) {
+		partition_freeze(partition);
+		partition_begin_export(partition, &nowhere, 0);
+	} else if (command->kind == PARTITION_COPY_END) {
+		partition_thaw(partition);
+	}
+}
+
+/* A copy that still merges has had no lane, and has all that it will get. */
+static bool verify(struct core *core, struct partition *partition,
+		   struct partition_command *command)
+{
+	struct partition_stats stats;
+
+	if (command->stuck_since_ms == 0)
+		begin_awaiting(core, command);
+	partition_stats(partition, &stats);
+	command->is_done =
+		partition_is_merging(partition) || stats.version_last >= command->version;
+	if (!command->is_done && !is_late(core, command) &&
+	    copy_apply_takes(core->replication->apply, command->partition))
+		return false;
+	copy_apply_stop(core->replication->apply, command->partition);
+	shard_end_merging(core->shard, partition);
+	command->is_ok = command->is_done && stats.items == command->items &&
+			 stats.digest == command->digest;
+	return true;
 }
 
 static bool take_from(struct core *core, const struct partition_command *command)
@@ -195,7 +245,8 @@ static bool take_from(struct core *core, const struct partition_command *command
 	const struct copy_life life = { command->token, command->ipv4 };
 
 	return command->copy != 0 && command->token != 0 &&
-	       copy_apply_begin(core->replication->apply, command->partition, command->copy, life);
+	       copy_apply_begin(core->replication->apply, command->partition, command->copy, life,
+				command->keeps_reserve);
 }
 
 static bool begin_copy(struct core *core, struct partition *partition,
@@ -207,7 +258,7 @@ static bool begin_copy(struct core *core, struct partition *partition,
 	if (stats.items + stats.tombstones + stats.parts > 0 || partition_is_importing(partition) ||
 	    partition_export_of(partition) || !take_from(core, command))
 		return false;
-	partition_begin_copy(partition);
+	partition_begin_copy(partition, !command->is_walked);
 	return true;
 }
 
@@ -219,7 +270,17 @@ bool copy_core_command(struct core *core, struct partition *partition,
 	command->is_ok = replication != NULL;
 	if (!replication)
 		return true;
+	if (command->kind <= PARTITION_COPY_END && command->is_cold) {
+		run_cold(partition, command);
+		return true;
+	}
 	switch (command->kind) {
+	case PARTITION_COPY_SYNCED:
+		copy_send_synced(core, &replication->out[command->partition].slots[command->slot],
+				 command);
+		return true;
+	case PARTITION_VERIFY:
+		return verify(core, partition, command);
 	case PARTITION_COPY_TO:
 	case PARTITION_COPY_ON:
 		return copy_send_open(core, partition, command, &command->is_ok);
@@ -252,6 +313,19 @@ bool copy_core_command(struct core *core, struct partition *partition,
 	default:
 		return true;
 	}
+}
+
+bool copy_core_may_apply(const struct core *core, const struct partition *partition)
+{
+	return !partition_is_copy(partition) ||
+	       (partition_is_merging(partition) &&
+		copy_apply_has_room(core->replication->apply, partition_number(partition)));
+}
+
+bool copy_core_is_syncing(const struct core *core)
+{
+	return core->replication && (core->replication->sending_count > 0 ||
+				     copy_apply_new_count(core->replication->apply) > 0);
 }
 
 uint64_t copy_core_end_taking(struct core *core, uint32_t partition)

@@ -6,7 +6,7 @@
 #include "dataplane/replication/replication_state.h"
 
 /* Gives a core what it needs for copies, unless it has it: before the first command about them (the control thread). 0 or -ENOMEM. */
-int copy_core_prepare(struct core *core, const struct copy_settings *settings);
+int copy_core_prepare(struct core *core, const struct copy_settings *settings, bool has_backups);
 /* With the core. Accepts NULL. */
 void copy_core_destroy(struct replication *replication);
 /* Makes memory that the worker waits for. Returns whether it did anything (housekeeper). */
@@ -20,6 +20,11 @@ bool copy_core_turn(struct core *core);
 /* One slice of a command about copies. False: it is not over. */
 bool copy_core_command(struct core *core, struct partition *partition,
 		       struct partition_command *command);
+
+/* Whether the import may take a batch: a new backup does not get the reserve of shard_copy.h. */
+bool copy_core_may_apply(const struct core *core, const struct partition *partition);
+/* Whether the worker sends or takes a copy that is not whole yet. */
+bool copy_core_is_syncing(const struct core *core);
 
 /* The partition is finalized: it takes no copy any more. Returns its owner's clock, 0 = it took none. */
 uint64_t copy_core_end_taking(struct core *core, uint32_t partition);

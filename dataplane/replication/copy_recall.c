@@ -44,7 +44,7 @@ static void tell_backups(const struct core *core, uint32_t i, uint64_t tag, cons
 		record.value_size = sizeof(value);
 	}
 	for (struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
-		if (out->stream.partition)
+		if (out->stream.partition && !out->stream.is_syncing)
 			copy_stream_tell(&out->stream, &record);
 	}
 }

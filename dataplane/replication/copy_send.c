@@ -1,22 +1,23 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Lanes, leases, the walk for a new backup, and acknowledgements. */
+/* Lanes, leases and acknowledgements. */
 #include "dataplane/replication/copy_send.h"
 
 #include "dataplane/core/peer_send.h"
 #include "dataplane/core/request_reply.h"
+#include "dataplane/replication/legacy/copy_walk.h"
 #include "storage/shard_copy.h"
 
-/* Slots that one turn walks over, and partitions that it looks at for one to walk. */
-#define WALK_SLOTS 64u
-#define WALK_PARTITIONS 64u
+/* Partitions that one turn looks at for a new copy. */
+#define NEW_PARTITIONS 64u
 /* Recalled writes that a new copy is sent in one turn. */
 #define PASSED_ON_MAX 32u
 /* A whole copy is compared so often. */
 #define CHECK_MS 1000u
 /* An idle lane says so often that the owner lives, and is answered: a share of the lease. */
 #define IDLE_SHARE 10u
-/* So much of a lane is left to removals: two full nodes must be able to evict. */
-#define TIGHT_SHARE 8u
+/* So much of a lane is left to removals: two full nodes must be able to evict. A new copy breaks sooner (copy_stream.c). */
+#define TIGHT_EIGHTHS 1u
+#define TIGHT_EIGHTHS_NEW 3u
 /* The other workers are looked at so often, and no COPY goes while one has made no turn for so long: shares of the lease. */
 #define LOOK_SHARE 20u
 #define STALL_SHARE 2u
@@ -141,7 +142,7 @@ void copy_send_need(struct core *core, struct copy_out *out)
 
 	replication->ways[out->way].needed++;
 	replication->told[out->stream.name.partition] = 0;
-	out->is_needed = true;
+	out->is_needed = out->stream.is_needed = true;
 	out->needed_turn = replication->turn;
 	out->marked_version = partition_version(out->stream.partition);
 	out->marked_turn = replication->turn;
@@ -161,7 +162,7 @@ bool copy_send_open(struct core *core, struct partition *partition,
 
 	*is_ok = false;
 	if (is_open(out) || partition_is_importing(partition) != is_resumed ||
-	    !find_other(core, command, &wanted))
+	    partition_export_of(partition) || !find_other(core, command, &wanted))
 		return true;
 	way = find_way(replication, &wanted);
 	if (!way)
@@ -172,11 +173,14 @@ bool copy_send_open(struct core *core, struct partition *partition,
 	outs->slot_end = RTE_MAX(outs->slot_end, command->slot + 1);
 	replication->open_count++;
 	way->copies++;
+	copy_stream_open(&out->stream, partition, way->lane, name, &replication->turn);
 	if (is_resumed) {
-		copy_stream_resume(&out->stream, partition, way->lane, name, &replication->turn);
 		copy_send_need(core, out);
 	} else {
-		copy_stream_open(&out->stream, partition, way->lane, name, &replication->turn);
+		if (command->is_walked)
+			copy_walk_begin(&out->stream);
+		else
+			copy_stream_begin_sync(&out->stream, replication->settings.backlog_max);
 		out->recalled_next = recall_list_first(replication->recalled, command->partition);
 		answer_log_confirm(copy_apply_answers(replication->apply, command->partition),
 				   core->now_ms);
@@ -347,8 +351,12 @@ static void note_refusals(struct core *core, const struct wire_copied *copied)
 		for (uint32_t slot = 0; slot < COPY_SLOTS; slot++) {
 			struct copy_out *out = &replication->out[refusal->partition].slots[slot];
 
-			if (out->status.copy == refusal->copy)
-				break_off(replication, out, COPY_REFUSED);
+			if (out->status.copy != refusal->copy)
+				continue;
+			if (!copy_state_is_broken(out->status.state))
+				__atomic_store_n(&out->status.refusal, refusal->reason,
+						 __ATOMIC_RELAXED);
+			break_off(replication, out, COPY_REFUSED);
 		}
 	}
 }
@@ -371,7 +379,7 @@ void copy_send_acknowledge(struct core *core, struct rte_mbuf *mbuf, const struc
 		note_refusals(core, &copied); /* first: they are not acknowledged */
 		copy_lane_acknowledge(way->lane, copied.number, copied.flags, core->now_ms);
 		way->flags = copied.flags;
-		if (copied.flags & WIRE_COPIED_CROWDED)
+		if ((copied.flags & WIRE_COPIED_CROWDED) && core->has_backups)
 			shard_ask_to_evict(core->shard);
 	}
 	rte_pktmbuf_free(mbuf);
@@ -399,7 +407,7 @@ void copy_send_recalled(const struct core *core, struct copy_out *out,
 /* Sends a new backup some of the writes that were recalled before it was opened. True: it has been sent all. */
 static bool pass_on_recalled(const struct core *core, struct copy_out *out)
 {
-	for (uint32_t i = 0; i < PASSED_ON_MAX && copy_stream_may_walk(&out->stream); i++) {
+	for (uint32_t i = 0; i < PASSED_ON_MAX && copy_stream_has_room(&out->stream); i++) {
 		const struct recalled_write *write =
 			recall_list_next(core->replication->recalled, &out->recalled_next);
 
@@ -412,36 +420,40 @@ static bool pass_on_recalled(const struct core *core, struct copy_out *out)
 
 /* ---- each turn ---- */
 
-/* Some slots, if the pace allows it. True: the walk has come to the end. */
-static bool walk_in_time(const struct core *core, struct copy_out *out)
+static void send_check(const struct core *core, struct copy_out *out)
 {
-	struct copy_pace *pace = &core->replication->pace;
-	uint64_t before = out->stream.bytes_sent;
-	bool is_done;
-
-	if (!copy_pace_allows(pace, out->walk_at_us, core_counters_asked(&core->counters),
-			      core->now_ms))
-		return false;
-	shard_note_arrival(core->shard);
-	is_done = copy_stream_walk(&out->stream, WALK_SLOTS);
-	copy_pace_charge(pace, &out->walk_at_us, out->stream.bytes_sent - before, core->now_ms);
-	return is_done;
+	copy_stream_check(&out->stream);
+	out->is_checked = true;
+	out->checked_turn = core->replication->turn;
+	out->checked_ms = core->now_ms;
 }
 
-/* The walk over what was there; behind it the other node compares, and when it has done so the copy is whole. */
-static void walk(struct core *core, struct copy_out *out)
+void copy_send_synced(struct core *core, struct copy_out *out, struct partition_command *command)
+{
+	command->is_ok = out->stream.partition && !out->stream.is_broken &&
+			 copy_stream_has_drained(&out->stream) && pass_on_recalled(core, out);
+	command->is_done = out->stream.missed == 0;
+	if (command->is_ok && command->is_done) {
+		copy_stream_end_sync(&out->stream);
+		send_check(core, out);
+	} else if (command->is_ok) {
+		copy_stream_sync_again(&out->stream);
+	}
+}
+
+/* The copy is whole when the other node has acknowledged its first check. */
+static void look_at_new(struct core *core, struct copy_out *out)
 {
 	struct replication *replication = core->replication;
 
-	if (!out->is_checked && pass_on_recalled(core, out) && walk_in_time(core, out)) {
-		out->is_checked = true;
-		out->checked_turn = replication->turn;
-		out->checked_ms = core->now_ms;
-	}
-	__atomic_store_n(&out->status.items_sent, out->stream.items_sent, __ATOMIC_RELAXED);
+	if (core->has_backups && !out->is_checked)
+		shard_note_arrival(core->shard);
+	if (!out->is_checked && pass_on_recalled(core, out) && out->stream.is_walked &&
+	    copy_walk_on(core, out))
+		send_check(core, out);
 	if (out->stream.is_broken)
 		break_off(replication, out, COPY_REFUSED);
-	else if (out->is_checked &&
+	else if (out->status.state == COPY_SENDING && out->is_checked &&
 		 copy_lane_done(replication->ways[out->way].lane) >= out->checked_turn)
 		set_state(replication, out, COPY_WHOLE);
 }
@@ -454,18 +466,31 @@ static uint32_t step(const struct core *core, uint32_t partition)
 	return next < core->shared->partition_count ? next : core->index;
 }
 
-void copy_send_walk(struct core *core)
+/* Whether there is a copy that no reply waits for. */
+static bool has_new(const struct replication *replication)
+{
+	uint32_t needed = 0;
+
+	for (uint32_t i = 0; i < replication->way_count; i++)
+		needed += replication->ways[i].needed;
+	return replication->open_count > needed;
+}
+
+void copy_send_look_at_new(struct core *core)
 {
 	struct replication *replication = core->replication;
 
-	for (uint32_t i = 0; i < WALK_PARTITIONS && replication->sending_count > 0; i++) {
-		struct copy_outs *outs = &replication->out[replication->walk_next];
+	if (likely(!has_new(replication)))
+		return;
+	for (uint32_t i = 0; i < NEW_PARTITIONS; i++) {
+		struct copy_outs *outs = &replication->out[replication->new_next];
 
-		replication->walk_next = step(core, replication->walk_next);
+		replication->new_next = step(core, replication->new_next);
 		for (struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
-			if (out->status.state != COPY_SENDING)
+			if (!is_open(out) || out->is_needed ||
+			    copy_state_is_broken(out->status.state))
 				continue;
-			walk(core, out);
+			look_at_new(core, out);
 			return;
 		}
 	}
@@ -498,7 +523,8 @@ static void rest_all(struct core *core, struct copy_way *way, bool is_tight)
 static void tick_way(struct core *core, struct copy_way *way)
 {
 	uint32_t idle_ms = core->replication->settings.lease_ms / IDLE_SHARE;
-	bool is_tight = copy_lane_room(way->lane) < copy_lane_room_max(way->lane) / TIGHT_SHARE;
+	uint32_t eighths = way->copies > way->needed ? TIGHT_EIGHTHS_NEW : TIGHT_EIGHTHS;
+	bool is_tight = copy_lane_room(way->lane) < copy_lane_room_max(way->lane) / 8 * eighths;
 
 	copy_lane_tick(way->lane, core->now_ms);
 	if (core->now_ms >= copy_lane_stats(way->lane)->sent_ms + idle_ms)

@@ -10,6 +10,8 @@ bool copy_send_open(struct core *core, struct partition *partition,
 		    const struct partition_command *command, bool *is_ok);
 /* Accepts a copy that is not open. */
 void copy_send_end(struct core *core, struct copy_out *out);
+/* Does PARTITION_COPY_SYNCED. */
+void copy_send_synced(struct core *core, struct copy_out *out, struct partition_command *command);
 /* Replies wait for the copy from now on. */
 void copy_send_need(struct core *core, struct copy_out *out);
 /* What the partition's copies have: updates copies->told and their status. */
@@ -26,8 +28,8 @@ void copy_send_acknowledge(struct core *core, struct rte_mbuf *mbuf,
 /* Tells a backup that 'write' must never be executed. */
 void copy_send_recalled(const struct core *core, struct copy_out *out,
 			const struct recalled_write *write);
-/* Once each turn: walks a part of a partition for a new backup. */
-void copy_send_walk(struct core *core);
+/* Once each turn: looks at one of the copies that no reply waits for. */
+void copy_send_look_at_new(struct core *core);
 /* When the clock has moved: checks backups, keeps lanes alive. */
 void copy_send_tick(struct core *core);
 /* Puts datagrams into core->tx as long as there is room. */

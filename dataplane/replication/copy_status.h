@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "dataplane/wire/wire_copy.h"
 #include "storage/limits.h"
 
 /* Copies of one partition that are sent at once: its backups, and one that is to replace another. Each has a slot. */
@@ -16,6 +17,8 @@ struct copy_settings {
 	uint32_t
 		lease_ms; /* it answers for so long after it sent a datagram that the backups have acknowledged */
 	bool answers_at_once; /* replies wait for the lease only, not for their writes to be copied */
+	uint32_t
+		backlog_max; /* bytes in a lane, from which on a full sync leaves new writes to another scan */
 };
 
 enum copy_state {
@@ -44,7 +47,8 @@ struct copy_status {
 	enum copy_state state;
 	uint64_t answered_ms;   /* when that worker last acknowledged anything new; 0 = never */
 	uint64_t version_acked; /* the copy has all writes up to this one */
-	uint64_t items_sent;    /* of those that were there when it was opened */
+	uint64_t items_sent;    /* by a walk */
+	enum wire_refusal_reason refusal; /* of COPY_REFUSED; 0 = its lane has overflowed */
 };
 
 #endif

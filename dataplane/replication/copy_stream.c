@@ -2,15 +2,13 @@
 /* From writes of a partition to records of a lane. */
 #include "dataplane/replication/copy_stream.h"
 
+#include <stddef.h>
 #include <string.h>
 
 #include "storage/large_value.h"
-#include "storage/slot_walk.h"
 
-/* The walk leaves so much of the lane to writes. */
-#define WALK_ROOM_SHARE 2u
-/* It does not fill the other node's queue either: others ask that node, too. Nor the lane, where writes would wait behind it. */
-#define WALK_UNDERWAY_MAX 8u
+/* A copy that no reply waits for leaves this share of a lane to the others. */
+#define NEEDED_SHARE 4u
 
 static struct copy_stream *stream_of(struct partition_listener *listener)
 {
@@ -19,34 +17,49 @@ static struct copy_stream *stream_of(struct partition_listener *listener)
 
 static void put(struct copy_stream *stream, const struct wire_copy_record *record)
 {
-	if (!stream->is_broken && !copy_lane_put(stream->lane, stream->name, record, *stream->turn))
+	struct copy_lane *lane = stream->lane;
+
+	if (!copy_stream_holds_writes(stream))
+		stream->is_broken |= copy_lane_room(lane) < copy_lane_room_max(lane) / NEEDED_SHARE;
+	if (!stream->is_broken && !copy_lane_put(lane, stream->name, record, *stream->turn))
 		stream->is_broken = true;
 }
 
-static void put_item(struct copy_stream *stream, const struct item *item)
+static inline void put_record(struct copy_stream *stream, enum wire_copy_kind kind,
+			      const struct record *record)
 {
-	const struct wire_copy_record record = {
-		.kind = item_is_stamped(item) ? WIRE_COPY_PUT_STAMPED : WIRE_COPY_PUT,
-		.flags = item_flags(item) & ITEM_LARGE,
-		.marks = item_flags(item) & ITEM_MARKS,
-		.key_size = item->key_size,
-		.value_size = (uint16_t)item_body_size(item),
-		.client_flags = item_client_flags(item),
-		.version = item->version,
-		.expires_at_ms = item_expires_at_ms(item),
-		.key = item_key(item),
-		.value = item_value(item),
-	};
+	put(stream, &(struct wire_copy_record){ .kind = kind,
+						.flags = record->large,
+						.marks = record->marks,
+						.key_size = record->key_size,
+						.value_size = record->value_size,
+						.client_flags = record->client_flags,
+						.version = record->version,
+						.expires_at_ms = record->expires_at_ms,
+						.key = record->key,
+						.value = record->value });
+}
 
-	put(stream, &record);
+static enum wire_copy_kind kind_of(const struct record *record)
+{
+	if (record->is_tombstone)
+		return WIRE_COPY_REMOVE;
+	return record->is_stamped ? WIRE_COPY_PUT_STAMPED : WIRE_COPY_PUT;
+}
+
+void copy_stream_put_item(struct copy_stream *stream, const struct item *item)
+{
+	const struct record record = record_of_item(item);
+
+	put_record(stream, kind_of(&record), &record);
 }
 
 /* ---- what the partition tells ---- */
 
-/* The walk comes to it yet. */
+/* A walk comes to it yet. */
 static bool is_ahead(const struct copy_stream *stream, const struct item *item)
 {
-	return item->slot >= stream->scan.next && item->slot < stream->scan.end;
+	return item->slot >= stream->walk.next && item->slot < stream->walk.end;
 }
 
 /* The copy has the value of 'old', and 'item' has the same. */
@@ -117,23 +130,17 @@ static void put_write(struct copy_stream *stream, const struct item *item, const
 	if (keeps_value(stream, item, old))
 		put_touch(stream, item);
 	else
-		put_item(stream, item);
+		copy_stream_put_item(stream, item);
 }
 
 static void put_removal(struct copy_stream *stream, const struct item *item, uint64_t version)
 {
-	const struct wire_copy_record record = {
-		.kind = WIRE_COPY_REMOVE,
-		.flags = item_flags(item) & ITEM_PART,
-		.key_size = item->key_size,
-		.version = version,
-		.key = item_key(item),
-	};
+	const struct record record = record_of_removal(item, version);
 
 	stream->removed = version;
 	put_orphans(stream, item, version);
 	if (!is_ahead(stream, item))
-		put(stream, &record);
+		put_record(stream, WIRE_COPY_REMOVE, &record);
 }
 
 static void put_flush(struct copy_stream *stream, uint64_t version, uint64_t at_ms)
@@ -146,48 +153,60 @@ static void put_flush(struct copy_stream *stream, uint64_t version, uint64_t at_
 	put(stream, &record);
 }
 
+/* The next one from 'stream' on that takes writes in order. */
+static struct copy_stream *in_order(struct copy_stream *stream)
+{
+	while (stream && stream->is_syncing)
+		stream = stream->next;
+	return stream;
+}
+
+#define FOR_EACH_IN_ORDER(stream, listener)                                                        \
+	for (struct copy_stream *stream = in_order(stream_of(listener)); stream;                   \
+	     stream = in_order(stream->next))
+
 static void on_put(struct partition_listener *listener, const struct item *item,
 		   const struct item *old)
 {
-	for (struct copy_stream *stream = stream_of(listener); stream; stream = stream->next)
-		put_write(stream, item, old);
+	FOR_EACH_IN_ORDER(stream, listener)
+	put_write(stream, item, old);
 }
 
 static void on_removed(struct partition_listener *listener, const struct item *item,
 		       uint64_t version)
 {
-	for (struct copy_stream *stream = stream_of(listener); stream; stream = stream->next)
-		put_removal(stream, item, version);
+	FOR_EACH_IN_ORDER(stream, listener)
+	put_removal(stream, item, version);
 }
 
 static void on_flushed(struct partition_listener *listener, uint64_t version, uint64_t at_ms)
 {
-	for (struct copy_stream *stream = stream_of(listener); stream; stream = stream->next)
-		put_flush(stream, version, at_ms);
+	FOR_EACH_IN_ORDER(stream, listener)
+	put_flush(stream, version, at_ms);
 }
 
 static void on_parts_removed(struct partition_listener *listener, uint64_t id, uint32_t count,
 			     uint64_t version)
 {
-	for (struct copy_stream *stream = stream_of(listener); stream; stream = stream->next)
-		put_parts(stream, id, count, version);
+	FOR_EACH_IN_ORDER(stream, listener)
+	put_parts(stream, id, count, version);
 }
 
-static bool has_room(const struct copy_stream *stream)
+bool copy_stream_has_room(const struct copy_stream *stream)
 {
-	return copy_lane_room(stream->lane) >= copy_lane_room_max(stream->lane) / WALK_ROOM_SHARE;
+	return copy_lane_room(stream->lane) >= copy_lane_room_max(stream->lane) / 2;
 }
 
 static bool have_all_room(const struct partition_listener *listener)
 {
 	const struct copy_stream *stream = (const struct copy_stream *)(const void *)listener;
 
-	while (stream && has_room(stream))
+	while (stream && (!copy_stream_holds_writes(stream) || copy_stream_has_room(stream)))
 		stream = stream->next;
 	return !stream;
 }
 
-/* Like the walk, it leaves room for writes. */
+/* It leaves room for writes. An item that is not migrated yet takes its mark along. */
 static bool on_used(struct partition_listener *listener, const struct item *item)
 {
 	const struct wire_copy_record record = { .kind = WIRE_COPY_USE,
@@ -196,9 +215,11 @@ static bool on_used(struct partition_listener *listener, const struct item *item
 	bool is_told = true;
 
 	for (struct copy_stream *stream = stream_of(listener); stream; stream = stream->next) {
-		if (!copy_lane_wants_use(stream->lane) || is_ahead(stream, item))
+		if (!copy_lane_wants_use(stream->lane) || is_ahead(stream, item) ||
+		    (stream->is_syncing &&
+		     !partition_is_key_migrated(stream->partition, item->slot)))
 			continue;
-		if (has_room(stream))
+		if (copy_stream_has_room(stream))
 			put(stream, &record);
 		else
 			is_told = false;
@@ -206,10 +227,72 @@ static bool on_used(struct partition_listener *listener, const struct item *item
 	return is_told;
 }
 
+/* ---- the full sync ---- */
+
+/* Bytes that are not acknowledged, as far as they count: the limit is lower in a small lane. */
+static bool has_backlog(const struct copy_stream *stream, uint32_t share)
+{
+	uint32_t room_max = copy_lane_room_max(stream->lane);
+	uint32_t backlog_max =
+		stream->backlog_max < room_max / 2 ? stream->backlog_max : room_max / 2;
+
+	return room_max - copy_lane_room(stream->lane) > backlog_max / share;
+}
+
+static void ship(struct partition_export *export, const struct record *record)
+{
+	struct copy_stream *stream =
+		(struct copy_stream *)(void *)((char *)export -
+					       offsetof(struct copy_stream, export));
+
+	if (record->is_flush) {
+		stream->flushed_turn = *stream->turn;
+		put_flush(stream, record->version, record->expires_at_ms);
+	} else if (record->is_tombstone) {
+		stream->removed = record->version;
+		put_record(stream, WIRE_COPY_REMOVE, record);
+	} else if (stream->missed == 0 && has_backlog(stream, 1)) {
+		stream->missed = record->version;
+	} else if (stream->missed == 0) {
+		put_record(stream, kind_of(record), record);
+	}
+}
+
+void copy_stream_begin_sync(struct copy_stream *stream, uint32_t backlog_max)
+{
+	stream->export.ship = ship;
+	stream->is_syncing = true;
+	stream->backlog_max = backlog_max;
+	partition_begin_export(stream->partition, &stream->export, 0);
+}
+
+/* No item of the next scan may overtake a flush. */
+bool copy_stream_has_drained(const struct copy_stream *stream)
+{
+	return !has_backlog(stream, 2) &&
+	       (stream->missed == 0 || copy_lane_done(stream->lane) >= stream->flushed_turn);
+}
+
+void copy_stream_sync_again(struct copy_stream *stream)
+{
+	uint64_t since = stream->missed;
+
+	stream->missed = 0;
+	partition_end_export(stream->partition);
+	partition_begin_export(stream->partition, &stream->export, since);
+}
+
+void copy_stream_end_sync(struct copy_stream *stream)
+{
+	if (stream->is_syncing)
+		partition_end_export(stream->partition);
+	stream->is_syncing = false;
+}
+
 /* ---- life ---- */
 
-void copy_stream_resume(struct copy_stream *stream, struct partition *partition,
-			struct copy_lane *lane, struct copy_name name, const uint64_t *turn)
+void copy_stream_open(struct copy_stream *stream, struct partition *partition,
+		      struct copy_lane *lane, struct copy_name name, const uint64_t *turn)
 {
 	*stream = (struct copy_stream){
 		.listener = { on_put, on_removed, on_flushed, on_parts_removed, on_used,
@@ -223,86 +306,19 @@ void copy_stream_resume(struct copy_stream *stream, struct partition *partition,
 	stream->next = stream_of(partition_listen(partition, &stream->listener));
 }
 
-void copy_stream_open(struct copy_stream *stream, struct partition *partition,
-		      struct copy_lane *lane, struct copy_name name, const uint64_t *turn)
-{
-	uint64_t flush_at_ms = partition_flush_at_ms(partition);
-
-	copy_stream_resume(stream, partition, lane, name, turn);
-	partition_scan_open(partition, &stream->scan);
-	if (flush_at_ms != 0)
-		put_flush(stream, partition_version(partition), flush_at_ms);
-}
-
 void copy_stream_close(struct copy_stream *stream)
 {
 	struct copy_stream *first, **link = &first;
 
 	if (!stream->partition)
 		return;
+	copy_stream_end_sync(stream);
 	first = stream_of(partition_listen(stream->partition, NULL));
 	while (*link != stream)
 		link = &(*link)->next;
 	*link = stream->next;
 	partition_listen(stream->partition, first ? &first->listener : NULL);
 	stream->partition = NULL;
-}
-
-/* ---- the walk ---- */
-
-static bool is_there(const struct copy_stream *stream, const struct item *item)
-{
-	return !(item_flags(item) & ITEM_TOMBSTONE) &&
-	       item->version > partition_flushed(stream->partition);
-}
-
-/* Items that are sure to find room, however large they are. */
-static uint32_t item_max(const struct copy_stream *stream)
-{
-	uint32_t count = copy_lane_room(stream->lane) / (2 * VALUE_SIZE_MAX);
-
-	return count < SLOT_WALK_ITEMS ? count : SLOT_WALK_ITEMS;
-}
-
-static void walk_some(struct copy_stream *stream, uint32_t slot_max)
-{
-	const struct item *items[SLOT_WALK_ITEMS];
-	uint32_t count = partition_scan_next(stream->partition, &stream->scan, slot_max, items,
-					     item_max(stream));
-
-	for (uint32_t i = 0; i < count; i++)
-		__builtin_prefetch(items[i]);
-	for (uint32_t i = 0; i < count; i++) {
-		if (!is_there(stream, items[i]))
-			continue;
-		put_item(stream, items[i]);
-		stream->items_sent++;
-		stream->bytes_sent += items[i]->key_size + item_value_size(items[i]);
-	}
-}
-
-bool copy_stream_may_walk(const struct copy_stream *stream)
-{
-	return has_room(stream) && !copy_lane_is_backed_up(stream->lane) &&
-	       copy_lane_stats(stream->lane)->underway < WALK_UNDERWAY_MAX;
-}
-
-bool copy_stream_walk(struct copy_stream *stream, uint32_t slot_max)
-{
-	uint32_t first = stream->scan.next;
-
-	while (!partition_scan_is_done(&stream->scan) && stream->scan.next - first < slot_max &&
-	       copy_stream_may_walk(stream))
-		walk_some(stream, slot_max - (stream->scan.next - first));
-	if (!partition_scan_is_done(&stream->scan))
-		return false;
-	copy_stream_check(stream);
-	return true;
-}
-
-bool copy_stream_is_whole(const struct copy_stream *stream)
-{
-	return partition_scan_is_done(&stream->scan);
 }
 
 void copy_stream_tell(struct copy_stream *stream, const struct wire_copy_record *record)

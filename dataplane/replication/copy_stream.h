@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* One partition on its way to its copy: what was there, and every write since, by a lane. */
+/* The writes of one partition on their way to its copy, by a lane. */
 #ifndef DATAPLANE_REPLICATION_COPY_STREAM_H
 #define DATAPLANE_REPLICATION_COPY_STREAM_H
 
@@ -7,16 +7,14 @@
 #include <stdint.h>
 
 #include "dataplane/replication/copy_lane.h"
-#include "storage/partition.h"
+#include "storage/partition_export.h"
 #include "storage/partition_listener.h"
 
-/* The partition's worker walks its slots once, a few each turn. A write to a slot that the walk has passed, or will not reach, goes into the lane at once;
- * one before it is found when the walk comes there:
+/* During the full sync a stream carries what the scan will not find (partition_export.h): whole items and removals, which the copy merges with the
+ * batches. After it, it carries every write in order (partition_listener.h).
  *
- *      slots:   0 ........ next ............ end ............
- *               | sent     | found by the walk | sent        |
- *
- * One thread does both, so the records of a key are in the order of its writes, and the last one is the truth.
+ * No write waits for a copy that no reply waits for. When the lane is backed up during a full sync, the stream leaves items out, and another scan
+ * finds them by their versions. Removals cannot be found, so the lane keeps room for them; without it the stream is broken.
  *
  * Thread safety: the partition's worker alone.
  */
@@ -27,31 +25,46 @@ struct copy_stream {
 	struct copy_stream *next; /* of the same partition; the first one listens for all */
 	const uint64_t *turn;     /* of the worker's loop */
 	struct copy_name name;
-	struct partition_scan scan;
-	uint64_t removed;    /* version of the newest removal or flush since it was opened */
-	uint64_t items_sent; /* found by the walk */
-	uint64_t bytes_sent; /* of their keys and values */
-	bool is_broken;      /* a write found no room in the lane: the copy lacks it */
+	uint64_t removed; /* version of the newest removal or flush since it was opened */
+	bool is_needed;   /* replies wait for it */
+	bool is_broken;   /* a write found no room in the lane: the copy lacks it */
+
+	/* The full sync. */
+	struct partition_export export;
+	bool is_syncing;
+	uint32_t backlog_max;
+	uint64_t missed;       /* version of the first item that was left out; 0 = none was */
+	uint64_t flushed_turn; /* of the last flush */
+
+	struct partition_scan walk; /* see legacy/copy_walk.h */
+	bool is_walked;
 };
 
-/* From now on the partition's writes are sent. '*turn' outlives the stream. */
+/* From now on the partition's writes are sent, to a copy that has all that is there. '*turn' outlives the stream. */
 void copy_stream_open(struct copy_stream *stream, struct partition *partition,
 		      struct copy_lane *lane, struct copy_name name, const uint64_t *turn);
-/* The same for a copy that already has all that is there: nothing is left to walk. */
-void copy_stream_resume(struct copy_stream *stream, struct partition *partition,
-			struct copy_lane *lane, struct copy_name name, const uint64_t *turn);
 /* Accepts a closed one. */
 void copy_stream_close(struct copy_stream *stream);
 
-/* Whether the lane takes more of what was there when the stream was opened. */
-bool copy_stream_may_walk(const struct copy_stream *stream);
+/* The copy of a stream that was just opened is empty: an export begins. 'backlog_max' as in struct copy_settings. */
+void copy_stream_begin_sync(struct copy_stream *stream, uint32_t backlog_max);
+/* Whether the lane has drained so far that one of the next two may follow, once the copy has all batches. */
+bool copy_stream_has_drained(const struct copy_stream *stream);
+/* Begins another export, of the items that were missed. */
+void copy_stream_sync_again(struct copy_stream *stream);
+/* None were missed. */
+void copy_stream_end_sync(struct copy_stream *stream);
 
-/* Walks on over 'slot_max' slots at most, as long as the lane has room beside that for writes. True: all was sent, and a check behind it. */
-bool copy_stream_walk(struct copy_stream *stream, uint32_t slot_max);
+/* Whether writes to the partition wait for room in the lane. */
+static inline bool copy_stream_holds_writes(const struct copy_stream *stream)
+{
+	return stream->is_needed || stream->is_walked;
+}
 
-/* Whether the walk has come to the end. */
-bool copy_stream_is_whole(const struct copy_stream *stream);
+/* Whether half of the lane is free. */
+bool copy_stream_has_room(const struct copy_stream *stream);
 
+void copy_stream_put_item(struct copy_stream *stream, const struct item *item);
 /* A record that changes no item. */
 void copy_stream_tell(struct copy_stream *stream, const struct wire_copy_record *record);
 

@@ -62,7 +62,7 @@ static bool may_write_large(const struct core *core, const struct request *reque
 	for (uint32_t i = 0; i < replication->way_count; i++) {
 		const struct copy_way *way = &replication->ways[i];
 
-		if (way->copies > 0 && (way->refused > 0 || !has_room(core, way, size)))
+		if (way->needed > 0 && (way->refused > 0 || !has_room(core, way, size)))
 			return false;
 	}
 	return true;
@@ -74,7 +74,7 @@ bool copy_wait_may_tell(const struct core *core, uint32_t partition, uint32_t si
 	const struct copy_outs *outs = &replication->out[partition];
 
 	for (const struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
-		if (out->way == COPY_WAY_NONE)
+		if (out->way == COPY_WAY_NONE || !copy_stream_holds_writes(&out->stream))
 			continue;
 		if (copy_state_is_broken(out->status.state)
 			    ? out->is_needed
@@ -107,7 +107,7 @@ static bool are_lanes_moving(const struct core *core)
 
 	for (const struct copy_way *way = replication->ways;
 	     way < replication->ways + replication->way_count; way++) {
-		if (way->copies > 0 && (way->refused > 0 || copy_lane_is_unheard(way->lane)))
+		if (way->needed > 0 && (way->refused > 0 || copy_lane_is_unheard(way->lane)))
 			return false;
 	}
 	return true;

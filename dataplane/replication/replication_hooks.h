@@ -9,7 +9,7 @@
 #include "dataplane/replication/copy_send.h"
 #include "dataplane/replication/copy_wait.h"
 
-/* Replication calls nothing of the request path back. On a node that keeps no copies each of these is one comparison.
+/* Replication calls nothing of the request path back. On a node that keeps no backups each of these is one comparison.
  *
  * Thread safety: the core's own.
  */
@@ -26,7 +26,7 @@ enum write_admission {
 static inline enum write_admission replication_admit(struct core *core,
 						     const struct request *request)
 {
-	if (likely(!core->replication) || copy_wait_may_write(core, request))
+	if (likely(!core->has_backups) || copy_wait_may_write(core, request))
 		return WRITE_ADMITTED;
 	return copy_wait_sheds(core, request) ? WRITE_SHED : WRITE_PUT_OFF;
 }
@@ -34,19 +34,19 @@ static inline enum write_admission replication_admit(struct core *core,
 /* Whether a write to another node's partition may be forwarded there. */
 static inline bool replication_may_forward(const struct core *core, uint32_t partition)
 {
-	return !core->replication || copy_recall_may_forward(core, partition);
+	return !core->has_backups || copy_recall_may_forward(core, partition);
 }
 
 /* WIRE_OK if the partition and its backups have memory for more items; else the answer to what needs some. */
 static inline enum wire_status replication_room(const struct core *core, uint32_t partition)
 {
-	return core->replication ? copy_send_room(core, partition) : WIRE_OK;
+	return core->has_backups ? copy_send_room(core, partition) : WIRE_OK;
 }
 
 /* Whether the operations of the request are to pass the next two. */
 static inline bool replication_covers(const struct core *core, const struct request *request)
 {
-	return unlikely(core->replication) && request->has_ticket;
+	return unlikely(core->has_backups) && request->has_ticket;
 }
 
 /* Refuses operation 'i' of the batch if it may need memory that is not there. */
@@ -79,7 +79,7 @@ static inline void replication_after_operation(struct core *core, struct request
 static inline void replication_note_batch(struct core *core, const struct request *request,
 					  const uint8_t *answers)
 {
-	if (core->replication)
+	if (core->has_backups)
 		copy_wait_note(core, request, 0, core->batch.keys.count, answers);
 }
 
@@ -87,7 +87,7 @@ static inline void replication_note_batch(struct core *core, const struct reques
 static inline bool replication_before_reply(struct core *core, struct request *request,
 					    struct copy_need *need)
 {
-	if (likely(!core->replication))
+	if (likely(!core->has_backups))
 		return false;
 	*need = copy_wait_need(core, request);
 	return need->lanes != 0;

@@ -9,7 +9,7 @@
 #include "dataplane/core/core_state.h"
 #include "dataplane/replication/copy_apply.h"
 #include "dataplane/replication/copy_lane.h"
-#include "dataplane/replication/copy_pace.h"
+#include "dataplane/replication/legacy/copy_pace.h"
 #include "dataplane/replication/copy_status.h"
 #include "dataplane/replication/copy_stream.h"
 #include "dataplane/replication/reply_hold.h"
@@ -58,13 +58,13 @@ struct copy_out {
 	struct copy_status status;
 	uint8_t way; /* COPY_WAY_NONE: no copy is open */
 	bool is_needed;
-	bool is_checked;       /* the check behind the walk was sent, */
+	bool is_checked;       /* its first check was sent, */
 	uint64_t checked_turn; /* in this turn */
 	uint64_t checked_ms;   /* likewise, or a later one */
 	uint64_t needed_turn;  /* the first one whose replies wait */
 	uint64_t marked_turn;  /* when this is done, the copy has all up to ... */
 	uint64_t marked_version;
-	uint64_t walk_at_us;    /* the walk waits until then, to keep to its rate */
+	uint64_t walk_at_us;    /* a walk waits until then, to keep to its rate */
 	uint64_t recalled_next; /* position in the recall list, of those that the copy lacks */
 };
 
@@ -117,7 +117,7 @@ struct replication {
 	uint32_t lanes_begun;
 	uint32_t open_count;    /* copies */
 	uint32_t sending_count; /* of those, COPY_SENDING */
-	uint32_t walk_next;     /* the partition that is looked at next */
+	uint32_t new_next;      /* the partition that is looked at next */
 	uint32_t check_next;
 	uint64_t ticked_ms;
 	uint64_t shedding_until_ms;

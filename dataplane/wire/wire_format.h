@@ -101,6 +101,8 @@ enum wire_feature {
 	WIRE_FEATURE_COPIES =
 		0x100, /* COPY, COPIED and RECALL. Clients are told only by nodes that keep copies */
 	WIRE_FEATURE_META = 0x200, /* META and BY_CAS: items may have stamps */
+	/* Copies get their items over the bus, and a vote ends each move. Clients are not told. */
+	WIRE_FEATURE_FULL_SYNC = 0x400,
 };
 
 /* Reply operation:

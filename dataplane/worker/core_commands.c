@@ -22,7 +22,7 @@ static bool begin_export(struct partition *partition, struct partition_command *
 {
 	if (partition_is_importing(partition) || partition_export_of(partition))
 		return false;
-	partition_begin_export(partition, command->export);
+	partition_begin_export(partition, command->export, 0);
 	return true;
 }
 
@@ -134,7 +134,7 @@ static bool run(struct core *core, struct partition *partition, struct partition
 		partition_end_export(partition);
 		break;
 	case PARTITION_BARRIER:
-	case PARTITION_SNAPSHOT:
+	case PARTITION_STATS:
 		break;
 	case PARTITION_FREEZE:
 	case PARTITION_THAW:
@@ -147,23 +147,14 @@ static bool run(struct core *core, struct partition *partition, struct partition
 		command->is_ok = begin_import(partition);
 		break;
 	case PARTITION_APPLY:
-		if (partition_is_importing(partition))
+		if (partition_is_importing(partition) && copy_core_may_apply(core, partition))
 			return apply(core, partition, command, work_max);
 		command->is_ok = false;
 		break;
 	case PARTITION_FINALIZE:
 		command->is_ok = finalize(core, partition, command);
 		break;
-	case PARTITION_COPY_TO:
-	case PARTITION_COPY_ON:
-	case PARTITION_COPY_NEED:
-	case PARTITION_COPY_END:
-	case PARTITION_COPY_DRAIN:
-	case PARTITION_DEMOTE:
-	case PARTITION_BEGIN_COPY:
-	case PARTITION_RESUME_COPY:
-	case PARTITION_STOP_COPY:
-	case PARTITION_CLOSE_COPY:
+	default:
 		return copy_core_command(core, partition, command);
 	}
 	return true;
@@ -171,9 +162,7 @@ static bool run(struct core *core, struct partition *partition, struct partition
 
 static void answer(const struct partition *partition, struct partition_command *command)
 {
-	struct partition_export *export = partition_export_of(partition);
-
-	command->delta_last = export ? delta_ring_last(partition_export_ring(export)) : 0;
+	command->shipped = partition_export_shipped(partition);
 	partition_stats(partition, &command->stats);
 	__atomic_store_n(&command->is_finished, true, __ATOMIC_RELEASE);
 }
@@ -255,7 +244,8 @@ static bool run_next(struct core *core, uint32_t work_max)
 	partition = shard_partition(core->shard, command->partition);
 	was_moving = is_moving(partition);
 	is_over = run(core, partition, command, work_max);
-	note_move(core, partition, was_moving);
+	if (command->kind < PARTITION_COPY_TO || command->kind > PARTITION_VERIFY)
+		note_move(core, partition, was_moving); /* replication counts its own */
 	if (is_over) {
 		advance_lane(&core->lanes, command);
 		answer(partition, command);

@@ -2,6 +2,8 @@
 /* Idling of a core, for each value of data.idle. */
 #include "dataplane/worker/core_idle.h"
 
+#include "dataplane/replication/copy_core.h"
+
 #include <rte_cycles.h>
 #include <sched.h>
 #include <sys/prctl.h>
@@ -116,7 +118,7 @@ void core_idle_after_turn(struct core_idle *idle, struct core *core, bool has_wo
 		return;
 	idle->busy_turns = busy_turns;
 	idle->turns = has_worked ? 0 : RTE_MIN(idle->turns + 1, UINT32_C(1) << 20);
-	if (core->lanes.moving > 0)
+	if (core->lanes.moving > 0 || copy_core_is_syncing(core))
 		idle->moving_until_ms = core->now_ms + MOVING_AFTER_MS;
 	if (had_packets)
 		return;

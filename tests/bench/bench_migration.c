@@ -12,10 +12,12 @@
 #include <time.h>
 
 #include "controlplane/bus/bus_crypto.h"
-#include "controlplane/migration/migration_export.h"
-#include "controlplane/migration/migration_import.h"
-#include "controlplane/migration/sync_record.h"
+#include "controlplane/sync/batch_buffer.h"
+#include "controlplane/sync/batch_scan.h"
+#include "controlplane/sync/sync_record.h"
+#include "dataplane/dataplane_copies.h"
 #include "dataplane/worker/core_commands.h"
+#include "storage/partition_export.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/unit_dataplane.h"
 
@@ -44,15 +46,11 @@ static const char *const stage_names[STAGE_COUNT] = {
 struct bench {
 	struct unit_dataplane source;
 	struct unit_dataplane target;
-	struct migration_export *export;
-	struct migration_import *import;
+	struct batch_scan scan;
+	struct batch_buffer buffer;
 	struct bus_crypto *crypto;
 	struct bus_stream out;
 	struct bus_stream in;
-	struct migration_source_event from_source;
-	struct migration_target_event from_target;
-	bool has_source_event;
-	bool has_target_event;
 	uint8_t *sealed;
 	uint8_t *plain;
 	double seconds[STAGE_COUNT]; /* of this move */
@@ -75,42 +73,6 @@ static void require(bool what, const char *text)
 	}
 }
 
-static void on_source(void *context, const struct migration_source_event *event)
-{
-	struct bench *bench = context;
-
-	bench->from_source = *event;
-	bench->has_source_event = true;
-}
-
-static void on_target(void *context, const struct migration_target_event *event)
-{
-	struct bench *bench = context;
-
-	bench->from_target = *event;
-	bench->has_target_event = true;
-}
-
-static void ask_source(struct bench *bench, const struct migration_source_action *action)
-{
-	bench->has_source_event = false;
-	migration_export_do(bench->export, action);
-}
-
-static void ask_target(struct bench *bench, const struct migration_target_action *action)
-{
-	bench->has_target_event = false;
-	migration_import_do(bench->import, action);
-}
-
-static void wait_for_source(struct bench *bench)
-{
-	while (!bench->has_source_event) {
-		unit_dataplane_turn(&bench->source);
-		migration_export_poll(bench->export);
-	}
-}
-
 /* Turns of the target's worker as when it has nothing else to do. Returns how long other threads would have worked. */
 static double turn_target(struct bench *bench)
 {
@@ -122,66 +84,55 @@ static double turn_target(struct bench *bench)
 	at = now_s();
 	shard_housekeeping(core->shard);
 	bench->target.node.period->completed = ++bench->target.node.period->started;
-	migration_import_poll(bench->import);
 	return now_s() - at;
-}
-
-static void wait_for_target(struct bench *bench)
-{
-	while (!bench->has_target_event) {
-		unit_dataplane_turn(&bench->target);
-		migration_import_poll(bench->import);
-	}
 }
 
 /* ---- a move ---- */
 
-static void create_ends(struct bench *bench)
+/* Whether it is done. */
+static bool ask_target(struct bench *bench, struct partition_command command)
 {
-	const struct migration_export_options export = {
-		.dataplane = &bench->source.dataplane,
+	unit_node_command(&bench->target.node, &command);
+	unit_dataplane_turn(&bench->target);
+	require(command.is_ok, "the target refuses a command");
+	return command.is_done;
+}
+
+/* Nothing is written meanwhile, so nothing is shipped. */
+static void begin(struct bench *bench)
+{
+	static struct partition_export export;
+	const struct batch_scan_options options = {
+		.partition = unit_dataplane_partition(&bench->source, 0),
 		.reader = &bench->source.reader,
 		.job = 1,
 		.attempt = 1,
+		.marks = ITEM_MARKS,
 		.batch_size = BATCH_SIZE,
 		.window = 8,
-		.ring_size = 1 << 20,
-		.answer = on_source,
-		.context = bench,
 	};
-	const struct migration_import_options import = { .dataplane = &bench->target.dataplane,
-							 .answer = on_target,
-							 .context = bench };
+	const struct copy_settings settings = { 0 };
 
-	require(migration_export_create(&bench->export, &export) == 0 &&
-			migration_import_create(&bench->import, &import) == 0,
+	require(batch_scan_init(&bench->scan, &options) &&
+			dataplane_keep_copies(&bench->target.dataplane, &settings, false) == 0,
 		"no memory");
-}
-
-static void begin(struct bench *bench)
-{
-	const struct migration_source_action mark = { .kind = SOURCE_DO_MARK };
-	const struct migration_source_action barrier = { .kind = SOURCE_DO_BARRIER };
-	const struct migration_target_action stage = { .kind = TARGET_DO_STAGE };
-
-	ask_source(bench, &mark);
-	ask_source(bench, &barrier);
-	wait_for_source(bench);
-	ask_target(bench, &stage);
-	wait_for_target(bench);
+	partition_begin_export(options.partition, &export, 0);
+	ask_target(bench, (struct partition_command){
+				  .kind = PARTITION_BEGIN_COPY, .copy = 1, .token = 1 });
 }
 
 static void end(struct bench *bench)
 {
-	const struct migration_source_action unmark = { .kind = SOURCE_DO_UNMARK };
-	const struct migration_target_action finalize = { .kind = TARGET_DO_FINALIZE, .epoch = 2 };
+	struct partition_stats there, here;
 
-	ask_source(bench, &unmark);
-	wait_for_source(bench);
-	ask_target(bench, &finalize);
-	wait_for_target(bench);
-	migration_export_destroy(bench->export);
-	migration_import_destroy(bench->import);
+	partition_stats(unit_dataplane_partition(&bench->source, 0), &there);
+	partition_stats(unit_dataplane_partition(&bench->target, 0), &here);
+	require(here.digest == there.digest, "the copy differs");
+	partition_end_export(unit_dataplane_partition(&bench->source, 0));
+	batch_scan_fini(&bench->scan);
+	while (!ask_target(bench,
+			   (struct partition_command){ .kind = PARTITION_DROP, .slot_max = 4096 }))
+		;
 }
 
 /* Ends a stage that began at '*at'. */
@@ -196,25 +147,21 @@ static void lap(struct bench *bench, enum stage stage, double *at)
 /* One batch from store to store. Returns whether there are more. */
 static bool carry(struct bench *bench, uint64_t number)
 {
-	const struct migration_source_action scan = { .kind = SOURCE_DO_SCAN,
-						      .batch = number,
-						      .size = BATCH_SIZE };
-	const struct migration_source_action release = { .kind = SOURCE_DO_RELEASE_BATCHES,
-							 .batch = number };
-	struct migration_target_action apply = { .kind = TARGET_DO_APPLY };
+	struct partition_command apply = { .kind = PARTITION_APPLY };
 	struct sync_frame frame;
 	struct sync_batch batch;
-	const uint8_t *bytes;
+	const struct kept_frame *kept;
+	struct scanned scanned;
 	double at = now_s();
 	size_t size;
 
-	ask_source(bench, &scan);
-	migration_export_poll(bench->export);
+	batch_scan_ask(&bench->scan, number);
+	require(batch_scan_poll(&bench->scan, true, &scanned), "nothing was scanned");
 	lap(bench, STAGE_SCAN, &at);
-	bytes = migration_export_batch(bench->export, number, &size);
-	if (!bytes)
-		return !bench->from_source.is_done;
-	size = bus_stream_seal(&bench->out, bytes, size, bench->sealed);
+	kept = batch_scan_frame(&bench->scan, number);
+	if (!kept)
+		return !scanned.is_last;
+	size = bus_stream_seal(&bench->out, kept->bytes, kept->size, bench->sealed);
 	lap(bench, STAGE_SEAL, &at);
 	require(bus_stream_open(&bench->in, bench->sealed, size, bench->plain, &size) == BUS_OK,
 		"a frame does not open");
@@ -223,17 +170,18 @@ static bool carry(struct bench *bench, uint64_t number)
 			sync_batch_decode(&batch, &frame) == 0,
 		"a frame is broken");
 	lap(bench, STAGE_CHECK, &at);
-	apply.batch = &batch;
-	ask_target(bench, &apply);
-	migration_import_poll(bench->import);
+	require(batch_buffer_fill(&bench->buffer, &batch), "no memory");
+	apply.records = bench->buffer.records;
+	apply.record_count = batch.count;
+	unit_node_submit(&bench->target.node, &apply);
 	lap(bench, STAGE_COPY, &at);
-	while (!bench->has_target_event)
+	while (!partition_command_is_done(&apply))
 		at += turn_target(bench);
 	lap(bench, STAGE_APPLY, &at);
-	require(bench->from_target.is_ok, "the target is out of memory");
-	migration_export_do(bench->export, &release);
+	require(apply.is_ok, "the target is out of memory");
+	batch_scan_release(&bench->scan, number);
 	unit_dataplane_turn(&bench->target); /* grace periods, untimed */
-	return !bench->from_source.is_done;
+	return !scanned.is_last;
 }
 
 static void move(struct bench *bench)
@@ -241,7 +189,6 @@ static void move(struct bench *bench)
 	uint64_t number = 1;
 
 	memset(bench->seconds, 0, sizeof(bench->seconds));
-	create_ends(bench);
 	begin(bench);
 	while (carry(bench, number))
 		number++;
@@ -285,8 +232,8 @@ static void open_crypto(struct bench *bench)
 	require(bus_crypto_create(&bench->crypto, "bench", &keys, session) == 0, "no encryption");
 	bus_stream_init(&bench->out, bench->crypto, session, session, true);
 	bus_stream_init(&bench->in, bench->crypto, session, session, true);
-	bench->sealed = malloc(BATCH_SIZE + BUS_OVERHEAD);
-	bench->plain = malloc(BATCH_SIZE + BUS_OVERHEAD);
+	bench->sealed = malloc(SYNC_FRAME_SIZE_MAX + BUS_OVERHEAD);
+	bench->plain = malloc(SYNC_FRAME_SIZE_MAX + BUS_OVERHEAD);
 	require(bench->sealed && bench->plain, "no memory");
 }
 
@@ -322,6 +269,7 @@ int main(int argc, char **argv)
 	for (uint32_t i = 0; i < MOVES; i++)
 		move(bench);
 	report(bench, value_size, keys);
+	batch_buffer_fini(&bench->buffer);
 	free(bench->sealed);
 	free(bench->plain);
 	bus_crypto_destroy(bench->crypto);

@@ -5,6 +5,7 @@
 #include "dataplane/replication/copy_apply.h"
 #include "dataplane/replication/copy_lane.h"
 #include "storage/item_memory.h"
+#include "storage/shard_copy.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/unit/storage/shard_fixture.h"
 
@@ -78,7 +79,7 @@ static void check_copied(const uint8_t *data, size_t size)
 
 /* ---- a worker that takes copies ---- */
 
-static struct copy_apply *begin(void)
+static struct copy_apply *begin(bool is_merging)
 {
 	struct copy_apply *apply;
 
@@ -86,8 +87,8 @@ static struct copy_apply *begin(void)
 	recalled = recall_list_create(replay, 1);
 	apply = copy_apply_create(fixture.shard, recalled, 1);
 	FUZZ_CHECK(recalled && apply);
-	partition_begin_copy(fixture_partition(&fixture));
-	FUZZ_CHECK(copy_apply_begin(apply, 0, COPY, life));
+	partition_begin_copy(fixture_partition(&fixture), is_merging);
+	FUZZ_CHECK(copy_apply_begin(apply, 0, COPY, life, true));
 	return apply;
 }
 
@@ -145,10 +146,24 @@ static void take(struct copy_apply *apply, struct fuzz_reader *reader, uint64_t 
 			   copied.refusals[i].reason <= WIRE_REFUSED_MALFORMED);
 }
 
-static void check_taking(const uint8_t *data, size_t size)
+/* The sweep leaves no tombstone, and takes nothing else. */
+static void end_merging(void)
+{
+	const struct partition_stats before = fixture_partition_stats(&fixture);
+	struct partition_stats after;
+
+	shard_end_merging(fixture.shard, fixture_partition(&fixture));
+	for (uint32_t i = 0; i < 1000 && fixture_partition_stats(&fixture).tombstones > 0; i++)
+		fixture_turn(&fixture);
+	after = fixture_partition_stats(&fixture);
+	FUZZ_CHECK(after.tombstones == 0);
+	FUZZ_CHECK(after.items == before.items && after.digest == before.digest);
+}
+
+static void take_all(const uint8_t *data, size_t size, bool is_merging)
 {
 	struct fuzz_reader reader = fuzz_reader(data, size);
-	struct copy_apply *apply = begin();
+	struct copy_apply *apply = begin(is_merging);
 	uint64_t number = 0;
 
 	while (fuzz_left(&reader) > 0) {
@@ -156,7 +171,16 @@ static void check_taking(const uint8_t *data, size_t size)
 		fixture.now_ms += 100;
 		fixture_turn(&fixture);
 	}
+	if (is_merging)
+		end_merging();
 	end(apply);
+}
+
+/* As a copy that takes writes in order, and as one that merges until a check finds it equal. */
+static void check_taking(const uint8_t *data, size_t size)
+{
+	take_all(data, size, false);
+	take_all(data, size, true);
 }
 
 /* ---- a worker that sends them ---- */

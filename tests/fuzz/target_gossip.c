@@ -31,6 +31,16 @@ static void check_owner(const struct partition_owner *a, const struct partition_
 	FUZZ_CHECK(a->partition == b->partition && a->owner == b->owner && a->epoch == b->epoch);
 }
 
+static void check_note(const struct copy_note *a, const struct copy_note *b)
+{
+	FUZZ_CHECK(a->partition < PARTITION_COUNT_MAX && a->copy != 0);
+	FUZZ_CHECK(a->kind == b->kind && a->partition == b->partition && a->copy == b->copy);
+	FUZZ_CHECK(a->epoch == b->epoch && a->change == b->change && a->reason == b->reason);
+	FUZZ_CHECK(a->version == b->version && a->items == b->items && a->bytes == b->bytes);
+	FUZZ_CHECK(a->kind_of_copy == b->kind_of_copy && a->obstacle == b->obstacle);
+	FUZZ_CHECK(a->digest == b->digest);
+}
+
 static void check_same_packet(const struct gossip_packet *a, const struct gossip_packet *b)
 {
 	FUZZ_CHECK(a->sender == b->sender && a->generation == b->generation);
@@ -45,6 +55,11 @@ static void check_same_packet(const struct gossip_packet *a, const struct gossip
 		check_rumor(&a->rumors[i], &b->rumors[i]);
 	for (uint32_t i = 0; i < a->owner_count; i++)
 		check_owner(&a->owners[i], &b->owners[i]);
+	if (a->kind != GOSSIP_VOTES)
+		return;
+	FUZZ_CHECK(a->votes.note_count == b->votes.note_count);
+	for (uint32_t i = 0; i < a->votes.note_count; i++)
+		check_note(&a->votes.notes[i], &b->votes.notes[i]);
 }
 
 static void check_packet(const uint8_t *data, size_t size)
@@ -250,6 +265,8 @@ static size_t write_record(uint8_t *bytes, unsigned *seed)
 	node.map_stamp = fuzz_interesting(seed, 64);
 	for (uint32_t i = fuzz_below(seed, 4); i > 0; i--)
 		partition_set_add(&node.importing_partitions, fuzz_below(seed, 8));
+	for (uint32_t i = fuzz_below(seed, 4); i > 0; i--)
+		partition_set_add(&node.syncing_partitions, fuzz_below(seed, PARTITION_COUNT_MAX));
 	size = node_record_encode(&node, bytes, NODE_RECORD_SIZE_MAX);
 	return size > 0 ? (size_t)size : 0;
 }
@@ -265,6 +282,24 @@ static struct membership_rumor make_rumor(unsigned *seed)
 	for (uint32_t i = 0; i < rumor.from_count; i++)
 		rumor.from[i] = 1 + fuzz_below(seed, 9);
 	return rumor;
+}
+
+static void add_notes(struct gossip_packet *packet, unsigned *seed)
+{
+	packet->kind = GOSSIP_VOTES;
+	packet->votes.note_count = 1 + fuzz_below(seed, VOTE_PACKET_MAX);
+	for (uint32_t i = 0; i < packet->votes.note_count; i++) {
+		struct copy_note *note = &packet->votes.notes[i];
+
+		note->kind = 1 + fuzz_below(seed, COPY_NOTE_KIND_COUNT);
+		note->partition = fuzz_below(seed, 10);
+		note->copy = fuzz_interesting(seed, 64) | 1;
+		note->version = fuzz_interesting(seed, 64);
+		note->items = fuzz_interesting(seed, 64);
+		note->digest = fuzz_interesting(seed, 64);
+		note->kind_of_copy = fuzz_below(seed, COPY_KIND_COUNT + 1);
+		note->obstacle = (uint32_t)fuzz_interesting(seed, 32);
+	}
 }
 
 static size_t write_packet(uint8_t *bytes, size_t size_max, unsigned *seed)
@@ -290,6 +325,8 @@ static size_t write_packet(uint8_t *bytes, size_t size_max, unsigned *seed)
 			(struct partition_owner){ .partition = fuzz_below(seed, 10),
 						  .owner = 1 + fuzz_below(seed, 9),
 						  .epoch = (uint32_t)fuzz_interesting(seed, 24) };
+	if (fuzz_below(seed, 4) == 0)
+		add_notes(&packet, seed);
 	size = gossip_packet_encode(&packet, bytes, size_max);
 	return size > 0 ? (size_t)size : 0;
 }

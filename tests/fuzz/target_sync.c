@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "controlplane/migration/sync_message.h"
-#include "controlplane/migration/sync_record.h"
+#include "controlplane/sync/sync_message.h"
+#include "controlplane/sync/sync_record.h"
 #include "storage/record.h"
 #include "tests/fuzz/fuzz.h"
 

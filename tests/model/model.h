@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 /* The tables of a node's machines are needed as they are, to copy them from state to state. */
-#include "controlplane/migration/migration_jobs_state.h"
+#include "controlplane/migration/legacy/migration_jobs_state.h"
 #include "tests/model/model_visited.h"
 
 /* What may happen at any time, in any order, is one transition each:

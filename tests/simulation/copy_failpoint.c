@@ -46,7 +46,7 @@ static struct choice choice_of(uint64_t seed)
 				n / PLOT_COUNT / STRIKE_COUNT / NODES };
 }
 
-static uint64_t state_of(const struct sim *sim)
+uint64_t copy_failpoint_state(const struct sim *sim)
 {
 	uint64_t state = 0;
 
@@ -66,8 +66,7 @@ static uint64_t state_of(const struct sim *sim)
 	return state;
 }
 
-/* False: nothing changes any more. */
-static bool take_step(struct sim *sim)
+bool copy_failpoint_take_step(struct sim *sim, uint64_t (*state_of)(const struct sim *sim))
 {
 	uint64_t state = state_of(sim), end_us = sim->now_us + SECOND_US;
 
@@ -151,7 +150,8 @@ static void run(void *context, struct sim *sim)
 	sim_run_for(sim, SECOND_US, NULL);
 	sim->forgives_nothing = true;
 	begin_plot(sim, choice.plot);
-	for (uint32_t i = 0; i < choice.step && take_step(sim); i++)
+	for (uint32_t i = 0; i < choice.step && copy_failpoint_take_step(sim, copy_failpoint_state);
+	     i++)
 		;
 	if (sim->servers[choice.victim].node)
 		strike(sim, choice.victim, choice.strike);

@@ -11,4 +11,9 @@
 /* Sets nodes, copies, faults and script by options->seed. */
 void copy_failpoint_choose(struct sim_options *options);
 
+/* A number for the roles and votes of all nodes for partition 0. */
+uint64_t copy_failpoint_state(const struct sim *sim);
+/* Runs until that state is another one. False: nothing changes any more. */
+bool copy_failpoint_take_step(struct sim *sim, uint64_t (*state_of)(const struct sim *sim));
+
 #endif

@@ -66,7 +66,7 @@ static const struct migration_jobs *jobs_of(const struct failpoint *failpoint, u
 {
 	const struct sim_node *node = sim_server_of(failpoint->sim, index)->node;
 
-	return node ? migrator_jobs(node->migrator) : NULL;
+	return node ? legacy_jobs(node->migrator) : NULL;
 }
 
 static const struct migration_source *source_of(const struct failpoint *failpoint)
@@ -216,7 +216,7 @@ static void begin(struct failpoint *failpoint)
 		sim_history_violate(&failpoint->sim->history, 7, "no import: %s", error);
 		return;
 	}
-	failpoint->job = migration_jobs_target(migrator_jobs(target->migrator), FAILPOINT_PARTITION)
+	failpoint->job = migration_jobs_target(legacy_jobs(target->migrator), FAILPOINT_PARTITION)
 				 ->job.job;
 	sim_turn_in(failpoint->sim, FAILPOINT_TARGET, 1);
 }
@@ -330,7 +330,8 @@ void failpoint_run(enum failpoint_phase phase, enum failpoint_fault fault, uint6
 	struct failpoint failpoint = { .phase = phase, .fault = fault, .result = result };
 	const struct sim_script script = { &failpoint, run, watch, end };
 	const struct sim_options options = {
-		.seed = seed, .node_count = FAILPOINT_NODE_COUNT, .story = story, .script = &script
+		.seed = seed, .node_count = FAILPOINT_NODE_COUNT, .story = story, .script = &script,
+		.release = SIM_RELEASE_OLD
 	};
 	struct sim_result outcome;
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The matrix of failpoints: each phase of a migration x each thing that can go wrong in it, in a whole simulated cluster. */
+/* The matrix of failpoints: each phase of a legacy migration x each thing that can go wrong in it, in a whole simulated cluster. */
 #ifndef TESTS_SIMULATION_FAILPOINT_H
 #define TESTS_SIMULATION_FAILPOINT_H
 
@@ -12,7 +12,7 @@
 /* Three nodes: the source owns everything, the target takes one partition of it, a third looks on. Clients read and write all the
  * time. The fault strikes when an end of the migration is first seen in the phase, between two events; it lasts for
  * its time, then all heals and must settle, and every key is read. A cell passes when the phase was reached, no invariant was
- * violated, and the partition ended as docs/migration.md says.
+ * violated, and the partition ended as migration/legacy/README.md says.
  *
  * Not among the phases: CHECKING of the source and DONE of both, which begin and end within one turn of a node, so that nothing can
  * happen in them.
@@ -80,7 +80,7 @@ enum failpoint_end {
 	FAILPOINT_END_DONE = 'D',       /* the target's at e+1, in the first attempt */
 	FAILPOINT_END_RETRIED = 'R',    /* the target's at e+1, in a later attempt */
 	FAILPOINT_END_CLAIMED = 'C',    /* the target's at e+1, without the source's decision */
-	FAILPOINT_END_LIMIT = 'L',      /* likewise, at a known limit of docs/migration.md */
+	FAILPOINT_END_LIMIT = 'L',      /* likewise, at a known limit of migration/legacy/README.md */
 	FAILPOINT_END_TAKEN_BACK = 'T', /* the source's at e+2 */
 	FAILPOINT_END_RENEWED =
 		'N', /* an owner's, that came back without its data and begins anew at the next epoch */
@@ -112,7 +112,7 @@ const char *failpoint_fault_name(uint32_t fault);
 bool failpoint_phase_is_of_target(enum failpoint_phase phase);
 const char *failpoint_end_text(char end);
 
-/* The ends that docs/migration.md allows, as letters: several where it depends on who is first. */
+/* The ends that migration/legacy/README.md allows, as letters: several where it depends on who is first. */
 const char *failpoint_expected(enum failpoint_phase phase, enum failpoint_fault fault);
 
 /* Runs one cell. 'story': where it is told, NULL = nowhere. Same arguments, same run. Needs the EAL, and the calling thread as a

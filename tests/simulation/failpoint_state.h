@@ -3,6 +3,8 @@
 #ifndef TESTS_SIMULATION_FAILPOINT_STATE_H
 #define TESTS_SIMULATION_FAILPOINT_STATE_H
 
+#include "controlplane/migration/legacy/legacy.h"
+#include "controlplane/migration/legacy/migration_jobs.h"
 #include "tests/simulation/failpoint.h"
 #include "tests/simulation/sim_state.h"
 

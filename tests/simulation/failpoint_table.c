@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The ends that docs/migration.md defines, cell by cell. */
+/* The ends that migration/legacy/README.md defines, cell by cell. */
 #include "tests/simulation/failpoint.h"
 
 /* Columns as in enum failpoint_phase; several letters where it depends on who is first. For the reasons see the rows of

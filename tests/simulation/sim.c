@@ -386,7 +386,7 @@ void sim_run(const struct sim_options *options, struct sim_result *result)
 	sim->result = result;
 	if (options->story)
 		sim->log = (struct log){ .stream = options->story,
-					 .level = sim_has_copies(sim) ? LOG_LEVEL_DEBUG
+					 .level = sim->options.release != SIM_RELEASE_OLD || sim_has_copies(sim) ? LOG_LEVEL_DEBUG
 								      : LOG_LEVEL_INFO };
 	else
 		sim->log = (struct log){ .stream = silence, .level = LOG_LEVEL_ERROR };

@@ -65,7 +65,8 @@
 	      "save")                                                                              \
 	FAULT(WIPE, wipe, 3, "a node crashes and loses its disk")                                  \
 	FAULT(BLACKOUT, blackout, 2, "nodes crash one after the other, up to all of them")         \
-	FAULT(LAST, last, 2, "the last node that has a copy of a partition is stopped")
+	FAULT(LAST, last, 2, "the last node that has a copy of a partition is stopped")    \
+	FAULT(SPLIT, split, 3, "with one copy: two nodes do not reach each other on the data network")
 
 #define SIM_FAULT_BIT(number) (UINT64_C(1) << (number))
 
@@ -120,6 +121,13 @@ struct sim_layout {
 	uint32_t zones[SIM_NODE_MAX];
 };
 
+/* An old node is one without full syncs, as release 772d6b6. */
+enum sim_release {
+	SIM_RELEASE_NEW,
+	SIM_RELEASE_OLD,
+	SIM_RELEASE_MIXED, /* every second node is old, until it starts again */
+};
+
 struct sim_options {
 	uint64_t seed;
 	uint32_t node_count;             /* 2..SIM_NODE_MAX; 0 = by the seed */
@@ -127,7 +135,9 @@ struct sim_options {
 	uint64_t faults;                 /* enum sim_fault, of which the seed takes some */
 	bool is_every_fault;             /* the seed takes all of them */
 	uint32_t copies; /* cluster.copies; 0 = 1; SIM_COPIES_ANY: operators change it */
-	bool is_cache; /* storage.mode: cache; only with copies other than 1 */
+	bool is_cache; /* storage.mode: cache; among old nodes only with copies other than 1 */
+	bool is_unfenced; /* cluster.fencing: none */
+	enum sim_release release;
 	uint32_t copies_min;             /* cluster.copies_min; 0 = 1 */
 	FILE *story;                     /* where all that happens is told; NULL = nowhere */
 	const struct sim_script *script; /* NULL = steps drawn from the seed */
@@ -143,7 +153,7 @@ struct sim_counts {
 	uint64_t failed;
 	uint64_t moves;                   /* partitions that changed their owner */
 	uint64_t aborts;                  /* jobs that ended otherwise */
-	/* How often each of the known limits of docs/migration.md was met, and acknowledged writes that it may have cost. */
+	/* How often each of the known limits of old nodes was met, and acknowledged writes that it may have cost. */
 	uint64_t limits[SIM_LIMIT_COUNT];
 	uint64_t limit_writes[SIM_LIMIT_COUNT];
 	uint64_t faults[SIM_FAULT_COUNT]; /* how often each happened */

@@ -4,7 +4,8 @@
 
 #include <inttypes.h>
 
-#include "controlplane/migration/migration_jobs.h"
+#include "controlplane/migration/legacy/legacy.h"
+#include "controlplane/migration/legacy/migration_jobs.h"
 
 #define VERIFY_US_MAX (UINT64_C(20) * 1000000)
 /* From then on any session may be replaced: SESSION_IDLE_MIN_MS and SESSION_TOUCH_MS of the slowest clock. */
@@ -17,7 +18,7 @@
 static bool is_handed(struct sim *sim, uint32_t node, uint32_t partition)
 {
 	const struct migration_target *target = migration_jobs_target(
-		migrator_jobs(sim_server_of(sim, node)->node->migrator), partition);
+		legacy_jobs(sim_server_of(sim, node)->node->migrator), partition);
 
 	return target && !target->is_claim && target->epoch_taken > 0;
 }
@@ -98,7 +99,7 @@ void sim_check_routes(void *context, uint32_t node, const struct route_table *ta
 static bool is_ready(const struct sim_node *node, uint32_t partition)
 {
 	const struct migration_target *target =
-		migration_jobs_target(migrator_jobs(node->migrator), partition);
+		migration_jobs_target(legacy_jobs(node->migrator), partition);
 
 	return target && migration_target_state(target) == TARGET_READY &&
 	       sync_fence_is_up(target->final.fence);
@@ -109,7 +110,8 @@ bool sim_is_copied(const struct sim *sim, uint32_t partition)
 	for (uint32_t i = 0; i < sim->node_count; i++) {
 		const struct sim_node *node = sim->servers[i].node;
 
-		if (node && (partition_set_has(node->held, partition) || is_ready(node, partition)))
+		if (node && (partition_set_has(node->held, partition) || is_ready(node, partition) ||
+			     keeper_view(migrator_keeper(node->migrator), partition).may_be_last))
 			return true;
 	}
 	return false;
@@ -124,7 +126,7 @@ void sim_check_parking(struct sim *sim, uint32_t index)
 	for (uint32_t p = 0; p < sim->partition_count; p++) {
 		if (has_slept || server->node->dataplane.node.stalled ||
 		    dataplane_parked(&server->node->dataplane.dataplane) == 0 ||
-		    !sim_node_is_fenced(server->node, p))
+		    !sim_node_is_fenced(server->node, p) || sim_node_is_cold(server->node, p))
 			server->parked_since_us[p] = 0;
 		else if (server->parked_since_us[p] == 0)
 			server->parked_since_us[p] = sim->now_us;

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Claims without the source's word: what they may cost at the known limits of docs/migration.md, and that they cost nothing else. */
+/* Claims without the source's word: what they may cost at the known limits of migration/legacy/README.md, and that they cost nothing else. */
 #include "tests/simulation/sim_state.h"
 
 #include <inttypes.h>
 
-#include "controlplane/migration/migration_jobs.h"
+#include "controlplane/migration/legacy/legacy.h"
+#include "controlplane/migration/legacy/migration_jobs.h"
 
 enum { LIMIT_FENCE, LIMIT_ANNOUNCE };
 
@@ -91,7 +92,7 @@ static bool has_written_on(const struct sim *sim, const struct migration_target 
 	if (!server || is_open(sim, server))
 		return false;
 	source =
-		migration_jobs_source(migrator_jobs(server->node->migrator), target->job.partition);
+		migration_jobs_source(legacy_jobs(server->node->migrator), target->job.partition);
 	return !source || source->job.job != target->job.job ||
 	       source->fence != target->final.fence;
 }
@@ -181,7 +182,7 @@ static void check_claim(struct sim *sim, uint32_t index, const struct migration_
 void sim_check_claims(struct sim *sim, uint32_t index)
 {
 	const struct migration_jobs *jobs =
-		migrator_jobs(sim_server_of(sim, index)->node->migrator);
+		legacy_jobs(sim_server_of(sim, index)->node->migrator);
 	bool saw_majority = sim_server_of(sim, index)->saw_majority;
 
 	for (uint32_t p = 0; p < sim->partition_count; p++) {

@@ -4,7 +4,8 @@
 
 #include <string.h>
 
-#include "controlplane/migration/migration_jobs.h"
+#include "controlplane/migration/legacy/legacy.h"
+#include "controlplane/migration/legacy/migration_jobs.h"
 
 /* A fence stands for 640 ms at most (migration_fence_ms()); then the source's next turn takes it down. */
 #define FENCED_US_MAX 900000u
@@ -14,19 +15,20 @@
 /* Records in order, each once, none from elsewhere: a copy never differs from the original (invariant 2). The digest finds out
  * before anything is lost; here finding out is a violation.
  */
-static void check_copy(struct sim *sim, uint32_t index, uint32_t partition)
+static void check_copies(struct sim *sim, uint32_t index)
 {
-	const struct migration_jobs *jobs =
-		migrator_jobs(sim_server_of(sim, index)->node->migrator);
-	const struct migration_source *source = migration_jobs_source(jobs, partition);
-	const struct migration_target *target = migration_jobs_target(jobs, partition);
+	struct migration_view views[2 * SIM_PARTITION_MAX];
+	const struct migrator *migrator = sim_server_of(sim, index)->node->migrator;
+	uint32_t count = migrator_list(migrator, views, RTE_DIM(views));
 
-	if ((source && source->reason == MIGRATION_MISMATCH) ||
-	    (target && target->reason == MIGRATION_MISMATCH))
-		sim_history_violate(
-			&sim->history, 2,
-			"partition %u: the copy differs from the original, says node %u", partition,
-			index);
+	for (uint32_t i = 0; i < count; i++) {
+		if (views[i].reason == MIGRATION_MISMATCH)
+			sim_history_violate(&sim->history, 2,
+					    "partition %u: the copy differs from the original, says node %u",
+					    views[i].partition, index);
+	}
+	if (keeper_counters(migrator_keeper(migrator))->differed > 0)
+		sim_history_violate(&sim->history, 2, "a copy differs from the original, says node %u", index);
 }
 
 /* Who gives a partition away does not hold requests back for long (invariant 4). */
@@ -34,7 +36,7 @@ static void check_fence(struct sim *sim, uint32_t index, uint32_t partition)
 {
 	struct server *server = sim_server_of(sim, index);
 	uint8_t access = server->node->dataplane.dataplane.access[partition];
-	bool is_source = migration_jobs_source(migrator_jobs(server->node->migrator), partition);
+	bool is_source = migration_jobs_source(legacy_jobs(server->node->migrator), partition);
 
 	if (!is_source || (access != PARTITION_WRITES_FENCED && access != PARTITION_ALL_FENCED))
 		server->fenced_since_us[partition] = 0;
@@ -65,10 +67,8 @@ static void check_parked(struct sim *sim, uint32_t index)
 
 static void check_jobs(struct sim *sim, uint32_t index)
 {
-	for (uint32_t p = 0; p < sim->partition_count; p++) {
-		check_copy(sim, index, p);
+	for (uint32_t p = 0; p < sim->partition_count; p++)
 		check_fence(sim, index, p);
-	}
 }
 
 void sim_check_moves(struct sim *sim, uint32_t index)
@@ -79,5 +79,6 @@ void sim_check_moves(struct sim *sim, uint32_t index)
 		memset(server->fenced_since_us, 0, sizeof(server->fenced_since_us));
 	else
 		check_jobs(sim, index);
+	check_copies(sim, index);
 	check_parked(sim, index);
 }

@@ -12,10 +12,14 @@ void sim_configure_copies(const struct sim *sim, struct sim_node_options *option
 {
 	const struct sim_layout *layout = sim->options.layout;
 
+	options->knows_full_sync =
+		sim->options.release == SIM_RELEASE_NEW ||
+		(sim->options.release == SIM_RELEASE_MIXED &&
+		 (options->index % 2 == 0 || sim->servers[options->index].life > 0));
+	options->knows_copies = sim_has_copies(sim) || sim->options.release != SIM_RELEASE_OLD;
+	options->is_cache = sim->options.is_cache && options->knows_copies;
 	if (!sim_has_copies(sim))
 		return;
-	options->knows_copies = true;
-	options->is_cache = sim->options.is_cache;
 	options->backups = sim->options.copies == SIM_COPIES_ANY ? (uint32_t)(sim->options.seed % 3)
 								 : sim->options.copies - 1;
 	options->backups_min = RTE_MAX(sim->options.copies_min, 1u) - 1;
@@ -24,6 +28,7 @@ void sim_configure_copies(const struct sim *sim, struct sim_node_options *option
 		return;
 	options->zone = layout->zones[options->index];
 	options->is_older = layout->older >> options->index & 1;
+	options->knows_full_sync &= !options->is_older;
 	if (layout->witnesses >> options->index & 1)
 		options->weight = 0;
 }
@@ -142,7 +147,7 @@ bool sim_must_survive(struct sim *sim, uint32_t index, uint32_t partition, bool 
 {
 	const struct partition_entry newest = find_newest(sim, partition);
 
-	*is_voted = newest.epoch != 0;
+	*is_voted = newest.epoch != 0 && sim_has_copies(sim);
 	if (*is_voted && has_survivor(sim, index, partition, &newest) &&
 	    (newest.owner.id != sim_node_id(index) || is_survivor_known(sim, index, partition))) {
 		sim->result->counts.survivals += newest.owner.id == sim_node_id(index);

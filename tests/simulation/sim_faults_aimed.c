@@ -2,7 +2,7 @@
 /* Faults that wait for a migration to come into a phase, and then strike its source or its target. */
 #include "tests/simulation/sim_state.h"
 
-#include "controlplane/migration/migration_jobs.h"
+#include "controlplane/migration/migrator_phases.h"
 
 /* What waits for a suspicion, a fence and a claim after it needs so long; nothing else happens meanwhile. */
 #define QUIET_US 25000000u
@@ -36,6 +36,19 @@ static uint32_t choose_fault(struct sim *sim)
 	return count ? taken[sim_below(sim, count)] : SIM_FAULT_COUNT;
 }
 
+/* Old nodes have more of them. */
+static uint32_t choose_phase(struct sim *sim, bool is_of_target)
+{
+	static const uint32_t of_source[] = { SOURCE_MARKING, SOURCE_COPYING, SOURCE_VERIFYING,
+					      SOURCE_FENCING, SOURCE_COMMITTING };
+
+	if (sim->options.release != SIM_RELEASE_OLD || sim_has_copies(sim))
+		return is_of_target ? TARGET_PREPARING + sim_below(sim, TARGET_FINALIZING)
+				    : of_source[sim_below(sim, RTE_DIM(of_source))];
+	return is_of_target ? TARGET_PREPARING + sim_below(sim, TARGET_CONFIRMING)
+			    : SOURCE_MARKING + sim_below(sim, SOURCE_DROPPING);
+}
+
 bool sim_act_aim(struct sim *sim)
 {
 	struct aim aim = { .is_armed = true,
@@ -45,8 +58,7 @@ bool sim_act_aim(struct sim *sim)
 
 	if (aim.fault == SIM_FAULT_COUNT || sim->aim.is_armed)
 		return false;
-	aim.state = aim.is_of_target ? TARGET_PREPARING + sim_below(sim, TARGET_CONFIRMING)
-				     : SOURCE_MARKING + sim_below(sim, SOURCE_DROPPING);
+	aim.state = choose_phase(sim, aim.is_of_target);
 	sim->aim = aim;
 	return true;
 }
@@ -63,18 +75,12 @@ static uint32_t index_of(const struct sim *sim, uint64_t id)
 /* The other end of a migration that is in the phase at this node; 'node_count': there is none. */
 static uint32_t find_other_end(const struct sim *sim, const struct sim_node *node)
 {
-	const struct migration_jobs *jobs = migrator_jobs(node->migrator);
+	struct migration_view views[2 * SIM_PARTITION_MAX];
+	uint32_t count = migrator_list(node->migrator, views, RTE_DIM(views));
 
-	for (uint32_t p = 0; p < sim->partition_count; p++) {
-		const struct migration_source *source = migration_jobs_source(jobs, p);
-		const struct migration_target *target = migration_jobs_target(jobs, p);
-
-		if (sim->aim.is_of_target && target &&
-		    (uint32_t)migration_target_state(target) == sim->aim.state)
-			return index_of(sim, target->job.source);
-		if (!sim->aim.is_of_target && source &&
-		    (uint32_t)migration_source_state(source) == sim->aim.state)
-			return index_of(sim, source->job.target);
+	for (uint32_t i = 0; i < count; i++) {
+		if (views[i].is_source != sim->aim.is_of_target && views[i].phase == sim->aim.state)
+			return index_of(sim, views[i].peer);
 	}
 	return sim->node_count;
 }

@@ -55,6 +55,19 @@ bool sim_act_cut(struct sim *sim)
 	return true;
 }
 
+/* Until cuts are mended. */
+bool sim_act_split(struct sim *sim)
+{
+	uint32_t a = sim_any_node(sim), b = sim_any_node(sim);
+
+	if (a == b || sim_has_copies(sim))
+		return false;
+	sim_tell(sim, "nodes %u and %u do not reach each other on the data network", a, b);
+	sim_link_of(sim, a, b)->is_split = sim_link_of(sim, b, a)->is_split = true;
+	sim_mend_later(sim, 30000000);
+	return true;
+}
+
 bool sim_act_isolate(struct sim *sim)
 {
 	uint32_t node = sim_any_node(sim);

@@ -470,6 +470,7 @@ static bool is_frame_lost(struct sim *sim, uint32_t from, uint32_t to)
 	if (from >= SIM_NODE_MAX)
 		return has_defect(sim, to, SIM_DEFECT_DATA_IN);
 	return has_defect(sim, to, SIM_DEFECT_DATA_IN) || sim_link_of(sim, from, to)->is_data_cut ||
+	       sim_link_of(sim, from, to)->is_split ||
 	       (remote & (1u << from | 1u << to));
 }
 
@@ -520,6 +521,6 @@ void sim_mend(struct sim *sim)
 	sim_tell(sim, "all cuts are mended");
 	for (uint32_t a = 0; a < sim->node_count; a++) {
 		for (uint32_t b = 0; b < sim->node_count; b++)
-			sim_link_of(sim, a, b)->is_cut = false;
+			sim_link_of(sim, a, b)->is_cut = sim_link_of(sim, a, b)->is_split = false;
 	}
 }

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "controlplane/bus/bus_greeting.h"
+#include "controlplane/migration/legacy/legacy.h"
 #include "dataplane/net/packet_format.h"
 #include "dataplane/wire/wire_codec.h"
 #include "dataplane/wire/wire_opcode.h"
@@ -289,7 +290,8 @@ static void make_self(struct sim_node *node, struct node *self)
 		.workers = (uint16_t)options->worker_count,
 		.weight = options->weight,
 		.memory_mb = options->memory_mb,
-		.features = WIRE_FEATURES | (options->knows_copies ? WIRE_FEATURE_COPIES : 0),
+		.features = WIRE_FEATURES | (options->knows_copies ? WIRE_FEATURE_COPIES : 0) |
+			    (options->knows_full_sync ? WIRE_FEATURE_FULL_SYNC : 0),
 		.answers_polls = options->knows_copies && !options->is_older,
 		.backups = options->backups,
 		.zone = options->zone,
@@ -308,7 +310,7 @@ static void make_config(struct sim_node *node, struct cluster_config *config)
 		.has_bus = true,
 		.is_joining = true,
 		.auto_rebalance = node->options.is_auto,
-		.is_fencing = true,
+		.is_fencing = !node->options.is_unfenced,
 		.fence_ms = FENCE_MS,
 		.probe_ms = MEMBERSHIP_PROBE_INTERVAL_MS,
 		.has_snapshots = node->snapshots != NULL,
@@ -354,6 +356,7 @@ static void create_migrator(struct sim_node *node)
 		.source_max = node->options.job_max,
 		.target_max = node->options.job_max,
 		.ring_size = node->options.ring_size,
+		.backlog_max = node->options.backlog_max,
 		.migration = node->options.migration,
 		.host = { node, migrator_sends, migrator_resets, wake, NULL },
 	};
@@ -728,6 +731,12 @@ bool sim_node_is_fenced(const struct sim_node *node, uint32_t partition)
 	return node->dataplane.dataplane.access[partition] != PARTITION_BY_ROUTE;
 }
 
+bool sim_node_is_cold(const struct sim_node *node, uint32_t partition)
+{
+	return node->dataplane.dataplane.access[partition] == PARTITION_WRITES_FENCED &&
+	       keeper_view(migrator_keeper(node->migrator), partition).role == KEEPER_OWNING;
+}
+
 bool sim_node_is_open(const struct sim_node *node)
 {
 	return cluster_is_serving(node->cluster);
@@ -759,5 +768,5 @@ bool sim_node_is_settled(const struct sim_node *node)
 	}
 	return sim_node_is_open(node) && cluster_phase(node->cluster) == CLUSTER_MEMBER &&
 	       migrator_is_idle(node->migrator) && migrator_count(node->migrator) == 0 &&
-	       !migrator_is_announcing(node->migrator);
+	       !legacy_is_announcing(node->migrator);
 }

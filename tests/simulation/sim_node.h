@@ -78,6 +78,9 @@ struct sim_node_options {
 	bool knows_copies; /* it says so in its record */
 	uint32_t backups_min;
 	bool is_cache;
+	bool is_unfenced;
+	bool knows_full_sync; /* likewise */
+	uint32_t backlog_max;
 	bool is_older;     /* likewise: it answers no polls */
 	uint32_t zone;
 	uint32_t memory_mb;      /* that it says it has; 0 = it does not */
@@ -188,6 +191,8 @@ uint64_t sim_node_id(uint32_t index);
 /* Whether requests of 'partition' are executed here, fenced or not, as the workers see it. */
 bool sim_node_serves(const struct sim_node *node, uint32_t partition);
 bool sim_node_is_fenced(const struct sim_node *node, uint32_t partition);
+/* Whether writes wait for a full sync that has no lane. */
+bool sim_node_is_cold(const struct sim_node *node, uint32_t partition);
 
 /* Whether it has joined, and its fence is open. */
 bool sim_node_is_open(const struct sim_node *node);

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The lives of the nodes: starts, deaths, turns, and what arrives. */
 #include "controlplane/cluster/cluster_copies.h"
+#include "controlplane/migration/legacy/delta_ring.h"
+#include "controlplane/sync/sync_record.h"
 #include "tests/simulation/sim_state.h"
 
 #include <inttypes.h>
@@ -21,6 +23,9 @@
 #define WATCH_US 1000000u /* from one look at the workers to the next, as in the daemon */
 /* A few slabs: not enough for every size of item that clients write. */
 #define EVICTING_BYTES (256u << 10)
+
+/* Bytes: a few writes. */
+#define SMALL_BACKLOG 400u
 
 static size_t memory_of(const struct sim *sim)
 {
@@ -65,7 +70,7 @@ static void watch(struct sim *sim, uint32_t index)
 		return;
 	server->watched_us = sim->now_us;
 	node_watch_sample(server->watch);
-	if (sim_has_copies(sim))
+	if (server->node->options.knows_copies)
 		sim_node_tell_health(
 			server->node,
 			(node_watch_is_stalled(server->watch) ? NODE_TROUBLE_STALLED : 0) |
@@ -112,7 +117,9 @@ void sim_start_node(struct sim *sim, uint32_t index)
 		.partition_count = sim->partition_count,
 		.memory_bytes = memory_of(sim),
 		.is_evicting = sim->history.is_evicting,
+		.is_unfenced = sim->options.is_unfenced,
 		.ring_size = DELTA_RING_SIZE_MIN,
+		.backlog_max = sim_has(sim, SIM_FAULT_RING) ? SMALL_BACKLOG : DELTA_RING_SIZE_MIN,
 		.job_max = sim_has(sim, SIM_FAULT_FULL) ? 1 : 4,
 		.mailbox_capacity = sim_has(sim, SIM_FAULT_FULL) ? 2 : 0,
 		.session_count = sim->session_count,
@@ -199,7 +206,8 @@ static bool may_have_more(const struct sim_node *node, uint32_t partition)
 	bool is_owner = partition_map_owner(map, partition) == sim_node_id(node->options.index);
 
 	return is_owner && partition_set_has(node->held, partition) &&
-	       !sim_node_is_fenced(node, partition);
+	       (!sim_node_is_fenced(node, partition) ||
+		keeper_view(migrator_keeper(node->migrator), partition).role != KEEPER_IDLE);
 }
 
 void sim_crash_node(struct sim *sim, uint32_t index)

@@ -53,7 +53,8 @@ enum sim_defect {
 /* What 'from' sends to 'to'. */
 struct link {
 	bool is_cut;
-	bool is_data_cut;
+	bool is_data_cut; /* until it is repaired */
+	bool is_split;    /* the same until cuts are mended */
 	uint64_t connection; /* number of the channel; what an older one carried is lost */
 	bool is_broken;
 	uint64_t free_us; /* channels keep the order */
@@ -410,7 +411,7 @@ void sim_verify(struct sim *sim);
 
 /* ---- sim_checks_claims.c ---- */
 
-/* Watches fences and claims for the known limits of docs/migration.md: 1, a source that is cut off takes back its fence and goes
+/* Watches fences and claims for the known limits of migration/legacy/README.md: 1, a source that is cut off takes back its fence and goes
  * on, while the target claims by the READY of that fence; 2, the source is back and goes on before a majority hears of the claim.
  * For after whatever may move a migration of the node.
  */

@@ -12,6 +12,7 @@
 
 #include "tests/simulation/broken_node.h"
 #include "tests/simulation/copy_failpoint.h"
+#include "tests/simulation/heir_failpoint.h"
 #include "tests/simulation/sim.h"
 #include "tests/unit/unit.h"
 
@@ -30,10 +31,13 @@ static const char usage[] =
 	"  --until-failure   ends with the first seed that fails\n"
 	"  --nodes N         nodes of each cluster (default: by the seed)\n"
 	"  --copies 1|2|3|any cluster.copies (default: 1); any: operators change it\n"
-	"  --cache           storage.mode: cache; with --copies 2, 3 or any\n"
+	"  --cache           storage.mode: cache\n"
+	"  --release R       new (default); old: without full syncs, as 772d6b6; mixed: every second node is "
+	"old until it starts again\n"
 	"  --copies-min N    cluster.copies_min (default: 1)\n"
 	"  --copy-failpoints  each seed is one fault at one step of a move or a failover with "
 	"copies; 1..1600 are all\n"
+	"  --heir-failpoints  likewise, of a move with one copy; 1..3472 are all\n"
 	"  --broken-node     each seed breaks one node of a cluster with copies, and then kills "
 	"it\n"
 	"  --steps K         moves and faults of each seed (default: by the seed)\n"
@@ -49,6 +53,7 @@ struct settings {
 	bool is_shrinking;
 	bool ends_at_failure;
 	bool has_failpoints;
+	bool has_heir_failpoints;
 	bool breaks_node;
 	struct sim_options sim;
 };
@@ -111,6 +116,18 @@ static void read_range(struct settings *settings, char *text)
 	settings->last = read_number(dots + 2, settings->first, UINT64_MAX);
 }
 
+static enum sim_release read_release(const char *text)
+{
+	static const char *const names[] = { "new", "old", "mixed" };
+	uint32_t i = 0;
+
+	while (i < RTE_DIM(names) && strcmp(names[i], text) != 0)
+		i++;
+	if (i == RTE_DIM(names))
+		fail("expected new, old or mixed, not ", text);
+	return (enum sim_release)i;
+}
+
 static void read_option(struct settings *settings, int option, char *argument)
 {
 	switch (option) {
@@ -128,6 +145,9 @@ static void read_option(struct settings *settings, int option, char *argument)
 		return;
 	case 'a':
 		settings->sim.is_cache = true;
+		return;
+	case 'R':
+		settings->sim.release = read_release(argument);
 		return;
 	case 'C':
 		settings->sim.copies_min = (uint32_t)read_number(argument, 1, 3);
@@ -155,6 +175,9 @@ static void read_option(struct settings *settings, int option, char *argument)
 	case 'p':
 		settings->has_failpoints = true;
 		return;
+	case 'H':
+		settings->has_heir_failpoints = true;
+		return;
 	case 'b':
 		settings->breaks_node = true;
 		return;
@@ -177,8 +200,10 @@ static struct settings read_settings(int argc, char **argv)
 						 { "nodes", required_argument, NULL, 'n' },
 						 { "copies", required_argument, NULL, 'c' },
 						 { "copies-min", required_argument, NULL, 'C' },
+						 { "release", required_argument, NULL, 'R' },
 						 { "cache", no_argument, NULL, 'a' },
 						 { "copy-failpoints", no_argument, NULL, 'p' },
+						 { "heir-failpoints", no_argument, NULL, 'H' },
 						 { "broken-node", no_argument, NULL, 'b' },
 						 { "steps", required_argument, NULL, 'k' },
 						 { "faults", required_argument, NULL, 'f' },
@@ -368,6 +393,8 @@ static void report(const struct settings *settings, struct sim_options *options)
 		printf(" --copies-min %u", options->copies_min);
 	if (settings->has_failpoints)
 		printf(" --copy-failpoints");
+	if (settings->has_heir_failpoints)
+		printf(" --heir-failpoints");
 	if (settings->breaks_node)
 		printf(" --broken-node");
 	printf(" --faults ");
@@ -427,6 +454,8 @@ static uint64_t run_seeds(const struct settings *settings, struct totals *totals
 		options.seed = seed;
 		if (settings->has_failpoints)
 			copy_failpoint_choose(&options);
+		if (settings->has_heir_failpoints)
+			heir_failpoint_choose(&options);
 		if (settings->breaks_node)
 			broken_node_choose(&options);
 		options.story = settings->is_verbose ? stdout : NULL;

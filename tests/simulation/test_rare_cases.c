@@ -9,12 +9,16 @@
 /* It draws few partitions and many clients, so that one partition gets many writes. */
 #define SEED 7u
 
-static void run(void (*scene)(void *context, struct sim *sim), uint32_t node_count)
+static void run(void (*scene)(void *context, struct sim *sim), uint32_t node_count,
+		enum sim_release release)
 {
 	const struct sim_script script = { .run = scene };
 	struct sim_result result;
 
-	sim_run(&(struct sim_options){ .seed = SEED, .node_count = node_count, .script = &script },
+	sim_run(&(struct sim_options){ .seed = SEED,
+				       .node_count = node_count,
+				       .release = release,
+				       .script = &script },
 		&result);
 	if (result.violation.invariant != 0)
 		printf("%s\n", result.violation.story);
@@ -58,9 +62,9 @@ static void block_the_copy(void *context, struct sim *sim)
 	CU_ASSERT(sim_run_for(sim, 10 * SECOND_US, has_lost_deltas));
 }
 
-static void a_ring_that_runs_over_loses_no_write(void)
+static void a_legacy_ring_that_runs_over_loses_no_write(void)
 {
-	run(block_the_copy, 2);
+	run(block_the_copy, 2, SIM_RELEASE_OLD);
 }
 
 /* Node 0 counts as dead at node 1. An operator gives up one of its partitions there, and then a vote of it arrives. */
@@ -88,13 +92,13 @@ static void vote_after_a_claim(void *context, struct sim *sim)
 
 static void a_claim_ends_when_the_owner_votes(void)
 {
-	run(vote_after_a_claim, 3);
+	run(vote_after_a_claim, 3, SIM_RELEASE_NEW);
 }
 
 int main(void)
 {
 	static const struct unit_test tests[] = {
-		UNIT_TEST(a_ring_that_runs_over_loses_no_write),
+		UNIT_TEST(a_legacy_ring_that_runs_over_loses_no_write),
 		UNIT_TEST(a_claim_ends_when_the_owner_votes),
 		{ 0 },
 	};

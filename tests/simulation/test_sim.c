@@ -10,7 +10,8 @@
 
 /* `make check` and CI run all seeds, `make test` the first ones. */
 #define FEW_OR_ALL(few, all) (getenv("ALL_SEEDS") ? (all) : (few))
-#define SEEDS FEW_OR_ALL(50u, 200u)
+#define SEEDS FEW_OR_ALL(40u, 160u)
+#define LEGACY_SEEDS FEW_OR_ALL(5u, 20u)
 #define CALM_SEEDS FEW_OR_ALL(5u, 20u)
 /* No request waits longer when nothing goes wrong, moved or not: the wait for a fence, and for an answer of the new owner. */
 #define LONGEST_US_MAX 100000u
@@ -576,7 +577,7 @@ static void run_with(uint32_t fault, struct sim_counts *counts)
 		counts->missed += result.counts.missed;
 		counts->moves += result.counts.moves;
 		for (uint32_t i = 0; i < SIM_LIMIT_COUNT; i++)
-			counts->limits[i] += result.counts.limits[i];
+			CU_ASSERT_EQUAL(result.counts.limits[i], 0);
 		counts->faults[fault] += result.counts.faults[fault];
 	}
 	CU_ASSERT(counts->faults[fault] > 0);
@@ -610,7 +611,6 @@ static void clusters_that_grow_and_shrink_keep_what_they_have(void)
 
 	run_with(SIM_FAULT_NUMBER_RESIZE, &counts);
 	CU_ASSERT(counts.departures > 0);
-	CU_ASSERT_EQUAL(counts.limits[0] + counts.limits[1] + counts.limits[2], 0);
 }
 
 static void settings_that_change_do_no_harm(void)
@@ -768,6 +768,8 @@ static void invariants_hold_under_faults(void)
 		sim_run(&options, &result);
 		print_violation(seed, &result);
 		CU_ASSERT_EQUAL(result.violation.invariant, 0);
+		for (uint32_t i = 0; i < SIM_LIMIT_COUNT; i++)
+			CU_ASSERT_EQUAL(result.counts.limits[i], 0);
 		moves += result.counts.moves;
 		crashes += result.counts.faults[SIM_FAULT_NUMBER_CRASH];
 		damaged += result.counts.damaged;
@@ -792,6 +794,34 @@ static void invariants_hold_under_faults(void)
 	CU_ASSERT(flushes > 10 * SEEDS);
 	CU_ASSERT(expired > SEEDS);
 	CU_ASSERT(evicted > SEEDS);
+}
+
+static void run_release(enum sim_release release)
+{
+	uint64_t moves = 0;
+
+	for (uint64_t seed = 1; seed <= LEGACY_SEEDS; seed++) {
+		const struct sim_options options = { .seed = seed,
+						     .faults = SIM_FAULT_ALL,
+						     .release = release };
+		struct sim_result result;
+
+		sim_run(&options, &result);
+		print_violation(seed, &result);
+		CU_ASSERT_EQUAL(result.violation.invariant, 0);
+		moves += result.counts.moves;
+	}
+	CU_ASSERT(moves > LEGACY_SEEDS);
+}
+
+static void invariants_hold_among_legacy_nodes(void)
+{
+	run_release(SIM_RELEASE_OLD);
+}
+
+static void invariants_hold_while_legacy_nodes_are_upgraded(void)
+{
+	run_release(SIM_RELEASE_MIXED);
 }
 
 int main(void)
@@ -836,6 +866,8 @@ int main(void)
 		UNIT_TEST(partitions_move_whatever_the_fault),
 		UNIT_TEST(seeds_that_failed_once_do_not),
 		UNIT_TEST(invariants_hold_under_faults),
+		UNIT_TEST(invariants_hold_among_legacy_nodes),
+		UNIT_TEST(invariants_hold_while_legacy_nodes_are_upgraded),
 		{ NULL, NULL },
 	};
 

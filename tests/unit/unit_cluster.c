@@ -312,17 +312,22 @@ static void carry(struct carrier *carrier, struct record record)
 	carrier->records[carrier->count++] = record;
 }
 
-static void load(struct carrier *carrier, struct partition *partition,
-		 struct partition_export *export)
+struct carried_export {
+	struct partition_export export;
+	struct carrier *carrier;
+};
+
+static void ship(struct partition_export *export, const struct record *record)
 {
-	struct delta_ring *ring = partition_export_ring(export);
+	carry(((struct carried_export *)(void *)export)->carrier, *record);
+}
+
+static void load(struct carrier *carrier, struct partition *partition)
+{
 	const struct item *item;
-	struct record record;
 
 	while ((item = unit_scan_next(partition, UINT32_MAX)))
 		carry(carrier, record_of_item(item));
-	while (delta_ring_take(ring, &record))
-		carry(carrier, record);
 }
 
 void unit_cluster_move_data(struct unit_cluster *cluster, uint32_t partition, uint32_t from,
@@ -332,15 +337,16 @@ void unit_cluster_move_data(struct unit_cluster *cluster, uint32_t partition, ui
 	const struct core *owner = shared->cores[shared->worker_of[partition]];
 	struct partition_command order = { .partition = partition, .slot_max = 1u << 20 };
 	struct carrier *carrier = calloc(1, sizeof(*carrier));
+	struct carried_export export = { { .ship = ship }, carrier };
 	struct partition_command there;
 
-	require(carrier && partition_export_create(&order.export, (size_t)1 << 20) == 0,
-		"no memory");
+	require(carrier, "no memory");
+	order.export = &export.export;
 	order.kind = PARTITION_BEGIN_EXPORT;
 	command(cluster, from, &order);
 	there = (struct partition_command){ .kind = PARTITION_BEGIN_IMPORT, .partition = partition };
 	command(cluster, to, &there);
-	load(carrier, shard_partition(owner->shard, partition), order.export);
+	load(carrier, shard_partition(owner->shard, partition));
 	there.kind = PARTITION_APPLY;
 	there.records = carrier->records;
 	there.record_count = carrier->count;
@@ -358,6 +364,5 @@ void unit_cluster_move_data(struct unit_cluster *cluster, uint32_t partition, ui
 	require(order.is_done, "not all was discarded");
 	order.kind = PARTITION_END_EXPORT;
 	command(cluster, from, &order);
-	partition_export_destroy(order.export);
 	free(carrier);
 }

@@ -1,13 +1,17 @@
-// Partitions on their way, and those that have arrived lately.
+// Partitions on their way, new backups, and partitions that have arrived lately.
 
 const MOVES_MAX = 8;
 const PAST_MAX = 5;
 
-const route = () => [make("strong"), chip(), make("span", { "aria-hidden": "true" }, "→"), make("span", { class: "unseen" }, "moves to"), chip()];
+const isMove = (job) => job.kind !== "backup";
 
-function drawRoute(element, { partition, from, to }) {
+const route = () => [make("strong"), chip(), make("span", { "aria-hidden": "true" }, "→"), make("span", { class: "unseen" }), chip()];
+
+function drawRoute(element, job) {
+	const { partition, from, to } = job;
 	const [source, target] = element.querySelectorAll(".chip");
 	write(element.querySelector("strong"), `Partition ${partition}`);
+	write(element.querySelector(".unseen"), isMove(job) ? "moves to" : "gets a new backup at");
 	drawChip(source, from);
 	drawChip(target, to);
 }
@@ -19,6 +23,8 @@ function createMove() {
 function drawMove(item, job) {
 	const progress = item.querySelector("progress");
 	const facts = [job.phase, `${bytes(job.bytes)} of ${bytes(job.bytes_expected)}`, `${bytes(job.bytes_per_s)}/s`];
+	if (!isMove(job))
+		facts.unshift("new backup");
 	if (job.eta_ms !== null)
 		facts.push(`${duration(job.eta_ms)} left`);
 	if (job.reason !== null)

@@ -84,9 +84,10 @@ const SOURCES = [
 		nameOwners(answer.nodes.filter(isShown).map((member) => member.name));
 	}],
 	["v1/migrations", 500, (answer) => {
-		tellMoves(shown.migrations.jobs, answer.jobs);
+		const moves = answer.jobs.filter(isMove);
+		tellMoves(shown.migrations.jobs.filter(isMove), moves);
 		shown.migrations = answer;
-		grid.jobs = new Map(answer.jobs.map((job) => [job.partition, job]));
+		grid.jobs = new Map(moves.map((job) => [job.partition, job]));
 	}],
 ];
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Faults, repairs, deaths and late messages at every step of three keepers: `keepers [--faults N] [--repairs N] [--deaths N] [--late N]
- * [--copies 2|3] [--witness 0|1] [--move 0|1] [--table-bits N]`.
+ * [--copies 1|2|3] [--witness 0|1] [--move 0|1] [--table-bits N]`.
  */
 #include "tests/model/keepers/keepers.h"
 
@@ -11,6 +11,7 @@
 #define START_MS 100000u
 /* Until then the first copies are made. */
 #define SETTLE_MS 2000u
+#define JOB 7u
 
 static bool read_option(struct model *model, uint32_t *table_bits, const char *name,
 			const char *text)
@@ -24,7 +25,7 @@ static bool read_option(struct model *model, uint32_t *table_bits, const char *n
 	} options[] = {
 		{ "--faults", &budgets->faults, 0, 3 }, { "--repairs", &budgets->repairs, 0, 3 },
 		{ "--deaths", &budgets->deaths, 0, 1 }, { "--late", &budgets->late, 0, LATE_MAX },
-		{ "--copies", &model->copies, 2, 3 },   { "--witness", &model->has_witness, 0, 1 },
+		{ "--copies", &model->copies, 1, 3 },   { "--witness", &model->has_witness, 0, 1 },
 		{ "--move", &model->moves, 0, 1 },      { "--table-bits", table_bits, 16, 32 },
 	};
 
@@ -51,7 +52,7 @@ static void begin(struct model *model)
 		search_step(model);
 	model->begin_ms = state->now_ms;
 	if (model->moves)
-		state->sites[1].is_wanting = keeper_want(model->hosts[1].keeper, 0, true);
+		state->sites[TARGET].is_wanting = keeper_want(model->hosts[TARGET].keeper, 0, JOB);
 }
 
 static void tell_entry(const char *name, const struct partition_entry *entry)

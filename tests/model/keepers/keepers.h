@@ -8,7 +8,7 @@
 #include "controlplane/copies/keeper_state.h"
 #include "tests/model/model_visited.h"
 
-/* Keepers, polls, ballots and votes are the product's. Gossip and workers are a few lines each.
+/* Keepers, polls, ballots and votes are the product's. Gossip, workers and full syncs are a few lines each.
  *
  * Time passes in ticks, and all that is sent arrives within the tick, in order. Before each tick, and before each message that is no poll, the
  * search also tries each of these, as far as their budgets go:
@@ -17,12 +17,15 @@
  *   - a node dies, with or without proof: the first broken one, if there is one;
  *   - the message is held back; a message that was held back arrives. One that never does is lost.
  *
- * What is checked after each step, by the numbers of docs/copies-internals.md:
- *    9  a node that may answer has the last acknowledged write
+ * What is checked after each step, by the numbers of docs/migration.md:
+ *    9  a node that may answer has the last acknowledged write; with one copy, unless the node is dead that acknowledged it
  *   11  at most one node may answer
  *   12  with one fault at most: a write is acknowledged at least every OUTAGE_MS, where the members can tell who is broken
+ *
+ * With one copy an operator claims the partition at one end of the move as soon as the other end is dead, and counts as dead.
  */
 #define NODES 3u
+#define TARGET 1u /* of the move; its source is node 0 */
 #define TICK_MS 250u
 #define OUTAGE_MS 5000u
 #define QUEUE_MAX 64u
@@ -46,6 +49,7 @@ struct lane {
 	struct copy_status status;
 	uint64_t leased_ms; /* until then */
 	uint32_t to;
+	bool is_synced; /* its check is on the way, or has arrived */
 	bool is_needed;
 	bool is_unheard; /* it only repeats */
 };
@@ -57,8 +61,17 @@ struct worker {
 	uint64_t answered_ms;
 	uint64_t ignored_ms;
 	bool is_whole;
-	bool is_fenced;
+	enum partition_access access;
 	struct lane lanes[COPY_SLOTS];
+};
+
+/* One end of a full sync. */
+struct sync_end {
+	uint64_t copy; /* 0 = there is none */
+	uint32_t peer;
+	bool is_source;
+	bool is_applied;
+	uint64_t begun_ms;
 };
 
 /* What a node knows of another. */
@@ -86,11 +99,13 @@ struct site {
 	bool is_dead;
 	bool is_held;
 	bool is_wanting;
+	bool has_taken_over;
 	uint64_t numbers_drawn;
 	struct partition_owner owner; /* by its map */
 	struct partition_vote vote;
 	struct sight sights[NODES];
 	struct worker worker;
+	struct sync_end sync;
 };
 
 enum message_kind {
@@ -123,7 +138,8 @@ struct state {
 	uint64_t acked;      /* version of the last acknowledged write */
 	uint64_t served_ms;  /* when that was, or the last fault, repair or death */
 	uint64_t changed_ms; /* the last of those three; 0 = none yet */
-	uint32_t victim;     /* NODES = none yet */
+	uint32_t acked_by;
+	uint32_t victim; /* NODES = none yet */
 	struct budgets budgets;
 	struct site sites[NODES];
 	struct keeper_image images[NODES]; /* up to date only while the search chooses */
@@ -143,6 +159,8 @@ struct host {
 	struct world world;
 	struct log log;
 	uint32_t lease_ms;
+	struct full_syncs syncs;
+	struct full_sync sync;        /* shows the site's */
 	struct member members[NODES]; /* itself first. These three show the site */
 	struct partition_map map;
 	struct partition_set held;
@@ -195,8 +213,9 @@ void host_init(struct model *model, uint32_t index);
 /* Until its keeper has nothing more to do. */
 void host_run(struct host *host);
 void host_take(struct host *host, const struct message *message);
-/* A tick's gossip. */
+/* A tick's gossip, and its operator. */
 void host_gossip(struct host *host);
+void host_operate(const struct host *host);
 void host_prove_end(struct host *host, uint32_t index);
 bool host_takes_for_dead(const struct host *host, uint32_t index);
 bool bus_carries(const struct state *state, uint32_t from, uint32_t to);
@@ -206,6 +225,11 @@ bool bus_carries(const struct state *state, uint32_t from, uint32_t to);
 /* A tick's PINGs, a write if it may, and what its lanes send. */
 void worker_tick(struct host *host);
 bool worker_may_answer(const struct host *host);
+
+/* --- keepers_sync.c --- */
+
+/* The target of the node's full sync gets all that it has, if the bus carries that. */
+void sync_tick(const struct host *host);
 
 /* --- keepers_search.c --- */
 

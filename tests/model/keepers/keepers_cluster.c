@@ -5,12 +5,15 @@
 
 #include "controlplane/cluster/cluster_deaths.h"
 #include "controlplane/membership/node_session.h"
+#include "dataplane/wire/wire_format.h"
 #include "tests/model/keepers/keepers.h"
 
 #define SUSPECT_MS 1000u
 #define DEAD_MS 3000u
 #define LIVES 1u
 #define RUNS_MAX 32u
+/* So short that a cold attempt follows a silent lane while the search still has choices. */
+#define SILENCE_MS 2000u
 
 static struct host *host_of(const void *handle)
 {
@@ -158,6 +161,11 @@ bool cluster_is_serving(const struct cluster *cluster)
 	return cluster_sees_majority(cluster);
 }
 
+enum fence_state cluster_fence_state(const struct cluster *cluster)
+{
+	return cluster_sees_majority(cluster) ? FENCE_OPEN : FENCE_CLOSED;
+}
+
 bool cluster_is_end_proven(const struct cluster *cluster, const struct node_life *life)
 {
 	return life->id != 0 && host_of(cluster)->site->sights[index_of(life->id)].has_ended;
@@ -289,7 +297,7 @@ void host_run(struct host *host)
 
 	show_site(host);
 	if (site->is_wanting && site->is_held)
-		site->is_wanting = !keeper_want(host->keeper, 0, false);
+		site->is_wanting = !keeper_want(host->keeper, 0, 0);
 	do
 		keeper_run(host->keeper);
 	while (keeper_wait_us(host->keeper) < 1000 && ++runs < RUNS_MAX);
@@ -321,6 +329,18 @@ void host_prove_end(struct host *host, uint32_t index)
 	host->site->sights[index].has_ended = true;
 	host->listener.heard(host->listener.context, id_of(index), NULL);
 	host_run(host);
+}
+
+void host_operate(const struct host *host)
+{
+	const struct kept *kept = host->keeper->kept;
+	uint32_t other;
+
+	if (!kept_has_heir(kept))
+		return;
+	other = index_of(kept->backup.peer.life.id);
+	if (host->model->state.sites[other].is_dead && host_takes_for_dead(host, other))
+		keeper_insist(host->keeper, 0);
 }
 
 static uint64_t now_ms(void *context)
@@ -359,13 +379,14 @@ static struct node describe(const struct model *model, uint32_t index)
 		.state = NODE_ACTIVE,
 		.data = node_address_ipv4((uint32_t)id_of(index), 1),
 		.weight = model->has_witness && index == NODES - 1 ? 0 : NODE_WEIGHT_DEFAULT,
+		.features = WIRE_FEATURE_FULL_SYNC,
 		.answers_polls = true,
 	};
 }
 
 void host_init(struct model *model, uint32_t index)
 {
-	static const uint64_t no_limit;
+	static const struct migration_options migration = { .silence_ms_max = SILENCE_MS };
 	struct host *host = &model->hosts[index];
 	const struct keeper_options options = {
 		.cluster = (struct cluster *)host,
@@ -373,7 +394,8 @@ void host_init(struct model *model, uint32_t index)
 		.world = &host->world,
 		.log = &host->log,
 		.sending_max = BACKUP_COUNT_MAX,
-		.bytes_per_s = &no_limit,
+		.giving_max = 1,
+		.syncs = &host->syncs,
 		.host = { host, is_migrating, room, wake },
 	};
 
@@ -385,10 +407,12 @@ void host_init(struct model *model, uint32_t index)
 	host->world =
 		(struct world){ .now_ms = now_ms, .random_bytes = random_bytes, .context = host };
 	host->log = (struct log){ stderr, LOG_LEVEL_ERROR, &host->world };
+	host->syncs = (struct full_syncs){ .options = &migration, .context = host };
 	host->map.partition_count = 1;
 	for (uint32_t i = 0; i < NODES; i++)
 		host->members[i].node = describe(model, (index + i) % NODES);
 	host->keeper = keeper_create(&options);
-	if (!host->keeper)
+	/* it makes its roles when it first has work, and the search needs them at once */
+	if (!host->keeper || !keeper_want(host->keeper, 0, 0))
 		abort();
 }

@@ -65,11 +65,25 @@ static size_t size_of(const struct state *state)
 
 /* ---- steps ---- */
 
+/* The partition is only as available as its owner. A target costs nothing if it dies before it has served. */
+static bool is_one_copy_enough(const struct state *state)
+{
+	const struct site *victim;
+
+	if (state->victim > TARGET)
+		return true;
+	victim = &state->sites[state->victim];
+	return victim->is_dead ? state->victim == TARGET && !victim->has_taken_over
+			       : victim->defects == 0;
+}
+
 /* Two that do not reach each other need a third node for data. */
 static bool is_service_promised(const struct model *model)
 {
 	const struct state *state = &model->state;
 
+	if (model->copies == 1)
+		return model->is_service_promised && is_one_copy_enough(state);
 	return model->is_service_promised &&
 	       (state->victim == NODES || !(state->sites[state->victim].defects & DEFECT_PAIR) ||
 		state->sites[state->victim].is_dead || (model->copies == 2 && !model->has_witness));
@@ -78,6 +92,7 @@ static bool is_service_promised(const struct model *model)
 static void check(struct model *model)
 {
 	const struct state *state = &model->state;
+	bool is_loss_forgiven = model->copies == 1 && state->sites[state->acked_by].is_dead;
 	uint32_t count = 0;
 
 	for (const struct host *host = model->hosts; host < model->hosts + NODES; host++) {
@@ -85,7 +100,7 @@ static void check(struct model *model)
 			continue;
 		if (++count > 1)
 			model->violation = "invariant 11: two nodes may answer";
-		else if (host->site->worker.version < state->acked)
+		else if (host->site->worker.version < state->acked && !is_loss_forgiven)
 			model->violation = "invariant 9: an acknowledged write is missing";
 	}
 	if (is_service_promised(model))
@@ -111,7 +126,8 @@ static void deliver(struct model *model, struct message message)
 
 static bool is_poll(const struct message *message)
 {
-	return message->kind == MESSAGE_NOTE && message->note.kind >= COPY_NOTE_POLL;
+	return message->kind == MESSAGE_NOTE && message->note.kind >= COPY_NOTE_POLL &&
+	       message->note.kind <= COPY_NOTE_ABSTAINED;
 }
 
 /* The duel of two claims ends by pauses that are shorter than a tick. False: none ends before 'until_ms'. */
@@ -122,7 +138,7 @@ static bool end_pause(struct model *model, uint64_t until_ms)
 	for (struct host *host = model->hosts; host < model->hosts + NODES; host++) {
 		const struct kept *kept = host->keeper->kept;
 
-		if (!is_running(host->site) || !kept || !kept->has_ballot ||
+		if (!is_running(host->site) || !kept->has_ballot ||
 		    kept->ballot.pause_until_ms <= model->state.now_ms ||
 		    kept->ballot.pause_until_ms >= until_ms)
 			continue;
@@ -147,6 +163,8 @@ static void pass_time(struct model *model)
 		if (!is_running(host->site))
 			continue;
 		host_gossip(host);
+		host_operate(host);
+		sync_tick(host);
 		worker_tick(host);
 		host_run(host);
 		check(model);

@@ -49,15 +49,18 @@ static void exchange(const struct host *host, struct lane *lane)
 		return;
 	}
 	if (other->taking == lane->status.copy && is_new) {
-		other->version = host->site->worker.version;
-		other->is_whole = true;
+		other->version = lane->is_synced ? host->site->worker.version : other->version;
+		other->is_whole |= lane->is_synced;
 		other->answered_ms = now_ms;
 	}
 	if (!is_answered)
 		return;
 	lane->is_unheard = false;
 	lane->status.answered_ms = now_ms;
-	lane->status.state = other->taking == lane->status.copy ? COPY_WHOLE : COPY_REFUSED;
+	if (other->taking != lane->status.copy)
+		lane->status.state = COPY_REFUSED;
+	else if (lane->is_synced)
+		lane->status.state = COPY_WHOLE;
 	if (lane->status.state != COPY_WHOLE)
 		return;
 	lane->status.version_acked = other->version;
@@ -83,7 +86,8 @@ static bool exchange_all(const struct host *host)
 bool worker_may_answer(const struct host *host)
 {
 	const struct worker *worker = &host->site->worker;
-	bool may_answer = !host->site->is_dead && host->site->is_held && !worker->is_fenced;
+	bool may_answer = !host->site->is_dead && host->site->is_held &&
+			  worker->access != PARTITION_ALL_FENCED;
 
 	for (const struct lane *lane = worker->lanes; lane < worker->lanes + COPY_SLOTS; lane++)
 		may_answer &= !lane->is_needed || (lane->status.state == COPY_WHOLE &&
@@ -101,22 +105,42 @@ static void ping(const struct host *host, uint32_t to)
 		is_answered ? 0 : RTE_MIN(sight->data_silent_ms + TICK_MS, SILENT_MS);
 }
 
+static bool takes_writes(const struct site *site)
+{
+	return site->is_held && site->worker.access == PARTITION_BY_ROUTE;
+}
+
+static void execute_write(const struct host *host)
+{
+	struct worker *worker = &host->site->worker;
+
+	worker->version = RTE_MAX(worker->version + 1,
+				  version_make(host->site->owner.epoch, host->model->state.now_ms));
+}
+
+static void acknowledge(const struct host *host)
+{
+	struct state *state = &host->model->state;
+
+	if (host->site->worker.version < state->acked)
+		host->model->violation = "invariant 11: a deposed owner acknowledges a write";
+	state->acked = host->site->worker.version;
+	state->acked_by = host->index;
+}
+
 /* The write comes by memcached's port, so it reaches a node without data network, too. It counts as service only where other clients would. */
 void worker_tick(struct host *host)
 {
 	struct state *state = &host->model->state;
-	struct worker *worker = &host->site->worker;
-	bool is_writing = host->site->is_held && !worker->is_fenced;
+	bool is_writing = takes_writes(host->site);
 
 	for (uint32_t i = 1; i < NODES; i++)
 		ping(host, (host->index + i) % NODES);
 	if (is_writing)
-		worker->version = version_make(host->site->owner.epoch, state->now_ms);
+		execute_write(host);
 	if (!exchange_all(host) || !is_writing)
 		return;
-	if (worker->version < state->acked)
-		host->model->violation = "invariant 11: a deposed owner acknowledges a write";
-	state->acked = worker->version;
+	acknowledge(host);
 	if (!(host->site->defects & DEFECT_DATA))
 		state->served_ms = state->now_ms;
 }
@@ -134,6 +158,7 @@ static bool open_lane(const struct host *host, const struct partition_command *c
 		.status = { .copy = command->copy,
 			    .state = is_resumed ? COPY_WHOLE : COPY_SENDING },
 		.to = index_of(command->ipv4),
+		.is_synced = is_resumed,
 		.is_needed = is_resumed,
 	};
 	exchange(host, lane);
@@ -149,17 +174,40 @@ static bool need(const struct host *host, struct lane *lane)
 	return lane->status.state == COPY_WHOLE && !lane->is_unheard;
 }
 
+static bool end_sync(const struct host *host, struct lane *lane)
+{
+	if (lane->status.state != COPY_SENDING)
+		return false;
+	lane->is_synced = true;
+	exchange(host, lane);
+	return true;
+}
+
+/* No reply waits for an heir, but this does. A cold one has no lane. */
+static bool drain(const struct host *host, const struct lane *lane)
+{
+	return exchange_all(host) && (lane->status.state == COPY_NONE ||
+				      (lane->status.state == COPY_WHOLE && !lane->is_unheard));
+}
+
 static void demote(struct worker *worker)
 {
 	for (uint32_t slot = 0; slot < COPY_SLOTS; slot++)
 		worker->lanes[slot] = (struct lane){ 0 };
 }
 
-static bool execute_at_owner(const struct host *host, const struct partition_command *command)
+static bool execute_at_owner(const struct host *host, struct partition_command *command)
 {
 	struct worker *worker = &host->site->worker;
 
+	command->is_done = true;
+	if (command->kind <= PARTITION_COPY_END && command->is_cold)
+		return true;
 	switch (command->kind) {
+	case PARTITION_FREEZE:
+		return true;
+	case PARTITION_COPY_SYNCED:
+		return end_sync(host, &worker->lanes[command->slot]);
 	case PARTITION_COPY_TO:
 	case PARTITION_COPY_ON:
 		return open_lane(host, command);
@@ -169,7 +217,7 @@ static bool execute_at_owner(const struct host *host, const struct partition_com
 		worker->lanes[command->slot] = (struct lane){ 0 };
 		return true;
 	case PARTITION_COPY_DRAIN:
-		if (!exchange_all(host))
+		if (!drain(host, &worker->lanes[command->slot]))
 			return false;
 		/* fall through */
 	case PARTITION_DEMOTE:
@@ -199,28 +247,41 @@ int dataplane_submit(struct dataplane *dataplane, struct partition_command *comm
 		command->is_done = worker->is_whole;
 		break;
 	case PARTITION_DROP:
-		*worker =
-			(struct worker){ .closed = worker->closed, .is_fenced = worker->is_fenced };
+		*worker = (struct worker){ .closed = worker->closed, .access = worker->access };
+		break;
+	case PARTITION_VERIFY: /* what has not come yet is too late */
+		worker->taking = 0;
+		command->is_done = !worker->is_whole || worker->version >= command->version;
+		command->is_ok = worker->version == command->digest;
 		break;
 	case PARTITION_FINALIZE:
+		host->site->has_taken_over = true;
 		host->model->takeovers++;
 		break;
 	default:
 		command->is_ok = execute_at_owner(host, command);
 	}
-	command->stats.version_last = worker->version;
+	command->stats.version_last = command->stats.digest = worker->version;
 	command->is_finished = true;
 	return 0;
 }
 
+/* With one copy a last write is acknowledged just before, and is still in the lane. */
 int dataplane_set_access(struct dataplane *dataplane, uint32_t partition __rte_unused,
 			 enum partition_access access)
 {
-	host_of(dataplane)->site->worker.is_fenced = access != PARTITION_BY_ROUTE;
+	const struct host *host = host_of(dataplane);
+
+	if (host->model->copies == 1 && takes_writes(host->site)) {
+		execute_write(host);
+		acknowledge(host);
+	}
+	host->site->worker.access = access;
 	return 0;
 }
 
-int dataplane_keep_copies(struct dataplane *dataplane, const struct copy_settings *settings)
+int dataplane_keep_copies(struct dataplane *dataplane, const struct copy_settings *settings,
+			  bool has_backups __rte_unused)
 {
 	host_of(dataplane)->lease_ms = settings->lease_ms;
 	return 0;
@@ -273,6 +334,11 @@ void partition_stats(const struct partition *partition, struct partition_stats *
 
 /* ---- what takes no time here, or makes no difference ---- */
 
+uint64_t partition_export_shipped(const struct partition *partition __rte_unused)
+{
+	return 0;
+}
+
 uint64_t dataplane_barrier(const struct dataplane *dataplane __rte_unused)
 {
 	return 0;
@@ -294,7 +360,7 @@ void dataplane_set_backups(struct dataplane *dataplane __rte_unused,
 {
 }
 
-void dataplane_set_copy_pace(struct dataplane *dataplane __rte_unused,
+void dataplane_set_walk_pace(struct dataplane *dataplane __rte_unused,
 			     uint64_t bytes_per_s __rte_unused, uint32_t cpu_permille __rte_unused)
 {
 }

@@ -459,7 +459,7 @@ static struct story *story_with_copies(uint32_t partition, char key[16])
 
 	for (uint32_t i = 0; i < 4; i++)
 		CU_ASSERT_EQUAL(
-			copy_core_prepare(story->cluster.nodes[i / 2].cores[i % 2], &settings), 0);
+			copy_core_prepare(story->cluster.nodes[i / 2].cores[i % 2], &settings, true), 0);
 	story->cluster.keeps_copies = true;
 	unit_cluster_agree(&story->cluster, partition, B, 2);
 	return story;

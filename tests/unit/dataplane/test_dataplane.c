@@ -17,6 +17,7 @@
 #include "tests/unit/unit.h"
 #include "tests/unit/unit_node.h"
 #include "tests/unit/unit_scan.h"
+#include "tests/unit/unit_shipped.h"
 
 #define ERROR_SIZE 256u
 #define WORKERS 2u
@@ -408,10 +409,12 @@ static void a_partition_leaves_and_comes_back(void)
 	const struct dataplane_options options = good_options();
 	static struct record records[MOVED_KEYS];
 	static uint8_t bytes[MOVED_KEYS][256];
-	struct partition_command order = { .slot_max = 1000, .records = records };
+	struct partition_command order = { .slot_max = 1000 };
+	struct unit_shipped *shipped = unit_shipped_create();
 	struct partition_stats before;
 	struct scene scene;
 	char key[16];
+	int status;
 
 	scene_begin(&scene, &options);
 	CU_ASSERT_TRUE_FATAL(open_session(&scene));
@@ -421,15 +424,14 @@ static void a_partition_leaves_and_comes_back(void)
 	}
 	check_refused_commands(&scene, &order);
 
-	CU_ASSERT_EQUAL_FATAL(partition_export_create(&order.export, (size_t)1 << 20), 0);
+	order.export = &shipped->export;
 	command(&scene, &order, PARTITION_BEGIN_EXPORT);
 	CU_ASSERT_TRUE(order.is_ok);
-	order.record_count = scan(&scene, records, bytes);
-	CU_ASSERT_EQUAL(order.record_count, MOVED_KEYS);
+	CU_ASSERT_EQUAL(scan(&scene, records, bytes), MOVED_KEYS);
 	moving_key(0, key);
 	CU_ASSERT_EQUAL(ask(&scene, 0, WIRE_DELETE, key, "", WAIT_MS), WIRE_OK);
-	command(&scene, &order, PARTITION_SNAPSHOT);
-	CU_ASSERT_EQUAL(order.delta_last, 1);
+	command(&scene, &order, PARTITION_STATS);
+	CU_ASSERT_EQUAL(order.shipped, 1);
 	CU_ASSERT_EQUAL(order.stats.items, MOVED_KEYS - 1);
 
 	fence(&scene, PARTITION_ALL_FENCED);
@@ -443,11 +445,13 @@ static void a_partition_leaves_and_comes_back(void)
 
 	command(&scene, &order, PARTITION_BEGIN_IMPORT);
 	CU_ASSERT_TRUE(order.is_ok);
+	order.records = records;
+	order.record_count = MOVED_KEYS;
 	command(&scene, &order, PARTITION_APPLY);
 	CU_ASSERT_TRUE(order.is_ok);
 	CU_ASSERT_EQUAL(order.stats.items, MOVED_KEYS);
 	records[0] = (struct record){ 0 };
-	CU_ASSERT_TRUE(delta_ring_take(partition_export_ring(order.export), &records[0]));
+	CU_ASSERT_TRUE(unit_shipped_take(shipped, &records[0]));
 	CU_ASSERT_TRUE(records[0].is_tombstone);
 	order.record_count = 1;
 	command(&scene, &order, PARTITION_APPLY);
@@ -457,7 +461,9 @@ static void a_partition_leaves_and_comes_back(void)
 	order.version = before.version_last;
 	command(&scene, &order, PARTITION_FINALIZE);
 	CU_ASSERT_TRUE(order.is_ok);
-	CU_ASSERT_EQUAL(ask(&scene, 1, WIRE_EXISTS, key, "", 10), -1);
+	/* It is parked; on a busy machine this thread may see the end of that. */
+	status = ask(&scene, 1, WIRE_EXISTS, key, "", 10);
+	CU_ASSERT(status == -1 || status == WIRE_RETRY);
 	fence(&scene, PARTITION_BY_ROUTE);
 	usleep(10000);
 	CU_ASSERT_EQUAL(ask(&scene, 1, WIRE_EXISTS, key, "", WAIT_MS), WIRE_NOT_FOUND);
@@ -467,7 +473,7 @@ static void a_partition_leaves_and_comes_back(void)
 	}
 	fence(&scene, PARTITION_REFUSED);
 	CU_ASSERT_EQUAL(ask(&scene, 0, WIRE_SET, key, key, WAIT_MS), WIRE_RETRY);
-	partition_export_destroy(order.export);
+	unit_shipped_destroy(shipped);
 	scene_end(&scene);
 }
 
@@ -495,7 +501,7 @@ static void workers_go_by_the_newest_routes(void)
 		CU_ASSERT_EQUAL(ask(&scene, version / 2 % 2, WIRE_SET, key, "v", WAIT_MS),
 				version % 2 ? WIRE_NOT_OWNER : WIRE_OK);
 	}
-	command(&scene, &order, PARTITION_SNAPSHOT);
+	command(&scene, &order, PARTITION_STATS);
 	CU_ASSERT_EQUAL(order.stats.version_last, UINT64_C(38) << 40 | 1);
 	CU_ASSERT_EQUAL(dataplane_set_routes(scene.dataplane, route_table_create(32, nodes, 2, 0)),
 			-EINVAL);

@@ -2,6 +2,7 @@
 /* A partition with large values moves: whole, in the middle of an upload, and cut off when its source dies. */
 #include "storage/partition_export.h"
 #include "tests/unit/storage/large_fixture.h"
+#include "tests/unit/unit_shipped.h"
 
 #define VALUES 30u
 #define RECORDS_MAX 4000u
@@ -51,13 +52,12 @@ static void forget(struct shipped *shipped)
 	free(shipped);
 }
 
-static void drain(struct partition_export *export, struct shipped *shipped)
+static void drain(struct unit_shipped *export, struct shipped *shipped)
 {
 	struct record record;
 
-	while (delta_ring_take(partition_export_ring(export), &record))
+	while (unit_shipped_take(export, &record))
 		ship(shipped, &record);
-	delta_ring_release(partition_export_ring(export));
 }
 
 static uint32_t size_of(uint64_t number, uint64_t write)
@@ -83,13 +83,13 @@ static struct shipped *move_while_writing(struct fixture *source)
 	struct shipped *shipped = calloc(1, sizeof(*shipped));
 	struct partition *partition = fixture_partition(source);
 	const struct item *items[16];
-	struct partition_export *export;
+	struct unit_shipped *export;
 	uint64_t write = 0;
 
 	for (uint64_t i = 0; i < VALUES; i++)
 		write_large(source, i, 1);
-	CU_ASSERT_EQUAL_FATAL(partition_export_create(&export, 1 << 20), 0);
-	partition_begin_export(partition, export);
+	export = unit_shipped_create();
+	partition_begin_export(partition, &export->export, 0);
 	while (!partition_export_is_done(partition)) {
 		uint32_t count = partition_export_take(partition, 16, items);
 
@@ -106,9 +106,8 @@ static struct shipped *move_while_writing(struct fixture *source)
 	for (uint32_t offset = 0; offset < 40000; offset += 1000)
 		large_put_piece(source, 2, 7, 50000, 1000, offset);
 	drain(export, shipped);
-	CU_ASSERT_FALSE(delta_ring_is_dirty(partition_export_ring(export)));
 	partition_end_export(partition);
-	partition_export_destroy(export);
+	unit_shipped_destroy(export);
 	return shipped;
 }
 

@@ -2,6 +2,7 @@
 /* Uploads that go wrong: refused, counted, and nothing is kept. */
 #include "storage/partition_export.h"
 #include "tests/unit/storage/large_fixture.h"
+#include "tests/unit/unit_shipped.h"
 
 #define TOTAL 100000u
 #define PIECE 1400u
@@ -171,31 +172,32 @@ static void a_frozen_partition_keeps_its_parts(void)
 	fixture_close(&fixture);
 }
 
-/* Parts wait while half of the ring is taken; other writes do not, and the export loses nothing. */
+static bool has_room(struct partition_export *export)
+{
+	return *((struct unit_shipped *)(void *)export)->next == NULL;
+}
+
+/* Parts wait while the export has no room; other writes do not. */
 static void a_slow_copy_slows_parts_alone(void)
 {
-	struct partition_export *export;
+	struct unit_shipped *export = unit_shipped_create();
 	struct fixture fixture;
 	struct record record;
-	uint32_t offset = 0;
 	uint64_t random = 8;
 
 	open_fixture(&fixture);
-	CU_ASSERT_EQUAL_FATAL(partition_export_create(&export, DELTA_RING_SIZE_MIN), 0);
-	partition_begin_export(fixture_partition(&fixture), export);
-	while (put(&fixture, 1, offset) == STATUS_OK)
-		offset += PIECE;
-	CU_ASSERT(offset > 20000 && offset < 50000);
-	CU_ASSERT_EQUAL(put(&fixture, 1, offset), STATUS_RETRY);
+	export->export.has_room = has_room;
+	partition_begin_export(fixture_partition(&fixture), &export->export, 0);
 	CU_ASSERT_EQUAL(fixture_put(&fixture, 2, 1), STATUS_OK);
-	CU_ASSERT_FALSE(delta_ring_is_dirty(partition_export_ring(export)));
-	while (delta_ring_take(partition_export_ring(export), &record))
+	CU_ASSERT_EQUAL(put(&fixture, 1, 0), STATUS_RETRY);
+	CU_ASSERT_EQUAL(fixture_put(&fixture, 2, 2), STATUS_OK);
+	CU_ASSERT_EQUAL(partition_export_shipped(fixture_partition(&fixture)), 2);
+	while (unit_shipped_take(export, &record))
 		;
-	delta_ring_release(partition_export_ring(export));
-	CU_ASSERT_EQUAL(put(&fixture, 1, offset), STATUS_OK);
+	CU_ASSERT_EQUAL(put(&fixture, 1, 0), STATUS_OK);
 	partition_end_export(fixture_partition(&fixture));
 	CU_ASSERT_EQUAL(large_put_pieces(&fixture, 1, 1, TOTAL, PIECE, &random), STATUS_OK);
-	partition_export_destroy(export);
+	unit_shipped_destroy(export);
 	fixture_close(&fixture);
 }
 

@@ -9,9 +9,9 @@
 #include "storage/version.h"
 #include "tests/unit/storage/shard_fixture.h"
 #include "tests/unit/unit_scan.h"
+#include "tests/unit/unit_shipped.h"
 
 #define KEYS 3000u
-#define RING_SIZE ((size_t)4 << 20)
 #define GROUP_MAX 16u
 
 /* The copy: what a target knows of each key, the newest record wins. */
@@ -19,6 +19,8 @@ struct copy {
 	uint64_t versions[KEYS];
 	bool is_there[KEYS];
 	uint64_t records;
+	uint64_t flushed; /* version of the last flush */
+	uint64_t scanned; /* the newest version that the scan has found */
 };
 
 static uint64_t number_of(const uint8_t *key)
@@ -31,8 +33,13 @@ static uint64_t number_of(const uint8_t *key)
 
 static void copy_record(struct copy *copy, const struct record *record)
 {
-	uint64_t number = number_of(record->key);
+	uint64_t number;
 
+	if (record->is_flush) {
+		copy->flushed = record->version;
+		return;
+	}
+	number = number_of(record->key);
 	CU_ASSERT_FATAL(number < KEYS);
 	copy->records++;
 	if (!version_is_newer(record->version, copy->versions[number]))
@@ -41,20 +48,20 @@ static void copy_record(struct copy *copy, const struct record *record)
 	copy->is_there[number] = !record->is_tombstone;
 }
 
-static void copy_deltas(struct copy *copy, struct partition_export *export)
+static void copy_deltas(struct copy *copy, struct unit_shipped *export)
 {
-	struct delta_ring *ring = partition_export_ring(export);
 	struct record record;
 
-	while (delta_ring_take(ring, &record))
+	while (unit_shipped_take(export, &record))
 		copy_record(copy, &record);
-	delta_ring_release(ring);
 }
 
 static void copy_item(struct copy *copy, const struct item *item)
 {
 	struct record record = record_of_item(item);
 
+	if (item->version > copy->scanned)
+		copy->scanned = item->version;
 	copy_record(copy, &record);
 }
 
@@ -73,8 +80,10 @@ static struct partition_stats stats_of_copy(const struct copy *copy)
 	struct partition_stats stats = { 0 };
 
 	for (uint32_t i = 0; i < KEYS; i++) {
-		stats.items += copy->is_there[i];
-		stats.digest += copy->is_there[i] ? version_digest(copy->versions[i]) : 0;
+		bool is_there = copy->is_there[i] && copy->versions[i] > copy->flushed;
+
+		stats.items += is_there;
+		stats.digest += is_there ? version_digest(copy->versions[i]) : 0;
 	}
 	return stats;
 }
@@ -103,19 +112,19 @@ static struct partition *open_with(struct fixture *fixture, uint32_t keys, enum 
 	return shard_partition(fixture->shard, 0);
 }
 
-static struct partition_export *begin(struct partition *partition)
+static struct unit_shipped *begin(struct partition *partition)
 {
-	struct partition_export *export;
+	struct unit_shipped *export;
 
-	CU_ASSERT_EQUAL_FATAL(partition_export_create(&export, RING_SIZE), 0);
-	partition_begin_export(partition, export);
+	export = unit_shipped_create();
+	partition_begin_export(partition, &export->export, 0);
 	return export;
 }
 
-static void end(struct partition *partition, struct partition_export *export)
+static void end(struct partition *partition, struct unit_shipped *export)
 {
 	partition_end_export(partition);
-	partition_export_destroy(export);
+	unit_shipped_destroy(export);
 }
 
 /* Rows 2.3 and 2.4 of the specification: marking is passing the slot, and asking is one comparison.
@@ -124,7 +133,7 @@ static void a_key_is_migrated_when_the_cursor_passed_its_slot(void)
 {
 	struct fixture fixture;
 	struct partition *partition = open_with(&fixture, 10, EVICTION_NONE);
-	struct partition_export *export = begin(partition);
+	struct unit_shipped *export = begin(partition);
 	uint32_t slot = fixture_get(&fixture, 4)->slot;
 
 	CU_ASSERT_FALSE(partition_is_key_migrated(partition, slot));
@@ -134,7 +143,7 @@ static void a_key_is_migrated_when_the_cursor_passed_its_slot(void)
 	partition_mark_key_migrated(partition, slot);
 	CU_ASSERT_TRUE(partition_is_key_migrated(partition, slot));
 	CU_ASSERT_FALSE(partition_is_key_migrated(partition, slot + 1));
-	/* Slots taken after the beginning are nobody's but the ring's. */
+	/* Slots taken after the beginning are not the scan's. */
 	CU_ASSERT_FALSE(partition_is_key_migrated(partition, 9));
 	CU_ASSERT_TRUE(partition_is_key_migrated(partition, 10));
 	end(partition, export);
@@ -146,7 +155,7 @@ static void an_idle_partition_is_scanned_once_and_ships_nothing(void)
 	static struct copy copy;
 	struct fixture fixture;
 	struct partition *partition = open_with(&fixture, 500, EVICTION_NONE);
-	struct partition_export *export = begin(partition);
+	struct unit_shipped *export = begin(partition);
 	const struct item *item;
 
 	memset(&copy, 0, sizeof(copy));
@@ -154,7 +163,7 @@ static void an_idle_partition_is_scanned_once_and_ships_nothing(void)
 		copy_item(&copy, item);
 	CU_ASSERT_TRUE(partition_export_is_done(partition));
 	CU_ASSERT_EQUAL(copy.records, 500);
-	CU_ASSERT_EQUAL(delta_ring_last(partition_export_ring(export)), 0);
+	CU_ASSERT_EQUAL(partition_export_shipped(partition), 0);
 	check_copy(&copy, partition);
 	end(partition, export);
 	fixture_close(&fixture);
@@ -165,34 +174,33 @@ static void writes_are_shipped_behind_the_cursor_only(void)
 {
 	struct fixture fixture;
 	struct partition *partition = open_with(&fixture, 10, EVICTION_NONE);
-	struct partition_export *export = begin(partition);
-	struct delta_ring *ring = partition_export_ring(export);
+	struct unit_shipped *export = begin(partition);
 	struct record record;
 
 	for (int i = 0; i < 5; i++)
 		unit_scan_next(partition, 1);
 	fixture_put(&fixture, 7, 2); /* slot 7: the scan's */
-	CU_ASSERT_EQUAL(delta_ring_last(ring), 0);
+	CU_ASSERT_EQUAL(partition_export_shipped(partition), 0);
 	fixture_put(&fixture, 2, 2);
-	CU_ASSERT_EQUAL(delta_ring_last(ring), 1);
+	CU_ASSERT_EQUAL(partition_export_shipped(partition), 1);
 	fixture_remove(&fixture, 3);
 	fixture_put(&fixture, 11, 1); /* takes slot 3 */
 	fixture_put(&fixture, 12, 1); /* a slot that the scan leaves out */
-	CU_ASSERT_EQUAL(delta_ring_last(ring), 4);
+	CU_ASSERT_EQUAL(partition_export_shipped(partition), 4);
 
-	CU_ASSERT_TRUE(delta_ring_take(ring, &record));
+	CU_ASSERT_TRUE_FATAL(unit_shipped_take(export, &record));
 	CU_ASSERT_EQUAL(number_of(record.key), 2);
 	CU_ASSERT_EQUAL(record.version, version_make(0, 12));
 	CU_ASSERT_EQUAL(record.value_size, fixture_value_size(2, 2));
 	CU_ASSERT_FALSE(record.is_tombstone);
-	CU_ASSERT_TRUE(delta_ring_take(ring, &record));
+	CU_ASSERT_TRUE_FATAL(unit_shipped_take(export, &record));
 	CU_ASSERT_EQUAL(number_of(record.key), 3);
 	CU_ASSERT_EQUAL(record.version, version_make(0, 13));
 	CU_ASSERT_TRUE(record.is_tombstone);
 	CU_ASSERT_EQUAL(record.value_size, 0);
-	CU_ASSERT_TRUE(delta_ring_take(ring, &record));
+	CU_ASSERT_TRUE_FATAL(unit_shipped_take(export, &record));
 	CU_ASSERT_EQUAL(number_of(record.key), 11);
-	CU_ASSERT_TRUE(delta_ring_take(ring, &record));
+	CU_ASSERT_TRUE_FATAL(unit_shipped_take(export, &record));
 	CU_ASSERT_EQUAL(number_of(record.key), 12);
 	end(partition, export);
 	fixture_put(&fixture, 2, 3); /* nobody watches any more */
@@ -203,7 +211,7 @@ static void expiry_travels_and_the_sweep_is_shipped(void)
 {
 	struct fixture fixture;
 	struct partition *partition = open_with(&fixture, 0, EVICTION_NONE);
-	struct partition_export *export;
+	struct unit_shipped *export;
 	struct shard_batch batch;
 	struct fixture_key key;
 	const struct item *item;
@@ -220,7 +228,7 @@ static void expiry_travels_and_the_sweep_is_shipped(void)
 		fixture_turn(&fixture);
 	}
 	CU_ASSERT_EQUAL(fixture_items(&fixture), 0);
-	CU_ASSERT_TRUE_FATAL(delta_ring_take(partition_export_ring(export), &record));
+	CU_ASSERT_TRUE_FATAL(unit_shipped_take(export, &record));
 	CU_ASSERT_TRUE(record.is_tombstone);
 	CU_ASSERT_EQUAL(number_of(record.key), 1);
 	end(partition, export);
@@ -231,7 +239,7 @@ static void expiry_travels_and_the_sweep_is_shipped(void)
 static void relocation_ships_nothing(void)
 {
 	struct fixture_options options = { .memory_bytes = 8 << 20, .partition_count = 1 };
-	struct partition_export *export;
+	struct unit_shipped *export;
 	struct partition *partition;
 	struct fixture fixture;
 	struct shard_stats stats;
@@ -247,7 +255,7 @@ static void relocation_ships_nothing(void)
 	while (unit_scan_next(partition, UINT32_MAX))
 		;
 	fixture_put(&fixture, 1, 2);
-	last = delta_ring_last(partition_export_ring(export));
+	last = partition_export_shipped(partition);
 	CU_ASSERT_EQUAL(last, 1);
 	for (int i = 0; i < 5000; i++) {
 		fixture.now_ms++;
@@ -255,7 +263,7 @@ static void relocation_ships_nothing(void)
 	}
 	shard_stats(fixture.shard, &stats);
 	CU_ASSERT(stats.relocated > 1000);
-	CU_ASSERT_EQUAL(delta_ring_last(partition_export_ring(export)), last);
+	CU_ASSERT_EQUAL(partition_export_shipped(partition), last);
 	end(partition, export);
 	fixture_close(&fixture);
 }
@@ -317,7 +325,7 @@ static void scan_and_deltas_are_the_partition(void)
 	for (uint64_t seed = 1; seed <= 30; seed++) {
 		struct fixture fixture;
 		struct partition *partition = open_with(&fixture, KEYS / 2, EVICTION_ON);
-		struct partition_export *export = begin(partition);
+		struct unit_shipped *export = begin(partition);
 		uint64_t random = seed;
 
 		memset(&copy, 0, sizeof(copy));
@@ -353,7 +361,6 @@ static void scan_and_deltas_are_the_partition(void)
 			}
 		}
 		copy_deltas(&copy, export);
-		CU_ASSERT_FALSE(delta_ring_is_dirty(partition_export_ring(export)));
 		check_copy(&copy, partition);
 		end(partition, export);
 		fixture_close(&fixture);
@@ -363,7 +370,7 @@ static void scan_and_deltas_are_the_partition(void)
 struct owner {
 	struct fixture fixture;
 	struct partition *partition;
-	struct partition_export *export;
+	struct unit_shipped *export;
 	struct grace_thread *grace;
 	uint64_t random;
 	bool is_begun;
@@ -380,7 +387,7 @@ static void *write_until_stopped(void *context)
 	struct owner *owner = context;
 
 	rcu_register_thread();
-	partition_begin_export(owner->partition, owner->export);
+	partition_begin_export(owner->partition, &owner->export->export, 0);
 	__atomic_store_n(&owner->is_begun, true, __ATOMIC_RELEASE);
 	while (!__atomic_load_n(&owner->stop, __ATOMIC_ACQUIRE)) {
 		uint64_t number = unit_random(&owner->random) % KEYS;
@@ -426,18 +433,17 @@ static void nothing_falls_between_scan_and_ring(void)
 
 		owner.partition = open_with(&owner.fixture, KEYS, EVICTION_NONE);
 		options.context = owner.fixture.shard;
-		CU_ASSERT_EQUAL_FATAL(partition_export_create(&owner.export, RING_SIZE), 0);
+		owner.export = unit_shipped_create();
 		CU_ASSERT_EQUAL_FATAL(
 			grace_thread_start(&owner.grace, &owner.fixture.period, &options), 0);
 		memset(&copy, 0, sizeof(copy));
 		migrate_under_fire(&owner, &copy);
-		CU_ASSERT_FALSE(delta_ring_is_dirty(partition_export_ring(owner.export)));
 		check_copy(&copy, owner.partition);
 		partition_end_export(owner.partition);
 		rcu_thread_offline();
 		grace_thread_stop(owner.grace);
 		rcu_thread_online();
-		partition_export_destroy(owner.export);
+		unit_shipped_destroy(owner.export);
 		fixture_close(&owner.fixture);
 	}
 }
@@ -451,7 +457,7 @@ static void nothing_falls_between_scan_and_ring(void)
 struct race {
 	struct slot_space space;
 	struct partition *partition;
-	struct partition_export *export;
+	struct unit_shipped *export;
 	struct item *items[RACE_SLOTS]; /* the last written of each slot */
 	_Alignas(32) uint8_t writes[RACE_SLOTS + RACE_WRITES][32]; /* each holds an item */
 	uint32_t progress; /* slots passed, as told by the scanner */
@@ -462,7 +468,7 @@ static void write_slot(struct race *race, uint32_t write, uint32_t slot)
 {
 	struct item *item = (struct item *)(void *)race->writes[write];
 
-	/* the ring tells the expiry back */
+	/* the record tells the expiry back */
 	item_lay_out(item, 1, 0, (struct item_attributes){ .expires_at_ms = slot + 1 });
 	item->version = write + 1;
 	item->slot = slot;
@@ -496,19 +502,19 @@ static struct race *open_race(void)
 	memset(race, 0, sizeof(*race));
 	CU_ASSERT_EQUAL_FATAL(slot_space_init(&race->space, RACE_SLOTS, 1), 0);
 	race->partition = partition_create(0, 0, &race->space);
-	CU_ASSERT_EQUAL_FATAL(partition_export_create(&race->export, (size_t)16 << 20), 0);
+	race->export = unit_shipped_create();
 	for (uint32_t slot = 0; slot < RACE_SLOTS; slot++) {
 		CU_ASSERT_EQUAL_FATAL(partition_slot_take(race->partition), slot);
 		write_slot(race, slot, slot);
 	}
-	partition_begin_export(race->partition, race->export);
+	partition_begin_export(race->partition, &race->export->export, 0);
 	return race;
 }
 
 static void close_race(struct race *race)
 {
 	partition_end_export(race->partition);
-	partition_export_destroy(race->export);
+	unit_shipped_destroy(race->export);
 	partition_destroy(race->partition);
 	slot_space_fini(&race->space);
 	free(race);
@@ -528,14 +534,14 @@ static void scan_the_race(struct race *race, uint64_t *known)
 	}
 }
 
-/* Slots whose last version neither the scan nor the ring knows; adds to '*raced' those overwritten.
+/* Slots whose last version was neither scanned nor shipped; adds to '*raced' those overwritten.
  */
 static uint32_t count_missed(struct race *race, uint64_t *known, uint32_t *raced)
 {
 	struct record record;
 	uint32_t missed = 0;
 
-	while (delta_ring_take(partition_export_ring(race->export), &record)) {
+	while (unit_shipped_take(race->export, &record)) {
 		uint32_t slot = (uint32_t)record.expires_at_ms - 1;
 
 		known[slot] = record.version > known[slot] ? record.version : known[slot];
@@ -562,8 +568,131 @@ static void the_cursor_and_the_slot_are_never_both_missed(void)
 		scan_the_race(race, known);
 		pthread_join(thread, NULL);
 		CU_ASSERT_EQUAL(count_missed(race, known, &raced), 0);
-		CU_ASSERT_FALSE(delta_ring_is_dirty(partition_export_ring(race->export)));
 		close_race(race);
+	}
+}
+
+static struct record next_shipped(struct unit_shipped *export)
+{
+	struct record record;
+
+	CU_ASSERT_TRUE_FATAL(unit_shipped_take(export, &record));
+	return record;
+}
+
+static void a_flush_ends_the_scan_and_every_write_is_shipped(void)
+{
+	struct fixture fixture;
+	struct partition *partition = open_with(&fixture, 10, EVICTION_NONE);
+	struct unit_shipped *export = begin(partition);
+	const struct item *items[GROUP_MAX];
+	struct record record;
+
+	CU_ASSERT_EQUAL(partition_export_take(partition, 3, items), 3);
+	CU_ASSERT_EQUAL(shard_flush(fixture.shard, 0, 0), version_make(0, 11));
+	CU_ASSERT_TRUE(partition_export_is_done(partition));
+	CU_ASSERT_TRUE(partition_is_key_migrated(partition, 7));
+	fixture_put(&fixture, 7, 2);
+	CU_ASSERT_EQUAL(partition_export_take(partition, GROUP_MAX, items), 0);
+	CU_ASSERT_EQUAL(partition_export_shipped(partition), 2);
+	record = next_shipped(export);
+	CU_ASSERT_TRUE(record.is_flush);
+	CU_ASSERT_EQUAL(record.version, version_make(0, 11));
+	CU_ASSERT_EQUAL(next_shipped(export).version, version_make(0, 12));
+	end(partition, export);
+
+	/* The next export scans again, and finds nothing that was flushed. */
+	export = begin(partition);
+	CU_ASSERT_EQUAL(partition_export_shipped(partition), 0);
+	CU_ASSERT_EQUAL_FATAL(partition_export_take(partition, GROUP_MAX, items), 1);
+	CU_ASSERT_EQUAL(items[0]->version, version_make(0, 12));
+	end(partition, export);
+	fixture_close(&fixture);
+}
+
+static void a_flush_that_is_yet_to_come_is_shipped_first_and_ends_nothing(void)
+{
+	struct fixture fixture;
+	struct partition *partition = open_with(&fixture, 10, EVICTION_NONE);
+	const struct item *items[GROUP_MAX];
+	struct unit_shipped *export;
+	struct record record;
+
+	shard_flush(fixture.shard, 0, fixture.now_ms + 5000);
+	export = begin(partition);
+	record = next_shipped(export);
+	CU_ASSERT_TRUE(record.is_flush);
+	CU_ASSERT_EQUAL(record.expires_at_ms, fixture.now_ms + 5000);
+	CU_ASSERT_EQUAL(partition_export_take(partition, GROUP_MAX, items), 10);
+	end(partition, export);
+	fixture_close(&fixture);
+}
+
+/* The target may have any key from the first scan, so no removal may be left to this one. */
+static void a_second_scan_finds_the_items_from_a_version_on_and_ships_every_removal(void)
+{
+	struct fixture fixture;
+	struct partition *partition = open_with(&fixture, 10, EVICTION_NONE);
+	struct unit_shipped *export = unit_shipped_create();
+	const struct item *items[GROUP_MAX];
+	struct record record;
+
+	partition_begin_export(partition, &export->export, version_make(0, 9));
+	fixture_put(&fixture, 2, 2);
+	fixture_remove(&fixture, 4);
+	CU_ASSERT_EQUAL_FATAL(partition_export_take(partition, GROUP_MAX, items), 3);
+	CU_ASSERT_EQUAL(items[0]->version, version_make(0, 11));
+	CU_ASSERT_EQUAL(items[1]->version, version_make(0, 9));
+	CU_ASSERT_EQUAL(items[2]->version, version_make(0, 10));
+	CU_ASSERT_EQUAL(partition_export_shipped(partition), 1);
+	record = next_shipped(export);
+	CU_ASSERT_TRUE(record.is_tombstone);
+	CU_ASSERT_EQUAL(number_of(record.key), 4);
+	end(partition, export);
+	fixture_close(&fixture);
+}
+
+/* Writes the keys that the scanner comes to next, with a flush among them. */
+static void *flush_before_the_cursor(void *context)
+{
+	struct owner *owner = context;
+
+	rcu_register_thread();
+	__atomic_store_n(&owner->is_begun, true, __ATOMIC_RELEASE);
+	for (uint64_t i = 0; i < 200; i++) {
+		if (i == owner->random)
+			shard_flush(owner->fixture.shard, 0, 0);
+		fixture_put(&owner->fixture, KEYS - 1 - i * 7, 2);
+	}
+	rcu_unregister_thread();
+	return NULL;
+}
+
+/* A batch could bring it to the target before the flush, which is refused there unless it is the newest write. */
+static void no_scanned_item_is_newer_than_a_flush_that_races_with_the_scan(void)
+{
+	static struct copy copy;
+
+	for (uint64_t round = 0; round < 40; round++) {
+		struct owner owner = { .random = round };
+		pthread_t thread;
+
+		owner.partition = open_with(&owner.fixture, KEYS, EVICTION_NONE);
+		owner.export = begin(owner.partition);
+		memset(&copy, 0, sizeof(copy));
+		CU_ASSERT_EQUAL_FATAL(pthread_create(&thread, NULL, flush_before_the_cursor, &owner), 0);
+		while (!__atomic_load_n(&owner.is_begun, __ATOMIC_ACQUIRE))
+			sched_yield();
+		while (!partition_export_is_done(owner.partition))
+			copy_group(&copy, owner.partition, GROUP_MAX);
+		pthread_join(thread, NULL);
+		copy_deltas(&copy, owner.export);
+		CU_ASSERT_EQUAL(copy.flushed, version_make(0, KEYS + round + 1));
+		CU_ASSERT(copy.scanned < copy.flushed);
+		CU_ASSERT_EQUAL(stats_of_copy(&copy).items, 200 - round);
+		check_copy(&copy, owner.partition);
+		end(owner.partition, owner.export);
+		fixture_close(&owner.fixture);
 	}
 }
 
@@ -579,6 +708,10 @@ int main(void)
 		UNIT_TEST(scan_and_deltas_are_the_partition),
 		UNIT_TEST(nothing_falls_between_scan_and_ring),
 		UNIT_TEST(the_cursor_and_the_slot_are_never_both_missed),
+		UNIT_TEST(a_flush_ends_the_scan_and_every_write_is_shipped),
+		UNIT_TEST(a_flush_that_is_yet_to_come_is_shipped_first_and_ends_nothing),
+		UNIT_TEST(a_second_scan_finds_the_items_from_a_version_on_and_ships_every_removal),
+		UNIT_TEST(no_scanned_item_is_newer_than_a_flush_that_races_with_the_scan),
 		{ NULL, NULL },
 	};
 

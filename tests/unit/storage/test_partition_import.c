@@ -5,6 +5,7 @@
 #include "storage/version.h"
 #include "tests/unit/storage/shard_fixture.h"
 #include "tests/unit/unit_scan.h"
+#include "tests/unit/unit_shipped.h"
 
 #define KEYS 2000u
 
@@ -248,26 +249,26 @@ static void a_discarded_import_leaves_nothing(void)
 static void discarding_a_handed_over_partition_ships_nothing(void)
 {
 	struct fixture_options options = { .memory_bytes = 4 << 20, .partition_count = 1 };
-	struct partition_export *export;
+	struct unit_shipped *export;
 	struct fixture fixture;
 	uint64_t version;
 
 	fixture_open(&fixture, &options);
 	for (uint64_t number = 0; number < 500; number++)
 		fixture_put(&fixture, number, 1);
-	CU_ASSERT_EQUAL_FATAL(partition_export_create(&export, DELTA_RING_SIZE_MIN), 0);
-	partition_begin_export(fixture_partition(&fixture), export);
+	export = unit_shipped_create();
+	partition_begin_export(fixture_partition(&fixture), &export->export, 0);
 	while (unit_scan_next(fixture_partition(&fixture), UINT32_MAX))
 		;
 	partition_freeze(fixture_partition(&fixture));
 	version = fixture_partition_stats(&fixture).version_last;
 	while (!shard_drop_slice(fixture.shard, fixture_partition(&fixture), 64))
 		fixture_turn(&fixture);
-	CU_ASSERT_EQUAL(delta_ring_last(partition_export_ring(export)), 0);
+	CU_ASSERT_EQUAL(partition_export_shipped(fixture_partition(&fixture)), 0);
 	CU_ASSERT_EQUAL(fixture_partition_stats(&fixture).version_last, version);
 	CU_ASSERT_EQUAL(fixture_partition_stats(&fixture).items, 0);
 	partition_end_export(fixture_partition(&fixture));
-	partition_export_destroy(export);
+	unit_shipped_destroy(export);
 	fixture_close(&fixture);
 }
 
@@ -383,7 +384,7 @@ static void an_import_evicts_others_only(void)
 struct migration {
 	struct fixture source;
 	struct fixture target;
-	struct partition_export *export;
+	struct unit_shipped *export;
 	uint64_t random;
 	uint64_t versions_served[KEYS]; /* the last of each key at the source; 0 = removed */
 	/* Batches that were scanned and are still under way, copied as a network would. */
@@ -456,12 +457,10 @@ static void scan_some(struct migration *migration)
 /* Deltas overtake batches, for a batch that was lost comes again later. */
 static void ship_deltas(struct migration *migration)
 {
-	struct delta_ring *ring = partition_export_ring(migration->export);
 	struct record record;
 
-	while (delta_ring_take(ring, &record))
+	while (unit_shipped_take(migration->export, &record))
 		apply_at_target(migration, &record);
-	delta_ring_release(ring);
 }
 
 static void ship_batch(struct migration *migration)
@@ -474,8 +473,8 @@ static void migrate(struct migration *migration)
 {
 	struct partition *source = fixture_partition(&migration->source);
 
-	CU_ASSERT_EQUAL_FATAL(partition_export_create(&migration->export, (size_t)1 << 20), 0);
-	partition_begin_export(source, migration->export);
+	migration->export = unit_shipped_create();
+	partition_begin_export(source, &migration->export->export, 0);
 	partition_begin_import(fixture_partition(&migration->target));
 	while (!partition_export_is_done(source)) {
 		switch (unit_random(&migration->random) % 8) {
@@ -554,7 +553,7 @@ static void an_import_equals_its_source(void)
 					  fixture_partition_stats(&migration->source).version_last);
 		check_keys(migration);
 		partition_end_export(fixture_partition(&migration->source));
-		partition_export_destroy(migration->export);
+		unit_shipped_destroy(migration->export);
 		fixture_close(&migration->source);
 		fixture_close(&migration->target);
 		free(migration->batches);

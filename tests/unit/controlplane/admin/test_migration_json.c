@@ -160,6 +160,17 @@ static void a_plan_names_nodes(void)
 	json_decref(json);
 }
 
+static void a_job_is_a_move_or_a_new_backup(void)
+{
+	for (uint32_t i = 0; i < 2; i++) {
+		const struct migration_view view = { .state = "copying", .is_backup = i == 1 };
+		json_t *json = migration_view_json(&view, &names);
+
+		CU_ASSERT_STRING_EQUAL(text_at(json, "kind"), i == 1 ? "backup" : "move");
+		json_decref(json);
+	}
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -169,6 +180,7 @@ int main(void)
 		UNIT_TEST(both_ends_become_one_job_and_the_source_speaks),
 		UNIT_TEST(jobs_are_sorted_by_partition_and_ends_by_time),
 		UNIT_TEST(a_plan_names_nodes),
+		UNIT_TEST(a_job_is_a_move_or_a_new_backup),
 		{ NULL, NULL },
 	};
 

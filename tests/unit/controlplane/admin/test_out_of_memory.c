@@ -24,9 +24,8 @@
 #include "controlplane/membership/gossip_message.h"
 #include "controlplane/membership/membership.h"
 #include "controlplane/membership/node_record.h"
-#include "controlplane/migration/migration_jobs.h"
 #include "controlplane/migration/rebalance_driver.h"
-#include "controlplane/migration/sync_links.h"
+#include "controlplane/sync/sync_links.h"
 #include "tests/unit/unit.h"
 
 #define LOOPBACK 0x7f000001u
@@ -343,32 +342,6 @@ static void the_watch(void)
 	TRY("watch", NULL, make_watch, destroy_watch);
 }
 
-static void *make_jobs(void)
-{
-	struct migration_jobs_options options = {
-		.self = 1,
-		.generation = 1,
-		.source_max = 2,
-		.target_max = 2,
-		.map = gossip_map(cluster_gossip(cluster_daemon_cluster(stage.cluster))),
-		.held = cluster_held(cluster_daemon_cluster(stage.cluster)),
-	};
-	struct migration_jobs *jobs = NULL;
-
-	migration_options_default(&options.migration);
-	return migration_jobs_create(&jobs, &options, 1000) == 0 ? jobs : NULL;
-}
-
-static void destroy_jobs(void *jobs)
-{
-	migration_jobs_destroy(jobs);
-}
-
-static void the_migrations(void)
-{
-	TRY("jobs", prepare_cluster, make_jobs, destroy_jobs);
-}
-
 /* ---- questions ---- */
 
 static void destroy_json(void *json)
@@ -569,7 +542,6 @@ int main(void)
 		UNIT_TEST(the_rebalancer),
 		UNIT_TEST(the_loop),
 		UNIT_TEST(the_watch),
-		UNIT_TEST(the_migrations),
 		UNIT_TEST(what_a_cluster_says_of_itself),
 		UNIT_TEST(a_configuration_file),
 		UNIT_TEST(messages_of_others),

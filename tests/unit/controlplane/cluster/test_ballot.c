@@ -510,6 +510,81 @@ static void no_acknowledged_write_is_lost_while_a_life_in_step_is_left(void)
 	CU_ASSERT_TRUE(writes > 3000);
 }
 
+/* ---- a held claim ---- */
+
+/* Two of three members say yes. */
+static void agree(struct ballot *ballot, uint64_t lives)
+{
+	const struct vote_answer answer = yes_to(ballot);
+
+	ballot_take(ballot, 0, 0, bob.id, lives, 3, &answer);
+	ballot_take(ballot, 0, 2, carol.id, lives, 3, &answer);
+}
+
+static void hold_claim(struct ballot *ballot)
+{
+	ballot_claim(ballot, 0, 0, &(struct partition_entry){ .epoch = 1 }, &bob, 1);
+	ballot_hold(ballot);
+}
+
+static void a_held_claim_gathers_promises_and_stops_short_of_accept(void)
+{
+	struct ballot ballot;
+
+	hold_claim(&ballot);
+	CU_ASSERT_FALSE(ballot.is_promised);
+	agree(&ballot, 0);
+	CU_ASSERT_TRUE(ballot.is_promised);
+	CU_ASSERT_EQUAL(ballot.state, BALLOT_PROMISE);
+	ballot_go_on(&ballot, 0);
+	CU_ASSERT_EQUAL(ballot.state, BALLOT_ACCEPT);
+	CU_ASSERT_EQUAL(ballot.yes, 0);
+	agree(&ballot, 0);
+	CU_ASSERT_EQUAL(ballot.state, BALLOT_DECIDED);
+	CU_ASSERT_EQUAL(ballot.entry.epoch, 2);
+}
+
+static void a_held_claim_that_goes_on_early_still_needs_its_promises(void)
+{
+	struct ballot ballot;
+
+	hold_claim(&ballot);
+	ballot_go_on(&ballot, 0);
+	CU_ASSERT_EQUAL(ballot.state, BALLOT_PROMISE);
+	agree(&ballot, 0);
+	CU_ASSERT_EQUAL(ballot.state, BALLOT_ACCEPT);
+}
+
+static void promises_are_void_when_the_members_change(void)
+{
+	struct ballot ballot;
+
+	hold_claim(&ballot);
+	agree(&ballot, 0);
+	ballot_tick(&ballot, 0, 78);
+	CU_ASSERT_FALSE(ballot.is_promised);
+	ballot_go_on(&ballot, 0);
+	CU_ASSERT_EQUAL(ballot.state, BALLOT_PROMISE);
+	agree(&ballot, 78);
+	CU_ASSERT_EQUAL(ballot.state, BALLOT_ACCEPT);
+}
+
+static void a_promised_claim_keeps_its_epoch_against_a_minority(void)
+{
+	struct vote_answer answer;
+	struct ballot ballot;
+
+	hold_claim(&ballot);
+	answer = yes_to(&ballot);
+	answer.verdict = VOTE_OUTBID;
+	answer.promised = 6;
+	ballot_take(&ballot, 0, 1, alice.id, 0, 3, &answer);
+	agree(&ballot, 0);
+	ballot_tick(&ballot, 10 * (uint64_t)BALLOT_PATIENCE_MS, 0);
+	CU_ASSERT_TRUE(ballot.is_promised);
+	CU_ASSERT_EQUAL(ballot.entry.epoch, 2);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -522,6 +597,10 @@ int main(void)
 		UNIT_TEST(votes_of_members_that_count_others_do_not_count),
 		UNIT_TEST(who_is_outbid_asks_for_a_later_epoch),
 		UNIT_TEST(no_acknowledged_write_is_lost_while_a_life_in_step_is_left),
+		UNIT_TEST(a_held_claim_gathers_promises_and_stops_short_of_accept),
+		UNIT_TEST(a_held_claim_that_goes_on_early_still_needs_its_promises),
+		UNIT_TEST(promises_are_void_when_the_members_change),
+		UNIT_TEST(a_promised_claim_keeps_its_epoch_against_a_minority),
 		{ 0 },
 	};
 

@@ -134,6 +134,26 @@ static void jobs_are_found_by_partition_target_and_age(void)
 	json_decref(jobs);
 }
 
+#define BACKUP                                                                                     \
+	"{\"partition\": 7, \"from\": \"a\", \"to\": \"b\", \"phase\": \"copying\","               \
+	" \"kind\": \"backup\", \"reason\": \"held back for requests\"}"
+
+static void a_new_backup_is_no_move(void)
+{
+	json_t *backups = json_loads("[" BACKUP "]", 0, NULL);
+	json_t *both = json_loads("[" BACKUP ", " JOB "]", 0, NULL);
+	char *view = view_of(BACKUP, migration_view_job);
+
+	CU_ASSERT_PTR_NOT_NULL(strstr(view, "copying: new backup, held back for requests"));
+	CU_ASSERT_PTR_NULL(migration_view_find(backups, 7, "b", 0));
+	CU_ASSERT_PTR_EQUAL(migration_view_find(both, 7, "b", 0), json_array_get(both, 1));
+	CU_ASSERT_FALSE(migration_view_has_move(backups));
+	CU_ASSERT_TRUE(migration_view_has_move(both));
+	free(view);
+	json_decref(backups);
+	json_decref(both);
+}
+
 static void a_plan_lists_its_moves(void)
 {
 	char *view = view_of("{\"moves\": [{\"partition\": 63, \"from\": \"a\", \"to\": \"b\"}],"
@@ -157,6 +177,7 @@ int main(void)
 		UNIT_TEST(one_job_is_one_line),
 		UNIT_TEST(ends_tell_how),
 		UNIT_TEST(jobs_are_found_by_partition_target_and_age),
+		UNIT_TEST(a_new_backup_is_no_move),
 		UNIT_TEST(a_plan_lists_its_moves),
 		{ NULL, NULL },
 	};

@@ -238,6 +238,7 @@ static void test_an_older_peers_record_is_read(void)
 	CU_ASSERT_STRING_EQUAL(node.name, "old");
 	CU_ASSERT_TRUE(partition_set_is_empty(&node.importing_partitions));
 	CU_ASSERT_TRUE(partition_set_is_empty(&node.migrating_partitions));
+	CU_ASSERT_TRUE(partition_set_is_empty(&node.syncing_partitions));
 	CU_ASSERT_TRUE(node_address_is_none(&node.control));
 	for (uint32_t i = 0; i < NODE_SECRET_SIZE; i++)
 		CU_ASSERT_EQUAL(node.session_secret[i], 0);
@@ -356,6 +357,37 @@ static void test_mutated_records_never_break_the_decoder(void)
 	CU_ASSERT_TRUE(accepted > 100);
 }
 
+static void test_new_backups_travel_apart_from_moves(void)
+{
+	const struct node without = sample();
+	struct node node = sample();
+	struct node back;
+
+	partition_set_add(&node.syncing_partitions, 9);
+	CU_ASSERT_FALSE(node_announcement_equals(&node, &without));
+	round_trip(&node, &back);
+	CU_ASSERT_TRUE(same(&node, &back));
+	CU_ASSERT_EQUAL(partition_set_count(&back.syncing_partitions), 1);
+	CU_ASSERT_TRUE(partition_set_has(&back.syncing_partitions, 9));
+	CU_ASSERT_FALSE(node_is_importing(&back, 9) || node_is_migrating(&back, 9));
+}
+
+static void test_a_record_that_is_too_large_keeps_its_moves_and_not_its_new_backups(void)
+{
+	struct node node = sample();
+	struct node back;
+
+	for (uint32_t p = 1; p < PARTITION_COUNT_MAX; p += 2) {
+		partition_set_add(&node.importing_partitions, p);
+		partition_set_add(&node.migrating_partitions, p);
+		partition_set_add(&node.syncing_partitions, p);
+	}
+	round_trip(&node, &back);
+	CU_ASSERT_TRUE(partition_set_is_empty(&back.syncing_partitions));
+	CU_ASSERT_EQUAL(partition_set_count(&back.importing_partitions), PARTITION_COUNT_MAX / 2 + 1);
+	CU_ASSERT_EQUAL(partition_set_count(&back.migrating_partitions), PARTITION_COUNT_MAX / 2 + 1);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -373,6 +405,8 @@ int main(void)
 		UNIT_TEST(test_nonsense_is_refused),
 		UNIT_TEST(test_partitions_out_of_range_are_refused),
 		UNIT_TEST(test_mutated_records_never_break_the_decoder),
+		UNIT_TEST(test_new_backups_travel_apart_from_moves),
+		UNIT_TEST(test_a_record_that_is_too_large_keeps_its_moves_and_not_its_new_backups),
 		{ NULL, NULL },
 	};
 

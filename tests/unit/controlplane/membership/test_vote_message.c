@@ -40,7 +40,8 @@ static struct gossip_packet packet_of(uint32_t questions, uint32_t answers, uint
 		packet.votes.notes[i] = (struct copy_note){
 			COPY_NOTE_DECLINE, PARTITION_COUNT_MAX - 1, PARTITION_EPOCH_MAX,
 			UINT64_MAX,        COPY_REASON_NO_MEMORY,   UINT32_MAX,
-			UINT64_MAX,        UINT64_MAX - 1,          UINT64_MAX - 2
+			UINT64_MAX,        UINT64_MAX - 1,          UINT64_MAX - 2,
+			UINT32_MAX,        UINT32_MAX - 1,          UINT64_MAX - 3
 		};
 	}
 	return packet;
@@ -139,12 +140,55 @@ static void all_votes_of_a_member_are_taken_over(void)
 	partition_votes_fini(&back);
 }
 
+static void the_notes_of_a_move_keep_their_numbers_and_fields(void)
+{
+	static const enum copy_note_kind kinds[] = { COPY_NOTE_STATUS, COPY_NOTE_BID,
+						     COPY_NOTE_PROMISED, COPY_NOTE_HAND_OVER };
+	struct gossip_packet packet = packet_of(0, 0, 4), back;
+	uint8_t bytes[GOSSIP_PACKET_SIZE_MAX];
+	int size;
+
+	for (uint32_t i = 0; i < 4; i++)
+		packet.votes.notes[i] = (struct copy_note){ .kind = kinds[i],
+							    .copy = 1,
+							    .kind_of_copy = COPY_HEIR,
+							    .obstacle = 16,
+							    .digest = UINT64_MAX - i };
+	size = gossip_packet_encode(&packet, bytes, sizeof(bytes));
+	CU_ASSERT_TRUE_FATAL(size > 0);
+	CU_ASSERT_EQUAL_FATAL(gossip_packet_decode(&back, bytes, (size_t)size), 0);
+	for (uint32_t i = 0; i < 4; i++) {
+		CU_ASSERT_EQUAL(back.votes.notes[i].kind, 17 + i);
+		CU_ASSERT_EQUAL(back.votes.notes[i].kind_of_copy, 2);
+		CU_ASSERT_EQUAL(back.votes.notes[i].obstacle, 16);
+		CU_ASSERT_EQUAL(back.votes.notes[i].digest, UINT64_MAX - i);
+	}
+	gossip_packet_release(&back);
+}
+
+static void an_older_peer_invites_to_a_walk(void)
+{
+	Godwit__GossipPacket message = GODWIT__GOSSIP_PACKET__INIT;
+	Godwit__CopyNote note = GODWIT__COPY_NOTE__INIT, *notes = &note;
+	struct vote_packet back;
+
+	note.kind = COPY_NOTE_INVITE;
+	note.copy = 1;
+	message.n_notes = 1;
+	message.notes = &notes;
+	CU_ASSERT_EQUAL_FATAL(vote_packet_decode(&back, &message), 0);
+	CU_ASSERT_EQUAL(back.notes[0].kind, COPY_NOTE_INVITE);
+	CU_ASSERT_EQUAL(back.notes[0].kind_of_copy, COPY_WALKED);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_full_packet_comes_back_equal),
 		UNIT_TEST(what_makes_no_sense_is_refused),
 		UNIT_TEST(all_votes_of_a_member_are_taken_over),
+		UNIT_TEST(the_notes_of_a_move_keep_their_numbers_and_fields),
+		UNIT_TEST(an_older_peer_invites_to_a_walk),
 		{ 0 },
 	};
 

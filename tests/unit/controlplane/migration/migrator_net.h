@@ -7,9 +7,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <urcu-qsbr.h>
 
 #include "controlplane/cluster/cluster_host.h"
 #include "controlplane/migration/migrator_host.h"
+#include "dataplane/net/packet_build.h"
+#include "controlplane/sync/sync_message.h"
+#include "controlplane/sync/sync_record.h"
+#include "dataplane/wire/wire_opcode.h"
 #include "storage/prng.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/unit_dataplane.h"
@@ -24,6 +29,12 @@
 #define FENCE_MS 3000u
 #define ASKS_MAX 64u
 #define SMALL_MEMORY ((size_t)2 << 20)
+#define BACKLOG_MAX (64u << 10)
+
+/* What the nodes announce. */
+#ifndef NET_FEATURES
+#define NET_FEATURES (WIRE_FEATURES | WIRE_FEATURE_COPIES | WIRE_FEATURE_FULL_SYNC)
+#endif
 
 struct net;
 
@@ -52,11 +63,17 @@ struct peer {
 	struct ask asks[ASKS_MAX];
 };
 
+enum channel {
+	CHANNEL_GOSSIP,
+	CHANNEL_BUS,
+	CHANNEL_DATA,
+};
+
 struct frame {
 	struct frame *next;
 	uint32_t from;
 	uint32_t to;
-	bool is_gossip;
+	enum channel channel;
 	size_t size;
 	uint8_t bytes[];
 };
@@ -70,6 +87,7 @@ struct net {
 	uint32_t jobs_max;
 	bool is_cut[NODES][NODES];
 	bool holds_gossip; /* none arrives */
+	bool holds_data;   /* likewise, on the data network */
 	struct frame *first;
 	struct frame **last;
 	uint32_t writes_per_ms;
@@ -162,7 +180,7 @@ static inline bool is_thought(const struct net *net, uint32_t index, enum member
 
 /* ---- the hosts ---- */
 
-static inline void post(struct peer *from, uint32_t to, bool is_gossip, const uint8_t *bytes,
+static inline void post(struct peer *from, uint32_t to, enum channel channel, const uint8_t *bytes,
 			size_t size)
 {
 	struct net *net = from->net;
@@ -173,7 +191,7 @@ static inline void post(struct peer *from, uint32_t to, bool is_gossip, const ui
 	frame = malloc(sizeof(*frame) + size);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(frame);
 	*frame = (struct frame){
-		.from = from->index, .to = to, .is_gossip = is_gossip, .size = size
+		.from = from->index, .to = to, .channel = channel, .size = size
 	};
 	memcpy(frame->bytes, bytes, size);
 	*net->last = frame;
@@ -182,7 +200,7 @@ static inline void post(struct peer *from, uint32_t to, bool is_gossip, const ui
 
 static inline void migrator_sends(void *context, uint64_t node, const uint8_t *bytes, size_t size)
 {
-	post(context, index_of(node), false, bytes, size);
+	post(context, index_of(node), CHANNEL_BUS, bytes, size);
 }
 
 static inline void migrator_resets(void *context, uint64_t node)
@@ -193,7 +211,7 @@ static inline void migrator_resets(void *context, uint64_t node)
 static inline void cluster_sends(void *context, const struct node_address *to, const uint8_t *bytes,
 				 size_t size)
 {
-	post(context, node_address_to_ipv4(to) - 0x0a000001, true, bytes, size);
+	post(context, node_address_to_ipv4(to) - 0x0a000001, CHANNEL_GOSSIP, bytes, size);
 }
 
 static inline int cluster_asks(void *context, const struct node_address *to,
@@ -240,7 +258,9 @@ static inline void create_cluster(struct peer *peer)
 			  .control = address_of(peer->index),
 			  .data = node_address_ipv4(UNIT_NODE_IPV4 + peer->index, UNIT_NODE_PORT),
 			  .workers = 2,
-			  .weight = NODE_WEIGHT_DEFAULT },
+			  .weight = NODE_WEIGHT_DEFAULT,
+			  .features = NET_FEATURES,
+			  .answers_polls = true },
 		.partition_count = PARTITIONS,
 		.has_bus = true,
 		.is_joining = true,
@@ -259,6 +279,7 @@ static inline void create_cluster(struct peer *peer)
 							   .end = cluster_ends } };
 
 	make_name(config.self.name, peer->index);
+	world_random(net, config.self.session_secret, sizeof(config.self.session_secret));
 	for (uint32_t i = 0; i < NODES; i++) {
 		if (i != peer->index)
 			config.seeds[config.seed_count++] = address_of(i);
@@ -277,6 +298,7 @@ static inline void create_migrator(struct peer *peer)
 		.log = &peer->net->log,
 		.source_max = net->jobs_max,
 		.target_max = net->jobs_max,
+		.backlog_max = BACKLOG_MAX,
 		.ring_size = 256u << 10,
 		.migration = net->migration,
 		.host = { peer, migrator_sends, migrator_resets, wake, NULL },
@@ -291,7 +313,8 @@ static inline struct peer *create(struct net *net, uint32_t index, size_t memory
 	const struct unit_node_options options = { .worker_count = 2,
 						   .partition_count = PARTITIONS,
 						   .memory_limit_bytes = memory_bytes,
-						   .number = index };
+						   .number = index,
+ .life = net->now_ms };
 	struct peer *peer = &net->peers[index];
 
 	peer->net = net;
@@ -300,6 +323,8 @@ static inline struct peer *create(struct net *net, uint32_t index, size_t memory
 	peer->generation++;
 	peer->ask_count = 0;
 	unit_dataplane_create(&peer->data, &options);
+	unit_node_advance(&peer->data.node, net->now_ms);
+	peer->data.node.shared->clock_epoch_ns = (peer->data.node.cores[0]->now_ms - net->now_ms) * 1000000u;
 	create_cluster(peer);
 	unit_dataplane_turn(&peer->data);
 	create_migrator(peer);
@@ -340,14 +365,45 @@ static inline void net_close(struct net *net)
 
 /* ---- time ---- */
 
+static inline bool is_arp(const uint8_t *frame)
+{
+	return wire_get_u16(frame + PACKET_AT_ETHERTYPE) == PACKET_ETHERTYPE_ARP;
+}
+
+/* What the workers have sent. */
+static inline void post_data(struct peer *peer)
+{
+	uint8_t frame[2048];
+	size_t size;
+
+	while ((size = unit_node_take(&peer->data.node, frame)) > 0) {
+		uint32_t to = wire_get_u32(frame + (is_arp(frame) ? PACKET_AT_ARP_TARGET_IPV4 : PACKET_AT_IPV4_DESTINATION)) - UNIT_NODE_IPV4;
+
+		CU_ASSERT_FATAL(to < NODES);
+		if (!peer->net->holds_data)
+			post(peer, to, CHANNEL_DATA, frame, size);
+	}
+}
+
+static inline void take_data(struct peer *peer, const struct frame *frame)
+{
+	const uint8_t *bytes = frame->bytes;
+	uint32_t worker = is_arp(bytes) ? 0 : wire_get_u16(bytes + PACKET_AT_UDP_DESTINATION) - UNIT_NODE_PORT;
+
+	rcu_thread_online();
+	unit_node_receive(&peer->data.node, worker, &bytes, &frame->size, 1);
+}
+
 static inline void deliver_one(struct net *net, const struct frame *frame)
 {
-	const struct peer *to = &net->peers[frame->to];
+	struct peer *to = &net->peers[frame->to];
 	const struct node_address from = address_of(frame->from);
 
 	if (!is_linked(net, frame->from, frame->to))
 		return;
-	if (frame->is_gossip)
+	if (frame->channel == CHANNEL_DATA)
+		take_data(to, frame);
+	else if (frame->channel == CHANNEL_GOSSIP)
 		cluster_take_datagram(to->cluster, &from, frame->bytes, frame->size);
 	else
 		migrator_take_frame(to->migrator, id_of(frame->from), frame->bytes, frame->size);
@@ -362,7 +418,7 @@ static inline void deliver(struct net *net)
 	while (frame) {
 		struct frame *next = frame->next;
 
-		if (!frame->is_gossip || !net->holds_gossip)
+		if (frame->channel != CHANNEL_GOSSIP || !net->holds_gossip)
 			deliver_one(net, frame);
 		free(frame);
 		frame = next;
@@ -452,6 +508,9 @@ static inline void turn(struct net *net)
 			continue;
 		unit_node_advance(&peer->data.node, 1);
 		unit_dataplane_turn(&peer->data);
+		if (net->now_ms % 1000 == 0)
+			dataplane_ping_peers(&peer->data.dataplane, net->now_ms);
+		post_data(peer);
 		cluster_turn(peer->cluster);
 		migrator_run(peer->migrator);
 		exchange_all(peer);
@@ -469,8 +528,12 @@ static inline uint32_t open_tasks(const struct net *net)
 {
 	uint32_t count = 0;
 
-	for (uint32_t i = 0; i < NODES; i++)
-		count += net->peers[i].is_running && !migrator_is_idle(net->peers[i].migrator);
+	for (uint32_t i = 0; i < NODES; i++) {
+		const struct migrator *migrator = net->peers[i].migrator;
+
+		/* a copy is dropped after its job has ended */
+		count += migrator && (!migrator_is_idle(migrator) || !keeper_view(migrator_keeper(migrator), P).is_settled);
+	}
 	return count;
 }
 

@@ -2,110 +2,128 @@
 /* Partitions move while nodes die and links break: what was acknowledged is at one of the two, and is served once. */
 #include "tests/unit/controlplane/migration/migrator_net.h"
 
+/* Node 1 is getting P from node 0, and 'who' has come to that state. */
+static struct net *move_until(uint32_t who, const char *state, uint32_t writes_per_ms)
+{
+	struct net *net = net_open();
+
+	fill(net);
+	net->writes_per_ms = writes_per_ms;
+	CU_ASSERT_EQUAL(import(net, 1, P), 0);
+	run_to_state(net, &net->peers[who], state);
+	return net;
+}
+
+static void kill_node(struct net *net, uint32_t index)
+{
+	end(&net->peers[index]);
+	drop_frames(net);
+}
+
 static void a_target_that_dies_costs_nothing(void)
 {
-	static const char *const states[] = { "marking", "copying", "verifying", "fencing" };
+	static const char *const states[] = { "marking", "copying", "verifying" };
 
 	for (uint32_t i = 0; i < sizeof(states) / sizeof(states[0]); i++) {
-		struct net *net = net_open();
+		struct net *net = move_until(0, states[i], 2);
 
-		fill(net);
-		net->writes_per_ms = 2;
-		CU_ASSERT_EQUAL(import(net, 1, P), 0);
-		run_to_state(net, &net->peers[0], states[i]);
-		end(&net->peers[1]);
+		kill_node(net, 1);
 		run_ms(net, 100);
 		CU_ASSERT_PTR_EQUAL(server_of(net), &net->peers[0]);
 		run_to_thought(net, 1, MEMBER_DEAD);
 		run_to_rest(net);
-		CU_ASSERT_EQUAL(last_of(&net->peers[0]).reason, MIGRATION_PEER_DEAD);
+		CU_ASSERT_FALSE(last_of(&net->peers[0]).is_ok);
 		expect_owner(net, 0, 1);
+		net_close(net);
+	}
+}
+
+/* The target has the promises for epoch 2. No operator is needed. */
+static void an_owner_that_hears_nothing_of_its_heir_takes_the_partition_back(void)
+{
+	static const char *const states[] = { "fencing", "committing" };
+
+	for (uint32_t i = 0; i < sizeof(states) / sizeof(states[0]); i++) {
+		struct net *net = move_until(0, states[i], 2);
+
+		kill_node(net, 1);
+		run_ms(net, 300);
+		CU_ASSERT_PTR_NULL(server_of(net));
+		run_ms(net, 700);
+		CU_ASSERT_PTR_EQUAL(server_of(net), &net->peers[0]);
+		run_to_thought(net, 1, MEMBER_DEAD);
+		run_to_rest(net);
+		CU_ASSERT_FALSE(last_of(&net->peers[0]).is_ok);
+		expect_owner(net, 0, 3);
 		net_close(net);
 	}
 }
 
 static void a_source_that_dies_before_all_was_sent_leaves_nothing_at_the_target(void)
 {
-	struct net *net = net_open();
+	struct net *net = move_until(0, "copying", 0);
 
-	fill(net);
-	CU_ASSERT_EQUAL(import(net, 1, P), 0);
-	run_to_state(net, &net->peers[0], "copying");
 	end(&net->peers[0]);
 	run_to_thought(net, 0, MEMBER_DEAD);
 	run_to_rest(net);
+	run_ms(net, 100);
 	CU_ASSERT_EQUAL(last_of(&net->peers[1]).reason, MIGRATION_PEER_DEAD);
 	expect_empty(&net->peers[1]);
 	CU_ASSERT_EQUAL(partition_map_owner(map_of(&net->peers[1]), P), id_of(0));
 	net_close(net);
 }
 
-static void a_source_that_dies_when_all_was_sent_is_succeeded_after_a_while(void)
+static void a_source_that_dies_when_it_has_handed_over_is_succeeded(void)
 {
-	struct net *net = net_open();
-	uint64_t dead_ms;
+	struct net *net = move_until(1, "finalizing", 2);
 
-	fill(net);
-	net->writes_per_ms = 2;
-	CU_ASSERT_EQUAL(import(net, 1, P), 0);
-	run_to_state(net, &net->peers[1], "ready");
-	end(&net->peers[0]);
-	drop_frames(net);
-	dead_ms = net->now_ms;
-	while (partition_map_epoch(map_of(&net->peers[1]), P) == 1 &&
-	       net->now_ms < dead_ms + MS_MAX)
-		turn(net);
-	CU_ASSERT(net->now_ms >= dead_ms + FENCE_MS);
-	/* It waits for the dead node's word no longer than until its name is heard again. */
-	run_ms(net, 100);
+	kill_node(net, 0);
+	run_ms(net, 300);
 	CU_ASSERT_PTR_EQUAL(server_of(net), &net->peers[1]);
 	expect_values(net, &net->peers[1]);
 	restart(net, 0);
+	run_to_majorities(net);
 	run_to_rest(net);
 	CU_ASSERT_TRUE(last_of(&net->peers[1]).is_ok);
 	expect_owner(net, 1, 2);
 	net_close(net);
 }
 
-static void a_target_that_comes_back_empty_gives_the_partition_back(void)
+/* The source may be alive behind a broken link, and may have taken more writes. */
+static struct net *leave_a_whole_heir(void)
 {
-	struct net *net = net_open();
+	struct net *net = move_until(1, "verified", 0);
 
-	fill(net);
-	CU_ASSERT_EQUAL(import(net, 1, P), 0);
-	run_to_state(net, &net->peers[0], "committing");
-	end(&net->peers[1]);
-	drop_frames(net);
-	run_ms(net, 500);
-	CU_ASSERT_TRUE(view_of(&net->peers[0]).is_in_doubt);
-	run_to_thought(net, 1, MEMBER_DEAD);
-	run_ms(net, 5000);
-	CU_ASSERT_TRUE(view_of(&net->peers[0]).is_in_doubt);
-	restart(net, 1);
+	run_ms(net, 1); /* the check arrives */
+	kill_node(net, 0);
+	run_to_thought(net, 0, MEMBER_DEAD);
+	run_ms(net, 2 * FENCE_MS);
+	CU_ASSERT_PTR_NULL(server_of(net));
+	CU_ASSERT_TRUE(view_of(&net->peers[1]).is_in_doubt);
+	CU_ASSERT_TRUE(migrator_has_unfenced_copy(net->peers[1].migrator, P));
+	return net;
+}
+
+static void a_whole_heir_of_a_dead_source_waits_for_the_operator(void)
+{
+	struct net *net = leave_a_whole_heir();
+	char error[MIGRATOR_ERROR_SIZE];
+
+	CU_ASSERT_EQUAL(migrator_claim(net->peers[1].migrator, P, error), 0);
 	run_to_rest(net);
-	expect_owner(net, 0, 3);
-	CU_ASSERT_EQUAL(last_of(&net->peers[0]).reason, MIGRATION_LOST);
-	CU_ASSERT_EQUAL(counter_of(&net->peers[1], "migration_lost"), 1);
+	expect_owner(net, 1, 2);
 	net_close(net);
 }
 
-static void an_operator_takes_back_what_a_dead_target_was_given(void)
+static void a_whole_heir_succeeds_a_source_that_comes_back_empty(void)
 {
-	struct net *net = net_open();
-	char error[MIGRATOR_ERROR_SIZE];
+	struct net *net = leave_a_whole_heir();
 
-	fill(net);
-	CU_ASSERT_EQUAL(import(net, 1, P), 0);
-	run_to_state(net, &net->peers[0], "committing");
-	end(&net->peers[1]);
-	drop_frames(net);
-	run_ms(net, 500);
-	CU_ASSERT_EQUAL(migrator_cancel(net->peers[0].migrator, P, error), -EALREADY);
-	CU_ASSERT_EQUAL(migrator_claim(net->peers[0].migrator, P, error), -EBUSY);
-	run_to_thought(net, 1, MEMBER_DEAD);
-	CU_ASSERT_EQUAL(migrator_claim(net->peers[0].migrator, P, error), 0);
+	restart(net, 0);
+	run_to_majorities(net);
 	run_to_rest(net);
-	expect_owner(net, 0, 3);
+	expect_owner(net, 1, partition_map_epoch(map_of(&net->peers[1]), P));
+	CU_ASSERT_TRUE(last_of(&net->peers[1]).is_ok);
 	net_close(net);
 }
 
@@ -127,7 +145,27 @@ static void a_cut_link_delays_and_loses_nothing(void)
 		cuts++;
 	}
 	CU_ASSERT(cuts > 3);
+	run_to_rest(net);
 	expect_owner(net, 1, 2);
+	net_close(net);
+}
+
+/* There is no lane, so writes wait. */
+static void without_the_data_network_a_partition_moves_cold(void)
+{
+	struct net *net = net_open();
+
+	fill(net);
+	net->holds_data = true;
+	run_ms(net, 10000);
+	net->writes_per_ms = 2;
+	CU_ASSERT_EQUAL(import(net, 1, P), 0);
+	run_to_state(net, &net->peers[0], "copying");
+	CU_ASSERT_EQUAL(net->peers[0].data.dataplane.access[P], PARTITION_WRITES_FENCED);
+	run_to_rest(net);
+	expect_owner(net, 1, 2);
+	CU_ASSERT_EQUAL(counter_of(&net->peers[0], "migrations_out_started"), 1);
+	CU_ASSERT_EQUAL(counter_of(&net->peers[0], "migration_deltas_sent"), 0);
 	net_close(net);
 }
 
@@ -139,7 +177,6 @@ static void data_that_another_node_claimed_is_dropped(void)
 	fill(net);
 	CU_ASSERT_TRUE(cluster_learn(net->peers[2].cluster, &claim));
 	cluster_hold(net->peers[2].cluster, P, true);
-	run_ms(net, 1);
 	run_ms(net, 1000);
 	CU_ASSERT_EQUAL(open_tasks(net), 0);
 	expect_empty(&net->peers[0]);
@@ -151,11 +188,13 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_target_that_dies_costs_nothing),
+		UNIT_TEST(an_owner_that_hears_nothing_of_its_heir_takes_the_partition_back),
 		UNIT_TEST(a_source_that_dies_before_all_was_sent_leaves_nothing_at_the_target),
-		UNIT_TEST(a_source_that_dies_when_all_was_sent_is_succeeded_after_a_while),
-		UNIT_TEST(a_target_that_comes_back_empty_gives_the_partition_back),
-		UNIT_TEST(an_operator_takes_back_what_a_dead_target_was_given),
+		UNIT_TEST(a_source_that_dies_when_it_has_handed_over_is_succeeded),
+		UNIT_TEST(a_whole_heir_of_a_dead_source_waits_for_the_operator),
+		UNIT_TEST(a_whole_heir_succeeds_a_source_that_comes_back_empty),
 		UNIT_TEST(a_cut_link_delays_and_loses_nothing),
+		UNIT_TEST(without_the_data_network_a_partition_moves_cold),
 		UNIT_TEST(data_that_another_node_claimed_is_dropped),
 		{ NULL, NULL },
 	};

@@ -61,13 +61,15 @@ static void order(uint32_t node, enum partition_command_kind kind)
 		.kind = kind,
 		.partition = partition,
 		.copy = 1,
-		.epoch = 2,
-		.version = partition_version(
-			shard_partition(cluster.nodes[node].cores[0]->shard, partition)),
 		.token = cluster.nodes[OWNER].route->peers[BACKUP].token_out,
 		.ipv4 = UNIT_NODE_IPV4 + (node == OWNER ? BACKUP : OWNER),
 	};
 
+	if (kind == PARTITION_FINALIZE) {
+		command.epoch = 2;
+		command.version = partition_version(
+			shard_partition(cluster.nodes[node].cores[0]->shard, partition));
+	}
 	unit_node_submit(&cluster.nodes[node], &command);
 	while (!partition_command_is_done(&command))
 		pass(1);
@@ -113,15 +115,17 @@ static void begin(void)
 	answer_size_max = 0;
 	partition = wire_partition_of(KEY, 1, UNIT_CLUSTER_PARTITIONS);
 	for (uint32_t node = 0; node < 2; node++)
-		CU_ASSERT_EQUAL_FATAL(copy_core_prepare(cluster.nodes[node].cores[0],
-							&(struct copy_settings){ 1500, false }),
-				      0);
+		CU_ASSERT_EQUAL_FATAL(
+			copy_core_prepare(cluster.nodes[node].cores[0],
+					  &(struct copy_settings){ 1500, false, 65536 }, true),
+			0);
 	unit_cluster_agree(&cluster, partition, OWNER, 1);
 	unit_cluster_introduce(&cluster);
 	client = (struct unit_client){ .ipv4 = 0x0a000063, .port = 5000 };
 	unit_cluster_hello(&cluster, &client);
 	order(BACKUP, PARTITION_BEGIN_COPY);
 	order(OWNER, PARTITION_COPY_TO);
+	order(OWNER, PARTITION_COPY_SYNCED);
 	order(OWNER, PARTITION_COPY_NEED);
 	set.flags = WIRE_HAS_TTL;
 	set.ttl_ms = 30000;

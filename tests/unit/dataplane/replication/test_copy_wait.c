@@ -12,7 +12,8 @@ static struct replication replication;
 static void begin(void)
 {
 	replication = (struct replication){ .way_count = 1 };
-	replication.ways[0] = (struct copy_way){ .lane = copy_lane_create(1472), .copies = 1 };
+	replication.ways[0] =
+		(struct copy_way){ .lane = copy_lane_create(1472), .copies = 1, .needed = 1 };
 	CU_ASSERT_PTR_NOT_NULL_FATAL(replication.ways[0].lane);
 	core.replication = &replication;
 	core.behind_ms = 0;
@@ -54,11 +55,27 @@ static void clients_are_told_while_a_backup_is_silent(void)
 	copy_lane_destroy(replication.ways[0].lane);
 }
 
+/* No write waits for it, so it explains no full lane. */
+static void a_silent_copy_that_is_not_needed_changes_nothing(void)
+{
+	uint32_t size;
+
+	begin();
+	replication.ways[0].needed = 0;
+	core.behind_ms = T0;
+	CU_ASSERT(copy_lane_ask(replication.ways[0].lane, 1));
+	CU_ASSERT_PTR_NOT_NULL(copy_lane_next(replication.ways[0].lane, T0, &size));
+	copy_lane_tick(replication.ways[0].lane, T0 + 300);
+	CU_ASSERT_TRUE(sheds_at(T0 + 300, false));
+	copy_lane_destroy(replication.ways[0].lane);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(only_a_worker_that_is_behind_sheds_and_goes_on_for_a_while),
 		UNIT_TEST(clients_are_told_while_a_backup_is_silent),
+		UNIT_TEST(a_silent_copy_that_is_not_needed_changes_nothing),
 		{ NULL, NULL },
 	};
 

@@ -1,0 +1,264 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The end of a move without backups: the heir has a whole copy, wins a vote, and the owner drops its own.
+ *
+ *      owner                                    heir                          members
+ *      BID ---------------------------------->  asks for the next epoch --->  promise
+ *          <------------------------ PROMISED
+ *      parks requests, and serves no more
+ *      HAND_OVER {version, count, digest} --->  waits for the last writes,
+ *                                               compares, claims ---------->  accept
+ *          <------------------------- SERVING   serves
+ *      forwards what was parked, drops
+ *
+ * The promises come first, so that requests are parked for two round trips, and only when the vote can be won. No reply ever waits for the heir:
+ * it claims only what is equal to a partition that takes no more writes. An owner that hears nothing claims again. The vote lets one of them win.
+ */
+#include "controlplane/copies/keeper_state.h"
+
+/* An owner gives its heir so long, and twice the time that the promises took. */
+#define TAKE_BACK_MS 400u
+#define TAKE_BACK_MS_MAX 3000u
+/* An idle lane is asked ten times in a lease. */
+#define IN_TOUCH_MS (KEEPER_LEASE_MS / 5)
+
+/* Whether the other end's memory is gone for certain, or the operator has given it up; and this node knows what the members know. */
+static bool may_do_without_peer(const struct keeper *keeper, const struct backup_side *backup)
+{
+	const struct member *member = membership_find(keeper->members, backup->peer.life.id);
+
+	if (!member || !keeper->is_able ||
+	    cluster_fence_state(keeper->options.cluster) != FENCE_OPEN)
+		return false;
+	return member->node.generation > backup->peer.life.generation ||
+	       member_state(member) == MEMBER_REMOVED ||
+	       (backup->is_insisting && member_state(member) >= MEMBER_DEAD);
+}
+
+/* ---- the owner ---- */
+
+/* Requests are parked only while the lane answers. */
+static bool is_in_touch(const struct keeper *keeper, const struct kept *kept,
+			const struct sent_copy *copy)
+{
+	const struct copy_status status = sending_status(keeper, kept, copy);
+
+	return status.state == COPY_WHOLE && keeper->now_ms < status.answered_ms + IN_TOUCH_MS;
+}
+
+void heir_offer(struct keeper *keeper, struct kept *kept, struct sent_copy *copy)
+{
+	uint64_t since_ms = RTE_MAX(copy->since_ms, keeper->awake_ms);
+
+	if (keeper->now_ms >= since_ms + keeper->options.syncs->options->silence_ms_max) {
+		sending_fail(keeper, kept, copy, MIGRATION_NO_MAJORITY, "");
+	} else if (copy->promised_ms == 0) {
+		if (keeper_is_due(keeper, &copy->tell_at_ms, KEEPER_REPEAT_MS))
+			keeper_say(keeper, copy->peer.life.id, COPY_NOTE_BID, kept, copy->number);
+	} else if (keeper->is_able && kept_is_decided(kept) &&
+		   (copy->is_cold || is_in_touch(keeper, kept, copy)) &&
+		   owner_park(keeper, kept, PARTITION_ALL_FENCED)) {
+		keeper_command(keeper, kept, PARTITION_FREEZE)->slot =
+			(uint32_t)(copy - kept->owner.copies);
+	}
+}
+
+/* The lane may still have the last writes. */
+void heir_hand_over(struct keeper *keeper, struct kept *kept)
+{
+	const struct partition_stats stats = kept->command.stats;
+	uint32_t slot = kept->command.slot;
+	const struct sent_copy heir = kept->owner.copies[slot];
+	uint64_t patience_ms = TAKE_BACK_MS + 2 * (heir.promised_ms - heir.since_ms);
+
+	owner_step_down(keeper, kept, &heir);
+	kept->backup.claim_at_ms =
+		keeper->now_ms + RTE_MIN(patience_ms, (uint64_t)TAKE_BACK_MS_MAX);
+	kept->backup.tell_at_ms = keeper->now_ms + KEEPER_REPEAT_MS;
+	kept->backup.hand_over = (struct copy_note){ .kind = COPY_NOTE_HAND_OVER,
+						     .partition = kept->partition,
+						     .copy = heir.number,
+						     .version = stats.version_last,
+						     .items = stats.items,
+						     .digest = stats.digest };
+	keeper_tell(keeper, heir.peer.life.id, &kept->backup.hand_over);
+	keeper_command(keeper, kept, PARTITION_COPY_DRAIN)->slot = slot;
+}
+
+/* Members have accepted the heir's claim, but it has died before anybody heard that it serves. This node has the newest items that are left. */
+static bool may_succeed_heir(const struct keeper *keeper, const struct kept *kept)
+{
+	const struct backup_side *backup = &kept->backup;
+	const struct partition_entry *rival = &kept->ballot.rival;
+
+	return node_life_equals(&rival->owner, &backup->peer.life) &&
+	       partition_entry_compare(rival, &kept->ballot.known) > 0 &&
+	       may_do_without_peer(keeper, backup);
+}
+
+/* The items stay until the map has the next owner, also when the claim is lost. */
+static void step_former_owner(struct keeper *keeper, struct kept *kept)
+{
+	const struct backup_side *backup = &kept->backup;
+	const struct partition_entry rival = kept->ballot.rival;
+
+	if (kept_is(kept, KEEPER_CLOSED)) {
+		if (keeper->now_ms >= backup->claim_at_ms ||
+		    keeper_has_ended(keeper, &backup->peer))
+			backup_claim(keeper, kept);
+	} else if (kept->ballot.state == BALLOT_DECIDED) {
+		owner_promote(keeper, kept);
+	} else if (may_succeed_heir(keeper, kept)) {
+		backup_bid(keeper, kept, &rival);
+	} else if (kept->ballot.state == BALLOT_LOST &&
+		   keeper->now_ms >= kept->ballot.asked_ms + KEEPER_LEASE_MS) {
+		const struct partition_entry known = kept->ballot.known;
+
+		backup_bid(keeper, kept, &known); /* to learn who is next */
+	}
+}
+
+/* ---- the heir ---- */
+
+/* On the ground of the entry that the owner had when it sent the copy: if it has claimed again since, this claim is lost. */
+static void bid(struct keeper *keeper, struct kept *kept)
+{
+	const struct partition_entry *first = &kept->backup.first;
+
+	if (kept->has_ballot)
+		return;
+	backup_bid(keeper, kept,
+		   &(struct partition_entry){ .epoch = first->epoch, .change = first->change - 1 });
+	ballot_hold(&kept->ballot);
+}
+
+static void claim(struct keeper *keeper, struct kept *kept)
+{
+	bid(keeper, kept);
+	keeper_move(keeper, kept, KEEPER_CLAIMING);
+	ballot_go_on(&kept->ballot, keeper->now_ms);
+}
+
+static void verify(struct keeper *keeper, struct kept *kept)
+{
+	struct partition_command *command = keeper_command(keeper, kept, PARTITION_VERIFY);
+
+	command->version = kept->backup.hand_over.version;
+	command->items = kept->backup.hand_over.items;
+	command->digest = kept->backup.hand_over.digest;
+}
+
+static void step_following(struct keeper *keeper, struct kept *kept)
+{
+	struct backup_side *backup = &kept->backup;
+	const struct member *owner = keeper_find(keeper, &backup->peer.life);
+
+	if (kept->taking.job == 0 || backup->is_shut_out) {
+		backup_drop(keeper, kept);
+	} else if (!owner || member_state(owner) == MEMBER_DEAD) {
+		keeper_command(keeper, kept, PARTITION_STOP_COPY);
+	} else if (backup->is_asked_to_bid) {
+		bid(keeper, kept);
+		if (kept->ballot.is_promised) {
+			keeper_say(keeper, backup->peer.life.id, COPY_NOTE_PROMISED, kept,
+				   backup->number);
+			backup->is_asked_to_bid = false;
+		}
+	}
+}
+
+/* A whole copy of an owner that has died without a word lacks its last writes at most. That is better than nothing. An owner that lives dismisses
+ * it, and one that says good-bye has seen to its items itself.
+ */
+static void step_closed(struct keeper *keeper, struct kept *kept)
+{
+	const struct backup_side *backup = &kept->backup;
+	const struct member *owner = membership_find(keeper->members, backup->peer.life.id);
+	bool may_take = backup->is_whole && kept->taking.job != 0 && owner &&
+			member_state(owner) != MEMBER_LEFT;
+
+	if (backup->is_verified || (may_take && may_do_without_peer(keeper, backup)))
+		claim(keeper, kept);
+	else if (!may_take)
+		backup_drop(keeper, kept);
+}
+
+/* A copy whose last writes have not come is as it was before the owner's word. */
+void heir_verified(struct keeper *keeper, struct kept *kept)
+{
+	const struct partition_command *command = &kept->command;
+	struct backup_side *backup = &kept->backup;
+	bool differs = command->is_done && !command->is_ok;
+
+	keeper->counters.differed += differs;
+	backup->is_whole = !differs;
+	backup->is_verified = backup->is_released = command->is_ok;
+	if (!command->is_ok)
+		backup->hand_over.kind = 0;
+	if (kept_is(kept, KEEPER_FOLLOWING))
+		keeper_move(keeper, kept, KEEPER_CLOSED);
+}
+
+void heir_step(struct keeper *keeper, struct kept *kept)
+{
+	struct backup_side *backup = &kept->backup;
+
+	if (backup->is_insisting &&
+	    keeper_may_reach(keeper, keeper_find(keeper, &backup->peer.life)))
+		backup->is_insisting = false; /* it is back */
+	if (backup->is_releasing) {
+		step_former_owner(keeper, kept);
+	} else if (kept->has_ballot && kept->ballot.state == BALLOT_LOST) {
+		backup_drop(keeper, kept);
+	} else if (kept_is(kept, KEEPER_CLAIMING)) {
+		if (kept->ballot.state == BALLOT_DECIDED)
+			owner_promote(keeper, kept);
+	} else if (backup->hand_over.kind != 0 && !backup->is_released && kept->taking.job != 0) {
+		backup->is_released = true;
+		verify(keeper, kept);
+	} else if (kept_is(kept, KEEPER_FOLLOWING)) {
+		step_following(keeper, kept);
+	} else {
+		step_closed(keeper, kept);
+	}
+}
+
+/* ---- notes ---- */
+
+/* The owner repeats its word until it hears what became of it. */
+static void answer_late(struct keeper *keeper, const struct kept *kept, uint64_t from,
+			const struct copy_note *note)
+{
+	bool serves = kept_is_mine(keeper, kept) &&
+		      partition_set_has(cluster_held(keeper->options.cluster), kept->partition);
+
+	keeper_tell(keeper, from,
+		    &(struct copy_note){ .kind = serves ? COPY_NOTE_SERVING : COPY_NOTE_DECLINE,
+					 .partition = kept->partition,
+					 .epoch = partition_map_epoch(keeper->map, kept->partition),
+					 .copy = note->copy });
+}
+
+void heir_hear(struct keeper *keeper, struct kept *kept, uint64_t from,
+	       const struct copy_note *note)
+{
+	struct backup_side *backup = &kept->backup;
+	bool is_present =
+		kept_has_heir(kept) && note->copy == backup->number && from == backup->peer.life.id;
+
+	if (note->kind == COPY_NOTE_DECLINE) {
+		if (is_present && backup->is_releasing)
+			backup->claim_at_ms = keeper->now_ms;
+	} else if (!is_present) {
+		answer_late(keeper, kept, from, note);
+	} else if (note->kind == COPY_NOTE_BID) {
+		backup->is_asked_to_bid = true;
+	} else if (!backup->is_releasing) {
+		backup->hand_over = *note;
+	}
+}
+
+void keeper_insist(struct keeper *keeper, uint32_t partition)
+{
+	keeper->kept[partition].backup.is_insisting = true;
+	keeper_wake(keeper);
+}

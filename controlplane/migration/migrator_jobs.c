@@ -1,0 +1,350 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The keeper moves partitions and makes backups. Here they are announced, listed, logged and counted, and a move that cannot end well is given up. */
+#include <errno.h>
+#include <inttypes.h>
+#include <rte_common.h>
+#include <stdlib.h>
+
+#include "controlplane/cluster/cluster_copies.h"
+#include "controlplane/migration/migrator_state.h"
+
+/* Over which the bytes per second of a job are measured. */
+#define RATE_MS 500u
+
+/* ---- the books ---- */
+
+void migrator_mark(struct migrator *migrator, struct partition_set *marks, uint32_t partition,
+		   bool is_marked)
+{
+	if (is_marked)
+		partition_set_add(marks, partition);
+	else
+		partition_set_remove(marks, partition);
+	if (marks == &migrator->syncing)
+		cluster_announce_backups(migrator->options.cluster, marks);
+	else
+		cluster_announce(migrator->options.cluster, &migrator->importing,
+				 &migrator->migrating);
+}
+
+void migrator_note_phase(const struct migrator *migrator, struct migrator_stay *stay,
+			 struct migrator_phase *phases, uint32_t phase)
+{
+	uint64_t now_ms = migrator_now(migrator);
+
+	if (stay->since_ms > 0 && stay->phase == phase)
+		return;
+	if (stay->since_ms > 0) {
+		phases[stay->phase].ms += now_ms - stay->since_ms;
+		phases[stay->phase].count++;
+	}
+	*stay = (struct migrator_stay){ phase, now_ms };
+}
+
+void migrator_measure(const struct migrator *migrator, struct migrator_rate *rate, uint64_t bytes)
+{
+	uint64_t now_ms = migrator_now(migrator);
+
+	if (now_ms - rate->sampled_ms < RATE_MS)
+		return;
+	/* A new attempt counts from 0. */
+	rate->bytes_per_s = bytes < rate->sampled_bytes ? 0
+							: (bytes - rate->sampled_bytes) * 1000 /
+								  (now_ms - rate->sampled_ms);
+	rate->sampled_ms = now_ms;
+	rate->sampled_bytes = bytes;
+}
+
+void migrator_remember(struct migrator *migrator, const struct migration_past *past)
+{
+	struct migrator_counters *counters = &migrator->counters;
+
+	migrator->past[migrator->past_count++ % MIGRATOR_PAST_MAX] = *past;
+	if (past->is_source)
+		++*(past->is_ok ? &counters->out_done : &counters->out_failed);
+	else
+		++*(past->is_ok ? &counters->in_done : &counters->in_failed);
+}
+
+/* ---- one job ---- */
+
+static struct partition_set *marks_of(struct migrator *migrator, const struct migration_view *view)
+{
+	if (view->is_backup)
+		return &migrator->syncing;
+	return view->is_source ? &migrator->migrating : &migrator->importing;
+}
+
+static struct migrator_phase *phases_of(struct migrator *migrator,
+					const struct migration_view *view)
+{
+	return view->is_source ? migrator->phases.source : migrator->phases.target;
+}
+
+/* Nothing is said of new backups. */
+static void tell(const struct migrator *migrator, const struct migrator_job *job,
+		 enum log_level level, const char *message)
+{
+	const struct migration_view *view = &job->view;
+	bool has_reason = view->reason != MIGRATION_NO_REASON;
+	char name[NODE_NAME_SIZE];
+
+	if (view->is_backup)
+		return;
+	log_write(migrator->options.log, level, "migration", message,
+		  " partition=%u %s=%s job=%016" PRIx64 " attempt=%u items=%" PRIu64
+		  " deltas=%" PRIu64 " bytes=%" PRIu64 " ms=%" PRIu64 "%s%s%s",
+		  view->partition, view->is_source ? "to" : "from",
+		  migrator_name(migrator, view->peer, name), view->job, view->attempt,
+		  RTE_MAX(view->items, view->items_expected), view->deltas,
+		  RTE_MAX(view->bytes, view->bytes_expected),
+		  migrator_now(migrator) - job->started_ms, has_reason ? " reason=\"" : "",
+		  has_reason ? migration_reason_text(view->reason) : "", has_reason ? "\"" : "");
+}
+
+static void update(struct migrator *migrator, struct migrator_job *job,
+		   const struct migration_view *view)
+{
+	bool begins = view->is_source
+			      ? view->phase >= SOURCE_COPYING && job->view.phase < SOURCE_COPYING
+			      : view->phase == TARGET_RECEIVING && job->view.phase != view->phase;
+
+	if (view->bytes != job->view.bytes || view->phase != job->view.phase)
+		job->advanced_ms = migrator_now(migrator);
+	job->view = *view;
+	migrator_measure(migrator, &job->rate, view->bytes);
+	if (!view->is_backup)
+		migrator_note_phase(migrator, &job->stay, phases_of(migrator, view), view->phase);
+	if (begins)
+		tell(migrator, job, LOG_LEVEL_INFO,
+		     view->is_source ? "a partition is being given away"
+				     : "a partition is being taken over");
+}
+
+/* NULL: no memory. */
+static struct migrator_job *begin(struct migrator *migrator, const struct migration_view *view)
+{
+	struct migrator_job *job = calloc(1, sizeof(*job));
+	uint64_t now_ms = migrator_now(migrator);
+
+	if (!job)
+		return NULL;
+	*job = (struct migrator_job){ .next = migrator->jobs,
+				      .started_ms = now_ms,
+				      .advanced_ms = now_ms,
+				      .rate.sampled_ms = now_ms };
+	migrator->jobs = job;
+	update(migrator, job, view);
+	if (!view->is_backup)
+		++*(view->is_source ? &migrator->counters.out_started
+				    : &migrator->counters.in_started);
+	migrator_mark(migrator, marks_of(migrator, view), view->partition, true);
+	return job;
+}
+
+static void tell_end(struct migrator *migrator, struct migrator_job *job,
+		     enum migration_reason reason)
+{
+	struct migration_view *view = &job->view;
+	bool is_ok = reason == MIGRATION_NO_REASON;
+
+	view->reason = reason;
+	migrator_note_phase(migrator, &job->stay, phases_of(migrator, view),
+			    view->is_source ? (uint32_t)SOURCE_DONE : (uint32_t)TARGET_DONE);
+	migrator_remember(migrator, &(struct migration_past){ .partition = view->partition,
+							      .is_source = view->is_source,
+							      .job = view->job,
+							      .peer = view->peer,
+							      .is_ok = is_ok,
+							      .reason = reason,
+							      .items = view->items,
+							      .bytes = view->bytes,
+							      .took_ms = migrator_now(migrator) -
+									 job->started_ms,
+							      .ended_ms = migrator_now(migrator) });
+	if (view->is_source)
+		tell(migrator, job, LOG_LEVEL_INFO,
+		     is_ok ? "a partition was given away" : "a partition stays here");
+	else if (!is_ok) /* what the operator wanted is no reason to look */
+		tell(migrator, job,
+		     reason == MIGRATION_CANCELLED ? LOG_LEVEL_INFO : LOG_LEVEL_WARNING,
+		     "a partition could not be taken over");
+}
+
+/* MIGRATION_NO_REASON: it has ended well. */
+static void end(struct migrator *migrator, struct migrator_job *job, enum migration_reason reason)
+{
+	struct migrator_job **link = &migrator->jobs;
+
+	while (*link != job)
+		link = &(*link)->next;
+	*link = job->next;
+	if (!job->view.is_backup)
+		tell_end(migrator, job, reason);
+	if (!job->view.is_backup && !job->view.is_source)
+		keeper_want(migrator->keeper, job->view.partition, 0);
+	migrator_mark(migrator, marks_of(migrator, &job->view), job->view.partition, false);
+	free(job);
+}
+
+/* ---- moves ---- */
+
+struct migrator_job *migrator_find_move(const struct migrator *migrator, uint32_t partition)
+{
+	struct migrator_job *job = migrator->jobs;
+
+	while (job && (job->view.partition != partition || job->view.is_backup))
+		job = job->next;
+	return job;
+}
+
+bool migrator_is_move_decided(const struct migrator_job *move)
+{
+	if (move->view.is_source)
+		return move->view.phase >= SOURCE_FENCING;
+	return move->view.phase == TARGET_READY || move->view.phase == TARGET_FINALIZING;
+}
+
+void migrator_cancel_move(struct migrator *migrator, struct migrator_job *move)
+{
+	if (move->view.is_source)
+		keeper_refuse(migrator->keeper, move->view.partition);
+	end(migrator, move, MIGRATION_CANCELLED);
+}
+
+int migrator_begin_move(struct migrator *migrator, uint32_t partition, uint64_t generation)
+{
+	const struct migration_view view = { .partition = partition,
+					     .job = world_random_u64(migrator->options.world) | 2,
+					     .attempt = 1,
+					     .peer = partition_map_owner(migrator->map, partition),
+					     .phase = TARGET_PREPARING };
+	struct migrator_job *job;
+
+	if (partition_set_count(&migrator->importing) >= migrator->options.target_max)
+		return -ENOSPC;
+	job = keeper_want(migrator->keeper, partition, view.job) ? begin(migrator, &view) : NULL;
+	if (!job) {
+		keeper_want(migrator->keeper, partition, 0);
+		return -ENOMEM;
+	}
+	job->generation = generation;
+	return 0;
+}
+
+/* Why this node cannot get the partition; MIGRATION_NO_REASON: it may. */
+static enum migration_reason find_obstacle(const struct migrator *migrator,
+					   const struct migrator_job *move)
+{
+	const struct migration_options *options = &migrator->options.migration;
+	const struct migration_view *view = &move->view;
+	const struct member *source = migrator_find_living(migrator, view->peer);
+	uint64_t idle_ms = migrator_now(migrator) - move->advanced_ms;
+
+	if (migrator->is_stopping || cluster_phase(migrator->options.cluster) != CLUSTER_MEMBER)
+		return MIGRATION_CANCELLED;
+	if (partition_map_owner(migrator->map, view->partition) != view->peer)
+		return MIGRATION_SUPERSEDED;
+	if (!source || source->node.generation != move->generation)
+		return keeper_view(migrator->keeper, view->partition).has_heir
+			       ? MIGRATION_NO_REASON
+			       : MIGRATION_PEER_DEAD;
+	if (view->reason != MIGRATION_NO_REASON && !migration_reason_is_transient(view->reason))
+		return view->reason;
+	if (!cluster_moves_by_vote(migrator->options.cluster) && view->phase == TARGET_PREPARING)
+		return MIGRATION_BUSY;
+	if (view->attempt <= options->attempts_max &&
+	    idle_ms < (view->reason == MIGRATION_NO_REASON && view->phase == TARGET_PREPARING
+			       ? options->silence_ms_max
+			       : options->prepare_ms_max))
+		return MIGRATION_NO_REASON;
+	return view->reason != MIGRATION_NO_REASON ? view->reason : MIGRATION_PEER_SILENT;
+}
+
+/* The move was asked for by a map that was out of date: its owner never knew of it. */
+static void follow_owner(const struct migrator *migrator, struct migrator_job *move)
+{
+	const struct member *owner = migrator_find_living(
+		migrator, partition_map_owner(migrator->map, move->view.partition));
+
+	if (!owner || owner->node.id == migrator->self || owner->node.id == move->view.peer ||
+	    move->view.phase != TARGET_PREPARING || move->view.reason != MIGRATION_NO_REASON)
+		return;
+	move->view.peer = owner->node.id;
+	move->generation = owner->node.generation;
+}
+
+static void follow_taking(struct migrator *migrator, struct migrator_job *move)
+{
+	uint32_t partition = move->view.partition;
+	struct migration_view view;
+	uint64_t served_ms = keeper_view_taking(migrator->keeper, partition, &view);
+	enum migration_reason reason;
+
+	if (partition_set_has(migrator->held, partition) &&
+	    partition_map_owner(migrator->map, partition) == migrator->self) {
+		end(migrator, move, MIGRATION_NO_REASON);
+		return;
+	}
+	view.peer = move->view.peer;
+	update(migrator, move, &view);
+	follow_owner(migrator, move);
+	move->advanced_ms = RTE_MAX(move->advanced_ms, served_ms);
+	reason = migrator_is_move_decided(move) ? MIGRATION_NO_REASON
+						: find_obstacle(migrator, move);
+	if (reason != MIGRATION_NO_REASON)
+		end(migrator, move, reason);
+}
+
+/* Each attempt is a job of its own. */
+static void follow_giving(struct migrator *migrator, struct migrator_job *move)
+{
+	struct migration_view view;
+	bool goes_on = keeper_view_giving(migrator->keeper, move->view.partition, &view);
+
+	if (goes_on && view.job == move->view.job && view.attempt == move->view.attempt) {
+		update(migrator, move, &view);
+		if (migrator->is_stopping && !migrator_is_move_decided(move))
+			migrator_cancel_move(migrator, move);
+	} else if (move->view.phase >= SOURCE_COMMITTING &&
+		   !partition_set_has(migrator->held, move->view.partition)) {
+		end(migrator, move, MIGRATION_NO_REASON);
+	} else {
+		end(migrator, move,
+		    view.reason != MIGRATION_NO_REASON ? view.reason : MIGRATION_RESTARTED);
+	}
+}
+
+static void follow_backup(struct migrator *migrator, struct migrator_job *job)
+{
+	struct migration_view view;
+
+	if (keeper_view_backup(migrator->keeper, job->view.partition, &view) &&
+	    view.job == job->view.job)
+		update(migrator, job, &view);
+	else
+		end(migrator, job, MIGRATION_NO_REASON);
+}
+
+void migrator_follow_keeper(struct migrator *migrator)
+{
+	struct migration_view view;
+
+	for (struct migrator_job *job = migrator->jobs, *next; job; job = next) {
+		next = job->next;
+		if (job->view.is_backup)
+			follow_backup(migrator, job);
+		else if (job->view.is_source)
+			follow_giving(migrator, job);
+		else
+			follow_taking(migrator, job);
+	}
+	for (uint32_t p = 0; p < migrator->map->partition_count; p++) {
+		if (keeper_view_giving(migrator->keeper, p, &view) &&
+		    !partition_set_has(&migrator->migrating, p))
+			begin(migrator, &view);
+		if (keeper_view_backup(migrator->keeper, p, &view) &&
+		    !partition_set_has(&migrator->syncing, p))
+			begin(migrator, &view);
+	}
+}

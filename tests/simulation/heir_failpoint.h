@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* One fault at one step of a move with one copy. It must end as docs/migration.md says. */
+#ifndef TESTS_SIMULATION_HEIR_FAILPOINT_H
+#define TESTS_SIMULATION_HEIR_FAILPOINT_H
+
+#include "tests/simulation/sim.h"
+
+/* Combinations of the cluster, the step, and the fault with the node that it strikes. Successive seeds take each of them once. */
+#define HEIR_FAILPOINT_COUNT 3472u
+
+/* Sets nodes, copies, fencing, faults and script by options->seed. */
+void heir_failpoint_choose(struct sim_options *options);
+
+#endif

@@ -1,0 +1,174 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Moves with one copy: a sample of their failpoints, and what no fault of the simulation brings about. */
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "controlplane/copies/keeper_state.h"
+#include "storage/partition_export.h"
+#include "storage/partition_layout.h"
+#include "tests/simulation/heir_failpoint.h"
+#include "tests/simulation/sim_state.h"
+#include "tests/unit/unit.h"
+
+#define SECOND_US UINT64_C(1000000)
+/* It draws few partitions and many clients, so that one partition gets many writes. */
+#define SEED 7u
+
+/* `make check` and CI run more of them. */
+static void a_fault_at_any_step_has_its_defined_end(void)
+{
+	uint64_t count = getenv("ALL_SEEDS") ? 500 : 124;
+
+	for (uint64_t seed = 1; seed <= count; seed++) {
+		struct sim_options options = { .seed = seed };
+		struct sim_result result;
+
+		heir_failpoint_choose(&options);
+		sim_run(&options, &result);
+		if (result.violation.invariant != 0)
+			printf("%s: build/simulate --heir-failpoints --seed %" PRIu64 "\n",
+			       result.violation.story, seed);
+		CU_ASSERT_EQUAL(result.violation.invariant, 0);
+	}
+}
+
+/* Node 0 owns all partitions. */
+static struct sim_result play(void (*scene)(void *context, struct sim *sim), uint32_t node_count)
+{
+	const struct sim_script script = { .run = scene };
+	struct sim_result result;
+
+	sim_run(&(struct sim_options){ .seed = SEED, .node_count = node_count, .script = &script },
+		&result);
+	return result;
+}
+
+static void set_pauses(struct sim *sim, uint32_t pause_us)
+{
+	for (uint32_t i = 0; i < sim->client_count; i++)
+		sim->clients[i].options.pause_us = pause_us;
+}
+
+static void split(struct sim *sim)
+{
+	sim_link_of(sim, 0, 1)->is_split = sim_link_of(sim, 1, 0)->is_split = true;
+}
+
+/* What node 0 knows of the copy of partition 0 that it sends. */
+static const struct sent_copy *copy_of(const struct sim *sim)
+{
+	static const struct sent_copy none;
+	const struct keeper *keeper = migrator_keeper(sim->servers[0].node->migrator);
+
+	return keeper->kept ? &keeper->kept[0].owner.copies[0] : &none;
+}
+
+static void move_until_checking(struct sim *sim)
+{
+	uint64_t end_us = sim->now_us + SECOND_US;
+
+	CU_ASSERT(sim_order(sim, 1, 0));
+	while (copy_of(sim)->state != SENT_CHECKING && sim->now_us < end_us &&
+	       sim->history.violation.invariant == 0)
+		sim_run_for(sim, 1, NULL);
+	CU_ASSERT_EQUAL(copy_of(sim)->state, SENT_CHECKING);
+}
+
+static bool has_lane_run_over(struct sim *sim)
+{
+	struct sim_node *node = sim->servers[0].node;
+
+	if (!partition_export_has_room(unit_dataplane_partition(&node->dataplane, 0)))
+		sim_history_violate(&sim->history, 4, "writes wait for the heir");
+	return migrator_keeper(node->migrator)->kept[0].giving.obstacle == MIGRATION_DELTAS_LOST;
+}
+
+/* The heir takes writes in order by then, so that none is left out. */
+static void fill_the_lane(void *context, struct sim *sim)
+{
+	(void)context;
+	sim_run_for(sim, SECOND_US / 10, NULL);
+	move_until_checking(sim);
+	split(sim);
+	set_pauses(sim, 20);
+	CU_ASSERT(sim_run_for(sim, 8 * SECOND_US, has_lane_run_over));
+	CU_ASSERT(sim_cancel(sim, 1, 0)); /* the next attempt would be cold */
+	set_pauses(sim, 1000);
+}
+
+static void a_full_lane_to_an_heir_delays_no_write(void)
+{
+	CU_ASSERT_EQUAL(play(fill_the_lane, 3).violation.invariant, 0);
+}
+
+/* A cold move has no lane, whose check would find it first. */
+static void spoil_a_cold_copy(void *context, struct sim *sim)
+{
+	(void)context;
+	split(sim);
+	set_pauses(sim, 30000);
+	sim_run_for(sim, 6 * SECOND_US, NULL);
+	move_until_checking(sim);
+	CU_ASSERT(copy_of(sim)->is_cold);
+	unit_dataplane_partition(&sim->servers[1].node->dataplane, 0)->digest ^= 1;
+	sim_run_for(sim, SECOND_US, NULL);
+	CU_ASSERT_FALSE(sim_node_serves(sim->servers[1].node, 0));
+}
+
+/* To the simulation, finding that out is a violation. */
+static void an_heir_claims_no_copy_that_differs(void)
+{
+	const struct sim_result result = play(spoil_a_cold_copy, 3);
+
+	CU_ASSERT_PTR_NOT_NULL(strstr(result.violation.story, "differs from the original"));
+}
+
+static bool is_claimed(struct sim *sim)
+{
+	struct partition_claims claims;
+
+	return sim_node_claim(sim->servers[2].node, sim->now_us, 0, &claims) == 0;
+}
+
+/* The heir has its promises and its owner's word, and is cut off before it claims. The owner dies, and an operator takes the partition empty. */
+static void wake_a_late_heir(void *context, struct sim *sim)
+{
+	const struct keeper *heir = migrator_keeper(sim->servers[1].node->migrator);
+	uint64_t end_us = sim->now_us + SECOND_US;
+
+	(void)context;
+	set_pauses(sim, 30000);
+	move_until_checking(sim);
+	while (heir->kept[0].backup.hand_over.kind == 0 && sim->now_us < end_us &&
+	       sim->history.violation.invariant == 0)
+		sim_run_for(sim, 1, NULL);
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		sim_cut(sim, 1, i);
+		sim_cut(sim, i, 1);
+	}
+	sim_crash_node(sim, 0);
+	sim->is_given_up[0] = true;
+	CU_ASSERT(sim_run_for(sim, 30 * SECOND_US, is_claimed));
+	sim_run_for(sim, SECOND_US, NULL);
+	CU_ASSERT(sim_node_serves(sim->servers[2].node, 0));
+}
+
+static void a_late_heir_loses_to_an_operators_claim(void)
+{
+	CU_ASSERT_EQUAL(play(wake_a_late_heir, 5).violation.invariant, 0);
+}
+
+int main(void)
+{
+	static const struct unit_test tests[] = {
+		UNIT_TEST(a_full_lane_to_an_heir_delays_no_write),
+		UNIT_TEST(an_heir_claims_no_copy_that_differs),
+		UNIT_TEST(a_late_heir_loses_to_an_operators_claim),
+		UNIT_TEST(a_fault_at_any_step_has_its_defined_end),
+		{ 0 },
+	};
+
+	unit_eal_init();
+	return unit_run("heirs", tests);
+}

@@ -1,0 +1,205 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* During a full sync no write waits for the lane: what finds it backed up is left to another scan. */
+#include "dataplane/replication/copy_stream.h"
+
+#include "storage/version.h"
+#include "tests/unit/dataplane/replication/copy_pair.h"
+
+#define ITEMS 1000u /* several times BACKLOG_MAX */
+
+/* The key 'i' of partition 0. */
+static uint64_t key_of(uint64_t i)
+{
+	return i * PARTITIONS;
+}
+
+static uint32_t scan_all(struct pair *pair)
+{
+	uint32_t count = 0;
+
+	while (!partition_export_is_done(pair->streams[0].partition))
+		count += scan(pair, 0, SCAN_SLOTS_MAX);
+	apply_batches(pair, 0);
+	return count;
+}
+
+static void put_all(struct pair *pair, uint64_t count, uint64_t write)
+{
+	for (uint64_t i = 0; i < count; i++) {
+		CU_ASSERT_EQUAL_FATAL(fixture_put(&pair->owner, key_of(i), write), STATUS_OK);
+		fixture_turn(&pair->owner);
+	}
+}
+
+/* The scan has passed 'count' items, and the copy has them. */
+static struct pair *begin_with(uint64_t count)
+{
+	struct pair *pair = pair_begin((size_t)32 << 20, (size_t)32 << 20, EVICTION_NONE);
+
+	put_all(pair, count, 1);
+	begin_sync(pair, 0);
+	CU_ASSERT_EQUAL(scan_all(pair), count);
+	return pair;
+}
+
+static void end_equal(struct pair *pair, uint64_t items)
+{
+	CU_ASSERT_EQUAL(pair->streams[0].missed, 0);
+	end_scan(pair, 0);
+	settle(pair);
+	CU_ASSERT_EQUAL(pair->refusals, 0);
+	CU_ASSERT_FALSE(partition_is_merging(fixture_partition(&pair->other)));
+	CU_ASSERT_EQUAL(fixture_partition_stats(&pair->other).items, items);
+	compare_partition(pair, 0);
+	pair_end(pair);
+}
+
+static uint32_t backlog_of(const struct pair *pair)
+{
+	return copy_lane_room_max(pair->lane) - copy_lane_room(pair->lane);
+}
+
+static void a_lane_that_keeps_up_needs_no_second_scan(void)
+{
+	struct pair *pair = begin_with(ITEMS);
+
+	for (uint64_t write = 2; write < 50; write++) {
+		put_all(pair, 20, write);
+		settle(pair);
+	}
+	end_equal(pair, ITEMS);
+}
+
+static void a_backlog_leaves_items_out_and_another_scan_brings_them(void)
+{
+	struct pair *pair = begin_with(ITEMS);
+	struct copy_stream *stream = &pair->streams[0];
+	uint64_t missed;
+
+	put_all(pair, ITEMS, 2);
+	missed = stream->missed;
+	CU_ASSERT_FATAL(missed > ITEMS + 1 && missed < 2 * (uint64_t)ITEMS);
+	CU_ASSERT(backlog_of(pair) <= BACKLOG_MAX + PAYLOAD_MAX);
+	CU_ASSERT_FALSE(stream->is_broken);
+	CU_ASSERT_TRUE(partition_export_has_room(stream->partition));
+	CU_ASSERT_FALSE(copy_stream_has_drained(stream));
+	settle(pair);
+	CU_ASSERT_TRUE(copy_stream_has_drained(stream));
+	CU_ASSERT_EQUAL(fixture_partition_stats(&pair->other).version_last, missed - 1);
+
+	/* The next scan finds this one, too. */
+	put_all(pair, 1, 3);
+	CU_ASSERT_EQUAL(backlog_of(pair), 0);
+	copy_stream_sync_again(stream);
+	CU_ASSERT_EQUAL(scan_all(pair), 2 * ITEMS + 2 - missed);
+	end_equal(pair, ITEMS);
+}
+
+static void removals_keep_their_room_beside_a_backlog(void)
+{
+	struct pair *pair = begin_with(ITEMS);
+
+	put_all(pair, ITEMS, 2);
+	for (uint64_t i = 0; i < ITEMS; i += 2)
+		CU_ASSERT_EQUAL(fixture_remove(&pair->owner, key_of(i)), STATUS_OK);
+	CU_ASSERT_FALSE(pair->streams[0].is_broken);
+	settle(pair);
+	CU_ASSERT_EQUAL(fixture_partition_stats(&pair->other).tombstones, ITEMS / 2);
+
+	/* The second scan has not passed it, but the first one has. */
+	copy_stream_sync_again(&pair->streams[0]);
+	CU_ASSERT_EQUAL(fixture_remove(&pair->owner, key_of(ITEMS - 1)), STATUS_OK);
+	scan_all(pair);
+	end_equal(pair, ITEMS / 2 - 1);
+}
+
+static void removals_without_room_break_the_stream_and_leave_a_quarter_of_the_lane(void)
+{
+	struct pair *pair = begin_with(0);
+	uint32_t quarter = copy_lane_room_max(pair->lane) / 4, room;
+
+	for (uint32_t i = 0; i < 1000000 && !pair->streams[0].is_broken; i++) {
+		put_all(pair, 1, 1);
+		CU_ASSERT_EQUAL_FATAL(fixture_remove(&pair->owner, key_of(0)), STATUS_OK);
+	}
+	room = copy_lane_room(pair->lane);
+	CU_ASSERT_TRUE(pair->streams[0].is_broken);
+	CU_ASSERT(room < quarter && room + PAYLOAD_MAX >= quarter);
+
+	/* Writes go on, and none is sent behind the gap. */
+	settle(pair);
+	put_all(pair, 1, 1);
+	CU_ASSERT_EQUAL(fixture_remove(&pair->owner, key_of(0)), STATUS_OK);
+	CU_ASSERT_EQUAL(backlog_of(pair), 0);
+	pair_end(pair);
+}
+
+/* Its items are newer than the flush, and would overtake it. */
+static void no_second_scan_begins_before_a_flush_is_acknowledged(void)
+{
+	struct pair *pair = begin_with(ITEMS);
+	struct copy_stream *stream = &pair->streams[0];
+
+	put_all(pair, ITEMS, 2);
+	settle(pair);
+	shard_flush(pair->owner.shard, 0, 0);
+	put_all(pair, 5, 3);
+	CU_ASSERT(backlog_of(pair) <= PAYLOAD_MAX);
+	CU_ASSERT_FALSE(copy_stream_has_drained(stream));
+	depart(pair);
+	CU_ASSERT_FALSE(copy_stream_has_drained(stream));
+	settle(pair);
+	CU_ASSERT_TRUE(copy_stream_has_drained(stream));
+	copy_stream_sync_again(stream);
+	CU_ASSERT_EQUAL(scan_all(pair), 5);
+	end_equal(pair, 5);
+}
+
+/* The lane is ahead of the batch that has the item. */
+static void a_write_that_keeps_the_value_is_shipped_whole(void)
+{
+	struct pair *pair = pair_begin((size_t)32 << 20, (size_t)32 << 20, EVICTION_NONE);
+
+	put_all(pair, 1, 1);
+	begin_sync(pair, 0);
+	CU_ASSERT_EQUAL(scan(pair, 0, 1), 1);
+	touch(pair, key_of(0));
+	settle(pair);
+	CU_ASSERT_PTR_NOT_NULL_FATAL(fixture_get(&pair->other, key_of(0)));
+	apply_batches(pair, 0);
+	CU_ASSERT_EQUAL(fixture_get(&pair->other, key_of(0))->version, version_make(0, 2));
+	end_equal(pair, 1);
+}
+
+static void a_check_before_the_last_batch_is_refused(void)
+{
+	struct pair *pair = pair_begin((size_t)32 << 20, (size_t)32 << 20, EVICTION_NONE);
+
+	put_all(pair, 2, 1);
+	begin_sync(pair, 0);
+	scan(pair, 0, 1);
+	apply_batches(pair, 0);
+	end_scan(pair, 0);
+	settle(pair);
+	CU_ASSERT_EQUAL_FATAL(pair->copied.refusal_count, 1);
+	CU_ASSERT_EQUAL(pair->copied.refusals[0].reason, WIRE_REFUSED_DIFFERS);
+	CU_ASSERT_TRUE(partition_is_merging(fixture_partition(&pair->other)));
+	pair_end(pair);
+}
+
+int main(void)
+{
+	static const struct unit_test tests[] = {
+		UNIT_TEST(a_lane_that_keeps_up_needs_no_second_scan),
+		UNIT_TEST(a_backlog_leaves_items_out_and_another_scan_brings_them),
+		UNIT_TEST(removals_keep_their_room_beside_a_backlog),
+		UNIT_TEST(removals_without_room_break_the_stream_and_leave_a_quarter_of_the_lane),
+		UNIT_TEST(no_second_scan_begins_before_a_flush_is_acknowledged),
+		UNIT_TEST(a_write_that_keeps_the_value_is_shipped_whole),
+		UNIT_TEST(a_check_before_the_last_batch_is_refused),
+		{ NULL, NULL },
+	};
+
+	unit_eal_init();
+	return unit_run("copy_stream", tests);
+}
