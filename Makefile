@@ -68,7 +68,7 @@ CONTROLPLANE_SRC := $(filter-out controlplane/main.c controlplane/ctl/%,$(wildca
 # godwitctl reads tokens and snapshots, and writes bytes in JSON, as godwitd does.
 CTL_SRC := $(filter-out controlplane/ctl/main.c,$(wildcard controlplane/ctl/*.c)) controlplane/util/json_bytes.c controlplane/util/secret_file.c \
 	controlplane/util/timed_read.c $(addprefix storage/snapshot_,format.c reader.c salvage.c)
-PROTO_SRC := $(wildcard controlplane/*/*.proto)
+PROTO_SRC := $(wildcard controlplane/*/*.proto controlplane/*/legacy/*.proto)
 UNIT_SRC := $(filter-out tests/unit/unit_%.c,$(wildcard tests/unit/*.c tests/unit/*/test_*.c tests/unit/*/*/test_*.c tests/unit/*/*/*/test_*.c))
 
 # Programs that run many nodes in one process, and what they share.

@@ -67,30 +67,19 @@ static void on_member_changed(void *context, uint64_t id, enum member_state befo
 /* ---- frames ---- */
 
 /* False: it makes no sense. */
-static bool take_message(struct migrator *migrator, uint64_t sender, const struct sync_frame *frame)
-{
-	struct sync_message message;
-	int result = sync_message_decode(&message, frame);
-
-	if (result != 0 || message.sender != sender)
-		return result == -ENOTSUP;
-	if (message.attempt == FULL_SYNC_ATTEMPT)
-		full_syncs_take_message(&migrator->syncs, &message);
-	else
-		legacy_take_frame(migrator, sender, &message, NULL);
-	return true;
-}
-
-static bool take_records(struct migrator *migrator, uint64_t sender, const struct sync_frame *frame)
+static bool take(struct migrator *migrator, uint64_t sender, const struct sync_frame *frame)
 {
 	struct sync_batch batch;
+	struct sync_ack ack;
 
-	if (sync_batch_decode(&batch, frame) != 0)
-		return false;
-	if (batch.attempt == FULL_SYNC_ATTEMPT && batch.kind == SYNC_FRAME_BATCH)
+	if (sync_ack_decode(&ack, frame) == 0)
+		full_syncs_take_ack(&migrator->syncs, sender, &ack);
+	else if (sync_batch_decode(&batch, frame) != 0)
+		return legacy_take_message(migrator, sender, frame);
+	else if (batch.attempt == FULL_SYNC_ATTEMPT && batch.kind == SYNC_FRAME_BATCH)
 		full_syncs_take_batch(&migrator->syncs, sender, &batch);
 	else
-		legacy_take_frame(migrator, sender, NULL, &batch);
+		legacy_take_batch(migrator, sender, &batch);
 	return true;
 }
 
@@ -104,9 +93,7 @@ void migrator_take_frame(struct migrator *migrator, uint64_t sender, const uint8
 		return;
 	}
 	migrator->counters.bytes_received += size;
-	if (frame.kind == SYNC_FRAME_CONTROL ? !take_message(migrator, sender, &frame)
-					     : !take_records(migrator, sender, &frame))
-		migrator->counters.malformed++;
+	migrator->counters.malformed += !take(migrator, sender, &frame);
 	wake(migrator);
 }
 
@@ -162,7 +149,6 @@ int migrator_create(struct migrator **migrator, const struct migrator_options *o
 					  .dataplane = options->dataplane,
 					  .reader = options->reader,
 					  .world = options->world,
-					  .self = gossip_self(gossip),
 					  .send = options->host.send,
 					  .context = options->host.context };
 	copy_budget_init(&new->budget, options->migration.cpu_permille, migrator_now(new));

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A window of batches at the source, and a queue of commands at the target. */
+/* A window of batches at the source, and a ring of commands at the target. */
 #include "controlplane/sync/full_sync.h"
 
-#include <string.h>
+#include <rte_common.h>
 
 /* What the balance of a rate may save up. */
 #define RATE_BURST_MS 20u
+/* Batches of one full sync that a worker has at most. Those that wait here are left out when it ends. */
+#define SUBMITTED_MAX 8u
 
 static uint64_t now_of(const struct full_sync *sync)
 {
@@ -45,23 +47,13 @@ void full_syncs_send_batch(struct full_syncs *all, struct batch_scan *scan, uint
 	all->counters.bytes_by_couriers += frame->size;
 }
 
-/* ACK, or ABORT if there is a reason. */
 static void answer(struct full_syncs *all, struct full_sync_name name, uint64_t batch,
 		   enum migration_reason reason)
 {
-	const struct sync_message message = {
-		.kind = reason == MIGRATION_NO_REASON ? SYNC_ACK : SYNC_ABORT,
-		.partition = name.partition,
-		.job = name.copy,
-		.attempt = FULL_SYNC_ATTEMPT,
-		.sender = all->self->id,
-		.generation = all->self->generation,
-		.batch = batch,
-		.reason = reason,
-	};
-	uint8_t bytes[SYNC_MESSAGE_FRAME_SIZE_MAX];
+	uint8_t bytes[SYNC_ACK_FRAME_SIZE];
 
-	full_syncs_send(all, name.peer, bytes, sync_message_encode(&message, bytes));
+	sync_ack_encode(&(struct sync_ack){ name.copy, batch, name.partition, reason }, bytes);
+	full_syncs_send(all, name.peer, bytes, sizeof(bytes));
 }
 
 struct full_sync *full_sync_find(const struct full_syncs *all, uint32_t partition)
@@ -154,20 +146,20 @@ static enum migration_pace poll_source(struct full_sync *sync, bool may_scan)
 	return may_scan && batch_scan_is_here(scan) ? MIGRATION_HURRIES : MIGRATION_WAITS;
 }
 
-void full_syncs_take_message(struct full_syncs *all, const struct sync_message *message)
+void full_syncs_take_ack(struct full_syncs *all, uint64_t sender, const struct sync_ack *ack)
 {
-	const struct full_sync_name name = { message->partition, message->job, message->sender };
+	const struct full_sync_name name = { ack->partition, ack->job, sender };
 	struct full_sync *sync = find_end(all, name, true);
 
 	if (!sync || sync->state > FULL_SYNC_SCANNED)
 		return;
-	if (message->kind == SYNC_ABORT)
-		fail(sync, message->reason);
-	if (message->kind != SYNC_ACK || message->batch <= sync->batch_acked ||
-	    message->batch > sync->batch_last)
+	if (ack->reason != MIGRATION_NO_REASON)
+		fail(sync, ack->reason);
+	if (sync->state == FULL_SYNC_FAILED || ack->batch <= sync->batch_acked ||
+	    ack->batch > sync->batch_last)
 		return;
-	sync->batch_acked = message->batch;
-	batch_scan_release(&sync->source.scan, message->batch);
+	sync->batch_acked = ack->batch;
+	batch_scan_release(&sync->source.scan, ack->batch);
 	begin_waiting(sync);
 	ask_for_batch(sync);
 	sync->pace = MIGRATION_HURRIES;
@@ -211,16 +203,33 @@ void full_sync_scan_again(struct full_sync *sync)
 
 /* ---- the target ---- */
 
+static struct partition_command *command_of(struct full_sync *sync, uint64_t batch)
+{
+	return &sync->target.commands[batch % MIGRATION_WINDOW_MAX];
+}
+
+static void acknowledge(struct full_sync *sync, bool is_applied)
+{
+	sync->batch_acked += is_applied;
+	if (!is_applied)
+		fail(sync, MIGRATION_OUT_OF_MEMORY);
+	answer(sync->all, sync->name, sync->batch_acked, sync->reason);
+}
+
 static void apply(struct full_sync *sync, const struct sync_batch *batch)
 {
 	struct batch_buffer *buffer = &sync->target.buffers[batch->first % MIGRATION_WINDOW_MAX];
-	struct queued_command *added =
-		command_queue_add(&sync->target.commands, 0, PARTITION_APPLY);
 
-	added->is_skipped = !batch_buffer_fill(buffer, batch);
-	added->command.records = buffer->records;
-	added->command.record_count = batch->count;
-	added->command.is_pressing = sync->target.is_pressing;
+	if (!batch_buffer_fill(buffer, batch)) {
+		acknowledge(sync, false);
+		return;
+	}
+	*command_of(sync, batch->first) =
+		(struct partition_command){ .kind = PARTITION_APPLY,
+					    .partition = sync->name.partition,
+					    .records = buffer->records,
+					    .record_count = batch->count,
+					    .is_pressing = sync->target.is_pressing };
 	sync->batch_last++;
 	sync->items += batch->count;
 	sync->bytes += batch->records_size;
@@ -245,19 +254,20 @@ void full_syncs_take_batch(struct full_syncs *all, uint64_t sender, const struct
 /* What is not acknowledged holds the source back. */
 static enum migration_pace poll_target(struct full_sync *sync, bool may_copy)
 {
-	struct command_queue *commands = &sync->target.commands;
-	const struct queued_command *done;
+	uint64_t *submitted = &sync->target.submitted, *finished = &sync->target.finished;
 
-	while (may_copy && (done = command_queue_poll(commands))) {
-		if (sync->state == FULL_SYNC_RUNNING) {
-			sync->batch_acked += done->command.is_ok;
-			if (!done->command.is_ok)
-				fail(sync, MIGRATION_OUT_OF_MEMORY);
-			answer(sync->all, sync->name, sync->batch_acked, sync->reason);
-		}
-		command_queue_remove(commands);
+	while (may_copy && *finished < *submitted &&
+	       partition_command_is_done(command_of(sync, *finished + 1))) {
+		++*finished;
+		if (sync->state == FULL_SYNC_RUNNING)
+			acknowledge(sync, command_of(sync, *finished)->is_ok);
 	}
-	return command_queue_is_waiting(commands) ? MIGRATION_WAITS : MIGRATION_RESTS;
+	if (sync->state != FULL_SYNC_RUNNING)
+		return *finished < *submitted ? MIGRATION_WAITS : MIGRATION_RESTS;
+	while (may_copy && *submitted < RTE_MIN(sync->batch_last, *finished + SUBMITTED_MAX) &&
+	       command_submit(sync->all->dataplane, command_of(sync, *submitted + 1)))
+		++*submitted;
+	return *finished < sync->batch_last ? MIGRATION_WAITS : MIGRATION_RESTS;
 }
 
 /* ---- life ---- */
@@ -315,11 +325,7 @@ bool full_sync_send(struct full_syncs *all, struct full_sync_name name, bool add
 
 bool full_sync_receive(struct full_syncs *all, struct full_sync_name name)
 {
-	struct full_sync *sync = create(all, name);
-
-	if (sync)
-		command_queue_init(&sync->target.commands, all->dataplane, name.partition);
-	return sync != NULL;
+	return create(all, name) != NULL;
 }
 
 void full_sync_end(struct full_syncs *all, uint32_t partition)
@@ -332,8 +338,6 @@ void full_sync_end(struct full_syncs *all, uint32_t partition)
 	sync->pace = MIGRATION_HURRIES;
 	if (sync->is_source)
 		batch_scan_stop(&sync->source.scan);
-	else
-		command_queue_skip(&sync->target.commands, PARTITION_APPLY);
 }
 
 static void destroy(struct full_sync **link)

@@ -5,8 +5,7 @@
 
 #include "controlplane/sync/batch_buffer.h"
 #include "controlplane/sync/batch_scan.h"
-#include "controlplane/sync/command_queue.h"
-#include "controlplane/sync/sync_message.h"
+#include "controlplane/sync/command_submit.h"
 #include "controlplane/util/token_bucket.h"
 #include "controlplane/util/world.h"
 
@@ -61,8 +60,11 @@ struct full_sync {
 			uint32_t resendings;
 		} source;
 		struct {
-			struct command_queue commands;
-			struct batch_buffer buffers[MIGRATION_WINDOW_MAX]; /* in turn */
+			/* by the batch's number, in turn */
+			struct batch_buffer buffers[MIGRATION_WINDOW_MAX];
+			struct partition_command commands[MIGRATION_WINDOW_MAX];
+			uint64_t submitted; /* the last batch that the worker has got, */
+			uint64_t finished;  /* and is done with */
 			bool is_pressing;
 		} target;
 	};
@@ -82,7 +84,6 @@ struct full_syncs {
 	struct dataplane *dataplane;
 	struct reader *reader;
 	const struct world *world;
-	const struct node *self;
 	struct courier_pool *couriers; /* NULL: there are none */
 	void (*send)(void *context, uint64_t node, const uint8_t *bytes, size_t size);
 	void *context;
@@ -117,9 +118,9 @@ void full_sync_end(struct full_syncs *all, uint32_t partition);
 void full_syncs_send(struct full_syncs *all, uint64_t node, const uint8_t *bytes, size_t size);
 void full_syncs_send_batch(struct full_syncs *all, struct batch_scan *scan, uint64_t batch);
 
-/* These have FULL_SYNC_ATTEMPT. */
+/* A batch with FULL_SYNC_ATTEMPT. */
 void full_syncs_take_batch(struct full_syncs *all, uint64_t sender, const struct sync_batch *batch);
-void full_syncs_take_message(struct full_syncs *all, const struct sync_message *message);
+void full_syncs_take_ack(struct full_syncs *all, uint64_t sender, const struct sync_ack *ack);
 
 /* What was sent to the node may be lost. */
 void full_syncs_connected(struct full_syncs *all, uint64_t node);

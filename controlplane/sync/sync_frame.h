@@ -22,9 +22,10 @@
 #define SYNC_FRAME_SIZE_MAX (SYNC_FRAME_HEADER_SIZE + SYNC_PAYLOAD_SIZE_MAX)
 
 enum sync_frame_kind {
-	SYNC_FRAME_CONTROL = 1, /* sync_message.h */
+	SYNC_FRAME_CONTROL = 1, /* migration/legacy/ */
 	SYNC_FRAME_BATCH = 2,   /* sync_record.h: what a scan found */
-	SYNC_FRAME_DELTA = 3,   /* sync_record.h: writes behind the cursor */
+	SYNC_FRAME_DELTA = 3,   /* migration/legacy/: writes behind the cursor */
+	SYNC_FRAME_ACK = 4,     /* sync_record.h */
 };
 
 struct sync_frame {

@@ -193,7 +193,8 @@ int sync_batch_decode(struct sync_batch *batch, const struct sync_frame *frame)
 {
 	const uint8_t *at = frame->payload;
 
-	if (frame->kind == SYNC_FRAME_CONTROL || frame->size < SYNC_BATCH_HEADER_SIZE)
+	if ((frame->kind != SYNC_FRAME_BATCH && frame->kind != SYNC_FRAME_DELTA) ||
+	    frame->size < SYNC_BATCH_HEADER_SIZE)
 		return -EINVAL;
 	batch->kind = frame->kind;
 	batch->job = wire_get_u64(at + AT_JOB);
@@ -215,4 +216,33 @@ bool sync_batch_next(const struct sync_batch *batch, size_t *offset, struct reco
 
 	*offset += size;
 	return size > 0;
+}
+
+enum ack_offset { AT_ACK_BATCH = 8, AT_ACK_PARTITION = 16, AT_ACK_REASON = 18 };
+
+void sync_ack_encode(const struct sync_ack *ack, uint8_t bytes[SYNC_ACK_FRAME_SIZE])
+{
+	uint8_t *at = bytes + SYNC_FRAME_HEADER_SIZE;
+
+	wire_put_u64(at + AT_JOB, ack->job);
+	wire_put_u64(at + AT_ACK_BATCH, ack->batch);
+	wire_put_u16(at + AT_ACK_PARTITION, (uint16_t)ack->partition);
+	wire_put_u16(at + AT_ACK_REASON, (uint16_t)ack->reason);
+	sync_frame_seal(bytes, SYNC_FRAME_ACK, SYNC_ACK_FRAME_SIZE - SYNC_FRAME_HEADER_SIZE);
+}
+
+int sync_ack_decode(struct sync_ack *ack, const struct sync_frame *frame)
+{
+	const uint8_t *at = frame->payload;
+	uint32_t reason;
+
+	if (frame->kind != SYNC_FRAME_ACK ||
+	    frame->size < SYNC_ACK_FRAME_SIZE - SYNC_FRAME_HEADER_SIZE)
+		return -EINVAL;
+	reason = wire_get_u16(at + AT_ACK_REASON);
+	ack->job = wire_get_u64(at + AT_JOB);
+	ack->batch = wire_get_u64(at + AT_ACK_BATCH);
+	ack->partition = wire_get_u16(at + AT_ACK_PARTITION);
+	ack->reason = reason < MIGRATION_OTHER ? (enum migration_reason)reason : MIGRATION_OTHER;
+	return ack->job != 0 && ack->partition < PARTITION_COUNT_MAX ? 0 : -EINVAL;
 }

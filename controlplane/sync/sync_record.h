@@ -8,6 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "controlplane/sync/migration.h"
 #include "controlplane/sync/sync_frame.h"
 #include "storage/item.h"
 
@@ -61,12 +62,6 @@ struct sync_batch {
 	const uint8_t *records;
 };
 
-/* The last sequence number of a DELTA. */
-static inline uint64_t sync_batch_last(const struct sync_batch *batch)
-{
-	return batch->first + batch->count - 1;
-}
-
 /* Puts a frame together in the caller's buffer. Thread safety: none. */
 struct sync_batch_writer {
 	uint8_t *bytes;
@@ -92,5 +87,19 @@ int sync_batch_decode(struct sync_batch *batch, const struct sync_frame *frame);
 
 /* Walks the records of a decoded batch; '*offset' is 0 at the start. False after the last one. */
 bool sync_batch_next(const struct sync_batch *batch, size_t *offset, struct record *record);
+
+/* The payload of an ACK frame: job (8 bytes), batch (8), partition (2), reason (2). Bytes behind these are for later versions. */
+struct sync_ack {
+	uint64_t job;
+	uint64_t batch; /* all up to this one are applied */
+	uint32_t partition;
+	enum migration_reason reason; /* why no more are taken */
+};
+
+#define SYNC_ACK_FRAME_SIZE (SYNC_FRAME_HEADER_SIZE + 20u)
+
+void sync_ack_encode(const struct sync_ack *ack, uint8_t bytes[SYNC_ACK_FRAME_SIZE]);
+/* 0 or -EINVAL. */
+int sync_ack_decode(struct sync_ack *ack, const struct sync_frame *frame);
 
 #endif

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "controlplane/sync/sync_message.h"
+#include "controlplane/migration/legacy/sync_message.h"
 #include "controlplane/sync/sync_record.h"
 #include "storage/record.h"
 #include "tests/fuzz/fuzz.h"
@@ -34,6 +34,21 @@ static void check_message(const struct sync_frame *frame)
 	FUZZ_CHECK(again.sender == message.sender && again.generation == message.generation);
 	FUZZ_CHECK(sync_message_encode(&again, bytes) == size);
 	FUZZ_CHECK(memcmp(bytes + SYNC_FRAME_HEADER_SIZE, written.payload, written.size) == 0);
+}
+
+static void check_ack(const struct sync_frame *frame)
+{
+	uint8_t bytes[SYNC_ACK_FRAME_SIZE];
+	struct sync_frame written;
+	struct sync_ack ack, again;
+
+	if (sync_ack_decode(&ack, frame) != 0)
+		return;
+	FUZZ_CHECK(ack.partition < PARTITION_COUNT_MAX && ack.reason <= MIGRATION_OTHER);
+	sync_ack_encode(&ack, bytes);
+	FUZZ_CHECK(sync_frame_decode(&written, bytes, sizeof(bytes)) == 0);
+	FUZZ_CHECK(sync_ack_decode(&again, &written) == 0);
+	FUZZ_CHECK(again.job == ack.job && again.batch == ack.batch && again.reason == ack.reason);
 }
 
 static void check_record(const struct record *record, const struct sync_frame *frame)
@@ -96,6 +111,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 			FUZZ_CHECK(frame.size == frame_size - SYNC_FRAME_HEADER_SIZE);
 			if (frame.kind == SYNC_FRAME_CONTROL)
 				check_message(&frame);
+			else if (frame.kind == SYNC_FRAME_ACK)
+				check_ack(&frame);
 			else
 				check_batch(&frame);
 		}
@@ -182,7 +199,7 @@ static void repair(uint8_t *data, size_t size)
 
 		if (payload_size > size - SYNC_FRAME_HEADER_SIZE)
 			payload_size = (uint32_t)(size - SYNC_FRAME_HEADER_SIZE);
-		payload_size = (uint32_t)sync_frame_seal(data, (enum sync_frame_kind)(data[5] % 4),
+		payload_size = (uint32_t)sync_frame_seal(data, (enum sync_frame_kind)(data[5] % 5),
 							 payload_size) -
 			       SYNC_FRAME_HEADER_SIZE;
 		data += SYNC_FRAME_HEADER_SIZE + payload_size;

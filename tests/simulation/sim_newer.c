@@ -227,19 +227,18 @@ void sim_check_records(struct sim *sim)
 
 size_t sim_renew_sync(struct sim *sim, uint32_t from, uint8_t *bytes, size_t size, bool *is_unknown)
 {
-	enum sync_frame_kind kind = SYNC_FRAME_CONTROL;
 	struct sync_frame frame;
 
 	*is_unknown = false;
 	if (!is_newer(sim, from) || sync_frame_decode(&frame, bytes, size) != 0 ||
-	    frame.kind != SYNC_FRAME_CONTROL)
+	    (frame.kind != SYNC_FRAME_CONTROL && frame.kind != SYNC_FRAME_ACK))
 		return size;
 	sim->result->counts.renewed++;
 	*is_unknown = is_chosen(sim);
 	if (*is_unknown)
-		kind = (enum sync_frame_kind)LATER_FRAME;
+		frame.kind = (enum sync_frame_kind)LATER_FRAME;
 	size = append(bytes, size, later_fields, sizeof(later_fields));
-	return sync_frame_seal(bytes, kind, size - SYNC_FRAME_HEADER_SIZE);
+	return sync_frame_seal(bytes, frame.kind, size - SYNC_FRAME_HEADER_SIZE);
 }
 
 bool sim_renew_frame(struct sim *sim, uint32_t from, const uint8_t *frame, size_t size,

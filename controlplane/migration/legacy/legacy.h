@@ -4,7 +4,6 @@
 #define CONTROLPLANE_MIGRATION_LEGACY_LEGACY_H
 
 #include "controlplane/migration/migrator.h"
-#include "controlplane/sync/sync_message.h"
 #include "controlplane/sync/sync_record.h"
 
 /* Each does the part of these moves in the migrator's function of the same name. Thread safety: that of the migrator. */
@@ -17,9 +16,10 @@ void legacy_destroy(struct migrator *migrator);
 void legacy_start(struct migrator *migrator);
 void legacy_stop(struct migrator *migrator);
 
-/* One of 'message' and 'batch' is NULL. */
-void legacy_take_frame(struct migrator *migrator, uint64_t sender,
-		       const struct sync_message *message, const struct sync_batch *batch);
+/* False: the frame is no control message that makes sense. */
+bool legacy_take_message(struct migrator *migrator, uint64_t sender,
+			 const struct sync_frame *frame);
+void legacy_take_batch(struct migrator *migrator, uint64_t sender, const struct sync_batch *batch);
 void legacy_connected(struct migrator *migrator, uint64_t node);
 void legacy_run(struct migrator *migrator);
 uint64_t legacy_wait_us(const struct migrator *migrator);

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "controlplane/sync/command_queue.h"
+#include "controlplane/migration/legacy/command_queue.h"
 #include "controlplane/migration/legacy/delta_ring.h"
 
 /* Slots dropped by one command. */

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "controlplane/sync/batch_buffer.h"
-#include "controlplane/sync/command_queue.h"
+#include "controlplane/migration/legacy/command_queue.h"
 
 /* Slots dropped by one command. */
 #define DROP_SLOTS_MAX 65536u

@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 #include "controlplane/migration/legacy/migration_job.h"
-#include "controlplane/sync/sync_message.h"
+#include "controlplane/migration/legacy/sync_message.h"
 #include "controlplane/sync/sync_record.h"
 #include "controlplane/util/state_machine.h"
 

@@ -165,7 +165,8 @@ void migrator_follow_generation(struct migrator *migrator)
 
 /* ---- frames of other nodes ---- */
 
-void legacy_take_frame(struct migrator *migrator, uint64_t sender,
+/* One of 'message' and 'batch' is NULL. */
+static void take_frame(struct migrator *migrator, uint64_t sender,
 		       const struct sync_message *message, const struct sync_batch *batch)
 {
 	bool is_prepare = message && message->kind == SYNC_PREPARE;
@@ -185,6 +186,22 @@ void legacy_take_frame(struct migrator *migrator, uint64_t sender,
 	if (is_prepare)
 		migrator_tell_peer(migrator, sender);
 	end_turn(migrator);
+}
+
+bool legacy_take_message(struct migrator *migrator, uint64_t sender, const struct sync_frame *frame)
+{
+	struct sync_message message;
+	int result = sync_message_decode(&message, frame);
+
+	if (result != 0 || message.sender != sender)
+		return result == -ENOTSUP;
+	take_frame(migrator, sender, &message, NULL);
+	return true;
+}
+
+void legacy_take_batch(struct migrator *migrator, uint64_t sender, const struct sync_batch *batch)
+{
+	take_frame(migrator, sender, NULL, batch);
 }
 
 /* ---- time ---- */
@@ -265,8 +282,11 @@ int legacy_create(struct migrator *migrator)
 				      options->target_max * EVENTS_PER_TARGET + EVENTS_OF_NEWS;
 	migrator->legacy->events =
 		calloc(migrator->legacy->event_max, sizeof(*migrator->legacy->events));
-	return migrator->legacy->events ? create_jobs(migrator, migrator->syncs.self->generation)
-					: -ENOMEM;
+	return migrator->legacy->events
+		       ? create_jobs(
+				 migrator,
+				 gossip_self(cluster_gossip(migrator->options.cluster))->generation)
+		       : -ENOMEM;
 }
 
 void legacy_destroy(struct migrator *migrator)

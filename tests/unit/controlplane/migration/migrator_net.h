@@ -12,7 +12,7 @@
 #include "controlplane/cluster/cluster_host.h"
 #include "controlplane/migration/migrator_host.h"
 #include "dataplane/net/packet_build.h"
-#include "controlplane/sync/sync_message.h"
+#include "controlplane/sync/sync_record.h"
 #include "controlplane/sync/sync_record.h"
 #include "dataplane/wire/wire_opcode.h"
 #include "storage/prng.h"

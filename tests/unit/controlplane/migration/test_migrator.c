@@ -193,19 +193,13 @@ static void what_is_no_frame_is_counted(void)
 {
 	struct net *net = net_open();
 	struct migrator *migrator = net->peers[0].migrator;
-	const struct sync_message message = { .kind = SYNC_PREPARE,
-					      .partition = P,
-					      .job = 5,
-					      .attempt = 1,
-					      .sender = id_of(1),
-					      .generation = 1,
-					      .epoch = 1 };
-	uint8_t bytes[SYNC_MESSAGE_FRAME_SIZE_MAX];
-	size_t size = sync_message_encode(&message, bytes);
+	uint8_t bytes[SYNC_ACK_FRAME_SIZE];
+	size_t size = sizeof(bytes);
 
+	sync_ack_encode(&(struct sync_ack){ .job = 0, .partition = P }, bytes);
+	migrator_take_frame(migrator, id_of(1), bytes, size);
+	sync_ack_encode(&(struct sync_ack){ .job = 5, .partition = P }, bytes);
 	migrator_take_frame(migrator, id_of(1), bytes, size - 1);
-	/* It names another sender than the channel. */
-	migrator_take_frame(migrator, id_of(2), bytes, size);
 	bytes[size - 1] ^= 1;
 	migrator_take_frame(migrator, id_of(1), bytes, size);
 	CU_ASSERT_EQUAL(counter_of(&net->peers[0], "migration_malformed"), 3);

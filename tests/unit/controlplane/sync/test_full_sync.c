@@ -61,7 +61,6 @@ static void open_end(struct end *end, uint32_t number, size_t memory_bytes)
 					  .dataplane = &end->data.dataplane,
 					  .reader = &end->data.reader,
 					  .world = &world,
-					  .self = &end->self,
 					  .send = keep,
 					  .context = end };
 }
@@ -168,13 +167,13 @@ static struct sync_batch batch_at(uint32_t index)
 	return batch;
 }
 
-static struct sync_message answer_at(uint32_t index)
+static struct sync_ack answer_at(uint32_t index)
 {
 	const struct sync_frame frame = frame_at(&target, index);
-	struct sync_message message;
+	struct sync_ack ack;
 
-	CU_ASSERT_EQUAL_FATAL(sync_message_decode(&message, &frame), 0);
-	return message;
+	CU_ASSERT_EQUAL_FATAL(sync_ack_decode(&ack, &frame), 0);
+	return ack;
 }
 
 static void deliver_batch(uint32_t index)
@@ -187,9 +186,9 @@ static void deliver_batch(uint32_t index)
 static void deliver_answers(void)
 {
 	while (target.delivered < target.sent) {
-		const struct sync_message message = answer_at(target.delivered++);
+		const struct sync_ack ack = answer_at(target.delivered++);
 
-		full_syncs_take_message(&source.syncs, &message);
+		full_syncs_take_ack(&source.syncs, target.self.id, &ack);
 	}
 }
 
@@ -325,7 +324,7 @@ static void acknowledged_is_what_was_applied(void)
 	step(&target, 10);
 	CU_ASSERT_EQUAL(stats_of(&target).items, 1);
 	CU_ASSERT_EQUAL(target.sent, 1);
-	CU_ASSERT_EQUAL(answer_at(0).kind, SYNC_ACK);
+	CU_ASSERT_EQUAL(answer_at(0).reason, MIGRATION_NO_REASON);
 	CU_ASSERT_EQUAL(answer_at(0).batch, 1);
 	finish();
 }
@@ -350,7 +349,7 @@ static void what_comes_twice_or_too_early_is_not_applied(void)
 
 static void acknowledgements_that_are_old_or_for_nothing_sent_change_nothing(void)
 {
-	struct sync_message ack;
+	struct sync_ack ack;
 
 	begin(50);
 	sent_at(1000);
@@ -359,12 +358,12 @@ static void acknowledgements_that_are_old_or_for_nothing_sent_change_nothing(voi
 	step(&target, 10);
 	deliver_answers();
 	ack = answer_at(0);
-	full_syncs_take_message(&source.syncs, &ack);
+	full_syncs_take_ack(&source.syncs, target.self.id, &ack);
 	ack.batch = WINDOW + 1;
-	full_syncs_take_message(&source.syncs, &ack);
+	full_syncs_take_ack(&source.syncs, target.self.id, &ack);
 	ack.batch = WINDOW;
 	ack.job++;
-	full_syncs_take_message(&source.syncs, &ack);
+	full_syncs_take_ack(&source.syncs, target.self.id, &ack);
 	CU_ASSERT_EQUAL(sync_of(&source)->batch_acked, 2);
 	CU_ASSERT_EQUAL(source.syncs.counters.unknown, 1);
 	finish();
@@ -382,7 +381,6 @@ static void batches_of_earlier_copies_and_of_strangers_are_refused(void)
 	full_syncs_take_batch(&target.syncs, source.self.id, &batch);
 	step(&target, 10);
 	for (uint32_t i = 0; i < 2; i++) {
-		CU_ASSERT_EQUAL(answer_at(i).kind, SYNC_ABORT);
 		CU_ASSERT_EQUAL(answer_at(i).reason, MIGRATION_UNKNOWN_JOB);
 		CU_ASSERT_EQUAL(answer_at(i).job, COPY + i);
 	}

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Commands to a worker that is stepped by hand. */
-#include "controlplane/sync/command_queue.h"
+#include "controlplane/migration/legacy/command_queue.h"
 
 #include <stdlib.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* A ring of commands: removed <= submitted <= added. */
-#include "controlplane/sync/command_queue.h"
+#include "controlplane/migration/legacy/command_queue.h"
 
 #include <assert.h>
 #include <string.h>
@@ -33,24 +33,9 @@ struct queued_command *command_queue_add(struct command_queue *queue, uint32_t a
 	return added;
 }
 
-static bool has_barrier_passed(struct dataplane *dataplane, struct partition_command *command)
-{
-	if (command->barrier == 0)
-		command->barrier = dataplane_barrier(dataplane);
-	return dataplane_barrier_passed(dataplane, command->barrier);
-}
-
-bool command_submit(struct dataplane *dataplane, struct partition_command *command)
-{
-	if (!command->is_submitted)
-		command->is_submitted = has_barrier_passed(dataplane, command) &&
-					dataplane_submit(dataplane, command) == 0;
-	return command->is_submitted;
-}
-
 static bool submit(struct command_queue *queue, struct queued_command *next)
 {
-	return next->is_skipped ? has_barrier_passed(queue->dataplane, &next->command)
+	return next->is_skipped ? command_is_due(queue->dataplane, &next->command)
 				: command_submit(queue->dataplane, &next->command);
 }
 

@@ -1,18 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* What one job asks of a partition's worker, in order: each command waits until all workers go by the routes of its time. */
-#ifndef CONTROLPLANE_SYNC_COMMAND_QUEUE_H
-#define CONTROLPLANE_SYNC_COMMAND_QUEUE_H
+#ifndef CONTROLPLANE_MIGRATION_LEGACY_COMMAND_QUEUE_H
+#define CONTROLPLANE_MIGRATION_LEGACY_COMMAND_QUEUE_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "controlplane/sync/command_submit.h"
 #include "controlplane/sync/migration.h"
-#include "dataplane/dataplane.h"
-
-/* The one way of a command to its worker: it is handed over once all workers go by the routes and accesses of the first call, and there is room.
- * True: it was, now or before, and partition_command_is_done() tells the rest.
- */
-bool command_submit(struct dataplane *dataplane, struct partition_command *command);
 
 /* More than the machines of a job ever have under way. */
 #define COMMAND_QUEUE_MAX (2u * MIGRATION_WINDOW_MAX + 16u)

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The control messages of a migration, as structs and as the payload of a control frame. */
-#ifndef CONTROLPLANE_SYNC_SYNC_MESSAGE_H
-#define CONTROLPLANE_SYNC_SYNC_MESSAGE_H
+#ifndef CONTROLPLANE_MIGRATION_LEGACY_SYNC_MESSAGE_H
+#define CONTROLPLANE_MIGRATION_LEGACY_SYNC_MESSAGE_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 #include "controlplane/sync/migration.h"
-#include "controlplane/sync/sync_frame.h"
+#include "controlplane/sync/sync_record.h"
 
 /* Numbers are on the wire: never change one. T = target, S = source. */
 enum sync_message_kind {
@@ -39,6 +39,12 @@ enum sync_message_kind {
 static inline bool sync_fence_is_up(uint32_t fence)
 {
 	return fence & 1;
+}
+
+/* The last sequence number of a DELTA. */
+static inline uint64_t sync_batch_last(const struct sync_batch *batch)
+{
+	return batch->first + batch->count - 1;
 }
 
 /* Fields that a kind does not use are 0. */

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Control messages of a migration between structs and protobuf. */
-#include "controlplane/sync/sync_message.h"
+#include "controlplane/migration/legacy/sync_message.h"
 
 #include <assert.h>
 #include <errno.h>
 
 #include "controlplane/membership/partition_map.h"
-#include "controlplane/sync/sync.pb-c.h"
+#include "controlplane/migration/legacy/sync.pb-c.h"
 #include "controlplane/util/proto_budget.h"
 #include "storage/limits.h"
 
