@@ -139,7 +139,14 @@ static size_t find_job(const json_t *array, const json_t *job)
 	return i;
 }
 
-/* Adds the jobs of one node to all; of two ends the source's stays. */
+/* A success counts for more than an attempt that failed, and a source knows more than a target. */
+static int weight_of(const json_t *job)
+{
+	return 2 * json_is_true(json_object_get(job, "ok")) +
+	       (strcmp(text_of(job, "role"), "source") == 0);
+}
+
+/* Adds the jobs of one node, the latest first, to all. Each is listed once. */
 static void add_jobs(json_t *all, const json_t *jobs)
 {
 	json_t *job;
@@ -151,7 +158,7 @@ static void add_jobs(json_t *all, const json_t *jobs)
 
 		if (at == json_array_size(all))
 			json_array_append(all, job);
-		else if (strcmp(text_of(job, "role"), "source") == 0)
+		else if (weight_of(job) > weight_of(json_array_get(all, at)))
 			json_array_set(all, at, job);
 	}
 }

@@ -83,10 +83,10 @@ static struct migrator_phase *phases_of(struct migrator *migrator,
 
 /* Nothing is said of new backups. */
 static void tell(const struct migrator *migrator, const struct migrator_job *job,
-		 enum log_level level, const char *message)
+		 enum log_level level, const char *message, enum migration_reason reason)
 {
 	const struct migration_view *view = &job->view;
-	bool has_reason = view->reason != MIGRATION_NO_REASON;
+	bool has_reason = reason != MIGRATION_NO_REASON;
 	char name[NODE_NAME_SIZE];
 
 	if (view->is_backup)
@@ -99,7 +99,7 @@ static void tell(const struct migrator *migrator, const struct migrator_job *job
 		  RTE_MAX(view->items, view->items_expected), view->deltas,
 		  RTE_MAX(view->bytes, view->bytes_expected),
 		  migrator_now(migrator) - job->started_ms, has_reason ? " reason=\"" : "",
-		  has_reason ? migration_reason_text(view->reason) : "", has_reason ? "\"" : "");
+		  has_reason ? migration_reason_text(reason) : "", has_reason ? "\"" : "");
 }
 
 static void update(struct migrator *migrator, struct migrator_job *job,
@@ -118,7 +118,8 @@ static void update(struct migrator *migrator, struct migrator_job *job,
 	if (begins)
 		tell(migrator, job, LOG_LEVEL_INFO,
 		     view->is_source ? "a partition is being given away"
-				     : "a partition is being taken over");
+				     : "a partition is being taken over",
+		     MIGRATION_NO_REASON);
 }
 
 /* NULL: no memory. */
@@ -145,10 +146,9 @@ static struct migrator_job *begin(struct migrator *migrator, const struct migrat
 static void tell_end(struct migrator *migrator, struct migrator_job *job,
 		     enum migration_reason reason)
 {
-	struct migration_view *view = &job->view;
+	const struct migration_view *view = &job->view;
 	bool is_ok = reason == MIGRATION_NO_REASON;
 
-	view->reason = reason;
 	migrator_note_phase(migrator, &job->stay, phases_of(migrator, view),
 			    view->is_source ? (uint32_t)SOURCE_DONE : (uint32_t)TARGET_DONE);
 	migrator_remember(migrator, &(struct migration_past){ .partition = view->partition,
@@ -164,11 +164,11 @@ static void tell_end(struct migrator *migrator, struct migrator_job *job,
 							      .ended_ms = migrator_now(migrator) });
 	if (view->is_source)
 		tell(migrator, job, LOG_LEVEL_INFO,
-		     is_ok ? "a partition was given away" : "a partition stays here");
+		     is_ok ? "a partition was given away" : "a partition stays here", reason);
 	else if (!is_ok) /* what the operator wanted is no reason to look */
 		tell(migrator, job,
 		     reason == MIGRATION_CANCELLED ? LOG_LEVEL_INFO : LOG_LEVEL_WARNING,
-		     "a partition could not be taken over");
+		     "a partition could not be taken over", reason);
 }
 
 /* MIGRATION_NO_REASON: it has ended well. */

@@ -124,6 +124,28 @@ static void both_ends_become_one_job_and_the_source_speaks(void)
 	}
 }
 
+static void an_attempt_that_failed_does_not_hide_the_success(void)
+{
+	static const char *const texts[] = {
+		"[{\"name\": \"a\", \"body\": {\"past\": ["
+		"{\"job\": \"x\", \"role\": \"source\", \"ok\": true},"
+		" {\"job\": \"x\", \"role\": \"source\", \"ok\": false}]}}]",
+		"[{\"name\": \"b\", \"body\": {\"past\": ["
+		"{\"job\": \"x\", \"role\": \"target\", \"ok\": true}]}},"
+		" {\"name\": \"a\", \"body\": {\"past\": ["
+		"{\"job\": \"x\", \"role\": \"source\", \"ok\": false}]}}]",
+	};
+
+	for (size_t i = 0; i < 2; i++) {
+		json_t *merged = merge(texts[i]);
+		const json_t *past = json_object_get(merged, "past");
+
+		CU_ASSERT_EQUAL(json_array_size(past), 1);
+		CU_ASSERT_TRUE(json_is_true(json_object_get(json_array_get(past, 0), "ok")));
+		json_decref(merged);
+	}
+}
+
 static void jobs_are_sorted_by_partition_and_ends_by_time(void)
 {
 	json_t *merged = merge("[{\"name\": \"a\", \"body\": {\"jobs\": ["
@@ -178,6 +200,7 @@ int main(void)
 		UNIT_TEST(more_than_expected_has_no_time_left),
 		UNIT_TEST(an_end_tells_why),
 		UNIT_TEST(both_ends_become_one_job_and_the_source_speaks),
+		UNIT_TEST(an_attempt_that_failed_does_not_hide_the_success),
 		UNIT_TEST(jobs_are_sorted_by_partition_and_ends_by_time),
 		UNIT_TEST(a_plan_names_nodes),
 		UNIT_TEST(a_job_is_a_move_or_a_new_backup),
