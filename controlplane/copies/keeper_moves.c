@@ -42,7 +42,9 @@ void moves_step(struct keeper *keeper, struct kept *kept)
 {
 	if (kept->giving.target != 0 && is_undecided(kept))
 		watch_target(keeper, kept);
+	/* a node that has just started would decline the copy */
 	if (kept->taking.job != 0 && !kept_is_mine(keeper, kept) &&
+	    (keeper->is_able || !kept_is(kept, KEEPER_IDLE)) &&
 	    keeper_is_due(keeper, &kept->taking.tell_at_ms, KEEPER_REPEAT_MS))
 		keeper_say(keeper, partition_map_owner(keeper->map, kept->partition),
 			   COPY_NOTE_WANT, kept, kept->taking.job);
