@@ -220,6 +220,12 @@ node_kill() {
 # node_signal NODE SIGNAL
 node_signal() {
 	kill -s "$2" "$(node_pid "$1")"
+	[ "$2" != STOP ] || wait_until 10 has_stopped "$(node_pid "$1")"
+}
+
+# has_stopped PID: its threads run on until one of them has had a CPU to take the signal.
+has_stopped() {
+	! grep -qs '^State:[[:space:]]*[RSD]' /proc/"$1"/task/*/status
 }
 
 # node_stop NODE: SIGTERM, and it must exit with 0.
