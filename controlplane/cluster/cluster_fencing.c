@@ -276,7 +276,12 @@ int cluster_take_empty(struct cluster *cluster, uint32_t partition)
 
 uint32_t cluster_claims_pending(const struct cluster *cluster)
 {
-	return partition_set_count(&cluster->taken);
+	uint32_t count = partition_set_count(&cluster->taken);
+
+	for (uint32_t p = 0; p < gossip_map(cluster->gossip)->partition_count; p++)
+		count += cluster->copies.forced[p] != 0 &&
+			 cluster_vacancy(cluster, p) == CLUSTER_VACANCY_FORCED;
+	return count;
 }
 
 static bool is_mine(const struct cluster *cluster, uint32_t partition)

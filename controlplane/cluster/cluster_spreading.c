@@ -4,7 +4,7 @@
 
 /* Members asked at once. */
 #define SPREAD_ASK_MAX 64u
-/* Between the beginnings of two rounds. */
+/* From the beginning of a round that fails until the next. */
 #define SPREAD_RETRY_MS 500u
 
 /* The votes of a node that leaves for good must stay with a majority of the others. One that only stops is still counted afterwards. */
@@ -63,8 +63,10 @@ static void proceed(struct cluster *cluster)
 			return;
 	}
 	spread->is_under_way = false;
-	if (is_known(cluster))
-		confirm_all(cluster);
+	if (!is_known(cluster))
+		return;
+	spread->retry_at_ms = 0;
+	confirm_all(cluster);
 }
 
 void cluster_spread_answered(struct cluster *cluster, uint32_t round, bool is_ok)
