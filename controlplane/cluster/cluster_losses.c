@@ -173,7 +173,7 @@ static void check_partitions(struct findings *f, const struct partition_loss *lo
 			 utc_text(time, loss->saved_ms, UTC_SECONDS));
 	cluster_check_found(
 		f, "items_lost",
-		"%u partitions (%s) %s items, on %s at %s%s.%s%s%s%s Load the items again if you "
+		"%u partitions (%s) %s items, on %s at %s%s.%s%s%s%s%s Load the items again if you "
 		"need them, then run godwitctl cluster accept-loss",
 		partition_set_count(&loss->partitions), partition_loss_format(loss, list),
 		loss->causes & (LOSS_EMPTY | LOSS_OTHER_CLUSTER) ? "lost their" : "may have lost",
@@ -183,7 +183,8 @@ static void check_partitions(struct findings *f, const struct partition_loss *lo
 		loss->causes & LOSS_OTHER_CLUSTER ? " A snapshot was of another cluster." : "",
 		loss->causes & LOSS_FORGOTTEN_VOTE
 			? " The copy that outlived a majority may be behind."
-			: "");
+			: "",
+		loss->causes & LOSS_UNFINISHED_MOVE ? " A node ended during a move." : "");
 	if (f->count > index)
 		f->problems[index].is_notice = true;
 }

@@ -108,6 +108,7 @@ static void step_former_owner(struct keeper *keeper, struct kept *kept)
 	} else if (kept->ballot.state == BALLOT_DECIDED) {
 		owner_promote(keeper, kept);
 	} else if (may_succeed_heir(keeper, kept)) {
+		kept->backup.may_lack_writes = true;
 		backup_bid(keeper, kept, &rival);
 	} else if (kept->ballot.state == BALLOT_LOST &&
 		   keeper->now_ms >= kept->ballot.asked_ms + KEEPER_LEASE_MS) {
@@ -134,6 +135,7 @@ static void bid(struct keeper *keeper, struct kept *kept)
 static void claim(struct keeper *keeper, struct kept *kept)
 {
 	bid(keeper, kept);
+	kept->backup.may_lack_writes = !kept->backup.is_verified;
 	keeper_move(keeper, kept, KEEPER_CLAIMING);
 	ballot_go_on(&kept->ballot, keeper->now_ms);
 }

@@ -271,6 +271,9 @@ static void serve(struct keeper *keeper, struct kept *kept)
 	enter_map(keeper, kept);
 	cluster_hold(keeper->options.cluster, kept->partition, true);
 	keeper->counters.failovers += !was->is_released && was->kind != COPY_HEIR;
+	if (was->may_lack_writes && !was->is_insisting) /* an operator's claim accepts the loss */
+		cluster_note_loss(keeper->options.cluster, kept->partition, LOSS_UNFINISHED_MOVE,
+				  0);
 	kept->giving.target = 0;
 	kept->giving.obstacle = MIGRATION_PEER_SILENT;
 	log_info(keeper->options.log, was->kind == COPY_HEIR ? "migration" : "copies",

@@ -111,11 +111,12 @@ struct backup_side {
 	uint64_t expecting_ms; /* since then a hand-over to this node is due; 0 = none is */
 	bool is_whole;
 	bool is_dismissed;
-	bool has_left_owner; /* and is about to claim: a DECLINE would let the owner go on alone */
-	bool is_shut_out;    /* the peer waits for this copy on a lane that is closed here */
-	bool is_released;    /* by the peer */
-	bool is_releasing;   /* to the peer */
-	bool is_insisting;   /* see keeper_insist() */
+	bool has_left_owner;  /* and is about to claim: a DECLINE would let the owner go on alone */
+	bool is_shut_out;     /* the peer waits for this copy on a lane that is closed here */
+	bool is_released;     /* by the peer */
+	bool is_releasing;    /* to the peer */
+	bool is_insisting;    /* see keeper_insist() */
+	bool may_lack_writes; /* it claims without the other end of the move, which is gone */
 	struct copy_note hand_over; /* to or from an heir; kind 0 = none yet */
 	bool is_asked_to_bid;
 	bool is_verified;       /* the heir has what that names */

@@ -12,6 +12,8 @@ enum loss_cause {
 	LOSS_OTHER_CLUSTER = 4, /* a member's snapshot was of another cluster */
 	LOSS_FORGOTTEN_VOTE =
 		8, /* a majority has crashed, and the copy that is left may have been voted out */
+	LOSS_UNFINISHED_MOVE =
+		16, /* taken without the other end of its move, which may have served later */
 };
 
 /* Zeroed at first. Times are Unix milliseconds. Thread safety: none. */

@@ -172,6 +172,11 @@ bool cluster_is_end_proven(const struct cluster *cluster, const struct node_life
 }
 
 /* No node of the model starts again, and none has a snapshot. */
+void cluster_note_loss(struct cluster *cluster __rte_unused, uint32_t partition __rte_unused,
+		       enum loss_cause cause __rte_unused, uint64_t saved_ms __rte_unused)
+{
+}
+
 void cluster_go_on_without(struct cluster *cluster __rte_unused, uint32_t partition __rte_unused,
 			   const struct node_life *life __rte_unused,
 			   uint64_t heard_ms __rte_unused)

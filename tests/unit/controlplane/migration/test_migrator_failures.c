@@ -104,6 +104,14 @@ static struct net *leave_a_whole_heir(void)
 	return net;
 }
 
+static uint32_t losses_at(struct net *net, uint32_t peer)
+{
+	struct partition_loss loss;
+
+	cluster_find_loss(net->peers[peer].cluster, &loss);
+	return loss.causes;
+}
+
 static void a_whole_heir_of_a_dead_source_waits_for_the_operator(void)
 {
 	struct net *net = leave_a_whole_heir();
@@ -112,6 +120,7 @@ static void a_whole_heir_of_a_dead_source_waits_for_the_operator(void)
 	CU_ASSERT_EQUAL(migrator_claim(net->peers[1].migrator, P, error), 0);
 	run_to_rest(net);
 	expect_owner(net, 1, 2);
+	CU_ASSERT_EQUAL(losses_at(net, 1), 0);
 	net_close(net);
 }
 
@@ -123,6 +132,7 @@ static void a_whole_heir_succeeds_a_source_that_comes_back_empty(void)
 	run_to_majorities(net);
 	run_to_rest(net);
 	expect_owner(net, 1, partition_map_epoch(map_of(&net->peers[1]), P));
+	CU_ASSERT_TRUE(losses_at(net, 1) & LOSS_UNFINISHED_MOVE);
 	CU_ASSERT_TRUE(last_of(&net->peers[1]).is_ok);
 	net_close(net);
 }
