@@ -51,6 +51,7 @@ int copy_core_prepare(struct core *core, const struct copy_settings *settings, b
 		return -ENOMEM;
 	if (!core->replication) {
 		replication->settings = *settings;
+		replication->pool.count_max = settings->backlog_max / (BLOCK_SIZE_BYTES / 2);
 		__atomic_store_n(&core->replication, replication, __ATOMIC_RELEASE);
 	}
 	if (has_backups)
@@ -68,6 +69,7 @@ void copy_core_destroy(struct replication *replication)
 	}
 	copy_lane_destroy(replication->spare_lane);
 	reply_hold_destroy(replication->spare_held);
+	block_pool_free(&replication->pool);
 	copy_apply_destroy(replication->apply);
 	recall_list_destroy(replication->recalled);
 	free(replication->out);
@@ -87,13 +89,16 @@ bool copy_core_housekeeping(struct core *core)
 	struct copy_lane *lane;
 	uint32_t size = 4096;
 
-	if (!replication || !__atomic_load_n(&replication->wants_spare, __ATOMIC_RELAXED) ||
-	    __atomic_load_n(&replication->spare_lane, __ATOMIC_ACQUIRE))
+	if (!replication)
 		return false;
+	if (!__atomic_load_n(&replication->wants_spare, __ATOMIC_RELAXED) ||
+	    __atomic_load_n(&replication->spare_lane, __ATOMIC_ACQUIRE))
+		return block_pool_grow(&replication->pool);
 	while (size < HELD_FRAMES * payload_size_max(core))
 		size *= 2;
 	if (!replication->spare_held)
-		replication->spare_held = reply_hold_create(size);
+		replication->spare_held =
+			reply_hold_create(size, PACKET_HEADERS_SIZE + payload_size_max(core));
 	lane = replication->spare_held ? copy_lane_create(payload_size_max(core)) : NULL;
 	if (!lane)
 		return false; /* it is tried again */

@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A ring of datagrams under construction, under way, or to be sent again. */
+/* A queue of datagrams under construction, under way, or to be sent again. */
 #include "dataplane/replication/copy_lane.h"
 
-#include <assert.h>
+#include <rte_bitops.h>
+#include <rte_common.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "dataplane/replication/copy_window.h"
 
-#define PAYLOADS_MIN 128u /* full ones that the ring holds */
-#define ALIGN 8u
+#define PAYLOADS_MIN 128u /* full ones that it holds without borrowing */
 /* COPYs that a value in pieces may want. */
 #define PIECES_MAX 12u
 #define FIRST_SECTION (WIRE_HEADER_SIZE + WIRE_COPY_HEAD_SIZE)
@@ -17,23 +17,27 @@
 /* Without an answer for so long a lane does not move. */
 #define UNHEARD_MS 250u
 
-static_assert((COPY_LANE_COPIES_MAX & (COPY_LANE_COPIES_MAX - 1)) == 0, "a power of two");
+/* What a lane carries is measured for so long, and a round trip: threads that wait for a CPU answer in bursts. */
+#define MEASURE_MS 16u
 
-/* A closed COPY. */
-struct closed {
-	uint64_t at;      /* position in the ring */
+/* A COPY. */
+struct kept {
+	struct queued queued;
 	uint64_t turn;    /* of its first record */
 	uint64_t sent_ms; /* for the first time */
 	uint32_t last_ms; /* the last time, in 32 bits */
-	uint16_t size;    /* bytes */
+	uint32_t backlog; /* bytes that are acknowledged with it */
+	uint16_t size;    /* bytes, once it is closed */
 	bool is_repeated;
+	uint8_t payload[];
 };
 
-/* Numbers: acked < next <= closed + 1, and next <= sent_max + 1. Positions count bytes for ever; memory repeats. */
+/* Numbers: acked < next <= closed + 1, and next <= sent_max + 1. The queue begins with number acked + 1, and the open COPY is its last. */
 struct copy_lane {
-	uint8_t *bytes;
-	uint64_t ring_size;
-	uint32_t own_size_max; /* of payloads, as the ring is made for */
+	struct block_queue queue;
+	struct block_pool *pool;
+	uint64_t own_size;     /* bytes */
+	uint32_t own_size_max; /* of payloads, as the queue is made for */
 	uint32_t id;
 	uint32_t payload_size_max;
 
@@ -42,10 +46,19 @@ struct copy_lane {
 	uint64_t closed_last;
 	uint64_t sent_max; /* the highest ever sent */
 
-	uint64_t at;            /* position of the open COPY, or of the next */
+	struct kept *sent_last; /* number next - 1, unless that is acknowledged */
+
+	/* Bytes. */
+	uint64_t wanted;  /* by the round trip */
+	uint64_t limit;   /* as much of that as it has */
+	uint64_t used;    /* by closed COPYs */
+	uint64_t backlog; /* of those and the open one */
+	uint64_t carried; /* acknowledged since 'measured_ms' */
+	uint64_t measured_ms;
+	bool is_short; /* of memory for 'wanted' and 'backlog' */
+
 	uint32_t size;          /* bytes of the open COPY; 0 = none is open */
 	uint32_t section_at;    /* in it; 0 = none yet */
-	uint64_t turn;          /* of its first record */
 	struct copy_name name;  /* of the section */
 	uint16_t record_count;  /* likewise */
 	uint32_t section_count; /* of the open COPY */
@@ -56,12 +69,22 @@ struct copy_lane {
 	bool is_unheard;
 	bool wants_use;
 	struct copy_lane_stats stats;
-	struct closed closed[COPY_LANE_COPIES_MAX];
 };
 
-static uint32_t aligned(uint32_t size)
+/* Bytes in the queue, of a COPY with a payload of 'size'. */
+static uint32_t kept_size(uint32_t size)
 {
-	return (size + ALIGN - 1) / ALIGN * ALIGN;
+	return RTE_ALIGN((uint32_t)offsetof(struct kept, payload) + size, 8);
+}
+
+static struct kept *oldest(const struct copy_lane *lane)
+{
+	return (struct kept *)lane->queue.first;
+}
+
+static struct kept *newest(const struct copy_lane *lane)
+{
+	return (struct kept *)lane->queue.last;
 }
 
 struct copy_lane *copy_lane_create(uint32_t payload_size_max)
@@ -70,117 +93,131 @@ struct copy_lane *copy_lane_create(uint32_t payload_size_max)
 
 	if (!lane)
 		return NULL;
-	lane->own_size_max = payload_size_max;
-	for (lane->ring_size = ALIGN; lane->ring_size < payload_size_max;)
-		lane->ring_size *= 2;
-	lane->ring_size *= PAYLOADS_MIN;
-	lane->bytes = malloc(lane->ring_size);
-	if (!lane->bytes) {
-		free(lane);
+	if (!block_queue_init(&lane->queue, PAYLOADS_MIN * rte_align32pow2(payload_size_max),
+			      kept_size(payload_size_max))) {
+		copy_lane_destroy(lane);
 		return NULL;
 	}
-	memset(lane->bytes, 0xff, lane->ring_size); /* resident: no write waits for the kernel */
+	lane->own_size = block_queue_fit(&lane->queue, NULL, 0);
+	lane->own_size_max = payload_size_max;
 	copy_lane_begin(lane, 0, 0);
 	return lane;
 }
 
 void copy_lane_destroy(struct copy_lane *lane)
 {
-	if (!lane)
-		return;
-	free(lane->bytes);
+	if (lane)
+		block_queue_free(&lane->queue);
 	free(lane);
+}
+
+void copy_lane_set_pool(struct copy_lane *lane, struct block_pool *pool)
+{
+	lane->pool = pool;
+}
+
+static void fit(struct copy_lane *lane)
+{
+	uint64_t size = block_queue_fit(&lane->queue, lane->pool, lane->wanted + lane->backlog);
+
+	lane->is_short = size < lane->wanted + lane->backlog;
+	lane->limit = lane->wanted;
+	if (lane->is_short)
+		lane->limit = RTE_MAX(size, lane->own_size + lane->backlog) - lane->backlog;
 }
 
 void copy_lane_begin(struct copy_lane *lane, uint32_t id, uint32_t other_size_max)
 {
 	size_t constant = offsetof(struct copy_lane, id);
 
-	memset((uint8_t *)lane + constant, 0, offsetof(struct copy_lane, closed) - constant);
+	while (oldest(lane))
+		block_queue_pop(&lane->queue);
+	memset((uint8_t *)lane + constant, 0, sizeof(*lane) - constant);
 	lane->id = id;
 	lane->payload_size_max = other_size_max != 0 && other_size_max < lane->own_size_max
 					 ? other_size_max
 					 : lane->own_size_max;
 	lane->next = 1;
+	lane->wanted = lane->own_size;
+	fit(lane);
 	copy_window_begin(&lane->window);
-}
-
-static struct closed *closed_at(struct copy_lane *lane, uint64_t number)
-{
-	return &lane->closed[number % COPY_LANE_COPIES_MAX];
-}
-
-static uint8_t *payload_at(const struct copy_lane *lane, uint64_t at)
-{
-	return lane->bytes + (at & (lane->ring_size - 1));
 }
 
 /* ---- room ---- */
 
-/* The first byte that is still needed. */
-static uint64_t oldest(const struct copy_lane *lane)
-{
-	return lane->acked < lane->closed_last
-		       ? lane->closed[(lane->acked + 1) % COPY_LANE_COPIES_MAX].at
-		       : lane->at;
-}
-
-/* COPYs that can be closed before one is acknowledged. */
-static uint64_t numbers_left(const struct copy_lane *lane)
-{
-	return COPY_LANE_COPIES_MAX - (lane->closed_last - lane->acked);
-}
-
-/* Bytes behind the open COPY. One more of full size may be lost where the memory ends. */
-static uint64_t bytes_left(const struct copy_lane *lane)
-{
-	uint64_t used = lane->at + aligned(lane->size) - oldest(lane);
-	uint64_t lost = 2 * (uint64_t)aligned(lane->payload_size_max);
-
-	return lane->ring_size > used + lost ? lane->ring_size - used - lost : 0;
-}
-
-/* Of so many bytes: each COPY has a head, which takes no sixteenth of a full one, and a value that goes in pieces wants all its COPYs at once. */
+/* Of so many bytes: each COPY has a head, and is half full on average, and a value that goes in pieces wants all its COPYs at once. */
 static uint32_t room_of(const struct copy_lane *lane, uint64_t left)
 {
-	uint64_t pieces = PIECES_MAX * (uint64_t)aligned(lane->payload_size_max);
+	uint64_t pieces = PIECES_MAX * (uint64_t)kept_size(lane->payload_size_max);
 
-	return left > pieces ? (uint32_t)((left - pieces) / 16 * 15) : 0;
+	return left > pieces ? (uint32_t)((left - pieces) / 8 * 7) : 0;
 }
 
 uint32_t copy_lane_room(const struct copy_lane *lane)
 {
-	return numbers_left(lane) > PAYLOADS_MIN ? room_of(lane, bytes_left(lane)) : 0;
+	uint64_t limit = lane->limit + lane->backlog, used = lane->used + lane->size;
+
+	return used < limit ? room_of(lane, RTE_MIN(limit - used, block_queue_room(&lane->queue)))
+			    : 0;
 }
 
 uint32_t copy_lane_room_max(const struct copy_lane *lane)
 {
-	return room_of(lane, lane->ring_size - 2 * (uint64_t)aligned(lane->payload_size_max));
+	return room_of(lane, lane->limit);
+}
+
+uint64_t copy_lane_size(const struct copy_lane *lane)
+{
+	return lane->limit;
+}
+
+uint64_t copy_lane_backlog(const struct copy_lane *lane)
+{
+	return lane->backlog;
+}
+
+bool copy_lane_is_cramped(const struct copy_lane *lane, uint32_t share)
+{
+	return lane->is_short && copy_lane_room(lane) < room_of(lane, lane->own_size) / share;
+}
+
+/* A clock of milliseconds shows a round trip as up to one shorter than it is. */
+static void measure(struct copy_lane *lane, uint64_t now_ms)
+{
+	uint64_t round_trip_ms = (lane->acked > 0 ? lane->window.shortest_ms : 0) + UINT64_C(1);
+
+	if (now_ms < lane->measured_ms + MEASURE_MS + round_trip_ms)
+		return;
+	lane->wanted = RTE_MAX(2 * lane->carried * round_trip_ms / (now_ms - lane->measured_ms),
+			       lane->own_size);
+	lane->window.size_max = (uint32_t)(lane->wanted / lane->payload_size_max);
+	lane->carried = 0;
+	lane->measured_ms = now_ms;
 }
 
 /* ---- the open COPY ---- */
 
 static bool open_copy(struct copy_lane *lane, uint64_t turn)
 {
-	uint64_t left = lane->ring_size - (lane->at & (lane->ring_size - 1));
-	uint64_t size = aligned(lane->payload_size_max);
-	uint64_t at = lane->at + (left < size ? left : 0);
+	struct kept *copy = block_queue_add(&lane->queue, kept_size(lane->payload_size_max));
 
-	if (numbers_left(lane) == 0 || at + size - oldest(lane) > lane->ring_size)
+	if (!copy)
 		return false;
-	lane->at = at;
+	copy->turn = turn;
+	copy->backlog = 0;
+	copy->is_repeated = false;
 	lane->size = FIRST_SECTION;
 	lane->section_at = 0;
 	lane->section_count = 0;
-	lane->turn = turn;
 	return true;
 }
 
 static void close_copy(struct copy_lane *lane)
 {
-	*closed_at(lane, ++lane->closed_last) =
-		(struct closed){ .at = lane->at, .turn = lane->turn, .size = (uint16_t)lane->size };
-	lane->at += aligned(lane->size);
+	newest(lane)->size = (uint16_t)lane->size;
+	block_queue_trim(&lane->queue, kept_size(lane->size));
+	lane->used += kept_size(lane->size);
+	lane->closed_last++;
 	lane->size = 0;
 }
 
@@ -199,7 +236,7 @@ static void count_record(struct copy_lane *lane)
 	const struct wire_copy_section section = { lane->name.copy, lane->name.partition,
 						   ++lane->record_count };
 
-	wire_copy_section_write(payload_at(lane, lane->at) + lane->section_at, &section);
+	wire_copy_section_write(newest(lane)->payload + lane->section_at, &section);
 }
 
 /* Whether the record belongs to the last section of the open COPY. */
@@ -229,7 +266,7 @@ static bool put_whole(struct copy_lane *lane, struct copy_name name,
 		return false;
 	if (!goes_on(lane, name))
 		begin_section(lane, name);
-	wire_copy_record_write(payload_at(lane, lane->at) + lane->size, record);
+	wire_copy_record_write(newest(lane)->payload + lane->size, record);
 	lane->size += size;
 	count_record(lane);
 	return true;
@@ -251,8 +288,7 @@ static bool put_in_pieces(struct copy_lane *lane, struct copy_name name,
 	struct wire_copy_record piece = { .kind = WIRE_COPY_PIECE, .version = record->version };
 	struct wire_copy_record last = *record;
 
-	if (bytes_left(lane) < (uint64_t)copies * aligned(lane->payload_size_max) ||
-	    numbers_left(lane) < copies)
+	if (block_queue_room(&lane->queue) < (uint64_t)copies * kept_size(lane->payload_size_max))
 		return false;
 	for (uint32_t at = 0; at < before; at += piece.value_size) {
 		piece.value = record->value + at;
@@ -273,6 +309,21 @@ bool copy_lane_put(struct copy_lane *lane, struct copy_name name,
 	return put_in_pieces(lane, name, record, turn);
 }
 
+bool copy_lane_put_backlog(struct copy_lane *lane, struct copy_name name,
+			   const struct wire_copy_record *record, uint64_t turn)
+{
+	uint64_t before = lane->used + lane->size;
+	uint32_t size;
+
+	if (!copy_lane_put(lane, name, record, turn))
+		return false;
+	size = (uint32_t)(lane->used + lane->size - before);
+	newest(lane)->backlog += size;
+	lane->backlog += size;
+	fit(lane);
+	return true;
+}
+
 bool copy_lane_ask(struct copy_lane *lane, uint64_t turn)
 {
 	return lane->size > 0 || open_copy(lane, turn);
@@ -280,7 +331,7 @@ bool copy_lane_ask(struct copy_lane *lane, uint64_t turn)
 
 /* ---- sending ---- */
 
-static void write_head(struct copy_lane *lane, uint64_t number, const struct closed *copy)
+static void write_head(struct copy_lane *lane, uint64_t number, struct kept *copy)
 {
 	const struct wire_copy_head head = {
 		.number = number,
@@ -289,10 +340,10 @@ static void write_head(struct copy_lane *lane, uint64_t number, const struct clo
 		.lane = lane->id,
 	};
 
-	wire_copy_head_write(payload_at(lane, copy->at) + WIRE_HEADER_SIZE, &head);
+	wire_copy_head_write(copy->payload + WIRE_HEADER_SIZE, &head);
 }
 
-static void note_sent(struct copy_lane *lane, struct closed *copy, uint64_t now_ms)
+static void note_sent(struct copy_lane *lane, struct kept *copy, uint64_t now_ms)
 {
 	if (lane->next > lane->sent_max) {
 		lane->sent_max = lane->next;
@@ -331,26 +382,43 @@ bool copy_lane_is_unheard(const struct copy_lane *lane)
 
 uint8_t *copy_lane_next(struct copy_lane *lane, uint64_t now_ms, uint32_t *size)
 {
-	struct closed *copy;
+	struct kept *copy;
 
 	if (!copy_lane_has_more(lane))
 		return NULL;
 	if (lane->next > lane->closed_last)
 		close_copy(lane);
-	copy = closed_at(lane, lane->next);
+	copy = lane->next == lane->acked + 1 ? oldest(lane)
+					     : (struct kept *)lane->sent_last->queued.next;
+	lane->sent_last = copy;
 	note_sent(lane, copy, now_ms);
 	write_head(lane, lane->next, copy);
 	lane->stats.underway = (uint32_t)(lane->next - lane->acked);
 	lane->next++;
 	*size = copy->size;
-	return payload_at(lane, copy->at);
+	return copy->payload;
 }
 
 /* ---- answers ---- */
 
+/* Removes so many COPYs, and returns the last of them, which stands until the next one is opened. */
+static const struct kept *forget(struct copy_lane *lane, uint64_t count)
+{
+	const struct kept *copy;
+
+	do {
+		copy = oldest(lane);
+		lane->used -= kept_size(copy->size);
+		lane->carried += kept_size(copy->size);
+		lane->backlog -= copy->backlog;
+		block_queue_pop(&lane->queue);
+	} while (--count > 0);
+	return copy;
+}
+
 static void advance(struct copy_lane *lane, uint64_t number, uint64_t now_ms)
 {
-	const struct closed *copy = closed_at(lane, number);
+	const struct kept *copy = forget(lane, number - lane->acked);
 	const struct copy_progress progress = {
 		.count = (uint32_t)(number - lane->acked),
 		.underway = (uint32_t)(lane->sent_max - lane->acked),
@@ -391,21 +459,21 @@ void copy_lane_acknowledge(struct copy_lane *lane, uint64_t number, uint8_t flag
 
 void copy_lane_tick(struct copy_lane *lane, uint64_t now_ms)
 {
+	measure(lane, now_ms);
+	fit(lane);
 	if (lane->next == lane->acked + 1 ||
 	    now_ms < lane->progress_ms + copy_window_wait_ms(&lane->window))
 		return;
 	copy_window_time_out(&lane->window);
 	lane->progress_ms = now_ms;
-	lane->is_unheard = now_ms >= closed_at(lane, lane->acked + 1)->sent_ms + UNHEARD_MS &&
+	lane->is_unheard = now_ms >= oldest(lane)->sent_ms + UNHEARD_MS &&
 			   now_ms >= lane->stats.answered_ms + UNHEARD_MS;
 	lane->next = lane->acked + 1;
 }
 
 uint64_t copy_lane_done(const struct copy_lane *lane)
 {
-	if (lane->acked < lane->closed_last)
-		return lane->closed[(lane->acked + 1) % COPY_LANE_COPIES_MAX].turn - 1;
-	return lane->size > 0 ? lane->turn - 1 : UINT64_MAX;
+	return oldest(lane) ? oldest(lane)->turn - 1 : UINT64_MAX;
 }
 
 const struct copy_lane_stats *copy_lane_stats(const struct copy_lane *lane)

@@ -6,15 +6,19 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "dataplane/replication/block_queue.h"
 #include "dataplane/wire/wire_copy.h"
 
 /* All copies between two workers share a lane, so that one datagram carries the records of a whole burst:
  *
  *      records --> open COPY --> closed COPYs, numbered --> sent --> acknowledged
- *                  \_______________ ring ______________________/
+ *                  \_______________ queue _____________________/
  *
  * The open COPY is closed when it is sent or full. It is sent at once unless COPYs enough are on their way: then it gathers more. What is not acknowledged
  * in time is sent again, with all that follows it, for the other end forgets what comes too early. copy_window.h says how many and when.
+ *
+ * The lane's size is twice what it carries in its shortest round trip, and 128 datagrams at least. So a long way costs no speed, and overload makes no
+ * long queue. Records that no reply waits for are its backlog, which comes on top of that. It borrows the memory for both.
  *
  * A turn is one round of the worker's loop, counted by the caller: "all up to turn t is done" stands for any number of records and lanes.
  *
@@ -22,13 +26,14 @@
  */
 struct copy_lane;
 
-/* COPYs that are not acknowledged, at most. */
-#define COPY_LANE_COPIES_MAX 1024u
-
-/* Datagrams have 'payload_size_max' bytes at most, less than 65,536; the ring holds 128 of them and more. NULL: no memory. */
+/* Datagrams have 'payload_size_max' bytes at most, up to half a block. NULL: no memory. */
 struct copy_lane *copy_lane_create(uint32_t payload_size_max);
 /* Accepts NULL. */
 void copy_lane_destroy(struct copy_lane *lane);
+/* Without one it does not grow. */
+void copy_lane_set_pool(struct copy_lane *lane, struct block_pool *pool);
+/* Bytes, without its backlog. */
+uint64_t copy_lane_size(const struct copy_lane *lane);
 
 /* Begins with number 1, and forgets what it had. 'id' is higher than those of all lanes between the same two workers before. Its datagrams are no larger
  * than the other end takes: 'other_size_max' bytes, or 0 when that is not known.
@@ -51,6 +56,14 @@ uint32_t copy_lane_room_max(const struct copy_lane *lane);
 bool copy_lane_put(struct copy_lane *lane, struct copy_name name,
 		   const struct wire_copy_record *record, uint64_t turn);
 
+/* The same for its backlog. */
+bool copy_lane_put_backlog(struct copy_lane *lane, struct copy_name name,
+			   const struct wire_copy_record *record, uint64_t turn);
+/* Bytes of it that are not acknowledged. */
+uint64_t copy_lane_backlog(const struct copy_lane *lane);
+/* Whether it could not borrow enough for them, and less than this share of its room is left. */
+bool copy_lane_is_cramped(const struct copy_lane *lane, uint32_t share);
+
 /* Makes sure that a COPY is sent that was closed in this turn or later, though it may be empty: its acknowledgement tells that the other node still takes
  * what is sent. False: no room.
  */
@@ -68,13 +81,13 @@ bool copy_lane_is_backed_up(const struct copy_lane *lane);
 /* Whether it has repeated a COPY, and heard nothing new for a quarter of a second. */
 bool copy_lane_is_unheard(const struct copy_lane *lane);
 
-/* The next datagram to send, of '*size' bytes, or NULL. It stands in the ring until the next call; its first WIRE_HEADER_SIZE bytes are the caller's. */
+/* The next datagram to send, of '*size' bytes, or NULL. It stands in the lane until the next call; its first WIRE_HEADER_SIZE bytes are the caller's. */
 uint8_t *copy_lane_next(struct copy_lane *lane, uint64_t now_ms, uint32_t *size);
 
 /* COPIED says so, with these enum wire_copied_flag. Numbers that were not sent are ignored. */
 void copy_lane_acknowledge(struct copy_lane *lane, uint64_t number, uint8_t flags, uint64_t now_ms);
 
-/* To be called when the clock moves: sends again what waits for too long. */
+/* To be called when the clock moves: sends again what waits for too long, and adjusts the size. */
 void copy_lane_tick(struct copy_lane *lane, uint64_t now_ms);
 
 /* All records up to this turn are acknowledged; UINT64_MAX: all there are. */

@@ -74,7 +74,7 @@ static bool leads_to(const struct copy_way *way, const struct copy_way *other)
 
 static bool is_free(const struct copy_way *way)
 {
-	return way->copies == 0 && reply_hold_count(way->held) == 0;
+	return way->copies == 0 && way->held->count == 0;
 }
 
 /* A place with memory; NULL: there is none yet. */
@@ -94,6 +94,7 @@ static struct copy_way *find_place(struct replication *replication)
 	way = &replication->ways[replication->way_count++];
 	way->lane = replication->spare_lane;
 	way->held = replication->spare_held;
+	copy_lane_set_pool(way->lane, &replication->pool);
 	replication->spare_held = NULL;
 	__atomic_store_n(&replication->spare_lane, NULL, __ATOMIC_RELEASE);
 	return way;
@@ -214,7 +215,8 @@ void copy_send_end(struct core *core, struct copy_out *out)
 	copy_stream_close(&out->stream);
 	way->refused -= out->is_needed && copy_state_is_broken(out->status.state);
 	way->needed -= out->is_needed;
-	way->copies--;
+	if (--way->copies == 0) /* it gives back what it has borrowed */
+		copy_lane_begin(way->lane, way->lane_id, 0);
 	way->is_changed = true;
 	replication->open_count--;
 	out->is_needed = false;

@@ -17,8 +17,8 @@ struct copy_settings {
 	uint32_t
 		lease_ms; /* it answers for so long after it sent a datagram that the backups have acknowledged */
 	bool answers_at_once; /* replies wait for the lease only, not for their writes to be copied */
-	uint32_t
-		backlog_max; /* bytes in a lane, from which on a full sync leaves new writes to another scan */
+	/* Bytes in a lane, from which on a full sync leaves new writes to another scan. The lanes of a worker together borrow twice as much at most. */
+	uint32_t backlog_max;
 };
 
 enum copy_state {

@@ -20,8 +20,10 @@ static void put(struct copy_stream *stream, const struct wire_copy_record *recor
 	struct copy_lane *lane = stream->lane;
 
 	if (!copy_stream_holds_writes(stream))
-		stream->is_broken |= copy_lane_room(lane) < copy_lane_room_max(lane) / NEEDED_SHARE;
-	if (!stream->is_broken && !copy_lane_put(lane, stream->name, record, *stream->turn))
+		stream->is_broken =
+			stream->is_broken || copy_lane_is_cramped(lane, NEEDED_SHARE) ||
+			!copy_lane_put_backlog(lane, stream->name, record, *stream->turn);
+	else if (!stream->is_broken && !copy_lane_put(lane, stream->name, record, *stream->turn))
 		stream->is_broken = true;
 }
 
@@ -229,14 +231,10 @@ static bool on_used(struct partition_listener *listener, const struct item *item
 
 /* ---- the full sync ---- */
 
-/* Bytes that are not acknowledged, as far as they count: the limit is lower in a small lane. */
 static bool has_backlog(const struct copy_stream *stream, uint32_t share)
 {
-	uint32_t room_max = copy_lane_room_max(stream->lane);
-	uint32_t backlog_max =
-		stream->backlog_max < room_max / 2 ? stream->backlog_max : room_max / 2;
-
-	return room_max - copy_lane_room(stream->lane) > backlog_max / share;
+	return copy_lane_backlog(stream->lane) > stream->backlog_max / share ||
+	       copy_lane_is_cramped(stream->lane, 2);
 }
 
 static void ship(struct partition_export *export, const struct record *record)

@@ -14,15 +14,12 @@
 /* A worker that has not caught up with its port for so long is overloaded, and stays so until its lanes have had room for so long. */
 #define BEHIND_MS 2u
 #define SHEDDING_MS 100u
+/* Bytes of replies for each byte of records, at most. */
+#define HELD_PER_RECORD 2u
 /* Records are so much longer than their operation: the heads of a section, a write and its answer, and that answer. */
 #define RECORD_MORE (WIRE_COPY_SECTION_SIZE + 2 * WIRE_COPY_RECORD_SIZE + 16u)
 
 /* ---- room ---- */
-
-static uint32_t frame_size_max(const struct core *core)
-{
-	return core->shared->datagram_size_max + WIRE_FORWARD_SIZE + PACKET_HEADERS_SIZE;
-}
 
 /* Whether the lane takes so many bytes more than were let in since the last turn, and its list the replies of a whole batch. An empty lane takes any
  * request: it could never have more room.
@@ -33,7 +30,7 @@ static bool has_room(const struct core *core, const struct copy_way *way, uint32
 
 	return (copy_lane_room(way->lane) >= size + admitted ||
 		(admitted == 0 && copy_lane_done(way->lane) == UINT64_MAX)) &&
-	       reply_hold_has_room(way->held, SHARD_BATCH_MAX, frame_size_max(core));
+	       reply_hold_has_room(way->held, SHARD_BATCH_MAX);
 }
 
 /* Bytes that its records take at most. */
@@ -351,7 +348,7 @@ struct copy_need copy_wait_need(struct core *core, struct request *request)
 	if (!request->has_ticket &&
 	    (need.has_no_room ||
 	     !reply_hold_has_room(replication->ways[__builtin_ctzll(need.lanes)].held,
-				  SHARD_BATCH_MAX, frame_size_max(core)))) {
+				  SHARD_BATCH_MAX))) {
 		request->at = request->reply + put_off(core, request);
 		return (struct copy_need){ 0 };
 	}
@@ -404,7 +401,8 @@ static bool move_to(struct core *core, const struct held_reply *held, uint8_t wa
 	struct held_reply *moved = reply_hold_add(core->replication->ways[way].held, held->size);
 
 	if (moved)
-		memcpy(moved, held, sizeof(*held) + held->size);
+		memcpy(&moved->queued + 1, &held->queued + 1,
+		       sizeof(*held) - sizeof(held->queued) + held->size);
 	return moved != NULL;
 }
 
@@ -431,7 +429,7 @@ static void release(struct core *core, uint8_t i)
 	struct held_reply *held = reply_hold_first(way->held);
 
 	while (held && replication_may_send(core) && (way->is_changed || held->turn <= done)) {
-		struct held_reply *next = reply_hold_next(way->held, held);
+		struct held_reply *next = reply_hold_next(held);
 
 		if (let_go(core, held, i))
 			reply_hold_remove(way->held, held);
@@ -447,7 +445,7 @@ void copy_wait_release(struct core *core)
 
 	replication->admitted_size = 0;
 	for (uint32_t i = 0; i < replication->way_count; i++) {
-		if (reply_hold_count(replication->ways[i].held) > 0)
+		if (replication->ways[i].held->count > 0)
 			release(core, (uint8_t)i);
 	}
 }
@@ -465,6 +463,8 @@ void copy_wait_expire(struct core *core)
 			forget_write(core, held);
 			reply_hold_remove(list, held);
 		}
+		reply_hold_fit(list, &replication->pool,
+			       HELD_PER_RECORD * copy_lane_size(replication->ways[i].lane));
 	}
 }
 
@@ -476,7 +476,7 @@ void copy_wait_forget(struct core *core, uint32_t session_id, uint64_t token)
 		struct reply_hold *list = replication->ways[i].held;
 
 		for (struct held_reply *held = reply_hold_first(list); held;
-		     held = reply_hold_next(list, held)) {
+		     held = reply_hold_next(held)) {
 			if (held->session_id == session_id && held->token == token)
 				held->has_ticket = false;
 		}

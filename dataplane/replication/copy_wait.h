@@ -26,7 +26,7 @@ void copy_wait_hold(struct core *core, const struct request *request, const stru
 void copy_wait_release(struct core *core);
 /* The session is over: what its writes were answered is not remembered. */
 void copy_wait_forget(struct core *core, uint32_t session_id, uint64_t token);
-/* Drops replies that have waited for too long. */
+/* Drops replies that have waited for too long, and fits their memory to the lanes. */
 void copy_wait_expire(struct core *core);
 
 #endif

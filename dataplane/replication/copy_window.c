@@ -73,7 +73,9 @@ static void note_shortest(struct copy_window *window, const struct copy_progress
 
 static void resize(struct copy_window *window, uint32_t size)
 {
-	window->size = size == 0 ? 1 : RTE_MIN(size, WINDOW_MAX);
+	uint32_t size_max = RTE_MAX(window->size_max, WINDOW_MAX);
+
+	window->size = size == 0 ? 1 : RTE_MIN(size, size_max);
 	window->credit = 0;
 }
 

@@ -19,6 +19,7 @@
  */
 struct copy_window {
 	uint32_t size;     /* COPYs under way at most */
+	uint32_t size_max; /* by the bytes of its lane; counts only if it is large */
 	uint32_t credit;   /* COPYs that were acknowledged since it last changed */
 	uint32_t patience; /* time-outs in a row: each doubles the wait */
 	/* Round trips. */

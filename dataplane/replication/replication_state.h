@@ -130,6 +130,8 @@ struct replication {
 	uint32_t arrival_count;
 	struct copy_arrival arrivals[COPY_ARRIVALS_MAX]; /* in this turn */
 
+	struct block_pool pool; /* for lanes and held replies that outgrow their own memory */
+
 	/* Memory for one more lane, made by the housekeeping thread when it is wanted. Naturally atomic. */
 	struct copy_lane *spare_lane;
 	struct reply_hold *spare_held;

@@ -7,17 +7,23 @@
 #include <stdint.h>
 
 #include "dataplane/core/replay_window.h"
+#include "dataplane/replication/block_queue.h"
 
-/* They are copied into a ring of bytes, so that the buffers that they came in can receive the answers that they wait for. Any of them may leave first.
+/* They are copied, so that the buffers that they came in can receive the answers that they wait for. Any of them may leave first.
  *
  * Thread safety: one thread.
  */
-struct reply_hold;
+struct reply_hold {
+	struct block_queue queue;
+	uint32_t entry_size_max;
+	uint32_t count;
+};
 
 /* A reply tells of several partitions. */
 #define HELD_SEVERAL UINT16_MAX
 
 struct held_reply {
+	struct queued queued;
 	uint64_t turn;  /* it goes when all up to this turn is done ... */
 	uint64_t lanes; /* ... in these lanes, a bit each */
 	uint64_t since_ms;
@@ -31,28 +37,43 @@ struct held_reply {
 	bool has_ticket; /* it answers a write, which is remembered when the reply goes */
 	bool is_local;
 	bool is_offloaded; /* the port fills its checksums */
+	bool has_left;
 	uint8_t queue;
 	uint8_t frame[];
 };
 
-/* 'size' is a power of two. NULL: no memory. */
-struct reply_hold *reply_hold_create(uint32_t size);
+/* With about 'size' bytes of its own. NULL: no memory. */
+struct reply_hold *reply_hold_create(uint32_t size, uint32_t frame_size_max);
 /* Accepts NULL. */
 void reply_hold_destroy(struct reply_hold *hold);
 
-/* Bytes of frames that are sure to find room, if each has 'frame_size' at most. */
-bool reply_hold_has_room(const struct reply_hold *hold, uint32_t count, uint32_t frame_size);
+/* Borrows what it may soon need, to have 'size_max' bytes at most, and gives the rest back. */
+void reply_hold_fit(struct reply_hold *hold, struct block_pool *pool, uint64_t size_max);
 
-/* A new entry, last in the order, to be filled: all is 0 but 'size'. NULL: no room. */
+/* Whether so many frames of any size are sure to find room. */
+static inline bool reply_hold_has_room(const struct reply_hold *hold, uint32_t count)
+{
+	return block_queue_room(&hold->queue) >= (uint64_t)count * hold->entry_size_max;
+}
+
+/* A new entry, last in the order, to be filled but for 'queued', 'size' and 'has_left'. NULL: no room. */
 struct held_reply *reply_hold_add(struct reply_hold *hold, uint32_t frame_size);
 
 /* The oldest; NULL: there is none. */
-struct held_reply *reply_hold_first(struct reply_hold *hold);
+static inline struct held_reply *reply_hold_first(const struct reply_hold *hold)
+{
+	return (struct held_reply *)hold->queue.first;
+}
+
 /* The one behind 'held'; NULL: there is none. */
-struct held_reply *reply_hold_next(struct reply_hold *hold, const struct held_reply *held);
+static inline struct held_reply *reply_hold_next(struct held_reply *held)
+{
+	do
+		held = (struct held_reply *)held->queued.next;
+	while (held && held->has_left);
+	return held;
+}
 
 void reply_hold_remove(struct reply_hold *hold, struct held_reply *held);
-
-uint32_t reply_hold_count(const struct reply_hold *hold);
 
 #endif

@@ -404,6 +404,95 @@ static void a_lane_without_answers_only_repeats(void)
 	copy_lane_destroy(lane);
 }
 
+/* ---- size ---- */
+
+#define POOL_BLOCKS 256u
+#define DELAY_MS_MAX 8u
+
+static const uint8_t thousand[1000];
+static const struct wire_copy_record kilobyte = { .kind = WIRE_COPY_PUT,
+						  .value = thousand,
+						  .value_size = sizeof(thousand) };
+
+/* Writes come as fast as the lane lets them in, and the other end does 'rate' COPYs each millisecond. Returns how many were done in the last 100 ms. */
+static uint64_t carry(struct road *road, struct block_pool *pool, uint32_t round_trip_ms,
+		      uint32_t rate)
+{
+	uint64_t sent[DELAY_MS_MAX] = { 0 }, last = road->number, before = 0;
+	const uint8_t *payload;
+	uint32_t size;
+
+	for (uint32_t ms = 0; ms < 300; ms++, road->now_ms++) {
+		uint64_t arrived = sent[(ms + DELAY_MS_MAX - round_trip_ms) % DELAY_MS_MAX];
+
+		if (arrived > road->number)
+			road->number =
+				arrived < road->number + rate ? arrived : road->number + rate;
+		answer(road);
+		copy_lane_tick(road->lane, road->now_ms);
+		block_pool_grow(pool);
+		while (rate > 0 && copy_lane_room(road->lane) >= 1036)
+			CU_ASSERT_FATAL(copy_lane_put(road->lane, (struct copy_name){ 1, 0 },
+						      &kilobyte, 1));
+		while ((payload = copy_lane_next(road->lane, road->now_ms, &size)))
+			last = wire_copy_head_read(payload + WIRE_HEADER_SIZE).number;
+		sent[ms % DELAY_MS_MAX] = last;
+		before = ms == 199 ? road->number : before;
+	}
+	return road->number - before;
+}
+
+static void a_lane_grows_with_its_round_trip_and_not_with_overload(void)
+{
+	struct block_pool pool = { .count_max = POOL_BLOCKS };
+	struct road road;
+	uint64_t own;
+
+	road_begin(&road);
+	copy_lane_set_pool(road.lane, &pool);
+	own = copy_lane_size(road.lane);
+	CU_ASSERT_EQUAL(carry(&road, &pool, 1, 40), 100 * 40);
+	CU_ASSERT(copy_lane_size(road.lane) == own && pool.made == 0);
+
+	copy_lane_begin(road.lane, LANE, 0);
+	road.number = 0;
+	CU_ASSERT_EQUAL(carry(&road, &pool, 4, 400), 100 * 400);
+	CU_ASSERT(copy_lane_size(road.lane) < 5000000);
+	copy_lane_begin(road.lane, LANE, 0);
+	CU_ASSERT(copy_lane_size(road.lane) == own && pool.lent == 0);
+	road_end(&road);
+	block_pool_free(&pool);
+}
+
+static void a_backlog_takes_no_room_while_the_pool_lasts(void)
+{
+	struct block_pool pool = { .count_max = POOL_BLOCKS };
+	const struct copy_name name = { 1, 0 };
+	struct road road;
+	uint32_t room, size;
+
+	road_begin(&road);
+	copy_lane_set_pool(road.lane, &pool);
+	room = copy_lane_room(road.lane);
+	while (!copy_lane_is_cramped(road.lane, 2)) {
+		CU_ASSERT_FATAL(copy_lane_put_backlog(road.lane, name, &kilobyte, 1));
+		block_pool_grow(&pool);
+		if (pool.lent > 0 && pool.lent < POOL_BLOCKS)
+			CU_ASSERT_EQUAL_FATAL(copy_lane_room(road.lane), room);
+	}
+	CU_ASSERT(copy_lane_backlog(road.lane) > POOL_BLOCKS * BLOCK_SIZE_BYTES / 10 * 9);
+	CU_ASSERT(copy_lane_room(road.lane) > room / 3);
+	while (copy_lane_next(road.lane, road.now_ms, &size)) {
+		road.number++;
+		answer(&road);
+	}
+	CU_ASSERT_EQUAL(copy_lane_backlog(road.lane), 0);
+	copy_lane_tick(road.lane, road.now_ms);
+	CU_ASSERT_EQUAL(pool.lent, 0);
+	road_end(&road);
+	block_pool_free(&pool);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -416,6 +505,8 @@ int main(void)
 		UNIT_TEST(a_lease_counts_from_the_first_sending),
 		UNIT_TEST(nothing_is_lost_on_a_bad_network),
 		UNIT_TEST(a_lane_without_answers_only_repeats),
+		UNIT_TEST(a_lane_grows_with_its_round_trip_and_not_with_overload),
+		UNIT_TEST(a_backlog_takes_no_room_while_the_pool_lasts),
 		{ NULL, NULL },
 	};
 
