@@ -350,7 +350,7 @@ model: $(BUILD)/tests/model/handover model-keepers ## visit every interleaving o
 	@scripts/model $< $(if $(MODEL_DEEP),deep)
 
 .PHONY: model-keepers
-model-keepers: $(BUILD)/keepers ## try faults, deaths and late messages at every step of three nodes with copies (under a minute)
+model-keepers: $(BUILD)/keepers ## try faults, deaths and late messages at every step of three nodes with one to three copies (under a minute)
 	@scripts/model $< keepers
 
 .PHONY: coverage
