@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""What a second copy costs: two nodes, one on each CPU, on UDP sockets and on memif, with one copy and with two in turn."""
+"""What a second copy costs: the time to make it, the cycles of a SET, and requests with one copy and with two in turn."""
 import contextlib
 import json
 import os
@@ -7,9 +7,12 @@ import pathlib
 import socket
 import statistics
 import time
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 
-from benchmark.process import Failed, output_of
+from benchmark.machine import eal_memory
+from benchmark.move_round import CALM_S, Figures, GodwitRounds, medians
+from benchmark.moves import data_of, judge, rig_of
+from benchmark.process import Failed, output_of, program_of
 from benchmark.run import FIGURES, Run, ops_per_s
 from benchmark.servers import MEMCACHED_PORT, godwitd, is_listening
 
@@ -18,6 +21,10 @@ KEYS = 100_000
 LOW_RATE = 2000
 WARMUP_SETS = 2048  # each buffer of a memif ring costs a page fault when it is first used
 SETTLE_S_MAX = 60
+ROUND_TRIPS_US = 0, 500, 2000
+BUSY_ROUND_TRIP_US, BUSY_RATE = 500, 200_000
+CYCLES_MEMORY_MB = 1024
+CYCLES_ROUNDS = 15  # for each round of the run
 
 
 def ctl(run: Run, *words: str) -> str:
@@ -106,10 +113,70 @@ def measure_memif(run: Run, copies: int) -> dict[str, float]:
     return {"memif_set_p50_us": statistics.median(times_us[WARMUP_SETS:])}
 
 
-def measure_copies(run: Run) -> None:
-    run.need_network()
+def through_kernel(run: Run) -> Figures:
     rounds = [{copies: measure_sockets(run, copies) | measure_memif(run, copies) for copies in (1, 2)} for _ in range(run.rounds)]
     found = {name: {copies: statistics.median(each[copies][name] for each in rounds) for copies in (1, 2)} for name in rounds[0][1]}
-    run.others["copies"] = found
     for name, by_copies in found.items():
         print(f"  {name:16s} one copy {by_copies[1]:12,.0f}   two {by_copies[2]:12,.0f}   x {by_copies[2] / by_copies[1]:.2f}", flush=True)
+    return found
+
+
+def copy_mb_per_s(rounds: GodwitRounds, rate: int = 0) -> float:
+    """From the order until the last partition has its backup, beside 'rate' SETs a second."""
+    time.sleep(CALM_S)
+    if rate:
+        rounds.begin(f"rate {rate}")
+    start = time.monotonic()
+    rounds.cluster.set_copies(2)
+    seconds = time.monotonic() - start
+    rounds.load.tell("pause")
+    rounds.cluster.set_copies(1)
+    rounds.cluster.settle()
+    return rounds.mb(rounds.data.keys) / seconds
+
+
+def copy_round(rounds: GodwitRounds, is_busy: bool) -> Figures:
+    idle = copy_mb_per_s(rounds)
+    if not is_busy:
+        return {"idle_mb_per_s": idle}
+    busy = copy_mb_per_s(rounds, BUSY_RATE)
+    return {"idle_mb_per_s": idle, "mb_per_s": busy, "speed_ratio": busy / idle}
+
+
+def new_copy(run: Run) -> Figures:
+    rig = rig_of(run)
+    found: Figures = {}
+    for us in ROUND_TRIPS_US:
+        with rig.memif(data_of(run, "v100"), "set=1", round_trip_us=us) as rounds:
+            row = found[f"{us}us"] = medians([copy_round(rounds, us == BUSY_ROUND_TRIP_US) for _ in range(run.rounds)])
+        row["ratio_to_no_delay"] = row["idle_mb_per_s"] / found["0us"]["idle_mb_per_s"]
+        print(f"  a new copy at a round trip of {us:5,} us: {row['idle_mb_per_s']:5,.0f} MB/s, "
+              f"x {row['ratio_to_no_delay']:.2f} of that without delay", flush=True)
+        if "speed_ratio" in row:
+            print(f"    beside {BUSY_RATE:,} SETs a second:     {row['mb_per_s']:5,.0f} MB/s, x {row['speed_ratio']:.2f} of idle",
+                  flush=True)
+    judge(run, "copies", rig)
+    return {"new_copy": {**found, "failed": rig.failed, "wrong": rig.wrong}}
+
+
+def set_cycles(run: Run) -> Figures:
+    program = program_of(run.build, "bench_copies")
+    found = {}
+    for ops in 1, 16:
+        row = found[f"set{ops}"] = json.loads(output_of([
+            program, "--lcores", f"0@{run.server_cpu}", *eal_memory(CYCLES_MEMORY_MB), "--no-pci", "--no-telemetry",
+            "--log-level", "3", "--", str(data_of(run, "v32x16").keys), str(ops), str(min(1000, CYCLES_ROUNDS * run.rounds))]))
+        print(f"  cycles of a SET, {ops:2} a datagram: {row['alone']:,} without a backup; the owner {row['owner']:,}, "
+              f"x {row['owner_ratio']:.2f}; the backup {row['backup']:,}, both x {row['both_ratio']:.2f}; "
+              f"{row['copied_bytes']} bytes to the backup", flush=True)
+    return {"set_cycles": found}
+
+
+COPY_ROWS: dict[str, Callable[[Run], Figures]] = {"new-copy": new_copy, "set-cycles": set_cycles, "kernel-copies": through_kernel}
+
+
+def measure_copies(run: Run) -> None:
+    for name, measure in COPY_ROWS.items():
+        if name in run.rows or not run.rows:
+            run.need_network()
+            run.others.setdefault("copies", {}).update(measure(run))

@@ -1,16 +1,14 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Which CPUs two nodes and their generator get."""
+"""Which CPUs the nodes and their generator get."""
 import dataclasses
 from collections.abc import Iterable
-
-CPUS_FOR_EACH_THREAD = 6  # generator, two workers, two control threads, and the program that starts the moves
 
 
 @dataclasses.dataclass(frozen=True)
 class Layout:
     generator: int
-    workers: tuple[int, int]
-    controls: tuple[tuple[int, ...], tuple[int, ...]]
+    workers: tuple[int, ...]
+    controls: tuple[tuple[int, ...], ...]
     script: int
 
     @property
@@ -19,7 +17,7 @@ class Layout:
 
     @property
     def cpus(self) -> list[int]:
-        return sorted({self.generator, *self.workers, *self.controls[0], *self.controls[1], self.script})
+        return sorted({self.generator, *self.workers, *(cpu for control in self.controls for cpu in control), self.script})
 
     def __str__(self) -> str:
         if self.takes_turns:
@@ -27,13 +25,14 @@ class Layout:
         return f"each thread has its own CPU, of {len(self.cpus)}"
 
 
-def choose_layout(available: Iterable[int]) -> Layout:
-    """The control threads of the nodes share out those beyond six."""
+def choose_layout(available: Iterable[int], nodes: int = 2) -> Layout:
+    """One for the generator, each worker, and the program that starts the moves. The control threads share out the rest."""
     cpus = sorted(available)
-    if len(cpus) < CPUS_FOR_EACH_THREAD:
+    if len(cpus) < 2 + 2 * nodes:
         first, second = cpus[0], cpus[:2][-1]
-        return Layout(first, (first, first), ((second,), (second,)), second)
-    return Layout(cpus[0], (cpus[1], cpus[2]), (tuple(cpus[4::2]), tuple(cpus[5::2])), cpus[3])
+        return Layout(first, (first,) * nodes, ((second,),) * nodes, second)
+    return Layout(cpus[0], tuple(cpus[1:1 + nodes]), tuple(tuple(cpus[2 + nodes + number::nodes]) for number in range(nodes)),
+                  cpus[1 + nodes])
 
 
 def on_cpus(cpus: Iterable[int]) -> list[str]:

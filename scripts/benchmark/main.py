@@ -10,7 +10,7 @@ The server gets the first CPU, the generator the second. Parts (--only):
     kernel       what passes through the kernel: Godwit over tap and UDP sockets, memcached, Redis
     clients      memcached's text and binary protocol over TCP: Godwit and memcached under the same load
     large        latency of small GETs beside values of 1 MB
-    copies       two nodes with one copy of each partition, and with two
+    copies       what a backup costs: the speed of a new copy, cycles of a SET, and requests through the kernel
     batches      throughput by operations per request, of all of them
     tables       the storage engine in process, beside plain rte_hash and published tables
     stages       cycles of a request by stages of a burst
@@ -35,7 +35,7 @@ import sys
 
 from benchmark import figures
 from benchmark.clients import PROTOCOLS, measure_clients
-from benchmark.copies import measure_copies
+from benchmark.copies import COPY_ROWS, measure_copies
 from benchmark.kernel import kernel, measure_kernel
 from benchmark.large import measure_large
 from benchmark.memif import measure_batches, measure_big, measure_latency, measure_peak, measure_workers
@@ -112,14 +112,18 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--node-build", metavar="BUILD", help="for clients and moves: take godwitd from there, to compare releases")
     parser.add_argument("--protocols", type=lambda text: text.split(","), default=list(PROTOCOLS),
                         help=f"of the part clients ({','.join(PROTOCOLS)})")
-    moves = parser.add_argument_group("of the part moves")
-    moves.add_argument("--rows", type=lambda text: list(ROWS) if text == "all" else text.split(","), default=[],
-                       help=f"all, or some of {', '.join(ROWS)} (those that do not end in -v100)")
+    moves = parser.add_argument_group("of the parts moves and copies")
+    rows = [*ROWS, *COPY_ROWS]
+    moves.add_argument("--rows", type=lambda text: rows if text == "all" else text.split(","), default=[],
+                       help=f"all, or some of {', '.join(rows)} (all but kernel-v100, valkey-v100 and redis-v100)")
+    moves.add_argument("--fewer-keys", type=int, default=1, metavar="N", help="divide the keys by N, to try the rows out")
     moves.add_argument("--set", type=option, action="append", default=[], metavar="KEY=VALUE", help="an option of both nodes")
     moves.add_argument("--generator", default="", metavar="OPTIONS", help="more for godwit-bench: --generator='--round-trip 500us'")
     args = parser.parse_args()
-    if unknown := [row for row in args.rows if row not in ROWS]:
-        parser.error(f"--rows: there is no row '{unknown[0]}'; there are {', '.join(ROWS)}")
+    if unknown := [row for row in args.rows if row not in rows]:
+        parser.error(f"--rows: there is no row '{unknown[0]}'; there are {', '.join(rows)}")
+    if not 1 <= args.fewer_keys <= 1000:
+        parser.error("--fewer-keys: give a number from 1 to 1000")
     if unknown := [name for name in args.protocols if name not in PROTOCOLS]:
         parser.error(f"--protocols: there is no protocol '{unknown[0]}'; there are {', '.join(PROTOCOLS)}")
     if unknown := [part for part in args.only.split(",") if part not in PARTS]:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Two ordinary nodes and their generator, over memif or through the kernel, ready for rounds."""
+"""Ordinary nodes and their generator, over memif or through the kernel, ready for rounds."""
 import contextlib
 import dataclasses
 import os
@@ -8,14 +8,15 @@ import tempfile
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager
 
-from benchmark.layout import Layout, on_cpus
+from benchmark.layout import Layout, choose_layout, on_cpus
 from benchmark.move_round import Data, GodwitRounds
-from benchmark.pair import NAMES, Pair, pair
-from benchmark.process import output_of
+from benchmark.pair import ALL_NAMES, BUS_PORT, NAMES, PARTITIONS, Pair, pair
+from benchmark.process import Server, output_of, program_of
 from benchmark.steps import stepped_load
 
 WITH_WRITES, ONLY_GETS = "get=95,set=5", "get=1"
 MEMORY = "1G"
+BUS_NEAR, BUS_FAR = "10.78.0.1", "10.78.0.2"  # the ends of a delay line
 SESSIONS, SESSIONS_BATCHED = 4, 32  # a node remembers the replies of only about 30 batches with writes in each
 # libgodwit's times. A request that could not be sent within its time-out has failed.
 LIKE_LIBGODWIT = ["--follow-map", "--repeat-after", "20ms", "--timeout", "1s", "--late-limit", "1s"]
@@ -56,9 +57,9 @@ class Rig:
     wrong: int = 0
     overdue: int = 0
 
-    def idle_mode(self) -> str:
+    def idle_mode(self, layout: Layout) -> str:
         """Nodes of older releases cannot yield."""
-        if not self.layout.takes_turns:
+        if not layout.takes_turns:
             return "spin"
         return "yield" if "or yield" in output_of([str(self.node_build / "godwitd"), "--help-config"]) else "adaptive"
 
@@ -68,6 +69,8 @@ class Rig:
                      data.value_size, "--ops", data.ops, *LIKE_LIBGODWIT, *options, *self.generator_options]
         with stepped_load(generator, folder, data.keys) as load:
             rounds = GodwitRounds(nodes, load, data, self.seconds)
+            if len(nodes.nodes) > len(NAMES):
+                nodes.set_copies(2)
             rounds.warm_up()
             yield rounds
         self.failed += load.failed
@@ -75,18 +78,35 @@ class Rig:
         self.overdue += load.overdue
 
     @contextlib.contextmanager
-    def memif(self, data: Data, mix: str = WITH_WRITES) -> Iterator[GodwitRounds]:
-        """Each thread is where the layout says; the generator is the switch."""
-        layout = self.layout
-        with scratch() as folder, on_cpu(layout.script):
+    def bus(self, folder: pathlib.Path, count: int, round_trip_us: int | None) -> Iterator[list[dict[str, object]]]:
+        """Options by node, for a bus through tests/bench/delay_line.c. None: it is on loopback."""
+        if round_trip_us is None:
+            yield [{}] * count
+            return
+        argv = [program_of(self.build, "delay_line"), "delay", str(round_trip_us // 2)]
+        with Server(folder / "delay.log", argv, lambda log: "ready" in log):
+            ip(f"address add {BUS_NEAR} peer {BUS_FAR} dev delay", "link set delay mtu 65535 txqueuelen 4096 up")
+            yield [{"cluster.listen": f"{BUS_NEAR}:{BUS_PORT + number}", "cluster.advertise": f"{BUS_FAR}:{BUS_PORT + number}",
+                    **({"cluster.join": f"{BUS_FAR}:{BUS_PORT}"} if number else {})} for number in range(count)]
+
+    @contextlib.contextmanager
+    def memif(self, data: Data, mix: str = WITH_WRITES, copies: int = 1, partitions: int = PARTITIONS,
+              round_trip_us: int | None = None) -> Iterator[GodwitRounds]:
+        """Each thread is where the layout says; the generator is the switch. With two copies there are three nodes.
+
+        A round trip, also one of 0, is that of the data network and of the bus.
+        """
+        names = ALL_NAMES[:copies + 1]
+        layout = self.layout if copies == 1 else choose_layout(self.layout.cpus, len(names))
+        with scratch() as folder, on_cpu(layout.script), self.bus(folder, len(names), round_trip_us) as buses:
             options = [{"data.port.kind": "memif", "data.port.device": folder / f"{name}.sock", "data.address": f"10.77.0.{11 + number}/24",
-                        "data.idle": self.idle_mode(), "data.cores": layout.workers[number], "storage.memory": MEMORY,
-                        **self.node_options} for number, name in enumerate(NAMES)]
+                        "data.idle": self.idle_mode(layout), "data.cores": layout.workers[number], "storage.memory": MEMORY,
+                        **buses[number], **self.node_options} for number, name in enumerate(names)]
             inside = [on_cpus([worker, *control]) for worker, control in zip(layout.workers, layout.controls)]
-            asks = ["--port", "memif:" + ",".join(f"{folder}/{name}.sock" for name in NAMES), "--server", "10.77.0.11", "--mix",
+            asks = ["--port", "memif:" + ",".join(f"{folder}/{name}.sock" for name in names), "--server", "10.77.0.11", "--mix",
                     mix, "--sessions", SESSIONS_BATCHED if data.ops > 1 else SESSIONS, "--cpus", layout.generator,
-                    *(["--take-turns"] if layout.takes_turns else [])]
-            with pair(self.node_build, folder, options, inside) as nodes, \
+                    *(["--take-turns"] if layout.takes_turns else []), *(["--round-trip", f"{round_trip_us}us"] if round_trip_us else [])]
+            with pair(self.node_build, folder, options, inside, partitions) as nodes, \
                     self.rounds(nodes, folder, data, [layout.script], *asks) as rounds:
                 yield rounds
 

@@ -7,7 +7,7 @@ import time
 from collections.abc import Mapping, Sequence
 from typing import Any, Protocol
 
-from benchmark.pair import PARTITIONS, Moved, Pair
+from benchmark.pair import Moved, Pair
 from benchmark.steps import Load
 
 WARMUP_S, WARMUP_RATE = 0.2, 1000
@@ -15,6 +15,7 @@ PEAK_S = 0.5
 CALM_S = 1.1  # a node may hold moves back for a second after the last request
 BEFORE_SHARE = 0.5  # of the time of the moves
 SLICE_SECONDS = "godwit_move_slice_seconds_sum"
+ATTEMPTS = "godwit_migrations_out_started_total"
 
 Figures = dict[str, Any]
 
@@ -121,7 +122,9 @@ class Rounds:
     def compare(self, rate: float, before_s: float | None = None) -> Figures:
         """The same, right after moves without requests."""
         idle = self.idle()
-        found = self.beside(rate, before_s)
+        return self.set_against(idle, self.beside(rate, before_s))
+
+    def set_against(self, idle: Speed, found: Figures) -> Figures:
         return {**found, "idle_mb_per_s": self.mb(idle.keys_per_s), "idle_keys_per_s": idle.keys_per_s,
                 "idle_slice_share": idle.slice_share, "speed_ratio": found["keys_per_s"] / idle.keys_per_s}
 
@@ -143,13 +146,21 @@ class GodwitRounds(Rounds):
     def peak(self) -> float:
         """The lower of two, for a move passes through both: with all partitions on one node, and with half on each."""
         together = self.closed_loop()
-        self.cluster.move(self.cluster.target, range(PARTITIONS // 2))
+        self.cluster.move(self.cluster.target, range(self.cluster.partitions // 2))
         self.cluster.settle()
         return min(together, self.closed_loop())
 
     def at_half_peak(self) -> Figures:
         peak = self.peak()
         return {"peak_per_s": peak, **self.compare(peak / 2)}
+
+    def with_attempts(self) -> Figures:
+        """The same, and the attempts of a move beside the requests, on average."""
+        peak = self.peak()
+        idle = self.idle()
+        moved, begun = self.cluster.moved, self.cluster.metrics()[ATTEMPTS]
+        found = self.set_against(idle, self.beside(peak / 2))
+        return {"peak_per_s": peak, **found, "attempts": (self.cluster.metrics()[ATTEMPTS] - begun) / (self.cluster.moved - moved)}
 
     def near_peak(self) -> Figures:
         """At 80 % of the peak, with the requests that failed meanwhile."""

@@ -15,6 +15,7 @@ from benchmark.run import Run
 from benchmark.timeline import through_a_move
 
 DATA = {"v1000": Data(1000, 400_000), "v100": Data(100, 1_000_000), "v32x16": Data(32, 1_000_000, ops=16)}
+HALF_WRITES, HOT_PARTITIONS = "get=1,set=1", 2
 KERNEL_DATA = "v1000", "v100"
 PLOTTED = "v1000"
 KERNEL_RATE, FEW_RATE = 30_000, 200
@@ -25,6 +26,7 @@ KERNEL_BEFORE_S, FEW_BEFORE_S = 0.5, 0.2
 REDIS_ROUNDS_MAX = 3
 
 BYPASS = "Without the kernel (memif), 5 % writes, half of the peak"
+WRITES = f"Without the kernel, 50 % writes, half of the peak; all of {HOT_PARTITIONS} partitions move at once"
 KERNEL = f"Requests pass through the kernel: {KERNEL_RATE:,} GETs a second; 5 % writes at 80 % of the peak"
 FEW = f"{FEW_RATE} GETs a second, values of 100 bytes; on socket ports unless the row names another kind"
 
@@ -34,7 +36,7 @@ COLUMNS = {"peak_per_s": ("peak/s", ",.0f"), "requests_per_s": ("requests/s", ",
            "p99_before_us": ("p99 before", ",.0f"), "p99_during_us": ("during", ",.0f"), "p99_9_before_us": ("p99.9 before", ",.0f"),
            "p99_9_during_us": ("during", ",.0f"), "slice_p99_9_us": ("slice p99.9", ",.1f"), "parked_median_us": ("parked p50", ",.0f"),
            "idle_slice_share": ("slices idle", ".2f"), "slice_share": ("loaded", ".2f"),
-           "not_owner_ops": ("NOT_OWNER", ",.0f"), "retry_ops": ("RETRY", ",.0f")}
+           "not_owner_ops": ("NOT_OWNER", ",.0f"), "retry_ops": ("RETRY", ",.0f"), "attempts": ("attempts", ".2f")}
 WIDTH_MIN, NAME_WIDTH = 9, 24
 
 
@@ -49,14 +51,27 @@ def print_row(name: str, row: Figures) -> None:
     print(f"  {name:{NAME_WIDTH - 2}s}{' '.join(cells)}{''.join(notes)}", flush=True)
 
 
+def rig_of(run: Run) -> Rig:
+    return Rig(run.build, run.node_build, choose_layout(run.cpus), run.seconds_given or (SECONDS_QUICK if run.quick else SECONDS),
+               run.node_options, shlex.split(run.generator_options))
+
+
+def data_of(run: Run, name: str) -> Data:
+    return DATA[name].smaller((2 if run.quick else 1) * run.fewer_keys)
+
+
+def judge(run: Run, part: str, rig: Rig) -> None:
+    if rig.failed or rig.wrong:
+        run.invalid.append({"options": [part], "reasons": [f"{rig.failed} requests failed, {rig.wrong} values were wrong"]})
+
+
 class Moves:
     def __init__(self, run: Run) -> None:
         self.run = run
-        self.rig = Rig(run.build, run.node_build, choose_layout(run.cpus), run.seconds_given or (SECONDS_QUICK if run.quick else SECONDS),
-                       run.node_options, shlex.split(run.generator_options))
-        self.data = {name: data.smaller(2 if run.quick else 1) for name, data in DATA.items()}
+        self.rig = rig_of(run)
+        self.data = {name: data_of(run, name) for name in DATA}
         self.found: Figures = {}
-        self.tables: dict[str, dict[str, Figures]] = {BYPASS: {}, KERNEL: {}, FEW: {}}
+        self.tables: dict[str, dict[str, Figures]] = {BYPASS: {}, WRITES: {}, KERNEL: {}, FEW: {}}
 
     def repeat(self, table: str, name: str, measure: Callable[[], Figures], rounds_max: int | None = None) -> Figures:
         found = []
@@ -71,14 +86,19 @@ class Moves:
         print_row(f"{name} at 80 %", row)
         return row
 
-    def bypass(self, name: str) -> None:
+    def bypass(self, name: str, copies: int = 1) -> None:
         data = self.data[name]
-        with self.rig.memif(data) as rounds:
+        name = name if copies == 1 else f"two-{name}"
+        with self.rig.memif(data, copies=copies) as rounds:
             row = self.repeat(BYPASS, name, rounds.at_half_peak)
             if name == PLOTTED:
                 self.run.others["move_timeline"] = through_a_move(rounds, rounds.peak() / 2)
             self.found[name] = {"value_size": data.value_size, "keys": data.keys, "ops_per_datagram": data.ops, **row,
                                 "at_80": self.near_peak(BYPASS, name, rounds)}
+
+    def writes(self) -> None:
+        with self.rig.memif(self.data["v1000"], HALF_WRITES, partitions=HOT_PARTITIONS) as rounds:
+            self.found["writes"] = self.repeat(WRITES, "writes", rounds.with_attempts)
 
     def through_kernel(self, name: str) -> Figures:
         found: Figures = self.found.setdefault("kernel", {}).setdefault(name, {})
@@ -142,6 +162,8 @@ class Moves:
 
 # Servers that are compared come one after the other, so that they meet the same pace of the machine.
 ROWS: dict[str, Callable[[Moves], None]] = {name: partial(Moves.bypass, name=name) for name in DATA}
+ROWS |= {f"two-{name}": partial(Moves.bypass, name=name, copies=2) for name in DATA}
+ROWS["writes"] = Moves.writes
 for each in KERNEL_DATA:
     ROWS[f"kernel-{each}"] = partial(Moves.kernel, name=each)
     ROWS[f"valkey-{each}"] = partial(Moves.other, kind=Valkey, name=each)
@@ -149,17 +171,19 @@ for each in KERNEL_DATA:
 ROWS["kernel-80"] = Moves.kernel_near_peak
 ROWS |= {f"jobs-{count}": partial(Moves.jobs, count=count) for count in JOBS}
 ROWS |= {f"port-{kind}": partial(Moves.port, kind=kind) for kind in PORT_KINDS}
-DEFAULT_ROWS = [name for name in ROWS if not name.endswith("-v100")]
+DEFAULT_ROWS = [name for name in ROWS if name not in ("kernel-v100", "valkey-v100", "redis-v100")]
 
 
 def measure_moves(run: Run) -> None:
+    rows = [name for name in run.rows or DEFAULT_ROWS if name in ROWS]
+    if not rows:
+        return
     run.need_network()
     moves = Moves(run)
     print_heading(f"moves; over memif, {moves.rig.layout}")
-    for name in run.rows or DEFAULT_ROWS:
+    for name in rows:
         ROWS[name](moves)
     run.others["moves"] = moves.conclude()
     if "move_timeline" in run.others:
         draw({"move_timeline": run.others["move_timeline"]}, run.plots)
-    if moves.rig.failed or moves.rig.wrong:
-        run.invalid.append({"options": ["moves"], "reasons": [f"{moves.rig.failed} requests failed, {moves.rig.wrong} values were wrong"]})
+    judge(run, "moves", moves.rig)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Two nodes with an encrypted bus on loopback, and moves of partitions between them. Needs a network namespace of its own."""
+"""Two or three nodes with an encrypted bus on loopback, and moves of partitions between them. Needs a network namespace of its own."""
 import collections
 import contextlib
 import dataclasses
@@ -9,11 +9,13 @@ import re
 import socket
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from typing import Any
 
 from benchmark.process import Failed, Server, output_of, wait_until
 from benchmark.servers import godwitd
 
 NAMES = "a", "b"
+ALL_NAMES = *NAMES, "c"
 PARTITIONS = 16
 ADMIN_PORT, BUS_PORT = 7791, 7901  # of the first node
 POLL_S = 0.003
@@ -26,7 +28,7 @@ class Node:
 
     def __init__(self, name: str, server: Server) -> None:
         self.name, self.server = name, server
-        self.port = ADMIN_PORT + NAMES.index(name)
+        self.port = ADMIN_PORT + ALL_NAMES.index(name)
         self.connection: socket.socket | None = None
 
     def close(self) -> None:
@@ -63,9 +65,13 @@ class Node:
             raise Failed(f"node {self.name} answers {path} with {status}: {body.decode()}")
         return body.decode()
 
+    def partitions(self) -> list[dict[str, Any]]:
+        found: list[dict[str, Any]] = json.loads(self.get("/v1/partitions"))["partitions"]
+        return found
+
     def owned(self, by: str = "") -> set[int]:
         """Its partitions or those of another node, as it sees it."""
-        return {each["partition"] for each in json.loads(self.get("/v1/partitions"))["partitions"] if each["owner"] == (by or self.name)}
+        return {each["partition"] for each in self.partitions() if each["owner"] == (by or self.name)}
 
     def begins_to_take(self, partition: int) -> bool:
         """False while it has as many jobs as it may, or the last move of this partition has not ended."""
@@ -90,34 +96,42 @@ def repeat_for(seconds: float, move: Callable[[], Moved]) -> Moved:
 
 
 class Pair:
-    def __init__(self, nodes: Iterable[Node]) -> None:
+    def __init__(self, nodes: Iterable[Node], partitions: int = PARTITIONS) -> None:
+        self.partitions = partitions
+        self.moved = 0  # partitions, ever
         self.nodes = {node.name: node for node in nodes}
         self.target = NAMES[1]  # of move_all()
 
-    def move(self, to: str, partitions: Iterable[int] = range(PARTITIONS), poll_s: float = POLL_S,
+    def move(self, to: str, partitions: Iterable[int] | None = None, poll_s: float = POLL_S,
              goes_on: Callable[[], bool] = lambda: True) -> Moved:
-        """Until the node owns these partitions. It gets the next one as soon as it has a free job: the refusal is the poll.
+        """Until the node owns these partitions, or all."""
+        return self.move_each({to: range(self.partitions) if partitions is None else partitions}, poll_s, goes_on)
+
+    def move_each(self, wanted: Mapping[str, Iterable[int]], poll_s: float, goes_on: Callable[[], bool]) -> Moved:
+        """A node gets its next partition as soon as it has a free job: the refusal is the poll.
 
         goes_on() is asked at each poll; after False no more moves begin.
         """
-        node = self.nodes[to]
-        left = sorted(set(partitions) - node.owned())
-        begun: set[int] = set()
+        left = {self.nodes[to]: sorted(set(partitions) - self.nodes[to].owned()) for to, partitions in wanted.items()}
+        begun: dict[Node, set[int]] = {node: set() for node in left}
         start = time.monotonic()
-        while left or not begun <= node.owned():
-            while left and node.begins_to_take(left[0]):
-                begun.add(left.pop(0))
-            if time.monotonic() - start > MOVE_S_MAX:
-                raise Failed(f"partitions do not move to {to}, {len(left)} have not begun:\n{node.get('/v1/migrations')}")
+        while any(left.values()) or not all(partitions <= node.owned() for node, partitions in begun.items()):
+            for node, partitions in left.items():
+                while partitions and node.begins_to_take(partitions[0]):
+                    begun[node].add(partitions.pop(0))
+                if time.monotonic() - start > MOVE_S_MAX and (partitions or not begun[node] <= node.owned()):
+                    raise Failed(f"partitions do not move to {node.name}, {len(partitions)} have not begun:\n{node.get('/v1/migrations')}")
             time.sleep(poll_s)
             if not goes_on():
-                left = []
-        return Moved(len(begun) / PARTITIONS, time.monotonic() - start)
+                left = {node: [] for node in left}
+        count = sum(map(len, begun.values()))
+        self.moved += count
+        return Moved(count / self.partitions, time.monotonic() - start)
 
     def move_all(self, goes_on: Callable[[], bool] = lambda: True) -> Moved:
         """To one node, the next time back to the other."""
         moved = self.move(self.target, goes_on=goes_on)
-        if len(self.nodes[self.target].owned()) == PARTITIONS:
+        if len(self.nodes[self.target].owned()) == self.partitions:
             self.target = NAMES[1 - NAMES.index(self.target)]
         return moved
 
@@ -127,7 +141,7 @@ class Pair:
         return repeat_for(seconds, lambda: self.move_all(lambda: time.monotonic() < end))
 
     def metrics(self) -> dict[str, float]:
-        """Sums over both nodes, by name with labels."""
+        """Sums over all nodes, by name with labels."""
         sums: dict[str, float] = collections.defaultdict(float)
         for node in self.nodes.values():
             for line in node.get("/metrics").splitlines():
@@ -141,23 +155,60 @@ class Pair:
         wait_until("the moves to end",
                    lambda: not any(value for name, value in self.metrics().items() if name.startswith("godwit_migrations{")))
 
+    def has_copies(self, copies: int) -> bool:
+        return all(len(each["backups"]) == copies - 1 for each in self.nodes[NAMES[0]].partitions())
+
+    def set_copies(self, copies: int) -> None:
+        """Until each partition has so many."""
+        status, body = self.nodes[NAMES[0]].request("/v1/cluster/copies", {"copies": copies})
+        if status >= 300:
+            raise Failed(f"the cluster does not take {copies} copies: {body.decode()}")
+        wait_until(f"{copies} copies of each partition", lambda: self.has_copies(copies), MOVE_S_MAX, POLL_S)
+
+
+class Trio(Pair):
+    """With two copies. A move to the backup would carry no items, so each partition moves to the node that has no copy of it."""
+
+    def move_all(self, goes_on: Callable[[], bool] = lambda: True) -> Moved:
+        wanted = collections.defaultdict(list)
+        for each in self.placed():
+            (stranger,) = set(self.nodes) - {each["owner"], *each["backups"]}
+            wanted[stranger].append(each["partition"])
+        return self.move_each(wanted, POLL_S, goes_on)
+
+    def placed(self) -> list[dict[str, Any]]:
+        """The partitions, once all nodes see the same owner and the same single backup of each."""
+        seen: list[list[dict[str, Any]]] = []
+
+        def agree() -> bool:
+            seen[:] = [node.partitions() for node in self.nodes.values()]
+            places = [[(each["owner"], *each["backups"]) for each in view] for view in seen]
+            return all(len(place) == 2 for place in places[0]) and all(view == places[0] for view in places)
+
+        wait_until("two copies of each partition", agree, MOVE_S_MAX, POLL_S)
+        return seen[0]
+
+    def settle(self) -> None:
+        self.placed()
+        super().settle()
+
 
 @contextlib.contextmanager
 def pair(build: pathlib.Path, folder: pathlib.Path, options: Sequence[Mapping[str, object]],
-         inside: Sequence[Sequence[str]] = ((), ())) -> Iterator[Pair]:
-    """The first node owns all partitions. 'options' and 'inside', the command that runs it elsewhere, are by node."""
+         inside: Sequence[Sequence[str]] = ((), ()), partitions: int = PARTITIONS) -> Iterator[Pair]:
+    """The first node owns all partitions. 'options' and 'inside', the command that runs it elsewhere, are by node. Three are a Trio."""
     (folder / "key").write_text(output_of([str(build / "godwitctl"), "cluster", "key"]))
-    common = {"storage.partitions": PARTITIONS, "cluster.name": "bench", "cluster.key_file": folder / "key",
+    common = {"storage.partitions": partitions, "cluster.name": "bench", "cluster.key_file": folder / "key",
               "cluster.auto_rebalance": "off", "cluster.handover_ms": 0}
     with contextlib.ExitStack() as stack:
         nodes = []
-        for number, name in enumerate(NAMES):
+        for number, name in enumerate(ALL_NAMES[:len(options)]):
             (folder / name).mkdir()
             enters = {"cluster.join": f"127.0.0.1:{BUS_PORT}"} if number else {"cluster.bootstrap": "on"}
             server = stack.enter_context(godwitd(folder / name, build, {
                 **common, **enters, "node.name": name, "admin.listen": f"127.0.0.1:{ADMIN_PORT + number}",
                 "cluster.listen": f"127.0.0.1:{BUS_PORT + number}", **options[number]}, inside[number]))
             nodes.append(stack.enter_context(contextlib.closing(Node(name, server))))
-        wait_until("the second node to receive the partition map",
-                   lambda: len(nodes[1].owned(by=NAMES[0])) == PARTITIONS)
-        yield Pair(nodes)
+        wait_until("the other nodes to receive the partition map",
+                   lambda: all(len(node.owned(by=NAMES[0])) == partitions for node in nodes))
+        yield (Pair if len(nodes) == len(NAMES) else Trio)(nodes, partitions)

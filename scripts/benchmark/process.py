@@ -143,6 +143,14 @@ def output_of(argv: Sequence[str], environment: dict[str, str] | None = None) ->
     return done.stdout
 
 
+def program_of(build: pathlib.Path, name: str) -> str:
+    """One of tests/bench."""
+    path = build / "tests/bench" / name
+    if not path.exists():
+        raise Failed(f"there is no {path}: run `make {path}`")
+    return str(path)
+
+
 def generator_result(argv: Sequence[str], path: pathlib.Path) -> dict[str, Any]:
     """Runs godwit-bench; its JSON, of a run whose result is valid or not."""
     done = subprocess.run([*argv, "--quiet", "--json", str(path)], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,

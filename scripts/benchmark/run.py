@@ -32,6 +32,7 @@ class Run:
         self.seconds: float = args.seconds or (1 if args.quick else 3)
         self.seconds_given: float | None = args.seconds
         self.rows: list[str] = args.rows
+        self.fewer_keys: int = args.fewer_keys
         self.protocols: list[str] = args.protocols
         self.node_build = pathlib.Path(args.node_build or args.build)
         self.node_options: dict[str, str] = dict(args.set)

@@ -3,7 +3,7 @@
 .PHONY: bench bench-quick bench-stages bench-sharing
 
 # These know neither DPDK nor the node.
-BENCH_TOOLS := $(BUILD)/tests/bench/bench_pace $(BUILD)/tests/bench/memcached_load
+BENCH_TOOLS := $(BUILD)/tests/bench/bench_pace $(BUILD)/tests/bench/memcached_load $(BUILD)/tests/bench/delay_line
 
 $(BENCH_TOOLS): $(BUILD)/tests/bench/%: tests/bench/%.c
 	@mkdir -p $(@D)
@@ -45,7 +45,14 @@ $(BUILD)/tests/bench/bench_sharing: $(BUILD)/obj/tests/bench/bench_sharing.o $(B
 	$(Q)$(LINK) -Wl,--wrap=port_datagrams_receive,--wrap=port_datagrams_transmit,--wrap=port_datagrams_take_refused \
 		-o $@ $^ -lcunit $(LIBS_SERVER)
 
-BENCH_PROGRAMS := $(BENCH_TOOLS) $(BUILD)/tests/bench/bench_stages $(BUILD)/tests/bench/bench_table $(BUILD)/tests/bench/redis_load
+$(BUILD)/tests/bench/bench_copies: $(BUILD)/obj/tests/bench/bench_copies.o $(BUILD)/obj/tests/unit/unit_node.o \
+		$(LIB_DATAPLANE) $(LIB_STORAGE)
+	@mkdir -p $(@D)
+	$(call say,LINK,$@)
+	$(Q)$(LINK) -o $@ $^ -lcunit $(LIBS_SERVER)
+
+BENCH_PROGRAMS := $(BENCH_TOOLS) $(BUILD)/tests/bench/bench_copies \
+	$(BUILD)/tests/bench/bench_stages $(BUILD)/tests/bench/bench_table $(BUILD)/tests/bench/redis_load
 BENCH = scripts/install-deps bench && $(MAKE) all $(BENCH_PROGRAMS) && scripts/bench --build $(BUILD)
 
 bench: ## measure a node beside the echo ceiling of this machine, memcached and Redis (root; BENCH_QUICK=1: two short rounds)
