@@ -173,10 +173,11 @@ static enum status write_one(struct shard *shard, struct shard_batch *batch, uin
 uint32_t shard_copy_writes(struct shard *shard, const struct copied_write *writes, uint32_t count,
 			   enum status *status)
 {
-	struct shard_batch batch = { .count = count };
+	struct shard_batch batch; /* too large to be cleared for a few writes */
 	uint32_t done = 0;
 
 	assert(count <= SHARD_BATCH_MAX);
+	batch.count = count;
 	for (uint32_t i = 0; i < count; i++)
 		batch.keys[i] = shard_key_of_record(shard, shard->by_number[writes[i].partition],
 						    &writes[i].record);

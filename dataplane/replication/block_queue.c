@@ -69,7 +69,8 @@ void block_pool_free(struct block_pool *pool)
 	free_blocks(pool->fresh);
 }
 
-static void borrow(struct block_queue *queue, struct block_pool *pool)
+/* False: the pool has none now. */
+static bool has_block(struct block_pool *pool)
 {
 	struct block_stack fresh = { .top = __atomic_load_n(&pool->fresh, __ATOMIC_ACQUIRE) };
 	uint32_t wanted = RTE_MIN(2 * pool->lent + POOL_AHEAD, pool->count_max);
@@ -80,11 +81,7 @@ static void borrow(struct block_queue *queue, struct block_pool *pool)
 		__atomic_store_n(&pool->fresh, NULL, __ATOMIC_RELEASE);
 	while (fresh.top)
 		push(&pool->free, take(&fresh));
-	if (!pool->free.top)
-		return;
-	push(&queue->free, take(&pool->free));
-	queue->count++;
-	pool->lent++;
+	return pool->free.top;
 }
 
 /* The oldest block may be nearly empty. */
@@ -96,9 +93,10 @@ static uint64_t capacity(const struct block_queue *queue)
 /* What is free of its own it keeps, however much it holds: its user may count on that room. */
 uint64_t block_queue_fit(struct block_queue *queue, struct block_pool *pool, uint64_t size)
 {
-	for (uint32_t before = 0; pool && before != queue->count && capacity(queue) < size;) {
-		before = queue->count;
-		borrow(queue, pool);
+	while (pool && capacity(queue) < size && has_block(pool)) {
+		push(&queue->free, take(&pool->free));
+		queue->count++;
+		pool->lent++;
 	}
 	while (pool && queue->free.count >= queue->own && capacity(queue) >= size + queue->usable) {
 		push(&pool->free, take(&queue->free));

@@ -605,6 +605,22 @@ static bool take_answer(struct copy_apply *apply, uint16_t partition,
 	return true;
 }
 
+static bool take_put_answered(struct copy_apply *apply, uint16_t partition,
+			      const struct wire_copy_record *record)
+{
+	struct wire_copy_record part = *record;
+
+	if (record->value_size < WIRE_COPY_TAG_SIZE || record->flags != 0) {
+		give_up(apply, partition, WIRE_REFUSED_MALFORMED);
+		return true;
+	}
+	part.value_size = (uint16_t)(part.value_size - WIRE_COPY_TAG_SIZE);
+	take_put(apply, partition, &part); /* it waits only for a value in pieces */
+	part.value += part.value_size;
+	part.value_size = WIRE_COPY_TAG_SIZE;
+	return apply->taken[partition].is_refused || take_answer(apply, partition, &part);
+}
+
 static bool take_recalled(struct copy_apply *apply, uint16_t partition,
 			  const struct wire_copy_record *record)
 {
@@ -633,6 +649,8 @@ static bool take_record(struct copy_apply *apply, uint16_t partition,
 	case WIRE_COPY_PUT:
 	case WIRE_COPY_PUT_STAMPED:
 		return take_put(apply, partition, record);
+	case WIRE_COPY_PUT_ANSWERED:
+		return take_put_answered(apply, partition, record);
 	case WIRE_COPY_TOUCH:
 		return take_keyed(apply, partition, COPIED_TOUCH, record);
 	case WIRE_COPY_REMOVE:
@@ -788,7 +806,7 @@ void copy_apply_answer(struct copy_apply *apply, struct copy_source *source,
 	copied->number = source->number;
 	copied->lane = source->lane;
 	copied->flags = (source->has_gap ? WIRE_COPIED_GAP : 0) |
-			(source->has_double ? WIRE_COPIED_DOUBLE : 0);
+			(source->has_double ? WIRE_COPIED_DOUBLE : 0) | WIRE_COPIED_JOINS;
 	if (shard_evicts(apply->shard))
 		copied->flags |= WIRE_COPIED_EVICTS;
 	source->has_double = false;

@@ -34,6 +34,7 @@ struct kept {
 
 /* Numbers: acked < next <= closed + 1, and next <= sent_max + 1. The queue begins with number acked + 1, and the open COPY is its last. */
 struct copy_lane {
+	struct copy_lane_stats stats; /* first */
 	struct block_queue queue;
 	struct block_pool *pool;
 	uint64_t own_size;     /* bytes */
@@ -50,15 +51,14 @@ struct copy_lane {
 
 	/* Bytes. */
 	uint64_t wanted;  /* by the round trip */
-	uint64_t limit;   /* as much of that as it has */
 	uint64_t used;    /* by closed COPYs */
-	uint64_t backlog; /* of those and the open one */
 	uint64_t carried; /* acknowledged since 'measured_ms' */
 	uint64_t measured_ms;
 	bool is_short; /* of memory for 'wanted' and 'backlog' */
 
 	uint32_t size;          /* bytes of the open COPY; 0 = none is open */
 	uint32_t section_at;    /* in it; 0 = none yet */
+	uint32_t record_at;     /* the last of that section */
 	struct copy_name name;  /* of the section */
 	uint16_t record_count;  /* likewise */
 	uint32_t section_count; /* of the open COPY */
@@ -67,8 +67,7 @@ struct copy_lane {
 	uint64_t gap_at;      /* all from this number on was sent again because of a gap */
 	uint64_t progress_ms; /* since then the same COPY is the next to be acknowledged */
 	bool is_unheard;
-	bool wants_use;
-	struct copy_lane_stats stats;
+	uint8_t flags; /* of the last COPIED */
 };
 
 /* Bytes in the queue, of a COPY with a payload of 'size'. */
@@ -118,12 +117,12 @@ void copy_lane_set_pool(struct copy_lane *lane, struct block_pool *pool)
 
 static void fit(struct copy_lane *lane)
 {
-	uint64_t size = block_queue_fit(&lane->queue, lane->pool, lane->wanted + lane->backlog);
+	uint64_t backlog = lane->stats.backlog;
+	uint64_t size = block_queue_fit(&lane->queue, lane->pool, lane->wanted + backlog);
 
-	lane->is_short = size < lane->wanted + lane->backlog;
-	lane->limit = lane->wanted;
-	if (lane->is_short)
-		lane->limit = RTE_MAX(size, lane->own_size + lane->backlog) - lane->backlog;
+	lane->is_short = size < lane->wanted + backlog;
+	lane->stats.limit =
+		lane->is_short ? RTE_MAX(size, lane->own_size + backlog) - backlog : lane->wanted;
 }
 
 void copy_lane_begin(struct copy_lane *lane, uint32_t id, uint32_t other_size_max)
@@ -133,6 +132,7 @@ void copy_lane_begin(struct copy_lane *lane, uint32_t id, uint32_t other_size_ma
 	while (oldest(lane))
 		block_queue_pop(&lane->queue);
 	memset((uint8_t *)lane + constant, 0, sizeof(*lane) - constant);
+	lane->stats = (struct copy_lane_stats){ .done = UINT64_MAX };
 	lane->id = id;
 	lane->payload_size_max = other_size_max != 0 && other_size_max < lane->own_size_max
 					 ? other_size_max
@@ -155,7 +155,7 @@ static uint32_t room_of(const struct copy_lane *lane, uint64_t left)
 
 uint32_t copy_lane_room(const struct copy_lane *lane)
 {
-	uint64_t limit = lane->limit + lane->backlog, used = lane->used + lane->size;
+	uint64_t limit = lane->stats.limit + lane->stats.backlog, used = lane->used + lane->size;
 
 	return used < limit ? room_of(lane, RTE_MIN(limit - used, block_queue_room(&lane->queue)))
 			    : 0;
@@ -163,17 +163,7 @@ uint32_t copy_lane_room(const struct copy_lane *lane)
 
 uint32_t copy_lane_room_max(const struct copy_lane *lane)
 {
-	return room_of(lane, lane->limit);
-}
-
-uint64_t copy_lane_size(const struct copy_lane *lane)
-{
-	return lane->limit;
-}
-
-uint64_t copy_lane_backlog(const struct copy_lane *lane)
-{
-	return lane->backlog;
+	return room_of(lane, lane->stats.limit);
 }
 
 bool copy_lane_is_cramped(const struct copy_lane *lane, uint32_t share)
@@ -204,6 +194,7 @@ static bool open_copy(struct copy_lane *lane, uint64_t turn)
 	if (!copy)
 		return false;
 	copy->turn = turn;
+	lane->stats.done = oldest(lane)->turn - 1;
 	copy->backlog = 0;
 	copy->is_repeated = false;
 	lane->size = FIRST_SECTION;
@@ -255,8 +246,8 @@ static bool fits(const struct copy_lane *lane, struct copy_name name, uint32_t s
 }
 
 /* A record that fits a datagram. */
-static bool put_whole(struct copy_lane *lane, struct copy_name name,
-		      const struct wire_copy_record *record, uint64_t turn)
+static __rte_always_inline bool put_whole(struct copy_lane *lane, struct copy_name name,
+					  const struct wire_copy_record *record, uint64_t turn)
 {
 	uint32_t size = (uint32_t)wire_copy_record_size(record);
 
@@ -267,6 +258,7 @@ static bool put_whole(struct copy_lane *lane, struct copy_name name,
 	if (!goes_on(lane, name))
 		begin_section(lane, name);
 	wire_copy_record_write(newest(lane)->payload + lane->size, record);
+	lane->record_at = lane->size;
 	lane->size += size;
 	count_record(lane);
 	return true;
@@ -279,8 +271,8 @@ static uint32_t record_size_max(const struct copy_lane *lane)
 }
 
 /* The end of the value goes with the key, in a full datagram; what is before it in others. */
-static bool put_in_pieces(struct copy_lane *lane, struct copy_name name,
-			  const struct wire_copy_record *record, uint64_t turn)
+static __rte_noinline bool put_in_pieces(struct copy_lane *lane, struct copy_name name,
+					 const struct wire_copy_record *record, uint64_t turn)
 {
 	uint32_t piece_max = record_size_max(lane) - WIRE_COPY_RECORD_SIZE;
 	uint32_t before = record->value_size - (piece_max - record->key_size);
@@ -319,8 +311,27 @@ bool copy_lane_put_backlog(struct copy_lane *lane, struct copy_name name,
 		return false;
 	size = (uint32_t)(lane->used + lane->size - before);
 	newest(lane)->backlog += size;
-	lane->backlog += size;
+	lane->stats.backlog += size;
 	fit(lane);
+	return true;
+}
+
+bool copy_lane_join_answer(struct copy_lane *lane, struct copy_name name,
+			   const struct wire_copy_record *answer)
+{
+	uint8_t *last;
+
+	if (!(lane->flags & WIRE_COPIED_JOINS) || answer->flags != WIRE_OK ||
+	    answer->value_size != WIRE_COPY_TAG_SIZE || !goes_on(lane, name) ||
+	    lane->size + WIRE_COPY_TAG_SIZE > lane->payload_size_max)
+		return false;
+	last = newest(lane)->payload + lane->record_at;
+	if (last[0] != WIRE_COPY_PUT || last[1] != 0 || wire_get_u64(last + 8) != answer->version)
+		return false;
+	last[0] = WIRE_COPY_PUT_ANSWERED;
+	wire_put_u16(last + 2, (uint16_t)(wire_get_u16(last + 2) + WIRE_COPY_TAG_SIZE));
+	memcpy(newest(lane)->payload + lane->size, answer->value, WIRE_COPY_TAG_SIZE);
+	lane->size += WIRE_COPY_TAG_SIZE;
 	return true;
 }
 
@@ -361,7 +372,7 @@ static void note_sent(struct copy_lane *lane, struct kept *copy, uint64_t now_ms
 
 bool copy_lane_wants_use(const struct copy_lane *lane)
 {
-	return lane->wants_use;
+	return lane->flags & WIRE_COPIED_EVICTS;
 }
 
 bool copy_lane_has_more(const struct copy_lane *lane)
@@ -410,9 +421,10 @@ static const struct kept *forget(struct copy_lane *lane, uint64_t count)
 		copy = oldest(lane);
 		lane->used -= kept_size(copy->size);
 		lane->carried += kept_size(copy->size);
-		lane->backlog -= copy->backlog;
+		lane->stats.backlog -= copy->backlog;
 		block_queue_pop(&lane->queue);
 	} while (--count > 0);
+	lane->stats.done = oldest(lane) ? oldest(lane)->turn - 1 : UINT64_MAX;
 	return copy;
 }
 
@@ -444,7 +456,7 @@ void copy_lane_acknowledge(struct copy_lane *lane, uint64_t number, uint8_t flag
 
 	if (number < lane->acked || number > lane->sent_max)
 		return;
-	lane->wants_use = flags & WIRE_COPIED_EVICTS;
+	lane->flags = flags;
 	if (number > lane->acked)
 		advance(lane, number, now_ms);
 	else if (!has_gap && (flags & WIRE_COPIED_DOUBLE))
@@ -469,14 +481,4 @@ void copy_lane_tick(struct copy_lane *lane, uint64_t now_ms)
 	lane->is_unheard = now_ms >= oldest(lane)->sent_ms + UNHEARD_MS &&
 			   now_ms >= lane->stats.answered_ms + UNHEARD_MS;
 	lane->next = lane->acked + 1;
-}
-
-uint64_t copy_lane_done(const struct copy_lane *lane)
-{
-	return oldest(lane) ? oldest(lane)->turn - 1 : UINT64_MAX;
-}
-
-const struct copy_lane_stats *copy_lane_stats(const struct copy_lane *lane)
-{
-	return &lane->stats;
 }

@@ -32,8 +32,6 @@ struct copy_lane *copy_lane_create(uint32_t payload_size_max);
 void copy_lane_destroy(struct copy_lane *lane);
 /* Without one it does not grow. */
 void copy_lane_set_pool(struct copy_lane *lane, struct block_pool *pool);
-/* Bytes, without its backlog. */
-uint64_t copy_lane_size(const struct copy_lane *lane);
 
 /* Begins with number 1, and forgets what it had. 'id' is higher than those of all lanes between the same two workers before. Its datagrams are no larger
  * than the other end takes: 'other_size_max' bytes, or 0 when that is not known.
@@ -59,10 +57,12 @@ bool copy_lane_put(struct copy_lane *lane, struct copy_name name,
 /* The same for its backlog. */
 bool copy_lane_put_backlog(struct copy_lane *lane, struct copy_name name,
 			   const struct wire_copy_record *record, uint64_t turn);
-/* Bytes of it that are not acknowledged. */
-uint64_t copy_lane_backlog(const struct copy_lane *lane);
-/* Whether it could not borrow enough for them, and less than this share of its room is left. */
+/* Whether it could not borrow enough for it, and less than this share of its room is left. */
 bool copy_lane_is_cramped(const struct copy_lane *lane, uint32_t share);
+
+/* Adds an ANSWER to the last record, if that makes a PUT_ANSWERED. False: it needs a record of its own. */
+bool copy_lane_join_answer(struct copy_lane *lane, struct copy_name name,
+			   const struct wire_copy_record *answer);
 
 /* Makes sure that a COPY is sent that was closed in this turn or later, though it may be empty: its acknowledgement tells that the other node still takes
  * what is sent. False: no room.
@@ -90,10 +90,10 @@ void copy_lane_acknowledge(struct copy_lane *lane, uint64_t number, uint8_t flag
 /* To be called when the clock moves: sends again what waits for too long, and adjusts the size. */
 void copy_lane_tick(struct copy_lane *lane, uint64_t now_ms);
 
-/* All records up to this turn are acknowledged; UINT64_MAX: all there are. */
-uint64_t copy_lane_done(const struct copy_lane *lane);
-
 struct copy_lane_stats {
+	uint64_t done;    /* see copy_lane_done() */
+	uint64_t limit;   /* its size in bytes, without the backlog */
+	uint64_t backlog; /* bytes that are not acknowledged */
 	uint64_t
 		acked_sent_ms; /* when the newest COPY was first sent that is acknowledged; 0 = none is */
 	uint64_t sent_ms;     /* when the last one was sent; 0 = never */
@@ -102,6 +102,17 @@ struct copy_lane_stats {
 	uint64_t repeated;
 	uint32_t underway; /* COPYs sent and not acknowledged */
 };
-const struct copy_lane_stats *copy_lane_stats(const struct copy_lane *lane);
+
+/* A lane begins with them: each write asks several times. */
+static inline const struct copy_lane_stats *copy_lane_stats(const struct copy_lane *lane)
+{
+	return (const struct copy_lane_stats *)(const void *)lane;
+}
+
+/* All records up to this turn are acknowledged; UINT64_MAX: all there are. */
+static inline uint64_t copy_lane_done(const struct copy_lane *lane)
+{
+	return copy_lane_stats(lane)->done;
+}
 
 #endif

@@ -44,7 +44,8 @@ static void tell_backups(const struct core *core, uint32_t i, uint64_t tag, cons
 		record.value_size = sizeof(value);
 	}
 	for (struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
-		if (out->stream.partition && !out->stream.is_syncing)
+		if (out->stream.partition && !out->stream.is_syncing &&
+		    !copy_lane_join_answer(out->stream.lane, out->stream.name, &record))
 			copy_stream_tell(&out->stream, &record);
 	}
 }

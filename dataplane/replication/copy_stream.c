@@ -163,34 +163,34 @@ static struct copy_stream *in_order(struct copy_stream *stream)
 	return stream;
 }
 
-#define FOR_EACH_IN_ORDER(stream, listener)                                                        \
+#define FOR_EACH_IN_ORDER(listener)                                                                \
 	for (struct copy_stream *stream = in_order(stream_of(listener)); stream;                   \
 	     stream = in_order(stream->next))
 
 static void on_put(struct partition_listener *listener, const struct item *item,
 		   const struct item *old)
 {
-	FOR_EACH_IN_ORDER(stream, listener)
+	FOR_EACH_IN_ORDER(listener)
 	put_write(stream, item, old);
 }
 
 static void on_removed(struct partition_listener *listener, const struct item *item,
 		       uint64_t version)
 {
-	FOR_EACH_IN_ORDER(stream, listener)
+	FOR_EACH_IN_ORDER(listener)
 	put_removal(stream, item, version);
 }
 
 static void on_flushed(struct partition_listener *listener, uint64_t version, uint64_t at_ms)
 {
-	FOR_EACH_IN_ORDER(stream, listener)
+	FOR_EACH_IN_ORDER(listener)
 	put_flush(stream, version, at_ms);
 }
 
 static void on_parts_removed(struct partition_listener *listener, uint64_t id, uint32_t count,
 			     uint64_t version)
 {
-	FOR_EACH_IN_ORDER(stream, listener)
+	FOR_EACH_IN_ORDER(listener)
 	put_parts(stream, id, count, version);
 }
 
@@ -233,7 +233,7 @@ static bool on_used(struct partition_listener *listener, const struct item *item
 
 static bool has_backlog(const struct copy_stream *stream, uint32_t share)
 {
-	return copy_lane_backlog(stream->lane) > stream->backlog_max / share ||
+	return copy_lane_stats(stream->lane)->backlog > stream->backlog_max / share ||
 	       copy_lane_is_cramped(stream->lane, 2);
 }
 

@@ -464,7 +464,7 @@ void copy_wait_expire(struct core *core)
 			reply_hold_remove(list, held);
 		}
 		reply_hold_fit(list, &replication->pool,
-			       HELD_PER_RECORD * copy_lane_size(replication->ways[i].lane));
+			       HELD_PER_RECORD * copy_lane_stats(replication->ways[i].lane)->limit);
 	}
 }
 

@@ -46,6 +46,8 @@ enum wire_copy_kind {
 	WIRE_COPY_USE = 10, /* the key was used for the first time; only after WIRE_COPIED_EVICTS */
 	/* PUT of an item with a stamp, which follows the value. An older release would not see a flag, and take it for a part of the value. */
 	WIRE_COPY_PUT_STAMPED = 11,
+	/* PUT, and the ANSWER "OK" with its version, whose tag u64 follows the value; only after WIRE_COPIED_JOINS. */
+	WIRE_COPY_PUT_ANSWERED = 12,
 };
 
 enum wire_copy_flag {
@@ -60,6 +62,7 @@ enum wire_copy_mark {
 	WIRE_COPY_VISITED = 0x02, /* lately */
 };
 
+#define WIRE_COPY_TAG_SIZE 8u
 #define WIRE_COPY_PARTS_SIZE 12u
 #define WIRE_COPY_CHECK_SIZE 16u
 #define WIRE_COPY_RECALLED_SIZE 20u
@@ -79,6 +82,8 @@ enum wire_copied_flag {
 	WIRE_COPIED_DOUBLE = 0x10,
 	/* The backup evicts when it is an owner: tell it which items are used. */
 	WIRE_COPIED_EVICTS = 0x20,
+	/* The backup knows WIRE_COPY_PUT_ANSWERED. */
+	WIRE_COPIED_JOINS = 0x40,
 };
 
 enum wire_refusal_reason {

@@ -450,16 +450,16 @@ static void a_lane_grows_with_its_round_trip_and_not_with_overload(void)
 
 	road_begin(&road);
 	copy_lane_set_pool(road.lane, &pool);
-	own = copy_lane_size(road.lane);
+	own = copy_lane_stats(road.lane)->limit;
 	CU_ASSERT_EQUAL(carry(&road, &pool, 1, 40), 100 * 40);
-	CU_ASSERT(copy_lane_size(road.lane) == own && pool.made == 0);
+	CU_ASSERT(copy_lane_stats(road.lane)->limit == own && pool.made == 0);
 
 	copy_lane_begin(road.lane, LANE, 0);
 	road.number = 0;
 	CU_ASSERT_EQUAL(carry(&road, &pool, 4, 400), 100 * 400);
-	CU_ASSERT(copy_lane_size(road.lane) < 5000000);
+	CU_ASSERT(copy_lane_stats(road.lane)->limit < 5000000);
 	copy_lane_begin(road.lane, LANE, 0);
-	CU_ASSERT(copy_lane_size(road.lane) == own && pool.lent == 0);
+	CU_ASSERT(copy_lane_stats(road.lane)->limit == own && pool.lent == 0);
 	road_end(&road);
 	block_pool_free(&pool);
 }
@@ -480,13 +480,13 @@ static void a_backlog_takes_no_room_while_the_pool_lasts(void)
 		if (pool.lent > 0 && pool.lent < POOL_BLOCKS)
 			CU_ASSERT_EQUAL_FATAL(copy_lane_room(road.lane), room);
 	}
-	CU_ASSERT(copy_lane_backlog(road.lane) > POOL_BLOCKS * BLOCK_SIZE_BYTES / 10 * 9);
+	CU_ASSERT(copy_lane_stats(road.lane)->backlog > POOL_BLOCKS * BLOCK_SIZE_BYTES / 10 * 9);
 	CU_ASSERT(copy_lane_room(road.lane) > room / 3);
 	while (copy_lane_next(road.lane, road.now_ms, &size)) {
 		road.number++;
 		answer(&road);
 	}
-	CU_ASSERT_EQUAL(copy_lane_backlog(road.lane), 0);
+	CU_ASSERT_EQUAL(copy_lane_stats(road.lane)->backlog, 0);
 	copy_lane_tick(road.lane, road.now_ms);
 	CU_ASSERT_EQUAL(pool.lent, 0);
 	road_end(&road);

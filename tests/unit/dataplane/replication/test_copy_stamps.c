@@ -18,6 +18,8 @@ static uint32_t partition;
 static uint8_t payload[2048];
 static struct wire_reply_op reply;
 static bool withholds;           /* all that the backup sends to the owner */
+static bool is_backup_old;       /* it does not say that it knows PUT_ANSWERED */
+static uint32_t answered_count;  /* such records */
 static uint32_t answer_size_max; /* of the values of ANSWER records */
 
 static void note_answers(const uint8_t *at, const uint8_t *end)
@@ -28,6 +30,7 @@ static void note_answers(const uint8_t *at, const uint8_t *end)
 	while (at && (at = wire_copy_section_read(at, end, &section))) {
 		for (uint32_t i = 0; at && i < section.record_count; i++) {
 			at = wire_copy_record_read(at, end, &record);
+			answered_count += at && record.kind == WIRE_COPY_PUT_ANSWERED;
 			if (at && record.kind == WIRE_COPY_ANSWER)
 				answer_size_max = RTE_MAX(answer_size_max, record.value_size);
 		}
@@ -40,6 +43,13 @@ static enum unit_fate decide(struct unit_cluster *network, uint32_t from, uint32
 	const uint8_t *datagram = frame + PACKET_AT_UDP_PAYLOAD;
 
 	(void)network;
+	if (is_backup_old && datagram[WIRE_AT_KIND] == WIRE_COPIED) {
+		uint8_t *changed = (uint8_t *)(uintptr_t)frame;
+
+		changed[PACKET_AT_UDP_PAYLOAD + WIRE_HEADER_SIZE + 12] &=
+			(uint8_t)~WIRE_COPIED_JOINS;
+		wire_put_u16(changed + PACKET_AT_UDP_CHECKSUM, 0);
+	}
 	if (to == BACKUP && datagram[WIRE_AT_KIND] == WIRE_COPY)
 		note_answers(datagram + WIRE_HEADER_SIZE + WIRE_COPY_HEAD_SIZE, frame + size);
 	return withholds && from == BACKUP && to == OWNER ? UNIT_DELAY : UNIT_DELIVER;
@@ -112,7 +122,7 @@ static void begin(void)
 	cluster.keeps_copies = cluster.holds_delayed = true;
 	cluster.decide = decide;
 	withholds = false;
-	answer_size_max = 0;
+	answer_size_max = answered_count = 0;
 	partition = wire_partition_of(KEY, 1, UNIT_CLUSTER_PARTITIONS);
 	for (uint32_t node = 0; node < 2; node++)
 		CU_ASSERT_EQUAL_FATAL(
@@ -239,6 +249,27 @@ static void the_next_owner_tells_the_cas_value(void)
 	unit_cluster_destroy(&cluster);
 }
 
+static void a_set_carries_its_answer_to_a_backup_that_knows_how(void)
+{
+	for (uint32_t is_old = 0; is_old <= 1; is_old++) {
+		uint64_t version;
+
+		is_backup_old = is_old;
+		begin();
+		CU_ASSERT(ask(unit_operation(WIRE_SET, KEY, "22")));
+		version = reply.version;
+		CU_ASSERT_EQUAL(answered_count, is_old ? 0 : 2);
+		CU_ASSERT_EQUAL(answer_size_max, is_old ? sizeof(uint64_t) : 0);
+		recall(WIRE_SET);
+		CU_ASSERT(reply.status == WIRE_OK && !(reply.flags & WIRE_REPLY_NOT_SEEN));
+		CU_ASSERT_EQUAL(reply.version, version);
+		CU_ASSERT(ask(unit_operation(WIRE_GET, KEY, NULL)));
+		CU_ASSERT(reply.value_size == 2 && memcmp(reply.value, "22", 2) == 0);
+		unit_cluster_destroy(&cluster);
+	}
+	is_backup_old = false;
+}
+
 static struct answer_log *backup_log(void)
 {
 	return copy_apply_answers(cluster.nodes[BACKUP].cores[0]->replication->apply, partition);
@@ -290,6 +321,7 @@ int main(void)
 		UNIT_TEST(a_touch_that_the_copy_lacks_is_forgotten),
 		UNIT_TEST(an_older_member_gets_no_longer_answer),
 		UNIT_TEST(a_removal_without_its_answer_may_be_of_a_meta),
+		UNIT_TEST(a_set_carries_its_answer_to_a_backup_that_knows_how),
 		{ NULL, NULL },
 	};
 
