@@ -51,6 +51,9 @@ void cluster_set_keeping(struct cluster *cluster, bool is_keeping);
 void cluster_prove_end(struct cluster *cluster, const struct node_life *life);
 bool cluster_is_end_proven(const struct cluster *cluster, const struct node_life *life);
 
+/* Whether an earlier process of that member may only be cut off, and still serve. */
+bool cluster_has_overlap(const struct cluster *cluster, uint64_t id);
+
 /* The members have agreed that this node goes on with its copy of the partition, without 'life', which had one too and was last heard at
  * 'heard_ms'. They may have agreed to the opposite before, and forgotten that in a crash: then a loss is noted.
  */

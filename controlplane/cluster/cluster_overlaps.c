@@ -39,7 +39,7 @@ void cluster_tell_overlaps(struct cluster *cluster)
 	cluster_step(cluster, &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });
 }
 
-bool cluster_is_overlapped(const struct cluster *cluster)
+bool cluster_has_overlap(const struct cluster *cluster, uint64_t id)
 {
 	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
 		const struct member *member = membership_at(cluster_members(cluster), i);
@@ -47,9 +47,14 @@ bool cluster_is_overlapped(const struct cluster *cluster)
 		if (!member || member_state(member) > MEMBER_SUSPECT)
 			continue;
 		for (uint32_t j = 0; j < member->node.health.overlap_count; j++) {
-			if (member->node.health.overlaps[j] == cluster->config.self.id)
+			if (member->node.health.overlaps[j] == id)
 				return true;
 		}
 	}
-	return false;
+	return may_serve(cluster, membership_find(cluster_members(cluster), id));
+}
+
+bool cluster_is_overlapped(const struct cluster *cluster)
+{
+	return cluster_has_overlap(cluster, cluster->config.self.id);
 }

@@ -27,7 +27,8 @@ static bool may_do_without_peer(const struct keeper *keeper, const struct backup
 	const struct member *member = membership_find(keeper->members, backup->peer.life.id);
 
 	if (!member || !keeper->is_able ||
-	    cluster_fence_state(keeper->options.cluster) != FENCE_OPEN)
+	    cluster_fence_state(keeper->options.cluster) != FENCE_OPEN ||
+	    cluster_has_overlap(keeper->options.cluster, member->node.id))
 		return false;
 	return member->node.generation > backup->peer.life.generation ||
 	       member_state(member) == MEMBER_REMOVED ||

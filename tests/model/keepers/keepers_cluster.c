@@ -172,6 +172,11 @@ bool cluster_is_end_proven(const struct cluster *cluster, const struct node_life
 }
 
 /* No node of the model starts again, and none has a snapshot. */
+bool cluster_has_overlap(const struct cluster *cluster __rte_unused, uint64_t id __rte_unused)
+{
+	return false;
+}
+
 void cluster_note_loss(struct cluster *cluster __rte_unused, uint32_t partition __rte_unused,
 		       enum loss_cause cause __rte_unused, uint64_t saved_ms __rte_unused)
 {

@@ -56,6 +56,7 @@ struct peer {
 	uint32_t index;
 	bool is_running;
 	uint64_t generation;
+	uint16_t port_offset; /* of its bus */
 	struct unit_dataplane data;
 	struct cluster *cluster;
 	struct migrator *migrator;
@@ -135,9 +136,9 @@ static inline uint32_t index_of(uint64_t id)
 	return index;
 }
 
-static inline struct node_address address_of(uint32_t index)
+static inline struct node_address address_of(const struct net *net, uint32_t index)
 {
-	return node_address_ipv4(0x0a000001 + index, 7800);
+	return node_address_ipv4(0x0a000001 + index, (uint16_t)(7800 + net->peers[index].port_offset));
 }
 
 static inline bool is_linked(const struct net *net, uint32_t a, uint32_t b)
@@ -255,7 +256,7 @@ static inline void create_cluster(struct peer *peer)
 		.self = { .id = id_of(peer->index),
 			  .generation = peer->generation,
 			  .state = NODE_ACTIVE,
-			  .control = address_of(peer->index),
+			  .control = address_of(net, peer->index),
 			  .data = node_address_ipv4(UNIT_NODE_IPV4 + peer->index, UNIT_NODE_PORT),
 			  .workers = 2,
 			  .weight = NODE_WEIGHT_DEFAULT,
@@ -282,7 +283,7 @@ static inline void create_cluster(struct peer *peer)
 	world_random(net, config.self.session_secret, sizeof(config.self.session_secret));
 	for (uint32_t i = 0; i < NODES; i++) {
 		if (i != peer->index)
-			config.seeds[config.seed_count++] = address_of(i);
+			config.seeds[config.seed_count++] = address_of(net, i);
 	}
 	CU_ASSERT_EQUAL_FATAL(cluster_create(&peer->cluster, &options), 0);
 }
@@ -397,7 +398,7 @@ static inline void take_data(struct peer *peer, const struct frame *frame)
 static inline void deliver_one(struct net *net, const struct frame *frame)
 {
 	struct peer *to = &net->peers[frame->to];
-	const struct node_address from = address_of(frame->from);
+	const struct node_address from = address_of(net, frame->from);
 
 	if (!is_linked(net, frame->from, frame->to))
 		return;
@@ -429,7 +430,7 @@ static inline void deliver(struct net *net)
 static inline void exchange(struct peer *peer, const struct ask *ask)
 {
 	const struct bus_close close = { .kind = BUS_CLOSE_TIMEOUT };
-	const struct node_address to = address_of(ask->to);
+	const struct node_address to = address_of(peer->net, ask->to);
 	struct net *net = peer->net;
 	struct cluster *other = net->peers[ask->to].cluster;
 	bool is_linked_now = is_linked(net, peer->index, ask->to) && !net->holds_gossip;

@@ -137,6 +137,23 @@ static void a_whole_heir_succeeds_a_source_that_comes_back_empty(void)
 	net_close(net);
 }
 
+/* The old process may only be cut off. */
+static void an_heir_waits_out_the_fence_of_a_source_that_starts_elsewhere(void)
+{
+	struct net *net = move_until(1, "verified", 0);
+
+	run_ms(net, 1); /* the check arrives */
+	kill_node(net, 0);
+	net->peers[0].port_offset = 1;
+	restart(net, 0);
+	run_ms(net, 2 * FENCE_MS);
+	CU_ASSERT_TRUE(cluster_is_serving(net->peers[0].cluster));
+	CU_ASSERT_PTR_NULL(server_of(net));
+	run_to_rest(net);
+	expect_owner(net, 1, partition_map_epoch(map_of(&net->peers[1]), P));
+	net_close(net);
+}
+
 static void a_cut_link_delays_and_loses_nothing(void)
 {
 	struct net *net = net_open();
@@ -203,6 +220,7 @@ int main(void)
 		UNIT_TEST(a_source_that_dies_when_it_has_handed_over_is_succeeded),
 		UNIT_TEST(a_whole_heir_of_a_dead_source_waits_for_the_operator),
 		UNIT_TEST(a_whole_heir_succeeds_a_source_that_comes_back_empty),
+		UNIT_TEST(an_heir_waits_out_the_fence_of_a_source_that_starts_elsewhere),
 		UNIT_TEST(a_cut_link_delays_and_loses_nothing),
 		UNIT_TEST(without_the_data_network_a_partition_moves_cold),
 		UNIT_TEST(data_that_another_node_claimed_is_dropped),
