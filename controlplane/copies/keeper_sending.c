@@ -155,7 +155,10 @@ static void watch_silence(struct keeper *keeper, struct kept *kept, struct sent_
 {
 	if (copy->is_named ? keeper_is_lost(keeper, &copy->peer.life, quiet_ms)
 			   : is_too_silent(keeper, copy, quiet_ms))
-		sending_fail(keeper, kept, copy, MIGRATION_PEER_SILENT, "the node does not answer");
+		sending_fail(keeper, kept, copy,
+			     copy->is_cold && copy->state == SENT_CHECKING ? MIGRATION_NO_MAJORITY
+									   : MIGRATION_PEER_SILENT,
+			     "the node does not answer");
 	else if (copy->is_silent && keeper_is_due(keeper, &copy->search_at_ms, KEEPER_LEASE_MS / 2))
 		keeper_say(keeper, copy->peer.life.id, COPY_NOTE_SEARCH, kept, copy->number);
 }
@@ -178,6 +181,10 @@ static void watch_sync(struct keeper *keeper, struct kept *kept, struct sent_cop
 		sending_fail(keeper, kept, copy, sync->reason, migration_reason_text(sync->reason));
 	else if (copy->is_cold && !needs_cold(keeper, kept, &copy->peer))
 		sending_fail(keeper, kept, copy, MIGRATION_CANNOT_PAUSE, "");
+	else if (sync->state == FULL_SYNC_APPLIED && !copy->is_silent &&
+		 keeper->now_ms >= RTE_MAX(sync->source.waiting_ms, keeper->awake_ms) +
+					   keeper->options.syncs->options->silence_ms_max)
+		sending_fail(keeper, kept, copy, MIGRATION_DELTAS_LOST, "its lane does not drain");
 }
 
 static enum migration_reason reason_of(enum wire_refusal_reason refusal)

@@ -258,7 +258,10 @@ static enum migration_reason find_obstacle(const struct migrator *migrator,
 			       ? options->silence_ms_max
 			       : options->prepare_ms_max))
 		return MIGRATION_NO_REASON;
-	return view->reason != MIGRATION_NO_REASON ? view->reason : MIGRATION_PEER_SILENT;
+	if (view->reason != MIGRATION_NO_REASON)
+		return view->reason;
+	return cluster_sees_majority(migrator->options.cluster) ? MIGRATION_PEER_SILENT
+								: MIGRATION_NO_MAJORITY;
 }
 
 /* The move was asked for by a map that was out of date: its owner never knew of it. */

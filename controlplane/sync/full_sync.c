@@ -136,10 +136,12 @@ static enum migration_pace poll_source(struct full_sync *sync, bool may_scan)
 		sync->scanned_at = ++sync->all->scan_count;
 	if (batch_scan_poll(scan, may_scan, &scanned) && sync->state == FULL_SYNC_RUNNING)
 		send_scanned(sync, &scanned);
-	if (sync->state <= FULL_SYNC_SCANNED && sync->batch_acked < sync->batch_last)
+	if (sync->state <= FULL_SYNC_SCANNED && sync->batch_acked < sync->batch_last) {
 		resend(sync);
-	else if (sync->state == FULL_SYNC_SCANNED)
+	} else if (sync->state == FULL_SYNC_SCANNED) {
+		begin_waiting(sync);
 		set_state(sync, FULL_SYNC_APPLIED);
+	}
 	ask_for_batch(sync);
 	if (sync->state == FULL_SYNC_ENDING && batch_scan_is_idle(scan))
 		return MIGRATION_RESTS;

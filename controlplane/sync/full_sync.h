@@ -54,8 +54,7 @@ struct full_sync {
 		struct {
 			struct batch_scan scan;
 			struct token_bucket rate;
-			uint64_t
-				waiting_ms; /* since then the same batch is the next to be acknowledged */
+			uint64_t waiting_ms; /* for the same ACK, or since it is APPLIED */
 			uint64_t resend_at_ms;
 			uint32_t resendings;
 		} source;
