@@ -54,6 +54,7 @@ struct copy_lane {
 	uint64_t used;    /* by closed COPYs */
 	uint64_t carried; /* acknowledged since 'measured_ms' */
 	uint64_t measured_ms;
+	bool is_awaited;
 	bool is_short; /* of memory for 'wanted' and 'backlog' */
 
 	uint32_t size;          /* bytes of the open COPY; 0 = none is open */
@@ -115,14 +116,17 @@ void copy_lane_set_pool(struct copy_lane *lane, struct block_pool *pool)
 	lane->pool = pool;
 }
 
+/* It may hold more than it wants now: a backlog must not take the last room beside that. */
 static void fit(struct copy_lane *lane)
 {
 	uint64_t backlog = lane->stats.backlog;
-	uint64_t size = block_queue_fit(&lane->queue, lane->pool, lane->wanted + backlog);
+	uint64_t held = backlog > 0 ? lane->used + lane->size + lane->own_size / 4 : 0;
+	uint64_t needed = RTE_MAX(lane->wanted + backlog, held);
+	uint64_t size = block_queue_fit(&lane->queue, lane->pool, needed);
 
-	lane->is_short = size < lane->wanted + backlog;
+	lane->is_short = size < needed;
 	lane->stats.limit =
-		lane->is_short ? RTE_MAX(size, lane->own_size + backlog) - backlog : lane->wanted;
+		RTE_MIN(RTE_MAX(size, lane->own_size + backlog) - backlog, lane->wanted);
 }
 
 void copy_lane_begin(struct copy_lane *lane, uint32_t id, uint32_t other_size_max)
@@ -164,6 +168,16 @@ uint32_t copy_lane_room(const struct copy_lane *lane)
 uint32_t copy_lane_room_max(const struct copy_lane *lane)
 {
 	return room_of(lane, lane->stats.limit);
+}
+
+void copy_lane_set_awaited(struct copy_lane *lane, bool is_awaited)
+{
+	lane->is_awaited = is_awaited;
+}
+
+uint64_t copy_lane_backlog_max(const struct copy_lane *lane)
+{
+	return lane->is_awaited ? lane->wanted : UINT64_MAX;
 }
 
 bool copy_lane_is_cramped(const struct copy_lane *lane, uint32_t share)

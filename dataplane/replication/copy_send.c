@@ -528,6 +528,7 @@ static void tick_way(struct core *core, struct copy_way *way)
 	uint32_t eighths = way->copies > way->needed ? TIGHT_EIGHTHS_NEW : TIGHT_EIGHTHS;
 	bool is_tight = copy_lane_room(way->lane) < copy_lane_room_max(way->lane) / 8 * eighths;
 
+	copy_lane_set_awaited(way->lane, way->needed > 0);
 	copy_lane_tick(way->lane, core->now_ms);
 	if (core->now_ms >= copy_lane_stats(way->lane)->sent_ms + idle_ms)
 		copy_lane_ask(way->lane, core->replication->turn);

@@ -233,7 +233,10 @@ static bool on_used(struct partition_listener *listener, const struct item *item
 
 static bool has_backlog(const struct copy_stream *stream, uint32_t share)
 {
-	return copy_lane_stats(stream->lane)->backlog > stream->backlog_max / share ||
+	uint64_t backlog = copy_lane_stats(stream->lane)->backlog;
+
+	return backlog > stream->backlog_max / share ||
+	       backlog > copy_lane_backlog_max(stream->lane) / share ||
 	       copy_lane_is_cramped(stream->lane, 2);
 }
 

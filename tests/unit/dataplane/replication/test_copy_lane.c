@@ -493,6 +493,31 @@ static void a_backlog_takes_no_room_while_the_pool_lasts(void)
 	block_pool_free(&pool);
 }
 
+/* The other end pauses, so the lane wants less than it holds. */
+static void a_backlog_borrows_beside_what_a_slowed_lane_still_holds(void)
+{
+	struct block_pool pool = { .count_max = POOL_BLOCKS };
+	const struct copy_name name = { 1, 0 };
+	struct road road;
+	uint64_t grown;
+
+	road_begin(&road);
+	copy_lane_set_pool(road.lane, &pool);
+	carry(&road, &pool, 4, 100);
+	grown = copy_lane_stats(road.lane)->limit;
+	while (copy_lane_room(road.lane) > 0)
+		CU_ASSERT_FATAL(copy_lane_put(road.lane, name, &kilobyte, 1));
+	for (uint32_t ms = 0; ms < 60; ms++)
+		copy_lane_tick(road.lane, ++road.now_ms);
+	CU_ASSERT_FATAL(copy_lane_stats(road.lane)->limit < grown / 2);
+	for (uint32_t i = 0; i < 500; i++) {
+		CU_ASSERT_FATAL(copy_lane_put_backlog(road.lane, name, &kilobyte, 1));
+		block_pool_grow(&pool);
+	}
+	road_end(&road);
+	block_pool_free(&pool);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -507,6 +532,7 @@ int main(void)
 		UNIT_TEST(a_lane_without_answers_only_repeats),
 		UNIT_TEST(a_lane_grows_with_its_round_trip_and_not_with_overload),
 		UNIT_TEST(a_backlog_takes_no_room_while_the_pool_lasts),
+		UNIT_TEST(a_backlog_borrows_beside_what_a_slowed_lane_still_holds),
 		{ NULL, NULL },
 	};
 

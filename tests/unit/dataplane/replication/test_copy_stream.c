@@ -95,6 +95,24 @@ static void a_backlog_leaves_items_out_and_another_scan_brings_them(void)
 	end_equal(pair, ITEMS);
 }
 
+static void a_backlog_stays_small_in_a_lane_that_replies_wait_for(void)
+{
+	struct block_pool pool = { .count_max = 256 };
+	struct pair *pair = begin_with(ITEMS);
+	const struct copy_lane_stats *stats = copy_lane_stats(pair->lane);
+
+	copy_lane_set_pool(pair->lane, &pool);
+	copy_lane_set_awaited(pair->lane, true);
+	pair->streams[0].backlog_max = 4u << 20;
+	for (uint64_t write = 2; pair->streams[0].missed == 0; write++) {
+		put_all(pair, 20, write);
+		block_pool_grow(&pool);
+	}
+	CU_ASSERT(stats->backlog > stats->limit && stats->backlog <= stats->limit + PAYLOAD_MAX);
+	pair_end(pair);
+	block_pool_free(&pool);
+}
+
 static void removals_keep_their_room_beside_a_backlog(void)
 {
 	struct pair *pair = begin_with(ITEMS);
@@ -192,6 +210,7 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_lane_that_keeps_up_needs_no_second_scan),
 		UNIT_TEST(a_backlog_leaves_items_out_and_another_scan_brings_them),
+		UNIT_TEST(a_backlog_stays_small_in_a_lane_that_replies_wait_for),
 		UNIT_TEST(removals_keep_their_room_beside_a_backlog),
 		UNIT_TEST(removals_without_room_break_the_stream_and_leave_a_quarter_of_the_lane),
 		UNIT_TEST(no_second_scan_begins_before_a_flush_is_acknowledged),
