@@ -197,12 +197,25 @@ static bool is_handing_over(const struct keeper *keeper, const struct kept *kept
 	       keeper->now_ms < RTE_MAX(kept->since_ms, kept->command_ms) + HAND_OVER_MS;
 }
 
+/* Batches of other partitions that are under way would keep the target from a hand-over. */
+static bool is_about_to_hand_over(const struct keeper *keeper, const struct kept *kept)
+{
+	for (uint32_t slot = 0; slot < COPY_SLOTS && kept->giving.target != 0; slot++) {
+		const struct sent_copy *copy = &kept->owner.copies[slot];
+
+		if (copy->is_for_move && copy->state >= SENT_CHECKING &&
+		    keeper->now_ms < copy->since_ms + HAND_OVER_MS)
+			return true;
+	}
+	return false;
+}
+
 static void plan_run(struct keeper *keeper, const struct kept *kept)
 {
 	const struct sent_copy *copy = sending_find_new(kept);
 	bool is_pressed = is_handing_over(keeper, kept);
 
-	keeper->is_handing_over |= is_pressed;
+	keeper->is_handing_over |= is_pressed || is_about_to_hand_over(keeper, kept);
 	if ((kept->has_command || (copy && copy->state == SENT_CHECKING)) &&
 	    keeper->now_ms < kept->command_ms + COMMAND_FRESH_MS)
 		run_within(keeper, is_pressed ? PARKED_US : COMMAND_US);
