@@ -408,7 +408,7 @@ void backup_done(struct keeper *keeper, struct kept *kept)
 	case PARTITION_COPY_DRAIN: /* to an heir */
 	case PARTITION_DEMOTE:
 		if (!command->is_ok)
-			keeper_command(keeper, kept, PARTITION_DEMOTE);
+			keeper_command(keeper, kept, PARTITION_DEMOTE)->is_handed_over = true;
 		break;
 	default:
 		if (command->is_ok)

@@ -77,6 +77,7 @@ struct partition_command {
 			uint64_t token; /* in what its owner sends, */
 			uint32_t ipv4;  /* and the address of the other node: see route_find_peer() */
 			bool is_walked; /* no full sync: see replication/legacy/ */
+			bool is_handed_over; /* DEMOTE: to an heir, so no reply was lost */
 			bool keeps_reserve; /* BEGIN_COPY: see shard_copy.h */
 			bool is_cold;   /* no lane: writes are parked, and the partition is frozen */
 		};

@@ -166,6 +166,14 @@ static bool need(struct core *core, struct partition_command *command)
 	return command->is_ok || is_late(core, command);
 }
 
+static void note_lost(struct core *core, uint32_t partition)
+{
+	struct replication *replication = core->replication;
+
+	replication->out[partition].lost_ms = core->now_ms;
+	replication->out[partition].lost_turn = replication->lost_turn = replication->turn;
+}
+
 static void demote(struct core *core, struct partition *partition)
 {
 	for (uint32_t slot = 0; slot < COPY_SLOTS; slot++)
@@ -297,9 +305,8 @@ bool copy_core_command(struct core *core, struct partition *partition,
 	case PARTITION_COPY_DRAIN:
 		return drain(core, partition, command);
 	case PARTITION_DEMOTE:
-		replication->out[command->partition].lost_ms = core->now_ms;
-		replication->out[command->partition].lost_turn = replication->lost_turn =
-			replication->turn;
+		if (!command->is_handed_over)
+			note_lost(core, command->partition);
 		demote(core, partition);
 		return true;
 	case PARTITION_BEGIN_COPY:
