@@ -459,6 +459,12 @@ bool keeper_want(struct keeper *keeper, uint32_t partition, uint64_t job)
 	return true;
 }
 
+void keeper_give_up(struct keeper *keeper, uint32_t partition, enum migration_reason reason)
+{
+	keeper->kept[partition].taking.obstacle = reason;
+	keeper_want(keeper, partition, 0);
+}
+
 /* ---- life ---- */
 
 struct keeper *keeper_create(const struct keeper_options *options)

@@ -112,6 +112,8 @@ bool keeper_is_handing_over(const struct keeper *keeper);
 
 /* This node asks the partition's owner to hand it over, by the move of that number; 0 = no longer. False: there is no memory. */
 bool keeper_want(struct keeper *keeper, uint32_t partition, uint64_t job);
+/* No longer, and the owner is told why. */
+void keeper_give_up(struct keeper *keeper, uint32_t partition, enum migration_reason reason);
 /* This node, the owner, ends the move that is asked of it. */
 void keeper_refuse(struct keeper *keeper, uint32_t partition);
 /* The other end of a move is dead, and the operator accepts the loss of what only that has: this node takes the partition with its own items. */

@@ -121,16 +121,12 @@ static void hear_status(const struct keeper *keeper, struct taking_side *taking,
 			(enum migration_reason)RTE_MIN(obstacle, (uint32_t)MIGRATION_OTHER);
 }
 
-/* The note may overtake the word of the full sync that the target has no memory. */
-static enum migration_reason reason_of_cancel(const struct giving_side *giving,
-					      const struct copy_note *note)
+/* The target says why it gives up; an older release does not. */
+static enum migration_reason reason_of_cancel(const struct copy_note *note)
 {
-	if (note->obstacle == MIGRATION_OUT_OF_MEMORY)
-		return MIGRATION_OUT_OF_MEMORY;
-	if (giving->obstacle == MIGRATION_NO_REASON ||
-	    migration_reason_is_transient(giving->obstacle))
-		return MIGRATION_CANCELLED;
-	return giving->obstacle;
+	return note->obstacle == MIGRATION_NO_REASON
+		       ? MIGRATION_CANCELLED
+		       : (enum migration_reason)RTE_MIN(note->obstacle, (uint32_t)MIGRATION_OTHER);
 }
 
 void moves_hear(struct keeper *keeper, struct kept *kept, uint64_t from,
@@ -144,7 +140,7 @@ void moves_hear(struct keeper *keeper, struct kept *kept, uint64_t from,
 		hear_status(keeper, &kept->taking, note->obstacle);
 	else if (note->kind == COPY_NOTE_CANCEL && giving->target == from &&
 		 giving->job == note->copy && is_undecided(kept))
-		end_giving(kept, reason_of_cancel(giving, note));
+		end_giving(kept, reason_of_cancel(note));
 }
 
 void keeper_refuse(struct keeper *keeper, uint32_t partition)

@@ -149,6 +149,9 @@ static void watch_copies(struct keeper *keeper, struct kept *kept)
 		if (copy->is_for_move && !copy->is_named &&
 		    copy->peer.life.id != kept->giving.target)
 			copy->is_given_up = true;
+		/* no entry will name it, and a move would wait for it */
+		if (keeper->backups_wanted == 0 && copy->kind != COPY_HEIR && !copy->is_named)
+			copy->is_given_up = true;
 	}
 }
 

@@ -57,6 +57,11 @@ static struct migration_view view_of(const struct kept *kept)
 					.deltas = progress->deltas };
 }
 
+static bool is_scanned_again(const struct sent_copy *copy)
+{
+	return copy && copy->state == SENT_SYNCING && copy->rescans > 0;
+}
+
 static enum migration_source_state phase_of_copy(const struct sent_copy *copy)
 {
 	if (copy->state < SENT_SYNCING)
@@ -86,15 +91,21 @@ bool keeper_view_giving(const struct keeper *keeper, uint32_t partition,
 			struct migration_view *view)
 {
 	const struct kept *kept = keeper->kept ? &keeper->kept[partition] : NULL;
+	const struct sent_copy *copy;
 
 	if (!kept || kept->giving.job == 0)
 		return false;
+	copy = sending_find_new(kept);
 	*view = view_of(kept);
+	view->reason = kept->giving.obstacle;
+	if (kept->giving.target != 0 && copy && !copy->is_for_move)
+		*view = (struct migration_view){ .partition = partition, .reason = MIGRATION_BUSY };
+	else if (kept->giving.target != 0 && is_scanned_again(copy))
+		view->reason = MIGRATION_DELTAS_LOST;
 	view->is_source = true;
 	view->job = kept->giving.job;
 	view->attempt = RTE_MAX(kept->giving.attempt, 1u);
 	view->peer = kept->giving.target;
-	view->reason = kept->giving.obstacle;
 	view->phase = phase_of_giving(kept);
 	view->is_in_doubt = view->phase == SOURCE_COMMITTING && !kept_is(kept, KEEPER_CLOSED);
 	return kept->giving.target != 0 && !kept_is(kept, KEEPER_IDLE);
@@ -147,6 +158,7 @@ bool keeper_view_backup(const struct keeper *keeper, uint32_t partition,
 		return false;
 	*view = view_of(kept);
 	view->is_backup = true;
+	view->reason = is_scanned_again(copy) ? MIGRATION_DELTAS_LOST : MIGRATION_NO_REASON;
 	view->is_source = copy != NULL;
 	view->job = copy ? copy->number : kept->backup.number;
 	view->peer = copy ? copy->peer.life.id : kept->backup.peer.life.id;

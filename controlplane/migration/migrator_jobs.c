@@ -182,7 +182,7 @@ static void end(struct migrator *migrator, struct migrator_job *job, enum migrat
 	if (!job->view.is_backup)
 		tell_end(migrator, job, reason);
 	if (!job->view.is_backup && !job->view.is_source)
-		keeper_want(migrator->keeper, job->view.partition, 0);
+		keeper_give_up(migrator->keeper, job->view.partition, reason);
 	migrator_mark(migrator, marks_of(migrator, &job->view), job->view.partition, false);
 	free(job);
 }
