@@ -222,7 +222,7 @@ static void check_awaited(struct findings *f)
 						       ? cluster_find_bringer(f->cluster, p)
 						       : NULL;
 
-		if (bringer)
+		if (bringer && !cluster_is_changing_places(f->cluster, p))
 			cluster_check_found(f, "awaited",
 					    "this node owns partition %u, but the dead member %s "
 					    "may have its data: start that member again, or run "
@@ -249,16 +249,15 @@ static void tell_ownerless(struct findings *f, const struct node *node, uint32_t
 			node->name, owned, node->name);
 }
 
-/* Whoever owned them left, or was removed, and nobody took them. Without a majority nobody may. */
+/* Whoever owned them left, or was removed, and no backup has them. Without a majority nobody may. */
 static void check_ownerless(struct findings *f)
 {
 	const struct membership *membership = gossip_membership(cluster_gossip(f->cluster));
-	const struct partition_map *map = gossip_map(cluster_gossip(f->cluster));
 
 	for (uint32_t i = 1;
 	     i < membership_index_end(membership) && cluster_sees_majority(f->cluster); i++) {
 		const struct member *member = membership_at(membership, i);
-		uint32_t owned = member ? partition_map_count_owned(map, member->node.id) : 0;
+		uint32_t owned = member ? cluster_count_uncopied(f->cluster, member->node.id) : 0;
 
 		if (owned > 0 && member_state(member) > MEMBER_DEAD && member->node.name[0])
 			tell_ownerless(f, &member->node, owned);

@@ -183,6 +183,16 @@ uint32_t cluster_find_backups(const struct cluster *cluster, uint32_t partition,
 	return count;
 }
 
+bool cluster_is_changing_places(const struct cluster *cluster, uint32_t partition)
+{
+	const struct partition_entry *entry = &gossip_vote_of(cluster->gossip, partition)->accepted;
+	const struct node *self = gossip_self(cluster->gossip);
+
+	return entry->backups[0].id != 0 &&
+	       entry->epoch >= partition_map_epoch(gossip_map(cluster->gossip), partition) &&
+	       partition_entry_names(entry, &(struct node_life){ self->id, self->generation });
+}
+
 bool cluster_may_miss_entry(const struct cluster *cluster, uint32_t partition)
 {
 	const struct partition_entry *entry = &gossip_vote_of(cluster->gossip, partition)->accepted;

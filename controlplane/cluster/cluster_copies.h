@@ -51,6 +51,9 @@ void cluster_set_keeping(struct cluster *cluster, bool is_keeping);
 void cluster_prove_end(struct cluster *cluster, const struct node_life *life);
 bool cluster_is_end_proven(const struct cluster *cluster, const struct node_life *life);
 
+/* Of a partition that this node owns by the map and does not serve: whether it has a copy in step, and so is handing it over. */
+bool cluster_is_changing_places(const struct cluster *cluster, uint32_t partition);
+
 /* Whether an earlier process of that member may only be cut off, and still serve. */
 bool cluster_has_overlap(const struct cluster *cluster, uint64_t id);
 

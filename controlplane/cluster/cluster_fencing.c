@@ -314,6 +314,8 @@ static bool is_awaited(struct cluster *cluster, uint32_t partition)
 		partition_set_remove(&cluster->awaited, partition);
 		return false;
 	}
+	if (cluster_is_changing_places(cluster, partition))
+		return true;
 	if (!partition_set_has(&cluster->awaited, partition))
 		log_warning(cluster->options.log, "cluster",
 			    "this node lost the data of a partition when it ended, but a dead "
