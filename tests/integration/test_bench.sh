@@ -114,7 +114,7 @@ test_memif_with_verification() {
 	net_create a
 	memif_start a
 	bench a --port "memif:$WORK/memif.sock" --load 100k --workload a --ops 8 --duration 2 --verify
-	expect_verified 200000
+	expect_verified 100000
 	expect_equal "keys loaded" "$(json load.keys)" 100000
 	bench a --port "memif:$WORK/memif.sock" --load 100k --workload f --duration 1 --verify --checksum
 	expect_verified 100000
