@@ -26,6 +26,27 @@ test_a_cancelled_move_leaves_the_partition_where_it_was() {
 	node_stop c
 }
 
+test_a_cluster_that_goes_back_to_one_copy_moves_at_once() {
+	cluster_net_create a b c
+	cluster_found a "${SLOW[@]}"
+	one_by_one 8k 1000
+	cluster_start b "${SLOW[@]}"
+	cluster_start c "${SLOW[@]}"
+	wait_until 20 sees_states a "a=alive b=alive c=alive "
+	ctl a cluster copies 2 >/dev/null
+	wait_until 20 is_phase a "0 source copying"
+	ctl a cluster copies 1 >/dev/null
+	wait_until 10 is_idle a # the backup would take two minutes
+	let_go a
+	ctl a migrate 0 b >/dev/null
+	api a PUT /v1/items/key 1 >/dev/null
+	expect_equal "a write that the former owner has forwarded" "$(item b get key)" 1
+	expect_equal "writes that it refused" "$(counter a status_not_owner)" 0
+	node_stop a
+	node_stop b
+	node_stop c
+}
+
 test_a_killed_target_costs_nothing() {
 	local CLUSTER_PROBE_MS=150
 	slow_pair
