@@ -11,6 +11,7 @@
 #define BLOCKS_SHARE_MAX 4u
 #define BLOCKS_MIN_MAX ((uint64_t)16 << 20)
 #define SLABS_SHARE_MAX 8u
+#define SLABS_GROWN_SHARE_MAX 32u
 #define ARRIVING_SHARE_MAX 16u
 
 /* A shard that holds so much more than its share keeps as much free for the others. */
@@ -102,7 +103,7 @@ static void want_slabs(struct eviction_reserve *reserve, const struct eviction_m
 
 	if (taken >= reserve->slab_bytes) {
 		reserve->slab_bytes =
-			doubled(reserve->slab_bytes, memory->held / SLABS_SHARE_MAX, memory);
+			doubled(reserve->slab_bytes, memory->held / SLABS_GROWN_SHARE_MAX, memory);
 		reserve->grown_at_slabs = memory->slabs_taken;
 	}
 	reserve->slab_bytes = MAX(reserve->slab_bytes, ITEM_SLAB_SIZE);

@@ -19,7 +19,10 @@
 /* Entries left when the next table is asked for: a quarter of the table, more for small ones,
  * because building takes about the same time for all of them.
  */
-#define ENTRIES_LEFT_AT_REQUEST (1u << 19)
+#define ENTRIES_LEFT_AT_REQUEST (1u << 15)
+
+/* Keys that are stored under their high half are counted by its last bits. */
+#define ALTERNATE_GROUPS 256u
 
 /* Housekeeping calls between two attempts to build a table that failed: doubles up to this. */
 #define BUILD_PAUSE_MAX 1024u
@@ -44,6 +47,7 @@ struct generation {
 	bool is_settled;     /* no reader uses an older view any more (owner) */
 	bool is_unpublished; /* no reader uses its views any more (owner) */
 	struct generation *next_unused;
+	uint64_t borrowed_bytes;
 };
 
 struct index {
@@ -52,7 +56,9 @@ struct index {
 	struct generation *current;
 	struct generation *previous;
 	struct reclaim *reclaim;
+	struct item_memory *memory;
 	struct index_stats stats;
+	uint64_t alternate_groups[ALTERNATE_GROUPS];
 
 	/* Between the owner and the housekeeper. */
 	_Alignas(64) uint32_t wanted; /* entries; set by the owner, cleared when built */
@@ -64,31 +70,96 @@ struct index {
 	uint32_t build_pause;          /* calls to skip after a failure; naturally atomic */
 	uint32_t build_skip;
 	uint32_t tables_made;
+	uint64_t resident_bytes; /* naturally atomic */
 	char name[NAME_SIZE - 7];
 };
 
 /* --- Life --- */
 
-static void generation_destroy(struct generation *generation)
+static uint32_t table_size_for(uint32_t entries)
+{
+	uint32_t size = INDEX_TABLE_ENTRY_MIN;
+
+	while (size < entries && size < INDEX_TABLE_ENTRY_MAX)
+		size = size * 2 + 1;
+	return size;
+}
+
+uint64_t index_bytes_max(uint32_t capacity)
+{
+	return ((uint64_t)table_size_for(capacity) + 1) * INDEX_BYTES_PER_ENTRY;
+}
+
+static void repay(const struct index *index, uint64_t bytes)
+{
+	if (index->memory)
+		item_memory_repay(index->memory, bytes);
+}
+
+static int build_table(struct index *index, struct generation *generation)
+{
+	struct index_table *table = generation->table;
+	size_t before = index_table_resident_bytes(table);
+	int error = index_table_build(table);
+
+	counter_add(&index->resident_bytes, index_table_resident_bytes(table) - before);
+	if (error == 0) {
+		uint64_t kept = index_bytes_max(table->entry_max);
+
+		repay(index, generation->borrowed_bytes - kept);
+		generation->borrowed_bytes = kept;
+	}
+	return error;
+}
+
+static bool prefault_table(struct index *index, struct index_table *table)
+{
+	size_t before = index_table_resident_bytes(table);
+
+	if (!index_table_prefault(table))
+		return false;
+	counter_add(&index->resident_bytes, index_table_resident_bytes(table) - before);
+	return true;
+}
+
+static void generation_destroy(struct index *index, struct generation *generation)
 {
 	if (!generation)
 		return;
+	if (generation->table)
+		counter_subtract(&index->resident_bytes,
+				 index_table_resident_bytes(generation->table));
 	index_table_destroy(generation->table);
+	repay(index, generation->borrowed_bytes);
 	free(generation);
 }
 
-/* The table is yet to be built. */
+/* A table needs more while it is built than later, with slots and all. */
+static uint64_t bytes_to_build(uint32_t entry_max)
+{
+	return ((uint64_t)entry_max + 1) * INDEX_TABLE_BYTES_PER_ENTRY;
+}
+
+static bool borrow(const struct index *index, uint32_t entry_max)
+{
+	return !index->memory || item_memory_borrow(index->memory, bytes_to_build(entry_max));
+}
+
+/* The table is yet to be built. What was borrowed for it is repaid with it, also when this fails. */
 static struct generation *generation_create(struct index *index, uint32_t entry_max)
 {
 	struct generation *generation = calloc(1, sizeof(*generation));
 	char name[NAME_SIZE];
 
-	if (!generation)
+	if (!generation) {
+		repay(index, bytes_to_build(entry_max));
 		return NULL;
+	}
+	generation->borrowed_bytes = bytes_to_build(entry_max);
 	snprintf(name, sizeof(name), "%s_%u", index->name, index->tables_made++ % 1000000);
 	generation->table = index_table_create(name, entry_max);
 	if (!generation->table) {
-		free(generation);
+		generation_destroy(index, generation);
 		return NULL;
 	}
 	generation->alone.current = generation->table;
@@ -99,24 +170,16 @@ static struct generation *generation_create(struct index *index, uint32_t entry_
 /* The first table, built at once. */
 static struct generation *generation_create_built(struct index *index, uint32_t entry_max)
 {
-	struct generation *generation = generation_create(index, entry_max);
+	struct generation *generation =
+		borrow(index, entry_max) ? generation_create(index, entry_max) : NULL;
 	int error = generation ? -EAGAIN : -ENOMEM;
 
 	while (error == -EAGAIN)
-		error = index_table_build(generation->table);
+		error = build_table(index, generation);
 	if (error == 0)
 		return generation;
-	generation_destroy(generation);
+	generation_destroy(index, generation);
 	return NULL;
-}
-
-static uint32_t table_size_for(uint32_t entries)
-{
-	uint32_t size = INDEX_TABLE_ENTRY_MIN;
-
-	while (size < entries && size < INDEX_TABLE_ENTRY_MAX)
-		size = size * 2 + 1;
-	return size;
 }
 
 int index_create(struct index **result, const struct index_options *options)
@@ -129,7 +192,7 @@ int index_create(struct index **result, const struct index_options *options)
 	index = aligned_alloc(64, sizeof(*index));
 	if (!index)
 		return -ENOMEM;
-	*index = (struct index){ .reclaim = options->reclaim };
+	*index = (struct index){ .reclaim = options->reclaim, .memory = options->memory };
 	snprintf(index->name, sizeof(index->name), "%s", options->name);
 	index->current = generation_create_built(index, table_size_for(options->capacity_initial));
 	if (!index->current) {
@@ -143,12 +206,12 @@ int index_create(struct index **result, const struct index_options *options)
 	return 0;
 }
 
-static void destroy_unused(struct generation *generation)
+static void destroy_unused(struct index *index, struct generation *generation)
 {
 	while (generation) {
 		struct generation *next = generation->next_unused;
 
-		generation_destroy(generation);
+		generation_destroy(index, generation);
 		generation = next;
 	}
 }
@@ -157,11 +220,11 @@ void index_destroy(struct index *index)
 {
 	if (!index)
 		return;
-	destroy_unused(index->unused);
-	generation_destroy(index->unfinished);
-	generation_destroy(index->built);
-	generation_destroy(index->previous);
-	generation_destroy(index->current);
+	destroy_unused(index, index->unused);
+	generation_destroy(index, index->unfinished);
+	generation_destroy(index, index->built);
+	generation_destroy(index, index->previous);
+	generation_destroy(index, index->current);
 	free(index);
 }
 
@@ -184,23 +247,40 @@ static struct item *find(const struct index_view *view, uint64_t digest)
 	return item ? item : index_table_find(view->current, digest);
 }
 
-/* The few keys whose low half belongs to another key. */
-static struct item *find_alternate(const struct index *index, const struct index_view *view,
-				   const struct key_ref *key)
+/* Whether the key may be one of the few whose low half belongs to another key. */
+static bool may_be_alternate(const struct index *index, struct key_digest digest)
 {
-	struct item *item;
+	return counter_read(&index->alternates) > 0 &&
+	       counter_read(&index->alternate_groups[digest.high % ALTERNATE_GROUPS]) > 0;
+}
 
-	if (counter_read(&index->alternates) == 0)
-		return NULL;
-	item = find(view, key->digest.high);
-	return item && is_item_of(item, key) ? item : NULL;
+/* What the key maps to under 'half', where 'found' was found. While the owner moves entries, a reader can meet the tag of one key with
+ * the entry of another, which passes for the key's once in a million times. So another key's item counts only when it is found twice.
+ */
+static struct item *confirm(const struct index *index, const struct key_ref *key, uint64_t half,
+			    struct item *found)
+{
+	if (found && !is_item_of(found, key))
+		found = find(rcu_dereference(index->view), half);
+	return found && is_item_of(found, key) ? found : NULL;
+}
+
+static struct item *find_otherwise(const struct index *index, const struct key_ref *key,
+				   struct item *candidate)
+{
+	struct item *item = confirm(index, key, key->digest.low, candidate);
+
+	if (item || !may_be_alternate(index, key->digest))
+		return item;
+	return confirm(index, key, key->digest.high,
+		       find(rcu_dereference(index->view), key->digest.high));
 }
 
 /* Asks 'view->current' for what 'previous' did not have. */
-static void find_rest(const struct index_view *view, const uint64_t **digests, uint32_t count,
+static void find_rest(const struct index_view *view, const uint64_t *digests, uint32_t count,
 		      struct item **items)
 {
-	const uint64_t *missing[SHARD_BATCH_MAX];
+	uint64_t missing[SHARD_BATCH_MAX];
 	struct item *found[SHARD_BATCH_MAX];
 	uint8_t at[SHARD_BATCH_MAX];
 	uint32_t missing_count = 0;
@@ -221,7 +301,7 @@ static void find_rest(const struct index_view *view, const uint64_t **digests, u
 static void find_all(const struct index_view *view, const struct key_ref *keys, uint32_t count,
 		     struct item **items)
 {
-	const uint64_t *digests[SHARD_BATCH_MAX];
+	uint64_t digests[SHARD_BATCH_MAX];
 
 	assert(count > 0 && count <= SHARD_BATCH_MAX);
 	if (count == 1) {
@@ -229,7 +309,7 @@ static void find_all(const struct index_view *view, const struct key_ref *keys, 
 		return;
 	}
 	for (uint32_t i = 0; i < count; i++)
-		digests[i] = &keys[i].digest.low;
+		digests[i] = keys[i].digest.low;
 	if (!view->previous) {
 		index_table_find_bulk(view->current, digests, count, items);
 		return;
@@ -244,7 +324,9 @@ static inline struct item *item_of(const struct index *index, const struct key_r
 {
 	if (likely(candidate && is_item_of(candidate, key)))
 		return candidate;
-	return find_alternate(index, rcu_dereference(index->view), key);
+	if (!candidate && counter_read(&index->alternates) == 0)
+		return NULL;
+	return find_otherwise(index, key, candidate);
 }
 
 void index_lookup(const struct index *index, const struct key_ref *keys, uint32_t count,
@@ -304,9 +386,7 @@ static void read_entries(const struct index_buckets *buckets, const struct key_r
 		int32_t position = index_buckets_confirm(buckets, keys[i].digest.low, positions[i]);
 
 		positions[i] = position;
-		items[i] = position < 0 ? NULL
-					: __atomic_load_n(&buckets->entries[position].data,
-							  __ATOMIC_RELAXED);
+		items[i] = position < 0 ? NULL : index_entry_item(buckets->entries[position]);
 		rte_prefetch0(items[i]);
 	}
 }
@@ -433,6 +513,23 @@ static void finish_growth(struct index *index)
 	reclaim_retire(index->reclaim, previous, ARGUMENT_GENERATION);
 }
 
+bool index_is_cramped(const struct index *index)
+{
+	const struct index_table *table = index->current->table;
+
+	return table->entry_count > table->entry_max / 8 * 7 &&
+	       __atomic_load_n(&index->build_pause, __ATOMIC_RELAXED) != 0;
+}
+
+bool index_awaits_reclaim(const struct index *index)
+{
+	const struct index_table *table = index->current->table;
+
+	if (index->previous)
+		return !index->current->is_settled;
+	return table->entry_retired > 0 && taken(index) > table->entry_max / 8 * 7;
+}
+
 bool index_is_moving(const struct index *index)
 {
 	/* A reader that still holds the view before the growth knows only the previous table:
@@ -454,12 +551,12 @@ void index_move(struct index *index, const struct key_digest *digests, struct it
 		uint32_t count)
 {
 	struct index_table *previous = index->previous->table;
-	const uint64_t *low[SHARD_BATCH_MAX];
+	uint64_t low[SHARD_BATCH_MAX];
 	struct item *found[SHARD_BATCH_MAX];
 	struct item *ignored[SHARD_BATCH_MAX];
 
 	for (uint32_t i = 0; i < count; i++)
-		low[i] = &digests[i].low;
+		low[i] = digests[i].low;
 	if (count > 0) {
 		index_table_find_bulk(previous, low, count, found);
 		/* Nothing is there: this fetches the buckets that the entries go to. */
@@ -468,7 +565,7 @@ void index_move(struct index *index, const struct key_digest *digests, struct it
 	for (uint32_t i = 0; i < count; i++) {
 		if (found[i] == items[i])
 			move_entry(index, digests[i].low, items[i]);
-		else if (index->alternates > 0 &&
+		else if (may_be_alternate(index, digests[i]) &&
 			 index_table_find(previous, digests[i].high) == items[i])
 			move_entry(index, digests[i].high, items[i]);
 	}
@@ -477,11 +574,16 @@ void index_move(struct index *index, const struct key_digest *digests, struct it
 }
 
 /* Whether a new key leaves room for what is to be moved: were that given away, the growth could never
- * end. The last eighth of a table is not sure to be had.
+ * end. The last eighth of a table is not sure to be had. Nor is a table filled to its last places when no larger one comes: the
+ * search for each takes tens of microseconds.
  */
 static bool leaves_room(const struct index *index)
 {
-	return !index->previous || taken(index) < index->current->table->entry_max / 8 * 7;
+	uint32_t entry_max = index->current->table->entry_max;
+
+	if (index->previous)
+		return taken(index) < entry_max / 8 * 7;
+	return taken(index) < entry_max / 16 * 15 || !index_is_cramped(index);
 }
 
 void index_grow_when_due(struct index *index)
@@ -522,6 +624,13 @@ static enum status insert_half(struct index *index, uint64_t digest, struct item
 	return STATUS_OK;
 }
 
+/* 'count' is 1, or -1 when the key goes. */
+static void count_alternate(struct index *index, struct key_digest digest, uint64_t count)
+{
+	counter_add(&index->alternates, count);
+	counter_add(&index->alternate_groups[digest.high % ALTERNATE_GROUPS], count);
+}
+
 enum status index_insert(struct index *index, const struct key_ref *key, struct item *item)
 {
 	enum status status;
@@ -534,10 +643,10 @@ enum status index_insert(struct index *index, const struct key_ref *key, struct 
 	}
 	/* Before the entry, so that no reader finds the low half taken and does not look further.
 	 */
-	counter_add(&index->alternates, 1);
+	count_alternate(index, key->digest, 1);
 	status = insert_half(index, key->digest.high, item);
 	if (status != STATUS_OK)
-		counter_subtract(&index->alternates, 1);
+		count_alternate(index, key->digest, UINT64_MAX);
 	return status;
 }
 
@@ -545,7 +654,7 @@ enum status index_insert(struct index *index, const struct key_ref *key, struct 
 static uint64_t half_of(const struct index *index, struct key_digest digest,
 			const struct item *item)
 {
-	if (index->alternates == 0 || find(index->view, digest.low) == item)
+	if (!may_be_alternate(index, digest) || find(index->view, digest.low) == item)
 		return digest.low;
 	return digest.high;
 }
@@ -591,7 +700,7 @@ void index_remove(struct index *index, struct key_digest digest, const struct it
 
 	remove_half(index, half);
 	if (half != digest.low)
-		counter_subtract(&index->alternates, 1);
+		count_alternate(index, digest, UINT64_MAX);
 	counter_subtract(&index->stats.entries, 1);
 }
 
@@ -630,7 +739,7 @@ static void pause_building(struct index *index)
 {
 	uint32_t pause = index->build_pause ? index->build_pause * 2 : 1;
 
-	generation_destroy(index->unfinished);
+	generation_destroy(index, index->unfinished);
 	index->unfinished = NULL;
 	if (pause > BUILD_PAUSE_MAX)
 		pause = BUILD_PAUSE_MAX;
@@ -650,9 +759,14 @@ static bool build_wanted(struct index *index)
 		index->build_skip--;
 		return false;
 	}
+	if (!index->unfinished && !borrow(index, wanted)) {
+		/* a failure, but it has cost nothing, and the next call may ask again */
+		__atomic_store_n(&index->build_pause, 1, __ATOMIC_RELAXED);
+		return false;
+	}
 	if (!index->unfinished)
 		index->unfinished = generation_create(index, wanted);
-	error = index->unfinished ? index_table_build(index->unfinished->table) : -ENOMEM;
+	error = index->unfinished ? build_table(index, index->unfinished) : -ENOMEM;
 	if (error == -EAGAIN)
 		return true;
 	if (error != 0) {
@@ -672,9 +786,9 @@ bool index_housekeeping(struct index *index)
 	bool destroyed = unused != NULL;
 	bool prefaulted;
 
-	destroy_unused(unused);
+	destroy_unused(index, unused);
 	/* No table that a view names is destroyed but here. */
-	prefaulted = index_table_prefault(rcu_dereference(index->view)->current);
+	prefaulted = prefault_table(index, rcu_dereference(index->view)->current);
 	return build_wanted(index) || destroyed || prefaulted;
 }
 
@@ -686,6 +800,7 @@ void index_stats(const struct index *index, struct index_stats *stats)
 		.grown = counter_read(&index->stats.grown),
 		.moved = counter_read(&index->stats.moved),
 		.collisions = counter_read(&index->stats.collisions),
+		.resident_bytes = counter_read(&index->resident_bytes),
 		.is_growing = __atomic_load_n(&index->stats.is_growing, __ATOMIC_RELAXED),
 	};
 }

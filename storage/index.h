@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "storage/item.h"
+#include "storage/item_memory.h"
 #include "storage/key.h"
 #include "storage/reclaim.h"
 #include "storage/status.h"
@@ -23,8 +24,8 @@
  *      owner        publishes {none, current} when previous is empty, and retires previous
  *      housekeeper  destroys it after the grace period
  *
- * A key is stored under the low half of its digest, or under the high half when another key has the
- * same low half. Found items are compared with the whole key, always.
+ * A key is stored under the low half of its digest, or under the high half when the tables take the low
+ * half for that of another key. Found items are compared with the whole key, always.
  *
  * Thread safety: one thread, the owner, calls the functions marked (owner); one thread, perhaps
  * another, those marked (housekeeper); any registered RCU reader may look up and read statistics
@@ -36,6 +37,7 @@ struct index_options {
 	const char *name;          /* at most 12 characters, unique in the process */
 	uint32_t capacity_initial; /* entries; rounded up to what a table can have */
 	struct reclaim *reclaim;   /* the owner's; its free function calls index_reclaimed() */
+	struct item_memory *memory; /* lends index_bytes_max() for each table; NULL = nobody has to */
 };
 
 struct index_stats {
@@ -44,8 +46,15 @@ struct index_stats {
 	uint64_t grown;      /* growths completed */
 	uint64_t moved;      /* entries moved by growth */
 	uint64_t collisions; /* writes refused: both halves of the key's digest are taken */
+	uint64_t resident_bytes; /* of its tables */
 	bool is_growing;
 };
+
+/* The most that a table for 'capacity' entries takes, with a slot for each. That also covers the moment when the one before it, which
+ * has borrowed half as much, is destroyed: DPDK then writes to all that it has reserved.
+ */
+#define INDEX_BYTES_PER_ENTRY 24u
+uint64_t index_bytes_max(uint32_t capacity);
 
 /* 0, -ENOMEM or -EINVAL. */
 int index_create(struct index **index, const struct index_options *options);
@@ -110,6 +119,14 @@ void index_reclaimed(struct index *index, void *object, uint32_t argument);
  * now and then, growth does not wait for the next one.
  */
 void index_grow_when_due(struct index *index);
+
+/* Whether entries should go before more come: the table is nearly full, and a larger one could not be built (owner). */
+bool index_is_cramped(const struct index *index);
+
+/* Whether inserts may soon be refused unless what the index has retired is freed: positions of a table that cannot grow, or the view
+ * before a growth (owner).
+ */
+bool index_awaits_reclaim(const struct index *index);
 
 /* Whether entries wait to be moved (owner). */
 bool index_is_moving(const struct index *index);

@@ -7,9 +7,6 @@
 
 static_assert(sizeof(struct index_bucket) == 64, "a cache line");
 
-/* Bytes of a struct rte_hash, about: the pointer to the buckets is among them. */
-#define HASH_WORDS 32u
-
 /* Keys of one bucket, more than it holds: some go to their other one. */
 #define PROBES (INDEX_BUCKET_KEYS + 4u)
 
@@ -44,15 +41,6 @@ static uint64_t probe_digest(uint32_t mask, uint32_t i)
 	return (uint64_t)(i + 1) << (shift > 16 ? shift : 16) | 1;
 }
 
-static bool is_within(const struct index_memory *memory, const void *start, size_t size)
-{
-	uintptr_t first = (uintptr_t)memory->address;
-	uintptr_t address = (uintptr_t)start;
-
-	return first != 0 && address >= first && address % 64 == 0 &&
-	       address < first + memory->size && size <= first + memory->size - address;
-}
-
 /* Whether this can be a bucket: it names no place that does not exist. */
 static bool is_sane(const struct index_buckets *buckets, uint32_t bucket)
 {
@@ -84,16 +72,17 @@ static void try_pointers(struct index_buckets *buckets, const struct rte_hash *h
 	const struct index_bucket *const *words = (const void *)hash;
 	size_t size = ((size_t)buckets->mask + 1) * sizeof(struct index_bucket);
 
-	for (uint32_t i = 0; i < HASH_WORDS; i++) {
+	for (uint32_t i = 0; i < INDEX_HASH_WORDS; i++) {
 		buckets->first = words[i];
-		if (is_within(memory, words[i], size) && agree(buckets, positions))
+		if ((uintptr_t)words[i] % sizeof(struct index_bucket) == 0 &&
+		    index_memory_has(memory, words[i], size) && agree(buckets, positions))
 			return;
 	}
 	buckets->first = NULL;
 }
 
 void index_buckets_find(struct index_buckets *buckets, struct rte_hash *hash,
-			const struct index_entry *entries, const struct index_memory *memory,
+			const uint64_t *entries, const struct index_memory *memory,
 			uint32_t bucket_count)
 {
 	int32_t positions[PROBES];
@@ -101,19 +90,20 @@ void index_buckets_find(struct index_buckets *buckets, struct rte_hash *hash,
 
 	*buckets = (struct index_buckets){ .entries = entries, .mask = bucket_count - 1 };
 	for (; added < PROBES; added++) {
-		uint64_t digest = probe_digest(buckets->mask, added);
+		const struct index_key key = index_key_of(probe_digest(buckets->mask, added));
+		hash_sig_t signature = key_digest_signature(key.digest);
 
-		positions[added] =
-			rte_hash_add_key_with_hash(hash, &digest, key_digest_signature(digest));
+		rte_hash_add_key_with_hash_data(hash, &key.digest, signature, (void *)key.entry);
+		positions[added] = rte_hash_lookup_with_hash(hash, &key.digest, signature);
 		if (positions[added] < 0)
 			break;
 	}
-	if (added == PROBES && is_within(memory, hash, HASH_WORDS * sizeof(void *)))
+	if (added == PROBES)
 		try_pointers(buckets, hash, memory, positions);
 	while (added-- > 0) {
-		uint64_t digest = probe_digest(buckets->mask, added);
+		const struct index_key key = index_key_of(probe_digest(buckets->mask, added));
 
-		rte_hash_del_key_with_hash(hash, &digest, key_digest_signature(digest));
+		rte_hash_del_key_with_hash(hash, &key.digest, key_digest_signature(key.digest));
 		rte_hash_free_key_with_position(hash, positions[added]);
 	}
 }

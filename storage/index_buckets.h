@@ -8,22 +8,14 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "storage/index_entries.h"
 #include "storage/index_memory.h"
 #include "storage/item.h"
 #include "storage/key.h"
 
-struct rte_hash;
-
-/* What rte_hash keeps of a key, and one of its buckets. Both declarations are its own affair: index_buckets_find() looks whether
- * these are right.
- */
-struct index_entry {
-	struct item *data;
-	uint64_t key;
-};
-
 #define INDEX_BUCKET_KEYS 8u
 
+/* A bucket of rte_hash. The declaration is its own affair: index_buckets_find() looks whether this one is right. */
 struct index_bucket {
 	uint16_t tags[INDEX_BUCKET_KEYS];   /* the upper halves of the keys' signatures */
 	uint32_t places[INDEX_BUCKET_KEYS]; /* position + 1; 0 = none */
@@ -43,7 +35,7 @@ struct index_bucket {
  */
 struct index_buckets {
 	const struct index_bucket *first; /* NULL: they are not where they are looked for */
-	const struct index_entry *entries;
+	const uint64_t *entries;
 	uint32_t mask;
 };
 
@@ -51,7 +43,7 @@ struct index_buckets {
  * buckets->first NULL when they are not as declared above.
  */
 void index_buckets_find(struct index_buckets *buckets, struct rte_hash *hash,
-			const struct index_entry *entries, const struct index_memory *memory,
+			const uint64_t *entries, const struct index_memory *memory,
 			uint32_t bucket_count);
 
 /* The position of 'digest', or -1: asks both buckets. */
@@ -105,11 +97,11 @@ static inline int32_t index_buckets_guess(const struct index_buckets *buckets, u
 	return position;
 }
 
-/* Whether the entry is the key's. The housekeeper may be making its page resident, without changing it. */
+/* Whether the entry, which a bucket of the key names under its tag, is the key's. */
 static inline bool index_buckets_is_at(const struct index_buckets *buckets, int32_t position,
 				       uint64_t digest)
 {
-	return __atomic_load_n(&buckets->entries[position].key, __ATOMIC_RELAXED) == digest;
+	return index_entry_fits(buckets->entries[position], digest);
 }
 
 /* The position of 'digest', or -1. */

@@ -7,10 +7,15 @@
 #include <rte_ring.h>
 #include <stdio.h>
 
-/* Given at a time: a microsecond's work. */
-#define ADDED_MAX 256u
+/* Given at a time. Freed ones may each wait for memory. */
+#define FREED_MAX 8u
+#define NEW_MAX 64u
 
-void index_positions_init(struct index_positions *positions, const char *name, uint32_t count)
+/* So many positions pass through the ring before it has to run empty, and begin anew. */
+#define RING_USED_MAX 8192u
+
+void index_positions_init(struct index_positions *positions, const char *name, uint64_t *entries,
+			  uint32_t count)
 {
 	char ring_name[RTE_RING_NAMESIZE];
 	struct rte_ring *ring;
@@ -18,23 +23,51 @@ void index_positions_init(struct index_positions *positions, const char *name, u
 	*positions = (struct index_positions){ .count = count, .reached = count };
 	snprintf(ring_name, sizeof(ring_name), "HT_%s", name);
 	ring = rte_ring_lookup(ring_name);
-	if (!ring || rte_ring_count(ring) != count)
+	if (!entries || !ring || rte_ring_count(ring) != count)
 		return;
 	rte_ring_reset(ring);
 	positions->ring = ring;
+	positions->entries = entries;
 	positions->reached = 0;
 }
 
-bool index_positions_add(struct index_positions *positions, const struct rte_hash *hash)
+static void provide_freed(struct index_positions *positions, const struct rte_hash *hash)
 {
-	uint32_t first = positions->reached;
-	uint32_t end = RTE_MIN(first + ADDED_MAX, positions->count);
+	for (uint32_t i = 0; i < FREED_MAX && positions->free_first != 0; i++) {
+		uint32_t position = positions->free_first - 1;
 
-	if (first == end || !rte_ring_empty(positions->ring))
-		return false;
-	rte_ring_reset(positions->ring); /* begins at its first page again */
-	for (uint32_t position = first; position < end; position++)
+		positions->free_first = (uint32_t)positions->entries[position];
+		rte_hash_free_key_with_position(hash, (int32_t)position);
+	}
+}
+
+static void provide_new(struct index_positions *positions, const struct rte_hash *hash)
+{
+	uint32_t end = RTE_MIN(positions->reached + NEW_MAX, positions->count);
+
+	for (uint32_t position = positions->reached; position < end; position++)
 		rte_hash_free_key_with_position(hash, (int32_t)position);
 	__atomic_store_n(&positions->reached, end, __ATOMIC_RELAXED);
-	return true;
+}
+
+void index_positions_provide(struct index_positions *positions, const struct rte_hash *hash)
+{
+	if (!positions->ring || !rte_ring_empty(positions->ring))
+		return;
+	rte_ring_reset(positions->ring); /* begins at its first page again */
+	if (positions->free_first != 0)
+		provide_freed(positions, hash);
+	else
+		provide_new(positions, hash);
+}
+
+void index_positions_free(struct index_positions *positions, const struct rte_hash *hash,
+			  int32_t position)
+{
+	if (!positions->ring || positions->ring->prod.tail < RING_USED_MAX) {
+		rte_hash_free_key_with_position(hash, position);
+		return;
+	}
+	__atomic_store_n(&positions->entries[position], positions->free_first, __ATOMIC_RELAXED);
+	positions->free_first = (uint32_t)position + 1;
 }

@@ -10,21 +10,30 @@ struct rte_hash;
 struct rte_ring;
 
 /* rte_hash keeps the positions of its free entries in a ring: at first all of them, which takes 4 bytes for each entry that the table can have.
- * A position that is freed goes to the end, behind all that were never used. So the ring is emptied here while the table is new. It gets the
- * next positions when an insert finds none: then the ring stays within its first pages, and the entries lie as densely as they can.
+ * A position that is freed goes to the end, behind all that were never used. So the ring is emptied here while the table is new. It gets
+ * the next few when an insert would find none, and then begins anew. Freed positions that would take it beyond its first pages wait in a list
+ * through their entries. So little of the ring is resident, and the entries lie as densely as they can.
  *
  * Thread safety: the writer of the hash; any thread may read 'reached'.
  */
 struct index_positions {
-	struct rte_ring *ring; /* NULL: it is not as expected, and the hash keeps all positions */
+	struct rte_ring
+		*ring; /* NULL: something is not as expected, and the hash keeps all positions */
+	uint64_t *entries;
 	uint32_t count;
-	uint32_t reached; /* the first so many may have been used; naturally atomic */
+	uint32_t reached;    /* the first so many may have been used; naturally atomic */
+	uint32_t free_first; /* position + 1; 0 = none. Its entry has the next one likewise */
 };
 
-/* Takes all positions from 'hash', which has 'count' entries, all free, and was created as 'name'. */
-void index_positions_init(struct index_positions *positions, const char *name, uint32_t count);
+/* Takes all positions from the hash that was created as 'name'. It has 'count' 'entries', all free; NULL when they are not known. */
+void index_positions_init(struct index_positions *positions, const char *name, uint64_t *entries,
+			  uint32_t count);
 
-/* After an insert was refused: gives 'hash' new positions if it has none, and returns whether it did: then the insert may succeed. */
-bool index_positions_add(struct index_positions *positions, const struct rte_hash *hash);
+/* Before an insert: gives 'hash' positions if it has none, and any are left. */
+void index_positions_provide(struct index_positions *positions, const struct rte_hash *hash);
+
+/* No reader looks at the entry of 'position' any more. */
+void index_positions_free(struct index_positions *positions, const struct rte_hash *hash,
+			  int32_t position);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* An rte_hash of 8-byte keys in memory of its own. */
+/* An rte_hash in memory of its own. */
 #include "storage/index_table.h"
 
 #include <assert.h>
@@ -12,23 +12,17 @@
 
 #include "storage/key.h"
 
-/* What rte_hash takes for an entry of an 8-byte key: key and data 16, share of a bucket 8, ring of
- * free positions 4.
- */
-#define ENTRY_SIZE 28u
-/* Its fixed part: ring, hash and heap headers, alignment. */
+/* The fixed part of an rte_hash: ring, hash and heap headers, alignment. */
 #define TABLE_OVERHEAD ((size_t)64 << 10)
 
 /* Keys per bulk lookup: rte_hash answers 64 wrongly, because its mask of hits overflows. */
 #define BULK_MAX 32u
 
-/* Made resident per call. */
-#define PREFAULT_SIZE ((size_t)8 << 20)
+/* Smaller tables lie in small pages: buckets, entries and ring would share their huge ones. */
+#define HUGE_ENTRIES_MIN ((1u << 19) - 1)
 
-/* Entries kept resident ahead of the owner, who adds some millions per second at most; fewer than half of them, and more
- * are made so.
- */
-#define ENTRIES_AHEAD (1u << 18)
+/* Bytes of entries kept resident ahead of the owner, who adds some millions per second at most. */
+#define ENTRIES_LEAD ((size_t)256 << 10)
 
 static uint32_t table_signature(const void *key, uint32_t size, uint32_t seed)
 {
@@ -40,14 +34,16 @@ static uint32_t table_signature(const void *key, uint32_t size, uint32_t seed)
 	return key_digest_signature(digest);
 }
 
-static int table_compare(const void *a, const void *b, size_t size)
+static bool has_huge_pages(const struct index_table *table)
 {
-	uint64_t x, y;
+	return table->entry_max >= HUGE_ENTRIES_MIN;
+}
 
-	(void)size;
-	memcpy(&x, a, sizeof(x));
-	memcpy(&y, b, sizeof(y));
-	return x != y;
+static void plan_range(const struct index_table *table, struct resident_range *range,
+		       const void *start, size_t size)
+{
+	resident_range_init(range, (uint8_t *)(uintptr_t)start, size,
+			    has_huge_pages(table) ? 0 : SIZE_MAX, ENTRIES_LEAD);
 }
 
 struct index_table *index_table_create(const char *name, uint32_t entry_max)
@@ -58,77 +54,49 @@ struct index_table *index_table_create(const char *name, uint32_t entry_max)
 		return NULL;
 	table->entry_max = entry_max;
 	index_memory_init(&table->memory, name,
-			  ((size_t)entry_max + 1) * ENTRY_SIZE + TABLE_OVERHEAD);
+			  ((size_t)entry_max + 1) * INDEX_TABLE_BYTES_PER_ENTRY + TABLE_OVERHEAD,
+			  has_huge_pages(table) ? MAPPING_HUGE_PAGE_SIZE : TABLE_OVERHEAD);
+	if (table->memory.mapping.start)
+		plan_range(table, &table->resident_whole, table->memory.mapping.start,
+			   table->memory.mapping.size);
 	return table;
 }
 
-/* Adds a key for a moment; returns where it and its data lie at 'position', or NULL when that is not as expected. */
-static struct index_entry *probe_entry(struct index_table *table, uint64_t digest, int32_t position)
-{
-	hash_sig_t signature = key_digest_signature(digest);
-	struct index_entry *entry = NULL;
-	void *data = &digest;
-	void *key;
-
-	if (rte_hash_add_key_with_hash_data(table->hash, &digest, signature, data) == 0 &&
-	    rte_hash_lookup_with_hash(table->hash, &digest, signature) == position &&
-	    rte_hash_get_key_with_position(table->hash, position, &key) == 0)
-		entry = (struct index_entry *)((uint8_t *)key - offsetof(struct index_entry, key));
-	if (entry && (entry->key != digest || (void *)entry->data != data))
-		entry = NULL;
-	position = rte_hash_del_key_with_hash(table->hash, &digest, signature);
-	if (position >= 0)
-		rte_hash_free_key_with_position(table->hash, position);
-	return entry;
-}
-
-/* The first positions tell where all entries lie. */
-static void find_entries(struct index_table *table)
-{
-	struct index_entry *first = probe_entry(table, 1, 0);
-	struct index_entry *second = probe_entry(table, 2, 1);
-
-	if (first && second == first + 1)
-		table->entries = first;
-}
-
-/* A quarter of a table, and more when it is young, is never used before it grows: the entries there, which are still zero,
- * are not kept in memory. Nor is the ring of their positions.
+/* What rte_hash has reserved and does not use is not kept in memory: the ring of positions, half of its store of keys, and the other
+ * half until positions reach it. Where its parts are not known, all stays.
  */
 static void give_back_spare(struct index_table *table)
 {
 	struct rte_ring *ring = table->positions.ring;
+	size_t count = (size_t)table->entry_max + 1;
 
-	if (!ring)
+	if (!table->memory.mapping.start)
+		table->resident_whole = (struct resident_range){ 0 };
+	if (!ring || !table->buckets.first)
 		return;
-	index_memory_give_up(&table->memory, (uint8_t *)&ring[1], ring->size * sizeof(uint32_t));
-	if (!table->entries || table->entry_max <= 2 * ENTRIES_AHEAD)
-		return;
-	table->spare_size = (table->entry_max - ENTRIES_AHEAD - 1) * sizeof(struct index_entry);
-	table->spare = index_memory_give_back(
-		&table->memory, (uint8_t *)&table->entries[ENTRIES_AHEAD], &table->spare_size);
-	table->spare_position = (uint32_t)((size_t)(table->spare - (uint8_t *)table->entries) /
-					   sizeof(struct index_entry));
+	index_memory_give_up(&table->memory, &ring[1], ring->size * sizeof(uint32_t));
+	index_memory_give_up(&table->memory, table->entries, (2 * count - 1) * sizeof(uint64_t));
+	plan_range(table, &table->resident_entries, table->entries,
+		   count * sizeof(uint64_t) + MAPPING_PAGE_SIZE);
+	plan_range(table, &table->resident_whole, table->buckets.first,
+		   count / INDEX_BUCKET_KEYS * sizeof(struct index_bucket));
+	table->resident_whole.resident = table->resident_whole.size;
 }
 
 bool index_table_prefault(struct index_table *table)
 {
-	uint64_t reached = __atomic_load_n(&table->positions.reached, __ATOMIC_RELAXED);
-	size_t size;
+	size_t reached = __atomic_load_n(&table->positions.reached, __ATOMIC_RELAXED);
 
-	if (table->spare_size == 0 || reached + ENTRIES_AHEAD / 2 <= table->spare_position)
-		return false;
-	size = (reached + ENTRIES_AHEAD - table->spare_position) * sizeof(struct index_entry);
-	if (size > table->spare_size)
-		size = table->spare_size;
-	index_memory_touch(table->spare, size);
-	table->spare += size;
-	table->spare_size -= size;
-	table->spare_position += (uint32_t)(size / sizeof(struct index_entry));
-	return true;
+	return resident_range_advance(&table->resident_entries, reached * sizeof(uint64_t));
 }
 
-int index_table_build(struct index_table *table)
+size_t index_table_resident_bytes(const struct index_table *table)
+{
+	return resident_range_bytes(&table->resident_whole) +
+	       resident_range_bytes(&table->resident_entries);
+}
+
+static int create_hash(struct index_table *table)
 {
 	struct rte_hash_parameters params = {
 		.name = table->memory.name,
@@ -139,21 +107,33 @@ int index_table_build(struct index_table *table)
 			      RTE_HASH_EXTRA_FLAGS_NO_FREE_ON_DEL,
 	};
 
-	if (!index_memory_prefault(&table->memory, PREFAULT_SIZE))
-		return -EAGAIN;
 	index_memory_open(&table->memory);
 	params.socket_id = table->memory.socket_id;
 	table->hash = rte_hash_create(&params);
 	index_memory_seal(&table->memory);
 	if (!table->hash)
 		return -ENOMEM;
-	rte_hash_set_cmp_func(table->hash, table_compare);
-	find_entries(table);
+	table->entries = index_entries_pack(table->hash, &params, &table->memory);
 	if (table->entries)
 		index_buckets_find(&table->buckets, table->hash, table->entries, &table->memory,
 				   (table->entry_max + 1) / INDEX_BUCKET_KEYS);
-	index_positions_init(&table->positions, table->memory.name, table->entry_max);
+	index_positions_init(&table->positions, table->memory.name, table->entries,
+			     table->entry_max);
 	give_back_spare(table);
+	return 0;
+}
+
+/* DPDK writes to all memory that a heap is given. Its pages are made before, in steps. */
+int index_table_build(struct index_table *table)
+{
+	struct resident_range *whole = &table->resident_whole;
+
+	resident_range_advance(whole, whole->size);
+	if (whole->resident < whole->size)
+		return -EAGAIN;
+	if (create_hash(table) != 0)
+		return -ENOMEM;
+	index_table_prefault(table);
 	return 0;
 }
 
@@ -161,6 +141,7 @@ void index_table_destroy(struct index_table *table)
 {
 	if (!table)
 		return;
+	index_memory_before_free(&table->memory);
 	rte_hash_free(table->hash);
 	index_memory_fini(&table->memory);
 	free(table);
@@ -168,43 +149,55 @@ void index_table_destroy(struct index_table *table)
 
 struct item *index_table_find(const struct index_table *table, uint64_t digest)
 {
-	void *item;
-	int position = rte_hash_lookup_with_hash_data(table->hash, &digest,
-						      key_digest_signature(digest), &item);
+	const struct index_key key = index_key_of(digest);
+	void *entry;
+	int position = rte_hash_lookup_with_hash_data(table->hash, &key.digest,
+						      key_digest_signature(digest), &entry);
 
-	return position >= 0 ? item : NULL;
+	return position >= 0 ? index_entry_item((uintptr_t)entry) : NULL;
 }
 
-static void find_some(const struct index_table *table, const uint64_t *const *digests,
-		      uint32_t count, struct item **items)
+static void find_some(const struct index_table *table, const uint64_t *digests, uint32_t count,
+		      struct item **items)
 {
 	hash_sig_t signatures[BULK_MAX];
+	struct index_key keys[BULK_MAX];
+	const void *pointers[BULK_MAX];
+	void *entries[BULK_MAX];
 	uint64_t hits = 0;
 
+	for (uint32_t i = 0; i < count; i++) {
+		signatures[i] = key_digest_signature(digests[i]);
+		keys[i] = index_key_of(digests[i]);
+		pointers[i] = &keys[i].digest;
+		entries[i] = NULL;
+	}
+	rte_hash_lookup_with_hash_bulk_data(table->hash, pointers, signatures, count, &hits,
+					    entries);
 	for (uint32_t i = 0; i < count; i++)
-		signatures[i] = key_digest_signature(*digests[i]);
-	memset(items, 0, count * sizeof(*items));
-	rte_hash_lookup_with_hash_bulk_data(table->hash, (const void **)(uintptr_t)digests,
-					    signatures, count, &hits, (void **)items);
+		items[i] = index_entry_item((uintptr_t)entries[i]);
 }
 
-void index_table_find_bulk(const struct index_table *table, const uint64_t *const *digests,
-			   uint32_t count, struct item **items)
+void index_table_find_bulk(const struct index_table *table, const uint64_t *digests, uint32_t count,
+			   struct item **items)
 {
 	for (uint32_t done = 0; done < count; done += BULK_MAX)
 		find_some(table, digests + done, RTE_MIN(count - done, BULK_MAX), items + done);
 }
 
-static bool try_add(struct index_table *table, uint64_t digest, struct item *item)
+static int put(struct index_table *table, uint64_t digest, const struct item *item)
 {
-	return rte_hash_add_key_with_hash_data(table->hash, &digest, key_digest_signature(digest),
-					       item) == 0;
+	const struct index_key key = index_key_of(digest);
+
+	return rte_hash_add_key_with_hash_data(table->hash, &key.digest,
+					       key_digest_signature(digest),
+					       (void *)(uintptr_t)index_entry_make(digest, item));
 }
 
 bool index_table_add(struct index_table *table, uint64_t digest, struct item *item)
 {
-	if (!try_add(table, digest, item) &&
-	    !(index_positions_add(&table->positions, table->hash) && try_add(table, digest, item)))
+	index_positions_provide(&table->positions, table->hash);
+	if (put(table, digest, item) != 0)
 		return false;
 	table->entry_count++;
 	return true;
@@ -212,8 +205,7 @@ bool index_table_add(struct index_table *table, uint64_t digest, struct item *it
 
 void index_table_update(struct index_table *table, uint64_t digest, struct item *item)
 {
-	int error = rte_hash_add_key_with_hash_data(table->hash, &digest,
-						    key_digest_signature(digest), item);
+	int error = put(table, digest, item);
 
 	assert(error == 0); /* the key is there: nothing is allocated */
 	(void)error;
@@ -221,8 +213,9 @@ void index_table_update(struct index_table *table, uint64_t digest, struct item 
 
 int32_t index_table_remove(struct index_table *table, uint64_t digest)
 {
+	const struct index_key key = index_key_of(digest);
 	int32_t position =
-		rte_hash_del_key_with_hash(table->hash, &digest, key_digest_signature(digest));
+		rte_hash_del_key_with_hash(table->hash, &key.digest, key_digest_signature(digest));
 
 	if (position < 0)
 		return -1;
@@ -232,8 +225,5 @@ int32_t index_table_remove(struct index_table *table, uint64_t digest)
 
 void index_table_free_position(struct index_table *table, int32_t position)
 {
-	int error = rte_hash_free_key_with_position(table->hash, position);
-
-	assert(error == 0);
-	(void)error;
+	index_positions_free(&table->positions, table->hash, position);
 }

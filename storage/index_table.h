@@ -8,16 +8,17 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
-#include <urcu-pointer.h>
 
 #include "storage/index_buckets.h"
 #include "storage/index_memory.h"
 #include "storage/index_positions.h"
 #include "storage/item.h"
 #include "storage/limits.h"
+#include "storage/resident_range.h"
 
 /* An rte_hash (lock-free readers, one writer, entries not freed on delete) with the digest as key
- * and the item as data.
+ * and the item as data. It may take two digests for the same when about 50 of their bits are: see index_entries.h. What a table takes
+ * for the same, each smaller one does too.
  *
  * Thread safety: one writer calls the functions marked (owner); any registered RCU reader may look
  * up meanwhile. create and destroy are called by any one thread while nobody else knows the table.
@@ -29,13 +30,13 @@ struct index_table {
 	uint32_t entry_retired; /* removed, their positions still waiting for readers (owner) */
 	struct index_memory memory;
 
-	/* Keys and data in the order of positions. What these have not reached need not be resident. */
-	struct index_entry *entries; /* NULL: they are not where they are looked for */
+	uint64_t *entries; /* by position; NULL: they are not packed */
 	struct index_positions positions;
 	struct index_buckets buckets;
-	uint8_t *spare;              /* NULL: all are resident, or spare_size is 0 */
-	size_t spare_size;           /* bytes */
-	uint32_t spare_position;     /* whose entry starts there */
+
+	/* Housekeeper. Entries that no position has reached need not be resident. */
+	struct resident_range resident_whole; /* the buckets; at first, or when they are not known, all */
+	struct resident_range resident_entries;
 };
 
 /* The smallest and the largest number of entries. Tables hold 2^k - 1: rte_hash rounds its buckets
@@ -44,8 +45,13 @@ struct index_table {
  */
 #define INDEX_TABLE_ENTRY_MIN ((1u << 10) - 1)
 #define INDEX_TABLE_ENTRY_MAX ((1u << 28) - 1)
-static_assert((uint64_t)INDEX_TABLE_ENTRY_MAX * sizeof(struct index_entry) <= UINT32_MAX,
+static_assert((uint64_t)INDEX_TABLE_ENTRY_MAX * INDEX_ENTRY_RESERVED_SIZE <= UINT32_MAX,
 	      "rte_hash reaches every entry");
+
+/* What rte_hash reserves for an entry: key and data 16, share of a bucket 8, ring of free positions 4. All of it is resident while a table
+ * is built and while it is destroyed.
+ */
+#define INDEX_TABLE_BYTES_PER_ENTRY 28u
 
 /* A table that index_table_build() has yet to complete; NULL when there is no memory. 'name' is at
  * most 19 characters and unique in the process. 'entry_max' is 2^k - 1.
@@ -63,14 +69,17 @@ int index_table_build(struct index_table *table);
  */
 bool index_table_prefault(struct index_table *table);
 
+/* What it has made resident (housekeeper). */
+size_t index_table_resident_bytes(const struct index_table *table);
+
 /* Accepts NULL and half-built. */
 void index_table_destroy(struct index_table *table);
 
 /* The item under 'digest', or NULL. */
 struct item *index_table_find(const struct index_table *table, uint64_t digest);
 
-/* Sets items[i] to what digests[i] points to maps to, or NULL. 'count' is at most SHARD_BATCH_MAX. */
-void index_table_find_bulk(const struct index_table *table, const uint64_t *const *digests,
+/* Sets items[i] to what digests[i] maps to, or NULL. 'count' is at most SHARD_BATCH_MAX. */
+void index_table_find_bulk(const struct index_table *table, const uint64_t *digests,
 			   uint32_t count, struct item **items);
 
 /* Maps 'digest', which has no entry yet, to 'item' (owner). False when there is no room: nothing
@@ -87,9 +96,10 @@ void index_table_update(struct index_table *table, uint64_t digest, struct item 
 static inline bool index_table_update_at(struct index_table *table, int32_t position,
 					 const struct item *old, struct item *item)
 {
-	if (position < 0 || table->entries[position].data != old)
+	if (position < 0 || index_entry_item(table->entries[position]) != old)
 		return false;
-	rcu_assign_pointer(table->entries[position].data, item);
+	__atomic_store_n(&table->entries[position],
+			 index_entry_make(table->entries[position], item), __ATOMIC_RELEASE);
 	return true;
 }
 

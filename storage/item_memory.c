@@ -6,18 +6,20 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/mman.h>
-#include <unistd.h>
+#include <sys/param.h>
 
-#define HUGE_PAGE_SIZE (UINT64_C(2) << 20)
-#define AHEAD_SLABS ((uint32_t)(ITEM_MEMORY_AHEAD_BYTES / ITEM_SLAB_SIZE))
-#define RESIDENT_SLABS_PER_CALL 64u
+#include "storage/mapping.h"
+#include "storage/resident_range.h"
+
+/* Bytes of slabs kept resident ahead of the cores, at least. */
+#define SLABS_LEAD MAPPING_HUGE_PAGE_SIZE
 #define SLAB_COUNT_MAX (UINT32_MAX - 1) /* number + 1 fits 32 bits */
 
 struct item_memory {
 	struct item_slab *slabs;
 	uint8_t *blocks;
-	void *mapping;
-	size_t mapping_size;
+	struct mapping plain; /* none on huge pages */
+	size_t size;          /* of the region */
 	uint32_t slab_count;
 	bool huge_pages;
 
@@ -26,17 +28,18 @@ struct item_memory {
 	 * one.
 	 */
 	_Alignas(64) uint64_t free_top;
-	uint32_t untouched; /* slabs from this number on were never lent */
+	uint64_t untouched; /* end << 32 | first: these slabs were never lent. Those after them are set aside */
 	uint32_t slabs_free;
+	uint32_t slabs_aside; /* written by housekeeping alone */
 
-	/* Slabs below this number were made so (housekeeping only). */
-	_Alignas(64) uint32_t resident;
+	/* Housekeeping. */
+	_Alignas(64) struct resident_range resident_blocks;
+	struct resident_range resident_headers;
+	size_t spare_bytes; /* can be borrowed without a slab; SIZE_MAX = any, and it is not counted */
+	size_t borrowed_bytes;
+	uint32_t aside_first;     /* of slabs that were lent before: number + 1, 0 = none */
+	uint32_t aside_scattered; /* their count; naturally atomic */
 };
-
-static size_t round_up(size_t size, size_t unit)
-{
-	return (size + unit - 1) / unit * unit;
-}
 
 static size_t slabs_for(size_t limit_bytes)
 {
@@ -45,14 +48,14 @@ static size_t slabs_for(size_t limit_bytes)
 
 static size_t header_size(size_t slab_count)
 {
-	return round_up(slab_count * sizeof(struct item_slab), ITEM_SLAB_SIZE);
+	return mapping_round_up(slab_count * sizeof(struct item_slab), ITEM_SLAB_SIZE);
 }
 
 size_t item_memory_size(size_t limit_bytes, size_t page_bytes)
 {
 	size_t slab_count = slabs_for(limit_bytes);
 
-	return round_up(header_size(slab_count) + slab_count * ITEM_SLAB_SIZE, page_bytes);
+	return mapping_round_up(header_size(slab_count) + slab_count * ITEM_SLAB_SIZE, page_bytes);
 }
 
 /* Reserves huge pages now, so that a missing one is an error here and not a signal later. */
@@ -65,41 +68,36 @@ static void *map_huge(size_t size, size_t page_bytes)
 	return mapping == MAP_FAILED ? NULL : mapping;
 }
 
-/* Plain pages, aligned for transparent huge ones: maps one more than that and cuts the ends off. */
-static void *map_plain(size_t size)
-{
-	uint8_t *mapping = mmap(NULL, size + HUGE_PAGE_SIZE, PROT_READ | PROT_WRITE,
-				MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-	size_t before;
-
-	if (mapping == MAP_FAILED)
-		return NULL;
-	before = round_up((uintptr_t)mapping, HUGE_PAGE_SIZE) - (uintptr_t)mapping;
-	if (before > 0)
-		munmap(mapping, before);
-	munmap(mapping + before + size, HUGE_PAGE_SIZE - before);
-	madvise(mapping + before, size, MADV_HUGEPAGE); /* a wish: without it only speed is lost */
-	return mapping + before;
-}
-
 static int map_region(struct item_memory *memory, const struct item_memory_options *options)
 {
-	size_t page_bytes = options->huge_page_bytes ? options->huge_page_bytes : HUGE_PAGE_SIZE;
-	size_t size = item_memory_size(options->limit_bytes, page_bytes);
+	size_t page_bytes =
+		options->huge_page_bytes ? options->huge_page_bytes : MAPPING_HUGE_PAGE_SIZE;
+	size_t blocks_size = (size_t)memory->slab_count * ITEM_SLAB_SIZE;
 
+	memory->size = item_memory_size(options->limit_bytes, page_bytes);
 	if (options->huge_pages)
-		memory->mapping = map_huge(size, page_bytes);
-	memory->huge_pages = memory->mapping != NULL;
-	if (!memory->mapping && !options->needs_huge_pages) {
-		size = item_memory_size(options->limit_bytes, HUGE_PAGE_SIZE);
-		memory->mapping = map_plain(size);
-	}
-	if (!memory->mapping)
+		memory->blocks = map_huge(memory->size, page_bytes);
+	memory->huge_pages = memory->blocks != NULL;
+	if (!memory->blocks && !options->needs_huge_pages &&
+	    mapping_init(&memory->plain, blocks_size + header_size(memory->slab_count)) == 0)
+		memory->blocks = memory->plain.start;
+	if (!memory->blocks)
 		return -ENOMEM;
-	memory->mapping_size = size;
-	memory->slabs = memory->mapping;
-	memory->blocks = (uint8_t *)memory->mapping + header_size(memory->slab_count);
+	memory->slabs = (struct item_slab *)(void *)(memory->blocks + blocks_size);
+	resident_range_init(&memory->resident_blocks, memory->blocks, blocks_size,
+			    MAPPING_HUGE_PAGE_SIZE, SLABS_LEAD);
+	memory->resident_blocks.is_reserved = memory->huge_pages;
+	resident_range_init(&memory->resident_headers, (uint8_t *)memory->slabs,
+			    header_size(memory->slab_count), MAPPING_HUGE_PAGE_SIZE,
+			    ITEM_SLAB_SIZE);
 	return 0;
+}
+
+static size_t spare_bytes(const struct item_memory_options *options)
+{
+	if (options->shared_bytes == 0)
+		return SIZE_MAX;
+	return options->shared_bytes - MIN(options->shared_bytes, options->limit_bytes);
 }
 
 int item_memory_create(struct item_memory **memory_out, const struct item_memory_options *options)
@@ -115,12 +113,16 @@ int item_memory_create(struct item_memory **memory_out, const struct item_memory
 		return -ENOMEM;
 	*memory = (struct item_memory){
 		.slab_count = (uint32_t)slab_count,
+		.untouched = (uint64_t)slab_count << 32,
 		.slabs_free = (uint32_t)slab_count,
+		.spare_bytes = spare_bytes(options),
 	};
 	if (map_region(memory, options) < 0) {
 		free(memory);
 		return -ENOMEM;
 	}
+	if (options->shared_bytes != 0 && options->shared_bytes < options->limit_bytes)
+		item_memory_borrow(memory, options->limit_bytes - options->shared_bytes);
 	*memory_out = memory;
 	return 0;
 }
@@ -129,18 +131,26 @@ void item_memory_destroy(struct item_memory *memory)
 {
 	if (!memory)
 		return;
-	assert(memory->slabs_free == memory->slab_count);
-	munmap(memory->mapping, memory->mapping_size);
+	assert(memory->slabs_free + memory->slabs_aside == memory->slab_count);
+	if (memory->huge_pages)
+		munmap(memory->blocks, memory->size);
+	mapping_fini(&memory->plain);
 	free(memory);
 }
 
 void item_memory_stats(const struct item_memory *memory, struct item_memory_stats *stats)
 {
+	size_t resident = resident_range_bytes(&memory->resident_blocks) +
+			  resident_range_bytes(&memory->resident_headers);
+	size_t discarded =
+		(size_t)__atomic_load_n(&memory->aside_scattered, __ATOMIC_RELAXED) * ITEM_SLAB_SIZE;
+
 	*stats = (struct item_memory_stats){
 		.limit_bytes = memory->slab_count * (size_t)ITEM_SLAB_SIZE,
 		.slab_size_bytes = ITEM_SLAB_SIZE,
-		.slab_count = memory->slab_count,
+		.slab_count = item_memory_slab_count(memory),
 		.slabs_free = item_memory_slabs_free(memory),
+		.resident_bytes = resident - MIN(resident, discarded),
 		.huge_pages = memory->huge_pages,
 	};
 }
@@ -166,12 +176,12 @@ static struct item_slab *pop_free(struct item_memory *memory)
 
 static struct item_slab *take_untouched(struct item_memory *memory)
 {
-	uint32_t number = __atomic_load_n(&memory->untouched, __ATOMIC_RELAXED);
+	uint64_t untouched = __atomic_load_n(&memory->untouched, __ATOMIC_RELAXED);
 
-	while (number < memory->slab_count) {
-		if (__atomic_compare_exchange_n(&memory->untouched, &number, number + 1, false,
-						__ATOMIC_RELAXED, __ATOMIC_RELAXED))
-			return &memory->slabs[number];
+	while ((uint32_t)untouched < untouched >> 32) {
+		if (__atomic_compare_exchange_n(&memory->untouched, &untouched, untouched + 1,
+						false, __ATOMIC_ACQUIRE, __ATOMIC_RELAXED))
+			return &memory->slabs[(uint32_t)untouched];
 	}
 	return NULL;
 }
@@ -203,34 +213,123 @@ void item_memory_give(struct item_memory *memory, struct item_slab *slab)
 					      __ATOMIC_RELEASE, __ATOMIC_RELAXED));
 }
 
-/* As if each page of the range was written to, but its content stays: cores may use it meanwhile. A
- * kernel before 5.14 refuses, and the first to use a page waits for it.
- */
-static void make_resident(uint8_t *start, uint8_t *end)
-{
-	uintptr_t page_size = (uintptr_t)sysconf(_SC_PAGESIZE);
-	uintptr_t page = (uintptr_t)start / page_size * page_size;
-
-	madvise((void *)page, (uintptr_t)end - page, MADV_POPULATE_WRITE);
-}
-
 bool item_memory_housekeeping(struct item_memory *memory)
 {
-	uint32_t untouched = __atomic_load_n(&memory->untouched, __ATOMIC_RELAXED);
-	uint32_t first = memory->resident > untouched ? memory->resident : untouched;
-	uint32_t end = memory->slab_count;
+	size_t used = (uint32_t)__atomic_load_n(&memory->untouched, __ATOMIC_RELAXED);
+	bool worked =
+		resident_range_advance(&memory->resident_headers, used * sizeof(struct item_slab));
 
-	if (end - untouched > AHEAD_SLABS)
-		end = untouched + AHEAD_SLABS;
-	if (first >= end)
+	return resident_range_advance(&memory->resident_blocks, used * ITEM_SLAB_SIZE) || worked;
+}
+
+/* --- Borrowing --- */
+
+static uint8_t *blocks_of(const struct item_memory *memory, const struct item_slab *slab)
+{
+	return memory->blocks + (size_t)(slab - memory->slabs) * ITEM_SLAB_SIZE;
+}
+
+static uint32_t untouched_count(const struct item_memory *memory)
+{
+	uint64_t untouched = __atomic_load_n(&memory->untouched, __ATOMIC_RELAXED);
+
+	return (uint32_t)(untouched >> 32) - (uint32_t)untouched;
+}
+
+/* Takes up to 'count' of the slabs that were never lent, from their end. Returns how many. */
+static uint32_t set_aside_untouched(struct item_memory *memory, uint32_t count)
+{
+	uint64_t untouched = __atomic_load_n(&memory->untouched, __ATOMIC_RELAXED);
+	uint64_t taken;
+
+	do {
+		taken = MIN(count, (untouched >> 32) - (uint32_t)untouched);
+	} while (!__atomic_compare_exchange_n(&memory->untouched, &untouched,
+					      untouched - (taken << 32), false, __ATOMIC_RELAXED,
+					      __ATOMIC_RELAXED));
+	__atomic_fetch_sub(&memory->slabs_free, (uint32_t)taken, __ATOMIC_RELAXED);
+	resident_range_resize(&memory->resident_blocks, ((untouched >> 32) - taken) * ITEM_SLAB_SIZE);
+	return (uint32_t)taken;
+}
+
+/* The same for free slabs anywhere. A part of a reserved huge page cannot be given back. Nor may the kernel make a transparent one of
+ * the holes, so it makes none any more.
+ */
+static uint32_t set_aside_scattered(struct item_memory *memory, uint32_t count)
+{
+	uint32_t taken = 0;
+
+	for (; taken < count && !memory->huge_pages; taken++) {
+		struct item_slab *slab = item_memory_take(memory);
+
+		if (!slab)
+			break;
+		resident_range_forgo_huge_pages(&memory->resident_blocks);
+		mapping_discard(blocks_of(memory, slab), ITEM_SLAB_SIZE);
+		__atomic_store_n(&slab->next_free, memory->aside_first, __ATOMIC_RELAXED);
+		memory->aside_first = (uint32_t)(slab - memory->slabs) + 1;
+		__atomic_fetch_add(&memory->aside_scattered, 1, __ATOMIC_RELAXED);
+	}
+	return taken;
+}
+
+static void bring_back(struct item_memory *memory, uint32_t count)
+{
+	uint64_t end = __atomic_load_n(&memory->untouched, __ATOMIC_RELAXED) >> 32;
+
+	__atomic_fetch_sub(&memory->slabs_aside, count, __ATOMIC_RELAXED);
+	for (; count > 0 && memory->aside_first != 0; count--) {
+		struct item_slab *slab = &memory->slabs[memory->aside_first - 1];
+
+		memory->aside_first = __atomic_load_n(&slab->next_free, __ATOMIC_RELAXED);
+		mapping_touch(blocks_of(memory, slab), ITEM_SLAB_SIZE);
+		__atomic_fetch_sub(&memory->aside_scattered, 1, __ATOMIC_RELAXED);
+		item_memory_give(memory, slab);
+	}
+	if (count == 0)
+		return;
+	resident_range_resize(&memory->resident_blocks, (end + count) * ITEM_SLAB_SIZE);
+	__atomic_fetch_add(&memory->slabs_free, count, __ATOMIC_RELAXED);
+	__atomic_fetch_add(&memory->untouched, (uint64_t)count << 32, __ATOMIC_RELEASE);
+}
+
+/* Slabs that must be aside when so much is borrowed. */
+static size_t slabs_owed(const struct item_memory *memory, size_t borrowed_bytes)
+{
+	return slabs_for(borrowed_bytes - MIN(borrowed_bytes, memory->spare_bytes));
+}
+
+bool item_memory_borrow(struct item_memory *memory, size_t bytes)
+{
+	uint32_t taken = 0;
+	size_t missing;
+
+	if (memory->spare_bytes == SIZE_MAX)
+		return true;
+	missing = slabs_owed(memory, memory->borrowed_bytes + bytes) - memory->slabs_aside;
+	if (missing > item_memory_slabs_free(memory) ||
+	    (memory->huge_pages && missing > untouched_count(memory)))
 		return false;
-	if (end - first > RESIDENT_SLABS_PER_CALL)
-		end = first + RESIDENT_SLABS_PER_CALL;
-	make_resident((uint8_t *)&memory->slabs[first], (uint8_t *)&memory->slabs[end]);
-	make_resident(memory->blocks + (size_t)first * ITEM_SLAB_SIZE,
-		      memory->blocks + (size_t)end * ITEM_SLAB_SIZE);
-	memory->resident = end;
+	if (missing > 0) {
+		taken = set_aside_untouched(memory, (uint32_t)missing);
+		taken += set_aside_scattered(memory, (uint32_t)missing - taken);
+		__atomic_fetch_add(&memory->slabs_aside, taken, __ATOMIC_RELAXED);
+	}
+	if (taken < missing) { /* cores were faster */
+		bring_back(memory, taken);
+		return false;
+	}
+	memory->borrowed_bytes += bytes;
 	return true;
+}
+
+void item_memory_repay(struct item_memory *memory, size_t bytes)
+{
+	if (memory->spare_bytes == SIZE_MAX)
+		return;
+	memory->borrowed_bytes -= bytes;
+	bring_back(memory,
+		   memory->slabs_aside - (uint32_t)slabs_owed(memory, memory->borrowed_bytes));
 }
 
 uint32_t item_memory_slabs_free(const struct item_memory *memory)
@@ -240,7 +339,7 @@ uint32_t item_memory_slabs_free(const struct item_memory *memory)
 
 uint32_t item_memory_slab_count(const struct item_memory *memory)
 {
-	return memory->slab_count;
+	return memory->slab_count - __atomic_load_n(&memory->slabs_aside, __ATOMIC_RELAXED);
 }
 
 struct item_slab *item_memory_slabs(const struct item_memory *memory)

@@ -16,7 +16,7 @@ struct item_pool;
 /* What is known of one slab. Headers stand apart from the slabs, densely: at the head of each slab
  * they would all fall into the same few cache sets.
  *
- *      region: | headers, 64 bytes each | slab 0: 64 KiB | slab 1 | ... |
+ *      region: | slab 0: 64 KiB | slab 1 | ... | headers, 64 bytes each |
  *
  * Thread safety: a header belongs to the pool that holds the slab; only 'next_free' is the
  * memory's.
@@ -38,7 +38,7 @@ struct item_slab {
 static_assert(sizeof(struct item_slab) == 64, "one cache line, so that cores do not share one");
 
 /* All item memory of one node: a reserved range of 'limit_bytes'. Huge pages when the system has
- * them, else plain pages with MADV_HUGEPAGE. Memory becomes resident shortly before a slab is first
+ * them, else plain pages, transparent huge ones where they can be. Memory becomes resident shortly before a slab is first
  * used; slabs used before are lent first.
  *
  * Thread safety: slabs are taken and given back by any pool, lock-free (a tagged stack);
@@ -49,6 +49,7 @@ struct item_memory;
 
 struct item_memory_options {
 	size_t limit_bytes; /* of slabs, rounded up to whole ones; index and slots come on top */
+	size_t shared_bytes; /* of slabs and what is borrowed together; 0 = any */
 	bool huge_pages;    /* try MAP_HUGETLB first ... */
 	size_t huge_page_bytes; /* ... with pages of this size; 0 = 2 MiB */
 	bool needs_huge_pages;  /* -ENOMEM rather than plain pages */
@@ -60,8 +61,9 @@ size_t item_memory_size(size_t limit_bytes, size_t page_bytes);
 struct item_memory_stats {
 	size_t limit_bytes;
 	size_t slab_size_bytes;
-	uint32_t slab_count;
+	uint32_t slab_count; /* without those that are set aside for what is borrowed */
 	uint32_t slabs_free;
+	size_t resident_bytes; /* of slabs, lent or not, and their headers */
 	bool huge_pages; /* whether the region really is on huge pages */
 };
 
@@ -73,14 +75,17 @@ void item_memory_destroy(struct item_memory *memory);
 
 void item_memory_stats(const struct item_memory *memory, struct item_memory_stats *stats);
 
-/* Bytes of slabs never lent yet that housekeeping keeps resident. */
-#define ITEM_MEMORY_AHEAD_BYTES (UINT64_C(16) << 20)
-
 /* Makes the slabs that are next to be lent resident, a few MiB per call, so that no core waits in a
  * page fault while the kernel clears a page (milliseconds, when a hypervisor has to find a huge
  * one). Returns whether it did anything. Not calling it costs latency only.
  */
 bool item_memory_housekeeping(struct item_memory *memory);
+
+/* Whoever needs memory beside the slabs borrows it first (housekeeper). Beyond what 'shared_bytes' leaves, free slabs are set aside
+ * for it, and their pages given to the kernel. False when too few are free: nothing changed.
+ */
+bool item_memory_borrow(struct item_memory *memory, size_t bytes);
+void item_memory_repay(struct item_memory *memory, size_t bytes);
 
 /* --- For item_pool --- */
 
@@ -89,7 +94,7 @@ struct item_slab *item_memory_take(struct item_memory *memory);
 /* Gives back a slab in which nothing is left that anybody may read. */
 void item_memory_give(struct item_memory *memory, struct item_slab *slab);
 
-/* Slabs not lent: a snapshot. */
+/* Slabs not lent, and all; both without those set aside. A snapshot. */
 uint32_t item_memory_slabs_free(const struct item_memory *memory);
 uint32_t item_memory_slab_count(const struct item_memory *memory);
 

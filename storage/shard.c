@@ -90,6 +90,7 @@ static int create_slots(struct shard *shard, uint32_t worker_count)
 	uint64_t slot_max;
 
 	item_memory_stats(shard->memory, &stats);
+	shard->shard_count = worker_count;
 	shard->memory_share = stats.limit_bytes / worker_count;
 	slot_max = stats.limit_bytes / item_pool_block_size(ITEM_HEADER_SIZE + 1);
 	return slot_space_init(&shard->slots, slot_max, shard->partition_count / worker_count + 1);
@@ -104,9 +105,15 @@ static uint32_t capacity_initial(const struct shard_options *options)
 		return options->capacity_initial;
 	item_memory_stats(options->memory, &memory);
 	capacity = memory.limit_bytes / options->worker_count / CAPACITY_DEFAULT_BYTES;
-	if (capacity < CAPACITY_DEFAULT_MIN)
+	if (capacity <= CAPACITY_DEFAULT_MIN)
 		return CAPACITY_DEFAULT_MIN;
-	return capacity < CAPACITY_DEFAULT_MAX ? (uint32_t)capacity : CAPACITY_DEFAULT_MAX;
+	/* a table has one entry less than a power of two */
+	return capacity < CAPACITY_DEFAULT_MAX ? (uint32_t)capacity - 1 : CAPACITY_DEFAULT_MAX;
+}
+
+uint64_t shard_index_bytes_max(uint32_t capacity_initial)
+{
+	return index_bytes_max(capacity_initial ? capacity_initial : CAPACITY_DEFAULT_MIN);
 }
 
 static int create_large(struct shard *shard, uint32_t value_size_max)
@@ -123,6 +130,7 @@ static int create_parts(struct shard *shard, const struct shard_options *options
 	struct index_options index_options = {
 		.name = options->name,
 		.capacity_initial = capacity_initial(options),
+		.memory = options->memory,
 	};
 	int error = create_slots(shard, options->worker_count);
 
@@ -177,6 +185,22 @@ int shard_create(struct shard **result, const struct shard_options *options)
 	return 0;
 }
 
+/* A table takes more while it is destroyed than before: see index_bytes_max(). The slabs of the shard are free by now. */
+static void destroy_index(struct shard *shard)
+{
+	struct index_stats stats;
+	uint64_t bytes;
+
+	if (!shard->index)
+		return;
+	index_stats(shard->index, &stats);
+	bytes = index_bytes_max((uint32_t)stats.capacity) / 2;
+	if (!item_memory_borrow(shard->memory, bytes))
+		bytes = 0;
+	index_destroy(shard->index);
+	item_memory_repay(shard->memory, bytes + shard->slots_borrowed);
+}
+
 void shard_destroy(struct shard *shard)
 {
 	if (!shard)
@@ -185,8 +209,8 @@ void shard_destroy(struct shard *shard)
 	large_reads_destroy(shard->reads);
 	large_checks_destroy(shard->large_checks);
 	reclaim_destroy(shard->reclaim);
-	index_destroy(shard->index);
 	item_pool_destroy(shard->pool);
+	destroy_index(shard);
 	for (uint32_t i = 0; i < shard->owned_count; i++)
 		partition_destroy(shard->partitions[i]);
 	eviction_fini(&shard->clock);
@@ -433,7 +457,8 @@ enum status shard_insert_item(struct shard *shard, struct partition *partition,
 	status = index_insert(shard->index, key, item);
 	if (status != STATUS_OK) {
 		partition_slot_return(partition, item->slot);
-		return status;
+		return shard->policy == EVICTION_ON && index_is_cramped(shard->index) ? STATUS_RETRY
+										      : status;
 	}
 	partition_slot_publish(partition, item, NULL);
 	count_expiring(shard, item, NULL);
@@ -492,6 +517,7 @@ void shard_stats(const struct shard *shard, struct shard_stats *stats)
 		.index_grown = index.grown,
 		.index_moved = index.moved,
 		.index_collisions = index.collisions,
+		.index_bytes = index.resident_bytes + slot_space_resident_bytes(&shard->slots),
 		.is_growing = index.is_growing,
 		.expired = counter_read(&shard->expired),
 		.evicted = counter_read(&shard->evicted),

@@ -55,6 +55,7 @@ struct shard_stats {
 	uint64_t index_grown;      /* growths completed */
 	uint64_t index_moved;      /* entries moved by growth */
 	uint64_t index_collisions; /* writes refused: both halves of the key's digest were taken */
+	uint64_t index_bytes;      /* resident, of tables and slots */
 	bool is_growing;
 	uint64_t expired; /* removed because their time was over */
 	uint64_t evicted;
@@ -62,6 +63,14 @@ struct shard_stats {
 	uint64_t retired_pending;
 	struct item_pool_stats pool;
 };
+
+/* Slots that are resident ahead. A shard borrows nothing for these, nor for the last chunk of each partition. */
+#define SHARD_SLOTS_SPARE_BYTES ((uint64_t)4 << 20)
+
+/* What the first table and its slots take at most, for this 'capacity_initial'. Where that is 0, a large memory has a larger table: a
+ * twentieth of it at most.
+ */
+uint64_t shard_index_bytes_max(uint32_t capacity_initial);
 
 /* 0, or -ENOMEM, -EINVAL. The options' strings are copied. */
 int shard_create(struct shard **shard, const struct shard_options *options);

@@ -8,12 +8,16 @@
 /* Bounds of freeing and compaction per slice. */
 #define SLICE_RECLAIM_DIVISOR 8192u /* of what waits, that much more than was retired */
 #define SLICE_RECLAIM_SHORT 128u
+#define SLICE_RECLAIM_FOR_INDEX 2048u
 #define BETWEEN_BURSTS_MS 1u /* longer without a write: there are none */
 #define SLICE_RELOCATED_MAX 8u
 /* When writes may be waiting for a slab; a slab's bytes at most. */
 #define SLICE_RELOCATED_PRESSED 256u
 #define SLICE_BLOCKS_MAX 64u
 #define SLICE_EVICTION_FACTOR 4u /* demand decides about eviction: it may take more than others */
+#define SLICE_CRAMPED_FACTOR 32u /* an item must go for each that a burst of packets has brought */
+
+#define SMALL_ITEM_SIZE 64u
 
 /* A shard counts as full so long after it had to evict. */
 #define FULL_MS 20u
@@ -58,7 +62,8 @@ static void memory_state(const struct shard *shard, struct eviction_memory *memo
 	struct item_pool_stats pool;
 
 	item_pool_stats(shard->pool, &pool);
-	memory->share = shard->memory_share;
+	memory->share = (uint64_t)item_memory_slab_count(shard->memory) * ITEM_SLAB_SIZE /
+			shard->shard_count;
 	memory->held = pool.slabs * ITEM_SLAB_SIZE;
 	memory->held_free = pool.bytes_in_blocks - pool.bytes_allocated;
 	memory->node_free = (uint64_t)item_memory_slabs_free(shard->memory) * ITEM_SLAB_SIZE;
@@ -131,6 +136,24 @@ static uint32_t evict_ahead(struct shard *shard, uint32_t work_max)
 	return work;
 }
 
+/* Small items can fill the table while too few slabs are free to be borrowed for a larger one. Items then grow older as in a memory
+ * that has only small ones: else all new ones might count as young, and the hand would find little to take.
+ */
+static uint32_t evict_for_index(struct shard *shard, uint32_t work_max)
+{
+	struct index_stats index;
+	uint32_t work = 0;
+
+	if (shard->policy != EVICTION_ON || !index_is_cramped(shard->index))
+		return 0;
+	index_stats(shard->index, &index);
+	eviction_tick(&shard->clock, index.entries * SMALL_ITEM_SIZE, shard->now_ms);
+	shard->full_until_ms = shard->now_ms + FULL_MS;
+	while (work < work_max * SLICE_CRAMPED_FACTOR && index_is_cramped(shard->index))
+		work += shard_evict(shard, work_max);
+	return work;
+}
+
 static uint32_t evict_for_backup(struct shard *shard, uint32_t work_max)
 {
 	uint32_t work = 0;
@@ -194,7 +217,7 @@ static uint32_t compact(struct shard *shard)
 /* Frees as many objects as were retired since the last slice, and a few more only when thousands wait. A grace period ends
  * for thousands at once; freed all together, or faster than writes take them again, they would be out of the caches by
  * then (a third of a SET's cycles). So next to nothing is freed between two bursts of packets. When there are no writes, or the
- * node's memory runs out, having it back counts more.
+ * node's memory or the index runs out, having it back counts more.
  */
 static uint32_t free_in_step(struct shard *shard, uint32_t work_max)
 {
@@ -208,6 +231,8 @@ static uint32_t free_in_step(struct shard *shard, uint32_t work_max)
 	shard->retired_lately = 0;
 	if (memory_runs_out(shard) && object_max < SLICE_RECLAIM_SHORT)
 		object_max = SLICE_RECLAIM_SHORT;
+	if (object_max < SLICE_RECLAIM_FOR_INDEX && index_awaits_reclaim(shard->index))
+		object_max = SLICE_RECLAIM_FOR_INDEX;
 	return reclaim_poll(shard->reclaim, object_max);
 }
 
@@ -222,6 +247,7 @@ uint32_t shard_background(struct shard *shard, uint64_t now_ms, uint32_t work_ma
 	work += grow(shard, work_max);
 	work += sweep_expired(shard, work_max);
 	work += evict_ahead(shard, work_max);
+	work += evict_for_index(shard, work_max);
 	work += evict_for_backup(shard, work_max);
 	work += compact(shard);
 	work += large_check_background(shard, work_max);
@@ -230,9 +256,28 @@ uint32_t shard_background(struct shard *shard, uint64_t now_ms, uint32_t work_ma
 	return work;
 }
 
+/* A partition keeps its slots when its items go, so a shard through which partitions pass can have more of them than its table has
+ * entries.
+ */
+static void borrow_for_slots(struct shard *shard)
+{
+	uint64_t bytes = resident_range_bytes(&shard->slots.resident);
+	struct index_stats index;
+	uint64_t covered;
+
+	index_stats(shard->index, &index);
+	covered = index.capacity * sizeof(uintptr_t) + shard->slots_borrowed +
+		  SHARD_SLOTS_SPARE_BYTES +
+		  (uint64_t)shard->owned_count * SLOT_CHUNK_SLOTS * sizeof(uintptr_t);
+	if (bytes > covered && item_memory_borrow(shard->memory, bytes - covered))
+		shard->slots_borrowed += bytes - covered;
+}
+
 bool shard_housekeeping(struct shard *shard)
 {
 	bool prefaulted = slot_space_prefault(&shard->slots);
 
+	if (prefaulted)
+		borrow_for_slots(shard);
 	return index_housekeeping(shard->index) || prefaulted;
 }

@@ -53,10 +53,13 @@ struct shard {
 	uint64_t retired_bytes;  /* of items not yet free */
 	uint32_t retired_lately; /* since the last background slice */
 	uint64_t retired_ms;     /* when an item was last retired, by background slices */
-	uint64_t memory_share;   /* of the node's, in bytes, if all its shards had the same */
-	uint32_t refused_size;   /* bytes of the item that last found no memory */
-	uint64_t full_until_ms;  /* it had to evict shortly before */
-	bool is_asked_to_evict;  /* by a backup */
+	uint64_t memory_share;   /* of the node's limit, in bytes, if all its shards had the same */
+	uint32_t shard_count;    /* of the node */
+	uint64_t
+		slots_borrowed; /* bytes, beyond what the index has borrowed for slots (housekeeper) */
+	uint32_t refused_size;  /* bytes of the item that last found no memory */
+	uint64_t full_until_ms; /* it had to evict shortly before */
+	bool is_asked_to_evict; /* by a backup */
 	struct large_uploads *uploads;
 	struct large_reads *reads;
 	struct large_checks *large_checks;

@@ -7,6 +7,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "storage/mapping.h"
+#include "storage/resident_range.h"
+
 /* Slots per chunk: 8 KiB, so that 4,096 nearly empty partitions cost little. A slot is one word;
  * partition_layout.h says what is in it.
  */
@@ -17,17 +20,17 @@
  * It is reserved at creation; taking a chunk is an addition. The kernel makes pages resident when
  * they are first written, which the housekeeper does ahead of the owner.
  *
- * Thread safety: owner core only, but for slot_space_prefault(). The slots themselves are read by
+ * Thread safety: owner core only, but for the last two functions. The slots themselves are read by
  * anyone: they stay mapped until slot_space_fini().
  */
 struct slot_space {
-	uint8_t *mapping;
-	size_t mapping_size;   /* bytes */
+	struct mapping mapping;
 	size_t directory_size; /* bytes, of one partition */
 	uintptr_t *slots;
 	uint32_t chunk_count; /* handed out: written by the owner, naturally atomic */
 	uint32_t chunk_max;
-	uint32_t chunk_resident; /* the first so many are (housekeeper) */
+	uint32_t partition_count;
+	struct resident_range resident; /* of the slots (housekeeper) */
 };
 
 /* Reserves room for 'slot_max' slots spread in any way over 'partition_count' partitions. 0 or
@@ -49,5 +52,8 @@ uintptr_t *slot_space_take_chunk(struct slot_space *space);
  * works). Returns whether there was anything to do.
  */
 bool slot_space_prefault(struct slot_space *space);
+
+/* Of slots and directories. Any thread. */
+size_t slot_space_resident_bytes(const struct slot_space *space);
 
 #endif

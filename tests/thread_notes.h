@@ -42,10 +42,16 @@ static inline void note_synchronize(void)
 	__tsan_acquire(&urcu_qsbr_gp);
 }
 
+/* As index_entry_item(), whose header must come after this one. */
+static inline void *note_item_of(void *entry)
+{
+	return (void *)((uintptr_t)entry << 20 >> 17);
+}
+
 static inline int note_hash_add(const struct rte_hash *hash, const void *key, hash_sig_t signature,
 				void *data)
 {
-	__tsan_release(data);
+	__tsan_release(note_item_of(data));
 	return rte_hash_add_key_with_hash_data(hash, key, signature, data);
 }
 
@@ -55,7 +61,7 @@ static inline int note_hash_lookup(const struct rte_hash *hash, const void *key,
 	int position = rte_hash_lookup_with_hash_data(hash, key, signature, data);
 
 	if (position >= 0)
-		__tsan_acquire(*data);
+		__tsan_acquire(note_item_of(*data));
 	return position;
 }
 
@@ -67,7 +73,7 @@ static inline int note_hash_lookup_bulk(const struct rte_hash *hash, const void 
 
 	for (uint32_t i = 0; i < count; i++) {
 		if (*hits >> i & 1)
-			__tsan_acquire(data[i]);
+			__tsan_acquire(note_item_of(data[i]));
 	}
 	return found;
 }

@@ -28,6 +28,7 @@ struct fixture {
 struct fixture_options {
 	const char *name; /* NULL = "unit"; two fixtures at once need two names */
 	size_t memory_bytes;
+	size_t shared_bytes; /* with the index; 0 = any */
 	uint32_t capacity;
 	uint32_t partition_count;
 	enum eviction eviction;
@@ -51,7 +52,8 @@ static inline uint32_t fixture_partition_of(const void *key, size_t key_size,
 
 static inline void fixture_open(struct fixture *fixture, const struct fixture_options *options)
 {
-	struct item_memory_options memory_options = { .limit_bytes = options->memory_bytes };
+	struct item_memory_options memory_options = { .limit_bytes = options->memory_bytes,
+						      .shared_bytes = options->shared_bytes };
 	struct shard_options shard_options = {
 		.name = options->name ? options->name : "unit",
 		.worker_count = 1,

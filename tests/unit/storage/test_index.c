@@ -4,6 +4,8 @@
  */
 #include "storage/index.h"
 
+#include <dlfcn.h>
+#include <errno.h>
 #include <rte_malloc.h>
 #include <rte_ring.h>
 #include <stdio.h>
@@ -516,6 +518,89 @@ static void growth_moves_keys_that_collide(void)
 	close_fixture(&fixture);
 }
 
+/* Only the bits that a table keeps are equal. The small table keeps fewer than the large one. */
+static void keys_that_a_table_cannot_tell_apart_are_both_stored(void)
+{
+	static const uint64_t differences[] = { UINT64_C(1) << 40, 1u << 7 };
+	struct fixture fixture;
+	struct key_ref keys[3];
+	uint32_t count = 0;
+
+	open_fixture(&fixture);
+	for (uint32_t i = 0; i < 3; i++) {
+		keys[i] = key_of(&fixture, 10000 + i);
+		keys[i].digest.low = keys[0].digest.low ^ (i > 0 ? differences[i - 1] : 0);
+		CU_ASSERT_PTR_NULL(look_up(&fixture, &keys[i]));
+		CU_ASSERT_EQUAL(index_insert(fixture.index, &keys[i], item_of(&fixture, 10000 + i)),
+				STATUS_OK);
+	}
+	while (!stats_of(&fixture).is_growing) {
+		CU_ASSERT(insert(&fixture, count++));
+		keep_house(&fixture);
+	}
+	pass_grace(&fixture);
+	for (uint32_t i = 3; i-- > 0;) {
+		struct item *item = item_of(&fixture, 10000 + i);
+
+		index_move(fixture.index, &keys[i].digest, &item, 1);
+		for (uint32_t j = 0; j < 3; j++)
+			CU_ASSERT_PTR_EQUAL(look_up(&fixture, &keys[j]), item_of(&fixture, 10000 + j));
+	}
+	move_all(&fixture, count);
+	CU_ASSERT_EQUAL(stats_of(&fixture).grown, 1);
+	for (uint32_t i = 0; i < 3; i++) {
+		CU_ASSERT_PTR_EQUAL(look_up(&fixture, &keys[i]), item_of(&fixture, 10000 + i));
+		index_remove(fixture.index, keys[i].digest, item_of(&fixture, 10000 + i));
+		CU_ASSERT_PTR_NULL(look_up(&fixture, &keys[i]));
+	}
+	CU_ASSERT_EQUAL(missing(&fixture, count), 0);
+	close_fixture(&fixture);
+}
+
+/* ---- an rte_hash that is not as index_entries_pack() expects ---- */
+
+/* It does not take the first probe, which finds its layout, or the second one, which checks the packing. 0 = it takes both. */
+static uint64_t refused_probe;
+
+/* Comes before DPDK's function. */
+int rte_hash_add_key_with_hash_data(const struct rte_hash *hash, const void *key,
+				    hash_sig_t signature, void *data)
+{
+	static __typeof__(rte_hash_add_key_with_hash_data) *add;
+
+	if (refused_probe != 0 && (uintptr_t)data == refused_probe << INDEX_ENTRY_ITEM_BITS)
+		return -EINVAL;
+	if (!add)
+		*(void **)&add = dlsym(RTLD_NEXT, "rte_hash_add_key_with_hash_data");
+	return add(hash, key, signature, data);
+}
+
+static bool tables_are_packed(void)
+{
+	struct index_table *table = index_table_create("unit_packed", INDEX_TABLE_ENTRY_MIN);
+	bool is_packed;
+
+	CU_ASSERT_PTR_NOT_NULL_FATAL(table);
+	CU_ASSERT_EQUAL_FATAL(index_table_build(table), 0);
+	is_packed = table->entries != NULL;
+	index_table_destroy(table);
+	return is_packed;
+}
+
+static void tables_that_cannot_be_packed_work_as_well(void)
+{
+	CU_ASSERT(tables_are_packed());
+	for (refused_probe = 2; refused_probe > 0; refused_probe--) {
+		CU_ASSERT_FALSE(tables_are_packed());
+		entries_are_found_replaced_and_removed();
+		growth_goes_step_by_step();
+		writes_during_growth_are_seen();
+		a_full_table_refuses_and_recovers();
+		growth_moves_keys_that_collide();
+		keys_that_a_table_cannot_tell_apart_are_both_stored();
+	}
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -531,6 +616,8 @@ int main(void)
 		UNIT_TEST(keys_that_share_half_a_digest_are_both_stored),
 		UNIT_TEST(a_key_whose_whole_digest_is_taken_is_refused),
 		UNIT_TEST(growth_moves_keys_that_collide),
+		UNIT_TEST(keys_that_a_table_cannot_tell_apart_are_both_stored),
+		UNIT_TEST(tables_that_cannot_be_packed_work_as_well),
 		{ NULL, NULL },
 	};
 

@@ -25,19 +25,19 @@ static struct index_table *built_table(void)
 		error = index_table_build(table);
 	while (error == -EAGAIN);
 	CU_ASSERT_EQUAL_FATAL(error, 0);
-	CU_ASSERT_PTR_NOT_NULL_FATAL(table->memory.address);
+	CU_ASSERT_PTR_NOT_NULL_FATAL(table->memory.mapping.start);
 	return table;
 }
 
 static size_t resident_bytes(const struct index_table *table)
 {
 	size_t page_size = (size_t)sysconf(_SC_PAGESIZE);
-	size_t pages = table->memory.size / page_size;
+	size_t pages = table->memory.mapping.size / page_size;
 	uint8_t *map = malloc(pages);
 	size_t resident = 0;
 
 	CU_ASSERT_PTR_NOT_NULL_FATAL(map);
-	CU_ASSERT_EQUAL_FATAL(mincore(table->memory.address, table->memory.size, map), 0);
+	CU_ASSERT_EQUAL_FATAL(mincore(table->memory.mapping.start, table->memory.mapping.size, map), 0);
 	for (size_t i = 0; i < pages; i++)
 		resident += map[i] & 1 ? page_size : 0;
 	free(map);
@@ -70,22 +70,24 @@ static void entries_become_resident_ahead_of_their_use(void)
 	uint64_t count = ENTRY_MAX / 10 * 9;
 	uint64_t late = 0, refused = 0;
 
-	CU_ASSERT(fresh + 8 * MIB < table->memory.size);
+	CU_ASSERT(fresh < 11 * MIB); /* the buckets, and the first huge page of entries */
 	CU_ASSERT_FALSE(index_table_prefault(table)); /* nothing was added */
 	for (uint64_t i = 0; i < count; i++) {
 		refused += !index_table_add(table, digest_of(i), item_of(i));
 		if (i % 1000 == 0)
 			index_table_prefault(table);
-		late += table->spare_size > 0 && table->positions.reached > table->spare_position;
+		late += table->positions.reached * sizeof(uint64_t) > table->resident_entries.resident;
 	}
 	CU_ASSERT_EQUAL(refused, 0);
 	CU_ASSERT_EQUAL(late, 0);
 	CU_ASSERT_EQUAL(count_wrong(table, 0, count), 0);
-	CU_ASSERT(resident_bytes(table) > fresh + 8 * MIB);
+	/* 8 bytes of a bucket and 8 of an entry for each key, and the table knows it */
+	CU_ASSERT_EQUAL(index_table_resident_bytes(table) / MIB, 16);
+	CU_ASSERT(resident_bytes(table) >= 16 * MIB && resident_bytes(table) < 17 * MIB);
 	index_table_destroy(table);
 }
 
-/* However many come, with a thousand there at a time: only the ring of free positions is used in full. */
+/* However many come, with a thousand there at a time. */
 static void entries_that_come_and_go_use_the_same_memory(void)
 {
 	struct index_table *table = built_table();
@@ -105,7 +107,7 @@ static void entries_that_come_and_go_use_the_same_memory(void)
 	CU_ASSERT_EQUAL(count_wrong(table, 2 * (uint64_t)ENTRY_MAX - window, window), 0);
 	CU_ASSERT(table->positions.reached < 2 * window);
 	CU_ASSERT_FALSE(index_table_prefault(table));
-	CU_ASSERT(resident_bytes(table) <= fresh + ENTRY_MAX * sizeof(uint32_t) + MIB);
+	CU_ASSERT(resident_bytes(table) <= fresh + MIB / 16);
 	index_table_destroy(table);
 }
 
@@ -167,7 +169,7 @@ static void the_owner_finds_what_everybody_finds(uint32_t entry_max)
 	for (uint32_t i = 0; i < count; i++) {
 		int32_t position = position_of(table, i);
 
-		wrong += position < 0 || table->entries[position].data != item_of(i);
+		wrong += position < 0 || index_entry_item(table->entries[position]) != item_of(i);
 		guessed += position == index_buckets_guess(&table->buckets, digest_of(i));
 	}
 	for (uint32_t i = count; i < 2 * count; i++)
@@ -188,6 +190,44 @@ static void the_owner_finds_all_in_tables_of_all_sizes(void)
 		the_owner_finds_what_everybody_finds(entry_max);
 }
 
+/* An entry has the upper bits of a digest, and its place tells the lower ones. */
+static void digests_differ_by_entry_or_by_place(void)
+{
+	const uint64_t digest = UINT64_C(0x123456789abcdef1);
+	struct item *last = (struct item *)((UINT64_C(1) << 47) - 8);
+	struct index_table *table = built_table();
+
+	CU_ASSERT_PTR_NOT_NULL_FATAL(table->entries);
+	CU_ASSERT(index_table_add(table, digest, last));
+	for (uint32_t bit = 0; bit < 64; bit++) {
+		bool is_kept = bit < 32 || bit >= INDEX_ENTRY_ITEM_BITS;
+
+		CU_ASSERT_PTR_EQUAL(index_table_find(table, digest ^ UINT64_C(1) << bit),
+				    is_kept ? NULL : last);
+	}
+	index_table_destroy(table);
+}
+
+/* An empty place of a bucket has the tag 0, and names an entry that is all zero. */
+static void no_digest_is_taken_for_an_empty_place(void)
+{
+	static const uint64_t digests[] = { 0x1234, 0 };
+
+	for (uint32_t i = 0; i < RTE_DIM(digests); i++) {
+		const uint64_t neighbour = digests[i] | UINT64_C(1) << 63;
+		struct index_table *table = built_table();
+
+		CU_ASSERT(index_table_add(table, neighbour, item_of(0)));
+		CU_ASSERT(index_table_add(table, digests[i], item_of(1)));
+		CU_ASSERT(index_table_remove(table, neighbour) >= 0);
+		index_table_update(table, digests[i], item_of(2));
+		CU_ASSERT_PTR_EQUAL(index_table_find(table, digests[i]), item_of(2));
+		CU_ASSERT(index_table_remove(table, digests[i]) >= 0);
+		CU_ASSERT_PTR_NULL(index_table_find(table, digests[i]));
+		index_table_destroy(table);
+	}
+}
+
 /* A node of 64 workers has as many tables, and twice that while all of them grow; DPDK has 32 heaps. */
 static void many_tables_have_memory_of_their_own(void)
 {
@@ -201,7 +241,7 @@ static void many_tables_have_memory_of_their_own(void)
 		CU_ASSERT_PTR_NOT_NULL_FATAL(tables[i]);
 		CU_ASSERT_EQUAL_FATAL(index_table_build(tables[i]), 0);
 		CU_ASSERT(index_table_add(tables[i], digest_of(i), item_of(i)));
-		without += tables[i]->memory.address == NULL;
+		without += tables[i]->memory.mapping.start == NULL;
 	}
 	CU_ASSERT_EQUAL(without, 0);
 	/* in another order than they came */
@@ -226,6 +266,8 @@ int main(void)
 		UNIT_TEST(a_table_can_be_filled),
 		UNIT_TEST(an_entry_is_updated_at_its_position),
 		UNIT_TEST(the_owner_finds_all_in_tables_of_all_sizes),
+		UNIT_TEST(digests_differ_by_entry_or_by_place),
+		UNIT_TEST(no_digest_is_taken_for_an_empty_place),
 		UNIT_TEST(many_tables_have_memory_of_their_own),
 		{ NULL, NULL },
 	};

@@ -719,17 +719,19 @@ static void test_housekeeping_makes_the_next_slabs_resident(void)
 	while (item_memory_housekeeping(memory))
 		;
 	CU_ASSERT(is_resident(blocks));
-	CU_ASSERT(is_resident(blocks + ITEM_MEMORY_AHEAD_BYTES - 1));
-	CU_ASSERT_FALSE(is_resident(blocks + ITEM_MEMORY_AHEAD_BYTES + 4 * MIB));
+	CU_ASSERT(is_resident(blocks + ITEM_SLAB_SIZE - 1));
+	CU_ASSERT_FALSE(is_resident(blocks + MIB));
 	while (taken < 10 * MIB / ITEM_SLAB_SIZE && item_memory_take(memory))
 		taken++;
 	CU_ASSERT(item_memory_housekeeping(memory));
 	while (item_memory_housekeeping(memory))
 		;
-	CU_ASSERT(is_resident(blocks + ITEM_MEMORY_AHEAD_BYTES + 10 * MIB - 1));
-	CU_ASSERT_FALSE(is_resident(blocks + 200 * MIB));
+	CU_ASSERT(is_resident(blocks + 12 * MIB - 1));
+	CU_ASSERT_FALSE(is_resident(blocks + 12 * MIB));
 	while (taken < 256 * MIB / ITEM_SLAB_SIZE && item_memory_take(memory))
 		taken++;
+	for (uint32_t calls = 0; calls < 256 && item_memory_housekeeping(memory); calls++)
+		;
 	CU_ASSERT_FALSE(item_memory_housekeeping(memory)); /* all lent: nothing is next */
 	while (taken > 0)
 		item_memory_give(memory, item_memory_slabs(memory) + --taken);

@@ -1,0 +1,185 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Items and the index in one limit: slabs are set aside for tables, and come back. */
+#include "storage/resident_range.h"
+#include "tests/unit/storage/shard_fixture.h"
+
+#define MIB ((size_t)1 << 20)
+#define SLABS_PER_MIB ((uint32_t)(MIB / ITEM_SLAB_SIZE))
+
+static struct item_memory *memory_of(size_t limit_bytes, size_t shared_bytes)
+{
+	const struct item_memory_options options = { .limit_bytes = limit_bytes,
+						     .shared_bytes = shared_bytes };
+	struct item_memory *memory;
+
+	CU_ASSERT_EQUAL_FATAL(item_memory_create(&memory, &options), 0);
+	return memory;
+}
+
+/* Takes all that are free, writes to them, and gives them back. Returns how many. */
+static uint32_t use_all_slabs(struct item_memory *memory)
+{
+	struct item_slab *slabs[16 * SLABS_PER_MIB + 1];
+	uint32_t count = 0;
+
+	while ((slabs[count] = item_memory_take(memory))) {
+		size_t number = (size_t)(slabs[count++] - item_memory_slabs(memory));
+
+		memset(item_memory_blocks(memory) + number * ITEM_SLAB_SIZE, 1, ITEM_SLAB_SIZE);
+	}
+	while (item_memory_housekeeping(memory))
+		;
+	for (uint32_t i = 0; i < count; i++)
+		item_memory_give(memory, slabs[i * 37 % count]);
+	return count;
+}
+
+static size_t resident_of(const struct item_memory *memory)
+{
+	return mapping_resident_bytes(item_memory_blocks(memory), 16 * MIB);
+}
+
+static void what_the_slabs_leave_is_borrowed_first(void)
+{
+	struct item_memory *memory = memory_of(16 * MIB, 20 * MIB);
+
+	CU_ASSERT(item_memory_borrow(memory, 4 * MIB));
+	CU_ASSERT_EQUAL(item_memory_slab_count(memory), 16 * SLABS_PER_MIB);
+	CU_ASSERT(item_memory_borrow(memory, 1));
+	CU_ASSERT_EQUAL(item_memory_slab_count(memory), 16 * SLABS_PER_MIB - 1);
+	CU_ASSERT_FALSE(item_memory_borrow(memory, 16 * MIB));
+	CU_ASSERT_EQUAL(use_all_slabs(memory), 16 * SLABS_PER_MIB - 1);
+	item_memory_repay(memory, 4 * MIB + 1);
+	CU_ASSERT_EQUAL(use_all_slabs(memory), 16 * SLABS_PER_MIB);
+	item_memory_destroy(memory);
+}
+
+static void slabs_that_are_set_aside_are_not_resident(void)
+{
+	struct item_memory *memory = memory_of(16 * MIB, 13 * MIB);
+
+	CU_ASSERT_EQUAL(use_all_slabs(memory), 13 * SLABS_PER_MIB);
+	CU_ASSERT_EQUAL(resident_of(memory), 13 * MIB);
+	CU_ASSERT(item_memory_borrow(memory, 5 * MIB)); /* of those that were used */
+	CU_ASSERT_EQUAL(resident_of(memory), 8 * MIB);
+	CU_ASSERT_EQUAL(use_all_slabs(memory), 8 * SLABS_PER_MIB);
+	CU_ASSERT_EQUAL(resident_of(memory), 8 * MIB);
+	item_memory_repay(memory, 5 * MIB);
+	CU_ASSERT_EQUAL(use_all_slabs(memory), 13 * SLABS_PER_MIB);
+	CU_ASSERT_EQUAL(resident_of(memory), 13 * MIB);
+	item_memory_destroy(memory);
+}
+
+static void a_range_that_shrinks_keeps_reserved_pages(void)
+{
+	for (uint32_t is_reserved = 0; is_reserved <= 1; is_reserved++) {
+		struct resident_range range;
+		struct mapping mapping;
+
+		CU_ASSERT_EQUAL_FATAL(mapping_init(&mapping, 4 * MIB), 0);
+		resident_range_init(&range, mapping.start, 4 * MIB, SIZE_MAX, MIB);
+		range.is_reserved = is_reserved;
+		CU_ASSERT(resident_range_advance(&range, 4 * MIB));
+		resident_range_resize(&range, 2 * MIB);
+		CU_ASSERT_FALSE(resident_range_advance(&range, 2 * MIB));
+		CU_ASSERT_EQUAL(resident_range_bytes(&range), (is_reserved ? 4 : 2) * MIB);
+		CU_ASSERT_EQUAL(mapping_resident_bytes(mapping.start, 4 * MIB),
+				resident_range_bytes(&range));
+		mapping_fini(&mapping);
+	}
+}
+
+/* Of 39 slabs the table borrows 6, its items take 8, and the next table would need 14. */
+static void open_cramped(struct fixture *fixture, enum eviction eviction)
+{
+	fixture_open(fixture, &(struct fixture_options){ .memory_bytes = 39 * ITEM_SLAB_SIZE,
+							 .shared_bytes = 39 * ITEM_SLAB_SIZE,
+							 .capacity = 16383,
+							 .partition_count = 4,
+							 .eviction = eviction });
+}
+
+/* With an empty value: 32 bytes. */
+static enum status put_small(struct fixture *fixture, uint64_t number)
+{
+	struct shard_batch batch;
+	struct fixture_key key;
+	enum status status;
+	struct item *item;
+
+	fixture_batch_one(fixture, &batch, &key, number);
+	item = shard_item_create(fixture->shard, &batch.keys[0], 0, (struct item_attributes){ 0 });
+	if (!item)
+		return shard_refusal(fixture->shard);
+	status = shard_put(fixture->shard, &batch, 0, item);
+	if (status != STATUS_OK)
+		shard_item_discard(fixture->shard, item);
+	return status;
+}
+
+static uint64_t capacity_of(const struct fixture *fixture)
+{
+	struct shard_stats stats;
+
+	shard_stats(fixture->shard, &stats);
+	return stats.index_capacity;
+}
+
+#define OTHERS_BYTES (18u * ITEM_SLAB_SIZE)
+
+static void a_store_whose_table_cannot_grow_refuses_until_it_can(void)
+{
+	struct fixture fixture;
+	uint64_t count = 0;
+
+	open_cramped(&fixture, EVICTION_NONE);
+	CU_ASSERT_FATAL(item_memory_borrow(fixture.memory, OTHERS_BYTES));
+	for (; put_small(&fixture, count) == STATUS_OK; count++)
+		fixture_turn(&fixture);
+	CU_ASSERT_EQUAL(put_small(&fixture, count), STATUS_NO_SPACE);
+	CU_ASSERT_EQUAL(count, 16383 / 16 * 15);
+	item_memory_repay(fixture.memory, OTHERS_BYTES);
+	for (uint32_t turn = 0; turn < 1000; turn++)
+		fixture_turn(&fixture);
+	CU_ASSERT_EQUAL(capacity_of(&fixture), 32767);
+	CU_ASSERT_EQUAL(put_small(&fixture, count), STATUS_OK);
+	CU_ASSERT_EQUAL(item_memory_slab_count(fixture.memory), 39 - 12);
+	fixture_close(&fixture);
+}
+
+static void a_cache_whose_table_cannot_grow_evicts(void)
+{
+	struct fixture fixture;
+	uint64_t refused = 0, count = 0;
+	enum status status;
+
+	open_cramped(&fixture, EVICTION_ON);
+	CU_ASSERT_FATAL(item_memory_borrow(fixture.memory, OTHERS_BYTES));
+	for (; count < 50000; count++) {
+		refused += put_small(&fixture, count) != STATUS_OK;
+		fixture_turn(&fixture);
+	}
+	CU_ASSERT_EQUAL(refused, 0);
+	CU_ASSERT_EQUAL(capacity_of(&fixture), 16383);
+	CU_ASSERT(fixture_items(&fixture) > 14000);
+	do /* writes that outrun the eviction are repeated */
+		status = put_small(&fixture, count++);
+	while (status == STATUS_OK);
+	CU_ASSERT_EQUAL(status, STATUS_RETRY);
+	fixture_close(&fixture);
+}
+
+int main(void)
+{
+	static const struct unit_test tests[] = {
+		UNIT_TEST(what_the_slabs_leave_is_borrowed_first),
+		UNIT_TEST(slabs_that_are_set_aside_are_not_resident),
+		UNIT_TEST(a_range_that_shrinks_keeps_reserved_pages),
+		UNIT_TEST(a_store_whose_table_cannot_grow_refuses_until_it_can),
+		UNIT_TEST(a_cache_whose_table_cannot_grow_evicts),
+		{ NULL, NULL },
+	};
+
+	unit_eal_init();
+	return unit_run("shard_limit", tests);
+}
