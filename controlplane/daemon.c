@@ -28,8 +28,10 @@
 #include "controlplane/process/control_loop.h"
 #include "controlplane/host/dataplane_options.h"
 #include "controlplane/host/eal.h"
+#include "controlplane/host/eal_plugins.h"
 #include "controlplane/host/host.h"
 #include "controlplane/host/host_check.h"
+#include "controlplane/host/memory_plan.h"
 #include "controlplane/memcached_daemon.h"
 #include "controlplane/migrator_daemon.h"
 #include "controlplane/process/node_stop.h"
@@ -37,6 +39,7 @@
 #include "controlplane/process/service_manager.h"
 #include "controlplane/snapshot_daemon.h"
 #include "controlplane/process/start_guard.h"
+#include "controlplane/util/process_usage.h"
 #include "dataplane/dataplane.h"
 #include "dataplane/dataplane_port.h"
 #include "dataplane/control_client.h"
@@ -90,6 +93,7 @@ struct daemon {
 	struct node_history history;
 	struct inspection inspection;
 	uint32_t samples;
+	uint64_t library_bytes;
 	struct admin_http *admin;
 	struct item_service *items;
 	struct secrets_reload secrets;
@@ -169,7 +173,7 @@ static void log_memory(const struct daemon *daemon)
 		log_info(daemon->log, "memory", "uses normal pages: too few huge pages are free",
 			 "needed=%" PRIu64 " free=%" PRIu64, daemon->plan.huge_pages_needed,
 			 daemon->host.huge_pages_free);
-	if (total && items / 3 * 4 > total)
+	if (total && items / 3 * 4 > total && !daemon->options->node_memory_max)
 		log_warning(daemon->log, "memory",
 			    "a full storage.memory would leave too little memory for the index: "
 			    "lower storage.memory",
@@ -182,9 +186,12 @@ static int start_dpdk(struct daemon *daemon, char *error)
 
 	log_memory(daemon);
 	host_prefer_node(daemon->host.nic_node);
+	if (daemon->options->port_kind == PORT_SOCKET && daemon->process->line.eal_count == 0)
+		eal_plugins_leave_out();
 	result = eal_start(&daemon->eal_log, &daemon->plan, daemon->log, error, ERROR_SIZE);
 	if (result == 0)
 		log_writer_follow(daemon->process->log_writer);
+	daemon->library_bytes = process_library_bytes();
 	return result;
 }
 
@@ -555,6 +562,7 @@ static int start_inspection(struct daemon *daemon, char *error)
 	};
 
 	daemon->inspection = (struct inspection){
+		.library_bytes = daemon->library_bytes,
 		.dataplane = daemon->dataplane,
 		.watch = daemon->watch,
 		.log = request_log_create(&source, &daemon->process->world),
@@ -782,6 +790,7 @@ static uint32_t prepare(struct daemon *daemon)
 		log_error(daemon->log, "dataplane", error);
 		mistakes++;
 	}
+	mistakes += memory_plan_apply(daemon->options, daemon->log->stream);
 	mistakes += eal_plan_make(&daemon->plan, daemon->options, &daemon->host,
 				  daemon->process->line.eal_count, daemon->process->line.eal,
 				  daemon->log->stream);

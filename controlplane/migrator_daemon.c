@@ -11,6 +11,7 @@
 
 #include "controlplane/migration/give_way.h"
 #include "controlplane/sync/sync_links.h"
+#include "controlplane/sync/sync_sizes.h"
 #include "dataplane/core/core_clock.h"
 
 static_assert(OPTION_MIGRATION_JOBS_MAX <= MIGRATION_JOBS_MAX, "as many as an operator asks for");
@@ -259,24 +260,6 @@ static void host_load(void *context, struct copy_load *load)
 
 /* ---- life ---- */
 
-/* A source that only drops what it gave away keeps no other one waiting. */
-static uint32_t source_max(const struct options *options)
-{
-	uint32_t jobs = 2 * (uint32_t)options->migration_jobs;
-
-	return jobs < MIGRATION_JOBS_MAX ? jobs : MIGRATION_JOBS_MAX;
-}
-
-/* As many batches under way as one channel holds, were all jobs to use the same one. */
-static uint32_t window_of(const struct options *options, uint32_t batch_size)
-{
-	uint32_t window = BUS_CHANNEL_PENDING_MAX / (2 * batch_size * options->migration_jobs);
-
-	if (window > MIGRATION_WINDOW_MAX)
-		return MIGRATION_WINDOW_MAX;
-	return window > 0 ? window : 1;
-}
-
 static int create_migrator(struct migrator_daemon *daemon)
 {
 	const struct options *options = daemon->options.options;
@@ -286,7 +269,7 @@ static int create_migrator(struct migrator_daemon *daemon)
 		.reader = daemon->reader,
 		.world = daemon->options.world,
 		.log = daemon->options.log,
-		.source_max = source_max(options),
+		.source_max = sync_sources_max(options->migration_jobs),
 		.target_max = options->migration_jobs,
 		.backlog_max = (uint32_t)(options->migration_ring / 2),
 		.ring_size = options->migration_ring,
@@ -296,7 +279,8 @@ static int create_migrator(struct migrator_daemon *daemon)
 	};
 
 	migration_options_default(&migrator.migration);
-	migrator.migration.window = window_of(options, migrator.migration.batch_size);
+	migrator.migration.window =
+		sync_window(options->migration_jobs, migrator.migration.batch_size);
 	migrator.migration.bytes_per_s = options->migration_rate;
 	migrator.migration.cpu_permille = cpu_permille_of(options);
 	return migrator_create(&daemon->migrator, &migrator);

@@ -142,6 +142,7 @@ static enum snapshot_outcome load(struct snapshot_daemon *daemon, struct datapla
 		.dataplane = dataplane,
 		.world = daemon->options.world,
 		.is_evicting = daemon->options.options->storage_eviction != EVICTION_NONE,
+		.is_limited = daemon->options.options->node_memory_max != 0,
 		.signal = daemon->options.signal,
 		.wait = wait_for_workers,
 		.context = daemon,

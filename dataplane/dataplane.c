@@ -29,6 +29,19 @@
 /* Mbufs a core may hold in its burst, its outboxes and its mailboxes, parked, and for the control thread, beyond the queues of the port. */
 #define MBUFS_PER_WORKER (1024u + PARKED_MAX + REQUEST_LOCAL_ANSWERS_MAX)
 
+/* Bytes of a worker's remembered replies. */
+#define REPLAY_BYTES(chunks, rings)                                                                \
+	((uint64_t)(chunks) * REPLAY_CHUNK_SLOT_COUNT * sizeof(struct replay_slot) +               \
+	 (uint64_t)(rings) * REPLAY_RING_SIZE)
+#define REPLAY_BYTES_DEFAULT REPLAY_BYTES(REPLAY_CHUNK_COUNT_DEFAULT, REPLAY_RING_COUNT_DEFAULT)
+#define REPLAY_BYTES_MIN ((uint64_t)1 << 20)
+
+/* The rest of a worker: its core, windows, caches of blocks, reads of large values, and what waits for a grace period. */
+#define WORKER_BYTES ((uint64_t)4 << 20)
+/* A session with its places in bucket and list; a partition with its directory and last chunk of slots. */
+#define SESSION_BYTES 80u
+#define PARTITION_BYTES ((uint64_t)13 << 10)
+
 /* How often a waiting control plane looks. */
 #define POLL_US 200u
 
@@ -99,6 +112,7 @@ static int create_storage(const struct building *b)
 {
 	struct dataplane *dp = b->dataplane;
 	const struct item_memory_options memory = { .limit_bytes = dp->options.memory_limit_bytes,
+						    .shared_bytes = dp->options.shared_bytes,
 						    .huge_pages = dp->options.huge_pages,
 						    .huge_page_bytes = dp->options.huge_page_bytes,
 						    .needs_huge_pages =
@@ -130,6 +144,12 @@ static uint32_t parked_max(const struct port_options *port)
 	return bypasses && port->mtu <= RTE_MBUF_DEFAULT_DATAROOM ? PARKED_BYPASS_MAX : PARKED_MAX;
 }
 
+static uint32_t mbufs_held(const struct dataplane_options *o)
+{
+	return (o->worker_count + o->guest_core_count) * MBUFS_PER_WORKER +
+	       o->worker_count * (parked_max(&o->port) - PARKED_MAX);
+}
+
 static int open_port(const struct building *b)
 {
 	struct dataplane *dp = b->dataplane;
@@ -138,9 +158,7 @@ static int open_port(const struct building *b)
 		.queues = (uint16_t)dp->options.worker_count,
 		.udp_port_base = dp->options.udp_port_base,
 		.mbuf_private_size = sizeof(struct core_mail),
-		.mbufs_held =
-			dataplane_core_count(dp) * MBUFS_PER_WORKER +
-			dp->options.worker_count * (parked_max(&dp->options.port) - PARKED_MAX),
+		.mbufs_held = mbufs_held(&dp->options),
 		.step = dp->options.step,
 	};
 
@@ -260,11 +278,25 @@ static int create_shard(const struct building *b, uint32_t index)
 	return 0;
 }
 
+/* Of each worker. Where they have to be fewer, chunks and rings keep their ratio. */
+static struct replay_options replay_options_of(const struct dataplane_options *o)
+{
+	uint64_t bytes = REPLAY_BYTES_DEFAULT;
+
+	if (o->buffer_bytes_max)
+		bytes = RTE_MIN(bytes, RTE_MAX(o->buffer_bytes_max / o->worker_count, REPLAY_BYTES_MIN));
+	return (struct replay_options){
+		.chunk_count = (uint32_t)(REPLAY_CHUNK_COUNT_DEFAULT * bytes / REPLAY_BYTES_DEFAULT),
+		.ring_count = (uint32_t)(REPLAY_RING_COUNT_DEFAULT * bytes / REPLAY_BYTES_DEFAULT),
+	};
+}
+
 static int create_worker(const struct building *b, uint32_t index)
 {
 	struct dataplane *dp = b->dataplane;
 	struct worker *worker = &dp->workers[index];
 	struct core_parts parts = { .shared = dp->shared, .index = index };
+	const struct replay_options replay = replay_options_of(&dp->options);
 	uint8_t seed[SESSION_SEED_SIZE];
 	int result = create_shard(b, index);
 
@@ -277,7 +309,7 @@ static int create_worker(const struct building *b, uint32_t index)
 		return no_memory(b, "sessions");
 	if (dp->options.allowed.count > 0)
 		session_allow(worker->sessions, &dp->options.allowed);
-	if (replay_table_create(&worker->replay, NULL) < 0)
+	if (replay_table_create(&worker->replay, &replay) < 0)
 		return no_memory(b, "replay windows");
 	worker->readers = dp->readers;
 	parts.shard = worker->shard;
@@ -305,6 +337,19 @@ static int create_workers(const struct building *b)
 	for (uint32_t i = 0; i < dataplane_core_count(b->dataplane) && result == 0; i++)
 		result = i < worker_count ? create_worker(b, i) : create_guest_core(b, i);
 	return result;
+}
+
+/* ---- sizes ---- */
+
+uint64_t dataplane_bytes_max(const struct dataplane_options *o)
+{
+	const struct replay_options replay = replay_options_of(o);
+	uint64_t sessions = o->session_count_max ? o->session_count_max : SESSION_COUNT_DEFAULT;
+	uint64_t worker = WORKER_BYTES + SHARD_SLOTS_SPARE_BYTES + sessions * SESSION_BYTES +
+			  REPLAY_BYTES(replay.chunk_count, replay.ring_count);
+
+	return o->worker_count * worker + o->partition_count * PARTITION_BYTES +
+	       port_bytes_max(&o->port, o->worker_count, mbufs_held(o));
 }
 
 /* ---- life ---- */

@@ -40,6 +40,8 @@ struct dataplane_options {
 	uint16_t udp_port_base; /* worker w listens on udp_port_base + w */
 	uint32_t partition_count;
 	size_t memory_limit_bytes; /* of items */
+	size_t shared_bytes;       /* of items and the index together; 0 = any */
+	size_t buffer_bytes_max;   /* of each kind of buffers that clients can fill; 0 = their own limits */
 	bool huge_pages;           /* use them for item memory when there are any ... */
 	size_t huge_page_bytes;    /* ... of this size; 0 = 2 MiB */
 	bool needs_huge_pages;     /* fail without them */
@@ -56,6 +58,9 @@ struct dataplane_options {
 
 struct dataplane;
 struct control_client;
+
+/* The most that it takes beside items and the index. Pure. */
+uint64_t dataplane_bytes_max(const struct dataplane_options *options);
 
 /* All that can fail at start is here: devices, memory, queues. On failure returns -errno and writes one line, what failed and
  * what to do, into 'error' (NUL-terminated, at most 'error_size' bytes). Called by the EAL main lcore after rte_eal_init.

@@ -65,6 +65,12 @@ void dataplane_set_backups(struct dataplane *dp, uint32_t partition, uint32_t co
 		__atomic_store_n(&dp->shared->backups[partition], (uint8_t)count, __ATOMIC_RELAXED);
 }
 
+/* One more lane is made ahead. */
+uint64_t dataplane_copies_bytes_max(uint32_t mtu, uint32_t lane_count)
+{
+	return copy_core_bytes_max(mtu, lane_count + 1);
+}
+
 int dataplane_keep_copies(struct dataplane *dp, const struct copy_settings *settings,
 			  bool has_backups)
 {

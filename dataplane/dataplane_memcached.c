@@ -7,18 +7,26 @@
 #include <string.h>
 
 #include "dataplane/dataplane_state.h"
+#include "dataplane/memcached/memcached_entry.h"
 
 /* Share of the memory for items that may wait for slow clients besides. */
 #define HELD_SHARE 16u
+
+/* A connection, and a parcel without its datagram. */
+#define CONNECTION_BYTES 640u
+#define PARCEL_BYTES 512u
 
 static int make_fronts(struct memcached_node *node, const struct dataplane_options *options)
 {
 	uint32_t first = options->guest_core_count > 0 ? options->worker_count : 0;
 	uint32_t end = options->worker_count + options->guest_core_count;
 	struct core *const *cores = node->shared->cores;
+	uint64_t held = node->memory_limit_bytes / HELD_SHARE;
 	int status = 0;
 
-	node->limits.held_size_max = node->memory_limit_bytes / HELD_SHARE / (end - first);
+	if (options->buffer_bytes_max)
+		held = RTE_MIN(held, options->buffer_bytes_max);
+	node->limits.held_size_max = held / (end - first);
 	for (uint32_t i = 0; i < first && status == 0 && options->idle == IDLE_ADAPTIVE; i++)
 		status = core_bell_open(&node->bells[i], cores[i]);
 	for (uint32_t i = first; i < end && status == 0; i++)
@@ -31,6 +39,20 @@ uint32_t dataplane_memcached_descriptors(uint32_t worker_count, uint32_t guest_c
 	if (guest_core_count == 0)
 		return MEMCACHED_FRONT_DESCRIPTORS * worker_count;
 	return MEMCACHED_FRONT_DESCRIPTORS * guest_core_count + worker_count; /* their bells */
+}
+
+/* As much as waits for slow clients may be in large values, and one value more. */
+uint64_t dataplane_memcached_bytes_max(const struct dataplane_options *options,
+				       const struct memcached_limits *limits)
+{
+	uint64_t fronts =
+		options->guest_core_count ? options->guest_core_count : options->worker_count;
+	uint64_t front = MEMCACHED_ENTRIES_MAX * sizeof(struct memcached_entry) +
+			 CORE_CLIENT_PARCELS_MAX * (PARCEL_BYTES + port_mtu_max(&options->port)) +
+			 limits->output_size_max + options->value_size_max;
+
+	return fronts * front + 2 * options->buffer_bytes_max +
+	       (uint64_t)limits->connections_max * CONNECTION_BYTES;
 }
 
 int dataplane_memcached_create(struct memcached_node **result, struct dataplane *dp,

@@ -20,6 +20,10 @@ struct dataplane_memcached_options {
 /* Descriptors that dataplane_memcached_create() opens at most. */
 uint32_t dataplane_memcached_descriptors(uint32_t worker_count, uint32_t guest_core_count);
 
+/* The most memory that the fronts and their connections take, where options->buffer_bytes_max is set. Pure. */
+uint64_t dataplane_memcached_bytes_max(const struct dataplane_options *options,
+				       const struct memcached_limits *limits);
+
 /* Gives each guest core a front; each worker if there are none. Before the workers start. 0 or -errno. */
 int dataplane_memcached_create(struct memcached_node **node, struct dataplane *dataplane,
 			       const struct dataplane_memcached_options *options);

@@ -20,6 +20,7 @@ struct inspection {
 	const struct migrator *migrator;
 	struct admin_relay *relay;         /* NULL without a bus */
 	struct snapshot_keeper *snapshots; /* NULL = off */
+	uint64_t library_bytes;            /* see process_library_bytes() */
 };
 
 /* For the operator, at any node: /metrics and /v1/latency are about this one, the others about all. */

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* GET /v1/memory: what the memory of each node is used for, and how much of it is in which partition. */
+#include <sys/param.h>
+
 #include "controlplane/admin/inspection_parts.h"
 #include "controlplane/util/process_usage.h"
 #include "dataplane/inspect/dataplane_memory.h"
@@ -27,12 +29,20 @@ static json_t *partitions_json(const struct inspection *inspection)
 static json_t *memory_here(const struct inspection *inspection)
 {
 	struct dataplane_memory memory;
+	struct process_memory process;
 
 	dataplane_memory(inspection->dataplane, &memory);
-	return json_pack("{sI sI sI sI sI sI so}", "data_bytes", (json_int_t)memory.data,
+	process_memory(&process);
+	if (!memory.has_packets_apart)
+		process.heaps -= MIN(process.heaps, memory.packets);
+	memory.packets += process.rings;
+	process.files += inspection->library_bytes;
+	return json_pack("{sI sI sI sI sI sI sI sI sI so}", "data_bytes", (json_int_t)memory.data,
 			 "overhead_bytes", (json_int_t)memory.overhead, "free_bytes",
 			 (json_int_t)memory.free, "index_bytes", (json_int_t)memory.index,
-			 "packet_bytes", (json_int_t)memory.packets, "resident_bytes",
+			 "packet_bytes", (json_int_t)memory.packets, "ready_bytes",
+			 (json_int_t)memory.ready, "program_bytes", (json_int_t)process.files,
+			 "heap_bytes", (json_int_t)process.heaps, "resident_bytes",
 			 (json_int_t)process_resident_bytes(), "partitions",
 			 partitions_json(inspection));
 }

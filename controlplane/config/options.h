@@ -117,6 +117,7 @@ struct option_origin {
  */
 struct options {
 	char node_name[OPTION_TEXT_SIZE];
+	uint64_t node_memory_max; /* 0 = none */
 
 	struct option_network data_address;
 	uint32_t data_gateway;

@@ -9,32 +9,52 @@
 #include "controlplane/ctl/request_view.h"
 #include "controlplane/ctl/table.h"
 
-/* Columns of numbers, in their order. */
-static const char *const kinds[] = { "data_bytes",    "overhead_bytes", "free_bytes",
-				     "index_bytes",   "packet_bytes",   "other_bytes",
-				     "resident_bytes" };
+static const char *const kinds[] = { "data_bytes",     "overhead_bytes", "free_bytes",
+				     "index_bytes",    "packet_bytes",   "other_bytes",
+				     "resident_bytes", "ready_bytes",    "program_bytes",
+				     "heap_bytes",     "unknown_bytes" };
 #define KIND_COUNT (sizeof(kinds) / sizeof(kinds[0]))
-enum { DATA, OVERHEAD, FREE, INDEX, PACKETS, OTHER, RESIDENT };
+enum { DATA, OVERHEAD, FREE, INDEX, PACKETS, OTHER, RESIDENT, READY, PROGRAM, HEAP, UNKNOWN };
 
-/* What is resident and none of the others: the program, its libraries, sessions, and memory kept ready. */
-static double other_bytes(const double *bytes)
+static double rest_of(double all, double known)
 {
-	double known = bytes[DATA] + bytes[OVERHEAD] + bytes[INDEX] + bytes[PACKETS];
-
-	return bytes[RESIDENT] > known ? bytes[RESIDENT] - known : 0;
+	return all > known ? all - known : 0;
 }
 
-static int add_row(struct table *table, const char *name, const double *bytes)
+static void read_kinds(const json_t *node, double *bytes)
+{
+	for (size_t kind = 0; kind < KIND_COUNT; kind++)
+		bytes[kind] = json_number_at(node, kinds[kind]);
+	bytes[OTHER] = rest_of(bytes[RESIDENT],
+			       bytes[DATA] + bytes[OVERHEAD] + bytes[INDEX] + bytes[PACKETS]);
+	bytes[UNKNOWN] = rest_of(bytes[OTHER], bytes[READY] + bytes[PROGRAM] + bytes[HEAP]);
+}
+
+/* 'others' tells what OTHER is. Nodes of earlier versions do not say. */
+struct tables {
+	struct table *all;
+	struct table *others;
+	bool has_others;
+};
+
+static int add_rows(struct tables *tables, const char *name, const double *bytes)
 {
 	char text[KIND_COUNT][TABLE_NUMBER_SIZE];
+	int result;
 
 	for (size_t i = 0; i < KIND_COUNT; i++)
 		table_bytes(text[i], bytes[i]);
-	return table_add(table, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s", name, text[DATA], text[OVERHEAD],
-			 text[FREE], text[INDEX], text[PACKETS], text[OTHER], text[RESIDENT]);
+	tables->has_others |= bytes[PROGRAM] > 0;
+	result = table_add(tables->all, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s", name, text[DATA],
+			   text[OVERHEAD], text[FREE], text[INDEX], text[PACKETS], text[OTHER],
+			   text[RESIDENT]);
+	if (result != 0)
+		return result;
+	return table_add(tables->others, "other of %s\t%s\t%s\t%s\t%s", name, text[READY],
+			 text[PROGRAM], text[HEAP], text[UNKNOWN]);
 }
 
-static int add_nodes(struct table *table, const json_t *nodes)
+static int add_nodes(struct tables *tables, const json_t *nodes)
 {
 	double sums[KIND_COUNT] = { 0 };
 	const json_t *node;
@@ -47,31 +67,35 @@ static int add_nodes(struct table *table, const json_t *nodes)
 
 		if (result != 0 || json_text_at(node, "error")[0])
 			continue;
-		for (size_t kind = 0; kind < KIND_COUNT; kind++)
-			bytes[kind] = json_number_at(node, kinds[kind]);
-		bytes[OTHER] = other_bytes(bytes);
+		read_kinds(node, bytes);
 		for (size_t kind = 0; kind < KIND_COUNT; kind++)
 			sums[kind] += bytes[kind];
-		result = add_row(table, json_text_at(node, "name"), bytes);
+		result = add_rows(tables, json_text_at(node, "name"), bytes);
 		answers++;
 	}
-	return result != 0 || answers < 2 ? result : add_row(table, "all", sums);
+	return result != 0 || answers < 2 ? result : add_rows(tables, "all", sums);
 }
 
 int memory_view_nodes(const json_t *memory, FILE *out)
 {
 	static const char *const heads[] = { "NODE",   ">DATA",    ">OVERHEAD", ">FREE",
 					     ">INDEX", ">PACKETS", ">OTHER",    ">RESIDENT" };
-	struct table *table = table_create(heads, sizeof(heads) / sizeof(heads[0]));
-	int result;
+	static const char *const others[] = { "PART", ">READY", ">PROGRAM", ">HEAP", ">UNKNOWN" };
+	struct tables tables = { table_create(heads, sizeof(heads) / sizeof(heads[0])),
+				 table_create(others, sizeof(others) / sizeof(others[0])), false };
+	int result = tables.all && tables.others ? 0 : -ENOMEM;
 
-	if (!table)
-		return -ENOMEM;
 	request_view_silent(memory, out);
-	result = add_nodes(table, json_value_at(memory, "nodes"));
 	if (result == 0)
-		table_print(table, out);
-	table_destroy(table);
+		result = add_nodes(&tables, json_value_at(memory, "nodes"));
+	if (result == 0)
+		table_print(tables.all, out);
+	if (result == 0 && tables.has_others) {
+		fputc('\n', out);
+		table_print(tables.others, out);
+	}
+	table_destroy(tables.all);
+	table_destroy(tables.others);
 	return result;
 }
 

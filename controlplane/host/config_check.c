@@ -21,6 +21,7 @@
 #include "controlplane/host/eal.h"
 #include "controlplane/host/host.h"
 #include "controlplane/host/host_check.h"
+#include "controlplane/host/memory_plan.h"
 #include "controlplane/snapshot/snapshot_found.h"
 #include "dataplane/net/eal_folder.h"
 #include "storage/snapshot_file.h"
@@ -371,6 +372,7 @@ uint32_t config_check_machine(const struct options *given, FILE *errors, bool *h
 	const struct check check = { options, &log, errors, is_node_running(options), has_doubts };
 	struct host host;
 	char error[ERROR_SIZE];
+	uint32_t mistakes;
 
 	*has_doubts = false;
 	world_os_init(&world);
@@ -378,8 +380,9 @@ uint32_t config_check_machine(const struct options *given, FILE *errors, bool *h
 	host_read(&host);
 	host_choose_port(&chosen, error, sizeof(error));
 	look_at_cpus(&check, &host);
-	return check_files(&check) + check_port(&check) + host_check_limits(options, errors) +
-	       check_memory(&check, &host) +
+	mistakes = memory_plan_apply(&chosen, errors);
+	return mistakes + check_files(&check) + check_port(&check) +
+	       host_check_limits(options, errors) + check_memory(&check, &host) +
 	       check_address(&check, "admin.listen", &options->admin_listen, false) +
 	       check_memcached(&check) + check_bus(&check);
 }

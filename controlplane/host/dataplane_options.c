@@ -4,9 +4,15 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 static_assert(OPTION_TEXT_SIZE <= DATAPLANE_TEXT_SIZE, "an option's text fits the data plane's");
 static_assert(OPTION_NETWORKS_MAX + 2 <= NETWORK_LIST_MAX, "data.allow and this host");
+
+/* Under node.memory_max. Buffers for the largest MTU would take 40 MB of it. */
+#define MTU_UNDER_LIMIT 1500u
+#define BUFFER_SHARE 32u
+#define BUFFER_BYTES_MAX ((uint64_t)1 << 30)
 
 void port_options_make(struct port_options *port, const struct options *options)
 {
@@ -22,6 +28,8 @@ void port_options_make(struct port_options *port, const struct options *options)
 	if (port->kind == PORT_TAP)
 		port->host_ipv4 = options->port_host_address;
 	port->mtu = (uint16_t)options->data_mtu;
+	if (options->node_memory_max && !options->data_mtu)
+		port->mtu_max = MTU_UNDER_LIMIT;
 	port->ring_size = (uint16_t)options->port_ring_size;
 }
 
@@ -56,6 +64,8 @@ void dataplane_options_make(struct dataplane_options *target, const struct optio
 	target->udp_port_base = (uint16_t)options->data_udp_port;
 	target->partition_count = options->storage_partitions;
 	target->memory_limit_bytes = options->storage_memory;
+	target->shared_bytes = plan->shared_bytes;
+	target->buffer_bytes_max = MIN(options->node_memory_max / BUFFER_SHARE, BUFFER_BYTES_MAX);
 	target->huge_pages = plan->huge_pages;
 	target->huge_page_bytes = plan->huge_page_bytes;
 	target->needs_huge_pages = options->storage_huge_pages == OPTION_SWITCH_ON;

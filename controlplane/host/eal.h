@@ -21,7 +21,8 @@ struct eal_plan {
 	bool huge_pages;
 	uint64_t huge_page_bytes;   /* of one */
 	uint64_t huge_pages_needed; /* for all of it, whether they are there or not */
-	uint32_t courier_count;     /* threads for moves, beside the control thread */
+	uint64_t shared_bytes;  /* of node.memory_max, for items and the index; 0 = there is none */
+	uint32_t courier_count; /* threads for moves, beside the control thread */
 	enum idle_mode idle;
 	char text[EAL_TEXT_SIZE]; /* of the arguments */
 	size_t text_used;
@@ -53,8 +54,8 @@ struct eal_log {
 	struct log *log;
 	FILE *stream;
 	size_t used;
-	char line[512];       /* not yet ended by a newline */
-	char last_error[512]; /* the last line at error level, "" = none ... */
+	char line[512];         /* not yet ended by a newline */
+	char last_error[512];   /* the last line at error level, "" = none ... */
 	char error_before[512]; /* ... and the one before it */
 	bool is_started;
 	struct log_limit limit;

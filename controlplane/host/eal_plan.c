@@ -4,9 +4,12 @@
 #include <stdarg.h>
 #include <string.h>
 
+#include "controlplane/host/dataplane_options.h"
 #include "controlplane/host/eal.h"
+#include "controlplane/host/memory_plan.h"
 #include "controlplane/host/placement.h"
 #include "dataplane/net/port.h"
+#include "dataplane/net/port_buffers.h"
 #include "storage/item_memory.h"
 
 /* "1023," for each second CPU, and "64@1023," for each worker */
@@ -21,6 +24,9 @@
 /* What DPDK allocates beside packet buffers: rings, mailboxes, devices, the EAL itself. */
 #define DPDK_MIB_BASE 64u
 #define DPDK_MIB_PER_WORKER 16u
+/* Enough where no NIC or other process takes part. */
+#define LAZY_MIB_BASE 6u
+#define LAZY_MIB_PER_WORKER 2u
 
 /* Packet buffers of one worker: those in both rings of its queue, and those it holds. */
 #define BUFFERS_HELD_MAX 2048u
@@ -58,22 +64,14 @@ __attribute__((format(printf, 2, 3))) static void add(struct eal_plan *plan, con
 	plan->argv[plan->argc++] = at;
 }
 
-/* The largest MTU the port may turn out to have; that of an existing interface is known later. */
-static uint32_t mtu_max(const struct options *options)
-{
-	if (options->data_mtu)
-		return options->data_mtu;
-	return options->port_kind == PORT_AF_PACKET || options->port_kind == PORT_AF_XDP ||
-			       options->port_kind == PORT_SOCKET
-		       ? PORT_MTU_MAX
-		       : RTE_ETHER_MTU;
-}
-
 /* Bytes of packet that a buffer has room for; those for a NIC are rounded up. */
 static uint64_t buffer_data(const struct options *options)
 {
-	uint64_t size = mtu_max(options) > BUFFER_DATA_MIN ? mtu_max(options) : BUFFER_DATA_MIN;
+	struct port_options port;
+	uint64_t size;
 
+	port_options_make(&port, options);
+	size = RTE_MAX(port_mtu_max(&port), BUFFER_DATA_MIN);
 	return options->port_kind == PORT_PCI && size > BUFFER_DATA_MIN ? size + BUFFER_ROUNDING_MAX
 									: size;
 }
@@ -88,6 +86,16 @@ static uint64_t dpdk_bytes(const struct options *options)
 
 	return DPDK_MIB_BASE * MIB +
 	       cores * (DPDK_MIB_PER_WORKER * MIB + (buffers + MIB - 1) / MIB * MIB);
+}
+
+/* Without huge pages. DPDK keeps 48 bytes for each page, used or not. A lazy pool has memory of its own. */
+static uint64_t dpdk_heap_mib(const struct options *options)
+{
+	uint32_t cores = options->data_workers + options_memcached_threads(options);
+
+	if (port_buffers_are_lazy((enum port_kind)options->port_kind))
+		return LAZY_MIB_BASE + cores * LAZY_MIB_PER_WORKER;
+	return dpdk_bytes(options) / MIB;
 }
 
 static void plan_idle(struct planning *p)
@@ -184,6 +192,31 @@ static uint64_t huge_pages_for(const struct options *options, uint64_t page)
 	return item_memory_size(options->storage_memory, page) / page + (dpdk + page - 1) / page;
 }
 
+/* Each slab has a header. Reserved huge pages count whole: the last one of the items, and that of DPDK. */
+static void plan_limit(struct planning *p)
+{
+	uint64_t limit = p->options->node_memory_max;
+	uint64_t taken = memory_plan_reserve(p->options) +
+			 limit / ITEM_SLAB_SIZE * sizeof(struct item_slab) +
+			 (p->plan->huge_pages ? 2 * p->plan->huge_page_bytes : 0);
+
+	p->plan->shared_bytes = limit > taken ? limit - taken : 0;
+	if (p->plan->huge_pages && p->plan->shared_bytes < p->options->storage_memory / 2) {
+		options_mistake(p->options, p->errors, "node.memory_max",
+				"huge pages of %" PRIu64 " MiB leave too little of it for items: "
+				"raise the limit by two of them, or set storage.huge_pages=off",
+				p->plan->huge_page_bytes / MIB);
+		p->mistakes++;
+	}
+	if (p->plan->huge_pages || !p->host->memory_bytes || limit <= p->host->memory_bytes)
+		return;
+	options_mistake(p->options, p->errors, "node.memory_max",
+			"this %s has only %" PRIu64 " MiB of memory: expected at most that",
+			p->host->memory_is_limited ? "container or control group" : "machine",
+			p->host->memory_bytes / MIB);
+	p->mistakes++;
+}
+
 static void plan_memory(struct planning *p)
 {
 	uint64_t wanted = p->options->storage_memory + dpdk_bytes(p->options);
@@ -206,7 +239,9 @@ static void plan_memory(struct planning *p)
 		return;
 	}
 	p->plan->huge_pages = is_enough && p->options->storage_huge_pages != OPTION_SWITCH_OFF;
-	if (p->plan->huge_pages)
+	if (p->options->node_memory_max)
+		plan_limit(p);
+	if (p->plan->huge_pages || p->options->node_memory_max)
 		return;
 	if (p->host->memory_bytes && wanted > p->host->memory_bytes) {
 		options_mistake(
@@ -269,7 +304,7 @@ static void plan_memory_arguments(struct planning *p)
 	add(p->plan, "--no-huge");
 	add(p->plan, "--no-shconf");
 	add(p->plan, "-m");
-	add(p->plan, "%" PRIu64, dpdk_bytes(p->options) / MIB);
+	add(p->plan, "%" PRIu64, dpdk_heap_mib(p->options));
 }
 
 /* The EAL would probe every NIC it has a driver for, or those named to it, before anybody could look

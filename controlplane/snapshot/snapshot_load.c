@@ -241,7 +241,9 @@ static enum snapshot_outcome wait_for_block(struct load *load, struct block *blo
 	if (load->options->is_evicting)
 		return SNAPSHOT_GOOD;
 	return fail(load, SNAPSHOT_NONE,
-		    "its items do not fit into storage.memory: only %" PRIu64 " did, so raise that",
+		    "its items do not fit into %s: only %" PRIu64 " did, so raise that",
+		    load->options->is_limited ? "node.memory_max, or storage.memory if that is set"
+					      : "storage.memory",
 		    load->loaded->items);
 }
 

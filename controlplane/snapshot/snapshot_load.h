@@ -16,6 +16,7 @@ struct snapshot_load_options {
 	struct dataplane *dataplane;
 	const struct world *world;
 	bool is_evicting;  /* what does not fit is left out, as eviction would do */
+	bool is_limited;   /* by node.memory_max */
 	const int *signal; /* not 0: a signal came, and the load is to end. Naturally atomic */
 	/* Called again and again while the workers are busy: it lets time pass. 'items' were loaded so far. */
 	void (*wait)(void *context, uint64_t items);

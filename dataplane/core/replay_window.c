@@ -84,11 +84,9 @@ static int allocate_windows(struct replay_table *table)
 	table->buckets = calloc(bucket_count, sizeof(uint32_t));
 	if (!table->windows || !table->buckets)
 		return -ENOMEM;
-	memset(table->windows, 0, size);
 	memset(table->buckets, 0xff, bucket_count * sizeof(uint32_t));
 	table->bucket_mask = bucket_count - 1;
-	for (uint32_t i = 0; i < table->window_count; i++)
-		table->windows[i].next = i + 1 < table->window_count ? i + 1 : NONE;
+	table->free = NONE;
 	return age_list_init(&table->ages, table->window_count);
 }
 
@@ -200,6 +198,10 @@ static uint32_t open_window(struct replay_table *table, uint32_t session_id, uin
 	struct replay_window *window;
 	uint32_t index;
 
+	if (table->free == NONE && table->untouched < table->window_count) {
+		table->free = table->untouched++;
+		table->windows[table->free].next = NONE;
+	}
 	if (table->free == NONE && !evict(table, now_ms))
 		return NONE;
 	index = table->free;

@@ -64,7 +64,7 @@ struct replay_binding {
 
 struct replay_slot {
 	uint32_t sequence; /* of the newest write of this slot; 0 = none yet */
-	uint16_t size; /* bytes of its reply, or one of REPLAY_SIZE_* */
+	uint16_t size;     /* bytes of its reply, or one of REPLAY_SIZE_* */
 	uint8_t op_count;
 	uint8_t reserved;
 	union {
@@ -106,7 +106,8 @@ struct replay_table {
 	uint32_t *buckets; /* token -> first window */
 	uint32_t bucket_mask;
 	uint32_t window_count;
-	uint32_t free; /* first free window */
+	uint32_t free;      /* first free window that was used before */
+	uint32_t untouched; /* windows from this one on never were, and are undefined */
 	struct age_list ages;
 	struct replay_pool chunks;
 	struct replay_pool rings;
@@ -125,8 +126,8 @@ enum replay_verdict {
 	REPLAY_IN_PROGRESS, /* a copy is being executed and will be answered: drop this one */
 	REPLAY_FORGOTTEN,   /* executed, but the reply is no longer kept: drop */
 	REPLAY_OLD,         /* a newer write has its slot, or the sequence is 0: drop */
-	REPLAY_FORWARDED,   /* sent to the node of replay_binding(), not answered: send it there again */
-	REPLAY_NO_WINDOW,   /* no memory for its window now: answer RETRY; nothing is marked */
+	REPLAY_FORWARDED, /* sent to the node of replay_binding(), not answered: send it there again */
+	REPLAY_NO_WINDOW, /* no memory for its window now: answer RETRY; nothing is marked */
 };
 
 /* Names a write between its begin and its commit. May be carried through mailboxes; ends within

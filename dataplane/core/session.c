@@ -23,18 +23,16 @@ static_assert(SESSION_IDLE_MIN_MS == WIRE_RETRANSMIT_MS_MAX + SESSION_IDLE_MARGI
 
 static int allocate(struct session_table *table)
 {
-	size_t size = table->count_max * sizeof(struct session);
 	uint32_t bucket_count = rte_align32pow2(table->count_max);
 
-	table->sessions = aligned_alloc(64, size);
+	table->memory = calloc(table->count_max + 1, sizeof(struct session));
 	table->buckets = calloc(bucket_count, sizeof(uint32_t));
-	if (!table->sessions || !table->buckets)
+	if (!table->memory || !table->buckets)
 		return -ENOMEM;
-	memset(table->sessions, 0, size);
+	table->sessions = RTE_PTR_ALIGN_CEIL(table->memory, sizeof(struct session));
 	memset(table->buckets, 0xff, bucket_count * sizeof(uint32_t));
 	table->bucket_mask = bucket_count - 1;
-	for (uint32_t slot = 0; slot < table->count_max; slot++)
-		table->sessions[slot].next = slot + 1 < table->count_max ? slot + 1 : NONE;
+	table->free = NONE;
 	return age_list_init(&table->ages, table->count_max);
 }
 
@@ -71,7 +69,7 @@ void session_table_destroy(struct session_table *table)
 		return;
 	age_list_fini(&table->ages);
 	free(table->buckets);
-	free(table->sessions);
+	free(table->memory);
 	free(table);
 }
 
@@ -220,6 +218,8 @@ static uint32_t take_slot(struct session_table *table, uint64_t now_ms)
 {
 	uint32_t slot = table->free;
 
+	if (slot == NONE && table->untouched < table->count_max)
+		return table->untouched++;
 	if (slot == NONE)
 		return take_idle(table, now_ms);
 	table->free = table->sessions[slot].next;

@@ -73,8 +73,9 @@ struct session_table {
 	uint32_t *buckets; /* endpoint -> first slot */
 	uint32_t bucket_mask;
 	uint32_t count_max;
-	uint32_t count; /* naturally atomic */
-	uint32_t free;  /* first free slot */
+	uint32_t count;     /* naturally atomic */
+	uint32_t free;      /* first free slot that was used before */
+	uint32_t untouched; /* slots from this one on never were, and need not be resident */
 	uint32_t worker;
 	uint64_t tokens_drawn;
 	uint64_t secret_epoch; /* now_ms / SESSION_SECRET_PERIOD_MS when 'secret' was drawn */
@@ -87,6 +88,7 @@ struct session_table {
 	uint64_t refusals_left; /* in thousandths */
 	struct age_list ages;
 	const struct network_list *allowed; /* see session_allow() */
+	void *memory;                       /* of 'sessions' */
 };
 
 /* Makes the table of 'worker' for at most 'count_max' sessions (0 = SESSION_COUNT_DEFAULT).
@@ -108,10 +110,10 @@ static inline void session_allow(struct session_table *table, const struct netwo
 uint32_t session_count(const struct session_table *table);
 
 enum session_hello_result {
-	SESSION_CHALLENGED, /* answer->challenge is to be echoed */
-	SESSION_GRANTED,    /* answer->session_id and ->token */
+	SESSION_CHALLENGED,  /* answer->challenge is to be echoed */
+	SESSION_GRANTED,     /* answer->session_id and ->token */
 	SESSION_NOT_ALLOWED, /* nothing to answer: the host may not be a client */
-	SESSION_TABLE_FULL, /* nothing to answer: every session is in use; the client asks again */
+	SESSION_TABLE_FULL,  /* nothing to answer: every session is in use; the client asks again */
 };
 
 struct session_answer {

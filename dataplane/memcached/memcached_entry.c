@@ -23,7 +23,8 @@ struct memcached_entry *memcached_entry_add(struct memcached_session *session,
 					    const struct memcached_command *command)
 {
 	struct memcached_host *host = session->host;
-	struct memcached_entry *entry = host->free;
+	struct memcached_entry *entry =
+		host->free ? host->free : &host->entries[MEMCACHED_ENTRIES_MAX - host->free_count];
 
 	host->free = entry->next;
 	host->free_count--;

@@ -47,10 +47,6 @@ int memcached_host_init(struct memcached_host *host, uint64_t seed)
 		memcached_host_fini(host);
 		return -ENOMEM;
 	}
-	for (uint32_t i = MEMCACHED_ENTRIES_MAX; i-- > 0;) {
-		host->entries[i].next = host->free;
-		host->free = &host->entries[i];
-	}
 	host->free_count = MEMCACHED_ENTRIES_MAX;
 	for (uint32_t i = 0; i < MEMCACHED_UPLOADS_MAX; i++)
 		host->uploads[i].token = core_client_draw_token(host->client);

@@ -58,8 +58,8 @@ struct memcached_host {
 	void *context;           /* of the functions */
 	uint64_t large_size_max; /* of 'large_size'; a single value may have more */
 
-	struct memcached_entry *free;
-	uint32_t free_count;
+	struct memcached_entry *free; /* of those that were used before */
+	uint32_t free_count; /* with the others: the last ones, which need not be resident */
 	struct memcached_entry *entries;
 	char (*partition_keys)[12]; /* a key of each partition */
 	uint8_t *scratch;           /* for a value with its client flags */

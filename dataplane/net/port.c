@@ -265,6 +265,8 @@ static int choose_mtu_of_host(struct port_opening *o)
 	port_kernel_find(port->kernel_socket, port->interface, &interface);
 	memcpy(port->device, interface.name, sizeof(interface.name));
 	mtu = o->options.mtu ? o->options.mtu : interface.mtu;
+	if (o->options.mtu_max)
+		mtu = RTE_MIN(mtu, o->options.mtu_max);
 	port->mtu = (uint16_t)RTE_MIN(mtu, PORT_MTU_MAX);
 	return 0;
 }

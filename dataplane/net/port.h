@@ -22,6 +22,7 @@
 #define PORT_BURST_MAX 32u
 
 #define PORT_RING_SIZE_DEFAULT 1024u
+#define PORT_PACKET_RING_SIZE_DEFAULT 4096u /* af_packet */
 #define PORT_MTU_MIN 576u
 #define PORT_MTU_MAX 9000u
 
@@ -58,19 +59,20 @@ struct port_opening;
 struct port {
 	struct port_place places[WORKER_COUNT_MAX]; /* of each queue */
 	uint16_t queues;                            /* receive = transmit queues granted */
-	uint16_t transmit_queues; /* that work: the first so many; naturally atomic, the control thread lowers it */
+	uint16_t
+		transmit_queues; /* that work: the first so many; naturally atomic, the control thread lowers it */
 	uint16_t
 		open_queues; /* that may be polled: 0 while the card is set up again. Naturally atomic */
-	bool needs_restart;                         /* likewise; see port_restart.h */
-	uint16_t mtu;                               /* bytes of IP packet */
+	bool needs_restart; /* likewise; see port_restart.h */
+	uint16_t mtu;       /* bytes of IP packet */
 	uint8_t mac[6];
 	struct rte_mempool *pool;
 	struct port_missed *missed; /* that the driver does not count */
-	bool rx_checks_checksums; /* the NIC sets RTE_MBUF_F_RX_*_CKSUM_* of IPv4 and UDP */
-	bool tx_fills_checksums;  /* the NIC fills IPv4 and UDP checksums when asked by ol_flags */
+	bool rx_checks_checksums;   /* the NIC sets RTE_MBUF_F_RX_*_CKSUM_* of IPv4 and UDP */
+	bool tx_fills_checksums; /* the NIC fills IPv4 and UDP checksums when asked by ol_flags */
 	bool rx_partial_checksums; /* the sender may be this machine's kernel: UDP checksums may be unfinished */
 	bool answers_by_same_queue; /* only the queue that received a frame leads back to its sender */
-	bool steers_by_flow_rule;   /* naturally atomic: false once the card turned out not to */
+	bool steers_by_flow_rule; /* naturally atomic: false once the card turned out not to */
 	enum port_kind kind;
 	uint32_t interface; /* the kernel's number of it; 0 = there is none (memif, pci) */
 	int kernel_socket;  /* to ask about it */
@@ -80,12 +82,12 @@ struct port {
 	char driver[32]; /* of DPDK */
 	uint16_t claim_count;
 	int claims[WORKER_COUNT_MAX]; /* see port_claim.h */
-	struct port_log log; /* of its opening */
-	int (*run_timers)(void); /* of DPDK's drivers; NULL = there are none */
+	struct port_log log;          /* of its opening */
+	int (*run_timers)(void);      /* of DPDK's drivers; NULL = there are none */
 	struct port_opening *opening; /* how it was set up, for the next time */
 	uint16_t socket_count; /* af_packet: one for each queue, to transmit; 0 = the device does */
 	struct port_socket sockets[WORKER_COUNT_MAX]; /* these change */
-	struct port_datagrams *datagrams; /* instead of a device; NULL = there is one */
+	struct port_datagrams *datagrams;             /* instead of a device; NULL = there is one */
 	struct port_guard guards
 		[2 *
 		 WORKER_COUNT_MAX]; /* by queue: of its receiver and its transmitter; these change */
@@ -164,5 +166,11 @@ static inline struct port_refused port_take_refused(struct port *port, uint16_t 
 	return port->datagrams ? port_datagrams_take_refused(port->datagrams, queue)
 			       : (struct port_refused){ 0 };
 }
+
+/* The largest MTU that such a port may turn out to have; that of an existing interface is known later. Pure. */
+uint32_t port_mtu_max(const struct port_options *options);
+
+/* The most memory that its buffers and rings take. 'mbufs_held' as in struct port_needs. Pure. */
+uint64_t port_bytes_max(const struct port_options *options, uint32_t queues, uint32_t mbufs_held);
 
 #endif

@@ -70,7 +70,7 @@ static void describe_interface(const struct describe *d)
 }
 
 /* Frames of an af_packet queue: what arrives while a worker that shares its CPU is off it, 50 ms at 80,000 packets a second. */
-#define PACKET_RING_SIZE_DEFAULT 4096u
+#define PACKET_RING_SIZE_DEFAULT PORT_PACKET_RING_SIZE_DEFAULT
 /* The driver's own choice: what it takes at least. */
 #define PACKET_RING_SIZE_MIN 512u
 #define PACKET_FRAME_SIZE 2048u

@@ -6,11 +6,19 @@
 #include <rte_ether.h>
 #include <string.h>
 
+#include "dataplane/net/port_buffers.h"
 #include "dataplane/net/port_driver.h"
 #include "dataplane/net/port_reason.h"
 #include "dataplane/net/port_steer.h"
 
+/* Buffers that a core keeps for itself. A lazy pool has fewer, but not none: a thread that loses its CPU during a visit to the pool's
+ * ring makes all others spin until it is back.
+ */
 #define POOL_CACHE_SIZE 256u
+#define LAZY_CACHE_SIZE 64u
+/* Headers of a buffer, its headroom, and rounding. */
+#define BUFFER_OVERHEAD_MAX 640u
+#define PACKET_RING_BYTES_PER_FRAME 4096u
 /* Ethernet header and checksum, and two VLAN tags. */
 #define FRAME_OVERHEAD_MAX ((uint32_t)(RTE_ETHER_HDR_LEN + RTE_ETHER_CRC_LEN + 2 * RTE_VLAN_HLEN))
 
@@ -154,20 +162,52 @@ static uint32_t buffer_size(const struct port_opening *o)
 	return RTE_MAX(2048u, o->port->mtu + FRAME_OVERHEAD_MAX);
 }
 
+uint32_t port_mtu_max(const struct port_options *options)
+{
+	if (options->mtu)
+		return options->mtu;
+	if (options->kind == PORT_SOCKET && options->mtu_max)
+		return options->mtu_max;
+	return options->kind == PORT_AF_PACKET || options->kind == PORT_AF_XDP ||
+			       options->kind == PORT_SOCKET
+		       ? PORT_MTU_MAX
+		       : RTE_ETHER_MTU;
+}
+
+/* A NIC may have two rings to receive, and larger buffers. Rings that are shared with the kernel or another process have frames of
+ * their own.
+ */
+uint64_t port_bytes_max(const struct port_options *options, uint32_t queues, uint32_t mbufs_held)
+{
+	uint64_t size =
+		RTE_MAX(2048u, port_mtu_max(options) + FRAME_OVERHEAD_MAX) + BUFFER_OVERHEAD_MAX;
+	uint64_t ring = options->kind == PORT_SOCKET ? 0 : ring_size_wanted(options);
+	uint64_t in_rings = port_buffers_are_lazy(options->kind) ? 2 * ring : 4 * ring;
+	uint64_t bytes = (queues * (in_rings + 2 * POOL_CACHE_SIZE) + mbufs_held) * size;
+
+	if (options->kind != PORT_AF_PACKET)
+		return bytes;
+	ring = options->ring_size ? options->ring_size : PORT_PACKET_RING_SIZE_DEFAULT;
+	return bytes + queues * ring * PACKET_RING_BYTES_PER_FRAME;
+}
+
 int port_setup_pool(struct port_opening *o)
 {
 	struct port *port = o->port;
 	uint32_t data_room = RTE_PKTMBUF_HEADROOM + buffer_size(o);
-	uint32_t mbufs =
-		port->queues * (port_plan_buffers(&o->info, &o->rings) + 2u * POOL_CACHE_SIZE) +
-		o->needs.mbufs_held;
+	uint32_t in_rings = port->kind == PORT_SOCKET ? 0 : port_plan_buffers(&o->info, &o->rings);
+	uint32_t mbufs = port->queues * (in_rings + 2u * POOL_CACHE_SIZE) + o->needs.mbufs_held;
 	char name[RTE_MEMPOOL_NAMESIZE];
 
 	snprintf(name, sizeof(name), "%s_mbufs", o->needs.name);
-	port->pool = rte_pktmbuf_pool_create(
-		name, mbufs, POOL_CACHE_SIZE, o->needs.mbuf_private_size, (uint16_t)data_room,
-		port->device_count > 0 ? rte_eth_dev_socket_id(port->device_ids[0])
-				       : SOCKET_ID_ANY);
+	if (port_buffers_are_lazy(port->kind))
+		port->pool =
+			port_buffers_create_lazy(name, mbufs, LAZY_CACHE_SIZE,
+						 o->needs.mbuf_private_size, (uint16_t)data_room);
+	else
+		port->pool = rte_pktmbuf_pool_create(
+			name, mbufs, POOL_CACHE_SIZE, o->needs.mbuf_private_size,
+			(uint16_t)data_room, rte_eth_dev_socket_id(port->device_ids[0]));
 	if (!port->pool && port_setup_check_drivers(o) < 0)
 		return -ENODEV;
 	if (!port->pool)

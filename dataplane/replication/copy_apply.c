@@ -90,6 +90,11 @@ struct copy_apply {
 	struct copy_source sources[COPY_SOURCES_MAX];
 };
 
+uint64_t copy_apply_bytes_max(void)
+{
+	return sizeof(struct copy_apply) + ANSWERS_MAX * sizeof(struct logged_answer);
+}
+
 struct copy_apply *copy_apply_create(struct shard *shard, struct recall_list *recalled,
 				     uint32_t partition_count)
 {

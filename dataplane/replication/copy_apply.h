@@ -31,6 +31,8 @@ struct copy_apply *copy_apply_create(struct shard *shard, struct recall_list *re
 				     uint32_t partition_count);
 /* Accepts NULL. */
 void copy_apply_destroy(struct copy_apply *apply);
+/* What one takes when its logs of answers are full. Pure. */
+uint64_t copy_apply_bytes_max(void);
 
 /* One life of another node, by what it sends. */
 struct copy_life {

@@ -83,22 +83,34 @@ static uint32_t payload_size_max(const struct core *core)
 	return core->shared->datagram_size_max + WIRE_FORWARD_SIZE;
 }
 
+static uint32_t held_size(uint32_t payload_size)
+{
+	return rte_align32pow2(HELD_FRAMES * payload_size);
+}
+
+/* Each of the two queues has one block more than it asks for. */
+uint64_t copy_core_bytes_max(uint32_t payload_size, uint32_t lane_count)
+{
+	uint64_t lane =
+		copy_lane_own_size(payload_size) + held_size(payload_size) + 2 * BLOCK_SIZE_BYTES;
+
+	return copy_apply_bytes_max() + recall_list_bytes_max() + lane_count * lane;
+}
+
 bool copy_core_housekeeping(struct core *core)
 {
 	struct replication *replication = __atomic_load_n(&core->replication, __ATOMIC_ACQUIRE);
 	struct copy_lane *lane;
-	uint32_t size = 4096;
 
 	if (!replication)
 		return false;
 	if (!__atomic_load_n(&replication->wants_spare, __ATOMIC_RELAXED) ||
 	    __atomic_load_n(&replication->spare_lane, __ATOMIC_ACQUIRE))
 		return block_pool_grow(&replication->pool);
-	while (size < HELD_FRAMES * payload_size_max(core))
-		size *= 2;
 	if (!replication->spare_held)
 		replication->spare_held =
-			reply_hold_create(size, PACKET_HEADERS_SIZE + payload_size_max(core));
+			reply_hold_create(held_size(payload_size_max(core)),
+					  PACKET_HEADERS_SIZE + payload_size_max(core));
 	lane = replication->spare_held ? copy_lane_create(payload_size_max(core)) : NULL;
 	if (!lane)
 		return false; /* it is tried again */

@@ -87,13 +87,18 @@ static struct kept *newest(const struct copy_lane *lane)
 	return (struct kept *)lane->queue.last;
 }
 
+uint32_t copy_lane_own_size(uint32_t payload_size_max)
+{
+	return PAYLOADS_MIN * rte_align32pow2(payload_size_max);
+}
+
 struct copy_lane *copy_lane_create(uint32_t payload_size_max)
 {
 	struct copy_lane *lane = calloc(1, sizeof(*lane));
 
 	if (!lane)
 		return NULL;
-	if (!block_queue_init(&lane->queue, PAYLOADS_MIN * rte_align32pow2(payload_size_max),
+	if (!block_queue_init(&lane->queue, copy_lane_own_size(payload_size_max),
 			      kept_size(payload_size_max))) {
 		copy_lane_destroy(lane);
 		return NULL;

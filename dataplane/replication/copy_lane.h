@@ -30,6 +30,8 @@ struct copy_lane;
 struct copy_lane *copy_lane_create(uint32_t payload_size_max);
 /* Accepts NULL. */
 void copy_lane_destroy(struct copy_lane *lane);
+/* Bytes that one has without borrowing, about. Pure. */
+uint32_t copy_lane_own_size(uint32_t payload_size_max);
 /* Without one it does not grow. */
 void copy_lane_set_pool(struct copy_lane *lane, struct block_pool *pool);
 

@@ -18,6 +18,11 @@ struct recall_list {
 	uint64_t newest[]; /* by partition */
 };
 
+uint64_t recall_list_bytes_max(void)
+{
+	return RECALL_LIST_MAX * sizeof(struct entry);
+}
+
 struct recall_list *recall_list_create(struct replay_table *replay, uint32_t partition_count)
 {
 	struct recall_list *list = calloc(1, sizeof(*list) + partition_count * sizeof(uint64_t));

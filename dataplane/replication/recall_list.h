@@ -28,6 +28,8 @@ struct recalled_write {
 struct recall_list *recall_list_create(struct replay_table *replay, uint32_t partition_count);
 /* Accepts NULL. */
 void recall_list_destroy(struct recall_list *list);
+/* What a full one takes. Pure. */
+uint64_t recall_list_bytes_max(void);
 
 /* This worker drops the write from now on. False: the list or the replay window has no room. */
 bool recall_list_add(struct recall_list *list, const struct recalled_write *write, uint64_t now_ms);

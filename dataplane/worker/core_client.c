@@ -19,7 +19,7 @@
 #include "storage/prng.h"
 
 /* Parcels in use, and those of them that are being filled. */
-#define PARCELS_MAX 1024u
+#define PARCELS_MAX CORE_CLIENT_PARCELS_MAX
 #define FILLING_MAX 32u
 
 #define PLACES (2 * PARCELS_MAX) /* by sequence */
@@ -75,6 +75,7 @@ struct core_client {
 	struct core_parcel *filling[FILLING_MAX];
 	struct core_parcel *closed; /* full, not sent */
 	struct core_parcel *free;
+	uint32_t made_count; /* parcels after so many were never used, and need not be resident */
 	struct core_question *again;
 	bool has_more; /* of these, to be asked at once */
 	uint64_t looked_ms;
@@ -151,6 +152,17 @@ static uint64_t draw(struct core_client *client)
 	return token ? token : 1;
 }
 
+/* The last free parcel is replaced as long as there are new ones. */
+static void add_parcel(struct core_client *client)
+{
+	size_t size = client->world.shared->datagram_size_max;
+
+	if (client->free || client->made_count == PARCELS_MAX)
+		return;
+	client->free = &client->parcels[client->made_count];
+	client->free->bytes = client->parcels[0].bytes + client->made_count++ * size;
+}
+
 int core_client_create(struct core_client **result, const struct core_client_world *world,
 		       uint64_t seed, core_question_done *done, void *context)
 {
@@ -168,11 +180,8 @@ int core_client_create(struct core_client **result, const struct core_client_wor
 	client->context = context;
 	prng_init(&client->random, seed);
 	client->token = draw(client);
-	for (uint32_t i = PARCELS_MAX; i-- > 0;) {
-		client->parcels[i].bytes = bytes + i * size;
-		client->parcels[i].next = client->free;
-		client->free = &client->parcels[i];
-	}
+	client->parcels[0].bytes = bytes;
+	add_parcel(client);
 	*result = client;
 	return 0;
 }
@@ -181,7 +190,7 @@ void core_client_destroy(struct core_client *client)
 {
 	if (!client)
 		return;
-	for (uint32_t i = 0; i < PARCELS_MAX; i++)
+	for (uint32_t i = 0; i < client->made_count; i++)
 		rte_pktmbuf_free(client->parcels[i].reply);
 	free(client->parcels[0].bytes);
 	free(client);
@@ -278,6 +287,7 @@ static struct core_parcel *open_parcel(struct core_client *client, uint32_t dest
 	if (unlikely(!parcel))
 		return NULL;
 	client->free = parcel->next;
+	add_parcel(client);
 	bytes = parcel->bytes;
 	memset(parcel, 0, offsetof(struct core_parcel, questions));
 	parcel->bytes = bytes;

@@ -30,6 +30,9 @@ struct core_client;
 /* It is given up earlier when its owner has given no sign of life for so long, or with copies for REQUEST_LOCAL_FAILOVER_MS. */
 #define CORE_CLIENT_SILENCE_MS 2000u
 
+/* Datagrams that one client has under way at most. */
+#define CORE_CLIENT_PARCELS_MAX 1024u
+
 /* In place of a core's index. The control thread dispatches nothing itself. It has callers that want to know soon: nothing is asked for longer
  * than a silence, and without copies a key that nobody owns is not waited for.
  */

@@ -210,6 +210,27 @@ static void memory_is_told_by_kind_and_by_partition(void)
 	ctl_run_fini(&run);
 }
 
+static void other_memory_is_told_where_a_node_knows_it(void)
+{
+	static const struct fake_step steps[] = {
+		GET("/v1/memory",
+		    "{\"nodes\": [{\"name\": \"a\", \"error\": null, \"data_bytes\": 100,"
+		    " \"ready_bytes\": 200, \"program_bytes\": 300, \"heap_bytes\": 350,"
+		    " \"resident_bytes\": 1000}]}"),
+		{ 0 }
+	};
+	struct ctl_run run;
+
+	ctl_run_steps(&run, steps, CTL_WORDS("memory"));
+	CU_ASSERT_STRING_EQUAL(run.out,
+			       "NODE   DATA  OVERHEAD  FREE  INDEX  PACKETS  OTHER  RESIDENT\n"
+			       "a     100 B       0 B   0 B    0 B      0 B  900 B    1000 B\n"
+			       "\n"
+			       "PART        READY  PROGRAM   HEAP  UNKNOWN\n"
+			       "other of a  200 B    300 B  350 B     50 B\n");
+	ctl_run_fini(&run);
+}
+
 static void the_largest_items_are_found_on_all_pages(void)
 {
 	static const struct fake_step steps[] = {
@@ -301,6 +322,7 @@ int main(void)
 		UNIT_TEST(wrong_arguments_ask_nobody),
 		UNIT_TEST(hot_keys_have_their_share),
 		UNIT_TEST(memory_is_told_by_kind_and_by_partition),
+		UNIT_TEST(other_memory_is_told_where_a_node_knows_it),
 		UNIT_TEST(the_largest_items_are_found_on_all_pages),
 		UNIT_TEST(top_shows_the_cluster_at_a_glance),
 		UNIT_TEST(a_page_is_cut_to_the_terminal),

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* How a node is fitted onto a machine: cores, memory, EAL arguments. */
 #include "controlplane/host/eal.h"
+#include "controlplane/host/memory_plan.h"
 #include "tests/unit/unit.h"
 
 #include <stdlib.h>
@@ -71,7 +72,7 @@ static void two_cpus_are_shared_without_huge_pages(void)
 	CU_ASSERT_EQUAL(f.plan.idle, IDLE_ADAPTIVE);
 	CU_ASSERT_FALSE(f.plan.huge_pages);
 	CU_ASSERT_STRING_EQUAL(
-		f.line, "godwitd --lcores=(0-1)@(0-1) --no-huge --no-shconf -m 91 "
+		f.line, "godwitd --lcores=(0-1)@(0-1) --no-huge --no-shconf -m 8 "
 			"--no-pci --iova-mode=va --no-telemetry --file-prefix=godwit-godwit ");
 	fixture_fini(&f);
 }
@@ -266,7 +267,8 @@ static void huge_pages_of_1_GiB_are_counted_whole(void)
 	f.host.huge_page_bytes = GIB;
 	plan(&f, no_extra);
 	CU_ASSERT_FALSE(f.plan.huge_pages);
-	CU_ASSERT_EQUAL(f.plan.huge_pages_needed, 3); /* 1 GiB of items and their headers, and DPDK */
+	CU_ASSERT_EQUAL(f.plan.huge_pages_needed,
+			3); /* 1 GiB of items and their headers, and DPDK */
 	fixture_fini(&f);
 	fixture_init(&f, 2, 3);
 	f.host.huge_page_bytes = GIB;
@@ -408,6 +410,8 @@ static void packet_buffers_decide_the_memory_of_dpdk(void)
 
 	fixture_init(&f, 2, 0);
 	set(&f, "data.workers=2");
+	set(&f, "data.port.kind=memif");
+	set(&f, "data.port.device=/run/memif.sock");
 	set(&f, "data.mtu=9000");
 	set(&f, "data.port.ring_size=16384");
 	plan(&f, no_extra);
@@ -434,6 +438,49 @@ static void meminfo_is_understood(void)
 	CU_ASSERT_STRING_EQUAL(text, "0-2,5,7-8");
 }
 
+/* The container would be too small for the default of storage.memory. */
+static void a_limit_of_the_process_must_fit_the_machine(void)
+{
+	for (uint32_t mib = 255; mib <= 256; mib++) {
+		struct fixture f;
+
+		fixture_init(&f, 2, 0);
+		f.host.memory_bytes = (uint64_t)mib << 20;
+		f.host.memory_is_limited = true;
+		set(&f, "node.memory_max=256M");
+		plan(&f, no_extra);
+		CU_ASSERT_EQUAL(f.mistakes, mib < 256);
+		CU_ASSERT_EQUAL(strstr(f.errors, "control group has only 255 MiB") != NULL,
+				mib < 256);
+		CU_ASSERT(f.plan.shared_bytes > 128 << 20 && f.plan.shared_bytes < 240 << 20);
+		fixture_fini(&f);
+	}
+}
+
+static uint64_t member_reserve_mib(const char *pair)
+{
+	struct fixture f;
+
+	fixture_init(&f, 2, 0);
+	set(&f, "node.memory_max=1G");
+	set(&f, "data.port.kind=socket");
+	set(&f, "cluster.listen=127.0.0.1:7800");
+	set(&f, pair);
+	return memory_plan_reserve(&f.options) >> 20;
+}
+
+/* Windows of 16 batches are 4 MiB. Lanes, which moves have too, borrow from one ring. */
+static void a_member_keeps_room_for_batches_and_lanes(void)
+{
+	uint64_t usual = member_reserve_mib("migration.jobs=4");
+
+	CU_ASSERT_EQUAL(member_reserve_mib("migration.ring=64M") - usual, 64 - 8);
+	CU_ASSERT_EQUAL(usual - member_reserve_mib("migration.jobs=3"), (2 * 2 + 3) * 4);
+	CU_ASSERT_EQUAL(member_reserve_mib("cluster.copies=2") - usual, 4 * 2 * 4);
+	CU_ASSERT(usual - member_reserve_mib("cluster.listen=none") >= 4 * 28 + 16);
+	CU_ASSERT(member_reserve_mib("data.mtu=9000") - usual >= 8 * 5);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -458,6 +505,8 @@ int main(void)
 		UNIT_TEST(too_many_extra_arguments_are_refused),
 		UNIT_TEST(the_longest_lists_fit_their_buffers),
 		UNIT_TEST(packet_buffers_decide_the_memory_of_dpdk),
+		UNIT_TEST(a_limit_of_the_process_must_fit_the_machine),
+		UNIT_TEST(a_member_keeps_room_for_batches_and_lanes),
 		UNIT_TEST(meminfo_is_understood),
 		{ NULL, NULL },
 	};

@@ -1,0 +1,117 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The most that each part of a node takes, added up. */
+#include "controlplane/host/memory_plan.h"
+
+#include <inttypes.h>
+
+#include "controlplane/host/dataplane_options.h"
+#include "controlplane/sync/sync_sizes.h"
+#include "dataplane/dataplane_copies.h"
+#include "dataplane/dataplane_memcached.h"
+#include "dataplane/net/port.h"
+#include "storage/shard.h"
+
+#define MIB ((uint64_t)1 << 20)
+
+/* Code, the libraries' data, DPDK, stacks and the log. */
+#define PROGRAM_SIZE (16 * MIB)
+/* Values on their way by HTTP, at a time. Each is there twice. */
+#define HTTP_VALUES 2u
+#define SNAPSHOT_SIZE (4 * MIB)
+/* Workers of other nodes that one worker sends writes to, for moves and for backups. */
+#define LANES_PER_WORKER 8u
+/* The least for items, as storage.memory. */
+#define ITEMS_SIZE_MIN (16 * MIB)
+
+static uint64_t cluster_size(const struct options *options,
+			     const struct dataplane_options *dataplane)
+{
+	uint64_t worker =
+		dataplane_copies_bytes_max(port_mtu_max(&dataplane->port), LANES_PER_WORKER) +
+		options->migration_ring;
+
+	if (options->cluster_listen.port == 0)
+		return 0;
+	return sync_batch_bytes(options->migration_jobs, options->cluster_copies > 1) +
+	       options->data_workers * worker;
+}
+
+static uint64_t memcached_size(const struct options *options,
+			       const struct dataplane_options *dataplane)
+{
+	const struct memcached_limits limits = {
+		.connections_max = options->memcached_connections,
+		.output_size_max = (uint32_t)options->memcached_unread_size,
+	};
+
+	return options->memcached_listen.count ? dataplane_memcached_bytes_max(dataplane, &limits)
+					       : 0;
+}
+
+uint64_t memory_plan_reserve(const struct options *options)
+{
+	struct dataplane_options dataplane;
+	uint64_t size = PROGRAM_SIZE;
+
+	dataplane_options_make(&dataplane, options, &(struct eal_plan){ 0 });
+	size += dataplane_bytes_max(&dataplane) + memcached_size(options, &dataplane) +
+		cluster_size(options, &dataplane);
+	if (options->admin_listen.port != 0)
+		size += HTTP_VALUES * 2 * options->storage_value_size_max;
+	if (options->storage_snapshot[0])
+		size += SNAPSHOT_SIZE;
+	return (size + MIB - 1) / MIB * MIB;
+}
+
+/* The first tables may take half of what items and index share. */
+static uint64_t shared_size_min(const struct options *options)
+{
+	uint64_t tables = options->data_workers * shard_index_bytes_max(options->storage_capacity);
+	bool is_set = options_origin(options, "storage.memory").source != NULL;
+
+	return RTE_MAX(is_set ? options->storage_memory : ITEMS_SIZE_MIN, 2 * tables);
+}
+
+/* Some buffers grow with the limit. */
+static uint64_t limit_min(const struct options *given)
+{
+	struct options options = *given;
+	uint64_t needed = 0;
+
+	do {
+		options.node_memory_max = needed ? needed : MIB;
+		needed = memory_plan_reserve(&options) + shared_size_min(&options);
+	} while (needed > options.node_memory_max);
+	return (options.node_memory_max + MIB - 1) / MIB * MIB;
+}
+
+static void refuse(const struct options *options, FILE *errors)
+{
+	uint64_t limit = limit_min(options), shared = shared_size_min(options);
+	bool is_for_items = options_origin(options, "storage.memory").source &&
+			    shared == options->storage_memory;
+
+	options_mistake(options, errors, "node.memory_max",
+			"this node needs at least %" PRIu64 "M, of which %" PRIu64
+			" MiB are for the program and its buffers: raise the limit, or %s",
+			limit / MIB, (limit - shared) / MIB,
+			is_for_items ? "lower storage.memory, or leave it out"
+				     : "lower data.workers, storage.capacity, migration.jobs or "
+				       "memcached.connections");
+}
+
+uint32_t memory_plan_apply(struct options *options, FILE *errors)
+{
+	uint64_t reserve;
+
+	if (options->node_memory_max == 0)
+		return 0;
+	reserve = memory_plan_reserve(options);
+	if (options->node_memory_max < reserve + shared_size_min(options)) {
+		refuse(options, errors);
+		return 1;
+	}
+	if (!options_origin(options, "storage.memory").source)
+		options->storage_memory = (options->node_memory_max - reserve) / MIB * MIB;
+	return 0;
+}

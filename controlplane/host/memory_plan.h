@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* How node.memory_max is divided. */
+#ifndef CONTROLPLANE_HOST_MEMORY_PLAN_H
+#define CONTROLPLANE_HOST_MEMORY_PLAN_H
+
+#include <stdint.h>
+#include <stdio.h>
+
+#include "controlplane/config/options.h"
+
+/* What is kept for the program and its buffers. Items and the index share the rest of the limit, which is set. Pure. */
+uint64_t memory_plan_reserve(const struct options *options);
+
+/* Where there is a limit: gives storage.memory that rest unless it was set, and reports on 'errors' what does not fit. Returns the
+ * number of mistakes. The kind of port must be chosen.
+ */
+uint32_t memory_plan_apply(struct options *options, FILE *errors);
+
+#endif

@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Packet buffers that are made when they are first needed. */
+#ifndef DATAPLANE_NET_PORT_BUFFERS_H
+#define DATAPLANE_NET_PORT_BUFFERS_H
+
+#include <rte_mempool.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "dataplane/net/port_options.h"
+
+/* DPDK writes to each buffer of a pool when it creates it, and hands them out in a circle, so all are resident. A NIC needs that. A port
+ * whose packets the kernel copies does not: its pool makes a buffer only when no used one is free. A node then has as many as it ever
+ * needed at one time. They have no address for a device.
+ *
+ * Thread safety: as any pool; there is no lock.
+ */
+static inline bool port_buffers_are_lazy(enum port_kind kind)
+{
+	return kind == PORT_SOCKET || kind == PORT_TAP || kind == PORT_AF_PACKET;
+}
+
+/* As rte_pktmbuf_pool_create(); rte_mempool_free() ends it. NULL without memory. */
+struct rte_mempool *port_buffers_create_lazy(const char *name, uint32_t count, uint32_t cache_size,
+					     uint16_t private_size, uint16_t data_room);
+
+/* What any pool of packet buffers has in memory. Any thread. */
+uint64_t port_buffers_resident_bytes(struct rte_mempool *pool);
+
+#endif

@@ -1,0 +1,119 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# What a node takes of its machine: when it is empty, what it tells about it, and under a limit. The load is in resident.py.
+# shellcheck source=tests/integration/lib.sh
+. "$(dirname "$0")/lib.sh"
+# shellcheck source=tests/integration/cluster_lib.sh
+. "$(dirname "$0")/cluster_lib.sh"
+
+SOCKET=(--set data.port.kind=socket --set data.address=127.0.0.1/8)
+
+# [NODE=name] resident CASE [ARGUMENT...]
+resident() {
+	in_net a python3 "$TOP/tests/integration/resident.py" "$(node_pid "${NODE:-a}")" "$@" >"$WORK/output" 2>&1 || fail "resident.py $*"
+	sed 's/^/# /' "$WORK/output"
+}
+
+# load COUNT VALUE-SIZE [ARGUMENT...]: by the data port.
+load() {
+	in_net a "$BUILD/godwit-bench" --load "$1" --value-size "$2" --duration 0 --allow-missing "${@:3}" >"$WORK/output" 2>&1 || fail "load $*"
+}
+
+# start [ARGUMENT...]
+start() {
+	skip_when_sanitized
+	net_create a
+	node_start a --set storage.huge_pages=off --set memcached.listen=11211 "$@"
+	wait_until 10 logged a 'memcached: clients can connect'
+}
+
+test_an_empty_node_on_sockets_is_small() {
+	start "${SOCKET[@]}"
+	resident is_at_most 20 # half of it is code, of which the kernel maps more or less
+	resident is_told
+	node_stop a
+}
+
+test_all_memory_of_a_full_cache_is_told() {
+	start --set storage.mode=cache --set storage.memory=32M --set data.workers=2
+	resident is_told
+	load 60k 700 --server "$NODE_ADDRESS"
+	resident is_told
+	expect_match "table" "$(ctl a memory)" 'OTHER +RESIDENT.*READY +PROGRAM +HEAP +UNKNOWN'
+	node_stop a
+}
+
+# limited_node MIB [ARGUMENT...]: without storage.memory.
+limited_node() {
+	NODE_DEFAULTS=(--set data.idle=adaptive)
+	start "${SOCKET[@]}" --set node.memory_max="$1M" "${@:2}"
+}
+
+# Large items take all slabs, and the index for small ones has to get its memory from them.
+test_a_cache_keeps_its_limit() {
+	limited_node 160 --set storage.mode=cache
+	resident fill 30000 4000
+	resident crowd 200
+	load 1500k 8 --server 127.0.0.1 --ops 32
+	resident crowd 200
+	resident has_items 400000
+	resident is_told
+	resident peak_is_within 100 160
+	node_stop a
+}
+
+test_a_store_keeps_its_limit() {
+	limited_node 128
+	resident fill_until_refused 100
+	resident crowd 200
+	resident has_items 200000
+	resident peak_is_within 60 128
+	node_stop a
+}
+
+# The cache is full, and its items are so small that batches take the most memory at their target.
+test_members_keep_their_limit_while_partitions_move() {
+	local limited=(--set data.workers=1 --set storage.huge_pages=off --set storage.mode=cache --set storage.partitions=8
+		--set node.memory_max=256M --set cluster.auto_rebalance=off)
+	local items
+	skip_when_sanitized
+	NODE_DEFAULTS=(--set data.idle=adaptive)
+	net_create a
+	socket_node 1 "${limited[@]}" --set cluster.bootstrap=on
+	wait_until $READY_S_MAX logged a/1 'cluster: member '
+	load 1500k 8 --server 127.0.0.1 --ops 32
+	socket_node 2 "${limited[@]}" --set cluster.join=127.0.0.1:7800
+	wait_until 30 sees_states a "n1=alive n2=alive "
+	ctl a rebalance >"$WORK/output" 2>&1 || fail "rebalance"
+	NODE=a/1 resident peak_is_within 60 256
+	items=$(ctl a count)
+	expect_at_most "items that a cache has at least" 400000 "$items"
+	node_stop a/1
+	expect_equal "items" "$(ctl a --server 127.0.0.2 --admin 127.0.0.2 count)" "$items"
+	NODE=a/2 resident peak_is_within 40 256
+}
+
+test_a_snapshot_that_is_too_large_names_the_limit() {
+	local node=("${SOCKET[@]}" --set storage.huge_pages=off --set storage.snapshot="$WORK/snapshot")
+	net_create a
+	node_start a "${node[@]}"
+	load 10k 4000 --server 127.0.0.1
+	node_stop a
+	expect_equal "exit code" "$(code_of in_net a "$GODWITD" "${node[@]}" --set data.idle=adaptive --set node.memory_max=64M)" 1
+	expect_match "message" "$(cat "$WORK/output")" 'its items do not fit into node.memory_max'
+}
+
+test_a_limit_that_is_too_small_names_one_that_will_do() {
+	local least
+	net_create a
+	expect_equal "exit code" "$(code_of in_net a "$GODWITD" "${NODE_DEFAULTS[@]}" "${SOCKET[@]}" --set node.memory_max=64M)" 1
+	expect_match "message" "$(cat "$WORK/output")" 'node.memory_max: this node needs at least [0-9]+M, .*lower storage.memory'
+	least=$(grep -o 'at least [0-9]*' "$WORK/output" | cut -d ' ' -f 3)
+	expect_equal "exit code" "$(code_of in_net a "$GODWITD" "${NODE_DEFAULTS[@]}" "${SOCKET[@]}" --check-config \
+		--set node.memory_max=$((least - 1))M)" 1
+	node_start a "${SOCKET[@]}" --set storage.huge_pages=off --set node.memory_max="${least}M"
+	expect_match "storage.memory" "$(cat "$(node_log a)")" 'memory_mib=64 '
+	node_stop a
+}
+
+run_tests
