@@ -52,8 +52,10 @@ static void invite(struct keeper *keeper, struct kept *kept, struct sent_copy *c
 	if (!keeper_is_due(keeper, &copy->tell_at_ms, KEEPER_REPEAT_MS))
 		return;
 	partition_stats(dataplane_partition(keeper->options.dataplane, kept->partition), &stats);
-	kept->progress = (struct sync_progress){ .items_expected = stats.items + stats.parts,
-						 .bytes_expected = stats.item_bytes };
+	if (!kept_is(kept, KEEPER_PROMOTING))
+		kept->progress =
+			(struct sync_progress){ .items_expected = stats.items + stats.parts,
+						.bytes_expected = stats.item_bytes };
 	keeper_tell(keeper, copy->peer.life.id,
 		    &(struct copy_note){
 			    .kind = kept_is(kept, KEEPER_PROMOTING) ? COPY_NOTE_RESUME
