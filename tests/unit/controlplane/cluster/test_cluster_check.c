@@ -351,6 +351,34 @@ static void partitions_of_a_stopped_node_wait_for_it(void)
 	stage_end(stage);
 }
 
+static void no_claim_is_advised_for_what_a_backup_has(void)
+{
+	struct stage *stage = stage_begin();
+	struct node other = node_of(1), self = node_of(0);
+	const struct partition_owner owned = { .partition = 3, .epoch = 2, .owner = other.id };
+	const struct vote_question question = {
+		.kind = VOTE_ACCEPT,
+		.partition = 3,
+		.entry = { .epoch = 2,
+			   .change = 1,
+			   .owner = { other.id, 1 },
+			   .backups = { { self.id, 1 } } },
+		.known_epoch = 2,
+	};
+	struct vote_answer answer;
+
+	tell_owned(stage, &other, &owned);
+	CU_ASSERT_FATAL(cluster_vote(stage->cluster, &question, &answer) &&
+			answer.verdict == VOTE_YES);
+	other.state = NODE_LEFT;
+	other.is_returning = true;
+	other.record_version++;
+	tell(stage, &other);
+	CU_ASSERT_TRUE(has(stage, "unserved", "the first is 3"));
+	CU_ASSERT_FALSE(has(stage, "ownerless", "claim"));
+	stage_end(stage);
+}
+
 /* Several members know of it; any of them may tell it, and the loser runs again by then. */
 static void items_lost_by_a_stop_are_told_once(void)
 {
@@ -511,6 +539,7 @@ int main(void)
 		UNIT_TEST(settings_that_differ_are_told),
 		UNIT_TEST(what_the_next_restart_has_to_wait_for_is_told),
 		UNIT_TEST(partitions_of_a_stopped_node_wait_for_it),
+		UNIT_TEST(no_claim_is_advised_for_what_a_backup_has),
 		UNIT_TEST(items_lost_by_a_stop_are_told_once),
 		UNIT_TEST(lost_partitions_are_told_until_the_operator_accepts_it),
 		UNIT_TEST(this_node_tells_what_others_lost_for_an_hour),

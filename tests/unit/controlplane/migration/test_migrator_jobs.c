@@ -185,6 +185,48 @@ static void a_new_backup_is_announced_and_listed_but_is_no_move(void)
 	net_close(net);
 }
 
+static void a_move_with_two_copies_is_announced_and_listed_at_both_ends(void)
+{
+	struct net *net = net_open();
+	const struct node *backups[BACKUP_COUNT_MAX];
+	char error[CLUSTER_ERROR_SIZE];
+	const struct peer *target;
+
+	fill(net);
+	CU_ASSERT_EQUAL_FATAL(cluster_set_copies(net->peers[0].cluster, 2, error), 0);
+	run_ms(net, 3000);
+	CU_ASSERT_EQUAL_FATAL(cluster_find_backups(net->peers[0].cluster, P, backups), 1);
+	target = &net->peers[backups[0]->id == id_of(1) ? 2 : 1];
+	CU_ASSERT_EQUAL(import(net, target->index, P), 0);
+	run_to_state(net, &net->peers[0], "copying");
+	CU_ASSERT_TRUE(node_is_migrating(record_of(&net->peers[0]), P));
+	CU_ASSERT_TRUE(node_is_importing(record_of(target), P));
+	CU_ASSERT_FALSE(view_of(&net->peers[0]).is_backup || view_of(target).is_backup);
+	run_ms(net, 3000);
+	CU_ASSERT_PTR_EQUAL(server_of(net), target);
+	CU_ASSERT_TRUE(last_of(&net->peers[0]).is_ok && last_of(target).is_ok);
+	CU_ASSERT_EQUAL(last_of(target).items, KEYS);
+	net_close(net);
+}
+
+static void a_move_says_that_it_waits_for_a_new_backup(void)
+{
+	struct net *net = open_slow();
+	char error[CLUSTER_ERROR_SIZE];
+	uint32_t other;
+
+	CU_ASSERT_EQUAL_FATAL(cluster_set_copies(net->peers[0].cluster, 2, error), 0);
+	run_ms(net, 1000);
+	other = 3 - index_of(view_of(&net->peers[0]).peer);
+	migrator_set_rate(net->peers[0].migrator, 1);
+	CU_ASSERT_EQUAL(import(net, other, P), 0);
+	run_ms(net, net->migration.prepare_ms_max + 1000);
+	CU_ASSERT_EQUAL(last_of(&net->peers[other]).reason, MIGRATION_BUSY);
+	CU_ASSERT_EQUAL(last_of(&net->peers[0]).reason, MIGRATION_BUSY);
+	CU_ASSERT_EQUAL(last_of(&net->peers[0]).items, 0);
+	net_close(net);
+}
+
 static void after_a_move_with_one_copy_any_worker_still_answers_reads(void)
 {
 	struct net *net = net_open();
@@ -258,6 +300,8 @@ int main(void)
 		UNIT_TEST(an_announcement_alone_moves_nothing),
 		UNIT_TEST(the_source_keeps_its_items_and_its_mark_until_it_knows_the_next_owner),
 		UNIT_TEST(a_new_backup_is_announced_and_listed_but_is_no_move),
+		UNIT_TEST(a_move_with_two_copies_is_announced_and_listed_at_both_ends),
+		UNIT_TEST(a_move_says_that_it_waits_for_a_new_backup),
 		UNIT_TEST(after_a_move_with_one_copy_any_worker_still_answers_reads),
 		UNIT_TEST(a_move_asked_for_by_an_outdated_map_follows_the_new_owner),
 		UNIT_TEST(writes_that_overrun_the_lane_do_not_restart_a_move),
