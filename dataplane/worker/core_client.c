@@ -75,6 +75,7 @@ struct core_client {
 	struct core_parcel *filling[FILLING_MAX];
 	struct core_parcel *closed; /* full, not sent */
 	struct core_parcel *free;
+	size_t parcel_size;
 	uint32_t made_count; /* parcels after so many were never used, and need not be resident */
 	struct core_question *again;
 	bool has_more; /* of these, to be asked at once */
@@ -155,12 +156,10 @@ static uint64_t draw(struct core_client *client)
 /* The last free parcel is replaced as long as there are new ones. */
 static void add_parcel(struct core_client *client)
 {
-	size_t size = client->world.shared->datagram_size_max;
-
 	if (client->free || client->made_count == PARCELS_MAX)
 		return;
 	client->free = &client->parcels[client->made_count];
-	client->free->bytes = client->parcels[0].bytes + client->made_count++ * size;
+	client->free->bytes = client->parcels[0].bytes + client->made_count++ * client->parcel_size;
 }
 
 int core_client_create(struct core_client **result, const struct core_client_world *world,
@@ -181,6 +180,7 @@ int core_client_create(struct core_client **result, const struct core_client_wor
 	prng_init(&client->random, seed);
 	client->token = draw(client);
 	client->parcels[0].bytes = bytes;
+	client->parcel_size = size;
 	add_parcel(client);
 	*result = client;
 	return 0;
