@@ -25,11 +25,13 @@ struct frame_window {
 /* The window is all zero. Pages that no frame ever reaches are never made resident. False: no memory. */
 static inline bool frame_window_init(struct frame_window *window, uint32_t count, size_t size)
 {
-	uint8_t *memory = malloc(count * size);
-
-	for (; memory && window->count < count; window->count++)
-		window->frames[window->count].bytes = memory + window->count * size;
-	return window->count > 0;
+	window->frames[0].bytes = malloc(count * size);
+	if (!window->frames[0].bytes)
+		return false;
+	for (window->count = 1; window->count < count; window->count++)
+		window->frames[window->count].bytes =
+			window->frames[0].bytes + window->count * size;
+	return true;
 }
 
 static inline void frame_window_fini(struct frame_window *window)

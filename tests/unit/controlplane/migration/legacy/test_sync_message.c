@@ -62,7 +62,7 @@ static void test_every_kind_of_message_comes_back_equal(void)
 {
 	for (uint32_t kind = SYNC_PREPARE; kind <= SYNC_MESSAGE_KIND_MAX; kind++) {
 		struct sync_message message = message_of_kind((enum sync_message_kind)kind);
-		struct sync_message back;
+		struct sync_message back = { 0 };
 
 		CU_ASSERT_EQUAL(pass_message(&message, &back), 0);
 		CU_ASSERT(messages_are_equal(&message, &back));
@@ -74,7 +74,7 @@ static void test_a_message_of_zeros_comes_back_equal(void)
 	struct sync_message message = {
 		.kind = SYNC_ACK, .job = 1, .attempt = 1, .sender = 1, .generation = 1
 	};
-	struct sync_message back;
+	struct sync_message back = { 0 };
 
 	CU_ASSERT_EQUAL(pass_message(&message, &back), 0);
 	CU_ASSERT(messages_are_equal(&message, &back));
@@ -84,7 +84,7 @@ static void test_a_message_without_what_it_needs_is_refused(void)
 {
 	struct sync_message good = message_of_kind(SYNC_PREPARE);
 	struct sync_message bad;
-	struct sync_message back;
+	struct sync_message back = { 0 };
 
 #define REFUSES(change)                                                                            \
 	do {                                                                                       \
@@ -111,7 +111,7 @@ static void test_a_message_without_what_it_needs_is_refused(void)
 static void test_a_newer_peer_is_understood_as_far_as_possible(void)
 {
 	struct sync_message message = message_of_kind(SYNC_ABORT);
-	struct sync_message back;
+	struct sync_message back = { 0 };
 	uint8_t bytes[SYNC_MESSAGE_FRAME_SIZE_MAX];
 	size_t size;
 
@@ -123,7 +123,7 @@ static void test_a_newer_peer_is_understood_as_far_as_possible(void)
 	/* A field with number 1000 that this version does not know: tag, then its value. */
 	message = message_of_kind(SYNC_ACK);
 	size = sync_message_encode(&message, bytes) - SYNC_FRAME_HEADER_SIZE;
-	memcpy(bytes + SYNC_FRAME_HEADER_SIZE + size, "\xc0\x3e\x07", 3);
+	memcpy(bytes + SYNC_FRAME_HEADER_SIZE + size, (const uint8_t[]){ 0xc0, 0x3e, 0x07 }, 3);
 	size = sync_frame_seal(bytes, SYNC_FRAME_CONTROL, size + 3);
 	CU_ASSERT_EQUAL(decode_message(&back, bytes, size), 0);
 	CU_ASSERT(messages_are_equal(&message, &back));
@@ -134,7 +134,7 @@ static void test_a_message_cut_at_any_byte_is_refused(void)
 	struct sync_message message = message_of_kind(SYNC_FINAL);
 	uint8_t bytes[SYNC_MESSAGE_FRAME_SIZE_MAX];
 	size_t size = sync_message_encode(&message, bytes);
-	struct sync_message back;
+	struct sync_message back = { 0 };
 
 	for (size_t cut = 0; cut < size; cut++)
 		CU_ASSERT_NOT_EQUAL(decode_message(&back, bytes, cut), 0);
@@ -173,7 +173,7 @@ static void test_any_flipped_bit_of_a_frame_is_found(void)
 	struct sync_message message = message_of_kind(SYNC_COMMIT);
 	uint8_t bytes[SYNC_MESSAGE_FRAME_SIZE_MAX];
 	size_t size = sync_message_encode(&message, bytes);
-	struct sync_message back;
+	struct sync_message back = { 0 };
 
 	for (size_t bit = 0; bit < 8 * size; bit++) {
 		bytes[bit / 8] = (uint8_t)(bytes[bit / 8] ^ 1u << bit % 8);
