@@ -92,8 +92,8 @@ class Run:
         return {ops: max(rates[ops] for rates in passes) for ops in BATCHES}
 
     def summary(self) -> dict[str, Any]:
-        return {"machine": self.machine, **self.figures.summary(), **self.others, "efficiency": self.efficiency, "invalid_runs": self.invalid,
-                "pace": self.pace.summary(self.figures.values("echo_pps"))}
+        return {"machine": self.machine, **self.figures.summary(), **self.others, "efficiency": self.efficiency,
+                "invalid_runs": self.invalid, "pace": self.pace.summary(self.figures.values("echo_pps"))}
 
 
 def ops_per_s(result: dict[str, Any]) -> float:
