@@ -207,9 +207,16 @@ static bool is_lane_closed(const struct keeper *keeper, const struct kept *kept)
 	return ignored_ms != 0 && keeper->now_ms < ignored_ms + KEEPER_LEASE_MS;
 }
 
+/* A hand-over to this node is due, or the next owner has not begun to serve. Its lane may carry other partitions meanwhile, so it is never quiet. */
+static bool expects_new_owner(const struct keeper *keeper, const struct kept *kept)
+{
+	return (kept->taking.job != 0 && kept->entry.epoch != 0) ||
+	       partition_map_epoch(keeper->map, kept->partition) < kept->backup.first.epoch;
+}
+
 static void step_following(struct keeper *keeper, struct kept *kept)
 {
-	if (kept->taking.job == 0 || kept->entry.epoch == 0)
+	if (!expects_new_owner(keeper, kept))
 		kept->backup.expecting_ms = 0;
 	else if (kept->backup.expecting_ms == 0)
 		kept->backup.expecting_ms = keeper->now_ms;

@@ -108,7 +108,7 @@ struct backup_side {
 	uint64_t heard_ms;             /* the last COPY, once it is closed, or its beginning */
 	uint64_t claim_at_ms;
 	uint64_t tell_at_ms;
-	uint64_t expecting_ms; /* since then a hand-over to this node is due; 0 = none is */
+	uint64_t expecting_ms; /* since then a change of the owner is due; 0 = none is */
 	bool is_whole;
 	bool is_dismissed;
 	bool has_left_owner;  /* and is about to claim: a DECLINE would let the owner go on alone */
