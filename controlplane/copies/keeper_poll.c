@@ -10,6 +10,8 @@
 #define BUS_SILENT_MS 1000u
 /* A probe goes on for so long after the last interest in it, and an answer counts for so long after its question. */
 #define POLL_MS 1500u
+/* After a fault of the whole data network the nodes come back one by one. An asker has to be back for so long before others count as silent. */
+#define BACK_MS 1000u
 
 /* ---- what this node finds ---- */
 
@@ -34,6 +36,7 @@ static struct keeper_probe *want_probe(struct keeper *keeper, const struct membe
 			return NULL;
 		probe->life = life;
 		probe->heard_ms = keeper->now_ms;
+		probe->unsure_ms = keeper->now_ms;
 		probe->next = keeper->probes;
 		keeper->probes = probe;
 	}
@@ -128,7 +131,8 @@ static bool is_lost_to_majority(const struct keeper *keeper, const struct keeper
 		voters += answer != COPY_NOTE_ABSTAINED;
 		unreached += answer == COPY_NOTE_UNREACHED;
 	}
-	return 2 * unreached > voters && !is_unfit(gossip_self(keeper->gossip));
+	return 2 * unreached > voters && !is_unfit(gossip_self(keeper->gossip)) &&
+	       keeper->now_ms >= keeper->fit_at_ms;
 }
 
 bool keeper_is_lost(struct keeper *keeper, const struct node_life *life, uint64_t quiet_ms)
@@ -174,6 +178,8 @@ void keeper_run_probes(struct keeper *keeper)
 {
 	struct keeper_probe **place = &keeper->probes, *probe;
 
+	if (is_unfit(gossip_self(keeper->gossip)))
+		keeper->fit_at_ms = keeper->now_ms + BACK_MS;
 	while ((probe = *place)) {
 		const struct keeper_peer peer = keeper_peer_of(keeper, probe->life.id);
 
@@ -184,6 +190,8 @@ void keeper_run_probes(struct keeper *keeper)
 		}
 		dataplane_probe_peer(keeper->options.dataplane, peer.ipv4, peer.token_out,
 				     keeper->now_ms);
+		if (keeper_data_reach(keeper, &peer) != PEER_ANSWERS)
+			probe->unsure_ms = keeper->now_ms;
 		if (keeper_is_due(keeper, &probe->ask_at_ms, KEEPER_REPEAT_MS))
 			ask(keeper, probe);
 		place = &probe->next;
@@ -204,18 +212,19 @@ void keeper_free_probes(struct keeper *keeper)
 static enum copy_note_kind find_answer(struct keeper *keeper, const struct member *asker,
 				       const struct member *member)
 {
-	const struct keeper_probe *probe;
+	const struct keeper_probe *probe, *of_asker;
 
 	if (member->node.id == keeper->self.id)
 		return is_unfit(&member->node) ? COPY_NOTE_UNREACHED : COPY_NOTE_REACHED;
 	probe = want_probe(keeper, member);
-	if (!probe || !want_probe(keeper, asker))
+	of_asker = want_probe(keeper, asker);
+	if (!probe || !of_asker)
 		return COPY_NOTE_REACHED;
 	if (is_silent_on_bus(keeper, probe, member))
 		return COPY_NOTE_UNREACHED;
 	if (!is_silent_on_data(keeper, probe, member))
 		return COPY_NOTE_REACHED;
-	if (data_reach(keeper, asker) == PEER_ANSWERS)
+	if (keeper->now_ms >= of_asker->unsure_ms + BACK_MS)
 		return COPY_NOTE_UNREACHED;
 	return data_reach(keeper, asker) == PEER_SILENT ? COPY_NOTE_ABSTAINED : COPY_NOTE_REACHED;
 }

@@ -169,7 +169,8 @@ struct keeper_probe {
 	struct keeper_probe *next;
 	struct node_life life;
 	uint64_t wanted_ms;
-	uint64_t heard_ms; /* on the bus, or when the probe began */
+	uint64_t heard_ms;  /* on the bus, or when the probe began */
+	uint64_t unsure_ms; /* since then it answers on the data network */
 	uint64_t ask_at_ms;
 	bool says_unfit; /* of itself */
 
@@ -216,6 +217,7 @@ struct keeper {
 	struct backup_candidate candidates[NODE_COUNT_MAX];
 
 	struct keeper_probe *probes; /* a list */
+	uint64_t fit_at_ms;          /* this node wins no poll before: it was broken itself */
 
 	uint32_t letter_count;
 	uint32_t letter_max;

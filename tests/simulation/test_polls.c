@@ -246,6 +246,61 @@ static void a_new_owner_that_never_serves_is_replaced_in_time(void)
 		run(seed, 3, &layout, go_deaf_before_serving);
 }
 
+static uint64_t count_given_up(const struct sim *sim)
+{
+	uint64_t count = 0;
+
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		const struct keeper_counters *counters =
+			keeper_counters(migrator_keeper(sim->servers[i].node->migrator));
+
+		count += counters->failed + counters->failovers;
+	}
+	return count;
+}
+
+/* No two ports of a switch come back in the same moment. */
+static void restart_switch(struct sim *sim, uint32_t defects)
+{
+	uint32_t last = sim_below(sim, 2);
+	uint64_t given_up;
+
+	begin(sim);
+	given_up = count_given_up(sim);
+	for (uint32_t i = 0; i < sim->node_count; i++)
+		sim->servers[i].defects = defects;
+	sim_run_for(sim, 4 * SECOND_US + sim_below(sim, SECOND_US), NULL);
+	for (uint32_t i = 0; i < sim->node_count; i++)
+		sim->servers[i].defects = i == last ? defects : 0;
+	sim_run_for(sim, SECOND_US / 2, NULL);
+	sim_repair(sim);
+	sim_run_for(sim, 5 * SECOND_US, NULL);
+	CU_ASSERT_EQUAL(count_given_up(sim), given_up);
+}
+
+static void restart_switch_with_links(void *context, struct sim *sim)
+{
+	(void)context;
+	restart_switch(sim, SIM_DEFECT_DATA);
+}
+
+static void restart_switch_without_links(void *context, struct sim *sim)
+{
+	(void)context;
+	restart_switch(sim, SIM_DEFECT_DATA | SIM_DEFECT_LINK);
+}
+
+static void a_switch_that_comes_back_costs_no_copy(void)
+{
+	static const struct sim_layout layout = { .witnesses = 1u << 2, .remote = 1u << 2 };
+
+	for (uint64_t seed = 1; seed <= 6; seed++) {
+		run(seed, 3, &(struct sim_layout){ .witnesses = 1u << 2 },
+		    restart_switch_with_links);
+		run(seed, 3, &layout, restart_switch_without_links);
+	}
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -257,6 +312,7 @@ int main(void)
 		UNIT_TEST(a_new_backup_that_refuses_its_entry_holds_up_no_vote),
 		UNIT_TEST(an_owner_without_bus_is_replaced_though_it_sends),
 		UNIT_TEST(a_new_owner_that_never_serves_is_replaced_in_time),
+		UNIT_TEST(a_switch_that_comes_back_costs_no_copy),
 		{ 0 },
 	};
 
