@@ -77,7 +77,7 @@ static const struct option table[] = {
 	  .words = { { "tap", PORT_TAP }, { "af_packet", PORT_AF_PACKET },
 		      { "af_xdp", PORT_AF_XDP }, { "memif", PORT_MEMIF }, { "pci", PORT_PCI },
 		      { "socket", PORT_SOCKET } },
-	  .help = "Where packets come from: `tap` creates an interface that this host's programs can use, `af_packet` and `af_xdp` attach to an interface, `memif` is shared memory with another process, `pci` is a NIC that DPDK drives, `socket` uses UDP sockets of this host and needs no rights. When nothing is set and no interface can be created, the node uses `socket`." },
+	  .help = "Where packets come from: `tap` creates an interface that this host's programs can use, `af_packet` and `af_xdp` attach to an interface, `memif` is shared memory with another process, `pci` is a NIC that DPDK drives, `socket` uses UDP sockets of this host and needs no rights. The node uses `socket` when this is left out and `data.address` is a loopback address, or when nothing is set and no interface can be created." },
 	{ .key = "data.port.device", FIELD(OPTION_TEXT, port_device), BOUNDS(1, TEXT_MAX),
 	  .value_default = "auto",
 	  .words = { { "auto", OPTION_AUTO } },

@@ -40,9 +40,12 @@ static uint32_t check_name(struct options *options, FILE *errors)
 	return 1;
 }
 
-/* Sockets have an address of this host's, and every host has this one. */
+/* Sockets have an address of this host's, and every host has this one. No other port can have a loopback address. */
 static void choose_address(struct options *options)
 {
+	if (options->data_address.ipv4 >> 24 == 127 &&
+	    !options_origin(options, "data.port.kind").source)
+		options->port_kind = PORT_SOCKET;
 	if (options->port_kind == PORT_SOCKET && !options_origin(options, "data.address").source)
 		options->data_address = (struct option_network){ INADDR_LOOPBACK, 8 };
 }
@@ -69,11 +72,15 @@ static uint32_t check_network(struct options *options, FILE *errors)
 
 	choose_address(options);
 	if (!is_host_of(network, network->ipv4) || network->ipv4 >> 28 >= 14 ||
-	    (network->ipv4 >> 24 == 127 && options->port_kind != PORT_SOCKET) ||
 	    network->ipv4 >> 24 == 0) {
 		options_mistake(options, errors, "data.address",
-				"expected the address of a host, not of a network, broadcast, "
-				"multicast or loopback");
+				"expected the address of a host, not of a network, broadcast or "
+				"multicast");
+		mistakes++;
+	} else if (network->ipv4 >> 24 == 127 && options->port_kind != PORT_SOCKET) {
+		options_mistake(options, errors, "data.address",
+				"expected an address that is not loopback, or "
+				"data.port.kind=socket");
 		mistakes++;
 	}
 	if (options->data_gateway != OPTION_NONE && (!is_host_of(network, options->data_gateway) ||
@@ -150,7 +157,8 @@ static uint32_t check_device(struct options *options, FILE *errors)
 		[PORT_AF_XDP] = "the name of an interface, at most 15 characters",
 		[PORT_MEMIF] = "the absolute path of a socket, at most 107 characters",
 		[PORT_PCI] = "a PCI address such as 0000:01:00.0",
-		[PORT_SOCKET] = "auto: a socket needs no device; data.address says where it listens",
+		[PORT_SOCKET] =
+			"auto: a socket needs no device; data.address says where it listens",
 	};
 	const char *device = options->port_device;
 	bool is_good;

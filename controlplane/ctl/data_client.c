@@ -6,15 +6,26 @@
 #include <string.h>
 
 #include "controlplane/ctl/item_view.h"
+#include "dataplane/client/client_default.h"
 #include "dataplane/client/client_transfer.h"
 
 /* Repetitions of what only waits in a queue would fill a slow network. */
 #define BULK_RETRY_INTERVAL_MS 100u
 
+/* A node that is still starting has no socket yet, so it is not known which of the two addresses it will have. */
+static const char *seeds_of(const struct ctl *ctl)
+{
+	if (ctl->server_origin == CTL_BY_DEFAULT &&
+	    strcmp(ctl->server, CLIENT_SERVER_ON_INTERFACE) == 0)
+		return CLIENT_SERVER_ON_INTERFACE "," CLIENT_SERVER_ON_SOCKETS;
+	return ctl->server;
+}
+
 static enum ctl_exit open_with(struct ctl *ctl, bool no_wait, uint32_t retry_interval_ms,
 			       struct godwit **client)
 {
 	struct godwit_options options = GODWIT_OPTIONS_INIT;
+	const char *seeds = seeds_of(ctl);
 	enum godwit_status status;
 
 	options.no_wait = no_wait;
@@ -22,7 +33,9 @@ static enum ctl_exit open_with(struct ctl *ctl, bool no_wait, uint32_t retry_int
 	options.connect_timeout_ms = ctl->timeout_ms;
 	options.timeout_ms =
 		ctl->timeout_ms < GODWIT_TIMEOUT_MS_MAX ? ctl->timeout_ms : GODWIT_TIMEOUT_MS_MAX;
-	status = godwit_open(client, ctl->server, &options);
+	status = godwit_open(client, seeds, &options);
+	if (status == GODWIT_OK && seeds != ctl->server)
+		ctl->server = client_default_server();
 	if (status == GODWIT_OK)
 		return CTL_OK;
 	if (status == GODWIT_INVALID_ARGUMENT)
@@ -33,8 +46,8 @@ static enum ctl_exit open_with(struct ctl *ctl, bool no_wait, uint32_t retry_int
 	if (status == GODWIT_SYSTEM_ERROR)
 		return command_fail(ctl, CTL_ERROR, "%s: %s", godwit_status_text(status),
 				    strerror(errno));
-	return command_fail(ctl, item_view_exit(status), "%s: %s; is godwitd running there?",
-			    ctl->server, godwit_status_text(status));
+	return command_fail(ctl, item_view_exit(status), "%s: %s; is godwitd running there?", seeds,
+			    godwit_status_text(status));
 }
 
 enum ctl_exit data_client_open(struct ctl *ctl, bool no_wait, struct godwit **client)

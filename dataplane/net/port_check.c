@@ -70,7 +70,9 @@ static int check_tap(const struct port_options *options, const struct failure *f
 	if (result < 0)
 		return failure_set(failure, result,
 				   "cannot create a tap interface (%s): run as root or with "
-				   "CAP_NET_ADMIN (docker run --cap-add NET_ADMIN)",
+				   "CAP_NET_ADMIN (docker run --cap-add NET_ADMIN); any user can "
+				   "set data.port.kind=socket with an address of this host, such "
+				   "as data.address=127.0.0.1/8",
 				   strerror(-result));
 	return 0;
 }

@@ -59,11 +59,12 @@ static int bind_queue(struct port_datagrams *datagrams, uint16_t queue,
 		return 0;
 	inet_ntop(AF_INET, &address.sin_addr, text, sizeof(text));
 	if (errno == EADDRINUSE)
-		return failure_set(
-			failure, -errno,
-			"another process has UDP port %u of %s: set another "
-			"data.udp_port, or another data.address (127.0.0.2 on this host)",
-			port, text);
+		return failure_set(failure, -errno,
+				   "another process has UDP port %u of %s: set another "
+				   "data.udp_port, or another address of this host, such as "
+				   "data.address=127.0.0.%u/8",
+				   port, text,
+				   o->ipv4 >> 24 == 127 ? (o->ipv4 & 0xff) % 254 + 1 : 1);
 	if (errno == EADDRNOTAVAIL)
 		return failure_set(
 			failure, -errno,

@@ -34,11 +34,37 @@ test_without_a_configuration_an_ordinary_user_gets_a_node() {
 	node_stop a
 }
 
+# Each step takes the advice of the message before it.
+test_the_hints_lead_to_a_second_node() {
+	local address
+	net_create a
+	as_nobody
+	node_start a
+	expect_equal "exit code" "$(code_of in_net a "$GODWITD" "${NODE_DEFAULTS[@]}" --set admin.listen=127.0.0.1:7781)" 1
+	address=$(grep -o 'data.address=[0-9./]*' "$WORK/output" | tail -n 1)
+	node_start a/second --set admin.listen=127.0.0.1:7781 --set "$address"
+	expect_match "port" "$(ctl a --admin 127.0.0.1:7781 status)" '127.0.0.2 UDP 7700, port socket'
+}
+
+has_udp_socket() {
+	in_net a ss -Huan | grep -qv ':7700 '
+}
+
+test_a_command_waits_for_a_node_that_has_no_socket_yet() {
+	net_create a
+	as_nobody
+	ctl a --timeout 60s set greeting hello >"$WORK/output" 2>&1 &
+	local command=$!
+	wait_until 10 has_udp_socket
+	node_start a
+	wait $command || fail "the node was not found"
+}
+
 test_what_was_configured_is_not_replaced_by_sockets() {
 	net_create a
 	as_nobody
 	expect_equal "exit code" "$(code_of in_net a "$GODWITD" "${NODE_DEFAULTS[@]}" --set data.address=10.78.0.2/24)" 1
-	expect_match "message" "$(cat "$WORK/output")" 'cannot create a tap interface'
+	expect_match "message" "$(cat "$WORK/output")" 'cannot create a tap interface.*data.port.kind=socket'
 }
 
 test_three_nodes_on_one_host_share_the_keys_while_clients_write() {

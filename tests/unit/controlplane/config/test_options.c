@@ -310,8 +310,7 @@ static void members_may_be_given_by_name(void)
 	CU_ASSERT_EQUAL(f.options.cluster_join.host_count, 2);
 	CU_ASSERT_STRING_EQUAL(f.options.cluster_join.hosts[0].name, "node-1.kv");
 	text = printed(&f.options);
-	CU_ASSERT_PTR_NOT_NULL(
-		strstr(text, "join: '10.0.0.3:7801,node-1.kv:7800,node-2:7800'\n"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(text, "join: '10.0.0.3:7801,node-1.kv:7800,node-2:7800'\n"));
 	free(text);
 	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
 		CU_ASSERT_NOT_EQUAL(options_set_pair(&f.options, bad[i], out), 0);
@@ -458,11 +457,14 @@ static void relations_between_options_are_checked(void)
 	refused("node:\n  name: a/b\n", "f:2: node.name: expected letters, digits, '-', '_' and "
 					"'.', and no '.' at the start\n");
 	refused("data:\n  address: 10.0.0.0/24\n",
-		"f:2: data.address: expected the address of a host, not of a network, broadcast, "
-		"multicast or loopback\n");
+		"f:2: data.address: expected the address of a host, not of a network, broadcast or "
+		"multicast\n");
 	refused("data:\n  address: 224.0.0.5/24\n",
-		"f:2: data.address: expected the address of a host, not of a network, broadcast, "
-		"multicast or loopback\n");
+		"f:2: data.address: expected the address of a host, not of a network, broadcast or "
+		"multicast\n");
+	refused("data:\n  address: 127.0.0.2/8\n  port:\n    kind: tap\n",
+		"f:2: data.address: expected an address that is not loopback, or "
+		"data.port.kind=socket\n");
 	refused("data:\n  gateway: 10.99.0.1\n", "f:2: data.gateway: expected another host's "
 						 "address in the network of data.address\n");
 	refused("data:\n  port:\n    host_address: 10.77.0.2\n",
@@ -580,7 +582,8 @@ static void memcached_listens_where_it_is_safe(void)
 	CU_ASSERT_EQUAL(f.options.memcached_allow.items[1].prefix, 32);
 	fixture_fini(&f);
 	refused("memcached:\n  listen: 10.0.0.1:11211\n",
-		"f:2: memcached.listen: expected loopback addresses or paths; any other address needs "
+		"f:2: memcached.listen: expected loopback addresses or paths; any other address "
+		"needs "
 		"memcached.allow (the networks of its clients) or memcached.password_file\n");
 }
 
