@@ -14,14 +14,15 @@ static struct godwit_result results[COUNT];
 
 int main(int argc, char **argv)
 {
+	const char *servers = argc > 1 ? argv[1] : "127.0.0.1,10.77.0.2"; /* on this host */
 	enum godwit_status status;
 	struct godwit_stats stats;
 	struct godwit *client;
 	int wrong = 0;
 
-	status = godwit_open(&client, argc > 1 ? argv[1] : "10.77.0.2", NULL);
+	status = godwit_open(&client, servers, NULL);
 	if (status != GODWIT_OK) {
-		fprintf(stderr, "batch: %s\n", godwit_status_text(status));
+		fprintf(stderr, "batch: %s: %s\n", servers, godwit_status_text(status));
 		return 1;
 	}
 	for (int i = 0; i < COUNT; i++) {

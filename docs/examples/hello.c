@@ -13,14 +13,15 @@ static int fail(const char *what, enum godwit_status status)
 
 int main(int argc, char **argv)
 {
+	const char *servers = argc > 1 ? argv[1] : "127.0.0.1,10.77.0.2"; /* on this host */
 	const char *name = "user:7", *visits = "visits";
 	struct godwit *client;
 	struct godwit_result result;
 	enum godwit_status status;
 
-	status = godwit_open(&client, argc > 1 ? argv[1] : "10.77.0.2", NULL);
+	status = godwit_open(&client, servers, NULL);
 	if (status != GODWIT_OK)
-		return fail("open", status);
+		return fail(servers, status);
 
 	status = godwit_set(client, name, strlen(name), "Ada", 3, GODWIT_NO_TTL, NULL);
 	if (status != GODWIT_OK)

@@ -51,14 +51,15 @@ static void submit_next(struct load *load)
 
 int main(int argc, char **argv)
 {
+	const char *servers = argc > 1 ? argv[1] : "127.0.0.1,10.77.0.2"; /* on this host */
 	struct godwit_options options = GODWIT_OPTIONS_INIT;
 	struct load load = { 0 };
 	enum godwit_status status;
 
 	options.no_wait = true; /* the loop below also waits for the first server */
-	status = godwit_open(&load.client, argc > 1 ? argv[1] : "10.77.0.2", &options);
+	status = godwit_open(&load.client, servers, &options);
 	if (status != GODWIT_OK) {
-		fprintf(stderr, "poll: %s\n", godwit_status_text(status));
+		fprintf(stderr, "poll: %s: %s\n", servers, godwit_status_text(status));
 		return 1;
 	}
 	for (int i = 0; i < IN_FLIGHT; i++)

@@ -28,7 +28,7 @@ test_examples_say_when_there_is_no_server() {
 	build_target examples
 	net_create a
 	expect_equal "exit code" "$(code_of example hello 127.0.0.1)" 1
-	expect_equal "output" "$(cat "$WORK/output")" "hello: open: no server answers"
+	expect_equal "output" "$(cat "$WORK/output")" "hello: 127.0.0.1: no server answers"
 }
 
 test_real_files_come_back_byte_for_byte() {
