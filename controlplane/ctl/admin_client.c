@@ -301,6 +301,20 @@ enum ctl_exit admin_get(struct ctl *ctl, const char *path, json_t **reply)
 	return code == CTL_UNKNOWN ? CTL_UNREACHABLE : code;
 }
 
+enum ctl_exit admin_get_quietly(struct ctl *ctl, const char *path, json_t **reply)
+{
+	FILE *err = ctl->err, *nowhere = fopen("/dev/null", "we");
+	enum ctl_exit code;
+
+	if (nowhere)
+		ctl->err = nowhere;
+	code = admin_get(ctl, path, reply);
+	ctl->err = err;
+	if (nowhere)
+		fclose(nowhere);
+	return code;
+}
+
 enum ctl_exit admin_get_if_known(struct ctl *ctl, const char *path, json_t **reply)
 {
 	struct exchange exchange = { .base = event_base_new() };

@@ -8,6 +8,8 @@
 #include <stdint.h>
 #include <stdio.h>
 
+#include "dataplane/client/client_playground.h"
+
 /* What godwitctl exits with; scripts may rely on it. */
 enum ctl_exit {
 	CTL_OK = 0,
@@ -37,6 +39,7 @@ struct ctl {
 	const char *server;     /* data address of a node, "IPV4[:PORT]": item commands */
 	const char *admin;      /* HTTP address of a node, "HOST:PORT": node and cluster commands */
 	const char *token_file; /* its first line is sent as the bearer token; NULL = none */
+	struct client_playground_node playground; /* has the default addresses while one runs */
 	enum ctl_origin server_origin;
 	enum ctl_origin admin_origin;
 	enum ctl_output output;
@@ -69,6 +72,7 @@ struct command {
 
 /* Each file of commands exports one table, terminated by a NULL name; commands.c lists the tables.
  */
+extern const struct command commands_playground[];
 extern const struct command commands_items[];
 extern const struct command commands_keys[];
 extern const struct command commands_export[];

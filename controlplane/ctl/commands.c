@@ -15,7 +15,7 @@
 const struct command *const command_tables[] = {
 	commands_items, commands_keys, commands_export,   commands_import,  commands_snapshots,
 	commands_node,  commands_top,  commands_requests, commands_cluster, commands_migrations,
-	NULL,
+	commands_playground, NULL,
 };
 
 /* How many leading words of argv spell 'name', 0 when they do not. */

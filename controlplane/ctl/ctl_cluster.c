@@ -2,9 +2,9 @@
 /* Commands that form, watch and change a cluster over the admin address of one of its nodes. */
 #include <stdbool.h>
 #include <string.h>
-#include <sys/random.h>
 
 #include "controlplane/ctl/admin_client.h"
+#include "controlplane/ctl/cluster_key.h"
 #include "controlplane/ctl/cluster_view.h"
 #include "controlplane/ctl/command.h"
 #include "controlplane/ctl/json_path.h"
@@ -13,7 +13,6 @@
 #define JOIN_MS_MAX 30000
 #define NEWS_MS_MAX 3000 /* for news to reach other members */
 #define LEAVE_MISSED_MAX 3
-#define KEY_SIZE 32
 
 static enum ctl_exit no_arguments(struct ctl *ctl, const char *name, int argc, char **argv)
 {
@@ -197,15 +196,13 @@ static enum ctl_exit run_partitions(struct ctl *ctl, int argc, char **argv)
 static enum ctl_exit run_key(struct ctl *ctl, int argc, char **argv)
 {
 	enum ctl_exit code = no_arguments(ctl, "cluster key", argc, argv);
-	unsigned char key[KEY_SIZE];
+	char key[CLUSTER_KEY_TEXT_SIZE];
 
 	if (code != CTL_OK)
 		return code;
-	if (getrandom(key, sizeof(key), 0) != (ssize_t)sizeof(key))
+	if (cluster_key_make(key) != 0)
 		return command_fail(ctl, CTL_ERROR, "cannot get random numbers from the kernel");
-	for (size_t i = 0; i < sizeof(key); i++)
-		fprintf(ctl->out, "%02x", key[i]);
-	fputc('\n', ctl->out);
+	fprintf(ctl->out, "%s\n", key);
 	return CTL_OK;
 }
 
@@ -277,26 +274,11 @@ static enum ctl_exit run_join(struct ctl *ctl, int argc, char **argv)
 
 /* ---- leaving ---- */
 
-/* GET /v1/cluster without a word about failures: silence is what is waited for. */
-static enum ctl_exit get_quietly(struct ctl *ctl, json_t **cluster)
-{
-	FILE *err = ctl->err, *nowhere = fopen("/dev/null", "w");
-	enum ctl_exit code;
-
-	if (nowhere)
-		ctl->err = nowhere;
-	code = admin_get(ctl, "/v1/cluster", cluster);
-	ctl->err = err;
-	if (nowhere)
-		fclose(nowhere);
-	return code;
-}
-
 /* One look at a node that leaves; CTL_UNKNOWN: go on waiting, CTL_UNREACHABLE: it does not answer. */
 static enum ctl_exit look_at_leave(struct ctl *ctl)
 {
 	json_t *cluster;
-	enum ctl_exit code = get_quietly(ctl, &cluster);
+	enum ctl_exit code = admin_get_quietly(ctl, "/v1/cluster", &cluster);
 	bool is_leaving;
 
 	if (code == CTL_UNREACHABLE)

@@ -103,6 +103,10 @@ void global_options_init(struct ctl *ctl)
 		.err = stderr,
 		.pause = command_pause,
 	};
+	if (!client_playground_find(&ctl->playground))
+		return;
+	ctl->server = environment("GODWIT_SERVER", ctl->playground.server);
+	ctl->admin = environment("GODWIT_ADMIN", ctl->playground.admin);
 }
 
 /* The option 'word' spells; '*value' = what stands behind '=' or behind the letter, NULL when

@@ -5,7 +5,7 @@
 
 #include "controlplane/ctl/command.h"
 
-/* Built-in defaults, overridden by the environment (GODWIT_SERVER, GODWIT_ADMIN,
+/* Built-in defaults or a node of the user's playground, overridden by the environment (GODWIT_SERVER, GODWIT_ADMIN,
  * GODWIT_TOKEN_FILE) unless it is empty. Prints to stdout and stderr.
  */
 void global_options_init(struct ctl *ctl);

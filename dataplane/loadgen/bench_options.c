@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "dataplane/client/client_default.h"
+#include "dataplane/client/client_playground.h"
 #include "dataplane/loadgen/bench_argument.h"
 #include "dataplane/wire/wire_format.h"
 #include "dataplane/wire/text_value.h"
@@ -632,13 +633,17 @@ static void set_defaults(struct bench_options *options)
 static bool take_environment(struct parse *parse)
 {
 	const char *server = getenv("GODWIT_SERVER");
+	struct client_playground_node playground;
 
 	parse->argument.option = "server, from GODWIT_SERVER";
 	if (parse->has_server)
 		return true;
 	if (server && server[0])
 		return take_server(parse, server);
-	return parse->options->over_port || take_server(parse, client_default_server());
+	if (parse->options->over_port)
+		return true;
+	return take_server(parse, client_playground_find(&playground) ? playground.server
+								      : client_default_server());
 }
 
 /* What single options cannot know. */

@@ -75,17 +75,26 @@ test_the_page_for_those_who_come_from_redis_or_memcached() {
 	expect_match "flags and time to live" "$(ctl a export small 2>&1)" '"ttl_ms":7[0-9]{6},"flags":7,"value":"two.r.nlines"'
 }
 
-# Fewer keys and seconds than there; a person gives the node the moment that it takes to start. The admin port opens after the data port.
+# Fewer keys and seconds than there. A busy machine may take longer to start a node than godwitctl waits by default.
 test_the_readme() {
 	net_create a
-	sed -n '/^## Try it/,/^## /s/^    //p' "$TOP/README.md" | sed -e '/^make/d' -e 's/ *#.*//' \
-		-e 's/--load 1M/--load 20k/; s/--duration 5/--duration 1/' \
-		-e 's|^./godwitd &|&\nuntil ./godwitctl status >/dev/null; do sleep 0.2; done|' >"$WORK/commands"
+	sed -n '/^Or run a single node/,/^## /s/^    //p' "$TOP/README.md" | sed -e 's/ *#.*//' \
+		-e 's/--load 1M/--load 20k/; s/--duration 5/--duration 1/; s/godwitctl set/godwitctl --timeout 30s set/' >"$WORK/commands"
 	expect_match "commands" "$(cat "$WORK/commands")" 'godwitd &.*get greeting.*godwit-bench.*kill'
 	(cd "$BUILD" && in_net a timeout 60 bash -eux -c "$(cat "$WORK/commands")
 wait %1") >"$WORK/page.log" 2>&1 ||
 		fail "a command of README.md fails"
 	expect_match "output" "$(cat "$WORK/page.log")" 'hello.*result +valid'
+}
+
+test_the_playground_of_the_readme() {
+	net_create a
+	sed -n '/^## Try it/,/^Or run a single node/s/^    //p' "$TOP/README.md" | sed -e '/^make/d' -e 's/godwitctl get/godwitctl --timeout 30s get/' \
+		-e "s|^./godwitctl playground\$|& >$WORK/playground.log \&\nuntil grep -qs 'is ready' $WORK/playground.log; do sleep 0.1; done|" >"$WORK/commands"
+	(cd "$BUILD" && TMPDIR=$WORK in_net a timeout 120 bash -eux -c "$(cat "$WORK/commands")
+kill %1; wait %1") >"$WORK/page.log" 2>&1 ||
+		fail "a command of README.md fails"
+	expect_match "output" "$(cat "$WORK/page.log")" 'node a was killed.*get greeting.hello.*node d has joined.*NODE'
 }
 
 run_tests

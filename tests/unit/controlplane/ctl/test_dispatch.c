@@ -28,8 +28,8 @@ static void help_lists_every_command_once(void)
 			char line[128];
 			const char *at;
 
-			snprintf(line, sizeof(line), "\n  %s%s", command->name,
-				 command->arguments[0] ? " " : "  ");
+			snprintf(line, sizeof(line), "\n  %s %s", command->name,
+				 command->arguments[0] ? command->arguments : " ");
 			at = strstr(run.out, line);
 			CU_ASSERT_PTR_NOT_NULL_FATAL(at);
 			CU_ASSERT_PTR_NULL(strstr(at + 1, line));

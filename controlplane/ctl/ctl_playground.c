@@ -1,0 +1,116 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* godwitctl playground, and the commands that change a playground that runs. */
+#include "controlplane/ctl/admin_client.h"
+#include "controlplane/ctl/playground.h"
+#include "controlplane/ctl/printable.h"
+
+#define NODE_COUNT_DEFAULT 3u
+#define COPIES_DEFAULT 2u
+#define COPIES_MAX 3u
+#define WAIT_S_MAX (2 * PLAYGROUND_START_S_MAX) /* a stop hands over for 60 s at most */
+
+/* One digit from 1 to 'max'. */
+static bool read_count(const char *text, uint32_t max, uint32_t *count)
+{
+	*count = (uint32_t)(text[0] - '0');
+	return *count >= 1 && *count <= max && text[1] == '\0';
+}
+
+static enum ctl_exit take_settings(struct ctl *ctl, int *argc, char **argv,
+				   struct playground_plan *plan)
+{
+	const char *setting;
+
+	while ((setting = command_take_option(argc, argv, "--set"))) {
+		if (playground_node_is_fixed(setting))
+			return command_usage(ctl, "playground",
+					     "--set %s: the playground sets this option itself",
+					     setting);
+		if (plan->setting_count == PLAYGROUND_SETTING_COUNT_MAX)
+			return command_usage(ctl, "playground", "expected --set at most %u times",
+					     PLAYGROUND_SETTING_COUNT_MAX);
+		plan->settings[plan->setting_count++] = setting;
+	}
+	return CTL_OK;
+}
+
+static enum ctl_exit run_playground(struct ctl *ctl, int argc, char **argv)
+{
+	struct playground_plan plan = { .node_count = NODE_COUNT_DEFAULT };
+	const char *nodes = command_take_option(&argc, argv, "--nodes");
+	const char *copies = command_take_option(&argc, argv, "--copies");
+
+	if (take_settings(ctl, &argc, argv, &plan) != CTL_OK)
+		return CTL_USAGE;
+	if (argc > 1)
+		return command_usage(ctl, "playground", "unexpected argument '%s'", argv[1]);
+	if (nodes && !read_count(nodes, PLAYGROUND_NODE_COUNT_MAX, &plan.node_count))
+		return command_usage(ctl, "playground", "--nodes %s: expected 1 to %u", nodes,
+				     PLAYGROUND_NODE_COUNT_MAX);
+	plan.copies = plan.node_count < COPIES_DEFAULT ? plan.node_count : COPIES_DEFAULT;
+	if (copies && !read_count(copies, COPIES_MAX, &plan.copies))
+		return command_usage(ctl, "playground", "--copies %s: expected 1, 2 or 3", copies);
+	if (plan.copies > plan.node_count)
+		return command_usage(ctl, "playground", "each copy needs a node: use --nodes %u",
+				     plan.copies);
+	return playground_run(ctl, &plan);
+}
+
+/* Sends 'request' to the playground that the admin address belongs to, and prints its answer. */
+static enum ctl_exit send_request(struct ctl *ctl, const char *request)
+{
+	char host[64], answer[CLIENT_PLAYGROUND_MESSAGE_SIZE];
+	int result = -ECONNREFUSED;
+	uint16_t port = 0;
+	uint32_t number;
+
+	if (admin_address_parse(ctl->admin, host, sizeof(host), &port) == 0 &&
+	    playground_site_number_of(host, &number))
+		result = client_playground_ask(number, request, WAIT_S_MAX, answer);
+	if (result == -ETIMEDOUT)
+		return command_fail(ctl, CTL_UNKNOWN,
+				    "the playground did not answer: look at its terminal");
+	if (result != 0)
+		return command_fail(
+			ctl, CTL_UNREACHABLE,
+			"no playground of yours has the address %s: start one with "
+			"godwitctl playground, or set GODWIT_ADMIN as yours has told you",
+			ctl->admin);
+	if (answer[0] != '0')
+		return command_fail(ctl, answer[0] == '1' ? CTL_NO : CTL_ERROR, "%s", answer + 1);
+	printable_line(ctl->out, "%s", answer + 1);
+	return CTL_OK;
+}
+
+/* argv[0] is "add", "stop" or "kill". */
+static enum ctl_exit run_change(struct ctl *ctl, int argc, char **argv)
+{
+	const char *name = argc > 1 ? argv[1] : "";
+	bool is_name = strlen(name) == 1 && (uint32_t)(name[0] - 'a') < PLAYGROUND_NODE_COUNT_MAX;
+	char text[32];
+
+	if (argc > 2 || !(is_name || (argc == 1 && strcmp(argv[0], "add") == 0))) {
+		snprintf(text, sizeof(text), "playground %s", argv[0]);
+		return command_usage(ctl, text, "expected the name of a node, a to %c",
+				     playground_node_name(PLAYGROUND_NODE_COUNT_MAX - 1));
+	}
+	snprintf(text, sizeof(text), "%s %s", argv[0], name);
+	return send_request(ctl, text);
+}
+
+const struct command commands_playground[] = {
+	{ "playground", "[--nodes N] [--copies N] [--set KEY=VALUE]...",
+	  "run a cluster on this host until Ctrl-C",
+	  "Starts 3 nodes (1 to 9) that keep 2 copies (1 to 3) of each key. It needs no\n"
+	  "root, and only programs of this host reach it. It prints its addresses and\n"
+	  "commands to try. --set gives every node an option of godwitd.\n"
+	  "Nothing is kept when it ends.\n",
+	  run_playground, COMMAND_CHANGES },
+	{ "playground add", "[NODE]", "start a new node, or one that has ended",
+	  "The command waits until the node is a member.\n", run_change, COMMAND_CHANGES },
+	{ "playground stop", "NODE", "let a node hand over its partitions and end",
+	  "Sends SIGTERM, and waits until the node has ended.\n", run_change, COMMAND_CHANGES },
+	{ "playground kill", "NODE", "end a node at once, as a crash does", "Sends SIGKILL.\n",
+	  run_change, COMMAND_CHANGES },
+	{ 0 },
+};

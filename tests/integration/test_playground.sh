@@ -1,0 +1,196 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# godwitctl playground, run by an ordinary user in a network with loopback alone.
+# shellcheck source=tests/integration/lib.sh
+. "$(dirname "$0")/lib.sh"
+USER_WORDS=(setpriv --reuid=nobody --regid=nogroup --clear-groups)
+
+# The programs in a folder with an awkward name, which nobody can read.
+prepare() {
+	net_create a
+	chmod 1777 "$WORK"
+	BIN="$WORK/it's here"
+	mkdir "$BIN"
+	mkdir -m 1777 "$WORK/tmp"
+	cp "$GODWITD" "$GODWITCTL" "$BUILD/godwit-bench" "$BIN"
+	export TMPDIR=$WORK/tmp
+}
+
+user() {
+	in_net a "${USER_WORDS[@]}" "$@"
+}
+
+play() {
+	user "$BIN/godwitctl" --timeout 10s "$@"
+}
+
+# launch NAME [ARGUMENT...]: a playground, which the functions for nodes know by that name.
+launch() {
+	: >"$(node_log "$1")"
+	ip netns exec "$(net_name a)" "${USER_WORDS[@]}" "$BIN/godwitctl" playground "${@:2}" >"$(node_log "$1")" 2>&1 &
+	echo $! >"$WORK/$1.pid"
+	echo $! >>"$WORK/pids"
+}
+
+is_ready() {
+	logged "$1" 'The playground is ready' && return 0
+	! node_is_gone "$1" || fail "playground $1 has ended"
+	return 1
+}
+
+start() {
+	launch "$@"
+	wait_until 30 is_ready "$1"
+	! logged "$1" 'not every node' || fail "playground $1 has not settled"
+}
+
+is_all_gone() {
+	[ -z "$(ip netns pids "$(net_name a)")$(ls -A "$WORK/tmp")" ]
+}
+
+# finish NAME SIGNAL
+finish() {
+	node_signal "$1" "$2"
+	node_end "$1"
+	expect_equal "exit code" "$NODE_CODE" 0
+}
+
+# listen tcp|udp ADDRESS PORT: another program has that port.
+listen() {
+	ip netns exec "$(net_name a)" python3 -c 'import signal, socket, sys
+s = socket.socket(type=socket.SOCK_STREAM if sys.argv[1] == "tcp" else socket.SOCK_DGRAM)
+s.bind((sys.argv[2], int(sys.argv[3])))
+print("bound", flush=True)
+signal.pause()' "$@" >"$WORK/bound.$3" &
+	echo $! >>"$WORK/pids"
+	wait_until 10 test -s "$WORK/bound.$3"
+}
+
+# has_copies N/N: all partitions.
+has_copies() {
+	[ "$(play partitions | grep -c " $1 ")" = 64 ]
+}
+
+# is_without NODE: no partition has a copy there.
+is_without() {
+	has_copies 2/2 && ! play partitions | grep -qw "$1"
+}
+
+memcached_version() {
+	printf 'version\r\nquit\r\n' | in_net a nc "$1" "$2"
+}
+
+test_its_hints_work_and_nothing_is_left() {
+	prepare
+	start one
+	expect_equal "check" "$(play cluster check)" "all is well"
+	has_copies 2/2 || fail "copies are missing"
+	expect_match "page" "$(in_net a curl -s -H "Accept: text/html" "$(awk '$1 == "b" { print $2 }' "$(node_log one)")")" '<title>Godwit'
+	expect_match "memcached" "$(memcached_version 127.0.0.3 11211)" '^VERSION'
+	expect_at_most "width" "$(grep -v "$WORK" "$(node_log one)" | wc -L)" 80
+	# All but the last, which tells of the killed node.
+	sed -n 's/^    //p' "$(node_log one)" | sed -e '$d' -e 's/--load 100k/--load 1k/' >"$WORK/commands"
+	# shellcheck disable=SC2016 # the inner shell expands it
+	echo 'kill -0 $! && kill $! && wait' >>"$WORK/commands"
+	user bash -eux "$WORK/commands" >"$WORK/hints.log" 2>&1 || fail "a hint fails"
+	expect_match "news" "$(cat "$(node_log one)")" \
+		'node d has joined.*node c has ended with exit code 0.node c has joined.*node c was killed by signal 9'
+	expect_equal "value" "$(play get greeting)" hello
+	finish one INT
+	is_all_gone || fail "left behind: $(ls -A "$WORK/tmp")"
+}
+
+test_commands_find_it_without_its_first_node() {
+	build_target examples
+	prepare
+	start one
+	expect_match "example" "$(in_net a env LD_LIBRARY_PATH="$BUILD/stage/usr/local/lib" "$BUILD/examples/hello")" 'user:7 is Ada'
+	expect_equal "kill" "$(play playground kill a)" "node a was killed by signal 9"
+	expect_equal "value" "$(play get user:7)" "Ada Lovelace"
+	expect_match "node" "$(play status)" '^node +b,'
+	wait_until 30 is_without a
+	expect_match "load" "$(user "$BIN/godwit-bench" --load 1k --duration 0 2>&1)" 'loaded 1000 keys'
+	expect_equal "a second kill" "$(code_of play playground kill a)" 1
+	expect_match "hint" "$(cat "$WORK/output")" 'godwitctl playground add a starts it'
+	expect_equal "a node that runs" "$(code_of play playground add b)" 1
+	expect_equal "another user's command" "$(code_of ctl a playground kill b)" 3
+	expect_match "back" "$(play playground add a)" '^node a has joined'
+	wait_until 30 play cluster check >/dev/null
+	expect_equal "value" "$(play get user:7)" "Ada Lovelace"
+}
+
+test_two_at_once_are_two_clusters() {
+	local first=one second=two
+	prepare
+	launch one --nodes 1
+	launch two --nodes 1
+	wait_until 30 is_ready one
+	wait_until 30 is_ready two
+	logged two 'export GODWIT_SERVER' || { first=two second=one; }
+	play set whose first >/dev/null
+	(
+		eval "$(grep 'export GODWIT_SERVER' "$(node_log $second)")"
+		expect_equal "the other's key" "$(code_of play get whose)" 1
+		expect_match "its new node" "$(play playground add)" 'node b has joined: http://127.0.1.2:7780/'
+	)
+	! logged $first 'node b' || fail "the first playground has got the node"
+	finish $second TERM
+	expect_equal "value" "$(play get whose)" first
+	finish $first HUP
+	is_all_gone || fail "left behind: $(ls -A "$WORK/tmp")"
+}
+
+test_ports_in_use_are_avoided() {
+	prepare
+	listen tcp 0.0.0.0 11211
+	listen udp 0.0.0.0 7800
+	start one --nodes 2 --copies 1
+	expect_match "memcached" "$(memcached_version 127.0.0.2 11212)" '^VERSION'
+	expect_match "bus" "$(play cluster status)" 'bus 127.0.0.1:7801'
+	finish one INT
+
+	node_start a/real
+	ctl a set whose real >/dev/null
+	start two --nodes 1
+	logged two 'export GODWIT_SERVER=127.0.1.1:7700 GODWIT_ADMIN=127.0.1.1:7780' || fail "no way to the playground"
+	expect_equal "without options" "$(play get whose)" real
+	expect_match "without options" "$(play status)" '^node +godwit,'
+}
+
+test_after_kill_9_nothing_is_left_and_it_starts_again() {
+	prepare
+	start one --nodes 4 --copies 3
+	has_copies 3/3 || fail "copies are missing"
+	node_kill one
+	wait_until 10 is_all_gone
+	start two --nodes 1
+	logged two 'http://127.0.0.1:7780/' || fail "the usual addresses are not free"
+}
+
+# refused CODE MESSAGE ARGUMENT...
+refused() {
+	expect_equal "exit code of ${*:3}" "$(code_of play playground "${@:3}")" "$1"
+	expect_match "message of ${*:3}" "$(cat "$WORK/output")" "$2"
+}
+
+test_what_cannot_start_says_why() {
+	prepare
+	refused 2 'expected 1 to 9' --nodes 10
+	refused 2 'expected 1 to 9' --nodes ''
+	refused 2 'expected 1, 2 or 3' --copies 0
+	refused 2 'use --nodes 3' --nodes 2 --copies 3
+	refused 2 'sets this option itself' --set admin.listen=off
+	refused 2 "unexpected argument '--nodes'" --nodes
+	refused 2 'a to i' kill
+	refused 2 'a to i' add j
+	refused 3 'start one with godwitctl playground' add
+	refused 5 'node a has ended with exit code 2.*storage.memory' --set storage.memory=much
+	TMPDIR=$WORK/none refused 5 'set TMPDIR'
+	mv "$BIN/godwitd" "$BIN/other"
+	if ! user sh -c 'command -v godwitd' >/dev/null; then
+		refused 5 'cannot run godwitd.*install the package godwit'
+	fi
+	is_all_gone || fail "left behind: $(ls -A "$WORK/tmp")"
+}
+
+run_tests
