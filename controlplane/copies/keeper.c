@@ -7,13 +7,10 @@
 
 #include "controlplane/copies/keeper_state.h"
 
-/* Between two runs: at rest, while something is under way, right after a worker got a command, and while requests wait for that worker. To look
- * without a pause would keep it from a CPU that it shares.
- */
+/* Between two runs: at rest, and while something is under way. */
 #define REST_US 50000u
 #define BUSY_US 10000u
-#define COMMAND_US 250u
-#define PARKED_US 15u
+/* For so long after a command the keeper looks for its answer as often as command_submit.h says. */
 #define COMMAND_FRESH_MS 5u
 /* A hand-over takes a millisecond. One that stays in a role for so long waits for something that hurrying does not help. */
 #define HAND_OVER_MS 20u
@@ -55,7 +52,7 @@ void keeper_move(struct keeper *keeper, struct kept *kept, enum keeper_role role
 	kept->has_ballot &=
 		role == KEEPER_PROMOTING || role == KEEPER_OWNING ||
 		(kept->ballot.is_held && role >= KEEPER_CLOSED && role <= KEEPER_CLAIMING);
-	run_within(keeper, COMMAND_US);
+	run_within(keeper, COMMAND_WAIT_US);
 	log_debug(keeper->options.log, "copies", "role", "node=%s partition=%u role=%s entry=%u.%u",
 		  gossip_self(keeper->gossip)->name, kept->partition,
 		  state_machine_state_name(&kept->machine), kept->entry.epoch, kept->entry.change);
@@ -218,7 +215,7 @@ static void plan_run(struct keeper *keeper, const struct kept *kept)
 	keeper->is_handing_over |= is_pressed || is_about_to_hand_over(keeper, kept);
 	if ((kept->has_command || (copy && copy->state == SENT_CHECKING)) &&
 	    keeper->now_ms < kept->command_ms + COMMAND_FRESH_MS)
-		run_within(keeper, is_pressed ? PARKED_US : COMMAND_US);
+		run_within(keeper, is_pressed ? COMMAND_WAIT_PARKED_US : COMMAND_WAIT_US);
 	if (!keeper_view(keeper, kept->partition).is_settled)
 		run_within(keeper, BUSY_US);
 }
@@ -309,7 +306,7 @@ static void run_all(struct keeper *keeper)
 		is_keeping |= !kept_is(&keeper->kept[p], KEEPER_IDLE);
 	}
 	if (sending_count < keeper->sending_count) /* others may have waited for that */
-		run_within(keeper, COMMAND_US);
+		run_within(keeper, COMMAND_WAIT_US);
 	keeper->sending_count = sending_count;
 	if (keeper->candidate_count > 0)
 		keeper->counters.deposals = keeper->deposals;

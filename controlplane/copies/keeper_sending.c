@@ -4,7 +4,7 @@
 
 /* After a failure until the next invitation; doubled each time. */
 #define RETRY_MS 100u
-#define RETRY_DOUBLINGS_MAX 8u
+#define RETRY_MS_MAX 25600u
 /* A copy is given up when writes have overrun its lane during so many scans in a row. */
 #define RESCANS_MAX 8u
 /* Between two questions to a worker whose lane has to drain first. */
@@ -117,8 +117,7 @@ void sending_fail(struct keeper *keeper, struct kept *kept, struct sent_copy *co
 		return;
 	copy->is_given_up = true;
 	owner->invite_at_ms =
-		keeper->now_ms + (RETRY_MS << RTE_MIN(owner->failures, RETRY_DOUBLINGS_MAX));
-	owner->failures++;
+		keeper->now_ms + migration_backoff_ms(RETRY_MS, owner->failures++, RETRY_MS_MAX);
 	keeper->counters.differed += reason == MIGRATION_MISMATCH;
 	if (copy->is_for_move && kept->giving.target != 0)
 		kept->giving.obstacle = reason;

@@ -6,12 +6,8 @@
 
 #include "controlplane/migration/legacy/legacy.h"
 
-/* While a worker has something to do for it: what is done is acknowledged, and that makes room for more. */
-#define WORKER_WAIT_US 250u
-/* The same at most while migration.cpu is used up: there is little else to do than to send new writes. */
-#define WORKER_WAIT_CLOSED_US 5000u
-/* While requests are parked until a worker has done something. To look without a pause would keep it from a CPU that it shares. */
-#define PARKED_WAIT_US 15u
+/* Between two looks for a worker's answer while migration.cpu is used up, at most: there is little else to do than to send new writes. */
+#define WAIT_CLOSED_US_MAX 5000u
 
 /* Its items are lost unless they are handed over in time. */
 static bool is_stopping(const struct migrator *migrator, uint64_t node)
@@ -163,9 +159,9 @@ static uint64_t worker_wait_us(const struct migrator *migrator)
 	uint64_t closed_us =
 		copy_budget_closed_ms(&migrator->budget, migrator_now(migrator)) * 1000;
 
-	if (closed_us > WORKER_WAIT_CLOSED_US)
-		return WORKER_WAIT_CLOSED_US;
-	return closed_us > WORKER_WAIT_US ? closed_us : WORKER_WAIT_US;
+	if (closed_us > WAIT_CLOSED_US_MAX)
+		return WAIT_CLOSED_US_MAX;
+	return closed_us > COMMAND_WAIT_US ? closed_us : COMMAND_WAIT_US;
 }
 
 uint64_t migrator_pace_us(const struct migrator *migrator, enum migration_pace pace,
@@ -175,9 +171,9 @@ uint64_t migrator_pace_us(const struct migrator *migrator, enum migration_pace p
 	case MIGRATION_HURRIES:
 		return 0;
 	case MIGRATION_PRESSES:
-		return PARKED_WAIT_US;
+		return COMMAND_WAIT_PARKED_US;
 	case MIGRATION_WAITS:
-		return is_stopping(migrator, source) ? WORKER_WAIT_US : worker_wait_us(migrator);
+		return is_stopping(migrator, source) ? COMMAND_WAIT_US : worker_wait_us(migrator);
 	default:
 		return UINT64_MAX;
 	}

@@ -10,11 +10,22 @@ static struct migration_view view_job(const struct migrator *migrator, const str
 {
 	struct migration_view view = job->view;
 
-	view.is_held_back = view.phase == (view.is_source ? (uint32_t)SOURCE_COPYING : (uint32_t)TARGET_RECEIVING) &&
-			    migrator_is_held_back(migrator, view.is_source ? migrator->self : view.peer);
 	view.bytes_per_s = job->rate.bytes_per_s;
 	view.started_ms = migrator_now(migrator) - job->started_ms;
 	return view;
+}
+
+static void explain_phase(const struct migrator *migrator, struct migration_view *view)
+{
+	if (view->is_source) {
+		view->state = migration_source_state_name((enum migration_source_state)view->phase);
+		view->is_held_back =
+			view->phase == SOURCE_COPYING && migrator_is_held_back(migrator, migrator->self);
+	} else {
+		view->state = migration_target_state_name((enum migration_target_state)view->phase);
+		view->is_held_back =
+			view->phase == TARGET_RECEIVING && migrator_is_held_back(migrator, view->peer);
+	}
 }
 
 static int compare(const void *a, const void *b)
@@ -32,9 +43,7 @@ uint32_t migrator_list(const struct migrator *migrator, struct migration_view *v
 	for (const struct migrator_job *job = migrator->jobs; job && count < view_max; job = job->next)
 		views[count++] = view_job(migrator, job);
 	for (struct migration_view *view = views; view < views + count; view++)
-		view->state = view->is_source
-				      ? migration_source_state_name((enum migration_source_state)view->phase)
-				      : migration_target_state_name((enum migration_target_state)view->phase);
+		explain_phase(migrator, view);
 	qsort(views, count, sizeof(*views), compare);
 	return count;
 }

@@ -5,6 +5,12 @@
 
 #include "dataplane/dataplane.h"
 
+/* Between two looks for a worker's answer, and the same while requests are parked until it comes. To look without a pause would keep the worker from a
+ * CPU that it shares.
+ */
+#define COMMAND_WAIT_US 250u
+#define COMMAND_WAIT_PARKED_US 15u
+
 /* Whether all workers go by the routes and accesses of the first call. */
 static inline bool command_is_due(struct dataplane *dataplane, struct partition_command *command)
 {

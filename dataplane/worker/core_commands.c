@@ -61,11 +61,6 @@ static void freeze(struct partition *partition, bool is_frozen)
 		partition_thaw(partition);
 }
 
-static uint32_t smaller(uint32_t a, uint32_t b)
-{
-	return a < b ? a : b;
-}
-
 /* How many of the next records make a step: one at least, and none from a flush on. */
 static uint32_t count_items(const struct record *records, uint32_t count, uint32_t work_max)
 {
@@ -82,7 +77,7 @@ static bool apply(struct core *core, struct partition *partition, struct partiti
 {
 	const struct record *records = command->records + command->records_applied;
 	uint32_t left = command->record_count - command->records_applied;
-	uint32_t count = count_items(records, smaller(left, SHARD_BATCH_MAX), work_max);
+	uint32_t count = count_items(records, RTE_MIN(left, SHARD_BATCH_MAX), work_max);
 	enum status status = STATUS_OK;
 	uint32_t applied = 0;
 
@@ -107,7 +102,7 @@ static bool apply(struct core *core, struct partition *partition, struct partiti
 static bool drop(struct core *core, struct partition *partition, struct partition_command *command,
 		 uint32_t slot_max)
 {
-	uint32_t slots = smaller(command->slot_max, slot_max);
+	uint32_t slots = RTE_MIN(command->slot_max, slot_max);
 
 	command->is_done = shard_drop_slice(core->shard, partition, slots);
 	command->slot_max -= slots;

@@ -112,8 +112,6 @@ static void view_source(const struct migrator *migrator, const struct migration_
 	view->attempt = source->job.attempt;
 	view->peer = source->job.target;
 	view->phase = migration_source_state(source);
-	view->is_held_back = migration_source_state(source) == SOURCE_COPYING &&
-			     migrator_is_held_back(migrator, source->job.source);
 	view->is_in_doubt = migration_source_is_in_doubt(source);
 	view->reason = source->reason;
 	view->items_expected = progress->items_expected;
@@ -133,8 +131,6 @@ static void view_target(const struct migrator *migrator, const struct migration_
 	view->attempt = target->job.attempt;
 	view->peer = target->job.source;
 	view->phase = migration_target_state(target);
-	view->is_held_back = migration_target_state(target) == TARGET_RECEIVING &&
-			     migrator_is_held_back(migrator, target->job.source);
 	view->is_in_doubt = migration_target_state(target) == TARGET_READY &&
 			    target->peer != MIGRATION_PEER_ALIVE;
 	view->reason = target->reason;
