@@ -159,10 +159,84 @@ static void a_late_heir_loses_to_an_operators_claim(void)
 	CU_ASSERT_EQUAL(play(wake_a_late_heir, 5).violation.invariant, 0);
 }
 
+static bool has_scanned_again(struct sim *sim)
+{
+	return copy_of(sim)->rescans > 0;
+}
+
+/* The lane has room for a few writes, and is slow. */
+static void overrun_the_lane(struct sim *sim)
+{
+	set_pauses(sim, 200);
+	sim_run_for(sim, SECOND_US / 10, NULL);
+	sim->servers[1].queue_us = 20000;
+	CU_ASSERT(sim_order(sim, 1, 0));
+	CU_ASSERT(sim_run_for(sim, 5 * SECOND_US, has_scanned_again));
+}
+
+static bool has_moved(struct sim *sim)
+{
+	return sim_node_serves(sim->servers[1].node, 0);
+}
+
+static void write_in_a_burst(void *context, struct sim *sim)
+{
+	(void)context;
+	overrun_the_lane(sim);
+	set_pauses(sim, SECOND_US / 10);
+	CU_ASSERT(sim_run_for(sim, 5 * SECOND_US, has_moved));
+	CU_ASSERT_EQUAL(migrator_keeper(sim->servers[0].node->migrator)->kept[0].giving.attempt, 1);
+	sim_repair(sim);
+}
+
+static bool is_at_last_scan(struct sim *sim)
+{
+	return copy_of(sim)->rescans == 8;
+}
+
+static void write_too_fast(void *context, struct sim *sim)
+{
+	(void)context;
+	sim_link_of(sim, 0, 1)->bytes_per_s = 10000; /* so that each scan takes its time */
+	sim_link_of(sim, 0, 1)->clogged_until_us = sim->now_us + 8 * SECOND_US;
+	overrun_the_lane(sim);
+	CU_ASSERT(sim_run_for(sim, 8 * SECOND_US, is_at_last_scan));
+	CU_ASSERT(sim_run_for(sim, SECOND_US, has_lane_run_over));
+	set_pauses(sim, SECOND_US / 10);
+	CU_ASSERT(sim_run_for(sim, 5 * SECOND_US, has_moved));
+	sim_repair(sim);
+}
+
+static void play_with_small_lanes(void (*scene)(void *context, struct sim *sim))
+{
+	const struct sim_script script = { .run = scene };
+	struct sim_result result;
+
+	sim_run(&(struct sim_options){ .seed = SEED,
+				       .node_count = 3,
+				       .faults = SIM_FAULT_RING,
+				       .is_every_fault = true,
+				       .script = &script },
+		&result);
+	CU_ASSERT_EQUAL(result.violation.invariant, 0);
+}
+
+static void a_burst_of_writes_costs_a_scan_and_no_attempt(void)
+{
+	play_with_small_lanes(write_in_a_burst);
+}
+
+static void scans_end_when_writes_stay_faster_than_the_lane(void)
+{
+	play_with_small_lanes(write_too_fast);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_full_lane_to_an_heir_delays_no_write),
+		UNIT_TEST(a_burst_of_writes_costs_a_scan_and_no_attempt),
+		UNIT_TEST(scans_end_when_writes_stay_faster_than_the_lane),
 		UNIT_TEST(an_heir_claims_no_copy_that_differs),
 		UNIT_TEST(a_late_heir_loses_to_an_operators_claim),
 		UNIT_TEST(a_fault_at_any_step_has_its_defined_end),

@@ -2,6 +2,7 @@
 /* Polls in situations that the faults of broken_node.c do not bring about. Node 0 owns all partitions, and is the broken one. */
 #include <inttypes.h>
 
+#include "controlplane/cluster/cluster_check.h"
 #include "controlplane/cluster/cluster_copies.h"
 #include "dataplane/replication/copy_core.h"
 #include "tests/simulation/sim_state.h"
@@ -301,6 +302,40 @@ static void a_switch_that_comes_back_costs_no_copy(void)
 	}
 }
 
+static bool has_handed_over(struct sim *sim)
+{
+	return keeper_view(migrator_keeper(sim->servers[0].node->migrator), 0).role ==
+	       KEEPER_CLOSED;
+}
+
+/* Without a witness the old owner wins no vote. The target counts as dead, and has announced the move. */
+static void cut_off_the_target(void *context, struct sim *sim)
+{
+	const struct cluster *cluster = sim->servers[0].node->cluster;
+	struct cluster_problem problems[CLUSTER_PROBLEM_COUNT_MAX];
+	uint32_t count;
+
+	(void)context;
+	begin(sim);
+	CU_ASSERT(sim_order(sim, 1, 0));
+	for (uint32_t us = 0; us < SECOND_US && !has_handed_over(sim); us++)
+		sim_run_for(sim, 1, NULL);
+	sim->servers[1].defects = SIM_DEFECT_BUS;
+	sim_run_for(sim, 15 * SECOND_US, NULL);
+	CU_ASSERT(cluster_is_lost_here(cluster, 0));
+	CU_ASSERT_PTR_NOT_NULL(cluster_find_bringer(cluster, 0));
+	count = cluster_check(cluster, problems);
+	CU_ASSERT(count > 0);
+	for (uint32_t i = 0; i < count; i++)
+		CU_ASSERT_STRING_NOT_EQUAL(problems[i].kind, "awaited");
+	sim_repair(sim);
+}
+
+static void an_old_owner_that_has_all_is_not_told_to_accept_a_loss(void)
+{
+	run(1, 2, NULL, cut_off_the_target);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -313,6 +348,7 @@ int main(void)
 		UNIT_TEST(an_owner_without_bus_is_replaced_though_it_sends),
 		UNIT_TEST(a_new_owner_that_never_serves_is_replaced_in_time),
 		UNIT_TEST(a_switch_that_comes_back_costs_no_copy),
+		UNIT_TEST(an_old_owner_that_has_all_is_not_told_to_accept_a_loss),
 		{ 0 },
 	};
 
