@@ -66,11 +66,13 @@ static int refuse_file(const struct snapshot_daemon *daemon, enum snapshot_outco
 static int open_file(struct snapshot_daemon *daemon, char *error, size_t error_size)
 {
 	char problem[SNAPSHOT_FILE_PROBLEM_SIZE];
+	int result = snapshot_file_open(&daemon->file, daemon->options.options->storage_snapshot,
+					problem);
 	enum snapshot_outcome outcome;
 
-	if (snapshot_file_open(&daemon->file, daemon->options.options->storage_snapshot, problem) !=
-	    0) {
-		snprintf(error, error_size, "storage.snapshot: %s", problem);
+	if (result != 0) {
+		snprintf(error, error_size, "storage.snapshot: %s%s", problem,
+			 result == -EROFS ? ". Under systemd, name it in ReadWritePaths=" : "");
 		return -1;
 	}
 	outcome = snapshot_found_open(&daemon->found, snapshot_file_path(daemon->file),

@@ -20,7 +20,8 @@ static inline const char *snapshot_remedy(int error)
 	case EPERM:
 		return "let the node's user write to the folder with chown or chmod";
 	case EROFS:
-		return "mount the disk for writing";
+		return "mount the disk for writing, or name the folder in the unit's "
+		       "ReadWritePaths=";
 	case ENOENT:
 	case ENOTDIR:
 		return "create the folder again";

@@ -90,7 +90,8 @@ static int check_packet_socket(const struct port_options *options, const struct 
 	if (result < 0)
 		return failure_set(failure, result,
 				   "cannot open a packet socket (%s): run as root or with "
-				   "CAP_NET_RAW (docker run --cap-add NET_RAW)",
+				   "CAP_NET_RAW and CAP_NET_ADMIN (docker run --cap-add NET_RAW "
+				   "--cap-add NET_ADMIN)",
 				   strerror(-result));
 	if (port_kernel_index(options->device) == 0)
 		return failure_set(failure, -ENODEV,

@@ -39,8 +39,11 @@ int port_setup_failed(const struct port_opening *o, int result, const char *what
 	char reason[320];
 
 	port_reason(o->port->log.errors, reason, sizeof(reason));
-	return failure_set(o->failure, result, "cannot %s %s: %s", what, o->port->device,
-			   reason[0] ? reason : strerror(-result));
+	return failure_set(o->failure, result, "cannot %s %s: %s%s", what, o->port->device,
+			   reason[0] ? reason : strerror(-result),
+			   result == -EPERM && o->port->kind == PORT_AF_PACKET
+				   ? "; run as root, or with CAP_NET_ADMIN beside CAP_NET_RAW"
+				   : "");
 }
 
 static uint16_t min_u16(uint16_t a, uint16_t b)
