@@ -31,7 +31,7 @@ VERSION := $(shell cat VERSION)
 missing = $(eval missing := $(shell \
 	for package in $(PKGS_DPDK) $(PKGS_CONTROL) liburcu-qsbr libxxhash; do $(PKG_CONFIG) --exists $$package 2>/dev/null || echo $$package; done; \
 	command -v $(PROTOC_C) >/dev/null || echo $(PROTOC_C)))$(missing)
-needed = $(if $(missing),$(error missing: $(missing). 'make deps' installs what the build needs, as root on Debian 12))
+needed = $(if $(missing),$(error missing: $(missing). 'make deps' installs what the build needs on Debian 12, as root or by sudo))
 
 # Library headers come in as system headers: their warnings are not ours. Each list is asked for once, when it is used first.
 dpdk_cflags = $(eval dpdk_cflags := $(patsubst -I%,-isystem %,$(shell $(PKG_CONFIG) --cflags $(PKGS_DPDK))))$(dpdk_cflags)

@@ -10,7 +10,7 @@ help: ## explain every target
 
 all: $(PROGRAMS) $(LIB_CLIENT) $(LIB_CLIENT_SO) check-includes ## build everything into build/
 
-deps: ## install the Debian packages the build needs (root)
+deps: ## install the Debian packages the build needs (as root, or by sudo)
 	scripts/install-deps
 
 demo: ## install what is missing, build, and show a cluster that grows and shrinks under load (under two minutes)
@@ -18,12 +18,13 @@ demo: ## install what is missing, build, and show a cluster that grows and shrin
 	$(MAKE) all examples
 	scripts/demo
 
-test: ## install what is missing, build, run the tests that are not marked slow (root; no huge pages needed)
+test: ## install what is missing, build, run the tests that are not marked slow (without root, those with real nodes are skipped)
 	scripts/install-deps
 	$(MAKE) all
 	+scripts/run-tests
 
-check: ## run everything that a release needs: all tests, controls and the model, a clang build, all tests under ASan and UBSan, tests with threads under TSan
+check: ## run everything that a release needs: all tests, controls and the model, a clang build, all tests under ASan and UBSan, tests with threads under TSan (root)
+	@[ "$$(id -u)" = 0 ] || { echo "make check skips nothing, so it needs root: sudo make check" >&2; exit 1; }
 	scripts/install-deps check
 	$(MAKE) test ALL_SEEDS=1 MORE_SUITES=integration-slow
 	$(MAKE) negative-controls
@@ -123,10 +124,19 @@ $(filter $(BUILD)/tests/unit/controlplane/ctl/%,$(UNIT_BIN)): $(BUILD)/obj/tests
 .PHONY: install install-client install-service install-monitoring uninstall examples
 PREFIX ?= /usr/local
 LIBDIR := $(or $(LIBDIR),$(PREFIX)/lib)
-SYSCONFDIR := $(or $(SYSCONFDIR),/etc)
+# Who may not write to /etc gets everything below PREFIX.
+writable = $(shell [ -w '$(1)' ] && echo '$(1)')
+SYSCONFDIR := $(or $(SYSCONFDIR),$(if $(DESTDIR)$(call writable,/etc),/etc,$(PREFIX)/etc))
+LDCONFIG = $(if $(DESTDIR),,$(if $(call writable,/etc),-ldconfig))
 SO_MAJOR = $(firstword $(subst ., ,$(VERSION)))
 
-install: all install-client install-service install-monitoring ## install everything under DESTDIR, PREFIX (/usr/local), LIBDIR (PREFIX/lib) and SYSCONFDIR (/etc)
+.PHONY: may-install
+install-client install-service install-monitoring: may-install
+may-install:
+	@mkdir -p '$(DESTDIR)$(PREFIX)' 2>/dev/null && [ -w '$(DESTDIR)$(PREFIX)' ] || { \
+		echo 'cannot write to $(DESTDIR)$(PREFIX): use sudo, or install for yourself: make install PREFIX=$$HOME/opt' >&2; exit 1; }
+
+install: all install-client install-service install-monitoring ## install everything under DESTDIR, PREFIX (/usr/local), LIBDIR (PREFIX/lib) and SYSCONFDIR (/etc; without root PREFIX/etc)
 	install -d $(DESTDIR)$(PREFIX)/bin
 	install -m 755 $(PROGRAMS) $(DESTDIR)$(PREFIX)/bin
 	sed 's|@VERSION@|$(VERSION)|' scripts/godwit-setup > $(DESTDIR)$(PREFIX)/bin/godwit-setup
@@ -144,7 +154,8 @@ install-service: all ## install the systemd unit, its configuration, man pages a
 	scripts/manual $(BUILD)
 	install -d $(DESTDIR)$(PREFIX)/share/doc/godwit $(COMPLETIONS)
 	$(foreach file,$(SERVICE_FILES),install -D -m 644 scripts/service/$(subst :, $(DESTDIR)$(PREFIX)/lib/,$(file)) &&) true
-	sed -i 's|@BINDIR@|$(PREFIX)/bin|' $(DESTDIR)$(PREFIX)/lib/systemd/system/godwitd.service
+	sed -i 's|/etc/godwit|$(SYSCONFDIR)/godwit|; s|@BINDIR@|$(PREFIX)/bin|' \
+		$(addprefix $(DESTDIR)$(PREFIX)/lib/,systemd/system/godwitd.service tmpfiles.d/godwit.conf)
 	install -m 644 scripts/service/godwitd-nic.conf $(DESTDIR)$(PREFIX)/share/doc/godwit
 	[ -e $(SERVICE_CONFIG) ] || install -D -m 640 scripts/service/godwitd.yaml $(SERVICE_CONFIG)
 	for page in $(BUILD)/manual/*.[0-9]; do \
@@ -152,8 +163,8 @@ install-service: all ## install the systemd unit, its configuration, man pages a
 	for program in godwitctl godwitd godwit-bench godwit-setup; do \
 		install -m 644 $(BUILD)/manual/godwit.bash $(COMPLETIONS)/$$program || exit 1; done
 
-# The folder of this machine's Wireshark; without one, or for a package, that of one in the same place.
-WIRESHARK_PLUGINS := $(or $(WIRESHARK_PLUGINS),$(if $(DESTDIR),,$(firstword $(wildcard /usr/lib/*/wireshark/plugins))),$(LIBDIR)/wireshark/plugins)
+# The folder of this machine's Wireshark; without one that the user may write to, or for a package, that of one in the same place.
+WIRESHARK_PLUGINS := $(or $(WIRESHARK_PLUGINS),$(if $(DESTDIR),,$(call writable,$(firstword $(wildcard /usr/lib/*/wireshark/plugins)))),$(LIBDIR)/wireshark/plugins)
 
 install-monitoring: ## install the Wireshark dissector, the Grafana dashboard and the alert rules
 	install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/godwit scripts/monitoring/dashboard.json scripts/monitoring/alerts.yaml
@@ -169,7 +180,7 @@ install-client: $(LIB_CLIENT_SO) $(BUILD)/install/libgodwit.a ## install libgodw
 	ln -sf libgodwit.so.$(SO_MAJOR) $(DESTDIR)$(LIBDIR)/libgodwit.so
 	sed 's|@PREFIX@|$(PREFIX)|; s|@LIBDIR@|$(patsubst $(PREFIX)/%,$${prefix}/%,$(LIBDIR))|; s|@VERSION@|$(VERSION)|' \
 		dataplane/client/godwit.pc.in > $(DESTDIR)$(LIBDIR)/pkgconfig/godwit.pc
-	$(if $(DESTDIR),,-ldconfig)
+	$(LDCONFIG)
 
 .PHONY: deb
 deb: ## install what is missing, and build Debian packages into build/deb/ (root)
@@ -189,7 +200,7 @@ uninstall: ## remove the installed files; give it the same DESTDIR, PREFIX and L
 	rm -f $(DESTDIR)$(WIRESHARK_PLUGINS)/godwit.lua
 	rm -rf $(DESTDIR)$(PREFIX)/share/godwit $(DESTDIR)$(PREFIX)/share/doc/godwit
 	! cmp -s scripts/service/godwitd.yaml $(SERVICE_CONFIG) || rm $(SERVICE_CONFIG)
-	$(if $(DESTDIR),,-ldconfig)
+	$(LDCONFIG)
 
 # What applications link statically is one object that shows the API's symbols alone.
 $(BUILD)/install/libgodwit.a: $(CLIENT_OBJ)

@@ -333,6 +333,7 @@ run_case() {
 		# of programs that were built with sanitizers; see make check-integration
 		export ASAN_OPTIONS=${ASAN_OPTIONS:+$ASAN_OPTIONS:}log_path=$WORK/sanitizer.log
 		export UBSAN_OPTIONS=${UBSAN_OPTIONS:+$UBSAN_OPTIONS:}print_stacktrace=1:log_path=$WORK/sanitizer.log
+		[ $EUID = 0 ] || skip "needs root, for network namespaces"
 		"$1"
 	)
 	local code=$?
@@ -372,10 +373,6 @@ run_tests() {
 	SUITE=${SUITE%.sh}
 	FAILED=0
 	CASE_NUMBER=0
-	if [ "$(id -u)" != 0 ]; then
-		echo "FAIL $SUITE: needs root for namespaces and tap interfaces"
-		exit 1
-	fi
 	trap : INT TERM # the case cleans up, then this ends
 	local case
 	for case in ${CASES:-$(declare -F | awk '$3 ~ /^test_/ { print $3 }')}; do

@@ -70,6 +70,68 @@ test_everything_that_is_installed_can_be_removed() {
 	expect_equal "what is left of a changed configuration" "$(find "$root" ! -type d)" "$root/etc/godwit/godwitd.yaml"
 }
 
+# as_user COMMAND...: as nobody in $WORK/clone, which has the scripts and this build's programs.
+as_user() {
+	env -i -C "$WORK/clone" PATH="$WORK/fakes:/usr/bin:/bin" setpriv --reuid=65534 --regid=65534 --clear-groups "$@"
+}
+
+make_clone() {
+	chmod 755 "$WORK"
+	mkdir -p "$WORK/clone/"{build/install,build/tests/shapes,tests/unit} "$WORK/fakes"
+	(cd "$TOP" && cp -r --parents Makefile VERSION scripts docs/runbook.md dataplane/client/godwit.{h,pc.in} \
+		tests/shapes tests/integration/{run,slow_cases,*.sh} "$WORK/clone")
+	chown -R 65534 "$WORK/clone"
+}
+
+test_an_ordinary_user_installs_into_a_folder_of_their_own() {
+	local prefix=$WORK/clone/opt
+	local make=(make -s PROGRAMS="build/godwitd build/godwitctl build/godwit-bench" -o all -o build/libgodwit.so -o build/install/libgodwit.a)
+	build_target "${BUILD#"$TOP"/}/stage/installed"
+	make_clone
+	(cd "$BUILD" && cp --parents godwitd godwitctl godwit-bench libgodwit.so* install/libgodwit.a "$WORK/clone/build")
+	expect_equal "exit code" "$(code_of as_user "${make[@]}" install PREFIX=/usr)" 2
+	# shellcheck disable=SC2016 # the message has it
+	expect_match "hint" "$(cat "$WORK/output")" 'make install PREFIX=\$HOME/opt'
+	expect_equal "exit code" "$(code_of as_user "${make[@]}" install PREFIX="$prefix")" 0
+	expect_equal "complaints" "$(cat "$WORK/output")" ""
+	expect_equal "the unit's program" "$(sed -n 's/^ExecStart=//p' "$prefix/lib/systemd/system/godwitd.service")" \
+		"$prefix/bin/godwitd --config $prefix/etc/godwit/godwitd.yaml"
+	[ -s "$prefix/etc/godwit/godwitd.yaml" ] || fail "no configuration"
+	as_user "${make[@]}" uninstall PREFIX="$prefix"
+	expect_equal "what is left" "$(find "$prefix" ! -type d)" ""
+}
+
+# fake NAME LINE: a program in place of the system's.
+fake() {
+	printf '#!/bin/sh\n%s\n' "$2" >"$WORK/fakes/$1"
+	chmod 755 "$WORK/fakes/$1"
+}
+
+test_sudo_is_used_for_missing_packages_alone() {
+	make_clone
+	fake sudo 'BY=sudo exec "$@"'
+	fake apt-get 'echo "$BY $DEBIAN_FRONTEND $*" >>calls'
+	fake dpkg-query 'echo install ok installed'
+	as_user scripts/install-deps
+	[ ! -e "$WORK/clone/calls" ] || fail "apt-get was called for nothing"
+	fake dpkg-query '[ "$4" = ruby ] || echo install ok installed'
+	as_user scripts/install-deps >"$WORK/output"
+	expect_equal "last call" "$(tail -n 1 "$WORK/clone/calls")" "sudo noninteractive -q install -y --no-install-recommends ruby"
+	fake sudo 'exit 1'
+	expect_equal "exit code" "$(code_of as_user scripts/install-deps)" 1
+	expect_match "hint" "$(cat "$WORK/output")" 'Let root run this.*: apt-get install --no-install-recommends ruby$'
+}
+
+test_without_root_cases_are_counted_as_skipped() {
+	make_clone
+	touch "$WORK/clone/build/"{godwitd,libgodwit.so,tests/shapes/memif_cable,tests/shapes/stock_buffers.so}
+	mkdir "$WORK/clone/dataplane/client/python"
+	fake make 'if [ "$2" = shapes ]; then tests/shapes/run; else CASES="test_a test_b" tests/integration/run tests/integration/test_items.sh; fi'
+	expect_equal "exit code" "$(code_of as_user scripts/run-tests integration shapes)" 0
+	expect_match "output" "$(cat "$WORK/output")" \
+		'skip test_items/test_b: needs root.*.2 skipped.*skip shapes.*sudo make test.*.[1-9][0-9]+ skipped.0 passed, 0 failed$'
+}
+
 test_an_ordinary_user_can_run_the_configuration_of_the_service() {
 	net_create a
 	install -m 644 "$TOP/scripts/service/godwitd.yaml" "$WORK/godwitd.yaml"
@@ -77,6 +139,16 @@ test_an_ordinary_user_can_run_the_configuration_of_the_service() {
 	install -d -o 65534 "$WORK/state"
 	in_net a setpriv --reuid=65534 --regid=65534 --clear-groups "$GODWITD" --check-config --config "$WORK/godwitd.yaml" \
 		--set storage.snapshot="$WORK/state/snapshot" >"$WORK/output" 2>&1 || fail "$(cat "$WORK/output")"
+}
+
+# As under ProtectSystem=strict.
+test_a_folder_that_the_unit_keeps_read_only_is_explained() {
+	net_create a
+	mkdir "$WORK/disk"
+	# shellcheck disable=SC2016 # the inner shell expands them
+	expect_equal "exit code" "$(code_of in_net a sh -c 'mount -t tmpfs -o ro none "$0" && exec "$@"' "$WORK/disk" \
+		"$GODWITD" "${NODE_DEFAULTS[@]}" --set storage.snapshot="$WORK/disk/snapshot")" 1
+	expect_match "hint" "$(cat "$WORK/output")" 'Read-only file system.*ReadWritePaths='
 }
 
 test_the_unit_gives_away_no_right_that_it_does_not_need() {

@@ -18,6 +18,9 @@ struct unit_test {
  */
 int unit_run(const char *suite, const struct unit_test *tests);
 
+/* The test that runs cannot do its work on this machine, and returns after this. It is counted as skipped. */
+void unit_skip(const char *reason);
+
 /* Starts the EAL once per process without huge pages, devices or telemetry; aborts when it fails. Registers the calling thread
  * as a QSBR reader. Call before unit_run() in programs that use DPDK.
  */

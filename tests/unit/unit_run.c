@@ -6,6 +6,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+void unit_skip(const char *reason)
+{
+	printf("\nskip %s/%s: %s\n", CU_get_current_suite()->pName, CU_get_current_test()->pName,
+	       reason);
+	CU_PASS("skipped");
+}
+
 int unit_run(const char *suite_name, const struct unit_test *tests)
 {
 	CU_pSuite suite;

@@ -66,8 +66,7 @@ static void two_hellos_make_a_session(void)
 	struct session_table *table = make(3, 0);
 	struct session_answer answer;
 
-	CU_ASSERT_EQUAL(hello(table, IPV4, PORT, NONCE, 0, T0, &answer),
-			SESSION_CHALLENGED);
+	CU_ASSERT_EQUAL(hello(table, IPV4, PORT, NONCE, 0, T0, &answer), SESSION_CHALLENGED);
 	CU_ASSERT_NOT_EQUAL(answer.challenge, 0);
 	CU_ASSERT_EQUAL(answer.token, 0);
 	CU_ASSERT_EQUAL(session_count(table), 0);
@@ -134,10 +133,10 @@ static void secret_rotates_and_the_previous_one_counts(void)
 	hello(table, IPV4, PORT, NONCE, 0, start + SESSION_SECRET_PERIOD_MS, &answer);
 	CU_ASSERT_NOT_EQUAL(answer.challenge, first.challenge);
 	CU_ASSERT_EQUAL(hello(table, IPV4, PORT, NONCE, first.challenge,
-				      start + 2 * SESSION_SECRET_PERIOD_MS - 1, &answer),
+			      start + 2 * SESSION_SECRET_PERIOD_MS - 1, &answer),
 			SESSION_GRANTED);
 	CU_ASSERT_EQUAL(hello(table, IPV4, PORT, NONCE, first.challenge,
-				      start + 2 * SESSION_SECRET_PERIOD_MS, &answer),
+			      start + 2 * SESSION_SECRET_PERIOD_MS, &answer),
 			SESSION_CHALLENGED);
 	session_table_destroy(table);
 }
@@ -200,8 +199,10 @@ static void only_hosts_of_allowed_networks_get_a_session(void)
 	CU_ASSERT_EQUAL(greet(table, IPV4, PORT, NONCE, T0, &answer), SESSION_GRANTED);
 	CU_ASSERT_EQUAL(greet(table, IPV4 | 0xff, PORT, NONCE, T0, &answer), SESSION_GRANTED);
 	CU_ASSERT_EQUAL(greet(table, 0xc0a80105u, PORT, NONCE, T0, &answer), SESSION_GRANTED);
-	CU_ASSERT_EQUAL(hello(table, IPV4 + 0x100, PORT, NONCE, 0, T0, &answer), SESSION_NOT_ALLOWED);
-	CU_ASSERT_EQUAL(hello(table, 0xc0a80104u, PORT, NONCE, 0, T0, &answer), SESSION_NOT_ALLOWED);
+	CU_ASSERT_EQUAL(hello(table, IPV4 + 0x100, PORT, NONCE, 0, T0, &answer),
+			SESSION_NOT_ALLOWED);
+	CU_ASSERT_EQUAL(hello(table, 0xc0a80104u, PORT, NONCE, 0, T0, &answer),
+			SESSION_NOT_ALLOWED);
 	CU_ASSERT_EQUAL(answer.challenge, 0);
 	network_list_add(&allowed, 0xffffffffu, 0);
 	CU_ASSERT_EQUAL(greet(table, 0xc0a80104u, PORT, NONCE, T0, &answer), SESSION_GRANTED);
@@ -578,12 +579,12 @@ static void a_grant_in_any_step_of_a_check_is_noticed(void)
 #else
 static void every_step_of_a_grant_is_safe_to_look_at(void)
 {
-	CU_PASS("needs single steps of x86-64");
+	unit_skip("needs single steps of x86-64");
 }
 
 static void a_grant_in_any_step_of_a_check_is_noticed(void)
 {
-	CU_PASS("needs single steps of x86-64");
+	unit_skip("needs single steps of x86-64");
 }
 #endif
 

@@ -163,7 +163,7 @@ static void tap_creates_its_interface(void)
 	struct port *port;
 
 	if (geteuid() != 0 || access("/dev/net/tun", F_OK) != 0) {
-		CU_PASS("no tap interfaces here");
+		unit_skip("needs root and /dev/net/tun");
 		return;
 	}
 	snprintf(options.device, sizeof(options.device), "dct%d", (int)getpid() % 100000);
@@ -203,16 +203,15 @@ static bool reaches_the_kernel(struct port *port)
 /* As after the reset of a card: taps are the devices that each machine has. */
 static void a_port_is_set_up_again(void)
 {
-	struct port_options options = { .kind = PORT_TAP,
-					.ipv4 = 0x0a630201,
-					.host_ipv4 = 0x0a630202,
-					.ipv4_prefix = 24 };
+	struct port_options options = {
+		.kind = PORT_TAP, .ipv4 = 0x0a630201, .host_ipv4 = 0x0a630202, .ipv4_prefix = 24
+	};
 	char error[ERROR_SIZE] = "";
 	struct rte_mbuf *mbuf;
 	struct port *port;
 
 	if (geteuid() != 0 || access("/dev/net/tun", F_OK) != 0) {
-		CU_PASS("no tap interfaces here");
+		unit_skip("needs root and /dev/net/tun");
 		return;
 	}
 	snprintf(options.device, sizeof(options.device), "dcr%d", (int)getpid() % 100000);
@@ -294,6 +293,9 @@ static void what_cannot_be_opened_is_said_in_one_line(void)
 		struct port_needs needs = { .name = "px", .queues = 1 };
 		struct port *port = NULL;
 		char error[ERROR_SIZE] = "";
+		bool lacks_right = geteuid() != 0 && (cases[i].kind == PORT_AF_PACKET ||
+						      cases[i].kind == PORT_AF_XDP);
+		const char *expected = lacks_right ? "run as root or with" : cases[i].error;
 
 		if (cases[i].device)
 			snprintf(options.device, sizeof(options.device), "%s", cases[i].device);
@@ -301,9 +303,9 @@ static void what_cannot_be_opened_is_said_in_one_line(void)
 			options = memif_options(true), options.mtu = cases[i].mtu;
 		CU_ASSERT_TRUE(port_open(&port, &options, &needs, error, sizeof(error)) < 0);
 		CU_ASSERT_PTR_NULL(port);
-		CU_ASSERT_PTR_NOT_NULL(strstr(error, cases[i].error));
+		CU_ASSERT_PTR_NOT_NULL(strstr(error, expected));
 		CU_ASSERT_PTR_NULL(strchr(error, '\n'));
-		if (!strstr(error, cases[i].error))
+		if (!strstr(error, expected))
 			printf("case %zu: %s\n", i, error);
 	}
 }

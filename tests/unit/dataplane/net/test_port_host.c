@@ -37,7 +37,7 @@ static void shell(const char *command)
 static void a_default_route_is_found_wherever_it_is(void)
 {
 	if (!enter_empty_network()) {
-		CU_PASS("no networks of its own for this user");
+		unit_skip("needs root, for a network namespace");
 		return;
 	}
 	shell("ip address add 10.9.0.1/24 dev card && ip address add 10.9.1.1/24 dev upper");
@@ -66,8 +66,10 @@ static void addresses_of_the_host_are_found_likewise(void)
 {
 	char found[IF_NAMESIZE] = "";
 
-	if (geteuid() != 0)
+	if (geteuid() != 0) {
+		unit_skip("needs root, for a network namespace");
 		return;
+	}
 	shell("ip address flush dev card && ip address flush dev upper");
 	CU_ASSERT_FALSE(port_host_address_by("card", found));
 	shell("ip address add 10.9.1.1/24 dev upper");
@@ -84,8 +86,10 @@ static void what_cannot_be_read_is_an_error(void)
 	char found[IF_NAMESIZE];
 
 	if (geteuid() != 0 || umount2("/sys", MNT_DETACH) != 0 ||
-	    mount("none", "/sys", "tmpfs", 0, NULL) != 0)
+	    mount("none", "/sys", "tmpfs", 0, NULL) != 0) {
+		unit_skip("needs root, to hide /sys");
 		return;
+	}
 	shell("ip route replace default via 10.9.0.2 dev card");
 	CU_ASSERT_TRUE(port_host_route_by("far", found) < 0);
 }
