@@ -10,6 +10,10 @@ from benchmark.machine import is_steady
 # Times the echo beside it that a node reaches at least, and what is aimed at.
 AIMS = {"get1_ops": (0.70, 0.80), "get16_ops": (1.8, 2.2), "set1_ops": (0.52, 0.65), "set16_ops": (1.0, 1.4), "get1_8m_ops": (0.65, 0.75),
         "get16_8m_ops": (1.5, 1.9)}
+# The rows under "efficiency": what each reaches at least, and what is aimed at. Where the aim is the smaller number, less is better.
+EFFICIENCY = {"get1_cycles_ratio": (0.85, 0.7), "get16_cycles_ratio": (0.85, 0.7), "set1_cycles_ratio": (0.8, 0.65),
+              "set16_cycles_ratio": (0.8, 0.65), "engine_to_rte_hash": (0.9, 0.7), "bytes_per_item": (56, 45),
+              "items_to_memcached": (1.0, 1.15), "idle_resident_mb": (30, 15), "idle_cpu_percent": (0.3, 0.1)}
 BYPASS = "memif, no kernel"
 LOST_SHARE_MAX = 0.03
 
@@ -76,6 +80,14 @@ def print_table(result: dict[str, Any]) -> None:
               f"{cells[3]:>5s} {per_cpu:>12s}  {row.get('path', '')}")
 
 
+def print_efficiency(rows: dict[str, float]) -> None:
+    print(f"\n{'efficiency':26s} {'measured':>9s} {'least':>6s} {'aim':>6s}")
+    for name, value in rows.items():
+        least, aim = EFFICIENCY[name]
+        is_reached = value <= least if aim < least else value >= least
+        print(f"{name:26s} {value:9.2f} {least:6g} {aim:6g}{'' if is_reached else '  not reached'}")
+
+
 def print_verdict(result: dict[str, Any]) -> None:
     """What a reader must know before using the figures."""
     for run in result["invalid_runs"]:
@@ -104,5 +116,7 @@ def read(path: pathlib.Path) -> dict[str, Any]:
 
 def write(path: pathlib.Path, result: dict[str, Any]) -> None:
     """Adds to the file what was measured now; other measurements keep their names there."""
-    path.write_text(json.dumps({**read(path), **result}, indent=2) + "\n")
+    earlier = read(path)
+    efficiency = {**earlier.get("efficiency", {}), **result.get("efficiency", {})}
+    path.write_text(json.dumps({**earlier, **result, "efficiency": efficiency}, indent=2) + "\n")
     print(f"\nwritten to {path}")

@@ -74,6 +74,7 @@ def measure_tables(run: Run) -> None:
     for found in run.others["tables"]:
         print(f"cycles to find one of {found['keys']:,} keys and copy its value, 32 at a time: " +
               ", ".join(f"{name} {cycles:.0f}" for name, cycles in found.items() if name != "keys"))
+    run.efficiency["engine_to_rte_hash"] = max(found["godwit"] / found["rte_hash"] for found in run.others["tables"])
 
 
 def draw_plots(run: Run) -> None:
@@ -155,6 +156,8 @@ def main() -> None:
     result = run.summary()
     if run.figures.by_name:
         figures.print_table(result)
+    if run.efficiency:
+        figures.print_efficiency(run.efficiency)
     figures.print_verdict(result)
     figures.write(run.results, result)
     sys.exit(3 if run.invalid else 0)

@@ -49,6 +49,7 @@ class Run:
         self.machine = machine(self.build)
         self.pace = Pace(self.build, (self.server_cpu, self.generator_cpu))
         self.figures = Figures()
+        self.efficiency: dict[str, float] = {}  # by the names of figures.EFFICIENCY; what they come from goes to 'others'
         self.others: dict[str, Any] = {}
         self.invalid: list[dict[str, Any]] = []
 
@@ -91,8 +92,8 @@ class Run:
         return {ops: max(rates[ops] for rates in passes) for ops in BATCHES}
 
     def summary(self) -> dict[str, Any]:
-        return {"machine": self.machine, **self.figures.summary(), **self.others, "invalid_runs": self.invalid,
-                "pace": self.pace.summary(self.figures.values("echo_pps"))}
+        return {"machine": self.machine, **self.figures.summary(), **self.others, "efficiency": self.efficiency,
+                "invalid_runs": self.invalid, "pace": self.pace.summary(self.figures.values("echo_pps"))}
 
 
 def ops_per_s(result: dict[str, Any]) -> float:
