@@ -236,14 +236,14 @@ static void tell_ownerless(struct findings *f, const struct node *node, uint32_t
 	if (node->is_returning)
 		cluster_check_found(
 			f, "ownerless",
-			"%s was stopped while it owned %u partitions, which nobody serves: "
+			"%s was stopped while it owned %u partitions that nobody else has: "
 			"start it again; or, if it will not come back, run godwitctl "
 			"partition claim --of %s --accept-data-loss",
 			node->name, owned, node->name);
 	else
 		cluster_check_found(
 			f, "ownerless",
-			"%s left or was removed, but still owns %u partitions: wait half a "
+			"%s left or was removed, but still owns %u partitions that nobody else has: wait half a "
 			"minute, then run godwitctl partition claim --of %s "
 			"--accept-data-loss",
 			node->name, owned, node->name);
