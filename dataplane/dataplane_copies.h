@@ -21,9 +21,9 @@ struct dataplane;
 void dataplane_copy_status(const struct dataplane *dataplane, uint32_t partition, uint32_t slot,
 			   struct copy_status *status);
 
-/* When this node last acknowledged anything new to the node whose copy of the partition it takes; 0 = never. */
+/* When this node last acknowledged anything new on the lane by which it takes a copy of the partition; 0 = never. */
 uint64_t dataplane_copy_answered_ms(const struct dataplane *dataplane, uint32_t partition);
-/* When that node last sent on a lane that this one has closed or forgotten; 0 = never. */
+/* When the owner last sent on a lane that this one has closed or forgotten; 0 = never. */
 uint64_t dataplane_copy_ignored_ms(const struct dataplane *dataplane, uint32_t partition);
 
 /* Asks the node with that address and outgoing token more often than dataplane_ping_peers() does, for as long as it is called every few milliseconds. */

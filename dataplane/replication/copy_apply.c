@@ -21,7 +21,8 @@ static_assert((int)WIRE_COPY_PART == ITEM_PART && (int)WIRE_COPY_MANIFEST == ITE
 static_assert((int)WIRE_COPY_USED == ITEM_USED && (int)WIRE_COPY_VISITED == ITEM_VISITED,
 	      "so do their marks");
 static_assert(WIRE_COPY_SECTIONS_MAX <= WIRE_REFUSALS_MAX, "all copies of a COPY may be refused");
-static_assert(COPY_LIVES_MAX <= NOBODY, "a life has a number of 8 bits");
+static_assert(COPY_LIVES_MAX <= NOBODY && COPY_SOURCES_MAX <= NOBODY,
+	      "they have numbers of 8 bits");
 
 struct life {
 	struct copy_life is; /* token 0 = the place is free */
@@ -36,8 +37,9 @@ struct life {
 
 /* The copy that a partition takes. */
 struct taken {
-	uint64_t copy; /* 0 = none */
-	uint8_t life;  /* naturally atomic */
+	uint64_t copy;  /* 0 = none */
+	uint8_t life;   /* naturally atomic */
+	uint8_t source; /* likewise; NOBODY until a lane has brought something of it */
 	bool is_refused;
 	bool is_whole;
 	bool keeps_reserve;
@@ -88,6 +90,8 @@ struct copy_apply {
 	uint32_t source_count;
 	struct life lives[COPY_LIVES_MAX];
 	struct copy_source sources[COPY_SOURCES_MAX];
+	uint64_t
+		answered_ms[COPY_SOURCES_MAX]; /* by source; naturally atomic, and never set back */
 };
 
 uint64_t copy_apply_bytes_max(void)
@@ -191,6 +195,7 @@ bool copy_apply_begin(struct copy_apply *apply, uint32_t partition, uint64_t cop
 	apply->taken[partition].copy = copy;
 	apply->taken[partition].is_refused = false;
 	apply->taken[partition].is_whole = false;
+	__atomic_store_n(&apply->taken[partition].source, NOBODY, __ATOMIC_RELAXED);
 	__atomic_store_n(&apply->taken[partition].life, (uint8_t)(life - apply->lives),
 			 __ATOMIC_RELAXED);
 	return true;
@@ -258,9 +263,13 @@ uint64_t copy_apply_end(struct copy_apply *apply, uint32_t partition)
 uint64_t copy_apply_answered_ms(const struct copy_apply *apply, uint32_t partition)
 {
 	uint8_t life = __atomic_load_n(&apply->taken[partition].life, __ATOMIC_RELAXED);
+	uint8_t source = __atomic_load_n(&apply->taken[partition].source, __ATOMIC_RELAXED);
 
-	return life == NOBODY ? 0
-			      : __atomic_load_n(&apply->lives[life].answered_ms, __ATOMIC_RELAXED);
+	if (life == NOBODY)
+		return 0;
+	return __atomic_load_n(source == NOBODY ? &apply->lives[life].answered_ms
+						: &apply->answered_ms[source],
+			       __ATOMIC_RELAXED);
 }
 
 uint64_t copy_apply_ignored_ms(const struct copy_apply *apply, uint32_t partition)
@@ -714,6 +723,9 @@ static const uint8_t *take_section(struct copy_apply *apply, const uint8_t *at, 
 	}
 	if (at && (!is_taken(apply, &section) || apply->taken[section.partition].is_refused))
 		refuse(apply, section.copy, section.partition, WIRE_REFUSED_UNKNOWN);
+	else if (at)
+		__atomic_store_n(&apply->taken[section.partition].source,
+				 (uint8_t)(apply->source - apply->sources), __ATOMIC_RELAXED);
 	return at;
 }
 
@@ -770,6 +782,7 @@ struct copy_source *copy_apply_take(struct copy_apply *apply, struct copy_life i
 	    !take_copy(apply, body + WIRE_COPY_HEAD_SIZE, body + size))
 		return source;
 	source->number = head.number;
+	__atomic_store_n(&apply->answered_ms[source - apply->sources], now_ms, __ATOMIC_RELAXED);
 	__atomic_store_n(&life->answered_ms, now_ms, __ATOMIC_RELAXED);
 	if (head.clock_ms > life->clock_ms)
 		life->clock_ms = head.clock_ms;

@@ -64,11 +64,11 @@ bool copy_apply_is_whole(const struct copy_apply *apply, uint32_t partition);
 /* The partition takes nothing more. Returns the clock of its owner, as last heard; 0: it took no copy. */
 uint64_t copy_apply_end(struct copy_apply *apply, uint32_t partition);
 
-/* When a new COPY of the life that sends the partition's copy was last done, by the cores' clocks; 0 = never. Any thread. A repeated one does not
- * count: its answer gives no longer lease, and an owner that hears nothing repeats for ever.
+/* When a new COPY of the lane that carries the partition's copy was last done, by the cores' clocks; 0 = never. Until that lane is known, any of
+ * its life counts. Any thread. A repeated COPY does not: its answer gives no longer lease, and an owner that hears nothing repeats for ever.
  */
 uint64_t copy_apply_answered_ms(const struct copy_apply *apply, uint32_t partition);
-/* Likewise, when it last sent on a lane that cannot go on: it is closed, forgotten, or one too many. */
+/* Likewise, when that life last sent on a lane that cannot go on: it is closed, forgotten, or one too many. */
 uint64_t copy_apply_ignored_ms(const struct copy_apply *apply, uint32_t partition);
 
 /* What the owners of the partition have answered. It stays when the copy ends. */

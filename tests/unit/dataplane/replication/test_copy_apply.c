@@ -294,6 +294,26 @@ static void a_difference_is_found(void)
 	pair_end(pair);
 }
 
+/* An owner with more workers than this node sends by several lanes, and one of them may have lost its acknowledgements. */
+static void a_copy_is_as_quiet_as_its_own_lane(void)
+{
+	struct pair *pair = pair_begin((size_t)32 << 20, (size_t)32 << 20, EVICTION_NONE);
+	const struct wire_copy_head head = { .number = 1, .lane = 1 };
+	uint8_t body[WIRE_COPY_HEAD_SIZE];
+	uint64_t answered_ms;
+
+	open_copy(pair, 0);
+	settle(pair);
+	answered_ms = copy_apply_answered_ms(pair->apply, 0);
+	CU_ASSERT(copy_apply_begin(pair->apply, 1, 99, owner_life, true));
+	wire_copy_head_write(body, &head);
+	CU_ASSERT_PTR_NOT_NULL(copy_apply_take(pair->apply, owner_life, 1, body, sizeof(body),
+					       answered_ms + 1000));
+	CU_ASSERT_EQUAL(copy_apply_answered_ms(pair->apply, 0), answered_ms);
+	CU_ASSERT_EQUAL(copy_apply_answered_ms(pair->apply, 1), answered_ms + 1000);
+	pair_end(pair);
+}
+
 /* The barrier before a claim. */
 static void a_closed_life_gets_no_answer(void)
 {
@@ -397,6 +417,7 @@ int main(void)
 		UNIT_TEST(a_backup_learns_what_is_used),
 		UNIT_TEST(a_backup_that_does_not_ask_is_sent_no_reads),
 		UNIT_TEST(a_difference_is_found),
+		UNIT_TEST(a_copy_is_as_quiet_as_its_own_lane),
 		UNIT_TEST(a_closed_life_gets_no_answer),
 		UNIT_TEST(a_forgotten_lane_is_noted),
 		UNIT_TEST(what_had_expired_does_not_come_back),
