@@ -320,15 +320,20 @@ static void run_all(struct keeper *keeper)
 	keeper_send_all(keeper);
 }
 
+static void read_clock(struct keeper *keeper)
+{
+	keeper->now_ms = world_now_ms(keeper->options.world);
+	if (keeper->now_ms > keeper->ran_ms + STILL_MS)
+		keeper->awake_ms = keeper->now_ms;
+}
+
 bool keeper_run(struct keeper *keeper)
 {
 	enum cluster_phase phase = cluster_phase(keeper->options.cluster);
 
-	keeper->now_ms = world_now_ms(keeper->options.world);
+	read_clock(keeper);
 	if (keeper->now_ms < keeper->ran_ms + keeper->wait_us / 1000)
 		return false;
-	if (keeper->now_ms > keeper->ran_ms + STILL_MS)
-		keeper->awake_ms = keeper->now_ms;
 	keeper->ran_ms = keeper->now_ms;
 	keeper->wait_us = REST_US;
 	keeper->is_handing_over = false;
@@ -421,7 +426,7 @@ static void hear(void *context, uint64_t from, const struct vote_packet *packet)
 {
 	struct keeper *keeper = context;
 
-	keeper->now_ms = world_now_ms(keeper->options.world);
+	read_clock(keeper);
 	if (packet && make_roles(keeper)) {
 		keeper_take_answers(keeper, from, packet);
 		for (uint32_t i = 0; i < packet->note_count; i++) {

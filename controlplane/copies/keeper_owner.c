@@ -192,6 +192,16 @@ static void finalize(struct keeper *keeper, struct kept *kept)
 	command->version = kept->backup.hand_over.version;
 }
 
+/* A hand-over would wait for it in vain, and keep it from being replaced. */
+static bool has_silent_copy(const struct kept *kept)
+{
+	for (uint32_t slot = 0; slot < COPY_SLOTS; slot++) {
+		if (kept->owner.copies[slot].is_silent)
+			return true;
+	}
+	return false;
+}
+
 static void step_steady(struct keeper *keeper, struct kept *kept)
 {
 	const struct sent_copy *target = sending_find(kept, kept->giving.target);
@@ -200,7 +210,7 @@ static void step_steady(struct keeper *keeper, struct kept *kept)
 		finalize(keeper, kept);
 	else if (keeper->backups_wanted == 0 && kept->giving.target == 0 && !kept->is_parking)
 		keeper_move(keeper, kept, KEEPER_IDLE);
-	else if (keeper->is_able && target)
+	else if (keeper->is_able && target && !has_silent_copy(kept))
 		hand_over(keeper, kept, target);
 	else if (keeper->is_able)
 		placing_invite(keeper, kept);

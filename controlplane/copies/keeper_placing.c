@@ -156,7 +156,7 @@ static uint64_t find_better(const struct keeper *keeper, struct kept *kept)
 void placing_invite(struct keeper *keeper, struct kept *kept)
 {
 	struct owner_side *owner = &kept->owner;
-	uint64_t id = kept->giving.target;
+	uint64_t id = sending_find(kept, kept->giving.target) ? 0 : kept->giving.target;
 	struct sent_copy *copy;
 
 	if (keeper->now_ms < owner->invite_at_ms ||

@@ -10,8 +10,10 @@
 #define BUS_SILENT_MS 1000u
 /* A probe goes on for so long after the last interest in it, and an answer counts for so long after its question. */
 #define POLL_MS 1500u
-/* After a fault of the whole data network the nodes come back one by one. An asker has to be back for so long before others count as silent. */
+/* After a fault of a whole network the nodes come back one by one. An asker has to be back for so long before others count as silent there. */
 #define BACK_MS 1000u
+/* A node may learn so much later that its link is back, and says until then that it is broken. */
+#define HEALTH_LAG_MS 1000u
 
 /* ---- what this node finds ---- */
 
@@ -36,7 +38,8 @@ static struct keeper_probe *want_probe(struct keeper *keeper, const struct membe
 			return NULL;
 		probe->life = life;
 		probe->heard_ms = keeper->now_ms;
-		probe->unsure_ms = keeper->now_ms;
+		probe->bus_back_ms = keeper->now_ms;
+		probe->data_back_ms = keeper->now_ms;
 		probe->next = keeper->probes;
 		keeper->probes = probe;
 	}
@@ -179,7 +182,7 @@ void keeper_run_probes(struct keeper *keeper)
 	struct keeper_probe **place = &keeper->probes, *probe;
 
 	if (is_unfit(gossip_self(keeper->gossip)))
-		keeper->fit_at_ms = keeper->now_ms + BACK_MS;
+		keeper->fit_at_ms = keeper->now_ms + BACK_MS + HEALTH_LAG_MS;
 	while ((probe = *place)) {
 		const struct keeper_peer peer = keeper_peer_of(keeper, probe->life.id);
 
@@ -191,7 +194,9 @@ void keeper_run_probes(struct keeper *keeper)
 		dataplane_probe_peer(keeper->options.dataplane, peer.ipv4, peer.token_out,
 				     keeper->now_ms);
 		if (keeper_data_reach(keeper, &peer) != PEER_ANSWERS)
-			probe->unsure_ms = keeper->now_ms;
+			probe->data_back_ms = keeper->now_ms;
+		if (keeper->now_ms >= probe->heard_ms + BUS_SILENT_MS / 2)
+			probe->bus_back_ms = keeper->now_ms;
 		if (keeper_is_due(keeper, &probe->ask_at_ms, KEEPER_REPEAT_MS))
 			ask(keeper, probe);
 		place = &probe->next;
@@ -221,10 +226,11 @@ static enum copy_note_kind find_answer(struct keeper *keeper, const struct membe
 	if (!probe || !of_asker)
 		return COPY_NOTE_REACHED;
 	if (is_silent_on_bus(keeper, probe, member))
-		return COPY_NOTE_UNREACHED;
+		return keeper->now_ms >= of_asker->bus_back_ms + BACK_MS ? COPY_NOTE_UNREACHED
+									 : COPY_NOTE_REACHED;
 	if (!is_silent_on_data(keeper, probe, member))
 		return COPY_NOTE_REACHED;
-	if (keeper->now_ms >= of_asker->unsure_ms + BACK_MS)
+	if (keeper->now_ms >= of_asker->data_back_ms + BACK_MS)
 		return COPY_NOTE_UNREACHED;
 	return data_reach(keeper, asker) == PEER_SILENT ? COPY_NOTE_ABSTAINED : COPY_NOTE_REACHED;
 }

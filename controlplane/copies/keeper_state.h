@@ -169,8 +169,9 @@ struct keeper_probe {
 	struct keeper_probe *next;
 	struct node_life life;
 	uint64_t wanted_ms;
-	uint64_t heard_ms;  /* on the bus, or when the probe began */
-	uint64_t unsure_ms; /* since then it answers on the data network */
+	uint64_t heard_ms;     /* on the bus, or when the probe began */
+	uint64_t bus_back_ms;  /* since then it answers there without a pause, */
+	uint64_t data_back_ms; /* and on the data network */
 	uint64_t ask_at_ms;
 	bool says_unfit; /* of itself */
 

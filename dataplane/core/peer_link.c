@@ -70,5 +70,5 @@ enum peer_reach peer_link_reach(const struct peer_link *link)
 {
 	if (peer_link_is_silent(link) && !is_answered(link))
 		return PEER_SILENT;
-	return count_missed(link) <= PEER_LINK_URGENT_MISSED_MAX / 4 ? PEER_ANSWERS : PEER_UNSURE;
+	return count_missed(link) <= PEER_LINK_URGENT_MISSED_MAX / 2 ? PEER_ANSWERS : PEER_UNSURE;
 }

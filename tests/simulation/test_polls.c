@@ -10,14 +10,15 @@
 
 #define SECOND_US UINT64_C(1000000)
 
-static void run(uint64_t seed, uint32_t node_count, const struct sim_layout *layout,
-		void (*story)(void *context, struct sim *sim))
+static void run_with_copies(uint64_t seed, uint32_t node_count, uint32_t copies,
+			    const struct sim_layout *layout,
+			    void (*story)(void *context, struct sim *sim))
 {
 	const struct sim_script script = { .run = story };
 	struct sim_result result;
 
 	sim_run(&(struct sim_options){ .seed = seed,
-				       .copies = 2,
+				       .copies = copies,
 				       .node_count = node_count,
 				       .layout = layout,
 				       .script = &script },
@@ -25,6 +26,12 @@ static void run(uint64_t seed, uint32_t node_count, const struct sim_layout *lay
 	if (result.violation.invariant != 0)
 		printf("seed %" PRIu64 ": %s\n", seed, result.violation.story);
 	CU_ASSERT_EQUAL(result.violation.invariant, 0);
+}
+
+static void run(uint64_t seed, uint32_t node_count, const struct sim_layout *layout,
+		void (*story)(void *context, struct sim *sim))
+{
+	run_with_copies(seed, node_count, 2, layout, story);
 }
 
 static bool is_copied(struct sim *sim)
@@ -260,8 +267,8 @@ static uint64_t count_given_up(const struct sim *sim)
 	return count;
 }
 
-/* No two ports of a switch come back in the same moment. */
-static void restart_switch(struct sim *sim, uint32_t defects)
+/* No two ports of a switch come back in the same moment. For a while they have the defects 'left'. */
+static void restart_switch(struct sim *sim, uint32_t defects, uint32_t left)
 {
 	uint32_t last = sim_below(sim, 2);
 	uint64_t given_up;
@@ -272,8 +279,10 @@ static void restart_switch(struct sim *sim, uint32_t defects)
 		sim->servers[i].defects = defects;
 	sim_run_for(sim, 4 * SECOND_US + sim_below(sim, SECOND_US), NULL);
 	for (uint32_t i = 0; i < sim->node_count; i++)
-		sim->servers[i].defects = i == last ? defects : 0;
+		sim->servers[i].defects = i == last ? defects : left;
 	sim_run_for(sim, SECOND_US / 2, NULL);
+	sim->servers[last].defects = left;
+	sim_run_for(sim, 2 * SECOND_US, NULL);
 	sim_repair(sim);
 	sim_run_for(sim, 5 * SECOND_US, NULL);
 	CU_ASSERT_EQUAL(count_given_up(sim), given_up);
@@ -282,13 +291,20 @@ static void restart_switch(struct sim *sim, uint32_t defects)
 static void restart_switch_with_links(void *context, struct sim *sim)
 {
 	(void)context;
-	restart_switch(sim, SIM_DEFECT_DATA);
+	restart_switch(sim, SIM_DEFECT_DATA, 0);
 }
 
 static void restart_switch_without_links(void *context, struct sim *sim)
 {
 	(void)context;
-	restart_switch(sim, SIM_DEFECT_DATA | SIM_DEFECT_LINK);
+	restart_switch(sim, SIM_DEFECT_DATA | SIM_DEFECT_LINK,
+		       sim_below(sim, 2) ? SIM_DEFECT_DATA : 0);
+}
+
+static void restart_switch_of_bus(void *context, struct sim *sim)
+{
+	(void)context;
+	restart_switch(sim, SIM_DEFECT_BUS, 0);
 }
 
 static void a_switch_that_comes_back_costs_no_copy(void)
@@ -299,6 +315,7 @@ static void a_switch_that_comes_back_costs_no_copy(void)
 		run(seed, 3, &(struct sim_layout){ .witnesses = 1u << 2 },
 		    restart_switch_with_links);
 		run(seed, 3, &layout, restart_switch_without_links);
+		run(seed, 3, NULL, restart_switch_of_bus);
 	}
 }
 
@@ -336,6 +353,51 @@ static void an_old_owner_that_has_all_is_not_told_to_accept_a_loss(void)
 	run(1, 2, NULL, cut_off_the_target);
 }
 
+static void go_deaf_on_slow_links(void *context, struct sim *sim)
+{
+	(void)context;
+	begin(sim);
+	for (uint32_t i = 0; i < sim->node_count; i++)
+		sim->servers[i].queue_us = 350000;
+	sim_run_for(sim, 2 * SECOND_US, NULL);
+	sim->servers[0].defects = SIM_DEFECT_DATA_IN;
+	CU_ASSERT(sim_run_for(sim, 8 * SECOND_US, is_taken_over));
+	die(sim);
+}
+
+static void polls_are_won_on_slow_links(void)
+{
+	run(1, 3, NULL, go_deaf_on_slow_links);
+}
+
+/* The move's target is a backup, and the other backup falls silent for the owner alone. */
+static void move_beside_a_silent_backup(void *context, struct sim *sim)
+{
+	const struct partition_entry *entry;
+	uint32_t backups[2], count = 0, spare = 0;
+
+	(void)context;
+	begin(sim);
+	for (uint32_t i = 1; i < sim->node_count; i++) {
+		if (sim_is_backup(sim->servers[i].node, 0))
+			backups[count++ % 2] = i;
+		else
+			spare = i;
+	}
+	CU_ASSERT_EQUAL_FATAL(count, 2);
+	sim_link_of(sim, 0, backups[1])->is_data_cut = true;
+	CU_ASSERT(sim_order(sim, backups[0], 0));
+	sim_run_for(sim, 4 * SECOND_US, NULL);
+	entry = &gossip_vote_of(sim->servers[spare].node->gossip, 0)->accepted;
+	CU_ASSERT_EQUAL(entry->owner.id, sim_node_id(backups[0]));
+	sim_repair(sim);
+}
+
+static void a_move_keeps_no_silent_backup_from_being_replaced(void)
+{
+	run_with_copies(1, 4, 3, NULL, move_beside_a_silent_backup);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -349,6 +411,8 @@ int main(void)
 		UNIT_TEST(a_new_owner_that_never_serves_is_replaced_in_time),
 		UNIT_TEST(a_switch_that_comes_back_costs_no_copy),
 		UNIT_TEST(an_old_owner_that_has_all_is_not_told_to_accept_a_loss),
+		UNIT_TEST(polls_are_won_on_slow_links),
+		UNIT_TEST(a_move_keeps_no_silent_backup_from_being_replaced),
 		{ 0 },
 	};
 

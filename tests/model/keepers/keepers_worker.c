@@ -6,7 +6,7 @@
 #include "tests/model/keepers/keepers.h"
 
 /* PINGs are judged as in peer_link.c. */
-#define UNSURE_MS (PEER_LINK_URGENT_MISSED_MAX / 4 * PEER_LINK_URGENT_ASK_MS)
+#define UNSURE_MS (PEER_LINK_URGENT_MISSED_MAX / 2 * PEER_LINK_URGENT_ASK_MS)
 #define SILENT_MS (PEER_LINK_URGENT_MISSED_MAX * PEER_LINK_URGENT_ASK_MS)
 
 static struct host *host_of(const void *handle)
