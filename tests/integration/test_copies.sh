@@ -108,6 +108,29 @@ test_a_node_that_receives_nothing_takes_no_data_with_it() {
 	check_items a 20
 }
 
+owns_no_odd_partition() {
+	ctl a partitions | awk -v node="$1" '$1 % 2 == 1 && $2 == node { found = 1 } END { exit found }'
+}
+
+# Its other worker keeps sending to the same workers of the backups.
+test_a_deaf_worker_loses_its_partitions() {
+	local hub=(in_net hub tc)
+	cluster_net_create a b c
+	cluster_found a "${COPIES[@]}" --set data.workers=1
+	cluster_launch b "${COPIES[@]}" --set data.workers=1
+	cluster_launch c "${COPIES[@]}" --set data.workers=2
+	wait_until 40 are_well a b c
+	! owns_no_odd_partition c || fail "the second worker of c has nothing to lose"
+	fill a 20
+	"${hub[@]}" qdisc add dev data-c root handle 1: htb
+	"${hub[@]}" class add dev data-c parent 1: classid 1:1 htb rate 1mbit
+	"${hub[@]}" qdisc add dev data-c parent 1:1 pfifo limit 0
+	"${hub[@]}" filter add dev data-c parent 1: protocol ip u32 match ip dport 7701 0xffff flowid 1:1
+	wait_until 20 eval 'owns_no_odd_partition c && has_copies a 2'
+	node_kill c
+	check_items a 20
+}
+
 test_one_of_two_nodes_keeps_all_until_the_operator_decides() {
 	cluster_net_create a b
 	cluster_found a "${COPIES[@]}"
