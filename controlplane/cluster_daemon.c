@@ -13,6 +13,7 @@
 #include "controlplane/cluster/cluster_seeds.h"
 #include "controlplane/copies/end_watch.h"
 #include "controlplane/host/neighbours.h"
+#include "controlplane/process/control_loop.h"
 
 static_assert(GOSSIP_PACKET_SIZE_MAX == BUS_PLAIN_SIZE_MAX, "gossip fills a datagram of the bus");
 
@@ -46,7 +47,11 @@ static void set_timer(struct cluster_daemon *daemon)
 	if (wait_ms > CLUSTER_TICK_MS)
 		wait_ms = CLUSTER_TICK_MS;
 	time = (struct timeval){ 0, (suseconds_t)wait_ms * 1000 };
-	event_add(daemon->timer, &time);
+	/* a node by itself has nothing to do in its ticks */
+	if (!daemon->bus && wait_ms > 0 && cluster_phase(daemon->cluster) == CLUSTER_MEMBER)
+		control_loop_set_to_beat(daemon->timer, 0);
+	else
+		event_add(daemon->timer, &time);
 }
 
 /* A node that may found a cluster, and was told of no member, asks its neighbours first whether there is one. Members that answer are joined. */

@@ -10,12 +10,14 @@
 #include <stdlib.h>
 
 #include "controlplane/migration/give_way.h"
+#include "controlplane/process/control_loop.h"
 #include "controlplane/sync/sync_links.h"
 #include "controlplane/sync/sync_sizes.h"
 #include "dataplane/core/core_clock.h"
 
 static_assert(OPTION_MIGRATION_JOBS_MAX <= MIGRATION_JOBS_MAX, "as many as an operator asks for");
 static_assert(OPTION_MIGRATION_THREADS_MAX <= COURIER_COUNT_MAX, "likewise");
+static_assert(CONTROL_LOOP_BEAT_MS <= MIGRATOR_TICK_MS, "the next beat is soon enough");
 
 /* Between two looks at the channels. */
 #define LINKS_TICK_MS 100u
@@ -80,7 +82,10 @@ static void set_timer(struct migrator_daemon *daemon)
 	if (daemon->is_running || is_timer_set(daemon, wait_us))
 		return;
 	time = (struct timeval){ 0, (suseconds_t)wait_us };
-	event_add(daemon->timer, &time);
+	if (wait_us < MIGRATOR_TICK_MS * 1000)
+		event_add(daemon->timer, &time);
+	else
+		control_loop_set_to_beat(daemon->timer, 0);
 }
 
 static void tick(struct migrator_daemon *daemon)

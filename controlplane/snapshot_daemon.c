@@ -2,6 +2,7 @@
 /* The steps that the control thread waits for. */
 #include "controlplane/snapshot_daemon.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -27,8 +28,9 @@ struct snapshot_daemon {
 	struct snapshot_restore *restore;
 	struct snapshot_keeper *keeper;
 	struct cluster *cluster;
-	uint64_t asked_ms; /* for more time, */
-	uint64_t progress; /* at so many items or bytes */
+	struct event *timer; /* of a node by itself, between the beats */
+	uint64_t asked_ms;   /* for more time, */
+	uint64_t progress;   /* at so many items or bytes */
 };
 
 static uint64_t now_of(const struct snapshot_daemon *daemon)
@@ -112,6 +114,8 @@ void snapshot_daemon_destroy(struct snapshot_daemon *daemon)
 {
 	if (!daemon)
 		return;
+	if (daemon->timer)
+		event_free(daemon->timer);
 	snapshot_restore_destroy(daemon->restore);
 	snapshot_found_close(&daemon->found);
 	snapshot_file_close(daemon->file);
@@ -190,6 +194,27 @@ static void tick(void *context)
 		return;
 	snapshot_keeper_tick(daemon->keeper);
 	tell_health(daemon);
+	if (daemon->timer && snapshot_keeper_is_working(daemon->keeper))
+		event_add(daemon->timer, &(struct timeval){ 0, SNAPSHOT_KEEPER_TICK_MS * 1000 });
+}
+
+static void on_timer(evutil_socket_t fd, short events, void *context)
+{
+	(void)fd;
+	(void)events;
+	tick(context);
+}
+
+/* The partitions of a node by itself stay, so only its saves need every tick. */
+static int start_ticks(struct snapshot_daemon *daemon)
+{
+	struct control_loop *loop = daemon->options.loop;
+
+	if (cluster_config_of(daemon->cluster)->has_bus)
+		return control_loop_every(loop, SNAPSHOT_KEEPER_TICK_MS, tick, daemon);
+	daemon->timer = evtimer_new(control_loop_base(loop), on_timer, daemon);
+	return daemon->timer ? control_loop_every(loop, CONTROL_LOOP_BEAT_MS, tick, daemon)
+			     : -ENOMEM;
 }
 
 static int start_keeper(struct snapshot_daemon *daemon, struct dataplane *dataplane,
@@ -221,9 +246,7 @@ static int start_keeper(struct snapshot_daemon *daemon, struct dataplane *datapl
 		tick(daemon);
 		pause_shortly();
 	}
-	return control_loop_every(daemon->options.loop, SNAPSHOT_KEEPER_TICK_MS, tick, daemon) == 0
-		       ? 0
-		       : -1;
+	return start_ticks(daemon) == 0 ? 0 : -1;
 }
 
 int snapshot_daemon_start(struct snapshot_daemon *daemon, struct dataplane *dataplane,

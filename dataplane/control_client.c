@@ -12,6 +12,7 @@
 #include "dataplane/dataplane_state.h"
 #include "dataplane/core/core_mailbox.h"
 #include "dataplane/worker/core_transfer.h"
+#include "dataplane/core/core_outbox.h"
 #include "dataplane/core/request_local.h"
 
 /* Large values whose parts are under way, while the others wait; and those parts, of all and of one. */
@@ -73,8 +74,7 @@ static void post(void *context, struct rte_mbuf *mbuf, uint32_t worker)
 {
 	const struct control_client *client = context;
 
-	if (mailbox_send(client->shared->mailboxes, worker, worker, &mbuf, 1) == 0)
-		rte_pktmbuf_free(mbuf); /* lost, as on any way */
+	core_post(client->shared, mbuf, worker);
 }
 
 /* As core_question_done. As long as a member does not know client flags, no item has any: such a GET is asked again without. The next poll

@@ -223,6 +223,7 @@ static void fill_shared(struct dataplane *dp, struct core_shared *shared)
 	shared->polls_kernel = o->port.kind == PORT_SOCKET || o->port.kind == PORT_TAP;
 	shared->idle_adaptive = o->idle == IDLE_ADAPTIVE;
 	shared->idle_yields = o->idle == IDLE_YIELD;
+	shared->has_guest_cores = o->guest_core_count > 0;
 	shared->skips_samples = o->skips_samples;
 	shared->port = dp->port;
 	shared->pool = dp->port->pool;
@@ -339,6 +340,25 @@ static int create_workers(const struct building *b)
 	return result;
 }
 
+/* Of the threads that may sleep. */
+static int open_bells(const struct building *b)
+{
+	struct dataplane *dp = b->dataplane;
+	bool is_adaptive = dp->shared->idle_adaptive;
+	int result = is_adaptive ? bell_open(&dp->shared->housekeeper) : 0;
+
+	for (uint32_t i = 0; i < dataplane_core_count(dp) && result == 0; i++) {
+		if (is_adaptive || !core_is_worker(dp->workers[i].core))
+			result = bell_open(&dp->workers[i].core->bell);
+	}
+	if (result < 0)
+		return failure_set(b->failure, result,
+				   "cannot open a file to wake a thread (%s): raise the limit of "
+				   "open files (ulimit -n)",
+				   strerror(-result));
+	return 0;
+}
+
 /* ---- sizes ---- */
 
 uint64_t dataplane_bytes_max(const struct dataplane_options *o)
@@ -366,6 +386,7 @@ int dataplane_create(struct dataplane **dataplane, const struct dataplane_option
 		{ "open the port", open_port },
 		{ "create what workers share", create_shared },
 		{ "create the workers", create_workers },
+		{ "prepare the threads' sleep", open_bells },
 	};
 	const struct failure failure = { error, error_size };
 	struct building b = { rte_zmalloc(NULL, sizeof(*b.dataplane), RTE_CACHE_LINE_SIZE),
@@ -413,6 +434,7 @@ void dataplane_destroy(struct dataplane *dp)
 		destroy_worker(&dp->workers[i]);
 	reclaim_destroy(dp->old_routes);
 	if (dp->shared) {
+		bell_close(&dp->shared->housekeeper);
 		mailbox_grid_destroy(dp->shared->mailboxes);
 		route_table_destroy(dp->shared->route);
 		rte_free(dp->shared);
@@ -449,6 +471,19 @@ static void *run_guest_core(void *context)
 	return NULL;
 }
 
+/* When slabs run out, each worker has to give back what it can spare, also one without requests. */
+static void watch_slabs(struct dataplane *dp)
+{
+	uint32_t before = dp->slabs_free;
+
+	dp->slabs_free = item_memory_slabs_free(dp->memory);
+	if (dp->options.worker_count == 1 || dp->slabs_free >= before ||
+	    dp->slabs_free > item_memory_slab_count(dp->memory) / SHARD_SLABS_LOW_SHARE)
+		return;
+	for (uint32_t i = 0; i < dp->options.worker_count; i++)
+		bell_ring(&dp->workers[i].core->bell);
+}
+
 /* What takes long is done here, so that no worker waits for it. */
 static bool keep_house(void *context)
 {
@@ -456,20 +491,29 @@ static bool keep_house(void *context)
 	bool worked = item_memory_housekeeping(dp->memory);
 
 	for (uint32_t i = 0; i < dp->options.worker_count; i++) {
-		worked |= shard_housekeeping(dp->workers[i].shard);
-		worked |= copy_core_housekeeping(dp->workers[i].core);
+		struct worker *worker = &dp->workers[i];
+		bool has_made = shard_housekeeping(worker->shard);
+
+		has_made |= copy_core_housekeeping(worker->core);
+		if (has_made)
+			bell_ring(&worker->core->bell);
+		worked |= has_made;
 	}
+	watch_slabs(dp);
 	return worked;
 }
 
 static void give_command(struct dataplane *dp, enum core_command command)
 {
 	__atomic_store_n(&dp->shared->command, (uint32_t)command, __ATOMIC_RELEASE);
+	dataplane_wake(dp);
 }
 
 int dataplane_start(struct dataplane *dp)
 {
-	const struct grace_thread_options options = { .housekeeping = keep_house, .context = dp };
+	const struct grace_thread_options options = { .housekeeping = keep_house,
+						      .context = dp,
+						      .bell = &dp->shared->housekeeper };
 	int result = grace_thread_start(&dp->grace_thread, dp->period, &options);
 
 	give_command(dp, CORE_RUN);
@@ -587,6 +631,7 @@ void dataplane_worker_status(const struct dataplane *dp, uint32_t worker,
 
 	status->heartbeats = core_counter_read(&w->core->counters, COUNT_HEARTBEATS);
 	status->busy_turns = core_counter_read(&w->core->counters, COUNT_BUSY_TURNS);
+	status->rests = __atomic_load_n(&w->core->rests, __ATOMIC_RELAXED);
 	status->sessions = session_count(w->sessions);
 	shard_stats(w->shard, &status->shard);
 }

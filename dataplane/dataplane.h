@@ -20,7 +20,7 @@
 
 enum idle_mode {
 	IDLE_SPIN,     /* polls always; owns its core */
-	IDLE_ADAPTIVE, /* after a while without packets sleeps shortly, offline for RCU */
+	IDLE_ADAPTIVE, /* sleeps when it has nothing to do: see core_idle.h */
 	IDLE_YIELD, /* polls always, and offers its CPU to other threads when there is no packet */
 };
 
@@ -155,6 +155,7 @@ void dataplane_reader_unregister(struct reader *reader);
 
 /* What one worker did; a copy of naturally atomic counters, any thread. */
 struct worker_status {
+	uint64_t rests;       /* long sleeps, each in the place of many turns without a packet */
 	uint64_t heartbeats;  /* loop turns; a worker whose number stands still is stalled */
 	uint64_t busy_turns;  /* turns that found a packet */
 	uint64_t sessions;    /* open now */

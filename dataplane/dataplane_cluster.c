@@ -32,6 +32,8 @@ static void publish(struct dataplane *dp, struct route_table *table)
 	table->serial = ++dp->route_serial;
 	reclaim_retire(dp->old_routes, route_publish(&dp->shared->route, table), 0);
 	reclaim_poll(dp->old_routes, OLD_ROUTES_FREED);
+	bell_ring(&dp->shared->housekeeper);
+	dataplane_wake(dp);
 }
 
 int dataplane_set_routes(struct dataplane *dp, struct route_table *table)
@@ -80,7 +82,7 @@ uint64_t dataplane_barrier(const struct dataplane *dp)
 
 bool dataplane_barrier_passed(const struct dataplane *dp, uint64_t barrier)
 {
-	__atomic_thread_fence(__ATOMIC_SEQ_CST); /* for cores that sleep: see core_idle.c */
+	__atomic_thread_fence(__ATOMIC_SEQ_CST); /* for cores that sleep: see core_sleep.c */
 	for (uint32_t i = 0; i < dataplane_core_count(dp); i++) {
 		const struct worker *worker = &dp->workers[i];
 
@@ -106,6 +108,7 @@ int dataplane_submit(struct dataplane *dp, struct partition_command *command)
 	command->stuck_since_ms = 0;
 	if (rte_ring_sp_enqueue(core->commands, command) != 0)
 		return -EAGAIN;
+	bell_ring(&core->bell);
 	dp->drops[command->partition] += command->kind == PARTITION_DROP;
 	return 0;
 }

@@ -79,6 +79,7 @@ int dataplane_keep_copies(struct dataplane *dp, const struct copy_settings *sett
 	for (uint32_t i = 0; i < dp->options.worker_count && result == 0; i++)
 		result = copy_core_prepare(dp->workers[i].core, settings, has_backups);
 	dp->keeps_copies |= has_backups && result == 0;
+	dataplane_wake(dp);
 	return result;
 }
 

@@ -7,6 +7,7 @@
 #include "dataplane/dataplane_state.h"
 #include "dataplane/net/packet_build.h"
 #include "dataplane/core/core_mailbox.h"
+#include "dataplane/core/core_outbox.h"
 
 /* PINGs sent at once: with more nodes than that each has its turn less often. */
 #define PINGS_MAX 64u
@@ -22,8 +23,7 @@ static void transmit(const struct dataplane *dp, struct rte_mbuf *mbuf, size_t f
 	mbuf->pkt_len = (uint32_t)frame_size;
 	mail->kind = MAIL_TRANSMIT;
 	mail->queue = 0;
-	if (mailbox_send(dp->shared->mailboxes, WORKER, WORKER, &mbuf, 1) != 1)
-		rte_pktmbuf_free(mbuf);
+	core_post(dp->shared, mbuf, WORKER);
 }
 
 static void ask_for_station(const struct dataplane *dp, uint32_t ipv4)
@@ -84,6 +84,7 @@ static bool ask_node(const struct dataplane *dp, uint16_t node, bool is_urgent, 
 			   now_ms))
 		return false;
 	peer->link->beats = beats;
+	bell_ring(&dp->workers[WORKER].core->bell); /* for another heartbeat, also without mail */
 	is_known = neighbor_find(peer->neighbor, dp->shared->clock_epoch_ns / 1000000u + now_ms,
 				 mac, &ask);
 	if (ask)
@@ -164,6 +165,7 @@ void dataplane_send_probes(const struct dataplane *dp)
 
 	if (!choose_station(dp, dp->probe.target, &station))
 		return;
+	dataplane_wake(dp); /* a probe counts as lost only if its worker has looked for it */
 	ping.to = station.port;
 	for (uint16_t port = 0; port < dp->probe.ports; port++) {
 		ping.from = port;

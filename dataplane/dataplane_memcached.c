@@ -27,8 +27,6 @@ static int make_fronts(struct memcached_node *node, const struct dataplane_optio
 	if (options->buffer_bytes_max)
 		held = RTE_MIN(held, options->buffer_bytes_max);
 	node->limits.held_size_max = held / (end - first);
-	for (uint32_t i = 0; i < first && status == 0 && options->idle == IDLE_ADAPTIVE; i++)
-		status = core_bell_open(&node->bells[i], cores[i]);
 	for (uint32_t i = first; i < end && status == 0; i++)
 		status = memcached_front_create(node, cores[i]);
 	return status;
@@ -38,7 +36,7 @@ uint32_t dataplane_memcached_descriptors(uint32_t worker_count, uint32_t guest_c
 {
 	if (guest_core_count == 0)
 		return MEMCACHED_FRONT_DESCRIPTORS * worker_count;
-	return MEMCACHED_FRONT_DESCRIPTORS * guest_core_count + worker_count; /* their bells */
+	return (MEMCACHED_FRONT_DESCRIPTORS + 1) * guest_core_count; /* with their bells */
 }
 
 /* As much as waits for slow clients may be in large values, and one value more. */
@@ -83,8 +81,6 @@ void dataplane_memcached_destroy(struct memcached_node *node)
 		return;
 	for (uint32_t i = 0; i < node->front_count; i++)
 		memcached_front_destroy(node->fronts[i]);
-	for (uint32_t i = 0; i < WORKER_COUNT_MAX; i++)
-		core_bell_close(&node->bells[i]);
 	free(node);
 }
 

@@ -8,7 +8,7 @@
 #include "dataplane/net/packet_build.h"
 #include "dataplane/net/port_link.h"
 #include "dataplane/net/port_restart.h"
-#include "dataplane/core/core_mailbox.h"
+#include "dataplane/core/core_outbox.h"
 
 void dataplane_link(const struct dataplane *dp, struct dataplane_link *link)
 {
@@ -16,7 +16,6 @@ void dataplane_link(const struct dataplane *dp, struct dataplane_link *link)
 	link->rival_heard_ms = neighbor_heard(&dp->shared->rival, link->rival_mac);
 }
 
-/* Each worker takes mail of the control thread in the place of its own. */
 void dataplane_send_arp_by(const struct dataplane *dp, enum dataplane_arp what, uint32_t worker)
 {
 	const struct packet_local *local = &dp->shared->local;
@@ -32,8 +31,7 @@ void dataplane_send_arp_by(const struct dataplane *dp, enum dataplane_arp what, 
 	mbuf->data_len = (uint16_t)size;
 	mbuf->pkt_len = (uint32_t)size;
 	*core_mail(mbuf) = (struct core_mail){ .kind = MAIL_TRANSMIT };
-	if (mailbox_send(dp->shared->mailboxes, worker, worker, &mbuf, 1) == 0)
-		rte_pktmbuf_free(mbuf);
+	core_post(dp->shared, mbuf, worker);
 }
 
 void dataplane_send_arp(struct dataplane *dp, enum dataplane_arp what)

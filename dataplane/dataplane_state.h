@@ -48,9 +48,17 @@ struct dataplane {
 	bool keeps_copies;
 	uint8_t access[PARTITION_COUNT_MAX]; /* enum partition_access, of partitions on the move */
 	uint32_t drops[PARTITION_COUNT_MAX]; /* see dataplane_drops() */
+	uint32_t slabs_free;                 /* as the housekeeper last saw them */
 	struct reader_registry *readers;
 	struct worker workers[WORKER_COUNT_MAX];
 };
+
+/* Makes each core take another turn. */
+static inline void dataplane_wake(const struct dataplane *dataplane)
+{
+	for (uint32_t i = 0; i < WORKER_COUNT_MAX && dataplane->workers[i].core; i++)
+		bell_ring(&dataplane->workers[i].core->bell);
+}
 
 /* Sends an ARP packet by the queue of 'worker', which has one. */
 void dataplane_send_arp_by(const struct dataplane *dataplane, enum dataplane_arp what,

@@ -7,7 +7,7 @@ data:
   address: 10.77.0.2/24 # of the node; this host's kernel is 10.77.0.1 on the same network
   udp_port: 7700 # worker 0; worker 1 listens on 7701, ...
   workers: 1
-  idle: auto # spin: a CPU for each worker; adaptive: share them
+  idle: auto # spin: workers never sleep; adaptive: they do without requests
   port:
     kind: tap # af_packet, af_xdp, memif, pci
     device: godwit0

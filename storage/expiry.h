@@ -5,6 +5,7 @@
 #ifndef STORAGE_EXPIRY_H
 #define STORAGE_EXPIRY_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "storage/slot_walk.h"
@@ -29,6 +30,12 @@ struct expiry {
  */
 uint32_t expiry_sweep(struct expiry *expiry, uint64_t now_ms, uint64_t slot_count,
 		      uint32_t slot_max, struct item **items, uint32_t *item_count);
+
+/* Whether slots were due at the last sweep that it did not pass. */
+static inline bool expiry_is_behind(const struct expiry *expiry)
+{
+	return expiry->slots_due >= EXPIRY_ROUND_MS;
+}
 
 /* Memory is short: makes one whole round due at once. */
 void expiry_hurry(struct expiry *expiry, uint64_t slot_count);

@@ -3,12 +3,18 @@
 #include "storage/grace_thread.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <pthread.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <time.h>
 #include <urcu-qsbr.h>
 
 #include "storage/thread_start.h"
+
+/* Turns before a rest: so cores that are busy never find it asleep. */
+#define QUIET_TURNS 10u
+#define REST_MS_MAX 2000
 
 struct grace_thread {
 	struct grace_period *period;
@@ -42,18 +48,36 @@ static void sleep_us(uint32_t us)
 	clock_nanosleep(CLOCK_MONOTONIC, 0, &pause, NULL);
 }
 
+static void rest(struct bell *bell)
+{
+	struct pollfd watched = { .fd = bell->fd, .events = POLLIN };
+
+	if (bell_begin_sleep(bell) && poll(&watched, 1, REST_MS_MAX) > 0)
+		bell_read(bell);
+}
+
+/* The bell is reset before 'must_stop' is read, as before any look for work. */
 static void *grace_main(void *argument)
 {
 	struct grace_thread *thread = argument;
 	const struct grace_thread_options *options = &thread->options;
+	bool may_rest = options->bell && options->bell->is_open;
+	uint32_t quiet_turns = 0;
 
 	while (!__atomic_load_n(&thread->must_stop, __ATOMIC_ACQUIRE)) {
 		bool has_worked = options->housekeeping && options->housekeeping(options->context);
 
 		if (is_wanted(thread->period))
 			wait_for_readers(thread->period);
-		if (!has_worked)
+		if (has_worked)
+			quiet_turns = 0;
+		else if (quiet_turns == QUIET_TURNS)
+			rest(options->bell);
+		else
 			sleep_us(options->sleep_us);
+		if (may_rest)
+			quiet_turns =
+				bell_reset(options->bell) ? 0 : MIN(quiet_turns + 1, QUIET_TURNS);
 	}
 	return NULL;
 }
@@ -86,6 +110,8 @@ void grace_thread_stop(struct grace_thread *thread)
 	if (!thread)
 		return;
 	__atomic_store_n(&thread->must_stop, true, __ATOMIC_RELEASE);
+	if (thread->options.bell)
+		bell_ring(thread->options.bell);
 	pthread_join(thread->pthread, NULL);
 	free(thread);
 }

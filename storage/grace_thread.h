@@ -6,10 +6,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "storage/bell.h"
 #include "storage/reclaim.h"
 
 /* Each turn: the housekeeping callback, then one grace period if somebody wants one, then a sleep.
- * No core ever wakes it up: cores raise period->wanted, which it reads.
+ * Cores raise period->wanted, which it reads. With an open bell it rests after some turns without work or a ring, until the next ring.
  *
  * It is not an RCU reader itself. A reader that stops passing quiescent states blocks it, and with
  * it housekeeping and the freeing of memory, until that reader goes on. The control thread reports
@@ -25,6 +26,8 @@ struct grace_thread_options {
 	void *context;
 	/* Between turns: bounds the rate of grace periods. 0 = GRACE_SLEEP_US_DEFAULT. */
 	uint32_t sleep_us;
+	/* Rung by all who raise period->wanted or make work for the callback; may be NULL. Outlives the thread. */
+	struct bell *bell;
 };
 
 #define GRACE_SLEEP_US_DEFAULT 1000u

@@ -521,6 +521,11 @@ bool index_is_cramped(const struct index *index)
 	       __atomic_load_n(&index->build_pause, __ATOMIC_RELAXED) != 0;
 }
 
+bool index_retries_build(const struct index *index)
+{
+	return __atomic_load_n(&index->build_pause, __ATOMIC_RELAXED) > 1;
+}
+
 bool index_awaits_reclaim(const struct index *index)
 {
 	const struct index_table *table = index->current->table;

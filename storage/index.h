@@ -123,6 +123,9 @@ void index_grow_when_due(struct index *index);
 /* Whether entries should go before more come: the table is nearly full, and a larger one could not be built (owner). */
 bool index_is_cramped(const struct index *index);
 
+/* Whether a table could not be built several times: the housekeeper counts its calls until the next attempt. */
+bool index_retries_build(const struct index *index);
+
 /* Whether inserts may soon be refused unless what the index has retired is freed: positions of a table that cannot grow, or the view
  * before a growth (owner).
  */

@@ -120,6 +120,11 @@ void large_reads_give_way(struct shard *shard)
 	}
 }
 
+uint64_t large_reads_due_ms(const struct shard *shard)
+{
+	return shard->reads->used == 0 ? UINT64_MAX : shard->reads->sweep_at_ms;
+}
+
 void large_reads_background(struct shard *shard)
 {
 	struct large_reads *reads = shard->reads;

@@ -78,5 +78,7 @@ uint64_t large_reads_bytes(const struct large_reads *reads);
 
 /* Forgets what is due; to be called in each turn. */
 void large_reads_background(struct shard *shard);
+/* When that has something to do next; UINT64_MAX: never. */
+uint64_t large_reads_due_ms(const struct shard *shard);
 
 #endif

@@ -187,6 +187,13 @@ static void sweep(struct shard *shard, struct upload *upload)
 	}
 }
 
+uint64_t large_uploads_due_ms(const struct shard *shard)
+{
+	const struct large_uploads *uploads = shard->uploads;
+
+	return uploads->stats.open == 0 && uploads->left == 0 ? UINT64_MAX : uploads->sweep_at_ms;
+}
+
 void large_uploads_background(struct shard *shard)
 {
 	struct large_uploads *uploads = shard->uploads;

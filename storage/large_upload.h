@@ -86,6 +86,8 @@ void large_upload_end(struct shard *shard, const struct large_upload_name *name,
 
 /* Drops what nobody goes on with; to be called in each turn. */
 void large_uploads_background(struct shard *shard);
+/* When that has something to do next; UINT64_MAX: never. */
+uint64_t large_uploads_due_ms(const struct shard *shard);
 
 /* Any thread. */
 void large_uploads_stats(const struct large_uploads *uploads, struct large_upload_stats *stats);

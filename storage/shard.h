@@ -216,6 +216,9 @@ void shard_check_import(struct shard *shard, struct partition *partition);
  */
 bool shard_drop_slice(struct shard *shard, struct partition *partition, uint32_t slot_max);
 
+/* Shards evict and free in a hurry once no more than this share of the node's slabs is free. */
+#define SHARD_SLABS_LOW_SHARE 8u
+
 /* One bounded slice of background work: growth, expiry, freeing, compaction (owner; once per loop
  * turn). 'work_max' bounds the slots and entries touched. Returns how many were.
  */

@@ -110,7 +110,8 @@ static uint32_t sweep_expired(struct shard *shard, uint32_t work_max)
 
 static bool memory_runs_out(const struct shard *shard)
 {
-	return item_memory_slabs_free(shard->memory) <= item_memory_slab_count(shard->memory) / 8;
+	return item_memory_slabs_free(shard->memory) <=
+	       item_memory_slab_count(shard->memory) / SHARD_SLABS_LOW_SHARE;
 }
 
 /* Evicts ahead of demand, when the node has few slabs to spare. */

@@ -14,6 +14,7 @@
 struct sample {
 	uint64_t at_ms;
 	uint64_t heartbeats[WORKER_COUNT_MAX];
+	uint64_t rests[WORKER_COUNT_MAX];
 	uint64_t busy_turns[WORKER_COUNT_MAX];
 	uint64_t entries[WORKER_COUNT_MAX]; /* of the index: items, and parts of large ones */
 	uint64_t counters[REPORT_COUNTER_MAX];
@@ -56,6 +57,7 @@ static void take(const struct node_watch *watch, struct sample *sample)
 
 		source->worker_status(source->dataplane, worker, &status);
 		sample->heartbeats[worker] = status.heartbeats;
+		sample->rests[worker] = status.rests;
 		sample->busy_turns[worker] = status.busy_turns;
 		sample->entries[worker] = status.shard.pool.items;
 	}
@@ -197,13 +199,17 @@ static void report_facts(const struct node_watch *watch, struct node_report *rep
 	watch->source.port_status(watch->source.dataplane, &report->port);
 }
 
+/* A worker that sleeps makes next to no turns without a packet. For its busy share a long sleep counts as so many. */
+#define TURNS_PER_REST 1000u
+
 static void report_workers(const struct node_watch *watch, struct node_report *report)
 {
 	report->state = "ready";
 	report->worker_count = watch->source.worker_count;
 	for (uint32_t i = 0; i < report->worker_count; i++) {
 		struct report_worker *worker = &report->workers[i];
-		uint64_t turns = watch->last.heartbeats[i] - watch->previous.heartbeats[i];
+		uint64_t turns = watch->last.heartbeats[i] - watch->previous.heartbeats[i] +
+				 (watch->last.rests[i] - watch->previous.rests[i]) * TURNS_PER_REST;
 		uint64_t busy = watch->last.busy_turns[i] - watch->previous.busy_turns[i];
 
 		watch->source.worker_status(watch->source.dataplane, i, &worker->status);

@@ -10,6 +10,7 @@
 #include "controlplane/host/placement.h"
 #include "dataplane/net/port.h"
 #include "dataplane/net/port_buffers.h"
+#include "dataplane/net/port_wake.h"
 #include "storage/item_memory.h"
 
 /* "1023," for each second CPU, and "64@1023," for each worker */
@@ -98,17 +99,22 @@ static uint64_t dpdk_heap_mib(const struct options *options)
 	return dpdk_bytes(options) / MIB;
 }
 
-static void plan_idle(struct planning *p)
+/* Whether data.idle is auto, and finds a CPU for each thread. */
+static bool has_cpus_to_spare(const struct planning *p)
 {
 	uint32_t threads =
 		p->options->data_workers + options_memcached_threads(p->options) + OTHER_THREADS;
 
-	/* the kernel wakes a worker that waits at a socket */
+	return p->options->data_idle == OPTION_IDLE_AUTO && p->options->port_kind != PORT_SOCKET &&
+	       host_cpu_time(p->host) >= threads;
+}
+
+static void plan_idle(struct planning *p)
+{
+	bool is_woken = port_wake_is_possible((enum port_kind)p->options->port_kind);
+
 	if (p->options->data_idle == OPTION_IDLE_AUTO)
-		p->plan->idle =
-			host_cpu_time(p->host) >= threads && p->options->port_kind != PORT_SOCKET
-				? IDLE_SPIN
-				: IDLE_ADAPTIVE;
+		p->plan->idle = has_cpus_to_spare(p) && !is_woken ? IDLE_SPIN : IDLE_ADAPTIVE;
 	else if (p->options->data_idle == OPTION_IDLE_YIELD)
 		p->plan->idle = IDLE_YIELD;
 	else
@@ -119,7 +125,7 @@ static void plan_idle(struct planning *p)
 /* Whether each worker has a CPU of its own; else all threads may run anywhere. */
 static bool is_pinned(const struct planning *p)
 {
-	return p->options->data_cores.count != 0 ||
+	return p->options->data_cores.count != 0 || has_cpus_to_spare(p) ||
 	       (p->plan->idle == IDLE_SPIN && p->host->cpu_count >= p->options->data_workers);
 }
 

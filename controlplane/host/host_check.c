@@ -20,8 +20,8 @@
 
 #define ERROR_SIZE 512u
 /* Descriptors of a node with a tap, a snapshot and a few connections, and those of each worker. */
-#define FILES_OF_NODE 26u
-#define FILES_OF_WORKER 5u
+#define FILES_OF_NODE 27u
+#define FILES_OF_WORKER 6u
 
 static const char *ipv4_text(uint32_t ipv4, char text[INET_ADDRSTRLEN])
 {

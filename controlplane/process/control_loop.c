@@ -7,12 +7,15 @@
 #include <signal.h>
 #include <stdbool.h>
 #include <stdlib.h>
+#include <time.h>
 #include <unistd.h>
 
 struct timer {
 	struct event *event;
 	void (*run)(void *context);
 	void *context;
+	uint64_t interval_us;
+	uint64_t at_us;
 };
 
 struct control_loop {
@@ -33,12 +36,51 @@ static void on_signal(evutil_socket_t signal, short events, void *context)
 	event_base_loopbreak(loop->base);
 }
 
+#define BEAT_US (CONTROL_LOOP_BEAT_MS * UINT64_C(1000))
+
+static uint64_t now_us(void)
+{
+	struct timespec now;
+
+	clock_gettime(CLOCK_MONOTONIC, &now);
+	return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
+}
+
+/* libevent counts from when it last read the clock. That is made later than this reading, so that no timer comes early. */
+static int set_to(struct event *timer, uint64_t at_us)
+{
+	uint64_t from_us = now_us();
+	uint64_t wait_us = at_us > from_us ? at_us - from_us : 0;
+	const struct timeval wait = { (time_t)(wait_us / 1000000),
+				      (suseconds_t)(wait_us % 1000000) };
+
+	event_base_update_cache_time(event_get_base(timer));
+	return event_add(timer, &wait) == 0 ? 0 : -ENOMEM;
+}
+
+int control_loop_set_to_beat(struct event *timer, uint32_t after_ms)
+{
+	return set_to(timer, ((now_us() + after_ms * UINT64_C(1000)) / BEAT_US + 1) * BEAT_US);
+}
+
+/* A whole interval from now, and then on to a beat, or to an even part of one. */
+static uint64_t first_time_us(uint64_t interval_us)
+{
+	uint64_t step_us = interval_us < BEAT_US ? interval_us : BEAT_US;
+
+	return ((now_us() + interval_us) / step_us + 1) * step_us;
+}
+
 static void on_timer(evutil_socket_t fd, short events, void *context)
 {
-	const struct timer *timer = context;
+	struct timer *timer = context;
 
 	(void)fd;
 	(void)events;
+	timer->at_us += timer->interval_us;
+	if (timer->at_us <= now_us()) /* what was missed is not made up for */
+		timer->at_us = first_time_us(timer->interval_us);
+	set_to(timer->event, timer->at_us);
 	timer->run(timer->context);
 }
 
@@ -119,17 +161,17 @@ struct event_base *control_loop_base(struct control_loop *loop)
 int control_loop_every(struct control_loop *loop, uint32_t interval_ms, void (*run)(void *context),
 		       void *context)
 {
-	const struct timeval interval = { interval_ms / 1000, (interval_ms % 1000) * 1000 };
+	uint64_t interval_us = interval_ms * UINT64_C(1000);
 	struct timer *timer = &loop->timers[loop->timer_count];
 
 	if (loop->timer_count == CONTROL_LOOP_TIMER_MAX)
 		return -ENOSPC;
-	*timer = (struct timer){ NULL, run, context };
-	timer->event = event_new(loop->base, -1, EV_PERSIST, on_timer, timer);
+	*timer = (struct timer){ NULL, run, context, interval_us, first_time_us(interval_us) };
+	timer->event = evtimer_new(loop->base, on_timer, timer);
 	if (!timer->event)
 		return -ENOMEM;
 	loop->timer_count++;
-	return event_add(timer->event, &interval) == 0 ? 0 : -ENOMEM;
+	return set_to(timer->event, timer->at_us);
 }
 
 int control_loop_run(struct control_loop *loop)

@@ -18,7 +18,15 @@ void control_loop_destroy(struct control_loop *loop);
 
 struct event_base *control_loop_base(struct control_loop *loop);
 
-/* Calls 'run' every 'interval_ms' while the loop runs. 0, -ENOMEM, or -ENOSPC after
+/* To wake up costs more than most timers do. So those that only look whether there is work meet at the beats: multiples of this by the
+ * monotonic clock.
+ */
+#define CONTROL_LOOP_BEAT_MS 100u
+
+/* Sets a timer to the first beat that is more than 'after_ms' away. 0 or -ENOMEM. */
+int control_loop_set_to_beat(struct event *timer, uint32_t after_ms);
+
+/* Calls 'run' every 'interval_ms' while the loop runs, in step with the beats. 0, -ENOMEM, or -ENOSPC after
  * CONTROL_LOOP_TIMER_MAX timers.
  */
 #define CONTROL_LOOP_TIMER_MAX 16u

@@ -552,6 +552,11 @@ void snapshot_keeper_tick(struct snapshot_keeper *keeper)
 		snapshot_restore_step(keeper->options.restore, is_noted);
 }
 
+bool snapshot_keeper_is_working(const struct snapshot_keeper *keeper)
+{
+	return keeper->save || keeper->note.job.is_running;
+}
+
 void snapshot_keeper_order(struct snapshot_keeper *keeper)
 {
 	bool is_needless = keeper->is_stopped && spares_file(keeper) && !has_writes(keeper);

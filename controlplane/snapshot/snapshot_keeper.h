@@ -56,6 +56,8 @@ void snapshot_keeper_destroy(struct snapshot_keeper *keeper);
 /* To be called every SNAPSHOT_KEEPER_TICK_MS, or more often. */
 #define SNAPSHOT_KEEPER_TICK_MS 20u
 void snapshot_keeper_tick(struct snapshot_keeper *keeper);
+/* Whether it writes a file. On a node without a bus fewer ticks do while it does not. */
+bool snapshot_keeper_is_working(const struct snapshot_keeper *keeper);
 
 /* Has all saved that was written up to now: a save that is under way is followed by another one. */
 void snapshot_keeper_order(struct snapshot_keeper *keeper);

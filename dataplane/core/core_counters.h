@@ -65,7 +65,7 @@
 	X(OP_COUNT, op_count, "COUNTs executed")                                                   \
 	X(OP_PREPEND, op_prepend, "PREPENDs executed")                                             \
 	X(OP_RECALL, op_recall, "RECALLs executed")                                                \
-	X(OP_META, op_meta, "METAs executed")                                                       \
+	X(OP_META, op_meta, "METAs executed")                                                      \
 	X(GET_MISSES, get_misses, "GETs and GET_AND_TOUCHes that found nothing")                   \
 	X(STATUS_OK, status_ok, "operations answered OK")                                          \
 	X(STATUS_NOT_FOUND, status_not_found, "operations answered NOT_FOUND")                     \
@@ -86,7 +86,7 @@
 	  "writes answered TOO_FEW_COPIES: fewer are in step than cluster.copies_min")             \
 	X(HEARTBEATS, heartbeats, "rounds of the polling loop")                                    \
 	X(BUSY_TURNS, busy_turns, "rounds that found a packet")                                    \
-	X(SLEEPS, sleeps, "short sleeps while no packets came")
+	X(SLEEPS, sleeps, "sleeps while no packets came")
 
 enum core_counter {
 #define CORE_COUNTER_ENUM(constant, name, help) COUNT_##constant,

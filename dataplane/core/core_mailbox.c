@@ -100,11 +100,6 @@ uint64_t mailbox_take_senders(struct mailbox_grid *grid, uint32_t to)
 	return __atomic_exchange_n(senders, 0, __ATOMIC_ACQUIRE);
 }
 
-bool mailbox_has_mail(const struct mailbox_grid *grid, uint32_t to)
-{
-	return __atomic_load_n(&grid->doorbells[to].senders, __ATOMIC_RELAXED) != 0;
-}
-
 uint32_t mailbox_receive(struct mailbox_grid *grid, uint32_t from, uint32_t to,
 			 struct rte_mbuf **mbufs, uint32_t count)
 {

@@ -31,9 +31,6 @@ bool mailbox_has_room(struct mailbox_grid *grid, uint32_t from, uint32_t to);
 /* The senders (a bit each) that sent since the last call; the receiver must then empty their rings. */
 uint64_t mailbox_take_senders(struct mailbox_grid *grid, uint32_t to);
 
-/* Whether mailbox_take_senders() would find any. */
-bool mailbox_has_mail(const struct mailbox_grid *grid, uint32_t to);
-
 /* Takes up to 'count' packets of one sender, in order. */
 uint32_t mailbox_receive(struct mailbox_grid *grid, uint32_t from, uint32_t to,
 			 struct rte_mbuf **mbufs, uint32_t count);

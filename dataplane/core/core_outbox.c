@@ -2,20 +2,6 @@
 /* Gathering and sending of mail. */
 #include "dataplane/core/core_outbox.h"
 
-#include <rte_branch_prediction.h>
-
-/* A core whose guest has clients is not to let them wait. It looks at its mail once more after it has said that it sleeps: see core_loop.c. */
-static void wake(const struct core *core, uint32_t to)
-{
-	struct core_guest *guest = &core->shared->cores[to]->guest;
-
-	if (likely(!guest->wake))
-		return;
-	__atomic_thread_fence(__ATOMIC_SEQ_CST);
-	if (__atomic_load_n(&guest->is_asleep, __ATOMIC_RELAXED))
-		guest->wake(guest->context);
-}
-
 static void send_outbox(struct core *core, uint32_t to)
 {
 	struct core_outbox *outbox = &core->outboxes[to];
@@ -27,7 +13,7 @@ static void send_outbox(struct core *core, uint32_t to)
 		rte_pktmbuf_free(outbox->mbufs[i]);
 	}
 	outbox->count = 0;
-	wake(core, to);
+	bell_ring(&core->shared->cores[to]->bell);
 }
 
 static void put_into_outbox(struct core *core, struct rte_mbuf *mbuf, uint32_t to)
@@ -64,6 +50,13 @@ void core_let_transmit(struct core *core, struct rte_mbuf *mbuf, uint32_t to)
 	core_mail(mbuf)->kind = MAIL_TRANSMIT;
 	core_count(&core->counters, COUNT_HANDED_TO_QUEUE);
 	put_into_outbox(core, mbuf, to);
+}
+
+void core_post(const struct core_shared *shared, struct rte_mbuf *mbuf, uint32_t worker)
+{
+	if (mailbox_send(shared->mailboxes, worker, worker, &mbuf, 1) == 0)
+		rte_pktmbuf_free(mbuf);
+	bell_ring(&shared->cores[worker]->bell);
 }
 
 void core_outbox_flush(struct core *core)

@@ -17,6 +17,9 @@ void core_hand_over(struct core *core, struct rte_mbuf *mbuf, const struct packe
 /* Puts a finished frame aside for a worker that has the queue for it. */
 void core_let_transmit(struct core *core, struct rte_mbuf *mbuf, uint32_t to);
 
+/* For the control thread, whose mail each worker takes in the place of its own. A packet that finds no room is lost, as on any way. */
+void core_post(const struct core_shared *shared, struct rte_mbuf *mbuf, uint32_t worker);
+
 /* Sends what was put aside; what finds a mailbox full is dropped. */
 void core_outbox_flush(struct core *core);
 

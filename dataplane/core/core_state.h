@@ -19,6 +19,7 @@
 #include "dataplane/core/replay_window.h"
 #include "dataplane/core/route_table.h"
 #include "dataplane/core/session.h"
+#include "storage/bell.h"
 #include "storage/reader.h"
 #include "storage/shard.h"
 
@@ -52,6 +53,7 @@ struct core_shared {
 	bool polls_kernel; /* each poll of the port is a system call */
 	bool idle_adaptive;
 	bool idle_yields;
+	bool has_guest_cores;
 	bool skips_samples; /* of keys */
 	struct port *port; /* NULL where a test moves the packets */
 	struct rte_mempool *pool;        /* of packets that a core sends unasked */
@@ -66,6 +68,7 @@ struct core_shared {
 	uint32_t command; /* enum core_command; naturally atomic, written by the control plane */
 	uint64_t serves_until_ms; /* by the cores' clocks; 0 = for ever. Likewise */
 	uint8_t backups[PARTITION_COUNT_MAX]; /* in step, of this node's partitions. Likewise */
+	struct bell housekeeper;              /* open where workers may sleep */
 };
 
 /* Why a packet is in a mailbox. */
@@ -171,10 +174,12 @@ struct core_outbox {
 struct core_guest {
 	uint32_t (*turn)(void *context); /* once each turn; returns how much there was to do */
 	void (*answer)(void *context, struct rte_mbuf *mbuf); /* to one of its requests; takes it, and dispatches nothing */
-	void (*wait)(void *context, uint32_t ns); /* sleeps in place of port_wait(), offline for RCU */
-	void (*wake)(void *context); /* ends that sleep; any thread */
+	/* When it needs a turn though no client asks, by the core's clock. 0: at once, without a nap before. */
+	uint64_t (*due_ms)(void *context);
+	/* Sleeps until a client asks, 'ns' at most, offline for RCU. With 0 it only notes who has. See core_sleep.h. */
+	void (*wait)(void *context, uint32_t ns);
+	int fd; /* readable when a client asks */
 	void *context;
-	uint32_t is_asleep; /* naturally atomic; who sends mail then wakes it */
 };
 
 /* Frames of one turn that wait for transmission: every frame received or taken from a mailbox makes at most one, and perhaps an ARP
@@ -182,8 +187,8 @@ struct core_guest {
  */
 #define CORE_TX_MAX (3u * PORT_BURST_MAX)
 
-/* Thread safety: everything belongs to one thread, but 'counters', 'command_seen', 'routes_seen' and 'parking.count', which are
- * naturally atomic, the other ends of 'commands' and 'local_answers', and the functions of 'shard' and 'sessions' that their headers allow to others.
+/* Thread safety: everything belongs to one thread, but 'counters', 'command_seen', 'routes_seen', 'rests' and 'parking.count', which are
+ * naturally atomic, 'bell', the other ends of 'commands' and 'local_answers', and the functions of 'shard' and 'sessions' that their headers allow to others.
  */
 struct core {
 	struct core_shared *shared;
@@ -223,6 +228,8 @@ struct core {
 	uint32_t command_seen;  /* enum core_command */
 	struct request_watch *watch;
 	struct core_counters counters;
+	uint64_t rests;   /* long sleeps: see core_idle.h */
+	struct bell bell; /* open if it may sleep */
 };
 
 /* Cores behind the workers exist for their guests alone. They have no partitions, queue or sessions: they read the workers' shards, and mail

@@ -5,19 +5,17 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/tcp.h>
-#include <poll.h>
 #include <rte_branch_prediction.h>
 #include <stddef.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
-#include <sys/eventfd.h>
 #include <sys/random.h>
 #include <sys/socket.h>
 #include <sys/timerfd.h>
 #include <unistd.h>
 
-#include "dataplane/worker/core_idle.h"
 #include "dataplane/worker/core_loop.h"
+#include "dataplane/worker/core_sleep.h"
 
 /* Events of one call, and connections that a turn serves. */
 #define EVENTS_MAX 64u
@@ -65,9 +63,9 @@ struct memcached_front {
 	struct memcached_node *node;
 	struct core *core;
 	int epoll;
-	int bell;
 	int alarm; /* a timer that ends sleeps */
 	bool is_alarm_set;
+	uint64_t alarm_ms; /* when it rings, rounded down */
 	bool has_served_since_alarm;
 	int spare; /* descriptor that is given up to refuse a connection when there is no other */
 	uint64_t held_size;
@@ -682,7 +680,7 @@ static bool has_to_fetch(const struct memcached_front *front)
 	if (front->connection_count == 0)
 		return front->core->now_ms >= front->looked_ms + LOOK_MS;
 	/* a core that has finished its work is about to sleep, and gets its events by that */
-	return !front->has_served || front->to_serve || !core_is_woken(front->core);
+	return !front->has_served || front->to_serve || !core_sleep_is_in_guest(front->core);
 }
 
 static void take_events(struct memcached_front *front)
@@ -756,39 +754,45 @@ static void answer(void *context, struct rte_mbuf *mbuf)
 	core_client_answer(front->host.client, mbuf);
 }
 
+static uint64_t due_ms(void *context)
+{
+	const struct memcached_front *front = context;
+	const struct connection *oldest = front->open.oldest;
+	uint32_t idle_ms = front->node->limits.idle_ms;
+
+	if (front->to_serve)
+		return 0;
+	if (core_client_open(front->host.client) > 0 || front->host.lacks_memory ||
+	    (oldest && front->turned_away_ms == front->core->now_ms))
+		return front->core->now_ms;
+	if (!oldest || idle_ms == 0)
+		return UINT64_MAX;
+	return RTE_MAX(oldest->active_ms + idle_ms, front->idle_looked_ms + IDLE_LOOK_MS);
+}
+
 /* A sleep with its own time-out programs the CPU's timer twice, which is slow in a virtual machine. One alarm serves many sleeps. */
 static void set_alarm(struct memcached_front *front, uint32_t ns)
 {
+	uint64_t alarm_ms = front->core->now_ms + ns / 1000000u;
 	const struct itimerspec time = {
-		.it_value.tv_nsec = front->has_served_since_alarm ? CORE_SLEEP_NS_MAX : ns,
+		.it_value.tv_nsec =
+			front->has_served_since_alarm ? RTE_MAX(ns, CORE_NAP_NS_MAX) : ns,
 	};
 
+	if (front->is_alarm_set && front->alarm_ms <= alarm_ms)
+		return;
 	front->is_alarm_set = timerfd_settime(front->alarm, 0, &time, NULL) == 0;
+	front->alarm_ms = alarm_ms;
 	front->has_served_since_alarm = false;
 }
 
 static void wait_for_events(void *context, uint32_t ns)
 {
 	struct memcached_front *front = context;
-	struct pollfd watched = { .fd = front->epoll, .events = POLLIN };
-	const struct timespec limit = { .tv_nsec = ns };
 
-	if (front->to_serve)
-		return;
-	/* the packets of a device wait for the end of the sleep, so it must be no longer than asked */
-	if (core_is_woken(front->core) && !front->is_alarm_set)
+	if (ns > 0)
 		set_alarm(front, ns);
-	if (front->is_alarm_set)
-		fetch_events(front, -1);
-	else if (ppoll(&watched, 1, &limit, NULL) > 0)
-		fetch_events(front, 0);
-}
-
-static void wake(void *context)
-{
-	const struct memcached_front *front = context;
-
-	eventfd_write(front->bell, 1);
+	fetch_events(front, ns > 0 && front->is_alarm_set ? -1 : 0);
 }
 
 /* ---- life ---- */
@@ -817,12 +821,17 @@ static bool watch_bell(const struct memcached_front *front, int fd)
 	       watch(front->epoll, EPOLL_CTL_ADD, fd, EPOLLIN | EPOLLET, tag(fd, EVENT_BELL));
 }
 
-static bool watch_datagrams(const struct memcached_front *front)
+/* Where the core sleeps in wait_for_events(). */
+static bool watch_core(const struct memcached_front *front)
 {
-	int fd = core_socket(front->core);
+	const struct core *core = front->core;
+	int fd;
 
-	return fd < 0 || !front->core->shared->idle_adaptive ||
-	       watch(front->epoll, EPOLL_CTL_ADD, fd, EPOLLIN, tag(fd, EVENT_BELL));
+	if (!core->bell.is_open || !core_sleep_is_in_guest(core))
+		return true;
+	fd = core_sleep_port_fd(core);
+	return watch_bell(front, core->bell.fd) &&
+	       (fd < 0 || watch(front->epoll, EPOLL_CTL_ADD, fd, EPOLLIN, tag(fd, EVENT_BELL)));
 }
 
 static int make(struct memcached_front *front)
@@ -834,10 +843,8 @@ static int make(struct memcached_front *front)
 		return -EINVAL;
 	front->epoll = epoll_create1(EPOLL_CLOEXEC);
 	front->spare = epoll_create1(EPOLL_CLOEXEC);
-	front->bell = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	front->alarm = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
-	if (front->epoll < 0 || front->spare < 0 || !watch_bell(front, front->bell) ||
-	    !watch_bell(front, front->alarm) || !watch_datagrams(front))
+	if (front->epoll < 0 || front->spare < 0 || !watch_bell(front, front->alarm))
 		return -errno;
 	front->input = malloc(INPUT_SIZE);
 	front->output = malloc(limits->output_size_max);
@@ -860,7 +867,6 @@ int memcached_front_create(struct memcached_node *node, struct core *core)
 	front->core = core;
 	front->epoll = -1;
 	front->spare = -1;
-	front->bell = -1;
 	front->alarm = -1;
 	/* However small the node is, one client may have all that its own limits allow. */
 	front->held_size_max = RTE_MAX(node->limits.held_size_max,
@@ -876,17 +882,20 @@ int memcached_front_create(struct memcached_node *node, struct core *core)
 					       .large_size_max = node->limits.held_size_max,
 					       .context = front };
 	result = make(front);
+	core->guest = (struct core_guest){
+		.turn = turn,
+		.answer = answer,
+		.due_ms = due_ms,
+		.wait = wait_for_events,
+		.fd = front->epoll,
+		.context = front,
+	};
+	if (result == 0 && !watch_core(front))
+		result = -errno;
 	if (result != 0) {
 		memcached_front_destroy(front);
 		return result;
 	}
-	core->guest = (struct core_guest){
-		.turn = turn,
-		.answer = answer,
-		.wait = wait_for_events,
-		.wake = wake,
-		.context = front,
-	};
 	node->fronts[node->front_count++] = front;
 	return 0;
 }
@@ -914,8 +923,6 @@ void memcached_front_destroy(struct memcached_front *front)
 		close(front->epoll);
 	if (front->spare >= 0)
 		close(front->spare);
-	if (front->bell >= 0)
-		close(front->bell);
 	if (front->alarm >= 0)
 		close(front->alarm);
 	free(front->input);

@@ -4,7 +4,6 @@
 #define DATAPLANE_MEMCACHED_MEMCACHED_FRONT_H
 
 #include "dataplane/memcached/memcached_session.h"
-#include "dataplane/worker/core_bell.h"
 
 struct memcached_limits {
 	uint32_t connections_max; /* of the node */
@@ -56,7 +55,7 @@ struct memcached_peer {
 struct memcached_front;
 
 /* That a front opens for itself. */
-#define MEMCACHED_FRONT_DESCRIPTORS 4u
+#define MEMCACHED_FRONT_DESCRIPTORS 3u
 
 /* What the fronts of a node share. */
 struct memcached_node {
@@ -70,8 +69,7 @@ struct memcached_node {
 	uint32_t next; /* that gets the next connection; the accepting worker's */
 	_Alignas(64) uint32_t connection_count; /* now; changed by all workers */
 	struct memcached_front *fronts[WORKER_COUNT_MAX];
-	struct core_bell bells[WORKER_COUNT_MAX];    /* of workers that sleep and have no front */
-	uint64_t sums_at_reset[MEMCACHED_SUM_COUNT]; /* naturally atomic; any front */
+	uint64_t sums_at_reset[MEMCACHED_SUM_COUNT];      /* naturally atomic; any front */
 	struct memcached_peer peers[MEMCACHED_PEERS_MAX]; /* by descriptor */
 };
 

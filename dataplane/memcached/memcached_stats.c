@@ -84,6 +84,12 @@ static void reset(struct memcached_node *node)
 		__atomic_store_n(&node->sums_at_reset[i], totals.sums[i], __ATOMIC_RELAXED);
 }
 
+/* As the cores' clocks tell it. That of a core that sleeps stands still. */
+static uint64_t now_ms_of(const struct memcached_node *node)
+{
+	return (node->shared->clock_epoch_ns + core_clock_read_ns(CLOCK_MONOTONIC)) / 1000000u;
+}
+
 static void say_process(struct page *page, const struct memcached_node *node)
 {
 	struct timespec now;
@@ -92,10 +98,7 @@ static void say_process(struct page *page, const struct memcached_node *node)
 	clock_gettime(CLOCK_REALTIME, &now);
 	getrusage(RUSAGE_SELF, &usage);
 	say_number(page, "pid", (uint64_t)getpid());
-	say_number(page, "uptime",
-		   (__atomic_load_n(&node->shared->cores[0]->now_ms, __ATOMIC_RELAXED) -
-		    node->shared->started_ms) /
-			   1000);
+	say_number(page, "uptime", (now_ms_of(node) - node->shared->started_ms) / 1000);
 	say_number(page, "time", (uint64_t)now.tv_sec);
 	say(page, "version", "%s", MEMCACHED_VERSION);
 	say(page, "godwit_version", "%s", GODWIT_VERSION);
@@ -238,7 +241,7 @@ const char *memcached_client_text(uint64_t client, char text[MEMCACHED_CLIENT_TE
 /* As many as fit the page. */
 static void say_connections(struct page *page, const struct memcached_node *node)
 {
-	uint64_t now_ms = __atomic_load_n(&node->shared->cores[0]->now_ms, __ATOMIC_RELAXED);
+	uint64_t now_ms = now_ms_of(node);
 	char name[48], text[MEMCACHED_CLIENT_TEXT_SIZE];
 
 	for (uint32_t fd = 0; fd < MEMCACHED_PEERS_MAX && page->end - page->at > 128; fd++) {

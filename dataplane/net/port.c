@@ -10,7 +10,6 @@
 #include <semaphore.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -20,6 +19,7 @@
 #include "dataplane/net/port_packet.h"
 #include "dataplane/net/port_restart.h"
 #include "dataplane/net/port_setup.h"
+#include "dataplane/net/port_wake.h"
 
 /* A card may have several devices, and then names them by itself (mlx4): the first one of it counts. */
 static int find_device(const char *name, uint16_t *id)
@@ -344,6 +344,7 @@ int port_open(struct port **port_out, const struct port_options *options,
 		port_close(port);
 		return result;
 	}
+	port_wake_find(port);
 	*port_out = port;
 	return 0;
 }
@@ -417,16 +418,6 @@ void port_close(struct port *port)
 	rte_mempool_free(port->pool);
 	rte_free(port->opening);
 	rte_free(port);
-}
-
-void port_wait(const struct port *port, uint16_t queue, uint32_t ns)
-{
-	const struct timespec pause = { .tv_nsec = ns };
-
-	if (port->datagrams)
-		port_datagrams_wait(port->datagrams, queue, ns);
-	else
-		nanosleep(&pause, NULL);
 }
 
 uint16_t port_links_up(const struct port *port)

@@ -88,6 +88,8 @@ struct port {
 	uint16_t socket_count; /* af_packet: one for each queue, to transmit; 0 = the device does */
 	struct port_socket sockets[WORKER_COUNT_MAX]; /* these change */
 	struct port_datagrams *datagrams;             /* instead of a device; NULL = there is one */
+	bool wakes;                                   /* see port_wake.h */
+	int wake_fds[WORKER_COUNT_MAX];
 	struct port_guard guards
 		[2 *
 		 WORKER_COUNT_MAX]; /* by queue: of its receiver and its transmitter; these change */
@@ -152,9 +154,6 @@ static inline uint16_t port_transmit(struct port *port, uint16_t queue, struct r
 	port_guard_leave(guard);
 	return count;
 }
-
-/* Sleeps 'ns' (less than a second), or until a frame comes where the port can tell. */
-void port_wait(const struct port *port, uint16_t queue, uint32_t ns);
 
 /* What port_transmit() took since the last call, and that the kernel refused: larger than the interface or its other end
  * takes, or the interface is down. Called by the queue's transmitter.

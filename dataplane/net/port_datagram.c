@@ -6,7 +6,6 @@
 #include <errno.h>
 #include <linux/sock_diag.h>
 #include <netinet/udp.h>
-#include <poll.h>
 #include <rte_branch_prediction.h>
 #include <rte_malloc.h>
 #include <string.h>
@@ -233,12 +232,9 @@ int port_datagrams_socket(const struct port_datagrams *datagrams, uint16_t queue
 	return datagrams->queues[queue].fd;
 }
 
-void port_datagrams_wait(const struct port_datagrams *datagrams, uint16_t queue, uint32_t ns)
+bool port_datagrams_has_answers(const struct port_datagrams *datagrams, uint16_t queue)
 {
-	struct pollfd watched = { .fd = datagrams->queues[queue].fd, .events = POLLIN };
-	const struct timespec limit = { .tv_nsec = ns };
-
-	ppoll(&watched, 1, &limit, NULL);
+	return datagrams->queues[queue].answer_count > 0;
 }
 
 /* ---- transmitting ---- */

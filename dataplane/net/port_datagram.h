@@ -4,6 +4,7 @@
 #define DATAPLANE_NET_PORT_DATAGRAM_H
 
 #include <rte_mbuf.h>
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "dataplane/net/failure.h"
@@ -16,7 +17,7 @@
  * One socket for each worker's UDP port, all of one address. An answer leaves by the socket of its frame's source port, whichever worker
  * sends it.
  *
- * Thread safety: one thread at a time receives, transmits and waits on a queue; any thread may ask for what was missed.
+ * Thread safety: one thread at a time receives and transmits on a queue; any thread may ask for what was missed.
  */
 struct port_datagrams;
 
@@ -43,9 +44,9 @@ uint16_t port_datagrams_transmit(struct port_datagrams *datagrams, uint16_t queu
 				 struct rte_mbuf **mbufs, uint16_t count);
 struct port_refused port_datagrams_take_refused(struct port_datagrams *datagrams, uint16_t queue);
 
-/* Sleeps until a datagram comes for the queue, or 'ns' have passed (less than a second). */
-void port_datagrams_wait(const struct port_datagrams *datagrams, uint16_t queue, uint32_t ns);
-/* The queue's socket, for a worker that waits for other descriptors too. */
+/* Whether answers to ARP requests wait to be received. */
+bool port_datagrams_has_answers(const struct port_datagrams *datagrams, uint16_t queue);
+/* The queue's socket, for a worker that sleeps. */
 int port_datagrams_socket(const struct port_datagrams *datagrams, uint16_t queue);
 
 /* The kernel cuts what a process without rights asks for to net.core.rmem_max, and reports no error. */

@@ -10,6 +10,7 @@
 #include "dataplane/net/port_driver.h"
 #include "dataplane/net/port_reason.h"
 #include "dataplane/net/port_steer.h"
+#include "dataplane/net/port_wake.h"
 
 /* Buffers that a core keeps for itself. A lazy pool has fewer, but not none: a thread that loses its CPU during a visit to the pool's
  * ring makes all others spin until it is back.
@@ -93,7 +94,7 @@ static struct rte_eth_conf device_conf(const struct port_opening *o)
 	if (o->port->kind == PORT_PCI)
 		return port_plan_conf(&o->info, o->port->queues, o->device_mtu);
 	conf.txmode.offloads = o->info.tx_offload_capa & RTE_ETH_TX_OFFLOAD_MBUF_FAST_FREE;
-	/* not for interrupts: it makes the driver tell its file, see port_link.c */
+	/* it makes the driver tell its files, see port_link.c and port_wake.c */
 	conf.intr_conf.rxq = o->port->kind == PORT_TAP;
 	return conf;
 }
@@ -239,8 +240,10 @@ int port_setup_queues(struct port_opening *o)
 	struct port *port = o->port;
 	int result = 0;
 
-	for (uint16_t q = 0; q < port->queues && result == 0; q++)
+	for (uint16_t q = 0; q < port->queues && result == 0; q++) {
 		result = set_up_queue(o, &port->places[q]);
+		port_wake_note_queue(port, q);
+	}
 	if (result < 0)
 		return port_setup_failed(o, result, "set up the queues of");
 	return 0;

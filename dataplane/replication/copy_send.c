@@ -522,9 +522,14 @@ static void rest_all(struct core *core, struct copy_way *way, bool is_tight)
 		update_rest(core, p);
 }
 
+uint32_t copy_send_idle_ms(const struct core *core)
+{
+	return core->replication->settings.lease_ms / IDLE_SHARE;
+}
+
 static void tick_way(struct core *core, struct copy_way *way)
 {
-	uint32_t idle_ms = core->replication->settings.lease_ms / IDLE_SHARE;
+	uint32_t idle_ms = copy_send_idle_ms(core);
 	uint32_t eighths = way->copies > way->needed ? TIGHT_EIGHTHS_NEW : TIGHT_EIGHTHS;
 	bool is_tight = copy_lane_room(way->lane) < copy_lane_room_max(way->lane) / 8 * eighths;
 
@@ -574,6 +579,8 @@ void copy_send_tick(struct core *core)
 			tick_way(core, &replication->ways[i]);
 	}
 	look_at_next(core);
+	for (; replication->ticks_missed > 0; replication->ticks_missed--)
+		look_at_next(core);
 }
 
 /* ---- datagrams ---- */

@@ -30,6 +30,8 @@ void copy_send_recalled(const struct core *core, struct copy_out *out,
 			const struct recalled_write *write);
 /* Once each turn: looks at one of the copies that no reply waits for. */
 void copy_send_look_at_new(struct core *core);
+/* A lane that has sent nothing for so long says that its owner lives. */
+uint32_t copy_send_idle_ms(const struct core *core);
 /* When the clock has moved: checks backups, keeps lanes alive. */
 void copy_send_tick(struct core *core);
 /* Puts datagrams into core->tx as long as there is room. */

@@ -119,6 +119,7 @@ struct replication {
 	uint32_t sending_count; /* of those, COPY_SENDING */
 	uint32_t new_next;      /* the partition that is looked at next */
 	uint32_t check_next;
+	uint32_t ticks_missed; /* while the worker slept */
 	uint64_t ticked_ms;
 	uint64_t shedding_until_ms;
 	uint64_t all_turned_ms;           /* when each worker was last seen to have made a turn */

@@ -2,17 +2,18 @@
 /* Idling of a core, for each value of data.idle. */
 #include "dataplane/worker/core_idle.h"
 
-#include "dataplane/replication/copy_core.h"
-
 #include <rte_cycles.h>
 #include <sched.h>
 #include <sys/prctl.h>
 
-#include "dataplane/worker/request_watch.h"
+#include "dataplane/net/port_wake.h"
+#include "dataplane/replication/copy_core.h"
+#include "dataplane/replication/copy_rest.h"
+#include "dataplane/worker/core_sleep.h"
 #include "dataplane/worker/thread_slice.h"
 
-/* Adaptive idling: after so many turns without a packet sleep, longer each time. A sleep bounds the latency of the first
- * packet after a pause.
+/* Adaptive idling: after so many turns without a packet nap, longer each time. Where the port cannot wake the core, a nap bounds the latency
+ * of the first packet after a pause.
  */
 #define IDLE_TURNS_BEFORE_SLEEP 1000u
 #define IDLE_TURNS_BEFORE_SLEEP_WOKEN 1u /* by whatever comes */
@@ -31,72 +32,119 @@
 /* A worker that shares its CPU offers it to other threads after so much work for a move. */
 #define OFFER_NS 90000u
 
-bool core_is_woken(const struct core *core)
-{
-	const struct core_shared *shared = core->shared;
+/* A core counts as busy for a while after so many turns with work, each soon after the one before. Pings and the signs of life of lanes are fewer. */
+#define SPELL_TURNS 16u
+#define SPELL_GAP_MS 2u
+#define BUSY_AFTER_MS 20u
 
-	return !core_is_worker(core) ||
-	       (core->guest.wait && shared->port->datagrams && shared->idle_adaptive);
-}
-
-/* Sleeps until something comes for the port or the guest, or mail. Mail that was sent before the sender could see that this core sleeps is seen
- * here.
- */
-static void wait_with_guest(struct core *core, uint32_t ns)
-{
-	struct core_guest *guest = &core->guest;
-
-	__atomic_store_n(&guest->is_asleep, 1, __ATOMIC_RELAXED);
-	__atomic_thread_fence(__ATOMIC_SEQ_CST);
-	if (!mailbox_has_mail(core->shared->mailboxes, core->index))
-		guest->wait(guest->context, ns);
-	__atomic_store_n(&guest->is_asleep, 0, __ATOMIC_RELAXED);
-}
-
-/* A core that sleeps executes nothing by old routes, so barriers do not wait for it. Going online has a full fence, as
- * dataplane_barrier_passed() has: who saw the core asleep has published routes that its next turn finds. Parked requests are
- * to meet each set of routes, so a core that has some is waited for.
- */
-static void sleep_ns(struct core *core, uint32_t ns)
-{
-	uint64_t routes_seen = core->routes_seen;
-
-	core_count(&core->counters, COUNT_SLEEPS);
-	if (core->parking.count == 0)
-		__atomic_store_n(&core->routes_seen, UINT64_MAX, __ATOMIC_RELEASE);
-	reader_offline(core->reader);
-	if (core->guest.wait)
-		wait_with_guest(core, ns);
-	else
-		port_wait(core->shared->port, (uint16_t)core->index, ns);
-	__atomic_store_n(&core->routes_seen, routes_seen, __ATOMIC_RELAXED);
-	reader_online(core->reader);
-	request_watch_wake(core, rte_rdtsc(), ns);
-}
-
-/* After a turn without anything to do. */
-static void be_idle(struct core *core, const struct core_idle *idle)
-{
-	uint32_t turns;
-	uint32_t sleeps;
-	uint32_t ns;
-
-	turns = core_is_woken(core) || core->now_ms < idle->moving_until_ms
-			? IDLE_TURNS_BEFORE_SLEEP_WOKEN
-			: IDLE_TURNS_BEFORE_SLEEP;
-	if (!core->shared->idle_adaptive)
-		turns = IDLE_TURNS_BEFORE_SLEEP_BESIDE_SPINNING;
-	if (idle->turns < turns)
-		return;
-	sleeps = idle->turns - turns;
-	ns = IDLE_SLEEP_NS_MIN + sleeps * (IDLE_SLEEP_NS_MIN / 10);
-	sleep_ns(core, ns < CORE_SLEEP_NS_MAX ? ns : CORE_SLEEP_NS_MAX);
-}
+#define REST_MS_MIN 4u
+#define NS_PER_MS 1000000u
 
 static void offer_cpu(struct core_idle *idle)
 {
 	sched_yield();
 	idle->offer_at_tsc = rte_rdtsc() + idle->offer_ticks;
+}
+
+static void note_work(struct core_idle *idle, uint64_t now_ms)
+{
+	idle->spell = now_ms <= idle->worked_ms + SPELL_GAP_MS
+			      ? RTE_MIN(idle->spell + 1, SPELL_TURNS)
+			      : 1;
+	idle->worked_ms = now_ms;
+	if (idle->spell == SPELL_TURNS)
+		idle->busy_until_ms = now_ms + BUSY_AFTER_MS;
+}
+
+static void tell_housekeeper(struct core_idle *idle, struct core *core)
+{
+	uint64_t copies = copy_rest_mark(core);
+
+	if (shard_rest_wants_housekeeping(&idle->shard, core->shard) || copies != idle->copies_told)
+		bell_ring(&core->shared->housekeeper);
+	idle->copies_told = copies;
+}
+
+static bool may_rest(const struct core_idle *idle, const struct core *core)
+{
+	return core_sleep_is_woken(core) && !idle->is_woken_by_port &&
+	       core->now_ms >= RTE_MAX(idle->busy_until_ms, idle->moving_until_ms) &&
+	       core->command_seen == CORE_RUN && core->parking.count == 0 &&
+	       core->outboxes_used == 0;
+}
+
+/* Requests that wait for a core without a CPU are noticed only if it oversleeps. So a rest is no longer than the time since the last request. */
+static uint64_t rest_ms_max(struct core_idle *idle, const struct core *core)
+{
+	uint64_t asked = core_counters_asked(&core->counters);
+
+	if (asked != idle->asked)
+		idle->asked_ms = core->now_ms;
+	idle->asked = asked;
+	return RTE_MIN(core->now_ms - idle->asked_ms + REST_MS_MIN, (uint64_t)CORE_REST_MS_MAX);
+}
+
+/* When the core needs a turn though nothing wakes it. */
+static uint64_t due_ms_of(struct core_idle *idle, struct core *core)
+{
+	uint64_t due_ms = core->now_ms + rest_ms_max(idle, core);
+
+	if (!core_is_worker(core))
+		return due_ms;
+	due_ms = RTE_MIN(due_ms, shard_rest_due_ms(&idle->shard, core->shard, core->now_ms));
+	return RTE_MIN(due_ms, copy_rest_due_ms(core));
+}
+
+static void rest(struct core_idle *idle, struct core *core, uint32_t ms)
+{
+	uint64_t before_ms = core->now_ms;
+
+	__atomic_store_n(&core->rests, core->rests + 1, __ATOMIC_RELAXED);
+	idle->is_woken_by_port = core_sleep(core, ms * NS_PER_MS, true);
+	copy_rest_end(core, (uint32_t)(core_clock_now_ms(&core->clock, rte_rdtsc()) - before_ms));
+}
+
+/* A port that has woken the core in vain may go on like that, so every other nap is without it. */
+static void nap(struct core_idle *idle, struct core *core, uint32_t naps)
+{
+	uint32_t ns = IDLE_SLEEP_NS_MIN + naps * (IDLE_SLEEP_NS_MIN / 10);
+
+	idle->is_woken_by_port =
+		core_sleep(core, RTE_MIN(ns, CORE_NAP_NS_MAX), !idle->is_woken_by_port);
+}
+
+static uint32_t turns_before_sleep(const struct core_idle *idle, const struct core *core)
+{
+	if (!core->shared->idle_adaptive)
+		return IDLE_TURNS_BEFORE_SLEEP_BESIDE_SPINNING;
+	if (core_sleep_is_in_guest(core) || core->now_ms < idle->moving_until_ms)
+		return IDLE_TURNS_BEFORE_SLEEP_WOKEN;
+	if (!core_sleep_is_woken(core))
+		return IDLE_TURNS_BEFORE_SLEEP;
+	/* memcached's threads need the CPU, and their mail wakes the worker */
+	if (core->shared->has_guest_cores && core->shared->port->datagrams)
+		return IDLE_TURNS_BEFORE_SLEEP_WOKEN;
+	return core->now_ms < idle->busy_until_ms ? IDLE_TURNS_BEFORE_SLEEP
+						  : IDLE_TURNS_BEFORE_SLEEP_WOKEN;
+}
+
+/* After a turn without anything to do. */
+static void be_idle(struct core_idle *idle, struct core *core)
+{
+	uint32_t turns = turns_before_sleep(idle, core);
+	uint64_t due_ms;
+
+	if (idle->turns < turns ||
+	    (core_is_worker(core) && port_wake_has_frames(core->shared->port, core->index)))
+		return;
+	due_ms = core->guest.due_ms ? core->guest.due_ms(core->guest.context) : UINT64_MAX;
+	if (due_ms == 0)
+		return;
+	due_ms = may_rest(idle, core) ? RTE_MIN(due_ms, due_ms_of(idle, core)) : core->now_ms;
+	if (due_ms > core->now_ms)
+		rest(idle, core, (uint32_t)(due_ms - core->now_ms));
+	else
+		nap(idle, core, idle->turns - turns);
 }
 
 void core_idle_init(struct core_idle *idle, const struct core *core)
@@ -117,17 +165,24 @@ void core_idle_after_turn(struct core_idle *idle, struct core *core, bool has_wo
 	if (is_worker && !shared->idle_adaptive && !shared->idle_yields)
 		return;
 	idle->busy_turns = busy_turns;
-	idle->turns = has_worked ? 0 : RTE_MIN(idle->turns + 1, UINT32_C(1) << 20);
+	idle->turns = has_worked ? 0 : RTE_MIN(idle->turns + 1, UINT32_C(1) << 16);
+	if (has_worked)
+		note_work(idle, core->now_ms);
 	if (core->lanes.moving > 0 || copy_core_is_syncing(core))
 		idle->moving_until_ms = core->now_ms + MOVING_AFTER_MS;
-	if (had_packets)
-		return;
-	if (has_worked) {
-		if (is_worker && rte_rdtsc() >= idle->offer_at_tsc)
+	if (is_worker && shared->idle_adaptive)
+		tell_housekeeper(idle, core);
+	if (had_packets) {
+		idle->is_woken_by_port = false;
+	} else if (!is_worker) {
+		if (!has_worked)
+			be_idle(idle, core);
+	} else if (has_worked || shard_rest_is_behind(core->shard)) {
+		if (rte_rdtsc() >= idle->offer_at_tsc)
 			offer_cpu(idle);
-	} else if (is_worker && shared->idle_yields) {
+	} else if (shared->idle_yields) {
 		offer_cpu(idle);
 	} else {
-		be_idle(core, idle);
+		be_idle(idle, core);
 	}
 }

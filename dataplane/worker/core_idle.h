@@ -7,26 +7,41 @@
 #include <stdint.h>
 
 #include "dataplane/core/core_state.h"
+#include "storage/shard_rest.h"
 
-/* The longest sleep: the control plane wakes nobody. */
-#define CORE_SLEEP_NS_MAX 500000u
+/* A core that may sleep and has nothing to do:
+ *
+ *      polls on        shortly after much work: more is likely to come
+ *      naps            after that; while it has work to come back to; and always if its port cannot wake it
+ *      rests           otherwise: until it is woken, or the next thing is due
+ *
+ * Who gives a core work other than through its port or its guest's sockets rings its bell.
+ */
+
+/* The longest rest. The control thread looks for a heartbeat once a second. */
+#define CORE_REST_MS_MAX 500u
 
 /* Thread safety: the core's own. */
 struct core_idle {
-	uint32_t turns;           /* without anything to do, in a row */
-	uint64_t busy_turns;      /* with packets, as counted after the turn before */
-	uint64_t offer_ticks;     /* between two offers of the CPU while there is work */
-	uint64_t offer_at_tsc;    /* the next one */
-	uint64_t moving_until_ms; /* by the core's clock */
+	uint32_t turns;        /* without anything to do, in a row */
+	uint32_t spell;        /* turns with work that came close together */
+	bool is_woken_by_port; /* and no frame has come since */
+	uint64_t busy_turns;   /* with packets, as counted after the turn before */
+	uint64_t offer_ticks;  /* between two offers of the CPU while there is work */
+	uint64_t offer_at_tsc; /* the next one */
+	uint64_t worked_ms;    /* by the core's clock, as the next three */
+	uint64_t asked_ms;
+	uint64_t busy_until_ms;
+	uint64_t moving_until_ms;
+	uint64_t asked;       /* requests, as counted before the last rest */
+	uint64_t copies_told; /* to the housekeeper */
+	struct shard_rest shard;
 };
 
 /* Called by the core's thread, whose scheduling it sets up. */
 void core_idle_init(struct core_idle *idle, const struct core *core);
 
-/* After each turn, in a quiescent state. */
+/* After each turn. The core holds nothing that it found under RCU. */
 void core_idle_after_turn(struct core_idle *idle, struct core *core, bool has_worked);
-
-/* Whether whatever comes ends a sleep at once, so that the core may sleep as soon as it has nothing to do. */
-bool core_is_woken(const struct core *core);
 
 #endif

@@ -36,6 +36,7 @@ static struct rte_ring *create_ring(const char *name, uint32_t slots)
 
 static void free_core(struct core *core)
 {
+	bell_close(&core->bell);
 	request_watch_destroy(core->watch);
 	rte_free(core->commands);
 	rte_free(core->local_answers);
@@ -352,15 +353,6 @@ static bool turn_for_guest(struct core *core)
 	core_outbox_flush(core);
 	core_count(&core->counters, COUNT_HEARTBEATS);
 	return served > 0;
-}
-
-int core_socket(const struct core *core)
-{
-	const struct port_datagrams *datagrams = core->shared->port->datagrams;
-
-	if (!datagrams || !core_is_worker(core))
-		return -1;
-	return port_datagrams_socket(datagrams, (uint16_t)core->index);
 }
 
 void core_run(struct core *core)

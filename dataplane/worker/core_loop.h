@@ -35,9 +35,6 @@ void core_replicate(struct core *core);
  */
 bool core_turn(struct core *core);
 
-/* The socket that the core's datagrams come by; -1: it has a device's queue, or none. */
-int core_socket(const struct core *core);
-
 /* Turns until shared->command is CORE_STOP. The thread is a registered reader, 'core->reader'. */
 void core_run(struct core *core);
 

@@ -25,7 +25,7 @@
  * arrival here.
  */
 
-/* Times without a look at the port that are longer count as REQUEST_TIME_PAUSE. Workers that sleep do so for less. */
+/* Times without a look at the port that are longer count as REQUEST_TIME_PAUSE. A nap is shorter, and a rest does not count. */
 #define REQUEST_PAUSE_US 1000u
 
 /* Samples leave a quarter of the room to slow requests. */
@@ -84,13 +84,18 @@ static inline void request_watch_turn(struct core *core, uint64_t tsc)
 	watch->turn_tsc = tsc;
 }
 
-/* The worker slept between two turns, 'ns' at most: something that came has ended a shorter sleep. */
+/* The worker slept between two turns, 'ns' at most: something that came has ended a shorter sleep. Longer than a pause it sleeps only where all
+ * that comes wakes it, so then only what it overslept counts.
+ */
 static inline void request_watch_wake(struct core *core, uint64_t tsc, uint32_t ns)
 {
 	struct request_watch *watch = core->watch;
+	uint64_t ticks = watch->pause_ticks * ns / (REQUEST_PAUSE_US * 1000u);
 
-	if (tsc - watch->turn_tsc < watch->pause_ticks * ns / (REQUEST_PAUSE_US * 1000u))
+	if (tsc - watch->turn_tsc < ticks)
 		watch->turn_tsc = tsc;
+	else if (ticks >= watch->pause_ticks)
+		watch->turn_tsc += ticks;
 }
 
 /* The port had 'count' frames, which are processed next. */

@@ -183,6 +183,13 @@ node_is_ready() {
 	return 1
 }
 
+# Not every kernel and container lets a process load the program that AF_XDP needs.
+xdp_node_is_ready() {
+	grep -q ' node: ready ' "$(node_log a)" && return 0
+	kill -0 "$(node_pid a)" 2>/dev/null || skip "no AF_XDP here: $(tail -n 1 "$(node_log a)")"
+	return 1
+}
+
 # node_start NODE [ARGUMENT...]: starts godwitd and waits until it is ready.
 node_start() {
 	node_launch "$@"

@@ -113,7 +113,7 @@ test_memcached_clients_leave_descriptors_to_the_node() {
 }
 
 test_a_node_with_few_spare_descriptors_takes_several_operators() {
-	printf '#!/bin/sh\nexec prlimit --nofile=68 "%s" "$@"\n' "$GODWITD" >"$WORK/godwitd"
+	printf '#!/bin/sh\nexec prlimit --nofile=77 "%s" "$@"\n' "$GODWITD" >"$WORK/godwitd"
 	chmod +x "$WORK/godwitd"
 	net_create a
 	GODWITD=$WORK/godwitd node_start a --set data.port.kind=socket --set data.workers=8

@@ -114,13 +114,6 @@ test_kernel_clients_reach_an_xdp_socket() {
 	node_stop a
 }
 
-# Not every kernel and container lets a process load the program that AF_XDP needs.
-xdp_node_is_ready() {
-	grep -q ' node: ready ' "$(node_log a)" && return 0
-	kill -0 "$(node_pid a)" 2>/dev/null || skip "no AF_XDP here: $(tail -n 1 "$(node_log a)")"
-	return 1
-}
-
 test_two_workers_share_a_tap() {
 	net_create a
 	node_start a --set data.workers=2

@@ -85,7 +85,7 @@ static void enough_cpus_and_huge_pages_are_used(void)
 	set(&f, "data.workers=3");
 	plan(&f, no_extra);
 	CU_ASSERT_EQUAL(f.mistakes, 0);
-	CU_ASSERT_EQUAL(f.plan.idle, IDLE_SPIN);
+	CU_ASSERT_EQUAL(f.plan.idle, IDLE_ADAPTIVE); /* a tap wakes its workers */
 	CU_ASSERT_TRUE(f.plan.huge_pages);
 	CU_ASSERT_PTR_NOT_NULL(strstr(f.line, "--lcores=0@(0-4),1@5,2@6,3@7 --in-memory "));
 	CU_ASSERT_PTR_NULL(strstr(f.line, "--no-huge"));
@@ -312,8 +312,17 @@ static void limits_of_a_container_count_like_a_smaller_machine(void)
 	struct fixture f;
 
 	fixture_init(&f, 4, 0);
+	set(&f, "data.port.kind=memif");
+	set(&f, "data.port.device=/run/godwit.sock");
 	plan(&f, no_extra);
 	CU_ASSERT_EQUAL(f.plan.idle, IDLE_SPIN);
+	fixture_fini(&f);
+	fixture_init(&f, 4, 0);
+	set(&f, "data.port.kind=memif");
+	set(&f, "data.port.device=/run/godwit.sock");
+	host_apply_limits(&f.host, &limits);
+	plan(&f, no_extra);
+	CU_ASSERT_EQUAL(f.plan.idle, IDLE_ADAPTIVE);
 	fixture_fini(&f);
 	fixture_init(&f, 4, 0);
 	host_apply_limits(&f.host, &limits);

@@ -3,6 +3,7 @@
 #include <arpa/inet.h>
 #include <netinet/udp.h>
 #include <stdio.h>
+#include <poll.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -10,6 +11,7 @@
 #include "dataplane/net/packet_build.h"
 #include "dataplane/net/packet_parse.h"
 #include "dataplane/net/port.h"
+#include "dataplane/net/port_wake.h"
 #include "tests/unit/unit.h"
 
 #define NODE 0x7f000009u
@@ -70,7 +72,8 @@ static struct rte_mbuf *receive_one(struct port *port, uint16_t queue)
 {
 	struct rte_mbuf *mbuf = NULL;
 
-	port_wait(port, queue, 900000000);
+	if (!port_wake_has_frames(port, queue))
+		poll(&(struct pollfd){ .fd = port_wake_fd(port, queue), .events = POLLIN }, 1, 900);
 	CU_ASSERT_EQUAL_FATAL(port_receive(port, queue, &mbuf, 1), 1);
 	return mbuf;
 }

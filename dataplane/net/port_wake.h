@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Descriptors that are readable while a queue has frames, so that its receiver can sleep. */
+#ifndef DATAPLANE_NET_PORT_WAKE_H
+#define DATAPLANE_NET_PORT_WAKE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "dataplane/net/port.h"
+
+/* Whether such a port has them: the kernel brings its frames. Pure. */
+static inline bool port_wake_is_possible(enum port_kind kind)
+{
+	return kind != PORT_PCI && kind != PORT_MEMIF;
+}
+
+/* Notes the descriptor of an af_xdp queue that was set up just now. The drivers do not tell theirs. */
+void port_wake_note_queue(struct port *port, uint16_t queue);
+
+/* Finds those of the other kinds once the port has started, and sets port->wakes if each queue has one. */
+void port_wake_find(struct port *port);
+
+/* -1: the port does not wake, or has no such queue. It may also be readable in vain: when the interface has an error, or before the driver
+ * knows of a frame.
+ */
+static inline int port_wake_fd(const struct port *port, uint32_t queue)
+{
+	return port->wakes && queue < port->queues ? port->wake_fds[queue] : -1;
+}
+
+/* Whether port_receive() has frames that the descriptor does not tell of (the queue's receiver). */
+static inline bool port_wake_has_frames(const struct port *port, uint32_t queue)
+{
+	return port->datagrams && port_datagrams_has_answers(port->datagrams, (uint16_t)queue);
+}
+
+/* After poll() has reported an error. A socket repeats that until it is asked. */
+void port_wake_clear_error(int fd);
+
+#endif

@@ -1,0 +1,62 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A lane at rest needs a turn only to say that its owner lives. */
+#include "dataplane/replication/copy_rest.h"
+
+#include "dataplane/replication/copy_send.h"
+#include "dataplane/replication/replication_state.h"
+
+static const struct replication *replication_of(const struct core *core)
+{
+	return __atomic_load_n(&core->replication, __ATOMIC_ACQUIRE);
+}
+
+/* Repeats and deadlines go by ticks of a millisecond. */
+static uint64_t way_due_ms(const struct core *core, const struct copy_way *way, uint32_t idle_ms)
+{
+	if (way->held->count > 0)
+		return core->now_ms;
+	if (way->copies == 0)
+		return UINT64_MAX;
+	if (way->copies > way->needed || way->is_tight || copy_lane_has_more(way->lane))
+		return core->now_ms;
+	if (copy_lane_done(way->lane) != UINT64_MAX)
+		return core->now_ms + 1;
+	return copy_lane_stats(way->lane)->sent_ms + idle_ms;
+}
+
+/* Those with lanes fall silent unless all other workers make turns, too. */
+uint64_t copy_rest_due_ms(const struct core *core)
+{
+	const struct replication *replication = replication_of(core);
+	uint64_t due_ms = UINT64_MAX;
+	uint32_t idle_ms;
+
+	if (!replication)
+		return due_ms;
+	idle_ms = copy_send_idle_ms(core);
+	if (core->shared->worker_count > 1)
+		due_ms = core->now_ms + idle_ms;
+	for (uint32_t i = 0; i < replication->way_count; i++)
+		due_ms = RTE_MIN(due_ms, way_due_ms(core, &replication->ways[i], idle_ms));
+	return due_ms;
+}
+
+void copy_rest_end(const struct core *core, uint32_t ms)
+{
+	const struct core_shared *shared = core->shared;
+
+	if (replication_of(core))
+		core->replication->ticks_missed =
+			RTE_MIN(ms, shared->partition_count / shared->worker_count);
+}
+
+uint64_t copy_rest_mark(const struct core *core)
+{
+	const struct replication *replication = replication_of(core);
+
+	if (!replication)
+		return 0;
+	return ((uint64_t)replication->pool.wanted << 32) +
+	       ((uint64_t)replication->pool.lent << 1) +
+	       __atomic_load_n(&replication->wants_spare, __ATOMIC_RELAXED);
+}

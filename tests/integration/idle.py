@@ -1,0 +1,87 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Looks whether a node sleeps, and whether what comes wakes it.
+
+Usage: idle.py CASE [ARGUMENT...]; see test_idle.sh.
+"""
+
+import functools
+import os
+import pathlib
+import socket
+import struct
+import sys
+import time
+import urllib.request
+from collections.abc import Callable
+
+# A thread that naps wakes 1,000 times a second or more. The rests after a request end after 4, 12, 28 ... 124 and 252 ms.
+WAKE_UPS_MAX = 300
+LOOK_S, PAUSE_S, WOKEN_S = 0.4, 0.15, 0.05
+IN_A_ROW, ATTEMPTS_MAX = 2, 30
+
+
+def sleeps(pid: str) -> None:
+    """Until the process has had a CPU seldom, and shortly, for a while."""
+    def read() -> tuple[float, float, float]:
+        stats = [(task / "schedstat").read_text().split() for task in pathlib.Path(f"/proc/{pid}/task").iterdir()]
+        return sum(int(stat[0]) + int(stat[1]) for stat in stats) / 1e9, sum(int(stat[2]) for stat in stats), time.monotonic()
+
+    for _ in range(ATTEMPTS_MAX * 3):
+        before = read()
+        time.sleep(LOOK_S)
+        runnable_s, wake_ups, seconds = (after - then for after, then in zip(read(), before))
+        if wake_ups < WAKE_UPS_MAX * seconds and runnable_s < seconds / 2:
+            return
+    raise AssertionError(f"{wake_ups} wake-ups in {seconds:.1f} s, and {runnable_s:.2f} s with or waiting for a CPU")
+
+
+def is_woken(ask: Callable[[], object]) -> None:
+    """Without a wake-up each request would wait for the end of a rest. On a busy machine only some are late."""
+    quick = 0
+    ask()
+    for _ in range(ATTEMPTS_MAX):
+        time.sleep(PAUSE_S)
+        began = time.monotonic()
+        ask()
+        quick = quick + 1 if time.monotonic() - began < WOKEN_S else 0
+        if quick == IN_A_ROW:
+            return
+    raise AssertionError("requests wait for the end of a sleep")
+
+
+def datagrams_wake(address: str, workers: str) -> None:
+    """The first step of a HELLO, at the port of each worker."""
+    hello = struct.pack(">BBBB20x8s8xI44x", 0x47, 1, 1, 0, os.urandom(8), 2000)
+
+    def ask(client: socket.socket) -> None:
+        client.send(hello)
+        client.recv(2048)
+
+    for worker in range(int(workers)):
+        with socket.socket(type=socket.SOCK_DGRAM) as client:
+            client.settimeout(30)
+            client.connect((address, 7700 + worker))
+            is_woken(functools.partial(ask, client))
+
+
+def http_wakes() -> None:
+    def ask() -> None:
+        with urllib.request.urlopen(urllib.request.Request("http://127.0.0.1:7780/v1/items/key", b"v", method="PUT"), timeout=30):
+            pass
+    is_woken(ask)
+
+
+def memcached_wakes() -> None:
+    """Some of the keys are another worker's."""
+    request = b"".join(b"set key%d 0 0 1\r\nv\r\n" % number for number in range(8))
+    with socket.create_connection(("127.0.0.1", 11211), timeout=30) as client, client.makefile("rb") as answers:
+        def ask() -> None:
+            client.sendall(request)
+            assert all(answers.readline() == b"STORED\r\n" for _ in range(8))
+        is_woken(ask)
+
+
+CASES: tuple[Callable[..., None], ...] = (sleeps, datagrams_wake, http_wakes, memcached_wakes)
+
+if __name__ == "__main__":
+    {case.__name__: case for case in CASES}[sys.argv[1]](*sys.argv[2:])

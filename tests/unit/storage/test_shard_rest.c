@@ -1,0 +1,146 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A shard tells its owner how long it may sleep, and when the housekeeper is needed. */
+#include "storage/shard_rest.h"
+
+#include "tests/unit/storage/shard_fixture.h"
+
+struct scene {
+	struct fixture fixture;
+	struct shard_rest rest;
+};
+
+static void scene_begin(struct scene *scene)
+{
+	struct fixture_options options = { .memory_bytes = 32 << 20, .partition_count = 4 };
+
+	fixture_open(&scene->fixture, &options);
+	scene->rest = (struct shard_rest){ 0 };
+}
+
+static void put(struct scene *scene, uint64_t number, uint64_t expires_at_ms)
+{
+	struct shard_batch batch;
+	struct fixture_key key;
+
+	fixture_batch_one(&scene->fixture, &batch, &key, number);
+	CU_ASSERT_EQUAL(fixture_batch_put(&scene->fixture, &batch, 0, number, 1, expires_at_ms),
+			STATUS_OK);
+}
+
+static uint64_t due_ms(struct scene *scene)
+{
+	return shard_rest_due_ms(&scene->rest, scene->fixture.shard, scene->fixture.now_ms);
+}
+
+static bool wants_housekeeping(struct scene *scene)
+{
+	return shard_rest_wants_housekeeping(&scene->rest, scene->fixture.shard);
+}
+
+static struct shard_stats stats_of(const struct scene *scene)
+{
+	struct shard_stats stats;
+
+	shard_stats(scene->fixture.shard, &stats);
+	return stats;
+}
+
+/* An owner that makes a turn only when the shard asks for one. Returns how often it slept. */
+static uint32_t sleep_until_settled(struct scene *scene)
+{
+	struct fixture *fixture = &scene->fixture;
+	uint32_t sleeps = 0;
+
+	for (uint32_t turn = 0; turn < 100000; turn++) {
+		uint64_t due;
+
+		fixture_turn(fixture);
+		if (shard_rest_is_behind(fixture->shard))
+			continue;
+		due = due_ms(scene);
+		if (due == UINT64_MAX)
+			return sleeps;
+		fixture->now_ms = due > fixture->now_ms ? due : fixture->now_ms + 1;
+		sleeps++;
+	}
+	CU_FAIL("the shard never settles");
+	return sleeps;
+}
+
+static void the_housekeeper_is_told_of_new_items_and_until_old_ones_are_free(void)
+{
+	struct scene scene;
+
+	scene_begin(&scene);
+	CU_ASSERT_FALSE(wants_housekeeping(&scene));
+	put(&scene, 1, 0);
+	CU_ASSERT_TRUE(wants_housekeeping(&scene));
+	CU_ASSERT_FALSE(wants_housekeeping(&scene));
+	CU_ASSERT_EQUAL(due_ms(&scene), UINT64_MAX);
+	put(&scene, 1, 0);
+	CU_ASSERT_TRUE(wants_housekeeping(&scene));
+	CU_ASSERT_TRUE(wants_housekeeping(&scene));
+	CU_ASSERT_EQUAL(due_ms(&scene), scene.fixture.now_ms);
+	sleep_until_settled(&scene);
+	CU_ASSERT_EQUAL(stats_of(&scene).retired_pending, 0);
+	fixture_close(&scene.fixture);
+}
+
+static void items_expire_while_their_owner_sleeps(void)
+{
+	struct scene scene;
+	uint64_t expiry_ms;
+
+	scene_begin(&scene);
+	expiry_ms = scene.fixture.now_ms + 10000;
+	put(&scene, 1, expiry_ms);
+	CU_ASSERT_TRUE(sleep_until_settled(&scene) < 200);
+	CU_ASSERT_EQUAL(stats_of(&scene).expired, 1);
+	CU_ASSERT_TRUE(scene.fixture.now_ms < expiry_ms + 4500);
+	fixture_close(&scene.fixture);
+}
+
+static void a_flush_that_is_to_come_ends_the_sleep(void)
+{
+	struct scene scene;
+	uint64_t at_ms;
+
+	scene_begin(&scene);
+	at_ms = scene.fixture.now_ms + 300;
+	put(&scene, 1, 0);
+	for (uint32_t p = 0; p < 4; p++)
+		shard_flush(scene.fixture.shard, p, at_ms);
+	CU_ASSERT_EQUAL(due_ms(&scene), at_ms);
+	sleep_until_settled(&scene);
+	CU_ASSERT_EQUAL(stats_of(&scene).pool.items, 0);
+	fixture_close(&scene.fixture);
+}
+
+static void an_index_grows_without_a_sleep_between_its_steps(void)
+{
+	struct scene scene;
+	uint64_t count = 0;
+
+	scene_begin(&scene);
+	while (count < 20000 || !stats_of(&scene).is_growing) {
+		put(&scene, count++, 0);
+		fixture_turn(&scene.fixture);
+	}
+	CU_ASSERT_TRUE(sleep_until_settled(&scene) < 10);
+	CU_ASSERT_FALSE(stats_of(&scene).is_growing);
+	fixture_close(&scene.fixture);
+}
+
+int main(void)
+{
+	static const struct unit_test tests[] = {
+		UNIT_TEST(the_housekeeper_is_told_of_new_items_and_until_old_ones_are_free),
+		UNIT_TEST(items_expire_while_their_owner_sleeps),
+		UNIT_TEST(a_flush_that_is_to_come_ends_the_sleep),
+		UNIT_TEST(an_index_grows_without_a_sleep_between_its_steps),
+		{ NULL, NULL },
+	};
+
+	unit_eal_init();
+	return unit_run("shard_rest", tests);
+}
