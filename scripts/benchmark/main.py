@@ -9,6 +9,7 @@ The server gets the first CPU, the generator the second. Parts (--only):
     workers      2, 4 and 8 workers, where there are two CPUs for each
     kernel       what passes through the kernel: Godwit over tap and UDP sockets, memcached, Redis
     clients      memcached's text and binary protocol over TCP: Godwit and memcached under the same load
+    idle         CPU time and memory of nodes without requests, alone and in clusters, beside memcached, Redis and Valkey
     large        latency of small GETs beside values of 1 MB
     copies       what a backup costs: the speed of a new copy, cycles of a SET, and requests through the kernel
     batches      throughput by operations per request, of all of them
@@ -36,6 +37,7 @@ import sys
 from benchmark import figures
 from benchmark.clients import PROTOCOLS, measure_clients
 from benchmark.copies import COPY_ROWS, measure_copies
+from benchmark.idle import measure_idle
 from benchmark.kernel import kernel, measure_kernel
 from benchmark.large import measure_large
 from benchmark.memif import measure_batches, measure_big, measure_latency, measure_peak, measure_workers
@@ -83,7 +85,7 @@ def draw_plots(run: Run) -> None:
 
 
 PARTS = {"peak": measure_peak, "latency": measure_latency, "big": measure_big, "workers": measure_workers, "kernel": measure_kernel,
-         "clients": measure_clients, "large": measure_large, "copies": measure_copies,
+         "clients": measure_clients, "idle": measure_idle, "large": measure_large, "copies": measure_copies,
          "batches": measure_all_batches, "tables": measure_tables, "stages": measure_stages, "moves": measure_moves,
          "migration": measure_migration, "timeline": measure_timeline, "plots": draw_plots}
 

@@ -44,6 +44,26 @@ def ip(*commands: str) -> None:
         output_of(["ip", *command.split()])
 
 
+@contextlib.contextmanager
+def bridge_ports(kind: str, names: Sequence[str]) -> Iterator[list[dict[str, object]]]:
+    """Options for ports of the kind tap, or of another one on a veth pair. Their bridge has the generator's address."""
+    with contextlib.ExitStack() as stack:
+        ip("link add bridge type bridge", "address add 10.77.0.1/24 dev bridge", "link set bridge up")
+        stack.callback(ip, "link delete bridge")
+        output_of(["ethtool", "-K", "bridge", "tx", "off"])  # else the kernel leaves checksums to a card that is not there
+        for name in names if kind != "tap" else ():
+            ip(f"link add data-{name} type veth peer name port-{name}", f"link set data-{name} up", f"link set port-{name} up")
+            stack.callback(ip, f"link delete data-{name}")
+        yield [{"data.port.kind": kind, "data.port.device": f"data-{name}", "data.address": f"10.77.0.{11 + number}/24",
+                **({"data.port.host_address": "none"} if kind == "tap" else {})} for number, name in enumerate(names)]
+
+
+def plug_in(kind: str, names: Sequence[str]) -> None:
+    """Connects them to it, once their nodes run."""
+    for name in names:
+        ip(f"link set data-{name} up", f"link set {'data' if kind == 'tap' else 'port'}-{name} master bridge up")
+
+
 @dataclasses.dataclass
 class Rig:
     """'failed', 'wrong' and 'overdue' count over all loads of Godwit that have ended."""
@@ -129,18 +149,5 @@ class Rig:
 
     @contextlib.contextmanager
     def on_bridge(self, data: Data, mix: str, kind: str) -> Iterator[GodwitRounds]:
-        """Ports of the kind tap, or af_packet on a veth pair, and the generator's address on one bridge."""
-        def connect() -> None:
-            for name in NAMES:
-                ip(f"link set data-{name} up", f"link set {'data' if kind == 'tap' else 'port'}-{name} master bridge up")
-
-        ports = [{"data.port.kind": kind, "data.port.device": f"data-{name}", "data.address": f"10.77.0.{11 + number}/24",
-                  **({"data.port.host_address": "none"} if kind == "tap" else {})} for number, name in enumerate(NAMES)]
-        with contextlib.ExitStack() as stack:
-            ip("link add bridge type bridge", "address add 10.77.0.1/24 dev bridge", "link set bridge up")
-            stack.callback(ip, "link delete bridge")
-            output_of(["ethtool", "-K", "bridge", "tx", "off"])  # else the kernel leaves checksums to a card that is not there
-            for name in NAMES if kind != "tap" else ():
-                ip(f"link add data-{name} type veth peer name port-{name}", f"link set data-{name} up", f"link set port-{name} up")
-                stack.callback(ip, f"link delete data-{name}")
-            yield stack.enter_context(self.through_kernel(data, mix, ports, connect))
+        with bridge_ports(kind, NAMES) as ports, self.through_kernel(data, mix, ports, lambda: plug_in(kind, NAMES)) as rounds:
+            yield rounds
