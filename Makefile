@@ -137,6 +137,10 @@ $(BUILD)/obj/tests/%.o: tests/%.c | $(patsubst %.proto,$(BUILD)/gen/%.pb-c.h,$(P
 	$(call say,CC,$<)
 	$(Q)$(CC) $(CFLAGS_TESTS) -c $< -o $@
 
+# On the path of a request, gcc 12 gathers neighbouring fields in vector registers, which takes longer than storing them.
+$(call obj,$(addprefix dataplane/,net/packet_parse.c core/replay_window.c worker/request_dispatch.c worker/request_execute.c)): \
+	private CFLAGS_SERVER += -fno-tree-slp-vectorize
+
 $(call obj,$(UNIT_SRC)): private CFLAGS_TESTS += $(UNIT_CFLAGS)
 
 # The client library knows no DPDK: its objects are built apart, position independent, symbols hidden.

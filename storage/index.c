@@ -230,7 +230,7 @@ void index_destroy(struct index *index)
 
 /* --- Lookup --- */
 
-static bool is_item_of(const struct item *item, const struct key_ref *key)
+static inline bool is_item_of(const struct item *item, const struct key_ref *key)
 {
 	return key_bytes_equal(item->bytes, item->key_size, key->bytes, key->size);
 }
@@ -265,8 +265,8 @@ static struct item *confirm(const struct index *index, const struct key_ref *key
 	return found && is_item_of(found, key) ? found : NULL;
 }
 
-static struct item *find_otherwise(const struct index *index, const struct key_ref *key,
-				   struct item *candidate)
+static __attribute__((noinline)) struct item *
+find_otherwise(const struct index *index, const struct key_ref *key, struct item *candidate)
 {
 	struct item *item = confirm(index, key, key->digest.low, candidate);
 
@@ -274,28 +274,6 @@ static struct item *find_otherwise(const struct index *index, const struct key_r
 		return item;
 	return confirm(index, key, key->digest.high,
 		       find(rcu_dereference(index->view), key->digest.high));
-}
-
-/* Asks 'view->current' for what 'previous' did not have. */
-static void find_rest(const struct index_view *view, const uint64_t *digests, uint32_t count,
-		      struct item **items)
-{
-	uint64_t missing[SHARD_BATCH_MAX];
-	struct item *found[SHARD_BATCH_MAX];
-	uint8_t at[SHARD_BATCH_MAX];
-	uint32_t missing_count = 0;
-
-	for (uint32_t i = 0; i < count; i++) {
-		if (items[i])
-			continue;
-		at[missing_count] = (uint8_t)i;
-		missing[missing_count++] = digests[i];
-	}
-	if (missing_count == 0)
-		return;
-	index_table_find_bulk(view->current, missing, missing_count, found);
-	for (uint32_t i = 0; i < missing_count; i++)
-		items[at[i]] = found[i];
 }
 
 static void find_all(const struct index_view *view, const struct key_ref *keys, uint32_t count,
@@ -315,18 +293,19 @@ static void find_all(const struct index_view *view, const struct key_ref *keys, 
 		return;
 	}
 	index_table_find_bulk(view->previous, digests, count, items);
-	find_rest(view, digests, count, items);
+	index_table_find_missing(view->current, digests, count, items);
 }
 
-/* What a key maps to, when the item under the low half of its digest is 'candidate' or NULL. */
-static inline struct item *item_of(const struct index *index, const struct key_ref *key,
-				   struct item *candidate)
+/* Makes what the keys map to of what is under the low halves of their digests. */
+static void compare_keys(const struct index *index, const struct key_ref *keys, uint32_t count,
+			 struct item **items)
 {
-	if (likely(candidate && is_item_of(candidate, key)))
-		return candidate;
-	if (!candidate && counter_read(&index->alternates) == 0)
-		return NULL;
-	return find_otherwise(index, key, candidate);
+	for (const struct key_ref *key = keys; key < keys + count; key++, items++) {
+		if (likely(*items && is_item_of(*items, key)))
+			continue;
+		if (*items || counter_read(&index->alternates) > 0)
+			*items = find_otherwise(index, key, *items);
+	}
 }
 
 void index_lookup(const struct index *index, const struct key_ref *keys, uint32_t count,
@@ -335,10 +314,7 @@ void index_lookup(const struct index *index, const struct key_ref *keys, uint32_
 	if (count == 0)
 		return;
 	find_all(rcu_dereference(index->view), keys, count, items);
-	for (uint32_t i = 0; i < count; i++)
-		rte_prefetch0(items[i]);
-	for (uint32_t i = 0; i < count; i++)
-		items[i] = item_of(index, &keys[i], items[i]);
+	compare_keys(index, keys, count, items);
 }
 
 /* --- Lookup by the owner --- */
@@ -353,8 +329,8 @@ static const struct index_buckets *own_buckets(const struct index *index)
 
 /* The keys that 'step' takes to 'stage': those from 'first' on, before 'end'. */
 struct group {
-	uint32_t first;
-	uint32_t end;
+	size_t first;
+	size_t end;
 };
 
 static struct group group_at(uint32_t step, uint32_t stage, uint32_t count)
@@ -365,29 +341,36 @@ static struct group group_at(uint32_t step, uint32_t stage, uint32_t count)
 	return (struct group){ first, end < count ? end : count };
 }
 
-static void fetch_buckets(const struct index_buckets *buckets, const struct key_ref *keys,
+/* Each stage is a short loop of its own: a processor looks for the pages of several fetches at once only if they follow closely. */
+static void fetch_buckets(struct index_buckets buckets, const struct key_ref *keys,
 			  struct group group)
 {
-	for (uint32_t i = group.first; i < group.end; i++)
-		index_buckets_prefetch(buckets, keys[i].digest.low);
+	for (size_t i = group.first; i < group.end; i++)
+		index_buckets_prefetch(&buckets, keys[i].digest.low);
 }
 
-static void read_buckets(const struct index_buckets *buckets, const struct key_ref *keys,
+static void read_buckets(struct index_buckets buckets, const struct key_ref *keys,
 			 struct group group, int32_t *positions)
 {
-	for (uint32_t i = group.first; i < group.end; i++)
-		positions[i] = index_buckets_guess(buckets, keys[i].digest.low);
+	for (size_t i = group.first; i < group.end; i++)
+		positions[i] = index_buckets_guess(&buckets, keys[i].digest.low);
 }
 
-static void read_entries(const struct index_buckets *buckets, const struct key_ref *keys,
+static void read_entries(const struct index_buckets *all, const struct key_ref *keys,
 			 struct group group, struct item **items, int32_t *positions)
 {
-	for (uint32_t i = group.first; i < group.end; i++) {
-		int32_t position = index_buckets_confirm(buckets, keys[i].digest.low, positions[i]);
+	const struct index_buckets buckets = *all;
 
-		positions[i] = position;
-		items[i] = position < 0 ? NULL : index_entry_item(buckets->entries[position]);
-		rte_prefetch0(items[i]);
+	for (size_t i = group.first; i < group.end; i++) {
+		uint64_t digest = keys[i].digest.low;
+		struct item *item = index_buckets_guessed(&buckets, digest, positions[i]);
+
+		if (unlikely(!item)) {
+			positions[i] = index_buckets_search(all, digest);
+			item = index_buckets_guessed(&buckets, digest, positions[i]);
+		}
+		items[i] = item;
+		rte_prefetch0(item);
 	}
 }
 
@@ -395,16 +378,14 @@ static void read_entries(const struct index_buckets *buckets, const struct key_r
 static void find_items(const struct index *index, const struct key_ref *keys, struct group group,
 		       struct item **items)
 {
-	if (group.first >= group.end)
-		return;
-	find_all(index->view, keys + group.first, group.end - group.first, items + group.first);
-	for (uint32_t i = group.first; i < group.end; i++)
-		rte_prefetch0(items[i]);
+	if (group.first < group.end)
+		find_all(index->view, keys + group.first, (uint32_t)(group.end - group.first),
+			 items + group.first);
 }
 
 static void forget_positions(struct group group, int32_t *positions)
 {
-	for (uint32_t i = group.first; i < group.end; i++)
+	for (size_t i = group.first; i < group.end; i++)
 		positions[i] = -1;
 }
 
@@ -414,8 +395,9 @@ void index_lookup_step(const struct index *index, const struct key_ref *keys, ui
 	const struct index_buckets *buckets = own_buckets(index);
 	struct group last = group_at(step, INDEX_LAST_STAGE, count);
 
-	for (uint32_t i = last.first; i < last.end; i++)
-		items[i] = item_of(index, &keys[i], items[i]);
+	if (last.first < last.end)
+		compare_keys(index, keys + last.first, (uint32_t)(last.end - last.first),
+			     items + last.first);
 	if (unlikely(!buckets)) {
 		find_items(index, keys, group_at(step, 2, count), items);
 		forget_positions(group_at(step, 2, count), positions);
@@ -423,8 +405,8 @@ void index_lookup_step(const struct index *index, const struct key_ref *keys, ui
 		return;
 	}
 	read_entries(buckets, keys, group_at(step, 2, count), items, positions);
-	read_buckets(buckets, keys, group_at(step, 1, count), positions);
-	fetch_buckets(buckets, keys, group_at(step, 0, count));
+	read_buckets(*buckets, keys, group_at(step, 1, count), positions);
+	fetch_buckets(*buckets, keys, group_at(step, 0, count));
 }
 
 void index_prefetch_buckets(const struct index *index, const struct key_digest *digests,
@@ -664,8 +646,8 @@ static uint64_t half_of(const struct index *index, struct key_digest digest,
 	return digest.high;
 }
 
-void index_replace(struct index *index, struct key_digest digest, const struct item *old,
-		   struct item *item)
+__attribute__((noinline)) void index_replace(struct index *index, struct key_digest digest,
+					     const struct item *old, struct item *item)
 {
 	uint64_t half = half_of(index, digest, old);
 

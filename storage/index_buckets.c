@@ -14,10 +14,10 @@ static int32_t search_one(const struct index_buckets *buckets, uint32_t bucket, 
 {
 	const struct index_bucket *at = &buckets->first[bucket];
 
-	for (uint32_t equal = index_equal_tags(at, digest); equal != 0; equal &= equal - 1) {
-		int32_t position = (int32_t)at->places[__builtin_ctz(equal)] - 1;
+	for (uint32_t equal = index_equal_tags(at, digest) & 0x5555; equal; equal &= equal - 1) {
+		int32_t position = index_first_position(at, equal);
 
-		if (position >= 0 && index_buckets_is_at(buckets, position, digest))
+		if (position >= 0 && index_entry_fits(buckets->entries[position], digest))
 			return position;
 	}
 	return -1;

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Lookups in an rte_hash by the one thread that writes to it: in steps, none of which waits for memory. */
+/* Lookups in an rte_hash in steps, none of which waits for memory. */
 #ifndef STORAGE_INDEX_BUCKETS_H
 #define STORAGE_INDEX_BUCKETS_H
 
 #include <emmintrin.h>
+#include <rte_branch_prediction.h>
 #include <rte_prefetch.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -27,11 +28,12 @@ struct index_bucket {
  *
  *      index_buckets_prefetch()   fetches the bucket
  *      index_buckets_guess()      reads it, and fetches the entry that is likely the key's
- *      index_buckets_confirm()    reads that, and looks further if it is another key's
+ *      index_buckets_guessed()    reads that; if it is another key's, index_buckets_search() looks further
  *
  * Each step is done for a whole batch before the next one.
  *
- * Thread safety: the writer of the hash alone.
+ * Thread safety: the writer of the hash alone, but for these three. Any RCU reader may call them: what it
+ * finds is as good as what rte_hash finds, and when it finds nothing it has to ask rte_hash.
  */
 struct index_buckets {
 	const struct index_bucket *first; /* NULL: they are not where they are looked for */
@@ -67,16 +69,24 @@ static inline uint32_t index_secondary(const struct index_buckets *buckets, uint
 
 static inline void index_buckets_prefetch(const struct index_buckets *buckets, uint64_t digest)
 {
-	__builtin_prefetch(&buckets->first[index_primary(buckets, digest)]);
+	rte_prefetch0(&buckets->first[index_primary(buckets, digest)]);
 }
 
-/* A bit for each place of the bucket that has the tag of 'digest'. One comparison: a branch on where the tag is cannot be predicted. */
+/* Two bits for each place of the bucket that has the tag of 'digest'. One comparison: a branch on where the tag is cannot be predicted. */
 static inline uint32_t index_equal_tags(const struct index_bucket *bucket, uint64_t digest)
 {
 	__m128i equal = _mm_cmpeq_epi16(_mm_load_si128((const __m128i *)bucket->tags),
 					_mm_set1_epi16((int16_t)index_tag(digest)));
 
-	return (uint32_t)_mm_movemask_epi8(_mm_packs_epi16(equal, _mm_setzero_si128()));
+	return (uint32_t)_mm_movemask_epi8(equal);
+}
+
+/* The position in the first place of 'equal', or -1. rte_hash writes an entry before the place that names it. */
+static inline int32_t index_first_position(const struct index_bucket *bucket, uint32_t equal)
+{
+	const uint32_t *place = &bucket->places[(uint32_t)__builtin_ctz(equal) / 2];
+
+	return (int32_t)__atomic_load_n(place, __ATOMIC_ACQUIRE) - 1;
 }
 
 /* The position of the first key in its bucket with the same tag, or -1. Not with __builtin_prefetch(): gcc takes a call whose result nobody
@@ -88,29 +98,25 @@ static inline int32_t index_buckets_guess(const struct index_buckets *buckets, u
 	uint32_t equal = index_equal_tags(bucket, digest);
 	int32_t position;
 
-	if (equal == 0) {
+	if (unlikely(equal == 0)) {
 		rte_prefetch0(&buckets->first[index_secondary(buckets, digest)]);
 		return -1;
 	}
-	position = (int32_t)bucket->places[__builtin_ctz(equal)] - 1;
+	position = index_first_position(bucket, equal);
 	rte_prefetch0(&buckets->entries[position]);
 	return position;
 }
 
-/* Whether the entry, which a bucket of the key names under its tag, is the key's. */
-static inline bool index_buckets_is_at(const struct index_buckets *buckets, int32_t position,
-				       uint64_t digest)
+/* The item at 'guess' if that entry is the key's; else NULL. */
+static inline struct item *index_buckets_guessed(const struct index_buckets *buckets,
+						 uint64_t digest, int32_t guess)
 {
-	return index_entry_fits(buckets->entries[position], digest);
-}
+	uint64_t entry;
 
-/* The position of 'digest', or -1. */
-static inline int32_t index_buckets_confirm(const struct index_buckets *buckets, uint64_t digest,
-					    int32_t guess)
-{
-	if (guess >= 0 && index_buckets_is_at(buckets, guess, digest))
-		return guess;
-	return index_buckets_search(buckets, digest);
+	if (unlikely(guess < 0))
+		return NULL;
+	entry = __atomic_load_n(&buckets->entries[guess], __ATOMIC_ACQUIRE);
+	return likely(index_entry_fits(entry, digest)) ? index_entry_item(entry) : NULL;
 }
 
 #endif

@@ -24,6 +24,11 @@
 /* Bytes of entries kept resident ahead of the owner, who adds some millions per second at most. */
 #define ENTRIES_LEAD ((size_t)256 << 10)
 
+/* For ThreadSanitizer, which does not see rte_hash add an entry: see tests/thread_notes.h. */
+#ifndef NOTE_ITEM_FOUND
+#define NOTE_ITEM_FOUND(item) ((void)0)
+#endif
+
 static uint32_t table_signature(const void *key, uint32_t size, uint32_t seed)
 {
 	uint64_t digest;
@@ -157,8 +162,9 @@ struct item *index_table_find(const struct index_table *table, uint64_t digest)
 	return position >= 0 ? index_entry_item((uintptr_t)entry) : NULL;
 }
 
-static void find_some(const struct index_table *table, const uint64_t *digests, uint32_t count,
-		      struct item **items)
+/* Asks rte_hash for the digests at[0..count). */
+static void find_some(const struct index_table *table, const uint64_t *digests, const uint8_t *at,
+		      uint32_t count, struct item **items)
 {
 	hash_sig_t signatures[BULK_MAX];
 	struct index_key keys[BULK_MAX];
@@ -167,22 +173,58 @@ static void find_some(const struct index_table *table, const uint64_t *digests, 
 	uint64_t hits = 0;
 
 	for (uint32_t i = 0; i < count; i++) {
-		signatures[i] = key_digest_signature(digests[i]);
-		keys[i] = index_key_of(digests[i]);
+		signatures[i] = key_digest_signature(digests[at[i]]);
+		keys[i] = index_key_of(digests[at[i]]);
 		pointers[i] = &keys[i].digest;
 		entries[i] = NULL;
 	}
 	rte_hash_lookup_with_hash_bulk_data(table->hash, pointers, signatures, count, &hits,
 					    entries);
+	for (uint32_t i = 0; i < count; i++) {
+		items[at[i]] = index_entry_item((uintptr_t)entries[i]);
+		rte_prefetch0(items[at[i]]);
+	}
+}
+
+void index_table_find_missing(const struct index_table *table, const uint64_t *digests,
+			      uint32_t count, struct item **items)
+{
+	uint8_t at[SHARD_BATCH_MAX];
+	uint32_t missing = 0;
+
+	for (uint32_t i = 0; i < count; i++) {
+		if (unlikely(!items[i]))
+			at[missing++] = (uint8_t)i;
+	}
+	for (uint32_t done = 0; done < missing; done += BULK_MAX)
+		find_some(table, digests, at + done, RTE_MIN(missing - done, BULK_MAX), items);
+}
+
+/* Most keys are the first with their tag in their first bucket. */
+static void guess_all(struct index_buckets buckets, const uint64_t *digests, uint32_t count,
+		      struct item **items)
+{
+	int32_t guesses[SHARD_BATCH_MAX];
+
 	for (uint32_t i = 0; i < count; i++)
-		items[i] = index_entry_item((uintptr_t)entries[i]);
+		index_buckets_prefetch(&buckets, digests[i]);
+	for (uint32_t i = 0; i < count; i++)
+		guesses[i] = index_buckets_guess(&buckets, digests[i]);
+	for (uint32_t i = 0; i < count; i++) {
+		items[i] = index_buckets_guessed(&buckets, digests[i], guesses[i]);
+		NOTE_ITEM_FOUND(items[i]);
+		rte_prefetch0(items[i]);
+	}
 }
 
 void index_table_find_bulk(const struct index_table *table, const uint64_t *digests, uint32_t count,
 			   struct item **items)
 {
-	for (uint32_t done = 0; done < count; done += BULK_MAX)
-		find_some(table, digests + done, RTE_MIN(count - done, BULK_MAX), items + done);
+	if (table->buckets.first)
+		guess_all(table->buckets, digests, count, items);
+	else
+		memset(items, 0, count * sizeof(struct item *));
+	index_table_find_missing(table, digests, count, items);
 }
 
 static int put(struct index_table *table, uint64_t digest, const struct item *item)

@@ -78,9 +78,13 @@ void index_table_destroy(struct index_table *table);
 /* The item under 'digest', or NULL. */
 struct item *index_table_find(const struct index_table *table, uint64_t digest);
 
-/* Sets items[i] to what digests[i] maps to, or NULL. 'count' is at most SHARD_BATCH_MAX. */
+/* Sets items[i] to what digests[i] maps to, or NULL, and fetches the items. 'count' is at most SHARD_BATCH_MAX. */
 void index_table_find_bulk(const struct index_table *table, const uint64_t *digests,
 			   uint32_t count, struct item **items);
+
+/* The same where items[i] is NULL. */
+void index_table_find_missing(const struct index_table *table, const uint64_t *digests,
+			      uint32_t count, struct item **items);
 
 /* Maps 'digest', which has no entry yet, to 'item' (owner). False when there is no room: nothing
  * changed.
@@ -96,7 +100,7 @@ void index_table_update(struct index_table *table, uint64_t digest, struct item 
 static inline bool index_table_update_at(struct index_table *table, int32_t position,
 					 const struct item *old, struct item *item)
 {
-	if (position < 0 || index_entry_item(table->entries[position]) != old)
+	if (unlikely(position < 0 || index_entry_item(table->entries[position]) != old))
 		return false;
 	__atomic_store_n(&table->entries[position],
 			 index_entry_make(table->entries[position], item), __ATOMIC_RELEASE);

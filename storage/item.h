@@ -180,6 +180,12 @@ static inline bool item_has_expiry(const struct item *item)
 	return item->layout & ITEM_HAS_EXPIRY;
 }
 
+/* Client flags, an expiry or both. */
+static inline bool item_has_attributes(const struct item *item)
+{
+	return item->layout > ITEM_VALUE_SIZE_MASK;
+}
+
 static inline bool item_is_expired(const struct item *item, uint64_t now_ms)
 {
 	return item_has_expiry(item) && item_expires_at_ms(item) <= now_ms;
@@ -194,7 +200,11 @@ static inline struct item_attributes item_attributes(const struct item *item)
 /* Bytes the item takes before size-class rounding. */
 static inline uint32_t item_size(const struct item *item)
 {
-	return ITEM_HEADER_SIZE + item_payload_size(item) + item_client_flags_size(item->layout) +
+	uint32_t size = ITEM_HEADER_SIZE + item_payload_size(item);
+
+	if (__builtin_expect(!item_has_attributes(item), 1))
+		return size;
+	return size + item_client_flags_size(item->layout) +
 	       (item_has_expiry(item) ? ITEM_EXPIRY_SIZE : 0);
 }
 

@@ -4,6 +4,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <rte_prefetch.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -39,8 +40,8 @@
 #define CACHE_BLOCKS_MAX 1024u
 #define CACHE_REFILL 16u
 
-/* How many blocks before its use a cached one is fetched. */
-#define CACHE_AHEAD 8u
+/* Cached blocks are fetched so many at a time, half as many before the first of them is used. One by one each would wait for its page. */
+#define CACHE_FETCH 32u
 
 /* Compaction: slabs that wait for a grace period at a time; the share of a class's blocks that it
  * leaves free.
@@ -63,9 +64,11 @@ static_assert(ITEM_SLAB_SIZE / 7 >= ITEM_SIZE_MAX, "any item fits a block");
  * draining slab.
  */
 struct size_class {
-	_Alignas(64) uint32_t cached; /* blocks in 'cache' */
+	_Alignas(64) uint16_t cached; /* blocks in 'cache' */
+	uint16_t fetch_at;            /* more are fetched when no more than so many are cached */
 	uint16_t cache_max;
 	uint16_t block_size;
+	struct item **cache; /* the first 'cached' of CACHE_BLOCKS_MAX */
 	uint64_t items; /* handed out, in draining slabs too */
 	uint64_t items_draining;
 	uint64_t blocks;           /* in slabs that are not draining */
@@ -75,7 +78,6 @@ struct size_class {
 	uint64_t drained_at;       /* the last drain, in calls of compaction */
 	uint64_t rests_until;      /* not compacted before this call */
 	struct cds_list_head bands[BAND_COUNT + 1];
-	struct item **cache; /* the first 'cached' of CACHE_BLOCKS_MAX */
 };
 
 struct item_pool {
@@ -232,7 +234,7 @@ static __attribute__((noinline)) void cache_flush(struct item_pool *pool, struct
 {
 	for (uint32_t i = 0; i < count; i++)
 		slab_give_block(pool, slab_of(pool, class->cache[i]), class->cache[i]);
-	class->cached -= count;
+	class->cached = (uint16_t)(class->cached - count);
 	memmove(class->cache, class->cache + count, class->cached * sizeof(class->cache[0]));
 }
 
@@ -316,7 +318,7 @@ static struct item *slab_take_block(struct item_pool *pool, struct item_slab *sl
 }
 
 /* Blocks for an empty cache, to be handed out by ascending address when they are new. */
-static __attribute__((noinline)) bool cache_refill(struct item_pool *pool, struct size_class *class)
+static bool cache_refill(struct item_pool *pool, struct size_class *class)
 {
 	struct item_slab *slab = class->current;
 	uint32_t count;
@@ -326,24 +328,17 @@ static __attribute__((noinline)) bool cache_refill(struct item_pool *pool, struc
 	if (!slab)
 		return false;
 	count = (uint32_t)slab->block_count - slab->used;
-	class->cached = count < CACHE_REFILL ? count : CACHE_REFILL;
+	class->cached = (uint16_t)(count < CACHE_REFILL ? count : CACHE_REFILL);
 	for (uint32_t i = class->cached; i-- > 0;)
 		class->cache[i] = slab_take_block(pool, slab);
 	return true;
 }
 
-struct item *item_pool_alloc(struct item_pool *pool, uint32_t size)
+static inline struct item *cache_take(struct item_pool *pool, struct size_class *class,
+				      uint32_t size)
 {
-	struct size_class *class;
-	struct item *item;
+	struct item *item = class->cache[--class->cached];
 
-	assert(size >= ITEM_HEADER_SIZE && size <= ITEM_SIZE_MAX);
-	class = class_of(pool, size);
-	if (unlikely(class->cached == 0) && !cache_refill(pool, class))
-		return NULL;
-	item = class->cache[--class->cached];
-	if (class->cached >= CACHE_AHEAD)
-		__builtin_prefetch(class->cache[class->cached - CACHE_AHEAD], 1);
 	class->items++;
 	counter_add(&pool->stats.items, 1);
 	counter_add(&pool->stats.bytes_requested, size);
@@ -351,6 +346,58 @@ struct item *item_pool_alloc(struct item_pool *pool, uint32_t size)
 	ASAN_UNPOISON_MEMORY_REGION(item, size);
 	memset(item, 0, ITEM_HEADER_SIZE);
 	return item;
+}
+
+/* Fetches the blocks that come next. Those above them were fetched the last time, unless blocks were freed since. */
+static void cache_fetch(struct size_class *class)
+{
+	uint32_t top = class->cached;
+	uint32_t bottom;
+
+	if (class->fetch_at == top && top >= CACHE_FETCH / 2)
+		top -= CACHE_FETCH / 2;
+	bottom = top > CACHE_FETCH ? top - CACHE_FETCH : 0;
+	for (struct item **at = class->cache + top; at > class->cache + bottom;)
+		rte_prefetch0(*--at);
+	class->fetch_at = (uint16_t)(bottom > 0 ? bottom + CACHE_FETCH / 2 : 0);
+}
+
+static __attribute__((noinline)) struct item *
+cache_fetch_and_take(struct item_pool *pool, struct size_class *class, uint32_t size)
+{
+	if (class->cached == 0 && !cache_refill(pool, class))
+		return NULL;
+	cache_fetch(class);
+	return cache_take(pool, class, size);
+}
+
+struct item *item_pool_alloc(struct item_pool *pool, uint32_t size)
+{
+	struct size_class *class;
+
+	assert(size >= ITEM_HEADER_SIZE && size <= ITEM_SIZE_MAX);
+	class = class_of(pool, size);
+	if (unlikely(class->cached <= class->fetch_at))
+		return cache_fetch_and_take(pool, class, size);
+	return cache_take(pool, class, size);
+}
+
+static inline void cache_put(struct size_class *class, struct item *item)
+{
+	class->cache[class->cached++] = item;
+	class->fetch_at = UINT16_MAX;
+}
+
+static __attribute__((noinline)) void
+cache_put_otherwise(struct item_pool *pool, struct size_class *class, struct item *item)
+{
+	if (slab_of(pool, item)->is_draining) {
+		slab_give_block(pool, slab_of(pool, item), item);
+		return;
+	}
+	if (class->cached == class->cache_max)
+		cache_flush(pool, class, class->cache_max / 2);
+	cache_put(class, item);
 }
 
 void item_pool_free(struct item_pool *pool, struct item *item)
@@ -371,14 +418,10 @@ void item_pool_free_retired(struct item_pool *pool, struct item *item, uint32_t 
 	counter_subtract(&pool->stats.bytes_requested, size);
 	counter_subtract(&pool->stats.bytes_allocated, class->block_size);
 	poison_block(item, class->block_size);
-	if (unlikely(pool->draining_count > 0) && slab_of(pool, item)->is_draining) {
-		slab_give_block(pool, slab_of(pool, item), item);
-		return;
-	}
-	if (unlikely(class->cached == class->cache_max))
-		cache_flush(pool, class, class->cache_max / 2);
-	__builtin_prefetch(item, 1); /* it is written again soon */
-	class->cache[class->cached++] = item;
+	if (unlikely(pool->draining_count > 0 || class->cached == class->cache_max))
+		cache_put_otherwise(pool, class, item);
+	else
+		cache_put(class, item);
 }
 
 /* --- Compaction --- */

@@ -3,13 +3,14 @@
 #ifndef STORAGE_KEY_H
 #define STORAGE_KEY_H
 
+#include <emmintrin.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 
 #include "storage/limits.h"
 
-/* 128 bits of XXH3 under a per-boot secret, so that nobody outside the process can aim collisions.
+/* 128 bits under a per-boot secret, so that nobody outside the process can aim collisions. They never leave the process.
  * They are two digests of 64 bits: the index stores a key under 'low', and under 'high' when
  * another key already has its 'low'.
  */
@@ -34,8 +35,55 @@ struct key_ref {
 	uint16_t partition;
 };
 
-/* Digest of 'size' bytes at 'bytes' under 'secret'. Pure; any thread. */
-struct key_digest key_digest(const struct key_secret *secret, const void *bytes, uint32_t size);
+/* Sizes of keys that two words cover. */
+#define KEY_SHORT_MIN 9u
+#define KEY_SHORT_MAX 16u
+#define KEY_SHORT_ROUNDS 5u
+
+/* For key_digest(): XXH3. */
+struct key_digest key_digest_any(const struct key_secret *secret, const void *bytes, uint32_t size);
+
+static inline uint64_t key_word(const uint8_t *at)
+{
+	uint64_t word;
+
+	memcpy(&word, at, sizeof(word));
+	return word;
+}
+
+static inline __m128i key_secret_block(const struct key_secret *secret, size_t offset)
+{
+	return _mm_loadu_si128((const __m128i *)(const void *)(secret->bytes + offset));
+}
+
+/* For key_digest(): five rounds of AES, each with a key of its own. After two, every bit depends on all bits of the key and of the block.
+ * The size chooses the first key: keys of two sizes can have the same two words, and then nobody knows how their blocks differ.
+ */
+static inline struct key_digest key_digest_short(const struct key_secret *secret,
+						 const uint8_t *bytes, uint32_t size)
+{
+	__m128i block = _mm_set_epi64x((int64_t)(key_word(bytes + size - 8) ^ size),
+				       (int64_t)key_word(bytes));
+	struct key_digest digest;
+
+	block = _mm_xor_si128(block, key_secret_block(secret, size));
+	/* not the intrinsic: that needs a function of its own in a program that runs without AES, too */
+	for (size_t i = 0; i < KEY_SHORT_ROUNDS; i++)
+		__asm__ volatile("aesenc %1, %0"
+				 : "+x"(block)
+				 : "x"(key_secret_block(secret, 2 * KEY_SHORT_MAX + 16 * i)));
+	memcpy(&digest, &block, sizeof(digest));
+	return digest;
+}
+
+/* Digest of 'size' bytes at 'bytes' under 'secret'. Pure on one machine; any thread. */
+static inline struct key_digest key_digest(const struct key_secret *secret, const void *bytes,
+					   uint32_t size)
+{
+	if (size >= KEY_SHORT_MIN && size <= KEY_SHORT_MAX && __builtin_cpu_supports("aes"))
+		return key_digest_short(secret, bytes, size);
+	return key_digest_any(secret, bytes, size);
+}
 
 /* The rte_hash signature of either half of a digest. */
 static inline uint32_t key_digest_signature(uint64_t half)
@@ -49,24 +97,18 @@ static inline uint32_t key_digest_signature(uint64_t half)
 static inline bool key_bytes_equal(const uint8_t *a, uint32_t a_size, const uint8_t *b,
 				   uint32_t b_size)
 {
-	uint64_t x, y, difference;
+	uint64_t difference;
 
 	if (a_size != b_size)
 		return false;
-	if (a_size < sizeof(x))
+	if (__builtin_expect(a_size < 8, 0))
 		return memcmp(a, b, a_size) == 0;
-	/* the first word, those between, the last one: up to 16 bytes need no loop */
-	memcpy(&x, a, sizeof(x));
-	memcpy(&y, b, sizeof(y));
-	difference = x ^ y;
-	for (size_t i = sizeof(x); i + sizeof(x) < a_size && difference == 0; i += sizeof(x)) {
-		memcpy(&x, a + i, sizeof(x));
-		memcpy(&y, b + i, sizeof(y));
-		difference = x ^ y;
-	}
-	memcpy(&x, a + a_size - sizeof(x), sizeof(x));
-	memcpy(&y, b + a_size - sizeof(y), sizeof(y));
-	return (difference | (x ^ y)) == 0;
+	/* the first word, the last one, those between: up to 16 bytes need no loop */
+	difference =
+		(key_word(a) ^ key_word(b)) | (key_word(a + a_size - 8) ^ key_word(b + a_size - 8));
+	for (size_t i = 8; __builtin_expect(i + 8 < a_size, 0) && difference == 0; i += 8)
+		difference = key_word(a + i) ^ key_word(b + i);
+	return difference == 0;
 }
 
 #endif

@@ -3,6 +3,7 @@
 #include "storage/partition.h"
 
 #include <assert.h>
+#include <rte_prefetch.h>
 #include <stdlib.h>
 #include <urcu-qsbr.h>
 
@@ -124,7 +125,16 @@ void partition_slot_return(struct partition *partition, uint32_t slot)
 
 void partition_slot_prefetch(const struct partition *partition, uint32_t slot)
 {
-	__builtin_prefetch(partition_slot_at(partition, slot), 1);
+	rte_prefetch0(partition_slot_at(partition, slot));
+}
+
+void partition_slots_prefetch(struct partition *const *by_number, const struct key_ref *keys,
+			      struct item *const *items, uint32_t count)
+{
+	for (size_t i = 0; i < count; i++) {
+		if (items[i])
+			partition_slot_prefetch(by_number[keys[i].partition], items[i]->slot);
+	}
 }
 
 static uintptr_t slot_word(const struct item *item)
@@ -184,11 +194,6 @@ static void count_out(struct partition *partition, const struct item *item)
 static void count_replaced(struct partition *partition, const struct item *item,
 			   const struct item *old)
 {
-	if (unlikely((item_flags(item) | item_flags(old)) & ITEM_UNUSUAL)) {
-		count_out(partition, old);
-		count_in(partition, item);
-		return;
-	}
 	counter_add(&partition->item_bytes,
 		    (uint64_t)item_payload_size(item) - item_payload_size(old));
 	counter_add(&partition->digest,
@@ -201,7 +206,8 @@ static bool is_new_write(const struct item *item, const struct item *old)
 	return !old || old->version != item->version;
 }
 
-static void tell_put(struct partition *partition, const struct item *item, const struct item *old)
+static __attribute__((noinline)) void tell_put(struct partition *partition, const struct item *item,
+					       const struct item *old)
 {
 	if (partition->export)
 		partition_export_write(partition, item, 0);
@@ -217,14 +223,26 @@ static void tell_removed(struct partition *partition, const struct item *item, u
 		partition->listener->removed(partition->listener, item, version);
 }
 
+/* For a new key or an unusual item. */
+static __attribute__((noinline)) void
+count_and_tell(struct partition *partition, const struct item *item, const struct item *old)
+{
+	if (old)
+		count_out(partition, old);
+	count_in(partition, item);
+	if (partition->is_watched && is_new_write(item, old))
+		tell_put(partition, item, old);
+}
+
 void partition_slot_publish(struct partition *partition, struct item *item, const struct item *old)
 {
 	__atomic_store_n(partition_slot_at(partition, item->slot), slot_word(item),
 			 __ATOMIC_RELEASE);
-	if (old)
-		count_replaced(partition, item, old);
-	else
-		count_in(partition, item);
+	if (unlikely(!old || ((item_flags(item) | item_flags(old)) & ITEM_UNUSUAL))) {
+		count_and_tell(partition, item, old);
+		return;
+	}
+	count_replaced(partition, item, old);
 	if (unlikely(partition->is_watched) && is_new_write(item, old))
 		tell_put(partition, item, old);
 }

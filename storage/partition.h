@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "storage/item.h"
+#include "storage/key.h"
 
 /* A partition's items by slot: slot -> item under RCU. A key keeps its slot from its insertion to
  * its removal; scans walk slots, never the index (cuckoo displacement moves entries behind an index
@@ -147,6 +148,9 @@ uint32_t partition_slot_take(struct partition *partition);
 
 /* Fetches the word of 'slot' from memory, for a partition_slot_publish() soon. */
 void partition_slot_prefetch(const struct partition *partition, uint32_t slot);
+/* The same for the slots of 'items'. items[i] is NULL, or in by_number[keys[i].partition]. */
+void partition_slots_prefetch(struct partition *const *by_number, const struct key_ref *keys,
+			      struct item *const *items, uint32_t count);
 
 /* Publishes 'item', whole and never to change, in its slot and counts it. 'old' is the item it
  * replaces, or NULL.

@@ -107,7 +107,7 @@ static void period_want(struct grace_period *period, uint64_t tag)
  * unpublished, and proves nothing. One fence per bag serves all its objects: each was retired
  * before it.
  */
-static void bag_close(struct reclaim *reclaim)
+static __attribute__((noinline)) void bag_close(struct reclaim *reclaim)
 {
 	struct bag *bag = reclaim->open;
 
@@ -121,20 +121,33 @@ static void bag_close(struct reclaim *reclaim)
 
 /* --- The contract --- */
 
-void reclaim_retire(struct reclaim *reclaim, void *object, uint32_t argument)
+static inline void bag_add(struct reclaim *reclaim, void *object, uint32_t argument)
 {
 	struct bag *bag = reclaim->open;
+	uint32_t count = bag->count++;
 
-	counter_add(&reclaim->pending, 1);
-	if (!bag) {
-		reclaim->open = bag = bag_take(reclaim);
-		if (!bag)
-			return; /* leaked, and counted as pending for ever */
-	}
-	bag->objects[bag->count] = object;
-	bag->arguments[bag->count] = argument;
-	if (++bag->count == BAG_OBJECTS)
+	bag->objects[count] = object;
+	bag->arguments[count] = argument;
+	if (count + 1 == BAG_OBJECTS)
 		bag_close(reclaim);
+}
+
+/* Without a bag the object is leaked, and counted as pending for ever. */
+static __attribute__((noinline)) void bag_open_for(struct reclaim *reclaim, void *object,
+						   uint32_t argument)
+{
+	reclaim->open = bag_take(reclaim);
+	if (reclaim->open)
+		bag_add(reclaim, object, argument);
+}
+
+void reclaim_retire(struct reclaim *reclaim, void *object, uint32_t argument)
+{
+	counter_add(&reclaim->pending, 1);
+	if (reclaim->open)
+		bag_add(reclaim, object, argument);
+	else
+		bag_open_for(reclaim, object, argument);
 }
 
 /* Frees objects of the bag, up to number 'end'. */

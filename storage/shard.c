@@ -4,10 +4,12 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <rte_memcpy.h>
+#include <rte_common.h>
+#include <rte_prefetch.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "storage/bytes.h"
 #include "storage/counter.h"
 #include "storage/partition_listener.h"
 #include "storage/shard_state.h"
@@ -291,18 +293,12 @@ void shard_lookup(const struct shard *shard, struct shard_batch *batch)
 	index_lookup(shard->index, batch->keys, batch->count, batch->items);
 }
 
-/* The rest of what an operation on the key will touch. */
-static void fetch_rest(const struct shard *shard, const struct shard_batch *batch, uint32_t i,
-		       bool will_write)
+static void fetch_second_lines(struct item *const *items, uint32_t count)
 {
-	const struct item *item = batch->items[i];
-
-	if (!item)
-		return;
-	if (will_write)
-		partition_slot_prefetch(shard->by_number[batch->keys[i].partition], item->slot);
-	else if (item_size(item) > CACHE_LINE_SIZE)
-		__builtin_prefetch((const uint8_t *)item + CACHE_LINE_SIZE);
+	for (size_t i = 0; i < count; i++) {
+		if (items[i] && ITEM_HEADER_SIZE + item_payload_size(items[i]) > CACHE_LINE_SIZE)
+			rte_prefetch0((const uint8_t *)items[i] + CACHE_LINE_SIZE);
+	}
 }
 
 static_assert(SHARD_STEP_KEYS == INDEX_GROUP_KEYS, "a group of keys a step");
@@ -311,13 +307,19 @@ void shard_lookup_step(const struct shard *shard, struct shard_batch *batch, uin
 		       bool will_write)
 {
 	uint32_t first = (step - INDEX_LAST_STAGE) * SHARD_STEP_KEYS;
+	uint32_t count;
 
 	index_lookup_step(shard->index, batch->keys, batch->count, step, batch->items,
 			  batch->positions);
-	if (step < INDEX_LAST_STAGE)
+	if (step < INDEX_LAST_STAGE || first >= batch->count)
 		return;
-	for (uint32_t i = first; i < first + SHARD_STEP_KEYS && i < batch->count; i++)
-		fetch_rest(shard, batch, i, will_write);
+	/* the rest of what an operation on the key will touch */
+	count = RTE_MIN(batch->count - first, SHARD_STEP_KEYS);
+	if (will_write)
+		partition_slots_prefetch(shard->by_number, batch->keys + first,
+					 batch->items + first, count);
+	else
+		fetch_second_lines(batch->items + first, count);
 }
 
 /* An item that stays without ITEM_USED comes here again with its next read. */
@@ -373,7 +375,7 @@ static void grow_by_insert(struct shard *shard)
 /* What can be done for a request that found no memory: free what is due, and make sure the next one
  * fares better.
  */
-static struct item *allocate_short(struct shard *shard, uint32_t size)
+static __attribute__((noinline)) struct item *allocate_short(struct shard *shard, uint32_t size)
 {
 	struct item *item;
 
@@ -398,13 +400,10 @@ struct item *shard_item_create(struct shard *shard, const struct key_ref *key, u
 	uint32_t size = item_size_for(key->size, value_size, attributes);
 	struct item *item = item_pool_alloc(shard->pool, size);
 
-	assert(shard_partition(shard, key->partition));
-	if (!item)
-		item = allocate_short(shard, size);
-	if (!item)
+	if (unlikely(!item) && !(item = allocate_short(shard, size)))
 		return NULL;
 	item_lay_out(item, key->size, value_size, attributes);
-	rte_memcpy(item->bytes, key->bytes, key->size);
+	bytes_copy(item->bytes, key->bytes, key->size);
 	return item;
 }
 
@@ -427,16 +426,18 @@ void shard_item_discard(struct shard *shard, struct item *item)
 
 static void count_expiring(struct shard *shard, const struct item *item, const struct item *old)
 {
+	if (likely(!item_has_expiry(item) && !(old && item_has_expiry(old))))
+		return;
 	shard->expiring_items += item_has_expiry(item);
 	shard->expiring_items -= old && item_has_expiry(old);
 }
 
 /* 'i' is the key's in the batch. */
-void shard_replace_item(struct shard *shard, struct partition *partition,
-			const struct shard_batch *batch, uint32_t i, struct item *item,
-			struct item *old)
+__attribute__((always_inline)) inline void
+shard_replace_item(struct shard *shard, struct partition *partition,
+		   const struct shard_batch *batch, uint32_t i, struct item *item, struct item *old)
 {
-	if (shard->flushes.left > 0)
+	if (unlikely(shard->flushes.left > 0))
 		partition_note_flushed(partition, old);
 	item->slot = old->slot;
 	item->flags |= item_flags(old) & ITEM_USE;
@@ -475,7 +476,7 @@ enum status shard_put(struct shard *shard, struct shard_batch *batch, uint32_t i
 	enum status status;
 
 	item->version = partition_version_next(partition);
-	if (old) {
+	if (likely(old)) {
 		item->flags |= ITEM_USE;
 		shard_replace_item(shard, partition, batch, i, item, old);
 		if (unlikely(item_is_manifest(old)))

@@ -9,14 +9,19 @@
 /* Bytes kept resident ahead of the owner, who takes some million slots per second at most. */
 #define SLOTS_LEAD ((size_t)256 << 10)
 
+/* Directories begin at different places of their pages, or the first lines of all would share one set of the cache. */
+#define DIRECTORY_SHIFT 128u
+#define DIRECTORY_SHIFTS 16u
+
 int slot_space_init(struct slot_space *space, uint64_t slot_max, uint32_t partition_count)
 {
 	size_t chunk_max = slot_max / SLOT_CHUNK_SLOTS + partition_count;
 	/* One entry more than chunks: it stays NULL, where a partition that took all of them looks
 	 * for the next.
 	 */
-	size_t directory_size =
-		mapping_round_up((chunk_max + 1) * sizeof(uintptr_t *), MAPPING_PAGE_SIZE);
+	size_t directory_size = mapping_round_up((chunk_max + 1) * sizeof(uintptr_t *) +
+							 DIRECTORY_SHIFT * DIRECTORY_SHIFTS,
+						 MAPPING_PAGE_SIZE);
 	size_t directories_size =
 		mapping_round_up(directory_size * partition_count, MAPPING_HUGE_PAGE_SIZE);
 
@@ -41,7 +46,8 @@ void slot_space_fini(struct slot_space *space)
 
 uintptr_t **slot_space_directory(const struct slot_space *space, uint32_t index)
 {
-	return (uintptr_t **)(void *)(space->mapping.start + space->directory_size * index);
+	return (uintptr_t **)(void *)(space->mapping.start + space->directory_size * index +
+				      DIRECTORY_SHIFT * (index % DIRECTORY_SHIFTS));
 }
 
 uintptr_t *slot_space_take_chunk(struct slot_space *space)

@@ -146,6 +146,7 @@ static inline int note_wait_lcore(unsigned lcore)
 		value_;                                                                            \
 	})
 #define rte_hash_add_key_with_hash_data note_hash_add
+#define NOTE_ITEM_FOUND(item) ((item) ? __tsan_acquire(item) : (void)0)
 #define rte_hash_lookup_with_hash_data note_hash_lookup
 #define rte_hash_lookup_with_hash_bulk_data note_hash_lookup_bulk
 #endif

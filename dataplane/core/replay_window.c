@@ -218,6 +218,11 @@ static uint32_t open_window(struct replay_table *table, uint32_t session_id, uin
 	return index;
 }
 
+static bool is_touch_due(const struct replay_table *table, uint32_t index, uint64_t now_ms)
+{
+	return now_ms - table->windows[index].touched_ms >= REPLAY_TOUCH_MS;
+}
+
 static void touch(struct replay_table *table, uint32_t index, uint64_t now_ms)
 {
 	table->windows[index].touched_ms = now_ms;
@@ -239,10 +244,10 @@ static struct replay_slot *slot_of(const struct replay_table *table, struct repl
 {
 	const struct replay_window *window = &table->windows[ticket.window];
 	uint32_t position = position_of(ticket);
-	struct replay_slot *slots =
-		pool_block(&table->chunks, window->chunks[position / REPLAY_CHUNK_SLOT_COUNT]);
+	struct replay_slot *slots = (struct replay_slot *)(void *)table->chunks.blocks;
+	size_t chunk = window->chunks[position / REPLAY_CHUNK_SLOT_COUNT];
 
-	return &slots[position % REPLAY_CHUNK_SLOT_COUNT];
+	return &slots[chunk * REPLAY_CHUNK_SLOT_COUNT + position % REPLAY_CHUNK_SLOT_COUNT];
 }
 
 static bool has_chunk(const struct replay_table *table, struct replay_ticket ticket)
@@ -286,28 +291,43 @@ static enum replay_verdict judge_seen(const struct replay_table *table,
 	return REPLAY_KNOWN;
 }
 
-enum replay_verdict replay_begin(struct replay_table *table, uint32_t session_id, uint64_t token,
-				 uint32_t sequence, uint64_t now_ms, struct replay_ticket *ticket)
+static inline enum replay_verdict begin_in_chunk(struct replay_table *table,
+						 const struct replay_ticket *ticket)
 {
-	uint32_t index = find(table, session_id, token);
+	const uint32_t sequence = ticket->sequence;
 	struct replay_slot *slot;
 
-	if (unlikely(index == NONE)) {
-		index = open_window(table, session_id, token, now_ms);
-		if (index == NONE)
-			return REPLAY_NO_WINDOW;
-	} else if (unlikely(now_ms - table->windows[index].touched_ms >= REPLAY_TOUCH_MS)) {
-		touch(table, index, now_ms);
-	}
-	*ticket = (struct replay_ticket){ .window = index, .sequence = sequence };
-	if (unlikely(!has_chunk(table, *ticket)) && !take_chunk(table, *ticket, now_ms))
-		return REPLAY_NO_WINDOW;
 	slot = slot_of(table, *ticket);
 	if (unlikely(sequence <= slot->sequence))
 		return judge_seen(table, slot, *ticket);
 	slot->sequence = sequence;
 	slot->size = REPLAY_SIZE_IN_PROGRESS;
 	return REPLAY_NEW;
+}
+
+/* The session has no window yet, its age is due, or it lacks the chunk. */
+static __attribute__((noinline)) enum replay_verdict
+prepare_and_begin(struct replay_table *table, uint32_t session_id, uint64_t token, uint64_t now_ms,
+		  struct replay_ticket *ticket)
+{
+	if (ticket->window == NONE)
+		ticket->window = open_window(table, session_id, token, now_ms);
+	else if (is_touch_due(table, ticket->window, now_ms))
+		touch(table, ticket->window, now_ms);
+	if (ticket->window == NONE ||
+	    (!has_chunk(table, *ticket) && !take_chunk(table, *ticket, now_ms)))
+		return REPLAY_NO_WINDOW;
+	return begin_in_chunk(table, ticket);
+}
+
+enum replay_verdict replay_begin(struct replay_table *table, uint32_t session_id, uint64_t token,
+				 uint32_t sequence, uint64_t now_ms, struct replay_ticket *ticket)
+{
+	*ticket = (struct replay_ticket){ find(table, session_id, token), sequence };
+	if (unlikely(ticket->window == NONE || is_touch_due(table, ticket->window, now_ms) ||
+		     !has_chunk(table, *ticket)))
+		return prepare_and_begin(table, session_id, token, now_ms, ticket);
+	return begin_in_chunk(table, ticket);
 }
 
 /* ---- replies ---- */
@@ -357,6 +377,17 @@ static struct replay_slot *in_progress(const struct replay_table *table,
 		       : NULL;
 }
 
+static __attribute__((noinline)) void keep_reply(struct replay_table *table, uint32_t window,
+						 struct replay_slot *slot, const uint8_t *replies,
+						 size_t size)
+{
+	if (size <= REPLAY_SLOT_REPLY_SIZE)
+		memcpy(slot->reply, replies, size);
+	else if (!ring_put(table, &table->windows[window], slot, replies, size))
+		size = REPLAY_SIZE_FORGOTTEN;
+	slot->size = (uint16_t)size;
+}
+
 void replay_commit(struct replay_table *table, struct replay_ticket ticket, uint8_t op_count,
 		   const uint8_t *replies, size_t size)
 {
@@ -365,13 +396,12 @@ void replay_commit(struct replay_table *table, struct replay_ticket ticket, uint
 	if (!slot)
 		return;
 	slot->op_count = op_count;
-	if (likely(size == WIRE_REPLY_OP_SIZE)) /* of one SET: copied by two instructions */
-		memcpy(slot->reply, replies, WIRE_REPLY_OP_SIZE);
-	else if (size <= REPLAY_SLOT_REPLY_SIZE)
-		memcpy(slot->reply, replies, size);
-	else if (!ring_put(table, &table->windows[ticket.window], slot, replies, size))
-		size = REPLAY_SIZE_FORGOTTEN;
-	slot->size = (uint16_t)size;
+	if (size != WIRE_REPLY_OP_SIZE) {
+		keep_reply(table, ticket.window, slot, replies, size);
+		return;
+	}
+	memcpy(slot->reply, replies, WIRE_REPLY_OP_SIZE); /* of one SET: two instructions */
+	slot->size = WIRE_REPLY_OP_SIZE;
 }
 
 void replay_commit_unknown(struct replay_table *table, struct replay_ticket ticket)

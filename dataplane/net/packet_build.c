@@ -30,25 +30,30 @@ static void write_ipv4(uint8_t *frame, uint8_t protocol, size_t payload_size, ui
 	memcpy(frame + PACKET_AT_IPV4_CHECKSUM, &sum, 2);
 }
 
+/* 'sum' is of all but the payload. */
+static __attribute__((noinline)) void write_udp_checksum(uint8_t *frame, size_t payload_size,
+							 uint64_t sum)
+{
+	uint16_t field = (uint16_t)~checksum_fold(
+		checksum_add(sum, frame + PACKET_AT_UDP_PAYLOAD, payload_size));
+
+	if (field == 0) /* 0 would say "none"; both are zero in one's complement */
+		field = 0xffff;
+	memcpy(frame + PACKET_AT_UDP_CHECKSUM, &field, 2);
+}
+
 /* Writes UDP length and checksum; 'ports' are both ports as they stand in the frame. */
-static void write_udp(uint8_t *frame, size_t payload_size, uint64_t addresses, uint32_t ports,
-		      enum udp_checksum checksum)
+static inline void write_udp(uint8_t *frame, size_t payload_size, uint64_t addresses,
+			     uint32_t ports, enum udp_checksum checksum)
 {
 	uint16_t udp_size = htobe16((uint16_t)(PACKET_UDP_SIZE + payload_size));
 	uint64_t sum = addresses + htobe16(PACKET_PROTOCOL_UDP) + udp_size;
-	uint16_t field = 0;
+	uint16_t field = checksum == UDP_CHECKSUM_OFFLOAD ? checksum_fold(sum) : 0;
 
-	if (checksum == UDP_CHECKSUM_SOFTWARE) {
-		sum += (uint64_t)ports + udp_size;
-		field = (uint16_t)~checksum_fold(
-			checksum_add(sum, frame + PACKET_AT_UDP_PAYLOAD, payload_size));
-		if (field == 0) /* 0 would say "none"; both are zero in one's complement */
-			field = 0xffff;
-	} else if (checksum == UDP_CHECKSUM_OFFLOAD) {
-		field = checksum_fold(sum);
-	}
 	memcpy(frame + PACKET_AT_UDP_LENGTH, &udp_size, 2);
 	memcpy(frame + PACKET_AT_UDP_CHECKSUM, &field, 2);
+	if (checksum == UDP_CHECKSUM_SOFTWARE)
+		write_udp_checksum(frame, payload_size, sum + ports + udp_size);
 }
 
 static void swap_macs(uint8_t *frame)

@@ -36,9 +36,14 @@ void packet_local_init(struct packet_local *local, const uint8_t mac[PACKET_MAC_
 
 /* ---- checksums ---- */
 
-static bool ipv4_checksum_right(const uint8_t *frame)
+static inline bool ipv4_checksum_right(const uint8_t *frame)
 {
-	return checksum_fold(checksum_add(0, frame + PACKET_AT_IPV4, PACKET_IPV4_SIZE)) == 0xffff;
+	const uint8_t *at = frame + PACKET_AT_IPV4;
+	uint64_t sum = (uint64_t)checksum_load_u32(at) + checksum_load_u32(at + 4) +
+		       checksum_load_u32(at + 8) + checksum_load_u32(at + 12) +
+		       checksum_load_u32(at + 16);
+
+	return checksum_fold(sum) == 0xffff;
 }
 
 /* 'udp_size' is the UDP length field, already checked, here and below. */
@@ -80,7 +85,7 @@ static bool source_octet_bad(uint8_t first)
 	return (uint8_t)(first - 1) >= 223 || first == 127;
 }
 
-static void fill_datagram(struct packet_view *view, const uint8_t *frame, uint16_t udp_size)
+static inline void fill_datagram(struct packet_view *view, const uint8_t *frame, uint16_t udp_size)
 {
 	view->frame = frame;
 	view->payload = frame + PACKET_AT_UDP_PAYLOAD;
@@ -261,8 +266,10 @@ static bool destination_mac_ours(const struct packet_local *local, const uint8_t
 	       (arp && memcmp(frame, broadcast, PACKET_MAC_SIZE) == 0);
 }
 
-enum drop_reason packet_parse_stepwise(const struct packet_local *local, const uint8_t *frame,
-				       size_t size, unsigned checked, struct packet_view *view)
+__attribute__((noinline)) enum drop_reason packet_parse_stepwise(const struct packet_local *local,
+								 const uint8_t *frame, size_t size,
+								 unsigned checked,
+								 struct packet_view *view)
 {
 	uint16_t ethertype;
 
@@ -289,51 +296,61 @@ enum drop_reason packet_parse_stepwise(const struct packet_local *local, const u
 /* ---- the fast test ---- */
 
 /* Whether all fixed bytes are those of a plain REQUEST or REPLY to us; the frame holds at least a
- * wire header. Differences are gathered and tested once, because a branch each costs more than
- * the loads.
+ * wire header.
  */
-static bool is_plain_datagram(const struct packet_local *local, const uint8_t *frame)
+static inline bool is_plain_datagram(const struct packet_local *local, const uint8_t *frame)
 {
-	uint64_t different = (checksum_load_u64(frame) ^ local->mac_bits) & local->mac_mask;
-	uint32_t type = checksum_load_u32(frame + PACKET_AT_ETHERTYPE) ^ htobe32(0x08004500);
-	uint32_t fragment =
-		checksum_load_u32(frame + PACKET_AT_IPV4_FRAGMENT) ^ htobe32(PACKET_PROTOCOL_UDP);
-	uint32_t source = checksum_load_u32(frame + PACKET_AT_IPV4_SOURCE);
-	uint16_t port = wire_get_u16(frame + PACKET_AT_UDP_DESTINATION);
-	uint16_t wire = checksum_load_u16(frame + PACKET_AT_UDP_PAYLOAD);
-	uint8_t kind = frame[PACKET_AT_UDP_PAYLOAD + WIRE_AT_KIND];
+	const uint32_t type_mask = htobe32(0xffffff00);     /* any type of service */
+	const uint32_t fragment_mask = htobe32(0x3fff00ff); /* whole, any time to live */
+	const uint8_t *payload = frame + PACKET_AT_UDP_PAYLOAD;
 
-	different |= type & htobe32(0xffffff00);     /* any type of service */
-	different |= fragment & htobe32(0x3fff00ff); /* whole, any time to live */
-	different |= checksum_load_u32(frame + PACKET_AT_IPV4_DESTINATION) ^ local->ipv4_bits;
-	different |= (uint16_t)(wire ^ htobe16(WIRE_MAGIC << 8 | WIRE_VERSION));
-	different |= (uint16_t)(port - local->port_base) >= local->port_count;
-	different |= checksum_load_u16(frame + PACKET_AT_UDP_SOURCE) == 0;
-	different |= source_octet_bad(frame[PACKET_AT_IPV4_SOURCE]) | (source == local->ipv4_bits);
-	different |= (uint8_t)(kind - WIRE_REQUEST) > WIRE_REPLY - WIRE_REQUEST;
-	return different == 0;
+	return (checksum_load_u64(frame) & local->mac_mask) == local->mac_bits &&
+	       (checksum_load_u32(frame + PACKET_AT_ETHERTYPE) & type_mask) ==
+		       htobe32(0x08004500) &&
+	       (checksum_load_u32(frame + PACKET_AT_IPV4_FRAGMENT) & fragment_mask) ==
+		       htobe32(PACKET_PROTOCOL_UDP) &&
+	       checksum_load_u32(frame + PACKET_AT_IPV4_DESTINATION) == local->ipv4_bits &&
+	       checksum_load_u32(frame + PACKET_AT_IPV4_SOURCE) != local->ipv4_bits &&
+	       !source_octet_bad(frame[PACKET_AT_IPV4_SOURCE]) &&
+	       checksum_load_u16(frame + PACKET_AT_UDP_SOURCE) != 0 &&
+	       (uint16_t)(wire_get_u16(frame + PACKET_AT_UDP_DESTINATION) - local->port_base) <
+		       local->port_count &&
+	       checksum_load_u16(payload) == htobe16(WIRE_MAGIC << 8 | WIRE_VERSION) &&
+	       (uint8_t)(payload[WIRE_AT_KIND] - WIRE_REQUEST) <= WIRE_REPLY - WIRE_REQUEST;
 }
 
-enum drop_reason packet_parse(const struct packet_local *local, const uint8_t *frame, size_t size,
-			      unsigned checked, struct packet_view *view)
+/* Whether the lengths are nested in one another, and hold a wire header. */
+static inline bool lengths_fit(const uint8_t *frame, size_t size)
 {
-	uint16_t total_size;
-	uint16_t udp_size;
+	size_t total_size = wire_get_u16(frame + PACKET_AT_IPV4_LENGTH);
+	size_t udp_size = wire_get_u16(frame + PACKET_AT_UDP_LENGTH);
 
-	if (likely(size >= PACKET_HEADERS_SIZE + WIRE_HEADER_SIZE &&
-		   is_plain_datagram(local, frame))) {
-		total_size = wire_get_u16(frame + PACKET_AT_IPV4_LENGTH);
-		udp_size = wire_get_u16(frame + PACKET_AT_UDP_LENGTH);
-		if (likely((total_size <= size - PACKET_ETHERNET_SIZE) &
-			   (udp_size + PACKET_IPV4_SIZE <= total_size) &
-			   (udp_size >= PACKET_UDP_SIZE + WIRE_HEADER_SIZE)) &&
-		    likely((checked & PACKET_CHECKED_IPV4) || ipv4_checksum_right(frame)) &&
-		    likely((checked & PACKET_CHECKED_UDP) || udp_checksum_absent(frame) ||
-			   udp_checksum_right(frame, udp_size))) {
-			fill_datagram(view, frame, udp_size);
-			wire_header_read(view->payload, view->payload_size, &view->wire);
-			return DROP_NONE;
-		}
-	}
+	return total_size + PACKET_ETHERNET_SIZE <= size &&
+	       udp_size + PACKET_IPV4_SIZE <= total_size &&
+	       udp_size >= PACKET_UDP_SIZE + WIRE_HEADER_SIZE;
+}
+
+/* By itself, so that the way without it saves no registers. */
+static __attribute__((noinline)) enum drop_reason check_udp(const struct packet_local *local,
+							    const uint8_t *frame, size_t size,
+							    unsigned checked,
+							    struct packet_view *view)
+{
+	if (likely(udp_checksum_right(frame, wire_get_u16(frame + PACKET_AT_UDP_LENGTH))))
+		return DROP_NONE;
 	return packet_parse_stepwise(local, frame, size, checked, view);
+}
+
+enum drop_reason packet_parse(const struct packet_local *local, const uint8_t *restrict frame,
+			      size_t size, unsigned checked, struct packet_view *restrict view)
+{
+	if (!likely(size >= PACKET_HEADERS_SIZE + WIRE_HEADER_SIZE &&
+		    is_plain_datagram(local, frame) && lengths_fit(frame, size) &&
+		    ((checked & PACKET_CHECKED_IPV4) || ipv4_checksum_right(frame))))
+		return packet_parse_stepwise(local, frame, size, checked, view);
+	fill_datagram(view, frame, wire_get_u16(frame + PACKET_AT_UDP_LENGTH));
+	wire_header_read(view->payload, WIRE_HEADER_SIZE, &view->wire);
+	if ((checked & PACKET_CHECKED_UDP) || view->udp_checksum_absent)
+		return DROP_NONE;
+	return check_udp(local, frame, size, checked, view);
 }

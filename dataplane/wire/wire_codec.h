@@ -147,7 +147,6 @@ static inline const uint8_t *wire_request_op_read(const uint8_t *at, const uint8
 						  struct wire_request_op *op)
 {
 	size_t room = (size_t)(end - at);
-	size_t need;
 
 	if (room < WIRE_REQUEST_OP_SIZE)
 		return NULL;
@@ -157,20 +156,24 @@ static inline const uint8_t *wire_request_op_read(const uint8_t *at, const uint8
 	op->value_size = wire_get_u32(at + 4);
 	op->version = 0;
 	op->ttl_ms = 0;
-	need = WIRE_REQUEST_OP_SIZE + ((op->flags & WIRE_HAS_VERSION) ? 8u : 0u) +
-	       ((op->flags & WIRE_HAS_TTL) ? 4u : 0u) + op->key_size;
-	if (op->key_size == 0 || op->key_size > WIRE_KEY_SIZE_MAX || room < need ||
-	    room - need < op->value_size)
-		return NULL;
 	at += WIRE_REQUEST_OP_SIZE;
-	if (op->flags & WIRE_HAS_VERSION) {
-		op->version = wire_get_u64(at);
-		at += 8;
+	room -= WIRE_REQUEST_OP_SIZE;
+	if (__builtin_expect(op->flags & (WIRE_HAS_VERSION | WIRE_HAS_TTL), 0)) {
+		size_t numbers_size = (op->flags & WIRE_HAS_VERSION ? 8u : 0u) +
+				      (op->flags & WIRE_HAS_TTL ? 4u : 0u);
+
+		if (room < numbers_size)
+			return NULL;
+		if (op->flags & WIRE_HAS_VERSION)
+			op->version = wire_get_u64(at);
+		if (op->flags & WIRE_HAS_TTL)
+			op->ttl_ms = wire_get_u32(at + numbers_size - 4);
+		at += numbers_size;
+		room -= numbers_size;
 	}
-	if (op->flags & WIRE_HAS_TTL) {
-		op->ttl_ms = wire_get_u32(at);
-		at += 4;
-	}
+	if (op->key_size == 0 || op->key_size > WIRE_KEY_SIZE_MAX ||
+	    room < (uint64_t)op->key_size + op->value_size)
+		return NULL;
 	op->key = at;
 	op->value = at + op->key_size;
 	return op->value + op->value_size;
@@ -241,10 +244,11 @@ static inline const uint8_t *wire_reply_op_read(const uint8_t *at, const uint8_t
 static inline uint8_t *wire_reply_op_write(uint8_t *at, uint8_t opcode, uint8_t status,
 					   uint64_t version, uint32_t value_size)
 {
-	at[0] = opcode;
-	at[1] = status == WIRE_TOO_FEW_COPIES ? WIRE_UNAVAILABLE : status;
-	at[2] = status == WIRE_TOO_FEW_COPIES ? WIRE_REPLY_TOO_FEW_COPIES : 0;
-	at[3] = 0;
+	uint32_t status_and_flags = status == WIRE_TOO_FEW_COPIES
+					    ? WIRE_UNAVAILABLE << 8 | WIRE_REPLY_TOO_FEW_COPIES
+					    : (uint32_t)status << 8;
+
+	wire_put_u32(at, (uint32_t)opcode << 24 | status_and_flags << 8);
 	wire_put_u32(at + 4, value_size);
 	wire_put_u64(at + 8, version);
 	return at + WIRE_REPLY_OP_SIZE;

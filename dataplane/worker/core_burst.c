@@ -47,8 +47,8 @@ static enum drop_reason parse(const struct core *core, const struct rte_mbuf *mb
 }
 
 /* A datagram on the core of its UDP port. */
-static void process_datagram(struct core *core, struct rte_mbuf *mbuf,
-			     const struct packet_view *view)
+static __rte_always_inline void process_datagram(struct core *core, struct rte_mbuf *mbuf,
+						 const struct packet_view *view)
 {
 	if (likely(view->wire.kind == WIRE_REQUEST)) {
 		if (likely(request_session_valid(core, view)))
@@ -105,19 +105,15 @@ static void process_icmp(struct core *core, struct rte_mbuf *mbuf)
 	core_send(core, mbuf, frame_size);
 }
 
-static void process_packet(struct core *core, struct rte_mbuf *mbuf, const struct packet_view *view)
+/* Anything but a datagram for this core. */
+static __rte_noinline void process_other(struct core *core, struct rte_mbuf *mbuf,
+					 const struct packet_view *view)
 {
-	uint32_t worker;
-
 	switch ((enum packet_kind)view->kind) {
 	case PACKET_KIND_DATAGRAM:
-		worker = (uint32_t)view->destination_port - core->shared->local.port_base;
-		if (likely(worker == core->index)) {
-			process_datagram(core, mbuf, view);
-			break;
-		}
 		core_count(&core->counters, COUNT_HANDED_TO_PORT);
-		core_hand_over(core, mbuf, view, MAIL_DATAGRAM, worker);
+		core_hand_over(core, mbuf, view, MAIL_DATAGRAM,
+			       (uint32_t)view->destination_port - core->shared->local.port_base);
 		break;
 	case PACKET_KIND_ARP_REQUEST:
 		process_arp(core, mbuf, view);
@@ -131,27 +127,37 @@ static void process_packet(struct core *core, struct rte_mbuf *mbuf, const struc
 	}
 }
 
+static __rte_noinline void drop(struct core *core, struct rte_mbuf *mbuf, enum drop_reason reason)
+{
+	if (reason == DROP_ARP_FOREIGN_ADDRESS)
+		notice_rival(core, rte_pktmbuf_mtod(mbuf, const uint8_t *));
+	core_drop(core, mbuf, reason);
+}
+
 void core_process_burst(struct core *core, struct rte_mbuf **mbufs, uint32_t count)
 {
+	const uint32_t own_port = core->shared->local.port_base + core->index;
 	enum drop_reason reasons[PORT_BURST_MAX];
+	struct packet_view *view = core->views;
 
-	for (uint32_t i = 0; i < PREFETCH_AHEAD && i < count; i++)
+	for (size_t i = 0; i < PREFETCH_AHEAD && i < count; i++)
 		rte_prefetch0(rte_pktmbuf_mtod(mbufs[i], void *));
-	for (uint32_t i = 0; i < count; i++) {
+	for (size_t i = 0; i < count; i++, view++) {
 		if (i + PREFETCH_AHEAD < count)
 			rte_prefetch0(rte_pktmbuf_mtod(mbufs[i + PREFETCH_AHEAD], void *));
-		reasons[i] = parse(core, mbufs[i], &core->views[i]);
+		reasons[i] = parse(core, mbufs[i], view);
 		if (likely(reasons[i] == DROP_NONE))
-			request_session_prefetch(core, &core->views[i]);
+			request_session_prefetch(core, view);
 	}
-	for (uint32_t i = 0; i < count; i++) {
-		if (likely(reasons[i] == DROP_NONE)) {
-			process_packet(core, mbufs[i], &core->views[i]);
-			continue;
-		}
-		if (reasons[i] == DROP_ARP_FOREIGN_ADDRESS)
-			notice_rival(core, rte_pktmbuf_mtod(mbufs[i], const uint8_t *));
-		core_drop(core, mbufs[i], reasons[i]);
+	view = core->views;
+	for (size_t i = 0; i < count; i++, view++) {
+		if (unlikely(reasons[i] != DROP_NONE))
+			drop(core, mbufs[i], reasons[i]);
+		else if (likely(view->kind == PACKET_KIND_DATAGRAM &&
+				view->destination_port == own_port))
+			process_datagram(core, mbufs[i], view);
+		else
+			process_other(core, mbufs[i], view);
 	}
 	request_flush(core);
 	core_count_add(&core->counters, COUNT_FRAMES_RECEIVED, count);

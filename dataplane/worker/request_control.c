@@ -20,20 +20,6 @@ static uint8_t *payload_of(struct rte_mbuf *mbuf)
 	return rte_pktmbuf_mtod_offset(mbuf, uint8_t *, PACKET_AT_UDP_PAYLOAD);
 }
 
-bool request_session_valid(const struct core *core, const struct packet_view *view)
-{
-	const struct core_shared *shared = core->shared;
-	const struct wire_header *wire = &view->wire;
-	uint32_t worker = session_worker(wire->session_id);
-
-	if (likely(worker == core->index))
-		return session_check(core->sessions, wire->session_id, wire->token,
-				     view->source_ipv4, view->source_port, core->now_ms);
-	return worker < shared->worker_count &&
-	       session_check_foreign(shared->cores[worker]->sessions, wire->session_id, wire->token,
-				     view->source_ipv4, view->source_port, core->now_ms);
-}
-
 void request_refuse_session(struct core *core, struct rte_mbuf *mbuf,
 			    const struct packet_view *view)
 {

@@ -3,6 +3,7 @@
 #ifndef DATAPLANE_WORKER_REQUEST_CONTROL_H
 #define DATAPLANE_WORKER_REQUEST_CONTROL_H
 
+#include <rte_branch_prediction.h>
 #include <rte_prefetch.h>
 #include <stdbool.h>
 
@@ -11,7 +12,19 @@
 /* Whether the sender holds the session that its datagram names: one of this core, or of another one
  * of the node.
  */
-bool request_session_valid(const struct core *core, const struct packet_view *view);
+static inline bool request_session_valid(const struct core *core, const struct packet_view *view)
+{
+	const struct core_shared *shared = core->shared;
+	const struct wire_header *wire = &view->wire;
+	uint32_t worker = session_worker(wire->session_id);
+
+	if (likely(worker == core->index))
+		return session_check(core->sessions, wire->session_id, wire->token,
+				     view->source_ipv4, view->source_port, core->now_ms);
+	return worker < shared->worker_count &&
+	       session_check_foreign(shared->cores[worker]->sessions, wire->session_id, wire->token,
+				     view->source_ipv4, view->source_port, core->now_ms);
+}
 
 /* Fetches what request_session_valid() will read. 'view' is of any kind. */
 static inline void request_session_prefetch(const struct core *core, const struct packet_view *view)

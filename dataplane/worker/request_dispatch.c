@@ -24,8 +24,9 @@ struct request_summary {
 	uint32_t write_count;
 	bool has_part;    /* GET_PART, PUT_PART or RECALL: its value is read when it is executed */
 	bool tells_cas;   /* wire_tells_cas() of one of them */
-	uint64_t workers; /* that own its keys, a bit each */
 
+	uint32_t elsewhere_count;   /* operations on partitions of other workers ... */
+	uint64_t workers;           /* ... namely these, a bit each */
 	uint32_t foreign_count;     /* operations on partitions of other nodes */
 	uint16_t foreign_node;      /* that owns the first of them */
 	bool has_two_nodes;         /* and another one some other */
@@ -36,36 +37,6 @@ struct request_summary {
 };
 
 /* ---- reading operations ---- */
-
-/* Reads 'count' operations from 'at' into the batch; returns the byte behind them, or NULL when one overruns the datagram. */
-static const uint8_t *read_ops(struct core *core, const struct request *request, const uint8_t *at,
-			       uint32_t count, struct request_summary *summary)
-{
-	const uint8_t *end = request->payload + request->view->payload_size;
-	struct shard_batch *keys = &core->batch.keys;
-	struct request_op *op = &core->batch.ops[keys->count];
-	uint32_t features = core->route->features;
-
-	for (const struct request_op *last = op + count; op < last; op++) {
-		at = wire_request_op_read(at, end, &op->wire);
-		if (unlikely(!at))
-			return NULL;
-		if (wire_opcode_is_plain(&op->wire)) {
-			op->refusal = WIRE_OK;
-			summary->write_count += op->wire.opcode == WIRE_SET;
-			summary->reply_size_min += WIRE_REPLY_OP_SIZE;
-			continue;
-		}
-		op->refusal = (uint8_t)wire_opcode_judge(&op->wire, features);
-		summary->write_count += wire_opcode_rule(op->wire.opcode)->is_write;
-		summary->has_part |=
-			wire_opcode_is_part(op->wire.opcode) || op->wire.opcode == WIRE_RECALL;
-		summary->tells_cas |= wire_tells_cas(&op->wire);
-		summary->reply_size_min += wire_opcode_reply_size(op->wire.opcode);
-	}
-	keys->count += count;
-	return at;
-}
 
 /* A node that has just started knows no RECALL yet, but the partition's next owner will: UNSUPPORTED would end the write as unknown. */
 static void refuse(struct request_op *op, enum wire_status refusal)
@@ -125,14 +96,15 @@ static void judge_route(const struct core *core, struct request_op *op, uint32_t
 }
 
 /* Refuses what this node, or this core, may not do on the operation's partition. */
-static void judge_owner(struct core *core, struct request_op *op, uint32_t partition, bool by_route,
-			struct request_summary *summary)
+static __rte_noinline void judge_owner(struct core *core, struct request_op *op, uint32_t partition,
+				       struct request_summary *summary)
 {
-	op->worker = core->shared->worker_of[partition];
+	judge_route(core, op, partition, summary);
+	if (op->worker == core->index)
+		return;
+	summary->elsewhere_count++;
 	summary->workers |= UINT64_C(1) << op->worker;
-	if (by_route)
-		judge_route(core, op, partition, summary);
-	if (op->worker == core->index || op->refusal != WIRE_OK)
+	if (op->refusal != WIRE_OK)
 		return;
 	if (wire_opcode_rule(op->wire.opcode)->is_write || wire_opcode_is_part(op->wire.opcode) ||
 	    core->route->keeps_copies)
@@ -141,28 +113,60 @@ static void judge_owner(struct core *core, struct request_op *op, uint32_t parti
 		core->batch.foreign_workers |= UINT64_C(1) << op->worker;
 }
 
-/* Makes keys of the batch's operations from 'first' on, and judges by whom they may be touched. */
-static void make_keys(struct core *core, const struct request *request, uint32_t first,
-		      struct request_summary *summary)
+/* For an operation that is not plain. */
+static __rte_noinline void judge_opcode(const struct core *core, struct request_op *op,
+					struct request_summary *summary)
 {
-	bool by_route =
-		!core->route->serves_all || request->view->is_forwarded || !core_may_serve(core);
+	const struct wire_opcode_rule *rule = wire_opcode_rule(op->wire.opcode);
+
+	op->refusal = (uint8_t)wire_opcode_judge(&op->wire, core->route->features);
+	summary->write_count += rule->is_write;
+	summary->has_part |= wire_opcode_is_part(op->wire.opcode) || op->wire.opcode == WIRE_RECALL;
+	summary->tells_cas |= wire_tells_cas(&op->wire);
+	summary->reply_size_min += rule->number_size;
+}
+
+/* Reads 'count' operations from 'at' into the batch, makes their keys, and judges by whom these may be touched. Returns the byte behind
+ * them, or NULL when one overruns the datagram.
+ */
+static __rte_always_inline const uint8_t *read_ops(struct core *core, const struct request *request,
+						   const uint8_t *at, uint32_t count,
+						   struct request_summary *summary)
+{
+	const uint8_t *end = request->payload + request->view->payload_size;
+	const bool judges_all = request->view->is_forwarded || !core_may_serve(core);
+	const bool serves_all = core->route->serves_all && !judges_all;
 	const struct core_shared *shared = core->shared;
-	struct shard_batch *keys = &core->batch.keys;
+	struct request_op *op = &core->batch.ops[core->batch.keys.count];
+	struct key_ref *key = &core->batch.keys.keys[core->batch.keys.count];
 
-	for (uint32_t i = first; i < keys->count; i++) {
-		struct request_op *op = &core->batch.ops[i];
-		uint32_t partition =
-			wire_partition_of(op->wire.key, op->wire.key_size, shared->partition_count);
+	summary->reply_size_min += count * WIRE_REPLY_OP_SIZE;
+	core->batch.keys.count += count;
+	for (const struct request_op *last = op + count; op < last; op++, key++) {
+		struct wire_request_op
+			wire; /* a copy that no store can change stays in registers */
+		uint32_t partition;
 
-		keys->keys[i] = (struct key_ref){
-			.digest = key_digest(&shared->key_secret, op->wire.key, op->wire.key_size),
-			.bytes = op->wire.key,
-			.size = op->wire.key_size,
-			.partition = (uint16_t)partition,
-		};
-		judge_owner(core, op, partition, by_route, summary);
+		at = wire_request_op_read(at, end, &wire);
+		if (unlikely(!at))
+			return NULL;
+		op->wire = wire;
+		op->refusal = WIRE_OK;
+		if (unlikely(!wire_opcode_is_plain(&wire)))
+			judge_opcode(core, op, summary);
+		else if (wire.opcode == WIRE_SET)
+			summary->write_count++;
+		key->bytes = wire.key;
+		key->size = wire.key_size;
+		key->digest = key_digest(&shared->key_secret, wire.key, wire.key_size);
+		partition = wire_partition_inline(wire.key, wire.key_size, shared->partition_count);
+		key->partition = (uint16_t)partition;
+		op->worker = shared->worker_of[partition];
+		if (unlikely(op->worker != core->index) ||
+		    (!serves_all && (judges_all || core->route->access[partition] != ROUTE_SERVED)))
+			judge_owner(core, op, partition, summary);
 	}
+	return at;
 }
 
 /* ---- replies ---- */
@@ -170,8 +174,8 @@ static void make_keys(struct core *core, const struct request *request, uint32_t
 /* Starts the reply: in place when no operation is to be read after the reply of one before it was written, else in the
  * core's scratch.
  */
-static void open_reply(struct core *core, struct request *request,
-		       const struct request_summary *summary, bool in_place)
+static inline void open_reply(struct core *core, struct request *request,
+			      const struct request_summary *summary, bool in_place)
 {
 	uint32_t size = core->shared->datagram_size_max;
 
@@ -208,7 +212,8 @@ static inline bool build_frame(struct core *core, const struct request *request,
 	return true;
 }
 
-static void send_reply(struct core *core, const struct request *request, size_t replies_size)
+static __rte_always_inline void send_reply(struct core *core, const struct request *request,
+					   size_t replies_size)
 {
 	if (!build_frame(core, request, replies_size))
 		return;
@@ -224,11 +229,11 @@ static inline size_t close_reply(const struct core *core, const struct request *
 	size_t size = (size_t)(request->at - request->reply);
 
 	if (request->reply == core->scratch)
-		rte_memcpy(request->payload + WIRE_HEADER_SIZE, core->scratch, size);
+		memcpy(request->payload + WIRE_HEADER_SIZE, core->scratch, size);
 	return size;
 }
 
-static void refuse_whole(struct core *core, const struct request *request)
+static __rte_noinline void refuse_whole(struct core *core, const struct request *request)
 {
 	core_count(&core->counters, COUNT_REQUESTS_REFUSED);
 	request->payload[WIRE_AT_OP_COUNT] = 1;
@@ -267,7 +272,7 @@ static void retry_whole(struct core *core, struct request *request,
 	refuse_each(core, request, summary, WIRE_RETRY);
 }
 
-static void repeat_reply(struct core *core, const struct request *request)
+static __rte_noinline void repeat_reply(struct core *core, const struct request *request)
 {
 	uint8_t op_count;
 	size_t size = replay_reply_copy(core->replay, request->ticket,
@@ -380,8 +385,8 @@ static bool is_rightly_here(struct core *core, struct request *request,
 /* ---- admission ---- */
 
 /* A write that was never executed here: is it to be? */
-static bool admit_new(struct core *core, struct request *request,
-		      const struct request_summary *summary)
+static __rte_always_inline bool admit_new(struct core *core, struct request *request,
+					  const struct request_summary *summary)
 {
 	enum write_admission admission;
 
@@ -408,8 +413,8 @@ static bool admit_new(struct core *core, struct request *request,
 /* Marks a request that writes in the replay window. False: it ended here, as a copy, for want of memory, or on its way
  * to another node.
  */
-static bool admit_write(struct core *core, struct request *request,
-			const struct request_summary *summary)
+static __rte_always_inline bool admit_write(struct core *core, struct request *request,
+					    const struct request_summary *summary)
 {
 	const struct wire_header *wire = &request->view->wire;
 
@@ -445,9 +450,8 @@ static bool admit_write(struct core *core, struct request *request,
 static bool hand_to_owner(struct core *core, const struct request *request,
 			  const struct request_summary *summary)
 {
-	bool is_one = (summary->workers & (summary->workers - 1)) == 0;
-
-	if (!is_one || summary->workers == UINT64_C(1) << core->index)
+	if (summary->elsewhere_count != request->view->wire.op_count ||
+	    (summary->workers & (summary->workers - 1)) != 0)
 		return false;
 	core_count(&core->counters, COUNT_HANDED_TO_OWNER);
 	core_hand_over(core, request->mbuf, request->view, MAIL_REQUEST,
@@ -462,7 +466,8 @@ static void park(struct core *core, struct request *request, const struct reques
 }
 
 /* Whether the request is to be executed here; otherwise it was answered, parked, dropped or sent elsewhere. */
-static bool admit(struct core *core, struct request *request, const struct request_summary *summary)
+static __rte_always_inline bool admit(struct core *core, struct request *request,
+				      const struct request_summary *summary)
 {
 	/* larger than clients are told: it could not be forwarded, and is refused whoever owns its keys */
 	if (unlikely(request->view->payload_size > core->shared->datagram_size_max)) {
@@ -470,7 +475,8 @@ static bool admit(struct core *core, struct request *request, const struct reque
 		refuse_each(core, request, summary, WIRE_TOO_LARGE);
 		return false;
 	}
-	if ((summary->write_count > 0 || summary->has_part || core->route->keeps_copies) &&
+	if (unlikely(summary->elsewhere_count > 0) &&
+	    (summary->write_count > 0 || summary->has_part || core->route->keeps_copies) &&
 	    hand_to_owner(core, request, summary))
 		return false;
 	if (unlikely(summary->is_parked)) {
@@ -515,13 +521,11 @@ static void look_up_foreign(struct core *core, uint32_t worker)
 }
 
 /* Takes the lookup so many steps on: while memory is fetched more operations are read, or earlier ones executed. */
-static void look_up(struct core *core, uint32_t steps)
+static inline void look_up(struct core *core, uint32_t steps)
 {
 	struct request_batch *batch = &core->batch;
 
-	if (unlikely(!core_is_worker(core)))
-		return;
-	for (; batch->begun < steps; batch->begun++)
+	for (; batch->begun < steps && core_is_worker(core); batch->begun++)
 		shard_lookup_step(core->shard, &batch->keys, batch->begun, batch->has_writes);
 }
 
@@ -548,7 +552,7 @@ static void empty_batch(struct request_batch *batch)
 /* The replies of a request that only reads stand where its keys stood: what earlier requests of the batch have replaced
  * is looked up before the first one is written.
  */
-static void renew_replaced(struct core *core, uint32_t first, uint32_t end)
+static __rte_noinline void renew_replaced(struct core *core, uint32_t first, uint32_t end)
 {
 	for (uint32_t i = first; i < end; i++) {
 		if (core->batch.ops[i].worker == core->index)
@@ -557,7 +561,7 @@ static void renew_replaced(struct core *core, uint32_t first, uint32_t end)
 }
 
 /* Also before this node keeps any copies. */
-static void refuse_uncopied(struct core *core, uint32_t first, uint32_t end)
+static __rte_noinline void refuse_uncopied(struct core *core, uint32_t first, uint32_t end)
 {
 	const struct core_shared *shared = core->shared;
 
@@ -570,11 +574,22 @@ static void refuse_uncopied(struct core *core, uint32_t first, uint32_t end)
 	}
 }
 
-/* Executes operations first..end-1 of the batch, all of one request. */
-static void execute(struct core *core, struct request *request, uint32_t first, uint32_t end)
+static __rte_noinline void execute_replicated(struct core *core, struct request *request,
+					      uint32_t first, uint32_t end)
 {
-	const bool is_replicated = replication_covers(core, request);
+	for (uint32_t i = first; i < end; i++) {
+		const uint8_t *answer = request->at;
 
+		replication_before_write(core, i);
+		request_execute(core, request, i, i + 1);
+		replication_after_operation(core, request, i, answer);
+	}
+}
+
+/* Executes operations first..end-1 of the batch, all of one request. */
+static __rte_always_inline void execute(struct core *core, struct request *request, uint32_t first,
+					uint32_t end)
+{
 	if (unlikely(core->watching))
 		request_watch_note(core, request, first, end);
 	look_up(core, shard_lookup_steps(end));
@@ -582,21 +597,16 @@ static void execute(struct core *core, struct request *request, uint32_t first, 
 		renew_replaced(core, first, end);
 	if (request->has_ticket && unlikely(core->shared->backups_min > 0))
 		refuse_uncopied(core, first, end);
-	for (uint32_t i = first; i < end; i++) {
-		const uint8_t *answer = request->at;
-
-		if (is_replicated)
-			replication_before_write(core, i);
-		request_execute(core, request, i);
-		if (is_replicated)
-			replication_after_operation(core, request, i, answer);
-	}
+	if (replication_covers(core, request))
+		execute_replicated(core, request, first, end);
+	else
+		request_execute(core, request, first, end);
 }
 
 /* The replay window remembers the reply unless each of its writes was put off: then the same request
  * may come again. A reply that is held is remembered when it goes, so that retransmissions wait, too.
  */
-static void remember(struct core *core, struct request *request, bool is_held)
+static inline void remember(struct core *core, struct request *request, bool is_held)
 {
 	request->is_open = request->writes_open == 0;
 	if (request->is_open)
@@ -606,7 +616,7 @@ static void remember(struct core *core, struct request *request, bool is_held)
 			      request->reply, (size_t)(request->at - request->reply));
 }
 
-static void finish(struct core *core, struct request *request)
+static __rte_always_inline void finish(struct core *core, struct request *request)
 {
 	struct copy_need need;
 	bool is_held = replication_before_reply(core, request, &need);
@@ -624,7 +634,7 @@ static void finish(struct core *core, struct request *request)
 		replay_commit_unknown(core->replay, request->ticket);
 }
 
-void request_flush(struct core *core)
+__rte_noinline void request_flush(struct core *core)
 {
 	struct request_batch *batch = &core->batch;
 
@@ -652,7 +662,7 @@ static bool is_whole(const struct core *core, const struct request *request, con
 }
 
 /* A request whose operations fit one batch joins those that are already in it. */
-static void dispatch_small(struct core *core, struct request *request)
+static __rte_always_inline void dispatch_small(struct core *core, struct request *request)
 {
 	struct request_batch *batch = &core->batch;
 	uint32_t first = batch->keys.count;
@@ -665,7 +675,6 @@ static void dispatch_small(struct core *core, struct request *request)
 		refuse_whole(core, request);
 		return;
 	}
-	make_keys(core, request, first, &summary);
 	request->op_first = (uint16_t)first;
 	request->op_end = (uint16_t)batch->keys.count;
 	if (unlikely(!admit(core, request, &summary))) {
@@ -681,18 +690,16 @@ static void dispatch_small(struct core *core, struct request *request)
 }
 
 /* Reads the next operations of a large request into the empty batch; returns the byte behind them. */
-static const uint8_t *read_chunk(struct core *core, const struct request *request,
-				 const uint8_t *at, uint32_t left, struct request_summary *summary)
+static __rte_noinline const uint8_t *read_chunk(struct core *core, const struct request *request,
+						const uint8_t *at, uint32_t left,
+						struct request_summary *summary)
 {
 	empty_batch(&core->batch);
-	at = read_ops(core, request, at, left < SHARD_BATCH_MAX ? left : SHARD_BATCH_MAX, summary);
-	if (at)
-		make_keys(core, request, 0, summary);
-	return at;
+	return read_ops(core, request, at, RTE_MIN(left, SHARD_BATCH_MAX), summary);
 }
 
 /* A request of several batches is read twice: once to judge it whole, once to execute it. */
-static void dispatch_large(struct core *core, struct request *request)
+static __rte_noinline void dispatch_large(struct core *core, struct request *request)
 {
 	const uint32_t op_count = request->view->wire.op_count;
 	struct shard_batch *keys = &core->batch.keys;

@@ -72,11 +72,26 @@ static void execute_ttl(const struct execution *e)
 
 /* ---- writes ---- */
 
+/* The first 'size' bytes of the operation's value. */
+static inline void store(const struct execution *e, uint32_t size, uint32_t client_flags)
+{
+	const struct item_attributes attributes = { expiry_of(e), client_flags };
+	struct item *item;
+
+	if (unlikely(!is_readable(e, size, client_flags))) {
+		reply(e, WIRE_TOO_LARGE, 0);
+		return;
+	}
+	item = create_item(e, size, attributes);
+	if (likely(item))
+		bytes_copy(item_value_unpublished(item), e->op->value, size);
+	publish_and_reply(e, item);
+}
+
 static void execute_set(const struct execution *e)
 {
-	struct item_attributes attributes = { .expires_at_ms = expiry_of(e) };
 	uint32_t size = e->op->value_size;
-	struct item *item;
+	uint32_t client_flags = 0;
 
 	if (unlikely(e->op->flags & WIRE_UPLOAD)) {
 		request_store_upload(e);
@@ -84,16 +99,9 @@ static void execute_set(const struct execution *e)
 	}
 	if (unlikely(e->op->flags & WIRE_CLIENT_FLAGS)) {
 		size -= WIRE_CLIENT_FLAGS_SIZE;
-		attributes.client_flags = wire_get_u32(e->op->value + size);
+		client_flags = wire_get_u32(e->op->value + size);
 	}
-	if (!is_readable(e, size, attributes.client_flags)) {
-		reply(e, WIRE_TOO_LARGE, 0);
-		return;
-	}
-	item = create_item(e, size, attributes);
-	if (item)
-		rte_memcpy(item_value_unpublished(item), e->op->value, size);
-	publish_and_reply(e, item);
+	store(e, size, client_flags);
 }
 
 static void execute_add(const struct execution *e)
@@ -171,7 +179,7 @@ static void execute_refused(const struct execution *e, enum wire_status refusal)
 	}
 }
 
-static void execute(struct core *core, struct request *request, uint32_t i)
+static __rte_noinline void execute(struct core *core, struct request *request, uint32_t i)
 {
 	const struct request_op *op = &core->batch.ops[i];
 	const struct execution e = { core, request, &op->wire, i, NULL };
@@ -247,7 +255,8 @@ static void execute(struct core *core, struct request *request, uint32_t i)
 }
 
 /* A value that an upload has brought: the upload is over when the operation need not come again. */
-static void execute_with_upload(struct core *core, struct request *request, uint32_t i)
+static __rte_noinline void execute_with_upload(struct core *core, struct request *request,
+					       uint32_t i)
 {
 	const struct large_upload_name name = request_upload_name(core, request, i);
 	const uint8_t *answer = request->at;
@@ -256,9 +265,11 @@ static void execute_with_upload(struct core *core, struct request *request, uint
 	request_end_upload(core, &name, (enum wire_status)answer[WIRE_AT_REPLY_STATUS]);
 }
 
+/* ---- what most operations are ---- */
+
 /* Compiled for this one case: the compiler sees the opcode and that there are no flags. */
-__attribute__((flatten)) static void execute_plain_get(struct core *core, struct request *request,
-						       uint32_t i)
+__attribute__((flatten, noinline)) static void
+execute_plain_get(struct core *core, struct request *request, uint32_t i)
 {
 	static const struct wire_request_op get = { .opcode = WIRE_GET };
 	const struct execution e = { core, request, &get, i, NULL };
@@ -268,14 +279,80 @@ __attribute__((flatten)) static void execute_plain_get(struct core *core, struct
 	execute_get(&e);
 }
 
-void request_execute(struct core *core, struct request *request, uint32_t i)
-{
-	const struct request_op *op = &core->batch.ops[i];
+#define EXPIRY_FLAGS (WIRE_HAS_TTL | WIRE_TTL_SECONDS)
 
-	if (op->wire.opcode == WIRE_GET && op->wire.flags == 0 && op->refusal == WIRE_OK)
-		execute_plain_get(core, request, i);
-	else if (unlikely(op->wire.flags & WIRE_UPLOAD))
-		execute_with_upload(core, request, i);
-	else
-		execute(core, request, i);
+/* Likewise a SET that may have a ttl. */
+__attribute__((flatten)) static inline void execute_plain_set(struct core *core,
+							      struct request *request, uint32_t i)
+{
+	const struct execution e = { core, request, &core->batch.ops[i].wire, i, NULL };
+
+	request->reserved -= WIRE_REPLY_OP_SIZE;
+	core_count_op(&core->counters, WIRE_SET);
+	store(&e, e.op->value_size, 0);
+}
+
+/* Whether a GET with any flags has nothing to do but to copy the item. */
+static inline bool is_simple_hit(const struct core *core, const struct item *item)
+{
+	if (!item || (item_flags(item) &
+		      (ITEM_USE | ITEM_RETIRED | ITEM_MANIFEST | ITEM_STAMPED)) != ITEM_USE)
+		return false;
+	return likely(!item_has_attributes(item)) ||
+	       (item_client_flags(item) == 0 && !item_is_expired(item, core->now_ms));
+}
+
+/* Answers the GETs from 'first' on as long as they are such, with the request's state in registers. Returns how many. */
+static inline uint32_t answer_hits(struct core *core, struct request *request, uint32_t first,
+				   uint32_t end)
+{
+	const struct request_op *op = &core->batch.ops[first];
+	struct item *const *items = &core->batch.keys.items[first];
+	int64_t room = request->end - request->at - request->reserved; /* for all values */
+	uint8_t *at = request->at;
+	uint32_t count = 0;
+
+	if (unlikely(op->worker != core->index || shard_may_be_flushed(core->shard, core->now_ms)))
+		return 0;
+	do {
+		const struct item *item = items[count];
+		const uint8_t *value;
+		uint32_t size;
+
+		if (unlikely(!is_simple_hit(core, item) || item_body_size(item) > room))
+			break;
+		size = item_body_size(item);
+		value = item_value(item);
+		at = wire_reply_op_write(at, WIRE_GET, WIRE_OK, item->version, size);
+		bytes_copy(at, value, size);
+		at += size;
+		room -= size;
+		op++;
+	} while (++count < end - first && op->wire.opcode == WIRE_GET && op->refusal == WIRE_OK &&
+		 op->worker == core->index);
+	request->at = at;
+	request->reserved -= count * WIRE_REPLY_OP_SIZE;
+	core_count_add(&core->counters, COUNT_OP_GET, count);
+	core_count_add(&core->counters, COUNT_STATUS_OK, count);
+	return count;
+}
+
+void request_execute(struct core *core, struct request *request, uint32_t first, uint32_t end)
+{
+	for (uint32_t i = first, count; i < end; i += count) {
+		const struct request_op *op = &core->batch.ops[i];
+		const uint8_t opcode = op->refusal == WIRE_OK ? op->wire.opcode : 0;
+
+		if (opcode == WIRE_GET && (count = answer_hits(core, request, i, end)) > 0)
+			continue;
+		count = 1;
+		if (opcode == WIRE_SET && (op->wire.flags & ~EXPIRY_FLAGS) == 0)
+			execute_plain_set(core, request, i);
+		else if (opcode == WIRE_GET && op->wire.flags == 0)
+			execute_plain_get(core, request, i);
+		else if (unlikely(op->wire.flags & WIRE_UPLOAD))
+			execute_with_upload(core, request, i);
+		else
+			execute(core, request, i);
+	}
 }

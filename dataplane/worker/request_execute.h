@@ -7,9 +7,9 @@
 
 #include "dataplane/core/core_state.h"
 
-/* Executes operation 'i' of the core's batch, which was looked up, and adds its reply to 'request'. An operation that was refused
- * only gets its reply. Bytes of the operation itself are not read any more once its reply is written.
+/* Executes operations first..end-1 of the core's batch, which were looked up, and adds their replies to 'request'. An operation that was
+ * refused only gets its reply. Bytes of the operation itself are not read any more once its reply is written.
  */
-void request_execute(struct core *core, struct request *request, uint32_t i);
+void request_execute(struct core *core, struct request *request, uint32_t first, uint32_t end);
 
 #endif

@@ -8,6 +8,7 @@
 #include "dataplane/wire/wire_opcode.h"
 #include "dataplane/core/core_state.h"
 #include "dataplane/core/request_reply.h"
+#include "storage/bytes.h"
 #include "storage/large_value.h"
 
 /* What META decides about the item that the operation in it makes. */
@@ -125,7 +126,7 @@ static inline void reply_bytes(const struct execution *e, const struct item *ite
 	uint8_t *value = request_reply_open(e->core, e->request, e->op->opcode, status, version,
 					    size + (client_flags ? WIRE_CLIENT_FLAGS_SIZE : 0));
 
-	rte_memcpy(value, item_value(item), size);
+	bytes_copy(value, item_value(item), size);
 	if (unlikely(client_flags)) {
 		(value - WIRE_REPLY_OP_SIZE)[WIRE_AT_REPLY_FLAGS] = WIRE_REPLY_CLIENT_FLAGS;
 		wire_put_u32(value + size, client_flags);

@@ -29,14 +29,14 @@ RULES = [
     ("parse", r"parse|read_ops|checked_by_port|wire_opcode_.*|wire_request_op_read", r""),
     ("parse", r"", r"packet_parse|wire_opcode"),
     ("session", r"(request_)?session_.*", r""),
-    ("hash", r"key_digest.*|wire_partition_of|make_keys|judge_.*", r""),
+    ("hash", r"key_digest.*|wire_partition_.*|judge_.*", r""),
     ("hash", r"", r"xxhash|wire_partition|storage/key\.c"),
-    ("compare", r"key_bytes_equal|is_(same|item_of)_key|index_lookup_end|shard_lookup_end|settle.*", r""),
+    ("compare", r"key_bytes_equal|compare_keys|is_(same|item_of)_key|index_lookup_end|shard_lookup_end|settle.*", r""),
     ("replay", r"", r"replay_window"),
     ("index", r"begin_lookup|finish_lookup|shard_lookup.*", r""),
     ("index", r"", r"storage/index|rte_hash"),
-    ("value", r"reply_value|live_item|item_value|peek_item|_mark_used", r""),
-    ("store", r"create_item|publish|execute_(set|put|store).*", r""),
+    ("value", r"reply_value|is_simple_hit|live_item|item_value|peek_item|_mark_used", r""),
+    ("store", r"create_item|publish|store|execute_(set|put|store).*", r""),
     ("background", r"shard_background|reclaim_poll|partition_command_run", r""),
     ("store", r"", r"storage/"),
     ("reply", r"", r"request_(reply|execute)|packet_build|checksum"),
@@ -45,12 +45,15 @@ RULES = [
     ("turn", r"", r"core_(loop|outbox|mailbox|clock|counters|commands)|partition_command|request_park"),
 ]
 STAGES = list(dict.fromkeys(stage for stage, _, _ in RULES)) + ["other"]
+HELPERS = ("bytes_copy", "key_word")  # count as their callers
 OTHER_SHARE_MAX = 0.05
 
 
 def stage_of(frames: list[tuple[str, str]]) -> str:
     """'frames' are functions and their files, the innermost first."""
     for function, file in frames:
+        if function in HELPERS:
+            continue
         for stage, functions, files in RULES:
             if (not functions or re.fullmatch(functions, function)) and (not files or re.search(files, file)):
                 return stage

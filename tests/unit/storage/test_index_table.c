@@ -129,7 +129,9 @@ static int32_t position_of(const struct index_table *table, uint64_t number)
 {
 	int32_t guess = index_buckets_guess(&table->buckets, digest_of(number));
 
-	return index_buckets_confirm(&table->buckets, digest_of(number), guess);
+	if (index_buckets_guessed(&table->buckets, digest_of(number), guess))
+		return guess;
+	return index_buckets_search(&table->buckets, digest_of(number));
 }
 
 /* Where it was found, but only while it points to what was found there. */

@@ -293,6 +293,35 @@ static void a_value_that_finds_no_room_is_too_large(void)
 	story_end(&story);
 }
 
+/* Such reads take a way of their own. */
+static void items_that_were_used_before_fill_a_reply_to_its_last_byte(void)
+{
+	const uint32_t fitting =
+		(UNIT_NODE_DATAGRAM_MAX - WIRE_HEADER_SIZE) / 2 - WIRE_REPLY_OP_SIZE;
+	const struct wire_request_op get = unit_operation(WIRE_GET, "used", NULL);
+	struct story story;
+
+	story_begin(&story);
+	for (uint32_t size = fitting; size <= fitting + 1; size++) {
+		char value[UNIT_NODE_DATAGRAM_MAX] = "";
+		struct unit_datagram datagram;
+
+		memset(value, 'v', size);
+		simple(&story, WIRE_SET, "used", value);
+		check_value(simple(&story, WIRE_GET, "used", NULL), value);
+		unit_request_begin(&datagram, &story.client);
+		unit_request_add(&datagram, &get);
+		unit_request_add(&datagram, &get);
+		CU_ASSERT_TRUE_FATAL(ask(&story, &datagram));
+		check_value(story.replies[0], value);
+		CHECK_STATUS(story.replies[1], size == fitting ? WIRE_OK : WIRE_TOO_LARGE);
+	}
+	CU_ASSERT_EQUAL(core_counter_read(&story.node.shared->cores[0]->counters, COUNT_OP_GET), 6);
+	CU_ASSERT_EQUAL(core_counter_read(&story.node.shared->cores[0]->counters, COUNT_STATUS_OK),
+			7);
+	story_end(&story);
+}
+
 /* ---- memory ---- */
 
 static void a_full_node_says_so_and_lives(void)
@@ -504,6 +533,7 @@ int main(void)
 		UNIT_TEST(touch_moves_the_expiry_and_others_keep_it),
 		UNIT_TEST(keys_and_values_of_every_size_come_back),
 		UNIT_TEST(a_value_that_finds_no_room_is_too_large),
+		UNIT_TEST(items_that_were_used_before_fill_a_reply_to_its_last_byte),
 		UNIT_TEST(a_full_node_says_so_and_lives),
 		UNIT_TEST(a_growing_index_puts_writes_off),
 		UNIT_TEST(random_batches_agree_with_a_model),
