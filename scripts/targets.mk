@@ -29,7 +29,7 @@ check: ## run everything that a release needs: all tests, controls and the model
 	$(MAKE) test ALL_SEEDS=1 MORE_SUITES=integration-slow
 	$(MAKE) negative-controls
 	$(MAKE) model
-	$(MAKE) CC=clang BUILD=$(BUILD)/clang all build-tests
+	$(MAKE) CC=clang BUILD=$(BUILD)/clang all build-tests check-instructions
 	$(MAKE) check-units
 	$(MAKE) check-threads
 	$(MAKE) check-integration
@@ -62,6 +62,10 @@ check-threads: ## run the tests with threads under TSan
 check-integration: ## run real nodes, clients and load generators under ASan and UBSan (root)
 	+LSAN_OPTIONS=suppressions=$(CURDIR)/tests/leaks.supp:print_suppressions=0 $(ASAN_MAKE) integration
 
+# The last release, which tests and measurements take from git if this clone has it.
+RELEASE_COMMIT := 772d6b6
+HAS_RELEASE := $(shell git rev-parse -q --verify '$(RELEASE_COMMIT)^{commit}' 2>/dev/null)
+
 include scripts/benchmark/targets.mk
 include tests/shapes/targets.mk
 
@@ -74,7 +78,7 @@ unit: $(UNIT_BIN) $(LIB_CLIENT_SO) ## build and run the unit tests
 	GODWIT_LIBRARY=$(abspath $(LIB_CLIENT_SO)) scripts/run-units $(UNIT_BIN) $(UNIT_PYTHON)
 
 # godwitd of an earlier release, from git, for test_two_releases.sh. Without the commit in this clone, its cases are skipped.
-LAST_RELEASE := $(if $(shell git rev-parse -q --verify '772d6b6^{commit}' 2>/dev/null),$(BUILD)/releases/772d6b6/godwitd)
+LAST_RELEASE := $(if $(HAS_RELEASE),$(BUILD)/releases/$(RELEASE_COMMIT)/godwitd)
 
 $(BUILD)/releases/%/godwitd:
 	$(call say,RELEASE,$*)

@@ -3,6 +3,7 @@
 
 The server gets the first CPU, the generator the second. Parts (--only):
 
+    cycles       cycles and instructions of an operation in one process, beside the last release and an echo
     peak         throughput over memif, bypassing the kernel, each figure between two echoes of the same frames
     latency      at half the peak, and up to the knee
     big          8 million keys: memory per item, and GETs that miss every cache
@@ -37,6 +38,7 @@ import sys
 from benchmark import figures
 from benchmark.clients import PROTOCOLS, measure_clients
 from benchmark.copies import COPY_ROWS, measure_copies
+from benchmark.cycles import measure_cycles
 from benchmark.idle import measure_idle
 from benchmark.kernel import kernel, measure_kernel
 from benchmark.large import measure_large
@@ -84,8 +86,8 @@ def draw_plots(run: Run) -> None:
     draw({**figures.read(run.results), **run.others}, run.plots)
 
 
-PARTS = {"peak": measure_peak, "latency": measure_latency, "big": measure_big, "workers": measure_workers, "kernel": measure_kernel,
-         "clients": measure_clients, "idle": measure_idle, "large": measure_large, "copies": measure_copies,
+PARTS = {"cycles": measure_cycles, "peak": measure_peak, "latency": measure_latency, "big": measure_big, "workers": measure_workers,
+         "kernel": measure_kernel, "clients": measure_clients, "idle": measure_idle, "large": measure_large, "copies": measure_copies,
          "batches": measure_all_batches, "tables": measure_tables, "stages": measure_stages, "moves": measure_moves,
          "migration": measure_migration, "timeline": measure_timeline, "plots": draw_plots}
 

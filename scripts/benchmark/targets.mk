@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # Measurements. Included by the Makefile; `make help` prints the text after '##'.
-.PHONY: bench bench-quick bench-stages bench-sharing
+.PHONY: bench bench-quick bench-stages bench-sharing check-instructions record-instructions
 
 # These know neither DPDK nor the node.
 BENCH_TOOLS := $(BUILD)/tests/bench/bench_pace $(BUILD)/tests/bench/memcached_load $(BUILD)/tests/bench/delay_line
@@ -10,9 +10,33 @@ $(BENCH_TOOLS): $(BUILD)/tests/bench/%: tests/bench/%.c
 	$(call say,CC,$@)
 	$(Q)$(CC) $(CFLAGS_COMMON) $(LDFLAGS) $< -o $@ -lpthread
 
+BENCH_NODE := $(BUILD)/obj/tests/bench/bench_node.o $(LIB_DATAPLANE) $(LIB_STORAGE)
+BENCH_CYCLES := $(BUILD)/obj/tests/bench/bench_cycles.o $(BUILD)/obj/tests/unit/unit_eal.o $(BENCH_NODE)
+
+$(BUILD)/tests/bench/bench_core: $(BUILD)/obj/tests/bench/bench_core.o $(BENCH_NODE)
+$(BUILD)/tests/bench/bench_cycles: $(BENCH_CYCLES)
+$(BUILD)/tests/bench/bench_cycles_beside_release: $(BENCH_CYCLES) $(if $(HAS_RELEASE),$(BUILD)/releases/$(RELEASE_COMMIT)-node.o)
+$(addprefix $(BUILD)/tests/bench/bench_,core cycles cycles_beside_release):
+	@mkdir -p $(@D)
+	$(call say,LINK,$@)
+	$(Q)$(LINK) -o $@ $^ $(LIBS_SERVER)
+
+# The data plane of a release, from git, built like this one.
+$(BUILD)/releases/%-source/build/libdataplane.a:
+	$(call say,RELEASE,$*)
+	$(Q)mkdir -p $(BUILD)/releases/$*-source && git archive $* | tar -x -C $(BUILD)/releases/$*-source
+	$(Q)env -i PATH="$$PATH" make -s -j$$(nproc) -C $(BUILD)/releases/$*-source CC="$(CC)" OPT="$(OPT)" CFLAGS="$(CFLAGS)" WERROR= \
+		build/libstorage.a build/libdataplane.a >$(BUILD)/releases/$*-source/build.log
+
+# bench_node.c on top of it, as one object that shows one symbol: both releases fit into one program.
+$(BUILD)/releases/%-node.o: $(BUILD)/releases/%-source/build/libdataplane.a tests/bench/bench_node.c tests/bench/bench_node.h
+	$(call say,CC,$@)
+	$(Q)$(CC) -iquote $(<D)/.. $(filter-out -MMD -MP,$(CFLAGS_SERVER)) -c tests/bench/bench_node.c -o $@.part
+	$(Q)$(LD) -r -o $@ $@.part $< $(<D)/libstorage.a && rm $@.part
+	$(Q)objcopy --redefine-sym bench_node_calls=bench_node_calls_of_release --keep-global-symbol bench_node_calls_of_release $@
+
 # A worker of bench_core with somebody who notes where it is.
-$(BUILD)/tests/bench/bench_stages: $(BUILD)/obj/tests/bench/bench_core.o $(BUILD)/obj/tests/bench/stage_sampler.o \
-		$(LIB_DATAPLANE) $(LIB_STORAGE)
+$(BUILD)/tests/bench/bench_stages: $(BUILD)/obj/tests/bench/bench_core.o $(BUILD)/obj/tests/bench/stage_sampler.o $(BENCH_NODE)
 	@mkdir -p $(@D)
 	$(call say,LINK,$@)
 	$(Q)$(LINK) -Wl,--wrap=core_turn -o $@ $^ $(LIBS_SERVER)
@@ -51,7 +75,7 @@ $(BUILD)/tests/bench/bench_copies: $(BUILD)/obj/tests/bench/bench_copies.o $(BUI
 	$(call say,LINK,$@)
 	$(Q)$(LINK) -o $@ $^ -lcunit $(LIBS_SERVER)
 
-BENCH_PROGRAMS := $(BENCH_TOOLS) $(BUILD)/tests/bench/bench_copies \
+BENCH_PROGRAMS := $(BENCH_TOOLS) $(addprefix $(BUILD)/tests/bench/bench_,copies cycles cycles_beside_release) \
 	$(BUILD)/tests/bench/bench_stages $(BUILD)/tests/bench/bench_table $(BUILD)/tests/bench/redis_load
 BENCH = scripts/install-deps bench && $(MAKE) all $(BENCH_PROGRAMS) && scripts/bench --build $(BUILD)
 
@@ -59,10 +83,19 @@ bench: ## measure a node beside the echo ceiling of this machine, memcached and 
 	+$(BENCH) $(if $(BENCH_QUICK),--quick)
 
 bench-quick: ## measure the same, but for migrations, in under three minutes (root)
-	+$(BENCH) --quick --rounds 1 --only peak,latency,big,workers,kernel
+	+$(BENCH) --quick --rounds 1 --only cycles,tables,peak,latency,big,workers,kernel
 
 bench-stages: ## print the cycles that a request takes in each stage of a burst (root)
 	+$(BENCH) --only stages
 
 bench-sharing: $(BUILD)/tests/bench/bench_sharing ## count the cache lines that move between workers for each operation
 	$<
+
+INSTRUCTIONS = PYTHONPATH=scripts python3 -B -m benchmark.instructions --build $(BUILD) --cc "$(CC)" \
+	--other-flags="$(filter-out -O3,$(OPT)) $(SANITIZE) $(CPPFLAGS) $(CFLAGS)"
+
+check-instructions: $(BUILD)/tests/bench/bench_cycles ## fail if a GET or a SET takes over 3 % more instructions than recorded for this compiler
+	@$(INSTRUCTIONS)
+
+record-instructions: $(BUILD)/tests/bench/bench_cycles ## record them for this compiler
+	@$(INSTRUCTIONS) --record

@@ -1,0 +1,239 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A worker from its parts, and frames for it. Uses only what the last release has, too. */
+#include "tests/bench/bench_node.h"
+
+#include <errno.h>
+#include <rte_malloc.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "dataplane/net/packet_build.h"
+#include "dataplane/wire/wire_partition.h"
+#include "dataplane/worker/core_burst.h"
+#include "dataplane/worker/core_loop.h"
+#include "storage/item_memory.h"
+#include "storage/prng.h"
+
+#define UDP_PORT 7700u
+#define CLIENT_PORT 9u
+#define KEY_SIZE 16u
+#define VALUE_SIZE 32u
+#define PARTITIONS 64u
+#define BACKGROUND_WORK 16u /* as in a busy turn */
+
+static_assert(BENCH_BURST == PORT_BURST_MAX, "a full burst");
+
+void bench_fail(const char *what)
+{
+	fprintf(stderr, "%s: %s\n", program_invocation_short_name, what);
+	exit(EXIT_FAILURE);
+}
+
+/* ---- frames ---- */
+
+struct rte_mbuf **bench_burst(void)
+{
+	static struct {
+		struct rte_mbuf mbuf;
+		struct core_mail mail;
+		_Alignas(64) uint8_t room[RTE_MBUF_DEFAULT_BUF_SIZE];
+	} buffers[BENCH_BURST];
+	static struct rte_mbuf *mbufs[BENCH_BURST];
+
+	for (uint32_t i = 0; i < BENCH_BURST; i++) {
+		mbufs[i] = &buffers[i].mbuf;
+		mbufs[i]->buf_addr = buffers[i].room;
+		mbufs[i]->buf_len = sizeof(buffers[i].room);
+		rte_pktmbuf_reset(mbufs[i]);
+	}
+	return mbufs;
+}
+
+void bench_node_write(const struct bench_node *node, struct bench_request request,
+		      struct rte_mbuf *mbuf)
+{
+	const struct wire_header header = { .kind = WIRE_REQUEST,
+					    .op_count = (uint8_t)request.op_count,
+					    .session_id = node->session_id,
+					    .token = node->token };
+	struct packet_flow flow = { .source_ipv4 = BENCH_CLIENT_IPV4,
+				    .destination_ipv4 = BENCH_SERVER_IPV4,
+				    .source_port = CLIENT_PORT,
+				    .destination_port = UDP_PORT };
+	const uint8_t value[VALUE_SIZE] = "the value";
+	const uint8_t key[KEY_SIZE] = "a key of ";
+	const struct wire_request_op op = {
+		.opcode = request.opcode,
+		.key_size = KEY_SIZE,
+		.key = key,
+		.value_size = request.opcode == WIRE_SET ? VALUE_SIZE : 0,
+		.value = value,
+	};
+	uint8_t *frame, *at;
+
+	rte_pktmbuf_reset(mbuf);
+	frame = rte_pktmbuf_mtod(mbuf, uint8_t *);
+	at = frame + PACKET_AT_UDP_PAYLOAD + WIRE_HEADER_SIZE;
+	wire_header_write(frame + PACKET_AT_UDP_PAYLOAD, &header);
+	for (uint32_t i = 0; i < request.op_count; i++)
+		at = wire_request_op_write(at, &op);
+	memcpy(flow.source_mac, node->client_mac, PACKET_MAC_SIZE);
+	memcpy(flow.destination_mac, node->mac, PACKET_MAC_SIZE);
+	mbuf->data_len = (uint16_t)packet_build_udp(
+		frame, &flow, (size_t)(at - frame) - PACKET_AT_UDP_PAYLOAD, UDP_CHECKSUM_ABSENT);
+	mbuf->pkt_len = mbuf->data_len;
+}
+
+static void set_key(uint8_t *op, uint64_t key)
+{
+	memcpy(op + WIRE_REQUEST_OP_SIZE + KEY_SIZE - sizeof(key), &key, sizeof(key));
+}
+
+void bench_node_renew(struct bench_node *node, struct bench_request request, uint8_t *frame)
+{
+	size_t op_size =
+		WIRE_REQUEST_OP_SIZE + KEY_SIZE + (request.opcode == WIRE_SET ? VALUE_SIZE : 0);
+	uint8_t *payload = frame + PACKET_AT_UDP_PAYLOAD;
+	struct prng random = { node->random };
+
+	wire_put_u32(payload + WIRE_AT_SEQUENCE, ++node->sequence);
+	for (uint32_t i = 0; i < request.op_count; i++)
+		set_key(payload + WIRE_HEADER_SIZE + i * op_size,
+			(prng_next(&random) >> 32) * node->keys >> 32);
+	node->random = random.state;
+}
+
+void bench_echo(struct rte_mbuf *mbuf)
+{
+	uint8_t *frame = rte_pktmbuf_mtod(mbuf, uint8_t *);
+	uint8_t mac[6];
+	uint32_t ipv4;
+	uint16_t port;
+
+	memcpy(mac, frame, 6);
+	memcpy(frame, frame + 6, 6);
+	memcpy(frame + 6, mac, 6);
+	memcpy(&ipv4, frame + PACKET_AT_IPV4_SOURCE, 4);
+	memcpy(frame + PACKET_AT_IPV4_SOURCE, frame + PACKET_AT_IPV4_DESTINATION, 4);
+	memcpy(frame + PACKET_AT_IPV4_DESTINATION, &ipv4, 4);
+	memcpy(&port, frame + PACKET_AT_UDP_SOURCE, 2);
+	memcpy(frame + PACKET_AT_UDP_SOURCE, frame + PACKET_AT_UDP_DESTINATION, 2);
+	memcpy(frame + PACKET_AT_UDP_DESTINATION, &port, 2);
+}
+
+/* ---- the node ---- */
+
+static uint32_t turn(struct bench_node *node, struct rte_mbuf **mbufs)
+{
+	struct core *core = node->core;
+	uint64_t before = core_counter_read(&core->counters, COUNT_STATUS_OK);
+
+	core_process_burst(core, mbufs, BENCH_BURST);
+	core->tx_count = 0;
+	shard_background(core->shard, core->now_ms, BACKGROUND_WORK);
+	return (uint32_t)(core_counter_read(&core->counters, COUNT_STATUS_OK) - before);
+}
+
+static void pass_time(struct bench_node *node)
+{
+	node->core->now_ms++;
+	node->period->completed = node->period->started++;
+	shard_housekeeping(node->core->shard);
+	item_memory_housekeeping(node->memory);
+}
+
+static struct core_shared *create_shared(struct bench_node *node)
+{
+	static const struct wire_map_node self = { BENCH_SERVER_IPV4, UDP_PORT, 1 };
+	struct core_shared *shared = rte_zmalloc(NULL, sizeof(*shared), RTE_CACHE_LINE_SIZE);
+	struct prng random = { 1 };
+
+	if (!shared || mailbox_grid_create(&shared->mailboxes, 1, 31) < 0)
+		bench_fail("no memory");
+	if (node->port)
+		memcpy(node->mac, node->port->mac, PACKET_MAC_SIZE);
+	packet_local_init(&shared->local, node->mac, BENCH_SERVER_IPV4, UDP_PORT, 1);
+	shared->worker_count = 1;
+	shared->partition_count = PARTITIONS;
+	shared->datagram_size_max = 1472;
+	shared->value_size_max = 1432;
+	shared->clock_epoch_ns = core_clock_epoch();
+	shared->port = node->port;
+	for (uint32_t i = 0; i < KEY_SECRET_SIZE; i++)
+		shared->key_secret.bytes[i] = (uint8_t)prng_next(&random);
+	route_publish(&shared->route, route_table_create(PARTITIONS, &self, 1, 0));
+	return shared;
+}
+
+static void create_core(struct bench_node *node)
+{
+	const struct item_memory_options memory = { .limit_bytes = 128u * (node->keys + (1u << 20)),
+						    .huge_pages = true };
+	const uint8_t seed[SESSION_SEED_SIZE] = { 1, 2, 3 };
+	struct core_parts parts = { .shared = create_shared(node) };
+	struct shard_options shard = { .name = node->name,
+				       .worker_count = 1,
+				       .partition_count = PARTITIONS,
+				       .capacity_initial = (uint32_t)(node->keys + node->keys / 2),
+				       .secret = &parts.shared->key_secret,
+				       .partition_of = wire_partition_of };
+
+	node->period = rte_zmalloc(NULL, sizeof(*node->period), RTE_CACHE_LINE_SIZE);
+	if (!node->period || item_memory_create(&node->memory, &memory) < 0)
+		bench_fail("no memory");
+	shard.memory = node->memory;
+	shard.period = node->period;
+	if (shard_create(&parts.shard, &shard) < 0 ||
+	    session_table_create(&parts.sessions, 0, 0, seed) < 0 ||
+	    replay_table_create(&parts.replay, NULL) < 0 || core_create(&node->core, &parts) < 0)
+		bench_fail("no memory for a node");
+	node->core->route = parts.shared->route;
+	node->core->now_ms = 1;
+}
+
+/* Grants a session without packets. */
+static void open_session(struct bench_node *node)
+{
+	struct session_greeting greeting = { BENCH_CLIENT_IPV4, CLIENT_PORT, 1, 0, 0 };
+	struct session_answer answer = { 0 };
+	struct core *core = node->core;
+
+	session_hello(core->sessions, &greeting, core->now_ms, &answer);
+	greeting.challenge = answer.challenge;
+	if (session_hello(core->sessions, &greeting, core->now_ms, &answer) != SESSION_GRANTED)
+		bench_fail("no session");
+	node->session_id = answer.session_id;
+	node->token = answer.token;
+}
+
+static void ask_each_key(struct bench_node *node, uint8_t opcode)
+{
+	const struct bench_request request = { opcode, 1 };
+	struct rte_mbuf **mbufs = bench_burst();
+
+	for (uint64_t first = 0; first < node->keys; first += BENCH_BURST) {
+		for (uint32_t i = 0; i < BENCH_BURST; i++) {
+			uint8_t *frame = rte_pktmbuf_mtod(mbufs[i], uint8_t *);
+
+			bench_node_write(node, request, mbufs[i]);
+			bench_node_renew(node, request, frame);
+			set_key(frame + PACKET_AT_UDP_PAYLOAD + WIRE_HEADER_SIZE, first + i);
+		}
+		if (turn(node, mbufs) != BENCH_BURST)
+			bench_fail("a key was not stored");
+		if (first % 1024 == 0)
+			pass_time(node);
+	}
+}
+
+static void start(struct bench_node *node)
+{
+	node->random = 1;
+	create_core(node);
+	open_session(node);
+	ask_each_key(node, WIRE_SET);
+	ask_each_key(node, WIRE_GET); /* the first read of an item marks it */
+}
+
+const struct bench_node_calls bench_node_calls = { start, turn, pass_time };

@@ -1,0 +1,67 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* One worker with keys and a session, and requests for it. The same source is compiled against the last release, too. */
+#ifndef TESTS_BENCH_BENCH_NODE_H
+#define TESTS_BENCH_BENCH_NODE_H
+
+#include <rte_mbuf.h>
+#include <stdint.h>
+
+#define BENCH_SERVER_IPV4 0x0a4d0001u
+#define BENCH_CLIENT_IPV4 0x0a4d0002u
+#define BENCH_BURST 32u
+
+struct core;
+struct port;
+
+/* What a program needs of a node, whichever release it is of. */
+struct bench_node {
+	const char *name; /* at most 12 characters, unique in the process */
+	uint64_t keys;
+	struct port *port; /* NULL: bursts come by turn() */
+	uint8_t client_mac[6];
+
+	/* Filled by start(). */
+	uint8_t mac[6];
+	struct core *core;
+	struct grace_period *period;
+	struct item_memory *memory;
+	uint32_t session_id;
+	uint64_t token;
+	uint32_t sequence;
+	uint64_t random;
+};
+
+/* The only symbol that is left of the release's copy of this module and of all that it calls. */
+struct bench_node_calls {
+	/* Makes the worker, and stores its keys: 16 bytes, with values of 32. */
+	void (*start)(struct bench_node *node);
+	/* A turn without a port: the answers stand in the mbufs. Returns how many operations were answered OK. */
+	uint32_t (*turn)(struct bench_node *node, struct rte_mbuf **mbufs);
+	/* For a node without other threads: a millisecond passes, and a grace period. */
+	void (*pass_time)(struct bench_node *node);
+};
+
+extern const struct bench_node_calls bench_node_calls;
+
+/* A datagram of 'op_count' GETs or SETs. */
+struct bench_request {
+	uint8_t opcode;
+	uint32_t op_count;
+};
+
+/* Writes its frame into the mbuf. bench_node_renew() makes it one that can be sent. */
+void bench_node_write(const struct bench_node *node, struct bench_request request,
+		      struct rte_mbuf *mbuf);
+
+/* Gives the frame the next sequence and new random keys. */
+void bench_node_renew(struct bench_node *node, struct bench_request request, uint8_t *frame);
+
+/* BENCH_BURST mbufs of no pool, always the same: nobody may free them. */
+struct rte_mbuf **bench_burst(void);
+
+/* What testpmd's 5tswap does. */
+void bench_echo(struct rte_mbuf *mbuf);
+
+__attribute__((noreturn)) void bench_fail(const char *what);
+
+#endif
