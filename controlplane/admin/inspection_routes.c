@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Who asks whom; and a node in a few numbers, for those who look at all of them. */
 #include <stdlib.h>
-#include <string.h>
 
+#include "controlplane/admin/cluster_json.h"
 #include "controlplane/admin/inspection_parts.h"
+#include "controlplane/admin/item_census.h"
+#include "controlplane/util/process_usage.h"
 
 void inspection_ask_all(struct inspection *inspection, const struct admin_question *about,
 			json_t *own, struct admin_reply *reply)
@@ -49,11 +51,7 @@ void inspection_list_nodes(void *context, json_t *answers, struct admin_reply *r
 
 static double counter_rate(const struct node_report *report, const char *name)
 {
-	for (uint32_t i = 0; i < report->counter_count; i++) {
-		if (strcmp(report->counters[i].name, name) == 0)
-			return report->counters[i].per_second;
-	}
-	return 0;
+	return node_report_counter(report, name).per_second;
 }
 
 /* Of the last second; null when nobody read anything. */
@@ -91,6 +89,22 @@ static json_t *overview_of(const struct node_report *report, const struct reques
 			 busiest_worker(report), "sessions", (json_int_t)totals.sessions);
 }
 
+static json_t *partition_items_json(const struct dataplane *dataplane, uint32_t partition_count)
+{
+	json_t *array = json_array();
+
+	for (uint32_t p = 0; array && p < partition_count; p++) {
+		struct partition_stats stats;
+
+		partition_stats(dataplane_partition(dataplane, p), &stats);
+		if (json_array_append_new(array, json_integer((json_int_t)stats.items)) != 0) {
+			json_decref(array);
+			return NULL;
+		}
+	}
+	return array;
+}
+
 static json_t *overview_here(const struct inspection *inspection)
 {
 	struct node_report *report = malloc(sizeof(*report));
@@ -103,10 +117,31 @@ static json_t *overview_here(const struct inspection *inspection)
 		request_log_recent(inspection->log, recent);
 		request_times_sum(recent, &times);
 		json = overview_of(report, &times);
+		json_object_set_new(json, "resident_bytes",
+				    json_integer((json_int_t)process_resident_bytes()));
+		json_object_set_new(json, "failovers",
+				    failover_watch_json(inspection->failovers, report->uptime_ms));
+		json_object_set_new(
+			json, ITEM_CENSUS_FIELD,
+			partition_items_json(inspection->dataplane, report->partitions));
 	}
 	free(report);
 	free(recent);
 	return json;
+}
+
+static void finish_overview(void *context, json_t *answers, struct admin_reply *reply)
+{
+	const struct inspection *inspection = context;
+	json_t *map = cluster_partitions_json(inspection->cluster);
+	json_t *nodes, *node;
+	size_t i;
+
+	inspection_list_nodes(context, answers, reply);
+	nodes = json_object_get(reply->json, "nodes");
+	json_object_set_new(reply->json, "cluster", item_census(nodes, map));
+	json_array_foreach(nodes, i, node) json_object_del(node, ITEM_CENSUS_FIELD);
+	json_decref(map);
 }
 
 static void inspect_overview(void *context, const struct admin_request *request,
@@ -114,7 +149,7 @@ static void inspect_overview(void *context, const struct admin_request *request,
 {
 	const struct admin_question about = { .method = ADMIN_GET,
 					      .path = PATH_OVERVIEW_HERE,
-					      .finish = inspection_list_nodes };
+					      .finish = finish_overview };
 
 	(void)request;
 	inspection_ask_all(context, &about, overview_here(context), reply);

@@ -2,6 +2,8 @@
 /* Sums over a report. */
 #include "controlplane/admin/node_report.h"
 
+#include <string.h>
+
 void node_report_totals(const struct node_report *report, struct report_totals *totals)
 {
 	*totals = (struct report_totals){ 0 };
@@ -13,4 +15,13 @@ void node_report_totals(const struct node_report *report, struct report_totals *
 		totals->allocated_bytes += status->shard.pool.bytes_allocated;
 		totals->sessions += status->sessions;
 	}
+}
+
+struct report_counter node_report_counter(const struct node_report *report, const char *name)
+{
+	for (uint32_t i = 0; i < report->counter_count; i++) {
+		if (strcmp(report->counters[i].name, name) == 0)
+			return report->counters[i];
+	}
+	return (struct report_counter){ 0 };
 }

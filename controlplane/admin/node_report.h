@@ -47,7 +47,7 @@ struct node_report {
 
 	double operations_per_s;
 	uint64_t operations; /* since the start */
-	uint64_t gets; /* GETs and GET_AND_TOUCHes since the start */
+	uint64_t gets;       /* GETs and GET_AND_TOUCHes since the start */
 	uint64_t get_misses;
 	uint32_t worker_count;
 	uint32_t counter_count;
@@ -64,5 +64,8 @@ struct report_totals {
 };
 
 void node_report_totals(const struct node_report *report, struct report_totals *totals);
+
+/* All zero when there is no such counter. */
+struct report_counter node_report_counter(const struct node_report *report, const char *name);
 
 #endif

@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import signal
+import subprocess
 import sys
 import urllib.request
 
@@ -71,6 +72,60 @@ def backups(browser):
     browser.wait(f"{detail}.includes('2 of 2 copies, backed up by b.')", 30)
     browser.wait("document.querySelector('#partition-rows').rows[5]?.cells[2].textContent === 'b'")
     look_is_sound(browser)
+
+
+ITEMS = "document.querySelector('#plots figure:last-child .value').textContent"
+# A backup that changes its place is there twice for a while.
+HAS_ALL_COPIES = "/all copies 4[0-9][.][0-9]K/.test(document.querySelector('#plots').innerText)"
+ROWS = "[...document.querySelectorAll('#node-rows tr')].map((row) => row.innerText.replace(/\\s+/g, ' '))"
+
+
+def take_pictures(browser, name):
+    for width, theme in ((390, "light"), (1280, "dark"), (1280, "light")):
+        browser.resize(width, 900, theme)
+        browser.wait("new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(() => done(true))))")
+        browser.picture(PICTURES / f"status-page-{name}-{width}-{theme}.png")
+        look_is_sound(browser)
+
+
+def kill(browser, godwitctl):
+    """Of three nodes with two copies and 20,000 keys, c is killed. New backups are slow until the operator lifts their limit."""
+    browser.resize(1280, 900)
+    browser.open(REAL)
+    browser.wait(f"{ITEMS} === '20.0K' && {HAS_ALL_COPIES}")
+    browser.wait(f"{ROWS}.filter((row) => row.endsWith('MiB of 256 MiB')).length === 3")
+    assert browser.run("document.querySelector('#node-sums').innerText.includes('of 768 MiB')"), "no memory of the cluster"
+    expect("marks", browser.run("document.querySelectorAll('.short, #failovers li').length"), 0)
+    browser.run(f"window.seen = new Set(), setInterval(() => seen.add({ITEMS}), 20)")
+
+    subprocess.run([godwitctl, "playground", "kill", "c"], check=True)
+    browser.wait(f"{ROWS}[2] === 'c c dead 0 – – –'", 60)
+    browser.wait("document.querySelector('#moves li')?.innerText.includes('new backup')")
+    browser.wait("document.querySelector('#partitions .short')?.ariaLabel.includes('1 of 2 copies')")
+    browser.wait("document.querySelector('#lacking').innerText === "
+                 "`${document.querySelectorAll('#partitions .short').length} of 64 have fewer than 2 copies`")
+    browser.wait("[...document.querySelector('#failovers').innerText.matchAll(/took over (\\d+) partitions? from c/g)]"
+                 ".reduce((sum, found) => sum + Number(found[1]), 0) === 21")
+    take_pictures(browser, "kill")
+
+    for host in ("127.0.0.1", "127.0.0.2"):
+        subprocess.run([godwitctl, "--admin", host, "migrations", "rate", "none"], check=True)
+    browser.wait(f"document.querySelector('#lacking').hidden && {HAS_ALL_COPIES}", 60)
+    expect("numbers of items that were shown", browser.run("[...seen]"), ["20.0K"])
+    look_is_sound(browser)
+
+
+def loss(browser, godwitctl):
+    """With one copy, what a killed node had is not counted, and the page says so. A node that has left keeps its name."""
+    browser.resize(1280, 900)
+    browser.open(REAL)
+    browser.wait(f"{ITEMS} === '20.0K'")
+    subprocess.run([godwitctl, "playground", "stop", "d"], check=True)
+    browser.wait(f"{ROWS}.length === 3 && document.querySelector('#past .chip')?.textContent === 'd'")
+    subprocess.run([godwitctl, "playground", "kill", "c"], check=True)
+    browser.wait(f"/^c c dead 2[12] – – –$/.test({ROWS}[2]) && document.querySelectorAll('#partitions .out').length > 20", 60)
+    browser.wait(f"/without 2[12] partitions/.test(document.querySelector('#plots').innerText) && {ITEMS}.startsWith('13.')")
+    take_pictures(browser, "loss")
 
 
 def names(browser):

@@ -65,6 +65,12 @@ class Cluster:
              "partitions": owners.count(name), "items": 2400000 + 9000 * i, "item_bytes": 140000000, "operations_per_s": 410000 + 3100 * i}
             for i, name in enumerate(self.names)]}
 
+    def overview(self):
+        nodes = [node | {"error": None, "allocated_bytes": 210000000, "limit_bytes": 1 << 30, "resident_bytes": 300000000,
+                         "failovers": [{"from": self.names[0], "partitions": 3, "ms_ago": 90000}] if node["name"] == self.names[-1] else []}
+                 for node in self.nodes()["nodes"]]
+        return {"nodes": nodes, "cluster": {"items": sum(node["items"] for node in nodes), "partitions_uncounted": 0}}
+
     def partitions(self):
         return {"map_version": str(up_ms() // 1000), "copies": 1, "partitions": [
             {"partition": p, "owner": self.owner(p)[0], "epoch": 3, "importer": None, "backups": [],

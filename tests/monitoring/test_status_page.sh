@@ -47,6 +47,26 @@ test_backups_are_shown() {
 	look backups
 }
 
+# playground ARGUMENT...: in network a, with 20,000 keys.
+playground() {
+	net_create a
+	TMPDIR=$WORK ip netns exec "$(net_name a)" "$GODWITCTL" playground "$@" >"$WORK/playground.log" 2>&1 &
+	echo $! >>"$WORK/pids"
+	wait_until 30 grep -qs 'is ready' "$WORK/playground.log"
+	in_net a "$BUILD/godwit-bench" --load 20k --value-size 1000 --duration 0 --follow-map --quiet >"$WORK/load.log" 2>&1
+}
+
+test_after_a_kill_the_page_tells_the_truth() {
+	playground --set migration.rate=64K --set migration.jobs=2
+	next_look a 127.0.0.{1,2}:7780
+	look kill "$GODWITCTL"
+}
+
+test_lost_partitions_are_not_counted() {
+	playground --nodes 4 --copies 1
+	look loss "$GODWITCTL"
+}
+
 test_names_stay_text() {
 	net_create a
 	played --name '<img src=x onerror=alert(1)>' --problem '<script>document.title = '"'"'bad'"'"'</script>' --nodes 2 --moves 1

@@ -3,9 +3,11 @@
 const STATES = { alive: "", suspect: "warn", dead: "bad", left: "", removed: "" };
 
 /** What a node thinks of a member, and what that says of itself. */
-function stateOf(member) {
+function stateOf(member, isSilent) {
 	if (member.state !== "alive")
 		return member.state === "suspect" ? "does not answer" : member.state;
+	if (isSilent)
+		return "does not answer";
 	if (member.says === "leaving")
 		return member.returning ? "is about to restart" : "is leaving";
 	return member.says === "active" ? "alive" : member.says;
@@ -17,23 +19,45 @@ function createNode(member) {
 		grid.only = grid.only === member.name ? null : member.name;
 		draw();
 	});
-	return make("tr", {}, make("th", { scope: "row" }, button), make("td"), make("td"), make("td"));
+	return make("tr", {}, make("th", { scope: "row" }, button), ...cells());
+}
+
+/** Partitions, items, operations, memory. */
+const cells = () => [make("td"), make("td"), make("td"), make("td", { class: "memory" }, make("span"), make("small"))];
+
+/** 'says' has the fields of an overview; without it there are no numbers. */
+function drawNumbers(row, partitions, says) {
+	const memory = row.cells[4];
+	[String(partitions), says ? count(says.items) : "–", says ? count(says.operations_per_s) : "–"].forEach((text, i) => write(row.cells[i + 1], text));
+	write(memory.firstChild, says ? bytes(says.allocated_bytes) : "–");
+	write(memory.lastChild, says ? `of ${bytes(says.limit_bytes)}` : "");
+	mark(memory, { title: says?.resident_bytes ? `For items. With all else, ${bytes(says.resident_bytes)} are resident.` : null });
 }
 
 function drawNode(row, member) {
 	const button = row.querySelector("button");
+	const says = answering().find((one) => one.name === member.name);
+	const isSilent = member.state === "alive" && !says && Boolean(freshOverview()?.nodes.some((one) => one.name === member.name));
 	mark(button, { "aria-pressed": grid.only === member.name, title: "Show which partitions it owns" });
 	drawChip(button.querySelector(".chip"), member.name);
 	write(row.querySelector("strong"), member.name);
-	write(row.querySelector("small"), stateOf(member));
-	mark(row.querySelector("small"), { class: STATES[member.state] ?? "" });
-	[String(member.partitions), count(member.items), count(member.operations_per_s)].forEach((text, i) => write(row.cells[i + 1], text));
+	write(row.querySelector("small"), stateOf(member, isSilent));
+	mark(row.querySelector("small"), { class: isSilent ? "warn" : STATES[member.state] ?? "" });
+	drawNumbers(row, member.partitions, says);
 }
 
 /** Those that are gone and own nothing are left out. */
 const isShown = (member) => !["left", "removed"].includes(member.state) || member.partitions > 0;
 
+function drawSums(row, members) {
+	const fields = ["items", "operations_per_s", "allocated_bytes", "limit_bytes", "resident_bytes"];
+	drawNumbers(row, members.reduce((sum, member) => sum + member.partitions, 0),
+		freshOverview() && Object.fromEntries(fields.map((field) => [field, sumOf(field)])));
+}
+
 function drawNodes(members) {
 	const shown = members.filter(isShown).sort((a, b) => byName(a.name, b.name));
 	list(at("node-rows"), shown, (member) => member.name, createNode, drawNode);
+	list(at("node-sums"), shown.length > 1 ? [shown] : [], () => "all", () => make("tr", {}, make("th", { scope: "row" }, "All nodes"), ...cells()), drawSums);
+	write(at("items-head"), grid.copies > 1 ? "Items with backups" : "Items");
 }

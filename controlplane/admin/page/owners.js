@@ -37,7 +37,8 @@ function nameOwners(names) {
 	labels = new Map(sorted.map((name) => [name, isShort ? parts[sorted.indexOf(name)] : letter(numbers.get(name))]));
 }
 
-const labelOf = (name) => labels.get(name) ?? "–";
+/** Of a node that the cluster has forgotten: the end of its name. */
+const labelOf = (name) => labels.get(name) ?? name?.slice(-2) ?? "–";
 
 /** The classes of something in the colour of 'name'; null = nobody. */
 function chipClass(name) {

@@ -41,13 +41,14 @@ function draw() {
 		const isSilent = drawSilence();
 		if (shown.cluster) {
 			write(at("cluster"), shown.cluster.cluster.name);
-			write(at("viewpoint"), `${plural(shown.cluster.cluster.alive, "node")} alive, as ${shown.cluster.node.name} sees it`);
+			write(at("viewpoint"), `${plural(shown.cluster.cluster.alive, "node")} alive, as ${shown.cluster.node.name} sees it · set to keep ${copiesText(grid.copies)}`);
 			drawVerdict(isSilent);
 			drawProblems();
 		}
 		if (shown.status)
 			drawSelf();
 		drawNodes(shown.members);
+		drawFailovers();
 		drawMoves(shown.migrations);
 		drawPartitions();
 		drawPlots();
@@ -79,9 +80,10 @@ function tellMoves(before, now) {
 const SOURCES = [
 	["v1/cluster", 1000, (answer) => { shown.cluster = answer; }],
 	["v1/status", 1000, (answer) => { shown.status = answer; }],
+	["v1/overview", 1000, takeOverview],
 	["v1/nodes", 1000, (answer) => {
 		shown.members = answer.nodes;
-		nameOwners(answer.nodes.filter(isShown).map((member) => member.name));
+		nameOwners(answer.nodes.map((member) => member.name));
 	}],
 	["v1/migrations", 500, (answer) => {
 		const moves = answer.jobs.filter(isMove);
@@ -111,4 +113,5 @@ for (const [path, pauseMs, take] of SOURCES)
 follow(() => (isMapNew() ? "v1/partitions" : null), 500, (answer) => { takePartitions(answer); draw(); });
 follow(() => `v1/history?after=${history.samples.at(-1)?.uptime_ms ?? 0}`, 2000, (answer) => { takeHistory(answer); draw(); });
 setInterval(draw, 1000);
+addEventListener("resize", draw);
 draw();

@@ -5,6 +5,9 @@ const grid = { version: null, copies: 1, partitions: [], jobs: new Map(), select
 const WORDS = { owned: "is served", migrating: "is moving", fenced: "is not served at present", lost: "is lost: its owner is dead" };
 const isOut = (partition) => partition.state === "fenced" || partition.state === "lost";
 
+const copiesOf = (partition) => (partition.state === "lost" ? 0 : 1) + partition.backups.length;
+const lacksCopies = (partition) => grid.copies > 1 && copiesOf(partition) < grid.copies;
+
 /** How much of a job is copied, 0 to 1. */
 const shareOf = (job) => (job.bytes_expected > 0 ? Math.min(1, job.bytes / job.bytes_expected) : 0);
 
@@ -18,20 +21,23 @@ function describe(partition) {
 }
 
 /** Where its other copies are; nothing in a cluster without copies. */
-function describeBackups({ backups }) {
+function describeBackups(partition) {
+	const { backups } = partition;
 	if (grid.copies === 1)
 		return "";
-	return ` ${backups.length + 1} of ${grid.copies} copies${backups.length > 0 ? `, backed up by ${backups.join(" and ")}` : ""}.`;
+	return ` ${copiesOf(partition)} of ${grid.copies} copies${backups.length > 0 ? `, backed up by ${backups.join(" and ")}` : ""}.`;
 }
 
 function drawCell(cell, partition) {
 	const job = grid.jobs.get(partition.partition);
 	const { owner } = partition;
 	const hasArrived = cell.owner !== undefined && cell.owner !== owner;
-	const classes = [chipClass(owner), job && "moving", isOut(partition) && "out", grid.only !== null && owner !== grid.only && job?.to !== grid.only && "dim",
+	const classes = [chipClass(owner), job && "moving", isOut(partition) && "out", lacksCopies(partition) && "short",
+		grid.only !== null && owner !== grid.only && job?.to !== grid.only && "dim",
 		partition.partition === grid.selected && "selected", (hasArrived || cell.hasArrived) && "arrived"];
-	mark(cell, { class: classes.filter(Boolean).join(" "), "aria-label": describe(partition), "aria-selected": partition.partition === grid.selected,
-		title: describe(partition) });
+	const label = describe(partition) + (lacksCopies(partition) ? `.${describeBackups(partition)}` : "");
+	mark(cell, { class: classes.filter(Boolean).join(" "), "aria-label": label, "aria-selected": partition.partition === grid.selected, title: label,
+		"data-copies": lacksCopies(partition) ? `${copiesOf(partition)}/${grid.copies}` : null });
 	write(cell.firstChild, job && !grid.isFine ? `${labelOf(owner)}→${labelOf(job.to)}` : labelOf(owner));
 	if (job) {
 		cell.style.setProperty("--to", `var(--owner-${(numbers.get(job.to) ?? 0) % COLOURS})`);
@@ -74,6 +80,9 @@ function drawPartitions() {
 		(partition) => make("li", { role: "option", id: `p${partition.partition}` }, make("span")), drawCell);
 	mark(box, { "aria-activedescendant": grid.partitions[grid.selected] ? `p${grid.selected}` : null });
 	drawDetail();
+	const lacking = partitions.filter(lacksCopies).length;
+	at("lacking").hidden = lacking === 0;
+	write(at("lacking"), `${lacking} of ${partitions.length} ${lacking === 1 ? "has" : "have"} fewer than ${grid.copies} copies`);
 	if (at("partition-table").open)
 		list(at("partition-rows"), partitions, (partition) => partition.partition, createRow, drawRow);
 }

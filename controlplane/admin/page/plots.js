@@ -2,6 +2,7 @@
 
 const HISTORY_MS = 600000;
 const MINUTE_MS = 60000;
+const SAMPLES_AT_ONCE_MAX = 5; // more come only after the page was hidden
 const WIDTH = 300;
 const HEIGHT = 60;
 
@@ -11,7 +12,7 @@ const PLOTS = [
 		name: "Operations a second",
 		write: count,
 		lines: [
-			{ name: "all nodes", of: (sample) => sample.cluster.operations_per_s },
+			{ name: "all nodes", of: (sample) => sample.totals?.operations ?? sample.cluster.operations_per_s },
 			{ name: "this node", of: (sample) => sample.operations_per_s },
 		],
 	},
@@ -33,9 +34,10 @@ const PLOTS = [
 		name: "Items",
 		write: count,
 		lines: [
-			{ name: "all nodes", of: (sample) => sample.cluster.items },
-			{ name: "this node", of: (sample) => sample.items },
+			{ name: "each key once", of: (sample) => sample.totals?.keys ?? (grid.copies === 1 ? sample.cluster.items : null) },
+			{ name: "all copies", of: (sample) => sample.totals?.copies ?? sample.cluster.items },
 		],
+		doubt: (sample) => (sample.totals?.uncounted > 0 ? `without ${plural(sample.totals.uncounted, "partition")}` : ""),
 	},
 ];
 
@@ -49,6 +51,17 @@ function takeHistory(answer) {
 	history.now = samples.at(-1)?.uptime_ms ?? 0;
 	history.samples = samples.filter((sample) => history.now - sample.uptime_ms < HISTORY_MS);
 	history.span = MINUTE_MS * Math.max(1, Math.ceil((history.now - (history.samples[0]?.uptime_ms ?? 0)) / MINUTE_MS));
+}
+
+/** A node's history has what the others last told it, with their backups. While the page is open it knows better. */
+function noteTotals() {
+	const totals = totalsNow();
+	const noted = history.samples.findLastIndex((sample) => sample.totals);
+	const isNext = noted >= 0 && history.samples.length - noted <= SAMPLES_AT_ONCE_MAX;
+	if (totals) {
+		for (const sample of history.samples.slice(isNext ? Math.min(noted + 1, history.samples.length - 1) : -1))
+			sample.totals = totals;
+	}
 }
 
 const svg = (tag, attributes) => {
@@ -102,7 +115,7 @@ function bands() {
 
 function createPlot(plot) {
 	const figure = make("figure", {},
-		make("figcaption", {}, plot.name),
+		make("figcaption", {}, plot.name, " ", make("span", { class: "doubt" })),
 		make("p", { class: "value" }),
 		make("p", { class: "keys" }, ...plot.lines.map(() => make("span"))));
 	const drawing = svg("svg", { viewBox: `0 -2 ${WIDTH} ${HEIGHT + 2}`, preserveAspectRatio: "none", role: "img" });
@@ -129,6 +142,7 @@ function drawPlot(figure, plot) {
 	const drawing = figure.querySelector("svg");
 
 	write(figure.querySelector(".value"), written(plot, first));
+	write(figure.querySelector(".doubt"), sample && plot.doubt ? plot.doubt(sample) : "");
 	figure.querySelectorAll(".keys span").forEach((key, i) => write(key, i ? `${plot.lines[i].name} ${written(plot, second)}` : plot.lines[i].name));
 	mark(drawing.querySelector(".area"), { d: outline(plot.lines[0], top, true) });
 	mark(drawing.querySelector(".first"), { d: outline(plot.lines[0], top, false) });
@@ -144,6 +158,7 @@ function drawPlot(figure, plot) {
 }
 
 function drawPlots() {
+	noteTotals();
 	list(at("plots"), PLOTS, (plot) => plot.name, createPlot, drawPlot);
 	const text = history.back === 0 ? "now" : `${duration(history.back)} ago`;
 	write(at("time-text"), text);

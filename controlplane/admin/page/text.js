@@ -13,6 +13,7 @@ const count = (number) => scaled(number, 1000, ["", "K", "M", "G", "T"]);
 const bytes = (number) => scaled(number, 1024, [" B", " KiB", " MiB", " GiB", " TiB"]);
 const percent = (share) => `${Math.floor(share * 100)} %`;
 const plural = (number, noun) => `${number} ${noun}${number === 1 ? "" : "s"}`;
+const copiesText = (number) => `${number} ${number === 1 ? "copy" : "copies"}`;
 
 /** As precise as it is short: "9.1 µs", "31 µs", "2.5 ms". */
 function nanoseconds(ns) {

@@ -1,0 +1,36 @@
+// What all nodes say of themselves right now. What a node said before it fell silent is not shown.
+
+const OVERVIEW_AGE_MAX_MS = 8000;
+const FAILOVERS_MAX = 6;
+
+const overview = { answer: null, at: 0 };
+
+function takeOverview(answer) {
+	overview.answer = answer;
+	overview.at = Date.now();
+}
+
+/** While the whole page is marked as old, its last numbers stay. */
+const freshOverview = () => (node.answeredAt - overview.at < OVERVIEW_AGE_MAX_MS ? overview.answer : null);
+
+const answering = () => freshOverview()?.nodes.filter((one) => one.error === null) ?? [];
+
+const sumOf = (field) => answering().reduce((sum, one) => sum + (one[field] ?? 0), 0);
+
+/** The numbers of the whole cluster; null while they are not known. */
+function totalsNow() {
+	const cluster = freshOverview()?.cluster;
+	return cluster ? { keys: cluster.items, copies: sumOf("items"), operations: sumOf("operations_per_s"), uncounted: cluster.partitions_uncounted } : null;
+}
+
+function drawFailover(item, failover) {
+	write(item.firstChild, `${failover.to} took over ${plural(failover.partitions, "partition")}${failover.from === null ? "" : ` from ${failover.from}`}`);
+	write(item.lastChild, `${duration(failover.ms_ago)} ago`);
+}
+
+function drawFailovers() {
+	const all = answering().flatMap((one) => (one.failovers ?? []).map((failover) => ({ ...failover, to: one.name })));
+	const latest = all.sort((a, b) => a.ms_ago - b.ms_ago).slice(0, FAILOVERS_MAX);
+	at("failover-card").hidden = latest.length === 0;
+	list(at("failovers"), latest, (_, place) => place, () => make("li", {}, make("span"), make("small")), drawFailover);
+}
