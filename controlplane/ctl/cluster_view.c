@@ -46,32 +46,41 @@ uint32_t cluster_view_problems(const json_t *cluster, FILE *out)
 	return (uint32_t)json_array_size(problems);
 }
 
-static int add_node(struct table *table, const json_t *node, bool is_self)
+const char *cluster_view_state(const json_t *node)
 {
-	char items[TABLE_NUMBER_SIZE], bytes[TABLE_NUMBER_SIZE], rate[TABLE_NUMBER_SIZE];
-	const char *says = json_text_at(node, "says");
+	const char *state = json_text_at(node, "state");
 
-	return table_add(table,
-			 "%s%s\t%s%s%s\t%s\t%s\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64
-			 "\t%" PRIu64 "\t%s\t%s\t%s",
-			 json_text_at(node, "name"), is_self ? " *" : "",
-			 json_text_at(node, "state"), strcmp(says, "leaving") == 0 ? ", " : "",
-			 strcmp(says, "leaving") == 0 ? says : "", json_text_at(node, "control"),
-			 json_text_at(node, "data"), json_integer_at(node, "workers"),
-			 json_integer_at(node, "weight"), json_integer_at(node, "partitions"),
-			 json_integer_at(node, "importing"), json_integer_at(node, "migrating"),
-			 table_count(items, json_number_at(node, "items")),
-			 table_bytes(bytes, json_number_at(node, "item_bytes")),
-			 table_count(rate, json_number_at(node, "operations_per_s")));
+	return strcmp(state, "alive") == 0 && strcmp(json_text_at(node, "says"), "leaving") == 0
+		       ? "leaving"
+		       : state;
 }
 
-int cluster_view_nodes(const json_t *nodes, FILE *out)
+/* What a member told before it fell silent is not shown. */
+static int add_node(struct table *table, const json_t *node)
 {
-	static const char *const heads[] = { "NODE",       "STATE",   "BUS",         "DATA",
-					     ">WORKERS",   ">WEIGHT", ">PARTITIONS", ">IMPORTING",
-					     ">MIGRATING", ">ITEMS",  ">BYTES",      ">OPS/S" };
-	struct table *table = table_create(heads, sizeof(heads) / sizeof(heads[0]));
-	const char *self = json_text_at(nodes, "self");
+	char items[TABLE_NUMBER_SIZE] = "", bytes[TABLE_NUMBER_SIZE] = "";
+	char rate[TABLE_NUMBER_SIZE] = "", moves[2 * TABLE_NUMBER_SIZE] = "\t";
+
+	if (strcmp(json_text_at(node, "state"), "alive") == 0) {
+		snprintf(moves, sizeof(moves), "%" PRIu64 "\t%" PRIu64,
+			 json_integer_at(node, "importing"), json_integer_at(node, "migrating"));
+		table_count(items, json_number_at(node, "items"));
+		table_bytes(bytes, json_number_at(node, "item_bytes"));
+		table_count(rate, json_number_at(node, "operations_per_s"));
+	}
+	return table_add(table, "%s\t%s\t%s\t%" PRIu64 "\t%s\t%s\t%s\t%s\t%" PRIu64 "\t%" PRIu64 "\t%s",
+			 json_text_at(node, "name"), cluster_view_state(node),
+			 json_text_at(node, "data"), json_integer_at(node, "partitions"), moves,
+			 items, bytes, rate, json_integer_at(node, "workers"),
+			 json_integer_at(node, "weight"), json_text_at(node, "control"));
+}
+
+static int print_nodes(const json_t *nodes, bool is_wide, FILE *out)
+{
+	static const char *const heads[] = { "NODE",   "STATE",  "DATA",   ">OWNS",    ">IN",     ">OUT",
+					     ">ITEMS", ">BYTES", ">OPS/S", ">WORKERS", ">WEIGHT", "BUS" };
+	struct table *table =
+		table_create(heads, sizeof(heads) / sizeof(heads[0]) - (is_wide ? 0 : 3));
 	const json_t *node;
 	int result = 0;
 	size_t i;
@@ -81,13 +90,22 @@ int cluster_view_nodes(const json_t *nodes, FILE *out)
 	json_array_foreach(json_value_at(nodes, "nodes"), i, node)
 	{
 		if (result == 0)
-			result = add_node(table, node,
-					  strcmp(json_text_at(node, "name"), self) == 0);
+			result = add_node(table, node);
 	}
 	if (result == 0)
 		table_print(table, out);
 	table_destroy(table);
 	return result;
+}
+
+int cluster_view_nodes(const json_t *nodes, FILE *out)
+{
+	return print_nodes(nodes, false, out);
+}
+
+int cluster_view_nodes_wide(const json_t *nodes, FILE *out)
+{
+	return print_nodes(nodes, true, out);
 }
 
 #define BACKUPS_TEXT_SIZE 96u
@@ -112,7 +130,7 @@ static const char *backups_cells(const json_t *partition, uint64_t copies,
 int cluster_view_partitions(const json_t *partitions, FILE *out)
 {
 	static const char *const heads[] = { ">PARTITION",  "OWNER",  ">EPOCH", "STATE",
-					     "IMPORTED BY", "COPIES", "IN STEP" };
+					     "MOVES-TO", "COPIES", "IN-STEP" };
 	uint64_t copies = json_integer_at(partitions, "copies");
 	struct table *table =
 		table_create(heads, sizeof(heads) / sizeof(heads[0]) - (copies > 1 ? 0 : 2));

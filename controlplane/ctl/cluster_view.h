@@ -15,6 +15,10 @@ uint32_t cluster_view_problems(const json_t *cluster, FILE *out);
 
 /* Prints the reply of GET /v1/nodes. 0, or -ENOMEM. */
 int cluster_view_nodes(const json_t *nodes, FILE *out);
+int cluster_view_nodes_wide(const json_t *nodes, FILE *out); /* with more columns behind */
+
+/* Of one of these nodes, in one word. */
+const char *cluster_view_state(const json_t *node);
 
 /* Prints the reply of GET /v1/partitions. 0, or -ENOMEM. */
 int cluster_view_partitions(const json_t *partitions, FILE *out);

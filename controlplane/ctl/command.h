@@ -61,7 +61,7 @@ struct command {
 	const char *name;      /* one word, or two for a group: "get", "partition list" */
 	const char *arguments; /* as help shows them: "KEY VALUE [--ttl TIME]"; "" = none */
 	const char *help;      /* one line */
-	const char *details;   /* more for `godwitctl help NAME`, whole lines; NULL = none */
+	const char *details;   /* more for `godwitctl help NAME`, see paragraph.h; NULL = none */
 
 	/* argv[0] is the last word of the name; global options are gone from argv, of which words may be
 	 * taken out. Prints results to ctl->out and one line that says what went wrong to ctl->err.
@@ -95,7 +95,10 @@ const struct command *command_find(int argc, char **argv, int *words);
 /* Whether commands of two words begin with 'word', as those of "cluster" do. */
 bool command_is_group(const char *word);
 
-/* The list of commands with one line each; only those of 'group' unless it is NULL. */
+/* Where help begins to explain a command or an option. */
+#define COMMAND_HELP_COLUMN 30u
+
+/* The list of commands under their headings; only those of 'group', without headings, unless it is NULL. */
 void command_print_all(FILE *out, const char *group);
 
 /* Usage and details of one command. */

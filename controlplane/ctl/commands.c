@@ -10,12 +10,27 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "controlplane/ctl/paragraph.h"
 #include "controlplane/ctl/printable.h"
 
 const struct command *const command_tables[] = {
-	commands_items, commands_keys, commands_export,   commands_import,  commands_snapshots,
-	commands_node,  commands_top,  commands_requests, commands_cluster, commands_migrations,
-	commands_playground, NULL,
+	commands_playground, commands_items,   commands_keys,       commands_export,
+	commands_import,     commands_node,    commands_top,        commands_requests,
+	commands_cluster,    commands_migrations, commands_snapshots, NULL,
+};
+
+/* In the list of all commands, each stands above a table and those that follow it. */
+static const struct {
+	const struct command *table;
+	const char *text;
+} headings[] = {
+	{ commands_playground, "a cluster to try things" },
+	{ commands_items, "items" },
+	{ commands_keys, "all items at once" },
+	{ commands_node, "watching" },
+	{ commands_cluster, "the cluster" },
+	{ commands_migrations, "moving partitions" },
+	{ commands_snapshots, "snapshots" },
 };
 
 /* How many leading words of argv spell 'name', 0 when they do not. */
@@ -72,28 +87,44 @@ bool command_is_group(const char *word)
 	return false;
 }
 
+static void print_heading(FILE *out, const struct command *table)
+{
+	for (size_t i = 0; i < sizeof(headings) / sizeof(headings[0]); i++) {
+		if (headings[i].table == table)
+			fprintf(out, "\n%s:\n", headings[i].text);
+	}
+}
+
 void command_print_all(FILE *out, const char *group)
 {
 	for (const struct command *const *table = command_tables; *table; table++) {
+		if (!group)
+			print_heading(out, *table);
 		for (const struct command *command = *table; command->name; command++) {
-			int width = (int)strlen(command->name) + (command->arguments[0] != '\0');
-			int rest = 30 - width;
+			char term[PARAGRAPH_WIDTH];
 
 			if (group && !is_in_group(command->name, group))
 				continue;
-			fprintf(out, "  %s%s%-*s %s\n", command->name,
-				command->arguments[0] ? " " : "", rest > 0 ? rest : 0,
-				command->arguments, command->help);
+			snprintf(term, sizeof(term), "%s%s%s", command->name,
+				 command->arguments[0] ? " " : "", command->arguments);
+			paragraph_print_item(out, term, command->help, COMMAND_HELP_COLUMN);
 		}
 	}
 }
 
 void command_print(FILE *out, const struct command *command)
 {
-	fprintf(out, "usage: godwitctl [global options] %s%s%s\n%s\n", command->name,
-		command->arguments[0] ? " " : "", command->arguments, command->help);
-	if (command->details)
-		fprintf(out, "\n%s", command->details);
+	fprintf(out, "usage: godwitctl [global options] %s%s%s\n", command->name,
+		command->arguments[0] ? " " : "", command->arguments);
+	paragraph_print(out, command->help, 0, PARAGRAPH_WIDTH);
+	if (command->details) {
+		fputc('\n', out);
+		paragraph_print_details(out, command->details);
+	}
+	if (command_is_group(command->name)) {
+		fputs("\nsee also:\n", out);
+		command_print_all(out, command->name);
+	}
 }
 
 static void print_line(struct ctl *ctl, const char *format, va_list arguments)

@@ -122,6 +122,7 @@ static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
 
 static enum ctl_exit run_nodes(struct ctl *ctl, int argc, char **argv)
 {
+	bool is_wide = command_take_word(&argc, argv, "--wide");
 	enum ctl_exit code = no_arguments(ctl, "nodes", argc, argv);
 	json_t *nodes;
 
@@ -131,7 +132,7 @@ static enum ctl_exit run_nodes(struct ctl *ctl, int argc, char **argv)
 		return code;
 	if (ctl->output == CTL_OUTPUT_JSON)
 		code = command_print_json(ctl, nodes);
-	else if (cluster_view_nodes(nodes, ctl->out) != 0)
+	else if ((is_wide ? cluster_view_nodes_wide : cluster_view_nodes)(nodes, ctl->out) != 0)
 		code = command_fail(ctl, CTL_ERROR, "out of memory");
 	json_decref(nodes);
 	return code;
@@ -466,13 +467,18 @@ const struct command commands_cluster[] = {
 	  run_copies, COMMAND_CHANGES },
 	{ "cluster reload-keys", "", "let this node read its key file again", NULL, run_reload_keys,
 	  COMMAND_CHANGES },
-	{ "nodes", "", "list the nodes of the cluster", "A * marks the node that was asked.\n",
+	{ "nodes", "[--wide]", "list the nodes of the cluster",
+	  "The first is the node that was asked. OWNS counts its partitions; IN and OUT those that "
+	  "it takes and sends, new backups included.\n"
+	  "ITEMS and BYTES include backups. They and OPS/S are some seconds old: godwitctl top asks "
+	  "each node.\n"
+	  "--wide adds workers, weight and the address of the bus.\n",
 	  run_nodes, COMMAND_LOOKS },
 	{ "partitions", "[--of NODE]", "list the partitions and their owners",
 	  "owned: the owner serves it. migrating: the owner serves it while it moves to another "
 	  "node. fenced: the owner, which\n"
 	  "is the node that was asked, does not serve it at present. lost: its owner is dead.\n"
-	  "IN STEP names the backups that have every acknowledged write.\n",
+	  "IN-STEP names the backups that have every acknowledged write.\n",
 	  run_partitions, COMMAND_LOOKS },
 	{ "partition claim", "PARTITION | --of NODE --accept-data-loss",
 	  "take partitions of a dead node, and give up their data",

@@ -297,20 +297,20 @@ static enum ctl_exit run_info(struct ctl *ctl, int argc, char **argv)
 	"most " ITEM_TTL_MAX_TEXT ".\n"
 #define INPUT_DETAILS                                                                              \
 	"VALUE '-' is read from standard input. It may be left out when that is a file: "          \
-	"godwitctl set KEY <file\n"
+	"godwitctl set KEY <file reads it from there.\n"
 #define FLAGS_DETAILS "--flags NUMBER stores client flags with the value; without it they are 0.\n"
 #define VALUE_DETAILS INPUT_DETAILS TIME_DETAILS FLAGS_DETAILS
 
 const struct command commands_items[] = {
 	{ "get", "KEY [--raw]", "print the value of a key", BYTES_DETAILS, run_item,
 	  COMMAND_LOOKS },
-	{ "set", "KEY VALUE [--ttl TIME]", "store a value", VALUE_DETAILS, run_item,
+	{ "set", "KEY VALUE [--ttl TIME] [--flags NUMBER]", "store a value", VALUE_DETAILS, run_item,
 	  COMMAND_CHANGES },
-	{ "add", "KEY VALUE [--ttl TIME]", "store a value if the key is absent", VALUE_DETAILS,
+	{ "add", "KEY VALUE [--ttl TIME] [--flags NUMBER]", "store a value if the key is absent", VALUE_DETAILS,
 	  run_item, COMMAND_CHANGES },
-	{ "replace", "KEY VALUE [--ttl TIME]", "store a value if the key is present", VALUE_DETAILS,
+	{ "replace", "KEY VALUE [--ttl TIME] [--flags NUMBER]", "store a value if the key is present", VALUE_DETAILS,
 	  run_item, COMMAND_CHANGES },
-	{ "cas", "KEY VERSION VALUE [--ttl TIME]", "store a value if the item has this version",
+	{ "cas", "KEY VERSION VALUE [--ttl TIME] [--flags NUMBER]", "store a value if the item has this version",
 	  VALUE_DETAILS, run_item, COMMAND_CHANGES },
 	{ "delete", "KEY [--version VERSION]", "delete a key, or only if its item has this version",
 	  NULL, run_item, COMMAND_CHANGES },

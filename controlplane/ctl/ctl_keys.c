@@ -13,14 +13,14 @@
 
 /* ---- keys and count ---- */
 
-static void print_key(struct ctl *ctl, const json_t *key)
+static void print_key(struct ctl *ctl, const json_t *key, bool is_exact)
 {
 	size_t size = 0;
 	char *bytes = json_bytes_get(key, "key", &size);
 
 	if (ctl->output == CTL_OUTPUT_JSON)
 		json_dumpf(key, ctl->out, JSON_COMPACT);
-	else if (bytes && ctl->is_redirected)
+	else if (bytes && is_exact)
 		fwrite(bytes, 1, size, ctl->out);
 	else if (bytes)
 		printable_write(bytes, size, "", ctl->out);
@@ -37,7 +37,7 @@ static enum ctl_exit run_keys(struct ctl *ctl, int argc, char **argv)
 
 	while (key_listing_next(&listing, &code)) {
 		json_array_foreach(json_object_get(listing.page, "keys"), i, key)
-			print_key(ctl, key);
+			print_key(ctl, key, ctl->is_redirected);
 	}
 	key_listing_close(&listing);
 	return code;
@@ -92,10 +92,10 @@ static void print_largest(struct ctl *ctl, const struct largest *largest)
 	for (size_t i = 0; i < largest->count; i++) {
 		char size[TABLE_NUMBER_SIZE];
 
+		table_bytes(size, json_number_at(largest->keys[i], "size"));
 		if (ctl->output == CTL_OUTPUT_TABLE)
-			fprintf(ctl->out, "%10s  ",
-				table_bytes(size, json_number_at(largest->keys[i], "size")));
-		print_key(ctl, largest->keys[i]);
+			fprintf(ctl->out, "%9s  ", table_word(size));
+		print_key(ctl, largest->keys[i], false);
 	}
 }
 

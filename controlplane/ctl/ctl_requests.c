@@ -131,8 +131,10 @@ const struct command commands_requests[] = {
 	  "restarted: 10ms, 500us, ...;\n"
 	  "0 ends the notes. --clear forgets the requests that were noted. A row stands for as "
 	  "many "
-	  "requests as REQUESTS says,\n"
-	  "which waited together, and shows one of them.\n",
+	  "requests as COUNT says,\n"
+	  "which waited together, and shows one of them.\n"
+	  "CAUSE is move: its partition moved; or busy: the worker was busy or had no CPU.\n"
+	  "-o json also has the client's port, and the time in milliseconds.\n",
 	  run_slow, COMMAND_LOOKS },
 	{ "hot", "[--all]", "show the keys of the cluster that are asked for most",
 	  "Estimated from samples of the last 10 to 20 seconds. The first 20 keys, or with --all "

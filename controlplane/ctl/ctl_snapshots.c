@@ -9,6 +9,7 @@
 #include "controlplane/ctl/item_line.h"
 #include "controlplane/ctl/json_path.h"
 #include "controlplane/ctl/progress.h"
+#include "controlplane/ctl/printable.h"
 #include "controlplane/ctl/request_view.h"
 #include "controlplane/ctl/snapshot_spool.h"
 #include "controlplane/ctl/table.h"
@@ -32,18 +33,17 @@ static int add_node(struct table *table, const json_t *node)
 		return 0;
 	if (json_value_at(node, "file.age_ms"))
 		table_duration(age, json_integer_at(node, "file.age_ms"));
-	return table_add(table, "%s\t%s\t%s\t%" PRIu64 "\t%" PRIu64 "\t%s\t%s\t%s",
-			 json_text_at(node, "name"), json_text_at(node, "state"), age,
-			 json_integer_at(node, "file.partitions"),
-			 json_integer_at(node, "file.items"),
-			 table_bytes(size, json_number_at(node, "file.bytes")),
-			 json_text_at(node, "path"), json_text_at(node, "failure"));
+	return table_add(
+		table, "%s\t%s\t%s\t%" PRIu64 "\t%" PRIu64 "\t%s\t%s", json_text_at(node, "name"),
+		json_text_at(node, "state"), age, json_integer_at(node, "file.partitions"),
+		json_integer_at(node, "file.items"),
+		table_bytes(size, json_number_at(node, "file.bytes")), json_text_at(node, "path"));
 }
 
 static enum ctl_exit print_nodes(struct ctl *ctl, const json_t *reply)
 {
 	static const char *const heads[] = { "NODE",   "STATE", ">AGE", ">PARTITIONS",
-					     ">ITEMS", ">SIZE", "FILE", "FAILURE" };
+					     ">ITEMS", ">SIZE", "FILE" };
 	const json_t *nodes = json_value_at(reply, "nodes");
 	struct table *table;
 	int result = 0;
@@ -58,6 +58,13 @@ static enum ctl_exit print_nodes(struct ctl *ctl, const json_t *reply)
 		result = add_node(table, json_array_get(nodes, i));
 	table_print(table, ctl->out);
 	table_destroy(table);
+	for (size_t i = 0; i < json_array_size(nodes); i++) {
+		const json_t *node = json_array_get(nodes, i);
+
+		if (json_text_at(node, "failure")[0])
+			printable_line(ctl->out, "failure at %s: %s", json_text_at(node, "name"),
+				       json_text_at(node, "failure"));
+	}
 	return result == 0 ? CTL_OK : command_fail(ctl, CTL_ERROR, "out of memory");
 }
 
@@ -250,7 +257,7 @@ const struct command commands_snapshots[] = {
 	  run_save, COMMAND_CHANGES },
 	{ "snapshot status", "", "show the last snapshot of each node",
 	  "STATE is idle, saving, waiting (for the cluster) or off (no storage.snapshot).\n"
-	  "FAILURE says why the last save has failed.\n",
+	  "A line below the table says why the last save of a node has failed.\n",
 	  run_status, COMMAND_LOOKS },
 	{ "snapshot check", "FILE", "verify a snapshot file and count its items",
 	  "Needs no node. The exit code is 1 if the file is damaged.\n" PIPE_DETAILS, run_check,

@@ -94,7 +94,10 @@ const struct command commands_top[] = {
 	{ "top", "[--once]", "show the cluster live: load, latency, memory, moves, hot keys",
 	  "Every second until you press q. --once prints the same once, as it does when the output "
 	  "is no terminal.\n"
-	  "HITS is the share of reads that found their key, FULL the used share of the memory for "
+	  "The second line counts each key once. ITEMS and MEMORY of a node include its backups. "
+	  "Failovers are shown for ten minutes.\n"
+	  "OWNS counts partitions. HITS is the share of reads that found their key, FULL the used "
+	  "share of the memory for "
 	  "items, BUSY how often the\n"
 	  "busiest worker found packets when it looked for some.\n",
 	  run_top, COMMAND_LOOKS },

@@ -11,20 +11,28 @@
 
 static void print_help(FILE *out)
 {
-	fputs("usage: godwitctl [global options] COMMAND [ARGUMENTS]\n\ncommands:\n", out);
+	fputs("usage: godwitctl [global options] COMMAND [ARGUMENTS]\n", out);
 	command_print_all(out, NULL);
-	fputs("  help [COMMAND]                 explain a command\n"
-	      "  version                        print the version\n\nglobal options:\n",
+	fputs("\nthis program:\n"
+	      "  help [COMMAND]              explain a command\n"
+	      "  version                     print the version\n"
+	      "\nglobal options:\n",
 	      out);
 	global_options_print(out);
 	fputs("\n"
 	      "Put a word that looks like an option after '--'.\n"
-	      "\n"
-	      "exit codes:\n"
-	      "  0 done   1 no: not found, condition not met   2 wrong usage   3 server not "
-	      "reached,\n"
-	      "  nothing done   4 unknown: sent, no answer   5 refused or failed, with the "
-	      "reason\n",
+	      "\nenvironment:\n"
+	      "  GODWIT_SERVER               in place of --server\n"
+	      "  GODWIT_ADMIN                in place of --admin\n"
+	      "  GODWIT_TOKEN_FILE           in place of --token-file\n"
+	      "  TMPDIR                      for a playground, and for a snapshot from a pipe\n"
+	      "\nexit codes:\n"
+	      "  0  done\n"
+	      "  1  no: not found, or the condition is not met\n"
+	      "  2  wrong usage; nothing was sent\n"
+	      "  3  the server was not reached; nothing was done\n"
+	      "  4  unknown: sent, but no answer arrived\n"
+	      "  5  refused or failed, with the reason\n",
 	      out);
 }
 

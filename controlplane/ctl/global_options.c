@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "controlplane/ctl/duration.h"
+#include "controlplane/ctl/paragraph.h"
 #include "dataplane/client/client_default.h"
 
 #define WATCH_DEFAULT_MS 1000u
@@ -184,6 +185,6 @@ void global_options_print(FILE *out)
 			 option->letter ? option->letter : ' ', option->letter ? ", " : "  ",
 			 option->name, option->argument ? " " : "",
 			 option->argument ? option->argument : "");
-		fprintf(out, "  %-28s %s\n", left, option->help);
+		paragraph_print_item(out, left, option->help, COMMAND_HELP_COLUMN);
 	}
 }

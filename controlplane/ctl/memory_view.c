@@ -50,8 +50,8 @@ static int add_rows(struct tables *tables, const char *name, const double *bytes
 			   text[RESIDENT]);
 	if (result != 0)
 		return result;
-	return table_add(tables->others, "other of %s\t%s\t%s\t%s\t%s", name, text[READY],
-			 text[PROGRAM], text[HEAP], text[UNKNOWN]);
+	return table_add(tables->others, "%s\t%s\t%s\t%s\t%s", name, text[READY], text[PROGRAM],
+			 text[HEAP], text[UNKNOWN]);
 }
 
 static int add_nodes(struct tables *tables, const json_t *nodes)
@@ -80,7 +80,8 @@ int memory_view_nodes(const json_t *memory, FILE *out)
 {
 	static const char *const heads[] = { "NODE",   ">DATA",    ">OVERHEAD", ">FREE",
 					     ">INDEX", ">PACKETS", ">OTHER",    ">RESIDENT" };
-	static const char *const others[] = { "PART", ">READY", ">PROGRAM", ">HEAP", ">UNKNOWN" };
+	static const char *const others[] = { "OTHER-OF", ">READY", ">PROGRAM", ">HEAP",
+					      ">UNKNOWN" };
 	struct tables tables = { table_create(heads, sizeof(heads) / sizeof(heads[0])),
 				 table_create(others, sizeof(others) / sizeof(others[0])), false };
 	int result = tables.all && tables.others ? 0 : -ENOMEM;

@@ -11,17 +11,24 @@
 #include "controlplane/ctl/table.h"
 
 #define BAR_WIDTH 20
+#define CELL_BAR_WIDTH 10
 #define PAST_MAX 10u
 #define NOTE_SIZE 128u
 
-const char *migration_view_bar(char text[MIGRATION_BAR_SIZE], double share)
+static const char *bar_of(char text[MIGRATION_BAR_SIZE], double share, int width, bool is_cell)
 {
 	double bounded = share < 0 ? 0 : share > 1 ? 1 : share;
-	int filled = (int)(bounded * BAR_WIDTH);
+	int filled = (int)(bounded * width);
 
-	snprintf(text, MIGRATION_BAR_SIZE, "[%.*s%.*s] %3d%%", filled, "####################",
-		 BAR_WIDTH - filled, "--------------------", (int)(bounded * 100));
+	snprintf(text, MIGRATION_BAR_SIZE, is_cell ? "[%.*s%.*s]\t%d%%" : "[%.*s%.*s] %3d%%", filled,
+		 "####################", width - filled, "--------------------",
+		 (int)(bounded * 100));
 	return text;
+}
+
+const char *migration_view_bar(char text[MIGRATION_BAR_SIZE], double share)
+{
+	return bar_of(text, share, BAR_WIDTH, false);
 }
 
 /* Of the bytes there are; what is copied is not yet committed. */
@@ -64,15 +71,13 @@ static const char *note_of(char text[NOTE_SIZE], const json_t *job)
 
 static int add_job(struct table *table, const json_t *job)
 {
-	char bar[MIGRATION_BAR_SIZE], items[TABLE_NUMBER_SIZE], bytes[TABLE_NUMBER_SIZE];
-	char rate[TABLE_NUMBER_SIZE], left[TABLE_NUMBER_SIZE], note[NOTE_SIZE];
+	char bar[MIGRATION_BAR_SIZE], rate[TABLE_NUMBER_SIZE], left[TABLE_NUMBER_SIZE];
+	char note[NOTE_SIZE];
 
-	return table_add(table, "%" PRIu64 "\t%s\t%s\t%s\t%s\t%s\t%s\t%s/s\t%s\t%s",
+	return table_add(table, "%" PRIu64 "\t%s\t%s\t%s\t%s\t%s/s\t%s\t%s",
 			 json_integer_at(job, "partition"), json_text_at(job, "from"),
 			 json_text_at(job, "to"), json_text_at(job, "phase"),
-			 migration_view_bar(bar, share_of(job)),
-			 table_count(items, json_number_at(job, "items")),
-			 table_bytes(bytes, json_number_at(job, "bytes")),
+			 bar_of(bar, share_of(job), CELL_BAR_WIDTH, true),
 			 table_bytes(rate, json_number_at(job, "bytes_per_s")),
 			 time_left(left, job), note_of(note, job));
 }
@@ -83,13 +88,13 @@ static int add_past(struct table *table, const json_t *past)
 	char ago[TABLE_NUMBER_SIZE];
 	bool is_ok = json_is_true_at(past, "ok");
 
-	return table_add(table, "%" PRIu64 "\t%s\t%s\t%s\t%s\t%s\t%s\t%s ago",
+	return table_add(table, "%" PRIu64 "\t%s\t%s\t%s\t%s\t%s\t%s\t%s",
 			 json_integer_at(past, "partition"), json_text_at(past, "from"),
-			 json_text_at(past, "to"), is_ok ? "moved" : json_text_at(past, "reason"),
-			 table_count(items, json_number_at(past, "items")),
+			 json_text_at(past, "to"), table_count(items, json_number_at(past, "items")),
 			 table_bytes(bytes, json_number_at(past, "bytes")),
 			 table_duration(took, json_integer_at(past, "took_ms")),
-			 table_duration(ago, json_integer_at(past, "ended_ms_ago")));
+			 table_duration(ago, json_integer_at(past, "ended_ms_ago")),
+			 is_ok ? "moved" : json_text_at(past, "reason"));
 }
 
 /* Prints a table of up to 'count_max' elements of 'array', unless it is empty. */
@@ -139,12 +144,18 @@ static void print_silent(const json_t *list, FILE *out)
 	}
 }
 
+int migration_view_jobs(const json_t *jobs, size_t count_max, FILE *out)
+{
+	static const char *const heads[] = { ">PARTITION", "FROM",  "TO",    "PHASE", "COPIED",
+					     ">DONE",      ">RATE", ">LEFT", "NOTE" };
+
+	return print_table(jobs, count_max, heads, sizeof(heads) / sizeof(heads[0]), add_job, out);
+}
+
 int migration_view_list(const json_t *list, FILE *out)
 {
-	static const char *const heads[] = { ">PARTITION", "FROM",   "TO",    "PHASE", "COPIED",
-					     ">ITEMS",     ">BYTES", ">RATE", ">LEFT", "NOTE" };
-	static const char *const past_heads[] = { ">PARTITION", "FROM",   "TO",    "ENDED",
-						  ">ITEMS",     ">BYTES", ">TOOK", ">WHEN" };
+	static const char *const past_heads[] = { ">PARTITION", "FROM",  "TO",   ">ITEMS",
+						  ">BYTES",     ">TOOK", ">AGO", "ENDED" };
 	const json_t *jobs = json_value_at(list, "jobs"), *past = json_value_at(list, "past");
 	int result;
 
@@ -152,7 +163,7 @@ int migration_view_list(const json_t *list, FILE *out)
 	print_rebalance(list, out);
 	if (json_array_size(jobs) == 0)
 		fputs("no partition is on its way\n", out);
-	result = print_table(jobs, SIZE_MAX, heads, sizeof(heads) / sizeof(heads[0]), add_job, out);
+	result = migration_view_jobs(jobs, SIZE_MAX, out);
 	if (result != 0)
 		return result;
 	if (json_array_size(past) > 0)

@@ -21,6 +21,9 @@ int migration_view_list(const json_t *list, FILE *out);
 /* Prints one job in one line without its end: "7 a -> b  [####...]  41%  12.0 MiB of 30.0 MiB, ..." */
 void migration_view_job(const json_t *job, FILE *out);
 
+/* The first of the jobs as a table; nothing without jobs. 0, or -ENOMEM. */
+int migration_view_jobs(const json_t *jobs, size_t count_max, FILE *out);
+
 /* Prints how a job ended, in one line: "partition 7 has moved from a to b: 1.2K items, ..." */
 void migration_view_end(const json_t *past, FILE *out);
 

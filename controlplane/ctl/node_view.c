@@ -42,15 +42,14 @@ static void print_head(const json_t *status, FILE *out)
 
 static int add_worker(struct table *table, const json_t *worker)
 {
-	char rate[TABLE_NUMBER_SIZE], items[TABLE_NUMBER_SIZE], bytes[TABLE_NUMBER_SIZE];
+	char items[TABLE_NUMBER_SIZE], bytes[TABLE_NUMBER_SIZE];
 	char capacity[TABLE_NUMBER_SIZE];
 
 	return table_add(table,
-			 "%" PRIu64 "\t%" PRIu64 "\t%s\t%.0f%%\t%s\t%s\t%s\t%s%s\t%" PRIu64
+			 "%" PRIu64 "\t%" PRIu64 "\t%s\t%.0f%%\t%s\t%s\t%s%s\t%" PRIu64
 			 "\t%" PRIu64 "\t%" PRIu64,
 			 json_integer_at(worker, "worker"), json_integer_at(worker, "lcore"),
 			 json_text_at(worker, "state"), json_number_at(worker, "busy_share") * 100,
-			 table_count(rate, json_number_at(worker, "turns_per_s")),
 			 table_count(items, json_number_at(worker, "items")),
 			 table_bytes(bytes, json_number_at(worker, "item_bytes")),
 			 table_count(capacity, json_number_at(worker, "index_capacity")),
@@ -62,7 +61,7 @@ static int add_worker(struct table *table, const json_t *worker)
 int node_view_status(const json_t *status, FILE *out)
 {
 	static const char *const heads[] = { ">WORKER",   ">LCORE",   "STATE",   ">BUSY",
-					     ">TURNS/S",  ">ITEMS",   ">BYTES",  ">INDEX",
+					     ">ITEMS",   ">BYTES",  ">INDEX",
 					     ">SESSIONS", ">EVICTED", ">EXPIRED" };
 	struct table *table = table_create(heads, sizeof(heads) / sizeof(heads[0]));
 	const json_t *workers = json_value_at(status, "workers");
@@ -88,7 +87,7 @@ int node_view_status(const json_t *status, FILE *out)
 
 int node_view_counters(const json_t *counters, bool all, FILE *out)
 {
-	static const char *const heads[] = { "COUNTER", ">VALUE", ">PER SECOND", "WHAT" };
+	static const char *const heads[] = { "COUNTER", ">VALUE", ">PER-S", "WHAT" };
 	struct table *table = table_create(heads, sizeof(heads) / sizeof(heads[0]));
 	const json_t *counter;
 	int result = 0;

@@ -106,25 +106,26 @@ static int add_slow(struct table *table, const json_t *slow)
 {
 	bool is_move = strcmp(json_text_at(slow, "cause"), "move") == 0;
 	char when[UTC_TEXT_SIZE], took[TABLE_NUMBER_SIZE];
+	const char *client = json_text_at(slow, "client");
 	char *key = request_view_key(slow);
 	int result;
 
 	if (!key)
 		return -ENOMEM;
-	result = table_add(table, "%s\t%s\t%" PRIu64 "\t%s\t%s\t%s\t%s\t%s",
-			   utc_text(when, json_integer_at(slow, "at_unix_ms"), UTC_MILLISECONDS),
-			   table_latency(took, json_number_at(slow, "us")),
-			   json_integer_at(slow, "requests"), json_text_at(slow, "node"),
-			   is_move ? "its partition moved" : "the worker was busy or had no CPU",
-			   json_text_at(slow, "client"), json_text_at(slow, "operation"), key);
+	result = table_add(
+		table, "%s\t%s\t%" PRIu64 "\t%s\t%s\t%.*s\t%s\t%s",
+		utc_text(when, json_integer_at(slow, "at_unix_ms"), UTC_SECONDS) + strlen("2025-"),
+		table_latency(took, json_number_at(slow, "us")), json_integer_at(slow, "requests"),
+		json_text_at(slow, "node"), is_move ? "move" : "busy", (int)strcspn(client, ":"),
+		client, json_text_at(slow, "operation"), key);
 	free(key);
 	return result;
 }
 
 int request_view_slow(const json_t *slow, FILE *out)
 {
-	static const char *const heads[] = { "WHEN",  ">TOOK",  ">REQUESTS", "NODE",
-					     "CAUSE", "CLIENT", "OPERATION", "KEY" };
+	static const char *const heads[] = { "WHEN",  ">TOOK",  ">COUNT", "NODE",
+					     "CAUSE", "CLIENT", "OP",     "KEY" };
 	const json_t *array = json_value_at(slow, "requests");
 	uint64_t limit_us = json_integer_at(slow, "limit_us");
 	char limit[TABLE_NUMBER_SIZE];

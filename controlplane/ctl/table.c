@@ -2,14 +2,19 @@
 /* Text tables: rows are kept as strings until they are printed. */
 #include "controlplane/ctl/table.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 
+#include "controlplane/ctl/paragraph.h"
 #include "controlplane/ctl/printable.h"
+
+#define TEXT_WIDTH_MIN 20u /* a narrower last column is left to the terminal */
 
 struct table_row {
 	struct table_row *next;
@@ -34,10 +39,31 @@ static size_t cell_cut(const char *text, size_t width)
 	return width;
 }
 
+char *table_word(char *cell)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; cell[i]; i++) {
+		if (cell[i] != ' ')
+			cell[kept++] = cell[i];
+		else if (!(kept > 0 && isdigit((unsigned char)cell[kept - 1])) &&
+			 !isdigit((unsigned char)cell[i + 1]))
+			cell[kept++] = '-';
+	}
+	memset(cell + kept, 0, strlen(cell + kept));
+	return cell;
+}
+
+/* Whether the cells of a column below the head keep their blanks. */
+static bool is_text(const struct table *table, uint32_t column)
+{
+	return column + 1 == table->column_count && !table->is_flush_right[column];
+}
+
 /* Appends a row of 'size' bytes of printable cells separated by tabs. */
 static int row_add(struct table *table, const char *text, size_t size)
 {
-	struct table_row *row = calloc(1, sizeof(*row) + size + table->column_count + 1);
+	struct table_row *row = calloc(1, sizeof(*row) + size + 2 * (size_t)table->column_count + 1);
 	char *at;
 
 	if (!row)
@@ -48,6 +74,10 @@ static int row_add(struct table *table, const char *text, size_t size)
 		size_t copied = cell_cut(text, width);
 
 		memcpy(at, text, copied);
+		if (!table->first || !is_text(table, column))
+			copied = strlen(table_word(at));
+		if (copied == 0)
+			at[copied++] = '-';
 		at += copied + 1;
 		if (copied > table->widths[column])
 			table->widths[column] = copied;
@@ -128,31 +158,33 @@ int table_add(struct table *table, const char *format, ...)
 	return result;
 }
 
-static void row_print(const struct table *table, const struct table_row *row, FILE *out)
+/* 'width' is that of the terminal; 0 = none. */
+static void row_print(const struct table *table, const struct table_row *row, size_t width,
+		      FILE *out)
 {
 	const char *cell = row->cells;
-	size_t owed = 0; /* spaces before the next cell that is not empty */
+	size_t indent = 0;
+	uint32_t last = table->column_count - 1;
 
-	for (uint32_t column = 0; column < table->column_count; column++) {
-		size_t size = strlen(cell);
-		size_t fill = table->widths[column] - size;
-
-		if (table->is_flush_right[column])
-			owed += fill;
-		if (size > 0) {
-			fprintf(out, "%*s%s", (int)owed, "", cell);
-			owed = 0;
-		}
-		owed += 2 + (table->is_flush_right[column] ? 0 : fill);
-		cell += size + 1;
+	for (uint32_t column = 0; column < last; column++) {
+		fprintf(out, table->is_flush_right[column] ? "%*s  " : "%-*s  ",
+			(int)table->widths[column], cell);
+		indent += table->widths[column] + 2;
+		cell += strlen(cell) + 1;
 	}
-	fputc('\n', out);
+	if (is_text(table, last) && width >= indent + TEXT_WIDTH_MIN)
+		paragraph_print(out, cell, indent, width);
+	else
+		fprintf(out, "%*s\n", is_text(table, last) ? 0 : (int)table->widths[last], cell);
 }
 
 void table_print(const struct table *table, FILE *out)
 {
+	struct winsize terminal = { 0 };
+
+	ioctl(fileno(out), TIOCGWINSZ, &terminal);
 	for (const struct table_row *row = table->first; row; row = row->next)
-		row_print(table, row, out);
+		row_print(table, row, terminal.ws_col, out);
 }
 
 static const char *scaled(char *text, double number, double step, const char *const *units,

@@ -10,7 +10,11 @@
 #define TABLE_COLUMN_MAX 16u
 #define TABLE_CELL_SIZE 256u
 
-/* Rows of text cells, printed when all widths are known. */
+/* Rows of text cells, printed when all widths are known.
+ *
+ * awk can cut them: an empty cell becomes "-", and a cell becomes one word. A blank beside a digit goes, any other becomes "-".
+ * Only a last column that is not flush right keeps its blanks, so put text of others there.
+ */
 struct table;
 
 /* 'heads' are 'column_count' (at most TABLE_COLUMN_MAX) titles; one that starts with '>' makes its
@@ -25,8 +29,13 @@ void table_destroy(struct table *table);
  */
 int table_add(struct table *table, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
-/* Prints heads and rows, two spaces between columns, none at the end of a line. */
+/* Prints heads and rows, two spaces between columns, none at the end of a line. On a terminal the last column's text
+ * is broken into lines that fit.
+ */
 void table_print(const struct table *table, FILE *out);
+
+/* Makes 'cell' one word, as a table does: "3.1MiB", "PER-ITEM". Returns it. */
+char *table_word(char *cell);
 
 #define TABLE_NUMBER_SIZE 32u
 

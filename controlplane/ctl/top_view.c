@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The cluster in two lines, its nodes, what moves, and the hottest keys. */
+/* The cluster in a few lines, its nodes, what moves, and the hottest keys. */
 #include "controlplane/ctl/top_view.h"
 
 #include <errno.h>
@@ -7,6 +7,7 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "controlplane/ctl/cluster_view.h"
 #include "controlplane/ctl/json_path.h"
 #include "controlplane/ctl/migration_view.h"
 #include "controlplane/ctl/printable.h"
@@ -15,6 +16,7 @@
 
 #define MOVES_MAX 5u
 #define KEYS_MAX 5u
+#define FAILOVER_MS_MAX 600000u /* older ones are no news */
 
 /* What the node of that name says of itself; NULL: nothing. */
 static const json_t *find_overview(const json_t *replies, const char *name)
@@ -41,37 +43,87 @@ static double sum_of(const json_t *nodes, const char *field)
 	return sum;
 }
 
-static void print_head(const json_t *replies, FILE *out)
+static const char *plural(uint64_t count)
+{
+	return count == 1 ? "" : "s";
+}
+
+/* A node of release 772d6b6 does not count each key once. */
+static void print_sums(const json_t *replies, FILE *out)
 {
 	const json_t *nodes = json_value_at(replies, "overview.nodes");
-	size_t problems = json_array_size(json_value_at(replies, "cluster.problems"));
+	const json_t *census = json_value_at(replies, "overview.cluster");
+	bool has_backups = !census && json_integer_at(replies, "cluster.cluster.copies") > 1;
 	char a[TABLE_NUMBER_SIZE], b[TABLE_NUMBER_SIZE], c[TABLE_NUMBER_SIZE], d[TABLE_NUMBER_SIZE];
 
-	printable_print(out, "%s: %" PRIu64 " alive, %" PRIu64 " suspect, %" PRIu64 " dead",
-			json_text_at(replies, "cluster.cluster.name"),
-			json_integer_at(replies, "cluster.cluster.alive"),
-			json_integer_at(replies, "cluster.cluster.suspect"),
-			json_integer_at(replies, "cluster.cluster.dead"));
-	if (problems > 0)
-		fprintf(out, "; %zu problem%s, see godwitctl cluster check", problems,
-			problems == 1 ? "" : "s");
-	fprintf(out, "\n%s operations/s, %s items%s, %s of %s for items used\n",
+	fprintf(out, "%s operations/s, %s items%s, %s of %s used\n",
 		table_count(a, sum_of(nodes, "operations_per_s")),
-		table_count(b, sum_of(nodes, "items")),
-		json_integer_at(replies, "cluster.cluster.copies") > 1 ? " including backups" : "",
+		table_count(b, census ? json_number_at(census, "items") : sum_of(nodes, "items")),
+		has_backups ? " with backups" : "",
 		table_bytes(c, sum_of(nodes, "allocated_bytes")),
 		table_bytes(d, sum_of(nodes, "limit_bytes")));
+}
+
+static void print_troubles(const json_t *replies, FILE *out)
+{
+	uint64_t uncounted = json_integer_at(replies, "overview.cluster.partitions_uncounted");
+	uint64_t lacking = json_integer_at(replies, "overview.cluster.partitions_lacking_copies");
+	uint64_t copies = json_integer_at(replies, "cluster.cluster.copies");
+	size_t problems = json_array_size(json_value_at(replies, "cluster.problems"));
+
+	if (uncounted > 0)
+		fprintf(out, "not counted: the items of %" PRIu64 " partition%s\n", uncounted,
+			plural(uncounted));
+	if (lacking > 0 && copies > 1)
+		fprintf(out, "fewer than %" PRIu64 " copies: %" PRIu64 " partition%s\n", copies,
+			lacking, plural(lacking));
+	if (problems > 0)
+		fprintf(out, "%zu problem%s, see godwitctl cluster check\n", problems,
+			plural(problems));
+}
+
+static void print_failovers(const json_t *node, FILE *out)
+{
+	const json_t *failover;
+	size_t i;
+
+	json_array_foreach(json_value_at(node, "failovers"), i, failover)
+	{
+		uint64_t partitions = json_integer_at(failover, "partitions");
+		const char *from = json_text_at(failover, "from");
+		char ago[TABLE_NUMBER_SIZE];
+
+		if (json_integer_at(failover, "ms_ago") > FAILOVER_MS_MAX)
+			break;
+		printable_line(out, "failover %s ago: %s took over %" PRIu64 " partition%s%s%s",
+			       table_duration(ago, json_integer_at(failover, "ms_ago")),
+			       json_text_at(node, "name"), partitions, plural(partitions),
+			       from[0] ? " from " : "", from);
+	}
+}
+
+static void print_head(const json_t *replies, FILE *out)
+{
+	const json_t *node;
+	size_t i;
+
+	printable_line(out, "%s: %" PRIu64 " alive, %" PRIu64 " suspect, %" PRIu64 " dead",
+		       json_text_at(replies, "cluster.cluster.name"),
+		       json_integer_at(replies, "cluster.cluster.alive"),
+		       json_integer_at(replies, "cluster.cluster.suspect"),
+		       json_integer_at(replies, "cluster.cluster.dead"));
+	print_sums(replies, out);
+	print_troubles(replies, out);
+	json_array_foreach(json_value_at(replies, "overview.nodes"), i, node)
+		print_failovers(node, out);
 }
 
 /* ---- nodes ---- */
 
 static int add_silent_node(struct table *table, const json_t *node)
 {
-	char items[TABLE_NUMBER_SIZE];
-
-	return table_add(table, "%s\t%s\t%" PRIu64 "\t?\t?\t?\t?\t%s", json_text_at(node, "name"),
-			 json_text_at(node, "state"), json_integer_at(node, "partitions"),
-			 table_count(items, json_number_at(node, "items")));
+	return table_add(table, "%s\t%s\t%" PRIu64, json_text_at(node, "name"),
+			 cluster_view_state(node), json_integer_at(node, "partitions"));
 }
 
 static const char *percent(char text[TABLE_NUMBER_SIZE], const json_t *share)
@@ -91,9 +143,9 @@ static int add_node(struct table *table, const json_t *node, const json_t *says)
 	double limit = json_number_at(says, "limit_bytes");
 	bool is_stalled = strcmp(json_text_at(says, "state"), "stalled") == 0;
 
-	return table_add(table, "%s\t%s\t%" PRIu64 "\t%s\t%s\t%s\t%s\t%s\t%s\t%.0f%%\t%s\t%" PRIu64,
+	return table_add(table, "%s\t%s\t%" PRIu64 "\t%s\t%s\t%s\t%s\t%s\t%s\t%.0f%%\t%s",
 			 json_text_at(node, "name"),
-			 is_stalled ? "stalled" : json_text_at(node, "state"),
+			 is_stalled ? "stalled" : cluster_view_state(node),
 			 json_integer_at(node, "partitions"),
 			 table_count(rate, json_number_at(says, "operations_per_s")),
 			 percent(hits, json_value_at(says, "hit_ratio")),
@@ -102,15 +154,13 @@ static int add_node(struct table *table, const json_t *node, const json_t *says)
 			 table_count(items, json_number_at(says, "items")),
 			 table_bytes(used, json_number_at(says, "allocated_bytes")),
 			 limit > 0 ? json_number_at(says, "allocated_bytes") / limit * 100 : 0,
-			 percent(busy, json_value_at(says, "busy_share")),
-			 json_integer_at(says, "sessions"));
+			 percent(busy, json_value_at(says, "busy_share")));
 }
 
 static int print_nodes(const json_t *replies, FILE *out)
 {
-	static const char *const heads[] = { "NODE",   "STATE", ">PARTITIONS", ">OPS/S",
-					     ">HITS",  ">P50",  ">P99",        ">ITEMS",
-					     ">BYTES", ">FULL", ">BUSY",       ">SESSIONS" };
+	static const char *const heads[] = { "NODE", "STATE",  ">OWNS",   ">OPS/S", ">HITS", ">P50",
+					     ">P99", ">ITEMS", ">MEMORY", ">FULL",  ">BUSY" };
 	struct table *table = table_create(heads, sizeof(heads) / sizeof(heads[0]));
 	const json_t *node;
 	int result = 0;
@@ -133,22 +183,14 @@ static int print_nodes(const json_t *replies, FILE *out)
 
 /* ---- below them ---- */
 
-static void print_moves(const json_t *replies, FILE *out)
+static int print_moves(const json_t *replies, FILE *out)
 {
-	const json_t *jobs = json_value_at(replies, "migrations.jobs"), *job;
+	const json_t *jobs = json_value_at(replies, "migrations.jobs");
 	size_t count = json_array_size(jobs);
-	size_t i;
 
-	if (count == 0)
-		return;
-	fprintf(out, "\n%zu partition%s on the way\n", count, count == 1 ? "" : "s");
-	json_array_foreach(jobs, i, job)
-	{
-		if (i == MOVES_MAX)
-			break;
-		migration_view_job(job, out);
-		fputc('\n', out);
-	}
+	if (count > 0)
+		fprintf(out, "\n%zu partition%s on the way\n", count, plural(count));
+	return migration_view_jobs(jobs, MOVES_MAX, out);
 }
 
 int top_view(const json_t *replies, FILE *out)
@@ -159,11 +201,10 @@ int top_view(const json_t *replies, FILE *out)
 	print_head(replies, out);
 	fputc('\n', out);
 	result = print_nodes(replies, out);
-	if (result != 0)
+	if (result == 0)
+		result = print_moves(replies, out);
+	if (result != 0 || json_array_size(json_value_at(hot, "keys")) == 0)
 		return result;
-	print_moves(replies, out);
-	if (json_array_size(json_value_at(hot, "keys")) == 0)
-		return 0;
 	fputc('\n', out);
 	return request_view_hot(hot, KEYS_MAX, out);
 }

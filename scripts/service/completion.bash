@@ -7,6 +7,12 @@ _godwit_words() {
 	while IFS='' read -r word; do COMPREPLY+=("$word"); done < <(compgen -W "$1" -- "${COMP_WORDS[COMP_CWORD]}")
 }
 
+_godwit_keys() {
+	_godwit_words '@KEYS@'
+	compopt -o nospace 2>/dev/null
+	return 0
+}
+
 _godwit_nodes() {
 	godwitctl --timeout 200ms nodes 2>/dev/null | awk 'NR > 1 { print $1 }'
 }
@@ -33,15 +39,21 @@ _godwitctl() {
 	for ((i = 1; i < COMP_CWORD; i++)); do
 		word=${COMP_WORDS[i]}
 		case $word in
-		--server | -s | --admin | -a | --token-file | --output | -o | --timeout) ((i++)) ;;
+		--server | -s | --admin | -a | --token-file | --output | -o | --timeout) [ "${COMP_WORDS[i + 1]}" = = ] || ((++i)) ;;
+		: | =) ((++i)) ;; # bash makes words of these in 127.0.0.1:7781 and --output=json
 		-* | help) ;;
 		*) [ -n "$first" ] && name="$first $word" && break || first=$word ;;
 		esac
 	done
+	if ((i > COMP_CWORD)) && [[ ${COMP_WORDS[COMP_CWORD - 1]} != @(--output|-o) ]]; then
+		COMPREPLY=() # the value of an option
+		return
+	fi
 	case ${COMP_WORDS[COMP_CWORD - 1]} in
 	--output | -o) _godwit_words 'table json' && return ;;
 	--of | remove) _godwit_words "$(_godwit_nodes)" && return ;;
-	--token-file) COMPREPLY=() && return ;;
+	--set) _godwit_keys && return ;;
+	stop | kill) [ "$first" != playground ] || { _godwit_words "$(_godwit_nodes)" && return; } ;;
 	esac
 	if [ -z "$first" ]; then
 		_godwit_words '@COMMANDS@ @CTL_OPTIONS@'
@@ -49,25 +61,29 @@ _godwitctl() {
 	fi
 	seconds=$(_godwitctl_second_word "$first")
 	if [ -n "$seconds" ] && [ -z "$name" ]; then
-		_godwit_words "$seconds"
+		_godwit_words "$seconds $(_godwitctl_options "$first")"
 	elif [ "$first" = migrate ] && [ -n "$name" ]; then
 		_godwit_words "$(_godwit_nodes) --no-wait"
 	else
-		_godwit_words "$(_godwitctl_options "$first") $(_godwitctl_options "$name")"
+		[[ " $seconds " != *" ${name#* } "* || -z $name ]] || first=$name
+		_godwit_words "$(_godwitctl_options "$first")"
 	fi
 }
 
+# Without words bash offers files.
 _godwitd() {
-	if [ "${COMP_WORDS[COMP_CWORD - 1]}" = --set ]; then
-		_godwit_words '@KEYS@'
-		compopt -o nospace
-	else
-		_godwit_words '@GODWITD@'
-	fi
+	case ${COMP_WORDS[COMP_CWORD - 1]} in
+	--set) _godwit_keys ;;
+	--config | -c | --memcached-config | =) COMPREPLY=() ;;
+	*) _godwit_words '@GODWITD@' ;;
+	esac
 }
 
 _godwit_bench() {
-	_godwit_words '@GODWIT_BENCH@'
+	case ${COMP_WORDS[COMP_CWORD - 1]} in
+	--json | : | =) COMPREPLY=() ;;
+	*) _godwit_words '@GODWIT_BENCH@' ;;
+	esac
 }
 
 _godwit_setup() {

@@ -48,7 +48,7 @@ test_times_slow_requests_and_hot_keys() {
 	hold_worker a
 	sleep 0.4
 	release_worker
-	wait_until 5 slow_is_told 'the worker was busy or had no CPU .* get  *k0'
+	wait_until 5 slow_is_told ' busy .* get  *k0'
 	expect_match "pauses" "$(metric 'godwit_worker_pause_seconds_count')" '^[1-9]'
 	[ "$(metric godwit_slow_requests_total)" -ge 1 ] || fail "slow requests are not counted"
 	node_stop a

@@ -119,6 +119,38 @@ test_commands_find_it_without_its_first_node() {
 	expect_equal "value" "$(play get user:7)" "Ada Lovelace"
 }
 
+# expect_table COMMAND...: each of its tables fits a terminal, and awk can cut it.
+expect_table() {
+	play "$@" >"$WORK/output"
+	expect_at_most "width of $*" "$(wc -L <"$WORK/output")" 80
+	awk '/^ *[A-Z][-A-Z]+  / { fields = NF; is_text = $NF ~ /^(NOTE|ENDED|KEY|FILE)$/; tables++ } NF == 0 { fields = 0 }
+		fields && NF != fields && !(is_text && NF > fields) { exit 1 } END { if (!tables) exit 1 }' "$WORK/output" || fail "columns of $*"
+}
+
+says() { # says PATTERN COMMAND...
+	play "${@:2}" | grep -E -- "$1" >/dev/null
+}
+
+test_after_a_kill_the_terminal_tells_the_truth() {
+	local command
+	prepare
+	start one --set migration.rate=64K --set migration.jobs=1
+	play slow --limit 1us >/dev/null
+	user "$BIN/godwit-bench" --load 20k --value-size 1000 --duration 0 --follow-map --quiet >"$WORK/load.log" 2>&1
+	expect_match "before" "$(play top)" ' 20.0K items, '
+	next_look a 127.0.0.{1,2}:7780
+	play playground kill c >/dev/null
+	expect_match "at once" "$(play top)" ' 20.0K items, '
+	wait_until 30 says '^c +dead +[0-9.:]+ +0( +-){5}$' nodes
+	wait_until 10 says 'took over [0-9]+ partitions? from c$' top
+	wait_until 10 says 'new backup' migrations
+	expect_match "after" "$(play top)" ' 20.0K items, .*fewer than 2 copies: [0-9]+ partitions.*c +dead +0( +-){8}'
+	for command in nodes top partitions migrations memory "memory --partitions" "latency --total" slow "snapshot status"; do
+		# shellcheck disable=SC2086 # its words
+		expect_table $command
+	done
+}
+
 test_two_at_once_are_two_clusters() {
 	local first=one second=two
 	prepare

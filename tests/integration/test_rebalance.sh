@@ -46,7 +46,7 @@ test_a_move_by_hand_is_waited_for_and_stays() {
 	expect_equal "exit code at the target" "$(code_of ctl b migrate 8 b)" 0
 	expect_equal "exit code at the source" "$(code_of ctl a migrate 9 c)" 0
 	wait_until 10 sees_partitions c "$(printf '61 a 1 owned\n2 b 2 owned\n1 c 2 owned')"
-	expect_match "migrations" "$(ctl c migrations)" '7 +a +b +moved'
+	expect_match "migrations" "$(ctl c migrations)" '7 +a +b( +[^ ]+){4} +moved'
 	expect_equal "ended jobs" "$(ctl b -o json migrations |
 		python3 -c 'import json, sys; print(sum(p["ok"] for p in json.load(sys.stdin)["past"]))')" 3
 	expect_match "without waiting" "$(ctl a migrate 10 b --no-wait)" '^begun: partition 10 from a to b'

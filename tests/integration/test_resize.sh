@@ -61,7 +61,7 @@ test_while_a_partition_is_on_its_way_the_cluster_keeps_its_size() {
 	expect_match "migrations" "$(ctl c migrations)" 'no answer +a .*7 +a +b +preparing'
 	expect_match "cancel at a third node" "$(ctl c cancel 7)" 'cancelled: partition 7 stays'
 	wait_until 3 announces c 7 None
-	expect_match "migrations" "$(ctl b migrations)" '7 +a +b +cancelled'
+	expect_match "migrations" "$(ctl b migrations)" '7 +a +b( +[^ ]+){4} +cancelled'
 	node_signal a CONT
 	wait_until 30 sees_states c "a=alive b=alive c=alive "
 	wait_until 30 sees_states a "a=alive b=alive c=alive "
@@ -95,7 +95,7 @@ test_while_a_node_leaves_no_other_change_is_begun() {
 
 # says_leaving AT NODE
 says_leaving() {
-	ctl "$1" nodes | grep -q "^$2 .*, leaving"
+	ctl "$1" nodes | grep -q "^$2  *leaving"
 }
 
 test_a_node_that_nobody_can_relieve_says_so() {

@@ -161,16 +161,35 @@ test_the_unit_gives_away_no_right_that_it_does_not_need() {
 	expect_at_most "exposure in tenths" "${exposure:?}" 30
 }
 
+# offered FUNCTION WORD...: what completion offers for the last word. The words are split as bash does it.
+offered() {
+	bash -c '. "$1"; COMP_WORDS=(program "${@:3}"); COMP_CWORD=$(($# - 2)); "$2"; echo "${COMPREPLY[*]}"' - \
+		"$BUILD/manual/godwit.bash" "$@"
+}
+
 test_man_pages_and_completion_come_from_the_programs() {
-	local page
+	local page word
 	"$TOP/scripts/manual" "$BUILD"
 	for page in "$BUILD"/manual/*.[0-9]; do
 		grep -q '^\.SH NAME' "$page" || fail "$page has no name"
-		! command -v groff >/dev/null || expect_equal "complaints about $page" "$(groff -man -Tutf8 -ww -z "$page" 2>&1)" ""
+		command -v groff >/dev/null || continue
+		expect_equal "complaints about $page" "$(groff -man -Tutf8 -ww -z "$page" 2>&1)" ""
+		expect_at_most "width of $page" "$(groff -man -Tascii -P-cbou "$page" | wc -L)" 80
 	done
 	grep -q 'storage.memory' "$BUILD/manual/godwitd.yaml.5" || fail "godwitd.yaml(5) has no options"
-	expect_equal "words after godwitctl cluster j" "$(bash -c '. "$1"; COMP_WORDS=(godwitctl cluster j); COMP_CWORD=2; _godwitctl
-		echo "${COMPREPLY[*]}"' - "$BUILD/manual/godwit.bash")" join
+	for word in $("$GODWITCTL" --help | sed -nE 's/^ {2,6}(-[a-z], )?([^ ]+).*/\2/p'); do
+		sed 's/\\-/-/g' "$BUILD/manual/godwitctl.1" | grep -A 1 '^\.TP' | grep -q -e "$word" || fail "godwitctl(1) has no entry $word"
+	done
+	expect_match "godwitd(8)" "$(grep '^\.SH' "$BUILD/manual/godwitd.8")" 'OPTIONS.*SIGNALS.*FILES.*EXIT CODES'
+	expect_equal "a second word" "$(offered _godwitctl cluster j)" join
+	expect_equal "after an address" "$(offered _godwitctl --admin 127.0.0.1 : 7781 nod)" nodes
+	expect_equal "after --output=json" "$(offered _godwitctl --output = json nod)" nodes
+	expect_equal "a value" "$(offered _godwitctl -o j)" json
+	expect_equal "an option" "$(offered _godwitctl set key value --f)" --flags
+	expect_equal "an option of a second word" "$(offered _godwitctl cluster check --s)" --strict
+	expect_equal "options of a command with second words" "$(offered _godwitctl playground --nodes 4 --c)" --copies
+	expect_equal "a key" "$(offered _godwitctl playground --set storage.mod)" storage.mode=
+	expect_equal "files" "$(offered _godwitd --config '')$(offered _godwit_bench --json '')$(offered _godwitctl --token-file '')" ""
 }
 
 run_tests

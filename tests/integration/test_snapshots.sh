@@ -180,7 +180,7 @@ test_a_running_node_notices_what_happens_to_its_file() {
 # Removes the file as soon as it is there, until all reports tell of it at once.
 removal_is_told() {
 	rm -f "$WORK/snapshot"
-	ctl a snapshot status | grep -q 'idle .*the file is gone' &&
+	ctl a snapshot status | grep -q '^failure at .*the file is gone' &&
 		in_net a curl -s http://127.0.0.1:7780/metrics | grep '^godwit_snapshot_failing 1' >/dev/null &&
 		! is_well a
 }

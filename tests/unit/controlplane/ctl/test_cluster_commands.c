@@ -181,13 +181,9 @@ static void nodes_are_listed_with_a_mark_at_the_one_asked(void)
 	ctl_run_steps(&run, steps, CTL_WORDS("nodes"));
 	CU_ASSERT_EQUAL(run.code, CTL_OK);
 	CU_ASSERT_STRING_EQUAL(
-		run.out,
-		"NODE  STATE           BUS            DATA           WORKERS  WEIGHT  PARTITIONS  "
-		"IMPORTING  MIGRATING  ITEMS    BYTES  OPS/S\n"
-		"a *   alive, leaving  10.0.0.1:7800  10.0.1.1:7700        2     100          40  "
-		"        1          2  12.0K  2.0 KiB   1.5K\n"
-		"b     dead                                                0       0           0  "
-		"        0          0      0      0 B      0\n");
+		run.out, "NODE  STATE    DATA           OWNS  IN  OUT  ITEMS   BYTES  OPS/S\n"
+			 "a     leaving  10.0.1.1:7700    40   1    2  12.0K  2.0KiB   1.5K\n"
+			 "b     dead     -                 0   -    -      -       -      -\n");
 	ctl_run_fini(&run);
 	ctl_run_steps(&run, steps, CTL_WORDS("nodes", "-ojson"));
 	CU_ASSERT_PTR_NOT_NULL(strstr(run.out, "\"self\": \"a\""));
@@ -204,13 +200,13 @@ static void partitions_are_listed_all_or_of_one_node(void)
 
 	ctl_run_steps(&run, steps, CTL_WORDS("partitions"));
 	CU_ASSERT_EQUAL(run.code, CTL_OK);
-	CU_ASSERT_STRING_EQUAL(run.out, "PARTITION  OWNER  EPOCH  STATE      IMPORTED BY\n"
-					"        0  a          2  owned\n"
+	CU_ASSERT_STRING_EQUAL(run.out, "PARTITION  OWNER  EPOCH  STATE      MOVES-TO\n"
+					"        0  a          2  owned      -\n"
 					"        1  b          1  migrating  a\n");
 	ctl_run_fini(&run);
 	ctl_run_steps(&run, steps, CTL_WORDS("partitions", "--of", "a"));
-	CU_ASSERT_STRING_EQUAL(run.out, "PARTITION  OWNER  EPOCH  STATE  IMPORTED BY\n"
-					"        0  a          2  owned\n");
+	CU_ASSERT_STRING_EQUAL(run.out, "PARTITION  OWNER  EPOCH  STATE  MOVES-TO\n"
+					"        0  a          2  owned  -\n");
 	ctl_run_fini(&run);
 	ctl_run_steps(&run, steps, CTL_WORDS("partitions", "-o", "json"));
 	CU_ASSERT_PTR_NOT_NULL(strstr(run.out, "\"importer\": \"a\""));
@@ -234,7 +230,7 @@ static void a_node_without_partitions_is_not_one_that_is_not_there(void)
 
 	ctl_run_steps(&run, steps, CTL_WORDS("partitions", "--of", "new"));
 	CU_ASSERT_EQUAL(run.code, CTL_OK);
-	CU_ASSERT_STRING_EQUAL(run.out, "PARTITION  OWNER  EPOCH  STATE  IMPORTED BY\n");
+	CU_ASSERT_STRING_EQUAL(run.out, "PARTITION  OWNER  EPOCH  STATE  MOVES-TO\n");
 	ctl_run_fini(&run);
 	ctl_run_steps(&run, steps, CTL_WORDS("partitions", "--of", "nobody"));
 	CU_ASSERT_EQUAL(run.code, CTL_NO);

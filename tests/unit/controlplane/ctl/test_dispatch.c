@@ -16,6 +16,33 @@ static const struct fake_step nothing[] = { { 0 } };
 
 /* ---- without a node ---- */
 
+/* Whether 'out' has the words of 'text' in a row, however its lines are broken. */
+static bool has_words(const char *out, const char *text)
+{
+	for (; *out; out++) {
+		const char *a = out, *b = text;
+
+		while (*b && (*a == *b || (*a && strchr(" \n", *a) && strchr(" \n", *b)))) {
+			size_t gap = strspn(b, " \n");
+
+			a += gap ? strspn(a, " \n") : 1;
+			b += gap ? gap : 1;
+		}
+		if (!*b)
+			return true;
+	}
+	return false;
+}
+
+static bool fits_a_terminal(const char *text)
+{
+	for (; *text; text += strcspn(text, "\n") + 1) {
+		if (strcspn(text, "\n") > 80)
+			return false;
+	}
+	return true;
+}
+
 static void help_lists_every_command_once(void)
 {
 	struct ctl_run run;
@@ -23,6 +50,8 @@ static void help_lists_every_command_once(void)
 	ctl_run_steps(&run, nothing, CTL_WORDS("help"));
 	CU_ASSERT_EQUAL(run.code, CTL_OK);
 	CU_ASSERT_STRING_EQUAL(run.err, "");
+	CU_ASSERT_TRUE(fits_a_terminal(run.out));
+	CU_ASSERT_PTR_NOT_NULL(strstr(run.out, "\n\nitems:\n  get "));
 	for (const struct command *const *table = command_tables; *table; table++) {
 		for (const struct command *command = *table; command->name; command++) {
 			char line[128];
@@ -33,7 +62,7 @@ static void help_lists_every_command_once(void)
 			at = strstr(run.out, line);
 			CU_ASSERT_PTR_NOT_NULL_FATAL(at);
 			CU_ASSERT_PTR_NULL(strstr(at + 1, line));
-			CU_ASSERT_PTR_NOT_NULL(strstr(run.out, command->help));
+			CU_ASSERT_TRUE(has_words(run.out, command->help));
 		}
 	}
 	ctl_run_fini(&run);
@@ -56,7 +85,8 @@ static void help_explains_each_command(void)
 				 command->name, command->arguments[0] ? " " : "",
 				 command->arguments);
 			CU_ASSERT_EQUAL(strncmp(run.out, usage, strlen(usage)), 0);
-			CU_ASSERT(!command->details || strstr(run.out, command->details));
+			CU_ASSERT(!command->details || has_words(run.out, command->details));
+			CU_ASSERT_TRUE(fits_a_terminal(run.out + strlen(usage)));
 			ctl_run_fini(&run);
 		}
 	}
@@ -140,12 +170,12 @@ static void watching_goes_on_each_second_until_it_fails(void)
 	ctl_run_steps(&run, steps, CTL_WORDS("counters", "--watch"));
 	CU_ASSERT_EQUAL(run.code, CTL_ERROR);
 	CU_ASSERT_EQUAL(run.paused_ms, 3000);
-	CU_ASSERT_STRING_EQUAL(run.out, "COUNTER  VALUE  PER SECOND  WHAT\n"
-					"gets         3           0  GETs\n"
-					"COUNTER  VALUE  PER SECOND  WHAT\n"
-					"gets         3           0  GETs\n"
-					"COUNTER  VALUE  PER SECOND  WHAT\n"
-					"gets         3           0  GETs\n");
+	CU_ASSERT_STRING_EQUAL(run.out, "COUNTER  VALUE  PER-S  WHAT\n"
+					"gets         3      0  GETs\n"
+					"COUNTER  VALUE  PER-S  WHAT\n"
+					"gets         3      0  GETs\n"
+					"COUNTER  VALUE  PER-S  WHAT\n"
+					"gets         3      0  GETs\n");
 	ctl_run_fini(&run);
 }
 

@@ -263,7 +263,7 @@ static void the_first_word_too_many_is_named(void)
 	fixture_init(&f);
 	EXPECT(&f, CTL_USAGE, "",
 	       "godwitctl: unexpected argument 'ex'\n"
-	       "usage: godwitctl set KEY VALUE [--ttl TIME]\n",
+	       "usage: godwitctl set KEY VALUE [--ttl TIME] [--flags NUMBER]\n",
 	       "set", "k", "v", "ex", "10", "nx");
 	fixture_fini(&f);
 }

@@ -66,19 +66,16 @@ static void the_list_shows_what_moves_and_why_it_does_not(void)
 			     print_list);
 
 	CU_ASSERT_STRING_EQUAL(
-		view,
-		"no answer   c cannot be asked: no connection\n"
-		"rebalance   12 moves left\n"
-		"PARTITION  FROM  TO  PHASE      COPIED                       ITEMS    BYTES      "
-		" RATE  LEFT  NOTE\n"
-		"        7  a     b   copying    [##########----------]  50%  12.0K  5.0 MiB  2.5 "
-		"MiB/s    2s\n"
-		"        9  a     c   preparing  [--------------------]   0%      0      0 B      "
-		"0 B/s     ?  too many migrations at once (attempt 3)\n"
-		"\n"
-		"PARTITION  FROM  TO  ENDED      ITEMS    BYTES   TOOK    WHEN\n"
-		"        3  a     b   moved          5  1.0 KiB  350ms  1s ago\n"
-		"        4  a     b   cancelled      0      0 B   90ms  8s ago\n");
+		view, "no answer   c cannot be asked: no connection\n"
+		      "rebalance   12 moves left\n"
+		      "PARTITION  FROM  TO  PHASE      COPIED        DONE      RATE  LEFT  NOTE\n"
+		      "        7  a     b   copying    [#####-----]   50%  2.5MiB/s    2s  -\n"
+		      "        9  a     c   preparing  [----------]    0%      0B/s     ?  too "
+		      "many migrations at once (attempt 3)\n"
+		      "\n"
+		      "PARTITION  FROM  TO  ITEMS   BYTES   TOOK  AGO  ENDED\n"
+		      "        3  a     b       5  1.0KiB  350ms   1s  moved\n"
+		      "        4  a     b       0      0B   90ms   8s  cancelled\n");
 	free(view);
 }
 

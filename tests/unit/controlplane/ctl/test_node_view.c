@@ -49,10 +49,8 @@ static void status_shows_node_port_memory_and_workers(void)
 		"items     12.0K, 2.5M/s operations, 4 sessions, 75% of reads found their key\n"
 		"memory    1.5 KiB of 1.0 GiB for items, 1.0 KiB asked for by them, partitions 64\n"
 		"\n"
-		"WORKER  LCORE  STATE  BUSY  TURNS/S  ITEMS    BYTES   INDEX  SESSIONS  EVICTED  "
-		"EXPIRED\n"
-		"     0      1  ok      50%     1.0K  12.0K  1.0 KiB  16.0K+         4        5  "
-		"      6\n");
+		"WORKER  LCORE  STATE  BUSY  ITEMS   BYTES   INDEX  SESSIONS  EVICTED  EXPIRED\n"
+		"     0      1  ok      50%  12.0K  1.0KiB  16.0K+         4        5        6\n");
 	free(view);
 }
 
@@ -83,11 +81,11 @@ static void counters_that_are_zero_are_shown_on_request(void)
 	char *some = view_of(text, print_some);
 	char *all = view_of(text, print_all);
 
-	CU_ASSERT_STRING_EQUAL(some, "COUNTER  VALUE  PER SECOND  WHAT\n"
-				     "op_get      12           2  GETs\n");
-	CU_ASSERT_STRING_EQUAL(all, "COUNTER  VALUE  PER SECOND  WHAT\n"
-				    "op_get      12           2  GETs\n"
-				    "op_set       0           0  SETs\n");
+	CU_ASSERT_STRING_EQUAL(some, "COUNTER  VALUE  PER-S  WHAT\n"
+				     "op_get      12      2  GETs\n");
+	CU_ASSERT_STRING_EQUAL(all, "COUNTER  VALUE  PER-S  WHAT\n"
+				    "op_get      12      2  GETs\n"
+				    "op_set       0      0  SETs\n");
 	free(some);
 	free(all);
 }

@@ -37,7 +37,7 @@ static void latency_shows_recent_times_or_all(void)
 			       "last 7s\n"
 			       "OPERATION             COUNT   MEAN    P50   P90    P99  P99.9\n"
 			       "all                       5  1.2us  1.0us  12us  1.2ms   2.5s\n"
-			       "(waiting for a move)      1  1.2us  1.0us  12us  1.2ms   2.5s\n");
+			       "(waiting-for-a-move)      1  1.2us  1.0us  12us  1.2ms   2.5s\n");
 	ctl_run_fini(&run);
 	ctl_run_steps(&run, steps, CTL_WORDS("latency", "--total"));
 	CU_ASSERT_PTR_NOT_NULL(strstr(run.out, "\nall           99 "));
@@ -92,14 +92,9 @@ static void slow_shows_who_waited_why(void)
 	CU_ASSERT_STRING_EQUAL(
 		run.out,
 		"no answer from c: old\n"
-		"WHEN                      TOOK  REQUESTS  NODE  CAUSE                             "
-		" "
-		"CLIENT          OPERATION  KEY\n"
-		"2025-11-24T16:00:00.123Z  25ms         3  a     its partition moved               "
-		" "
-		"10.77.0.1:4000  get        user\\x0a\\x1b\n"
-		"2025-11-24T16:00:00.000Z  10ms         1  b     the worker was busy or had no "
-		"CPU\n");
+		"WHEN             TOOK  COUNT  NODE  CAUSE  CLIENT     OP   KEY\n"
+		"11-24T16:00:00Z  25ms      3  a     move   10.77.0.1  get  user\\x0a\\x1b\n"
+		"11-24T16:00:00Z  10ms      1  b     busy   -          -    -\n");
 	ctl_run_fini(&run);
 }
 
@@ -197,16 +192,15 @@ static void memory_is_told_by_kind_and_by_partition(void)
 
 	ctl_run_steps(&run, steps, CTL_WORDS("memory"));
 	CU_ASSERT_STRING_EQUAL(
-		run.out,
-		"NODE     DATA   OVERHEAD     FREE      INDEX  PACKETS    OTHER  RESIDENT\n"
-		"a     1.0 MiB  512.0 KiB  1.0 GiB  256.0 KiB  1.0 MiB  2.2 MiB   5.0 MiB\n"
-		"b         0 B        0 B  1.0 GiB        0 B      0 B      0 B       0 B\n"
-		"all   1.0 MiB  512.0 KiB  2.0 GiB  256.0 KiB  1.0 MiB  2.2 MiB   5.0 MiB\n");
+		run.out, "NODE    DATA  OVERHEAD    FREE     INDEX  PACKETS   OTHER  RESIDENT\n"
+			 "a     1.0MiB  512.0KiB  1.0GiB  256.0KiB   1.0MiB  2.2MiB    5.0MiB\n"
+			 "b         0B        0B  1.0GiB        0B       0B      0B        0B\n"
+			 "all   1.0MiB  512.0KiB  2.0GiB  256.0KiB   1.0MiB  2.2MiB    5.0MiB\n");
 	ctl_run_fini(&run);
 	ctl_run_steps(&run, steps, CTL_WORDS("memory", "--partitions"));
-	CU_ASSERT_STRING_EQUAL(run.out, "PARTITION  NODE  ITEMS    DATA  PER ITEM\n"
-					"        3  a        10  1000 B     100 B\n"
-					"        4  a         0     0 B       0 B\n");
+	CU_ASSERT_STRING_EQUAL(run.out, "PARTITION  NODE  ITEMS   DATA  PER-ITEM\n"
+					"        3  a        10  1000B      100B\n"
+					"        4  a         0     0B        0B\n");
 	ctl_run_fini(&run);
 }
 
@@ -223,11 +217,11 @@ static void other_memory_is_told_where_a_node_knows_it(void)
 
 	ctl_run_steps(&run, steps, CTL_WORDS("memory"));
 	CU_ASSERT_STRING_EQUAL(run.out,
-			       "NODE   DATA  OVERHEAD  FREE  INDEX  PACKETS  OTHER  RESIDENT\n"
-			       "a     100 B       0 B   0 B    0 B      0 B  900 B    1000 B\n"
+			       "NODE  DATA  OVERHEAD  FREE  INDEX  PACKETS  OTHER  RESIDENT\n"
+			       "a     100B        0B    0B     0B       0B   900B     1000B\n"
 			       "\n"
-			       "PART        READY  PROGRAM   HEAP  UNKNOWN\n"
-			       "other of a  200 B    300 B  350 B     50 B\n");
+			       "OTHER-OF  READY  PROGRAM  HEAP  UNKNOWN\n"
+			       "a          200B     300B  350B      50B\n");
 	ctl_run_fini(&run);
 }
 
@@ -244,7 +238,9 @@ static void the_largest_items_are_found_on_all_pages(void)
 	struct ctl_run run;
 
 	ctl_run_steps(&run, steps, CTL_WORDS("largest"));
-	CU_ASSERT_STRING_EQUAL(run.out, "   2.0 KiB  b\n     300 B  c\n      10 B  a\n");
+	CU_ASSERT_STRING_EQUAL(run.out, "   2.0KiB  b\n"
+					"     300B  c\n"
+					"      10B  a\n");
 	ctl_run_fini(&run);
 }
 
@@ -276,23 +272,22 @@ static void top_shows_the_cluster_at_a_glance(void)
 	ctl_run_steps(&run, top_steps, CTL_WORDS("top"));
 	CU_ASSERT_EQUAL(run.code, CTL_OK);
 	CU_ASSERT_STRING_EQUAL(
-		run.out,
-		"main: 2 alive, 0 suspect, 1 dead; 1 problem, see godwitctl cluster check\n"
-		"1.5K operations/s, 12.0K items, 1.0 MiB of 4.0 MiB for items used\n"
-		"\n"
-		"NODE  STATE  PARTITIONS  OPS/S  HITS    P50    P99  ITEMS    BYTES  FULL  BUSY  "
-		"SESSIONS\n"
-		"a     alive          32   1.5K   99%  2.5us  140us  12.0K  1.0 MiB   25%   50%   "
-		"      3\n"
-		"b     alive          31      ?     ?      ?      ?      7\n"
-		"c     dead            1      ?     ?      ?      ?      9\n"
-		"\n"
-		"1 partition on the way\n"
-		"7 a -> b  [##########----------]  50%  1 B of 2 B, 1 B/s, 1ms left, copying\n"
-		"\n"
-		"OPS/S  SHARE  PARTITION  NODE  KEY\n"
-		"15.0K  75.0%          7  a     page:1\n"
-		"   40   0.2%         12  b     a\\x09b\n");
+		run.out, "main: 2 alive, 0 suspect, 1 dead\n"
+			 "1.5K operations/s, 12.0K items, 1.0 MiB of 4.0 MiB used\n"
+			 "1 problem, see godwitctl cluster check\n"
+			 "\n"
+			 "NODE  STATE  OWNS  OPS/S  HITS    P50    P99  ITEMS  MEMORY  FULL  BUSY\n"
+			 "a     alive    32   1.5K   99%  2.5us  140us  12.0K  1.0MiB   25%   50%\n"
+			 "b     alive    31      -     -      -      -      -       -     -     -\n"
+			 "c     dead      1      -     -      -      -      -       -     -     -\n"
+			 "\n"
+			 "1 partition on the way\n"
+			 "PARTITION  FROM  TO  PHASE    COPIED        DONE  RATE  LEFT  NOTE\n"
+			 "        7  a     b   copying  [#####-----]   50%  1B/s   1ms  -\n"
+			 "\n"
+			 "OPS/S  SHARE  PARTITION  NODE  KEY\n"
+			 "15.0K  75.0%          7  a     page:1\n"
+			 "   40   0.2%         12  b     a\\x09b\n");
 	ctl_run_fini(&run);
 	ctl_run_steps(&run, top_steps, CTL_WORDS("top", "--once", "-o", "json"));
 	CU_ASSERT_PTR_NOT_NULL(strstr(run.out, "\"overview\": {"));

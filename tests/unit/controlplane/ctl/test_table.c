@@ -3,8 +3,11 @@
 #include "controlplane/ctl/table.h"
 #include "tests/unit/unit.h"
 
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
 
 /* Prints and destroys 'table'; the caller frees the text. */
 static char *printed(struct table *table)
@@ -34,7 +37,7 @@ static void columns_align_left_and_right(void)
 	free(text);
 }
 
-static void missing_cells_leave_no_trailing_space(void)
+static void missing_cells_are_dashes(void)
 {
 	struct table *table = table_create((const char *const[]){ "A", "B", ">C" }, 3);
 	char *text;
@@ -43,7 +46,9 @@ static void missing_cells_leave_no_trailing_space(void)
 	table_add(table, "one");
 	table_add(table, "\t\t3");
 	text = printed(table);
-	CU_ASSERT_STRING_EQUAL(text, "A    B  C\none\n        3\n");
+	CU_ASSERT_STRING_EQUAL(text, "A    B  C\n"
+				     "one  -  -\n"
+				     "-    -  3\n");
 	free(text);
 }
 
@@ -104,11 +109,54 @@ static void durations_name_two_units(void)
 	CU_ASSERT_STRING_EQUAL(table_duration(text, 99 * 3600000ULL), "4d 3h");
 }
 
+static void only_the_last_column_has_blanks(void)
+{
+	struct table *table = table_create((const char *const[]){ "A B", ">C", "D E" }, 3);
+	char *text;
+
+	CU_ASSERT_PTR_NOT_NULL_FATAL(table);
+	CU_ASSERT_EQUAL(table_add(table, "3m 05s\t3.1 MiB\tsome text"), 0);
+	CU_ASSERT_EQUAL(table_add(table, "in doubt\t \t1 B"), 0);
+	text = printed(table);
+	CU_ASSERT_STRING_EQUAL(text, "A-B            C  D-E\n"
+				     "3m05s     3.1MiB  some text\n"
+				     "in-doubt       -  1 B\n");
+	free(text);
+}
+
+static void a_terminal_gets_the_last_column_in_lines_that_fit(void)
+{
+	struct table *table = table_create((const char *const[]){ "A", "B" }, 2);
+	int master = posix_openpt(O_RDWR | O_NOCTTY);
+	const char *expected = "A  B\r\nx  one two three four\r\n   five six\r\n";
+	char text[128] = "";
+	size_t size = 0;
+	ssize_t more = 1;
+	FILE *terminal;
+
+	CU_ASSERT_TRUE_FATAL(table && master >= 0 && unlockpt(master) == 0);
+	CU_ASSERT_EQUAL(ioctl(master, TIOCSWINSZ, &(struct winsize){ .ws_col = 24 }), 0);
+	terminal = fdopen(open(ptsname(master), O_WRONLY | O_NOCTTY), "w");
+	CU_ASSERT_PTR_NOT_NULL_FATAL(terminal);
+	CU_ASSERT_EQUAL(table_add(table, "x\tone two three four five six"), 0);
+	table_print(table, terminal);
+	fclose(terminal);
+	while (more > 0) {
+		more = read(master, text + size, sizeof(text) - 1 - size);
+		size += more > 0 ? (size_t)more : 0;
+	}
+	CU_ASSERT_STRING_EQUAL(text, expected);
+	close(master);
+	table_destroy(table);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(columns_align_left_and_right),
-		UNIT_TEST(missing_cells_leave_no_trailing_space),
+		UNIT_TEST(only_the_last_column_has_blanks),
+		UNIT_TEST(a_terminal_gets_the_last_column_in_lines_that_fit),
+		UNIT_TEST(missing_cells_are_dashes),
 		UNIT_TEST(a_cell_is_cut_at_its_limit),
 		UNIT_TEST(foreign_text_stays_in_its_line),
 		UNIT_TEST(numbers_are_scaled),

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Text that is broken into lines between its words. */
+#ifndef CONTROLPLANE_CTL_PARAGRAPH_H
+#define CONTROLPLANE_CTL_PARAGRAPH_H
+
+#include <stddef.h>
+#include <stdio.h>
+
+/* Of help, which is the same on every terminal. */
+#define PARAGRAPH_WIDTH 80u
+
+/* Prints 'text' and a newline, from column 'indent' on, where the caller is. Further lines begin there too, and end by column
+ * 'width' unless one word is too long. A newline in 'text' stays after a full stop, and else counts as a blank.
+ */
+void paragraph_print(FILE *out, const char *text, size_t indent, size_t width);
+
+/* A row of help: 'term' at column 2 and 'text' at column 'indent', on the next line if the term is too long. */
+void paragraph_print_item(FILE *out, const char *term, const char *text, size_t indent);
+
+/* Paragraphs, between which lines may be rows of help: two blanks, a term, more blanks, a text. */
+void paragraph_print_details(FILE *out, const char *details);
+
+#endif
