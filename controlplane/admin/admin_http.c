@@ -399,16 +399,32 @@ static void send_reply(struct evhttp_request *request, struct admin_reply *reply
 	evhttp_send_reply(request, reply->status ? reply->status : 200, NULL, reply->text);
 }
 
+/* As a URL has it: a quotation mark would end the field of the log. Returns 'text'. */
+static const char *quotable(const char *uri, char text[LOG_LINE_SIZE])
+{
+	size_t size = 0;
+
+	for (; *uri && size + sizeof("%22") <= LOG_LINE_SIZE; uri++) {
+		if (*uri == '"')
+			size = (size_t)(stpcpy(text + size, "%22") - text);
+		else
+			text[size++] = *uri;
+	}
+	text[size] = '\0';
+	return text;
+}
+
 static void log_refusal(struct admin_http *http, struct evhttp_request *request,
 			const struct admin_reply *reply)
 {
+	char path[LOG_LINE_SIZE];
 	uint32_t suppressed;
 
 	if (reply->status < 400 || reply->is_routine ||
 	    !log_limit_pass(&http->limit, http->log, &suppressed))
 		return;
 	log_info(http->log, "admin", "refused", "status=%d path=\"%s\"", reply->status,
-		 evhttp_request_get_uri(request));
+		 quotable(evhttp_request_get_uri(request), path));
 	if (suppressed)
 		log_info(http->log, "admin", "refused more requests that were not logged",
 			 "count=%u", suppressed);

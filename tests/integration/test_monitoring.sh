@@ -27,6 +27,15 @@ more_gets() {
 	[ "$(counter a op_get)" -gt "$1" ]
 }
 
+test_keys_and_paths_cannot_steer_a_terminal_or_a_log() {
+	net_create a
+	node_start a
+	ctl a set $'two\nlines\e[2J' value >/dev/null
+	expect_equal "largest, through a pipe" "$(ctl a largest)" '       5B  two\x0alines\x1b[2J'
+	in_net a curl -s -o /dev/null 'http://127.0.0.1:7780/v1/no"such"'
+	wait_until 5 logged a 'path="/v1/no%22such%22"$'
+}
+
 test_times_slow_requests_and_hot_keys() {
 	SERVER=$NODE_ADDRESS
 	net_create a
