@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # Thousands of malformed, truncated, oversized, duplicated, replayed, spoofed and foreign frames: each raises the one counter that
-# docs/protocol.md names, gets the answer it should or none, and nobody unproven gets more bytes than it sent. The cases are in
+# drop_reason.h names, gets the answer it should or none, and nobody unproven gets more bytes than it sent. The cases are in
 # bad_input.py, what must happen is in fate.py.
 # shellcheck source=tests/integration/lib.sh
 . "$(dirname "$0")/lib.sh"

@@ -13,7 +13,7 @@ ANSWERS = (2, 4, 6, 8, 10)  # kinds
 
 
 def vectors():
-    """(name, datagram) of docs/examples/datagrams.txt, then of the worked example in docs/protocol.md."""
+    """(name, datagram) of docs/examples/datagrams.txt, then of the example in docs/protocol.md."""
     for line in (TOP / "docs/examples/datagrams.txt").read_text(encoding="utf-8").splitlines():
         if line and line[0] != "#":
             name, text = line.split()

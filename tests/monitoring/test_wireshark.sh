@@ -42,7 +42,7 @@ test_each_vector_is_explained() {
 	expect_equal "goodbye" "$(said goodbye)" "GOODBYE"
 	expect_equal "forward" "$(said forward)" "FORWARD (REQUEST SET city, INCREMENT visits)"
 	expect_equal "forward_reply" "$(said forward_reply)" "FORWARD_REPLY (REPLY SET OK, INCREMENT OK)"
-	expect_equal "features_request" "$(said example_features_request)" "REQUEST SET city, COUNT city, ... (4)"
+	expect_equal "features_request" "$(said features_request)" "REQUEST SET city, COUNT city, ... (4)"
 	expect_equal "copy" "$(said copy)" "COPY number 5"
 	expect_equal "copied" "$(said copied)" "COPIED up to number 5"
 	expect_equal "frames" "$(wc -l <"$WORK/list")" "$(wc -l <"$WORK/names")"
@@ -52,12 +52,12 @@ test_each_vector_is_explained() {
 
 test_fields_have_the_values_of_the_documentation() {
 	capture_vectors
-	expect_equal "hello_reply" "$(fields example_hello_reply godwit.stage godwit.workers godwit.partitions godwit.base_port godwit.node)" \
+	expect_equal "hello_reply" "$(fields hello_reply godwit.stage godwit.workers godwit.partitions godwit.base_port godwit.node)" \
 		"1 4 64 7700 10.77.0.2"
 	expect_equal "request" "$(fields request godwit.key godwit.text godwit.ttl_ms godwit.initial)" "city,visits Delft 60000 100"
 	expect_equal "reply" "$(fields reply godwit.number godwit.version)" "100 0x000001000000002a,0x0000010000000011"
 	expect_equal "refusals" "$(fields refusals godwit.owner godwit.owner_port godwit.retry_us)" "10.77.0.3 7701 500"
-	expect_equal "flags" "$(fields example_features_request godwit.ttl_s godwit.client_flags godwit.count_mode)" "3600 32 0x01"
+	expect_equal "flags" "$(fields features_request godwit.ttl_s godwit.client_flags godwit.count_mode)" "3600 32 0x01"
 	expect_equal "part" "$(fields put_part godwit.upload godwit.total godwit.offset godwit.part_size)" "9 3000 1024 1024"
 	expect_equal "binary key" "$(fields binary_key godwit.key)" '\x00\xffk'
 	expect_equal "copy" "$(fields copy godwit.partition godwit.key godwit.text)" "52 city,visits Delft"

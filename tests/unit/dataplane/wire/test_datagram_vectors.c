@@ -173,6 +173,39 @@ static void get_and_cas_vectors(void)
 	is_shown("get_and_cas_reply", &reply);
 }
 
+static void features_request_vector(void)
+{
+	const struct wire_request_op set = { .opcode = WIRE_SET,
+					     .flags = WIRE_HAS_TTL | WIRE_TTL_SECONDS |
+						      WIRE_CLIENT_FLAGS,
+					     .ttl_ms = 3600 };
+	const struct wire_request_op get = { .opcode = WIRE_GET, .flags = WIRE_CLIENT_FLAGS };
+	struct datagram request = datagram_of(WIRE_REQUEST, 4, 3);
+
+	add_request(&request, set, "city", "10\0\0\0 ", 6);
+	add_request(&request, (struct wire_request_op){ .opcode = WIRE_COUNT }, "city",
+		    "\0\0\0\0\0\0\0\3\1", WIRE_COUNT_SIZE);
+	add_request(&request, (struct wire_request_op){ .opcode = WIRE_PREPEND }, "city", "1", 1);
+	add_request(&request, get, "city", NULL, 0);
+	is_shown("features_request", &request);
+}
+
+static void features_reply_vector(void)
+{
+	struct datagram reply = datagram_of(WIRE_REPLY, 4, 3);
+	uint8_t number[8];
+	size_t get_at;
+
+	wire_put_u64(number, 7);
+	add_reply(&reply, WIRE_SET, WIRE_OK, VERSION_OF(1, 43), NULL, 0);
+	add_reply(&reply, WIRE_COUNT, WIRE_OK, VERSION_OF(1, 44), number, sizeof(number));
+	add_reply(&reply, WIRE_PREPEND, WIRE_OK, VERSION_OF(1, 45), NULL, 0);
+	get_at = reply.size;
+	add_reply(&reply, WIRE_GET, WIRE_OK, VERSION_OF(1, 45), "17\0\0\0 ", 6);
+	reply.bytes[get_at + WIRE_AT_REPLY_FLAGS] = WIRE_REPLY_CLIENT_FLAGS;
+	is_shown("features_reply", &reply);
+}
+
 static void refusal_vectors(void)
 {
 	struct datagram refusals = datagram_of(WIRE_REPLY, 2, 3),
@@ -285,6 +318,8 @@ int main(void)
 		UNIT_TEST(request_and_reply_vectors),
 
 		UNIT_TEST(get_and_cas_vectors),
+		UNIT_TEST(features_request_vector),
+		UNIT_TEST(features_reply_vector),
 		UNIT_TEST(refusal_vectors),
 		UNIT_TEST(map_vectors),
 		UNIT_TEST(ping_and_goodbye_vectors),

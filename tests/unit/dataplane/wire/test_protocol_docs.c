@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* docs/protocol.md says what the code says: its examples, its numbers, its reasons. Runs in the
+/* docs/protocol.md says what the code says: its examples and its numbers. Runs in the
  * project's top folder.
  */
 #include <ctype.h>
@@ -11,10 +11,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-#include "dataplane/net/drop_reason.h"
 #include "dataplane/wire/wire_codec.h"
-#include "dataplane/wire/wire_hello.h"
-#include "dataplane/wire/wire_map.h"
 #include "dataplane/wire/wire_partition.h"
 #include "dataplane/core/replay_window.h"
 #include "dataplane/core/session.h"
@@ -102,40 +99,6 @@ static const struct wire_header granted = {
 	.session_id = 1, .token = 0x5d1c8f0e7a3b2946, .sequence = 1, .map_version = 7
 };
 
-static void hello_example(void)
-{
-	struct wire_header header = { .kind = WIRE_HELLO };
-	struct wire_hello hello = { 0x1122334455667788, 0, 0 };
-	uint8_t bytes[WIRE_HEADER_SIZE + WIRE_HELLO_BODY_SIZE];
-
-	wire_header_write(bytes, &header);
-	wire_hello_write(bytes + WIRE_HEADER_SIZE, &hello);
-	example_is("hello", bytes, sizeof(bytes));
-}
-
-static void hello_reply_example(void)
-{
-	struct wire_header header = { .kind = WIRE_HELLO_REPLY, .map_version = 7 };
-	struct wire_hello_reply reply = { .client_nonce = 0x1122334455667788,
-					  .challenge = 0xa1b2c3d4e5f60718,
-					  .boot_id = 0x662f1c0d9e8b7a55,
-					  .stage = WIRE_HELLO_CHALLENGE,
-					  .version_max = WIRE_VERSION,
-					  .worker_count = 4,
-					  .partition_count = 64,
-					  .value_size_max = 1384,
-					  .datagram_size_max = 1424,
-					  .base_port = WIRE_PORT_DEFAULT,
-					  .replay_window_size = REPLAY_WINDOW_SIZE,
-					  .uptime_ms = 3600000,
-					  .ipv4 = 0x0a4d0002 };
-	uint8_t bytes[WIRE_HEADER_SIZE + WIRE_HELLO_BODY_SIZE];
-
-	wire_header_write(bytes, &header);
-	wire_hello_reply_write(bytes + WIRE_HEADER_SIZE, &reply);
-	example_is("hello_reply", bytes, sizeof(bytes));
-}
-
 static void request_example(void)
 {
 	struct wire_request_op set = { .opcode = WIRE_SET,
@@ -179,75 +142,6 @@ static void reply_example(void)
 				 UINT64_C(1) << VERSION_SEQUENCE_BITS | 17, 8);
 	wire_put_u64(at, 100);
 	example_is("reply", bytes, (size_t)(at + 8 - bytes));
-}
-
-static uint8_t *add_operation(uint8_t *at, uint8_t opcode, uint8_t flags, const void *value,
-			      uint32_t value_size)
-{
-	const struct wire_request_op op = { .opcode = opcode,
-					    .flags = flags,
-					    .ttl_ms = 3600,
-					    .key = (const uint8_t *)"city",
-					    .key_size = 4,
-					    .value = value,
-					    .value_size = value_size };
-
-	return wire_request_op_write(at, &op);
-}
-
-static void features_request_example(void)
-{
-	struct wire_header header = granted;
-	uint8_t bytes[200], *at;
-
-	header.kind = WIRE_REQUEST;
-	header.op_count = 4;
-	header.sequence = 3;
-	wire_header_write(bytes, &header);
-	at = add_operation(bytes + WIRE_HEADER_SIZE, WIRE_SET,
-			   WIRE_HAS_TTL | WIRE_TTL_SECONDS | WIRE_CLIENT_FLAGS, "10\0\0\0 ", 6);
-	at = add_operation(at, WIRE_COUNT, 0, "\0\0\0\0\0\0\0\3\1", WIRE_COUNT_SIZE);
-	at = add_operation(at, WIRE_PREPEND, 0, "1", 1);
-	at = add_operation(at, WIRE_GET, WIRE_CLIENT_FLAGS, "", 0);
-	example_is("features_request", bytes, (size_t)(at - bytes));
-}
-
-static void features_reply_example(void)
-{
-	const uint64_t epoch = UINT64_C(1) << VERSION_SEQUENCE_BITS;
-	struct wire_header header = granted;
-	uint8_t bytes[200], *at;
-
-	header.kind = WIRE_REPLY;
-	header.op_count = 4;
-	header.sequence = 3;
-	wire_header_write(bytes, &header);
-	at = wire_reply_op_write(bytes + WIRE_HEADER_SIZE, WIRE_SET, WIRE_OK, epoch | 43, 0);
-	at = wire_reply_op_write(at, WIRE_COUNT, WIRE_OK, epoch | 44, 8);
-	wire_put_u64(at, 7);
-	at = wire_reply_op_write(at + 8, WIRE_PREPEND, WIRE_OK, epoch | 45, 0);
-	at = wire_reply_op_write(at, WIRE_GET, WIRE_OK, epoch | 45, 6);
-	(at - WIRE_REPLY_OP_SIZE)[WIRE_AT_REPLY_FLAGS] = WIRE_REPLY_CLIENT_FLAGS;
-	memcpy(at, "17\0\0\0 ", 6);
-	example_is("features_reply", bytes, (size_t)(at + 6 - bytes));
-}
-
-static void map_reply_example(void)
-{
-	static const uint16_t owners[4] = { 0, 1, WIRE_MAP_NO_OWNER, 0 };
-	static const struct wire_map_node nodes[2] = { { 0x0a000001, 7700, 4 },
-						       { 0x0a000002, 7700, 2 } };
-	struct wire_map map = { owners, nodes, 4, 2 };
-	struct wire_header header = granted;
-	uint8_t bytes[200];
-
-	header.kind = WIRE_MAP_REPLY;
-	header.sequence = 2;
-	wire_header_write(bytes, &header);
-	example_is("map_reply", bytes,
-		   WIRE_HEADER_SIZE + wire_map_reply_write(bytes + WIRE_HEADER_SIZE,
-							   sizeof(bytes) - WIRE_HEADER_SIZE, &map,
-							   0));
 }
 
 /* ---- numbers ---- */
@@ -348,10 +242,9 @@ static void features_have_their_bits(void)
 
 static void limits_have_their_numbers(void)
 {
-	says("| 0 | u8 | magic | 0x47,");
-	says("| 0 | u8 | magic | 0x47,");
-	says("| 2 | u16 | key_size | 1..250 |");
-	tells("The largest UDP payload is told in HELLO_REPLY as `datagram_size_max`.");
+	tells(" 0 u8 magic 0x47 ");
+	tells(" 2 u16 key_size 1..250 ");
+	tells("The largest UDP payload is `datagram_size_max`");
 	tells("The node remembers the last 1,024 sequences.");
 	tells("for at most 25 seconds after its first time");
 	tells("sends at most 10,000 of these answers a second");
@@ -385,35 +278,22 @@ static void partitions_of_keys_are_computed_as_shown(void)
 		uint64_t hash = XXH3_64bits(key, sizes[i]);
 		char text[80];
 
-		snprintf(text, sizeof(text), "\n| %u | %016" PRIx64 " | %u |\n", sizes[i], hash,
+		snprintf(text, sizeof(text), " %u  %016" PRIx64 "  %u\n", sizes[i], hash,
 			 wire_partition_of(key, sizes[i], 64));
 		says(text);
 		CU_ASSERT_EQUAL(wire_partition_of(key, sizes[i], 4096), hash % 4096);
 	}
 }
 
-static void every_drop_reason_has_its_row(void)
-{
-#define SAYS_REASON(constant, name, help) says("\n| " #name " | " help " |\n");
-	DROP_REASONS(SAYS_REASON)
-#undef SAYS_REASON
-}
-
 int main(void)
 {
 	static const struct unit_test tests[] = {
-		UNIT_TEST(hello_example),
-		UNIT_TEST(hello_reply_example),
 		UNIT_TEST(request_example),
 		UNIT_TEST(reply_example),
-		UNIT_TEST(features_request_example),
-		UNIT_TEST(features_reply_example),
-		UNIT_TEST(map_reply_example),
 		UNIT_TEST(kinds_opcodes_and_statuses_have_their_numbers),
 		UNIT_TEST(features_have_their_bits),
 		UNIT_TEST(limits_have_their_numbers),
 		UNIT_TEST(partitions_of_keys_are_computed_as_shown),
-		UNIT_TEST(every_drop_reason_has_its_row),
 		{ NULL, NULL },
 	};
 
