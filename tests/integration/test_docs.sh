@@ -68,7 +68,7 @@ test_the_page_for_those_who_come_from_redis_or_memcached() {
 	printf 'two\r\nlines' >"$WORK/small"
 	in_net a memccp --servers=127.0.0.1:11211 --flags=7 --expire=7200 "$WORK/large" "$WORK/small"
 	ctl a set user:7 Ada >/dev/null
-	run_page switching.md "$WORK"
+	run_page memcached.md "$WORK"
 	expect_match "output" "$(cat "$WORK/page.log")" 'count.1.*keys user:.user:7.* 2 STORED'
 	expect_equal "items after flush, dump and import" "$(ctl a count)" 3
 	ctl a get large --raw | cmp - "$WORK/large" || fail "other bytes came out of the dump"
