@@ -49,12 +49,14 @@ test_the_page_about_export() {
 	expect_match "output" "$(cat "$WORK/page.log")" '1 items imported.*1 items exported.*1 items imported'
 }
 
-test_the_runbook_and_the_page_about_sizing() {
+test_the_runbook_and_the_trial_of_sizes() {
 	net_create a
 	node_start a --set storage.snapshot="$WORK/snapshot"
 	run_page runbook.md
 	expect_match "output" "$(cat "$WORK/page.log")" 'all is well'
-	run_page sizing.md
+	sed -n '/^### Memory/,/^#/s/^    //p' "$TOP/docs/cluster.md" | sed 's/--load 1M/--load 20k/' >"$WORK/commands"
+	PATH=$BUILD:$PATH in_net a timeout 60 bash -eux -c "$(cat "$WORK/commands")" >"$WORK/page.log" 2>&1 ||
+		fail "a command of cluster.md, Memory, fails"
 	expect_equal "items" "$(ctl a count)" 20000
 }
 
