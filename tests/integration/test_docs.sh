@@ -38,15 +38,9 @@ test_the_pages_about_snapshots_and_security() {
 	net_create a
 	run_page snapshots.md "$WORK"
 	expect_match "output" "$(cat "$WORK/page.log")" 'get greeting.hello.*whole: 1 items.*1 items imported'
+	expect_match "export" "$(cat "$WORK/page.log")" 'Ada.*1 items imported.*export user:.*1 items exported.*zcat.*1 items imported'
 	run_page security.md "$WORK"
 	expect_match "output" "$(cat "$WORK/page.log")" 'refused without the token'
-}
-
-test_the_page_about_export() {
-	net_create a
-	node_start a
-	run_page export.md "$WORK"
-	expect_match "output" "$(cat "$WORK/page.log")" '1 items imported.*1 items exported.*1 items imported'
 }
 
 test_the_runbook_and_the_trial_of_sizes() {
