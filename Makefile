@@ -6,7 +6,8 @@ override BUILD := $(or $(BUILD),build)
 CC := $(or $(if $(filter default,$(origin CC)),,$(CC)),gcc)
 OPT ?= -O3
 PKG_CONFIG := $(or $(PKG_CONFIG),pkg-config)
-PROTOC_C := $(or $(PROTOC_C),protoc-c)
+# protoc-c says at each call that it is deprecated, from protobuf-c 1.5.1 on.
+PROTOC_C := $(or $(PROTOC_C),$(shell command -v protoc-gen-c >/dev/null && command -v protoc),protoc-c)
 
 # All CPUs, unless -j says how many. What is called by another make does as that is told.
 ifeq ($(MAKELEVEL),0)
@@ -26,12 +27,14 @@ PKGS_CONTROL := libevent libevent_pthreads libprotobuf-c jansson yaml-0.1 libsod
 WERROR ?= $(if $(wildcard .git),-Werror)
 WARNINGS := -Wall -Wextra -Wconversion -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wpointer-arith $(WERROR)
 VERSION := $(shell cat VERSION)
+# Who builds from a copy without .git may name the commit.
+GODWIT_COMMIT ?= $(if $(wildcard .git),$(shell git rev-parse -q --short=8 HEAD 2>/dev/null))
 
 # Ends make with what to do when something is missing; else nothing. What is not built needs nothing.
 missing = $(eval missing := $(shell \
 	for package in $(PKGS_DPDK) $(PKGS_CONTROL) liburcu-qsbr libxxhash; do $(PKG_CONFIG) --exists $$package 2>/dev/null || echo $$package; done; \
 	command -v $(PROTOC_C) >/dev/null || echo $(PROTOC_C)))$(missing)
-needed = $(if $(missing),$(error missing: $(missing). 'make deps' installs what the build needs on Debian 12, as root or by sudo))
+needed = $(if $(missing),$(error missing: $(missing). 'make deps' installs what the build needs on Debian, as root or by sudo))
 
 # Library headers come in as system headers: their warnings are not ours. Each list is asked for once, when it is used first.
 dpdk_cflags = $(eval dpdk_cflags := $(patsubst -I%,-isystem %,$(shell $(PKG_CONFIG) --cflags $(PKGS_DPDK))))$(dpdk_cflags)
@@ -167,6 +170,24 @@ $(LIB_CLIENT_SO): $(CLIENT_OBJ)
 	$(Q)ln -sf $(notdir $@).$(VERSION) $@.$(firstword $(subst ., ,$(VERSION)))
 	$(Q)ln -sf $(notdir $@).$(VERSION) $@
 
+# A new version compiles the files that name it, and a new commit one line.
+VERSIONED_SRC := $(shell grep -rlws --include='*.c' GODWIT_VERSION storage dataplane controlplane tests/unit)
+$(call obj,$(VERSIONED_SRC)) $(VERSIONED_SRC:%.c=$(BUILD)/client/%.o): VERSION
+
+COMMIT_LINE := const char release_commit[] = "$(GODWIT_COMMIT)";
+ifneq ($(COMMIT_LINE),$(shell cat $(BUILD)/gen/commit.c 2>/dev/null))
+.PHONY: $(BUILD)/gen/commit.c
+endif
+
+$(BUILD)/gen/commit.c:
+	@mkdir -p $(@D)
+	@echo '$(COMMIT_LINE)' >$@
+
+$(BUILD)/gen/commit.o: $(BUILD)/gen/commit.c
+	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -c $< -o $@
+
+$(PROGRAMS): $(BUILD)/gen/commit.o
+
 $(BUILD)/godwitd: $(BUILD)/obj/controlplane/main.o $(LIB_CONTROLPLANE) $(LIB_DATAPLANE) $(LIB_STORAGE)
 	$(call say,LINK,$@)
 	$(Q)$(LINK) -o $@ $^ $(LIBS_CONTROL)
@@ -208,6 +229,6 @@ $(BUILD)/tests/bench/%: $(BUILD)/obj/tests/bench/%.o $(LIB_LOADGEN) $(LIB_DATAPL
 	$(call say,LINK,$@)
 	$(Q)$(LINK) -o $@ $^ $(LIBS_SERVER)
 
--include $(shell find $(BUILD) -path $(BUILD)/deb -prune -o -name '*.d' -type f -print 2>/dev/null)
+-include $(shell find $(BUILD) \( -path $(BUILD)/deb -o -path $(BUILD)/roots \) -prune -o -name '*.d' -type f -print 2>/dev/null)
 .SECONDARY:
 .DELETE_ON_ERROR:

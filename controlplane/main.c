@@ -12,6 +12,7 @@
 #include "controlplane/host/config_check.h"
 #include "controlplane/process/signals.h"
 #include "controlplane/util/event_log.h"
+#include "storage/release.h"
 
 /* What the log's readers have left after that. */
 #define LOG_MS_MAX 200u
@@ -152,7 +153,7 @@ int main(int argc, char **argv)
 	else if (process->line.action == COMMAND_LINE_HELP_CONFIG)
 		options_print_reference(stdout);
 	else if (process->line.action == COMMAND_LINE_VERSION)
-		puts("godwitd " GODWIT_VERSION);
+		release_print(stdout, "godwitd", GODWIT_VERSION);
 	else
 		code = act(process);
 	if (code == EXIT_STOPPED && process->rejoin[0] != '\0')

@@ -8,6 +8,7 @@
 
 #include "controlplane/ctl/global_options.h"
 #include "controlplane/ctl/suggestion.h"
+#include "storage/release.h"
 
 static void print_help(FILE *out)
 {
@@ -110,7 +111,7 @@ static enum ctl_exit run_once(struct ctl *ctl, int argc, char **argv)
 	if (is_one_of(argv[0], "help", "--help", "-h"))
 		return help(ctl, argc - 1, argv + 1);
 	if (is_one_of(argv[0], "version", "--version", "-V")) {
-		fprintf(ctl->out, "godwitctl %s\n", GODWIT_VERSION);
+		release_print(ctl->out, "godwitctl", GODWIT_VERSION);
 		return CTL_OK;
 	}
 	command = command_find(argc, argv, &words);

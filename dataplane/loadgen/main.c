@@ -13,6 +13,7 @@
 #include "dataplane/loadgen/runner.h"
 #include "dataplane/loadgen/transport_dpdk.h"
 #include "dataplane/loadgen/transport_socket.h"
+#include "storage/release.h"
 
 enum exit_code {
 	EXIT_VALID = 0,
@@ -270,7 +271,7 @@ int main(int argc, char **argv)
 		return (int)end_output(EXIT_VALID);
 	}
 	if (bench.options.action == BENCH_SHOW_VERSION) {
-		printf("godwit-bench %s\n", GODWIT_VERSION);
+		release_print(stdout, "godwit-bench", GODWIT_VERSION);
 		return (int)end_output(EXIT_VALID);
 	}
 	written = bench.options.json ? report_check_file(bench.options.json) : 0;

@@ -129,8 +129,11 @@ test_a_configuration_comes_back_from_other_tools() {
 test_help_and_version() {
 	expect_match "help" "$("$GODWITD" --help)" '--check-config'
 	expect_match "help of options" "$("$GODWITD" --help-config)" 'data.port.kind'
-	expect_equal "version" "$("$GODWITD" --version)" "godwitd $(cat "$TOP/VERSION")"
-	expect_equal "version" "$("$GODWITCTL" version)" "godwitctl $(cat "$TOP/VERSION")"
+	local commit="" program
+	[ ! -e "$TOP/.git" ] || commit=' \(commit [0-9a-f]{8,}\)'
+	for program in godwitd godwitctl godwit-bench; do
+		expect_match "version" "$("$BUILD/$program" --version)" "^$program $(cat "$TOP/VERSION")$commit\$"
+	done
 	expect_equal "exit code of a wrong option" "$(code_of "$GODWITD" --wrong)" 2
 	! "$GODWITD" --print-config >/dev/full 2>"$WORK/output" || fail "a full disk goes unnoticed"
 	expect_equal "exit code of a wrong command" "$(code_of "$GODWITCTL" wrong)" 2
