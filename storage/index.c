@@ -200,6 +200,7 @@ int index_create(struct index **result, const struct index_options *options)
 		return -ENOMEM;
 	}
 	index->stats.capacity = index->current->table->entry_max;
+	index->stats.is_plain = !index->current->table->buckets.first;
 	index->current->is_settled = true;
 	index->view = &index->current->alone;
 	*result = index;
@@ -479,6 +480,7 @@ static bool start_growth(struct index *index)
 	built->growing.previous = index->previous->table;
 	__atomic_store_n(&index->stats.is_growing, true, __ATOMIC_RELAXED);
 	__atomic_store_n(&index->stats.capacity, built->table->entry_max, __ATOMIC_RELAXED);
+	__atomic_store_n(&index->stats.is_plain, !built->table->buckets.first, __ATOMIC_RELAXED);
 	rcu_assign_pointer(index->view, &built->growing);
 	reclaim_retire(index->reclaim, built, ARGUMENT_VIEW);
 	return true;
@@ -789,5 +791,6 @@ void index_stats(const struct index *index, struct index_stats *stats)
 		.collisions = counter_read(&index->stats.collisions),
 		.resident_bytes = counter_read(&index->resident_bytes),
 		.is_growing = __atomic_load_n(&index->stats.is_growing, __ATOMIC_RELAXED),
+		.is_plain = __atomic_load_n(&index->stats.is_plain, __ATOMIC_RELAXED),
 	};
 }

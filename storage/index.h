@@ -3,6 +3,7 @@
 #ifndef STORAGE_INDEX_H
 #define STORAGE_INDEX_H
 
+#include <rte_common.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -48,12 +49,13 @@ struct index_stats {
 	uint64_t collisions; /* writes refused: both halves of the key's digest are taken */
 	uint64_t resident_bytes; /* of its tables */
 	bool is_growing;
+	bool is_plain; /* the layout of the current rte_hash is not known: see index_buckets.h */
 };
 
 /* The most that a table for 'capacity' entries takes, with a slot for each. That also covers the moment when the one before it, which
  * has borrowed half as much, is destroyed: DPDK then writes to all that it has reserved.
  */
-#define INDEX_BYTES_PER_ENTRY 24u
+#define INDEX_BYTES_PER_ENTRY (RTE_CACHE_LINE_SIZE > 64 ? 32u : 24u)
 uint64_t index_bytes_max(uint32_t capacity);
 
 /* 0, -ENOMEM or -EINVAL. */

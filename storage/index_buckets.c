@@ -5,7 +5,7 @@
 #include <assert.h>
 #include <rte_hash.h>
 
-static_assert(sizeof(struct index_bucket) == 64, "a cache line");
+static_assert(sizeof(struct index_bucket) == RTE_CACHE_LINE_SIZE, "a cache line");
 
 /* Keys of one bucket, more than it holds: some go to their other one. */
 #define PROBES (INDEX_BUCKET_KEYS + 4u)

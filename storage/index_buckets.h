@@ -3,8 +3,8 @@
 #ifndef STORAGE_INDEX_BUCKETS_H
 #define STORAGE_INDEX_BUCKETS_H
 
-#include <emmintrin.h>
 #include <rte_branch_prediction.h>
+#include <rte_common.h>
 #include <rte_prefetch.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -21,7 +21,7 @@ struct index_bucket {
 	uint16_t tags[INDEX_BUCKET_KEYS];   /* the upper halves of the keys' signatures */
 	uint32_t places[INDEX_BUCKET_KEYS]; /* position + 1; 0 = none */
 	uint8_t reserved[INDEX_BUCKET_KEYS + 8];
-} __attribute__((aligned(64)));
+} __attribute__((aligned(RTE_CACHE_LINE_SIZE)));
 
 /* rte_hash's own lookup has to expect that a writer moves keys from bucket to bucket meanwhile. The writer himself need not, and can
  * look first where most keys are: one bucket and one entry, where rte_hash fetches two buckets.
@@ -75,10 +75,17 @@ static inline void index_buckets_prefetch(const struct index_buckets *buckets, u
 /* Two bits for each place of the bucket that has the tag of 'digest'. One comparison: a branch on where the tag is cannot be predicted. */
 static inline uint32_t index_equal_tags(const struct index_bucket *bucket, uint64_t digest)
 {
+#ifdef __x86_64__
 	__m128i equal = _mm_cmpeq_epi16(_mm_load_si128((const __m128i *)bucket->tags),
 					_mm_set1_epi16((int16_t)index_tag(digest)));
 
 	return (uint32_t)_mm_movemask_epi8(equal);
+#else
+	const uint16x8_t bits = { 0x3, 0xc, 0x30, 0xc0, 0x300, 0xc00, 0x3000, 0xc000 };
+	uint16x8_t equal = vceqq_u16(vld1q_u16(bucket->tags), vdupq_n_u16(index_tag(digest)));
+
+	return vaddvq_u16(vandq_u16(equal, bits));
+#endif
 }
 
 /* The position in the first place of 'equal', or -1. rte_hash writes an entry before the place that names it. */

@@ -19,8 +19,13 @@
  *      +---------------------------+----------------------+
  *
  * With the 32 bits of the signature, which choose bucket and tag, these tell keys apart well enough: the item has the whole key.
+ * On aarch64 an address has 48 bits, and the digest one less.
  */
+#ifdef __x86_64__
 #define INDEX_ENTRY_ITEM_BITS 44u
+#else
+#define INDEX_ENTRY_ITEM_BITS 45u
+#endif
 #define INDEX_ENTRY_ITEM_MASK ((UINT64_C(1) << INDEX_ENTRY_ITEM_BITS) - 1)
 
 /* 'digest' may be another entry of the same key. */

@@ -256,9 +256,14 @@ void index_table_update(struct index_table *table, uint64_t digest, struct item 
 int32_t index_table_remove(struct index_table *table, uint64_t digest)
 {
 	const struct index_key key = index_key_of(digest);
-	int32_t position =
-		rte_hash_del_key_with_hash(table->hash, &key.digest, key_digest_signature(digest));
+	int32_t position;
 
+	/* rte_hash clears the tag by a plain store. A reader that misses the entry has to see what came before: that it was added to the
+	 * next table, or that the manifest which named it was replaced.
+	 */
+	__atomic_thread_fence(__ATOMIC_RELEASE);
+	position =
+		rte_hash_del_key_with_hash(table->hash, &key.digest, key_digest_signature(digest));
 	if (position < 0)
 		return -1;
 	table->entry_count--;

@@ -48,10 +48,10 @@ struct index_table {
 static_assert((uint64_t)INDEX_TABLE_ENTRY_MAX * INDEX_ENTRY_RESERVED_SIZE <= UINT32_MAX,
 	      "rte_hash reaches every entry");
 
-/* What rte_hash reserves for an entry: key and data 16, share of a bucket 8, ring of free positions 4. All of it is resident while a table
- * is built and while it is destroyed.
+/* What rte_hash reserves for an entry: key and data 16, share of a bucket 8 (16 with cache lines of 128 bytes), ring of free positions 4.
+ * All of it is resident while a table is built and while it is destroyed.
  */
-#define INDEX_TABLE_BYTES_PER_ENTRY 28u
+#define INDEX_TABLE_BYTES_PER_ENTRY (20u + RTE_CACHE_LINE_SIZE / INDEX_BUCKET_KEYS)
 
 /* A table that index_table_build() has yet to complete; NULL when there is no memory. 'name' is at
  * most 19 characters and unique in the process. 'entry_max' is 2^k - 1.

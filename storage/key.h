@@ -3,10 +3,17 @@
 #ifndef STORAGE_KEY_H
 #define STORAGE_KEY_H
 
-#include <emmintrin.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
+
+#if defined(__x86_64__)
+#include <emmintrin.h>
+#elif defined(__aarch64__) && !defined(__AARCH64EB__)
+#include <arm_neon.h>
+#else
+#error "Godwit runs on x86-64 and on little-endian aarch64"
+#endif
 
 #include "storage/limits.h"
 
@@ -51,6 +58,14 @@ static inline uint64_t key_word(const uint8_t *at)
 	return word;
 }
 
+#ifdef __x86_64__
+
+/* Whether the CPU has the instructions that key_digest_short() needs. */
+static inline bool key_has_aes(void)
+{
+	return __builtin_cpu_supports("aes");
+}
+
 static inline __m128i key_secret_block(const struct key_secret *secret, size_t offset)
 {
 	return _mm_loadu_si128((const __m128i *)(const void *)(secret->bytes + offset));
@@ -76,11 +91,43 @@ static inline struct key_digest key_digest_short(const struct key_secret *secret
 	return digest;
 }
 
+#else
+
+/* Set before main(), and constant from then on. */
+extern bool key_cpu_has_aes;
+
+static inline bool key_has_aes(void)
+{
+	return key_cpu_has_aes;
+}
+
+/* The same rounds. Arm's instruction adds its key before a round, where x86's adds it after. */
+static inline struct key_digest key_digest_short(const struct key_secret *secret,
+						 const uint8_t *bytes, uint32_t size)
+{
+	uint8x16_t block = vcombine_u8(vcreate_u8(key_word(bytes)),
+				       vcreate_u8(key_word(bytes + size - 8) ^ size));
+	uint8x16_t key = vld1q_u8(secret->bytes + size);
+	struct key_digest digest;
+
+	for (size_t i = 0; i < KEY_SHORT_ROUNDS; i++) {
+		__asm__ volatile(".arch_extension aes\n\taese %0.16b, %1.16b\n\taesmc %0.16b, %0.16b"
+				 : "+w"(block)
+				 : "w"(key));
+		key = vld1q_u8(secret->bytes + 2 * KEY_SHORT_MAX + 16 * i);
+	}
+	block = veorq_u8(block, key);
+	memcpy(&digest, &block, sizeof(digest));
+	return digest;
+}
+
+#endif
+
 /* Digest of 'size' bytes at 'bytes' under 'secret'. Pure on one machine; any thread. */
 static inline struct key_digest key_digest(const struct key_secret *secret, const void *bytes,
 					   uint32_t size)
 {
-	if (size >= KEY_SHORT_MIN && size <= KEY_SHORT_MAX && __builtin_cpu_supports("aes"))
+	if (size >= KEY_SHORT_MIN && size <= KEY_SHORT_MAX && key_has_aes())
 		return key_digest_short(secret, bytes, size);
 	return key_digest_any(secret, bytes, size);
 }

@@ -520,6 +520,7 @@ void shard_stats(const struct shard *shard, struct shard_stats *stats)
 		.index_collisions = index.collisions,
 		.index_bytes = index.resident_bytes + slot_space_resident_bytes(&shard->slots),
 		.is_growing = index.is_growing,
+		.is_index_plain = index.is_plain,
 		.expired = counter_read(&shard->expired),
 		.evicted = counter_read(&shard->evicted),
 		.relocated = counter_read(&shard->relocated),

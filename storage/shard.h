@@ -57,6 +57,7 @@ struct shard_stats {
 	uint64_t index_collisions; /* writes refused: both halves of the key's digest were taken */
 	uint64_t index_bytes;      /* resident, of tables and slots */
 	bool is_growing;
+	bool is_index_plain; /* without its fast lookups */
 	uint64_t expired; /* removed because their time was over */
 	uint64_t evicted;
 	uint64_t relocated; /* moved by compaction */

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "dataplane/net/eal_folder.h"
+#include "storage/mapping.h"
 
 /* One whole line of DPDK's log. */
 static void write_line(struct eal_log *eal_log)
@@ -159,13 +160,19 @@ static const char *reason(const struct eal_log *eal_log, const struct prints *pr
 
 	if (prints->text[0] && !is_general)
 		return prints->text;
-	return is_general && eal_log->error_before[0] ? eal_log->error_before
-						      : eal_log->last_error;
+	return is_general && eal_log->error_before[0] ? eal_log->error_before : eal_log->last_error;
 }
 
-/* What DPDK would end the process for without a usable reason. 0 or -errno. */
+/* What would end the process later, without a usable reason. 0 or -errno. */
 static int check_host(char *error, size_t error_size)
 {
+	/* Memory is given back in pages of this size. A kernel with larger ones would discard their neighbours, too. */
+	if ((size_t)sysconf(_SC_PAGESIZE) != MAPPING_PAGE_SIZE) {
+		snprintf(error, error_size,
+			 "this kernel has pages of %ld KiB: boot one with pages of 4 KiB",
+			 sysconf(_SC_PAGESIZE) >> 10);
+		return -ENOTSUP;
+	}
 	if (access("/sys/devices/system/cpu", F_OK) != 0) {
 		snprintf(error, error_size,
 			 "there is no /sys here, and DPDK needs it to find CPUs and memory: mount "
@@ -173,9 +180,10 @@ static int check_host(char *error, size_t error_size)
 		return -ENOENT;
 	}
 	if (access("/sys/module", F_OK) != 0) {
-		snprintf(error, error_size,
-			 "there is no /sys/module here, and DPDK does not start without it: let the "
-			 "container have it (systemd-nspawn --bind-ro=/sys/module)");
+		snprintf(
+			error, error_size,
+			"there is no /sys/module here, and DPDK does not start without it: let the "
+			"container have it (systemd-nspawn --bind-ro=/sys/module)");
 		return -ENOENT;
 	}
 	return 0;

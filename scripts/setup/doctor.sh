@@ -86,6 +86,8 @@ check_iommu() {
 	! grep -q AuthenticAMD "$PROC/cpuinfo" || argument=amd_iommu=on
 	if has_iommu; then
 		report ok IOMMU "on"
+	elif grep -q '^CPU implementer' "$PROC/cpuinfo"; then # Arm: no argument of the kernel switches it on
+		advise must IOMMU "off: switch on the SMMU in the firmware, or bind without" "$ME --no-iommu bind PCI"
 	elif has_kernel_argument $argument; then
 		advise must IOMMU "off, although the kernel is told $argument: switch on VT-d or AMD-Vi in the firmware, or \
 the IOMMU in the settings of the virtual machine; or bind without" "$ME --no-iommu bind PCI"

@@ -18,6 +18,14 @@
 #define EXCHANGES 1000u
 #define STEPS 5000u
 
+#ifdef __x86_64__
+#define SQUARE "imul %0, %0"
+#define PAUSE "pause"
+#else
+#define SQUARE "mul %0, %0, %0"
+#define PAUSE "yield"
+#endif
+
 struct pace {
 	_Alignas(64) uint32_t ball; /* naturally atomic: odd = the partner's turn */
 	_Alignas(64) int cpus[2];
@@ -71,7 +79,7 @@ static double measure_steps(void)
 		double start = now_ns();
 
 		for (uint32_t step = 0; step < STEPS; step++)
-			__asm__ volatile("imul %0, %0" : "+r"(x));
+			__asm__ volatile(SQUARE : "+r"(x));
 		steps[i] = (now_ns() - start) / STEPS;
 	}
 	return median(steps);
@@ -80,7 +88,7 @@ static double measure_steps(void)
 static void wait_for(const uint32_t *ball, uint32_t value)
 {
 	while (__atomic_load_n(ball, __ATOMIC_ACQUIRE) != value)
-		__builtin_ia32_pause();
+		__asm__ volatile(PAUSE);
 }
 
 static void *run_partner(void *context)

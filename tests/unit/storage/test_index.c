@@ -587,11 +587,24 @@ static bool tables_are_packed(void)
 	return is_packed;
 }
 
+static bool index_says_plain(void)
+{
+	struct fixture fixture;
+	bool is_plain;
+
+	open_fixture(&fixture);
+	is_plain = stats_of(&fixture).is_plain;
+	close_fixture(&fixture);
+	return is_plain;
+}
+
 static void tables_that_cannot_be_packed_work_as_well(void)
 {
 	CU_ASSERT(tables_are_packed());
+	CU_ASSERT_FALSE(index_says_plain());
 	for (refused_probe = 2; refused_probe > 0; refused_probe--) {
 		CU_ASSERT_FALSE(tables_are_packed());
+		CU_ASSERT(index_says_plain());
 		entries_are_found_replaced_and_removed();
 		growth_goes_step_by_step();
 		writes_during_growth_are_seen();

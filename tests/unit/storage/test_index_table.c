@@ -196,7 +196,11 @@ static void the_owner_finds_all_in_tables_of_all_sizes(void)
 static void digests_differ_by_entry_or_by_place(void)
 {
 	const uint64_t digest = UINT64_C(0x123456789abcdef1);
+#ifdef __x86_64__
 	struct item *last = (struct item *)((UINT64_C(1) << 47) - 8);
+#else /* An emulator on x86-64 never hands out such an address, but Linux on Arm does. */
+	struct item *last = (struct item *)((UINT64_C(1) << 48) - 8);
+#endif
 	struct index_table *table = built_table();
 
 	CU_ASSERT_PTR_NOT_NULL_FATAL(table->entries);
