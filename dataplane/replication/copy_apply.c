@@ -197,7 +197,7 @@ bool copy_apply_begin(struct copy_apply *apply, uint32_t partition, uint64_t cop
 	apply->taken[partition].is_whole = false;
 	__atomic_store_n(&apply->taken[partition].source, NOBODY, __ATOMIC_RELAXED);
 	__atomic_store_n(&apply->taken[partition].life, (uint8_t)(life - apply->lives),
-			 __ATOMIC_RELAXED);
+			 __ATOMIC_RELEASE);
 	return true;
 }
 
@@ -262,7 +262,7 @@ uint64_t copy_apply_end(struct copy_apply *apply, uint32_t partition)
 
 uint64_t copy_apply_answered_ms(const struct copy_apply *apply, uint32_t partition)
 {
-	uint8_t life = __atomic_load_n(&apply->taken[partition].life, __ATOMIC_RELAXED);
+	uint8_t life = __atomic_load_n(&apply->taken[partition].life, __ATOMIC_ACQUIRE);
 	uint8_t source = __atomic_load_n(&apply->taken[partition].source, __ATOMIC_RELAXED);
 
 	if (life == NOBODY)
@@ -274,7 +274,7 @@ uint64_t copy_apply_answered_ms(const struct copy_apply *apply, uint32_t partiti
 
 uint64_t copy_apply_ignored_ms(const struct copy_apply *apply, uint32_t partition)
 {
-	uint8_t life = __atomic_load_n(&apply->taken[partition].life, __ATOMIC_RELAXED);
+	uint8_t life = __atomic_load_n(&apply->taken[partition].life, __ATOMIC_ACQUIRE);
 
 	return life == NOBODY ? 0
 			      : __atomic_load_n(&apply->lives[life].ignored_ms, __ATOMIC_RELAXED);

@@ -2,6 +2,9 @@
 /* Lanes, leases and acknowledgements. */
 #include "dataplane/replication/copy_send.h"
 
+#include <stddef.h>
+#include <string.h>
+
 #include "dataplane/core/peer_send.h"
 #include "dataplane/core/request_reply.h"
 #include "dataplane/replication/legacy/copy_walk.h"
@@ -112,13 +115,12 @@ static struct copy_way *find_way(struct replication *replication, const struct c
 	way = find_place(replication);
 	if (!way)
 		return NULL;
-	*way = (struct copy_way){
-		.lane = way->lane,
-		.held = way->held,
-		.life = wanted->life,
-		.port = wanted->port,
-		.lane_id = ++replication->lanes_begun,
-	};
+	/* Not the whole struct: the control thread may be reading 'lane', for the copy that went this way before. */
+	memset((char *)way + offsetof(struct copy_way, life), 0,
+	       sizeof(*way) - offsetof(struct copy_way, life));
+	way->life = wanted->life;
+	way->port = wanted->port;
+	way->lane_id = ++replication->lanes_begun;
 	copy_lane_begin(way->lane, way->lane_id, size_max ? size_max + WIRE_FORWARD_SIZE : 0);
 	return way;
 }
@@ -169,8 +171,10 @@ bool copy_send_open(struct core *core, struct partition *partition,
 	if (!way)
 		return replication->way_count == COPY_WAYS_MAX;
 	*is_ok = true;
-	*out = (struct copy_out){ .way = (uint8_t)(way - replication->ways),
-				  .status = { .copy = command->copy } };
+	/* For dataplane_copy_status(): whichever way it reads, that way's lane is visible. The assignment may store 0 first. */
+	__atomic_thread_fence(__ATOMIC_RELEASE);
+	*out = (struct copy_out){ .way = COPY_WAY_NONE, .status = { .copy = command->copy } };
+	__atomic_store_n(&out->way, (uint8_t)(way - replication->ways), __ATOMIC_RELEASE);
 	outs->slot_end = RTE_MAX(outs->slot_end, command->slot + 1);
 	replication->open_count++;
 	way->copies++;
