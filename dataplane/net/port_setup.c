@@ -3,11 +3,13 @@
 #include "dataplane/net/port_setup.h"
 
 #include <errno.h>
+#include <net/if.h>
 #include <rte_ether.h>
 #include <string.h>
 
 #include "dataplane/net/port_buffers.h"
 #include "dataplane/net/port_driver.h"
+#include "dataplane/net/port_kernel.h"
 #include "dataplane/net/port_reason.h"
 #include "dataplane/net/port_steer.h"
 #include "dataplane/net/port_wake.h"
@@ -60,8 +62,17 @@ static uint16_t ring_size_wanted(const struct port_options *options)
 /* That the device has by itself: of a NIC that the kernel goes on using (mlx5), its interface's. */
 static uint16_t mtu_of_device(const struct port_opening *o)
 {
+	char name[IF_NAMESIZE];
 	uint16_t mtu;
 
+	/* Before DPDK 23.11.6 and 24.11.4, mlx5 says 1500 whatever its interface has. */
+	if (o->port->kind == PORT_PCI && o->info.if_index != 0 &&
+	    if_indextoname(o->info.if_index, name)) {
+		int kernel_mtu = port_kernel_mtu(name);
+
+		if (kernel_mtu > 0)
+			return (uint16_t)RTE_MIN(kernel_mtu, UINT16_MAX);
+	}
 	if (o->port->kind == PORT_PCI && rte_eth_dev_get_mtu(o->port->device_ids[0], &mtu) == 0)
 		return mtu;
 	return o->device.mtu ? o->device.mtu : RTE_ETHER_MTU;
