@@ -661,6 +661,7 @@ void dataplane_port_status(const struct dataplane *dp, struct dataplane_port_sta
 		.steers_by_flow_rule = port->steers_by_flow_rule,
 		.steering = (enum dataplane_steering)dp->steering,
 		.rx_missed = port_rx_missed(port),
+		.unsegmented = port->datagrams ? port_datagrams_unsegmented(port->datagrams) : 0,
 	};
 	status->checks_checksums = port->rx_checks_checksums;
 	status->fills_checksums = port->tx_fills_checksums;

@@ -191,6 +191,7 @@ struct dataplane_port_status {
 	bool checks_checksums;    /* the NIC does, of packets received ... */
 	bool fills_checksums;     /* ... and sent */
 	uint64_t rx_missed;       /* lost or refused by the device before a worker saw them */
+	uint64_t unsegmented;     /* of a socket port: see port_datagrams_unsegmented() */
 };
 void dataplane_port_status(const struct dataplane *dataplane, struct dataplane_port_status *status);
 

@@ -57,6 +57,17 @@ static json_t *worker_json(const struct node_report *report, uint32_t index)
 		"retired_pending", (json_int_t)shard->retired_pending);
 }
 
+static json_t *slow_paths_json(const struct node_report *report)
+{
+	json_t *paths = json_array();
+
+	for (uint32_t i = 0; paths && i < report->slow_path_count; i++)
+		json_array_append_new(paths,
+				      json_pack("{ss ss}", "name", report->slow_paths[i].name,
+						"text", report->slow_paths[i].text));
+	return paths;
+}
+
 json_t *admin_status_json(const struct node_report *report)
 {
 	json_t *workers = json_array();
@@ -68,7 +79,7 @@ json_t *admin_status_json(const struct node_report *report)
 		json_array_append_new(workers, worker_json(report, i));
 	return json_pack(
 		"{s{ss ss ss si sI sI} s{so si si ss so} s{sI sI sb} s{sI sI} s{sf} s{sI sI so} sI "
-		"si so}",
+		"si so so}",
 		"node", "name", report->name, "state", report->state, "version", report->version,
 		"pid", report->pid, "started_unix_ms", (json_int_t)report->started_unix_ms,
 		"uptime_ms", (json_int_t)report->uptime_ms, "data", "address",
@@ -81,7 +92,7 @@ json_t *admin_status_json(const struct node_report *report)
 		"misses", (json_int_t)report->get_misses, "hit_ratio",
 		report->gets ? json_real((double)hits / (double)report->gets) : json_null(),
 		"sessions", (json_int_t)totals.sessions, "partitions", report->partitions,
-		"workers", workers);
+		"slow_paths", slow_paths_json(report), "workers", workers);
 }
 
 json_t *admin_counters_json(const struct node_report *report)

@@ -25,6 +25,14 @@ struct report_counter {
 	double per_second;
 };
 
+/* What runs in place of a fast path that has switched itself off. */
+enum slow_path { SLOW_PATH_INDEX, SLOW_PATH_AES, SLOW_PATH_SEGMENTATION, SLOW_PATH_COUNT };
+
+struct report_slow_path {
+	const char *name;
+	const char *text; /* why, and what it costs */
+};
+
 /* A copy; strings are constants or borrowed from the options. */
 struct node_report {
 	const char *name;
@@ -44,6 +52,8 @@ struct node_report {
 	uint32_t partitions;
 	uint64_t memory_limit_bytes;
 	bool huge_pages;
+	uint32_t slow_path_count;
+	struct report_slow_path slow_paths[SLOW_PATH_COUNT];
 
 	double operations_per_s;
 	uint64_t operations; /* since the start */

@@ -10,9 +10,24 @@
 
 #include "controlplane/admin/counter_watch.h"
 #include "storage/index_table.h"
+#include "storage/key.h"
+
+/* Segmentation is tried for each message. It counts as off until none was refused for so long. */
+#define UNSEGMENTED_MS 60000u
+
+static const struct report_slow_path slow_paths[SLOW_PATH_COUNT] = {
+	[SLOW_PATH_INDEX] = { "index", "DPDK's hash table is not laid out as expected: lookups are "
+				       "slower, and the index takes more memory" },
+	[SLOW_PATH_AES] = { "aes",
+			    "the CPU has no AES instructions: short keys take longer to hash" },
+	[SLOW_PATH_SEGMENTATION] = { "udp_segmentation",
+				     "the kernel refuses UDP segmentation on a route, so replies "
+				     "go one by one: check its MTU and checksum offload" },
+};
 
 struct sample {
 	uint64_t at_ms;
+	bool is_index_plain; /* of any worker */
 	uint64_t heartbeats[WORKER_COUNT_MAX];
 	uint64_t rests[WORKER_COUNT_MAX];
 	uint64_t busy_turns[WORKER_COUNT_MAX];
@@ -29,6 +44,9 @@ struct node_watch {
 	uint64_t beat_ms[WORKER_COUNT_MAX]; /* when its heartbeat was last seen to advance */
 	bool is_stalled[WORKER_COUNT_MAX];
 	bool is_index_full[WORKER_COUNT_MAX]; /* or nearly, and that was logged */
+	bool is_slow[SLOW_PATH_COUNT];
+	uint64_t unsegmented;
+	uint64_t unsegmented_ms; /* when that last grew */
 	struct counter_watch warnings;
 };
 
@@ -52,6 +70,7 @@ static void take(const struct node_watch *watch, struct sample *sample)
 	const struct node_source *source = &watch->source;
 
 	sample->at_ms = world_now_ms(watch->facts.world);
+	sample->is_index_plain = false;
 	for (uint32_t worker = 0; worker < source->worker_count; worker++) {
 		struct worker_status status;
 
@@ -60,8 +79,35 @@ static void take(const struct node_watch *watch, struct sample *sample)
 		sample->rests[worker] = status.rests;
 		sample->busy_turns[worker] = status.busy_turns;
 		sample->entries[worker] = status.shard.pool.items;
+		sample->is_index_plain |= status.shard.is_index_plain;
 	}
 	read_counters(watch, sample->counters);
+}
+
+static void judge_path(struct node_watch *watch, enum slow_path path, bool is_slow)
+{
+	if (is_slow && !watch->is_slow[path])
+		log_warning(watch->facts.log, "node", "a fast path is off", "path=%s text=\"%s\"",
+			    slow_paths[path].name, slow_paths[path].text);
+	if (!is_slow && watch->is_slow[path])
+		log_info(watch->facts.log, "node", "a fast path is on again", "path=%s",
+			 slow_paths[path].name);
+	watch->is_slow[path] = is_slow;
+}
+
+static void judge_paths(struct node_watch *watch)
+{
+	uint64_t now_ms = watch->last.at_ms;
+	struct dataplane_port_status port;
+
+	watch->source.port_status(watch->source.dataplane, &port);
+	if (port.unsegmented != watch->unsegmented)
+		watch->unsegmented_ms = now_ms;
+	watch->unsegmented = port.unsegmented;
+	judge_path(watch, SLOW_PATH_INDEX, watch->last.is_index_plain);
+	judge_path(watch, SLOW_PATH_AES, !key_has_aes());
+	judge_path(watch, SLOW_PATH_SEGMENTATION,
+		   port.unsegmented > 0 && now_ms - watch->unsegmented_ms < UNSEGMENTED_MS);
 }
 
 struct node_watch *node_watch_create(const struct node_facts *facts,
@@ -80,6 +126,7 @@ struct node_watch *node_watch_create(const struct node_facts *facts,
 	watch->previous = watch->last;
 	for (uint32_t worker = 0; worker < source->worker_count; worker++)
 		watch->beat_ms[worker] = watch->started_ms;
+	judge_paths(watch);
 	return watch;
 }
 
@@ -159,6 +206,7 @@ void node_watch_sample(struct node_watch *watch)
 		judge_index(watch, worker);
 	}
 	judge_counters(watch);
+	judge_paths(watch);
 }
 
 bool node_watch_is_stalled(const struct node_watch *watch)
@@ -180,7 +228,9 @@ static double rate(const struct node_watch *watch, uint64_t last, uint64_t previ
 
 static void report_facts(const struct node_watch *watch, struct node_report *report)
 {
-	static const char *const kinds[] = { "tap", "af_packet", "af_xdp", "memif", "pci", "socket" };
+	static const char *const kinds[] = {
+		"tap", "af_packet", "af_xdp", "memif", "pci", "socket"
+	};
 	const struct options *options = watch->facts.options;
 
 	report->name = options->node_name;
@@ -196,6 +246,11 @@ static void report_facts(const struct node_watch *watch, struct node_report *rep
 	report->partitions = options->storage_partitions;
 	report->memory_limit_bytes = options->storage_memory;
 	report->huge_pages = watch->facts.huge_pages;
+	report->slow_path_count = 0;
+	for (uint32_t path = 0; path < SLOW_PATH_COUNT; path++) {
+		if (watch->is_slow[path])
+			report->slow_paths[report->slow_path_count++] = slow_paths[path];
+	}
 	watch->source.port_status(watch->source.dataplane, &report->port);
 }
 

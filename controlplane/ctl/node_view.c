@@ -40,6 +40,12 @@ static void print_head(const json_t *status, FILE *out)
 		       json_integer_at(status, "partitions"));
 }
 
+static void print_slow_paths(const json_t *paths, FILE *out)
+{
+	for (size_t i = 0; i < json_array_size(paths); i++)
+		printable_line(out, "slower    %s", json_text_at(json_array_get(paths, i), "text"));
+}
+
 static int add_worker(struct table *table, const json_t *worker)
 {
 	char items[TABLE_NUMBER_SIZE], bytes[TABLE_NUMBER_SIZE];
@@ -78,6 +84,7 @@ int node_view_status(const json_t *status, FILE *out)
 	}
 	if (result == 0) {
 		print_head(status, out);
+		print_slow_paths(json_value_at(status, "slow_paths"), out);
 		fputc('\n', out);
 		table_print(table, out);
 	}

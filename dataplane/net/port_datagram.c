@@ -14,6 +14,7 @@
 
 #include "dataplane/net/packet_build.h"
 #include "dataplane/wire/wire_codec.h"
+#include "storage/counter.h"
 #include "storage/limits.h"
 
 /* Datagrams of one system call. */
@@ -29,6 +30,7 @@ struct datagram_queue {
 	uint16_t spare_count;
 	uint16_t answer_count;
 	struct port_refused refused;
+	uint64_t unsegmented;           /* a counter */
 	struct rte_mbuf *spares[BURST]; /* to be received into */
 	struct rte_mbuf *answers[ANSWERS_MAX];
 };
@@ -404,6 +406,7 @@ static uint32_t send_all(const struct port_datagrams *datagrams, struct sending 
 {
 	uint32_t frames = 0;
 	uint32_t done = 0;
+	uint32_t split_end = 0; /* in frames */
 
 	while (done < sending->messages) {
 		int sent = send_messages(datagrams, sending, done, frames);
@@ -413,11 +416,16 @@ static uint32_t send_all(const struct port_datagrams *datagrams, struct sending 
 			    errno == ENOMEM)
 				break;
 			if (sending->headers[done].frames > 1) {
+				split_end = frames + sending->headers[done].frames;
 				split(sending, done, frames);
 				continue;
 			}
 			refuse(sending, &sending->headers[done]);
 			sent = 1;
+		} else if (unlikely(frames < split_end)) {
+			/* the route takes single frames, so it was the segmentation that it refused */
+			counter_add(&sending->queue->unsegmented, 1);
+			split_end = 0;
 		}
 		for (; sent > 0; sent--)
 			frames += sending->headers[done++].frames;
@@ -477,6 +485,15 @@ struct port_room port_datagrams_room(const struct port_datagrams *datagrams)
 	if (getsockopt(datagrams->queues[0].fd, SOL_SOCKET, SO_RCVBUF, &doubled, &size) == 0)
 		room.granted = doubled / 2;
 	return room;
+}
+
+uint64_t port_datagrams_unsegmented(const struct port_datagrams *datagrams)
+{
+	uint64_t count = 0;
+
+	for (uint16_t q = 0; q < datagrams->options.queues; q++)
+		count += counter_read(&datagrams->queues[q].unsegmented);
+	return count;
 }
 
 uint64_t port_datagrams_missed(const struct port_datagrams *datagrams)

@@ -52,6 +52,9 @@ int port_datagrams_socket(const struct port_datagrams *datagrams, uint16_t queue
 /* The kernel cuts what a process without rights asks for to net.core.rmem_max, and reports no error. */
 struct port_room port_datagrams_room(const struct port_datagrams *datagrams);
 
+/* Messages of several datagrams that the kernel refused to cut, and then took one by one. Any thread. */
+uint64_t port_datagrams_unsegmented(const struct port_datagrams *datagrams);
+
 /* Datagrams that the kernel dropped because a queue's room was full. */
 uint64_t port_datagrams_missed(const struct port_datagrams *datagrams);
 

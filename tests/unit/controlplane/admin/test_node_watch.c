@@ -3,6 +3,7 @@
 #include "controlplane/admin/admin_routes.h"
 #include "controlplane/admin/metrics_page.h"
 #include "controlplane/admin/node_watch.h"
+#include "storage/key.h"
 #include "tests/unit/unit.h"
 
 #include <stdlib.h>
@@ -14,6 +15,7 @@
 struct played {
 	struct worker_status workers[WORKERS];
 	uint64_t counters[6];
+	uint64_t unsegmented;
 };
 
 static const struct played *played_of(const struct dataplane *dataplane)
@@ -29,13 +31,13 @@ static void played_worker(const struct dataplane *dataplane, uint32_t worker,
 
 static void played_port(const struct dataplane *dataplane, struct dataplane_port_status *status)
 {
-	(void)dataplane;
 	*status = (struct dataplane_port_status){ .device = "godwit0",
 						  .mac = { 2, 0, 0, 0, 0, 10 },
 						  .mtu = 1500,
 						  .queues = 2,
 						  .link_up = true,
 						  .rx_missed = 7 };
+	status->unsegmented = played_of(dataplane)->unsegmented;
 }
 
 static const struct counter_row played_rows[] = {
@@ -118,6 +120,53 @@ static void pass(struct fixture *f, uint64_t ms, bool both)
 	f->played.workers[0].busy_turns += 250;
 	f->played.workers[1].heartbeats += both ? 1000 : 0;
 	node_watch_sample(f->watch);
+}
+
+static bool is_in_status(struct fixture *f, const char *path)
+{
+	bool is_found = false;
+	const json_t *entry;
+	json_t *json;
+	size_t i;
+
+	node_watch_report(f->watch, &f->report);
+	json = admin_status_json(&f->report);
+	json_array_foreach(json_object_get(json, "slow_paths"), i, entry)
+	{
+		is_found |= strcmp(json_string_value(json_object_get(entry, "name")), path) == 0;
+	}
+	json_decref(json);
+	return is_found;
+}
+
+static uint32_t times_logged(struct fixture *f, const char *text)
+{
+	uint32_t count = 0;
+
+	fflush(f->log.stream);
+	for (const char *at = f->lines; (at = strstr(at, text)); at++)
+		count++;
+	return count;
+}
+
+static void a_fast_path_that_is_off_is_logged_once_and_shown(void)
+{
+	struct fixture f;
+
+	fixture_init(&f);
+	CU_ASSERT_EQUAL(is_in_status(&f, "aes"), !key_has_aes());
+	CU_ASSERT(!is_in_status(&f, "index") && !is_in_status(&f, "udp_segmentation"));
+	f.played.workers[0].shard.is_index_plain = true;
+	f.played.unsegmented = 1;
+	pass(&f, 1000, true);
+	pass(&f, 59000, true);
+	CU_ASSERT(is_in_status(&f, "index") && is_in_status(&f, "udp_segmentation"));
+	pass(&f, 1000, true);
+	CU_ASSERT(is_in_status(&f, "index") && !is_in_status(&f, "udp_segmentation"));
+	CU_ASSERT_EQUAL(times_logged(&f, "is off path=index"), 1);
+	CU_ASSERT_EQUAL(times_logged(&f, "is off path=udp_segmentation"), 1);
+	CU_ASSERT_EQUAL(times_logged(&f, "is on again path=udp_segmentation"), 1);
+	fixture_fini(&f);
 }
 
 static void a_worker_near_its_limit_of_items_is_told_once(void)
@@ -313,6 +362,7 @@ static void the_metrics_page_groups_counters_by_prefix(void)
 int main(void)
 {
 	static const struct unit_test tests[] = {
+		UNIT_TEST(a_fast_path_that_is_off_is_logged_once_and_shown),
 		UNIT_TEST(a_worker_near_its_limit_of_items_is_told_once),
 		UNIT_TEST(rates_are_those_of_the_last_interval),
 		UNIT_TEST(before_the_first_interval_rates_are_zero),

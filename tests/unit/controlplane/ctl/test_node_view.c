@@ -32,6 +32,7 @@ static void status_shows_node_port_memory_and_workers(void)
 		" \"memory\": {\"limit_bytes\": 1073741824, \"allocated_bytes\": 1536},"
 		" \"items\": {\"count\": 12000, \"bytes\": 1024},"
 		" \"rates\": {\"operations_per_s\": 2500000}, \"sessions\": 4, \"partitions\": 64,"
+		" \"slow_paths\": [{\"name\": \"aes\", \"text\": \"no AES\"}],"
 		" \"gets\": {\"hits\": 3, \"misses\": 1, \"hit_ratio\": 0.75},"
 		" \"workers\": [{\"worker\": 0, \"lcore\": 1, \"state\": \"ok\", \"busy_share\": "
 		"0.5,"
@@ -48,6 +49,7 @@ static void status_shows_node_port_memory_and_workers(void)
 		"link up\n"
 		"items     12.0K, 2.5M/s operations, 4 sessions, 75% of reads found their key\n"
 		"memory    1.5 KiB of 1.0 GiB for items, 1.0 KiB asked for by them, partitions 64\n"
+		"slower    no AES\n"
 		"\n"
 		"WORKER  LCORE  STATE  BUSY  ITEMS   BYTES   INDEX  SESSIONS  EVICTED  EXPIRED\n"
 		"     0      1  ok      50%  12.0K  1.0KiB  16.0K+         4        5        6\n");

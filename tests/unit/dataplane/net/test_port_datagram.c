@@ -254,6 +254,28 @@ static void a_refused_message_leaves_later_ones_whole(void)
 	CU_ASSERT_EQUAL(port_transmit(port, 0, mbufs, 6), 6);
 	CU_ASSERT_EQUAL(recv(fd, bytes, sizeof(bytes), 0), 300);
 	CU_ASSERT_EQUAL(bytes[0], 3);
+	CU_ASSERT_EQUAL(port_datagrams_unsegmented(port->datagrams), 0);
+	close(fd);
+	port_close(port);
+}
+
+/* The kernel cuts no message of a socket that sends without checksums. */
+static void refused_segmentation_is_counted(void)
+{
+	const int on = 1;
+	struct port *port = open_port();
+	struct sockaddr_in client;
+	struct rte_mbuf *mbufs[3];
+	int fd = open_client(&client);
+	int own = port_datagrams_socket(port->datagrams, 0);
+
+	CU_ASSERT_EQUAL_FATAL(setsockopt(own, SOL_SOCKET, SO_NO_CHECK, &on, sizeof(on)), 0);
+	for (uint8_t i = 0; i < 3; i++)
+		mbufs[i] = frame_to(port, 0, &client, 100, i);
+	CU_ASSERT_EQUAL(port_transmit(port, 0, mbufs, 3), 3);
+	for (uint8_t i = 0; i < 3; i++)
+		expect_datagram(fd, 0, 100, i);
+	CU_ASSERT_EQUAL(port_datagrams_unsegmented(port->datagrams), 1);
 	close(fd);
 	port_close(port);
 }
@@ -265,6 +287,7 @@ int main(void)
 		UNIT_TEST(answers_leave_from_the_port_that_was_asked),
 		UNIT_TEST(what_the_kernel_refuses_is_told_and_stops_nobody),
 		UNIT_TEST(a_refused_message_leaves_later_ones_whole),
+		UNIT_TEST(refused_segmentation_is_counted),
 		UNIT_TEST(the_port_answers_who_has_an_address),
 		UNIT_TEST(an_address_that_cannot_be_had_is_explained),
 		{ NULL, NULL },
