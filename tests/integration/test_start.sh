@@ -1,0 +1,143 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# docs/start.md, followed from its first key on. A machine is a namespace and a folder, which has its /etc/godwit and /var/lib/godwit.
+# The user nobody stands in for godwit, and a function for systemd; `make deb-test` covers the packages.
+#
+#	a 10.0.0.1 --+
+#	b 10.0.0.2 --+-- bridge in namespace hub
+#	c 10.0.0.3 --+
+# shellcheck source=tests/integration/lib.sh
+. "$(dirname "$0")/lib.sh"
+PAGE=$TOP/docs/start.md
+declare -A NUMBERS=([a]=1 [b]=2 [c]=3)
+
+# localize MACHINE: a filter for files and commands.
+localize() {
+	sed -E -e "s,/(etc|var/lib)/godwit,$WORK/$1&,g" -e 's/-o godwit/-o nobody/'
+}
+
+configuration() {
+	echo "$WORK/$1/etc/godwit/godwitd.yaml"
+}
+
+# page_yaml NUMBER: that block of the page.
+page_yaml() {
+	awk -v number="$1" '/^```$/ { is_in = 0 } is_in; /^```yaml$/ { is_in = ++count == number }' "$PAGE"
+}
+
+# page_commands NUMBER: that block of lines with a prompt.
+page_commands() {
+	awk -v number="$1" '{ is_command = /^    [a-z]*\$ /; count += is_command && !was_command; was_command = is_command }
+		is_command && count == number' "$PAGE"
+}
+
+# ---- machines ----
+
+service_start() {
+	: >"$(node_log "$1")"
+	ip netns exec "$(net_name "$1")" env RUNTIME_DIRECTORY="$WORK/$1/var/lib/godwit" setpriv --reuid=nobody --regid=nogroup \
+		--clear-groups "$WORK/bin/$(basename "$GODWITD")" --config "$(configuration "$1")" >"$(node_log "$1")" 2>&1 &
+	echo $! >"$WORK/$1.pid"
+	echo $! >>"$WORK/pids"
+	wait_until $READY_S_MAX node_is_ready "$1"
+}
+
+# As the package leaves it.
+machine_create() {
+	net_create "$1"
+	link_create "$1" eth0 hub "$1"0
+	ip -n "$(net_name hub)" link set "$1"0 master switch
+	ip -n "$(net_name "$1")" address add "10.0.0.${NUMBERS[$1]}/24" dev eth0
+	mkdir -p "$WORK/$1/etc/godwit"
+	install -d -o nobody "$WORK/$1/var/lib/godwit"
+	localize "$1" <"$TOP/scripts/service/godwitd.yaml" >"$(configuration "$1")"
+	: >"$WORK/$1/exports"
+	service_start "$1"
+}
+
+# type_at MACHINE COMMAND: in its shell, which remembers exports.
+type_at() {
+	case $2 in
+	'sudo systemctl restart godwitd')
+		node_stop "$1"
+		service_start "$1"
+		;;
+	export*) echo "$2" >>"$WORK/$1/exports" ;;
+	*)
+		in_net "$1" env -C "$WORK/$1" PATH="$WORK/bin:$PATH" BASH_ENV=exports timeout 90 \
+			bash -eo pipefail -c "$(localize "$1" <<<"${2#sudo }")" >>"$WORK/output" 2>&1 || fail "at $1: $2"
+		;;
+	esac
+}
+
+# follow: runs the next block of commands, with its output in $WORK/output.
+follow() {
+	local prompt command machine
+	page_commands $((++BLOCK)) >"$WORK/block"
+	[ -s "$WORK/block" ] || fail "the page has no block $BLOCK"
+	: >"$WORK/output"
+	while read -r -u 3 prompt command; do
+		case $prompt in '$') prompt=a ;; 'all$') prompt='a b c' ;; esac
+		for machine in ${prompt%$}; do
+			type_at "$machine" "$command"
+		done
+	done 3<"$WORK/block"
+}
+
+expect_output() {
+	expect_match "output of block $BLOCK" "$(cat "$WORK/output")" "$1"
+}
+
+# has_shares MACHINE "21 21 22": and all is well.
+has_shares() {
+	[ "$(ctl "$1" nodes | awk 'NR > 1 { print $4 }' | sort -n | paste -sd ' ')" = "$2" ] && ctl "$1" cluster check >/dev/null
+}
+
+test_the_first_page_leads_to_a_cluster_that_survives_a_machine() {
+	local machine
+	BLOCK=0
+	chmod 755 "$WORK"
+	install -D -t "$WORK/bin" "$GODWITD" "$GODWITCTL"
+	net_create hub
+	ip -n "$(net_name hub)" link add switch up type bridge
+	for machine in a b c; do
+		machine_create $machine
+	done
+	follow
+	expect_output 'hello$'
+	page_yaml 1 >>"$(configuration a)"
+	follow
+	expect_output '^VALUE greeting 0 5..hello'
+
+	follow
+	cp -p "$WORK/a/cluster.key" "$WORK/b"
+	cp -p "$WORK/a/cluster.key" "$WORK/c"
+	for machine in a b c; do
+		page_yaml 2 | sed -E "/# own/ { s/: a /: $machine /; s/10.0.0.1/10.0.0.${NUMBERS[$machine]}/ }" | localize $machine \
+			>"$(configuration $machine)"
+		[ $machine = a ] || sed -i '$d' "$(configuration $machine)"
+	done
+	follow
+	follow
+	expect_output 'all is well.NODE'
+	follow
+	wait_until 30 has_shares b "21 21 22"
+	expect_match "memcached's port of c" "$(printf 'get visits\r\nquit\r\n' | in_net b nc 10.0.0.3 11211)" '^VALUE visits'
+	in_net b "$BUILD/godwit-bench" --server 10.0.0.2 --load 1k --duration 0 --quiet >"$WORK/load.log" 2>&1
+
+	# Nothing tells the others that the process has ended.
+	ip -n "$(net_name hub)" link set a0 down
+	node_kill a
+	follow
+	expect_output '^hello'
+	expect_equal "commands that were not run" "$(page_commands $((BLOCK + 1)))" ""
+	expect_equal "keys" "$(ctl c --server 10.0.0.3 --timeout 30s count)" 1002
+	ctl c --server 10.0.0.3 --timeout 30s set greeting again >/dev/null
+
+	ip -n "$(net_name hub)" link set a0 up
+	service_start a
+	wait_until 30 has_shares a "21 21 22"
+	expect_equal "what was written while it was off" "$(ctl a --server 10.0.0.1 get greeting)" again
+}
+
+run_tests
