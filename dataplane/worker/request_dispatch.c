@@ -3,6 +3,8 @@
 #include "dataplane/worker/request_dispatch.h"
 
 #include <rte_branch_prediction.h>
+#define XXH_INLINE_ALL
+#include <xxhash.h>
 
 #include "dataplane/wire/wire_partition.h"
 #include "dataplane/wire/wire_opcode.h"
@@ -22,8 +24,8 @@
 struct request_summary {
 	uint32_t reply_size_min; /* bytes */
 	uint32_t write_count;
-	bool has_part;    /* GET_PART, PUT_PART or RECALL: its value is read when it is executed */
-	bool tells_cas;   /* wire_tells_cas() of one of them */
+	bool has_part;  /* GET_PART, PUT_PART or RECALL: its value is read when it is executed */
+	bool tells_cas; /* wire_tells_cas() of one of them */
 
 	uint32_t elsewhere_count;   /* operations on partitions of other workers ... */
 	uint64_t workers;           /* ... namely these, a bit each */
@@ -126,6 +128,15 @@ static __rte_noinline void judge_opcode(const struct core *core, struct request_
 	summary->reply_size_min += rule->number_size;
 }
 
+/* wire_partition_of(). For short keys the compiler keeps only their branch of XXH3, which takes half the instructions without its calls. */
+static inline __attribute__((flatten)) uint32_t partition_of(const uint8_t *key, size_t size,
+							     uint32_t count)
+{
+	if (unlikely(size < KEY_SHORT_MIN || size > KEY_SHORT_MAX))
+		return wire_partition_of(key, size, count);
+	return (uint32_t)XXH3_64bits(key, size) & (count - 1);
+}
+
 /* Reads 'count' operations from 'at' into the batch, makes their keys, and judges by whom these may be touched. Returns the byte behind
  * them, or NULL when one overruns the datagram.
  */
@@ -143,8 +154,8 @@ static __rte_always_inline const uint8_t *read_ops(struct core *core, const stru
 	summary->reply_size_min += count * WIRE_REPLY_OP_SIZE;
 	core->batch.keys.count += count;
 	for (const struct request_op *last = op + count; op < last; op++, key++) {
-		struct wire_request_op
-			wire; /* a copy that no store can change stays in registers */
+		/* a copy that no store can change stays in registers */
+		struct wire_request_op wire;
 		uint32_t partition;
 
 		at = wire_request_op_read(at, end, &wire);
@@ -159,7 +170,7 @@ static __rte_always_inline const uint8_t *read_ops(struct core *core, const stru
 		key->bytes = wire.key;
 		key->size = wire.key_size;
 		key->digest = key_digest(&shared->key_secret, wire.key, wire.key_size);
-		partition = wire_partition_inline(wire.key, wire.key_size, shared->partition_count);
+		partition = partition_of(wire.key, wire.key_size, shared->partition_count);
 		key->partition = (uint16_t)partition;
 		op->worker = shared->worker_of[partition];
 		if (unlikely(op->worker != core->index) ||

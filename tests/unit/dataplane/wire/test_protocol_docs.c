@@ -248,7 +248,8 @@ static void limits_have_their_numbers(void)
 	tells("The node remembers the last 1,024 sequences.");
 	tells("for at most 25 seconds after its first time");
 	tells("sends at most 10,000 of these answers a second");
-	tells("keeps at least the last 24,576 bytes of long replies of each session. Replies over 24 bytes "
+	tells("keeps at least the last 24,576 bytes of long replies of each session. Replies over "
+	      "24 bytes "
 	      "are long");
 	tells("at least `repeat_ms` plus 5 seconds, or 30 seconds for a client that sent 0");
 	tells("valid for 120 to 240 seconds");

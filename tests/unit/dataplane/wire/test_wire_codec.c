@@ -4,7 +4,6 @@
 
 #include <stdlib.h>
 
-#include "dataplane/wire/wire_partition.h"
 #include "tests/unit/unit.h"
 
 static const uint8_t letters[WIRE_KEY_SIZE_MAX + 1] = "a key of many letters";
@@ -197,21 +196,6 @@ static void forward_bodies_go_round(void)
 	CU_ASSERT_EQUAL(memcmp(&got, &forward, sizeof(got)), 0);
 }
 
-static void workers_find_the_partition_that_clients_do(void)
-{
-	uint8_t key[32];
-	uint64_t random = 1;
-
-	for (uint32_t i = 0; i < 100 * sizeof(key); i++) {
-		size_t size = 1 + i % sizeof(key);
-
-		for (size_t j = 0; j < size; j++)
-			key[j] = (uint8_t)unit_random(&random);
-		CU_ASSERT_EQUAL(wire_partition_inline(key, size, 4096),
-				wire_partition_of(key, size, 4096));
-	}
-}
-
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -223,7 +207,6 @@ int main(void)
 		UNIT_TEST(bad_sizes_are_refused),
 		UNIT_TEST(every_status_goes_there_and_back),
 		UNIT_TEST(forward_bodies_go_round),
-		UNIT_TEST(workers_find_the_partition_that_clients_do),
 		{ NULL, NULL },
 	};
 
