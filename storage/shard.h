@@ -220,6 +220,9 @@ bool shard_drop_slice(struct shard *shard, struct partition *partition, uint32_t
 /* Shards evict and free in a hurry once no more than this share of the node's slabs is free. */
 #define SHARD_SLABS_LOW_SHARE 8u
 
+/* The shard's time, by which uploads and reads age (owner; before requests that follow a rest). shard_background() sets it too. */
+void shard_set_now(struct shard *shard, uint64_t now_ms);
+
 /* One bounded slice of background work: growth, expiry, freeing, compaction (owner; once per loop
  * turn). 'work_max' bounds the slots and entries touched. Returns how many were.
  */

@@ -237,6 +237,11 @@ static uint32_t free_in_step(struct shard *shard, uint32_t work_max)
 	return reclaim_poll(shard->reclaim, object_max);
 }
 
+void shard_set_now(struct shard *shard, uint64_t now_ms)
+{
+	shard->now_ms = now_ms;
+}
+
 uint32_t shard_background(struct shard *shard, uint64_t now_ms, uint32_t work_max)
 {
 	uint32_t work;

@@ -320,6 +320,7 @@ bool core_turn(struct core *core)
 	uint32_t packets;
 
 	request_watch_turn(core, read_clock(core));
+	shard_set_now(core->shard, core->now_ms);
 	core_take_route(core);
 	if (unlikely(core->parking.count > 0))
 		unpark(core);
@@ -332,7 +333,7 @@ bool core_turn(struct core *core)
 	has_command = partition_command_turn(core, packets == 0);
 	core_replicate(core);
 	shard_background(core->shard, core->now_ms,
-			 packets > 0 ? BACKGROUND_WORK_BUSY
+			 packets > 0   ? BACKGROUND_WORK_BUSY
 			 : has_command ? BACKGROUND_WORK_MOVING
 				       : BACKGROUND_WORK_IDLE);
 	core_count(&core->counters, COUNT_HEARTBEATS);

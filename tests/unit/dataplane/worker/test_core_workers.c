@@ -4,6 +4,8 @@
 #include <string.h>
 
 #include "dataplane/wire/wire_partition.h"
+#include "dataplane/worker/core_loop.h"
+#include "storage/shard_state.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/unit_node.h"
 
@@ -123,7 +125,8 @@ static void every_worker_answers_for_every_key(void)
 
 static uint8_t use_of(const struct story *story, uint32_t worker, uint32_t partition)
 {
-	const struct partition *owned = shard_partition(story->node.cores[worker]->shard, partition);
+	const struct partition *owned =
+		shard_partition(story->node.cores[worker]->shard, partition);
 	struct partition_scan scan;
 	const struct item *item;
 
@@ -409,8 +412,8 @@ static const struct wire_map_node two_nodes[] = { { UNIT_NODE_IPV4, UNIT_NODE_PO
 /* Gives 'partition' to node 1, or to nobody. */
 static void publish_without(struct story *story, uint32_t partition, uint16_t owner)
 {
-	struct route_table *table = route_table_create(
-		(uint16_t)story->node.shared->partition_count, two_nodes, 2, 0);
+	struct route_table *table =
+		route_table_create((uint16_t)story->node.shared->partition_count, two_nodes, 2, 0);
 
 	table->map_version = 2;
 	table->owners[partition] = owner;
@@ -552,9 +555,38 @@ static void many_refusals_fit_their_datagram(void)
 	story_end(&story);
 }
 
+static uint32_t check_the_shards_time(void *context)
+{
+	struct core *core = context;
+
+	CU_ASSERT_EQUAL(core->shard->now_ms, core->now_ms);
+	core->guest.turn = NULL;
+	return 0;
+}
+
+/* By the time from before its rest, an upload that has just begun would count as given up. */
+static void requests_after_a_rest_meet_the_time_of_their_turn(void)
+{
+	static struct port without_queues;
+	struct story story;
+	struct core *core;
+
+	story_begin(&story, 0);
+	core = story.node.cores[0];
+	story.node.shared->port = &without_queues;
+	shard_background(core->shard, 1, 1);
+	core->guest.turn = check_the_shards_time;
+	core->guest.context = core;
+	core_turn(core);
+	CU_ASSERT_PTR_NULL(core->guest.turn);
+	story.node.shared->port = NULL;
+	story_end(&story);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
+		UNIT_TEST(requests_after_a_rest_meet_the_time_of_their_turn),
 		UNIT_TEST(every_worker_answers_for_every_key),
 		UNIT_TEST(whatever_finds_an_item_marks_it_at_any_port),
 		UNIT_TEST(a_frame_on_another_queue_reaches_the_worker_of_its_port),
