@@ -83,8 +83,9 @@ static inline void store(const struct execution *e, uint32_t size, uint32_t clie
 		return;
 	}
 	item = create_item(e, size, attributes);
+	/* not item_value_unpublished(): reading the key's size from a block that is still being fetched stalls the stores */
 	if (likely(item))
-		bytes_copy(item_value_unpublished(item), e->op->value, size);
+		bytes_copy(item->bytes + e->core->batch.keys.keys[e->i].size, e->op->value, size);
 	publish_and_reply(e, item);
 }
 
