@@ -10,6 +10,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "dataplane/core/core_clock.h"
+
 struct timer {
 	struct event *event;
 	void (*run)(void *context);
@@ -40,10 +42,7 @@ static void on_signal(evutil_socket_t signal, short events, void *context)
 
 static uint64_t now_us(void)
 {
-	struct timespec now;
-
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
+	return core_clock_read_ns(CLOCK_MONOTONIC) / 1000;
 }
 
 /* libevent counts from when it last read the clock. That is made later than this reading, so that no timer comes early. */

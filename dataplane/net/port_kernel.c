@@ -3,6 +3,7 @@
 #include "dataplane/net/port_kernel.h"
 
 #include <arpa/inet.h>
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <ifaddrs.h>
@@ -11,6 +12,7 @@
 #include <linux/sockios.h>
 #include <net/if.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
@@ -198,4 +200,22 @@ uint32_t port_kernel_interface_of(uint32_t ipv4)
 	}
 	freeifaddrs(all);
 	return index;
+}
+
+uint32_t port_kernel_find_sockets(int sockets[WORKER_COUNT_MAX], bool (*is_wanted)(int, uint32_t),
+				  uint32_t argument)
+{
+	DIR *folder = opendir("/proc/self/fd");
+	const struct dirent *entry;
+	uint32_t count = 0;
+
+	while (folder && (entry = readdir(folder)) != NULL) {
+		int fd = atoi(entry->d_name);
+
+		if (count < WORKER_COUNT_MAX && is_wanted(fd, argument))
+			sockets[count++] = fd;
+	}
+	if (folder)
+		closedir(folder);
+	return count;
 }

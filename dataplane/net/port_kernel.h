@@ -8,6 +8,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "storage/limits.h"
+
 /* The interface's number; 0 when there is none; -errno when the kernel could not be asked. */
 int port_kernel_index(const char *name);
 
@@ -53,5 +55,9 @@ bool port_kernel_may_lock(size_t bytes);
 
 /* 0 when this process may open raw sockets of 'family' (AF_PACKET, AF_XDP), else -errno. */
 int port_kernel_check_socket(int family);
+
+/* The descriptors of this process for which is_wanted(fd, argument) is true; returns how many. Drivers do not tell theirs. */
+uint32_t port_kernel_find_sockets(int sockets[WORKER_COUNT_MAX], bool (*is_wanted)(int, uint32_t),
+				  uint32_t argument);
 
 #endif

@@ -2,7 +2,6 @@
 /* Looks through this process's files and mappings. */
 #include "dataplane/net/port_packet.h"
 
-#include <dirent.h>
 #include <dlfcn.h>
 #include <errno.h>
 #include <linux/if_packet.h>
@@ -12,6 +11,8 @@
 #include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+
+#include "dataplane/net/port_kernel.h"
 
 /* Those of port_socket.h only send. */
 static bool is_receiver(int fd, uint32_t interface)
@@ -26,19 +27,7 @@ static bool is_receiver(int fd, uint32_t interface)
 
 uint32_t port_packet_find(int sockets[WORKER_COUNT_MAX], uint32_t interface)
 {
-	DIR *folder = opendir("/proc/self/fd");
-	const struct dirent *entry;
-	uint32_t count = 0;
-
-	while (folder && (entry = readdir(folder)) != NULL) {
-		int fd = atoi(entry->d_name);
-
-		if (count < WORKER_COUNT_MAX && is_receiver(fd, interface))
-			sockets[count++] = fd;
-	}
-	if (folder)
-		closedir(folder);
-	return count;
+	return port_kernel_find_sockets(sockets, is_receiver, interface);
 }
 
 /* ---- fanout groups ---- */

@@ -2,11 +2,10 @@
 /* Where each driver has its descriptors. */
 #include "dataplane/net/port_wake.h"
 
-#include <dirent.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 
+#include "dataplane/net/port_kernel.h"
 #include "dataplane/net/port_packet.h"
 
 static bool is_among(int fd, const int *fds, uint32_t count)
@@ -18,32 +17,30 @@ static bool is_among(int fd, const int *fds, uint32_t count)
 	return false;
 }
 
-static bool is_xdp_socket(int fd)
+static bool has_domain(int fd, uint32_t wanted)
 {
-	int domain = 0;
+	uint32_t domain = 0;
 	socklen_t size = sizeof(domain);
 
-	return getsockopt(fd, SOL_SOCKET, SO_DOMAIN, &domain, &size) == 0 && domain == AF_XDP;
+	return getsockopt(fd, SOL_SOCKET, SO_DOMAIN, &domain, &size) == 0 && domain == wanted;
 }
 
-/* It is the one such socket of the process that no earlier queue has. */
+/* It is the one AF_XDP socket of the process that no earlier queue has. */
 void port_wake_note_queue(struct port *port, uint16_t queue)
 {
-	DIR *folder = port->kind == PORT_AF_XDP ? opendir("/proc/self/fd") : NULL;
-	const struct dirent *entry;
+	int sockets[WORKER_COUNT_MAX];
 	uint32_t count = 0;
+	uint32_t new_count = 0;
 
-	while (folder && (entry = readdir(folder)) != NULL) {
-		int fd = atoi(entry->d_name);
-
-		if (is_xdp_socket(fd) && !is_among(fd, port->wake_fds, queue)) {
-			port->wake_fds[queue] = fd;
-			count++;
+	if (port->kind == PORT_AF_XDP)
+		count = port_kernel_find_sockets(sockets, has_domain, AF_XDP);
+	for (uint32_t i = 0; i < count; i++) {
+		if (!is_among(sockets[i], port->wake_fds, queue)) {
+			port->wake_fds[queue] = sockets[i];
+			new_count++;
 		}
 	}
-	if (folder)
-		closedir(folder);
-	if (count != 1)
+	if (new_count != 1)
 		port->wake_fds[queue] = -1;
 }
 
