@@ -14,6 +14,7 @@
 #include "dataplane/replication/copy_core.h"
 #include "dataplane/worker/core_loop.h"
 #include "storage/prng.h"
+#include "tests/bench/bench_median.h"
 #include "tests/unit/unit_node.h"
 
 #define PARTITIONS 16u
@@ -302,18 +303,6 @@ static void load(enum role role)
 
 /* ---- figures ---- */
 
-static int compare(const void *a, const void *b)
-{
-	return (*(const double *)a > *(const double *)b) -
-	       (*(const double *)a < *(const double *)b);
-}
-
-static double median(double *values, uint32_t count)
-{
-	qsort(values, count, sizeof(*values), compare);
-	return values[count / 2];
-}
-
 static void measure(uint32_t rounds)
 {
 	static double owner[ROUNDS_MAX], both[ROUNDS_MAX];
@@ -332,9 +321,9 @@ static void measure(uint32_t rounds)
 	}
 	printf("{\"alone\": %.0f, \"owner\": %.0f, \"backup\": %.0f, \"owner_ratio\": %.2f, "
 	       "\"both_ratio\": %.2f, \"copied_bytes\": %.0f}\n",
-	       median(nodes[ALONE].rounds, rounds), median(nodes[OWNER].rounds, rounds),
-	       median(nodes[BACKUP].rounds, rounds), median(owner, rounds), median(both, rounds),
-	       (double)copied_bytes / (double)(sets * rounds));
+	       bench_median(nodes[ALONE].rounds, rounds), bench_median(nodes[OWNER].rounds, rounds),
+	       bench_median(nodes[BACKUP].rounds, rounds), bench_median(owner, rounds),
+	       bench_median(both, rounds), (double)copied_bytes / (double)(sets * rounds));
 }
 
 int main(int argc, char **argv)

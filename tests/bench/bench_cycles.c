@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* What a worker spends on an operation between receiving and transmitting: cycles, or under callgrind instructions.
  *
- * Usage: bench_cycles [KEYS [ROUNDS [TEST]]]
+ * Usage: bench_cycles [KEYS [ROUNDS]]
  *
  * One thread gives full bursts to this build, to the last release if that is linked in, and to an echo. They take turns of a few
  * milliseconds, so all meet the same moods of the machine. A turn has slices of one grace period, so each slice has its share of freeing. The
- * first ones fill the caches again, and the median of the others counts. Prints one line of JSON: medians of the turns' cycles per operation,
- * and medians of the ratios within a round.
+ * first ones fill the caches again, and the fastest of the others counts. Prints one line of JSON: medians of the cycles per operation, and of
+ * the ratios within a round, over the third of the rounds that others disturbed least.
  */
+#include <math.h>
 #include <rte_cycles.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,13 +17,16 @@
 
 #include "dataplane/net/packet_format.h"
 #include "dataplane/wire/wire_format.h"
+#include "tests/bench/bench_median.h"
 #include "tests/bench/bench_node.h"
 #include "tests/unit/unit.h"
 
 #define SLICE_OPS 4096u
 #define SLICES_TO_WARM 3u
 #define SLICES_TIMED 5u
-#define ROUNDS_MAX 100000u
+/* Of one test. Then the next test has some, so that each meets calm times. */
+#define ROUNDS_IN_A_ROW 20u
+#define ROUNDS_MAX 10000u
 #define KEYS_MAX 100000000u
 
 extern const struct bench_node_calls bench_node_calls_of_release __attribute__((weak));
@@ -33,6 +37,11 @@ struct subject {
 };
 
 enum { NOW, ECHO, RELEASE, SUBJECTS };
+
+struct round {
+	double cycles[SUBJECTS];
+	double sum;
+};
 
 static const struct {
 	const char *name;
@@ -73,15 +82,27 @@ static const struct bench_node_calls echo_calls = { do_nothing, echo_turn, do_no
 
 /* ---- measuring ---- */
 
+/* Of those that took no more than three times the median: the others were interrupted. */
+static double mean(double *bursts, uint32_t count)
+{
+	const double limit = 3 * bench_median(bursts, count);
+	uint32_t taken = 0;
+	double sum = 0;
+
+	while (taken < count && bursts[taken] <= limit)
+		sum += bursts[taken++];
+	return sum / taken;
+}
+
 /* Cycles per operation. */
 static double run_slice(struct subject *subject, struct bench_request request)
 {
 	const uint32_t burst_ops = BENCH_BURST * request.op_count;
 	struct rte_mbuf **mbufs = bench_burst();
 	struct bench_node *node = &subject->node;
-	uint64_t cycles = 0;
+	double bursts[SLICE_OPS / BENCH_BURST] = { 0 };
 
-	for (uint32_t done = 0; done < SLICE_OPS; done += burst_ops) {
+	for (uint32_t burst = 0; burst < SLICE_OPS / burst_ops; burst++) {
 		uint64_t start;
 		uint32_t ok_count;
 
@@ -93,31 +114,12 @@ static double run_slice(struct subject *subject, struct bench_request request)
 		CALLGRIND_TOGGLE_COLLECT;
 		ok_count = subject->calls->turn(node, mbufs);
 		CALLGRIND_TOGGLE_COLLECT;
-		cycles += rte_rdtsc_precise() - start;
+		bursts[burst] = (double)(rte_rdtsc_precise() - start);
 		if (ok_count != burst_ops)
 			bench_fail("an operation was not answered OK");
 	}
 	subject->calls->pass_time(node);
-	return (double)cycles / SLICE_OPS;
-}
-
-static int compare(const void *a, const void *b)
-{
-	double x = *(const double *)a;
-	double y = *(const double *)b;
-
-	return (x > y) - (x < y);
-}
-
-/* Of values[i], or of values[i] / divisors[i]. */
-static double median(const double *values, const double *divisors, uint32_t count)
-{
-	static double sorted[ROUNDS_MAX];
-
-	for (uint32_t i = 0; i < count; i++)
-		sorted[i] = divisors ? values[i] / divisors[i] : values[i];
-	qsort(sorted, count, sizeof(sorted[0]), compare);
-	return sorted[count / 2];
+	return mean(bursts, SLICE_OPS / burst_ops) / burst_ops;
 }
 
 static void warm(struct subject *subject, struct bench_request request)
@@ -128,47 +130,86 @@ static void warm(struct subject *subject, struct bench_request request)
 
 static double take_turn(struct subject *subject, struct bench_request request)
 {
-	double cycles[SLICES_TIMED];
+	double least = INFINITY;
 
 	warm(subject, request);
 	for (uint32_t i = 0; i < SLICES_TIMED; i++)
-		cycles[i] = run_slice(subject, request);
-	return median(cycles, NULL, SLICES_TIMED);
+		least = fmin(least, run_slice(subject, request));
+	return least;
 }
 
-static void measure(struct subject *subjects, uint32_t count, struct bench_request request,
-		    uint32_t rounds)
+static void run_rounds(struct subject *subjects, uint32_t subject_count,
+		       struct bench_request request, struct round *rounds, uint32_t count)
 {
-	static double cycles[SUBJECTS][ROUNDS_MAX];
-
-	for (uint32_t round = 0; round < rounds; round++) {
-		for (uint32_t i = 0; i < count; i++)
-			cycles[i][round] = take_turn(&subjects[i], request);
+	for (struct round *round = rounds; round < rounds + count; round++) {
+		for (uint32_t i = 0; i < subject_count; i++) {
+			round->cycles[i] = take_turn(&subjects[i], request);
+			round->sum += round->cycles[i];
+		}
 	}
-	printf("{\"cycles\": %.1f, \"echo_cycles\": %.1f, \"ratio_to_echo\": %.2f",
-	       median(cycles[NOW], NULL, rounds), median(cycles[ECHO], NULL, rounds),
-	       median(cycles[NOW], cycles[ECHO], rounds));
-	if (count > RELEASE)
+}
+
+static int compare_rounds(const void *a, const void *b)
+{
+	return bench_compare(&((const struct round *)a)->sum, &((const struct round *)b)->sum);
+}
+
+/* Of the subject's cycles, divided by those of 'other' unless that is SUBJECTS. */
+static double median_of(const struct round *rounds, uint32_t count, uint32_t subject,
+			uint32_t other)
+{
+	static double values[ROUNDS_MAX];
+
+	for (uint32_t i = 0; i < count; i++)
+		values[i] = rounds[i].cycles[subject] /
+			    (other < SUBJECTS ? rounds[i].cycles[other] : 1);
+	return bench_median(values, count);
+}
+
+static void print_test(const char *name, struct round *rounds, uint32_t count, bool has_release)
+{
+	const uint32_t calm = (count + 2) / 3;
+
+	qsort(rounds, count, sizeof(rounds[0]), compare_rounds);
+	printf(", \"%s\": {\"cycles\": %.1f, \"echo_cycles\": %.1f, \"ratio_to_echo\": %.2f", name,
+	       median_of(rounds, calm, NOW, SUBJECTS), median_of(rounds, calm, ECHO, SUBJECTS),
+	       median_of(rounds, calm, NOW, ECHO));
+	if (has_release)
 		printf(", \"release_cycles\": %.1f, \"ratio_to_release\": %.3f",
-		       median(cycles[RELEASE], NULL, rounds),
-		       median(cycles[NOW], cycles[RELEASE], rounds));
+		       median_of(rounds, calm, RELEASE, SUBJECTS),
+		       median_of(rounds, calm, NOW, RELEASE));
 	printf("}");
 }
 
-/* Callgrind writes a file for each test, which names it and its operations. */
-static void count_instructions(struct subject *subject, const char *name,
-			       struct bench_request request, uint32_t rounds)
+static void count_cycles(struct subject *subjects, uint32_t subject_count, uint32_t count)
 {
-	char label[64];
+	static struct round rounds[RTE_DIM(tests)][ROUNDS_MAX];
 
-	snprintf(label, sizeof(label), "%s %u", name, rounds * SLICE_OPS);
-	warm(subject, request);
+	for (uint32_t first = 0; first < count; first += ROUNDS_IN_A_ROW) {
+		for (size_t t = 0; t < RTE_DIM(tests); t++)
+			run_rounds(subjects, subject_count, tests[t].request, &rounds[t][first],
+				   RTE_MIN(count - first, ROUNDS_IN_A_ROW));
+	}
+	printf("{\"keys\": %lu", subjects[NOW].node.keys);
+	for (size_t t = 0; t < RTE_DIM(tests); t++)
+		print_test(tests[t].name, rounds[t], count, subject_count > RELEASE);
+	printf("}\n");
+}
+
+/* Callgrind writes a file for each test, which names it and its operations. */
+static void count_instructions(struct subject *subject, uint32_t slices)
+{
 	CALLGRIND_START_INSTRUMENTATION;
-	CALLGRIND_ZERO_STATS;
-	for (uint32_t round = 0; round < rounds; round++)
-		run_slice(subject, request);
-	CALLGRIND_DUMP_STATS_AT(label);
-	printf("{}");
+	for (size_t t = 0; t < RTE_DIM(tests); t++) {
+		char label[64];
+
+		snprintf(label, sizeof(label), "%s %u", tests[t].name, slices * SLICE_OPS);
+		warm(subject, tests[t].request);
+		CALLGRIND_ZERO_STATS;
+		for (uint32_t i = 0; i < slices; i++)
+			run_slice(subject, tests[t].request);
+		CALLGRIND_DUMP_STATS_AT(label);
+	}
 }
 
 static uint64_t argument(int argc, char **argv, int i, uint64_t usual, uint64_t max)
@@ -177,7 +218,7 @@ static uint64_t argument(int argc, char **argv, int i, uint64_t usual, uint64_t 
 	uint64_t number = argc > i ? strtoull(argv[i], &end, 10) : usual;
 
 	if (*end || number == 0 || number > max)
-		bench_fail("usage: bench_cycles [KEYS [ROUNDS [get1 | get16 | set1 | set16]]]");
+		bench_fail("usage: bench_cycles [KEYS [ROUNDS]]");
 	return number;
 }
 
@@ -199,16 +240,9 @@ int main(int argc, char **argv)
 		subjects[i].node.keys = keys;
 		subjects[i].calls->start(&subjects[i].node);
 	}
-	printf("{\"keys\": %lu", keys);
-	for (size_t t = 0; t < RTE_DIM(tests); t++) {
-		if (argc > 3 && strcmp(argv[3], tests[t].name) != 0)
-			continue;
-		printf(", \"%s\": ", tests[t].name);
-		if (RUNNING_ON_VALGRIND)
-			count_instructions(&subjects[NOW], tests[t].name, tests[t].request, rounds);
-		else
-			measure(subjects, count, tests[t].request, rounds);
-	}
-	printf("}\n");
+	if (RUNNING_ON_VALGRIND)
+		count_instructions(&subjects[NOW], rounds);
+	else
+		count_cycles(subjects, count, rounds);
 	return EXIT_SUCCESS;
 }
