@@ -16,6 +16,9 @@ OURS = "10.77.0.1/24"
 BIG_FIGURES = {"get1_8m_ops": FIGURES["get1_ops"], "get16_8m_ops": FIGURES["get16_ops"]}
 LOAD_SHARES = (0.1, 0.3, 0.5, 0.6, 0.7, 0.8, 0.85, 0.9, 0.95, 1.0)
 LOAD_SHARES_QUICK = (0.2, 0.5, 0.8, 0.95)
+# Datagrams that an open loop sent late. An idle virtual machine stops its threads for about the first share of the time. That decides p99,
+# for latency counts from planned times, and so it does for the echo. A generator that is too slow falls behind, and most are late.
+LATE_SHARE_OF_P99, LATE_SHARE_MAX = 0.01, 0.1
 
 
 class Memif:
@@ -92,13 +95,19 @@ def measure_peak(run: Run) -> None:
                     bench.between_echoes(name, partial(bench.throughput, run.keys, *options))
 
 
+def at_rate(rate: float) -> list[object]:
+    return ["--rate", int(rate), "--late-share", f"{100 * LATE_SHARE_MAX:g}"]
+
+
 def half_load(run: Run, bench: Memif) -> dict[str, Any]:
     """At half the peak, which is taken right before, beside an echo at the same rate."""
     peak = bench.throughput(run.keys)
-    half = point(bench.measure(run.keys, "--rate", int(peak / 2)), peak)
-    echo = point(bench.ask_reflector("--rate", int(peak / 2)), peak)
+    half = point(bench.measure(run.keys, *at_rate(peak / 2)), peak)
+    echo = point(bench.ask_reflector(*at_rate(peak / 2)), peak)
     print("  latency at half load, us:    " + "  ".join(f"{name} {half[name]:.1f}" for name in ("p50", "p99", "p99_9", "max")) +
-          f"   p99 {half['p99'] / echo['p99']:.1f} x that of an echo" + ("" if half["valid"] and echo["valid"] else "   INVALID"))
+          f"   p99 {half['p99'] / echo['p99']:.1f} x that of an echo" +
+          ("" if half["valid"] and echo["valid"] else
+           f"   (p99 is the machine's: {half['late_share']:.1%} were sent late, to the echo {echo['late_share']:.1%})"))
     return {**half, "echo": echo, "p99_ratio_to_echo": half["p99"] / echo["p99"]}
 
 
@@ -112,7 +121,7 @@ def measure_latency(run: Run) -> None:
         peak = bench.throughput(run.keys)
         invalid = list(run.invalid)
         shares = LOAD_SHARES_QUICK if run.quick else LOAD_SHARES
-        curve = [point(bench.measure(run.keys, "--rate", int(peak * share)), peak) for share in shares]
+        curve = [point(bench.measure(run.keys, *at_rate(peak * share)), peak) for share in shares]
         # beyond the knee a run cannot be valid, which is no fault of the others
         run.invalid = invalid
     run.others["latency_by_load"] = {"peak_ops": peak, "points": curve}
@@ -124,7 +133,9 @@ def point(result: dict[str, Any], peak: float) -> dict[str, Any]:
     answered = list(result["operations"].values())
     if not answered:
         raise Failed(f"nothing was answered at {rate:,.0f} operations a second")
-    return {"rate_ops_per_s": int(rate), "share_of_peak": rate / peak, "valid": result["valid"], **answered[0]["latency_us"]}
+    late_share = result["lateness"]["late_share"]
+    return {"rate_ops_per_s": int(rate), "share_of_peak": rate / peak, "valid": result["valid"] and late_share <= LATE_SHARE_OF_P99,
+            "late_share": late_share, **answered[0]["latency_us"]}
 
 
 def measure_big(run: Run) -> None:

@@ -82,7 +82,7 @@ BENCH = scripts/install-deps bench && $(MAKE) all $(BENCH_PROGRAMS) && scripts/b
 bench: ## measure a node beside the echo ceiling of this machine, memcached and Redis (root; BENCH_QUICK=1: two short rounds)
 	+$(BENCH) $(if $(BENCH_QUICK),--quick)
 
-bench-quick: ## measure the same, but for migrations, in under three minutes (root)
+bench-quick: ## measure the same, but for migrations, in a few minutes (root)
 	+$(BENCH) --quick --rounds 1 --only cycles,tables,peak,latency,big,workers,kernel
 
 bench-stages: ## print the cycles that a request takes in each stage of a burst (root)
