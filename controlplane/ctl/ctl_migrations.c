@@ -313,8 +313,9 @@ const struct command commands_migrations[] = {
 	{ "cancel", "PARTITION", "end a migration; the partition stays where it is", NULL,
 	  run_cancel, COMMAND_CHANGES },
 	{ "rebalance", "[--dry-run | --no-wait]", "give every node its share of the partitions",
-	  "Shares follow cluster.weight, with as few moves as possible. --dry-run only shows the "
-	  "moves. With\n"
+	  "Shares follow storage.memory, or cluster.weight if any node has one other than 100 or "
+	  "0.\n"
+	  "It moves as few partitions as possible. --dry-run only shows the moves. With\n"
 	  "cluster.auto_rebalance this happens automatically when the members change.\n",
 	  run_rebalance, COMMAND_CHANGES },
 	{ 0 },
