@@ -81,19 +81,6 @@ enum status shard_merge(struct shard *shard, struct shard_batch *batch, uint32_t
 	return STATUS_OK;
 }
 
-struct key_ref shard_key_of_record(const struct shard *shard, const struct partition *partition,
-				   const struct record *record)
-{
-	struct key_digest digest = key_digest(shard->secret, record->key, record->key_size);
-
-	return (struct key_ref){
-		.digest = record->large & ITEM_PART ? large_part_digest(digest) : digest,
-		.bytes = record->key,
-		.size = record->key_size,
-		.partition = (uint16_t)partition_number(partition),
-	};
-}
-
 uint32_t shard_apply(struct shard *shard, struct partition *partition, const struct record *records,
 		     uint32_t count, enum status *status)
 {

@@ -115,8 +115,19 @@ struct item *shard_item_of_record(struct shard *shard, const struct key_ref *key
 enum status shard_merge(struct shard *shard, struct shard_batch *batch, uint32_t i,
 			const struct record *record, bool may_repeat);
 /* Its key in the partition. */
-struct key_ref shard_key_of_record(const struct shard *shard, const struct partition *partition,
-				   const struct record *record);
+static inline struct key_ref shard_key_of_record(const struct shard *shard,
+						 const struct partition *partition,
+						 const struct record *record)
+{
+	struct key_digest digest = key_digest(shard->secret, record->key, record->key_size);
+
+	return (struct key_ref){
+		.digest = record->large & ITEM_PART ? large_part_digest(digest) : digest,
+		.bytes = record->key,
+		.size = record->key_size,
+		.partition = (uint16_t)partition_number(partition),
+	};
+}
 
 /* --- shard_flush.c --- */
 

@@ -300,6 +300,7 @@ static inline enum replay_verdict begin_in_chunk(struct replay_table *table,
 	slot = slot_of(table, *ticket);
 	if (unlikely(sequence <= slot->sequence))
 		return judge_seen(table, slot, *ticket);
+	__builtin_prefetch(slot + 2, 1); /* the next cache line, for the session's next writes */
 	slot->sequence = sequence;
 	slot->size = REPLAY_SIZE_IN_PROGRESS;
 	return REPLAY_NEW;

@@ -19,13 +19,6 @@ static uint64_t count_kept(const struct answer_log *log)
 	return log->count <= log->mask ? log->count : (uint64_t)log->mask + 1;
 }
 
-void answer_log_add(struct answer_log *log, const struct logged_answer *answer)
-{
-	log->answers[log->count++ & log->mask] = *answer;
-	log->has_open_write = false;
-	log->has_open_removal = false;
-}
-
 void answer_log_confirm(struct answer_log *log, uint64_t now_ms)
 {
 	log->has_open_write = false;

@@ -35,7 +35,14 @@ void answer_log_init(struct answer_log *log, struct logged_answer *answers, uint
 /* The partition's items are gone, or come from elsewhere. */
 void answer_log_clear(struct answer_log *log);
 
-void answer_log_add(struct answer_log *log, const struct logged_answer *answer);
+static inline void answer_log_add(struct answer_log *log, const struct logged_answer *answer)
+{
+	log->answers[log->count++ & log->mask] = *answer;
+	__builtin_prefetch(&log->answers[(log->count + 2) & log->mask], 1);
+	log->has_open_write = false;
+	log->has_open_removal = false;
+}
+
 /* No answer is outstanding, and all will be seen from now on. */
 void answer_log_confirm(struct answer_log *log, uint64_t now_ms);
 /* Nothing more comes from this owner. The copy has all up to 'version'; the last record came at 'last_ms' or before. */

@@ -416,10 +416,12 @@ static bool write_all(struct copy_apply *apply)
 	return true;
 }
 
+/* Not with &&: gcc would read both fields in one word, which has to wait until their stores are done. */
 static bool is_stamped(const struct wire_copy_record *record)
 {
-	return record->kind == WIRE_COPY_PUT_STAMPED ||
-	       (record->kind == WIRE_COPY_TOUCH && record->value_size == ITEM_STAMP_SIZE);
+	if (record->kind != WIRE_COPY_TOUCH)
+		return record->kind == WIRE_COPY_PUT_STAMPED;
+	return record->value_size == ITEM_STAMP_SIZE;
 }
 
 static struct copied_write *add_write(struct copy_apply *apply, uint16_t partition,
@@ -619,20 +621,19 @@ static bool take_answer(struct copy_apply *apply, uint16_t partition,
 	return true;
 }
 
+/* Makes the write of the record, and then its answer. */
 static bool take_put_answered(struct copy_apply *apply, uint16_t partition,
-			      const struct wire_copy_record *record)
+			      struct wire_copy_record *record)
 {
-	struct wire_copy_record part = *record;
-
 	if (record->value_size < WIRE_COPY_TAG_SIZE || record->flags != 0) {
 		give_up(apply, partition, WIRE_REFUSED_MALFORMED);
 		return true;
 	}
-	part.value_size = (uint16_t)(part.value_size - WIRE_COPY_TAG_SIZE);
-	take_put(apply, partition, &part); /* it waits only for a value in pieces */
-	part.value += part.value_size;
-	part.value_size = WIRE_COPY_TAG_SIZE;
-	return apply->taken[partition].is_refused || take_answer(apply, partition, &part);
+	record->value_size = (uint16_t)(record->value_size - WIRE_COPY_TAG_SIZE);
+	take_put(apply, partition, record); /* it waits only for a value in pieces */
+	record->value += record->value_size;
+	record->value_size = WIRE_COPY_TAG_SIZE;
+	return apply->taken[partition].is_refused || take_answer(apply, partition, record);
 }
 
 static bool take_recalled(struct copy_apply *apply, uint16_t partition,
@@ -655,7 +656,7 @@ static bool take_recalled(struct copy_apply *apply, uint16_t partition,
 }
 
 static bool take_record(struct copy_apply *apply, uint16_t partition,
-			const struct wire_copy_record *record)
+			struct wire_copy_record *record)
 {
 	if (apply->count == SHARD_BATCH_MAX && !write_all(apply))
 		return false;

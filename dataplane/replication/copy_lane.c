@@ -341,7 +341,7 @@ bool copy_lane_join_answer(struct copy_lane *lane, struct copy_name name,
 	uint8_t *last;
 
 	if (!(lane->flags & WIRE_COPIED_JOINS) || answer->flags != WIRE_OK ||
-	    answer->value_size != WIRE_COPY_TAG_SIZE || !goes_on(lane, name) ||
+	    !goes_on(lane, name) || answer->value_size != WIRE_COPY_TAG_SIZE ||
 	    lane->size + WIRE_COPY_TAG_SIZE > lane->payload_size_max)
 		return false;
 	last = newest(lane)->payload + lane->record_at;
