@@ -125,7 +125,7 @@ static int open_snapshot(struct daemon *daemon, char *error)
 							 .world = &daemon->process->world,
 							 .log = daemon->log,
 							 .manager = &daemon->manager,
-							 .signal = &daemon->guard.signal };
+							 .guard = &daemon->guard };
 
 	return snapshot_daemon_create(&daemon->snapshots, &options, error, ERROR_SIZE);
 }

@@ -18,6 +18,8 @@
 #define STALL_S_MAX 120u
 /* Between two requests for more time, and between two attempts at the last save. */
 #define REPEAT_MS 1000u
+/* Between two lines of the log about a load. */
+#define TELL_MS 2000u
 #define PAUSE_NS 200000
 
 struct snapshot_daemon {
@@ -31,6 +33,7 @@ struct snapshot_daemon {
 	struct event *timer; /* of a node by itself, between the beats */
 	uint64_t asked_ms;   /* for more time, */
 	uint64_t progress;   /* at so many items or bytes */
+	uint64_t told_ms;    /* the log, of the load */
 };
 
 static uint64_t now_of(const struct snapshot_daemon *daemon)
@@ -131,13 +134,27 @@ const struct cluster_kept *snapshot_daemon_kept(const struct snapshot_daemon *da
 
 static bool is_signalled(const struct snapshot_daemon *daemon)
 {
-	return __atomic_load_n(daemon->options.signal, __ATOMIC_RELAXED) != 0;
+	return __atomic_load_n(&daemon->options.guard->signal, __ATOMIC_RELAXED) != 0;
 }
 
-static void wait_for_workers(void *context, uint64_t items)
+static void wait_for_workers(void *context)
 {
-	ask_for_time(context, items);
+	(void)context;
 	pause_shortly();
+}
+
+static void tell_progress(void *context, uint64_t items)
+{
+	struct snapshot_daemon *daemon = context;
+	const struct snapshot_reader *reader = &daemon->found.reader;
+
+	__atomic_store_n(&daemon->options.guard->progress, reader->at, __ATOMIC_RELAXED);
+	ask_for_time(daemon, reader->at);
+	if (now_of(daemon) - daemon->told_ms < TELL_MS)
+		return;
+	daemon->told_ms = now_of(daemon);
+	log_info(daemon->options.log, "snapshot", "loading", "percent=%" PRIu64 " items=%" PRIu64,
+		 reader->at * 100 / reader->file_size, items);
 }
 
 static enum snapshot_outcome load(struct snapshot_daemon *daemon, struct dataplane *dataplane)
@@ -149,13 +166,17 @@ static enum snapshot_outcome load(struct snapshot_daemon *daemon, struct datapla
 		.world = daemon->options.world,
 		.is_evicting = daemon->options.options->storage_eviction != EVICTION_NONE,
 		.is_limited = daemon->options.options->node_memory_max != 0,
-		.signal = daemon->options.signal,
+		.signal = &daemon->options.guard->signal,
 		.wait = wait_for_workers,
+		.tell = tell_progress,
 		.context = daemon,
 	};
 	struct snapshot_loaded loaded;
-	enum snapshot_outcome outcome = snapshot_load(&options, &loaded);
+	enum snapshot_outcome outcome;
 
+	daemon->told_ms = now_of(daemon);
+	__atomic_store_n(&daemon->options.guard->step, "load the snapshot", __ATOMIC_RELAXED);
+	outcome = snapshot_load(&options, &loaded);
 	snapshot_reader_close(&daemon->found.reader);
 	if (outcome != SNAPSHOT_GOOD || is_signalled(daemon))
 		return outcome;

@@ -6,6 +6,7 @@
 #include "controlplane/cluster_daemon.h"
 #include "controlplane/process/control_loop.h"
 #include "controlplane/process/service_manager.h"
+#include "controlplane/process/start_guard.h"
 #include "controlplane/snapshot/snapshot_keeper.h"
 
 /* All is borrowed. */
@@ -15,7 +16,7 @@ struct snapshot_daemon_options {
 	const struct world *world;
 	const struct log *log;
 	const struct service_manager *manager;
-	const int *signal; /* see snapshot_load_options */
+	struct start_guard *guard; /* is told how a load proceeds, and tells of signals */
 };
 
 /* NULL without storage.snapshot, which all functions accept. Those with 'error' return 0, or -1 after writing what failed and what to do.

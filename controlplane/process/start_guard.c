@@ -78,7 +78,11 @@ static void give_up(const struct start_guard *guard, int signal)
 static void look(struct start_guard *guard, int signal)
 {
 	uint64_t now_ms = world_now_ms(guard->log->world);
+	uint64_t progress = __atomic_load_n(&guard->progress, __ATOMIC_RELAXED);
 
+	if (progress != guard->progress_seen)
+		guard->watch.step_ms = 0; /* as if the step began now */
+	guard->progress_seen = progress;
 	switch (start_watch_look(&guard->watch, __atomic_load_n(&guard->module, __ATOMIC_RELAXED),
 				 __atomic_load_n(&guard->step, __ATOMIC_RELAXED), signal, now_ms)) {
 	case START_GO_ON:

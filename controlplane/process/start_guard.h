@@ -50,11 +50,13 @@ enum start_action start_watch_look(struct start_watch *watch, const char *module
 /* Thread safety: one thread starts the node and calls the functions. */
 struct start_guard {
 	const struct log *log;
-	const char *module; /* naturally atomic, as are the next two */
+	const char *module; /* naturally atomic, as are the next three */
 	const char *step;   /* of the module; NULL = it has none. May be written by whoever works */
+	uint64_t progress;  /* the same; while it changes, the step does not take long */
 	int signal;
 	void (*clean)(void); /* before the process exits in the middle of the start */
 	struct start_watch watch;
+	uint64_t progress_seen;
 	pthread_t thread;
 	bool is_running;
 	sigset_t signals, before;

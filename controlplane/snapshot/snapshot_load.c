@@ -56,7 +56,7 @@ static bool is_cancelled(const struct load *load)
 
 static void wait_a_moment(const struct load *load)
 {
-	load->options->wait(load->options->context, load->loaded->items);
+	load->options->wait(load->options->context);
 }
 
 static void submit(const struct load *load, struct partition_command *command)
@@ -280,6 +280,8 @@ static enum snapshot_outcome load_sections(struct load *load)
 	while (outcome == SNAPSHOT_GOOD && !is_cancelled(load)) {
 		outcome = load_section(load, &load->blocks[next]);
 		next = (next + 1) % BLOCK_COUNT;
+		if (load->options->tell)
+			load->options->tell(load->options->context, load->loaded->items);
 	}
 	return outcome;
 }

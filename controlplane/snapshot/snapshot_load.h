@@ -18,8 +18,10 @@ struct snapshot_load_options {
 	bool is_evicting;  /* what does not fit is left out, as eviction would do */
 	bool is_limited;   /* by node.memory_max */
 	const int *signal; /* not 0: a signal came, and the load is to end. Naturally atomic */
-	/* Called again and again while the workers are busy: it lets time pass. 'items' were loaded so far. */
-	void (*wait)(void *context, uint64_t items);
+	/* Called again and again while the workers are busy: it lets time pass. */
+	void (*wait)(void *context);
+	/* Called after each section, also when the disk is too slow to keep the workers busy. 'items' were loaded so far. May be NULL. */
+	void (*tell)(void *context, uint64_t items);
 	void *context;
 };
 

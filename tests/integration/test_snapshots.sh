@@ -547,4 +547,25 @@ test_a_file_is_kept_when_its_partitions_were_served_empty() {
 	file_has "$WORK"/n2.2* "$items" || fail "its items are gone"
 }
 
+# Its 64 sections, one for each partition, take longer than a step of the start may.
+test_a_slow_load_says_how_far_it_is() {
+	! ldd "$GODWITD" | grep -q 'lib[at]san' || skip "sanitizers want to be loaded first"
+	cc -shared -fPIC -x c -o "$WORK/slow_disk.so" - <<-'END'
+		#include <sys/syscall.h>
+		#include <unistd.h>
+		ssize_t pread(int fd, void *bytes, size_t size, off_t at)
+		{
+			usleep(size > 10000 ? 100000 : 0);
+			return syscall(SYS_pread64, fd, bytes, size, at);
+		}
+	END
+	net_create a
+	start
+	in_net a "$BUILD/godwit-bench" --load 2k --value-size 1000 --duration 0 --quiet >"$WORK/load.log" 2>&1
+	node_stop a
+	LD_PRELOAD=$WORK/slow_disk.so start
+	expect_match "log" "$(cat "$(node_log a)")" '(snapshot: loading percent=[0-9]{1,2} items=[0-9]+.*){2}snapshot: loaded items=2000'
+	! logged a 'snapshot: this step of the start takes long' || fail "a load that proceeds is warned of"
+}
+
 run_tests

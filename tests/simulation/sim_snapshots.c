@@ -46,11 +46,10 @@ const struct cluster_kept *sim_snapshots_kept(const struct sim_snapshots *snapsh
 	return snapshots && snapshots->found.exists ? &snapshots->found.kept : NULL;
 }
 
-static void turn_workers(void *context, uint64_t items)
+static void turn_workers(void *context)
 {
 	struct sim_snapshots *snapshots = context;
 
-	(void)items;
 	require(snapshots->load_turns++ < LOAD_TURNS_MAX, "the load does not end");
 	unit_dataplane_turn(&snapshots->node->dataplane);
 }

@@ -87,11 +87,10 @@ static void save(struct unit_dataplane *dataplane, uint64_t *items)
 	snapshot_file_close(file);
 }
 
-static void turn(void *context, uint64_t items)
+static void turn(void *context)
 {
 	struct unit_dataplane *dataplane = context;
 
-	(void)items;
 	dataplane->node.cores[0]->now_ms += 50; /* so that patience ends soon */
 	unit_dataplane_turn(dataplane);
 }

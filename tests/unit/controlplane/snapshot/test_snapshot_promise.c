@@ -118,9 +118,8 @@ static void check_item(const struct unit_dataplane *dataplane, const struct expe
 	CU_ASSERT_EQUAL(memcmp(item_value(item), expected->value, expected->value_size), 0);
 }
 
-static void turn(void *context, uint64_t loaded)
+static void turn(void *context)
 {
-	(void)loaded;
 	unit_dataplane_turn(context);
 }
 
