@@ -91,7 +91,6 @@ struct daemon {
 	struct queue_watch queue_watch;
 	struct node_report report; /* of the last look at the load, or at the history */
 	struct node_history history;
-	struct failover_watch failovers;
 	struct inspection inspection;
 	uint32_t samples;
 	uint64_t library_bytes;
@@ -446,9 +445,6 @@ static void remember(void *context)
 	request_times_sum(&times, &reading.times);
 	daemon->history.started_unix_ms = daemon->report.started_unix_ms;
 	node_history_add(&daemon->history, &reading);
-	failover_watch_look(
-		&daemon->failovers, node_report_counter(&daemon->report, "failovers").value,
-		gossip_membership(gossip), gossip_map(gossip), daemon->report.uptime_ms);
 }
 
 static void look_at_port(void *context)
@@ -569,7 +565,6 @@ static int start_inspection(struct daemon *daemon, char *error)
 		.library_bytes = daemon->library_bytes,
 		.dataplane = daemon->dataplane,
 		.watch = daemon->watch,
-		.failovers = &daemon->failovers,
 		.log = request_log_create(&source, &daemon->process->world),
 		.cluster = daemon->cluster,
 		.migrator = migrator_daemon_migrator(daemon->migrations),

@@ -5,7 +5,6 @@
 
 #include "controlplane/admin/admin_http.h"
 #include "controlplane/admin/admin_relay.h"
-#include "controlplane/admin/failover_watch.h"
 #include "controlplane/admin/node_watch.h"
 #include "controlplane/admin/request_log.h"
 #include "controlplane/cluster/cluster.h"
@@ -16,7 +15,6 @@
 struct inspection {
 	const struct dataplane *dataplane;
 	const struct node_watch *watch;
-	const struct failover_watch *failovers; /* its times are the node's uptime */
 	struct request_log *log;
 	const struct cluster *cluster;
 	const struct migrator *migrator;

@@ -5,6 +5,7 @@
 #include "controlplane/admin/cluster_json.h"
 #include "controlplane/admin/inspection_parts.h"
 #include "controlplane/admin/item_census.h"
+#include "controlplane/migration/migrator_host.h"
 #include "controlplane/util/process_usage.h"
 
 void inspection_ask_all(struct inspection *inspection, const struct admin_question *about,
@@ -89,6 +90,23 @@ static json_t *overview_of(const struct node_report *report, const struct reques
 			 busiest_worker(report), "sessions", (json_int_t)totals.sessions);
 }
 
+static json_t *failovers_json(const struct migrator *migrator)
+{
+	uint64_t now_ms;
+	const struct failover_log *log = keeper_failovers(migrator_keeper(migrator), &now_ms);
+	json_t *array = json_array();
+
+	for (uint32_t i = 0; array && i < log->count; i++) {
+		const struct failover *failover = &log->failovers[i];
+
+		json_array_append_new(array,
+				      json_pack("{ss sI sI}", "from", failover->from, "partitions",
+						(json_int_t)failover->partitions, "ms_ago",
+						(json_int_t)(now_ms - failover->at_ms)));
+	}
+	return array;
+}
+
 static json_t *partition_items_json(const struct dataplane *dataplane, uint32_t partition_count)
 {
 	json_t *array = json_array();
@@ -119,8 +137,7 @@ static json_t *overview_here(const struct inspection *inspection)
 		json = overview_of(report, &times);
 		json_object_set_new(json, "resident_bytes",
 				    json_integer((json_int_t)process_resident_bytes()));
-		json_object_set_new(json, "failovers",
-				    failover_watch_json(inspection->failovers, report->uptime_ms));
+		json_object_set_new(json, "failovers", failovers_json(inspection->migrator));
 		json_object_set_new(
 			json, ITEM_CENSUS_FIELD,
 			partition_items_json(inspection->dataplane, report->partitions));

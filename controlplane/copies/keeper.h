@@ -4,6 +4,7 @@
 #define CONTROLPLANE_COPIES_KEEPER_H
 
 #include "controlplane/cluster/cluster.h"
+#include "controlplane/copies/failover_log.h"
 #include "controlplane/sync/migration.h"
 #include "controlplane/util/log.h"
 #include "controlplane/util/world.h"
@@ -140,5 +141,7 @@ bool keeper_view_backup(const struct keeper *keeper, uint32_t partition,
 /* A member that writes of the partition wait for: its lane is not answered; 0 = none. */
 uint64_t keeper_find_awaited(const struct keeper *keeper, uint32_t partition);
 const struct keeper_counters *keeper_counters(const struct keeper *keeper);
+/* '*now_ms' is the present on the clock of its times. */
+const struct failover_log *keeper_failovers(const struct keeper *keeper, uint64_t *now_ms);
 
 #endif

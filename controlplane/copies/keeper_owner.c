@@ -275,6 +275,13 @@ static const char *tell_takeover(const struct backup_side *was)
 				      : "took over a partition whose owner has failed";
 }
 
+/* Not the end of a move, nor an owner that has stepped down and takes its own partition back. */
+static bool is_failover(const struct backup_side *was)
+{
+	return !was->is_released && !was->is_releasing && was->kind != COPY_HEIR &&
+	       was->peer.life.id != 0;
+}
+
 static void serve(struct keeper *keeper, struct kept *kept)
 {
 	const struct backup_side *was = &kept->backup;
@@ -283,7 +290,11 @@ static void serve(struct keeper *keeper, struct kept *kept)
 	keeper_move(keeper, kept, KEEPER_OWNING);
 	enter_map(keeper, kept);
 	cluster_hold(keeper->options.cluster, kept->partition, true);
-	keeper->counters.failovers += !was->is_released && was->kind != COPY_HEIR;
+	membership_name(keeper->members, was->peer.life.id, name);
+	if (is_failover(was)) {
+		keeper->counters.failovers++;
+		failover_log_note(&keeper->failovers, name, keeper->now_ms);
+	}
 	if (was->may_lack_writes && !was->is_insisting) /* an operator's claim accepts the loss */
 		cluster_note_loss(keeper->options.cluster, kept->partition, LOSS_UNFINISHED_MOVE,
 				  0);
@@ -291,8 +302,7 @@ static void serve(struct keeper *keeper, struct kept *kept)
 	kept->giving.obstacle = MIGRATION_PEER_SILENT;
 	log_info(keeper->options.log, was->kind == COPY_HEIR ? "migration" : "copies",
 		 tell_takeover(was), "partition=%u from=%s epoch=%u items=%" PRIu64,
-		 kept->partition, membership_name(keeper->members, was->peer.life.id, name),
-		 kept->entry.epoch, kept->command.stats.items);
+		 kept->partition, name, kept->entry.epoch, kept->command.stats.items);
 }
 
 void owner_done(struct keeper *keeper, struct kept *kept)

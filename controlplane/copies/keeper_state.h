@@ -193,6 +193,7 @@ struct keeper {
 	const struct membership *members;
 	const struct partition_map *map;
 	struct keeper_counters counters;
+	struct failover_log failovers;
 	struct kept *kept; /* by partition; NULL until there is work */
 	bool has_lanes;    /* the workers are ready for full syncs, ... */
 	bool has_backups;  /* ... and for replies that wait */

@@ -42,6 +42,12 @@ const struct keeper_counters *keeper_counters(const struct keeper *keeper)
 	return &keeper->counters;
 }
 
+const struct failover_log *keeper_failovers(const struct keeper *keeper, uint64_t *now_ms)
+{
+	*now_ms = world_now_ms(keeper->options.world);
+	return &keeper->failovers;
+}
+
 /* ---- moves and new backups ---- */
 
 static struct migration_view view_of(const struct kept *kept)

@@ -16,7 +16,9 @@
 
 #define MOVES_MAX 5u
 #define KEYS_MAX 5u
+#define FAILOVERS_MAX 3u
 #define FAILOVER_MS_MAX 600000u /* older ones are no news */
+#define FAILOVER_SAME_MS 5000u  /* between the nodes that take over from one */
 
 /* What the node of that name says of itself; NULL: nothing. */
 static const json_t *find_overview(const json_t *replies, const char *name)
@@ -82,31 +84,78 @@ static void print_troubles(const json_t *replies, FILE *out)
 			plural(problems));
 }
 
-static void print_failovers(const json_t *node, FILE *out)
+/* What the nodes tell of their failovers, each with its node as "to". A new reference. */
+static json_t *gather_failovers(const json_t *nodes)
 {
-	const json_t *failover;
+	json_t *all = json_array(), *node, *told;
+	size_t i, j;
+
+	json_array_foreach(nodes, i, node)
+	{
+		json_array_foreach(json_value_at(node, "failovers"), j, told)
+		{
+			json_t *copy = json_copy(told);
+
+			json_object_set(copy, "to", json_object_get(node, "name"));
+			json_array_append_new(all, copy);
+		}
+	}
+	return all;
+}
+
+/* NULL: none is news. */
+static json_t *find_latest(const json_t *all)
+{
+	uint64_t ms_ago = FAILOVER_MS_MAX;
+	json_t *latest = NULL, *told;
 	size_t i;
 
-	json_array_foreach(json_value_at(node, "failovers"), i, failover)
+	json_array_foreach(all, i, told)
 	{
-		uint64_t partitions = json_integer_at(failover, "partitions");
-		const char *from = json_text_at(failover, "from");
-		char ago[TABLE_NUMBER_SIZE];
-
-		if (json_integer_at(failover, "ms_ago") > FAILOVER_MS_MAX)
-			break;
-		printable_line(out, "failover %s ago: %s took over %" PRIu64 " partition%s%s%s",
-			       table_duration(ago, json_integer_at(failover, "ms_ago")),
-			       json_text_at(node, "name"), partitions, plural(partitions),
-			       from[0] ? " from " : "", from);
+		if (json_integer_at(told, "ms_ago") <= ms_ago) {
+			ms_ago = json_integer_at(told, "ms_ago");
+			latest = told;
+		}
 	}
+	return latest;
+}
+
+/* One line for all nodes that took part in 'latest'. They leave 'all'. */
+static void print_failover(json_t *all, json_t *latest, FILE *out)
+{
+	uint64_t ms_ago = json_integer_at(latest, "ms_ago"), partitions = 0;
+	const char *from = json_text_at(json_incref(latest), "from");
+	char ago[TABLE_NUMBER_SIZE], takers[TABLE_NUMBER_SIZE];
+	uint32_t count = 0;
+
+	for (size_t i = json_array_size(all); i-- > 0;) {
+		const json_t *told = json_array_get(all, i);
+
+		if (strcmp(json_text_at(told, "from"), from) != 0 ||
+		    json_integer_at(told, "ms_ago") > ms_ago + FAILOVER_SAME_MS)
+			continue;
+		partitions += json_integer_at(told, "partitions");
+		count++;
+		json_array_remove(all, i);
+	}
+	snprintf(takers, sizeof(takers), "%" PRIu32 " nodes", count);
+	printable_line(out, "failover %s ago: %s took over %" PRIu64 " partition%s from %s",
+		       table_duration(ago, ms_ago), count > 1 ? takers : json_text_at(latest, "to"),
+		       partitions, plural(partitions), from);
+	json_decref(latest);
+}
+
+static void print_failovers(const json_t *nodes, FILE *out)
+{
+	json_t *all = gather_failovers(nodes), *latest;
+
+	for (uint32_t i = 0; i < FAILOVERS_MAX && (latest = find_latest(all)); i++)
+		print_failover(all, latest, out);
+	json_decref(all);
 }
 
 static void print_head(const json_t *replies, FILE *out)
 {
-	const json_t *node;
-	size_t i;
-
 	printable_line(out, "%s: %" PRIu64 " alive, %" PRIu64 " suspect, %" PRIu64 " dead",
 		       json_text_at(replies, "cluster.cluster.name"),
 		       json_integer_at(replies, "cluster.cluster.alive"),
@@ -114,8 +163,7 @@ static void print_head(const json_t *replies, FILE *out)
 		       json_integer_at(replies, "cluster.cluster.dead"));
 	print_sums(replies, out);
 	print_troubles(replies, out);
-	json_array_foreach(json_value_at(replies, "overview.nodes"), i, node)
-		print_failovers(node, out);
+	print_failovers(json_value_at(replies, "overview.nodes"), out);
 }
 
 /* ---- nodes ---- */

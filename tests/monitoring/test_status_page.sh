@@ -58,7 +58,6 @@ playground() {
 
 test_after_a_kill_the_page_tells_the_truth() {
 	playground --set migration.rate=64K --set migration.jobs=2
-	next_look a 127.0.0.{1,2}:7780
 	look kill "$GODWITCTL"
 }
 

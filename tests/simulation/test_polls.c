@@ -353,6 +353,30 @@ static void an_old_owner_that_has_all_is_not_told_to_accept_a_loss(void)
 	run(1, 2, NULL, cut_off_the_target);
 }
 
+static void take_back_from_the_target(void *context, struct sim *sim)
+{
+	const struct keeper *keeper = migrator_keeper(sim->servers[0].node->migrator);
+	uint64_t now_ms;
+
+	(void)context;
+	begin(sim);
+	CU_ASSERT(sim_order(sim, 1, 0));
+	for (uint32_t us = 0; us < SECOND_US && !has_handed_over(sim); us++)
+		sim_run_for(sim, 1, NULL);
+	CU_ASSERT(has_handed_over(sim));
+	sim->servers[1].defects = SIM_DEFECT_BUS;
+	CU_ASSERT(sim_run_for(sim, 15 * SECOND_US, is_served_again));
+	sim_run_for(sim, SECOND_US, NULL);
+	CU_ASSERT_EQUAL(keeper_counters(keeper)->failovers, 0);
+	CU_ASSERT_EQUAL(keeper_failovers(keeper, &now_ms)->count, 0);
+	sim_repair(sim);
+}
+
+static void a_partition_that_is_taken_back_is_no_failover(void)
+{
+	run(1, 3, &(struct sim_layout){ .witnesses = 1u << 2 }, take_back_from_the_target);
+}
+
 static void go_deaf_on_slow_links(void *context, struct sim *sim)
 {
 	(void)context;
@@ -411,6 +435,7 @@ int main(void)
 		UNIT_TEST(a_new_owner_that_never_serves_is_replaced_in_time),
 		UNIT_TEST(a_switch_that_comes_back_costs_no_copy),
 		UNIT_TEST(an_old_owner_that_has_all_is_not_told_to_accept_a_loss),
+		UNIT_TEST(a_partition_that_is_taken_back_is_no_failover),
 		UNIT_TEST(polls_are_won_on_slow_links),
 		UNIT_TEST(a_move_keeps_no_silent_backup_from_being_replaced),
 		{ 0 },

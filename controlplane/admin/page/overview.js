@@ -24,7 +24,7 @@ function totalsNow() {
 }
 
 function drawFailover(item, failover) {
-	write(item.firstChild, `${failover.to} took over ${plural(failover.partitions, "partition")}${failover.from === null ? "" : ` from ${failover.from}`}`);
+	write(item.firstChild, `${failover.to} took over ${plural(failover.partitions, "partition")} from ${failover.from}`);
 	write(item.lastChild, `${duration(failover.ms_ago)} ago`);
 }
 

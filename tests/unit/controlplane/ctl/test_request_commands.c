@@ -294,6 +294,34 @@ static void top_shows_the_cluster_at_a_glance(void)
 	ctl_run_fini(&run);
 }
 
+#define TOLD(from, partitions, ms_ago)                                                             \
+	"{\"from\": \"" from "\", \"partitions\": " #partitions ", \"ms_ago\": " #ms_ago "}"
+#define TOLD_BY_A TOLD("c", 3, 7500) "," TOLD("d", 1, 8000) "," TOLD("c", 9, 50000)
+#define TOLD_BY_B TOLD("c", 4, 7000) "," TOLD("e", 5, 55000)
+
+static void top_has_one_line_for_each_of_the_last_failovers(void)
+{
+	static const struct fake_step steps[] = {
+		GET("/v1/cluster", "{}"),
+		GET("/v1/nodes", "{}"),
+		GET("/v1/overview",
+		    "{\"nodes\": [{\"name\": \"a\", \"failovers\": [" TOLD_BY_A "]},"
+		    " {\"name\": \"b\", \"failovers\": [" TOLD_BY_B "]}]}"),
+		GET("/v1/migrations", "{}"),
+		GET("/v1/hot", "{}"),
+		{ 0 },
+	};
+	struct ctl_run run;
+
+	ctl_run_steps(&run, steps, CTL_WORDS("top"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(run.out,
+				      "used\n"
+				      "failover 7s ago: 2 nodes took over 7 partitions from c\n"
+				      "failover 8s ago: a took over 1 partition from d\n"
+				      "failover 50s ago: a took over 9 partitions from c\n\n"));
+	ctl_run_fini(&run);
+}
+
 static void a_page_is_cut_to_the_terminal(void)
 {
 	char *text = NULL;
@@ -320,6 +348,7 @@ int main(void)
 		UNIT_TEST(other_memory_is_told_where_a_node_knows_it),
 		UNIT_TEST(the_largest_items_are_found_on_all_pages),
 		UNIT_TEST(top_shows_the_cluster_at_a_glance),
+		UNIT_TEST(top_has_one_line_for_each_of_the_last_failovers),
 		UNIT_TEST(a_page_is_cut_to_the_terminal),
 		{ 0 },
 	};
