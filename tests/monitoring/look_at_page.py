@@ -125,6 +125,7 @@ def loss(browser, godwitctl):
     subprocess.run([godwitctl, "playground", "kill", "c"], check=True)
     browser.wait(f"/^c c dead 2[12] – – –$/.test({ROWS}[2]) && document.querySelectorAll('#partitions .out').length > 20", 60)
     browser.wait(f"/without 2[12] partitions/.test(document.querySelector('#plots').innerText) && {ITEMS}.startsWith('13.')")
+    browser.wait("/^2[12] of 64 are not served$/.test(document.querySelector('#lacking').innerText)")
     take_pictures(browser, "loss")
 
 

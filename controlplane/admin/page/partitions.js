@@ -68,6 +68,16 @@ function drawDetail() {
 		write(at("partition-detail"), `${describe(partition)}.${describeBackups(partition)} Epoch ${partition.epoch}. To move it: godwitctl migrate ${partition.partition} NODE`);
 }
 
+/** Says what the worst marks of the grid mean. */
+function drawTrouble() {
+	const out = grid.partitions.filter(isOut).length;
+	const number = out || grid.partitions.filter(lacksCopies).length;
+	const trouble = out > 0 ? `${out === 1 ? "is" : "are"} not served` : `${number === 1 ? "has" : "have"} fewer than ${grid.copies} copies`;
+	at("lacking").hidden = number === 0;
+	at("lacking").classList.toggle("out", out > 0);
+	write(at("lacking"), `${number} of ${grid.partitions.length} ${trouble}`);
+}
+
 function drawPartitions() {
 	const { partitions } = grid;
 	const box = at("partitions");
@@ -80,9 +90,7 @@ function drawPartitions() {
 		(partition) => make("li", { role: "option", id: `p${partition.partition}` }, make("span")), drawCell);
 	mark(box, { "aria-activedescendant": grid.partitions[grid.selected] ? `p${grid.selected}` : null });
 	drawDetail();
-	const lacking = partitions.filter(lacksCopies).length;
-	at("lacking").hidden = lacking === 0;
-	write(at("lacking"), `${lacking} of ${partitions.length} ${lacking === 1 ? "has" : "have"} fewer than ${grid.copies} copies`);
+	drawTrouble();
 	if (at("partition-table").open)
 		list(at("partition-rows"), partitions, (partition) => partition.partition, createRow, drawRow);
 }

@@ -12,7 +12,8 @@ const PLOTS = [
 		name: "Operations a second",
 		write: count,
 		lines: [
-			{ name: "all nodes", of: (sample) => sample.totals?.operations ?? sample.cluster.operations_per_s },
+			// The others' numbers come later than this node's own.
+			{ name: "all nodes", of: (sample) => Math.max(sample.totals?.operations ?? sample.cluster.operations_per_s, sample.operations_per_s) },
 			{ name: "this node", of: (sample) => sample.operations_per_s },
 		],
 	},
@@ -78,7 +79,7 @@ function roundUp(number) {
 	return step * [1, 1.5, 2, 3, 4, 5, 6, 8, 10].find((factor) => factor * step >= number);
 }
 
-/** The outline of a line, in pieces where values are missing; 'isArea' closes each piece at the bottom. */
+/** The outline of a line, in pieces where values are missing; 'isArea' closes each piece at the bottom. A single value is a dot. */
 function outline(line, top, isArea) {
 	const pieces = [[]];
 	for (const sample of history.samples) {
@@ -90,7 +91,7 @@ function outline(line, top, isArea) {
 	}
 	return pieces.filter((piece) => piece.length > 0).map((piece) => {
 		const path = `M${piece.map((point) => point.join(" ")).join("L")}`;
-		return isArea ? `${path}L${piece.at(-1)[0]} ${HEIGHT}L${piece[0][0]} ${HEIGHT}Z` : path;
+		return isArea ? `${path}L${piece.at(-1)[0]} ${HEIGHT}L${piece[0][0]} ${HEIGHT}Z` : `${path}h0.5`;
 	}).join("");
 }
 
