@@ -62,10 +62,14 @@ static void check_phase(struct findings *f)
 							   : "it is looking for its cluster");
 	else if (phase == CLUSTER_JOINING)
 		cluster_check_found(
-			f, "joining", "this node has not joined yet: %s",
+			f, "joining", "this node has not joined yet: %s%s",
 			cluster_join_reason(f->cluster)[0]
 				? cluster_join_reason(f->cluster)
-				: "it is looking for an existing cluster; wait a few seconds");
+				: "it is looking for an existing cluster; wait a few seconds",
+			cluster_config_of(f->cluster)->may_found
+				? ""
+				: ". If there is no cluster yet, start one node with "
+				  "cluster.bootstrap: on");
 }
 
 /* The name of a dead member, for an order that can be given as it stands. */
@@ -241,12 +245,12 @@ static void tell_ownerless(struct findings *f, const struct node *node, uint32_t
 			"partition claim --of %s --accept-data-loss",
 			node->name, owned, node->name);
 	else
-		cluster_check_found(
-			f, "ownerless",
-			"%s left or was removed, but still owns %u partitions that nobody else has: wait half a "
-			"minute, then run godwitctl partition claim --of %s "
-			"--accept-data-loss",
-			node->name, owned, node->name);
+		cluster_check_found(f, "ownerless",
+				    "%s left or was removed, but still owns %u partitions that "
+				    "nobody else has: wait half a "
+				    "minute, then run godwitctl partition claim --of %s "
+				    "--accept-data-loss",
+				    node->name, owned, node->name);
 }
 
 /* Whoever owned them left, or was removed, and no backup has them. Without a majority nobody may. */

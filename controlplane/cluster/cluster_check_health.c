@@ -205,8 +205,8 @@ void cluster_check_shares(struct findings *f)
 	if (cluster_moves_left(f->cluster) > 0)
 		cluster_check_found(
 			f, "rebalancing",
-			"%u partitions are on their way to other nodes: do not stop a node "
-			"before they have arrived (see godwitctl migrations)",
+			"%u partitions are on their way to other nodes, or wait for their turn: do "
+			"not stop a node before they have arrived (see godwitctl migrations)",
 			cluster_moves_left(f->cluster));
 	else if (node && !cluster_check_has_ended(f, node))
 		cluster_check_found(

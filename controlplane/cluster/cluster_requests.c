@@ -21,7 +21,9 @@ static int need_waiting(const struct cluster *cluster, char *error)
 	if (result != 0 || cluster_is_in(cluster, CLUSTER_WAITING))
 		return result;
 	if (cluster_is_in(cluster, CLUSTER_JOINING))
-		return refuse(error, -EBUSY, "this node is already joining a cluster");
+		return refuse(error, -EBUSY,
+			      "this node is already joining a cluster: godwitctl cluster check "
+			      "says why it waits");
 	return refuse(error, -EALREADY, "this node is already a member of cluster %s",
 		      cluster->config.name);
 }

@@ -46,8 +46,11 @@ static enum ctl_exit open_with(struct ctl *ctl, bool no_wait, uint32_t retry_int
 	if (status == GODWIT_SYSTEM_ERROR)
 		return command_fail(ctl, CTL_ERROR, "%s: %s", godwit_status_text(status),
 				    strerror(errno));
-	return command_fail(ctl, item_view_exit(status), "%s: %s; is godwitd running there?", seeds,
-			    godwit_status_text(status));
+	return command_fail(ctl, item_view_exit(status), "%s: %s; is godwitd running there?%s",
+			    seeds, godwit_status_text(status),
+			    ctl->server_origin == CTL_BY_DEFAULT
+				    ? " --server IPV4[:PORT] names another node"
+				    : "");
 }
 
 enum ctl_exit data_client_open(struct ctl *ctl, bool no_wait, struct godwit **client)

@@ -140,4 +140,20 @@ test_the_first_page_leads_to_a_cluster_that_survives_a_machine() {
 	expect_equal "what was written while it was off" "$(ctl a --server 10.0.0.1 get greeting)" again
 }
 
+test_without_bootstrap_the_messages_lead_to_it() {
+	NODE_DEFAULTS+=(--set data.address=127.0.0.2/8 --set cluster.listen=127.0.0.2:7800 --set cluster.insecure_bus=on
+		--set 'cluster.join=127.0.0.2:7800,127.0.0.3:7800')
+	net_create a
+	node_start a
+	expect_equal "exit code" "$(code_of ctl a cluster create)" 1
+	expect_match "hint" "$(cat "$WORK/output")" 'godwitctl cluster check says why'
+	expect_equal "exit code" "$(code_of ctl a cluster check)" 1
+	expect_match "hint" "$(tr -s '\n ' ' ' <"$WORK/output")" 'start one node with cluster.bootstrap: on'
+	node_kill a
+	node_start a --set cluster.bootstrap=on --set cluster.probe_ms=100
+	wait_until 10 ctl a cluster check >/dev/null
+	expect_equal "exit code" "$(code_of in_net a "$GODWITCTL" --timeout 200ms get greeting)" 3
+	expect_match "hint" "$(cat "$WORK/output")" '--server IPV4.* names another node'
+}
+
 run_tests
