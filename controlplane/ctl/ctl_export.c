@@ -279,7 +279,7 @@ static enum ctl_exit export_listing(struct ctl *ctl, struct key_listing *listing
 	export->get = GODWIT_OP_GET_FLAGS;
 	export->transfer = transfer_open(ctl, &code);
 	/* Values come from the data port, so this is needed also without --server. */
-	if (code == CTL_OK && ctl->server_origin != CTL_BY_OPTION)
+	if (code == CTL_OK && ctl->server_origin <= ctl->admin_origin)
 		code = key_listing_check_addresses(ctl);
 	if (code == CTL_OK)
 		code = export_pages(export, listing);
@@ -310,7 +310,7 @@ static enum ctl_exit run_export(struct ctl *ctl, int argc, char **argv)
 const struct command commands_export[] = {
 	{ "export", "[PREFIX] [--from-partition N]",
 	  "print items with their values, a line of JSON each",
-	  "godwitctl export >items.json; godwitctl import <items.json\n\n" KEY_LISTING_DETAILS
+	  "  godwitctl export >items.json; godwitctl import <items.json\n" KEY_LISTING_DETAILS
 	  "After a failure the command stops, and names the partition to continue with.\n",
 	  run_export, COMMAND_LOOKS },
 	{ 0 },

@@ -263,7 +263,7 @@ const struct command commands_snapshots[] = {
 	  "Needs no node. The exit code is 1 if the file is damaged.\n" PIPE_DETAILS, run_check,
 	  COMMAND_LOOKS },
 	{ "snapshot export", "FILE", "print the items of a snapshot file, a line of JSON each",
-	  "godwitctl snapshot export FILE | godwitctl import\n\n"
+	  "  godwitctl snapshot export FILE | godwitctl import\n"
 	  "Needs no node. Of a damaged file it prints what can be read, and exits with "
 	  "1.\n" PIPE_DETAILS,
 	  run_export, COMMAND_LOOKS },

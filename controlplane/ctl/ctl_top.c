@@ -6,6 +6,7 @@
 
 #include "controlplane/ctl/admin_client.h"
 #include "controlplane/ctl/command.h"
+#include "controlplane/ctl/global_options.h"
 #include "controlplane/ctl/screen.h"
 #include "controlplane/ctl/top_view.h"
 
@@ -68,8 +69,10 @@ static enum ctl_exit run_live(struct ctl *ctl)
 	if (screen_open(&screen, ctl->out) != 0)
 		return show(ctl);
 	while (goes_on) {
-		char *page = make_page(ctl);
+		char *page;
 
+		global_options_follow_playground(ctl);
+		page = make_page(ctl);
 		if (page)
 			screen_draw(&screen, page);
 		free(page);
@@ -95,7 +98,7 @@ const struct command commands_top[] = {
 	  "Every second until you press q. --once prints the same once, as it does when the output "
 	  "is no terminal.\n"
 	  "The second line counts each key once. ITEMS and MEMORY of a node include its backups. "
-	  "Failovers are shown for ten minutes.\n"
+	  "The last 3 failovers are shown for ten minutes.\n"
 	  "OWNS counts partitions. HITS is the share of reads that found their key, FULL the used "
 	  "share of the memory for "
 	  "items, BUSY how often the\n"

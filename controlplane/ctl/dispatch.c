@@ -119,6 +119,7 @@ static enum ctl_exit run_once(struct ctl *ctl, int argc, char **argv)
 		return help(ctl, command ? words : 1, argv);
 	if (!command)
 		return fail_to_find(ctl, argc, argv);
+	global_options_follow_playground(ctl);
 	return command->run(ctl, argc - words + 1, argv + words - 1);
 }
 

@@ -104,10 +104,15 @@ void global_options_init(struct ctl *ctl)
 		.err = stderr,
 		.pause = command_pause,
 	};
-	if (!client_playground_find(&ctl->playground))
+}
+
+void global_options_follow_playground(struct ctl *ctl)
+{
+	if (!ctl->may_find_playground || ctl->server_origin != CTL_BY_DEFAULT ||
+	    ctl->admin_origin != CTL_BY_DEFAULT || !client_playground_find(&ctl->playground))
 		return;
-	ctl->server = environment("GODWIT_SERVER", ctl->playground.server);
-	ctl->admin = environment("GODWIT_ADMIN", ctl->playground.admin);
+	ctl->server = ctl->playground.server;
+	ctl->admin = ctl->playground.admin;
 }
 
 /* The option 'word' spells; '*value' = what stands behind '=' or behind the letter, NULL when

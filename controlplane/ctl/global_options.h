@@ -5,10 +5,13 @@
 
 #include "controlplane/ctl/command.h"
 
-/* Built-in defaults or a node of the user's playground, overridden by the environment (GODWIT_SERVER, GODWIT_ADMIN,
- * GODWIT_TOKEN_FILE) unless it is empty. Prints to stdout and stderr.
+/* Built-in defaults, overridden by the environment (GODWIT_SERVER, GODWIT_ADMIN, GODWIT_TOKEN_FILE) unless it is empty. Prints to
+ * stdout and stderr.
  */
 void global_options_init(struct ctl *ctl);
+
+/* Unless the user has named an address: takes those of a node of the user's playground that runs now, if there is one. */
+void global_options_follow_playground(struct ctl *ctl);
 
 /* Takes every global option out of argv (argv[0] is the program) up to the word '--', which is
  * kept, and applies it; '*argc' shrinks. CTL_OK, or CTL_USAGE after one line to ctl->err.

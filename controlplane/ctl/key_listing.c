@@ -66,7 +66,7 @@ enum ctl_exit key_listing_open(struct key_listing *listing, struct ctl *ctl, int
 	listing->prefix = evhttp_uriencode(argc == 2 ? argv[1] : "", -1, 0);
 	if (!listing->prefix)
 		return command_fail(ctl, CTL_ERROR, "out of memory");
-	return ctl->server_origin == CTL_BY_OPTION ? key_listing_check_addresses(ctl) : CTL_OK;
+	return ctl->server_origin > ctl->admin_origin ? key_listing_check_addresses(ctl) : CTL_OK;
 }
 
 void key_listing_close(struct key_listing *listing)

@@ -18,6 +18,7 @@ int main(int argc, char **argv)
 	if (global_options_take(&ctl, &argc, argv) != CTL_OK)
 		return CTL_USAGE;
 	ctl.is_redirected = !isatty(STDOUT_FILENO);
+	ctl.may_find_playground = true;
 	code = dispatch(&ctl, argc - 1, argv + 1);
 	errno = 0;
 	if (fflush(ctl.out) != 0 || ferror(ctl.out))

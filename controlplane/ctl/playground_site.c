@@ -5,12 +5,14 @@
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <ftw.h>
+#include <ifaddrs.h>
 #include <stdlib.h>
 #include <sys/wait.h>
 
 #define PORT_TRIES 10u
 #define BACKLOG 64
 #define FOLDER_DEPTH 8
+#define DEFAULT_NETWORK 0x0a4d0000u /* the /24 of CLIENT_SERVER_ON_INTERFACE */
 
 static const struct {
 	uint16_t usual;
@@ -85,6 +87,24 @@ static bool choose_port(struct playground_site *site, enum playground_port kind)
 			return true;
 	}
 	return false;
+}
+
+/* A node on an interface has no socket that would show it, but this host has an address in its network. */
+static bool has_default_network(void)
+{
+	struct ifaddrs *all;
+	bool has = false;
+
+	if (getifaddrs(&all) != 0)
+		return false;
+	for (const struct ifaddrs *one = all; one && !has; one = one->ifa_next) {
+		const struct sockaddr_in *address = (const void *)one->ifa_addr;
+
+		has = address && address->sin_family == AF_INET &&
+		      ntohl(address->sin_addr.s_addr) >> 8 == DEFAULT_NETWORK >> 8;
+	}
+	freeifaddrs(all);
+	return has;
 }
 
 static bool take_number(struct playground_site *site)
@@ -179,7 +199,8 @@ enum ctl_exit playground_site_open(struct playground_site *site, struct ctl *ctl
 	code = make_folder(site, ctl);
 	if (code != CTL_OK)
 		return code;
-	for (; site->number < PLAYGROUND_COUNT_MAX; site->number++) {
+	for (site->number = has_default_network(); site->number < PLAYGROUND_COUNT_MAX;
+	     site->number++) {
 		if (take_number(site))
 			return CTL_OK;
 	}

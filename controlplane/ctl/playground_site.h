@@ -21,7 +21,8 @@ enum playground_port {
 };
 
 /* Node i has the address 127.0.NUMBER.i+1, and all nodes have the same ports. Number 0 is taken only if the usual data and admin
- * ports are free there, so that commands without options never go to a playground in place of another node.
+ * ports are free there and the host is not in the network of 10.77.0.2, so that commands without options never go to a playground
+ * in place of a node that ran before it.
  */
 struct playground_site {
 	uint32_t number;

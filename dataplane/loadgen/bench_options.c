@@ -595,7 +595,11 @@ void bench_options_print_help(void)
 	       "CPU 1:\n"
 	       "    godwit-bench --port memif:/run/godwit/memif.sock --cpus 1 "
 	       "--load 1M --ops 16\n"
-	       "\nExit codes: 0 valid result, 1 could not run, 2 wrong usage, 3 invalid result.\n");
+	       "\nExit codes\n"
+	       "  0  valid result\n"
+	       "  1  could not run\n"
+	       "  2  wrong usage\n"
+	       "  3  invalid result\n");
 }
 
 /* ---- parsing ---- */

@@ -14,7 +14,7 @@ _godwit_keys() {
 }
 
 _godwit_nodes() {
-	godwitctl --timeout 200ms nodes 2>/dev/null | awk 'NR > 1 { print $1 }'
+	godwitctl --timeout 200ms nodes 2>/dev/null | awk 'NF == 0 { exit } NR > 1 { print $1 }'
 }
 
 # What follows the first word of a command of two.
@@ -35,7 +35,7 @@ _godwitctl_options() {
 }
 
 _godwitctl() {
-	local first='' name='' seconds i word
+	local first='' name='' seconds globals='' i word
 	for ((i = 1; i < COMP_CWORD; i++)); do
 		word=${COMP_WORDS[i]}
 		case $word in
@@ -60,13 +60,14 @@ _godwitctl() {
 		return
 	fi
 	seconds=$(_godwitctl_second_word "$first")
+	[[ ${COMP_WORDS[COMP_CWORD]} != -* ]] || globals='@CTL_OPTIONS@'
 	if [ -n "$seconds" ] && [ -z "$name" ]; then
-		_godwit_words "$seconds $(_godwitctl_options "$first")"
+		_godwit_words "$seconds $(_godwitctl_options "$first") $globals"
 	elif [ "$first" = migrate ] && [ -n "$name" ]; then
-		_godwit_words "$(_godwit_nodes) --no-wait"
+		_godwit_words "$(_godwit_nodes) --no-wait $globals"
 	else
 		[[ " $seconds " != *" ${name#* } "* || -z $name ]] || first=$name
-		_godwit_words "$(_godwitctl_options "$first")"
+		_godwit_words "$(_godwitctl_options "$first") $globals"
 	fi
 }
 

@@ -271,19 +271,6 @@ release_worker() {
 	sed -i "/^$HOLDER\$/d" "$WORK/pids"
 }
 
-# next_look NETWORK ADMIN-ADDRESS...: waits until each of these nodes has taken a sample of its history, and so has seen the present owners.
-next_look() {
-	local address now
-	for address in "${@:2}"; do
-		now=$(in_net "$1" curl -s "http://$address/v1/status" | grep -o '"uptime_ms": *[0-9]*' | tr -dc 0-9)
-		wait_until 10 has_sample "$1" "$address" "$now"
-	done
-}
-
-has_sample() {
-	[ "$(in_net "$1" curl -s "http://$2/v1/history" | grep -o '"uptime_ms": *[0-9]*' | tail -n 1 | tr -dc 0-9)" -gt "$3" ] 2>/dev/null
-}
-
 # logged NODE TEXT: whether its log has a line with it.
 logged() {
 	grep -q -- "$2" "$(node_log "$1")"

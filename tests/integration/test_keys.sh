@@ -69,8 +69,8 @@ test_a_command_on_all_items_does_not_mix_up_two_clusters() {
 	for command in keys count largest export; do
 		expect_equal "exit code of $command" "$(code_of ctl a --server 127.0.0.2 $command)" 2
 		expect_match "reason" "$(cat "$WORK/output")" 'not of the same cluster'
+		expect_equal "exit code of $command with a variable" "$(GODWIT_SERVER=127.0.0.2 code_of ctl a $command)" 2
 	done
-	expect_equal "exit code with a variable" "$(GODWIT_SERVER=127.0.0.2 code_of ctl a export)" 2
 	expect_equal "keys of the first" "$(ctl a --server 127.0.0.1 keys)" first
 	expect_equal "items of the second" "$(ctl a --server 127.0.0.2 --admin 127.0.0.2 export 2>/dev/null)" '{"key":"second","value":"2"}'
 }

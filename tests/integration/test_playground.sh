@@ -105,7 +105,12 @@ test_commands_find_it_without_its_first_node() {
 	prepare
 	start one
 	expect_match "example" "$(in_net a env LD_LIBRARY_PATH="$BUILD/stage/usr/local/lib" "$BUILD/examples/hello")" 'user:7 is Ada'
+	ip netns exec "$(net_name a)" "${USER_WORDS[@]}" python3 -c 'import pty, sys; pty.spawn(sys.argv[1:])' "$BIN/godwitctl" top \
+		</dev/null >"$WORK/top" &
+	echo $! >>"$WORK/pids"
+	wait_until 10 grep -qs '3 alive' "$WORK/top"
 	expect_equal "kill" "$(play playground kill a)" "node a was killed by signal 9"
+	wait_until 10 grep -q 'took over 22 partitions from a' "$WORK/top"
 	expect_equal "value" "$(play get user:7)" "Ada Lovelace"
 	expect_match "node" "$(play status)" '^node +b,'
 	wait_until 30 is_without a
@@ -138,11 +143,10 @@ test_after_a_kill_the_terminal_tells_the_truth() {
 	play slow --limit 1us >/dev/null
 	user "$BIN/godwit-bench" --load 20k --value-size 1000 --duration 0 --follow-map --quiet >"$WORK/load.log" 2>&1
 	expect_match "before" "$(play top)" ' 20.0K items, '
-	next_look a 127.0.0.{1,2}:7780
 	play playground kill c >/dev/null
 	expect_match "at once" "$(play top)" ' 20.0K items, '
 	wait_until 30 says '^c +dead +[0-9.:]+ +0( +-){5}$' nodes
-	wait_until 10 says 'took over [0-9]+ partitions? from c$' top
+	wait_until 10 says ' took over 21 partitions from c$' top
 	wait_until 10 says 'new backup' migrations
 	expect_match "after" "$(play top)" ' 20.0K items, .*fewer than 2 copies: [0-9]+ partitions.*c +dead +0( +-){8}'
 	for command in nodes top partitions migrations memory "memory --partitions" "latency --total" slow "snapshot status"; do
@@ -187,6 +191,33 @@ test_ports_in_use_are_avoided() {
 	logged two 'export GODWIT_SERVER=127.0.1.1:7700 GODWIT_ADMIN=127.0.1.1:7780' || fail "no way to the playground"
 	expect_equal "without options" "$(play get whose)" real
 	expect_match "without options" "$(play status)" '^node +godwit,'
+}
+
+test_a_node_without_the_usual_admin_port_keeps_its_commands() {
+	prepare
+	node_start a/real --set admin.listen=off
+	ctl a set whose real >/dev/null
+	start one --nodes 1
+	logged one 'export GODWIT_SERVER=127.0.1.1:7700' || fail "no way to the playground"
+	expect_at_most "width" "$(grep -v "$WORK" "$(node_log one)" | wc -L)" 80
+	expect_equal "without options" "$(play get whose)" real
+}
+
+# callers: connections that wait for the playground to accept them.
+callers() {
+	in_net a ss -Hxl | awk '/@godwit-playground-0/ { print $3 }'
+}
+
+test_a_suspended_playground_holds_up_no_command_that_names_its_node() {
+	prepare
+	start one --nodes 1
+	node_signal one STOP
+	play --version >/dev/null
+	play --server 127.0.0.1 ping >/dev/null
+	GODWIT_ADMIN=127.0.0.1 play status >/dev/null
+	expect_equal "commands that asked it" "$(callers)" 0
+	play ping >/dev/null
+	expect_equal "commands that asked it" "$(callers)" 1
 }
 
 test_after_kill_9_nothing_is_left_and_it_starts_again() {

@@ -119,7 +119,7 @@ test_sudo_is_used_for_missing_packages_alone() {
 	expect_equal "last call" "$(tail -n 1 "$WORK/clone/calls")" "sudo noninteractive -q install -y --no-install-recommends ruby"
 	fake sudo 'exit 1'
 	expect_equal "exit code" "$(code_of as_user scripts/install-deps)" 1
-	expect_match "hint" "$(cat "$WORK/output")" 'Let root run this.*: apt-get install --no-install-recommends ruby$'
+	expect_match "hint" "$(cat "$WORK/output")" 'missing packages: ruby.*Let root run this.*: /.*/clone/scripts/install-deps$'
 }
 
 test_without_root_cases_are_counted_as_skipped() {
@@ -181,13 +181,16 @@ test_man_pages_and_completion_come_from_the_programs() {
 		sed 's/\\-/-/g' "$BUILD/manual/godwitctl.1" | grep -A 1 '^\.TP' | grep -q -e "$word" || fail "godwitctl(1) has no entry $word"
 	done
 	expect_match "godwitd(8)" "$(grep '^\.SH' "$BUILD/manual/godwitd.8")" 'OPTIONS.*SIGNALS.*FILES.*EXIT CODES'
+	expect_match "godwit-bench(1)" "$(grep '^\.SH' "$BUILD/manual/godwit-bench.1")" 'EXAMPLES.*EXIT CODES'
+	grep -A 1 '^godwitctl export >' "$BUILD/manual/godwitctl.1" | grep -q '^\.RE' || fail "an example runs into the text"
 	expect_equal "a second word" "$(offered _godwitctl cluster j)" join
 	expect_equal "after an address" "$(offered _godwitctl --admin 127.0.0.1 : 7781 nod)" nodes
 	expect_equal "after --output=json" "$(offered _godwitctl --output = json nod)" nodes
 	expect_equal "a value" "$(offered _godwitctl -o j)" json
 	expect_equal "an option" "$(offered _godwitctl set key value --f)" --flags
-	expect_equal "an option of a second word" "$(offered _godwitctl cluster check --s)" --strict
+	expect_equal "an option of a second word" "$(offered _godwitctl cluster check --st)" --strict
 	expect_equal "options of a command with second words" "$(offered _godwitctl playground --nodes 4 --c)" --copies
+	expect_equal "a global option after the command" "$(offered _godwitctl nodes --w)" "--wide --watch"
 	expect_equal "a key" "$(offered _godwitctl playground --set storage.mod)" storage.mode=
 	expect_equal "files" "$(offered _godwitd --config '')$(offered _godwit_bench --json '')$(offered _godwitctl --token-file '')" ""
 }

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "dataplane/client/client_default.h"
+#include "dataplane/client/client_playground.h"
 #include "dataplane/loadgen/bench_options.h"
 #include "tests/unit/unit.h"
 
@@ -41,6 +43,18 @@ static void check_taken(struct bench_options *options, const char *line)
 	CU_ASSERT_STRING_EQUAL(error, "");
 }
 
+/* A playground or a node may run on this host meanwhile. */
+static void check_default_server(const struct bench_options *options)
+{
+	struct client_playground_node playground;
+	char server[CLIENT_PLAYGROUND_ADDRESS_SIZE];
+
+	snprintf(server, sizeof(server), "%s:7700", inet_ntoa(options->server));
+	CU_ASSERT_STRING_EQUAL(server, client_playground_find(&playground)
+					       ? playground.server
+					       : client_default_server());
+}
+
 static void test_defaults_are_a_closed_loop_of_gets_over_sockets(void)
 {
 	struct bench_options options;
@@ -48,7 +62,7 @@ static void test_defaults_are_a_closed_loop_of_gets_over_sockets(void)
 	check_taken(&options, "");
 	CU_ASSERT_EQUAL(options.action, BENCH_RUN);
 	CU_ASSERT_FALSE(options.over_port);
-	CU_ASSERT_EQUAL(ntohl(options.server.s_addr), 0x0a4d0002);
+	check_default_server(&options);
 	CU_ASSERT_EQUAL(options.port.ipv4, 0x0a4d0001);
 	CU_ASSERT_EQUAL(options.server_port, 7700);
 	CU_ASSERT_EQUAL(options.rate, 0.0);
@@ -164,7 +178,7 @@ static void test_the_environment_names_a_server(void)
 	check_taken(&options, "--server 10.1.1.1");
 	setenv("GODWIT_SERVER", "", 1);
 	check_taken(&options, "");
-	CU_ASSERT_EQUAL(ntohl(options.server.s_addr), 0x0a4d0002);
+	check_default_server(&options);
 	unsetenv("GODWIT_SERVER");
 }
 
@@ -178,7 +192,8 @@ static void test_bad_values_name_their_option(void)
 	check_refused("--ops 65", "--ops: 65 is out of range: 1 to 64");
 	check_refused("--key-size 251", "--key-size");
 	check_refused("--value-size 10-5", "--value-size: 5 is out of range: 10 to 16777216");
-	check_refused("--value-size 100..17M", "--value-size: 17M is out of range: 100 to 16777216");
+	check_refused("--value-size 100..17M",
+		      "--value-size: 17M is out of range: 100 to 16777216");
 	check_refused("--server 10.0.0.1:70000", "--server: 70000 is out of range");
 	check_refused("--port ethernet:0", "--port: expected socket, memif:SOCKET");
 	check_refused("--port memif:", "--port: expected socket, memif:SOCKET");
