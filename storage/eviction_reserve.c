@@ -11,8 +11,16 @@
 #define BLOCKS_SHARE_MAX 4u
 #define BLOCKS_MIN_MAX ((uint64_t)16 << 20)
 #define SLABS_SHARE_MAX 8u
-#define SLABS_GROWN_SHARE_MAX 32u
 #define ARRIVING_SHARE_MAX 16u
+
+/* Each part doubles up to a share only, or to what one burst of writes can take. Beyond that, writes wait for a slow grace period: else
+ * a few moments without a CPU would cost a cache a quarter of its items.
+ */
+#define BLOCKS_GROWN_SHARE_MAX 32u
+#define SLABS_GROWN_SHARE_MAX 64u
+#define BLOCKS_BURST_BYTES ((uint64_t)1 << 20)
+#define SLABS_BURST_BYTES ((uint64_t)512 << 10)
+#define SLABS_BURST_SHARE_MAX 32u
 
 /* A shard that holds so much more than its share keeps as much free for the others. */
 #define GIVE_SHARE 64u
@@ -32,6 +40,18 @@ static uint64_t blocks_min(const struct eviction_memory *memory)
 static uint64_t blocks_max(const struct eviction_memory *memory)
 {
 	return memory->held / BLOCKS_SHARE_MAX;
+}
+
+static uint64_t blocks_grown_max(const struct eviction_memory *memory)
+{
+	return MAX(memory->held / BLOCKS_GROWN_SHARE_MAX,
+		   MIN(blocks_max(memory), BLOCKS_BURST_BYTES));
+}
+
+static uint64_t slabs_grown_max(const struct eviction_memory *memory)
+{
+	return MAX(memory->held / SLABS_GROWN_SHARE_MAX,
+		   MIN(memory->held / SLABS_BURST_SHARE_MAX, SLABS_BURST_BYTES));
 }
 
 static uint64_t doubled(uint64_t bytes, uint64_t bytes_max, const struct eviction_memory *memory)
@@ -80,7 +100,9 @@ uint64_t eviction_deficit(struct eviction_reserve *reserve, const struct evictio
 
 	shrink(reserve, now_ms);
 	if (is_scattered(reserve, memory) && usable >= reserve->block_bytes + slabs) {
-		reserve->block_bytes = usable - slabs + ITEM_SLAB_SIZE;
+		uint64_t blocks = MIN(usable - slabs, memory->held_free + blocks_min(memory));
+
+		reserve->block_bytes = MAX(reserve->block_bytes, blocks + ITEM_SLAB_SIZE);
 		reserve->grown_at_period = memory->grace_periods;
 	}
 	reserve->block_bytes =
@@ -93,7 +115,7 @@ static void want_blocks(struct eviction_reserve *reserve, const struct eviction_
 {
 	if (memory->grace_periods == reserve->grown_at_period)
 		return;
-	reserve->block_bytes = doubled(reserve->block_bytes, blocks_max(memory), memory);
+	reserve->block_bytes = doubled(reserve->block_bytes, blocks_grown_max(memory), memory);
 	reserve->grown_at_period = memory->grace_periods;
 }
 
@@ -102,8 +124,7 @@ static void want_slabs(struct eviction_reserve *reserve, const struct eviction_m
 	uint64_t taken = (memory->slabs_taken - reserve->grown_at_slabs) * ITEM_SLAB_SIZE;
 
 	if (taken >= reserve->slab_bytes) {
-		reserve->slab_bytes =
-			doubled(reserve->slab_bytes, memory->held / SLABS_GROWN_SHARE_MAX, memory);
+		reserve->slab_bytes = doubled(reserve->slab_bytes, slabs_grown_max(memory), memory);
 		reserve->grown_at_slabs = memory->slabs_taken;
 	}
 	reserve->slab_bytes = MAX(reserve->slab_bytes, ITEM_SLAB_SIZE);

@@ -11,6 +11,7 @@
  *
  * Blocks: they double when a request finds few that are free. That happens once per grace period at most: what was evicted after the last time
  * cannot have come back before one is over. So a grace period that does not end costs the reserve and no more, however many requests are refused.
+ * In a large shard they end at a 32nd of it: when grace periods are slower than that lasts, writes wait and the items stay.
  *
  * Slabs: a request that finds free blocks, but none of its size, asks for one slab, which compaction empties. Their number doubles only when as
  * many were taken since. So a write that is repeated while it waits costs no more than one that is not. A shard that holds more than its share
@@ -36,7 +37,7 @@ struct eviction_memory {
 	uint64_t lacking;       /* slabs that are wanted, and that compaction cannot empty */
 	uint64_t grace_periods; /* completed so far: a count, not bytes */
 	uint64_t slabs_taken;   /* so far: likewise */
-	bool is_arriving;       /* partitions are: they can wait, so the reserve stays small */
+	bool is_arriving;       /* partitions are: the reserve doubles up to a 16th */
 };
 
 /* The bytes to evict now to have the reserve. Called about once per loop turn. */

@@ -307,6 +307,37 @@ static void a_held_grace_period_costs_the_reserve_and_no_more(void)
 	fixture_close(&fixture);
 }
 
+/* A sixth of the memory could be written during each grace period. */
+static void stalls_do_not_empty_a_large_cache(void)
+{
+	struct fixture_options options = { .memory_bytes = 64 << 20,
+					   .partition_count = PARTITIONS,
+					   .capacity = 200000,
+					   .eviction = EVICTION_ON };
+	uint64_t bytes_max = 0, number = 0;
+	struct shard_stats stats;
+	struct fixture fixture;
+
+	fixture_open(&fixture, &options);
+	for (uint32_t i = 0; i < 200000; i++) {
+		struct shard_batch batch;
+		struct fixture_key key;
+
+		fixture_batch_one(&fixture, &batch, &key, number);
+		number += put_sized(&fixture, &batch, 1000) == STATUS_OK;
+		if (i % 32 == 0)
+			shard_background(fixture.shard, fixture.now_ms, FIXTURE_WORK_MAX);
+		if (i % 10000 == 0)
+			fixture_grace(&fixture);
+		shard_stats(fixture.shard, &stats);
+		if (stats.item_bytes > bytes_max)
+			bytes_max = stats.item_bytes;
+	}
+	CU_ASSERT(stats.evicted > 5000);
+	CU_ASSERT(stats.item_bytes > bytes_max / 100 * 93);
+	fixture_close(&fixture);
+}
+
 /* --- The hand --- */
 
 /* The first item that a new hand takes. */
@@ -785,6 +816,7 @@ int main(void)
 		UNIT_TEST(waiting_for_a_slab_does_not_empty_the_cache),
 		UNIT_TEST(a_shard_that_came_first_gives_back),
 		UNIT_TEST(a_held_grace_period_costs_the_reserve_and_no_more),
+		UNIT_TEST(stalls_do_not_empty_a_large_cache),
 		UNIT_TEST(the_hand_spares_what_was_read),
 		UNIT_TEST(the_hand_takes_what_is_expired),
 		UNIT_TEST(a_new_item_has_time_to_be_read),
