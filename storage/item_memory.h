@@ -97,6 +97,8 @@ void item_memory_give(struct item_memory *memory, struct item_slab *slab);
 /* Slabs not lent, and all; both without those set aside. A snapshot. */
 uint32_t item_memory_slabs_free(const struct item_memory *memory);
 uint32_t item_memory_slab_count(const struct item_memory *memory);
+/* Of the slabs that are set aside for what was borrowed. Any thread. */
+uint64_t item_memory_aside_bytes(const struct item_memory *memory);
 
 /* The first header, and the first byte of the first slab. */
 struct item_slab *item_memory_slabs(const struct item_memory *memory);

@@ -30,7 +30,7 @@ uint64_t migrator_room(const struct migrator *migrator)
 {
 	const struct dataplane *dataplane = migrator->options.dataplane;
 	uint64_t size = migrator->options.memory_size, used = 0;
-	struct worker_status status;
+	struct worker_status status = { 0 };
 
 	if (size == 0)
 		return 0;
@@ -38,6 +38,7 @@ uint64_t migrator_room(const struct migrator *migrator)
 		dataplane_worker_status(dataplane, i, &status);
 		used += status.shard.item_bytes + status.shard.items * ITEM_HEADER_SIZE;
 	}
+	used += status.shard.aside_bytes; /* of the whole node */
 	return used < size ? size - used : 1;
 }
 
@@ -214,7 +215,8 @@ void migrator_stop(struct migrator *migrator)
 bool migrator_is_decided(const struct migrator *migrator)
 {
 	for (const struct migrator_job *job = migrator->jobs; job; job = job->next) {
-		if (!job->view.is_backup && !(job->view.is_source && job->view.phase == SOURCE_DROPPING))
+		if (!job->view.is_backup &&
+		    !(job->view.is_source && job->view.phase == SOURCE_DROPPING))
 			return false;
 	}
 	return legacy_is_decided(migrator);

@@ -93,6 +93,24 @@ test_members_keep_their_limit_while_partitions_move() {
 	NODE=a/2 resident peak_is_within 40 256
 }
 
+# The items take 51 MiB, and the target's table has borrowed 24 of its 70.
+test_a_target_counts_what_its_index_has_borrowed() {
+	local members=(--set data.workers=1 --set storage.huge_pages=off --set storage.partitions=1 --set cluster.auto_rebalance=off
+		--set cluster.handover_ms=0)
+	net_create a
+	socket_node 1 "${members[@]}" --set cluster.bootstrap=on
+	wait_until $READY_S_MAX logged a/1 'cluster: member '
+	load 13k 4000 --server 127.0.0.1
+	NODE_DEFAULTS=(--set data.idle=adaptive)
+	socket_node 2 "${members[@]}" --set cluster.join=127.0.0.1:7800 --set node.memory_max=256M --set storage.capacity=1000000
+	expect_match "storage.memory" "$(cat "$(node_log a/2)")" 'memory_mib=(6[0-9]|7[0-4]) '
+	wait_until 30 sees_states a "n1=alive n2=alive "
+	ctl a migrate 0 n2 --no-wait >"$WORK/output"
+	wait_until 30 logged a/1 'a partition stays here .*reason="the target is out of memory"'
+	expect_equal "records that were sent in vain" "$(ctl a --admin 127.0.0.2 -o json counters | fields name value | grep migration_records_received)" \
+		"migration_records_received 0"
+}
+
 test_a_snapshot_that_is_too_large_names_the_limit() {
 	local node=("${SOCKET[@]}" --set storage.huge_pages=off --set storage.snapshot="$WORK/snapshot")
 	net_create a
