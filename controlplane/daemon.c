@@ -227,6 +227,7 @@ static int start_dataplane(struct daemon *daemon, char *error)
 	int result;
 
 	dataplane_options_make(&options, daemon->options, &daemon->plan);
+	snapshot_daemon_plan(daemon->snapshots, &options);
 	options.step = &daemon->guard.step;
 	options.sequence_first = version_first_sequence(world_unix_ms(&daemon->process->world));
 	result = dataplane_create(&daemon->dataplane, &options, error, ERROR_SIZE);

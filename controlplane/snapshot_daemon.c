@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <time.h>
 
 #include "controlplane/cluster/cluster_host.h"
@@ -131,6 +132,27 @@ const struct cluster_kept *snapshot_daemon_kept(const struct snapshot_daemon *da
 }
 
 /* ---- the start ---- */
+
+/* No tables are planned that the limit cannot hold: the load then says what does not fit. */
+void snapshot_daemon_plan(const struct snapshot_daemon *daemon, struct dataplane_options *options)
+{
+	uint32_t items[WORKER_COUNT_MAX] = { 0 };
+	uint64_t bytes = 0;
+
+	if (!snapshot_daemon_kept(daemon) || options->shared_bytes == 0 ||
+	    options->eviction != EVICTION_NONE)
+		return;
+	for (uint32_t i = 0; i < daemon->found.info.row_count; i++) {
+		const struct snapshot_partition *row = &daemon->found.info.rows[i];
+		uint32_t *sum = &items[row->partition % options->worker_count];
+
+		*sum += (uint32_t)MIN(row->items, UINT32_MAX - *sum);
+	}
+	for (uint32_t i = 0; i < options->worker_count; i++)
+		bytes += shard_planned_bytes_max(options->capacity_initial, items[i]);
+	if (bytes <= MIN(options->shared_bytes, options->memory_limit_bytes))
+		memcpy(options->items_planned, items, sizeof(items));
+}
 
 static bool is_signalled(const struct snapshot_daemon *daemon)
 {

@@ -262,6 +262,7 @@ static int create_shard(const struct building *b, uint32_t index)
 		.worker_count = dp->options.worker_count,
 		.partition_count = dp->options.partition_count,
 		.capacity_initial = dp->options.capacity_initial,
+		.items_planned = dp->options.items_planned[index],
 		.sequence_first = dp->options.sequence_first,
 		.eviction = dp->options.eviction,
 		.value_size_max = dp->options.value_size_max,

@@ -46,6 +46,7 @@ struct dataplane_options {
 	size_t huge_page_bytes;    /* ... of this size; 0 = 2 MiB */
 	bool needs_huge_pages;     /* fail without them */
 	uint32_t capacity_initial; /* items each worker's first table holds; 0 = default */
+	uint32_t items_planned[WORKER_COUNT_MAX]; /* see struct shard_options */
 	uint64_t sequence_first;   /* see version_first_sequence() */
 	enum eviction eviction;
 	uint32_t value_size_max; /* bytes of a value that comes and goes in parts; 0 = none does */

@@ -57,6 +57,7 @@ struct index {
 	struct generation *previous;
 	struct reclaim *reclaim;
 	struct item_memory *memory;
+	uint32_t entries_planned;
 	struct index_stats stats;
 	uint64_t alternate_groups[ALTERNATE_GROUPS];
 
@@ -140,6 +141,11 @@ static uint64_t bytes_to_build(uint32_t entry_max)
 	return ((uint64_t)entry_max + 1) * INDEX_TABLE_BYTES_PER_ENTRY;
 }
 
+uint64_t index_build_bytes_max(uint32_t capacity)
+{
+	return bytes_to_build(table_size_for(capacity));
+}
+
 static bool borrow(const struct index *index, uint32_t entry_max)
 {
 	return !index->memory || item_memory_borrow(index->memory, bytes_to_build(entry_max));
@@ -193,6 +199,7 @@ int index_create(struct index **result, const struct index_options *options)
 	if (!index)
 		return -ENOMEM;
 	*index = (struct index){ .reclaim = options->reclaim, .memory = options->memory };
+	index->entries_planned = options->entries_planned;
 	snprintf(index->name, sizeof(index->name), "%s", options->name);
 	index->current = generation_create_built(index, table_size_for(options->capacity_initial));
 	if (!index->current) {
@@ -456,7 +463,8 @@ static void request_table(struct index *index)
 
 	if (left < table->entry_max / 4)
 		left = table->entry_max / 4;
-	if (taken(index) < table->entry_max - left || table->entry_max >= INDEX_TABLE_ENTRY_MAX)
+	if (taken(index) < table->entry_max - left || taken(index) <= index->entries_planned ||
+	    table->entry_max >= INDEX_TABLE_ENTRY_MAX)
 		return;
 	/* 'built' is stored before 'wanted' is cleared: read them in the opposite order. */
 	if (__atomic_load_n(&index->wanted, __ATOMIC_ACQUIRE) != 0 ||

@@ -37,6 +37,7 @@ struct index;
 struct index_options {
 	const char *name;          /* at most 12 characters, unique in the process */
 	uint32_t capacity_initial; /* entries; rounded up to what a table can have */
+	uint32_t entries_planned;  /* no larger table is asked for until there are more */
 	struct reclaim *reclaim;   /* the owner's; its free function calls index_reclaimed() */
 	struct item_memory *memory; /* lends index_bytes_max() for each table; NULL = nobody has to */
 };
@@ -57,6 +58,8 @@ struct index_stats {
  */
 #define INDEX_BYTES_PER_ENTRY (RTE_CACHE_LINE_SIZE > 64 ? 32u : 24u)
 uint64_t index_bytes_max(uint32_t capacity);
+/* While that table is built. */
+uint64_t index_build_bytes_max(uint32_t capacity);
 
 /* 0, -ENOMEM or -EINVAL. */
 int index_create(struct index **index, const struct index_options *options);

@@ -8,6 +8,7 @@
 #include <rte_prefetch.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "storage/bytes.h"
 #include "storage/counter.h"
@@ -127,11 +128,26 @@ static int create_large(struct shard *shard, uint32_t value_size_max)
 	return shard->uploads && shard->reads && shard->large_checks ? 0 : -ENOMEM;
 }
 
+/* A table is sure to take 20 of 21 entries. One that cannot grow is filled less than that, so this one is no larger. */
+static uint32_t capacity_for(uint32_t items)
+{
+	return items + MIN(items / 20, UINT32_MAX - items);
+}
+
+uint64_t shard_planned_bytes_max(uint32_t capacity_initial, uint32_t items_planned)
+{
+	uint32_t capacity = capacity_initial ? capacity_initial : CAPACITY_DEFAULT_MIN;
+
+	return index_build_bytes_max(MAX(capacity, capacity_for(items_planned)));
+}
+
 static int create_parts(struct shard *shard, const struct shard_options *options)
 {
 	struct index_options index_options = {
 		.name = options->name,
-		.capacity_initial = capacity_initial(options),
+		.capacity_initial =
+			MAX(capacity_initial(options), capacity_for(options->items_planned)),
+		.entries_planned = options->items_planned,
 		.memory = options->memory,
 	};
 	int error = create_slots(shard, options->worker_count);

@@ -38,6 +38,7 @@ struct shard_options {
 	uint32_t worker_count; /* partition p belongs to worker p % worker_count */
 	uint32_t partition_count;  /* of the cluster */
 	uint32_t capacity_initial; /* items the first table holds; it grows online. 0: by memory */
+	uint32_t items_planned;    /* will come soon: the smallest table for them is made at once */
 	uint64_t sequence_first;   /* see version_first_sequence() */
 	enum eviction eviction;
 	uint32_t value_size_max; /* bytes of a value in parts, at most LARGE_VALUE_SIZE_MAX; 0 = there are none */
@@ -73,6 +74,8 @@ struct shard_stats {
  * twentieth of it at most.
  */
 uint64_t shard_index_bytes_max(uint32_t capacity_initial);
+/* The same with 'items_planned', while that table is built. */
+uint64_t shard_planned_bytes_max(uint32_t capacity_initial, uint32_t items_planned);
 
 /* 0, or -ENOMEM, -EINVAL. The options' strings are copied. */
 int shard_create(struct shard **shard, const struct shard_options *options);

@@ -121,6 +121,21 @@ test_a_snapshot_that_is_too_large_names_the_limit() {
 	expect_match "message" "$(cat "$WORK/output")" 'its items do not fit into node.memory_max'
 }
 
+# The index grows while there is room, and large items fill the rest. The snapshot has them mixed.
+test_a_full_store_loads_its_snapshot_under_its_limit() {
+	local items
+	limited_node 112 --set storage.snapshot="$WORK/snapshot"
+	load 255k 8 --server 127.0.0.1 --ops 32
+	resident fill_until_refused 4000
+	items=$(ctl a count)
+	node_stop a
+	node_start a "${SOCKET[@]}" --set storage.huge_pages=off --set memcached.listen=11211 --set node.memory_max=112M \
+		--set storage.snapshot="$WORK/snapshot"
+	expect_equal "items" "$(ctl a count)" "$items"
+	resident peak_is_within 30 112
+	node_stop a
+}
+
 test_a_limit_that_is_too_small_names_one_that_will_do() {
 	local least
 	net_create a
