@@ -83,6 +83,9 @@ def print_table(result: dict[str, Any]) -> None:
 def print_efficiency(rows: dict[str, float]) -> None:
     print(f"\n{'efficiency':26s} {'measured':>9s} {'least':>6s} {'aim':>6s}")
     for name, value in rows.items():
+        if name not in EFFICIENCY:
+            print(f"{name:26s} {value:9.4g}")
+            continue
         least, aim = EFFICIENCY[name]
         is_reached = value <= least if aim < least else value >= least
         print(f"{name:26s} {value:9.2f} {least:6g} {aim:6g}{'' if is_reached else '  not reached'}")

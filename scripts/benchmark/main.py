@@ -11,6 +11,9 @@ The server gets the first CPU, the generator the second. Parts (--only):
     kernel       what passes through the kernel: Godwit over tap and UDP sockets, memcached, Redis
     clients      memcached's text and binary protocol over TCP: Godwit and memcached under the same load
     idle         CPU time and memory of nodes without requests, alone and in clusters, beside memcached, Redis and Valkey
+    bytes        resident bytes for each of 4 to 8 million small items, beside the same
+    full         items in a full cache of 70 and 280 MB, beside the same
+    misses       miss ratio of a skewed load in 70 MB, beside the same
     large        latency of small GETs beside values of 1 MB
     copies       what a backup costs: the speed of a new copy, cycles of a SET, and requests through the kernel
     batches      throughput by operations per request, of all of them
@@ -39,6 +42,7 @@ from benchmark import figures
 from benchmark.clients import PROTOCOLS, measure_clients
 from benchmark.copies import COPY_ROWS, measure_copies
 from benchmark.cycles import measure_cycles
+from benchmark.footprint import measure_bytes, measure_full, measure_misses
 from benchmark.idle import measure_idle
 from benchmark.kernel import kernel, measure_kernel
 from benchmark.large import measure_large
@@ -87,7 +91,8 @@ def draw_plots(run: Run) -> None:
 
 
 PARTS = {"cycles": measure_cycles, "peak": measure_peak, "latency": measure_latency, "big": measure_big, "workers": measure_workers,
-         "kernel": measure_kernel, "clients": measure_clients, "idle": measure_idle, "large": measure_large, "copies": measure_copies,
+         "kernel": measure_kernel, "clients": measure_clients, "idle": measure_idle, "bytes": measure_bytes, "full": measure_full,
+         "misses": measure_misses, "large": measure_large, "copies": measure_copies,
          "batches": measure_all_batches, "tables": measure_tables, "stages": measure_stages, "moves": measure_moves,
          "migration": measure_migration, "timeline": measure_timeline, "plots": draw_plots}
 

@@ -87,11 +87,11 @@ class Server:
                 total += int(line.split()[1]) * 1024
         return total
 
-    def settled_resident_bytes(self) -> int:
+    def settled_resident_bytes(self, poll_s: float = 0.5) -> int:
         """Once it stands still: the index grows, and gives old tables back, also after the last request."""
         history = [self.resident_bytes()]
         while len(history) < 60 and (len(history) < 6 or history[-1] != history[-6]):
-            time.sleep(0.5)
+            time.sleep(poll_s)
             history.append(self.resident_bytes())
         return history[-1]
 

@@ -49,7 +49,7 @@ class Run:
         self.machine = machine(self.build)
         self.pace = Pace(self.build, (self.server_cpu, self.generator_cpu))
         self.figures = Figures()
-        self.efficiency: dict[str, float] = {}  # by the names of figures.EFFICIENCY; what they come from goes to 'others'
+        self.efficiency: dict[str, float] = {}  # figures.EFFICIENCY has their targets; what they come from goes to 'others'
         self.others: dict[str, Any] = {}
         self.invalid: list[dict[str, Any]] = []
 
