@@ -126,7 +126,6 @@ struct node_watch *node_watch_create(const struct node_facts *facts,
 	watch->previous = watch->last;
 	for (uint32_t worker = 0; worker < source->worker_count; worker++)
 		watch->beat_ms[worker] = watch->started_ms;
-	judge_paths(watch);
 	return watch;
 }
 

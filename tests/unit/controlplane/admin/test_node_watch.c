@@ -154,6 +154,7 @@ static void a_fast_path_that_is_off_is_logged_once_and_shown(void)
 	struct fixture f;
 
 	fixture_init(&f);
+	pass(&f, 1000, true);
 	CU_ASSERT_EQUAL(is_in_status(&f, "aes"), !key_has_aes());
 	CU_ASSERT(!is_in_status(&f, "index") && !is_in_status(&f, "udp_segmentation"));
 	f.played.workers[0].shard.is_index_plain = true;
