@@ -7,6 +7,7 @@
 #include <rte_eal.h>
 #include <rte_errno.h>
 #include <rte_log.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/types.h>
 #include <unistd.h>
@@ -135,7 +136,41 @@ static bool asks_for_help(const struct eal_plan *plan)
 	return false;
 }
 
-static int init(const struct eal_plan *plan, struct prints *prints)
+/* The line that says most: what getopt() printed, else the last error that DPDK logged. The very last one is general ("Cannot init
+ * plugins"), and before DPDK 24.11 it is printed as well.
+ */
+static const char *reason(const struct eal_log *eal_log, const struct prints *prints)
+{
+	static const char general[] = "EAL: FATAL: ";
+	bool is_general = strncmp(prints->text, general, sizeof(general) - 1) == 0;
+
+	if (prints->text[0] && !is_general)
+		return prints->text;
+	return eal_log->error_before[0] ? eal_log->error_before : eal_log->last_error;
+}
+
+/* DPDK 25.11 exits inside rte_eal_init() for an argument that it does not know, while its prints are caught. File-level state,
+ * because atexit() passes no argument.
+ */
+static struct {
+	const struct eal_log *eal_log;
+	struct prints *prints; /* NULL outside rte_eal_init() */
+} starting;
+
+static void explain_exit(void)
+{
+	const char *why;
+
+	if (!starting.prints)
+		return;
+	release_prints(starting.prints);
+	why = reason(starting.eal_log, starting.prints);
+	fprintf(stderr, "godwitd: DPDK did not start: %s\n",
+		why[0] ? why : "check the arguments after --");
+	_exit(EXIT_FAILURE);
+}
+
+static int init(const struct eal_log *eal_log, const struct eal_plan *plan, struct prints *prints)
 {
 	char *argv[EAL_ARGUMENT_MAX + 1];
 	int result;
@@ -145,22 +180,13 @@ static int init(const struct eal_plan *plan, struct prints *prints)
 	if (asks_for_help(plan))                /* it prints that, and exits */
 		return rte_eal_init(plan->argc, argv);
 	catch_prints(prints);
+	starting.eal_log = eal_log;
+	starting.prints = prints;
+	atexit(explain_exit);
 	result = rte_eal_init(plan->argc, argv);
+	starting.prints = NULL;
 	release_prints(prints);
 	return result;
-}
-
-/* The line that says most: what getopt() printed, else the last error that DPDK logged. The very last one may be general ("Cannot init
- * plugins"); then it was printed as well.
- */
-static const char *reason(const struct eal_log *eal_log, const struct prints *prints)
-{
-	static const char general[] = "EAL: FATAL: ";
-	bool is_general = strncmp(prints->text, general, sizeof(general) - 1) == 0;
-
-	if (prints->text[0] && !is_general)
-		return prints->text;
-	return is_general && eal_log->error_before[0] ? eal_log->error_before : eal_log->last_error;
 }
 
 /* What would end the process later, without a usable reason. 0 or -errno. */
@@ -204,7 +230,7 @@ int eal_start(struct eal_log *eal_log, const struct eal_plan *plan, struct log *
 		return result;
 	}
 	log_plan(plan, log);
-	result = init(plan, &prints);
+	result = init(eal_log, plan, &prints);
 	why = reason(eal_log, &prints);
 	if (result >= 0) {
 		if (prints.text[0])

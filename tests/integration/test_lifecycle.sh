@@ -144,7 +144,9 @@ test_eal_arguments_are_handed_through() {
 	node_stop a
 	expect_equal "exit code of one the EAL does not know" \
 		"$(code_of in_net a "$GODWITD" "${NODE_DEFAULTS[@]}" -- --no-such-argument)" 1
-	expect_match "message" "$(cat "$WORK/output")" 'error dpdk: DPDK did not start'
+	expect_match "message" "$(cat "$WORK/output")" 'error dpdk: DPDK did not start.*no-such-argument'
+	expect_equal "exit code of a missing driver" "$(code_of in_net a "$GODWITD" "${NODE_DEFAULTS[@]}" -- -d /nonexistent.so)" 1
+	expect_match "message" "$(cat "$WORK/output")" 'DPDK did not start.*/nonexistent.so'
 }
 
 test_status_and_counters_over_http() {
