@@ -20,7 +20,7 @@ int request_watch_create(struct request_watch **result, const struct core_clock 
 		return -ENOMEM;
 	memset(watch, 0, offsetof(struct request_watch, notes));
 	watch->pause_ticks =
-		clock->anchor_ticks / (CORE_CLOCK_ANCHOR_NS / 1000u) * REQUEST_PAUSE_US;
+		clock->anchor_ticks * REQUEST_PAUSE_US / (CORE_CLOCK_ANCHOR_NS / 1000u);
 	watch->slow_ticks = UINT64_MAX;
 	*result = watch;
 	return 0;
