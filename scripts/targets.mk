@@ -23,7 +23,7 @@ test: ## install what is missing, build, run the tests that are not marked slow 
 	$(MAKE) all
 	+scripts/run-tests
 
-check: ## run everything that a release needs: all tests, controls and the model, a clang build, all tests under ASan and UBSan, tests with threads under TSan (root)
+check: ## run everything that a release needs: all tests, controls and the model, a clang build, all tests under ASan and UBSan, tests with threads under TSan, the library's interface, aarch64 (root)
 	@[ "$$(id -u)" = 0 ] || { echo "make check skips nothing, so it needs root: sudo make check" >&2; exit 1; }
 	scripts/install-deps check
 	$(MAKE) test ALL_SEEDS=1 MORE_SUITES=integration-slow
@@ -34,6 +34,8 @@ check: ## run everything that a release needs: all tests, controls and the model
 	$(MAKE) check-threads
 	$(MAKE) check-integration
 	$(MAKE) check-shapes
+	$(MAKE) check-abi
+	$(MAKE) check-arm
 
 .PHONY: lint lint-new
 lint: ## install what is missing, and check format, likely mistakes and types of new files (root; FILES=... for some; LINT_DEEP=1 follows longer paths)
@@ -67,6 +69,7 @@ RELEASE_COMMIT := 772d6b6
 HAS_RELEASE := $(shell git rev-parse -q --verify '$(RELEASE_COMMIT)^{commit}' 2>/dev/null)
 
 include scripts/benchmark/targets.mk
+include scripts/systems.mk
 include tests/shapes/targets.mk
 
 INTEGRATION_BIN := $(patsubst %.c,$(BUILD)/%,$(wildcard tests/integration/*.c))
@@ -125,22 +128,23 @@ monitoring-test: ## install what is missing, and try the status page in Chromium
 $(filter $(BUILD)/tests/unit/dataplane/client/% $(BUILD)/tests/unit/controlplane/ctl/%,$(UNIT_BIN)): $(BUILD)/obj/tests/unit/dataplane/client/fake_server.o
 $(filter $(BUILD)/tests/unit/controlplane/ctl/%,$(UNIT_BIN)): $(BUILD)/obj/tests/unit/controlplane/ctl/fake_admin.o
 
-.PHONY: install install-client install-service install-monitoring uninstall examples
+.PHONY: install install-client install-service install-manual install-monitoring uninstall examples
 PREFIX ?= /usr/local
 LIBDIR := $(or $(LIBDIR),$(PREFIX)/lib)
 # Who may not write to /etc gets everything below PREFIX.
 writable = $(shell [ -w '$(1)' ] && echo '$(1)')
-SYSCONFDIR := $(or $(SYSCONFDIR),$(if $(DESTDIR)$(call writable,/etc),/etc,$(PREFIX)/etc))
+OWN_ROOT := $(if $(DESTDIR)$(call writable,/etc),,$(PREFIX))
+SYSCONFDIR := $(or $(SYSCONFDIR),$(OWN_ROOT)/etc)
 LDCONFIG = $(if $(DESTDIR),,$(if $(call writable,/etc),-ldconfig))
 SO_MAJOR = $(firstword $(subst ., ,$(VERSION)))
 
 .PHONY: may-install
-install-client install-service install-monitoring: may-install
+install-client install-service install-manual install-monitoring: may-install
 may-install:
 	@mkdir -p '$(DESTDIR)$(PREFIX)' 2>/dev/null && [ -w '$(DESTDIR)$(PREFIX)' ] || { \
 		echo 'cannot write to $(DESTDIR)$(PREFIX): use sudo, or install for yourself: make install PREFIX=$$HOME/opt' >&2; exit 1; }
 
-install: all install-client install-service install-monitoring ## install everything under DESTDIR, PREFIX (/usr/local), LIBDIR (PREFIX/lib) and SYSCONFDIR (/etc; without root PREFIX/etc)
+install: all install-client install-service install-manual install-monitoring ## install everything under DESTDIR, PREFIX (/usr/local), LIBDIR (PREFIX/lib) and SYSCONFDIR (/etc; without root PREFIX/etc)
 	install -d $(DESTDIR)$(PREFIX)/bin
 	install -m 755 $(PROGRAMS) $(DESTDIR)$(PREFIX)/bin
 	sed 's|@VERSION@|$(VERSION)|' scripts/godwit-setup > $(DESTDIR)$(PREFIX)/bin/godwit-setup
@@ -152,6 +156,7 @@ install: all install-client install-service install-monitoring ## install everyt
 SERVICE_FILES := godwitd.service:systemd/system/godwitd.service sysusers.conf:sysusers.d/godwit.conf \
 	tmpfiles.conf:tmpfiles.d/godwit.conf sysctl.conf:sysctl.d/50-godwit.conf
 SERVICE_CONFIG := $(DESTDIR)$(SYSCONFDIR)/godwit/godwitd.yaml
+PRINT_CONFIG := sed 's|/usr/share/doc|$(PREFIX)/share/doc|; s|/etc/godwit|$(SYSCONFDIR)/godwit|; s|/var/lib|$(OWN_ROOT)/var/lib|' scripts/service/godwitd.yaml
 COMPLETIONS := $(DESTDIR)$(PREFIX)/share/bash-completion/completions
 
 install-service: all ## install the systemd unit, its configuration, man pages and completion
@@ -161,7 +166,8 @@ install-service: all ## install the systemd unit, its configuration, man pages a
 	sed -i 's|/etc/godwit|$(SYSCONFDIR)/godwit|; s|@BINDIR@|$(PREFIX)/bin|' \
 		$(addprefix $(DESTDIR)$(PREFIX)/lib/,systemd/system/godwitd.service tmpfiles.d/godwit.conf)
 	install -m 644 scripts/service/godwitd-nic.conf $(DESTDIR)$(PREFIX)/share/doc/godwit
-	[ -e $(SERVICE_CONFIG) ] || install -D -m 640 scripts/service/godwitd.yaml $(SERVICE_CONFIG)
+	[ -e $(SERVICE_CONFIG) ] || $(PRINT_CONFIG) | install -D -m 640 /dev/stdin $(SERVICE_CONFIG)
+	$(if $(OWN_ROOT),install -d -m 750 $(OWN_ROOT)/var/lib/godwit)
 	for page in $(BUILD)/manual/*.[0-9]; do \
 		install -D -m 644 $$page $(DESTDIR)$(PREFIX)/share/man/man$${page##*.}/$${page##*/} || exit 1; done
 	for program in godwitctl godwitd godwit-bench godwit-setup; do \
@@ -170,9 +176,11 @@ install-service: all ## install the systemd unit, its configuration, man pages a
 # The folder of this machine's Wireshark; without one that the user may write to, or for a package, that of one in the same place.
 WIRESHARK_PLUGINS := $(or $(WIRESHARK_PLUGINS),$(if $(DESTDIR),,$(call writable,$(firstword $(wildcard /usr/lib/*/wireshark/plugins)))),$(LIBDIR)/wireshark/plugins)
 
-install-monitoring: ## install the Wireshark dissector, the Grafana dashboard and the alert rules
+install-manual: ## install the pages of docs/
+	for file in $$(find docs -type f); do install -D -m 644 $$file $(DESTDIR)$(PREFIX)/share/doc/godwit/$${file#docs/} || exit 1; done
+
+install-monitoring: install-manual ## install the Wireshark dissector, the Grafana dashboard and the alert rules
 	install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/godwit scripts/monitoring/dashboard.json scripts/monitoring/alerts.yaml
-	install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/doc/godwit docs/runbook.md
 	install -D -m 644 scripts/monitoring/godwit.lua $(DESTDIR)$(WIRESHARK_PLUGINS)/godwit.lua
 
 install-client: $(LIB_CLIENT_SO) $(BUILD)/install/libgodwit.a ## install libgodwit, godwit.h and godwit.pc alone; needs no DPDK
@@ -203,7 +211,7 @@ uninstall: ## remove the installed files; give it the same DESTDIR, PREFIX and L
 		$(addprefix $(COMPLETIONS)/,godwitctl godwitd godwit-bench godwit-setup) $(DESTDIR)$(PREFIX)/share/man/man[158]/godwit*.[158]
 	rm -f $(DESTDIR)$(WIRESHARK_PLUGINS)/godwit.lua
 	rm -rf $(DESTDIR)$(PREFIX)/share/godwit $(DESTDIR)$(PREFIX)/share/doc/godwit
-	! cmp -s scripts/service/godwitd.yaml $(SERVICE_CONFIG) || rm $(SERVICE_CONFIG)
+	! $(PRINT_CONFIG) | cmp -s - $(SERVICE_CONFIG) || rm $(SERVICE_CONFIG)
 	$(LDCONFIG)
 
 # What applications link statically is one object that shows the API's symbols alone.

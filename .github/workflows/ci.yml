@@ -24,9 +24,23 @@ jobs:
     steps:
       - name: Install git, for a checkout with history
         run: apt-get update && apt-get install --yes --no-install-recommends ca-certificates git make
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # `make lint` asks the history which files are new, and the tests build earlier releases
       - name: Let root use the checkout of the runner's user
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run
+
+  # Lint's verdicts go by the versions of Debian 12's tools, so Debian 13 builds with both compilers, and runs the demo.
+  debian-13:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    container:
+      image: debian:13
+      options: --privileged
+    steps:
+      - run: apt-get update && apt-get install --yes --no-install-recommends ca-certificates clang git make
+      - uses: actions/checkout@v5
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: make demo
+      - run: make CC=clang BUILD=build/clang

@@ -4,7 +4,7 @@ node:
   name: godwit
 
 data:
-  # UDP sockets of this host, which need no rights. For the host's network card see /usr/share/doc/godwit or docs/operating.md.
+  # UDP sockets of this host, which need no rights. For the host's network card see /usr/share/doc/godwit/operating.md.
   port:
     kind: socket
   address: 127.0.0.1/8 # of this host; with another one, everybody who reaches it can read and write all data

@@ -29,7 +29,7 @@ page_prints() {
 test_the_page_about_python() {
 	skip_when_sanitized
 	install_package
-	expect_equal "py.typed and LICENSE" "$(find "$WORK/env" -path '*/godwit*' \( -name py.typed -o -name LICENSE \) | wc -l)" 2
+	expect_equal "py.typed and LICENSE" "$(find "$WORK/env" -path '*/site-packages/godwit*' \( -name py.typed -o -name LICENSE \) | wc -l)" 2
 	net_create a
 	node_start a
 	page_prints hello.py "b'Ada' None

@@ -4,6 +4,7 @@
 #define TESTS_UNIT_H
 
 #include <CUnit/CUnit.h>
+#include <stdbool.h>
 #include <stdint.h>
 
 struct unit_test {
@@ -20,6 +21,9 @@ int unit_run(const char *suite, const struct unit_test *tests);
 
 /* The test that runs cannot do its work on this machine, and returns after this. It is counted as skipped. */
 void unit_skip(const char *reason);
+
+/* Skips the test, and returns true, where madvise() makes no pages resident although it says so: under qemu-user. */
+bool unit_skip_without_advice(void);
 
 /* Starts the EAL once per process without huge pages, devices or telemetry; aborts when it fails. Registers the calling thread
  * as a QSBR reader. Call before unit_run() in programs that use DPDK.

@@ -5,12 +5,28 @@
 #include <CUnit/Basic.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/mman.h>
 
 void unit_skip(const char *reason)
 {
 	printf("\nskip %s/%s: %s\n", CU_get_current_suite()->pName, CU_get_current_test()->pName,
 	       reason);
 	CU_PASS("skipped");
+}
+
+bool unit_skip_without_advice(void)
+{
+	void *page = mmap(NULL, 1, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	unsigned char state = 0;
+	bool is_ignored;
+
+	CU_ASSERT_FATAL(page != MAP_FAILED);
+	is_ignored = madvise(page, 1, MADV_POPULATE_WRITE) == 0 && mincore(page, 1, &state) == 0 &&
+		     !(state & 1);
+	munmap(page, 1);
+	if (is_ignored)
+		unit_skip("madvise() is ignored here");
+	return is_ignored;
 }
 
 int unit_run(const char *suite_name, const struct unit_test *tests)

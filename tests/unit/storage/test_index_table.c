@@ -63,6 +63,9 @@ static uint64_t count_wrong(const struct index_table *table, uint64_t first, uin
 	return wrong;
 }
 
+/* Of a table of ENTRY_MAX: a bucket is a cache line. */
+#define BUCKETS_MIB (RTE_CACHE_LINE_SIZE / INDEX_BUCKET_KEYS)
+
 static void entries_become_resident_ahead_of_their_use(void)
 {
 	struct index_table *table = built_table();
@@ -70,7 +73,7 @@ static void entries_become_resident_ahead_of_their_use(void)
 	uint64_t count = ENTRY_MAX / 10 * 9;
 	uint64_t late = 0, refused = 0;
 
-	CU_ASSERT(fresh < 11 * MIB); /* the buckets, and the first huge page of entries */
+	CU_ASSERT(fresh < (BUCKETS_MIB + 3) * MIB); /* and the first huge page of entries */
 	CU_ASSERT_FALSE(index_table_prefault(table)); /* nothing was added */
 	for (uint64_t i = 0; i < count; i++) {
 		refused += !index_table_add(table, digest_of(i), item_of(i));
@@ -81,9 +84,10 @@ static void entries_become_resident_ahead_of_their_use(void)
 	CU_ASSERT_EQUAL(refused, 0);
 	CU_ASSERT_EQUAL(late, 0);
 	CU_ASSERT_EQUAL(count_wrong(table, 0, count), 0);
-	/* 8 bytes of a bucket and 8 of an entry for each key, and the table knows it */
-	CU_ASSERT_EQUAL(index_table_resident_bytes(table) / MIB, 16);
-	CU_ASSERT(resident_bytes(table) >= 16 * MIB && resident_bytes(table) < 17 * MIB);
+	/* a share of a bucket and 8 bytes of an entry for each key, and the table knows it */
+	CU_ASSERT_EQUAL(index_table_resident_bytes(table) / MIB, BUCKETS_MIB + 8);
+	if (!unit_skip_without_advice())
+		CU_ASSERT_EQUAL(resident_bytes(table) / MIB, BUCKETS_MIB + 8);
 	index_table_destroy(table);
 }
 

@@ -711,10 +711,14 @@ static bool is_resident(const uint8_t *address)
 
 static void test_housekeeping_makes_the_next_slabs_resident(void)
 {
-	struct item_memory *memory = memory_create(256 * MIB);
-	const uint8_t *blocks = item_memory_blocks(memory);
+	struct item_memory *memory;
+	const uint8_t *blocks;
 	uint32_t taken = 0;
 
+	if (unit_skip_without_advice())
+		return;
+	memory = memory_create(256 * MIB);
+	blocks = item_memory_blocks(memory);
 	CU_ASSERT_FALSE(is_resident(blocks));
 	while (item_memory_housekeeping(memory))
 		;

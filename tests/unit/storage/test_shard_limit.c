@@ -72,6 +72,8 @@ static void slabs_that_are_set_aside_are_not_resident(void)
 
 static void a_range_that_shrinks_keeps_reserved_pages(void)
 {
+	if (unit_skip_without_advice())
+		return;
 	for (uint32_t is_reserved = 0; is_reserved <= 1; is_reserved++) {
 		struct resident_range range;
 		struct mapping mapping;
@@ -143,7 +145,8 @@ static void a_store_whose_table_cannot_grow_refuses_until_it_can(void)
 		fixture_turn(&fixture);
 	CU_ASSERT_EQUAL(capacity_of(&fixture), 32767);
 	CU_ASSERT_EQUAL(put_small(&fixture, count), STATUS_OK);
-	CU_ASSERT_EQUAL(item_memory_slab_count(fixture.memory), 39 - 12);
+	CU_ASSERT_EQUAL(item_memory_slab_count(fixture.memory),
+			39 - (RTE_CACHE_LINE_SIZE == 64 ? 12 : 16));
 	fixture_close(&fixture);
 }
 

@@ -15,11 +15,11 @@ static void memory_stays_mapped_while_a_burst_does_not_end(void)
 	port_guard_enter(&guards[1]);
 	CU_ASSERT_FALSE(port_guards_wait(guards, 2));
 	CU_ASSERT_EQUAL(munmap(page, 1), 0);
-	CU_ASSERT_EQUAL(madvise(page, 1, MADV_NORMAL), 0);
+	CU_ASSERT_EQUAL(msync(page, 1, MS_ASYNC), 0);
 	port_guard_leave(&guards[1]);
 	CU_ASSERT(port_guards_wait(guards, 2));
 	CU_ASSERT_EQUAL(munmap(page, 1), 0);
-	CU_ASSERT_EQUAL(madvise(page, 1, MADV_NORMAL), -1);
+	CU_ASSERT_EQUAL(msync(page, 1, MS_ASYNC), -1);
 	port_guards_close(guards);
 }
 
