@@ -254,6 +254,10 @@ check-includes: ## fail on an include of a higher layer, a circle of modules, or
 check-specification: ## fail if docs/specification.md names something that does not exist, or a test that does not run
 	@scripts/check-specification
 
+.PHONY: check-manual
+check-manual: ## fail if a link of the manual leads nowhere, or the manual has over 40,000 words
+	@scripts/check-manual
+
 format: ## format all C sources by .clang-format
 	clang-format -i $$(git ls-files '*.c' '*.h')
 
