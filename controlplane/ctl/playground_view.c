@@ -47,10 +47,8 @@ static void print_way_here(const struct ctl *ctl, const struct playground_site *
 
 	if (site->number > 0)
 		fprintf(ctl->out,
-			"Another program has the usual addresses of this host, and the examples go "
-			"there\n"
-			"unless you give them a DATA address. So do commands, unless you set\n"
-			"GODWIT_SERVER and GODWIT_ADMIN. In another terminal:\n\n"
+			"Another program has the usual addresses of this host. Commands go there\n"
+			"unless you set GODWIT_SERVER and GODWIT_ADMIN. In another terminal:\n\n"
 			"    export GODWIT_SERVER=%s GODWIT_ADMIN=%s\n",
 			playground_site_address(site, 0, PLAYGROUND_DATA, data),
 			playground_site_address(site, 0, PLAYGROUND_ADMIN, admin));

@@ -3,6 +3,7 @@
 #include <godwit.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define COUNT 1000
@@ -14,12 +15,14 @@ static struct godwit_result results[COUNT];
 
 int main(int argc, char **argv)
 {
-	const char *servers = argc > 1 ? argv[1] : "127.0.0.1,10.77.0.2"; /* on this host */
+	const char *servers = argc > 1 ? argv[1] : getenv("GODWIT_SERVER");
 	enum godwit_status status;
 	struct godwit_stats stats;
 	struct godwit *client;
 	int wrong = 0;
 
+	if (!servers || !servers[0])
+		servers = "127.0.0.1,10.77.0.2"; /* on this host */
 	status = godwit_open(&client, servers, NULL);
 	if (status != GODWIT_OK) {
 		fprintf(stderr, "batch: %s: %s\n", servers, godwit_status_text(status));

@@ -3,6 +3,7 @@
 #include <godwit.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 static int fail(const char *what, enum godwit_status status)
@@ -13,12 +14,14 @@ static int fail(const char *what, enum godwit_status status)
 
 int main(int argc, char **argv)
 {
-	const char *servers = argc > 1 ? argv[1] : "127.0.0.1,10.77.0.2"; /* on this host */
+	const char *servers = argc > 1 ? argv[1] : getenv("GODWIT_SERVER");
 	const char *name = "user:7", *visits = "visits";
 	struct godwit *client;
 	struct godwit_result result;
 	enum godwit_status status;
 
+	if (!servers || !servers[0])
+		servers = "127.0.0.1,10.77.0.2"; /* on this host */
 	status = godwit_open(&client, servers, NULL);
 	if (status != GODWIT_OK)
 		return fail(servers, status);

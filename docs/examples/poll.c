@@ -3,6 +3,7 @@
 #include <godwit.h>
 #include <poll.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define TOTAL 10000
@@ -51,11 +52,13 @@ static void submit_next(struct load *load)
 
 int main(int argc, char **argv)
 {
-	const char *servers = argc > 1 ? argv[1] : "127.0.0.1,10.77.0.2"; /* on this host */
+	const char *servers = argc > 1 ? argv[1] : getenv("GODWIT_SERVER");
 	struct godwit_options options = GODWIT_OPTIONS_INIT;
 	struct load load = { 0 };
 	enum godwit_status status;
 
+	if (!servers || !servers[0])
+		servers = "127.0.0.1,10.77.0.2"; /* on this host */
 	options.no_wait = true; /* the loop below also waits for the first server */
 	status = godwit_open(&load.client, servers, &options);
 	if (status != GODWIT_OK) {

@@ -29,6 +29,8 @@ test_examples_say_when_there_is_no_server() {
 	net_create a
 	expect_equal "exit code" "$(code_of example hello 127.0.0.1)" 1
 	expect_equal "output" "$(cat "$WORK/output")" "hello: 127.0.0.1: no server answers"
+	expect_equal "exit code" "$(GODWIT_SERVER=127.0.1.1 code_of example hello)" 1
+	expect_equal "output" "$(cat "$WORK/output")" "hello: 127.0.1.1: no server answers"
 }
 
 test_real_files_come_back_byte_for_byte() {
