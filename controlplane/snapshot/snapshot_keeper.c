@@ -413,7 +413,7 @@ static void begin_save(struct snapshot_keeper *keeper)
 		.partition_count = keeper->ledger.partition_count,
 		.saved_ms = is_waiting(keeper) ? keeper->options.head.saved_ms : 0,
 		.is_last = keeper->is_stopped,
-		.is_outdated = snapshot_restore_is_outdated(keeper->options.restore) ||
+		.is_outdated = snapshot_restore_suspects_loss(keeper->options.restore) ||
 			       (marks_in_advance(keeper) && !is_waiting(keeper)),
 		.keeps_old = has_orphans(keeper),
 	};

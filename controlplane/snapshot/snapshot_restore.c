@@ -230,6 +230,23 @@ bool snapshot_restore_is_outdated(const struct snapshot_restore *restore)
 	return restore->is_outdated && restore->open > 0;
 }
 
+bool snapshot_restore_suspects_loss(const struct snapshot_restore *restore)
+{
+	bool is_offering = false;
+
+	for (uint32_t p = 0; p < restore->count && restore->open > 0; p++) {
+		const struct entry *entry = &restore->entries[p];
+
+		if (entry->stage == DONE || entry->stage >= TAKEN)
+			continue;
+		if (entry->is_last)
+			return true;
+		is_offering = true;
+	}
+	return snapshot_restore_is_outdated(restore) ||
+	       (is_offering && cluster_has_crashed_since_kept(restore->cluster));
+}
+
 bool snapshot_restore_is_taking(const struct snapshot_restore *restore)
 {
 	return restore->is_taking;

@@ -23,6 +23,8 @@ void snapshot_restore_step(struct snapshot_restore *restore, bool is_noted);
 bool snapshot_restore_is_done(const struct snapshot_restore *restore);
 /* Whether partitions wait that are of a file which lacks later writes. */
 bool snapshot_restore_is_outdated(const struct snapshot_restore *restore);
+/* Whether taking one that waits would be told as a loss, for any reason. A new file has to say so: its epochs and members hide the reason. */
+bool snapshot_restore_suspects_loss(const struct snapshot_restore *restore);
 
 /* Whether a partition is served, or about to be. */
 bool snapshot_restore_is_taking(const struct snapshot_restore *restore);

@@ -63,10 +63,12 @@ static void seeds_that_have_failed(void)
 			.seed = seeds[i], .copies = 3, .faults = SIM_FAULT_ALL });
 }
 
-/* A node that was cut off is asked to remove the last copy; a node dies soon after it has told of a loss. */
+/* A node that was cut off is asked to remove the last copy; a node dies soon after it has told of a loss; a node is stopped before it
+ * has taken a partition from an older file.
+ */
 static void seeds_that_have_failed_with_two_copies(void)
 {
-	static const uint64_t seeds[] = { 9508425, 9520865, 9525114 };
+	static const uint64_t seeds[] = { 9508425, 9520865, 9525114, 12203882 };
 
 	for (uint32_t i = 0; i < RTE_DIM(seeds); i++)
 		run(&(struct sim_options){
