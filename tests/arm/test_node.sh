@@ -14,7 +14,7 @@ emulated() {
 }
 
 items() {
-	ctl a --server "$1" export | grep -o '"key": *"[^"]*", *"value": *"[^"]*"' | sort
+	ctl a --server "$1" --admin "$1:7780" export 2>/dev/null | grep -o '"key": *"[^"]*", *"value": *"[^"]*"' | sort
 }
 
 # The index has to grow on the way. Keys of 9 to 16 bytes are hashed by AES.
