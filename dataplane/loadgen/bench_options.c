@@ -32,7 +32,7 @@ struct parse {
 
 /* ---- where ---- */
 
-static bool resolve(const struct parse *parse, const char *name)
+static bool resolve(const struct parse *parse, const char *name, uint16_t port)
 {
 	const struct addrinfo hints = { .ai_family = AF_INET, .ai_socktype = SOCK_DGRAM };
 	struct bench_options *options = parse->options;
@@ -42,28 +42,56 @@ static bool resolve(const struct parse *parse, const char *name)
 	if (result != 0)
 		return bench_argument_refuse(&parse->argument, "cannot find '%s': %s", name,
 					     gai_strerror(result));
-	options->server_count = 0;
 	for (const struct addrinfo *one = found;
-	     one && options->server_count < SERVER_ADDRESSES_MAX; one = one->ai_next)
-		options->servers[options->server_count++] =
-			((const struct sockaddr_in *)(const void *)one->ai_addr)->sin_addr;
-	options->server = options->servers[0];
+	     one && options->server_count < SERVER_ADDRESSES_MAX; one = one->ai_next) {
+		struct sockaddr_in *server = &options->servers[options->server_count++];
+
+		memcpy(server, one->ai_addr, sizeof(*server));
+		server->sin_port = htons(port);
+	}
 	freeaddrinfo(found);
+	return true;
+}
+
+/* "HOST[:PORT]" in the first 'size' bytes of 'text'. */
+static bool add_server(const struct parse *parse, const char *text, size_t size)
+{
+	uint32_t port = WIRE_PORT_DEFAULT;
+	char name[NI_MAXHOST], *colon;
+
+	while (size > 0 && isspace((unsigned char)text[0]))
+		text++, size--;
+	while (size > 0 && isspace((unsigned char)text[size - 1]))
+		size--;
+	snprintf(name, sizeof(name), "%.*s", (int)size, text);
+	colon = strrchr(name, ':');
+	if (colon && !bench_argument_u32(&parse->argument, colon + 1, 1, UINT16_MAX, &port))
+		return false;
+	if (colon)
+		*colon = '\0';
+	resolve(parse, name, (uint16_t)port);
 	return true;
 }
 
 static bool take_server(struct parse *parse, const char *text)
 {
-	const char *colon = strrchr(text, ':');
-	char name[256];
-	uint32_t port = WIRE_PORT_DEFAULT;
+	struct bench_options *options = parse->options;
 
 	parse->has_server = true;
-	if (colon && !bench_argument_u32(&parse->argument, colon + 1, 1, UINT16_MAX, &port))
+	options->server_count = 0;
+	do {
+		size_t size = strcspn(text, ",");
+
+		if (!add_server(parse, text, size))
+			return false;
+		text += size;
+	} while (*text++ == ',');
+	if (options->server_count == 0)
 		return false;
-	parse->options->server_port = (uint16_t)port;
-	snprintf(name, sizeof(name), "%.*s", colon ? (int)(colon - text) : (int)strlen(text), text);
-	return resolve(parse, name);
+	parse->argument.error[0] = '\0'; /* the name of a node that is down may have no address */
+	options->server = options->servers[0].sin_addr;
+	options->server_port = ntohs(options->servers[0].sin_port);
+	return true;
 }
 
 static bool take_follow_map(struct parse *parse, const char *text)
@@ -464,8 +492,9 @@ struct row {
 
 static const struct row rows[] = {
 	{ NULL, NULL, NULL, "Where" },
-	{ "server", "HOST[:PORT]", take_server,
-	  "the server's address and first UDP port ($GODWIT_SERVER, or this host's node)" },
+	{ "server", "HOST[:PORT],...", take_server,
+	  "the server's address and first UDP port ($GODWIT_SERVER, or this host's node); of "
+	  "several, the first that answers, or on a DPDK port the first" },
 	{ "follow-map", NULL, take_follow_map,
 	  "ask each partition's owner, as libgodwit does; without it --server gets all requests, "
 	  "and forwards those for other nodes" },

@@ -25,7 +25,7 @@ struct bench_options {
 	enum bench_action action;
 	/* where */
 	struct in_addr server;
-	struct in_addr servers[SERVER_ADDRESSES_MAX]; /* all that its name has, 'server' first */
+	struct sockaddr_in servers[SERVER_ADDRESSES_MAX]; /* all that were named, 'server' first */
 	uint32_t server_count;
 	uint16_t server_port;
 	bool follow_map;          /* ask the owners, not the server for everything */

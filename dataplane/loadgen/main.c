@@ -146,13 +146,21 @@ static int open_port_transports(struct bench *bench)
 	return result;
 }
 
+static void choose_server(struct bench_options *options)
+{
+	struct sockaddr_in chosen;
+
+	if (options->over_port)
+		return;
+	chosen = server_choose(options->servers, options->server_count);
+	options->server = chosen.sin_addr;
+	options->server_port = ntohs(chosen.sin_port);
+}
+
 static int open_socket_transports(struct bench *bench)
 {
-	struct bench_options *options = &bench->options;
+	const struct bench_options *options = &bench->options;
 
-	if (options->server_count > 1)
-		options->server = server_choose(options->servers, options->server_count,
-						options->server_port);
 	bench->threads = (struct runner_threads){ runner_pthread_start, runner_pthread_join,
 						  &bench->pthreads };
 	bench->pthreads.cpu_count = options->cpu_count;
@@ -278,6 +286,7 @@ int main(int argc, char **argv)
 	if (written < 0)
 		return (int)fail_to_write(bench.options.json, -written);
 	bench.stop_fd = open_stop_fd();
+	choose_server(&bench.options);
 	if (fill_settings(&bench) < 0 || open_transports(&bench) < 0)
 		complain(bench.error);
 	else

@@ -83,15 +83,13 @@ static const char *phase_name(const struct runner *runner, uint64_t now)
 	return now < runner->phase.measure_from ? "warm-up" : "run";
 }
 
-static void print_progress(struct runner *runner, uint64_t now, struct tally *all,
-			   struct histogram *latency)
+static void print_progress(struct runner *runner, uint64_t now, const struct tally *all,
+			   const struct histogram *latency)
 {
 	const struct clock_rate *clock = &runner->settings->clock;
 	double seconds = clock_seconds(clock, now - runner->progress_at);
 	uint64_t ops = all->received_ops;
 
-	if (runner->phase.kind == LOAD_RUN)
-		tally_merge_latencies(latency, all);
 	fprintf(runner->plan->progress, "%s%-7s %5.1f s %9.3f M ops/s",
 		runner->plan->progress_in_place ? "\r" : "", phase_name(runner, now),
 		clock_seconds(clock, now - runner->phase.start),
@@ -107,6 +105,23 @@ static void print_progress(struct runner *runner, uint64_t now, struct tally *al
 	runner->progress_at = now;
 }
 
+/* Of all workers, whatever they asked for; without the load and the warm-up. */
+static void merge_measured_latencies(const struct runner *runner, struct histogram *latency)
+{
+	for (uint32_t i = 0; i < runner->created; i++)
+		tally_merge_latencies(latency, runner->workers[i]->measured);
+}
+
+/* While no worker runs. */
+static void begin_progress(struct runner *runner)
+{
+	runner->progress_at = clock_now();
+	runner->progress_ops = 0;
+	for (uint32_t i = 0; i < runner->created; i++)
+		runner->progress_ops += runner->workers[i]->measured->received_ops +
+					runner->workers[i]->rest->received_ops;
+}
+
 /* Reads the workers' counters while they count. */
 static void show_progress(struct runner *runner, uint64_t now)
 {
@@ -115,13 +130,14 @@ static void show_progress(struct runner *runner, uint64_t now)
 
 	if (all && latency) {
 		merge(runner, all, all);
+		if (runner->phase.kind == LOAD_RUN)
+			merge_measured_latencies(runner, latency);
 		print_progress(runner, now, all, latency);
 	}
 	free(all);
 	free(latency);
 }
 
-/* Of all workers, whatever they asked for. */
 static void add_point(struct runner *runner, uint64_t now)
 {
 	const struct clock_rate *clock = &runner->settings->clock;
@@ -130,8 +146,7 @@ static void add_point(struct runner *runner, uint64_t now)
 	runner->point_at += clock_ticks(clock, runner->plan->interval_seconds);
 	if (!latency)
 		return;
-	for (uint32_t i = 0; i < runner->created; i++)
-		tally_merge_latencies(latency, runner->workers[i]->measured);
+	merge_measured_latencies(runner, latency);
 	timeline_add(runner->result->timeline, latency,
 		     clock_seconds(clock, now - runner->phase.measure_from));
 	free(latency);
@@ -200,7 +215,6 @@ static void watch_until_done(struct runner *runner)
 {
 	uint64_t gap = clock_ticks(&runner->settings->clock, runner->plan->progress_seconds);
 
-	runner->progress_at = clock_now();
 	while (__atomic_load_n(&runner->running, __ATOMIC_ACQUIRE)) {
 		uint64_t now;
 
@@ -231,6 +245,7 @@ static double run_phase(struct runner *runner, const struct load_phase *phase)
 
 	runner->phase = *phase;
 	runner->running = runner->created;
+	begin_progress(runner);
 	while (started < runner->created) {
 		posts[started] = (struct post){ runner, runner->workers[started] };
 		if (runner->threads->start(runner->threads->context, started, run_post,

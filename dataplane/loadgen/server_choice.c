@@ -12,7 +12,7 @@
 #define TRIES 10u
 #define WAIT_MS 100
 
-static void ask(int fd, const struct in_addr *addresses, uint32_t count, uint16_t port)
+static void ask(int fd, const struct sockaddr_in *addresses, uint32_t count)
 {
 	uint8_t datagram[WIRE_HEADER_SIZE + WIRE_HELLO_BODY_SIZE];
 	const struct wire_header header = { .kind = WIRE_HELLO };
@@ -20,18 +20,14 @@ static void ask(int fd, const struct in_addr *addresses, uint32_t count, uint16_
 
 	wire_header_write(datagram, &header);
 	wire_hello_write(datagram + WIRE_HEADER_SIZE, &hello);
-	for (uint32_t i = 0; i < count; i++) {
-		const struct sockaddr_in to = { .sin_family = AF_INET,
-						.sin_port = htons(port),
-						.sin_addr = addresses[i] };
-
-		sendto(fd, datagram, sizeof(datagram), 0, (const struct sockaddr *)&to, sizeof(to));
-	}
+	for (uint32_t i = 0; i < count; i++)
+		sendto(fd, datagram, sizeof(datagram), 0, (const struct sockaddr *)&addresses[i],
+		       sizeof(addresses[i]));
 }
 
 /* Whether one of them has answered. */
-static bool wait_for_answer(int fd, const struct in_addr *addresses, uint32_t count,
-			    struct in_addr *chosen)
+static bool wait_for_answer(int fd, const struct sockaddr_in *addresses, uint32_t count,
+			    struct sockaddr_in *chosen)
 {
 	struct pollfd readable = { .fd = fd, .events = POLLIN };
 	struct sockaddr_in from = { 0 };
@@ -42,7 +38,8 @@ static bool wait_for_answer(int fd, const struct in_addr *addresses, uint32_t co
 	    recvfrom(fd, datagram, sizeof(datagram), 0, (struct sockaddr *)&from, &size) < 0)
 		return false;
 	for (uint32_t i = 0; i < count; i++) {
-		if (addresses[i].s_addr == from.sin_addr.s_addr) {
+		if (addresses[i].sin_addr.s_addr == from.sin_addr.s_addr &&
+		    addresses[i].sin_port == from.sin_port) {
 			*chosen = addresses[i];
 			return true;
 		}
@@ -50,13 +47,13 @@ static bool wait_for_answer(int fd, const struct in_addr *addresses, uint32_t co
 	return false;
 }
 
-struct in_addr server_choose(const struct in_addr *addresses, uint32_t count, uint16_t port)
+struct sockaddr_in server_choose(const struct sockaddr_in *addresses, uint32_t count)
 {
-	struct in_addr chosen = addresses[0];
+	struct sockaddr_in chosen = addresses[0];
 	int fd = count > 1 ? socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0) : -1;
 
 	for (uint32_t i = 0; i < TRIES && fd >= 0; i++) {
-		ask(fd, addresses, count, port);
+		ask(fd, addresses, count);
 		if (wait_for_answer(fd, addresses, count, &chosen))
 			break;
 	}

@@ -110,6 +110,15 @@ test_the_open_loop_over_kernel_sockets() {
 	node_stop a
 }
 
+test_progress_leaves_the_load_out_and_a_list_leads_to_the_node() {
+	net_create a
+	node_start a --set data.address=127.0.0.2/8 --set data.udp_port=7710
+	in_net a env GODWIT_SERVER=127.0.0.3,127.0.0.2:7710 "$BENCH" --load 20k --rate 1k --warmup 1.5 --duration 1 --late-share 100 \
+		--timeout 5000 >"$WORK/output" 2>&1 || fail "godwit-bench: exit $?"
+	expect_match "first line" "$(grep -Em 1 '^(warm-up|run) .* lost' "$WORK/output")" ' 0.00[01] M ops/s'
+	! grep -q '^warm-up .* p50' "$WORK/output" || fail "latency before the measured time"
+}
+
 test_memif_with_verification() {
 	net_create a
 	memif_start a

@@ -23,9 +23,8 @@ static void *answer_once(void *context)
 
 static void the_address_that_answers_is_taken(void)
 {
-	const struct in_addr addresses[] = { { inet_addr("127.0.0.2") },
-					     { inet_addr("127.0.0.3") } };
-	struct sockaddr_in own = { .sin_family = AF_INET, .sin_addr = addresses[1] };
+	struct sockaddr_in own = { .sin_family = AF_INET, .sin_addr = { inet_addr("127.0.0.3") } };
+	struct sockaddr_in addresses[2];
 	socklen_t size = sizeof(own);
 	int fd = socket(AF_INET, SOCK_DGRAM, 0);
 	pthread_t server;
@@ -33,11 +32,12 @@ static void the_address_that_answers_is_taken(void)
 	CU_ASSERT_EQUAL_FATAL(bind(fd, (struct sockaddr *)&own, sizeof(own)), 0);
 	CU_ASSERT_EQUAL_FATAL(getsockname(fd, (struct sockaddr *)&own, &size), 0);
 	CU_ASSERT_EQUAL_FATAL(pthread_create(&server, NULL, answer_once, &fd), 0);
-	CU_ASSERT_EQUAL(server_choose(addresses, 2, ntohs(own.sin_port)).s_addr,
-			addresses[1].s_addr);
+	addresses[0] = addresses[1] = own;
+	addresses[0].sin_addr.s_addr = inet_addr("127.0.0.2");
+	CU_ASSERT_EQUAL(server_choose(addresses, 2).sin_addr.s_addr, own.sin_addr.s_addr);
 	pthread_join(server, NULL);
 	close(fd);
-	CU_ASSERT_EQUAL(server_choose(addresses, 1, 1).s_addr, addresses[0].s_addr);
+	CU_ASSERT_EQUAL(server_choose(addresses, 1).sin_addr.s_addr, addresses[0].sin_addr.s_addr);
 }
 
 int main(void)
