@@ -482,6 +482,8 @@ static int start_watch(struct daemon *daemon, char *error)
 		    migrator_daemon_migrator(daemon->migrations) },
 		  { &memcached_counter_table, memcached_daemon_counters, daemon->memcached },
 		  { &log_counter_table, log_counters, daemon->process->log_writer } },
+		cluster_is_serving,
+		daemon->cluster,
 	};
 
 	snprintf(error, ERROR_SIZE, "out of memory");

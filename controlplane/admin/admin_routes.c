@@ -78,14 +78,15 @@ json_t *admin_status_json(const struct node_report *report)
 	for (uint32_t i = 0; workers && i < report->worker_count; i++)
 		json_array_append_new(workers, worker_json(report, i));
 	return json_pack(
-		"{s{ss ss ss si sI sI} s{so si si ss so} s{sI sI sb} s{sI sI} s{sf} s{sI sI so} sI "
+		"{s{ss ss sb ss si sI sI} s{so si si ss so} s{sI sI sb} s{sI sI} s{sf} s{sI sI so} "
+		"sI "
 		"si so so}",
-		"node", "name", report->name, "state", report->state, "version", report->version,
-		"pid", report->pid, "started_unix_ms", (json_int_t)report->started_unix_ms,
-		"uptime_ms", (json_int_t)report->uptime_ms, "data", "address",
-		ipv4_json(report->ipv4), "prefix", report->ipv4_prefix, "udp_port",
-		report->udp_port, "idle", report->idle, "port", port_json(report), "memory",
-		"limit_bytes", (json_int_t)report->memory_limit_bytes, "allocated_bytes",
+		"node", "name", report->name, "state", report->state, "serving", report->is_serving,
+		"version", report->version, "pid", report->pid, "started_unix_ms",
+		(json_int_t)report->started_unix_ms, "uptime_ms", (json_int_t)report->uptime_ms,
+		"data", "address", ipv4_json(report->ipv4), "prefix", report->ipv4_prefix,
+		"udp_port", report->udp_port, "idle", report->idle, "port", port_json(report),
+		"memory", "limit_bytes", (json_int_t)report->memory_limit_bytes, "allocated_bytes",
 		(json_int_t)totals.allocated_bytes, "huge_pages", report->huge_pages, "items",
 		"count", (json_int_t)totals.items, "bytes", (json_int_t)totals.item_bytes, "rates",
 		"operations_per_s", report->operations_per_s, "gets", "hits", (json_int_t)hits,
@@ -143,8 +144,23 @@ static void handle_counters(void *context, const struct admin_request *request,
 	free(report);
 }
 
+/* For load balancers, which read only the status. */
+static void handle_health(void *context, const struct admin_request *request,
+			  struct admin_reply *reply)
+{
+	(void)request;
+	if (!node_watch_is_serving(context))
+		admin_reply_error(reply, 503,
+				  "this node does not serve: godwitctl cluster check says why");
+	else if (node_watch_is_stalled(context))
+		admin_reply_error(reply, 503, "a worker is stalled: see godwitctl status");
+	else
+		reply->json = json_pack("{sb}", "serving", true);
+}
+
 const struct admin_route admin_routes_node[] = {
 	{ ADMIN_GET, "/v1/status", handle_status },
 	{ ADMIN_GET, "/v1/counters", handle_counters },
+	{ ADMIN_GET, "/v1/health", handle_health },
 	{ ADMIN_GET, NULL, NULL },
 };

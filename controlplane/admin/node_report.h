@@ -38,6 +38,7 @@ struct node_report {
 	const char *name;
 	const char *version;
 	const char *state; /* "ready", "stalled" when a worker is */
+	bool is_serving;   /* see cluster_is_serving() */
 	uint32_t pid;
 	uint64_t started_unix_ms;
 	uint64_t uptime_ms;

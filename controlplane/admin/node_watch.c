@@ -217,6 +217,11 @@ bool node_watch_is_stalled(const struct node_watch *watch)
 	return false;
 }
 
+bool node_watch_is_serving(const struct node_watch *watch)
+{
+	return !watch->source.is_serving || watch->source.is_serving(watch->source.cluster);
+}
+
 /* Growth per second between the last two samples. */
 static double rate(const struct node_watch *watch, uint64_t last, uint64_t previous)
 {
@@ -233,6 +238,7 @@ static void report_facts(const struct node_watch *watch, struct node_report *rep
 	const struct options *options = watch->facts.options;
 
 	report->name = options->node_name;
+	report->is_serving = node_watch_is_serving(watch);
 	report->version = GODWIT_VERSION;
 	report->pid = (uint32_t)getpid();
 	report->started_unix_ms = watch->started_unix_ms;

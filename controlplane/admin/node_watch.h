@@ -19,6 +19,8 @@ struct counter_source {
 
 #define NODE_COUNTER_SOURCES 5u
 
+struct cluster;
+
 /* How the node is asked; the daemon passes its data plane, cluster and migrator, a test its own. */
 struct node_source {
 	void (*worker_status)(const struct dataplane *dataplane, uint32_t worker,
@@ -28,6 +30,8 @@ struct node_source {
 	const struct dataplane *dataplane;
 	uint32_t worker_count;
 	struct counter_source counters[NODE_COUNTER_SOURCES]; /* shown one after the other */
+	bool (*is_serving)(const struct cluster *cluster);    /* NULL = always */
+	const struct cluster *cluster;
 };
 
 /* What the watch needs to know of the node. All borrowed and outliving the watch. */
@@ -60,6 +64,9 @@ void node_watch_sample(struct node_watch *watch);
 
 /* Whether a worker was stalled at the last sample. */
 bool node_watch_is_stalled(const struct node_watch *watch);
+
+/* Whether the cluster lets this node serve now. */
+bool node_watch_is_serving(const struct node_watch *watch);
 
 /* Fills 'report': values of now, rates of the last whole sample interval. */
 void node_watch_report(const struct node_watch *watch, struct node_report *report);

@@ -189,6 +189,7 @@ test_a_stalled_worker_is_logged_and_shown() {
 	hold_worker a
 	wait_until 10 logged a 'error worker: is stalled'
 	expect_match "status" "$(ctl a status)" 'node +godwit, stalled,.* 0 +1 +stalled'
+	expect_match "health" "$(in_net a curl -si http://127.0.0.1:7780/v1/health)" '^HTTP/1.1 503 .*stalled'
 	expect_match "metrics" "$(in_net a curl -s http://127.0.0.1:7780/metrics)" \
 		'godwit_worker_stalled_seconds\{worker="0"\} [1-9]'
 	release_worker

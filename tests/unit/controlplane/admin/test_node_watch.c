@@ -101,7 +101,9 @@ static void fixture_init(struct fixture *f)
 				       (const struct dataplane *)(const void *)&f->played,
 				       WORKERS,
 				       { { &played_table, read_played, &f->played },
-					 { &more_table, read_more, NULL } } });
+					 { &more_table, read_more, NULL } },
+				       NULL,
+				       NULL });
 	CU_ASSERT_PTR_NOT_NULL_FATAL(f->watch);
 }
 
