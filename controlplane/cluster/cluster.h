@@ -108,6 +108,8 @@ void cluster_format_seeds(const struct cluster *cluster, char text[CLUSTER_SEEDS
 /* Whether this node answers for the partitions it owns. */
 bool cluster_is_serving(const struct cluster *cluster);
 bool cluster_sees_majority(const struct cluster *cluster);
+/* Whether a dead member may have the last copy of a partition. cluster_remove() refuses it then. */
+bool cluster_may_be_in_step(const struct cluster *cluster, const struct member *member);
 /* The partitions whose data this node has. */
 const struct partition_set *cluster_held(const struct cluster *cluster);
 /* Whether the partition is this node's, and its data died with an earlier life of it. */

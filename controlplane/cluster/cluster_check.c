@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "controlplane/cluster/cluster_copies.h"
+#include "controlplane/cluster/cluster_state.h"
 #include "controlplane/cluster/resize.h"
 
 void cluster_check_found(struct findings *findings, const char *kind, const char *format, ...)
@@ -41,6 +42,7 @@ static void check_phase(struct findings *f)
 {
 	const struct cluster_kept *kept = cluster_config_of(f->cluster)->kept;
 	enum cluster_phase phase = cluster_phase(f->cluster);
+	bool has_met_cluster = f->cluster->join.name_taken_since_ms != 0;
 
 	if (phase == CLUSTER_WAITING && cluster_config_of(f->cluster)->is_joining)
 		cluster_check_found(
@@ -53,7 +55,7 @@ static void check_phase(struct findings *f)
 			f, "no_cluster",
 			"this node is in no cluster: run godwitctl cluster create, or godwitctl "
 			"cluster join ADDRESS:PORT with the address of a member");
-	else if (phase == CLUSTER_JOINING && kept && kept->cluster_id != 0)
+	else if (phase == CLUSTER_JOINING && kept && kept->cluster_id != 0 && !has_met_cluster)
 		cluster_check_found(
 			f, "joining",
 			"this node has not joined yet: %s. If no member runs, godwitctl "
@@ -66,7 +68,7 @@ static void check_phase(struct findings *f)
 			cluster_join_reason(f->cluster)[0]
 				? cluster_join_reason(f->cluster)
 				: "it is looking for an existing cluster; wait a few seconds",
-			cluster_config_of(f->cluster)->may_found
+			cluster_config_of(f->cluster)->may_found || has_met_cluster
 				? ""
 				: ". If there is no cluster yet, start one node with "
 				  "cluster.bootstrap: on");
@@ -114,13 +116,20 @@ static void check_fence(struct findings *f)
 				    dead ? dead : "", dead ? " --is-off" : "");
 }
 
-static void check_dead(struct findings *f, const struct node *node)
+static void check_dead(struct findings *f, const struct member *member)
 {
+	const struct node *node = &member->node;
 	uint32_t owned =
 		partition_map_count_owned(gossip_map(cluster_gossip(f->cluster)), node->id);
 	uint32_t uncopied = cluster_count_uncopied(f->cluster, node->id);
 
-	if (owned == 0)
+	if (owned == 0 && cluster_may_be_in_step(f->cluster, member))
+		cluster_check_found(f, "member_dead",
+				    "%s is dead and owns no partitions: start it again, as it may "
+				    "have the last copy of one; or, if it is off for good, run "
+				    "godwitctl cluster remove %s --is-off",
+				    node->name, node->name);
+	else if (owned == 0)
 		cluster_check_found(f, "member_dead",
 				    "%s is dead and owns no partitions: start it again, or run "
 				    "godwitctl cluster remove %s",
@@ -155,7 +164,7 @@ static void check_members(struct findings *f)
 		const struct member *member = membership_at(membership, i);
 
 		if (member && member_state(member) == MEMBER_DEAD)
-			check_dead(f, &member->node);
+			check_dead(f, member);
 		else if (member && member_state(member) == MEMBER_SUSPECT)
 			cluster_check_found(f, "member_suspect",
 					    "%s does not answer: wait a few seconds until it "

@@ -20,6 +20,27 @@ static uint32_t end_of(const struct findings *f)
 
 /* ---- the data network ---- */
 
+static bool is_loopback(const struct node_address *address)
+{
+	return node_address_to_ipv4(address) >> 24 == 127;
+}
+
+/* Tells it if 'node' has an address that no other host reaches. */
+static bool check_loopback(struct findings *f, const struct node *node, const struct node *other)
+{
+	char address[NODE_ADDRESS_TEXT_SIZE];
+
+	if (!is_loopback(&node->data) || (is_loopback(&other->data) && is_loopback(&node->control)))
+		return false;
+	cluster_check_found(f, "data_unreachable",
+			    "%s cannot reach %s, whose data address %s is a loopback address: set "
+			    "data.address of %s to its address in the network of the cluster, and "
+			    "start it again",
+			    other->name, node->name, node_address_format(&node->data, address),
+			    node->name);
+	return true;
+}
+
 static void check_pair(struct findings *f, const struct member *first, const struct member *second)
 {
 	const struct node *a = &first->node, *b = &second->node;
@@ -37,6 +58,8 @@ static void check_pair(struct findings *f, const struct member *first, const str
 	if (member_state(first) != MEMBER_ALIVE || member_state(second) != MEMBER_ALIVE)
 		return;
 	if (!node_health_misses(&a->health, b->id) && !node_health_misses(&b->health, a->id))
+		return;
+	if (check_loopback(f, a, b) || check_loopback(f, b, a))
 		return;
 	cluster_check_found(
 		f, "data_unreachable",

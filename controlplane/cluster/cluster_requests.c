@@ -66,6 +66,13 @@ static const struct member *find_by_name(const struct cluster *cluster, const ch
 		       : NULL;
 }
 
+/* For a vote, which nobody wins without a majority. */
+static const char *advise_waiting(const struct cluster *cluster)
+{
+	return cluster_sees_majority(cluster) ? "try again in a few seconds"
+					      : "start dead members again until a majority runs";
+}
+
 /* What else can be done about a dead owner depends on whether others may decide. */
 static int refuse_owner(const struct cluster *cluster, const char *name, char *error)
 {
@@ -74,9 +81,9 @@ static int refuse_owner(const struct cluster *cluster, const char *name, char *e
 
 	if (cluster_count_uncopied(cluster, node_id_of_name(name)) == 0)
 		return refuse(error, -EBUSY,
-			      "the backups of %s have not taken over its %u partitions yet: wait; "
+			      "the backups of %s have not taken over its %u partitions yet: %s; "
 			      "or, if it is off for good, run godwitctl cluster remove %s --is-off",
-			      name, owned, name);
+			      name, owned, advise_waiting(cluster), name);
 	if (cluster_sees_majority(cluster))
 		return refuse(error, -EBUSY,
 			      "%s owns %u partitions, and has the only copy of them: start it "
@@ -93,7 +100,7 @@ static int refuse_owner(const struct cluster *cluster, const char *name, char *e
 /* A living owner votes a dead backup out within seconds. So one that may still be named may have the last copy. A node that has
  * just started, or was cut off, does not know who is named.
  */
-static bool is_in_step(const struct cluster *cluster, const struct member *member)
+bool cluster_may_be_in_step(const struct cluster *cluster, const struct member *member)
 {
 	const struct node_life life = { member->node.id, member->node.generation };
 	const struct partition_map *map = gossip_map(cluster->gossip);
@@ -145,12 +152,11 @@ int cluster_remove(struct cluster *cluster, const char *name, char *error)
 			"some partitions have no living owner, and %s may have voted on them: "
 			"start it again, or try again when godwitctl partitions shows none as lost",
 			name);
-	if (member_state(member) == MEMBER_DEAD && is_in_step(cluster, member))
-		return refuse(
-			error, -EBUSY,
-			"%s may have the last copy of a partition: try again in a few seconds; or, "
-			"if it is off for good, run godwitctl cluster remove %s --is-off",
-			name, name);
+	if (member_state(member) == MEMBER_DEAD && cluster_may_be_in_step(cluster, member))
+		return refuse(error, -EBUSY,
+			      "%s may have the last copy of a partition: %s; or, "
+			      "if it is off for good, run godwitctl cluster remove %s --is-off",
+			      name, advise_waiting(cluster), name);
 	if (resize_check(cluster_members(cluster), gossip_map(cluster->gossip), member->node.id,
 			 error, CLUSTER_ERROR_SIZE) != 0)
 		return -EBUSY;

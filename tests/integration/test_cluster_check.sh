@@ -15,6 +15,10 @@ is_well() {
 	[ "$(ctl "$1" cluster check)" = "all is well" ]
 }
 
+has_all_copies() {
+	[ "$(ctl "$1" partitions | grep -c ' 2/2 ')" = 64 ]
+}
+
 # hint NODE REGEX: what `cluster check` there advises, a godwitctl command that matches.
 hint() {
 	ctl "$1" cluster check | grep -oE "godwitctl $2" | head -n 1
@@ -55,6 +59,7 @@ test_a_second_node_with_a_members_data_address_is_refused() {
 	cluster_start b --set data.address="$(data_address a)/24"
 	wait_until 10 logged b 'not joined yet.*a has the data address 10.77.0.1:7700 already'
 	wait_until 5 finds b 'a has the data address'
+	! grep -q bootstrap "$WORK/output" || fail "it is told to create a second cluster"
 	finds a 'b cannot join this cluster: a has the data address' || fail "the founder does not tell"
 	expect_equal "nodes at a" "$(states_at a)" "a=alive "
 }
@@ -104,6 +109,19 @@ test_two_of_three_are_gone_for_good() {
 	accept_loss a
 	wait_until 20 is_well a
 	item a set key value >/dev/null
+}
+
+test_without_a_majority_nobody_is_told_to_wait() {
+	cluster_net_create a b
+	cluster_form a b
+	ctl a cluster copies 2
+	wait_until 20 has_all_copies a
+	node_kill b
+	wait_until 30 finds a 'cannot reach a majority'
+	wait_until 30 finds a 'b is dead and owns no partitions.*cluster remove b --is-off'
+	expect_equal "exit code" "$(code_of ctl a cluster remove b)" 1
+	expect_match "message" "$(cat "$WORK/output")" 'until a majority runs'
+	expect_equal "the hint" "$(follow a "$(hint a 'cluster remove b --is-off')")" "removed: b"
 }
 
 test_an_empty_node_of_its_name_takes_the_place_of_a_dead_one() {

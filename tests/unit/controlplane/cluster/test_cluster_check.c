@@ -273,6 +273,20 @@ static void two_that_do_not_reach_each_other_are_told_once(void)
 	stage_end(stage);
 }
 
+static void a_loopback_data_address_is_named_as_the_cause(void)
+{
+	struct stage *stage = stage_begin();
+	struct node other = node_of(1);
+
+	other.data = node_address_ipv4(0x7f000001, 7700);
+	other.health.silent_count = 1;
+	other.health.silent[0] = stage->config.self.id;
+	tell(stage, &other);
+	CU_ASSERT_TRUE(has(stage, "data_unreachable", "set data.address of n1"));
+	CU_ASSERT_EQUAL(stage->problem_count, 1);
+	stage_end(stage);
+}
+
 static void two_with_one_data_address_are_told(void)
 {
 	struct stage *stage = stage_begin();
@@ -535,6 +549,7 @@ int main(void)
 		UNIT_TEST(fewer_copies_than_the_minimum_are_told),
 		UNIT_TEST(each_trouble_of_each_member_is_told),
 		UNIT_TEST(two_that_do_not_reach_each_other_are_told_once),
+		UNIT_TEST(a_loopback_data_address_is_named_as_the_cause),
 		UNIT_TEST(two_with_one_data_address_are_told),
 		UNIT_TEST(settings_that_differ_are_told),
 		UNIT_TEST(what_the_next_restart_has_to_wait_for_is_told),
