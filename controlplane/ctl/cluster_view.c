@@ -7,26 +7,28 @@
 #include <string.h>
 
 #include "controlplane/ctl/json_path.h"
-#include "controlplane/ctl/printable.h"
+#include "controlplane/ctl/paragraph.h"
 #include "controlplane/ctl/table.h"
+
+#define LABEL_WIDTH 12u
 
 void cluster_view_status(const json_t *cluster, FILE *out)
 {
-	printable_line(out, "cluster     %s, id %s, this node is %s",
+	paragraph_print_field(out, "cluster", LABEL_WIDTH, "%s, id %s, this node is %s",
 		       json_text_at(cluster, "cluster.name"), json_text_at(cluster, "cluster.id"),
 		       json_text_at(cluster, "cluster.phase"));
 	fprintf(out, "nodes       %" PRIu64 " alive, %" PRIu64 " suspect, %" PRIu64 " dead\n",
 		json_integer_at(cluster, "cluster.alive"),
 		json_integer_at(cluster, "cluster.suspect"),
 		json_integer_at(cluster, "cluster.dead"));
-	printable_line(out, "partitions  %" PRIu64 ", %" PRIu64 " of this node, map version %s",
+	paragraph_print_field(out, "partitions", LABEL_WIDTH, "%" PRIu64 ", %" PRIu64 " of this node, map version %s",
 		       json_integer_at(cluster, "cluster.partitions"),
 		       json_integer_at(cluster, "node.partitions"),
 		       json_text_at(cluster, "cluster.map_version"));
 	if (json_integer_at(cluster, "cluster.copies") > 1)
 		fprintf(out, "%-12s%" PRIu64 " of each partition\n", "copies",
 			json_integer_at(cluster, "cluster.copies"));
-	printable_line(out, "node        %s, generation %s, bus %s, %s a majority, %s",
+	paragraph_print_field(out, "node", LABEL_WIDTH, "%s, generation %s, bus %s, %s a majority, %s",
 		       json_text_at(cluster, "node.name"), json_text_at(cluster, "node.generation"),
 		       json_value_at(cluster, "bus.port") ? json_text_at(cluster, "node.control")
 							  : "off",
@@ -41,7 +43,7 @@ uint32_t cluster_view_problems(const json_t *cluster, FILE *out)
 
 	json_array_foreach(problems, i, problem)
 	{
-		printable_line(out, "problem     %s", json_text_at(problem, "text"));
+		paragraph_print_field(out, "problem", LABEL_WIDTH, "%s", json_text_at(problem, "text"));
 	}
 	return (uint32_t)json_array_size(problems);
 }

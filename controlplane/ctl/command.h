@@ -40,7 +40,8 @@ struct ctl {
 	const char *admin;      /* HTTP address of a node, "HOST:PORT": node and cluster commands */
 	const char *token_file; /* its first line is sent as the bearer token; NULL = none */
 	struct client_playground_node playground; /* has the default addresses while one runs */
-	bool may_find_playground;
+	char found_server[CLIENT_PLAYGROUND_ADDRESS_SIZE]; /* as the admin address has told */
+	bool may_find_playground; /* or another node of this host */
 	enum ctl_origin server_origin;
 	enum ctl_origin admin_origin;
 	enum ctl_output output;

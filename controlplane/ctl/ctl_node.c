@@ -6,6 +6,7 @@
 #include "controlplane/ctl/command.h"
 #include "controlplane/ctl/memory_view.h"
 #include "controlplane/ctl/node_view.h"
+#include "controlplane/ctl/request_view.h"
 
 static enum ctl_exit run_status(struct ctl *ctl, int argc, char **argv)
 {
@@ -59,6 +60,7 @@ static enum ctl_exit run_memory(struct ctl *ctl, int argc, char **argv)
 	if (ctl->output == CTL_OUTPUT_JSON) {
 		code = command_print_json(ctl, memory);
 	} else {
+		request_view_silent(memory, ctl->err);
 		result = by_partition ? memory_view_partitions(memory, ctl->out)
 				      : memory_view_nodes(memory, ctl->out);
 		if (result != 0)

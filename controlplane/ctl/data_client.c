@@ -3,14 +3,55 @@
 #include "controlplane/ctl/data_client.h"
 
 #include <errno.h>
+#include <ifaddrs.h>
 #include <string.h>
 
+#include "controlplane/ctl/admin_client.h"
 #include "controlplane/ctl/item_view.h"
+#include "controlplane/ctl/json_path.h"
 #include "dataplane/client/client_default.h"
 #include "dataplane/client/client_transfer.h"
 
 /* Repetitions of what only waits in a queue would fill a slow network. */
 #define BULK_RETRY_INTERVAL_MS 100u
+#define DEFAULT_NETWORK 0x0a4d0000u /* the /24 of CLIENT_SERVER_ON_INTERFACE */
+
+bool data_client_has_default_network(void)
+{
+	struct ifaddrs *all;
+	bool has = false;
+
+	if (getifaddrs(&all) != 0)
+		return false;
+	for (const struct ifaddrs *one = all; one && !has; one = one->ifa_next) {
+		const struct sockaddr_in *address = (const void *)one->ifa_addr;
+
+		has = address && address->sin_family == AF_INET &&
+		      ntohl(address->sin_addr.s_addr) >> 8 == DEFAULT_NETWORK >> 8;
+	}
+	freeifaddrs(all);
+	return has;
+}
+
+/* Only where no node has a default address: commands that reach one must keep going there. */
+static void find_server(struct ctl *ctl)
+{
+	json_t *status = NULL;
+	struct in_addr address;
+
+	if (!ctl->may_find_playground || ctl->server_origin != CTL_BY_DEFAULT ||
+	    ctl->admin_origin != CTL_BY_DEFAULT ||
+	    strcmp(ctl->server, CLIENT_SERVER_ON_INTERFACE) != 0 ||
+	    data_client_has_default_network() ||
+	    admin_get_quietly(ctl, "/v1/status", &status) != CTL_OK)
+		return;
+	if (inet_pton(AF_INET, json_text_at(status, "data.address"), &address) == 1) {
+		snprintf(ctl->found_server, sizeof(ctl->found_server), "%s:%u", inet_ntoa(address),
+			 (uint16_t)json_integer_at(status, "data.udp_port"));
+		ctl->server = ctl->found_server;
+	}
+	json_decref(status);
+}
 
 /* A node that is still starting has no socket yet, so it is not known which of the two addresses it will have. */
 static const char *seeds_of(const struct ctl *ctl)
@@ -25,9 +66,11 @@ static enum ctl_exit open_with(struct ctl *ctl, bool no_wait, uint32_t retry_int
 			       struct godwit **client)
 {
 	struct godwit_options options = GODWIT_OPTIONS_INIT;
-	const char *seeds = seeds_of(ctl);
 	enum godwit_status status;
+	const char *seeds;
 
+	find_server(ctl);
+	seeds = seeds_of(ctl);
 	options.no_wait = no_wait;
 	options.retry_interval_ms = retry_interval_ms;
 	options.connect_timeout_ms = ctl->timeout_ms;
@@ -49,7 +92,7 @@ static enum ctl_exit open_with(struct ctl *ctl, bool no_wait, uint32_t retry_int
 	return command_fail(ctl, item_view_exit(status), "%s: %s; is godwitd running there?%s",
 			    seeds, godwit_status_text(status),
 			    ctl->server_origin == CTL_BY_DEFAULT
-				    ? " --server IPV4[:PORT] names another node"
+				    ? " --server IPV4[:PORT] or GODWIT_SERVER names another node"
 				    : "");
 }
 

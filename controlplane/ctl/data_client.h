@@ -8,7 +8,11 @@
 #include "controlplane/ctl/command.h"
 #include "dataplane/client/godwit.h"
 
-/* Opens ctl->server. 'no_wait': does not ask for a session yet. CTL_OK, or another code after a line to ctl->err. */
+/* Whether this host is in the network of the default address of a node with an interface. Such a node has no socket that would show it. */
+bool data_client_has_default_network(void);
+
+/* Opens ctl->server. If that is a default where no node is, it becomes the address of the node at the default admin address.
+ * 'no_wait': does not ask for a session yet. CTL_OK, or another code after a line to ctl->err. */
 enum ctl_exit data_client_open(struct ctl *ctl, bool no_wait, struct godwit **client);
 
 /* The same for a command on all items. It is refused when the user has named only an admin address, which may be of another cluster. */

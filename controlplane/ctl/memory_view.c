@@ -86,7 +86,6 @@ int memory_view_nodes(const json_t *memory, FILE *out)
 				 table_create(others, sizeof(others) / sizeof(others[0])), false };
 	int result = tables.all && tables.others ? 0 : -ENOMEM;
 
-	request_view_silent(memory, out);
 	if (result == 0)
 		result = add_nodes(&tables, json_value_at(memory, "nodes"));
 	if (result == 0)
@@ -122,7 +121,6 @@ int memory_view_partitions(const json_t *memory, FILE *out)
 
 	if (!table)
 		return -ENOMEM;
-	request_view_silent(memory, out);
 	json_array_foreach(json_value_at(memory, "nodes"), i, node)
 	{
 		json_array_foreach(json_value_at(node, "partitions"), p, partition)

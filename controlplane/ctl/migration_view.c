@@ -152,21 +152,21 @@ int migration_view_jobs(const json_t *jobs, size_t count_max, FILE *out)
 	return print_table(jobs, count_max, heads, sizeof(heads) / sizeof(heads[0]), add_job, out);
 }
 
-int migration_view_list(const json_t *list, FILE *out)
+int migration_view_list(const json_t *list, FILE *out, FILE *notes)
 {
 	static const char *const past_heads[] = { ">PARTITION", "FROM",  "TO",   ">ITEMS",
 						  ">BYTES",     ">TOOK", ">AGO", "ENDED" };
 	const json_t *jobs = json_value_at(list, "jobs"), *past = json_value_at(list, "past");
 	int result;
 
-	print_silent(list, out);
-	print_rebalance(list, out);
+	print_silent(list, notes);
+	print_rebalance(list, notes);
 	if (json_array_size(jobs) == 0)
-		fputs("no partition is on its way\n", out);
+		fputs("no partition is on its way\n", json_array_size(past) > 0 ? notes : out);
 	result = migration_view_jobs(jobs, SIZE_MAX, out);
 	if (result != 0)
 		return result;
-	if (json_array_size(past) > 0)
+	if (json_array_size(jobs) > 0 && json_array_size(past) > 0)
 		fputc('\n', out);
 	return print_table(past, PAST_MAX, past_heads, sizeof(past_heads) / sizeof(past_heads[0]),
 			   add_past, out);

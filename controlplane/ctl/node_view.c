@@ -4,46 +4,58 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <string.h>
 
 #include "controlplane/ctl/json_path.h"
-#include "controlplane/ctl/printable.h"
+#include "controlplane/ctl/paragraph.h"
 #include "controlplane/ctl/table.h"
+
+#define LABEL_WIDTH 10u
 
 static void print_head(const json_t *status, FILE *out)
 {
-	char a[TABLE_NUMBER_SIZE], b[TABLE_NUMBER_SIZE];
+	const char *state = json_text_at(status, "node.state");
+	bool is_refusing = json_is_false(json_value_at(status, "node.serving"));
+	char a[TABLE_NUMBER_SIZE];
 
-	printable_line(out, "node      %s, %s, version %s, up %s, pid %" PRIu64,
-		       json_text_at(status, "node.name"), json_text_at(status, "node.state"),
+	if (is_refusing && strcmp(state, "ready") == 0)
+		state = "does not serve";
+	paragraph_print_field(out, "node", LABEL_WIDTH, "%s, %s, version %s, up %s, pid %" PRIu64,
+		       json_text_at(status, "node.name"), state,
 		       json_text_at(status, "node.version"),
 		       table_duration(a, json_integer_at(status, "node.uptime_ms")),
 		       json_integer_at(status, "node.pid"));
-	printable_line(
-		out, "data      %s UDP %" PRIu64 ", port %s %s, mac %s, MTU %" PRIu64 ", link %s",
+	if (is_refusing)
+		paragraph_print_field(out, "problem", LABEL_WIDTH, "godwitctl cluster check says why it does not serve");
+	paragraph_print_field(out, "data", LABEL_WIDTH, "%s UDP %" PRIu64 ", port %s %s, mac %s, MTU %" PRIu64 ", link %s",
 		json_text_at(status, "data.address"), json_integer_at(status, "data.udp_port"),
 		json_text_at(status, "data.port.kind"), json_text_at(status, "data.port.device"),
 		json_text_at(status, "data.port.mac"), json_integer_at(status, "data.port.mtu"),
 		json_is_true_at(status, "data.port.link_up") ? "up" : "down");
-	printable_print(out, "items     %s, %s/s operations, %" PRIu64 " sessions",
-			table_count(a, json_number_at(status, "items.count")),
-			table_count(b, json_number_at(status, "rates.operations_per_s")),
-			json_integer_at(status, "sessions"));
+}
+
+static void print_items(const json_t *status, FILE *out)
+{
+	char a[TABLE_NUMBER_SIZE], b[TABLE_NUMBER_SIZE], c[TABLE_NUMBER_SIZE], hits[64] = "";
+
 	if (json_is_real(json_value_at(status, "gets.hit_ratio")))
-		printable_print(out, ", %.0f%% of reads found their key",
-				json_number_at(status, "gets.hit_ratio") * 100);
-	fputc('\n', out);
-	printable_print(out, "memory    %s of ",
-			table_bytes(a, json_number_at(status, "memory.allocated_bytes")));
-	printable_line(out, "%s for items, %s asked for by them, partitions %" PRIu64,
-		       table_bytes(a, json_number_at(status, "memory.limit_bytes")),
-		       table_bytes(b, json_number_at(status, "items.bytes")),
+		snprintf(hits, sizeof(hits), ", %.0f%% of reads found their key",
+			 json_number_at(status, "gets.hit_ratio") * 100);
+	paragraph_print_field(out, "items", LABEL_WIDTH, "%s, %s/s operations, %" PRIu64 " sessions%s",
+		       table_count(a, json_number_at(status, "items.count")),
+		       table_count(b, json_number_at(status, "rates.operations_per_s")),
+		       json_integer_at(status, "sessions"), hits);
+	paragraph_print_field(out, "memory", LABEL_WIDTH, "%s of %s for items, %s asked for by them, partitions %" PRIu64,
+		       table_bytes(a, json_number_at(status, "memory.allocated_bytes")),
+		       table_bytes(b, json_number_at(status, "memory.limit_bytes")),
+		       table_bytes(c, json_number_at(status, "items.bytes")),
 		       json_integer_at(status, "partitions"));
 }
 
 static void print_slow_paths(const json_t *paths, FILE *out)
 {
 	for (size_t i = 0; i < json_array_size(paths); i++)
-		printable_line(out, "slower    %s", json_text_at(json_array_get(paths, i), "text"));
+		paragraph_print_field(out, "slower", LABEL_WIDTH, "%s", json_text_at(json_array_get(paths, i), "text"));
 }
 
 static int add_worker(struct table *table, const json_t *worker)
@@ -84,6 +96,7 @@ int node_view_status(const json_t *status, FILE *out)
 	}
 	if (result == 0) {
 		print_head(status, out);
+		print_items(status, out);
 		print_slow_paths(json_value_at(status, "slow_paths"), out);
 		fputc('\n', out);
 		table_print(table, out);

@@ -3,8 +3,12 @@
 #include "controlplane/ctl/paragraph.h"
 
 #include <stdbool.h>
+#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
+
+#include "controlplane/ctl/printable.h"
 
 void paragraph_print(FILE *out, const char *text, size_t indent, size_t width)
 {
@@ -30,6 +34,33 @@ void paragraph_print(FILE *out, const char *text, size_t indent, size_t width)
 		is_sentence_over = text[-1] == '.';
 	}
 	fputc('\n', out);
+}
+
+size_t paragraph_terminal_width(FILE *out)
+{
+	struct winsize terminal = { 0 };
+
+	ioctl(fileno(out), TIOCGWINSZ, &terminal);
+	return terminal.ws_col;
+}
+
+void paragraph_print_field(FILE *out, const char *label, size_t indent, const char *format, ...)
+{
+	size_t width = paragraph_terminal_width(out), size;
+	char *text = NULL;
+	FILE *line = open_memstream(&text, &size);
+	va_list arguments;
+
+	if (!line)
+		return;
+	va_start(arguments, format);
+	printable_vprint(line, format, arguments);
+	va_end(arguments);
+	if (fclose(line) == 0 && text) {
+		fprintf(out, "%-*s", (int)indent, label);
+		paragraph_print(out, text, indent, width > 0 ? width : SIZE_MAX);
+	}
+	free(text);
 }
 
 void paragraph_print_item(FILE *out, const char *term, const char *text, size_t indent)

@@ -14,6 +14,13 @@
  */
 void paragraph_print(FILE *out, const char *text, size_t indent, size_t width);
 
+/* The columns of the terminal that 'out' leads to; 0 = it is none. */
+size_t paragraph_terminal_width(FILE *out);
+
+/* 'label', and from column 'indent' on anybody's text (printable.h). On a terminal it is broken into lines that fit; programs get one line. */
+void paragraph_print_field(FILE *out, const char *label, size_t indent, const char *format, ...)
+	__attribute__((format(printf, 4, 5)));
+
 /* A row of help: 'term' at column 2 and 'text' at column 'indent', on the next line if the term is too long. */
 void paragraph_print_item(FILE *out, const char *term, const char *text, size_t indent);
 

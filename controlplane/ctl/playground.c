@@ -46,6 +46,7 @@ struct playground {
 	enum phase phase;
 	uint64_t deadline_ms; /* of sharing */
 	enum ctl_exit code;
+	char cluster_id[32]; /* of the node that became a member last */
 };
 
 static uint64_t start_deadline_ms(void)
@@ -208,8 +209,13 @@ static void look_at_joining(struct playground *playground, uint32_t i)
 	char news[128], admin[CLIENT_PLAYGROUND_ADDRESS_SIZE];
 
 	if (strcmp(json_text_at(cluster, "cluster.phase"), "member") == 0) {
+		const char *id = json_text_at(cluster, "cluster.id");
+		bool is_new = strcmp(id, playground->cluster_id) != 0;
+
 		node->state = NODE_MEMBER;
-		snprintf(news, sizeof(news), "has joined: http://%s/, process %d",
+		snprintf(playground->cluster_id, sizeof(playground->cluster_id), "%s", id);
+		snprintf(news, sizeof(news), "%s: http://%s/, process %d",
+			 is_new ? "began a new, empty cluster" : "has joined",
 			 playground_site_address(&playground->site, i, PLAYGROUND_ADMIN, admin),
 			 node->pid);
 		tell(playground, i, CTL_OK, news);

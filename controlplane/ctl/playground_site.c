@@ -5,14 +5,16 @@
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <ftw.h>
-#include <ifaddrs.h>
 #include <stdlib.h>
 #include <sys/wait.h>
+
+#include "controlplane/ctl/data_client.h"
 
 #define PORT_TRIES 10u
 #define BACKLOG 64
 #define FOLDER_DEPTH 8
-#define DEFAULT_NETWORK 0x0a4d0000u /* the /24 of CLIENT_SERVER_ON_INTERFACE */
+#define UDP_TRIES 5u
+#define UDP_PAUSE_US 10000u
 
 static const struct {
 	uint16_t usual;
@@ -56,11 +58,23 @@ static bool can_bind(int type, uint32_t ipv4, uint16_t port)
 
 	if (fd < 0)
 		return false;
-	/* Connections of the last playground may linger. */
-	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){ 1 }, sizeof(int));
+	/* Connections of the last playground may linger. With UDP, this option would hide a program that has set it too. */
+	if (type == SOCK_STREAM)
+		setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){ 1 }, sizeof(int));
 	is_free = bind(fd, (const struct sockaddr *)&address, sizeof(address)) == 0;
 	close(fd);
 	return is_free;
+}
+
+/* A command that looks for a node has the port for a moment: see client_default_server(). */
+static bool can_bind_udp(uint32_t ipv4, uint16_t port)
+{
+	for (uint32_t i = 1; i < UDP_TRIES; i++) {
+		if (can_bind(SOCK_DGRAM, ipv4, port))
+			return true;
+		usleep(UDP_PAUSE_US);
+	}
+	return can_bind(SOCK_DGRAM, ipv4, port);
 }
 
 /* Also for the nodes that may be added later. */
@@ -69,7 +83,7 @@ static bool is_free_for_all(uint32_t number, enum playground_port kind, uint16_t
 	for (uint32_t node = 0; node < PLAYGROUND_NODE_COUNT_MAX; node++) {
 		uint32_t ipv4 = INADDR_LOOPBACK + (number << 8) + node;
 
-		if ((ports[kind].is_udp && !can_bind(SOCK_DGRAM, ipv4, port)) ||
+		if ((ports[kind].is_udp && !can_bind_udp(ipv4, port)) ||
 		    (ports[kind].is_tcp && !can_bind(SOCK_STREAM, ipv4, port)))
 			return false;
 	}
@@ -87,24 +101,6 @@ static bool choose_port(struct playground_site *site, enum playground_port kind)
 			return true;
 	}
 	return false;
-}
-
-/* A node on an interface has no socket that would show it, but this host has an address in its network. */
-static bool has_default_network(void)
-{
-	struct ifaddrs *all;
-	bool has = false;
-
-	if (getifaddrs(&all) != 0)
-		return false;
-	for (const struct ifaddrs *one = all; one && !has; one = one->ifa_next) {
-		const struct sockaddr_in *address = (const void *)one->ifa_addr;
-
-		has = address && address->sin_family == AF_INET &&
-		      ntohl(address->sin_addr.s_addr) >> 8 == DEFAULT_NETWORK >> 8;
-	}
-	freeifaddrs(all);
-	return has;
 }
 
 static bool take_number(struct playground_site *site)
@@ -199,7 +195,7 @@ enum ctl_exit playground_site_open(struct playground_site *site, struct ctl *ctl
 	code = make_folder(site, ctl);
 	if (code != CTL_OK)
 		return code;
-	for (site->number = has_default_network(); site->number < PLAYGROUND_COUNT_MAX;
+	for (site->number = data_client_has_default_network(); site->number < PLAYGROUND_COUNT_MAX;
 	     site->number++) {
 		if (take_number(site))
 			return CTL_OK;

@@ -58,6 +58,13 @@ static void print_way_here(const struct ctl *ctl, const struct playground_site *
 	print_path(ctl->out);
 }
 
+static const char *effect_of_kill(const struct playground_plan *plan)
+{
+	if (plan->copies == 1)
+		return "with one copy its items are lost";
+	return plan->node_count > 2 ? "its backups take over" : "a failover needs a third node";
+}
+
 static void print_commands(const struct playground_plan *plan, FILE *out)
 {
 	char last = playground_node_name(plan->node_count - 1);
@@ -75,8 +82,7 @@ static void print_commands(const struct playground_plan *plan, FILE *out)
 		"    godwitctl playground add %c     # it comes back\n"
 		"    godwitctl playground kill %c    # kill -9: %s\n"
 		"    godwitctl cluster check        # what is wrong, and what to do\n",
-		last, last, last,
-		plan->copies > 1 ? "its backups take over" : "with one copy its items are lost");
+		last, last, last, effect_of_kill(plan));
 }
 
 void playground_view(const struct ctl *ctl, const struct playground_site *site,

@@ -9,7 +9,6 @@
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/ioctl.h>
 
 #include "controlplane/ctl/paragraph.h"
 #include "controlplane/ctl/printable.h"
@@ -180,11 +179,10 @@ static void row_print(const struct table *table, const struct table_row *row, si
 
 void table_print(const struct table *table, FILE *out)
 {
-	struct winsize terminal = { 0 };
+	size_t width = paragraph_terminal_width(out);
 
-	ioctl(fileno(out), TIOCGWINSZ, &terminal);
 	for (const struct table_row *row = table->first; row; row = row->next)
-		row_print(table, row, terminal.ws_col, out);
+		row_print(table, row, width, out);
 }
 
 static const char *scaled(char *text, double number, double step, const char *const *units,

@@ -73,6 +73,7 @@ static void print_troubles(const json_t *replies, FILE *out)
 	uint64_t copies = json_integer_at(replies, "cluster.cluster.copies");
 	size_t problems = json_array_size(json_value_at(replies, "cluster.problems"));
 
+	request_view_silent(json_value_at(replies, "overview"), out);
 	if (uncounted > 0)
 		fprintf(out, "not counted: the items of %" PRIu64 " partition%s\n", uncounted,
 			plural(uncounted));
@@ -168,10 +169,20 @@ static void print_head(const json_t *replies, FILE *out)
 
 /* ---- nodes ---- */
 
+/* It takes the cluster some seconds to suspect a node. */
 static int add_silent_node(struct table *table, const json_t *node)
 {
+	bool is_thought_alive = strcmp(json_text_at(node, "state"), "alive") == 0;
+
 	return table_add(table, "%s\t%s\t%" PRIu64, json_text_at(node, "name"),
-			 cluster_view_state(node), json_integer_at(node, "partitions"));
+			 is_thought_alive ? "no answer" : cluster_view_state(node),
+			 json_integer_at(node, "partitions"));
+}
+
+/* A node without requests says 0. */
+static const char *latency(char text[TABLE_NUMBER_SIZE], double us)
+{
+	return us > 0 ? table_latency(text, us) : "-";
 }
 
 static const char *percent(char text[TABLE_NUMBER_SIZE], const json_t *share)
@@ -197,8 +208,8 @@ static int add_node(struct table *table, const json_t *node, const json_t *says)
 			 json_integer_at(node, "partitions"),
 			 table_count(rate, json_number_at(says, "operations_per_s")),
 			 percent(hits, json_value_at(says, "hit_ratio")),
-			 table_latency(p50, json_number_at(says, "p50_us")),
-			 table_latency(p99, json_number_at(says, "p99_us")),
+			 latency(p50, json_number_at(says, "p50_us")),
+			 latency(p99, json_number_at(says, "p99_us")),
 			 table_count(items, json_number_at(says, "items")),
 			 table_bytes(used, json_number_at(says, "allocated_bytes")),
 			 limit > 0 ? json_number_at(says, "allocated_bytes") / limit * 100 : 0,

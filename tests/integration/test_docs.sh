@@ -90,7 +90,7 @@ test_the_playground_of_the_readme() {
 	(cd "$BUILD" && TMPDIR=$WORK in_net a timeout 120 bash -eux -c "$(cat "$WORK/commands")
 kill %1; wait %1") >"$WORK/page.log" 2>&1 ||
 		fail "a command of README.md fails"
-	expect_match "output" "$(cat "$WORK/page.log")" 'node a was killed.*get greeting.hello.*node d has joined.*NODE'
+	expect_match "output" "$(cat "$WORK/page.log")" 'node b was killed.*get greeting.hello.*node d has joined.*NODE'
 }
 
 run_tests

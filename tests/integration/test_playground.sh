@@ -55,10 +55,11 @@ finish() {
 	expect_equal "exit code" "$NODE_CODE" 0
 }
 
-# listen tcp|udp ADDRESS PORT: another program has that port.
+# listen tcp|udp ADDRESS PORT: another program has that port. Like nc, it would share a UDP port.
 listen() {
 	ip netns exec "$(net_name a)" python3 -c 'import signal, socket, sys
 s = socket.socket(type=socket.SOCK_STREAM if sys.argv[1] == "tcp" else socket.SOCK_DGRAM)
+s.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, sys.argv[1] == "udp")
 s.bind((sys.argv[2], int(sys.argv[3])))
 print("bound", flush=True)
 signal.pause()' "$@" >"$WORK/bound.$3" &
@@ -191,6 +192,29 @@ test_ports_in_use_are_avoided() {
 	logged two 'export GODWIT_SERVER=127.0.1.1:7700 GODWIT_ADMIN=127.0.1.1:7780' || fail "no way to the playground"
 	expect_equal "without options" "$(play get whose)" real
 	expect_match "without options" "$(play status)" '^node +godwit,'
+}
+
+# width_on_terminal COMMAND...: of its longest line there.
+width_on_terminal() {
+	user python3 -c 'import pty, sys; pty.spawn(sys.argv[1:])' sh -c 'stty cols 60; "$@"' sh "$BIN/godwitctl" "$@" </dev/null | tr -d '\r' |
+		sed '/^$/,$d' | wc -L
+}
+
+test_two_nodes_beside_a_taken_data_port_tell_the_truth() {
+	local command
+	prepare
+	listen udp 127.0.0.1 7700
+	start one --nodes 2
+	logged one 'kill b .*needs a third node' || fail "it promises a failover"
+	eval "$(grep 'export GODWIT_SERVER=127.0.1.1:7700' "$(node_log one)")"
+	play set greeting hello >/dev/null
+	for command in status "cluster status" "cluster check"; do
+		# shellcheck disable=SC2086 # its words
+		expect_match "width of $command" "$(width_on_terminal $command)" '^(5[0-9]|60)$'
+	done
+	play playground kill a >/dev/null
+	play playground kill b >/dev/null
+	expect_match "alone" "$(play playground add)" '^node c began a new, empty cluster'
 }
 
 test_a_node_without_the_usual_admin_port_keeps_its_commands() {

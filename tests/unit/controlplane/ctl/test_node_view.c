@@ -64,6 +64,17 @@ static void a_reply_without_fields_prints_all_the_same(void)
 	free(view);
 }
 
+static void a_node_that_does_not_serve_is_not_ready(void)
+{
+	char *view =
+		view_of("{\"node\": {\"name\": \"a\", \"state\": \"ready\", \"serving\": false}}",
+			node_view_status);
+
+	CU_ASSERT_PTR_NOT_NULL(strstr(view, "a, does not serve, "));
+	CU_ASSERT_PTR_NOT_NULL(strstr(view, "godwitctl cluster check"));
+	free(view);
+}
+
 static int print_some(const json_t *json, FILE *out)
 {
 	return node_view_counters(json, false, out);
@@ -97,6 +108,7 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(status_shows_node_port_memory_and_workers),
 		UNIT_TEST(a_reply_without_fields_prints_all_the_same),
+		UNIT_TEST(a_node_that_does_not_serve_is_not_ready),
 		UNIT_TEST(counters_that_are_zero_are_shown_on_request),
 		{ NULL, NULL },
 	};

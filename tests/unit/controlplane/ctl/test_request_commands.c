@@ -33,8 +33,8 @@ static void latency_shows_recent_times_or_all(void)
 
 	ctl_run_steps(&run, steps, CTL_WORDS("latency"));
 	CU_ASSERT_EQUAL(run.code, CTL_OK);
+	CU_ASSERT_STRING_EQUAL(run.err, "last 7s\n");
 	CU_ASSERT_STRING_EQUAL(run.out,
-			       "last 7s\n"
 			       "OPERATION             COUNT   MEAN    P50   P90    P99  P99.9\n"
 			       "all                       5  1.2us  1.0us  12us  1.2ms   2.5s\n"
 			       "(waiting-for-a-move)      1  1.2us  1.0us  12us  1.2ms   2.5s\n");
@@ -52,8 +52,7 @@ static void an_idle_node_says_so(void)
 	struct ctl_run run;
 
 	ctl_run_steps(&run, steps, CTL_WORDS("latency"));
-	CU_ASSERT_STRING_EQUAL(run.out,
-			       "last 7s\nno requests; --total shows all since the node started\n");
+	CU_ASSERT_STRING_EQUAL(run.out, "no requests; --total shows all since the node started\n");
 	ctl_run_fini(&run);
 }
 
@@ -89,9 +88,9 @@ static void slow_shows_who_waited_why(void)
 
 	ctl_run_steps(&run, steps, CTL_WORDS("slow"));
 	CU_ASSERT_EQUAL(run.code, CTL_OK);
+	CU_ASSERT_STRING_EQUAL(run.err, "no answer from c: old\n");
 	CU_ASSERT_STRING_EQUAL(
 		run.out,
-		"no answer from c: old\n"
 		"WHEN             TOOK  COUNT  NODE  CAUSE  CLIENT     OP   KEY\n"
 		"11-24T16:00:00Z  25ms      3  a     move   10.77.0.1  get  user\\x0a\\x1b\n"
 		"11-24T16:00:00Z  10ms      1  b     busy   -          -    -\n");
@@ -272,25 +271,45 @@ static void top_shows_the_cluster_at_a_glance(void)
 	ctl_run_steps(&run, top_steps, CTL_WORDS("top"));
 	CU_ASSERT_EQUAL(run.code, CTL_OK);
 	CU_ASSERT_STRING_EQUAL(
-		run.out, "main: 2 alive, 0 suspect, 1 dead\n"
-			 "1.5K operations/s, 12.0K items, 1.0 MiB of 4.0 MiB used\n"
-			 "1 problem, see godwitctl cluster check\n"
-			 "\n"
-			 "NODE  STATE  OWNS  OPS/S  HITS    P50    P99  ITEMS  MEMORY  FULL  BUSY\n"
-			 "a     alive    32   1.5K   99%  2.5us  140us  12.0K  1.0MiB   25%   50%\n"
-			 "b     alive    31      -     -      -      -      -       -     -     -\n"
-			 "c     dead      1      -     -      -      -      -       -     -     -\n"
-			 "\n"
-			 "1 partition on the way\n"
-			 "PARTITION  FROM  TO  PHASE    COPIED        DONE  RATE  LEFT  NOTE\n"
-			 "        7  a     b   copying  [#####-----]   50%  1B/s   1ms  -\n"
-			 "\n"
-			 "OPS/S  SHARE  PARTITION  NODE  KEY\n"
-			 "15.0K  75.0%          7  a     page:1\n"
-			 "   40   0.2%         12  b     a\\x09b\n");
+		run.out,
+		"main: 2 alive, 0 suspect, 1 dead\n"
+		"1.5K operations/s, 12.0K items, 1.0 MiB of 4.0 MiB used\n"
+		"no answer from b: it is older\n"
+		"1 problem, see godwitctl cluster check\n"
+		"\n"
+		"NODE  STATE      OWNS  OPS/S  HITS    P50    P99  ITEMS  MEMORY  FULL  BUSY\n"
+		"a     alive        32   1.5K   99%  2.5us  140us  12.0K  1.0MiB   25%   50%\n"
+		"b     no-answer    31      -     -      -      -      -       -     -     -\n"
+		"c     dead          1      -     -      -      -      -       -     -     -\n"
+		"\n"
+		"1 partition on the way\n"
+		"PARTITION  FROM  TO  PHASE    COPIED        DONE  RATE  LEFT  NOTE\n"
+		"        7  a     b   copying  [#####-----]   50%  1B/s   1ms  -\n"
+		"\n"
+		"OPS/S  SHARE  PARTITION  NODE  KEY\n"
+		"15.0K  75.0%          7  a     page:1\n"
+		"   40   0.2%         12  b     a\\x09b\n");
 	ctl_run_fini(&run);
 	ctl_run_steps(&run, top_steps, CTL_WORDS("top", "--once", "-o", "json"));
 	CU_ASSERT_PTR_NOT_NULL(strstr(run.out, "\"overview\": {"));
+	ctl_run_fini(&run);
+}
+
+static void top_shows_no_latency_of_an_idle_node(void)
+{
+	static const struct fake_step steps[] = {
+		GET("/v1/cluster", "{}"),
+		GET("/v1/nodes", "{\"nodes\": [{\"name\": \"a\", \"state\": \"alive\"}]}"),
+		GET("/v1/overview",
+		    "{\"nodes\": [{\"name\": \"a\", \"p50_us\": 0, \"p99_us\": 0}]}"),
+		GET("/v1/migrations", "{}"),
+		GET("/v1/hot", "{}"),
+		{ 0 },
+	};
+	struct ctl_run run;
+
+	ctl_run_steps(&run, steps, CTL_WORDS("top"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(run.out, "\na     alive     0      0     -    -    -  "));
 	ctl_run_fini(&run);
 }
 
@@ -348,6 +367,7 @@ int main(void)
 		UNIT_TEST(other_memory_is_told_where_a_node_knows_it),
 		UNIT_TEST(the_largest_items_are_found_on_all_pages),
 		UNIT_TEST(top_shows_the_cluster_at_a_glance),
+		UNIT_TEST(top_shows_no_latency_of_an_idle_node),
 		UNIT_TEST(top_has_one_line_for_each_of_the_last_failovers),
 		UNIT_TEST(a_page_is_cut_to_the_terminal),
 		{ 0 },
