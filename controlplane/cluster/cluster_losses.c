@@ -180,7 +180,9 @@ static void check_partitions(struct findings *f, const struct partition_loss *lo
 		membership_name(cluster_members(f->cluster), loss->node, name),
 		utc_text(time, loss->last_ms, UTC_SECONDS), since,
 		loss->causes & LOSS_EMPTY ? " Taken empty." : "", file,
-		loss->causes & LOSS_OTHER_CLUSTER ? " A snapshot was of another cluster." : "",
+		loss->causes & LOSS_OTHER_CLUSTER ? " A snapshot was of another cluster or a "
+						    "single node: see that node's log."
+						  : "",
 		loss->causes & LOSS_FORGOTTEN_VOTE
 			? " The copy that outlived a majority may be behind."
 			: "",

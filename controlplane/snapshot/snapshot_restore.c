@@ -116,8 +116,7 @@ static enum stage judge(struct snapshot_restore *restore, struct entry *entry)
 					  restore->saved_ms);
 		return TAKEN;
 	}
-	if (fate == CLUSTER_KEPT_IS_STRANGE && row->items > 0 &&
-	    cluster_config_of(cluster)->kept->cluster_id != 0)
+	if (fate == CLUSTER_KEPT_IS_STRANGE && row->items > 0)
 		cluster_note_loss(cluster, row->partition, LOSS_OTHER_CLUSTER, 0);
 	cluster_offer_kept(cluster, row->partition, 0);
 	restore->orphans += is_orphan(restore, entry);

@@ -120,10 +120,11 @@ test_the_first_page_leads_to_a_cluster_that_survives_a_machine() {
 	follow
 	follow
 	expect_output 'all is well.NODE'
+	expect_equal "without an address" "$(in_net a "$GODWITCTL" --timeout 10s get greeting)" hello
 	follow
 	wait_until 30 has_shares b "21 21 22"
 	expect_match "memcached's port of c" "$(printf 'get visits\r\nquit\r\n' | in_net b nc 10.0.0.3 11211)" '^VALUE visits'
-	in_net b "$BUILD/godwit-bench" --server 10.0.0.2 --load 1k --duration 0 --quiet >"$WORK/load.log" 2>&1
+	in_net b env GODWIT_SERVER=10.0.0.1,10.0.0.2,10.0.0.3 "$BUILD/godwit-bench" --load 1k --duration 0 --quiet >"$WORK/load.log" 2>&1
 
 	# Nothing tells the others that the process has ended.
 	ip -n "$(net_name hub)" link set a0 down
@@ -140,6 +141,28 @@ test_the_first_page_leads_to_a_cluster_that_survives_a_machine() {
 	expect_equal "what was written while it was off" "$(ctl a --server 10.0.0.1 get greeting)" again
 }
 
+health() {
+	in_net "$1" curl -s -o /dev/null -w '%{http_code}' http://127.0.0.1:7780/v1/health
+}
+
+tells() { # NODE PATTERN
+	[[ $(ctl "$1" cluster check) =~ $2 ]]
+}
+
+test_items_of_a_single_node_that_joins_are_reported_as_lost() {
+	local bus=(--set cluster.insecure_bus=on --set cluster.probe_ms=100)
+	local b=(--set node.name=b --set data.address=127.0.0.2/8 --set admin.listen=127.0.0.2:7780 --set "storage.snapshot=$WORK/snapshot")
+	net_create a
+	node_start a/b "${b[@]}"
+	ctl a --server 127.0.0.2 set earlier value >/dev/null
+	node_stop a/b
+	node_start a/a "${bus[@]}" --set node.name=a --set data.address=127.0.0.1/8 --set cluster.listen=127.0.0.1:7800
+	ctl a cluster create >/dev/null
+	node_start a/b "${b[@]}" "${bus[@]}" --set cluster.listen=127.0.0.2:7800 --set cluster.join=127.0.0.1:7800
+	wait_until 20 tells a '1 partitions .* lost their items, on b .* a single node'
+	wait_until 20 logged a/b 'godwitctl snapshot export FILE'
+}
+
 test_without_bootstrap_the_messages_lead_to_it() {
 	NODE_DEFAULTS+=(--set data.address=127.0.0.2/8 --set cluster.listen=127.0.0.2:7800 --set cluster.insecure_bus=on
 		--set 'cluster.join=127.0.0.2:7800,127.0.0.3:7800')
@@ -149,9 +172,14 @@ test_without_bootstrap_the_messages_lead_to_it() {
 	expect_match "hint" "$(cat "$WORK/output")" 'godwitctl cluster check says why'
 	expect_equal "exit code" "$(code_of ctl a cluster check)" 1
 	expect_match "hint" "$(tr -s '\n ' ' ' <"$WORK/output")" 'start one node with cluster.bootstrap: on'
+	expect_match "status" "$(ctl a status)" '^node +godwit, does not serve,'
+	expect_equal "health" "$(health a)" 503
 	node_kill a
 	node_start a --set cluster.bootstrap=on --set cluster.probe_ms=100
 	wait_until 10 ctl a cluster check >/dev/null
+	expect_equal "health" "$(health a)" 200
+	expect_match "its data address is found" "$(in_net a "$GODWITCTL" --timeout 10s ping)" '^127.0.0.2:7700 answers'
+	node_kill a
 	expect_equal "exit code" "$(code_of in_net a "$GODWITCTL" --timeout 200ms get greeting)" 3
 	expect_match "hint" "$(cat "$WORK/output")" '--server IPV4.* names another node'
 }
