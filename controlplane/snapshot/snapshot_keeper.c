@@ -239,6 +239,15 @@ static bool marks_in_advance(const struct snapshot_keeper *keeper)
 	return cluster_backups_wanted(keeper->options.cluster) > 0 && !keeper->is_stopped;
 }
 
+/* The epochs that a restore notes hide why it suspects a loss, so the mark comes before them. */
+static bool must_mark_first(const struct snapshot_keeper *keeper)
+{
+	const struct snapshot_restore *restore = keeper->options.restore;
+
+	return !keeper->is_marked && keeper->watch.presence == SNAPSHOT_IS_INTACT &&
+	       snapshot_restore_is_taking(restore) && snapshot_restore_suspects_loss(restore);
+}
+
 /* The next start has to know whether a crash has cost writes. */
 static bool must_mark(const struct snapshot_keeper *keeper)
 {
@@ -325,11 +334,14 @@ static bool begin_note(struct snapshot_keeper *keeper)
 {
 	struct snapshot_note *note = &keeper->note;
 	bool has_members = must_add_members(keeper);
+	bool marks = must_mark_first(keeper);
 	int error;
 
-	note->count = snapshot_ledger_changes(&keeper->ledger, !has_orphans(keeper), note->changes);
+	note->count = marks ? 0
+			    : snapshot_ledger_changes(&keeper->ledger, !has_orphans(keeper),
+						      note->changes);
 	note->is_look = is_borrowed(keeper) ||
-			(!has_members && note->count == 0 && !must_mark(keeper)) ||
+			(!has_members && note->count == 0 && !marks && !must_mark(keeper)) ||
 			now_of(keeper) < keeper->note_at_ms;
 	if (note->is_look && (keeper->is_ordered || now_of(keeper) < keeper->watch.look_at_ms))
 		return false;

@@ -194,6 +194,46 @@ static void a_failover_that_all_have_forgotten_is_told(void)
 	CU_ASSERT(play(forget_a_failover, 2).told > 0);
 }
 
+static struct snapshot_info info_of(const struct sim *sim, uint32_t index)
+{
+	struct snapshot_info info = { 0 };
+	struct snapshot_reader reader;
+
+	CU_ASSERT_FATAL(snapshot_reader_open(&reader,
+					     snapshot_file_path(&sim->servers[index].disk->file)) ==
+			SNAPSHOT_GOOD);
+	CU_ASSERT_FATAL(snapshot_reader_info(&reader, &info) == SNAPSHOT_GOOD &&
+			info.row_count > 0);
+	snapshot_reader_close(&reader);
+	return info;
+}
+
+/* Node 0 may end at any moment while it takes its partitions from that file. */
+static void watch_the_file_of_a_forgotten_failover(void *context, struct sim *sim)
+{
+	struct snapshot_info info;
+	uint32_t epoch_last;
+
+	forget_a_failover(context, sim);
+	info = info_of(sim, 0);
+	epoch_last = info.rows[0].epoch_last;
+	CU_ASSERT(!info.is_outdated);
+	start_all(sim);
+	for (uint32_t i = 0; i < 3000 && info.rows[0].epoch_last == epoch_last; i++) {
+		sim_run_for(sim, 10000, NULL);
+		snapshot_info_free(&info);
+		info = info_of(sim, 0);
+	}
+	CU_ASSERT(info.rows[0].epoch_last > epoch_last);
+	CU_ASSERT(info.is_outdated);
+	snapshot_info_free(&info);
+}
+
+static void an_older_file_says_so_before_it_gets_a_newer_epoch(void)
+{
+	CU_ASSERT(play(watch_the_file_of_a_forgotten_failover, 2).told > 0);
+}
+
 static void expect_no_report(struct sim *sim)
 {
 	struct partition_loss loss;
@@ -647,6 +687,7 @@ int main(void)
 		UNIT_TEST(seeds_that_have_failed_with_two_copies),
 		UNIT_TEST(the_first_write_after_a_save_is_told_as_lost),
 		UNIT_TEST(a_failover_that_all_have_forgotten_is_told),
+		UNIT_TEST(an_older_file_says_so_before_it_gets_a_newer_epoch),
 		UNIT_TEST(a_cluster_that_is_stopped_tells_no_loss),
 		UNIT_TEST(a_restore_drops_no_backup),
 		UNIT_TEST(a_node_that_is_still_restoring_saves_its_last_copies),
