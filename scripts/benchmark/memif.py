@@ -107,7 +107,7 @@ def half_load(run: Run, bench: Memif) -> dict[str, Any]:
     print("  latency at half load, us:    " + "  ".join(f"{name} {half[name]:.1f}" for name in ("p50", "p99", "p99_9", "max")) +
           f"   p99 {half['p99'] / echo['p99']:.1f} x that of an echo" +
           ("" if half["valid"] and echo["valid"] else
-           f"   (p99 is the machine's: {half['late_share']:.1%} were sent late, to the echo {echo['late_share']:.1%})"))
+           f"   not valid; {half['late_share']:.1%} were sent late, to the echo {echo['late_share']:.1%}"))
     return {**half, "echo": echo, "p99_ratio_to_echo": half["p99"] / echo["p99"]}
 
 
@@ -115,9 +115,11 @@ def measure_latency(run: Run) -> None:
     """Latency of GETs, one per datagram, from planned send times: at half the peak, and at more and less."""
     with memif(run) as bench, bench.loaded_node(run.keys, "512M"):
         rounds = sorted((half_load(run, bench) for _ in range(run.rounds)), key=lambda found: float(found["p99_ratio_to_echo"]))
-        median = rounds[len(rounds) // 2]
-        run.others["latency_half_load"] = {**median, "rounds": rounds}
-        print(f"  latency at half load, median: p99 {median['p99_ratio_to_echo']:.1f} x that of an echo")
+        valid = [found for found in rounds if found["valid"] and found["echo"]["valid"]]
+        median = (valid or rounds)[len(valid or rounds) // 2]
+        run.others["latency_half_load"] = {**median, "valid": bool(valid), "rounds": rounds}
+        print(f"  latency at half load, median of {len(valid)} valid rounds: p99 {median['p99_ratio_to_echo']:.1f} x that of an echo"
+              if valid else "  latency at half load: no round was valid, so p99 says nothing about the node")
         peak = bench.throughput(run.keys)
         invalid = list(run.invalid)
         shares = LOAD_SHARES_QUICK if run.quick else LOAD_SHARES
