@@ -14,6 +14,7 @@
 #include "controlplane/snapshot/snapshot_advice.h"
 #include "controlplane/snapshot/snapshot_found.h"
 #include "controlplane/snapshot/snapshot_load.h"
+#include "storage/index.h"
 
 /* A load or a last save that makes no progress for so long hangs. */
 #define STALL_S_MAX 120u
@@ -133,11 +134,12 @@ const struct cluster_kept *snapshot_daemon_kept(const struct snapshot_daemon *da
 
 /* ---- the start ---- */
 
-/* No tables are planned that the limit cannot hold: the load then says what does not fit. */
+/* No tables are planned that the limit cannot hold beside the items. Many of these may have expired, so the load may still succeed. */
 void snapshot_daemon_plan(const struct snapshot_daemon *daemon, struct dataplane_options *options)
 {
 	uint32_t items[WORKER_COUNT_MAX] = { 0 };
-	uint64_t bytes = 0;
+	uint64_t kept_bytes = daemon->found.reader.head.memory;
+	uint64_t build_bytes = 0;
 
 	if (!snapshot_daemon_kept(daemon) || options->shared_bytes == 0 ||
 	    options->eviction != EVICTION_NONE)
@@ -148,9 +150,14 @@ void snapshot_daemon_plan(const struct snapshot_daemon *daemon, struct dataplane
 
 		*sum += (uint32_t)MIN(row->items, UINT32_MAX - *sum);
 	}
-	for (uint32_t i = 0; i < options->worker_count; i++)
-		bytes += shard_planned_bytes_max(options->capacity_initial, items[i]);
-	if (bytes <= MIN(options->shared_bytes, options->memory_limit_bytes))
+	for (uint32_t i = 0; i < options->worker_count; i++) {
+		uint32_t capacity = shard_planned_capacity(options->capacity_initial, items[i]);
+
+		kept_bytes += index_bytes_max(capacity);
+		build_bytes += index_build_bytes_max(capacity);
+	}
+	if (kept_bytes <= options->shared_bytes &&
+	    build_bytes <= MIN(options->shared_bytes, options->memory_limit_bytes))
 		memcpy(options->items_planned, items, sizeof(items));
 }
 

@@ -134,11 +134,11 @@ static uint32_t capacity_for(uint32_t items)
 	return items + MIN(items / 20, UINT32_MAX - items);
 }
 
-uint64_t shard_planned_bytes_max(uint32_t capacity_initial, uint32_t items_planned)
+uint32_t shard_planned_capacity(uint32_t capacity_initial, uint32_t items_planned)
 {
 	uint32_t capacity = capacity_initial ? capacity_initial : CAPACITY_DEFAULT_MIN;
 
-	return index_build_bytes_max(MAX(capacity, capacity_for(items_planned)));
+	return MAX(capacity, capacity_for(items_planned));
 }
 
 static int create_parts(struct shard *shard, const struct shard_options *options)

@@ -74,8 +74,8 @@ struct shard_stats {
  * twentieth of it at most.
  */
 uint64_t shard_index_bytes_max(uint32_t capacity_initial);
-/* The same with 'items_planned', while that table is built. */
-uint64_t shard_planned_bytes_max(uint32_t capacity_initial, uint32_t items_planned);
+/* The capacity of that table with 'items_planned'. */
+uint32_t shard_planned_capacity(uint32_t capacity_initial, uint32_t items_planned);
 
 /* 0, or -ENOMEM, -EINVAL. The options' strings are copied. */
 int shard_create(struct shard **shard, const struct shard_options *options);

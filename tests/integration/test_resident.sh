@@ -136,6 +136,20 @@ test_a_full_store_loads_its_snapshot_under_its_limit() {
 	node_stop a
 }
 
+# A table for all items of the file would leave no room for those that are still there.
+test_a_snapshot_of_expired_items_loads_under_a_lower_limit() {
+	local items
+	limited_node 512 --set storage.snapshot="$WORK/snapshot"
+	load 8k 4000 --server 127.0.0.1 --key-size 24
+	items=$(ctl a count)
+	load 1100k 8 --server 127.0.0.1 --ops 32 --ttl 10s
+	node_stop a
+	sleep 10
+	node_start a "${SOCKET[@]}" --set storage.huge_pages=off --set node.memory_max=112M --set storage.snapshot="$WORK/snapshot"
+	expect_equal "items" "$(ctl a count)" "$items"
+	node_stop a
+}
+
 test_a_limit_that_is_too_small_names_one_that_will_do() {
 	local least
 	net_create a
