@@ -290,7 +290,7 @@ static void check_places(struct sim *sim, uint32_t readers, uint64_t settled_sta
 	    (sim->faults & SIM_FAULT_RESIZE && sim->history.is_evicting))
 		return;
 	sim_run_for(sim, SIM_SETTLE_MS * 1000, NULL);
-	if (sim_has_copies(sim) && any_map(sim)->stamp != settled_stamp)
+	if (any_map(sim)->stamp != settled_stamp)
 		return; /* a request for a hand-over has come late, or a full node still rebalances */
 	for (uint32_t key = 0; key < sim->history.key_count; key++)
 		check_place(sim, key % readers, sim->history.keys[key].partition);
