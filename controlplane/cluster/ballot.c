@@ -204,13 +204,20 @@ void ballot_take(struct ballot *ballot, uint64_t now_ms, uint32_t member, uint64
 		conclude(ballot, now_ms, member_count);
 }
 
+/* A backup that knows a later entry never accepts this one, and those who said yes before they knew it are not asked again. */
+static bool is_opposed(const struct ballot *ballot)
+{
+	return ballot->outbid > 0 ||
+	       (ballot->is_claim && ballot->state == BALLOT_ACCEPT && ballot->outdated > 0);
+}
+
 void ballot_tick(struct ballot *ballot, uint64_t now_ms, uint64_t lives)
 {
 	bool is_open = ballot->state <= BALLOT_ACCEPT && !ballot->is_promised;
 
 	if (ballot->lives != lives)
 		ask_anew(ballot, now_ms);
-	else if (is_open && ballot->outbid > 0 && now_ms >= ballot->asked_ms + BALLOT_PATIENCE_MS)
+	else if (is_open && is_opposed(ballot) && now_ms >= ballot->asked_ms + BALLOT_PATIENCE_MS)
 		bid_higher(ballot, now_ms);
 	ballot->lives = lives;
 }

@@ -178,6 +178,35 @@ static void who_is_outbid_asks_for_a_later_epoch(void)
 	CU_ASSERT_TRUE(ballot_question(&ballot, 2 * BALLOT_PATIENCE_MS, &question));
 }
 
+/* A majority has accepted bob's claim, but carol, whom it names, has won a later epoch without him since. */
+static void a_claim_that_its_backup_has_overtaken_ends(void)
+{
+	const struct partition_entry newest = { 1, 1, alice, { bob, carol } };
+	const struct partition_entry later = { 3, 1, carol, { nobody } };
+	struct vote_answer answer;
+	struct ballot ballot;
+
+	ballot_claim(&ballot, 0, 0, &newest, &bob, 1);
+	ballot_amend(&ballot, 0, (struct node_life[BACKUP_COUNT_MAX]){ carol });
+	for (uint32_t round = 0; round < 2; round++) {
+		answer = yes_to(&ballot);
+		ballot_take(&ballot, 0, 0, bob.id, 0, 3, &answer);
+		ballot_take(&ballot, 0, 1, alice.id, 0, 3, &answer);
+	}
+	answer.verdict = VOTE_OUTDATED;
+	answer.newest = later;
+	ballot_take(&ballot, 0, 2, carol.id, 0, 3, &answer);
+	CU_ASSERT_EQUAL(ballot.state, BALLOT_ACCEPT);
+
+	ballot_tick(&ballot, BALLOT_PATIENCE_MS, 0);
+	answer = yes_to(&ballot);
+	answer.verdict = VOTE_OUTDATED;
+	answer.newest = later;
+	ballot_take(&ballot, BALLOT_PATIENCE_MS, 1, alice.id, 0, 3, &answer);
+	ballot_take(&ballot, BALLOT_PATIENCE_MS, 2, carol.id, 0, 3, &answer);
+	CU_ASSERT_EQUAL(ballot.state, BALLOT_LOST);
+}
+
 /* ---- everything at once ---- */
 
 #define MEMBER_MAX 5u
@@ -596,6 +625,7 @@ int main(void)
 		UNIT_TEST(a_backup_has_to_accept_that_it_is_in_step),
 		UNIT_TEST(votes_of_members_that_count_others_do_not_count),
 		UNIT_TEST(who_is_outbid_asks_for_a_later_epoch),
+		UNIT_TEST(a_claim_that_its_backup_has_overtaken_ends),
 		UNIT_TEST(no_acknowledged_write_is_lost_while_a_life_in_step_is_left),
 		UNIT_TEST(a_held_claim_gathers_promises_and_stops_short_of_accept),
 		UNIT_TEST(a_held_claim_that_goes_on_early_still_needs_its_promises),
