@@ -138,12 +138,12 @@ const struct cluster_kept *snapshot_daemon_kept(const struct snapshot_daemon *da
 void snapshot_daemon_plan(const struct snapshot_daemon *daemon, struct dataplane_options *options)
 {
 	uint32_t items[WORKER_COUNT_MAX] = { 0 };
-	uint64_t kept_bytes = daemon->found.reader.head.memory;
-	uint64_t build_bytes = 0;
+	uint64_t kept_bytes, build_bytes = 0;
 
 	if (!snapshot_daemon_kept(daemon) || options->shared_bytes == 0 ||
 	    options->eviction != EVICTION_NONE)
 		return;
+	kept_bytes = daemon->found.reader.head.memory;
 	for (uint32_t i = 0; i < daemon->found.info.row_count; i++) {
 		const struct snapshot_partition *row = &daemon->found.info.rows[i];
 		uint32_t *sum = &items[row->partition % options->worker_count];
