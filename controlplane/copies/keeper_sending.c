@@ -5,6 +5,8 @@
 /* After a failure until the next invitation; doubled each time. */
 #define RETRY_MS 100u
 #define RETRY_MS_MAX 25600u
+/* A node that has just joined is not ready for copies. So many of its refusals, about 6 s, are no failures. */
+#define PUT_OFF_MAX 6u
 /* A copy is given up when writes have overrun its lane during so many scans in a row. */
 #define RESCANS_MAX 8u
 /* Between two questions to a worker whose lane has to drain first. */
@@ -106,22 +108,30 @@ struct sent_copy *sending_begin(struct keeper *keeper, struct kept *kept, struct
 	return NULL;
 }
 
-void sending_fail(struct keeper *keeper, struct kept *kept, struct sent_copy *copy,
-		  enum migration_reason reason, const char *text)
+/* Ends the copy. The next invitation comes after a pause. False: it had ended before. */
+static bool give_up(struct keeper *keeper, struct kept *kept, struct sent_copy *copy,
+		    enum migration_reason reason)
 {
 	struct owner_side *owner = &kept->owner;
-	char name[NODE_NAME_SIZE];
-	uint32_t suppressed;
 
 	if (copy->is_given_up)
-		return;
+		return false;
 	copy->is_given_up = true;
 	owner->invite_at_ms =
 		keeper->now_ms + migration_backoff_ms(RETRY_MS, owner->failures++, RETRY_MS_MAX);
 	keeper->counters.differed += reason == MIGRATION_MISMATCH;
 	if (copy->is_for_move && kept->giving.target != 0)
 		kept->giving.obstacle = reason;
-	if (copy->kind == COPY_HEIR)
+	return true;
+}
+
+void sending_fail(struct keeper *keeper, struct kept *kept, struct sent_copy *copy,
+		  enum migration_reason reason, const char *text)
+{
+	char name[NODE_NAME_SIZE];
+	uint32_t suppressed;
+
+	if (!give_up(keeper, kept, copy, reason) || copy->kind == COPY_HEIR)
 		return;
 	keeper->counters.failed++;
 	if (log_limit_pass(&keeper->failure_limit, keeper->options.log, &suppressed))
@@ -352,6 +362,9 @@ void sending_hear(struct keeper *keeper, struct kept *kept, uint64_t from,
 	if (note->reason == COPY_REASON_NO_MEMORY)
 		sending_fail(keeper, kept, copy, MIGRATION_OUT_OF_MEMORY,
 			     "the node has too little memory");
+	else if (note->reason == COPY_REASON_BUSY && !copy->is_named &&
+		 kept->owner.failures < PUT_OFF_MAX)
+		give_up(keeper, kept, copy, MIGRATION_UNKNOWN_JOB);
 	else
 		sending_fail(keeper, kept, copy, MIGRATION_UNKNOWN_JOB, "the node declines it");
 }

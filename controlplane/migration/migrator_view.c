@@ -6,7 +6,8 @@
 #include "controlplane/migration/legacy/legacy.h"
 #include "controlplane/migration/migrator_state.h"
 
-static struct migration_view view_job(const struct migrator *migrator, const struct migrator_job *job)
+static struct migration_view view_job(const struct migrator *migrator,
+				      const struct migrator_job *job)
 {
 	struct migration_view view = job->view;
 
@@ -19,12 +20,12 @@ static void explain_phase(const struct migrator *migrator, struct migration_view
 {
 	if (view->is_source) {
 		view->state = migration_source_state_name((enum migration_source_state)view->phase);
-		view->is_held_back =
-			view->phase == SOURCE_COPYING && migrator_is_held_back(migrator, migrator->self);
+		view->is_held_back = view->phase == SOURCE_COPYING &&
+				     migrator_is_held_back(migrator, migrator->self);
 	} else {
 		view->state = migration_target_state_name((enum migration_target_state)view->phase);
-		view->is_held_back =
-			view->phase == TARGET_RECEIVING && migrator_is_held_back(migrator, view->peer);
+		view->is_held_back = view->phase == TARGET_RECEIVING &&
+				     migrator_is_held_back(migrator, view->peer);
 	}
 }
 
@@ -40,7 +41,8 @@ uint32_t migrator_list(const struct migrator *migrator, struct migration_view *v
 {
 	uint32_t count = legacy_list(migrator, views, view_max);
 
-	for (const struct migrator_job *job = migrator->jobs; job && count < view_max; job = job->next)
+	for (const struct migrator_job *job = migrator->jobs; job && count < view_max;
+	     job = job->next)
 		views[count++] = view_job(migrator, job);
 	for (struct migration_view *view = views; view < views + count; view++)
 		explain_phase(migrator, view);
@@ -123,7 +125,7 @@ static const struct counter_row rows[] = {
 	{ "backups_resumed", offsetof(struct migrator_counters, copies.resumed),
 	  "Backups that stayed in step without copying when this node took a partition over." },
 	{ "backups_failed", offsetof(struct migrator_counters, copies.failed),
-	  "Backups that this node gave up: they died, were silent, or refused." },
+	  "Backups that this node gave up: they died, were silent, or refused. A node that is not ready for a few seconds does not count." },
 	{ "copies_differed", offsetof(struct migrator_counters, copies.differed),
 	  "Copies that were found to differ from their partition, and were not used. Please report them." },
 	{ "failovers", offsetof(struct migrator_counters, copies.failovers),

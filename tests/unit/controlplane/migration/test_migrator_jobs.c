@@ -185,6 +185,28 @@ static void a_new_backup_is_announced_and_listed_but_is_no_move(void)
 	net_close(net);
 }
 
+static void a_backup_that_dies_has_failed_but_not_one_that_is_still_joining(void)
+{
+	struct net *net = net_open();
+	const struct node *backups[BACKUP_COUNT_MAX];
+	const struct peer *owner = &net->peers[0];
+	char error[CLUSTER_ERROR_SIZE];
+	uint64_t failed;
+
+	CU_ASSERT_EQUAL_FATAL(cluster_set_copies(owner->cluster, 3, error), 0);
+	run_ms(net, 3000);
+	CU_ASSERT_EQUAL(counter_of(owner, "backups_failed"), 0);
+	end(&net->peers[2]);
+	run_ms(net, 10000);
+	failed = counter_of(owner, "backups_failed");
+	CU_ASSERT_TRUE(failed >= PARTITIONS);
+	restart(net, 2);
+	run_ms(net, 10000);
+	CU_ASSERT_EQUAL(cluster_find_backups(owner->cluster, P, backups), 2);
+	CU_ASSERT_EQUAL(counter_of(owner, "backups_failed"), failed);
+	net_close(net);
+}
+
 static void a_move_with_two_copies_is_announced_and_listed_at_both_ends(void)
 {
 	struct net *net = net_open();
@@ -300,6 +322,7 @@ int main(void)
 		UNIT_TEST(an_announcement_alone_moves_nothing),
 		UNIT_TEST(the_source_keeps_its_items_and_its_mark_until_it_knows_the_next_owner),
 		UNIT_TEST(a_new_backup_is_announced_and_listed_but_is_no_move),
+		UNIT_TEST(a_backup_that_dies_has_failed_but_not_one_that_is_still_joining),
 		UNIT_TEST(a_move_with_two_copies_is_announced_and_listed_at_both_ends),
 		UNIT_TEST(a_move_says_that_it_waits_for_a_new_backup),
 		UNIT_TEST(after_a_move_with_one_copy_any_worker_still_answers_reads),
