@@ -484,6 +484,7 @@ static int start_watch(struct daemon *daemon, char *error)
 		  { &log_counter_table, log_counters, daemon->process->log_writer } },
 		cluster_is_serving,
 		daemon->cluster,
+		cluster_is_leaving,
 	};
 
 	snprintf(error, ERROR_SIZE, "out of memory");

@@ -183,11 +183,19 @@ static bool asks_for_page(const struct admin_http *http, const struct admin_call
 	       strcmp(call->path, "/") == 0 && accept && strcasestr(accept, "text/html");
 }
 
+/* A load balancer should not need the token, which also allows it to flush. */
+static bool asks_for_health(const struct admin_call *call)
+{
+	return call->is_method_known && call->method == ADMIN_GET &&
+	       strcmp(call->path, "/v1/health") == 0 &&
+	       (!call->path_size || call->path_size == strlen(call->path));
+}
+
 /* Whether the caller may ask at all; the reply is made when not. */
-static bool admit(const struct admin_http *http, const struct admin_call *call, bool is_page,
+static bool admit(const struct admin_http *http, const struct admin_call *call, bool is_public,
 		  struct admin_reply *reply)
 {
-	if (http->token.size && !is_page && !is_token_right(http, call->authorization)) {
+	if (http->token.size && !is_public && !is_token_right(http, call->authorization)) {
 		admin_reply_error(reply, 401,
 				  "expected the header 'Authorization: Bearer TOKEN' with the "
 				  "token of admin.token_file");
@@ -301,7 +309,7 @@ void admin_http_call(const struct admin_http *http, const struct admin_call *cal
 	const struct route_table_entry *table;
 	const struct admin_route *route;
 
-	if (!admit(http, call, is_page, reply))
+	if (!admit(http, call, is_page || asks_for_health(call), reply))
 		return;
 	if (is_page) {
 		http->page(reply);

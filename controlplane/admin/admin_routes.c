@@ -149,7 +149,9 @@ static void handle_health(void *context, const struct admin_request *request,
 			  struct admin_reply *reply)
 {
 	(void)request;
-	if (!node_watch_is_serving(context))
+	if (node_watch_is_leaving(context))
+		admin_reply_error(reply, 503, "this node is stopping or leaving");
+	else if (!node_watch_is_serving(context))
 		admin_reply_error(reply, 503,
 				  "this node does not serve: godwitctl cluster check says why");
 	else if (node_watch_is_stalled(context))

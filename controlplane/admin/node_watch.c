@@ -222,6 +222,11 @@ bool node_watch_is_serving(const struct node_watch *watch)
 	return !watch->source.is_serving || watch->source.is_serving(watch->source.cluster);
 }
 
+bool node_watch_is_leaving(const struct node_watch *watch)
+{
+	return watch->source.is_leaving && watch->source.is_leaving(watch->source.cluster);
+}
+
 /* Growth per second between the last two samples. */
 static double rate(const struct node_watch *watch, uint64_t last, uint64_t previous)
 {

@@ -32,6 +32,7 @@ struct node_source {
 	struct counter_source counters[NODE_COUNTER_SOURCES]; /* shown one after the other */
 	bool (*is_serving)(const struct cluster *cluster);    /* NULL = always */
 	const struct cluster *cluster;
+	bool (*is_leaving)(const struct cluster *cluster); /* NULL = never */
 };
 
 /* What the watch needs to know of the node. All borrowed and outliving the watch. */
@@ -67,6 +68,8 @@ bool node_watch_is_stalled(const struct node_watch *watch);
 
 /* Whether the cluster lets this node serve now. */
 bool node_watch_is_serving(const struct node_watch *watch);
+/* Whether it gives its partitions away, to stop or to leave. */
+bool node_watch_is_leaving(const struct node_watch *watch);
 
 /* Fills 'report': values of now, rates of the last whole sample interval. */
 void node_watch_report(const struct node_watch *watch, struct node_report *report);

@@ -68,6 +68,11 @@ static const char *name_of(const struct cluster *cluster, uint64_t id, char text
 
 /* ---- routes ---- */
 
+bool cluster_is_leaving(const struct cluster *cluster)
+{
+	return cluster_phase(cluster) >= CLUSTER_LEAVING;
+}
+
 bool cluster_is_serving(const struct cluster *cluster)
 {
 	if (cluster->is_excluded || !gossip_is_joined(cluster->gossip))
@@ -101,7 +106,9 @@ static int publish_nothing(struct cluster *cluster)
 {
 	struct partition_map *map = malloc(sizeof(*map));
 	struct partition_set none = { { 0 } };
-	struct route_view view = { map, cluster_members(cluster), &none, false, false, NULL, false };
+	struct route_view view = {
+		map, cluster_members(cluster), &none, false, false, NULL, false
+	};
 	struct route_table *table;
 
 	if (!map)

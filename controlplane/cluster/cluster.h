@@ -107,6 +107,7 @@ uint32_t cluster_fence_waits_for(const struct cluster *cluster);
 void cluster_format_seeds(const struct cluster *cluster, char text[CLUSTER_SEEDS_TEXT_SIZE]);
 /* Whether this node answers for the partitions it owns. */
 bool cluster_is_serving(const struct cluster *cluster);
+bool cluster_is_leaving(const struct cluster *cluster);
 bool cluster_sees_majority(const struct cluster *cluster);
 /* Whether a dead member may have the last copy of a partition. cluster_remove() refuses it then. */
 bool cluster_may_be_in_step(const struct cluster *cluster, const struct member *member);

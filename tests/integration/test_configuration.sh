@@ -232,6 +232,7 @@ test_a_token_opens_the_admin_address_to_others() {
 	expect_match "message" "$(cat "$WORK/output")" 'answered 401: expected the header'
 	expect_equal "exit code with token" "$(code_of ctl a --admin 10.77.0.1:7780 \
 		--token-file "$WORK/token" status)" 0
+	expect_equal "health without token" "$(in_net a curl -s -o /dev/null -w '%{http_code}' http://10.77.0.1:7780/v1/health)" 200
 	node_stop a
 }
 

@@ -163,6 +163,25 @@ test_items_of_a_single_node_that_joins_are_reported_as_lost() {
 	wait_until 20 logged a/b 'godwitctl snapshot export FILE'
 }
 
+says_it_stops() {
+	[[ $(in_net a curl -si http://127.0.0.2:7780/v1/health) =~ ^HTTP/1.1\ 503.*stopping ]]
+}
+
+test_a_node_that_hands_over_tells_load_balancers() {
+	NODE_DEFAULTS+=(--set cluster.insecure_bus=on --set cluster.probe_ms=100)
+	net_create a
+	node_start a/a --set node.name=a --set data.address=127.0.0.1/8 --set cluster.listen=127.0.0.1:7800
+	ctl a cluster create >/dev/null
+	node_start a/b --set node.name=b --set data.address=127.0.0.2/8 --set admin.listen=127.0.0.2:7780 \
+		--set cluster.listen=127.0.0.2:7800 --set cluster.join=127.0.0.1:7800
+	wait_until 30 has_shares a "32 32"
+	! says_it_stops || fail "it says so too early"
+	node_signal a/a STOP
+	node_signal a/b TERM
+	wait_until 10 says_it_stops
+	node_signal a/a CONT
+}
+
 test_without_bootstrap_the_messages_lead_to_it() {
 	NODE_DEFAULTS+=(--set data.address=127.0.0.2/8 --set cluster.listen=127.0.0.2:7800 --set cluster.insecure_bus=on
 		--set 'cluster.join=127.0.0.2:7800,127.0.0.3:7800')
