@@ -161,15 +161,17 @@ int migration_view_list(const json_t *list, FILE *out, FILE *notes)
 
 	print_silent(list, notes);
 	print_rebalance(list, notes);
-	if (json_array_size(jobs) == 0)
-		fputs("no partition is on its way\n", json_array_size(past) > 0 ? notes : out);
 	result = migration_view_jobs(jobs, SIZE_MAX, out);
 	if (result != 0)
 		return result;
 	if (json_array_size(jobs) > 0 && json_array_size(past) > 0)
 		fputc('\n', out);
-	return print_table(past, PAST_MAX, past_heads, sizeof(past_heads) / sizeof(past_heads[0]),
-			   add_past, out);
+	result = print_table(past, PAST_MAX, past_heads, sizeof(past_heads) / sizeof(past_heads[0]),
+			     add_past, out);
+	/* no note, because scripts wait for it */
+	if (json_array_size(jobs) == 0)
+		fprintf(out, "%sno partition is on its way\n", json_array_size(past) > 0 ? "\n" : "");
+	return result;
 }
 
 void migration_view_job(const json_t *job, FILE *out)

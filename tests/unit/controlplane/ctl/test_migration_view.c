@@ -94,6 +94,7 @@ static void the_first_line_is_the_head_of_a_table(void)
 			     print_tables);
 
 	CU_ASSERT_PTR_EQUAL(strstr(view, "PARTITION "), view);
+	CU_ASSERT_PTR_NOT_NULL(strstr(view, "\n\nno partition is on its way\n"));
 	free(view);
 }
 
