@@ -69,8 +69,7 @@ static bool add_server(const struct parse *parse, const char *text, size_t size)
 		return false;
 	if (colon)
 		*colon = '\0';
-	resolve(parse, name, (uint16_t)port);
-	return true;
+	return resolve(parse, name, (uint16_t)port) || name[0] != '\0';
 }
 
 static bool take_server(struct parse *parse, const char *text)

@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""What scripts/bench is made of: servers and generators on this machine, measured beside each other. docs/performance.md explains the results."""
+"""What scripts/bench is made of: servers and generators, measured beside each other. docs/performance.md explains the results."""

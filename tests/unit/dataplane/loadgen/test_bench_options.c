@@ -172,12 +172,13 @@ static void test_the_environment_names_a_server(void)
 	check_taken(&options, "--server 10.1.1.1");
 	CU_ASSERT_EQUAL(ntohl(options.server.s_addr), 0x0a010101);
 	CU_ASSERT_EQUAL(options.server_port, 7700);
-	setenv("GODWIT_SERVER", "10.0.0.1, 10.0.0.2:9000 ,,10.0.0.3", 1);
+	setenv("GODWIT_SERVER", "10.0.0.1, 10.0.0.2:9000 ,10.0.0.3", 1);
 	check_taken(&options, "");
 	CU_ASSERT_EQUAL(options.server_count, 3);
 	CU_ASSERT_EQUAL(ntohs(options.servers[1].sin_port), 9000);
 	CU_ASSERT_EQUAL(ntohl(options.servers[2].sin_addr.s_addr), 0x0a000003);
 	check_refused("--server ,", "cannot find ''");
+	check_refused("--server 10.0.0.1,,10.0.0.3", "cannot find ''");
 	check_refused("--server 10.0.0.1,10.0.0.2:x", "'x' is not a number");
 	setenv("GODWIT_SERVER", "10.9.8.7:x", 1);
 	check_refused("", "GODWIT_SERVER: 'x' is not a number");
