@@ -178,6 +178,7 @@ WIRESHARK_PLUGINS := $(or $(WIRESHARK_PLUGINS),$(if $(DESTDIR),,$(call writable,
 
 install-manual: ## install the pages of docs/
 	for file in $$(find docs -type f); do install -D -m 644 $$file $(DESTDIR)$(PREFIX)/share/doc/godwit/$${file#docs/} || exit 1; done
+	sed -i -E 's|\[([^]]*)\]\(\.\./([^)#]*)[^)]*\)|\1 (`\2` in the sources)|g' $(DESTDIR)$(PREFIX)/share/doc/godwit/*.md
 
 install-monitoring: install-manual ## install the Wireshark dissector, the Grafana dashboard and the alert rules
 	install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/godwit scripts/monitoring/dashboard.json scripts/monitoring/alerts.yaml

@@ -38,7 +38,7 @@ is_noticed() {
 }
 
 git rev-parse -q --verify "$COMMIT^{commit}" >/dev/null || { echo "FAIL this clone lacks commit $COMMIT: git fetch --unshallow" >&2; exit 1; }
-rm -rf "$WORK"
+rm -rf "$WORK/old" "$WORK/new"
 mkdir -p "$WORK/old" "$WORK/new/tests/unit"
 git archive "$COMMIT" | tar -x -C "$WORK/old"
 cp -r --parents Makefile VERSION scripts storage dataplane tests/shapes "$WORK/new"

@@ -39,6 +39,9 @@ test_items_pass_between_architectures_by_requests_snapshots_and_moves() {
 }
 
 test_larger_pages_are_refused() {
+	if $EMULATOR -p 65536 "$BUILD/arm/godwitd" --version 2>&1 | grep -qi deprecated; then
+		skip "this qemu cannot change the size of pages"
+	fi
 	net_create a
 	expect_equal "exit code" "$(code_of in_net a "$(EMULATOR="$EMULATOR -p 65536" emulated godwitd)" "${NODE_DEFAULTS[@]}" \
 		--set data.address=127.0.0.1/8)" 1
