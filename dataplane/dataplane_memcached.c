@@ -26,6 +26,7 @@ static int make_fronts(struct memcached_node *node, const struct dataplane_optio
 
 	if (options->buffer_bytes_max)
 		held = RTE_MIN(held, options->buffer_bytes_max);
+	node->limits.spares_kernel = options->buffer_bytes_max != 0;
 	node->limits.held_size_max = held / (end - first);
 	for (uint32_t i = first; i < end && status == 0; i++)
 		status = memcached_front_create(node, cores[i]);
@@ -47,7 +48,7 @@ uint64_t dataplane_memcached_bytes_max(const struct dataplane_options *options,
 		options->guest_core_count ? options->guest_core_count : options->worker_count;
 	uint64_t front = MEMCACHED_ENTRIES_MAX * sizeof(struct memcached_entry) +
 			 CORE_CLIENT_PARCELS_MAX * (PARCEL_BYTES + port_mtu_max(&options->port)) +
-			 limits->output_size_max + options->value_size_max;
+			 limits->output_size_max + MEMCACHED_SETTLED_SIZE + options->value_size_max;
 
 	return fronts * front + 2 * options->buffer_bytes_max +
 	       (uint64_t)limits->connections_max * CONNECTION_BYTES;

@@ -163,6 +163,15 @@ static bool is_read(const struct memcached_entry *entry)
 	       (entry->form.verb == MEMCACHED_TOUCH && entry->form.is_binary);
 }
 
+/* A read that had to be repeated in a datagram of its own has found its item. */
+static enum memcached_result result_of_failure(const struct core_question *question)
+{
+	if (question->outcome == CORE_UNKNOWN)
+		return MEMCACHED_UNKNOWN;
+	return question->is_alone && question->reply.status == WIRE_TOO_LARGE ? MEMCACHED_BUSY
+									      : MEMCACHED_NOT_YET;
+}
+
 static enum memcached_result result_of(const struct memcached_entry *entry)
 {
 	const struct core_question *question = &entry->question;
@@ -176,7 +185,7 @@ static enum memcached_result result_of(const struct memcached_entry *entry)
 			       ? MEMCACHED_NO_MEMORY
 			       : MEMCACHED_DONE;
 	if (unlikely(question->outcome != CORE_ANSWERED))
-		return question->outcome == CORE_UNKNOWN ? MEMCACHED_UNKNOWN : MEMCACHED_NOT_YET;
+		return result_of_failure(question);
 	result = memcached_result_of_status(question->reply.status);
 	/* the value came all the same */
 	if (unlikely(result == MEMCACHED_NO_MEMORY) && entry->form.verb == MEMCACHED_GET)
@@ -776,4 +785,19 @@ bool memcached_entries_tell(struct memcached_session *session, struct memcached_
 		remove_first(session);
 	}
 	return true;
+}
+
+void memcached_session_settle(struct memcached_session *session, struct memcached_output *output)
+{
+	size_t size_min = memcached_output_size_min(session->host);
+
+	while (session->first && !session->first->is_large && session->first->kind != ENTRY_LIST &&
+	       is_due(session) && output->size - output->used >= size_min) {
+		tell(session, session->first, output);
+		remove_first(session);
+	}
+	session->gathered = 0;
+	session->is_starved = false;
+	if (session->first && session->first->transfer)
+		memcached_transfer_run(session->first);
 }

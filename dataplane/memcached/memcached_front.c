@@ -14,6 +14,7 @@
 #include <sys/timerfd.h>
 #include <unistd.h>
 
+#include "dataplane/memcached/memcached_transfer.h"
 #include "dataplane/worker/core_loop.h"
 #include "dataplane/worker/core_sleep.h"
 
@@ -25,8 +26,11 @@
 #define LOOK_MS 1u
 #define IDLE_LOOK_MS 100u
 #define LISTENERS_MAX 8u
-/* A connection that stands still for so long is closed if others wait for the memory of its large value. */
+/* A connection that stands still for so long is closed if others wait for what it holds. */
 #define STALLED_MS 1000u
+/* With 'spares_kernel': bytes that a socket takes beyond what its client has room for, and replies that are made before they are sent. */
+#define UNSENT_SIZE 65536
+#define STEP_SIZE (MEMCACHED_TRANSFER_OUTPUT_SIZE + MEMCACHED_STATS_SIZE_MAX)
 
 /* Bytes that wait between two turns. */
 struct held {
@@ -84,7 +88,8 @@ struct memcached_front {
 	struct ages lost; /* those that wait for answers nobody reads */
 	uint8_t *input;
 	uint8_t *output;
-	int event_count; /* fetched and not yet taken */
+	size_t step_size; /* of 'output', which is filled while a client reads */
+	int event_count;  /* fetched and not yet taken */
 	struct epoll_event events[EVENTS_MAX];
 };
 
@@ -247,7 +252,7 @@ static void open_connection(struct memcached_front *front, int fd, int operation
 	const struct memcached_limits *limits = &front->node->limits;
 	struct connection *connection = calloc(1, sizeof(*connection));
 	const uint64_t client = client_at(fd);
-	const int on = 1;
+	const int on = 1, unsent = UNSENT_SIZE;
 
 	if (!connection ||
 	    !watch(front->epoll, operation, fd, EVENTS_OF_CONNECTION, (uintptr_t)connection)) {
@@ -259,6 +264,8 @@ static void open_connection(struct memcached_front *front, int fd, int operation
 	}
 	setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on)); /* fails for Unix sockets */
 	setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
+	if (limits->spares_kernel)
+		setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent, sizeof(unsent));
 	connection->fd = fd;
 	memcached_session_init(&connection->session, &front->host, limits->line_size_max,
 			       front->core->shared->value_size_max);
@@ -363,6 +370,16 @@ static void write_output(struct memcached_front *front, struct connection *conne
 
 /* ---- serving ---- */
 
+/* A client that does not read keeps only bytes, which make_room() limits. Entries and parcels are few, and all clients need them. */
+static void settle(const struct memcached_front *front, struct connection *connection,
+		   struct memcached_output *output)
+{
+	if (connection->is_lost || connection->is_writable)
+		return;
+	output->size = front->node->limits.output_size_max + MEMCACHED_SETTLED_SIZE;
+	memcached_session_settle(&connection->session, output);
+}
+
 /* Lets the session go on until it has to wait. Returns how many bytes of input are done with. */
 static size_t run(struct memcached_front *front, struct connection *connection, size_t size,
 		  struct memcached_output *output)
@@ -371,8 +388,10 @@ static size_t run(struct memcached_front *front, struct connection *connection, 
 
 	while (!memcached_session_run(&connection->session, front->input, size, &done, output)) {
 		write_output(front, connection, output, true);
-		if (connection->is_lost || !connection->is_writable)
+		if (connection->is_lost || !connection->is_writable) {
+			settle(front, connection, output);
 			break;
+		}
 	}
 	return done;
 }
@@ -439,16 +458,41 @@ static bool hold_rest(struct memcached_front *front, struct connection *connecti
 	return false;
 }
 
+/* Whether replies wait for the client to read earlier ones. */
+static bool is_behind(const struct connection *connection)
+{
+	return connection->output.size > connection->session.gathered;
+}
+
+/* Sends those replies, or adds the answers that have come since. Returns whether all are sent. */
+static __attribute__((noinline)) bool catch_up(struct memcached_front *front,
+					       struct connection *connection)
+{
+	const struct memcached_session *session = &connection->session;
+	struct memcached_output output = { .bytes = front->output };
+	size_t size;
+
+	if (!connection->is_writable && (!session->first || session->open_count > 0))
+		return false;
+	output.used = take_held(front, &connection->output, front->output);
+	size = take_held(front, &connection->input, front->input);
+	write_output(front, connection, &output, false);
+	settle(front, connection, &output);
+	if (!connection->is_lost && !hold_rest(front, connection, front->input, size, &output))
+		lose(front, connection);
+	return !connection->is_lost && connection->is_writable;
+}
+
 /* Returns whether it has something to do at once. */
 static bool serve(struct memcached_front *front, struct connection *connection)
 {
-	struct memcached_output output = { .bytes = front->output,
-					   .size = front->node->limits.output_size_max };
+	struct memcached_output output = { .bytes = front->output, .size = front->step_size };
 	size_t size, done;
 
 	/* who does not read is not read */
-	if (connection->output.size > connection->session.gathered && !connection->is_writable)
-		return false;
+	if (unlikely(is_behind(connection)) && !catch_up(front, connection))
+		return connection->is_lost ||
+		       (connection->session.first && connection->session.is_starved);
 	output.used = take_held(front, &connection->output, front->output);
 	size = read_more(front, connection, take_held(front, &connection->input, front->input));
 	done = run(front, connection, size, &output);
@@ -708,20 +752,37 @@ static void end_idle(struct memcached_front *front)
 	}
 }
 
-/* Makes room for a large value where a client has left off in the midst of another one. */
+static bool is_short(const struct memcached_host *host)
+{
+	return host->lacks_memory || host->free_count < MEMCACHED_COMMAND_ENTRIES_MAX ||
+	       core_client_is_full(host->client);
+}
+
+/* Whether it has a large value, or replies that settle() could not take, and waits for its client alone. */
+static bool is_in_the_way(const struct connection *connection)
+{
+	const struct memcached_session *session = &connection->session;
+
+	return session->open_count == 0 &&
+	       (memcached_session_is_filling(session) || (session->first && is_behind(connection)));
+}
+
+/* Makes room where a client has left off in the midst of a large value. */
 static void end_stalled(struct memcached_front *front)
 {
 	uint64_t now_ms = front->core->now_ms;
 	struct connection *connection = front->open.oldest;
 
-	if (!front->host.lacks_memory || now_ms < front->stalled_looked_ms + IDLE_LOOK_MS)
+	if (now_ms < front->stalled_looked_ms + IDLE_LOOK_MS)
 		return;
 	front->stalled_looked_ms = now_ms;
+	if (!is_short(&front->host))
+		return;
 	front->host.lacks_memory = false;
 	while (connection && connection->active_ms + STALLED_MS <= now_ms) {
 		struct connection *younger = connection->younger;
 
-		if (connection->session.large_count > 0 && connection->session.open_count == 0) {
+		if (is_in_the_way(connection)) {
 			count_slow(front, connection);
 			lose(front, connection);
 		}
@@ -847,7 +908,9 @@ static int make(struct memcached_front *front)
 	if (front->epoll < 0 || front->spare < 0 || !watch_bell(front, front->alarm))
 		return -errno;
 	front->input = malloc(INPUT_SIZE);
-	front->output = malloc(limits->output_size_max);
+	front->output = malloc(limits->output_size_max + MEMCACHED_SETTLED_SIZE);
+	front->step_size = limits->spares_kernel ? RTE_MIN(limits->output_size_max, STEP_SIZE)
+						 : limits->output_size_max;
 	if (!front->input || !front->output)
 		return -ENOMEM;
 	if (getrandom(&seed, sizeof(seed), 0) != (ssize_t)sizeof(seed))
@@ -870,7 +933,8 @@ int memcached_front_create(struct memcached_node *node, struct core *core)
 	front->alarm = -1;
 	/* However small the node is, one client may have all that its own limits allow. */
 	front->held_size_max = RTE_MAX(node->limits.held_size_max,
-				       (uint64_t)INPUT_SIZE + node->limits.output_size_max);
+				       (uint64_t)INPUT_SIZE + node->limits.output_size_max +
+					       MEMCACHED_SETTLED_SIZE);
 	front->host = (struct memcached_host){ .core = core,
 					       .counters = &front->counters,
 					       .users = &node->users,

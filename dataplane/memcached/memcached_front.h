@@ -11,7 +11,11 @@ struct memcached_limits {
 	uint32_t line_size_max;
 	uint32_t output_size_max; /* bytes of replies that may wait for one client to read them */
 	uint64_t held_size_max;   /* bytes that may wait for all clients of a worker, or of them */
+	bool spares_kernel;       /* the kernel's buffers count against a limit, too */
 };
+
+/* Bytes beyond 'output_size_max', for the replies to commands that were begun when their client stopped reading. */
+#define MEMCACHED_SETTLED_SIZE (512u << 10)
 
 /* Who may connect from beyond this host; all may where 'count' is 0. */
 #define MEMCACHED_NETWORKS_MAX 16u

@@ -33,6 +33,7 @@ const char *memcached_reply_error(uint8_t result)
 		[MEMCACHED_TOO_LARGE] = "SERVER_ERROR object too large for cache\r\n",
 		[MEMCACHED_NO_MEMORY] = "SERVER_ERROR out of memory storing object\r\n",
 		[MEMCACHED_NOT_YET] = "SERVER_ERROR not done, try again\r\n",
+		[MEMCACHED_BUSY] = "SERVER_ERROR not done, try again\r\n",
 		[MEMCACHED_UNKNOWN] = "SERVER_ERROR may be done or not\r\n",
 		[MEMCACHED_REFUSED] =
 			"SERVER_ERROR not all nodes of the cluster can do this yet\r\n",

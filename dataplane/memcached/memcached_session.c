@@ -15,6 +15,8 @@
 #include "dataplane/wire/wire_opcode.h"
 #include "dataplane/wire/wire_partition.h"
 
+#define BATCH_ENTRIES CORE_PARCEL_OPERATIONS_MAX
+
 /* ---- life ---- */
 
 /* Numbers as text, one for each partition. */
@@ -771,11 +773,19 @@ static bool act(struct memcached_session *session, struct memcached_command *com
 	return true;
 }
 
-/* A command needs up to four entries. */
-static bool has_room(const struct memcached_session *session)
+/* After each batch, what this core can answer is answered and told. So only a session that waits for others gets many entries, and none whose
+ * replies wait behind a large value. 'done' is what take() has taken so far.
+ */
+static bool may_ask_ahead(const struct memcached_session *session, size_t done)
 {
-	return session->host->free_count >= 4 &&
-	       session->entry_count < MEMCACHED_SESSION_ENTRIES_MAX;
+	return session->entry_count < MEMCACHED_SESSION_ENTRIES_MAX && session->large_count == 0 &&
+	       (done == 0 || session->entry_count % BATCH_ENTRIES != 0);
+}
+
+static bool has_room(const struct memcached_session *session, size_t done)
+{
+	return session->host->free_count >= MEMCACHED_COMMAND_ENTRIES_MAX &&
+	       (likely(session->entry_count < BATCH_ENTRIES) || may_ask_ahead(session, done));
 }
 
 /* Asks what commands ask, until one has to wait, or is not whole. Returns how many bytes are done with. */
@@ -787,7 +797,7 @@ static size_t take(struct memcached_session *session, const uint8_t *bytes, size
 	if (unlikely(session->store))
 		return memcached_transfer_fill(session->store, bytes, size);
 	while (!session->is_over && !session->store && !session->is_held &&
-	       !session->listing.is_open && has_room(session)) {
+	       !session->listing.is_open && has_room(session, done)) {
 		struct memcached_place before = parser->place;
 		struct memcached_command command;
 		size_t taken = memcached_parse(parser, bytes + done, size - done, &command);

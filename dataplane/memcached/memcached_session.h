@@ -35,6 +35,8 @@ struct memcached_users {
 /* Commands, and keys of them, that wait for their answers: of all sessions of a core, and of one. */
 #define MEMCACHED_ENTRIES_MAX 16384u
 #define MEMCACHED_SESSION_ENTRIES_MAX 512u
+/* That one command may need. */
+#define MEMCACHED_COMMAND_ENTRIES_MAX 4u
 
 /* Values that are sent to their owners in parts at a time, and parts of all values that are on their way. */
 #define MEMCACHED_UPLOADS_MAX 8u
@@ -130,6 +132,11 @@ void memcached_session_fini(struct memcached_session *session);
  */
 bool memcached_session_run(struct memcached_session *session, const uint8_t *bytes, size_t size,
 			   size_t *done, struct memcached_output *output);
+
+/* For a client that does not read: adds the replies that are answered already to 'output', as far as it has room and up to the first large value,
+ * and goes on with a transfer that is under way. It begins nothing. Entries, parcels and uploads then serve other sessions.
+ */
+void memcached_session_settle(struct memcached_session *session, struct memcached_output *output);
 
 /* Whether it waits for nothing but the rest of a value, which it has begun to take. */
 bool memcached_session_is_filling(const struct memcached_session *session);

@@ -176,6 +176,12 @@ static bool has_lasted(const struct memcached_transfer *transfer, uint32_t ms)
 	return host_of(transfer)->core->now_ms >= transfer->began_ms + ms;
 }
 
+/* An owner that is silent ends a transfer much earlier. */
+static bool is_late(const struct memcached_transfer *transfer)
+{
+	return has_lasted(transfer, MEMCACHED_TRANSFER_MS_MAX);
+}
+
 /* Asks by the entry's own question. */
 static bool ask_op(struct memcached_transfer *transfer, const struct wire_request_op *op,
 		   enum memcached_transfer_state next)
@@ -183,9 +189,7 @@ static bool ask_op(struct memcached_transfer *transfer, const struct wire_reques
 	if (transfer->entry->question.parcel)
 		core_question_end(host_of(transfer)->client, &transfer->entry->question);
 	if (!core_client_ask_alone(host_of(transfer)->client, &transfer->entry->question, op, 0))
-		return has_lasted(transfer, MEMCACHED_TRANSFER_MS_MAX)
-			       ? refuse(transfer, MEMCACHED_NOT_YET)
-			       : starve(transfer);
+		return is_late(transfer) ? refuse(transfer, MEMCACHED_BUSY) : starve(transfer);
 	transfer->session->open_count++;
 	transfer->session->parcel = 0;
 	return go_to(transfer, next);
@@ -223,7 +227,7 @@ static bool move_parts(struct memcached_transfer *transfer)
 static bool read_again(struct memcached_transfer *transfer, uint32_t wait_ms)
 {
 	if (has_lasted(transfer, CORE_CLIENT_DEADLINE_MS))
-		return refuse(transfer, MEMCACHED_NOT_YET);
+		return refuse(transfer, MEMCACHED_BUSY);
 	transfer->wait_until_ms = host_of(transfer)->core->now_ms + wait_ms;
 	return go_to(transfer, TRANSFER_TO_READ);
 }
@@ -403,7 +407,7 @@ static bool go_on_reading(struct memcached_transfer *transfer)
 	if (!move_parts(transfer))
 		return false;
 	if (transfer->parts.outcome != CORE_ANSWERED)
-		return refuse(transfer, MEMCACHED_NOT_YET);
+		return refuse(transfer, is_late(transfer) ? MEMCACHED_BUSY : MEMCACHED_NOT_YET);
 	if (machine->status == WIRE_NOT_FOUND && (transfer->meta.mode & WIRE_META_CREATE))
 		return begin_creating(transfer);
 	if (machine->status != WIRE_OK && machine->status != WIRE_RETRY)
@@ -452,8 +456,7 @@ static bool begin_writing(struct memcached_transfer *transfer)
 	if (core_transfer_write(&transfer->parts, &op, host->uploads, MEMCACHED_UPLOADS_MAX,
 				transfer->began_ms + MEMCACHED_TRANSFER_MS_MAX))
 		return go_to(transfer, TRANSFER_WRITING);
-	return has_lasted(transfer, MEMCACHED_TRANSFER_MS_MAX) ? refuse(transfer, MEMCACHED_NOT_YET)
-							       : starve(transfer);
+	return is_late(transfer) ? refuse(transfer, MEMCACHED_BUSY) : starve(transfer);
 }
 
 /* Whether append or prepend have met another client's write, and begin again. */
@@ -490,6 +493,8 @@ static bool go_on_writing(struct memcached_transfer *transfer)
 	question->reply = (struct wire_reply_op){ .opcode = transfer->op.opcode,
 						  .status = status,
 						  .version = parts->machine.version };
+	if (parts->outcome == CORE_NOT_APPLIED && is_late(transfer))
+		return refuse(transfer, MEMCACHED_BUSY);
 	if (parts->outcome != CORE_ANSWERED)
 		return go_to(transfer, TRANSFER_DONE);
 	if (is_overtaken(transfer))
@@ -586,6 +591,8 @@ static bool begin(struct memcached_transfer *transfer)
 		transfer->ttl_s = memcached_entry_ttl_s(transfer->entry,
 							wire_meta_found_read(reply->value).ttl_s);
 	}
+	/* its parts need a parcel, and reads that wait for their turn may hold all others */
+	core_question_end(host_of(transfer)->client, &transfer->entry->question);
 	return go_to(transfer, memcached_entry_has_to_claim(transfer->entry) ? TRANSFER_TO_CLAIM
 									     : TRANSFER_TO_READ);
 }

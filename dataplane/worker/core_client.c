@@ -928,6 +928,11 @@ uint32_t core_client_open(const struct core_client *client)
 	return client->open_count;
 }
 
+bool core_client_is_full(const struct core_client *client)
+{
+	return !client->free;
+}
+
 void core_question_limit(struct core_question *question, uint64_t end_ms)
 {
 	question->end_ms = MIN(question->end_ms, end_ms);

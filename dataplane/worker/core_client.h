@@ -136,6 +136,9 @@ void core_client_poll(struct core_client *client);
 /* Questions that have no final answer. */
 uint32_t core_client_open(const struct core_client *client);
 
+/* Whether all parcels are in use. */
+bool core_client_is_full(const struct core_client *client);
+
 /* The question, which was asked alone, is given up at 'end_ms' at the latest. */
 void core_question_limit(struct core_question *question, uint64_t end_ms);
 

@@ -73,6 +73,55 @@ def crowd(count: int) -> None:
                 assert connection.recv(100).startswith(b"VERSION")
 
 
+def ask(said: bytes, expected: bytes) -> None:
+    with connect() as connection:
+        connection.sendall(said)
+        answer = connection.makefile("rb").read(len(expected))
+    assert answer == expected, f"{said[:20]!r}: {answer[:60]!r}"
+
+
+def put(key: bytes, size: int) -> bytes:
+    """Returns what a get tells of the item."""
+    ask(b"set %s 0 0 %d\r\n%s\r\n" % (key, size, b"v" * size), b"STORED\r\n")
+    return b"VALUE %s 0 %d\r\n%s\r\n" % (key, size, b"v" * size)
+
+
+def unsent_bytes() -> list[int]:
+    """In each of the node's sockets."""
+    rows = [line.split() for line in pathlib.Path("/proc/net/tcp").read_text().splitlines()[1:]]
+    return [int(row[4].split(":")[0], 16) for row in rows if row[1].endswith(f":{11211:04X}") and row[3] == "01"]
+
+
+def stall(count: int, size: int) -> None:
+    """Clients ask for 10 MB and read nothing. Others are served meanwhile, and nobody is disconnected."""
+    keys = min(10_000_000 // size, 20_000)
+    item = put(b"s", size)
+    with contextlib.ExitStack() as stack:
+        stalled = [stack.enter_context(connect()) for _ in range(count)]
+        for connection in stalled:
+            connection.sendall(b"get" + b" s" * keys + b"\r\n")
+        for connection in stalled:
+            assert connection.recv(1, socket.MSG_PEEK) == b"V", "a client that does not read was disconnected"
+        for other in (10, 5000, 1_000_000):
+            told_item = put(b"other", other)
+            ask(b"get other\r\n", told_item + b"END\r\n")
+        print(f"{max(unsent_bytes())} bytes at most wait in a socket")
+        assert 0 < max(unsent_bytes()) <= 256 << 10
+        for connection in stalled:
+            assert connection.makefile("rb").read(len(item) * keys + 5) == item * keys + b"END\r\n"
+
+
+def read_large_together(count: int) -> None:
+    """Reads that wait for their turn hold as many datagrams as the node has."""
+    item = put(b"l", 3000)
+    with contextlib.ExitStack() as stack:
+        readers = [stack.enter_context(connect()) for _ in range(count)]
+        for connection in readers:
+            connection.sendall(b"get" + b" l" * 100 + b"\r\n")
+        for connection in readers:
+            assert connection.makefile("rb").read(len(item) * 100 + 5) == item * 100 + b"END\r\n"
+
+
 def has_items(count: int) -> None:
     items = sum(partition["items"] for partition in told()["partitions"])
     print(f"{items} items")
@@ -102,7 +151,7 @@ def peak_is_within(least_mib: int, most_mib: int) -> None:
     assert least_mib * MIB <= kernel_bytes("VmHWM") <= most_mib * MIB
 
 
-CASES = (fill, fill_until_refused, crowd, has_items, is_at_most, is_told, peak_is_within)
+CASES = (fill, fill_until_refused, crowd, stall, read_large_together, has_items, is_at_most, is_told, peak_is_within)
 
 if __name__ == "__main__":
     {case.__name__: case for case in CASES}[sys.argv[2]](*map(int, sys.argv[3:]))

@@ -71,6 +71,14 @@ test_a_store_keeps_its_limit() {
 	node_stop a
 }
 
+test_clients_that_do_not_read_cost_others_nothing() {
+	limited_node 512 --set storage.mode=cache
+	resident stall 40 1000
+	resident stall 40 100
+	resident read_large_together 50
+	node_stop a
+}
+
 # The cache is full, and its items are so small that batches take the most memory at their target.
 test_members_keep_their_limit_while_partitions_move() {
 	local limited=(--set data.workers=1 --set storage.huge_pages=off --set storage.mode=cache --set storage.partitions=8
@@ -121,12 +129,9 @@ test_a_snapshot_that_is_too_large_names_the_limit() {
 	expect_match "message" "$(cat "$WORK/output")" 'its items do not fit into node.memory_max'
 }
 
-# The index grows while there is room, and large items fill the rest. The snapshot has them mixed.
-test_a_full_store_loads_its_snapshot_under_its_limit() {
+# Of a limited_node 112.
+expect_all_items_after_a_restart() {
 	local items
-	limited_node 112 --set storage.snapshot="$WORK/snapshot"
-	load 255k 8 --server 127.0.0.1 --ops 32
-	resident fill_until_refused 4000
 	items=$(ctl a count)
 	node_stop a
 	node_start a "${SOCKET[@]}" --set storage.huge_pages=off --set memcached.listen=11211 --set node.memory_max=112M \
@@ -134,6 +139,14 @@ test_a_full_store_loads_its_snapshot_under_its_limit() {
 	expect_equal "items" "$(ctl a count)" "$items"
 	resident peak_is_within 30 112
 	node_stop a
+}
+
+# The index grows while there is room, and large items fill the rest. The snapshot has them mixed.
+test_a_full_store_loads_its_snapshot_under_its_limit() {
+	limited_node 112 --set storage.snapshot="$WORK/snapshot"
+	load 255k 8 --server 127.0.0.1 --ops 32
+	resident fill_until_refused 4000
+	expect_all_items_after_a_restart
 }
 
 # A table for all items of the file would leave no room for those that are still there.

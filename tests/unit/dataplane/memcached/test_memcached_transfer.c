@@ -469,6 +469,7 @@ static void want_of_memory_is_said(void)
 
 	store(story, "a", 5000, 1);
 	store(story, "b", 5000, 1);
+	story->cluster.nodes[0].route->is_cache = true; /* which must not call it a miss */
 	story->host.large_size_max = 10000;
 	story->host.large_size = 6000;
 	talk = begin_talk(&talk_now);
