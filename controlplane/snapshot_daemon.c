@@ -134,33 +134,6 @@ const struct cluster_kept *snapshot_daemon_kept(const struct snapshot_daemon *da
 
 /* ---- the start ---- */
 
-/* No tables are planned that the limit cannot hold beside the items. Many of these may have expired, so the load may still succeed. */
-void snapshot_daemon_plan(const struct snapshot_daemon *daemon, struct dataplane_options *options)
-{
-	uint32_t items[WORKER_COUNT_MAX] = { 0 };
-	uint64_t kept_bytes, build_bytes = 0;
-
-	if (!snapshot_daemon_kept(daemon) || options->shared_bytes == 0 ||
-	    options->eviction != EVICTION_NONE)
-		return;
-	kept_bytes = daemon->found.reader.head.memory;
-	for (uint32_t i = 0; i < daemon->found.info.row_count; i++) {
-		const struct snapshot_partition *row = &daemon->found.info.rows[i];
-		uint32_t *sum = &items[row->partition % options->worker_count];
-
-		*sum += (uint32_t)MIN(row->items, UINT32_MAX - *sum);
-	}
-	for (uint32_t i = 0; i < options->worker_count; i++) {
-		uint32_t capacity = shard_planned_capacity(options->capacity_initial, items[i]);
-
-		kept_bytes += index_bytes_max(capacity);
-		build_bytes += index_build_bytes_max(capacity);
-	}
-	if (kept_bytes <= options->shared_bytes &&
-	    build_bytes <= MIN(options->shared_bytes, options->memory_limit_bytes))
-		memcpy(options->items_planned, items, sizeof(items));
-}
-
 static bool is_signalled(const struct snapshot_daemon *daemon)
 {
 	return __atomic_load_n(&daemon->options.guard->signal, __ATOMIC_RELAXED) != 0;
@@ -172,13 +145,22 @@ static void wait_for_workers(void *context)
 	pause_shortly();
 }
 
+static void note_progress(void *context, uint64_t items)
+{
+	struct snapshot_daemon *daemon = context;
+	uint64_t at = daemon->found.reader.at;
+
+	(void)items;
+	__atomic_store_n(&daemon->options.guard->progress, at, __ATOMIC_RELAXED);
+	ask_for_time(daemon, at);
+}
+
 static void tell_progress(void *context, uint64_t items)
 {
 	struct snapshot_daemon *daemon = context;
 	const struct snapshot_reader *reader = &daemon->found.reader;
 
-	__atomic_store_n(&daemon->options.guard->progress, reader->at, __ATOMIC_RELAXED);
-	ask_for_time(daemon, reader->at);
+	note_progress(daemon, items);
 	if (now_of(daemon) - daemon->told_ms < TELL_MS)
 		return;
 	daemon->told_ms = now_of(daemon);
@@ -186,13 +168,15 @@ static void tell_progress(void *context, uint64_t items)
 		 reader->at * 100 / reader->file_size, items);
 }
 
-static enum snapshot_outcome load(struct snapshot_daemon *daemon, struct dataplane *dataplane)
+static struct snapshot_load_options load_options(struct snapshot_daemon *daemon,
+						 struct dataplane *dataplane)
 {
-	const struct snapshot_load_options options = {
+	return (struct snapshot_load_options){
 		.reader = &daemon->found.reader,
 		.info = &daemon->found.info,
 		.dataplane = dataplane,
 		.world = daemon->options.world,
+		.datagram_size = dataplane_datagram_size_max(dataplane),
 		.is_evicting = daemon->options.options->storage_eviction != EVICTION_NONE,
 		.is_limited = daemon->options.options->node_memory_max != 0,
 		.signal = &daemon->options.guard->signal,
@@ -200,6 +184,41 @@ static enum snapshot_outcome load(struct snapshot_daemon *daemon, struct datapla
 		.tell = tell_progress,
 		.context = daemon,
 	};
+}
+
+/* No tables are planned that the limit cannot hold beside the items. Many of these may have expired, so the load may still succeed. */
+static void plan(void *context, struct dataplane *dataplane, struct dataplane_options *options)
+{
+	struct snapshot_daemon *daemon = context;
+	struct snapshot_load_options counting = load_options(daemon, dataplane);
+	uint32_t entries[WORKER_COUNT_MAX] = { 0 };
+	uint64_t kept_bytes = daemon->found.reader.head.memory, build_bytes = 0;
+
+	counting.tell = note_progress;
+	snapshot_load_count(&counting, entries, options->worker_count);
+	for (uint32_t i = 0; i < options->worker_count; i++) {
+		uint32_t capacity = shard_planned_capacity(options->capacity_initial, entries[i]);
+
+		kept_bytes += index_bytes_max(capacity);
+		build_bytes += index_build_bytes_max(capacity);
+	}
+	if (kept_bytes <= options->shared_bytes &&
+	    build_bytes <= MIN(options->shared_bytes, options->memory_limit_bytes))
+		memcpy(options->items_planned, entries, sizeof(entries));
+}
+
+void snapshot_daemon_plan(struct snapshot_daemon *daemon, struct dataplane_options *options)
+{
+	if (!snapshot_daemon_kept(daemon) || options->shared_bytes == 0 ||
+	    options->eviction != EVICTION_NONE)
+		return;
+	options->plan = plan;
+	options->plan_context = daemon;
+}
+
+static enum snapshot_outcome load(struct snapshot_daemon *daemon, struct dataplane *dataplane)
+{
+	const struct snapshot_load_options options = load_options(daemon, dataplane);
 	struct snapshot_loaded loaded;
 	enum snapshot_outcome outcome;
 

@@ -331,6 +331,15 @@ static int create_guest_core(const struct building *b, uint32_t index)
 	return core_create(&guest->core, &parts) < 0 ? no_memory(b, "a thread for clients") : 0;
 }
 
+static int plan_index(const struct building *b)
+{
+	struct dataplane_options *options = &b->dataplane->options;
+
+	if (options->plan)
+		options->plan(options->plan_context, b->dataplane, options);
+	return 0;
+}
+
 static int create_workers(const struct building *b)
 {
 	uint32_t worker_count = b->dataplane->options.worker_count;
@@ -386,6 +395,7 @@ int dataplane_create(struct dataplane **dataplane, const struct dataplane_option
 		{ "reserve memory for items", create_storage },
 		{ "open the port", open_port },
 		{ "create what workers share", create_shared },
+		{ "plan the index", plan_index },
 		{ "create the workers", create_workers },
 		{ "prepare the threads' sleep", open_bells },
 	};

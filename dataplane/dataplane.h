@@ -29,6 +29,8 @@ static inline const char *idle_mode_name(enum idle_mode idle)
 	return idle == IDLE_SPIN ? "spin" : idle == IDLE_YIELD ? "yield" : "adaptive";
 }
 
+struct dataplane;
+
 struct dataplane_options {
 	char name[DATAPLANE_NAME_SIZE]; /* prefix of DPDK object names, unique in the process; 1 to 8 characters */
 	uint32_t worker_count;
@@ -47,6 +49,9 @@ struct dataplane_options {
 	bool needs_huge_pages;     /* fail without them */
 	uint32_t capacity_initial; /* items each worker's first table holds; 0 = default */
 	uint32_t items_planned[WORKER_COUNT_MAX]; /* see struct shard_options */
+	/* May set these, when the port is open and there is no worker yet. May be NULL. */
+	void (*plan)(void *context, struct dataplane *dataplane, struct dataplane_options *options);
+	void *plan_context;
 	uint64_t sequence_first;   /* see version_first_sequence() */
 	enum eviction eviction;
 	uint32_t value_size_max; /* bytes of a value that comes and goes in parts; 0 = none does */
@@ -57,7 +62,6 @@ struct dataplane_options {
 		step; /* gets what is being done while it is created, for those who watch; NULL = nobody does. Naturally atomic */
 };
 
-struct dataplane;
 struct control_client;
 
 /* The most that it takes beside items and the index. Pure. */

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "dataplane/wire/wire_codec.h"
 #include "storage/large_value.h"
@@ -16,8 +17,10 @@
 
 /* Sections under way: as many as partitions take turns in a file, so that each worker has one. */
 #define BLOCK_COUNT 16u
-/* A value that fits no item becomes one record for each so many bytes, at most. */
-#define LARGE_BYTES_PER_RECORD 2048u
+/* Records of a value in parts beside those that are full: two for its end, and the manifest. */
+#define LARGE_RECORDS_MORE 3u
+/* Bytes that such a value takes with its key, at least: no datagram is so small. */
+#define LARGE_SIZE_MIN 256u
 /* Bytes beside the file's that such a record takes: the key of a part, or a manifest. */
 #define LARGE_ROOM 16u
 /* A worker gives up a record after 2 s without memory; it may wait for an index that grows. */
@@ -143,18 +146,39 @@ static void add_small(struct block *block, const struct snapshot_record *from)
 					      .value_size = (uint16_t)from->value_size };
 }
 
+/* Parts round to other sizes than one item does. In another layout than before, the items of a full node might not fit. */
+static bool is_large(const struct snapshot_load_options *options,
+		     const struct snapshot_record *record)
+{
+	const struct wire_request_op set = {
+		.flags = record->expires_at_ms ? WIRE_HAS_TTL : 0,
+		.key_size = record->key_size,
+		.value_size =
+			record->value_size + (record->client_flags ? WIRE_CLIENT_FLAGS_SIZE : 0),
+	};
+
+	return record->value_size > VALUE_SIZE_MAX ||
+	       (options->datagram_size != 0 &&
+		WIRE_HEADER_SIZE + wire_request_op_size(&set) > options->datagram_size);
+}
+
+static bool has_expired(const struct snapshot_record *record, uint64_t now_ms)
+{
+	return record->expires_at_ms != 0 && record->expires_at_ms <= now_ms;
+}
+
 static void add_item(struct load *load, struct block *block, const struct snapshot_partition *row,
 		     const struct snapshot_record *record)
 {
 	load->seen[row->partition]++;
 	if (record->version <= row->flushed)
 		return;
-	if (record->expires_at_ms != 0 && record->expires_at_ms <= load->now_ms) {
+	if (has_expired(record, load->now_ms)) {
 		load->loaded->expired++;
 		return;
 	}
 	load->loaded->items++;
-	if (record->value_size > VALUE_SIZE_MAX)
+	if (is_large(load->options, record))
 		add_large(block, row->partition, record);
 	else
 		add_small(block, record);
@@ -162,7 +186,8 @@ static void add_item(struct load *load, struct block *block, const struct snapsh
 
 static bool make_room(struct block *block, const struct snapshot_section *section)
 {
-	size_t large = section->size / LARGE_BYTES_PER_RECORD + 1;
+	size_t large = section->size / LARGE_PART_SIZE + 1 +
+		       LARGE_RECORDS_MORE * MIN(section->count, section->size / LARGE_SIZE_MIN);
 
 	return snapshot_buffer_hold(&block->records,
 				    (section->count + large) * sizeof(struct record)) &&
@@ -340,6 +365,57 @@ static enum snapshot_outcome check_counts(const struct load *load)
 				    info->rows[i].partition);
 	}
 	return SNAPSHOT_GOOD;
+}
+
+/* ---- counting ---- */
+
+static uint32_t count_entries(const struct snapshot_load_options *options,
+			      const struct snapshot_partition *row, const uint8_t *contents,
+			      size_t size)
+{
+	uint64_t now_ms = world_unix_ms(options->world);
+	struct snapshot_record record;
+	uint32_t count = 0;
+
+	for (size_t offset = 0; snapshot_record_next(contents, size, &offset, &record);) {
+		if (record.version <= row->flushed || has_expired(&record, now_ms))
+			continue;
+		count++;
+		if (is_large(options, &record)) {
+			const struct large_manifest manifest =
+				large_manifest_plan(record.version, record.value_size);
+
+			count += large_part_count(&manifest);
+		}
+	}
+	return count;
+}
+
+void snapshot_load_count(const struct snapshot_load_options *options, uint32_t *entries,
+			 uint32_t worker_count)
+{
+	const struct snapshot_partition *rows[PARTITION_COUNT_MAX] = { 0 };
+	const struct snapshot_reader start = *options->reader;
+	struct snapshot_buffer buffer = { 0 };
+	struct snapshot_section section;
+
+	for (uint32_t i = 0; i < options->info->row_count; i++)
+		rows[options->info->rows[i].partition] = &options->info->rows[i];
+	while (__atomic_load_n(options->signal, __ATOMIC_RELAXED) == 0 &&
+	       snapshot_reader_next(options->reader, &section, &buffer) == SNAPSHOT_GOOD &&
+	       section.partition < options->info->partition_count) {
+		uint32_t *sum = &entries[section.partition % worker_count];
+		uint32_t count = rows[section.partition]
+					 ? count_entries(options, rows[section.partition],
+							 buffer.bytes, section.size)
+					 : 0;
+
+		*sum += MIN(count, UINT32_MAX - *sum);
+		if (options->tell)
+			options->tell(options->context, 0);
+	}
+	free(buffer.bytes);
+	*options->reader = start;
 }
 
 /* ---- all ---- */

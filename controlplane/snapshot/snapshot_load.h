@@ -15,6 +15,8 @@ struct snapshot_load_options {
 	const struct snapshot_info *info; /* of that; it has as many partitions as the data plane */
 	struct dataplane *dataplane;
 	const struct world *world;
+	uint32_t
+		datagram_size; /* an item that no such request can store is cut into parts, as it was; 0 = of any size */
 	bool is_evicting;  /* what does not fit is left out, as eviction would do */
 	bool is_limited;   /* by node.memory_max */
 	const int *signal; /* not 0: a signal came, and the load is to end. Naturally atomic */
@@ -31,6 +33,12 @@ struct snapshot_loaded {
 	uint64_t left_out; /* for want of memory */
 	uint64_t took_ms;
 };
+
+/* Reads the file ahead, and adds the entries that a load will make in the index to 'entries', by worker. Needs no data plane. What is
+ * wrong with the file is left for the load to tell.
+ */
+void snapshot_load_count(const struct snapshot_load_options *options, uint32_t *entries,
+			 uint32_t worker_count);
 
 /* Leaves each partition of the snapshot as an import that is complete but not final, see partition_begin_import(). They are empty before, and the workers run.
  * SNAPSHOT_GOOD; else reader->problem says what is wrong, and no partition may be served: DAMAGED, TOO_NEW, UNREADABLE, or NONE when

@@ -149,6 +149,21 @@ test_a_full_store_loads_its_snapshot_under_its_limit() {
 	expect_all_items_after_a_restart
 }
 
+# Values that fit an item, but no datagram, are in parts. As one item each of these would take a tenth more.
+test_a_store_full_of_large_values_loads_its_snapshot() {
+	limited_node 112 --set storage.snapshot="$WORK/snapshot"
+	resident fill_until_refused 7300
+	expect_all_items_after_a_restart
+}
+
+# Only with their parts the items need the table that they had.
+test_the_plan_for_a_load_counts_parts() {
+	limited_node 112 --set storage.snapshot="$WORK/snapshot"
+	load 119k 8 --server 127.0.0.1 --ops 32
+	resident fill_until_refused 17000
+	expect_all_items_after_a_restart
+}
+
 # A table for all items of the file would leave no room for those that are still there.
 test_a_snapshot_of_expired_items_loads_under_a_lower_limit() {
 	local items
