@@ -414,6 +414,14 @@ static bool is_piece_of(const struct upload *upload, const struct key_ref *key,
 	       upload->piece_size == piece->piece_size;
 }
 
+/* Else a cache would evict all its items for the value, and then put it off for ever. The index may have taken much of the memory. */
+static bool may_ever_fit(const struct shard *shard, uint32_t size)
+{
+	uint64_t parts_per_slab = ITEM_SLAB_SIZE / (LARGE_PART_SIZE + LARGE_PART_OVERHEAD);
+
+	return size / LARGE_PART_SIZE / parts_per_slab < item_memory_slab_count(shard->memory);
+}
+
 /* The upload goes on, if a copy of its partition has room for more. */
 static enum status go_on(struct shard *shard, struct upload *upload,
 			 const struct large_piece *piece)
@@ -442,6 +450,8 @@ enum status large_upload_put(struct shard *shard, const struct key_ref *key,
 		return STATUS_TOO_LARGE;
 	if (upload && upload->state == UPLOAD_ENDED)
 		return upload->answer;
+	if (!upload && !may_ever_fit(shard, piece->total))
+		return STATUS_NO_SPACE;
 	if (upload && !is_current(upload)) {
 		drop(shard, upload, UPLOAD_FREE);
 		upload = NULL;

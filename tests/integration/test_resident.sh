@@ -164,6 +164,22 @@ test_the_plan_for_a_load_counts_parts() {
 	expect_all_items_after_a_restart
 }
 
+test_a_value_that_can_never_fit_is_refused_for_good() {
+	limited_node 256 --set storage.mode=cache --set storage.value_size_max=16M --set data.workers=4 --set memcached.threads=2
+	head -c 16M /dev/zero >"$WORK/value"
+	ctl a set kept 1 >"$WORK/output"
+	expect_equal "status" "$(in_net a curl -s -o "$WORK/output" -w '%{http_code}' -T "$WORK/value" 127.0.0.1:7780/v1/items/large)" 507
+	expect_equal "items" "$(ctl a count)" 1
+	node_stop a
+}
+
+test_the_advice_for_a_small_limit_suits_the_node() {
+	local small=("$GODWITD" "${SOCKET[@]}" --check-config --set node.memory_max=32M)
+	net_create a
+	expect_equal "exit code" "$(code_of in_net a "${small[@]}")" 1
+	expect_match "message" "$(cat "$WORK/output")" 'lower data.workers, storage.capacity or storage.value_size_max'
+}
+
 # A table for all items of the file would leave no room for those that are still there.
 test_a_snapshot_of_expired_items_loads_under_a_lower_limit() {
 	local items
