@@ -17,6 +17,7 @@
 int eviction_init(struct eviction_clock *clock, const struct slot_walk *walk)
 {
 	*clock = (struct eviction_clock){ .hand = *walk, .picker = *walk };
+	clock->hand.skips_frozen = clock->picker.skips_frozen = true;
 	clock->partitions = calloc(walk->partition_count + 1, sizeof(*clock->partitions));
 	return clock->partitions ? 0 : -ENOMEM;
 }

@@ -12,7 +12,8 @@
 
 /* Readers compare an item's expiry with their clock, to the millisecond; the sweep only gives
  * memory back. It passes all slots of the shard in EXPIRY_ROUND_MS; the slots tell about when their
- * items expire, so it reads few items.
+ * items expire, so it reads few items. After a round in which no item with an expiry was added, it
+ * pauses until one is, or until the first may expire: for about a minute at most.
  *
  * Thread safety: owner core only.
  */
@@ -22,10 +23,26 @@ struct expiry {
 	struct slot_walk walk;
 	uint64_t swept_until_ms; /* the clock when the sweep last had its share */
 	uint64_t slots_due;      /* to be passed now, times EXPIRY_ROUND_MS */
+	uint64_t added;          /* items with an expiry, ever; the shard counts these two */
+	uint64_t removed;
+	uint64_t round_added;     /* 'added' when the last round began */
+	uint64_t round_clear_ms;  /* nothing that this round has passed expires earlier */
+	uint64_t paused_until_ms; /* the same, once it has passed all; else 0 */
 };
 
+/* Until when the sweep has nothing to find, unless an item is added. */
+static inline uint64_t expiry_paused_until_ms(const struct expiry *expiry)
+{
+	return expiry->added == expiry->round_added ? expiry->paused_until_ms : 0;
+}
+
+static inline bool expiry_has_items(const struct expiry *expiry)
+{
+	return expiry->added != expiry->removed;
+}
+
 /* Passes the slots that are due at 'now_ms', at most 'slot_max', in a shard of 'slot_count' slots;
- * stops at the first step that finds expired items. Stores those in 'items' (room for
+ * stops at the first step that finds expired items in a partition that does not rest. Stores those in 'items' (room for
  * SLOT_WALK_ITEMS), their number in '*item_count', and returns the slots passed.
  */
 uint32_t expiry_sweep(struct expiry *expiry, uint64_t now_ms, uint64_t slot_count,

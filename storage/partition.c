@@ -512,6 +512,11 @@ static bool may_be_expired(uintptr_t word, uint64_t now_ms)
 	return (word & SLOT_EXPIRES) && (int16_t)(uint16_t)(minute - now) <= 0;
 }
 
+uint64_t partition_scan_horizon_ms(uint64_t now_ms)
+{
+	return ((now_ms >> MINUTE_MS_BITS) + 1) << MINUTE_MS_BITS;
+}
+
 /* Walks on while 'items' has room, over at most 'slot_max' slots. 'now_ms' is 0: takes all items,
  * else those that may be expired.
  */

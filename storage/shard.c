@@ -82,7 +82,6 @@ static int create_partitions(struct shard *shard, const struct shard_options *op
 	shard->expiry.walk.partitions = shard->partitions;
 	shard->expiry.walk.partition_count = shard->owned_count;
 	shard->growth = shard->expiry.walk;
-	shard->expiry.walk.skips_frozen = true;
 	return eviction_init(&shard->clock, &shard->expiry.walk);
 }
 
@@ -263,7 +262,7 @@ void shard_unlink(struct shard *shard, struct partition *partition, struct item 
 	index_remove(shard->index, digest, item);
 	partition_slot_release(partition, item, version);
 	if (item_has_expiry(item))
-		shard->expiring_items--;
+		shard->expiry.removed++;
 }
 
 /* 'version' is the removal's, or 0: see partition_slot_release(). */
@@ -403,7 +402,7 @@ static __attribute__((noinline)) struct item *allocate_short(struct shard *shard
 	if (shard->policy != EVICTION_ON)
 		large_reads_give_way(shard);
 	shard_sweep_flushed(shard, SHORTAGE_SLOTS_MAX);
-	if (shard->expiring_items > 0)
+	if (expiry_has_items(&shard->expiry))
 		expiry_hurry(&shard->expiry, shard_slot_count(shard));
 	if (shard->policy == EVICTION_ON)
 		shard_evict_for_write(shard, SHORTAGE_SLOTS_MAX);
@@ -444,8 +443,8 @@ static void count_expiring(struct shard *shard, const struct item *item, const s
 {
 	if (likely(!item_has_expiry(item) && !(old && item_has_expiry(old))))
 		return;
-	shard->expiring_items += item_has_expiry(item);
-	shard->expiring_items -= old && item_has_expiry(old);
+	shard->expiry.added += item_has_expiry(item);
+	shard->expiry.removed += old && item_has_expiry(old);
 }
 
 /* 'i' is the key's in the batch. */

@@ -99,7 +99,7 @@ static uint32_t sweep_expired(struct shard *shard, uint32_t work_max)
 	uint32_t count;
 	uint32_t passed;
 
-	if (shard->expiring_items == 0)
+	if (!expiry_has_items(&shard->expiry))
 		return 0;
 	passed = expiry_sweep(&shard->expiry, shard->now_ms, shard_slot_count(shard), work_max,
 			      items, &count);

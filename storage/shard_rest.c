@@ -30,7 +30,7 @@ bool shard_rest_wants_housekeeping(struct shard_rest *rest, const struct shard *
 bool shard_rest_is_behind(const struct shard *shard)
 {
 	return index_is_moving(shard->index) ||
-	       (shard->expiring_items > 0 && expiry_is_behind(&shard->expiry));
+	       (expiry_has_items(&shard->expiry) && expiry_is_behind(&shard->expiry));
 }
 
 /* Compaction looks at one class of sizes in each slice. */
@@ -54,7 +54,8 @@ uint64_t shard_rest_due_ms(struct shard_rest *rest, struct shard *shard, uint64_
 	if (finds_work(rest, shard, now_ms) || reclaim_pending(shard->reclaim) > 0)
 		return now_ms;
 	due_ms = MIN(large_uploads_due_ms(shard), large_reads_due_ms(shard));
-	if (shard->expiring_items > 0)
-		due_ms = MIN(due_ms, now_ms + SHARD_REST_EXPIRY_MS);
+	if (expiry_has_items(&shard->expiry))
+		due_ms = MIN(due_ms, MAX(expiry_paused_until_ms(&shard->expiry),
+					 now_ms + SHARD_REST_EXPIRY_MS));
 	return MIN(due_ms, shard->flushes.due_ms);
 }

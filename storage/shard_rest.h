@@ -8,7 +8,7 @@
 
 #include "storage/shard.h"
 
-/* Items that expire are swept so often, at least. */
+/* Items that expire are swept so often, at least, unless the sweep pauses. */
 #define SHARD_REST_EXPIRY_MS 100u
 
 /* What was seen of a shard. All zeros at first. Thread safety: the owner's, as all functions are. */

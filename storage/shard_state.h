@@ -49,7 +49,6 @@ struct shard {
 	struct slot_walk growth; /* over the items whose entries move to a larger table */
 	uint32_t growth_debt;    /* inserts since the last step of growth */
 	uint64_t now_ms;         /* of the last background slice */
-	uint64_t expiring_items; /* with an expiry */
 	uint64_t retired_bytes;  /* of items not yet free */
 	uint32_t retired_lately; /* since the last background slice */
 	uint64_t retired_ms;     /* when an item was last retired, by background slices */

@@ -24,6 +24,12 @@ struct slot_walk {
 	bool skips_frozen; /* passes partitions whose items must stay */
 };
 
+/* Whether the next step begins with the first partition. */
+static inline bool slot_walk_is_between_rounds(const struct slot_walk *walk)
+{
+	return walk->partition_next == 0 && partition_scan_is_done(&walk->scan);
+}
+
 /* One step: goes on until SLOT_WALK_ITEMS items are found, 'slot_max' slots passed or the partition
  * ends. Returns the slots passed, at least 1 when 'slot_max' is: an empty
  * partition, or one that is skipped, counts as one.

@@ -45,8 +45,8 @@ static struct shard_stats stats_of(const struct scene *scene)
 	return stats;
 }
 
-/* An owner that makes a turn only when the shard asks for one. Returns how often it slept. */
-static uint32_t sleep_until_settled(struct scene *scene)
+/* An owner that makes a turn only when the shard asks for one, until 'end_ms' at most. Returns how often it woke. */
+static uint32_t sleep_until(struct scene *scene, uint64_t end_ms)
 {
 	struct fixture *fixture = &scene->fixture;
 	uint32_t sleeps = 0;
@@ -58,13 +58,18 @@ static uint32_t sleep_until_settled(struct scene *scene)
 		if (shard_rest_is_behind(fixture->shard))
 			continue;
 		due = due_ms(scene);
-		if (due == UINT64_MAX)
+		if (due >= end_ms)
 			return sleeps;
 		fixture->now_ms = due > fixture->now_ms ? due : fixture->now_ms + 1;
 		sleeps++;
 	}
 	CU_FAIL("the shard never settles");
 	return sleeps;
+}
+
+static uint32_t sleep_until_settled(struct scene *scene)
+{
+	return sleep_until(scene, UINT64_MAX);
 }
 
 static void the_housekeeper_is_told_of_new_items_and_until_old_ones_are_free(void)
@@ -97,6 +102,59 @@ static void items_expire_while_their_owner_sleeps(void)
 	CU_ASSERT_TRUE(sleep_until_settled(&scene) < 200);
 	CU_ASSERT_EQUAL(stats_of(&scene).expired, 1);
 	CU_ASSERT_TRUE(scene.fixture.now_ms < expiry_ms + 4500);
+	fixture_close(&scene.fixture);
+}
+
+/* A sweep without pauses wakes its owner 6,000 times or more. Slots cannot tell 30 days from the past. */
+static void distant_expiries_seldom_wake_their_owner(void)
+{
+	struct scene scene;
+	uint64_t expiry_ms;
+
+	scene_begin(&scene);
+	expiry_ms = scene.fixture.now_ms + 600000;
+	put(&scene, 1, expiry_ms);
+	put(&scene, 2, expiry_ms + UINT64_C(30) * 86400000);
+	CU_ASSERT_TRUE(sleep_until(&scene, expiry_ms) < 1000);
+	CU_ASSERT_EQUAL(stats_of(&scene).expired, 0);
+	sleep_until(&scene, expiry_ms + 4500);
+	CU_ASSERT_EQUAL(stats_of(&scene).expired, 1);
+	fixture_close(&scene.fixture);
+}
+
+/* Also when it takes the place of another, so that their number stays. */
+static void a_new_expiry_ends_the_pause_of_the_sweep(void)
+{
+	struct scene scene;
+
+	scene_begin(&scene);
+	put(&scene, 1, scene.fixture.now_ms + 600000);
+	sleep_until(&scene, scene.fixture.now_ms + 100000);
+	CU_ASSERT_TRUE(due_ms(&scene) > scene.fixture.now_ms + 10000);
+	put(&scene, 1, scene.fixture.now_ms + 100);
+	sleep_until(&scene, scene.fixture.now_ms + 4600);
+	CU_ASSERT_EQUAL(stats_of(&scene).expired, 1);
+	fixture_close(&scene.fixture);
+}
+
+static void rest_partitions(struct scene *scene, bool is_resting)
+{
+	for (uint32_t p = 0; p < 4; p++)
+		partition_rest(shard_partition(scene->fixture.shard, p), is_resting);
+}
+
+static void what_expired_in_a_resting_partition_goes_soon_afterwards(void)
+{
+	struct scene scene;
+
+	scene_begin(&scene);
+	put(&scene, 1, scene.fixture.now_ms + 1000);
+	rest_partitions(&scene, true);
+	sleep_until(&scene, scene.fixture.now_ms + 100000);
+	CU_ASSERT_EQUAL(stats_of(&scene).expired, 0);
+	rest_partitions(&scene, false);
+	sleep_until(&scene, scene.fixture.now_ms + 4500);
+	CU_ASSERT_EQUAL(stats_of(&scene).expired, 1);
 	fixture_close(&scene.fixture);
 }
 
@@ -136,6 +194,9 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(the_housekeeper_is_told_of_new_items_and_until_old_ones_are_free),
 		UNIT_TEST(items_expire_while_their_owner_sleeps),
+		UNIT_TEST(distant_expiries_seldom_wake_their_owner),
+		UNIT_TEST(a_new_expiry_ends_the_pause_of_the_sweep),
+		UNIT_TEST(what_expired_in_a_resting_partition_goes_soon_afterwards),
 		UNIT_TEST(a_flush_that_is_to_come_ends_the_sleep),
 		UNIT_TEST(an_index_grows_without_a_sleep_between_its_steps),
 		{ NULL, NULL },
