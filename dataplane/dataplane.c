@@ -16,6 +16,7 @@
 #include "dataplane/dataplane_state.h"
 #include "dataplane/net/failure.h"
 #include "dataplane/net/port_link.h"
+#include "dataplane/net/port_wake.h"
 #include "dataplane/wire/wire_partition.h"
 #include "dataplane/replication/copy_core.h"
 #include "dataplane/worker/core_loop.h"
@@ -671,6 +672,7 @@ void dataplane_port_status(const struct dataplane *dp, struct dataplane_port_sta
 		.link_up = link.state == PORT_LINK_UP,
 		.steers_by_flow_rule = port->steers_by_flow_rule,
 		.steering = (enum dataplane_steering)dp->steering,
+		.fails_to_wake = port_wake_is_possible(port->kind) && !port->wakes,
 		.rx_missed = port_rx_missed(port),
 		.unsegmented = port->datagrams ? port_datagrams_unsegmented(port->datagrams) : 0,
 	};

@@ -26,7 +26,13 @@ struct report_counter {
 };
 
 /* What runs in place of a fast path that has switched itself off. */
-enum slow_path { SLOW_PATH_INDEX, SLOW_PATH_AES, SLOW_PATH_SEGMENTATION, SLOW_PATH_COUNT };
+enum slow_path {
+	SLOW_PATH_INDEX,
+	SLOW_PATH_AES,
+	SLOW_PATH_SEGMENTATION,
+	SLOW_PATH_WAKE,
+	SLOW_PATH_COUNT,
+};
 
 struct report_slow_path {
 	const char *name;

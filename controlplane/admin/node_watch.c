@@ -23,6 +23,9 @@ static const struct report_slow_path slow_paths[SLOW_PATH_COUNT] = {
 	[SLOW_PATH_SEGMENTATION] = { "udp_segmentation",
 				     "the kernel refuses UDP segmentation on a route, so replies "
 				     "go one by one: check its MTU and checksum offload" },
+	[SLOW_PATH_WAKE] = { "port_wake", "the port's driver cannot wake the workers, so they poll "
+					  "between short "
+					  "naps: an idle node uses more CPU and answers later" },
 };
 
 struct sample {
@@ -108,6 +111,7 @@ static void judge_paths(struct node_watch *watch)
 	judge_path(watch, SLOW_PATH_AES, !key_has_aes());
 	judge_path(watch, SLOW_PATH_SEGMENTATION,
 		   port.unsegmented > 0 && now_ms - watch->unsegmented_ms < UNSEGMENTED_MS);
+	judge_path(watch, SLOW_PATH_WAKE, port.fails_to_wake && watch->facts.idle == IDLE_ADAPTIVE);
 }
 
 struct node_watch *node_watch_create(const struct node_facts *facts,

@@ -16,6 +16,7 @@ struct played {
 	struct worker_status workers[WORKERS];
 	uint64_t counters[6];
 	uint64_t unsegmented;
+	bool fails_to_wake;
 };
 
 static const struct played *played_of(const struct dataplane *dataplane)
@@ -38,6 +39,7 @@ static void played_port(const struct dataplane *dataplane, struct dataplane_port
 						  .link_up = true,
 						  .rx_missed = 7 };
 	status->unsegmented = played_of(dataplane)->unsegmented;
+	status->fails_to_wake = played_of(dataplane)->fails_to_wake;
 }
 
 static const struct counter_row played_rows[] = {
@@ -85,7 +87,7 @@ struct fixture {
 	struct node_report report;
 };
 
-static void fixture_init(struct fixture *f)
+static void fixture_init_idling(struct fixture *f, enum idle_mode idle)
 {
 	memset(f, 0, sizeof(*f));
 	f->now_ms = 5000;
@@ -95,7 +97,7 @@ static void fixture_init(struct fixture *f)
 	f->log = (struct log){ open_memstream(&f->lines, &f->size), LOG_LEVEL_INFO, &f->world };
 	options_init(&f->options);
 	f->watch = node_watch_create(
-		&(struct node_facts){ &f->options, &f->world, &f->log, IDLE_SPIN, true },
+		&(struct node_facts){ &f->options, &f->world, &f->log, idle, true },
 		&(struct node_source){ played_worker,
 				       played_port,
 				       (const struct dataplane *)(const void *)&f->played,
@@ -105,6 +107,11 @@ static void fixture_init(struct fixture *f)
 				       NULL,
 				       NULL });
 	CU_ASSERT_PTR_NOT_NULL_FATAL(f->watch);
+}
+
+static void fixture_init(struct fixture *f)
+{
+	fixture_init_idling(f, IDLE_SPIN);
 }
 
 static void fixture_fini(struct fixture *f)
@@ -170,6 +177,26 @@ static void a_fast_path_that_is_off_is_logged_once_and_shown(void)
 	CU_ASSERT_EQUAL(times_logged(&f, "is off path=udp_segmentation"), 1);
 	CU_ASSERT_EQUAL(times_logged(&f, "is on again path=udp_segmentation"), 1);
 	fixture_fini(&f);
+}
+
+static void a_port_that_fails_to_wake_is_shown_if_workers_sleep(void)
+{
+	static const enum idle_mode modes[] = { IDLE_ADAPTIVE, IDLE_SPIN };
+
+	for (uint32_t i = 0; i < 2; i++) {
+		bool sleeps = modes[i] == IDLE_ADAPTIVE;
+		struct fixture f;
+
+		fixture_init_idling(&f, modes[i]);
+		pass(&f, 1000, true);
+		CU_ASSERT_FALSE(is_in_status(&f, "port_wake"));
+		f.played.fails_to_wake = true;
+		pass(&f, 1000, true);
+		pass(&f, 1000, true);
+		CU_ASSERT_EQUAL(is_in_status(&f, "port_wake"), sleeps);
+		CU_ASSERT_EQUAL(times_logged(&f, "is off path=port_wake"), sleeps);
+		fixture_fini(&f);
+	}
 }
 
 static void a_worker_near_its_limit_of_items_is_told_once(void)
@@ -366,6 +393,7 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_fast_path_that_is_off_is_logged_once_and_shown),
+		UNIT_TEST(a_port_that_fails_to_wake_is_shown_if_workers_sleep),
 		UNIT_TEST(a_worker_near_its_limit_of_items_is_told_once),
 		UNIT_TEST(rates_are_those_of_the_last_interval),
 		UNIT_TEST(before_the_first_interval_rates_are_zero),
