@@ -23,7 +23,9 @@ test_items_pass_between_architectures_by_requests_snapshots_and_moves() {
 	arm=$(emulated godwitd)
 	net_create a
 	GODWITD=$arm socket_node 1 --set cluster.bootstrap=on --set data.workers=1 --set storage.snapshot="$WORK/snapshot"
-	seq 100000 | sed 's/.*/{"key": "key:&", "value": "value of &"}/' | ctl a --server 127.0.0.1 import >/dev/null 2>&1
+	wait_until 60 is_well a
+	seq 100000 | sed 's/.*/{"key": "key:&", "value": "value of &"}/' | ctl a --server 127.0.0.1 import >"$WORK/output" 2>&1 ||
+		fail "import: $(cat "$WORK/output")"
 	expect_equal "value by Arm's godwitctl" "$(GODWITCTL=$(emulated godwitctl) ctl a --server 127.0.0.1 get key:99999)" "value of 99999"
 	expect_match "status" "$(ctl a -o json status | tr -d ' \n')" '"slow_paths":\[\].*"index_grown":[1-9]'
 	before=$(items 127.0.0.1)
