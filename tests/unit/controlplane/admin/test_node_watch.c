@@ -98,14 +98,13 @@ static void fixture_init_idling(struct fixture *f, enum idle_mode idle)
 	options_init(&f->options);
 	f->watch = node_watch_create(
 		&(struct node_facts){ &f->options, &f->world, &f->log, idle, true },
-		&(struct node_source){ played_worker,
-				       played_port,
-				       (const struct dataplane *)(const void *)&f->played,
-				       WORKERS,
-				       { { &played_table, read_played, &f->played },
-					 { &more_table, read_more, NULL } },
-				       NULL,
-				       NULL });
+		&(struct node_source){ .worker_status = played_worker,
+				       .port_status = played_port,
+				       .dataplane =
+					       (const struct dataplane *)(const void *)&f->played,
+				       .worker_count = WORKERS,
+				       .counters = { { &played_table, read_played, &f->played },
+						     { &more_table, read_more, NULL } } });
 	CU_ASSERT_PTR_NOT_NULL_FATAL(f->watch);
 }
 
