@@ -427,6 +427,11 @@ uint32_t dataplane_datagram_size_max(const struct dataplane *dp)
 	return dp->shared->datagram_size_max;
 }
 
+uint32_t dataplane_item_value_size_max(const struct dataplane *dp)
+{
+	return dp->shared->value_size_max;
+}
+
 static void destroy_worker(struct worker *worker)
 {
 	if (worker->core)

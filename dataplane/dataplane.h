@@ -78,6 +78,8 @@ int dataplane_control_client(struct dataplane *dataplane, struct control_client 
 
 /* Bytes of the largest request that the port's MTU allows. */
 uint32_t dataplane_datagram_size_max(const struct dataplane *dataplane);
+/* Bytes of the largest value, with its flags, that requests make one item of. */
+uint32_t dataplane_item_value_size_max(const struct dataplane *dataplane);
 
 /* Workers and guest cores together; the workers come first. */
 uint32_t dataplane_core_count(const struct dataplane *dataplane);

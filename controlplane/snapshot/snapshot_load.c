@@ -19,7 +19,7 @@
 #define BLOCK_COUNT 16u
 /* Records of a value in parts beside those that are full: two for its end, and the manifest. */
 #define LARGE_RECORDS_MORE 3u
-/* Bytes that such a value takes with its key, at least: no datagram is so small. */
+/* Bytes of such a value, at least: no datagram is so small. */
 #define LARGE_SIZE_MIN 256u
 /* Bytes beside the file's that such a record takes: the key of a part, or a manifest. */
 #define LARGE_ROOM 16u
@@ -150,16 +150,10 @@ static void add_small(struct block *block, const struct snapshot_record *from)
 static bool is_large(const struct snapshot_load_options *options,
 		     const struct snapshot_record *record)
 {
-	const struct wire_request_op set = {
-		.flags = record->expires_at_ms ? WIRE_HAS_TTL : 0,
-		.key_size = record->key_size,
-		.value_size =
-			record->value_size + (record->client_flags ? WIRE_CLIENT_FLAGS_SIZE : 0),
-	};
+	uint32_t size = record->value_size + (record->client_flags ? WIRE_CLIENT_FLAGS_SIZE : 0);
 
 	return record->value_size > VALUE_SIZE_MAX ||
-	       (options->datagram_size != 0 &&
-		WIRE_HEADER_SIZE + wire_request_op_size(&set) > options->datagram_size);
+	       (options->item_value_size_max != 0 && size > options->item_value_size_max);
 }
 
 static bool has_expired(const struct snapshot_record *record, uint64_t now_ms)

@@ -16,9 +16,9 @@ struct snapshot_load_options {
 	struct dataplane *dataplane;
 	const struct world *world;
 	uint32_t
-		datagram_size; /* an item that no such request can store is cut into parts, as it was; 0 = of any size */
-	bool is_evicting;  /* what does not fit is left out, as eviction would do */
-	bool is_limited;   /* by node.memory_max */
+		item_value_size_max; /* a larger value was in parts; 0 = as large as an item can be */
+	bool is_evicting;            /* what does not fit is left out, as eviction would do */
+	bool is_limited;             /* by node.memory_max */
 	const int *signal; /* not 0: a signal came, and the load is to end. Naturally atomic */
 	/* Called again and again while the workers are busy: it lets time pass. */
 	void (*wait)(void *context);

@@ -49,6 +49,20 @@ contents() {
 	ctl a export 2>/dev/null | sed 's/"expires_at_ms":[0-9]*,"ttl_at_export_ms":[0-9]*,"ttl_ms":[0-9]\{7\},/"ttl":"hours",/' | sort | cksum
 }
 
+# No SET could store it with this key, but it is one item, and only those can grow by APPEND.
+test_a_value_that_grew_is_one_item_after_a_restart() {
+	local key
+	key=$(printf 'k%.0s' {1..200})
+	net_create a
+	start
+	ctl a set "$key" "$(printf 'v%.0s' {1..1000})" >/dev/null
+	ctl a append "$key" "$(printf 'w%.0s' {1..300})" >/dev/null
+	node_stop a
+	start
+	ctl a append "$key" x >/dev/null
+	expect_match "value" "$(ctl a get "$key")" '^v{1000}w{300}x$'
+}
+
 test_all_kinds_of_items_survive_a_stop_and_an_export() {
 	local before version
 	net_create a
