@@ -418,8 +418,9 @@ static bool is_piece_of(const struct upload *upload, const struct key_ref *key,
 static bool may_ever_fit(const struct shard *shard, uint32_t size)
 {
 	uint64_t parts_per_slab = ITEM_SLAB_SIZE / (LARGE_PART_SIZE + LARGE_PART_OVERHEAD);
+	uint64_t slabs = (size / LARGE_PART_SIZE + parts_per_slab - 1) / parts_per_slab;
 
-	return size / LARGE_PART_SIZE / parts_per_slab < item_memory_slab_count(shard->memory);
+	return slabs < item_memory_slab_count(shard->memory); /* the manifest needs one more */
 }
 
 /* The upload goes on, if a copy of its partition has room for more. */

@@ -207,14 +207,32 @@ static void a_full_node_keeps_no_half_value(void)
 					   .partition_count = 1,
 					   .value_size_max = 4 << 20 };
 	struct fixture fixture;
+	uint64_t random = 8, items;
+
+	fixture_open(&fixture, &options);
+	CU_ASSERT_EQUAL(large_put(&fixture, 2, 2, 400000, 0, &random), STATUS_OK);
+	items = items_in_memory(&fixture);
+	CU_ASSERT_EQUAL(large_put_pieces(&fixture, 1, 1, 700000, 8000, &random), STATUS_NO_SPACE);
+	pass(&fixture, 100);
+	CU_ASSERT_EQUAL(items_in_memory(&fixture), items);
+	CU_ASSERT_EQUAL(large_put_piece(&fixture, 1, 1, 700000, 8000, 0), STATUS_NO_SPACE);
+	CU_ASSERT_EQUAL(large_put(&fixture, 1, 2, 300000, 0, &random), STATUS_OK);
+	fixture_close(&fixture);
+}
+
+/* 16 slabs of 8 parts; the manifest takes one. */
+static void a_value_that_cannot_fit_is_refused_at_its_first_piece(void)
+{
+	struct fixture_options options = { .memory_bytes = 1 << 20,
+					   .partition_count = 1,
+					   .value_size_max = 4 << 20 };
+	struct fixture fixture;
 	uint64_t random = 8;
 
 	fixture_open(&fixture, &options);
-	CU_ASSERT_EQUAL(large_put_pieces(&fixture, 1, 1, 2 << 20, 8000, &random), STATUS_NO_SPACE);
-	pass(&fixture, 100);
-	CU_ASSERT_EQUAL(items_in_memory(&fixture), 0);
-	CU_ASSERT_EQUAL(large_put_piece(&fixture, 1, 1, 2 << 20, 8000, 0), STATUS_NO_SPACE);
-	CU_ASSERT_EQUAL(large_put(&fixture, 1, 2, 300000, 0, &random), STATUS_OK);
+	CU_ASSERT_EQUAL(large_put_piece(&fixture, 1, 1, 121 * LARGE_PART_SIZE, 8000, 0),
+			STATUS_NO_SPACE);
+	CU_ASSERT_EQUAL(large_put(&fixture, 2, 2, 120 * LARGE_PART_SIZE, 0, &random), STATUS_OK);
 	fixture_close(&fixture);
 }
 
@@ -229,6 +247,7 @@ int main(void)
 		UNIT_TEST(a_frozen_partition_keeps_its_parts),
 		UNIT_TEST(a_slow_copy_slows_parts_alone),
 		UNIT_TEST(a_full_node_keeps_no_half_value),
+		UNIT_TEST(a_value_that_cannot_fit_is_refused_at_its_first_piece),
 		{ NULL, NULL },
 	};
 
