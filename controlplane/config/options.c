@@ -274,7 +274,7 @@ static const struct option table[] = {
 	  .help = "Longest line of a command in bytes. Lines of `get` may be longer: their keys are read one by one." },
 	{ .key = "memcached.unread_size", FIELD(OPTION_SIZE, memcached_unread_size),
 	  BOUNDS(64ull << 10, 64ull << 20), .value_default = "1M",
-	  .help = "Most unread replies of one client. Beyond that, the node reads none of its commands." },
+	  .help = "With so many unread replies, the node reads no more commands of a client." },
 
 	{ .key = "log.level", FIELD(OPTION_WORD, log_level), .value_default = "info",
 	  .words = { { "error", LOG_LEVEL_ERROR }, { "warning", LOG_LEVEL_WARNING },

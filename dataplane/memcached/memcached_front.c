@@ -474,6 +474,11 @@ static __attribute__((noinline)) bool catch_up(struct memcached_front *front,
 
 	if (!connection->is_writable && (!session->first || session->open_count > 0))
 		return false;
+	if (!connection->is_writable && session->first->is_large) {
+		settle(front, connection,
+		       &output); /* adds no reply, so what is held stays where it is */
+		return false;
+	}
 	output.used = take_held(front, &connection->output, front->output);
 	size = take_held(front, &connection->input, front->input);
 	write_output(front, connection, &output, false);
@@ -758,13 +763,14 @@ static bool is_short(const struct memcached_host *host)
 	       core_client_is_full(host->client);
 }
 
-/* Whether it has a large value, or replies that settle() could not take, and waits for its client alone. */
-static bool is_in_the_way(const struct connection *connection)
+/* Whether it has replies that settle() could not take, or memory for a large value that others lack, and waits for its client alone. */
+static bool is_in_the_way(const struct connection *connection, bool lacks_memory)
 {
 	const struct memcached_session *session = &connection->session;
 
 	return session->open_count == 0 &&
-	       (memcached_session_is_filling(session) || (session->first && is_behind(connection)));
+	       ((lacks_memory && memcached_session_is_filling(session)) ||
+		(session->first && is_behind(connection)));
 }
 
 /* Makes room where a client has left off in the midst of a large value. */
@@ -772,6 +778,7 @@ static void end_stalled(struct memcached_front *front)
 {
 	uint64_t now_ms = front->core->now_ms;
 	struct connection *connection = front->open.oldest;
+	bool lacks_memory = front->host.lacks_memory;
 
 	if (now_ms < front->stalled_looked_ms + IDLE_LOOK_MS)
 		return;
@@ -782,7 +789,7 @@ static void end_stalled(struct memcached_front *front)
 	while (connection && connection->active_ms + STALLED_MS <= now_ms) {
 		struct connection *younger = connection->younger;
 
-		if (is_in_the_way(connection)) {
+		if (is_in_the_way(connection, lacks_memory)) {
 			count_slow(front, connection);
 			lose(front, connection);
 		}
