@@ -7,7 +7,8 @@
 /* A cluster without a disk lives as long as a majority remembers. */
 bool sim_kill(struct sim *sim, uint32_t node, uint32_t most_us)
 {
-	if (!sim->servers[node].node || 2 * (sim_down_count(sim) + 1) >= sim_member_count(sim))
+	if (!sim->servers[node].node || 2 * (sim_down_count(sim) + 1) >= sim_member_count(sim) ||
+	    !sim_is_another_staying(sim, node))
 		return false;
 	sim_crash_node(sim, node);
 	sim_push(sim, (struct sim_event){ .kind = EVENT_RESTART, .node = node },

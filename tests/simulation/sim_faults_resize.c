@@ -187,6 +187,18 @@ static bool is_anyone_staying(const struct sim *sim)
 	return is_any;
 }
 
+bool sim_is_another_staying(const struct sim *sim, uint32_t index)
+{
+	bool is_any = false;
+
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		const struct server *server = &sim->servers[i];
+
+		is_any |= i != index && server->node && (is_staying(sim, i) || server->is_stopping);
+	}
+	return is_any;
+}
+
 void sim_end_resizes(struct sim *sim)
 {
 	for (uint32_t i = 0; i < sim->node_count; i++) {

@@ -387,6 +387,8 @@ uint16_t sim_draw_weight(struct sim *sim, uint32_t index);
 void sim_plan_return(struct sim *sim, uint32_t index);
 /* Faults are over: those who are missed come back, and somebody stays. */
 void sim_end_resizes(struct sim *sim);
+/* Whether a node other than that one is up, and does not leave. */
+bool sim_is_another_staying(const struct sim *sim, uint32_t index);
 
 /* ---- sim_checks.c ---- */
 
