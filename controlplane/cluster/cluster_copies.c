@@ -253,13 +253,27 @@ bool cluster_is_end_proven(const struct cluster *cluster, const struct node_life
 	return find_ended(cluster, life) != NULL;
 }
 
+/* A move to such a member replaces a backup at once, without a poll. */
+static bool has_member_without_copy(const struct cluster *cluster)
+{
+	const struct membership *members = cluster_members(cluster);
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < membership_index_end(members); i++) {
+		const struct member *member = membership_at(members, i);
+
+		count += member && member->node.weight > 0;
+	}
+	return count > 1 + cluster_backups_wanted(cluster);
+}
+
 void cluster_go_on_without(struct cluster *cluster, uint32_t partition,
 			   const struct node_life *life, uint64_t heard_ms)
 {
 	const struct ended_life *ended = find_ended(cluster, life);
+	uint64_t until_ms = ended && ended->was_in_touch ? ended->at_ms : cluster_now(cluster);
 
-	if ((ended && ended->was_in_touch ? ended->at_ms : cluster_now(cluster)) >
-		    heard_ms + UNDOUBTED_MS &&
+	if ((until_ms > heard_ms + UNDOUBTED_MS || has_member_without_copy(cluster)) &&
 	    membership_may_have_forgotten(cluster_members(cluster), heard_ms))
 		cluster_note_loss(cluster, partition, LOSS_FORGOTTEN_VOTE, 0);
 }

@@ -64,11 +64,11 @@ static void seeds_that_have_failed(void)
 }
 
 /* A node that was cut off is asked to remove the last copy; a node dies soon after it has told of a loss; a node is stopped before it
- * has taken a partition from an older file.
+ * has taken a partition from an older file; a move replaces a backup, and all who know that crash.
  */
 static void seeds_that_have_failed_with_two_copies(void)
 {
-	static const uint64_t seeds[] = { 9508425, 9520865, 9525114, 12203882 };
+	static const uint64_t seeds[] = { 9508425, 9520865, 9525114, 12203882, 14203898 };
 
 	for (uint32_t i = 0; i < RTE_DIM(seeds); i++)
 		run(&(struct sim_options){
