@@ -170,14 +170,15 @@ test_status_and_counters_over_http() {
 	node_stop a
 }
 
+# A worker that sleeps has two a second.
+has_more_heartbeats_than() {
+	[ "$(counter a heartbeats)" -gt "$1" ]
+}
+
 test_heartbeats_advance_and_a_stopped_node_is_not_reached() {
 	net_create a
 	node_start a
-	local first second
-	first=$(counter a heartbeats)
-	sleep 0.3
-	second=$(counter a heartbeats)
-	[ "$second" -gt "$first" ] || fail "heartbeats: $first, then $second"
+	wait_until 10 has_more_heartbeats_than "$(counter a heartbeats)"
 	node_stop a
 	expect_equal "exit code of godwitctl" "$(code_of ctl a status)" 3
 	expect_match "message" "$(cat "$WORK/output")" 'cannot reach 127.0.0.1:7780'
