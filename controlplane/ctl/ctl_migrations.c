@@ -39,7 +39,7 @@ static enum ctl_exit run_migrations(struct ctl *ctl, int argc, char **argv)
 		return code;
 	if (ctl->output == CTL_OUTPUT_JSON)
 		code = command_print_json(ctl, list);
-	else if (migration_view_list(list, ctl->out, ctl->err) != 0)
+	else if (migration_view_list(list, ctl->out) != 0)
 		code = command_fail(ctl, CTL_ERROR, "out of memory");
 	json_decref(list);
 	return code;

@@ -60,7 +60,7 @@ static enum ctl_exit run_memory(struct ctl *ctl, int argc, char **argv)
 	if (ctl->output == CTL_OUTPUT_JSON) {
 		code = command_print_json(ctl, memory);
 	} else {
-		request_view_silent(memory, ctl->err);
+		request_view_silent(memory, ctl->out);
 		result = by_partition ? memory_view_partitions(memory, ctl->out)
 				      : memory_view_nodes(memory, ctl->out);
 		if (result != 0)

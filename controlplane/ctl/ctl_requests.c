@@ -13,13 +13,13 @@
 
 /* Prints 'reply', which is taken. */
 static enum ctl_exit print(struct ctl *ctl, json_t *reply,
-			   int (*view)(const json_t *reply, const struct ctl *ctl))
+			   int (*view)(const json_t *reply, FILE *out))
 {
 	enum ctl_exit code = CTL_OK;
 
 	if (ctl->output == CTL_OUTPUT_JSON)
 		code = command_print_json(ctl, reply);
-	else if (view(reply, ctl) != 0)
+	else if (view(reply, ctl->out) != 0)
 		code = command_fail(ctl, CTL_ERROR, "out of memory");
 	json_decref(reply);
 	return code;
@@ -27,7 +27,7 @@ static enum ctl_exit print(struct ctl *ctl, json_t *reply,
 
 /* What the node says at 'path'. */
 static enum ctl_exit show(struct ctl *ctl, const char *path,
-			  int (*view)(const json_t *reply, const struct ctl *ctl))
+			  int (*view)(const json_t *reply, FILE *out))
 {
 	json_t *reply = NULL;
 	enum ctl_exit code = admin_get(ctl, path, &reply);
@@ -37,14 +37,14 @@ static enum ctl_exit show(struct ctl *ctl, const char *path,
 
 /* ---- latency ---- */
 
-static int view_recent(const json_t *latency, const struct ctl *ctl)
+static int view_recent(const json_t *latency, FILE *out)
 {
-	return request_view_times(latency, false, ctl->out, ctl->err);
+	return request_view_times(latency, false, out);
 }
 
-static int view_total(const json_t *latency, const struct ctl *ctl)
+static int view_total(const json_t *latency, FILE *out)
 {
-	return request_view_times(latency, true, ctl->out, ctl->err);
+	return request_view_times(latency, true, out);
 }
 
 static enum ctl_exit run_latency(struct ctl *ctl, int argc, char **argv)
@@ -57,12 +57,6 @@ static enum ctl_exit run_latency(struct ctl *ctl, int argc, char **argv)
 }
 
 /* ---- slow ---- */
-
-static int view_slow(const json_t *slow, const struct ctl *ctl)
-{
-	request_view_silent(slow, ctl->err);
-	return request_view_slow(slow, ctl->out);
-}
 
 /* Microseconds; godwitctl's other times are no shorter than a millisecond. */
 static bool read_limit(const char *text, json_int_t *us)
@@ -95,27 +89,25 @@ static enum ctl_exit run_slow(struct ctl *ctl, int argc, char **argv)
 				     "--limit: expected a time like 500us, 10ms or 1s, not '%s'",
 				     limit);
 	if (!limit && !clears)
-		return show(ctl, "/v1/slow", view_slow);
+		return show(ctl, "/v1/slow", request_view_slow);
 	order = json_pack("{sb}", "clear", clears);
 	if (limit)
 		json_object_set_new(order, "limit_us", json_integer(limit_us));
 	code = admin_post(ctl, "/v1/slow", order, &slow);
 	json_decref(order);
-	return code == CTL_OK ? print(ctl, slow, view_slow) : code;
+	return code == CTL_OK ? print(ctl, slow, request_view_slow) : code;
 }
 
 /* ---- hot ---- */
 
-static int view_some(const json_t *hot, const struct ctl *ctl)
+static int view_some(const json_t *hot, FILE *out)
 {
-	request_view_silent(hot, ctl->err);
-	return request_view_hot(hot, HOT_COUNT_DEFAULT, ctl->out);
+	return request_view_hot(hot, HOT_COUNT_DEFAULT, out);
 }
 
-static int view_all(const json_t *hot, const struct ctl *ctl)
+static int view_all(const json_t *hot, FILE *out)
 {
-	request_view_silent(hot, ctl->err);
-	return request_view_hot(hot, SIZE_MAX, ctl->out);
+	return request_view_hot(hot, SIZE_MAX, out);
 }
 
 static enum ctl_exit run_hot(struct ctl *ctl, int argc, char **argv)

@@ -53,7 +53,7 @@ static enum ctl_exit print_nodes(struct ctl *ctl, const json_t *reply)
 	table = table_create(heads, sizeof(heads) / sizeof(heads[0]));
 	if (!table)
 		return command_fail(ctl, CTL_ERROR, "out of memory");
-	request_view_silent(reply, ctl->err);
+	request_view_silent(reply, ctl->out);
 	for (size_t i = 0; i < json_array_size(nodes) && result == 0; i++)
 		result = add_node(table, json_array_get(nodes, i));
 	table_print(table, ctl->out);

@@ -152,26 +152,24 @@ int migration_view_jobs(const json_t *jobs, size_t count_max, FILE *out)
 	return print_table(jobs, count_max, heads, sizeof(heads) / sizeof(heads[0]), add_job, out);
 }
 
-int migration_view_list(const json_t *list, FILE *out, FILE *notes)
+int migration_view_list(const json_t *list, FILE *out)
 {
 	static const char *const past_heads[] = { ">PARTITION", "FROM",  "TO",   ">ITEMS",
 						  ">BYTES",     ">TOOK", ">AGO", "ENDED" };
 	const json_t *jobs = json_value_at(list, "jobs"), *past = json_value_at(list, "past");
 	int result;
 
-	print_silent(list, notes);
-	print_rebalance(list, notes);
+	print_silent(list, out);
+	print_rebalance(list, out);
+	if (json_array_size(jobs) == 0)
+		fputs("no partition is on its way\n", out);
 	result = migration_view_jobs(jobs, SIZE_MAX, out);
 	if (result != 0)
 		return result;
-	if (json_array_size(jobs) > 0 && json_array_size(past) > 0)
+	if (json_array_size(past) > 0)
 		fputc('\n', out);
-	result = print_table(past, PAST_MAX, past_heads, sizeof(past_heads) / sizeof(past_heads[0]),
-			     add_past, out);
-	/* no note, because scripts wait for it */
-	if (json_array_size(jobs) == 0)
-		fprintf(out, "%sno partition is on its way\n", json_array_size(past) > 0 ? "\n" : "");
-	return result;
+	return print_table(past, PAST_MAX, past_heads, sizeof(past_heads) / sizeof(past_heads[0]),
+			   add_past, out);
 }
 
 void migration_view_job(const json_t *job, FILE *out)

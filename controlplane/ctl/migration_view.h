@@ -14,9 +14,9 @@
 const char *migration_view_bar(char text[MIGRATION_BAR_SIZE], double share);
 
 /* Prints the reply of GET /v1/migrations: what is on its way, the latest that ended, and nodes that did not
- * answer. Prose that would stand before a table goes to 'notes'. 0, or -ENOMEM.
+ * answer. 0, or -ENOMEM.
  */
-int migration_view_list(const json_t *list, FILE *out, FILE *notes);
+int migration_view_list(const json_t *list, FILE *out);
 
 /* Prints one job in one line without its end: "7 a -> b  [####...]  41%  12.0 MiB of 30.0 MiB, ..." */
 void migration_view_job(const json_t *job, FILE *out);

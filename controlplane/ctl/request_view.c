@@ -37,7 +37,7 @@ static int add_times(struct table *table, const json_t *times)
 			 table_latency(p999, json_number_at(times, "p999_us")));
 }
 
-int request_view_times(const json_t *latency, bool is_total, FILE *out, FILE *notes)
+int request_view_times(const json_t *latency, bool is_total, FILE *out)
 {
 	static const char *const heads[] = { "OPERATION", ">COUNT", ">MEAN", ">P50",
 					     ">P90",      ">P99",   ">P99.9" };
@@ -49,10 +49,10 @@ int request_view_times(const json_t *latency, bool is_total, FILE *out, FILE *no
 	size_t i;
 
 	if (!is_total)
-		fprintf(notes, "last %s\n",
+		fprintf(out, "last %s\n",
 			table_duration(span, json_integer_at(latency, "recent.ms")));
 	if (strcmp(json_text_at(json_array_get(array, 0), "name"), "all") != 0)
-		fprintf(json_array_size(array) > 0 ? notes : out, "no requests%s\n",
+		fprintf(out, "no requests%s\n",
 			is_total ? "" : "; --total shows all since the node started");
 	if (json_array_size(array) == 0)
 		return 0;
@@ -134,6 +134,7 @@ int request_view_slow(const json_t *slow, FILE *out)
 	int result = 0;
 	size_t i;
 
+	request_view_silent(slow, out);
 	if (json_array_size(array) == 0) {
 		if (limit_us > 0)
 			fprintf(out, "no request took %s or longer\n",
@@ -184,6 +185,7 @@ int request_view_hot(const json_t *hot, size_t count_max, FILE *out)
 	int result = 0;
 	size_t i;
 
+	request_view_silent(hot, out);
 	if (json_array_size(array) == 0) {
 		fputs("no key stands out: none had a thousandth of the last requests, or "
 		      "admin.hot_keys is off\n",

@@ -8,10 +8,8 @@
 #include <stddef.h>
 #include <stdio.h>
 
-/* Print replies of GET /v1/latency, of its total or of lately; of GET /v1/slow; and of GET /v1/hot, 'count_max' keys of it. Prose that would
- * stand before a table goes to 'notes'. 0, or -ENOMEM.
- */
-int request_view_times(const json_t *latency, bool is_total, FILE *out, FILE *notes);
+/* Print replies of GET /v1/latency, of its total or of lately; of GET /v1/slow; and of GET /v1/hot, 'count_max' keys of it. 0, or -ENOMEM. */
+int request_view_times(const json_t *latency, bool is_total, FILE *out);
 int request_view_slow(const json_t *slow, FILE *out);
 int request_view_hot(const json_t *hot, size_t count_max, FILE *out);
 

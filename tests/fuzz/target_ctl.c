@@ -47,7 +47,7 @@ static void show(uint8_t view, const json_t *reply)
 		FUZZ_CHECK(node_view_counters(reply, true, out) == 0);
 		break;
 	case 6:
-		FUZZ_CHECK(migration_view_list(reply, out, out) == 0);
+		FUZZ_CHECK(migration_view_list(reply, out) == 0);
 		break;
 	case 7:
 		FUZZ_CHECK(migration_view_moves(reply, out) == 0);

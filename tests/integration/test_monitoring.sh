@@ -40,9 +40,9 @@ test_times_slow_requests_and_hot_keys() {
 	SERVER=$NODE_ADDRESS
 	net_create a
 	node_start a
-	expect_match "an idle node" "$(ctl a latency 2>&1)" 'no requests; --total'
+	expect_match "an idle node" "$(ctl a latency)" 'no requests; --total'
 	load 1
-	expect_match "times" "$(ctl a latency 2>&1)" 'last [0-9]+s.*all +[0-9]+ +[0-9.]+(us|ms).*get +[0-9]+.*set +1 '
+	expect_match "times" "$(ctl a latency)" 'last [0-9]+s.*all +[0-9]+ +[0-9.]+(us|ms).*get +[0-9]+.*set +1 '
 	wait_until 5 eval 'ctl a hot | grep -qE " 100.0% +[0-9]+ +godwit +[^ ]+$"'
 	expect_equal "requests in the histogram" \
 		"$(metric 'godwit_request_duration_seconds_count{operation="get"}')" "$(counter a op_get)"

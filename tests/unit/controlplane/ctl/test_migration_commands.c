@@ -174,9 +174,8 @@ static void migrations_are_listed(void)
 
 	ctl_run_steps(&run, steps, CTL_WORDS("migrations"));
 	CU_ASSERT_EQUAL(run.code, CTL_OK);
-	CU_ASSERT_STRING_EQUAL(run.err, "rebalance   begins when the members have settled, and "
-					"nothing else moves\n");
-	CU_ASSERT_STRING_EQUAL(run.out, "no partition is on its way\n");
+	CU_ASSERT_STRING_EQUAL(run.out, "rebalance   begins when the members have settled, and "
+					"nothing else moves\nno partition is on its way\n");
 	ctl_run_fini(&run);
 	ctl_run_steps(&run, steps, CTL_WORDS("migrations", "-o", "json"));
 	CU_ASSERT_PTR_NOT_NULL(strstr(run.out, "\"state\": \"settling\""));
@@ -352,8 +351,7 @@ static void rebalance_is_in_doubt_when_the_node_falls_silent(void)
 static void a_rate_is_passed_on_as_it_was_written(void)
 {
 	static const struct fake_step steps[] = {
-		{ "POST /v1/migrations/rate", "{\"rate\": \"20M\"}", 200, "{\"rate\": \"20M\"}", 0,
-		  0 },
+		{ "POST /v1/migrations/rate", "{\"rate\": \"20M\"}", 200, "{\"rate\": \"20M\"}", 0, 0 },
 		{ 0 },
 	};
 	struct ctl_run run;

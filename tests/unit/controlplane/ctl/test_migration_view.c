@@ -38,7 +38,7 @@ static char *view_of(const char *text, void (*print)(const json_t *json, FILE *o
 
 static void print_list(const json_t *json, FILE *out)
 {
-	CU_ASSERT_EQUAL(migration_view_list(json, out, out), 0);
+	CU_ASSERT_EQUAL(migration_view_list(json, out), 0);
 }
 
 static void print_moves(const json_t *json, FILE *out)
@@ -76,25 +76,6 @@ static void the_list_shows_what_moves_and_why_it_does_not(void)
 		      "PARTITION  FROM  TO  ITEMS   BYTES   TOOK  AGO  ENDED\n"
 		      "        3  a     b       5  1.0KiB  350ms   1s  moved\n"
 		      "        4  a     b       0      0B   90ms   8s  cancelled\n");
-	free(view);
-}
-
-static void print_tables(const json_t *list, FILE *out)
-{
-	FILE *notes = fopen("/dev/null", "w");
-
-	CU_ASSERT_EQUAL(migration_view_list(list, out, notes), 0);
-	fclose(notes);
-}
-
-static void the_first_line_is_the_head_of_a_table(void)
-{
-	char *view = view_of("{\"nodes\": [{\"error\": \"no\"}], \"past\": [" PAST "],"
-			     " \"rebalance\": {\"state\": \"settling\"}}",
-			     print_tables);
-
-	CU_ASSERT_PTR_EQUAL(strstr(view, "PARTITION "), view);
-	CU_ASSERT_PTR_NOT_NULL(strstr(view, "\n\nno partition is on its way\n"));
 	free(view);
 }
 
@@ -189,7 +170,6 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(bars_show_shares),
 		UNIT_TEST(the_list_shows_what_moves_and_why_it_does_not),
-		UNIT_TEST(the_first_line_is_the_head_of_a_table),
 		UNIT_TEST(a_quiet_cluster_says_so),
 		UNIT_TEST(one_job_is_one_line),
 		UNIT_TEST(ends_tell_how),

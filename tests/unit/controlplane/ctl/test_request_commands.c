@@ -33,8 +33,8 @@ static void latency_shows_recent_times_or_all(void)
 
 	ctl_run_steps(&run, steps, CTL_WORDS("latency"));
 	CU_ASSERT_EQUAL(run.code, CTL_OK);
-	CU_ASSERT_STRING_EQUAL(run.err, "last 7s\n");
 	CU_ASSERT_STRING_EQUAL(run.out,
+			       "last 7s\n"
 			       "OPERATION             COUNT   MEAN    P50   P90    P99  P99.9\n"
 			       "all                       5  1.2us  1.0us  12us  1.2ms   2.5s\n"
 			       "(waiting-for-a-move)      1  1.2us  1.0us  12us  1.2ms   2.5s\n");
@@ -52,7 +52,8 @@ static void an_idle_node_says_so(void)
 	struct ctl_run run;
 
 	ctl_run_steps(&run, steps, CTL_WORDS("latency"));
-	CU_ASSERT_STRING_EQUAL(run.out, "no requests; --total shows all since the node started\n");
+	CU_ASSERT_STRING_EQUAL(run.out,
+			       "last 7s\nno requests; --total shows all since the node started\n");
 	ctl_run_fini(&run);
 }
 
@@ -88,9 +89,9 @@ static void slow_shows_who_waited_why(void)
 
 	ctl_run_steps(&run, steps, CTL_WORDS("slow"));
 	CU_ASSERT_EQUAL(run.code, CTL_OK);
-	CU_ASSERT_STRING_EQUAL(run.err, "no answer from c: old\n");
 	CU_ASSERT_STRING_EQUAL(
 		run.out,
+		"no answer from c: old\n"
 		"WHEN             TOOK  COUNT  NODE  CAUSE  CLIENT     OP   KEY\n"
 		"11-24T16:00:00Z  25ms      3  a     move   10.77.0.1  get  user\\x0a\\x1b\n"
 		"11-24T16:00:00Z  10ms      1  b     busy   -          -    -\n");
