@@ -356,7 +356,7 @@ static bool take_removal(struct memcached_transfer *transfer)
 {
 	if (is_asking(transfer))
 		return false;
-	if (is_read(transfer) && memcached_reply_error(result_of_question(transfer)))
+	if (is_read(transfer) && memcached_reply_error((uint8_t)result_of_question(transfer)))
 		return refuse(transfer, result_of_question(transfer));
 	return go_to(transfer, TRANSFER_DONE);
 }

@@ -30,7 +30,7 @@ static void put(struct copy_stream *stream, const struct wire_copy_record *recor
 static inline void put_record(struct copy_stream *stream, enum wire_copy_kind kind,
 			      const struct record *record)
 {
-	put(stream, &(struct wire_copy_record){ .kind = kind,
+	put(stream, &(struct wire_copy_record){ .kind = (uint8_t)kind,
 						.flags = record->large,
 						.marks = record->marks,
 						.key_size = record->key_size,

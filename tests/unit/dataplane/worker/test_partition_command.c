@@ -95,10 +95,13 @@ static struct partition_command *submit(struct scene *scene, uint32_t partition,
 	CU_ASSERT_FATAL(scene->count[partition] <= COMMANDS);
 	*command = (struct partition_command){ .kind = kind,
 					       .partition = partition,
-					       .epoch = 2,
 					       .slot_max = UINT32_MAX,
 					       .records = &scene->records[partition],
 					       .record_count = 1 };
+	if (kind == PARTITION_FINALIZE)
+		*command = (struct partition_command){ .kind = kind,
+						       .partition = partition,
+						       .epoch = 2 };
 	CU_ASSERT_EQUAL_FATAL(dataplane_submit(&scene->data.dataplane, command), 0);
 	return command;
 }
