@@ -82,6 +82,7 @@ static int create_partitions(struct shard *shard, const struct shard_options *op
 	shard->expiry.walk.partitions = shard->partitions;
 	shard->expiry.walk.partition_count = shard->owned_count;
 	shard->growth = shard->expiry.walk;
+	shard->has_timed_versions = options->sequence_first != 0;
 	return eviction_init(&shard->clock, &shard->expiry.walk);
 }
 

@@ -2,6 +2,7 @@
 /* Flushes: one number makes all older items of a partition absent; a sweep gives their memory back. */
 #include "storage/shard_copy.h"
 #include "storage/shard_state.h"
+#include "storage/version.h"
 
 /* From when on readers have to ask. */
 static void publish(struct shard *shard)
@@ -53,6 +54,12 @@ void shard_keep_clock(struct shard *shard, struct partition *partition, uint64_t
 	if (clock_ms > shard->flushes.former_clock_ms)
 		shard->flushes.former_clock_ms = clock_ms;
 	publish(shard);
+}
+
+void shard_renew_versions(const struct shard *shard, struct partition *partition)
+{
+	if (shard->has_timed_versions && shard->now_ms != 0)
+		partition_set_sequence_first(partition, version_first_sequence(shard->now_ms));
 }
 
 /* The clocks of former owners are behind: what had expired by them has expired by this one. */

@@ -48,6 +48,7 @@ struct shard {
 	struct flush_sweep flushes;
 	struct slot_walk growth; /* over the items whose entries move to a larger table */
 	uint32_t growth_debt;    /* inserts since the last step of growth */
+	bool has_timed_versions; /* see version_first_sequence() */
 	uint64_t now_ms;         /* of the last background slice */
 	uint64_t retired_bytes;  /* of items not yet free */
 	uint32_t retired_lately; /* since the last background slice */

@@ -47,6 +47,7 @@ static bool finalize(struct core *core, struct partition *partition,
 		return false;
 	partition_finalize_import(partition, command->epoch, command->version);
 	shard_keep_clock(core->shard, partition, clock_ms);
+	shard_renew_versions(core->shard, partition);
 	shard_check_import(core->shard, partition);
 	return true;
 }
@@ -66,7 +67,8 @@ static uint32_t count_items(const struct record *records, uint32_t count, uint32
 {
 	uint32_t items = 0;
 
-	for (uint32_t work = 0; items < count && work < work_max && !records[items].is_flush; items++)
+	for (uint32_t work = 0; items < count && work < work_max && !records[items].is_flush;
+	     items++)
 		work += 1 + records[items].value_size / BYTES_PER_WORK;
 	return items;
 }

@@ -53,10 +53,12 @@ static void a_broken_node_costs_nothing_with_or_without_its_disk(void)
 	}
 }
 
-/* The only other file names no cluster; a member that was given up is back when the vote ends; two lives start from one file with a clock that was set back. */
+/* The only other file names no cluster; a member that was given up is back when the vote ends; two lives start from one file with a clock that was set back;
+ * two nodes that started together take the same epoch.
+ */
 static void seeds_that_have_failed(void)
 {
-	static const uint64_t seeds[] = { 4100476, 4100996, 4200258 };
+	static const uint64_t seeds[] = { 4100476, 4100996, 4200258, 14312044 };
 
 	for (uint32_t i = 0; i < RTE_DIM(seeds); i++)
 		run(&(struct sim_options){
