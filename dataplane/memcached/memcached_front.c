@@ -757,19 +757,19 @@ static void end_idle(struct memcached_front *front)
 	}
 }
 
-static bool is_short(const struct memcached_host *host)
+/* Whether something is short that an upload holds: memory, or an entry. */
+static bool needs_uploads_room(const struct memcached_host *host)
 {
-	return host->lacks_memory || host->free_count < MEMCACHED_COMMAND_ENTRIES_MAX ||
-	       core_client_is_full(host->client);
+	return host->lacks_memory || host->free_count < MEMCACHED_COMMAND_ENTRIES_MAX;
 }
 
-/* Whether it has replies that settle() could not take, or memory for a large value that others lack, and waits for its client alone. */
-static bool is_in_the_way(const struct connection *connection, bool lacks_memory)
+/* Whether it has replies that settle() could not take, or room for a large value that others lack, and waits for its client alone. */
+static bool is_in_the_way(const struct connection *connection, bool ends_uploads)
 {
 	const struct memcached_session *session = &connection->session;
 
 	return session->open_count == 0 &&
-	       ((lacks_memory && memcached_session_is_filling(session)) ||
+	       ((ends_uploads && memcached_session_is_filling(session)) ||
 		(session->first && is_behind(connection)));
 }
 
@@ -778,18 +778,18 @@ static void end_stalled(struct memcached_front *front)
 {
 	uint64_t now_ms = front->core->now_ms;
 	struct connection *connection = front->open.oldest;
-	bool lacks_memory = front->host.lacks_memory;
+	bool ends_uploads = needs_uploads_room(&front->host);
 
 	if (now_ms < front->stalled_looked_ms + IDLE_LOOK_MS)
 		return;
 	front->stalled_looked_ms = now_ms;
-	if (!is_short(&front->host))
+	if (!ends_uploads && !core_client_is_full(front->host.client))
 		return;
 	front->host.lacks_memory = false;
 	while (connection && connection->active_ms + STALLED_MS <= now_ms) {
 		struct connection *younger = connection->younger;
 
-		if (is_in_the_way(connection, lacks_memory)) {
+		if (is_in_the_way(connection, ends_uploads)) {
 			count_slow(front, connection);
 			lose(front, connection);
 		}
