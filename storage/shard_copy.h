@@ -68,9 +68,9 @@ void shard_ask_to_evict(struct shard *shard);
 /* The partition, just finalized, expires what it has by a clock that is not behind 'clock_ms', that of its owner up to now. */
 void shard_keep_clock(struct shard *shard, struct partition *partition, uint64_t clock_ms);
 
-/* The partition, just finalized, numbers its writes from the present time. A node that started together with this one may have used the same epoch,
+/* The partition's writes carry 'epoch', and are numbered from the present time. A node that started together with this one may have used the same epoch,
  * if a majority has crashed since.
  */
-void shard_renew_versions(const struct shard *shard, struct partition *partition);
+void shard_begin_epoch(const struct shard *shard, struct partition *partition, uint32_t epoch);
 
 #endif

@@ -56,8 +56,9 @@ void shard_keep_clock(struct shard *shard, struct partition *partition, uint64_t
 	publish(shard);
 }
 
-void shard_renew_versions(const struct shard *shard, struct partition *partition)
+void shard_begin_epoch(const struct shard *shard, struct partition *partition, uint32_t epoch)
 {
+	partition_set_epoch(partition, epoch);
 	if (shard->has_timed_versions && shard->now_ms != 0)
 		partition_set_sequence_first(partition, version_first_sequence(shard->now_ms));
 }

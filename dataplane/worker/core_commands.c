@@ -47,7 +47,7 @@ static bool finalize(struct core *core, struct partition *partition,
 		return false;
 	partition_finalize_import(partition, command->epoch, command->version);
 	shard_keep_clock(core->shard, partition, clock_ms);
-	shard_renew_versions(core->shard, partition);
+	shard_begin_epoch(core->shard, partition, command->epoch);
 	shard_check_import(core->shard, partition);
 	return true;
 }

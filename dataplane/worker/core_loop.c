@@ -256,7 +256,7 @@ static void adopt_epochs(struct core *core)
 		struct partition *partition = shard_partition(core->shard, p);
 
 		if (route_is_own(route, p) && route->epochs[p] > partition_epoch(partition))
-			partition_set_epoch(partition, route->epochs[p]);
+			shard_begin_epoch(core->shard, partition, route->epochs[p]);
 	}
 }
 

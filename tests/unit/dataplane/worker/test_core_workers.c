@@ -6,6 +6,8 @@
 #include "dataplane/wire/wire_partition.h"
 #include "dataplane/worker/core_loop.h"
 #include "storage/shard_state.h"
+#include "storage/shard_state.h"
+#include "storage/version.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/unit_node.h"
 
@@ -421,6 +423,26 @@ static void publish_without(struct story *story, uint32_t partition, uint16_t ow
 	unit_node_set_routes(&story->node, table);
 }
 
+/* Another node that started at the same time may have used the epoch. */
+static void a_partition_taken_empty_numbers_its_writes_from_then(void)
+{
+	struct story story;
+	struct core *core;
+	char key[16];
+
+	story_begin(&story, 0);
+	core = story.node.cores[0];
+	core->shard->has_timed_versions = true;
+	key_of(&story, 0, 0, key);
+	unit_node_advance(&story.node, 5000);
+	unit_node_settle_once(&story.node);
+	publish_without(&story,
+			wire_partition_of(key, strlen(key), story.node.shared->partition_count), 0);
+	CU_ASSERT_EQUAL(one(&story, 0, unit_operation(WIRE_SET, key, "v")).version,
+			version_make(6, version_first_sequence(core->now_ms) + 1));
+	unit_node_destroy(&story.node);
+}
+
 static void another_nodes_partition_is_answered_with_its_address(void)
 {
 	struct story story;
@@ -601,6 +623,7 @@ int main(void)
 		UNIT_TEST(a_partition_without_owner_is_unavailable),
 		UNIT_TEST(only_an_owner_says_that_it_cannot_recall),
 		UNIT_TEST(a_node_whose_time_is_over_answers_for_nothing_of_its_own),
+		UNIT_TEST(a_partition_taken_empty_numbers_its_writes_from_then),
 		UNIT_TEST(many_refusals_fit_their_datagram),
 		{ NULL, NULL },
 	};
