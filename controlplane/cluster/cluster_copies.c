@@ -14,6 +14,8 @@
 #define UNDOUBTED_MS 750u
 /* ... unless its bus has been silent for longer than this and a probe. */
 #define BUS_UNDOUBTED_MS 1000u
+/* A backup that was let go has learned it after so long: it asks the owner every second. */
+#define DISMISSED_MS 10000u
 
 /* ---- the setting ---- */
 
@@ -253,16 +255,24 @@ bool cluster_is_end_proven(const struct cluster *cluster, const struct node_life
 	return find_ended(cluster, life) != NULL;
 }
 
-/* A move to such a member replaces a backup at once, without a poll. */
-static bool has_member_without_copy(const struct cluster *cluster)
+/* An owner needs no poll to let a backup go that leaves, or to replace it by the target of a move. That can be any member without a copy,
+ * even a witness.
+ */
+static bool may_be_out_without_poll(const struct cluster *cluster, uint64_t heard_ms)
 {
 	const struct membership *members = cluster_members(cluster);
+	uint64_t stayed_ms = cluster->leaving.cancelled_ms;
 	uint32_t count = 0;
 
+	if (cluster_is_leaving(cluster) || (stayed_ms != 0 && stayed_ms + DISMISSED_MS > heard_ms))
+		return true;
 	for (uint32_t i = 0; i < membership_index_end(members); i++) {
 		const struct member *member = membership_at(members, i);
 
-		count += member && member->node.weight > 0;
+		count += member &&
+			 (cluster_is_counted(member) ||
+			  (member_state(member) == MEMBER_LEFT && member->node.is_returning) ||
+			  member->since_ms + DISMISSED_MS > heard_ms);
 	}
 	return count > 1 + cluster_backups_wanted(cluster);
 }
@@ -273,7 +283,7 @@ void cluster_go_on_without(struct cluster *cluster, uint32_t partition,
 	const struct ended_life *ended = find_ended(cluster, life);
 	uint64_t until_ms = ended && ended->was_in_touch ? ended->at_ms : cluster_now(cluster);
 
-	if ((until_ms > heard_ms + UNDOUBTED_MS || has_member_without_copy(cluster)) &&
+	if ((until_ms > heard_ms + UNDOUBTED_MS || may_be_out_without_poll(cluster, heard_ms)) &&
 	    membership_may_have_forgotten(cluster_members(cluster), heard_ms))
 		cluster_note_loss(cluster, partition, LOSS_FORGOTTEN_VOTE, 0);
 }

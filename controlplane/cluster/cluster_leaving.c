@@ -252,6 +252,7 @@ static int stay(struct cluster *cluster, char *error)
 			      "too late: this node has given everything away and sends its clients "
 			      "to other nodes; start it again when it has ended");
 	cluster_move(cluster, CLUSTER_MEMBER);
+	cluster->leaving.cancelled_ms = cluster_now(cluster);
 	log_info(cluster->options.log, "cluster", "stays in the cluster: leaving was cancelled");
 	announce_state(cluster, NODE_ACTIVE, false);
 	return 0;

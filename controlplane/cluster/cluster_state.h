@@ -43,6 +43,7 @@ struct cluster_leaving {
 	uint64_t drained_ms;     /* since when; 0 = there is something left */
 	bool turns_away;         /* clients are told to ask other nodes; for good */
 	uint64_t goodbye_until_ms;
+	uint64_t cancelled_ms; /* 0 = it was not */
 	bool has_items;
 	bool is_stopping;    /* the process is told to end, */
 	uint64_t told_ms;    /* then, */

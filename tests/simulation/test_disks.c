@@ -608,6 +608,92 @@ static void the_last_of_three_copies_tells_no_loss(void)
 	}
 }
 
+/* Two of the first three nodes end at once, and start from files that know nothing of the last moments. */
+static void leave_only(struct sim *sim, uint32_t survivor)
+{
+	sim_repair(sim);
+	for (uint32_t i = 0; i < 3; i++) {
+		if (i == survivor)
+			continue;
+		sim_prove_death(sim, i);
+		sim_crash_node(sim, i);
+	}
+	sim_run_for(sim, SECOND_US, NULL);
+	for (uint32_t i = 0; i < 3; i++)
+		sim_restart_node(sim, i);
+}
+
+/* The witness takes the place of node 1, which does not hear that. */
+static void move_to_the_witness(void *context, struct sim *sim)
+{
+	(void)context;
+	prepare(sim);
+	hold_snapshots(sim, 0, true);
+	hold_snapshots(sim, 2, true);
+	sim->servers[1].defects = SIM_DEFECT_BUS_IN;
+	CU_ASSERT(sim_order(sim, 2, 0));
+	sim_run_for(sim, SECOND_US / 2, NULL);
+	CU_ASSERT(sim_node_serves(sim->servers[2].node, 0));
+	leave_only(sim, 1);
+}
+
+static void a_forgotten_move_to_a_witness_is_told(void)
+{
+	CU_ASSERT(play_in(move_to_the_witness, 3, &with_witness).told > 0);
+}
+
+static struct sim_counts play_with_three_copies(void (*scene)(void *context, struct sim *sim),
+						uint32_t node_count)
+{
+	const struct sim_script script = { .run = scene };
+	struct sim_options options = stage(&script, node_count, NULL);
+
+	options.copies = 3;
+	return run(&options);
+}
+
+/* Node 1 is let go without a successor, and does not hear that. Then it stays. */
+static void leave_and_stay(void *context, struct sim *sim)
+{
+	char error[CLUSTER_ERROR_SIZE];
+
+	(void)context;
+	prepare(sim);
+	hold_snapshots(sim, 0, true);
+	hold_snapshots(sim, 2, true);
+	sim->servers[1].defects = SIM_DEFECT_BUS_IN;
+	CU_ASSERT_EQUAL(sim_node_leave(sim->servers[1].node, sim->now_us, true, error), 0);
+	sim_run_for(sim, SECOND_US / 2, NULL);
+	CU_ASSERT_EQUAL(sim_node_leave(sim->servers[1].node, sim->now_us, false, error), 0);
+	leave_only(sim, 1);
+}
+
+static void a_forgotten_leave_is_told(void)
+{
+	CU_ASSERT(play_with_three_copies(leave_and_stay, 3).told > 0);
+}
+
+static void kill_two_after_a_removal(void *context, struct sim *sim)
+{
+	char error[CLUSTER_ERROR_SIZE];
+
+	(void)context;
+	prepare(sim);
+	sim_crash_node(sim, 3);
+	sim->servers[3].is_away = true;
+	sim_run_for(sim, 20 * SECOND_US, NULL);
+	CU_ASSERT_EQUAL(sim_node_remove(sim->servers[0].node, sim->now_us, "node-3", true, error),
+			0);
+	sim_run_for(sim, 15 * SECOND_US, NULL);
+	leave_only(sim, 1);
+	expect_no_report(sim);
+}
+
+static void a_member_that_has_long_gone_causes_no_report(void)
+{
+	play_with_three_copies(kill_two_after_a_removal, 4);
+}
+
 /* No file has the votes, so the owner does not know after its crash that node 1 is in step. */
 static void remove_after_a_crash(void *context, struct sim *sim)
 {
@@ -701,6 +787,9 @@ int main(void)
 		UNIT_TEST(a_member_that_has_just_joined_is_not_forgotten),
 		UNIT_TEST(a_vote_that_a_majority_has_forgotten_is_told),
 		UNIT_TEST(the_last_of_three_copies_tells_no_loss),
+		UNIT_TEST(a_forgotten_move_to_a_witness_is_told),
+		UNIT_TEST(a_forgotten_leave_is_told),
+		UNIT_TEST(a_member_that_has_long_gone_causes_no_report),
 		UNIT_TEST(a_node_that_has_just_started_does_not_remove_the_last_copy),
 		UNIT_TEST(an_old_file_does_not_wait_for_a_backup),
 		UNIT_TEST(an_earlier_report_hides_no_loss_from_the_check),
