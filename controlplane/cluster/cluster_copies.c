@@ -255,35 +255,38 @@ bool cluster_is_end_proven(const struct cluster *cluster, const struct node_life
 	return find_ended(cluster, life) != NULL;
 }
 
-/* An owner needs no poll to let a backup go that leaves, or to replace it by the target of a move. That can be any member without a copy,
+/* An owner needs no poll to let a backup go that refuses or leaves, or to replace it by the target of a move. That can be any member without a copy,
  * even a witness.
  */
-static bool may_be_out_without_poll(const struct cluster *cluster, uint64_t heard_ms)
+static bool may_be_out_without_poll(const struct cluster *cluster, uint64_t heard_ms,
+				    enum cluster_holder holder)
 {
 	const struct membership *members = cluster_members(cluster);
 	uint64_t stayed_ms = cluster->leaving.cancelled_ms;
 	uint32_t count = 0;
 
+	if (holder != CLUSTER_HOLDER_STEADY)
+		return holder != CLUSTER_HOLDER_OWNER;
 	if (cluster_is_leaving(cluster) || (stayed_ms != 0 && stayed_ms + DISMISSED_MS > heard_ms))
 		return true;
 	for (uint32_t i = 0; i < membership_index_end(members); i++) {
 		const struct member *member = membership_at(members, i);
 
-		count += member &&
-			 (cluster_is_counted(member) ||
-			  (member_state(member) == MEMBER_LEFT && member->node.is_returning) ||
-			  member->since_ms + DISMISSED_MS > heard_ms);
+		count += member && (member_may_serve_again(member) ||
+				    member->since_ms + DISMISSED_MS > heard_ms);
 	}
 	return count > 1 + cluster_backups_wanted(cluster);
 }
 
 void cluster_go_on_without(struct cluster *cluster, uint32_t partition,
-			   const struct node_life *life, uint64_t heard_ms)
+			   const struct node_life *life, uint64_t heard_ms,
+			   enum cluster_holder holder)
 {
 	const struct ended_life *ended = find_ended(cluster, life);
 	uint64_t until_ms = ended && ended->was_in_touch ? ended->at_ms : cluster_now(cluster);
 
-	if ((until_ms > heard_ms + UNDOUBTED_MS || may_be_out_without_poll(cluster, heard_ms)) &&
+	if ((until_ms > heard_ms + UNDOUBTED_MS ||
+	     may_be_out_without_poll(cluster, heard_ms, holder)) &&
 	    membership_may_have_forgotten(cluster_members(cluster), heard_ms))
 		cluster_note_loss(cluster, partition, LOSS_FORGOTTEN_VOTE, 0);
 }

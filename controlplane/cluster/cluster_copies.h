@@ -57,11 +57,19 @@ bool cluster_is_changing_places(const struct cluster *cluster, uint32_t partitio
 /* Whether an earlier process of that member may only be cut off, and still serve. */
 bool cluster_has_overlap(const struct cluster *cluster, uint64_t id);
 
+/* How a node has kept its copy of a partition. */
+enum cluster_holder {
+	CLUSTER_HOLDER_OWNER,
+	CLUSTER_HOLDER_STEADY, /* a backup that has given its owner no cause to let it go */
+	CLUSTER_HOLDER_OTHER,
+};
+
 /* The members have agreed that this node goes on with its copy of the partition, without 'life', which had one too and was last heard at
  * 'heard_ms'. They may have agreed to the opposite before, and forgotten that in a crash: then a loss is noted.
  */
 void cluster_go_on_without(struct cluster *cluster, uint32_t partition,
-			   const struct node_life *life, uint64_t heard_ms);
+			   const struct node_life *life, uint64_t heard_ms,
+			   enum cluster_holder holder);
 
 /* --- Partitions that are to be taken without their data ---
  *

@@ -230,7 +230,12 @@ static void step_following(struct keeper *keeper, struct kept *kept)
 static void close_copy(struct keeper *keeper, struct kept *kept)
 {
 	struct backup_side *backup = &kept->backup;
+	bool is_resumed = backup->first.change == 0;
 
+	/* a new owner that finds no lane for a resumed copy lets it go */
+	backup->was_steady =
+		kept->command.was_taking &&
+		(!is_resumed || answered_ms(keeper, kept) >= kept->since_ms + KEEPER_CLAIM_MS);
 	backup->is_whole |= kept->command.is_done;
 	backup->has_left_owner = kept->command.kind == PARTITION_CLOSE_COPY;
 	backup->version = kept->command.stats.version_last;

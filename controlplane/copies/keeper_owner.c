@@ -24,7 +24,9 @@ void owner_promote(struct keeper *keeper, struct kept *kept)
 
 		if (life->id != 0 && !partition_entry_names(&kept->ballot.entry, life))
 			cluster_go_on_without(keeper->options.cluster, kept->partition, life,
-					      kept->backup.heard_ms);
+					      kept->backup.heard_ms,
+					      kept->backup.was_steady ? CLUSTER_HOLDER_STEADY
+								      : CLUSTER_HOLDER_OTHER);
 	}
 	kept->entry = kept->ballot.entry;
 	kept->owner = (struct owner_side){ 0 };
@@ -99,7 +101,8 @@ static void follow_ballot(struct keeper *keeper, struct kept *kept)
 
 		if (copy->is_named && !partition_entry_names(&kept->entry, &copy->peer.life)) {
 			cluster_go_on_without(keeper->options.cluster, kept->partition,
-					      &copy->peer.life, copy->heard_ms);
+					      &copy->peer.life, copy->heard_ms,
+					      CLUSTER_HOLDER_OWNER);
 			copy->is_named = false;
 			copy->is_given_up = true;
 		}

@@ -110,6 +110,7 @@ struct backup_side {
 	uint64_t tell_at_ms;
 	uint64_t expecting_ms; /* since then a change of the owner is due; 0 = none is */
 	bool is_whole;
+	bool was_steady; /* until it was closed: see CLUSTER_HOLDER_STEADY */
 	bool is_dismissed;
 	bool has_left_owner;  /* and is about to claim: a DECLINE would let the owner go on alone */
 	bool is_shut_out;     /* the peer waits for this copy on a lane that is closed here */

@@ -288,7 +288,7 @@ uint32_t membership_live_count(const struct membership *membership)
 	return member_table_live_others(&membership->table) + 1;
 }
 
-static bool may_serve_again(const struct member *member)
+bool member_may_serve_again(const struct member *member)
 {
 	if (member_state(member) == MEMBER_LEFT)
 		return member->node.is_returning;
@@ -302,7 +302,7 @@ uint32_t membership_features(const struct membership *membership)
 	for (uint32_t i = 0; i < membership->table.end; i++) {
 		const struct member *member = membership->table.slots[i];
 
-		if (member && may_serve_again(member))
+		if (member && member_may_serve_again(member))
 			features &= member->node.features;
 	}
 	return features & membership_self(membership)->features &
@@ -314,7 +314,8 @@ const struct member *membership_find_lacking(const struct membership *membership
 	for (uint32_t i = 0; i < membership->table.end; i++) {
 		const struct member *member = membership->table.slots[i];
 
-		if (member && may_serve_again(member) && (features & ~member->node.features) != 0)
+		if (member && member_may_serve_again(member) &&
+		    (features & ~member->node.features) != 0)
 			return member;
 	}
 	return NULL;

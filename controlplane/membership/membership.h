@@ -283,4 +283,7 @@ uint32_t membership_suspicion_ms(uint32_t live_count, uint32_t confirmations,
 /* Whether every member is fit for its state; checked by tests after every step. */
 bool membership_is_sound(const struct membership *membership);
 
+/* Whether it is counted, or was stopped to start again. */
+bool member_may_serve_again(const struct member *member);
+
 #endif

@@ -91,6 +91,7 @@ struct partition_command {
 	/* The answer. The numbers are of the moment after it, between two writes. */
 	bool is_ok;
 	bool is_done;        /* DROP: nothing is left */
+	bool was_taking;     /* STOP_COPY, CLOSE_COPY: the worker had not refused the copy */
 	uint64_t shipped;    /* see partition_export_shipped() */
 	struct partition_stats stats;
 

@@ -328,9 +328,10 @@ bool copy_core_command(struct core *core, struct partition *partition,
 		command->is_ok = partition_is_copy(partition) && take_from(core, command);
 		return true;
 	case PARTITION_CLOSE_COPY:
-		copy_apply_close(replication->apply, command->partition);
-		/* fall through */
 	case PARTITION_STOP_COPY:
+		command->was_taking = copy_apply_takes(replication->apply, command->partition);
+		if (command->kind == PARTITION_CLOSE_COPY)
+			copy_apply_close(replication->apply, command->partition);
 		copy_apply_stop(replication->apply, command->partition);
 		command->is_done = copy_apply_is_whole(replication->apply, command->partition);
 		return true;

@@ -4,6 +4,7 @@
 
 #include "controlplane/cluster/cluster_state.h"
 #include "controlplane/membership/gossip_parts.h"
+#include "dataplane/replication/replication_state.h"
 #include "tests/simulation/broken_node.h"
 #include "tests/simulation/sim_state.h"
 #include "tests/unit/unit.h"
@@ -673,6 +674,59 @@ static void a_forgotten_leave_is_told(void)
 	CU_ASSERT(play_with_three_copies(leave_and_stay, 3).told > 0);
 }
 
+/* Node 1 refuses its copy of partition 0, as without memory, and does not hear that it is let go. */
+static void refuse_a_copy(void *context, struct sim *sim)
+{
+	(void)context;
+	prepare(sim);
+	hold_snapshots(sim, 0, true);
+	hold_snapshots(sim, 2, true);
+	sim->servers[1].defects = SIM_DEFECT_BUS_IN;
+	copy_apply_stop(sim->servers[1].node->dataplane.node.cores[0]->replication->apply, 0);
+	sim_run_for(sim, SECOND_US / 2, NULL);
+	leave_only(sim, 1);
+}
+
+static void a_forgotten_refusal_is_told(void)
+{
+	CU_ASSERT(play_with_three_copies(refuse_a_copy, 3).told > 0);
+}
+
+static void kill_two_after_a_move(void *context, struct sim *sim)
+{
+	struct partition_loss loss;
+
+	(void)context;
+	prepare(sim);
+	CU_ASSERT(sim_order(sim, 2, 0));
+	sim_run_for(sim, 5 * SECOND_US, NULL);
+	CU_ASSERT(sim_order(sim, 2, 1));
+	sim_run_for(sim, SECOND_US / 2, NULL);
+	leave_only(sim, 1);
+	CU_ASSERT_FATAL(sim_run_for(sim, 30 * SECOND_US, sim_is_settled));
+	cluster_find_loss(sim->servers[1].node->cluster, &loss);
+	CU_ASSERT_EQUAL(loss.partitions.words[0], 1u << 1);
+}
+
+static void only_a_copy_whose_owner_has_just_changed_is_doubted(void)
+{
+	play_with_three_copies(kill_two_after_a_move, 3);
+}
+
+static void kill_all_but_the_owner(void *context, struct sim *sim)
+{
+	(void)context;
+	prepare(sim);
+	leave_only(sim, 0);
+	expect_no_report(sim);
+}
+
+static void an_owner_that_sees_the_others_end_tells_no_loss(void)
+{
+	play(kill_all_but_the_owner, 3);
+	play_in(kill_all_but_the_owner, 3, &with_witness);
+}
+
 static void kill_two_after_a_removal(void *context, struct sim *sim)
 {
 	char error[CLUSTER_ERROR_SIZE];
@@ -789,6 +843,9 @@ int main(void)
 		UNIT_TEST(the_last_of_three_copies_tells_no_loss),
 		UNIT_TEST(a_forgotten_move_to_a_witness_is_told),
 		UNIT_TEST(a_forgotten_leave_is_told),
+		UNIT_TEST(a_forgotten_refusal_is_told),
+		UNIT_TEST(only_a_copy_whose_owner_has_just_changed_is_doubted),
+		UNIT_TEST(an_owner_that_sees_the_others_end_tells_no_loss),
 		UNIT_TEST(a_member_that_has_long_gone_causes_no_report),
 		UNIT_TEST(a_node_that_has_just_started_does_not_remove_the_last_copy),
 		UNIT_TEST(an_old_file_does_not_wait_for_a_backup),

@@ -184,7 +184,7 @@ void cluster_note_loss(struct cluster *cluster __rte_unused, uint32_t partition 
 
 void cluster_go_on_without(struct cluster *cluster __rte_unused, uint32_t partition __rte_unused,
 			   const struct node_life *life __rte_unused,
-			   uint64_t heard_ms __rte_unused)
+			   uint64_t heard_ms __rte_unused, enum cluster_holder holder __rte_unused)
 {
 }
 
