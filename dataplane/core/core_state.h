@@ -187,7 +187,7 @@ struct core_guest {
  */
 #define CORE_TX_MAX (3u * PORT_BURST_MAX)
 
-/* Thread safety: everything belongs to one thread, but 'counters', 'command_seen', 'routes_seen', 'rests' and 'parking.count', which are
+/* Thread safety: everything belongs to one thread, but 'counters', 'traffic', 'command_seen', 'routes_seen', 'rests' and 'parking.count', which are
  * naturally atomic, 'bell', the other ends of 'commands' and 'local_answers', and the functions of 'shard' and 'sessions' that their headers allow to others.
  */
 struct core {
@@ -230,6 +230,8 @@ struct core {
 	struct core_counters counters;
 	uint64_t rests;   /* long sleeps: see core_idle.h */
 	struct bell bell; /* open if it may sleep */
+	_Alignas(64) struct partition_traffic
+		traffic[]; /* by partition, also those of other workers */
 };
 
 /* Cores behind the workers exist for their guests alone. They have no partitions, queue or sessions: they read the workers' shards, and mail

@@ -34,3 +34,17 @@ uint64_t dataplane_executed(const struct dataplane *dp, uint32_t worker)
 		sum += core_counter_read(counters, COUNT_OP_GET + i);
 	return sum;
 }
+
+struct partition_traffic dataplane_traffic(const struct dataplane *dp, uint32_t partition)
+{
+	uint32_t count = dataplane_core_count(dp);
+	struct partition_traffic sum = { 0 };
+
+	for (uint32_t i = 0; i < count; i++) {
+		const struct partition_traffic *traffic = &dp->workers[i].core->traffic[partition];
+
+		sum.operations += __atomic_load_n(&traffic->operations, __ATOMIC_RELAXED);
+		sum.bytes += __atomic_load_n(&traffic->bytes, __ATOMIC_RELAXED);
+	}
+	return sum;
+}

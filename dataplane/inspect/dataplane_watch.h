@@ -5,6 +5,7 @@
 
 #include <stdint.h>
 
+#include "dataplane/core/core_counters.h"
 #include "dataplane/worker/request_note.h"
 #include "dataplane/worker/request_times.h"
 
@@ -22,5 +23,8 @@ uint32_t dataplane_take_notes(struct dataplane *dataplane, uint32_t worker,
 
 /* Operations that 'worker' has executed since the start. Any thread. */
 uint64_t dataplane_executed(const struct dataplane *dataplane, uint32_t worker);
+
+/* What all cores have executed on the partition since the start. Any thread. */
+struct partition_traffic dataplane_traffic(const struct dataplane *dataplane, uint32_t partition);
 
 #endif

@@ -45,7 +45,8 @@ static void free_core(struct core *core)
 
 int core_create(struct core **result, const struct core_parts *parts)
 {
-	struct core *core = rte_zmalloc(NULL, sizeof(*core), RTE_CACHE_LINE_SIZE);
+	size_t traffic_size = parts->shared->partition_count * sizeof(struct partition_traffic);
+	struct core *core = rte_zmalloc(NULL, sizeof(*core) + traffic_size, RTE_CACHE_LINE_SIZE);
 
 	if (!core)
 		return -ENOMEM;

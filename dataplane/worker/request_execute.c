@@ -162,6 +162,17 @@ static void execute_flush(const struct execution *e)
 
 /* ---- the table ---- */
 
+static inline void count_traffic(struct core *core, uint32_t i, uint64_t bytes)
+{
+	partition_traffic_add(&core->traffic[core->batch.keys.keys[i].partition], bytes);
+}
+
+/* Bytes of the value in the last reply, which begins at 'answer'. */
+static inline uint64_t size_answered(const struct request *request, const uint8_t *answer)
+{
+	return (uint64_t)(request->at - answer) - WIRE_REPLY_OP_SIZE;
+}
+
 static request_handler *const in_meta[WIRE_OPCODE_COUNT] = {
 	[WIRE_SET] = execute_set, [WIRE_ADD] = execute_add,       [WIRE_REPLACE] = execute_replace,
 	[WIRE_CAS] = execute_cas, [WIRE_DELETE] = execute_delete, [WIRE_COUNT] = request_count,
@@ -184,6 +195,7 @@ static __rte_noinline void execute(struct core *core, struct request *request, u
 {
 	const struct request_op *op = &core->batch.ops[i];
 	const struct execution e = { core, request, &op->wire, i, NULL };
+	const uint8_t *answer = request->at;
 
 	request->reserved -= wire_opcode_reply_size(op->wire.opcode);
 	if (unlikely(op->refusal != WIRE_OK)) {
@@ -251,8 +263,9 @@ static __rte_noinline void execute(struct core *core, struct request *request, u
 		break;
 	/* Refused as long as no node says that it has the feature. */
 	case WIRE_OPCODE_COUNT:
-		break;
+		return;
 	}
+	count_traffic(core, i, op->wire.value_size + size_answered(request, answer));
 }
 
 /* A value that an upload has brought: the upload is over when the operation need not come again. */
@@ -274,10 +287,12 @@ execute_plain_get(struct core *core, struct request *request, uint32_t i)
 {
 	static const struct wire_request_op get = { .opcode = WIRE_GET };
 	const struct execution e = { core, request, &get, i, NULL };
+	const uint8_t *answer = request->at;
 
 	request->reserved -= WIRE_REPLY_OP_SIZE;
 	core_count_op(&core->counters, WIRE_GET);
 	execute_get(&e);
+	count_traffic(core, i, size_answered(request, answer));
 }
 
 #define EXPIRY_FLAGS (WIRE_HAS_TTL | WIRE_TTL_SECONDS)
@@ -290,6 +305,7 @@ __attribute__((flatten)) static inline void execute_plain_set(struct core *core,
 
 	request->reserved -= WIRE_REPLY_OP_SIZE;
 	core_count_op(&core->counters, WIRE_SET);
+	count_traffic(core, i, e.op->value_size);
 	store(&e, e.op->value_size, 0);
 }
 
@@ -324,6 +340,7 @@ static inline uint32_t answer_hits(struct core *core, struct request *request, u
 			break;
 		size = item_body_size(item);
 		value = item_value(item);
+		count_traffic(core, first + count, size);
 		at = wire_reply_op_write(at, WIRE_GET, WIRE_OK, item->version, size);
 		bytes_copy(at, value, size);
 		at += size;

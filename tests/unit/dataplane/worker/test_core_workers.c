@@ -6,7 +6,6 @@
 #include "dataplane/wire/wire_partition.h"
 #include "dataplane/worker/core_loop.h"
 #include "storage/shard_state.h"
-#include "storage/shard_state.h"
 #include "storage/version.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/unit_node.h"
@@ -423,6 +422,30 @@ static void publish_without(struct story *story, uint32_t partition, uint16_t ow
 	unit_node_set_routes(&story->node, table);
 }
 
+static void each_core_counts_what_it_executes_of_a_partition(void)
+{
+	const struct partition_traffic *own, *other;
+	struct story story;
+	uint32_t partition;
+	char key[16];
+
+	story_begin(&story, 0);
+	key_of(&story, 0, 0, key);
+	partition = wire_partition_of(key, strlen(key), story.node.shared->partition_count);
+	own = &story.node.cores[0]->traffic[partition];
+	other = &story.node.cores[1]->traffic[partition];
+	one(&story, 0, unit_operation(WIRE_GET, key, NULL));
+	one(&story, 1, unit_operation(WIRE_SET, key, "12345"));
+	one(&story, 0, unit_operation(WIRE_ADD, key, "67"));
+	for (uint32_t i = 0; i < 4; i++)
+		one(&story, i / 3, unit_operation(WIRE_GET, key, NULL));
+	publish_without(&story, partition, 1);
+	one(&story, 0, unit_operation(WIRE_GET, key, NULL));
+	CU_ASSERT(own->operations == 6 && own->bytes == 5 + 2 + 3 * 5);
+	CU_ASSERT(other->operations == 1 && other->bytes == 5);
+	unit_node_destroy(&story.node);
+}
+
 /* Another node that started at the same time may have used the epoch. */
 static void a_partition_taken_empty_numbers_its_writes_from_then(void)
 {
@@ -624,6 +647,7 @@ int main(void)
 		UNIT_TEST(only_an_owner_says_that_it_cannot_recall),
 		UNIT_TEST(a_node_whose_time_is_over_answers_for_nothing_of_its_own),
 		UNIT_TEST(a_partition_taken_empty_numbers_its_writes_from_then),
+		UNIT_TEST(each_core_counts_what_it_executes_of_a_partition),
 		UNIT_TEST(many_refusals_fit_their_datagram),
 		{ NULL, NULL },
 	};
