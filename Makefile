@@ -70,7 +70,7 @@ LOADGEN_SRC := $(filter-out dataplane/loadgen/main.c,$(wildcard dataplane/loadge
 CONTROLPLANE_SRC := $(filter-out controlplane/main.c controlplane/ctl/%,$(wildcard controlplane/*.c controlplane/*/*.c controlplane/*/*/*.c))
 # godwitctl reads tokens and snapshots, and writes bytes in JSON, as godwitd does.
 CTL_SRC := $(filter-out controlplane/ctl/main.c,$(wildcard controlplane/ctl/*.c)) controlplane/util/json_bytes.c controlplane/util/secret_file.c \
-	controlplane/util/timed_read.c $(addprefix storage/snapshot_,format.c reader.c salvage.c)
+	controlplane/util/printable.c controlplane/util/timed_read.c $(addprefix storage/snapshot_,format.c reader.c salvage.c)
 PROTO_SRC := $(wildcard controlplane/*/*.proto controlplane/*/legacy/*.proto)
 UNIT_SRC := $(filter-out tests/unit/unit_%.c,$(wildcard tests/unit/*.c tests/unit/*/test_*.c tests/unit/*/*/test_*.c tests/unit/*/*/*/test_*.c))
 

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "controlplane/ctl/paragraph.h"
-#include "controlplane/ctl/printable.h"
+#include "controlplane/util/printable.h"
 
 const struct command *const command_tables[] = {
 	commands_playground, commands_items,   commands_keys,       commands_export,

@@ -7,7 +7,7 @@
 #include "controlplane/ctl/command.h"
 #include "controlplane/ctl/json_path.h"
 #include "controlplane/ctl/key_listing.h"
-#include "controlplane/ctl/printable.h"
+#include "controlplane/util/printable.h"
 #include "controlplane/ctl/table.h"
 #include "controlplane/util/json_bytes.h"
 

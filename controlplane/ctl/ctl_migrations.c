@@ -9,7 +9,7 @@
 #include "controlplane/ctl/command.h"
 #include "controlplane/ctl/json_path.h"
 #include "controlplane/ctl/migration_view.h"
-#include "controlplane/ctl/printable.h"
+#include "controlplane/util/printable.h"
 
 #define POLL_MS 200
 /* Looks in a row at which nothing is to be seen of what was begun, until it is given up. */

@@ -2,7 +2,7 @@
 /* godwitctl playground, and the commands that change a playground that runs. */
 #include "controlplane/ctl/admin_client.h"
 #include "controlplane/ctl/playground.h"
-#include "controlplane/ctl/printable.h"
+#include "controlplane/util/printable.h"
 
 #define NODE_COUNT_DEFAULT 3u
 #define COPIES_DEFAULT 2u

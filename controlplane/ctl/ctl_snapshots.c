@@ -9,7 +9,7 @@
 #include "controlplane/ctl/item_line.h"
 #include "controlplane/ctl/json_path.h"
 #include "controlplane/ctl/progress.h"
-#include "controlplane/ctl/printable.h"
+#include "controlplane/util/printable.h"
 #include "controlplane/ctl/request_view.h"
 #include "controlplane/ctl/snapshot_spool.h"
 #include "controlplane/ctl/table.h"

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "controlplane/ctl/printable.h"
+#include "controlplane/util/printable.h"
 
 /* Bytes that are encoded at once; a multiple of 3, so that only the last piece is padded. */
 #define PIECE_SIZE 3072u

@@ -6,7 +6,7 @@
 #include <jansson.h>
 #include <stdlib.h>
 
-#include "controlplane/ctl/printable.h"
+#include "controlplane/util/printable.h"
 #include "controlplane/ctl/table.h"
 
 /* Control characters of text. */

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "controlplane/ctl/printable.h"
+#include "controlplane/util/printable.h"
 #include "dataplane/wire/wire_codec.h"
 
 #define EACH_BYTE(byte) (UINT64_C(0x0101010101010101) * (byte))

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "controlplane/ctl/json_path.h"
-#include "controlplane/ctl/printable.h"
+#include "controlplane/util/printable.h"
 #include "controlplane/ctl/table.h"
 
 #define BAR_WIDTH 20

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <sys/ioctl.h>
 
-#include "controlplane/ctl/printable.h"
+#include "controlplane/util/printable.h"
 
 void paragraph_print(FILE *out, const char *text, size_t indent, size_t width)
 {

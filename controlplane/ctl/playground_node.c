@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 
 #include "controlplane/ctl/cluster_key.h"
-#include "controlplane/ctl/printable.h"
+#include "controlplane/util/printable.h"
 
 #define OWN_SETTING_COUNT_MAX 16u
 #define EXIT_NOT_RUN 127

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "controlplane/ctl/json_path.h"
-#include "controlplane/ctl/printable.h"
+#include "controlplane/util/printable.h"
 #include "controlplane/ctl/table.h"
 #include "controlplane/util/json_bytes.h"
 #include "controlplane/util/utc_text.h"

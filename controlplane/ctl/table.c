@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "controlplane/ctl/paragraph.h"
-#include "controlplane/ctl/printable.h"
+#include "controlplane/util/printable.h"
 
 #define TEXT_WIDTH_MIN 20u /* a narrower last column is left to the terminal */
 

@@ -10,7 +10,7 @@
 #include "controlplane/ctl/cluster_view.h"
 #include "controlplane/ctl/json_path.h"
 #include "controlplane/ctl/migration_view.h"
-#include "controlplane/ctl/printable.h"
+#include "controlplane/util/printable.h"
 #include "controlplane/ctl/request_view.h"
 #include "controlplane/ctl/table.h"
 

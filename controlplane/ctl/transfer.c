@@ -9,7 +9,7 @@
 #include <sys/param.h>
 
 #include "controlplane/ctl/data_client.h"
-#include "controlplane/ctl/printable.h"
+#include "controlplane/util/printable.h"
 
 #define SLICE_BYTES_MIN 2048u
 #define SLICE_BYTES_FIRST 8192u

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Text is printed character by character of UTF-8, each whole or as escapes. */
-#include "controlplane/ctl/printable.h"
+#include "controlplane/util/printable.h"
 
 #include <stdbool.h>
 #include <stdlib.h>

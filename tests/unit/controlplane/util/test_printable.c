@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Foreign text that is printed. */
-#include "controlplane/ctl/printable.h"
+#include "controlplane/util/printable.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Foreign text made safe to print: what others say must not steer a terminal. */
-#ifndef CONTROLPLANE_CTL_PRINTABLE_H
-#define CONTROLPLANE_CTL_PRINTABLE_H
+#ifndef CONTROLPLANE_UTIL_PRINTABLE_H
+#define CONTROLPLANE_UTIL_PRINTABLE_H
 
 #include <stdarg.h>
 #include <stdbool.h>
