@@ -84,6 +84,7 @@ struct daemon {
 	struct migrator_daemon *migrations;
 	struct memcached_daemon *memcached; /* NULL = off */
 	struct snapshot_daemon *snapshots;  /* NULL = off */
+	struct balancer *balancer;
 	struct migration_routes steering;
 	struct node_watch *watch;
 	struct health_watch health;
@@ -508,6 +509,59 @@ static void stop_watch(struct daemon *daemon)
 	node_watch_destroy(daemon->watch);
 }
 
+static uint64_t spare_room(void *context)
+{
+	const struct daemon *daemon = context;
+
+	return migrator_spare_room(migrator_daemon_migrator(daemon->migrations));
+}
+
+static double hottest_key(void *context, struct node_key *key)
+{
+	const struct daemon *daemon = context;
+
+	return daemon->inspection.log ? request_log_hottest(daemon->inspection.log, key) : 0;
+}
+
+static void balance(void *context)
+{
+	const struct daemon *daemon = context;
+
+	if (daemon->balancer)
+		balancer_run(daemon->balancer);
+}
+
+/* Also a node by itself shows the load of its partitions. */
+static int start_balancer(struct daemon *daemon, char *error)
+{
+	const struct options *set = daemon->options;
+	const struct balancer_options options = {
+		.world = &daemon->process->world,
+		.log = daemon->log,
+		.cluster = daemon->cluster,
+		.dataplane = daemon->dataplane,
+		.settings = { .lasting_ms = set->cluster_balance_ms,
+			      .moves_per_hour = set->cluster_balance_moves == OPTION_AUTO
+							? set->storage_partitions
+							: set->cluster_balance_moves,
+			      .floor = set->cluster_balance_floor },
+		.context = daemon,
+		.room = spare_room,
+		.hottest = hottest_key,
+	};
+
+	snprintf(error, ERROR_SIZE, "out of memory");
+	if (control_loop_every(daemon->loop, BALANCER_TICK_MS, balance, daemon) == 0)
+		daemon->balancer = balancer_create(&options);
+	return daemon->balancer ? 0 : -1;
+}
+
+static void stop_balancer(struct daemon *daemon)
+{
+	balancer_destroy(daemon->balancer);
+	daemon->balancer = NULL;
+}
+
 /* A node by itself has nobody to pass requests on to, and nothing to balance. */
 static int start_steering(struct daemon *daemon, char *error)
 {
@@ -525,11 +579,13 @@ static int start_steering(struct daemon *daemon, char *error)
 		.migrator = migrator_daemon_migrator(daemon->migrations),
 		.parallel_max = daemon->options->migration_jobs,
 		.seed = world_random_u64(&daemon->process->world),
+		.balancer = daemon->balancer,
 	};
 
 	*steering = (struct migration_routes){
 		.cluster = daemon->cluster,
 		.migrator = driver.migrator,
+		.balancer = daemon->balancer,
 		.dataplane = daemon->dataplane,
 		.reader = migrator_daemon_reader(daemon->migrations),
 		.world = &daemon->process->world,
@@ -701,6 +757,7 @@ static const struct module {
 	{ "workers", start_workers, stop_workers },
 	{ "snapshot", load_snapshot, NULL },
 	{ "watch", start_watch, stop_watch },
+	{ "balancer", start_balancer, stop_balancer },
 	{ "steering", start_steering, stop_steering },
 	{ "inspection", start_inspection, stop_inspection },
 	{ "admin", start_admin, stop_admin },

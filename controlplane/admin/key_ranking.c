@@ -14,6 +14,7 @@
 struct ranking_entry {
 	double weight;
 	double doubt;   /* so much of it may be of keys that were here before */
+	double recent;  /* of it, since key_ranking_take_recent() */
 	uint16_t head;  /* of the list that it is in */
 	uint16_t next;  /* in that */
 	uint16_t place; /* in the heap */
@@ -137,6 +138,7 @@ static uint16_t insert(struct key_ranking *ranking, uint16_t head, const uint8_t
 	uint16_t at = take_entry(ranking);
 	struct ranking_entry *entry = &ranking->entries[at];
 
+	entry->recent = 0;
 	entry->head = head;
 	entry->next = ranking->heads[head];
 	entry->key_size = key_size;
@@ -155,6 +157,7 @@ void key_ranking_add(struct key_ranking *ranking, const uint8_t *key, uint8_t ke
 	if (entry == NOBODY)
 		entry = insert(ranking, head, key, key_size);
 	ranking->entries[entry].weight += weight;
+	ranking->entries[entry].recent += weight;
 	ranking->weight += weight;
 	sink(ranking, entry);
 }
@@ -203,4 +206,19 @@ uint32_t key_ranking_top(const struct key_ranking *ranking, struct ranked_key *k
 		memcpy(keys[i].key, order[i]->key, order[i]->key_size);
 	}
 	return count;
+}
+
+void key_ranking_take_recent(struct key_ranking *ranking, struct ranked_key *key)
+{
+	*key = (struct ranked_key){ 0 };
+	for (uint32_t i = 0; i < ranking->count; i++) {
+		struct ranking_entry *entry = &ranking->entries[i];
+
+		if (entry->recent > key->weight) {
+			key->weight = entry->recent;
+			key->key_size = entry->key_size;
+			memcpy(key->key, entry->key, entry->key_size);
+		}
+		entry->recent = 0;
+	}
 }

@@ -43,4 +43,7 @@ double key_ranking_weight(const struct key_ranking *ranking);
 uint32_t key_ranking_top(const struct key_ranking *ranking, struct ranked_key *keys,
 			 uint32_t count_max);
 
+/* The key that has gained most weight since the last call, with that gain; of size 0 if none has. */
+void key_ranking_take_recent(struct key_ranking *ranking, struct ranked_key *key);
+
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* GET /metrics: everything that a node measures, for Prometheus. */
+#include <inttypes.h>
 #include <stdlib.h>
 
 #include "controlplane/admin/inspection_parts.h"
@@ -28,6 +29,29 @@ static void measure(const struct inspection *inspection, struct measured *measur
 		migrator_list(inspection->migrator, details->moves, PARTITION_COUNT_MAX);
 }
 
+/* Only of the partitions that this node serves, so the cluster has one series for each. */
+static void write_traffic(const struct inspection *inspection, struct metrics_text *text,
+			  bool is_bytes)
+{
+	const char *name =
+		is_bytes ? "godwit_partition_bytes_total" : "godwit_partition_operations_total";
+	const struct partition_set *held = cluster_held(inspection->cluster);
+
+	metrics_begin(
+		text, name, "counter",
+		is_bytes ? "Bytes of values read and written here, for each partition that this "
+			   "node owns."
+			 : "Operations executed here, for each partition that this node owns.");
+	for (uint32_t p = partition_set_next(held, 0); p < PARTITION_COUNT_MAX;
+	     p = partition_set_next(held, p + 1)) {
+		const struct partition_traffic traffic =
+			dataplane_traffic(inspection->dataplane, p);
+
+		metrics_print(text, "%s{partition=\"%u\"} %" PRIu64 "\n", name, p,
+			      is_bytes ? traffic.bytes : traffic.operations);
+	}
+}
+
 void inspect_metrics(void *context, const struct admin_request *request, struct admin_reply *reply)
 {
 	const struct inspection *inspection = context;
@@ -40,6 +64,8 @@ void inspect_metrics(void *context, const struct admin_request *request, struct 
 	measure(inspection, measured);
 	metrics_page_write(&measured->report, &text);
 	metrics_details_write(&measured->details, &text);
+	write_traffic(inspection, &text, false);
+	write_traffic(inspection, &text, true);
 	metrics_health_write(inspection->cluster, inspection->snapshots, &text);
 	free(measured);
 	if (!text.has_failed)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The routes about partitions: /v1/migrations, /v1/rebalance, /v1/partitions/claim, /v1/keys. */
+/* The routes about partitions: /v1/migrations, /v1/rebalance, /v1/load, /v1/partitions/claim, /v1/keys. */
 #ifndef CONTROLPLANE_ADMIN_MIGRATION_ROUTES_H
 #define CONTROLPLANE_ADMIN_MIGRATION_ROUTES_H
 
@@ -20,6 +20,7 @@ struct migration_routes {
 	const struct dataplane *dataplane;
 	struct reader *reader; /* the control thread's */
 	const struct world *world;
+	struct balancer *balancer;
 };
 
 /* For the operator, at any node: what concerns another one is relayed to it. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What the routes about partitions share: for migration_routes.c, rebalance_routes.c and key_routes.c. */
+/* What the routes about partitions share: for migration_routes.c, rebalance_routes.c, load_routes.c and key_routes.c. */
 #ifndef CONTROLPLANE_ADMIN_MIGRATION_ROUTES_PARTS_H
 #define CONTROLPLANE_ADMIN_MIGRATION_ROUTES_PARTS_H
 
@@ -13,6 +13,7 @@
 #define PATH_REBALANCE "/v1/rebalance"
 #define PATH_BEGIN "/v1/rebalance/begin"
 #define PATH_CLAIM "/v1/partitions/claim"
+#define PATH_LOAD "/v1/load"
 #define PATH_KEYS "/v1/keys"
 
 static inline const struct partition_map *routes_map(const struct migration_routes *routes)
@@ -40,6 +41,8 @@ bool routes_need_cluster(const struct migration_routes *routes, struct admin_rep
 
 /* --- rebalance_routes.c --- */
 
+struct migration_names routes_names(struct migration_routes *routes);
+
 void routes_list(void *context, const struct admin_request *request, struct admin_reply *reply);
 void routes_list_here(void *context, const struct admin_request *request,
 		      struct admin_reply *reply);
@@ -47,6 +50,17 @@ void routes_rebalance(void *context, const struct admin_request *request,
 		      struct admin_reply *reply);
 void routes_rebalance_begin(void *context, const struct admin_request *request,
 			    struct admin_reply *reply);
+
+/* --- load_routes.c --- */
+
+void routes_load(void *context, const struct admin_request *request, struct admin_reply *reply);
+void routes_load_here(void *context, const struct admin_request *request,
+		      struct admin_reply *reply);
+/* A rebalance by load, whose body is checked. */
+void routes_level(struct migration_routes *routes, const struct admin_request *request,
+		  struct admin_reply *reply);
+void routes_level_here(void *context, const struct admin_request *request,
+		       struct admin_reply *reply);
 
 /* --- key_routes.c --- */
 

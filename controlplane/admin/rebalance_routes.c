@@ -2,6 +2,7 @@
 /* Routes about all partitions: the list of migrations, and rebalancing. Each asks every living member. */
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "controlplane/admin/admin_body.h"
 #include "controlplane/admin/admin_gather.h"
@@ -13,7 +14,7 @@ static const char *name_of(void *context, uint64_t id, char text[NODE_NAME_SIZE]
 	return membership_name(routes_members(context), id, text);
 }
 
-static struct migration_names names_of(struct migration_routes *routes)
+struct migration_names routes_names(struct migration_routes *routes)
 {
 	return (struct migration_names){ name_of, routes,
 					 membership_self(routes_members(routes))->id };
@@ -38,7 +39,7 @@ static void ask_all(struct migration_routes *routes, enum admin_method method, c
 
 static json_t *list_here(struct migration_routes *routes)
 {
-	struct migration_names names = names_of(routes);
+	struct migration_names names = routes_names(routes);
 
 	return migration_node_json(routes->migrator, &names);
 }
@@ -75,7 +76,7 @@ void routes_list_here(void *context, const struct admin_request *request, struct
 static json_t *plan_json(struct migration_routes *routes, struct admin_reply *reply)
 {
 	struct rebalance_plan *plan = malloc(sizeof(*plan));
-	struct migration_names names = names_of(routes);
+	struct migration_names names = routes_names(routes);
 	int result = plan ? rebalance_driver_plan(routes->rebalancer, plan) : -ENOMEM;
 	json_t *json = NULL;
 
@@ -116,8 +117,8 @@ static void begin_everywhere(struct migration_routes *routes, json_t *plan,
 {
 	char error[CLUSTER_ERROR_SIZE];
 
-	if (resize_check(routes_members(routes), routes_map(routes), 0, error, sizeof(error)) !=
-	    0) {
+	if (resize_check(routes_members(routes), routes_map(routes), 0, NULL, error,
+			 sizeof(error)) != 0) {
 		json_decref(plan);
 		admin_reply_error(reply, 409, "%s", error);
 		return;
@@ -129,13 +130,23 @@ static void begin_everywhere(struct migration_routes *routes, json_t *plan,
 void routes_rebalance(void *context, const struct admin_request *request, struct admin_reply *reply)
 {
 	struct migration_routes *routes = context;
+	const char *by = "count";
 	int is_dry = false;
 	json_t *plan;
 
-	if (!admin_body_read(request, reply, "{} or {\"dry_run\": true}", "{s?b !}", "dry_run",
-			     &is_dry) ||
+	if (!admin_body_read(request, reply,
+			     "{} or {\"dry_run\": true}, and perhaps \"by\": \"load\"",
+			     "{s?b s?s !}", "dry_run", &is_dry, "by", &by) ||
 	    !routes_need_cluster(routes, reply))
 		return;
+	if (strcmp(by, "load") == 0) {
+		routes_level(routes, request, reply);
+		return;
+	}
+	if (strcmp(by, "count") != 0) {
+		admin_reply_error(reply, 400, "expected {\"by\": \"count\"} or {\"by\": \"load\"}");
+		return;
+	}
 	plan = plan_json(routes, reply);
 	if (!plan)
 		return;

@@ -27,6 +27,7 @@ struct request_log {
 	double ranked_s;       /* seconds that the ranking is about; they fade with it, ... */
 	double ranked_samples; /* ... and so do these */
 	uint64_t faded_ms;
+	struct hot_key hottest;
 	uint64_t executed[WORKER_COUNT_MAX]; /* operations, at the last look */
 	struct request_note notes[REQUEST_NOTES_MAX];
 };
@@ -115,6 +116,10 @@ void request_log_look(struct request_log *log)
 	now_ms = world_now_ms(log->world);
 	for (uint32_t i = 0; i < log->source.worker_count; i++)
 		look_at_worker(log, i);
+	key_ranking_take_recent(log->ranking, &log->hottest.key);
+	if (now_ms > log->looked_ms)
+		log->hottest.per_second =
+			log->hottest.key.weight * 1000 / (double)(now_ms - log->looked_ms);
 	log->ranked_s += (double)(now_ms - log->looked_ms) / 1000;
 	log->looked_ms = now_ms;
 	if (now_ms - log->faded_ms >= HOT_HALF_MS)
@@ -193,4 +198,11 @@ uint32_t request_log_hot(const struct request_log *log, struct hot_key *keys, ui
 	}
 	free(ranked);
 	return hot;
+}
+
+double request_log_hottest(const struct request_log *log, struct node_key *key)
+{
+	key->size = log->hottest.key.key_size;
+	memcpy(key->bytes, log->hottest.key.key, key->size);
+	return log->hottest.per_second;
 }

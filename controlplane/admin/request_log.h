@@ -6,6 +6,7 @@
 #include <stdint.h>
 
 #include "controlplane/admin/key_ranking.h"
+#include "controlplane/membership/node.h"
 #include "controlplane/util/world.h"
 #include "dataplane/inspect/dataplane_watch.h"
 
@@ -71,5 +72,8 @@ double request_log_operations_per_s(const struct request_log *log);
 
 /* Keys that had a thousandth of the requests lately, or more, in descending order, 'count_max' at most; returns how many. */
 uint32_t request_log_hot(const struct request_log *log, struct hot_key *keys, uint32_t count_max);
+
+/* The key that had most requests between the last two looks; returns how many a second. */
+double request_log_hottest(const struct request_log *log, struct node_key *key);
 
 #endif

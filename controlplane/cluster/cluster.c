@@ -217,6 +217,9 @@ static void act(struct cluster *cluster, const struct gossip_action *action)
 	case GOSSIP_OTHER_CLUSTER:
 		cluster_met_stranger(cluster, &action->to);
 		return;
+	case GOSSIP_LOAD_TOLD:
+		cluster_hear_load(cluster, action->id, action->load);
+		return;
 	case GOSSIP_VOTED:
 		cluster_hear_votes(cluster, action);
 		return;

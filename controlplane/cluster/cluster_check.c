@@ -26,10 +26,7 @@ void cluster_check_found(struct findings *findings, const char *kind, const char
 
 const struct member *cluster_check_living(const struct findings *findings, uint32_t index)
 {
-	const struct membership *membership = gossip_membership(cluster_gossip(findings->cluster));
-	const struct member *member = membership_at(membership, index);
-
-	return member && member_state(member) <= MEMBER_SUSPECT ? member : NULL;
+	return membership_living_at(cluster_members(findings->cluster), index);
 }
 
 bool cluster_check_has_ended(const struct findings *findings, const struct node *node)
@@ -341,6 +338,7 @@ uint32_t cluster_check(const struct cluster *cluster, struct cluster_problem *pr
 		cluster_check_shares,
 		cluster_check_copies,
 		cluster_check_losses,
+		cluster_check_balance,
 	};
 	struct findings findings = { cluster, problems, 0 };
 

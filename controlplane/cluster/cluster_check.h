@@ -8,12 +8,12 @@
 
 #include "controlplane/cluster/cluster.h"
 
-#define CLUSTER_PROBLEM_SIZE 512u
+#define CLUSTER_PROBLEM_SIZE 1536u /* a key may take four characters for each byte */
 #define CLUSTER_PROBLEM_COUNT_MAX 32u
 
 struct cluster_problem {
 	const char *kind; /* "member_dead": for scripts */
-	bool is_notice;   /* it tells of the past, and does not fail the check */
+	bool is_notice;   /* it does not fail the check */
 	char text[CLUSTER_PROBLEM_SIZE];
 };
 

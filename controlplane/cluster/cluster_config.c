@@ -75,6 +75,7 @@ static void make_self(struct node *self, const struct options *options, const st
 	self->fence_ms = options->cluster_fence_ms;
 	self->features = WIRE_FEATURES | WIRE_FEATURE_COPIES | WIRE_FEATURE_FULL_SYNC;
 	self->answers_polls = true;
+	self->balance.mode = options->cluster_balances_load ? BALANCE_LOAD : BALANCE_COUNT;
 	self->backups = options->cluster_copies > 1 ? options->cluster_copies - 1 : 0;
 	if (options->cluster_zone[0] != '\0')
 		self->zone = (uint32_t)node_id_of_name(options->cluster_zone) | 1;

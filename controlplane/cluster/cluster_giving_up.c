@@ -21,7 +21,7 @@ static int check_member(const struct cluster *cluster, const struct member *memb
 			      "nodes shows it as dead",
 			      name);
 	return resize_check(cluster_members(cluster), gossip_map(cluster->gossip), member->node.id,
-			    error, CLUSTER_ERROR_SIZE);
+			    &cluster->yielding, error, CLUSTER_ERROR_SIZE);
 }
 
 /* The removal takes the member out of the majority that is needed to take its partitions. So they are taken after it. */

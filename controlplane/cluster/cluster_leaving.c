@@ -224,8 +224,8 @@ static int may_leave(const struct cluster *cluster, char *error)
 		return refuse(error, -EPERM,
 			      "no other living member has a cluster.weight above 0, so nobody can "
 			      "take this node's partitions: add a node that has");
-	return resize_check(cluster_members(cluster), gossip_map(cluster->gossip), 0, error,
-			    CLUSTER_ERROR_SIZE);
+	return resize_check(cluster_members(cluster), gossip_map(cluster->gossip), 0,
+			    &cluster->yielding, error, CLUSTER_ERROR_SIZE);
 }
 
 static int start_leaving(struct cluster *cluster, char *error)

@@ -158,7 +158,7 @@ int cluster_remove(struct cluster *cluster, const char *name, char *error)
 			      "if it is off for good, run godwitctl cluster remove %s --is-off",
 			      name, advise_waiting(cluster), name);
 	if (resize_check(cluster_members(cluster), gossip_map(cluster->gossip), member->node.id,
-			 error, CLUSTER_ERROR_SIZE) != 0)
+			 &cluster->yielding, error, CLUSTER_ERROR_SIZE) != 0)
 		return -EBUSY;
 	log_warning(cluster->options.log, "cluster", "the operator removed a member", "node=%s",
 		    name);

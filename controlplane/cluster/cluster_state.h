@@ -4,6 +4,7 @@
 #ifndef CONTROLPLANE_CLUSTER_CLUSTER_STATE_H
 #define CONTROLPLANE_CLUSTER_CLUSTER_STATE_H
 
+#include "controlplane/cluster/cluster_balance.h"
 #include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/cluster/cluster_host.h"
 #include "controlplane/cluster/join_policy.h"
@@ -125,6 +126,8 @@ struct cluster {
 	struct partition_set forgiven; /* the operator has accepted their loss in advance */
 
 	uint32_t moves_left; /* of a rebalance */
+	struct cluster_load_listener load_listener;
+	struct partition_set yielding; /* see cluster_set_yielding() */
 
 	struct cluster_news news;
 
@@ -270,5 +273,10 @@ void cluster_tick_given_up(struct cluster *cluster);
 /* --- cluster_leaving.c --- */
 
 void cluster_tick_leaving(struct cluster *cluster);
+
+/* --- cluster_balance.c --- */
+
+void cluster_hear_load(const struct cluster *cluster, uint64_t id,
+		       const struct load_message *message);
 
 #endif

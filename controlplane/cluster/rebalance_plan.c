@@ -5,22 +5,12 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
-/* The plan in the making: members sorted by id, with what they own and what they shall own. */
-struct share {
-	uint64_t id;
-	uint32_t weight;
-	uint32_t owned;
-	uint32_t quota;
-	uint64_t remainder; /* of movable * weight / weights: 0 when the share is a whole number */
-};
+#include "controlplane/cluster/rebalance_shares.h"
 
-struct shares {
-	uint32_t count;
-	uint64_t weights;
-	uint32_t movable;
-	struct share items[NODE_COUNT_MAX];
-};
+/* A petabyte; so the sums of add_surpluses() fit 64 bits. */
+#define MEMORY_MB_MAX (1u << 30)
 
 static int compare_ids(const void *a, const void *b)
 {
@@ -30,7 +20,7 @@ static int compare_ids(const void *a, const void *b)
 	return (left->id > right->id) - (left->id < right->id);
 }
 
-static struct share *find_share(struct shares *shares, uint64_t id)
+struct share *shares_find(struct shares *shares, uint64_t id)
 {
 	struct share key = { .id = id };
 
@@ -61,8 +51,9 @@ static int take_members(struct shares *shares, const struct rebalance_member *me
 		if (members[i].id == 0 || members[i].weight > NODE_WEIGHT_MAX)
 			return -EINVAL;
 		shares->items[i].id = members[i].id;
+		shares->items[i].member = &members[i];
 		shares->items[i].weight = follows_memory && members[i].weight > 0
-						  ? members[i].memory_mb
+						  ? MIN(members[i].memory_mb, MEMORY_MB_MAX)
 						  : members[i].weight;
 		shares->weights += shares->items[i].weight;
 	}
@@ -77,12 +68,28 @@ static int take_members(struct shares *shares, const struct rebalance_member *me
 static void count_owned(struct shares *shares, const struct partition_map *map)
 {
 	for (uint32_t p = 0; p < map->partition_count; p++) {
-		struct share *owner = find_share(shares, partition_map_owner(map, p));
+		struct share *owner = shares_find(shares, partition_map_owner(map, p));
 
 		if (!owner)
 			continue;
 		owner->owned++;
 		shares->movable++;
+	}
+}
+
+/* Shifts each share by its member's surplus, but to no less than one partition. Without any, all weights grow by one factor. */
+static void add_surpluses(struct shares *shares)
+{
+	const int64_t one = (int64_t)shares->weights, all = shares->movable;
+
+	shares->weights = 0;
+	for (struct share *share = shares->items; share < shares->items + shares->count; share++) {
+		int64_t plain = (int64_t)share->weight * all;
+		int64_t shifted = plain + MAX(MIN(share->member->surplus, all), -all) * one;
+
+		if (plain > 0)
+			share->weight = (uint64_t)MAX(shifted, MIN(plain, one));
+		shares->weights += share->weight;
 	}
 }
 
@@ -118,10 +125,10 @@ static void set_quotas(struct shares *shares)
 
 	for (uint32_t i = 0; i < shares->count; i++) {
 		struct share *share = &shares->items[i];
-		uint64_t product = (uint64_t)shares->movable * share->weight;
+		unsigned __int128 product = (unsigned __int128)shares->movable * share->weight;
 
 		share->quota = (uint32_t)(product / shares->weights);
-		share->remainder = product % shares->weights;
+		share->remainder = (uint64_t)(product % shares->weights);
 		left -= share->quota;
 		if (share->remainder > 0)
 			claims[claim_count++] = share;
@@ -149,7 +156,7 @@ static void choose_partitions(struct rebalance_plan *plan, struct shares *shares
 	}
 	at = plan->move_count;
 	for (uint32_t p = map->partition_count; p-- > 0;) {
-		struct share *owner = find_share(shares, partition_map_owner(map, p));
+		struct share *owner = shares_find(shares, partition_map_owner(map, p));
 
 		if (!owner || owner->owned <= owner->quota)
 			continue;
@@ -173,24 +180,36 @@ static void choose_takers(struct rebalance_plan *plan, const struct shares *shar
 	}
 }
 
-int rebalance_plan_make(struct rebalance_plan *plan, const struct partition_map *map,
-			const struct rebalance_member *members, uint32_t member_count)
+int shares_make(struct shares *shares, const struct partition_map *map,
+		const struct rebalance_member *members, uint32_t member_count)
 {
-	struct shares shares;
-	int error;
+	int error = take_members(shares, members, member_count);
 
-	plan->move_count = 0;
-	plan->unmovable_count = 0;
-	error = take_members(&shares, members, member_count);
 	if (error)
 		return error;
-	count_owned(&shares, map);
-	plan->unmovable_count = map->partition_count - shares.movable;
-	if (shares.movable == 0)
+	count_owned(shares, map);
+	if (shares->movable == 0)
 		return 0;
-	if (shares.weights == 0)
+	if (shares->weights == 0)
 		return -EINVAL;
-	set_quotas(&shares);
+	add_surpluses(shares);
+	set_quotas(shares);
+	return 0;
+}
+
+int rebalance_plan_make(struct rebalance_plan *plan, const struct partition_map *map,
+			const struct rebalance_member *members, uint32_t member_count,
+			const struct rebalance_load *load)
+{
+	struct shares shares;
+	int error = shares_make(&shares, map, members, member_count);
+
+	plan->move_count = 0;
+	plan->unmovable_count = error ? 0 : map->partition_count - shares.movable;
+	if (error || shares.movable == 0)
+		return error;
+	if (load)
+		return shares_choose_by_load(plan, &shares, map, load);
 	choose_partitions(plan, &shares, map);
 	choose_takers(plan, &shares);
 	return 0;

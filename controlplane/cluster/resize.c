@@ -6,16 +6,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "controlplane/cluster/rebalance_plan.h"
-
-/* The living member of that index, or NULL. */
-static const struct member *living(const struct membership *membership, uint32_t index)
-{
-	const struct member *member = membership_at(membership, index);
-
-	return member && member_state(member) <= MEMBER_SUSPECT ? member : NULL;
-}
-
 static bool concerns(const struct node *node, uint32_t partition)
 {
 	return node && (node_is_importing(node, partition) || node_is_migrating(node, partition));
@@ -29,7 +19,7 @@ static bool find_ends(const struct membership *membership, uint32_t partition,
 	move->from = NULL;
 	move->to = NULL;
 	for (uint32_t i = 0; i < membership_index_end(membership); i++) {
-		const struct member *member = living(membership, i);
+		const struct member *member = membership_living_at(membership, i);
 
 		if (member && node_is_importing(&member->node, partition))
 			move->to = &member->node;
@@ -43,7 +33,7 @@ static void collect(const struct membership *membership, struct partition_set *m
 {
 	partition_set_clear(moving);
 	for (uint32_t i = 0; i < membership_index_end(membership); i++) {
-		const struct member *member = living(membership, i);
+		const struct member *member = membership_living_at(membership, i);
 
 		for (uint32_t w = 0; member && w < PARTITION_SET_WORD_COUNT; w++)
 			moving->words[w] |= member->node.importing_partitions.words[w] |
@@ -76,7 +66,7 @@ bool resize_find_move(const struct membership *membership, const struct partitio
 const struct node *resize_find_leaving(const struct membership *membership)
 {
 	for (uint32_t i = 0; i < membership_index_end(membership); i++) {
-		const struct member *member = living(membership, i);
+		const struct member *member = membership_living_at(membership, i);
 
 		if (member && member->node.state == NODE_LEAVING)
 			return &member->node;
@@ -95,23 +85,33 @@ const struct member *resize_find_stopped(const struct membership *membership)
 	return NULL;
 }
 
+uint32_t resize_list_members(const struct membership *membership, struct rebalance_member *members)
+{
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < membership_index_end(membership) && count < NODE_COUNT_MAX; i++) {
+		const struct member *member = membership_living_at(membership, i);
+
+		if (member)
+			members[count++] = (struct rebalance_member){
+				.id = member->node.id,
+				.weight =
+					member->node.state == NODE_ACTIVE ? member->node.weight : 0,
+				.memory_mb = member->node.memory_mb,
+				.workers = member->node.workers,
+				.zone = member->node.zone,
+			};
+	}
+	return count;
+}
+
 static int make_plan(struct rebalance_plan *plan, const struct membership *membership,
 		     const struct partition_map *map)
 {
 	struct rebalance_member members[NODE_COUNT_MAX];
-	uint32_t count = 0;
 
-	for (uint32_t i = 0; i < membership_index_end(membership) && count < NODE_COUNT_MAX; i++) {
-		const struct member *member = living(membership, i);
-
-		if (member)
-			members[count++] = (struct rebalance_member){
-				member->node.id,
-				member->node.state == NODE_ACTIVE ? member->node.weight : 0,
-				member->node.memory_mb
-			};
-	}
-	return rebalance_plan_make(plan, map, members, count);
+	return rebalance_plan_make(plan, map, members, resize_list_members(membership, members),
+				   NULL);
 }
 
 const struct node *resize_find_without_share(const struct membership *membership,
@@ -135,10 +135,12 @@ const struct node *resize_find_without_share(const struct membership *membership
 }
 
 int resize_check(const struct membership *membership, const struct partition_map *map,
-		 uint64_t except, char *error, size_t error_size)
+		 uint64_t except, const struct partition_set *yielding, char *error,
+		 size_t error_size)
 {
 	const struct node *leaving = resize_find_leaving(membership);
 	struct resize_move move;
+	uint32_t first = 0;
 
 	if (leaving && leaving->is_returning) {
 		snprintf(error, error_size,
@@ -153,8 +155,11 @@ int resize_check(const struct membership *membership, const struct partition_map
 			 leaving->name);
 		return -EBUSY;
 	}
-	if (!resize_find_move(membership, map, except, 0, &move))
-		return 0;
+	do {
+		if (!resize_find_move(membership, map, except, first, &move))
+			return 0;
+		first = move.partition + 1;
+	} while (yielding && partition_set_has(yielding, move.partition));
 	snprintf(error, error_size,
 		 "partition %u is on its way from %s to %s: wait until it has arrived (see "
 		 "godwitctl "

@@ -7,6 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "controlplane/cluster/rebalance_plan.h"
 #include "controlplane/membership/membership.h"
 #include "controlplane/membership/partition_map.h"
 
@@ -32,14 +33,18 @@ const struct node *resize_find_leaving(const struct membership *membership);
 /* A member that was stopped to start again, and is not back; NULL = none. */
 const struct member *resize_find_stopped(const struct membership *membership);
 
+/* Fills 'members' (NODE_COUNT_MAX) with the living ones, without surplus and room; returns how many. */
+uint32_t resize_list_members(const struct membership *membership, struct rebalance_member *members);
+
 /* A living member that owns nothing, and would get partitions by a rebalance; NULL = none, or out of memory. */
 const struct node *resize_find_without_share(const struct membership *membership,
 					     const struct partition_map *map);
 
 /* Whether the size may be changed now: 0, or -EBUSY and a sentence in 'error' that names the partition on
- * its way, or the node that leaves, and says what to do.
+ * its way, or the node that leaves, and says what to do. Moves of the partitions in 'yielding' (NULL = none) are not in the way.
  */
 int resize_check(const struct membership *membership, const struct partition_map *map,
-		 uint64_t except, char *error, size_t error_size);
+		 uint64_t except, const struct partition_set *yielding, char *error,
+		 size_t error_size);
 
 #endif

@@ -159,6 +159,10 @@ struct options {
 	uint32_t cluster_bootstrap; /* bool */
 	uint32_t cluster_weight;
 	uint32_t cluster_auto_rebalance; /* bool */
+	uint32_t cluster_balances_load;
+	uint32_t cluster_balance_ms;
+	uint32_t cluster_balance_moves; /* or OPTION_AUTO */
+	uint32_t cluster_balance_floor;
 	uint32_t cluster_fencing;        /* enum option_fencing */
 	uint32_t cluster_fence_ms;
 	uint32_t cluster_copies;

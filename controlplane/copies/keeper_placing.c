@@ -140,10 +140,16 @@ void placing_select(struct keeper *keeper, struct kept *kept,
 	}
 }
 
+void keeper_keep_holders(struct keeper *keeper, uint32_t partition)
+{
+	if (keeper_view(keeper, partition).is_in_step)
+		keeper->kept[partition].settled_stamp = keeper->candidates_stamp;
+}
+
 /* One at a time, and after all that is more urgent. */
 static uint64_t find_better(const struct keeper *keeper, struct kept *kept)
 {
-	if (keeper->sending_count > 0 ||
+	if (keeper->sending_count > 0 || kept->settled_stamp == keeper->candidates_stamp ||
 	    keeper->now_ms < RTE_MAX(keeper->calm_ms, kept->since_ms) + CALM_MS)
 		return 0;
 	for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++) {

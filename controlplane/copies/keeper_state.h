@@ -154,6 +154,7 @@ struct kept {
 	struct sync_progress progress;
 	struct giving_side giving;
 	struct taking_side taking;
+	uint64_t settled_stamp; /* its backups need no better place among these candidates */
 	struct owner_side owner;
 	struct backup_side backup;
 	struct vacancy_side vacancy;

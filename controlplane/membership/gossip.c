@@ -426,6 +426,9 @@ static void dispatch(struct gossip *gossip, uint64_t now_ms, const struct gossip
 	case GOSSIP_RESUME:
 		gossip_on_resume(gossip, now_ms);
 		return;
+	case GOSSIP_TELL_LOAD:
+		gossip_send_load(gossip, event->load, event->id);
+		return;
 	case GOSSIP_TELL_VOTES:
 		tell_votes(gossip, event);
 		return;

@@ -55,6 +55,7 @@ enum gossip_event_kind {
 	/* this node has ended: tells as many members as one step can, and they the others */
 	GOSSIP_GOODBYE,
 	GOSSIP_TELL_VOTES, /* id, votes: questions or notes for that member */
+	GOSSIP_TELL_LOAD,  /* id, load: a report or a plan for that member */
 };
 
 struct gossip_event {
@@ -69,6 +70,7 @@ struct gossip_event {
 	uint64_t id;
 	bool is_stalled;
 	const struct vote_packet *votes;
+	const struct load_message *load;
 };
 
 enum gossip_action_kind {
@@ -90,6 +92,7 @@ enum gossip_action_kind {
 	GOSSIP_OTHER_CLUSTER,
 	/* id, votes: that member's answers and notes; neither: it does not count the same members as this node */
 	GOSSIP_VOTED,
+	GOSSIP_LOAD_TOLD, /* id, load: of the life of that member that is known here */
 };
 
 struct gossip_action {
@@ -104,6 +107,7 @@ struct gossip_action {
 	enum member_state after;
 	bool is_whole; /* gossip_set_whole() was called there, in this life of it */
 	const struct vote_packet *votes; /* valid until the next step */
+	const struct load_message *load; /* likewise */
 };
 
 struct gossip_actions {

@@ -92,6 +92,7 @@ struct packet_message {
 	Godwit__PartitionOwner owners[GOSSIP_PACKET_OWNER_MAX];
 	Godwit__PartitionOwner *owner_pointers[GOSSIP_PACKET_OWNER_MAX];
 	struct vote_packet_message votes;
+	struct load_message_room load;
 };
 
 static void packet_updates(struct packet_message *room, const struct gossip_packet *packet)
@@ -134,6 +135,8 @@ int gossip_packet_encode(const struct gossip_packet *packet, uint8_t *bytes, siz
 	packet_updates(&room, packet);
 	if (packet->kind == GOSSIP_VOTES)
 		vote_packet_encode(&packet->votes, &room.message, &room.votes);
+	if (packet->kind == GOSSIP_LOAD)
+		load_message_encode(&packet->load, &room.message, &room.load);
 	size = godwit__gossip_packet__get_packed_size(&room.message);
 	if (size > size_max)
 		return -EMSGSIZE;
@@ -146,7 +149,7 @@ static int message_to_packet(struct gossip_packet *packet, const Godwit__GossipP
 	    message->n_rumors > GOSSIP_PACKET_RUMOR_MAX ||
 	    message->n_partitions > GOSSIP_PACKET_OWNER_MAX)
 		return -EMSGSIZE;
-	if (message->sender == 0 || message->kind < GOSSIP_UPDATE || message->kind > GOSSIP_VOTES ||
+	if (message->sender == 0 || message->kind < GOSSIP_UPDATE || message->kind > GOSSIP_LOAD ||
 	    node_address_decode(&packet->target_address, message->target_address) != 0)
 		return -EINVAL;
 	packet->sender = message->sender;
@@ -168,6 +171,8 @@ static int message_to_packet(struct gossip_packet *packet, const Godwit__GossipP
 		if (owner_decode(&packet->owners[i], message->partitions[i]) != 0)
 			return -EINVAL;
 	}
+	if (packet->kind == GOSSIP_LOAD && load_message_decode(&packet->load, message) != 0)
+		return -EINVAL;
 	return vote_packet_decode(&packet->votes, message);
 }
 

@@ -10,6 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "controlplane/membership/load_message.h"
 #include "controlplane/membership/membership.h"
 #include "controlplane/membership/node_record.h"
 #include "controlplane/membership/partition_map.h"
@@ -44,6 +45,7 @@ enum gossip_packet_kind {
 	GOSSIP_ACK = 4,      /* sequence of the ping or ping_req, target: who is alive */
 	GOSSIP_NACK = 5,     /* sequence of the ping_req, target: who did not answer */
 	GOSSIP_VOTES = 6,    /* votes */
+	GOSSIP_LOAD = 7,     /* load; only to members whose record has a balance mode */
 };
 
 struct gossip_slice {
@@ -68,6 +70,7 @@ struct gossip_packet {
 	struct membership_rumor rumors[GOSSIP_PACKET_RUMOR_MAX];
 	struct partition_owner owners[GOSSIP_PACKET_OWNER_MAX];
 	struct vote_packet votes;
+	struct load_message load;
 	void *memory; /* what the slices of a decoded packet point into */
 };
 

@@ -139,6 +139,7 @@ static void take_probe(struct gossip *gossip, uint64_t now_ms, const struct goss
 		[GOSSIP_UPDATE] = MEMBERSHIP_HEARD,      [GOSSIP_PING] = MEMBERSHIP_PING,
 		[GOSSIP_PING_REQ] = MEMBERSHIP_PING_REQ, [GOSSIP_ACK] = MEMBERSHIP_ACK,
 		[GOSSIP_NACK] = MEMBERSHIP_NACK,         [GOSSIP_VOTES] = MEMBERSHIP_HEARD,
+		[GOSSIP_LOAD] = MEMBERSHIP_HEARD,
 	};
 	struct membership_event event = {
 		.kind = kinds[packet->kind],
@@ -191,6 +192,19 @@ static void take_votes(struct gossip *gossip, const struct gossip_packet *packet
 	action->votes = &gossip->votes_taken;
 }
 
+static void take_load(struct gossip *gossip, const struct gossip_packet *packet)
+{
+	const struct member *sender = membership_find(gossip->membership, packet->sender);
+	struct gossip_action *action;
+
+	if (!gossip->is_joined || !sender || sender->node.generation != packet->generation)
+		return;
+	gossip->load_taken = packet->load;
+	action = gossip_add_action(gossip, GOSSIP_LOAD_TOLD);
+	action->id = packet->sender;
+	action->load = &gossip->load_taken;
+}
+
 /* A member's map differs though no news of owners are under way here: fetch it, now and then. */
 static void compare_map(struct gossip *gossip, uint64_t now_ms, const struct gossip_packet *packet)
 {
@@ -236,6 +250,8 @@ static void take_packet(struct gossip *gossip, uint64_t now_ms, const struct gos
 		return;
 	if (packet->kind == GOSSIP_VOTES)
 		take_votes(gossip, packet, from);
+	if (packet->kind == GOSSIP_LOAD)
+		take_load(gossip, packet);
 	compare_life(gossip, now_ms, packet, from);
 	compare_map(gossip, now_ms, packet);
 }

@@ -169,6 +169,15 @@ void gossip_send_votes(struct gossip *gossip, struct gossip_packet *packet,
 	send(gossip, packet, to, about, false);
 }
 
+void gossip_send_load(struct gossip *gossip, const struct load_message *load, uint64_t id)
+{
+	const struct member *member = membership_find(gossip->membership, id);
+	struct gossip_packet packet = { .kind = GOSSIP_LOAD, .load = *load };
+
+	if (member && member->node.balance.mode != BALANCE_UNKNOWN)
+		send(gossip, &packet, &member->node.control, id, false);
+}
+
 /* ---- whole states ---- */
 
 static void collect_members(struct gossip *gossip, struct gossip_state *state)

@@ -224,6 +224,16 @@ uint64_t membership_deadline_ms(const struct membership *membership);
  * A pointer lives until the next step.
  */
 const struct member *membership_at(const struct membership *membership, uint32_t index);
+
+/* The same if it is alive or suspect, else NULL. */
+static inline const struct member *membership_living_at(const struct membership *membership,
+							uint32_t index)
+{
+	const struct member *member = membership_at(membership, index);
+
+	return member && member_state(member) <= MEMBER_SUSPECT ? member : NULL;
+}
+
 uint32_t membership_index_end(const struct membership *membership);
 /* NULL when 'id' is unknown. */
 const struct member *membership_find(const struct membership *membership, uint64_t id);

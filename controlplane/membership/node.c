@@ -125,6 +125,13 @@ int node_compare_age(const struct node *a, const struct node *b)
 	return order;
 }
 
+bool node_balance_equals(const struct node_balance *a, const struct node_balance *b)
+{
+	return a->mode == b->mode && a->surplus == b->surplus &&
+	       a->hot_key.size == b->hot_key.size &&
+	       memcmp(a->hot_key.bytes, b->hot_key.bytes, a->hot_key.size) == 0;
+}
+
 bool node_announcement_equals(const struct node *a, const struct node *b)
 {
 	return a->id == b->id && strcmp(a->name, b->name) == 0 && a->state == b->state &&
@@ -137,6 +144,7 @@ bool node_announcement_equals(const struct node *a, const struct node *b)
 	       a->backups_serial == b->backups_serial && a->zone == b->zone &&
 	       a->datagram_size_max == b->datagram_size_max &&
 	       node_health_equals(&a->health, &b->health) && a->answers_polls == b->answers_polls &&
+	       node_balance_equals(&a->balance, &b->balance) &&
 	       memcmp(a->session_secret, b->session_secret, NODE_SECRET_SIZE) == 0 &&
 	       partition_set_equals(&a->importing_partitions, &b->importing_partitions) &&
 	       partition_set_equals(&a->migrating_partitions, &b->migrating_partitions) &&

@@ -58,6 +58,28 @@ struct node_load {
 	uint64_t operations_per_s;
 };
 
+/* cluster.balance; the numbers are on the wire. */
+enum balance_mode {
+	BALANCE_UNKNOWN = 0, /* an older release, which reports no load */
+	BALANCE_COUNT = 1,
+	BALANCE_LOAD = 2,
+};
+
+/* The key of an item; size 0 = none. */
+struct node_key {
+	uint8_t size;
+	uint8_t bytes[KEY_SIZE_MAX];
+};
+
+struct node_balance {
+	uint32_t mode;   /* enum balance_mode */
+	int32_t surplus; /* partitions that it has taken for their load, less those given */
+	struct node_key
+		hot_key; /* that overloads a worker of any member; only the planner says it */
+};
+
+bool node_balance_equals(const struct node_balance *a, const struct node_balance *b);
+
 /* Records of one node are ordered by (generation, incarnation, record_version).
  *
  * Thread safety: none. The node itself changes its record and raises record_version with every
@@ -94,6 +116,7 @@ struct node {
 	/* New backups that it sends or takes. People see them as migrating and importing; unlike moves they hold nothing up. */
 	struct partition_set syncing_partitions;
 	struct node_load load;
+	struct node_balance balance;
 	struct node_health health;
 	/* For node_session_token(). Drawn at each start; zero: a node without. For members only, so no log line
 	 * and no page shows it.

@@ -252,15 +252,37 @@ static void health_decode(struct node_health *health, const Godwit__NodeHealth *
 		health->overlaps[health->overlap_count++] = message->overlaps[i];
 }
 
+/* ---- keys ---- */
+
+ProtobufCBinaryData node_key_encode(const struct node_key *key)
+{
+	return (ProtobufCBinaryData){ key->size,
+				      key->size ? (uint8_t *)(uintptr_t)key->bytes : NULL };
+}
+
+int node_key_decode(struct node_key *key, const ProtobufCBinaryData *message)
+{
+	if (message->len > KEY_SIZE_MAX)
+		return -EINVAL;
+	*key = (struct node_key){ .size = (uint8_t)message->len };
+	if (key->size > 0)
+		memcpy(key->bytes, message->data, key->size);
+	return 0;
+}
+
 /* ---- records ---- */
 
-/* Bytes it takes; when these are too many, without what others can do without: its health, then sizes, times and load. What copies
+/* Bytes it takes; when these are too many, without what others can do without: a hot key, its health, then sizes, times and load. What copies
  * depend on always stays.
  */
 static size_t size_of(Godwit__NodeRecord *record)
 {
 	size_t size = godwit__node_record__get_packed_size(record);
 
+	if (size <= NODE_RECORD_SIZE_MAX)
+		return size;
+	record->hot_key = (ProtobufCBinaryData){ 0 };
+	size = godwit__node_record__get_packed_size(record);
 	if (size <= NODE_RECORD_SIZE_MAX)
 		return size;
 	record->health = NULL;
@@ -270,6 +292,8 @@ static size_t size_of(Godwit__NodeRecord *record)
 		return size;
 	record->memory_mb = 0;
 	record->fence_ms = 0;
+	record->balance = 0;
+	record->surplus = 0;
 	record->datagram_size_max = 0;
 	record->load_item_bytes = 0;
 	record->load_operations_per_s = 0;
@@ -316,6 +340,9 @@ int node_record_encode(const struct node *node, uint8_t *bytes, size_t size_max)
 	record.load_items = node->load.items;
 	record.load_item_bytes = node->load.item_bytes;
 	record.load_operations_per_s = node->load.operations_per_s;
+	record.balance = node->balance.mode;
+	record.surplus = node->balance.surplus;
+	record.hot_key = node_key_encode(&node->balance.hot_key);
 	memcpy(secret, node->session_secret, sizeof(secret));
 	record.session_secret = secret_encode(secret);
 	record.health = health_encode(&node->health, &health);
@@ -360,12 +387,15 @@ static int message_to_node(struct node *node, const Godwit__NodeRecord *record)
 	node->load.items = record->load_items;
 	node->load.item_bytes = record->load_item_bytes;
 	node->load.operations_per_s = record->load_operations_per_s;
+	node->balance.mode = record->balance;
+	node->balance.surplus = record->surplus;
 	health_decode(&node->health, record->health);
 	if (node_address_decode(&node->control, record->control) != 0 ||
 	    node_address_decode(&node->data, record->data) != 0 ||
 	    set_decode(&node->importing_partitions, record->importing_partitions) != 0 ||
 	    set_decode(&node->migrating_partitions, record->migrating_partitions) != 0 ||
 	    set_decode(&node->syncing_partitions, record->syncing_partitions) != 0 ||
+	    node_key_decode(&node->balance.hot_key, &record->hot_key) != 0 ||
 	    secret_decode(node->session_secret, &record->session_secret) != 0)
 		return -EINVAL;
 	return 0;

@@ -37,4 +37,9 @@ Godwit__Address *node_address_encode(const struct node_address *address,
 				     struct node_address_message *room);
 int node_address_decode(struct node_address *address, const Godwit__Address *message);
 
+/* The result points into 'key'. */
+ProtobufCBinaryData node_key_encode(const struct node_key *key);
+/* 0, or -EINVAL: it is too long. */
+int node_key_decode(struct node_key *key, const ProtobufCBinaryData *message);
+
 #endif

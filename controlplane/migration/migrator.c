@@ -42,6 +42,16 @@ uint64_t migrator_room(const struct migrator *migrator)
 	return used < size ? size - used : 1;
 }
 
+/* A quarter stays free, for rounding, new items and the partitions of a node that dies. */
+uint64_t migrator_spare_room(const struct migrator *migrator)
+{
+	uint64_t room = migrator_room(migrator), kept = migrator->options.memory_size / 4;
+
+	if (room == 0)
+		return 0;
+	return room > kept ? room - kept : 1;
+}
+
 static void wake(void *context)
 {
 	const struct migrator_host *host = &((struct migrator *)context)->options.host;

@@ -26,6 +26,9 @@ struct migrator;
  */
 int migrator_import(struct migrator *migrator, uint32_t partition, char *error);
 
+/* After migrator_import(): see keeper_keep_holders(). */
+void migrator_keep_holders(struct migrator *migrator, uint32_t partition);
+
 /* Ends the job that works on 'partition', unless it is decided. -ENOENT: there is none here; -EALREADY: too late. */
 int migrator_cancel(struct migrator *migrator, uint32_t partition, char *error);
 
@@ -67,6 +70,9 @@ bool migrator_has_unfenced_copy(const struct migrator *migrator, uint32_t partit
 
 /* Moves at work, those that only wait for a confirmation of the other end included. */
 uint32_t migrator_count(const struct migrator *migrator);
+
+/* Bytes that moves by load may bring here, as in a rebalance_member. */
+uint64_t migrator_spare_room(const struct migrator *migrator);
 
 /* About how long this node would need to hand over the items that it holds; 0: it holds none. */
 uint64_t migrator_handover_ms(const struct migrator *migrator);

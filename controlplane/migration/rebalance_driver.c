@@ -18,6 +18,7 @@ struct rebalance_driver {
 	struct rebalancer rebalancer;
 	struct rebalancer_member members[NODE_COUNT_MAX]; /* of the last look */
 	struct partition_set running;
+	struct partition_set by_load; /* of these */
 	uint64_t deposals; /* that the rebalancer was told of */
 	struct migration_view views[VIEW_COUNT_MAX];
 };
@@ -34,6 +35,7 @@ static uint32_t look_at_members(const struct rebalance_driver *driver,
 {
 	const struct membership *membership =
 		gossip_membership(cluster_gossip(driver->options.cluster));
+	bool has_surpluses = cluster_balances_load(driver->options.cluster);
 	uint32_t count = 0;
 
 	for (uint32_t i = 0; i < membership_index_end(membership); i++) {
@@ -49,6 +51,7 @@ static uint32_t look_at_members(const struct rebalance_driver *driver,
 			.is_suspect = member_state(member) == MEMBER_SUSPECT,
 			.importing = &member->node.importing_partitions,
 			.migrating = &member->node.migrating_partitions,
+			.surplus = has_surpluses ? member->node.balance.surplus : 0,
 		};
 	}
 	qsort(members, count, sizeof(*members), compare_members);
@@ -78,6 +81,7 @@ static struct rebalancer_view look(const struct rebalance_driver *driver,
 		.running = &driver->running,
 		.member_count = look_at_members(driver, members),
 		.members = members,
+		.by_load = balancer_plan(driver->options.balancer),
 	};
 }
 
@@ -146,21 +150,71 @@ static bool is_out_of_reach(const struct cluster *cluster, uint32_t partition)
 				  partition_map_owner(gossip_map(gossip), partition));
 }
 
-static void import(struct rebalance_driver *driver, uint32_t partition)
+static void note_by_load(struct rebalance_driver *driver, const struct load_plan *plan,
+			 uint32_t partition)
+{
+	const struct membership *members =
+		gossip_membership(cluster_gossip(driver->options.cluster));
+	const struct load_move *move = plan->moves;
+	char name[NODE_NAME_SIZE];
+
+	while (move->partition != partition)
+		move++;
+	partition_set_add(&driver->by_load, partition);
+	migrator_keep_holders(driver->options.migrator, partition);
+	log_info(driver->options.log, "balance", "takes a partition to level the load",
+		 "partition=%u from=%s load=%" PRIu64
+		 " busiest_before=%.2f busiest_after=%.2f cause=%s plan=%u",
+		 partition, membership_name(members, move->from, name), move->load,
+		 plan->before_percent / 100.0, plan->after_percent / 100.0,
+		 plan->is_asked ? "operator" : "cluster.balance", plan->number);
+}
+
+/* Moves by load end with their plan, so that nothing more urgent waits for them. */
+static void give_way(struct rebalance_driver *driver, const struct rebalancer_view *view)
+{
+	char error[MIGRATOR_ERROR_SIZE];
+
+	for (uint32_t p = partition_set_next(&driver->by_load, 0); p < PARTITION_COUNT_MAX;
+	     p = partition_set_next(&driver->by_load, p + 1)) {
+		bool is_running = partition_set_has(&driver->running, p);
+
+		if (is_running && driver->rebalancer.is_by_load)
+			continue;
+		if (is_running && partition_map_owner(view->map, p) != view->self) {
+			if (migrator_cancel(driver->options.migrator, p, error) != 0)
+				continue;
+			rebalancer_refused(&driver->rebalancer, p);
+		}
+		partition_set_remove(&driver->by_load, p);
+	}
+}
+
+static void import(struct rebalance_driver *driver, const struct rebalancer_view *view,
+		   uint32_t partition)
 {
 	char error[MIGRATOR_ERROR_SIZE] = "its owner does not answer on the data network";
 
 	if (!is_out_of_reach(driver->options.cluster, partition) &&
-	    migrator_import(driver->options.migrator, partition, error) == 0)
+	    migrator_import(driver->options.migrator, partition, error) == 0) {
+		if (driver->rebalancer.is_by_load)
+			note_by_load(driver, view->by_load, partition);
 		return;
+	}
 	log_debug(driver->options.log, "rebalance", "not yet", "partition=%u error=\"%s\"",
 		  partition, error);
 	rebalancer_refused(&driver->rebalancer, partition);
 }
 
+/* The planner speaks for moves by load. */
+static uint32_t state_by_count(const struct rebalance_driver *driver)
+{
+	return driver->rebalancer.is_by_load ? REBALANCER_IDLE : driver->rebalancer.machine.state;
+}
+
 static void log_change(const struct rebalance_driver *driver, uint32_t before)
 {
-	uint32_t after = driver->rebalancer.machine.state;
+	uint32_t after = state_by_count(driver);
 
 	if (before == after)
 		return;
@@ -179,7 +233,7 @@ static void log_change(const struct rebalance_driver *driver, uint32_t before)
 void rebalance_driver_run(struct rebalance_driver *driver, struct partition_set *claimed)
 {
 	uint32_t orders[REBALANCER_PARALLEL_MAX];
-	uint32_t before = driver->rebalancer.machine.state, count;
+	uint32_t before = state_by_count(driver), count;
 	struct rebalancer_view view;
 
 	cache_takeover_run(driver->options.cluster, driver->options.migrator, claimed);
@@ -191,14 +245,21 @@ void rebalance_driver_run(struct rebalance_driver *driver, struct partition_set 
 		return;
 	count = rebalancer_step(&driver->rebalancer, world_now_ms(driver->options.world), &view,
 				orders);
-	cluster_set_moves_left(driver->options.cluster, rebalancer_moves_left(&driver->rebalancer));
+	cluster_set_moves_left(
+		driver->options.cluster,
+		driver->rebalancer.is_by_load ? 0 : rebalancer_moves_left(&driver->rebalancer));
+	give_way(driver, &view);
 	log_change(driver, before);
 	for (uint32_t i = 0; i < count; i++)
-		import(driver, orders[i]);
+		import(driver, &view, orders[i]);
 }
 
 void rebalance_driver_ask(struct rebalance_driver *driver)
 {
+	struct node_balance balance = gossip_self(cluster_gossip(driver->options.cluster))->balance;
+
+	balance.surplus = 0;
+	cluster_announce_balance(driver->options.cluster, &balance);
 	rebalancer_ask(&driver->rebalancer, world_now_ms(driver->options.world));
 }
 
@@ -218,12 +279,16 @@ int rebalance_driver_plan(const struct rebalance_driver *driver, struct rebalanc
 
 const char *rebalance_driver_state(const struct rebalance_driver *driver)
 {
+	if (balancer_plan(driver->options.balancer))
+		return "moving";
 	return state_machine_state_name(&driver->rebalancer.machine);
 }
 
 uint32_t rebalance_driver_moves_left(const struct rebalance_driver *driver)
 {
-	return rebalancer_moves_left(&driver->rebalancer);
+	const struct load_plan *by_load = balancer_plan(driver->options.balancer);
+
+	return by_load ? by_load->moves_left : rebalancer_moves_left(&driver->rebalancer);
 }
 
 bool rebalance_driver_has_move(const struct rebalance_driver *driver, uint32_t partition,

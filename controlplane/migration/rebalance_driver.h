@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "controlplane/balance/balancer.h"
 #include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/rebalance_plan.h"
 #include "controlplane/migration/migrator.h"
@@ -17,6 +18,7 @@ struct rebalance_driver_options {
 	struct migrator *migrator; /* outlives the driver */
 	uint32_t parallel_max;     /* imports at once */
 	uint64_t seed;             /* of the pauses after failures */
+	const struct balancer *balancer; /* outlives the driver; NULL = none */
 };
 
 /* Thread safety: none; the control thread owns it. Knows no event loop: its host calls rebalance_driver_run(). */
@@ -32,7 +34,7 @@ void rebalance_driver_destroy(struct rebalance_driver *driver);
 void rebalance_driver_run(struct rebalance_driver *driver, struct partition_set *claimed);
 #define REBALANCE_DRIVER_TICK_MS 50u
 
-/* The operator wants one rebalance: this node takes its part of it. */
+/* The operator wants one rebalance by count: this node takes its part of it. */
 void rebalance_driver_ask(struct rebalance_driver *driver);
 
 /* What a rebalance would do now, all nodes together. Errors of rebalance_plan_make(). */

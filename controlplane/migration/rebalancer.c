@@ -74,7 +74,8 @@ static uint64_t number_of_members(const struct rebalancer_view *view)
 	return prng_next(&mix) | 1;
 }
 
-int rebalancer_plan(const struct rebalancer_view *view, struct rebalance_plan *plan)
+static int plan_by_count(const struct rebalancer_view *view, bool keeps_surpluses,
+			 struct rebalance_plan *plan)
 {
 	struct rebalance_member members[NODE_COUNT_MAX];
 
@@ -85,8 +86,14 @@ int rebalancer_plan(const struct rebalancer_view *view, struct rebalance_plan *p
 			.id = view->members[i].id,
 			.weight = view->members[i].is_leaving ? 0 : view->members[i].weight,
 			.memory_mb = view->members[i].memory_mb,
+			.surplus = keeps_surpluses ? view->members[i].surplus : 0,
 		};
-	return rebalance_plan_make(plan, view->map, members, view->member_count);
+	return rebalance_plan_make(plan, view->map, members, view->member_count, NULL);
+}
+
+int rebalancer_plan(const struct rebalancer_view *view, struct rebalance_plan *plan)
+{
+	return plan_by_count(view, false, plan);
 }
 
 /* ---- the goal ---- */
@@ -117,7 +124,7 @@ static bool is_of_goal(const struct rebalancer *rebalancer, const struct rebalan
 
 static void make_goal(struct rebalancer *rebalancer, const struct rebalancer_view *view)
 {
-	rebalancer_plan(view, &rebalancer->plan);
+	plan_by_count(view, !rebalancer->is_asked, &rebalancer->plan);
 	keep_moves(&rebalancer->plan, is_of_goal, rebalancer, view);
 }
 
@@ -175,6 +182,7 @@ static void settle(struct rebalancer *rebalancer, uint64_t now_ms, uint32_t wait
 	move_to(rebalancer, REBALANCER_SETTLING);
 	rebalancer->settled_at_ms = now_ms + wait_ms;
 	rebalancer->is_abandoned = false;
+	rebalancer->is_by_load = false;
 	rebalancer->plan.move_count = 0;
 	rebalancer->failures = 0;
 	rebalancer->retry_at_ms = 0;
@@ -197,6 +205,7 @@ static void rest(struct rebalancer *rebalancer)
 {
 	move_to(rebalancer, REBALANCER_IDLE);
 	rebalancer->is_asked = false;
+	rebalancer->is_by_load = false;
 	rebalancer->plan.move_count = 0;
 }
 
@@ -221,6 +230,8 @@ static void watch_members(struct rebalancer *rebalancer, uint64_t now_ms,
 	bool is_news = members != rebalancer->members;
 
 	rebalancer->members = members;
+	if (rebalancer->is_by_load && !is_news)
+		return;
 	if (!has_goal(rebalancer, view)) {
 		rest(rebalancer);
 	} else if (is_news) {
@@ -275,6 +286,8 @@ static void watch_orders(struct rebalancer *rebalancer, uint64_t now_ms,
 			rebalancer->failures = 0;
 		else if (partition_set_has(view->running, p))
 			continue;
+		else if (rebalancer->is_by_load)
+			rebalancer_set_aside(rebalancer, p);
 		else if (!partition_set_has(&rebalancer->set_aside, p))
 			count_failure(rebalancer, now_ms, p);
 		partition_set_remove(&rebalancer->ordered, p);
@@ -355,6 +368,44 @@ static bool is_abandoned(struct rebalancer *rebalancer, uint64_t now_ms,
 	return rebalancer->is_abandoned;
 }
 
+/* ---- moves by load ---- */
+
+static void watch_planner(struct rebalancer *rebalancer, uint64_t now_ms,
+			  const struct rebalancer_view *view)
+{
+	const struct load_plan *plan = view->by_load;
+
+	if (rebalancer->is_by_load && (!plan || plan->number != rebalancer->followed))
+		rest(rebalancer);
+	if (!plan || plan->number == rebalancer->followed || !is_in(rebalancer, REBALANCER_IDLE) ||
+	    is_anyone_leaving(view))
+		return;
+	settle(rebalancer, now_ms, 0);
+	move_to(rebalancer, REBALANCER_MOVING);
+	rebalancer->is_by_load = true;
+	rebalancer->followed = plan->number;
+}
+
+static uint32_t follow_planner(struct rebalancer *rebalancer, const struct rebalancer_view *view,
+			       uint32_t *orders)
+{
+	struct rebalance_plan *goal = &rebalancer->plan;
+
+	goal->move_count = 0;
+	for (uint32_t i = 0; i < view->by_load->move_count; i++) {
+		const struct load_move *move = &view->by_load->moves[i];
+		uint32_t p = move->partition;
+
+		if (partition_map_owner(view->map, p) == move->from &&
+		    find_member(view, move->from) && !partition_set_has(&rebalancer->set_aside, p))
+			goal->moves[goal->move_count++] =
+				(struct rebalance_move){ p, move->from, move->to };
+	}
+	return give_orders(rebalancer, view, orders);
+}
+
+/* ---- steps ---- */
+
 uint32_t rebalancer_step(struct rebalancer *rebalancer, uint64_t now_ms,
 			 const struct rebalancer_view *view, uint32_t *orders)
 {
@@ -362,9 +413,14 @@ uint32_t rebalancer_step(struct rebalancer *rebalancer, uint64_t now_ms,
 	if (!view->is_able) {
 		/* The others may go without this node meanwhile: that it is back is news to them, and to itself. */
 		rebalancer->members = 0;
+		if (rebalancer->is_by_load)
+			rest(rebalancer);
 		return 0;
 	}
 	watch_members(rebalancer, now_ms, view);
+	watch_planner(rebalancer, now_ms, view);
+	if (rebalancer->is_by_load)
+		return follow_planner(rebalancer, view, orders);
 	if (is_in(rebalancer, REBALANCER_IDLE))
 		return 0;
 	make_goal(rebalancer, view);

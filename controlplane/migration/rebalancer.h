@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "controlplane/cluster/rebalance_plan.h"
+#include "controlplane/membership/load_message.h"
 #include "controlplane/membership/partition_map.h"
 #include "controlplane/membership/partition_set.h"
 #include "controlplane/util/state_machine.h"
@@ -37,6 +38,8 @@
  *
  * The goal is the whole plan when this node rebalances by itself or was asked to, and otherwise only the
  * moves away from nodes that leave. A member that dies takes no part any more, nor do its partitions.
+ *
+ * When it is IDLE, it follows the planner's moves by load instead, and begins each once. Any other goal ends that plan here for good.
  */
 enum rebalancer_state {
 	REBALANCER_IDLE,
@@ -54,6 +57,7 @@ struct rebalancer_member {
 	bool is_suspect;                       /* nothing is taken from it at present */
 	const struct partition_set *importing; /* as it announces; borrowed for the call */
 	const struct partition_set *migrating;
+	int32_t surplus; /* as in a rebalance_member; not for a rebalance that is asked for */
 };
 
 /* What this node sees at one moment. */
@@ -66,6 +70,7 @@ struct rebalancer_view {
 	const struct partition_set *running; /* this node's jobs as a target */
 	uint32_t member_count;
 	const struct rebalancer_member *members; /* ascending by id; this node too */
+	const struct load_plan *by_load;         /* NULL = none */
 };
 
 /* About 110 KB. Thread safety: none; one event loop drives it. It knows neither socket nor clock. */
@@ -78,6 +83,8 @@ struct rebalancer {
 		going_on_ms; /* when last something was on its way to the goal; valid while MOVING */
 	bool is_abandoned;   /* the last goal ended with moves that others were to make */
 	bool is_asked;
+	bool is_by_load;              /* the goal is ... */
+	uint32_t followed;            /* ... the plan of this number, or was last */
 	struct rebalance_plan plan;   /* the goal's moves that are left; valid while MOVING */
 	struct partition_set ordered; /* given out, and not known to have ended */
 	/* cancelled by the operator: not before the members change */

@@ -254,6 +254,7 @@ static void do_action(struct harness *harness, uint32_t node, const struct gossi
 	case GOSSIP_STATE_TAKEN:
 	case GOSSIP_OTHER_CLUSTER:
 	case GOSSIP_VOTED:
+	case GOSSIP_LOAD_TOLD:
 		if (harness->options.on_action)
 			harness->options.on_action(harness->options.context, node, action);
 		break;

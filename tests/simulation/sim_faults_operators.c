@@ -51,8 +51,10 @@ static bool order_plan(struct sim *sim)
 	if (!node)
 		return false;
 	for (uint32_t i = 0; i < sim->node_count; i++)
-		members[i] = (struct rebalance_member){ sim_node_id(i), 1 + sim_below(sim, 4), 0 };
-	if (rebalance_plan_make(&plan, gossip_map(node->gossip), members, sim->node_count) != 0)
+		members[i] = (struct rebalance_member){ .id = sim_node_id(i),
+							.weight = 1 + sim_below(sim, 4) };
+	if (rebalance_plan_make(&plan, gossip_map(node->gossip), members, sim->node_count, NULL) !=
+	    0)
 		return false;
 	for (uint32_t m = 0; m < plan.move_count; m++) {
 		for (uint32_t i = 0; i < sim->node_count; i++)

@@ -65,7 +65,7 @@ static bool rebalance(struct sim *sim)
 
 	if (!is_awake(sim, at) || !sim_node_is_open(node) ||
 	    rebalance_driver_plan(node->rebalancer, &plan) != 0 ||
-	    resize_check(gossip_membership(node->gossip), gossip_map(node->gossip), 0, error,
+	    resize_check(gossip_membership(node->gossip), gossip_map(node->gossip), 0, NULL, error,
 			 sizeof(error)) != 0)
 		return false;
 	sim_tell(sim, "a rebalance is wanted of node %u%s, %u moves", at,

@@ -220,6 +220,39 @@ bool rebalance_driver_has_move(const struct rebalance_driver *driver, uint32_t p
 	return stage.has_move;
 }
 
+const struct node *cluster_planner(const struct cluster *cluster)
+{
+	(void)cluster;
+	return &membership_find(stage.membership, node_id_of_name("b"))->node;
+}
+
+bool cluster_balances_load(const struct cluster *cluster)
+{
+	(void)cluster;
+	return false;
+}
+
+const struct load_row *balancer_load(const struct balancer *balancer, uint32_t partition)
+{
+	static const struct load_row row = { .operations_per_s = 10, .bytes_per_s = 2048 };
+
+	(void)balancer;
+	return partition < 2 ? &row : NULL;
+}
+
+struct balancer_view balancer_view(const struct balancer *balancer)
+{
+	(void)balancer;
+	return (struct balancer_view){ .state = "calm" };
+}
+
+int balancer_ask(struct balancer *balancer, bool is_dry, struct balance_answer *answer, char *error)
+{
+	(void)balancer;
+	(void)answer;
+	return refuse(error, -EBUSY, is_dry ? "no dry run" : "no plan");
+}
+
 /* ---- the frame of a test ---- */
 
 static void step(const struct membership_event *event)
@@ -603,6 +636,7 @@ static void bodies_that_say_something_else_change_nothing(void)
 		{ "/v1/rebalance", "{\"dryrun\": true}" },
 		{ "/v1/rebalance", "{\"dry_run\": \"yes\"}" },
 		{ "/v1/rebalance", "{\"dry_run\": 1}" },
+		{ "/v1/rebalance", "{\"by\": \"lode\"}" },
 		{ "/v1/migrations", "{\"partition\": 40, \"node\": \"a\", \"epoch\": 1}" },
 		{ "/v1/migrations", "{\"partition\": 40.0, \"node\": \"a\"}" },
 		{ "/v1/migrations", "{\"partition\": \"40\", \"node\": \"a\"}" },
@@ -752,6 +786,27 @@ static void a_rate_is_read_as_the_option_is(void)
 	stage_fini();
 }
 
+static void the_planner_answers_about_load(void)
+{
+	int load = 0;
+
+	stage_init();
+	CU_ASSERT_EQUAL(call(migration_routes, ADMIN_POST, "/v1/rebalance",
+			     json_pack("{ss}", "by", "load")),
+			0);
+	CU_ASSERT(stage.rebalances == 0 && strcmp(stage.asked[0].node, "b") == 0);
+	CU_ASSERT_EQUAL(call(migration_relay_routes, ADMIN_POST, stage.asked[0].path,
+			     json_pack("{sb}", "dry_run", true)),
+			409);
+	CU_ASSERT(says("no dry run"));
+	CU_ASSERT_EQUAL(call(migration_relay_routes, ADMIN_GET, "/v1/load", NULL), 200);
+	CU_ASSERT_EQUAL(json_unpack(stage.reply.json, "{s[{si}] s[{}{}{sn}]}", "nodes", "load",
+				    &load, "partitions", "load"),
+			0);
+	CU_ASSERT_EQUAL(load, 24);
+	stage_fini();
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -775,6 +830,7 @@ int main(void)
 		UNIT_TEST(a_node_without_a_bus_lists_its_own),
 		UNIT_TEST(a_rebalance_is_begun_by_all_living_nodes),
 		UNIT_TEST(a_rebalance_is_refused_while_a_partition_is_on_its_way),
+		UNIT_TEST(the_planner_answers_about_load),
 		{ NULL, NULL },
 	};
 

@@ -68,7 +68,7 @@ static void fixture_fini(struct fixture *f)
 static int check(struct fixture *f, uint64_t except)
 {
 	f->error[0] = '\0';
-	return resize_check(f->membership, &f->map, except, f->error, sizeof(f->error));
+	return resize_check(f->membership, &f->map, except, NULL, f->error, sizeof(f->error));
 }
 
 static void a_quiet_cluster_may_change(void)

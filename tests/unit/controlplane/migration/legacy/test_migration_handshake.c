@@ -182,11 +182,13 @@ static void step(struct end *end, struct migration_jobs_event event)
  */
 static void a_plan_makes_a_node_announce_what_it_imports(void)
 {
-	static const struct rebalance_member members[] = { { SOURCE, 100, 0 }, { TARGET, 100, 0 } };
+	static const struct rebalance_member members[] = { { .id = SOURCE, .weight = 100 },
+							   { .id = TARGET, .weight = 100 } };
 	static struct rebalance_plan plan;
 
 	create_both();
-	CU_ASSERT_EQUAL_FATAL(rebalance_plan_make(&plan, gossip_map(target.gossip), members, 2), 0);
+	CU_ASSERT_EQUAL_FATAL(
+		rebalance_plan_make(&plan, gossip_map(target.gossip), members, 2, NULL), 0);
 	CU_ASSERT_EQUAL_FATAL(plan.move_count, PARTITIONS / 2);
 	for (uint32_t i = 0; i < plan.move_count; i++)
 		import(plan.moves[i].partition);

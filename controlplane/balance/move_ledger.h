@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The moves by load of the last hour, done or not. Every member keeps it, so its limits outlast a planner. */
+#ifndef CONTROLPLANE_BALANCE_MOVE_LEDGER_H
+#define CONTROLPLANE_BALANCE_MOVE_LEDGER_H
+
+#include "controlplane/cluster/rebalance_plan.h"
+#include "controlplane/membership/load_message.h"
+
+#define MOVE_LEDGER_MS 3600000u
+
+struct ledger_move {
+	uint64_t until_ms;
+	uint64_t from;
+	uint64_t to;
+	uint32_t plan;
+};
+
+/* Of one partition; zeroed at first. The ledger is an array of these. */
+struct move_ledger {
+	struct ledger_move last;
+	struct ledger_move before;
+};
+
+/* False: it is noted already. */
+bool move_ledger_note(struct move_ledger *ledger, uint64_t now_ms, uint32_t plan,
+		      const struct load_move *move);
+
+uint32_t move_ledger_count(const struct move_ledger *ledger, uint64_t now_ms,
+			   uint32_t partition_count);
+
+/* Within the hour a partition does not go back, is not sent to the same node again, and does not move a third time. */
+void move_ledger_limit(const struct move_ledger *ledger, uint64_t now_ms, uint32_t partition,
+		       struct rebalance_partition *limits);
+
+#endif

@@ -1,0 +1,125 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What the members' records say about balancing. */
+#include "controlplane/cluster/cluster_balance.h"
+
+#include <stdio.h>
+
+#include "controlplane/cluster/cluster_check_parts.h"
+#include "controlplane/cluster/cluster_state.h"
+#include "controlplane/util/printable.h"
+#include "dataplane/wire/wire_partition.h"
+
+static bool is_older(const struct node *a, const struct node *b)
+{
+	return a->generation != b->generation ? a->generation < b->generation : a->id < b->id;
+}
+
+const struct node *cluster_planner(const struct cluster *cluster)
+{
+	const struct membership *members = cluster_members(cluster);
+	const struct node *planner = NULL;
+
+	for (uint32_t i = 0; i < membership_index_end(members); i++) {
+		const struct member *member = membership_living_at(members, i);
+
+		if (member && member->node.state == NODE_ACTIVE &&
+		    member->node.balance.mode != BALANCE_UNKNOWN &&
+		    (!planner || is_older(&member->node, planner)))
+			planner = &member->node;
+	}
+	return planner ? planner : membership_self(members);
+}
+
+/* A living member that has cluster.balance: load, or one that has not; NULL = none. */
+static const struct node *find_by_mode(const struct cluster *cluster, bool is_load)
+{
+	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_living_at(cluster_members(cluster), i);
+
+		if (member && (member->node.balance.mode == BALANCE_LOAD) == is_load)
+			return &member->node;
+	}
+	return NULL;
+}
+
+bool cluster_balances_load(const struct cluster *cluster)
+{
+	return !find_by_mode(cluster, false);
+}
+
+void cluster_listen_to_load(struct cluster *cluster, struct cluster_load_listener listener)
+{
+	cluster->load_listener = listener;
+}
+
+void cluster_hear_load(const struct cluster *cluster, uint64_t id,
+		       const struct load_message *message)
+{
+	if (cluster->load_listener.heard)
+		cluster->load_listener.heard(cluster->load_listener.context, id, message);
+}
+
+void cluster_tell_load(struct cluster *cluster, uint64_t id, const struct load_message *message)
+{
+	if (id == cluster->config.self.id)
+		cluster_hear_load(cluster, id, message);
+	else
+		cluster_step(cluster, &(struct gossip_event){ .kind = GOSSIP_TELL_LOAD,
+							      .id = id,
+							      .load = message });
+}
+
+void cluster_announce_balance(struct cluster *cluster, const struct node_balance *balance)
+{
+	struct node self;
+
+	if (node_balance_equals(&gossip_self(cluster->gossip)->balance, balance))
+		return;
+	self = *gossip_self(cluster->gossip);
+	self.balance = *balance;
+	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });
+}
+
+void cluster_set_yielding(struct cluster *cluster, const struct partition_set *partitions)
+{
+	cluster->yielding = *partitions;
+}
+
+static void check_hot_key(struct findings *f, const struct node_key *key)
+{
+	const struct partition_map *map = gossip_map(f->cluster->gossip);
+	char text[4 * KEY_SIZE_MAX + 1], name[NODE_NAME_SIZE];
+	uint32_t partition;
+	FILE *stream;
+
+	if (key->size == 0 || map->partition_count == 0 ||
+	    !(stream = fmemopen(text, sizeof(text), "w")))
+		return;
+	printable_write(key->bytes, key->size, "", stream);
+	fclose(stream);
+	partition = wire_partition_of(key->bytes, key->size, map->partition_count);
+	cluster_check_found(f, "hot_key",
+			    "the key \"%s\" in partition %u gives a worker of %s more than its "
+			    "share of the load, and no move can divide a key: cache its value in "
+			    "the clients, or store it under several keys (see godwitctl hot)",
+			    text, partition,
+			    membership_name(cluster_members(f->cluster),
+					    partition_map_owner(map, partition), name));
+}
+
+/* Both are notices: the cluster serves, and a rolling restart may go on. */
+void cluster_check_balance(struct findings *f)
+{
+	const struct node *with = find_by_mode(f->cluster, true);
+	const struct node *without = find_by_mode(f->cluster, false);
+	uint32_t first = f->count;
+
+	check_hot_key(f, &cluster_planner(f->cluster)->balance.hot_key);
+	if (with && without)
+		cluster_check_found(f, "balance_differs",
+				    "cluster.balance is load at %s, but not at %s: partitions move "
+				    "by their load only when all members have it",
+				    with->name, without->name);
+	for (uint32_t i = first; i < f->count; i++)
+		f->problems[i].is_notice = true;
+}
