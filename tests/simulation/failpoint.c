@@ -328,7 +328,7 @@ void failpoint_run(enum failpoint_phase phase, enum failpoint_fault fault, uint6
 		   FILE *story, struct failpoint_result *result)
 {
 	struct failpoint failpoint = { .phase = phase, .fault = fault, .result = result };
-	const struct sim_script script = { &failpoint, run, watch, end };
+	const struct sim_script script = { &failpoint, run, watch, end, false };
 	const struct sim_options options = {
 		.seed = seed, .node_count = FAILPOINT_NODE_COUNT, .story = story, .script = &script,
 		.release = SIM_RELEASE_OLD

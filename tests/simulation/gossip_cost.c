@@ -5,6 +5,7 @@
  */
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "tests/simulation/cluster_harness.h"
 
@@ -92,7 +93,36 @@ struct rest {
 	uint32_t datagram_size_max;
 };
 
-static struct rest measure_rest(struct harness *harness, uint32_t node_count)
+static void announce_balancing(struct harness *harness, uint32_t node_count)
+{
+	for (uint32_t i = 0; i < node_count; i++) {
+		struct node self = *gossip_self(harness_gossip(harness, i));
+
+		self.balance = (struct node_balance){ .mode = BALANCE_LOAD, .surplus = 1 };
+		harness_event(harness, i,
+			      &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });
+	}
+	harness_run(harness, 60000);
+}
+
+/* What each member tells the planner every second, when all its partitions are busy and large. */
+static void report_load(struct harness *harness, uint32_t node_count)
+{
+	struct load_message message = { .report = { .end = PARTITION_COUNT_MAX,
+						    .room = UINT64_C(64) << 30 } };
+	const struct gossip_event event = { .kind = GOSSIP_TELL_LOAD,
+					    .id = harness_id(harness, 0),
+					    .load = &message };
+
+	message.report.row_count = MIN(howmany(PARTITION_COUNT_MAX, node_count), 16u);
+	for (uint32_t i = 0; i < message.report.row_count; i++)
+		message.report.rows[i] =
+			(struct load_row){ 1000 + i, 1000000, 100000000, 8u << 20 };
+	for (uint32_t i = 1; i < node_count; i++)
+		harness_event(harness, i, &event);
+}
+
+static struct rest measure_rest(struct harness *harness, uint32_t node_count, bool reports_load)
 {
 	struct rest rest = { 0 };
 
@@ -109,8 +139,11 @@ static struct rest measure_rest(struct harness *harness, uint32_t node_count)
 			if (traffic.datagram_size_max > rest.datagram_size_max)
 				rest.datagram_size_max = traffic.datagram_size_max;
 		}
-		if (turn == 0)
-			harness_run(harness, REST_S * 1000);
+		for (uint32_t second = 0; turn == 0 && second < REST_S; second++) {
+			if (reports_load)
+				report_load(harness, node_count);
+			harness_run(harness, 1000);
+		}
 	}
 	return rest;
 }
@@ -124,18 +157,21 @@ static void measure(uint32_t node_count)
 	struct harness *harness = harness_create(&options);
 	uint32_t last = node_count - 1;
 	uint64_t worst_ms, crashed_ms;
-	struct rest rest;
+	struct rest plain, rest;
 	double mean_ms;
 
 	harness_start_all(harness);
 	harness_run_until(harness, 120000, members_are_known, &node_count);
 	harness_run(harness, 60000); /* the news of the start have been told */
-	rest = measure_rest(harness, node_count);
+	plain = measure_rest(harness, node_count, false);
+	announce_balancing(harness, node_count);
+	rest = measure_rest(harness, node_count, true);
 	mean_ms = time_changes(harness, node_count, &worst_ms);
 	harness_crash(harness, last);
 	crashed_ms = harness_now_ms(harness);
 	harness_run_until(harness, 120000, node_is_dead, &last);
-	printf("%6u %10.0f %10.0f %10.0f %8.1f %8u %8.0f %8.1f %8llu %10llu\n", node_count,
+	printf("%6u %10.0f %10.0f %10.0f %10.0f %8.1f %8u %8.0f %8.1f %8llu %10llu\n", node_count,
+	       plain.datagram_bytes_per_s + plain.state_bytes_per_s,
 	       rest.datagram_bytes_per_s + rest.state_bytes_per_s, rest.datagram_bytes_per_s,
 	       rest.state_bytes_per_s, rest.datagrams_per_s, rest.datagram_size_max, mean_ms,
 	       mean_ms / GOSSIP_SPREAD_INTERVAL_MS, (unsigned long long)worst_ms,
@@ -151,8 +187,9 @@ int main(int argc, char **argv)
 
 	printf("sent by each node at rest, 1%% loss, %u partitions; a round is %u ms\n",
 	       PARTITION_COUNT_DEFAULT, GOSSIP_SPREAD_INTERVAL_MS);
-	printf("%6s %10s %10s %10s %8s %8s %8s %8s %8s %10s\n", "nodes", "bytes/s", "gossip",
-	       "push-pull", "packets", "largest", "news ms", "rounds", "worst ms", "crash ms");
+	printf("%6s %10s %10s %10s %10s %8s %8s %8s %8s %8s %10s\n", "nodes", "no reports",
+	       "bytes/s", "gossip", "push-pull", "packets", "largest", "news ms", "rounds",
+	       "worst ms", "crash ms");
 	for (uint32_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]) && sizes[i] <= largest; i++)
 		measure(sizes[i]);
 	return EXIT_SUCCESS;

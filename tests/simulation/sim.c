@@ -139,6 +139,13 @@ static bool are_steps_done(struct sim *sim)
 	return sim->steps_left == 0;
 }
 
+void sim_run_steps(struct sim *sim, uint32_t count)
+{
+	sim->steps_left = count;
+	sim_push(sim, (struct sim_event){ .kind = EVENT_STEP }, 1, NULL, 0);
+	sim_run_for(sim, SETTLE_US_MAX, are_steps_done);
+}
+
 static void heal(struct sim *sim)
 {
 	sim_tell(sim, "everything heals");
@@ -196,9 +203,13 @@ static void choose(struct sim *sim)
 {
 	uint32_t wanted = sim->options.node_count;
 
-	sim->node_count = wanted ? wanted : 2 + sim_below(sim, SIM_NODE_MAX - 1);
+	sim->node_count = wanted ? wanted : 2 + sim_below(sim, SIM_NODE_DRAWN_MAX - 1);
 	sim->worker_count = 1 + sim_below(sim, SIM_WORKER_MAX);
 	sim->partition_count = 4u << sim_below(sim, 3);
+	if (sim->options.worker_count)
+		sim->worker_count = sim->options.worker_count;
+	if (sim->options.partition_count)
+		sim->partition_count = sim->options.partition_count;
 	sim->client_count = 2 + sim_below(sim, SIM_CLIENT_MAX - 1);
 	sim->faults = sim->options.faults;
 	if (!sim->options.is_every_fault)
@@ -317,8 +328,7 @@ static void trouble(struct sim *sim)
 		script->run(script->context, sim);
 		return;
 	}
-	sim_push(sim, (struct sim_event){ .kind = EVENT_STEP }, 1, NULL, 0);
-	sim_run_for(sim, SETTLE_US_MAX, are_steps_done);
+	sim_run_steps(sim, sim->steps_left);
 }
 
 static bool settle(struct sim *sim)

@@ -7,6 +7,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
+#include "controlplane/balance/balancer.h"
 #include "tests/simulation/sim_client.h"
 #include "tests/simulation/sim_history.h"
 
@@ -108,6 +109,7 @@ struct sim_script {
 	bool (*watch)(void *context, struct sim *sim, const struct sim_event *event);
 	/* All is settled, and every key was read. */
 	void (*end)(void *context, struct sim *sim);
+	bool draws_steps; /* by sim_run_steps() */
 };
 
 #define SIM_COPIES_ANY UINT32_MAX
@@ -142,6 +144,11 @@ struct sim_options {
 	FILE *story;                     /* where all that happens is told; NULL = nowhere */
 	const struct sim_script *script; /* NULL = steps drawn from the seed */
 	const struct sim_layout *layout; /* NULL = all keep data, in zones by the seed */
+	uint32_t worker_count;           /* 0 = by the seed */
+	uint32_t partition_count;        /* likewise; at most 64 with disks */
+	bool is_auto;              /* cluster.auto_rebalance, unless the seed takes "resize" */
+	enum balance_mode balance; /* BALANCE_UNKNOWN: no node reports its load */
+	struct balance_settings balancing;
 };
 
 #define SIM_LIMIT_COUNT 3u
@@ -173,6 +180,8 @@ struct sim_counts {
 		survivals; /* partitions whose owner died while a backup was in step: nothing was forgiven */
 	uint64_t recalled; /* writes whose outcome a RECALL told */
 	uint64_t losses; /* with copies: partitions that died with the last life that had them */
+	uint64_t load_planned; /* moves by load that their targets heard of, ... */
+	uint64_t load_moves;   /* ... and made */
 	uint64_t takeovers; /* partitions that a cache claimed by itself */
 	uint64_t restored; /* partitions that were taken from a file */
 	uint64_t told;     /* times that acknowledged writes were lost, which has to be told */

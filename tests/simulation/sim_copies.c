@@ -77,7 +77,8 @@ void sim_prove_death(struct sim *sim, uint32_t index)
 
 void sim_announce_death(struct sim *sim, uint32_t index)
 {
-	if (sim_has_copies(sim) && !sim->options.script && prng_below(&sim->copies_prng, 2) == 0)
+	if (sim_has_copies(sim) && (!sim->options.script || sim->options.script->draws_steps) &&
+	    prng_below(&sim->copies_prng, 2) == 0)
 		sim_prove_death(sim, index);
 }
 

@@ -15,6 +15,7 @@ static struct prng *dice_of(struct sim *sim)
 
 void sim_draw_sizes(struct sim *sim)
 {
+	sim->is_auto = sim->options.is_auto;
 	if (!sim_has(sim, SIM_FAULT_RESIZE))
 		return;
 	sim->is_auto = prng_below(dice_of(sim), 2);

@@ -7,7 +7,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
-#define SIM_PARTITION_MAX 16u
+#define SIM_PARTITION_MAX 256u
 #define SIM_KEY_MAX 96u
 #define SIM_STORY_SIZE 240u
 

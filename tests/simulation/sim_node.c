@@ -13,6 +13,7 @@
 #include "dataplane/wire/wire_codec.h"
 #include "dataplane/wire/wire_opcode.h"
 #include "storage/version.h"
+#include "tests/simulation/sim_client.h"
 
 #define FENCE_MS 5000u
 #define SLICE_CPU_US 25u
@@ -295,6 +296,7 @@ static void make_self(struct sim_node *node, struct node *self)
 		.answers_polls = options->knows_copies && !options->is_older,
 		.backups = options->backups,
 		.zone = options->zone,
+		.balance.mode = options->balance,
 		.health.is_cache = options->is_cache,
 	};
 	make_name(self->name, options->index);
@@ -365,6 +367,29 @@ static void create_migrator(struct sim_node *node)
 	migrator_start(node->migrator);
 }
 
+static uint64_t spare_room(void *context)
+{
+	return migrator_spare_room(((const struct sim_node *)context)->migrator);
+}
+
+static double hottest_key(void *context, struct node_key *key)
+{
+	const struct sim_node *node = context;
+
+	*key = node->hottest;
+	return node->hottest_per_s;
+}
+
+static void create_balancer(struct sim_node *node)
+{
+	if (node->options.balance == BALANCE_UNKNOWN)
+		return;
+	node->balancer = balancer_create(&(struct balancer_options){
+		&node->world, &node->log, node->cluster, &node->dataplane.dataplane,
+		node->options.balancing, node, spare_room, hottest_key });
+	require(node->balancer, "no balancer");
+}
+
 static void create_rebalancer(struct sim_node *node)
 {
 	const struct rebalance_driver_options options = {
@@ -374,6 +399,7 @@ static void create_rebalancer(struct sim_node *node)
 		.migrator = node->migrator,
 		.parallel_max = node->options.job_max,
 		.seed = node->options.rebalance_seed,
+		.balancer = node->balancer,
 	};
 
 	require(rebalance_driver_create(&node->rebalancer, &options) == 0, "no rebalancer");
@@ -388,6 +414,8 @@ static void create_dataplane(struct sim_node *node)
 		.is_evicting = node->options.is_evicting,
 		.mailbox_capacity = node->options.mailbox_capacity,
 		.session_count = node->options.session_count,
+		/* each client may come through each node */
+		.replay_scale = node->options.node_count > SIM_NODE_DRAWN_MAX ? 8 : 1,
 		.number = node->options.place,
 		.life = node->options.generation,
 		.sequence_first =
@@ -429,6 +457,7 @@ struct sim_node *sim_node_create(const struct sim_node_options *options)
 	create_cluster(node);
 	unit_dataplane_turn(&node->dataplane);
 	create_migrator(node);
+	create_balancer(node);
 	create_rebalancer(node);
 	sim_snapshots_load(node->snapshots);
 	return node;
@@ -440,6 +469,7 @@ void sim_node_destroy(struct sim_node *node)
 		return;
 	sim_snapshots_end(node->snapshots);
 	rebalance_driver_destroy(node->rebalancer);
+	balancer_destroy(node->balancer);
 	migrator_destroy(node->migrator);
 	cluster_destroy(node->cluster);
 	unit_dataplane_destroy(&node->dataplane);
@@ -545,6 +575,10 @@ static void rebalance(struct sim_node *node)
 	const struct sim_node_host *host = &node->options.host;
 	struct partition_set claimed;
 
+	if (node->balancer && node->now_us >= node->balance_us) {
+		node->balance_us = node->now_us + BALANCER_TICK_MS * 1000;
+		balancer_run(node->balancer);
+	}
 	if (node->now_us < node->rebalance_us)
 		return;
 	node->rebalance_us = node->now_us + REBALANCE_DRIVER_TICK_MS * 1000;

@@ -87,6 +87,8 @@ struct sim_node_options {
 	bool is_auto;            /* rebalances when the members change */
 	uint64_t rebalance_seed; /* so that it changes nothing of what the node draws */
 	struct sim_disk *disk;   /* NULL: no storage.snapshot */
+	enum balance_mode balance;
+	struct balance_settings balancing;
 	struct sim_node_host host;
 	const struct log *log;
 };
@@ -117,6 +119,10 @@ struct sim_node {
 	struct rebalance_driver *rebalancer;
 	struct sim_snapshots *snapshots; /* NULL without a disk */
 	uint64_t rebalance_us; /* of its next look */
+	struct balancer *balancer; /* NULL with BALANCE_UNKNOWN */
+	uint64_t balance_us;       /* of its next look */
+	struct node_key hottest;   /* what samples of its requests would show */
+	double hottest_per_s;
 	uint32_t ask_count;
 	struct sim_ask asks[SIM_NODE_ASK_MAX];
 	uint8_t message[65536];

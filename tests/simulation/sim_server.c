@@ -140,6 +140,8 @@ void sim_start_node(struct sim *sim, uint32_t index)
 
 	migration_options_default(&options.migration);
 	sim_configure_copies(sim, &options);
+	options.balance = options.knows_full_sync ? sim->options.balance : BALANCE_UNKNOWN;
+	options.balancing = sim->options.balancing;
 	if (sim_has(sim, SIM_FAULT_RING))
 		options.migration.bytes_per_s = 20000;
 	options.migration.batch_size = SYNC_BATCH_FRAME_SIZE_MIN;

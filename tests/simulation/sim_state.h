@@ -226,6 +226,8 @@ struct link *sim_link_of(struct sim *sim, uint32_t from, uint32_t to);
 
 /* Runs until 'is_done', for so long at most; whether it was done. Ends at the first violation. */
 bool sim_run_for(struct sim *sim, uint64_t duration_us, bool (*is_done)(struct sim *sim));
+/* Runs until so many steps with moves and faults are drawn. */
+void sim_run_steps(struct sim *sim, uint32_t count);
 
 /* ---- sim_network.c ---- */
 

@@ -14,6 +14,7 @@
 #include "tests/simulation/copy_failpoint.h"
 #include "tests/simulation/heir_failpoint.h"
 #include "tests/simulation/sim.h"
+#include "tests/simulation/sim_balance.h"
 #include "tests/unit/unit.h"
 
 static const char usage[] =
@@ -32,7 +33,8 @@ static const char usage[] =
 	"  --nodes N         nodes of each cluster (default: by the seed)\n"
 	"  --copies 1|2|3|any cluster.copies (default: 1); any: operators change it\n"
 	"  --cache           storage.mode: cache\n"
-	"  --release R       new (default); old: without full syncs, as 772d6b6; mixed: every second node is "
+	"  --release R       new (default); old: without full syncs, as 772d6b6; mixed: every "
+	"second node is "
 	"old until it starts again\n"
 	"  --copies-min N    cluster.copies_min (default: 1)\n"
 	"  --copy-failpoints  each seed is one fault at one step of a move or a failover with "
@@ -40,6 +42,8 @@ static const char usage[] =
 	"  --heir-failpoints  likewise, of a move with one copy; 1..3472 are all\n"
 	"  --broken-node     each seed breaks one node of a cluster with copies, and then kills "
 	"it\n"
+	"  --balance         partitions also move by a skewed load, and the faults begin with "
+	"these moves\n"
 	"  --steps K         moves and faults of each seed (default: by the seed)\n"
 	"  --verbose         tells all that happens\n"
 	"  --shrink          looks for the fewest steps and faults that still fail\n"
@@ -55,6 +59,7 @@ struct settings {
 	bool has_failpoints;
 	bool has_heir_failpoints;
 	bool breaks_node;
+	bool balances;
 	struct sim_options sim;
 };
 
@@ -141,7 +146,7 @@ static void read_option(struct settings *settings, int option, char *argument)
 		settings->minutes = (double)read_number(argument, 1, 100000);
 		return;
 	case 'n':
-		settings->sim.node_count = (uint32_t)read_number(argument, 2, SIM_NODE_MAX);
+		settings->sim.node_count = (uint32_t)read_number(argument, 2, SIM_NODE_DRAWN_MAX);
 		return;
 	case 'a':
 		settings->sim.is_cache = true;
@@ -181,6 +186,9 @@ static void read_option(struct settings *settings, int option, char *argument)
 	case 'b':
 		settings->breaks_node = true;
 		return;
+	case 'L':
+		settings->balances = true;
+		return;
 	case 'u':
 		settings->ends_at_failure = true;
 		return;
@@ -205,6 +213,7 @@ static struct settings read_settings(int argc, char **argv)
 						 { "copy-failpoints", no_argument, NULL, 'p' },
 						 { "heir-failpoints", no_argument, NULL, 'H' },
 						 { "broken-node", no_argument, NULL, 'b' },
+						 { "balance", no_argument, NULL, 'L' },
 						 { "steps", required_argument, NULL, 'k' },
 						 { "faults", required_argument, NULL, 'f' },
 						 { "verbose", no_argument, NULL, 'v' },
@@ -247,6 +256,8 @@ static void add(struct totals *totals, const struct sim_counts *counts)
 	totals->counts.losses += counts->losses;
 	totals->counts.restored += counts->restored;
 	totals->counts.takeovers += counts->takeovers;
+	totals->counts.load_planned += counts->load_planned;
+	totals->counts.load_moves += counts->load_moves;
 	totals->counts.told += counts->told;
 	totals->counts.expired += counts->expired;
 	totals->counts.evicted += counts->evicted;
@@ -278,6 +289,9 @@ static void print_totals(const struct totals *totals)
 	if (counts->restored + counts->told)
 		printf(", %" PRIu64 " partitions taken from a file, %" PRIu64 " losses to tell",
 		       counts->restored, counts->told);
+	if (counts->load_planned)
+		printf(", %" PRIu64 " moves by load planned, %" PRIu64 " made",
+		       counts->load_planned, counts->load_moves);
 	if (counts->takeovers)
 		printf(", %" PRIu64 " lost partitions claimed", counts->takeovers);
 	if (counts->outage_us)
@@ -397,6 +411,8 @@ static void report(const struct settings *settings, struct sim_options *options)
 		printf(" --heir-failpoints");
 	if (settings->breaks_node)
 		printf(" --broken-node");
+	if (settings->balances)
+		printf(" --balance");
 	printf(" --faults ");
 	print_faults(options->faults);
 	printf("%s\n", options->is_every_fault ? " --every-fault" : "");
@@ -458,6 +474,8 @@ static uint64_t run_seeds(const struct settings *settings, struct totals *totals
 			heir_failpoint_choose(&options);
 		if (settings->breaks_node)
 			broken_node_choose(&options);
+		if (settings->balances)
+			sim_balance_choose(&options);
 		options.story = settings->is_verbose ? stdout : NULL;
 		sim_run(&options, &result);
 		add(totals, &result.counts);

@@ -112,7 +112,8 @@ static uint32_t partition_of(const void *key, size_t key_size, uint32_t partitio
 static void create_core(struct unit_node *node, const struct unit_node_options *options, uint32_t i)
 {
 	struct core_parts parts = { .shared = node->shared, .index = i };
-	struct replay_options replay = { 64, 256, 16 };
+	uint32_t scale = or_default(options->replay_scale, 1);
+	struct replay_options replay = { 64 * scale, 256 * scale, 16 * scale };
 	static uint32_t made; /* a test that failed half way leaves its nodes, and their names, behind */
 	uint8_t seed[SESSION_SEED_SIZE];
 	char name[16];
