@@ -112,7 +112,7 @@ int cluster_view_nodes_wide(const json_t *nodes, FILE *out)
 
 #define BACKUPS_TEXT_SIZE 96u
 
-/* The last cells of a row, "2/2" and "b"; nothing in a cluster without copies. Returns 'text'. */
+/* Two cells of a row, "2/2" and "b"; nothing in a cluster without copies. Returns 'text'. */
 static const char *backups_cells(const json_t *partition, uint64_t copies,
 				 char text[BACKUPS_TEXT_SIZE])
 {
@@ -129,14 +129,41 @@ static const char *backups_cells(const json_t *partition, uint64_t copies,
 	return text;
 }
 
+static int add_partition(struct table *table, const json_t *partition, uint64_t copies)
+{
+	char operations[TABLE_NUMBER_SIZE] = "", bytes[TABLE_NUMBER_SIZE] = "";
+	char backups[BACKUPS_TEXT_SIZE];
+
+	if (json_is_number(json_value_at(partition, "operations_per_s"))) {
+		table_count(operations, json_number_at(partition, "operations_per_s"));
+		table_bytes(bytes, json_number_at(partition, "bytes_per_s"));
+	}
+	return table_add(table, "%" PRIu64 "\t%s\t%" PRIu64 "\t%s\t%s%s\t%s\t%s",
+			 json_integer_at(partition, "partition"), json_text_at(partition, "owner"),
+			 json_integer_at(partition, "epoch"), json_text_at(partition, "state"),
+			 json_text_at(partition, "importer"),
+			 backups_cells(partition, copies, backups), operations, bytes);
+}
+
+static struct table *create_partition_table(uint64_t copies)
+{
+	const char *heads[TABLE_COLUMN_MAX] = { ">PARTITION", "OWNER", ">EPOCH", "STATE",
+						"MOVES-TO" };
+	uint32_t count = 5;
+
+	if (copies > 1) {
+		heads[count++] = "COPIES";
+		heads[count++] = "IN-STEP";
+	}
+	heads[count++] = ">OPS/S";
+	heads[count++] = ">BYTES/S";
+	return table_create(heads, count);
+}
+
 int cluster_view_partitions(const json_t *partitions, FILE *out)
 {
-	static const char *const heads[] = { ">PARTITION",  "OWNER",  ">EPOCH", "STATE",
-					     "MOVES-TO", "COPIES", "IN-STEP" };
 	uint64_t copies = json_integer_at(partitions, "copies");
-	struct table *table =
-		table_create(heads, sizeof(heads) / sizeof(heads[0]) - (copies > 1 ? 0 : 2));
-	char backups[BACKUPS_TEXT_SIZE];
+	struct table *table = create_partition_table(copies);
 	const json_t *partition;
 	int result = 0;
 	size_t i;
@@ -145,14 +172,8 @@ int cluster_view_partitions(const json_t *partitions, FILE *out)
 		return -ENOMEM;
 	json_array_foreach(json_value_at(partitions, "partitions"), i, partition)
 	{
-		if (result != 0)
-			break;
-		result = table_add(
-			table, "%" PRIu64 "\t%s\t%" PRIu64 "\t%s\t%s%s",
-			json_integer_at(partition, "partition"), json_text_at(partition, "owner"),
-			json_integer_at(partition, "epoch"), json_text_at(partition, "state"),
-			json_text_at(partition, "importer"),
-			backups_cells(partition, copies, backups));
+		if (result == 0)
+			result = add_partition(table, partition, copies);
 	}
 	if (result == 0)
 		table_print(table, out);

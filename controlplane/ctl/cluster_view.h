@@ -20,7 +20,7 @@ int cluster_view_nodes_wide(const json_t *nodes, FILE *out); /* with more column
 /* Of one of these nodes, in one word. */
 const char *cluster_view_state(const json_t *node);
 
-/* Prints the reply of GET /v1/partitions. 0, or -ENOMEM. */
+/* Prints the reply of GET /v1/partitions, with the fields of /v1/load in those partitions that have them. 0, or -ENOMEM. */
 int cluster_view_partitions(const json_t *partitions, FILE *out);
 
 #endif

@@ -171,6 +171,27 @@ static enum ctl_exit check_node(struct ctl *ctl, const char *name)
 				       name);
 }
 
+/* Gives each partition the fields of its load; they are null if the node cannot tell. Both lists have all partitions, in order. */
+static void add_load(struct ctl *ctl, json_t *partitions)
+{
+	static const char *const fields[] = { "operations_per_s", "bytes_per_s", "load" };
+	json_t *load = NULL, *partition;
+	size_t i;
+
+	admin_get_quietly(ctl, "/v1/load", &load);
+	json_array_foreach(json_value_at(partitions, "partitions"), i, partition)
+	{
+		const json_t *known = json_array_get(json_value_at(load, "partitions"), i);
+
+		for (size_t k = 0; k < sizeof(fields) / sizeof(fields[0]); k++) {
+			json_t *value = json_object_get(known, fields[k]);
+
+			json_object_set(partition, fields[k], value ? value : json_null());
+		}
+	}
+	json_decref(load);
+}
+
 static enum ctl_exit run_partitions(struct ctl *ctl, int argc, char **argv)
 {
 	const char *owner = argc == 3 && strcmp(argv[1], "--of") == 0 ? argv[2] : NULL;
@@ -182,6 +203,7 @@ static enum ctl_exit run_partitions(struct ctl *ctl, int argc, char **argv)
 	code = admin_get(ctl, "/v1/partitions", &partitions);
 	if (code != CTL_OK)
 		return code;
+	add_load(ctl, partitions);
 	if (owner && keep_partitions_of(partitions, owner) == 0)
 		code = check_node(ctl, owner);
 	if (code == CTL_OK && ctl->output == CTL_OUTPUT_JSON)
@@ -474,11 +496,12 @@ const struct command commands_cluster[] = {
 	  "each node.\n"
 	  "--wide adds workers, weight and the address of the bus.\n",
 	  run_nodes, COMMAND_LOOKS },
-	{ "partitions", "[--of NODE]", "list the partitions and their owners",
+	{ "partitions", "[--of NODE]", "list the partitions, their owners and their load",
 	  "owned: the owner serves it. migrating: the owner serves it while it moves to another "
 	  "node. fenced: the owner, which\n"
 	  "is the node that was asked, does not serve it at present. lost: its owner is dead.\n"
-	  "IN-STEP names the backups that have every acknowledged write.\n",
+	  "IN-STEP names the backups that have every acknowledged write.\n"
+	  "OPS/S and BYTES/S are the load in one recent second, or - if it is not known.\n",
 	  run_partitions, COMMAND_LOOKS },
 	{ "partition claim", "PARTITION | --of NODE --accept-data-loss",
 	  "take partitions of a dead node, and give up their data",

@@ -21,7 +21,7 @@ form_under_load() {
 	CLIENTS=()
 	COPIES+=(--set data.workers=2 --set memcached.listen=127.0.0.1:11211)
 	copies_form a b c
-	expect_match "partitions" "$(ctl a partitions | sed -n 2p)" ' owned +- +2/2 +[abc]$'
+	expect_match "partitions" "$(ctl a partitions | sed -n 2p)" ' owned +- +2/2 +[abc] '
 	checked_load_start 3000
 	beside memcached_counting
 	beside http_load 16

@@ -13,6 +13,9 @@
 	"{\"partitions\": [{\"partition\": 0, \"owner\": \"a\", \"epoch\": 2, \"state\": "         \
 	"\"owned\", \"importer\": null}, {\"partition\": 1, \"owner\": \"b\", \"epoch\": 1, "      \
 	"\"state\": \"migrating\", \"importer\": \"a\"}]}"
+#define LOAD                                                                                       \
+	"{\"partitions\": [{\"partition\": 0, \"operations_per_s\": 1500, \"bytes_per_s\": 2048,"  \
+	" \"load\": 1502}, {\"partition\": 1, \"operations_per_s\": null}]}"
 
 static const struct fake_step nothing[] = { { 0 } };
 
@@ -194,21 +197,23 @@ static void partitions_are_listed_all_or_of_one_node(void)
 {
 	static const struct fake_step steps[] = {
 		{ .request = "GET /v1/partitions", .status = 200, .reply = PARTITIONS },
+		{ .request = "GET /v1/load", .status = 200, .reply = LOAD },
 		{ 0 },
 	};
 	struct ctl_run run;
 
 	ctl_run_steps(&run, steps, CTL_WORDS("partitions"));
 	CU_ASSERT_EQUAL(run.code, CTL_OK);
-	CU_ASSERT_STRING_EQUAL(run.out, "PARTITION  OWNER  EPOCH  STATE      MOVES-TO\n"
-					"        0  a          2  owned      -\n"
-					"        1  b          1  migrating  a\n");
+	CU_ASSERT_STRING_EQUAL(run.out, "PARTITION  OWNER  EPOCH  STATE      MOVES-TO  OPS/S  BYTES/S\n"
+					"        0  a          2  owned      -          1.5K   2.0KiB\n"
+					"        1  b          1  migrating  a             -        -\n");
 	ctl_run_fini(&run);
 	ctl_run_steps(&run, steps, CTL_WORDS("partitions", "--of", "a"));
-	CU_ASSERT_STRING_EQUAL(run.out, "PARTITION  OWNER  EPOCH  STATE  MOVES-TO\n"
-					"        0  a          2  owned  -\n");
+	CU_ASSERT_STRING_EQUAL(run.out, "PARTITION  OWNER  EPOCH  STATE  MOVES-TO  OPS/S  BYTES/S\n"
+					"        0  a          2  owned  -          1.5K   2.0KiB\n");
 	ctl_run_fini(&run);
 	ctl_run_steps(&run, steps, CTL_WORDS("partitions", "-o", "json"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(run.out, "\"load\": 1502"));
 	CU_ASSERT_PTR_NOT_NULL(strstr(run.out, "\"importer\": \"a\""));
 	ctl_run_fini(&run);
 	ctl_run_steps(&run, steps, CTL_WORDS("partitions", "--of", "a", "-o", "json"));
@@ -217,10 +222,31 @@ static void partitions_are_listed_all_or_of_one_node(void)
 	ctl_run_fini(&run);
 }
 
+static void partitions_are_listed_when_their_load_is_not_known(void)
+{
+	static const int statuses[] = { 404, 503, 504 };
+	struct ctl_run run;
+
+	for (size_t i = 0; i < sizeof(statuses) / sizeof(statuses[0]); i++) {
+		const struct fake_step steps[] = {
+			{ .request = "GET /v1/partitions", .status = 200, .reply = PARTITIONS },
+			{ .request = "GET /v1/load", .status = statuses[i], .reply = "{}" },
+			{ 0 },
+		};
+
+		ctl_run_steps(&run, steps, CTL_WORDS("partitions", "-ojson"));
+		CU_ASSERT_EQUAL(run.code, CTL_OK);
+		CU_ASSERT_PTR_NOT_NULL(strstr(run.out, "\"load\": null"));
+		CU_ASSERT_STRING_EQUAL(run.err, "");
+		ctl_run_fini(&run);
+	}
+}
+
 static void a_node_without_partitions_is_not_one_that_is_not_there(void)
 {
 	static const struct fake_step steps[] = {
 		{ .request = "GET /v1/partitions", .status = 200, .reply = PARTITIONS },
+		{ .request = "GET /v1/load", .status = 200, .reply = LOAD },
 		{ .request = "GET /v1/nodes",
 		  .status = 200,
 		  .reply = "{\"nodes\": [{\"name\": \"a\"}, {\"name\": \"new\"}]}" },
@@ -230,7 +256,7 @@ static void a_node_without_partitions_is_not_one_that_is_not_there(void)
 
 	ctl_run_steps(&run, steps, CTL_WORDS("partitions", "--of", "new"));
 	CU_ASSERT_EQUAL(run.code, CTL_OK);
-	CU_ASSERT_STRING_EQUAL(run.out, "PARTITION  OWNER  EPOCH  STATE  MOVES-TO\n");
+	CU_ASSERT_STRING_EQUAL(run.out, "PARTITION  OWNER  EPOCH  STATE  MOVES-TO  OPS/S  BYTES/S\n");
 	ctl_run_fini(&run);
 	ctl_run_steps(&run, steps, CTL_WORDS("partitions", "--of", "nobody"));
 	CU_ASSERT_EQUAL(run.code, CTL_NO);
@@ -630,6 +656,7 @@ int main(void)
 		UNIT_TEST(lost_items_can_be_left_out_of_the_check),
 		UNIT_TEST(nodes_are_listed_with_a_mark_at_the_one_asked),
 		UNIT_TEST(partitions_are_listed_all_or_of_one_node),
+		UNIT_TEST(partitions_are_listed_when_their_load_is_not_known),
 		UNIT_TEST(a_node_without_partitions_is_not_one_that_is_not_there),
 		UNIT_TEST(words_that_are_too_many_or_missing_are_refused_before_anything_is_sent),
 		UNIT_TEST(keys_are_64_hexadecimal_digits_and_never_the_same),
