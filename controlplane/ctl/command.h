@@ -115,7 +115,7 @@ enum ctl_exit command_usage(struct ctl *ctl, const char *name, const char *forma
 /* Takes 'word' out of argv[1..], which becomes shorter; whether it was there. */
 bool command_take_word(int *argc, char **argv, const char *word);
 
-/* Takes 'option' and the word behind it out of argv[1..]; that word, or NULL when they were not there. */
+/* Takes "OPTION VALUE" or "OPTION=VALUE" out of argv[1..]; the value, or NULL when it was not there. */
 const char *command_take_option(int *argc, char **argv, const char *option);
 
 /* Reads a partition's number; false when 'text' is none. Whether there is such a partition is for the node to say. */

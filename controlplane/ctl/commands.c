@@ -183,13 +183,17 @@ bool command_take_word(int *argc, char **argv, const char *word)
 
 const char *command_take_option(int *argc, char **argv, const char *option)
 {
-	for (int i = 1; i + 1 < *argc; i++) {
-		const char *value = argv[i + 1];
+	size_t size = strlen(option);
 
-		if (strcmp(argv[i], option) != 0)
+	for (int i = 1; i < *argc; i++) {
+		bool is_joined = strncmp(argv[i], option, size) == 0 && argv[i][size] == '=';
+		const char *value = is_joined ? argv[i] + size + 1 : argv[i + 1];
+		int words = is_joined ? 1 : 2;
+
+		if (!is_joined && (strcmp(argv[i], option) != 0 || i + 1 == *argc))
 			continue;
-		memmove(argv + i, argv + i + 2, (size_t)(*argc - i - 1) * sizeof(*argv));
-		*argc -= 2;
+		*argc -= words;
+		memmove(argv + i, argv + i + words, (size_t)(*argc - i + 1) * sizeof(*argv));
 		return value;
 	}
 	return NULL;

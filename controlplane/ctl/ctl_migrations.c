@@ -15,6 +15,7 @@
 /* Looks in a row at which nothing is to be seen of what was begun, until it is given up. */
 #define BLIND_LOOKS_MAX 25
 #define IDLE_LOOKS_MAX 100
+#define MAP_LOOKS_MAX 15
 
 /* Milliseconds of a clock that never jumps. */
 static uint64_t now_ms(void)
@@ -210,12 +211,8 @@ static bool look_at_rebalance(struct ctl *ctl, const json_t *list, uint64_t move
 		fprintf(ctl->out, "%s  %" PRIu64 " moves left",
 			migration_view_bar(bar, 1 - (double)left / (double)moves), left);
 	fflush(ctl->out);
-	if (strcmp(state, "idle") == 0) {
-		if (ctl->output == CTL_OUTPUT_TABLE)
-			fprintf(ctl->out, "rebalanced: %" PRIu64 " partitions were to move\n",
-				moves);
+	if (strcmp(state, "idle") == 0)
 		return true;
-	}
 	*idle_looks = migration_view_has_move(json_value_at(list, "jobs")) ? 0 : *idle_looks + 1;
 	if (*idle_looks < IDLE_LOOKS_MAX)
 		return false;
@@ -246,6 +243,61 @@ static enum ctl_exit wait_for_rebalance(struct ctl *ctl, uint64_t moves)
 	return code;
 }
 
+static enum ctl_exit wait_by_count(struct ctl *ctl, const json_t *moves)
+{
+	enum ctl_exit code = wait_for_rebalance(ctl, json_array_size(moves));
+
+	if (code == CTL_OK && ctl->output == CTL_OUTPUT_TABLE)
+		fprintf(ctl->out, "rebalanced: %zu partitions were to move\n",
+			json_array_size(moves));
+	return code;
+}
+
+/* Counts the moves whose target does not own the partition. */
+static enum ctl_exit count_missing(struct ctl *ctl, const json_t *moves, size_t *missing)
+{
+	json_t *map, *move;
+	enum ctl_exit code = admin_get(ctl, "/v1/partitions", &map);
+	size_t i;
+
+	if (code != CTL_OK)
+		return code == CTL_UNREACHABLE ? CTL_UNKNOWN : code;
+	*missing = 0;
+	json_array_foreach(moves, i, move)
+	{
+		const json_t *partition = json_array_get(json_value_at(map, "partitions"),
+							 json_integer_at(move, "partition"));
+
+		*missing += strcmp(json_text_at(partition, "owner"), json_text_at(move, "to")) != 0;
+	}
+	json_decref(map);
+	return CTL_OK;
+}
+
+/* Such a plan can end early, so the map decides. The node may hear late of the plan, and of its last move. */
+static enum ctl_exit wait_by_load(struct ctl *ctl, const json_t *moves)
+{
+	size_t count = json_array_size(moves), missing = count;
+
+	for (int looks = 0; missing > 0 && looks < MAP_LOOKS_MAX; looks++) {
+		enum ctl_exit code = wait_for_rebalance(ctl, count);
+
+		if (code == CTL_OK)
+			code = count_missing(ctl, moves, &missing);
+		if (code != CTL_OK)
+			return code;
+	}
+	if (missing > 0)
+		return command_fail(ctl, CTL_NO,
+				    "the plan ended early, and %zu of %zu partitions did not "
+				    "arrive: look at godwitctl migrations, then try again",
+				    missing, count);
+	if (ctl->output == CTL_OUTPUT_TABLE)
+		fprintf(ctl->out, "rebalanced: %zu partition%s moved\n", count,
+			count == 1 ? " has" : "s have");
+	return CTL_OK;
+}
+
 static void warn_of_unreached(struct ctl *ctl, const json_t *reply)
 {
 	const json_t *node;
@@ -270,24 +322,30 @@ static enum ctl_exit run_rebalance(struct ctl *ctl, int argc, char **argv)
 {
 	bool is_dry = command_take_word(&argc, argv, "--dry-run");
 	bool is_waiting = !command_take_word(&argc, argv, "--no-wait");
+	const char *by = command_take_option(&argc, argv, "--by");
+	bool is_by_load = by && strcmp(by, "load") == 0;
 	enum ctl_exit code;
 	json_t *request, *reply;
-	uint64_t moves;
+	const json_t *moves;
 
 	if (argc != 1)
 		return command_usage(ctl, "rebalance", "unexpected argument '%s'", argv[1]);
-	request = json_pack("{sb}", "dry_run", is_dry);
+	if (by && !is_by_load && strcmp(by, "count") != 0)
+		return command_usage(ctl, "rebalance", "--by %s: expected count or load", by);
+	/* Older releases refuse the field "by". */
+	request = json_pack("{sb ss*}", "dry_run", is_dry, "by", is_by_load ? by : NULL);
 	code = admin_post(ctl, "/v1/rebalance", request, &reply);
 	json_decref(request);
 	if (code != CTL_OK)
 		return code;
-	moves = json_array_size(json_value_at(reply, "moves"));
+	moves = json_value_at(reply, "moves");
+	is_waiting = is_waiting && !is_dry && json_array_size(moves) > 0;
 	warn_of_unreached(ctl, reply);
-	if (is_dry || moves == 0 || !is_waiting || ctl->output == CTL_OUTPUT_JSON)
+	if (is_by_load || !is_waiting || ctl->output == CTL_OUTPUT_JSON)
 		code = show_moves(ctl, reply);
+	if (code == CTL_OK && is_waiting)
+		code = is_by_load ? wait_by_load(ctl, moves) : wait_by_count(ctl, moves);
 	json_decref(reply);
-	if (code == CTL_OK && !is_dry && is_waiting && moves > 0)
-		code = wait_for_rebalance(ctl, moves);
 	return code;
 }
 
@@ -312,11 +370,16 @@ const struct command commands_migrations[] = {
 	  run_migrate, COMMAND_CHANGES },
 	{ "cancel", "PARTITION", "end a migration; the partition stays where it is", NULL,
 	  run_cancel, COMMAND_CHANGES },
-	{ "rebalance", "[--dry-run | --no-wait]", "give every node its share of the partitions",
+	{ "rebalance", "[--by count|load] [--dry-run | --no-wait]",
+	  "give every node its share of partitions or load",
 	  "Shares follow storage.memory, or cluster.weight if any node has one other than 100 or "
 	  "0.\n"
 	  "It moves as few partitions as possible. --dry-run only shows the moves. With\n"
-	  "cluster.auto_rebalance this happens automatically when the members change.\n",
+	  "cluster.auto_rebalance this happens automatically when the members change.\n"
+	  "--by load relieves the busiest worker instead, and says what the moves gain and copy. "
+	  "LOAD is operations plus KiB, per second. Such a plan gives way to repairs, joins and "
+	  "leaves: exit code 1 if not all its partitions arrive. With cluster.balance: load this "
+	  "happens automatically.\n",
 	  run_rebalance, COMMAND_CHANGES },
 	{ 0 },
 };

@@ -7,11 +7,13 @@
 #include <string.h>
 
 #include "controlplane/ctl/json_path.h"
+#include "controlplane/ctl/paragraph.h"
 #include "controlplane/util/printable.h"
 #include "controlplane/ctl/table.h"
 
 #define BAR_WIDTH 20
 #define CELL_BAR_WIDTH 10
+#define LABEL_WIDTH 12u
 #define PAST_MAX 10u
 #define NOTE_SIZE 128u
 
@@ -239,16 +241,78 @@ static int add_move(struct table *table, const json_t *move)
 			 json_text_at(move, "from"), json_text_at(move, "to"));
 }
 
-int migration_view_moves(const json_t *plan, FILE *out)
+static int print_moves_by_count(const json_t *moves, FILE *out)
 {
 	static const char *const heads[] = { ">PARTITION", "FROM", "TO" };
-	const json_t *moves = json_value_at(plan, "moves");
-	uint64_t unmovable = json_integer_at(plan, "unmovable");
-	int result = print_table(moves, SIZE_MAX, heads, sizeof(heads) / sizeof(heads[0]), add_move,
-				 out);
 
 	if (json_array_size(moves) == 0)
 		fputs("balanced: nothing to move\n", out);
+	return print_table(moves, SIZE_MAX, heads, sizeof(heads) / sizeof(heads[0]), add_move, out);
+}
+
+static int add_move_by_load(struct table *table, const json_t *move)
+{
+	char load[TABLE_NUMBER_SIZE], bytes[TABLE_NUMBER_SIZE];
+	bool is_swap = json_is_true_at(move, "swap");
+
+	return table_add(table, "%" PRIu64 "\t%s\t%s\t%s\t%s\t%s",
+			 json_integer_at(move, "partition"), json_text_at(move, "from"),
+			 json_text_at(move, "to"), table_count(load, json_number_at(move, "load")),
+			 is_swap ? "" : table_bytes(bytes, json_number_at(move, "copy_bytes")),
+			 is_swap ? "changes places with its backup" : "");
+}
+
+static void print_gain_and_cost(const json_t *plan, FILE *out)
+{
+	const json_t *moves = json_value_at(plan, "moves"), *move;
+	char text[TABLE_NUMBER_SIZE];
+	double bytes = 0;
+	size_t i;
+
+	json_array_foreach(moves, i, move)
+	{
+		bytes += json_number_at(move, "copy_bytes");
+	}
+	paragraph_print_field(out, "afterwards", LABEL_WIDTH,
+			      "the busiest worker has %.2f times its share",
+			      json_number_at(plan, "busiest.after"));
+	paragraph_print_field(out, "moves", LABEL_WIDTH, "%zu, with %s to copy",
+			      json_array_size(moves),
+			      bytes > 0 ? table_bytes(text, bytes) : "nothing");
+}
+
+static int print_moves_by_load(const json_t *plan, FILE *out)
+{
+	static const char *const heads[] = { ">PARTITION", "FROM", "TO", ">LOAD", ">COPY", "NOTE" };
+	const json_t *moves = json_value_at(plan, "moves");
+	const char *reason = json_text_at(plan, "reason");
+	bool has_moves = json_array_size(moves) > 0;
+	int result = print_table(moves, SIZE_MAX, heads, sizeof(heads) / sizeof(heads[0]),
+				 add_move_by_load, out);
+
+	if (has_moves)
+		fputc('\n', out);
+	if (json_value_at(plan, "busiest.node"))
+		paragraph_print_field(
+			out, "now", LABEL_WIDTH,
+			"worker %" PRIu64 " of %s has %.2f times its share of the load",
+			json_integer_at(plan, "busiest.worker"), json_text_at(plan, "busiest.node"),
+			json_number_at(plan, "busiest.before"));
+	if (has_moves)
+		print_gain_and_cost(plan, out);
+	if (reason[0])
+		paragraph_print_field(out, has_moves ? "note" : "no moves", LABEL_WIDTH, "%s",
+				      reason);
+	return result;
+}
+
+int migration_view_moves(const json_t *plan, FILE *out)
+{
+	uint64_t unmovable = json_integer_at(plan, "unmovable");
+	int result = strcmp(json_text_at(plan, "by"), "load") == 0
+			     ? print_moves_by_load(plan, out)
+			     : print_moves_by_count(json_value_at(plan, "moves"), out);
+
 	if (unmovable > 0)
 		fprintf(out, "%" PRIu64 " partitions cannot be moved: their owners are dead\n",
 			unmovable);

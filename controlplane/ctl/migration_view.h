@@ -36,7 +36,7 @@ const json_t *migration_view_find(const json_t *jobs, uint64_t partition, const 
 /* Whether the array 'jobs' has one that is no new backup. */
 bool migration_view_has_move(const json_t *jobs);
 
-/* Prints the reply of POST /v1/rebalance with dry_run. 0, or -ENOMEM. */
+/* Prints the reply of POST /v1/rebalance by count or by load. 0, or -ENOMEM. */
 int migration_view_moves(const json_t *plan, FILE *out);
 
 #endif
