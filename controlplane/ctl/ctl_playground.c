@@ -2,6 +2,7 @@
 /* godwitctl playground, and the commands that change a playground that runs. */
 #include "controlplane/ctl/admin_client.h"
 #include "controlplane/ctl/playground.h"
+#include "controlplane/ctl/playground_skew.h"
 #include "controlplane/util/printable.h"
 
 #define NODE_COUNT_DEFAULT 3u
@@ -56,10 +57,11 @@ static enum ctl_exit run_playground(struct ctl *ctl, int argc, char **argv)
 	return playground_run(ctl, &plan);
 }
 
-/* Sends 'request' to the playground that the admin address belongs to, and prints its answer. */
-static enum ctl_exit send_request(struct ctl *ctl, const char *request)
+/* Sends 'request' to the playground that the admin address belongs to. The text of 'answer' begins at its second byte. */
+static enum ctl_exit send_request(struct ctl *ctl, const char *request,
+				  char answer[CLIENT_PLAYGROUND_MESSAGE_SIZE])
 {
-	char host[64], answer[CLIENT_PLAYGROUND_MESSAGE_SIZE];
+	char host[64];
 	int result = -ECONNREFUSED;
 	uint16_t port = 0;
 	uint32_t number;
@@ -78,7 +80,6 @@ static enum ctl_exit send_request(struct ctl *ctl, const char *request)
 			ctl->admin);
 	if (answer[0] != '0')
 		return command_fail(ctl, answer[0] == '1' ? CTL_NO : CTL_ERROR, "%s", answer + 1);
-	printable_line(ctl->out, "%s", answer + 1);
 	return CTL_OK;
 }
 
@@ -87,7 +88,8 @@ static enum ctl_exit run_change(struct ctl *ctl, int argc, char **argv)
 {
 	const char *name = argc > 1 ? argv[1] : "";
 	bool is_name = strlen(name) == 1 && (uint32_t)(name[0] - 'a') < PLAYGROUND_NODE_COUNT_MAX;
-	char text[32];
+	char text[32], answer[CLIENT_PLAYGROUND_MESSAGE_SIZE];
+	enum ctl_exit code;
 
 	if (argc > 2 || !(is_name || (argc == 1 && strcmp(argv[0], "add") == 0))) {
 		snprintf(text, sizeof(text), "playground %s", argv[0]);
@@ -95,7 +97,28 @@ static enum ctl_exit run_change(struct ctl *ctl, int argc, char **argv)
 				     playground_node_name(PLAYGROUND_NODE_COUNT_MAX - 1));
 	}
 	snprintf(text, sizeof(text), "%s %s", argv[0], name);
-	return send_request(ctl, text);
+	code = send_request(ctl, text, answer);
+	if (code == CTL_OK)
+		printable_line(ctl->out, "%s", answer + 1);
+	return code;
+}
+
+/* The addresses come from the playground itself, so that the load never goes to another cluster. */
+static enum ctl_exit run_skew(struct ctl *ctl, int argc, char **argv)
+{
+	char answer[CLIENT_PLAYGROUND_MESSAGE_SIZE], *addresses = answer + 1;
+	struct ctl there = *ctl;
+	enum ctl_exit code;
+
+	if (argc > 2 || (argc == 2 && argv[1][0] == '-'))
+		return command_usage(ctl, "playground skew", "expected at most the name of a node");
+	code = send_request(ctl, "where", answer);
+	if (code != CTL_OK)
+		return code;
+	there.server = strsep(&addresses, " ");
+	there.server_origin = there.admin_origin;
+	there.admin = addresses ? addresses : ctl->admin;
+	return playground_skew(&there, argc == 2 ? argv[1] : NULL);
 }
 
 const struct command commands_playground[] = {
@@ -112,5 +135,12 @@ const struct command commands_playground[] = {
 	  "Sends SIGTERM, and waits until the node has ended.\n", run_change, COMMAND_CHANGES },
 	{ "playground kill", "NODE", "end a node at once, as a crash does", "Sends SIGKILL.\n",
 	  run_change, COMMAND_CHANGES },
+	{ "playground skew", "[NODE]", "make one node busy, and watch the load spread",
+	  "Sends 5,000 operations a second, 70 % of them to the partitions that NODE owns at the "
+	  "start, and verifies each value that it reads. Without NODE it takes the owner of "
+	  "partition 0. Each second it prints the nodes' shares of the load.\n"
+	  "It ends when the load is level, on Ctrl-C, or with exit code 1 after 2 minutes. Its "
+	  "keys begin with skew: and expire after 10 minutes.\n",
+	  run_skew, COMMAND_CHANGES },
 	{ 0 },
 };

@@ -12,7 +12,7 @@
 #include "controlplane/ctl/cluster_key.h"
 #include "controlplane/util/printable.h"
 
-#define OWN_SETTING_COUNT_MAX 16u
+#define OWN_SETTING_COUNT_MAX 20u
 #define EXIT_NOT_RUN 127
 
 struct arguments {
@@ -114,6 +114,8 @@ static void set_all(struct arguments *arguments, const struct playground_site *s
 	set(arguments, "cluster.name=playground");
 	set(arguments, "cluster.key_file=%s/key", site->folder);
 	set(arguments, "cluster.copies=%u", plan->copies);
+	set(arguments, "cluster.balance=load");
+	set(arguments, "cluster.balance_ms=6000");
 	set(arguments, "data.idle=adaptive");
 	set(arguments, "storage.memory=256M");
 	set(arguments, "storage.huge_pages=off");

@@ -71,8 +71,12 @@ static void print_commands(const struct playground_plan *plan, FILE *out)
 	bool has_room = plan->node_count < PLAYGROUND_NODE_COUNT_MAX;
 
 	fputs("    godwitctl set greeting hello\n"
-	      "    godwitctl get greeting\n"
-	      "    godwit-bench --load 100k --rate 2k --duration 2m --follow-map &>/dev/null &\n"
+	      "    godwitctl get greeting\n",
+	      out);
+	if (plan->node_count > 1)
+		fputs("    godwitctl playground skew      # one node is busy, so partitions move\n",
+		      out);
+	fputs("    godwit-bench --load 100k --rate 2k --duration 2m --follow-map &>/dev/null &\n"
 	      "    godwitctl top                  # the cluster under this load; q ends it\n",
 	      out);
 	if (has_room)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Many operations of an export or import, in slices that the network carries well within the time-out. */
+/* Many operations, as of an export or import, in slices that the network carries well within the time-out. */
 #ifndef CONTROLPLANE_CTL_TRANSFER_H
 #define CONTROLPLANE_CTL_TRANSFER_H
 

@@ -52,8 +52,9 @@ _godwitctl() {
 	case ${COMP_WORDS[COMP_CWORD - 1]} in
 	--output | -o) _godwit_words 'table json' && return ;;
 	--of | remove) _godwit_words "$(_godwit_nodes)" && return ;;
+	--by) _godwit_words 'count load' && return ;;
 	--set) _godwit_keys && return ;;
-	stop | kill) [ "$first" != playground ] || { _godwit_words "$(_godwit_nodes)" && return; } ;;
+	stop | kill | skew) [ "$first" != playground ] || { _godwit_words "$(_godwit_nodes)" && return; } ;;
 	esac
 	if [ -z "$first" ]; then
 		_godwit_words '@COMMANDS@ @CTL_OPTIONS@'

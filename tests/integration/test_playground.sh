@@ -156,6 +156,45 @@ test_after_a_kill_the_terminal_tells_the_truth() {
 	done
 }
 
+test_a_skewed_load_is_levelled() {
+	prepare
+	start one
+	play playground skew b >"$WORK/output" 2>&1 || fail "skew"
+	expect_match "shares" "$(cat "$WORK/output")" ' b [67][0-9]%.* b [234][0-9]%.*The load is level. [0-9]+ operations, and every value was right'
+}
+
+# skew: in the background, until node a is seen to be busy. The functions for nodes know it by that name.
+skew() {
+	launch skew skew a
+	wait_until 30 logged skew ' a [67][0-9]%'
+}
+
+test_a_skewed_load_is_levelled_on_request() {
+	prepare
+	start one --set cluster.balance=count
+	skew
+	wait_until 30 says ' [1-9][0-9]+ +[0-9.]+(Ki)?B$' partitions --of a
+	wait_until 30 says 'changes places with its backup' rebalance --by load --dry-run
+	expect_table rebalance --by load
+	expect_match "rebalance" "$(cat "$WORK/output")" 'worker 0 of a has .*rebalanced: [0-9]+ partitions have moved'
+	wait_until 30 logged skew ' a [234][0-9]%'
+}
+
+test_a_skewed_load_ends_on_a_signal_or_a_wrong_value() {
+	prepare
+	start one --nodes 2 --set cluster.balance=count
+	refused 1 'node c must own some partitions' skew c
+	GODWIT_SERVER=127.0.0.1:9 skew
+	node_signal skew TERM
+	node_end skew
+	logged skew '^[0-9]* operations, and every value was right' || fail "no last line"
+	skew
+	printf 'flush_all\r\nquit\r\n' | in_net a nc 127.0.0.1 11211 >/dev/null
+	node_end skew
+	expect_equal "exit code" "$NODE_CODE" 5
+	logged skew 'does not have the value that was written last' || fail "no reason"
+}
+
 test_two_at_once_are_two_clusters() {
 	local first=one second=two
 	prepare
@@ -270,6 +309,8 @@ test_what_cannot_start_says_why() {
 	refused 2 "unexpected argument '--nodes'" --nodes
 	refused 2 'a to i' kill
 	refused 2 'a to i' add j
+	refused 2 'at most the name of a node' skew a b
+	refused 3 'start one with godwitctl playground' skew
 	refused 3 'start one with godwitctl playground' add
 	refused 5 'node a has ended with exit code 2.*storage.memory' --set storage.memory=much
 	TMPDIR=$WORK/none refused 5 'set TMPDIR'
