@@ -129,6 +129,43 @@ def loss(browser, godwitctl):
     take_pictures(browser, "loss")
 
 
+SHARES = "[...document.querySelectorAll('#load-rows b')].map((share) => parseInt(share.textContent))"
+PIECES = "[...document.querySelectorAll('#load-rows .bar span')]"
+
+
+def load(browser):
+    """The first of three nodes is busy. When the load is no longer told, the page goes on without it."""
+    browser.open(PLAYED)
+    browser.wait(f"{PIECES}.length === 63")
+    expect("shares", browser.run(SHARES), [71, 15, 14])
+    expect("mode", browser.run("document.querySelector('#load-mode').textContent"), "Balanced by load · 3 of at most 64 moves in the last hour")
+    expect("busiest", browser.run(f"{PIECES}[0].title"), "Partition 19: 51.5K operations and 6.3 MiB a second.")
+    colours = browser.run(f"{PIECES}.map((piece) => getComputedStyle(piece).backgroundColor)")
+    assert colours[0] != colours[-1], f"hot and cold are both {colours[0]}"
+    browser.run(f"{CELL.format(19)}.click()")
+    browser.wait("document.querySelector('#partition-detail').textContent.includes('51.5K operations')")
+    browser.wait("document.querySelector('#load-card').hidden && document.querySelector('#silence').hidden", 60)
+    expect("complaints of the console", [text for text in browser.complaints if "503" not in text], [])
+
+
+def load_fits(browser, bars, pieces):
+    browser.open(PLAYED)
+    browser.wait(f"{SHARES}.length === {bars} && {PIECES}.length === {pieces}", 60)
+    take_pictures(browser, f"load-{bars}-{pieces}")
+
+
+def skew(browser, godwitctl):
+    """Node a of a playground gets most of the load, until its partitions have spread."""
+    browser.resize(1280, 900)
+    browser.open(REAL)
+    with subprocess.Popen([godwitctl, "playground", "skew", "a"]) as sender:
+        browser.wait(f"{SHARES}[0] >= 60 && {PIECES}.length === 64", 60)
+        browser.picture(PICTURES / "status-page-skewed.png")
+        browser.wait(f"{SHARES}.every((share) => share < 42) && /· [1-9]/.test(document.querySelector('#load-mode').textContent)", 120)
+        take_pictures(browser, "levelled")
+    expect("exit code", sender.returncode, 0)
+
+
 def names(browser):
     """Whatever nodes are called, and whatever is wrong with them, is text."""
     browser.open(PLAYED)

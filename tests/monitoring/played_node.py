@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Plays a node's admin address, for looks at the status page that real nodes do not give at will: many nodes, odd names, trouble.
 
-    played_node.py PORT [--nodes N] [--partitions N] [--name NAME] [--moves N] [--problem TEXT] [--token TOKEN]
+    played_node.py PORT [--nodes N] [--partitions N] [--name NAME] [--moves N] [--problem TEXT] [--token TOKEN] [--loads N]
 
 Then open http://127.0.0.1:PORT/.
 """
@@ -30,10 +30,11 @@ class Server(http.server.ThreadingHTTPServer):
 
 
 class Cluster:
-    """What a cluster of evenly loaded nodes would answer."""
+    """What a cluster would answer."""
 
     def __init__(self, options):
         self.options = options
+        self.loads_left = options.loads
         self.names = [f"{options.name}{i}" for i in range(1, options.nodes + 1)]
 
     def owner(self, partition):
@@ -76,6 +77,22 @@ class Cluster:
             {"partition": p, "owner": self.owner(p)[0], "epoch": 3, "importer": None, "backups": [],
              "state": "migrating" if self.owner(p)[1] else "owned"}
             for p in range(self.options.partitions)]}
+
+    def load(self):
+        """The partitions of the first node are five times as busy as the others. Of partition 1 nothing is known."""
+        def rates(operations):
+            return {"operations_per_s": operations, "bytes_per_s": operations and 128 * operations, "load": operations and operations * 9 // 8}
+
+        self.loads_left -= 1
+        sums = dict.fromkeys(self.names, 0)
+        partitions = []
+        for p in range(self.options.partitions):
+            owner = self.owner(p)[0]
+            operations = None if p == 1 else (4000 + p * 37 % 64 * 100) * (5 if owner == self.names[0] else 1)
+            sums[owner] += operations or 0
+            partitions.append({"partition": p} | rates(operations))
+        return {"planner": self.names[0], "balance": "load", "state": f"waiting to see if {self.names[0]} stays busy", "moves_last_hour": 3,
+                "moves_per_hour": 64, "nodes": [{"name": name} | rates(sums[name]) for name in self.names], "partitions": partitions}
 
     def migrations(self):
         past = [{"partition": 9 + i, "job": f"a{i}", "from": self.names[0], "to": self.names[-1], "role": "source", "ok": i != 1,
@@ -120,6 +137,8 @@ def handler_of(cluster):
                 self.answer(200, "text/html; charset=utf-8", page)
             elif cluster.options.token and self.headers.get("Authorization") != f"Bearer {cluster.options.token}":
                 self.answer(401, "application/json", b'{"error": {"code": 401, "message": "expected a token"}}')
+            elif name == "load" and cluster.loads_left <= 0:
+                self.answer(503, "application/json", b'{"error": {"code": 503, "message": "the planner does not answer"}}')
             else:
                 self.answer(200, "application/json", json.dumps(getattr(cluster, name)()).encode())
 
@@ -138,6 +157,7 @@ def main():
     parser.add_argument("--moves", type=int, default=0)
     parser.add_argument("--problem", action="append", default=[])
     parser.add_argument("--token", default="")
+    parser.add_argument("--loads", type=int, default=math.inf, help="how often /v1/load is answered")
     options = parser.parse_args()
     Server(("127.0.0.1", options.port), handler_of(Cluster(options))).serve_forever()
 

@@ -66,6 +66,29 @@ test_lost_partitions_are_not_counted() {
 	look loss "$GODWITCTL"
 }
 
+test_a_skewed_load_is_seen_to_spread() {
+	playground
+	look skew "$GODWITCTL"
+}
+
+test_the_load_is_shown_while_it_is_known() {
+	net_create a
+	played --loads 3
+	look load
+}
+
+test_the_load_of_one_partition_fits() {
+	net_create a
+	played --nodes 1 --partitions 1
+	look load_fits 1 1
+}
+
+test_the_load_of_many_nodes_and_partitions_fits() {
+	net_create a
+	played --nodes 40 --partitions 4096
+	look load_fits 10 650
+}
+
 test_names_stay_text() {
 	net_create a
 	played --name '<img src=x onerror=alert(1)>' --problem '<script>document.title = '"'"'bad'"'"'</script>' --nodes 2 --moves 1

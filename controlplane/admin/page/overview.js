@@ -1,6 +1,6 @@
 // What all nodes say of themselves right now. What a node said before it fell silent is not shown.
 
-const OVERVIEW_AGE_MAX_MS = 8000;
+const AGE_MAX_MS = 8000;
 const FAILOVERS_MAX = 6;
 
 const overview = { answer: null, at: 0 };
@@ -11,7 +11,8 @@ function takeOverview(answer) {
 }
 
 /** While the whole page is marked as old, its last numbers stay. */
-const freshOverview = () => (node.answeredAt - overview.at < OVERVIEW_AGE_MAX_MS ? overview.answer : null);
+const fresh = (taken) => (node.answeredAt - taken.at < AGE_MAX_MS ? taken.answer : null);
+const freshOverview = () => fresh(overview);
 
 const answering = () => freshOverview()?.nodes.filter((one) => one.error === null) ?? [];
 

@@ -48,6 +48,7 @@ function draw() {
 		if (shown.status)
 			drawSelf();
 		drawNodes(shown.members);
+		drawLoad();
 		drawFailovers();
 		drawMoves(shown.migrations);
 		drawPartitions();
@@ -81,6 +82,7 @@ const SOURCES = [
 	["v1/cluster", 1000, (answer) => { shown.cluster = answer; }],
 	["v1/status", 1000, (answer) => { shown.status = answer; }],
 	["v1/overview", 1000, takeOverview],
+	["v1/load", 1000, takeLoad],
 	["v1/nodes", 1000, (answer) => {
 		shown.members = answer.nodes;
 		nameOwners(answer.nodes.map((member) => member.name));

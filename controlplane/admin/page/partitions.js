@@ -51,12 +51,14 @@ function drawCell(cell, partition) {
 }
 
 function createRow(partition) {
-	return make("tr", {}, make("th", { scope: "row" }, String(partition.partition)), ...Array.from({ length: 5 }, () => make("td")));
+	return make("tr", {}, make("th", { scope: "row" }, String(partition.partition)), ...Array.from({ length: 7 }, () => make("td")));
 }
 
 function drawRow(row, partition) {
 	const job = grid.jobs.get(partition.partition);
-	const texts = [partition.owner ?? "nobody", partition.backups.join(", "), partition.state, job?.to ?? partition.importer ?? "", String(partition.epoch)];
+	const measured = loadOf(partition);
+	const texts = [partition.owner ?? "nobody", partition.backups.join(", "), partition.state, job?.to ?? partition.importer ?? "", String(partition.epoch),
+		measured ? count(measured.operations_per_s) : "–", measured ? bytes(measured.bytes_per_s) : "–"];
 	texts.forEach((text, i) => write(row.cells[i + 1], text));
 }
 
@@ -65,7 +67,7 @@ function drawDetail() {
 	if (!partition)
 		write(at("partition-detail"), "Select a partition to read about it, or a node to see which ones it owns.");
 	else
-		write(at("partition-detail"), `${describe(partition)}.${describeBackups(partition)} Epoch ${partition.epoch}. To move it: godwitctl migrate ${partition.partition} NODE`);
+		write(at("partition-detail"), `${describe(partition)}.${describeBackups(partition)} Epoch ${partition.epoch}.${describeLoad(loadOf(partition))} To move it: godwitctl migrate ${partition.partition} NODE`);
 }
 
 /** Says what the worst marks of the grid mean. */
