@@ -34,7 +34,7 @@ has_counted() {
 	[ "$(counter "$1" "$2")" -ge "$3" ]
 }
 
-# checked_load_start [SIZE]: on a, b and c, with values below SIZE bytes.
+# checked_load_start [SIZE [HOT]]: on a, b and c; see history_client.c.
 checked_load_start() {
 	local before
 	before=$(counter a op_set)

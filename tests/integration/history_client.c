@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Writes, removes, counts and reads at random, and checks every answer against what each key can hold.
  *
- *     history_client SEEDS SECONDS KEYS IN_FLIGHT NAME [SIZE]
+ *     history_client SEEDS SECONDS KEYS IN_FLIGHT NAME [SIZE [HOT]]
  *
  * Each key has one operation under way at a time, so what it holds is known but for writes whose outcome is UNKNOWN: those
  * may have been executed or not, and the next answer tells. An answer that no such history explains is a lost write, a
@@ -11,7 +11,7 @@
  *     "N ok, N failed, N unknown, N wrong, N verified, N ms at most"
  *
  * failed: answered, but by an error. Exits with 0 unless an answer was wrong. NAME starts the keys' names. Values have less than SIZE bytes
- * (900).
+ * (900). Every second key is in one of the first HOT partitions of 64.
  */
 #include <godwit.h>
 #include <inttypes.h>
@@ -21,6 +21,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#define XXH_INLINE_ALL
+#include <xxhash.h>
 
 #define POSSIBLE_MAX 16
 #define ABSENT INT64_MIN
@@ -326,8 +328,10 @@ static void report(const struct run *run)
 	       run->ok, run->failed, run->unknown, run->wrong, run->verified, run->longest * 1e3);
 }
 
-static void make_keys(struct run *run, const char *name)
+static void make_keys(struct run *run, const char *name, unsigned hot)
 {
+	int number = 0;
+
 	run->keys = calloc((size_t)run->key_count, sizeof(*run->keys));
 	if (!run->keys)
 		exit(2);
@@ -336,7 +340,10 @@ static void make_keys(struct run *run, const char *name)
 
 		key->run = run;
 		key->is_counter = i % 3 == 0;
-		key->name_size = (size_t)snprintf(key->name, sizeof(key->name), "%s:%d", name, i);
+		do
+			key->name_size = (size_t)snprintf(key->name, sizeof(key->name), "%s:%d", name,
+							  number++);
+		while (hot > 0 && i % 2 == 0 && XXH3_64bits(key->name, key->name_size) % 64 >= hot);
 		now_holds(key, ABSENT);
 	}
 }
@@ -348,17 +355,17 @@ int main(int argc, char **argv)
 
 	options.timeout_ms = 5000;
 	options.connect_timeout_ms = 10000;
-	if (argc < 6 || argc > 7 || atoi(argv[3]) < 1 || godwit_open(&run.client, argv[1], &options) != GODWIT_OK)
+	if (argc < 6 || argc > 8 || atoi(argv[3]) < 1 || godwit_open(&run.client, argv[1], &options) != GODWIT_OK)
 		return 2;
 	signal(SIGTERM, on_signal);
 	setvbuf(stdout, NULL, _IOLBF, 0);
 	run.random = (uint64_t)time(NULL) * 2654435761u + 1;
 	run.key_count = atoi(argv[3]);
-	run.size_max = argc == 7 ? (size_t)atol(argv[6]) : VALUE_SIZE_DEFAULT;
+	run.size_max = argc >= 7 ? (size_t)atol(argv[6]) : VALUE_SIZE_DEFAULT;
 	run.value = malloc(run.size_max);
 	if (!run.value)
 		return 2;
-	make_keys(&run, argv[5]);
+	make_keys(&run, argv[5], argc == 8 ? (unsigned)atoi(argv[7]) : 0);
 	run.end = seconds_now() + atof(argv[2]);
 	work(&run, atoi(argv[4]));
 	verify(&run);
