@@ -138,7 +138,8 @@ def load(browser):
     browser.open(PLAYED)
     browser.wait(f"{PIECES}.length === 63")
     expect("shares", browser.run(SHARES), [71, 15, 14])
-    expect("mode", browser.run("document.querySelector('#load-mode').textContent"), "Balanced by load · 3 of at most 64 moves in the last hour")
+    expect("mode", browser.run("document.querySelector('#load-mode').textContent"),
+           "Balanced by load · 3 of at most 64 moves in the last hour")
     expect("busiest", browser.run(f"{PIECES}[0].title"), "Partition 19: 51.5K operations and 6.3 MiB a second.")
     colours = browser.run(f"{PIECES}.map((piece) => getComputedStyle(piece).backgroundColor)")
     assert colours[0] != colours[-1], f"hot and cold are both {colours[0]}"

@@ -81,7 +81,8 @@ class Cluster:
     def load(self):
         """The partitions of the first node are five times as busy as the others. Of partition 1 nothing is known."""
         def rates(operations):
-            return {"operations_per_s": operations, "bytes_per_s": operations and 128 * operations, "load": operations and operations * 9 // 8}
+            return {"operations_per_s": operations, "bytes_per_s": operations and 128 * operations,
+                    "load": operations and operations * 9 // 8}
 
         self.loads_left -= 1
         sums = dict.fromkeys(self.names, 0)

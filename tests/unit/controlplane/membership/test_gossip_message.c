@@ -137,7 +137,7 @@ static void test_values_out_of_range_are_refused(void)
 	packet.sender = 0;
 	refuse(&packet);
 	packet = sample_packet();
-	packet.kind = (enum gossip_packet_kind)7;
+	packet.kind = (enum gossip_packet_kind)GOSSIP_LOAD + 1;
 	refuse(&packet);
 	packet = sample_packet();
 	packet.rumors[0].kind = (enum membership_rumor_kind)4;
