@@ -113,11 +113,12 @@ static json_t *gossip_json(const struct cluster *cluster)
 			 "refused_cluster", (json_int_t)gossip->refused_cluster);
 }
 
-static json_t *problems_json(const struct cluster *cluster)
+static json_t *problems_json(const struct cluster *cluster,
+			     uint32_t (*find)(const struct cluster *, struct cluster_problem *))
 {
 	struct cluster_problem *problems = calloc(CLUSTER_PROBLEM_COUNT_MAX, sizeof(*problems));
 	json_t *array = json_array();
-	uint32_t count = problems ? cluster_check(cluster, problems) : 0;
+	uint32_t count = problems ? find(cluster, problems) : 0;
 
 	for (uint32_t i = 0; array && i < count; i++)
 		json_array_append_new(array, json_pack("{ss ss so*}", "kind", problems[i].kind,
@@ -145,9 +146,10 @@ static json_t *loss_json(const struct cluster *cluster)
 
 json_t *cluster_json(struct cluster *cluster)
 {
-	return json_pack("{so so so so so so si}", "cluster", head_json(cluster), "node",
+	return json_pack("{so so so so so so so si}", "cluster", head_json(cluster), "node",
 			 self_json(cluster), "bus", bus_json(cluster), "gossip",
-			 gossip_json(cluster), "problems", problems_json(cluster), "loss",
+			 gossip_json(cluster), "problems", problems_json(cluster, cluster_check),
+			 "advice", problems_json(cluster, cluster_advise), "loss",
 			 loss_json(cluster), "claims_pending",
 			 (int)cluster_claims_pending(cluster));
 }

@@ -85,12 +85,29 @@ static int32_t count_arrivals(struct balancer *balancer)
 	return count;
 }
 
+/* All surpluses add up to 0, so the others' tell what an earlier life of this node had. */
+static int32_t recall_surplus(const struct balancer *balancer)
+{
+	int32_t surplus = 0;
+
+	for (uint32_t i = 1; i < membership_index_end(balancer->members); i++) {
+		const struct member *member = membership_at(balancer->members, i);
+
+		if (member && member_may_serve_again(member))
+			surplus -= member->node.balance.surplus;
+	}
+	return surplus;
+}
+
 static void announce(struct balancer *balancer)
 {
 	struct node_balance balance = membership_self(balancer->members)->balance;
 
-	if (balance.mode == BALANCE_LOAD)
-		balance.surplus += count_arrivals(balancer);
+	balance.surplus +=
+		balancer->has_announced ? count_arrivals(balancer) : recall_surplus(balancer);
+	balancer->has_announced = true;
+	if (!cluster_balances_load(balancer->options.cluster))
+		balance.surplus = 0;
 	balance.hot_key = balancer->planning ? balancer->planning->hot_key : (struct node_key){ 0 };
 	cluster_announce_balance(balancer->options.cluster, &balance);
 }

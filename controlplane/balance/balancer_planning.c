@@ -13,6 +13,8 @@
 
 /* An operator's plan is for the load of so many seconds. A key is named when it has been the cause for longer, so one burst is not. */
 #define RECENT_S 5u
+/* By then the rebalance that follows a change of the members has begun. */
+#define RECENT_S_MIN 3u
 /* A plan ends when nothing of it is under way for so long. Each move is begun once. */
 #define PATIENCE_MS 5000u
 /* Plans that are not carried out take time too, so only so many are made in cluster.balance_ms. */
@@ -64,14 +66,17 @@ const struct load_row *balancer_load(const struct balancer *balancer, uint32_t p
 
 static void sample(const struct balancer *balancer)
 {
-	uint64_t stamp = balancer->map->stamp ^ membership_lives(balancer->members);
+	uint64_t lives = membership_lives(balancer->members);
 	struct planning *planning = balancer->planning;
 	double loads[PARTITION_COUNT_MAX];
 
 	/* a join or a move can be over between two looks */
-	if (stamp != planning->calm_stamp)
+	if (lives != planning->sampled_lives)
+		planning->recent->seconds = planning->calm->seconds = 0;
+	if (balancer->map->stamp != planning->sampled_map)
 		planning->calm->seconds = 0;
-	planning->calm_stamp = stamp;
+	planning->sampled_lives = lives;
+	planning->sampled_map = balancer->map->stamp;
 	for (uint32_t p = 0; p < balancer->partition_count; p++) {
 		const struct load_row *row = balancer_load(balancer, p);
 
@@ -110,7 +115,8 @@ static bool gather_members(const struct balancer *balancer)
 		if (told->hot_key.size > 0 && partition_map_owner(balancer->map, hot) == told->id)
 			partition_set_add(&facts->one_key, hot);
 	}
-	return planning->recent->seconds > 0;
+	return planning->recent->seconds >= RECENT_S_MIN &&
+	       planning->sampled_lives == membership_lives(balancer->members);
 }
 
 static void gather_partitions(const struct balancer *balancer, bool is_asked)

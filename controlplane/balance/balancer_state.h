@@ -15,7 +15,8 @@ struct planning {
 	struct load_table *table;
 	struct load_window *recent; /* for operators */
 	struct load_window *calm;   /* since the last obstacle or plan */
-	uint64_t calm_stamp;        /* of the map and the members then */
+	uint64_t sampled_lives;
+	uint64_t sampled_map;
 	const char *state;
 	uint64_t judge_at_ms;
 	uint32_t hot_s;          /* for so long one key has been the cause, ... */
@@ -36,6 +37,7 @@ struct balancer {
 	uint32_t partition_count;
 	struct load_meter *meter;
 	uint64_t second_at_ms;
+	bool has_announced;
 
 	struct load_plan heard;
 	struct node_life heard_from;

@@ -33,7 +33,6 @@ void move_ledger_limit(const struct move_ledger *ledger, uint64_t now_ms, uint32
 
 	if (now_ms >= moves->last.until_ms)
 		return;
-	limits->barred[0] = moves->last.from;
-	limits->barred[1] = moves->last.to;
+	limits->barred = moves->last.from;
 	limits->is_pinned = now_ms < moves->before.until_ms;
 }

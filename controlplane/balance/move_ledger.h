@@ -28,7 +28,7 @@ bool move_ledger_note(struct move_ledger *ledger, uint64_t now_ms, uint32_t plan
 uint32_t move_ledger_count(const struct move_ledger *ledger, uint64_t now_ms,
 			   uint32_t partition_count);
 
-/* Within the hour a partition does not go back, is not sent to the same node again, and does not move a third time. */
+/* Within the hour a partition does not go back, and is not planned a third time. */
 void move_ledger_limit(const struct move_ledger *ledger, uint64_t now_ms, uint32_t partition,
 		       struct rebalance_partition *limits);
 

@@ -85,6 +85,11 @@ void cluster_set_yielding(struct cluster *cluster, const struct partition_set *p
 	cluster->yielding = *partitions;
 }
 
+bool cluster_is_moving_by_load(const struct cluster *cluster)
+{
+	return !partition_set_is_empty(&cluster->yielding);
+}
+
 static void check_hot_key(struct findings *f, const struct node_key *key)
 {
 	const struct partition_map *map = gossip_map(f->cluster->gossip);
@@ -107,12 +112,11 @@ static void check_hot_key(struct findings *f, const struct node_key *key)
 					    partition_map_owner(map, partition), name));
 }
 
-/* Both are notices: the cluster serves, and a rolling restart may go on. */
-void cluster_check_balance(struct findings *f)
+uint32_t cluster_advise(const struct cluster *cluster, struct cluster_problem *problems)
 {
-	const struct node *with = find_by_mode(f->cluster, true);
-	const struct node *without = find_by_mode(f->cluster, false);
-	uint32_t first = f->count;
+	const struct node *with = find_by_mode(cluster, true);
+	const struct node *without = find_by_mode(cluster, false);
+	struct findings *f = &(struct findings){ cluster, problems, 0 };
 
 	check_hot_key(f, &cluster_planner(f->cluster)->balance.hot_key);
 	if (with && without)
@@ -120,6 +124,7 @@ void cluster_check_balance(struct findings *f)
 				    "cluster.balance is load at %s, but not at %s: partitions move "
 				    "by their load only when all members have it",
 				    with->name, without->name);
-	for (uint32_t i = first; i < f->count; i++)
+	for (uint32_t i = 0; i < f->count; i++)
 		f->problems[i].is_notice = true;
+	return f->count;
 }

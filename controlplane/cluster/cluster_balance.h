@@ -28,4 +28,7 @@ void cluster_announce_balance(struct cluster *cluster, const struct node_balance
 /* Moves of these partitions end when the members change, so they keep no node from leaving or being removed. */
 void cluster_set_yielding(struct cluster *cluster, const struct partition_set *partitions);
 
+/* Whether there are any. */
+bool cluster_is_moving_by_load(const struct cluster *cluster);
+
 #endif

@@ -338,7 +338,6 @@ uint32_t cluster_check(const struct cluster *cluster, struct cluster_problem *pr
 		cluster_check_shares,
 		cluster_check_copies,
 		cluster_check_losses,
-		cluster_check_balance,
 	};
 	struct findings findings = { cluster, problems, 0 };
 

@@ -41,9 +41,4 @@ void cluster_check_copies(struct findings *findings);
 /* Members that lost items when they were stopped, and partitions that were taken without all of theirs. */
 void cluster_check_losses(struct findings *findings);
 
-/* --- cluster_balance.c --- */
-
-/* A key that overloads its worker, and members whose cluster.balance differs. */
-void cluster_check_balance(struct findings *findings);
-
 #endif

@@ -277,7 +277,7 @@ static bool may_take(const struct packing *packing, const struct piece *piece,
 	const struct rebalance_partition *facts = facts_of(packing, piece);
 	uint64_t id = host->share->id;
 
-	if (host == piece->home->host || id == facts->barred[0] || id == facts->barred[1])
+	if (host == piece->home->host || id == facts->barred)
 		return false;
 	return rebalance_is_swap(facts, id) ||
 	       (!packing->only_swaps && has_room(host, facts->size) &&

@@ -26,7 +26,7 @@ struct rebalance_member {
 struct rebalance_partition {
 	uint64_t size;                      /* bytes */
 	uint64_t backups[BACKUP_COUNT_MAX]; /* in step */
-	uint64_t barred[2];                 /* must not take it */
+	uint64_t barred;                    /* must not take it */
 	bool is_pinned;
 };
 

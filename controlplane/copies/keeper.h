@@ -113,7 +113,7 @@ bool keeper_is_handing_over(const struct keeper *keeper);
 
 /* This node asks the partition's owner to hand it over, by the move of that number; 0 = no longer. False: there is no memory. */
 bool keeper_want(struct keeper *keeper, uint32_t partition, uint64_t job);
-/* If this node, which wants the partition, is its backup, the move is to copy nothing: the backups stay where they then are until the members change. */
+/* No further copy is to follow the move that it wants: the backups stay where they then are until the members change. */
 void keeper_keep_holders(struct keeper *keeper, uint32_t partition);
 /* It wants it no longer, and the owner is told why. */
 void keeper_give_up(struct keeper *keeper, uint32_t partition, enum migration_reason reason);

@@ -142,7 +142,7 @@ void placing_select(struct keeper *keeper, struct kept *kept,
 
 void keeper_keep_holders(struct keeper *keeper, uint32_t partition)
 {
-	if (keeper_view(keeper, partition).is_in_step)
+	if (keeper->kept)
 		keeper->kept[partition].settled_stamp = keeper->candidates_stamp;
 }
 

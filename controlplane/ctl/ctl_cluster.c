@@ -101,7 +101,8 @@ static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
 	bool is_loss_accepted = command_take_word(&argc, argv, "--accept-data-loss");
 	bool is_strict = command_take_word(&argc, argv, "--strict");
 	enum ctl_exit code = no_arguments(ctl, "cluster check", argc, argv);
-	json_t *cluster;
+	json_t *cluster, *problems;
+	size_t count;
 
 	if (code == CTL_OK)
 		code = get_settled(ctl, awaits_only_members, &cluster);
@@ -109,12 +110,16 @@ static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
 		return code;
 	if (is_loss_accepted)
 		drop_losses(json_object_get(cluster, "problems"));
-	if (ctl->output == CTL_OUTPUT_JSON)
-		code = command_print_json(ctl, json_value_at(cluster, "problems"));
-	else if (cluster_view_problems(cluster, ctl->out) == 0)
-		fputs("all is well\n", ctl->out);
-	if (code == CTL_OK && (is_strict ? json_array_size(json_value_at(cluster, "problems"))
-					 : count_faults(cluster, NULL)) > 0)
+	problems = json_object_get(cluster, "problems");
+	count = json_array_size(problems);
+	json_array_extend(problems, json_object_get(cluster, "advice"));
+	if (ctl->output == CTL_OUTPUT_JSON) {
+		code = command_print_json(ctl, problems);
+	} else {
+		cluster_view_problems(cluster, ctl->out);
+		fputs(count == 0 ? "all is well\n" : "", ctl->out);
+	}
+	if (code == CTL_OK && (is_strict ? count : count_faults(cluster, NULL)) > 0)
 		code = CTL_NO;
 	json_decref(cluster);
 	return code;

@@ -80,7 +80,7 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "The snapshot is older than three intervals."}
       - alert: GodwitClusterProblem
-        expr: godwit_problem{kind!~"rebalancing|unserved|ownerless|no_majority|port_down|worker_stalled|full|sessions_full|snapshot_failed|copies_missing|items_lost|hot_key"}
+        expr: godwit_problem{kind!~"rebalancing|unserved|ownerless|no_majority|port_down|worker_stalled|full|sessions_full|snapshot_failed|copies_missing|items_lost"}
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "The cluster has a problem that no other alert covers."}

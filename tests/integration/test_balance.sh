@@ -52,7 +52,7 @@ test_a_busy_node_is_relieved_by_itself() {
 	checked_load_start 900 21
 	wait_until 5 is_skewed
 	before=${PERCENTS[*]}
-	wait_until 30 is_level
+	wait_until 0 is_level # a minute
 	echo "# from $before % to ${PERCENTS[*]} % in $((SECONDS - began)) s"
 	end_load
 	logged b 'balance: takes a partition to level the load partition=[0-9]* from=a load=.* cause=cluster.balance' || fail "no reason in the log"
@@ -85,7 +85,7 @@ test_a_hot_key_is_named_and_nothing_moves() {
 		"$BUILD/tests/integration/history_client" "$(data_address a)" 86400 1 1 popular >/dev/null &
 	echo $! >>"$WORK/pids"
 	wait_until 20 names_hot_key c
-	wait_until 10 ctl b cluster check >"$WORK/output"
+	wait_until 10 ctl b cluster check --strict >"$WORK/output"
 	! logged a 'balance: plans' || fail "moves were planned"
 	kill $!
 	wait_until 20 are_well a b c

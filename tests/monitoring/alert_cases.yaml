@@ -141,7 +141,6 @@ tests:
     input_series:
       - {series: 'godwit_problem{kind="member_dead",job="godwit",instance="bad"}', values: 1+0x60}
       - {series: 'godwit_problem{kind="member_dead",job="godwit",instance="good"}', values: 1 stale}
-      - {series: 'godwit_problem{kind="hot_key",job="godwit",instance="good"}', values: 1+0x60}
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 40m

@@ -209,7 +209,7 @@ static bool finds(const struct sim *sim, uint32_t node, const char *text)
 {
 	struct cluster_problem problems[CLUSTER_PROBLEM_COUNT_MAX];
 
-	return cluster_check(sim->servers[node].node->cluster, problems) == 1 &&
+	return cluster_advise(sim->servers[node].node->cluster, problems) == 1 &&
 	       problems[0].is_notice && strstr(problems[0].text, text);
 }
 
@@ -359,6 +359,9 @@ static void join_afterwards(struct sim_load *load, struct sim *sim)
 	wait_s(sim, 30);
 	before = map_of(sim);
 	CU_ASSERT(partition_map_count_owned(&before, sim_node_id(0)) < 10);
+	sim_crash_node(sim, 0);
+	sim_restart_node(sim, 0);
+	wait_s(sim, 10);
 	sim_restart_node(sim, 3);
 	wait_s(sim, 10);
 	after = map_of(sim);
@@ -375,7 +378,7 @@ static void join_afterwards(struct sim_load *load, struct sim *sim)
 
 static const struct sim_layout fourth_away = { .away = 1u << 3 };
 
-static void a_join_undoes_no_move_but_an_operator_can(void)
+static void a_restart_or_join_undoes_no_move_but_an_operator_can(void)
 {
 	struct sim_options options = stage(4, 64, 1);
 
@@ -513,7 +516,7 @@ int main(void)
 		UNIT_TEST(by_count_only_an_operator_moves_partitions_by_load),
 		UNIT_TEST(no_partition_goes_back_or_round),
 		UNIT_TEST(the_limit_of_an_hour_outlasts_the_planner),
-		UNIT_TEST(a_join_undoes_no_move_but_an_operator_can),
+		UNIT_TEST(a_restart_or_join_undoes_no_move_but_an_operator_can),
 		UNIT_TEST(moves_by_load_give_way),
 		UNIT_TEST(missing_copies_are_made_first),
 		UNIT_TEST(balancing_begins_when_the_last_member_is_upgraded),

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "controlplane/cluster/cluster_balance.h"
 #include "controlplane/cluster/cluster_deaths.h"
 #include "controlplane/membership/node_session.h"
 #include "dataplane/wire/wire_format.h"
@@ -180,6 +181,11 @@ bool cluster_has_overlap(const struct cluster *cluster __rte_unused, uint64_t id
 void cluster_note_loss(struct cluster *cluster __rte_unused, uint32_t partition __rte_unused,
 		       enum loss_cause cause __rte_unused, uint64_t saved_ms __rte_unused)
 {
+}
+
+bool cluster_is_moving_by_load(const struct cluster *cluster __rte_unused)
+{
+	return false;
 }
 
 void cluster_go_on_without(struct cluster *cluster __rte_unused, uint32_t partition __rte_unused,

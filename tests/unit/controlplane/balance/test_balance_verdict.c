@@ -133,9 +133,9 @@ static void moves_count_for_an_hour(void)
 	CU_ASSERT_FALSE(move_ledger_note(ledger, 5, 7, &(struct load_move){ 1, 1, 2, 0 }));
 	CU_ASSERT(move_ledger_note(ledger, 10, 9, &(struct load_move){ 1, 2, 3, 0 }));
 	move_ledger_limit(ledger, MOVE_LEDGER_MS + 10, 1, &limits);
-	CU_ASSERT(limits.barred[0] == 0 && move_ledger_count(ledger, MOVE_LEDGER_MS + 10, 2) == 0);
+	CU_ASSERT(limits.barred == 0 && move_ledger_count(ledger, MOVE_LEDGER_MS + 10, 2) == 0);
 	move_ledger_limit(ledger, MOVE_LEDGER_MS, 1, &limits);
-	CU_ASSERT(!limits.is_pinned && limits.barred[0] == 2);
+	CU_ASSERT(!limits.is_pinned && limits.barred == 2);
 	move_ledger_limit(ledger, MOVE_LEDGER_MS - 1, 1, &limits);
 	CU_ASSERT(limits.is_pinned && move_ledger_count(ledger, MOVE_LEDGER_MS - 1, 2) == 2);
 }

@@ -198,10 +198,9 @@ static void bars_pins_and_the_number_of_moves_hold(void)
 	plan();
 	CU_ASSERT_EQUAL(it.plan.move_count, 3);
 	for (uint32_t p = 0; p < 16; p++)
-		it.partitions[p] =
-			(struct rebalance_partition){ .barred = { 2, 3 }, .is_pinned = p > 1 };
+		it.partitions[p] = (struct rebalance_partition){ .barred = 2, .is_pinned = p > 1 };
 	plan();
-	CU_ASSERT(it.plan.move_count == 2 && moves_to(4) == 2 && it.plan.moves[1].partition == 1);
+	CU_ASSERT(it.plan.move_count == 2 && moves_to(2) == 0 && it.plan.moves[1].partition == 1);
 }
 
 static void surpluses_shift_the_shares_by_count(void)
