@@ -144,8 +144,15 @@ struct partition_traffic {
 
 static inline void partition_traffic_add(struct partition_traffic *traffic, uint64_t bytes)
 {
+#ifdef __x86_64__
+	/* compilers make three instructions of each such store */
+	__asm__("addq %2, %1; incq %0"
+		: "+m"(traffic->operations), "+m"(traffic->bytes)
+		: "r"(bytes));
+#else
 	__atomic_store_n(&traffic->operations, traffic->operations + 1, __ATOMIC_RELAXED);
 	__atomic_store_n(&traffic->bytes, traffic->bytes + bytes, __ATOMIC_RELAXED);
+#endif
 }
 
 /* Grows while clients send requests. Not all packets count: nodes ask each other every second whether they are there. */

@@ -107,6 +107,8 @@ struct request_op {
 	struct wire_request_op wire;
 	uint8_t refusal; /* enum wire_status: WIRE_OK = execute */
 	uint8_t worker;  /* that owns the partition */
+	uint16_t
+		partition; /* as in the key; a loop over operations has no register left for that */
 };
 
 /* One REQUEST datagram between its parse and its reply. */

@@ -171,7 +171,7 @@ static __rte_always_inline const uint8_t *read_ops(struct core *core, const stru
 		key->size = wire.key_size;
 		key->digest = key_digest(&shared->key_secret, wire.key, wire.key_size);
 		partition = partition_of(wire.key, wire.key_size, shared->partition_count);
-		key->partition = (uint16_t)partition;
+		op->partition = key->partition = (uint16_t)partition;
 		op->worker = shared->worker_of[partition];
 		if (unlikely(op->worker != core->index) ||
 		    (!serves_all && (judges_all || core->route->access[partition] != ROUTE_SERVED)))

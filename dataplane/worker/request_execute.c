@@ -162,9 +162,9 @@ static void execute_flush(const struct execution *e)
 
 /* ---- the table ---- */
 
-static inline void count_traffic(struct core *core, uint32_t i, uint64_t bytes)
+static inline void count_traffic(struct core *core, const struct request_op *op, uint64_t bytes)
 {
-	partition_traffic_add(&core->traffic[core->batch.keys.keys[i].partition], bytes);
+	partition_traffic_add(&core->traffic[op->partition], bytes);
 }
 
 /* Bytes of the value in the last reply, which begins at 'answer'. */
@@ -265,7 +265,7 @@ static __rte_noinline void execute(struct core *core, struct request *request, u
 	case WIRE_OPCODE_COUNT:
 		return;
 	}
-	count_traffic(core, i, op->wire.value_size + size_answered(request, answer));
+	count_traffic(core, op, op->wire.value_size + size_answered(request, answer));
 }
 
 /* A value that an upload has brought: the upload is over when the operation need not come again. */
@@ -292,7 +292,7 @@ execute_plain_get(struct core *core, struct request *request, uint32_t i)
 	request->reserved -= WIRE_REPLY_OP_SIZE;
 	core_count_op(&core->counters, WIRE_GET);
 	execute_get(&e);
-	count_traffic(core, i, size_answered(request, answer));
+	count_traffic(core, &core->batch.ops[i], size_answered(request, answer));
 }
 
 #define EXPIRY_FLAGS (WIRE_HAS_TTL | WIRE_TTL_SECONDS)
@@ -305,8 +305,8 @@ __attribute__((flatten)) static inline void execute_plain_set(struct core *core,
 
 	request->reserved -= WIRE_REPLY_OP_SIZE;
 	core_count_op(&core->counters, WIRE_SET);
-	count_traffic(core, i, e.op->value_size);
 	store(&e, e.op->value_size, 0);
+	count_traffic(core, &core->batch.ops[i], e.op->value_size);
 }
 
 /* Whether a GET with any flags has nothing to do but to copy the item. */
@@ -340,11 +340,11 @@ static inline uint32_t answer_hits(struct core *core, struct request *request, u
 			break;
 		size = item_body_size(item);
 		value = item_value(item);
-		count_traffic(core, first + count, size);
 		at = wire_reply_op_write(at, WIRE_GET, WIRE_OK, item->version, size);
 		bytes_copy(at, value, size);
 		at += size;
 		room -= size;
+		count_traffic(core, op, size);
 		op++;
 	} while (++count < end - first && op->wire.opcode == WIRE_GET && op->refusal == WIRE_OK &&
 		 op->worker == core->index);
