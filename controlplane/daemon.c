@@ -625,6 +625,7 @@ static int start_inspection(struct daemon *daemon, char *error)
 		.library_bytes = daemon->library_bytes,
 		.dataplane = daemon->dataplane,
 		.watch = daemon->watch,
+		.balancer = daemon->balancer,
 		.log = request_log_create(&source, &daemon->process->world),
 		.cluster = daemon->cluster,
 		.migrator = migrator_daemon_migrator(daemon->migrations),

@@ -7,6 +7,7 @@
 #include "controlplane/admin/admin_relay.h"
 #include "controlplane/admin/node_watch.h"
 #include "controlplane/admin/request_log.h"
+#include "controlplane/balance/balancer.h"
 #include "controlplane/cluster/cluster.h"
 #include "controlplane/migration/migrator.h"
 #include "controlplane/snapshot/snapshot_keeper.h"
@@ -21,6 +22,7 @@ struct inspection {
 	struct admin_relay *relay;         /* NULL without a bus */
 	struct snapshot_keeper *snapshots; /* NULL = off */
 	uint64_t library_bytes;            /* see process_library_bytes() */
+	const struct balancer *balancer;   /* NULL = none */
 };
 
 /* For the operator, at any node: /metrics and /v1/latency are about this one, the others about all. */

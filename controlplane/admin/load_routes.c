@@ -75,7 +75,7 @@ void routes_load_here(void *context, const struct admin_request *request, struct
 	for (uint32_t i = 0; i < membership_index_end(routes_members(routes)); i++) {
 		const struct member *member = membership_living_at(routes_members(routes), i);
 
-		if (member)
+		if (member && member->node.balance.mode != BALANCE_UNKNOWN)
 			json_array_append_new(nodes, node_json(routes, &member->node));
 	}
 	reply->json = json_pack(

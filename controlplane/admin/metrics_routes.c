@@ -52,6 +52,16 @@ static void write_traffic(const struct inspection *inspection, struct metrics_te
 	}
 }
 
+static void write_balancing(const struct balancer *balancer, struct metrics_text *text)
+{
+	const struct balancer_view view = balancer_view(balancer);
+
+	metrics_begin(text, "godwit_balance_moves", "gauge",
+		      "Moves by load of the whole cluster in the last hour, and their limit.");
+	metrics_print(text, "godwit_balance_moves{kind=\"planned\"} %u\n", view.moves_last_hour);
+	metrics_print(text, "godwit_balance_moves{kind=\"limit\"} %u\n", view.moves_per_hour);
+}
+
 void inspect_metrics(void *context, const struct admin_request *request, struct admin_reply *reply)
 {
 	const struct inspection *inspection = context;
@@ -66,6 +76,8 @@ void inspect_metrics(void *context, const struct admin_request *request, struct 
 	metrics_details_write(&measured->details, &text);
 	write_traffic(inspection, &text, false);
 	write_traffic(inspection, &text, true);
+	if (inspection->balancer)
+		write_balancing(inspection->balancer, &text);
 	metrics_health_write(inspection->cluster, inspection->snapshots, &text);
 	free(measured);
 	if (!text.has_failed)

@@ -48,8 +48,9 @@ static json_t *rebalance_json(const struct migration_routes *routes)
 {
 	if (!routes->rebalancer)
 		return json_null();
-	return json_pack("{ss si}", "state", rebalance_driver_state(routes->rebalancer),
-			 "moves_left", rebalance_driver_moves_left(routes->rebalancer));
+	return json_pack("{ss ss si}", "by", balancer_plan(routes->balancer) ? "load" : "count",
+			 "state", rebalance_driver_state(routes->rebalancer), "moves_left",
+			 rebalance_driver_moves_left(routes->rebalancer));
 }
 
 static void finish_list(void *context, json_t *answers, struct admin_reply *reply)

@@ -18,11 +18,13 @@
 const char *balance_finding_text(enum balance_finding finding)
 {
 	static const char *const texts[] = {
-		[BALANCE_IDLE] = "there is too little load",
+		[BALANCE_IDLE] = "there is no load",
+		[BALANCE_LOW] = "no worker has the load of cluster.balance_floor",
 		[BALANCE_LEVEL] = "the load is level",
-		[BALANCE_HOT_KEY] = "one key causes the load, and no move helps: see godwitctl hot",
+		[BALANCE_HOT_KEY] =
+			"one key causes the load, and no move can divide it (see godwitctl hot)",
 		[BALANCE_UNEVEN] =
-			"the load is uneven: see godwitctl rebalance --by load --dry-run",
+			"the load is uneven (see godwitctl rebalance --by load --dry-run)",
 		[BALANCE_BRIEF] =
 			"the load is uneven, but has not stayed so for cluster.balance_ms",
 		[BALANCE_STUCK] = "no moves gain enough: partitions have too much load each, or "
@@ -83,12 +85,12 @@ enum balance_finding balance_look(struct balance_case *it)
 
 	load_window_mean(it->window, 0, slices_planned(it), it->loads);
 	it->before = peak_of(it, it->loads, NULL, NULL);
-	if (peak->node == 0 || peak->load < it->floor)
+	if (peak->node == 0)
 		return BALANCE_IDLE;
-	if (peak->level * (1 - GAIN_MIN) < 1)
-		return BALANCE_LEVEL;
+	if (peak->load < it->floor)
+		return BALANCE_LOW;
 	if (level_wanted(it) < 1)
-		return BALANCE_IDLE;
+		return BALANCE_LEVEL;
 	if (partition_set_has(&it->one_key, peak->heaviest) &&
 	    peak->heaviest_level >= MAX(HOT_LEVEL_MIN, HOT_PART_MIN * peak->level))
 		return BALANCE_HOT_KEY;

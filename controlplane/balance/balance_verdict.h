@@ -8,6 +8,7 @@
 
 enum balance_finding {
 	BALANCE_IDLE,
+	BALANCE_LOW,
 	BALANCE_LEVEL,
 	BALANCE_HOT_KEY,
 	BALANCE_UNEVEN, /* and no plan was made */
@@ -39,7 +40,7 @@ struct balance_case {
 	struct rebalance_peak after;
 };
 
-/* One of the first four findings. Needs neither 'partitions' nor 'move_max'. Without memory nothing is found. */
+/* One of the first five findings. Needs neither 'partitions' nor 'move_max'. Without memory nothing is found. */
 enum balance_finding balance_look(struct balance_case *it);
 
 /* Looks, and plans if the load is uneven. */

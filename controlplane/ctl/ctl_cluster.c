@@ -125,6 +125,24 @@ static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
 	return code;
 }
 
+/* What gossip says of a node's load can be half a minute old. */
+static void refresh_load(struct ctl *ctl, const json_t *nodes)
+{
+	json_t *load = NULL, *node, *known;
+	size_t i, k;
+
+	admin_get_quietly(ctl, "/v1/load", &load);
+	json_array_foreach(json_value_at(nodes, "nodes"), i, node)
+	{
+		json_array_foreach(json_value_at(load, "nodes"), k, known)
+		{
+			if (json_equal(json_value_at(node, "name"), json_value_at(known, "name")))
+				json_object_update_existing(node, known);
+		}
+	}
+	json_decref(load);
+}
+
 static enum ctl_exit run_nodes(struct ctl *ctl, int argc, char **argv)
 {
 	bool is_wide = command_take_word(&argc, argv, "--wide");
@@ -135,6 +153,8 @@ static enum ctl_exit run_nodes(struct ctl *ctl, int argc, char **argv)
 		code = admin_get(ctl, "/v1/nodes", &nodes);
 	if (code != CTL_OK)
 		return code;
+	if (ctl->output == CTL_OUTPUT_TABLE)
+		refresh_load(ctl, nodes);
 	if (ctl->output == CTL_OUTPUT_JSON)
 		code = command_print_json(ctl, nodes);
 	else if ((is_wide ? cluster_view_nodes_wide : cluster_view_nodes)(nodes, ctl->out) != 0)

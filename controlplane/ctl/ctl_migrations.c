@@ -224,7 +224,7 @@ static bool look_at_rebalance(struct ctl *ctl, const json_t *list, uint64_t move
 	return true;
 }
 
-static enum ctl_exit wait_for_rebalance(struct ctl *ctl, uint64_t moves)
+static enum ctl_exit wait_for_rebalance(struct ctl *ctl, uint64_t moves, bool is_by_load)
 {
 	uint32_t idle_looks = 0;
 	enum ctl_exit code;
@@ -237,7 +237,9 @@ static enum ctl_exit wait_for_rebalance(struct ctl *ctl, uint64_t moves)
 		code = admin_get(ctl, "/v1/migrations", &list);
 		if (code != CTL_OK)
 			return code == CTL_UNREACHABLE ? CTL_UNKNOWN : code;
-		is_over = look_at_rebalance(ctl, list, moves, &idle_looks, &code);
+		is_over =
+			(is_by_load && strcmp(json_text_at(list, "rebalance.by"), "count") == 0) ||
+			look_at_rebalance(ctl, list, moves, &idle_looks, &code);
 		json_decref(list);
 	} while (!is_over);
 	return code;
@@ -245,7 +247,7 @@ static enum ctl_exit wait_for_rebalance(struct ctl *ctl, uint64_t moves)
 
 static enum ctl_exit wait_by_count(struct ctl *ctl, const json_t *moves)
 {
-	enum ctl_exit code = wait_for_rebalance(ctl, json_array_size(moves));
+	enum ctl_exit code = wait_for_rebalance(ctl, json_array_size(moves), false);
 
 	if (code == CTL_OK && ctl->output == CTL_OUTPUT_TABLE)
 		fprintf(ctl->out, "rebalanced: %zu partitions were to move\n",
@@ -280,13 +282,14 @@ static enum ctl_exit wait_by_load(struct ctl *ctl, const json_t *moves)
 	size_t count = json_array_size(moves), missing = count;
 
 	for (int looks = 0; missing > 0 && looks < MAP_LOOKS_MAX; looks++) {
-		enum ctl_exit code = wait_for_rebalance(ctl, count);
+		enum ctl_exit code = wait_for_rebalance(ctl, count, true);
 
 		if (code == CTL_OK)
 			code = count_missing(ctl, moves, &missing);
 		if (code != CTL_OK)
 			return code;
 	}
+	command_begin_progress(ctl);
 	if (missing > 0)
 		return command_fail(ctl, CTL_NO,
 				    "the plan ended early, and %zu of %zu partitions did not "

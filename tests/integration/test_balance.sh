@@ -72,7 +72,7 @@ test_an_operator_has_backups_change_places() {
 	wait_until 10 ctl b rebalance --by load >"$WORK/output"
 	wait_until 10 is_level
 	end_load
-	expect_match "metrics" "$(in_net b curl -s http://127.0.0.1:7780/metrics)" 'godwit_partition_bytes_total\{partition="[0-9]+"\} [1-9]'
+	expect_match "metrics" "$(in_net b curl -s http://127.0.0.1:7780/metrics)" 'godwit_partition_bytes_total\{partition="[0-9]+"\} [1-9].*godwit_balance_moves\{kind="planned"\} [1-9]'
 }
 
 names_hot_key() {

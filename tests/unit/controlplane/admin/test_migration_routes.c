@@ -240,6 +240,12 @@ const struct load_row *balancer_load(const struct balancer *balancer, uint32_t p
 	return partition < 2 ? &row : NULL;
 }
 
+const struct load_plan *balancer_plan(const struct balancer *balancer)
+{
+	(void)balancer;
+	return NULL;
+}
+
 struct balancer_view balancer_view(const struct balancer *balancer)
 {
 	(void)balancer;
@@ -294,7 +300,7 @@ static void on_finished(struct admin_reply *reply)
 static void stage_init(void)
 {
 	const struct membership_options options = { .seed = 1, .node_count_max = 128 };
-	const struct node a = unit_member("a"), c = unit_member("c");
+	struct node a = unit_member("a"), c = unit_member("c");
 	const struct membership_rumor dead = { .id = c.id,
 					       .generation = 1,
 					       .incarnation = 1,
@@ -303,6 +309,7 @@ static void stage_init(void)
 					       .from = { a.id } };
 
 	memset(&stage, 0, sizeof(stage));
+	a.balance.mode = BALANCE_COUNT;
 	stage.phase = CLUSTER_MEMBER;
 	stage.imported = stage.cancelled = stage.claimed = stage.job_claimed = UINT32_MAX;
 	stage.unclaimable = UINT32_MAX;

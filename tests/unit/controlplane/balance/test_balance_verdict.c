@@ -64,7 +64,7 @@ static void a_small_load_moves_nothing(void)
 {
 	begin(20);
 	add(20, 31, 0);
-	CU_ASSERT_EQUAL(balance_judge(&it), BALANCE_IDLE);
+	CU_ASSERT_EQUAL(balance_judge(&it), BALANCE_LOW);
 	add(20, 32, 0);
 	CU_ASSERT_EQUAL(balance_judge(&it), BALANCE_MOVES);
 }

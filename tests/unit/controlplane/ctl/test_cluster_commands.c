@@ -174,9 +174,12 @@ static void nodes_are_listed_with_a_mark_at_the_one_asked(void)
 			  " \"says\": \"leaving\", \"control\": \"10.0.0.1:7800\", \"data\":"
 			  " \"10.0.1.1:7700\", \"workers\": 2, \"weight\": 100, \"partitions\": 40,"
 			  " \"importing\": 1, \"migrating\": 2, \"items\": 12000, \"item_bytes\":"
-			  " 2048, \"operations_per_s\": 1500}, {\"name\": \"b\", \"state\": "
+			  " 2048, \"operations_per_s\": 7}, {\"name\": \"b\", \"state\": "
 			  "\"dead\","
 			  " \"says\": \"ready\"}]}" },
+		{ .request = "GET /v1/load",
+		  .status = 200,
+		  .reply = "{\"nodes\": [{\"name\": \"a\", \"operations_per_s\": 1500}]}" },
 		{ 0 },
 	};
 	struct ctl_run run;
@@ -188,7 +191,8 @@ static void nodes_are_listed_with_a_mark_at_the_one_asked(void)
 			 "a     leaving  10.0.1.1:7700    40   1    2  12.0K  2.0KiB   1.5K\n"
 			 "b     dead     -                 0   -    -      -       -      -\n");
 	ctl_run_fini(&run);
-	ctl_run_steps(&run, steps, CTL_WORDS("nodes", "-ojson"));
+	ctl_run_steps(&run, (const struct fake_step[]){ steps[0], { 0 } },
+		      CTL_WORDS("nodes", "-ojson"));
 	CU_ASSERT_PTR_NOT_NULL(strstr(run.out, "\"self\": \"a\""));
 	ctl_run_fini(&run);
 }
