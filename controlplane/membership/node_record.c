@@ -293,7 +293,6 @@ static size_t size_of(Godwit__NodeRecord *record)
 	record->memory_mb = 0;
 	record->fence_ms = 0;
 	record->balance = 0;
-	record->surplus = 0;
 	record->datagram_size_max = 0;
 	record->load_item_bytes = 0;
 	record->load_operations_per_s = 0;
@@ -340,8 +339,7 @@ int node_record_encode(const struct node *node, uint8_t *bytes, size_t size_max)
 	record.load_items = node->load.items;
 	record.load_item_bytes = node->load.item_bytes;
 	record.load_operations_per_s = node->load.operations_per_s;
-	record.balance = node->balance.mode;
-	record.surplus = node->balance.surplus;
+	record.balance = (int32_t)node->balance.mode + 4 * node->balance.surplus;
 	record.hot_key = node_key_encode(&node->balance.hot_key);
 	memcpy(secret, node->session_secret, sizeof(secret));
 	record.session_secret = secret_encode(secret);
@@ -387,8 +385,8 @@ static int message_to_node(struct node *node, const Godwit__NodeRecord *record)
 	node->load.items = record->load_items;
 	node->load.item_bytes = record->load_item_bytes;
 	node->load.operations_per_s = record->load_operations_per_s;
-	node->balance.mode = record->balance;
-	node->balance.surplus = record->surplus;
+	node->balance.mode = (uint32_t)record->balance & 3;
+	node->balance.surplus = record->balance >> 2;
 	health_decode(&node->health, record->health);
 	if (node_address_decode(&node->control, record->control) != 0 ||
 	    node_address_decode(&node->data, record->data) != 0 ||
