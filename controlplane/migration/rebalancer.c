@@ -124,7 +124,8 @@ static bool is_of_goal(const struct rebalancer *rebalancer, const struct rebalan
 
 static void make_goal(struct rebalancer *rebalancer, const struct rebalancer_view *view)
 {
-	plan_by_count(view, !rebalancer->is_asked, &rebalancer->plan);
+	/* also when asked: a node that the request has not reached must make the same plan */
+	plan_by_count(view, true, &rebalancer->plan);
 	keep_moves(&rebalancer->plan, is_of_goal, rebalancer, view);
 }
 
@@ -406,6 +407,17 @@ static uint32_t follow_planner(struct rebalancer *rebalancer, const struct rebal
 
 /* ---- steps ---- */
 
+/* Members that are asked give up their surpluses, and that news takes a moment. */
+static bool is_settled(const struct rebalancer *rebalancer, uint64_t now_ms,
+		       const struct rebalancer_view *view)
+{
+	for (uint32_t i = 0; rebalancer->is_asked && i < view->member_count; i++) {
+		if (view->members[i].surplus != 0)
+			return now_ms >= rebalancer->settled_at_ms + REBALANCER_SETTLE_MS;
+	}
+	return now_ms >= rebalancer->settled_at_ms;
+}
+
 uint32_t rebalancer_step(struct rebalancer *rebalancer, uint64_t now_ms,
 			 const struct rebalancer_view *view, uint32_t *orders)
 {
@@ -425,7 +437,7 @@ uint32_t rebalancer_step(struct rebalancer *rebalancer, uint64_t now_ms,
 		return 0;
 	make_goal(rebalancer, view);
 	if (is_in(rebalancer, REBALANCER_SETTLING) &&
-	    (now_ms < rebalancer->settled_at_ms || has_other_moves(rebalancer, view))) {
+	    (!is_settled(rebalancer, now_ms, view) || has_other_moves(rebalancer, view))) {
 		rebalancer->plan.move_count = 0;
 		return 0;
 	}

@@ -57,7 +57,7 @@ struct rebalancer_member {
 	bool is_suspect;                       /* nothing is taken from it at present */
 	const struct partition_set *importing; /* as it announces; borrowed for the call */
 	const struct partition_set *migrating;
-	int32_t surplus; /* as in a rebalance_member; not for a rebalance that is asked for */
+	int32_t surplus; /* as in a rebalance_member */
 };
 
 /* What this node sees at one moment. */

@@ -42,6 +42,15 @@ static void faults_during_moves_by_load_lose_nothing(void)
 	CU_ASSERT(made > 24 && made < planned);
 }
 
+/* A rebalance is asked of all nodes but one, and then a node leaves. */
+static void a_seed_that_has_failed(void)
+{
+	struct sim_options options = { .seed = 42000095, .copies = 2, .faults = SIM_FAULT_ALL };
+
+	sim_balance_choose(&options);
+	run(&options);
+}
+
 /* ---- scenes: the defaults, and each node has its share by count at first ---- */
 
 struct scene {
@@ -509,6 +518,7 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(faults_during_moves_by_load_lose_nothing),
+		UNIT_TEST(a_seed_that_has_failed),
 		UNIT_TEST(sixteen_nodes_follow_a_zipf_load),
 		UNIT_TEST(a_load_that_is_even_or_flickers_moves_nothing),
 		UNIT_TEST(one_hot_key_is_named_and_moves_nothing),
