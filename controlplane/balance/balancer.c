@@ -68,6 +68,11 @@ const struct load_plan *balancer_plan(const struct balancer *balancer)
 		       : NULL;
 }
 
+uint64_t balancer_own_load(const struct balancer *balancer, uint32_t partition)
+{
+	return load_meter_load(balancer->meter, partition);
+}
+
 /* Partitions that have come since the last look, less those that have left. */
 static int32_t count_arrivals(struct balancer *balancer)
 {

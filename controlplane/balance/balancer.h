@@ -50,6 +50,9 @@ void balancer_run(struct balancer *balancer);
 /* The moves that the planner wants now; NULL = none. Accepts NULL. */
 const struct load_plan *balancer_plan(const struct balancer *balancer);
 
+/* At this node in the last second. */
+uint64_t balancer_own_load(const struct balancer *balancer, uint32_t partition);
+
 /* --- At the planner --- */
 
 struct balance_answer {

@@ -94,3 +94,8 @@ bool load_meter_report(struct load_meter *meter, struct load_report *report)
 	report->end = meter->next;
 	return true;
 }
+
+uint64_t load_meter_load(const struct load_meter *meter, uint32_t partition)
+{
+	return load_of(&meter->readings[partition].row);
+}

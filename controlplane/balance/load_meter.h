@@ -21,4 +21,7 @@ void load_meter_read(struct load_meter *meter, uint64_t now_ms, uint64_t room,
 /* The next report of the round; false: there is none. */
 bool load_meter_report(struct load_meter *meter, struct load_report *report);
 
+/* At the last reading. */
+uint64_t load_meter_load(const struct load_meter *meter, uint32_t partition);
+
 #endif
