@@ -256,7 +256,7 @@ check-specification: ## fail if docs/specification.md names something that does 
 	@scripts/check-specification
 
 .PHONY: check-manual
-check-manual: ## fail if a link of the manual leads nowhere, or the manual has over 40,000 words
+check-manual: ## fail if a link of the manual leads nowhere
 	@scripts/check-manual
 
 format: ## format all C sources by .clang-format
