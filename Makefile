@@ -75,8 +75,7 @@ PROTO_SRC := $(wildcard controlplane/*/*.proto controlplane/*/legacy/*.proto)
 UNIT_SRC := $(filter-out tests/unit/unit_%.c,$(wildcard tests/unit/*.c tests/unit/*/test_*.c tests/unit/*/*/test_*.c tests/unit/*/*/*/test_*.c))
 
 # Programs that run many nodes in one process, and what they share.
-SIMULATION_PROGRAM_SRC := $(wildcard tests/simulation/test_*.c) $(wildcard tests/simulation/gossip_cost.c tests/simulation/simulate.c) \
-	tests/simulation/failpoints.c
+SIMULATION_PROGRAM_SRC := $(wildcard tests/simulation/test_*.c) $(wildcard tests/simulation/gossip_cost.c tests/simulation/simulate.c)
 SIMULATION_SHARED_SRC := $(filter-out $(SIMULATION_PROGRAM_SRC),$(wildcard tests/simulation/*.c))
 
 # One program for each decoder; with LIBFUZZER=1 linked to look for inputs, else to run those of the corpus.
@@ -217,12 +216,6 @@ $(BUILD)/tests/fuzz/%: $(BUILD)/obj/tests/fuzz/%.o $(call obj,$(FUZZ_SHARED_SRC)
 	@mkdir -p $(@D)
 	$(call say,LINK,$@)
 	$(Q)$(LINK_TEST) $(if $(LIBFUZZER),-fsanitize=fuzzer) -o $@ $(filter %.o,$^) $(filter %.a,$^) -lcunit $(LIBS_CONTROL)
-
-$(BUILD)/tests/model/%: $(BUILD)/obj/tests/model/%.o $(call obj,$(wildcard tests/model/model_*.c)) \
-		$(LIB_CONTROLPLANE) $(LIB_DATAPLANE) $(LIB_STORAGE)
-	@mkdir -p $(@D)
-	$(call say,LINK,$@)
-	$(Q)$(LINK) -o $@ $^ $(LIBS_CONTROL)
 
 $(BUILD)/tests/bench/%: $(BUILD)/obj/tests/bench/%.o $(LIB_LOADGEN) $(LIB_DATAPLANE) $(LIB_STORAGE)
 	@mkdir -p $(@D)

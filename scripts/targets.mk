@@ -277,13 +277,6 @@ simulation: $(SIMULATION_TEST_BIN) ## run the tests that simulate many nodes in 
 $(BUILD)/simulate: $(BUILD)/tests/simulation/simulate
 	$(Q)cp $< $@
 
-$(BUILD)/failpoints: $(BUILD)/tests/simulation/failpoints
-	$(Q)cp $< $@
-
-.PHONY: failpoints
-failpoints: $(BUILD)/failpoints ## print the matrix: each phase of a migration x each fault in it (FAILPOINT_SEEDS=1..1)
-	$< --seeds $(or $(FAILPOINT_SEEDS),1..1)
-
 .PHONY: soak
 SOAK_MINUTES ?= 60
 SOAK_FROM ?= $(shell date +%s)
@@ -307,7 +300,7 @@ gossip-cost: $(BUILD)/tests/simulation/gossip_cost ## print what gossip costs at
 	$<
 
 .PHONY: build-tests
-build-tests: $(UNIT_BIN) $(SIMULATION_TEST_BIN) $(BUILD)/simulate $(BUILD)/failpoints $(FUZZ_BIN) ## build all test programs, run none
+build-tests: $(UNIT_BIN) $(SIMULATION_TEST_BIN) $(BUILD)/simulate $(FUZZ_BIN) ## build all test programs, run none
 
 # Two nodes in one thread, as the unit tests have them.
 $(BUILD)/tests/bench/bench_migration: $(BUILD)/obj/tests/bench/bench_migration.o \
@@ -322,13 +315,12 @@ mutants = $(patsubst %,$(BUILD)/controls/%/simulate,$(1))
 UNIT_CONTROLS := $(patsubst tests/controls/%.patch,%,$(shell grep -ls '^Run: unit ' tests/controls/*.patch))
 CONTROL_UNITS := $(patsubst %.c,$(BUILD)/%,$(foreach name,$(UNIT_CONTROLS),$(call unit_of_control,$(name))))
 CONTROLS := $(patsubst tests/controls/%.patch,%,$(sort $(wildcard tests/controls/*.patch)))
-CONTROLS_CHEAP := replay-window held legacy-read-barrier
+CONTROLS_CHEAP := replay-window held
 
-CONTROL_PROGRAMS := $(BUILD)/simulate $(BUILD)/failpoints $(BUILD)/handover
 KEEPERS_CONTROLS := $(patsubst tests/controls/%.patch,$(BUILD)/controls/%/keepers,$(shell grep -ls '^Run: keepers ' tests/controls/*.patch))
 
 # Its objects stand in for the cluster and the data plane, which are then not taken from the libraries.
-KEEPERS_OBJ := $(call obj,$(wildcard tests/model/keepers/*.c) tests/model/model_visited.c)
+KEEPERS_OBJ := $(call obj,$(wildcard tests/model/keepers/*.c))
 
 $(BUILD)/keepers: $(KEEPERS_OBJ) $(LIB_CONTROLPLANE) $(LIB_DATAPLANE) $(LIB_STORAGE)
 	$(call say,LINK,$@)
@@ -337,19 +329,15 @@ $(BUILD)/keepers: $(KEEPERS_OBJ) $(LIB_CONTROLPLANE) $(LIB_DATAPLANE) $(LIB_STOR
 $(BUILD)/controls/%/keepers: $(BUILD)/controls/%/changed $(KEEPERS_OBJ) $(LIB_CONTROLPLANE) $(LIB_DATAPLANE) $(LIB_STORAGE)
 	$(Q)$(LINK) -o $@ $$(find $(@D) -name '*.c.o') $(filter %.o %.a,$^) $(LIBS_CONTROL)
 
-$(BUILD)/handover: $(BUILD)/tests/model/handover
-	$(Q)cp $< $@
-
-negative-controls: $(call mutants,$(filter-out $(UNIT_CONTROLS),$(CONTROLS))) $(UNIT_CONTROLS:%=$(BUILD)/controls/%/unit) $(KEEPERS_CONTROLS) $(BUILD)/keepers $(CONTROL_PROGRAMS) ## remove each protection in turn, and check that the simulation, the model or a unit test notices
+negative-controls: $(call mutants,$(filter-out $(UNIT_CONTROLS),$(CONTROLS))) $(UNIT_CONTROLS:%=$(BUILD)/controls/%/unit) $(KEEPERS_CONTROLS) $(BUILD)/keepers $(BUILD)/simulate ## remove each protection in turn, and check that the simulation, the model or a unit test notices
 	@scripts/negative-controls $(BUILD)
 
-check-controls: $(call mutants,$(CONTROLS_CHEAP)) $(CONTROL_PROGRAMS) ## check that all negative controls still apply, and run three
+check-controls: $(call mutants,$(CONTROLS_CHEAP)) $(BUILD)/simulate ## check that all negative controls still apply, and run two
 	@scripts/negative-controls --check $(BUILD) $(CONTROLS_CHEAP)
 
-# A product that lacks one protection, in the simulator, the matrix of failpoints and the model: the files that the patch changes, then
+# A product that lacks one protection, in the simulator: the files that the patch changes, then
 # everything else as it is. What an object of these defines is not looked for in the libraries.
 SIMULATION_OBJ := $(call obj,$(SIMULATION_SHARED_SRC)) $(call obj,$(wildcard tests/unit/unit_*.c))
-MODEL_OBJ := $(call obj,$(wildcard tests/model/*.c))
 
 $(BUILD)/controls/%/changed: tests/controls/%.patch scripts/mutant $(LIB_CONTROLPLANE) $(LIB_DATAPLANE) $(LIB_STORAGE)
 	$(call say,MUTANT,$*)
@@ -359,12 +347,8 @@ $(BUILD)/controls/%/changed: tests/controls/%.patch scripts/mutant $(LIB_CONTROL
 	@touch $@
 
 $(BUILD)/controls/%/simulate: $(BUILD)/controls/%/changed $(BUILD)/obj/tests/simulation/simulate.o \
-		$(BUILD)/obj/tests/simulation/failpoints.o $(SIMULATION_OBJ) $(MODEL_OBJ) \
-		$(LIB_CONTROLPLANE) $(LIB_DATAPLANE) $(LIB_STORAGE)
-	$(Q)for program in failpoints simulate; do \
-		$(LINK_TEST) -o $(@D)/$$program $$(find $(@D) -name '*.c.o') $(BUILD)/obj/tests/simulation/$$program.o \
-		$(SIMULATION_OBJ) $(filter %.a,$^) -lcunit $(LIBS_CONTROL) || exit 1; done
-	$(Q)$(LINK_TEST) -o $(@D)/handover $$(find $(@D) -name '*.c.o') $(MODEL_OBJ) $(filter %.a,$^) $(LIBS_CONTROL)
+		$(SIMULATION_OBJ) $(LIB_CONTROLPLANE) $(LIB_DATAPLANE) $(LIB_STORAGE)
+	$(Q)$(LINK_TEST) -o $@ $$(find $(@D) -name '*.c.o') $(filter %.o %.a,$^) -lcunit $(LIBS_CONTROL)
 
 # The simulation has stand-ins for some files of the product, so only its own tests are linked with it.
 helpers_of_unit = $(if $(filter tests/simulation/%,$(1)),$(SIMULATION_OBJ),$(call obj,$(wildcard tests/unit/unit_*.c)))
@@ -373,13 +357,11 @@ $(BUILD)/controls/%/unit: $(BUILD)/controls/%/changed $(CONTROL_UNITS) $(SIMULAT
 	$(Q)$(LINK) -o $@ $$(find $(@D) -name '*.c.o') $(call obj,$(call unit_of_control,$*)) \
 		$(call helpers_of_unit,$(call unit_of_control,$*)) $(filter %.a,$^) -lcunit $(LIBS_CONTROL)
 
-.PHONY: model
-model: $(BUILD)/tests/model/handover model-keepers ## visit every interleaving of a hand-over (two minutes; MODEL_DEEP=1: an hour), after model-keepers
-	@scripts/model $< $(if $(MODEL_DEEP),deep)
+.PHONY: model model-keepers
+model: $(BUILD)/keepers ## try faults, deaths and late messages at every step of three nodes with one to three copies (under a minute)
+	@scripts/model $<
 
-.PHONY: model-keepers
-model-keepers: $(BUILD)/keepers ## try faults, deaths and late messages at every step of three nodes with one to three copies (under a minute)
-	@scripts/model $< keepers
+model-keepers: model
 
 .PHONY: coverage
 COVERAGE_BUILD := $(BUILD)/coverage

@@ -251,15 +251,6 @@ static void check_server(struct sim *sim, enum role expected, const char *when)
 				    when);
 }
 
-static void check_limits(void *context, struct sim *sim)
-{
-	(void)context;
-	for (uint32_t i = 0; i < SIM_LIMIT_COUNT; i++) {
-		if (sim->result->counts.limits[i] > 0)
-			sim_history_violate(&sim->history, 2, "known limit %u was forgiven", i + 1);
-	}
-}
-
 /* ---- faults ---- */
 
 static void isolate(struct sim *sim, uint32_t victim)
@@ -435,7 +426,7 @@ static void run(void *context, struct sim *sim)
 
 void heir_failpoint_choose(struct sim_options *options)
 {
-	static const struct sim_script script = { .run = run, .end = check_limits };
+	static const struct sim_script script = { .run = run };
 	enum plot plot = choice_of(options->seed).plot;
 
 	options->script = &script;

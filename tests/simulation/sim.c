@@ -395,9 +395,7 @@ void sim_run(const struct sim_options *options, struct sim_result *result)
 	sim->options = *options;
 	sim->result = result;
 	if (options->story)
-		sim->log = (struct log){ .stream = options->story,
-					 .level = sim->options.release != SIM_RELEASE_OLD || sim_has_copies(sim) ? LOG_LEVEL_DEBUG
-								      : LOG_LEVEL_INFO };
+		sim->log = (struct log){ .stream = options->story, .level = LOG_LEVEL_DEBUG };
 	else
 		sim->log = (struct log){ .stream = silence, .level = LOG_LEVEL_ERROR };
 	seed_generators(sim);

@@ -119,15 +119,7 @@ struct sim_layout {
 	uint32_t witnesses; /* keep no data */
 	uint32_t remote;    /* are on the bus only, until all is healed */
 	uint32_t away;      /* are no members at first */
-	uint32_t older;     /* say in their records that they answer no polls */
 	uint32_t zones[SIM_NODE_MAX];
-};
-
-/* An old node is one without full syncs, as release 772d6b6. */
-enum sim_release {
-	SIM_RELEASE_NEW,
-	SIM_RELEASE_OLD,
-	SIM_RELEASE_MIXED, /* every second node is old, until it starts again */
 };
 
 struct sim_options {
@@ -137,9 +129,8 @@ struct sim_options {
 	uint64_t faults;                 /* enum sim_fault, of which the seed takes some */
 	bool is_every_fault;             /* the seed takes all of them */
 	uint32_t copies; /* cluster.copies; 0 = 1; SIM_COPIES_ANY: operators change it */
-	bool is_cache; /* storage.mode: cache; among old nodes only with copies other than 1 */
+	bool is_cache; /* storage.mode: cache */
 	bool is_unfenced; /* cluster.fencing: none */
-	enum sim_release release;
 	uint32_t copies_min;             /* cluster.copies_min; 0 = 1 */
 	FILE *story;                     /* where all that happens is told; NULL = nowhere */
 	const struct sim_script *script; /* NULL = steps drawn from the seed */
@@ -151,8 +142,6 @@ struct sim_options {
 	struct balance_settings balancing;
 };
 
-#define SIM_LIMIT_COUNT 3u
-
 struct sim_counts {
 	uint64_t events;
 	uint64_t operations;
@@ -160,9 +149,6 @@ struct sim_counts {
 	uint64_t failed;
 	uint64_t moves;                   /* partitions that changed their owner */
 	uint64_t aborts;                  /* jobs that ended otherwise */
-	/* How often each of the known limits of old nodes was met, and acknowledged writes that it may have cost. */
-	uint64_t limits[SIM_LIMIT_COUNT];
-	uint64_t limit_writes[SIM_LIMIT_COUNT];
 	uint64_t faults[SIM_FAULT_COUNT]; /* how often each happened */
 	uint64_t damaged;  /* datagrams and frames that arrived so, and were refused */
 	uint64_t replayed; /* datagrams and frames that arrived again long after */

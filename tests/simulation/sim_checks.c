@@ -4,24 +4,12 @@
 
 #include <inttypes.h>
 
-#include "controlplane/migration/legacy/legacy.h"
-#include "controlplane/migration/legacy/migration_jobs.h"
-
 #define VERIFY_US_MAX (UINT64_C(20) * 1000000)
 /* From then on any session may be replaced: SESSION_IDLE_MIN_MS and SESSION_TOUCH_MS of the slowest clock. */
 #define SESSIONS_IDLE_US (UINT64_C(45) * 1000000)
 /* Between two turns of a node: it stood still, and what had waited ended when it woke. */
 #define SLEPT_US_MIN UINT64_C(500000)
 #define PARKED_US_MAX (UINT64_C(3) * 1000000)
-
-/* Whether the node has its source's word for the partition. */
-static bool is_handed(struct sim *sim, uint32_t node, uint32_t partition)
-{
-	const struct migration_target *target = migration_jobs_target(
-		legacy_jobs(sim_server_of(sim, node)->node->migrator), partition);
-
-	return target && !target->is_claim && target->epoch_taken > 0;
-}
 
 static void check_owner(struct sim *sim, uint32_t node, uint32_t partition, uint32_t epoch)
 {
@@ -37,12 +25,10 @@ static void check_owner(struct sim *sim, uint32_t node, uint32_t partition, uint
 			partition, node, epoch, sim->owners[partition] >> 32);
 	if (epoch > sim->epochs[partition]) {
 		sim_tell(sim, "node %u serves partition %u in epoch %u", node, partition, epoch);
-		sim_check_claimed(sim, node, partition, epoch);
 		sim_check_promotion(sim, node, partition, epoch);
 		if (sim->is_given_up[partition])
 			sim_history_forget(&sim->history, partition);
 		sim->is_given_up[partition] &= sim_is_vacated(sim, partition, epoch);
-		sim->is_handed[partition] = is_handed(sim, node, partition);
 	}
 	sim_check_served(sim, node, partition, epoch);
 	sim->epochs[partition] = epoch;
@@ -75,11 +61,10 @@ void sim_forget_epochs(struct sim *sim)
 	for (uint32_t p = 0; p < sim->partition_count; p++) {
 		uint32_t epoch = latest_epoch(sim, p);
 
-		if (epoch >= sim->epochs[p] || (!sim->is_handed[p] && !has_majority_forgotten(sim)))
+		if (epoch >= sim->epochs[p] || !has_majority_forgotten(sim))
 			continue;
-		sim_tell(sim, "%snobody is left who heard of epoch %u of partition %u",
-			 sim->is_handed[p] ? "known limit 3: " : "", sim->epochs[p], p);
-		sim->result->counts.limits[2] += sim->is_handed[p];
+		sim_tell(sim, "nobody is left who heard of epoch %u of partition %u",
+			 sim->epochs[p], p);
 		sim->epochs[p] = epoch;
 		sim->owners[p] = SIM_OWNER_UNKNOWN;
 	}
@@ -95,22 +80,12 @@ void sim_check_routes(void *context, uint32_t node, const struct route_table *ta
 	}
 }
 
-/* Whether the node's import has all that its source had acknowledged when it fenced the writes. */
-static bool is_ready(const struct sim_node *node, uint32_t partition)
-{
-	const struct migration_target *target =
-		migration_jobs_target(legacy_jobs(node->migrator), partition);
-
-	return target && migration_target_state(target) == TARGET_READY &&
-	       sync_fence_is_up(target->final.fence);
-}
-
 bool sim_is_copied(const struct sim *sim, uint32_t partition)
 {
 	for (uint32_t i = 0; i < sim->node_count; i++) {
 		const struct sim_node *node = sim->servers[i].node;
 
-		if (node && (partition_set_has(node->held, partition) || is_ready(node, partition) ||
+		if (node && (partition_set_has(node->held, partition) ||
 			     keeper_view(migrator_keeper(node->migrator), partition).may_be_last))
 			return true;
 	}

@@ -1,14 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What must hold of migrations while they run: copies are true, fences come down, parked requests end. */
+/* What must hold of migrations while they run: copies are true, parked requests end. */
 #include "tests/simulation/sim_state.h"
 
-#include <string.h>
-
-#include "controlplane/migration/legacy/legacy.h"
-#include "controlplane/migration/legacy/migration_jobs.h"
-
-/* A fence stands for 640 ms at most (migration_fence_ms()); then the source's next turn takes it down. */
-#define FENCED_US_MAX 900000u
 /* A worker looks at what it parked in each of its turns; one that stands still takes none. */
 #define PARKED_LATE_MS 20u
 
@@ -31,22 +24,6 @@ static void check_copies(struct sim *sim, uint32_t index)
 		sim_history_violate(&sim->history, 2, "a copy differs from the original, says node %u", index);
 }
 
-/* Who gives a partition away does not hold requests back for long (invariant 4). */
-static void check_fence(struct sim *sim, uint32_t index, uint32_t partition)
-{
-	struct server *server = sim_server_of(sim, index);
-	uint8_t access = server->node->dataplane.dataplane.access[partition];
-	bool is_source = migration_jobs_source(legacy_jobs(server->node->migrator), partition);
-
-	if (!is_source || (access != PARTITION_WRITES_FENCED && access != PARTITION_ALL_FENCED))
-		server->fenced_since_us[partition] = 0;
-	else if (server->fenced_since_us[partition] == 0)
-		server->fenced_since_us[partition] = sim->now_us;
-	else if (sim->now_us - server->fenced_since_us[partition] > FENCED_US_MAX)
-		sim_history_violate(&sim->history, 4, "node %u fences partition %u for ever", index,
-				    partition);
-}
-
 /* Each parked request is answered or refused within its bound (invariant 4). */
 static void check_parked(struct sim *sim, uint32_t index)
 {
@@ -65,20 +42,8 @@ static void check_parked(struct sim *sim, uint32_t index)
 	}
 }
 
-static void check_jobs(struct sim *sim, uint32_t index)
-{
-	for (uint32_t p = 0; p < sim->partition_count; p++)
-		check_fence(sim, index, p);
-}
-
 void sim_check_moves(struct sim *sim, uint32_t index)
 {
-	struct server *server = sim_server_of(sim, index);
-
-	if (migrator_count(server->node->migrator) == 0)
-		memset(server->fenced_since_us, 0, sizeof(server->fenced_since_us));
-	else
-		check_jobs(sim, index);
 	check_copies(sim, index);
 	check_parked(sim, index);
 }

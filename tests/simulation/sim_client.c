@@ -693,8 +693,6 @@ static bool goes_on(struct sim_client *client, const struct wire_reply_op *op)
 		client->is_part_there = false;
 	} else if (op->opcode == WIRE_PUT_PART && op->status == WIRE_OK) {
 		client->is_part_there = true;
-	} else if (op->status == WIRE_UNSUPPORTED) { /* an older node joined */
-		client->in_parts = false;
 	} else {
 		return false;
 	}

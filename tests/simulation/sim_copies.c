@@ -12,12 +12,7 @@ void sim_configure_copies(const struct sim *sim, struct sim_node_options *option
 {
 	const struct sim_layout *layout = sim->options.layout;
 
-	options->knows_full_sync =
-		sim->options.release == SIM_RELEASE_NEW ||
-		(sim->options.release == SIM_RELEASE_MIXED &&
-		 (options->index % 2 == 0 || sim->servers[options->index].life > 0));
-	options->knows_copies = sim_has_copies(sim) || sim->options.release != SIM_RELEASE_OLD;
-	options->is_cache = sim->options.is_cache && options->knows_copies;
+	options->is_cache = sim->options.is_cache;
 	if (!sim_has_copies(sim))
 		return;
 	options->backups = sim->options.copies == SIM_COPIES_ANY ? (uint32_t)(sim->options.seed % 3)
@@ -27,8 +22,6 @@ void sim_configure_copies(const struct sim *sim, struct sim_node_options *option
 	if (!layout)
 		return;
 	options->zone = layout->zones[options->index];
-	options->is_older = layout->older >> options->index & 1;
-	options->knows_full_sync &= !options->is_older;
 	if (layout->witnesses >> options->index & 1)
 		options->weight = 0;
 }

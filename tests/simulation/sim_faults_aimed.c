@@ -36,17 +36,13 @@ static uint32_t choose_fault(struct sim *sim)
 	return count ? taken[sim_below(sim, count)] : SIM_FAULT_COUNT;
 }
 
-/* Old nodes have more of them. */
 static uint32_t choose_phase(struct sim *sim, bool is_of_target)
 {
 	static const uint32_t of_source[] = { SOURCE_MARKING, SOURCE_COPYING, SOURCE_VERIFYING,
 					      SOURCE_FENCING, SOURCE_COMMITTING };
 
-	if (sim->options.release != SIM_RELEASE_OLD || sim_has_copies(sim))
-		return is_of_target ? TARGET_PREPARING + sim_below(sim, TARGET_FINALIZING)
-				    : of_source[sim_below(sim, RTE_DIM(of_source))];
-	return is_of_target ? TARGET_PREPARING + sim_below(sim, TARGET_CONFIRMING)
-			    : SOURCE_MARKING + sim_below(sim, SOURCE_DROPPING);
+	return is_of_target ? TARGET_PREPARING + sim_below(sim, TARGET_FINALIZING)
+			    : of_source[sim_below(sim, RTE_DIM(of_source))];
 }
 
 bool sim_act_aim(struct sim *sim)

@@ -101,7 +101,6 @@ static enum sim_outcome outcome_now(const struct sim_key *key, enum sim_outcome 
 static void end(struct sim_history *history, struct sim_key *key, enum sim_outcome outcome)
 {
 	history->writes += outcome == SIM_DONE;
-	key->acknowledged += outcome == SIM_DONE;
 	key->is_under_way = false;
 }
 
@@ -352,11 +351,6 @@ static bool may_begin_anew(const struct sim_history *history)
 	return history->is_evicting || history->is_flushing;
 }
 
-static uint32_t lesser(uint32_t a, uint32_t b)
-{
-	return a < b ? a : b;
-}
-
 static uint32_t greater(uint32_t a, uint32_t b)
 {
 	return a > b ? a : b;
@@ -432,8 +426,8 @@ static struct sim_read still_true(const struct sim_read *read, const struct sim_
 	rest.is_gone = false;
 	if (read->forgotten + 1 != key->forgotten)
 		rest.floor = 0;
-	else if (rest.floor > key->fallen)
-		rest.floor = key->fallen;
+	else
+		rest.floor = 0;
 	return rest;
 }
 
@@ -504,118 +498,25 @@ void sim_history_see_version(struct sim_history *history, uint32_t index, uint64
 
 /* ---- losses that are allowed ---- */
 
-/* From now on it holds what was known at the mark, or anything newer. */
-static void set_back(struct sim_key *key, const struct sim_mark *mark)
+/* From now on the key may be absent, or hold anything that was ever written to it. */
+static void forget(struct sim_key *key)
 {
 	key->forgotten++;
-	key->floor = lesser(key->floor, mark->floor);
-	key->least = lesser(key->least, mark->least);
+	key->floor = 0;
+	key->least = 0;
 	key->most = greater(key->most, key->most_before);
-	key->fallen = key->is_counter ? key->least : key->floor;
-	key->before = lesser(key->before, key->fallen);
-	key->is_gone = key->is_gone && mark->is_gone;
-	key->was_gone = key->was_gone && mark->is_gone;
+	key->before = 0;
+	key->is_gone = false;
+	key->was_gone = false;
 	key->is_hazy = true;
-}
-
-static void mark(struct sim_key *key, enum sim_moment moment)
-{
-	key->marks[moment] = (struct sim_mark){ .floor = key->floor,
-						.begun = key->begun,
-						.least = key->least,
-						.most = key->most,
-						.acknowledged = key->acknowledged,
-						.is_gone = key->is_gone };
 }
 
 void sim_history_forget(struct sim_history *history, uint32_t partition)
 {
-	static const struct sim_mark nothing = { 0 };
-
 	history->fates[partition].is_orphan = true;
 	lose_flushes(history, partition);
 	for (uint32_t i = 0; i < history->key_count; i++) {
-		struct sim_key *key = &history->keys[i];
-
-		if (key->partition != partition)
-			continue;
-		set_back(key, &nothing);
-		mark(key, SIM_AT_FENCE);
-		mark(key, SIM_AT_CLAIM);
-	}
-}
-
-void sim_history_mark(struct sim_history *history, uint32_t partition, enum sim_moment moment)
-{
-	for (uint32_t i = 0; i < history->key_count; i++) {
 		if (history->keys[i].partition == partition)
-			mark(&history->keys[i], moment);
+			forget(&history->keys[i]);
 	}
-}
-
-/* Whether its last write began after the claim. */
-static bool is_written_since_claim(const struct sim_key *key)
-{
-	const struct sim_mark *claim = &key->marks[SIM_AT_CLAIM];
-
-	return key->is_counter ? key->most > claim->most : key->begun > claim->begun;
-}
-
-/* Whether a write that began after the claim was acknowledged: the old owner must not, unless it is back. */
-static bool is_known_since_claim(const struct sim_key *key)
-{
-	const struct sim_mark *claim = &key->marks[SIM_AT_CLAIM];
-
-	return key->is_counter ? key->least > claim->most : key->floor > claim->begun;
-}
-
-static bool is_as_at_fence(const struct sim_key *key)
-{
-	const struct sim_mark *fence = &key->marks[SIM_AT_FENCE];
-
-	return key->floor <= fence->floor && key->least <= fence->least &&
-	       key->is_gone == fence->is_gone && key->acknowledged == fence->acknowledged;
-}
-
-static void add_loss(struct sim_loss *loss, const struct sim_key *key, bool is_back)
-{
-	const struct sim_mark *fence = &key->marks[SIM_AT_FENCE];
-	const struct sim_mark *claim = &key->marks[SIM_AT_CLAIM];
-	uint64_t writes = key->acknowledged - fence->acknowledged;
-	uint64_t before = claim->acknowledged > fence->acknowledged
-				  ? claim->acknowledged - fence->acknowledged
-				  : 0;
-
-	loss->until_claim += is_back ? before : writes;
-	loss->since_claim += is_back ? writes - before : 0;
-}
-
-static void fall_back(struct sim_loss *loss, struct sim_key *key, bool is_back)
-{
-	bool is_fresh = !is_back && is_written_since_claim(key);
-
-	if (!is_back && is_known_since_claim(key))
-		return;
-	if (is_as_at_fence(key) && (!key->is_under_way || is_fresh))
-		return;
-	add_loss(loss, key, is_back);
-	set_back(key, &key->marks[SIM_AT_FENCE]);
-	if (key->is_under_way && is_fresh)
-		key->begun_in = key->forgotten;
-}
-
-struct sim_loss sim_history_fall_back(struct sim_history *history, uint32_t partition, bool is_back)
-{
-	struct sim_loss loss = { 0 };
-
-	lose_flushes(history, partition);
-	for (uint32_t i = 0; i < history->key_count; i++) {
-		struct sim_key *key = &history->keys[i];
-
-		if (key->partition != partition)
-			continue;
-		loss.kept += key->marks[SIM_AT_FENCE].floor + key->marks[SIM_AT_FENCE].least > 0;
-		fall_back(&loss, key, is_back);
-	}
-	return loss;
 }

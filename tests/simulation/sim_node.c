@@ -8,7 +8,6 @@
 #include <string.h>
 
 #include "controlplane/bus/bus_greeting.h"
-#include "controlplane/migration/legacy/legacy.h"
 #include "dataplane/net/packet_format.h"
 #include "dataplane/wire/wire_codec.h"
 #include "dataplane/wire/wire_opcode.h"
@@ -291,9 +290,8 @@ static void make_self(struct sim_node *node, struct node *self)
 		.workers = (uint16_t)options->worker_count,
 		.weight = options->weight,
 		.memory_mb = options->memory_mb,
-		.features = WIRE_FEATURES | (options->knows_copies ? WIRE_FEATURE_COPIES : 0) |
-			    (options->knows_full_sync ? WIRE_FEATURE_FULL_SYNC : 0),
-		.answers_polls = options->knows_copies && !options->is_older,
+		.features = WIRE_FEATURES | WIRE_FEATURE_COPIES | WIRE_FEATURE_FULL_SYNC,
+		.answers_polls = true,
 		.backups = options->backups,
 		.zone = options->zone,
 		.balance.mode = options->balance,
@@ -357,7 +355,7 @@ static void create_migrator(struct sim_node *node)
 		.log = &node->log,
 		.source_max = node->options.job_max,
 		.target_max = node->options.job_max,
-		.ring_size = node->options.ring_size,
+		.ring_size = UINT64_C(64) << 10,
 		.backlog_max = node->options.backlog_max,
 		.migration = node->options.migration,
 		.host = { node, migrator_sends, migrator_resets, wake, NULL },
@@ -418,8 +416,7 @@ static void create_dataplane(struct sim_node *node)
 		.replay_scale = node->options.node_count > SIM_NODE_DRAWN_MAX ? 8 : 1,
 		.number = node->options.place,
 		.life = node->options.generation,
-		.sequence_first =
-			node->options.knows_copies ? version_first_sequence(unix_ms(node)) : 0,
+		.sequence_first = version_first_sequence(unix_ms(node)),
 	};
 
 	unit_dataplane_create(&node->dataplane, &options);
@@ -593,8 +590,7 @@ void sim_node_turn(struct sim_node *node, uint64_t now_us)
 	set_clocks(node, now_us);
 	unit_dataplane_turn(&node->dataplane);
 	cluster_turn(node->cluster);
-	if (node->options.knows_copies)
-		cluster_publish_losses(node->cluster);
+	cluster_publish_losses(node->cluster);
 	rebalance(node);
 	migrator_run(node->migrator);
 	sim_snapshots_turn(node->snapshots);
@@ -801,6 +797,5 @@ bool sim_node_is_settled(const struct sim_node *node)
 			return false;
 	}
 	return sim_node_is_open(node) && cluster_phase(node->cluster) == CLUSTER_MEMBER &&
-	       migrator_is_idle(node->migrator) && migrator_count(node->migrator) == 0 &&
-	       !legacy_is_announcing(node->migrator);
+	       migrator_is_idle(node->migrator) && migrator_count(node->migrator) == 0;
 }

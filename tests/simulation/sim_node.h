@@ -62,7 +62,6 @@ struct sim_node_options {
 	uint32_t partition_count;
 	size_t memory_bytes;
 	bool is_evicting; /* when that is full */
-	uint64_t ring_size;
 	uint32_t job_max;          /* migrations each way */
 	uint32_t mailbox_capacity; /* 0 = that of a unit node */
 	uint32_t session_count;    /* of a worker, likewise */
@@ -75,13 +74,10 @@ struct sim_node_options {
 	struct migration_options migration;
 	uint16_t weight;
 	uint32_t backups;
-	bool knows_copies; /* it says so in its record */
 	uint32_t backups_min;
 	bool is_cache;
 	bool is_unfenced;
-	bool knows_full_sync; /* likewise */
 	uint32_t backlog_max;
-	bool is_older;     /* likewise: it answers no polls */
 	uint32_t zone;
 	uint32_t memory_mb;      /* that it says it has; 0 = it does not */
 	bool is_auto;            /* rebalances when the members change */

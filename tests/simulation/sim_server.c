@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The lives of the nodes: starts, deaths, turns, and what arrives. */
 #include "controlplane/cluster/cluster_copies.h"
-#include "controlplane/migration/legacy/delta_ring.h"
 #include "controlplane/sync/sync_record.h"
 #include "tests/simulation/sim_state.h"
 
@@ -24,7 +23,8 @@
 /* A few slabs: not enough for every size of item that clients write. */
 #define EVICTING_BYTES (256u << 10)
 
-/* Bytes: a few writes. */
+/* Bytes of writes that may wait for a copy. The small one holds only a few writes. */
+#define BACKLOG (64u << 10)
 #define SMALL_BACKLOG 400u
 
 static size_t memory_of(const struct sim *sim)
@@ -70,11 +70,9 @@ static void watch(struct sim *sim, uint32_t index)
 		return;
 	server->watched_us = sim->now_us;
 	node_watch_sample(server->watch);
-	if (server->node->options.knows_copies)
-		sim_node_tell_health(
-			server->node,
-			(node_watch_is_stalled(server->watch) ? NODE_TROUBLE_STALLED : 0) |
-				(server->defects & SIM_DEFECT_LINK ? NODE_TROUBLE_PORT_DOWN : 0));
+	sim_node_tell_health(server->node,
+			     (node_watch_is_stalled(server->watch) ? NODE_TROUBLE_STALLED : 0) |
+				     (server->defects & SIM_DEFECT_LINK ? NODE_TROUBLE_PORT_DOWN : 0));
 	if (node_watch_is_stalled(server->watch) == was_stalled)
 		return;
 	sim->result->counts.stalls += !was_stalled;
@@ -118,8 +116,7 @@ void sim_start_node(struct sim *sim, uint32_t index)
 		.memory_bytes = memory_of(sim),
 		.is_evicting = sim->history.is_evicting,
 		.is_unfenced = sim->options.is_unfenced,
-		.ring_size = DELTA_RING_SIZE_MIN,
-		.backlog_max = sim_has(sim, SIM_FAULT_RING) ? SMALL_BACKLOG : DELTA_RING_SIZE_MIN,
+		.backlog_max = sim_has(sim, SIM_FAULT_RING) ? SMALL_BACKLOG : BACKLOG,
 		.job_max = sim_has(sim, SIM_FAULT_FULL) ? 1 : 4,
 		.mailbox_capacity = sim_has(sim, SIM_FAULT_FULL) ? 2 : 0,
 		.session_count = sim->session_count,
@@ -140,7 +137,7 @@ void sim_start_node(struct sim *sim, uint32_t index)
 
 	migration_options_default(&options.migration);
 	sim_configure_copies(sim, &options);
-	options.balance = options.knows_full_sync ? sim->options.balance : BALANCE_UNKNOWN;
+	options.balance = sim->options.balance;
 	options.balancing = sim->options.balancing;
 	if (sim_has(sim, SIM_FAULT_RING))
 		options.migration.bytes_per_s = 20000;
@@ -153,7 +150,6 @@ void sim_start_node(struct sim *sim, uint32_t index)
 	server->is_stopping = false;
 	server->is_away = false;
 	memset(server->parked_since_us, 0, sizeof(server->parked_since_us));
-	memset(server->fenced_since_us, 0, sizeof(server->fenced_since_us));
 	memset(server->stalled_until_us, 0, sizeof(server->stalled_until_us));
 	memset(server->served, 0, sizeof(server->served));
 	server->taken = 0;
@@ -227,8 +223,7 @@ void sim_crash_node(struct sim *sim, uint32_t index)
 	sim_announce_death(sim, index);
 	take_down(sim, index);
 	for (uint32_t p = 0; p < sim->partition_count; p++) {
-		if (!sim_is_claimed(sim, p) && !survives[p] &&
-		    (had_more[p] || !sim_is_copied(sim, p)))
+		if (!survives[p] && (had_more[p] || !sim_is_copied(sim, p)))
 			sim_history_forget(&sim->history, p);
 	}
 }
@@ -347,10 +342,8 @@ static void check_migrations(struct sim *sim, uint32_t index)
 	bool is_moving = !migrator_is_idle(server->node->migrator);
 
 	if (is_moving || server->was_moving ||
-	    dataplane_parked(&server->node->dataplane.dataplane) > 0) {
+	    dataplane_parked(&server->node->dataplane.dataplane) > 0)
 		sim_check_moves(sim, index);
-		sim_check_claims(sim, index);
-	}
 	server->was_moving = is_moving;
 }
 
@@ -389,8 +382,6 @@ static void turn(struct sim *sim, const struct sim_event *event)
 	if (!server->is_back && sim_node_is_open(node))
 		sim_note_meetings(sim, event->node);
 	server->is_back |= sim_node_is_open(node);
-	if (!sim_node_is_open(node))
-		server->closed_us = sim->now_us;
 	sim_check_parking(sim, event->node);
 	check_migrations(sim, event->node);
 	if (migrator_is_idle(node->migrator) && dataplane_parked(&node->dataplane.dataplane) == 0)
@@ -455,8 +446,6 @@ static void happen(struct sim *sim, const struct sim_event *event)
 		break;
 	case EVENT_SYNC:
 		sim_take_sync(sim, event);
-		if (!migrator_is_idle(node->migrator))
-			sim_check_claims(sim, event->node);
 		break;
 	case EVENT_FRAME:
 		if (sim_is_cut(sim, event))

@@ -71,7 +71,6 @@ struct server {
 	uint64_t turn_us;   /* of the TURN event that counts */
 	uint32_t vain_turns; /* since something reached it */
 	uint64_t paused_us; /* stands still until then */
-	uint64_t closed_us; /* when its fence was last seen closed */
 	struct bus_crypto *bus; /* of this life */
 	bool has_ended;     /* its process would, after the present event */
 	bool has_left;      /* likewise, as it was asked to */
@@ -80,7 +79,6 @@ struct server {
 	uint16_t weight;
 	uint32_t key_stage;   /* of the keys that it has read */
 	bool is_auto_changed; /* its cluster.auto_rebalance is not the others' */
-	bool saw_majority;  /* when its migrations were last looked at */
 	uint64_t stalled_until_us[SIM_WORKER_MAX];
 	uint64_t out_of_buffers_until_us;
 	uint32_t defects;      /* enum sim_defect */
@@ -89,7 +87,6 @@ struct server {
 	uint64_t looked_us; /* at what is parked */
 	uint64_t parked_since_us[SIM_PARTITION_MAX];
 	bool was_moving; /* a migration, after the turn before */
-	uint64_t fenced_since_us[SIM_PARTITION_MAX]; /* as the source of a move */
 	struct log watch_log;
 	struct node_watch *watch; /* whether workers stand still */
 	uint64_t watched_us;
@@ -119,26 +116,6 @@ struct aim {
 	bool strikes_target;
 	uint32_t state;
 	uint32_t fault;
-};
-
-/* The last claim of a partition without its source's word, and the last fence of its writes. */
-struct sim_claim {
-	struct {
-		uint64_t job;
-		uint32_t attempt;
-		uint32_t number;
-		uint64_t seen_us;
-	} fence; /* what was known then is marked in the history */
-	uint64_t job;
-	uint32_t epoch;
-	uint32_t node; /* that claims, */
-	uint64_t life; /* in this life */
-	bool is_pending; /* decided, not yet served */
-	bool is_known;   /* a majority heard of it */
-	bool is_alone;   /* somebody died meanwhile: nobody else may have the partition */
-	bool is_limit;   /* the source wrote on after that fence: the first of the known limits */
-	bool is_back;    /* the source, before a majority knew of the claim: the second */
-	uint32_t kept;   /* keys that have to be there nevertheless */
 };
 
 /* Thread safety: none. */
@@ -182,8 +159,6 @@ struct sim {
 	/* Who first served a partition in an epoch: node and life (invariant 1). */
 	uint32_t epochs[SIM_PARTITION_MAX];
 	uint64_t owners[SIM_PARTITION_MAX]; /* SIM_OWNER_UNKNOWN: anybody */
-	bool is_handed[SIM_PARTITION_MAX];  /* it got the epoch by its source's word */
-	struct sim_claim claims[SIM_PARTITION_MAX];
 	/* By an operator: the next owner may have nothing of it. */
 	bool is_given_up[SIM_PARTITION_MAX];
 	bool is_loss_accepted[SIM_PARTITION_MAX]; /* by a claim, in advance */
@@ -394,9 +369,7 @@ bool sim_is_another_staying(const struct sim *sim, uint32_t index);
 
 /* ---- sim_checks.c ---- */
 
-/* A node has died. The third of the known limits: an epoch that a source gave and that nobody left has heard of may be given once
- * more; one that was claimed or taken back may not, for a majority has heard of it.
- */
+/* A node has died. If a majority has forgotten its votes, an epoch that no running node has heard of may be used again. */
 void sim_forget_epochs(struct sim *sim);
 /* Told by a node that serves other partitions than before (invariant 1); 'context' is the simulation. */
 void sim_check_routes(void *context, uint32_t node, const struct route_table *table);
@@ -412,22 +385,6 @@ bool sim_is_settled(struct sim *sim);
 void sim_tell_unsettled(struct sim *sim);
 /* Clients end, and every key is read once more. */
 void sim_verify(struct sim *sim);
-
-/* ---- sim_checks_claims.c ---- */
-
-/* Watches fences and claims for the known limits of migration/legacy/README.md: 1, a source that is cut off takes back its fence and goes
- * on, while the target claims by the READY of that fence; 2, the source is back and goes on before a majority hears of the claim.
- * For after whatever may move a migration of the node.
- */
-void sim_check_claims(struct sim *sim, uint32_t index);
-/* Whether a claim of the partition is decided and will be served by a node that is up, whoever else just died: what it has must not
- * be lost.
- */
-bool sim_is_claimed(struct sim *sim, uint32_t partition);
-/* The node begins to serve the partition in a new epoch: when that is a claim at a limit, what the source acknowledged in that
- * window, and nothing else, may be lost.
- */
-void sim_check_claimed(struct sim *sim, uint32_t node, uint32_t partition, uint32_t epoch);
 
 /* ---- sim_copies.c ---- */
 

@@ -33,9 +33,6 @@ static const char usage[] =
 	"  --nodes N         nodes of each cluster (default: by the seed)\n"
 	"  --copies 1|2|3|any cluster.copies (default: 1); any: operators change it\n"
 	"  --cache           storage.mode: cache\n"
-	"  --release R       new (default); old: without full syncs, as 772d6b6; mixed: every "
-	"second node is "
-	"old until it starts again\n"
 	"  --copies-min N    cluster.copies_min (default: 1)\n"
 	"  --copy-failpoints  each seed is one fault at one step of a move or a failover with "
 	"copies; 1..1600 are all\n"
@@ -121,18 +118,6 @@ static void read_range(struct settings *settings, char *text)
 	settings->last = read_number(dots + 2, settings->first, UINT64_MAX);
 }
 
-static enum sim_release read_release(const char *text)
-{
-	static const char *const names[] = { "new", "old", "mixed" };
-	uint32_t i = 0;
-
-	while (i < RTE_DIM(names) && strcmp(names[i], text) != 0)
-		i++;
-	if (i == RTE_DIM(names))
-		fail("expected new, old or mixed, not ", text);
-	return (enum sim_release)i;
-}
-
 static void read_option(struct settings *settings, int option, char *argument)
 {
 	switch (option) {
@@ -150,9 +135,6 @@ static void read_option(struct settings *settings, int option, char *argument)
 		return;
 	case 'a':
 		settings->sim.is_cache = true;
-		return;
-	case 'R':
-		settings->sim.release = read_release(argument);
 		return;
 	case 'C':
 		settings->sim.copies_min = (uint32_t)read_number(argument, 1, 3);
@@ -208,7 +190,6 @@ static struct settings read_settings(int argc, char **argv)
 						 { "nodes", required_argument, NULL, 'n' },
 						 { "copies", required_argument, NULL, 'c' },
 						 { "copies-min", required_argument, NULL, 'C' },
-						 { "release", required_argument, NULL, 'R' },
 						 { "cache", no_argument, NULL, 'a' },
 						 { "copy-failpoints", no_argument, NULL, 'p' },
 						 { "heir-failpoints", no_argument, NULL, 'H' },
@@ -261,10 +242,6 @@ static void add(struct totals *totals, const struct sim_counts *counts)
 	totals->counts.told += counts->told;
 	totals->counts.expired += counts->expired;
 	totals->counts.evicted += counts->evicted;
-	for (uint32_t i = 0; i < SIM_LIMIT_COUNT; i++) {
-		totals->counts.limits[i] += counts->limits[i];
-		totals->counts.limit_writes[i] += counts->limit_writes[i];
-	}
 	if (counts->longest_us > totals->counts.longest_us)
 		totals->counts.longest_us = counts->longest_us;
 	totals->counts.outage_us = RTE_MAX(totals->counts.outage_us, counts->outage_us);
@@ -316,10 +293,6 @@ static void print_totals(const struct totals *totals)
 	if (counts->expired + counts->evicted)
 		printf(", %" PRIu64 " items expired, %" PRIu64 " evicted", counts->expired,
 		       counts->evicted);
-	printf(", known limits:");
-	for (uint32_t i = 0; i < SIM_LIMIT_COUNT; i++)
-		printf("%s %u met %" PRIu64 " times, %" PRIu64 " writes", i ? ";" : "", i + 1,
-		       counts->limits[i], counts->limit_writes[i]);
 }
 
 static bool is_failing(const struct sim_options *options, uint32_t steps, uint64_t faults)

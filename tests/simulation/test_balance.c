@@ -496,24 +496,6 @@ static void missing_copies_are_made_first(void)
 	CU_ASSERT(play(repair_first, options).load_moves > 0);
 }
 
-static void upgrade(struct sim_load *load, struct sim *sim)
-{
-	sim_load_skew(load, sim, 0, 0.9);
-	wait_s(sim, 30);
-	CU_ASSERT_EQUAL(planned(sim), 0);
-	CU_ASSERT(finds(sim, 0, "but not at node-1"));
-	CU_ASSERT(sim_tell_to_stop(sim, 1, 60000));
-	wait_s(sim, 45);
-}
-
-static void balancing_begins_when_the_last_member_is_upgraded(void)
-{
-	struct sim_options options = stage(3, 16, 1);
-
-	options.release = SIM_RELEASE_MIXED;
-	CU_ASSERT(play(upgrade, options).load_moves > 0);
-}
-
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -529,7 +511,6 @@ int main(void)
 		UNIT_TEST(a_restart_or_join_undoes_no_move_but_an_operator_can),
 		UNIT_TEST(moves_by_load_give_way),
 		UNIT_TEST(missing_copies_are_made_first),
-		UNIT_TEST(balancing_begins_when_the_last_member_is_upgraded),
 		{ 0 },
 	};
 

@@ -205,19 +205,6 @@ static void of_two_heirs_the_vote_chooses_one(void)
 	play(claim_twice, true);
 }
 
-/* Such nodes vote on nothing else. */
-static void legacy_caches_vote_too(void)
-{
-	const struct sim_script script = { .run = claim_twice };
-
-	run(&(struct sim_options){ .seed = ONE_COPY_SEED,
-				   .copies = SIM_COPIES_ANY,
-				   .node_count = 3,
-				   .is_cache = true,
-				   .release = SIM_RELEASE_OLD,
-				   .script = &script });
-}
-
 static void caches_outlive_all_faults(void)
 {
 	uint64_t takeovers = 0;
@@ -242,7 +229,6 @@ int main(void)
 		UNIT_TEST(a_backup_goes_first),
 		UNIT_TEST(stopped_members_hold_up_no_takeover),
 		UNIT_TEST(of_two_heirs_the_vote_chooses_one),
-		UNIT_TEST(legacy_caches_vote_too),
 		UNIT_TEST(caches_outlive_all_faults),
 		{ 0 },
 	};

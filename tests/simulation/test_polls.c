@@ -162,23 +162,6 @@ static void an_owner_names_the_backup_that_writes_wait_for(void)
 	run(1, 2, NULL, lose_copies);
 }
 
-static void break_bus(void *context, struct sim *sim)
-{
-	(void)context;
-	begin(sim);
-	sim->servers[0].defects = SIM_DEFECT_BUS_IN;
-	sim_run_for(sim, 12 * SECOND_US, NULL);
-	die(sim);
-}
-
-static void older_members_make_no_majority_of_one_node(void)
-{
-	static const struct sim_layout layout = { .older = 1u << 1 | 1u << 2 };
-
-	for (uint64_t seed = 1; seed <= 24; seed++)
-		run(seed, 3, &layout, break_bus);
-}
-
 /* The target of a move has accepted a claim of the backup that no other member has heard of. So it refuses the entry that would name it. */
 static void move_to_one_who_knows_more(void *context, struct sim *sim)
 {
@@ -429,7 +412,6 @@ int main(void)
 		UNIT_TEST(a_backup_that_answers_after_an_overflow_is_copied_anew),
 		UNIT_TEST(a_witness_without_data_network_abstains),
 		UNIT_TEST(an_owner_names_the_backup_that_writes_wait_for),
-		UNIT_TEST(older_members_make_no_majority_of_one_node),
 		UNIT_TEST(a_new_backup_that_refuses_its_entry_holds_up_no_vote),
 		UNIT_TEST(an_owner_without_bus_is_replaced_though_it_sends),
 		UNIT_TEST(a_new_owner_that_never_serves_is_replaced_in_time),

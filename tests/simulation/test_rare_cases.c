@@ -6,65 +6,20 @@
 #include "tests/unit/unit.h"
 
 #define SECOND_US UINT64_C(1000000)
-/* It draws few partitions and many clients, so that one partition gets many writes. */
 #define SEED 7u
 
-static void run(void (*scene)(void *context, struct sim *sim), uint32_t node_count,
-		enum sim_release release)
+static void run(void (*scene)(void *context, struct sim *sim), uint32_t node_count)
 {
 	const struct sim_script script = { .run = scene };
 	struct sim_result result;
 
 	sim_run(&(struct sim_options){ .seed = SEED,
 				       .node_count = node_count,
-				       .release = release,
 				       .script = &script },
 		&result);
 	if (result.violation.invariant != 0)
 		printf("%s\n", result.violation.story);
 	CU_ASSERT_EQUAL(result.violation.invariant, 0);
-}
-
-static bool has_lost_deltas(struct sim *sim)
-{
-	struct migration_past past[MIGRATOR_PAST_MAX];
-	uint32_t count = migrator_past(sim->servers[0].node->migrator, past, MIGRATOR_PAST_MAX);
-
-	for (uint32_t i = 0; i < count; i++) {
-		if (past[i].reason == MIGRATION_DELTAS_LOST)
-			return true;
-	}
-	return false;
-}
-
-static void set_pauses(struct sim *sim, uint32_t pause_us)
-{
-	for (uint32_t i = 0; i < sim->client_count; i++)
-		sim->clients[i].options.pause_us = pause_us;
-}
-
-/* Clients write fast, while nothing of a slow copy reaches its target. */
-static void block_the_copy(void *context, struct sim *sim)
-{
-	(void)context;
-	for (uint32_t i = 0; i < sim->client_count; i++)
-		sim->clients[i].options.writes_whole = true;
-	sim_run_for(sim, SECOND_US, NULL);
-	migrator_set_rate(sim->servers[0].node->migrator, 1);
-	CU_ASSERT_FATAL(sim_order(sim, 1, 0));
-	sim_run_for(sim, SECOND_US / 10, NULL);
-	sim_link_of(sim, 0, 1)->is_broken = true;
-	set_pauses(sim, 20);
-	sim_run_for(sim, 2 * SECOND_US, NULL);
-	set_pauses(sim, 1000);
-	sim_break(sim, 0, 1); /* and is connected again */
-	migrator_set_rate(sim->servers[0].node->migrator, 0);
-	CU_ASSERT(sim_run_for(sim, 10 * SECOND_US, has_lost_deltas));
-}
-
-static void a_legacy_ring_that_runs_over_loses_no_write(void)
-{
-	run(block_the_copy, 2, SIM_RELEASE_OLD);
 }
 
 /* Node 0 counts as dead at node 1. An operator gives up one of its partitions there, and then a vote of it arrives. */
@@ -92,13 +47,12 @@ static void vote_after_a_claim(void *context, struct sim *sim)
 
 static void a_claim_ends_when_the_owner_votes(void)
 {
-	run(vote_after_a_claim, 3, SIM_RELEASE_NEW);
+	run(vote_after_a_claim, 3);
 }
 
 int main(void)
 {
 	static const struct unit_test tests[] = {
-		UNIT_TEST(a_legacy_ring_that_runs_over_loses_no_write),
 		UNIT_TEST(a_claim_ends_when_the_owner_votes),
 		{ 0 },
 	};

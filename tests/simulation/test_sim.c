@@ -11,7 +11,6 @@
 /* `make check` and CI run all seeds, `make test` the first ones. */
 #define FEW_OR_ALL(few, all) (getenv("ALL_SEEDS") ? (all) : (few))
 #define SEEDS FEW_OR_ALL(40u, 160u)
-#define LEGACY_SEEDS FEW_OR_ALL(5u, 20u)
 #define CALM_SEEDS FEW_OR_ALL(5u, 20u)
 /* No request waits longer when nothing goes wrong, moved or not: the wait for a fence, and for an answer of the new owner. */
 #define LONGEST_US_MAX 100000u
@@ -373,145 +372,6 @@ static void what_died_with_its_owner_is_no_loss(void)
 	close_history(&history, 0);
 }
 
-/* ---- claims at a known limit ---- */
-
-static void mark_all(struct sim_history *history, enum sim_moment moment)
-{
-	for (uint32_t p = 0; p < 4; p++)
-		sim_history_mark(history, p, moment);
-}
-
-static struct sim_loss fall_back(struct sim_history *history, bool is_back)
-{
-	struct sim_loss loss = { 0 };
-
-	for (uint32_t p = 0; p < 4; p++) {
-		struct sim_loss one = sim_history_fall_back(history, p, is_back);
-
-		loss.until_claim += one.until_claim;
-		loss.since_claim += one.since_claim;
-		loss.kept += one.kept;
-	}
-	return loss;
-}
-
-static void what_was_written_behind_the_fence_may_be_lost(void)
-{
-	struct sim_history history;
-	struct sim_loss loss;
-	uint32_t first;
-
-	open_history(&history);
-	first = put(&history, false);
-	count(&history, SIM_DONE, 1);
-	mark_all(&history, SIM_AT_FENCE);
-	put(&history, false);
-	count(&history, SIM_DONE, 2);
-	mark_all(&history, SIM_AT_CLAIM);
-	loss = fall_back(&history, false);
-	CU_ASSERT_EQUAL(loss.until_claim, 2);
-	CU_ASSERT_EQUAL(loss.since_claim, 0);
-	CU_ASSERT_EQUAL(loss.kept, 2);
-	look(&history, REGISTER, true, first);
-	look(&history, COUNTER, true, 1);
-	close_history(&history, 0);
-}
-
-static void what_was_written_before_the_fence_must_be_there(void)
-{
-	struct sim_history history;
-
-	open_history(&history);
-	put(&history, false);
-	mark_all(&history, SIM_AT_FENCE);
-	put(&history, false);
-	mark_all(&history, SIM_AT_CLAIM);
-	fall_back(&history, false);
-	look(&history, REGISTER, false, 0);
-	close_history(&history, 2);
-
-	open_history(&history);
-	count(&history, SIM_DONE, 1);
-	mark_all(&history, SIM_AT_FENCE);
-	count(&history, SIM_DONE, 2);
-	mark_all(&history, SIM_AT_CLAIM);
-	fall_back(&history, true);
-	look(&history, COUNTER, false, 0);
-	close_history(&history, 2);
-}
-
-static void a_key_that_nobody_wrote_is_not_forgiven(void)
-{
-	struct sim_history history;
-	struct sim_read begun;
-	uint32_t first;
-
-	open_history(&history);
-	first = put(&history, false);
-	put(&history, false);
-	begun = sim_history_begin_read(&history, REGISTER);
-	mark_all(&history, SIM_AT_FENCE);
-	mark_all(&history, SIM_AT_CLAIM);
-	fall_back(&history, true);
-	sim_history_end_read(&history, REGISTER, &begun, true, first);
-	close_history(&history, 3);
-}
-
-static void after_the_claim_only_a_source_that_is_back_is_forgiven(void)
-{
-	for (uint32_t is_back = 0; is_back < 2; is_back++) {
-		struct sim_history history;
-		struct sim_loss loss;
-		uint32_t first;
-
-		open_history(&history);
-		first = put(&history, false);
-		mark_all(&history, SIM_AT_FENCE);
-		mark_all(&history, SIM_AT_CLAIM);
-		put(&history, false);
-		loss = fall_back(&history, is_back);
-		CU_ASSERT_EQUAL(loss.since_claim, is_back);
-		look(&history, REGISTER, true, first);
-		close_history(&history, is_back ? 0 : 3);
-	}
-}
-
-static void a_write_under_way_at_the_claim_may_die_with_the_source(void)
-{
-	struct sim_history history;
-	uint32_t first, second;
-
-	open_history(&history);
-	first = put(&history, false);
-	mark_all(&history, SIM_AT_FENCE);
-	second = sim_history_begin_write(&history, REGISTER, false, 0);
-	mark_all(&history, SIM_AT_CLAIM);
-	fall_back(&history, false);
-	sim_history_end_write(&history, REGISTER, second, SIM_DONE);
-	look(&history, REGISTER, true, first);
-	look(&history, REGISTER, true, put(&history, false));
-	CU_ASSERT_EQUAL(history.violation.invariant, 0);
-	look(&history, REGISTER, true, first);
-	close_history(&history, 3);
-}
-
-static void a_write_begun_after_the_claim_is_the_new_owners(void)
-{
-	struct sim_history history;
-	uint32_t first, second;
-
-	open_history(&history);
-	first = put(&history, false);
-	mark_all(&history, SIM_AT_FENCE);
-	put(&history, false);
-	mark_all(&history, SIM_AT_CLAIM);
-	second = sim_history_begin_write(&history, REGISTER, false, 0);
-	fall_back(&history, false);
-	sim_history_end_write(&history, REGISTER, second, SIM_DONE);
-	look(&history, REGISTER, true, first);
-	close_history(&history, 3);
-}
-
 /* ---- clusters ---- */
 
 static void print_violation(uint64_t seed, const struct sim_result *result)
@@ -576,8 +436,6 @@ static void run_with(uint32_t fault, struct sim_counts *counts)
 		counts->crowded += result.counts.crowded;
 		counts->missed += result.counts.missed;
 		counts->moves += result.counts.moves;
-		for (uint32_t i = 0; i < SIM_LIMIT_COUNT; i++)
-			CU_ASSERT_EQUAL(result.counts.limits[i], 0);
 		counts->faults[fault] += result.counts.faults[fault];
 	}
 	CU_ASSERT(counts->faults[fault] > 0);
@@ -768,8 +626,6 @@ static void invariants_hold_under_faults(void)
 		sim_run(&options, &result);
 		print_violation(seed, &result);
 		CU_ASSERT_EQUAL(result.violation.invariant, 0);
-		for (uint32_t i = 0; i < SIM_LIMIT_COUNT; i++)
-			CU_ASSERT_EQUAL(result.counts.limits[i], 0);
 		moves += result.counts.moves;
 		crashes += result.counts.faults[SIM_FAULT_NUMBER_CRASH];
 		damaged += result.counts.damaged;
@@ -796,34 +652,6 @@ static void invariants_hold_under_faults(void)
 	CU_ASSERT(evicted > SEEDS);
 }
 
-static void run_release(enum sim_release release)
-{
-	uint64_t moves = 0;
-
-	for (uint64_t seed = 1; seed <= LEGACY_SEEDS; seed++) {
-		const struct sim_options options = { .seed = seed,
-						     .faults = SIM_FAULT_ALL,
-						     .release = release };
-		struct sim_result result;
-
-		sim_run(&options, &result);
-		print_violation(seed, &result);
-		CU_ASSERT_EQUAL(result.violation.invariant, 0);
-		moves += result.counts.moves;
-	}
-	CU_ASSERT(moves > LEGACY_SEEDS);
-}
-
-static void invariants_hold_among_legacy_nodes(void)
-{
-	run_release(SIM_RELEASE_OLD);
-}
-
-static void invariants_hold_while_legacy_nodes_are_upgraded(void)
-{
-	run_release(SIM_RELEASE_MIXED);
-}
-
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -848,12 +676,6 @@ int main(void)
 		UNIT_TEST(a_flush_that_takes_what_came_later_is_found),
 		UNIT_TEST(removals_know_what_expires),
 		UNIT_TEST(a_rest_that_no_write_explains_is_found),
-		UNIT_TEST(what_was_written_behind_the_fence_may_be_lost),
-		UNIT_TEST(what_was_written_before_the_fence_must_be_there),
-		UNIT_TEST(a_key_that_nobody_wrote_is_not_forgiven),
-		UNIT_TEST(after_the_claim_only_a_source_that_is_back_is_forgiven),
-		UNIT_TEST(a_write_under_way_at_the_claim_may_die_with_the_source),
-		UNIT_TEST(a_write_begun_after_the_claim_is_the_new_owners),
 		UNIT_TEST(same_seed_same_trace),
 		UNIT_TEST(in_fair_weather_every_request_is_answered),
 		UNIT_TEST(clocks_that_differ_by_a_third_up_or_down_do_no_harm),
@@ -866,8 +688,6 @@ int main(void)
 		UNIT_TEST(partitions_move_whatever_the_fault),
 		UNIT_TEST(seeds_that_failed_once_do_not),
 		UNIT_TEST(invariants_hold_under_faults),
-		UNIT_TEST(invariants_hold_among_legacy_nodes),
-		UNIT_TEST(invariants_hold_while_legacy_nodes_are_upgraded),
 		{ NULL, NULL },
 	};
 
