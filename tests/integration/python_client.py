@@ -71,6 +71,60 @@ def memcached_operations(address):
         equal("what is left", client.get_many(["k", "c"]), {})
 
 
+class AwaitingClient:
+    """Runs each call of an AsyncClient to its end, so that the cases for Client also test AsyncClient."""
+
+    def __init__(self, *arguments, **options):
+        self.loop = asyncio.new_event_loop()
+        self.client = godwit.AsyncClient(*arguments, **options)
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.client.close()
+        self.loop.close()
+
+    def __getattr__(self, name):
+        async def call(*arguments, **options):
+            return await getattr(self.client, name)(*arguments, **options)
+        return lambda *arguments, **options: self.loop.run_until_complete(call(*arguments, **options))
+
+
+def with_asyncio(case, address):
+    """Runs another case with AsyncClient in place of Client."""
+    godwit.Client = AwaitingClient
+    globals()[case](address)
+
+
+def versions_and_expiry(address):
+    """A touch returns the new version, and cas() can keep the time to live."""
+    with godwit.Client(address) as client:
+        taken = client.add("lock", b"me", ttl=30)
+        renewed = client.touch("lock", 60)
+        assert True == renewed == True  # noqa: E712
+        equal("version after a touch", renewed.version, client.get_item("lock").version)
+        equal("release with the earlier version", client.delete("lock", taken), False)
+        assert client.cas("lock", b"still me", renewed, ttl=30)
+        equal("release with get_item_and_touch", client.delete("lock", client.get_item_and_touch("lock", 60).version), True)
+        client.add("lock", b"me", ttl=30)
+        equal("release with the result of touch", client.delete("lock", client.touch("lock", 60)), True)
+        client.add("lock", b"another", ttl=30)
+        raises(ValueError, lambda: client.delete("lock", client.touch("absent", 60)))
+        client.delete("lock")
+
+        for ttl in (3600, 400 * 86400, None):
+            assert client.cas("session", b"new", client.set("session", b"old", ttl=ttl), flags=7, keep_ttl=True)
+            left = client.ttl("session")
+            assert ttl - 60 < left <= ttl + 1 if ttl else left == math.inf, (ttl, left)
+            equal("value and flags", client.get_item("session", with_flags=True)[::2], (b"new", 7))
+        version = client.set("session", b"old", ttl=3600)
+        client.touch("session", 10)
+        equal("cas after another's touch", client.cas("session", b"new", version, keep_ttl=True), None)
+        equal("cas of an absent key", client.cas("absent", b"new", version, keep_ttl=True), None)
+        raises(ValueError, lambda: client.cas("session", b"new", version, ttl=5, keep_ttl=True))
+
+
 def batches(address):
     """Calls with many operations, and their failures."""
     with godwit.Client(address) as client:

@@ -35,7 +35,12 @@ test_the_page_about_python() {
 	page_prints hello.py "b'Ada' None
 {'a': b'1', 'b': b'2'}
 2 1"
+	expect_match "expiry after hello.py" "$(in_net a "$GODWITCTL" ttl user:7)" '^[0-9]+ms$'
 	page_prints together.py "[b'Ada', False, 1]"
+	page_prints lock.py "$(printf 'working on step %s\n' 0 1 2)"
+	in_net a "$GODWITCTL" add lock:report another >/dev/null
+	expect_equal "exit code beside a holder" "$(code_of in_net a "$WORK/env/bin/python" "$WORK/lock.py")" 1
+	expect_equal "the holder's lock" "$(in_net a "$GODWITCTL" get lock:report)" another
 	node_stop a
 }
 
@@ -44,14 +49,24 @@ lone_node() {
 	node_start a --set data.port.kind=socket --set data.address=127.0.0.1/8 --set data.workers=2
 }
 
-test_every_call_and_its_results() {
+# expect_every_call [with_asyncio]
+expect_every_call() {
+	local case
 	skip_when_sanitized
 	net_create a
 	lone_node
-	python_client operations 127.0.0.1 >"$WORK/output" 2>&1 || fail "operations"
-	python_client memcached_operations 127.0.0.1 >"$WORK/output" 2>&1 || fail "memcached_operations"
-	python_client batches 127.0.0.1 >"$WORK/output" 2>&1 || fail "batches"
+	for case in operations memcached_operations versions_and_expiry batches; do
+		python_client "$@" $case 127.0.0.1 >"$WORK/output" 2>&1 || fail "$case"
+	done
 	node_stop a
+}
+
+test_every_call_and_its_results() {
+	expect_every_call
+}
+
+test_every_call_gives_the_same_with_asyncio() {
+	expect_every_call with_asyncio
 }
 
 test_nothing_fails_while_partitions_move() {

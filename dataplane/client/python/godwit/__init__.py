@@ -14,7 +14,7 @@ from godwit.client import Client
 from godwit.errors import (GodwitError, NoSpaceError, NotANumberError, OutcomeUnknownError, TooFewCopiesError, TooLargeError,
                            UnavailableError)
 from godwit.native import VERSION as __version__
-from godwit.operation import Item, Operation
+from godwit.operation import Item, Operation, Touched
 
 __all__ = [
     "AsyncClient",
@@ -27,6 +27,7 @@ __all__ = [
     "OutcomeUnknownError",
     "TooFewCopiesError",
     "TooLargeError",
+    "Touched",
     "UnavailableError",
     "__version__",
 ]

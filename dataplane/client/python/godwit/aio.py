@@ -4,15 +4,17 @@ import asyncio
 import ctypes
 import itertools
 from asyncio import Future
-from typing import Any, Iterable, Optional, TypeVar, Union
+from typing import Any, AnyStr, Callable, Iterable, Literal, Mapping, Optional, TypeVar, Union
 
 from godwit import native, operation
-from godwit.errors import GodwitError, error_of
+from godwit.errors import GodwitError, error_of, failure_of
 from godwit.handle import Handle, Settings
 from godwit.native import LIBRARY, Status
-from godwit.operation import Item, Key, Operation, Value
+from godwit.operation import Item, Key, Operation, Touched, Value
 
 T = TypeVar("T")
+# A call with more operations submits them in parts of this size, because the library limits the number of pending operations.
+BATCH_SIZE_MAX = 4096
 
 
 class AsyncClient:
@@ -22,8 +24,8 @@ class AsyncClient:
             await client.set("user:7", b"Ada", ttl=3600)
             names = await asyncio.gather(*[client.get(f"user:{number}") for number in range(100)])
 
-    The methods are those of Client, and return futures. Calls that are made before the event loop goes on share datagrams, so that
-    asyncio.gather() takes the place of get_many() and its relatives. Opening a client does not wait for a node; the first calls do.
+    The methods are those of Client, and return futures. Calls that are made before the event loop goes on share datagrams. Opening
+    a client does not wait for a node; the first calls do. ping() and remove_all() run in the event loop's default executor.
 
     A cancelled call may have been executed. Host names are looked up in the event loop's thread, which can block it for some seconds:
     give addresses, or names in /etc/hosts. After a fork the client is the parent's alone.
@@ -31,7 +33,8 @@ class AsyncClient:
 
     def __init__(self, servers: Union[str, Iterable[str]], *, timeout: float = 1.0, local_address: Optional[str] = None) -> None:
         """See Client."""
-        self._handle = Handle(Settings(servers if isinstance(servers, str) else ",".join(servers), timeout, local_address))
+        self._settings = Settings(servers if isinstance(servers, str) else ",".join(servers), timeout, local_address)
+        self._handle = Handle(self._settings)
         self._loop: Optional[asyncio.AbstractEventLoop] = None
         self._timer: Optional[asyncio.TimerHandle] = None
         self._is_due = False
@@ -64,6 +67,9 @@ class AsyncClient:
     def get_and_touch(self, key: Key, ttl: Optional[float]) -> Future[Optional[bytes]]:
         return self._run(operation.get_and_touch(key, ttl))
 
+    def get_item_and_touch(self, key: Key, ttl: Optional[float]) -> Future[Optional[Item]]:
+        return self._run(operation.get_item_and_touch(key, ttl))
+
     def set(self, key: Key, value: Value, ttl: Optional[float] = None, flags: Optional[int] = None) -> Future[int]:
         return self._run(operation.set(key, value, ttl, flags))
 
@@ -74,7 +80,14 @@ class AsyncClient:
         return self._run(operation.replace(key, value, ttl, flags))
 
     def cas(self, key: Key, value: Value, version: int, ttl: Optional[float] = None,
-            flags: Optional[int] = None) -> Future[Optional[int]]:
+            flags: Optional[int] = None, *, keep_ttl: bool = False) -> Future[Optional[int]]:
+        if keep_ttl:
+            make = operation.cas_keeping_ttl(key, value, version, ttl, flags)
+
+            async def read_ttl_and_store() -> Optional[int]:
+                return await self._run(make(await self.ttl(key)))
+
+            return self._attach().create_task(read_ttl_and_store())
         return self._run(operation.cas(key, value, version, ttl, flags))
 
     def append(self, key: Key, value: Value) -> Future[Optional[int]]:
@@ -92,7 +105,7 @@ class AsyncClient:
     def count(self, key: Key, delta: int = 1, initial: Optional[int] = None, ttl: Optional[float] = None) -> Future[Optional[int]]:
         return self._run(operation.count(key, delta, initial, ttl))
 
-    def touch(self, key: Key, ttl: Optional[float]) -> Future[bool]:
+    def touch(self, key: Key, ttl: Optional[float]) -> Future[Union[Touched, Literal[False]]]:
         return self._run(operation.touch(key, ttl))
 
     def exists(self, key: Key) -> Future[bool]:
@@ -101,7 +114,59 @@ class AsyncClient:
     def ttl(self, key: Key) -> Future[Optional[float]]:
         return self._run(operation.ttl(key))
 
+    def get_many(self, keys: Iterable[AnyStr]) -> Future[dict[AnyStr, bytes]]:
+        wanted = list(keys)
+        return self._run_all([operation.get(key) for key in wanted],
+                             lambda values: {key: value for key, value in zip(wanted, values) if value is not None})
+
+    def set_many(self, items: Mapping[AnyStr, Value], ttl: Optional[float] = None) -> Future[None]:
+        return self._run_all([operation.set(key, value, ttl) for key, value in items.items()], lambda _: None)
+
+    def delete_many(self, keys: Iterable[Key]) -> Future[int]:
+        return self._run_all([operation.delete(key) for key in keys], sum)
+
+    def execute(self, operations: Iterable[Operation[Any]]) -> Future[list[Any]]:
+        return self._run_all(list(operations), list)
+
+    def remove_all(self, delay: float = 0) -> Future[None]:
+        return self._run_in_thread(lambda handle: handle.remove_all(delay))
+
+    def ping(self, server: Optional[str] = None) -> Future[float]:
+        return self._run_in_thread(lambda handle: handle.ping(server))
+
     # ---- the library and the event loop ----
+
+    def _run_all(self, operations: list[Operation[Any]], combine: Callable[[list[Any]], T]) -> Future[T]:
+        """Executes all operations, also if some fail. 'combine' makes the call's result from their outcomes."""
+        async def run() -> T:
+            outcomes: list[Any] = []
+            for start in range(0, len(operations), BATCH_SIZE_MAX):
+                outcomes += await asyncio.gather(*map(submit, operations[start:start + BATCH_SIZE_MAX]), return_exceptions=True)
+            if failure := failure_of(outcomes):
+                raise failure
+            return combine(outcomes)
+
+        def submit(wanted: Operation[Any]) -> Future[Any]:
+            try:
+                return self._run(wanted)
+            except GodwitError as error:
+                refused = loop.create_future()
+                refused.set_exception(error)
+                return refused
+
+        loop = self._attach()
+        return loop.create_task(run())
+
+    def _run_in_thread(self, call: Callable[[Handle], T]) -> Future[T]:
+        """Makes a call that the library offers only in a blocking form. It gets a handle of its own, with another UDP port."""
+        def run() -> T:
+            handle = Handle(self._settings._replace(local_address=(self._settings.local_address or "").partition(":")[0]))
+            try:
+                return call(handle)
+            finally:
+                handle.close()
+
+        return self._attach().run_in_executor(None, run)
 
     def _run(self, wanted: Operation[T]) -> Future[T]:
         loop = self._attach()

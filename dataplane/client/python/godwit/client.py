@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """The client whose calls wait for their results."""
-from typing import Any, AnyStr, Callable, Iterable, Mapping, Optional, TypeVar, Union
+from typing import Any, AnyStr, Callable, Iterable, Literal, Mapping, Optional, TypeVar, Union
 
 from godwit import batch, operation
 from godwit.errors import GodwitError
 from godwit.handle import Handle, Settings
-from godwit.operation import Item, Key, Operation, Value
+from godwit.operation import Item, Key, Operation, Touched, Value
 
 T = TypeVar("T")
 
@@ -62,12 +62,17 @@ class Client:
 
     def get_and_touch(self, key: Key, ttl: Optional[float]) -> Optional[bytes]:
         """The value, which from now on lives for 'ttl' seconds; None if there is no such key. A node whose memory is full gives the
-        value and leaves its time to live as it is."""
+        value and leaves its time to live as it is. The item gets a new version; get_item_and_touch() returns it."""
         return self._run(operation.get_and_touch(key, ttl))
+
+    def get_item_and_touch(self, key: Key, ttl: Optional[float]) -> Optional[Item]:
+        """Like get_and_touch(), but returns the value and the item's new version."""
+        return self._run(operation.get_item_and_touch(key, ttl))
 
     def set(self, key: Key, value: Value, ttl: Optional[float] = None, flags: Optional[int] = None) -> int:
         """Stores a value. Returns its version. 'flags' is a number below 2**32 that is kept with the value, for example to say how it
-        was made from an object; add(), replace() and cas() take it, too."""
+        was made from an object; add(), replace() and cas() take it, too. All four replace the time to live: without 'ttl' the item
+        never expires."""
         return self._run(operation.set(key, value, ttl, flags))
 
     def add(self, key: Key, value: Value, ttl: Optional[float] = None, flags: Optional[int] = None) -> Optional[int]:
@@ -79,8 +84,13 @@ class Client:
         return self._run(operation.replace(key, value, ttl, flags))
 
     def cas(self, key: Key, value: Value, version: int, ttl: Optional[float] = None,
-            flags: Optional[int] = None) -> Optional[int]:
-        """Stores a value if the item still has this version. Returns the new version; None if the item was changed or deleted."""
+            flags: Optional[int] = None, *, keep_ttl: bool = False) -> Optional[int]:
+        """Stores a value if the item still has this version. Returns the new version; None if the item was changed or deleted.
+
+        With 'keep_ttl' the item keeps its time to live. The client reads that first, so the call takes two round trips, and the item
+        expires later by about one."""
+        if keep_ttl:
+            return self._run(operation.cas_keeping_ttl(key, value, version, ttl, flags)(self.ttl(key)))
         return self._run(operation.cas(key, value, version, ttl, flags))
 
     def append(self, key: Key, value: Value) -> Optional[int]:
@@ -92,7 +102,9 @@ class Client:
         return self._run(operation.prepend(key, value))
 
     def delete(self, key: Key, version: Optional[int] = None) -> bool:
-        """Deletes a key, or only this version of its item. Returns whether it did."""
+        """Deletes a key, or only this version of its item. Returns whether it did.
+
+        With version=None it deletes any version, so do not pass it the result of add() or cas() without checking that."""
         return self._run(operation.delete(key, version))
 
     def increment(self, key: Key, delta: int = 1, initial: Optional[int] = None, ttl: Optional[float] = None) -> Optional[int]:
@@ -104,8 +116,9 @@ class Client:
         """Like increment() for numbers from 0 to 2**64 - 1: after the greatest it goes on at 0, and downwards it ends at 0."""
         return self._run(operation.count(key, delta, initial, ttl))
 
-    def touch(self, key: Key, ttl: Optional[float]) -> bool:
-        """Lets the item live for 'ttl' seconds from now on. Returns whether there is one."""
+    def touch(self, key: Key, ttl: Optional[float]) -> Union[Touched, Literal[False]]:
+        """Lets the item live for 'ttl' seconds from now on. Returns False if there is no such key. Otherwise the item gets a new
+        version: the result equals True, has that version as '.version', and can be passed to cas() and delete()."""
         return self._run(operation.touch(key, ttl))
 
     def exists(self, key: Key) -> bool:

@@ -2,7 +2,7 @@
 """Operations as values: what they take, and what their results mean. Client and AsyncClient have a method for each."""
 import ctypes
 import math
-from typing import Callable, Generic, NamedTuple, Optional, TypeVar, Union
+from typing import Callable, Generic, Literal, NamedTuple, Optional, TypeVar, Union
 
 from godwit import native
 from godwit.errors import error_of
@@ -22,6 +22,15 @@ class Item(NamedTuple):
     value: bytes
     version: int
     flags: Optional[int] = None
+
+
+class Touched(int):
+    """What touch() returns if the item exists. It equals True, and it has the item's new version. cas() and delete() take it in
+    place of a version."""
+    version: int
+
+    def __repr__(self) -> str:
+        return "True"
 
 
 def encode_key(key: Key) -> bytes:
@@ -64,6 +73,10 @@ def _checked(name: str, number: int, least: int, most: int) -> int:
     if not least <= number <= most:
         raise ValueError(f"{name} is {least} to {most}, not {number}")
     return number
+
+
+def _checked_version(version: int) -> int:
+    return _checked("a version", version.version if isinstance(version, Touched) else version, *VERSIONS)
 
 
 class Operation(Generic[T]):
@@ -141,6 +154,12 @@ def _seconds(result: native.Result) -> float:
     return math.inf if result.ttl_ms == native.TTL_NEVER else float(result.ttl_ms / 1000)
 
 
+def _touched(result: native.Result) -> Touched:
+    touched = Touched(True)
+    touched.version = result.version
+    return touched
+
+
 def _done(_: native.Result) -> bool:
     return True
 
@@ -159,6 +178,10 @@ def get_and_touch(key: Key, ttl: Optional[float]) -> Operation[Optional[bytes]]:
     return Operation(Opcode.GET_AND_TOUCH, key, _value, None, ttl=ttl)
 
 
+def get_item_and_touch(key: Key, ttl: Optional[float]) -> Operation[Optional[Item]]:
+    return Operation(Opcode.GET_AND_TOUCH, key, _item, None, ttl=ttl)
+
+
 def set(key: Key, value: Value, ttl: Optional[float] = None, flags: Optional[int] = None) -> Operation[int]:
     return Operation(Opcode.SET, key, _version, 0, value=value, ttl=ttl, flags=flags)
 
@@ -172,7 +195,19 @@ def replace(key: Key, value: Value, ttl: Optional[float] = None, flags: Optional
 
 
 def cas(key: Key, value: Value, version: int, ttl: Optional[float] = None, flags: Optional[int] = None) -> Operation[Optional[int]]:
-    return Operation(Opcode.CAS, key, _version, None, value=value, ttl=ttl, version=_checked("a version", version, *VERSIONS), flags=flags)
+    return Operation(Opcode.CAS, key, _version, None, value=value, ttl=ttl, version=_checked_version(version), flags=flags)
+
+
+def cas_keeping_ttl(key: Key, value: Value, version: int, ttl: Optional[float],
+                    flags: Optional[int]) -> Callable[[Optional[float]], Operation[Optional[int]]]:
+    """Checks the arguments of cas(keep_ttl=True). Returns a function that makes the operation from the result of ttl(key).
+
+    That result cannot be out of date if the operation succeeds, because each change of the expiry also changes the version."""
+    if ttl is not None:
+        raise ValueError("give either 'ttl' or 'keep_ttl', not both")
+    data = encode_value(value)
+    cas(key, data, version, None, flags)
+    return lambda left: cas(key, data, version, None if left == math.inf else max(left or 0, 0.001), flags)
 
 
 def append(key: Key, value: Value) -> Operation[Optional[int]]:
@@ -184,8 +219,7 @@ def prepend(key: Key, value: Value) -> Operation[Optional[int]]:
 
 
 def delete(key: Key, version: Optional[int] = None) -> Operation[bool]:
-    return Operation(Opcode.DELETE, key, _done, False,
-                     version=0 if version is None else _checked("a version", version, *VERSIONS))
+    return Operation(Opcode.DELETE, key, _done, False, version=0 if version is None else _checked_version(version))
 
 
 def _with_numbers(wanted: Operation[T], delta: int, initial: Optional[int], initials: tuple[int, int]) -> Operation[T]:
@@ -206,8 +240,8 @@ def count(key: Key, delta: int = 1, initial: Optional[int] = None, ttl: Optional
     return _with_numbers(Operation(Opcode.COUNT, key, _count, None, ttl=ttl), delta, initial, COUNTS)
 
 
-def touch(key: Key, ttl: Optional[float]) -> Operation[bool]:
-    return Operation(Opcode.TOUCH, key, _done, False, ttl=ttl)
+def touch(key: Key, ttl: Optional[float]) -> Operation[Union[Touched, Literal[False]]]:
+    return Operation(Opcode.TOUCH, key, _touched, False, ttl=ttl)
 
 
 def exists(key: Key) -> Operation[bool]:

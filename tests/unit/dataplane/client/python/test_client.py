@@ -3,6 +3,7 @@
 """Clients without a node: addresses, time-outs, closing. tests/integration/test_python.sh has those with nodes."""
 import asyncio
 import gc
+import inspect
 import os
 import socket
 import time
@@ -36,6 +37,12 @@ class Clients(unittest.TestCase):
                          lambda: client.set_many({"a": b""}), lambda: client.delete_many(["a"]), lambda: client.ping(self.address)):
                 with self.assertRaises(godwit.UnavailableError):
                     call()
+
+    def test_the_client_for_asyncio_has_the_same_calls_with_the_same_parameters(self):
+        def calls(kind):
+            return {name: inspect.signature(call).parameters for name, call in vars(kind).items() if not name.startswith("_")}
+        self.assertIn("get_many", calls(godwit.Client))
+        self.assertEqual(calls(godwit.AsyncClient), calls(godwit.Client))
 
     def test_a_failed_batch_tells_of_each_operation(self):
         with godwit.Client(self.address, timeout=0.05, connect_timeout=0) as client:
