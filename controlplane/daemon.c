@@ -871,6 +871,7 @@ static enum exit_code run(struct daemon *daemon)
 	if (started == MODULE_COUNT) {
 		eal_log_set_started(&daemon->eal_log);
 		memcached_daemon_look(daemon->memcached);
+		memory_plan_warn(daemon->options, daemon->log);
 		log_ready(daemon);
 		service_manager_tell(&daemon->manager, "READY=1\nSTATUS=serving");
 		start_guard_hand_over(&daemon->guard);

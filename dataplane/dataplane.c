@@ -30,15 +30,16 @@
 /* Mbufs a core may hold in its burst, its outboxes and its mailboxes, parked, and for the control thread, beyond the queues of the port. */
 #define MBUFS_PER_WORKER (1024u + PARKED_MAX + REQUEST_LOCAL_ANSWERS_MAX)
 
-/* Bytes of a worker's remembered replies. */
-#define REPLAY_BYTES(chunks, rings)                                                                \
-	((uint64_t)(chunks) * REPLAY_CHUNK_SLOT_COUNT * sizeof(struct replay_slot) +               \
-	 (uint64_t)(rings) * REPLAY_RING_SIZE)
-#define REPLAY_BYTES_DEFAULT REPLAY_BYTES(REPLAY_CHUNK_COUNT_DEFAULT, REPLAY_RING_COUNT_DEFAULT)
+/* Bytes of a worker's replay windows and their blocks. Without a limit on buffers they grow with the sessions. Under a limit they are the
+ * worker's share of it, and REPLAY_BYTES_BASE more.
+ */
+#define REPLAY_BYTES_BASE ((uint64_t)1 << 20)
 #define REPLAY_BYTES_MIN ((uint64_t)1 << 20)
+#define REPLAY_BYTES_DEFAULT ((uint64_t)96 << 20)
+#define REPLAY_BYTES_MAX ((uint64_t)384 << 20)
 
-/* The rest of a worker: its core, windows, caches of blocks, reads of large values, and what waits for a grace period. */
-#define WORKER_BYTES ((uint64_t)4 << 20)
+/* The rest of a worker: its core, caches of blocks, reads of large values, and what waits for a grace period. */
+#define WORKER_BYTES ((uint64_t)3 << 20)
 /* A session with its places in bucket and list; a partition with its directory and last chunk of slots. */
 #define SESSION_BYTES 80u
 #define PARTITION_BYTES ((uint64_t)13 << 10)
@@ -281,17 +282,26 @@ static int create_shard(const struct building *b, uint32_t index)
 	return 0;
 }
 
-/* Of each worker. Where they have to be fewer, chunks and rings keep their ratio. */
-static struct replay_options replay_options_of(const struct dataplane_options *o)
+static uint32_t sessions_of(const struct dataplane_options *o)
 {
-	uint64_t bytes = REPLAY_BYTES_DEFAULT;
+	return o->session_count_max ? o->session_count_max : SESSION_COUNT_DEFAULT;
+}
+
+/* Of each worker. */
+static uint64_t replay_bytes_of(const struct dataplane_options *o)
+{
+	const uint64_t share = RTE_MAX(o->buffer_bytes_max / o->worker_count, REPLAY_BYTES_MIN);
+	const uint64_t wanted = REPLAY_BYTES_DEFAULT / SESSION_COUNT_DEFAULT *
+				RTE_MAX(sessions_of(o), SESSION_COUNT_DEFAULT);
 
 	if (o->buffer_bytes_max)
-		bytes = RTE_MIN(bytes, RTE_MAX(o->buffer_bytes_max / o->worker_count, REPLAY_BYTES_MIN));
-	return (struct replay_options){
-		.chunk_count = (uint32_t)(REPLAY_CHUNK_COUNT_DEFAULT * bytes / REPLAY_BYTES_DEFAULT),
-		.ring_count = (uint32_t)(REPLAY_RING_COUNT_DEFAULT * bytes / REPLAY_BYTES_DEFAULT),
-	};
+		return REPLAY_BYTES_BASE + RTE_MIN(share, REPLAY_BYTES_DEFAULT);
+	return REPLAY_BYTES_BASE + RTE_MIN(wanted, REPLAY_BYTES_MAX);
+}
+
+static struct replay_options replay_options_of(const struct dataplane_options *o)
+{
+	return replay_options_within(replay_bytes_of(o), sessions_of(o), o->worker_count);
 }
 
 static int create_worker(const struct building *b, uint32_t index)
@@ -372,12 +382,15 @@ static int open_bells(const struct building *b)
 
 /* ---- sizes ---- */
 
+uint32_t dataplane_writers_max(const struct dataplane_options *o)
+{
+	return replay_writers_max(replay_options_of(o).window_count);
+}
+
 uint64_t dataplane_bytes_max(const struct dataplane_options *o)
 {
-	const struct replay_options replay = replay_options_of(o);
-	uint64_t sessions = o->session_count_max ? o->session_count_max : SESSION_COUNT_DEFAULT;
-	uint64_t worker = WORKER_BYTES + SHARD_SLOTS_SPARE_BYTES + sessions * SESSION_BYTES +
-			  REPLAY_BYTES(replay.chunk_count, replay.ring_count);
+	uint64_t worker = WORKER_BYTES + SHARD_SLOTS_SPARE_BYTES +
+			  (uint64_t)sessions_of(o) * SESSION_BYTES + replay_bytes_of(o);
 
 	return o->worker_count * worker + o->partition_count * PARTITION_BYTES +
 	       port_bytes_max(&o->port, o->worker_count, mbufs_held(o));

@@ -67,6 +67,9 @@ struct control_client;
 /* The most that it takes beside items and the index. Pure. */
 uint64_t dataplane_bytes_max(const struct dataplane_options *options);
 
+/* How many sessions can write at one worker at a time. Only buffer_bytes_max makes them fewer than session_count_max. Pure. */
+uint32_t dataplane_writers_max(const struct dataplane_options *options);
+
 /* All that can fail at start is here: devices, memory, queues. On failure returns -errno and writes one line, what failed and
  * what to do, into 'error' (NUL-terminated, at most 'error_size' bytes). Called by the EAL main lcore after rte_eal_init.
  */

@@ -6,6 +6,7 @@
 
 #include "controlplane/host/dataplane_options.h"
 #include "controlplane/sync/sync_sizes.h"
+#include "dataplane/core/session.h"
 #include "dataplane/dataplane_copies.h"
 #include "dataplane/dataplane_memcached.h"
 #include "dataplane/net/port.h"
@@ -127,4 +128,20 @@ uint32_t memory_plan_apply(struct options *options, FILE *errors)
 	if (!options_origin(options, "storage.memory").source)
 		options->storage_memory = (options->node_memory_max - reserve) / MIB * MIB;
 	return 0;
+}
+
+void memory_plan_warn(const struct options *options, const struct log *log)
+{
+	const uint32_t sessions =
+		options->data_sessions ? options->data_sessions : SESSION_COUNT_DEFAULT;
+	struct dataplane_options dataplane;
+	uint32_t writers;
+
+	dataplane_options_make(&dataplane, options, &(struct eal_plan){ 0 });
+	writers = dataplane_writers_max(&dataplane);
+	if (writers < sessions)
+		log_warning(log, "sessions",
+			    "node.memory_max lets fewer sessions write at a time than data.sessions "
+			    "allows: raise node.memory_max, or lower data.sessions",
+			    "writers_per_worker=%u data.sessions=%u", writers, sessions);
 }

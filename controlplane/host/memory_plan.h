@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "controlplane/config/options.h"
+#include "controlplane/util/log.h"
 
 /* What is kept for the program and its buffers. Items and the index share the rest of the limit, which is set. Pure. */
 uint64_t memory_plan_reserve(const struct options *options);
@@ -15,5 +16,8 @@ uint64_t memory_plan_reserve(const struct options *options);
  * number of mistakes. The kind of port must be chosen.
  */
 uint32_t memory_plan_apply(struct options *options, FILE *errors);
+
+/* Logs a warning if the limit lets fewer sessions write than data.sessions allows. */
+void memory_plan_warn(const struct options *options, const struct log *log);
 
 #endif

@@ -31,6 +31,10 @@
 	X(REQUESTS, requests, "REQUESTs executed")                                                 \
 	X(REQUESTS_REFUSED, requests_refused, "REQUESTs refused as a whole: bad or too large")     \
 	X(REQUESTS_REPEATED, requests_repeated, "copies of a write answered with the first reply") \
+	X(REPLAY_WINDOWS_FULL, replay_windows_full,                                                \
+	  "writes put off because too many sessions write")                                        \
+	X(REPLAY_EVICTIONS, replay_evictions,                                                      \
+	  "blocks of remembered replies that were reused within 30 seconds")                       \
 	X(FORWARDS_SENT, forwards_sent, "requests forwarded to the node that owns their keys")     \
 	X(FORWARDS_RECEIVED, forwards_received, "requests that other nodes forwarded to this one") \
 	X(FORWARDS_STALE, forwards_stale, "of those, made for another epoch of the partition")     \

@@ -12,47 +12,66 @@
 
 #include "dataplane/core/age_list.h"
 
+struct core_counters;
+
 /* Sequences per session, of which each remembers the newest write: sequence s shares its slot
  * with s - 1024, s - 2048, ... A write is refused as old only when a newer one has taken its
  * slot, so any 1,024 successive sequences are safe.
  */
 #define REPLAY_WINDOW_SIZE 1024u
 
-/* A window is made of chunks of slots, taken when a session first writes in that range: a client
- * that writes once costs one page, not the whole window.
+/* A session's window is a small record. Its slots and its longer replies are in blocks, which it
+ * borrows from one pool as it writes:
  *
- *      window (64 bytes) --+-- chunk 0 (4 KB): 128 slots of 32 bytes
- *                          +-- ...
- *                          +-- chunk 7
- *                          +-- ring (32 KB): longer replies, each over the oldest
+ *      window (96 bytes) --+-- up to 128 blocks of 8 slots
+ *                          +-- up to 128 blocks that form a ring of longer replies
+ *
+ * No write waits for a block. If none is free, the pool takes back the one that was used longest
+ * ago. Its window then keeps the newest slot of that block, and notes that the other sequences must
+ * not be executed again. docs/decisions/0029-replay-memory.md gives the reasons.
  */
-#define REPLAY_CHUNK_SLOT_COUNT 128u
-#define REPLAY_WINDOW_CHUNK_COUNT (REPLAY_WINDOW_SIZE / REPLAY_CHUNK_SLOT_COUNT)
+#define REPLAY_BLOCK_SIZE 256u
+#define REPLAY_BLOCK_SLOT_COUNT 8u
 #define REPLAY_RING_SIZE 32768u
 
 /* Reply bytes a slot holds: a reply operation with a number, as of one SET, DELETE, INCREMENT. */
 #define REPLAY_SLOT_REPLY_SIZE 24u
 
-/* A window used less long ago than this is never given to another session; see
- * SESSION_IDLE_MIN_MS.
+/* No copy of a write arrives later than this; see SESSION_IDLE_MIN_MS. A window that was used less
+ * long ago is never given to another session, and a block only if the pool has no other.
  */
 #define REPLAY_IDLE_MIN_MS 30000u
-#define REPLAY_TOUCH_MS 1000u
+/* The age of windows and blocks is known to this precision, so that most writes update no list. */
+#define REPLAY_TOUCH_MS 50u
 
-/* Per worker when the options name none. Bytes at most, touched only as sessions write: windows
- * 16,384 x 64 = 1 MB, chunks 16,384 x 4 KB = 64 MB (2,048 sessions with full windows), rings
- * 1,024 x 32 KB = 32 MB.
- */
+/* Per worker when the options name none. Memory is touched only as sessions write. */
 #define REPLAY_WINDOW_COUNT_DEFAULT 16384u
-#define REPLAY_CHUNK_COUNT_DEFAULT 16384u
-#define REPLAY_RING_COUNT_DEFAULT 1024u
-#define REPLAY_POOL_COUNT_MAX 65535u
+#define REPLAY_BLOCK_COUNT_DEFAULT 262144u
+#define REPLAY_COUNT_MAX 0x00ffffffu
+
+/* Bytes of a window and of a block, with their places in the indexes and the lists. */
+#define REPLAY_WINDOW_BYTES 108u
+#define REPLAY_BLOCK_BYTES 280u
+
+/* One window in so many is reserved for the nodes' own clients, whose session id is 0. */
+#define REPLAY_OWN_SHARE 32u
 
 struct replay_options {
-	uint32_t window_count; /* 0 = default */
-	uint32_t chunk_count;  /* 0 = default; at most REPLAY_POOL_COUNT_MAX, as are rings */
-	uint32_t ring_count;   /* 0 = default */
+	uint32_t window_count; /* 0 = default; at most REPLAY_COUNT_MAX */
+	uint32_t block_count;  /* likewise */
 };
+
+/* Divides 'bytes' between windows and blocks, for a worker that grants 'session_count' sessions in a
+ * node of 'worker_count' workers. Pure.
+ */
+struct replay_options replay_options_within(uint64_t bytes, uint32_t session_count,
+					    uint32_t worker_count);
+
+/* How many clients' sessions can write at a time with 'window_count' windows. */
+static inline uint32_t replay_writers_max(uint32_t window_count)
+{
+	return window_count - window_count / REPLAY_OWN_SHARE;
+}
 
 /* To which node a write was sent that this one does not execute itself, and by which ownership. */
 struct replay_binding {
@@ -66,7 +85,7 @@ struct replay_slot {
 	uint32_t sequence; /* of the newest write of this slot; 0 = none yet */
 	uint16_t size;     /* bytes of its reply, or one of REPLAY_SIZE_* */
 	uint8_t op_count;
-	uint8_t reserved;
+	bool is_evicted; /* of REPLAY_SIZE_FORGOTTEN: the pool took the block back early */
 	union {
 		uint8_t reply[REPLAY_SLOT_REPLY_SIZE]; /* when size fits */
 		uint64_t ring_at; /* otherwise: what 'ring_head' was where the reply starts */
@@ -84,20 +103,40 @@ struct replay_window {
 	uint32_t session_id;
 	uint32_t next;       /* window in the same bucket, or free after this one */
 	uint64_t touched_ms; /* last use, to REPLAY_TOUCH_MS */
+	uint32_t group;      /* sequence / REPLAY_BLOCK_SLOT_COUNT of the last write, or UINT32_MAX */
+	uint32_t block;      /* that has the slots of 'group' */
 	uint64_t ring_head;  /* bytes ever put into the ring */
-	uint16_t ring;       /* block of 'rings', UINT16_MAX = none yet; so are chunks */
-	uint16_t chunks[REPLAY_WINDOW_CHUNK_COUNT];
-} __attribute__((aligned(64)));
-static_assert(sizeof(struct replay_window) == 64, "one cache line");
+	uint64_t ring_floor; /* bytes before this position may have left with their block */
 
-/* Equal blocks of memory. */
+	/* What remains of the slots whose blocks were taken back. 'rescued' is the newest of them. Of
+	 * the others, bit i of 'retired' says that sequence retired_top - i was used. All sequences
+	 * below those 64 count as used.
+	 */
+	uint64_t retired;
+	uint32_t retired_top;
+	uint16_t block_count; /* that it holds now */
+	bool has_evictions;   /* it has lost a block that was younger than REPLAY_IDLE_MIN_MS */
+	struct replay_slot rescued;
+} __attribute__((aligned(32)));
+static_assert(sizeof(struct replay_window) == 96, "a write reads only the first 32 bytes");
+
+/* Who holds a block. */
+struct replay_loan {
+	uint32_t tag;        /* window << 8 | the block's place in that window; UINT32_MAX = free */
+	uint32_t next;       /* block in the same bucket, or free after this one; 0 = none */
+	uint32_t touched_ms; /* low half of the time of its last use */
+};
+
+/* Blocks are numbered from 1, so that memory of zeros is an empty index. */
 struct replay_pool {
-	uint8_t *blocks;
-	uint16_t *free; /* a stack of block numbers */
-	uint32_t free_count;
+	struct replay_slot *slots; /* REPLAY_BLOCK_SLOT_COUNT for each block */
+	struct replay_loan *loans;
+	uint32_t *buckets; /* tag -> first block */
+	uint32_t bucket_mask;
 	uint32_t count;
-	uint32_t untouched; /* blocks from here on were never taken */
-	size_t block_size;
+	uint32_t free;    /* first free block that was used before */
+	uint32_t touched; /* blocks above this one were never used, and need not be resident */
+	struct age_list ages;
 };
 
 /* Thread safety: one worker owns a table and calls everything. Fields are for this module. */
@@ -106,18 +145,26 @@ struct replay_table {
 	uint32_t *buckets; /* token -> first window */
 	uint32_t bucket_mask;
 	uint32_t window_count;
+	uint32_t open_count;
 	uint32_t free;      /* first free window that was used before */
 	uint32_t untouched; /* windows from this one on never were, and are undefined */
+	uint64_t now_ms;    /* of the last begin, to REPLAY_TOUCH_MS */
 	struct age_list ages;
-	struct replay_pool chunks;
-	struct replay_pool rings;
+	struct replay_pool pool;
+	struct core_counters *counters; /* see replay_count_in() */
 };
 
 /* 0 or -errno; 'options' may be NULL for defaults. */
 int replay_table_create(struct replay_table **table, const struct replay_options *options);
 void replay_table_destroy(struct replay_table *table);
 
-/* Dropping FORGOTTEN and OLD is the honest answer: the client reports UNKNOWN, since neither "done"
+/* From now on the table counts its shortages of windows and blocks in the worker's 'counters'. */
+static inline void replay_count_in(struct replay_table *table, struct core_counters *counters)
+{
+	table->counters = counters;
+}
+
+/* Dropping FORGOTTEN, EVICTED and OLD is the honest answer: the client reports UNKNOWN, since neither "done"
  * with a made-up reply nor "failed" would be true.
  */
 enum replay_verdict {
@@ -125,9 +172,10 @@ enum replay_verdict {
 	REPLAY_KNOWN,       /* executed: answer what replay_reply_copy() gives, execute nothing */
 	REPLAY_IN_PROGRESS, /* a copy is being executed and will be answered: drop this one */
 	REPLAY_FORGOTTEN,   /* executed, but the reply is no longer kept: drop */
+	REPLAY_EVICTED,     /* perhaps executed, but its block was taken back early: drop */
 	REPLAY_OLD,         /* a newer write has its slot, or the sequence is 0: drop */
 	REPLAY_FORWARDED, /* sent to the node of replay_binding(), not answered: send it there again */
-	REPLAY_NO_WINDOW, /* no memory for its window now: answer RETRY; nothing is marked */
+	REPLAY_NO_WINDOW, /* all windows are in use: answer RETRY; nothing is marked */
 };
 
 /* Names a write between its begin and its commit. May be carried through mailboxes; ends within
@@ -136,6 +184,7 @@ enum replay_verdict {
 struct replay_ticket {
 	uint32_t window;
 	uint32_t sequence;
+	uint32_t block; /* that had its slot at the begin */
 };
 
 /* Asks whether the write 'sequence' of the session may be executed, and marks it as in progress
@@ -146,8 +195,7 @@ enum replay_verdict replay_begin(struct replay_table *table, uint32_t session_id
 				 uint32_t sequence, uint64_t now_ms, struct replay_ticket *ticket);
 
 /* Remembers what the write of 'ticket' was answered: 'size' bytes of reply operations, copied. A
- * reply that finds no memory or is over REPLAY_RING_SIZE / 2 is forgotten at once: its copies
- * will get REPLAY_FORGOTTEN.
+ * reply of over REPLAY_RING_SIZE / 2 is forgotten at once: its copies will get REPLAY_FORGOTTEN.
  */
 void replay_commit(struct replay_table *table, struct replay_ticket ticket, uint8_t op_count,
 		   const uint8_t *replies, size_t size);

@@ -47,6 +47,7 @@
 	X(SESSION_OVER, session_over, "a GOODBYE for a session that has ended")                    \
 	X(REPLAY_IN_PROGRESS, replay_in_progress, "a copy of a write that is being executed now")  \
 	X(REPLAY_FORGOTTEN, replay_forgotten, "a copy of a write whose reply is no longer kept")   \
+	X(REPLAY_EVICTED, replay_evicted, "a copy of a write forgotten for lack of memory")        \
 	X(REPLAY_OLD, replay_old, "a write older than its session's replay window")                \
 	X(FORWARD_FOREIGN, forward_foreign,                                                        \
 	  "FORWARD or its reply, not from a node of the cluster")                                  \

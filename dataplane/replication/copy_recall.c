@@ -164,6 +164,7 @@ void copy_recall_answer(struct core *core, struct request *request, uint32_t i)
 		request_reply_retry(core, request, WIRE_RECALL);
 		break;
 	case REPLAY_FORGOTTEN:
+	case REPLAY_EVICTED:
 	case REPLAY_OLD:
 		reply_not_seen(core, request, 0);
 		break;

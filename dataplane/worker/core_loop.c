@@ -65,6 +65,8 @@ int core_create(struct core **result, const struct core_parts *parts)
 	core->shard = parts->shard;
 	core->sessions = parts->sessions;
 	core->replay = parts->replay;
+	if (core->replay)
+		replay_count_in(core->replay, &core->counters);
 	core->parking.looked_at = UINT64_MAX;
 	parts->shared->cores[core->index] = core;
 	*result = core;

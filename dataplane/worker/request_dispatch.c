@@ -448,6 +448,9 @@ static __rte_always_inline bool admit_write(struct core *core, struct request *r
 	case REPLAY_FORGOTTEN:
 		core_drop(core, request->mbuf, DROP_REPLAY_FORGOTTEN);
 		break;
+	case REPLAY_EVICTED:
+		core_drop(core, request->mbuf, DROP_REPLAY_EVICTED);
+		break;
 	case REPLAY_OLD:
 		core_drop(core, request->mbuf, DROP_REPLAY_OLD);
 		break;

@@ -83,7 +83,7 @@ static struct copy_apply *begin(bool is_merging)
 {
 	struct copy_apply *apply;
 
-	FUZZ_CHECK(replay_table_create(&replay, &(struct replay_options){ 2, 2, 1 }) == 0);
+	FUZZ_CHECK(replay_table_create(&replay, &(struct replay_options){ 2, 32 }) == 0);
 	recalled = recall_list_create(replay, 1);
 	apply = copy_apply_create(fixture.shard, recalled, 1);
 	FUZZ_CHECK(recalled && apply);

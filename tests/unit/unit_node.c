@@ -113,7 +113,7 @@ static void create_core(struct unit_node *node, const struct unit_node_options *
 {
 	struct core_parts parts = { .shared = node->shared, .index = i };
 	uint32_t scale = or_default(options->replay_scale, 1);
-	struct replay_options replay = { 64 * scale, 256 * scale, 16 * scale };
+	struct replay_options replay = { 66 * scale, 6144 * scale };
 	static uint32_t made; /* a test that failed half way leaves its nodes, and their names, behind */
 	uint8_t seed[SESSION_SEED_SIZE];
 	char name[16];

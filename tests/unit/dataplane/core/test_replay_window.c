@@ -7,15 +7,16 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "dataplane/core/core_counters.h"
 #include "tests/unit/unit.h"
 
 #define ID 0x01000005u
 #define TOKEN UINT64_C(0x1122334455667788)
 #define T0 UINT64_C(1000000)
 
-static struct replay_table *make(uint32_t windows, uint32_t chunks, uint32_t rings)
+static struct replay_table *make(uint32_t windows, uint32_t blocks)
 {
-	struct replay_options options = { windows, chunks, rings };
+	struct replay_options options = { windows, blocks };
 	struct replay_table *table = NULL;
 
 	if (replay_table_create(&table, &options) != 0)
@@ -71,7 +72,7 @@ static void copy_gets_the_same_bytes(void)
 {
 	static const size_t sizes[] = { 16, 24,  25,   28,   32,
 					48, 256, 1400, 8900, REPLAY_RING_SIZE / 2 };
-	struct replay_table *table = make(0, 0, 0);
+	struct replay_table *table = make(0, 0);
 
 	for (uint32_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
 		CU_ASSERT_EQUAL(write_once(table, TOKEN, i + 1, sizes[i], T0), REPLAY_NEW);
@@ -83,7 +84,7 @@ static void copy_gets_the_same_bytes(void)
 
 static void copy_of_a_running_write_waits(void)
 {
-	struct replay_table *table = make(0, 0, 0);
+	struct replay_table *table = make(0, 0);
 	struct replay_ticket first, copy;
 	uint8_t reply[16] = { 0 };
 
@@ -98,7 +99,7 @@ static void copy_of_a_running_write_waits(void)
 
 static void write_with_a_lost_reply_is_not_executed_again(void)
 {
-	struct replay_table *table = make(0, 0, 0);
+	struct replay_table *table = make(0, 0);
 	struct replay_ticket ticket;
 
 	CU_ASSERT_EQUAL(begin(table, 1, &ticket), REPLAY_NEW);
@@ -109,7 +110,7 @@ static void write_with_a_lost_reply_is_not_executed_again(void)
 
 static void refused_write_may_come_again(void)
 {
-	struct replay_table *table = make(0, 0, 0);
+	struct replay_table *table = make(0, 0);
 	struct replay_ticket ticket;
 
 	for (uint32_t sequence = 1; sequence < 5000; sequence += 700) {
@@ -125,7 +126,7 @@ static void refused_write_may_come_again(void)
 
 static void refused_write_does_not_revive_an_older_one(void)
 {
-	struct replay_table *table = make(0, 0, 0);
+	struct replay_table *table = make(0, 0);
 	struct replay_ticket ticket;
 
 	CU_ASSERT_EQUAL(write_once(table, TOKEN, 5, 16, T0), REPLAY_NEW);
@@ -138,7 +139,7 @@ static void refused_write_does_not_revive_an_older_one(void)
 
 static void sequence_zero_is_never_executed(void)
 {
-	struct replay_table *table = make(0, 0, 0);
+	struct replay_table *table = make(0, 0);
 	struct replay_ticket ticket;
 
 	CU_ASSERT_EQUAL(begin(table, 0, &ticket), REPLAY_OLD);
@@ -149,7 +150,7 @@ static void sequence_zero_is_never_executed(void)
 
 static void write_behind_the_window_is_old(void)
 {
-	struct replay_table *table = make(0, 0, 0);
+	struct replay_table *table = make(0, 0);
 	struct replay_ticket ticket;
 
 	for (uint32_t sequence = 1; sequence <= 2 * REPLAY_WINDOW_SIZE; sequence++)
@@ -165,7 +166,7 @@ static void write_behind_the_window_is_old(void)
 /* A parked write whose slot a newer one took must not touch it when it ends. */
 static void overtaken_write_leaves_its_slot_alone(void)
 {
-	struct replay_table *table = make(0, 0, 0);
+	struct replay_table *table = make(0, 0);
 	struct replay_ticket parked, ticket;
 	uint8_t reply[16] = { 1 };
 
@@ -187,7 +188,7 @@ static void overtaken_write_leaves_its_slot_alone(void)
 
 static void overwritten_reply_is_forgotten_not_invented(void)
 {
-	struct replay_table *table = make(0, 0, 0);
+	struct replay_table *table = make(0, 0);
 	struct replay_ticket ticket;
 	uint32_t kept = REPLAY_RING_SIZE / 256;
 
@@ -202,7 +203,7 @@ static void overwritten_reply_is_forgotten_not_invented(void)
 
 static void oversized_reply_is_forgotten_at_once(void)
 {
-	struct replay_table *table = make(0, 0, 0);
+	struct replay_table *table = make(0, 0);
 	struct replay_ticket ticket;
 
 	CU_ASSERT_EQUAL(write_once(table, TOKEN, 1, REPLAY_RING_SIZE / 2 + 1, T0), REPLAY_NEW);
@@ -212,7 +213,7 @@ static void oversized_reply_is_forgotten_at_once(void)
 
 static void sessions_do_not_meet(void)
 {
-	struct replay_table *table = make(0, 0, 0);
+	struct replay_table *table = make(0, 0);
 	struct replay_ticket ticket;
 
 	for (uint64_t token = 1; token <= 100; token++)
@@ -228,7 +229,7 @@ static void sessions_do_not_meet(void)
 
 static void windows_run_out_and_come_back(void)
 {
-	struct replay_table *table = make(8, 0, 0);
+	struct replay_table *table = make(8, 0);
 	uint64_t later = T0 + REPLAY_IDLE_MIN_MS;
 
 	for (uint64_t token = 1; token <= 8; token++)
@@ -244,46 +245,130 @@ static void windows_run_out_and_come_back(void)
 	replay_table_destroy(table);
 }
 
-static void chunks_run_out_and_come_back_clean(void)
+static void own_clients_have_windows_in_reserve(void)
 {
-	struct replay_table *table = make(16, 2, 0);
-	uint64_t later = T0 + REPLAY_IDLE_MIN_MS;
+	struct replay_table *table = make(REPLAY_OWN_SHARE, 0);
+	struct core_counters counters = { 0 };
 	struct replay_ticket ticket;
 
-	CU_ASSERT_EQUAL(write_once(table, 1, 1, 16, T0), REPLAY_NEW);
-	CU_ASSERT_EQUAL(write_once(table, 2, 1, 16, T0), REPLAY_NEW);
-	CU_ASSERT_EQUAL(write_once(table, 3, 1, 16, T0), REPLAY_NO_WINDOW);
-	CU_ASSERT_EQUAL(write_once(table, 1, 1 + REPLAY_CHUNK_SLOT_COUNT, 16, T0),
-			REPLAY_NO_WINDOW);
-	CU_ASSERT_TRUE(copy_answered(table, 1, 1, 16, T0));
-	CU_ASSERT_EQUAL(write_once(table, 4, 1, 16, later), REPLAY_NEW);
-	for (uint32_t sequence = 2; sequence < 20; sequence++) {
-		CU_ASSERT_EQUAL(replay_begin(table, ID, 4, sequence, later, &ticket), REPLAY_NEW);
-		replay_cancel(table, ticket);
-	}
+	replay_count_in(table, &counters);
+	for (uint64_t token = 1; token < REPLAY_OWN_SHARE; token++)
+		CU_ASSERT_EQUAL(write_once(table, token, 1, 16, T0), REPLAY_NEW);
+	CU_ASSERT_EQUAL(write_once(table, TOKEN, 1, 16, T0), REPLAY_NO_WINDOW);
+	CU_ASSERT_EQUAL(core_counter_read(&counters, COUNT_REPLAY_WINDOWS_FULL), 1);
+	CU_ASSERT_EQUAL(replay_begin(table, 0, TOKEN, 1, T0, &ticket), REPLAY_NEW);
+	CU_ASSERT_EQUAL(replay_begin(table, 0, TOKEN + 1, 1, T0, &ticket), REPLAY_NO_WINDOW);
 	replay_table_destroy(table);
 }
 
-static void without_a_ring_long_replies_are_forgotten(void)
+/* The memory is that of one of four workers under node.memory_max=256M. The sequences go around the window twice. */
+static void all_sessions_write_steadily_in_little_memory(void)
 {
-	struct replay_table *table = make(16, 0, 1);
-	struct replay_ticket ticket;
+	enum { SESSIONS = 16384, STEP = 61 };
+	const struct replay_options options = replay_options_within(3 << 20, SESSIONS, 4);
+	struct replay_table *table = make(options.window_count, options.block_count);
+	unsigned refused = 0, unanswered = 0;
 
-	CU_ASSERT_EQUAL(write_once(table, 1, 1, 256, T0), REPLAY_NEW);
-	CU_ASSERT_EQUAL(write_once(table, 2, 1, 256, T0), REPLAY_NEW);
-	CU_ASSERT_TRUE(copy_answered(table, 1, 1, 256, T0));
-	CU_ASSERT_EQUAL(replay_begin(table, ID, 2, 1, T0, &ticket), REPLAY_FORGOTTEN);
-	CU_ASSERT_EQUAL(write_once(table, 2, 2, 24, T0), REPLAY_NEW);
-	CU_ASSERT_TRUE(copy_answered(table, 2, 2, 24, T0));
-	/* An idle session's ring is taken from it. */
-	CU_ASSERT_EQUAL(write_once(table, 3, 1, 256, T0 + REPLAY_IDLE_MIN_MS), REPLAY_NEW);
-	CU_ASSERT_TRUE(copy_answered(table, 3, 1, 256, T0 + REPLAY_IDLE_MIN_MS));
+	for (uint32_t sequence = 1; sequence < 2 * REPLAY_WINDOW_SIZE; sequence += STEP) {
+		for (uint64_t token = 1; token <= SESSIONS; token++)
+			refused += write_once(table, token, sequence, 24, T0 + sequence) != REPLAY_NEW;
+		for (uint64_t token = 1; token <= SESSIONS; token++)
+			unanswered += !copy_answered(table, token, sequence, 24, T0 + sequence);
+	}
+	CU_ASSERT_EQUAL(refused, 0);
+	CU_ASSERT_EQUAL(unanswered, 0);
 	replay_table_destroy(table);
+}
+
+static void an_evicted_write_is_not_executed_again(void)
+{
+	struct replay_table *table = make(16, 1);
+	struct core_counters counters = { 0 };
+
+	replay_count_in(table, &counters);
+	CU_ASSERT_EQUAL(write_once(table, 1, 1, 16, T0), REPLAY_NEW);
+	CU_ASSERT_EQUAL(write_once(table, 1, 3, 16, T0), REPLAY_NEW);
+	CU_ASSERT_EQUAL(write_once(table, 1, 4, 16, T0), REPLAY_NEW);
+	CU_ASSERT_EQUAL(write_once(table, 2, 1, 16, T0), REPLAY_NEW);
+	CU_ASSERT_EQUAL(core_counter_read(&counters, COUNT_REPLAY_EVICTIONS), 1);
+	CU_ASSERT_EQUAL(write_once(table, 1, 1, 16, T0), REPLAY_EVICTED);
+	CU_ASSERT_EQUAL(write_once(table, 1, 3, 16, T0), REPLAY_EVICTED);
+	CU_ASSERT_TRUE(copy_answered(table, 1, 4, 16, T0));
+	/* The first datagram of this write was lost. */
+	CU_ASSERT_EQUAL(write_once(table, 1, 2, 16, T0), REPLAY_NEW);
+	replay_table_destroy(table);
+}
+
+static void an_open_write_outlives_its_block(void)
+{
+	struct replay_table *table = make(16, 1);
+	struct replay_ticket ticket;
+	uint8_t reply[16];
+
+	CU_ASSERT_EQUAL(begin(table, 1, &ticket), REPLAY_NEW);
+	CU_ASSERT_EQUAL(write_once(table, 2, 1, 16, T0), REPLAY_NEW);
+	replay_cancel(table, ticket);
+	CU_ASSERT_EQUAL(begin(table, 1, &ticket), REPLAY_NEW);
+	replay_bind(table, ticket, &(struct replay_binding){ .token = 77 });
+	CU_ASSERT_TRUE(copy_answered(table, 2, 1, 16, T0));
+	CU_ASSERT_TRUE(replay_is_forwarded(table, ID, TOKEN, 1, &ticket));
+	CU_ASSERT_EQUAL(replay_binding(table, ticket).token, 77);
+	make_reply(reply, sizeof(reply), TOKEN, 1);
+	replay_commit(table, ticket, 2, reply, sizeof(reply));
+	CU_ASSERT_TRUE(copy_answered(table, 2, 1, 16, T0));
+	CU_ASSERT_TRUE(copy_answered(table, TOKEN, 1, 16, T0));
+	replay_table_destroy(table);
+}
+
+static void long_replies_give_their_blocks_back(void)
+{
+	struct replay_table *table = make(16, 8);
+
+	for (uint64_t token = 1; token <= 10; token++) {
+		CU_ASSERT_EQUAL(write_once(table, token, 1, 700, T0), REPLAY_NEW);
+		CU_ASSERT_TRUE(copy_answered(table, token, 1, 700, T0));
+	}
+	CU_ASSERT_TRUE(copy_answered(table, 9, 1, 700, T0));
+	CU_ASSERT_EQUAL(write_once(table, 1, 1, 700, T0), REPLAY_EVICTED);
+	replay_table_destroy(table);
+}
+
+static void old_blocks_are_reused_before_new_ones(void)
+{
+	struct replay_table *table = make(0, 0);
+	struct core_counters counters = { 0 };
+	uint64_t now = T0;
+
+	replay_count_in(table, &counters);
+	for (uint32_t sequence = 1; sequence < 1000; sequence++, now += 1000)
+		CU_ASSERT_EQUAL(write_once(table, 1, sequence, 16, now), REPLAY_NEW);
+	CU_ASSERT(table->pool.touched <= 6);
+	CU_ASSERT_EQUAL(core_counter_read(&counters, COUNT_REPLAY_EVICTIONS), 0);
+	for (uint32_t sequence = 975; sequence < 1000; sequence++)
+		CU_ASSERT_TRUE(copy_answered(table, 1, sequence, 16, now));
+	for (uint32_t sequence = 1; sequence < 900; sequence++)
+		CU_ASSERT_EQUAL(write_once(table, 1, sequence, 16, now), REPLAY_FORGOTTEN);
+	replay_table_destroy(table);
+}
+
+static void memory_is_divided_by_the_sessions(void)
+{
+	for (uint64_t bytes = 2 << 20; bytes <= 1 << 30; bytes *= 2) {
+		for (uint32_t sessions = 16; sessions <= 1 << 20; sessions *= 4) {
+			const struct replay_options got = replay_options_within(bytes, sessions, 1);
+			const uint64_t pool = (uint64_t)got.block_count * REPLAY_BLOCK_BYTES;
+
+			CU_ASSERT(pool + (uint64_t)got.window_count * REPLAY_WINDOW_BYTES <= bytes);
+			CU_ASSERT(pool > bytes / 4);
+			CU_ASSERT(replay_writers_max(got.window_count) >= sessions ||
+				  bytes < sessions * 192ull);
+		}
+	}
 }
 
 static void many_sessions_pass_through_a_small_table(void)
 {
-	struct replay_table *table = make(32, 40, 4);
+	struct replay_table *table = make(32, 40);
 	uint64_t now = T0;
 	unsigned wrong = 0;
 
@@ -302,7 +387,7 @@ static void many_sessions_pass_through_a_small_table(void)
 
 static void a_forgotten_window_makes_room_at_once(void)
 {
-	struct replay_table *table = make(1, 1, 1);
+	struct replay_table *table = make(1, 2);
 	struct replay_ticket ticket;
 
 	for (uint64_t token = 1; token <= 20; token++) {
@@ -320,12 +405,12 @@ static void a_forgotten_window_makes_room_at_once(void)
 
 static void bad_options_are_refused(void)
 {
-	struct replay_options chunks = { 0, REPLAY_POOL_COUNT_MAX + 1, 0 };
-	struct replay_options rings = { 0, 0, REPLAY_POOL_COUNT_MAX + 1 };
+	struct replay_options windows = { REPLAY_COUNT_MAX + 1, 0 };
+	struct replay_options blocks = { 0, REPLAY_COUNT_MAX + 1 };
 	struct replay_table *table = NULL;
 
-	CU_ASSERT_EQUAL(replay_table_create(&table, &chunks), -EINVAL);
-	CU_ASSERT_EQUAL(replay_table_create(&table, &rings), -EINVAL);
+	CU_ASSERT_EQUAL(replay_table_create(&table, &windows), -EINVAL);
+	CU_ASSERT_EQUAL(replay_table_create(&table, &blocks), -EINVAL);
 	CU_ASSERT_PTR_NULL(table);
 	replay_table_destroy(NULL);
 }
@@ -339,6 +424,8 @@ struct model {
 	bool executed[MODEL_SESSIONS][MODEL_SPAN];
 	uint16_t size[MODEL_SESSIONS][MODEL_SPAN];
 	uint32_t newest[MODEL_SESSIONS]; /* highest sequence executed */
+	bool is_short;                   /* the pool cannot hold all replies */
+	uint32_t evicted_count;
 };
 
 /* Whether the answer to (session, sequence) is right; executes it when it is new. */
@@ -363,6 +450,10 @@ static bool model_step(struct replay_table *table, struct model *model, uint32_t
 						 model->size[session][sequence], T0);
 	case REPLAY_FORGOTTEN:
 		return executed && model->size[session][sequence] > REPLAY_SLOT_REPLY_SIZE;
+	case REPLAY_EVICTED:
+		model->evicted_count++;
+		return model->is_short && (sequence != model->newest[session] ||
+					   model->size[session][sequence] > REPLAY_SLOT_REPLY_SIZE);
 	case REPLAY_OLD:
 		return !in_window;
 	default:
@@ -371,9 +462,9 @@ static bool model_step(struct replay_table *table, struct model *model, uint32_t
 }
 
 /* Senders move forward with reordering, and repeat anything they sent within two windows. */
-static void random_copies_and_reordering_match_a_model(void)
+static void match_the_model(uint32_t blocks)
 {
-	struct replay_table *table = make(0, 0, 0);
+	struct replay_table *table = make(0, blocks);
 	struct model *model = calloc(1, sizeof(*model));
 	uint32_t head[MODEL_SESSIONS] = { 0 };
 	uint64_t random = 12;
@@ -381,6 +472,7 @@ static void random_copies_and_reordering_match_a_model(void)
 
 	if (!model)
 		abort();
+	model->is_short = blocks != 0;
 	for (int i = 0; i < 200000; i++) {
 		uint32_t session = (uint32_t)(unit_random(&random) % MODEL_SESSIONS);
 		uint16_t size =
@@ -395,8 +487,20 @@ static void random_copies_and_reordering_match_a_model(void)
 	}
 	CU_ASSERT_EQUAL(wrong, 0);
 	CU_ASSERT(head[0] > 3 * REPLAY_WINDOW_SIZE);
+	CU_ASSERT_EQUAL(model->evicted_count > 0, model->is_short);
 	free(model);
 	replay_table_destroy(table);
+}
+
+static void random_copies_and_reordering_match_a_model(void)
+{
+	match_the_model(0);
+}
+
+static void no_write_is_executed_twice_in_a_pool_that_is_too_small(void)
+{
+	for (uint32_t blocks = 4; blocks < 1000; blocks *= 3)
+		match_the_model(blocks);
 }
 
 /* ---- forwarded writes ---- */
@@ -405,7 +509,7 @@ static const struct replay_binding there = { .token = 77, .ipv4 = 0x0a000002, .o
 
 static void a_forwarded_write_stays_bound_until_it_is_answered(void)
 {
-	struct replay_table *table = make(0, 0, 0);
+	struct replay_table *table = make(0, 0);
 	struct replay_ticket ticket, found;
 	struct replay_binding binding;
 	uint8_t reply[40], got[64];
@@ -435,7 +539,7 @@ static void a_forwarded_write_stays_bound_until_it_is_answered(void)
 
 static void a_binding_ends_with_its_slot_or_is_taken_back(void)
 {
-	struct replay_table *table = make(0, 0, 0);
+	struct replay_table *table = make(0, 0);
 	struct replay_ticket ticket, newer, found;
 	uint8_t reply[8] = { 0 };
 
@@ -468,12 +572,18 @@ int main(void)
 		UNIT_TEST(oversized_reply_is_forgotten_at_once),
 		UNIT_TEST(sessions_do_not_meet),
 		UNIT_TEST(windows_run_out_and_come_back),
-		UNIT_TEST(chunks_run_out_and_come_back_clean),
-		UNIT_TEST(without_a_ring_long_replies_are_forgotten),
+		UNIT_TEST(own_clients_have_windows_in_reserve),
+		UNIT_TEST(all_sessions_write_steadily_in_little_memory),
+		UNIT_TEST(an_evicted_write_is_not_executed_again),
+		UNIT_TEST(an_open_write_outlives_its_block),
+		UNIT_TEST(long_replies_give_their_blocks_back),
+		UNIT_TEST(old_blocks_are_reused_before_new_ones),
+		UNIT_TEST(memory_is_divided_by_the_sessions),
 		UNIT_TEST(many_sessions_pass_through_a_small_table),
 		UNIT_TEST(a_forgotten_window_makes_room_at_once),
 		UNIT_TEST(bad_options_are_refused),
 		UNIT_TEST(random_copies_and_reordering_match_a_model),
+		UNIT_TEST(no_write_is_executed_twice_in_a_pool_that_is_too_small),
 		UNIT_TEST(a_forwarded_write_stays_bound_until_it_is_answered),
 		UNIT_TEST(a_binding_ends_with_its_slot_or_is_taken_back),
 		{ NULL, NULL },

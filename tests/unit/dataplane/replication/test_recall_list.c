@@ -18,7 +18,7 @@ static struct fixture begin(void)
 	struct fixture fixture;
 
 	CU_ASSERT_EQUAL_FATAL(
-		replay_table_create(&fixture.replay, &(struct replay_options){ 1, 16, 1 }), 0);
+		replay_table_create(&fixture.replay, &(struct replay_options){ 1, 256 }), 0);
 	fixture.list = recall_list_create(fixture.replay, 2);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(fixture.list);
 	return fixture;
