@@ -135,7 +135,7 @@ static int check_folder(const char *path, char *problem)
 	if (stat(folder, &about) != 0 && errno == ENOENT)
 		return tell(problem, -ENOENT, "the folder %.100s does not exist: create it",
 			    folder);
-	if (access(folder, W_OK | X_OK) != 0)
+	if (eaccess(folder, W_OK | X_OK) != 0)
 		return tell(problem, -errno, "cannot write to the folder %.100s: %s. %s", folder,
 			    strerror(errno),
 			    errno == EACCES ? "Let the node's user write to it, with chown or chmod"

@@ -185,7 +185,7 @@ static int check_group(const char *address, const struct port_pci *pci,
 static int check_vfio(const char *address, const struct port_pci *pci,
 		      const struct failure *failure)
 {
-	if (access("/dev/vfio/vfio", R_OK | W_OK) != 0)
+	if (eaccess("/dev/vfio/vfio", R_OK | W_OK) != 0)
 		return failure_set(
 			failure, -errno,
 			"PCI device %s is bound to vfio-pci, but /dev/vfio/vfio cannot be opened "

@@ -163,12 +163,23 @@ check_writing() {
 		"setpci -s $1 COMMAND=0:4"
 }
 
+# The service opens a card only with the capabilities of godwitd-nic.conf. Earlier copies of that file make it run as root, which
+# cannot read the secrets of the user godwit.
+check_service() {
+	local folder=$ETC/systemd/system/godwitd.service.d
+	[ -e "$ETC/godwit/godwitd.yaml" ] || return 0
+	! grep -qs '^AmbientCapabilities=.*CAP_DAC_OVERRIDE' "$folder"/*.conf || return 0
+	advise may service "godwitd.service lacks the rights for a NIC, or has them from an earlier godwitd-nic.conf" \
+		"install -D -m 644 $NIC_CONF $folder/nic.conf && systemctl daemon-reload"
+}
+
 run_doctor() {
 	local nic
 	DEFAULT_ROUTES=$(default_route_interfaces) || die 1 "cannot read the routes with '$IP'"
 	check_cpus
 	check_pages
 	check_iommu
+	check_service
 	for nic in $(nics); do
 		check_nic "$nic"
 	done

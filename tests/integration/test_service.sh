@@ -144,6 +144,39 @@ test_an_ordinary_user_can_run_the_configuration_of_the_service() {
 		--set storage.snapshot="$WORK/state/snapshot" >"$WORK/output" 2>&1 || fail "$(cat "$WORK/output")"
 }
 
+# start_as_service DROP-IN ARGUMENT...: starts node a with the rights that the unit gives it. DROP-IN may be empty. The secrets are
+# installed as docs/start.md says.
+start_as_service() {
+	skip_when_sanitized
+	command -v systemd-analyze >/dev/null || skip "systemd-analyze is not installed"
+	net_create a
+	chmod 755 "$WORK"
+	install -d -o 65534 -m 750 "$WORK/state"
+	"$GODWITCTL" cluster key | install -o 65534 -m 400 /dev/stdin "$WORK/key"
+	echo "user:password" | install -o 65534 -m 400 /dev/stdin "$WORK/passwords"
+	echo "node: { name: a }" | install -g 65534 -m 640 /dev/stdin "$WORK/godwitd.yaml"
+	install -m 755 "$GODWITD" "$WORK/godwitd"
+	NODE_DEFAULTS=("$TOP/scripts/service/godwitd.service" ${1:+"$TOP/scripts/service/$1"} -- "$WORK/godwitd" "${NODE_DEFAULTS[@]}")
+	RUNTIME_DIRECTORY=$WORK/state GODWITD=$TOP/tests/integration/as_service.py node_start a --config "$WORK/godwitd.yaml" \
+		--set storage.snapshot="$WORK/state/snapshot" --set storage.huge_pages=off "${@:2}"
+}
+
+test_the_service_can_account_for_its_memory() {
+	start_as_service "" --set data.port.kind=socket --set data.address=127.0.0.1/8 --set data.workers=4
+	in_net a "$BUILD/godwit-bench" --server 127.0.0.1 --load 20k --duration 0 --quiet >"$WORK/output"
+	in_net a python3 "$TOP/tests/integration/resident.py" "$(node_pid a)" is_told >"$WORK/output" 2>&1 || fail "$(cat "$WORK/output")"
+	node_stop a
+}
+
+test_the_service_with_its_own_interface_reads_the_files_of_its_user() {
+	start_as_service godwitd-nic.conf --set cluster.listen=127.0.0.1:7800 --set cluster.bootstrap=on --set cluster.key_file="$WORK/key" \
+		--set admin.token_file="$WORK/key" --set memcached.listen=11211 --set memcached.password_file="$WORK/passwords"
+	expect_match "port" "$(ctl a --token-file "$WORK/key" status)" 'port tap'
+	wait_until $READY_S_MAX ctl a set key value >/dev/null 2>&1
+	node_stop a
+	expect_equal "owner of the snapshot" "$(stat -c %u "$WORK/state/snapshot")" 65534
+}
+
 # As under ProtectSystem=strict.
 test_a_folder_that_the_unit_keeps_read_only_is_explained() {
 	net_create a

@@ -41,6 +41,19 @@ test_each_finding_has_its_command() {
 	expect_match "doctor" "$DOCTOR" 'must +IOMMU +off, although .* firmware'
 }
 
+test_the_service_gets_the_rights_for_a_nic() {
+	local folder=$WORK/etc/systemd/system/godwitd.service.d
+	machine
+	mkdir -p "$folder" "$WORK/etc/godwit"
+	touch "$WORK/etc/godwit/godwitd.yaml"
+	printf '[Service]\nUser=root\n' >"$folder/nic.conf"
+	doctor 1
+	expect_match "doctor" "$DOCTOR" 'may +service +godwitd.service lacks the rights'
+	eval "$(sed -n 's/^ *\$ \(install .*\) && systemctl daemon-reload$/\1/p' <<<"$DOCTOR")"
+	doctor 1
+	! grep -q 'godwitd.service' <<<"$DOCTOR" || fail "the command did not help"
+}
+
 test_a_small_machine_is_told_what_fits() {
 	machine
 	printf 'MemAvailable: 1000000 kB\nHugepagesize: 2048 kB\n' >"$WORK/proc/meminfo"
