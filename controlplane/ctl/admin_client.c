@@ -257,6 +257,17 @@ static enum ctl_exit judge(struct ctl *ctl, struct exchange *exchange, json_t **
 				    ctl->admin);
 	if (exchange->status == 0)
 		return fail_without_answer(ctl, exchange->failure);
+	if (exchange->status == 401 && ctl->token_file)
+		return command_fail(ctl, CTL_ERROR,
+				    "%s answered 401: the token in %s is not this node's: give "
+				    "--token-file a copy of the node's admin.token_file",
+				    ctl->admin, ctl->token_file);
+	if (exchange->status == 401)
+		return command_fail(ctl, CTL_ERROR,
+				    "%s answered 401: expected the header with its token: add "
+				    "--token-file FILE, or set GODWIT_TOKEN_FILE, where FILE is a "
+				    "copy of the node's admin.token_file",
+				    ctl->admin);
 	if (exchange->status >= 400)
 		return command_fail(ctl, code_of_status(exchange->status), "%s answered %d: %s",
 				    ctl->admin, exchange->status, error_message(exchange));

@@ -229,7 +229,10 @@ test_a_token_opens_the_admin_address_to_others() {
 	echo "a token of more than 16 characters" >"$WORK/token"
 	node_start a --set admin.listen=0.0.0.0:7780 --set "admin.token_file=$WORK/token"
 	expect_equal "exit code without token" "$(code_of ctl a --admin 10.77.0.1:7780 status)" 5
-	expect_match "message" "$(cat "$WORK/output")" 'answered 401: expected the header'
+	expect_match "message" "$(cat "$WORK/output")" 'answered 401: .*--token-file FILE, or set GODWIT_TOKEN_FILE'
+	echo "the token of another cluster" >"$WORK/other"
+	expect_equal "exit code with another token" "$(code_of ctl a --token-file "$WORK/other" nodes)" 5
+	expect_match "message" "$(cat "$WORK/output")" "the token in $WORK/other is not this node's: give --token-file"
 	expect_equal "exit code with token" "$(code_of ctl a --admin 10.77.0.1:7780 \
 		--token-file "$WORK/token" status)" 0
 	expect_equal "health without token" "$(in_net a curl -s -o /dev/null -w '%{http_code}' http://10.77.0.1:7780/v1/health)" 200
