@@ -8,10 +8,7 @@
 
 static void count_frames(const struct dataplane *dp, struct port_trial_counts *counts)
 {
-	struct rte_eth_stats stats = { 0 };
-
-	rte_eth_stats_get(dp->port->device_ids[0], &stats);
-	counts->sent = stats.opackets;
+	counts->sent = port_device_stats(dp->port, 0).opackets;
 	for (uint16_t queue = 0; queue < dp->port->queues; queue++)
 		counts->given[queue] = core_counter_read(&dp->workers[queue].core->counters,
 							 COUNT_FRAMES_TRANSMITTED);

@@ -24,7 +24,7 @@ $(ARM_ROOT)/unpacked: scripts/debian/control
 		--include="libc6-dev $$(sed -n '/^Build-Depends/,/^[A-Z]/p' $< | grep -o 'lib[a-z0-9-]*-dev' | xargs)"
 	rm -rf $(addprefix $(@D)/,dev tmp var)
 	find $(ARM_LIBDIR) -maxdepth 1 -lname '/*' -exec sh -c 'ln -sf "$(@D)$$(readlink "$$0")" "$$0"' {} \;
-	find $(ARM_LIBDIR)/dpdk/pmds-*/ -name 'librte_*' | grep -vE '_(bus_(pci|vdev)|mempool_ring|net_(af_packet|memif|null|ring|tap))\.' | xargs rm
+	find $(ARM_LIBDIR)/dpdk/pmds-*/ -name 'librte_*' | grep -vE '_(bus_(pci|vdev)|mempool_ring|net_(memif|null|ring|tap))\.' | xargs rm
 	@touch $@
 
 check-arm: ## install what is missing, cross-build for aarch64, and run its units and a node under qemu-user (root; ARM_UNITS=storage for some)

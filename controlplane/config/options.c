@@ -30,7 +30,7 @@ static const struct option table[] = {
 	/* clang-format off */
 	{ .key = "node.name", FIELD(OPTION_TEXT, node_name), BOUNDS(1, 63),
 	  .value_default = "godwit",
-	  .help = "Name of the node: letters, digits, `-`, `_` and `.`." },
+	  .help = "Name of the node: letters, digits, `-`, `_` and `.`. In a cluster it has at most 31 characters." },
 	{ .key = "node.memory_max", FIELD(OPTION_SIZE, node_memory_max),
 	  BOUNDS(16ull << 20, 16ull << 40), .value_default = "none",
 	  .words = { { "none", OPTION_NONE } },
@@ -86,7 +86,7 @@ static const struct option table[] = {
 	{ .key = "data.port.args", FIELD(OPTION_TEXT, port_args), BOUNDS(1, TEXT_MAX),
 	  .value_default = "none",
 	  .words = { { "none", OPTION_NONE } },
-	  .help = "More arguments for the DPDK device, such as `zero-copy=yes`." },
+	  .help = "More arguments for the DPDK device, such as `zero-copy=yes`. `socket` and `af_packet` ports have no such device, and ignore them." },
 	{ .key = "data.port.role", FIELD(OPTION_WORD, port_memif_server), .value_default = "server",
 	  .words = { { "server", true }, { "client", false } },
 	  .help = "For memif: `server` creates the socket, `client` connects to it." },
@@ -97,7 +97,7 @@ static const struct option table[] = {
 	{ .key = "data.port.ring_size", FIELD(OPTION_NUMBER, port_ring_size), BOUNDS(64, 16384),
 	  .value_default = "auto",
 	  .words = { { "auto", OPTION_AUTO } },
-	  .help = "Packets that each receive queue and each send queue holds. `auto`: 4096 for af_packet, 1024 for the others. af_packet locks 4 KB of memory for each packet; if `ulimit -l` does not allow that, its queues hold fewer." },
+	  .help = "Packets that each receive queue and each send queue holds. `auto`: 4096 for af_packet, 1024 for the others. af_packet takes 2 KB of memory for each packet." },
 
 	{ .key = "storage.mode", FIELD(OPTION_WORD, storage_mode), .value_default = "store",
 	  .words = { { "store", OPTION_MODE_STORE }, { "cache", OPTION_MODE_CACHE } },

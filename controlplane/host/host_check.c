@@ -22,6 +22,7 @@
 /* Descriptors of a node with a tap, a snapshot and a few connections, and those of each worker. */
 #define FILES_OF_NODE 27u
 #define FILES_OF_WORKER 6u
+#define XDP_TELEMETRY_QUEUES_MAX 32u
 
 static const char *ipv4_text(uint32_t ipv4, char text[INET_ADDRSTRLEN])
 {
@@ -131,10 +132,25 @@ static uint32_t check_open_files(const struct options *options, FILE *errors)
 	return 1;
 }
 
+/* DPDK's telemetry reads the driver's counters without the padding of port_device_stats(), so a query would end the process. */
+static uint32_t check_telemetry(const struct options *options, FILE *errors)
+{
+	if (!options->dpdk_telemetry || options->port_kind != PORT_AF_XDP ||
+	    RTE_MIN(port_kernel_queues(options->port_device).combined, options->data_workers) <=
+		    XDP_TELEMETRY_QUEUES_MAX)
+		return 0;
+	options_mistake(options, errors, "dpdk.telemetry",
+			"DPDK's telemetry crashes on an af_xdp port with more than %u queues: set it "
+			"to off",
+			XDP_TELEMETRY_QUEUES_MAX);
+	return 1;
+}
+
 uint32_t host_check_limits(const struct options *options, FILE *errors)
 {
 	return check_mtu(options, errors) + check_interface_mtu(options, errors) +
-	       check_router(options, errors) + check_open_files(options, errors);
+	       check_router(options, errors) + check_open_files(options, errors) +
+	       check_telemetry(options, errors);
 }
 
 /* ---- warnings ---- */

@@ -16,7 +16,6 @@
 #include "dataplane/net/port_claim.h"
 #include "dataplane/net/port_kernel.h"
 #include "dataplane/net/port_link.h"
-#include "dataplane/net/port_packet.h"
 #include "dataplane/net/port_restart.h"
 #include "dataplane/net/port_setup.h"
 #include "dataplane/net/port_wake.h"
@@ -80,6 +79,17 @@ static uint16_t devices_wanted(const struct port_opening *o)
 	return o->needs.queues > room && room > 0 ? room : o->needs.queues;
 }
 
+static int find_interface(struct port_opening *o)
+{
+	int result = port_kernel_index(o->port->device);
+
+	if (result < 0)
+		return failure_set(o->failure, result, "cannot look up interface %s: %s",
+				   o->port->device, strerror(-result));
+	o->port->interface = (uint32_t)result;
+	return 0;
+}
+
 static int create_devices(struct port_opening *o)
 {
 	uint16_t count = devices_wanted(o);
@@ -93,12 +103,7 @@ static int create_devices(struct port_opening *o)
 		snprintf(o->port->driver, sizeof(o->port->driver), "%s", o->info.driver_name);
 	if (result < 0 || o->port->kind == PORT_MEMIF || o->port->kind == PORT_PCI)
 		return result;
-	result = port_kernel_index(o->port->device);
-	if (result < 0)
-		return failure_set(o->failure, result, "cannot look up interface %s: %s",
-				   o->port->device, strerror(-result));
-	o->port->interface = (uint32_t)result;
-	return 0;
+	return find_interface(o);
 }
 
 /* A card that several processes could open is one node's: vfio-pci sees to that itself. */
@@ -145,37 +150,6 @@ static int claim_ports(struct port_opening *o)
 		if (result >= 0)
 			port->claims[port->claim_count++] = result;
 	}
-	return 0;
-}
-
-static int drop_transmit_rings(const struct port *port)
-{
-	int sockets[WORKER_COUNT_MAX];
-	uint32_t count = port_packet_find(sockets, port->interface);
-	int result = 0;
-
-	for (uint32_t i = 0; i < count && result == 0; i++)
-		result = port_packet_drop_transmit_ring(sockets[i]);
-	return result;
-}
-
-/* What the kernel may hold of one queue: as much as the device's ring would. */
-static int open_sockets(struct port_opening *o)
-{
-	struct port *port = o->port;
-	uint32_t bytes = o->rings.transmit * (port->mtu + 1024u);
-	int result;
-
-	if (port->kind != PORT_AF_PACKET)
-		return 0;
-	result = drop_transmit_rings(port);
-	for (uint16_t q = 0; q < port->queues && result == 0; q++) {
-		result = port_socket_open(&port->sockets[q], port->interface, bytes);
-		port->socket_count = (uint16_t)(port->socket_count + (result == 0));
-	}
-	if (result < 0)
-		return failure_set(o->failure, result, "cannot send on interface %s: %s",
-				   port->device, strerror(-result));
 	return 0;
 }
 
@@ -231,7 +205,6 @@ static int open_devices(struct port_opening *o)
 		{ "look for other users of the UDP ports", claim_ports },
 		{ "reserve packet buffers", port_setup_pool },
 		{ "set up the device's queues", port_setup_queues },
-		{ "open sockets", open_sockets },
 		{ "start the device", port_setup_start },
 		{ "set the interface's address", set_host_address },
 		{ "set the device's flow rules", port_setup_steering },
@@ -250,7 +223,94 @@ static int open_devices(struct port_opening *o)
 	return 0;
 }
 
-/* ---- a port without a device ---- */
+/* ---- an af_packet port ---- */
+
+static int plan_packet_port(struct port_opening *o)
+{
+	struct port *port = o->port;
+
+	snprintf(port->driver, sizeof(port->driver), "af_packet");
+	port->queues = o->needs.queues;
+	port->transmit_queues = port->queues;
+	port->rx_partial_checksums = o->device.rx_partial_checksums;
+	o->info.max_mtu = PORT_PACKET_MTU_MAX;
+	o->rings = port_plan_rings(&o->info, o->options.ring_size ? o->options.ring_size
+								  : PORT_RING_SIZE_DEFAULT);
+	return port_setup_mtu(o);
+}
+
+static int set_interface_mtu(struct port_opening *o)
+{
+	int result = 0;
+
+	if (o->options.mtu != 0 && o->options.mtu != o->device.mtu)
+		result = port_kernel_set_mtu(o->port->device, o->options.mtu);
+	if (result < 0)
+		return failure_set(o->failure, result,
+				   "cannot set the MTU of %s to %u (%s): set it with 'ip link set', "
+				   "or give this process CAP_NET_ADMIN",
+				   o->port->device, o->options.mtu, strerror(-result));
+	return 0;
+}
+
+static int open_receivers(struct port_opening *o)
+{
+	struct port *port = o->port;
+	struct port_packet_options options = {
+		.interface = port->interface,
+		.queues = port->queues,
+		.ring_size = o->options.ring_size ? o->rings.receive : PORT_PACKET_RING_SIZE_DEFAULT,
+		.pool = port->pool,
+	};
+	struct rte_ether_addr own;
+	int result = port_kernel_mac(port->device, own.addr_bytes);
+
+	if (result == 0) {
+		port_setup_choose_mac(o, &own);
+		options.is_promiscuous = memcmp(port->mac, &own, sizeof(own)) != 0;
+		result = port_packets_open(&port->packets, &options);
+	}
+	if (result < 0)
+		return failure_set(o->failure, result,
+				   "cannot receive on interface %s (%s): check that it is up, and "
+				   "that there is memory for data.port.ring_size",
+				   port->device, strerror(-result));
+	return 0;
+}
+
+/* The kernel may hold as many frames of each queue as a device's transmit ring would. */
+static int open_transmitters(struct port_opening *o)
+{
+	struct port *port = o->port;
+	uint32_t bytes = o->rings.transmit * (port->mtu + 1024u);
+	int result = 0;
+
+	for (uint16_t q = 0; q < port->queues && result == 0; q++) {
+		result = port_socket_open(&port->sockets[q], port->interface, bytes);
+		port->socket_count = (uint16_t)(port->socket_count + (result == 0));
+	}
+	if (result < 0)
+		return failure_set(o->failure, result, "cannot send on interface %s: %s",
+				   port->device, strerror(-result));
+	return 0;
+}
+
+static int open_packet_port(struct port_opening *o)
+{
+	static const struct opening_step steps[] = {
+		{ "look up the interface", find_interface },
+		{ "read the interface's MTU", plan_packet_port },
+		{ "look for other users of the UDP ports", claim_ports },
+		{ "set the interface's MTU", set_interface_mtu },
+		{ "reserve packet buffers", port_setup_pool },
+		{ "open sockets to receive", open_receivers },
+		{ "open sockets to send", open_transmitters },
+	};
+
+	return run_steps(o, steps, RTE_DIM(steps));
+}
+
+/* ---- a port of UDP sockets ---- */
 
 static int choose_mtu_of_host(struct port_opening *o)
 {
@@ -337,6 +397,8 @@ int port_open(struct port **port_out, const struct port_options *options,
 		result = failure_set(&failure, -errno, "cannot open a socket: %s", strerror(errno));
 	else if (port->kind == PORT_SOCKET)
 		result = open_sockets_alone(port->opening);
+	else if (port->kind == PORT_AF_PACKET)
+		result = open_packet_port(port->opening);
 	else
 		result = open_devices(port->opening);
 	port_log_stop(&port->log);
@@ -413,6 +475,7 @@ void port_close(struct port *port)
 		close(port->kernel_socket);
 	port_log_fini(&port->log);
 	port_datagrams_close(port->datagrams);
+	port_packets_close(port->packets);
 	port_missed_destroy(port->missed);
 	port_guards_close(port->guards);
 	rte_mempool_free(port->pool);
@@ -441,16 +504,33 @@ bool port_link_is_up(const struct port *port)
 	return port_links_up(port) > 0;
 }
 
+/* The structure has arrays with counters for 16 queues. Up to DPDK 24.11 the af_xdp driver writes an element for each of its queues, also
+ * beyond the end of the structure. The padding takes those writes. Callers use only the sums before the arrays.
+ */
+struct rte_eth_stats port_device_stats(const struct port *port, uint16_t index)
+{
+	struct {
+		struct rte_eth_stats stats;
+		uint64_t padding[WORKER_COUNT_MAX];
+	} padded;
+
+	if (rte_eth_stats_get(port->device_ids[index], &padded.stats) != 0)
+		return (struct rte_eth_stats){ 0 };
+	return padded.stats;
+}
+
 uint64_t port_rx_missed(const struct port *port)
 {
-	struct rte_eth_stats stats;
 	uint64_t missed = port_missed_read(port->missed);
 
 	if (port->datagrams)
 		return port_datagrams_missed(port->datagrams);
+	if (port->packets)
+		return port_packets_missed(port->packets);
 	for (uint16_t i = 0; i < port->device_count; i++) {
-		if (rte_eth_stats_get(port->device_ids[i], &stats) == 0)
-			missed += stats.imissed + stats.ierrors + stats.rx_nombuf;
+		struct rte_eth_stats stats = port_device_stats(port, i);
+
+		missed += stats.imissed + stats.ierrors + stats.rx_nombuf;
 	}
 	return missed;
 }

@@ -15,6 +15,7 @@
 #include "dataplane/net/port_log.h"
 #include "dataplane/net/port_missed.h"
 #include "dataplane/net/port_options.h"
+#include "dataplane/net/port_packet.h"
 #include "dataplane/net/port_socket.h"
 #include "storage/limits.h"
 
@@ -22,7 +23,8 @@
 #define PORT_BURST_MAX 32u
 
 #define PORT_RING_SIZE_DEFAULT 1024u
-#define PORT_PACKET_RING_SIZE_DEFAULT 4096u /* af_packet */
+/* An af_packet queue holds what arrives while a worker that shares its CPU is off it: 50 ms at 80,000 packets a second. */
+#define PORT_PACKET_RING_SIZE_DEFAULT 4096u
 #define PORT_MTU_MIN 576u
 #define PORT_MTU_MAX 9000u
 
@@ -49,7 +51,7 @@ struct port_opening;
 /* An open port. All fields but 'guards', 'sockets' and those marked as atomic are constant while it is open; port_restart() may lower the
  * number of queues.
  *
- * A port is one DPDK device, but for memif, where each queue is a device (an interface id on the same socket) with a link of
+ * socket and af_packet ports have no DPDK device. Any other is one device, but for memif, where each queue is a device (an interface id on the same socket) with a link of
  * its own: the two sides may have different numbers of queues, and the driver must not be asked for a queue of a device
  * that the other side does not have (it would read and write the rings of another one).
  *
@@ -88,6 +90,7 @@ struct port {
 	uint16_t socket_count; /* af_packet: one for each queue, to transmit; 0 = the device does */
 	struct port_socket sockets[WORKER_COUNT_MAX]; /* these change */
 	struct port_datagrams *datagrams;             /* instead of a device; NULL = there is one */
+	struct port_packets *packets;                 /* af_packet: receives; otherwise NULL */
 	bool wakes;                                   /* see port_wake.h */
 	int wake_fds[WORKER_COUNT_MAX];
 	struct port_guard guards
@@ -112,6 +115,9 @@ uint16_t port_links_up(const struct port *port);
 /* Whether any is. */
 bool port_link_is_up(const struct port *port);
 
+/* The counters of DPDK device 'index' of the port; zeros if its driver has none. Call this, never rte_eth_stats_get(). */
+struct rte_eth_stats port_device_stats(const struct port *port, uint16_t index);
+
 /* Frames the device or the kernel lost for want of descriptors or buffers, or refused. The control thread. */
 uint64_t port_rx_missed(const struct port *port);
 
@@ -124,6 +130,8 @@ static inline uint16_t port_receive(struct port *port, uint16_t queue, struct rt
 
 	if (port->datagrams)
 		return port_datagrams_receive(port->datagrams, queue, mbufs, count);
+	if (port->packets)
+		return port_packets_receive(port->packets, queue, mbufs, count);
 	port_guard_enter(guard);
 	if (likely(queue < __atomic_load_n(&port->open_queues, __ATOMIC_ACQUIRE)))
 		count = rte_eth_rx_burst(place->id, place->queue, mbufs, count);

@@ -6,8 +6,6 @@
 #include <rte_mbuf.h>
 #include <rte_ring.h>
 #include <stdlib.h>
-#include <sys/mman.h>
-#include <sys/sysinfo.h>
 
 #include "storage/mapping.h"
 
@@ -19,23 +17,6 @@ struct lazy_pool {
 	size_t stride;
 	uint32_t made; /* the first so many are buffers; naturally atomic */
 };
-
-/* DPDK clears a cache of 8 KB for each lcore that it could ever have, a megabyte in all. Those of lcores that this process will not have go
- * back to the kernel. One for each CPU stays for threads that register later. Any further thread reads zeros, which is a cache of size 0.
- */
-static void give_up_caches(struct rte_mempool *pool)
-{
-	unsigned first = RTE_MAX_LCORE;
-	uintptr_t start, end;
-
-	while (first > 0 && !rte_lcore_is_enabled(first - 1))
-		first--;
-	first = RTE_MIN(first + (unsigned)get_nprocs(), (unsigned)RTE_MAX_LCORE);
-	start = RTE_ALIGN_CEIL((uintptr_t)(pool->local_cache + first), MAPPING_PAGE_SIZE);
-	end = RTE_ALIGN_FLOOR((uintptr_t)(pool->local_cache + RTE_MAX_LCORE), MAPPING_PAGE_SIZE);
-	if (pool->cache_size > 0 && start < end)
-		madvise((void *)start, end - start, MADV_REMOVE);
-}
 
 static void pool_free(struct rte_mempool *pool)
 {
@@ -141,7 +122,6 @@ struct rte_mempool *port_buffers_create_lazy(const char *name, uint32_t count, u
 		return NULL;
 	}
 	rte_pktmbuf_pool_init(pool, &sizes);
-	give_up_caches(pool);
 	return pool;
 }
 

@@ -69,31 +69,9 @@ static void describe_interface(const struct describe *d)
 	d->device->rx_partial_checksums = true;
 }
 
-/* Frames of an af_packet queue: what arrives while a worker that shares its CPU is off it, 50 ms at 80,000 packets a second. */
-#define PACKET_RING_SIZE_DEFAULT PORT_PACKET_RING_SIZE_DEFAULT
-/* The driver's own choice: what it takes at least. */
-#define PACKET_RING_SIZE_MIN 512u
-#define PACKET_FRAME_SIZE 2048u
-
-/* The driver locks a ring each way for every queue. A user without the right to lock that much gets the largest ring there is
- * room for.
- */
-static unsigned packet_ring_size(const struct describe *d)
-{
-	size_t bytes_per_frame = (size_t)2 * PACKET_FRAME_SIZE * d->needs->queues;
-	unsigned size = d->options->ring_size ? d->options->ring_size : PACKET_RING_SIZE_DEFAULT;
-
-	while (size > PACKET_RING_SIZE_MIN && !port_kernel_may_lock(size * bytes_per_frame))
-		size /= 2;
-	return size;
-}
-
 static int describe_af_packet(const struct describe *d)
 {
 	describe_interface(d);
-	set_name(d, "net_af_packet");
-	set_args(d, "iface=%s,qpairs=%u,qdisc_bypass=1,framesz=%u,framecnt=%u", d->options->device,
-		 d->needs->queues, PACKET_FRAME_SIZE, packet_ring_size(d));
 	return 0;
 }
 

@@ -48,6 +48,26 @@ int port_kernel_mtu(const char *name)
 	return result < 0 ? result : ifreq.ifr_mtu;
 }
 
+int port_kernel_set_mtu(const char *name, uint16_t mtu)
+{
+	struct ifreq ifreq;
+
+	interface_name(&ifreq, name);
+	ifreq.ifr_mtu = mtu;
+	return interface_ioctl(SIOCSIFMTU, &ifreq);
+}
+
+int port_kernel_mac(const char *name, uint8_t mac[6])
+{
+	struct ifreq ifreq;
+	int result;
+
+	interface_name(&ifreq, name);
+	result = interface_ioctl(SIOCGIFHWADDR, &ifreq);
+	memcpy(mac, ifreq.ifr_hwaddr.sa_data, 6);
+	return result;
+}
+
 int port_kernel_index(const char *name)
 {
 	struct ifreq ifreq;

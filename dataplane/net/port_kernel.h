@@ -16,6 +16,12 @@ int port_kernel_index(const char *name);
 /* Bytes of IP packet, or -errno. */
 int port_kernel_mtu(const char *name);
 
+/* 0 or -errno. */
+int port_kernel_set_mtu(const char *name, uint16_t mtu);
+
+/* Reads the interface's own MAC address. 0 or -errno. */
+int port_kernel_mac(const char *name, uint8_t mac[6]);
+
 struct port_kernel_interface {
 	char name[IF_NAMESIZE];
 	uint32_t mtu;     /* bytes of IP packet */

@@ -1,139 +1,202 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Looks through this process's files and mappings. */
+/* Reads the kernel's receive rings in the format TPACKET_V2, which packet(7) describes. */
 #include "dataplane/net/port_packet.h"
 
-#include <dlfcn.h>
+#include <arpa/inet.h>
 #include <errno.h>
+#include <linux/if_ether.h>
 #include <linux/if_packet.h>
-#include <stdbool.h>
-#include <stdio.h>
-#include <stdlib.h>
+#include <rte_ether.h>
+#include <rte_malloc.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
+#include <unistd.h>
 
-#include "dataplane/net/port_kernel.h"
+#include "storage/limits.h"
 
-/* Those of port_socket.h only send. */
-static bool is_receiver(int fd, uint32_t interface)
-{
-	struct sockaddr_ll address = { 0 };
-	socklen_t size = sizeof(address);
+/* The kernel reassembles fragments, spreads frames by a hash of addresses and ports, and uses another ring if one is full. */
+#define FANOUT_MODE (PACKET_FANOUT_HASH | PACKET_FANOUT_FLAG_DEFRAG | PACKET_FANOUT_FLAG_ROLLOVER)
 
-	return getsockname(fd, (struct sockaddr *)&address, &size) == 0 && size >= 12 &&
-	       address.sll_family == AF_PACKET && address.sll_protocol != 0 &&
-	       address.sll_ifindex == (int)interface;
-}
-
-uint32_t port_packet_find(int sockets[WORKER_COUNT_MAX], uint32_t interface)
-{
-	return port_kernel_find_sockets(sockets, is_receiver, interface);
-}
-
-/* ---- fanout groups ---- */
-
-#define FANOUT_ID_MASK 0xffffu
-
-static int set_option(int fd, int level, int name, const void *value, socklen_t size)
-{
-	int (*next)(int, int, int, const void *, socklen_t);
-
-	*(void **)&next = dlsym(RTLD_NEXT, "setsockopt");
-	return next(fd, level, name, value, size);
-}
-
-static int join_group(int fd, uint32_t fanout)
-{
-	return set_option(fd, SOL_PACKET, PACKET_FANOUT, &fanout, sizeof(fanout));
-}
-
-/* The group that another queue of the same port has joined. */
-static bool find_group(int fd, uint32_t *id)
-{
-	struct sockaddr_ll address = { 0 };
-	socklen_t size = sizeof(address);
-	int sockets[WORKER_COUNT_MAX];
-	uint32_t count = 0;
-
-	if (getsockname(fd, (struct sockaddr *)&address, &size) == 0)
-		count = port_packet_find(sockets, (uint32_t)address.sll_ifindex);
-	for (uint32_t i = 0; i < count; i++) {
-		uint32_t fanout = 0;
-
-		size = sizeof(fanout);
-		if (getsockopt(sockets[i], SOL_PACKET, PACKET_FANOUT, &fanout, &size) == 0 &&
-		    fanout != 0) {
-			*id = fanout & FANOUT_ID_MASK;
-			return true;
-		}
-	}
-	return false;
-}
-
-/* DPDK's driver numbers its group by process id XOR interface index, has no argument for another number, and fails if another interface of the
- * network namespace has that one. So this function stands in for libc's, and then lets the kernel choose a free number.
- */
-int setsockopt(int fd, int level, int name, const void *value, socklen_t size)
-{
-	uint32_t mode, id;
-
-	if (level != SOL_PACKET || name != PACKET_FANOUT || size != sizeof(mode))
-		return set_option(fd, level, name, value, size);
-	mode = *(const uint32_t *)value & ~FANOUT_ID_MASK;
-	if (find_group(fd, &id))
-		return join_group(fd, mode | id);
-	if (set_option(fd, level, name, value, size) == 0)
-		return 0;
-	return join_group(fd, mode | PACKET_FANOUT_FLAG_UNIQUEID << 16);
-}
-
-/* ---- rings ---- */
-
-struct mapping {
-	void *start;
-	size_t size;
+struct packet_queue {
+	_Alignas(64) int fd;
+	uint32_t next; /* the place that is read next */
+	uint8_t *ring;
 };
 
-/* Both rings of a socket are one mapping. */
-static bool find_rings(int fd, struct mapping *rings)
-{
-	FILE *file = fopen("/proc/self/maps", "re");
-	unsigned long start, end, inode;
-	struct stat socket;
-	bool is_found = false;
-	char line[512];
+struct port_packets {
+	struct port_packet_options options;
+	struct packet_queue queues[WORKER_COUNT_MAX];
+	uint64_t missed;
+};
 
-	while (file && !is_found && fstat(fd, &socket) == 0 && fgets(line, sizeof(line), file))
-		is_found = sscanf(line, "%lx-%lx %*s %*s %*s %lu", &start, &end, &inode) == 3 &&
-			   inode == socket.st_ino;
-	if (file)
-		fclose(file);
-	if (is_found)
-		*rings = (struct mapping){ (void *)start, end - start };
-	return is_found;
+static size_t ring_bytes(const struct port_packet_options *options)
+{
+	return (size_t)options->ring_size * PORT_PACKET_FRAME_SIZE;
 }
 
-/* In the place of what is mapped there. */
-static int map_rings(int fd, const struct mapping *rings, size_t size)
+static int map_ring(struct packet_queue *queue, const struct port_packet_options *options)
 {
-	return mmap(rings->start, size, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_LOCKED | MAP_FIXED,
-		    fd, 0) == MAP_FAILED
-		       ? -errno
-		       : 0;
-}
+	const unsigned page_size = (unsigned)sysconf(_SC_PAGESIZE);
+	const struct tpacket_req request = {
+		.tp_block_size = page_size,
+		.tp_block_nr = (unsigned)(ring_bytes(options) / page_size),
+		.tp_frame_size = PORT_PACKET_FRAME_SIZE,
+		.tp_frame_nr = options->ring_size,
+	};
+	const int version = TPACKET_V2;
+	void *ring;
 
-/* The kernel takes a ring back when none is mapped. The driver unmaps the place of both in the end, so nothing else may get it meanwhile. */
-int port_packet_drop_transmit_ring(int socket)
-{
-	const struct tpacket_req none = { 0 };
-	struct mapping rings;
-
-	if (!find_rings(socket, &rings))
-		return -ENOENT;
-	if (mmap(rings.start, rings.size, PROT_NONE,
-		 MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE | MAP_FIXED, -1, 0) == MAP_FAILED)
+	if (setsockopt(queue->fd, SOL_PACKET, PACKET_VERSION, &version, sizeof(version)) < 0 ||
+	    setsockopt(queue->fd, SOL_PACKET, PACKET_RX_RING, &request, sizeof(request)) < 0)
 		return -errno;
-	if (setsockopt(socket, SOL_PACKET, PACKET_TX_RING, &none, sizeof(none)) < 0)
-		return map_rings(socket, &rings, rings.size);
-	return map_rings(socket, &rings, rings.size / 2);
+	ring = mmap(NULL, ring_bytes(options), PROT_READ | PROT_WRITE, MAP_SHARED, queue->fd, 0);
+	if (ring == MAP_FAILED)
+		return -errno;
+	queue->ring = ring;
+	return 0;
+}
+
+/* The first queue lets the kernel choose a group number that nobody uses. The others join that group. */
+static int join_group(const struct port_packets *packets, uint16_t index)
+{
+	uint32_t fanout = (uint32_t)(FANOUT_MODE | PACKET_FANOUT_FLAG_UNIQUEID) << 16;
+	socklen_t size = sizeof(fanout);
+
+	if (index > 0) {
+		if (getsockopt(packets->queues[0].fd, SOL_PACKET, PACKET_FANOUT, &fanout, &size) < 0)
+			return -errno;
+		fanout = (uint32_t)FANOUT_MODE << 16 | (fanout & UINT16_MAX);
+	}
+	if (setsockopt(packets->queues[index].fd, SOL_PACKET, PACKET_FANOUT, &fanout, size) < 0)
+		return -errno;
+	return 0;
+}
+
+static int open_queue(struct port_packets *packets, uint16_t index)
+{
+	const struct port_packet_options *options = &packets->options;
+	const struct sockaddr_ll address = { .sll_family = AF_PACKET,
+					     .sll_protocol = htons(ETH_P_ALL),
+					     .sll_ifindex = (int)options->interface };
+	struct packet_queue *queue = &packets->queues[index];
+	int result;
+
+	/* With protocol 0 the socket receives nothing until it is bound, so no frame of another interface gets into the ring. */
+	queue->fd = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, 0);
+	if (queue->fd < 0)
+		return -errno;
+	result = map_ring(queue, options);
+	if (result < 0)
+		return result;
+	if (bind(queue->fd, (const struct sockaddr *)&address, sizeof(address)) < 0)
+		return -errno;
+	/* Older kernels let no socket join a group while the interface is down. A single queue works without one. */
+	result = join_group(packets, index);
+	return options->queues > 1 ? result : 0;
+}
+
+/* The kernel ends the promiscuous mode when the socket is closed, also after a crash. */
+static int accept_all_addresses(const struct port_packets *packets)
+{
+	const struct packet_mreq request = { .mr_ifindex = (int)packets->options.interface,
+					     .mr_type = PACKET_MR_PROMISC };
+
+	if (setsockopt(packets->queues[0].fd, SOL_PACKET, PACKET_ADD_MEMBERSHIP, &request,
+		       sizeof(request)) < 0)
+		return -errno;
+	return 0;
+}
+
+int port_packets_open(struct port_packets **packets, const struct port_packet_options *options)
+{
+	struct port_packets *opened = rte_zmalloc(NULL, sizeof(*opened), RTE_CACHE_LINE_SIZE);
+	int result = 0;
+
+	if (!opened)
+		return -ENOMEM;
+	opened->options = *options;
+	for (uint16_t q = 0; q < options->queues; q++)
+		opened->queues[q].fd = -1;
+	for (uint16_t q = 0; q < options->queues && result == 0; q++)
+		result = open_queue(opened, q);
+	if (result == 0 && options->is_promiscuous)
+		result = accept_all_addresses(opened);
+	if (result == 0)
+		*packets = opened;
+	else
+		port_packets_close(opened);
+	return result;
+}
+
+void port_packets_close(struct port_packets *packets)
+{
+	if (!packets)
+		return;
+	for (uint16_t q = 0; q < packets->options.queues; q++) {
+		const struct packet_queue *queue = &packets->queues[q];
+
+		if (queue->ring)
+			munmap(queue->ring, ring_bytes(&packets->options));
+		if (queue->fd >= 0)
+			close(queue->fd);
+	}
+	rte_free(packets);
+}
+
+/* The kernel cuts a frame to what fits its place, and every packet buffer holds that much.
+ *
+ * The kernel also removes a VLAN tag. It is put back here, or the node would answer frames of another VLAN.
+ */
+static void copy_frame(struct rte_mbuf *mbuf, const struct tpacket2_hdr *header)
+{
+	memcpy(rte_pktmbuf_mtod(mbuf, void *), (const uint8_t *)header + header->tp_mac,
+	       header->tp_snaplen);
+	mbuf->data_len = (uint16_t)header->tp_snaplen;
+	mbuf->pkt_len = header->tp_snaplen;
+	if (unlikely(header->tp_status & TP_STATUS_VLAN_VALID)) {
+		mbuf->vlan_tci = header->tp_vlan_tci;
+		rte_vlan_insert(&mbuf);
+	}
+}
+
+uint16_t port_packets_receive(struct port_packets *packets, uint16_t index, struct rte_mbuf **mbufs,
+			      uint16_t count)
+{
+	struct packet_queue *queue = &packets->queues[index];
+	uint16_t received = 0;
+
+	while (received < count) {
+		struct tpacket2_hdr *header =
+			(void *)(queue->ring + (size_t)queue->next * PORT_PACKET_FRAME_SIZE);
+
+		if (!(__atomic_load_n(&header->tp_status, __ATOMIC_ACQUIRE) & TP_STATUS_USER))
+			break;
+		mbufs[received] = rte_pktmbuf_alloc(packets->options.pool);
+		if (unlikely(!mbufs[received]))
+			break;
+		copy_frame(mbufs[received++], header);
+		__atomic_store_n(&header->tp_status, TP_STATUS_KERNEL, __ATOMIC_RELEASE);
+		queue->next = (queue->next + 1) & (packets->options.ring_size - 1);
+	}
+	return received;
+}
+
+int port_packets_socket(const struct port_packets *packets, uint16_t queue)
+{
+	return packets->queues[queue].fd;
+}
+
+/* The kernel sets its counters to 0 each time they are read. */
+uint64_t port_packets_missed(struct port_packets *packets)
+{
+	for (uint16_t q = 0; q < packets->options.queues; q++) {
+		struct tpacket_stats stats;
+		socklen_t size = sizeof(stats);
+
+		if (getsockopt(packets->queues[q].fd, SOL_PACKET, PACKET_STATISTICS, &stats,
+			       &size) == 0)
+			packets->missed += stats.tp_drops;
+	}
+	return packets->missed;
 }

@@ -1,18 +1,44 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The sockets by which DPDK's af_packet driver receives, which it tells nobody. */
+/* Receives the frames of an af_packet port. Each queue has a packet socket, and a ring that it shares with the kernel. */
 #ifndef DATAPLANE_NET_PORT_PACKET_H
 #define DATAPLANE_NET_PORT_PACKET_H
 
+#include <rte_mbuf.h>
+#include <stdbool.h>
 #include <stdint.h>
 
-#include "storage/limits.h"
+/* Bytes of one place in a ring: the kernel's header, and a frame of the largest MTU. */
+#define PORT_PACKET_FRAME_SIZE 2048u
+#define PORT_PACKET_MTU_MAX 1500u
 
-/* Of this process, on interface number 'interface'; returns how many. */
-uint32_t port_packet_find(int sockets[WORKER_COUNT_MAX], uint32_t interface);
-
-/* Gives the memory of a socket's transmit ring back, which is as large as the one that it receives by: nobody sends this way, see
- * port_socket.h. The driver's ring for what it receives stays where it is. Before the device is polled. 0 or -errno.
+/* The sockets of a port form a fanout group, so the kernel gives each frame to one of them. port_socket.h transmits.
+ *
+ * Thread safety: one thread at a time receives on a queue. Only the control thread calls port_packets_missed().
  */
-int port_packet_drop_transmit_ring(int socket);
+struct port_packets;
+
+struct port_packet_options {
+	uint32_t interface; /* the kernel's number of it */
+	uint16_t queues;
+	uint32_t ring_size;  /* frames of each queue, a power of two */
+	bool is_promiscuous; /* the port has another MAC address than the interface */
+	struct rte_mempool *pool;
+};
+
+/* Returns 0 or -errno. */
+int port_packets_open(struct port_packets **packets, const struct port_packet_options *options);
+
+/* Accepts NULL. */
+void port_packets_close(struct port_packets *packets);
+
+/* As port_receive(). It makes no system call. Frames stay in the ring while the pool has no buffers. */
+uint16_t port_packets_receive(struct port_packets *packets, uint16_t queue, struct rte_mbuf **mbufs,
+			      uint16_t count);
+
+/* The queue's socket. It is readable while the ring has frames, so a worker can sleep on it. */
+int port_packets_socket(const struct port_packets *packets, uint16_t queue);
+
+/* Frames that the kernel has dropped so far because a ring was full. */
+uint64_t port_packets_missed(struct port_packets *packets);
 
 #endif

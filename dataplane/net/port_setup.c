@@ -21,7 +21,6 @@
 #define LAZY_CACHE_SIZE 64u
 /* Headers of a buffer, its headroom, and rounding. */
 #define BUFFER_OVERHEAD_MAX 640u
-#define PACKET_RING_BYTES_PER_FRAME 4096u
 /* Ethernet header and checksum, and two VLAN tags. */
 #define FRAME_OVERHEAD_MAX ((uint32_t)(RTE_ETHER_HDR_LEN + RTE_ETHER_CRC_LEN + 2 * RTE_VLAN_HLEN))
 
@@ -42,11 +41,8 @@ int port_setup_failed(const struct port_opening *o, int result, const char *what
 	char reason[320];
 
 	port_reason(o->port->log.errors, reason, sizeof(reason));
-	return failure_set(o->failure, result, "cannot %s %s: %s%s", what, o->port->device,
-			   reason[0] ? reason : strerror(-result),
-			   result == -EPERM && o->port->kind == PORT_AF_PACKET
-				   ? "; run as root, or with CAP_NET_ADMIN beside CAP_NET_RAW"
-				   : "");
+	return failure_set(o->failure, result, "cannot %s %s: %s", what, o->port->device,
+			   reason[0] ? reason : strerror(-result));
 }
 
 static uint16_t min_u16(uint16_t a, uint16_t b)
@@ -203,7 +199,7 @@ uint64_t port_bytes_max(const struct port_options *options, uint32_t queues, uin
 	if (options->kind != PORT_AF_PACKET)
 		return bytes;
 	ring = options->ring_size ? options->ring_size : PORT_PACKET_RING_SIZE_DEFAULT;
-	return bytes + queues * ring * PACKET_RING_BYTES_PER_FRAME;
+	return bytes + queues * ring * PORT_PACKET_FRAME_SIZE;
 }
 
 int port_setup_pool(struct port_opening *o)

@@ -13,9 +13,8 @@ struct port_refused {
 	uint32_t bytes;
 };
 
-/* DPDK's af_packet driver sends by a ring that it shares with the kernel, and the kernel leaves a frame that the interface refuses at
- * the head of that ring, where it is refused again and again: one reply that is larger than the other end of a veth pair takes, and
- * nothing goes out any more. So the driver only receives. A socket tells of each frame whether it went out.
+/* A socket tells of each frame whether it went out. A transmit ring does not: the kernel leaves a frame that the interface refuses at the
+ * head of the ring, and nothing behind it is sent. That is why the port does not use DPDK's af_packet driver.
  *
  * Thread safety: belongs to the thread that transmits on its queue.
  */

@@ -2,11 +2,9 @@
 /* Where each driver has its descriptors. */
 #include "dataplane/net/port_wake.h"
 
-#include <string.h>
 #include <sys/socket.h>
 
 #include "dataplane/net/port_kernel.h"
-#include "dataplane/net/port_packet.h"
 
 static bool is_among(int fd, const int *fds, uint32_t count)
 {
@@ -44,18 +42,6 @@ void port_wake_note_queue(struct port *port, uint16_t queue)
 		port->wake_fds[queue] = -1;
 }
 
-/* The driver's state of a queue begins with its socket. That is its own affair, so the number is checked. */
-static int packet_socket_of(const struct port *port, uint16_t queue)
-{
-	const struct port_place *place = &port->places[queue];
-	int sockets[WORKER_COUNT_MAX];
-	uint32_t count = port_packet_find(sockets, port->interface);
-	int fd;
-
-	memcpy(&fd, rte_eth_fp_ops[place->id].rxq.data[place->queue], sizeof(fd));
-	return is_among(fd, sockets, count) && !is_among(fd, port->wake_fds, queue) ? fd : -1;
-}
-
 static int find_fd(const struct port *port, uint16_t queue)
 {
 	switch (port->kind) {
@@ -64,7 +50,7 @@ static int find_fd(const struct port *port, uint16_t queue)
 	case PORT_TAP:
 		return rte_eth_dev_rx_intr_ctl_q_get_fd(port->device_ids[0], queue);
 	case PORT_AF_PACKET:
-		return packet_socket_of(port, queue);
+		return port_packets_socket(port->packets, queue);
 	default:
 		return port->wake_fds[queue];
 	}

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Becomes $PROGRAM, after another interface has got the fanout group that DPDK will choose for the interface 'data'."""
+"""Becomes $PROGRAM, after another interface has got the first fanout group that the kernel would choose."""
 
 import os
 import socket
@@ -10,6 +10,6 @@ SOL_PACKET, PACKET_FANOUT, ETH_P_ALL = 263, 18, 3
 
 other = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, 0)
 other.bind(("lo", ETH_P_ALL))
-other.setsockopt(SOL_PACKET, PACKET_FANOUT, (os.getpid() ^ socket.if_nametoindex("data")) & 0xffff)
+other.setsockopt(SOL_PACKET, PACKET_FANOUT, 0)
 other.set_inheritable(True)
 os.execv(os.environ["PROGRAM"], [os.environ["PROGRAM"], *sys.argv[1:]])

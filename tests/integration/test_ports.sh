@@ -92,16 +92,67 @@ test_a_packet_socket_has_the_ring_that_was_asked_for() {
 	node_stop a
 }
 
-# Users other than root may lock 8 MB on many machines, which is room for 2048 frames each way.
+# The ring does not count as locked memory, and the port needs no capability but CAP_NET_RAW.
 test_a_packet_ring_fits_into_the_memory_that_may_be_locked() {
 	veth_networks
 	cat >"$WORK/limited" <<-END
 		#!/bin/sh
-		exec prlimit --memlock=8388608 setpriv --bounding-set=-ipc_lock --inh-caps=-ipc_lock "$GODWITD" "\$@"
+		exec prlimit --memlock=65536 setpriv --bounding-set=-all,+net_raw --inh-caps=-all "$GODWITD" "\$@"
 	END
 	chmod +x "$WORK/limited"
-	GODWITD=$WORK/limited node_start a --set data.port.kind=af_packet "${VETH_NODE[@]}"
-	expect_equal "frames" "$(ring_frames a)" 2048
+	GODWITD=$WORK/limited node_start a --set data.port.kind=af_packet "${VETH_NODE[@]}" --set storage.huge_pages=off
+	expect_equal "frames" "$(ring_frames a)" 4096
+	expect_items
+	node_stop a
+}
+
+test_a_packet_socket_takes_the_mac_and_the_mtu_that_were_asked_for() {
+	veth_networks
+	node_start a --set data.port.kind=af_packet "${VETH_NODE[@]}" --set data.mac=02:00:00:00:00:09 --set data.mtu=1400
+	expect_items
+	expect_match "neighbour" "$(in_net b ip neighbour show 10.78.0.1)" 02:00:00:00:00:09
+	expect_match "interface" "$(in_net a ip -d link show godwit-a)" 'mtu 1400 .*promiscuity 1 '
+	node_kill a
+	expect_match "interface after a crash" "$(in_net a ip -d link show godwit-a)" 'promiscuity 0 '
+}
+
+# ask_arp TAG: prints whether the node answers an ARP request that has this VLAN tag, in hexadecimal. TAG may be empty.
+ask_arp() {
+	in_net b python3 - "$1" <<-'END'
+		import select, socket, sys
+		raw = socket.socket(socket.AF_PACKET, socket.SOCK_RAW)
+		raw.bind(("godwit-b", 0x0806))
+		mac = raw.getsockname()[4]
+		raw.send(b"\xff" * 6 + mac + bytes.fromhex(sys.argv[1] + "0806 0001 0800 0604 0001") + mac + socket.inet_aton("10.78.0.2") +
+		         bytes(6) + socket.inet_aton("10.78.0.1"))
+		while select.select([raw], [], [], 1 if sys.argv[1] else 10)[0]:
+		    if raw.recv(100)[20:22] == b"\0\2":
+		        sys.exit(print("answered"))
+		print("ignored")
+	END
+}
+
+test_a_packet_socket_ignores_frames_of_a_vlan() {
+	veth_networks
+	node_start a --set data.port.kind=af_packet "${VETH_NODE[@]}"
+	expect_equal "without a tag" "$(ask_arp "")" answered
+	expect_equal "with a tag" "$(ask_arp 81000007)" ignored
+	node_stop a
+}
+
+has_missed_frames() {
+	[ "$(ctl a -o json status | grep -o '"rx_missed": *[0-9]*' | tr -dc 0-9)" -ge "$1" ]
+}
+
+test_a_packet_socket_counts_frames_that_its_ring_has_no_room_for() {
+	veth_networks
+	node_start a --set data.port.kind=af_packet "${VETH_NODE[@]}" --set data.port.ring_size=64
+	client set key value >/dev/null
+	node_signal a STOP
+	in_net b bash -c 'for i in {1..200}; do echo >/dev/udp/10.78.0.1/9; done'
+	node_signal a CONT
+	wait_until 10 has_missed_frames $((200 - 64))
+	expect_items
 	node_stop a
 }
 
