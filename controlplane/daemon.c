@@ -28,7 +28,6 @@
 #include "controlplane/process/control_loop.h"
 #include "controlplane/host/dataplane_options.h"
 #include "controlplane/host/eal.h"
-#include "controlplane/host/eal_plugins.h"
 #include "controlplane/host/host.h"
 #include "controlplane/host/host_check.h"
 #include "controlplane/host/memory_plan.h"
@@ -187,8 +186,6 @@ static int start_dpdk(struct daemon *daemon, char *error)
 
 	log_memory(daemon);
 	host_prefer_node(daemon->host.nic_node);
-	if (daemon->options->port_kind == PORT_SOCKET && daemon->process->line.eal_count == 0)
-		eal_plugins_leave_out();
 	result = eal_start(&daemon->eal_log, &daemon->plan, daemon->log, error, ERROR_SIZE);
 	if (result == 0)
 		log_writer_follow(daemon->process->log_writer);

@@ -2,6 +2,7 @@
 /* Finds two sizes in a struct rte_hash, and changes them. */
 #include "storage/index_entries.h"
 
+#include <rte_version.h>
 #include <string.h>
 
 #include "storage/key.h"
@@ -109,13 +110,22 @@ static bool is_packed(struct rte_hash *hash, const uint64_t *entries)
 	return is_right;
 }
 
+/* The probes in this file find a changed layout, but no changed behaviour. Add a release here only after all tests have passed with it. */
+static bool is_dpdk_tested(void)
+{
+	unsigned year = rte_version_year();
+
+	return rte_version_month() == 11 && (year == 22 || year == 24);
+}
+
 uint64_t *index_entries_pack(struct rte_hash *hash, const struct rte_hash_parameters *params,
 			     const struct index_memory *memory)
 {
 	struct layout layout;
 
 	rte_hash_set_cmp_func(hash, compare_digests);
-	if (!index_memory_has(memory, hash, INDEX_HASH_WORDS * sizeof(uint64_t)) ||
+	if (!is_dpdk_tested() ||
+	    !index_memory_has(memory, hash, INDEX_HASH_WORDS * sizeof(uint64_t)) ||
 	    !find_layout(&layout, hash, params))
 		return NULL;
 	*layout.key_size = 0;

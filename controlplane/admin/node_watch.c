@@ -16,8 +16,8 @@
 #define UNSEGMENTED_MS 60000u
 
 static const struct report_slow_path slow_paths[SLOW_PATH_COUNT] = {
-	[SLOW_PATH_INDEX] = { "index", "DPDK's hash table is not laid out as expected: lookups are "
-				       "slower, and the index takes more memory" },
+	[SLOW_PATH_INDEX] = { "index", "DPDK is not 22.11 or 24.11, or its hash table is not laid out "
+				       "as expected: lookups are slower, and the index takes more memory" },
 	[SLOW_PATH_AES] = { "aes",
 			    "the CPU has no AES instructions: short keys take longer to hash" },
 	[SLOW_PATH_SEGMENTATION] = { "udp_segmentation",

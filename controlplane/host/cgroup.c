@@ -4,13 +4,10 @@
 
 #include <inttypes.h>
 #include <limits.h>
-#include <linux/mount.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/syscall.h>
-#include <unistd.h>
 
 #define LINE_SIZE 4096u
 
@@ -207,66 +204,19 @@ static void name_size(char *text, size_t size, uint64_t bytes)
 		snprintf(text, size, "%" PRIu64 "KB", bytes >> 10);
 }
 
-/* Those that are mounted here. Returns how many there are. */
-static uint32_t read_mounted(struct reading *r)
+/* Reads the hierarchies that are mounted here. */
+static void read_mounted(struct reading *r)
 {
 	struct hierarchy hierarchy;
 	FILE *file = open_below(r->root, "/proc/self/mountinfo");
 	char *line = NULL; /* those of other mounts may be long */
 	size_t size = 0;
-	uint32_t count = 0;
 
 	while (file && getline(&line, &size, file) > 0) {
-		if (!parse_mount(line, r->root, &hierarchy))
-			continue;
-		read_hierarchy(r, &hierarchy);
-		count++;
+		if (parse_mount(line, r->root, &hierarchy))
+			read_hierarchy(r, &hierarchy);
 	}
 	free(line);
-	if (file)
-		fclose(file);
-	return count;
-}
-
-/* Opens a hierarchy for this process alone, without a mount point. 'names' of its controllers as /proc/self/cgroup names them, "" = version 2. */
-static int open_hierarchy(const char *names)
-{
-	/* glibc wraps these system calls only from 2.36 on. */
-	int context = (int)syscall(SYS_fsopen, names[0] ? "cgroup" : "cgroup2", FSOPEN_CLOEXEC);
-	char words[256], *rest, *word;
-	int mount = -1;
-
-	if (context < 0)
-		return -1;
-	snprintf(words, sizeof(words), "%s", names);
-	for (word = strtok_r(words, ",", &rest); word; word = strtok_r(NULL, ",", &rest))
-		syscall(SYS_fsconfig, context, FSCONFIG_SET_FLAG, word, NULL, 0);
-	if (syscall(SYS_fsconfig, context, FSCONFIG_CMD_CREATE, NULL, NULL, 0) == 0)
-		mount = (int)syscall(SYS_fsmount, context, FSMOUNT_CLOEXEC, MOUNT_ATTR_RDONLY);
-	close(context);
-	return mount;
-}
-
-/* Where none is mounted, as below `ip netns exec`, which gives a process a /sys of its own. Needs CAP_SYS_ADMIN. */
-static void read_unmounted(struct reading *r)
-{
-	struct hierarchy hierarchy = { .root = "/" };
-	FILE *file = open_below(r->root, "/proc/self/cgroup");
-	char line[LINE_SIZE];
-
-	while (file && fgets(line, sizeof(line), file)) {
-		int mount;
-
-		hierarchy.options[0] = '\0';
-		sscanf(line, "%*u:%255[^:]:", hierarchy.options);
-		hierarchy.is_v2 = hierarchy.options[0] == '\0';
-		mount = strchr(hierarchy.options, '=') ? -1 : open_hierarchy(hierarchy.options);
-		if (mount < 0)
-			continue;
-		snprintf(hierarchy.mount, sizeof(hierarchy.mount), "/proc/self/fd/%d", mount);
-		read_hierarchy(r, &hierarchy);
-		close(mount);
-	}
 	if (file)
 		fclose(file);
 }
@@ -277,6 +227,5 @@ void cgroup_limits_read(struct cgroup_limits *limits, const char *root, uint64_t
 
 	*limits = (struct cgroup_limits){ UINT64_MAX, UINT64_MAX, UINT64_MAX };
 	name_size(r.huge_size, sizeof(r.huge_size), huge_page_bytes);
-	if (read_mounted(&r) == 0 && root[0] == '\0')
-		read_unmounted(&r);
+	read_mounted(&r);
 }

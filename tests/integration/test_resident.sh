@@ -29,7 +29,7 @@ start() {
 
 test_an_empty_node_on_sockets_is_small() {
 	start "${SOCKET[@]}"
-	resident is_at_most 20 # half of it is code, of which the kernel maps more or less
+	resident is_at_most 36 # most of it is code and DPDK's drivers, of which the kernel maps more or less
 	resident is_told
 	node_stop a
 }

@@ -5,6 +5,7 @@
 #include "storage/index.h"
 
 #include <dlfcn.h>
+#include <rte_version.h>
 #include <errno.h>
 #include <rte_malloc.h>
 #include <rte_ring.h>
@@ -614,6 +615,33 @@ static void tables_that_cannot_be_packed_work_as_well(void)
 	}
 }
 
+static unsigned dpdk_year = RTE_VER_YEAR, dpdk_month = RTE_VER_MONTH;
+
+/* These two replace DPDK's functions. */
+unsigned rte_version_year(void)
+{
+	return dpdk_year;
+}
+
+unsigned rte_version_month(void)
+{
+	return dpdk_month;
+}
+
+static void only_tested_releases_of_dpdk_get_packed_tables(void)
+{
+	static const unsigned releases[][3] = {
+		{ 23, 3, false }, { 23, 11, false }, { 25, 11, false }, { 24, 11, true }, { 22, 11, true },
+	};
+
+	for (size_t i = 0; i < RTE_DIM(releases); i++) {
+		dpdk_year = releases[i][0];
+		dpdk_month = releases[i][1];
+		CU_ASSERT_EQUAL(tables_are_packed(), releases[i][2]);
+		CU_ASSERT_EQUAL(index_says_plain(), !releases[i][2]);
+	}
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -631,6 +659,7 @@ int main(void)
 		UNIT_TEST(growth_moves_keys_that_collide),
 		UNIT_TEST(keys_that_a_table_cannot_tell_apart_are_both_stored),
 		UNIT_TEST(tables_that_cannot_be_packed_work_as_well),
+		UNIT_TEST(only_tested_releases_of_dpdk_get_packed_tables),
 		{ NULL, NULL },
 	};
 
