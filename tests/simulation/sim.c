@@ -90,6 +90,9 @@ static void happen(struct sim *sim, struct sim_event *event)
 	case EVENT_CLAIM:
 		sim_try_claim(sim, event);
 		return;
+	case EVENT_ORDER:
+		sim_give_order(sim, event->node);
+		return;
 	case EVENT_CRASH:
 	case EVENT_STOP:
 		sim_strike(sim, event);
@@ -203,7 +206,7 @@ static void choose(struct sim *sim)
 {
 	uint32_t wanted = sim->options.node_count;
 
-	sim->node_count = wanted ? wanted : 2 + sim_below(sim, SIM_NODE_DRAWN_MAX - 1);
+	sim->node_count = wanted ? wanted : 2 + sim_below(sim, SIM_NODE_SMALL_MAX - 1);
 	sim->worker_count = 1 + sim_below(sim, SIM_WORKER_MAX);
 	sim->partition_count = 4u << sim_below(sim, 3);
 	if (sim->options.worker_count)
@@ -214,11 +217,13 @@ static void choose(struct sim *sim)
 	sim->faults = sim->options.faults;
 	if (!sim->options.is_every_fault)
 		sim->faults &= prng_next(&sim->prng);
+	sim_draw_nodes(sim);
 	sim->steps_left = sim->options.steps ? sim->options.steps : 20 + sim_below(sim, 80);
 	sim_history_init(&sim->history, 12 + sim_below(sim, SIM_KEY_MAX - 12),
 			 sim->partition_count);
 	sim->history.has_copies = sim_has_copies(sim);
 	sim->history.checks_versions = sim_has_fixed_copies(sim);
+	sim->history.is_cache = sim->options.is_cache;
 	sim->history.story = sim->options.story;
 	if (sim_has(sim, SIM_FAULT_FULL))
 		sim->session_count = 1 + prng_below(&sim->fault_prngs[SIM_FAULT_NUMBER_FULL],
@@ -329,6 +334,8 @@ static void trouble(struct sim *sim)
 		return;
 	}
 	sim_run_steps(sim, sim->steps_left);
+	if (sim->cutoff.until_us > sim->now_us)
+		sim_run_for(sim, sim->cutoff.until_us - sim->now_us, NULL);
 }
 
 static bool settle(struct sim *sim)

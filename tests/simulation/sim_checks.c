@@ -53,7 +53,8 @@ static uint32_t latest_epoch(const struct sim *sim, uint32_t partition)
 /* Votes are not written to a disk when they are given. */
 static bool has_majority_forgotten(const struct sim *sim)
 {
-	return (sim->faults & SIM_FAULT_DISKS) && 2 * sim_down_count(sim) >= sim_member_count(sim);
+	return (sim->faults & (SIM_FAULT_DISKS | SIM_FAULT_MAJORITY)) &&
+	       2 * sim_down_count(sim) >= sim_member_count(sim);
 }
 
 void sim_forget_epochs(struct sim *sim)

@@ -12,13 +12,13 @@
 #include "tests/simulation/sim_history.h"
 #include "tests/unit/unit_node.h"
 
-#define SIM_NODE_MAX 16u
-/* Of a cluster that gets the faults of a seed. */
-#define SIM_NODE_DRAWN_MAX 5u
+#define SIM_NODE_MAX 21u
+/* Most seeds draw a cluster of up to this size. */
+#define SIM_NODE_SMALL_MAX 5u
 #define SIM_WORKER_MAX 2u
 /* Addresses of the data network that nodes may have: UNIT_NODE_IPV4 + 0.. */
-#define SIM_PLACE_MAX 16u
-#define SIM_PLACE_DRAWN_MAX 8u
+#define SIM_PLACE_SPARE 3u
+#define SIM_PLACE_MAX (SIM_NODE_MAX + SIM_PLACE_SPARE)
 
 /* Until an operation is given up. */
 #define SIM_OPERATION_MS 4000u

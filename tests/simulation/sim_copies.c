@@ -34,16 +34,24 @@ uint32_t sim_keeper_count(const struct sim *sim)
 	       (layout ? (uint32_t)__builtin_popcount(layout->witnesses) : 0);
 }
 
+void sim_order_copies(struct sim *sim, uint32_t index)
+{
+	const struct server *server = &sim->servers[index];
+	char error[CLUSTER_ERROR_SIZE];
+
+	if (sim->options.copies == SIM_COPIES_ANY && server->node &&
+	    server->paused_us <= sim->now_us)
+		cluster_set_copies(server->node->cluster,
+				   1 + prng_below(&sim->copies_prng, 1 + BACKUP_COUNT_MAX), error);
+}
+
 void sim_change_copies(struct sim *sim)
 {
 	struct prng *prng = &sim->copies_prng;
-	const struct server *server = &sim->servers[prng_below(prng, sim->node_count)];
-	char error[CLUSTER_ERROR_SIZE];
+	uint32_t index = prng_below(prng, sim->node_count);
 
-	if (sim->options.copies == SIM_COPIES_ANY && prng_below(prng, CHANGE_STEPS) == 0 &&
-	    server->node && server->paused_us <= sim->now_us)
-		cluster_set_copies(server->node->cluster,
-				   1 + prng_below(prng, 1 + BACKUP_COUNT_MAX), error);
+	if (sim->options.copies == SIM_COPIES_ANY && prng_below(prng, CHANGE_STEPS) == 0)
+		sim_order_copies(sim, index);
 }
 
 static struct node_life life_of(const struct sim_node *node)

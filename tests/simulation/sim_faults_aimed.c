@@ -18,6 +18,8 @@ static bool is_aimed(uint32_t fault)
 	case SIM_FAULT_NUMBER_BREAK:
 	case SIM_FAULT_NUMBER_CANCEL:
 	case SIM_FAULT_NUMBER_STALL:
+	case SIM_FAULT_NUMBER_GROUP:
+	case SIM_FAULT_NUMBER_ONEWAY:
 		return true;
 	default:
 		return false;

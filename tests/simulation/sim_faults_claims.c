@@ -107,6 +107,8 @@ static bool remove_node(struct sim *sim, uint32_t at, uint32_t of)
 		return false;
 	sim_tell(sim, "an operator removes node %u%s at node %u", of,
 		 is_off ? ", which is off," : "", at);
+	if (is_off)
+		sim->cutoff.minority = 0;
 	for (uint32_t p = 0; p < sim->partition_count; p++)
 		sim->is_given_up[p] |=
 			partition_map_owner(gossip_map(node->gossip), p) == sim_node_id(of) ||
@@ -162,6 +164,15 @@ void sim_try_claim(struct sim *sim, const struct sim_event *event)
 		sim_turn_in(sim, event->node, 1);
 	}
 	plan_try(sim, next);
+}
+
+void sim_plan_removal(struct sim *sim, uint32_t at, uint32_t of, bool is_claiming)
+{
+	plan_try(sim, (struct sim_event){ .kind = EVENT_CLAIM,
+					  .node = at,
+					  .from = of,
+					  .partition = is_claiming ? ALL_PARTITIONS : NO_PARTITION,
+					  .number = TRIES_MAX });
 }
 
 /* This node alone is cut off, or stands still, and nothing else happens until others may take what it has. */

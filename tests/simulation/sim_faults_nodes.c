@@ -56,7 +56,8 @@ static void move_place(struct sim *sim, uint32_t node)
 	uint32_t place;
 
 	do
-		place = sim_below(sim, SIM_PLACE_DRAWN_MAX);
+		place = sim_below(sim, RTE_MAX(sim->node_count, SIM_NODE_SMALL_MAX) +
+					       SIM_PLACE_SPARE);
 	while (is_place_taken(sim, place));
 	sim->places[node] = place;
 	sim_tell(sim, "clients will have to find node %u at address %u", node, place);

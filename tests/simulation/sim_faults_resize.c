@@ -19,7 +19,7 @@ void sim_draw_sizes(struct sim *sim)
 	if (!sim_has(sim, SIM_FAULT_RESIZE))
 		return;
 	sim->is_auto = prng_below(dice_of(sim), 2);
-	sim->servers[sim->node_count - 1].is_away = prng_below(dice_of(sim), 2);
+	sim->servers[sim->node_count - 1].is_away |= prng_below(dice_of(sim), 2);
 }
 
 uint16_t sim_draw_weight(struct sim *sim, uint32_t index)
@@ -92,7 +92,7 @@ static bool order_leave(struct sim *sim, uint32_t index, bool leaves)
 }
 
 /* A cluster without a disk lives as long as a majority remembers: operators wait for those that are down. */
-static bool let_leave(struct sim *sim)
+bool sim_let_leave(struct sim *sim)
 {
 	uint32_t index = sim_any_node(sim), down = sim_down_count(sim);
 
@@ -132,7 +132,7 @@ bool sim_act_resize(struct sim *sim)
 	case 4:
 		return let_join(sim);
 	default:
-		return let_leave(sim);
+		return sim_let_leave(sim);
 	}
 }
 

@@ -113,6 +113,8 @@ void sim_history_end_write(struct sim_history *history, uint32_t number, uint32_
 	key->writes[write].ended_ms =
 		now_ms(history) + (outcome == SIM_UNKNOWN ? SIM_SETTLE_MS : 0);
 	key->writes[write].is_unsure = outcome == SIM_UNKNOWN;
+	if (outcome == SIM_DONE && key->writes[write].begun_ms > key->restored_ms)
+		key->newest = write;
 	outcome = outcome_now(key, outcome);
 	switch (outcome) {
 	case SIM_DONE:
@@ -296,6 +298,9 @@ static void read_register(struct sim_history *history, struct sim_key *key,
 	else if (key->writes[write].is_void)
 		sim_history_violate(history, 2, "%s: write %u is read, which was refused",
 				    key->name, write);
+	else if (history->is_cache && write < read->newest && read->begun_ms > key->restored_ms)
+		sim_history_violate(history, 20, "%s: a cache returns write %u after write %u",
+				    key->name, write, read->newest);
 	else if (write < read->floor)
 		sim_history_violate(history, loss_of(history, key, read->floor, 3),
 				    "%s: write %u is read, though %u was done before",
@@ -413,7 +418,7 @@ struct sim_read sim_history_begin_read(const struct sim_history *history, uint32
 	const struct sim_key *key = &history->keys[number];
 
 	return (struct sim_read){ key->is_counter ? key->least : key->floor, key->forgotten,
-				  key->is_gone, now_ms(history) };
+				  key->is_gone, now_ms(history), greater(key->newest, key->floor) };
 }
 
 /* What was true when it began and still counts: of what died since, nothing. */
@@ -502,6 +507,7 @@ void sim_history_see_version(struct sim_history *history, uint32_t index, uint64
 static void forget(struct sim_key *key)
 {
 	key->forgotten++;
+	key->newest = greater(key->newest, key->floor);
 	key->floor = 0;
 	key->least = 0;
 	key->most = greater(key->most, key->most_before);
@@ -514,9 +520,23 @@ static void forget(struct sim_key *key)
 void sim_history_forget(struct sim_history *history, uint32_t partition)
 {
 	history->fates[partition].is_orphan = true;
-	lose_flushes(history, partition);
+	if (!history->is_cache)
+		lose_flushes(history, partition);
 	for (uint32_t i = 0; i < history->key_count; i++) {
 		if (history->keys[i].partition == partition)
 			forget(&history->keys[i]);
+	}
+}
+
+void sim_history_restore(struct sim_history *history, uint32_t partition)
+{
+	lose_flushes(history, partition);
+	for (uint32_t i = 0; i < history->key_count; i++) {
+		struct sim_key *key = &history->keys[i];
+
+		if (key->partition != partition)
+			continue;
+		key->newest = 0;
+		key->restored_ms = now_ms(history);
 	}
 }

@@ -65,6 +65,9 @@ struct sim_key {
 	uint32_t forgotten; /* how often what it held died with its only owner, or newer writes of it did */
 	bool is_under_way;  /* a write */
 	uint32_t newest_done;  /* write or count that was acknowledged last */
+	/* What a cache must not go behind (invariant 20). Only a restored snapshot lowers it. */
+	uint32_t newest;      /* the newest write that was acknowledged or read */
+	uint64_t restored_ms; /* when it was last lowered */
 	uint32_t begun_in;  /* 'forgotten' when the write under way began */
 	/* registers */
 	uint32_t floor; /* the newest write known to be done; 0 = before the first */
@@ -101,6 +104,7 @@ struct sim_history {
 	bool is_evicting;        /* anything may be gone at any time; but it does not come back */
 	bool is_flushing;        /* counters may begin anew at any time */
 	bool has_copies;         /* what is lost violates invariant 9 or 10 */
+	bool is_cache;           /* a loss may only make keys absent */
 	bool has_copies_min;
 	bool checks_versions;
 	struct sim_fate fates[SIM_PARTITION_MAX];
@@ -159,6 +163,7 @@ struct sim_read {
 	uint32_t forgotten;
 	bool is_gone;
 	uint64_t begun_ms;
+	uint32_t newest;
 };
 struct sim_read sim_history_begin_read(const struct sim_history *history, uint32_t key);
 void sim_history_end_read(struct sim_history *history, uint32_t key, const struct sim_read *read,
@@ -173,5 +178,7 @@ void sim_history_see_version(struct sim_history *history, uint32_t key, uint64_t
 
 /* The partition's only owner died: what it held is gone, or an older state comes back. */
 void sim_history_forget(struct sim_history *history, uint32_t partition);
+/* The partition is taken from a snapshot, so even a cache may have older values again. */
+void sim_history_restore(struct sim_history *history, uint32_t partition);
 
 #endif

@@ -519,6 +519,7 @@ void sim_mend_later(struct sim *sim, uint64_t most_us)
 void sim_mend(struct sim *sim)
 {
 	sim_tell(sim, "all cuts are mended");
+	sim_end_cutoff(sim);
 	for (uint32_t a = 0; a < sim->node_count; a++) {
 		for (uint32_t b = 0; b < sim->node_count; b++)
 			sim_link_of(sim, a, b)->is_cut = sim_link_of(sim, a, b)->is_split = false;

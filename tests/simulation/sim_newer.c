@@ -127,6 +127,8 @@ static void drop_news(Godwit__GossipPacket *packet)
 						       NULL);
 	else if (packet->n_rumors > 0)
 		godwit__rumor__free_unpacked(packet->rumors[--packet->n_rumors], NULL);
+	else if (packet->n_records > 0)
+		free(packet->records[--packet->n_records].data);
 	else
 		abort();
 }

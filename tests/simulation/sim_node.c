@@ -14,7 +14,6 @@
 #include "storage/version.h"
 #include "tests/simulation/sim_client.h"
 
-#define FENCE_MS 5000u
 #define SLICE_CPU_US 25u
 #define FRAME_SIZE 2048u
 
@@ -311,15 +310,17 @@ static void make_config(struct sim_node *node, struct cluster_config *config)
 		.is_joining = true,
 		.auto_rebalance = node->options.is_auto,
 		.is_fencing = !node->options.is_unfenced,
-		.fence_ms = FENCE_MS,
+		.fence_ms = SIM_FENCE_MS,
 		.probe_ms = MEMBERSHIP_PROBE_INTERVAL_MS,
 		.has_snapshots = node->snapshots != NULL,
 		.kept = sim_snapshots_kept(node->snapshots),
 	};
 	make_self(node, &config->self);
 	for (uint32_t i = 0; i < node->options.node_count; i++) {
-		if (i != node->options.index)
-			config->seeds[config->seed_count++] = address_of(node, i);
+		uint32_t seed = (node->options.first_seed + i) % node->options.node_count;
+
+		if (seed != node->options.index && config->seed_count < GOSSIP_SEED_COUNT_MAX)
+			config->seeds[config->seed_count++] = address_of(node, seed);
 	}
 }
 
@@ -413,7 +414,7 @@ static void create_dataplane(struct sim_node *node)
 		.mailbox_capacity = node->options.mailbox_capacity,
 		.session_count = node->options.session_count,
 		/* each client may come through each node */
-		.replay_scale = node->options.node_count > SIM_NODE_DRAWN_MAX ? 8 : 1,
+		.replay_scale = node->options.node_count > SIM_NODE_SMALL_MAX ? 8 : 1,
 		.number = node->options.place,
 		.life = node->options.generation,
 		.sequence_first = version_first_sequence(unix_ms(node)),

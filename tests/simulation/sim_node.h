@@ -52,6 +52,8 @@ struct sim_clock {
 	int64_t wall_ms;  /* ahead of true time */
 };
 
+#define SIM_FENCE_MS 5000u /* cluster.fence_ms */
+
 /* Unix time when the simulation begins. */
 #define SIM_UNIX_MS UINT64_C(1700000000000)
 
@@ -68,6 +70,7 @@ struct sim_node_options {
 	uint64_t generation;
 	struct sim_clock clock;
 	const uint32_t *homes; /* of each node: see sim_node_address() */
+	uint32_t first_seed;   /* the index of the node that it asks first */
 	uint32_t place;        /* its address in the data network is UNIT_NODE_IPV4 + that */
 	uint64_t seed;
 	uint64_t now_us;

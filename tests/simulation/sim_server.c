@@ -127,6 +127,7 @@ void sim_start_node(struct sim *sim, uint32_t index)
 		.rebalance_seed = sim->options.seed ^ (uint64_t)index << 32 ^ server->life,
 		.clock = server->clock,
 		.homes = sim->homes,
+		.first_seed = sim->first_seed,
 		.place = sim->places[index],
 		.seed = prng_next(&sim->prng),
 		.now_us = sim->now_us,
@@ -463,8 +464,13 @@ static void happen(struct sim *sim, const struct sim_event *event)
 
 void sim_happen_at_node(struct sim *sim, const struct sim_event *event)
 {
+	bool is_turn = event->kind == EVENT_TURN &&
+		       event->at_us == sim_server_of(sim, event->node)->turn_us;
+
 	sim_note_copies(sim, event->node);
 	happen(sim, event);
+	if (event->kind == EVENT_FRAME ? !sim_is_cut(sim, event) : is_turn)
+		sim_check_one_owner(sim, event->node);
 	sim_note_copies(sim, event->node);
 	sim_check_taken(sim, event->node);
 	end_if_wanted(sim, event->node);

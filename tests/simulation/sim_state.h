@@ -27,6 +27,7 @@ enum sim_event_kind {
 	EVENT_PROOF, /* 'node' learns that the process of 'from' in generation 'number' has ended */
 	EVENT_CRASH, /* of 'node'; it loses its disk if 'number' */
 	EVENT_STOP,  /* 'node' is told to stop within 'number' ms */
+	EVENT_ORDER, /* an operator does something at 'node' while nodes are cut off */
 };
 
 #define SIM_OWNER_UNKNOWN UINT64_MAX
@@ -109,6 +110,15 @@ struct level {
 	uint64_t until_us;
 };
 
+/* A lasting fault of a group of nodes. Sets of nodes have a bit for each. */
+struct cutoff {
+	uint32_t group;    /* 0: there is no such fault at present */
+	uint32_t defects;  /* enum sim_defect, of the group's nodes */
+	uint32_t minority; /* nodes that must stop serving, because they are cut off from a majority */
+	uint64_t since_us; /* 0: this seed has not had one yet */
+	uint64_t until_us;
+};
+
 /* A fault that waits for a migration. */
 struct aim {
 	bool is_armed;
@@ -129,6 +139,8 @@ struct sim {
 	struct level levels[SIM_FAULT_COUNT];
 	struct sim_event kept[SIM_KEPT_MAX]; /* of the fault replay; without bytes: none */
 	struct aim aim;
+	struct cutoff cutoff;
+	uint32_t first_seed; /* the node that a starting one asks first */
 	uint32_t wanted[2]; /* what sim_any_node() gives next, the last first */
 	uint32_t wanted_count;
 	uint64_t quiet_until_us; /* no steps */
@@ -338,10 +350,23 @@ bool sim_kill(struct sim *sim, uint32_t node, uint32_t most_us);
 
 /* An operator tries to take partitions, now and perhaps again. */
 void sim_try_claim(struct sim *sim, const struct sim_event *event);
+/* An operator tries for a while to remove node 'of' at node 'at', and perhaps to claim its partitions first. */
+void sim_plan_removal(struct sim *sim, uint32_t at, uint32_t of, bool is_claiming);
 /* An operator removes the nodes that have left for good, where all who knew that have crashed before they saved. */
 void sim_remove_forgotten(struct sim *sim);
 /* See sim_node_host.claimed. */
 void sim_note_takeover(void *context, uint32_t node, uint32_t partition);
+
+/* ---- sim_faults_cutoff.c ---- */
+
+/* Perhaps makes the cluster a large one, and adds nodes that may join later. */
+void sim_draw_nodes(struct sim *sim);
+/* The nodes of 'group' (bits) and the others do not hear each other, until sim_mend(). */
+void sim_cut_group_off(struct sim *sim, uint32_t group);
+/* EVENT_ORDER. */
+void sim_give_order(struct sim *sim, uint32_t at);
+/* For sim_mend(). */
+void sim_end_cutoff(struct sim *sim);
 
 /* ---- sim_faults_disks.c ---- */
 
@@ -360,6 +385,8 @@ void sim_strike(struct sim *sim, const struct sim_event *event);
 void sim_draw_sizes(struct sim *sim);
 /* The weight of a node that starts. */
 uint16_t sim_draw_weight(struct sim *sim, uint32_t index);
+/* An operator tells a node to leave; whether it obeys. */
+bool sim_let_leave(struct sim *sim);
 /* The node has left: it may come back. */
 void sim_plan_return(struct sim *sim, uint32_t index);
 /* Faults are over: those who are missed come back, and somebody stays. */
@@ -386,6 +413,13 @@ void sim_tell_unsettled(struct sim *sim);
 /* Clients end, and every key is read once more. */
 void sim_verify(struct sim *sim);
 
+/* ---- sim_checks_owners.c ---- */
+
+/* Checks invariant 19 for a node that is up, and whose clocks are set. */
+void sim_check_one_owner(struct sim *sim, uint32_t index);
+/* Returns 'side' (bits) if at least as many members are outside it as inside, else 0. */
+uint32_t sim_find_minority(const struct sim *sim, uint32_t side);
+
 /* ---- sim_copies.c ---- */
 
 static inline bool sim_has_copies(const struct sim *sim)
@@ -405,6 +439,8 @@ void sim_configure_copies(const struct sim *sim, struct sim_node_options *option
 uint32_t sim_keeper_count(const struct sim *sim);
 /* Perhaps an operator sets their number. */
 void sim_change_copies(struct sim *sim);
+/* An operator sets it at that node, if the run allows changes. */
+void sim_order_copies(struct sim *sim, uint32_t index);
 /* The node is about to die: as a process, whose kernel tells the others, or with its host. */
 void sim_announce_death(struct sim *sim, uint32_t index);
 /* As a process. */

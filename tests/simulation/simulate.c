@@ -21,7 +21,7 @@ static const char usage[] =
 	"usage: simulate [--seed S | --seeds FROM..TO] [--nodes N] [--steps K] [--faults "
 	"LIST|all|none]\n"
 	"                [--verbose] [--shrink] [--minutes M] [--every-fault] [--until-failure]\n"
-	"Runs clusters of 2 to 5 nodes in one thread on virtual time: production code, faults "
+	"Runs clusters of 2 to 21 nodes in one thread on virtual time: production code, faults "
 	"drawn from the seed,\n"
 	"clients that check every answer. Exits with 1 when a seed violates an invariant of "
 	"docs/migration.md.\n"
@@ -131,7 +131,7 @@ static void read_option(struct settings *settings, int option, char *argument)
 		settings->minutes = (double)read_number(argument, 1, 100000);
 		return;
 	case 'n':
-		settings->sim.node_count = (uint32_t)read_number(argument, 2, SIM_NODE_DRAWN_MAX);
+		settings->sim.node_count = (uint32_t)read_number(argument, 2, SIM_NODE_MAX);
 		return;
 	case 'a':
 		settings->sim.is_cache = true;

@@ -133,7 +133,7 @@ static void create_core(struct unit_node *node, const struct unit_node_options *
 	};
 
 	snprintf(name, sizeof(name), "unit%u", made++ % 1000000);
-	memset(seed, (int)(16 * options->number + i) + 1, sizeof(seed));
+	memset(seed, (int)(16 * options->number + i + options->number / 16 * 8) + 1, sizeof(seed));
 	for (size_t at = 0; at < sizeof(seed); at += 16)
 		memcpy(seed + at, &options->life, sizeof(options->life));
 	require(shard_create(&parts.shard, &shard) == 0, "no shard");
