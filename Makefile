@@ -62,7 +62,7 @@ LIBS_CONTROL = $(control_libs) $(LIBS_SERVER)
 
 # ---- sources: one noun per file, found by folder ----
 STORAGE_SRC := $(wildcard storage/*.c)
-DATAPLANE_SRC := $(wildcard dataplane/*.c dataplane/wire/*.c dataplane/net/*.c dataplane/core/*.c dataplane/replication/*.c dataplane/replication/legacy/*.c \
+DATAPLANE_SRC := $(wildcard dataplane/*.c dataplane/wire/*.c dataplane/net/*.c dataplane/core/*.c dataplane/replication/*.c \
 	dataplane/worker/*.c dataplane/memcached/*.c dataplane/inspect/*.c)
 WIRE_SRC := $(wildcard dataplane/wire/*.c)
 CLIENT_SRC := $(wildcard dataplane/client/*.c)
@@ -71,7 +71,7 @@ CONTROLPLANE_SRC := $(filter-out controlplane/main.c controlplane/ctl/%,$(wildca
 # godwitctl reads tokens and snapshots, and writes bytes in JSON, as godwitd does.
 CTL_SRC := $(filter-out controlplane/ctl/main.c,$(wildcard controlplane/ctl/*.c)) controlplane/util/json_bytes.c controlplane/util/secret_file.c \
 	controlplane/util/printable.c controlplane/util/timed_read.c $(addprefix storage/snapshot_,format.c reader.c salvage.c)
-PROTO_SRC := $(wildcard controlplane/*/*.proto controlplane/*/legacy/*.proto)
+PROTO_SRC := $(wildcard controlplane/*/*.proto)
 UNIT_SRC := $(filter-out tests/unit/unit_%.c,$(wildcard tests/unit/*.c tests/unit/*/test_*.c tests/unit/*/*/test_*.c tests/unit/*/*/*/test_*.c))
 
 # Programs that run many nodes in one process, and what they share.

@@ -333,7 +333,6 @@ static int start_migrator(struct daemon *daemon, char *error)
 		.dataplane = daemon->dataplane,
 		.world = &daemon->process->world,
 		.log = daemon->log,
-		.courier_count = daemon->plan.courier_count,
 		.ended = rebalance,
 		.context = daemon,
 	};

@@ -16,7 +16,6 @@
 #include "dataplane/core/core_clock.h"
 
 static_assert(OPTION_MIGRATION_JOBS_MAX <= MIGRATION_JOBS_MAX, "as many as an operator asks for");
-static_assert(OPTION_MIGRATION_THREADS_MAX <= COURIER_COUNT_MAX, "likewise");
 static_assert(CONTROL_LOOP_BEAT_MS <= MIGRATOR_TICK_MS, "the next beat is soon enough");
 
 /* Between two looks at the channels. */
@@ -38,7 +37,6 @@ struct migrator_daemon {
 	struct sync_links *links; /* NULL = a node by itself */
 	struct event *timer;
 	uint64_t ticked_ms;
-	struct courier_pool *couriers; /* NULL = none */
 	struct give_way way;
 	bool has_copied;   /* a batch, since the last offer of the CPU */
 	uint32_t ended;    /* jobs that the owner knows of */
@@ -96,8 +94,6 @@ static void tick(struct migrator_daemon *daemon)
 		return;
 	daemon->ticked_ms = now_ms;
 	sync_links_tick(daemon->links);
-	if (daemon->couriers)
-		courier_pool_tick(daemon->couriers);
 }
 
 /* Each partition needs megabytes of buffers for some milliseconds. If the heap returned them every time, the next partition would pay for
@@ -188,33 +184,14 @@ static void on_connected(void *context, uint64_t node)
 	migrator_connected(daemon->migrator, node);
 }
 
-/* At once: setting the timer again and again would keep it from firing while frames come. */
-static void on_courier(void *context)
-{
-	on_timer(-1, 0, context);
-}
-
 static int create_links(struct migrator_daemon *daemon)
 {
 	const struct migrator_daemon_options *options = &daemon->options;
-	const struct courier_pool_options couriers = {
-		.count = options->courier_count,
-		.base = options->base,
-		.transport = options->bus,
-		.dataplane = options->dataplane,
-		.world = options->world,
-		.host = { daemon, find_address, on_frame, on_connected },
-		.wake = on_courier,
-	};
-	int result;
+	const struct sync_links_host host = { daemon, find_address, on_frame, on_connected };
 
 	if (!options->bus)
 		return 0;
-	result = sync_links_create(&daemon->links, options->bus, options->world, &couriers.host);
-	if (result == 0 && couriers.count > 0)
-		result = courier_pool_create(&daemon->couriers, &couriers);
-	migrator_set_couriers(daemon->migrator, daemon->couriers);
-	return result;
+	return sync_links_create(&daemon->links, options->bus, options->world, &host);
 }
 
 /* ---- what the migrator wants ---- */
@@ -234,8 +211,6 @@ static void host_reset(void *context, uint64_t node)
 
 	if (daemon->links)
 		sync_links_reset(daemon->links, node);
-	if (daemon->couriers)
-		courier_pool_reset(daemon->couriers, node);
 }
 
 static void host_wake(void *context)
@@ -259,8 +234,7 @@ static void host_load(void *context, struct copy_load *load)
 	dataplane_counters(daemon->options.dataplane, &counters);
 	*load = (struct copy_load){ .requests = core_counters_asked(&counters) };
 	if (cpu_permille_of(daemon->options.options) != 0)
-		load->cpu_us = world_cpu_us(daemon->options.world) +
-			       (daemon->couriers ? courier_pool_cpu_us(daemon->couriers) : 0);
+		load->cpu_us = world_cpu_us(daemon->options.world);
 }
 
 /* ---- life ---- */
@@ -277,7 +251,6 @@ static int create_migrator(struct migrator_daemon *daemon)
 		.source_max = sync_sources_max(options->migration_jobs),
 		.target_max = options->migration_jobs,
 		.backlog_max = (uint32_t)(options->migration_ring / 2),
-		.ring_size = options->migration_ring,
 		.memory_size =
 			options->storage_eviction == EVICTION_NONE ? options->storage_memory : 0,
 		.host = { daemon, host_send, host_reset, host_wake, host_load },
@@ -355,7 +328,6 @@ void migrator_daemon_destroy(struct migrator_daemon *daemon)
 	if (!daemon)
 		return;
 	sync_links_destroy(daemon->links);
-	courier_pool_destroy(daemon->couriers);
 	migrator_destroy(daemon->migrator);
 	if (daemon->timer)
 		event_free(daemon->timer);

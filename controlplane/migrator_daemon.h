@@ -17,7 +17,6 @@ struct migrator_daemon_options {
 	struct dataplane *dataplane;
 	const struct world *world;
 	struct log *log;
-	uint32_t courier_count;
 	void (*ended)(void *context); /* a job has: there is room for the next one */
 	void *context;
 };

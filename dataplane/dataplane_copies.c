@@ -37,7 +37,6 @@ void dataplane_copy_status(const struct dataplane *dp, uint32_t partition, uint3
 	status->refusal = __atomic_load_n(&from->refusal, __ATOMIC_RELAXED);
 	status->copy = __atomic_load_n(&from->copy, __ATOMIC_RELAXED);
 	status->version_acked = __atomic_load_n(&from->version_acked, __ATOMIC_RELAXED);
-	status->items_sent = __atomic_load_n(&from->items_sent, __ATOMIC_RELAXED);
 	status->answered_ms = monotonic_ms(
 		dp, __atomic_load_n(&copy_lane_stats(replication->ways[way].lane)->answered_ms,
 				    __ATOMIC_RELAXED));
@@ -81,14 +80,4 @@ int dataplane_keep_copies(struct dataplane *dp, const struct copy_settings *sett
 	dp->keeps_copies |= has_backups && result == 0;
 	dataplane_wake(dp);
 	return result;
-}
-
-void dataplane_set_walk_pace(struct dataplane *dp, uint64_t bytes_per_s, uint32_t cpu_permille)
-{
-	uint32_t workers = dp->options.worker_count;
-	uint32_t permille = cpu_permille != 0 ? cpu_permille : 500;
-
-	for (uint32_t i = 0; i < workers; i++)
-		copy_pace_set(&dp->workers[i].core->replication->pace, bytes_per_s,
-			      (permille + workers - 1) / workers);
 }

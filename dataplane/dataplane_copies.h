@@ -44,10 +44,4 @@ uint64_t dataplane_copies_bytes_max(uint32_t mtu, uint32_t lane_count);
 int dataplane_keep_copies(struct dataplane *dataplane, const struct copy_settings *settings,
 			  bool has_backups);
 
-/* A walk (replication/legacy/) sends so many bytes per second at most. While there are requests, all copies together take that
- * share of one CPU at most. 0 = no limit, and half of a CPU. After dataplane_keep_copies().
- */
-void dataplane_set_walk_pace(struct dataplane *dataplane, uint64_t bytes_per_s,
-			     uint32_t cpu_permille);
-
 #endif

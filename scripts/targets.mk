@@ -302,13 +302,6 @@ gossip-cost: $(BUILD)/tests/simulation/gossip_cost ## print what gossip costs at
 .PHONY: build-tests
 build-tests: $(UNIT_BIN) $(SIMULATION_TEST_BIN) $(BUILD)/simulate $(FUZZ_BIN) ## build all test programs, run none
 
-# Two nodes in one thread, as the unit tests have them.
-$(BUILD)/tests/bench/bench_migration: $(BUILD)/obj/tests/bench/bench_migration.o \
-		$(call obj,$(wildcard tests/unit/unit_*.c)) $(LIB_CONTROLPLANE) $(LIB_DATAPLANE) $(LIB_STORAGE)
-	@mkdir -p $(@D)
-	$(call say,LINK,$@)
-	$(Q)$(LINK) -o $@ $^ -lcunit $(LIBS_CONTROL)
-
 .PHONY: negative-controls check-controls
 unit_of_control = $(shell sed -n 's/^Run: unit //p' tests/controls/$(1).patch)
 mutants = $(patsubst %,$(BUILD)/controls/%/simulate,$(1))

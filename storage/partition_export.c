@@ -46,10 +46,8 @@ bool partition_is_key_migrated(const struct partition *partition, uint32_t slot)
 bool partition_export_has_room(const struct partition *partition)
 {
 	const struct partition_listener *listener = partition->listener;
-	struct partition_export *export = partition->export;
 
-	return (!export || !export->has_room || export->has_room(export)) &&
-	       (!listener || listener->has_room(listener));
+	return !listener || listener->has_room(listener);
 }
 
 uint64_t partition_export_shipped(const struct partition *partition)

@@ -50,8 +50,6 @@
 struct partition_export {
 	/* Called within the write. It must not write to the shard. */
 	void (*ship)(struct partition_export *export, const struct record *record);
-	/* Whether parts of large values may be written now; NULL = always. */
-	bool (*has_room)(struct partition_export *export);
 };
 
 /* From now on writes are shipped (owner). The scan leaves out items that are older than the version 'since'. The partition has no other export, and

@@ -687,25 +687,6 @@ void bus_channel_accept(struct bus_channel_shared *shared, int fd, const struct 
 		destroy(channel);
 }
 
-void bus_channel_detach(struct bus_channel *channel)
-{
-	assert(is_in(channel, CHANNEL_OPEN) && !channel->is_busy);
-	leave_loop(channel);
-}
-
-int bus_channel_attach(struct bus_channel *channel, struct bus_channel_shared *shared)
-{
-	if (!join_loop(channel, shared)) {
-		destroy(channel);
-		return -ENOMEM;
-	}
-	channel->in.crypto = shared->crypto;
-	channel->out.crypto = shared->crypto;
-	event_add(channel->readable, NULL);
-	event_add(channel->writable, NULL);
-	return 0;
-}
-
 /* New ones are put in front. */
 void bus_channel_drop_stranger(struct bus_channel_shared *shared)
 {

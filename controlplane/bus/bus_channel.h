@@ -108,12 +108,6 @@ struct bus_channel *bus_channel_connect(struct bus_channel_shared *shared, uint3
 /* Takes over a connection that 'from' made; closes 'fd' when it cannot. */
 void bus_channel_accept(struct bus_channel_shared *shared, int fd, const struct node_address *from);
 
-/* An open channel changes its thread in two steps. The old one takes it out of its loop, outside of the channel's handlers; the new one
- * puts it into the loop of 'shared', whose keys count from then on. Attaching returns 0, or -ENOMEM and the channel is gone.
- */
-void bus_channel_detach(struct bus_channel *channel);
-int bus_channel_attach(struct bus_channel *channel, struct bus_channel_shared *shared);
-
 /* Closes the connection that has been a stranger's for longest; there is one. Not to be called by handlers. */
 void bus_channel_drop_stranger(struct bus_channel_shared *shared);
 

@@ -175,15 +175,6 @@ int bus_crypto_create(struct bus_crypto **crypto, const char *cluster_name,
 	return 0;
 }
 
-struct bus_crypto *bus_crypto_clone(const struct bus_crypto *crypto,
-				    const uint8_t session[BUS_SESSION_SIZE])
-{
-	struct bus_crypto *clone = NULL;
-
-	bus_crypto_create(&clone, crypto->cluster_name, &crypto->keys, session);
-	return clone;
-}
-
 void bus_crypto_destroy(struct bus_crypto *crypto)
 {
 	if (!crypto)

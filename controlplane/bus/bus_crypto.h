@@ -88,9 +88,6 @@ struct bus_crypto;
  */
 int bus_crypto_create(struct bus_crypto **crypto, const char *cluster_name,
 		      const struct bus_keys *keys, const uint8_t session[BUS_SESSION_SIZE]);
-/* Another one for the same cluster and keys, with a 'session' of its own. NULL without memory. */
-struct bus_crypto *bus_crypto_clone(const struct bus_crypto *crypto,
-				    const uint8_t session[BUS_SESSION_SIZE]);
 /* Accepts NULL. */
 void bus_crypto_destroy(struct bus_crypto *crypto);
 

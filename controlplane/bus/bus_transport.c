@@ -35,7 +35,6 @@ struct bus_transport {
 	struct log_limit limits[BUS_RESULT_COUNT];
 	struct log_limit connection_limit;
 	struct log_limit broken_limit;
-	uint64_t key_serial;
 	uint16_t port;
 	int udp;
 	struct event *udp_readable;
@@ -400,27 +399,6 @@ uint16_t bus_transport_port(const struct bus_transport *transport)
 void bus_transport_set_keys(struct bus_transport *transport, const struct bus_keys *keys)
 {
 	bus_crypto_set_keys(transport->shared.crypto, keys);
-	transport->key_serial++;
-}
-
-struct bus_crypto *bus_transport_create_crypto(const struct bus_transport *transport)
-{
-	uint8_t session[BUS_SESSION_SIZE];
-
-	world_random_bytes(transport->options.world, session, sizeof(session));
-	return bus_crypto_clone(transport->shared.crypto, session);
-}
-
-uint64_t bus_transport_key_serial(const struct bus_transport *transport)
-{
-	return transport->key_serial;
-}
-
-void bus_transport_count_bytes(struct bus_transport *transport,
-			       const struct bus_channel_counters *counters)
-{
-	transport->shared.counters.bytes_in += counters->bytes_in;
-	transport->shared.counters.bytes_out += counters->bytes_out;
 }
 
 void bus_transport_counters(const struct bus_transport *transport, struct bus_counters *counters)

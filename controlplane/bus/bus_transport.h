@@ -93,14 +93,6 @@ struct bus_channel *bus_transport_open(struct bus_transport *transport,
 /* Other keys from now on; see bus_crypto_set_keys(). */
 void bus_transport_set_keys(struct bus_transport *transport, const struct bus_keys *keys);
 
-/* For a channel that another thread takes over: the present keys under a new session, so that no nonce repeats. NULL without memory. */
-struct bus_crypto *bus_transport_create_crypto(const struct bus_transport *transport);
-/* Changes when the keys are set. */
-uint64_t bus_transport_key_serial(const struct bus_transport *transport);
-/* Adds the bytes that such channels have carried. */
-void bus_transport_count_bytes(struct bus_transport *transport,
-			       const struct bus_channel_counters *counters);
-
 void bus_transport_counters(const struct bus_transport *transport, struct bus_counters *counters);
 
 #endif

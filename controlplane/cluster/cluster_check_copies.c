@@ -77,18 +77,6 @@ static void check_zones(struct findings *f)
 			count, first);
 }
 
-static void check_setting(struct findings *f)
-{
-	const struct member *old =
-		membership_find_lacking(cluster_members(f->cluster), WIRE_FEATURE_COPIES);
-
-	if (old && gossip_self(f->cluster->gossip)->backups > 0)
-		cluster_check_found(f, "copies_unsupported",
-				    "partitions have no backups, because %s runs a release without "
-				    "copies: upgrade it",
-				    old->node.name);
-}
-
 /* A number that was set by command outlasts a restart with a higher minimum. */
 static void check_minimum(struct findings *f, uint32_t copies)
 {
@@ -106,7 +94,6 @@ void cluster_check_copies(struct findings *f)
 {
 	uint32_t wanted = cluster_backups_wanted(f->cluster);
 
-	check_setting(f);
 	check_minimum(f, wanted + 1);
 	if (wanted == 0)
 		return;

@@ -6,7 +6,6 @@
 
 #include "controlplane/cluster/cluster_deaths.h"
 #include "controlplane/cluster/cluster_state.h"
-#include "dataplane/wire/wire_format.h"
 
 /* Between two exchanges with members that count other lives than this node, or whose offers it lacks. */
 #define COMPARE_MS 500u
@@ -37,19 +36,7 @@ static const struct node *find_setting(const struct cluster *cluster)
 
 uint32_t cluster_backups_wanted(const struct cluster *cluster)
 {
-	uint32_t backups = find_setting(cluster)->backups;
-
-	return backups > 0 && !membership_find_lacking(cluster_members(cluster),
-						       WIRE_FEATURE_COPIES)
-		       ? backups
-		       : 0;
-}
-
-bool cluster_moves_by_vote(const struct cluster *cluster)
-{
-	return cluster_backups_wanted(cluster) > 0 ||
-	       (cluster->config.has_bus &&
-		!membership_find_lacking(cluster_members(cluster), WIRE_FEATURE_FULL_SYNC));
+	return find_setting(cluster)->backups;
 }
 
 static void announce_setting(struct cluster *cluster, uint32_t backups, uint32_t serial)
@@ -65,9 +52,6 @@ static void announce_setting(struct cluster *cluster, uint32_t backups, uint32_t
 
 int cluster_set_copies(struct cluster *cluster, int64_t copies, char *error)
 {
-	const struct member *old =
-		membership_find_lacking(cluster_members(cluster), WIRE_FEATURE_COPIES);
-
 	if (copies < 1 || copies > 1 + BACKUP_COUNT_MAX)
 		return refuse(error, -EINVAL, "expected 1 to %u copies", 1 + BACKUP_COUNT_MAX);
 	if (copies < cluster->config.copies_min)
@@ -84,9 +68,6 @@ int cluster_set_copies(struct cluster *cluster, int64_t copies, char *error)
 	if (copies > 1 && !cluster->config.is_fencing)
 		return refuse(error, -ENOTSUP,
 			      "copies need cluster.fencing: majority on every node");
-	if (copies > 1 && old)
-		return refuse(error, -ENOTSUP, "%s runs a release without copies: upgrade it first",
-			      old->node.name);
 	announce_setting(cluster, (uint32_t)copies - 1, find_setting(cluster)->backups_serial + 1);
 	return 0;
 }
@@ -301,8 +282,7 @@ bool cluster_needs_vote(const struct cluster *cluster, uint32_t partition)
 
 	if (won > epoch && won >= vote->promised)
 		return false;
-	return (vote->accepted.epoch > 0 && vote->accepted.epoch >= epoch) ||
-	       cluster_moves_by_vote(cluster) || cluster_takes_over_caches(cluster);
+	return cluster->config.has_bus || cluster_backups_wanted(cluster) > 0;
 }
 
 /* With one copy the partition is taken in the epoch that was won, as an heir takes it. */

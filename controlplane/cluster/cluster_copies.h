@@ -7,13 +7,8 @@
 
 /* --- The setting --- */
 
-/* Backups that each partition should have: the operator's last order, else the most that a member is configured for. 0 while a member
- * runs a release without copies.
- */
+/* Backups that each partition should have: the operator's last order, else the most that a member is configured for. */
 uint32_t cluster_backups_wanted(const struct cluster *cluster);
-
-/* False only with one copy, while a member lacks WIRE_FEATURE_FULL_SYNC. */
-bool cluster_moves_by_vote(const struct cluster *cluster);
 
 /* The operator's order; as the others in cluster.h. */
 int cluster_set_copies(struct cluster *cluster, int64_t copies, char *error);

@@ -238,10 +238,10 @@ static const struct option table[] = {
 	{ .key = "migration.threads", FIELD(OPTION_NUMBER, migration_threads),
 	  BOUNDS(0, OPTION_MIGRATION_THREADS_MAX), .value_default = "auto",
 	  .words = { { "auto", OPTION_THREADS_AUTO } },
-	  .help = "Threads that scan, encrypt and send the batches of moves, or receive them, beside the control thread. Both nodes of a move need one. `auto`: one for each CPU that the node's other threads leave free." },
+	  .help = "Has no effect, and is accepted so that existing configurations work. The control thread sends and receives the batches of moves." },
 	{ .key = "migration.ring", FIELD(OPTION_SIZE, migration_ring),
 	  BOUNDS(64ull << 10, 1ull << 30), .value_default = "8M",
-	  .help = "A power of two. Most memory that each worker adds to its lanes for writes on their way to other nodes. While a partition is copied, at most half as many bytes of new writes wait in a lane; another scan sends the rest. With one copy and a member of an older release: memory for the new writes of each move, which starts again when that is full." },
+	  .help = "A power of two. Most memory that each worker adds to its lanes for writes on their way to other nodes. While a partition is copied, at most half as many bytes of new writes wait in a lane; another scan sends the rest." },
 
 	{ .key = "memcached.listen", FIELD(OPTION_LISTENERS, memcached_listen),
 	  BOUNDS(1, UINT16_MAX), .value_default = "off",

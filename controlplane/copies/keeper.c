@@ -123,10 +123,6 @@ static void forget(struct keeper *keeper, struct kept *kept)
 
 static void step_idle(struct keeper *keeper, struct kept *kept)
 {
-	const struct keeper_host *host = &keeper->options.host;
-
-	if (host->is_migrating(host->context, kept->partition))
-		return;
 	if (is_orphan(keeper, kept->partition)) {
 		forget(keeper, kept);
 	} else if (partition_set_has(cluster_held(keeper->options.cluster), kept->partition)) {
@@ -296,10 +292,6 @@ static void run_all(struct keeper *keeper)
 	keeper_look_at_members(keeper);
 	if (keeper->backups_wanted > 0 && !keeper_prepare(keeper, COPY_BACKUP))
 		return;
-	if (keeper->has_backups)
-		dataplane_set_walk_pace(keeper->options.dataplane,
-					keeper->options.syncs->options->bytes_per_s,
-					keeper->options.syncs->options->cpu_permille);
 	for (uint32_t p = 0; p < keeper->map->partition_count; p++) {
 		run_one(keeper, &keeper->kept[p]);
 		sending_count += sending_find_new(&keeper->kept[p]) != NULL;

@@ -49,14 +49,9 @@ enum keeper_role {
 /* A backup claims so long after its last acknowledgement: the owner's clock may run half as fast. */
 #define KEEPER_CLAIM_MS (2 * KEEPER_LEASE_MS + 250u)
 
-/* The number of every move whose target runs a release without full syncs. Its owner cannot refuse it. */
-#define KEEPER_UNNUMBERED 1u
-
 /* None of them calls the keeper, except to look. */
 struct keeper_host {
 	void *context;
-	/* Whether a migration of legacy/ works on the partition's data. */
-	bool (*is_migrating)(void *context, uint32_t partition);
 	/* Bytes that items may still take; 0 = not known. */
 	uint64_t (*room)(void *context);
 	/* keeper_wait_us() is less than it was. */

@@ -63,7 +63,6 @@ static void follow(struct keeper *keeper, struct kept *kept, enum partition_comm
 	command->copy = kept->backup.number;
 	command->token = kept->backup.peer.token_in;
 	command->ipv4 = kept->backup.peer.ipv4;
-	command->is_walked = kept->backup.kind == COPY_WALKED;
 	command->keeps_reserve = kept->backup.kind != COPY_HEIR;
 	keeper_move(keeper, kept, KEEPER_FOLLOWING);
 }
@@ -75,7 +74,7 @@ static enum copy_reason judge_invitation(struct keeper *keeper, const struct kep
 	uint64_t size = offer->bytes + offer->items * ITEM_HEADER_SIZE;
 	bool is_heir = offer->kind_of_copy == COPY_HEIR;
 
-	if (offer->kind != COPY_NOTE_INVITE || offer->kind_of_copy >= COPY_KIND_COUNT ||
+	if (offer->kind != COPY_NOTE_INVITE || (!is_heir && offer->kind_of_copy != COPY_BACKUP) ||
 	    (is_heir && kept->taking.job == 0) || !keeper->is_able ||
 	    cluster_phase(keeper->options.cluster) != CLUSTER_MEMBER ||
 	    offer->epoch < partition_map_epoch(keeper->map, offer->partition))
@@ -121,7 +120,7 @@ static void begin_taking(struct keeper *keeper, struct kept *kept)
 	const struct full_sync_name name = { kept->partition, backup->number,
 					     backup->peer.life.id };
 
-	if (kept->command.kind == PARTITION_BEGIN_COPY && backup->kind != COPY_WALKED &&
+	if (kept->command.kind == PARTITION_BEGIN_COPY &&
 	    !full_sync_receive(keeper->options.syncs, name))
 		backup_drop(keeper, kept);
 	else
@@ -132,14 +131,7 @@ static void begin_taking(struct keeper *keeper, struct kept *kept)
 static bool watch_sync(struct keeper *keeper, struct kept *kept)
 {
 	const struct full_sync *sync = full_sync_find(keeper->options.syncs, kept->partition);
-	struct partition_stats stats;
 
-	if (kept->backup.kind == COPY_WALKED && kept->entry.epoch == 0) {
-		partition_stats(dataplane_partition(keeper->options.dataplane, kept->partition),
-				&stats);
-		kept->progress.items = stats.items + stats.parts;
-		kept->progress.bytes = stats.item_bytes;
-	}
 	if (!sync || sync->is_source || sync->state == FULL_SYNC_ENDING)
 		return true;
 	kept->progress.items = sync->items;

@@ -67,14 +67,6 @@ void keeper_look_at_members(struct keeper *keeper)
 	keeper->candidates_stamp = stamp;
 }
 
-bool keeper_can_sync(const struct keeper *keeper, uint64_t id)
-{
-	const struct member *member = membership_find(keeper->members, id);
-
-	return member && (member->node.features & gossip_self(keeper->gossip)->features &
-			  WIRE_FEATURE_FULL_SYNC);
-}
-
 bool keeper_is_voter(const struct member *member)
 {
 	return member && member_state(member) <= MEMBER_DEAD;

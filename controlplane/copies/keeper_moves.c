@@ -18,7 +18,7 @@ static void end_giving(struct kept *kept, enum migration_reason reason)
 {
 	kept->giving.target = 0;
 	kept->giving.obstacle = reason;
-	if (reason == MIGRATION_CANCELLED && kept->giving.job != KEEPER_UNNUMBERED)
+	if (reason == MIGRATION_CANCELLED)
 		kept->giving.refused_job = kept->giving.job;
 }
 
@@ -55,12 +55,11 @@ static void tell_status(struct keeper *keeper, const struct kept *kept, uint64_t
 {
 	keeper->counters.refused_busy += obstacle == MIGRATION_AT_CAPACITY ||
 					 (obstacle == MIGRATION_BUSY && to != kept->giving.target);
-	if (keeper_can_sync(keeper, to))
-		keeper_tell(keeper, to,
-			    &(struct copy_note){ .kind = COPY_NOTE_STATUS,
-						 .partition = kept->partition,
-						 .copy = job,
-						 .obstacle = obstacle });
+	keeper_tell(keeper, to,
+		    &(struct copy_note){ .kind = COPY_NOTE_STATUS,
+					 .partition = kept->partition,
+					 .copy = job,
+					 .obstacle = obstacle });
 }
 
 /* MIGRATION_NO_REASON: the target is getting its copy. */
@@ -84,7 +83,7 @@ static bool may_give_to(const struct keeper *keeper, const struct kept *kept, ui
 		return false;
 	if (cluster_backups_wanted(keeper->options.cluster) > 0)
 		return keeper_may_reach(keeper, member);
-	return keeper_can_sync(keeper, id) && member_state(member) <= MEMBER_SUSPECT;
+	return member && member_state(member) <= MEMBER_SUSPECT;
 }
 
 static void hear_want(struct keeper *keeper, struct kept *kept, uint64_t from, uint64_t job)
@@ -99,7 +98,7 @@ static void hear_want(struct keeper *keeper, struct kept *kept, uint64_t from, u
 	} else if (is_undecided(kept) && may_give_to(keeper, kept, from)) {
 		if (giving->target == 0)
 			kept->owner.invite_at_ms = 0;
-		if (giving->job != job || (job == KEEPER_UNNUMBERED && giving->target == 0))
+		if (giving->job != job)
 			*giving = (struct giving_side){ .job = job,
 							.refused_job = giving->refused_job };
 		if (giving->target != 0)
@@ -121,7 +120,7 @@ static void hear_status(const struct keeper *keeper, struct taking_side *taking,
 			(enum migration_reason)RTE_MIN(obstacle, (uint32_t)MIGRATION_OTHER);
 }
 
-/* The target says why it gives up; an older release does not. */
+/* A target that names no reason has cancelled the move. */
 static enum migration_reason reason_of_cancel(const struct copy_note *note)
 {
 	return note->obstacle == MIGRATION_NO_REASON

@@ -175,7 +175,7 @@ void placing_invite(struct keeper *keeper, struct kept *kept)
 	if (id == 0)
 		id = find_better(keeper, kept);
 	if (id == 0 || sending_find(kept, id) ||
-	    (keeper->backups_wanted == 0 && !keeper_can_sync(keeper, id)) ||
+	    (keeper->backups_wanted == 0 && !membership_find(keeper->members, id)) ||
 	    !keeper_prepare(keeper, keeper->backups_wanted == 0 ? COPY_HEIR : COPY_BACKUP))
 		return;
 	copy = sending_begin(keeper, kept, keeper_peer_of(keeper, id));

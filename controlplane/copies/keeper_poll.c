@@ -74,12 +74,9 @@ bool keeper_may_reach(const struct keeper *keeper, const struct member *member)
 	return member && !keeper_is_troubled(member) && data_reach(keeper, member) != PEER_SILENT;
 }
 
-/* An older release answers no poll, but gossip tells whether it lives. */
-static bool is_silent_on_bus(const struct keeper *keeper, const struct keeper_probe *probe,
-			     const struct member *member)
+static bool is_silent_on_bus(const struct keeper *keeper, const struct keeper_probe *probe)
 {
-	return (member->node.answers_polls || member_state(member) != MEMBER_ALIVE) &&
-	       keeper->now_ms >= RTE_MAX(probe->heard_ms, keeper->awake_ms) + BUS_SILENT_MS;
+	return keeper->now_ms >= RTE_MAX(probe->heard_ms, keeper->awake_ms) + BUS_SILENT_MS;
 }
 
 /* No PING goes to a member that counts as dead. */
@@ -93,33 +90,13 @@ static bool is_silent_on_data(const struct keeper *keeper, const struct keeper_p
 
 /* ---- the count ---- */
 
-/* What the record of an older release says in place of an answer. A node whose own bus is broken soon suspects all others: so a suspicion
- * proves nothing, and a death only while the voter is heard.
- */
-static enum copy_note_kind infer_answer(const struct keeper *keeper, const struct member *voter,
-					const struct member *member)
-{
-	const struct node_health *health = &voter->node.health;
-
-	if (voter == member)
-		return is_unfit(&member->node) ? COPY_NOTE_UNREACHED : COPY_NOTE_REACHED;
-	if (member_state(voter) != MEMBER_ALIVE)
-		return COPY_NOTE_REACHED;
-	if (keeper->is_able && member_state(member) == MEMBER_DEAD)
-		return COPY_NOTE_UNREACHED;
-	if (!node_health_misses(health, member->node.id))
-		return COPY_NOTE_REACHED;
-	return node_health_misses(health, keeper->self.id) ? COPY_NOTE_ABSTAINED
-							   : COPY_NOTE_UNREACHED;
-}
-
 /* Who does not answer counts against the poll. The life itself never abstains, so this node alone is no majority. */
 static bool is_lost_to_majority(const struct keeper *keeper, const struct keeper_probe *probe,
 				const struct member *member)
 {
 	uint32_t voters = 1;
 	uint32_t unreached =
-		is_silent_on_bus(keeper, probe, member) || is_silent_on_data(keeper, probe, member);
+		is_silent_on_bus(keeper, probe) || is_silent_on_data(keeper, probe, member);
 
 	for (uint32_t i = 1; i < membership_index_end(keeper->members); i++) {
 		const struct member *voter = membership_at(keeper->members, i);
@@ -127,9 +104,7 @@ static bool is_lost_to_majority(const struct keeper *keeper, const struct keeper
 
 		if (!keeper_is_voter(voter))
 			continue;
-		if (!voter->node.answers_polls)
-			answer = infer_answer(keeper, voter, member);
-		else if (keeper->now_ms < probe->answers[i].asked_ms + POLL_MS)
+		if (keeper->now_ms < probe->answers[i].asked_ms + POLL_MS)
 			answer = probe->answers[i].kind;
 		voters += answer != COPY_NOTE_ABSTAINED;
 		unreached += answer == COPY_NOTE_UNREACHED;
@@ -171,8 +146,7 @@ static void ask(struct keeper *keeper, const struct keeper_probe *probe)
 	for (uint32_t i = 1; i < membership_index_end(keeper->members); i++) {
 		const struct member *voter = membership_at(keeper->members, i);
 
-		if (keeper_is_voter(voter) && voter->node.answers_polls &&
-		    (is_doubted || voter->node.id == probe->life.id))
+		if (keeper_is_voter(voter) && (is_doubted || voter->node.id == probe->life.id))
 			keeper_tell(keeper, voter->node.id, &note);
 	}
 }
@@ -225,7 +199,7 @@ static enum copy_note_kind find_answer(struct keeper *keeper, const struct membe
 	of_asker = want_probe(keeper, asker);
 	if (!probe || !of_asker)
 		return COPY_NOTE_REACHED;
-	if (is_silent_on_bus(keeper, probe, member))
+	if (is_silent_on_bus(keeper, probe))
 		return keeper->now_ms >= of_asker->bus_back_ms + BACK_MS ? COPY_NOTE_UNREACHED
 									 : COPY_NOTE_REACHED;
 	if (!is_silent_on_data(keeper, probe, member))

@@ -73,10 +73,8 @@ static void invite(struct keeper *keeper, struct kept *kept, struct sent_copy *c
 		    });
 }
 
-static enum copy_kind choose_kind(const struct keeper *keeper, const struct kept *kept, uint64_t id)
+static enum copy_kind choose_kind(const struct keeper *keeper, const struct kept *kept)
 {
-	if (!keeper_can_sync(keeper, id))
-		return COPY_WALKED;
 	return keeper->backups_wanted == 0 && kept_is(kept, KEEPER_OWNING) ? COPY_HEIR
 									   : COPY_BACKUP;
 }
@@ -97,7 +95,7 @@ struct sent_copy *sending_begin(struct keeper *keeper, struct kept *kept, struct
 
 		if (copy->state != SENT_NONE)
 			continue;
-		*copy = (struct sent_copy){ .kind = choose_kind(keeper, kept, peer.life.id),
+		*copy = (struct sent_copy){ .kind = choose_kind(keeper, kept),
 					    .peer = peer,
 					    .heard_ms = keeper->now_ms,
 					    .number = world_random_u64(keeper->options.world) | 1 };
@@ -228,8 +226,6 @@ void sending_watch(struct keeper *keeper, struct kept *kept, struct sent_copy *c
 
 	if (sync && sync->name.copy == copy->number && sync->state != FULL_SYNC_ENDING)
 		watch_sync(keeper, kept, copy, sync);
-	else if (copy->kind == COPY_WALKED && !copy->is_named)
-		kept->progress.items = status.items_sent;
 	copy->heard_ms = RTE_MAX(copy->heard_ms, status.answered_ms);
 	quiet_ms = RTE_MAX(quiet_ms, copy->heard_ms);
 	copy->is_silent = keeper->now_ms >= quiet_ms + KEEPER_LEASE_MS;
@@ -253,7 +249,6 @@ static bool give(struct keeper *keeper, struct kept *kept, const struct sent_cop
 	command->copy = copy->number;
 	command->token = copy->peer.token_out;
 	command->ipv4 = copy->peer.ipv4;
-	command->is_walked = copy->kind == COPY_WALKED;
 	command->is_cold = copy->is_cold;
 	return true;
 }
@@ -297,8 +292,7 @@ static void begin_sync(struct keeper *keeper, struct kept *kept, struct sent_cop
 
 	keeper->counters.begun += copy->kind != COPY_HEIR;
 	set_state(keeper, copy, SENT_SYNCING);
-	if (copy->kind != COPY_WALKED &&
-	    !full_sync_send(keeper->options.syncs, name, copy->is_cold))
+	if (!full_sync_send(keeper->options.syncs, name, copy->is_cold))
 		sending_fail(keeper, kept, copy, MIGRATION_AT_CAPACITY,
 			     "this node is out of memory");
 }

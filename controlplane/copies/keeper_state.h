@@ -280,9 +280,6 @@ struct keeper_peer keeper_peer_of(const struct keeper *keeper, uint64_t id);
 /* Whether that process is certain to answer no client any more. */
 bool keeper_has_ended(const struct keeper *keeper, const struct keeper_peer *peer);
 
-/* Whether the member is known, and has WIRE_FEATURE_FULL_SYNC. */
-bool keeper_can_sync(const struct keeper *keeper, uint64_t id);
-
 /* Accepts NULL. */
 bool keeper_is_voter(const struct member *member);
 uint32_t keeper_index_of(const struct keeper *keeper, const struct member *member);

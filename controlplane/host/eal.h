@@ -22,7 +22,6 @@ struct eal_plan {
 	uint64_t huge_page_bytes;   /* of one */
 	uint64_t huge_pages_needed; /* for all of it, whether they are there or not */
 	uint64_t shared_bytes;  /* of node.memory_max, for items and the index; 0 = there is none */
-	uint32_t courier_count; /* threads for moves, beside the control thread */
 	enum idle_mode idle;
 	char text[EAL_TEXT_SIZE]; /* of the arguments */
 	size_t text_used;

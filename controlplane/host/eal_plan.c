@@ -129,23 +129,6 @@ static bool is_pinned(const struct planning *p)
 	       (p->plan->idle == IDLE_SPIN && p->host->cpu_count >= p->options->data_workers);
 }
 
-/* Couriers run on the control thread's 'cpu_count' CPUs: one for each that is left over. */
-static void plan_couriers(struct planning *p, uint32_t cpu_count)
-{
-	const struct options *options = p->options;
-	int others = 1 + (int)options_memcached_threads(options),
-	    workers = (int)options->data_workers;
-	int spare = RTE_MIN((int)cpu_count - (is_pinned(p) ? 0 : workers),
-			    (int)host_cpu_time(p->host) - workers) -
-		    others;
-
-	if (options->migration_threads == OPTION_THREADS_AUTO)
-		p->plan->courier_count =
-			spare > 0 ? RTE_MIN((uint32_t)spare, OPTION_MIGRATION_THREADS_MAX) : 0;
-	else
-		p->plan->courier_count = options->migration_threads;
-}
-
 static void plan_cores(struct planning *p)
 {
 	uint32_t worker_count = p->options->data_workers;
@@ -155,13 +138,11 @@ static void plan_cores(struct planning *p)
 
 	if (!is_pinned(p)) {
 		placement_share(&placement, p->host);
-		plan_couriers(p, placement.control_count);
 		host_cpu_list(placement.control, placement.control_count, list, sizeof(list));
 		add(p->plan, "--lcores=(0-%u)@(%s)", worker_count, list);
 		return;
 	}
 	placement_pin(&placement, p->host, worker_count, &p->options->data_cores);
-	plan_couriers(p, placement.control_count);
 	host_cpu_list(placement.control, placement.control_count, list, sizeof(list));
 	for (uint32_t worker = 0; worker < worker_count && used < sizeof(pins); worker++)
 		used += (size_t)snprintf(pins + used, sizeof(pins) - used, ",%u@%u",

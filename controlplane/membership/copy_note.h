@@ -27,7 +27,6 @@ enum copy_note_kind {
 	COPY_NOTE_REACHED = 14,
 	COPY_NOTE_UNREACHED = 15,
 	COPY_NOTE_ABSTAINED = 16, /* reaches neither it nor the asker on the data network */
-	/* Only to members with WIRE_FEATURE_FULL_SYNC. */
 	COPY_NOTE_STATUS = 17,   /* owner, in answer to WANT: obstacle */
 	COPY_NOTE_BID = 18,      /* owner, to its heir: ask the members for the next epoch */
 	COPY_NOTE_PROMISED = 19, /* heir: a majority has promised it */
@@ -36,14 +35,11 @@ enum copy_note_kind {
 	COPY_NOTE_KIND_COUNT,
 };
 
-/* On the wire, too. */
+/* On the wire, too. Release 0.1.0 used the number 0. */
 enum copy_kind {
-	COPY_WALKED =
-		0, /* a backup whose items the owner's worker sends: one end lacks WIRE_FEATURE_FULL_SYNC */
 	COPY_BACKUP = 1, /* a backup whose items come by a full sync */
 	COPY_HEIR =
 		2, /* likewise, in a cluster without backups: it is to be the owner, and no reply waits for it */
-	COPY_KIND_COUNT,
 };
 
 enum copy_reason {

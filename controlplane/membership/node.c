@@ -143,7 +143,7 @@ bool node_announcement_equals(const struct node *a, const struct node *b)
 	       a->features == b->features && a->backups == b->backups &&
 	       a->backups_serial == b->backups_serial && a->zone == b->zone &&
 	       a->datagram_size_max == b->datagram_size_max &&
-	       node_health_equals(&a->health, &b->health) && a->answers_polls == b->answers_polls &&
+	       node_health_equals(&a->health, &b->health) &&
 	       node_balance_equals(&a->balance, &b->balance) &&
 	       memcmp(a->session_secret, b->session_secret, NODE_SECRET_SIZE) == 0 &&
 	       partition_set_equals(&a->importing_partitions, &b->importing_partitions) &&

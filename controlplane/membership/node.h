@@ -107,7 +107,6 @@ struct node {
 	uint32_t backups_serial;    /* of the operator's order that set it; 0: it is configured */
 	uint32_t zone;              /* a hash of cluster.zone; 0: none */
 	uint32_t datagram_size_max; /* that its data port takes; 0: an older release */
-	bool answers_polls;         /* COPY_NOTE_POLL; older releases do not */
 	uint32_t map_version;
 	uint64_t map_stamp; /* of its partition map, see partition_map.h */
 	/* Announcements that start or explain a handshake. They never decide ownership. */

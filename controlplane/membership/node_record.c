@@ -326,7 +326,7 @@ int node_record_encode(const struct node *node, uint8_t *bytes, size_t size_max)
 	record.backups_serial = node->backups_serial;
 	record.zone = node->zone;
 	record.datagram_size_max = node->datagram_size_max;
-	record.answers_polls = node->answers_polls;
+	record.answers_polls = true;
 	record.control = node_address_encode(&node->control, &control);
 	record.data = node_address_encode(&node->data, &data);
 	record.workers = node->workers;
@@ -377,7 +377,6 @@ static int message_to_node(struct node *node, const Godwit__NodeRecord *record)
 	node->zone = record->zone;
 	if (record->datagram_size_max >= NODE_DATAGRAM_SIZE_MIN)
 		node->datagram_size_max = record->datagram_size_max;
-	node->answers_polls = record->answers_polls;
 	node->workers = (uint16_t)record->workers;
 	node->weight = (uint16_t)record->weight;
 	node->map_version = record->map_version;

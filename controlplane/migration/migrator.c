@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "controlplane/migration/legacy/legacy.h"
 #include "controlplane/migration/migrator_state.h"
 #include "storage/item.h"
 
@@ -85,12 +84,10 @@ static bool take(struct migrator *migrator, uint64_t sender, const struct sync_f
 
 	if (sync_ack_decode(&ack, frame) == 0)
 		full_syncs_take_ack(&migrator->syncs, sender, &ack);
-	else if (sync_batch_decode(&batch, frame) != 0)
-		return legacy_take_message(migrator, sender, frame);
-	else if (batch.attempt == FULL_SYNC_ATTEMPT && batch.kind == SYNC_FRAME_BATCH)
+	else if (sync_batch_decode(&batch, frame) == 0 && batch.attempt == FULL_SYNC_ATTEMPT)
 		full_syncs_take_batch(&migrator->syncs, sender, &batch);
 	else
-		legacy_take_batch(migrator, sender, &batch);
+		return false;
 	return true;
 }
 
@@ -111,16 +108,10 @@ void migrator_take_frame(struct migrator *migrator, uint64_t sender, const uint8
 void migrator_connected(struct migrator *migrator, uint64_t node)
 {
 	full_syncs_connected(&migrator->syncs, node);
-	legacy_connected(migrator, node);
 	wake(migrator);
 }
 
 /* ---- life ---- */
-
-static bool is_migrating(void *context, uint32_t partition)
-{
-	return legacy_has_task(context, partition);
-}
 
 static uint64_t room(void *context)
 {
@@ -140,7 +131,7 @@ static struct keeper *create_keeper(struct migrator *migrator)
 		.sending_max = options->target_max,
 		.giving_max = options->source_max,
 		.backlog_max = options->backlog_max,
-		.host = { migrator, is_migrating, room, wake },
+		.host = { migrator, room, wake },
 	});
 }
 
@@ -148,7 +139,6 @@ int migrator_create(struct migrator **migrator, const struct migrator_options *o
 {
 	const struct gossip *gossip = cluster_gossip(options->cluster);
 	struct migrator *new = calloc(1, sizeof(*new));
-	int result;
 
 	if (!new)
 		return -ENOMEM;
@@ -164,10 +154,9 @@ int migrator_create(struct migrator **migrator, const struct migrator_options *o
 					  .context = options->host.context };
 	copy_budget_init(&new->budget, options->migration.cpu_permille, migrator_now(new));
 	new->keeper = create_keeper(new);
-	result = new->keeper ? legacy_create(new) : -ENOMEM;
-	if (result != 0) {
-		migrator_destroy(new);
-		return result;
+	if (!new->keeper) {
+		free(new);
+		return -ENOMEM;
 	}
 	*migrator = new;
 	return 0;
@@ -183,7 +172,6 @@ void migrator_destroy(struct migrator *migrator)
 		migrator->jobs = job->next;
 		free(job);
 	}
-	legacy_destroy(migrator);
 	keeper_destroy(migrator->keeper);
 	full_syncs_fini(&migrator->syncs);
 	free(migrator);
@@ -195,12 +183,6 @@ void migrator_start(struct migrator *migrator)
 							.member_changed = on_member_changed,
 							.member_restarted = on_member_restarted };
 	cluster_observe(migrator->options.cluster, &migrator->observer);
-	legacy_start(migrator);
-}
-
-void migrator_set_couriers(struct migrator *migrator, struct courier_pool *couriers)
-{
-	migrator->syncs.couriers = couriers;
 }
 
 uint32_t migrator_ended(const struct migrator *migrator)
@@ -219,7 +201,6 @@ void migrator_stop(struct migrator *migrator)
 {
 	migrator->is_stopping = true;
 	keeper_hurry(migrator->keeper);
-	legacy_stop(migrator);
 }
 
 bool migrator_is_decided(const struct migrator *migrator)
@@ -229,10 +210,10 @@ bool migrator_is_decided(const struct migrator *migrator)
 		    !(job->view.is_source && job->view.phase == SOURCE_DROPPING))
 			return false;
 	}
-	return legacy_is_decided(migrator);
+	return true;
 }
 
 bool migrator_is_idle(const struct migrator *migrator)
 {
-	return !migrator->jobs && !migrator->syncs.first && legacy_is_idle(migrator);
+	return !migrator->jobs && !migrator->syncs.first;
 }

@@ -10,7 +10,6 @@
 #include "controlplane/cluster/cluster.h"
 #include "controlplane/copies/keeper.h"
 #include "controlplane/migration/copy_budget.h"
-#include "controlplane/sync/courier_pool.h"
 #include "controlplane/migration/migrator.h"
 #include "controlplane/util/log.h"
 #include "controlplane/util/world.h"
@@ -39,14 +38,13 @@ struct migrator_options {
 	uint32_t source_max;
 	uint32_t target_max;
 	uint32_t backlog_max; /* see struct copy_settings */
-	uint64_t ring_size; /* bytes of a legacy source's ring of deltas, a power of two */
 	uint64_t
 		memory_size; /* bytes that all items of the node may take; 0 = not known, or others are evicted */
 	struct migration_options migration;
 	struct migrator_host host;
 };
 
-/* 0, -ENOMEM or -EINVAL. */
+/* 0 or -ENOMEM. */
 int migrator_create(struct migrator **migrator, const struct migrator_options *options);
 
 /* Once the workers are stopped, or when migrator_is_idle(); the cluster takes no step any more. Accepts NULL. */
@@ -54,9 +52,6 @@ void migrator_destroy(struct migrator *migrator);
 
 /* Hears of the cluster from now on; when the workers run. */
 void migrator_start(struct migrator *migrator);
-
-/* Jobs that begin from now on use them where they can. They are destroyed just before the migrator. */
-void migrator_set_couriers(struct migrator *migrator, struct courier_pool *couriers);
 
 /* A frame (sync_frame.h) of 'sender'; 'bytes' live as long as the call. */
 void migrator_take_frame(struct migrator *migrator, uint64_t sender, const uint8_t *bytes,

@@ -13,7 +13,7 @@
 
 /* ---- the books ---- */
 
-void migrator_mark(struct migrator *migrator, struct partition_set *marks, uint32_t partition,
+static void migrator_mark(struct migrator *migrator, struct partition_set *marks, uint32_t partition,
 		   bool is_marked)
 {
 	if (is_marked)
@@ -27,7 +27,7 @@ void migrator_mark(struct migrator *migrator, struct partition_set *marks, uint3
 				 &migrator->migrating);
 }
 
-void migrator_note_phase(const struct migrator *migrator, struct migrator_stay *stay,
+static void migrator_note_phase(const struct migrator *migrator, struct migrator_stay *stay,
 			 struct migrator_phase *phases, uint32_t phase)
 {
 	uint64_t now_ms = migrator_now(migrator);
@@ -41,7 +41,7 @@ void migrator_note_phase(const struct migrator *migrator, struct migrator_stay *
 	*stay = (struct migrator_stay){ phase, now_ms };
 }
 
-void migrator_measure(const struct migrator *migrator, struct migrator_rate *rate, uint64_t bytes)
+static void migrator_measure(const struct migrator *migrator, struct migrator_rate *rate, uint64_t bytes)
 {
 	uint64_t now_ms = migrator_now(migrator);
 
@@ -55,7 +55,7 @@ void migrator_measure(const struct migrator *migrator, struct migrator_rate *rat
 	rate->sampled_bytes = bytes;
 }
 
-void migrator_remember(struct migrator *migrator, const struct migration_past *past)
+static void migrator_remember(struct migrator *migrator, const struct migration_past *past)
 {
 	struct migrator_counters *counters = &migrator->counters;
 
@@ -251,8 +251,6 @@ static enum migration_reason find_obstacle(const struct migrator *migrator,
 			       : MIGRATION_PEER_DEAD;
 	if (view->reason != MIGRATION_NO_REASON && !migration_reason_is_transient(view->reason))
 		return view->reason;
-	if (!cluster_moves_by_vote(migrator->options.cluster) && view->phase == TARGET_PREPARING)
-		return MIGRATION_BUSY;
 	if (view->attempt <= options->attempts_max &&
 	    idle_ms < (view->reason == MIGRATION_NO_REASON && view->phase == TARGET_PREPARING
 			       ? options->silence_ms_max

@@ -4,8 +4,6 @@
 
 #include <rte_common.h>
 
-#include "controlplane/migration/legacy/legacy.h"
-
 /* Between two looks for a worker's answer while migration.cpu is used up, at most: there is little else to do than to send new writes. */
 #define WAIT_CLOSED_US_MAX 5000u
 
@@ -23,7 +21,8 @@ bool migrator_is_held_back(const struct migrator *migrator, uint64_t source)
 	return copy_budget_is_limited(&migrator->budget) && !is_stopping(migrator, source);
 }
 
-bool migrator_has_budget(struct migrator *migrator, uint64_t source)
+/* Whether the job whose source is that node may copy now. */
+static bool has_budget(struct migrator *migrator, uint64_t source)
 {
 	return copy_budget_is_open(&migrator->budget, migrator_now(migrator)) ||
 	       is_stopping(migrator, source);
@@ -59,11 +58,11 @@ static const struct full_sync *choose_scan(struct migrator *migrator)
 	if (keeper_is_handing_over(migrator->keeper) && has_time(migrator))
 		return NULL;
 	for (const struct full_sync *sync = migrator->syncs.first; sync; sync = sync->next) {
-		if (full_sync_scans_here(sync) &&
+		if (full_sync_wants_scan(sync) &&
 		    (!chosen || sync->scanned_at <= chosen->scanned_at))
 			chosen = sync;
 	}
-	return chosen && migrator_has_budget(migrator, migrator->self) ? chosen : NULL;
+	return chosen && has_budget(migrator, migrator->self) ? chosen : NULL;
 }
 
 static void run_syncs(struct migrator *migrator)
@@ -74,11 +73,10 @@ static void run_syncs(struct migrator *migrator)
 		uint64_t source = source_of(migrator, sync);
 
 		full_sync_poll(sync,
-			       full_sync_scans_here(sync) ? sync == chosen
-							  : migrator_has_budget(migrator, source),
+			       full_sync_wants_scan(sync) ? sync == chosen : has_budget(migrator, source),
 			       is_stopping(migrator, source));
 		/* one that was passed over has its turn next */
-		if (chosen && full_sync_scans_here(sync))
+		if (chosen && full_sync_wants_scan(sync))
 			sync->pace = MIGRATION_HURRIES;
 	}
 	full_syncs_reap(&migrator->syncs);
@@ -149,7 +147,6 @@ void migrator_run(struct migrator *migrator)
 	run_syncs(migrator);
 	if (migrator->syncs.has_news)
 		run_keeper(migrator);
-	legacy_run(migrator);
 	measure_speed(migrator);
 }
 
@@ -164,14 +161,11 @@ static uint64_t worker_wait_us(const struct migrator *migrator)
 	return closed_us > COMMAND_WAIT_US ? closed_us : COMMAND_WAIT_US;
 }
 
-uint64_t migrator_pace_us(const struct migrator *migrator, enum migration_pace pace,
-			  uint64_t source)
+static uint64_t pace_us(const struct migrator *migrator, enum migration_pace pace, uint64_t source)
 {
 	switch (pace) {
 	case MIGRATION_HURRIES:
 		return 0;
-	case MIGRATION_PRESSES:
-		return COMMAND_WAIT_PARKED_US;
 	case MIGRATION_WAITS:
 		return is_stopping(migrator, source) ? COMMAND_WAIT_US : worker_wait_us(migrator);
 	default:
@@ -181,10 +175,9 @@ uint64_t migrator_pace_us(const struct migrator *migrator, enum migration_pace p
 
 uint64_t migrator_wait_us(const struct migrator *migrator)
 {
-	uint64_t wait_us = RTE_MIN(keeper_wait_us(migrator->keeper), legacy_wait_us(migrator));
+	uint64_t wait_us = keeper_wait_us(migrator->keeper);
 
 	for (const struct full_sync *sync = migrator->syncs.first; sync; sync = sync->next)
-		wait_us = RTE_MIN(
-			wait_us, migrator_pace_us(migrator, sync->pace, source_of(migrator, sync)));
+		wait_us = RTE_MIN(wait_us, pace_us(migrator, sync->pace, source_of(migrator, sync)));
 	return RTE_MIN(wait_us, (uint64_t)MIGRATOR_TICK_MS * 1000);
 }

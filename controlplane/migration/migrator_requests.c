@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "controlplane/cluster/cluster_copies.h"
-#include "controlplane/migration/legacy/legacy.h"
 #include "controlplane/migration/migrator_state.h"
 #include "controlplane/util/refusal.h"
 
@@ -47,7 +46,7 @@ static int need_room(const struct migrator *migrator, uint32_t partition, char *
 {
 	if (migrator->is_stopping)
 		return refuse(error, -EBUSY, "this node is stopping");
-	if (legacy_has_task(migrator, partition) || migrator_find_move(migrator, partition))
+	if (migrator_find_move(migrator, partition))
 		return refuse(error, -EBUSY,
 			      "partition %u is being migrated: wait, or cancel that with godwitctl "
 			      "cancel %u",
@@ -70,16 +69,8 @@ static int begin(struct migrator *migrator, uint32_t partition, char *error)
 {
 	uint64_t generation =
 		migrator_find_living(migrator, partition_map_owner(migrator->map, partition))->node.generation;
-	int result;
+	int result = migrator_begin_move(migrator, partition, generation);
 
-	if (cluster_moves_by_vote(migrator->options.cluster))
-		result = migrator_begin_move(migrator, partition, generation);
-	else if (keeper_view(migrator->keeper, partition).role == KEEPER_IDLE)
-		result = legacy_import(migrator, partition, generation);
-	else
-		return refuse(error, -EBUSY,
-			      "this node still has a copy of partition %u: try again in a second",
-			      partition);
 	return result == 0 ? 0 : explain(migrator, result, partition, error);
 }
 
@@ -112,20 +103,16 @@ static int refuse_none(uint32_t partition, char *error)
 int migrator_cancel(struct migrator *migrator, uint32_t partition, char *error)
 {
 	struct migrator_job *move = migrator_find_move(migrator, partition);
-	int result = move ? -EALREADY : legacy_cancel(migrator, partition);
 
-	if (move && move->view.job == KEEPER_UNNUMBERED)
+	if (!move)
 		return refuse_none(partition, error);
-	if (move && !migrator_is_move_decided(move)) {
-		migrator_cancel_move(migrator, move);
-		return 0;
-	}
-	if (result == -EALREADY)
-		return refuse(error, result,
+	if (migrator_is_move_decided(move))
+		return refuse(error, -EALREADY,
 			      "too late: partition %u already has its new owner, or its migration "
 			      "is already ending",
 			      partition);
-	return result == 0 ? 0 : refuse_none(partition, error);
+	migrator_cancel_move(migrator, move);
+	return 0;
 }
 
 /* Until this node hears who serves a partition that it has handed to a backup, the map names this node, and the partition looks lost. */
@@ -151,7 +138,7 @@ static int claim_move(struct migrator *migrator, const struct migrator_job *move
 int migrator_claim(struct migrator *migrator, uint32_t partition, char *error)
 {
 	const struct migrator_job *move = migrator_find_move(migrator, partition);
-	int result = move ? claim_move(migrator, move) : legacy_claim(migrator, partition);
+	int result = move ? claim_move(migrator, move) : -ENOENT;
 
 	if (result == -ENOENT && is_handing_over(migrator, partition))
 		return refuse(error, -EBUSY,
@@ -171,8 +158,7 @@ bool migrator_has_unfenced_copy(const struct migrator *migrator, uint32_t partit
 {
 	const struct migrator_job *move = migrator_find_move(migrator, partition);
 
-	return move ? !move->view.is_source && move->view.is_in_doubt
-		    : legacy_has_unfenced_copy(migrator, partition);
+	return move && !move->view.is_source && move->view.is_in_doubt;
 }
 
 /* ---- how fast ---- */
@@ -181,5 +167,4 @@ void migrator_set_rate(struct migrator *migrator, uint64_t bytes_per_s)
 {
 	migrator->options.migration.bytes_per_s = bytes_per_s;
 	full_syncs_follow_rate(&migrator->syncs);
-	legacy_set_rate(migrator);
 }

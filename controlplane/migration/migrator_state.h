@@ -44,7 +44,7 @@ struct migrator_counters {
 	uint64_t in_failed;
 	uint64_t bytes_received;
 	uint64_t malformed;
-	uint64_t lost;
+	uint64_t unused; /* always 0: for counters that stay because scripts read them */
 	struct full_sync_counters syncs;
 	struct keeper_counters copies;
 };
@@ -61,7 +61,6 @@ struct migrator {
 
 	struct keeper *keeper;
 	struct full_syncs syncs;
-	struct legacy *legacy;
 	struct copy_budget budget;
 	struct handover_speed speed;
 
@@ -91,10 +90,6 @@ uint64_t migrator_room(const struct migrator *migrator);
 
 /* Whether migration.cpu holds back the job whose source is that node. */
 bool migrator_is_held_back(const struct migrator *migrator, uint64_t source);
-/* Whether such a job may copy now. */
-bool migrator_has_budget(struct migrator *migrator, uint64_t source);
-/* Until a job at that pace is to be looked after again. */
-uint64_t migrator_pace_us(const struct migrator *migrator, enum migration_pace pace, uint64_t source);
 
 /* --- migrator_jobs.c: what the keeper does, announced, listed and counted --- */
 
@@ -108,15 +103,5 @@ bool migrator_is_move_decided(const struct migrator_job *move);
 void migrator_cancel_move(struct migrator *migrator, struct migrator_job *move);
 /* After the keeper has run. */
 void migrator_follow_keeper(struct migrator *migrator);
-
-/* Marks the partition as on its way, or not any more, and tells the cluster at once. */
-void migrator_mark(struct migrator *migrator, struct partition_set *marks, uint32_t partition,
-		   bool is_marked);
-/* 'phases' are those of the job's kind. */
-void migrator_note_phase(const struct migrator *migrator, struct migrator_stay *stay,
-			 struct migrator_phase *phases, uint32_t phase);
-void migrator_measure(const struct migrator *migrator, struct migrator_rate *rate, uint64_t bytes);
-/* Counts and lists a move that has ended. */
-void migrator_remember(struct migrator *migrator, const struct migration_past *past);
 
 #endif

@@ -3,7 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "controlplane/migration/legacy/legacy.h"
 #include "controlplane/migration/migrator_state.h"
 
 static struct migration_view view_job(const struct migrator *migrator,
@@ -39,7 +38,7 @@ static int compare(const void *a, const void *b)
 uint32_t migrator_list(const struct migrator *migrator, struct migration_view *views,
 		       uint32_t view_max)
 {
-	uint32_t count = legacy_list(migrator, views, view_max);
+	uint32_t count = 0;
 
 	for (const struct migrator_job *job = migrator->jobs; job && count < view_max;
 	     job = job->next)
@@ -68,7 +67,7 @@ uint32_t migrator_past(const struct migrator *migrator, struct migration_past *p
 
 uint32_t migrator_count(const struct migrator *migrator)
 {
-	uint32_t count = legacy_count(migrator);
+	uint32_t count = 0;
 
 	for (const struct migrator_job *job = migrator->jobs; job; job = job->next)
 		count += !job->view.is_backup;
@@ -98,8 +97,8 @@ static const struct counter_row rows[] = {
 	  "Partitions that this node could not take over." },
 	{ "migration_bytes_sent", offsetof(struct migrator_counters, syncs.bytes_sent),
 	  "Bytes of migrations sent to other nodes, before encryption." },
-	{ "migration_bytes_by_threads", offsetof(struct migrator_counters, syncs.bytes_by_couriers),
-	  "Of the bytes sent, those that migration.threads scanned, encrypted and sent." },
+	{ "migration_bytes_by_threads", offsetof(struct migrator_counters, unused),
+	  "Always 0, because the control thread sends all bytes of migrations." },
 	{ "migration_bytes_received", offsetof(struct migrator_counters, bytes_received),
 	  "Bytes of migrations received from other nodes, after decryption." },
 	{ "migration_items_sent", offsetof(struct migrator_counters, syncs.items_sent),
@@ -107,7 +106,7 @@ static const struct counter_row rows[] = {
 	{ "migration_deltas_sent", offsetof(struct migrator_counters, copies.deltas_sent),
 	  "Writes to items that the scan of their partition had passed." },
 	{ "migration_records_received", offsetof(struct migrator_counters, syncs.records_received),
-	  "Records that came over the bus: the items of scans, and new writes of an older release." },
+	  "Items of scans that came over the bus." },
 	{ "migration_malformed", offsetof(struct migrator_counters, malformed),
 	  "Migration frames that could not be decoded, or came from the wrong node." },
 	{ "migration_unknown", offsetof(struct migrator_counters, syncs.unknown),
@@ -116,8 +115,8 @@ static const struct counter_row rows[] = {
 	  "Requests of other nodes that were put off because this node was busy." },
 	{ "migration_refused_owner", offsetof(struct migrator_counters, copies.refused_owner),
 	  "Requests of other nodes for a partition that this node does not own." },
-	{ "migration_lost", offsetof(struct migrator_counters, lost),
-	  "Partitions that went back to their source because this node had restarted." },
+	{ "migration_lost", offsetof(struct migrator_counters, unused),
+	  "Always 0. godwitctl cluster check reports items that were lost." },
 	{ "migration_forgotten", offsetof(struct migrator_counters, copies.forgotten),
 	  "Partitions dropped because another node claimed them." },
 	{ "backups_begun", offsetof(struct migrator_counters, copies.begun),
@@ -142,6 +141,5 @@ void migrator_counters(const void *context, uint64_t *values)
 
 	counters.syncs = migrator->syncs.counters;
 	counters.copies = *keeper_counters(migrator->keeper);
-	legacy_add_counters(migrator, &counters);
 	counter_table_read(&migrator_counter_table, &counters, values);
 }

@@ -3,6 +3,7 @@
 #include "controlplane/sync/full_sync.h"
 
 #include <rte_common.h>
+#include <stdlib.h>
 
 /* What the balance of a rate may save up. */
 #define RATE_BURST_MS 20u
@@ -28,23 +29,17 @@ static void fail(struct full_sync *sync, enum migration_reason reason)
 
 /* ---- frames ---- */
 
-void full_syncs_send(struct full_syncs *all, uint64_t node, const uint8_t *bytes, size_t size)
+static void send_frame(struct full_syncs *all, uint64_t node, const uint8_t *bytes, size_t size)
 {
 	all->counters.bytes_sent += size;
 	all->send(all->context, node, bytes, size);
 }
 
-void full_syncs_send_batch(struct full_syncs *all, struct batch_scan *scan, uint64_t batch)
+static void send_batch(struct full_sync *sync, uint64_t batch)
 {
-	const struct kept_frame *frame = batch_scan_frame(scan, batch);
+	const struct batch_frame *frame = batch_scan_frame(&sync->source.scan, batch);
 
-	assert(frame);
-	if (!batch_scan_send(scan, batch)) {
-		full_syncs_send(all, scan->options.target, frame->bytes, frame->size);
-		return;
-	}
-	all->counters.bytes_sent += frame->size;
-	all->counters.bytes_by_couriers += frame->size;
+	send_frame(sync->all, sync->name.peer, frame->bytes, frame->size);
 }
 
 static void answer(struct full_syncs *all, struct full_sync_name name, uint64_t batch,
@@ -53,7 +48,7 @@ static void answer(struct full_syncs *all, struct full_sync_name name, uint64_t 
 	uint8_t bytes[SYNC_ACK_FRAME_SIZE];
 
 	sync_ack_encode(&(struct sync_ack){ name.copy, batch, name.partition, reason }, bytes);
-	full_syncs_send(all, name.peer, bytes, sizeof(bytes));
+	send_frame(all, name.peer, bytes, sizeof(bytes));
 }
 
 struct full_sync *full_sync_find(const struct full_syncs *all, uint32_t partition)
@@ -89,10 +84,10 @@ static void begin_waiting(struct full_sync *sync)
 
 static void ask_for_batch(struct full_sync *sync)
 {
-	if (sync->state == FULL_SYNC_RUNNING && sync->source.scan.asked == 0 &&
+	if (sync->state == FULL_SYNC_RUNNING && !sync->source.is_batch_due &&
 	    sync->batch_last - sync->batch_acked < sync->all->options->window &&
 	    token_bucket_is_open(&sync->source.rate, now_of(sync)))
-		batch_scan_ask(&sync->source.scan, sync->batch_last + 1);
+		sync->source.is_batch_due = true;
 }
 
 static void send_scanned(struct full_sync *sync, const struct scanned *scanned)
@@ -107,7 +102,7 @@ static void send_scanned(struct full_sync *sync, const struct scanned *scanned)
 	sync->items += scanned->items;
 	sync->bytes += scanned->bytes;
 	sync->all->counters.items_sent += scanned->items;
-	full_syncs_send_batch(sync->all, &sync->source.scan, ++sync->batch_last);
+	send_batch(sync, ++sync->batch_last);
 }
 
 static void resend(struct full_sync *sync)
@@ -121,7 +116,7 @@ static void resend(struct full_sync *sync)
 	if (now_of(sync) < sync->source.resend_at_ms)
 		return;
 	for (uint64_t batch = sync->batch_acked + 1; batch <= sync->batch_last; batch++)
-		full_syncs_send_batch(sync->all, &sync->source.scan, batch);
+		send_batch(sync, batch);
 	sync->source.resend_at_ms =
 		now_of(sync) + migration_backoff_ms(options->retry_ms, ++sync->source.resendings,
 						    options->retry_ms_max);
@@ -129,13 +124,15 @@ static void resend(struct full_sync *sync)
 
 static enum migration_pace poll_source(struct full_sync *sync, bool may_scan)
 {
-	struct batch_scan *scan = &sync->source.scan;
-	struct scanned scanned;
+	if (may_scan && sync->source.is_batch_due) {
+		const struct scanned scanned =
+			batch_scan_step(&sync->source.scan, sync->batch_last + 1);
 
-	if (may_scan && batch_scan_is_here(scan))
+		sync->source.is_batch_due = false;
 		sync->scanned_at = ++sync->all->scan_count;
-	if (batch_scan_poll(scan, may_scan, &scanned) && sync->state == FULL_SYNC_RUNNING)
-		send_scanned(sync, &scanned);
+		if (sync->state == FULL_SYNC_RUNNING)
+			send_scanned(sync, &scanned);
+	}
 	if (sync->state <= FULL_SYNC_SCANNED && sync->batch_acked < sync->batch_last) {
 		resend(sync);
 	} else if (sync->state == FULL_SYNC_SCANNED) {
@@ -143,9 +140,9 @@ static enum migration_pace poll_source(struct full_sync *sync, bool may_scan)
 		set_state(sync, FULL_SYNC_APPLIED);
 	}
 	ask_for_batch(sync);
-	if (sync->state == FULL_SYNC_ENDING && batch_scan_is_idle(scan))
+	if (sync->state == FULL_SYNC_ENDING)
 		return MIGRATION_RESTS;
-	return may_scan && batch_scan_is_here(scan) ? MIGRATION_HURRIES : MIGRATION_WAITS;
+	return may_scan && sync->source.is_batch_due ? MIGRATION_HURRIES : MIGRATION_WAITS;
 }
 
 void full_syncs_take_ack(struct full_syncs *all, uint64_t sender, const struct sync_ack *ack)
@@ -191,9 +188,9 @@ void full_syncs_follow_rate(struct full_syncs *all)
 	}
 }
 
-bool full_sync_scans_here(const struct full_sync *sync)
+bool full_sync_wants_scan(const struct full_sync *sync)
 {
-	return sync->is_source && batch_scan_is_here(&sync->source.scan);
+	return sync->is_source && sync->source.is_batch_due;
 }
 
 void full_sync_scan_again(struct full_sync *sync)
@@ -304,11 +301,8 @@ bool full_sync_send(struct full_syncs *all, struct full_sync_name name, bool add
 	const struct batch_scan_options options = {
 		.partition = dataplane_partition(all->dataplane, name.partition),
 		.reader = all->reader,
-		.couriers = all->couriers,
-		.target = name.peer,
 		.job = name.copy,
 		.attempt = FULL_SYNC_ATTEMPT,
-		.marks = ITEM_MARKS,
 		.adds_flush = adds_flush,
 		.batch_size = all->options->batch_size,
 		.window = all->options->window,
@@ -339,7 +333,7 @@ void full_sync_end(struct full_syncs *all, uint32_t partition)
 	sync->state = FULL_SYNC_ENDING;
 	sync->pace = MIGRATION_HURRIES;
 	if (sync->is_source)
-		batch_scan_stop(&sync->source.scan);
+		sync->source.is_batch_due = false;
 }
 
 static void destroy(struct full_sync **link)

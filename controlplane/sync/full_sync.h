@@ -23,7 +23,7 @@ enum full_sync_state {
 	FULL_SYNC_SCANNED, /* source: the last batches are under way */
 	FULL_SYNC_APPLIED, /* source: the target has all that the scan found */
 	FULL_SYNC_FAILED,
-	FULL_SYNC_ENDING, /* until no worker or courier has anything of it */
+	FULL_SYNC_ENDING, /* until no worker has anything of it */
 };
 
 /* The 'attempt' of its frames, whose 'job' is the number of the copy. */
@@ -47,12 +47,13 @@ struct full_sync {
 	uint64_t bytes;
 	uint64_t batch_last;  /* made, or taken */
 	uint64_t batch_acked; /* applied at the target */
-	uint64_t scanned_at;  /* full_syncs.scan_count after its last step in the control thread */
+	uint64_t scanned_at;  /* full_syncs.scan_count after its last step */
 	enum migration_pace pace;
 
 	union {
 		struct {
 			struct batch_scan scan;
+			bool is_batch_due; /* the window and the rate allow the next one */
 			struct token_bucket rate;
 			uint64_t waiting_ms; /* for the same ACK, or since it is APPLIED */
 			uint64_t resend_at_ms;
@@ -71,7 +72,6 @@ struct full_sync {
 
 struct full_sync_counters {
 	uint64_t bytes_sent;
-	uint64_t bytes_by_couriers;
 	uint64_t items_sent;
 	uint64_t records_received;
 	uint64_t unknown; /* frames of a full sync that is not here */
@@ -83,7 +83,6 @@ struct full_syncs {
 	struct dataplane *dataplane;
 	struct reader *reader;
 	const struct world *world;
-	struct courier_pool *couriers; /* NULL: there are none */
 	void (*send)(void *context, uint64_t node, const uint8_t *bytes, size_t size);
 	void *context;
 
@@ -93,7 +92,7 @@ struct full_syncs {
 	bool has_news; /* one was applied, has failed or is gone; for the owner to clear */
 };
 
-/* Once the workers and the couriers are stopped. */
+/* Once the workers are stopped. */
 void full_syncs_fini(struct full_syncs *all);
 
 /* --- For the keeper --- */
@@ -113,10 +112,6 @@ void full_sync_end(struct full_syncs *all, uint32_t partition);
 
 /* --- For whoever gives them frames and time --- */
 
-/* Sends a frame of any migration, and counts it. */
-void full_syncs_send(struct full_syncs *all, uint64_t node, const uint8_t *bytes, size_t size);
-void full_syncs_send_batch(struct full_syncs *all, struct batch_scan *scan, uint64_t batch);
-
 /* A batch with FULL_SYNC_ATTEMPT. */
 void full_syncs_take_batch(struct full_syncs *all, uint64_t sender, const struct sync_batch *batch);
 void full_syncs_take_ack(struct full_syncs *all, uint64_t sender, const struct sync_ack *ack);
@@ -126,8 +121,8 @@ void full_syncs_connected(struct full_syncs *all, uint64_t node);
 /* options->bytes_per_s has changed. */
 void full_syncs_follow_rate(struct full_syncs *all);
 
-/* Whether the next poll would scan, if it may, in the caller's thread. */
-bool full_sync_scans_here(const struct full_sync *sync);
+/* Whether the next poll would scan, if it may. */
+bool full_sync_wants_scan(const struct full_sync *sync);
 /* Goes on: a source scans one batch if it 'may_copy', and a target acknowledges. What 'is_pressing' does not wait for a worker's idle time. */
 void full_sync_poll(struct full_sync *sync, bool may_copy, bool is_pressing);
 /* Frees those that have ended. */

@@ -1,9 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Reasons, defaults and relations of migrations. */
+/* Reasons, phases and defaults of migrations. */
 #include "controlplane/sync/migration.h"
-
-#include "controlplane/sync/sync_record.h"
-#include "controlplane/util/token_bucket.h"
 
 #define REASON_COUNT (MIGRATION_OTHER + 1)
 
@@ -72,30 +69,10 @@ void migration_options_default(struct migration_options *options)
 		.window = 8,
 		.retry_ms = 200,
 		.retry_ms_max = 5000,
-		.heartbeat_ms = 500,
 		.silence_ms_max = 10000,
-		.parking_ms_max = 40,
-		.fence_pause_ms = 100,
-		.fences_max = 8,
-		.lag_max = 1024,
-		.catch_up_ms_max = 2000,
 		.attempts_max = 5,
-		.attempt_pause_ms = 200,
 		.prepare_ms_max = 30000,
 	};
-}
-
-bool migration_options_are_valid(const struct migration_options *options)
-{
-	return options->bytes_per_s <= TOKEN_BUCKET_RATE_MAX && options->cpu_permille <= 1000 &&
-	       options->batch_size >= SYNC_BATCH_FRAME_SIZE_MIN &&
-	       options->batch_size <= SYNC_FRAME_SIZE_MAX && options->window >= 1 &&
-	       options->window <= MIGRATION_WINDOW_MAX && options->retry_ms >= 1 &&
-	       options->retry_ms <= options->retry_ms_max && options->heartbeat_ms >= 1 &&
-	       options->silence_ms_max > options->heartbeat_ms && options->parking_ms_max >= 1 &&
-	       options->fence_pause_ms >= 1 && options->fences_max >= 1 &&
-	       options->attempts_max >= 1 && options->attempt_pause_ms >= 1 &&
-	       options->prepare_ms_max >= options->retry_ms;
 }
 
 uint32_t migration_backoff_ms(uint32_t retry_ms, uint32_t times, uint32_t max_ms)

@@ -9,10 +9,10 @@
 /* Jobs of a node at once, on each side. */
 #define MIGRATION_JOBS_MAX 64u
 
-/* Batches, and blocks of deltas, on their way without an acknowledgement. */
+/* Batches on their way without an acknowledgement. */
 #define MIGRATION_WINDOW_MAX 16u
 
-/* Why an attempt ended, or a PREPARE was refused. Numbers are on the wire: never change one. */
+/* Why an attempt ended, or has to wait. Numbers are on the wire: never change one. */
 enum migration_reason {
 	MIGRATION_NO_REASON = 0,
 	MIGRATION_CANCELLED = 1,      /* by the operator */
@@ -45,26 +45,15 @@ struct migration_options {
 	uint64_t bytes_per_s; /* of one job's scan; writes meanwhile come on top; 0 = no limit */
 	uint32_t cpu_permille; /* of one CPU, for all copying while there are requests; 0 = no limit */
 	uint32_t batch_size;  /* bytes of records in a batch */
-	uint32_t window;      /* batches, and as many delta blocks; 1..MIGRATION_WINDOW_MAX */
+	uint32_t window;      /* batches; 1..MIGRATION_WINDOW_MAX */
 	uint32_t retry_ms;    /* until something is sent again; doubled up to retry_ms_max */
 	uint32_t retry_ms_max;
-	uint32_t heartbeat_ms;   /* silence after which a living source says so */
 	uint32_t silence_ms_max; /* silence after which an undecided attempt is given up */
-	uint32_t parking_ms_max; /* how long writes may be held back; see migration_fence_ms() */
-	uint32_t fence_pause_ms; /* between two fences; doubled each time */
-	uint32_t fences_max;     /* per attempt */
-	uint32_t lag_max;        /* unacknowledged deltas with which a fence is put up at once */
-	/* with more of them, a fence is put up after so long all the same */
-	uint32_t catch_up_ms_max;
 	uint32_t attempts_max;
-	uint32_t attempt_pause_ms; /* between attempts; doubled each time */
-	uint32_t prepare_ms_max;   /* how long a target asks for ACCEPT */
+	uint32_t prepare_ms_max;   /* how long a target waits while its move makes no progress */
 };
 
 void migration_options_default(struct migration_options *options);
-
-/* Whether the options keep the relations that the machines rely on. */
-bool migration_options_are_valid(const struct migration_options *options);
 
 /* The phases of a move: docs/migration.md says what happens in each. Their names are in JSON and metrics: never change one. */
 enum migration_source_state {
@@ -125,7 +114,6 @@ struct migration_view {
 enum migration_pace {
 	MIGRATION_RESTS,   /* nothing is under way */
 	MIGRATION_WAITS,   /* for workers or writes: within a millisecond */
-	MIGRATION_PRESSES, /* for workers, and requests wait for it */
 	MIGRATION_HURRIES, /* there is more to do: as soon as others had their turn */
 };
 

@@ -48,8 +48,8 @@ int sync_frame_decode(struct sync_frame *frame, const uint8_t *bytes, size_t siz
 
 	if (result != 0)
 		return result;
-	if (size != frame_size || bytes[AT_KIND] < SYNC_FRAME_CONTROL ||
-	    bytes[AT_KIND] > SYNC_FRAME_ACK)
+	if (size != frame_size ||
+	    (bytes[AT_KIND] != SYNC_FRAME_BATCH && bytes[AT_KIND] != SYNC_FRAME_ACK))
 		return -EINVAL;
 	frame->kind = (enum sync_frame_kind)bytes[AT_KIND];
 	frame->size = (uint32_t)(frame_size - SYNC_FRAME_HEADER_SIZE);

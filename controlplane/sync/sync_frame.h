@@ -21,10 +21,9 @@
 #define SYNC_PAYLOAD_SIZE_MAX (1024u * 1024u)
 #define SYNC_FRAME_SIZE_MAX (SYNC_FRAME_HEADER_SIZE + SYNC_PAYLOAD_SIZE_MAX)
 
+/* Release 0.1.0 used the numbers 1 and 3. */
 enum sync_frame_kind {
-	SYNC_FRAME_CONTROL = 1, /* migration/legacy/ */
 	SYNC_FRAME_BATCH = 2,   /* sync_record.h: what a scan found */
-	SYNC_FRAME_DELTA = 3,   /* migration/legacy/: writes behind the cursor */
 	SYNC_FRAME_ACK = 4,     /* sync_record.h */
 };
 

@@ -55,7 +55,6 @@ void sync_batch_writer_init(struct sync_batch_writer *writer, uint8_t *bytes, si
 	writer->size_max = size_max;
 	writer->size = RECORDS_AT;
 	writer->count = 0;
-	writer->marks = 0;
 }
 
 static uint8_t flags_of(const struct record *record)
@@ -73,7 +72,6 @@ bool sync_batch_writer_add(struct sync_batch_writer *writer, const struct record
 	uint32_t value_size =
 		record->value_size + (record->client_flags ? SYNC_CLIENT_FLAGS_SIZE : 0);
 	size_t size = SYNC_RECORD_HEADER_SIZE + (size_t)record->key_size + value_size;
-	uint32_t marks = record->marks & writer->marks;
 	uint8_t *at = writer->bytes + writer->size;
 
 	if (size > writer->size_max - writer->size)
@@ -81,7 +79,7 @@ bool sync_batch_writer_add(struct sync_batch_writer *writer, const struct record
 	wire_put_u64(at + AT_VERSION, record->version);
 	wire_put_u16(at + AT_EXPIRES_HIGH, (uint16_t)(record->expires_at_ms >> 32));
 	wire_put_u32(at + AT_EXPIRES_LOW, (uint32_t)record->expires_at_ms);
-	wire_put_u16(at + AT_VALUE_SIZE, (uint16_t)(value_size | (marks & ITEM_USE) << USE_SHIFT));
+	wire_put_u16(at + AT_VALUE_SIZE, (uint16_t)(value_size | (record->marks & ITEM_USE) << USE_SHIFT));
 	at[AT_KEY_SIZE] = record->key_size;
 	at[AT_FLAGS] = flags_of(record);
 	at += SYNC_RECORD_HEADER_SIZE;
@@ -105,7 +103,8 @@ size_t sync_batch_writer_finish(struct sync_batch_writer *writer, const struct s
 	wire_put_u16(at + AT_RESERVED, 0);
 	wire_put_u64(at + AT_FIRST, batch->first);
 	wire_put_u32(at + AT_COUNT, writer->count);
-	return sync_frame_seal(writer->bytes, batch->kind, writer->size - SYNC_FRAME_HEADER_SIZE);
+	return sync_frame_seal(writer->bytes, SYNC_FRAME_BATCH,
+			       writer->size - SYNC_FRAME_HEADER_SIZE);
 }
 
 /* Of what a large value is made of. */
@@ -193,10 +192,8 @@ int sync_batch_decode(struct sync_batch *batch, const struct sync_frame *frame)
 {
 	const uint8_t *at = frame->payload;
 
-	if ((frame->kind != SYNC_FRAME_BATCH && frame->kind != SYNC_FRAME_DELTA) ||
-	    frame->size < SYNC_BATCH_HEADER_SIZE)
+	if (frame->kind != SYNC_FRAME_BATCH || frame->size < SYNC_BATCH_HEADER_SIZE)
 		return -EINVAL;
-	batch->kind = frame->kind;
 	batch->job = wire_get_u64(at + AT_JOB);
 	batch->attempt = wire_get_u32(at + AT_ATTEMPT);
 	batch->partition = wire_get_u16(at + AT_PARTITION);

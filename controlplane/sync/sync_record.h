@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Items and tombstones on their way to a partition's target: batches of a scan, and deltas. */
+/* The batches of a scan on their way to a partition's target, and their acknowledgements. */
 #ifndef CONTROLPLANE_SYNC_SYNC_RECORD_H
 #define CONTROLPLANE_SYNC_SYNC_RECORD_H
 
@@ -12,15 +12,14 @@
 #include "controlplane/sync/sync_frame.h"
 #include "storage/item.h"
 
-/* The payload of a BATCH or DELTA frame, numbers in network byte order:
+/* The payload of a BATCH frame, numbers in network byte order:
  *
  *      0      8          12           14         16       24       28
  *      +------+----------+------------+----------+--------+--------+=========+
  *      | job  | attempt  | partition  | reserved | first  | count  | records |
  *      +------+----------+------------+----------+--------+--------+=========+
  *
- * BATCH: 'first' is the batch's number, from 1 without gaps within an attempt.
- * DELTA: 'first' is the sequence of the first record; the records' sequences have no gaps.
+ * 'first' is the batch's number, from 1 without gaps.
  *
  * A record:
  *
@@ -31,10 +30,9 @@
  *
  * Flags: 0x01 a tombstone; 0x02 the value ends with 4 bytes of client flags, which are not 0; 0x04 a part, 0x10 the manifest of a
  * large value (storage/large_value.h); 0x08 a flush of the partition, at once or when 'expires at' has come; 0x20 a stamp (storage/item.h)
- * follows the value, before the client flags. Older nodes refuse a batch with any
- * but the first: nobody uses the others before all members know them.
+ * follows the value, before the client flags.
  *
- * Marks are sent only to a target whose PREPARE has named them. The value size has 14 bits; above them 0x4000 is ITEM_USED and 0x8000 is
+ * The value size has 14 bits; above them 0x4000 is ITEM_USED and 0x8000 is
  * ITEM_VISITED. The flags 0x40 and 0x80 are free for further marks.
  */
 #define SYNC_BATCH_HEADER_SIZE 28u
@@ -52,7 +50,6 @@ static_assert(SYNC_BATCH_FRAME_SIZE_MIN <= SYNC_FRAME_SIZE_MAX, "a frame holds a
 struct record; /* storage/record.h */
 
 struct sync_batch {
-	enum sync_frame_kind kind; /* SYNC_FRAME_BATCH or SYNC_FRAME_DELTA */
 	uint64_t job;
 	uint32_t attempt;
 	uint32_t partition;
@@ -68,7 +65,6 @@ struct sync_batch_writer {
 	size_t size_max;
 	size_t size;
 	uint32_t count;
-	uint8_t marks; /* of ITEM_MARKS: those that are written; none, unless the caller sets them */
 };
 
 /* 'size_max' is SYNC_BATCH_FRAME_SIZE_MIN..SYNC_FRAME_SIZE_MAX bytes. */
@@ -77,10 +73,10 @@ void sync_batch_writer_init(struct sync_batch_writer *writer, uint8_t *bytes, si
 /* False, and nothing changed, when the record does not fit any more. */
 bool sync_batch_writer_add(struct sync_batch_writer *writer, const struct record *record);
 
-/* Completes the frame: 'batch' says kind, job, attempt, partition and first. Returns its size. */
+/* Completes the frame: 'batch' says job, attempt, partition and first. Returns its size. */
 size_t sync_batch_writer_finish(struct sync_batch_writer *writer, const struct sync_batch *batch);
 
-/* Reads the payload of 'frame', which must be a BATCH or DELTA, and checks every record, so that
+/* Reads the payload of 'frame', which must be a BATCH, and checks every record, so that
  * no malformed batch is ever applied in part. 0, or -EINVAL. '*batch' points into the frame.
  */
 int sync_batch_decode(struct sync_batch *batch, const struct sync_frame *frame);

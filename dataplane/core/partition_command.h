@@ -13,7 +13,6 @@
 
 /* What the control thread asks of a partition's worker: the only words for it, on both sides. */
 enum partition_command_kind {
-	PARTITION_BARRIER, /* nothing: the control thread only waits until all workers go by the present routes */
 	PARTITION_FREEZE, /* nothing expires or is evicted any more */
 	PARTITION_DROP,   /* slot_max: drops a part of what was handed over or staged; is_done */
 	PARTITION_BEGIN_IMPORT, /* of a snapshot; fails if the partition is not empty */
@@ -39,12 +38,6 @@ enum partition_command_kind {
 	PARTITION_CLOSE_COPY,  /* likewise, and the lanes of its owner are not answered any more */
 	/* version, items, digest: waits for the write 'version', and takes nothing more; is_done: that has come. Fails unless the copy is equal. */
 	PARTITION_VERIFY,
-
-	/* For controlplane/migration/legacy/: */
-	PARTITION_BEGIN_EXPORT, /* export: ships writes from now on; the scan may begin */
-	PARTITION_END_EXPORT,   /* export is the caller's again */
-	PARTITION_STATS,        /* only tells */
-	PARTITION_THAW,
 };
 
 /* One command to the owner of 'partition'. It runs in slices between bursts of packets, at the end of a turn: it sees all writes of
@@ -76,12 +69,10 @@ struct partition_command {
 			uint64_t copy;  /* its number, another one for each time that a copy is opened; not 0 */
 			uint64_t token; /* in what its owner sends, */
 			uint32_t ipv4;  /* and the address of the other node: see route_find_peer() */
-			bool is_walked; /* no full sync: see replication/legacy/ */
 			bool is_handed_over; /* DEMOTE: to an heir, so no reply was lost */
 			bool keeps_reserve; /* BEGIN_COPY: see shard_copy.h */
 			bool is_cold;   /* no lane: writes are parked, and the partition is frozen */
 		};
-		struct partition_export *export;
 	};
 
 	/* The control thread's: see command_submit(). */
@@ -92,7 +83,6 @@ struct partition_command {
 	bool is_ok;
 	bool is_done;        /* DROP: nothing is left */
 	bool was_taking;     /* STOP_COPY, CLOSE_COPY: the worker had not refused the copy */
-	uint64_t shipped;    /* see partition_export_shipped() */
 	struct partition_stats stats;
 
 	/* The worker's. */

@@ -283,7 +283,7 @@ static bool begin_copy(struct core *core, struct partition *partition,
 	if (stats.items + stats.tombstones + stats.parts > 0 || partition_is_importing(partition) ||
 	    partition_export_of(partition) || !take_from(core, command))
 		return false;
-	partition_begin_copy(partition, !command->is_walked);
+	partition_begin_copy(partition, true);
 	return true;
 }
 

@@ -400,11 +400,6 @@ bool copy_lane_has_more(const struct copy_lane *lane)
 	       lane->next <= lane->acked + lane->window.size;
 }
 
-bool copy_lane_is_backed_up(const struct copy_lane *lane)
-{
-	return lane->closed_last >= lane->acked + lane->window.size;
-}
-
 bool copy_lane_is_unheard(const struct copy_lane *lane)
 {
 	return lane->is_unheard;

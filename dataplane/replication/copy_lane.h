@@ -80,9 +80,6 @@ bool copy_lane_wants_use(const struct copy_lane *lane);
 /* Whether there may be something to send. */
 bool copy_lane_has_more(const struct copy_lane *lane);
 
-/* Whether it has as many COPYs as may be on their way: what is put now has to wait. */
-bool copy_lane_is_backed_up(const struct copy_lane *lane);
-
 /* Whether it has repeated a COPY, and heard nothing new for a quarter of a second. */
 bool copy_lane_is_unheard(const struct copy_lane *lane);
 

@@ -7,7 +7,6 @@
 
 #include "dataplane/core/peer_send.h"
 #include "dataplane/core/request_reply.h"
-#include "dataplane/replication/legacy/copy_walk.h"
 #include "storage/shard_copy.h"
 
 /* Partitions that one turn looks at for a new copy. */
@@ -182,10 +181,7 @@ bool copy_send_open(struct core *core, struct partition *partition,
 	if (is_resumed) {
 		copy_send_need(core, out);
 	} else {
-		if (command->is_walked)
-			copy_walk_begin(&out->stream);
-		else
-			copy_stream_begin_sync(&out->stream, replication->settings.backlog_max);
+		copy_stream_begin_sync(&out->stream, replication->settings.backlog_max);
 		out->recalled_next = recall_list_first(replication->recalled, command->partition);
 		answer_log_confirm(copy_apply_answers(replication->apply, command->partition),
 				   core->now_ms);
@@ -454,9 +450,8 @@ static void look_at_new(struct core *core, struct copy_out *out)
 
 	if (core->has_backups && !out->is_checked)
 		shard_note_arrival(core->shard);
-	if (!out->is_checked && pass_on_recalled(core, out) && out->stream.is_walked &&
-	    copy_walk_on(core, out))
-		send_check(core, out);
+	if (!out->is_checked)
+		pass_on_recalled(core, out);
 	if (out->stream.is_broken)
 		break_off(replication, out, COPY_REFUSED);
 	else if (out->status.state == COPY_SENDING && out->is_checked &&

@@ -47,7 +47,6 @@ struct copy_status {
 	enum copy_state state;
 	uint64_t answered_ms;   /* when that worker last acknowledged anything new; 0 = never */
 	uint64_t version_acked; /* the copy has all writes up to this one */
-	uint64_t items_sent;    /* by a walk */
 	enum wire_refusal_reason refusal; /* of COPY_REFUSED; 0 = its lane has overflowed */
 };
 

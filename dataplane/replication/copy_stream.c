@@ -5,8 +5,6 @@
 #include <stddef.h>
 #include <string.h>
 
-#include "storage/large_value.h"
-
 /* A copy that no reply waits for leaves this share of a lane to the others. */
 #define NEEDED_SHARE 4u
 
@@ -19,7 +17,7 @@ static void put(struct copy_stream *stream, const struct wire_copy_record *recor
 {
 	struct copy_lane *lane = stream->lane;
 
-	if (!copy_stream_holds_writes(stream))
+	if (!stream->is_needed)
 		stream->is_broken =
 			stream->is_broken || copy_lane_is_cramped(lane, NEEDED_SHARE) ||
 			!copy_lane_put_backlog(lane, stream->name, record, *stream->turn);
@@ -49,7 +47,7 @@ static enum wire_copy_kind kind_of(const struct record *record)
 	return record->is_stamped ? WIRE_COPY_PUT_STAMPED : WIRE_COPY_PUT;
 }
 
-void copy_stream_put_item(struct copy_stream *stream, const struct item *item)
+static void put_item(struct copy_stream *stream, const struct item *item)
 {
 	const struct record record = record_of_item(item);
 
@@ -57,12 +55,6 @@ void copy_stream_put_item(struct copy_stream *stream, const struct item *item)
 }
 
 /* ---- what the partition tells ---- */
-
-/* A walk comes to it yet. */
-static bool is_ahead(const struct copy_stream *stream, const struct item *item)
-{
-	return item->slot >= stream->walk.next && item->slot < stream->walk.end;
-}
 
 /* The copy has the value of 'old', and 'item' has the same. */
 static bool keeps_value(const struct copy_stream *stream, const struct item *item,
@@ -106,33 +98,12 @@ static void put_parts(struct copy_stream *stream, uint64_t id, uint32_t count, u
 	put(stream, &record);
 }
 
-/* 'old' was removed or replaced by the write 'version', and its parts go with it: the copy does that by itself, unless it has parts, but not yet 'old'. */
-static void put_orphans(struct copy_stream *stream, const struct item *old, uint64_t version)
-{
-	struct large_manifest manifest;
-
-	if (!old || !item_is_manifest(old) || !is_ahead(stream, old))
-		return;
-	manifest = large_manifest_of(old);
-	put_parts(stream, manifest.id, large_part_count(&manifest), version);
-}
-
-static bool has_same_parts(const struct item *item, const struct item *old)
-{
-	return old && item_is_manifest(old) && item_is_manifest(item) &&
-	       large_manifest_of(old).id == large_manifest_of(item).id;
-}
-
 static void put_write(struct copy_stream *stream, const struct item *item, const struct item *old)
 {
-	if (!has_same_parts(item, old))
-		put_orphans(stream, old, item->version);
-	if (is_ahead(stream, item))
-		return;
 	if (keeps_value(stream, item, old))
 		put_touch(stream, item);
 	else
-		copy_stream_put_item(stream, item);
+		put_item(stream, item);
 }
 
 static void put_removal(struct copy_stream *stream, const struct item *item, uint64_t version)
@@ -140,9 +111,7 @@ static void put_removal(struct copy_stream *stream, const struct item *item, uin
 	const struct record record = record_of_removal(item, version);
 
 	stream->removed = version;
-	put_orphans(stream, item, version);
-	if (!is_ahead(stream, item))
-		put_record(stream, WIRE_COPY_REMOVE, &record);
+	put_record(stream, WIRE_COPY_REMOVE, &record);
 }
 
 static void put_flush(struct copy_stream *stream, uint64_t version, uint64_t at_ms)
@@ -203,7 +172,7 @@ static bool have_all_room(const struct partition_listener *listener)
 {
 	const struct copy_stream *stream = (const struct copy_stream *)(const void *)listener;
 
-	while (stream && (!copy_stream_holds_writes(stream) || copy_stream_has_room(stream)))
+	while (stream && (!stream->is_needed || copy_stream_has_room(stream)))
 		stream = stream->next;
 	return !stream;
 }
@@ -217,7 +186,7 @@ static bool on_used(struct partition_listener *listener, const struct item *item
 	bool is_told = true;
 
 	for (struct copy_stream *stream = stream_of(listener); stream; stream = stream->next) {
-		if (!copy_lane_wants_use(stream->lane) || is_ahead(stream, item) ||
+		if (!copy_lane_wants_use(stream->lane) ||
 		    (stream->is_syncing &&
 		     !partition_is_key_migrated(stream->partition, item->slot)))
 			continue;

@@ -26,7 +26,7 @@ struct copy_stream {
 	const uint64_t *turn;     /* of the worker's loop */
 	struct copy_name name;
 	uint64_t removed; /* version of the newest removal or flush since it was opened */
-	bool is_needed;   /* replies wait for it */
+	bool is_needed;   /* replies wait for it, and writes wait for room in the lane */
 	bool is_broken;   /* a write found no room in the lane: the copy lacks it */
 
 	/* The full sync. */
@@ -35,9 +35,6 @@ struct copy_stream {
 	uint32_t backlog_max;
 	uint64_t missed;       /* version of the first item that was left out; 0 = none was */
 	uint64_t flushed_turn; /* of the last flush */
-
-	struct partition_scan walk; /* see legacy/copy_walk.h */
-	bool is_walked;
 };
 
 /* From now on the partition's writes are sent, to a copy that has all that is there. '*turn' outlives the stream. */
@@ -55,16 +52,9 @@ void copy_stream_sync_again(struct copy_stream *stream);
 /* None were missed. */
 void copy_stream_end_sync(struct copy_stream *stream);
 
-/* Whether writes to the partition wait for room in the lane. */
-static inline bool copy_stream_holds_writes(const struct copy_stream *stream)
-{
-	return stream->is_needed || stream->is_walked;
-}
-
 /* Whether half of the lane is free. */
 bool copy_stream_has_room(const struct copy_stream *stream);
 
-void copy_stream_put_item(struct copy_stream *stream, const struct item *item);
 /* A record that changes no item. */
 void copy_stream_tell(struct copy_stream *stream, const struct wire_copy_record *record);
 

@@ -71,7 +71,7 @@ bool copy_wait_may_tell(const struct core *core, uint32_t partition, uint32_t si
 	const struct copy_outs *outs = &replication->out[partition];
 
 	for (const struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
-		if (out->way == COPY_WAY_NONE || !copy_stream_holds_writes(&out->stream))
+		if (out->way == COPY_WAY_NONE || !out->stream.is_needed)
 			continue;
 		if (copy_state_is_broken(out->status.state)
 			    ? out->is_needed

@@ -9,7 +9,6 @@
 #include "dataplane/core/core_state.h"
 #include "dataplane/replication/copy_apply.h"
 #include "dataplane/replication/copy_lane.h"
-#include "dataplane/replication/legacy/copy_pace.h"
 #include "dataplane/replication/copy_status.h"
 #include "dataplane/replication/copy_stream.h"
 #include "dataplane/replication/reply_hold.h"
@@ -64,7 +63,6 @@ struct copy_out {
 	uint64_t needed_turn;  /* the first one whose replies wait */
 	uint64_t marked_turn;  /* when this is done, the copy has all up to ... */
 	uint64_t marked_version;
-	uint64_t walk_at_us;    /* a walk waits until then, to keep to its rate */
 	uint64_t recalled_next; /* position in the recall list, of those that the copy lacks */
 };
 
@@ -102,7 +100,6 @@ struct copy_need {
 struct replication {
 	uint64_t turn;
 	struct copy_settings settings;
-	struct copy_pace pace;
 	uint64_t leases_ms; /* when they were last looked at */
 	uint64_t
 		lost_turn; /* a partition was lost then: replies up to it that tell of several are dropped */

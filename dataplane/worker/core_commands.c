@@ -18,14 +18,6 @@ static bool is_moving(const struct partition *partition)
 	       partition_export_of(partition);
 }
 
-static bool begin_export(struct partition *partition, struct partition_command *command)
-{
-	if (partition_is_importing(partition) || partition_export_of(partition))
-		return false;
-	partition_begin_export(partition, command->export, 0);
-	return true;
-}
-
 static bool begin_import(struct partition *partition)
 {
 	struct partition_stats stats;
@@ -50,16 +42,6 @@ static bool finalize(struct core *core, struct partition *partition,
 	shard_begin_epoch(core->shard, partition, command->epoch);
 	shard_check_import(core->shard, partition);
 	return true;
-}
-
-static void freeze(struct partition *partition, bool is_frozen)
-{
-	if (partition_is_importing(partition))
-		return;
-	if (is_frozen)
-		partition_freeze(partition);
-	else
-		partition_thaw(partition);
 }
 
 /* How many of the next records make a step: one at least, and none from a flush on. */
@@ -124,18 +106,9 @@ static bool run(struct core *core, struct partition *partition, struct partition
 {
 	command->is_ok = true;
 	switch (command->kind) {
-	case PARTITION_BEGIN_EXPORT:
-		command->is_ok = begin_export(partition, command);
-		break;
-	case PARTITION_END_EXPORT:
-		partition_end_export(partition);
-		break;
-	case PARTITION_BARRIER:
-	case PARTITION_STATS:
-		break;
 	case PARTITION_FREEZE:
-	case PARTITION_THAW:
-		freeze(partition, command->kind == PARTITION_FREEZE);
+		if (!partition_is_importing(partition))
+			partition_freeze(partition);
 		break;
 	case PARTITION_DROP:
 		copy_core_drop(core, command->partition);
@@ -159,7 +132,6 @@ static bool run(struct core *core, struct partition *partition, struct partition
 
 static void answer(const struct partition *partition, struct partition_command *command)
 {
-	command->shipped = partition_export_shipped(partition);
 	partition_stats(partition, &command->stats);
 	__atomic_store_n(&command->is_finished, true, __ATOMIC_RELEASE);
 }
@@ -241,7 +213,7 @@ static bool run_next(struct core *core, uint32_t work_max)
 	partition = shard_partition(core->shard, command->partition);
 	was_moving = is_moving(partition);
 	is_over = run(core, partition, command, work_max);
-	if (command->kind < PARTITION_COPY_TO || command->kind > PARTITION_VERIFY)
+	if (command->kind < PARTITION_COPY_TO)
 		note_move(core, partition, was_moving); /* replication counts its own */
 	if (is_over) {
 		advance_lane(&core->lanes, command);

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What a migration's connection brings: frames, control messages, batches of records. */
+/* What a migration's connection brings: frames, batches of records, acknowledgements. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "controlplane/migration/legacy/sync_message.h"
 #include "controlplane/sync/sync_record.h"
 #include "storage/record.h"
 #include "tests/fuzz/fuzz.h"
@@ -12,29 +11,6 @@
 #define INPUT_SIZE_MAX 8192u
 /* Frames of an input that mutation tells apart. */
 #define FRAME_MAX 32u
-
-static void check_message(const struct sync_frame *frame)
-{
-	uint8_t bytes[SYNC_MESSAGE_FRAME_SIZE_MAX];
-	struct sync_message message;
-	struct sync_message again;
-	struct sync_frame written;
-	size_t size;
-
-	if (sync_message_decode(&message, frame) != 0)
-		return;
-	size = sync_message_encode(&message, bytes);
-	FUZZ_CHECK(size <= sizeof(bytes));
-	FUZZ_CHECK(sync_frame_decode(&written, bytes, size) == 0);
-	FUZZ_CHECK(written.kind == SYNC_FRAME_CONTROL);
-	FUZZ_CHECK(sync_message_decode(&again, &written) == 0);
-	/* fields that the kind does not use may get lost on the way; those it uses may not */
-	FUZZ_CHECK(again.kind == message.kind && again.partition == message.partition);
-	FUZZ_CHECK(again.job == message.job && again.attempt == message.attempt);
-	FUZZ_CHECK(again.sender == message.sender && again.generation == message.generation);
-	FUZZ_CHECK(sync_message_encode(&again, bytes) == size);
-	FUZZ_CHECK(memcmp(bytes + SYNC_FRAME_HEADER_SIZE, written.payload, written.size) == 0);
-}
 
 static void check_ack(const struct sync_frame *frame)
 {
@@ -79,7 +55,6 @@ static void check_batch(const struct sync_frame *frame)
 	if (sync_batch_decode(&batch, frame) != 0)
 		return;
 	sync_batch_writer_init(&writer, bytes, sizeof(bytes));
-	writer.marks = ITEM_MARKS;
 	while (sync_batch_next(&batch, &offset, &record)) {
 		check_record(&record, frame);
 		FUZZ_CHECK(sync_batch_writer_add(&writer, &record));
@@ -89,7 +64,7 @@ static void check_batch(const struct sync_frame *frame)
 	size = sync_batch_writer_finish(&writer, &batch);
 	FUZZ_CHECK(sync_frame_decode(&written, bytes, size) == 0);
 	FUZZ_CHECK(sync_batch_decode(&again, &written) == 0);
-	FUZZ_CHECK(again.kind == batch.kind && again.job == batch.job);
+	FUZZ_CHECK(again.job == batch.job);
 	FUZZ_CHECK(again.attempt == batch.attempt && again.partition == batch.partition);
 	FUZZ_CHECK(again.first == batch.first && again.count == batch.count);
 	FUZZ_CHECK(again.records_size == batch.records_size);
@@ -109,9 +84,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		if (sync_frame_decode(&frame, data, frame_size) == 0) {
 			FUZZ_CHECK(frame.payload == data + SYNC_FRAME_HEADER_SIZE);
 			FUZZ_CHECK(frame.size == frame_size - SYNC_FRAME_HEADER_SIZE);
-			if (frame.kind == SYNC_FRAME_CONTROL)
-				check_message(&frame);
-			else if (frame.kind == SYNC_FRAME_ACK)
+			if (frame.kind == SYNC_FRAME_ACK)
 				check_ack(&frame);
 			else
 				check_batch(&frame);
@@ -126,38 +99,23 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 static const uint8_t words[] = "godwit";
 
-static size_t write_message(uint8_t *data, unsigned *seed)
+static size_t write_ack(uint8_t *data, unsigned *seed)
 {
-	struct sync_message message = {
-		.kind = (enum sync_message_kind)(fuzz_below(seed, SYNC_MESSAGE_KIND_MAX) + 1),
-		.partition = (uint32_t)fuzz_interesting(seed, 12),
+	const struct sync_ack ack = {
 		.job = fuzz_interesting(seed, 64),
-		.attempt = (uint32_t)fuzz_interesting(seed, 32),
-		.sender = fuzz_interesting(seed, 64),
-		.generation = fuzz_interesting(seed, 64),
-		.epoch = (uint32_t)fuzz_interesting(seed, 24),
-		.owner = fuzz_interesting(seed, 64),
-		.items = fuzz_interesting(seed, 64),
-		.item_bytes = fuzz_interesting(seed, 64),
-		.reason = (enum migration_reason)fuzz_below(seed, MIGRATION_OTHER + 1),
-		.busy_job = fuzz_interesting(seed, 64),
 		.batch = fuzz_interesting(seed, 64),
-		.delta = fuzz_interesting(seed, 64),
-		.fence = (uint32_t)fuzz_interesting(seed, 32),
-		.digest = fuzz_interesting(seed, 64),
-		.version = fuzz_interesting(seed, 64),
-		.phase = (uint32_t)fuzz_interesting(seed, 8),
-		.is_question = fuzz_below(seed, 2),
+		.partition = (uint32_t)fuzz_interesting(seed, 12),
+		.reason = (enum migration_reason)fuzz_below(seed, MIGRATION_OTHER + 1),
 	};
 
-	return sync_message_encode(&message, data);
+	sync_ack_encode(&ack, data);
+	return SYNC_ACK_FRAME_SIZE;
 }
 
 static size_t write_batch(uint8_t *data, unsigned *seed)
 {
 	static uint8_t frame[SYNC_BATCH_FRAME_SIZE_MIN];
 	struct sync_batch batch = {
-		.kind = fuzz_below(seed, 2) ? SYNC_FRAME_BATCH : SYNC_FRAME_DELTA,
 		.job = fuzz_interesting(seed, 64),
 		.attempt = (uint32_t)fuzz_interesting(seed, 32),
 		.partition = (uint32_t)fuzz_interesting(seed, 12),
@@ -302,7 +260,7 @@ size_t LLVMFuzzerCustomMutator(uint8_t *data, size_t size, size_t size_max, unsi
 
 	if (what < 2 && size < room && room - size >= 1024) {
 		return size +
-		       (what ? write_message(data + size, &seed) : write_batch(data + size, &seed));
+		       (what ? write_ack(data + size, &seed) : write_batch(data + size, &seed));
 	}
 	if (what == 2 && size > 0)
 		return change_order(data, size, size_max, &seed);

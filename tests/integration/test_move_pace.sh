@@ -9,7 +9,6 @@
 . "$(dirname "$0")/migration_lib.sh"
 
 CLUSTER_PROBE_MS=500
-THREADS=(--set migration.threads=2)
 
 # form "OPTIONS OF a" "OPTIONS OF b": a owns everything.
 form() {
@@ -57,61 +56,29 @@ move_four_to() {
 	wait_until 10 is_idle b
 }
 
-has_sent_by_threads() {
-	[ "$(counter a migration_bytes_by_threads)" -gt 0 ]
-}
-
-test_threads_carry_the_batches_while_clients_write() {
+# migration.threads has no effect, but configurations may name it.
+test_partitions_move_while_clients_write() {
 	NODE_DEFAULTS+=(--set storage.partitions=4 --set data.workers=2)
-	form "${THREADS[*]}" "${THREADS[*]}"
+	form "--set migration.threads=2" ""
 	clients_start get=1,set=1
 	move_four_to b
 	clients_end
 	expect_equal "items at b" "$(items_at b)" 20000
 	expect_equal "moves that failed" "$(counter a migrations_out_failed)" 0
-	[ "$(counter a migration_bytes_by_threads)" -gt 20000000 ] || fail "threads sent $(counter a migration_bytes_by_threads) bytes"
-	node_stop a
-	node_stop b
-}
-
-test_a_target_without_threads_gets_the_batches_from_the_control_thread() {
-	NODE_DEFAULTS+=(--set storage.partitions=4)
-	form "${THREADS[*]}" "--set migration.threads=0"
-	one_by_one 20k 1000
-	move_four_to b
-	expect_equal "items at b" "$(items_at b)" 20000
 	expect_equal "bytes by threads" "$(counter a migration_bytes_by_threads)" 0
 	node_stop a
 	node_stop b
 }
 
-# The keys are read again at SIGHUP, and channels of threads end by that.
-test_a_move_goes_on_when_the_channel_of_its_thread_ends() {
-	form "${SLOW[*]} ${THREADS[*]}" "${SLOW[*]} ${THREADS[*]}"
-	one_by_one 8k 1000
-	move 0 b
-	wait_until 10 has_sent_by_threads
-	node_signal b HUP
-	wait_until 10 has_connections a 1
-	let_go a
-	wait_until 20 owns b b 1
-	expect_equal "items at b" "$(items_at b)" 8000
-	expect_equal "attempts" "$(counter a migrations_out_started)" 1
-	expect_at_most "bytes by threads" "$(counter a migration_bytes_by_threads)" 4000000
-	node_stop a
-	node_stop b
+has_sent_items() {
+	[ "$(counter a migration_items_sent)" -gt 0 ]
 }
 
-# has_connections NODE COUNT: with other nodes' buses.
-has_connections() {
-	[ "$(in_net "$1" ss -Htn state established '( sport = :7800 or dport = :7800 )' | wc -l)" = "$2" ]
-}
-
-test_a_source_with_threads_survives_its_target() {
-	form "${SLOW[*]} ${THREADS[*]}" "${SLOW[*]} ${THREADS[*]}"
+test_a_source_survives_its_target() {
+	form "${SLOW[*]}" "${SLOW[*]}"
 	one_by_one 8k 1000
 	move 0 b
-	wait_until 10 has_sent_by_threads
+	wait_until 10 has_sent_items
 	node_kill b
 	let_go a
 	wait_until 30 is_idle a

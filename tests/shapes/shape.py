@@ -100,7 +100,6 @@ def draw_options(rng):
         "data.sessions": (16, "auto", 100000),
         "data.port.ring_size": (64, "auto", 1000, 4096, 16384),
         "memcached.threads": (0, 1, 3, 8),
-        "migration.threads": (0, "auto", 8),
         "storage.memory": ("16M", "17M", "100M", "1G"),
         "storage.partitions": (1, 2, 64, 4096),
         "storage.value_size_max": ("16K", "1M", "16M"),

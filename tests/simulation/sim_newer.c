@@ -233,7 +233,7 @@ size_t sim_renew_sync(struct sim *sim, uint32_t from, uint8_t *bytes, size_t siz
 
 	*is_unknown = false;
 	if (!is_newer(sim, from) || sync_frame_decode(&frame, bytes, size) != 0 ||
-	    (frame.kind != SYNC_FRAME_CONTROL && frame.kind != SYNC_FRAME_ACK))
+	    frame.kind != SYNC_FRAME_ACK)
 		return size;
 	sim->result->counts.renewed++;
 	*is_unknown = is_chosen(sim);

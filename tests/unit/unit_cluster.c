@@ -341,9 +341,7 @@ void unit_cluster_move_data(struct unit_cluster *cluster, uint32_t partition, ui
 	struct partition_command there;
 
 	require(carrier, "no memory");
-	order.export = &export.export;
-	order.kind = PARTITION_BEGIN_EXPORT;
-	command(cluster, from, &order);
+	partition_begin_export(shard_partition(owner->shard, partition), &export.export, 0);
 	there = (struct partition_command){ .kind = PARTITION_BEGIN_IMPORT, .partition = partition };
 	command(cluster, to, &there);
 	load(carrier, shard_partition(owner->shard, partition));
@@ -362,7 +360,6 @@ void unit_cluster_move_data(struct unit_cluster *cluster, uint32_t partition, ui
 	order.kind = PARTITION_DROP;
 	command(cluster, from, &order);
 	require(order.is_done, "not all was discarded");
-	order.kind = PARTITION_END_EXPORT;
-	command(cluster, from, &order);
+	partition_end_export(shard_partition(owner->shard, partition));
 	free(carrier);
 }

@@ -373,11 +373,6 @@ static void random_bytes(void *context, void *bytes, size_t size)
 	memcpy(bytes, &number, RTE_MIN(size, sizeof(number)));
 }
 
-static bool is_migrating(void *context __rte_unused, uint32_t partition __rte_unused)
-{
-	return false;
-}
-
 static uint64_t room(void *context __rte_unused)
 {
 	return 0;
@@ -395,8 +390,6 @@ static struct node describe(const struct model *model, uint32_t index)
 		.state = NODE_ACTIVE,
 		.data = node_address_ipv4((uint32_t)id_of(index), 1),
 		.weight = model->has_witness && index == NODES - 1 ? 0 : NODE_WEIGHT_DEFAULT,
-		.features = WIRE_FEATURE_FULL_SYNC,
-		.answers_polls = true,
 	};
 }
 
@@ -412,7 +405,7 @@ void host_init(struct model *model, uint32_t index)
 		.sending_max = BACKUP_COUNT_MAX,
 		.giving_max = 1,
 		.syncs = &host->syncs,
-		.host = { host, is_migrating, room, wake },
+		.host = { host, room, wake },
 	};
 
 	host->model = model;

@@ -359,8 +359,3 @@ void dataplane_set_backups(struct dataplane *dataplane __rte_unused,
 			   uint32_t partition __rte_unused, uint32_t count __rte_unused)
 {
 }
-
-void dataplane_set_walk_pace(struct dataplane *dataplane __rte_unused,
-			     uint64_t bytes_per_s __rte_unused, uint32_t cpu_permille __rte_unused)
-{
-}

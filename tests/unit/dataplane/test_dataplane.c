@@ -16,8 +16,6 @@
 #include "dataplane/core/core_state.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/unit_node.h"
-#include "tests/unit/unit_scan.h"
-#include "tests/unit/unit_shipped.h"
 
 #define ERROR_SIZE 256u
 #define WORKERS 2u
@@ -369,12 +367,14 @@ static uint32_t scan(const struct scene *scene, struct record *records, uint8_t 
 {
 	struct reader *reader = dataplane_reader_register(scene->dataplane, "test");
 	struct partition *partition = dataplane_partition(scene->dataplane, MOVING);
+	struct partition_scan slots;
 	const struct item *item;
 	uint32_t count = 0;
 
 	CU_ASSERT_PTR_NOT_NULL_FATAL(reader);
 	reader_online(reader);
-	while ((item = unit_scan_next(partition, 1000))) {
+	partition_scan_open(partition, &slots);
+	while (partition_scan_next(partition, &slots, UINT32_MAX, &item, 1) == 1) {
 		CU_ASSERT_FATAL(count < MOVED_KEYS);
 		records[count] = record_of_item(item);
 		memcpy(bytes[count], item->bytes, item_payload_size(item));
@@ -383,7 +383,7 @@ static uint32_t scan(const struct scene *scene, struct record *records, uint8_t 
 		count++;
 		reader_quiescent(reader);
 	}
-	CU_ASSERT_TRUE(partition_export_is_done(partition));
+	CU_ASSERT_TRUE(partition_scan_is_done(&slots));
 	reader_offline(reader);
 	dataplane_reader_unregister(reader);
 	return count;
@@ -410,7 +410,6 @@ static void a_partition_leaves_and_comes_back(void)
 	static struct record records[MOVED_KEYS];
 	static uint8_t bytes[MOVED_KEYS][256];
 	struct partition_command order = { .slot_max = 1000 };
-	struct unit_shipped *shipped = unit_shipped_create();
 	struct partition_stats before;
 	struct scene scene;
 	char key[16];
@@ -424,15 +423,9 @@ static void a_partition_leaves_and_comes_back(void)
 	}
 	check_refused_commands(&scene, &order);
 
-	order.export = &shipped->export;
-	command(&scene, &order, PARTITION_BEGIN_EXPORT);
-	CU_ASSERT_TRUE(order.is_ok);
-	CU_ASSERT_EQUAL(scan(&scene, records, bytes), MOVED_KEYS);
 	moving_key(0, key);
 	CU_ASSERT_EQUAL(ask(&scene, 0, WIRE_DELETE, key, "", WAIT_MS), WIRE_OK);
-	command(&scene, &order, PARTITION_STATS);
-	CU_ASSERT_EQUAL(order.shipped, 1);
-	CU_ASSERT_EQUAL(order.stats.items, MOVED_KEYS - 1);
+	CU_ASSERT_EQUAL(scan(&scene, records, bytes), MOVED_KEYS - 1);
 
 	fence(&scene, PARTITION_ALL_FENCED);
 	command(&scene, &order, PARTITION_FREEZE);
@@ -441,20 +434,13 @@ static void a_partition_leaves_and_comes_back(void)
 	command(&scene, &order, PARTITION_DROP);
 	CU_ASSERT_TRUE(order.is_done);
 	CU_ASSERT_EQUAL(order.stats.items, 0);
-	command(&scene, &order, PARTITION_END_EXPORT);
 
 	command(&scene, &order, PARTITION_BEGIN_IMPORT);
 	CU_ASSERT_TRUE(order.is_ok);
 	order.records = records;
-	order.record_count = MOVED_KEYS;
+	order.record_count = MOVED_KEYS - 1;
 	command(&scene, &order, PARTITION_APPLY);
 	CU_ASSERT_TRUE(order.is_ok);
-	CU_ASSERT_EQUAL(order.stats.items, MOVED_KEYS);
-	records[0] = (struct record){ 0 };
-	CU_ASSERT_TRUE(unit_shipped_take(shipped, &records[0]));
-	CU_ASSERT_TRUE(records[0].is_tombstone);
-	order.record_count = 1;
-	command(&scene, &order, PARTITION_APPLY);
 	CU_ASSERT_EQUAL(order.stats.items, before.items);
 	CU_ASSERT_EQUAL(order.stats.digest, before.digest);
 	order.epoch = 2;
@@ -473,7 +459,6 @@ static void a_partition_leaves_and_comes_back(void)
 	}
 	fence(&scene, PARTITION_REFUSED);
 	CU_ASSERT_EQUAL(ask(&scene, 0, WIRE_SET, key, key, WAIT_MS), WIRE_RETRY);
-	unit_shipped_destroy(shipped);
 	scene_end(&scene);
 }
 
@@ -501,7 +486,7 @@ static void workers_go_by_the_newest_routes(void)
 		CU_ASSERT_EQUAL(ask(&scene, version / 2 % 2, WIRE_SET, key, "v", WAIT_MS),
 				version % 2 ? WIRE_NOT_OWNER : WIRE_OK);
 	}
-	command(&scene, &order, PARTITION_STATS);
+	command(&scene, &order, PARTITION_FREEZE);
 	CU_ASSERT_EQUAL(order.stats.version_last, UINT64_C(38) << 40 | 1);
 	CU_ASSERT_EQUAL(dataplane_set_routes(scene.dataplane, route_table_create(32, nodes, 2, 0)),
 			-EINVAL);

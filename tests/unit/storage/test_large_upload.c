@@ -2,7 +2,7 @@
 /* Uploads that go wrong: refused, counted, and nothing is kept. */
 #include "storage/partition_export.h"
 #include "tests/unit/storage/large_fixture.h"
-#include "tests/unit/unit_shipped.h"
+#include "storage/partition_listener.h"
 
 #define TOTAL 100000u
 #define PIECE 1400u
@@ -172,32 +172,42 @@ static void a_frozen_partition_keeps_its_parts(void)
 	fixture_close(&fixture);
 }
 
-static bool has_room(struct partition_export *export)
+/* The streams of a partition's copies, as far as uploads see them. */
+struct slow_copy {
+	struct partition_listener listener;
+	uint32_t waiting; /* writes that it has not sent yet */
+};
+
+static void put_waiting(struct partition_listener *listener, const struct item *item,
+			const struct item *old)
 {
-	return *((struct unit_shipped *)(void *)export)->next == NULL;
+	(void)item;
+	(void)old;
+	((struct slow_copy *)(void *)listener)->waiting++;
 }
 
-/* Parts wait while the export has no room; other writes do not. */
+static bool has_room(const struct partition_listener *listener)
+{
+	return ((const struct slow_copy *)(const void *)listener)->waiting == 0;
+}
+
+/* Parts wait while a copy has no room; other writes do not. */
 static void a_slow_copy_slows_parts_alone(void)
 {
-	struct unit_shipped *export = unit_shipped_create();
+	struct slow_copy copy = { .listener = { .put = put_waiting, .has_room = has_room } };
 	struct fixture fixture;
-	struct record record;
 	uint64_t random = 8;
 
 	open_fixture(&fixture);
-	export->export.has_room = has_room;
-	partition_begin_export(fixture_partition(&fixture), &export->export, 0);
+	partition_listen(fixture_partition(&fixture), &copy.listener);
 	CU_ASSERT_EQUAL(fixture_put(&fixture, 2, 1), STATUS_OK);
 	CU_ASSERT_EQUAL(put(&fixture, 1, 0), STATUS_RETRY);
 	CU_ASSERT_EQUAL(fixture_put(&fixture, 2, 2), STATUS_OK);
-	CU_ASSERT_EQUAL(partition_export_shipped(fixture_partition(&fixture)), 2);
-	while (unit_shipped_take(export, &record))
-		;
+	CU_ASSERT_EQUAL(copy.waiting, 2);
+	copy.waiting = 0;
 	CU_ASSERT_EQUAL(put(&fixture, 1, 0), STATUS_OK);
-	partition_end_export(fixture_partition(&fixture));
+	partition_listen(fixture_partition(&fixture), NULL);
 	CU_ASSERT_EQUAL(large_put_pieces(&fixture, 1, 1, TOTAL, PIECE, &random), STATUS_OK);
-	unit_shipped_destroy(export);
 	fixture_close(&fixture);
 }
 

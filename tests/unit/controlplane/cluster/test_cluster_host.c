@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Clusters of nodes that call each other, on a clock that is set: what is served when, and who is let in. */
 #include "controlplane/cluster/cluster_check.h"
+#include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/cluster/cluster_host.h"
 
 #include <errno.h>
@@ -8,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "dataplane/wire/wire_format.h"
 #include "tests/unit/unit.h"
 
 #define NODES 5u
@@ -235,6 +237,18 @@ static void deliver(struct fleet *fleet)
 	fleet->datagram_count = 0;
 }
 
+/* Stands in for the keeper: a node that reaches a majority wins the vote on each partition that it wants to take without its owner. */
+static void win_votes(struct cluster *cluster)
+{
+	for (uint32_t p = 0; p < PARTITIONS && cluster_sees_majority(cluster); p++) {
+		enum cluster_vacancy kind = cluster_vacancy(cluster, p);
+		uint32_t epoch = partition_map_epoch(gossip_map(cluster_gossip(cluster)), p);
+
+		if (kind != CLUSTER_NO_VACANCY)
+			cluster_fill_vacancy(cluster, p, epoch + 1, kind);
+	}
+}
+
 static void run(struct fleet *fleet, uint64_t ms)
 {
 	for (uint64_t end_ms = fleet->now_ms + ms; fleet->now_ms < end_ms;) {
@@ -246,6 +260,7 @@ static void run(struct fleet *fleet, uint64_t ms)
 				continue;
 			if (cluster_due_ms(node->cluster) <= fleet->now_ms)
 				cluster_turn(node->cluster);
+			win_votes(node->cluster);
 			exchange_all(node);
 		}
 		deliver(fleet);
@@ -263,7 +278,8 @@ static void make_config(const struct member_node *node, struct cluster_config *c
 			  .control = address_of(node->index),
 			  .data = node_address_ipv4(0x0a000101 + node->index, 7700),
 			  .workers = 1,
-			  .weight = NODE_WEIGHT_DEFAULT },
+			  .weight = NODE_WEIGHT_DEFAULT,
+			  .features = WIRE_FEATURE_FULL_SYNC },
 		.partition_count = PARTITIONS,
 		.has_bus = true,
 		.is_joining = true,
@@ -784,6 +800,7 @@ static void what_a_dead_member_may_bring_is_not_served_from_disk(void)
 	CU_ASSERT_TRUE(cluster_is_serving(node->cluster));
 	CU_ASSERT_EQUAL(cluster_judge_kept(node->cluster, 3, 2, 2), CLUSTER_KEPT_WAITS);
 	CU_ASSERT_EQUAL(cluster_claim(node->cluster, 3, error), 0);
+	run(fleet, STEP_MS);
 	CU_ASSERT_EQUAL(cluster_judge_kept(node->cluster, 3, 2, 2), CLUSTER_KEPT_IS_GOOD);
 	destroy(fleet);
 }

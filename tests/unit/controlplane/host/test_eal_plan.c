@@ -92,32 +92,6 @@ static void enough_cpus_and_huge_pages_are_used(void)
 	fixture_fini(&f);
 }
 
-static uint32_t couriers_on(uint32_t cpus, const char *setting, const char *another)
-{
-	struct fixture f;
-	uint32_t count;
-
-	fixture_init(&f, cpus, 0);
-	set(&f, setting);
-	set(&f, another);
-	plan(&f, no_extra);
-	CU_ASSERT_EQUAL(f.mistakes, 0);
-	count = f.plan.courier_count;
-	fixture_fini(&f);
-	return count;
-}
-
-static void moves_get_a_thread_for_each_spare_cpu(void)
-{
-	CU_ASSERT_EQUAL(couriers_on(2, "data.workers=1", "data.idle=spin"), 0);
-	CU_ASSERT_EQUAL(couriers_on(2, "data.workers=4", "data.idle=adaptive"), 0);
-	CU_ASSERT_EQUAL(couriers_on(8, "data.workers=3", "data.idle=spin"), 4);
-	CU_ASSERT_EQUAL(couriers_on(8, "data.workers=3", "data.idle=adaptive"), 4);
-	CU_ASSERT_EQUAL(couriers_on(32, "data.workers=3", "data.idle=spin"), 8);
-	CU_ASSERT_EQUAL(couriers_on(32, "data.workers=3", "migration.threads=0"), 0);
-	CU_ASSERT_EQUAL(couriers_on(2, "data.workers=1", "migration.threads=3"), 3);
-}
-
 static void spinning_on_two_cpus_leaves_one_to_control(void)
 {
 	struct fixture f;
@@ -495,7 +469,6 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(two_cpus_are_shared_without_huge_pages),
 		UNIT_TEST(enough_cpus_and_huge_pages_are_used),
-		UNIT_TEST(moves_get_a_thread_for_each_spare_cpu),
 		UNIT_TEST(spinning_on_two_cpus_leaves_one_to_control),
 		UNIT_TEST(one_cpu_serves_all_threads),
 		UNIT_TEST(the_operators_cores_are_kept_in_order),

@@ -161,7 +161,6 @@ static void test_the_largest_record_fits(void)
 	node.backups = BACKUP_COUNT_MAX;
 	node.backups_serial = UINT32_MAX;
 	node.zone = UINT32_MAX;
-	node.answers_polls = true;
 	node.items_lost = UINT64_C(1) << 40;
 	node.weight = NODE_WEIGHT_MAX;
 	node.map_version = UINT32_MAX;
@@ -176,7 +175,6 @@ static void test_the_largest_record_fits(void)
 	CU_ASSERT_TRUE(round_trip(&node, &back) <= (int)NODE_RECORD_SIZE_MAX);
 	CU_ASSERT_EQUAL(back.memory_mb, 0); /* there is no room for it */
 	CU_ASSERT_EQUAL(back.fence_ms, 0);
-	CU_ASSERT_TRUE(back.answers_polls);
 	node.memory_mb = 0;
 	node.fence_ms = 0;
 	node.load = (struct node_load){ .items = UINT64_MAX };

@@ -178,7 +178,7 @@ static void an_older_peer_invites_to_a_walk(void)
 	message.notes = &notes;
 	CU_ASSERT_EQUAL_FATAL(vote_packet_decode(&back, &message), 0);
 	CU_ASSERT_EQUAL(back.notes[0].kind, COPY_NOTE_INVITE);
-	CU_ASSERT_EQUAL(back.notes[0].kind_of_copy, COPY_WALKED);
+	CU_ASSERT_EQUAL(back.notes[0].kind_of_copy, 0);
 }
 
 int main(void)

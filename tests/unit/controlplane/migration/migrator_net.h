@@ -31,11 +31,6 @@
 #define SMALL_MEMORY ((size_t)2 << 20)
 #define BACKLOG_MAX (64u << 10)
 
-/* What the nodes announce. */
-#ifndef NET_FEATURES
-#define NET_FEATURES (WIRE_FEATURES | WIRE_FEATURE_COPIES | WIRE_FEATURE_FULL_SYNC)
-#endif
-
 struct net;
 
 /* What a client would know of a key. */
@@ -260,8 +255,7 @@ static inline void create_cluster(struct peer *peer)
 			  .data = node_address_ipv4(UNIT_NODE_IPV4 + peer->index, UNIT_NODE_PORT),
 			  .workers = 2,
 			  .weight = NODE_WEIGHT_DEFAULT,
-			  .features = NET_FEATURES,
-			  .answers_polls = true },
+			  .features = WIRE_FEATURES | WIRE_FEATURE_COPIES | WIRE_FEATURE_FULL_SYNC },
 		.partition_count = PARTITIONS,
 		.has_bus = true,
 		.is_joining = true,
@@ -300,7 +294,6 @@ static inline void create_migrator(struct peer *peer)
 		.source_max = net->jobs_max,
 		.target_max = net->jobs_max,
 		.backlog_max = BACKLOG_MAX,
-		.ring_size = 256u << 10,
 		.migration = net->migration,
 		.host = { peer, migrator_sends, migrator_resets, wake, NULL },
 	};

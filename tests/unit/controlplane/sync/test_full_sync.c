@@ -2,6 +2,7 @@
 /* Both ends of a full sync, stepped by hand. Each batch has one item. */
 #include "controlplane/sync/full_sync.h"
 
+#include "controlplane/membership/node.h"
 #include "dataplane/dataplane_copies.h"
 #include "tests/unit/failing_memory.h"
 #include "tests/unit/unit.h"
@@ -21,7 +22,7 @@ struct end {
 	struct full_syncs syncs;
 	uint32_t sent;
 	uint32_t delivered;
-	struct kept_frame frames[FRAMES_MAX]; /* all that it has sent */
+	struct batch_frame frames[FRAMES_MAX]; /* all that it has sent */
 };
 
 static struct end source, target;
@@ -38,11 +39,11 @@ static uint64_t tell_time(void *context)
 static void keep(void *context, uint64_t node, const uint8_t *bytes, size_t size)
 {
 	struct end *end = context;
-	struct kept_frame *frame = &end->frames[end->sent++];
+	struct batch_frame *frame = &end->frames[end->sent++];
 
 	(void)node;
 	CU_ASSERT_FATAL(end->sent < FRAMES_MAX);
-	*frame = (struct kept_frame){ .bytes = malloc(size), .size = size };
+	*frame = (struct batch_frame){ .bytes = malloc(size), .size = size };
 	CU_ASSERT_PTR_NOT_NULL_FATAL(frame->bytes);
 	memcpy(frame->bytes, bytes, size);
 }

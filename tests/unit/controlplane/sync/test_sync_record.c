@@ -10,7 +10,7 @@
 #define FRAME_SIZE 65536u
 
 static const struct sync_batch batch_ids = {
-	.kind = SYNC_FRAME_BATCH, .job = 7, .attempt = 2, .partition = 63, .first = 5
+	.job = 7, .attempt = 2, .partition = 63, .first = 5
 };
 
 static struct record item(const char *key, const char *value, uint64_t version)
@@ -61,7 +61,6 @@ static void test_records_come_back_equal(void)
 	size_t offset = 0;
 
 	CU_ASSERT_EQUAL_FATAL(decode_batch(&batch, bytes, size), 0);
-	CU_ASSERT_EQUAL(batch.kind, SYNC_FRAME_BATCH);
 	CU_ASSERT_EQUAL(batch.job, 7);
 	CU_ASSERT_EQUAL(batch.attempt, 2);
 	CU_ASSERT_EQUAL(batch.partition, 63);
@@ -115,8 +114,7 @@ static void test_client_flags_stand_behind_the_value(void)
 	CU_ASSERT_FALSE(sync_batch_next(&batch, &offset, &record));
 }
 
-/* An older release would refuse the batch. */
-static void test_marks_go_only_to_a_target_that_knows_them(void)
+static void test_marks_travel_with_their_record(void)
 {
 	struct record record = item("apple", "red", 1), read;
 	uint8_t plain[FRAME_SIZE], bytes[FRAME_SIZE];
@@ -127,10 +125,7 @@ static void test_marks_go_only_to_a_target_that_knows_them(void)
 	for (record.marks = 0; record.marks <= ITEM_USE; record.marks++) {
 		size_t offset = 0;
 
-		CU_ASSERT_EQUAL(write_one(bytes, &record), size);
-		CU_ASSERT_EQUAL(memcmp(bytes, plain, size), 0);
 		sync_batch_writer_init(&writer, bytes, FRAME_SIZE);
-		writer.marks = ITEM_MARKS;
 		CU_ASSERT(sync_batch_writer_add(&writer, &record));
 		CU_ASSERT_EQUAL(sync_batch_writer_finish(&writer, &batch_ids), size);
 		CU_ASSERT_EQUAL_FATAL(decode_batch(&batch, bytes, size), 0);
@@ -291,8 +286,8 @@ static void test_kinds_of_frames_are_not_mixed_up(void)
 	CU_ASSERT_EQUAL(sync_ack_decode(&ack, &frame), -EINVAL);
 	sync_frame_seal(bytes, SYNC_FRAME_ACK, size - SYNC_FRAME_HEADER_SIZE);
 	CU_ASSERT_EQUAL(decode_batch(&batch, bytes, size), -EINVAL);
-	sync_frame_seal(bytes, SYNC_FRAME_CONTROL, size - SYNC_FRAME_HEADER_SIZE);
-	CU_ASSERT_EQUAL(decode_batch(&batch, bytes, size), -EINVAL);
+	sync_frame_seal(bytes, (enum sync_frame_kind)3, size - SYNC_FRAME_HEADER_SIZE);
+	CU_ASSERT_EQUAL(sync_frame_decode(&frame, bytes, size), -EINVAL);
 }
 
 int main(void)
@@ -300,7 +295,7 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(test_records_come_back_equal),
 		UNIT_TEST(test_client_flags_stand_behind_the_value),
-		UNIT_TEST(test_marks_go_only_to_a_target_that_knows_them),
+		UNIT_TEST(test_marks_travel_with_their_record),
 		UNIT_TEST(test_the_largest_record_fits_the_smallest_buffer),
 		UNIT_TEST(test_a_batch_cut_at_any_byte_is_refused),
 		UNIT_TEST(test_malformed_records_are_refused),

@@ -291,23 +291,6 @@ static void a_node_that_wants_each_copy_twice_is_no_long_way(void)
 	end();
 }
 
-/* So the walk of a new copy puts no more into it. */
-static void a_lane_that_waits_is_backed_up(void)
-{
-	uint32_t size;
-
-	begin();
-	put(0);
-	CU_ASSERT_PTR_NOT_NULL(copy_lane_next(way.lanes[0], way.now_ms, &size));
-	CU_ASSERT_FALSE(copy_lane_is_backed_up(way.lanes[0]));
-	way.now_ms += 10;
-	copy_lane_tick(way.lanes[0], way.now_ms);
-	CU_ASSERT_TRUE(copy_lane_is_backed_up(way.lanes[0]));
-	run(1);
-	CU_ASSERT_FALSE(copy_lane_is_backed_up(way.lanes[0]));
-	end();
-}
-
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -318,7 +301,6 @@ int main(void)
 		UNIT_TEST(late_answers_after_a_pause_cost_no_lease),
 		UNIT_TEST(losses_are_not_taken_for_a_long_round_trip),
 		UNIT_TEST(a_node_that_wants_each_copy_twice_is_no_long_way),
-		UNIT_TEST(a_lane_that_waits_is_backed_up),
 		{ NULL, NULL },
 	};
 

@@ -234,11 +234,11 @@ static void one_that_waits_does_not_use_up_the_queue(void)
 	stuck = begin_apply(scene, 0);
 	turns(scene, TURNS_FEW);
 	for (uint32_t i = 0; i < PARTITION_COMMANDS_MAX; i++) {
-		behind[i] = (struct partition_command){ .kind = PARTITION_STATS };
+		behind[i] = (struct partition_command){ .kind = PARTITION_FREEZE };
 		CU_ASSERT_EQUAL_FATAL(dataplane_submit(&scene->data.dataplane, &behind[i]), 0);
 	}
 	turns(scene, 1);
-	other = submit(scene, 1, PARTITION_STATS);
+	other = submit(scene, 1, PARTITION_FREEZE);
 	turns(scene, PARTITION_COMMANDS_MAX + TURNS_FEW);
 	CU_ASSERT_TRUE(is_done(other));
 	CU_ASSERT_FALSE(is_done(stuck));
@@ -259,7 +259,7 @@ static void partitions_take_turns(void)
 	fill(scene);
 	discard = submit(scene, FULL, PARTITION_DROP);
 	turns(scene, 1);
-	other = submit(scene, 0, PARTITION_STATS);
+	other = submit(scene, 0, PARTITION_FREEZE);
 	turns(scene, 2);
 	CU_ASSERT_TRUE(is_done(other));
 	CU_ASSERT_FALSE(is_done(discard));
