@@ -16,8 +16,12 @@
 /* Another node than the one that refuses is looked for so many intervals, and not again for so long. */
 #define ELSEWHERE_INTERVALS 5u
 #define ELSEWHERE_PAUSE_US 1000000u
-/* A node that was tried in such a search comes after all others for so long: it may be cut off with the one that refuses. */
+/* A node that was tried in a search comes after all others for so long: it may be cut off with the one that refuses or is silent. */
 #define TRIED_US 30000000u
+/* No older map replaces one that a node gave less than this long ago, because the older one is probably a minority's. */
+#define CONFIRMED_US 1000000u
+/* The handshakes that a forced fetch begins go on for so long, although the fetch may end earlier. */
+#define GREETING_US 1000000u
 #define SILENT_MAX 128u
 
 void client_map_fini(struct client_map *map)
@@ -44,13 +48,30 @@ static void note_tried(struct godwit *client, const struct client_session *sessi
 				at->tried_us = client->now_us;
 }
 
+void client_map_doubt(struct godwit *client, const struct client_session *silent)
+{
+	client_map_want(client, NULL, true);
+	note_tried(client, silent);
+}
+
+void client_map_want_anew(struct godwit *client, struct client_session *session)
+{
+	client_map_want(client, session, true);
+	client->fetch.confirmed_until_us = 0;
+}
+
+static bool knows_others(const struct godwit *client)
+{
+	return client->fetch.knows_others || client->seeds.address_count > 1;
+}
+
 bool client_map_want_elsewhere(struct godwit *client, struct client_session *session)
 {
 	struct client_map_fetch *fetch = &client->fetch;
 
 	if (client->now_us < fetch->elsewhere_after_us)
 		return fetch->is_wanted && fetch->avoid;
-	if (!fetch->knows_others && client->seeds.address_count < 2)
+	if (!knows_others(client))
 		return false;
 	client_map_want(client, NULL, false);
 	note_tried(client, session);
@@ -102,10 +123,16 @@ static void restart(struct godwit *client)
 	client->fetch.tries = 0;
 }
 
+/* In a search the nodes are asked in turn, because any number of them may be cut off from the cluster. */
+static bool is_searching(const struct client_map_fetch *fetch)
+{
+	return fetch->avoid || fetch->is_forced;
+}
+
 /* 0: it does not matter now. */
 static uint64_t tried_us(const struct godwit *client, const struct client_session *session)
 {
-	return client->fetch.avoid && client->now_us < session->tried_us + TRIED_US
+	return is_searching(&client->fetch) && client->now_us < session->tried_us + TRIED_US
 		       ? session->tried_us
 		       : 0;
 }
@@ -214,8 +241,8 @@ static void greet_some(struct godwit *client)
 	}
 }
 
-/* All nodes with a session have been tried. The map of a minority names no others any more, but earlier maps did. Greetings end with
- * the search, so nobody is asked in its first interval.
+/* All nodes with a session have been tried. The map of a minority names no others any more, but earlier maps did. A search that
+ * avoids a node is over with the first answer, so it asks nobody in its first interval.
  */
 static void greet_others(struct godwit *client)
 {
@@ -232,7 +259,9 @@ static void greet_others(struct godwit *client)
 		}
 	}
 	greet_some(client);
-	if (count > 0 && client->now_us < began_us + client->retry_interval_us)
+	if (!client->fetch.avoid)
+		client->fetch.greet_until_us = client->now_us + GREETING_US;
+	else if (count > 0 && client->now_us < began_us + client->retry_interval_us)
 		client->fetch.via = NULL;
 }
 
@@ -242,11 +271,12 @@ static void ask_anybody(struct godwit *client, struct client_session *failed)
 
 	restart(client);
 	fetch->via = choose(client, failed);
-	if (fetch->avoid && (!fetch->via || tried_us(client, fetch->via) != 0))
+	if (is_searching(fetch) && knows_others(client) &&
+	    (!fetch->via || tried_us(client, fetch->via) != 0))
 		greet_others(client);
 	else if (!fetch->via || failed)
 		greet_some(client);
-	if (fetch->avoid && fetch->via)
+	if (is_searching(fetch) && fetch->via)
 		note_tried(client, fetch->via);
 	if (!fetch->via && failed && failed->state == CLIENT_SESSION_OPEN)
 		fetch->via = failed;
@@ -383,9 +413,10 @@ static void install(struct godwit *client, struct client_session *home)
 	struct client_map_fetch *fetch = &client->fetch;
 	struct client_map *map = &client->map;
 	bool is_older = (int32_t)(fetch->pages.version - map->version) < 0;
+	bool takes_older = fetch->is_forced && client->now_us >= fetch->confirmed_until_us;
 
 	client->stats.maps_fetched++;
-	if ((map->partition_count && is_older && !fetch->is_forced) ||
+	if ((map->partition_count && is_older && !takes_older) ||
 	    !find_routes(client, &fetch->pages)) {
 		client_map_fini(&fetch->pages);
 		return;
@@ -393,6 +424,7 @@ static void install(struct godwit *client, struct client_session *home)
 	client_map_fini(map);
 	*map = fetch->pages;
 	map->home = home;
+	fetch->confirmed_until_us = client->now_us + CONFIRMED_US;
 	fetch->knows_others |= map->node_count > 1;
 	fetch->pages = (struct client_map){ 0 };
 	reroute(client);

@@ -38,6 +38,8 @@ struct client_map_fetch {
 	uint64_t avoid_until_us;       /* ... and how long another one is looked for */
 	uint64_t elsewhere_after_us;   /* the next such search */
 	uint32_t bucket_next;          /* whose sessions it greets */
+	uint64_t greet_until_us;       /* wanted handshakes go on, although no fetch runs */
+	uint64_t confirmed_until_us;   /* no older map is taken before */
 	struct client_session *via;    /* who is being asked; NULL = not running */
 	uint32_t sequence;
 	uint64_t sent_us;
@@ -53,6 +55,12 @@ void client_map_fini(struct client_map *map);
  * newer, too.
  */
 void client_map_want(struct godwit *client, struct client_session *prefer, bool is_forced);
+
+/* The node of 'silent' does not answer. Each call asks another node for the map, until one knows of a new owner. */
+void client_map_doubt(struct godwit *client, const struct client_session *silent);
+
+/* Takes the map of 'session', whatever its version: the node is the first one, or was started again. */
+void client_map_want_anew(struct godwit *client, struct client_session *session);
 
 /* Asks another node than the one of 'session', which may be cut off from the cluster. False: no other one is known, or they were asked
  * a moment ago.

@@ -21,6 +21,8 @@
 #define VALUE_SIZE_WEIGHT 8
 /* An operation that no node here may execute waits so many intervals for word from another node. */
 #define ELSEWHERE_INTERVALS 5u
+/* An operation that is put off for so long asks other nodes whether its partition has a new owner. */
+#define RETRY_DOUBT_US 500000u
 /* After so many losses in a row a node may be dead, and its successor is asked about writes. */
 #define LOSSES_RECALL 3u
 /* No item has this version, so a fence deletes nothing. */
@@ -759,6 +761,16 @@ static bool look_elsewhere(struct godwit *client, struct client_session *session
 	return true;
 }
 
+/* An owner that was replaced may not know it, and answer RETRY for ever. A fetch that is forced must not be turned to that one. */
+static void doubt_retry(struct godwit *client, struct client_session *session,
+			const struct client_operation *operation)
+{
+	uint64_t waited_us = client->now_us + client->timeout_us - operation->deadline_us;
+
+	if (!client->fetch.is_forced && (operation->recall || waited_us >= RETRY_DOUBT_US))
+		client_map_want_elsewhere(client, session);
+}
+
 static void take_reply(struct godwit *client, const struct client_request *request,
 		       struct client_operation *operation, const struct wire_reply_op *reply)
 {
@@ -770,9 +782,7 @@ static void take_reply(struct godwit *client, const struct client_request *reque
 			operation->part_of->operation->refusal = operation->refusal;
 	}
 	if (reply->status == WIRE_RETRY) {
-		/* An owner that was replaced may not know it, and wait for ever. A fetch that is forced must not be turned to that one. */
-		if (operation->recall && !client->fetch.is_forced)
-			client_map_want_elsewhere(client, session);
+		doubt_retry(client, session, operation);
 		client_route_later(client, operation, client->now_us + wait_us_of(client, reply));
 	} else if (reply->status == WIRE_NOT_OWNER) {
 		redirect(client, operation, session->address, reply);
@@ -824,6 +834,8 @@ static void stay(struct godwit *client, struct client_request *request,
 			uint64_t asked_us = wait_us_of(client, &replies[i]);
 
 			wait_us = asked_us > wait_us ? asked_us : wait_us;
+			if (request->operations[i])
+				doubt_retry(client, request->session, request->operations[i]);
 		} else if ((operation = take_operation(request, i))) {
 			conclude(client, request, operation, &replies[i]);
 		}

@@ -232,7 +232,7 @@ static bool open_session(struct godwit *client, struct client_session *session,
 	if (client->map.partition_count == 0)
 		client->fetch.not_before_us = client->now_us; /* all wait for it */
 	if (client->map.partition_count == 0 || is_restarted)
-		client_map_want(client, session, true);
+		client_map_want_anew(client, session);
 	client_request_judge_orphans(client, session, begin_us);
 	return true;
 }
@@ -248,7 +248,8 @@ static bool is_sane_grant(const struct wire_header *header, const struct wire_he
 static bool is_needed(const struct godwit *client, const struct client_session *session)
 {
 	return session->queue_count || !TAILQ_EMPTY(&session->orphans) ||
-	       (session->is_wanted && client->fetch.is_wanted);
+	       (session->is_wanted &&
+		(client->fetch.is_wanted || client->now_us < client->fetch.greet_until_us));
 }
 
 bool client_session_on_hello_reply(struct godwit *client, struct client_session *session,
@@ -531,7 +532,7 @@ static void tick_silence(struct godwit *client, struct client_session *session)
 	session->quiet_since_us = client->now_us;
 	session->losses_in_row++;
 	if (session->losses_in_row >= LOSSES_SUSPECT)
-		client_map_want(client, NULL, true);
+		client_map_doubt(client, session);
 }
 
 static void tick_overtaken(struct godwit *client, struct client_session *session)

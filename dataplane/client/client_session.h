@@ -63,7 +63,7 @@ struct client_session {
 	uint64_t greet_after_us;
 	uint64_t probe_after_us; /* the next read that finds out whether writes may be sent */
 
-	uint64_t tried_us; /* when its node last refused, or was asked because another did; 0 = never */
+	uint64_t tried_us; /* when its node last refused or was silent, or was asked for that reason; 0 = never */
 
 	/* What the server granted. */
 	uint32_t id;

@@ -213,7 +213,8 @@ void load_connect_repeat_map(struct load_worker *worker, uint64_t now)
 	    now - map->asked_at < clock_ticks(&worker->settings->clock, MAP_GAP_SECONDS))
 		return;
 	map->next = 0;
-	load_connect_ask_map(worker, worker->flows[0], now);
+	map->turn += worker->settings->flows_per_server_worker;
+	load_connect_ask_map(worker, worker->flows[map->turn % worker->flow_count], now);
 }
 
 static void open_places(struct load_worker *worker)

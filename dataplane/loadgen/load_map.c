@@ -80,6 +80,10 @@ bool load_map_take(struct load_map *map, const struct wire_header *header, const
 		map->next = 0;
 		return false;
 	}
+	if (map->version != 0 && (int32_t)(header->map_version - map->version) < 0) {
+		map->is_asked = false;
+		return false;
+	}
 	map->next_version = header->map_version;
 	for (uint16_t i = 0; i < page.owner_count; i++)
 		map->next_owners[map->next++] = place_of(map, &page, i);

@@ -43,6 +43,7 @@ struct load_map {
 	uint64_t asked_at; /* ticks */
 	uint32_t flow;     /* that asked */
 	uint32_t sequence; /* of the question */
+	uint32_t turn;     /* chooses the flow that asks again: any node may be dead or cut off */
 	uint32_t next_version;
 	uint16_t next; /* partitions known so far */
 	uint16_t next_owners[PARTITION_COUNT_MAX];
@@ -57,11 +58,17 @@ static inline bool load_map_is_old(const struct load_map *map, uint32_t version)
 	return map->is_followed && !map->is_asked && (int32_t)(version - map->version) > 0;
 }
 
+/* A request got no answer, so its owner may have been replaced. The next node in turn will be asked for the map. */
+static inline void load_map_doubt(struct load_map *map)
+{
+	map->is_asked = map->is_followed;
+}
+
 /* A NOT_OWNER named 'owner' for 'partition': it gets the requests until the next map has come. */
 void load_map_redirect(struct load_map *map, uint32_t partition, struct load_place owner);
 
 /* Takes a page. True: another one is to be asked for, from 'next' on. After a page that cannot be used the map stays asked for: ask again
- * from the beginning, later.
+ * from the beginning, later. A map that is older than the present one is ignored.
  */
 bool load_map_take(struct load_map *map, const struct wire_header *header, const uint8_t *body,
 		   size_t body_size);

@@ -116,6 +116,7 @@ static void expire_flow(struct load_worker *worker, struct flow *flow, uint64_t 
 
 		if (!request || now - request->sent < patience_ticks(worker, request))
 			continue;
+		load_map_doubt(&worker->map);
 		if (may_repeat(worker, request, now))
 			load_send_again(worker, flow, request, now);
 		else

@@ -430,6 +430,56 @@ static void a_handle_does_not_stay_with_a_minority_of_two(void)
 	}
 }
 
+static bool hold_requests(struct fake_server *fake, struct fake_port *port,
+			  const struct wire_header *header, const uint8_t *bytes, size_t size)
+{
+	if (!(fake->split >> port->node & 1))
+		return false;
+	if (fake->countdown)
+		fake_server_refuse(fake, port, header, bytes, size, WIRE_RETRY, NULL, 0);
+	return true;
+}
+
+/* Node 0 and 'partner' are cut off but do not know it: they give their old map, and hold requests or put them off. */
+static void wait_at_a_minority(uint32_t partner, bool has_session, bool puts_off)
+{
+	struct fake_server *fake = fake_server_create(3, 1, 8);
+	struct godwit_options options = GODWIT_OPTIONS_INIT;
+	uint32_t third = 3 - partner;
+	char key[16];
+	size_t size;
+
+	options.timeout_ms = 3000;
+	CU_ASSERT_EQUAL_FATAL(fake_server_open(fake, &options), GODWIT_OK);
+	for (uint32_t node = 0; node < 3; node++) {
+		size = fake_server_key_in(fake, node, 0, key);
+		if (node != third || has_session)
+			CU_ASSERT_EQUAL(godwit_get(fake->client, key, size, NULL),
+					GODWIT_NOT_FOUND);
+		fake->boot_id++; /* each node has its own */
+	}
+	move_all_to(fake, (uint16_t)third);
+	fake->split = 1u | 1u << partner;
+	fake->intercept = hold_requests;
+	fake->countdown = puts_off;
+	size = fake_server_key_in(fake, 0, 0, key);
+	CU_ASSERT_EQUAL(godwit_get(fake->client, key, size, NULL), GODWIT_NOT_FOUND);
+	/* The minority's map does not replace the newer one. */
+	for (uint32_t i = 0; i < 10; i++) {
+		client_map_want(fake->client, NULL, true);
+		fake->now_us += 50000;
+		CU_ASSERT_EQUAL(godwit_get(fake->client, key, size, NULL), GODWIT_NOT_FOUND);
+		CU_ASSERT_EQUAL(fake->client->map.version, 2);
+	}
+	fake_server_destroy(fake);
+}
+
+static void a_handle_does_not_wait_at_a_minority_of_two(void)
+{
+	for (uint32_t i = 0; i < 8; i++)
+		wait_at_a_minority(1 + (i & 1), i & 2, i & 4);
+}
+
 /* After a restart with other numbers of partitions and workers, and a younger map. */
 /* What node 0 refuses is answered when the test says so. */
 static struct wire_header late_header;
@@ -655,6 +705,7 @@ int main(void)
 		UNIT_TEST(writes_follow_too_and_are_executed_once),
 		UNIT_TEST(a_repeated_write_follows_when_its_node_disowns_it),
 		UNIT_TEST(a_handle_does_not_stay_with_a_minority_of_two),
+		UNIT_TEST(a_handle_does_not_wait_at_a_minority_of_two),
 		UNIT_TEST(without_an_owner_the_cluster_says_unavailable),
 		UNIT_TEST(nodes_that_never_agree_are_asked_with_pauses),
 		UNIT_TEST(reads_leave_a_dead_node_for_its_heir),

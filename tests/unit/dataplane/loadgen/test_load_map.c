@@ -100,6 +100,21 @@ static void test_a_map_that_changes_between_two_pages_is_not_used(void)
 	CU_ASSERT_EQUAL(map.places[map.owners[0]].ipv4, 0);
 }
 
+static void test_the_older_map_of_a_minority_is_ignored(void)
+{
+	static const uint16_t newer[PARTITIONS] = { 1, 1, 1, 1, 1, 1, 1, 1 };
+	static const uint16_t older[PARTITIONS] = { 0 };
+	static struct load_map map;
+
+	load_map_init(&map, &server, 9000);
+	bring(&map, newer, 6, 0, 256);
+	load_map_doubt(&map);
+	CU_ASSERT_TRUE(map.is_asked);
+	CU_ASSERT_FALSE(bring(&map, older, 5, 0, 256));
+	CU_ASSERT_FALSE(map.is_asked);
+	CU_ASSERT_EQUAL(map.places[map.owners[0]].ipv4, OTHER_IPV4);
+}
+
 static void test_partitions_without_an_owner_are_the_servers(void)
 {
 	static const uint16_t owners[PARTITIONS] = { 1, 1, 1, WIRE_MAP_NO_OWNER, 1, 1, 1, 1 };
@@ -133,6 +148,7 @@ int main(void)
 		UNIT_TEST(test_places_keep_their_numbers_when_partitions_move),
 		UNIT_TEST(test_a_map_of_several_pages_counts_when_it_is_whole),
 		UNIT_TEST(test_a_map_that_changes_between_two_pages_is_not_used),
+		UNIT_TEST(test_the_older_map_of_a_minority_is_ignored),
 		UNIT_TEST(test_partitions_without_an_owner_are_the_servers),
 		UNIT_TEST(test_a_redirect_changes_one_partition),
 		{ NULL, NULL },
