@@ -397,9 +397,10 @@ static void look_at_health(struct daemon *daemon)
 		.dataplane = daemon->dataplane,
 		.migrator = migrator_daemon_migrator(daemon->migrations),
 		.cluster = daemon->cluster,
+		.options = daemon->options,
+		.log = daemon->log,
 		.is_stalled = node_watch_is_stalled(daemon->watch),
 		.is_snapshot_failing = snapshot_daemon_is_failing(daemon->snapshots),
-		.handover_ms = daemon->options->cluster_handover_ms,
 		.now_ms = world_now_ms(&daemon->process->world),
 	};
 

@@ -58,6 +58,16 @@ uint64_t dataplane_copy_ignored_ms(const struct dataplane *dp, uint32_t partitio
 			   : 0;
 }
 
+struct dataplane_peer dataplane_take_full_backup(struct dataplane *dp, uint32_t worker)
+{
+	struct replication *replication =
+		__atomic_load_n(&dp->workers[worker].core->replication, __ATOMIC_ACQUIRE);
+	uint64_t address =
+		replication ? __atomic_exchange_n(&replication->full_backup, 0, __ATOMIC_RELAXED) : 0;
+
+	return (struct dataplane_peer){ (uint32_t)(address >> 16), (uint16_t)address };
+}
+
 void dataplane_set_backups(struct dataplane *dp, uint32_t partition, uint32_t count)
 {
 	if (dp->shared->backups[partition] != count) /* workers keep the cache line */

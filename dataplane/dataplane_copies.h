@@ -7,8 +7,7 @@
 
 #include "dataplane/replication/copy_status.h"
 #include "dataplane/core/peer_link.h"
-
-struct dataplane;
+#include "dataplane/dataplane.h"
 
 /* Copies are opened and ended by commands: see partition_command.h. A copy that is needed has each write before its client is answered.
  *
@@ -25,6 +24,9 @@ void dataplane_copy_status(const struct dataplane *dataplane, uint32_t partition
 uint64_t dataplane_copy_answered_ms(const struct dataplane *dataplane, uint32_t partition);
 /* When the owner last sent on a lane that this one has closed or forgotten; 0 = never. */
 uint64_t dataplane_copy_ignored_ms(const struct dataplane *dataplane, uint32_t partition);
+
+/* The worker of a full backup for which 'worker' has refused a write since the last call; all zero: there is none. */
+struct dataplane_peer dataplane_take_full_backup(struct dataplane *dataplane, uint32_t worker);
 
 /* Asks the node with that address and outgoing token more often than dataplane_ping_peers() does, for as long as it is called every few milliseconds. */
 void dataplane_probe_peer(struct dataplane *dataplane, uint32_t ipv4, uint64_t token,

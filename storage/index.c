@@ -13,6 +13,7 @@
 
 #include "storage/counter.h"
 #include "storage/index_table.h"
+#include "storage/room.h"
 
 #define NAME_SIZE 20
 
@@ -58,11 +59,13 @@ struct index {
 	struct reclaim *reclaim;
 	struct item_memory *memory;
 	uint32_t entries_planned;
+	bool may_overdraw;
 	struct index_stats stats;
 	uint64_t alternate_groups[ALTERNATE_GROUPS];
 
 	/* Between the owner and the housekeeper. */
 	_Alignas(64) uint32_t wanted; /* entries; set by the owner, cleared when built */
+	bool is_urgent;               /* set by the owner: it may exceed the node's limit */
 	struct generation *built;     /* set by the housekeeper, taken by the owner */
 	struct generation *unused;    /* a stack: pushed by the owner, emptied by the housekeeper */
 
@@ -148,7 +151,12 @@ uint64_t index_build_bytes_max(uint32_t capacity)
 
 static bool borrow(const struct index *index, uint32_t entry_max)
 {
-	return !index->memory || item_memory_borrow(index->memory, bytes_to_build(entry_max));
+	if (!index->memory)
+		return true;
+	if (!__atomic_load_n(&index->is_urgent, __ATOMIC_RELAXED))
+		return item_memory_borrow(index->memory, bytes_to_build(entry_max));
+	item_memory_borrow_anyway(index->memory, bytes_to_build(entry_max));
+	return true;
 }
 
 /* The table is yet to be built. What was borrowed for it is repaid with it, also when this fails. */
@@ -470,6 +478,7 @@ static void request_table(struct index *index)
 	if (__atomic_load_n(&index->wanted, __ATOMIC_ACQUIRE) != 0 ||
 	    __atomic_load_n(&index->built, __ATOMIC_ACQUIRE))
 		return;
+	__atomic_store_n(&index->is_urgent, false, __ATOMIC_RELAXED);
 	__atomic_store_n(&index->wanted, table->entry_max * 2 + 1, __ATOMIC_RELEASE);
 }
 
@@ -509,8 +518,33 @@ bool index_is_cramped(const struct index *index)
 {
 	const struct index_table *table = index->current->table;
 
-	return table->entry_count > table->entry_max / 8 * 7 &&
-	       __atomic_load_n(&index->build_pause, __ATOMIC_RELAXED) != 0;
+	return table->entry_count > table->entry_max / 8 * 7 && index_cannot_grow(index);
+}
+
+bool index_cannot_grow(const struct index *index)
+{
+	return __atomic_load_n(&index->build_pause, __ATOMIC_RELAXED) != 0;
+}
+
+uint64_t index_entries(const struct index *index)
+{
+	return counter_read(&index->stats.entries);
+}
+
+uint64_t index_capacity(const struct index *index)
+{
+	return counter_read(&index->stats.capacity);
+}
+
+void index_allow_overdraft(struct index *index, bool is_allowed)
+{
+	index->may_overdraw = is_allowed;
+}
+
+bool index_is_urgent(const struct index *index)
+{
+	return __atomic_load_n(&index->is_urgent, __ATOMIC_RELAXED) &&
+	       __atomic_load_n(&index->wanted, __ATOMIC_RELAXED) != 0;
 }
 
 bool index_retries_build(const struct index *index)
@@ -580,7 +614,8 @@ static bool leaves_room(const struct index *index)
 
 	if (index->previous)
 		return taken(index) < entry_max / 8 * 7;
-	return taken(index) < entry_max / 16 * 15 || !index_is_cramped(index);
+	return taken(index) < room_entries_usable(entry_max, ROOM_FOR_OWNER) ||
+	       !index_is_cramped(index) || index->may_overdraw;
 }
 
 void index_grow_when_due(struct index *index)
@@ -609,6 +644,15 @@ static bool awaits_table(const struct index *index)
 	       __atomic_load_n(&index->build_pause, __ATOMIC_RELAXED) == 0;
 }
 
+/* Lets the housekeeper build the wanted table beyond the node's limit. False: none is wanted, or the host has no memory for it. */
+static bool urge_table(struct index *index)
+{
+	if (__atomic_load_n(&index->wanted, __ATOMIC_ACQUIRE) == 0)
+		return awaits_table(index); /* it may have been built just now */
+	__atomic_store_n(&index->is_urgent, true, __ATOMIC_RELAXED);
+	return !index_retries_build(index);
+}
+
 /* Stores the entry under a half that no other key has. */
 static enum status insert_half(struct index *index, uint64_t digest, struct item *item)
 {
@@ -616,7 +660,9 @@ static enum status insert_half(struct index *index, uint64_t digest, struct item
 
 	request_table(index);
 	if (!added)
-		return awaits_table(index) ? STATUS_RETRY : STATUS_NO_SPACE;
+		return awaits_table(index) || (index->may_overdraw && urge_table(index))
+			       ? STATUS_RETRY
+			       : STATUS_NO_SPACE;
 	counter_add(&index->stats.entries, 1);
 	return STATUS_OK;
 }

@@ -128,6 +128,18 @@ void index_grow_when_due(struct index *index);
 /* Whether entries should go before more come: the table is nearly full, and a larger one could not be built (owner). */
 bool index_is_cramped(const struct index *index);
 
+/* Whether the last attempt to build a larger table has failed. Any thread, as the next two. */
+bool index_cannot_grow(const struct index *index);
+/* Two numbers of index_stats(), for callers that ask in each turn. */
+uint64_t index_entries(const struct index *index);
+uint64_t index_capacity(const struct index *index);
+
+/* While this is allowed, index_insert() fills the table to its last place, and then has a larger one built beyond the node's limit (owner). */
+void index_allow_overdraft(struct index *index, bool is_allowed);
+
+/* Whether a table waits to be built beyond the node's limit. */
+bool index_is_urgent(const struct index *index);
+
 /* Whether a table could not be built several times: the housekeeper counts its calls until the next attempt. */
 bool index_retries_build(const struct index *index);
 

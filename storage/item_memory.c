@@ -13,7 +13,9 @@
 
 /* Bytes of slabs kept resident ahead of the cores, at least. */
 #define SLABS_LEAD MAPPING_HUGE_PAGE_SIZE
-#define SLAB_COUNT_MAX (UINT32_MAX - 1) /* number + 1 fits 32 bits */
+/* Slabs of the overdraft: 256 MiB, for the largest values of 16 owners at once. They take address space, and no memory until they are used. */
+#define OVERDRAFT_SLABS 4096u
+#define SLAB_COUNT_MAX (UINT32_MAX - 1 - OVERDRAFT_SLABS) /* number + 1 fits 32 bits */
 
 struct item_memory {
 	struct item_slab *slabs;
@@ -21,6 +23,7 @@ struct item_memory {
 	struct mapping plain; /* none on huge pages */
 	size_t size;          /* of the region */
 	uint32_t slab_count;
+	uint32_t overdraft_count; /* slabs behind those */
 	bool huge_pages;
 
 	/* Shared by the cores. 'free_top' is tag << 32 | slab number + 1; the tag changes with each
@@ -30,12 +33,18 @@ struct item_memory {
 	_Alignas(64) uint64_t free_top;
 	uint64_t untouched; /* end << 32 | first: these slabs were never lent. Those after them are set aside */
 	uint32_t slabs_free;
-	uint32_t slabs_aside; /* written by housekeeping alone */
+	uint32_t slabs_aside;     /* written by housekeeping alone */
+	uint32_t slabs_unpaid;    /* likewise: they should be aside too, but none were free */
+	uint32_t slabs_overdrawn; /* lent, of the overdraft */
+	uint32_t overdraft_touched; /* so many of its slabs were ever lent */
+	uint64_t overdraft_top;     /* a stack like 'free_top', of its slabs that are not resident */
+	uint64_t returned_top;      /* and one of those that are */
 
 	/* Housekeeping. */
 	_Alignas(64) struct resident_range resident_blocks;
 	struct resident_range resident_headers;
 	size_t spare_bytes; /* can be borrowed without a slab; SIZE_MAX = any, and it is not counted */
+	size_t spare_left;  /* of those, now; naturally atomic */
 	size_t borrowed_bytes;
 	uint32_t aside_first;     /* of slabs that were lent before: number + 1, 0 = none */
 	uint32_t aside_scattered; /* their count; naturally atomic */
@@ -73,17 +82,20 @@ static int map_region(struct item_memory *memory, const struct item_memory_optio
 	size_t page_bytes =
 		options->huge_page_bytes ? options->huge_page_bytes : MAPPING_HUGE_PAGE_SIZE;
 	size_t blocks_size = (size_t)memory->slab_count * ITEM_SLAB_SIZE;
+	size_t all_count;
 
 	memory->size = item_memory_size(options->limit_bytes, page_bytes);
 	if (options->huge_pages)
 		memory->blocks = map_huge(memory->size, page_bytes);
 	memory->huge_pages = memory->blocks != NULL;
+	memory->overdraft_count = memory->huge_pages ? 0 : OVERDRAFT_SLABS;
+	all_count = (size_t)memory->slab_count + memory->overdraft_count;
 	if (!memory->blocks && !options->needs_huge_pages &&
-	    mapping_init(&memory->plain, blocks_size + header_size(memory->slab_count)) == 0)
+	    mapping_init(&memory->plain, all_count * ITEM_SLAB_SIZE + header_size(all_count)) == 0)
 		memory->blocks = memory->plain.start;
 	if (!memory->blocks)
 		return -ENOMEM;
-	memory->slabs = (struct item_slab *)(void *)(memory->blocks + blocks_size);
+	memory->slabs = (struct item_slab *)(void *)(memory->blocks + all_count * ITEM_SLAB_SIZE);
 	resident_range_init(&memory->resident_blocks, memory->blocks, blocks_size,
 			    MAPPING_HUGE_PAGE_SIZE, SLABS_LEAD);
 	memory->resident_blocks.is_reserved = memory->huge_pages;
@@ -116,6 +128,7 @@ int item_memory_create(struct item_memory **memory_out, const struct item_memory
 		.untouched = (uint64_t)slab_count << 32,
 		.slabs_free = (uint32_t)slab_count,
 		.spare_bytes = spare_bytes(options),
+		.spare_left = spare_bytes(options),
 	};
 	if (map_region(memory, options) < 0) {
 		free(memory);
@@ -132,6 +145,7 @@ void item_memory_destroy(struct item_memory *memory)
 	if (!memory)
 		return;
 	assert(memory->slabs_free + memory->slabs_aside == memory->slab_count);
+	assert(memory->slabs_overdrawn == 0);
 	if (memory->huge_pages)
 		munmap(memory->blocks, memory->size);
 	mapping_fini(&memory->plain);
@@ -158,20 +172,33 @@ void item_memory_stats(const struct item_memory *memory, struct item_memory_stat
 /* A core that lost the race for the top reads 'next_free' of a slab that another holds by now: the
  * header is always mapped, the value is not used because the tag has changed.
  */
-static struct item_slab *pop_free(struct item_memory *memory)
+static struct item_slab *pop(struct item_memory *memory, uint64_t *stack)
 {
-	uint64_t top = __atomic_load_n(&memory->free_top, __ATOMIC_ACQUIRE);
+	uint64_t top = __atomic_load_n(stack, __ATOMIC_ACQUIRE);
 
 	while ((uint32_t)top != 0) {
 		struct item_slab *slab = &memory->slabs[(uint32_t)top - 1];
 		uint64_t tag = (top >> 32) + 1;
 		uint64_t next = tag << 32 | __atomic_load_n(&slab->next_free, __ATOMIC_RELAXED);
 
-		if (__atomic_compare_exchange_n(&memory->free_top, &top, next, false,
-						__ATOMIC_ACQUIRE, __ATOMIC_ACQUIRE))
+		if (__atomic_compare_exchange_n(stack, &top, next, false, __ATOMIC_ACQUIRE,
+						__ATOMIC_ACQUIRE))
 			return slab;
 	}
 	return NULL;
+}
+
+static void push(struct item_memory *memory, uint64_t *stack, struct item_slab *slab)
+{
+	uint64_t number = (uint64_t)(slab - memory->slabs);
+	uint64_t top = __atomic_load_n(stack, __ATOMIC_RELAXED);
+	uint64_t next;
+
+	do {
+		__atomic_store_n(&slab->next_free, (uint32_t)top, __ATOMIC_RELAXED);
+		next = ((top >> 32) + 1) << 32 | (number + 1);
+	} while (!__atomic_compare_exchange_n(stack, &top, next, false, __ATOMIC_RELEASE,
+					      __ATOMIC_RELAXED));
 }
 
 static struct item_slab *take_untouched(struct item_memory *memory)
@@ -189,7 +216,7 @@ static struct item_slab *take_untouched(struct item_memory *memory)
 /* 'slabs_free' is lowered after a take and raised before a give: never too low. */
 struct item_slab *item_memory_take(struct item_memory *memory)
 {
-	struct item_slab *slab = pop_free(memory);
+	struct item_slab *slab = pop(memory, &memory->free_top);
 
 	if (!slab)
 		slab = take_untouched(memory);
@@ -198,19 +225,51 @@ struct item_slab *item_memory_take(struct item_memory *memory)
 	return slab;
 }
 
+struct item_slab *item_memory_overdraw(struct item_memory *memory)
+{
+	struct item_slab *slab = pop(memory, &memory->returned_top);
+	uint32_t touched = __atomic_load_n(&memory->overdraft_touched, __ATOMIC_RELAXED);
+
+	if (!slab)
+		slab = pop(memory, &memory->overdraft_top);
+	while (!slab && touched < memory->overdraft_count) {
+		if (__atomic_compare_exchange_n(&memory->overdraft_touched, &touched, touched + 1,
+						false, __ATOMIC_RELAXED, __ATOMIC_RELAXED))
+			slab = &memory->slabs[memory->slab_count + touched];
+	}
+	if (slab)
+		__atomic_fetch_add(&memory->slabs_overdrawn, 1, __ATOMIC_RELAXED);
+	return slab;
+}
+
 void item_memory_give(struct item_memory *memory, struct item_slab *slab)
 {
 	uint64_t number = (uint64_t)(slab - memory->slabs);
-	uint64_t top = __atomic_load_n(&memory->free_top, __ATOMIC_RELAXED);
-	uint64_t next;
 
-	assert(number < memory->slab_count);
-	__atomic_fetch_add(&memory->slabs_free, 1, __ATOMIC_RELAXED);
-	do {
-		__atomic_store_n(&slab->next_free, (uint32_t)top, __ATOMIC_RELAXED);
-		next = ((top >> 32) + 1) << 32 | (number + 1);
-	} while (!__atomic_compare_exchange_n(&memory->free_top, &top, next, false,
-					      __ATOMIC_RELEASE, __ATOMIC_RELAXED));
+	assert(number < (uint64_t)memory->slab_count + memory->overdraft_count);
+	if (number < memory->slab_count) {
+		__atomic_fetch_add(&memory->slabs_free, 1, __ATOMIC_RELAXED);
+		push(memory, &memory->free_top, slab);
+	} else {
+		__atomic_fetch_sub(&memory->slabs_overdrawn, 1, __ATOMIC_RELAXED);
+		push(memory, &memory->returned_top, slab);
+	}
+}
+
+static uint8_t *blocks_of(const struct item_memory *memory, const struct item_slab *slab)
+{
+	return memory->blocks + (size_t)(slab - memory->slabs) * ITEM_SLAB_SIZE;
+}
+
+/* Brings the process back within its limits: the kernel gets the pages of the overdraft, and slabs are set aside for what was borrowed without. */
+static void settle_debts(struct item_memory *memory)
+{
+	for (struct item_slab *slab; (slab = pop(memory, &memory->returned_top));) {
+		mapping_discard(blocks_of(memory, slab), ITEM_SLAB_SIZE);
+		push(memory, &memory->overdraft_top, slab);
+	}
+	if (memory->slabs_unpaid > 0)
+		item_memory_borrow(memory, 0);
 }
 
 bool item_memory_housekeeping(struct item_memory *memory)
@@ -219,15 +278,11 @@ bool item_memory_housekeeping(struct item_memory *memory)
 	bool worked =
 		resident_range_advance(&memory->resident_headers, used * sizeof(struct item_slab));
 
+	settle_debts(memory);
 	return resident_range_advance(&memory->resident_blocks, used * ITEM_SLAB_SIZE) || worked;
 }
 
 /* --- Borrowing --- */
-
-static uint8_t *blocks_of(const struct item_memory *memory, const struct item_slab *slab)
-{
-	return memory->blocks + (size_t)(slab - memory->slabs) * ITEM_SLAB_SIZE;
-}
 
 static uint32_t untouched_count(const struct item_memory *memory)
 {
@@ -299,6 +354,20 @@ static size_t slabs_owed(const struct item_memory *memory, size_t borrowed_bytes
 	return slabs_for(borrowed_bytes - MIN(borrowed_bytes, memory->spare_bytes));
 }
 
+static void note_borrowed(struct item_memory *memory, size_t borrowed_bytes)
+{
+	size_t owed = slabs_owed(memory, borrowed_bytes);
+
+	memory->borrowed_bytes = borrowed_bytes;
+	if (memory->slabs_aside > owed)
+		bring_back(memory, memory->slabs_aside - (uint32_t)owed);
+	__atomic_store_n(&memory->slabs_unpaid, (uint32_t)owed - memory->slabs_aside,
+			 __ATOMIC_RELAXED);
+	__atomic_store_n(&memory->spare_left,
+			 memory->spare_bytes - MIN(memory->spare_bytes, borrowed_bytes),
+			 __ATOMIC_RELAXED);
+}
+
 bool item_memory_borrow(struct item_memory *memory, size_t bytes)
 {
 	uint32_t taken = 0;
@@ -319,17 +388,32 @@ bool item_memory_borrow(struct item_memory *memory, size_t bytes)
 		bring_back(memory, taken);
 		return false;
 	}
-	memory->borrowed_bytes += bytes;
+	note_borrowed(memory, memory->borrowed_bytes + bytes);
 	return true;
+}
+
+void item_memory_borrow_anyway(struct item_memory *memory, size_t bytes)
+{
+	if (!item_memory_borrow(memory, bytes))
+		note_borrowed(memory, memory->borrowed_bytes + bytes);
 }
 
 void item_memory_repay(struct item_memory *memory, size_t bytes)
 {
-	if (memory->spare_bytes == SIZE_MAX)
-		return;
-	memory->borrowed_bytes -= bytes;
-	bring_back(memory,
-		   memory->slabs_aside - (uint32_t)slabs_owed(memory, memory->borrowed_bytes));
+	if (memory->spare_bytes != SIZE_MAX)
+		note_borrowed(memory, memory->borrowed_bytes - bytes);
+}
+
+int64_t item_memory_slabs_left(const struct item_memory *memory)
+{
+	return (int64_t)item_memory_slabs_free(memory) -
+	       __atomic_load_n(&memory->slabs_overdrawn, __ATOMIC_RELAXED) -
+	       __atomic_load_n(&memory->slabs_unpaid, __ATOMIC_RELAXED);
+}
+
+size_t item_memory_spare_bytes(const struct item_memory *memory)
+{
+	return __atomic_load_n(&memory->spare_left, __ATOMIC_RELAXED);
 }
 
 uint32_t item_memory_slabs_free(const struct item_memory *memory)

@@ -16,7 +16,7 @@ struct item_pool;
 /* What is known of one slab. Headers stand apart from the slabs, densely: at the head of each slab
  * they would all fall into the same few cache sets.
  *
- *      region: | slab 0: 64 KiB | slab 1 | ... | headers, 64 bytes each |
+ *      region: | slab 0: 64 KiB | slab 1 | ... | slabs of the overdraft | headers, 64 bytes each |
  *
  * Thread safety: a header belongs to the pool that holds the slab; only 'next_free' is the
  * memory's.
@@ -67,7 +67,7 @@ struct item_memory_stats {
 	bool huge_pages; /* whether the region really is on huge pages */
 };
 
-/* 0, -EINVAL when the limit is 0 or more than 2^32 - 2 slabs, or -ENOMEM. */
+/* 0, -EINVAL when the limit is 0 or too large to number its slabs in 32 bits, or -ENOMEM. */
 int item_memory_create(struct item_memory **memory, const struct item_memory_options *options);
 
 /* Accepts NULL. Pools must be destroyed before. */
@@ -85,18 +85,26 @@ bool item_memory_housekeeping(struct item_memory *memory);
  * for it, and their pages given to the kernel. False when too few are free: nothing changed.
  */
 bool item_memory_borrow(struct item_memory *memory, size_t bytes);
+/* The same for a backup that must not refuse a write. Slabs that are not free now are set aside when they are. */
+void item_memory_borrow_anyway(struct item_memory *memory, size_t bytes);
 void item_memory_repay(struct item_memory *memory, size_t bytes);
+/* What can be borrowed before slabs are set aside; SIZE_MAX = any amount. Any thread. */
+size_t item_memory_spare_bytes(const struct item_memory *memory);
 
 /* --- For item_pool --- */
 
 /* A slab for the caller alone, its header's content undefined; NULL when all are lent. */
 struct item_slab *item_memory_take(struct item_memory *memory);
+/* The same beyond the limit, for a backup that must not refuse a write. NULL when the overdraft is used up too. Reserved huge pages have none. */
+struct item_slab *item_memory_overdraw(struct item_memory *memory);
 /* Gives back a slab in which nothing is left that anybody may read. */
 void item_memory_give(struct item_memory *memory, struct item_slab *slab);
 
 /* Slabs not lent, and all; both without those set aside. A snapshot. */
 uint32_t item_memory_slabs_free(const struct item_memory *memory);
 uint32_t item_memory_slab_count(const struct item_memory *memory);
+/* The free slabs, less those that the node has taken beyond its limits. Negative while it is beyond them. */
+int64_t item_memory_slabs_left(const struct item_memory *memory);
 /* Of the slabs that are set aside for what was borrowed. Any thread. */
 uint64_t item_memory_aside_bytes(const struct item_memory *memory);
 

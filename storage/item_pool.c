@@ -95,6 +95,7 @@ struct item_pool {
 	uint64_t sank[2];         /* bit i: a slab of class i sank since compaction last looked */
 	uint32_t slabs_wanted;    /* see item_pool_want_slabs() */
 	bool is_stuck;            /* the last try to empty a slab has failed */
+	bool may_overdraw;
 	uint32_t draining_count;
 	struct cds_list_head draining;
 
@@ -259,7 +260,12 @@ static struct item_slab *take_slab(struct item_pool *pool)
 		release_kept(pool, &pool->classes[i]);
 		slab = item_memory_take(pool->memory);
 	}
-	return slab;
+	return slab || !pool->may_overdraw ? slab : item_memory_overdraw(pool->memory);
+}
+
+void item_pool_allow_overdraft(struct item_pool *pool, bool is_allowed)
+{
+	pool->may_overdraw = is_allowed;
 }
 
 /* A class whose items wait in turns for a grace period swells and shrinks with each. Compacting it

@@ -46,6 +46,9 @@ void item_pool_destroy(struct item_pool *pool);
  */
 struct item *item_pool_alloc(struct item_pool *pool, uint32_t size);
 
+/* While this is allowed, item_pool_alloc() goes beyond the node's limit: see item_memory_overdraw(). */
+void item_pool_allow_overdraft(struct item_pool *pool, bool is_allowed);
+
 /* Gives back a block from this pool, not another core's. In a free one ITEM_RETIRED is set. */
 void item_pool_free(struct item_pool *pool, struct item *item);
 

@@ -86,17 +86,21 @@ static int create_partitions(struct shard *shard, const struct shard_options *op
 	return eviction_init(&shard->clock, &shard->expiry.walk);
 }
 
-/* As many slots as the node's memory can hold of the smallest items. */
+/* Twice as many slots as the node's memory can hold of the smallest items, because a partition keeps its slots when its items go. One more chunk for
+ * each partition is the reserve of a backup.
+ */
 static int create_slots(struct shard *shard, uint32_t worker_count)
 {
 	struct item_memory_stats stats;
+	uint32_t owned_max = shard->partition_count / worker_count + 1;
 	uint64_t slot_max;
 
 	item_memory_stats(shard->memory, &stats);
 	shard->shard_count = worker_count;
 	shard->memory_share = stats.limit_bytes / worker_count;
 	slot_max = stats.limit_bytes / item_pool_block_size(ITEM_HEADER_SIZE + 1);
-	return slot_space_init(&shard->slots, slot_max, shard->partition_count / worker_count + 1);
+	return slot_space_init(&shard->slots, 2 * slot_max + (uint64_t)owned_max * SLOT_CHUNK_SLOTS,
+			       owned_max);
 }
 
 static uint32_t capacity_initial(const struct shard_options *options)

@@ -14,6 +14,7 @@
 #include "storage/partition.h"
 #include "storage/reclaim.h"
 #include "storage/record.h"
+#include "storage/room.h"
 #include "storage/status.h"
 
 /* Thread safety: one thread, the owner core, calls the functions marked (owner). Any registered RCU
@@ -241,6 +242,15 @@ bool shard_housekeeping(struct shard *shard);
 /* For large_uploads_stats(). */
 struct large_uploads;
 const struct large_uploads *shard_uploads(const struct shard *shard);
+
+/* --- Room: any thread --- */
+
+/* The limit that the shard has reached for this use, if any. A shard that evicts reaches none. */
+enum room_limit shard_find_limit(const struct shard *shard, enum room_use use);
+
+/* The room of a node, whose shards these are. With 'only' set, the numbers of the index are those of that shard alone. */
+void shard_room(struct shard *const *shards, uint32_t count, const struct shard *only,
+		struct room *room);
 
 /* Naturally atomic counters; any thread. */
 void shard_stats(const struct shard *shard, struct shard_stats *stats);

@@ -7,10 +7,6 @@
 
 #include "storage/shard_state.h"
 
-/* The reserve is a share of the node's slabs, and 64 MB at most. */
-#define RESERVE_SHARE 16u
-#define RESERVE_SLABS_MAX 1024u
-
 /* 'item' takes the place of whatever the key has. */
 static enum status publish(struct shard *shard, struct shard_batch *batch, uint32_t i,
 			   struct item *item)
@@ -191,16 +187,16 @@ uint32_t shard_copy_writes(struct shard *shard, const struct copied_write *write
 	return done;
 }
 
-enum copy_room shard_copy_room(const struct shard *shard)
+enum status shard_copy_overdraw(struct shard *shard, const struct copied_write *write)
 {
-	uint32_t reserve = item_memory_slab_count(shard->memory) / RESERVE_SHARE;
-	uint32_t left = item_memory_slabs_free(shard->memory);
+	enum status status;
 
-	if (reserve > RESERVE_SLABS_MAX)
-		reserve = RESERVE_SLABS_MAX;
-	if (shard->policy == EVICTION_ON || left >= 2 * reserve)
-		return COPY_ROOM_ENOUGH;
-	return left >= reserve ? COPY_ROOM_LITTLE : COPY_ROOM_NONE;
+	item_pool_allow_overdraft(shard->pool, true);
+	index_allow_overdraft(shard->index, true);
+	shard_copy_writes(shard, write, 1, &status);
+	item_pool_allow_overdraft(shard->pool, false);
+	index_allow_overdraft(shard->index, false);
+	return status;
 }
 
 bool shard_is_freeing(const struct shard *shard)

@@ -44,14 +44,11 @@ uint32_t shard_copy_writes(struct shard *shard, const struct copied_write *write
 /* The copy has all batches of the scan, and takes writes in order from now on. Its tombstones are swept in the background. */
 void shard_end_merging(struct shard *shard, struct partition *partition);
 
-/* A shard that may not evict keeps a reserve, because it cannot refuse a write that the owner has executed. */
-enum copy_room {
-	COPY_ROOM_ENOUGH,
-	COPY_ROOM_LITTLE, /* for writes, but not for further copies */
-	COPY_ROOM_NONE,   /* only the reserve is left */
-};
+/* Does a write for which shard_copy_writes() found no room, beyond the node's limits. A backup tells its owners when only its reserve is left (room.h),
+ * but what they have executed by then can be more: large values, or items of many sizes. Outcomes as above; STATUS_RETRY while a larger index is built.
+ */
+enum status shard_copy_overdraw(struct shard *shard, const struct copied_write *write);
 
-enum copy_room shard_copy_room(const struct shard *shard);
 /* Whether the room may grow by itself soon: flushed or removed items are not free yet. */
 bool shard_is_freeing(const struct shard *shard);
 

@@ -24,7 +24,7 @@ bool shard_rest_wants_housekeeping(struct shard_rest *rest, const struct shard *
 
 	rest->told = mark_of(shard);
 	return rest->told != told || reclaim_pending(shard->reclaim) > 0 ||
-	       index_retries_build(shard->index);
+	       index_retries_build(shard->index) || index_is_urgent(shard->index);
 }
 
 bool shard_rest_is_behind(const struct shard *shard)

@@ -16,9 +16,6 @@ static const struct {
 	const char *begun; /* what happens, and what to do */
 	const char *over;
 } table[] = {
-	{ "status_no_space", 1, "storage.memory", "memory",
-	  "full: writes are refused; raise storage.memory, set storage.eviction: on, or add nodes",
-	  "there is room again" },
 	{ "status_too_few_copies", 1, "cluster.copies_min", "copies",
 	  "too few are in step, so writes are refused: run godwitctl cluster check",
 	  "has refused no write lately" },

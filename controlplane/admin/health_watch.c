@@ -2,9 +2,16 @@
 /* From counters, the port and PINGs to a node's health. */
 #include "controlplane/admin/health_watch.h"
 
+#include <inttypes.h>
+#include <rte_common.h>
+#include <stdio.h>
+
 #include "controlplane/cluster/cluster_copies.h"
+#include "controlplane/config/option_value.h"
 #include "controlplane/copies/keeper.h"
 #include "controlplane/migration/migrator_host.h"
+#include "dataplane/dataplane_copies.h"
+#include "dataplane/inspect/dataplane_memory.h"
 
 bool health_event_happens(struct health_event *event, uint64_t value, uint64_t now_ms)
 {
@@ -19,7 +26,7 @@ bool health_event_happens(struct health_event *event, uint64_t value, uint64_t n
 	return event->seen_ms != 0;
 }
 
-/* The living member with that data address; 0: none. */
+/* The living member that has a worker at that address; 0: none. */
 static uint64_t find_member(const struct cluster *cluster, const struct dataplane_peer *peer)
 {
 	const struct membership *membership = gossip_membership(cluster_gossip(cluster));
@@ -29,7 +36,8 @@ static uint64_t find_member(const struct cluster *cluster, const struct dataplan
 
 		if (member && member_state(member) <= MEMBER_SUSPECT &&
 		    node_address_to_ipv4(&member->node.data) == peer->ipv4 &&
-		    member->node.data.port == peer->port)
+		    peer->port >= member->node.data.port &&
+		    peer->port - member->node.data.port < RTE_MAX(member->node.workers, 1))
 			return member->node.id;
 	}
 	return 0;
@@ -62,17 +70,114 @@ static void look_at_peers(const struct health_source *source, struct node_health
 		add_silent(health, find_member(source->cluster, &peers[i]));
 }
 
+static void tell_full(const struct refusal_watch *watch, const struct refusal_facts *facts)
+{
+	const char *option = room_limit_option(watch->limit);
+	char message[160], value[OPTION_VALUE_SIZE];
+
+	snprintf(message, sizeof(message),
+		 "full: writes are refused; raise %s, set storage.eviction: on, or add nodes",
+		 option);
+	log_warning(facts->log, "memory", message, "count=%" PRIu64 " %s=%.64s lacks=\"%s\"",
+		    watch->own.value - watch->own.before, option,
+		    options_value_text(facts->options, option, value),
+		    room_limit_lack(watch->limit));
+}
+
+static void look_at_own_refusals(struct refusal_watch *watch, const struct refusal_facts *facts,
+				 struct node_health *health)
+{
+	/* A worker counts a refusal for a backup before it counts the answer, so the difference is never too large. */
+	uint64_t count = RTE_MAX(facts->no_space - RTE_MIN(facts->for_backup, facts->no_space),
+				 watch->own.value);
+	enum room_limit before = watch->limit;
+
+	if (!health_event_happens(&watch->own, count, facts->now_ms)) {
+		if (before != ROOM_NO_LIMIT)
+			log_info(facts->log, "memory", "there is room again", "count=%" PRIu64,
+				 watch->own.value - watch->own.before);
+		watch->limit = ROOM_NO_LIMIT;
+		return;
+	}
+	if (facts->limit != ROOM_NO_LIMIT)
+		watch->limit = facts->limit;
+	else if (before == ROOM_NO_LIMIT) /* a large value did not fit, or items have gone since */
+		watch->limit = ROOM_MEMORY;
+	if (watch->limit != before)
+		tell_full(watch, facts);
+	health->troubles |= NODE_TROUBLE_FULL;
+	health->limit = watch->limit;
+	health->writes_refused = watch->own.value - watch->own.before;
+}
+
+void refusal_watch_look(struct refusal_watch *watch, const struct refusal_facts *facts,
+			struct node_health *health)
+{
+	struct health_event *event = &watch->for_backup;
+
+	look_at_own_refusals(watch, facts, health);
+	if (!health_event_happens(event, facts->for_backup, facts->now_ms)) {
+		if (watch->backup != 0)
+			log_info(facts->log, "memory", "the backups have room again",
+				 "count=%" PRIu64, event->value - event->before);
+		watch->backup = 0;
+		return;
+	}
+	if (watch->backup == 0 && facts->backup != 0)
+		log_warning(facts->log, "memory",
+			    "a backup is full, so writes to the partitions that it keeps are "
+			    "refused: run godwitctl cluster check to see what that node lacks",
+			    "backup=%s count=%" PRIu64, facts->backup_name,
+			    event->value - event->before);
+	if (facts->backup != 0)
+		watch->backup = facts->backup;
+	health->full_backup = watch->backup;
+}
+
+static void look_at_refusals(struct health_watch *watch, const struct health_source *source,
+			     const struct core_counters *sums, struct node_health *health)
+{
+	struct refusal_facts facts = { .no_space = sums->values[COUNT_STATUS_NO_SPACE],
+				       .for_backup = sums->values[COUNT_NO_SPACE_AT_BACKUP],
+				       .limit = dataplane_find_limit(source->dataplane),
+				       .options = source->options,
+				       .log = source->log,
+				       .now_ms = source->now_ms };
+	char name[NODE_NAME_SIZE];
+
+	for (uint32_t i = 0; i < dataplane_worker_count(source->dataplane); i++) {
+		const struct dataplane_peer peer = dataplane_take_full_backup(source->dataplane, i);
+
+		if (peer.ipv4 != 0)
+			facts.backup = find_member(source->cluster, &peer);
+	}
+	facts.backup_name = membership_name(gossip_membership(cluster_gossip(source->cluster)),
+					    facts.backup, name);
+	refusal_watch_look(&watch->refusals, &facts, health);
+}
+
+/* Each change of the record goes to all members, so they are told only of changes that matter. */
+static void look_at_room(struct health_watch *watch, const struct health_source *source,
+			 struct node_health *health)
+{
+	struct room room;
+
+	dataplane_room(source->dataplane, DATAPLANE_ANY_PARTITION, &room);
+	if (room.evicts)
+		return;
+	room.loose_bytes = 0;
+	if (!room_is_close(&watch->room, &room))
+		watch->room = room;
+	health->room = watch->room;
+}
+
 static void look_at_counters(struct health_watch *watch, const struct health_source *source,
 			     struct node_health *health)
 {
 	struct core_counters sums;
 
 	dataplane_counters(source->dataplane, &sums);
-	if (health_event_happens(&watch->no_space, sums.values[COUNT_STATUS_NO_SPACE],
-				 source->now_ms)) {
-		health->troubles |= NODE_TROUBLE_FULL;
-		health->writes_refused = watch->no_space.value - watch->no_space.before;
-	}
+	look_at_refusals(watch, source, &sums, health);
 	if (health_event_happens(&watch->no_session,
 				 sums.values[COUNT_DROP_FIRST + DROP_SESSION_TABLE_FULL - 1],
 				 source->now_ms))
@@ -118,17 +223,18 @@ static void look_at_cluster(const struct health_source *source, struct node_heal
 static void look_at_handover(const struct health_source *source, struct node_health *health)
 {
 	const struct cluster *cluster = source->cluster;
+	uint32_t handover_ms = source->options->cluster_handover_ms;
 	uint64_t needed_ms;
 
-	if (source->handover_ms == 0 || cluster_config_of(cluster)->has_snapshots ||
-	    cluster_backups_wanted(cluster) > 0 ||
+	health->hands_over = handover_ms != 0 && !cluster_config_of(cluster)->has_snapshots;
+	if (!health->hands_over || cluster_backups_wanted(cluster) > 0 ||
 	    membership_live_count(gossip_membership(cluster_gossip(cluster))) < 2)
 		return;
 	needed_ms = migrator_handover_ms(source->migrator);
-	if (needed_ms <= source->handover_ms)
+	if (needed_ms <= handover_ms)
 		return;
 	health->handover_needed_s = (uint32_t)((needed_ms + 999) / 1000);
-	health->handover_ms = source->handover_ms;
+	health->handover_ms = handover_ms;
 }
 
 void health_watch_look(struct health_watch *watch, const struct health_source *source)
@@ -138,6 +244,7 @@ void health_watch_look(struct health_watch *watch, const struct health_source *s
 	look_at_peers(source, &health);
 	look_at_lanes(source, &health);
 	look_at_counters(watch, source, &health);
+	look_at_room(watch, source, &health);
 	look_at_port(source, &health);
 	look_at_cluster(source, &health);
 	look_at_handover(source, &health);

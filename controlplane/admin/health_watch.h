@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "controlplane/cluster/cluster.h"
+#include "controlplane/config/options.h"
 #include "controlplane/migration/migrator.h"
 #include "dataplane/dataplane.h"
 
@@ -25,8 +26,33 @@ struct health_event {
 /* Whether the event happens: it was counted within the last HEALTH_WATCH_MS. 'value' is its counter's now. */
 bool health_event_happens(struct health_event *event, uint64_t value, uint64_t now_ms);
 
+/* Writes that were answered NO_SPACE, by their cause. */
+struct refusal_watch {
+	struct health_event own;        /* this node has no room */
+	struct health_event for_backup; /* a backup on another node has none */
+	enum room_limit limit;          /* that the log has named; ROOM_NO_LIMIT = it is not full */
+	uint64_t backup;                /* likewise, the member; 0 = none is full */
+};
+
+/* What the workers say at one moment. */
+struct refusal_facts {
+	uint64_t no_space;   /* writes that they have answered NO_SPACE, ever */
+	uint64_t for_backup; /* of those, because of a backup; read after 'no_space' */
+	enum room_limit limit;
+	uint64_t backup; /* the member that was the cause last; 0 = it is not known */
+	const char *backup_name;
+	const struct options *options;
+	const struct log *log;
+	uint64_t now_ms;
+};
+
+/* Puts the cause of recent refusals into 'health', and logs when it begins, changes or ends. */
+void refusal_watch_look(struct refusal_watch *watch, const struct refusal_facts *facts,
+			struct node_health *health);
+
 struct health_watch {
-	struct health_event no_space;
+	struct refusal_watch refusals;
+	struct room room; /* as the members were told last */
 	struct health_event no_session;
 };
 
@@ -35,9 +61,10 @@ struct health_source {
 	struct dataplane *dataplane;
 	const struct migrator *migrator;
 	struct cluster *cluster;
+	const struct options *options;
+	const struct log *log;
 	bool is_stalled;
 	bool is_snapshot_failing;
-	uint32_t handover_ms;
 	uint64_t now_ms;
 };
 

@@ -323,7 +323,8 @@ static void reply_status(enum wire_opcode opcode, const struct control_answer *a
 		break;
 	case WIRE_NO_SPACE:
 		admin_reply_error(reply, 507,
-				  "the memory of the key's node is full (storage.memory)");
+				  "the key's node or one of its backups is full: godwitctl cluster "
+				  "check names the node and the option to raise");
 		break;
 	case WIRE_UNSUPPORTED:
 		admin_reply_error(

@@ -91,27 +91,55 @@ void cluster_check_data_network(struct findings *f)
 
 /* ---- one node's troubles ---- */
 
-/* A node hands its data over before it stops, if there is another one. */
+/* A living member that refuses writes because 'backup' is full; NULL: there is none. */
+static const struct node *find_held_up(const struct findings *f, const struct node *backup)
+{
+	for (uint32_t i = 0; i < end_of(f); i++) {
+		const struct member *member = cluster_check_living(f, i);
+
+		if (member && member->node.health.full_backup == backup->id)
+			return &member->node;
+	}
+	return NULL;
+}
+
+/* A node hands its data over before it stops, if there is another one. A further node takes no items if there are no partitions left for it. */
 static void check_full(struct findings *f, const struct node *node)
 {
-	bool is_alone = membership_live_count(members_of(f)) == 1;
+	uint32_t live_count = membership_live_count(members_of(f));
+	uint32_t copy_count = gossip_map(cluster_gossip(f->cluster))->partition_count *
+			      (cluster_backups_wanted(f->cluster) + 1);
+	const struct node *owner = find_held_up(f, node);
+	enum room_limit limit =
+		node->health.limit != ROOM_NO_LIMIT
+			? (enum room_limit)node->health.limit
+			: room_first_limit(&node->health.room, ROOM_FOR_WRITES, NULL);
+	char own[80] = "", others[128] = "";
 
 	if (node->health.troubles & NODE_TROUBLE_FULL)
+		snprintf(own, sizeof(own), "%" PRIu64 " writes were answered NO_SPACE recently%s",
+			 node->health.writes_refused, owner ? ", and " : "");
+	if (owner)
+		snprintf(others, sizeof(others),
+			 "owners such as %s refuse writes to the partitions that it backs up",
+			 owner->name);
+	if (own[0] || owner)
 		cluster_check_found(
 			f, "full",
-			"%s is full: %" PRIu64
-			" writes were answered NO_SPACE recently; delete items, or %sstart it "
-			"again with more storage.memory or with storage.eviction: on%s",
-			node->name, node->health.writes_refused, is_alone ? "" : "add a node, or ",
-			is_alone && !cluster_config_of(f->cluster)->has_snapshots
+			"%s is full: %s%s. It lacks %s: delete items, or %sstart it again with "
+			"more %s or with storage.eviction: on%s",
+			node->name, own, others, room_limit_lack(limit),
+			live_count == 1 || live_count >= copy_count ? "" : "add a node, or ",
+			room_limit_option(limit),
+			live_count == 1 && !cluster_config_of(f->cluster)->has_snapshots
 				? ", which empties it"
 				: "");
 	if (node->health.troubles & NODE_TROUBLE_MOVES_NO_MEMORY)
 		cluster_check_found(
 			f, "moves_no_memory",
 			"%s has too little memory for the partitions that it should take over: "
-			"start it again with more storage.memory, or with a smaller cluster.weight",
-			node->name);
+			"start it again with more %s, or with a smaller cluster.weight",
+			node->name, room_limit_option(limit));
 }
 
 static void check_node(struct findings *f, const struct node *node)

@@ -52,8 +52,6 @@ enum keeper_role {
 /* None of them calls the keeper, except to look. */
 struct keeper_host {
 	void *context;
-	/* Bytes that items may still take; 0 = not known. */
-	uint64_t (*room)(void *context);
 	/* keeper_wait_us() is less than it was. */
 	void (*wake)(void *context);
 };

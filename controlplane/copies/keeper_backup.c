@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "controlplane/copies/keeper_state.h"
-#include "storage/item.h"
+#include "dataplane/inspect/dataplane_memory.h"
 
 /* Between two times that the owner is told of the copy. */
 #define HOLDING_MS 1000u
@@ -11,8 +11,6 @@
 #define ENDED_MS 200u
 /* The second backup lets the first one claim. */
 #define SECOND_MS 300u
-/* A copy needs so much more room than its items, a share of them. */
-#define SPARE_SHARE 4u
 
 static void decline(struct keeper *keeper, uint64_t to, const struct copy_note *offer,
 		    enum copy_reason reason)
@@ -67,11 +65,41 @@ static void follow(struct keeper *keeper, struct kept *kept, enum partition_comm
 	keeper_move(keeper, kept, KEEPER_FOLLOWING);
 }
 
+/* What is still to come of a copy that this node has begun to take. */
+static struct room_need find_rest(const struct kept *kept)
+{
+	const struct sync_progress *progress = &kept->progress;
+
+	if (!kept_is(kept, KEEPER_FOLLOWING) || kept->entry.epoch != 0 ||
+	    progress->items >= progress->items_expected)
+		return (struct room_need){ 0 };
+	return room_need_of(progress->items_expected - progress->items,
+			    progress->bytes_expected - RTE_MIN(progress->bytes, progress->bytes_expected));
+}
+
+/* Whether the offered copy fits beside all that are on their way here. Those of other workers take the node's memory, but not this worker's index. */
+static bool has_room_for(const struct keeper *keeper, const struct copy_note *offer)
+{
+	uint32_t worker_count = dataplane_worker_count(keeper->options.dataplane);
+	struct room_need need = room_need_of(offer->items, offer->bytes);
+	struct room room;
+
+	for (uint32_t p = 0; p < keeper->map->partition_count; p++) {
+		const struct room_need rest = find_rest(&keeper->kept[p]);
+
+		need.bytes += rest.bytes;
+		if (p % worker_count == offer->partition % worker_count)
+			need.entries += rest.entries;
+	}
+	dataplane_room(keeper->options.dataplane, offer->partition, &room);
+	return room_take(&room, need,
+			 offer->kind_of_copy == COPY_HEIR ? ROOM_FOR_OWNER : ROOM_FOR_COPY) ==
+	       ROOM_NO_LIMIT;
+}
+
 static enum copy_reason judge_invitation(struct keeper *keeper, const struct kept *kept)
 {
 	const struct copy_note *offer = &kept->backup.offer;
-	uint64_t room = keeper->options.host.room(keeper->options.host.context);
-	uint64_t size = offer->bytes + offer->items * ITEM_HEADER_SIZE;
 	bool is_heir = offer->kind_of_copy == COPY_HEIR;
 
 	if (offer->kind != COPY_NOTE_INVITE || (!is_heir && offer->kind_of_copy != COPY_BACKUP) ||
@@ -79,9 +107,7 @@ static enum copy_reason judge_invitation(struct keeper *keeper, const struct kep
 	    cluster_phase(keeper->options.cluster) != CLUSTER_MEMBER ||
 	    offer->epoch < partition_map_epoch(keeper->map, offer->partition))
 		return COPY_REASON_BUSY;
-	if (!is_heir)
-		size += size / SPARE_SHARE;
-	return (room != 0 && room < size) ||
+	return !has_room_for(keeper, offer) ||
 			       !keeper_prepare(keeper, (enum copy_kind)offer->kind_of_copy)
 		       ? COPY_REASON_NO_MEMORY
 		       : COPY_REASON_NONE;

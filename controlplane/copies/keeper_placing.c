@@ -6,8 +6,6 @@
 
 /* Backups move to better places only when the members have not changed for so long. */
 #define CALM_MS 5000u
-/* A member that leaves is let go without a successor after so many attempts to find one. */
-#define SUCCESSOR_FAILURES_MAX 6u
 /* Failures are forgotten so long after the last pause that they caused. */
 #define FORGET_MS 60000u
 
@@ -105,9 +103,7 @@ static enum rank rank_of(const struct keeper *keeper, const struct kept *kept,
 	if (!is_usable(copy))
 		return RANK_NONE;
 	if (is_leaving(keeper, copy))
-		return owner->failures < SUCCESSOR_FAILURES_MAX && find_missing(keeper, kept)
-			       ? RANK_LEAVING
-			       : RANK_NONE;
+		return find_missing(keeper, kept) ? RANK_LEAVING : RANK_NONE;
 	if (copy->is_silent)
 		return RANK_SILENT;
 	if (copy->peer.life.id == kept->giving.target)

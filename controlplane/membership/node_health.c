@@ -33,5 +33,7 @@ bool node_health_equals(const struct node_health *a, const struct node_health *b
 	       are_overlaps_equal(a, b) && a->probe_ms == b->probe_ms &&
 	       a->rebalancing == b->rebalancing && a->handover_needed_s == b->handover_needed_s &&
 	       a->handover_ms == b->handover_ms && a->is_cache == b->is_cache &&
-	       a->is_unfenced == b->is_unfenced;
+	       a->is_unfenced == b->is_unfenced && a->limit == b->limit &&
+	       a->full_backup == b->full_backup && room_equals(&a->room, &b->room) &&
+	       a->hands_over == b->hands_over;
 }

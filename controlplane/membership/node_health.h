@@ -7,10 +7,11 @@
 #include <stdint.h>
 
 #include "controlplane/membership/partition_loss.h"
+#include "storage/room.h"
 
 /* Bits; their numbers are on the wire: never change one. */
 enum node_trouble {
-	NODE_TROUBLE_FULL = 1,            /* writes are answered NO_SPACE */
+	NODE_TROUBLE_FULL = 1,            /* it has no room, and answers writes NO_SPACE */
 	NODE_TROUBLE_SESSIONS = 2,        /* new clients get no session */
 	NODE_TROUBLE_MOVES_NO_MEMORY = 4, /* partitions that are to come find no memory */
 	NODE_TROUBLE_PORT_DOWN = 8,       /* the data port has no link */
@@ -37,6 +38,10 @@ struct node_loss {
 struct node_health {
 	uint32_t troubles;       /* enum node_trouble */
 	uint64_t writes_refused; /* answered NO_SPACE since it is full */
+	uint32_t limit; /* enum room_limit, of NODE_TROUBLE_FULL; 0: an older release */
+	uint64_t full_backup; /* the member for which it answers NO_SPACE; 0: none */
+	struct room room;     /* all zero: an older release */
+	bool hands_over; /* when it stops, its items survive only if other members take them */
 	uint32_t silent_count;
 	uint64_t silent
 		[NODE_SILENT_MAX]; /* members that do not answer this node on the data network */

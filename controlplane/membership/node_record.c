@@ -155,8 +155,51 @@ static int secret_decode(uint8_t secret[NODE_SECRET_SIZE], const ProtobufCBinary
 
 /* ---- health ---- */
 
+/* The numbers of NodeHealth.room. */
+enum room_number {
+	NUMBER_USED_KB,
+	NUMBER_ENTRIES,
+	NUMBER_FREE_KB,
+	NUMBER_SPARE_KB,
+	NUMBER_CAPACITY,
+	NUMBER_ENTRIES_MAX,
+	NUMBER_COUNT,
+};
+/* A larger number makes no sense, and would overflow in room_take(). */
+#define NUMBER_MAX (UINT64_C(1) << 40)
+
+/* Returns how many numbers there are. A node that evicts has room for anything, and sends none. */
+static size_t room_encode(const struct room *room, uint64_t *numbers)
+{
+	numbers[NUMBER_USED_KB] = room->used_bytes >> 10;
+	numbers[NUMBER_ENTRIES] = room->entries;
+	numbers[NUMBER_FREE_KB] = room->free_bytes >> 10;
+	numbers[NUMBER_SPARE_KB] = room->spare_bytes == ROOM_ANY ? 0 : (room->spare_bytes >> 10) + 1;
+	numbers[NUMBER_CAPACITY] = room->capacity;
+	numbers[NUMBER_ENTRIES_MAX] = room->entries_max;
+	return room->capacity == 0 || room->evicts ? 0 : NUMBER_COUNT;
+}
+
+static void room_decode(struct room *room, const uint64_t *numbers, size_t count)
+{
+	for (size_t i = 0; i < NUMBER_COUNT; i++) {
+		if (i >= count || numbers[i] > NUMBER_MAX)
+			return;
+	}
+	*room = (struct room){
+		.used_bytes = numbers[NUMBER_USED_KB] << 10,
+		.entries = numbers[NUMBER_ENTRIES],
+		.free_bytes = numbers[NUMBER_FREE_KB] << 10,
+		.spare_bytes = numbers[NUMBER_SPARE_KB] == 0 ? ROOM_ANY
+							     : (numbers[NUMBER_SPARE_KB] - 1) << 10,
+		.capacity = numbers[NUMBER_CAPACITY],
+		.entries_max = numbers[NUMBER_ENTRIES_MAX],
+	};
+}
+
 struct health_message {
 	Godwit__NodeHealth message;
+	uint64_t room[NUMBER_COUNT];
 	uint64_t silent[NODE_SILENT_MAX];
 	uint64_t losers[NODE_LOSS_MAX];
 	uint64_t items_lost[NODE_LOSS_MAX];
@@ -204,6 +247,11 @@ static Godwit__NodeHealth *health_encode(const struct node_health *health,
 	memcpy(room->silent, health->silent, sizeof(room->silent));
 	message->troubles = health->troubles;
 	message->writes_refused = health->writes_refused;
+	message->limit = health->limit;
+	message->full_backup = health->full_backup;
+	message->room = room->room;
+	message->n_room = room_encode(&health->room, room->room);
+	message->hands_over = health->hands_over;
 	message->silent = room->silent;
 	message->n_silent = health->silent_count;
 	for (uint32_t i = 0; i < health->loss_count; i++) {
@@ -234,6 +282,10 @@ static void health_decode(struct node_health *health, const Godwit__NodeHealth *
 		return;
 	health->troubles = message->troubles;
 	health->writes_refused = message->writes_refused;
+	health->limit = message->limit < ROOM_LIMIT_COUNT ? message->limit : ROOM_NO_LIMIT;
+	health->full_backup = message->full_backup;
+	room_decode(&health->room, message->room, message->n_room);
+	health->hands_over = message->hands_over;
 	health->handover_needed_s = message->handover_needed_s;
 	health->handover_ms = message->handover_ms;
 	health->probe_ms = message->probe_ms;

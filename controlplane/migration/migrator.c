@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "controlplane/migration/migrator_state.h"
-#include "storage/item.h"
+#include "dataplane/inspect/dataplane_memory.h"
 
 /* ---- this node and the others ---- */
 
@@ -27,18 +27,14 @@ const struct member *migrator_find_living(const struct migrator *migrator, uint6
 
 uint64_t migrator_room(const struct migrator *migrator)
 {
-	const struct dataplane *dataplane = migrator->options.dataplane;
-	uint64_t size = migrator->options.memory_size, used = 0;
-	struct worker_status status = { 0 };
+	struct room room;
+	uint64_t bytes;
 
-	if (size == 0)
+	if (migrator->options.memory_size == 0)
 		return 0;
-	for (uint32_t i = 0; i < dataplane_worker_count(dataplane); i++) {
-		dataplane_worker_status(dataplane, i, &status);
-		used += status.shard.item_bytes + status.shard.items * ITEM_HEADER_SIZE;
-	}
-	used += status.shard.aside_bytes; /* of the whole node */
-	return used < size ? size - used : 1;
+	dataplane_room(migrator->options.dataplane, DATAPLANE_ANY_PARTITION, &room);
+	room_first_limit(&room, ROOM_FOR_OWNER, &bytes);
+	return bytes > 0 ? bytes : 1;
 }
 
 /* A quarter stays free, for rounding, new items and the partitions of a node that dies. */
@@ -113,11 +109,6 @@ void migrator_connected(struct migrator *migrator, uint64_t node)
 
 /* ---- life ---- */
 
-static uint64_t room(void *context)
-{
-	return migrator_room(context);
-}
-
 static struct keeper *create_keeper(struct migrator *migrator)
 {
 	const struct migrator_options *options = &migrator->options;
@@ -131,7 +122,7 @@ static struct keeper *create_keeper(struct migrator *migrator)
 		.sending_max = options->target_max,
 		.giving_max = options->source_max,
 		.backlog_max = options->backlog_max,
-		.host = { migrator, room, wake },
+		.host = { migrator, wake },
 	});
 }
 

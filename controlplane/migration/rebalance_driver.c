@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "controlplane/cluster/cluster_copies.h"
@@ -96,14 +97,24 @@ static void look_at_jobs(struct rebalance_driver *driver)
 	}
 }
 
-/* Whether the import ended in a way that does not change by trying again; what did not fit is said. */
+static void tell_no_room(const struct rebalance_driver *driver, uint32_t partition)
+{
+	const struct node *self = gossip_self(cluster_gossip(driver->options.cluster));
+	char message[160];
+
+	snprintf(message, sizeof(message),
+		 "this node has too little memory for a partition of its share: raise %s, or lower "
+		 "cluster.weight",
+		 room_limit_option(room_first_limit(&self->health.room, ROOM_FOR_OWNER, NULL)));
+	log_warning(driver->options.log, "rebalance", message, "partition=%u", partition);
+}
+
+/* Whether the import ended in a way that does not change by trying again. A partition that does not fit is logged once. */
 static bool is_final(const struct rebalance_driver *driver, const struct migration_past *past)
 {
-	if (past->reason == MIGRATION_OUT_OF_MEMORY)
-		log_warning(driver->options.log, "rebalance",
-			    "this node has too little memory for a partition of its share: raise "
-			    "storage.memory, or lower cluster.weight",
-			    "partition=%u", past->partition);
+	if (past->reason == MIGRATION_OUT_OF_MEMORY &&
+	    !partition_set_has(&driver->rebalancer.set_aside, past->partition))
+		tell_no_room(driver, past->partition);
 	return past->reason == MIGRATION_CANCELLED || past->reason == MIGRATION_OUT_OF_MEMORY;
 }
 

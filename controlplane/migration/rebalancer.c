@@ -277,6 +277,16 @@ void rebalancer_set_aside(struct rebalancer *rebalancer, uint32_t partition)
 	partition_set_add(&rebalancer->set_aside, partition);
 }
 
+/* Whether an import that has failed will be ordered again: it was not set aside, or its owner cannot leave without it. */
+static bool will_be_repeated(const struct rebalancer *rebalancer,
+			     const struct rebalancer_view *view, uint32_t partition)
+{
+	const struct rebalancer_member *owner =
+		find_member(view, partition_map_owner(view->map, partition));
+
+	return !partition_set_has(&rebalancer->set_aside, partition) || (owner && owner->is_leaving);
+}
+
 /* What became of the orders that were given out. */
 static void watch_orders(struct rebalancer *rebalancer, uint64_t now_ms,
 			 const struct rebalancer_view *view)
@@ -289,7 +299,7 @@ static void watch_orders(struct rebalancer *rebalancer, uint64_t now_ms,
 			continue;
 		else if (rebalancer->is_by_load)
 			rebalancer_set_aside(rebalancer, p);
-		else if (!partition_set_has(&rebalancer->set_aside, p))
+		else if (will_be_repeated(rebalancer, view, p))
 			count_failure(rebalancer, now_ms, p);
 		partition_set_remove(&rebalancer->ordered, p);
 	}

@@ -111,8 +111,8 @@ uint32_t rebalancer_step(struct rebalancer *rebalancer, uint64_t now_ms,
 /* An order could not be begun: the others first, then it again. One that failed later is seen by itself. */
 void rebalancer_refused(struct rebalancer *rebalancer, uint32_t partition);
 
-/* The operator cancelled the import of 'partition': it is not begun again for this goal, unless its owner
- * leaves.
+/* The operator cancelled the import of 'partition', or it did not fit: it is not begun again for this goal. If its owner
+ * leaves, it is, after the same pause as any failure.
  */
 void rebalancer_set_aside(struct rebalancer *rebalancer, uint32_t partition);
 

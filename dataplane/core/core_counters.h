@@ -88,6 +88,8 @@
 	X(STATUS_NO_UPLOAD, status_no_upload, "operations answered NO_UPLOAD")                     \
 	X(STATUS_TOO_FEW_COPIES, status_too_few_copies,                                            \
 	  "writes answered TOO_FEW_COPIES: fewer are in step than cluster.copies_min")             \
+	X(NO_SPACE_AT_BACKUP, no_space_at_backup,                                                  \
+	  "writes answered NO_SPACE because a backup on another node is full")                     \
 	X(HEARTBEATS, heartbeats, "rounds of the polling loop")                                    \
 	X(BUSY_TURNS, busy_turns, "rounds that found a packet")                                    \
 	X(SLEEPS, sleeps, "sleeps while no packets came")

@@ -28,3 +28,24 @@ void dataplane_memory(const struct dataplane *dp, struct dataplane_memory *memor
 	}
 	memory->overhead = lent > memory->data ? lent - memory->data : 0;
 }
+
+void dataplane_room(const struct dataplane *dp, uint32_t partition, struct room *room)
+{
+	struct shard *shards[WORKER_COUNT_MAX];
+
+	for (uint32_t i = 0; i < dp->options.worker_count; i++)
+		shards[i] = dp->workers[i].shard;
+	shard_room(shards, dp->options.worker_count,
+		   partition == DATAPLANE_ANY_PARTITION ? NULL
+							: shards[dp->shared->worker_of[partition]],
+		   room);
+}
+
+enum room_limit dataplane_find_limit(const struct dataplane *dp)
+{
+	enum room_limit limit = ROOM_NO_LIMIT;
+
+	for (uint32_t i = 0; i < dp->options.worker_count && limit == ROOM_NO_LIMIT; i++)
+		limit = shard_find_limit(dp->workers[i].shard, ROOM_FOR_WRITES);
+	return limit;
+}

@@ -6,6 +6,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "storage/room.h"
+
 struct dataplane;
 
 /* Bytes. The first three make the memory for items. */
@@ -22,5 +24,13 @@ struct dataplane_memory {
 
 /* Numbers of about one moment. Any thread. */
 void dataplane_memory(const struct dataplane *dataplane, struct dataplane_memory *memory);
+
+/* For dataplane_room(): no partition in particular. */
+#define DATAPLANE_ANY_PARTITION UINT32_MAX
+
+/* The room of the node. For a partition, the numbers of the index are those of its worker. Any thread. */
+void dataplane_room(const struct dataplane *dataplane, uint32_t partition, struct room *room);
+/* The limit for which a worker refuses writes now, or soon will. Any thread. */
+enum room_limit dataplane_find_limit(const struct dataplane *dataplane);
 
 #endif

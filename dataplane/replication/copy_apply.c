@@ -209,7 +209,7 @@ bool copy_apply_takes(const struct copy_apply *apply, uint32_t partition)
 bool copy_apply_has_room(const struct copy_apply *apply, uint32_t partition)
 {
 	return !apply->taken[partition].keeps_reserve ||
-	       shard_copy_room(apply->shard) == COPY_ROOM_ENOUGH;
+	       shard_find_limit(apply->shard, ROOM_FOR_COPY) == ROOM_NO_LIMIT;
 }
 
 uint32_t copy_apply_new_count(const struct copy_apply *apply)
@@ -287,9 +287,14 @@ struct answer_log *copy_apply_answers(struct copy_apply *apply, uint32_t partiti
 
 uint8_t copy_apply_fullness(const struct copy_apply *apply)
 {
-	if (apply->copy_count == 0 || shard_copy_room(apply->shard) != COPY_ROOM_NONE)
+	enum room_limit limit = apply->copy_count == 0
+					? ROOM_NO_LIMIT
+					: shard_find_limit(apply->shard, ROOM_FOR_WRITES);
+
+	if (limit == ROOM_NO_LIMIT)
 		return 0;
-	return WIRE_COPIED_FULL | (shard_is_freeing(apply->shard) ? WIRE_COPIED_FREEING : 0);
+	return WIRE_COPIED_FULL | (shard_is_freeing(apply->shard) ? WIRE_COPIED_FREEING : 0) |
+	       (limit == ROOM_INDEX || limit == ROOM_WORKER ? WIRE_COPIED_NO_NEW_KEYS : 0);
 }
 
 /* ---- sources ---- */
@@ -367,13 +372,13 @@ static void give_up(struct copy_apply *apply, uint16_t partition, enum wire_refu
 
 /* ---- writing ---- */
 
-/* Forgets the writes before 'from', and those of the copy that was refused. */
-static void drop_writes(struct copy_apply *apply, uint32_t from, uint16_t partition)
+/* Forgets the writes before 'from', and those of copies that were refused. */
+static void drop_writes(struct copy_apply *apply, uint32_t from)
 {
 	uint32_t kept = 0;
 
 	for (uint32_t i = from; i < apply->count; i++) {
-		if (apply->writes[i].partition == partition)
+		if (apply->taken[apply->writes[i].partition].is_refused)
 			continue;
 		apply->writes[kept] = apply->writes[i];
 		apply->positions[kept++] = apply->positions[i];
@@ -381,36 +386,58 @@ static void drop_writes(struct copy_apply *apply, uint32_t from, uint16_t partit
 	apply->count = kept;
 }
 
-static bool may_wait(struct copy_source *source, uint64_t now_ms)
+static bool may_wait(struct copy_source *source, uint64_t now_ms, uint32_t patience_ms)
 {
 	if (source->stuck_since_ms == 0)
 		source->stuck_since_ms = now_ms;
-	return now_ms < source->stuck_since_ms + COPY_PATIENCE_MS;
+	return now_ms < source->stuck_since_ms + patience_ms;
+}
+
+/* Whether the copy is a backup of a store that has all its items. Its owner stops writing when this node is full, so what still comes is bounded. */
+static bool must_keep(const struct copy_apply *apply, uint16_t partition)
+{
+	const struct taken *taken = &apply->taken[partition];
+
+	return taken->is_whole && taken->keeps_reserve && !shard_evicts(apply->shard);
+}
+
+/* Deals with write 'i', which has failed with 'status', and forgets those before it. False: it has to wait for memory. */
+static bool handle_failure(struct copy_apply *apply, uint32_t i, enum status status)
+{
+	struct copy_source *source = apply->source;
+	uint16_t partition = apply->writes[i].partition;
+	bool is_kept = must_keep(apply, partition);
+
+	if (is_kept && (status == STATUS_RETRY || status == STATUS_NO_SPACE))
+		status = shard_copy_overdraw(apply->shard, &apply->writes[i]);
+	if (status == STATUS_RETRY &&
+	    may_wait(source, apply->now_ms, is_kept ? COPY_KEPT_PATIENCE_MS : COPY_PATIENCE_MS)) {
+		source->done = apply->positions[i];
+		return false;
+	}
+	source->stuck_since_ms = 0;
+	if (status != STATUS_OK)
+		give_up(apply, partition,
+			status == STATUS_RETRY || status == STATUS_NO_SPACE ? WIRE_REFUSED_NO_SPACE
+									    : WIRE_REFUSED_DIFFERS);
+	drop_writes(apply, i + 1);
+	return true;
 }
 
 /* Does what was gathered. False: it has to wait for memory. */
 static bool write_all(struct copy_apply *apply)
 {
-	struct copy_source *source = apply->source;
-
 	while (apply->count > 0) {
 		enum status status;
 		uint32_t done =
 			shard_copy_writes(apply->shard, apply->writes, apply->count, &status);
 
 		if (done > 0)
-			source->stuck_since_ms = 0;
+			apply->source->stuck_since_ms = 0;
 		if (status == STATUS_OK)
 			break;
-		if (status == STATUS_RETRY && may_wait(source, apply->now_ms)) {
-			source->done = apply->positions[done];
+		if (!handle_failure(apply, done, status))
 			return false;
-		}
-		source->stuck_since_ms = 0;
-		give_up(apply, apply->writes[done].partition,
-			status == STATUS_RETRY || status == STATUS_NO_SPACE ? WIRE_REFUSED_NO_SPACE
-									    : WIRE_REFUSED_DIFFERS);
-		drop_writes(apply, done, apply->writes[done].partition);
 	}
 	apply->count = 0;
 	return true;

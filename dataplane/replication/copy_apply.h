@@ -25,6 +25,8 @@ struct copy_apply;
 #define COPY_SOURCES_MAX 64u
 /* A record that finds no memory waits so long for what is being freed; then its copy is refused. */
 #define COPY_PATIENCE_MS 250u
+/* The same for the backup of a store, which waits only while a larger index is built. */
+#define COPY_KEPT_PATIENCE_MS 30000u
 
 /* NULL: no memory. The shard and the list outlive it. */
 struct copy_apply *copy_apply_create(struct shard *shard, struct recall_list *recalled,
@@ -74,7 +76,7 @@ uint64_t copy_apply_ignored_ms(const struct copy_apply *apply, uint32_t partitio
 /* What the owners of the partition have answered. It stays when the copy ends. */
 struct answer_log *copy_apply_answers(struct copy_apply *apply, uint32_t partition);
 
-/* WIRE_COPIED_FULL, perhaps with WIRE_COPIED_FREEING, if the free memory is needed for the writes that owners have on their way; else 0. */
+/* WIRE_COPIED_FULL, perhaps with the flags that go with it, if the room that is left is needed for the writes that owners have on their way; else 0. */
 uint8_t copy_apply_fullness(const struct copy_apply *apply);
 
 /* A lane as its end sees it. */

@@ -300,24 +300,45 @@ void copy_send_renew(struct core *core, uint32_t partition)
 	replication->told[partition] = told;
 }
 
-static enum wire_status add_fullness(enum wire_status room, uint8_t flags)
-{
-	if (likely(!(flags & WIRE_COPIED_FULL)) || room == WIRE_NO_SPACE)
-		return room;
-	return flags & WIRE_COPIED_FREEING ? WIRE_RETRY : WIRE_NO_SPACE;
-}
-
-enum wire_status copy_send_room(const struct core *core, uint32_t partition)
+bool copy_send_may_be_full(const struct core *core, uint32_t partition)
 {
 	const struct replication *replication = core->replication;
 	const struct copy_outs *outs = &replication->out[partition];
+
+	for (const struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
+		if (out->is_needed && (replication->ways[out->way].flags & WIRE_COPIED_FULL))
+			return true;
+	}
+	return replication->is_full;
+}
+
+static enum wire_status answer_by_flags(uint8_t flags, bool adds_key)
+{
+	if (!(flags & WIRE_COPIED_FULL) || (!adds_key && (flags & WIRE_COPIED_NO_NEW_KEYS)))
+		return WIRE_OK;
+	return flags & WIRE_COPIED_FREEING ? WIRE_RETRY : WIRE_NO_SPACE;
+}
+
+enum wire_status copy_send_room(struct core *core, uint32_t partition, bool adds_key)
+{
+	struct replication *replication = core->replication;
+	const struct copy_outs *outs = &replication->out[partition];
 	enum wire_status room = WIRE_OK;
 
-	if (unlikely(replication->is_full)) /* a flush may have come in this turn */
-		room = add_fullness(room, copy_apply_fullness(replication->apply));
-	for (const struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
-		if (out->is_needed)
-			room = add_fullness(room, replication->ways[out->way].flags);
+	if (replication->is_full) /* a flush may have come in this turn */
+		room = answer_by_flags(copy_apply_fullness(replication->apply), adds_key);
+	for (const struct copy_out *out = outs->slots;
+	     out < copy_outs_end(outs) && room != WIRE_NO_SPACE; out++) {
+		const struct copy_way *way = out->is_needed ? &replication->ways[out->way] : NULL;
+		enum wire_status answer = way ? answer_by_flags(way->flags, adds_key) : WIRE_OK;
+
+		if (answer != WIRE_OK)
+			room = answer;
+		if (answer != WIRE_NO_SPACE)
+			continue;
+		core_count(&core->counters, COUNT_NO_SPACE_AT_BACKUP);
+		__atomic_store_n(&replication->full_backup,
+				 (uint64_t)way->life.ipv4 << 16 | way->port, __ATOMIC_RELAXED);
 	}
 	return room;
 }

@@ -20,8 +20,12 @@ void copy_send_renew(struct core *core, uint32_t partition);
 bool copy_send_is_leased(const struct core *core, const struct copy_out *out);
 /* The clock has moved: replies about partitions whose lease is over are looked at from now on. */
 void copy_send_end_leases(struct core *core);
-/* WIRE_OK if this node and the partition's backups have memory for more items. Else WIRE_RETRY if all that have none are freeing some, or WIRE_NO_SPACE. */
-enum wire_status copy_send_room(const struct core *core, uint32_t partition);
+/* Whether this node or a backup of the partition has said that it is full. Only then is the next function needed. */
+bool copy_send_may_be_full(const struct core *core, uint32_t partition);
+/* The answer to a write that needs memory, and perhaps a new entry in the index. WIRE_OK if this node and the partition's backups have room for it.
+ * Else WIRE_RETRY if all that have none are freeing some, or WIRE_NO_SPACE. It counts a NO_SPACE whose cause is a backup.
+ */
+enum wire_status copy_send_room(struct core *core, uint32_t partition, bool adds_key);
 /* A COPIED. Takes 'mbuf'. */
 void copy_send_acknowledge(struct core *core, struct rte_mbuf *mbuf,
 			   const struct packet_view *view);

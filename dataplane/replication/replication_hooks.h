@@ -38,9 +38,9 @@ static inline bool replication_may_forward(const struct core *core, uint32_t par
 }
 
 /* WIRE_OK if the partition and its backups have memory for more items; else the answer to what needs some. */
-static inline enum wire_status replication_room(const struct core *core, uint32_t partition)
+static inline enum wire_status replication_room(struct core *core, uint32_t partition)
 {
-	return core->has_backups ? copy_send_room(core, partition) : WIRE_OK;
+	return core->has_backups ? copy_send_room(core, partition, true) : WIRE_OK;
 }
 
 /* Whether the operations of the request are to pass the next two. */
@@ -52,16 +52,19 @@ static inline bool replication_covers(const struct core *core, const struct requ
 /* Refuses operation 'i' of the batch if it may need memory that is not there. */
 static inline void replication_before_write(struct core *core, uint32_t i)
 {
-	enum wire_status room = copy_send_room(core, core->batch.keys.keys[i].partition);
+	uint32_t partition = core->batch.keys.keys[i].partition;
 	struct request_op *op = &core->batch.ops[i];
 	uint8_t opcode;
 
-	if (likely(room == WIRE_OK) || op->refusal != WIRE_OK)
+	if (likely(!copy_send_may_be_full(core, partition)) || op->refusal != WIRE_OK)
 		return;
 	opcode = wire_meta_opcode(&op->wire);
 	if (wire_opcode_rule(opcode)->is_write && opcode != WIRE_DELETE && opcode != WIRE_FLUSH &&
 	    opcode != WIRE_TOUCH && opcode != WIRE_GET_AND_TOUCH)
-		op->refusal = (uint8_t)room;
+		op->refusal = (uint8_t)copy_send_room(
+			core, partition,
+			opcode == WIRE_PUT_PART || opcode == WIRE_UPLOAD ||
+				!shard_batch_item(core->shard, &core->batch.keys, i));
 }
 
 /* ---- after each operation ---- */

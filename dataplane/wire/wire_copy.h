@@ -84,6 +84,8 @@ enum wire_copied_flag {
 	WIRE_COPIED_EVICTS = 0x20,
 	/* The backup knows WIRE_COPY_PUT_ANSWERED. */
 	WIRE_COPIED_JOINS = 0x40,
+	/* With FULL: only the backup's index is full, so writes to keys that exist may go on. */
+	WIRE_COPIED_NO_NEW_KEYS = 0x80,
 };
 
 enum wire_refusal_reason {

@@ -48,7 +48,7 @@ static const struct counter_row played_rows[] = {
 	{ "drop_vlan", offsetof(struct played, counters[2]), "a VLAN tag" },
 	{ "frames_received", offsetof(struct played, counters[3]), "frames" },
 	{ "get_misses", offsetof(struct played, counters[4]), "not found" },
-	{ "status_no_space", offsetof(struct played, counters[5]), "refused" },
+	{ "status_too_few_copies", offsetof(struct played, counters[5]), "refused" },
 };
 static const struct counter_table played_table = { played_rows, 6 };
 
@@ -281,7 +281,7 @@ static void a_worker_without_heartbeat_is_told_once_and_its_return_too(void)
 	fixture_fini(&f);
 }
 
-static void a_full_node_says_so_once_and_when_it_is_over(void)
+static void a_counter_that_grows_is_told_once_and_when_it_is_over(void)
 {
 	struct fixture f;
 
@@ -294,11 +294,11 @@ static void a_full_node_says_so_once_and_when_it_is_over(void)
 	for (uint32_t i = 0; i < 100; i++)
 		pass(&f, 1000, true);
 	CU_ASSERT_STRING_EQUAL(
-		f.lines, "1970-01-01T00:00:07.000Z warning memory: full: writes are refused; raise "
-			 "storage.memory, set storage.eviction: on, or add nodes count=10 "
-			 "storage.memory=1G\n"
-			 "1970-01-01T00:02:16.000Z info memory: there is room again count=1000 "
-			 "for_s=99\n");
+		f.lines,
+		"1970-01-01T00:00:07.000Z warning copies: too few are in step, so writes are "
+		"refused: run godwitctl cluster check count=10 cluster.copies_min=1\n"
+		"1970-01-01T00:02:16.000Z info copies: has refused no write lately count=1000 "
+		"for_s=99\n");
 	fixture_fini(&f);
 }
 
@@ -397,7 +397,7 @@ int main(void)
 		UNIT_TEST(rates_are_those_of_the_last_interval),
 		UNIT_TEST(before_the_first_interval_rates_are_zero),
 		UNIT_TEST(a_worker_without_heartbeat_is_told_once_and_its_return_too),
-		UNIT_TEST(a_full_node_says_so_once_and_when_it_is_over),
+		UNIT_TEST(a_counter_that_grows_is_told_once_and_when_it_is_over),
 		UNIT_TEST(the_share_of_reads_that_found_something_is_told),
 		UNIT_TEST(the_status_page_holds_every_number),
 		UNIT_TEST(the_metrics_page_groups_counters_by_prefix),

@@ -257,6 +257,26 @@ static void each_trouble_of_each_member_is_told(void)
 	stage_end(stage);
 }
 
+static void a_full_backup_is_named_and_its_owners_are_not_called_full(void)
+{
+	struct stage *stage = stage_begin();
+	struct node owner = node_of(1), backup = node_of(2);
+
+	owner.health.full_backup = backup.id;
+	backup.health.room = (struct room){ .used_bytes = 4 << 20,
+					    .free_bytes = 3 << 20,
+					    .entries = 115000,
+					    .capacity = 131071,
+					    .entries_max = 1 << 28 };
+	tell(stage, &owner);
+	tell(stage, &backup);
+	CU_ASSERT_TRUE(has(stage, "full", "n2 is full: owners such as n1 refuse writes"));
+	CU_ASSERT_TRUE(has(stage, "full", "a larger index"));
+	CU_ASSERT_TRUE(has(stage, "full", "more node.memory_max"));
+	CU_ASSERT_EQUAL(stage->problem_count, 1);
+	stage_end(stage);
+}
+
 static void two_that_do_not_reach_each_other_are_told_once(void)
 {
 	struct stage *stage = stage_begin();
@@ -548,6 +568,7 @@ int main(void)
 		UNIT_TEST(a_process_that_has_ended_is_told_at_once_and_gets_no_share),
 		UNIT_TEST(fewer_copies_than_the_minimum_are_told),
 		UNIT_TEST(each_trouble_of_each_member_is_told),
+		UNIT_TEST(a_full_backup_is_named_and_its_owners_are_not_called_full),
 		UNIT_TEST(two_that_do_not_reach_each_other_are_told_once),
 		UNIT_TEST(a_loopback_data_address_is_named_as_the_cause),
 		UNIT_TEST(two_with_one_data_address_are_told),

@@ -443,6 +443,28 @@ static void failures_are_retried_after_growing_pauses(void)
 	free(cluster);
 }
 
+/* The driver sets aside what does not fit. A leaving owner needs it moved all the same. */
+static void what_does_not_fit_is_asked_of_a_leaving_node_after_growing_pauses(void)
+{
+	struct cluster *cluster = cluster_create(2);
+	uint32_t before;
+
+	run_for(cluster, 10000);
+	before = begun(cluster);
+	cluster->members[0].is_leaving = true;
+	cluster->fate = fail_all;
+	for (uint32_t ms = 0; ms < 120000; ms += 100) {
+		for (uint32_t p = 0; p < PARTITIONS; p++)
+			rebalancer_set_aside(&cluster->rebalancers[1], p);
+		run_for(cluster, 100);
+	}
+	CU_ASSERT(begun(cluster) > before && begun(cluster) - before <= 12 * PARALLEL);
+	cluster->fate = NULL;
+	run_for(cluster, 90000);
+	CU_ASSERT_EQUAL(owned(cluster, 1), PARTITIONS);
+	free(cluster);
+}
+
 static enum fate fail_the_highest(uint32_t node, uint32_t partition)
 {
 	(void)node;
@@ -565,6 +587,7 @@ int main(void)
 		UNIT_TEST(when_all_leave_nothing_moves),
 		UNIT_TEST(what_the_operator_cancels_is_not_begun_again),
 		UNIT_TEST(failures_are_retried_after_growing_pauses),
+		UNIT_TEST(what_does_not_fit_is_asked_of_a_leaving_node_after_growing_pauses),
 		UNIT_TEST(one_that_fails_does_not_keep_back_the_others),
 		UNIT_TEST(an_order_that_is_refused_is_retried),
 		UNIT_TEST(nothing_is_taken_from_a_suspect),

@@ -36,6 +36,7 @@ struct pair {
 	struct copy_stream streams[PARTITIONS];
 	struct unit_shipped *batches[PARTITIONS]; /* scanned, and on their way */
 	bool is_whole[PARTITIONS];                /* its check was sent */
+	bool is_heir;                             /* the other node is no backup */
 	uint32_t rescans;
 	uint64_t turn;
 	uint64_t copies; /* ever opened */
@@ -49,8 +50,9 @@ struct pair {
 	uint32_t refusals;         /* ever told */
 };
 
-static inline struct pair *pair_begin(size_t owner_bytes, size_t other_bytes,
-				      enum eviction eviction)
+/* 'shared_bytes' is what the other node's items and index may take together; 0 = any. */
+static inline struct pair *pair_begin_limited(size_t owner_bytes, size_t other_bytes,
+					      size_t shared_bytes, enum eviction eviction)
 {
 	struct fixture_options options = { .name = "owner",
 					   .memory_bytes = owner_bytes,
@@ -64,6 +66,7 @@ static inline struct pair *pair_begin(size_t owner_bytes, size_t other_bytes,
 	fixture_open(&pair->owner, &options);
 	options.name = "other";
 	options.memory_bytes = other_bytes;
+	options.shared_bytes = shared_bytes;
 	fixture_open(&pair->other, &options);
 	memset(pair->other.secret.bytes, 0x31, sizeof(pair->other.secret.bytes));
 	pair->lane = copy_lane_create(PAYLOAD_MAX);
@@ -73,6 +76,12 @@ static inline struct pair *pair_begin(size_t owner_bytes, size_t other_bytes,
 	pair->turn = 1;
 	pair->random = 99;
 	return pair;
+}
+
+static inline struct pair *pair_begin(size_t owner_bytes, size_t other_bytes,
+				      enum eviction eviction)
+{
+	return pair_begin_limited(owner_bytes, other_bytes, 0, eviction);
 }
 
 static inline void pair_end(struct pair *pair)
@@ -180,7 +189,7 @@ static inline void open_stream(struct pair *pair, uint32_t p, bool is_merging)
 	while (!shard_drop_slice(pair->other.shard, copy, 1024))
 		;
 	partition_begin_copy(copy, is_merging);
-	CU_ASSERT_TRUE_FATAL(copy_apply_begin(pair->apply, p, name.copy, owner_life, true));
+	CU_ASSERT_TRUE_FATAL(copy_apply_begin(pair->apply, p, name.copy, owner_life, !pair->is_heir));
 	copy_stream_open(&pair->streams[p], shard_partition(pair->owner.shard, p), pair->lane, name,
 			 &pair->turn);
 	pair->is_whole[p] = false;

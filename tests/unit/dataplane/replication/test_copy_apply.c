@@ -79,12 +79,13 @@ static void eviction_goes_with_the_owner(void)
 	pair_end(pair);
 }
 
-/* It says so, and the other copies go on. */
+/* The target of a move without backups cannot hold the owner's writes back. It says so, and the other copies go on. */
 static void a_copy_without_memory_is_refused(void)
 {
 	struct pair *pair = pair_begin((size_t)32 << 20, (size_t)4 << 20, EVICTION_NONE);
 	uint64_t number = 0;
 
+	pair->is_heir = true;
 	for (uint32_t p = 0; p < PARTITIONS; p++)
 		open_copy(pair, p);
 	while (pair->refusals == 0 && number < 200000) {
@@ -140,8 +141,87 @@ static void a_backup_says_in_time_that_it_is_full(void)
 	pair_end(pair);
 }
 
+static void write_one_by_one(struct pair *pair, uint64_t first, uint64_t count)
+{
+	for (uint64_t number = first; number < first + count; number++) {
+		CU_ASSERT_EQUAL_FATAL(fixture_put(&pair->owner, number, 0), STATUS_OK);
+		if (number % 16 == 0)
+			settle(pair);
+	}
+	settle(pair);
+}
+
+static void expect_all_copies(struct pair *pair)
+{
+	CU_ASSERT_EQUAL_FATAL(pair->refusals, 0);
+	for (uint32_t p = 0; p < PARTITIONS; p++)
+		compare_partition(pair, p);
+}
+
+/* After a flush the node is within its limit again. */
+static void expect_debts_paid(struct pair *pair)
+{
+	for (uint32_t p = 0; p < PARTITIONS; p++)
+		shard_flush(pair->owner.shard, p, 0);
+	settle(pair);
+	for (uint32_t i = 0; i < 20000; i++) {
+		pass_time(pair, 1);
+		item_memory_housekeeping(pair->other.memory);
+	}
+	CU_ASSERT_EQUAL(copy_apply_fullness(pair->apply), 0);
+}
+
+/* What is under way can be more than the reserve: large values, or items of many sizes. */
+static void a_backup_keeps_its_copy_beyond_its_memory(void)
+{
+	struct pair *pair = pair_begin((size_t)32 << 20, (size_t)4 << 20, EVICTION_NONE);
+
+	write_one_by_one(pair, fill_backup(pair) + 1, 20000);
+	CU_ASSERT(item_memory_slabs_left(pair->other.memory) < -10);
+	CU_ASSERT(pair->copied.flags & WIRE_COPIED_FULL);
+	expect_all_copies(pair);
+	expect_debts_paid(pair);
+	pair_end(pair);
+}
+
+/* The index has 131,071 entries, and the next one does not fit beside the items. */
+static struct pair *pair_with_full_index(uint64_t *count)
+{
+	struct pair *pair = pair_begin_limited((size_t)32 << 20, (size_t)32 << 20, (size_t)18 << 20,
+					       EVICTION_NONE);
+
+	*count = fill_backup(pair);
+	CU_ASSERT_EQUAL_FATAL(shard_find_limit(pair->other.shard, ROOM_FOR_WRITES), ROOM_INDEX);
+	return pair;
+}
+
+static void a_backup_says_in_time_that_its_index_is_full(void)
+{
+	uint64_t count;
+	struct pair *pair = pair_with_full_index(&count);
+
+	CU_ASSERT(pair->copied.flags & WIRE_COPIED_NO_NEW_KEYS);
+	write_one_by_one(pair, count + 1, 2000);
+	CU_ASSERT(item_memory_slabs_left(pair->other.memory) > 0);
+	expect_all_copies(pair);
+	pair_end(pair);
+}
+
+static void a_backup_keeps_its_copy_beyond_its_index(void)
+{
+	uint64_t count;
+	struct pair *pair = pair_with_full_index(&count);
+
+	write_one_by_one(pair, count + 1, 20000);
+	CU_ASSERT(count + 20000 > 131071);
+	expect_all_copies(pair);
+	expect_debts_paid(pair);
+	pair_end(pair);
+}
+
 /* What a write meets at a node that keeps the copies of 'apply', if any, and whose two backups have answered with these flags. */
-static enum wire_status room_at(struct copy_apply *apply, uint8_t first, uint8_t second)
+static enum wire_status room_for(struct copy_apply *apply, uint8_t first, uint8_t second,
+				 bool adds_key)
 {
 	static struct core core;
 	static struct replication replication;
@@ -155,7 +235,21 @@ static enum wire_status room_at(struct copy_apply *apply, uint8_t first, uint8_t
 	replication.is_full = apply != NULL;
 	replication.ways[0].flags = first;
 	replication.ways[1].flags = second;
-	return copy_send_room(&core, 0);
+	return copy_send_may_be_full(&core, 0) ? copy_send_room(&core, 0, adds_key) : WIRE_OK;
+}
+
+static enum wire_status room_at(struct copy_apply *apply, uint8_t first, uint8_t second)
+{
+	return room_for(apply, first, second, true);
+}
+
+static void a_full_index_refuses_only_new_keys(void)
+{
+	const uint8_t index_full = WIRE_COPIED_FULL | WIRE_COPIED_NO_NEW_KEYS;
+
+	CU_ASSERT_EQUAL(room_for(NULL, 0, index_full, true), WIRE_NO_SPACE);
+	CU_ASSERT_EQUAL(room_for(NULL, 0, index_full, false), WIRE_OK);
+	CU_ASSERT_EQUAL(room_for(NULL, WIRE_COPIED_FULL, index_full, false), WIRE_NO_SPACE);
 }
 
 /* From the flush until the memory is back, neither the backup nor its owner says NO_SPACE. */
@@ -412,6 +506,10 @@ int main(void)
 		UNIT_TEST(eviction_goes_with_the_owner),
 		UNIT_TEST(a_copy_without_memory_is_refused),
 		UNIT_TEST(a_backup_says_in_time_that_it_is_full),
+		UNIT_TEST(a_backup_keeps_its_copy_beyond_its_memory),
+		UNIT_TEST(a_backup_says_in_time_that_its_index_is_full),
+		UNIT_TEST(a_backup_keeps_its_copy_beyond_its_index),
+		UNIT_TEST(a_full_index_refuses_only_new_keys),
 		UNIT_TEST(a_full_backup_that_is_flushed_has_writes_repeated),
 		UNIT_TEST(an_owner_evicts_for_a_full_backup),
 		UNIT_TEST(a_backup_learns_what_is_used),

@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Measures a shard against its limits: the node's slabs, its own index and its own slots. */
+#include <sys/param.h>
+
+#include "storage/index_table.h"
+#include "storage/shard_state.h"
+
+/* The most entries that the shard can have. Each partition may need a chunk of slots for its next item, so that many chunks do not count. */
+static uint64_t entries_max(const struct shard *shard)
+{
+	const struct slot_space *slots = &shard->slots;
+	uint32_t taken =
+		__atomic_load_n(&slots->chunk_count, __ATOMIC_RELAXED) + shard->owned_count;
+	uint64_t left = (uint64_t)(slots->chunk_max - MIN(taken, slots->chunk_max)) * SLOT_CHUNK_SLOTS;
+
+	return MIN(index_entries(shard->index) + left, INDEX_TABLE_ENTRY_MAX);
+}
+
+enum room_limit shard_find_limit(const struct shard *shard, enum room_use use)
+{
+	uint64_t total = (uint64_t)item_memory_slab_count(shard->memory) * ITEM_SLAB_SIZE;
+	uint64_t entries = index_entries(shard->index);
+
+	if (shard->policy == EVICTION_ON)
+		return ROOM_NO_LIMIT;
+	if (item_memory_slabs_left(shard->memory) <
+	    (int64_t)(room_bytes_reserved(total, use) / ITEM_SLAB_SIZE))
+		return item_memory_spare_bytes(shard->memory) == 0 ? ROOM_PROCESS : ROOM_MEMORY;
+	if (entries > room_entries_usable(entries_max(shard), use))
+		return ROOM_WORKER;
+	if (index_cannot_grow(shard->index) &&
+	    entries > room_entries_usable(index_capacity(shard->index), use))
+		return ROOM_INDEX;
+	return ROOM_NO_LIMIT;
+}
+
+void shard_room(struct shard *const *shards, uint32_t count, const struct shard *only,
+		struct room *room)
+{
+	const struct item_memory *memory = shards[0]->memory;
+	int64_t loose_bytes = 0, slab_bytes = item_memory_slabs_left(memory) * ITEM_SLAB_SIZE;
+	size_t spare_bytes = item_memory_spare_bytes(memory);
+
+	*room = (struct room){ .spare_bytes = spare_bytes == SIZE_MAX ? ROOM_ANY : spare_bytes,
+			       .evicts = shards[0]->policy == EVICTION_ON };
+	for (uint32_t i = 0; i < count; i++) {
+		struct item_pool_stats pool;
+
+		item_pool_stats(shards[i]->pool, &pool);
+		room->used_bytes += pool.bytes_allocated;
+		loose_bytes += (int64_t)pool.bytes_in_blocks - (int64_t)pool.bytes_allocated;
+		if (only && shards[i] != only)
+			continue;
+		room->entries += index_entries(shards[i]->index);
+		room->capacity += index_capacity(shards[i]->index);
+		room->entries_max += entries_max(shards[i]);
+	}
+	room->loose_bytes = (uint64_t)MAX(loose_bytes, 0);
+	room->free_bytes = (uint64_t)MAX(slab_bytes + loose_bytes, 0);
+}
