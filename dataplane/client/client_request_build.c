@@ -1,0 +1,227 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Packs queued operations into a datagram whose reply is likely to fit one, too. */
+#include "dataplane/client/client_request.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "dataplane/client/client_request_parts.h"
+#include "dataplane/wire/wire_opcode.h"
+
+/* Bytes of a value, guessed while none was read or written. */
+#define VALUE_SIZE_USUAL 64u
+#define VALUE_SIZE_SCALE 16
+#define VALUE_SIZE_WEIGHT 8
+/* Bytes of a GET_PART's reply value that are not the item's. */
+#define PART_EXTRA_SIZE (WIRE_PART_TOTAL_SIZE + WIRE_CLIENT_FLAGS_SIZE)
+
+/* ---- sizes of values ---- */
+
+/* What a value takes beside others, so that most datagrams' replies fit. */
+static uint32_t value_size_guess(const struct godwit *client)
+{
+	const struct client_value_sizes *sizes = &client->value_sizes;
+
+	if (!sizes->is_known)
+		return VALUE_SIZE_USUAL;
+	return (uint32_t)(sizes->mean + sizes->deviation / 2 + VALUE_SIZE_SCALE - 1) /
+	       VALUE_SIZE_SCALE;
+}
+
+void client_request_note_value_size(struct godwit *client, uint32_t size, bool is_read)
+{
+	struct client_value_sizes *sizes = &client->value_sizes;
+	int32_t distance = (int32_t)size * VALUE_SIZE_SCALE - sizes->mean;
+
+	if (sizes->has_read && !is_read)
+		return;
+	if (!sizes->is_known || sizes->has_read != is_read) {
+		*sizes = (struct client_value_sizes){ .mean = sizes->mean + distance,
+						      .is_known = true,
+						      .has_read = is_read };
+		return;
+	}
+	sizes->mean += distance / VALUE_SIZE_WEIGHT;
+	sizes->deviation += (abs(distance) - sizes->deviation) / VALUE_SIZE_WEIGHT;
+}
+
+/* ---- building ---- */
+
+static bool fits_alone(const struct client_session *session,
+		       const struct client_operation *operation)
+{
+	if (operation->opcode == WIRE_GET_PART)
+		return operation->part.size + WIRE_CLIENT_FLAGS_SIZE <=
+		       wire_get_part_room(session->path.size_max);
+	return WIRE_HEADER_SIZE + operation->wire_size <= session->path.size_max &&
+	       operation->value_size <= session->value_size_max;
+}
+
+/* What is taken from the front of a queue: how many, and the bytes they and (as far as can be
+ * guessed) their replies need.
+ */
+struct load {
+	uint32_t value_size; /* that is guessed for each value */
+	uint32_t count;
+	uint32_t size;
+	uint32_t reply_size;
+	uint32_t reply_size_guess;
+	uint32_t value_count;   /* replies with a value ... */
+	uint32_t limited_count; /* ... and those among them that are GETs, sent as GET_PART */
+	bool has_write;
+};
+
+static bool load_add(struct load *load, const struct client_session *session,
+		     const struct client_operation *operation)
+{
+	bool has_value = wire_opcode_rule(operation->opcode)->returns_value;
+	bool is_limited = operation->opcode == WIRE_GET && must_limit_replies(session);
+	uint32_t reply_size =
+		wire_opcode_reply_size(operation->opcode) + (is_limited ? PART_EXTRA_SIZE : 0);
+	struct load sum = *load;
+
+	sum.count++;
+	sum.size += operation->wire_size + (is_limited ? WIRE_GET_PART_SIZE : 0);
+	sum.reply_size += reply_size;
+	sum.reply_size_guess += reply_size + (has_value ? MAX(load->value_size, is_limited) : 0);
+	sum.has_write |= operation->is_write;
+	sum.value_count += has_value;
+	sum.limited_count += is_limited;
+	if (load->count &&
+	    (operation->is_alone || sum.count > WIRE_OP_COUNT_MAX ||
+	     sum.size > session->path.size_max || sum.reply_size_guess > session->path.size_max))
+		return false;
+	*load = sum;
+	return true;
+}
+
+static uint32_t reply_size_max_of(const struct client_session *session, const struct load *load)
+{
+	if (load->value_count == 0)
+		return load->reply_size;
+	return must_limit_replies(session) ? session->path.size_max : session->datagram_size_max;
+}
+
+/* Its count is 0 when nothing can be sent now. */
+static struct load measure(struct godwit *client, const struct client_session *owner,
+			   struct client_session *session)
+{
+	bool may_write = client_session_may_write(client, owner, session);
+	struct load load = { .value_size = value_size_guess(client),
+			     .size = WIRE_HEADER_SIZE,
+			     .reply_size = WIRE_HEADER_SIZE,
+			     .reply_size_guess = WIRE_HEADER_SIZE };
+	struct client_operation *operation = TAILQ_FIRST(&owner->queue);
+
+	while (operation && (may_write || !operation->is_write)) {
+		bool fits = fits_alone(session, operation);
+
+		if (operation->opcode == WIRE_GET_AND_TOUCH && must_limit_replies(session))
+			client_transfer_touch_first(operation);
+		if (fits && (!load_add(&load, session, operation) || operation->is_alone))
+			break;
+		if (fits) {
+			operation = TAILQ_NEXT(operation, list_link);
+			continue;
+		}
+		if (load.count || !client_path_may_risk(&session->path, operation->wire_size))
+			break;
+		client_transfer_split(client, session, operation);
+		operation = TAILQ_FIRST(&owner->queue);
+	}
+	if (load.has_write &&
+	    !client_path_may_risk(&session->path,
+				  MAX(load.size, reply_size_max_of(session, &load))))
+		load.count = 0;
+	return load;
+}
+
+static struct client_request *create(struct client_session *session, const struct load *load)
+{
+	size_t operations_size = load->count * sizeof(struct client_operation *);
+	struct client_request *request =
+		malloc(sizeof(*request) + operations_size + load->count + load->size);
+
+	if (!request)
+		return NULL;
+	*request = (struct client_request){ .session = session,
+					    .op_count = load->count,
+					    .live_count = load->count,
+					    .reply_size_max = reply_size_max_of(session, load),
+					    .size = load->size };
+	request->operations = (struct client_operation **)(request + 1);
+	request->opcodes = (uint8_t *)(request->operations + load->count);
+	request->bytes = request->opcodes + load->count;
+	return request;
+}
+
+/* Limited GETs share the room of the reply equally. */
+static void encode(const struct godwit *client, struct client_request *request,
+		   const struct load *load)
+{
+	struct wire_header header = { .kind = WIRE_REQUEST,
+				      .op_count = (uint8_t)request->op_count,
+				      .session_id = request->session_id,
+				      .token = request->token,
+				      .sequence = request->sequence,
+				      .map_version = client->map.version };
+	uint8_t *at = request->bytes + WIRE_HEADER_SIZE;
+
+	wire_header_write(request->bytes, &header);
+	for (uint32_t i = 0; i < request->op_count; i++) {
+		memcpy(at, request->operations[i]->wire, request->operations[i]->wire_size);
+		if (load->limited_count && request->opcodes[i] == WIRE_GET) {
+			const struct wire_get_part first = { .size = (request->reply_size_max -
+								      load->reply_size) /
+								     load->limited_count };
+
+			at[0] = request->opcodes[i] = WIRE_GET_PART;
+			wire_put_u32(at + 4, WIRE_GET_PART_SIZE);
+			wire_get_part_write(at + request->operations[i]->wire_size, &first);
+		}
+		at += sent_size_of(request, i);
+	}
+}
+
+/* Bytes the server keeps of the reply at most, out of those it counts. */
+static uint32_t kept_bytes_of(const struct client_session *session, const struct load *load)
+{
+	if (!load->has_write)
+		return 0;
+	if (load->value_count)
+		return session->datagram_size_max;
+	return load->reply_size <= WIRE_HEADER_SIZE + WIRE_REPLAY_SMALL_REPLY_SIZE
+		       ? 0
+		       : load->reply_size;
+}
+
+bool client_request_build(struct godwit *client, struct client_session *owner,
+			  struct client_session *session)
+{
+	struct load load = measure(client, owner, session);
+	struct client_request *request = load.count ? create(session, &load) : NULL;
+
+	if (!request)
+		return false;
+	for (uint32_t i = 0; i < load.count; i++) {
+		struct client_operation *operation = TAILQ_FIRST(&owner->queue);
+
+		client_session_unqueue(owner, operation);
+		if (wire_opcode_rule(operation->opcode)->stores_value)
+			client_request_note_value_size(client, operation->value_size, false);
+		operation->request = request;
+		operation->request_index = i;
+		request->operations[i] = operation;
+		request->opcodes[i] = operation->opcode;
+	}
+	request->owner = owner;
+	client_session_start(client, session);
+	client_session_admit(session, request);
+	request->kept_bytes_before = session->kept_bytes;
+	session->kept_bytes += kept_bytes_of(session, &load);
+	encode(client, request, &load);
+	client_request_charge(client, request);
+	client_request_put_in_outbox(client, request);
+	return true;
+}

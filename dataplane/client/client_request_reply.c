@@ -1,0 +1,447 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Judges the reply to a request, and what becomes of requests whose session is lost. */
+#include "dataplane/client/client_request.h"
+
+#include <sys/param.h>
+
+#include "dataplane/client/client_recall.h"
+#include "dataplane/client/client_request_parts.h"
+#include "dataplane/wire/wire_opcode.h"
+#include "dataplane/wire/wire_recall.h"
+
+/* After this many redirections in a row an operation waits a moment: the nodes do not agree yet. */
+#define REDIRECT_COUNT_MAX 3u
+/* An operation that no node here may execute waits so many intervals for word from another node. */
+#define ELSEWHERE_INTERVALS 5u
+/* An operation that is put off for so long asks other nodes whether its partition has a new owner. */
+#define RETRY_DOUBT_US 500000u
+
+/* ---- judging ---- */
+
+/* Whether the request must be sent again as it is, because a refused write of it could otherwise be
+ * executed twice: the node remembers nothing of it. See "What the replay window remembers" in
+ * wire_format.h.
+ */
+static bool must_stay(const struct client_request *request, const struct wire_reply_op *replies)
+{
+	bool has_write = false;
+
+	for (uint32_t i = 0; i < request->op_count; i++) {
+		if (!wire_opcode_rule(request->opcodes[i])->is_write)
+			continue;
+		if (replies[i].status != WIRE_RETRY)
+			return false;
+		has_write = true;
+	}
+	return has_write;
+}
+
+static bool is_sane_reply(const struct wire_reply_op *reply, uint8_t opcode)
+{
+	if (reply->opcode != opcode || reply->status == WIRE_NEED_HELLO ||
+	    reply->status >= WIRE_STATUS_COUNT)
+		return false;
+	return reply->status != WIRE_OK || wire_opcode_rule(opcode)->number_size == 0 ||
+	       reply->value_size == 8;
+}
+
+static bool read_replies(const struct client_request *request, uint8_t op_count,
+			 const uint8_t *body, size_t body_size, struct wire_reply_op *replies)
+{
+	const uint8_t *end = body + body_size;
+
+	if (op_count != request->op_count)
+		return false;
+	for (uint32_t i = 0; i < op_count; i++) {
+		body = wire_reply_op_read(body, end, &replies[i]);
+		if (!body || !is_sane_reply(&replies[i], request->opcodes[i]))
+			return false;
+	}
+	return body == end;
+}
+
+/* One reply operation with opcode 0: the server could not parse the datagram. */
+static bool is_refused_whole(uint8_t op_count, const uint8_t *body, size_t body_size)
+{
+	struct wire_reply_op reply;
+
+	return op_count == 1 &&
+	       wire_reply_op_read(body, body + body_size, &reply) == body + body_size &&
+	       reply.opcode == 0 && reply.status == WIRE_BAD_REQUEST;
+}
+
+static uint64_t wait_us_of(const struct godwit *client, const struct wire_reply_op *reply)
+{
+	if (reply->status == WIRE_RETRY && reply->value_size >= 4)
+		return wire_get_u32(reply->value);
+	return client->retry_interval_us;
+}
+
+static void redirect(struct godwit *client, struct client_operation *operation,
+		     struct client_address from, const struct wire_reply_op *reply)
+{
+	struct client_address owner = { 0, 0 };
+
+	if (reply->value_size >= WIRE_OWNER_SIZE)
+		owner = (struct client_address){ wire_get_u32(reply->value),
+						 wire_get_u16(reply->value + 4) };
+	client_map_want(client, NULL, false);
+	client->stats.redirects++;
+	if (owner.port == 0 || owner.ipv4 == 0 || client_address_equal(owner, from) ||
+	    operation->redirect_count++ >= REDIRECT_COUNT_MAX) {
+		operation->redirect = (struct client_address){ 0, 0 };
+		operation->redirect_count = 0;
+		client_route_later(client, operation, client->now_us + client->retry_interval_us);
+		return;
+	}
+	operation->redirect = owner;
+	client_route(client, operation);
+}
+
+/* A value did not fit beside the others: guess better, and when there is nothing better, or it was guessed before, do not
+ * guess.
+ */
+static void ask_with_more_room(struct godwit *client, const struct client_request *request,
+			       struct client_operation *operation)
+{
+	operation->is_alone = operation->was_too_large || !request->has_value;
+	operation->was_too_large = true;
+	client_route(client, operation);
+}
+
+/* A full node gives the value to GET_AND_TOUCH, though it cannot change the expiry. */
+static bool has_value(const struct client_operation *operation, const struct wire_reply_op *reply)
+{
+	return wire_opcode_rule(operation->opcode)->returns_value &&
+	       (reply->status == WIRE_OK ||
+		(reply->status == WIRE_NO_SPACE && reply->version != 0));
+}
+
+static void deliver(struct godwit *client, struct client_operation *operation,
+		    const struct wire_reply_op *reply)
+{
+	struct godwit_result result = { .status = (enum godwit_status)reply->status,
+					.version = reply->version };
+
+	if (operation->part_of) {
+		client_transfer_take(client, operation, reply);
+		return;
+	}
+	if (has_value(operation, reply)) {
+		result.value = reply->value;
+		result.value_size = reply->value_size;
+		if (reply->flags & WIRE_REPLY_CLIENT_FLAGS &&
+		    reply->value_size >= WIRE_CLIENT_FLAGS_SIZE) {
+			result.value_size -= WIRE_CLIENT_FLAGS_SIZE;
+			result.number = wire_get_u32(reply->value + result.value_size);
+		}
+		client_request_note_value_size(client, reply->value_size, true);
+	}
+	if (reply->status == WIRE_OK &&
+	    (operation->opcode == WIRE_INCREMENT || operation->opcode == WIRE_COUNT))
+		result.number = (int64_t)wire_get_u64(reply->value);
+	if (reply->status == WIRE_OK && operation->opcode == WIRE_TTL)
+		result.ttl_ms = wire_get_u64(reply->value);
+	client_complete(client, operation, &result);
+}
+
+/* Whether it would be sent to another node than that of 'session' now: a newer map has come since. */
+static bool is_routed_elsewhere(struct godwit *client, const struct client_session *session,
+				const struct client_operation *operation)
+{
+	struct client_session *route = client_map_route(client, operation);
+
+	return route && client_session_carrier(client, route)->boot_id != session->boot_id;
+}
+
+/* The node that refused may be cut off from the others, or about to stop: they know better who serves. False: there is nobody to ask, or
+ * that was done.
+ */
+static bool look_elsewhere(struct godwit *client, struct client_session *session,
+			   struct client_operation *operation)
+{
+	if (operation->was_unavailable)
+		return false;
+	if (is_routed_elsewhere(client, session, operation)) {
+		operation->was_unavailable = true;
+		client_route(client, operation);
+		return true;
+	}
+	if (!client_map_want_elsewhere(client, session))
+		return false;
+	operation->was_unavailable = true;
+	client_route_later(client, operation,
+			   client->now_us + ELSEWHERE_INTERVALS * client->retry_interval_us);
+	return true;
+}
+
+/* An owner that was replaced may not know it, and answer RETRY for ever. A fetch that is forced must not be turned to that one. */
+static void doubt_retry(struct godwit *client, struct client_session *session,
+			const struct client_operation *operation)
+{
+	uint64_t waited_us = client->now_us + client->timeout_us - operation->deadline_us;
+
+	if (!client->fetch.is_forced && (operation->recall || waited_us >= RETRY_DOUBT_US))
+		client_map_want_elsewhere(client, session);
+}
+
+static void take_reply(struct godwit *client, const struct client_request *request,
+		       struct client_operation *operation, const struct wire_reply_op *reply)
+{
+	struct client_session *session = request->session;
+
+	if (wire_status_is_refusal(reply->status)) {
+		operation->refusal = (enum godwit_status)reply->status;
+		if (operation->part_of)
+			operation->part_of->operation->refusal = operation->refusal;
+	}
+	if (reply->status == WIRE_RETRY) {
+		doubt_retry(client, session, operation);
+		client_route_later(client, operation, client->now_us + wait_us_of(client, reply));
+	} else if (reply->status == WIRE_NOT_OWNER) {
+		redirect(client, operation, session->address, reply);
+	} else if (reply->status == WIRE_TOO_LARGE && request->op_count > 1 &&
+		   wire_opcode_rule(operation->opcode)->returns_value) {
+		ask_with_more_room(client, request, operation);
+	} else if (reply->status == WIRE_UNAVAILABLE &&
+		   look_elsewhere(client, session, operation)) {
+		return;
+	} else if (reply->status == WIRE_UNAVAILABLE && client->has_copies) {
+		operation->redirect = (struct client_address){ 0, 0 };
+		operation->was_unavailable = false;
+		client_route_later(client, operation, client->now_us + client->retry_interval_us);
+	} else if (!client_transfer_go_on(client, session, operation, reply)) {
+		deliver(client, operation, reply);
+	}
+}
+
+/* 'operation' was taken out of 'request'. */
+static void conclude(struct godwit *client, const struct client_request *request,
+		     struct client_operation *operation, const struct wire_reply_op *reply)
+{
+	struct wire_reply_op recalled;
+	uint64_t sent_us;
+
+	if (!operation->recall || wire_status_is_refusal(reply->status)) {
+		take_reply(client, request, operation, reply);
+		return;
+	}
+	recalled = *reply;
+	sent_us = client_recall_end(operation);
+	if (wire_recall_conclude(&recalled, operation->opcode,
+				 (client_now_us(client) - sent_us) / 1000))
+		take_reply(client, request, operation, &recalled);
+	else
+		client_complete_status(client, operation, GODWIT_UNKNOWN);
+}
+
+/* Refused writes stay and are sent again; the others get what they were answered. */
+static void stay(struct godwit *client, struct client_request *request,
+		 const struct wire_reply_op *replies)
+{
+	uint64_t wait_us = 0;
+
+	for (uint32_t i = 0; i < request->op_count; i++) {
+		struct client_operation *operation;
+
+		if (wire_opcode_rule(request->opcodes[i])->is_write) {
+			uint64_t asked_us = wait_us_of(client, &replies[i]);
+
+			wait_us = asked_us > wait_us ? asked_us : wait_us;
+			if (request->operations[i])
+				doubt_retry(client, request->session, request->operations[i]);
+		} else if ((operation = client_request_take_operation(request, i))) {
+			conclude(client, request, operation, &replies[i]);
+		}
+	}
+	client_request_take_out(client, request);
+	if (request->live_count == 0) {
+		client_request_destroy(client, request);
+	} else if (request->place == CLIENT_REQUEST_ORPHAN) {
+		client_request_put_due(&request->session->orphans, request);
+		client_request_abandon(client, request);
+	} else {
+		client_request_discharge(
+			client, request); /* it is in no socket, and other nodes need the room */
+		request->place = CLIENT_REQUEST_WAITING;
+		request->due_us = client->now_us + wait_us;
+		client_request_put_due(&request->session->waiting, request);
+	}
+}
+
+static void end(struct godwit *client, struct client_request *request,
+		const struct wire_reply_op *replies)
+{
+	client_request_take_out(client, request);
+	for (uint32_t i = 0; i < request->op_count; i++) {
+		struct client_operation *operation = client_request_take_operation(request, i);
+
+		if (operation)
+			conclude(client, request, operation, &replies[i]);
+	}
+	client_request_destroy(client, request);
+}
+
+/* Every operation ends with 'status'. */
+static void end_all(struct godwit *client, struct client_request *request,
+		    enum godwit_status status)
+{
+	client_request_take_out(client, request);
+	for (uint32_t i = 0; i < request->op_count; i++) {
+		struct client_operation *operation = client_request_take_operation(request, i);
+
+		if (operation)
+			client_complete_status(client, operation, status);
+	}
+	client_request_destroy(client, request);
+}
+
+/* Measures the round trip. What was sent before the request is lost, or held by the node. */
+static void note_answered(struct godwit *client, struct client_request *request)
+{
+	struct client_session *session = request->session;
+	uint64_t elapsed_us = client->now_us - request->sent_us;
+	struct client_request *earlier;
+
+	if (request->transmissions == 1)
+		client_pace_on_reply(&session->pace, elapsed_us);
+	else if (session->losses_in_row)
+		client_pace_on_late_reply(&session->pace, elapsed_us);
+	if (request->place != CLIENT_REQUEST_FLIGHT)
+		return;
+	while ((earlier = TAILQ_FIRST(&session->flight)) != request) {
+		client_request_take_out(client, earlier);
+		earlier->place = CLIENT_REQUEST_OVERTAKEN;
+		TAILQ_INSERT_TAIL(&session->overtaken, earlier, link);
+	}
+}
+
+/* Whether the node has executed the fence or refused it for good, and so never executes the write, which was too long to be one
+ * DELETE.
+ */
+static bool is_fence_reply(uint8_t op_count, const uint8_t *body, size_t body_size)
+{
+	struct wire_reply_op reply = { 0 };
+
+	return op_count == 1 &&
+	       wire_reply_op_read(body, body + body_size, &reply) == body + body_size &&
+	       reply.opcode == WIRE_DELETE &&
+	       (reply.status == WIRE_NOT_FOUND || reply.status == WIRE_VERSION_MISMATCH ||
+		reply.status == WIRE_NOT_OWNER || reply.status == WIRE_UNAVAILABLE ||
+		reply.status == WIRE_TOO_FEW_COPIES);
+}
+
+/* Turns the reply to a limited GET into that to a GET: the whole value, or TOO_LARGE. */
+static void unwrap_limited(struct godwit *client, const struct client_session *session,
+			   struct wire_reply_op *reply)
+{
+	uint32_t flags_size = reply->flags & WIRE_REPLY_CLIENT_FLAGS ? WIRE_CLIENT_FLAGS_SIZE : 0;
+	uint32_t total;
+
+	reply->opcode = WIRE_GET;
+	if (reply->status != WIRE_OK)
+		return;
+	if (reply->value_size < WIRE_PART_TOTAL_SIZE + flags_size) {
+		reply->status = WIRE_BAD_REQUEST;
+		return;
+	}
+	total = wire_get_u32(reply->value);
+	reply->value += WIRE_PART_TOTAL_SIZE;
+	reply->value_size -= WIRE_PART_TOTAL_SIZE;
+	if (reply->value_size - flags_size == total)
+		return;
+	reply->status = WIRE_TOO_LARGE;
+	client_request_note_value_size(client, MIN(total, session->path.size_max), true);
+}
+
+bool client_request_resolve(struct godwit *client, struct client_request *request, uint8_t op_count,
+			    const uint8_t *body, size_t body_size)
+{
+	struct wire_reply_op replies[WIRE_OP_COUNT_MAX];
+
+	if (request->is_fence && is_fence_reply(op_count, body, body_size)) {
+		note_answered(client, request);
+		client_request_dissolve(client, request);
+		return true;
+	}
+	if (!request->is_fence && is_refused_whole(op_count, body, body_size)) {
+		end_all(client, request, GODWIT_BAD_REQUEST);
+		return true;
+	}
+	if (!read_replies(request, op_count, body, body_size, replies))
+		return false;
+	note_answered(client, request);
+	for (uint32_t i = 0; i < op_count; i++)
+		if (request->operations[i] && is_limited(request, i))
+			unwrap_limited(client, request->session, &replies[i]);
+	for (uint32_t i = 0; i < op_count; i++) {
+		uint8_t status = replies[i].status;
+
+		request->owner->is_carried_well |= status != WIRE_NOT_OWNER && status != WIRE_RETRY;
+		request->has_value |= status == WIRE_OK && replies[i].value_size > 0 &&
+				      wire_opcode_rule(replies[i].opcode)->returns_value;
+	}
+	if (must_stay(request, replies))
+		stay(client, request, replies);
+	else
+		end(client, request, replies);
+	return true;
+}
+
+/* ---- lost sessions ---- */
+
+void client_request_orphan(struct godwit *client, struct client_request *request, bool is_refused)
+{
+	bool surely_not_executed =
+		request->transmissions == 0 || (is_refused && request->transmissions == 1);
+	struct client_session *session = request->session;
+
+	client_request_take_out(client, request);
+	if (request->place != CLIENT_REQUEST_ORPHAN)
+		client_session_release(session, request);
+	request->place = CLIENT_REQUEST_ORPHAN;
+	client_request_discharge(client, request);
+	for (uint32_t i = 0; i < request->op_count; i++) {
+		struct client_operation *operation = request->operations[i];
+
+		if (!operation || (operation->is_write && !surely_not_executed))
+			continue;
+		client_request_take_operation(request, i);
+		client_route(client, operation);
+	}
+	if (request->live_count == 0) {
+		client_request_destroy(client, request);
+		return;
+	}
+	request->due_us =
+		client->now_us + client_pace_patience_us(&session->pace, session->losses_in_row);
+	if (is_refused)
+		request->due_us = CLIENT_FOREVER;
+	client_request_put_due(&session->orphans, request);
+	if (is_refused && session->state == CLIENT_SESSION_OPEN)
+		client_request_abandon(client, request);
+}
+
+void client_request_judge_orphans(struct godwit *client, struct client_session *session,
+				  uint64_t begin_us)
+{
+	struct client_request *request = TAILQ_FIRST(&session->orphans);
+
+	while (request) {
+		struct client_request *next = TAILQ_NEXT(request, link);
+
+		if (request->first_sent_us >= begin_us)
+			client_request_dissolve(client, request);
+		else if (request->due_us == CLIENT_FOREVER)
+			client_request_abandon(client, request);
+		request = next;
+	}
+}
+
+void client_request_abandon(struct godwit *client, struct client_request *request)
+{
+	if (client->has_copies)
+		client_request_recall_all(client, request);
+	else
+		end_all(client, request, GODWIT_UNKNOWN);
+}

@@ -1,0 +1,232 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Judges the answers in a reply. */
+#include "dataplane/worker/core_client_answer.h"
+
+#include <rte_branch_prediction.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "dataplane/core/request_local.h"
+#include "dataplane/wire/wire_meta.h"
+#include "dataplane/wire/wire_opcode.h"
+#include "dataplane/wire/wire_partition.h"
+#include "dataplane/wire/wire_recall.h"
+#include "dataplane/worker/core_client_ask.h"
+#include "dataplane/worker/request_forward.h"
+
+/* Refused by a node that is not the owner, or not any more: who is it will be known soon. */
+#define REFUSED_WAIT_MS 5u
+
+void core_client_ask_again(struct core_client *client, struct core_question *question,
+			   uint64_t wait_ms)
+{
+	client->has_more |= wait_ms == 0;
+	question->due_ms = core_client_now_ms(client) + wait_ms;
+	question->next = client->again;
+	client->again = question;
+}
+
+/* The question is its write again. */
+static void end_recall(struct core_client *client, struct core_question *question)
+{
+	core_client_release(client, question->parcel);
+	question->parcel = question->unanswered;
+	question->at = question->unanswered_at;
+	question->unanswered = NULL;
+	question->is_write = true;
+}
+
+void core_client_finish(struct core_client *client, struct core_question *question,
+			enum core_outcome outcome)
+{
+	if (unlikely(question->unanswered)) {
+		end_recall(client, question);
+		outcome = CORE_UNKNOWN;
+	}
+	question->outcome = (uint8_t)outcome;
+	question->becomes = client->done(client->context, question);
+	if (likely(question->becomes == 0)) {
+		client->open_count--;
+		return;
+	}
+	question->outcome = CORE_OPEN;
+	core_client_begin_time(client, question, question->becomes);
+	core_client_ask_again(client, question, 0);
+}
+
+static uint32_t partition_of(const struct core_client *client, const struct core_question *question)
+{
+	const struct wire_request_op op = core_client_operation_of(question);
+
+	return wire_partition_of(op.key, op.key_size, client->world.shared->partition_count);
+}
+
+/* Whether somebody is there who can do it, by the routes of this turn. */
+static bool has_owner(const struct core_client *client, const struct core_question *question)
+{
+	const struct route_table *route = route_of(client);
+	uint16_t node = route->owners[partition_of(client, question)];
+
+	return node != WIRE_MAP_NO_OWNER &&
+	       (node == route->self || request_forward_reaches(&route->peers[node]));
+}
+
+/* Its owner lives, and puts it off. */
+static void note_sign(const struct core_client *client, struct core_question *question)
+{
+	question->deadline_ms =
+		MIN(core_client_now_ms(client) + core_client_silence_ms(client), question->end_ms);
+}
+
+/* Put off or refused: not executed. */
+static void take_refusal(struct core_client *client, struct core_question *question,
+			 uint64_t wait_ms)
+{
+	if (core_client_now_ms(client) + wait_ms >= question->deadline_ms)
+		core_client_finish(client, question, CORE_NOT_APPLIED);
+	else
+		core_client_ask_again(client, question, wait_ms);
+}
+
+/* What answers are likely to take: a moving average that is quick to grow. */
+static void learn_value_size(struct core_client *client, const struct core_question *question)
+{
+	uint32_t size = question->reply.value_size;
+
+	if (!wire_opcode_rule(question->reply.opcode)->returns_value ||
+	    question->reply.status != WIRE_OK || wire_opcode_is_part(question->reply.opcode))
+		return;
+	client->value_size = size > client->value_size
+				     ? (client->value_size + size + 1) / 2
+				     : client->value_size - (client->value_size - size) / 16;
+}
+
+/* Makes the reply of a RECALL that of its write. False: the outcome stays unknown. */
+static bool take_recalled(struct core_client *client, struct core_question *question)
+{
+	const struct core_parcel *write = question->unanswered;
+	struct wire_reply_op *reply = &question->reply;
+	struct wire_request_op op = { 0 };
+
+	wire_request_op_read(write->bytes + question->unanswered_at, write->bytes + write->size,
+			     &op);
+	if (!wire_recall_conclude(reply, wire_meta_opcode(&op),
+				  core_client_now_ms(client) - write->opened_ms))
+		return false;
+	reply->opcode = op.opcode;
+	reply->value = memcpy(question->number, reply->value, sizeof(question->number));
+	end_recall(client, question);
+	return true;
+}
+
+static void take_reply(struct core_client *client, struct core_question *question)
+{
+	const struct wire_reply_op *reply = &question->reply;
+
+	if (unlikely(question->unanswered) && !wire_status_is_refusal(reply->status) &&
+	    !take_recalled(client, question)) {
+		core_client_finish(client, question, CORE_UNKNOWN);
+		return;
+	}
+	switch (reply->status) {
+	case WIRE_RETRY:
+		note_sign(client, question);
+		take_refusal(client, question, request_local_wait_ms(reply));
+		break;
+	case WIRE_NOT_OWNER:
+		/* two nodes may each think for a while that the other one has it */
+		if (has_owner(client, question))
+			note_sign(client, question);
+		take_refusal(client, question, REFUSED_WAIT_MS);
+		break;
+	case WIRE_UNAVAILABLE:
+		if ((is_control(client) && !route_of(client)->keeps_copies) ||
+		    route_of(client)->is_lost[partition_of(client, question)])
+			core_question_limit(question, 0);
+		take_refusal(client, question, REFUSED_WAIT_MS);
+		break;
+	case WIRE_TOO_LARGE:
+		/* perhaps only beside the others: then its answer teaches how much they take */
+		if (!question->is_write && !question->is_alone && question->parcel->count > 1) {
+			question->is_alone = true;
+			core_client_ask_again(client, question, 0);
+			break;
+		}
+		/* fall through */
+	default:
+		learn_value_size(client, question);
+		core_client_finish(client, question, CORE_ANSWERED);
+	}
+}
+
+/* Whether the node remembers nothing of the request, and another copy may be on its way: it must be asked by the same bytes. */
+static bool is_open_still(const struct core_parcel *parcel)
+{
+	if (!parcel->has_write || !(parcel->is_ambiguous || is_remote(parcel)))
+		return false;
+	for (uint32_t i = 0; i < parcel->count; i++) {
+		if (parcel->questions[i]->is_write &&
+		    parcel->questions[i]->reply.status != WIRE_RETRY)
+			return false;
+	}
+	return true;
+}
+
+/* One answer for each question; or one for the whole request, which is a mistake of this node. */
+static bool read_replies(const struct core_parcel *parcel, const uint8_t *payload, size_t size)
+{
+	const uint8_t *at = payload + WIRE_HEADER_SIZE;
+	bool is_refused = payload[WIRE_AT_OP_COUNT] != parcel->count;
+
+	for (uint32_t i = 0; i < parcel->count && at; i++) {
+		at = wire_reply_op_read(is_refused ? payload + WIRE_HEADER_SIZE : at,
+					payload + size, &parcel->questions[i]->reply);
+	}
+	return at != NULL;
+}
+
+static void settle(struct core_client *client, struct core_parcel *parcel)
+{
+	client->places[parcel->sequence % PLACES] = NULL;
+	parcel->held++; /* until all were told */
+	for (uint32_t i = 0; i < parcel->count; i++)
+		take_reply(client, parcel->questions[i]);
+	core_client_release(client, parcel);
+}
+
+static struct core_parcel *find_parcel(const struct core_client *client,
+				       const struct wire_header *header)
+{
+	struct core_parcel *parcel = client->places[header->sequence % PLACES];
+
+	return parcel && parcel->is_sent && parcel->sequence == header->sequence &&
+			       parcel->token == header->token
+		       ? parcel
+		       : NULL;
+}
+
+void core_client_answer(struct core_client *client, struct rte_mbuf *mbuf)
+{
+	const uint8_t *payload = rte_pktmbuf_mtod_offset(mbuf, uint8_t *, PACKET_AT_UDP_PAYLOAD);
+	size_t size = mbuf->data_len - PACKET_AT_UDP_PAYLOAD;
+	struct core_parcel *parcel;
+	struct wire_header header;
+
+	parcel = wire_header_read(payload, size, &header) ? find_parcel(client, &header) : NULL;
+	if (!parcel || !read_replies(parcel, payload, size)) {
+		rte_pktmbuf_free(mbuf);
+		return;
+	}
+	parcel->is_unanswered = false;
+	if (unlikely(is_open_still(parcel))) {
+		for (uint32_t i = 0; i < parcel->count; i++)
+			note_sign(client, parcel->questions[i]);
+		parcel->interval_ms = REQUEST_LOCAL_REPEAT_MS;
+		parcel->due_ms = core_client_now_ms(client) +
+				 request_local_wait_ms(&parcel->questions[0]->reply);
+		rte_pktmbuf_free(mbuf);
+		return;
+	}
+	parcel->reply = mbuf;
+	settle(client, parcel);
+}

@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* How the node's own client puts questions into parcels. */
+#ifndef DATAPLANE_WORKER_CORE_CLIENT_ASK_H
+#define DATAPLANE_WORKER_CORE_CLIENT_ASK_H
+
+#include "dataplane/worker/core_client_parcel.h"
+
+/* Nothing more is put into the parcel at 'index' of those being filled. */
+void core_client_close_parcel(struct core_client *client, uint32_t index);
+
+/* Adds the operation of a question to the parcel. */
+void core_client_put_into(struct core_client *client, struct core_parcel *parcel,
+			  struct core_question *question, const struct wire_request_op *op);
+
+/* A parcel with room for the operation, or NULL. Full parcels to the same destination stay where they are until all are sent. */
+struct core_parcel *core_client_parcel_for(struct core_client *client, uint32_t destination,
+					   const struct wire_request_op *op);
+
+/* How long a question waits for a sign of its owner. */
+uint32_t core_client_silence_ms(const struct core_client *client);
+
+/* Sets the deadlines of a question whose 'opcode' is asked for the first time. */
+void core_client_begin_time(const struct core_client *client, struct core_question *question,
+			    uint8_t opcode);
+
+/* A parcel for this operation alone, or NULL. */
+struct core_parcel *core_client_open_alone(struct core_client *client, uint64_t token,
+					   const struct wire_request_op *op);
+
+#endif

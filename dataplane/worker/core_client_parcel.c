@@ -1,0 +1,236 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Creates the client, sends and frees its parcels, and shows askers their answers. */
+#include "dataplane/worker/core_client_parcel.h"
+
+#include <errno.h>
+#include <rte_branch_prediction.h>
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include "dataplane/core/core_outbox.h"
+#include "dataplane/core/request_local.h"
+#include "dataplane/wire/wire_partition.h"
+#include "dataplane/worker/core_loop.h"
+#include "dataplane/worker/request_dispatch.h"
+
+/* ---- the world ---- */
+
+uint64_t core_client_now_ms(const struct core_client *client)
+{
+	return *client->world.now_ms;
+}
+
+uint32_t core_client_datagram_size(const struct core_client *client)
+{
+	return route_datagram_size(route_of(client), client->world.shared->datagram_size_max);
+}
+
+bool core_client_fits(const struct core_client *client, const struct wire_request_op *op)
+{
+	uint32_t room = core_client_datagram_size(client) - WIRE_HEADER_SIZE;
+
+	return wire_request_op_size(op) <= room && WIRE_REPLY_OP_SIZE + op->value_size <= room &&
+	       op->value_size <= client->world.shared->value_size_max;
+}
+
+static void send_by_core(void *context, struct rte_mbuf *mbuf, uint32_t dispatcher)
+{
+	struct core *core = context;
+
+	/* each packet makes one frame at most, and a question for a station */
+	if (unlikely(core->tx_count + 2 > CORE_TX_MAX))
+		core_transmit(core);
+	if (dispatcher != core->index)
+		core_hand_over(core, mbuf, &core_mail(mbuf)->view, MAIL_REQUEST, dispatcher);
+	else
+		request_dispatch(core, mbuf, &core_mail(mbuf)->view);
+}
+
+static void flush_core(void *context)
+{
+	request_flush(context);
+}
+
+struct core_client_world core_client_world_of(struct core *core)
+{
+	return (struct core_client_world){ .shared = core->shared,
+					   .route = &core->route,
+					   .now_ms = &core->now_ms,
+					   .index = core->index,
+					   .send = send_by_core,
+					   .flush = flush_core,
+					   .context = core };
+}
+
+/* ---- life ---- */
+
+uint64_t core_client_draw(struct core_client *client)
+{
+	uint64_t token = prng_next(&client->random);
+
+	return token ? token : 1;
+}
+
+void core_client_add_parcel(struct core_client *client)
+{
+	if (client->free || client->made_count == PARCELS_MAX)
+		return;
+	client->free = &client->parcels[client->made_count];
+	client->free->bytes = client->parcels[0].bytes + client->made_count++ * client->parcel_size;
+}
+
+int core_client_create(struct core_client **result, const struct core_client_world *world,
+		       uint64_t seed, core_question_done *done, void *context)
+{
+	size_t size = world->shared->datagram_size_max;
+	struct core_client *client = calloc(1, sizeof(*client));
+	uint8_t *bytes = calloc(PARCELS_MAX, size); /* touched as far as it is needed */
+
+	if (!client || !bytes) {
+		free(client);
+		free(bytes);
+		return -ENOMEM;
+	}
+	client->world = *world;
+	client->done = done;
+	client->context = context;
+	prng_init(&client->random, seed);
+	client->token = core_client_draw(client);
+	client->parcels[0].bytes = bytes;
+	client->parcel_size = size;
+	core_client_add_parcel(client);
+	*result = client;
+	return 0;
+}
+
+void core_client_destroy(struct core_client *client)
+{
+	if (!client)
+		return;
+	for (uint32_t i = 0; i < client->made_count; i++)
+		rte_pktmbuf_free(client->parcels[i].reply);
+	free(client->parcels[0].bytes);
+	free(client);
+}
+
+void core_client_release(struct core_client *client, struct core_parcel *parcel)
+{
+	if (--parcel->held > 0)
+		return;
+	rte_pktmbuf_free(parcel->reply);
+	parcel->reply = NULL;
+	parcel->next = client->free;
+	client->free = parcel;
+}
+
+/* ---- sending ---- */
+
+struct wire_request_op core_client_operation_of(const struct core_question *question)
+{
+	const struct core_parcel *parcel = question->parcel;
+	struct wire_request_op op = { 0 };
+
+	wire_request_op_read(parcel->bytes + question->at, parcel->bytes + parcel->size, &op);
+	return op;
+}
+
+/* The worker whose port and queue the parcel takes if it leaves the node; the same for all its copies. */
+static uint32_t entry_worker(const struct core_client *client, const struct core_parcel *parcel)
+{
+	const struct core_shared *shared = client->world.shared;
+	struct wire_request_op op;
+
+	if (client->world.index < shared->worker_count)
+		return client->world.index;
+	op = core_client_operation_of(parcel->questions[0]);
+	return shared->worker_of[wire_partition_of(op.key, op.key_size, shared->partition_count)];
+}
+
+/* The core that dispatches a copy. One that is no worker cannot forward, so it keeps only reads that the routes of this turn serve here. */
+static uint32_t dispatcher_of(const struct core_client *client, const struct core_parcel *parcel,
+			      uint32_t worker)
+{
+	if (unlikely(parcel->destination >> 24 == TO_READ_AT_OWNER >> 24))
+		return parcel->destination & 0xff;
+	return parcel->destination == TO_SELF && !parcel->is_sent && !is_control(client)
+		       ? client->world.index
+		       : worker;
+}
+
+static struct rte_mbuf *make_packet(const struct core_client *client,
+				    const struct core_parcel *parcel, uint32_t worker)
+{
+	const struct request_local request = {
+		.worker = worker,
+		.port = is_control(client) ? REQUEST_LOCAL_CONTROL
+					   : request_local_port(client->world.index),
+		.size = parcel->size,
+		.datagram = parcel->bytes,
+		.header = { .kind = WIRE_REQUEST,
+			    .op_count = parcel->count,
+			    .session_id = REQUEST_LOCAL_SESSION_ID,
+			    .token = parcel->token,
+			    .sequence = parcel->sequence },
+	};
+
+	return request_local_packet(client->world.shared, &request);
+}
+
+void core_client_transmit(struct core_client *client, struct core_parcel *parcel)
+{
+	uint32_t worker = entry_worker(client, parcel);
+	uint32_t dispatcher = dispatcher_of(client, parcel, worker);
+	struct rte_mbuf *mbuf = make_packet(client, parcel, worker);
+
+	parcel->is_sent = true;
+	parcel->sent_ms = core_client_now_ms(client);
+	parcel->due_ms = parcel->sent_ms + parcel->interval_ms;
+	parcel->interval_ms *= 2;
+	if (parcel->interval_ms > REQUEST_LOCAL_REPEAT_MS_MAX)
+		parcel->interval_ms = REQUEST_LOCAL_REPEAT_MS_MAX;
+	if (unlikely(!mbuf))
+		return;
+	parcel->is_ambiguous |= parcel->is_unanswered;
+	parcel->is_unanswered = true;
+	client->world.send(client->world.context, mbuf, dispatcher);
+}
+
+/* ---- what askers see ---- */
+
+uint32_t core_client_open(const struct core_client *client)
+{
+	return client->open_count;
+}
+
+bool core_client_is_full(const struct core_client *client)
+{
+	return !client->free;
+}
+
+void core_question_limit(struct core_question *question, uint64_t end_ms)
+{
+	question->end_ms = MIN(question->end_ms, end_ms);
+	question->deadline_ms = MIN(question->deadline_ms, end_ms);
+}
+
+const uint8_t *core_question_key(const struct core_question *question, uint32_t *size)
+{
+	const struct wire_request_op op = core_client_operation_of(question);
+
+	*size = op.key_size;
+	return op.key;
+}
+
+const uint8_t *core_question_value(const struct core_question *question, uint32_t *size)
+{
+	const struct wire_request_op op = core_client_operation_of(question);
+
+	*size = op.value_size;
+	return op.value;
+}
+
+void core_question_end(struct core_client *client, struct core_question *question)
+{
+	core_client_release(client, question->parcel);
+	question->parcel = NULL;
+}

@@ -1,0 +1,104 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The state of the node's own client, and the parcels in which it sends operations. */
+#ifndef DATAPLANE_WORKER_CORE_CLIENT_PARCEL_H
+#define DATAPLANE_WORKER_CORE_CLIENT_PARCEL_H
+
+#include "dataplane/worker/core_client.h"
+#include "dataplane/core/route_table.h"
+#include "storage/prng.h"
+
+/* Parcels in use, and those of them that are being filled. */
+#define PARCELS_MAX CORE_CLIENT_PARCELS_MAX
+#define FILLING_MAX 32u
+
+#define PLACES (2 * PARCELS_MAX) /* by sequence */
+
+/* Whom the operations of a parcel are for. */
+enum destination {
+	TO_SELF = 0,                /* this worker, and reads of all partitions of this node */
+	TO_WORKER = 1 << 24,        /* | worker: writes */
+	TO_READ_AT_OWNER = 6 << 24, /* | worker: with copies, the reads of its partitions */
+	TO_NODE = 2 << 24,          /* | node, with copies also the worker there: reads */
+	TO_NODE_WORKER = 3 << 24, /* | node, worker there and worker here that it passes: writes */
+	TO_NOBODY_YET = 4 << 24,  /* | partition: changes its owner */
+};
+
+struct core_parcel {
+	struct core_parcel *next; /* that is free, or as open */
+	uint64_t token;
+	uint32_t sequence;
+	uint32_t destination;
+	uint32_t interval_ms;
+	uint32_t map_version; /* when it was opened, ... */
+	uint64_t opened_ms;   /* ... which was then */
+	uint64_t sent_ms;     /* for the last time */
+	uint64_t due_ms;
+	uint16_t size;       /* of 'bytes' */
+	uint16_t reply_size; /* that its answers are expected to take */
+	uint8_t count;
+	uint8_t held; /* questions that still need it */
+	bool has_write;
+	bool is_sent;
+	bool is_unanswered; /* a copy is on its way */
+	bool is_ambiguous;  /* so were two at a time: an answer may be to either */
+	struct rte_mbuf *reply;
+	struct core_question *questions[CORE_PARCEL_OPERATIONS_MAX];
+	uint8_t *bytes; /* of the datagram */
+};
+
+struct core_client {
+	struct core_client_world world;
+	core_question_done *done;
+	void *context;
+	struct prng random;
+	uint64_t token;
+	uint32_t sequence;       /* of the last parcel */
+	uint32_t wraps;          /* of 'sequence': tokens of askers change with it */
+	uint32_t sequence_first; /* no parcel of this token before it is open */
+	uint32_t open_count;     /* questions */
+	uint32_t value_size;     /* that answers are likely to have */
+	uint32_t filling_count;
+	struct core_parcel *filling[FILLING_MAX];
+	struct core_parcel *closed; /* full, not sent */
+	struct core_parcel *free;
+	size_t parcel_size;
+	uint32_t made_count; /* parcels after so many were never used, and need not be resident */
+	struct core_question *again;
+	bool has_more; /* of these, to be asked at once */
+	uint64_t looked_ms;
+	struct core_parcel
+		*places[PLACES]; /* by sequence: those that are sent and have no final answer */
+	struct core_parcel parcels[PARCELS_MAX];
+};
+
+static inline const struct route_table *route_of(const struct core_client *client)
+{
+	return *client->world.route;
+}
+
+static inline bool is_control(const struct core_client *client)
+{
+	return client->world.index == CORE_CLIENT_CONTROL;
+}
+
+static inline bool is_remote(const struct core_parcel *parcel)
+{
+	return parcel->destination >> 24 == TO_NODE_WORKER >> 24;
+}
+
+/* A random number that is not 0. */
+uint64_t core_client_draw(struct core_client *client);
+
+/* The last free parcel is replaced as long as there are new ones. */
+void core_client_add_parcel(struct core_client *client);
+
+/* A question needs the parcel no more. The last one frees it. */
+void core_client_release(struct core_client *client, struct core_parcel *parcel);
+
+/* The operation as it stands in its parcel. */
+struct wire_request_op core_client_operation_of(const struct core_question *question);
+
+/* Sends a copy of the parcel. Without memory the copy is lost, as on any way. */
+void core_client_transmit(struct core_client *client, struct core_parcel *parcel);
+
+#endif

@@ -1,0 +1,186 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Sends what is filled, repeats what is unanswered, and gives up what is late. */
+#include "dataplane/worker/core_client_answer.h"
+
+#include <rte_branch_prediction.h>
+
+#include "dataplane/core/request_local.h"
+#include "dataplane/wire/wire_recall.h"
+#include "dataplane/worker/core_client_ask.h"
+
+/* ---- time ---- */
+
+static void give_up(struct core_client *client, struct core_parcel *parcel)
+{
+	bool is_known = !parcel->is_unanswered && !parcel->is_ambiguous;
+
+	client->places[parcel->sequence % PLACES] = NULL;
+	parcel->held++;
+	for (uint32_t i = 0; i < parcel->count; i++) {
+		struct core_question *question = parcel->questions[i];
+
+		core_client_finish(client, question,
+				   is_known || !question->is_write ? CORE_NOT_APPLIED
+								   : CORE_UNKNOWN);
+	}
+	core_client_release(client, parcel);
+}
+
+/* Whether the parcel's writes may wait for a node that does not own them any more. */
+static bool has_successor(struct core_client *client, const struct core_parcel *parcel)
+{
+	return parcel->has_write && parcel->is_unanswered &&
+	       request_local_needs_recall(route_of(client), parcel->map_version,
+					  core_client_now_ms(client) - parcel->opened_ms);
+}
+
+static void recall_all(struct core_client *client, struct core_parcel *parcel)
+{
+	client->places[parcel->sequence % PLACES] = NULL;
+	for (uint8_t i = 0; i < parcel->count; i++) {
+		struct core_question *question = parcel->questions[i];
+
+		if (question->is_write) {
+			parcel->held++;
+			question->unanswered = parcel;
+			question->unanswered_at = question->at;
+			question->unanswered_index = i;
+			question->is_write = false;
+		}
+		core_client_ask_again(client, question, 0);
+	}
+}
+
+static void look_at_parcels(struct core_client *client)
+{
+	uint64_t now_ms = core_client_now_ms(client);
+
+	for (uint32_t i = 0; i < PLACES; i++) {
+		struct core_parcel *parcel = client->places[i];
+
+		if (!parcel || !parcel->is_sent)
+			continue;
+		if (now_ms >= parcel->questions[0]->deadline_ms) {
+			/* the answer to a write that has just left tells more than "unknown" */
+			if (!parcel->has_write || !parcel->is_unanswered ||
+			    now_ms >= parcel->sent_ms + REQUEST_LOCAL_REPEAT_MS)
+				give_up(client, parcel);
+			continue;
+		}
+		if (now_ms < parcel->due_ms)
+			continue;
+		if (has_successor(client, parcel))
+			recall_all(client, parcel);
+		else
+			core_client_transmit(client, parcel);
+	}
+}
+
+/* What follows 'op', on the same key. */
+static struct wire_request_op successor(const struct wire_request_op *op, uint8_t opcode)
+{
+	struct wire_request_op next = { .opcode = opcode,
+					.key = op->key,
+					.key_size = op->key_size };
+
+	if (opcode == WIRE_TOUCH) {
+		next.flags = op->flags & (WIRE_HAS_TTL | WIRE_TTL_SECONDS | WIRE_BY_CAS);
+		next.ttl_ms = op->ttl_ms;
+	}
+	return next;
+}
+
+static struct wire_request_op recall_of(const struct core_question *question,
+					uint8_t value[WIRE_RECALL_SIZE])
+{
+	const struct wire_request_op write = core_client_operation_of(question);
+	const struct wire_recall recall = { question->parcel->token, REQUEST_LOCAL_SESSION_ID,
+					    question->parcel->sequence, question->unanswered_index,
+					    write.opcode };
+
+	return wire_recall_operation(&write, &recall, value);
+}
+
+/* Puts the question into another parcel. False: there is none. */
+static bool move_question(struct core_client *client, struct core_question *question)
+{
+	struct wire_request_op op = core_client_operation_of(question);
+	struct core_parcel *before = question->parcel;
+	uint8_t recall[WIRE_RECALL_SIZE];
+	struct core_parcel *parcel;
+
+	if (question->becomes)
+		op = successor(&op, question->becomes);
+	else if (question->unanswered == before)
+		op = recall_of(question, recall);
+	parcel =
+		question->is_alone
+			? core_client_open_alone(client, question->token, &op)
+			: core_client_parcel_for(client, core_client_destination(client, &op), &op);
+	if (!parcel)
+		return false;
+	core_client_put_into(client, parcel, question, &op);
+	core_client_release(client, before);
+	return true;
+}
+
+static void look_at_questions(struct core_client *client)
+{
+	struct core_question *question = client->again;
+	uint64_t now_ms = core_client_now_ms(client);
+
+	client->has_more = false;
+	client->again = NULL;
+	while (question) {
+		struct core_question *next = question->next;
+
+		if (now_ms >= question->deadline_ms) {
+			core_client_finish(client, question, CORE_NOT_APPLIED);
+		} else if (now_ms < question->due_ms || !move_question(client, question)) {
+			question->next = client->again;
+			client->again = question;
+		}
+		question = next;
+	}
+}
+
+/* ---- turns ---- */
+
+static void send_filled(struct core_client *client, enum core_client_whom whom)
+{
+	for (uint32_t i = client->filling_count; i-- > 0;) {
+		uint32_t destination = client->filling[i]->destination;
+
+		if (whom == CORE_CLIENT_ALL || destination == TO_SELF)
+			core_client_close_parcel(client, i);
+	}
+	while (client->closed) {
+		struct core_parcel *parcel = client->closed;
+
+		client->closed = parcel->next;
+		core_client_transmit(client, parcel);
+	}
+	if (client->world.flush)
+		client->world.flush(client->world.context);
+}
+
+void core_client_send(struct core_client *client, enum core_client_whom whom)
+{
+	send_filled(client, whom);
+	while (unlikely(client->has_more)) {
+		look_at_questions(client);
+		send_filled(client, whom);
+	}
+}
+
+void core_client_poll(struct core_client *client)
+{
+	if (client->open_count == 0)
+		return;
+	if (core_client_now_ms(client) != client->looked_ms) {
+		client->looked_ms = core_client_now_ms(client);
+		look_at_parcels(client);
+	}
+	if (client->again)
+		look_at_questions(client);
+}
