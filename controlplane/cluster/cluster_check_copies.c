@@ -1,12 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Looks at whether each partition would survive the death or the stop of a node. */
+/* Looks at whether each partition would survive the death of a node. */
 #include "controlplane/cluster/cluster_check_parts.h"
-#include "controlplane/cluster/cluster_outlook.h"
 #include "controlplane/cluster/cluster_state.h"
 #include "dataplane/wire/wire_format.h"
-
-/* Each prediction makes a plan, so a check predicts the stops of so many members at most. This node is the first. */
-#define STOPS_PREDICTED_MAX 32u
 
 /* Members that take copies, without those in 'zone' unless that is 0. */
 static uint32_t count_keepers(const struct findings *f, uint64_t zone)
@@ -94,55 +90,13 @@ static void check_minimum(struct findings *f, uint32_t copies)
 				    copies, minimum, minimum);
 }
 
-/* Nothing is wrong while all nodes run, so this is a notice: it fails only the strict check that precedes a stop. */
-static void check_stops(struct findings *f)
-{
-	uint32_t end = membership_index_end(cluster_members(f->cluster)), index = f->count;
-
-	for (uint32_t i = 0; i < end && i < STOPS_PREDICTED_MAX && f->count == index; i++) {
-		const struct member *member = cluster_check_living(f, i);
-		struct shortage shortage = { 0 };
-
-		if (member && member->node.health.hands_over)
-			shortage = cluster_predict_leave(f->cluster, &member->node);
-		if (shortage.node)
-			cluster_check_found(
-				f, "handover_no_room",
-				"%s would lose items if it were stopped, because they do not fit "
-				"the memory of the other members: %s would lack %s. Add a node, "
-				"delete items, or raise %s there before you stop a node",
-				member->node.name, shortage.node->name,
-				room_limit_lack(shortage.limit), room_limit_option(shortage.limit));
-	}
-	if (f->count > index)
-		f->problems[index].is_notice = true;
-}
-
-static void check_votes(struct findings *f)
-{
-	const struct node *dead = cluster_find_dead_voter(f->cluster);
-	uint32_t live_count = membership_live_count(cluster_members(f->cluster));
-
-	if (dead && cluster_config_of(f->cluster)->is_fencing &&
-	    cluster_sees_majority(f->cluster) && !cluster_survives_failure(f->cluster))
-		cluster_check_found(f, "no_spare_vote",
-				    "one more failure would stop the cluster, because only %u of "
-				    "its %u members run, and %s still has a vote: start it again, "
-				    "or run godwitctl cluster remove %s%s",
-				    live_count, cluster_count_members(f->cluster), dead->name,
-				    dead->name, live_count < 3 ? " and add a node" : "");
-}
-
 void cluster_check_copies(struct findings *f)
 {
 	uint32_t wanted = cluster_backups_wanted(f->cluster);
 
 	check_minimum(f, wanted + 1);
-	check_votes(f);
-	if (wanted == 0) {
-		check_stops(f);
+	if (wanted == 0)
 		return;
-	}
 	check_missing(f, wanted);
 	check_zones(f);
 	if (cluster_count_members(f->cluster) == 2)

@@ -157,13 +157,6 @@ int cluster_remove(struct cluster *cluster, const char *name, char *error)
 			      "%s may have the last copy of a partition: %s; or, "
 			      "if it is off for good, run godwitctl cluster remove %s --is-off",
 			      name, advise_waiting(cluster), name);
-	/* The members that look dead from here may be the majority. Without their votes this side would become a second one. */
-	if (!cluster_sees_majority(cluster))
-		return refuse(error, -EAGAIN,
-			      "this node cannot reach a majority of the members: repair the "
-			      "network, or start dead members again; or, if %s is off for good, "
-			      "run godwitctl cluster remove %s --is-off",
-			      name, name);
 	if (resize_check(cluster_members(cluster), gossip_map(cluster->gossip), member->node.id,
 			 &cluster->yielding, error, CLUSTER_ERROR_SIZE) != 0)
 		return -EBUSY;
