@@ -63,7 +63,8 @@ struct dataplane_peer dataplane_take_full_backup(struct dataplane *dp, uint32_t 
 	struct replication *replication =
 		__atomic_load_n(&dp->workers[worker].core->replication, __ATOMIC_ACQUIRE);
 	uint64_t address =
-		replication ? __atomic_exchange_n(&replication->full_backup, 0, __ATOMIC_RELAXED) : 0;
+		replication ? __atomic_exchange_n(&replication->full_backup, 0, __ATOMIC_RELAXED)
+			    : 0;
 
 	return (struct dataplane_peer){ (uint32_t)(address >> 16), (uint16_t)address };
 }

@@ -11,7 +11,8 @@ static uint64_t entries_max(const struct shard *shard)
 	const struct slot_space *slots = &shard->slots;
 	uint32_t taken =
 		__atomic_load_n(&slots->chunk_count, __ATOMIC_RELAXED) + shard->owned_count;
-	uint64_t left = (uint64_t)(slots->chunk_max - MIN(taken, slots->chunk_max)) * SLOT_CHUNK_SLOTS;
+	uint64_t left =
+		(uint64_t)(slots->chunk_max - MIN(taken, slots->chunk_max)) * SLOT_CHUNK_SLOTS;
 
 	return MIN(index_entries(shard->index) + left, INDEX_TABLE_ENTRY_MAX);
 }

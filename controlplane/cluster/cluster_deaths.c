@@ -126,8 +126,7 @@ void cluster_tick_lost(struct cluster *cluster)
 
 bool cluster_takes_over_caches(const struct cluster *cluster)
 {
-	return node_health_allows_takeover(&cluster->config.self.health) &&
-	       cluster->config.has_bus;
+	return node_health_allows_takeover(&cluster->config.self.health) && cluster->config.has_bus;
 }
 
 bool cluster_is_left_by_caches(const struct cluster *cluster, uint32_t partition, uint64_t *dead_ms)

@@ -74,7 +74,8 @@ static struct room_need find_rest(const struct kept *kept)
 	    progress->items >= progress->items_expected)
 		return (struct room_need){ 0 };
 	return room_need_of(progress->items_expected - progress->items,
-			    progress->bytes_expected - RTE_MIN(progress->bytes, progress->bytes_expected));
+			    progress->bytes_expected -
+				    RTE_MIN(progress->bytes, progress->bytes_expected));
 }
 
 /* Whether the offered copy fits beside all that are on their way here. Those of other workers take the node's memory, but not this worker's index. */

@@ -139,10 +139,11 @@ static uint32_t check_telemetry(const struct options *options, FILE *errors)
 	    RTE_MIN(port_kernel_queues(options->port_device).combined, options->data_workers) <=
 		    XDP_TELEMETRY_QUEUES_MAX)
 		return 0;
-	options_mistake(options, errors, "dpdk.telemetry",
-			"DPDK's telemetry crashes on an af_xdp port with more than %u queues: set it "
-			"to off",
-			XDP_TELEMETRY_QUEUES_MAX);
+	options_mistake(
+		options, errors, "dpdk.telemetry",
+		"DPDK's telemetry crashes on an af_xdp port with more than %u queues: set it "
+		"to off",
+		XDP_TELEMETRY_QUEUES_MAX);
 	return 1;
 }
 

@@ -140,8 +140,9 @@ void memory_plan_warn(const struct options *options, const struct log *log)
 	dataplane_options_make(&dataplane, options, &(struct eal_plan){ 0 });
 	writers = dataplane_writers_max(&dataplane);
 	if (writers < sessions)
-		log_warning(log, "sessions",
-			    "node.memory_max lets fewer sessions write at a time than data.sessions "
-			    "allows: raise node.memory_max, or lower data.sessions",
-			    "writers_per_worker=%u data.sessions=%u", writers, sessions);
+		log_warning(
+			log, "sessions",
+			"node.memory_max lets fewer sessions write at a time than data.sessions "
+			"allows: raise node.memory_max, or lower data.sessions",
+			"writers_per_worker=%u data.sessions=%u", writers, sessions);
 }

@@ -27,9 +27,9 @@ enum copy_note_kind {
 	COPY_NOTE_REACHED = 14,
 	COPY_NOTE_UNREACHED = 15,
 	COPY_NOTE_ABSTAINED = 16, /* reaches neither it nor the asker on the data network */
-	COPY_NOTE_STATUS = 17,   /* owner, in answer to WANT: obstacle */
-	COPY_NOTE_BID = 18,      /* owner, to its heir: ask the members for the next epoch */
-	COPY_NOTE_PROMISED = 19, /* heir: a majority has promised it */
+	COPY_NOTE_STATUS = 17,    /* owner, in answer to WANT: obstacle */
+	COPY_NOTE_BID = 18,       /* owner, to its heir: ask the members for the next epoch */
+	COPY_NOTE_PROMISED = 19,  /* heir: a majority has promised it */
 	COPY_NOTE_HAND_OVER =
 		20, /* owner: serves no more, claim it if you have this; version, items, digest */
 	COPY_NOTE_KIND_COUNT,

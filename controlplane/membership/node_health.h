@@ -38,9 +38,9 @@ struct node_loss {
 struct node_health {
 	uint32_t troubles;       /* enum node_trouble */
 	uint64_t writes_refused; /* answered NO_SPACE since it is full */
-	uint32_t limit; /* enum room_limit, of NODE_TROUBLE_FULL; 0: an older release */
-	uint64_t full_backup; /* the member for which it answers NO_SPACE; 0: none */
-	struct room room;     /* all zero: an older release */
+	uint32_t limit;          /* enum room_limit, of NODE_TROUBLE_FULL; 0: an older release */
+	uint64_t full_backup;    /* the member for which it answers NO_SPACE; 0: none */
+	struct room room;        /* all zero: an older release */
 	bool hands_over; /* when it stops, its items survive only if other members take them */
 	uint32_t silent_count;
 	uint64_t silent

@@ -13,8 +13,8 @@
 
 /* ---- the books ---- */
 
-static void migrator_mark(struct migrator *migrator, struct partition_set *marks, uint32_t partition,
-		   bool is_marked)
+static void migrator_mark(struct migrator *migrator, struct partition_set *marks,
+			  uint32_t partition, bool is_marked)
 {
 	if (is_marked)
 		partition_set_add(marks, partition);
@@ -28,7 +28,7 @@ static void migrator_mark(struct migrator *migrator, struct partition_set *marks
 }
 
 static void migrator_note_phase(const struct migrator *migrator, struct migrator_stay *stay,
-			 struct migrator_phase *phases, uint32_t phase)
+				struct migrator_phase *phases, uint32_t phase)
 {
 	uint64_t now_ms = migrator_now(migrator);
 
@@ -41,7 +41,8 @@ static void migrator_note_phase(const struct migrator *migrator, struct migrator
 	*stay = (struct migrator_stay){ phase, now_ms };
 }
 
-static void migrator_measure(const struct migrator *migrator, struct migrator_rate *rate, uint64_t bytes)
+static void migrator_measure(const struct migrator *migrator, struct migrator_rate *rate,
+			     uint64_t bytes)
 {
 	uint64_t now_ms = migrator_now(migrator);
 

@@ -73,7 +73,8 @@ static void run_syncs(struct migrator *migrator)
 		uint64_t source = source_of(migrator, sync);
 
 		full_sync_poll(sync,
-			       full_sync_wants_scan(sync) ? sync == chosen : has_budget(migrator, source),
+			       full_sync_wants_scan(sync) ? sync == chosen
+							  : has_budget(migrator, source),
 			       is_stopping(migrator, source));
 		/* one that was passed over has its turn next */
 		if (chosen && full_sync_wants_scan(sync))
@@ -178,6 +179,7 @@ uint64_t migrator_wait_us(const struct migrator *migrator)
 	uint64_t wait_us = keeper_wait_us(migrator->keeper);
 
 	for (const struct full_sync *sync = migrator->syncs.first; sync; sync = sync->next)
-		wait_us = RTE_MIN(wait_us, pace_us(migrator, sync->pace, source_of(migrator, sync)));
+		wait_us =
+			RTE_MIN(wait_us, pace_us(migrator, sync->pace, source_of(migrator, sync)));
 	return RTE_MIN(wait_us, (uint64_t)MIGRATOR_TICK_MS * 1000);
 }

@@ -8,8 +8,8 @@
 
 struct batch_scan_options {
 	struct partition *partition;
-	struct reader *reader;         /* the control thread's; offline between calls */
-	uint64_t job;                  /* these two are in each batch */
+	struct reader *reader; /* the control thread's; offline between calls */
+	uint64_t job;          /* these two are in each batch */
 	uint32_t attempt;
 	bool adds_flush; /* no write is shipped, so the first batch tells of a flush that is yet to come */
 	uint32_t batch_size; /* these two as in struct migration_options */

@@ -38,12 +38,13 @@ static void add_package(const char *plugin, char *packages, size_t size)
 
 const char *port_driver_missing(enum port_kind kind, char *packages, size_t size)
 {
-	static const char *const drivers[] = {
-		[PORT_TAP] = "net_tap",       [PORT_AF_PACKET] = NULL,
-		[PORT_AF_XDP] = "net_af_xdp", [PORT_MEMIF] = "net_memif",
-		[PORT_PCI] = "bus_pci", /* its driver depends on the NIC */
-		[PORT_SOCKET] = NULL,
-	};
+	static const char
+		*const drivers[] = {
+			[PORT_TAP] = "net_tap",       [PORT_AF_PACKET] = NULL,
+			[PORT_AF_XDP] = "net_af_xdp", [PORT_MEMIF] = "net_memif",
+			[PORT_PCI] = "bus_pci", /* its driver depends on the NIC */
+			[PORT_SOCKET] = NULL,
+		};
 	const char *const plugins[] = { "bus_vdev", "mempool_ring", drivers[kind] };
 
 	packages[0] = '\0';

@@ -64,7 +64,8 @@ static int join_group(const struct port_packets *packets, uint16_t index)
 	socklen_t size = sizeof(fanout);
 
 	if (index > 0) {
-		if (getsockopt(packets->queues[0].fd, SOL_PACKET, PACKET_FANOUT, &fanout, &size) < 0)
+		if (getsockopt(packets->queues[0].fd, SOL_PACKET, PACKET_FANOUT, &fanout, &size) <
+		    0)
 			return -errno;
 		fanout = (uint32_t)FANOUT_MODE << 16 | (fanout & UINT16_MAX);
 	}

@@ -124,7 +124,7 @@ struct replication {
 
 	struct recall_list *recalled;
 	struct copy_apply *apply;
-	bool is_full; /* this node, as of the last turn */
+	bool is_full;         /* this node, as of the last turn */
 	uint64_t full_backup; /* ipv4 << 16 | port: see dataplane_take_full_backup(). Any thread */
 	uint32_t arrival_count;
 	struct copy_arrival arrivals[COPY_ARRIVALS_MAX]; /* in this turn */

@@ -25,8 +25,8 @@ static void write_once(struct godwit *handle, size_t writer, int64_t round)
 	size_t size = (size_t)snprintf(key, sizeof(key), "writer-%zu", writer);
 
 	if (round == 0) {
-		require_ok(godwit_set(handle, key, size, "0", 1, GODWIT_NO_TTL, NULL), "write", writer,
-			   round);
+		require_ok(godwit_set(handle, key, size, "0", 1, GODWIT_NO_TTL, NULL), "write",
+			   writer, round);
 		return;
 	}
 	require_ok(godwit_increment(handle, key, size, 1, &result), "write", writer, round);

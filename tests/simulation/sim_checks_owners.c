@@ -40,10 +40,11 @@ static void check_successors(struct sim *sim, uint32_t index)
 
 		if (table->epochs[p] < sim->epochs[p] && owner != index &&
 		    would_answer(sim, node, p))
-			sim_history_violate(&sim->history, 19,
-					    "node %u answers for partition %u in epoch %u, and node "
-					    "%u has served it in epoch %u",
-					    index, p, table->epochs[p], owner, sim->epochs[p]);
+			sim_history_violate(
+				&sim->history, 19,
+				"node %u answers for partition %u in epoch %u, and node "
+				"%u has served it in epoch %u",
+				index, p, table->epochs[p], owner, sim->epochs[p]);
 	}
 }
 

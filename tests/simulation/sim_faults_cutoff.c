@@ -22,10 +22,11 @@ void sim_draw_nodes(struct sim *sim)
 	if (sim->options.node_count != 0)
 		return;
 	if (sim_has(sim, SIM_FAULT_LARGE) && prng_below(large, LARGE_ONE_IN) == 0)
-		sim->node_count =
-			SIM_NODE_SMALL_MAX + 1 + prng_below(large, SIM_NODE_MAX - SIM_NODE_SMALL_MAX);
+		sim->node_count = SIM_NODE_SMALL_MAX + 1 +
+				  prng_below(large, SIM_NODE_MAX - SIM_NODE_SMALL_MAX);
 	if (sim_has(sim, SIM_FAULT_ORDERS))
-		spares = prng_below(&sim->fault_prngs[SIM_FAULT_NUMBER_ORDERS], SPARE_COUNT_MAX + 1);
+		spares =
+			prng_below(&sim->fault_prngs[SIM_FAULT_NUMBER_ORDERS], SPARE_COUNT_MAX + 1);
 	for (; spares > 0 && sim->node_count < SIM_NODE_MAX; spares--)
 		sim->servers[sim->node_count++].is_away = true;
 }

@@ -13,9 +13,7 @@ static void run(void (*scene)(void *context, struct sim *sim), uint32_t node_cou
 	const struct sim_script script = { .run = scene };
 	struct sim_result result;
 
-	sim_run(&(struct sim_options){ .seed = SEED,
-				       .node_count = node_count,
-				       .script = &script },
+	sim_run(&(struct sim_options){ .seed = SEED, .node_count = node_count, .script = &script },
 		&result);
 	if (result.violation.invariant != 0)
 		printf("%s\n", result.violation.story);

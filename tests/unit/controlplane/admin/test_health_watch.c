@@ -39,7 +39,9 @@ static uint64_t read_clock(void *context)
 
 static void stage_begin(struct stage *stage)
 {
-	*stage = (struct stage){ .world = { .context = stage, .now_ms = read_clock, .unix_ms = read_clock } };
+	*stage = (struct stage){
+		.world = { .context = stage, .now_ms = read_clock, .unix_ms = read_clock }
+	};
 	stage->log = (struct log){ .stream = open_memstream(&stage->lines, &stage->size),
 				   .level = LOG_LEVEL_INFO,
 				   .world = &stage->world };

@@ -189,7 +189,8 @@ static inline void open_stream(struct pair *pair, uint32_t p, bool is_merging)
 	while (!shard_drop_slice(pair->other.shard, copy, 1024))
 		;
 	partition_begin_copy(copy, is_merging);
-	CU_ASSERT_TRUE_FATAL(copy_apply_begin(pair->apply, p, name.copy, owner_life, !pair->is_heir));
+	CU_ASSERT_TRUE_FATAL(
+		copy_apply_begin(pair->apply, p, name.copy, owner_life, !pair->is_heir));
 	copy_stream_open(&pair->streams[p], shard_partition(pair->owner.shard, p), pair->lane, name,
 			 &pair->turn);
 	pair->is_whole[p] = false;
