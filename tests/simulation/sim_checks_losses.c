@@ -5,6 +5,7 @@
 
 #include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/cluster/cluster_state.h"
+#include "tests/simulation/sim_checks_saved.h"
 #include "tests/simulation/sim_state.h"
 
 static uint64_t version_at(const struct sim_node *node, uint32_t partition)
@@ -209,6 +210,7 @@ void sim_check_taken(struct sim *sim, uint32_t index)
 	see_report(sim, server);
 	if (!server->disk)
 		return;
+	sim_note_saved(sim, index);
 	note_partings(sim, server);
 	note_heirs(sim, server);
 	for (uint32_t p = 0; p < sim->partition_count; p++)
@@ -246,6 +248,7 @@ void sim_check_last_save(struct sim *sim, uint32_t index)
 	struct snapshot_info info = { 0 };
 	struct snapshot_reader reader;
 
+	sim_note_saved(sim, index);
 	if (snapshot_reader_open(&reader, snapshot_file_path(&sim->servers[index].disk->file)) ==
 		    SNAPSHOT_GOOD &&
 	    snapshot_reader_info(&reader, &info) != SNAPSHOT_GOOD)
@@ -270,10 +273,12 @@ void sim_check_served(struct sim *sim, uint32_t index, uint32_t partition, uint3
 	struct sim_fate *fate = &sim->history.fates[partition];
 	uint64_t version;
 
-	if (!sim->history.checks_versions || !server->node || server->served[partition] == epoch)
+	if (!server->node || server->served[partition] == epoch)
 		return;
 	see_report(sim, server);
 	server->served[partition] = epoch;
+	if (server->disk)
+		sim_check_saved(sim, index, partition, epoch);
 	version = version_at(server->node, partition);
 	sim->is_loss_accepted[partition] |= sim->options.is_cache;
 	if (version < fate->version) {

@@ -134,6 +134,7 @@ int snapshot_file_commit(struct snapshot_file *file, struct snapshot_head *head,
 	write_at(file->next_fd, 0, bytes, sizeof(bytes));
 	set_file(file, file->next_fd);
 	file->next_fd = -1;
+	file->is_new = true;
 	return 0;
 }
 

@@ -8,6 +8,7 @@
 #include "storage/prng.h"
 #include "storage/reader.h"
 #include "storage/snapshot_file.h"
+#include "tests/simulation/sim_history.h"
 
 struct snapshot_file {
 	int fd;      /* -1: there is none */
@@ -15,6 +16,7 @@ struct snapshot_file {
 	uint64_t next_id;
 	uint64_t next_size;
 	uint32_t next_number;
+	bool is_new; /* it was saved, and the check of invariant 21 has not read it yet */
 	bool is_off; /* the process has died: nothing of it reaches the disk any more */
 	char path[32];
 };
@@ -26,6 +28,11 @@ struct sim_disk {
 	uint32_t interval_ms; /* storage.snapshot_interval_ms */
 	uint32_t ticks_max;   /* that a job takes beyond the first */
 	uint32_t ticks_left;  /* of the one that runs */
+
+	/* For sim_checks_saved.c: */
+	struct sim_version saved[SIM_KEY_MAX]; /* the last item of each key that was saved here */
+	uint32_t epoch_min[SIM_PARTITION_MAX]; /* items saved in earlier epochs do not count */
+	uint32_t removed;                      /* nodes (bits) that this one sees as removed */
 };
 
 struct sim_disk *sim_disk_create(uint64_t seed, uint32_t interval_ms, uint32_t ticks_max);

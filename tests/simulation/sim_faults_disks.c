@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Faults of nodes that have snapshots. With them a cluster outlives any number of its nodes. */
 #include "controlplane/cluster/cluster_state.h"
+#include "tests/simulation/sim_checks_saved.h"
 #include "tests/simulation/sim_state.h"
 
 #define SECOND_US 1000000u
@@ -8,7 +9,7 @@
 /* A node that has a copy notices within this time that the owner is gone. */
 #define NOTICE_US_MAX (6 * SECOND_US)
 
-/* Half of the seeds have no disks, whatever faults they have drawn. */
+/* Half of the seeds have no disks, whatever faults they have drawn. Caches have disks only with a fixed number of backups. */
 void sim_draw_disks(struct sim *sim)
 {
 	static const uint32_t intervals_ms[] = { 0, 500, 2000, 8000 };
@@ -16,7 +17,8 @@ void sim_draw_disks(struct sim *sim)
 	struct prng *prng = &sim->fault_prngs[SIM_FAULT_NUMBER_SNAPSHOT];
 	uint32_t interval_ms = intervals_ms[prng_below(prng, RTE_DIM(intervals_ms))];
 
-	if (!sim_has_fixed_copies(sim) || (prng_below(prng, 2) && !sim->options.is_every_fault))
+	if ((sim->options.is_cache && !sim_has_fixed_copies(sim)) ||
+	    (prng_below(prng, 2) && !sim->options.is_every_fault))
 		sim->faults &= ~(uint64_t)SIM_FAULT_DISKS;
 	for (uint32_t i = 0; sim_has(sim, SIM_FAULT_DISKS) && i < sim->node_count; i++) {
 		uint32_t ticks_max = ticks[prng_below(prng, RTE_DIM(ticks))];
@@ -63,6 +65,7 @@ void sim_wipe(struct sim *sim, uint32_t index)
 	if (!is_saved_by_other(sim, index))
 		return;
 	sim_tell(sim, "node %u loses its disk", index);
+	sim_forget_disk(sim, index);
 	sim_disk_wipe(sim_server_of(sim, index)->disk);
 }
 
@@ -165,14 +168,38 @@ static void end_series(struct sim *sim, uint32_t nodes, uint64_t in_us)
 		RTE_MAX(sim->quiet_until_us, sim_below(sim, 2) ? sim->disks_busy_until_us : 0);
 }
 
+/* Begins a join, a leave, a stop or a move, and returns after how long the first node is to crash. */
+static uint64_t begin_moves(struct sim *sim)
+{
+	uint32_t node = sim_any_node(sim);
+
+	switch (sim_below(sim, 6)) {
+	case 0:
+		sim_order(sim, node, sim_below(sim, sim->partition_count));
+		break;
+	case 1:
+		sim_act_stop(sim);
+		break;
+	case 2:
+	case 3:
+		if (sim_has(sim, SIM_FAULT_RESIZE))
+			sim_act_resize(sim);
+		break;
+	default:
+		return 0;
+	}
+	return sim_below(sim, 4000u << sim_below(sim, 11));
+}
+
 bool sim_act_blackout(struct sim *sim)
 {
 	uint32_t first = sim_any_node(sim), count = 2 + sim_below(sim, sim->node_count - 1);
 	uint32_t gap_us = 4000u << sim_below(sim, 11), nodes = 0;
-	uint64_t in_us = 0;
+	uint64_t in_us;
 
 	if (!may_begin_series(sim))
 		return false;
+	in_us = begin_moves(sim);
 	sim_tell(sim, "%u nodes are going to crash", count);
 	for (uint32_t i = 0; i < count; i++) {
 		nodes |= 1u << (first + i) % sim->node_count;
