@@ -289,11 +289,10 @@ static int start_ticks(struct snapshot_daemon *daemon)
 static int start_keeper(struct snapshot_daemon *daemon, struct dataplane *dataplane,
 			struct cluster *cluster, const struct keeper *copies)
 {
+	const struct snapshot_load_options loading = load_options(daemon, dataplane);
 	const struct snapshot_keeper_options options = {
 		.file = daemon->file,
-		.restore = snapshot_restore_create(&daemon->found.info,
-						   daemon->found.reader.head.saved_ms, cluster,
-						   dataplane, daemon->options.log),
+		.restore = snapshot_restore_create(&loading, cluster, daemon->options.log),
 		.head = daemon->found.reader.head,
 		.is_without_cluster = daemon->found.kept.cluster_id == 0,
 		.is_of_member = daemon->found.is_of_member,

@@ -219,38 +219,48 @@ bool snapshot_record_next(const uint8_t *contents, size_t size, size_t *offset,
 
 /* ---- partitions ---- */
 
-static void write_partition(uint8_t *at, const struct snapshot_partition *row)
+static void write_partition(uint8_t *at, uint32_t size, const struct snapshot_partition *row)
 {
 	put_u32(at, row->partition);
 	put_u32(at + 4, row->epoch);
-	put_u32(at + 8, row->epoch_last);
-	put_u32(at + 12, 0);
+	put_u32(at + 8, row->epoch_last != 0 ? row->epoch_last : row->epoch);
+	put_u32(at + 12, row->first_section);
 	put_u64(at + 16, row->version);
 	put_u64(at + 24, row->flushed);
 	put_u64(at + 32, row->flush_at_ms);
 	put_u64(at + 40, row->items);
+	if (size >= SNAPSHOT_DATED_PARTITION_SIZE)
+		put_u64(at + 48, row->saved_ms);
 }
 
 uint32_t snapshot_partitions_write(uint8_t *contents, uint32_t partition_count,
 				   const struct snapshot_partition *rows, uint32_t count)
 {
+	uint32_t size = SNAPSHOT_PARTITION_SIZE;
+
+	for (uint32_t i = 0; i < count; i++) {
+		if (rows[i].saved_ms != 0)
+			size = SNAPSHOT_DATED_PARTITION_SIZE;
+	}
 	put_u32(contents, partition_count);
-	put_u32(contents + 4, SNAPSHOT_PARTITION_SIZE);
+	put_u32(contents + 4, size);
 	for (uint32_t i = 0; i < count; i++)
-		write_partition(contents + 8 + i * SNAPSHOT_PARTITION_SIZE, &rows[i]);
-	return 8 + count * SNAPSHOT_PARTITION_SIZE;
+		write_partition(contents + 8 + (size_t)i * size, size, &rows[i]);
+	return 8 + count * size;
 }
 
-static void read_partition(const uint8_t *at, struct snapshot_partition *row)
+static void read_partition(const uint8_t *at, uint32_t size, struct snapshot_partition *row)
 {
 	*row = (struct snapshot_partition){
 		.partition = get_u32(at),
 		.epoch = get_u32(at + 4),
 		.epoch_last = get_u32(at + 8),
+		.first_section = get_u32(at + 12),
 		.version = get_u64(at + 16),
 		.flushed = get_u64(at + 24),
 		.flush_at_ms = get_u64(at + 32),
 		.items = get_u64(at + 40),
+		.saved_ms = size >= SNAPSHOT_DATED_PARTITION_SIZE ? get_u64(at + 48) : 0,
 	};
 }
 
@@ -269,7 +279,7 @@ bool snapshot_partitions_read(const uint8_t *contents, const struct snapshot_sec
 	    (uint64_t)section->count * row_size + 8 > section->size)
 		return false;
 	for (uint32_t i = 0; i < section->count; i++) {
-		read_partition(contents + 8 + (size_t)i * row_size, &rows[i]);
+		read_partition(contents + 8 + (size_t)i * row_size, row_size, &rows[i]);
 		if (rows[i].partition >= *partition_count || rows[i].epoch > rows[i].epoch_last ||
 		    (i > 0 && rows[i].partition <= rows[i - 1].partition))
 			return false;

@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "storage/limits.h"
+#include "storage/version.h"
 
 /* A file is a head and sections, all numbers little-endian, each section at a multiple of 8 bytes:
  *
@@ -127,17 +128,35 @@ struct snapshot_partition {
 	uint32_t partition;
 	/* The node has owned the partition from one epoch to the other without a break, so that nobody else has newer data of them. */
 	uint32_t epoch;
-	uint32_t epoch_last;
-	uint64_t version;     /* the highest that a write has had */
-	uint64_t flushed;     /* items up to this version are gone, should any be in the file */
-	uint64_t flush_at_ms; /* when all that are there then will be; 0 = never */
-	uint64_t items;       /* records in the file */
+	uint32_t epoch_last; /* 0 = a former partition: it has left the node since it was saved */
+	uint32_t first_section; /* sections of items with a lower number do not count */
+	uint64_t version;       /* the highest that a write has had */
+	uint64_t flushed;       /* items up to this version are gone, should any be in the file */
+	uint64_t flush_at_ms;   /* when all that are there then will be; 0 = never */
+	uint64_t items;         /* records in the file */
+	uint64_t saved_ms; /* unix time of items that were copied from an earlier file; else 0 */
 };
 
-#define SNAPSHOT_PARTITION_SIZE 48u
-#define SNAPSHOT_PARTITIONS_SIZE_MAX (8u + PARTITION_COUNT_MAX * SNAPSHOT_PARTITION_SIZE)
+/* Orders the rows that different files have of one partition: the row with the higher rank has the newer items.
+ *
+ * The rank is the row's version, but at least the first version of its epoch. So a new owner's file ranks above the former owner's even if nothing
+ * was written in between. The sequence of a rank is 0 only if the partition was never written.
+ */
+static inline uint64_t snapshot_partition_rank(const struct snapshot_partition *row)
+{
+	uint64_t first = version_make(row->epoch, row->version != 0);
 
-/* Writes contents for 'count' rows, of a node or cluster with 'partition_count' partitions; returns their size. */
+	return row->version > first ? row->version : first;
+}
+
+/* Bytes of a row without 'saved_ms', and with it. */
+#define SNAPSHOT_PARTITION_SIZE 48u
+#define SNAPSHOT_DATED_PARTITION_SIZE 56u
+#define SNAPSHOT_PARTITIONS_SIZE_MAX (8u + PARTITION_COUNT_MAX * SNAPSHOT_DATED_PARTITION_SIZE)
+
+/* Writes contents for 'count' rows, of a node or cluster with 'partition_count' partitions; returns their size.
+ * A former partition is written with its first epoch as its last one, so a change must follow that says that it has left.
+ */
 uint32_t snapshot_partitions_write(uint8_t *contents, uint32_t partition_count,
 				   const struct snapshot_partition *rows, uint32_t count);
 /* Reads them into 'rows', which has room for PARTITION_COUNT_MAX. False: they make no sense. */
@@ -146,7 +165,7 @@ bool snapshot_partitions_read(const uint8_t *contents, const struct snapshot_sec
 
 /* ---- changes ---- */
 
-/* The node owns the partition at 'epoch_last', too, still without a break; 0: another node owns it, and what the file has is old. */
+/* The node owns the partition at 'epoch_last', too, still without a break; 0: the partition has left, and others may have newer items. */
 struct snapshot_change {
 	uint32_t partition;
 	uint32_t epoch_last;

@@ -186,15 +186,21 @@ static void apply_change(struct snapshot_info *info, struct snapshot_change chan
 	}
 }
 
-static void remove_lost(struct snapshot_info *info)
+/* Moves the rows of former partitions behind the others, whose order stays. */
+static void sort_out_former(struct snapshot_info *info)
 {
-	uint32_t kept = 0;
+	uint32_t count = 0;
 
 	for (uint32_t i = 0; i < info->row_count; i++) {
-		if (info->rows[i].epoch_last >= info->rows[i].epoch)
-			info->rows[kept++] = info->rows[i];
+		const struct snapshot_partition row = info->rows[i];
+
+		if (row.epoch_last < row.epoch)
+			continue;
+		info->rows[i] = info->rows[count];
+		info->rows[count++] = row;
 	}
-	info->row_count = kept;
+	info->former_count = info->row_count - count;
+	info->row_count = count;
 }
 
 /* Sections behind the partitions; those of kinds that are not known here may be skipped, or must not. */
@@ -263,7 +269,7 @@ enum snapshot_outcome snapshot_reader_info(struct snapshot_reader *reader,
 			    (unsigned long long)(reader->head.size - reader->file_size),
 			    (unsigned long long)reader->head.size);
 	outcome = read_info(reader, &buffer, info);
-	remove_lost(info);
+	sort_out_former(info);
 	free(buffer.bytes);
 	return outcome;
 }
@@ -355,4 +361,40 @@ enum snapshot_outcome snapshot_reader_next(struct snapshot_reader *reader,
 				    reader->head.release);
 	}
 	return SNAPSHOT_NONE;
+}
+
+static bool is_wanted(struct snapshot_partition *const *rows,
+		      const struct snapshot_section *section)
+{
+	return section->partition < PARTITION_COUNT_MAX && rows[section->partition] &&
+	       section->number >= rows[section->partition]->first_section;
+}
+
+/* A head that is damaged ends this early or misleads it. Either way snapshot_reader_next() then finds the damage. */
+static void skip_unwanted(struct snapshot_reader *reader, struct snapshot_partition *const *rows)
+{
+	uint8_t head[SNAPSHOT_SECTION_HEAD_SIZE];
+	struct snapshot_section section;
+
+	while (reader->at < reader->end &&
+	       read_bytes(reader, reader->at, head, sizeof(head)) == SNAPSHOT_GOOD &&
+	       snapshot_section_read(&section, head) && section.kind == SNAPSHOT_ITEMS &&
+	       section.number == reader->number && !is_wanted(rows, &section)) {
+		reader->at += snapshot_section_span(section.size);
+		reader->number++;
+	}
+}
+
+enum snapshot_outcome snapshot_reader_next_of(struct snapshot_reader *reader,
+					      struct snapshot_partition *const *rows,
+					      struct snapshot_section *section,
+					      struct snapshot_buffer *buffer)
+{
+	enum snapshot_outcome outcome;
+
+	do {
+		skip_unwanted(reader, rows);
+		outcome = snapshot_reader_next(reader, section, buffer);
+	} while (outcome == SNAPSHOT_GOOD && !is_wanted(rows, section));
+	return outcome;
 }

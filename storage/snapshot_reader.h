@@ -37,9 +37,12 @@ struct snapshot_reader {
 /* What is known of a snapshot beside its items. */
 struct snapshot_info {
 	uint32_t partition_count; /* of the node or cluster that it is of */
+	/* 'row_count' partitions that the node still has, and behind them 'former_count' that have left it. Only the first are loaded at a
+	 * start, or exported.
+	 */
+	struct snapshot_partition *rows;
 	uint32_t row_count;
-	struct snapshot_partition *
-		rows; /* as the changes behind the file left them: those that are another node's by now are gone */
+	uint32_t former_count;
 	uint8_t *cluster; /* NULL: it was a node by itself */
 	uint32_t cluster_size;
 	uint8_t *later_cluster; /* the last that was added to the finished file; NULL: none */
@@ -62,5 +65,13 @@ void snapshot_info_free(struct snapshot_info *info);
 enum snapshot_outcome snapshot_reader_next(struct snapshot_reader *reader,
 					   struct snapshot_section *section,
 					   struct snapshot_buffer *buffer);
+
+/* Like snapshot_reader_next(), but returns only sections that count for one of 'rows', and does not read the contents of the others. 'rows' has
+ * PARTITION_COUNT_MAX pointers, by partition; NULL = that partition is not wanted.
+ */
+enum snapshot_outcome snapshot_reader_next_of(struct snapshot_reader *reader,
+					      struct snapshot_partition *const *rows,
+					      struct snapshot_section *section,
+					      struct snapshot_buffer *buffer);
 
 #endif

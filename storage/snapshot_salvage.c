@@ -94,7 +94,8 @@ enum snapshot_outcome snapshot_salvage(struct snapshot_salvage *salvage, const c
 		return outcome;
 	outcome = snapshot_reader_info(&pass.reader, &pass.info);
 	note(&pass, outcome, pass.reader.problem);
-	pass.has_rows = outcome == SNAPSHOT_GOOD || pass.info.row_count > 0;
+	pass.has_rows =
+		outcome == SNAPSHOT_GOOD || pass.info.row_count + pass.info.former_count > 0;
 	if (outcome != SNAPSHOT_TOO_NEW)
 		take_sections(&pass);
 	snapshot_info_free(&pass.info);

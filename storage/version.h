@@ -14,6 +14,11 @@ static inline uint64_t version_make(uint32_t epoch, uint64_t sequence)
 	return ((uint64_t)epoch << VERSION_SEQUENCE_BITS) | sequence;
 }
 
+static inline uint32_t version_epoch(uint64_t version)
+{
+	return (uint32_t)(version >> VERSION_SEQUENCE_BITS);
+}
+
 /* Where a node that starts, or takes a partition over, at 'unix_ms' begins the sequence of each epoch. A node that has lost its memory, or has gone back to a backup, uses epochs
  * a second time. This number grows by a million a second, faster than a partition is written, and begins again after 76 hours.
  */

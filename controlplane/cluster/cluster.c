@@ -287,6 +287,7 @@ static void tick(struct cluster *cluster)
 	if (cluster->config.has_bus && gossip_is_joined(cluster->gossip)) {
 		cluster_tick_resumed(cluster);
 		cluster_tick_fence(cluster);
+		cluster_tick_offers(cluster);
 		cluster_tick_take_back(cluster);
 		cluster_tick_given_up(cluster);
 		cluster_tick_lost(cluster);
@@ -392,7 +393,9 @@ void cluster_set_health(struct cluster *cluster, const struct node_health *healt
 	self.health = *health;
 	if (cluster->leaving.is_stopping)
 		self.health.troubles |= NODE_TROUBLE_STOPPING;
-	self.health.troubles &= ~(uint32_t)NODE_TROUBLE_RESTORING;
+	self.health.troubles &= ~(uint32_t)(NODE_TROUBLE_RESTORING | NODE_TROUBLE_OFFERS);
+	if (cluster_may_offer(cluster))
+		self.health.troubles |= NODE_TROUBLE_OFFERS;
 	if (cluster_may_lack_data(cluster))
 		self.health.troubles |= NODE_TROUBLE_RESTORING;
 	self.health.troubles |= settings->troubles & NODE_TROUBLE_CRASHED;
@@ -559,7 +562,7 @@ int cluster_create(struct cluster **cluster, const struct cluster_options *optio
 	new->config.self.generation =
 		cluster_generation_after_kept(new->config.kept, &new->config.self);
 	if (new->config.has_snapshots)
-		new->config.self.health.troubles |= NODE_TROUBLE_RESTORING;
+		new->config.self.health.troubles |= NODE_TROUBLE_RESTORING | NODE_TROUBLE_OFFERS;
 	if (new->config.has_snapshots && (!new->config.kept || new->config.kept->is_outdated))
 		new->config.self.health.troubles |= NODE_TROUBLE_CRASHED;
 	new->options = *options;

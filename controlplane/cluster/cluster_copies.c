@@ -7,7 +7,7 @@
 #include "controlplane/cluster/cluster_deaths.h"
 #include "controlplane/cluster/cluster_state.h"
 
-/* Between two exchanges with members that count other lives than this node, or whose offers it lacks. */
+/* Between two exchanges with members that count other lives than this node. */
 #define COMPARE_MS 500u
 /* No poll finds a node lost within so long after it was last heard on a lane, ... */
 #define UNDOUBTED_MS 750u
@@ -313,6 +313,9 @@ static bool is_forced(const struct cluster *cluster, uint32_t partition)
 void cluster_force_vacancy(struct cluster *cluster, uint32_t partition)
 {
 	if (cluster->copies.forced_ms != cluster_now(cluster)) {
+		/* Members may have saved since they last told this node, so they are asked again. */
+		if (!cluster->config.self.health.is_cache)
+			gossip_free_offers(cluster->gossip);
 		for (uint32_t p = 0; p < cluster->config.partition_count; p++) {
 			if (!is_forced(cluster, p))
 				cluster->copies.forced[p] = 0;
@@ -342,21 +345,18 @@ enum cluster_vacancy cluster_vacancy(const struct cluster *cluster, uint32_t par
 		       : CLUSTER_VACANCY_OWN;
 }
 
-bool cluster_gather_offers(struct cluster *cluster, uint32_t partition, uint64_t since_ms)
+bool cluster_gather_offers(const struct cluster *cluster, uint32_t partition, uint64_t since_ms)
 {
-	const struct member *untold =
-		cluster_backups_wanted(cluster) > 0 ? gossip_find_untold(cluster->gossip) : NULL;
+	const struct member *untold = cluster_find_untold(cluster);
 
-	if (untold && cluster_now(cluster) < since_ms + CLUSTER_GATHER_MS) {
-		compare_with(cluster, untold, &cluster->copies.gather_at_ms);
+	if (untold && cluster_now(cluster) < since_ms + CLUSTER_GATHER_MS)
 		return false;
-	}
 	if (untold)
-		log_warning(
-			cluster->options.log, "copies",
-			"takes a partition without knowing whether a member has a snapshot of it: "
-			"check that TCP reaches that member's cluster.listen",
-			"partition=%u node=%s", partition, untold->node.name);
+		log_warning(cluster->options.log, "copies",
+			    "a member does not tell whether its snapshot has a partition that was "
+			    "lost: "
+			    "check that TCP reaches that member's cluster.listen",
+			    "partition=%u node=%s", partition, untold->node.name);
 	return true;
 }
 

@@ -80,9 +80,9 @@ enum cluster_vacancy {
 /* Whether this node waits for such a vote. */
 enum cluster_vacancy cluster_vacancy(const struct cluster *cluster, uint32_t partition);
 
-/* Whether all living members have told what their snapshots offer, or have had this time for it. If not, one is asked. */
+/* Whether all living members have told what their snapshots offer, or have had this time for it. cluster_tick_offers() asks them. */
 #define CLUSTER_GATHER_MS 10000u
-bool cluster_gather_offers(struct cluster *cluster, uint32_t partition, uint64_t since_ms);
+bool cluster_gather_offers(const struct cluster *cluster, uint32_t partition, uint64_t since_ms);
 
 /* This node has won it, in 'epoch'. It was of that kind when the vote began. */
 void cluster_fill_vacancy(struct cluster *cluster, uint32_t partition, uint32_t epoch,

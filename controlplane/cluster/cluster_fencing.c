@@ -250,7 +250,7 @@ const struct member *cluster_find_bringer(const struct cluster *cluster, uint32_
 		    is_marked_by(member, partition))
 			return member;
 	}
-	return NULL;
+	return cluster_find_absent_file(cluster, partition);
 }
 
 int cluster_take_empty(struct cluster *cluster, uint32_t partition)

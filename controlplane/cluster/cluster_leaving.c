@@ -111,7 +111,7 @@ static bool have_clients_gone(struct cluster *cluster)
 
 static void try_to_leave(struct cluster *cluster)
 {
-	if (!is_drained(cluster) || cluster->copies.is_keeping) {
+	if (!is_drained(cluster) || cluster->copies.is_keeping || cluster_find_unsaved(cluster)) {
 		cluster->leaving.is_map_handed_over = false;
 		cluster->leaving.drained_ms = 0;
 		return;

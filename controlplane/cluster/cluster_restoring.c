@@ -2,8 +2,11 @@
 /* The cluster's part in a warm restart: a map of the past, and the judgement of data by epochs. */
 #include "controlplane/cluster/cluster_restoring.h"
 
+#include <string.h>
+
 #include "controlplane/cluster/cluster_state.h"
 #include "controlplane/membership/gossip_message.h"
+#include "storage/version.h"
 
 static uint64_t recall_members(const struct cluster *cluster, const struct cluster_kept *kept)
 {
@@ -42,9 +45,12 @@ void cluster_restoring_joined(struct cluster *cluster)
 {
 	const struct cluster_kept *kept = cluster->config.kept;
 
-	if (kept && kept->cluster_id == gossip_cluster_id(cluster->gossip) &&
-	    !partition_set_is_empty(&cluster->restoring))
-		gossip_offer(cluster->gossip, cluster->kept_versions);
+	/* A founder keeps the items of its file. Any other node's file counts only in the cluster that it names. */
+	if (!cluster->is_founder &&
+	    (!kept || kept->cluster_id != gossip_cluster_id(cluster->gossip)))
+		memset(&cluster->offers, 0, sizeof(cluster->offers));
+	if (cluster->config.has_snapshots)
+		gossip_offer(cluster->gossip, cluster->offers.ranks);
 }
 
 bool cluster_resume(struct cluster *cluster)
@@ -96,44 +102,19 @@ bool cluster_may_lack_data(const struct cluster *cluster)
 	return !cluster->fence.is_whole;
 }
 
-/* Whether the votes show an owner that may not have taken the partition yet: it was given it and has won no vote, or the map does not have the result of a vote.
- * Its record tells that only a second later. This ends when it takes the partition, with or without a backup.
- */
-static bool is_changing_hands(const struct cluster *cluster, uint32_t partition)
-{
-	return cluster_may_miss_entry(cluster, partition) ||
-	       gossip_vote_of(cluster->gossip, partition)->accepted.epoch >
-		       partition_map_epoch(gossip_map(cluster->gossip), partition);
-}
-
-/* Whether what waits here of another node's partition may turn out to be the newest that is left. */
-static bool may_be_needed(const struct cluster *cluster, uint32_t partition)
-{
-	const struct member *owner =
-		membership_find(cluster_members(cluster),
-				partition_map_owner(gossip_map(cluster->gossip), partition));
-
-	if (cluster->kept_versions[partition] == 0 || cluster_backups_wanted(cluster) == 0)
-		return false;
-	return !owner || member_state(owner) != MEMBER_ALIVE ||
-	       (owner->node.health.troubles & NODE_TROUBLE_RESTORING) ||
-	       is_changing_hands(cluster, partition);
-}
-
 enum cluster_kept_fate cluster_judge_kept(const struct cluster *cluster, uint32_t partition,
 					  uint32_t epoch, uint32_t epoch_last)
 {
 	const struct partition_map *map = gossip_map(cluster->gossip);
+	bool is_of_start = !cluster_wants_kept(cluster, partition);
 
 	if (!gossip_is_joined(cluster->gossip))
 		return CLUSTER_KEPT_WAITS;
-	if (cluster->is_founder)
+	if (is_of_start && cluster->is_founder)
 		return is_mine(cluster, partition) ? CLUSTER_KEPT_IS_GOOD : CLUSTER_KEPT_IS_OLD;
-	if (cluster->config.kept->cluster_id != gossip_cluster_id(cluster->gossip))
+	if (is_of_start && cluster->config.kept->cluster_id != gossip_cluster_id(cluster->gossip))
 		return CLUSTER_KEPT_IS_STRANGE;
 	if (!may_judge(cluster))
-		return CLUSTER_KEPT_WAITS;
-	if (!is_mine(cluster, partition) && may_be_needed(cluster, partition))
 		return CLUSTER_KEPT_WAITS;
 	if (!cluster_is_lost_here(cluster, partition) ||
 	    partition_map_epoch(map, partition) < epoch)
@@ -216,46 +197,41 @@ bool cluster_has_crashed_since_kept(const struct cluster *cluster)
 	return has_crashed;
 }
 
-void cluster_offer_kept(struct cluster *cluster, uint32_t partition, uint64_t version)
+void cluster_note_loaded(struct cluster *cluster, uint32_t partition, uint32_t epoch_last)
 {
-	cluster->kept_versions[partition] = version;
+	cluster->offers.loaded_epochs[partition] = epoch_last;
 }
 
-/* Only after a vote: it keeps a later life of this node from taking the same epoch, should this one end before a majority knows. */
-bool cluster_pass_to_newer(struct cluster *cluster, uint32_t partition)
+bool cluster_wants_kept(const struct cluster *cluster, uint32_t partition)
 {
-	uint32_t won = cluster_epoch_seen(cluster, partition);
-	struct gossip_offer offer;
-	struct partition_owner owner;
-	char name[NODE_NAME_SIZE];
+	return partition_set_has(&cluster->offers.wanted, partition);
+}
 
-	if (cluster_backups_wanted(cluster) == 0 ||
-	    !gossip_find_offer(cluster->gossip, partition, &offer) ||
-	    offer.version <= cluster->kept_versions[partition] ||
-	    won == partition_map_epoch(gossip_map(cluster->gossip), partition))
-		return false;
-	owner = (struct partition_owner){ partition, won + 1, offer.life.id };
-	gossip_forget_offer(cluster->gossip, partition, offer.life.id);
-	if (!cluster_learn(cluster, &owner))
-		return false;
-	cluster->are_routes_old = true;
-	log_info(cluster->options.log, "cluster",
-		 "gives a partition to the member whose snapshot has its newest items",
-		 "partition=%u node=%s", partition,
-		 membership_name(cluster_members(cluster), owner.owner, name));
-	return true;
+bool cluster_is_insisted_on(const struct cluster *cluster, uint32_t partition)
+{
+	return partition_set_has(&cluster->insisted, partition);
 }
 
 bool cluster_pass_to_kept(struct cluster *cluster, uint32_t partition)
 {
+	uint32_t epoch = partition_map_epoch(gossip_map(cluster->gossip), partition);
+
+	/* A cache that takes another node's partition over must not bring back older values. */
+	if (cluster->config.self.health.is_cache && !is_mine(cluster, partition))
+		return false;
 	if (cluster_pass_to_newer(cluster, partition))
 		return true;
-	if (!partition_set_has(&cluster->restoring, partition))
-		return false;
+	if (!partition_set_has(&cluster->restoring, partition)) {
+		if (!cluster_offers_items(cluster, partition) ||
+		    version_epoch(cluster->offers.ranks[partition]) > epoch)
+			return false;
+		partition_set_add(&cluster->restoring, partition);
+		partition_set_add(&cluster->offers.wanted, partition);
+	}
+	if (!is_mine(cluster, partition) || cluster->copies.forced[partition] == epoch)
+		partition_set_add(&cluster->insisted, partition); /* the operator has claimed it */
 	if (is_mine(cluster, partition))
 		return true;
-	/* the operator has given its owner up */
-	partition_set_add(&cluster->insisted, partition);
 	cluster->are_routes_old = true;
 	return cluster_take(cluster, partition, cluster_epoch_seen(cluster, partition)) == 0;
 }
@@ -271,9 +247,8 @@ static void end_restoring(struct cluster *cluster, uint32_t partition)
 {
 	partition_set_remove(&cluster->restoring, partition);
 	partition_set_remove(&cluster->insisted, partition);
-	cluster->kept_versions[partition] = 0;
-	if (partition_set_is_empty(&cluster->restoring))
-		gossip_offer(cluster->gossip, NULL);
+	partition_set_remove(&cluster->offers.wanted, partition);
+	cluster->offers.loaded_epochs[partition] = 0;
 }
 
 /* Without a bus there is nobody who has to know. */
@@ -304,8 +279,10 @@ bool cluster_has_served_kept(const struct cluster *cluster, uint32_t partition)
 /* A founder never had any. Another node takes the partition back empty, if it is this node's, and says so. */
 void cluster_forget_kept(struct cluster *cluster, uint32_t partition)
 {
+	bool is_of_start = !cluster_wants_kept(cluster, partition);
+
 	end_restoring(cluster, partition);
-	if (cluster->is_founder && cluster_is_lost_here(cluster, partition))
+	if (is_of_start && cluster->is_founder && cluster_is_lost_here(cluster, partition))
 		cluster_hold(cluster, partition, true);
 	cluster_settle(cluster);
 }

@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "controlplane/cluster/cluster_offers.h"
 #include "controlplane/membership/partition_map.h"
 
 struct cluster;
@@ -28,8 +29,8 @@ struct cluster_kept {
  * The partitions are not served, nor taken back empty, until their data was judged, and then taken or forgotten. That data is right as long as no other node
  * has owned the partition since it was saved: 'epoch' was this node's then, and so were all up to 'epoch_last'.
  *
- * Older data is better than none. With copies it waits while the owner may turn out to have nothing. Whoever wins the vote that no life has the
- * partition makes the member with the newest data its owner, which then takes it like one of its own.
+ * Older data is better than none. Whoever wins the vote that no life has the partition makes the member with the newest file its owner, which then
+ * loads it and takes it like one of its own: see cluster_offers.h.
  */
 enum cluster_kept_fate {
 	CLUSTER_KEPT_WAITS,      /* nobody can tell yet */
@@ -47,15 +48,19 @@ enum cluster_kept_fate cluster_judge_kept(const struct cluster *cluster, uint32_
  */
 bool cluster_has_crashed_since_kept(const struct cluster *cluster);
 
-/* Tells the members that data of 'partition' up to 'version' waits here; 0: not any more. */
-void cluster_offer_kept(struct cluster *cluster, uint32_t partition, uint64_t version);
+/* The partition was loaded at the start, and the node had owned it up to 'epoch_last'. */
+void cluster_note_loaded(struct cluster *cluster, uint32_t partition, uint32_t epoch_last);
+
+/* Whether the partition is to be loaded from this node's file now, and then judged. This ends when it is taken or forgotten. */
+bool cluster_wants_kept(const struct cluster *cluster, uint32_t partition);
+
+/* Whether the operator has accepted that the partition is taken from whatever this node can find. */
+bool cluster_is_insisted_on(const struct cluster *cluster, uint32_t partition);
 
 /* For a partition that this node may take without its data. True: a snapshot has it, so its node owns it now; or it is this node's own, and
  * waits for its judgement.
  */
 bool cluster_pass_to_kept(struct cluster *cluster, uint32_t partition);
-/* The part of that for another member's snapshot, if it is newer than what waits here. */
-bool cluster_pass_to_newer(struct cluster *cluster, uint32_t partition);
 
 /* The epoch at which good data of 'partition' is going to be taken. */
 uint32_t cluster_kept_epoch(const struct cluster *cluster, uint32_t partition, uint32_t epoch_last);

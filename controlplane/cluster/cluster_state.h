@@ -66,13 +66,23 @@ struct cluster_copies {
 	struct cluster_listener listener;
 	bool is_keeping;
 	uint64_t compare_at_ms;
-	uint64_t gather_at_ms;
 	uint32_t ended_count; /* ever */
 	struct ended_life ended[CLUSTER_ENDED_MAX];
 	uint64_t forced_ms;                   /* when the operator last gave up a partition */
 	uint32_t forced[PARTITION_COUNT_MAX]; /* the epoch in which it was given up */
 	uint32_t won
 		[PARTITION_COUNT_MAX]; /* the epoch in which the members agreed that nobody has its data */
+};
+
+/* This node's file: see cluster_offers.h. */
+struct cluster_offers {
+	uint64_t ranks[PARTITION_COUNT_MAX];         /* see cluster_offer_kept() */
+	uint32_t loaded_epochs[PARTITION_COUNT_MAX]; /* see cluster_note_loaded(); 0 once judged */
+	struct partition_set wanted;                 /* see cluster_wants_kept() */
+	struct partition_set passed; /* lost here, and given to this node for its file */
+	uint32_t asked;              /* index of the member that was asked last, */
+	uint64_t asked_ms;           /* and when */
+	uint64_t report_at_ms;
 };
 
 struct cluster {
@@ -93,8 +103,8 @@ struct cluster {
 	struct partition_set restoring; /* whose data may have been kept, see cluster_restoring.h */
 	struct partition_set
 		insisted; /* of those: the operator wants it, whatever a dead member has */
-	uint64_t kept_versions[PARTITION_COUNT_MAX]; /* of those: see cluster_offer_kept() */
-	bool is_founder;                             /* of this cluster, in this life */
+	struct cluster_offers offers;
+	bool is_founder;     /* of this cluster, in this life */
 	bool is_excluded;    /* removed, or the name is another's: serves nothing any more */
 	bool are_routes_old; /* publish at the end of this turn */
 	bool is_ended;

@@ -192,11 +192,11 @@ uint64_t gossip_cluster_id(const struct gossip *gossip);
 /* Pieces of news that are not told often enough yet. */
 uint32_t gossip_pending(const struct gossip *gossip);
 
-/* --- What members have loaded from their snapshots, and do not serve. Whole states tell it, so a node has heard it when its fence opens. --- */
+/* --- What the members' snapshots have: see cluster_offers.h. Whole states tell it, so a node has heard it when its fence opens. --- */
 
 struct gossip_offer {
 	struct node_life life;
-	uint64_t version; /* the highest in that data */
+	uint64_t version; /* the rank of the partition in that file */
 };
 
 /* This node's: a version for each partition, 0 where it has nothing. Borrowed, and read anew for each state. NULL: nothing. */
@@ -204,7 +204,11 @@ void gossip_offer(struct gossip *gossip, const uint64_t *versions);
 /* The newest that a living member has offered, which may have dropped it since; false: there is none. */
 bool gossip_find_offer(const struct gossip *gossip, uint32_t partition, struct gossip_offer *best);
 void gossip_forget_offer(struct gossip *gossip, uint32_t partition, uint64_t id);
-/* A living member that has not told this node what it offers; NULL: there is none. */
-const struct member *gossip_find_untold(const struct gossip *gossip);
+/* What member 'id' has last offered; 0: nothing, or the member does not live. */
+uint64_t gossip_offer_of(const struct gossip *gossip, uint64_t id, uint32_t partition);
+/* Whether the member at 'index' lives, and has told in its present life what it offers. */
+bool gossip_has_offers(const struct gossip *gossip, uint32_t index);
+/* Forgets what all members have told. */
+void gossip_free_offers(struct gossip *gossip);
 
 #endif

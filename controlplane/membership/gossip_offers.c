@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What each member has loaded from its snapshot, as it has last told. */
+/* What each member has in its snapshot, as it has last told. */
 #include "controlplane/membership/gossip_parts.h"
 
 #include <stdlib.h>
@@ -16,17 +16,10 @@ void gossip_offer(struct gossip *gossip, const uint64_t *versions)
 	gossip->offered = versions;
 }
 
-static const struct member *find_living(const struct gossip *gossip, uint32_t index)
-{
-	const struct member *member = membership_at(gossip->membership, index);
-
-	return member && member_state(member) <= MEMBER_SUSPECT ? member : NULL;
-}
-
 /* NULL: no member lives at that index, or it has told nothing in its present life. */
 static struct member_offers *find_offers(const struct gossip *gossip, uint32_t index)
 {
-	const struct member *member = find_living(gossip, index);
+	const struct member *member = membership_living_at(gossip->membership, index);
 	struct member_offers *offers = gossip->offers[index];
 
 	if (!member || !offers || offers->life.id != member->node.id)
@@ -47,23 +40,36 @@ bool gossip_find_offer(const struct gossip *gossip, uint32_t partition, struct g
 	return best->version != 0;
 }
 
-void gossip_forget_offer(struct gossip *gossip, uint32_t partition, uint64_t id)
+static uint64_t *find_version(const struct gossip *gossip, uint64_t id, uint32_t partition)
 {
 	for (uint32_t i = 1; i < membership_index_end(gossip->membership); i++) {
-		struct member_offers *offers = find_offers(gossip, i);
+		struct member_offers *offers = gossip->offers[i];
 
-		if (offers && offers->life.id == id && partition < offers->count)
-			offers->versions[partition] = 0;
-	}
-}
-
-const struct member *gossip_find_untold(const struct gossip *gossip)
-{
-	for (uint32_t i = 1; i < membership_index_end(gossip->membership); i++) {
-		if (find_living(gossip, i) && !find_offers(gossip, i))
-			return find_living(gossip, i);
+		if (offers && offers->life.id == id && partition < offers->count &&
+		    find_offers(gossip, i))
+			return &offers->versions[partition];
 	}
 	return NULL;
+}
+
+void gossip_forget_offer(struct gossip *gossip, uint32_t partition, uint64_t id)
+{
+	uint64_t *version = find_version(gossip, id, partition);
+
+	if (version)
+		*version = 0;
+}
+
+uint64_t gossip_offer_of(const struct gossip *gossip, uint64_t id, uint32_t partition)
+{
+	const uint64_t *version = find_version(gossip, id, partition);
+
+	return version ? *version : 0;
+}
+
+bool gossip_has_offers(const struct gossip *gossip, uint32_t index)
+{
+	return find_offers(gossip, index) != NULL;
 }
 
 /* Without memory the member has told nothing, and is asked again. */

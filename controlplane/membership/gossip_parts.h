@@ -20,7 +20,7 @@ struct gossip {
 	struct membership *membership;
 	struct partition_map map;
 	struct partition_votes votes;
-	struct vote_packet votes_taken;               /* of the last packet with answers or notes */
+	struct vote_packet votes_taken; /* of the last packet with answers or notes */
 	struct load_message load_taken;
 	const uint64_t *offered;                      /* see gossip_offer() */
 	struct member_offers *offers[NODE_COUNT_MAX]; /* by member; NULL = none were told */
@@ -102,7 +102,6 @@ void gossip_send_load(struct gossip *gossip, const struct load_message *load, ui
 
 /* What the sender of a state with a map offers takes the place of what it offered before. */
 void gossip_take_offers(struct gossip *gossip, const struct gossip_state *state);
-void gossip_free_offers(struct gossip *gossip);
 
 /* --- gossip_receive.c --- */
 

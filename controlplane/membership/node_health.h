@@ -22,6 +22,8 @@ enum node_trouble {
 	NODE_TROUBLE_RESTORING =
 		256, /* it has snapshots, and may own partitions without their data */
 	NODE_TROUBLE_CRASHED = 512, /* it has snapshots, and began without the file of a stop */
+	NODE_TROUBLE_OFFERS =
+		4096, /* it has snapshots, and its file may be needed: cluster_offers.h */
 };
 
 /* Members named at most. */

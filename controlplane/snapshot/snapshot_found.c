@@ -115,7 +115,7 @@ enum snapshot_outcome snapshot_found_open(struct snapshot_found *found, const ch
 		return read_cluster(found, options);
 	/* as when a service is configured after its first start */
 	if (found->reader.head.items == 0 && !found->info.cluster) {
-		found->info.row_count = 0;
+		found->info.row_count = found->info.former_count = 0;
 		return SNAPSHOT_GOOD;
 	}
 	snprintf(found->reader.problem, SNAPSHOT_PROBLEM_SIZE,

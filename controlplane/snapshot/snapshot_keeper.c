@@ -20,8 +20,8 @@
 #include "controlplane/snapshot/snapshot_watch.h"
 #include "dataplane/inspect/dataplane_shard.h"
 
-/* A partition that has moved is in no node's file. It is saved when none has come or gone for so long. */
-#define SETTLED_MS 2000u
+/* A node saves so long after a partition or a member has come or gone. Later changes do not put that save off. */
+#define CHANGE_MS 2000u
 /* After a save or a note that failed. */
 #define RETRY_MS 30000u
 /* Saves in a row that are begun anew because somebody has interfered. */
@@ -37,7 +37,6 @@ struct snapshot_keeper {
 	struct snapshot_save *save; /* NULL = none is under way */
 	bool is_confirmed;          /* that save */
 	bool is_rewriting;          /* that save has only what was loaded */
-	bool is_marking;            /* that save says that it is outdated */
 	uint32_t repeats;
 	uint64_t member_ids[NODE_COUNT_MAX]; /* by index, at the last tick; 0 = none */
 	uint32_t arrivals;                   /* ticks at which a member had come */
@@ -50,10 +49,11 @@ struct snapshot_keeper {
 	uint32_t orphans_planned; /* snapshot_restore_orphans() when that save began */
 	uint32_t orphans_kept;    /* of those, in files that were put aside */
 	uint64_t save_at_ms;
-	uint64_t settled_at_ms;
-	uint64_t note_at_ms;                    /* earliest */
-	bool is_marked;                         /* the file says that it is outdated */
-	uint64_t versions[PARTITION_COUNT_MAX]; /* the file has all writes up to these */
+	uint64_t change_at_ms;                    /* when the save after a change is due */
+	uint32_t departures[PARTITION_COUNT_MAX]; /* how often each partition has left */
+	uint64_t note_at_ms;                      /* earliest */
+	bool is_marked;                           /* the file says that it is outdated */
+	uint64_t versions[PARTITION_COUNT_MAX];   /* the file has all writes up to these */
 	uint64_t versions_planned[PARTITION_COUNT_MAX];
 	struct snapshot_watch watch;
 	/* Copies of what the file tells, which a save may change meanwhile. */
@@ -68,28 +68,36 @@ static uint64_t now_of(const struct snapshot_keeper *keeper)
 
 /* ---- what the node has ---- */
 
+static uint64_t version_of(const struct snapshot_keeper *keeper, uint32_t partition)
+{
+	return partition_version(dataplane_partition(keeper->options.dataplane, partition));
+}
+
 static struct snapshot_tenure find_tenure(const struct snapshot_keeper *keeper, uint32_t p)
 {
 	const struct snapshot_partition *row = snapshot_restore_row(keeper->options.restore, p);
 	const struct gossip *gossip = cluster_gossip(keeper->options.cluster);
-	uint32_t drops = dataplane_drops(keeper->options.dataplane, p);
+	uint32_t breaks = dataplane_drops(keeper->options.dataplane, p) + keeper->departures[p];
 	bool is_held = partition_set_has(cluster_held(keeper->options.cluster), p);
 	bool is_owned = gossip_is_joined(gossip) &&
 			partition_map_owner(gossip_map(gossip), p) == gossip_self(gossip)->id;
-	uint32_t epoch;
+	uint32_t epoch = partition_map_epoch(gossip_map(gossip), p);
 
 	if (row)
-		return (struct snapshot_tenure){ row->epoch, row->epoch_last, drops };
+		return (struct snapshot_tenure){ row->epoch, row->epoch_last, breaks };
 	/* In the middle of a hand-over, which may still fail. A migration changes the map first, a move to a backup stops serving first. */
 	if (is_held != is_owned && keeper->ledger.present[p].epoch_last != 0 &&
-	    keeper->ledger.present[p].drops == drops)
+	    keeper->ledger.present[p].breaks == breaks)
 		return keeper->ledger.present[p];
-	if ((!is_held || !is_owned) &&
-	    !last_copy_is_here(keeper->options.copies, keeper->options.cluster, p,
+	if (is_held && is_owned)
+		return (struct snapshot_tenure){ epoch, epoch, breaks };
+	if (!last_copy_is_here(keeper->options.copies, keeper->options.cluster, p,
 			       keeper->is_stopped))
 		return (struct snapshot_tenure){ 0 };
-	epoch = partition_map_epoch(gossip_map(gossip), p);
-	return (struct snapshot_tenure){ epoch, epoch, drops };
+	/* The map may already have a later epoch than this copy. With that epoch the row would rank above newer ones. */
+	return (struct snapshot_tenure){
+		RTE_MIN(RTE_MAX(version_epoch(version_of(keeper, p)), 1u), epoch), epoch, breaks
+	};
 }
 
 /* Returns whether a partition has come or gone. */
@@ -102,7 +110,8 @@ static bool look_at_partitions(struct snapshot_keeper *keeper)
 		const struct snapshot_tenure found = find_tenure(keeper, p);
 
 		has_moved |=
-			(known->epoch == 0) != (found.epoch == 0) || known->drops != found.drops;
+			(known->epoch == 0) != (found.epoch == 0) || known->breaks != found.breaks;
+		keeper->departures[p] += known->epoch != 0 && found.epoch == 0;
 		*known = found;
 	}
 	return has_moved;
@@ -192,6 +201,17 @@ static void read_names(struct snapshot_keeper *keeper)
 		    "file=\"%s\"", aside->path);
 }
 
+/* The file is gone. What was loaded from it is still here, and the next save writes it again. */
+static void forget_file(struct snapshot_keeper *keeper)
+{
+	keeper->status.head = (struct snapshot_head){ 0 };
+	memset(keeper->ledger.filed, 0, sizeof(keeper->ledger.filed));
+	for (uint32_t p = 0; p < keeper->ledger.partition_count; p++) {
+		if (!snapshot_restore_row(keeper->options.restore, p))
+			cluster_offer_kept(keeper->options.cluster, p, 0);
+	}
+}
+
 static void conclude_look(struct snapshot_keeper *keeper, enum snapshot_presence presence)
 {
 	char text[LOG_LINE_SIZE];
@@ -213,16 +233,10 @@ static void conclude_look(struct snapshot_keeper *keeper, enum snapshot_presence
 	log_warning(keeper->options.log, "snapshot", text, "path=\"%s\" wait_ms=%" PRIu64,
 		    keeper->path,
 		    RTE_MAX(keeper->watch.repair_at_ms, now_of(keeper)) - now_of(keeper));
-	keeper->status.head = (struct snapshot_head){ 0 };
-	memset(keeper->ledger.filed, 0, sizeof(keeper->ledger.filed));
+	forget_file(keeper);
 }
 
 /* ---- notes ---- */
-
-static uint64_t version_of(const struct snapshot_keeper *keeper, uint32_t partition)
-{
-	return partition_version(dataplane_partition(keeper->options.dataplane, partition));
-}
 
 /* Of a partition that was loaded and is not served yet; else 0. */
 static uint64_t loaded_version(const struct snapshot_keeper *keeper, uint32_t partition)
@@ -248,8 +262,8 @@ static bool must_mark_first(const struct snapshot_keeper *keeper)
 	       snapshot_restore_is_taking(restore) && snapshot_restore_suspects_loss(restore);
 }
 
-/* The next start has to know whether a crash has cost writes. */
-static bool must_mark(const struct snapshot_keeper *keeper)
+/* The next start has to know whether a crash has cost writes. Nothing is added to the file during a save, so it is marked before one. */
+static bool must_mark(const struct snapshot_keeper *keeper, bool is_save_due)
 {
 	const struct snapshot_ledger *ledger = &keeper->ledger;
 
@@ -257,6 +271,9 @@ static bool must_mark(const struct snapshot_keeper *keeper)
 		return false;
 	if (keeper->watch.presence == SNAPSHOT_IS_INTACT && marks_in_advance(keeper) &&
 	    (snapshot_restore_is_taking(keeper->options.restore) || !is_waiting(keeper)))
+		return true;
+	if (keeper->watch.presence == SNAPSHOT_IS_INTACT && is_save_due && !keeper->is_stopped &&
+	    snapshot_ledger_covered(ledger) > 0)
 		return true;
 	for (uint32_t p = 0; p < ledger->partition_count; p++) {
 		if (ledger->filed[p].epoch_last != 0 && ledger->present[p].epoch_last != 0 &&
@@ -330,7 +347,7 @@ static void end_note(struct snapshot_keeper *keeper)
 }
 
 /* False: there is nothing to note and no look is due, or it cannot be done. */
-static bool begin_note(struct snapshot_keeper *keeper)
+static bool begin_note(struct snapshot_keeper *keeper, bool is_save_due)
 {
 	struct snapshot_note *note = &keeper->note;
 	bool has_members = must_add_members(keeper);
@@ -340,8 +357,8 @@ static bool begin_note(struct snapshot_keeper *keeper)
 	note->count = marks ? 0
 			    : snapshot_ledger_changes(&keeper->ledger, !has_orphans(keeper),
 						      note->changes);
-	note->is_look = is_borrowed(keeper) ||
-			(!has_members && note->count == 0 && !marks && !must_mark(keeper)) ||
+	marks |= must_mark(keeper, is_save_due);
+	note->is_look = is_borrowed(keeper) || (!has_members && note->count == 0 && !marks) ||
 			now_of(keeper) < keeper->note_at_ms;
 	if (note->is_look && (keeper->is_ordered || now_of(keeper) < keeper->watch.look_at_ms))
 		return false;
@@ -389,14 +406,27 @@ static void fail(struct snapshot_keeper *keeper, int error)
 	schedule(keeper);
 }
 
+static void offer_file(struct snapshot_keeper *keeper, const struct snapshot_plan *plan)
+{
+	for (uint32_t p = 0; p < keeper->ledger.partition_count; p++)
+		cluster_offer_kept(keeper->options.cluster, p, 0);
+	for (uint32_t i = 0; i < plan->count; i++)
+		cluster_offer_kept(keeper->options.cluster, plan->rows[i].partition,
+				   snapshot_partition_rank(&plan->rows[i]));
+}
+
 static void succeed(struct snapshot_keeper *keeper, const struct snapshot_result *result)
 {
-	snapshot_ledger_file(&keeper->ledger, snapshot_save_plan(keeper->save));
+	const struct snapshot_plan *plan = snapshot_save_plan(keeper->save);
+
+	snapshot_ledger_file(&keeper->ledger, plan);
+	if (!keeper->is_rewriting)
+		offer_file(keeper, plan);
 	keeper->orphans_kept = keeper->orphans_planned;
 	keeper->arrivals_filed = keeper->arrivals_planned;
 	keeper->cluster_filed = keeper->cluster_planned;
 	keeper->note_at_ms = 0;
-	keeper->is_marked = keeper->is_marking;
+	keeper->is_marked = plan->is_outdated;
 	memcpy(keeper->versions, keeper->versions_planned, sizeof(keeper->versions));
 	keeper->repeats = 0;
 	snapshot_watch_saved(&keeper->watch, true);
@@ -414,6 +444,11 @@ static void succeed(struct snapshot_keeper *keeper, const struct snapshot_result
 			    "large values were left out, because parts of them were lost with "
 			    "their former owner",
 			    "items=%" PRIu64, result->missed);
+	if (result->dropped > 0)
+		log_warning(keeper->options.log, "snapshot",
+			    "could not read former partitions from the last file, and their new "
+			    "owners have not saved them: run godwitctl snapshot save",
+			    "partitions=%u", result->dropped);
 }
 
 static void begin_save(struct snapshot_keeper *keeper)
@@ -425,19 +460,19 @@ static void begin_save(struct snapshot_keeper *keeper)
 		.partition_count = keeper->ledger.partition_count,
 		.saved_ms = is_waiting(keeper) ? keeper->options.head.saved_ms : 0,
 		.is_last = keeper->is_stopped,
-		.is_outdated = snapshot_restore_suspects_loss(keeper->options.restore) ||
-			       (marks_in_advance(keeper) && !is_waiting(keeper)),
+		.present_id = keeper->status.head.id,
 		.keeps_old = has_orphans(keeper),
 	};
 	int error;
 
 	keeper->is_ordered = false;
 	keeper->is_confirmed = false;
-	keeper->is_marking = options.is_outdated;
 	keeper->is_rewriting = is_waiting(keeper);
-	keeper->settled_at_ms = NEVER;
+	keeper->change_at_ms = NEVER;
 	keeper->orphans_planned = snapshot_restore_orphans(keeper->options.restore);
 	snapshot_ledger_plan(&keeper->ledger, &keeper->plan);
+	keeper->plan.is_outdated = snapshot_restore_suspects_loss(keeper->options.restore) ||
+				   (marks_in_advance(keeper) && !is_waiting(keeper));
 	for (uint32_t p = 0; p < keeper->ledger.partition_count; p++)
 		keeper->versions_planned[p] =
 			RTE_MAX(version_of(keeper, p), loaded_version(keeper, p));
@@ -477,10 +512,31 @@ static void confirm_with_state(struct snapshot_keeper *keeper)
 	free(state);
 }
 
+/* Whether a partition that is saved was written during the scan, which may have missed that write. */
+static bool has_missed_writes(const struct snapshot_keeper *keeper,
+			      const struct snapshot_plan *plan)
+{
+	for (const struct snapshot_partition *row = plan->rows; row < plan->rows + plan->count;
+	     row++) {
+		if (row->epoch != 0 &&
+		    version_of(keeper, row->partition) > keeper->versions_planned[row->partition])
+			return true;
+	}
+	return false;
+}
+
 static void confirm_save(struct snapshot_keeper *keeper)
 {
+	struct snapshot_plan *plan = snapshot_save_plan(keeper->save);
+
 	keeper->is_confirmed = true;
-	snapshot_ledger_confirm(&keeper->ledger, snapshot_save_plan(keeper->save));
+	for (uint32_t p = 0; p < keeper->ledger.partition_count; p++) {
+		if (!keeper->is_rewriting && stays_member(keeper->options.cluster) &&
+		    cluster_needs_kept(keeper->options.cluster, p))
+			partition_set_add(&plan->former, p);
+	}
+	snapshot_ledger_confirm(&keeper->ledger, plan);
+	plan->is_outdated |= has_missed_writes(keeper, plan);
 	if (keeper->is_rewriting)
 		confirm_rewrite(keeper);
 	else
@@ -532,14 +588,17 @@ static bool is_due(const struct snapshot_keeper *keeper)
 {
 	uint64_t now_ms = now_of(keeper);
 
-	if (!may_save(keeper))
+	if (!may_save(keeper) ||
+	    (!keeper->is_stopped && snapshot_restore_is_loading(keeper->options.restore)))
 		return false;
 	if (spares_file(keeper))
 		return keeper->is_ordered || has_writes(keeper);
 	if (!keeper->is_stopped && snapshot_watch_is_repair_due(&keeper->watch, now_ms))
 		return true;
-	return keeper->is_ordered || (!keeper->is_stopped && (now_ms >= keeper->save_at_ms ||
-							      now_ms >= keeper->settled_at_ms));
+	if (keeper->is_ordered || keeper->is_stopped)
+		return keeper->is_ordered;
+	return now_ms >= RTE_MIN(keeper->save_at_ms, keeper->change_at_ms) ||
+	       (keeper->status.error == 0 && cluster_is_save_awaited(keeper->options.cluster));
 }
 
 /* ---- all ---- */
@@ -547,21 +606,25 @@ static bool is_due(const struct snapshot_keeper *keeper)
 void snapshot_keeper_tick(struct snapshot_keeper *keeper)
 {
 	bool has_grown = look_at_members(keeper);
-	bool is_noted;
+	bool is_noted, is_save_due;
 
 	if (look_at_partitions(keeper) || has_grown)
-		keeper->settled_at_ms = now_of(keeper) + SETTLED_MS;
+		keeper->change_at_ms = RTE_MIN(keeper->change_at_ms, now_of(keeper) + CHANGE_MS);
 	if (keeper->note.job.is_running && snapshot_job_is_done(&keeper->note.job))
 		end_note(keeper);
 	if (keeper->save) {
 		follow_save(keeper);
 		return;
 	}
-	is_noted = !keeper->note.job.is_running && !begin_note(keeper);
-	if (is_noted && is_due(keeper))
+	is_save_due = is_due(keeper);
+	is_noted = !keeper->note.job.is_running && !begin_note(keeper, is_save_due);
+	if (is_noted && is_save_due) {
 		begin_save(keeper);
-	else if (!keeper->is_stopped)
+	} else if (!keeper->is_stopped) {
 		snapshot_restore_step(keeper->options.restore, is_noted);
+		snapshot_restore_load(keeper->options.restore, keeper->path,
+				      keeper->status.head.id);
+	}
 }
 
 bool snapshot_keeper_is_working(const struct snapshot_keeper *keeper)
@@ -622,7 +685,7 @@ struct snapshot_keeper *snapshot_keeper_create(const struct snapshot_keeper_opti
 	read_names(keeper);
 	keeper->status.interval_ms = options->interval_ms;
 	keeper->status.head = options->head;
-	keeper->settled_at_ms = NEVER;
+	keeper->change_at_ms = NEVER;
 	if (cluster_config_of(options->cluster)->kept)
 		keeper->cluster_filed = cluster_config_of(options->cluster)->kept->cluster_id;
 	keeper->ledger.partition_count = cluster_config_of(options->cluster)->partition_count;

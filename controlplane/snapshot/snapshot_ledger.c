@@ -4,9 +4,9 @@
 
 #include <string.h>
 
-static bool goes_on(const struct snapshot_tenure *present, uint32_t drops)
+static bool goes_on(const struct snapshot_tenure *present, uint32_t breaks)
 {
-	return present->epoch_last != 0 && present->drops == drops;
+	return present->epoch_last != 0 && present->breaks == breaks;
 }
 
 void snapshot_ledger_plan(struct snapshot_ledger *ledger, struct snapshot_plan *plan)
@@ -15,7 +15,7 @@ void snapshot_ledger_plan(struct snapshot_ledger *ledger, struct snapshot_plan *
 	for (uint32_t p = 0; p < ledger->partition_count; p++) {
 		const struct snapshot_tenure *present = &ledger->present[p];
 
-		ledger->drops_planned[p] = present->drops;
+		ledger->breaks_planned[p] = present->breaks;
 		if (present->epoch_last != 0)
 			plan->rows[plan->count++] = (struct snapshot_partition){
 				.partition = p,
@@ -31,10 +31,12 @@ void snapshot_ledger_confirm(const struct snapshot_ledger *ledger, struct snapsh
 		struct snapshot_partition *row = &plan->rows[i];
 		const struct snapshot_tenure *present = &ledger->present[row->partition];
 
-		if (goes_on(present, ledger->drops_planned[row->partition]))
+		if (goes_on(present, ledger->breaks_planned[row->partition])) {
 			row->epoch_last = present->epoch_last;
-		else
+			partition_set_remove(&plan->former, row->partition);
+		} else {
 			row->epoch = 0;
+		}
 	}
 }
 
@@ -46,7 +48,7 @@ void snapshot_ledger_file(struct snapshot_ledger *ledger, const struct snapshot_
 
 		ledger->filed[row->partition] =
 			(struct snapshot_tenure){ row->epoch, row->epoch_last,
-						  ledger->drops_planned[row->partition] };
+						  ledger->breaks_planned[row->partition] };
 	}
 }
 
@@ -58,7 +60,7 @@ uint32_t snapshot_ledger_changes(const struct snapshot_ledger *ledger, bool with
 	for (uint32_t p = 0; p < ledger->partition_count; p++) {
 		const struct snapshot_tenure *present = &ledger->present[p];
 		const struct snapshot_tenure *filed = &ledger->filed[p];
-		uint32_t epoch = goes_on(present, filed->drops) ? present->epoch_last : 0;
+		uint32_t epoch = goes_on(present, filed->breaks) ? present->epoch_last : 0;
 
 		if (filed->epoch_last != 0 && filed->epoch_last != epoch &&
 		    (epoch != 0 || with_losses))
@@ -80,6 +82,6 @@ uint32_t snapshot_ledger_covered(const struct snapshot_ledger *ledger)
 
 	for (uint32_t p = 0; p < ledger->partition_count; p++)
 		count += ledger->filed[p].epoch_last != 0 &&
-			 goes_on(&ledger->present[p], ledger->filed[p].drops);
+			 goes_on(&ledger->present[p], ledger->filed[p].breaks);
 	return count;
 }

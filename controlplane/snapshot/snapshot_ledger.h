@@ -9,7 +9,8 @@
 struct snapshot_tenure {
 	uint32_t epoch;
 	uint32_t epoch_last; /* 0 = it does not have the partition */
-	uint32_t drops;      /* dataplane_drops(): another number is another tenure */
+	uint32_t
+		breaks; /* how often its data was dropped, or it has left; another number is another tenure */
 };
 
 /* By partition; zeroed at first. Thread safety: none. */
@@ -17,12 +18,12 @@ struct snapshot_ledger {
 	uint32_t partition_count;
 	struct snapshot_tenure present[PARTITION_COUNT_MAX]; /* the caller keeps it up to date */
 	struct snapshot_tenure filed[PARTITION_COUNT_MAX];
-	uint32_t drops_planned[PARTITION_COUNT_MAX];
+	uint32_t breaks_planned[PARTITION_COUNT_MAX];
 };
 
 /* A save begins: fills 'plan' with all that the node has. */
 void snapshot_ledger_plan(struct snapshot_ledger *ledger, struct snapshot_plan *plan);
-/* Its scan is over: marks the rows of partitions that have left meanwhile, also if they are back. */
+/* Its scan is over: marks the rows of partitions that have left meanwhile, also if they are back. Takes the others out of 'plan->former'. */
 void snapshot_ledger_confirm(const struct snapshot_ledger *ledger, struct snapshot_plan *plan);
 /* The file has these rows of the last plan, and no others. */
 void snapshot_ledger_file(struct snapshot_ledger *ledger, const struct snapshot_plan *plan);

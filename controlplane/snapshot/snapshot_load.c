@@ -5,18 +5,24 @@
 #include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 
+#include "controlplane/snapshot/snapshot_former.h"
+#include "controlplane/snapshot/snapshot_job.h"
 #include "dataplane/wire/wire_codec.h"
 #include "storage/large_value.h"
 #include "storage/record.h"
 
 /* Sections under way: as many as partitions take turns in a file, so that each worker has one. */
 #define BLOCK_COUNT 16u
+/* A running node reads so many sections, or so many bytes, and then has the workers apply them. */
+#define ROUND_BLOCK_COUNT 128u
+#define ROUND_SIZE (8u << 20)
 /* Records of a value in parts beside those that are full: two for its end, and the manifest. */
 #define LARGE_RECORDS_MORE 3u
 /* Bytes of such a value, at least: no datagram is so small. */
@@ -215,7 +221,15 @@ static enum snapshot_outcome decode(struct load *load, struct block *block,
 
 /* ---- sections ---- */
 
-static void apply(struct load *load, struct block *block, uint32_t partition)
+static void free_block(struct block *block)
+{
+	free(block->buffer.bytes);
+	free(block->records.bytes);
+	free(block->made.bytes);
+	*block = (struct block){ 0 };
+}
+
+static void prepare_command(struct block *block, uint32_t partition)
 {
 	block->command = (struct partition_command){
 		.kind = PARTITION_APPLY,
@@ -225,11 +239,10 @@ static void apply(struct load *load, struct block *block, uint32_t partition)
 	};
 	block->attempts = 0;
 	block->is_busy = true;
-	submit(load, &block->command);
 }
 
-/* A command that ended early, for want of memory. False: there will be none. */
-static bool try_again(struct load *load, struct block *block)
+/* Prepares the rest of a command that ended early, for want of memory. False: there will be no memory. */
+static bool try_again(const struct load *load, struct block *block)
 {
 	struct partition_command *command = &block->command;
 
@@ -238,7 +251,6 @@ static bool try_again(struct load *load, struct block *block)
 		return false;
 	command->records += command->records_applied;
 	command->record_count -= command->records_applied;
-	submit(load, command);
 	return true;
 }
 
@@ -249,8 +261,9 @@ static enum snapshot_outcome wait_for_block(struct load *load, struct block *blo
 	while (block->is_busy) {
 		while (!partition_command_is_done(command))
 			wait_a_moment(load);
-		if (command->is_ok || !try_again(load, block))
-			block->is_busy = false;
+		block->is_busy = !command->is_ok && try_again(load, block);
+		if (block->is_busy)
+			submit(load, &block->command);
 	}
 	if (block->record_count == 0 || command->is_ok)
 		return SNAPSHOT_GOOD;
@@ -283,7 +296,8 @@ static enum snapshot_outcome load_section(struct load *load, struct block *block
 		return SNAPSHOT_GOOD;
 	outcome = decode(load, block, &section);
 	if (outcome == SNAPSHOT_GOOD && block->record_count > 0 && !load->is_full) {
-		apply(load, block, section.partition);
+		prepare_command(block, section.partition);
+		submit(load, &block->command);
 	} else {
 		load->loaded->left_out += block->record_count;
 		block->record_count = 0;
@@ -457,12 +471,174 @@ enum snapshot_outcome snapshot_load(const struct snapshot_load_options *options,
 	for (uint32_t i = 0; i < options->info->row_count; i++)
 		load->rows[options->info->rows[i].partition] = &options->info->rows[i];
 	outcome = run(load);
-	for (uint32_t i = 0; i < BLOCK_COUNT; i++) {
-		free(load->blocks[i].buffer.bytes);
-		free(load->blocks[i].records.bytes);
-		free(load->blocks[i].made.bytes);
-	}
+	for (uint32_t i = 0; i < BLOCK_COUNT; i++)
+		free_block(&load->blocks[i]);
 	free(load);
 	loaded->took_ms = world_now_ms(options->world) - begun_ms;
 	return outcome;
+}
+
+/* ---- while the node runs: a job reads a round of sections, and then the control thread submits them ---- */
+
+struct snapshot_reload {
+	struct snapshot_load_options options;
+	struct snapshot_loaded loaded;
+	struct load load;
+	char path[PATH_MAX];
+	uint64_t id;
+	struct partition_set wanted;
+	struct partition_set failed;
+	uint32_t drops[PARTITION_COUNT_MAX]; /* dataplane_drops() at the beginning */
+	struct snapshot_job job;
+	struct snapshot_former former;
+	bool is_open;
+	enum snapshot_outcome outcome; /* GOOD while there may be more sections */
+	uint32_t next_flush;           /* the partition whose flush comes next */
+	struct block blocks[ROUND_BLOCK_COUNT];
+};
+
+/* Returns the bytes that it has read. */
+static uint32_t read_block(struct snapshot_reload *reload, struct block *block)
+{
+	struct snapshot_section section;
+
+	reload->outcome = snapshot_former_next(&reload->former, &section, &block->buffer);
+	if (reload->outcome != SNAPSHOT_GOOD)
+		return 0;
+	reload->load.rows[section.partition] = reload->former.rows[section.partition];
+	if (decode(&reload->load, block, &section) != SNAPSHOT_GOOD)
+		partition_set_add(&reload->failed, section.partition);
+	else if (block->record_count > 0)
+		prepare_command(block, section.partition);
+	return section.size;
+}
+
+/* Puts the next flush that is yet to come into the block, if there is one. */
+static void read_flush(struct snapshot_reload *reload, struct block *block)
+{
+	while (reload->next_flush < PARTITION_COUNT_MAX && !block->is_busy) {
+		const struct snapshot_partition *row = reload->former.rows[reload->next_flush++];
+
+		if (!row || row->flush_at_ms == 0)
+			continue;
+		if (!snapshot_buffer_hold(&block->records, sizeof(struct record))) {
+			partition_set_add(&reload->failed, row->partition);
+			continue;
+		}
+		*add_record(block) = record_of_flush(row->version, row->flush_at_ms);
+		prepare_command(block, row->partition);
+	}
+}
+
+static void read_round(void *context, struct reader *reader)
+{
+	struct snapshot_reload *reload = context;
+	uint64_t size = 0;
+
+	(void)reader;
+	if (!reload->is_open)
+		reload->outcome = snapshot_former_open(&reload->former, reload->path, reload->id,
+						       &reload->wanted);
+	reload->is_open = true;
+	for (uint32_t i = 0; i < ROUND_BLOCK_COUNT && size < ROUND_SIZE; i++) {
+		free_block(&reload->blocks[i]);
+		if (reload->outcome == SNAPSHOT_GOOD)
+			size += read_block(reload, &reload->blocks[i]);
+		else
+			read_flush(reload, &reload->blocks[i]);
+	}
+}
+
+static void step_block(struct snapshot_reload *reload, struct block *block)
+{
+	struct partition_command *command = &block->command;
+	struct dataplane *dataplane = reload->options.dataplane;
+
+	if (!command->is_submitted) {
+		if (dataplane_drops(dataplane, command->partition) !=
+		    reload->drops[command->partition])
+			block->is_busy = false;
+		else
+			command->is_submitted = dataplane_submit(dataplane, command) == 0;
+		return;
+	}
+	if (!partition_command_is_done(command))
+		return;
+	command->is_submitted = false;
+	block->is_busy = !command->is_ok && try_again(&reload->load, block);
+	if (command->is_ok || block->is_busy || reload->options.is_evicting)
+		return;
+	reload->load.is_full = true;
+	partition_set_add(&reload->failed, command->partition);
+}
+
+bool snapshot_reload_step(struct snapshot_reload *reload)
+{
+	bool is_busy = false;
+
+	if (reload->job.is_running && !snapshot_job_is_done(&reload->job))
+		return false;
+	snapshot_job_end(&reload->job);
+	for (struct block *block = reload->blocks; block < reload->blocks + ROUND_BLOCK_COUNT;
+	     block++) {
+		if (block->is_busy)
+			step_block(reload, block);
+		is_busy |= block->is_busy;
+	}
+	if (is_busy)
+		return false;
+	if (reload->next_flush == PARTITION_COUNT_MAX)
+		return true;
+	(void)snapshot_job_begin(&reload->job); /* without a thread, the next step tries again */
+	return false;
+}
+
+const struct snapshot_partition *snapshot_reload_row(const struct snapshot_reload *reload,
+						     uint32_t partition)
+{
+	return partition_set_has(&reload->failed, partition)
+		       ? NULL
+		       : snapshot_former_row(&reload->former, partition);
+}
+
+bool snapshot_reload_is_full(const struct snapshot_reload *reload)
+{
+	return reload->load.is_full;
+}
+
+struct snapshot_reload *snapshot_reload_begin(const struct snapshot_load_options *options,
+					      const char *path, uint64_t id,
+					      const struct partition_set *wanted)
+{
+	struct snapshot_reload *reload = calloc(1, sizeof(*reload));
+
+	if (!reload)
+		return NULL;
+	reload->options = *options;
+	reload->options.reader = &reload->former.reader;
+	reload->load.options = &reload->options;
+	reload->load.loaded = &reload->loaded;
+	reload->load.now_ms = world_unix_ms(options->world);
+	snprintf(reload->path, sizeof(reload->path), "%s", path);
+	reload->id = id;
+	reload->wanted = *wanted;
+	for (uint32_t p = partition_set_next(wanted, 0); p < PARTITION_COUNT_MAX;
+	     p = partition_set_next(wanted, p + 1))
+		reload->drops[p] = dataplane_drops(options->dataplane, p);
+	reload->job = (struct snapshot_job){ .work = read_round, .context = reload };
+	if (snapshot_job_begin(&reload->job) == 0)
+		return reload;
+	free(reload);
+	return NULL;
+}
+
+void snapshot_reload_destroy(struct snapshot_reload *reload)
+{
+	if (!reload)
+		return;
+	snapshot_job_end(&reload->job);
+	snapshot_former_close(&reload->former);
+	for (uint32_t i = 0; i < ROUND_BLOCK_COUNT; i++)
+		free_block(&reload->blocks[i]);
+	free(reload);
 }

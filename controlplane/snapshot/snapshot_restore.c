@@ -12,12 +12,20 @@
  *         |                                   |                    |                   ^
  *         +------------- not good ------------+--------------------+-> OLD -> DROPPING +
  *
- * The items are on offer until they are TAKEN or OLD. A partition that went to another node and has come back goes from FINAL to NOTING again.
+ * A partition that went to another node and has come back goes from FINAL to NOTING again.
+ *
+ * A former partition that the cluster asks for begins earlier:
+ *
+ *      DONE -> OPENING -- the worker has begun an import --> EMPTY -> LOADING -> LOADED, or OLD if the load fails
  */
-enum stage { DONE, LOADED, NOTING, FINAL, TAKEN, OLD, DROPPING };
+enum stage { DONE, OPENING, EMPTY, LOADING, LOADED, NOTING, FINAL, TAKEN, OLD, DROPPING };
+
+/* A load that has found no memory is repeated after so long. */
+#define RELOAD_PAUSE_MS 5000u
 
 struct entry {
 	enum stage stage;
+	bool is_former; /* it was loaded after the start */
 	bool is_last;   /* see CLUSTER_KEPT_IS_LAST */
 	uint32_t drops; /* dataplane_drops() after the load */
 	struct snapshot_partition row;
@@ -28,6 +36,9 @@ struct snapshot_restore {
 	struct cluster *cluster;
 	struct dataplane *dataplane;
 	const struct log *log;
+	struct snapshot_load_options load;
+	struct snapshot_reload *reload; /* NULL = none is under way */
+	uint64_t reload_at_ms;          /* the earliest time for the next one */
 	uint64_t saved_ms;
 	bool is_outdated;
 	bool is_taking;
@@ -79,7 +90,7 @@ static bool has_heir(const struct snapshot_restore *restore, const struct snapsh
 /* Of a partition that is not going to be served: whether the file may have the only copy of its items. */
 static bool is_orphan(const struct snapshot_restore *restore, const struct entry *entry)
 {
-	return entry->row.items > 0 && !has_heir(restore, &entry->row);
+	return !entry->is_former && entry->row.items > 0 && !has_heir(restore, &entry->row);
 }
 
 static bool has_member_crashed(struct snapshot_restore *restore)
@@ -88,6 +99,14 @@ static bool has_member_crashed(struct snapshot_restore *restore)
 		restore->has_member_crashed = cluster_has_crashed_since_kept(restore->cluster);
 	restore->has_looked_for_crash = true;
 	return restore->has_member_crashed;
+}
+
+static void note_loss(struct snapshot_restore *restore, const struct entry *entry)
+{
+	if (entry->is_former || entry->is_last || restore->is_outdated ||
+	    has_member_crashed(restore))
+		cluster_note_loss(restore->cluster, entry->row.partition, LOSS_OLDER_FILE,
+				  entry->is_former ? entry->row.saved_ms : restore->saved_ms);
 }
 
 /* Asked twice, because the cluster may change while the disk and the worker do their part. */
@@ -106,19 +125,16 @@ static enum stage judge(struct snapshot_restore *restore, struct entry *entry)
 	if (needs_epoch) {
 		entry->is_last = fate == CLUSTER_KEPT_IS_LAST;
 		row->epoch_last = cluster_kept_epoch(cluster, row->partition, row->epoch_last);
-		restore->is_taking = true;
+		restore->is_taking |= !entry->is_former;
 		return NOTING;
 	}
 	if (fate == CLUSTER_KEPT_IS_GOOD &&
 	    cluster_take_kept(cluster, row->partition, row->epoch_last) == 0) {
-		if (restore->is_outdated || entry->is_last || has_member_crashed(restore))
-			cluster_note_loss(cluster, row->partition, LOSS_OLDER_FILE,
-					  restore->saved_ms);
+		note_loss(restore, entry);
 		return TAKEN;
 	}
 	if (fate == CLUSTER_KEPT_IS_STRANGE && row->items > 0)
 		cluster_note_loss(cluster, row->partition, LOSS_OTHER_CLUSTER, 0);
-	cluster_offer_kept(cluster, row->partition, 0);
 	restore->orphans += is_orphan(restore, entry);
 	return OLD;
 }
@@ -147,13 +163,27 @@ static bool is_served(const struct snapshot_restore *restore, const struct entry
 	       cluster_has_served_kept(restore->cluster, entry->row.partition);
 }
 
+/* Begins an import, so that nobody else brings the partition here while it is loaded. */
+static enum stage open_former(struct snapshot_restore *restore, uint32_t partition)
+{
+	struct entry *entry = &restore->entries[partition];
+
+	if (!cluster_wants_kept(restore->cluster, partition) ||
+	    world_now_ms(restore->load.world) < restore->reload_at_ms)
+		return DONE;
+	*entry = (struct entry){ .is_former = true,
+				 .drops = dataplane_drops(restore->dataplane, partition),
+				 .row.partition = partition };
+	return submit(restore, entry, PARTITION_BEGIN_IMPORT) ? OPENING : DONE;
+}
+
 static enum stage next_stage(struct snapshot_restore *restore, struct entry *entry, bool is_noted)
 {
 	if (is_served(restore, entry)) {
-		restore->served++;
+		restore->served += !entry->is_former;
 		return DONE;
 	}
-	if ((entry->stage == FINAL || entry->stage == DROPPING) &&
+	if ((entry->stage == OPENING || entry->stage == FINAL || entry->stage == DROPPING) &&
 	    !partition_command_is_done(&entry->command))
 		return entry->stage;
 	if (is_dropped(restore, entry)) {
@@ -162,6 +192,11 @@ static enum stage next_stage(struct snapshot_restore *restore, struct entry *ent
 		return forget(restore, entry);
 	}
 	switch (entry->stage) {
+	case OPENING:
+		return entry->command.is_ok ? EMPTY : forget(restore, entry);
+	case EMPTY:
+	case LOADING:
+		return entry->stage;
 	case NOTING:
 		return is_noted && submit(restore, entry, PARTITION_FINALIZE) ? FINAL : NOTING;
 	case TAKEN:
@@ -178,8 +213,8 @@ static enum stage next_stage(struct snapshot_restore *restore, struct entry *ent
 
 static void log_stage(const struct snapshot_restore *restore, const struct entry *entry)
 {
-	static const char *const names[] = { "done",  "loaded", "noting",  "final",
-					     "taken", "old",    "dropping" };
+	static const char *const names[] = { "done",   "opening", "empty", "loading", "loaded",
+					     "noting", "final",   "taken", "old",     "dropping" };
 	const struct gossip *gossip = cluster_gossip(restore->cluster);
 
 	log_debug(restore->log, "snapshot", "stage", "node=%s partition=%u stage=%s epoch=%u",
@@ -205,19 +240,102 @@ static void log_end(const struct snapshot_restore *restore)
 void snapshot_restore_step(struct snapshot_restore *restore, bool is_noted)
 {
 	restore->has_looked_for_crash = false;
-	for (uint32_t p = 0; p < restore->count && restore->open > 0; p++) {
+	for (uint32_t p = 0; p < restore->count; p++) {
 		struct entry *entry = &restore->entries[p];
 		enum stage before = entry->stage;
 
-		if (entry->stage == DONE)
+		entry->stage = before == DONE ? open_former(restore, p)
+					      : next_stage(restore, entry, is_noted);
+		if (entry->stage == before)
 			continue;
-		entry->stage = next_stage(restore, entry, is_noted);
-		if (entry->stage != before)
-			log_stage(restore, entry);
-		if (entry->stage == DONE && --restore->open == 0)
+		log_stage(restore, entry);
+		if (entry->stage == DONE && !entry->is_former && --restore->open == 0)
 			log_end(restore);
 	}
 }
+
+/* ---- loading former partitions ---- */
+
+static void begin_reload(struct snapshot_restore *restore, const char *path, uint64_t id)
+{
+	struct partition_set wanted = { { 0 } };
+
+	for (uint32_t p = 0; p < restore->count; p++) {
+		if (restore->entries[p].stage == EMPTY &&
+		    !is_dropped(restore, &restore->entries[p]))
+			partition_set_add(&wanted, p);
+	}
+	if (partition_set_is_empty(&wanted))
+		return;
+	restore->reload = snapshot_reload_begin(&restore->load, path, id, &wanted);
+	for (uint32_t p = 0; restore->reload && p < restore->count; p++) {
+		if (partition_set_has(&wanted, p))
+			restore->entries[p].stage = LOADING;
+	}
+}
+
+/* A partition that has found no memory stays on offer and is loaded again, unless the operator has accepted its loss. */
+static enum stage end_loading(struct snapshot_restore *restore, struct entry *entry)
+{
+	uint32_t partition = entry->row.partition;
+	const struct snapshot_partition *row = snapshot_reload_row(restore->reload, partition);
+
+	if (row) {
+		entry->row = *row;
+		entry->row.epoch_last = row->epoch;
+		return LOADED;
+	}
+	if (snapshot_reload_is_full(restore->reload) &&
+	    !cluster_is_insisted_on(restore->cluster, partition))
+		restore->reload_at_ms = world_now_ms(restore->load.world) + RELOAD_PAUSE_MS;
+	else
+		cluster_offer_kept(restore->cluster, partition, 0);
+	return OLD;
+}
+
+static void end_reload(struct snapshot_restore *restore, const char *path)
+{
+	uint32_t loaded = 0, failed = 0;
+
+	for (struct entry *entry = restore->entries; entry < restore->entries + restore->count;
+	     entry++) {
+		if (entry->stage != LOADING)
+			continue;
+		entry->stage = end_loading(restore, entry);
+		loaded += entry->stage == LOADED;
+		failed += entry->stage != LOADED;
+	}
+	if (loaded > 0)
+		log_info(restore->log, "snapshot",
+			 "loaded former partitions, because no member has newer items of them",
+			 "partitions=%u", loaded);
+	if (failed > 0)
+		log_error(restore->log, "snapshot",
+			  snapshot_reload_is_full(restore->reload)
+				  ? "has no memory for partitions whose newest items are in its "
+				    "file: delete items, or raise storage.memory; or give the "
+				    "partitions up with godwitctl partition claim"
+				  : "cannot read partitions whose newest items are in its file, so "
+				    "they come from an older file or are empty: check the disk",
+			  "partitions=%u path=\"%s\"", failed, path);
+	snapshot_reload_destroy(restore->reload);
+	restore->reload = NULL;
+}
+
+void snapshot_restore_load(struct snapshot_restore *restore, const char *path, uint64_t id)
+{
+	if (!restore->reload)
+		begin_reload(restore, path, id);
+	else if (snapshot_reload_step(restore->reload))
+		end_reload(restore, path);
+}
+
+bool snapshot_restore_is_loading(const struct snapshot_restore *restore)
+{
+	return restore->reload != NULL;
+}
+
+/* ---- the partitions that were loaded at the start ---- */
 
 bool snapshot_restore_is_done(const struct snapshot_restore *restore)
 {
@@ -236,7 +354,7 @@ bool snapshot_restore_suspects_loss(const struct snapshot_restore *restore)
 	for (uint32_t p = 0; p < restore->count && restore->open > 0; p++) {
 		const struct entry *entry = &restore->entries[p];
 
-		if (entry->stage == DONE || entry->stage >= TAKEN)
+		if (entry->is_former || entry->stage == DONE || entry->stage >= TAKEN)
 			continue;
 		if (entry->is_last)
 			return true;
@@ -256,8 +374,8 @@ const struct snapshot_partition *snapshot_restore_row(const struct snapshot_rest
 {
 	const struct entry *entry = &restore->entries[partition];
 
-	if (entry->stage == DONE || entry->stage == OLD || is_dropped(restore, entry) ||
-	    is_served(restore, entry))
+	if (entry->is_former || entry->stage == DONE || entry->stage == OLD ||
+	    is_dropped(restore, entry) || is_served(restore, entry))
 		return NULL;
 	return &entry->row;
 }
@@ -277,10 +395,10 @@ uint32_t snapshot_restore_orphans(const struct snapshot_restore *restore)
 	return orphans;
 }
 
-struct snapshot_restore *snapshot_restore_create(const struct snapshot_info *info,
-						 uint64_t saved_ms, struct cluster *cluster,
-						 struct dataplane *dataplane, const struct log *log)
+struct snapshot_restore *snapshot_restore_create(const struct snapshot_load_options *load,
+						 struct cluster *cluster, const struct log *log)
 {
+	const struct snapshot_info *info = load->info;
 	const struct cluster_config *config = cluster_config_of(cluster);
 	struct snapshot_restore *restore =
 		calloc(1, sizeof(*restore) + config->partition_count * sizeof(struct entry));
@@ -288,9 +406,10 @@ struct snapshot_restore *snapshot_restore_create(const struct snapshot_info *inf
 	if (!restore)
 		return NULL;
 	restore->cluster = cluster;
-	restore->dataplane = dataplane;
+	restore->dataplane = load->dataplane;
+	restore->load = *load;
 	restore->log = log;
-	restore->saved_ms = saved_ms;
+	restore->saved_ms = load->reader->head.saved_ms;
 	restore->is_outdated = info->is_outdated;
 	restore->count = config->partition_count;
 	restore->loaded = info->row_count;
@@ -299,10 +418,13 @@ struct snapshot_restore *snapshot_restore_create(const struct snapshot_info *inf
 		uint32_t p = info->rows[i].partition;
 
 		restore->entries[p] = (struct entry){ .stage = LOADED,
-						      .drops = dataplane_drops(dataplane, p),
+						      .drops = dataplane_drops(load->dataplane, p),
 						      .row = info->rows[i] };
-		cluster_offer_kept(cluster, p, info->rows[i].version);
+		cluster_note_loaded(cluster, p, info->rows[i].epoch_last);
 	}
+	for (uint32_t i = 0; i < info->row_count + info->former_count; i++)
+		cluster_offer_kept(cluster, info->rows[i].partition,
+				   snapshot_partition_rank(&info->rows[i]));
 	for (uint32_t p = 0; config->kept && p < restore->count; p++) {
 		if (restore->entries[p].stage == DONE)
 			cluster_forget_kept(cluster, p);
@@ -312,5 +434,7 @@ struct snapshot_restore *snapshot_restore_create(const struct snapshot_info *inf
 
 void snapshot_restore_destroy(struct snapshot_restore *restore)
 {
+	if (restore)
+		snapshot_reload_destroy(restore->reload);
 	free(restore);
 }

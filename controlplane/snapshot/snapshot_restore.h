@@ -1,25 +1,34 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Partitions that were loaded from a snapshot, until each is served or dropped as the cluster judges. */
+/* Partitions that were loaded from a snapshot, until each is served or dropped as the cluster judges. Most are loaded at the start. A former
+ * partition is loaded later, and only if the cluster asks for it.
+ */
 #ifndef CONTROLPLANE_SNAPSHOT_SNAPSHOT_RESTORE_H
 #define CONTROLPLANE_SNAPSHOT_SNAPSHOT_RESTORE_H
 
 #include "controlplane/cluster/cluster.h"
+#include "controlplane/snapshot/snapshot_load.h"
 #include "dataplane/dataplane.h"
 #include "storage/snapshot_reader.h"
 
 /* Thread safety: none; the control thread owns it. */
 struct snapshot_restore;
 
-/* snapshot_load() has loaded the partitions of 'info', which is copied, and the cluster was started. 'saved_ms' is of the file's head. NULL: no memory. */
-struct snapshot_restore *snapshot_restore_create(const struct snapshot_info *info,
-						 uint64_t saved_ms, struct cluster *cluster,
-						 struct dataplane *dataplane,
-						 const struct log *log);
+/* snapshot_load() has loaded the partitions of 'load->info', and the cluster was started. Later loads use the same options, which are copied.
+ * NULL: no memory.
+ */
+struct snapshot_restore *snapshot_restore_create(const struct snapshot_load_options *load,
+						 struct cluster *cluster, const struct log *log);
 /* When it is done, or the workers have stopped. Accepts NULL. */
 void snapshot_restore_destroy(struct snapshot_restore *restore);
 
 /* Does what can be done without waiting. 'is_noted': the file has the epochs that snapshot_restore_row() tells, or cannot be written. */
 void snapshot_restore_step(struct snapshot_restore *restore, bool is_noted);
+/* Begins or continues to load the former partitions that the cluster asks for. The node's file is at 'path', and its head has 'id'. */
+void snapshot_restore_load(struct snapshot_restore *restore, const char *path, uint64_t id);
+/* Whether such a load is under way. The file must not be replaced meanwhile. */
+bool snapshot_restore_is_loading(const struct snapshot_restore *restore);
+
+/* All that follows is about the partitions that were loaded at the start. */
 bool snapshot_restore_is_done(const struct snapshot_restore *restore);
 /* Whether partitions wait that are of a file which lacks later writes. */
 bool snapshot_restore_is_outdated(const struct snapshot_restore *restore);

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "controlplane/snapshot/snapshot_former.h"
 #include "controlplane/snapshot/snapshot_job.h"
 #include "dataplane/inspect/dataplane_shard.h"
 #include "storage/snapshot_scan.h"
@@ -32,6 +33,7 @@ struct snapshot_save {
 	/* the job's, while one runs */
 	struct reader *reader;
 	struct snapshot_buffer block;
+	uint32_t sections; /* written so far */
 	uint64_t requests; /* at the last look */
 	uint64_t asked_ms; /* when that number last changed */
 	struct snapshot_result result;
@@ -77,6 +79,7 @@ static int append(struct snapshot_save *save, struct snapshot_section *section)
 {
 	int result = snapshot_file_append(save->options.file, section, contents_of(save));
 
+	save->sections++;
 	__atomic_store_n(&save->bytes, snapshot_file_size(save->options.file), __ATOMIC_RELAXED);
 	return result;
 }
@@ -182,6 +185,95 @@ static int save_items(struct snapshot_save *save)
 	return result;
 }
 
+/* ---- former partitions ---- */
+
+static int copy_section(struct snapshot_save *save, struct snapshot_section *section,
+			const uint8_t *contents)
+{
+	if (!snapshot_buffer_hold(&save->block,
+				  SNAPSHOT_ROOM_BEFORE + section->size + SNAPSHOT_ROOM_BEHIND))
+		return -ENOMEM;
+	memcpy(contents_of(save), contents, section->size);
+	give_way(save);
+	return is_cancelled(save) ? -ECANCELED : append(save, section);
+}
+
+static int copy_sections(struct snapshot_save *save, struct snapshot_former *former)
+{
+	struct snapshot_buffer buffer = { 0 };
+	struct snapshot_section section;
+	int result = 0;
+
+	while (result == 0 && snapshot_former_next(former, &section, &buffer) == SNAPSHOT_GOOD)
+		result = copy_section(save, &section, buffer.bytes);
+	free(buffer.bytes);
+	return result;
+}
+
+static int compare_rows(const void *a, const void *b)
+{
+	const struct snapshot_partition *first = a, *second = b;
+
+	return (int)first->partition - (int)second->partition;
+}
+
+/* A partition that left during the scan already has some sections in the new file. 'first_section' leaves these out. */
+static void add_former_rows(struct snapshot_save *save, const struct snapshot_former *former,
+			    uint32_t first_section)
+{
+	struct snapshot_plan *plan = &save->plan;
+
+	for (uint32_t p = partition_set_next(&plan->former, 0); p < PARTITION_COUNT_MAX;
+	     p = partition_set_next(&plan->former, p + 1)) {
+		const struct snapshot_partition *row = snapshot_former_row(former, p);
+
+		save->result.dropped += !row;
+		if (!row)
+			continue;
+		plan->rows[plan->count] = *row;
+		plan->rows[plan->count++].first_section = first_section;
+	}
+	qsort(plan->rows, plan->count, sizeof(*plan->rows), compare_rows);
+}
+
+/* A present file that cannot be read does not fail the save, because no later save could succeed either. */
+static int copy_former(struct snapshot_save *save)
+{
+	uint32_t first_section = save->sections;
+	struct snapshot_former *former;
+	int result = 0;
+
+	if (partition_set_is_empty(&save->plan.former))
+		return 0;
+	former = malloc(sizeof(*former));
+	if (!former)
+		return -ENOMEM;
+	if (snapshot_former_open(former, snapshot_file_path(save->options.file),
+				 save->options.present_id, &save->plan.former) == SNAPSHOT_GOOD)
+		result = copy_sections(save, former);
+	add_former_rows(save, former, first_section);
+	snapshot_former_close(former);
+	free(former);
+	return result;
+}
+
+/* Readers of every release take a partition with this change for one that the node does not own. */
+static int append_departures(struct snapshot_save *save)
+{
+	struct snapshot_section section = { .kind = SNAPSHOT_CHANGES };
+
+	for (uint32_t i = 0; i < save->plan.count; i++) {
+		const struct snapshot_change change = { save->plan.rows[i].partition, 0 };
+
+		if (save->plan.rows[i].epoch_last != 0)
+			continue;
+		section.size +=
+			snapshot_changes_write(contents_of(save) + section.size, &change, 1);
+		section.count++;
+	}
+	return section.count > 0 ? append(save, &section) : 0;
+}
+
 /* ---- the end of the file ---- */
 
 static void remove_lost(struct snapshot_plan *plan)
@@ -209,7 +301,7 @@ static int append_partitions(struct snapshot_save *save, struct snapshot_head *h
 						 save->plan.rows, save->plan.count);
 	head->partitions_at = snapshot_file_size(save->options.file);
 	for (uint32_t i = 0; i < save->plan.count; i++)
-		head->items += save->plan.rows[i].items;
+		head->items += save->plan.rows[i].epoch_last != 0 ? save->plan.rows[i].items : 0;
 	return append(save, &section);
 }
 
@@ -232,15 +324,21 @@ static int finish(struct snapshot_save *save)
 	int result;
 
 	remove_lost(&save->plan);
-	result = append_partitions(save, head);
+	result = copy_former(save);
+	if (result == 0)
+		result = append_partitions(save, head);
 	if (result == 0)
 		result = append_cluster(save);
-	if (result == 0 && save->options.is_outdated)
+	if (result == 0)
+		result = append_departures(save);
+	if (result == 0 && save->plan.is_outdated)
 		result = append(save, &(struct snapshot_section){ .kind = SNAPSHOT_CHANGES });
 	head->memory = dataplane_memory_used(save->options.dataplane);
 	snprintf(head->release, sizeof(head->release), "%s", GODWIT_VERSION);
-	return result == 0 ? snapshot_file_commit(save->options.file, head, save->options.keeps_old)
-			   : result;
+	if (result != 0)
+		return result;
+	return snapshot_file_commit(save->options.file, head,
+				    save->options.keeps_old || save->result.dropped > 0);
 }
 
 /* ---- the two jobs ---- */

@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "controlplane/membership/partition_set.h"
 #include "controlplane/util/world.h"
 #include "dataplane/dataplane.h"
 #include "storage/snapshot_file.h"
@@ -14,7 +15,7 @@
  *      -----> SCANNING -> ASKING ------> FINISHING -> DONE
  *
  * Partitions may move to other nodes while they are scanned. So the control thread, which knows, is asked at the end which of them are still
- * this node's.
+ * this node's. It also names the former partitions that are to be copied from the present file.
  */
 enum snapshot_save_state {
 	SNAPSHOT_SAVE_SCANNING,
@@ -27,6 +28,9 @@ enum snapshot_save_state {
 struct snapshot_plan {
 	uint32_t count;
 	struct snapshot_partition rows[PARTITION_COUNT_MAX];
+	/* Partitions without a row that are copied from the present file. Each gets a row with 'epoch_last' 0 if that succeeds. */
+	struct partition_set former;
+	bool is_outdated; /* the file says from the start that it may lack later writes */
 };
 
 struct snapshot_save_options {
@@ -34,11 +38,11 @@ struct snapshot_save_options {
 	struct dataplane *dataplane;
 	const struct world *world;
 	uint32_t partition_count;
+	uint64_t present_id; /* of the head of the present file */
 	uint64_t
 		saved_ms; /* unix: the time of the items, if they are as they were loaded; 0 = now */
-	bool is_last; /* nobody is served any more: as fast as it can; and it will be read soon */
-	bool is_outdated; /* the file says from the start that it may lack later writes */
-	bool keeps_old;   /* see snapshot_file_commit() */
+	bool is_last;   /* nobody is served any more: as fast as it can; and it will be read soon */
+	bool keeps_old; /* see snapshot_file_commit() */
 };
 
 struct snapshot_progress {
@@ -52,6 +56,7 @@ struct snapshot_result {
 	int error;                 /* 0 or -errno; -ECANCELED: snapshot_save_cancel() */
 	struct snapshot_head head; /* of the file, when it is there */
 	uint64_t missed;           /* large values, see snapshot_scan.h */
+	uint32_t dropped; /* former partitions that could not be read from the present file */
 	uint64_t took_ms;
 };
 
@@ -64,7 +69,7 @@ int snapshot_save_begin(struct snapshot_save **save, const struct snapshot_save_
 
 void snapshot_save_progress(struct snapshot_save *save, struct snapshot_progress *progress);
 
-/* The rows, while it is ASKING or DONE. Those that the caller sets to epoch 0 while it is ASKING are left out. */
+/* The plan, while it is ASKING or DONE. The caller may change it while it is ASKING; rows that get epoch 0 are left out. */
 struct snapshot_plan *snapshot_save_plan(struct snapshot_save *save);
 /* Answers it. 'cluster' is what the cluster's members tell each other, copied; size 0 = the node is in none. */
 void snapshot_save_confirm(struct snapshot_save *save, const uint8_t *cluster, uint32_t size);

@@ -324,6 +324,33 @@ test_a_cluster_with_copies_survives_it_too() {
 	survive_crashes_and_a_stop '16 partitions .* may have lost items'
 }
 
+# The disk of node 3 is full until the power fails, so only the files of the others have what it has taken from them.
+lose_power_during_a_join() {
+	net_create a
+	create_disk
+	form 2
+	member 3 --set storage.snapshot="$DISK/n3"
+	wait_until 30 sees_states a "n1=alive n2=alive n3=alive "
+	wait_until 10 ctl a snapshot save >/dev/null 2>&1
+	fill_disk
+	wait_until 30 ctl a rebalance >/dev/null 2>&1
+	wait_until 30 owns a n3 5
+	expect_equal "exit code of a save" "$(code_of ctl a snapshot save)" 5
+	cp "$DISK/n3" "$WORK/n3"
+	file_has "$WORK/n3" 0 || fail "node 3 has saved items"
+	restart_all KILL
+	wait_until 60 has 1000 old
+}
+
+test_saved_items_outlive_a_power_failure_during_a_join() {
+	lose_power_during_a_join
+}
+
+test_saved_items_outlive_it_with_copies_too() {
+	NODE_DEFAULTS+=(--set cluster.copies=2)
+	lose_power_during_a_join
+}
+
 test_an_old_file_does_not_bring_back_what_others_own() {
 	net_create a
 	form 2

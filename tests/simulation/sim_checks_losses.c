@@ -125,7 +125,7 @@ static void check_taken(struct sim *sim, uint32_t index, uint32_t partition)
 {
 	const struct sim_node *node = sim->servers[index].node;
 	const struct sim_fate *fate = &sim->history.fates[partition];
-	bool is_from_file = snapshot_restore_row(node->snapshots->restore, partition) != NULL;
+	bool is_from_file = partition_set_has(&node->cluster->unserved, partition);
 	uint64_t version = is_from_file ? version_at(node, partition) : 0;
 
 	sim_tell(sim, "node %u takes partition %u %s", index, partition,
@@ -190,7 +190,7 @@ static void note_vote(const struct sim *sim, struct server *server, uint32_t par
 	uint64_t *vacating_us = &server->vacating_us[partition];
 
 	if (server->won[partition] != cluster->copies.won[partition]) {
-		bool is_late = *vacating_us != 0 && gossip_find_untold(cluster->gossip) &&
+		bool is_late = *vacating_us != 0 && cluster_find_untold(cluster) &&
 			       sim->now_us >= *vacating_us + CLUSTER_GATHER_MS * 1000 / 2;
 
 		server->won_us[partition] = is_late ? 0 : sim->now_us;

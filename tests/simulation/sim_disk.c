@@ -176,16 +176,18 @@ int snapshot_job_begin(struct snapshot_job *job)
 	job->is_running = true;
 	job->is_done = false;
 	selected->ticks_left = prng_below(&selected->prng, selected->ticks_max + 1);
+	selected->work_ticks = selected->ticks_left / 2;
 	return 0;
 }
 
 bool snapshot_job_is_done(struct snapshot_job *job)
 {
-	if (selected->ticks_left == 0)
+	if (selected->ticks_left <= selected->work_ticks)
 		work(job);
-	else
-		selected->ticks_left--;
-	return job->is_done;
+	if (selected->ticks_left == 0)
+		return !(selected->holds_scans && job->dataplane);
+	selected->ticks_left--;
+	return false;
 }
 
 void snapshot_job_end(struct snapshot_job *job)

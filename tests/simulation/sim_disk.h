@@ -28,6 +28,8 @@ struct sim_disk {
 	uint32_t interval_ms; /* storage.snapshot_interval_ms */
 	uint32_t ticks_max;   /* that a job takes beyond the first */
 	uint32_t ticks_left;  /* of the one that runs */
+	uint32_t work_ticks;  /* it does its work when so many are left */
+	bool holds_scans;     /* a save reads the items, and then stands still */
 
 	/* For sim_checks_saved.c: */
 	struct sim_version saved[SIM_KEY_MAX]; /* the last item of each key that was saved here */

@@ -54,21 +54,30 @@ static void turn_workers(void *context)
 	unit_dataplane_turn(&snapshots->node->dataplane);
 }
 
-void sim_snapshots_load(struct sim_snapshots *snapshots)
+static struct snapshot_load_options load_options(struct sim_snapshots *snapshots)
 {
 	static const int no_signal;
-	struct snapshot_load_options options = { .signal = &no_signal,
-						 .wait = turn_workers,
-						 .context = snapshots };
+
+	return (struct snapshot_load_options){
+		.reader = &snapshots->found.reader,
+		.info = &snapshots->found.info,
+		.dataplane = &snapshots->node->dataplane.dataplane,
+		.world = &snapshots->node->world,
+		.is_evicting = snapshots->node->options.is_evicting,
+		.signal = &no_signal,
+		.wait = turn_workers,
+		.context = snapshots,
+	};
+}
+
+void sim_snapshots_load(struct sim_snapshots *snapshots)
+{
+	struct snapshot_load_options options;
 	struct snapshot_loaded loaded;
 
 	if (!sim_snapshots_kept(snapshots))
 		return;
-	options.reader = &snapshots->found.reader;
-	options.info = &snapshots->found.info;
-	options.dataplane = &snapshots->node->dataplane.dataplane;
-	options.world = &snapshots->node->world;
-	options.is_evicting = snapshots->node->options.is_evicting;
+	options = load_options(snapshots);
 	require(snapshot_load(&options, &loaded) == SNAPSHOT_GOOD, options.reader->problem);
 	snapshots->is_loaded_in_part = loaded.left_out > 0;
 }
@@ -76,14 +85,14 @@ void sim_snapshots_load(struct sim_snapshots *snapshots)
 void sim_snapshots_start(struct sim_snapshots *snapshots)
 {
 	struct snapshot_keeper_options options;
+	struct snapshot_load_options loading;
 	struct sim_node *node;
 
 	if (!snapshots)
 		return;
 	node = snapshots->node;
-	snapshots->restore = snapshot_restore_create(
-		&snapshots->found.info, snapshots->found.reader.head.saved_ms, node->cluster,
-		&node->dataplane.dataplane, &node->log);
+	loading = load_options(snapshots);
+	snapshots->restore = snapshot_restore_create(&loading, node->cluster, &node->log);
 	require(snapshots->restore, "no memory");
 	options = (struct snapshot_keeper_options){
 		.file = &node->options.disk->file,

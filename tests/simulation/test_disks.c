@@ -1,27 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Clusters with copies and snapshots: a sample of seeds, and scripts for what seeds have found. */
-#include <inttypes.h>
-
 #include "controlplane/cluster/cluster_state.h"
-#include "controlplane/membership/gossip_parts.h"
 #include "dataplane/replication/replication_state.h"
 #include "tests/simulation/broken_node.h"
-#include "tests/simulation/sim_state.h"
-#include "tests/unit/unit.h"
-
-#define SECOND_US UINT64_C(1000000)
-
-static struct sim_counts run(const struct sim_options *options)
-{
-	struct sim_result result;
-
-	sim_run(options, &result);
-	if (result.violation.invariant != 0)
-		printf("seed %" PRIu64 ": invariant %u: %s\n", options->seed,
-		       result.violation.invariant, result.violation.story);
-	CU_ASSERT_EQUAL(result.violation.invariant, 0);
-	return result.counts;
-}
+#include "tests/simulation/disk_scenes.h"
 
 static void files_count_and_losses_are_told(void)
 {
@@ -106,38 +88,6 @@ static struct sim_counts play_in(void (*scene)(void *context, struct sim *sim), 
 static struct sim_counts play(void (*scene)(void *context, struct sim *sim), uint32_t node_count)
 {
 	return play_in(scene, node_count, NULL);
-}
-
-/* Until the copies are made, and the saves that follow a start. The disks are fast. */
-static void prepare(struct sim *sim)
-{
-	for (uint32_t i = 0; i < sim->node_count; i++)
-		sim->servers[i].disk->ticks_max = 0;
-	sim_run_for(sim, 3 * SECOND_US, NULL);
-}
-
-static void set_idle(struct sim *sim, bool is_idle)
-{
-	for (uint32_t i = 0; i < sim->client_count; i++) {
-		sim->clients[i].is_idle = is_idle;
-		if (sim->clients[i].due_us == UINT64_MAX)
-			sim->clients[i].due_us = sim->now_us;
-		sim_plan_client(sim, i);
-	}
-}
-
-static void crash_all(struct sim *sim)
-{
-	for (uint32_t i = 0; i < sim->node_count; i++) {
-		if (sim->servers[i].node)
-			sim_crash_node(sim, i);
-	}
-}
-
-static void start_all(struct sim *sim)
-{
-	for (uint32_t i = 0; i < sim->node_count; i++)
-		sim_restart_node(sim, i);
 }
 
 static void stop_at_once(struct sim *sim, uint32_t index)
@@ -375,7 +325,7 @@ static void save_three_ages(struct sim *sim)
 	sim_run_for(sim, SECOND_US, NULL);
 }
 
-/* Node 0 has not heard of node 2's file, and gives the partition to node 1. Node 2 judges before node 1's record says that it lacks data. */
+/* Node 0 has not heard of node 2's file, and gives the partition to node 1. Node 2 has dropped what it loaded by then. */
 static void pass_a_partition_twice(void *context, struct sim *sim)
 {
 	struct sim_node *newest;
@@ -388,7 +338,7 @@ static void pass_a_partition_twice(void *context, struct sim *sim)
 	for (uint32_t i = 0; i < 3; i++)
 		hold_snapshots(sim, i, true);
 	newest = sim->servers[2].node;
-	version = newest->cluster->kept_versions[0];
+	version = newest->cluster->offers.ranks[0];
 	cluster_offer_kept(newest->cluster, 0, 0);
 	sim_run_for(sim, 10 * SECOND_US, NULL);
 	hold_snapshots(sim, 0, false);
@@ -403,13 +353,12 @@ static void pass_a_partition_twice(void *context, struct sim *sim)
 			 (struct cluster_exchange_purpose){ .kind = CLUSTER_EXCHANGE_GOSSIP });
 	hold_snapshots(sim, 2, false);
 	sim_run_for(sim, SECOND_US / 2, NULL);
-	CU_ASSERT_PTR_NOT_NULL(snapshot_restore_row(newest->snapshots->restore, 0));
 	hold_snapshots(sim, 1, false);
 	sim_run_for(sim, 5 * SECOND_US, NULL);
 	CU_ASSERT(sim_node_serves(newest, 0));
 }
 
-static void the_newest_file_waits_for_an_owner_that_was_given_the_partition(void)
+static void a_partition_is_passed_on_until_it_reaches_the_newest_file(void)
 {
 	play(pass_a_partition_twice, 4);
 }
@@ -471,6 +420,14 @@ static void set_apart(struct sim *sim, uint32_t index)
 	}
 }
 
+static bool is_about_to_take(const struct sim_node *node)
+{
+	const struct partition *partition = unit_dataplane_partition(&node->dataplane, 0);
+
+	return cluster_is_lost_here(node->cluster, 0) && !partition_is_importing(partition) &&
+	       partition_epoch(partition) > partition_map_epoch(gossip_map(node->gossip), 0);
+}
+
 /* Node 2 is about to serve the newest file when it is cut off. An operator gives it up, and it is back before anybody serves. */
 static void interrupt_a_restore(void *context, struct sim *sim)
 {
@@ -482,9 +439,7 @@ static void interrupt_a_restore(void *context, struct sim *sim)
 	crash_all(sim);
 	start_all(sim);
 	newest = sim->servers[2].node;
-	for (uint32_t i = 0;
-	     i < 20000 && partition_is_importing(unit_dataplane_partition(&newest->dataplane, 0));
-	     i++)
+	for (uint32_t i = 0; i < 20000 && !is_about_to_take(newest); i++)
 		sim_run_for(sim, 1000, NULL);
 	for (uint32_t i = 0; i < 3; i++)
 		hold_snapshots(sim, i, true);
@@ -769,34 +724,6 @@ static void a_node_that_has_just_started_does_not_remove_the_last_copy(void)
 	play(remove_after_a_crash, 2);
 }
 
-/* Node 1 has an old file of partition 0. No copy reaches it, so no entry is ever made in the epoch in which node 0 takes the partition. */
-static void restore_without_a_backup(void *context, struct sim *sim)
-{
-	(void)context;
-	prepare(sim);
-	CU_ASSERT(sim_order(sim, 1, 0));
-	sim_run_for(sim, 4 * SECOND_US, NULL);
-	hold_snapshots(sim, 1, true);
-	CU_ASSERT(sim_order(sim, 0, 0));
-	sim_run_for(sim, 4 * SECOND_US, NULL);
-	crash_all(sim);
-	sim->servers[1].defects = SIM_DEFECT_DATA | SIM_DEFECT_LINK;
-	start_all(sim);
-	hold_snapshots(sim, 0, true);
-	sim_run_for(sim, 10 * SECOND_US, NULL);
-	CU_ASSERT_FALSE(snapshot_restore_is_done(sim->servers[1].node->snapshots->restore));
-	hold_snapshots(sim, 0, false);
-	sim_run_for(sim, 5 * SECOND_US, NULL);
-	CU_ASSERT_FALSE(sim_is_backup(sim->servers[1].node, 0));
-	CU_ASSERT(snapshot_restore_is_done(sim->servers[1].node->snapshots->restore));
-	sim_repair(sim);
-}
-
-static void an_old_file_does_not_wait_for_a_backup(void)
-{
-	play(restore_without_a_backup, 2);
-}
-
 /* After a loss that is told, the check is made to believe that a move loses a write. */
 static void feign_a_second_loss(void *context, struct sim *sim)
 {
@@ -834,7 +761,7 @@ int main(void)
 		UNIT_TEST(a_restore_drops_no_backup),
 		UNIT_TEST(a_node_that_is_still_restoring_saves_its_last_copies),
 		UNIT_TEST(a_failover_to_a_member_that_is_given_up_is_told),
-		UNIT_TEST(the_newest_file_waits_for_an_owner_that_was_given_the_partition),
+		UNIT_TEST(a_partition_is_passed_on_until_it_reaches_the_newest_file),
 		UNIT_TEST(the_second_newest_file_counts_when_the_newest_is_gone),
 		UNIT_TEST(a_member_that_has_just_come_back_is_asked_for_its_file),
 		UNIT_TEST(a_file_is_on_offer_until_it_is_taken),
@@ -848,7 +775,6 @@ int main(void)
 		UNIT_TEST(an_owner_that_sees_the_others_end_tells_no_loss),
 		UNIT_TEST(a_member_that_has_long_gone_causes_no_report),
 		UNIT_TEST(a_node_that_has_just_started_does_not_remove_the_last_copy),
-		UNIT_TEST(an_old_file_does_not_wait_for_a_backup),
 		UNIT_TEST(an_earlier_report_hides_no_loss_from_the_check),
 		{ 0 },
 	};

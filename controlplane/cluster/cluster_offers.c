@@ -1,0 +1,307 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Offers travel with whole states, so a node that waits for one exchanges its state with that member. */
+#include "controlplane/cluster/cluster_offers.h"
+
+#include "controlplane/cluster/cluster_state.h"
+#include "storage/version.h"
+
+/* Between two rounds of questions: while a partition or a leave waits for the answers, and while only the next save can use them. */
+#define URGENT_ASK_MS 200u
+#define ASK_MS 2000u
+/* Members asked in one round. */
+#define ASK_COUNT_MAX 16u
+/* Between two lines of the log about a leave that waits. */
+#define REPORT_MS 10000u
+
+static const struct partition_map *map_of(const struct cluster *cluster)
+{
+	return gossip_map(cluster->gossip);
+}
+
+static uint64_t owner_of(const struct cluster *cluster, uint32_t partition)
+{
+	return partition_map_owner(map_of(cluster), partition);
+}
+
+static bool has_trouble(const struct member *member, uint32_t troubles)
+{
+	return member && (member->node.health.troubles & troubles);
+}
+
+static bool has_items(uint64_t rank)
+{
+	return rank != version_make(version_epoch(rank), 0);
+}
+
+void cluster_offer_kept(struct cluster *cluster, uint32_t partition, uint64_t rank)
+{
+	cluster->offers.ranks[partition] = rank;
+}
+
+bool cluster_offers_items(const struct cluster *cluster, uint32_t partition)
+{
+	return has_items(cluster->offers.ranks[partition]);
+}
+
+/* ---- keeping a partition until its owner has saved it ---- */
+
+/* Whether the owner's file, of 'owner_rank', makes a file of 'rank' needless.
+ *
+ * The owner's row must be of the present epoch. That row in turn gives way only to one of a later epoch, so two nodes never drop their rows
+ * because of each other, however outdated the offers are that they have heard.
+ */
+static bool replaces(const struct cluster *cluster, uint32_t partition, uint64_t owner_rank,
+		     uint64_t rank)
+{
+	return owner_rank >= rank &&
+	       version_epoch(owner_rank) >= partition_map_epoch(map_of(cluster), partition);
+}
+
+bool cluster_needs_kept(const struct cluster *cluster, uint32_t partition)
+{
+	return cluster_offers_items(cluster, partition) &&
+	       !replaces(cluster, partition,
+			 gossip_offer_of(cluster->gossip, owner_of(cluster, partition), partition),
+			 cluster->offers.ranks[partition]);
+}
+
+/* A node that is only stopped keeps the partitions in its file, and comes back. So it does not wait for a member that cannot save now. */
+const struct member *cluster_find_unsaved(const struct cluster *cluster)
+{
+	for (uint32_t p = 0; p < map_of(cluster)->partition_count; p++) {
+		const struct member *owner =
+			membership_find(cluster_members(cluster), owner_of(cluster, p));
+
+		if (!has_trouble(owner, NODE_TROUBLE_OFFERS) || !cluster_needs_kept(cluster, p))
+			continue;
+		if (!gossip_self(cluster->gossip)->is_returning ||
+		    (member_state(owner) <= MEMBER_SUSPECT &&
+		     !has_trouble(owner, NODE_TROUBLE_SNAPSHOT)))
+			return owner;
+	}
+	return NULL;
+}
+
+static bool awaits_save(const struct cluster *cluster, const struct member *leaver)
+{
+	for (uint32_t p = partition_set_next(&cluster->held, 0); p < PARTITION_COUNT_MAX;
+	     p = partition_set_next(&cluster->held, p + 1)) {
+		uint64_t rank = gossip_offer_of(cluster->gossip, leaver->node.id, p);
+
+		if (has_items(rank) && owner_of(cluster, p) == cluster->config.self.id &&
+		    version_epoch(cluster->offers.ranks[p]) <
+			    partition_map_epoch(map_of(cluster), p))
+			return true;
+	}
+	return false;
+}
+
+bool cluster_is_save_awaited(const struct cluster *cluster)
+{
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_living_at(cluster_members(cluster), i);
+
+		if (member && member->node.state == NODE_LEAVING &&
+		    partition_map_count_owned(map_of(cluster), member->node.id) == 0 &&
+		    awaits_save(cluster, member))
+			return true;
+	}
+	return false;
+}
+
+bool cluster_may_offer(const struct cluster *cluster)
+{
+	if (!cluster->config.has_snapshots)
+		return false;
+	if (!cluster_is_leaving(cluster) || cluster->copies.is_keeping)
+		return true;
+	for (uint32_t p = 0; p < map_of(cluster)->partition_count; p++) {
+		if (owner_of(cluster, p) == cluster->config.self.id ||
+		    cluster_needs_kept(cluster, p))
+			return true;
+	}
+	return false;
+}
+
+/* ---- finding the newest file ---- */
+
+/* Whether this node has to know all files before it takes the partition. A cache prefers a miss to waiting. */
+static bool must_know_all(const struct cluster *cluster, uint32_t partition)
+{
+	return !cluster->config.self.health.is_cache &&
+	       !partition_set_has(&cluster->offers.passed, partition) &&
+	       !partition_set_has(&cluster->insisted, partition) &&
+	       cluster->copies.forced[partition] != partition_map_epoch(map_of(cluster), partition);
+}
+
+/* With copies, any member may have saved the partition as its backup, and the votes that named the backups may be forgotten. With one copy,
+ * only a later owner can have saved newer items.
+ */
+static bool may_have_newer(const struct cluster *cluster, const struct member *member,
+			   uint32_t partition)
+{
+	return has_trouble(member, NODE_TROUBLE_OFFERS) &&
+	       (cluster_backups_wanted(cluster) > 0 ||
+		cluster->offers.loaded_epochs[partition] <
+			partition_map_epoch(map_of(cluster), partition));
+}
+
+const struct member *cluster_find_absent_file(const struct cluster *cluster, uint32_t partition)
+{
+	if (!must_know_all(cluster, partition))
+		return NULL;
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_at(cluster_members(cluster), i);
+
+		if (member && member_state(member) >= MEMBER_DEAD &&
+		    member_may_serve_again(member) && may_have_newer(cluster, member, partition))
+			return member;
+	}
+	return NULL;
+}
+
+/* A member of an earlier release offers only while it restores. */
+static bool is_untold(const struct cluster *cluster, uint32_t index)
+{
+	return has_trouble(membership_living_at(cluster_members(cluster), index),
+			   NODE_TROUBLE_OFFERS | NODE_TROUBLE_RESTORING) &&
+	       !gossip_has_offers(cluster->gossip, index);
+}
+
+const struct member *cluster_find_untold(const struct cluster *cluster)
+{
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
+		if (is_untold(cluster, i))
+			return membership_at(cluster_members(cluster), i);
+	}
+	return NULL;
+}
+
+static bool awaits_offer(const struct cluster *cluster, uint32_t partition)
+{
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
+		if (is_untold(cluster, i) &&
+		    may_have_newer(cluster, membership_at(cluster_members(cluster), i), partition))
+			return must_know_all(cluster, partition);
+	}
+	return false;
+}
+
+/* It passes only after a vote: that keeps a later life of this node from taking the same epoch, should this one end before a majority knows. */
+bool cluster_pass_to_newer(struct cluster *cluster, uint32_t partition)
+{
+	uint32_t won = cluster->copies.won[partition];
+	struct gossip_offer offer;
+	struct partition_owner owner;
+	char name[NODE_NAME_SIZE];
+
+	if (won <= partition_map_epoch(map_of(cluster), partition))
+		return false;
+	if (awaits_offer(cluster, partition))
+		return true;
+	if (!gossip_find_offer(cluster->gossip, partition, &offer) || !has_items(offer.version) ||
+	    offer.version <= cluster->offers.ranks[partition])
+		return false;
+	owner = (struct partition_owner){ partition, won + 1, offer.life.id };
+	gossip_forget_offer(cluster->gossip, partition, offer.life.id);
+	if (!cluster_learn(cluster, &owner))
+		return false;
+	cluster->are_routes_old = true;
+	log_info(cluster->options.log, "cluster",
+		 "gives a partition to the member whose snapshot has its newest items",
+		 "partition=%u node=%s", partition,
+		 membership_name(cluster_members(cluster), owner.owner, name));
+	return true;
+}
+
+/* ---- ticks ---- */
+
+/* Notes the partitions that another node has given to this one right after a vote. That node has already waited for absent members, or an
+ * operator has given them up.
+ */
+static void note_passed(struct cluster *cluster)
+{
+	for (uint32_t p = 0; p < map_of(cluster)->partition_count; p++) {
+		const struct partition_entry *entry = &gossip_vote_of(cluster->gossip, p)->accepted;
+
+		if (!cluster_is_lost_here(cluster, p))
+			partition_set_remove(&cluster->offers.passed, p);
+		else if (entry->epoch != 0 && entry->owner.id != cluster->config.self.id &&
+			 entry->epoch + 1 == partition_map_epoch(map_of(cluster), p))
+			partition_set_add(&cluster->offers.passed, p);
+	}
+}
+
+static bool has_vacancy(const struct cluster *cluster)
+{
+	for (uint32_t p = 0; p < map_of(cluster)->partition_count; p++) {
+		if (cluster_is_lost_here(cluster, p) ||
+		    cluster->copies.forced[p] == partition_map_epoch(map_of(cluster), p))
+			return true;
+	}
+	return false;
+}
+
+static bool owes_save(const struct cluster *cluster, const struct member *member)
+{
+	if (!has_trouble(member, NODE_TROUBLE_OFFERS))
+		return false;
+	for (uint32_t p = 0; p < map_of(cluster)->partition_count; p++) {
+		if (owner_of(cluster, p) == member->node.id && cluster_needs_kept(cluster, p))
+			return true;
+	}
+	return false;
+}
+
+static void ask_members(struct cluster *cluster, bool asks_untold)
+{
+	const struct cluster_exchange_purpose purpose = { .kind = CLUSTER_EXCHANGE_GOSSIP };
+	uint32_t end = membership_index_end(cluster_members(cluster)), count = 0;
+
+	for (uint32_t turn = 0; turn < end && count < ASK_COUNT_MAX; turn++) {
+		uint32_t i = cluster->offers.asked = (cluster->offers.asked + 1) % end;
+		const struct member *member = membership_living_at(cluster_members(cluster), i);
+
+		if (i == 0 ||
+		    !((asks_untold && is_untold(cluster, i)) || owes_save(cluster, member)))
+			continue;
+		cluster_exchange(cluster, &member->node.control, GOSSIP_SCOPE_ALL, purpose);
+		count++;
+	}
+}
+
+/* The first wait is short as a rule, so the first line comes only after REPORT_MS. */
+static void report_wait(struct cluster *cluster, const struct member *unsaved)
+{
+	uint64_t now_ms = cluster_now(cluster);
+
+	if (unsaved && now_ms < cluster->offers.report_at_ms)
+		return;
+	cluster->offers.report_at_ms = now_ms + REPORT_MS;
+	if (unsaved)
+		log_warning(
+			cluster->options.log, "cluster",
+			"waits with leaving until a member has saved the partitions that it has "
+			"taken over: see godwitctl snapshot status",
+			"node=%s", unsaved->node.name);
+}
+
+void cluster_tick_offers(struct cluster *cluster)
+{
+	const struct node_health health = gossip_self(cluster->gossip)->health;
+	bool is_drained = cluster_is_in(cluster, CLUSTER_LEAVING) &&
+			  partition_map_count_owned(map_of(cluster), cluster->config.self.id) == 0;
+	bool is_vacant = has_vacancy(cluster);
+
+	note_passed(cluster);
+	if (cluster_may_offer(cluster) != ((health.troubles & NODE_TROUBLE_OFFERS) != 0))
+		cluster_set_health(cluster, &health);
+	report_wait(cluster, is_drained ? cluster_find_unsaved(cluster) : NULL);
+	if (cluster_now(cluster) <
+	    cluster->offers.asked_ms + (is_drained || (is_vacant && cluster_find_untold(cluster))
+						? URGENT_ASK_MS
+						: ASK_MS))
+		return;
+	cluster->offers.asked_ms = cluster_now(cluster);
+	ask_members(cluster, is_vacant);
+}

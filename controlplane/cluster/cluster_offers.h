@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What the members' snapshots have of each partition, and what follows from that.
+ *
+ * Every member offers what its file has: for each partition, the rank of its row (snapshot_partition_rank()). One rule keeps saved items safe:
+ * a partition stays in a node's file until its owner offers it in the present epoch. So some file always has its newest saved items, and a
+ * partition that no running node has is taken from the file with the highest rank.
+ *
+ * Thread safety: none; the control thread calls these.
+ */
+#ifndef CONTROLPLANE_CLUSTER_CLUSTER_OFFERS_H
+#define CONTROLPLANE_CLUSTER_CLUSTER_OFFERS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct cluster;
+struct member;
+
+/* Tells the members that this node's file has the partition with 'rank'; 0: the file does not have it. */
+void cluster_offer_kept(struct cluster *cluster, uint32_t partition, uint64_t rank);
+
+/* Whether this node's file has items of the partition that no other node is known to have saved as its owner. */
+bool cluster_needs_kept(const struct cluster *cluster, uint32_t partition);
+
+/* Whether a leaving member has given everything away, and now waits for this node to save. */
+bool cluster_is_save_awaited(const struct cluster *cluster);
+
+/* For a partition that this node is about to take without a running node's items. True: it must not, because it has made the member with a
+ * newer file the owner, or has yet to hear what a member offers.
+ */
+bool cluster_pass_to_newer(struct cluster *cluster, uint32_t partition);
+
+/* --- For the files that make the cluster --- */
+
+/* Whether this node's file has the partition, and it had been written by then. */
+bool cluster_offers_items(const struct cluster *cluster, uint32_t partition);
+
+/* For a partition that this node owns and has lost. Returns a dead or stopped member whose file may be newer than this node's, or NULL. */
+const struct member *cluster_find_absent_file(const struct cluster *cluster, uint32_t partition);
+
+/* Returns a living member with a snapshot that has not told this node what it offers, or NULL. */
+const struct member *cluster_find_untold(const struct cluster *cluster);
+
+/* Returns a member that must save a partition before this node may leave with its disk, or NULL. */
+const struct member *cluster_find_unsaved(const struct cluster *cluster);
+
+/* Whether this node's record is to have NODE_TROUBLE_OFFERS. */
+bool cluster_may_offer(const struct cluster *cluster);
+
+/* Asks the members whose offers this node waits for. */
+void cluster_tick_offers(struct cluster *cluster);
+
+#endif
