@@ -8,6 +8,7 @@
 #include "controlplane/bus/bus_transport.h"
 #include "controlplane/cluster/cluster_check.h"
 #include "controlplane/cluster/cluster_copies.h"
+#include "controlplane/cluster/cluster_service.h"
 
 static json_t *address_json(const struct node_address *address)
 {
@@ -219,11 +220,10 @@ static const char *announcer(const struct membership *membership, uint32_t parti
 static const char *state_of(const struct cluster *cluster, uint32_t partition,
 			    const struct member *owner)
 {
-	if (!owner || member_state(owner) > MEMBER_SUSPECT)
-		return "lost";
-	if (owner->node.id == cluster_config_of(cluster)->self.id &&
-	    (!cluster_is_serving(cluster) || !partition_set_has(cluster_held(cluster), partition)))
-		return "fenced";
+	enum cluster_service service = cluster_service_of(cluster, partition);
+
+	if (service != CLUSTER_SERVED)
+		return service == CLUSTER_OWNER_LOST ? "lost" : "fenced";
 	return node_is_migrating(&owner->node, partition) ? "migrating" : "owned";
 }
 

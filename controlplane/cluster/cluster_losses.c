@@ -163,6 +163,10 @@ static void check_partitions(struct findings *f, const struct partition_loss *lo
 	char list[PARTITION_LOSS_TEXT_SIZE], name[NODE_NAME_SIZE], time[UTC_TEXT_SIZE];
 	char since[UTC_TEXT_SIZE + 16] = "", file[UTC_TEXT_SIZE + 64] = "";
 	uint32_t index = f->count;
+	/* The report has one set of causes for all its partitions, and only these two mean a certain loss. */
+	bool is_certain = !(loss->causes & ~(uint32_t)(LOSS_EMPTY | LOSS_OTHER_CLUSTER));
+	const char *empty =
+		loss->causes == LOSS_EMPTY ? " Taken empty." : " Some were taken empty.";
 
 	if (loss->last_ms >= loss->first_ms + 10000)
 		snprintf(since, sizeof(since), " and since %s",
@@ -176,10 +180,10 @@ static void check_partitions(struct findings *f, const struct partition_loss *lo
 		"%u partitions (%s) %s items, on %s at %s%s.%s%s%s%s%s Load the items again if you "
 		"need them, then run godwitctl cluster accept-loss",
 		partition_set_count(&loss->partitions), partition_loss_format(loss, list),
-		loss->causes & (LOSS_EMPTY | LOSS_OTHER_CLUSTER) ? "lost their" : "may have lost",
+		is_certain ? "lost their" : "may have lost",
 		membership_name(cluster_members(f->cluster), loss->node, name),
 		utc_text(time, loss->last_ms, UTC_SECONDS), since,
-		loss->causes & LOSS_EMPTY ? " Taken empty." : "", file,
+		loss->causes & LOSS_EMPTY ? empty : "", file,
 		loss->causes & LOSS_OTHER_CLUSTER ? " A snapshot was of another cluster or a "
 						    "single node: see that node's log."
 						  : "",

@@ -2,7 +2,7 @@
 
 const grid = { version: null, copies: 1, partitions: [], jobs: new Map(), selected: -1, only: null, isFine: false };
 
-const WORDS = { owned: "is served", migrating: "is moving", fenced: "is not served at present", lost: "is lost: its owner is dead" };
+const WORDS = { owned: "is served", migrating: "is moving", fenced: "is not served at present", lost: "is lost: its owner is dead or cut off" };
 const isOut = (partition) => partition.state === "fenced" || partition.state === "lost";
 
 const copiesOf = (partition) => (partition.state === "lost" ? 0 : 1) + partition.backups.length;
