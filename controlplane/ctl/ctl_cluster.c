@@ -91,9 +91,10 @@ static size_t count_faults(const json_t *cluster, const char *kind)
 /* A member that has just joined may serve already: the news of that comes a moment later. */
 static bool awaits_only_members(const json_t *cluster)
 {
-	size_t count = count_faults(cluster, NULL);
+	size_t fenced = count_faults(cluster, "member_fenced");
 
-	return count > 0 && count == count_faults(cluster, "member_fenced");
+	return fenced > 0 &&
+	       count_faults(cluster, NULL) == fenced + count_faults(cluster, "unserved");
 }
 
 static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
@@ -145,7 +146,6 @@ static void refresh_load(struct ctl *ctl, const json_t *nodes)
 
 static enum ctl_exit run_nodes(struct ctl *ctl, int argc, char **argv)
 {
-	bool is_wide = command_take_word(&argc, argv, "--wide");
 	enum ctl_exit code = no_arguments(ctl, "nodes", argc, argv);
 	json_t *nodes;
 
@@ -157,7 +157,7 @@ static enum ctl_exit run_nodes(struct ctl *ctl, int argc, char **argv)
 		refresh_load(ctl, nodes);
 	if (ctl->output == CTL_OUTPUT_JSON)
 		code = command_print_json(ctl, nodes);
-	else if ((is_wide ? cluster_view_nodes_wide : cluster_view_nodes)(nodes, ctl->out) != 0)
+	else if ((ctl->is_wide ? cluster_view_nodes_wide : cluster_view_nodes)(nodes, ctl->out))
 		code = command_fail(ctl, CTL_ERROR, "out of memory");
 	json_decref(nodes);
 	return code;
@@ -514,7 +514,7 @@ const struct command commands_cluster[] = {
 	  run_copies, COMMAND_CHANGES },
 	{ "cluster reload-keys", "", "let this node read its key file again", NULL, run_reload_keys,
 	  COMMAND_CHANGES },
-	{ "nodes", "[--wide]", "list the nodes of the cluster",
+	{ "nodes", "", "list the nodes of the cluster",
 	  "The first is the node that was asked. OWNS counts its partitions; IN and OUT those that "
 	  "it takes and sends, new backups included.\n"
 	  "ITEMS and BYTES include backups. They and OPS/S are some seconds old: godwitctl top asks "
@@ -523,8 +523,8 @@ const struct command commands_cluster[] = {
 	  run_nodes, COMMAND_LOOKS },
 	{ "partitions", "[--of NODE]", "list the partitions, their owners and their load",
 	  "owned: the owner serves it. migrating: the owner serves it while it moves to another "
-	  "node. fenced: the owner, which\n"
-	  "is the node that was asked, does not serve it at present. lost: its owner is dead.\n"
+	  "node. fenced: the owner runs,\n"
+	  "but does not serve it at present. lost: its owner is dead or cut off.\n"
 	  "IN-STEP names the backups that have every acknowledged write.\n"
 	  "OPS/S and BYTES/S are the load in one recent second, or - if it is not known.\n",
 	  run_partitions, COMMAND_LOOKS },

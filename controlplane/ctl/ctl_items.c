@@ -299,7 +299,12 @@ static enum ctl_exit run_info(struct ctl *ctl, int argc, char **argv)
 	"VALUE '-' is read from standard input. It may be left out when that is a file: "          \
 	"godwitctl set KEY <file reads it from there.\n"
 #define FLAGS_DETAILS "--flags NUMBER stores client flags with the value; without it they are 0.\n"
-#define VALUE_DETAILS INPUT_DETAILS TIME_DETAILS FLAGS_DETAILS
+#define VALUE_DETAILS                                                                              \
+	INPUT_DETAILS "Without --ttl the item never expires, also if it replaces one that does.\n" \
+	TIME_DETAILS FLAGS_DETAILS
+#define TOUCH_DETAILS                                                                              \
+	"The item gets a new version, which later cas and delete commands need. touch prints it; " \
+	"get-and-touch does so with -o json.\n"
 
 const struct command commands_items[] = {
 	{ "get", "KEY [--raw]", "print the value of a key", BYTES_DETAILS, run_item,
@@ -326,10 +331,10 @@ const struct command commands_items[] = {
 	{ "flush", "[TIME]", "delete all items of the cluster, at once or after TIME",
 	  "Items that are stored until then are deleted, too. The last flush counts.\n", run_flush,
 	  COMMAND_CHANGES },
-	{ "touch", "KEY TIME", "let a key expire after TIME", TIME_DETAILS, run_item,
+	{ "touch", "KEY TIME", "let a key expire after TIME", TOUCH_DETAILS TIME_DETAILS, run_item,
 	  COMMAND_CHANGES },
 	{ "get-and-touch", "KEY TIME [--raw]", "print a value and let it expire after TIME",
-	  TIME_DETAILS BYTES_DETAILS, run_item, COMMAND_CHANGES },
+	  TOUCH_DETAILS TIME_DETAILS BYTES_DETAILS, run_item, COMMAND_CHANGES },
 	{ "exists", "KEY", "tell whether a key exists, and its version", NULL, run_item,
 	  COMMAND_LOOKS },
 	{ "flags", "KEY", "print the client flags of an item",

@@ -55,6 +55,13 @@ static bool apply_timeout(struct ctl *ctl, const char *value)
 	return duration_parse(value, &ctl->timeout_ms) == 0 && ctl->timeout_ms > 0;
 }
 
+static bool apply_wide(struct ctl *ctl, const char *value)
+{
+	(void)value;
+	ctl->is_wide = true;
+	return true;
+}
+
 static bool apply_watch(struct ctl *ctl, const char *value)
 {
 	(void)value;
@@ -69,11 +76,12 @@ static const struct global_option options[] = {
 	  apply_admin, NULL },
 	{ "token-file", 0, "FILE", "bearer token for the admin address ($GODWIT_TOKEN_FILE)",
 	  apply_token_file, NULL },
-	{ "output", 'o', "table|json", "how to print (table)", apply_output, NULL },
+	{ "output", 'o', "table|json", "how to print (table); scripts should use json", apply_output, NULL },
 	{ "timeout", 0, "TIME",
 	  "time to wait for an answer: 250ms, 2s, ...; a plain number is seconds (2s)",
 	  apply_timeout,
 	  "a time of more than 0 and at most " DURATION_MAX_TEXT ", such as 250ms or 2s" },
+	{ "wide", 0, NULL, "add the further columns of a table, if it has any", apply_wide, NULL },
 	{ "watch", 'w', NULL, "repeat every second until interrupted", apply_watch, NULL },
 };
 #define OPTION_COUNT (sizeof(options) / sizeof(options[0]))

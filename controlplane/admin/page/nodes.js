@@ -34,6 +34,9 @@ function drawNumbers(row, partitions, says) {
 	mark(memory, { title: says?.resident_bytes ? `For items. With all else, ${bytes(says.resident_bytes)} are resident.` : null });
 }
 
+/** A node's operations as the load card and godwitctl nodes show them: those of the partitions that it owns now. Its own count lags after a move. */
+const operationsOf = (says) => fresh(load)?.nodes.find((one) => one.name === says.name)?.operations_per_s ?? says.operations_per_s;
+
 function drawNode(row, member) {
 	const button = row.querySelector("button");
 	const says = answering().find((one) => one.name === member.name);
@@ -43,16 +46,16 @@ function drawNode(row, member) {
 	write(row.querySelector("strong"), member.name);
 	write(row.querySelector("small"), stateOf(member, isSilent));
 	mark(row.querySelector("small"), { class: isSilent ? "warn" : STATES[member.state] ?? "" });
-	drawNumbers(row, member.partitions, says);
+	drawNumbers(row, member.partitions, says && { ...says, operations_per_s: operationsOf(says) });
 }
 
 /** Those that are gone and own nothing are left out. */
 const isShown = (member) => !["left", "removed"].includes(member.state) || member.partitions > 0;
 
 function drawSums(row, members) {
-	const fields = ["items", "operations_per_s", "allocated_bytes", "limit_bytes", "resident_bytes"];
-	drawNumbers(row, members.reduce((sum, member) => sum + member.partitions, 0),
-		freshOverview() && Object.fromEntries(fields.map((field) => [field, sumOf(field)])));
+	const sums = Object.fromEntries(["items", "allocated_bytes", "limit_bytes", "resident_bytes"].map((field) => [field, sumOf(field)]));
+	sums.operations_per_s = answering().reduce((sum, says) => sum + operationsOf(says), 0);
+	drawNumbers(row, members.reduce((sum, member) => sum + member.partitions, 0), freshOverview() && sums);
 }
 
 function drawNodes(members) {
