@@ -225,7 +225,7 @@ static void the_power_fails_after_a_failover(void)
 
 static void a_restarted_target_waits_for_the_file_of_its_source(void)
 {
-	play((struct scene){ move, crash_both_and_start_target, SECOND_US / 2, false }, 1);
+	play((struct scene){ move_and_save, crash_both_and_start_target, 5 * SECOND_US, false }, 1);
 }
 
 static void leave_beside_failing_disks(struct sim *sim)
