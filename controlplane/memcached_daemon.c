@@ -49,7 +49,6 @@ struct memcached_daemon {
 	uint32_t socket_count;
 	int sockets[OPTION_LISTENERS_MAX];
 	bool is_listening;
-	uint64_t lacking; /* the member that was last logged */
 	struct refusal_log refusals[MEMCACHED_REFUSAL_KINDS];
 };
 
@@ -383,28 +382,6 @@ static void log_refusals(struct memcached_daemon *daemon)
 
 /* ---- when ---- */
 
-/* Says for whom it waits, once for each. */
-static bool is_waiting(struct memcached_daemon *daemon)
-{
-	const struct memcached_daemon_options *o = &daemon->options;
-	const struct member *lacking;
-
-	if (cluster_phase(o->cluster) != CLUSTER_MEMBER)
-		return true;
-	lacking = membership_find_lacking(gossip_membership(cluster_gossip(o->cluster)),
-					  DATAPLANE_MEMCACHED_FEATURES);
-	if (!lacking)
-		return false;
-	if (lacking->node.id != daemon->lacking)
-		log_warning(
-			o->log, "memcached",
-			"waits for a node of an older release: clients can connect when it runs "
-			"this release or is removed",
-			"node=%s", lacking->node.name);
-	daemon->lacking = lacking->node.id;
-	return true;
-}
-
 static void start_listening(struct memcached_daemon *daemon)
 {
 	const struct option_listeners *listeners = &daemon->options.options->memcached_listen;
@@ -430,7 +407,8 @@ void memcached_daemon_look(struct memcached_daemon *daemon)
 {
 	if (daemon)
 		log_refusals(daemon);
-	if (!daemon || daemon->is_listening || is_waiting(daemon))
+	if (!daemon || daemon->is_listening ||
+	    cluster_phase(daemon->options.cluster) != CLUSTER_MEMBER)
 		return;
 	daemon->is_listening = true;
 	start_listening(daemon);

@@ -77,22 +77,12 @@ static void post(void *context, struct rte_mbuf *mbuf, uint32_t worker)
 	core_post(client->shared, mbuf, worker);
 }
 
-/* As core_question_done. As long as a member does not know client flags, no item has any: such a GET is asked again without. The next poll
- * finds all other answers.
- */
+/* As core_question_done. The next poll finds the answer, and no other operation follows it. */
 static uint8_t on_answer(void *context, struct core_question *question)
 {
-	struct wire_request_op *op;
-
 	(void)context;
-	if (question->is_part || question->outcome != CORE_ANSWERED ||
-	    question->reply.status != WIRE_UNSUPPORTED)
-		return 0;
-	op = &((struct control_request *)question)->op;
-	if (op->opcode != WIRE_GET || !(op->flags & WIRE_CLIENT_FLAGS))
-		return 0;
-	op->flags = 0;
-	return WIRE_GET;
+	(void)question;
+	return 0;
 }
 
 static void set_time(struct control_client *client, uint64_t now_ms)
@@ -185,9 +175,6 @@ static struct control_answer answer_of_transfer(const struct control_request *re
 	answer.version = machine->version;
 	if (answer.status == WIRE_RETRY) { /* there was no memory for it */
 		answer.outcome = CORE_NOT_APPLIED;
-	} else if (answer.status == WIRE_UNSUPPORTED && client_flags_size(&request->op) == 0) {
-		/* An older member takes no parts. Client flags may be the only reason for parts: then the caller can leave them out. */
-		answer.status = WIRE_TOO_LARGE;
 	} else if (answer.status == WIRE_OK && !is_upload(request)) {
 		answer.value = request->bytes;
 		answer.value_size = machine->total;

@@ -12,11 +12,6 @@ struct dataplane_memcached_options {
 	struct memcached_settings settings;
 };
 
-/* What all nodes of a cluster must understand before clients are served. */
-#define DATAPLANE_MEMCACHED_FEATURES                                                               \
-	(WIRE_FEATURE_CLIENT_FLAGS | WIRE_FEATURE_TTL_SECONDS | WIRE_FEATURE_FLUSH |               \
-	 WIRE_FEATURE_COUNT | WIRE_FEATURE_PREPEND)
-
 /* Descriptors that dataplane_memcached_create() opens at most. */
 uint32_t dataplane_memcached_descriptors(uint32_t worker_count, uint32_t guest_core_count);
 

@@ -65,7 +65,7 @@ check-integration: ## run real nodes, clients and load generators under ASan and
 	+LSAN_OPTIONS=suppressions=$(CURDIR)/tests/leaks.supp:print_suppressions=0 $(ASAN_MAKE) integration
 
 # The last release, which tests and measurements take from git if this clone has it.
-RELEASE_COMMIT := 772d6b6
+RELEASE_COMMIT := 8c8ce17f
 HAS_RELEASE := $(shell git rev-parse -q --verify '$(RELEASE_COMMIT)^{commit}' 2>/dev/null)
 
 include scripts/benchmark/targets.mk

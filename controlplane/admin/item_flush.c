@@ -25,7 +25,6 @@ struct flush {
 	uint32_t next;    /* partition to be asked */
 	uint32_t open;    /* requests */
 	uint32_t flushed; /* partitions */
-	bool is_unsupported;
 	bool lacks_copies;
 };
 
@@ -63,10 +62,6 @@ static void send_reply(struct flush *flush)
 		return;
 	if (flush->flushed == flush->flushes->partition_count)
 		reply->json = json_pack("{sI}", "partitions", (json_int_t)flush->flushed);
-	else if (flush->is_unsupported && flush->flushed == 0)
-		admin_reply_error(reply, 501,
-				  "nothing was deleted: a member of the cluster has an older "
-				  "release, which cannot flush; upgrade it first");
 	else
 		reply_incomplete(flush, reply);
 	flush->reply = NULL;
@@ -91,7 +86,6 @@ static void on_answer(void *context, const struct control_answer *answer)
 	if (answer->outcome != CORE_ANSWERED)
 		return;
 	flush->flushed += answer->status == WIRE_OK;
-	flush->is_unsupported |= answer->status == WIRE_UNSUPPORTED;
 	flush->lacks_copies |= answer->status == WIRE_TOO_FEW_COPIES;
 }
 
@@ -120,8 +114,7 @@ static bool send_next(struct flush *flush, struct control_client *client, uint64
 /* Whether there is another partition to be asked. */
 static bool has_next(const struct flush *flush, uint64_t now_ms)
 {
-	return flush->next < flush->flushes->partition_count && now_ms < flush->end_ms &&
-	       !flush->is_unsupported;
+	return flush->next < flush->flushes->partition_count && now_ms < flush->end_ms;
 }
 
 bool item_flushes_poll(struct item_flushes *flushes, struct control_client *client, uint64_t now_ms)

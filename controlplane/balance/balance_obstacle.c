@@ -41,7 +41,7 @@ static const char *look_at_member(const struct cluster *cluster, const struct me
 	const struct node *node = &member->node;
 
 	if (node->balance.mode == BALANCE_UNKNOWN)
-		return "a member runs an older release, which reports no load";
+		return "a member reports no load";
 	if (node->state != NODE_ACTIVE)
 		return "a member is leaving";
 	if (member_state(member) != MEMBER_ALIVE || (node->health.troubles & TROUBLES) ||

@@ -68,9 +68,9 @@ struct bus_channel {
 	struct bus_channel **link; /* what points at this one */
 	struct state_machine machine;
 	bool is_opener;
-	bool is_stranger; /* accepted, and nothing authentic has come yet */
-	bool has_spoken;  /* but something has */
-	bool is_busy;     /* a handler of its events runs: freed when that returns */
+	bool is_stranger;  /* accepted, and nothing authentic has come yet */
+	bool has_spoken;   /* but something has */
+	bool is_busy;      /* a handler of its events runs: freed when that returns */
 	int connect_error; /* errno; told from the loop */
 	int fd;
 	struct event *readable;
@@ -373,6 +373,10 @@ static void take_answer(struct bus_channel *channel, const uint8_t *bytes, size_
 		close.refusal = answer.refusal;
 		strcpy(close.detail, answer.detail);
 		fail_with(channel, &close);
+		return;
+	}
+	if (node_features_are_too_old(answer.peer.features)) {
+		fail(channel, BUS_CLOSE_TOO_OLD, 0);
 		return;
 	}
 	event_del(channel->timeout);

@@ -24,10 +24,10 @@ struct bus_peer {
 	struct node_address control;
 	uint64_t cluster_id; /* 0 = not a member yet */
 	uint32_t partition_count;
-	struct node_address data; /* of its first worker; none: an older node */
+	struct node_address data; /* of its first worker */
 	uint16_t workers;         /* with ports from that of 'data' on */
 	uint32_t features;        /* see struct node */
-	bool may_found; /* not a member yet, and founds a cluster when it finds none */
+	bool may_found;           /* not a member yet, and founds a cluster when it finds none */
 	/* It is going to continue the cluster of its snapshot, or waits for its members: bus_peer_bits() of each of them. 0 = neither. */
 	uint64_t remembered;
 };
@@ -43,7 +43,7 @@ enum bus_refusal {
 	BUS_ACCEPTED = 0,
 	BUS_REFUSED_UNTRUSTED =
 		1,               /* the first message was not authentic: detail names the reason */
-	BUS_REFUSED_SERVICE = 2, /* no such service, or the caller lacks features: older? */
+	BUS_REFUSED_SERVICE = 2, /* no such service, or the caller runs release 0.1.0 */
 	BUS_REFUSED_NOT_MEMBER = 3, /* the node asked is not in a cluster (yet) */
 	BUS_REFUSED_CLUSTER = 4,    /* a cluster of the same name, but founded apart */
 	BUS_REFUSED_SELF = 5,       /* the node called itself */

@@ -358,6 +358,8 @@ void cluster_exchanged(struct cluster *cluster, const struct node_address *to,
 		       const struct cluster_exchange_purpose *purpose,
 		       const struct bus_close *close)
 {
+	if (close && close->kind == BUS_CLOSE_TOO_OLD && gossip_is_joined(cluster->gossip))
+		cluster_met_too_old(cluster, &close->peer);
 	if (purpose->kind == CLUSTER_EXCHANGE_FENCE)
 		cluster_fence_answered(cluster, purpose->round, !close);
 	if (purpose->kind == CLUSTER_EXCHANGE_SPREAD)

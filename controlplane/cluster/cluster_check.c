@@ -302,6 +302,7 @@ static void check_partitions(struct findings *f)
 static void check_strangers(struct findings *f)
 {
 	const struct cluster_applicant *refused = cluster_refused(f->cluster);
+	const struct member *old = membership_find_too_old(cluster_members(f->cluster));
 	const struct gossip_counters *counters = gossip_counters(cluster_gossip(f->cluster));
 
 	if (cluster_stranger(f->cluster)[0])
@@ -316,6 +317,11 @@ static void check_strangers(struct findings *f)
 		cluster_check_found(f, "partition_count",
 				    "a member has a different number of partitions: set "
 				    "storage.partitions to the same value on every node");
+	if (old)
+		cluster_check_found(f, "member_too_old",
+				    "%s " NODE_TEXT_TOO_OLD ". If it is off, start it with the "
+				    "release of this node, or remove it",
+				    old->node.name);
 	if (refused)
 		cluster_check_found(f, "join_refused", "%s cannot join this cluster: %s",
 				    refused->name, refused->detail);

@@ -11,7 +11,7 @@
 /* By then it is known whether a backup has taken over, or whom a member that has left gave its partitions. */
 #define SUCCESSION_MS 3000u
 
-/* An older release does not say its own. */
+/* A record from a snapshot of release 0.1.0 may lack it. */
 static uint32_t fence_ms_of(const struct cluster *cluster, const struct node *node)
 {
 	if (node->fence_ms == 0)

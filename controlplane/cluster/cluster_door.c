@@ -22,6 +22,25 @@ void cluster_met_stranger(struct cluster *cluster, const struct node_address *at
 		  "at=%s", address);
 }
 
+/* A node asks every member for its state before it serves for the first time. So it finds a member of release 0.1.0 while it holds no
+ * items that only its memory has, and can exit. A node that has served stays, and only refuses that member.
+ */
+void cluster_met_too_old(struct cluster *cluster, const struct bus_peer *peer)
+{
+	uint32_t suppressed;
+
+	if (!cluster->fence.is_whole && !cluster->is_ended) {
+		cluster->is_excluded = true;
+		cluster->are_routes_old = true;
+		log_error(cluster->options.log, "cluster",
+			  "cannot join the cluster:", "%s " NODE_TEXT_TOO_OLD, peer->name);
+		cluster_end_process(cluster, CLUSTER_END_CANNOT_JOIN);
+	} else if (log_limit_pass(&cluster->stranger_limit, cluster->options.log, &suppressed)) {
+		log_error(cluster->options.log, "cluster",
+			  "refused a member:", "%s " NODE_TEXT_TOO_OLD, peer->name);
+	}
+}
+
 void cluster_introduce(const struct cluster *cluster, struct bus_peer *self)
 {
 	const struct node *node = gossip_self(cluster->gossip);
@@ -54,7 +73,7 @@ static bool is_name_taken(const struct cluster *cluster, const struct bus_peer *
 	       cluster_now(cluster) - member->heard_ms < MEMBERSHIP_MAJORITY_WINDOW_MS;
 }
 
-/* The living member whose data ports a node that wants to join has as well; NULL: there is none. Older nodes do not tell theirs. */
+/* The living member whose data ports a node that wants to join has as well; NULL: there is none. */
 static const struct member *find_data_holder(const struct cluster *cluster,
 					     const struct bus_peer *peer)
 {
@@ -96,25 +115,6 @@ static enum bus_refusal admit_data(const struct cluster *cluster, const struct b
 	return BUS_REFUSED_DATA;
 }
 
-/* Items and writes may need what the cluster uses. A release that would not know a refusal of its own for this might found a cluster by
- * itself: they all give up when a service is refused.
- */
-static enum bus_refusal admit_features(const struct cluster *cluster, const struct bus_peer *peer,
-				       char *detail)
-{
-	uint32_t used = membership_features(cluster_members(cluster));
-
-	if (cluster_backups_wanted(cluster) > 0)
-		used |= WIRE_FEATURE_COPIES;
-	if (peer->cluster_id != 0 || (used & ~peer->features) == 0)
-		return BUS_ACCEPTED;
-	snprintf(detail, BUS_DETAIL_SIZE,
-		 "%s runs an older release, which lacks features that the cluster uses: install "
-		 "the release that the other nodes have",
-		 peer->name);
-	return BUS_REFUSED_SERVICE;
-}
-
 static enum bus_refusal admit_stranger(const struct cluster *cluster, const struct bus_peer *peer,
 				       char *detail)
 {
@@ -122,6 +122,11 @@ static enum bus_refusal admit_stranger(const struct cluster *cluster, const stru
 
 	if (peer->id == self->id && peer->generation == self->generation)
 		return BUS_REFUSED_SELF;
+	/* Release 0.1.0 gives up when a service is refused. After a refusal that it does not know, it might create a cluster. */
+	if (node_features_are_too_old(peer->features)) {
+		snprintf(detail, BUS_DETAIL_SIZE, "%s " NODE_TEXT_TOO_OLD, peer->name);
+		return BUS_REFUSED_SERVICE;
+	}
 	if (peer->id == self->id || is_name_taken(cluster, peer)) {
 		snprintf(detail, BUS_DETAIL_SIZE,
 			 "a running node already has the name %s; give the joining node another "
@@ -139,8 +144,6 @@ static enum bus_refusal admit_stranger(const struct cluster *cluster, const stru
 			 cluster->config.partition_count);
 		return BUS_REFUSED_PARTITIONS;
 	}
-	if (admit_features(cluster, peer, detail) != BUS_ACCEPTED)
-		return BUS_REFUSED_SERVICE;
 	return admit_data(cluster, peer, detail);
 }
 

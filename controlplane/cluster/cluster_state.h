@@ -195,6 +195,8 @@ int cluster_take(struct cluster *cluster, uint32_t partition, uint32_t epoch_see
 
 /* A node of a cluster that was founded apart was met. */
 void cluster_met_stranger(struct cluster *cluster, const struct node_address *at);
+/* This member has called a node that runs release 0.1.0. */
+void cluster_met_too_old(struct cluster *cluster, const struct bus_peer *peer);
 
 /* --- cluster_joining.c: from no cluster into one --- */
 

@@ -74,6 +74,8 @@ enum join_verdict join_policy_failed(struct join_policy *policy, uint64_t now_ms
 		 node_address_format(seed, address), bus_close_text(close, text));
 	if (close->kind == BUS_CLOSE_REFUSED)
 		return judge_refusal(policy, now_ms, close);
+	if (close->kind == BUS_CLOSE_TOO_OLD)
+		return JOIN_GIVE_UP;
 	/* Garbage may come from anything that listens there; a wrong key or cluster says which. */
 	if (close->kind == BUS_CLOSE_UNTRUSTED && close->result != BUS_TRUNCATED)
 		return JOIN_GIVE_UP;

@@ -12,8 +12,8 @@
 /* A node that takes part. */
 struct rebalance_member {
 	uint64_t id;
-	uint32_t weight; /* 0..NODE_WEIGHT_MAX; 0 drains the node: it gives all and takes none */
-	uint32_t memory_mb; /* 0: an older release, which does not say it */
+	uint32_t weight;    /* 0..NODE_WEIGHT_MAX; 0 drains the node: it gives all and takes none */
+	uint32_t memory_mb; /* 0: not known */
 	int32_t surplus;    /* by count: its share is so many partitions larger */
 	/* By load: */
 	uint32_t workers;
@@ -47,7 +47,7 @@ struct rebalance_move {
 };
 
 /* Shares follow what the nodes can hold, their memory, as long as all say it and no weight was set: each is 0 or
- * NODE_WEIGHT_DEFAULT. Otherwise they follow the weights, which is all that older releases know: so the plans of both are equal.
+ * NODE_WEIGHT_DEFAULT. Otherwise they follow the weights.
  *
  * By weight, or memory: node i's is movable partitions * weight_i / sum of weights, rounded up or
  * down, never off by one or more. Of the ways to round, one with the fewest moves is taken.

@@ -93,7 +93,6 @@ static struct route_table *make(const struct route_view *view, struct route_node
 	if (!table)
 		return NULL;
 	table->map_version = partition_map_version32(view->map);
-	table->features = membership_features(view->membership);
 	table->turns_away = view->turns_away;
 	table->is_cache = membership_self(view->membership)->health.is_cache;
 	memcpy(table->peers, nodes->peers, nodes->count * sizeof(*nodes->peers));

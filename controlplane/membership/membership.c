@@ -7,8 +7,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "dataplane/wire/wire_format.h"
-
 #define SWEEP_INTERVAL_MS 60000u
 
 /* ---- birth and death ---- */
@@ -295,27 +293,13 @@ bool member_may_serve_again(const struct member *member)
 	return member_state(member) <= MEMBER_DEAD;
 }
 
-uint32_t membership_features(const struct membership *membership)
-{
-	uint32_t features = UINT32_MAX;
-
-	for (uint32_t i = 0; i < membership->table.end; i++) {
-		const struct member *member = membership->table.slots[i];
-
-		if (member && member_may_serve_again(member))
-			features &= member->node.features;
-	}
-	return features & membership_self(membership)->features &
-	       ~(uint32_t)(WIRE_FEATURE_COPIES | WIRE_FEATURE_FULL_SYNC);
-}
-
-const struct member *membership_find_lacking(const struct membership *membership, uint32_t features)
+const struct member *membership_find_too_old(const struct membership *membership)
 {
 	for (uint32_t i = 0; i < membership->table.end; i++) {
 		const struct member *member = membership->table.slots[i];
 
 		if (member && member_may_serve_again(member) &&
-		    (features & ~member->node.features) != 0)
+		    node_features_are_too_old(member->node.features))
 			return member;
 	}
 	return NULL;

@@ -245,13 +245,8 @@ const struct node *membership_self(const struct membership *membership);
 /* This node, and members ALIVE or SUSPECT: the N of all formulas. */
 uint32_t membership_live_count(const struct membership *membership);
 
-/* The features (enum wire_feature) of the protocol with clients that all members have, this node among them. Members count that are dead, for they may return as they
- * were, and those that have left only to start again.
- */
-uint32_t membership_features(const struct membership *membership);
-/* A member that lacks one of 'features'; NULL: all have them. */
-const struct member *membership_find_lacking(const struct membership *membership,
-					     uint32_t features);
+/* A member whose record is of release 0.1.0, and which runs or may start again. NULL: there is none. */
+const struct member *membership_find_too_old(const struct membership *membership);
 
 /* A random other member that is ALIVE or SUSPECT (DEAD when 'is_dead'), or NULL. Draws from the
  * machine's generator, so it is part of the deterministic run.

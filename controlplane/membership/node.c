@@ -11,6 +11,8 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "dataplane/wire/wire_format.h"
+
 #include "dataplane/wire/text_value.h"
 
 static const uint8_t ipv4_prefix[12] = { [10] = 0xff, [11] = 0xff };
@@ -171,4 +173,9 @@ const char *node_state_name(enum node_state state)
 		return "left";
 	}
 	return "unknown";
+}
+
+bool node_features_are_too_old(uint32_t features)
+{
+	return !(features & WIRE_FEATURE_FULL_SYNC);
 }

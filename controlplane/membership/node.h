@@ -60,7 +60,7 @@ struct node_load {
 
 /* cluster.balance; the numbers are on the wire. */
 enum balance_mode {
-	BALANCE_UNKNOWN = 0, /* an older release, which reports no load */
+	BALANCE_UNKNOWN = 0, /* it reports no load */
 	BALANCE_COUNT = 1,
 	BALANCE_LOAD = 2,
 };
@@ -98,15 +98,14 @@ struct node {
 	struct node_address data;    /* worker w answers on port + w */
 	uint16_t workers;
 	uint16_t weight;     /* share of the partitions, relative to the other nodes' */
-	uint32_t memory_mb;  /* for items; 0: an older release, which does not say it */
+	uint32_t memory_mb;  /* for items; 0: not known */
 	uint32_t fence_ms;   /* after which it stops serving when it is cut off; 0: likewise */
 	uint64_t items_lost; /* when LEFT: that nobody had taken over */
-	uint32_t
-		features; /* enum wire_feature: what its data plane understands; 0: an older release */
-	uint32_t backups;           /* that each partition should have: cluster.copies less one */
+	uint32_t features;   /* enum wire_feature: what its data plane understands; 0: not known */
+	uint32_t backups;    /* that each partition should have: cluster.copies less one */
 	uint32_t backups_serial;    /* of the operator's order that set it; 0: it is configured */
 	uint32_t zone;              /* a hash of cluster.zone; 0: none */
-	uint32_t datagram_size_max; /* that its data port takes; 0: an older release */
+	uint32_t datagram_size_max; /* that its data port takes; 0: not known */
 	uint32_t map_version;
 	uint64_t map_stamp; /* of its partition map, see partition_map.h */
 	/* Announcements that start or explain a handshake. They never decide ownership. */
@@ -122,6 +121,14 @@ struct node {
 	 */
 	uint8_t session_secret[NODE_SECRET_SIZE];
 };
+
+/* Whether a node with these features runs release 0.1.0, which cannot be a member beside this release. */
+bool node_features_are_too_old(uint32_t features);
+
+/* What the operator is told about such a node, after its name. */
+#define NODE_TEXT_TOO_OLD                                                                          \
+	"runs release 0.1.0, which this release cannot work with: upgrade every node to 0.2.0 "    \
+	"(8c8ce17f) first"
 
 /* The id of the node with that name. Two nodes of one name are a conflict that membership reports.
  */

@@ -38,7 +38,7 @@ struct route_peer {
 struct route_table {
 	uint64_t serial;      /* grows with each published table of a data plane, which sets it */
 	uint32_t map_version; /* of the whole map; grows with each published change */
-	uint32_t features;    /* enum wire_feature: those that all nodes have */
+	uint32_t features;    /* enum wire_feature: those that clients are told */
 	uint32_t
 		datagram_size_min; /* the least of the peers' datagram_size_max; 0 = none says it */
 	uint16_t partition_count;

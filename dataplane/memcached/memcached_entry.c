@@ -276,11 +276,10 @@ static uint8_t find_large(struct memcached_entry *entry)
 }
 
 /* An owner appends and prepends only as far as the result fits a datagram. Beyond that a transfer does it. */
-static void find_large_result(const struct memcached_host *host, struct memcached_entry *entry)
+static void find_large_result(struct memcached_entry *entry)
 {
 	if (entry->is_large || entry->question.outcome != CORE_ANSWERED ||
-	    entry->question.reply.status != WIRE_TOO_LARGE ||
-	    !(host->core->route->features & WIRE_FEATURE_LARGE_VALUES))
+	    entry->question.reply.status != WIRE_TOO_LARGE)
 		return;
 	entry->is_large = true;
 	entry->session->large_count++;
@@ -310,7 +309,7 @@ uint8_t memcached_entry_done(void *context, struct core_question *question)
 	if (unlikely(may_be_large(entry)) && find_large(entry) != 0)
 		return WIRE_TOUCH;
 	if (unlikely(memcached_entry_extends(entry)))
-		find_large_result(context, entry);
+		find_large_result(entry);
 	note_answer(context, entry->session);
 	return 0;
 }

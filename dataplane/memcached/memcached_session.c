@@ -121,12 +121,6 @@ struct question {
 	bool removes_if_refused;
 };
 
-/* Whether all members know CAS values apart from versions, and META. */
-static bool has_meta(const struct memcached_session *session)
-{
-	return memcached_host_has_meta(session->host);
-}
-
 /* False: it has to wait. */
 static bool ask(struct memcached_session *session, const struct question *question)
 {
@@ -176,19 +170,11 @@ static struct memcached_expiry expiry_of(const struct memcached_session *session
 		       : memcached_expiry_read(said, now_ms);
 }
 
-static void use_cas(const struct memcached_session *session, struct wire_request_op *op)
-{
-	if (likely(has_meta(session)))
-		op->flags |= WIRE_BY_CAS;
-}
-
-static void set_cas(const struct memcached_session *session, struct wire_request_op *op,
-		    const struct memcached_command *command)
+static void set_cas(struct wire_request_op *op, const struct memcached_command *command)
 {
 	if (!command->has_cas)
 		return;
-	use_cas(session, op);
-	op->flags |= WIRE_HAS_VERSION;
+	op->flags |= WIRE_BY_CAS | WIRE_HAS_VERSION;
 	op->version = command->cas;
 }
 
@@ -252,8 +238,6 @@ static bool ask_in_meta(struct memcached_session *session, struct question *ques
 {
 	struct wire_request_op *op = &question->op;
 
-	if (!has_meta(session))
-		return refuse(session, question->command, MEMCACHED_REFUSED);
 	if (op->value_size > 0)
 		memmove(session->host->scratch, op->value, op->value_size);
 	wire_meta_wrap(op, session->host->scratch, meta);
@@ -294,17 +278,16 @@ static bool wants_ttl(const struct memcached_command *command)
 	return command->is_meta && command->meta.wants_ttl;
 }
 
-/* Whether the owner has more to do than a GET or a GET_AND_TOUCH does. Older members can touch, and need not heed u. */
-static bool needs_meta(const struct memcached_session *session,
-		       const struct memcached_command *command,
+/* Whether the owner has more to do than a GET or a GET_AND_TOUCH does. */
+static bool needs_meta(const struct memcached_command *command,
 		       const struct memcached_expiry *expiry)
 {
 	const struct memcached_wishes *wishes = &command->wishes;
 
 	if (likely(!command->is_meta))
-		return expiry->is_over && has_meta(session);
+		return expiry->is_over;
 	return command->creates || wishes->renewal != 0 || wishes->wants_use ||
-	       ((command->has_expiry || wishes->peeks) && has_meta(session));
+	       command->has_expiry || wishes->peeks;
 }
 
 static bool ask_found(struct memcached_session *session, struct question *question)
@@ -330,11 +313,11 @@ static bool ask_value(struct memcached_session *session, struct question *questi
 		question->op.opcode = WIRE_GET_AND_TOUCH;
 	question->op.flags |= WIRE_CLIENT_FLAGS;
 	if (question->kind == ENTRY_REPLY || command->wants_cas || command->has_expiry)
-		use_cas(session, &question->op);
+		question->op.flags |= WIRE_BY_CAS;
 	return ask(session, question);
 }
 
-/* With a time that is past, the owner reads and removes. A transfer does it if the value is large, or a member is older. */
+/* With a time that is past, the owner reads and removes. A transfer does it if the value is large. */
 static bool act_get(struct memcached_session *session, const struct memcached_command *command)
 {
 	struct question question = question_of(command, WIRE_GET);
@@ -345,8 +328,8 @@ static bool act_get(struct memcached_session *session, const struct memcached_co
 		set_expiry(&question.op, &expiry);
 	}
 	question.kind = command->is_meta || command->is_binary ? ENTRY_REPLY : ENTRY_KEY;
-	if (unlikely(needs_meta(session, command, &expiry)) ? !ask_found(session, &question)
-							    : !ask_value(session, &question))
+	if (unlikely(needs_meta(command, &expiry)) ? !ask_found(session, &question)
+						   : !ask_value(session, &question))
 		return false;
 	if (unlikely(expiry.is_over)) {
 		session->last->removes_after = true;
@@ -406,10 +389,7 @@ static bool is_storable(const struct memcached_session *session,
 static bool is_divisible(const struct memcached_session *session,
 			 const struct memcached_command *command)
 {
-	const struct core *core = session->host->core;
-
-	return (core->route->features & WIRE_FEATURE_LARGE_VALUES) &&
-	       command->value_size <= core->shared->large_value_size_max;
+	return command->value_size <= session->host->core->shared->large_value_size_max;
 }
 
 static uint8_t opcode_of(const struct memcached_command *command)
@@ -437,7 +417,7 @@ static bool act_store_expired(struct memcached_session *session,
 
 	question.is_over = true;
 	if (!is_add)
-		set_cas(session, &question.op, command);
+		set_cas(&question.op, command);
 	return ask(session, &question);
 }
 
@@ -518,14 +498,6 @@ static bool is_plain_extension(const struct memcached_command *command)
 	       !(command->is_meta && command->meta.wants_size);
 }
 
-/* Any other takes the way of a large one, which reads the item and stores it by CAS. */
-static bool act_extend_by_cas(struct memcached_session *session, struct question *question)
-{
-	if (!(session->host->core->route->features & WIRE_FEATURE_LARGE_VALUES))
-		return refuse(session, question->command, MEMCACHED_REFUSED);
-	return act_store_large(session, question);
-}
-
 static bool act_store(struct memcached_session *session, const struct memcached_command *command)
 {
 	bool extends = memcached_verb_extends(command->verb);
@@ -537,10 +509,9 @@ static bool act_store(struct memcached_session *session, const struct memcached_
 
 	if (is_large && !is_divisible(session, command))
 		return act_refuse_value(session, command, MEMCACHED_TOO_LARGE);
-	if (unlikely(is_wrapped) && !has_meta(session))
-		return refuse(session, command, MEMCACHED_REFUSED);
+	/* The way of large values reads the item and stores it by CAS. */
 	if (extends && !is_plain_extension(command))
-		return act_extend_by_cas(session, &question);
+		return act_store_large(session, &question);
 	if (extends)
 		return is_large ? act_store_large(session, &question)
 				: act_extend(session, &question);
@@ -551,7 +522,7 @@ static bool act_store(struct memcached_session *session, const struct memcached_
 	if (expiry.ttl > 0)
 		set_expiry(&question.op, &expiry);
 	if (question.op.opcode == WIRE_CAS)
-		set_cas(session, &question.op, command);
+		set_cas(&question.op, command);
 	question.removes_if_refused = question.op.opcode == WIRE_SET;
 	if (is_large)
 		return act_store_large(session, &question);
@@ -567,7 +538,7 @@ static bool act_delete(struct memcached_session *session, const struct memcached
 	struct question question = question_of(command, WIRE_DELETE);
 	struct wire_meta meta;
 
-	set_cas(session, &question.op, command);
+	set_cas(&question.op, command);
 	if (!command->is_meta || !(command->wishes.invalidates || command->wishes.empties))
 		return ask(session, &question);
 	if (command->has_expiry) {
@@ -588,19 +559,18 @@ static bool act_touch(struct memcached_session *session, const struct memcached_
 	if (command->is_binary)
 		return act_get(session, command);
 	set_expiry(&question.op, &expiry);
-	use_cas(session, &question.op);
+	question.op.flags |= WIRE_BY_CAS;
 	return ask(session, &question);
 }
 
-/* COUNT has one ttl, and none that is over. Older members get the nearest to that. */
-static bool counts_in_meta(const struct memcached_session *session,
-			   const struct memcached_command *command,
+/* COUNT has one ttl, and none that is over. */
+static bool counts_in_meta(const struct memcached_command *command,
 			   const struct memcached_expiry *expiry)
 {
 	bool has_two_times = command->creates && command->has_expiry &&
 			     command->initial_expiry != command->expiry;
 
-	return stores_stamp(command) || ((has_two_times || expiry->is_over) && has_meta(session));
+	return stores_stamp(command) || has_two_times || expiry->is_over;
 }
 
 static bool act_count(struct memcached_session *session, const struct memcached_command *command)
@@ -616,12 +586,12 @@ static bool act_count(struct memcached_session *session, const struct memcached_
 	if (command->creates || command->has_expiry)
 		expiry = expiry_of(session,
 				   command->has_expiry ? command->expiry : command->initial_expiry);
-	is_wrapped = counts_in_meta(session, command, &expiry);
+	is_wrapped = counts_in_meta(command, &expiry);
 	if (expiry.is_over)
 		expiry = memcached_expiry_after_ms(1);
 	set_expiry(&question.op, &expiry);
-	set_cas(session, &question.op, command);
-	use_cas(session, &question.op);
+	set_cas(&question.op, command);
+	question.op.flags |= WIRE_BY_CAS;
 	wire_put_u64(value, command->delta);
 	value[WIRE_AT_COUNT_MODE] = (uint8_t)((command->is_down ? WIRE_COUNT_DOWN : 0) |
 					      (command->has_expiry ? WIRE_COUNT_SETS_TTL : 0));

@@ -73,11 +73,6 @@ struct memcached_host {
 	struct memcached_refusal refusals[MEMCACHED_REFUSAL_KINDS];
 };
 
-static inline bool memcached_host_has_meta(const struct memcached_host *host)
-{
-	return host->core->route->features & WIRE_FEATURE_META;
-}
-
 #define MEMCACHED_STATS_SIZE_MAX 16384u
 
 /* Fills the rest of 'host', of which everything above 'free' but 'client' is set. 0 or -ENOMEM. */

@@ -308,9 +308,8 @@ static bool compare_found(struct memcached_transfer *transfer)
 {
 	if (transfer->found_cas == transfer->parts.machine.version)
 		return end_reading(transfer);
-	return transfer->found_cas != 0 && memcached_host_has_meta(host_of(transfer))
-		       ? go_to(transfer, TRANSFER_TO_CHECK)
-		       : forget_found(transfer);
+	return transfer->found_cas != 0 ? go_to(transfer, TRANSFER_TO_CHECK)
+					: forget_found(transfer);
 }
 
 /* Whether the reply tells marks, and the value that was read may have some. Without any before and after, only an empty one may: N makes those.
@@ -615,9 +614,7 @@ static bool step(struct memcached_transfer *transfer)
 	case TRANSFER_CHECKING:
 		return take_check(transfer);
 	case TRANSFER_TO_COMPARE:
-		return ask(transfer, WIRE_EXISTS,
-			   memcached_host_has_meta(host_of(transfer)) ? WIRE_BY_CAS : 0,
-			   TRANSFER_COMPARING);
+		return ask(transfer, WIRE_EXISTS, WIRE_BY_CAS, TRANSFER_COMPARING);
 	case TRANSFER_COMPARING:
 		return take_comparison(transfer);
 	case TRANSFER_TO_TIME:

@@ -39,7 +39,7 @@ static void tell_backups(const struct core *core, uint32_t i, uint64_t tag, cons
 	}
 	if (unlikely(wire_tells_cas(&core->batch.ops[i].wire)))
 		record.version = copy_wait_version(core, i, answer);
-	if (unlikely(record.version != told) && (core->route->features & WIRE_FEATURE_META)) {
+	if (unlikely(record.version != told)) {
 		wire_put_u64(value + 2 * sizeof(uint64_t), told);
 		record.value_size = sizeof(value);
 	}

@@ -36,7 +36,8 @@ enum wire_kind {
 	WIRE_HELLO = 1,
 	WIRE_HELLO_REPLY = 2,
 	WIRE_REQUEST = 3,
-	WIRE_REPLY = 4, /* op_count 0 means NEED_HELLO: no session; token and sequence are the request's */
+	WIRE_REPLY =
+		4, /* op_count 0 means NEED_HELLO: no session; token and sequence are the request's */
 	WIRE_FORWARD = 5,
 	WIRE_FORWARD_REPLY = 6,
 	WIRE_MAP_REQUEST = 7,
@@ -44,7 +45,7 @@ enum wire_kind {
 	WIRE_PING = 9, /* no session needed; PONG is the same bytes with another kind */
 	WIRE_PONG = 10,
 	WIRE_GOODBYE = 11, /* the client ends its session; no answer */
-	WIRE_COPY = 12,    /* between nodes: writes for a copy of their partition; see wire_copy.h */
+	WIRE_COPY = 12, /* between nodes: writes for a copy of their partition; see wire_copy.h */
 	WIRE_COPIED = 13,
 };
 
@@ -82,14 +83,14 @@ enum wire_request_flag {
 	WIRE_CLIENT_FLAGS = 0x04, /* writes: the value ends with a u32 of them; reads: tell them */
 	WIRE_UPLOAD = 0x08,       /* the value is what PUT_PART has brought */
 	WIRE_TTL_SECONDS = 0x10,  /* ttl_ms counts seconds */
-	/* Versions are CAS values, as memcached has them: see wire_meta.h. Sent while the cluster has WIRE_FEATURE_META. */
+	/* Versions are CAS values, as memcached has them: see wire_meta.h. A node announces it by WIRE_FEATURE_META. */
 	WIRE_BY_CAS = 0x20,
 };
-#define WIRE_REQUEST_FLAGS_BASE 0x03u /* of every release */
+#define WIRE_REQUEST_FLAGS_BASE 0x03u  /* of every release */
 #define WIRE_REQUEST_FLAGS_KNOWN 0x1fu /* with those that are the bit of their feature */
 
-/* What not every release understands. An operation that needs a feature is executed while all nodes of the cluster have it, which
- * HELLO_REPLY tells; else its answer is UNSUPPORTED. A feature that is a request flag has the flag's bit.
+/* What not every release understands. Every member of a cluster has all of these, but clients also meet nodes of release 0.1.0, so
+ * HELLO_REPLY tells them. A feature that is a request flag has the flag's bit.
  */
 enum wire_feature {
 	WIRE_FEATURE_CLIENT_FLAGS = WIRE_CLIENT_FLAGS,
@@ -122,7 +123,7 @@ enum wire_feature {
 enum wire_reply_flag {
 	WIRE_REPLY_CLIENT_FLAGS =
 		0x01, /* the value ends with a u32 of the item's client flags, which are not 0 */
-	WIRE_REPLY_NOT_SEEN = 0x02, /* of RECALL: the node has no answer of that write */
+	WIRE_REPLY_NOT_SEEN = 0x02,       /* of RECALL: the node has no answer of that write */
 	WIRE_REPLY_TOO_FEW_COPIES = 0x04, /* of UNAVAILABLE: see WIRE_TOO_FEW_COPIES */
 	/* Of GET with BY_CAS, and of META's GET: the item as it was found. */
 	WIRE_REPLY_STALE = 0x08,
@@ -210,7 +211,8 @@ enum wire_status {
 	WIRE_NO_SPACE = 6,
 	WIRE_BAD_REQUEST = 7,
 	WIRE_UNSUPPORTED = 8,
-	WIRE_NOT_OWNER = 9,    /* value = owner: ipv4 u32, port u16, reserved u16, epoch u32 (WIRE_OWNER_SIZE bytes) */
+	WIRE_NOT_OWNER =
+		9, /* value = owner: ipv4 u32, port u16, reserved u16, epoch u32 (WIRE_OWNER_SIZE bytes) */
 	WIRE_RETRY = 10,       /* value = microseconds to wait, u32 */
 	WIRE_UNAVAILABLE = 11, /* no owner may answer now */
 	WIRE_NEED_HELLO = 12,  /* never on the wire as a status: a REPLY with op_count 0 */
@@ -267,9 +269,10 @@ enum wire_status {
 #define WIRE_FORWARD_SIZE (WIRE_HEADER_SIZE + WIRE_FORWARD_BODY_SIZE)
 
 enum wire_forward_flag {
-	WIRE_FORWARD_WRITES = 0x01,            /* an operation writes */
-	WIRE_FORWARD_CHECKSUM_ABSENT = 0x02,   /* the client gave no UDP checksum */
-	WIRE_FORWARD_OPEN = 0x04,              /* in replies: nothing is remembered, the same bytes may come again */
+	WIRE_FORWARD_WRITES = 0x01,          /* an operation writes */
+	WIRE_FORWARD_CHECKSUM_ABSENT = 0x02, /* the client gave no UDP checksum */
+	WIRE_FORWARD_OPEN =
+		0x04, /* in replies: nothing is remembered, the same bytes may come again */
 };
 
 /* MAP_REQUEST body: 0 first_partition u16 | 2 size_max u16 of the reply datagram, 0 = the node's | 4 zeros. Needs a session.

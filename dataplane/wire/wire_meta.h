@@ -6,7 +6,7 @@
 #include "dataplane/wire/wire_codec.h"
 
 /* An item's CAS value is its version, unless a stamp (storage/item.h) tells another one. With BY_CAS an operation compares and tells CAS
- * values instead of versions, and a touch leaves the CAS value as it is. Nothing is stamped before the cluster has WIRE_FEATURE_META.
+ * values instead of versions, and a touch leaves the CAS value as it is.
  *
  * META has the flags, key and value of the operation in it: GET, DELETE, SET, ADD, REPLACE, CAS or COUNT. Behind that value:
  *

@@ -8,30 +8,29 @@
 #define CLIENT WIRE_CLIENT_FLAGS
 #define EXPIRY (WIRE_HAS_TTL | WIRE_TTL_SECONDS)
 #define STORE (EXPIRY | CLIENT | WIRE_UPLOAD)
-#define FEATURE(name) WIRE_FEATURE_##name
 #define ANY_SIZE UINT16_MAX
 
 /* clang-format off */
 const struct wire_opcode_rule wire_opcode_rules[WIRE_OPCODE_COUNT] = {
-	/*                       flags allowed,             needed,  value min, max,  number,  writes, stores, returns, feature */
-	[WIRE_GET] =           { CLIENT | BY_CAS,           0,       0, 0,            0,       false,  false,  true,    0 },
-	[WIRE_SET] =           { STORE,                     0,       0, ANY_SIZE,     0,       true,   true,   false,   0 },
-	[WIRE_DELETE] =        { VERSION | BY_CAS,          0,       0, 0,            0,       true,   false,  false,   0 },
-	[WIRE_ADD] =           { STORE,                     0,       0, ANY_SIZE,     0,       true,   true,   false,   0 },
-	[WIRE_REPLACE] =       { STORE,                     0,       0, ANY_SIZE,     0,       true,   true,   false,   0 },
-	[WIRE_CAS] =           { VERSION | STORE | BY_CAS,  VERSION, 0, ANY_SIZE,     0,       true,   true,   false,   0 },
-	[WIRE_INCREMENT] =     { EXPIRY,                    0,       8, 16,           8,       true,   false,  false,   0 },
-	[WIRE_APPEND] =        { 0,                         0,       0, ANY_SIZE,     0,       true,   false,  false,   0 },
-	[WIRE_TOUCH] =         { EXPIRY | BY_CAS,           TTL,     0, 0,            0,       true,   false,  false,   0 },
-	[WIRE_GET_AND_TOUCH] = { EXPIRY | CLIENT | BY_CAS,  TTL,     0, 0,            0,       true,   false,  true,    0 },
-	[WIRE_EXISTS] =        { BY_CAS,                    0,       0, 0,            0,       false,  false,  false,   0 },
-	[WIRE_TTL] =           { 0,                         0,       0, 0,            8,       false,  false,  false,   0 },
-	[WIRE_GET_PART] =      { VERSION | CLIENT,          0,      8, 8,            0,       false,  false,  true,    FEATURE(LARGE_VALUES) },
-	[WIRE_PUT_PART] =      { 0,                         0,       16, ANY_SIZE,    0,       false,  false,  false,   FEATURE(LARGE_VALUES) },
-	[WIRE_FLUSH] =         { EXPIRY,                    0,       0, 0,            0,       true,   false,  false,   FEATURE(FLUSH) },
-	[WIRE_COUNT] =         { VERSION | EXPIRY | BY_CAS, 0,      9, 17,           8,       true,   false,  false,   FEATURE(COUNT) },
-	[WIRE_PREPEND] =       { 0,                         0,       0, ANY_SIZE,     0,       true,   false,  false,   FEATURE(PREPEND) },
-	[WIRE_RECALL] =        { 0,                         0,       24, 24,          8,       false,  false,  false,   FEATURE(COPIES) },
-	[WIRE_META] =          { VERSION | STORE | BY_CAS,  0,       24, ANY_SIZE,    12,      true,   false,  true,    0 },
+	/*                       flags allowed,             needed,  value min, max,  number,  writes, stores, returns */
+	[WIRE_GET] =           { CLIENT | BY_CAS,           0,       0, 0,            0,       false,  false,  true },
+	[WIRE_SET] =           { STORE,                     0,       0, ANY_SIZE,     0,       true,   true,   false },
+	[WIRE_DELETE] =        { VERSION | BY_CAS,          0,       0, 0,            0,       true,   false,  false },
+	[WIRE_ADD] =           { STORE,                     0,       0, ANY_SIZE,     0,       true,   true,   false },
+	[WIRE_REPLACE] =       { STORE,                     0,       0, ANY_SIZE,     0,       true,   true,   false },
+	[WIRE_CAS] =           { VERSION | STORE | BY_CAS,  VERSION, 0, ANY_SIZE,     0,       true,   true,   false },
+	[WIRE_INCREMENT] =     { EXPIRY,                    0,       8, 16,           8,       true,   false,  false },
+	[WIRE_APPEND] =        { 0,                         0,       0, ANY_SIZE,     0,       true,   false,  false },
+	[WIRE_TOUCH] =         { EXPIRY | BY_CAS,           TTL,     0, 0,            0,       true,   false,  false },
+	[WIRE_GET_AND_TOUCH] = { EXPIRY | CLIENT | BY_CAS,  TTL,     0, 0,            0,       true,   false,  true },
+	[WIRE_EXISTS] =        { BY_CAS,                    0,       0, 0,            0,       false,  false,  false },
+	[WIRE_TTL] =           { 0,                         0,       0, 0,            8,       false,  false,  false },
+	[WIRE_GET_PART] =      { VERSION | CLIENT,          0,      8, 8,            0,       false,  false,  true },
+	[WIRE_PUT_PART] =      { 0,                         0,       16, ANY_SIZE,    0,       false,  false,  false },
+	[WIRE_FLUSH] =         { EXPIRY,                    0,       0, 0,            0,       true,   false,  false },
+	[WIRE_COUNT] =         { VERSION | EXPIRY | BY_CAS, 0,      9, 17,           8,       true,   false,  false },
+	[WIRE_PREPEND] =       { 0,                         0,       0, ANY_SIZE,     0,       true,   false,  false },
+	[WIRE_RECALL] =        { 0,                         0,       24, 24,          8,       false,  false,  false },
+	[WIRE_META] =          { VERSION | STORE | BY_CAS,  0,       24, ANY_SIZE,    12,      true,   false,  true },
 };
 /* clang-format on */

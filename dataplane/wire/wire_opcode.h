@@ -23,7 +23,6 @@ struct wire_opcode_rule {
 	bool is_write;       /* may change an item; any other operation may be repeated */
 	bool stores_value;   /* the value becomes the item's, and the ttl its expiry */
 	bool returns_value;  /* a successful reply has the item's value */
-	uint16_t feature; /* enum wire_feature that the operation needs; 0 = every release has it */
 };
 
 /* By enum wire_opcode; an unknown opcode has no rule, and allows nothing. */
@@ -52,12 +51,6 @@ static inline uint32_t wire_opcode_reply_size(uint32_t opcode)
 	return WIRE_REPLY_OP_SIZE + wire_opcode_rule(opcode)->number_size;
 }
 
-/* Request flags that 'features' allow. Members learn of a feature at different times, and a read must not fail for that: so BY_CAS needs none. */
-static inline uint32_t wire_request_flags(uint32_t features)
-{
-	return WIRE_REQUEST_FLAGS_BASE | WIRE_BY_CAS | (features & WIRE_REQUEST_FLAGS_KNOWN);
-}
-
 /* Whether the value, whose size is within the rule's limits, can be what the opcode and the flags say. */
 static inline bool wire_value_is_valid(const struct wire_request_op *op,
 				       const struct wire_opcode_rule *rule)
@@ -80,8 +73,8 @@ static inline bool wire_opcode_is_plain(const struct wire_request_op *op)
 				       : op->opcode == WIRE_SET && op->value_size <= UINT16_MAX);
 }
 
-/* WIRE_OK, or what the operation is answered instead of being executed in a cluster with 'features': UNSUPPORTED for an unknown opcode
- * or flag, BAD_REQUEST for flags or a value its opcode does not allow.
+/* WIRE_OK, or what the operation is answered instead of being executed at a node with 'features': UNSUPPORTED for an unknown opcode
+ * or flag, and for RECALL without copies; BAD_REQUEST for flags or a value its opcode does not allow.
  */
 static inline enum wire_status wire_opcode_judge(const struct wire_request_op *op,
 						 uint32_t features)
@@ -89,7 +82,8 @@ static inline enum wire_status wire_opcode_judge(const struct wire_request_op *o
 	const struct wire_opcode_rule *rule = wire_opcode_rule(op->opcode);
 
 	if (!wire_opcode_is_known(op->opcode) ||
-	    ((op->flags & ~wire_request_flags(features)) | (rule->feature & ~features)) != 0)
+	    (op->flags & ~(WIRE_REQUEST_FLAGS_KNOWN | WIRE_BY_CAS)) != 0 ||
+	    (op->opcode == WIRE_RECALL && !(features & WIRE_FEATURE_COPIES)))
 		return WIRE_UNSUPPORTED;
 	if (((op->flags & ~rule->flags_allowed) | (rule->flags_needed & ~op->flags)) != 0 ||
 	    op->value_size < rule->value_size_min || op->value_size > rule->value_size_max ||

@@ -61,9 +61,7 @@ static void write_hello_reply(const struct core *core, uint8_t *payload,
 		.uptime_ms = uptime_ms(core),
 		.ipv4 = shared->local.ipv4,
 		.features = core->route->features,
-		.large_value_size_max = core->route->features & WIRE_FEATURE_LARGE_VALUES
-						? shared->large_value_size_max
-						: 0,
+		.large_value_size_max = shared->large_value_size_max,
 	};
 
 	wire_put_u32(payload + WIRE_AT_SESSION_ID, answer->session_id);
@@ -89,8 +87,8 @@ static void answer_hello(struct core *core, struct rte_mbuf *mbuf, const struct 
 			       core->now_ms, &answer);
 	if (result == SESSION_TABLE_FULL || result == SESSION_NOT_ALLOWED) {
 		core_drop(core, mbuf,
-			  result == SESSION_TABLE_FULL ? DROP_SESSION_TABLE_FULL :
-							 DROP_HELLO_NOT_ALLOWED);
+			  result == SESSION_TABLE_FULL ? DROP_SESSION_TABLE_FULL
+						       : DROP_HELLO_NOT_ALLOWED);
 		return;
 	}
 	core_count(&core->counters,
@@ -155,7 +153,8 @@ void request_forget_session(struct core *core, struct rte_mbuf *mbuf,
 {
 	uint32_t next = (core->index + 1) % core->shared->worker_count;
 
-	request_flush(core); /* no write of the session is under way then, but those whose replies wait */
+	request_flush(
+		core); /* no write of the session is under way then, but those whose replies wait */
 	if (unlikely(core->replication))
 		copy_wait_forget(core, view->wire.session_id, view->wire.token);
 	replay_forget(core->replay, view->wire.session_id, view->wire.token);

@@ -74,12 +74,6 @@ static inline uint64_t version_for(const struct execution *e, const struct item 
 	return e->op->flags & WIRE_BY_CAS ? item_stamp(item).cas : item->version;
 }
 
-/* Whether all members can take an item with a stamp. */
-static inline bool may_stamp(const struct execution *e)
-{
-	return e->core->route->features & WIRE_FEATURE_META;
-}
-
 /* ---- answers ---- */
 
 static inline uint8_t reply_flags_of(struct item_stamp stamp)

@@ -199,12 +199,9 @@ static struct execution_extra plan(const struct execution *e, const struct wire_
 static enum wire_status judge(const struct execution *e, const struct wire_meta *meta,
 			      request_handler *const handlers[WIRE_OPCODE_COUNT])
 {
-	bool needs_stamp = meta->cas != 0 || meta->renew_s != 0 ||
-			   (meta->mode & WIRE_META_INVALIDATE) ||
-			   (e->op->opcode == WIRE_GET && (meta->mode & WIRE_META_CREATE));
 	struct wire_request_op op = *e->op;
 
-	if ((meta->mode & ~WIRE_META_MODES_KNOWN) || (needs_stamp && !may_stamp(e)))
+	if (meta->mode & ~WIRE_META_MODES_KNOWN)
 		return WIRE_UNSUPPORTED;
 	if (op.opcode != WIRE_GET && (!wire_opcode_is_known(op.opcode) || !handlers[op.opcode]))
 		return WIRE_BAD_REQUEST;

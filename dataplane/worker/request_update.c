@@ -156,7 +156,7 @@ enum wire_status request_publish_touched(const struct execution *e, const struct
 	struct item *touched = NULL;
 	uint64_t version;
 
-	if (item_is_stamped(old) || (keeps_cas && may_stamp(e))) {
+	if (item_is_stamped(old) || keeps_cas) {
 		touched = create_like(e, old, expires_at_ms, item_stamp(old));
 		status = publish(e, touched, &version);
 	}

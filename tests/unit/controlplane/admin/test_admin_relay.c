@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "dataplane/wire/wire_format.h"
 #include "tests/unit/unit.h"
 
 #define LOOPBACK 0x7f000001u
@@ -39,6 +40,7 @@ static void introduce(void *context, struct bus_peer *self)
 
 	*self = (struct bus_peer){ .id = end->node.id,
 				   .generation = 7,
+				   .features = WIRE_FEATURE_FULL_SYNC,
 				   .control = end->node.control };
 	strcpy(self->name, end->node.name);
 }

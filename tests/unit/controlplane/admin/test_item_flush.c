@@ -178,16 +178,6 @@ static void partitions_that_were_not_flushed_are_told(void)
 	}
 }
 
-static void an_older_member_is_told(void)
-{
-	begin();
-	CU_ASSERT(start("{}"));
-	run(0, (struct control_answer){ CORE_ANSWERED, .status = WIRE_UNSUPPORTED });
-	CU_ASSERT_EQUAL(stage.reply.status, 501);
-	CU_ASSERT_PTR_NOT_NULL(strstr(message(), "nothing was deleted"));
-	end();
-}
-
 /* The local client has no room, or answers come late: the reply comes all the same. */
 static void time_ends_a_flush(void)
 {
@@ -239,7 +229,6 @@ int main(void)
 		UNIT_TEST(each_partition_is_flushed_once),
 		UNIT_TEST(a_wrong_body_is_refused),
 		UNIT_TEST(partitions_that_were_not_flushed_are_told),
-		UNIT_TEST(an_older_member_is_told),
 		UNIT_TEST(time_ends_a_flush),
 		UNIT_TEST(the_reply_comes_before_the_connection_is_closed),
 		UNIT_TEST(a_node_that_ends_replies),

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "controlplane/bus/bus_transport.h"
+#include "dataplane/wire/wire_format.h"
 #include "tests/unit/unit.h"
 
 #define LOOPBACK 0x7f000001u
@@ -46,6 +47,7 @@ static inline void introduce(void *context, struct bus_peer *self)
 	const struct end *end = context;
 
 	*self = (struct bus_peer){ .id = end->id, .generation = 7, .control = end->address };
+	self->features = WIRE_FEATURE_FULL_SYNC;
 	snprintf(self->name, sizeof(self->name), "n%u", (unsigned)end->id);
 }
 

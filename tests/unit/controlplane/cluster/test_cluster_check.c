@@ -10,10 +10,11 @@
 #include <string.h>
 
 #include "controlplane/membership/node_record.h"
+#include "dataplane/wire/wire_format.h"
 #include "tests/unit/unit.h"
 
 #define PARTITIONS 8u
-#define FEATURES 3u
+#define FEATURES WIRE_FEATURE_FULL_SYNC
 
 /* A founder "n0" on a clock that is set, and the records of others, told by hand. */
 struct stage {
@@ -499,6 +500,7 @@ static void a_node_that_is_refused_is_told(void)
 	struct bus_open open = { .peer = { .id = 7,
 					   .generation = 1,
 					   .name = "n7",
+					   .features = FEATURES,
 					   .partition_count = PARTITIONS + 1 },
 				 .service = CLUSTER_EXCHANGE_SERVICE };
 	char detail[BUS_DETAIL_SIZE] = "";
@@ -510,8 +512,7 @@ static void a_node_that_is_refused_is_told(void)
 	stage_end(stage);
 }
 
-/* Until the last member has a feature nobody uses it, and a node without it may join. */
-static void a_node_without_features_in_use_may_not_join(void)
+static void a_node_of_an_old_release_is_refused_and_reported(void)
 {
 	struct stage *stage = stage_begin();
 	struct node older = node_of(1);
@@ -524,15 +525,17 @@ static void a_node_without_features_in_use_may_not_join(void)
 	char detail[BUS_DETAIL_SIZE] = "";
 
 	CU_ASSERT_EQUAL(cluster_admit(stage->cluster, &open, detail), BUS_ACCEPTED);
-	open.peer.features = FEATURES & ~1u;
+	open.peer.features = WIRE_FEATURE_COPIES;
 	CU_ASSERT_EQUAL(cluster_admit(stage->cluster, &open, detail), BUS_REFUSED_SERVICE);
-	CU_ASSERT_TRUE(has(stage, "join_refused",
-			   "n7 cannot join this cluster: n7 runs an older release"));
-	older.features = FEATURES & ~1u;
+	CU_ASSERT_TRUE(has(stage, "join_refused", "n7 cannot join this cluster: n7 runs release"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(detail, "to 0.2.0 (8c8ce17f) first"));
+
+	/* It is refused as well if another member has let it in. */
+	older.features = WIRE_FEATURE_COPIES;
 	tell(stage, &older);
-	CU_ASSERT_EQUAL(cluster_admit(stage->cluster, &open, detail), BUS_ACCEPTED);
-	open.peer.features = 0;
+	open.peer.cluster_id = gossip_cluster_id(cluster_gossip(stage->cluster));
 	CU_ASSERT_EQUAL(cluster_admit(stage->cluster, &open, detail), BUS_REFUSED_SERVICE);
+	CU_ASSERT_TRUE(has(stage, "member_too_old", "n1 runs release 0.1.0"));
 	stage_end(stage);
 }
 
@@ -580,7 +583,7 @@ int main(void)
 		UNIT_TEST(lost_partitions_are_told_until_the_operator_accepts_it),
 		UNIT_TEST(this_node_tells_what_others_lost_for_an_hour),
 		UNIT_TEST(a_node_that_is_refused_is_told),
-		UNIT_TEST(a_node_without_features_in_use_may_not_join),
+		UNIT_TEST(a_node_of_an_old_release_is_refused_and_reported),
 		UNIT_TEST(an_earlier_process_elsewhere_is_told_until_it_has_stopped),
 		{ NULL, NULL },
 	};

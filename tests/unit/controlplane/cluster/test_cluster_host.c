@@ -38,9 +38,10 @@ struct member_node {
 	uint32_t index;
 	struct cluster *cluster; /* NULL: it is dead */
 	uint64_t generation;
-	bool is_cut;    /* hears nobody, and nobody hears it */
-	bool is_mute;   /* its rounds are not answered yet */
-	bool lacks_tcp; /* its exchanges fail */
+	bool is_cut;     /* hears nobody, and nobody hears it */
+	bool is_mute;    /* its rounds are not answered yet */
+	bool lacks_tcp;  /* its exchanges fail */
+	bool is_too_old; /* it answers calls as release 0.1.0 does */
 	bool has_ended;
 	bool turns_away;
 	enum cluster_end end;
@@ -188,6 +189,11 @@ static void exchange(struct member_node *node, const struct ask *ask)
 
 	if (!is_heard(fleet, node->index, index_of(&ask->to)) || node->lacks_tcp) {
 		fail(node, ask);
+		return;
+	}
+	if (other->is_too_old) {
+		cluster_exchanged(node->cluster, &ask->to, &ask->purpose,
+				  &(struct bus_close){ .kind = BUS_CLOSE_TOO_OLD });
 		return;
 	}
 	cluster_introduce(node->cluster, &open.peer);
@@ -833,6 +839,25 @@ static void a_cluster_survives_that_all_its_nodes_end(void)
 	destroy(fleet);
 }
 
+/* Node 3 joins through another member. The nodes that already serve may hold the only copies of items. */
+static void only_a_node_that_has_not_served_exits_beside_an_old_release(void)
+{
+	struct fleet *fleet = create();
+	struct member_node *node = start(fleet, 3);
+
+	cluster_start(node->cluster);
+	while (cluster_phase(node->cluster) != CLUSTER_MEMBER)
+		run(fleet, STEP_MS);
+	CU_ASSERT_FALSE_FATAL(cluster_is_serving(node->cluster));
+	fleet->nodes[2].is_too_old = true;
+	run(fleet, 120000);
+	CU_ASSERT_TRUE(node->has_ended);
+	CU_ASSERT_EQUAL(node->end, CLUSTER_END_CANNOT_JOIN);
+	CU_ASSERT_FALSE(cluster_is_serving(node->cluster));
+	CU_ASSERT_FALSE(fleet->nodes[0].has_ended || fleet->nodes[1].has_ended);
+	destroy(fleet);
+}
+
 static void a_removed_node_ends(void)
 {
 	struct fleet *fleet = create();
@@ -1130,6 +1155,7 @@ int main(void)
 		UNIT_TEST(what_another_node_has_had_since_is_old),
 		UNIT_TEST(what_a_dead_member_may_bring_is_not_served_from_disk),
 		UNIT_TEST(a_cluster_survives_that_all_its_nodes_end),
+		UNIT_TEST(only_a_node_that_has_not_served_exits_beside_an_old_release),
 		UNIT_TEST(a_removed_node_ends),
 		UNIT_TEST(a_node_without_partitions_leaves),
 		UNIT_TEST(who_leaves_stays_until_a_majority_has_its_map),

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "dataplane/wire/wire_opcode.h"
 #include "tests/unit/unit.h"
 
 #define PARTITIONS 8u
@@ -26,7 +27,6 @@ static struct node node_of(uint64_t id)
 
 	snprintf(node.name, sizeof(node.name), "n%u", (unsigned)id);
 	memset(node.session_secret, (int)id, sizeof(node.session_secret));
-	node.features = id == 2 ? 6 : 7;
 	return node;
 }
 
@@ -84,7 +84,7 @@ static void test_each_partition_goes_to_who_can_serve_it(void)
 	CU_ASSERT_PTR_NOT_NULL_FATAL(table);
 	CU_ASSERT_EQUAL(table->self, 0);
 	CU_ASSERT_EQUAL(table->map_version, (uint32_t)map.version);
-	CU_ASSERT_EQUAL(table->features, 6); /* node 2 has no more */
+	CU_ASSERT_EQUAL(table->features, WIRE_FEATURES);
 	CU_ASSERT_EQUAL(table->owners[0], 0);
 	CU_ASSERT_EQUAL(table->epochs[0], 10);
 	CU_ASSERT_EQUAL_FATAL(table->node_count, 3);

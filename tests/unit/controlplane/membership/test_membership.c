@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "dataplane/wire/wire_format.h"
 #include "tests/unit/unit.h"
 
 #define SELF_ID 1u
@@ -947,8 +948,8 @@ static void test_an_outdated_rumor_makes_the_refutation_heard_again(void)
 	end();
 }
 
-/* Node 1 is this one. Node 2 lacks a feature: as long as it is a member, or may come back as one. */
-static void test_a_feature_is_there_when_all_members_have_it(void)
+/* Node 1 is this one. Node 2 runs release 0.1.0, which counts as long as it is a member or may come back as one. */
+static void test_a_member_of_an_old_release_is_found(void)
 {
 	struct membership_options options = { .seed = 42, .node_count_max = 16 };
 	struct membership_event joined = { .kind = MEMBERSHIP_JOINED };
@@ -956,38 +957,35 @@ static void test_a_feature_is_there_when_all_members_have_it(void)
 	struct node other = node_of(2, 100, 0, 1), third = node_of(3, 100, 0, 1);
 
 	now_ms = 1000;
-	self.features = 7;
+	self.features = WIRE_FEATURE_FULL_SYNC;
 	CU_ASSERT_EQUAL_FATAL(membership_create(&machine, &options, &self, now_ms), 0);
 	step(&joined);
-	CU_ASSERT_EQUAL(membership_features(machine), 7);
+	CU_ASSERT_PTR_NULL(membership_find_too_old(machine));
 	third.features = UINT32_MAX; /* of a later release */
 	hear_node(&third);
-	CU_ASSERT_EQUAL(membership_features(machine), 7);
-	CU_ASSERT_PTR_NULL(membership_find_lacking(machine, 7));
+	CU_ASSERT_PTR_NULL(membership_find_too_old(machine));
 	other.features = 5;
 	hear_node(&other);
-	CU_ASSERT_EQUAL(membership_features(machine), 5);
-	CU_ASSERT_PTR_EQUAL(membership_find_lacking(machine, 7), membership_find(machine, 2));
-	CU_ASSERT_PTR_NULL(membership_find_lacking(machine, 5));
+	CU_ASSERT_PTR_EQUAL(membership_find_too_old(machine), membership_find(machine, 2));
 	hear_rumor(RUMOR_DEAD, 2, 100, 0, 3);
 	CU_ASSERT_EQUAL(state_of(2), MEMBER_DEAD);
-	CU_ASSERT_EQUAL(membership_features(machine), 5);
+	CU_ASSERT_PTR_EQUAL(membership_find_too_old(machine), membership_find(machine, 2));
 	other.state = NODE_LEFT;
 	other.is_returning = true;
 	other.record_version++;
 	hear_node(&other);
 	CU_ASSERT_EQUAL(state_of(2), MEMBER_LEFT);
-	CU_ASSERT_EQUAL(membership_features(machine), 5);
+	CU_ASSERT_PTR_EQUAL(membership_find_too_old(machine), membership_find(machine, 2));
 	other.is_returning = false;
 	other.record_version++;
 	hear_node(&other);
-	CU_ASSERT_EQUAL(membership_features(machine), 7);
+	CU_ASSERT_PTR_NULL(membership_find_too_old(machine));
 	other.generation++;
 	other.state = NODE_ACTIVE;
 	hear_node(&other);
-	CU_ASSERT_EQUAL(membership_features(machine), 5);
+	CU_ASSERT_PTR_EQUAL(membership_find_too_old(machine), membership_find(machine, 2));
 	hear_rumor(RUMOR_REMOVED, 2, 101, 0, 3);
-	CU_ASSERT_EQUAL(membership_features(machine), 7);
+	CU_ASSERT_PTR_NULL(membership_find_too_old(machine));
 	end();
 }
 
@@ -1050,7 +1048,7 @@ int main(void)
 		UNIT_TEST(test_a_cut_off_node_notices_soon),
 		UNIT_TEST(test_a_suspect_is_asked_once_more),
 		UNIT_TEST(test_an_outdated_rumor_makes_the_refutation_heard_again),
-		UNIT_TEST(test_a_feature_is_there_when_all_members_have_it),
+		UNIT_TEST(test_a_member_of_an_old_release_is_found),
 		UNIT_TEST(test_bad_options_are_refused),
 		{ NULL, NULL },
 	};

@@ -166,7 +166,7 @@ static void the_notes_of_a_move_keep_their_numbers_and_fields(void)
 	gossip_packet_release(&back);
 }
 
-static void an_older_peer_invites_to_a_walk(void)
+static void fields_that_a_note_lacks_are_zero(void)
 {
 	Godwit__GossipPacket message = GODWIT__GOSSIP_PACKET__INIT;
 	Godwit__CopyNote note = GODWIT__COPY_NOTE__INIT, *notes = &note;
@@ -188,7 +188,7 @@ int main(void)
 		UNIT_TEST(what_makes_no_sense_is_refused),
 		UNIT_TEST(all_votes_of_a_member_are_taken_over),
 		UNIT_TEST(the_notes_of_a_move_keep_their_numbers_and_fields),
-		UNIT_TEST(an_older_peer_invites_to_a_walk),
+		UNIT_TEST(fields_that_a_note_lacks_are_zero),
 		{ 0 },
 	};
 

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "dataplane/wire/wire_format.h"
 #include "tests/unit/unit.h"
 
 #define LOOPBACK 0x7f000001u
@@ -47,6 +48,7 @@ static void introduce(void *context, struct bus_peer *self)
 	const struct end *end = context;
 
 	*self = (struct bus_peer){ .id = end->id, .generation = 7 };
+	self->features = WIRE_FEATURE_FULL_SYNC;
 	snprintf(self->name, sizeof(self->name), "n%u", (unsigned)end->id);
 }
 

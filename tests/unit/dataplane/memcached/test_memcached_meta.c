@@ -50,11 +50,6 @@ static void move_all(struct story *story, uint32_t from, uint16_t to, uint32_t e
 	unit_cluster_introduce(&story->cluster);
 }
 
-static void forget_feature(struct story *story, uint32_t node)
-{
-	story->cluster.nodes[node].route->features &= ~(uint32_t)WIRE_FEATURE_META;
-}
-
 static uint64_t cas_of_a(struct story *story)
 {
 	const char *answer;
@@ -153,30 +148,11 @@ static void use_is_told(void)
 
 static void a_time_that_is_past_reads_and_removes(void)
 {
-	for (size_t i = 0; i < 2 * sizeof(sizes) / sizeof(sizes[0]); i++) {
-		struct story *story = begin_elsewhere(sizes[i / 2]);
+	for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
+		struct story *story = begin_elsewhere(sizes[i]);
 
-		if (i % 2)
-			forget_feature(story, 0);
 		talk(story, "gat -1 b a a\r\nget a\r\n",
-		     text("VALUE a 7 %u\r\n%s\r\nEND\r\nEND\r\n", sizes[i / 2], value));
-		end(story);
-	}
-}
-
-/* The owner may learn later than the client's node that all members have the feature. */
-static void nothing_is_stamped_beside_an_older_member(void)
-{
-	for (uint32_t node = 0; node < 2; node++) {
-		struct story *story = begin_elsewhere(2);
-		uint64_t cas = cas_of_a(story);
-
-		forget_feature(story, node);
-		talk(story, "touch a 100\r\ngat 200 a\r\nmg a t T300 u\r\nmg a t\r\n",
-		     "TOUCHED\r\nVALUE a 7 2\r\nvv\r\nEND\r\nHD t200\r\nHD t300\r\n");
-		CU_ASSERT_EQUAL(cas_of_a(story), cas + 3);
-		talk(story, "mg b N30\r\nmg a R30\r\nmd a I\r\nms a 1 E5\r\nx\r\nmg a v\r\n",
-		     REFUSED REFUSED REFUSED REFUSED "VA 2\r\nvv\r\n");
+		     text("VALUE a 7 %u\r\n%s\r\nEND\r\nEND\r\n", sizes[i], value));
 		end(story);
 	}
 }
@@ -284,7 +260,6 @@ int main(void)
 		UNIT_TEST(flags_of_later_releases),
 		UNIT_TEST(use_is_told),
 		UNIT_TEST(a_time_that_is_past_reads_and_removes),
-		UNIT_TEST(nothing_is_stamped_beside_an_older_member),
 		UNIT_TEST(a_cache_misses_without_an_owner),
 		UNIT_TEST(stale_bytes_are_not_told_as_fresh_ones),
 		UNIT_TEST(a_vacant_item_is_not_told_as_a_value),

@@ -286,16 +286,6 @@ static void a_touch_that_the_copy_lacks_is_forgotten(void)
 	unit_cluster_destroy(&cluster);
 }
 
-static void an_older_member_gets_no_longer_answer(void)
-{
-	begin();
-	cluster.nodes[OWNER].route->features &= ~(uint32_t)WIRE_FEATURE_META;
-	CU_ASSERT(ask(by_cas(WIRE_TOUCH)));
-	CU_ASSERT(ask(in_meta(WIRE_GET, NULL, (struct wire_meta){ .mode = WIRE_META_EXPIRE })));
-	CU_ASSERT_EQUAL(answer_size_max, sizeof(uint64_t));
-	unit_cluster_destroy(&cluster);
-}
-
 static void a_removal_without_its_answer_may_be_of_a_meta(void)
 {
 	static const uint8_t opcodes[] = { WIRE_SET, WIRE_DELETE, WIRE_META };
@@ -319,7 +309,6 @@ int main(void)
 		UNIT_TEST(a_read_waits_only_for_its_own_item),
 		UNIT_TEST(the_next_owner_tells_the_cas_value),
 		UNIT_TEST(a_touch_that_the_copy_lacks_is_forgotten),
-		UNIT_TEST(an_older_member_gets_no_longer_answer),
 		UNIT_TEST(a_removal_without_its_answer_may_be_of_a_meta),
 		UNIT_TEST(a_set_carries_its_answer_to_a_backup_that_knows_how),
 		{ NULL, NULL },

@@ -224,26 +224,6 @@ static void the_largest_small_value_may_expire(void)
 	story_end(story);
 }
 
-static void an_older_node_refuses_client_flags_and_nothing_else(void)
-{
-	struct story *story = story_begin(1);
-	uint32_t small = small_size(1);
-	uint8_t *bytes = malloc(small + WIRE_CLIENT_FLAGS_SIZE);
-
-	story->cluster.nodes[A].route->features = 0;
-	fill(bytes, small, 1);
-	CU_ASSERT_EQUAL(ask(story, set_of("k", bytes, small)), WIRE_OK);
-	CU_ASSERT_EQUAL(ask(story, get_with_flags("k")), WIRE_OK);
-	CU_ASSERT_EQUAL(story->answer.client_flags, 0);
-	CU_ASSERT_EQUAL_FATAL(story->answer.value_size, small);
-	CU_ASSERT_EQUAL(memcmp(story->bytes, bytes, small), 0);
-	CU_ASSERT_EQUAL(ask(story, get_with_flags("other")), WIRE_NOT_FOUND);
-	CU_ASSERT_EQUAL(ask(story, set_with_flags("k", bytes, 10, 7)), WIRE_UNSUPPORTED);
-	CU_ASSERT_EQUAL(ask(story, set_with_flags("k", bytes, small, 7)), WIRE_UNSUPPORTED);
-	free(bytes);
-	story_end(story);
-}
-
 static void another_node_has_them_though_frames_are_lost(void)
 {
 	struct story *story = story_begin(2);
@@ -455,7 +435,6 @@ int main(void)
 		UNIT_TEST(values_of_any_size_come_back),
 		UNIT_TEST(client_flags_come_back_with_values_of_any_size),
 		UNIT_TEST(the_largest_small_value_may_expire),
-		UNIT_TEST(an_older_node_refuses_client_flags_and_nothing_else),
 		UNIT_TEST(another_node_has_them_though_frames_are_lost),
 		UNIT_TEST(a_move_in_the_middle_costs_time_alone),
 		UNIT_TEST(what_is_too_large_is_not_sent),

@@ -268,21 +268,6 @@ static void parts_share_a_datagram(void)
 	story_end(&story);
 }
 
-static void a_cluster_with_an_older_node_has_no_parts(void)
-{
-	struct route_table *table;
-	struct story story;
-
-	story_begin(&story);
-	table = route_table_copy(story.node.route);
-	table->features = 0;
-	unit_node_set_routes(&story.node, table);
-	CHECK_STATUS(put(&story, "k", 0), WIRE_UNSUPPORTED);
-	CHECK_STATUS(get(&story, "k", 0, 0, 0), WIRE_UNSUPPORTED);
-	CHECK_STATUS(publish(&story, WIRE_SET, "k"), WIRE_UNSUPPORTED);
-	story_end(&story);
-}
-
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -293,7 +278,6 @@ int main(void)
 		UNIT_TEST(other_operations_meet_a_large_value),
 		UNIT_TEST(parts_of_any_value_can_be_read),
 		UNIT_TEST(parts_share_a_datagram),
-		UNIT_TEST(a_cluster_with_an_older_node_has_no_parts),
 		{ NULL, NULL },
 	};
 

@@ -308,26 +308,6 @@ static void a_ttl_may_count_seconds(void)
 	story_end(&story);
 }
 
-/* ---- a cluster with an older node ---- */
-
-static void what_a_member_lacks_is_unsupported(void)
-{
-	struct wire_request_op get = unit_operation(WIRE_GET, "n", NULL);
-	struct story story;
-
-	story_begin(&story);
-	simple(&story, WIRE_SET, "n", "1");
-	get.flags = WIRE_CLIENT_FLAGS;
-	story.node.route->features = WIRE_FEATURE_COUNT;
-	check_count(count(&story, "n", 1, 0), 2);
-	CHECK_STATUS(one(&story, get), WIRE_UNSUPPORTED);
-	CHECK_STATUS(simple(&story, WIRE_PREPEND, "n", "1"), WIRE_UNSUPPORTED);
-	story.node.route->features = 0;
-	CHECK_STATUS(count(&story, "n", 1, 0), WIRE_UNSUPPORTED);
-	check_value(simple(&story, WIRE_GET, "n", NULL), "2");
-	story_end(&story);
-}
-
 /* All memory belongs to one size class, and a stamp needs another. */
 static void a_full_node_touches_without_a_stamp(void)
 {
@@ -373,7 +353,6 @@ int main(void)
 		UNIT_TEST(every_change_keeps_the_client_flags),
 		UNIT_TEST(a_write_without_room_for_its_client_flags_is_refused),
 		UNIT_TEST(a_ttl_may_count_seconds),
-		UNIT_TEST(what_a_member_lacks_is_unsupported),
 		UNIT_TEST(a_full_node_touches_without_a_stamp),
 		{ NULL, NULL },
 	};
