@@ -297,7 +297,7 @@ static void add_notes(struct gossip_packet *packet, unsigned *seed)
 		note->version = fuzz_interesting(seed, 64);
 		note->items = fuzz_interesting(seed, 64);
 		note->digest = fuzz_interesting(seed, 64);
-		note->kind_of_copy = fuzz_below(seed, COPY_KIND_COUNT + 1);
+		note->kind_of_copy = fuzz_below(seed, COPY_HEIR + 2);
 		note->obstacle = (uint32_t)fuzz_interesting(seed, 32);
 	}
 }
