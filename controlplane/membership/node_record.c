@@ -186,6 +186,8 @@ static void room_decode(struct room *room, const uint64_t *numbers, size_t count
 		if (i >= count || numbers[i] > NUMBER_MAX)
 			return;
 	}
+	if (numbers[NUMBER_CAPACITY] == 0)
+		return;
 	*room = (struct room){
 		.used_bytes = numbers[NUMBER_USED_KB] << 10,
 		.entries = numbers[NUMBER_ENTRIES],
