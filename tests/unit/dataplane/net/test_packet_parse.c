@@ -481,7 +481,7 @@ static void make_batch(struct frame *frame)
 			.value_size = opcode,
 			.version = opcode,
 			.ttl_ms = opcode,
-			.key = (const uint8_t *)"abcdefghijklmnopqrst",
+			.key = (const uint8_t *)"abcdefghijklmnopqrstuvwxyz",
 			.value = (const uint8_t *)"ABCDEFGHIJKLMNOPQRSTUVWXYZ"
 		};
 
