@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# What a node does at the limits of docs/limits.md, and what it tells the operator.
+# What a node does at the limits of its pools, and what it tells the operator.
 # shellcheck source=tests/integration/lib.sh
 . "$(dirname "$0")/lib.sh"
 
@@ -22,7 +22,7 @@ test_steady_writers_share_the_memory_for_replies() {
 	node_stop a
 }
 
-# WRITERS_SECONDS=120 is the long run of docs/limits.md. WRITERS_LIMIT=none makes it without a limit on memory.
+# WRITERS_SECONDS=120 makes a long run. WRITERS_LIMIT=none makes it without a limit on memory.
 test_a_node_serves_16000_steady_writers() {
 	[ "$(ulimit -Hn)" -gt 16100 ] || skip "each writer needs a socket: raise ulimit -Hn"
 	net_create a
