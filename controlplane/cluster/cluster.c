@@ -75,7 +75,8 @@ bool cluster_is_leaving(const struct cluster *cluster)
 
 bool cluster_is_serving(const struct cluster *cluster)
 {
-	if (cluster->is_excluded || !gossip_is_joined(cluster->gossip))
+	if (cluster->is_excluded || cluster->fencing.doubts_all ||
+	    !gossip_is_joined(cluster->gossip))
 		return false;
 	return !cluster->config.is_fencing || fence_is_open(&cluster->fence);
 }
@@ -563,6 +564,7 @@ int cluster_create(struct cluster **cluster, const struct cluster_options *optio
 	new->config = *options->config;
 	new->config.self.generation =
 		cluster_generation_after_kept(new->config.kept, &new->config.self);
+	new->config.self.is_new = true;
 	if (new->config.has_snapshots)
 		new->config.self.health.troubles |= NODE_TROUBLE_RESTORING | NODE_TROUBLE_OFFERS;
 	if (new->config.has_snapshots && (!new->config.kept || new->config.kept->is_outdated))

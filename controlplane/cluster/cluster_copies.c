@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "controlplane/cluster/cluster_deaths.h"
+#include "controlplane/cluster/cluster_doubts.h"
 #include "controlplane/cluster/cluster_state.h"
 
 /* Between two exchanges with members that count other lives than this node. */
@@ -259,17 +260,17 @@ static bool may_be_out_without_poll(const struct cluster *cluster, uint64_t hear
 	return count > 1 + cluster_backups_wanted(cluster);
 }
 
-void cluster_go_on_without(struct cluster *cluster, uint32_t partition,
+bool cluster_go_on_without(struct cluster *cluster, uint32_t partition,
 			   const struct node_life *life, uint64_t heard_ms,
 			   enum cluster_holder holder)
 {
 	const struct ended_life *ended = find_ended(cluster, life);
 	uint64_t until_ms = ended && ended->was_in_touch ? ended->at_ms : cluster_now(cluster);
 
-	if ((until_ms > heard_ms + UNDOUBTED_MS ||
-	     may_be_out_without_poll(cluster, heard_ms, holder)) &&
-	    membership_may_have_forgotten(cluster_members(cluster), heard_ms))
-		cluster_note_loss(cluster, partition, LOSS_FORGOTTEN_VOTE, 0);
+	return (until_ms > heard_ms + UNDOUBTED_MS ||
+		may_be_out_without_poll(cluster, heard_ms, holder)) &&
+	       membership_may_have_forgotten(cluster_members(cluster), heard_ms) &&
+	       cluster_doubt(cluster, partition, LOSS_FORGOTTEN_VOTE);
 }
 
 /* ---- partitions that are to be taken without their data ---- */

@@ -60,9 +60,10 @@ enum cluster_holder {
 };
 
 /* The members have agreed that this node goes on with its copy of the partition, without 'life', which had one too and was last heard at
- * 'heard_ms'. They may have agreed to the opposite before, and forgotten that in a crash: then a loss is noted.
+ * 'heard_ms'. They may have agreed to the opposite before, and forgotten that in a crash. Then cluster_doubt() is called,
+ * and its result is returned.
  */
-void cluster_go_on_without(struct cluster *cluster, uint32_t partition,
+bool cluster_go_on_without(struct cluster *cluster, uint32_t partition,
 			   const struct node_life *life, uint64_t heard_ms,
 			   enum cluster_holder holder);
 

@@ -155,10 +155,20 @@ void cluster_fence_answered(struct cluster *cluster, uint32_t round, bool is_ok)
 	proceed(cluster);
 }
 
+/* The fence has opened. From now on this node votes, and the others count its answers in their majorities. */
+static void tell_admitted(struct cluster *cluster)
+{
+	struct node self = *gossip_self(cluster->gossip);
+
+	self.is_new = false;
+	gossip_set_whole(cluster->gossip);
+	cluster_step(cluster, &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });
+}
+
 void cluster_open_fence(struct cluster *cluster)
 {
 	fence_open(&cluster->fence);
-	gossip_set_whole(cluster->gossip);
+	tell_admitted(cluster);
 }
 
 void cluster_follow_fence(struct cluster *cluster, enum fence_step step)
@@ -170,6 +180,8 @@ void cluster_follow_fence(struct cluster *cluster, enum fence_step step)
 		begin_round(cluster);
 		return;
 	case FENCE_DO_CLOSE:
+		cluster->fencing.majority_ms =
+			membership_majority_seen_ms(cluster_members(cluster), cluster_now(cluster));
 		if (cluster->config.is_fencing)
 			log_error(cluster->options.log, "cluster",
 				  "this node cannot reach a majority of the members and stops "
@@ -179,7 +191,8 @@ void cluster_follow_fence(struct cluster *cluster, enum fence_step step)
 		break;
 	case FENCE_DO_OPEN:
 		cluster->fencing.waits_for_logged = 0;
-		gossip_set_whole(cluster->gossip);
+		cluster_judge_absence(cluster);
+		tell_admitted(cluster);
 		log_info(cluster->options.log, "cluster",
 			 "reached a majority of the members: serves its partitions", "nodes=%u",
 			 membership_live_count(cluster_members(cluster)));

@@ -34,6 +34,8 @@ struct cluster_fencing {
 	uint64_t whole[CLUSTER_MEMBER_WORDS]; /* of those, whose memory is whole */
 	uint64_t teller;                      /* whose state was just fed in; 0: nobody's */
 	bool is_teller_whole;
+	uint64_t majority_ms;      /* when a majority last answered before the fence closed; 0 = it never did close */
+	bool doubts_all;           /* see cluster_doubts_all() */
 	uint32_t waits_for_logged; /* in the last line about waiting; 0 = none */
 	uint64_t log_at_ms;        /* when that is repeated */
 };
@@ -251,6 +253,11 @@ bool cluster_needs_vote(const struct cluster *cluster, uint32_t partition);
 void cluster_force_vacancy(struct cluster *cluster, uint32_t partition);
 /* The partition is then taken in a later epoch than this one. */
 uint32_t cluster_epoch_seen(const struct cluster *cluster, uint32_t partition);
+
+/* --- cluster_doubts.c --- */
+
+/* The fence opens. Decides whether cluster_doubts_all() holds. */
+void cluster_judge_absence(struct cluster *cluster);
 
 /* --- cluster_losses.c --- */
 

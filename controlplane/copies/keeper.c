@@ -274,6 +274,26 @@ static bool make_roles(struct keeper *keeper)
 	return keeper->kept != NULL;
 }
 
+/* No item that this cache has at present is served again. Without backups or a move it is dropped, and the partition is then taken empty. */
+static void doubt_all(struct keeper *keeper)
+{
+	struct cluster *cluster = keeper->options.cluster;
+
+	for (uint32_t p = 0; p < keeper->map->partition_count; p++) {
+		struct kept *kept = &keeper->kept[p];
+		bool is_held = partition_set_has(cluster_held(cluster), p);
+
+		kept->is_doubted =
+			is_held || (!kept_is(kept, KEEPER_IDLE) && !kept_is(kept, KEEPER_VACATING));
+		if (is_held)
+			cluster_hold(cluster, p, false);
+		if (is_held && kept_is(kept, KEEPER_IDLE))
+			backup_drop(keeper, kept);
+	}
+	cluster_end_doubt(cluster);
+	keeper->are_routes_old = true;
+}
+
 static bool has_work(const struct keeper *keeper)
 {
 	for (uint32_t p = 0; p < keeper->map->partition_count; p++) {
@@ -281,7 +301,8 @@ static bool has_work(const struct keeper *keeper)
 		    is_orphan(keeper, p))
 			return true;
 	}
-	return cluster_backups_wanted(keeper->options.cluster) > 0;
+	return cluster_backups_wanted(keeper->options.cluster) > 0 ||
+	       cluster_doubts_all(keeper->options.cluster);
 }
 
 static void run_all(struct keeper *keeper)
@@ -289,6 +310,8 @@ static void run_all(struct keeper *keeper)
 	uint32_t sending_count = 0;
 	bool is_keeping = false;
 
+	if (cluster_doubts_all(keeper->options.cluster))
+		doubt_all(keeper);
 	keeper_look_at_members(keeper);
 	if (keeper->backups_wanted > 0 && !keeper_prepare(keeper, COPY_BACKUP))
 		return;

@@ -120,6 +120,7 @@ struct keeper_view {
 	bool is_in_step;  /* an entry names this node */
 	bool is_settled;  /* no vote, command or first copy is under way */
 	bool has_heir;    /* it is an heir, or has handed over to one */
+	bool is_doubted;  /* a cache is about to delete the items, which may be outdated */
 	bool may_be_last; /* it has all items of a partition that is between two owners */
 };
 

@@ -427,6 +427,7 @@ void backup_done(struct keeper *keeper, struct kept *kept)
 	switch (command->kind) {
 	case PARTITION_DROP:
 		kept->giving.target = 0;
+		kept->is_doubted = false;
 		keeper_move(keeper, kept, KEEPER_IDLE);
 		break;
 	case PARTITION_VERIFY:

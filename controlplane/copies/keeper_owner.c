@@ -17,17 +17,40 @@ void owner_begin(struct keeper *keeper, struct kept *kept)
 	keeper_move(keeper, kept, KEEPER_OWNING);
 }
 
+static void go_on_without(const struct keeper *keeper, struct kept *kept,
+			  const struct node_life *life, uint64_t heard_ms,
+			  enum cluster_holder holder)
+{
+	kept->is_doubted |= cluster_go_on_without(keeper->options.cluster, kept->partition, life,
+						  heard_ms, holder);
+}
+
+/* No entry names the other end of a move with one copy, but that node may have served, too. An operator's claim accepts a store's loss. */
+static void doubt_move(const struct keeper *keeper, struct kept *kept)
+{
+	const struct backup_side *was = &kept->backup;
+	struct cluster *cluster = keeper->options.cluster;
+
+	if (was->is_insisting && !cluster_is_cache(cluster))
+		return;
+	if (was->may_lack_writes)
+		kept->is_doubted |= cluster_doubt(cluster, kept->partition, LOSS_UNFINISHED_MOVE);
+	else
+		go_on_without(keeper, kept, &was->peer.life, was->heard_ms, CLUSTER_HOLDER_OTHER);
+}
+
 void owner_promote(struct keeper *keeper, struct kept *kept)
 {
 	for (uint32_t i = 0; i <= BACKUP_COUNT_MAX; i++) {
 		const struct node_life *life = partition_entry_life(&kept->backup.former, i);
 
 		if (life->id != 0 && !partition_entry_names(&kept->ballot.entry, life))
-			cluster_go_on_without(keeper->options.cluster, kept->partition, life,
-					      kept->backup.heard_ms,
-					      kept->backup.was_steady ? CLUSTER_HOLDER_STEADY
-								      : CLUSTER_HOLDER_OTHER);
+			go_on_without(keeper, kept, life, kept->backup.heard_ms,
+				      kept->backup.was_steady ? CLUSTER_HOLDER_STEADY
+							      : CLUSTER_HOLDER_OTHER);
 	}
+	if (kept_has_heir(kept))
+		doubt_move(keeper, kept);
 	kept->entry = kept->ballot.entry;
 	kept->owner = (struct owner_side){ 0 };
 	keeper_move(keeper, kept, KEEPER_PROMOTING);
@@ -68,6 +91,9 @@ static bool is_deposed(const struct keeper *keeper, const struct kept *kept)
 {
 	const struct partition_entry *own = &gossip_vote_of(keeper->gossip, kept->partition)->own;
 
+	/* It claims the partition again, and is emptied then. */
+	if (kept_is(kept, KEEPER_OWNING) && kept->is_doubted)
+		return true;
 	/* two backups have claimed one after the other, and would wait for each other */
 	if (kept_is(kept, KEEPER_PROMOTING) && own->epoch > kept->ballot.entry.epoch)
 		return true;
@@ -100,9 +126,8 @@ static void follow_ballot(struct keeper *keeper, struct kept *kept)
 		struct sent_copy *copy = &kept->owner.copies[slot];
 
 		if (copy->is_named && !partition_entry_names(&kept->entry, &copy->peer.life)) {
-			cluster_go_on_without(keeper->options.cluster, kept->partition,
-					      &copy->peer.life, copy->heard_ms,
-					      CLUSTER_HOLDER_OWNER);
+			go_on_without(keeper, kept, &copy->peer.life, copy->heard_ms,
+				      CLUSTER_HOLDER_OWNER);
 			copy->is_named = false;
 			copy->is_given_up = true;
 		}
@@ -193,6 +218,7 @@ static void finalize(struct keeper *keeper, struct kept *kept)
 
 	command->epoch = kept->entry.epoch;
 	command->version = kept->backup.hand_over.version;
+	command->is_emptied = kept->is_doubted;
 }
 
 /* A hand-over would wait for it in vain, and keep it from being replaced. */
@@ -290,6 +316,7 @@ static void serve(struct keeper *keeper, struct kept *kept)
 	const struct backup_side *was = &kept->backup;
 	char name[NODE_NAME_SIZE];
 
+	kept->is_doubted &= !kept->command.is_emptied;
 	keeper_move(keeper, kept, KEEPER_OWNING);
 	enter_map(keeper, kept);
 	cluster_hold(keeper->options.cluster, kept->partition, true);
@@ -298,9 +325,6 @@ static void serve(struct keeper *keeper, struct kept *kept)
 		keeper->counters.failovers++;
 		failover_log_note(&keeper->failovers, name, keeper->now_ms);
 	}
-	if (was->may_lack_writes && !was->is_insisting) /* an operator's claim accepts the loss */
-		cluster_note_loss(keeper->options.cluster, kept->partition, LOSS_UNFINISHED_MOVE,
-				  0);
 	kept->giving.target = 0;
 	kept->giving.obstacle = MIGRATION_PEER_SILENT;
 	log_info(keeper->options.log, was->kind == COPY_HEIR ? "migration" : "copies",

@@ -8,6 +8,7 @@
 
 #include "controlplane/cluster/ballot.h"
 #include "controlplane/cluster/cluster_copies.h"
+#include "controlplane/cluster/cluster_doubts.h"
 #include "controlplane/copies/backup_choice.h"
 #include "controlplane/copies/keeper.h"
 #include "controlplane/sync/full_sync.h"
@@ -150,6 +151,7 @@ struct kept {
 	struct ballot ballot;
 
 	bool is_parking; /* requests wait here for the next owner */
+	bool is_doubted; /* a cache's items may be outdated, and are deleted before this node serves again */
 
 	struct sync_progress progress;
 	struct giving_side giving;

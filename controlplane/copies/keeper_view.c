@@ -32,6 +32,7 @@ struct keeper_view keeper_view(const struct keeper *keeper, uint32_t partition)
 			      !kept->has_command && !sending_find_new(kept) &&
 			      !kept_has_heir(kept) && kept->giving.target == 0,
 		.has_heir = kept_has_heir(kept),
+		.is_doubted = kept->is_doubted,
 		.may_be_last = kept_has_heir(kept) &&
 			       (kept->backup.is_releasing || kept->backup.is_verified),
 	};

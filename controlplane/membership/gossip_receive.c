@@ -101,6 +101,13 @@ static bool is_sender_void(struct gossip *gossip, uint64_t id, uint64_t generati
 	return false;
 }
 
+static bool is_removed(const struct gossip *gossip, uint64_t id)
+{
+	const struct member *member = membership_find(gossip->membership, id);
+
+	return member && member_state(member) == MEMBER_REMOVED;
+}
+
 /* Clusters that were founded apart never merge: each of them has an owner for every partition. */
 static bool is_of_other_cluster(struct gossip *gossip, uint64_t cluster_id, uint64_t sender,
 				const struct node_address *from)
@@ -243,8 +250,8 @@ static void take_packet(struct gossip *gossip, uint64_t now_ms, const struct gos
 	is_void = is_sender_void(gossip, packet->sender, packet->generation);
 	if (!is_void)
 		take_updates(gossip, now_ms, packet);
-	/* A removed node is answered all the same: the answer tells it so. */
-	if (!is_void || packet->kind == GOSSIP_PING)
+	/* A removed node is answered, because the answer tells it that it was removed. An earlier life is not: it would take that for a right to serve. */
+	if (!is_void || (packet->kind == GOSSIP_PING && is_removed(gossip, packet->sender)))
 		take_probe(gossip, now_ms, packet, from);
 	if (is_void)
 		return;

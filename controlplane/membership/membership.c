@@ -171,6 +171,11 @@ static void on_timer(struct membership *membership, uint64_t now_ms,
 		sweep(membership, now_ms, actions);
 		return;
 	}
+	if (now_ms < prober_deadline_ms(&membership->prober) &&
+	    now_ms >= membership->quorum.ask_at_ms) {
+		quorum_ask(&membership->quorum, &membership->prober, now_ms, actions);
+		return;
+	}
 	failed = prober_timer(&membership->prober, now_ms, actions);
 	if (failed)
 		membership_suspect(membership, now_ms, failed, actions);
@@ -193,6 +198,7 @@ static void dispatch(struct membership *membership, uint64_t now_ms,
 		break;
 	case MEMBERSHIP_ACK:
 		prober_ack(&membership->prober, event, actions);
+		membership_note_answer(membership, now_ms, event);
 		break;
 	case MEMBERSHIP_NACK:
 		prober_nack(&membership->prober, event);
@@ -233,8 +239,8 @@ void membership_step(struct membership *membership, uint64_t now_ms,
 {
 	actions->count = 0;
 	note_heard(membership, now_ms, event);
+	membership_note_alone(membership, now_ms);
 	dispatch(membership, now_ms, event, actions);
-	membership_note_majority(membership, now_ms);
 }
 
 uint64_t membership_deadline_ms(const struct membership *membership)
@@ -244,6 +250,8 @@ uint64_t membership_deadline_ms(const struct membership *membership)
 
 	if (membership->sweep_at_ms < deadline_ms)
 		deadline_ms = membership->sweep_at_ms;
+	if (quorum_electorate(&membership->table) > 1 && membership->quorum.ask_at_ms < deadline_ms)
+		deadline_ms = membership->quorum.ask_at_ms;
 	return suspects_ms < deadline_ms ? suspects_ms : deadline_ms;
 }
 

@@ -20,9 +20,8 @@
 #define MEMBERSHIP_CONFIRMATIONS_MAX 3u
 #define MEMBERSHIP_RUMOR_FROM_MAX (MEMBERSHIP_CONFIRMATIONS_MAX + 1u)
 #define MEMBERSHIP_RELAY_COUNT_MAX 64u /* indirect probes made for others at once */
-/* members heard lately that are enough to be among the majority */
-#define MEMBERSHIP_HEARD_COUNT_MAX 5u
-#define MEMBERSHIP_MAJORITY_WINDOW_MS 2500u /* "lately" */
+/* A node sees a majority if one has answered it within this time. */
+#define MEMBERSHIP_MAJORITY_WINDOW_MS 2500u
 #define MEMBERSHIP_ACTION_COUNT_MAX 8u      /* of one step */
 #define MEMBERSHIP_CONFLICT_COUNT_MAX 3u /* times this node's name may be claimed by another life */
 
@@ -88,12 +87,15 @@ struct member {
 	uint64_t suspicion_end_ms;     /* while SUSPECT */
 	uint64_t last_call_ms;         /* while SUSPECT: when to ask once more; 0 = asked */
 	uint64_t heard_ms;             /* last packet of its own */
+	uint64_t answered_ms;          /* when this node sent the last PING that it answered */
 	uint64_t life_ms;              /* when this node learned of its present life */
 	uint64_t crashed_ms;           /* and last of one that followed no good-bye; 0 = never */
 	uint64_t
 		overlap_ms; /* last packet of a life that ended without a good-bye, and the next began elsewhere; 0 = not so */
 	uint64_t items_lost;        /* by its last stop */
 	uint64_t loss_ms;           /* when this node heard of that */
+	/* Its fence has been open, so a majority knows it. A restart at the same bus address keeps this, because the earlier process has ended. */
+	bool is_admitted;
 	bool was_met_leaving;       /* perhaps in a snapshot: its good-bye may have come before */
 	uint32_t confirmations_max; /* k of this suspicion */
 	uint32_t record_size;       /* bytes; 0 = no record yet (own record, or a tombstone) */
@@ -253,12 +255,9 @@ const struct member *membership_find_too_old(const struct membership *membership
  */
 const struct member *membership_pick(struct membership *membership, bool is_dead);
 
-/* When this node last saw a majority: 'now_ms' or little less while all is well. It is the earlier
- * of two moments: when more than half of all members that did not leave were last thought alive,
- * and when so many of them, at most MEMBERSHIP_HEARD_COUNT_MAX, were last heard of themselves. The
- * latter notices a cut long before the suspicions do. A stalled node answers nobody and is declared
- * dead: it sees no majority from then on, unless it has no others. A node fences its partitions
- * when this lies too far back, and must not claim any while membership_sees_majority() is false.
+/* When this node sent PINGs that a majority has answered (see quorum.h); 'now_ms' if it is the only member. Answers do not count while a worker
+ * is stalled, or while half of the members are suspected or dead. A node fences its partitions when this moment lies too far back, and must not
+ * claim any while membership_sees_majority() is false.
  */
 uint64_t membership_majority_seen_ms(const struct membership *membership, uint64_t now_ms);
 /* Within the last MEMBERSHIP_MAJORITY_WINDOW_MS. */

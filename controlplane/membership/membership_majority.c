@@ -5,12 +5,9 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-/* Members whose votes would count: all that did not leave and were not removed. */
 static uint32_t electorate(const struct membership *membership)
 {
-	const uint32_t *counts = membership->table.state_counts;
-
-	return counts[MEMBER_ALIVE] + counts[MEMBER_SUSPECT] + counts[MEMBER_DEAD];
+	return quorum_electorate(&membership->table);
 }
 
 static bool is_majority_alive(const struct membership *membership)
@@ -25,46 +22,26 @@ static bool is_among_majority(const struct membership *membership)
 	       (!membership->is_stalled || electorate(membership) == 1);
 }
 
-void membership_note_majority(struct membership *membership, uint64_t now_ms)
+void membership_note_alone(struct membership *membership, uint64_t now_ms)
 {
-	if (is_among_majority(membership))
-		membership->majority_lost_ms = 0;
-	else if (membership->majority_lost_ms == 0)
-		membership->majority_lost_ms = now_ms;
+	if (electorate(membership) <= 1)
+		quorum_renew(&membership->quorum, now_ms, now_ms);
 }
 
-/* Keeps the 'count' latest of the moments seen so far, latest first. */
-static void keep_latest(uint64_t *latest_ms, uint32_t count, uint64_t at_ms)
+/* An ACK that a helper passes on shows only that the helper reaches the member. */
+void membership_note_answer(struct membership *membership, uint64_t now_ms,
+			    const struct membership_event *event)
 {
-	for (uint32_t i = 0; i < count; i++) {
-		uint64_t swap_ms = latest_ms[i];
+	struct member *member = member_table_find(&membership->table, event->sender, NULL);
 
-		if (at_ms <= swap_ms)
-			continue;
-		latest_ms[i] = at_ms;
-		at_ms = swap_ms;
-	}
+	if (member && event->sender == event->target && is_among_majority(membership))
+		quorum_take_answer(&membership->quorum, &membership->table, now_ms, member,
+				   prober_sent_ms(event->sequence, now_ms));
 }
 
 uint64_t membership_majority_seen_ms(const struct membership *membership, uint64_t now_ms)
 {
-	uint64_t latest_ms[MEMBERSHIP_HEARD_COUNT_MAX] = { 0 };
-	uint32_t needed = electorate(membership) / 2; /* with this node they are more than half */
-	uint64_t seen_ms = now_ms;
-
-	if (needed > MEMBERSHIP_HEARD_COUNT_MAX)
-		needed = MEMBERSHIP_HEARD_COUNT_MAX;
-	for (uint32_t i = 1; i < membership->table.end; i++) {
-		const struct member *member = membership->table.slots[i];
-
-		if (member && member_state(member) <= MEMBER_DEAD)
-			keep_latest(latest_ms, needed, member->heard_ms);
-	}
-	if (needed > 0 && latest_ms[needed - 1] < seen_ms)
-		seen_ms = latest_ms[needed - 1];
-	if (membership->majority_lost_ms != 0 && membership->majority_lost_ms < seen_ms)
-		seen_ms = membership->majority_lost_ms;
-	return seen_ms;
+	return electorate(membership) <= 1 ? now_ms : membership->quorum.seen_ms;
 }
 
 bool membership_sees_majority(const struct membership *membership, uint64_t now_ms)

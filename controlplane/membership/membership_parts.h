@@ -5,13 +5,14 @@
 
 #include "controlplane/membership/member_table.h"
 #include "controlplane/membership/membership.h"
-#include "controlplane/membership/prober.h"
+#include "controlplane/membership/quorum.h"
 
 #define MEMBERSHIP_SELF 0u /* this node's index */
 
 struct membership {
 	struct member_table table;
 	struct prober prober;
+	struct quorum quorum;
 	struct prng prng;
 	struct membership_counters counters;
 	bool is_joined; /* this node has heard what others knew of its earlier lives */
@@ -20,7 +21,6 @@ struct membership {
 	bool must_refute; /* a rumor came while stalled */
 	uint64_t refute_incarnation;
 	uint64_t sweep_at_ms;
-	uint64_t majority_lost_ms;
 	uint64_t conflict_at_ms;
 	uint32_t conflicts;
 };
@@ -87,7 +87,10 @@ void membership_take_record(struct membership *membership, uint64_t now_ms,
 
 /* --- membership_majority.c --- */
 
-/* At the end of every step. */
-void membership_note_majority(struct membership *membership, uint64_t now_ms);
+/* Before every step: the only member is a majority until it learns of a second one. */
+void membership_note_alone(struct membership *membership, uint64_t now_ms);
+/* An ACK has come. */
+void membership_note_answer(struct membership *membership, uint64_t now_ms,
+			    const struct membership_event *event);
 
 #endif

@@ -35,6 +35,7 @@ static void record_of_stranger(struct membership *membership, uint64_t now_ms,
 		return;
 	}
 	member->heard_ms = now_ms; /* as good as heard: it has only just been met */
+	member->is_admitted = !member->node.is_new;
 	member->life_ms = now_ms;
 	member->was_met_leaving = member->node.state == NODE_LEAVING;
 	if (state == MEMBER_ALIVE)
@@ -104,8 +105,10 @@ static void record_of_member(struct membership *membership, uint64_t now_ms, uin
 		if (member_state(member) != MEMBER_LEFT)
 			member->crashed_ms = now_ms;
 		member->overlap_ms = may_overlap(member, &old) ? member->heard_ms : 0;
+		member->is_admitted &= member_state(member) < MEMBER_LEFT && !may_overlap(member, &old);
 		membership_spread(actions, MEMBERSHIP_RESTARTED, index);
 	}
+	member->is_admitted |= !node->is_new;
 	membership_change_state(membership, now_ms, index, state_by_record(member, is_restarted),
 				actions);
 	if (is_restarted || node->incarnation != old.incarnation ||

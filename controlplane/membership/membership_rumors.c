@@ -265,7 +265,7 @@ static void handle_suspect(struct membership *membership, uint64_t now_ms, uint3
 
 	if (member->last_call_ms != 0) {
 		member->last_call_ms = 0;
-		prober_last_call(&membership->prober, member, actions);
+		prober_ping(&membership->prober, now_ms, member, actions);
 		return;
 	}
 	rumor.kind = RUMOR_DEAD;

@@ -94,6 +94,7 @@ struct node {
 	uint64_t record_version;
 	enum node_state state;
 	bool is_returning;           /* while LEAVING, and LEFT: the node only starts again */
+	bool is_new;                 /* its fence has not been open in this life; 0.2.0 does not say it */
 	struct node_address control; /* gossip (UDP) and sync (TCP) */
 	struct node_address data;    /* worker w answers on port + w */
 	uint16_t workers;

@@ -372,6 +372,7 @@ int node_record_encode(const struct node *node, uint8_t *bytes, size_t size_max)
 	record.record_version = node->record_version;
 	record.state = node->state;
 	record.is_returning = node->is_returning;
+	record.is_new = node->is_new;
 	record.memory_mb = node->memory_mb;
 	record.fence_ms = node->fence_ms;
 	record.items_lost = node->items_lost;
@@ -422,6 +423,7 @@ static int message_to_node(struct node *node, const Godwit__NodeRecord *record)
 	node->record_version = record->record_version;
 	node->state = state_decode(record->state);
 	node->is_returning = record->is_returning;
+	node->is_new = record->is_new;
 	node->memory_mb = record->memory_mb;
 	node->fence_ms = record->fence_ms;
 	node->items_lost = record->items_lost;

@@ -6,6 +6,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -107,10 +108,22 @@ static void ping(const struct member *member, uint32_t sequence, struct membersh
 	action->target = member->node.id;
 }
 
-void prober_last_call(struct prober *prober, const struct member *member,
-		      struct membership_actions *actions)
+static uint32_t next_sequence(struct prober *prober, uint64_t now_ms)
 {
-	ping(member, ++prober->next_sequence, actions);
+	return (uint32_t)now_ms << CHAR_BIT | ++prober->ping_count;
+}
+
+uint64_t prober_sent_ms(uint32_t sequence, uint64_t now_ms)
+{
+	uint32_t age_ms = ((uint32_t)now_ms - (sequence >> CHAR_BIT)) & UINT32_MAX >> CHAR_BIT;
+
+	return age_ms < now_ms ? now_ms - age_ms : 0;
+}
+
+void prober_ping(struct prober *prober, uint64_t now_ms, const struct member *member,
+		 struct membership_actions *actions)
+{
+	ping(member, next_sequence(prober, now_ms), actions);
 }
 
 static void start_probe(struct prober *prober, uint64_t now_ms, struct membership_actions *actions)
@@ -126,7 +139,7 @@ static void start_probe(struct prober *prober, uint64_t now_ms, struct membershi
 	prober->probe.is_running = true;
 	prober->probe.started_ms = now_ms;
 	prober->probe.id = member->node.id;
-	prober->probe.sequence = ++prober->next_sequence;
+	prober->probe.sequence = next_sequence(prober, now_ms);
 	prober->probe.helpers_at_ms = now_ms + (uint64_t)prober->timeout_ms * stretch;
 	ping(member, prober->probe.sequence, actions);
 }
@@ -279,7 +292,7 @@ void prober_ping_req(struct prober *prober, uint64_t now_ms, const struct member
 	}
 	prober->relay_count++;
 	relay->is_used = true;
-	relay->sequence = ++prober->next_sequence;
+	relay->sequence = next_sequence(prober, now_ms);
 	relay->requester_sequence = event->sequence;
 	relay->requester = event->sender;
 	relay->requester_address = event->from;

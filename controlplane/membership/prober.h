@@ -50,7 +50,7 @@ struct prober {
 	uint32_t interval_ms;
 	uint32_t timeout_ms;
 	uint32_t health; /* 0..MEMBERSHIP_HEALTH_MAX */
-	uint32_t next_sequence;
+	uint8_t ping_count; /* wraps; tells the PINGs of one millisecond apart */
 	uint64_t next_at_ms; /* end of the running probe's interval, start of the next probe */
 	struct prober_probe probe;
 	/* Members are probed round-robin in an order shuffled anew after each round. */
@@ -86,9 +86,12 @@ void prober_nack(struct prober *prober, const struct membership_event *event);
 
 void prober_change_health(struct prober *prober, int delta);
 
-/* Asks a suspect once more, outside the order: its answer carries its refutation. */
-void prober_last_call(struct prober *prober, const struct member *member,
-		      struct membership_actions *actions);
+/* Sends a PING outside the order. Nobody is suspected for leaving it unanswered. */
+void prober_ping(struct prober *prober, uint64_t now_ms, const struct member *member,
+		 struct membership_actions *actions);
+
+/* When the PING with that sequence was sent. A sequence holds the low 24 bits of that time, so the result is right for 4.6 hours. */
+uint64_t prober_sent_ms(uint32_t sequence, uint64_t now_ms);
 
 struct membership_action *membership_actions_add(struct membership_actions *actions,
 						 enum membership_action_kind kind);

@@ -57,6 +57,7 @@ struct partition_command {
 		struct { /* FINALIZE, VERIFY */
 			uint64_t version;
 			uint32_t epoch;
+			bool is_emptied; /* FINALIZE: all items are flushed, on the backups too */
 			uint64_t items;
 			uint64_t digest;
 		};

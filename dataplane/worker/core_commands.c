@@ -41,6 +41,8 @@ static bool finalize(struct core *core, struct partition *partition,
 	shard_keep_clock(core->shard, partition, clock_ms);
 	shard_begin_epoch(core->shard, partition, command->epoch);
 	shard_check_import(core->shard, partition);
+	if (command->is_emptied)
+		shard_flush(core->shard, command->partition, 0);
 	return true;
 }
 

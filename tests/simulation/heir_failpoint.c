@@ -435,3 +435,12 @@ void heir_failpoint_choose(struct sim_options *options)
 	options->node_count = plot < PLOT_TWO_NODES ? 3 : 2;
 	options->is_unfenced = plot == PLOT_UNFENCED;
 }
+
+bool heir_failpoint_loses_an_end(uint64_t seed)
+{
+	const struct choice choice = choice_of(seed);
+
+	return choice.plot == PLOT_THREE_NODES && choice.fault.victim != THIRD &&
+	       (choice.fault.strike == STRIKE_ISOLATE || choice.fault.strike == STRIKE_RESTART ||
+		choice.fault.strike == STRIKE_ISOLATE_CLAIM);
+}

@@ -11,4 +11,7 @@
 /* Sets nodes, copies, fencing, faults and script by options->seed. */
 void heir_failpoint_choose(struct sim_options *options);
 
+/* Whether the seed cuts off or restarts one end of a move among three nodes, so that the other end may go on without it. */
+bool heir_failpoint_loses_an_end(uint64_t seed);
+
 #endif

@@ -459,9 +459,10 @@ static void test_the_same_seed_gives_the_same_trace(void)
 	CU_ASSERT_NOT_EQUAL(hash_of_run(5), hash_of_run(6));
 }
 
-/* A cluster at rest costs the same at 10 and at 100 nodes: what SWIM promises. */
-static void test_gossip_at_rest_does_not_grow_with_the_cluster(void)
+/* Probes cost the same at any size. Beside them, a node asks half of the members for an answer about once a second. */
+static void test_gossip_at_rest_grows_only_by_the_answers_of_a_majority(void)
 {
+	enum { BYTES_PER_MEMBER_MAX = 120 }; /* a second */
 	uint64_t bytes[2];
 
 	for (uint32_t i = 0; i < 2; i++) {
@@ -476,7 +477,7 @@ static void test_gossip_at_rest_does_not_grow_with_the_cluster(void)
 		harness_destroy(harness);
 	}
 	CU_ASSERT_TRUE(bytes[0] < 1500);
-	CU_ASSERT_TRUE(bytes[1] < bytes[0] * 13 / 10);
+	CU_ASSERT_TRUE(bytes[1] < bytes[0] + (100 - 10) * BYTES_PER_MEMBER_MAX);
 }
 
 int main(void)
@@ -497,7 +498,7 @@ int main(void)
 		UNIT_TEST(test_a_map_missed_is_fetched),
 		UNIT_TEST(test_after_chaos_all_agree),
 		UNIT_TEST(test_the_same_seed_gives_the_same_trace),
-		UNIT_TEST(test_gossip_at_rest_does_not_grow_with_the_cluster),
+		UNIT_TEST(test_gossip_at_rest_grows_only_by_the_answers_of_a_majority),
 		{ NULL, NULL },
 	};
 

@@ -178,8 +178,23 @@ bool cluster_has_overlap(const struct cluster *cluster __rte_unused, uint64_t id
 	return false;
 }
 
-void cluster_note_loss(struct cluster *cluster __rte_unused, uint32_t partition __rte_unused,
-		       enum loss_cause cause __rte_unused, uint64_t saved_ms __rte_unused)
+bool cluster_is_cache(const struct cluster *cluster __rte_unused)
+{
+	return false;
+}
+
+bool cluster_doubt(struct cluster *cluster __rte_unused, uint32_t partition __rte_unused,
+		   enum loss_cause cause __rte_unused)
+{
+	return false;
+}
+
+bool cluster_doubts_all(const struct cluster *cluster __rte_unused)
+{
+	return false;
+}
+
+void cluster_end_doubt(struct cluster *cluster __rte_unused)
 {
 }
 
@@ -188,10 +203,11 @@ bool cluster_is_moving_by_load(const struct cluster *cluster __rte_unused)
 	return false;
 }
 
-void cluster_go_on_without(struct cluster *cluster __rte_unused, uint32_t partition __rte_unused,
+bool cluster_go_on_without(struct cluster *cluster __rte_unused, uint32_t partition __rte_unused,
 			   const struct node_life *life __rte_unused,
 			   uint64_t heard_ms __rte_unused, enum cluster_holder holder __rte_unused)
 {
+	return false;
 }
 
 bool cluster_gather_offers(struct cluster *cluster __rte_unused, uint32_t partition __rte_unused,

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "controlplane/membership/membership_parts.h"
 #include "dataplane/wire/wire_format.h"
 #include "tests/unit/unit.h"
 
@@ -132,6 +133,17 @@ static const struct membership_action *timers_until(enum membership_action_kind 
 	return NULL;
 }
 
+/* Timers until the PING of a probe comes. Those that only ask for a majority are passed over. */
+static const struct membership_action *next_probe(void)
+{
+	const struct membership_action *ping;
+
+	do
+		ping = timers_until(MEMBERSHIP_SEND_PING);
+	while (ping && ping->sequence != machine->prober.probe.sequence);
+	return ping;
+}
+
 static void answer(enum membership_event_kind kind, uint32_t sequence, uint64_t target)
 {
 	struct membership_event event = { .kind = kind, .sequence = sequence, .target = target };
@@ -149,7 +161,7 @@ static void test_every_member_is_probed_once_a_round(void)
 	for (uint64_t id = 2; id <= 4; id++)
 		hear(id, 1, 1, 1);
 	for (uint32_t i = 0; i < 6; i++) {
-		const struct membership_action *ping = timers_until(MEMBERSHIP_SEND_PING);
+		const struct membership_action *ping = next_probe();
 
 		CU_ASSERT_PTR_NOT_NULL_FATAL(ping);
 		CU_ASSERT_TRUE_FATAL(ping->target >= 2 && ping->target <= 4);
@@ -169,11 +181,11 @@ static void test_probes_come_every_interval(void)
 	begin();
 	hear(2, 1, 1, 1);
 	for (uint32_t i = 0; i < 3; i++) {
-		const struct membership_action *ping = timers_until(MEMBERSHIP_SEND_PING);
+		const struct membership_action *ping = next_probe();
 
 		first_ms = now_ms;
 		answer(MEMBERSHIP_ACK, ping->sequence, 2);
-		ping = timers_until(MEMBERSHIP_SEND_PING);
+		ping = next_probe();
 		CU_ASSERT_EQUAL(now_ms - first_ms, MEMBERSHIP_PROBE_INTERVAL_MS);
 		answer(MEMBERSHIP_ACK, ping->sequence, 2);
 	}
@@ -348,14 +360,14 @@ static void test_health_falls_with_silent_helpers_and_recovers(void)
 	begin();
 	for (uint64_t id = 2; id <= 6; id++)
 		hear(id, 1, 1, 1);
-	timers_until(MEMBERSHIP_SEND_PING);
-	timers_until(MEMBERSHIP_SEND_PING); /* the first one failed, and no helper answered */
+	next_probe();
+	next_probe(); /* the first one failed, and no helper answered */
 	CU_ASSERT_EQUAL(membership_health(machine), MEMBERSHIP_INDIRECT_PROBES);
 	pinged_ms = now_ms;
-	next_timer();
+	timers_until(MEMBERSHIP_SEND_PING_REQ);
 	CU_ASSERT_EQUAL(now_ms - pinged_ms, 4 * MEMBERSHIP_PROBE_TIMEOUT_MS);
 	for (uint32_t i = 0; i < 20; i++)
-		timers_until(MEMBERSHIP_SEND_PING);
+		next_probe();
 	CU_ASSERT_EQUAL(membership_health(machine), MEMBERSHIP_HEALTH_MAX);
 	end();
 
@@ -363,7 +375,7 @@ static void test_health_falls_with_silent_helpers_and_recovers(void)
 	hear(2, 1, 1, 1);
 	hear_rumor(RUMOR_SUSPECT, SELF_ID, 100, 1, 2);
 	CU_ASSERT_EQUAL(membership_health(machine), 1);
-	ping = timers_until(MEMBERSHIP_SEND_PING);
+	ping = next_probe();
 	answer(MEMBERSHIP_ACK, ping->sequence, 2);
 	CU_ASSERT_EQUAL(membership_health(machine), 0);
 	end();
@@ -853,6 +865,30 @@ static void test_members_that_stop_forget_only_with_a_crash(void)
 	end();
 }
 
+/* 'sender' answers the PING that this node sent to 'target' at 'sent_ms'. */
+static void hear_ack(uint64_t sender, uint64_t target, uint64_t sent_ms)
+{
+	step(&(struct membership_event){ .kind = MEMBERSHIP_ACK,
+					 .sender = sender,
+					 .target = target,
+					 .sequence = (uint32_t)sent_ms << 8 });
+}
+
+static void answer_now(uint64_t id)
+{
+	hear_ack(id, id, now_ms);
+}
+
+/* The members 2 to 'last' are admitted, and none has answered for 10 s. */
+static void begin_unanswered(uint64_t last)
+{
+	begin();
+	for (uint64_t id = 2; id <= last; id++)
+		hear(id, 1, 1, 1);
+	now_ms += 10000;
+	CU_ASSERT_FALSE(sees_majority());
+}
+
 /* It hears the others, who do not hear it. */
 static void test_a_stalled_node_sees_no_majority(void)
 {
@@ -866,11 +902,12 @@ static void test_a_stalled_node_sees_no_majority(void)
 		hear(id, 1, 1, 1);
 	CU_ASSERT_FALSE(sees_majority());
 	stalled_ms = now_ms;
-	now_ms += 1000;
-	hear(2, 1, 1, 1);
+	now_ms += 10000;
+	answer_now(2);
 	CU_ASSERT_EQUAL(membership_majority_seen_ms(machine, now_ms), stalled_ms);
 	stalled.is_stalled = false;
 	step(&stalled);
+	answer_now(2);
 	CU_ASSERT_TRUE(sees_majority());
 	end();
 }
@@ -887,22 +924,68 @@ static void test_a_cut_off_node_notices_soon(void)
 {
 	uint64_t cut_ms;
 
-	begin();
-	for (uint64_t id = 2; id <= 5; id++)
-		hear(id, 1, 1, 1);
-	now_ms += 10000;
-	hear_from(2);
+	begin_unanswered(5);
+	answer_now(2);
 	CU_ASSERT_FALSE(sees_majority()); /* 2 of 5 */
-	hear_from(3);
+	answer_now(3);
 	cut_ms = now_ms;
 	now_ms += MEMBERSHIP_MAJORITY_WINDOW_MS;
 	CU_ASSERT_TRUE(sees_majority());
 	CU_ASSERT_EQUAL(membership_majority_seen_ms(machine, now_ms), cut_ms);
-	hear_from(3);
+	answer_now(3);
 	CU_ASSERT_EQUAL(membership_majority_seen_ms(machine, now_ms), cut_ms);
 	now_ms++;
 	CU_ASSERT_FALSE(sees_majority());
-	hear_from(4);
+	answer_now(4);
+	CU_ASSERT_TRUE(sees_majority());
+	end();
+}
+
+static void test_only_direct_answers_make_a_majority(void)
+{
+	begin_unanswered(3);
+	hear_from(2);
+	hear_from(3);
+	CU_ASSERT_FALSE(sees_majority());
+	hear_ack(2, 3, now_ms); /* node 2 passes the answer of node 3 on */
+	CU_ASSERT_FALSE(sees_majority());
+	answer_now(2);
+	CU_ASSERT_TRUE(sees_majority());
+	end();
+}
+
+static void test_an_answer_counts_from_when_it_was_asked_for(void)
+{
+	begin_unanswered(3);
+	hear_ack(2, 2, now_ms - 4000);
+	CU_ASSERT_EQUAL(membership_majority_seen_ms(machine, now_ms), now_ms - 4000);
+	CU_ASSERT_FALSE(sees_majority());
+	end();
+}
+
+static void test_a_large_cluster_needs_a_true_majority(void)
+{
+	begin_unanswered(15);
+	for (uint64_t id = 2; id <= 7; id++)
+		answer_now(id);
+	CU_ASSERT_FALSE(sees_majority());
+	answer_now(8);
+	CU_ASSERT_TRUE(sees_majority());
+	end();
+}
+
+static void test_new_members_do_not_make_a_minority_a_majority(void)
+{
+	begin_unanswered(3);
+	for (uint64_t id = 4; id <= 7; id++) {
+		struct node node = node_of(id, 1, 1, 1);
+
+		node.is_new = true;
+		hear_node(&node);
+		answer_now(id);
+	}
+	CU_ASSERT_FALSE(sees_majority());
+	answer_now(2);
 	CU_ASSERT_TRUE(sees_majority());
 	end();
 }
@@ -1046,6 +1129,10 @@ int main(void)
 		UNIT_TEST(test_members_that_stop_forget_only_with_a_crash),
 		UNIT_TEST(test_a_stalled_node_sees_no_majority),
 		UNIT_TEST(test_a_cut_off_node_notices_soon),
+		UNIT_TEST(test_only_direct_answers_make_a_majority),
+		UNIT_TEST(test_an_answer_counts_from_when_it_was_asked_for),
+		UNIT_TEST(test_a_large_cluster_needs_a_true_majority),
+		UNIT_TEST(test_new_members_do_not_make_a_minority_a_majority),
 		UNIT_TEST(test_a_suspect_is_asked_once_more),
 		UNIT_TEST(test_an_outdated_rumor_makes_the_refutation_heard_again),
 		UNIT_TEST(test_a_member_of_an_old_release_is_found),

@@ -168,6 +168,7 @@ static void test_the_largest_record_fits(void)
 	memset(node.session_secret, 0xff, sizeof(node.session_secret));
 	node.state = NODE_LEFT;
 	node.is_returning = true;
+	node.is_new = true;
 	for (uint32_t p = 1; p < PARTITION_COUNT_MAX; p += 2) {
 		partition_set_add(&node.importing_partitions, p);
 		partition_set_add(&node.migrating_partitions, p);

@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A store reports items that may be outdated, and a cache deletes them. */
+#include "controlplane/cluster/cluster_doubts.h"
+
+#include "controlplane/cluster/cluster_state.h"
+
+bool cluster_is_cache(const struct cluster *cluster)
+{
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_at(cluster_members(cluster), i);
+
+		if (cluster_is_counted(member) && member->node.weight > 0 &&
+		    !member->node.health.is_cache)
+			return false;
+	}
+	return cluster->config.self.health.is_cache;
+}
+
+bool cluster_doubt(struct cluster *cluster, uint32_t partition, enum loss_cause cause)
+{
+	if (cluster_is_cache(cluster))
+		return true;
+	cluster_note_loss(cluster, partition, cause, 0);
+	return false;
+}
+
+void cluster_judge_absence(struct cluster *cluster)
+{
+	uint64_t since_ms = cluster->fencing.majority_ms;
+
+	if (since_ms == 0 || !cluster->config.is_fencing || !cluster_is_cache(cluster) ||
+	    !membership_may_have_forgotten(cluster_members(cluster), since_ms))
+		return;
+	cluster->fencing.doubts_all = true;
+	log_warning(cluster->options.log, "cluster",
+		    "deletes its items: most members have crashed since this cache last reached "
+		    "them, and they may have served newer values meanwhile");
+}
+
+bool cluster_doubts_all(const struct cluster *cluster)
+{
+	return cluster->fencing.doubts_all;
+}
+
+void cluster_end_doubt(struct cluster *cluster)
+{
+	cluster->fencing.doubts_all = false;
+	cluster->are_routes_old = true;
+}

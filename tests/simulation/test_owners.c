@@ -1,0 +1,180 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Invariants 19 and 20 in fixed scenes: two nodes never answer for one partition, and a cache never returns an overwritten value. */
+#include <inttypes.h>
+
+#include "controlplane/cluster/cluster_state.h"
+#include "tests/simulation/heir_failpoint.h"
+#include "tests/simulation/sim_state.h"
+#include "tests/unit/unit.h"
+
+#define MS UINT64_C(1000)
+#define SECOND_US UINT64_C(1000000)
+#define TAKEOVER_US_MAX (30 * SECOND_US)
+#define CALM_PAUSE_US 20000u
+
+static void run(const struct sim_options *options)
+{
+	struct sim_result result;
+
+	sim_run(options, &result);
+	if (result.violation.invariant != 0)
+		printf("seed %" PRIu64 ": invariant %u: %s\n", options->seed,
+		       result.violation.invariant, result.violation.story);
+	CU_ASSERT_EQUAL(result.violation.invariant, 0);
+}
+
+/* Caches, of which node 0 owns all partitions. The nodes of 'away' (bits) are no members at first. */
+static void play(void (*scene)(void *context, struct sim *sim), uint32_t node_count, uint32_t away)
+{
+	run(&(struct sim_options){ .seed = 1,
+				   .node_count = node_count,
+				   .is_cache = true,
+				   .layout = &(struct sim_layout){ .away = away },
+				   .script = &(struct sim_script){ .run = scene } });
+}
+
+/* The clients write every key. */
+static void warm_up(struct sim *sim)
+{
+	sim_run_for(sim, 2 * SECOND_US, NULL);
+	for (uint32_t i = 0; i < sim->client_count; i++)
+		sim->clients[i].options.pause_us = CALM_PAUSE_US;
+}
+
+static bool is_taken_over(struct sim *sim)
+{
+	for (uint32_t p = 0; p < sim->partition_count; p++) {
+		if (sim->owners[p] >> 32 == 0)
+			return false;
+	}
+	return true;
+}
+
+static void await_takeover(struct sim *sim)
+{
+	CU_ASSERT(sim_run_for(sim, TAKEOVER_US_MAX, is_taken_over));
+	sim_run_for(sim, 2 * SECOND_US, NULL);
+}
+
+/* ---- two owners ---- */
+
+static void mute_the_owner(void *context, struct sim *sim)
+{
+	(void)context;
+	warm_up(sim);
+	sim->servers[0].defects = SIM_DEFECT_BUS_OUT;
+	sim_run_for(sim, (SIM_FENCE_MS + 2 * CLUSTER_TICK_MS) * MS, NULL);
+	CU_ASSERT_FALSE(sim_node_is_open(sim->servers[0].node));
+	await_takeover(sim);
+	sim_repair(sim);
+}
+
+static void a_node_that_only_receives_stops_serving(void)
+{
+	play(mute_the_owner, 11, 0);
+	play(mute_the_owner, SIM_NODE_MAX, 0);
+}
+
+/* A node of a group hears enough others to think that all is well. */
+static void cut_ten_off(void *context, struct sim *sim)
+{
+	(void)context;
+	warm_up(sim);
+	sim_cut_group_off(sim, 0x3ff);
+	CU_ASSERT_EQUAL(sim->cutoff.minority, 0x3ff);
+	await_takeover(sim);
+}
+
+static void a_large_minority_stops_serving(void)
+{
+	play(cut_ten_off, SIM_NODE_MAX, 0);
+}
+
+static void join_the_cut_off_owner(void *context, struct sim *sim)
+{
+	(void)context;
+	warm_up(sim);
+	sim_cut_group_off(sim, 0x19);
+	CU_ASSERT_EQUAL(sim->cutoff.minority, 0x19);
+	sim_restart_node(sim, 3);
+	sim_restart_node(sim, 4);
+	await_takeover(sim);
+	CU_ASSERT_EQUAL(sim_node_sees(sim->servers[0].node, 4), MEMBER_ALIVE);
+}
+
+static void nodes_that_join_a_minority_make_no_majority(void)
+{
+	play(join_the_cut_off_owner, 5, 0x18);
+}
+
+static void join_the_founder(void *context, struct sim *sim)
+{
+	(void)context;
+	warm_up(sim);
+	for (uint32_t i = 1; i < sim->node_count; i++)
+		sim_restart_node(sim, i);
+	CU_ASSERT(sim_run_for(sim, 10 * SECOND_US, sim_are_all_joined));
+	CU_ASSERT_EQUAL(sim->servers[0].node->cluster->fence.round, 0); /* it never closed */
+}
+
+static void a_node_serves_on_while_twenty_join_it(void)
+{
+	play(join_the_founder, SIM_NODE_MAX, (1u << SIM_NODE_MAX) - 2);
+}
+
+/* ---- old values ---- */
+
+static void crash_and_restart(struct sim *sim, uint32_t nodes)
+{
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		if (nodes >> i & 1)
+			sim_crash_node(sim, i);
+	}
+	sim_mend(sim);
+	for (uint32_t i = 0; i < sim->node_count; i++)
+		sim_restart_node(sim, i);
+}
+
+static void forget_a_takeover(void *context, struct sim *sim)
+{
+	(void)context;
+	warm_up(sim);
+	sim_cut_group_off(sim, 1);
+	await_takeover(sim);
+	sim_run_for(sim, 10 * SECOND_US, NULL);
+	sim->faults |= SIM_FAULT_MAJORITY;
+	crash_and_restart(sim, 6);
+}
+
+static void a_cache_is_empty_when_its_takeover_may_be_forgotten(void)
+{
+	play(forget_a_takeover, 3, 0);
+}
+
+/* The faults that make a node take a partition without the other end of its move. */
+static void a_cache_returns_no_old_value_after_a_fault_at_the_hand_over(void)
+{
+	for (uint64_t seed = 1; seed <= HEIR_FAILPOINT_COUNT; seed++) {
+		struct sim_options options = { .seed = seed, .is_cache = true };
+
+		heir_failpoint_choose(&options);
+		if (heir_failpoint_loses_an_end(seed))
+			run(&options);
+	}
+}
+
+int main(void)
+{
+	static const struct unit_test tests[] = {
+		UNIT_TEST(a_node_that_only_receives_stops_serving),
+		UNIT_TEST(a_large_minority_stops_serving),
+		UNIT_TEST(nodes_that_join_a_minority_make_no_majority),
+		UNIT_TEST(a_node_serves_on_while_twenty_join_it),
+		UNIT_TEST(a_cache_is_empty_when_its_takeover_may_be_forgotten),
+		UNIT_TEST(a_cache_returns_no_old_value_after_a_fault_at_the_hand_over),
+		{ 0 },
+	};
+
+	unit_eal_init();
+	return unit_run("owners", tests);
+}
