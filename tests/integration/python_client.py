@@ -98,20 +98,15 @@ def with_asyncio(case, address):
 
 
 def versions_and_expiry(address):
-    """A touch returns the new version, and cas() can keep the time to live."""
+    """get_item_and_touch() returns the new version, and cas() can keep the time to live."""
     with godwit.Client(address) as client:
         taken = client.add("lock", b"me", ttl=30)
-        renewed = client.touch("lock", 60)
-        assert True == renewed == True  # noqa: E712
-        equal("version after a touch", renewed.version, client.get_item("lock").version)
+        assert client.touch("lock", 60) is True
+        renewed = client.get_item_and_touch("lock", 60).version
+        equal("version after a touch", renewed, client.get_item("lock").version)
         equal("release with the earlier version", client.delete("lock", taken), False)
         assert client.cas("lock", b"still me", renewed, ttl=30)
         equal("release with get_item_and_touch", client.delete("lock", client.get_item_and_touch("lock", 60).version), True)
-        client.add("lock", b"me", ttl=30)
-        equal("release with the result of touch", client.delete("lock", client.touch("lock", 60)), True)
-        client.add("lock", b"another", ttl=30)
-        raises(ValueError, lambda: client.delete("lock", client.touch("absent", 60)))
-        client.delete("lock")
 
         for ttl in (3600, 400 * 86400, None):
             assert client.cas("session", b"new", client.set("session", b"old", ttl=ttl), flags=7, keep_ttl=True)

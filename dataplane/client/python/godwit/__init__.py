@@ -14,7 +14,7 @@ from godwit.client import Client
 from godwit.errors import (GodwitError, NoSpaceError, NotANumberError, OutcomeUnknownError, TooFewCopiesError, TooLargeError,
                            UnavailableError)
 from godwit.native import VERSION as __version__
-from godwit.operation import Item, Operation, Touched
+from godwit.operation import Item, Operation
 
 __all__ = [
     "AsyncClient",
@@ -27,7 +27,6 @@ __all__ = [
     "OutcomeUnknownError",
     "TooFewCopiesError",
     "TooLargeError",
-    "Touched",
     "UnavailableError",
     "__version__",
 ]

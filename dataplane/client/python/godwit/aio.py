@@ -4,13 +4,13 @@ import asyncio
 import ctypes
 import itertools
 from asyncio import Future
-from typing import Any, AnyStr, Callable, Iterable, Literal, Mapping, Optional, TypeVar, Union
+from typing import Any, AnyStr, Callable, Iterable, Mapping, Optional, TypeVar, Union
 
 from godwit import native, operation
 from godwit.errors import GodwitError, error_of, failure_of
 from godwit.handle import Handle, Settings
 from godwit.native import LIBRARY, Status
-from godwit.operation import Item, Key, Operation, Touched, Value
+from godwit.operation import Item, Key, Operation, Value
 
 T = TypeVar("T")
 # A call with more operations submits them in parts of this size, because the library limits the number of pending operations.
@@ -105,7 +105,7 @@ class AsyncClient:
     def count(self, key: Key, delta: int = 1, initial: Optional[int] = None, ttl: Optional[float] = None) -> Future[Optional[int]]:
         return self._run(operation.count(key, delta, initial, ttl))
 
-    def touch(self, key: Key, ttl: Optional[float]) -> Future[Union[Touched, Literal[False]]]:
+    def touch(self, key: Key, ttl: Optional[float]) -> Future[bool]:
         return self._run(operation.touch(key, ttl))
 
     def exists(self, key: Key) -> Future[bool]:

@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """The client whose calls wait for their results."""
-from typing import Any, AnyStr, Callable, Iterable, Literal, Mapping, Optional, TypeVar, Union
+from typing import Any, AnyStr, Callable, Iterable, Mapping, Optional, TypeVar, Union
 
 from godwit import batch, operation
 from godwit.errors import GodwitError
 from godwit.handle import Handle, Settings
-from godwit.operation import Item, Key, Operation, Touched, Value
+from godwit.operation import Item, Key, Operation, Value
 
 T = TypeVar("T")
 
@@ -116,9 +116,9 @@ class Client:
         """Like increment() for numbers from 0 to 2**64 - 1: after the greatest it goes on at 0, and downwards it ends at 0."""
         return self._run(operation.count(key, delta, initial, ttl))
 
-    def touch(self, key: Key, ttl: Optional[float]) -> Union[Touched, Literal[False]]:
-        """Lets the item live for 'ttl' seconds from now on. Returns False if there is no such key. Otherwise the item gets a new
-        version: the result equals True, has that version as '.version', and can be passed to cas() and delete()."""
+    def touch(self, key: Key, ttl: Optional[float]) -> bool:
+        """Lets the item live for 'ttl' seconds from now on. Returns whether there is one. The item gets a new version;
+        get_item_and_touch() returns it."""
         return self._run(operation.touch(key, ttl))
 
     def exists(self, key: Key) -> bool:

@@ -2,7 +2,7 @@
 """Operations as values: what they take, and what their results mean. Client and AsyncClient have a method for each."""
 import ctypes
 import math
-from typing import Callable, Generic, Literal, NamedTuple, Optional, TypeVar, Union
+from typing import Callable, Generic, NamedTuple, Optional, TypeVar, Union
 
 from godwit import native
 from godwit.errors import error_of
@@ -22,15 +22,6 @@ class Item(NamedTuple):
     value: bytes
     version: int
     flags: Optional[int] = None
-
-
-class Touched(int):
-    """What touch() returns if the item exists. It equals True, and it has the item's new version. cas() and delete() take it in
-    place of a version."""
-    version: int
-
-    def __repr__(self) -> str:
-        return "True"
 
 
 def encode_key(key: Key) -> bytes:
@@ -76,7 +67,7 @@ def _checked(name: str, number: int, least: int, most: int) -> int:
 
 
 def _checked_version(version: int) -> int:
-    return _checked("a version", version.version if isinstance(version, Touched) else version, *VERSIONS)
+    return _checked("a version", version, *VERSIONS)
 
 
 class Operation(Generic[T]):
@@ -152,12 +143,6 @@ def _count(result: native.Result) -> int:
 
 def _seconds(result: native.Result) -> float:
     return math.inf if result.ttl_ms == native.TTL_NEVER else float(result.ttl_ms / 1000)
-
-
-def _touched(result: native.Result) -> Touched:
-    touched = Touched(True)
-    touched.version = result.version
-    return touched
 
 
 def _done(_: native.Result) -> bool:
@@ -240,8 +225,8 @@ def count(key: Key, delta: int = 1, initial: Optional[int] = None, ttl: Optional
     return _with_numbers(Operation(Opcode.COUNT, key, _count, None, ttl=ttl), delta, initial, COUNTS)
 
 
-def touch(key: Key, ttl: Optional[float]) -> Operation[Union[Touched, Literal[False]]]:
-    return Operation(Opcode.TOUCH, key, _touched, False, ttl=ttl)
+def touch(key: Key, ttl: Optional[float]) -> Operation[bool]:
+    return Operation(Opcode.TOUCH, key, _done, False, ttl=ttl)
 
 
 def exists(key: Key) -> Operation[bool]:
