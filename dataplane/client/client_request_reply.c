@@ -22,11 +22,12 @@
  * executed twice: the node remembers nothing of it. See "What the replay window remembers" in
  * wire_format.h.
  */
-static bool must_stay(const struct client_request *request, const struct wire_reply_op *replies)
+static bool must_stay(const struct client_request *request, const struct wire_reply_op *replies,
+		      uint8_t op_count)
 {
 	bool has_write = false;
 
-	for (uint32_t i = 0; i < request->op_count; i++) {
+	for (uint32_t i = 0; i < op_count; i++) {
 		if (!wire_opcode_rule(request->opcodes[i])->is_write)
 			continue;
 		if (replies[i].status != WIRE_RETRY)
@@ -237,11 +238,11 @@ static void conclude(struct godwit *client, const struct client_request *request
 
 /* Refused writes stay and are sent again; the others get what they were answered. */
 static void stay(struct godwit *client, struct client_request *request,
-		 const struct wire_reply_op *replies)
+		 const struct wire_reply_op *replies, uint8_t op_count)
 {
 	uint64_t wait_us = 0;
 
-	for (uint32_t i = 0; i < request->op_count; i++) {
+	for (uint32_t i = 0; i < op_count; i++) {
 		struct client_operation *operation;
 
 		if (wire_opcode_rule(request->opcodes[i])->is_write) {
@@ -270,10 +271,10 @@ static void stay(struct godwit *client, struct client_request *request,
 }
 
 static void end(struct godwit *client, struct client_request *request,
-		const struct wire_reply_op *replies)
+		const struct wire_reply_op *replies, uint8_t op_count)
 {
 	client_request_take_out(client, request);
-	for (uint32_t i = 0; i < request->op_count; i++) {
+	for (uint32_t i = 0; i < op_count; i++) {
 		struct client_operation *operation = client_request_take_operation(request, i);
 
 		if (operation)
@@ -381,10 +382,10 @@ bool client_request_resolve(struct godwit *client, struct client_request *reques
 		request->has_value |= status == WIRE_OK && replies[i].value_size > 0 &&
 				      wire_opcode_rule(replies[i].opcode)->returns_value;
 	}
-	if (must_stay(request, replies))
-		stay(client, request, replies);
+	if (must_stay(request, replies, op_count))
+		stay(client, request, replies, op_count);
 	else
-		end(client, request, replies);
+		end(client, request, replies, op_count);
 	return true;
 }
 
