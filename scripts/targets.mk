@@ -45,7 +45,7 @@ lint: ## install what is missing, and check format, likely mistakes and types of
 # C is compiled as in the build, generated headers included.
 lint-new: $(patsubst %.proto,$(BUILD)/gen/%.pb-c.h,$(PROTO_SRC)) $(BUILD)/gen/status_page_text.h
 	@tests/test_lint.sh
-	@scripts/lint $(FILES) -- $(CFLAGS_TESTS) -include tests/lint_notes.h
+	@scripts/lint $(FILES) -- $(CFLAGS_TESTS) -Idataplane/client -include tests/lint_notes.h
 
 ASAN_MAKE = $(MAKE) BUILD=$(BUILD)/asan OPT=-O1 SANITIZE="$(SANITIZE_FLAGS)"
 
