@@ -210,8 +210,8 @@ bool cluster_go_on_without(struct cluster *cluster __rte_unused, uint32_t partit
 	return false;
 }
 
-bool cluster_gather_offers(struct cluster *cluster __rte_unused, uint32_t partition __rte_unused,
-			   uint64_t since_ms __rte_unused)
+bool cluster_gather_offers(const struct cluster *cluster __rte_unused,
+			   uint32_t partition __rte_unused, uint64_t since_ms __rte_unused)
 {
 	return true;
 }
@@ -389,11 +389,6 @@ static void random_bytes(void *context, void *bytes, size_t size)
 	memcpy(bytes, &number, RTE_MIN(size, sizeof(number)));
 }
 
-static uint64_t room(void *context __rte_unused)
-{
-	return 0;
-}
-
 static void wake(void *context __rte_unused)
 {
 }
@@ -421,7 +416,7 @@ void host_init(struct model *model, uint32_t index)
 		.sending_max = BACKUP_COUNT_MAX,
 		.giving_max = 1,
 		.syncs = &host->syncs,
-		.host = { host, room, wake },
+		.host = { host, wake },
 	};
 
 	host->model = model;

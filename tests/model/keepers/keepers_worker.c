@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "storage/version.h"
+#include "dataplane/inspect/dataplane_memory.h"
 #include "tests/model/keepers/keepers.h"
 
 /* PINGs are judged as in peer_link.c. */
@@ -288,6 +289,18 @@ int dataplane_keep_copies(struct dataplane *dataplane, const struct copy_setting
 }
 
 /* ---- what the worker tells ---- */
+
+uint32_t dataplane_worker_count(const struct dataplane *dataplane __rte_unused)
+{
+	return 1;
+}
+
+/* The model has no limits, so every copy fits. */
+void dataplane_room(const struct dataplane *dataplane __rte_unused, uint32_t partition __rte_unused,
+		    struct room *room)
+{
+	*room = (struct room){ 0 };
+}
 
 void dataplane_copy_status(const struct dataplane *dataplane, uint32_t partition __rte_unused,
 			   uint32_t slot, struct copy_status *status)
