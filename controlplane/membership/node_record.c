@@ -348,6 +348,7 @@ static size_t size_of(Godwit__NodeRecord *record)
 	record->fence_ms = 0;
 	record->balance = 0;
 	record->datagram_size_max = 0;
+	record->load_items = 0;
 	record->load_item_bytes = 0;
 	record->load_operations_per_s = 0;
 	return godwit__node_record__get_packed_size(record);

@@ -178,7 +178,7 @@ static void test_the_largest_record_fits(void)
 	CU_ASSERT_EQUAL(back.fence_ms, 0);
 	node.memory_mb = 0;
 	node.fence_ms = 0;
-	node.load = (struct node_load){ .items = UINT64_MAX };
+	node.load = (struct node_load){ 0 };
 	memset(&node.health, 0, sizeof(node.health));
 	CU_ASSERT_TRUE(same(&node, &back));
 }
