@@ -420,8 +420,9 @@ static void set_apart(struct sim *sim, uint32_t index)
 	}
 }
 
-static bool is_about_to_take(const struct sim_node *node)
+static bool is_node_2_about_to_take(struct sim *sim)
 {
+	const struct sim_node *node = sim->servers[2].node;
 	const struct partition *partition = unit_dataplane_partition(&node->dataplane, 0);
 
 	return cluster_is_lost_here(node->cluster, 0) && !partition_is_importing(partition) &&
@@ -439,8 +440,9 @@ static void interrupt_a_restore(void *context, struct sim *sim)
 	crash_all(sim);
 	start_all(sim);
 	newest = sim->servers[2].node;
-	for (uint32_t i = 0; i < 20000 && !is_about_to_take(newest); i++)
-		sim_run_for(sim, 1000, NULL);
+	for (uint32_t i = 0; i < 2000000 && !is_node_2_about_to_take(sim); i++)
+		sim_run_for(sim, 1, NULL); /* one event */
+	CU_ASSERT(is_node_2_about_to_take(sim));
 	for (uint32_t i = 0; i < 3; i++)
 		hold_snapshots(sim, i, true);
 	set_apart(sim, 2);
@@ -458,7 +460,11 @@ static void interrupt_a_restore(void *context, struct sim *sim)
 
 static void a_file_is_on_offer_until_it_is_taken(void)
 {
-	play(interrupt_a_restore, 4);
+	const struct sim_script script = { .run = interrupt_a_restore };
+	struct sim_options options = stage(&script, 4, NULL);
+
+	options.seed = 3; /* Not every seed has the moment that the scene waits for. */
+	run(&options);
 }
 
 /* Node 2 joins, and the others crash before their next save. */
