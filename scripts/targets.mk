@@ -14,12 +14,12 @@ deps: ## install the Debian packages the build needs (as root, or by sudo)
 	scripts/install-deps
 
 demo: ## install what is missing, build, and show a cluster that grows and shrinks under load (under two minutes)
-	scripts/install-deps
+	scripts/install-deps demo
 	$(MAKE) all examples
 	scripts/demo
 
 test: ## install what is missing, build, run the tests that are not marked slow (without root, those with real nodes are skipped)
-	scripts/install-deps
+	scripts/install-deps test
 	$(MAKE) all
 	+scripts/run-tests
 

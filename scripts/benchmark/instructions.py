@@ -27,7 +27,7 @@ RECORD = "run `make record-instructions` with the same CC, and commit tests/benc
 def count(build: pathlib.Path) -> dict[str, float]:
     """Instructions of one operation, by test."""
     if not shutil.which("valgrind"):
-        raise Failed("valgrind counts the instructions, and is missing: `make deps` installs it")
+        raise Failed("valgrind counts the instructions, and is missing: `scripts/install-deps test` installs it")
     counts = {}
     with tempfile.TemporaryDirectory(prefix="godwit-instructions.") as folder:
         # valgrind 3.19 cannot read the debug information of clang 14

@@ -23,7 +23,7 @@
 #	|  lo 127.0.0.1 ------------ admin 127.0.0.1:7780                |
 #	+----------------------------------------------------------------+
 set -u
-# The system's programs first: `make deps` installs what tests need for its python3, and that of a version manager may take half a second to start.
+# The system's programs first: `make test` installs what tests need for its python3, and that of a version manager may take half a second to start.
 PATH=/usr/bin:$PATH
 TOP=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 BUILD=${BUILD:-build}

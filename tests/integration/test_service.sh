@@ -118,11 +118,13 @@ test_sudo_is_used_for_missing_packages_alone() {
 	as_user scripts/install-deps
 	[ ! -e "$WORK/clone/calls" ] || fail "apt-get was called for nothing"
 	fake dpkg-query '[ "$4" = ruby ] || echo install ok installed'
-	as_user scripts/install-deps >"$WORK/output"
+	as_user scripts/install-deps demo
+	[ ! -e "$WORK/clone/calls" ] || fail "a package of the tests was installed for the demo"
+	as_user scripts/install-deps test >"$WORK/output"
 	expect_equal "last call" "$(tail -n 1 "$WORK/clone/calls")" "sudo noninteractive -q install -y --no-install-recommends ruby"
 	fake sudo 'exit 1'
-	expect_equal "exit code" "$(code_of as_user scripts/install-deps)" 1
-	expect_match "hint" "$(cat "$WORK/output")" 'missing packages: ruby.*Let root run this.*: /.*/clone/scripts/install-deps$'
+	expect_equal "exit code" "$(code_of as_user scripts/install-deps test)" 1
+	expect_match "hint" "$(cat "$WORK/output")" 'missing packages: ruby.*Let root run this.*: /.*/clone/scripts/install-deps test$'
 }
 
 test_without_root_cases_are_counted_as_skipped() {
