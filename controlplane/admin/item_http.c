@@ -326,14 +326,6 @@ static void reply_status(enum wire_opcode opcode, const struct control_answer *a
 				  "the key's node or one of its backups is full: godwitctl cluster "
 				  "check names the node and the option to raise");
 		break;
-	case WIRE_UNSUPPORTED:
-		admin_reply_error(
-			reply, 501,
-			"nothing was stored: a member of the cluster has an older release, "
-			"which does not know client flags or a time to live over 49.7 days; "
-			"upgrade it first, or send the value without " ITEM_HTTP_FLAGS_HEADER
-			" and with a shorter time");
-		break;
 	case WIRE_TOO_FEW_COPIES:
 		reply_unavailable(reply, nothing_done(opcode),
 				  "nothing was done: this key has fewer copies in step than "

@@ -301,7 +301,6 @@ static void answers_are_status_codes(void)
 		  "not read",
 		  false },
 		{ WIRE_SET, { CORE_ANSWERED, .status = WIRE_BAD_REQUEST }, 500, "", "", false },
-		{ WIRE_SET, { CORE_ANSWERED, .status = WIRE_UNSUPPORTED }, 501, "", "", false },
 		{ WIRE_SET, { CORE_ANSWERED, .status = 200 }, 500, "", "", false },
 		{ WIRE_SET,
 		  { CORE_NOT_APPLIED, .status = WIRE_RETRY },
