@@ -1,0 +1,476 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Reads and writes the connections of a front, and limits the bytes that wait for clients that do not read. */
+#include <arpa/inet.h>
+#include <errno.h>
+#include <netinet/tcp.h>
+#include <rte_branch_prediction.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "dataplane/memcached/memcached_front_state.h"
+#include "dataplane/memcached/memcached_transfer.h"
+#include "dataplane/worker/core_loop.h"
+
+/* A connection that stands still for so long is closed if others wait for what it holds. */
+#define STALLED_MS 1000u
+/* With 'spares_kernel': bytes that a socket takes beyond what its client has room for. */
+#define UNSENT_SIZE 65536
+
+/* ---- lists ---- */
+
+static void leave(struct ages *ages, struct connection *connection)
+{
+	*(connection->older ? &connection->older->younger : &ages->oldest) = connection->younger;
+	*(connection->younger ? &connection->younger->older : &ages->youngest) = connection->older;
+}
+
+static void join(struct ages *ages, struct connection *connection, uint64_t now_ms)
+{
+	connection->active_ms = now_ms;
+	connection->older = ages->youngest;
+	connection->younger = NULL;
+	*(ages->youngest ? &ages->youngest->younger : &ages->oldest) = connection;
+	ages->youngest = connection;
+}
+
+/* For "stats conns"; 'client' 0: the descriptor is about to be closed. */
+static void show(const struct memcached_front *front, int fd, uint64_t client)
+{
+	if ((uint32_t)fd >= MEMCACHED_PEERS_MAX)
+		return;
+	__atomic_store_n(&front->node->peers[fd].active_ms, front->core->now_ms, __ATOMIC_RELAXED);
+	__atomic_store_n(&front->node->peers[fd].client, client, __ATOMIC_RELAXED);
+}
+
+static void note_activity(struct memcached_front *front, struct connection *connection)
+{
+	if (connection->active_ms == front->core->now_ms)
+		return;
+	if (connection->active_ms / 1000 != front->core->now_ms / 1000)
+		show(front, connection->fd, connection->session.client);
+	leave(&front->open, connection);
+	join(&front->open, connection, front->core->now_ms);
+}
+
+/* ---- bytes that wait ---- */
+
+static void drop_held(struct memcached_front *front, struct held *held)
+{
+	front->held_size -= held->size;
+	free(held->bytes);
+	*held = (struct held){ 0 };
+}
+
+/* Moves what waited to 'bytes'; returns its size. */
+static size_t take_held(struct memcached_front *front, struct held *held, uint8_t *bytes)
+{
+	size_t size = held->size;
+
+	if (likely(size == 0))
+		return 0;
+	memcpy(bytes, held->bytes, size);
+	drop_held(front, held);
+	return size;
+}
+
+/* False: there is no memory. */
+static bool hold(struct memcached_front *front, struct held *held, const uint8_t *bytes,
+		 size_t size)
+{
+	if (likely(size == 0))
+		return true;
+	held->bytes = malloc(size);
+	if (!held->bytes)
+		return false;
+	memcpy(held->bytes, bytes, size);
+	held->size = size;
+	front->held_size += size;
+	return true;
+}
+
+/* ---- the life of a connection ---- */
+
+uint64_t memcached_client_of_address(const struct sockaddr_storage *address)
+{
+	struct sockaddr_in internet;
+
+	if (address->ss_family != AF_INET)
+		return MEMCACHED_CLIENT_UNIX;
+	memcpy(&internet, address, sizeof(internet));
+	return memcached_client_of(ntohl(internet.sin_addr.s_addr), ntohs(internet.sin_port));
+}
+
+uint64_t memcached_client_at(int fd)
+{
+	struct sockaddr_storage address = { 0 };
+	socklen_t size = sizeof(struct sockaddr_in);
+
+	getsockopt(fd, SOL_SOCKET, SO_PEERNAME, &address, &size);
+	return memcached_client_of_address(&address);
+}
+
+void memcached_count_rejected(struct memcached_front *front, enum memcached_refusal_kind kind,
+			      uint64_t client, const char *answer)
+{
+	count(front, MEMCACHED_COUNT_REJECTED_CONNECTIONS);
+	memcached_refusal_note(&front->host.refusals[kind], client, answer ? answer : "none");
+}
+
+static void count_slow(struct memcached_front *front, const struct connection *connection)
+{
+	count(front, MEMCACHED_COUNT_SLOW_KICKS);
+	memcached_refusal_note(&front->host.refusals[MEMCACHED_REFUSAL_SLOW],
+			       connection->session.client, "none");
+}
+
+void memcached_connection_open(struct memcached_front *front, int fd, int operation)
+{
+	const struct memcached_limits *limits = &front->node->limits;
+	struct connection *connection = calloc(1, sizeof(*connection));
+	const uint64_t client = memcached_client_at(fd);
+	const int on = 1, unsent = UNSENT_SIZE;
+
+	if (!connection ||
+	    !watch(front->epoll, operation, fd, EVENTS_OF_CONNECTION, (uintptr_t)connection)) {
+		free(connection);
+		close(fd);
+		__atomic_sub_fetch(&front->node->connection_count, 1, __ATOMIC_RELAXED);
+		memcached_count_rejected(front, MEMCACHED_REFUSAL_TOO_MANY, client, NULL);
+		return;
+	}
+	setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on)); /* fails for Unix sockets */
+	setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
+	if (limits->spares_kernel)
+		setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent, sizeof(unsent));
+	connection->fd = fd;
+	memcached_session_init(&connection->session, &front->host, limits->line_size_max,
+			       front->core->shared->value_size_max);
+	connection->session.client = client;
+	show(front, fd, client);
+	join(&front->open, connection, front->core->now_ms);
+	front->connection_count++;
+	count(front, MEMCACHED_COUNT_TOTAL_CONNECTIONS);
+}
+
+void memcached_connection_lose(struct memcached_front *front, struct connection *connection)
+{
+	if (connection->is_lost)
+		return;
+	connection->is_lost = true;
+	show(front, connection->fd, 0);
+	close(connection->fd);
+	leave(&front->open, connection);
+	join(&front->lost, connection, front->core->now_ms);
+	drop_held(front, &connection->input);
+	drop_held(front, &connection->output);
+	count(front, MEMCACHED_COUNT_CLOSED_CONNECTIONS);
+	__atomic_sub_fetch(&front->node->connection_count, 1, __ATOMIC_RELAXED);
+	serve_later(front, connection);
+}
+
+static void end_lost(struct memcached_front *front, struct connection *connection)
+{
+	if (connection->session.open_count > 0)
+		return;
+	memcached_session_fini(&connection->session);
+	leave(&front->lost, connection);
+	front->connection_count--;
+	free(connection);
+}
+
+/* ---- reading and writing ---- */
+
+/* A worker that is to stop reads nothing more. */
+static bool may_read(const struct memcached_front *front, const struct connection *connection)
+{
+	return connection->is_readable && likely(front->core->command_seen == CORE_RUN);
+}
+
+/* Reads behind the 'size' bytes of input that wait already; returns how many there are then. */
+static size_t read_more(struct memcached_front *front, struct connection *connection, size_t size)
+{
+	size_t room = INPUT_SIZE - size;
+	ssize_t count_read;
+
+	if (!may_read(front, connection) || connection->session.is_over || room == 0)
+		return size;
+	count_read = recv(connection->fd, front->input + size, room, 0);
+	if (count_read > 0) {
+		connection->is_readable = (size_t)count_read == room || connection->is_shut;
+		memcached_count_add(&front->counters, MEMCACHED_COUNT_BYTES_READ,
+				    (uint64_t)count_read);
+		note_activity(front, connection);
+		return size + (size_t)count_read;
+	}
+	if (count_read == 0 || (errno != EAGAIN && errno != EINTR))
+		connection->has_ended = true;
+	connection->is_readable = count_read < 0 && errno == EINTR;
+	return size;
+}
+
+/* Sends the first 'size' bytes of 'output', and moves the rest to its front. */
+static void write_some(struct memcached_front *front, struct connection *connection,
+		       struct memcached_output *output, size_t size)
+{
+	ssize_t sent = 0;
+
+	if (size > 0 && connection->is_writable)
+		sent = send(connection->fd, output->bytes, size, MSG_NOSIGNAL);
+	if (sent < 0 && errno != EAGAIN && errno != EINTR) {
+		memcached_connection_lose(front, connection);
+		return;
+	}
+	if (sent <= 0) {
+		connection->is_writable &= size == 0;
+		return;
+	}
+	connection->is_writable = (size_t)sent == size;
+	memcached_count_add(&front->counters, MEMCACHED_COUNT_BYTES_WRITTEN, (uint64_t)sent);
+	note_activity(front, connection);
+	output->used -= (size_t)sent;
+	if (output->used > 0)
+		memmove(output->bytes, output->bytes + sent, output->used);
+}
+
+/* A reply without its end is kept as long as there is room: an error may take its place. */
+static void write_output(struct memcached_front *front, struct connection *connection,
+			 struct memcached_output *output, bool is_full)
+{
+	struct memcached_session *session = &connection->session;
+
+	if (is_full && session->gathered == output->used)
+		session->gathered = 0;
+	write_some(front, connection, output, output->used - session->gathered);
+}
+
+/* ---- serving ---- */
+
+/* A client that does not read keeps only bytes, which make_room() limits. Entries and parcels are few, and all clients need them. */
+static void settle(const struct memcached_front *front, struct connection *connection,
+		   struct memcached_output *output)
+{
+	if (connection->is_lost || connection->is_writable)
+		return;
+	output->size = front->node->limits.output_size_max + MEMCACHED_SETTLED_SIZE;
+	memcached_session_settle(&connection->session, output);
+}
+
+/* Lets the session go on until it has to wait. Returns how many bytes of input are done with. */
+static size_t run(struct memcached_front *front, struct connection *connection, size_t size,
+		  struct memcached_output *output)
+{
+	size_t done = 0;
+
+	while (!memcached_session_run(&connection->session, front->input, size, &done, output)) {
+		write_output(front, connection, output, true);
+		if (connection->is_lost || !connection->is_writable) {
+			settle(front, connection, output);
+			break;
+		}
+	}
+	return done;
+}
+
+/* Whether it waits for nothing but parcels or entries that others use. */
+static bool lacks_room(const struct connection *connection)
+{
+	const struct memcached_session *session = &connection->session;
+
+	/* Gathered output waits for the rest of its reply, so no event of the socket follows it. */
+	return session->is_starved ||
+	       (connection->input.size >= session->parser.need && !session->first &&
+		connection->output.size == session->gathered);
+}
+
+/* Whether it waits for the client alone. */
+static bool wants_input(const struct connection *connection)
+{
+	return !connection->session.first || memcached_session_is_filling(&connection->session);
+}
+
+static bool is_finished(const struct connection *connection)
+{
+	const struct memcached_session *session = &connection->session;
+
+	return (connection->has_ended || session->is_over) && wants_input(connection) &&
+	       session->open_count == 0 && connection->output.size == 0 &&
+	       (session->is_over || connection->input.size < session->parser.need);
+}
+
+static size_t held_size_of(const struct connection *connection)
+{
+	return connection->input.size + connection->output.size;
+}
+
+/* Makes room for 'size' bytes of 'connection' by closing the one that holds most, if that holds as many. False: there is no room. */
+static bool make_room(struct memcached_front *front, struct connection *connection, size_t size)
+{
+	struct connection *largest = connection; /* holds nothing while it is served */
+
+	if (likely(front->held_size + size <= front->held_size_max))
+		return true;
+	for (struct connection *other = front->open.oldest; other; other = other->younger) {
+		if (held_size_of(other) > held_size_of(largest))
+			largest = other;
+	}
+	if (held_size_of(largest) < size)
+		return false;
+	count_slow(front, largest);
+	memcached_connection_lose(front, largest);
+	return true;
+}
+
+/* Keeps what could not be read or written now. False: too much waits, and this connection would hold most. */
+static bool hold_rest(struct memcached_front *front, struct connection *connection,
+		      const uint8_t *input, size_t input_size,
+		      const struct memcached_output *output)
+{
+	if (make_room(front, connection, input_size + output->used) &&
+	    hold(front, &connection->input, input, input_size) &&
+	    hold(front, &connection->output, output->bytes, output->used))
+		return true;
+	count_slow(front, connection);
+	return false;
+}
+
+/* Whether replies wait for the client to read earlier ones. */
+static bool is_behind(const struct connection *connection)
+{
+	return connection->output.size > connection->session.gathered;
+}
+
+/* Sends those replies, or adds the answers that have come since. Returns whether all are sent. */
+static __attribute__((noinline)) bool catch_up(struct memcached_front *front,
+					       struct connection *connection)
+{
+	const struct memcached_session *session = &connection->session;
+	struct memcached_output output = { .bytes = front->output };
+	size_t size;
+
+	if (!connection->is_writable && (!session->first || session->open_count > 0))
+		return false;
+	if (!connection->is_writable && session->first->is_large) {
+		settle(front, connection,
+		       &output); /* adds no reply, so what is held stays where it is */
+		return false;
+	}
+	output.used = take_held(front, &connection->output, front->output);
+	size = take_held(front, &connection->input, front->input);
+	write_output(front, connection, &output, false);
+	settle(front, connection, &output);
+	if (!connection->is_lost && !hold_rest(front, connection, front->input, size, &output))
+		memcached_connection_lose(front, connection);
+	return !connection->is_lost && connection->is_writable;
+}
+
+/* Returns whether it has something to do at once. */
+static bool serve(struct memcached_front *front, struct connection *connection)
+{
+	struct memcached_output output = { .bytes = front->output, .size = front->step_size };
+	size_t size, done;
+
+	/* who does not read is not read */
+	if (unlikely(is_behind(connection)) && !catch_up(front, connection))
+		return connection->is_lost ||
+		       (connection->session.first && connection->session.is_starved);
+	output.used = take_held(front, &connection->output, front->output);
+	size = read_more(front, connection, take_held(front, &connection->input, front->input));
+	done = run(front, connection, size, &output);
+	if (!connection->is_lost)
+		write_output(front, connection, &output, false);
+	if (!connection->is_lost &&
+	    (!hold_rest(front, connection, front->input + done, size - done, &output) ||
+	     is_finished(connection)))
+		memcached_connection_lose(front, connection);
+	return connection->is_lost || lacks_room(connection) ||
+	       (may_read(front, connection) && connection->is_writable && wants_input(connection));
+}
+
+/* Those that are listed now; who is listed meanwhile comes next turn. */
+static uint32_t serve_listed(struct memcached_front *front)
+{
+	struct connection *connection = front->to_serve;
+	uint32_t served = 0;
+
+	front->to_serve = NULL;
+	for (struct connection *next; connection; connection = next, served++) {
+		bool goes_on = false;
+
+		next = connection->next;
+		if (likely(!connection->is_lost))
+			goes_on = serve(front, connection); /* is not listed by its own answers */
+		connection->is_listed = false;
+		if (goes_on)
+			serve_later(front, connection);
+		else if (connection->is_lost)
+			end_lost(front, connection);
+	}
+	return served;
+}
+
+uint32_t memcached_connections_serve(struct memcached_front *front)
+{
+	uint32_t served;
+
+	if (!front->to_serve || !front->to_serve->next)
+		return serve_listed(front);
+	front->host.is_gathering = true;
+	served = serve_listed(front);
+	front->host.is_gathering = false;
+	core_client_send(front->host.client, CORE_CLIENT_SELF);
+	return served + serve_listed(front);
+}
+
+/* ---- stalled clients ---- */
+
+/* Whether something is short that an upload holds: memory, or an entry. */
+static bool needs_uploads_room(const struct memcached_host *host)
+{
+	return host->lacks_memory || host->free_count < MEMCACHED_COMMAND_ENTRIES_MAX;
+}
+
+/* Whether it has replies that settle() could not take, or room for a large value that others lack, and waits for its client alone. */
+static bool is_in_the_way(const struct connection *connection, bool ends_uploads)
+{
+	const struct memcached_session *session = &connection->session;
+
+	return session->open_count == 0 &&
+	       ((ends_uploads && memcached_session_is_filling(session)) ||
+		(session->first && is_behind(connection)));
+}
+
+void memcached_connections_end_stalled(struct memcached_front *front)
+{
+	uint64_t now_ms = front->core->now_ms;
+	struct connection *connection = front->open.oldest;
+	bool ends_uploads = needs_uploads_room(&front->host);
+
+	if (now_ms < front->stalled_looked_ms + IDLE_LOOK_MS)
+		return;
+	front->stalled_looked_ms = now_ms;
+	if (!ends_uploads && !core_client_is_full(front->host.client))
+		return;
+	front->host.lacks_memory = false;
+	while (connection && connection->active_ms + STALLED_MS <= now_ms) {
+		struct connection *younger = connection->younger;
+
+		if (is_in_the_way(connection, ends_uploads)) {
+			count_slow(front, connection);
+			memcached_connection_lose(front, connection);
+		}
+		connection = younger;
+	}
+}
+
+void memcached_connections_close(struct memcached_front *front)
+{
+	struct connection *connection, *younger;
+
+	while (front->open.oldest)
+		memcached_connection_lose(front, front->open.oldest);
+	for (connection = front->lost.oldest; connection; connection = younger) {
+		younger = connection->younger;
+		memcached_session_fini(&connection->session);
+		free(connection);
+	}
+}

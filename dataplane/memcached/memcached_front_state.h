@@ -1,0 +1,154 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The state that the three files of a front share. memcached_front.c waits for events and takes turns, memcached_accept.c admits
+ * clients, and memcached_connection.c serves them.
+ *
+ * Thread safety: only the front's core uses it. Another front only adds descriptors to its epoll.
+ */
+#ifndef DATAPLANE_MEMCACHED_MEMCACHED_FRONT_STATE_H
+#define DATAPLANE_MEMCACHED_MEMCACHED_FRONT_STATE_H
+
+#include <sys/epoll.h>
+#include <sys/socket.h>
+
+#include "dataplane/memcached/memcached_front.h"
+
+/* Events of one call, and connections that a turn serves. */
+#define EVENTS_MAX 64u
+#define INPUT_SIZE 65536u
+/* How often connections are searched for idle and stalled ones. */
+#define IDLE_LOOK_MS 100u
+#define LISTENERS_MAX 8u
+
+/* Bytes that wait between two turns. */
+struct held {
+	uint8_t *bytes;
+	size_t size;
+};
+
+struct connection {
+	struct memcached_session session; /* first, so that it leads to the connection */
+	int fd;
+	bool is_readable;
+	bool is_writable;
+	bool is_shut;   /* the end of its input has arrived: no further event will tell it */
+	bool has_ended; /* the client sends nothing more */
+	bool is_lost;   /* nor does it read */
+	bool is_listed; /* as one that is to be served */
+	struct held input;
+	struct held output;
+	uint64_t active_ms;      /* when it last sent or read something */
+	struct connection *next; /* that is to be served */
+	struct connection *older;
+	struct connection *younger;
+};
+
+/* Connections by their last activity. */
+struct ages {
+	struct connection *oldest;
+	struct connection *youngest;
+};
+
+struct memcached_front {
+	struct memcached_host host;
+	struct memcached_counters counters;
+	struct memcached_node *node;
+	struct core *core;
+	int epoll;
+	int alarm; /* a timer that ends sleeps */
+	bool is_alarm_set;
+	uint64_t alarm_ms; /* when it rings, rounded down */
+	bool has_served_since_alarm;
+	int spare; /* descriptor that is given up to refuse a connection when there is no other */
+	uint64_t held_size;
+	uint64_t held_size_max;
+	uint64_t looked_ms;
+	uint64_t idle_looked_ms;
+	uint64_t stalled_looked_ms;
+	uint64_t turned_away_ms;
+	uint32_t listener_count;
+	int listeners[LISTENERS_MAX];
+	uint32_t connection_count;
+	bool has_served; /* in the last turn */
+	struct connection *to_serve;
+	struct connection *to_serve_last;
+	struct ages open;
+	struct ages lost; /* those that wait for answers nobody reads */
+	uint8_t *input;
+	uint8_t *output;
+	size_t step_size; /* of 'output', which is filled while a client reads */
+	int event_count;  /* fetched and not yet taken */
+	struct epoll_event events[EVENTS_MAX];
+};
+
+/* What an event is about: a connection's address, or a descriptor and one of these. */
+enum event_tag {
+	EVENT_CONNECTION = 0,
+	EVENT_LISTENER = 1,
+	EVENT_ARRIVAL = 2, /* a connection that another worker has accepted */
+	EVENT_BELL = 3,    /* only ends a sleep: mail, a datagram, the alarm */
+	EVENT_TAGS = 3,    /* all bits */
+};
+#define EVENTS_OF_CONNECTION (EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET)
+
+static inline bool watch(int epoll, int operation, int fd, uint32_t events, uint64_t data)
+{
+	struct epoll_event event = { .events = events, .data.u64 = data };
+
+	return epoll_ctl(epoll, operation, fd, &event) == 0;
+}
+
+static inline uint64_t tag(int fd, enum event_tag tag)
+{
+	return (uint64_t)fd << 2 | tag;
+}
+
+static inline void serve_later(struct memcached_front *front, struct connection *connection)
+{
+	if (connection->is_listed)
+		return;
+	connection->is_listed = true;
+	connection->next = NULL;
+	if (front->to_serve)
+		front->to_serve_last->next = connection;
+	else
+		front->to_serve = connection;
+	front->to_serve_last = connection;
+}
+
+static inline void count(struct memcached_front *front, enum memcached_counter counter)
+{
+	memcached_count(&front->counters, counter);
+}
+
+/* ---- memcached_connection.c ---- */
+
+uint64_t memcached_client_of_address(const struct sockaddr_storage *address);
+
+/* getpeername() would not tell of a client that has gone, though its commands are still to be read. */
+uint64_t memcached_client_at(int fd);
+
+void memcached_count_rejected(struct memcached_front *front, enum memcached_refusal_kind kind,
+			      uint64_t client, const char *answer);
+
+/* Takes the descriptor. */
+void memcached_connection_open(struct memcached_front *front, int fd, int operation);
+
+/* The socket is closed at once, the rest when no operation is on its way. */
+void memcached_connection_lose(struct memcached_front *front, struct connection *connection);
+
+/* Clients that send one command at a time share a lookup, so that their cache misses overlap: all are read first, then all are answered. */
+uint32_t memcached_connections_serve(struct memcached_front *front);
+
+/* Makes room where a client has left off in the midst of a large value. */
+void memcached_connections_end_stalled(struct memcached_front *front);
+
+void memcached_connections_close(struct memcached_front *front);
+
+/* ---- memcached_accept.c ---- */
+
+void memcached_accept_some(struct memcached_front *front, int listener);
+
+/* Who connects from here on is refused, and tries another node. */
+void memcached_accept_stop(struct memcached_front *front);
+
+#endif
