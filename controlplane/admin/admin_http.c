@@ -47,7 +47,6 @@ struct admin_http {
 	struct evhttp_bound_socket *listener; /* NULL = closed */
 	struct listener_guard guard;
 	const struct log *log;
-	struct log_limit limit;
 	size_t body_size_max;
 	bool is_loopback;
 	const char *token_file;    /* "" = none */
@@ -426,16 +425,11 @@ static void log_refusal(struct admin_http *http, struct evhttp_request *request,
 			const struct admin_reply *reply)
 {
 	char path[LOG_LINE_SIZE];
-	uint32_t suppressed;
 
-	if (reply->status < 400 || reply->is_routine ||
-	    !log_limit_pass(&http->limit, http->log, &suppressed))
+	if (reply->status < 400 || reply->is_routine)
 		return;
 	log_info(http->log, "admin", "refused", "status=%d path=\"%s\"", reply->status,
 		 quotable(evhttp_request_get_uri(request), path));
-	if (suppressed)
-		log_info(http->log, "admin", "refused more requests that were not logged",
-			 "count=%u", suppressed);
 }
 
 /* ---- exchanges ---- */

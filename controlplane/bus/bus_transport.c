@@ -32,9 +32,6 @@ struct bus_transport {
 	struct bus_transport_options options;
 	struct bus_channel_shared shared;
 	struct bus_counters counters;
-	struct log_limit limits[BUS_RESULT_COUNT];
-	struct log_limit connection_limit;
-	struct log_limit broken_limit;
 	uint16_t port;
 	int udp;
 	struct event *udp_readable;
@@ -62,31 +59,20 @@ static void refused(struct bus_transport *transport, enum bus_result result,
 		    const struct node_address *from)
 {
 	char text[NODE_ADDRESS_TEXT_SIZE];
-	uint32_t suppressed;
 
 	transport->counters.refused[result]++;
-	if (!log_limit_pass(&transport->limits[result], transport->options.log, &suppressed))
-		return;
 	log_warning(transport->options.log, "bus", "refused a message", "reason=%s from=%s: %s",
 		    bus_result_name(result), node_address_format(from, text),
 		    bus_result_advice(result));
-	if (suppressed)
-		log_warning(transport->options.log, "bus",
-			    "refused more messages that were not logged", "reason=%s count=%u",
-			    bus_result_name(result), suppressed);
 }
 
 static void refused_connection(struct bus_transport *transport, const struct node_address *from,
 			       const char *why)
 {
 	char text[NODE_ADDRESS_TEXT_SIZE];
-	uint32_t suppressed;
 
 	transport->counters.connections_refused++;
-	if (!log_limit_pass(&transport->connection_limit, transport->options.log, &suppressed))
-		return;
-	log_warning(transport->options.log, "bus", why, "from=%s not_logged=%u",
-		    node_address_format(from, text), suppressed);
+	log_warning(transport->options.log, "bus", why, "from=%s", node_address_format(from, text));
 }
 
 /* ---- datagrams ---- */
@@ -161,14 +147,12 @@ static void broken_off(void *context, const struct node_address *from)
 {
 	struct bus_transport *transport = context;
 	char text[NODE_ADDRESS_TEXT_SIZE];
-	uint32_t suppressed;
 
 	transport->counters.refused[BUS_TRUNCATED]++;
-	if (log_limit_pass(&transport->broken_limit, transport->options.log, &suppressed))
-		log_info(transport->options.log, "bus",
-			 "a connection ended before the other side identified itself: harmless if "
-			 "a node was stopped or cut off, otherwise check who connects",
-			 "from=%s not_logged=%u", node_address_format(from, text), suppressed);
+	log_info(transport->options.log, "bus",
+		 "a connection ended before the other side identified itself: harmless if "
+		 "a node was stopped or cut off, otherwise check who connects",
+		 "from=%s", node_address_format(from, text));
 }
 
 static void unheard(void *context, const struct node_address *from)

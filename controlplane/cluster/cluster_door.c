@@ -8,13 +8,10 @@
 void cluster_met_stranger(struct cluster *cluster, const struct node_address *at)
 {
 	char address[NODE_ADDRESS_TEXT_SIZE];
-	uint32_t suppressed;
 
 	snprintf(cluster->stranger, sizeof(cluster->stranger), "%s",
 		 node_address_format(at, address));
 	cluster->stranger_met_ms = cluster_now(cluster);
-	if (!log_limit_pass(&cluster->stranger_limit, cluster->options.log, &suppressed))
-		return;
 	log_error(cluster->options.log, "cluster",
 		  "refused a node of another cluster with the same name: keep the cluster that has "
 		  "your data; stop the nodes of the other one, and start them again with "
@@ -27,15 +24,13 @@ void cluster_met_stranger(struct cluster *cluster, const struct node_address *at
  */
 void cluster_met_too_old(struct cluster *cluster, const struct bus_peer *peer)
 {
-	uint32_t suppressed;
-
 	if (!cluster->fence.is_whole && !cluster->is_ended) {
 		cluster->is_excluded = true;
 		cluster->are_routes_old = true;
 		log_error(cluster->options.log, "cluster",
 			  "cannot join the cluster:", "%s " NODE_TEXT_TOO_OLD, peer->name);
 		cluster_end_process(cluster, CLUSTER_END_CANNOT_JOIN);
-	} else if (log_limit_pass(&cluster->stranger_limit, cluster->options.log, &suppressed)) {
+	} else {
 		log_error(cluster->options.log, "cluster",
 			  "refused a member:", "%s " NODE_TEXT_TOO_OLD, peer->name);
 	}

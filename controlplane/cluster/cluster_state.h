@@ -129,7 +129,6 @@ struct cluster {
 	struct partition_set given_up; /* of members that the operator said are off; to be taken */
 	char stranger[CLUSTER_STRANGER_SIZE];
 	uint64_t stranger_met_ms;
-	struct log_limit stranger_limit;
 	struct cluster_applicant refused;
 
 	struct partition_loss loss;    /* with what members have said, up to the last look */

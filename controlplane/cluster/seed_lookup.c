@@ -30,7 +30,6 @@ struct seed_lookup {
 	struct event *timer;
 	struct round *round; /* NULL = none is under way */
 	struct option_endpoints told;
-	struct log_limit limit;
 };
 
 static void release(struct round *round)
@@ -173,11 +172,10 @@ static void finish_round(struct seed_lookup *lookup)
 {
 	struct node_address seeds[GOSSIP_SEED_COUNT_MAX];
 	struct round *round = lookup->round;
-	uint32_t suppressed;
 
 	if (!wait_for(round, 0))
 		return;
-	if (round->failed[0] && log_limit_pass(&lookup->limit, lookup->log, &suppressed))
+	if (round->failed[0])
 		log_info(lookup->log, "cluster",
 			 "cannot resolve a name in cluster.join: the node keeps trying",
 			 "reason=\"%s\"", round->failed);

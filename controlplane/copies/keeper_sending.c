@@ -127,16 +127,13 @@ void sending_fail(struct keeper *keeper, struct kept *kept, struct sent_copy *co
 		  enum migration_reason reason, const char *text)
 {
 	char name[NODE_NAME_SIZE];
-	uint32_t suppressed;
 
 	if (!give_up(keeper, kept, copy, reason) || copy->kind == COPY_HEIR)
 		return;
 	keeper->counters.failed++;
-	if (log_limit_pass(&keeper->failure_limit, keeper->options.log, &suppressed))
-		log_info(keeper->options.log, "copies", "gives up a copy, and makes another",
-			 "partition=%u node=%s reason=\"%s\" suppressed=%u", kept->partition,
-			 membership_name(keeper->members, copy->peer.life.id, name), text,
-			 suppressed);
+	log_info(keeper->options.log, "copies", "gives up a copy, and makes another",
+		 "partition=%u node=%s reason=\"%s\"", kept->partition,
+		 membership_name(keeper->members, copy->peer.life.id, name), text);
 }
 
 struct copy_status sending_status(const struct keeper *keeper, const struct kept *kept,

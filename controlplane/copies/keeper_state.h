@@ -210,7 +210,6 @@ struct keeper {
 	bool is_handing_over;
 	uint32_t sending_count;
 	uint64_t deposals;
-	struct log_limit failure_limit;
 
 	/* The members, as of this run. */
 	struct node_life self;

@@ -20,7 +20,6 @@ static void write_line(struct eal_log *eal_log)
 {
 	int level = rte_log_cur_msg_loglevel();
 	bool is_error = level > 0 && level <= (int)RTE_LOG_ERR;
-	uint32_t suppressed;
 
 	eal_log->line[eal_log->used] = '\0';
 	eal_log->used = 0;
@@ -30,10 +29,8 @@ static void write_line(struct eal_log *eal_log)
 		memcpy(eal_log->error_before, eal_log->last_error, sizeof(eal_log->last_error));
 	if (is_error)
 		memcpy(eal_log->last_error, eal_log->line, sizeof(eal_log->line));
-	if (is_error && eal_log->is_started &&
-	    log_limit_pass(&eal_log->limit, eal_log->log, &suppressed))
-		log_warning(eal_log->log, "dpdk", "reports an error",
-			    "text=\"%s\" suppressed_before=%u", eal_log->line, suppressed);
+	if (is_error && eal_log->is_started)
+		log_warning(eal_log->log, "dpdk", "reports an error", "text=\"%s\"", eal_log->line);
 	else
 		log_debug(eal_log->log, "dpdk", "says", "text=\"%s\"", eal_log->line);
 }

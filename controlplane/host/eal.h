@@ -57,7 +57,6 @@ struct eal_log {
 	char last_error[512];   /* the last line at error level, "" = none ... */
 	char error_before[512]; /* ... and the one before it */
 	bool is_started;
-	struct log_limit limit;
 };
 
 /* Starts the EAL by 'plan'. On failure returns -errno and writes one line, what failed and what to

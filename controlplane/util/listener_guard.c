@@ -59,13 +59,12 @@ void listener_guard_leave_reserve(struct listener_guard *guard)
 static void on_timer(evutil_socket_t fd, short events, void *context)
 {
 	struct listener_guard *guard = context;
-	uint32_t suppressed;
 
 	(void)fd;
 	(void)events;
 	if (has_free_descriptor(guard))
 		evconnlistener_enable(guard->listener);
-	else if (log_limit_pass(&guard->limit, guard->log, &suppressed))
+	else
 		log_warning(guard->log, guard->module,
 			    "cannot accept new connections: all file descriptors are in use or "
 			    "reserved; close some connections, or start the node with a higher "

@@ -21,7 +21,6 @@ struct listener_guard {
 	struct event *timer;
 	const struct log *log;
 	const char *module; /* as in log lines */
-	struct log_limit limit;
 	int first_free; /* the lowest free descriptor at its first client; 0 = it leaves no reserve */
 };
 

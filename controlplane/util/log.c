@@ -64,22 +64,3 @@ void log_write(const struct log *log, enum log_level level, const char *module, 
 	fwrite(line, 1, used + 1, log->stream);
 	fflush(log->stream);
 }
-
-bool log_limit_pass(struct log_limit *limit, const struct log *log, uint32_t *suppressed)
-{
-	uint64_t now_ms = world_now_ms(log->world);
-
-	*suppressed = 0;
-	if (limit->lines == 0 || now_ms - limit->window_ms >= LOG_LIMIT_WINDOW_MS) {
-		limit->window_ms = now_ms;
-		limit->lines = 0;
-		*suppressed = limit->suppressed;
-		limit->suppressed = 0;
-	}
-	if (limit->lines == LOG_LIMIT_LINES) {
-		limit->suppressed++;
-		return false;
-	}
-	limit->lines++;
-	return true;
-}

@@ -34,6 +34,7 @@ struct log {
  *
  * 'fields' is a printf format of key=value pairs, or "". Control characters become '?', so that
  * foreign text can neither forge a line nor steer a terminal; a line is cut at LOG_LINE_SIZE bytes.
+ * Repeated lines are limited by their message and their first field (log_limit.h), so the first field says what the line is about.
  */
 void log_write(const struct log *log, enum log_level level, const char *module, const char *message,
 	       const char *fields, ...) __attribute__((format(printf, 5, 6)));
@@ -46,25 +47,6 @@ void log_write(const struct log *log, enum log_level level, const char *module, 
 	log_write(log, LOG_LEVEL_INFO, module, message, " " __VA_ARGS__)
 #define log_debug(log, module, message, ...)                                                       \
 	log_write(log, LOG_LEVEL_DEBUG, module, message, " " __VA_ARGS__)
-
-/* The budget of one call site that others can make busy: LOG_LIMIT_LINES lines in
- * LOG_LIMIT_WINDOW_MS. Zeroed at first.
- *
- * Thread safety: one thread.
- */
-struct log_limit {
-	uint64_t window_ms; /* start of the present window */
-	uint32_t lines;     /* written in it */
-	uint32_t suppressed;
-};
-
-#define LOG_LIMIT_LINES 5u
-#define LOG_LIMIT_WINDOW_MS 10000u
-
-/* Whether another line may be written now. When lines were suppressed before, '*suppressed' says
- * how many, once.
- */
-bool log_limit_pass(struct log_limit *limit, const struct log *log, uint32_t *suppressed);
 
 /* "error", "warning", "info", "debug" */
 const char *log_level_name(enum log_level level);

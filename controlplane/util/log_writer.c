@@ -12,12 +12,16 @@
 #include <unistd.h>
 
 #include "controlplane/util/deadline.h"
+#include "controlplane/util/log_limit.h"
 #include "controlplane/util/standard_streams.h"
 #include "storage/thread_start.h"
 
+/* While lines are left out, the thread looks so often whether their report is due. */
+#define OMISSION_LOOK_MS 1000u
+
 struct line {
 	size_t size;
-	char text[LOG_LINE_SIZE];
+	char text[LOG_LINE_SIZE + 1];
 };
 
 struct log_writer {
@@ -32,6 +36,8 @@ struct log_writer {
 	bool is_left;          /* to its thread, which then frees it */
 	uint32_t first, count; /* lines that wait */
 	uint64_t lost, told;   /* lines; how many the last notice spoke of */
+	uint64_t left_out;     /* lines that the limit has refused */
+	struct log_limit limit;
 	struct line lines[LOG_WRITER_LINES];
 };
 
@@ -45,19 +51,17 @@ static void count_lost(struct log_writer *writer)
 static ssize_t take(void *cookie, const char *text, size_t size)
 {
 	struct log_writer *writer = cookie;
+	struct line line = { .size = size < LOG_LINE_SIZE ? size : LOG_LINE_SIZE };
 
+	memcpy(line.text, text, line.size);
 	pthread_mutex_lock(&writer->lock);
-	if (writer->count == LOG_WRITER_LINES) {
+	if (!log_limit_pass(&writer->limit, line.text, world_now_ms(&writer->world)))
+		__atomic_store_n(&writer->left_out, writer->left_out + 1, __ATOMIC_RELAXED);
+	else if (writer->count == LOG_WRITER_LINES)
 		count_lost(writer);
-	} else {
-		struct line *line =
-			&writer->lines[(writer->first + writer->count) % LOG_WRITER_LINES];
-
-		line->size = size < sizeof(line->text) ? size : sizeof(line->text);
-		memcpy(line->text, text, line->size);
-		writer->count++;
-		pthread_cond_signal(&writer->changed);
-	}
+	else
+		writer->lines[(writer->first + writer->count++) % LOG_WRITER_LINES] = line;
+	pthread_cond_signal(&writer->changed);
 	pthread_mutex_unlock(&writer->lock);
 	return (ssize_t)size;
 }
@@ -96,6 +100,40 @@ static void tell_lost(struct log_writer *writer)
 	pthread_mutex_lock(&writer->lock);
 }
 
+/* Reports one omission that is due, or any at the end. Returns false if there is none. The caller holds the lock. */
+static bool tell_omission(struct log_writer *writer)
+{
+	uint64_t now_ms = writer->must_end ? UINT64_MAX : world_now_ms(&writer->world);
+	struct log_omission omission;
+
+	if (!log_limit_take_omission(&writer->limit, now_ms, &omission))
+		return false;
+	pthread_mutex_unlock(&writer->lock);
+	log_warning(&writer->log, "log", "repeated lines were left out",
+		    "like=\"%s\" count=%" PRIu64, omission.kind, omission.count);
+	pthread_mutex_lock(&writer->lock);
+	return true;
+}
+
+/* Waits until a line is in the ring. Returns false at the end. The caller holds the lock. */
+static bool await_line(struct log_writer *writer)
+{
+	while (writer->count == 0) {
+		const struct timespec until = deadline_after_ms(OMISSION_LOOK_MS);
+
+		if (tell_omission(writer))
+			continue;
+		if (writer->must_end)
+			return false;
+		if (log_limit_has_omission(&writer->limit))
+			pthread_cond_clockwait(&writer->changed, &writer->lock, CLOCK_MONOTONIC,
+					       &until);
+		else
+			pthread_cond_wait(&writer->changed, &writer->lock);
+	}
+	return true;
+}
+
 static void free_writer(struct log_writer *writer)
 {
 	if (writer->stream)
@@ -111,14 +149,10 @@ static void *write_lines(void *argument)
 	bool is_left;
 
 	pthread_mutex_lock(&writer->lock);
-	while (writer->count > 0 || !writer->must_end) {
+	while (await_line(writer)) {
 		const struct line *line = &writer->lines[writer->first];
 		bool is_written;
 
-		if (writer->count == 0) {
-			pthread_cond_wait(&writer->changed, &writer->lock);
-			continue;
-		}
 		pthread_mutex_unlock(&writer->lock);
 		is_written = write_line(writer->fd, line);
 		pthread_mutex_lock(&writer->lock);
@@ -209,6 +243,7 @@ void log_writer_follow(struct log_writer *writer)
 static const struct counter_row rows[] = {
 	{ "log_lines_lost", 0,
 	  "log lines lost because stderr was read too slowly or the disk was full" },
+	{ "log_lines_left_out", 0, "repeated log lines that were not written" },
 };
 
 const struct counter_table log_counter_table = { rows, sizeof(rows) / sizeof(rows[0]) };
@@ -218,4 +253,5 @@ void log_counters(const void *writer, uint64_t *values)
 	const struct log_writer *log_writer = writer;
 
 	values[0] = __atomic_load_n(&log_writer->lost, __ATOMIC_RELAXED);
+	values[1] = __atomic_load_n(&log_writer->left_out, __ATOMIC_RELAXED);
 }

@@ -15,6 +15,8 @@
  * poll() before each write(): another process may fill the pipe in between. So only this thread ever waits. Lines that come while
  * LOG_WRITER_LINES wait are lost and counted; once writing works again, a line says how many were.
  *
+ * Repeated lines are left out as log_limit.h decides, and a line says how many of each kind.
+ *
  * Thread safety: lines may come from all threads. Create and destroy from one.
  */
 struct log_writer;
@@ -32,7 +34,7 @@ void log_writer_destroy(struct log_writer *writer, uint32_t ms_max);
 /* Lets the thread run on the CPUs of the caller alone, so that it never disturbs a worker. */
 void log_writer_follow(struct log_writer *writer);
 
-/* Lines lost since the start, for those who show counters; 'writer' is a struct log_writer. */
+/* Lines lost and lines left out since the start, for those who show counters; 'writer' is a struct log_writer. */
 extern const struct counter_table log_counter_table;
 void log_counters(const void *writer, uint64_t *values);
 

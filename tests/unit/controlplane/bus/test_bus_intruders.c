@@ -136,7 +136,7 @@ static void test_strangers_do_not_keep_members_out(void)
 	CU_ASSERT(counters_of(&b).connections_refused >= 36);
 	CU_ASSERT_EQUAL(
 		lines_with(&b, "closed the oldest connection that has not identified itself"),
-		LOG_LIMIT_LINES);
+		counters_of(&b).connections_refused);
 	/* a member's channel is no stranger's, however many come now */
 	for (uint32_t i = 0; i < sizeof(strangers) / sizeof(strangers[0]); i++) {
 		close(strangers[i]);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Log lines: their format, what they refuse to carry, and the budget of a call site. */
+/* Log lines: their format, and what they refuse to carry. */
 #include "controlplane/util/log.h"
 #include "tests/unit/unit.h"
 
@@ -92,25 +92,6 @@ static void a_long_line_is_cut(void)
 	fixture_fini(&f);
 }
 
-static void a_call_site_has_a_budget_per_window(void)
-{
-	struct log_limit limit = { 0 };
-	uint32_t suppressed;
-	struct fixture f;
-
-	fixture_init(&f, LOG_LEVEL_INFO);
-	for (uint32_t i = 0; i < LOG_LIMIT_LINES; i++)
-		CU_ASSERT_TRUE(log_limit_pass(&limit, &f.log, &suppressed));
-	CU_ASSERT_FALSE(log_limit_pass(&limit, &f.log, &suppressed));
-	CU_ASSERT_FALSE(log_limit_pass(&limit, &f.log, &suppressed));
-	f.now_ms += LOG_LIMIT_WINDOW_MS;
-	CU_ASSERT_TRUE(log_limit_pass(&limit, &f.log, &suppressed));
-	CU_ASSERT_EQUAL(suppressed, 2);
-	CU_ASSERT_TRUE(log_limit_pass(&limit, &f.log, &suppressed));
-	CU_ASSERT_EQUAL(suppressed, 0);
-	fixture_fini(&f);
-}
-
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -118,7 +99,6 @@ int main(void)
 		UNIT_TEST(lines_above_the_level_are_not_written),
 		UNIT_TEST(foreign_text_cannot_forge_a_line),
 		UNIT_TEST(a_long_line_is_cut),
-		UNIT_TEST(a_call_site_has_a_budget_per_window),
 		{ NULL, NULL },
 	};
 

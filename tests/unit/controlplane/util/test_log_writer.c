@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The log when its reader stands still, comes back, or is gone. */
 #include "controlplane/util/log_writer.h"
+#include "controlplane/util/log_limit.h"
 #include "tests/unit/unit.h"
 
 #include <fcntl.h>
@@ -14,7 +15,7 @@
 
 #define MORE_THAN_FITS (LOG_WRITER_LINES + 1000u)
 
-/* A log into a pipe of one page. */
+/* A log into a pipe of one page. Most tests write debug lines, which have no limit. */
 struct fixture {
 	struct world world;
 	struct log log;
@@ -30,7 +31,7 @@ static void fixture_init(struct fixture *f)
 	fcntl(fds[1], F_SETPIPE_SZ, 4096);
 	*f = (struct fixture){ .reader = fds[0], .fd = fds[1] };
 	world_os_init(&f->world);
-	f->log = (struct log){ NULL, LOG_LEVEL_INFO, &f->world };
+	f->log = (struct log){ NULL, LOG_LEVEL_DEBUG, &f->world };
 	CU_ASSERT_EQUAL_FATAL(log_writer_create(&f->writer, &f->log, f->fd), 0);
 }
 
@@ -75,10 +76,10 @@ static uint32_t lines_of(const char *text)
 
 static uint64_t lost_of(const struct log_writer *writer)
 {
-	uint64_t lost;
+	uint64_t values[2];
 
-	log_counters(writer, &lost);
-	return lost;
+	log_counters(writer, values);
+	return values[0];
 }
 
 static void what_nobody_reads_is_lost_and_counted_and_told(void)
@@ -91,7 +92,7 @@ static void what_nobody_reads_is_lost_and_counted_and_told(void)
 
 	fixture_init(&f);
 	for (uint32_t i = 0; i < MORE_THAN_FITS; i++)
-		log_info(&f.log, "test", "line", "number=%u", i);
+		log_debug(&f.log, "test", "line", "number=%u", i);
 	CU_ASSERT(now_s() - begin < 5);
 	lost = lost_of(f.writer);
 	CU_ASSERT(lost > 0 && lost <= MORE_THAN_FITS - LOG_WRITER_LINES);
@@ -99,7 +100,7 @@ static void what_nobody_reads_is_lost_and_counted_and_told(void)
 	text = read_all(&f);
 	pthread_join(thread, NULL);
 	CU_ASSERT_EQUAL(lines_of(text), MORE_THAN_FITS - lost + 1);
-	CU_ASSERT_PTR_NOT_NULL(strstr(text, " info test: line number=0\n"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(text, " debug test: line number=0\n"));
 	snprintf(expected, sizeof(expected), " lost_since_start=%u\n", (unsigned)lost);
 	CU_ASSERT_STRING_EQUAL(text + strlen(text) - strlen(expected), expected);
 	free(text);
@@ -113,7 +114,7 @@ static void an_end_does_not_wait_for_the_reader(void)
 
 	fixture_init(&f);
 	for (uint32_t i = 0; i < MORE_THAN_FITS; i++)
-		log_info(&f.log, "test", "line");
+		log_debug(&f.log, "test", "line");
 	log_writer_destroy(f.writer, 50);
 	CU_ASSERT(now_s() - begin < 5);
 	close(f.reader); /* lets the thread go on */
@@ -127,7 +128,7 @@ static void a_reader_that_is_gone_harms_nobody(void)
 	fixture_init(&f);
 	close(f.reader);
 	for (uint32_t i = 0; i < 10; i++)
-		log_info(&f.log, "test", "line");
+		log_debug(&f.log, "test", "line");
 	for (uint32_t i = 0; i < 1000 && lost_of(f.writer) < 10; i++)
 		usleep(10000);
 	CU_ASSERT_EQUAL(lost_of(f.writer), 10);
@@ -145,20 +146,40 @@ static void lines_come_whole_and_in_order(void)
 	fixture_init(&f);
 	fcntl(f.fd, F_SETFL, O_NONBLOCK);
 	for (uint32_t i = 0; i < LOG_WRITER_LINES; i++)
-		log_info(&f.log, "test", "line", "number=%03u", i);
+		log_debug(&f.log, "test", "line", "number=%03u", i);
 	pthread_create(&thread, NULL, end_later, &f);
 	at = text = read_all(&f);
 	pthread_join(thread, NULL);
 	for (uint32_t i = 0; i < LOG_WRITER_LINES; i++) {
 		char expected[32];
 
-		snprintf(expected, sizeof(expected), "Z info test: line number=%03u\n", i);
+		snprintf(expected, sizeof(expected), "Z debug test: line number=%03u\n", i);
 		at = strchr(at, 'Z');
 		CU_ASSERT_PTR_NOT_NULL_FATAL(at);
 		CU_ASSERT_EQUAL(strncmp(at, expected, strlen(expected)), 0);
 		at += strlen(expected);
 	}
 	CU_ASSERT_STRING_EQUAL(at, "");
+	free(text);
+	close(f.reader);
+}
+
+static void repeated_lines_are_left_out_and_counted_and_told(void)
+{
+	struct fixture f;
+	uint64_t values[2];
+	char *text;
+
+	fixture_init(&f);
+	for (uint32_t i = 0; i < LOG_LIMIT_LINES + 1000; i++)
+		log_info(&f.log, "test", "line", "partition=1 attempt=%u", i);
+	log_counters(f.writer, values);
+	CU_ASSERT(values[0] == 0 && values[1] == 1000);
+	end_later(&f);
+	text = read_all(&f);
+	CU_ASSERT_EQUAL(lines_of(text), LOG_LIMIT_LINES + 1);
+	CU_ASSERT_PTR_NOT_NULL(
+		strstr(text, " were left out like=\"info test: line\" count=1000\n"));
 	free(text);
 	close(f.reader);
 }
@@ -193,6 +214,7 @@ int main(void)
 		UNIT_TEST(an_end_does_not_wait_for_the_reader),
 		UNIT_TEST(a_reader_that_is_gone_harms_nobody),
 		UNIT_TEST(lines_come_whole_and_in_order),
+		UNIT_TEST(repeated_lines_are_left_out_and_counted_and_told),
 		UNIT_TEST(closed_streams_are_not_given_to_files),
 		{ NULL, NULL },
 	};
