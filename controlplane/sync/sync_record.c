@@ -79,7 +79,8 @@ bool sync_batch_writer_add(struct sync_batch_writer *writer, const struct record
 	wire_put_u64(at + AT_VERSION, record->version);
 	wire_put_u16(at + AT_EXPIRES_HIGH, (uint16_t)(record->expires_at_ms >> 32));
 	wire_put_u32(at + AT_EXPIRES_LOW, (uint32_t)record->expires_at_ms);
-	wire_put_u16(at + AT_VALUE_SIZE, (uint16_t)(value_size | (record->marks & ITEM_USE) << USE_SHIFT));
+	wire_put_u16(at + AT_VALUE_SIZE,
+		     (uint16_t)(value_size | (uint32_t)(record->marks & ITEM_USE) << USE_SHIFT));
 	at[AT_KEY_SIZE] = record->key_size;
 	at[AT_FLAGS] = flags_of(record);
 	at += SYNC_RECORD_HEADER_SIZE;
