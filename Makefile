@@ -56,7 +56,7 @@ LINK = $(CC) $(CFLAGS) $(LDFLAGS) $(SANITIZE)
 UNIT_CFLAGS := $(if $(filter file,$(origin OPT)),-O1 -g0)
 UNIT_LDFLAGS := $(if $(UNIT_CFLAGS),-Xlinker --strip-debug)
 # Tests are hundreds of programs, and gold links them in half the time.
-LINK_TEST := $(LINK) $(if $(and $(UNIT_CFLAGS),$(shell command -v ld.gold)),-fuse-ld=gold)
+LINK_TEST := $(LINK) $(if $(and $(UNIT_CFLAGS)$(findstring address,$(SANITIZE)),$(shell command -v ld.gold)),-fuse-ld=gold)
 LIBS_SERVER = $(dpdk_libs) -lurcu-qsbr -lurcu-common -lpthread -lm
 LIBS_CONTROL = $(control_libs) $(LIBS_SERVER)
 
@@ -143,7 +143,8 @@ $(BUILD)/obj/tests/%.o: tests/%.c | $(patsubst %.proto,$(BUILD)/gen/%.pb-c.h,$(P
 $(call obj,$(addprefix dataplane/,net/packet_parse.c core/replay_window.c worker/request_dispatch.c worker/request_execute.c)): \
 	private CFLAGS_SERVER += -fno-tree-slp-vectorize
 
-$(call obj,$(UNIT_SRC)): private CFLAGS_TESTS += $(UNIT_CFLAGS)
+# Optimizing the checks that ASan and UBSan add to a unit test takes longer than running them.
+$(call obj,$(UNIT_SRC)): private CFLAGS_TESTS += $(UNIT_CFLAGS) $(if $(findstring address,$(SANITIZE)),-O0)
 
 # The client library knows no DPDK: its objects are built apart, position independent, symbols hidden.
 $(BUILD)/client/%.o: %.c

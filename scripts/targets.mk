@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # The targets people call. Included by the Makefile; `make help` prints the text after '##'.
 .DEFAULT_GOAL := all
-.PHONY: help all deps demo test check check-units check-threads check-integration bench unit integration check-includes check-specification format clean
+.PHONY: help all deps demo test bench unit integration check-includes check-specification format clean
 
-SANITIZE_FLAGS := -fsanitize=address,undefined -fno-sanitize-recover=all
+# SHARE=K/N keeps every Nth word of a list, from the Kth on.
+share = $(if $(SHARE),$(shell printf '%s\n' $(1) | awk -v share=$(SHARE) 'BEGIN { split(share, of, "/") } (NR - 1) % of[2] == of[1] - 1'),$(1))
 
 help: ## explain every target
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | awk -F':.*## ' '{printf "  %-16s %s\n", $$1, $$2}'
@@ -23,20 +24,6 @@ test: ## install what is missing, build, run the tests that are not marked slow 
 	$(MAKE) all
 	+scripts/run-tests
 
-check: ## run everything that a release needs: all tests, controls and the model, a clang build, all tests under ASan and UBSan, tests with threads under TSan, the library's interface, aarch64 (root)
-	@[ "$$(id -u)" = 0 ] || { echo "make check skips nothing, so it needs root: sudo make check" >&2; exit 1; }
-	scripts/install-deps check
-	$(MAKE) test ALL_SEEDS=1 MORE_SUITES=integration-slow
-	$(MAKE) negative-controls
-	$(MAKE) model
-	$(MAKE) CC=clang BUILD=$(BUILD)/clang all build-tests check-instructions
-	$(MAKE) check-units
-	$(MAKE) check-threads
-	$(MAKE) check-integration
-	$(MAKE) check-shapes
-	$(MAKE) check-abi
-	$(MAKE) check-arm
-
 .PHONY: lint lint-new
 lint: ## install what is missing, and check format, likely mistakes and types of new files (root; FILES=... for some; LINT_DEEP=1 follows longer paths)
 	scripts/install-deps lint
@@ -47,28 +34,12 @@ lint-new: $(patsubst %.proto,$(BUILD)/gen/%.pb-c.h,$(PROTO_SRC)) $(BUILD)/gen/st
 	@tests/test_lint.sh
 	@scripts/lint $(FILES) -- $(CFLAGS_TESTS) -Idataplane/client -include tests/lint_notes.h
 
-ASAN_MAKE = $(MAKE) BUILD=$(BUILD)/asan OPT=-O1 SANITIZE="$(SANITIZE_FLAGS)"
-
-check-units: ## run units, simulation and fuzz corpora under ASan and UBSan
-	+$(ASAN_MAKE) ALL_SEEDS=1 unit fuzz-corpus simulation
-
-# TSan sees nothing of DPDK and liburcu: tests/thread_notes.h tells it. Tests with workers on lcores are left out: the memory that
-# rte_malloc() hands from one to the other would be a report each time. Addresses must not be random beyond what TSan knows.
-THREADED_TESTS := $(patsubst tests/%.c,$(BUILD)/tsan/tests/%,$(shell grep -l pthread_create -r tests/unit --include='test_*.c'))
-TSAN_FLAGS := -fsanitize=thread -Wno-tsan -DRTE_USE_C11_MEM_MODEL -include tests/thread_notes.h
-
-check-threads: ## run the tests with threads under TSan
-	$(MAKE) BUILD=$(BUILD)/tsan OPT=-O1 SANITIZE="$(TSAN_FLAGS)" $(THREADED_TESTS)
-	TSAN_OPTIONS=suppressions=$(CURDIR)/tests/threads.supp setarch -R scripts/run-units $(THREADED_TESTS)
-
-check-integration: ## run real nodes, clients and load generators under ASan and UBSan (root)
-	+LSAN_OPTIONS=suppressions=$(CURDIR)/tests/leaks.supp:print_suppressions=0 $(ASAN_MAKE) integration
-
 # The last release, which tests and measurements take from git if this clone has it.
 RELEASE_COMMIT := 8c8ce17f
 HAS_RELEASE := $(shell git rev-parse -q --verify '$(RELEASE_COMMIT)^{commit}' 2>/dev/null)
 
 include scripts/benchmark/targets.mk
+include scripts/checks.mk
 include scripts/systems.mk
 include tests/shapes/targets.mk
 
@@ -93,8 +64,8 @@ $(BUILD)/releases/%/godwitd:
 integration integration-quick integration-slow: all examples $(INTEGRATION_BIN)
 integration integration-slow: $(LAST_RELEASE)
 
-integration: ## run all cases with real nodes in network namespaces (root; JOBS=1: one test program at a time)
-	BUILD=$(BUILD) tests/integration/run
+integration: ## run all cases with real nodes in network namespaces (root; JOBS=1: one test program at a time; SHARE=2/10: a share)
+	BUILD=$(BUILD) SELECT=all$(SHARE:%=-%) tests/integration/run
 
 integration-quick: ## run the cases that are not in tests/integration/slow_cases (root)
 	BUILD=$(BUILD) SELECT=quick tests/integration/run
@@ -302,16 +273,6 @@ gossip-cost: $(BUILD)/tests/simulation/gossip_cost ## print what gossip costs at
 .PHONY: build-tests
 build-tests: $(UNIT_BIN) $(SIMULATION_TEST_BIN) $(BUILD)/simulate $(FUZZ_BIN) ## build all test programs, run none
 
-.PHONY: negative-controls check-controls
-unit_of_control = $(shell sed -n 's/^Run: unit //p' tests/controls/$(1).patch)
-mutants = $(patsubst %,$(BUILD)/controls/%/simulate,$(1))
-UNIT_CONTROLS := $(patsubst tests/controls/%.patch,%,$(shell grep -ls '^Run: unit ' tests/controls/*.patch))
-CONTROL_UNITS := $(patsubst %.c,$(BUILD)/%,$(foreach name,$(UNIT_CONTROLS),$(call unit_of_control,$(name))))
-CONTROLS := $(patsubst tests/controls/%.patch,%,$(sort $(wildcard tests/controls/*.patch)))
-CONTROLS_CHEAP := replay-window held
-
-KEEPERS_CONTROLS := $(patsubst tests/controls/%.patch,$(BUILD)/controls/%/keepers,$(shell grep -ls '^Run: keepers ' tests/controls/*.patch))
-
 # Its objects stand in for the cluster and the data plane, which are then not taken from the libraries.
 KEEPERS_OBJ := $(call obj,$(wildcard tests/model/keepers/*.c))
 
@@ -319,36 +280,7 @@ $(BUILD)/keepers: $(KEEPERS_OBJ) $(LIB_CONTROLPLANE) $(LIB_DATAPLANE) $(LIB_STOR
 	$(call say,LINK,$@)
 	$(Q)$(LINK) -o $@ $^ $(LIBS_CONTROL)
 
-$(BUILD)/controls/%/keepers: $(BUILD)/controls/%/changed $(KEEPERS_OBJ) $(LIB_CONTROLPLANE) $(LIB_DATAPLANE) $(LIB_STORAGE)
-	$(Q)$(LINK) -o $@ $$(find $(@D) -name '*.c.o') $(filter %.o %.a,$^) $(LIBS_CONTROL)
-
-negative-controls: $(call mutants,$(filter-out $(UNIT_CONTROLS),$(CONTROLS))) $(UNIT_CONTROLS:%=$(BUILD)/controls/%/unit) $(KEEPERS_CONTROLS) $(BUILD)/keepers $(BUILD)/simulate ## remove each protection in turn, and check that the simulation, the model or a unit test notices
-	@scripts/negative-controls $(BUILD)
-
-check-controls: $(call mutants,$(CONTROLS_CHEAP)) $(BUILD)/simulate ## check that all negative controls still apply, and run two
-	@scripts/negative-controls --check $(BUILD) $(CONTROLS_CHEAP)
-
-# A product that lacks one protection, in the simulator: the files that the patch changes, then
-# everything else as it is. What an object of these defines is not looked for in the libraries.
-SIMULATION_OBJ := $(call obj,$(SIMULATION_SHARED_SRC)) $(call obj,$(wildcard tests/unit/unit_*.c))
-
-$(BUILD)/controls/%/changed: tests/controls/%.patch scripts/mutant $(LIB_CONTROLPLANE) $(LIB_DATAPLANE) $(LIB_STORAGE)
-	$(call say,MUTANT,$*)
-	$(Q)scripts/mutant $< $(@D)
-	$(Q)cd $(@D) && find . -name '*.c' | while read source; do (cd $(CURDIR) && \
-		$(CC) $(CFLAGS_CONTROL) -O1 -w -c $(@D)/$$source -o $(@D)/$$source.o) || exit 1; done
-	@touch $@
-
-$(BUILD)/controls/%/simulate: $(BUILD)/controls/%/changed $(BUILD)/obj/tests/simulation/simulate.o \
-		$(SIMULATION_OBJ) $(LIB_CONTROLPLANE) $(LIB_DATAPLANE) $(LIB_STORAGE)
-	$(Q)$(LINK_TEST) -o $@ $$(find $(@D) -name '*.c.o') $(filter %.o %.a,$^) -lcunit $(LIBS_CONTROL)
-
-# The simulation has stand-ins for some files of the product, so only its own tests are linked with it.
-helpers_of_unit = $(if $(filter tests/simulation/%,$(1)),$(SIMULATION_OBJ),$(call obj,$(wildcard tests/unit/unit_*.c)))
-
-$(BUILD)/controls/%/unit: $(BUILD)/controls/%/changed $(CONTROL_UNITS) $(SIMULATION_OBJ) $(LIB_CONTROLPLANE) $(LIB_DATAPLANE) $(LIB_STORAGE)
-	$(Q)$(LINK) -o $@ $$(find $(@D) -name '*.c.o') $(call obj,$(call unit_of_control,$*)) \
-		$(call helpers_of_unit,$(call unit_of_control,$*)) $(filter %.a,$^) -lcunit $(LIBS_CONTROL)
+include scripts/controls.mk
 
 .PHONY: model model-keepers
 model: $(BUILD)/keepers ## try faults, deaths and late messages at every step of three nodes with one to three copies (under a minute)

@@ -129,7 +129,7 @@ item() {
 	local address
 	address=$(data_address "$1")
 	shift
-	in_net hub "$GODWITCTL" --timeout 3s --server "$address" "$@"
+	in_net hub "$GODWITCTL" --timeout $((3 * TIME_FACTOR))s --server "$address" "$@"
 }
 
 # cable NODE control|data up|down

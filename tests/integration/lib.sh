@@ -38,6 +38,8 @@ HOST_ADDRESS=10.77.0.1
 # Seconds a node may take to get ready, and to end; machines that run other things meanwhile are slow.
 READY_S_MAX=30
 END_S_MAX=15
+# Deadlines are this many times as long. The Makefile sets it for builds with a sanitizer.
+TIME_FACTOR=${TIME_FACTOR:-1}
 
 # Small and polite to other tests; a case may set more after these.
 NODE_DEFAULTS=(--set storage.memory=64M --set data.idle=adaptive)
@@ -80,7 +82,7 @@ code_of() {
 
 # wait_until SECONDS COMMAND...: tries until it succeeds. SECONDS is what an idle machine may take; the case fails a minute later.
 wait_until() {
-	local deadline=$((SECONDS + $1 + 60))
+	local deadline=$((SECONDS + ($1 + 60) * TIME_FACTOR))
 	shift
 	until "$@"; do
 		[ $SECONDS -le $deadline ] || fail "waited in vain for: $*"
@@ -246,7 +248,7 @@ node_stop() {
 ctl() {
 	local net=${1%%/*}
 	shift
-	in_net "$net" "$GODWITCTL" --timeout 5s "$@"
+	in_net "$net" "$GODWITCTL" --timeout $((5 * TIME_FACTOR))s "$@"
 }
 
 # counter NODE NAME: its value, "" when there is no such counter.
@@ -280,7 +282,7 @@ logged() {
 
 # Asks what the case left to end, and waits; who is stopped or does not listen stays.
 end_gently() {
-	local pid end=$((SECONDS + END_S_MAX))
+	local pid end=$((SECONDS + END_S_MAX * TIME_FACTOR))
 	while read -r pid; do
 		kill -s TERM "$pid" 2>/dev/null
 	done <"$WORK/pids"
@@ -358,19 +360,23 @@ run_case() {
 	[ $code -ne 130 ] || exit 130
 }
 
+# is_in_share CASE K/N
+is_in_share() {
+	local sum
+	sum=$(cksum <<<"$SUITE/$1")
+	[ $((${sum% *} % ${2#*/} + 1)) -eq "${2%/*}" ]
+}
+
 # is_selected CASE: whether $SELECT includes it. See tests/integration/run.
 is_selected() {
-	local is_slow=yes line sum
+	local is_slow=yes line
 	line=$(grep -E "^$SUITE/$1( |\$)" "$TOP/tests/integration/slow_cases") || is_slow=no
 	case ${SELECT:-all} in
 	all) true ;;
 	quick) [ $is_slow = no ] ;;
 	slow) [ $is_slow = yes ] ;;
-	*)
-		[[ $line != *" every-share" ]] || return 0
-		sum=$(cksum <<<"$SUITE/$1")
-		[ $is_slow = yes ] && [ $((${sum% *} % ${SELECT#*/} + 1)) -eq "${SELECT%/*}" ]
-		;;
+	all-*) is_in_share "$1" "${SELECT#all-}" ;;
+	*) [[ $line == *" every-share" ]] || { [ $is_slow = yes ] && is_in_share "$1" "$SELECT"; } ;;
 	esac
 }
 

@@ -11,7 +11,9 @@ from door import Stream
 from door_http import message, response
 from model import Failure
 
-WAIT_S = 60
+TIME_FACTOR = int(os.environ.get("TIME_FACTOR") or 1)
+WAIT_S = 60 * TIME_FACTOR
+LIBRARY_TIMEOUT_S_MAX = 25  # GODWIT_TIMEOUT_MS_MAX
 
 
 def wait_until(what, is_reached):
@@ -65,7 +67,8 @@ class Node:
 class Cluster:
     def __init__(self, shape, deadline_s):
         self.shape = shape
-        self.deadline_s = deadline_s
+        self.deadline_s = deadline_s * TIME_FACTOR
+        self.library_timeout_s = min(self.deadline_s, LIBRARY_TIMEOUT_S_MAX)
         self.nodes = [Node(word) for word in os.environ["NODES"].split()]
         self.moves = 0
 

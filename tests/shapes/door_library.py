@@ -42,7 +42,7 @@ class LibraryDoor(Door):
     def __init__(self, node, cluster):
         super().__init__(node, cluster)
         self.handle = ctypes.c_void_p()
-        timeout_ms = self.deadline_s * 1000
+        timeout_ms = cluster.library_timeout_s * 1000
         status = LIBRARY.godwit_open(byref(self.handle), node.data.encode(), byref(Options(ctypes.sizeof(Options), timeout_ms, timeout_ms)))
         if status != Status.OK:
             raise Failure(f"{self}: godwit_open: {Status(status).name}")

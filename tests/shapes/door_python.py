@@ -50,7 +50,7 @@ class PythonDoor(Door):
     def __init__(self, node, cluster):
         super().__init__(node, cluster)
         try:
-            self.client = godwit.Client(node.data, timeout=self.deadline_s, connect_timeout=self.deadline_s)
+            self.client = godwit.Client(node.data, timeout=cluster.library_timeout_s, connect_timeout=cluster.library_timeout_s)
         except godwit.GodwitError as error:
             raise Failure(f"{self}: {error}") from None
 

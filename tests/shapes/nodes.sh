@@ -130,7 +130,7 @@ test_shape() {
 	PRELOAD='' STARTED=() NODES=''
 	export ASAN_OPTIONS=$ASAN_OPTIONS:verify_asan_link_order=0 TSAN_OPTIONS=${TSAN_OPTIONS:-}:log_path=$WORK/sanitizer.log
 	# Python can load a library with a sanitizer only if that was loaded first.
-	sanitizer=$(ldd "$GODWIT_LIBRARY" | awk '/lib[at]san/ { print $3 }')
+	sanitizer=$(ldd "$GODWIT_LIBRARY" | awk '/lib[at]san|libclang_rt/ { print $3 }')
 	umask 077
 	"$GODWITCTL" cluster key >"$WORK/token"
 	create_networks

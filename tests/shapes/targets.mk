@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # One suite of behaviour, through every door, in every shape. Included by scripts/targets.mk.
-.PHONY: shapes shapes-tools soak-shapes check-shapes
+.PHONY: shapes shapes-tools soak-shapes check-shapes threaded-shape
 
 shapes-tools: $(BUILD)/tests/shapes/memif_cable $(BUILD)/tests/shapes/stock_buffers.so
 
@@ -11,10 +11,10 @@ soak-shapes: all shapes-tools ## the same with new shapes and more requests (roo
 	BUILD=$(BUILD) tests/shapes/run --minutes $(SOAK_MINUTES) $(if $(SEED),--seed $(SEED))
 
 check-shapes: ## the same under ASan and UBSan, and nodes with memcached threads and snapshots under TSan (root)
-	+LSAN_OPTIONS=suppressions=$(CURDIR)/tests/leaks.supp:print_suppressions=0 JOBS=1 $(ASAN_MAKE) shapes
-	$(MAKE) BUILD=$(BUILD)/tsan OPT=-O1 SANITIZE="$(TSAN_FLAGS)" all shapes-tools
-	BUILD=$(BUILD)/tsan TSAN_OPTIONS=suppressions=$(CURDIR)/tests/threads.supp setarch -R \
-		tests/shapes/run --shape mtu=loopback,workers=2,threads=2,eviction=on,snapshots=yes
+	+@code=0; $(ASAN_MAKE) shapes || code=1; $(TSAN_MAKE) threaded-shape || code=1; exit $$code
+
+threaded-shape: all shapes-tools
+	BUILD=$(BUILD) tests/shapes/run --shape mtu=loopback,workers=2,threads=2,eviction=on,snapshots=yes
 
 $(BUILD)/tests/shapes/memif_cable: $(BUILD)/obj/tests/shapes/memif_cable.o $(LIB_DATAPLANE) $(LIB_STORAGE)
 	@mkdir -p $(@D)

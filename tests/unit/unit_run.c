@@ -2,9 +2,9 @@
 /* Runs a table of CUnit tests and prints what failed. */
 #include "tests/unit/unit.h"
 
-#include <CUnit/Basic.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/mman.h>
 
 void unit_skip(const char *reason)
@@ -29,6 +29,35 @@ bool unit_skip_without_advice(void)
 	return is_ignored;
 }
 
+/* Returns whether $CASES is unset or empty, or has 'name' as one of its words. */
+static bool is_chosen(const char *name)
+{
+	const char *word = getenv("CASES");
+	size_t length;
+
+	if (!word || !*word)
+		return true;
+	for (; *word; word += length + strspn(word + length, " ")) {
+		length = strcspn(word, " ");
+		if (length == strlen(name) && strncmp(word, name, length) == 0)
+			return true;
+	}
+	return false;
+}
+
+static void print_failed_case(CU_pTest test, CU_pSuite suite, CU_pFailureRecord failure)
+{
+	if (failure)
+		printf("\nFAIL %s/%s\n", suite->pName, test->pName);
+}
+
+static void print_failures(void)
+{
+	for (CU_pFailureRecord failure = CU_get_failure_list(); failure; failure = failure->pNext)
+		printf("  %s:%u: %s\n", failure->strFileName, failure->uiLineNumber,
+		       failure->strCondition);
+}
+
 int unit_run(const char *suite_name, const struct unit_test *tests)
 {
 	CU_pSuite suite;
@@ -38,16 +67,17 @@ int unit_run(const char *suite_name, const struct unit_test *tests)
 		return EXIT_FAILURE;
 	suite = CU_add_suite(suite_name, NULL, NULL);
 	for (const struct unit_test *test = tests; suite && test->name; test++) {
-		if (!CU_add_test(suite, test->name, test->run))
+		if (is_chosen(test->name) && !CU_add_test(suite, test->name, test->run))
 			suite = NULL;
 	}
 	if (!suite) {
 		fprintf(stderr, "%s: %s\n", suite_name, CU_get_error_msg());
 		return EXIT_FAILURE;
 	}
-	CU_basic_set_mode(CU_BRM_SILENT);
-	CU_basic_run_tests();
-	CU_basic_show_failures(CU_get_failure_list());
+	setvbuf(stdout, NULL, _IONBF, 0);
+	CU_set_test_complete_handler(print_failed_case);
+	CU_run_all_tests();
+	print_failures();
 	failures = CU_get_number_of_failures() + CU_get_number_of_tests_failed();
 	printf("\nunit: %u tests, %u assertions, %u failed\n", CU_get_number_of_tests_run(),
 	       CU_get_number_of_asserts(), CU_get_number_of_tests_failed());

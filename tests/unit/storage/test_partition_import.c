@@ -139,6 +139,19 @@ static void tombstones_are_gone_soon_after_the_import(void)
 }
 
 /* Epoch and sequence: what the new owner writes is newer than all that was before. */
+/* An earlier life may have used the same epoch. */
+static void a_new_epoch_begins_at_the_sequence_of_this_life(void)
+{
+	struct fixture fixture;
+
+	open_importing(&fixture);
+	partition_set_sequence_first(fixture_partition(&fixture), 5000);
+	partition_finalize_import(fixture_partition(&fixture), 8, version_make(7, 250));
+	fixture_put(&fixture, 1, 1);
+	CU_ASSERT_EQUAL(fixture_get(&fixture, 1)->version, version_make(8, 5001));
+	fixture_close(&fixture);
+}
+
 static void versions_go_on_above_the_highest(void)
 {
 	struct fixture fixture;
@@ -567,6 +580,7 @@ int main(void)
 		UNIT_TEST(the_newer_version_wins_in_any_order),
 		UNIT_TEST(a_tombstone_outlives_older_records),
 		UNIT_TEST(tombstones_are_gone_soon_after_the_import),
+		UNIT_TEST(a_new_epoch_begins_at_the_sequence_of_this_life),
 		UNIT_TEST(versions_go_on_above_the_highest),
 		UNIT_TEST(expiries_are_kept_and_not_swept_while_staging),
 		UNIT_TEST(one_batch_may_name_a_key_several_times),

@@ -1,0 +1,52 @@
+# SPDX-License-Identifier: BSD-3-Clause
+# `make check`, and its stages with sanitizers. Included by scripts/targets.mk.
+.PHONY: check check-tests check-clang check-units check-threads check-integration sanitized-units threaded-units
+
+# Every deadline of a test is this many times as long in a build with a sanitizer.
+ifneq ($(findstring -fsanitize=,$(SANITIZE)),)
+export TIME_FACTOR ?= 4
+endif
+
+STAGES := check-tests integration-slow negative-controls model check-clang check-units check-threads check-integration check-shapes \
+	check-abi check-arm
+
+check: ## run everything that a release needs, also after a failure, and end with a table of the stages (root; STAGES="model check-abi" for some)
+	@[ "$$(id -u)" = 0 ] || { echo "make check skips nothing, so it needs root: sudo make check" >&2; exit 1; }
+	scripts/install-deps check
+	+scripts/run-tests --stages $(STAGES)
+
+check-tests: ## run `make test` with all seeds of the simulation
+	$(MAKE) test ALL_SEEDS=1 SHARE=
+
+# One build shows clang's warnings and serves ASan and UBSan. Their runtime is a shared library, so that libgodwit.so can use it too.
+ASAN_FLAGS = -fsanitize=address,undefined -fno-sanitize-recover=all -gline-tables-only -shared-libsan \
+	-Wl,-rpath,$(shell clang -print-runtime-dir) -Wno-unused-command-line-argument
+ASAN_MAKE = LSAN_OPTIONS=suppressions=$(CURDIR)/tests/leaks.supp:print_suppressions=0 \
+	$(MAKE) CC=clang BUILD=$(BUILD)/asan OPT=-O1 SANITIZE="$(ASAN_FLAGS)"
+
+check-clang: ## build the programs and the tests with clang, ASan and UBSan, and count the instructions of clang's optimized build
+	+$(ASAN_MAKE) all build-tests
+	$(MAKE) CC=clang BUILD=$(BUILD)/clang check-instructions
+
+check-units: ## run units, simulation and fuzz corpora under ASan and UBSan (SHARE=2/10: a share of the programs)
+	+$(ASAN_MAKE) sanitized-units
+
+sanitized-units: $(call share,$(SIMULATION_TEST_BIN) $(UNIT_BIN)) $(call share,$(FUZZ_BIN))
+	@code=0; scripts/run-units $(filter-out $(FUZZ_BIN),$^) || code=1; \
+		$(if $(filter $(FUZZ_BIN),$^),scripts/run-fuzz-corpus $(filter $(FUZZ_BIN),$^) || code=1;) exit $$code
+
+# Earlier releases are built without sanitizers, so both builds share them.
+check-integration: ## run real nodes, clients and load generators under ASan and UBSan (root; SHARE=2/10: a share of the cases)
+	@mkdir -p $(BUILD)/asan $(BUILD)/releases && { [ -e $(BUILD)/asan/releases ] || ln -s ../releases $(BUILD)/asan; }
+	+$(ASAN_MAKE) integration
+
+# TSan sees nothing of DPDK and liburcu: tests/thread_notes.h tells it. Tests with workers on lcores are left out: the memory that
+# rte_malloc() hands from one to the other would be a report each time. Addresses must not be random beyond what TSan knows.
+TSAN_FLAGS := -fsanitize=thread -Wno-tsan -g1 -DRTE_USE_C11_MEM_MODEL -include tests/thread_notes.h
+TSAN_MAKE = TSAN_OPTIONS=suppressions=$(CURDIR)/tests/threads.supp setarch -R $(MAKE) BUILD=$(BUILD)/tsan OPT=-O1 SANITIZE="$(TSAN_FLAGS)"
+
+check-threads: ## run the tests with threads under TSan
+	+$(TSAN_MAKE) threaded-units
+
+threaded-units: $(patsubst %.c,$(BUILD)/%,$(shell grep -ls pthread_create $(UNIT_SRC) </dev/null))
+	scripts/run-units $^

@@ -1,0 +1,341 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Scenes for the negative controls: each brings about the situation that one protection is for. Node 0 owns all partitions at first.
+ * The simulation's invariants judge what the clients see.
+ */
+#include "controlplane/copies/keeper_state.h"
+#include "tests/simulation/disk_scenes.h"
+
+#define MS UINT64_C(1000)
+/* What docs/cluster.md promises. */
+#define OUTAGE_US_MAX (5 * SECOND_US)
+
+/* Defines a test, whose body is the scene. The arguments are fields of struct sim_options. */
+#define SCENE(name, ...)                                                                           \
+	static void name##_scene(void *context __rte_unused, struct sim *sim);                     \
+	static void name(void)                                                                     \
+	{                                                                                          \
+		run(&(struct sim_options){ .seed = 1,                                              \
+					   .worker_count = 2,                                      \
+					   .partition_count = 4,                                   \
+					   .script = &(struct sim_script){ .run = name##_scene },  \
+					   __VA_ARGS__ });                                         \
+	}                                                                                          \
+	static void name##_scene(void *context __rte_unused, struct sim *sim)
+
+#define WITH_DISKS .copies = 2, .faults = SIM_FAULT_SNAPSHOT, .is_every_fault = true
+
+/* Only nodes 0 and 1 keep data. */
+static const struct sim_layout pair = { .witnesses = ~3u };
+
+static void set_pauses(struct sim *sim, uint32_t pause_us)
+{
+	for (uint32_t i = 0; i < sim->client_count; i++)
+		sim->clients[i].options.pause_us = pause_us;
+}
+
+static bool is_copied(struct sim *sim)
+{
+	for (uint32_t p = 0; p < sim->partition_count; p++) {
+		if (!sim_are_copies_settled(sim, p))
+			return false;
+	}
+	return true;
+}
+
+static void begin(struct sim *sim)
+{
+	set_pauses(sim, 20 * MS);
+	sim_run_for(sim, 3 * SECOND_US, NULL);
+	CU_ASSERT(!sim_has_copies(sim) || is_copied(sim));
+}
+
+static bool is_taken_over(struct sim *sim)
+{
+	uint32_t count = 0;
+
+	for (uint32_t p = 0; p < sim->partition_count; p++) {
+		for (uint32_t i = 1; i < sim->node_count; i++)
+			count += sim_node_serves(sim->servers[i].node, p);
+	}
+	return count == sim->partition_count;
+}
+
+static void kill_node(struct sim *sim, uint32_t index)
+{
+	sim_prove_death(sim, index);
+	sim_crash_node(sim, index);
+}
+
+static const struct kept *kept_at_owner(const struct sim *sim)
+{
+	return &migrator_keeper(sim->servers[0].node->migrator)->kept[0];
+}
+
+/* ---- copies ---- */
+
+SCENE(an_owner_that_is_cut_off_is_replaced_after_its_lease, .copies = 2, .node_count = 3)
+{
+	begin(sim);
+	sim_cut_group_off(sim, 1);
+	CU_ASSERT(sim_run_for(sim, OUTAGE_US_MAX, is_taken_over));
+	sim_run_for(sim, SECOND_US, NULL);
+}
+
+/* Node 1 lacks the last writes, and node 2 has them if it is a backup. */
+static void lose_the_last_writes(struct sim *sim)
+{
+	begin(sim);
+	sim->forgives_nothing = true;
+	sim_link_of(sim, 0, 1)->is_data_cut = true;
+	sim_run_for(sim, 400 * MS, NULL);
+	kill_node(sim, 0);
+	sim_repair(sim);
+	CU_ASSERT(sim_run_for(sim, OUTAGE_US_MAX, is_taken_over));
+	sim_run_for(sim, SECOND_US, NULL);
+}
+
+SCENE(a_write_that_the_backup_lacks_is_not_acknowledged, .copies = 2, .node_count = 3,
+      .layout = &pair)
+{
+	lose_the_last_writes(sim);
+}
+
+/* The first backup of a partition claims it, so the writes that node 1 lacks make the other one newer or older. */
+SCENE(a_backup_that_differs_from_the_new_owner_is_copied_anew, .copies = 3, .node_count = 3)
+{
+	uint64_t begun = 0;
+
+	lose_the_last_writes(sim);
+	for (uint32_t i = 1; i < sim->node_count; i++)
+		begun += keeper_counters(migrator_keeper(sim->servers[i].node->migrator))->begun;
+	CU_ASSERT(begun > 0);
+}
+
+SCENE(no_write_is_taken_after_the_backup_has_died, .copies = 2, .copies_min = 2, .node_count = 3,
+      .layout = &pair)
+{
+	begin(sim);
+	kill_node(sim, 1);
+	sim_run_for(sim, 3 * SECOND_US, NULL);
+}
+
+SCENE(a_restarted_owner_leaves_its_partitions_to_the_backup, .copies = 2, .node_count = 3)
+{
+	begin(sim);
+	sim->forgives_nothing = true;
+	sim_crash_node(sim, 0);
+	sim_restart_node(sim, 0);
+	CU_ASSERT(sim_run_for(sim, OUTAGE_US_MAX, is_taken_over));
+}
+
+static bool is_second_copy_checked(struct sim *sim)
+{
+	return kept_at_owner(sim)->owner.copies[1].state > SENT_CHECKING;
+}
+
+SCENE(no_member_accepts_a_new_backup_before_it_does, .copies = 2, .node_count = 3)
+{
+	uint32_t backup, target;
+
+	begin(sim);
+	backup = sim_is_backup(sim->servers[1].node, 0) ? 1 : 2;
+	target = 3 - backup;
+	CU_ASSERT(sim_order(sim, target, 0));
+	for (uint32_t us = 0; us < SECOND_US && !is_second_copy_checked(sim); us++)
+		sim_run_for(sim, 1, NULL);
+	sim->servers[target].defects = SIM_DEFECT_BUS_IN;
+	sim_run_for(sim, 300 * MS, NULL);
+	CU_ASSERT(kept_at_owner(sim)->has_ballot);
+	CU_ASSERT_EQUAL(
+		gossip_vote_of(sim->servers[backup].node->gossip, 0)->accepted.backups[0].id,
+		sim_node_id(backup));
+	sim_repair(sim);
+}
+
+/* ---- broken nodes ---- */
+
+SCENE(a_deaf_owner_is_replaced_in_time, .copies = 2, .node_count = 3)
+{
+	begin(sim);
+	sim->servers[0].defects = SIM_DEFECT_DATA_IN;
+	CU_ASSERT(sim_run_for(sim, KEEPER_CLAIM_MS * MS + 500 * MS, is_taken_over));
+	sim_repair(sim);
+}
+
+SCENE(an_owner_with_a_stalled_worker_is_replaced_in_time, .copies = 2, .node_count = 3)
+{
+	begin(sim);
+	sim_stall_worker(sim, 0, 1, 8 * SECOND_US);
+	CU_ASSERT(sim_run_for(sim, OUTAGE_US_MAX, is_taken_over));
+}
+
+static bool has_node_2_all_copies(struct sim *sim)
+{
+	for (uint32_t p = 0; p < sim->partition_count; p++) {
+		if (!sim_is_backup(sim->servers[2].node, p))
+			return false;
+	}
+	return true;
+}
+
+SCENE(a_backup_that_only_the_owner_misses_is_replaced, .copies = 2, .node_count = 3)
+{
+	begin(sim);
+	CU_ASSERT_FALSE(has_node_2_all_copies(sim));
+	sim_link_of(sim, 0, 1)->is_data_cut = true;
+	CU_ASSERT(sim_run_for(sim, OUTAGE_US_MAX, has_node_2_all_copies));
+	sim_repair(sim);
+}
+
+static bool is_node_1_silent(struct sim *sim)
+{
+	const struct keeper *keeper = migrator_keeper(sim->servers[0].node->migrator);
+	const struct keeper_peer peer = keeper_peer_of(keeper, sim_node_id(1));
+
+	return keeper_data_reach(keeper, &peer) == PEER_SILENT;
+}
+
+SCENE(no_new_copy_goes_to_a_silent_node, .copies = 2, .node_count = 3)
+{
+	const struct keeper *keeper = migrator_keeper(sim->servers[0].node->migrator);
+
+	begin(sim);
+	CU_ASSERT_FALSE(has_node_2_all_copies(sim));
+	sim->servers[1].defects = SIM_DEFECT_DATA;
+	CU_ASSERT(sim_run_for(sim, OUTAGE_US_MAX, is_node_1_silent));
+	CU_ASSERT_FALSE(keeper_may_reach(keeper, membership_find(keeper->members, sim_node_id(1))));
+	CU_ASSERT(sim_run_for(sim, OUTAGE_US_MAX, has_node_2_all_copies));
+	sim_repair(sim);
+}
+
+/* Neither of the two may give the other up. */
+static void expect_no_change(struct sim *sim)
+{
+	sim_run_for(sim, 6 * SECOND_US, NULL);
+	for (uint32_t i = 0; i < 2; i++) {
+		const struct keeper_counters *counters =
+			keeper_counters(migrator_keeper(sim->servers[i].node->migrator));
+
+		CU_ASSERT_EQUAL(counters->failed + counters->failovers, 0);
+	}
+	sim_repair(sim);
+}
+
+SCENE(nobody_is_lost_while_the_witness_reaches_both, .copies = 2, .node_count = 3, .layout = &pair)
+{
+	begin(sim);
+	sim_link_of(sim, 0, 1)->is_data_cut = true;
+	expect_no_change(sim);
+}
+
+SCENE(a_witness_without_data_network_agrees_with_nobody, .copies = 2, .node_count = 3,
+      .layout = &(struct sim_layout){ .witnesses = 1u << 2, .remote = 1u << 2 })
+{
+	begin(sim);
+	sim->servers[0].defects = SIM_DEFECT_DATA;
+	expect_no_change(sim);
+}
+
+SCENE(nobody_is_lost_while_the_switch_is_off, .copies = 2, .node_count = 3, .layout = &pair)
+{
+	begin(sim);
+	for (uint32_t i = 0; i < sim->node_count; i++)
+		sim->servers[i].defects = SIM_DEFECT_DATA | SIM_DEFECT_LINK;
+	expect_no_change(sim);
+}
+
+/* ---- one copy ---- */
+
+static bool is_claimed(struct sim *sim)
+{
+	struct partition_claims claims;
+
+	return sim_node_claim(sim->servers[1].node, sim->now_us, 0, &claims) == 0;
+}
+
+SCENE(an_operators_claim_waits_for_the_owners_fence, .node_count = 3)
+{
+	begin(sim);
+	sim_cut_group_off(sim, 1);
+	sim->is_given_up[0] = true;
+	CU_ASSERT(sim_run_for(sim, 30 * SECOND_US, is_claimed));
+	CU_ASSERT_FALSE(sim_node_serves(sim->servers[0].node, 0));
+}
+
+static bool has_moved(struct sim *sim)
+{
+	return sim_node_serves(sim->servers[1].node, 0);
+}
+
+/* The clients write all the time. */
+static void move_under_load(struct sim *sim)
+{
+	set_pauses(sim, 20);
+	sim_run_for(sim, 50 * MS, NULL);
+	CU_ASSERT(sim_order(sim, 1, 0));
+	CU_ASSERT(sim_run_for(sim, SECOND_US, has_moved));
+	set_pauses(sim, 20 * MS);
+}
+
+SCENE(an_owner_parks_requests_before_it_hands_over, .node_count = 3)
+{
+	begin(sim);
+	move_under_load(sim);
+}
+
+/* Its workers run before its control thread has seen how much time has passed. */
+SCENE(an_owner_that_wakes_up_answers_nothing, .is_cache = true, .node_count = 3)
+{
+	begin(sim);
+	sim->servers[0].paused_us = sim->now_us + 25 * SECOND_US;
+	sim_run_for(sim, 27 * SECOND_US, NULL);
+	CU_ASSERT(sim->result->counts.takeovers > 0);
+}
+
+/* ---- disks ---- */
+
+SCENE(a_partition_without_a_file_is_reported_as_lost, WITH_DISKS, .node_count = 5, .layout = &pair)
+{
+	begin(sim);
+	for (uint32_t i = 0; i < 2; i++) {
+		kill_node(sim, i);
+		sim_wipe(sim, i);
+	}
+}
+
+SCENE(a_backup_that_stops_saves_the_last_copy, WITH_DISKS, .node_count = 2)
+{
+	prepare(sim);
+	kill_node(sim, 0);
+	sim_run_for(sim, 10 * SECOND_US, NULL);
+	CU_ASSERT(sim_tell_to_stop(sim, 1, 1000));
+	sim_run_for(sim, 3 * SECOND_US, NULL);
+}
+
+int main(void)
+{
+	static const struct unit_test tests[] = {
+		UNIT_TEST(an_owner_that_is_cut_off_is_replaced_after_its_lease),
+		UNIT_TEST(a_write_that_the_backup_lacks_is_not_acknowledged),
+		UNIT_TEST(a_backup_that_differs_from_the_new_owner_is_copied_anew),
+		UNIT_TEST(no_write_is_taken_after_the_backup_has_died),
+		UNIT_TEST(a_restarted_owner_leaves_its_partitions_to_the_backup),
+		UNIT_TEST(no_member_accepts_a_new_backup_before_it_does),
+		UNIT_TEST(a_deaf_owner_is_replaced_in_time),
+		UNIT_TEST(an_owner_with_a_stalled_worker_is_replaced_in_time),
+		UNIT_TEST(a_backup_that_only_the_owner_misses_is_replaced),
+		UNIT_TEST(no_new_copy_goes_to_a_silent_node),
+		UNIT_TEST(nobody_is_lost_while_the_witness_reaches_both),
+		UNIT_TEST(a_witness_without_data_network_agrees_with_nobody),
+		UNIT_TEST(nobody_is_lost_while_the_switch_is_off),
+		UNIT_TEST(an_operators_claim_waits_for_the_owners_fence),
+		UNIT_TEST(an_owner_parks_requests_before_it_hands_over),
+		UNIT_TEST(an_owner_that_wakes_up_answers_nothing),
+		UNIT_TEST(a_partition_without_a_file_is_reported_as_lost),
+		UNIT_TEST(a_backup_that_stops_saves_the_last_copy),
+		{ 0 },
+	};
+
+	unit_eal_init();
+	return unit_run("protections", tests);
+}

@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* No reply tells of a write that the backup may lack, and no later owner executes a write that was recalled. */
+#include "tests/unit/dataplane/replication/backed_pair.h"
+
+/* The owner executes the write, and the backup's acknowledgement does not arrive. */
+static void begin_with_waiting_write(uint8_t opcode, const char *value)
+{
+	begin();
+	withholds = true;
+	CU_ASSERT_FALSE(ask(unit_operation(opcode, KEY, value)));
+}
+
+static void a_repeated_write_waits_like_the_first(void)
+{
+	begin_with_waiting_write(WIRE_SET, "2");
+	CU_ASSERT_FALSE(send_request());
+	unit_cluster_destroy(&cluster);
+}
+
+static void a_miss_waits_for_the_removal(void)
+{
+	begin_with_waiting_write(WIRE_DELETE, NULL);
+	CU_ASSERT_FALSE(ask(unit_operation(WIRE_GET, KEY, NULL)));
+	unit_cluster_destroy(&cluster);
+}
+
+static void a_former_owner_drops_waiting_replies(void)
+{
+	begin_with_waiting_write(WIRE_SET, "2");
+	order(OWNER, PARTITION_DEMOTE);
+	CU_ASSERT_FALSE(take());
+	unit_cluster_destroy(&cluster);
+}
+
+static void a_hand_over_fails_without_the_backup(void)
+{
+	struct partition_command drain = { .kind = PARTITION_COPY_DRAIN };
+
+	begin_with_waiting_write(WIRE_SET, "2");
+	drain.partition = partition;
+	unit_node_submit(&cluster.nodes[OWNER], &drain);
+	pass(600);
+	CU_ASSERT(partition_command_is_done(&drain) && !drain.is_ok);
+	CU_ASSERT_FALSE(take());
+	unit_cluster_destroy(&cluster);
+}
+
+/* The owner has never seen this write. */
+static const struct wire_recall late = {
+	.token = 77, .session_id = 5, .sequence = 1, .opcode = WIRE_SET
+};
+
+static void recall_late_write(void)
+{
+	const struct wire_request_op write = unit_operation(WIRE_SET, KEY, NULL);
+	uint8_t value[WIRE_RECALL_SIZE];
+
+	CU_ASSERT(ask(wire_recall_operation(&write, &late, value)));
+	CU_ASSERT(reply.flags & WIRE_REPLY_NOT_SEEN);
+}
+
+static bool would_backup_execute_late_write(void)
+{
+	struct core *core = cluster.nodes[BACKUP].cores[0];
+	struct replay_ticket ticket;
+
+	return replay_begin(core->replay, late.session_id, late.token, late.sequence, core->now_ms,
+			    &ticket) == REPLAY_NEW;
+}
+
+static void a_backup_drops_a_recalled_write(void)
+{
+	begin();
+	recall_late_write();
+	CU_ASSERT_FALSE(would_backup_execute_late_write());
+	unit_cluster_destroy(&cluster);
+}
+
+static void a_new_copy_drops_a_write_that_was_recalled_before(void)
+{
+	begin_alone();
+	recall_late_write();
+	copy_empty_partition();
+	CU_ASSERT_FALSE(would_backup_execute_late_write());
+	unit_cluster_destroy(&cluster);
+}
+
+int main(void)
+{
+	static const struct unit_test tests[] = {
+		UNIT_TEST(a_repeated_write_waits_like_the_first),
+		UNIT_TEST(a_miss_waits_for_the_removal),
+		UNIT_TEST(a_former_owner_drops_waiting_replies),
+		UNIT_TEST(a_hand_over_fails_without_the_backup),
+		UNIT_TEST(a_backup_drops_a_recalled_write),
+		UNIT_TEST(a_new_copy_drops_a_write_that_was_recalled_before),
+		{ NULL, NULL },
+	};
+
+	unit_eal_init();
+	return unit_run("copy_replies", tests);
+}
