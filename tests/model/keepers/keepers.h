@@ -89,6 +89,7 @@ struct sight {
 struct keeper_image {
 	uint8_t keeper[offsetof(struct keeper, candidates) +
 		       NODES * sizeof(struct backup_candidate)];
+	uint64_t fit_at_ms; /* It lies behind the candidates, where the bytes above end. */
 	struct kept kept;
 	uint32_t probe_count;
 	uint8_t probes[NODES][PROBE_SIZE];

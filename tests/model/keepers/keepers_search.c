@@ -31,6 +31,7 @@ static void save_keeper(struct keeper_image *image, struct keeper *keeper)
 	memset(&keeper->counters, 0, sizeof(keeper->counters));
 	memset(&keeper->failure_limit, 0, sizeof(keeper->failure_limit));
 	memcpy(image->keeper, keeper, sizeof(image->keeper));
+	image->fit_at_ms = keeper->fit_at_ms;
 	image->kept = keeper->kept[0];
 	image->probe_count = 0;
 	memset(image->probes, 0, sizeof(image->probes));
@@ -45,6 +46,7 @@ static void save_keeper(struct keeper_image *image, struct keeper *keeper)
 static void load_keeper(struct keeper *keeper, const struct keeper_image *image)
 {
 	memcpy(keeper, image->keeper, sizeof(image->keeper));
+	keeper->fit_at_ms = image->fit_at_ms;
 	keeper->kept[0] = image->kept;
 	keeper_free_probes(keeper);
 	for (uint32_t i = image->probe_count; i-- > 0;) {
