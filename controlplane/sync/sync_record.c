@@ -37,13 +37,14 @@ static_assert((unsigned)AT_FLAGS + 1 == SYNC_RECORD_HEADER_SIZE, "the key follow
 #define RECORD_MANIFEST 0x10u
 #define RECORD_STAMPED 0x20u
 #define RECORD_FLAGS_KNOWN                                                                         \
-	(RECORD_TOMBSTONE | RECORD_CLIENT_FLAGS | RECORD_PART | RECORD_FLUSH | RECORD_MANIFEST | \
+	(RECORD_TOMBSTONE | RECORD_CLIENT_FLAGS | RECORD_PART | RECORD_FLUSH | RECORD_MANIFEST |   \
 	 RECORD_STAMPED)
 
 #define USE_SHIFT 14
 #define VALUE_SIZE_MASK ((1u << USE_SHIFT) - 1)
 static_assert(ITEM_BODY_SIZE_MAX + SYNC_CLIENT_FLAGS_SIZE <= VALUE_SIZE_MASK, "two bits are left");
 static_assert(ITEM_USED == 1 && ITEM_VISITED == 2, "they go on the wire as they are");
+/* NOLINTNEXTLINE(misc-redundant-expression): they are equal until a mark is added. */
 static_assert(ITEM_MARKS == ITEM_USE, "each mark has its bit in a record");
 
 #define RECORDS_AT (SYNC_FRAME_HEADER_SIZE + SYNC_BATCH_HEADER_SIZE)

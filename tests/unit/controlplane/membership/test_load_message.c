@@ -55,8 +55,14 @@ static void the_largest_report_fits_beside_a_rumor(void)
 static void the_largest_plan_fits_beside_a_rumor(void)
 {
 	struct load_message message = { .is_plan = true,
-					.plan = { UINT32_MAX, UINT64_MAX, 4096, true, UINT32_MAX,
-						  108, LOAD_MOVE_MAX, { { 0 } } } };
+					.plan = { UINT32_MAX,
+						  UINT64_MAX,
+						  4096,
+						  true,
+						  UINT32_MAX,
+						  108,
+						  LOAD_MOVE_MAX,
+						  { { 0 } } } };
 	struct load_plan *plan = &message.plan;
 
 	for (uint32_t i = 0; i < LOAD_MOVE_MAX; i++)
