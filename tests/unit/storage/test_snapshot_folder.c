@@ -303,12 +303,6 @@ static void clean(void)
 	CU_ASSERT_EQUAL(nftw(".", find_and_remove, 8, FTW_DEPTH | FTW_PHYS), 0);
 }
 
-static void enter_folder(void)
-{
-	CU_ASSERT_PTR_NOT_NULL_FATAL(mkdtemp(run.top));
-	CU_ASSERT_EQUAL_FATAL(chdir(run.top), 0);
-}
-
 static void live(uint64_t seed)
 {
 	static const struct snapshot_change lost = { 0, 0 };
@@ -486,24 +480,24 @@ static void every_error_of_the_disk_fails_the_save(void)
 	clean();
 }
 
-static void remove_folder(void)
-{
-	CU_ASSERT_EQUAL(rmdir(run.top), 0);
-}
-
 int main(void)
 {
 	static const struct unit_test tests[] = {
-		UNIT_TEST(enter_folder),
 		UNIT_TEST(nothing_is_lost_whatever_others_do),
 		UNIT_TEST(a_look_tells_what_happened),
 		UNIT_TEST(a_note_is_no_change_and_hides_none),
 		UNIT_TEST(it_tells_whether_it_has_kept_a_snapshot),
 		UNIT_TEST(the_next_file_has_the_rights_of_the_last),
 		UNIT_TEST(every_error_of_the_disk_fails_the_save),
-		UNIT_TEST(remove_folder),
 		{ NULL, NULL },
 	};
+	int code;
 
-	return unit_run("storage_snapshot_folder", tests);
+	/* The tests empty the current folder, so none may run elsewhere, whichever $CASES chooses. */
+	if (!mkdtemp(run.top) || chdir(run.top) != 0) {
+		perror(run.top);
+		return EXIT_FAILURE;
+	}
+	code = unit_run("storage_snapshot_folder", tests);
+	return rmdir(run.top) == 0 ? code : EXIT_FAILURE;
 }
