@@ -22,12 +22,6 @@
 static char folder[] = "/tmp/godwit-unit-XXXXXX";
 static char path[64];
 
-static void make_folder(void)
-{
-	CU_ASSERT_PTR_NOT_NULL_FATAL(mkdtemp(folder));
-	snprintf(path, sizeof(path), "%s/node", folder);
-}
-
 static uint32_t count_files(bool removes)
 {
 	DIR *entries = opendir(folder);
@@ -439,15 +433,9 @@ static void a_link_stays_and_its_target_is_written(void)
 	CU_ASSERT_EQUAL(count_files(true), 2);
 }
 
-static void remove_folder(void)
-{
-	CU_ASSERT_EQUAL(rmdir(folder), 0);
-}
-
 int main(void)
 {
 	static const struct unit_test tests[] = {
-		UNIT_TEST(make_folder),
 		UNIT_TEST(what_was_saved_is_there),
 		UNIT_TEST(a_failure_leaves_the_old_one),
 		UNIT_TEST(one_wrong_byte_costs_one_section),
@@ -460,9 +448,15 @@ int main(void)
 		UNIT_TEST(one_that_was_not_used_is_kept),
 		UNIT_TEST(wrong_paths_are_refused),
 		UNIT_TEST(a_link_stays_and_its_target_is_written),
-		UNIT_TEST(remove_folder),
 		{ NULL, NULL },
 	};
+	int code;
 
-	return unit_run("storage_snapshot_file", tests);
+	if (!mkdtemp(folder)) {
+		perror(folder);
+		return EXIT_FAILURE;
+	}
+	snprintf(path, sizeof(path), "%s/node", folder);
+	code = unit_run("storage_snapshot_file", tests);
+	return rmdir(folder) == 0 ? code : EXIT_FAILURE;
 }
