@@ -186,7 +186,7 @@ static void release(struct transport *transport, struct transport_datagram *data
 	struct transport_socket *s = socket_of(transport);
 
 	if (count && datagrams->payload >= s->out[0] &&
-	    datagrams->payload < s->out[0] + sizeof(s->out))
+	    datagrams->payload < (uint8_t *)s->out + sizeof(s->out))
 		s->out_count -= count;
 }
 

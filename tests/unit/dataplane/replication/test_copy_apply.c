@@ -116,12 +116,13 @@ static uint64_t fill_backup(struct pair *pair)
 
 	for (uint32_t p = 0; p < PARTITIONS; p++)
 		open_copy(pair, p);
-	while (!(pair->copied.flags & WIRE_COPIED_FULL) && pair->refusals == 0) {
+	while (!(pair->copied.flags & WIRE_COPIED_FULL) && pair->refusals == 0 && number < 300000) {
 		for (uint32_t i = 0; i < 16; i++)
 			fixture_put(&pair->owner, ++number, 0);
 		travel(pair);
 		pass_time(pair, 1);
 	}
+	CU_ASSERT_FATAL(pair->copied.flags & WIRE_COPIED_FULL);
 	CU_ASSERT_EQUAL_FATAL(pair->refusals, 0);
 	return number;
 }
