@@ -10,19 +10,14 @@
 #define ATTEMPT_MS 400u
 #define SECOND_ATTEMPT_MS 100u
 
-static void begin_round(struct quorum *quorum, uint64_t now_ms)
-{
-	quorum->round_ms = now_ms;
-	quorum->answers = 0;
-}
-
 void quorum_renew(struct quorum *quorum, uint64_t now_ms, uint64_t seen_ms)
 {
 	quorum->seen_ms = seen_ms;
 	quorum->attempts = 0;
 	quorum->asks_left = 0;
 	quorum->ask_at_ms = seen_ms + QUORUM_REFRESH_MS;
-	begin_round(quorum, now_ms + 1);
+	quorum->round_ms = now_ms + 1;
+	quorum->answers = 0;
 }
 
 /* Whether the answers of this round make a majority. '*since_ms' is when the PING of the oldest one was sent. */
@@ -77,18 +72,29 @@ static const struct member *next_unheard(struct quorum *quorum, const struct mem
 	return NULL;
 }
 
+static uint32_t count_answers(const struct quorum *quorum, const struct member_table *table)
+{
+	uint32_t count = 0;
+
+	for (uint32_t i = 1; i < table->end; i++)
+		count += table->slots[i] && table->slots[i]->answered_ms >= quorum->round_ms;
+	return count;
+}
+
 /* The first attempt asks about as many members as are needed. Each later one asks all that are missing. */
 static void begin_attempt(struct quorum *quorum, const struct member_table *table, uint64_t now_ms)
 {
 	uint32_t living = member_table_live_others(table);
 	uint32_t needed = quorum_electorate(table) / 2 + quorum_electorate(table) / MARGIN_SHARE;
 
-	if (quorum->attempts++ == 0) {
-		begin_round(quorum, now_ms);
+	if (quorum->attempts++ == 0)
+		quorum->round_ms = now_ms;
+	/* A member may have answered a PING of this very millisecond, so even a new round can have answers. */
+	quorum->answers = count_answers(quorum, table);
+	if (quorum->attempts == 1)
 		quorum->asks_left = needed < living ? needed : living;
-	} else {
+	else
 		quorum->asks_left = quorum->answers < living ? living - quorum->answers : 1;
-	}
 }
 
 void quorum_ask(struct quorum *quorum, struct prober *prober, uint64_t now_ms,

@@ -963,6 +963,24 @@ static void test_an_answer_counts_from_when_it_was_asked_for(void)
 	end();
 }
 
+/* After a pause an old answer ends one round, and the next begins in the millisecond in which other members have answered. */
+static void test_answers_in_the_first_millisecond_of_a_round_count(void)
+{
+	begin_unanswered(7);
+	while (machine->quorum.attempts == 0)
+		next_timer();
+	hear_ack(2, 2, now_ms);
+	now_ms += 10000;
+	answer_now(3);
+	answer_now(4);
+	CU_ASSERT_FALSE(sees_majority());
+	while (machine->quorum.attempts == 0)
+		step(&(struct membership_event){ .kind = MEMBERSHIP_TIMER });
+	answer_now(5);
+	CU_ASSERT_TRUE(sees_majority());
+	end();
+}
+
 static void test_a_large_cluster_needs_a_true_majority(void)
 {
 	begin_unanswered(15);
@@ -1131,6 +1149,7 @@ int main(void)
 		UNIT_TEST(test_a_cut_off_node_notices_soon),
 		UNIT_TEST(test_only_direct_answers_make_a_majority),
 		UNIT_TEST(test_an_answer_counts_from_when_it_was_asked_for),
+		UNIT_TEST(test_answers_in_the_first_millisecond_of_a_round_count),
 		UNIT_TEST(test_a_large_cluster_needs_a_true_majority),
 		UNIT_TEST(test_new_members_do_not_make_a_minority_a_majority),
 		UNIT_TEST(test_a_suspect_is_asked_once_more),
