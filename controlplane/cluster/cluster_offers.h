@@ -19,6 +19,9 @@ struct member;
 /* Tells the members that this node's file has the partition with 'rank'; 0: the file does not have it. */
 void cluster_offer_kept(struct cluster *cluster, uint32_t partition, uint64_t rank);
 
+/* Whether this node's file has the partition, and it had been written by then. */
+bool cluster_offers_items(const struct cluster *cluster, uint32_t partition);
+
 /* Whether this node's file has items of the partition that no other node is known to have saved as its owner. */
 bool cluster_needs_kept(const struct cluster *cluster, uint32_t partition);
 
@@ -31,9 +34,6 @@ bool cluster_is_save_awaited(const struct cluster *cluster);
 bool cluster_pass_to_newer(struct cluster *cluster, uint32_t partition);
 
 /* --- For the files that make the cluster --- */
-
-/* Whether this node's file has the partition, and it had been written by then. */
-bool cluster_offers_items(const struct cluster *cluster, uint32_t partition);
 
 /* For a partition that this node owns and has lost. Returns a dead or stopped member whose file may be newer than this node's, or NULL. */
 const struct member *cluster_find_absent_file(const struct cluster *cluster, uint32_t partition);

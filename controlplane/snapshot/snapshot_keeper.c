@@ -201,12 +201,14 @@ static void read_names(struct snapshot_keeper *keeper)
 		    "file=\"%s\"", aside->path);
 }
 
-/* The file is gone. What was loaded from it is still here, and the next save writes it again. */
-static void forget_file(struct snapshot_keeper *keeper)
+/* The file cannot be relied on. What was loaded from it is still here, and the next save writes it again. The former partitions of a file that
+ * was only changed stay on offer: that save copies them if the file's id and checksums are still right.
+ */
+static void forget_file(struct snapshot_keeper *keeper, bool is_gone)
 {
-	keeper->status.head = (struct snapshot_head){ 0 };
+	keeper->status.head = (struct snapshot_head){ .id = is_gone ? 0 : keeper->status.head.id };
 	memset(keeper->ledger.filed, 0, sizeof(keeper->ledger.filed));
-	for (uint32_t p = 0; p < keeper->ledger.partition_count; p++) {
+	for (uint32_t p = 0; is_gone && p < keeper->ledger.partition_count; p++) {
 		if (!snapshot_restore_row(keeper->options.restore, p))
 			cluster_offer_kept(keeper->options.cluster, p, 0);
 	}
@@ -233,7 +235,7 @@ static void conclude_look(struct snapshot_keeper *keeper, enum snapshot_presence
 	log_warning(keeper->options.log, "snapshot", text, "path=\"%s\" wait_ms=%" PRIu64,
 		    keeper->path,
 		    RTE_MAX(keeper->watch.repair_at_ms, now_of(keeper)) - now_of(keeper));
-	forget_file(keeper);
+	forget_file(keeper, presence != SNAPSHOT_IS_CHANGED);
 }
 
 /* ---- notes ---- */
@@ -531,8 +533,10 @@ static void confirm_save(struct snapshot_keeper *keeper)
 
 	keeper->is_confirmed = true;
 	for (uint32_t p = 0; p < keeper->ledger.partition_count; p++) {
-		if (!keeper->is_rewriting && stays_member(keeper->options.cluster) &&
-		    cluster_needs_kept(keeper->options.cluster, p))
+		/* A node that still waits cannot know what the new owners have saved. */
+		if (keeper->is_rewriting ? cluster_offers_items(keeper->options.cluster, p)
+					 : stays_member(keeper->options.cluster) &&
+						   cluster_needs_kept(keeper->options.cluster, p))
 			partition_set_add(&plan->former, p);
 	}
 	snapshot_ledger_confirm(&keeper->ledger, plan);

@@ -286,10 +286,12 @@ static enum stage end_loading(struct snapshot_restore *restore, struct entry *en
 		return LOADED;
 	}
 	if (snapshot_reload_is_full(restore->reload) &&
-	    !cluster_is_insisted_on(restore->cluster, partition))
+	    !cluster_is_insisted_on(restore->cluster, partition)) {
 		restore->reload_at_ms = world_now_ms(restore->load.world) + RELOAD_PAUSE_MS;
-	else
-		cluster_offer_kept(restore->cluster, partition, 0);
+		return OLD;
+	}
+	cluster_offer_kept(restore->cluster, partition, 0);
+	restore->orphans++; /* so the next save keeps the file, which may have the only copy */
 	return OLD;
 }
 
@@ -316,7 +318,8 @@ static void end_reload(struct snapshot_restore *restore, const char *path)
 				    "file: delete items, or raise storage.memory; or give the "
 				    "partitions up with godwitctl partition claim"
 				  : "cannot read partitions whose newest items are in its file, so "
-				    "they come from an older file or are empty: check the disk",
+				    "they come from an older file or are empty. The next save "
+				    "keeps the file, with its date added to its name: check the disk",
 			  "partitions=%u path=\"%s\"", failed, path);
 	snapshot_reload_destroy(restore->reload);
 	restore->reload = NULL;

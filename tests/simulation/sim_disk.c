@@ -75,7 +75,7 @@ const char *snapshot_file_path(const struct snapshot_file *file)
 
 enum snapshot_presence snapshot_file_look(const struct snapshot_file *file)
 {
-	return file->fd >= 0 ? SNAPSHOT_IS_INTACT : SNAPSHOT_IS_MISSING;
+	return file->fd >= 0 ? file->presence : SNAPSHOT_IS_MISSING;
 }
 
 const struct snapshot_aside *snapshot_file_aside(const struct snapshot_file *file)
@@ -135,6 +135,7 @@ int snapshot_file_commit(struct snapshot_file *file, struct snapshot_head *head,
 	set_file(file, file->next_fd);
 	file->next_fd = -1;
 	file->is_new = true;
+	file->presence = SNAPSHOT_IS_INTACT;
 	return 0;
 }
 

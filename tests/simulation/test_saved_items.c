@@ -267,6 +267,36 @@ static void the_target_saves_while_more_arrives_and_the_source_then_lets_go(void
 	play((struct scene){ move_one_by_one, crash_all, 0, false }, 1);
 }
 
+/* ---- somebody touches the only file that has a former partition ---- */
+
+static void disturb(struct sim *sim, enum snapshot_presence presence)
+{
+	uint64_t saves = status_of(sim, 0).saves;
+
+	sim->servers[0].disk->file.presence = presence;
+	sim_run_for(sim, 2 * SECOND_US, NULL);
+	CU_ASSERT(status_of(sim, 0).saves > saves);
+	crash_all(sim);
+}
+
+static void change_the_file(struct sim *sim)
+{
+	disturb(sim, SNAPSHOT_IS_CHANGED);
+}
+
+static void set_its_mode_while_the_node_waits(struct sim *sim)
+{
+	crash_all(sim);
+	sim_restart_node(sim, 0);
+	disturb(sim, SNAPSHOT_IS_TOUCHED);
+}
+
+static void a_file_that_is_saved_again_keeps_its_former_partitions(void)
+{
+	play((struct scene){ move_and_save, change_the_file, 0, false }, 1);
+	play((struct scene){ move_and_save, set_its_mode_while_the_node_waits, 0, false }, 1);
+}
+
 /* ---- a crash during a save ---- */
 
 static void write_during_a_save(struct sim *sim)
@@ -324,6 +354,7 @@ int main(void)
 		UNIT_TEST(a_restarted_target_waits_for_the_file_of_its_source),
 		UNIT_TEST(a_node_does_not_leave_before_the_others_have_saved),
 		UNIT_TEST(the_target_saves_while_more_arrives_and_the_source_then_lets_go),
+		UNIT_TEST(a_file_that_is_saved_again_keeps_its_former_partitions),
 		UNIT_TEST(writes_during_a_save_are_reported_as_lost),
 		UNIT_TEST(a_new_file_that_lacks_writes_says_so_from_the_start),
 		{ 0 },
