@@ -243,10 +243,13 @@ bool shard_housekeeping(struct shard *shard);
 struct large_uploads;
 const struct large_uploads *shard_uploads(const struct shard *shard);
 
-/* --- Room: any thread --- */
+/* --- Room: any thread, unless marked --- */
 
 /* The limit that the shard has reached for this use, if any. A shard that evicts reaches none. */
 enum room_limit shard_find_limit(const struct shard *shard, enum room_use use);
+
+/* While this is allowed, items may exceed the node's memory by one reserve, except on reserved huge pages (owner). Call it before each batch, since it looks at what is taken by then. */
+void shard_allow_excess(struct shard *shard, bool is_allowed);
 
 /* The room of a node, whose shards these are. With 'only' set, the numbers of the index are those of that shard alone. */
 void shard_room(struct shard *const *shards, uint32_t count, const struct shard *only,

@@ -297,6 +297,8 @@ static enum snapshot_outcome load_section(struct load *load, struct block *block
 	outcome = decode(load, block, &section);
 	if (outcome == SNAPSHOT_GOOD && block->record_count > 0 && !load->is_full) {
 		prepare_command(block, section.partition);
+		/* The items of a full store can take a little more when they are loaded. That should not keep the node from starting. */
+		block->command.may_exceed = !load->options->is_evicting;
 		submit(load, &block->command);
 	} else {
 		load->loaded->left_out += block->record_count;

@@ -65,6 +65,7 @@ struct partition_command {
 			const struct record *records;
 			uint32_t record_count;
 			bool is_pressing; /* it does not wait for idle time */
+			bool may_exceed;  /* see shard_allow_excess() */
 		};
 		struct { /* about one copy */
 			uint64_t copy;  /* its number, another one for each time that a copy is opened; not 0 */
