@@ -83,15 +83,21 @@ bool cluster_is_serving(const struct cluster *cluster)
 
 void cluster_publish(struct cluster *cluster)
 {
+	struct partition_set served = cluster->held;
 	const struct route_view view = { .map = gossip_map(cluster->gossip),
 					 .membership = cluster_members(cluster),
-					 .held = &cluster->held,
+					 .held = &served,
 					 .is_serving = cluster_is_serving(cluster),
 					 .turns_away = cluster->leaving.turns_away,
 					 .lost = &cluster->lost,
 					 .is_cut_off = cluster_is_cut_off(cluster) };
 	struct route_table *table;
 
+	/* The keeper gives such a partition up at its next step. The fence may open before that. */
+	for (uint32_t p = 0; p < view.map->partition_count; p++) {
+		if (cluster_is_voted_out(cluster, p))
+			partition_set_remove(&served, p);
+	}
 	cluster_collect_lost(cluster, &cluster->lost);
 	cluster->is_cut_off = view.is_cut_off;
 	table = route_publish_make(&view);

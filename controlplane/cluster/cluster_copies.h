@@ -26,6 +26,18 @@ void cluster_listen(struct cluster *cluster, struct cluster_listener listener);
 /* Sends questions, or notes, to a member. They may get lost. */
 void cluster_tell_votes(struct cluster *cluster, uint64_t id, const struct vote_packet *packet);
 
+/* Whether a member has accepted that another node takes the partition without this one, and the map does not show that yet. The winner may begin
+ * to serve at any moment, so an owner that returns from a fault must not.
+ */
+static inline bool cluster_is_voted_out(const struct cluster *cluster, uint32_t partition)
+{
+	const struct gossip *gossip = cluster_gossip(cluster);
+	const struct partition_entry *entry = &gossip_vote_of(gossip, partition)->accepted;
+
+	return entry->epoch > partition_map_epoch(gossip_map(gossip), partition) &&
+	       entry->owner.id != gossip_self(gossip)->id;
+}
+
 /* This node's own vote: as gossip_vote(). */
 bool cluster_vote(struct cluster *cluster, const struct vote_question *question,
 		  struct vote_answer *answer);

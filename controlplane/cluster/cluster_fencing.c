@@ -180,6 +180,7 @@ void cluster_follow_fence(struct cluster *cluster, enum fence_step step)
 		begin_round(cluster);
 		return;
 	case FENCE_DO_CLOSE:
+		gossip_ask_for_votes(cluster->gossip);
 		cluster->fencing.majority_ms =
 			membership_majority_seen_ms(cluster_members(cluster), cluster_now(cluster));
 		if (cluster->config.is_fencing)

@@ -95,8 +95,9 @@ static bool is_orphan(const struct keeper *keeper, uint32_t partition)
 {
 	uint64_t owner = partition_map_owner(keeper->map, partition);
 
-	return owner != 0 && owner != gossip_self(keeper->gossip)->id &&
-	       partition_set_has(cluster_held(keeper->options.cluster), partition);
+	return owner != 0 && partition_set_has(cluster_held(keeper->options.cluster), partition) &&
+	       (owner != gossip_self(keeper->gossip)->id ||
+		cluster_is_voted_out(keeper->options.cluster, partition));
 }
 
 void keeper_tell_forgotten(struct keeper *keeper, const struct kept *kept)

@@ -541,6 +541,12 @@ const struct partition_vote *gossip_vote_of(const struct gossip *gossip, uint32_
 void gossip_set_whole(struct gossip *gossip)
 {
 	gossip->is_whole = true;
+	gossip->has_missed_votes = false;
+}
+
+void gossip_ask_for_votes(struct gossip *gossip)
+{
+	gossip->has_missed_votes = true;
 }
 
 const struct membership *gossip_membership(const struct gossip *gossip)

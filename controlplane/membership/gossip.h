@@ -166,6 +166,8 @@ int gossip_state(struct gossip *gossip, bool is_request, enum gossip_scope scope
 
 /* This node's states say from now on that it knows all that its earlier lives knew. */
 void gossip_set_whole(struct gossip *gossip);
+/* The members may have voted without this node. Until the next gossip_set_whole() it takes their votes from each state that it gets. */
+void gossip_ask_for_votes(struct gossip *gossip);
 
 /* The two below return no actions: the caller knows that the map changed, and asks for the deadline
  * anew.

@@ -31,6 +31,7 @@ struct gossip {
 	bool is_joined;
 	bool is_joining;
 	bool is_whole;
+	bool has_missed_votes; /* see gossip_ask_for_votes() */
 	uint64_t spread_at_ms; /* GOSSIP_NEVER while there is nothing to tell */
 	uint64_t spread_done_ms;
 	uint64_t push_pull_at_ms;
