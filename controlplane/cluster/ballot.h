@@ -100,4 +100,14 @@ void ballot_take(struct ballot *ballot, uint64_t now_ms, uint32_t member, uint64
 /* Time has passed. When 'lives' are others than before, members have come, gone or started anew: all are asked again. */
 void ballot_tick(struct ballot *ballot, uint64_t now_ms, uint64_t lives);
 
+/* The number of which more than half have to agree. A node that stops may take its votes with it. Majorities before and after one stop still
+ * have a member in common, so only further stops count. If all who are left agree, there is nobody else to ask.
+ */
+static inline uint32_t ballot_voter_count(uint32_t members, uint32_t stopped)
+{
+	uint32_t count = stopped > 1 ? members + stopped - 1 : members;
+
+	return count < 2 * members ? count : 2 * members - 1;
+}
+
 #endif

@@ -6,21 +6,39 @@
 #include <stdio.h>
 
 #include "controlplane/cluster/cluster_copies.h"
+#include "controlplane/cluster/cluster_room.h"
 #include "controlplane/cluster/cluster_state.h"
 #include "controlplane/cluster/resize.h"
 
-void cluster_check_found(struct findings *findings, const char *kind, const char *format, ...)
+__attribute__((format(printf, 4, 0))) static void add_finding(struct findings *findings,
+							      const char *kind, bool is_notice,
+							      const char *format, va_list arguments)
 {
 	struct cluster_problem *problem;
-	va_list arguments;
 
 	if (findings->count == CLUSTER_PROBLEM_COUNT_MAX)
 		return;
 	problem = &findings->problems[findings->count++];
 	problem->kind = kind;
-	problem->is_notice = false;
-	va_start(arguments, format);
+	problem->is_notice = is_notice;
 	vsnprintf(problem->text, sizeof(problem->text), format, arguments);
+}
+
+void cluster_check_found(struct findings *findings, const char *kind, const char *format, ...)
+{
+	va_list arguments;
+
+	va_start(arguments, format);
+	add_finding(findings, kind, false, format, arguments);
+	va_end(arguments);
+}
+
+void cluster_check_notice(struct findings *findings, const char *kind, const char *format, ...)
+{
+	va_list arguments;
+
+	va_start(arguments, format);
+	add_finding(findings, kind, true, format, arguments);
 	va_end(arguments);
 }
 
@@ -129,8 +147,10 @@ static void check_dead(struct findings *f, const struct member *member)
 	else if (owned == 0)
 		cluster_check_found(f, "member_dead",
 				    "%s is dead and owns no partitions: start it again, or run "
-				    "godwitctl cluster remove %s",
-				    node->name, node->name);
+				    "godwitctl cluster remove %s%s",
+				    node->name, node->name,
+				    cluster_sees_majority(f->cluster) ? ""
+								      : " --is-off if it is off for good");
 	else if (uncopied == 0)
 		cluster_check_found(f, "member_dead",
 				    "%s is dead, and its backups take over its %u partitions when "
@@ -182,26 +202,13 @@ static void check_members(struct findings *f)
 				    membership_health(membership));
 }
 
-/* Whether a living member may take partitions. */
-static bool has_taker(const struct membership *membership)
-{
-	for (uint32_t i = 0; i < membership_index_end(membership); i++) {
-		const struct member *member = membership_at(membership, i);
-
-		if (member && member_state(member) <= MEMBER_SUSPECT &&
-		    member->node.state == NODE_ACTIVE && member->node.weight > 0)
-			return true;
-	}
-	return false;
-}
-
 /* A node that stops does not wait for a taker, and its leaving cannot be cancelled. */
 static void check_leaving(struct findings *f)
 {
 	const struct membership *membership = gossip_membership(cluster_gossip(f->cluster));
 	const struct node *leaving = resize_find_leaving(membership);
 
-	if (leaving && !leaving->is_returning && !has_taker(membership))
+	if (leaving && !leaving->is_returning && cluster_count_takers(f->cluster, 0) == 0)
 		cluster_check_found(
 			f, "nobody_takes",
 			"%s is leaving, but no living member can take its partitions: add a node "
@@ -343,6 +350,7 @@ uint32_t cluster_check(const struct cluster *cluster, struct cluster_problem *pr
 		cluster_check_settings,
 		cluster_check_shares,
 		cluster_check_copies,
+		cluster_check_stops,
 		cluster_check_losses,
 	};
 	struct findings findings = { cluster, problems, 0 };

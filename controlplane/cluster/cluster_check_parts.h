@@ -13,6 +13,9 @@ struct findings {
 
 __attribute__((format(printf, 3, 4))) void
 cluster_check_found(struct findings *findings, const char *kind, const char *format, ...);
+/* The same for a finding that fails only `cluster check --strict`. */
+__attribute__((format(printf, 3, 4))) void
+cluster_check_notice(struct findings *findings, const char *kind, const char *format, ...);
 
 /* The member of that index if it is thought alive; NULL: there is none. */
 const struct member *cluster_check_living(const struct findings *findings, uint32_t index);
@@ -35,6 +38,11 @@ void cluster_check_shares(struct findings *findings);
 
 /* Partitions with too few backups, and too few members for a failover. */
 void cluster_check_copies(struct findings *findings);
+
+/* --- cluster_check_stops.c --- */
+
+/* Members whose items the others could not take if they were stopped. */
+void cluster_check_stops(struct findings *findings);
 
 /* --- cluster_losses.c --- */
 

@@ -6,6 +6,7 @@
 
 #include "controlplane/cluster/cluster_deaths.h"
 #include "controlplane/cluster/cluster_doubts.h"
+#include "controlplane/cluster/cluster_room.h"
 #include "controlplane/cluster/cluster_state.h"
 
 /* Between two exchanges with members that count other lives than this node. */
@@ -53,6 +54,8 @@ static void announce_setting(struct cluster *cluster, uint32_t backups, uint32_t
 
 int cluster_set_copies(struct cluster *cluster, int64_t copies, char *error)
 {
+	struct cluster_lack lack = { 0 };
+
 	if (copies < 1 || copies > 1 + BACKUP_COUNT_MAX)
 		return refuse(error, -EINVAL, "expected 1 to %u copies", 1 + BACKUP_COUNT_MAX);
 	if (copies < cluster->config.copies_min)
@@ -69,6 +72,14 @@ int cluster_set_copies(struct cluster *cluster, int64_t copies, char *error)
 	if (copies > 1 && !cluster->config.is_fencing)
 		return refuse(error, -ENOTSUP,
 			      "copies need cluster.fencing: majority on every node");
+	if (copies - 1 > cluster_backups_wanted(cluster))
+		lack = cluster_find_lack_for(cluster, (uint32_t)copies - 1);
+	if (lack.node)
+		return refuse(error, -ENOSPC,
+			      "the members have no room for %u copies: %s would lack %s (%s). Add a "
+			      "node or delete items first",
+			      (uint32_t)copies, lack.node->name, room_limit_lack(lack.limit),
+			      room_limit_option(lack.limit));
 	announce_setting(cluster, (uint32_t)copies - 1, find_setting(cluster)->backups_serial + 1);
 	return 0;
 }

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 
+#include "controlplane/cluster/cluster_room.h"
 #include "controlplane/cluster/resize.h"
 
 /* The others forget this node as soon as it has left, and take no requests from it any more. Before that its clients go elsewhere: those
@@ -203,29 +204,48 @@ void cluster_tick_leaving(struct cluster *cluster)
 
 /* ---- what the operator wants ---- */
 
-/* Whether another member lives that may take partitions. */
-static bool has_taker(const struct cluster *cluster)
+/* Whether the members that stay can take this node's copies, and go on taking writes. */
+static int need_takers(const struct cluster *cluster, char *error)
 {
-	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
-		if (has_weight(membership_at(cluster_members(cluster), i)))
-			return true;
-	}
-	return false;
+	const struct node *self = gossip_self(cluster->gossip);
+	uint32_t takers = cluster_count_takers(cluster, self->id);
+	struct cluster_lack lack;
+
+	if (owned_count(cluster) > 0 && takers == 0)
+		return refuse(error, -EPERM,
+			      "no other living member has a cluster.weight above 0, so nobody can "
+			      "take this node's partitions: add a node that has");
+	if (self->weight > 0 && takers > 0 && takers < cluster->config.copies_min)
+		return refuse(error, -EPERM,
+			      "without this node only %u members could keep copies, and "
+			      "cluster.copies_min is %u, so no write would be taken: add a node first",
+			      takers, cluster->config.copies_min);
+	lack = cluster_find_lack_without(cluster, self);
+	if (lack.node)
+		return refuse(error, -ENOSPC,
+			      "the other members have no room for this node's items: %s would lack "
+			      "%s (%s). Add a node or delete items first%s",
+			      lack.node->name, room_limit_lack(lack.limit),
+			      room_limit_option(lack.limit),
+			      cluster_backups_wanted(cluster) > 0 ? ", or keep fewer copies" : "");
+	return 0;
 }
 
 static int may_leave(const struct cluster *cluster, char *error)
 {
+	int result;
+
 	if (membership_live_count(cluster_members(cluster)) < 2)
 		return refuse(
 			error, -EPERM,
 			"this node is the only living member, so nobody can take its partitions: "
 			"add a node first, or stop this one, which loses its data");
-	if (owned_count(cluster) > 0 && !has_taker(cluster))
-		return refuse(error, -EPERM,
-			      "no other living member has a cluster.weight above 0, so nobody can "
-			      "take this node's partitions: add a node that has");
-	return resize_check(cluster_members(cluster), gossip_map(cluster->gossip), 0,
-			    &cluster->yielding, error, CLUSTER_ERROR_SIZE);
+	result = resize_check(cluster_members(cluster), gossip_map(cluster->gossip), 0,
+			      &cluster->yielding, error, CLUSTER_ERROR_SIZE);
+	if (result == 0)
+		result = resize_need_majority(cluster_members(cluster), cluster->config.is_fencing,
+					      error);
+	return result == 0 ? need_takers(cluster, error) : result;
 }
 
 static int start_leaving(struct cluster *cluster, char *error)

@@ -162,7 +162,6 @@ static void check_partitions(struct findings *f, const struct partition_loss *lo
 {
 	char list[PARTITION_LOSS_TEXT_SIZE], name[NODE_NAME_SIZE], time[UTC_TEXT_SIZE];
 	char since[UTC_TEXT_SIZE + 16] = "", file[UTC_TEXT_SIZE + 64] = "";
-	uint32_t index = f->count;
 	/* The report has one set of causes for all its partitions, and only these two mean a certain loss. */
 	bool is_certain = !(loss->causes & ~(uint32_t)(LOSS_EMPTY | LOSS_OTHER_CLUSTER));
 	const char *empty =
@@ -175,7 +174,7 @@ static void check_partitions(struct findings *f, const struct partition_loss *lo
 		snprintf(file, sizeof(file),
 			 " Taken from a snapshot that may lack writes after %s.",
 			 utc_text(time, loss->saved_ms, UTC_SECONDS));
-	cluster_check_found(
+	cluster_check_notice(
 		f, "items_lost",
 		"%u partitions (%s) %s items, on %s at %s%s.%s%s%s%s%s Load the items again if you "
 		"need them, then run godwitctl cluster accept-loss",
@@ -191,8 +190,6 @@ static void check_partitions(struct findings *f, const struct partition_loss *lo
 			? " The copy that outlived a majority may be behind."
 			: "",
 		loss->causes & LOSS_UNFINISHED_MOVE ? " A node ended during a move." : "");
-	if (f->count > index)
-		f->problems[index].is_notice = true;
 }
 
 void cluster_check_losses(struct findings *f)

@@ -157,6 +157,13 @@ int cluster_remove(struct cluster *cluster, const char *name, char *error)
 			      "%s may have the last copy of a partition: %s; or, "
 			      "if it is off for good, run godwitctl cluster remove %s --is-off",
 			      name, advise_waiting(cluster), name);
+	/* Each removal makes the majority smaller, so a minority could make itself one. */
+	if (member_state(member) == MEMBER_DEAD && !cluster_sees_majority(cluster))
+		return refuse(error, -EAGAIN,
+			      "this node cannot reach a majority of the members, so %s may only be "
+			      "cut off from it: repair the network, or start dead members again; or, "
+			      "if it is off for good, run godwitctl cluster remove %s --is-off",
+			      name, name);
 	if (resize_check(cluster_members(cluster), gossip_map(cluster->gossip), member->node.id,
 			 &cluster->yielding, error, CLUSTER_ERROR_SIZE) != 0)
 		return -EBUSY;
@@ -212,8 +219,11 @@ int cluster_claim(struct cluster *cluster, uint32_t partition, char *error)
 			      "partition %u is being migrated: wait until that is done (see "
 			      "godwitctl migrations)",
 			      partition);
-	if (!partition_set_has(&cluster->given_up, partition))
-		partition_set_add(&cluster->forgiven, partition); /* by --accept-data-loss */
+	/* Only --accept-data-loss forgives. An earlier claim whose owner came back must not hide the loss of a later removal. */
+	if (partition_set_has(&cluster->given_up, partition))
+		partition_set_remove(&cluster->forgiven, partition);
+	else
+		partition_set_add(&cluster->forgiven, partition);
 	if (cluster_insist_on_kept(cluster, partition))
 		return 0;
 	if (cluster_needs_vote(cluster, partition))

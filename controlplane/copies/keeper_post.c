@@ -61,12 +61,8 @@ void keeper_send_all(struct keeper *keeper)
 
 /* ---- ballots ---- */
 
-/* The number of which more than half have to agree. A node that stops may take its votes with it. Majorities before and after one stop still
- * have a member in common, so only further stops count. If all who are left agree, there is nobody else to ask.
- */
 static uint32_t count_voters(const struct keeper *keeper, const struct kept *kept)
 {
-	uint32_t stopped = membership_stopped_count(keeper->members);
 	uint32_t count = 0;
 
 	for (uint32_t i = 0; i < membership_index_end(keeper->members); i++)
@@ -74,7 +70,7 @@ static uint32_t count_voters(const struct keeper *keeper, const struct kept *kep
 	/* without backups a vote on an empty partition has nothing to forget */
 	if (!keeper->has_backups && kept_is(kept, KEEPER_VACATING))
 		return count;
-	return stopped > 1 ? RTE_MIN(count + stopped - 1, 2 * count - 1) : count;
+	return ballot_voter_count(count, membership_stopped_count(keeper->members));
 }
 
 static void ask_one(struct keeper *keeper, uint64_t id, const struct vote_question *question)

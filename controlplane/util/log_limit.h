@@ -10,7 +10,7 @@
  *                               |------- kind -------|
  *                               |------------ subject -----------|
  *
- * A subject may have LOG_LIMIT_LINES lines at once, and a kind LOG_LIMIT_KIND_LINES, so that one line for each partition fits. Both get
+ * A subject may have LOG_LIMIT_LINES lines at once, and a kind LOG_LIMIT_KIND_LINES, which is a line for each partition of most clusters. Both get
  * LOG_LIMIT_LINES back in every LOG_LIMIT_WINDOW_MS. Debug lines and the log's own reports have no limit.
  */
 #define LOG_LIMIT_LINES 5u

@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Looks at whether the other members could take the items of a member that is stopped. */
+#include "controlplane/cluster/cluster_check_parts.h"
+#include "controlplane/cluster/cluster_room.h"
+#include "controlplane/cluster/cluster_state.h"
+
+/* Each member costs a plan. A node of a larger cluster looks at itself and at some others. */
+#define MEMBERS_MAX 64u
+
+/* Whether it has told that a stop of the node would lose items. */
+static bool check_stop(struct findings *f, const struct node *node)
+{
+	struct cluster_lack lack;
+
+	if (!node->health.hands_over || node->health.room.entries == 0 ||
+	    partition_map_count_owned(gossip_map(f->cluster->gossip), node->id) == 0)
+		return false;
+	if (cluster_count_takers(f->cluster, node->id) == 0) {
+		cluster_check_notice(f, "handover_no_room",
+				     "%s would lose its items if it were stopped, because no other "
+				     "member can take them: add a node with a cluster.weight above 0 "
+				     "before you stop it",
+				     node->name);
+		return true;
+	}
+	lack = cluster_find_lack_without(f->cluster, node);
+	if (lack.node)
+		cluster_check_notice(f, "handover_no_room",
+				     "%s would lose items if it were stopped, because %s would lack "
+				     "%s to take its share (%s): add a node or delete items before "
+				     "you stop a node",
+				     node->name, lack.node->name, room_limit_lack(lack.limit),
+				     room_limit_option(lack.limit));
+	return lack.node != NULL;
+}
+
+/* With backups a stop loses nothing, and a node that is alone cannot hand over at all. The first finding stands for all, since the remedy is the same. */
+void cluster_check_stops(struct findings *f)
+{
+	const struct membership *members = cluster_members(f->cluster);
+
+	if (cluster_backups_wanted(f->cluster) > 0 || membership_live_count(members) < 2)
+		return;
+	for (uint32_t i = 0; i < membership_index_end(members) && i < MEMBERS_MAX; i++) {
+		const struct member *member = cluster_check_living(f, i);
+
+		if (member && check_stop(f, &member->node))
+			return;
+	}
+}

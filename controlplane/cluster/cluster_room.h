@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Predicts whether the members have room for the copies that a command or a stop would make. */
+#ifndef CONTROLPLANE_CLUSTER_CLUSTER_ROOM_H
+#define CONTROLPLANE_CLUSTER_CLUSTER_ROOM_H
+
+#include "controlplane/cluster/cluster.h"
+
+/* The member that would be full first, and the limit that it would reach. 'node' is NULL if everything fits. */
+struct cluster_lack {
+	const struct node *node;
+	enum room_limit limit;
+};
+
+/* The prediction uses the room that each member has announced, and assumes that the partitions are of equal size. Members that evict, and those of
+ * a release that announces no room, have room for everything.
+ */
+
+/* What is lacking if the living member 'leaver' gives all its partitions and backups away. */
+struct cluster_lack cluster_find_lack_without(const struct cluster *cluster,
+					      const struct node *leaver);
+
+/* What is lacking if every partition is to have that many backups. */
+struct cluster_lack cluster_find_lack_for(const struct cluster *cluster, uint32_t backups);
+
+/* The living members that take partitions and backups, without the member 'except' (0 = none). */
+uint32_t cluster_count_takers(const struct cluster *cluster, uint64_t except);
+
+#endif

@@ -1,0 +1,59 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# Three nodes of 16 MB: commands whose items would not fit are refused, and cluster check warns of a stop that would lose items.
+# shellcheck source=tests/integration/lib.sh
+. "$(dirname "$0")/lib.sh"
+# shellcheck source=tests/integration/cluster_lib.sh
+. "$(dirname "$0")/cluster_lib.sh"
+
+# form [ARGUMENT...]
+form() {
+	local options=(--set storage.memory=16M --set storage.huge_pages=off --set data.workers=1 "$@")
+	net_create a
+	socket_node 1 "${options[@]}" --set cluster.bootstrap=on
+	wait_until $READY_S_MAX logged a/1 'cluster: member '
+	socket_node 2 "${options[@]}" --set cluster.join=127.0.0.1:7800
+	socket_node 3 "${options[@]}" --set cluster.join=127.0.0.1:7800
+	wait_until 30 has_share n2
+	wait_until 30 has_share n3
+	wait_until 30 is_well a
+}
+
+# load COUNT: items of 1,000 bytes.
+load() {
+	in_net a "$BUILD/godwit-bench" --server 127.0.0.1 --follow-map --load "$1" --value-size 1000 --duration 0 >"$WORK/output" 2>&1
+}
+
+# is_refused REGEX ARGUMENT...: whether godwitctl fails with that message.
+is_refused() {
+	! ctl a "${@:2}" >"$WORK/output" 2>&1 && [[ $(cat "$WORK/output") =~ $1 ]]
+}
+
+test_a_stop_and_a_leave_that_do_not_fit_are_told_beforehand() {
+	form
+	wait_until 20 load 33k
+	wait_until 20 is_refused 'would lose items if it were stopped, because n[0-9] would lack memory for items' cluster check --strict
+	expect_equal "exit code without --strict" "$(code_of ctl a cluster check)" 0
+	wait_until 20 is_refused 'n1 would lose items' cluster check --strict
+	is_refused "no room for this node's items: n[23] would lack memory for items \(storage.memory\)" cluster leave --no-wait ||
+		fail "leave: $(cat "$WORK/output")"
+	is_refused 'no room for 2 copies' cluster copies 2 || fail "copies: $(cat "$WORK/output")"
+	ctl a flush >/dev/null
+	wait_until 20 load 24k
+	wait_until 20 is_well a
+	ctl a cluster leave >/dev/null
+	expect_equal "items" "$(ctl a --server 127.0.0.2 --admin 127.0.0.2 count)" 24000
+}
+
+test_a_leave_with_copies_needs_room_for_all_of_them() {
+	form --set cluster.copies=2
+	wait_until 30 load 15k # the founder keeps a copy of every partition for the first seconds
+	sleep 3 # no command shows when the members have heard of each other's room
+	is_refused "no room for this node's items.*keep fewer copies" cluster leave --no-wait || fail "leave: $(cat "$WORK/output")"
+	ctl a flush >/dev/null
+	wait_until 20 load 9k
+	wait_until 20 ctl a cluster leave
+	expect_equal "items" "$(ctl a --server 127.0.0.2 --admin 127.0.0.2 count)" 9000
+}
+
+run_tests
