@@ -3,24 +3,7 @@
 #ifndef TESTS_SIMULATION_DISK_SCENES_H
 #define TESTS_SIMULATION_DISK_SCENES_H
 
-#include <inttypes.h>
-
-#include "tests/simulation/sim_state.h"
-#include "tests/unit/unit.h"
-
-#define SECOND_US UINT64_C(1000000)
-
-static inline struct sim_counts run(const struct sim_options *options)
-{
-	struct sim_result result;
-
-	sim_run(options, &result);
-	if (result.violation.invariant != 0)
-		printf("seed %" PRIu64 ": invariant %u: %s\n", options->seed,
-		       result.violation.invariant, result.violation.story);
-	CU_ASSERT_EQUAL(result.violation.invariant, 0);
-	return result.counts;
-}
+#include "tests/simulation/scenes.h"
 
 /* Until the copies are made, and the saves that follow a start. The disks are fast. */
 static inline void prepare(struct sim *sim)

@@ -93,6 +93,9 @@ static void happen(struct sim *sim, struct sim_event *event)
 	case EVENT_ORDER:
 		sim_give_order(sim, event->node);
 		return;
+	case EVENT_BULK:
+		sim_write_bulk(sim, event->partition);
+		return;
 	case EVENT_CRASH:
 	case EVENT_STOP:
 		sim_strike(sim, event);
@@ -161,6 +164,7 @@ static void heal(struct sim *sim)
 	}
 	sim_end_resizes(sim);
 	for (uint32_t i = 0; i < sim->node_count; i++) {
+		sim_relieve(sim, i);
 		sim->servers[i].paused_us = 0;
 		sim->servers[i].out_of_buffers_until_us = 0;
 		memset(sim->servers[i].stalled_until_us, 0,
@@ -384,6 +388,7 @@ static void seed_generators(struct sim *sim)
 	prng_init(&sim->prng, sim->options.seed);
 	sim->chance = &sim->prng;
 	prng_init(&sim->copies_prng, ~sim->options.seed);
+	prng_init(&sim->fill_prng, ~sim->options.seed << 1);
 	for (uint32_t i = 0; i < SIM_FAULT_COUNT; i++) {
 		struct prng mixed = { sim->options.seed + i };
 

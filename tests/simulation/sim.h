@@ -136,6 +136,7 @@ struct sim_options {
 	uint32_t copies; /* cluster.copies; 0 = 1; SIM_COPIES_ANY: operators change it */
 	bool is_cache; /* storage.mode: cache */
 	bool is_unfenced; /* cluster.fencing: none */
+	bool is_filling;  /* memory and indexes of nodes fill up now and then */
 	uint32_t copies_min;             /* cluster.copies_min; 0 = 1 */
 	FILE *story;                     /* where all that happens is told; NULL = nowhere */
 	const struct sim_script *script; /* NULL = steps drawn from the seed */
@@ -176,6 +177,9 @@ struct sim_counts {
 	uint64_t takeovers; /* partitions that a cache claimed by itself */
 	uint64_t restored; /* partitions that were taken from a file */
 	uint64_t told;     /* times that acknowledged writes were lost, which has to be told */
+	uint64_t squeezed;    /* times that a node was left with little memory */
+	uint64_t full_memory; /* answers in which a backup said that it is full, ... */
+	uint64_t full_index;  /* ... and that its index is */
 	uint64_t duration_us; /* of virtual time */
 	uint64_t longest_us;  /* of an operation that was done */
 	uint64_t outage_us; /* the longest time in which a partition took no write, where watched */

@@ -108,6 +108,7 @@ void sim_step(struct sim *sim)
 	}
 	sim->steps_left--;
 	sim_change_copies(sim);
+	sim_step_fill(sim);
 	if (sim_below(sim, 2) == 0)
 		move(sim);
 	for (uint32_t i = 0; i < SIM_FAULT_COUNT; i++)

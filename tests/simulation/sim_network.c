@@ -316,6 +316,7 @@ static void send_frame(void *context, uint32_t from, const uint8_t *frame, size_
 								 : PACKET_AT_IPV4_DESTINATION)));
 	uint32_t client = is_arp(frame) ? UINT32_MAX : sim_client_of_frame(frame);
 
+	sim_check_copy_kept(sim, from, frame, size);
 	if (has_defect(sim, from, SIM_DEFECT_DATA_OUT))
 		return;
 	if (to < SIM_NODE_MAX)

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "controlplane/bus/bus_greeting.h"
+#include "dataplane/inspect/dataplane_memory.h"
 #include "dataplane/net/packet_format.h"
 #include "dataplane/wire/wire_codec.h"
 #include "dataplane/wire/wire_opcode.h"
@@ -408,6 +409,7 @@ static void create_dataplane(struct sim_node *node)
 		.worker_count = node->options.worker_count,
 		.partition_count = node->options.partition_count,
 		.memory_limit_bytes = node->options.memory_bytes,
+		.shared_bytes = node->options.is_limited ? node->options.memory_bytes : 0,
 		.is_evicting = node->options.is_evicting,
 		.mailbox_capacity = node->options.mailbox_capacity,
 		.session_count = node->options.session_count,
@@ -639,6 +641,11 @@ void sim_node_tell_health(struct sim_node *node, uint32_t troubles)
 	struct node_health health = { .troubles = troubles };
 
 	dataplane_ping_peers(&node->dataplane.dataplane, now_ms(node));
+	if (node->options.is_limited) {
+		dataplane_room(&node->dataplane.dataplane, DATAPLANE_ANY_PARTITION, &health.room);
+		health.room.loose_bytes = 0;
+		health.hands_over = !node->snapshots;
+	}
 	cluster_collect_losses(node->cluster, &health);
 	cluster_set_health(node->cluster, &health);
 	send_asks(node);

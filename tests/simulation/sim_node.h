@@ -64,6 +64,7 @@ struct sim_node_options {
 	uint32_t partition_count;
 	size_t memory_bytes;
 	bool is_evicting; /* when that is full */
+	bool is_limited;  /* the index shares that memory, as under node.memory_max, and members are told the room */
 	uint32_t job_max;          /* migrations each way */
 	uint32_t mailbox_capacity; /* 0 = that of a unit node */
 	uint32_t session_count;    /* of a worker, likewise */

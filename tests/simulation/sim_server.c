@@ -116,6 +116,7 @@ void sim_start_node(struct sim *sim, uint32_t index)
 		.memory_bytes = memory_of(sim),
 		.is_evicting = sim->history.is_evicting,
 		.is_unfenced = sim->options.is_unfenced,
+		.is_limited = sim->options.is_filling && !sim->history.is_evicting,
 		.backlog_max = sim_has(sim, SIM_FAULT_RING) ? SMALL_BACKLOG : BACKLOG,
 		.job_max = sim_has(sim, SIM_FAULT_FULL) ? 1 : 4,
 		.mailbox_capacity = sim_has(sim, SIM_FAULT_FULL) ? 2 : 0,
@@ -154,6 +155,7 @@ void sim_start_node(struct sim *sim, uint32_t index)
 	memset(server->stalled_until_us, 0, sizeof(server->stalled_until_us));
 	memset(server->served, 0, sizeof(server->served));
 	server->taken = 0;
+	server->squeezed_bytes = 0;
 	server->out_of_buffers_until_us = 0;
 	server->bus = sim_create_bus(sim);
 	server->key_stage = sim->key_stage;

@@ -28,6 +28,7 @@ enum sim_event_kind {
 	EVENT_CRASH, /* of 'node'; it loses its disk if 'number' */
 	EVENT_STOP,  /* 'node' is told to stop within 'number' ms */
 	EVENT_ORDER, /* an operator does something at 'node' while nodes are cut off */
+	EVENT_BULK,  /* a datagram of new keys is sent for 'partition' */
 };
 
 #define SIM_OWNER_UNKNOWN UINT64_MAX
@@ -82,6 +83,7 @@ struct server {
 	bool is_auto_changed; /* its cluster.auto_rebalance is not the others' */
 	uint64_t stalled_until_us[SIM_WORKER_MAX];
 	uint64_t out_of_buffers_until_us;
+	size_t squeezed_bytes; /* that sim_squeeze() has taken from this life */
 	uint32_t defects;      /* enum sim_defect */
 	uint32_t queue_us;     /* frames for it wait so long, */
 	uint32_t loss_percent; /* or find the queue full */
@@ -176,6 +178,8 @@ struct sim {
 	bool is_loss_accepted[SIM_PARTITION_MAX]; /* by a claim, in advance */
 	uint64_t disks_busy_until_us;             /* a series of crashes goes on */
 	struct prng copies_prng;
+	struct prng fill_prng;
+	struct unit_client bulk; /* see sim_begin_bulk() */
 	bool forgives_nothing; /* a script has seen to it that fewer nodes fail than there are copies */
 
 	/* The question being taken. */
@@ -393,6 +397,20 @@ void sim_plan_return(struct sim *sim, uint32_t index);
 void sim_end_resizes(struct sim *sim);
 /* Whether a node other than that one is up, and does not leave. */
 bool sim_is_another_staying(const struct sim *sim, uint32_t index);
+
+/* ---- sim_fill.c ---- */
+
+/* With 'is_filling', perhaps squeezes or relieves a node. */
+void sim_step_fill(struct sim *sim);
+/* Takes all free memory of a node but so many slabs, until sim_relieve(). */
+void sim_squeeze(struct sim *sim, uint32_t index, uint32_t slabs_left);
+void sim_relieve(struct sim *sim, uint32_t index);
+/* Once in a run, a client writes more new keys to the partition than an index takes without growing. */
+void sim_begin_bulk(struct sim *sim, uint32_t partition);
+/* EVENT_BULK. */
+void sim_write_bulk(struct sim *sim, uint32_t partition);
+/* Looks at a frame that is sent (invariant 22). */
+void sim_check_copy_kept(struct sim *sim, uint32_t from, const uint8_t *frame, size_t size);
 
 /* ---- sim_checks.c ---- */
 

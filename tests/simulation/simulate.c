@@ -33,6 +33,7 @@ static const char usage[] =
 	"  --nodes N         nodes of each cluster (default: by the seed)\n"
 	"  --copies 1|2|3|any cluster.copies (default: 1); any: operators change it\n"
 	"  --cache           storage.mode: cache\n"
+	"  --fill            the memory and the indexes of nodes fill up now and then\n"
 	"  --copies-min N    cluster.copies_min (default: 1)\n"
 	"  --copy-failpoints  each seed is one fault at one step of a move or a failover with "
 	"copies; 1..1600 are all\n"
@@ -136,6 +137,9 @@ static void read_option(struct settings *settings, int option, char *argument)
 	case 'a':
 		settings->sim.is_cache = true;
 		return;
+	case 'F':
+		settings->sim.is_filling = true;
+		return;
 	case 'C':
 		settings->sim.copies_min = (uint32_t)read_number(argument, 1, 3);
 		return;
@@ -191,6 +195,7 @@ static struct settings read_settings(int argc, char **argv)
 						 { "copies", required_argument, NULL, 'c' },
 						 { "copies-min", required_argument, NULL, 'C' },
 						 { "cache", no_argument, NULL, 'a' },
+						 { "fill", no_argument, NULL, 'F' },
 						 { "copy-failpoints", no_argument, NULL, 'p' },
 						 { "heir-failpoints", no_argument, NULL, 'H' },
 						 { "broken-node", no_argument, NULL, 'b' },
@@ -239,6 +244,9 @@ static void add(struct totals *totals, const struct sim_counts *counts)
 	totals->counts.takeovers += counts->takeovers;
 	totals->counts.load_planned += counts->load_planned;
 	totals->counts.load_moves += counts->load_moves;
+	totals->counts.squeezed += counts->squeezed;
+	totals->counts.full_memory += counts->full_memory;
+	totals->counts.full_index += counts->full_index;
 	totals->counts.told += counts->told;
 	totals->counts.expired += counts->expired;
 	totals->counts.evicted += counts->evicted;
@@ -269,6 +277,10 @@ static void print_totals(const struct totals *totals)
 	if (counts->load_planned)
 		printf(", %" PRIu64 " moves by load planned, %" PRIu64 " made",
 		       counts->load_planned, counts->load_moves);
+	if (counts->squeezed)
+		printf(", %" PRIu64 " nodes short of memory, %" PRIu64 " answers of full backups (%" PRIu64
+		       " for the index)",
+		       counts->squeezed, counts->full_memory, counts->full_index);
 	if (counts->takeovers)
 		printf(", %" PRIu64 " lost partitions claimed", counts->takeovers);
 	if (counts->outage_us)

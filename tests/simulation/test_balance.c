@@ -7,22 +7,9 @@
 #include "controlplane/cluster/cluster_copies.h"
 #include "dataplane/wire/wire_partition.h"
 #include "tests/simulation/sim_balance.h"
-#include "tests/unit/unit.h"
+#include "tests/simulation/scenes.h"
 
-#define SECOND_US UINT64_C(1000000)
 #define ZIPF_KEYS 1000000u
-
-static struct sim_counts run(const struct sim_options *options)
-{
-	struct sim_result result;
-
-	sim_run(options, &result);
-	if (result.violation.invariant != 0)
-		printf("seed %" PRIu64 ": invariant %u: %s\n", options->seed,
-		       result.violation.invariant, result.violation.story);
-	CU_ASSERT_EQUAL(result.violation.invariant, 0);
-	return result.counts;
-}
 
 static void faults_during_moves_by_load_lose_nothing(void)
 {

@@ -1,25 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* storage.mode: cache. The survivors take a dead owner's partitions over, and never beside it. */
-#include <inttypes.h>
-
 #include "controlplane/cluster/cluster_state.h"
-#include "tests/simulation/sim_state.h"
-#include "tests/unit/unit.h"
+#include "tests/simulation/scenes.h"
 
-#define SECOND_US UINT64_C(1000000)
 #define ONE_COPY_SEED 3u /* of SIM_COPIES_ANY */
-
-static struct sim_counts run(const struct sim_options *options)
-{
-	struct sim_result result;
-
-	sim_run(options, &result);
-	if (result.violation.invariant != 0)
-		printf("seed %" PRIu64 ": invariant %u: %s\n", options->seed,
-		       result.violation.invariant, result.violation.story);
-	CU_ASSERT_EQUAL(result.violation.invariant, 0);
-	return result.counts;
-}
 
 /* Node 0 owns all partitions. */
 static struct sim_counts play(void (*scene)(void *context, struct sim *sim), bool is_cache)

@@ -1,25 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Clusters with copies: a sample of the seeds and failpoints of build/simulate. */
-#include <inttypes.h>
-
 #include "controlplane/cluster/cluster_copies.h"
 #include "dataplane/dataplane_copies.h"
 #include "dataplane/replication/copy_core.h"
 #include "tests/simulation/broken_node.h"
 #include "tests/simulation/copy_failpoint.h"
-#include "tests/simulation/sim_state.h"
-#include "tests/unit/unit.h"
-
-static struct sim_counts run(const struct sim_options *options)
-{
-	struct sim_result result;
-
-	sim_run(options, &result);
-	if (result.violation.invariant != 0)
-		printf("seed %" PRIu64 ": %s\n", options->seed, result.violation.story);
-	CU_ASSERT_EQUAL(result.violation.invariant, 0);
-	return result.counts;
-}
+#include "tests/simulation/scenes.h"
 
 static void moves_fail_no_request(void)
 {

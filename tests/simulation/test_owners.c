@@ -1,27 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Invariants 19 and 20 in fixed scenes: two nodes never answer for one partition, and a cache never returns an overwritten value. */
-#include <inttypes.h>
-
 #include "controlplane/cluster/cluster_state.h"
 #include "tests/simulation/heir_failpoint.h"
-#include "tests/simulation/sim_state.h"
-#include "tests/unit/unit.h"
+#include "tests/simulation/scenes.h"
 
-#define MS UINT64_C(1000)
-#define SECOND_US UINT64_C(1000000)
 #define TAKEOVER_US_MAX (30 * SECOND_US)
 #define CALM_PAUSE_US 20000u
-
-static void run(const struct sim_options *options)
-{
-	struct sim_result result;
-
-	sim_run(options, &result);
-	if (result.violation.invariant != 0)
-		printf("seed %" PRIu64 ": invariant %u: %s\n", options->seed,
-		       result.violation.invariant, result.violation.story);
-	CU_ASSERT_EQUAL(result.violation.invariant, 0);
-}
 
 /* Caches, of which node 0 owns all partitions. The nodes of 'away' (bits) are no members at first. */
 static void play(void (*scene)(void *context, struct sim *sim), uint32_t node_count, uint32_t away)
@@ -122,6 +106,71 @@ static void a_node_serves_on_while_twenty_join_it(void)
 	play(join_the_founder, SIM_NODE_MAX, (1u << SIM_NODE_MAX) - 2);
 }
 
+/* The two others own nothing, so nothing but the lack of a majority stands against their removal. */
+static void remove_the_majority(void *context, struct sim *sim)
+{
+	struct sim_node *node = sim->servers[0].node;
+	char error[CLUSTER_ERROR_SIZE];
+
+	(void)context;
+	warm_up(sim);
+	sim_cut_group_off(sim, 1);
+	for (uint32_t step = 0; step < 100; step++) {
+		sim_run_for(sim, 250 * MS, NULL);
+		CU_ASSERT(sim_node_remove(node, sim->now_us, "node-1", false, error) != 0);
+		CU_ASSERT(sim_node_remove(node, sim->now_us, "node-2", false, error) != 0);
+	}
+	CU_ASSERT_EQUAL(sim_node_sees(node, 2), MEMBER_DEAD);
+	CU_ASSERT_PTR_NOT_NULL(strstr(error, "cluster remove node-2 --is-off"));
+	await_takeover(sim);
+}
+
+static void a_minority_cannot_remove_the_others(void)
+{
+	play(remove_the_majority, 3, 0);
+}
+
+static bool is_vote_accepted(const struct sim *sim, uint32_t index)
+{
+	const struct gossip *gossip = sim->servers[index].node->gossip;
+
+	return gossip_vote_of(gossip, 0)->accepted.epoch > partition_map_epoch(gossip_map(gossip), 0);
+}
+
+static bool is_node_0_open(struct sim *sim)
+{
+	return sim_node_is_open(sim->servers[0].node);
+}
+
+/* The owner is back for a moment after the members have voted it out, and before the winner has told them its map. */
+static void return_during_the_takeover(void *context, struct sim *sim)
+{
+	uint32_t winner;
+
+	(void)context;
+	warm_up(sim);
+	sim_cut_group_off(sim, 1);
+	while (!(is_vote_accepted(sim, 1) && is_vote_accepted(sim, 2)) && sim->now_us < TAKEOVER_US_MAX)
+		sim_run_for(sim, 1, NULL); /* one event */
+	CU_ASSERT_FATAL(is_vote_accepted(sim, 1) && is_vote_accepted(sim, 2));
+	winner = gossip_vote_of(sim->servers[1].node->gossip, 0)->accepted.owner.id == sim_node_id(1)
+			 ? 1
+			 : 2;
+	sim_mend(sim);
+	sim_cut_group_off(sim, 1u << winner);
+	CU_ASSERT(sim_run_for(sim, TAKEOVER_US_MAX, is_node_0_open));
+	sim_run_for(sim, 2 * SECOND_US, NULL);
+	CU_ASSERT_FALSE(sim_node_serves(sim->servers[0].node, 0));
+	sim_mend(sim);
+	sim_cut_group_off(sim, 1);
+	sim_run_for(sim, 10 * SECOND_US, NULL);
+}
+
+static void an_owner_that_was_voted_out_does_not_serve_again(void)
+{
+	play(return_during_the_takeover, 3, 0);
+}
+
 /* ---- old values ---- */
 
 static void crash_and_restart(struct sim *sim, uint32_t nodes)
@@ -170,6 +219,8 @@ int main(void)
 		UNIT_TEST(a_large_minority_stops_serving),
 		UNIT_TEST(nodes_that_join_a_minority_make_no_majority),
 		UNIT_TEST(a_node_serves_on_while_twenty_join_it),
+		UNIT_TEST(a_minority_cannot_remove_the_others),
+		UNIT_TEST(an_owner_that_was_voted_out_does_not_serve_again),
 		UNIT_TEST(a_cache_is_empty_when_its_takeover_may_be_forgotten),
 		UNIT_TEST(a_cache_returns_no_old_value_after_a_fault_at_the_hand_over),
 		{ 0 },

@@ -148,7 +148,8 @@ static void create_core(struct unit_node *node, const struct unit_node_options *
 
 void unit_node_create(struct unit_node *node, const struct unit_node_options *options)
 {
-	struct item_memory_options memory = { .limit_bytes = options->memory_limit_bytes };
+	struct item_memory_options memory = { .limit_bytes = options->memory_limit_bytes,
+					      .shared_bytes = options->shared_bytes };
 
 	memset(node, 0, sizeof(*node));
 	node->number = options->number;

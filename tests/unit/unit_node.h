@@ -29,6 +29,7 @@ struct unit_node_options {
 	uint32_t worker_count;     /* 0 = 1 */
 	uint32_t partition_count;  /* 0 = 64 */
 	size_t memory_limit_bytes; /* 0 = 64 MB */
+	size_t shared_bytes;       /* of items and indexes together; 0 = any */
 	uint32_t session_count;    /* 0 = 64 */
 	uint32_t mailbox_capacity; /* 0 = 64 */
 	uint32_t number;           /* of the node: its address is UNIT_NODE_IPV4 + number */

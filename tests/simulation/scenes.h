@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What all tests that script the simulation have in common. */
+#ifndef TESTS_SIMULATION_SCENES_H
+#define TESTS_SIMULATION_SCENES_H
+
+#include <inttypes.h>
+
+#include "tests/simulation/sim_state.h"
+#include "tests/unit/unit.h"
+
+#define MS UINT64_C(1000)
+#define SECOND_US UINT64_C(1000000)
+
+/* Runs the simulation, and fails the test if an invariant is violated. */
+static inline struct sim_counts run(const struct sim_options *options)
+{
+	struct sim_result result;
+
+	sim_run(options, &result);
+	if (result.violation.invariant != 0)
+		printf("seed %" PRIu64 ": invariant %u: %s\n", options->seed,
+		       result.violation.invariant, result.violation.story);
+	CU_ASSERT_EQUAL(result.violation.invariant, 0);
+	return result.counts;
+}
+
+#endif

@@ -1,0 +1,156 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Nodes that are short of room: backups keep their copies (invariant 22), and commands that cannot end well are refused. */
+#include <errno.h>
+
+#include "controlplane/cluster/cluster_check.h"
+#include "controlplane/cluster/cluster_copies.h"
+#include "tests/simulation/scenes.h"
+
+/* Three nodes, of which node 0 owns all partitions. */
+static struct sim_counts play(void (*scene)(void *context, struct sim *sim), uint32_t copies)
+{
+	return run(&(struct sim_options){ .seed = 1,
+					  .node_count = 3,
+					  .worker_count = 1,
+					  .copies = copies,
+					  .is_filling = true,
+					  .faults = SIM_FAULT_MEMORY,
+					  .is_every_fault = true,
+					  .script = &(struct sim_script){ .run = scene } });
+}
+
+static void seeds_with_full_nodes_violate_nothing(void)
+{
+	uint64_t full = 0;
+
+	for (uint64_t seed = 1; seed <= 6; seed++)
+		full += run(&(struct sim_options){ .seed = seed,
+						   .node_count = 3,
+						   .copies = 1 + (uint32_t)seed % 3,
+						   .is_filling = true,
+						   .faults = SIM_FAULT_ALL })
+				.full_memory;
+	CU_ASSERT(full > 0);
+}
+
+/* ---- invariant 22 ---- */
+
+/* Both backups get that short of memory while new keys stream in. Then the owner dies, and nothing may be missing. */
+static void fill_the_backups(struct sim *sim, uint32_t slabs_left)
+{
+	sim->forgives_nothing = true;
+	sim_run_for(sim, 3 * SECOND_US, NULL);
+	sim_begin_bulk(sim, 0);
+	sim_run_for(sim, 10 * MS, NULL);
+	sim_squeeze(sim, 1, slabs_left);
+	sim_squeeze(sim, 2, slabs_left);
+	sim_run_for(sim, 3 * SECOND_US, NULL);
+	for (uint32_t p = 0; p < sim->partition_count; p++)
+		CU_ASSERT(sim_are_copies_settled(sim, p));
+	sim_crash_node(sim, 0);
+	sim_run_for(sim, 5 * SECOND_US, NULL);
+}
+
+static void take_all_memory(void *context, struct sim *sim)
+{
+	(void)context;
+	fill_the_backups(sim, 0);
+}
+
+static void a_backup_without_memory_keeps_its_copy(void)
+{
+	CU_ASSERT(play(take_all_memory, 3).full_memory > 0);
+}
+
+/* The new items fit into the slabs that are in use. A larger index would need more than the reserve that is left. */
+static void leave_no_memory_for_an_index(void *context, struct sim *sim)
+{
+	(void)context;
+	for (uint32_t i = 0; i < sim->client_count; i++)
+		sim->clients[i].options.is_watching = true; /* their values would take the last slab */
+	fill_the_backups(sim, 1);
+}
+
+static void a_backup_with_a_full_index_keeps_its_copy(void)
+{
+	CU_ASSERT(play(leave_no_memory_for_an_index, 3).full_index > 0);
+}
+
+/* ---- commands ---- */
+
+static bool warns_of_a_stop(const struct sim *sim, uint32_t at, const char *text)
+{
+	static struct cluster_problem problems[CLUSTER_PROBLEM_COUNT_MAX];
+	uint32_t count = cluster_check(sim->servers[at].node->cluster, problems);
+
+	for (uint32_t i = 0; i < count; i++) {
+		if (strcmp(problems[i].kind, "handover_no_room") == 0)
+			return problems[i].is_notice && strstr(problems[i].text, text);
+	}
+	return false;
+}
+
+static bool has_node_0_left(struct sim *sim)
+{
+	return sim->servers[0].is_away;
+}
+
+/* Node 1 has room for everything, but the plan gives half of it to node 2. */
+static void order_without_room(void *context, struct sim *sim)
+{
+	struct sim_node *node = sim->servers[0].node;
+	char error[CLUSTER_ERROR_SIZE];
+
+	(void)context;
+	sim_squeeze(sim, 2, 0);
+	sim_run_for(sim, 3 * SECOND_US, NULL);
+	CU_ASSERT(warns_of_a_stop(sim, 1, "node-0 would lose items if it were stopped, because node-2"));
+	CU_ASSERT_EQUAL(sim_node_leave(node, sim->now_us, true, error), -ENOSPC);
+	CU_ASSERT_PTR_NOT_NULL(strstr(error, "node-2 would lack memory for items (node.memory_max)"));
+	CU_ASSERT_EQUAL(cluster_set_copies(node->cluster, 3, error), -ENOSPC);
+	CU_ASSERT_PTR_NOT_NULL(strstr(error, "no room for 3 copies: node-2"));
+	sim_relieve(sim, 2);
+	sim_run_for(sim, 3 * SECOND_US, NULL);
+	CU_ASSERT_FALSE(warns_of_a_stop(sim, 1, ""));
+	CU_ASSERT_EQUAL(sim_node_leave(node, sim->now_us, true, error), 0);
+	CU_ASSERT(sim_run_for(sim, 20 * SECOND_US, has_node_0_left));
+}
+
+static void what_does_not_fit_is_refused_until_there_is_room(void)
+{
+	play(order_without_room, 1);
+}
+
+static void leave_beside_a_dead_member(void *context, struct sim *sim)
+{
+	char error[CLUSTER_ERROR_SIZE];
+
+	(void)context;
+	sim_crash_node(sim, 2);
+	sim_run_for(sim, 8 * SECOND_US, NULL);
+	CU_ASSERT_EQUAL(sim_node_leave(sim->servers[0].node, sim->now_us, true, error), -EAGAIN);
+	CU_ASSERT_PTR_NOT_NULL(strstr(error, "node-2 among them, so no majority would be left"));
+	CU_ASSERT_EQUAL(sim_node_remove(sim->servers[0].node, sim->now_us, "node-2", false, error), 0);
+	CU_ASSERT_EQUAL(sim_node_leave(sim->servers[0].node, sim->now_us, true, error), 0);
+	CU_ASSERT(sim_run_for(sim, 20 * SECOND_US, has_node_0_left));
+}
+
+static void a_leave_that_would_end_the_majority_is_refused(void)
+{
+	play(leave_beside_a_dead_member, 1);
+}
+
+int main(void)
+{
+	static const struct unit_test tests[] = {
+		UNIT_TEST(seeds_with_full_nodes_violate_nothing),
+		UNIT_TEST(a_backup_without_memory_keeps_its_copy),
+		UNIT_TEST(a_backup_with_a_full_index_keeps_its_copy),
+		UNIT_TEST(what_does_not_fit_is_refused_until_there_is_room),
+		UNIT_TEST(a_leave_that_would_end_the_majority_is_refused),
+		{ 0 },
+	};
+
+	unit_eal_init();
+	return unit_run("room", tests);
+}
