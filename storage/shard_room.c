@@ -42,8 +42,9 @@ enum room_limit shard_find_limit(const struct shard *shard, enum room_use use)
 
 void shard_allow_excess(struct shard *shard, bool is_allowed)
 {
-	item_pool_allow_overdraft(shard->pool, is_allowed && item_memory_slabs_left(shard->memory) >
-								     -reserve_slabs(shard, ROOM_FOR_WRITES));
+	item_pool_allow_overdraft(shard->pool,
+				  is_allowed && item_memory_slabs_left(shard->memory) >
+							-reserve_slabs(shard, ROOM_FOR_WRITES));
 }
 
 void shard_room(struct shard *const *shards, uint32_t count, const struct shard *only,

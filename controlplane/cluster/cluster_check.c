@@ -145,12 +145,12 @@ static void check_dead(struct findings *f, const struct member *member)
 				    "godwitctl cluster remove %s --is-off",
 				    node->name, node->name);
 	else if (owned == 0)
-		cluster_check_found(f, "member_dead",
-				    "%s is dead and owns no partitions: start it again, or run "
-				    "godwitctl cluster remove %s%s",
-				    node->name, node->name,
-				    cluster_sees_majority(f->cluster) ? ""
-								      : " --is-off if it is off for good");
+		cluster_check_found(
+			f, "member_dead",
+			"%s is dead and owns no partitions: start it again, or run "
+			"godwitctl cluster remove %s%s",
+			node->name, node->name,
+			cluster_sees_majority(f->cluster) ? "" : " --is-off if it is off for good");
 	else if (uncopied == 0)
 		cluster_check_found(f, "member_dead",
 				    "%s is dead, and its backups take over its %u partitions when "

@@ -16,21 +16,23 @@ static bool check_stop(struct findings *f, const struct node *node)
 	    partition_map_count_owned(gossip_map(f->cluster->gossip), node->id) == 0)
 		return false;
 	if (cluster_count_takers(f->cluster, node->id) == 0) {
-		cluster_check_notice(f, "handover_no_room",
-				     "%s would lose its items if it were stopped, because no other "
-				     "member can take them: add a node with a cluster.weight above 0 "
-				     "before you stop it",
-				     node->name);
+		cluster_check_notice(
+			f, "handover_no_room",
+			"%s would lose its items if it were stopped, because no other "
+			"member can take them: add a node with a cluster.weight above 0 "
+			"before you stop it",
+			node->name);
 		return true;
 	}
 	lack = cluster_find_lack_without(f->cluster, node);
 	if (lack.node)
-		cluster_check_notice(f, "handover_no_room",
-				     "%s would lose items if it were stopped, because %s would lack "
-				     "%s to take its share (%s): add a node or delete items before "
-				     "you stop a node",
-				     node->name, lack.node->name, room_limit_lack(lack.limit),
-				     room_limit_option(lack.limit));
+		cluster_check_notice(
+			f, "handover_no_room",
+			"%s would lose items if it were stopped, because %s would lack "
+			"%s to take its share (%s): add a node or delete items before "
+			"you stop a node",
+			node->name, lack.node->name, room_limit_lack(lack.limit),
+			room_limit_option(lack.limit));
 	return lack.node != NULL;
 }
 

@@ -75,11 +75,12 @@ int cluster_set_copies(struct cluster *cluster, int64_t copies, char *error)
 	if (copies - 1 > cluster_backups_wanted(cluster))
 		lack = cluster_find_lack_for(cluster, (uint32_t)copies - 1);
 	if (lack.node)
-		return refuse(error, -ENOSPC,
-			      "the members have no room for %u copies: %s would lack %s (%s). Add a "
-			      "node or delete items first",
-			      (uint32_t)copies, lack.node->name, room_limit_lack(lack.limit),
-			      room_limit_option(lack.limit));
+		return refuse(
+			error, -ENOSPC,
+			"the members have no room for %u copies: %s would lack %s (%s). Add a "
+			"node or delete items first",
+			(uint32_t)copies, lack.node->name, room_limit_lack(lack.limit),
+			room_limit_option(lack.limit));
 	announce_setting(cluster, (uint32_t)copies - 1, find_setting(cluster)->backups_serial + 1);
 	return 0;
 }

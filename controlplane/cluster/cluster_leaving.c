@@ -216,10 +216,11 @@ static int need_takers(const struct cluster *cluster, char *error)
 			      "no other living member has a cluster.weight above 0, so nobody can "
 			      "take this node's partitions: add a node that has");
 	if (self->weight > 0 && takers > 0 && takers < cluster->config.copies_min)
-		return refuse(error, -EPERM,
-			      "without this node only %u members could keep copies, and "
-			      "cluster.copies_min is %u, so no write would be taken: add a node first",
-			      takers, cluster->config.copies_min);
+		return refuse(
+			error, -EPERM,
+			"without this node only %u members could keep copies, and "
+			"cluster.copies_min is %u, so no write would be taken: add a node first",
+			takers, cluster->config.copies_min);
 	lack = cluster_find_lack_without(cluster, self);
 	if (lack.node)
 		return refuse(error, -ENOSPC,

@@ -159,11 +159,12 @@ int cluster_remove(struct cluster *cluster, const char *name, char *error)
 			      name, advise_waiting(cluster), name);
 	/* Each removal makes the majority smaller, so a minority could make itself one. */
 	if (member_state(member) == MEMBER_DEAD && !cluster_sees_majority(cluster))
-		return refuse(error, -EAGAIN,
-			      "this node cannot reach a majority of the members, so %s may only be "
-			      "cut off from it: repair the network, or start dead members again; or, "
-			      "if it is off for good, run godwitctl cluster remove %s --is-off",
-			      name, name);
+		return refuse(
+			error, -EAGAIN,
+			"this node cannot reach a majority of the members, so %s may only be "
+			"cut off from it: repair the network, or start dead members again; or, "
+			"if it is off for good, run godwitctl cluster remove %s --is-off",
+			name, name);
 	if (resize_check(cluster_members(cluster), gossip_map(cluster->gossip), member->node.id,
 			 &cluster->yielding, error, CLUSTER_ERROR_SIZE) != 0)
 		return -EBUSY;

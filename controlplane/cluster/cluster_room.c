@@ -110,9 +110,9 @@ static void prepare(struct forecast *forecast)
 
 		forecast->members[i].surplus = has_surpluses ? member->node.balance.surplus : 0;
 		if (is_taker(member, leaver))
-			forecast->takers[forecast->taker_count++] = (struct taker){
-				&member->node, member->node.health.room, ROOM_NO_LIMIT
-			};
+			forecast->takers[forecast->taker_count++] =
+				(struct taker){ &member->node, member->node.health.room,
+						ROOM_NO_LIMIT };
 		else
 			forecast->members[i].weight = 0;
 	}
@@ -157,7 +157,8 @@ static struct taker *find_next_backup(struct forecast *forecast, const struct ho
 		if (holds(holders, taker->node))
 			continue;
 		if (!best || best->limit != ROOM_NO_LIMIT ||
-		    (taker->limit == ROOM_NO_LIMIT && taker->room.free_bytes > best->room.free_bytes))
+		    (taker->limit == ROOM_NO_LIMIT &&
+		     taker->room.free_bytes > best->room.free_bytes))
 			best = taker;
 	}
 	return best;

@@ -151,7 +151,8 @@ int resize_need_majority(const struct membership *membership, bool is_leaving, c
 			name = member->node.name;
 		}
 	}
-	can_vote = 2 * living > ballot_voter_count(living + dead, membership_stopped_count(membership));
+	can_vote = 2 * living >
+		   ballot_voter_count(living + dead, membership_stopped_count(membership));
 	if (dead == 0 || (can_vote && living > dead + is_leaving))
 		return 0;
 	return refuse(error, -EAGAIN,

@@ -94,7 +94,8 @@ static bool is_deposed(const struct keeper *keeper, const struct kept *kept)
 	/* It claims the partition again, and is emptied then. */
 	if (kept_is(kept, KEEPER_OWNING) && kept->is_doubted)
 		return true;
-	if (kept_is(kept, KEEPER_OWNING) && cluster_is_voted_out(keeper->options.cluster, kept->partition))
+	if (kept_is(kept, KEEPER_OWNING) &&
+	    cluster_is_voted_out(keeper->options.cluster, kept->partition))
 		return true;
 	/* two backups have claimed one after the other, and would wait for each other */
 	if (kept_is(kept, KEEPER_PROMOTING) && own->epoch > kept->ballot.entry.epoch)

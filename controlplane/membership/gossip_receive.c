@@ -333,7 +333,8 @@ static void take_state(struct gossip *gossip, uint64_t now_ms, const struct goss
 	if (take_map(gossip, now_ms, state))
 		gossip_add_action(gossip, GOSSIP_MAP_CHANGED);
 	gossip_take_offers(gossip, state);
-	is_all_taken = (gossip->is_whole && !gossip->has_missed_votes && !is_leaving(gossip, state->sender)) ||
+	is_all_taken = (gossip->is_whole && !gossip->has_missed_votes &&
+			!is_leaving(gossip, state->sender)) ||
 		       votes_merge(&gossip->votes, &self, state->votes_told);
 	if (state->scope == GOSSIP_SCOPE_ALL && is_all_taken)
 		state_taken(gossip, state);

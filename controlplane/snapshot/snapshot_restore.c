@@ -312,15 +312,16 @@ static void end_reload(struct snapshot_restore *restore, const char *path)
 			 "loaded former partitions, because no member has newer items of them",
 			 "partitions=%u", loaded);
 	if (failed > 0)
-		log_error(restore->log, "snapshot",
-			  snapshot_reload_is_full(restore->reload)
-				  ? "has no memory for partitions whose newest items are in its "
-				    "file: delete items, or raise storage.memory; or give the "
-				    "partitions up with godwitctl partition claim"
-				  : "cannot read partitions whose newest items are in its file, so "
-				    "they come from an older file or are empty. The next save "
-				    "keeps the file, with its date added to its name: check the disk",
-			  "partitions=%u path=\"%s\"", failed, path);
+		log_error(
+			restore->log, "snapshot",
+			snapshot_reload_is_full(restore->reload)
+				? "has no memory for partitions whose newest items are in its "
+				  "file: delete items, or raise storage.memory; or give the "
+				  "partitions up with godwitctl partition claim"
+				: "cannot read partitions whose newest items are in its file, so "
+				  "they come from an older file or are empty. The next save "
+				  "keeps the file, with its date added to its name: check the disk",
+			"partitions=%u path=\"%s\"", failed, path);
 	snapshot_reload_destroy(restore->reload);
 	restore->reload = NULL;
 }

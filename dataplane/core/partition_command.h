@@ -68,12 +68,14 @@ struct partition_command {
 			bool may_exceed;  /* see shard_allow_excess() */
 		};
 		struct { /* about one copy */
-			uint64_t copy;  /* its number, another one for each time that a copy is opened; not 0 */
+			uint64_t
+				copy; /* its number, another one for each time that a copy is opened; not 0 */
 			uint64_t token; /* in what its owner sends, */
-			uint32_t ipv4;  /* and the address of the other node: see route_find_peer() */
+			uint32_t
+				ipv4; /* and the address of the other node: see route_find_peer() */
 			bool is_handed_over; /* DEMOTE: to an heir, so no reply was lost */
-			bool keeps_reserve; /* BEGIN_COPY: see shard_copy.h */
-			bool is_cold;   /* no lane: writes are parked, and the partition is frozen */
+			bool keeps_reserve;  /* BEGIN_COPY: see shard_copy.h */
+			bool is_cold; /* no lane: writes are parked, and the partition is frozen */
 		};
 	};
 
@@ -83,14 +85,14 @@ struct partition_command {
 
 	/* The answer. The numbers are of the moment after it, between two writes. */
 	bool is_ok;
-	bool is_done;        /* DROP: nothing is left */
-	bool was_taking;     /* STOP_COPY, CLOSE_COPY: the worker had not refused the copy */
+	bool is_done;    /* DROP: nothing is left */
+	bool was_taking; /* STOP_COPY, CLOSE_COPY: the worker had not refused the copy */
 	struct partition_stats stats;
 
 	/* The worker's. */
 	uint32_t records_applied;
-	uint64_t awaited_turn;   /* that copies have to acknowledge */
-	uint64_t stuck_since_ms; /* no record could be applied since; 0 = it goes on */
+	uint64_t awaited_turn;               /* that copies have to acknowledge */
+	uint64_t stuck_since_ms;             /* no record could be applied since; 0 = it goes on */
 	struct partition_command *next;      /* of the same partition */
 	struct partition_command *last;      /* likewise; known of the first */
 	struct partition_command *next_lane; /* the first of another partition; likewise */
@@ -109,7 +111,7 @@ static inline bool partition_command_is_done(const struct partition_command *com
 struct partition_lanes {
 	struct partition_command *first;
 	struct partition_command *last;
-	uint32_t moving; /* partitions of this worker that are being copied, in or out */
+	uint32_t moving;   /* partitions of this worker that are being copied, in or out */
 	uint32_t pressing; /* commands that do not wait for idle time */
 	struct move_share share;
 };

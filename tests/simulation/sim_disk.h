@@ -18,7 +18,8 @@ struct snapshot_file {
 	uint32_t next_number;
 	bool is_new; /* it was saved, and the check of invariant 21 has not read it yet */
 	bool is_off; /* the process has died: nothing of it reaches the disk any more */
-	enum snapshot_presence presence; /* of an existing file; a script sets it, and a save makes it intact */
+	enum snapshot_presence
+		presence; /* of an existing file; a script sets it, and a save makes it intact */
 	char path[32];
 };
 

@@ -164,10 +164,12 @@ void sim_check_copy_kept(struct sim *sim, uint32_t from, const uint8_t *frame, s
 		const struct wire_refusal *refusal = &copied.refusals[i];
 
 		if (refusal->reason == WIRE_REFUSED_NO_SPACE &&
-		    keeper_view(migrator_keeper(sim->servers[from].node->migrator), refusal->partition)
+		    keeper_view(migrator_keeper(sim->servers[from].node->migrator),
+				refusal->partition)
 			    .is_in_step)
-			sim_history_violate(&sim->history, 22,
-					    "node %u gives up its copy of partition %u for lack of room",
-					    from, refusal->partition);
+			sim_history_violate(
+				&sim->history, 22,
+				"node %u gives up its copy of partition %u for lack of room", from,
+				refusal->partition);
 	}
 }

@@ -134,7 +134,8 @@ static bool is_vote_accepted(const struct sim *sim, uint32_t index)
 {
 	const struct gossip *gossip = sim->servers[index].node->gossip;
 
-	return gossip_vote_of(gossip, 0)->accepted.epoch > partition_map_epoch(gossip_map(gossip), 0);
+	return gossip_vote_of(gossip, 0)->accepted.epoch >
+	       partition_map_epoch(gossip_map(gossip), 0);
 }
 
 static bool is_node_0_open(struct sim *sim)
@@ -150,12 +151,14 @@ static void return_during_the_takeover(void *context, struct sim *sim)
 	(void)context;
 	warm_up(sim);
 	sim_cut_group_off(sim, 1);
-	while (!(is_vote_accepted(sim, 1) && is_vote_accepted(sim, 2)) && sim->now_us < TAKEOVER_US_MAX)
+	while (!(is_vote_accepted(sim, 1) && is_vote_accepted(sim, 2)) &&
+	       sim->now_us < TAKEOVER_US_MAX)
 		sim_run_for(sim, 1, NULL); /* one event */
 	CU_ASSERT_FATAL(is_vote_accepted(sim, 1) && is_vote_accepted(sim, 2));
-	winner = gossip_vote_of(sim->servers[1].node->gossip, 0)->accepted.owner.id == sim_node_id(1)
-			 ? 1
-			 : 2;
+	winner =
+		gossip_vote_of(sim->servers[1].node->gossip, 0)->accepted.owner.id == sim_node_id(1)
+			? 1
+			: 2;
 	sim_mend(sim);
 	sim_cut_group_off(sim, 1u << winner);
 	CU_ASSERT(sim_run_for(sim, TAKEOVER_US_MAX, is_node_0_open));

@@ -67,7 +67,8 @@ static void leave_no_memory_for_an_index(void *context, struct sim *sim)
 {
 	(void)context;
 	for (uint32_t i = 0; i < sim->client_count; i++)
-		sim->clients[i].options.is_watching = true; /* their values would take the last slab */
+		sim->clients[i].options.is_watching =
+			true; /* their values would take the last slab */
 	fill_the_backups(sim, 1);
 }
 
@@ -104,9 +105,11 @@ static void order_without_room(void *context, struct sim *sim)
 	(void)context;
 	sim_squeeze(sim, 2, 0);
 	sim_run_for(sim, 3 * SECOND_US, NULL);
-	CU_ASSERT(warns_of_a_stop(sim, 1, "node-0 would lose items if it were stopped, because node-2"));
+	CU_ASSERT(warns_of_a_stop(sim, 1,
+				  "node-0 would lose items if it were stopped, because node-2"));
 	CU_ASSERT_EQUAL(sim_node_leave(node, sim->now_us, true, error), -ENOSPC);
-	CU_ASSERT_PTR_NOT_NULL(strstr(error, "node-2 would lack memory for items (node.memory_max)"));
+	CU_ASSERT_PTR_NOT_NULL(
+		strstr(error, "node-2 would lack memory for items (node.memory_max)"));
 	CU_ASSERT_EQUAL(cluster_set_copies(node->cluster, 3, error), -ENOSPC);
 	CU_ASSERT_PTR_NOT_NULL(strstr(error, "no room for 3 copies: node-2"));
 	sim_relieve(sim, 2);
@@ -130,7 +133,8 @@ static void leave_beside_a_dead_member(void *context, struct sim *sim)
 	sim_run_for(sim, 8 * SECOND_US, NULL);
 	CU_ASSERT_EQUAL(sim_node_leave(sim->servers[0].node, sim->now_us, true, error), -EAGAIN);
 	CU_ASSERT_PTR_NOT_NULL(strstr(error, "node-2 among them, so no majority would be left"));
-	CU_ASSERT_EQUAL(sim_node_remove(sim->servers[0].node, sim->now_us, "node-2", false, error), 0);
+	CU_ASSERT_EQUAL(sim_node_remove(sim->servers[0].node, sim->now_us, "node-2", false, error),
+			0);
 	CU_ASSERT_EQUAL(sim_node_leave(sim->servers[0].node, sim->now_us, true, error), 0);
 	CU_ASSERT(sim_run_for(sim, 20 * SECOND_US, has_node_0_left));
 }
