@@ -138,6 +138,9 @@ static void check_taken(struct sim *sim, uint32_t index, uint32_t partition)
 				    "node %u takes partition %u with version %" PRIx64
 				    ", and a node that lives has %" PRIx64,
 				    index, partition, version, fate->version);
+	/* A deposed owner's file may have a last write that was never acknowledged. The file of its successor is newer without it. */
+	if (is_from_file)
+		version = RTE_MAX(version, node->cluster->offers.ranks[partition]);
 	check_newest_file(sim, index, partition, version);
 }
 
