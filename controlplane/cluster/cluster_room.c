@@ -93,8 +93,9 @@ static struct room_need measure_copy(const struct forecast *forecast)
 		for (uint32_t i = 0; i < holders.count; i++)
 			copies += is_sample(forecast, holders.nodes[i]);
 	}
-	return copies == 0 ? (struct room_need){ 0 }
-			   : (struct room_need){ all.bytes / copies, all.entries / copies };
+	if (copies == 0)
+		return (struct room_need){ 0 };
+	return (struct room_need){ all.bytes / copies, all.entries / copies };
 }
 
 /* Lists the takers, and makes the plan that the rebalancer would make. */

@@ -56,4 +56,17 @@ test_a_leave_with_copies_needs_room_for_all_of_them() {
 	expect_equal "items" "$(ctl a --server 127.0.0.2 --admin 127.0.0.2 count)" 9000
 }
 
+# The second start has 3 % less memory, which stands for items that take more when they are loaded.
+test_a_full_store_starts_from_its_snapshot() {
+	local node=(--set storage.huge_pages=off --set data.workers=1 --set cluster.listen=none --set storage.snapshot="$WORK/snapshot") items
+	net_create a
+	socket_node 1 "${node[@]}" --set storage.memory=32M
+	! load 40k || fail "the store is not full"
+	items=$(ctl a --server 127.0.0.1 count)
+	node_stop a/1
+	socket_node 1 "${node[@]}" --set storage.memory=31M
+	wait_until 20 logged a/1 'snapshot: restored'
+	expect_equal "items" "$(ctl a --server 127.0.0.1 count)" "$items"
+}
+
 run_tests

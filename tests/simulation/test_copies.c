@@ -189,7 +189,7 @@ static void stop_two_voters(void *context, struct sim *sim)
 	sim->forgives_nothing = true;
 	sim_run_for(sim, 1000000, NULL);
 	split(sim, 1u << 3 | 1u << 4);
-	sim_run_for(sim, 4000000, NULL);
+	sim_run_for(sim, 3400000, NULL); /* Once their fences had closed, they would take node 2's votes with its state. */
 	stop_at_once(sim, 0);
 	stop_at_once(sim, 1);
 	sim_run_for(sim, 100000, NULL);
@@ -204,7 +204,7 @@ static void stop_two_voters(void *context, struct sim *sim)
 	}
 	CU_ASSERT_NOT_EQUAL(
 		sim_node_remove(sim->servers[3].node, sim->now_us, "node-1", false, error), 0);
-	sim_run_for(sim, 3000000, NULL);
+	sim_run_for(sim, 4000000, NULL);
 	sim_mend(sim);
 	split(sim, 1u << 2);
 	sim_restart_node(sim, 0);

@@ -2,22 +2,12 @@
 /* What random seeds meet too seldom to show a protection: each case is made by a script. */
 #include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/cluster/cluster_state.h"
-#include "tests/simulation/sim_state.h"
-#include "tests/unit/unit.h"
+#include "tests/simulation/scenes.h"
 
-#define SECOND_US UINT64_C(1000000)
-#define SEED 7u
-
-static void run(void (*scene)(void *context, struct sim *sim), uint32_t node_count)
+static void play(void (*scene)(void *context, struct sim *sim))
 {
-	const struct sim_script script = { .run = scene };
-	struct sim_result result;
-
-	sim_run(&(struct sim_options){ .seed = SEED, .node_count = node_count, .script = &script },
-		&result);
-	if (result.violation.invariant != 0)
-		printf("%s\n", result.violation.story);
-	CU_ASSERT_EQUAL(result.violation.invariant, 0);
+	run(&(struct sim_options){
+		.seed = 7, .node_count = 3, .script = &(struct sim_script){ .run = scene } });
 }
 
 /* Node 0 counts as dead at node 1. An operator gives up one of its partitions there, and then a vote of it arrives. */
@@ -45,13 +35,41 @@ static void vote_after_a_claim(void *context, struct sim *sim)
 
 static void a_claim_ends_when_the_owner_votes(void)
 {
-	run(vote_after_a_claim, 3);
+	play(vote_after_a_claim);
+}
+
+/* The operator's claim accepts a loss, but ends without one because the owner votes. The owner is removed later. */
+static void remove_after_a_claim_has_ended(void *context, struct sim *sim)
+{
+	struct sim_node *node = sim->servers[1].node;
+	struct vote_packet votes = { 0 };
+	struct partition_claims claims;
+	struct partition_loss loss;
+
+	(void)context;
+	sim_crash_node(sim, 0);
+	sim_run_for(sim, 30 * SECOND_US, NULL);
+	CU_ASSERT_EQUAL(sim_node_claim(node, sim->now_us, 0, &claims), 0);
+	votes.lives = membership_lives(cluster_members(node->cluster));
+	cluster_hear_votes(node->cluster,
+			   &(struct gossip_action){ .id = sim_node_id(0), .votes = &votes });
+	sim_run_for(sim, SECOND_US, NULL);
+	CU_ASSERT_EQUAL(sim_node_remove(node, sim->now_us, "node-0", true, claims.error), 0);
+	sim_run_for(sim, 15 * SECOND_US, NULL);
+	cluster_find_loss(node->cluster, &loss);
+	CU_ASSERT(partition_set_has(&loss.partitions, 0));
+}
+
+static void a_claim_that_has_ended_hides_no_later_loss(void)
+{
+	play(remove_after_a_claim_has_ended);
 }
 
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_claim_ends_when_the_owner_votes),
+		UNIT_TEST(a_claim_that_has_ended_hides_no_later_loss),
 		{ 0 },
 	};
 

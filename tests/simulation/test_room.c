@@ -36,12 +36,14 @@ static void seeds_with_full_nodes_violate_nothing(void)
 /* ---- invariant 22 ---- */
 
 /* Both backups get that short of memory while new keys stream in. Then the owner dies, and nothing may be missing. */
-static void fill_the_backups(struct sim *sim, uint32_t slabs_left)
+static void fill_the_backups(struct sim *sim, uint32_t slabs_left, uint64_t after_us)
 {
+	for (uint32_t i = 0; i < sim->client_count; i++)
+		sim->clients[i].options.is_watching = true; /* their values would take slabs, too */
 	sim->forgives_nothing = true;
 	sim_run_for(sim, 3 * SECOND_US, NULL);
 	sim_begin_bulk(sim, 0);
-	sim_run_for(sim, 10 * MS, NULL);
+	sim_run_for(sim, after_us, NULL);
 	sim_squeeze(sim, 1, slabs_left);
 	sim_squeeze(sim, 2, slabs_left);
 	sim_run_for(sim, 3 * SECOND_US, NULL);
@@ -54,7 +56,7 @@ static void fill_the_backups(struct sim *sim, uint32_t slabs_left)
 static void take_all_memory(void *context, struct sim *sim)
 {
 	(void)context;
-	fill_the_backups(sim, 0);
+	fill_the_backups(sim, 0, 0);
 }
 
 static void a_backup_without_memory_keeps_its_copy(void)
@@ -66,10 +68,7 @@ static void a_backup_without_memory_keeps_its_copy(void)
 static void leave_no_memory_for_an_index(void *context, struct sim *sim)
 {
 	(void)context;
-	for (uint32_t i = 0; i < sim->client_count; i++)
-		sim->clients[i].options.is_watching =
-			true; /* their values would take the last slab */
-	fill_the_backups(sim, 1);
+	fill_the_backups(sim, 1, 10 * MS);
 }
 
 static void a_backup_with_a_full_index_keeps_its_copy(void)
