@@ -13,6 +13,7 @@
  * The promises come first, so that requests are parked for two round trips, and only when the vote can be won. No reply ever waits for the heir:
  * it claims only what is equal to a partition that takes no more writes. An owner that hears nothing claims again. The vote lets one of them win.
  */
+#include "controlplane/cluster/cluster_offers.h"
 #include "controlplane/copies/keeper_state.h"
 
 /* An owner gives its heir so long, and twice the time that the promises took. */
@@ -21,16 +22,25 @@
 /* An idle lane is asked ten times in a lease. */
 #define IN_TOUCH_MS (KEEPER_LEASE_MS / 5)
 
-/* Whether the other end's memory is gone for certain, or the operator has given it up; and this node knows what the members know. */
-static bool may_do_without_peer(const struct keeper *keeper, const struct backup_side *backup)
+/* The other end may have saved writes that this node's items lack. */
+static enum cluster_file_age compare_peer_file(const struct keeper *keeper, const struct kept *kept)
 {
+	return cluster_compare_file(keeper->options.cluster, kept->backup.peer.life.id,
+				    kept->partition, kept->backup.version);
+}
+
+/* Whether the other end has nothing newer for certain, or the operator has given it up; and this node knows what the members know. */
+static bool may_do_without_peer(const struct keeper *keeper, const struct kept *kept)
+{
+	const struct backup_side *backup = &kept->backup;
 	const struct member *member = membership_find(keeper->members, backup->peer.life.id);
 
 	if (!member || !keeper->is_able ||
 	    cluster_fence_state(keeper->options.cluster) != FENCE_OPEN ||
 	    cluster_has_overlap(keeper->options.cluster, member->node.id))
 		return false;
-	return member->node.generation > backup->peer.life.generation ||
+	return (member->node.generation > backup->peer.life.generation &&
+		compare_peer_file(keeper, kept) == CLUSTER_FILE_NOT_NEWER) ||
 	       member_state(member) == MEMBER_REMOVED ||
 	       (backup->is_insisting && member_state(member) >= MEMBER_DEAD);
 }
@@ -93,7 +103,7 @@ static bool may_succeed_heir(const struct keeper *keeper, const struct kept *kep
 
 	return node_life_equals(&rival->owner, &backup->peer.life) &&
 	       partition_entry_compare(rival, &kept->ballot.known) > 0 &&
-	       may_do_without_peer(keeper, backup);
+	       may_do_without_peer(keeper, kept);
 }
 
 /* The items stay until the map has the next owner, also when the claim is lost. */
@@ -169,7 +179,7 @@ static void step_following(struct keeper *keeper, struct kept *kept)
 	}
 }
 
-/* A whole copy of an owner that has died without a word lacks its last writes at most. That is better than nothing. An owner that lives dismisses
+/* A whole copy of an owner that has died without a word lacks its last writes at most. That is better than nothing, or than an older snapshot. An owner that lives dismisses
  * it, and one that says good-bye has seen to its items itself.
  */
 static void step_closed(struct keeper *keeper, struct kept *kept)
@@ -177,9 +187,10 @@ static void step_closed(struct keeper *keeper, struct kept *kept)
 	const struct backup_side *backup = &kept->backup;
 	const struct member *owner = membership_find(keeper->members, backup->peer.life.id);
 	bool may_take = backup->is_whole && kept->taking.job != 0 && owner &&
-			member_state(owner) != MEMBER_LEFT;
+			member_state(owner) != MEMBER_LEFT &&
+			compare_peer_file(keeper, kept) != CLUSTER_FILE_NEWER;
 
-	if (backup->is_verified || (may_take && may_do_without_peer(keeper, backup)))
+	if (backup->is_verified || (may_take && may_do_without_peer(keeper, kept)))
 		claim(keeper, kept);
 	else if (!may_take)
 		backup_drop(keeper, kept);

@@ -29,7 +29,6 @@ static const struct {
 static void save_keeper(struct keeper_image *image, struct keeper *keeper)
 {
 	memset(&keeper->counters, 0, sizeof(keeper->counters));
-	memset(&keeper->failure_limit, 0, sizeof(keeper->failure_limit));
 	memcpy(image->keeper, keeper, sizeof(image->keeper));
 	image->fit_at_ms = keeper->fit_at_ms;
 	image->kept = keeper->kept[0];
