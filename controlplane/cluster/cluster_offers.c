@@ -177,6 +177,23 @@ const struct member *cluster_find_untold(const struct cluster *cluster)
 	return NULL;
 }
 
+enum cluster_file_age cluster_compare_file(const struct cluster *cluster, uint64_t id,
+					   uint32_t partition, uint64_t version)
+{
+	uint64_t rank = gossip_offer_of(cluster->gossip, id, partition);
+
+	if (has_items(rank) && rank > version)
+		return CLUSTER_FILE_NEWER;
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_at(cluster_members(cluster), i);
+
+		if (has_trouble(member, NODE_TROUBLE_OFFERS) && member->node.id == id &&
+		    member_may_serve_again(member) && !gossip_has_offers(cluster->gossip, i))
+			return CLUSTER_FILE_UNTOLD;
+	}
+	return CLUSTER_FILE_NOT_NEWER;
+}
+
 static bool awaits_offer(const struct cluster *cluster, uint32_t partition)
 {
 	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {

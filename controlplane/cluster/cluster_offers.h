@@ -33,6 +33,16 @@ bool cluster_is_save_awaited(const struct cluster *cluster);
  */
 bool cluster_pass_to_newer(struct cluster *cluster, uint32_t partition);
 
+enum cluster_file_age {
+	CLUSTER_FILE_NOT_NEWER, /* or the member has none */
+	CLUSTER_FILE_NEWER,
+	CLUSTER_FILE_UNTOLD, /* the member has not told this node what it offers */
+};
+
+/* Compares the member's file with a copy of the partition that has all writes up to 'version'. */
+enum cluster_file_age cluster_compare_file(const struct cluster *cluster, uint64_t id,
+					   uint32_t partition, uint64_t version);
+
 /* --- For the files that make the cluster --- */
 
 /* For a partition that this node owns and has lost. Returns a dead or stopped member whose file may be newer than this node's, or NULL. */

@@ -267,6 +267,33 @@ static void the_target_saves_while_more_arrives_and_the_source_then_lets_go(void
 	play((struct scene){ move_one_by_one, crash_all, 0, false }, 1);
 }
 
+/* The heir keeps its whole copy while it is cut off. The owner takes further writes, and saves them. */
+static void cut_the_heir_off(struct sim *sim)
+{
+	const struct keeper *heir = migrator_keeper(sim->servers[1].node->migrator);
+
+	CU_ASSERT(sim_order(sim, 1, 0));
+	while (gossip_vote_of(sim->servers[1].node->gossip, 0)->promised == 0 &&
+	       sim->now_us < 30 * SECOND_US)
+		sim_run_for(sim, 1, NULL); /* one event */
+	sim_cut(sim, 0, 1);
+	sim_cut(sim, 1, 0);
+	set_idle(sim, false);
+	sim_run_for(sim, SECOND_US / 2, NULL);
+	order_save(sim, 0);
+	CU_ASSERT_EQUAL(keeper_view(heir, 0).role, KEEPER_FOLLOWING);
+}
+
+static void crash_source(struct sim *sim)
+{
+	sim_crash_node(sim, 0);
+}
+
+static void an_heir_gives_way_to_a_newer_file(void)
+{
+	play((struct scene){ cut_the_heir_off, crash_source, 0, false }, 1);
+}
+
 /* ---- somebody touches the only file that has a former partition ---- */
 
 static void disturb(struct sim *sim, enum snapshot_presence presence)
@@ -354,6 +381,7 @@ int main(void)
 		UNIT_TEST(a_restarted_target_waits_for_the_file_of_its_source),
 		UNIT_TEST(a_node_does_not_leave_before_the_others_have_saved),
 		UNIT_TEST(the_target_saves_while_more_arrives_and_the_source_then_lets_go),
+		UNIT_TEST(an_heir_gives_way_to_a_newer_file),
 		UNIT_TEST(a_file_that_is_saved_again_keeps_its_former_partitions),
 		UNIT_TEST(writes_during_a_save_are_reported_as_lost),
 		UNIT_TEST(a_new_file_that_lacks_writes_says_so_from_the_start),

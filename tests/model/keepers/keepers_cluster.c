@@ -5,6 +5,7 @@
 
 #include "controlplane/cluster/cluster_balance.h"
 #include "controlplane/cluster/cluster_deaths.h"
+#include "controlplane/cluster/cluster_offers.h"
 #include "controlplane/membership/node_session.h"
 #include "dataplane/wire/wire_format.h"
 #include "tests/model/keepers/keepers.h"
@@ -214,6 +215,14 @@ bool cluster_gather_offers(const struct cluster *cluster __rte_unused,
 			   uint32_t partition __rte_unused, uint64_t since_ms __rte_unused)
 {
 	return true;
+}
+
+enum cluster_file_age cluster_compare_file(const struct cluster *cluster __rte_unused,
+					   uint64_t id __rte_unused,
+					   uint32_t partition __rte_unused,
+					   uint64_t version __rte_unused)
+{
+	return CLUSTER_FILE_NOT_NEWER;
 }
 
 /* ---- the map and votes ---- */
