@@ -267,21 +267,21 @@ static void the_target_saves_while_more_arrives_and_the_source_then_lets_go(void
 	play((struct scene){ move_one_by_one, crash_all, 0, false }, 1);
 }
 
-/* The heir keeps its whole copy while it is cut off. The owner takes further writes, and saves them. */
-static void cut_the_heir_off(struct sim *sim)
+/* The heir keeps its whole copy of an owner that is cut off. That owner takes further writes, and saves them. */
+static void cut_the_owner_off(struct sim *sim)
 {
 	const struct keeper *heir = migrator_keeper(sim->servers[1].node->migrator);
 
 	CU_ASSERT(sim_order(sim, 1, 0));
-	while (gossip_vote_of(sim->servers[1].node->gossip, 0)->promised == 0 &&
+	while (gossip_vote_of(sim->servers[2].node->gossip, 0)->promised == 0 &&
 	       sim->now_us < 30 * SECOND_US)
 		sim_run_for(sim, 1, NULL); /* one event */
-	sim_cut(sim, 0, 1);
-	sim_cut(sim, 1, 0);
+	sim_cut_group_off(sim, 1u << 0);
 	set_idle(sim, false);
 	sim_run_for(sim, SECOND_US / 2, NULL);
 	order_save(sim, 0);
-	CU_ASSERT_EQUAL(keeper_view(heir, 0).role, KEEPER_FOLLOWING);
+	sim_run_for(sim, 6 * SECOND_US, NULL);
+	CU_ASSERT_EQUAL(keeper_view(heir, 0).role, KEEPER_CLOSED);
 }
 
 static void crash_source(struct sim *sim)
@@ -291,7 +291,7 @@ static void crash_source(struct sim *sim)
 
 static void an_heir_gives_way_to_a_newer_file(void)
 {
-	play((struct scene){ cut_the_heir_off, crash_source, 0, false }, 1);
+	play((struct scene){ cut_the_owner_off, crash_source, 0, false }, 1);
 }
 
 /* ---- somebody touches the only file that has a former partition ---- */
