@@ -7,6 +7,7 @@
 
 #include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/cluster/cluster_room.h"
+#include "controlplane/cluster/cluster_service.h"
 #include "controlplane/cluster/cluster_state.h"
 #include "controlplane/cluster/resize.h"
 
@@ -217,18 +218,6 @@ static void check_leaving(struct findings *f)
 			leaving->name);
 }
 
-/* Whether anybody serves what the map says is 'owner's. */
-static bool is_served(const struct cluster *cluster, uint32_t partition, uint64_t owner)
-{
-	const struct membership *membership = gossip_membership(cluster_gossip(cluster));
-	const struct member *member = membership_find(membership, owner);
-
-	if (owner == membership_self(membership)->id)
-		return cluster_is_serving(cluster) &&
-		       partition_set_has(cluster_held(cluster), partition);
-	return member && member_state(member) <= MEMBER_SUSPECT;
-}
-
 /* Own partitions that a dead member may bring. */
 static void check_awaited(struct findings *f)
 {
@@ -287,7 +276,7 @@ static void check_partitions(struct findings *f)
 	uint32_t unserved = 0, first = 0;
 
 	for (uint32_t p = 0; p < map->partition_count; p++) {
-		if (is_served(f->cluster, p, partition_map_owner(map, p)))
+		if (cluster_service_of(f->cluster, p) == CLUSTER_SERVED)
 			continue;
 		if (unserved++ == 0)
 			first = p;

@@ -365,6 +365,27 @@ static void what_the_next_restart_has_to_wait_for_is_told(void)
 	stage_end(stage);
 }
 
+static void partitions_of_a_fenced_or_ended_owner_are_unserved(void)
+{
+	struct stage *stage = stage_begin();
+	struct node other = node_of(1);
+	const struct partition_owner owned = { .partition = 3, .epoch = 2, .owner = other.id };
+
+	tell_owned(stage, &other, &owned);
+	CU_ASSERT_FALSE(has(stage, "unserved", ""));
+	other.health.troubles = NODE_TROUBLE_FENCED;
+	other.record_version++;
+	tell(stage, &other);
+	CU_ASSERT_TRUE(has(stage, "unserved", "1 partitions, the first is 3"));
+	other.health.troubles = 0;
+	other.record_version++;
+	tell(stage, &other);
+	CU_ASSERT_FALSE(has(stage, "unserved", ""));
+	cluster_prove_end(stage->cluster, &(struct node_life){ other.id, other.generation });
+	CU_ASSERT_TRUE(has(stage, "unserved", "1 partitions, the first is 3"));
+	stage_end(stage);
+}
+
 /* Its data may come back with it: nobody is told to give it up at once. */
 static void partitions_of_a_stopped_node_wait_for_it(void)
 {
@@ -577,6 +598,7 @@ int main(void)
 		UNIT_TEST(two_with_one_data_address_are_told),
 		UNIT_TEST(settings_that_differ_are_told),
 		UNIT_TEST(what_the_next_restart_has_to_wait_for_is_told),
+		UNIT_TEST(partitions_of_a_fenced_or_ended_owner_are_unserved),
 		UNIT_TEST(partitions_of_a_stopped_node_wait_for_it),
 		UNIT_TEST(no_claim_is_advised_for_what_a_backup_has),
 		UNIT_TEST(items_lost_by_a_stop_are_told_once),
