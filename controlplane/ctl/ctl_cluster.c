@@ -153,8 +153,7 @@ static enum ctl_exit run_nodes(struct ctl *ctl, int argc, char **argv)
 		code = admin_get(ctl, "/v1/nodes", &nodes);
 	if (code != CTL_OK)
 		return code;
-	if (ctl->output == CTL_OUTPUT_TABLE)
-		refresh_load(ctl, nodes);
+	refresh_load(ctl, nodes);
 	if (ctl->output == CTL_OUTPUT_JSON)
 		code = command_print_json(ctl, nodes);
 	else if ((ctl->is_wide ? cluster_view_nodes_wide : cluster_view_nodes)(nodes, ctl->out))

@@ -191,8 +191,8 @@ static void nodes_are_listed_with_a_mark_at_the_one_asked(void)
 			 "a     leaving  10.0.1.1:7700    40   1    2  12.0K  2.0KiB   1.5K\n"
 			 "b     dead     -                 0   -    -      -       -      -\n");
 	ctl_run_fini(&run);
-	ctl_run_steps(&run, (const struct fake_step[]){ steps[0], { 0 } },
-		      CTL_WORDS("nodes", "-ojson"));
+	ctl_run_steps(&run, steps, CTL_WORDS("nodes", "-ojson"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(run.out, "\"operations_per_s\": 1500"));
 	CU_ASSERT_PTR_NOT_NULL(strstr(run.out, "\"self\": \"a\""));
 	ctl_run_fini(&run);
 }
