@@ -10,6 +10,7 @@
 #include "controlplane/config/option_value.h"
 #include "controlplane/copies/keeper.h"
 #include "controlplane/migration/migrator_host.h"
+#include "dataplane/core/peer_link.h"
 #include "dataplane/dataplane_copies.h"
 #include "dataplane/inspect/dataplane_memory.h"
 
@@ -43,23 +44,63 @@ static uint64_t find_member(const struct cluster *cluster, const struct dataplan
 	return 0;
 }
 
-static void add_silent(struct node_health *health, uint64_t id)
+static void look_at_presences(struct health_watch *watch, const struct cluster *cluster)
 {
-	if (id != 0 && health->silent_count < NODE_SILENT_MAX && !node_health_misses(health, id))
+	const struct membership *membership = gossip_membership(cluster_gossip(cluster));
+
+	for (uint32_t i = 1; i < membership_index_end(membership); i++) {
+		const struct member *member = membership_at(membership, i);
+		struct presence *presence = &watch->presences[i];
+
+		if (!member || member_state(member) != MEMBER_ALIVE ||
+		    cluster_is_end_proven(cluster, &(struct node_life){ member->node.id,
+									member->node.generation }))
+			*presence = (struct presence){ 0 };
+		else if (presence->generation != member->node.generation)
+			*presence = (struct presence){ .generation = member->node.generation };
+		else if (presence->look_count < PEER_LINK_MISSED_MAX)
+			presence->look_count++;
+	}
+}
+
+/* A member that was stopped or paused has missed PINGs for that reason. Its silence is a fault of the data network only after it has been
+ * running for as many PINGs as make a node silent.
+ */
+static bool had_time_to_answer(const struct health_watch *watch, const struct cluster *cluster,
+			       uint64_t id)
+{
+	const struct membership *membership = gossip_membership(cluster_gossip(cluster));
+
+	for (uint32_t i = 1; i < membership_index_end(membership); i++) {
+		const struct member *member = membership_at(membership, i);
+
+		if (member && member->node.id == id)
+			return watch->presences[i].look_count == PEER_LINK_MISSED_MAX;
+	}
+	return false;
+}
+
+static void add_silent(const struct health_watch *watch, const struct cluster *cluster,
+		       struct node_health *health, uint64_t id)
+{
+	if (id != 0 && health->silent_count < NODE_SILENT_MAX && !node_health_misses(health, id) &&
+	    had_time_to_answer(watch, cluster, id))
 		health->silent[health->silent_count++] = id;
 }
 
 /* PINGs are small. A path that loses only large frames shows in the lanes. */
-static void look_at_lanes(const struct health_source *source, struct node_health *health)
+static void look_at_lanes(const struct health_watch *watch, const struct health_source *source,
+			  struct node_health *health)
 {
 	const struct keeper *keeper = migrator_keeper(source->migrator);
 	uint32_t count = gossip_map(cluster_gossip(source->cluster))->partition_count;
 
 	for (uint32_t partition = 0; partition < count; partition++)
-		add_silent(health, keeper_find_awaited(keeper, partition));
+		add_silent(watch, source->cluster, health, keeper_find_awaited(keeper, partition));
 }
 
-static void look_at_peers(const struct health_source *source, struct node_health *health)
+static void look_at_peers(const struct health_watch *watch, const struct health_source *source,
+			  struct node_health *health)
 {
 	struct dataplane_peer peers[NODE_SILENT_MAX];
 	uint32_t count;
@@ -67,7 +108,7 @@ static void look_at_peers(const struct health_source *source, struct node_health
 	dataplane_ping_peers(source->dataplane, source->now_ms);
 	count = dataplane_silent_peers(source->dataplane, peers, NODE_SILENT_MAX);
 	for (uint32_t i = 0; i < count; i++)
-		add_silent(health, find_member(source->cluster, &peers[i]));
+		add_silent(watch, source->cluster, health, find_member(source->cluster, &peers[i]));
 }
 
 static void tell_full(const struct refusal_watch *watch, const struct refusal_facts *facts)
@@ -241,8 +282,9 @@ void health_watch_look(struct health_watch *watch, const struct health_source *s
 {
 	struct node_health health = { 0 };
 
-	look_at_peers(source, &health);
-	look_at_lanes(source, &health);
+	look_at_presences(watch, source->cluster);
+	look_at_peers(watch, source, &health);
+	look_at_lanes(watch, source, &health);
 	look_at_counters(watch, source, &health);
 	look_at_room(watch, source, &health);
 	look_at_port(source, &health);

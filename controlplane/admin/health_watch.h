@@ -50,7 +50,14 @@ struct refusal_facts {
 void refusal_watch_look(struct refusal_watch *watch, const struct refusal_facts *facts,
 			struct node_health *health);
 
+/* How long another member has been running, as this node sees it. */
+struct presence {
+	uint64_t generation;
+	uint32_t look_count; /* looks in a row that found this life running */
+};
+
 struct health_watch {
+	struct presence presences[NODE_COUNT_MAX]; /* by the index of the member */
 	struct refusal_watch refusals;
 	struct room room; /* as the members were told last */
 	struct health_event no_session;

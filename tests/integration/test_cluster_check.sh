@@ -53,6 +53,33 @@ test_a_cut_data_network_is_found_at_every_node() {
 	in_net b curl -s -f -X PUT -d value http://127.0.0.1:7780/v1/items/key >/dev/null || fail "not forwarded"
 }
 
+# never_blames_the_data_network NODE: for four seconds. `cluster status` shows the problems without waiting for them to pass.
+never_blames_the_data_network() {
+	local end=$((SECONDS + 5))
+	while [ $SECONDS -lt $end ]; do
+		ctl "$1" cluster status >"$WORK/output"
+		! grep -q 'on the data network' "$WORK/output" || fail "$1 blames the data network"
+		sleep 0.1
+	done
+}
+
+# The member is away long enough to miss three PINGs, but is not declared dead, which would make the other node forget them.
+test_the_data_network_is_not_blamed_for_a_member_that_was_away() {
+	local CLUSTER_PROBE_MS=1000
+	cluster_net_create a b
+	cluster_form a b
+	node_kill b
+	sleep 5
+	cluster_start b
+	never_blames_the_data_network a
+	sees_states a "a=alive b=alive " || fail "b has not returned after its restart"
+	node_signal b STOP
+	sleep 5
+	node_signal b CONT
+	never_blames_the_data_network a
+	sees_states a "a=alive b=alive " || fail "b has not returned after its pause"
+}
+
 test_a_second_node_with_a_members_data_address_is_refused() {
 	cluster_net_create a b
 	cluster_found a
