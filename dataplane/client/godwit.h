@@ -307,6 +307,9 @@ GODWIT_API enum godwit_status godwit_get_with_flags(struct godwit *client, const
  * partitions; otherwise the first other outcome, and some may have been emptied: call it again.
  */
 GODWIT_API enum godwit_status godwit_remove_all(struct godwit *client, uint32_t delay_ms);
+/* Both set the expiry and give the item a new version, which is result->version. They compare no
+ * version, so they may renew the lock of a later holder: renew a lock with godwit_cas().
+ */
 GODWIT_API enum godwit_status godwit_touch(struct godwit *client, const void *key, size_t key_size,
 					   uint32_t ttl_ms, struct godwit_result *result);
 GODWIT_API enum godwit_status godwit_get_and_touch(struct godwit *client, const void *key,

@@ -98,7 +98,7 @@ def with_asyncio(case, address):
 
 
 def versions_and_expiry(address):
-    """get_item_and_touch() returns the new version, and cas() can keep the time to live."""
+    """get_item_and_touch() returns the new version, and cas() renews only its holder's lock and can keep the time to live."""
     with godwit.Client(address) as client:
         taken = client.add("lock", b"me", ttl=30)
         assert client.touch("lock", 60) is True
@@ -107,6 +107,15 @@ def versions_and_expiry(address):
         equal("release with the earlier version", client.delete("lock", taken), False)
         assert client.cas("lock", b"still me", renewed, ttl=30)
         equal("release with get_item_and_touch", client.delete("lock", client.get_item_and_touch("lock", 60).version), True)
+
+        held = client.cas("lock", b"me", client.add("lock", b"me", ttl=30), ttl=600)
+        assert 540 < client.ttl("lock") <= 600
+        equal("release after a renewal", client.delete("lock", held), True)
+        equal("renewal of a lock that is gone", client.cas("lock", b"me", held, ttl=600), None)
+        later = client.add("lock", b"another", ttl=30)
+        equal("renewal of a later holder's lock", client.cas("lock", b"me", held, ttl=600), None)
+        assert client.ttl("lock") <= 30
+        equal("release by the later holder", client.delete("lock", later), True)
 
         for ttl in (3600, 400 * 86400, None):
             assert client.cas("session", b"new", client.set("session", b"old", ttl=ttl), flags=7, keep_ttl=True)

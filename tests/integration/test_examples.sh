@@ -24,6 +24,25 @@ test_examples_do_what_docs_say() {
 	node_stop a
 }
 
+# Replaces the example's lock by that of another holder, and then lets the example go on.
+take_the_lock_over() {
+	wait_until 10 ctl a get lock:report >/dev/null 2>&1
+	ctl a set lock:report another >/dev/null
+	echo step
+}
+
+test_the_lock_of_the_example_affects_no_other_holder() {
+	build_target examples
+	net_create a
+	node_start a
+	expect_equal "three steps" "$(seq 3 | example lock "$NODE_ADDRESS")" "done"
+	expect_equal "exit code of a get after the release" "$(code_of ctl a get lock:report)" 1
+	expect_equal "after a takeover" "$(take_the_lock_over | example lock "$NODE_ADDRESS")" "the lock has expired"
+	expect_equal "beside a holder" "$(seq 3 | example lock "$NODE_ADDRESS")" "somebody else holds the lock"
+	expect_equal "the holder's lock" "$(ctl a get lock:report)" another
+	node_stop a
+}
+
 test_examples_say_when_there_is_no_server() {
 	build_target examples
 	net_create a

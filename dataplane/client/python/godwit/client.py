@@ -66,7 +66,7 @@ class Client:
         return self._run(operation.get_and_touch(key, ttl))
 
     def get_item_and_touch(self, key: Key, ttl: Optional[float]) -> Optional[Item]:
-        """Like get_and_touch(), but returns the value and the item's new version."""
+        """Like get_and_touch(), but returns the value and the item's new version. It compares no version; renew a lock with cas()."""
         return self._run(operation.get_item_and_touch(key, ttl))
 
     def set(self, key: Key, value: Value, ttl: Optional[float] = None, flags: Optional[int] = None) -> int:
@@ -118,7 +118,10 @@ class Client:
 
     def touch(self, key: Key, ttl: Optional[float]) -> bool:
         """Lets the item live for 'ttl' seconds from now on. Returns whether there is one. The item gets a new version;
-        get_item_and_touch() returns it."""
+        get_item_and_touch() returns it.
+
+        Do not renew a lock with a touch: it compares no version, so it may renew the lock of a later holder. Use
+        cas(key, value, version, ttl), which renews only the version that you hold and returns the new one."""
         return self._run(operation.touch(key, ttl))
 
     def exists(self, key: Key) -> bool:
