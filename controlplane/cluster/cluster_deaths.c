@@ -39,11 +39,6 @@ uint64_t cluster_stopped_at_ms(const struct cluster *cluster, const struct membe
 				     fence_ms_of(cluster, &member->node));
 }
 
-uint64_t cluster_majority_since_ms(const struct cluster *cluster)
-{
-	return cluster->fence.sound_since_ms;
-}
-
 static bool may_have(const struct cluster *cluster, const struct member *member, uint32_t partition)
 {
 	return partition_map_owner(gossip_map(cluster->gossip), partition) == member->node.id ||

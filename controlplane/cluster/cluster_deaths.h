@@ -21,9 +21,6 @@ struct partition_set;
  */
 uint64_t cluster_stopped_at_ms(const struct cluster *cluster, const struct member *member);
 
-/* Since when this node sees a majority; CLUSTER_NEVER: it does not. When it changes, so does what the above says of dead members. */
-uint64_t cluster_majority_since_ms(const struct cluster *cluster);
-
 /* The dead member that may serve 'partition' all the same, and for how long yet: its owner, or who was giving or taking it. NULL:
  * there is none. '*left_ms' is CLUSTER_NEVER as long as this node sees no majority.
  */
