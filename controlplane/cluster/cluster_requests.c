@@ -128,6 +128,16 @@ static bool are_stopped_needed(const struct cluster *cluster)
 	return is_any_open && membership_stopped_count(cluster_members(cluster)) > 1;
 }
 
+/* Each removal makes the majority smaller, so a minority could make itself one. A node that has just started was a majority by itself a moment
+ * ago, so only answers count that came after it had learned of the dead member.
+ */
+static bool is_outvoted(const struct cluster *cluster, const struct member *dead)
+{
+	return cluster_sees_majority(cluster) &&
+	       membership_majority_seen_ms(cluster_members(cluster), cluster_now(cluster)) >
+		       dead->life_ms;
+}
+
 int cluster_remove(struct cluster *cluster, const char *name, char *error)
 {
 	const struct member *member = find_by_name(cluster, name);
@@ -157,8 +167,7 @@ int cluster_remove(struct cluster *cluster, const char *name, char *error)
 			      "%s may have the last copy of a partition: %s; or, "
 			      "if it is off for good, run godwitctl cluster remove %s --is-off",
 			      name, advise_waiting(cluster), name);
-	/* Each removal makes the majority smaller, so a minority could make itself one. */
-	if (member_state(member) == MEMBER_DEAD && !cluster_sees_majority(cluster))
+	if (member_state(member) == MEMBER_DEAD && !is_outvoted(cluster, member))
 		return refuse(
 			error, -EAGAIN,
 			"this node cannot reach a majority of the members, so %s may only be "
