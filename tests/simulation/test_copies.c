@@ -189,7 +189,9 @@ static void stop_two_voters(void *context, struct sim *sim)
 	sim->forgives_nothing = true;
 	sim_run_for(sim, 1000000, NULL);
 	split(sim, 1u << 3 | 1u << 4);
-	sim_run_for(sim, 3400000, NULL); /* Once their fences had closed, they would take node 2's votes with its state. */
+	sim_run_for(
+		sim, 3400000,
+		NULL); /* Once their fences had closed, they would take node 2's votes with its state. */
 	stop_at_once(sim, 0);
 	stop_at_once(sim, 1);
 	sim_run_for(sim, 100000, NULL);
