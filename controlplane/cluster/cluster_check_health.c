@@ -151,6 +151,13 @@ static void check_node(struct findings *f, const struct node *node)
 				    "again with more data.sessions, or change programs to keep one "
 				    "client handle open instead of opening many",
 				    node->name);
+	if (node->health.troubles & NODE_TROUBLE_MOVE_IN_DOUBT)
+		cluster_check_found(
+			f, "move_in_doubt",
+			"a partition is not served, because a node died near the end of a move to "
+			"or from %s (see godwitctl migrations): start that node again, or run "
+			"godwitctl partition claim N --accept-data-loss at the admin address of %s",
+			node->name, node->name);
 	if (node->health.troubles & NODE_TROUBLE_PORT_DOWN)
 		cluster_check_found(f, "port_down",
 				    "the data port of %s has no link: check its cable, or set the "

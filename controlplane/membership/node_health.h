@@ -24,6 +24,7 @@ enum node_trouble {
 	NODE_TROUBLE_CRASHED = 512, /* it has snapshots, and began without the file of a stop */
 	NODE_TROUBLE_OFFERS =
 		4096, /* it has snapshots, and its file may be needed: cluster_offers.h */
+	NODE_TROUBLE_MOVE_IN_DOUBT = 8192, /* a move cannot end, because its other node has died */
 };
 
 /* Members named at most. */

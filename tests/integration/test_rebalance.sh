@@ -66,6 +66,11 @@ none_moves() {
 print(sum(n["importing"] + n["migrating"] for n in json.load(sys.stdin)["nodes"] if n["state"] == "alive"))')" = 0 ]
 }
 
+# has_settled AT: whether each move has ended, or waits for a dead node while cluster check says so.
+has_settled() {
+	none_moves "$1" || [[ $(ctl "$1" cluster check) =~ "died near the end of a move" ]]
+}
+
 test_a_rebalance_survives_the_death_of_the_node_it_is_for() {
 	local auto=(--set cluster.auto_rebalance=on)
 	cluster_net_create a b c
@@ -76,7 +81,7 @@ test_a_rebalance_survives_the_death_of_the_node_it_is_for() {
 	wait_until 30 owns_some a c
 	node_kill c
 	wait_until 30 sees_states a "a=alive b=alive c=dead "
-	wait_until 30 none_moves a
+	wait_until 30 has_settled a
 	cluster_start c "${auto[@]}"
 	wait_until 40 owns a c 21
 	wait_until 10 none_moves b
@@ -94,7 +99,7 @@ test_a_rebalance_by_hand_heeds_weights() {
 	fill a 12
 	expect_match "dry run" "$(ctl a rebalance --dry-run)" '63 +a +b'
 	expect_equal "moves" "$(ctl a rebalance --dry-run | grep -c ' a *b$')" 48
-	expect_equal "nothing moved" "$(partitions_at b)" "64 a 1 owned"
+	wait_until 10 sees_partitions b "64 a 1 owned"
 	expect_match "rebalance" "$(ctl b rebalance)" 'rebalanced: 48 partitions were to move'
 	wait_until 10 sees_partitions a "$(printf '16 a 1 owned\n48 b 2 owned')"
 	expect_equal "again" "$(ctl a rebalance)" "balanced: nothing to move"

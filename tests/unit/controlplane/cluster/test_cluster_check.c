@@ -231,6 +231,7 @@ static void each_trouble_of_each_member_is_told(void)
 		{ NODE_TROUBLE_FULL, "full" },
 		{ NODE_TROUBLE_SESSIONS, "sessions_full" },
 		{ NODE_TROUBLE_MOVES_NO_MEMORY, "moves_no_memory" },
+		{ NODE_TROUBLE_MOVE_IN_DOUBT, "move_in_doubt" },
 		{ NODE_TROUBLE_PORT_DOWN, "port_down" },
 		{ NODE_TROUBLE_STALLED, "worker_stalled" },
 		{ NODE_TROUBLE_FENCED, "member_fenced" },
