@@ -111,6 +111,8 @@ bool cluster_is_leaving(const struct cluster *cluster);
 bool cluster_sees_majority(const struct cluster *cluster);
 /* Whether a dead member may have the last copy of a partition. cluster_remove() refuses it then. */
 bool cluster_may_be_in_step(const struct cluster *cluster, const struct member *member);
+/* Whether this node is part of a majority that does not have the dead member. Without that, cluster_remove() refuses it. */
+bool cluster_majority_misses(const struct cluster *cluster, const struct member *dead);
 /* The partitions whose data this node has. */
 const struct partition_set *cluster_held(const struct cluster *cluster);
 /* Whether the partition is this node's, and its data died with an earlier life of it. */

@@ -146,12 +146,13 @@ static void check_dead(struct findings *f, const struct member *member)
 				    "godwitctl cluster remove %s --is-off",
 				    node->name, node->name);
 	else if (owned == 0)
-		cluster_check_found(
-			f, "member_dead",
-			"%s is dead and owns no partitions: start it again, or run "
-			"godwitctl cluster remove %s%s",
-			node->name, node->name,
-			cluster_sees_majority(f->cluster) ? "" : " --is-off if it is off for good");
+		cluster_check_found(f, "member_dead",
+				    "%s is dead and owns no partitions: start it again, or run "
+				    "godwitctl cluster remove %s%s",
+				    node->name, node->name,
+				    cluster_majority_misses(f->cluster, member)
+					    ? ""
+					    : " --is-off if it is off for good");
 	else if (uncopied == 0)
 		cluster_check_found(f, "member_dead",
 				    "%s is dead, and its backups take over its %u partitions when "
@@ -209,7 +210,7 @@ static void check_leaving(struct findings *f)
 	const struct membership *membership = gossip_membership(cluster_gossip(f->cluster));
 	const struct node *leaving = resize_find_leaving(membership);
 
-	if (leaving && !leaving->is_returning && cluster_count_takers(f->cluster, 0) == 0)
+	if (leaving && !leaving->is_returning && cluster_count_takers(f->cluster, 0, 0) == 0)
 		cluster_check_found(
 			f, "nobody_takes",
 			"%s is leaving, but no living member can take its partitions: add a node "

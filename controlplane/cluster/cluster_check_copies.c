@@ -1,22 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Looks at whether each partition would survive the death of a node. */
 #include "controlplane/cluster/cluster_check_parts.h"
+#include "controlplane/cluster/cluster_room.h"
 #include "controlplane/cluster/cluster_state.h"
 #include "dataplane/wire/wire_format.h"
-
-/* Members that take copies, without those in 'zone' unless that is 0. */
-static uint32_t count_keepers(const struct findings *f, uint64_t zone)
-{
-	uint32_t count = 0;
-
-	for (uint32_t i = 0; i < membership_index_end(cluster_members(f->cluster)); i++) {
-		const struct member *member = cluster_check_living(f, i);
-
-		count += member && member->node.state == NODE_ACTIVE && member->node.weight > 0 &&
-			 (zone == 0 || member->node.zone != zone);
-	}
-	return count;
-}
 
 static void check_missing(struct findings *f, uint32_t wanted)
 {
@@ -32,7 +19,7 @@ static void check_missing(struct findings *f, uint32_t wanted)
 	cluster_check_found(
 		f, "copies_missing", "%u partitions have fewer than %u copies, the first is %u: %s",
 		count, wanted + 1, first,
-		count_keepers(f, 0) > wanted
+		cluster_count_takers(f->cluster, 0, 0) > wanted
 			? "do not stop a node until they are copied; if this message stays, the "
 			  "log of the owner says why"
 			: "start or add nodes with a cluster.weight above 0, one for each copy, "
@@ -65,7 +52,7 @@ static void check_zones(struct findings *f)
 	for (uint32_t p = 0; p < gossip_map(f->cluster->gossip)->partition_count; p++) {
 		uint64_t zone = find_only_zone(f->cluster, p);
 
-		if (zone != 0 && count_keepers(f, zone) > 0 && count++ == 0)
+		if (zone != 0 && cluster_count_takers(f->cluster, 0, zone) > 0 && count++ == 0)
 			first = p;
 	}
 	if (count > 0)

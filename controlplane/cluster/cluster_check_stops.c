@@ -15,7 +15,7 @@ static bool check_stop(struct findings *f, const struct node *node)
 	if (!node->health.hands_over || node->health.room.entries == 0 ||
 	    partition_map_count_owned(gossip_map(f->cluster->gossip), node->id) == 0)
 		return false;
-	if (cluster_count_takers(f->cluster, node->id) == 0) {
+	if (cluster_count_takers(f->cluster, node->id, 0) == 0) {
 		cluster_check_notice(
 			f, "handover_no_room",
 			"%s would lose its items if it were stopped, because no other "

@@ -208,7 +208,7 @@ void cluster_tick_leaving(struct cluster *cluster)
 static int need_takers(const struct cluster *cluster, char *error)
 {
 	const struct node *self = gossip_self(cluster->gossip);
-	uint32_t takers = cluster_count_takers(cluster, self->id);
+	uint32_t takers = cluster_count_takers(cluster, self->id, 0);
 	struct cluster_lack lack;
 
 	if (owned_count(cluster) > 0 && takers == 0)

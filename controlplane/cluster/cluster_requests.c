@@ -131,7 +131,7 @@ static bool are_stopped_needed(const struct cluster *cluster)
 /* Each removal makes the majority smaller, so a minority could make itself one. A node that has just started was a majority by itself a moment
  * ago, so only answers count that came after it had learned of the dead member.
  */
-static bool is_outvoted(const struct cluster *cluster, const struct member *dead)
+bool cluster_majority_misses(const struct cluster *cluster, const struct member *dead)
 {
 	return cluster_sees_majority(cluster) &&
 	       membership_majority_seen_ms(cluster_members(cluster), cluster_now(cluster)) >
@@ -167,13 +167,13 @@ int cluster_remove(struct cluster *cluster, const char *name, char *error)
 			      "%s may have the last copy of a partition: %s; or, "
 			      "if it is off for good, run godwitctl cluster remove %s --is-off",
 			      name, advise_waiting(cluster), name);
-	if (member_state(member) == MEMBER_DEAD && !is_outvoted(cluster, member))
+	if (member_state(member) == MEMBER_DEAD && !cluster_majority_misses(cluster, member))
 		return refuse(
 			error, -EAGAIN,
 			"this node cannot reach a majority of the members, so %s may only be "
-			"cut off from it: repair the network, or start dead members again; or, "
-			"if it is off for good, run godwitctl cluster remove %s --is-off",
-			name, name);
+			"cut off from it: repair the network, or %s; or, if it is off for good, "
+			"run godwitctl cluster remove %s --is-off",
+			name, advise_waiting(cluster), name);
 	if (resize_check(cluster_members(cluster), gossip_map(cluster->gossip), member->node.id,
 			 &cluster->yielding, error, CLUSTER_ERROR_SIZE) != 0)
 		return -EBUSY;

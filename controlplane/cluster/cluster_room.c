@@ -27,7 +27,8 @@ struct forecast {
 	uint32_t taker_count;
 	struct taker takers[NODE_COUNT_MAX];
 	struct rebalance_member members[NODE_COUNT_MAX];
-	struct rebalance_plan plan;
+	struct rebalance_plan plan; /* only with a leaver */
+	uint32_t next_move;         /* the first of the plan that was not looked at yet */
 };
 
 static bool is_taker(const struct member *member, uint64_t except)
@@ -36,12 +37,16 @@ static bool is_taker(const struct member *member, uint64_t except)
 	       member->node.id != except;
 }
 
-uint32_t cluster_count_takers(const struct cluster *cluster, uint64_t except)
+uint32_t cluster_count_takers(const struct cluster *cluster, uint64_t except, uint64_t except_zone)
 {
 	uint32_t count = 0;
 
-	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++)
-		count += is_taker(membership_living_at(cluster_members(cluster), i), except);
+	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_living_at(cluster_members(cluster), i);
+
+		count += is_taker(member, except) &&
+			 (except_zone == 0 || member->node.zone != except_zone);
+	}
 	return count;
 }
 
@@ -117,8 +122,10 @@ static void prepare(struct forecast *forecast)
 		else
 			forecast->members[i].weight = 0;
 	}
-	rebalance_plan_make(&forecast->plan, gossip_map(forecast->cluster->gossip),
-			    forecast->members, count, NULL);
+	forecast->plan.move_count = forecast->next_move = 0;
+	if (forecast->leaver)
+		rebalance_plan_make(&forecast->plan, gossip_map(forecast->cluster->gossip),
+				    forecast->members, count, NULL);
 }
 
 /* The taker gets a copy if that fits. Without backups a reserve stays free too, because the sizes are estimates. */
@@ -131,11 +138,14 @@ static bool give(const struct forecast *forecast, struct taker *taker, struct ho
 	return taker->limit == ROOM_NO_LIMIT;
 }
 
-/* The taker to which the plan moves a partition of the leaver; NULL if the leaver does not own it. */
+/* The taker to which the plan moves a partition of the leaver; NULL if the leaver does not own it. The partitions are asked for in ascending order. */
 static struct taker *find_next_owner(struct forecast *forecast, uint32_t partition)
 {
-	for (uint32_t i = 0; forecast->leaver && i < forecast->plan.move_count; i++) {
-		const struct rebalance_move *move = &forecast->plan.moves[i];
+	const struct rebalance_plan *plan = &forecast->plan;
+
+	while (forecast->next_move < plan->move_count &&
+	       plan->moves[forecast->next_move].partition <= partition) {
+		const struct rebalance_move *move = &plan->moves[forecast->next_move++];
 
 		if (move->partition != partition || move->from != forecast->leaver->id)
 			continue;

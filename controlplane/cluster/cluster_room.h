@@ -22,7 +22,7 @@ struct cluster_lack cluster_find_lack_without(const struct cluster *cluster,
 /* What is lacking if every partition is to have that many backups. */
 struct cluster_lack cluster_find_lack_for(const struct cluster *cluster, uint32_t backups);
 
-/* The living members that take partitions and backups, without the member 'except' (0 = none). */
-uint32_t cluster_count_takers(const struct cluster *cluster, uint64_t except);
+/* The living members that take partitions and backups, without the member 'except' and without those in 'except_zone' (0 = none). */
+uint32_t cluster_count_takers(const struct cluster *cluster, uint64_t except, uint64_t except_zone);
 
 #endif
