@@ -80,14 +80,21 @@ code_of() {
 	echo $code
 }
 
-# wait_until SECONDS COMMAND...: tries until it succeeds. SECONDS is what an idle machine may take; the case fails a minute later.
+# wait_until SECONDS COMMAND...: tries until it succeeds. SECONDS is what an idle machine may take; the case fails a minute later,
+# or after one more try when waiting has become useless.
 wait_until() {
-	local deadline=$((SECONDS + ($1 + 60) * TIME_FACTOR))
+	local deadline=$((SECONDS + ($1 + 60) * TIME_FACTOR)) is_last_try=no
 	shift
 	until "$@"; do
-		[ $SECONDS -le $deadline ] || fail "waited in vain for: $*"
+		[ $is_last_try = no ] && [ $SECONDS -le $deadline ] || fail "waited in vain for: $*"
+		! is_useless_to_wait "$@" || is_last_try=yes
 		sleep 0.05
 	done
+}
+
+# is_useless_to_wait COMMAND...: whether a sanitizer has failed the case already, or the command reads the log of a node that has ended.
+is_useless_to_wait() {
+	compgen -G "$WORK/sanitizer.log.*" >/dev/null || { [ "$1" = logged ] && [ -f "$WORK/${2//\//.}.pid" ] && node_is_gone "$2"; }
 }
 
 # fields NAME...: of each object that godwitctl prints as JSON, the values of these fields in a line. Polls use it: it costs a tenth of an interpreter.
@@ -339,8 +346,8 @@ run_case() {
 		trap 'exit 130' INT TERM
 		set -eE
 		export RUNTIME_DIRECTORY=$WORK # DPDK's
-		# of programs that were built with sanitizers; see make check-integration
-		export ASAN_OPTIONS=${ASAN_OPTIONS:+$ASAN_OPTIONS:}log_path=$WORK/sanitizer.log
+		# of programs that were built with sanitizers; see make check-integration. Some cases preload a library before ASan's.
+		export ASAN_OPTIONS=${ASAN_OPTIONS:+$ASAN_OPTIONS:}verify_asan_link_order=0:log_path=$WORK/sanitizer.log
 		export UBSAN_OPTIONS=${UBSAN_OPTIONS:+$UBSAN_OPTIONS:}print_stacktrace=1:log_path=$WORK/sanitizer.log
 		[ $EUID = 0 ] || skip "needs root, for network namespaces"
 		"$1"

@@ -202,7 +202,6 @@ test_a_stalled_worker_is_logged_and_shown() {
 
 # hanging_start: a node whose network device never starts, as drivers of some cards have done.
 hanging_start() {
-	! ldd "$GODWITD" | grep -q 'lib[at]san' || skip "sanitizers want to be loaded first"
 	echo 'int rte_eth_dev_start(unsigned short id); int rte_eth_dev_start(unsigned short id) { for (;;) (void)id; }' |
 		cc -shared -fPIC -x c -o "$WORK/hang.so" -
 	net_create a

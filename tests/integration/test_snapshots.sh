@@ -590,7 +590,6 @@ test_a_file_is_kept_when_its_partitions_were_served_empty() {
 
 # Its 64 sections, one for each partition, take longer than a step of the start may.
 test_a_slow_load_says_how_far_it_is() {
-	! ldd "$GODWITD" | grep -q 'lib[at]san' || skip "sanitizers want to be loaded first"
 	cc -shared -fPIC -x c -o "$WORK/slow_disk.so" - <<-'END'
 		#include <sys/syscall.h>
 		#include <unistd.h>

@@ -128,7 +128,7 @@ plug_in() {
 test_shape() {
 	local node number=0 sanitizer
 	PRELOAD='' STARTED=() NODES=''
-	export ASAN_OPTIONS=$ASAN_OPTIONS:verify_asan_link_order=0 TSAN_OPTIONS=${TSAN_OPTIONS:-}:log_path=$WORK/sanitizer.log
+	export TSAN_OPTIONS=${TSAN_OPTIONS:-}:log_path=$WORK/sanitizer.log
 	# Python can load a library with a sanitizer only if that was loaded first.
 	sanitizer=$(ldd "$GODWIT_LIBRARY" | awk '/lib[at]san|libclang_rt/ { print $3 }')
 	umask 077
