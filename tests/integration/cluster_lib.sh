@@ -69,7 +69,7 @@ cluster_found() {
 	ctl "$1" cluster create >/dev/null
 }
 
-# cluster_form NODE...: starts them all; the first one founds the cluster, and every one sees all alive.
+# cluster_form NODE...: starts them all; the first one founds the cluster, and every one sees all alive and the founder serving.
 cluster_form() {
 	local node
 	cluster_found "$1"
@@ -82,6 +82,14 @@ cluster_form() {
 	for node in "$@"; do
 		wait_until 30 sees_states "$node" "$(printf '%s=alive ' "$@")"
 	done
+	for node in "$@"; do
+		wait_until 30 sees_all_served "$node"
+	done
+}
+
+# sees_all_served NODE: a founder is fenced for a moment when its second member joins, and the others hear of its end later.
+sees_all_served() {
+	[ "$(ctl "$1" -o json partitions | fields state | sort -u)" = owned ]
 }
 
 # states_at NODE: what it thinks of all nodes, "a=alive b=dead ", by name.

@@ -58,6 +58,7 @@ slow_pair() {
 	cluster_start c "${SLOW[@]}"
 	wait_until 20 sees_states a "a=alive b=alive c=alive "
 	wait_until 20 sees_states b "a=alive b=alive c=alive "
+	wait_until 20 sees_all_served b
 	item a set key value >/dev/null
 	move 0 b
 	wait_until 10 is_phase a "0 source copying"

@@ -11,7 +11,7 @@ test_three_nodes_join_and_see_each_other() {
 	cluster_net_create a b c
 	cluster_form a b c
 	for node in a b c; do
-		expect_equal "partitions at $node" "$(partitions_at $node)" "64 a 1 owned"
+		wait_until 10 sees_partitions $node "64 a 1 owned"
 		wait_until 10 is_well $node
 		expect_equal "id at $node" "$(cluster_value $node cluster.id)" \
 			"$(cluster_value a cluster.id)"

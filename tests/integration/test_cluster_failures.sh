@@ -21,7 +21,7 @@ test_a_node_cut_off_stops_serving_until_it_has_asked_the_others() {
 	wait_until 40 cluster_value_is a node.serving True
 	expect_equal "the value" "$(item a get key)" "value"
 	wait_until 20 sees_states b "a=alive b=alive c=alive "
-	expect_equal "partitions at b" "$(partitions_at b)" "64 a 1 owned"
+	wait_until 10 sees_partitions b "64 a 1 owned"
 }
 
 test_without_fencing_a_node_serves_on() {

@@ -139,7 +139,7 @@ test_partitions_go_round_under_load_and_no_request_fails() {
 	expect_equal "kept" "$(counter a migrations_out_failed)" 0
 	for node in a b c; do
 		wait_until 10 is_idle $node
-		expect_equal "partitions at $node" "$(partitions_at $node)" "8 c 6 owned"
+		wait_until 10 sees_partitions $node "8 c 6 owned"
 		wait_until 10 is_well $node
 	done
 	for node in a b c; do

@@ -19,7 +19,7 @@ test_a_cancelled_move_leaves_the_partition_where_it_was() {
 	wait_until 10 is_idle b
 	wait_until 5 logged a 'a partition stays here .*reason="cancelled"'
 	wait_until 5 logged b 'could not be taken over .*reason="cancelled"'
-	expect_equal "partitions" "$(partitions_at a)" "1 a 1 owned"
+	wait_until 10 sees_partitions a "1 a 1 owned"
 	expect_equal "value" "$(item b get key)" value
 	node_stop a
 	node_stop b
@@ -54,7 +54,7 @@ test_a_killed_target_costs_nothing() {
 	item a set key other >/dev/null
 	wait_until 30 logged a 'a partition stays here .*reason="the other node died"'
 	wait_until 10 is_idle a
-	expect_equal "partitions" "$(partitions_at a)" "1 a 1 owned"
+	wait_until 10 sees_partitions a "1 a 1 owned"
 	expect_equal "value" "$(item c get key)" other
 	cluster_start b "${SLOW[@]}"
 	wait_until 20 sees_states b "a=alive b=alive c=alive "
@@ -104,12 +104,13 @@ test_a_target_out_of_memory_gives_up_and_the_source_serves_on() {
 	one_by_one 30k 1000
 	cluster_start b --set storage.partitions=1 --set storage.memory=16M
 	wait_until 20 sees_states b "a=alive b=alive "
+	wait_until 20 sees_all_served b
 	item a set key value >/dev/null
 	move 0 b
 	wait_until 20 logged a 'a partition stays here .*reason="the target is out of memory"'
 	wait_until 20 is_idle b
 	expect_equal "records that were sent in vain" "$(counter b migration_records_received)" 0
-	expect_equal "partitions" "$(partitions_at b)" "1 a 1 owned"
+	wait_until 10 sees_partitions b "1 a 1 owned"
 	expect_equal "value" "$(item b get key)" value
 	item b set key other >/dev/null
 	expect_equal "value" "$(item a get key)" other

@@ -34,7 +34,7 @@ test_orders_that_make_no_sense_are_refused_and_change_nothing() {
 	expect_equal "exit code of a dead node" "$(code_of ctl a migrate 7 c)" 5
 	expect_match "message" "$(cat "$WORK/output")" '503: c is dead: start it again, or name another node'
 	for node in a b; do
-		expect_equal "partitions at $node" "$(partitions_at $node)" "64 a 1 owned"
+		wait_until 10 sees_partitions $node "64 a 1 owned"
 	done
 }
 
