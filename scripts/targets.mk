@@ -57,7 +57,8 @@ LAST_RELEASE := $(if $(HAS_RELEASE),$(BUILD)/releases/$(RELEASE_COMMIT)/godwitd)
 $(BUILD)/releases/%/godwitd:
 	$(call say,RELEASE,$*)
 	$(Q)rm -rf $(@D) && mkdir -p $(@D)/source && git archive $* | tar -x -C $(@D)/source
-	$(Q)env -i PATH="$$PATH" make -s -j$$(nproc) -C $(@D)/source OPT=-O1 CFLAGS=-g0 WERROR= build/godwitd >$(@D)/build.log
+	$(Q)env -i PATH="$$PATH" make -s -j$$(nproc) -C $(@D)/source OPT=-O1 CFLAGS="-g0 -isystem $(CURDIR)/tests/include" WERROR= \
+		build/godwitd >$(@D)/build.log
 	$(Q)mv $(@D)/source/build/godwitd $@ && rm -rf $(@D)/source
 
 .PHONY: integration-quick integration-slow

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Stands in for the compiler's header when tests are built, and for lint. DPDK includes it, and reading the intrinsics of every
- * x86 extension takes longer than all the rest of a file. Without AVX, DPDK uses none beyond SSE4.2.
+/* Stands in for the compiler's header in builds that only serve tests, and for lint. DPDK includes
+ * it, and reading the intrinsics of every x86 extension takes longer than all the rest of a file.
+ * Without AVX, DPDK uses none beyond SSE4.2.
  */
 #ifdef __AVX__
 #include_next <x86intrin.h>
