@@ -112,7 +112,8 @@ static void check_newest_file(struct sim *sim, uint32_t index, uint32_t partitio
 {
 	for (uint32_t i = 0; i < sim->node_count; i++) {
 		if (sim->servers[i].filed[partition] > version &&
-		    counts_for(sim, index, i, partition))
+		    counts_for(sim, index, i, partition) &&
+		    !sim_was_left_to_lost_disk(sim, i, partition))
 			sim_history_violate(&sim->history, 15,
 					    "node %u takes partition %u with version %" PRIx64
 					    ", and node %u has loaded %" PRIx64,
@@ -141,7 +142,9 @@ static void check_taken(struct sim *sim, uint32_t index, uint32_t partition)
 	/* A deposed owner's file may have a last write that was never acknowledged. The file of its successor is newer without it. */
 	if (is_from_file)
 		version = RTE_MAX(version, node->cluster->offers.ranks[partition]);
-	check_newest_file(sim, index, partition, version);
+	/* A cache that takes over for another node begins empty, because any file may have values that were overwritten. */
+	if (!sim->options.is_cache || !sim->is_given_up[partition])
+		check_newest_file(sim, index, partition, version);
 }
 
 static enum keeper_role role_of(const struct sim_node *node, uint32_t partition)

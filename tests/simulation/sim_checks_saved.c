@@ -101,14 +101,19 @@ static void count_from(struct sim *sim, uint32_t partition, uint32_t epoch)
 		sim->servers[i].disk->epoch_min[partition] = epoch;
 }
 
+static void forget_items(struct sim *sim, uint32_t index, uint32_t partition)
+{
+	for (uint32_t key = 0; key < sim->history.key_count; key++) {
+		if (sim->history.keys[key].partition == partition)
+			sim->servers[index].disk->saved[key].version = 0;
+	}
+}
+
 static void forget_partition(struct sim *sim, uint32_t partition, uint32_t epoch)
 {
 	count_from(sim, partition, epoch);
-	for (uint32_t key = 0; key < sim->history.key_count; key++) {
-		for (uint32_t i = 0;
-		     i < sim->node_count && sim->history.keys[key].partition == partition; i++)
-			sim->servers[i].disk->saved[key].version = 0;
-	}
+	for (uint32_t i = 0; i < sim->node_count; i++)
+		forget_items(sim, i, partition);
 }
 
 void sim_forget_disk(struct sim *sim, uint32_t index)
@@ -118,10 +123,32 @@ void sim_forget_disk(struct sim *sim, uint32_t index)
 
 	if (!open_file(sim->servers[index].disk, &reader, &info))
 		return;
-	for (uint32_t i = 0; i < info.row_count + info.former_count; i++)
-		forget_partition(sim, info.rows[i].partition, sim->epochs[info.rows[i].partition]);
+	for (uint32_t i = 0; i < info.row_count + info.former_count; i++) {
+		uint32_t partition = info.rows[i].partition;
+
+		forget_partition(sim, partition, sim->epochs[partition]);
+		sim->lost_with_disk[partition] =
+			RTE_MAX(sim->lost_with_disk[partition], info.rows[i].version);
+	}
 	snapshot_info_free(&info);
 	snapshot_reader_close(&reader);
+}
+
+bool sim_was_left_to_lost_disk(const struct sim *sim, uint32_t index, uint32_t partition)
+{
+	const struct server *server = &sim->servers[index];
+	struct snapshot_reader reader;
+	struct snapshot_info info;
+	bool is_in_file = false;
+
+	if (sim->lost_with_disk[partition] < server->filed[partition] ||
+	    !open_file(server->disk, &reader, &info))
+		return false;
+	for (uint32_t i = 0; i < info.row_count + info.former_count; i++)
+		is_in_file |= info.rows[i].partition == partition;
+	snapshot_info_free(&info);
+	snapshot_reader_close(&reader);
+	return !is_in_file;
 }
 
 void sim_note_saved(struct sim *sim, uint32_t index)
@@ -204,6 +231,11 @@ static void check_key(struct sim *sim, uint32_t index, uint32_t number)
 
 void sim_check_saved(struct sim *sim, uint32_t index, uint32_t partition, uint32_t epoch)
 {
+	/* A cache that has lost all copies of a partition does not wait for the files of other members. */
+	for (uint32_t i = 0; sim->options.is_cache && i < sim->node_count; i++) {
+		if (i != index && sim->history.fates[partition].is_orphan)
+			forget_items(sim, i, partition);
+	}
 	for (uint32_t key = 0; key < sim->history.key_count; key++) {
 		if (sim->history.keys[key].partition == partition)
 			check_key(sim, index, key);
