@@ -51,7 +51,7 @@ def machine(build: pathlib.Path) -> dict[str, Any]:
             "huge_pages_free_mb": huge_pages_free_mb(), "load_average": os.getloadavg()[0]}
 
 
-def cpu_times(cpus: tuple[int, int]) -> list[int]:
+def cpu_times(cpus: tuple[int, ...]) -> list[int]:
     """Of both CPUs together, in ticks: user, nice, system, idle, iowait, irq, softirq, steal."""
     lines = [line.split() for line in pathlib.Path("/proc/stat").read_text().splitlines()]
     return [sum(times) for times in zip(*(map(int, line[1:9]) for line in lines if line[0] in {f"cpu{cpu}" for cpu in cpus}))]
@@ -65,7 +65,7 @@ def own_cpu_s() -> float:
 class Pace:
     """Asks a small program now and then how fast two CPUs work, and how fast they exchange a cache line."""
 
-    def __init__(self, build: pathlib.Path, cpus: tuple[int, int]) -> None:
+    def __init__(self, build: pathlib.Path, cpus: tuple[int, ...]) -> None:
         self.argv = [str(build / "tests/bench/bench_pace"), *map(str, cpus)]
         self.exchanges_ns: list[float] = []
         self.steps_ns: list[float] = []

@@ -20,7 +20,7 @@ The server gets the first CPU, the generator the second. Parts (--only):
     tables       the storage engine in process, beside plain rte_hash and published tables
     stages       cycles of a request by stages of a burst
     moves        partitions move between two nodes that serve: over memif, and through the kernel beside Redis and Valkey
-    migration    scripts/bench-migration
+    migration    the same rounds, idle and over af_packet, compared with aims; scripts/bench-migration runs only this part
     timeline     latency while partitions move
     plots        draws batches, latency, moves and timeline from the result, as SVG
 
@@ -47,6 +47,7 @@ from benchmark.idle import measure_idle
 from benchmark.kernel import kernel, measure_kernel
 from benchmark.large import measure_large
 from benchmark.memif import measure_batches, measure_big, measure_latency, measure_peak, measure_workers
+from benchmark.migration import measure_migration
 from benchmark.moves import ROWS, measure_moves
 from benchmark.plots import draw
 from benchmark.process import Failed, output_of
@@ -62,16 +63,6 @@ def measure_all_batches(run: Run) -> None:
     with kernel(run) as bench:
         found |= bench.by_batch()
     run.others["gets_by_batch"] = found
-
-
-def measure_migration(run: Run) -> None:
-    """Another program, in a namespace of its own; it writes its part of the result itself."""
-    argv = [sys.executable, str(SCRIPTS / "bench-migration"), "--build", str(run.build)]
-    done = subprocess.run([*argv, *(["--quick"] if run.quick else [])], check=False)
-    if done.returncode not in (0, 3):
-        raise Failed("the migrations were not measured")
-    if done.returncode == 3:
-        run.invalid.append({"options": ["migration"], "reasons": ["requests failed"]})
 
 
 def measure_tables(run: Run) -> None:
@@ -107,7 +98,7 @@ def option(text: str) -> tuple[str, str]:
 
 
 def parse() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(prog="bench", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("-V", "--version", action="version",
                         version="%(prog)s " + (SCRIPTS.parent / "VERSION").read_text())
     parser.add_argument("--build", default="build")
@@ -122,13 +113,15 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--node-build", metavar="BUILD", help="for clients and moves: take godwitd from there, to compare releases")
     parser.add_argument("--protocols", type=lambda text: text.split(","), default=list(PROTOCOLS),
                         help=f"of the part clients ({','.join(PROTOCOLS)})")
-    moves = parser.add_argument_group("of the parts moves and copies")
+    moves = parser.add_argument_group("of the parts moves, migration and copies")
     rows = [*ROWS, *COPY_ROWS]
     moves.add_argument("--rows", type=lambda text: rows if text == "all" else text.split(","), default=[],
                        help=f"all, or some of {', '.join(rows)} (all but kernel-v100, valkey-v100 and redis-v100)")
     moves.add_argument("--fewer-keys", type=int, default=1, metavar="N", help="divide the keys by N, to try the rows out")
     moves.add_argument("--set", type=option, action="append", default=[], metavar="KEY=VALUE", help="an option of both nodes")
     moves.add_argument("--generator", default="", metavar="OPTIONS", help="more for godwit-bench: --generator='--round-trip 500us'")
+    moves.add_argument("--control-cpu", action="store_true", help="pin workers and generator through the kernel too, as over memif")
+    moves.add_argument("--one-node", action="store_true", help="through the kernel, ask the first node for everything; it forwards")
     args = parser.parse_args()
     if unknown := [row for row in args.rows if row not in rows]:
         parser.error(f"--rows: there is no row '{unknown[0]}'; there are {', '.join(rows)}")
@@ -153,7 +146,7 @@ def main() -> None:
         figures.try_to_write(run.results)
         if run.has_network:
             output_of(["ip", "link", "set", "lo", "up"])
-        if args.only != "moves":
+        if args.only not in ("moves", "migration"):
             print(f"{KEY_SIZE}-byte keys, {VALUE_SIZE}-byte values, uniform; server on CPU {run.server_cpu}, generator on CPU "
                   f"{run.generator_cpu}")
         if run.machine["load_average"] > 0.5:

@@ -19,7 +19,7 @@ MEMORY = "1G"
 BUS_NEAR, BUS_FAR = "10.78.0.1", "10.78.0.2"  # the ends of a delay line
 SESSIONS, SESSIONS_BATCHED = 4, 32  # a node remembers the replies of only about 30 batches with writes in each
 # libgodwit's times. A request that could not be sent within its time-out has failed.
-LIKE_LIBGODWIT = ["--follow-map", "--repeat-after", "20ms", "--timeout", "1s", "--late-limit", "1s"]
+LIKE_LIBGODWIT = ["--repeat-after", "20ms", "--timeout", "1s", "--late-limit", "1s"]
 
 
 @contextlib.contextmanager
@@ -73,6 +73,8 @@ class Rig:
     seconds: float
     node_options: Mapping[str, object] = dataclasses.field(default_factory=dict)
     generator_options: Sequence[str] = ()
+    has_control_cpu: bool = False  # these two are for requests through the kernel
+    follows_map: bool = True
     failed: int = 0
     wrong: int = 0
     overdue: int = 0
@@ -124,7 +126,7 @@ class Rig:
                         **buses[number], **self.node_options} for number, name in enumerate(names)]
             inside = [on_cpus([worker, *control]) for worker, control in zip(layout.workers, layout.controls)]
             asks = ["--port", "memif:" + ",".join(f"{folder}/{name}.sock" for name in names), "--server", "10.77.0.11", "--mix",
-                    mix, "--sessions", SESSIONS_BATCHED if data.ops > 1 else SESSIONS, "--cpus", layout.generator,
+                    mix, "--sessions", SESSIONS_BATCHED if data.ops > 1 else SESSIONS, "--cpus", layout.generator, "--follow-map",
                     *(["--take-turns"] if layout.takes_turns else []), *(["--round-trip", f"{round_trip_us}us"] if round_trip_us else [])]
             with pair(self.node_build, folder, options, inside, partitions) as nodes, \
                     self.rounds(nodes, folder, data, [layout.script], *asks) as rounds:
@@ -133,13 +135,20 @@ class Rig:
     @contextlib.contextmanager
     def through_kernel(self, data: Data, mix: str, ports: Sequence[Mapping[str, object]],
                        connect: Callable[[], None] = lambda: None) -> Iterator[GodwitRounds]:
-        """Nothing is pinned: the kernel places all threads on the layout's CPUs, as it does for the servers beside Godwit."""
-        options: list[dict[str, object]] = [{**port, "storage.memory": MEMORY, **self.node_options} for port in ports]
+        """The kernel places all threads on the layout's CPUs, as it does for the servers beside Godwit.
+
+        With 'has_control_cpu', workers and generator stay on their CPUs of the layout, which leaves the others to the control threads.
+        """
+        pins = [{"data.cores": cpu} if self.has_control_cpu else {} for cpu in self.layout.workers]
+        options: list[dict[str, object]] = [{**port, **pin, "storage.memory": MEMORY, **self.node_options}
+                                            for port, pin in zip(ports, pins)]
+        cpus = [self.layout.generator] if self.has_control_cpu else self.layout.cpus
         server = str(ports[0]["data.address"]).split("/", maxsplit=1)[0]
-        asks = ["--server", server, "--mix", mix, "--take-turns", "--sessions", 2, "--outstanding", 64]
+        asks = ["--server", server, "--mix", mix, "--take-turns", "--sessions", 2, "--outstanding", 64,
+                *(["--follow-map"] if self.follows_map else [])]
         with scratch() as folder, pair(self.node_build, folder, options, [on_cpus(self.layout.cpus)] * 2) as nodes:
             connect()
-            with self.rounds(nodes, folder, data, self.layout.cpus, *asks) as rounds:
+            with self.rounds(nodes, folder, data, cpus, *asks) as rounds:
                 yield rounds
 
     def sockets(self, data: Data, mix: str, more: Mapping[str, object] | None = None) -> AbstractContextManager[GodwitRounds]:

@@ -71,6 +71,7 @@ class Rounds:
     load: Load
     data: Data
     seconds: float  # of moving, in each phase
+    first_moves: list[Moved] = dataclasses.field(default_factory=list)  # of warm_up()
 
     def move(self) -> Speed:
         """Ends when the sources have dropped what they gave away. The speed counts only until the last change of owner."""
@@ -91,7 +92,7 @@ class Rounds:
     def warm_up(self) -> None:
         """There and back: the first time, memory is new to the kernel, and the generator has no sessions with the second node."""
         for _ in range(2):
-            self.cluster.move_all()
+            self.first_moves.append(self.cluster.move_all())
             self.begin(f"rate {WARMUP_RATE}")
             self.load.tell("pause")
         self.cluster.settle()

@@ -53,11 +53,11 @@ def print_row(name: str, row: Figures) -> None:
 
 def rig_of(run: Run) -> Rig:
     return Rig(run.build, run.node_build, choose_layout(run.cpus), run.seconds_given or (SECONDS_QUICK if run.quick else SECONDS),
-               run.node_options, shlex.split(run.generator_options))
+               run.node_options, shlex.split(run.generator_options), run.has_control_cpu, run.follows_map)
 
 
 def data_of(run: Run, name: str) -> Data:
-    return DATA[name].smaller((2 if run.quick else 1) * run.fewer_keys)
+    return DATA[name].smaller(run.key_divisor)
 
 
 def judge(run: Run, part: str, rig: Rig) -> None:

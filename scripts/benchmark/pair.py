@@ -102,12 +102,11 @@ class Pair:
         self.nodes = {node.name: node for node in nodes}
         self.target = NAMES[1]  # of move_all()
 
-    def move(self, to: str, partitions: Iterable[int] | None = None, poll_s: float = POLL_S,
-             goes_on: Callable[[], bool] = lambda: True) -> Moved:
+    def move(self, to: str, partitions: Iterable[int] | None = None, goes_on: Callable[[], bool] = lambda: True) -> Moved:
         """Until the node owns these partitions, or all."""
-        return self.move_each({to: range(self.partitions) if partitions is None else partitions}, poll_s, goes_on)
+        return self.move_each({to: range(self.partitions) if partitions is None else partitions}, goes_on)
 
-    def move_each(self, wanted: Mapping[str, Iterable[int]], poll_s: float, goes_on: Callable[[], bool]) -> Moved:
+    def move_each(self, wanted: Mapping[str, Iterable[int]], goes_on: Callable[[], bool]) -> Moved:
         """A node gets its next partition as soon as it has a free job: the refusal is the poll.
 
         goes_on() is asked at each poll; after False no more moves begin.
@@ -121,7 +120,7 @@ class Pair:
                     begun[node].add(partitions.pop(0))
                 if time.monotonic() - start > MOVE_S_MAX and (partitions or not begun[node] <= node.owned()):
                     raise Failed(f"partitions do not move to {node.name}, {len(partitions)} have not begun:\n{node.get('/v1/migrations')}")
-            time.sleep(poll_s)
+            time.sleep(POLL_S)
             if not goes_on():
                 left = {node: [] for node in left}
         count = sum(map(len, begun.values()))
@@ -174,7 +173,7 @@ class Trio(Pair):
         for each in self.placed():
             (stranger,) = set(self.nodes) - {each["owner"], *each["backups"]}
             wanted[stranger].append(each["partition"])
-        return self.move_each(wanted, POLL_S, goes_on)
+        return self.move_each(wanted, goes_on)
 
     def placed(self) -> list[dict[str, Any]]:
         """The partitions, once all nodes see the same owner and the same single backup of each."""

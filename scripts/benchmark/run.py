@@ -33,6 +33,9 @@ class Run:
         self.seconds_given: float | None = args.seconds
         self.rows: list[str] = args.rows
         self.fewer_keys: int = args.fewer_keys
+        self.key_divisor: int = (2 if args.quick else 1) * args.fewer_keys  # of the benchmarks of moves
+        self.has_control_cpu: bool = args.control_cpu
+        self.follows_map: bool = not args.one_node
         self.protocols: list[str] = args.protocols
         self.node_build = pathlib.Path(args.node_build or args.build)
         self.node_options: dict[str, str] = dict(args.set)
