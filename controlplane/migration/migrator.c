@@ -196,9 +196,11 @@ void migrator_stop(struct migrator *migrator)
 
 bool migrator_is_decided(const struct migrator *migrator)
 {
-	for (const struct migrator_job *job = migrator->jobs; job; job = job->next) {
-		if (!job->view.is_backup &&
-		    !(job->view.is_source && job->view.phase == SOURCE_DROPPING))
+	struct migration_view move;
+
+	for (uint32_t p = 0; p < migrator->map->partition_count; p++) {
+		if (migrator_view_move(migrator, p, &move) &&
+		    !(move.is_source && move.phase == SOURCE_DROPPING))
 			return false;
 	}
 	return true;

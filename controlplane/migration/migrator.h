@@ -68,9 +68,6 @@ uint32_t migrator_past(const struct migrator *migrator, struct migration_past *p
 /* Whether a claim would take a copy whose source may have acknowledged later writes. */
 bool migrator_has_unfenced_copy(const struct migrator *migrator, uint32_t partition);
 
-/* Moves at work, those that only wait for a confirmation of the other end included. */
-uint32_t migrator_count(const struct migrator *migrator);
-
 /* Bytes that moves by load may bring here, as in a rebalance_member. */
 uint64_t migrator_spare_room(const struct migrator *migrator);
 

@@ -86,7 +86,7 @@ static struct migrator_phase *phases_of(struct migrator *migrator,
 static void tell(const struct migrator *migrator, const struct migrator_job *job,
 		 enum log_level level, const char *message, enum migration_reason reason)
 {
-	const struct migration_view *view = &job->view;
+	const struct migration_view *view = &job->seen;
 	bool has_reason = reason != MIGRATION_NO_REASON;
 	char name[NODE_NAME_SIZE];
 
@@ -107,12 +107,12 @@ static void update(struct migrator *migrator, struct migrator_job *job,
 		   const struct migration_view *view)
 {
 	bool begins = view->is_source
-			      ? view->phase >= SOURCE_COPYING && job->view.phase < SOURCE_COPYING
-			      : view->phase == TARGET_RECEIVING && job->view.phase != view->phase;
+			      ? view->phase >= SOURCE_COPYING && job->seen.phase < SOURCE_COPYING
+			      : view->phase == TARGET_RECEIVING && job->seen.phase != view->phase;
 
-	if (view->bytes != job->view.bytes || view->phase != job->view.phase)
+	if (view->bytes != job->seen.bytes || view->phase != job->seen.phase)
 		job->advanced_ms = migrator_now(migrator);
-	job->view = *view;
+	job->seen = *view;
 	migrator_measure(migrator, &job->rate, view->bytes);
 	if (!view->is_backup)
 		migrator_note_phase(migrator, &job->stay, phases_of(migrator, view), view->phase);
@@ -147,7 +147,7 @@ static struct migrator_job *begin(struct migrator *migrator, const struct migrat
 static void tell_end(struct migrator *migrator, struct migrator_job *job,
 		     enum migration_reason reason)
 {
-	const struct migration_view *view = &job->view;
+	const struct migration_view *view = &job->seen;
 	bool is_ok = reason == MIGRATION_NO_REASON;
 
 	migrator_note_phase(migrator, &job->stay, phases_of(migrator, view),
@@ -180,37 +180,55 @@ static void end(struct migrator *migrator, struct migrator_job *job, enum migrat
 	while (*link != job)
 		link = &(*link)->next;
 	*link = job->next;
-	if (!job->view.is_backup)
+	if (!job->seen.is_backup)
 		tell_end(migrator, job, reason);
-	if (!job->view.is_backup && !job->view.is_source)
-		keeper_give_up(migrator->keeper, job->view.partition, reason);
-	migrator_mark(migrator, marks_of(migrator, &job->view), job->view.partition, false);
+	if (!job->seen.is_backup && !job->seen.is_source)
+		keeper_give_up(migrator->keeper, job->seen.partition, reason);
+	migrator_mark(migrator, marks_of(migrator, &job->seen), job->seen.partition, false);
 	free(job);
 }
 
 /* ---- moves ---- */
 
-struct migrator_job *migrator_find_move(const struct migrator *migrator, uint32_t partition)
+struct migrator_job *migrator_find_job(const struct migrator *migrator,
+				       const struct migration_view *view)
 {
 	struct migrator_job *job = migrator->jobs;
 
-	while (job && (job->view.partition != partition || job->view.is_backup))
+	while (job &&
+	       (job->seen.partition != view->partition || job->seen.is_backup != view->is_backup ||
+		job->seen.is_source != view->is_source))
 		job = job->next;
 	return job;
 }
 
-bool migrator_is_move_decided(const struct migrator_job *move)
+bool migrator_view_move(const struct migrator *migrator, uint32_t partition,
+			struct migration_view *move)
 {
-	if (move->view.is_source)
-		return move->view.phase >= SOURCE_FENCING;
-	return move->view.phase == TARGET_READY || move->view.phase == TARGET_FINALIZING;
+	if (partition >= migrator->map->partition_count)
+		return false;
+	if (!partition_set_has(&migrator->importing, partition))
+		return keeper_view_giving(migrator->keeper, partition, move);
+	keeper_view_taking(migrator->keeper, partition, move);
+	move->peer = migrator_find_job(migrator, move)->seen.peer;
+	return true;
 }
 
-void migrator_cancel_move(struct migrator *migrator, struct migrator_job *move)
+bool migrator_is_move_decided(const struct migration_view *move)
 {
-	if (move->view.is_source)
-		keeper_refuse(migrator->keeper, move->view.partition);
-	end(migrator, move, MIGRATION_CANCELLED);
+	if (move->is_source)
+		return move->phase >= SOURCE_FENCING;
+	return move->phase == TARGET_READY || move->phase == TARGET_FINALIZING;
+}
+
+void migrator_cancel_move(struct migrator *migrator, const struct migration_view *move)
+{
+	struct migrator_job *job = migrator_find_job(migrator, move);
+
+	if (move->is_source)
+		keeper_refuse(migrator->keeper, move->partition);
+	if (job)
+		end(migrator, job, MIGRATION_CANCELLED);
 }
 
 int migrator_begin_move(struct migrator *migrator, uint32_t partition, uint64_t generation)
@@ -238,7 +256,7 @@ static enum migration_reason find_obstacle(const struct migrator *migrator,
 					   const struct migrator_job *move)
 {
 	const struct migration_options *options = &migrator->options.migration;
-	const struct migration_view *view = &move->view;
+	const struct migration_view *view = &move->seen;
 	const struct member *source = migrator_find_living(migrator, view->peer);
 	uint64_t idle_ms = migrator_now(migrator) - move->advanced_ms;
 
@@ -267,18 +285,18 @@ static enum migration_reason find_obstacle(const struct migrator *migrator,
 static void follow_owner(const struct migrator *migrator, struct migrator_job *move)
 {
 	const struct member *owner = migrator_find_living(
-		migrator, partition_map_owner(migrator->map, move->view.partition));
+		migrator, partition_map_owner(migrator->map, move->seen.partition));
 
-	if (!owner || owner->node.id == migrator->self || owner->node.id == move->view.peer ||
-	    move->view.phase != TARGET_PREPARING || move->view.reason != MIGRATION_NO_REASON)
+	if (!owner || owner->node.id == migrator->self || owner->node.id == move->seen.peer ||
+	    move->seen.phase != TARGET_PREPARING || move->seen.reason != MIGRATION_NO_REASON)
 		return;
-	move->view.peer = owner->node.id;
+	move->seen.peer = owner->node.id;
 	move->generation = owner->node.generation;
 }
 
 static void follow_taking(struct migrator *migrator, struct migrator_job *move)
 {
-	uint32_t partition = move->view.partition;
+	uint32_t partition = move->seen.partition;
 	struct migration_view view;
 	uint64_t served_ms = keeper_view_taking(migrator->keeper, partition, &view);
 	enum migration_reason reason;
@@ -288,12 +306,12 @@ static void follow_taking(struct migrator *migrator, struct migrator_job *move)
 		end(migrator, move, MIGRATION_NO_REASON);
 		return;
 	}
-	view.peer = move->view.peer;
+	view.peer = move->seen.peer;
 	update(migrator, move, &view);
 	follow_owner(migrator, move);
 	move->advanced_ms = RTE_MAX(move->advanced_ms, served_ms);
-	reason = migrator_is_move_decided(move) ? MIGRATION_NO_REASON
-						: find_obstacle(migrator, move);
+	reason = migrator_is_move_decided(&view) ? MIGRATION_NO_REASON
+						 : find_obstacle(migrator, move);
 	if (reason != MIGRATION_NO_REASON)
 		end(migrator, move, reason);
 }
@@ -302,14 +320,14 @@ static void follow_taking(struct migrator *migrator, struct migrator_job *move)
 static void follow_giving(struct migrator *migrator, struct migrator_job *move)
 {
 	struct migration_view view;
-	bool goes_on = keeper_view_giving(migrator->keeper, move->view.partition, &view);
+	bool goes_on = keeper_view_giving(migrator->keeper, move->seen.partition, &view);
 
-	if (goes_on && view.job == move->view.job && view.attempt == move->view.attempt) {
+	if (goes_on && view.job == move->seen.job && view.attempt == move->seen.attempt) {
 		update(migrator, move, &view);
-		if (migrator->is_stopping && !migrator_is_move_decided(move))
-			migrator_cancel_move(migrator, move);
-	} else if (move->view.phase >= SOURCE_COMMITTING &&
-		   !partition_set_has(migrator->held, move->view.partition)) {
+		if (migrator->is_stopping && !migrator_is_move_decided(&view))
+			migrator_cancel_move(migrator, &view);
+	} else if (move->seen.phase >= SOURCE_COMMITTING &&
+		   !partition_set_has(migrator->held, move->seen.partition)) {
 		end(migrator, move, MIGRATION_NO_REASON);
 	} else {
 		end(migrator, move,
@@ -321,8 +339,8 @@ static void follow_backup(struct migrator *migrator, struct migrator_job *job)
 {
 	struct migration_view view;
 
-	if (keeper_view_backup(migrator->keeper, job->view.partition, &view) &&
-	    view.job == job->view.job)
+	if (keeper_view_backup(migrator->keeper, job->seen.partition, &view) &&
+	    view.job == job->seen.job)
 		update(migrator, job, &view);
 	else
 		end(migrator, job, MIGRATION_NO_REASON);
@@ -334,9 +352,9 @@ void migrator_follow_keeper(struct migrator *migrator)
 
 	for (struct migrator_job *job = migrator->jobs, *next; job; job = next) {
 		next = job->next;
-		if (job->view.is_backup)
+		if (job->seen.is_backup)
 			follow_backup(migrator, job);
-		else if (job->view.is_source)
+		else if (job->seen.is_source)
 			follow_giving(migrator, job);
 		else
 			follow_taking(migrator, job);

@@ -44,9 +44,11 @@ static int need_living(const struct migrator *migrator, uint32_t partition, char
 
 static int need_room(const struct migrator *migrator, uint32_t partition, char *error)
 {
+	struct migration_view move;
+
 	if (migrator->is_stopping)
 		return refuse(error, -EBUSY, "this node is stopping");
-	if (migrator_find_move(migrator, partition))
+	if (migrator_view_move(migrator, partition, &move))
 		return refuse(error, -EBUSY,
 			      "partition %u is being migrated: wait, or cancel that with godwitctl "
 			      "cancel %u",
@@ -102,16 +104,16 @@ static int refuse_none(uint32_t partition, char *error)
 
 int migrator_cancel(struct migrator *migrator, uint32_t partition, char *error)
 {
-	struct migrator_job *move = migrator_find_move(migrator, partition);
+	struct migration_view move;
 
-	if (!move)
+	if (!migrator_view_move(migrator, partition, &move))
 		return refuse_none(partition, error);
-	if (migrator_is_move_decided(move))
+	if (migrator_is_move_decided(&move))
 		return refuse(error, -EALREADY,
 			      "too late: partition %u already has its new owner, or its migration "
 			      "is already ending",
 			      partition);
-	migrator_cancel_move(migrator, move);
+	migrator_cancel_move(migrator, &move);
 	return 0;
 }
 
@@ -125,20 +127,21 @@ static bool is_handing_over(const struct migrator *migrator, uint32_t partition)
 }
 
 /* With backups the members see to it. */
-static int claim_move(struct migrator *migrator, const struct migrator_job *move)
+static int claim_move(struct migrator *migrator, const struct migration_view *move)
 {
-	if (!keeper_view(migrator->keeper, move->view.partition).has_heir)
+	if (!keeper_view(migrator->keeper, move->partition).has_heir)
 		return cluster_backups_wanted(migrator->options.cluster) > 0 ? -ENOENT : -EBUSY;
-	if (!move->view.is_in_doubt || migrator_find_living(migrator, move->view.peer))
+	if (!move->is_in_doubt || migrator_find_living(migrator, move->peer))
 		return -EBUSY;
-	keeper_insist(migrator->keeper, move->view.partition);
+	keeper_insist(migrator->keeper, move->partition);
 	return 0;
 }
 
 int migrator_claim(struct migrator *migrator, uint32_t partition, char *error)
 {
-	const struct migrator_job *move = migrator_find_move(migrator, partition);
-	int result = move ? claim_move(migrator, move) : -ENOENT;
+	struct migration_view move;
+	bool is_moving = migrator_view_move(migrator, partition, &move);
+	int result = is_moving ? claim_move(migrator, &move) : -ENOENT;
 
 	if (result == -ENOENT && is_handing_over(migrator, partition))
 		return refuse(error, -EBUSY,
@@ -156,9 +159,10 @@ int migrator_claim(struct migrator *migrator, uint32_t partition, char *error)
 
 bool migrator_has_unfenced_copy(const struct migrator *migrator, uint32_t partition)
 {
-	const struct migrator_job *move = migrator_find_move(migrator, partition);
+	struct migration_view move;
 
-	return move && !move->view.is_source && move->view.is_in_doubt;
+	return migrator_view_move(migrator, partition, &move) && !move.is_source &&
+	       move.is_in_doubt;
 }
 
 /* ---- how fast ---- */

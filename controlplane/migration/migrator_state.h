@@ -24,10 +24,10 @@ struct migrator_stay {
 	uint64_t since_ms; /* 0 = it was not seen yet */
 };
 
-/* This node's end of a move, or of a new backup. The keeper does it. */
+/* What the keeper does not remember of this node's end of a move, or of a new backup: its times, and how it stood before it ended. */
 struct migrator_job {
 	struct migrator_job *next;
-	struct migration_view view; /* as it was last seen */
+	struct migration_view seen; /* after the keeper's last run; a target's 'peer' is the node that it asked */
 	uint64_t generation;        /* at a target: the source's */
 	uint64_t started_ms;
 	uint64_t advanced_ms; /* when its bytes or its phase last changed */
@@ -95,12 +95,16 @@ bool migrator_is_held_back(const struct migrator *migrator, uint64_t source);
 
 /* This node asks for the partition; 'generation' is the owner's. 0, -ENOSPC or -ENOMEM. */
 int migrator_begin_move(struct migrator *migrator, uint32_t partition, uint64_t generation);
-/* NULL: this node is no end of a move of the partition. */
-struct migrator_job *migrator_find_move(const struct migrator *migrator, uint32_t partition);
+/* The record of the job that 'view' shows. NULL: the keeper has not run since the job began. */
+struct migrator_job *migrator_find_job(const struct migrator *migrator,
+				       const struct migration_view *view);
+/* What the keeper says of the partition's move, without times. False: this node is no end of one. */
+bool migrator_view_move(const struct migrator *migrator, uint32_t partition,
+			struct migration_view *move);
 /* Whether the owner has let the partition go, or is about to. */
-bool migrator_is_move_decided(const struct migrator_job *move);
-/* One that is not decided. */
-void migrator_cancel_move(struct migrator *migrator, struct migrator_job *move);
+bool migrator_is_move_decided(const struct migration_view *move);
+/* Ends a move that is not decided. */
+void migrator_cancel_move(struct migrator *migrator, const struct migration_view *move);
 /* After the keeper has run. */
 void migrator_follow_keeper(struct migrator *migrator);
 

@@ -1,22 +1,16 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* What is known of the migrations, for people. */
-#include <stdlib.h>
-#include <string.h>
-
 #include "controlplane/migration/migrator_state.h"
 
-static struct migration_view view_job(const struct migrator *migrator,
-				      const struct migrator_job *job)
+/* Adds what the keeper does not know: times, the name of the phase, and whether the job gives way to requests. */
+static void complete(const struct migrator *migrator, struct migration_view *view)
 {
-	struct migration_view view = job->view;
+	const struct migrator_job *job = migrator_find_job(migrator, view);
 
-	view.bytes_per_s = job->rate.bytes_per_s;
-	view.started_ms = migrator_now(migrator) - job->started_ms;
-	return view;
-}
-
-static void explain_phase(const struct migrator *migrator, struct migration_view *view)
-{
+	if (job) {
+		view->bytes_per_s = job->rate.bytes_per_s;
+		view->started_ms = migrator_now(migrator) - job->started_ms;
+	}
 	if (view->is_source) {
 		view->state = migration_source_state_name((enum migration_source_state)view->phase);
 		view->is_held_back = view->phase == SOURCE_COPYING &&
@@ -28,24 +22,17 @@ static void explain_phase(const struct migrator *migrator, struct migration_view
 	}
 }
 
-static int compare(const void *a, const void *b)
-{
-	const struct migration_view *left = a, *right = b;
-
-	return (left->partition > right->partition) - (left->partition < right->partition);
-}
-
 uint32_t migrator_list(const struct migrator *migrator, struct migration_view *views,
 		       uint32_t view_max)
 {
 	uint32_t count = 0;
 
-	for (const struct migrator_job *job = migrator->jobs; job && count < view_max;
-	     job = job->next)
-		views[count++] = view_job(migrator, job);
-	for (struct migration_view *view = views; view < views + count; view++)
-		explain_phase(migrator, view);
-	qsort(views, count, sizeof(*views), compare);
+	for (uint32_t p = 0; p < migrator->map->partition_count; p++) {
+		if (count < view_max && migrator_view_move(migrator, p, &views[count]))
+			complete(migrator, &views[count++]);
+		if (count < view_max && keeper_view_backup(migrator->keeper, p, &views[count]))
+			complete(migrator, &views[count++]);
+	}
 	return count;
 }
 
@@ -62,15 +49,6 @@ uint32_t migrator_past(const struct migrator *migrator, struct migration_past *p
 		past[i] = migrator->past[(migrator->past_count - 1 - i) % MIGRATOR_PAST_MAX];
 		past[i].ended_ms = now_ms - past[i].ended_ms;
 	}
-	return count;
-}
-
-uint32_t migrator_count(const struct migrator *migrator)
-{
-	uint32_t count = 0;
-
-	for (const struct migrator_job *job = migrator->jobs; job; job = job->next)
-		count += !job->view.is_backup;
 	return count;
 }
 

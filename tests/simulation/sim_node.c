@@ -803,5 +803,5 @@ bool sim_node_is_settled(const struct sim_node *node)
 			return false;
 	}
 	return sim_node_is_open(node) && cluster_phase(node->cluster) == CLUSTER_MEMBER &&
-	       migrator_is_idle(node->migrator) && migrator_count(node->migrator) == 0;
+	       migrator_is_idle(node->migrator);
 }

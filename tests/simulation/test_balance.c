@@ -402,7 +402,7 @@ static void begin_slow_moves(struct sim_load *load, struct sim *sim)
 	slow_down(sim);
 	sim_load_skew(load, sim, 0, 0.9);
 	wait_s(sim, 30);
-	CU_ASSERT(sim_is_balancing(sim) && migrator_count(source->migrator) > 0);
+	CU_ASSERT(sim_is_balancing(sim) && !migrator_is_decided(source->migrator));
 }
 
 static void leave_meanwhile(struct sim_load *load, struct sim *sim)
@@ -436,7 +436,7 @@ static void die_meanwhile(struct sim_load *load, struct sim *sim)
 	sim_crash_node(sim, 2);
 	wait_s(sim, 8);
 	CU_ASSERT_FALSE(sim_is_balancing(sim));
-	CU_ASSERT_EQUAL(migrator_count(sim->servers[0].node->migrator), 0);
+	CU_ASSERT_TRUE(migrator_is_idle(sim->servers[0].node->migrator));
 	migrator_set_rate(sim->servers[0].node->migrator, 0);
 }
 

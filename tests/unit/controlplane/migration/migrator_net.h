@@ -712,7 +712,7 @@ static inline void expect_owner(struct net *net, uint32_t index, uint32_t epoch)
 		CU_ASSERT_TRUE(partition_set_is_empty(&record_of(peer)->importing_partitions));
 		CU_ASSERT_TRUE(partition_set_is_empty(&record_of(peer)->migrating_partitions));
 		CU_ASSERT_EQUAL(peer->data.dataplane.access[P], PARTITION_BY_ROUTE);
-		CU_ASSERT_EQUAL(migrator_count(peer->migrator), 0);
+		CU_ASSERT_TRUE(migrator_is_decided(peer->migrator));
 		if (i != index)
 			expect_empty(peer);
 	}

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Partitions move between nodes that live: one, several, in turns; and what is refused, cancelled, or no frame. */
+#include "controlplane/migration/migrator_state.h"
 #include "tests/unit/controlplane/migration/migrator_net.h"
 
 static void a_partition_moves_while_it_is_written(void)
@@ -189,6 +190,25 @@ static void a_node_that_stops_keeps_what_is_undecided(void)
 	net_close(net);
 }
 
+static void the_list_follows_the_keeper_without_a_run_of_the_migrator(void)
+{
+	struct net *net = net_open();
+	struct migrator *source = net->peers[0].migrator;
+	char error[MIGRATOR_ERROR_SIZE];
+	struct migration_view view;
+
+	fill(net);
+	CU_ASSERT_EQUAL(import(net, 1, P), 0);
+	run_to_state(net, &net->peers[0], "copying");
+	keeper_refuse(source->keeper, P);
+	CU_ASSERT_EQUAL(migrator_list(source, &view, 1), 0);
+	CU_ASSERT_EQUAL(migrator_cancel(source, P, error), -ENOENT);
+	run_to_rest(net);
+	CU_ASSERT_EQUAL(last_of(&net->peers[0]).reason, MIGRATION_CANCELLED);
+	expect_owner(net, 0, 1);
+	net_close(net);
+}
+
 static void what_is_no_frame_is_counted(void)
 {
 	struct net *net = net_open();
@@ -203,7 +223,7 @@ static void what_is_no_frame_is_counted(void)
 	bytes[size - 1] ^= 1;
 	migrator_take_frame(migrator, id_of(1), bytes, size);
 	CU_ASSERT_EQUAL(counter_of(&net->peers[0], "migration_malformed"), 3);
-	CU_ASSERT_EQUAL(migrator_count(migrator), 0);
+	CU_ASSERT_TRUE(migrator_is_idle(migrator));
 	net_close(net);
 }
 
@@ -237,6 +257,7 @@ int main(void)
 		UNIT_TEST(a_running_copy_takes_on_a_new_rate),
 		UNIT_TEST(a_third_node_waits_for_its_turn),
 		UNIT_TEST(a_node_that_stops_keeps_what_is_undecided),
+		UNIT_TEST(the_list_follows_the_keeper_without_a_run_of_the_migrator),
 		UNIT_TEST(what_is_no_frame_is_counted),
 		UNIT_TEST(a_later_generation_makes_new_machines),
 		{ NULL, NULL },

@@ -172,7 +172,7 @@ static void a_new_backup_is_announced_and_listed_but_is_no_move(void)
 	CU_ASSERT_TRUE(partition_set_has(&record_of(backup)->syncing_partitions, P));
 	CU_ASSERT_FALSE(node_is_importing(record_of(backup), P));
 	CU_ASSERT_FALSE(node_is_migrating(record_of(&net->peers[0]), P));
-	CU_ASSERT_EQUAL(migrator_count(net->peers[0].migrator), 0);
+	CU_ASSERT_TRUE(migrator_is_decided(net->peers[0].migrator));
 	CU_ASSERT_EQUAL(migrator_cancel(net->peers[0].migrator, P, error), -ENOENT);
 	migrator_set_rate(net->peers[0].migrator, 0);
 	run_ms(net, 2000);
