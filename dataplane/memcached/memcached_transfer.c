@@ -350,14 +350,31 @@ static bool take_check(struct memcached_transfer *transfer)
 	return is_there ? find_again(transfer) : refuse(transfer, result);
 }
 
-/* A read whose item could not be removed fails. */
+/* A read removes only the version that it has read. */
+static bool begin_removing(struct memcached_transfer *transfer)
+{
+	struct wire_request_op op = { .opcode = WIRE_DELETE,
+				      .key = transfer->key,
+				      .key_size = transfer->op.key_size };
+
+	if (is_read(transfer)) {
+		op.flags = WIRE_HAS_VERSION;
+		op.version = transfer->parts.machine.version;
+	}
+	return ask_op(transfer, &op, TRANSFER_REMOVING);
+}
+
+/* A read begins again if another client has changed the item, and fails if it cannot remove the item. */
 static bool take_removal(struct memcached_transfer *transfer)
 {
+	enum memcached_result result;
+
 	if (is_asking(transfer))
 		return false;
-	if (is_read(transfer) && memcached_reply_error((uint8_t)result_of_question(transfer)))
-		return refuse(transfer, result_of_question(transfer));
-	return go_to(transfer, TRANSFER_DONE);
+	result = result_of_question(transfer);
+	if (!is_read(transfer) || result == MEMCACHED_DONE)
+		return go_to(transfer, TRANSFER_DONE);
+	return result == MEMCACHED_CHANGED ? read_again(transfer, 0) : refuse(transfer, result);
 }
 
 /* ms with N has found nothing to add to, and stores its own bytes. */
@@ -626,7 +643,7 @@ static bool step(struct memcached_transfer *transfer)
 	case TRANSFER_WRITING:
 		return go_on_writing(transfer);
 	case TRANSFER_TO_REMOVE:
-		return ask(transfer, WIRE_DELETE, 0, TRANSFER_REMOVING);
+		return begin_removing(transfer);
 	case TRANSFER_STORING:
 		return take_stored(transfer);
 	case TRANSFER_REMOVING:

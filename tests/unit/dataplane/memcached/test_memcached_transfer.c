@@ -355,30 +355,37 @@ static void a_partition_moves_while_a_value_is_read(void)
 	end(story);
 }
 
-/* The reader finishes the value that it has begun; the next one gets the new value. */
-static void a_value_is_overwritten_while_it_is_read(void)
+/* Another client stores "new" while 'command' reads the large value of 'key'. */
+static struct story *overwrite_during(const char *command, const char *key)
 {
+	const struct wire_request_op op = unit_operation(WIRE_SET, key, "new");
 	struct story *story = begin_spread(2, 1);
 	struct unit_client client = { .ipv4 = 0x0a000063, .port = 5000, .token = 99 };
-	struct wire_request_op op;
 	struct unit_datagram datagram;
 	uint8_t payload[2048];
-	char key[16], get[32], expected[64];
+	char line[64];
 
-	store(story, key_in(2, key), LARGE, 1);
-	give(story, "get ", 4);
-	give(story, key, strlen(key));
-	give(story, "\r\n", 2);
+	store(story, key, LARGE, 1);
+	snprintf(line, sizeof(line), "%s %s\r\n", command, key);
+	give(story, line, strlen(line));
 	for (uint32_t i = 0; i < 5; i++)
 		turn(story);
 	CU_ASSERT_EQUAL(heard(story), 0);
 	CU_ASSERT_EQUAL(story->session.large_count, 1);
 	unit_cluster_hello(&story->cluster, &client);
-	op = unit_operation(WIRE_SET, key, "new");
 	unit_request_begin(&datagram, &client);
 	unit_request_add(&datagram, &op);
 	CU_ASSERT(unit_cluster_exchange(&story->cluster, &client, 0, &datagram, payload) > 0);
 	begin_talk(&talk_now);
+	return story;
+}
+
+/* The reader finishes the value that it has begun; the next one gets the new value. */
+static void a_value_is_overwritten_while_it_is_read(void)
+{
+	char key[16], get[32], expected[64];
+	struct story *story = overwrite_during("get", key_in(2, key));
+
 	add(&talk_now.expected, "VALUE %s 7 %u\r\n", key, LARGE);
 	add_value(&talk_now.expected, LARGE, 1);
 	add(&talk_now.expected, "END\r\n");
@@ -386,6 +393,18 @@ static void a_value_is_overwritten_while_it_is_read(void)
 	sprintf(get, "get %s\r\n", key);
 	sprintf(expected, "VALUE %s 0 3\r\nnew\r\nEND\r\n", key);
 	talk(story, get, expected);
+	end(story);
+}
+
+static void a_gat_with_a_past_time_answers_with_the_value_that_it_removes(void)
+{
+	char key[16], get[32];
+	struct story *story = overwrite_during("gat -1", key_in(2, key));
+
+	add(&talk_now.expected, "VALUE %s 0 3\r\nnew\r\nEND\r\n", key);
+	expect_text(story, &talk_now.expected);
+	sprintf(get, "get %s\r\n", key);
+	talk(story, get, "END\r\n");
 	end(story);
 }
 
@@ -518,6 +537,7 @@ int main(void)
 		UNIT_TEST(an_upload_ends_at_its_deadline),
 		UNIT_TEST(a_partition_moves_while_a_value_is_read),
 		UNIT_TEST(a_value_is_overwritten_while_it_is_read),
+		UNIT_TEST(a_gat_with_a_past_time_answers_with_the_value_that_it_removes),
 		UNIT_TEST(append_and_prepend_outgrow_a_datagram),
 		UNIT_TEST(an_append_that_is_refused_changes_nothing),
 		UNIT_TEST(what_is_wrong_is_said),
