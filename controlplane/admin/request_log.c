@@ -26,7 +26,6 @@ struct request_log {
 	struct key_ranking *ranking;
 	double ranked_s;       /* seconds that the ranking is about; they fade with it, ... */
 	double ranked_samples; /* ... and so do these */
-	uint64_t faded_ms;
 	struct hot_key hottest;
 	uint64_t executed[WORKER_COUNT_MAX]; /* operations, at the last look */
 	struct request_note notes[REQUEST_NOTES_MAX];
@@ -54,7 +53,7 @@ struct request_log *request_log_create(const struct request_source *source,
 	}
 	set_mark(log, &log->marks[0]);
 	log->marks[1] = log->marks[0];
-	log->looked_ms = log->faded_ms = log->marks[0].at_ms;
+	log->looked_ms = log->marks[0].at_ms;
 	request_log_set_limit_us(log, SLOW_LIMIT_US_DEFAULT);
 	return log;
 }
@@ -99,12 +98,15 @@ static void look_at_worker(struct request_log *log, uint32_t worker)
 	}
 }
 
-static void fade(struct request_log *log)
+static void fade(struct request_log *log, uint64_t passed_ms)
 {
-	log->faded_ms = log->looked_ms;
-	log->ranked_s /= 2;
-	log->ranked_samples /= 2;
-	key_ranking_fade(log->ranking, 0.5);
+	double factor = HOT_AGE_MS / (double)(HOT_AGE_MS + passed_ms);
+
+	if (log->ranked_samples * factor > HOT_SAMPLES_KEPT)
+		factor = HOT_SAMPLES_KEPT / log->ranked_samples;
+	log->ranked_s *= factor;
+	log->ranked_samples *= factor;
+	key_ranking_fade(log->ranking, factor);
 }
 
 void request_log_look(struct request_log *log)
@@ -114,6 +116,7 @@ void request_log_look(struct request_log *log)
 	if (!log)
 		return;
 	now_ms = world_now_ms(log->world);
+	fade(log, now_ms - log->looked_ms);
 	for (uint32_t i = 0; i < log->source.worker_count; i++)
 		look_at_worker(log, i);
 	key_ranking_take_recent(log->ranking, &log->hottest.key);
@@ -122,8 +125,6 @@ void request_log_look(struct request_log *log)
 			log->hottest.key.weight * 1000 / (double)(now_ms - log->looked_ms);
 	log->ranked_s += (double)(now_ms - log->looked_ms) / 1000;
 	log->looked_ms = now_ms;
-	if (now_ms - log->faded_ms >= HOT_HALF_MS)
-		fade(log);
 	if (now_ms - log->marks[1].at_ms < RECENT_MS)
 		return;
 	log->marks[0] = log->marks[1];

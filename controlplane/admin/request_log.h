@@ -27,8 +27,11 @@ struct request_source {
 #define SLOW_REQUESTS_MAX 128u
 /* Recent times are those of the last 5 to 10 seconds. */
 #define RECENT_MS 5000u
-/* A sample of a key counts half after so long. */
-#define HOT_HALF_MS 10000u
+/* Samples of keys lose weight at each look, so that their mean age is at most HOT_AGE_MS and they count as HOT_SAMPLES_KEPT at most. A busy worker
+ * takes so many in four seconds, so the ranking of a busy node follows a change sooner.
+ */
+#define HOT_AGE_MS 14000u
+#define HOT_SAMPLES_KEPT 1200u
 
 /* Thread safety: control thread only. */
 struct request_log;

@@ -17,7 +17,7 @@ struct played {
 	struct request_times times;
 	uint64_t executed[WORKERS];
 	uint32_t note_count[WORKERS];
-	struct request_note notes[WORKERS][16];
+	struct request_note notes[WORKERS][REQUEST_NOTES_MAX];
 	uint32_t slow_us;
 };
 
@@ -279,6 +279,32 @@ static void what_was_hot_is_forgotten(void)
 	fixture_destroy(f);
 }
 
+/* Worker 0 executes 1,000 operations a second, all for 'key', and takes a sample every 3 ms. */
+static void be_busy(struct fixture *f, const char *key, uint32_t seconds)
+{
+	for (; seconds > 0; seconds--) {
+		f->played.executed[0] += 1000;
+		for (uint32_t i = 0; i < 333; i++)
+			note(f, 0, REQUEST_NOTE_KEY, key);
+		pass(f, 1);
+	}
+}
+
+static void a_key_that_becomes_hot_leads_within_seconds(void)
+{
+	struct fixture *f = fixture_create();
+	struct hot_key key;
+
+	be_busy(f, "old", 60);
+	be_busy(f, "new", 3);
+	CU_ASSERT_EQUAL_FATAL(request_log_hot(f->log, &key, 1), 1);
+	CU_ASSERT_EQUAL(memcmp(key.key.key, "new", 3), 0);
+	be_busy(f, "new", 7);
+	CU_ASSERT_EQUAL_FATAL(request_log_hot(f->log, &key, 1), 1);
+	CU_ASSERT_DOUBLE_EQUAL(key.per_second, 1000, 100);
+	fixture_destroy(f);
+}
+
 /* ---- several nodes ---- */
 
 static void answers_of_nodes_become_one_list(void)
@@ -315,6 +341,7 @@ int main(void)
 		UNIT_TEST(slow_requests_say_who_asked_for_what),
 		UNIT_TEST(a_sample_stands_for_as_many_requests_as_its_worker_had),
 		UNIT_TEST(what_was_hot_is_forgotten),
+		UNIT_TEST(a_key_that_becomes_hot_leads_within_seconds),
 		UNIT_TEST(answers_of_nodes_become_one_list),
 		{ 0 },
 	};
