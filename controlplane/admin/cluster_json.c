@@ -57,8 +57,8 @@ static json_t *self_json(const struct cluster *cluster)
 			 node_state_name(self->state), "control", address_json(&self->control),
 			 "data", address_json(&self->data), "weight", self->weight, "serving",
 			 cluster_is_serving(cluster), "fence", fences[cluster_fence_state(cluster)],
-			 "fence_waits_for", cluster_fence_waits_for(cluster),
-			 "sees_majority", cluster_sees_majority(cluster), "health",
+			 "fence_waits_for", cluster_fence_waits_for(cluster), "sees_majority",
+			 cluster_sees_majority(cluster), "health",
 			 membership_health(gossip_membership(gossip)), "partitions",
 			 partition_map_count_owned(gossip_map(gossip), self->id));
 }
@@ -156,10 +156,12 @@ json_t *cluster_json(struct cluster *cluster)
 }
 
 /* Moves, and new backups: their owner sends them, and any other node takes them. */
-static uint32_t count_marks(const struct partition_map *map, const struct node *node, bool is_source)
+static uint32_t count_marks(const struct partition_map *map, const struct node *node,
+			    bool is_source)
 {
 	const struct partition_set *syncing = &node->syncing_partitions;
-	struct partition_set marks = is_source ? node->migrating_partitions : node->importing_partitions;
+	struct partition_set marks =
+		is_source ? node->migrating_partitions : node->importing_partitions;
 
 	for (uint32_t p = partition_set_next(syncing, 0); p < map->partition_count;
 	     p = partition_set_next(syncing, p + 1)) {
@@ -173,19 +175,20 @@ static json_t *node_json(const struct cluster *cluster, const struct member *mem
 {
 	const struct partition_map *map = gossip_map(cluster_gossip(cluster));
 	const struct node *node = &member->node;
+	const struct room *room = &node->health.room;
 
-	return json_pack("{ss so ss ss sb so sI so so si si si si si sI sI sI}", "name", node->name,
-			 "id", hex_json(node->id), "state", member_state_name(member_state(member)),
-			 "says", node_state_name(node->state), "returning", node->is_returning,
-			 "generation", decimal_json(node->generation), "incarnation",
-			 (json_int_t)node->incarnation, "control", address_json(&node->control),
-			 "data", address_json(&node->data), "workers", node->workers, "weight",
-			 node->weight, "partitions", partition_map_count_owned(map, node->id),
-			 "importing", count_marks(map, node, false), "migrating",
-			 count_marks(map, node, true), "items",
-			 (json_int_t)node->load.items, "item_bytes",
-			 (json_int_t)node->load.item_bytes, "operations_per_s",
-			 (json_int_t)node->load.operations_per_s);
+	return json_pack(
+		"{ss so ss ss sb so sI so so si si si si si sI sI sI so}", "name", node->name, "id",
+		hex_json(node->id), "state", member_state_name(member_state(member)), "says",
+		node_state_name(node->state), "returning", node->is_returning, "generation",
+		decimal_json(node->generation), "incarnation", (json_int_t)node->incarnation,
+		"control", address_json(&node->control), "data", address_json(&node->data),
+		"workers", node->workers, "weight", node->weight, "partitions",
+		partition_map_count_owned(map, node->id), "importing",
+		count_marks(map, node, false), "migrating", count_marks(map, node, true), "items",
+		(json_int_t)node->load.items, "item_bytes", (json_int_t)node->load.item_bytes,
+		"operations_per_s", (json_int_t)node->load.operations_per_s, "free_bytes",
+		room->capacity > 0 ? json_integer((json_int_t)room->free_bytes) : json_null());
 }
 
 json_t *cluster_nodes_json(const struct cluster *cluster)

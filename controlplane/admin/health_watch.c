@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "controlplane/cluster/cluster_copies.h"
+#include "controlplane/cluster/cluster_room.h"
 #include "controlplane/config/option_value.h"
 #include "controlplane/copies/keeper.h"
 #include "controlplane/migration/migrator_host.h"
@@ -204,6 +205,8 @@ static void look_at_room(struct health_watch *watch, const struct health_source 
 {
 	struct room room;
 
+	for (uint32_t p = 0; p < gossip_map(cluster_gossip(source->cluster))->partition_count; p++)
+		cluster_note_size(source->cluster, p, dataplane_room_needed(source->dataplane, p));
 	dataplane_room(source->dataplane, DATAPLANE_ANY_PARTITION, &room);
 	if (room.evicts)
 		return;

@@ -10,6 +10,7 @@
 
 #include "controlplane/bus/bus_transport.h"
 #include "controlplane/cluster/cluster_deaths.h"
+#include "controlplane/cluster/cluster_room.h"
 #include "controlplane/cluster/route_publish.h"
 
 /* Timer steps before other events have their turn. */
@@ -413,6 +414,7 @@ void cluster_set_health(struct cluster *cluster, const struct node_health *healt
 	self.health.is_cache = settings->is_cache;
 	self.health.is_unfenced = settings->is_unfenced;
 	cluster_collect_overlaps(cluster, &self.health);
+	cluster_collect_lack(cluster, &self.health);
 	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });
 }
 

@@ -4,13 +4,12 @@
 #include "controlplane/cluster/cluster_room.h"
 #include "controlplane/cluster/cluster_state.h"
 
-/* Each member costs a plan. A node of a larger cluster looks at itself and at some others. */
-#define MEMBERS_MAX 64u
-
 /* Whether it has told that a stop of the node would lose items. */
 static bool check_stop(struct findings *f, const struct node *node)
 {
-	struct cluster_lack lack;
+	const struct member *taker =
+		membership_find(cluster_members(f->cluster), node->health.full_taker);
+	enum room_limit limit = (enum room_limit)node->health.taker_limit;
 
 	if (!node->health.hands_over || node->health.room.entries == 0 ||
 	    partition_map_count_owned(gossip_map(f->cluster->gossip), node->id) == 0)
@@ -24,16 +23,15 @@ static bool check_stop(struct findings *f, const struct node *node)
 			node->name);
 		return true;
 	}
-	lack = cluster_find_lack_without(f->cluster, node);
-	if (lack.node)
+	if (taker)
 		cluster_check_notice(
 			f, "handover_no_room",
 			"%s would lose items if it were stopped, because %s would lack "
 			"%s to take its share (%s): add a node or delete items before "
 			"you stop a node",
-			node->name, lack.node->name, room_limit_lack(lack.limit),
-			room_limit_option(lack.limit));
-	return lack.node != NULL;
+			node->name, taker->node.name, room_limit_lack(limit),
+			room_limit_option(limit));
+	return taker != NULL;
 }
 
 /* With backups a stop loses nothing, and a node that is alone cannot hand over at all. The first finding stands for all, since the remedy is the same. */
@@ -43,7 +41,7 @@ void cluster_check_stops(struct findings *f)
 
 	if (cluster_backups_wanted(f->cluster) > 0 || membership_live_count(members) < 2)
 		return;
-	for (uint32_t i = 0; i < membership_index_end(members) && i < MEMBERS_MAX; i++) {
+	for (uint32_t i = 0; i < membership_index_end(members); i++) {
 		const struct member *member = cluster_check_living(f, i);
 
 		if (member && check_stop(f, &member->node))

@@ -221,7 +221,7 @@ static int need_takers(const struct cluster *cluster, char *error)
 			"without this node only %u members could keep copies, and "
 			"cluster.copies_min is %u, so no write would be taken: add a node first",
 			takers, cluster->config.copies_min);
-	lack = cluster_find_lack_without(cluster, self);
+	lack = cluster_find_lack_without_self(cluster);
 	if (lack.node)
 		return refuse(error, -ENOSPC,
 			      "the other members have no room for this node's items: %s would lack "

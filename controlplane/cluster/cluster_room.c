@@ -23,7 +23,7 @@ struct forecast {
 	const struct cluster *cluster;
 	const struct node *leaver; /* NULL = all members stay */
 	uint32_t backups;
-	struct room_need copy; /* of one partition */
+	struct room_need copy; /* of the partition that is being placed */
 	uint32_t taker_count;
 	struct taker takers[NODE_COUNT_MAX];
 	struct rebalance_member members[NODE_COUNT_MAX];
@@ -72,31 +72,26 @@ static bool holds(const struct holders *holders, const struct node *node)
 	return false;
 }
 
-/* Whether the node's items tell the size of the copies to be made: it is the leaver, or nobody leaves. */
-static bool is_sample(const struct forecast *forecast, const struct node *node)
+/* Members announce only the sum of what they hold, so this is the size of a copy on average. */
+static struct room_need average_copy(const struct cluster *cluster)
 {
-	return node->health.room.capacity > 0 && (!forecast->leaver || node == forecast->leaver);
-}
-
-static struct room_need measure_copy(const struct forecast *forecast)
-{
-	const struct membership *members = cluster_members(forecast->cluster);
+	const struct membership *members = cluster_members(cluster);
 	struct room_need all = { 0 };
 	uint64_t copies = 0;
 
 	for (uint32_t i = 0; i < membership_index_end(members); i++) {
 		const struct member *member = membership_living_at(members, i);
 
-		if (member && is_sample(forecast, &member->node)) {
+		if (member) {
 			all.bytes += member->node.health.room.used_bytes;
 			all.entries += member->node.health.room.entries;
 		}
 	}
-	for (uint32_t p = 0; p < gossip_map(forecast->cluster->gossip)->partition_count; p++) {
-		const struct holders holders = find_holders(forecast->cluster, p);
+	for (uint32_t p = 0; p < gossip_map(cluster->gossip)->partition_count; p++) {
+		const struct holders holders = find_holders(cluster, p);
 
 		for (uint32_t i = 0; i < holders.count; i++)
-			copies += is_sample(forecast, holders.nodes[i]);
+			copies += holders.nodes[i]->health.room.capacity > 0;
 	}
 	if (copies == 0)
 		return (struct room_need){ 0 };
@@ -199,6 +194,7 @@ static const struct taker *place(struct forecast *forecast, uint32_t partition)
 static struct cluster_lack find_lack(const struct cluster *cluster, const struct node *leaver,
 				     uint32_t backups)
 {
+	const struct room_need average = leaver ? (struct room_need){ 0 } : average_copy(cluster);
 	struct forecast *forecast = malloc(sizeof(*forecast));
 	const struct taker *full = NULL;
 	struct cluster_lack lack = { 0 };
@@ -209,10 +205,10 @@ static struct cluster_lack find_lack(const struct cluster *cluster, const struct
 	forecast->leaver = leaver;
 	forecast->backups = backups;
 	forecast->taker_count = 0;
-	forecast->copy = measure_copy(forecast);
-	if (forecast->copy.bytes > 0) {
-		prepare(forecast);
-		for (uint32_t p = 0; p < gossip_map(cluster->gossip)->partition_count && !full; p++)
+	prepare(forecast);
+	for (uint32_t p = 0; p < gossip_map(cluster->gossip)->partition_count && !full; p++) {
+		forecast->copy = leaver ? cluster->sizes[p] : average;
+		if (forecast->copy.bytes > 0)
 			full = place(forecast, p);
 	}
 	if (full)
@@ -221,10 +217,24 @@ static struct cluster_lack find_lack(const struct cluster *cluster, const struct
 	return lack;
 }
 
-struct cluster_lack cluster_find_lack_without(const struct cluster *cluster,
-					      const struct node *leaver)
+void cluster_note_size(struct cluster *cluster, uint32_t partition, struct room_need size)
 {
-	return find_lack(cluster, leaver, cluster_backups_wanted(cluster));
+	cluster->sizes[partition] = size;
+}
+
+struct cluster_lack cluster_find_lack_without_self(const struct cluster *cluster)
+{
+	return find_lack(cluster, gossip_self(cluster->gossip), cluster_backups_wanted(cluster));
+}
+
+void cluster_collect_lack(const struct cluster *cluster, struct node_health *health)
+{
+	struct cluster_lack lack = { 0 };
+
+	if (health->hands_over && cluster_backups_wanted(cluster) == 0)
+		lack = cluster_find_lack_without_self(cluster);
+	health->full_taker = lack.node ? lack.node->id : 0;
+	health->taker_limit = lack.limit;
 }
 
 struct cluster_lack cluster_find_lack_for(const struct cluster *cluster, uint32_t backups)

@@ -35,5 +35,6 @@ bool node_health_equals(const struct node_health *a, const struct node_health *b
 	       a->handover_ms == b->handover_ms && a->is_cache == b->is_cache &&
 	       a->is_unfenced == b->is_unfenced && a->limit == b->limit &&
 	       a->full_backup == b->full_backup && room_equals(&a->room, &b->room) &&
-	       a->hands_over == b->hands_over;
+	       a->hands_over == b->hands_over && a->full_taker == b->full_taker &&
+	       a->taker_limit == b->taker_limit;
 }

@@ -44,7 +44,9 @@ struct node_health {
 	uint32_t limit;          /* enum room_limit, of NODE_TROUBLE_FULL; 0: an older release */
 	uint64_t full_backup;    /* the member for which it answers NO_SPACE; 0: none */
 	struct room room;        /* all zero: an older release */
-	bool hands_over; /* when it stops, its items survive only if other members take them */
+	bool hands_over;      /* when it stops, its items survive only if other members take them */
+	uint64_t full_taker;  /* the member that would have no room for its share then; 0: none */
+	uint32_t taker_limit; /* enum room_limit, which that member would reach */
 	uint32_t silent_count;
 	uint64_t silent
 		[NODE_SILENT_MAX]; /* members that do not answer this node on the data network */

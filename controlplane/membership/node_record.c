@@ -174,7 +174,8 @@ static size_t room_encode(const struct room *room, uint64_t *numbers)
 	numbers[NUMBER_USED_KB] = room->used_bytes >> 10;
 	numbers[NUMBER_ENTRIES] = room->entries;
 	numbers[NUMBER_FREE_KB] = room->free_bytes >> 10;
-	numbers[NUMBER_SPARE_KB] = room->spare_bytes == ROOM_ANY ? 0 : (room->spare_bytes >> 10) + 1;
+	numbers[NUMBER_SPARE_KB] =
+		room->spare_bytes == ROOM_ANY ? 0 : (room->spare_bytes >> 10) + 1;
 	numbers[NUMBER_CAPACITY] = room->capacity;
 	numbers[NUMBER_ENTRIES_MAX] = room->entries_max;
 	return room->capacity == 0 || room->evicts ? 0 : NUMBER_COUNT;
@@ -254,6 +255,8 @@ static Godwit__NodeHealth *health_encode(const struct node_health *health,
 	message->room = room->room;
 	message->n_room = room_encode(&health->room, room->room);
 	message->hands_over = health->hands_over;
+	message->full_taker = health->full_taker;
+	message->taker_limit = health->taker_limit;
 	message->silent = room->silent;
 	message->n_silent = health->silent_count;
 	for (uint32_t i = 0; i < health->loss_count; i++) {
@@ -288,6 +291,9 @@ static void health_decode(struct node_health *health, const Godwit__NodeHealth *
 	health->full_backup = message->full_backup;
 	room_decode(&health->room, message->room, message->n_room);
 	health->hands_over = message->hands_over;
+	health->full_taker = message->full_taker;
+	health->taker_limit =
+		message->taker_limit < ROOM_LIMIT_COUNT ? message->taker_limit : ROOM_NO_LIMIT;
 	health->handover_needed_s = message->handover_needed_s;
 	health->handover_ms = message->handover_ms;
 	health->probe_ms = message->probe_ms;

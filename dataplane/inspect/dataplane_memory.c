@@ -41,6 +41,14 @@ void dataplane_room(const struct dataplane *dp, uint32_t partition, struct room 
 		   room);
 }
 
+struct room_need dataplane_room_needed(const struct dataplane *dp, uint32_t partition)
+{
+	struct partition_stats stats;
+
+	partition_stats(dataplane_partition(dp, partition), &stats);
+	return room_need_of(stats.items + stats.parts, stats.item_bytes);
+}
+
 enum room_limit dataplane_find_limit(const struct dataplane *dp)
 {
 	enum room_limit limit = ROOM_NO_LIMIT;

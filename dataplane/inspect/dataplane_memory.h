@@ -30,6 +30,8 @@ void dataplane_memory(const struct dataplane *dataplane, struct dataplane_memory
 
 /* The room of the node. For a partition, the numbers of the index are those of its worker. Any thread. */
 void dataplane_room(const struct dataplane *dataplane, uint32_t partition, struct room *room);
+/* What a copy of this node's items of the partition would take. Any thread. */
+struct room_need dataplane_room_needed(const struct dataplane *dataplane, uint32_t partition);
 /* The limit for which a worker refuses writes now, or soon will. Any thread. */
 enum room_limit dataplane_find_limit(const struct dataplane *dataplane);
 

@@ -29,6 +29,11 @@ is_refused() {
 	! ctl a "${@:2}" >"$WORK/output" 2>&1 && [[ $(cat "$WORK/output") =~ $1 ]]
 }
 
+# has_heard_of_less_room_than COUNT MB: whether n1 knows of that many members with less room.
+has_heard_of_less_room_than() {
+	[ "$(ctl a -o json nodes | fields free_bytes | awk -v mb="$2" '$1 != "null" && $1 < mb * 2^20' | wc -l)" -ge "$1" ]
+}
+
 test_a_stop_and_a_leave_that_do_not_fit_are_told_beforehand() {
 	form
 	wait_until 20 load 33k
@@ -45,10 +50,22 @@ test_a_stop_and_a_leave_that_do_not_fit_are_told_beforehand() {
 	expect_equal "items" "$(ctl a --server 127.0.0.2 --admin 127.0.0.2 count)" 24000
 }
 
+# Half of the owner's items would fit into either other node, but one partition has most of them.
+test_a_partition_that_fits_nowhere_is_told_beforehand() {
+	local owner
+	form --set storage.memory=32M --set storage.value_size_max=16M
+	wait_until 20 load 36k
+	head -c 14000000 /dev/zero | ctl a --server 127.0.0.1 set large - >/dev/null
+	wait_until 20 has_heard_of_less_room_than 1 10
+	owner=$(ctl a -o json nodes | fields item_bytes name | sort -n | tail -n 1 | cut -d ' ' -f 2)
+	wait_until 20 is_refused "$owner would lose items if it were stopped" --admin "127.0.0.${owner#n}" cluster check --strict
+	is_refused "no room for this node's items" --admin "127.0.0.${owner#n}" cluster leave --no-wait || fail "leave: $(cat "$WORK/output")"
+}
+
 test_a_leave_with_copies_needs_room_for_all_of_them() {
 	form --set cluster.copies=2
 	wait_until 30 load 15k # the founder keeps a copy of every partition for the first seconds
-	sleep 3 # no command shows when the members have heard of each other's room
+	wait_until 20 has_heard_of_less_room_than 3 8
 	is_refused "no room for this node's items.*keep fewer copies" cluster leave --no-wait || fail "leave: $(cat "$WORK/output")"
 	ctl a flush >/dev/null
 	wait_until 20 load 9k

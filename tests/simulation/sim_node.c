@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "controlplane/bus/bus_greeting.h"
+#include "controlplane/cluster/cluster_room.h"
 #include "dataplane/inspect/dataplane_memory.h"
 #include "dataplane/net/packet_format.h"
 #include "dataplane/wire/wire_codec.h"
@@ -645,6 +646,8 @@ void sim_node_tell_health(struct sim_node *node, uint32_t troubles)
 		dataplane_room(&node->dataplane.dataplane, DATAPLANE_ANY_PARTITION, &health.room);
 		health.room.loose_bytes = 0;
 		health.hands_over = !node->snapshots;
+		for (uint32_t p = 0; p < node->options.partition_count; p++)
+			cluster_note_size(node->cluster, p, dataplane_room_needed(&node->dataplane.dataplane, p));
 	}
 	cluster_collect_losses(node->cluster, &health);
 	cluster_set_health(node->cluster, &health);
