@@ -399,6 +399,7 @@ static void look_at_health(struct daemon *daemon)
 		.cluster = daemon->cluster,
 		.options = daemon->options,
 		.log = daemon->log,
+		.counted_troubles = node_watch_troubles(daemon->watch),
 		.is_stalled = node_watch_is_stalled(daemon->watch),
 		.is_snapshot_failing = snapshot_daemon_is_failing(daemon->snapshots),
 		.now_ms = world_now_ms(&daemon->process->world),
@@ -464,6 +465,14 @@ static void read_dataplane_counters(const void *context, uint64_t *values)
 	counter_table_read(&core_counter_table, &sums, values);
 }
 
+/* The watch starts before the HTTP server does. */
+static void read_http_counters(const void *context, uint64_t *values)
+{
+	const struct daemon *daemon = context;
+
+	admin_http_counters(daemon->admin, values);
+}
+
 static int start_watch(struct daemon *daemon, char *error)
 {
 	const struct node_facts facts = { daemon->options, &daemon->process->world, daemon->log,
@@ -479,7 +488,8 @@ static int start_watch(struct daemon *daemon, char *error)
 		  { &migrator_counter_table, migrator_counters,
 		    migrator_daemon_migrator(daemon->migrations) },
 		  { &memcached_counter_table, memcached_daemon_counters, daemon->memcached },
-		  { &log_counter_table, log_counters, daemon->process->log_writer } },
+		  { &log_counter_table, log_counters, daemon->process->log_writer },
+		  { &admin_http_counter_table, read_http_counters, daemon } },
 		cluster_is_serving,
 		daemon->cluster,
 		cluster_is_leaving,
@@ -675,6 +685,7 @@ static void stop_admin(struct daemon *daemon)
 {
 	admin_http_drain(daemon->admin, ANSWERS_MS_MAX);
 	admin_http_destroy(daemon->admin);
+	daemon->admin = NULL;
 }
 
 static int start_migrations(struct daemon *daemon, char *error)

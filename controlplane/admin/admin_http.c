@@ -850,3 +850,15 @@ int admin_http_add_raw_routes(struct admin_http *http, const struct admin_route 
 {
 	return add_table(http, &(struct route_table_entry){ routes, context, true });
 }
+
+static const struct counter_row counter_rows[] = {
+	{ "http_connections_full", 0,
+	  "Half seconds in which no HTTP connection was accepted for lack of file descriptors." },
+};
+
+const struct counter_table admin_http_counter_table = { counter_rows, 1 };
+
+void admin_http_counters(const struct admin_http *http, uint64_t *values)
+{
+	values[0] = http ? http->guard.rests : 0;
+}

@@ -12,6 +12,7 @@
 
 #include "controlplane/util/log.h"
 #include "controlplane/util/secret_file.h"
+#include "dataplane/core/counter_table.h"
 
 enum admin_method {
 	ADMIN_GET, /* also answers HEAD */
@@ -172,5 +173,9 @@ struct admin_call {
 };
 void admin_http_call(const struct admin_http *http, const struct admin_call *call,
 		     struct admin_reply *reply);
+
+/* Fills the values of the table's rows. 'http' may be NULL: all are 0 then. */
+extern const struct counter_table admin_http_counter_table;
+void admin_http_counters(const struct admin_http *http, uint64_t *values);
 
 #endif

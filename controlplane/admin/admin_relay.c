@@ -82,8 +82,10 @@ static struct passage *create_passage(struct admin_relay *relay, event_callback_
 {
 	struct passage *passage;
 
-	if (relay->count == ADMIN_RELAY_COUNT_MAX)
+	if (relay->count == ADMIN_RELAY_COUNT_MAX) {
+		bus_transport_count_full(relay->options.transport, BUS_LIMIT_RELAYS);
 		return NULL;
+	}
 	passage = calloc(1, sizeof(*passage));
 	if (!passage)
 		return NULL;

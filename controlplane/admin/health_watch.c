@@ -223,10 +223,7 @@ static void look_at_counters(struct health_watch *watch, const struct health_sou
 
 	dataplane_counters(source->dataplane, &sums);
 	look_at_refusals(watch, source, &sums, health);
-	if (health_event_happens(&watch->no_session,
-				 sums.values[COUNT_DROP_FIRST + DROP_SESSION_TABLE_FULL - 1],
-				 source->now_ms))
-		health->troubles |= NODE_TROUBLE_SESSIONS;
+	health->troubles |= source->counted_troubles;
 }
 
 /* Whether the last attempt to take some partition over failed for want of memory, not long ago. */

@@ -60,7 +60,6 @@ struct health_watch {
 	struct presence presences[NODE_COUNT_MAX]; /* by the index of the member */
 	struct refusal_watch refusals;
 	struct room room; /* as the members were told last */
-	struct health_event no_session;
 };
 
 /* What it looks at. */
@@ -70,6 +69,7 @@ struct health_source {
 	struct cluster *cluster;
 	const struct options *options;
 	const struct log *log;
+	uint32_t counted_troubles; /* node_watch_troubles() */
 	bool is_stalled;
 	bool is_snapshot_failing;
 	uint64_t now_ms;

@@ -221,6 +221,11 @@ bool node_watch_is_stalled(const struct node_watch *watch)
 	return false;
 }
 
+uint32_t node_watch_troubles(const struct node_watch *watch)
+{
+	return counter_watch_troubles(&watch->warnings);
+}
+
 bool node_watch_is_serving(const struct node_watch *watch)
 {
 	return !watch->source.is_serving || watch->source.is_serving(watch->source.cluster);

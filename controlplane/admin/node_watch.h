@@ -17,7 +17,7 @@ struct counter_source {
 	const void *context;
 };
 
-#define NODE_COUNTER_SOURCES 5u
+#define NODE_COUNTER_SOURCES 6u
 
 struct cluster;
 
@@ -65,6 +65,9 @@ void node_watch_sample(struct node_watch *watch);
 
 /* Whether a worker was stalled at the last sample. */
 bool node_watch_is_stalled(const struct node_watch *watch);
+
+/* As counter_watch_troubles(), at the last sample. */
+uint32_t node_watch_troubles(const struct node_watch *watch);
 
 /* Whether the cluster lets this node serve now. */
 bool node_watch_is_serving(const struct node_watch *watch);

@@ -194,8 +194,10 @@ struct bus_channel *bus_transport_open(struct bus_transport *transport,
 				       const struct node_address *to, const char *service,
 				       const struct bus_channel_handlers *handlers, void *context)
 {
-	if (transport->shared.channel_count >= BUS_CHANNEL_COUNT_MAX)
+	if (transport->shared.channel_count >= BUS_CHANNEL_COUNT_MAX) {
+		bus_transport_count_full(transport, BUS_LIMIT_CHANNELS);
 		return NULL;
+	}
 	return bus_channel_connect(&transport->shared, transport->options.listen_ipv4, to, service,
 				   handlers, context);
 }
@@ -209,6 +211,7 @@ static void on_connection(struct evconnlistener *listener, evutil_socket_t fd,
 	(void)listener;
 	(void)size;
 	if (transport->shared.channel_count >= BUS_CHANNEL_COUNT_MAX) {
+		bus_transport_count_full(transport, BUS_LIMIT_CHANNELS);
 		refused_connection(transport, &address,
 				   "refused a connection: too many channels are open");
 		close(fd);
@@ -383,6 +386,11 @@ uint16_t bus_transport_port(const struct bus_transport *transport)
 void bus_transport_set_keys(struct bus_transport *transport, const struct bus_keys *keys)
 {
 	bus_crypto_set_keys(transport->shared.crypto, keys);
+}
+
+void bus_transport_count_full(struct bus_transport *transport, enum bus_limit limit)
+{
+	transport->counters.full[limit]++;
 }
 
 void bus_transport_counters(const struct bus_transport *transport, struct bus_counters *counters)

@@ -19,6 +19,14 @@
 #define BUS_STRANGER_COUNT_MAX 64u
 #define BUS_SERVICE_COUNT_MAX 8u
 
+/* The limits of the bus and of its services. */
+enum bus_limit {
+	BUS_LIMIT_CHANNELS,
+	BUS_LIMIT_EXCHANGES,
+	BUS_LIMIT_RELAYS,
+	BUS_LIMIT_COUNT,
+};
+
 struct bus_counters {
 	uint64_t datagrams_in; /* authentic ones */
 	uint64_t datagrams_out;
@@ -27,6 +35,7 @@ struct bus_counters {
 	uint64_t send_failures;
 	uint64_t refused[BUS_RESULT_COUNT]; /* datagrams and first messages, by reason */
 	uint64_t connections_refused;       /* too many, or nothing was said */
+	uint64_t full[BUS_LIMIT_COUNT];     /* channels that a limit has prevented */
 	struct bus_channel_counters channels;
 };
 
@@ -92,6 +101,9 @@ struct bus_channel *bus_transport_open(struct bus_transport *transport,
 
 /* Other keys from now on; see bus_crypto_set_keys(). */
 void bus_transport_set_keys(struct bus_transport *transport, const struct bus_keys *keys);
+
+/* A service counts a channel that it does not open or accept because it has too many. */
+void bus_transport_count_full(struct bus_transport *transport, enum bus_limit limit);
 
 void bus_transport_counters(const struct bus_transport *transport, struct bus_counters *counters);
 

@@ -124,6 +124,7 @@ uint32_t cluster_advise(const struct cluster *cluster, struct cluster_problem *p
 				    "cluster.balance is load at %s, but not at %s: partitions move "
 				    "by their load only when all members have it",
 				    with->name, without->name);
+	cluster_check_limits(f);
 	for (uint32_t i = 0; i < f->count; i++)
 		f->problems[i].is_notice = true;
 	return f->count;

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "controlplane/cluster/cluster_copies.h"
+#include "controlplane/cluster/limit_table.h"
 #include "controlplane/cluster/resize.h"
 
 static const struct membership *members_of(const struct findings *f)
@@ -184,6 +185,39 @@ static void check_node(struct findings *f, const struct node *node)
 			"since the last one if it crashed: godwitctl snapshot status at "
 			"its admin address says why",
 			node->name);
+}
+
+/* The lower bits have findings of their own, in check_node(). */
+static void check_limit(struct findings *f, const struct limit_row *row)
+{
+	const struct node *first = NULL;
+	uint32_t others = 0;
+	char more[48] = "";
+
+	for (uint32_t i = 0; i < end_of(f) && row->trouble >= NODE_TROUBLE_LIMIT_FIRST; i++) {
+		const struct member *member = cluster_check_living(f, i);
+
+		if (!member || !(member->node.health.troubles & row->trouble))
+			continue;
+		if (first)
+			others++;
+		else
+			first = &member->node;
+	}
+	if (!first)
+		return;
+	if (others > 0)
+		snprintf(more, sizeof(more), " and %u more", others);
+	cluster_check_notice(f, "limit_reached",
+			     "%s%s recently reached a limit (%s, counter %s): %s", first->name,
+			     more, row->module, row->counter, row->begun);
+}
+
+/* One line for each limit, so that a large cluster does not fill the findings with them. */
+void cluster_check_limits(struct findings *f)
+{
+	for (uint32_t i = 0; i < limit_row_count; i++)
+		check_limit(f, &limit_rows[i]);
 }
 
 void cluster_check_troubles(struct findings *f)

@@ -29,6 +29,8 @@ bool cluster_check_has_ended(const struct findings *findings, const struct node 
 void cluster_check_data_network(struct findings *findings);
 /* Full nodes, ports without a link, stalled workers. */
 void cluster_check_troubles(struct findings *findings);
+/* Pools and queues that members have found full lately. This is advice. */
+void cluster_check_limits(struct findings *findings);
 /* Members whose settings differ. */
 void cluster_check_settings(struct findings *findings);
 /* Members that were stopped and are not back, or have not got their share yet. */

@@ -172,9 +172,13 @@ int cluster_exchange_begin(struct cluster_exchange *owner, const struct node_add
 	static const struct bus_channel_handlers handlers = { .opened = on_opened,
 							      .frame = on_answer,
 							      .closed = on_closed };
-	struct exchange *exchange =
-		owner->own_count < CLUSTER_EXCHANGE_COUNT_MAX ? create(owner) : NULL;
+	struct exchange *exchange;
 
+	if (owner->own_count == CLUSTER_EXCHANGE_COUNT_MAX) {
+		bus_transport_count_full(owner->transport, BUS_LIMIT_EXCHANGES);
+		return -ENOBUFS;
+	}
+	exchange = create(owner);
 	if (!exchange)
 		return -ENOBUFS;
 	exchange->is_own = true;

@@ -15,15 +15,15 @@
 /* Why an attempt ended, or has to wait. Numbers are on the wire: never change one. */
 enum migration_reason {
 	MIGRATION_NO_REASON = 0,
-	MIGRATION_CANCELLED = 1,      /* by the operator */
-	MIGRATION_BUSY = 2,           /* another job works on the partition */
-	MIGRATION_AT_CAPACITY = 3,    /* too many jobs at once */
-	MIGRATION_RESIZE = 4,         /* the number is taken: no version gives this reason any more */
-	MIGRATION_NOT_OWNER = 5,      /* the source does not own the partition */
-	MIGRATION_SUPERSEDED = 6,     /* somebody else owns it at a higher epoch */
-	MIGRATION_PEER_DEAD = 7,      /* declared dead, restarted, left or removed */
-	MIGRATION_PEER_SILENT = 8,    /* thought alive, but says nothing */
-	MIGRATION_DELTAS_LOST = 9,    /* writes came faster than they could be shipped */
+	MIGRATION_CANCELLED = 1,   /* by the operator */
+	MIGRATION_BUSY = 2,        /* another job works on the partition */
+	MIGRATION_AT_CAPACITY = 3, /* too many jobs at once */
+	MIGRATION_RESIZE = 4,      /* the number is taken: no version gives this reason any more */
+	MIGRATION_NOT_OWNER = 5,   /* the source does not own the partition */
+	MIGRATION_SUPERSEDED = 6,  /* somebody else owns it at a higher epoch */
+	MIGRATION_PEER_DEAD = 7,   /* declared dead, restarted, left or removed */
+	MIGRATION_PEER_SILENT = 8, /* thought alive, but says nothing */
+	MIGRATION_DELTAS_LOST = 9, /* writes came faster than they could be shipped */
 	MIGRATION_CANNOT_PAUSE = 10,  /* not finished within the time that writes may be parked */
 	MIGRATION_OUT_OF_MEMORY = 11, /* at the target */
 	MIGRATION_MISMATCH = 12,      /* the target's digest is not the source's */
@@ -31,7 +31,8 @@ enum migration_reason {
 	MIGRATION_RESTARTED = 14,     /* the target began a new attempt */
 	MIGRATION_LOST = 15,          /* the target was given the partition and has lost it */
 	MIGRATION_NO_MAJORITY = 16,   /* the target gets the promises of no majority */
-	MIGRATION_OTHER = 17,         /* a reason that only a newer version knows */
+	MIGRATION_NO_LANE = 17,       /* all lanes of the source's worker are in use */
+	MIGRATION_OTHER = 18,         /* a reason that only a newer version knows */
 };
 
 /* A few words for people, such as "target out of memory". */

@@ -62,13 +62,15 @@ static void on_timer(evutil_socket_t fd, short events, void *context)
 
 	(void)fd;
 	(void)events;
-	if (has_free_descriptor(guard))
+	if (has_free_descriptor(guard)) {
 		evconnlistener_enable(guard->listener);
-	else
-		log_warning(guard->log, guard->module,
-			    "cannot accept new connections: all file descriptors are in use or "
-			    "reserved; close some connections, or start the node with a higher "
-			    "limit (ulimit -n, LimitNOFILE=)");
+		return;
+	}
+	guard->rests++;
+	log_warning(guard->log, guard->module,
+		    "cannot accept new connections: all file descriptors are in use or "
+		    "reserved; close some connections, or start the node with a higher "
+		    "limit (ulimit -n, LimitNOFILE=)");
 }
 
 int listener_guard_init(struct listener_guard *guard, struct evconnlistener *listener,

@@ -22,6 +22,7 @@ struct listener_guard {
 	const struct log *log;
 	const char *module; /* as in log lines */
 	int first_free; /* the lowest free descriptor at its first client; 0 = it leaves no reserve */
+	uint64_t rests; /* looks, one each LISTENER_REST_MS, that found no free descriptor */
 };
 
 /* Of a limit of 'files' descriptors, so many are not for memcached's clients. HTTP's clients may take half of these. The rest is for

@@ -113,6 +113,8 @@ void memcached_count_rejected(struct memcached_front *front, enum memcached_refu
 			      uint64_t client, const char *answer)
 {
 	count(front, MEMCACHED_COUNT_REJECTED_CONNECTIONS);
+	if (kind == MEMCACHED_REFUSAL_TOO_MANY)
+		count(front, MEMCACHED_COUNT_CONNECTIONS_FULL);
 	memcached_refusal_note(&front->host.refusals[kind], client, answer ? answer : "none");
 }
 

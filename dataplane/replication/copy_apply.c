@@ -58,6 +58,7 @@ struct copy_source {
 	uint64_t number;         /* all up to this one is done */
 	uint32_t done;           /* records of the next, when it has found no memory */
 	uint64_t stuck_since_ms; /* 0 = it goes on */
+	uint64_t heard_ms;       /* when its last COPY was answered */
 	bool has_gap;
 	bool has_double;
 	bool is_closed;
@@ -72,6 +73,7 @@ struct copy_source {
 struct copy_apply {
 	struct shard *shard;
 	struct recall_list *recalled;
+	struct core_counters *counters;
 	uint32_t partition_count;
 	uint32_t copy_count;
 	uint32_t new_count;
@@ -100,7 +102,7 @@ uint64_t copy_apply_bytes_max(void)
 }
 
 struct copy_apply *copy_apply_create(struct shard *shard, struct recall_list *recalled,
-				     uint32_t partition_count)
+				     struct core_counters *counters, uint32_t partition_count)
 {
 	struct copy_apply *apply = calloc(1, sizeof(*apply));
 	uint32_t answer_count = PARTITION_ANSWERS_MAX;
@@ -122,6 +124,7 @@ struct copy_apply *copy_apply_create(struct shard *shard, struct recall_list *re
 	}
 	apply->shard = shard;
 	apply->recalled = recalled;
+	apply->counters = counters;
 	apply->partition_count = partition_count;
 	return apply;
 }
@@ -185,8 +188,10 @@ bool copy_apply_begin(struct copy_apply *apply, uint32_t partition, uint64_t cop
 
 	copy_apply_end(apply, partition);
 	life = meet_life(apply, is);
-	if (!life)
+	if (!life) {
+		core_count(apply->counters, COUNT_LANES_IN_FULL);
 		return false;
+	}
 	life->is_open = true;
 	life->copies++;
 	apply->copy_count++;
@@ -299,8 +304,30 @@ uint8_t copy_apply_fullness(const struct copy_apply *apply)
 
 /* ---- sources ---- */
 
+/* A lane whose copies have all ended, while its life still sends others; NULL: there is none. If that lane does go on, it is
+ * ignored as any forgotten one is, and its owner begins another. A closed lane keeps its place, because it must never be answered again.
+ */
+static struct copy_source *find_abandoned(struct copy_apply *apply, uint64_t now_ms)
+{
+	bool has_copy[COPY_SOURCES_MAX] = { false };
+
+	for (uint32_t i = 0; i < apply->partition_count; i++) {
+		if (apply->taken[i].copy != 0 && apply->taken[i].source != NOBODY)
+			has_copy[apply->taken[i].source] = true;
+	}
+	for (uint32_t i = 0; i < apply->source_count; i++) {
+		struct copy_source *source = &apply->sources[i];
+
+		if (!has_copy[i] && !source->is_closed &&
+		    now_ms >= source->heard_ms + COPY_SOURCE_IDLE_MS)
+			return source;
+	}
+	return NULL;
+}
+
 /* Of a life that is open; NULL: there are too many. */
-static struct copy_source *find_source(struct copy_apply *apply, struct life *life, uint16_t port)
+static struct copy_source *find_source(struct copy_apply *apply, struct life *life, uint16_t port,
+				       uint64_t now_ms)
 {
 	struct copy_source *place = NULL;
 
@@ -315,7 +342,11 @@ static struct copy_source *find_source(struct copy_apply *apply, struct life *li
 	if (!place && apply->source_count < COPY_SOURCES_MAX)
 		place = &apply->sources[apply->source_count++];
 	if (!place)
+		place = find_abandoned(apply, now_ms);
+	if (!place) {
+		core_count(apply->counters, COUNT_LANES_IN_FULL);
 		return NULL;
+	}
 	memset(place, 0, offsetof(struct copy_source, pieces));
 	place->life = life;
 	place->port = port;
@@ -677,8 +708,10 @@ static bool take_recalled(struct copy_apply *apply, uint16_t partition,
 	write.session_id = wire_get_u32(record->value + 8);
 	write.sequence = wire_get_u32(record->value + 12);
 	write.until_ms = apply->now_ms + wire_get_u32(record->value + 16);
-	if (!recall_list_add(apply->recalled, &write, apply->now_ms))
+	if (!recall_list_add(apply->recalled, &write, apply->now_ms)) {
+		core_count(apply->counters, COUNT_RECALL_LIST_FULL);
 		give_up(apply, partition, WIRE_REFUSED_NO_SPACE);
+	}
 	return true;
 }
 
@@ -789,7 +822,7 @@ struct copy_source *copy_apply_take(struct copy_apply *apply, struct copy_life i
 		return NULL;
 	if (!life->is_open)
 		return ignore(life, now_ms);
-	source = find_source(apply, life, port);
+	source = find_source(apply, life, port, now_ms);
 	if (!source)
 		return ignore(life, now_ms);
 	if (head.lane < source->lane)
@@ -803,7 +836,7 @@ struct copy_source *copy_apply_take(struct copy_apply *apply, struct copy_life i
 	forget_refusals(source, head.answered);
 	source->has_double |= head.number <= source->number;
 	apply->source = source;
-	apply->now_ms = now_ms;
+	apply->now_ms = source->heard_ms = now_ms;
 	source->has_gap |= head.number > source->number + 1;
 	if (head.number != source->number + 1 ||
 	    source->refused_count + WIRE_COPY_SECTIONS_MAX > WIRE_REFUSALS_MAX ||

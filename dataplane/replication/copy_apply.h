@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "dataplane/wire/wire_copy.h"
+#include "dataplane/core/core_counters.h"
 #include "dataplane/replication/answer_log.h"
 #include "dataplane/replication/recall_list.h"
 #include "storage/shard_copy.h"
@@ -23,14 +24,17 @@ struct copy_apply;
 /* Lives, and lanes, that a worker takes copies from at a time. */
 #define COPY_LIVES_MAX 64u
 #define COPY_SOURCES_MAX 64u
+/* The place of a lane that carries no copy may go to another lane when it has been silent for so long. */
+#define COPY_SOURCE_IDLE_MS 5000u
+
 /* A record that finds no memory waits so long for what is being freed; then its copy is refused. */
 #define COPY_PATIENCE_MS 250u
 /* The same for the backup of a store, which waits only while a larger index is built. */
 #define COPY_KEPT_PATIENCE_MS 30000u
 
-/* NULL: no memory. The shard and the list outlive it. */
+/* NULL: no memory. The shard, the list and the worker's counters outlive it. */
 struct copy_apply *copy_apply_create(struct shard *shard, struct recall_list *recalled,
-				     uint32_t partition_count);
+				     struct core_counters *counters, uint32_t partition_count);
 /* Accepts NULL. */
 void copy_apply_destroy(struct copy_apply *apply);
 /* What one takes when its logs of answers are full. Pure. */

@@ -16,7 +16,7 @@
 
 /* ---- life ---- */
 
-static struct replication *create(const struct core *core)
+static struct replication *create(const struct core *core, struct core_counters *counters)
 {
 	uint32_t partition_count = core->shared->partition_count;
 	struct replication *replication = calloc(1, sizeof(*replication));
@@ -26,7 +26,8 @@ static struct replication *create(const struct core *core)
 	replication->told = malloc(partition_count * sizeof(*replication->told));
 	replication->out = calloc(partition_count, sizeof(*replication->out));
 	replication->recalled = recall_list_create(core->replay, partition_count);
-	replication->apply = copy_apply_create(core->shard, replication->recalled, partition_count);
+	replication->apply =
+		copy_apply_create(core->shard, replication->recalled, counters, partition_count);
 	if (!replication->told || !replication->out || !replication->recalled ||
 	    !replication->apply) {
 		copy_core_destroy(replication);
@@ -45,7 +46,8 @@ static struct replication *create(const struct core *core)
 
 int copy_core_prepare(struct core *core, const struct copy_settings *settings, bool has_backups)
 {
-	struct replication *replication = core->replication ? core->replication : create(core);
+	struct replication *replication =
+		core->replication ? core->replication : create(core, &core->counters);
 
 	if (!replication)
 		return -ENOMEM;
@@ -308,7 +310,7 @@ bool copy_core_command(struct core *core, struct partition *partition,
 		return verify(core, partition, command);
 	case PARTITION_COPY_TO:
 	case PARTITION_COPY_ON:
-		return copy_send_open(core, partition, command, &command->is_ok);
+		return copy_send_open(core, partition, command);
 	case PARTITION_COPY_NEED:
 		return need(core, command);
 	case PARTITION_COPY_END:

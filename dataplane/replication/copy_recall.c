@@ -121,6 +121,7 @@ static void rule_out(struct core *core, struct request *request, uint16_t partit
 		return;
 	}
 	if (!recall_list_add(core->replication->recalled, &write, core->now_ms)) {
+		core_count(&core->counters, COUNT_RECALL_LIST_FULL);
 		reply_not_seen(core, request, 0);
 		return;
 	}

@@ -152,7 +152,7 @@ void copy_send_need(struct core *core, struct copy_out *out)
 }
 
 bool copy_send_open(struct core *core, struct partition *partition,
-		    const struct partition_command *command, bool *is_ok)
+		    struct partition_command *command)
 {
 	struct replication *replication = core->replication;
 	struct copy_outs *outs = &replication->out[command->partition];
@@ -162,14 +162,17 @@ bool copy_send_open(struct core *core, struct partition *partition,
 	struct copy_way wanted = { 0 };
 	struct copy_way *way;
 
-	*is_ok = false;
+	command->is_ok = false;
 	if (is_open(out) || partition_is_importing(partition) != is_resumed ||
 	    partition_export_of(partition) || !find_other(core, command, &wanted))
 		return true;
 	way = find_way(replication, &wanted);
-	if (!way)
-		return replication->way_count == COPY_WAYS_MAX;
-	*is_ok = true;
+	if (!way) {
+		command->lacks_lane = replication->way_count == COPY_WAYS_MAX;
+		core_count_add(&core->counters, COUNT_LANES_OUT_FULL, command->lacks_lane);
+		return command->lacks_lane;
+	}
+	command->is_ok = true;
 	/* For dataplane_copy_status(): whichever way it reads, that way's lane is visible. The assignment may store 0 first. */
 	__atomic_thread_fence(__ATOMIC_RELEASE);
 	*out = (struct copy_out){ .way = COPY_WAY_NONE, .status = { .copy = command->copy } };
@@ -618,8 +621,10 @@ static void transmit(struct core *core, struct copy_way *way, const struct route
 	       (payload = copy_lane_next(way->lane, core->now_ms, &size))) {
 		struct rte_mbuf *mbuf = rte_pktmbuf_alloc(core->shared->pool);
 
-		if (unlikely(!mbuf))
+		if (unlikely(!mbuf)) {
+			core_count(&core->counters, COUNT_PACKET_BUFFERS_FULL);
 			continue;
+		}
 		rte_memcpy(rte_pktmbuf_mtod_offset(mbuf, uint8_t *, PACKET_AT_UDP_PAYLOAD), payload,
 			   size);
 		core_mail(mbuf)->queue = replication_queue(core);

@@ -5,9 +5,9 @@
 
 #include "dataplane/replication/replication_state.h"
 
-/* Opens the copy of a partition. False: it has to wait for memory. '*is_ok' tells whether there is a way. */
+/* Opens the copy of a partition. False: it has to wait for memory. Else the command has its answer. */
 bool copy_send_open(struct core *core, struct partition *partition,
-		    const struct partition_command *command, bool *is_ok);
+		    struct partition_command *command);
 /* Accepts a copy that is not open. */
 void copy_send_end(struct core *core, struct copy_out *out);
 /* Does PARTITION_COPY_SYNCED. */

@@ -380,8 +380,10 @@ static bool send_held(struct core *core, const struct held_reply *held)
 {
 	struct rte_mbuf *mbuf = rte_pktmbuf_alloc(core->shared->pool);
 
-	if (unlikely(!mbuf))
+	if (unlikely(!mbuf)) {
+		core_count(&core->counters, COUNT_PACKET_BUFFERS_FULL);
 		return false;
+	}
 	rte_memcpy(rte_pktmbuf_mtod(mbuf, void *), held->frame, held->size);
 	core_mail(mbuf)->queue = held->queue;
 	remember(core, held);

@@ -84,6 +84,16 @@ static struct large_upload_name name_of(const struct request *request, uint32_t 
 	return (struct large_upload_name){ wire->token, wire->session_id, number };
 }
 
+/* Only the shard knows whether a RETRY was for lack of a place, so the worker's counter follows the shard's. */
+static void count_refused_uploads(struct core *core)
+{
+	struct large_upload_stats stats;
+
+	large_uploads_stats(shard_uploads(core->shard), &stats);
+	core_count_add(&core->counters, COUNT_UPLOADS_FULL,
+		       stats.refused - core_counter_read(&core->counters, COUNT_UPLOADS_FULL));
+}
+
 void request_put_part(const struct execution *e)
 {
 	const struct wire_put_part part = wire_put_part_read(e->op->value);
@@ -99,10 +109,12 @@ void request_put_part(const struct execution *e)
 
 	if (status == STATUS_OK)
 		status = large_upload_put(e->core->shard, key_of(e), &name, &piece);
-	if (status == STATUS_RETRY)
+	if (status == STATUS_RETRY) {
+		count_refused_uploads(e->core);
 		request_reply_retry(e->core, e->request, WIRE_PUT_PART);
-	else
+	} else {
 		reply(e, (enum wire_status)status, 0);
+	}
 }
 
 /* ---- UPLOAD ---- */

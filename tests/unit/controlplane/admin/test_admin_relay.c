@@ -322,6 +322,7 @@ static void a_relay_that_ends_tells_who_waits(void)
 static void requests_at_once_are_bounded(void)
 {
 	struct outcome outcomes[ADMIN_RELAY_COUNT_MAX + 1] = { 0 };
+	struct bus_counters counters;
 	struct end a, b;
 
 	end_init(&a, 1);
@@ -332,6 +333,8 @@ static void requests_at_once_are_bounded(void)
 	CU_ASSERT_EQUAL(outcomes[ADMIN_RELAY_COUNT_MAX].status, 503);
 	CU_ASSERT_STRING_EQUAL(message(&outcomes[ADMIN_RELAY_COUNT_MAX]),
 			       "too many requests are under way: try again");
+	bus_transport_counters(a.transport, &counters);
+	CU_ASSERT_EQUAL(counters.full[BUS_LIMIT_RELAYS], 1);
 	for (uint32_t i = 0; i <= ADMIN_RELAY_COUNT_MAX; i++) {
 		CU_ASSERT_TRUE(run_until(&outcomes[i].calls));
 		outcome_fini(&outcomes[i]);

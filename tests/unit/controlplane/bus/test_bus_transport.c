@@ -349,6 +349,7 @@ static void test_channels_and_services_are_bounded(void)
 	while (bus_transport_open(a.transport, &b.address, "echo", &opening, &a))
 		count++;
 	CU_ASSERT_EQUAL(count, BUS_CHANNEL_COUNT_MAX);
+	CU_ASSERT_EQUAL(counters_of(&a).full[BUS_LIMIT_CHANNELS], 1);
 	for (count = 1; bus_transport_serve(a.transport, "more", accept_echo, &a) == 0; count++)
 		;
 	CU_ASSERT_EQUAL(count, BUS_SERVICE_COUNT_MAX);

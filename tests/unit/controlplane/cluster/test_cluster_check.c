@@ -259,6 +259,25 @@ static void each_trouble_of_each_member_is_told(void)
 	stage_end(stage);
 }
 
+static void a_limit_that_members_have_reached_is_one_line_of_advice(void)
+{
+	struct stage *stage = stage_begin();
+	struct node first = node_of(1), second = node_of(2);
+	const char *text = stage->problems[0].text;
+
+	first.health.troubles = second.health.troubles = NODE_TROUBLE_LIMIT_FIRST;
+	tell(stage, &first);
+	CU_ASSERT_EQUAL(cluster_advise(stage->cluster, stage->problems), 1);
+	CU_ASSERT_PTR_NOT_NULL(strstr(text, "n1 recently reached a limit"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(text, "replay_windows_full"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(text, "raise data.sessions"));
+	tell(stage, &second);
+	CU_ASSERT_EQUAL(cluster_advise(stage->cluster, stage->problems), 1);
+	CU_ASSERT_PTR_NOT_NULL(strstr(text, "n1 and 1 more recently"));
+	CU_ASSERT_EQUAL(cluster_check(stage->cluster, stage->problems), 0);
+	stage_end(stage);
+}
+
 static void a_full_backup_is_named_and_its_owners_are_not_called_full(void)
 {
 	struct stage *stage = stage_begin();
@@ -593,6 +612,7 @@ int main(void)
 		UNIT_TEST(a_process_that_has_ended_is_told_at_once_and_gets_no_share),
 		UNIT_TEST(fewer_copies_than_the_minimum_are_told),
 		UNIT_TEST(each_trouble_of_each_member_is_told),
+		UNIT_TEST(a_limit_that_members_have_reached_is_one_line_of_advice),
 		UNIT_TEST(a_full_backup_is_named_and_its_owners_are_not_called_full),
 		UNIT_TEST(two_that_do_not_reach_each_other_are_told_once),
 		UNIT_TEST(a_loopback_data_address_is_named_as_the_cause),

@@ -33,6 +33,7 @@ struct pair {
 	struct fixture other;
 	struct copy_lane *lane;
 	struct copy_apply *apply;
+	struct core_counters counters;
 	struct copy_stream streams[PARTITIONS];
 	struct unit_shipped *batches[PARTITIONS]; /* scanned, and on their way */
 	bool is_whole[PARTITIONS];                /* its check was sent */
@@ -70,7 +71,7 @@ static inline struct pair *pair_begin_limited(size_t owner_bytes, size_t other_b
 	fixture_open(&pair->other, &options);
 	memset(pair->other.secret.bytes, 0x31, sizeof(pair->other.secret.bytes));
 	pair->lane = copy_lane_create(PAYLOAD_MAX);
-	pair->apply = copy_apply_create(pair->other.shard, NULL, PARTITIONS);
+	pair->apply = copy_apply_create(pair->other.shard, NULL, &pair->counters, PARTITIONS);
 	CU_ASSERT_FATAL(pair->lane && pair->apply);
 	copy_lane_begin(pair->lane, 1, 0);
 	pair->turn = 1;

@@ -18,6 +18,36 @@ static void a_copy_equals_its_owner_at_every_version(void)
 	pair_end(pair);
 }
 
+/* Whether the first COPY of a lane from another worker of the owner gets an answer. */
+static bool is_answered(struct pair *pair, uint16_t port)
+{
+	uint8_t body[WIRE_COPY_HEAD_SIZE];
+
+	wire_copy_head_write(body, &(struct wire_copy_head){ .number = 1, .lane = 1 });
+	return copy_apply_take(pair->apply, owner_life, port, body, sizeof(body),
+			       pair->owner.now_ms) != NULL;
+}
+
+static void a_lane_without_copies_gives_its_place_to_another(void)
+{
+	struct pair *pair = pair_begin((size_t)32 << 20, (size_t)32 << 20, EVICTION_NONE);
+	const uint16_t last = PORT + COPY_SOURCES_MAX;
+
+	open_copy(pair, 0);
+	settle(pair);
+	for (uint16_t port = PORT + 1; port < last; port++)
+		CU_ASSERT_TRUE(is_answered(pair, port));
+	pass_time(pair, COPY_SOURCE_IDLE_MS - 1);
+	CU_ASSERT_FALSE(is_answered(pair, last));
+	CU_ASSERT_EQUAL(pair->counters.values[COUNT_LANES_IN_FULL], 1);
+	pass_time(pair, 1);
+	for (uint16_t i = 0; i < COPY_SOURCES_MAX - 1; i++)
+		CU_ASSERT_TRUE(is_answered(pair, (uint16_t)(last + i)));
+	/* The lane that has the copy was silent for as long, and keeps its place. */
+	CU_ASSERT_FALSE(is_answered(pair, PORT + 1));
+	pair_end(pair);
+}
+
 static void a_bad_network_changes_nothing(void)
 {
 	struct pair *pair = pair_begin((size_t)32 << 20, (size_t)32 << 20, EVICTION_NONE);
@@ -502,6 +532,7 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_copy_equals_its_owner_at_every_version),
+		UNIT_TEST(a_lane_without_copies_gives_its_place_to_another),
 		UNIT_TEST(a_bad_network_changes_nothing),
 		UNIT_TEST(copies_begin_in_the_middle),
 		UNIT_TEST(eviction_goes_with_the_owner),

@@ -2,6 +2,7 @@
 /* What the keeper asks of the workers during a full sync and at a hand-over, with a lane and without one. */
 #include "dataplane/replication/copy_core.h"
 
+#include "dataplane/replication/copy_send.h"
 #include "dataplane/wire/wire_partition.h"
 #include "storage/partition_export.h"
 #include "tests/unit/unit.h"
@@ -225,6 +226,34 @@ static void verify_fails_when_count_or_digest_differ(void)
 	}
 }
 
+static void a_copy_beyond_the_last_lane_is_counted_and_says_why(void)
+{
+	struct partition_command command;
+	struct replication *replication;
+	struct core *core;
+
+	begin(true, false);
+	command = about_copy(OWNER, PARTITION_COPY_END, false);
+	command.kind = PARTITION_COPY_TO;
+	core = cluster.nodes[OWNER].cores[0];
+	replication = core->replication;
+	/* All lanes lead to other workers. They have no memory, so the worker must not turn meanwhile. */
+	for (uint32_t i = 0; i < COPY_WAYS_MAX; i++) {
+		replication->ways[i].copies = 1;
+		replication->ways[i].port = 1;
+	}
+	replication->way_count = COPY_WAYS_MAX;
+	CU_ASSERT_TRUE(copy_send_open(core, partition_at(OWNER), &command));
+	CU_ASSERT_TRUE(!command.is_ok && command.lacks_lane);
+	CU_ASSERT_EQUAL(core->counters.values[COUNT_LANES_OUT_FULL], 1);
+	for (uint32_t i = 0; i < COPY_WAYS_MAX; i++)
+		replication->ways[i].copies = 0;
+	replication->way_count = 1;
+	command = about_copy(OWNER, PARTITION_COPY_TO, false);
+	CU_ASSERT_TRUE(command.is_ok && !command.lacks_lane);
+	unit_cluster_destroy(&cluster);
+}
+
 /* It would bring a key back whose tombstone is swept. */
 static void a_whole_copy_takes_no_batch(void)
 {
@@ -281,6 +310,7 @@ int main(void)
 		UNIT_TEST(verify_waits_for_the_last_write_and_takes_no_later_one),
 		UNIT_TEST(verify_fails_when_the_last_write_does_not_come),
 		UNIT_TEST(verify_fails_when_count_or_digest_differ),
+		UNIT_TEST(a_copy_beyond_the_last_lane_is_counted_and_says_why),
 		UNIT_TEST(a_whole_copy_takes_no_batch),
 		UNIT_TEST(a_cold_copy_is_frozen_scanned_and_verified_without_a_lane),
 		UNIT_TEST(a_cold_copy_that_lacks_a_batch_is_not_verified_and_its_end_thaws),
