@@ -37,6 +37,12 @@ test_without_fencing_a_node_serves_on() {
 	expect_equal "serving" "$(cluster_value a node.serving)" True
 }
 
+# has_taken_back NODE COUNT: whether it has logged so many partitions as served empty. It takes each one when its vote has ended.
+has_taken_back() {
+	[ "$(awk -F partitions= '/warning cluster: serves the partitions that it had before it ended, but empty/ { sum += $2 }
+		END { print sum }' "$(node_log "$1")")" = "$2" ]
+}
+
 test_an_owner_that_restarts_serves_again_empty_at_the_next_epoch() {
 	cluster_net_create a b c
 	cluster_form a b c
@@ -45,7 +51,7 @@ test_an_owner_that_restarts_serves_again_empty_at_the_next_epoch() {
 	wait_until 30 sees_states b "a=dead b=alive c=alive "
 	expect_equal "partitions at b" "$(partitions_at b)" "64 a 1 lost"
 	cluster_start a
-	wait_until 30 logged a 'warning cluster: serves the partitions that it had before it ended, but empty.* partitions=64'
+	wait_until 30 has_taken_back a 64
 	wait_until 10 item a set first value >/dev/null
 	[[ $(ctl b cluster check; ctl c cluster check) =~ 'lost their items' ]] || fail "a serves before another member knows of the loss"
 	wait_until 10 sees_partitions b "64 a 2 owned"

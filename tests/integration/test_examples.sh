@@ -66,7 +66,8 @@ test_a_load_tells_of_each_phase_and_checks_every_value() {
 	build_target examples
 	net_create a
 	node_start a
-	(echo first; sleep 1; echo second; sleep 1) | example cluster_load "$NODE_ADDRESS" 10000 2000 >"$WORK/output"
+	(wait_until 10 grep -qx ready "$WORK/output"; echo first; sleep 1; echo second; sleep 1) |
+		example cluster_load "$NODE_ADDRESS" 10000 2000 >"$WORK/output"
 	expect_match "first phase" "$(cat "$WORK/output")" 'first +[0-9.]+ +[1-9]'
 	expect_match "second phase" "$(cat "$WORK/output")" 'second +[0-9.]+ +[1-9]'
 	expect_match "outcome" "$(tail -n 1 "$WORK/output")" \

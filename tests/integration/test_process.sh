@@ -39,26 +39,30 @@ test_secrets_are_read_again_on_request() {
 	node_stop a
 }
 
-# A node whose log goes into a pipe that is full and that nobody reads.
+# A node whose log goes into a pipe that is full and that nobody reads. Repeated lines are limited, except on level debug, where a new
+# cluster with copies logs a line for each partition. Those are twice as many as can wait.
 test_a_log_that_nobody_reads_holds_up_nothing() {
 	net_create a
 	mkfifo "$WORK/pipe"
 	exec 7<>"$WORK/pipe"
-	ip netns exec "$(net_name a)" "$GODWITD" "${NODE_DEFAULTS[@]}" 2>"$WORK/pipe" 7>&- &
+	ip netns exec "$(net_name a)" "$GODWITD" "${NODE_DEFAULTS[@]}" --set log.level=debug --set storage.partitions=512 \
+		--set cluster.listen=127.0.0.1:7800 --set cluster.insecure_bus=on --set cluster.copies=2 2>"$WORK/pipe" 7>&- &
 	echo $! >"$WORK/a.pid"
 	echo $! >>"$WORK/pids"
-	wait_until $READY_S_MAX eval 'ctl a set k v >/dev/null 2>&1'
+	wait_until $READY_S_MAX eval '[ "$(counter a log_lines_lost 2>/dev/null)" = 0 ]'
 	python3 -c 'import os, sys
 pipe = os.open(sys.argv[1], os.O_WRONLY | os.O_NONBLOCK)
 for size in 4096, 64, 1:
     try:
         while True: os.write(pipe, b"x" * size)
     except BlockingIOError: pass' "$WORK/pipe"
-	for _ in $(seq 300); do node_signal a HUP; sleep 0.002; done
+	ctl a cluster create >/dev/null
+	wait_until 10 eval 'ctl a set k v >/dev/null 2>&1'
+	wait_until 10 eval '[ "$(counter a log_lines_lost)" -gt 0 ]'
 	serves a || fail "the node does not serve any more"
-	[ "$(counter a log_lines_lost)" -gt 0 ] || fail "no line was counted as lost"
-	timeout 1 cat <"$WORK/pipe" >"$WORK/read" || true
-	expect_match "log" "$(tr -d x <"$WORK/read")" 'warning log: log lines were lost: .* lost_since_start=[0-9]+'
+	cat <"$WORK/pipe" >"$WORK/read" 7>&- &
+	echo $! >>"$WORK/pids"
+	wait_until 10 grep -qsE 'warning log: log lines were lost: .* lost_since_start=[0-9]+' "$WORK/read"
 	node_stop a
 	exec 7>&-
 }
