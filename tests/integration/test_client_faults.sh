@@ -65,9 +65,10 @@ test_after_a_long_silence_what_is_in_doubt_is_unknown() {
 # Its items are gone with the node, so the counts are less than what was acknowledged: exit code 1. But the client goes on.
 test_a_node_that_dies_and_comes_back_is_used_again() {
 	build_client
+	prefer_this_case
 	net_create a
 	node_start a
-	count_start 4 restart
+	count_start $((4 * TIME_FACTOR)) restart
 	sleep 0.5
 	node_kill a
 	node_start a

@@ -23,6 +23,7 @@ test_eviction_makes_room_and_keeps_what_is_read() {
 }
 
 test_items_expire_to_the_millisecond() {
+	prefer_this_case
 	memory ttl
 }
 

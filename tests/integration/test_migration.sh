@@ -83,6 +83,7 @@ are_held_back() {
 test_all_moves_of_a_node_share_a_budget_while_it_serves_requests() {
 	local client partition ticks code=0
 	NODE_DEFAULTS+=(--set storage.partitions=8 --set migration.jobs=8 --set migration.cpu=1)
+	prefer_this_case
 	cluster_net_create a b
 	cluster_form a b
 	one_by_one 30k 1000
@@ -92,9 +93,12 @@ test_all_moves_of_a_node_share_a_budget_while_it_serves_requests() {
 	client=$!
 	echo $client >>"$WORK/pids"
 	wait_until 10 is_asked
+	# The budget lets some data pass, so the first move would end before a slow machine has begun the last one.
+	ctl a migrations rate 64K >/dev/null
 	for partition in 0 1 2 3 4 5 6 7; do
 		move $partition b
 	done
+	let_go a
 	wait_until 5 are_held_back
 	ticks=$(control_ticks a)
 	sleep 2
@@ -114,10 +118,7 @@ test_all_moves_of_a_node_share_a_budget_while_it_serves_requests() {
 }
 
 is_asked() {
-	local before
-	before=$(counter a busy_turns)
-	sleep 0.1
-	[ "$(counter a busy_turns)" -gt $((before + 10)) ]
+	[ "$(counter a op_get)" -gt 100 ]
 }
 
 test_partitions_go_round_under_load_and_no_request_fails() {

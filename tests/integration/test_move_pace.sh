@@ -89,7 +89,8 @@ test_a_source_survives_its_target() {
 # The time is too short for 1 % of a CPU, and too short for one partition at each tick of the plan.
 test_a_node_that_stops_beside_clients_hands_everything_over() {
 	NODE_DEFAULTS+=(--set storage.partitions=1024 --set migration.cpu=1 --set migration.jobs=1)
-	form "--set cluster.handover_ms=45000" ""
+	prefer_this_case
+	form "--set cluster.handover_ms=$((45000 * TIME_FACTOR))" ""
 	clients_start get=1
 	node_stop a
 	! logged a 'items are lost' || fail "a lost items"
