@@ -39,15 +39,6 @@ static bool says_no_text(const char *text)
 	return is_one_of(text, words);
 }
 
-/* Digits, perhaps with a unit: how often, not where. */
-static bool is_time(const char *text)
-{
-	static const char *const units[] = { "", "ms", "s", "m", "min", "h", "d", NULL };
-	size_t digits = strspn(text, DIGITS);
-
-	return digits > 0 && is_one_of(text + digits, units);
-}
-
 static const char *doubt_any_text(const char *text, enum option_form form)
 {
 	size_t size = strlen(text);
@@ -82,7 +73,7 @@ static const char *doubt_text(const struct option *option, const char *text, enu
 	if (is_name && form != OPTION_FORM_QUOTED && says_no_text(text))
 		return "this word is taken as a name: leave the option out for the default, or put "
 		       "the name in quotation marks in the file";
-	if (!is_name && (says_no_text(text) || is_time(text)))
+	if (!is_name && (says_no_text(text) || option_value_is_time(text)))
 		return "this is no switch, but is taken as the name of a file or device: write the "
 		       "whole path or name";
 	return doubt_any_text(text, form);

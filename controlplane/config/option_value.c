@@ -94,7 +94,7 @@ static int parse_size(const struct option *option, const char *text, void *value
 }
 
 /* "5000", "5000ms", "5s", "5 s" */
-static int parse_time(const struct option *option, const char *text, void *value)
+static bool read_time(const char *text, long double *ms)
 {
 	static const struct {
 		const char *name;
@@ -107,7 +107,7 @@ static int parse_time(const struct option *option, const char *text, void *value
 	const char *end;
 
 	if (parse_amount(text, &amount, &end) != 0)
-		return -EINVAL;
+		return false;
 	end = skip_blanks(end);
 	for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++) {
 		size_t size = strlen(units[i].name);
@@ -117,12 +117,27 @@ static int parse_time(const struct option *option, const char *text, void *value
 		if (strncasecmp(end, units[i].name, size) != 0 ||
 		    (*rest && (size < 3 || strcasecmp(rest, "s") != 0)))
 			continue;
-		if (!fits(option, amount * units[i].ms))
-			return -EINVAL;
-		*(uint32_t *)value = (uint32_t)(amount * units[i].ms);
-		return 0;
+		*ms = amount * units[i].ms;
+		return true;
 	}
-	return -EINVAL;
+	return false;
+}
+
+bool option_value_is_time(const char *text)
+{
+	long double ms;
+
+	return read_time(text, &ms);
+}
+
+static int parse_time(const struct option *option, const char *text, void *value)
+{
+	long double ms;
+
+	if (!read_time(text, &ms) || !fits(option, ms))
+		return -EINVAL;
+	*(uint32_t *)value = (uint32_t)ms;
+	return 0;
 }
 
 static int parse_word(const struct option *option, const char *text, void *value)

@@ -56,6 +56,9 @@ size_t option_value_size(enum option_type type);
  */
 int option_value_parse(const struct option *option, const char *text, void *value);
 
+/* Whether an option for a time would understand 'text'. */
+bool option_value_is_time(const char *text);
+
 /* The text that parses to 'value'; returns 'text'. */
 const char *option_value_format(const struct option *option, const void *value,
 				char text[OPTION_VALUE_SIZE]);

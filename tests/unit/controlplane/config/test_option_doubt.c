@@ -54,6 +54,7 @@ static void a_doubtful_value_keeps_its_meaning_and_gets_a_warning(void)
 		{ "cluster.handover_ms: 60.000", "decimal point", "value=\"60\"" },
 		{ "storage.memory: 1.500G", "decimal point", "value=\"1536M\"" },
 		{ "cluster.weight: 010", "octal", "value=\"10\"" },
+		{ "storage.snapshot: 5 minutes", "no switch", "value=\"5 minutes\"" },
 		{ "storage.snapshot: 5m", "no switch", "value=\"5m\"" },
 		{ "storage.snapshot: !!binary L2E=", "ignores tags", "value=\"L2E=\"" },
 		{ "storage.snapshot: /a\n  memory 2G", "line below", "value=\"/a memory 2G\"" },
