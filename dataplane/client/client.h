@@ -71,7 +71,7 @@ struct godwit {
 
 	struct client_transfer_list transfers; /* in the order of their turns */
 	uint32_t transfers_active;
-	uint32_t parts_max;     /* under way for each value, with follows_progress */
+	uint32_t parts_max;     /* under way for each value; 0 without client_transfer_follow_progress() */
 	uint32_t upload_number; /* of the last one */
 
 	struct client_ping ping;
@@ -79,7 +79,6 @@ struct godwit {
 	size_t blocked;              /* operations the present blocking call waits for */
 	bool is_in_callback;
 	bool saw_foreign_version;
-	bool follows_progress; /* see client_transfer_follow_progress() */
 	bool has_copies; /* a node has said so: a partition without an owner may soon have one */
 	struct godwit_stats stats;
 };

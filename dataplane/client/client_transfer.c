@@ -95,7 +95,7 @@ static void send_parts(struct godwit *client, struct client_transfer *transfer)
 {
 	struct wire_transfer_part named;
 
-	if (client->follows_progress)
+	if (client->parts_max != 0)
 		transfer->machine.limits.window = client->parts_max;
 	while (wire_transfer_next(&transfer->machine, client->now_us, &named)) {
 		if (wire_transfer_is_publication(&named))
@@ -241,7 +241,6 @@ void client_transfer_touch_first(struct client_operation *operation)
 
 void client_transfer_follow_progress(struct godwit *client)
 {
-	client->follows_progress = true;
 	client->parts_max = 1;
 }
 
@@ -309,7 +308,7 @@ void client_transfer_take(struct godwit *client, struct client_operation *part,
 	enum wire_transfer_verdict verdict =
 		wire_transfer_take(&transfer->machine, &part->part, reply, &bytes);
 
-	if (client->follows_progress && reply->status == WIRE_OK)
+	if (client->parts_max != 0 && reply->status == WIRE_OK)
 		note_progress(client, part);
 	free_part(client, part);
 	if (verdict == WIRE_TRANSFER_SIZED) {

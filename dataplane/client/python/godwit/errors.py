@@ -43,32 +43,30 @@ _ERRORS: dict[int, tuple[type[GodwitError], str]] = {
     Status.NOT_A_NUMBER: (NotANumberError, "Store a decimal number of at most 64 bits there first"),
     Status.TOO_LARGE: (TooLargeError, "Store it in several items, or compress it"),
     Status.NO_SPACE: (NoSpaceError, "Delete items, let them expire, add nodes, or set 'storage.eviction: on'"),
-    Status.NOT_OWNER: (UnavailableError, "Nothing was changed. 'godwitctl cluster check' says what is wrong"),
-    Status.RETRY: (UnavailableError, "Nothing was changed. Try again later"),
-    Status.UNAVAILABLE: (UnavailableError, "Nothing was changed. 'godwitctl cluster check' says what is wrong"),
-    Status.TOO_FEW_COPIES: (TooFewCopiesError, "Nothing was changed. 'godwitctl cluster check' says what is wrong"),
+    Status.NOT_OWNER: (UnavailableError, "{effect}. 'godwitctl cluster check' says what is wrong"),
+    Status.RETRY: (UnavailableError, "{effect}. Try again later"),
+    Status.UNAVAILABLE: (UnavailableError, "{effect}. 'godwitctl cluster check' says what is wrong"),
+    Status.TOO_FEW_COPIES: (TooFewCopiesError, "{effect}. 'godwitctl cluster check' says what is wrong"),
     Status.UNKNOWN: (OutcomeUnknownError, "It may have been executed: read the key before you repeat it"),
     Status.TIMEOUT: (UnavailableError, "Try again, or give the client a longer time-out"),
     Status.NO_SERVER: (UnavailableError, "Nothing was sent. Check the address, that godwitd runs there, and that its UDP ports can be "
                                          "reached from here"),
     Status.INVALID_ARGUMENT: (UnavailableError, "Each server is ADDRESS or ADDRESS:PORT, and a name needs an IPv4 address"),
     Status.BUSY: (UnavailableError, "Wait for some of them first"),
-    Status.CLOSED: (UnavailableError, "Nothing was changed. Use a new client"),
+    Status.CLOSED: (UnavailableError, "{effect}. Use a new client"),
     Status.VERSION_UNKNOWN: (GodwitError, "Install the libgodwit of the server's release"),
 }
 
 
-def error_of(status: int, what: str) -> Exception:
-    """The exception for a status of libgodwit that ended 'what'."""
+def error_of(status: int, what: str, effect: str = "Nothing was changed") -> Exception:
+    """The exception for a status of libgodwit that ended 'what'. 'effect' says what it has done if a node could not serve it."""
     text = LIBRARY.godwit_status_text(status).decode()
     if status == Status.NO_MEMORY:
         return MemoryError(f"{what}: {text}")
     if status == Status.SYSTEM_ERROR:
         text += f": {os.strerror(ctypes.get_errno())}"
     kind, advice = _ERRORS.get(status, (GodwitError, ""))
-    if what == "remove_all":  # it is one operation for each partition
-        advice = advice.replace("Nothing was changed", "Some partitions may be empty already")
-    return kind(f"{what}: {text}. {advice}".rstrip(". "))
+    return kind(f"{what}: {text}. {advice.format(effect=effect)}".rstrip(". "))
 
 
 def failure_of(results: list[Any]) -> Optional[Exception]:

@@ -72,4 +72,4 @@ class Handle:
         self.run(exists("any"))  # waits for the partition map, if the handle is new
         status = LIBRARY.godwit_remove_all(self.pointer, encode_ttl(delay) if delay else 0)
         if status != Status.OK:
-            raise error_of(status, "remove_all")
+            raise error_of(status, "remove_all", "Some partitions may be empty already")

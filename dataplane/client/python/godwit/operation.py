@@ -89,15 +89,8 @@ class Operation(Generic[T]):
             self.native.opcode = Opcode[opcode.name + "_FLAGS"]
             self.native.delta = _checked("flags", flags, *FLAGS)
         if ttl is not None:
-            self._set_ttl(ttl)
-
-    def _set_ttl(self, seconds: float) -> None:
-        _check_ttl(seconds, native.TTL_SECONDS_MAX)
-        if is_long(seconds):
-            self.native.opcode |= native.OP_TTL_SECONDS
-            self.native.ttl_ms = round(seconds)
-        else:
-            self.native.ttl_ms = encode_ttl(seconds)
+            _check_ttl(ttl, native.TTL_SECONDS_MAX)
+            native.LIBRARY.godwit_operation_set_ttl(ctypes.byref(self.native), math.ceil(ttl * 1000))
 
     def outcome(self, result: native.Result) -> T:
         """What the caller gets for a result of the library, or an error. Copies the value."""

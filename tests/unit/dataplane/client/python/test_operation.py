@@ -122,7 +122,7 @@ class Errors(unittest.TestCase):
                 self.assertNotIn("unknown status", text)
         self.assertEqual(str(error_of(Status.RETRY, "get b'k'")),
                          "get b'k': the server asked to try later until the time-out passed. Nothing was changed. Try again later")
-        self.assertNotIn("Nothing was changed", str(error_of(Status.RETRY, "remove_all")))
+        self.assertIn("passed. Some are gone. Try again", str(error_of(Status.RETRY, "remove_all", "Some are gone")))
 
     def test_of_many_failures_an_unknown_outcome_is_raised_first(self):
         results = [b"v", error_of(Status.NO_SERVER, "a"), error_of(Status.UNKNOWN, "b"), None]
