@@ -426,11 +426,6 @@ uint32_t item_memory_slab_count(const struct item_memory *memory)
 	return memory->slab_count - __atomic_load_n(&memory->slabs_aside, __ATOMIC_RELAXED);
 }
 
-uint64_t item_memory_aside_bytes(const struct item_memory *memory)
-{
-	return (uint64_t)__atomic_load_n(&memory->slabs_aside, __ATOMIC_RELAXED) * ITEM_SLAB_SIZE;
-}
-
 struct item_slab *item_memory_slabs(const struct item_memory *memory)
 {
 	return memory->slabs;

@@ -105,8 +105,6 @@ uint32_t item_memory_slabs_free(const struct item_memory *memory);
 uint32_t item_memory_slab_count(const struct item_memory *memory);
 /* The free slabs, less those that the node has taken beyond its limits. Negative while it is beyond them. */
 int64_t item_memory_slabs_left(const struct item_memory *memory);
-/* Of the slabs that are set aside for what was borrowed. Any thread. */
-uint64_t item_memory_aside_bytes(const struct item_memory *memory);
 
 /* The first header, and the first byte of the first slab. */
 struct item_slab *item_memory_slabs(const struct item_memory *memory);

@@ -539,7 +539,6 @@ void shard_stats(const struct shard *shard, struct shard_stats *stats)
 		.index_moved = index.moved,
 		.index_collisions = index.collisions,
 		.index_bytes = index.resident_bytes + slot_space_resident_bytes(&shard->slots),
-		.aside_bytes = item_memory_aside_bytes(shard->memory),
 		.is_growing = index.is_growing,
 		.is_index_plain = index.is_plain,
 		.expired = counter_read(&shard->expired),

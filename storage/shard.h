@@ -58,7 +58,6 @@ struct shard_stats {
 	uint64_t index_moved;      /* entries moved by growth */
 	uint64_t index_collisions; /* writes refused: both halves of the key's digest were taken */
 	uint64_t index_bytes;      /* resident, of tables and slots */
-	uint64_t aside_bytes;      /* of the node's slabs, that all indexes have borrowed */
 	bool is_growing;
 	bool is_index_plain; /* without its fast lookups */
 	uint64_t expired; /* removed because their time was over */

@@ -86,32 +86,23 @@ static uint64_t limit_min(const struct options *given)
 	return (options.node_memory_max + MIB - 1) / MIB * MIB;
 }
 
-/* Only options that this node reserves memory for. */
-static const char *advice(const struct options *options)
-{
-	static const char *const advices[2][2] = {
-		{ "lower data.workers, storage.capacity or storage.value_size_max",
-		  "lower data.workers, storage.capacity, storage.value_size_max or "
-		  "memcached.connections" },
-		{ "lower data.workers, storage.capacity, storage.value_size_max or migration.jobs",
-		  "lower data.workers, storage.capacity, storage.value_size_max, migration.jobs or "
-		  "memcached.connections" },
-	};
-
-	return advices[options->cluster_listen.port != 0][options->memcached_listen.count > 0];
-}
-
+/* The advice names only options that this node reserves memory for. */
 static void refuse(const struct options *options, FILE *errors)
 {
 	uint64_t limit = limit_min(options), shared = shared_size_min(options);
 	bool is_for_items = options_origin(options, "storage.memory").source &&
 			    shared == options->storage_memory;
+	char advice[160];
 
+	snprintf(advice, sizeof(advice),
+		 "lower %s%sdata.workers, storage.capacity or storage.value_size_max",
+		 options->memcached_listen.count > 0 ? "memcached.connections, " : "",
+		 options->cluster_listen.port != 0 ? "migration.jobs, " : "");
 	options_mistake(options, errors, "node.memory_max",
 			"this node needs at least %" PRIu64 "M, of which %" PRIu64
 			" MiB are for the program and its buffers: raise the limit, or %s",
 			limit / MIB, (limit - shared) / MIB,
-			is_for_items ? "lower storage.memory, or leave it out" : advice(options));
+			is_for_items ? "lower storage.memory, or leave it out" : advice);
 }
 
 uint32_t memory_plan_apply(struct options *options, FILE *errors)

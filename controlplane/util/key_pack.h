@@ -6,7 +6,7 @@
 #include "dataplane/wire/wire_codec.h"
 
 /* The node that owns a page sends it as application/octet-stream: JSON with 'next' and 'now_ms', and the entries right behind it. A page
- * that is relayed is JSON with 'packed_base64', or with 'keys' if its node has an older release.
+ * that is relayed is JSON with 'packed_base64'.
  *
  * One entry follows the other. Numbers are big-endian.
  *

@@ -52,13 +52,6 @@ void token_bucket_spend(struct token_bucket *bucket, uint64_t tokens)
 		bucket->balance_milli = -debt_max;
 }
 
-uint64_t token_bucket_open_at_ms(const struct token_bucket *bucket)
-{
-	if (bucket->rate_per_s == 0 || bucket->balance_milli > 0)
-		return bucket->refilled_at_ms;
-	return bucket->refilled_at_ms + (uint64_t)-bucket->balance_milli / bucket->rate_per_s + 1;
-}
-
 uint64_t token_bucket_full_at_ms(const struct token_bucket *bucket)
 {
 	uint64_t missing = (uint64_t)(bucket->burst_milli - bucket->balance_milli);

@@ -34,9 +34,6 @@ static inline bool token_bucket_is_full(const struct token_bucket *bucket)
 
 void token_bucket_spend(struct token_bucket *bucket, uint64_t tokens);
 
-/* When it is open again if nothing is spent meanwhile; may lie in the past. */
-uint64_t token_bucket_open_at_ms(const struct token_bucket *bucket);
-
 /* When token_bucket_is_full() if nothing is spent meanwhile; may lie in the past. */
 uint64_t token_bucket_full_at_ms(const struct token_bucket *bucket);
 

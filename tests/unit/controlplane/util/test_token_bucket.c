@@ -40,7 +40,6 @@ static void test_no_rate_is_no_limit(void)
 	token_bucket_init(&bucket, 0, 1, 5);
 	token_bucket_spend(&bucket, UINT64_MAX);
 	CU_ASSERT(token_bucket_is_open(&bucket, 5));
-	CU_ASSERT_EQUAL(token_bucket_open_at_ms(&bucket), 5);
 }
 
 static void test_a_slow_rate_loses_no_remainder(void)
@@ -51,7 +50,7 @@ static void test_a_slow_rate_loses_no_remainder(void)
 	CU_ASSERT_EQUAL(spend_for(&bucket, 1, 0, 60001), 61);
 }
 
-static void test_it_says_when_it_opens(void)
+static void test_it_opens_when_its_debt_is_paid(void)
 {
 	struct token_bucket bucket;
 
@@ -59,7 +58,6 @@ static void test_it_says_when_it_opens(void)
 	CU_ASSERT(token_bucket_is_open(&bucket, 100));
 	token_bucket_spend(&bucket, 60);
 	CU_ASSERT_FALSE(token_bucket_is_open(&bucket, 100));
-	CU_ASSERT_EQUAL(token_bucket_open_at_ms(&bucket), 151);
 	CU_ASSERT_FALSE(token_bucket_is_open(&bucket, 150));
 	CU_ASSERT(token_bucket_is_open(&bucket, 151));
 }
@@ -95,7 +93,7 @@ int main(void)
 		UNIT_TEST(test_the_rate_holds_for_small_and_large_costs),
 		UNIT_TEST(test_no_rate_is_no_limit),
 		UNIT_TEST(test_a_slow_rate_loses_no_remainder),
-		UNIT_TEST(test_it_says_when_it_opens),
+		UNIT_TEST(test_it_opens_when_its_debt_is_paid),
 		UNIT_TEST(test_it_says_when_it_is_full),
 		UNIT_TEST(test_a_long_pause_fills_it_once),
 		{ NULL, NULL },
