@@ -16,6 +16,7 @@
 #include "storage/prng.h"
 #include "tests/bench/bench_median.h"
 #include "tests/unit/unit_node.h"
+#include "tests/unit/unit_require.h"
 
 #define PARTITIONS 16u
 #define SESSIONS 32u
@@ -45,14 +46,6 @@ static struct node nodes[ROLE_COUNT];
 static uint64_t keys;
 static uint32_t op_count;
 static uint64_t copied_bytes;
-
-static void require(bool what, const char *text)
-{
-	if (what)
-		return;
-	fprintf(stderr, "bench_copies: %s\n", text);
-	exit(EXIT_FAILURE);
-}
 
 /* ---- nodes ---- */
 

@@ -18,6 +18,7 @@
 
 #include "dataplane/worker/core_loop.h"
 #include "storage/grace_thread.h"
+#include "tests/bench/bench_median.h"
 #include "tests/bench/bench_node.h"
 
 #define FRAMES 512u
@@ -132,14 +133,6 @@ static int run_echo(void *context)
 	return 0;
 }
 
-static int compare(const void *a, const void *b)
-{
-	uint32_t x = *(const uint32_t *)a;
-	uint32_t y = *(const uint32_t *)b;
-
-	return (x > y) - (x < y);
-}
-
 struct test {
 	const char *name;
 	struct bench_request request;
@@ -187,7 +180,7 @@ static void measure(struct bench *b, const struct test *test)
 	rte_eal_mp_wait_lcore();
 	if (b->sample_count == 0)
 		bench_fail("no full turn");
-	qsort(b->samples, b->sample_count, sizeof(b->samples[0]), compare);
+	qsort(b->samples, b->sample_count, sizeof(b->samples[0]), bench_compare_u32);
 	median = (double)b->samples[b->sample_count / 2] / PORT_BURST_MAX;
 	low = (double)b->samples[b->sample_count / 10] / PORT_BURST_MAX;
 	mean = mean_of(b) / PORT_BURST_MAX;

@@ -15,6 +15,14 @@ static inline int bench_compare(const void *a, const void *b)
 	return (x > y) - (x < y);
 }
 
+static inline int bench_compare_u32(const void *a, const void *b)
+{
+	uint32_t x = *(const uint32_t *)a;
+	uint32_t y = *(const uint32_t *)b;
+
+	return (x > y) - (x < y);
+}
+
 /* Leaves the values sorted. */
 static inline double bench_median(double *values, uint32_t count)
 {

@@ -14,6 +14,8 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "tests/bench/bench_median.h"
+
 #define STRETCHES 101u
 #define EXCHANGES 1000u
 #define STEPS 5000u
@@ -56,20 +58,6 @@ static void pin(int cpu)
 		fail("no such CPU");
 }
 
-static int compare(const void *a, const void *b)
-{
-	double x = *(const double *)a;
-	double y = *(const double *)b;
-
-	return (x > y) - (x < y);
-}
-
-static double median(double *values)
-{
-	qsort(values, STRETCHES, sizeof(*values), compare);
-	return values[STRETCHES / 2];
-}
-
 static double measure_steps(void)
 {
 	double steps[STRETCHES];
@@ -82,7 +70,7 @@ static double measure_steps(void)
 			__asm__ volatile(SQUARE : "+r"(x));
 		steps[i] = (now_ns() - start) / STEPS;
 	}
-	return median(steps);
+	return bench_median(steps, STRETCHES);
 }
 
 static void wait_for(const uint32_t *ball, uint32_t value)
@@ -119,7 +107,7 @@ static double measure_exchanges(struct pace *pace)
 		}
 		exchanges[i] = (now_ns() - start) / EXCHANGES;
 	}
-	return median(exchanges);
+	return bench_median(exchanges, STRETCHES);
 }
 
 int main(int argc, char **argv)

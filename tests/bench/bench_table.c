@@ -28,6 +28,7 @@
 #include "storage/item_memory.h"
 #include "storage/prng.h"
 #include "storage/shard.h"
+#include "tests/bench/bench_median.h"
 #include "tests/bench/swiss_table.h"
 
 #define KEY_SIZE 16u
@@ -282,14 +283,6 @@ static void fill_tables(struct bench *bench)
 		keep_house(bench);
 }
 
-static int compare(const void *a, const void *b)
-{
-	uint32_t x = *(const uint32_t *)a;
-	uint32_t y = *(const uint32_t *)b;
-
-	return (x > y) - (x < y);
-}
-
 static void measure(struct bench *bench)
 {
 	static uint32_t cycles[RTE_DIM(tables)][ROUNDS];
@@ -311,7 +304,7 @@ static void measure(struct bench *bench)
 	for (uint32_t table = 0; table < RTE_DIM(tables); table++) {
 		uint32_t median;
 
-		qsort(cycles[table], ROUNDS, sizeof(cycles[table][0]), compare);
+		qsort(cycles[table], ROUNDS, sizeof(cycles[table][0]), bench_compare_u32);
 		median = cycles[table][ROUNDS / 2];
 		printf(", \"%s\": %.1f", tables[table].name, (double)median / BATCH);
 	}

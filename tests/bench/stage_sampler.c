@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #include "dataplane/worker/core_loop.h"
+#include "tests/bench/bench_median.h"
 
 #define PERIOD_NS 97000
 #define SAMPLES_MAX (1u << 20)
@@ -125,14 +126,6 @@ bool __wrap_core_turn(struct core *core)
 	return result;
 }
 
-static int compare(const void *a, const void *b)
-{
-	uint32_t x = *(const uint32_t *)a;
-	uint32_t y = *(const uint32_t *)b;
-
-	return (x > y) - (x < y);
-}
-
 __attribute__((destructor)) static void write_samples(void)
 {
 	const char *path = getenv("STAGES");
@@ -140,7 +133,7 @@ __attribute__((destructor)) static void write_samples(void)
 
 	if (!file)
 		return;
-	qsort(sampler.turns, sampler.turn_count, sizeof(sampler.turns[0]), compare);
+	qsort(sampler.turns, sampler.turn_count, sizeof(sampler.turns[0]), bench_compare_u32);
 	fprintf(file, "cycles %u\n", sampler.turns[sampler.turn_count / 10]);
 	for (uint32_t i = 0; i < sampler.count; i++)
 		fprintf(file, "%#tx\n",

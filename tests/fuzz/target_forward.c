@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* A node among others: FORWARD and its reply, partitions that are parked, refused and change their owners. */
-#include "tests/fuzz/fuzz_story.h"
+#include "tests/fuzz/fuzz_story_target.h"
 
-static const struct fuzz_steps steps = {
+const bool target_has_peers = true;
+
+const struct fuzz_steps target_steps = {
 	10,
 	{
 		FUZZ_STEP_REQUEST,
@@ -17,31 +19,3 @@ static const struct fuzz_steps steps = {
 		FUZZ_STEP_HELLO,
 	},
 };
-
-int LLVMFuzzerInitialize(int *argc, char ***argv)
-{
-	(void)argc, (void)argv;
-	fuzz_eal_init();
-	return 0;
-}
-
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
-{
-	static struct fuzz_node node;
-
-	fuzz_node_begin(&node, true);
-	fuzz_story_play(&node, data, size, &steps);
-	fuzz_node_end(&node);
-	return 0;
-}
-
-size_t LLVMFuzzerCustomMutator(uint8_t *data, size_t size, size_t size_max, unsigned seed)
-{
-	return fuzz_story_mutate(data, size, size_max, seed, &steps);
-}
-
-size_t LLVMFuzzerCustomCrossOver(const uint8_t *a, size_t a_size, const uint8_t *b, size_t b_size,
-				 uint8_t *out, size_t size_max, unsigned seed)
-{
-	return fuzz_story_cross(a, a_size, b, b_size, out, size_max, seed, &steps);
-}

@@ -15,17 +15,10 @@
 #include "dataplane/wire/wire_opcode.h"
 #include "storage/version.h"
 #include "tests/simulation/sim_client.h"
+#include "tests/unit/unit_require.h"
 
 #define SLICE_CPU_US 25u
 #define FRAME_SIZE 2048u
-
-static void require(bool what, const char *text)
-{
-	if (!what) {
-		fprintf(stderr, "sim_node: %s\n", text);
-		abort();
-	}
-}
 
 /* ---- the world ---- */
 

@@ -7,17 +7,10 @@
 
 #include "controlplane/snapshot/snapshot_load.h"
 #include "tests/simulation/sim_node.h"
+#include "tests/unit/unit_require.h"
 
 /* Of the workers, in a load. */
 #define LOAD_TURNS_MAX 100000u
-
-static void require(bool what, const char *text)
-{
-	if (!what) {
-		fprintf(stderr, "sim_snapshots: %s\n", text);
-		abort();
-	}
-}
 
 static void select_disk(const struct sim_snapshots *snapshots)
 {

@@ -8,18 +8,11 @@
 
 #include "dataplane/net/packet_build.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/unit_require.h"
 #include "tests/unit/unit_scan.h"
 
 #define FLIGHTS_MAX 1024u
 #define RECORDS_MAX 4096u
-
-static void require(bool what, const char *text)
-{
-	if (!what) {
-		fprintf(stderr, "unit_cluster: %s\n", text);
-		abort();
-	}
-}
 
 /* ---- what nodes believe ---- */
 

@@ -6,7 +6,10 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
+#include <string.h>
 
+#include "dataplane/wire/wire_partition.h"
 #include "tests/unit/unit_node.h"
 
 #define UNIT_CLUSTER_NODES_MAX 4u
@@ -99,5 +102,21 @@ void unit_cluster_advance(struct unit_cluster *cluster, uint64_t ms);
  */
 void unit_cluster_move_data(struct unit_cluster *cluster, uint32_t partition, uint32_t from,
 			    uint32_t to, uint32_t epoch);
+
+/* Writes the 'number'th key of a partition, counted from 0, and returns 'key'. */
+static inline const char *nth_key_in(uint32_t partition, uint32_t number, char key[16])
+{
+	for (uint32_t i = 0;; i++) {
+		snprintf(key, 16, "key%u", i);
+		if (wire_partition_of(key, strlen(key), UNIT_CLUSTER_PARTITIONS) == partition &&
+		    number-- == 0)
+			return key;
+	}
+}
+
+static inline const char *key_in(uint32_t partition, char key[16])
+{
+	return nth_key_in(partition, 0, key);
+}
 
 #endif

@@ -10,16 +10,9 @@
 #include "dataplane/replication/copy_core.h"
 #include "dataplane/worker/core_commands.h"
 #include "dataplane/worker/core_loop.h"
+#include "tests/unit/unit_require.h"
 
 #define WORK_PER_TURN 32u
-
-static void require(bool what, const char *text)
-{
-	if (!what) {
-		fprintf(stderr, "unit_dataplane: %s\n", text);
-		abort();
-	}
-}
 
 static void free_route(void *context, void *object, uint32_t argument)
 {

@@ -19,19 +19,12 @@
 #include "dataplane/worker/request_dispatch.h"
 #include "storage/item_memory.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/unit_require.h"
 
 #define START_MS UINT64_C(1700000000000)
 
 static const uint8_t node_mac[6] = { 0x02, 0x47, 0, 0, 0, 1 }; /* of node 0; the last but one numbers */
 static const uint8_t client_mac[6] = { 0x02, 0x47, 0, 0, 0, 2 };
-
-static void require(bool what, const char *text)
-{
-	if (!what) {
-		fprintf(stderr, "unit_node: %s\n", text);
-		abort();
-	}
-}
 
 /* One pool for the whole process: nodes come and go. Its cache hands out the buffers that the CPU has used last. */
 static struct rte_mempool *mbuf_pool(void)

@@ -89,16 +89,6 @@ static struct wire_request_op increment(const char *key)
 	return op;
 }
 
-/* A key of a partition. */
-static const char *key_in(uint32_t partition, char key[16])
-{
-	for (uint32_t i = 0;; i++) {
-		snprintf(key, 16, "key%u", i);
-		if (wire_partition_of(key, strlen(key), UNIT_CLUSTER_PARTITIONS) == partition)
-			return key;
-	}
-}
-
 /* Workers and network do what there is to do, and the client looks. Whether requests are open. */
 static bool look(struct story *story)
 {

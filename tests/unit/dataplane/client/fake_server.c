@@ -803,6 +803,13 @@ void fake_server_settle(struct fake_server *fake)
 	}
 }
 
+bool fake_server_swallow(struct fake_server *fake, struct fake_port *port,
+			 const struct wire_header *header, const uint8_t *bytes, size_t size)
+{
+	(void)port, (void)header, (void)bytes, (void)size;
+	return fake->countdown && fake->countdown-- > 0;
+}
+
 size_t fake_server_key_in(const struct fake_server *fake, uint32_t partition, uint32_t n, char *key)
 {
 	for (uint32_t i = 0;; i++) {

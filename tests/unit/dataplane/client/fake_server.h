@@ -165,6 +165,10 @@ void fake_server_turn(struct fake_server *fake);
 /* Lets time pass and the asynchronous client run, until nothing is pending. */
 void fake_server_settle(struct fake_server *fake);
 
+/* An interceptor that loses the next 'countdown' datagrams. */
+bool fake_server_swallow(struct fake_server *fake, struct fake_port *port,
+			 const struct wire_header *header, const uint8_t *bytes, size_t size);
+
 /* The item, NULL if absent. */
 struct fake_item *fake_server_find(struct fake_server *fake, const void *key, size_t key_size);
 

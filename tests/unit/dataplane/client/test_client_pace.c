@@ -45,13 +45,6 @@ static void ignore(void *context, const struct godwit_result *result)
 	(void)context, (void)result;
 }
 
-static bool swallow(struct fake_server *fake, struct fake_port *port,
-		    const struct wire_header *header, const uint8_t *bytes, size_t size)
-{
-	(void)port, (void)header, (void)bytes, (void)size;
-	return fake->countdown && fake->countdown-- > 0;
-}
-
 /* ---- the round trip ---- */
 
 static void a_distant_node_is_opened_and_gets_each_request_once(void)
@@ -116,7 +109,7 @@ static void the_losses_of_a_flight_halve_the_window_and_replies_open_it(void)
 	uint64_t begin_us = fake->now_us;
 
 	describe(GODWIT_OP_SET, 1000);
-	fake->intercept = swallow;
+	fake->intercept = fake_server_swallow;
 	fake->countdown = 10;
 	CU_ASSERT_EQUAL(godwit_execute(fake->client, operations, 20, results), 20);
 	CU_ASSERT_EQUAL(fake->client->stats.retransmissions, 10);
@@ -138,7 +131,7 @@ static void a_flight_that_is_lost_whole_is_made_good_after_one_wait(void)
 	uint64_t begin_us = fake->now_us;
 
 	describe(GODWIT_OP_SET, 1000);
-	fake->intercept = swallow;
+	fake->intercept = fake_server_swallow;
 	fake->countdown = 40;
 	CU_ASSERT_EQUAL(godwit_execute(fake->client, operations, 40, results), 40);
 	CU_ASSERT_EQUAL(fake->now_us - begin_us, 20000);

@@ -178,19 +178,12 @@ static void losses_are_made_good(void)
 	}
 }
 
-static bool swallow(struct fake_server *fake, struct fake_port *port,
-		    const struct wire_header *header, const uint8_t *bytes, size_t size)
-{
-	(void)port, (void)header, (void)bytes, (void)size;
-	return fake->countdown && fake->countdown-- > 0;
-}
-
 static void the_same_sequence_is_sent_at_growing_intervals(void)
 {
 	struct fake_server *fake = open_with(NULL);
 	uint64_t begin_us = fake->now_us;
 
-	fake->intercept = swallow;
+	fake->intercept = fake_server_swallow;
 	fake->countdown = 3;
 	CU_ASSERT_EQUAL(godwit_set(fake->client, "a", 1, "x", 1, 0, NULL), GODWIT_OK);
 	CU_ASSERT_EQUAL(fake->now_us - begin_us, 20000 + 40000 + 80000);
@@ -204,7 +197,7 @@ static void without_an_answer_a_write_is_unknown_and_a_read_timed_out(void)
 	struct fake_server *fake = open_with(NULL);
 	uint64_t begin_us = fake->now_us;
 
-	fake->intercept = swallow;
+	fake->intercept = fake_server_swallow;
 	fake->countdown = 1000000;
 	CU_ASSERT_EQUAL(godwit_set(fake->client, "a", 1, "x", 1, 0, NULL), GODWIT_UNKNOWN);
 	CU_ASSERT_EQUAL(fake->now_us - begin_us, 1000000);
@@ -235,7 +228,7 @@ static void writes_that_were_never_sent_are_not_unknown(void)
 
 	options.in_flight_max = 2;
 	fake = open_with(&options);
-	fake->intercept = swallow;
+	fake->intercept = fake_server_swallow;
 	fake->countdown = 1000000;
 	for (uint32_t i = 0; i < 5; i++) {
 		godwit_submit(fake->client, &set, count_result, counts);

@@ -411,13 +411,6 @@ static void writes_in_flight_when_the_session_is_lost_are_unknown(void)
 	fake_server_destroy(fake);
 }
 
-static bool swallow(struct fake_server *fake, struct fake_port *port,
-		    const struct wire_header *header, const uint8_t *bytes, size_t size)
-{
-	(void)port, (void)header, (void)bytes, (void)size;
-	return fake->countdown && fake->countdown-- > 0;
-}
-
 /* The reply of a write whose session is lost may still come: it counts. */
 static void a_late_reply_resolves_an_orphan(void)
 {
@@ -429,7 +422,7 @@ static void a_late_reply_resolves_an_orphan(void)
 	struct client_session *session;
 
 	fake->countdown = 1;
-	fake->intercept = swallow;
+	fake->intercept = fake_server_swallow;
 	submit(fake, GODWIT_OP_SET, "w", &write);
 	godwit_flush(fake->client);
 	fake_server_turn(fake);

@@ -123,10 +123,12 @@ static bool blamed(const struct trial *trial, const char *why)
 	return false;
 }
 
-static void print_reasons(const struct trial *trial)
+static void expect_valid(const struct trial *trial)
 {
 	for (unsigned i = 0; i < trial->report.reason_count; i++)
 		printf("reason: %s\n", trial->report.reasons[i]);
+	CU_ASSERT_EQUAL(trial->status, 0);
+	CU_ASSERT(report_is_valid(&trial->report));
 }
 
 static void test_a_good_server_gives_a_valid_result(void)
@@ -137,9 +139,7 @@ static void test_a_good_server_gives_a_valid_result(void)
 	trial_init(&trial, "get=50,set=20,cas=10,increment=10,delete=5,insert=5");
 	trial_run(&trial);
 	measured = trial.result.measured;
-	CU_ASSERT_EQUAL(trial.status, 0);
-	print_reasons(&trial);
-	CU_ASSERT(report_is_valid(&trial.report));
+	expect_valid(&trial);
 	CU_ASSERT_EQUAL(trial.result.preload_keys, KEYS);
 	CU_ASSERT_EQUAL(trial.result.server.worker_count, 1);
 	CU_ASSERT(measured->received_ops > 100);
@@ -169,9 +169,7 @@ static void test_retries_hide_loss_and_lose_no_increment(void)
 	trial.options.timeout_ms = 10;
 	trial.options.retries = 100;
 	trial_run(&trial);
-	CU_ASSERT_EQUAL(trial.status, 0);
-	print_reasons(&trial);
-	CU_ASSERT(report_is_valid(&trial.report));
+	expect_valid(&trial);
 	CU_ASSERT(SUM(&trial, retried) > 0);
 	CU_ASSERT(trial.responder->replayed > 0);
 	CU_ASSERT_EQUAL(SUM(&trial, lost), 0);
@@ -253,9 +251,7 @@ static void test_operations_answered_retry_are_loaded_again(void)
 	trial.responder->retry_each = 7;
 	trial.options.duration_seconds = 0;
 	trial_run(&trial);
-	CU_ASSERT_EQUAL(trial.status, 0);
-	print_reasons(&trial);
-	CU_ASSERT(report_is_valid(&trial.report));
+	expect_valid(&trial);
 	CU_ASSERT(trial.result.rest->statuses[OPERATION_SET][WIRE_RETRY] > 0);
 	CU_ASSERT_EQUAL(trial.result.rest->statuses[OPERATION_SET][WIRE_OK], KEYS);
 	CU_ASSERT_EQUAL(SUM(&trial, checked), KEYS);
@@ -273,9 +269,7 @@ static void test_operations_answered_retry_are_asked_again(void)
 	trial.responder->retry_us = 5000;
 	trial_run(&trial);
 	measured = trial.result.measured;
-	CU_ASSERT_EQUAL(trial.status, 0);
-	print_reasons(&trial);
-	CU_ASSERT(report_is_valid(&trial.report));
+	expect_valid(&trial);
 	CU_ASSERT(measured->put_off > 0);
 	for (unsigned kind = 0; kind < OPERATION_KIND_COUNT; kind++) {
 		CU_ASSERT_EQUAL(tally_errors(measured, kind), 0);
@@ -297,9 +291,7 @@ static void test_operations_of_moved_partitions_are_asked_again(void)
 	trial.responder->disown_each = 10;
 	trial_run(&trial);
 	measured = trial.result.measured;
-	CU_ASSERT_EQUAL(trial.status, 0);
-	print_reasons(&trial);
-	CU_ASSERT(report_is_valid(&trial.report));
+	expect_valid(&trial);
 	CU_ASSERT(measured->put_off > 0);
 	CU_ASSERT_EQUAL(tally_errors(measured, OPERATION_GET), 0);
 	CU_ASSERT_EQUAL(tally_errors(measured, OPERATION_SET), 0);
@@ -364,9 +356,7 @@ static void test_every_key_goes_to_the_server_worker_that_owns_it(void)
 	trial.responder->worker_count = 3;
 	trial.options.sessions = 2;
 	trial_run(&trial);
-	CU_ASSERT_EQUAL(trial.status, 0);
-	print_reasons(&trial);
-	CU_ASSERT(report_is_valid(&trial.report));
+	expect_valid(&trial);
 	CU_ASSERT_EQUAL(trial.responder->misrouted, 0);
 	CU_ASSERT(trial.responder->sessions_granted >= 6);
 	CU_ASSERT_EQUAL(trial.result.server.worker_count, 3);
@@ -381,9 +371,7 @@ static void test_several_workers_share_the_load(void)
 	trial_init(&trial, "get=50,set=50");
 	trial.options.worker_count = 3;
 	trial_run(&trial);
-	CU_ASSERT_EQUAL(trial.status, 0);
-	print_reasons(&trial);
-	CU_ASSERT(report_is_valid(&trial.report));
+	expect_valid(&trial);
 	CU_ASSERT(trial.responder->sessions_granted >= 12);
 	CU_ASSERT_EQUAL(trial.result.rest->statuses[OPERATION_SET][WIRE_OK] +
 				trial.result.measured->statuses[OPERATION_SET][WIRE_OK] +

@@ -173,14 +173,4 @@ static inline void talk(struct story *story, const char *input, const char *expe
 	expect(story, expected);
 }
 
-/* A key of a partition. */
-static inline const char *key_in(uint32_t partition, char key[16])
-{
-	for (uint32_t i = 0;; i++) {
-		snprintf(key, 16, "key%u", i);
-		if (wire_partition_of(key, strlen(key), UNIT_CLUSTER_PARTITIONS) == partition)
-			return key;
-	}
-}
-
 #endif

@@ -40,17 +40,6 @@ static void story_end(struct story *story)
 	free(story);
 }
 
-/* The 'number'th key of a partition. */
-static const char *key_in(uint32_t partition, uint32_t number, char key[16])
-{
-	for (uint32_t i = 0;; i++) {
-		snprintf(key, 16, "key%u", i);
-		if (wire_partition_of(key, strlen(key), UNIT_CLUSTER_PARTITIONS) == partition &&
-		    number-- == 0)
-			return key;
-	}
-}
-
 static struct wire_request_op increment(const char *key)
 {
 	static uint8_t delta_and_initial[16] = { [7] = 1, [15] = 1 };
@@ -179,7 +168,7 @@ static void a_request_goes_to_the_owner_and_its_answer_comes_back(void)
 	struct wire_reply_op reply;
 	char key[16];
 
-	key_in(3, 0, key);
+	nth_key_in(3, 0, key);
 	unit_cluster_agree(&story->cluster, 3, B, 2);
 	reply = one(story, unit_operation(WIRE_SET, key, "value"));
 	CU_ASSERT_EQUAL(reply.status, WIRE_OK);
@@ -208,7 +197,7 @@ static void the_answer_comes_from_the_port_that_was_asked(void)
 	for (uint32_t worker = 0; worker < 3; worker++) {
 		for (uint32_t p = 0; p < UNIT_CLUSTER_PARTITIONS; p++) {
 			begin(story);
-			add(story, unit_operation(WIRE_SET, key_in(p, worker, key), key));
+			add(story, unit_operation(WIRE_SET, nth_key_in(p, worker, key), key));
 			CU_ASSERT_TRUE_FATAL(ask_at(story, worker));
 			CU_ASSERT_EQUAL(story->replies[0].status, WIRE_OK);
 			begin(story);
@@ -232,7 +221,7 @@ static void a_large_datagram_is_forwarded_whole(void)
 		unit_cluster_agree(&story->cluster, p, B, 2);
 	begin(story);
 	for (uint32_t i = 0; i < 30; i++)
-		add(story, unit_operation(WIRE_SET, key_in(i % 8, i / 8, keys[i]), keys[i]));
+		add(story, unit_operation(WIRE_SET, nth_key_in(i % 8, i / 8, keys[i]), keys[i]));
 	CU_ASSERT_TRUE_FATAL(ask(story));
 	CU_ASSERT_EQUAL(story->reply_count, 30);
 	begin(story);
@@ -252,7 +241,7 @@ static void a_reply_is_as_large_as_its_way_back_allows(void)
 	char key[16], value[1001] = "";
 
 	memset(value, 'v', sizeof(value) - 1);
-	key_in(1, 0, key);
+	nth_key_in(1, 0, key);
 	story->cluster.nodes[C].shared->datagram_size_max = 600;
 	unit_cluster_agree(&story->cluster, 1, B, 2);
 	CU_ASSERT_EQUAL(one(story, unit_operation(WIRE_SET, key, value)).status, WIRE_OK);
@@ -271,7 +260,7 @@ static void the_largest_datagram_can_be_forwarded(void)
 	struct wire_request_op op;
 	char key[16];
 
-	key_in(1, 0, key);
+	nth_key_in(1, 0, key);
 	unit_cluster_agree(&story->cluster, 1, B, 2);
 	memset(value, 'v', sizeof(value) - 1);
 	op = unit_operation(WIRE_SET, key, value);
@@ -300,9 +289,9 @@ static void keys_of_several_nodes_are_not_forwarded(void)
 
 	unit_cluster_agree(&story->cluster, 1, B, 2);
 	unit_cluster_agree(&story->cluster, 2, C, 3);
-	key_in(0, 0, own);
-	key_in(1, 0, of_b);
-	key_in(2, 0, of_c);
+	nth_key_in(0, 0, own);
+	nth_key_in(1, 0, of_b);
+	nth_key_in(2, 0, of_c);
 	begin(story);
 	add(story, unit_operation(WIRE_SET, own, "a"));
 	add(story, unit_operation(WIRE_SET, of_b, "b"));
@@ -331,7 +320,7 @@ static void the_owners_station_is_asked_for(void)
 	story->client = (struct unit_client){ .ipv4 = 0x0a010164, .port = 40000 };
 	unit_cluster_hello(&story->cluster, &story->client);
 	unit_cluster_agree(&story->cluster, 3, B, 2);
-	key_in(3, 0, key);
+	nth_key_in(3, 0, key);
 	CU_ASSERT_EQUAL(one(story, unit_operation(WIRE_GET, key, NULL)).status, WIRE_RETRY);
 	CU_ASSERT_EQUAL(counter(story, A, "arp_questions"), 1);
 	CU_ASSERT_EQUAL(counter(story, A, "arp_learned"), 1);
@@ -351,7 +340,7 @@ static void a_write_waits_for_the_owners_station(void)
 	unit_cluster_hello(&story->cluster, &story->client);
 	unit_cluster_agree(&story->cluster, 3, B, 2);
 	begin(story);
-	add(story, increment(key_in(3, 0, key)));
+	add(story, increment(nth_key_in(3, 0, key)));
 	CU_ASSERT_TRUE(ask(story));
 	CU_ASSERT_EQUAL(story->replies[0].status, WIRE_RETRY);
 	CU_ASSERT_TRUE(ask(story));
@@ -412,7 +401,7 @@ static void only_nodes_of_the_cluster_may_forward(void)
 	char key[16];
 
 	begin(story);
-	add(story, unit_operation(WIRE_SET, key_in(0, 0, key), "forged"));
+	add(story, unit_operation(WIRE_SET, nth_key_in(0, 0, key), "forged"));
 	for (uint32_t i = 0; i < 3; i++) {
 		unit_cluster_send(&story->cluster, frame,
 				  forge(frame, WIRE_FORWARD, tokens[i], &story->client,
@@ -439,13 +428,13 @@ static void what_a_node_forwards_is_checked(void)
 	char key[16];
 
 	begin(story);
-	add(story, unit_operation(WIRE_SET, key_in(0, 0, key), "v"));
+	add(story, unit_operation(WIRE_SET, nth_key_in(0, 0, key), "v"));
 	size = forge(frame, WIRE_FORWARD, UINT64_C(0x70ce000000000100), &node_b, &story->datagram);
 	unit_cluster_send(&story->cluster, frame, size);
 	CU_ASSERT_PTR_NOT_NULL(stored(story, A, key));
 
 	begin(story);
-	add(story, unit_operation(WIRE_SET, key_in(0, 1, key), "v"));
+	add(story, unit_operation(WIRE_SET, nth_key_in(0, 1, key), "v"));
 	size = forge(frame, WIRE_FORWARD, UINT64_C(0x70ce000000000100), &node_b, &story->datagram);
 	frame[PACKET_AT_UDP_PAYLOAD + WIRE_HEADER_SIZE + 14] = 2; /* hop_count */
 	memset(frame + PACKET_AT_UDP_CHECKSUM, 0, 2);
@@ -471,7 +460,7 @@ static void a_write_forwarded_from_here_is_not_forwarded_for_others(void)
 
 	unit_cluster_agree(&story->cluster, 3, B, 2);
 	begin(story);
-	add(story, increment(key_in(3, 0, key)));
+	add(story, increment(nth_key_in(3, 0, key)));
 	ask_in_vain(story, WIRE_FORWARD);
 	CU_ASSERT_EQUAL(counter(story, A, "forwards_sent"), 1);
 	unit_cluster_send(&story->cluster, frame,
@@ -488,7 +477,7 @@ static void a_second_hop_is_refused(void)
 	struct wire_reply_op reply;
 	char key[16];
 
-	key_in(3, 0, key);
+	nth_key_in(3, 0, key);
 	unit_cluster_agree(&story->cluster, 3, C, 3);
 	unit_cluster_believe(&story->cluster, A, 3, B, 2); /* has not heard the news */
 	CU_ASSERT_TRUE(is_owner(one(story, unit_operation(WIRE_GET, key, NULL)), C, 3));
@@ -513,7 +502,7 @@ static void a_lost_answer_is_repeated_by_the_owner(void)
 	struct story *story = story_begin(2, 1);
 	char key[16];
 
-	key_in(3, 0, key);
+	nth_key_in(3, 0, key);
 	unit_cluster_agree(&story->cluster, 3, B, 2);
 	for (uint32_t i = 0; i < 3; i++) {
 		begin(story);
@@ -536,7 +525,7 @@ static void doubled_frames_are_executed_once(void)
 	size_t size;
 	char key[16];
 
-	key_in(3, 0, key);
+	nth_key_in(3, 0, key);
 	unit_cluster_agree(&story->cluster, 3, B, 2);
 	begin(story);
 	add(story, increment(key));
@@ -563,7 +552,7 @@ static void a_write_answered_in_vain_before_a_move_is_not_executed_after_it(void
 	struct story *story = story_begin(3, 1);
 	char key[16];
 
-	key_in(3, 0, key);
+	nth_key_in(3, 0, key);
 	move(story, A, B, 2);
 	begin(story);
 	add(story, increment(key));
@@ -584,7 +573,7 @@ static void a_write_executed_at_the_entry_is_not_forwarded_after_a_move(void)
 	char key[16];
 
 	begin(story);
-	add(story, increment(key_in(3, 0, key)));
+	add(story, increment(nth_key_in(3, 0, key)));
 	ask_in_vain(story, WIRE_REPLY);
 	move(story, A, B, 2);
 	CU_ASSERT_TRUE_FATAL(ask(story));
@@ -599,7 +588,7 @@ static void a_forwarded_write_is_not_executed_when_the_partition_comes_here(void
 	struct story *story = story_begin(2, 1);
 	char key[16];
 
-	key_in(3, 0, key);
+	nth_key_in(3, 0, key);
 	move(story, A, B, 2);
 	begin(story);
 	add(story, increment(key));
@@ -619,7 +608,7 @@ static void a_write_that_never_came_is_disowned(void)
 	struct unit_datagram first;
 	char key[16];
 
-	key_in(3, 0, key);
+	nth_key_in(3, 0, key);
 	move(story, A, B, 2);
 	begin(story);
 	add(story, increment(key));
@@ -648,7 +637,7 @@ static void a_forward_is_good_for_one_ownership(void)
 	uint8_t frame[2048];
 	char key[16];
 
-	key_in(3, 0, key);
+	nth_key_in(3, 0, key);
 	move(story, A, B, 2);
 	begin(story);
 	add(story, increment(key));
@@ -675,7 +664,7 @@ static void an_owner_to_be_says_retry_until_it_serves(void)
 	struct story *story = story_begin(3, 1);
 	char key[16];
 
-	key_in(3, 0, key);
+	nth_key_in(3, 0, key);
 	unit_cluster_agree(&story->cluster, 3, B, 2);
 	unit_cluster_believe(&story->cluster, A, 3, C, 3);
 	begin(story);
@@ -698,7 +687,7 @@ static void a_write_bound_to_a_lost_node_gets_no_answer(void)
 	struct story *story = story_begin(3, 1);
 	char key[16];
 
-	key_in(3, 0, key);
+	nth_key_in(3, 0, key);
 	unit_cluster_agree(&story->cluster, 3, B, 2);
 	begin(story);
 	add(story, increment(key));
@@ -716,7 +705,7 @@ static void without_a_session_the_client_is_told_whom_to_ask(void)
 	struct story *story = story_begin(3, 1);
 	char key[16];
 
-	key_in(3, 0, key);
+	nth_key_in(3, 0, key);
 	story->cluster.is_lost[B] = true;
 	unit_cluster_agree(&story->cluster, 3, B, 2);
 	CU_ASSERT_TRUE(is_owner(one(story, unit_operation(WIRE_GET, key, NULL)), B, 2));

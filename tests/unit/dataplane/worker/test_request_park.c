@@ -38,15 +38,6 @@ static void story_end(struct story *story)
 	free(story);
 }
 
-static const char *key_in(uint32_t partition, char key[16])
-{
-	for (uint32_t i = 0;; i++) {
-		snprintf(key, 16, "key%u", i);
-		if (wire_partition_of(key, strlen(key), UNIT_CLUSTER_PARTITIONS) == partition)
-			return key;
-	}
-}
-
 static void make(struct story *story, struct unit_datagram *datagram, uint8_t opcode,
 		 uint32_t partition)
 {
