@@ -97,10 +97,10 @@ is_useless_to_wait() {
 	compgen -G "$WORK/sanitizer.log.*" >/dev/null || { [ "$1" = logged ] && [ -f "$WORK/${2//\//.}.pid" ] && node_is_gone "$2"; }
 }
 
-# prefer_this_case: what the case starts from now on gets a CPU before other programs do. It is for cases that judge real time.
+# prefer_this_case: what the case starts from now on gets three times the share of a CPU that other cases get. It is for cases that judge real time.
 prefer_this_case() {
 	local case=$BASHPID
-	renice -n -15 -p $case >/dev/null || true # a container may forbid it
+	renice -n -5 -p $case >/dev/null || true # a container may forbid it
 }
 
 # fields NAME...: of each object that godwitctl prints as JSON, the values of these fields in a line. Polls use it: it costs a tenth of an interpreter.

@@ -7,6 +7,7 @@
 . "$(dirname "$0")/lib.sh"
 
 switched() { # switched CASE
+	prefer_this_case # moves fail when the switch gets no CPU
 	net_create a
 	in_net a env PYTHONPATH="$TOP/scripts" RUNTIME_DIRECTORY="$WORK" python3 -B "$TOP/tests/integration/bench_switch.py" "$1" "$BUILD" "$WORK" \
 		>"$WORK/output" 2>&1 || fail "bench_switch.py $1"

@@ -22,7 +22,7 @@ cable_start() {
 	ip netns exec "$(net_name m)" python3 "$TOP/tests/integration/lossy_link.py" c0 n0 "$@" >"$WORK/cable" &
 	CABLE_PID=$!
 	echo $CABLE_PID >>"$WORK/pids"
-	wait_until 10 grep -q ready "$WORK/cable"
+	wait_until 10 grep -qs ready "$WORK/cable"
 }
 
 # cable_stop: its figures are in CABLE.

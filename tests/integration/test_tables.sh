@@ -19,6 +19,7 @@ expect_columns() {
 }
 
 # two_nodes [ARGUMENT...]: n1 owns all partitions, and has requests until the case ends.
+# A partition has 2 MB, because the first 256 KiB of a slow move go at once.
 two_nodes() {
 	local options=(--set storage.partitions=8 --set cluster.auto_rebalance=off --set cluster.handover_ms=0 "$@")
 	net_create a
@@ -26,7 +27,7 @@ two_nodes() {
 	wait_until $READY_S_MAX logged a/1 'cluster: member '
 	socket_node 2 "${options[@]}" --set cluster.join=127.0.0.1:7800 --set storage.snapshot="$WORK/2.snapshot"
 	wait_until 30 sees_states a "n1=alive n2=alive "
-	ip netns exec "$(net_name a)" "$BUILD/godwit-bench" --server 127.0.0.1 --load 2000 --keys 2000 --value-size 1000 --rate 5000 \
+	ip netns exec "$(net_name a)" "$BUILD/godwit-bench" --server 127.0.0.1 --load 16000 --keys 16000 --value-size 1000 --rate 5000 \
 		--duration 120 --quiet >/dev/null 2>&1 &
 	echo $! >>"$WORK/pids"
 }
