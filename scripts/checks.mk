@@ -7,8 +7,9 @@ ifneq ($(findstring -fsanitize=,$(SANITIZE)),)
 export TIME_FACTOR ?= 4
 endif
 
-STAGES := check-tests integration-slow negative-controls model check-clang check-units check-threads check-integration check-shapes \
-	check-abi check-arm
+# TARGET:K/N is a share of a target that would take over 15 minutes on two CPUs.
+STAGES := check-tests integration-slow:1/2 integration-slow:2/2 negative-controls model check-clang check-units check-threads \
+	check-integration:1/3 check-integration:2/3 check-integration:3/3 check-shapes check-abi check-arm
 
 check: ## run everything that a release needs, also after a failure, and end with a table of the stages (root; STAGES="model check-abi" for some)
 	@[ "$$(id -u)" = 0 ] || { echo "make check skips nothing, so it needs root: sudo make check" >&2; exit 1; }
