@@ -16,7 +16,7 @@
 
 /* ---- life ---- */
 
-static struct replication *create(const struct core *core, struct core_counters *counters)
+static struct replication *create(struct core *core)
 {
 	uint32_t partition_count = core->shared->partition_count;
 	struct replication *replication = calloc(1, sizeof(*replication));
@@ -26,8 +26,8 @@ static struct replication *create(const struct core *core, struct core_counters 
 	replication->told = malloc(partition_count * sizeof(*replication->told));
 	replication->out = calloc(partition_count, sizeof(*replication->out));
 	replication->recalled = recall_list_create(core->replay, partition_count);
-	replication->apply =
-		copy_apply_create(core->shard, replication->recalled, counters, partition_count);
+	replication->apply = copy_apply_create(core->shard, replication->recalled, &core->counters,
+					       partition_count);
 	if (!replication->told || !replication->out || !replication->recalled ||
 	    !replication->apply) {
 		copy_core_destroy(replication);
@@ -46,12 +46,11 @@ static struct replication *create(const struct core *core, struct core_counters 
 
 int copy_core_prepare(struct core *core, const struct copy_settings *settings, bool has_backups)
 {
-	struct replication *replication =
-		core->replication ? core->replication : create(core, &core->counters);
-
-	if (!replication)
-		return -ENOMEM;
 	if (!core->replication) {
+		struct replication *replication = create(core);
+
+		if (!replication)
+			return -ENOMEM;
 		replication->settings = *settings;
 		replication->pool.count_max = settings->backlog_max / (BLOCK_SIZE_BYTES / 2);
 		__atomic_store_n(&core->replication, replication, __ATOMIC_RELEASE);

@@ -18,14 +18,14 @@ static void a_copy_equals_its_owner_at_every_version(void)
 	pair_end(pair);
 }
 
-/* Whether the first COPY of a lane from another worker of the owner gets an answer. */
-static bool is_answered(struct pair *pair, uint16_t port)
+/* Whether the first COPY of a new lane gets an answer. */
+static bool is_answered(struct pair *pair, struct copy_life life, uint16_t port)
 {
 	uint8_t body[WIRE_COPY_HEAD_SIZE];
 
 	wire_copy_head_write(body, &(struct wire_copy_head){ .number = 1, .lane = 1 });
-	return copy_apply_take(pair->apply, owner_life, port, body, sizeof(body),
-			       pair->owner.now_ms) != NULL;
+	return copy_apply_take(pair->apply, life, port, body, sizeof(body), pair->owner.now_ms) !=
+	       NULL;
 }
 
 static void a_lane_without_copies_gives_its_place_to_another(void)
@@ -36,15 +36,34 @@ static void a_lane_without_copies_gives_its_place_to_another(void)
 	open_copy(pair, 0);
 	settle(pair);
 	for (uint16_t port = PORT + 1; port < last; port++)
-		CU_ASSERT_TRUE(is_answered(pair, port));
+		CU_ASSERT_TRUE(is_answered(pair, owner_life, port));
 	pass_time(pair, COPY_SOURCE_IDLE_MS - 1);
-	CU_ASSERT_FALSE(is_answered(pair, last));
+	CU_ASSERT_FALSE(is_answered(pair, owner_life, last));
 	CU_ASSERT_EQUAL(pair->counters.values[COUNT_LANES_IN_FULL], 1);
 	pass_time(pair, 1);
 	for (uint16_t i = 0; i < COPY_SOURCES_MAX - 1; i++)
-		CU_ASSERT_TRUE(is_answered(pair, (uint16_t)(last + i)));
+		CU_ASSERT_TRUE(is_answered(pair, owner_life, (uint16_t)(last + i)));
 	/* The lane that has the copy was silent for as long, and keeps its place. */
-	CU_ASSERT_FALSE(is_answered(pair, PORT + 1));
+	CU_ASSERT_FALSE(is_answered(pair, owner_life, PORT + 1));
+	pair_end(pair);
+}
+
+/* Members are replaced under new names, while one stays and keeps its copy. */
+static void the_places_of_nodes_whose_copies_have_ended_serve_new_nodes(void)
+{
+	struct pair *pair = pair_begin((size_t)32 << 20, (size_t)32 << 20, EVICTION_NONE);
+
+	open_copy(pair, 0);
+	settle(pair);
+	for (uint32_t i = 1; i <= 3 * COPY_LIVES_MAX; i++) {
+		const struct copy_life life = { owner_life.token + i, owner_life.ipv4 + i };
+
+		CU_ASSERT_TRUE(copy_apply_begin(pair->apply, 1, i, life, false));
+		CU_ASSERT_TRUE(is_answered(pair, life, PORT));
+		copy_apply_end(pair->apply, 1);
+	}
+	CU_ASSERT_EQUAL(pair->counters.values[COUNT_LANES_IN_FULL], 0);
+	CU_ASSERT_TRUE(copy_apply_takes(pair->apply, 0));
 	pair_end(pair);
 }
 
@@ -533,6 +552,7 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_copy_equals_its_owner_at_every_version),
 		UNIT_TEST(a_lane_without_copies_gives_its_place_to_another),
+		UNIT_TEST(the_places_of_nodes_whose_copies_have_ended_serve_new_nodes),
 		UNIT_TEST(a_bad_network_changes_nothing),
 		UNIT_TEST(copies_begin_in_the_middle),
 		UNIT_TEST(eviction_goes_with_the_owner),
