@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "controlplane/sync/migration.h"
+
 static const struct state_machine_kind rebalancer_kind = {
 	.name = "rebalancer",
 	.state_count = REBALANCER_STATE_COUNT,
@@ -255,11 +257,9 @@ static void count_try(struct rebalancer *rebalancer, uint32_t partition)
 
 static void count_failure(struct rebalancer *rebalancer, uint64_t now_ms, uint32_t partition)
 {
-	uint64_t pause_ms = (uint64_t)REBALANCER_RETRY_MS
-			    << (rebalancer->failures < 16 ? rebalancer->failures : 16);
+	uint64_t pause_ms = migration_backoff_ms(REBALANCER_RETRY_MS, rebalancer->failures,
+						 REBALANCER_RETRY_MS_MAX);
 
-	if (pause_ms > REBALANCER_RETRY_MS_MAX)
-		pause_ms = REBALANCER_RETRY_MS_MAX;
 	pause_ms = pause_ms * 3 / 4 + prng_below(&rebalancer->prng, (uint32_t)pause_ms / 2);
 	rebalancer->failures++;
 	rebalancer->retry_at_ms = now_ms + pause_ms;

@@ -6,6 +6,7 @@
 
 #include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/snapshot/snapshot_advice.h"
+#include "controlplane/sync/migration.h"
 
 /*             good           the file has            the worker           a majority
  *      LOADED ----> NOTING -- the epoch --> FINAL -- is done --> TAKEN -- knows ----> DONE
@@ -20,8 +21,9 @@
  */
 enum stage { DONE, OPENING, EMPTY, LOADING, LOADED, NOTING, FINAL, TAKEN, OLD, DROPPING };
 
-/* A load that has found no memory is repeated after so long. */
+/* A load that has found no memory is repeated after a pause that doubles, because each attempt reads the file. */
 #define RELOAD_PAUSE_MS 5000u
+#define RELOAD_PAUSE_MS_MAX 40000u
 
 struct entry {
 	enum stage stage;
@@ -39,6 +41,7 @@ struct snapshot_restore {
 	struct snapshot_load_options load;
 	struct snapshot_reload *reload; /* NULL = none is under way */
 	uint64_t reload_at_ms;          /* the earliest time for the next one */
+	uint32_t reload_failures;       /* in a row */
 	uint64_t saved_ms;
 	bool is_outdated;
 	bool is_taking;
@@ -169,7 +172,8 @@ static enum stage open_former(struct snapshot_restore *restore, uint32_t partiti
 	struct entry *entry = &restore->entries[partition];
 
 	if (!cluster_wants_kept(restore->cluster, partition) ||
-	    world_now_ms(restore->load.world) < restore->reload_at_ms)
+	    (world_now_ms(restore->load.world) < restore->reload_at_ms &&
+	     !cluster_is_insisted_on(restore->cluster, partition)))
 		return DONE;
 	*entry = (struct entry){ .is_former = true,
 				 .drops = dataplane_drops(restore->dataplane, partition),
@@ -287,7 +291,10 @@ static enum stage end_loading(struct snapshot_restore *restore, struct entry *en
 	}
 	if (snapshot_reload_is_full(restore->reload) &&
 	    !cluster_is_insisted_on(restore->cluster, partition)) {
-		restore->reload_at_ms = world_now_ms(restore->load.world) + RELOAD_PAUSE_MS;
+		restore->reload_at_ms =
+			world_now_ms(restore->load.world) +
+			migration_backoff_ms(RELOAD_PAUSE_MS, restore->reload_failures,
+					     RELOAD_PAUSE_MS_MAX);
 		return OLD;
 	}
 	cluster_offer_kept(restore->cluster, partition, 0);
@@ -307,6 +314,7 @@ static void end_reload(struct snapshot_restore *restore, const char *path)
 		loaded += entry->stage == LOADED;
 		failed += entry->stage != LOADED;
 	}
+	restore->reload_failures = failed > 0 ? restore->reload_failures + 1 : 0;
 	if (loaded > 0)
 		log_info(restore->log, "snapshot",
 			 "loaded former partitions, because no member has newer items of them",

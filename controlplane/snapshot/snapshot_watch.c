@@ -2,16 +2,14 @@
 /* Only the save ever waits: looks go on, and the trouble is known from the first look to the next good save. */
 #include "controlplane/snapshot/snapshot_watch.h"
 
+#include "controlplane/sync/migration.h"
+
 static uint32_t wait_ms_after(uint32_t repairs)
 {
-	uint32_t wait_ms = 0;
-
-	for (uint32_t i = SNAPSHOT_PROMPT_REPAIRS; i <= repairs; i++) {
-		wait_ms = wait_ms == 0 ? 2 * SNAPSHOT_LOOK_MS : 2 * wait_ms;
-		if (wait_ms >= SNAPSHOT_REPAIR_MS_MAX)
-			return SNAPSHOT_REPAIR_MS_MAX;
-	}
-	return wait_ms;
+	if (repairs < SNAPSHOT_PROMPT_REPAIRS)
+		return 0;
+	return migration_backoff_ms(2 * SNAPSHOT_LOOK_MS, repairs - SNAPSHOT_PROMPT_REPAIRS,
+				    SNAPSHOT_REPAIR_MS_MAX);
 }
 
 bool snapshot_watch_see(struct snapshot_watch *watch, enum snapshot_presence presence,
