@@ -15,6 +15,8 @@
 #define ELSEWHERE_INTERVALS 5u
 /* An operation that is put off for so long asks other nodes whether its partition has a new owner. */
 #define RETRY_DOUBT_US 500000u
+/* An operation that is put off pauses for at least this share of its age, up to one retry interval. */
+#define RETRY_AGE_SHARE 16u
 
 /* ---- judging ---- */
 
@@ -71,10 +73,19 @@ static bool is_refused_whole(uint8_t op_count, const uint8_t *body, size_t body_
 	       reply.opcode == 0 && reply.status == WIRE_BAD_REQUEST;
 }
 
-static uint64_t wait_us_of(const struct godwit *client, const struct wire_reply_op *reply)
+static uint64_t age_us_of(const struct godwit *client, const struct client_operation *operation)
 {
+	return client->now_us + client->timeout_us - operation->deadline_us;
+}
+
+/* 'operation' is NULL if it is resolved already. */
+static uint64_t wait_us_of(const struct godwit *client, const struct client_operation *operation,
+			   const struct wire_reply_op *reply)
+{
+	uint64_t least_us = operation ? age_us_of(client, operation) / RETRY_AGE_SHARE : 0;
+
 	if (reply->status == WIRE_RETRY && reply->value_size >= 4)
-		return wire_get_u32(reply->value);
+		return MAX(wire_get_u32(reply->value), MIN(least_us, client->retry_interval_us));
 	return client->retry_interval_us;
 }
 
@@ -180,9 +191,8 @@ static bool look_elsewhere(struct godwit *client, struct client_session *session
 static void doubt_retry(struct godwit *client, struct client_session *session,
 			const struct client_operation *operation)
 {
-	uint64_t waited_us = client->now_us + client->timeout_us - operation->deadline_us;
-
-	if (!client->fetch.is_forced && (operation->recall || waited_us >= RETRY_DOUBT_US))
+	if (!client->fetch.is_forced &&
+	    (operation->recall || age_us_of(client, operation) >= RETRY_DOUBT_US))
 		client_map_want_elsewhere(client, session);
 }
 
@@ -198,7 +208,8 @@ static void take_reply(struct godwit *client, const struct client_request *reque
 	}
 	if (reply->status == WIRE_RETRY) {
 		doubt_retry(client, session, operation);
-		client_route_later(client, operation, client->now_us + wait_us_of(client, reply));
+		client_route_later(client, operation,
+				   client->now_us + wait_us_of(client, operation, reply));
 	} else if (reply->status == WIRE_NOT_OWNER) {
 		redirect(client, operation, session->address, reply);
 	} else if (reply->status == WIRE_TOO_LARGE && request->op_count > 1 &&
@@ -246,7 +257,7 @@ static void stay(struct godwit *client, struct client_request *request,
 		struct client_operation *operation;
 
 		if (wire_opcode_rule(request->opcodes[i])->is_write) {
-			uint64_t asked_us = wait_us_of(client, &replies[i]);
+			uint64_t asked_us = wait_us_of(client, request->operations[i], &replies[i]);
 
 			wait_us = asked_us > wait_us ? asked_us : wait_us;
 			if (request->operations[i])

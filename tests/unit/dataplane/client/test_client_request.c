@@ -389,6 +389,22 @@ static void a_server_that_asks_to_wait_is_asked_again_then(void)
 	fake_server_destroy(fake);
 }
 
+static void an_operation_that_is_put_off_for_long_backs_off(void)
+{
+	for (uint32_t is_write = 0; is_write <= 1; is_write++) {
+		struct fake_server *fake = open_with(NULL);
+		uint64_t begin_us = fake->now_us;
+
+		fake->intercept = ask_to_wait;
+		fake->countdown = 70;
+		CU_ASSERT_EQUAL(is_write ? godwit_set(fake->client, "a", 1, "x", 1, 0, NULL)
+					 : godwit_get(fake->client, "a", 1, NULL),
+				is_write ? GODWIT_OK : GODWIT_NOT_FOUND);
+		CU_ASSERT(fake->now_us - begin_us > 3 * 70 * 3000);
+		fake_server_destroy(fake);
+	}
+}
+
 static void a_read_that_is_refused_to_the_end_says_so(void)
 {
 	struct fake_server *fake = open_with(NULL);
@@ -602,6 +618,7 @@ int main(void)
 		UNIT_TEST(what_the_kernel_refuses_is_not_in_doubt),
 		UNIT_TEST(datagrams_the_kernel_refuses_get_smaller),
 		UNIT_TEST(a_server_that_asks_to_wait_is_asked_again_then),
+		UNIT_TEST(an_operation_that_is_put_off_for_long_backs_off),
 		UNIT_TEST(a_read_that_is_refused_to_the_end_says_so),
 		UNIT_TEST(writes_refused_beside_an_executed_one_get_a_new_sequence),
 		UNIT_TEST(a_datagram_refused_whole_fails_all_its_operations),
