@@ -40,9 +40,9 @@ static uint32_t look_at_members(const struct rebalance_driver *driver,
 	uint32_t count = 0;
 
 	for (uint32_t i = 0; i < membership_index_end(membership); i++) {
-		const struct member *member = membership_at(membership, i);
+		const struct member *member = membership_living_at(membership, i);
 
-		if (!member || member_state(member) > MEMBER_SUSPECT || count == NODE_COUNT_MAX)
+		if (!member || count == NODE_COUNT_MAX)
 			continue;
 		members[count++] = (struct rebalancer_member){
 			.id = member->node.id,
