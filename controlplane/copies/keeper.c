@@ -102,6 +102,9 @@ static bool is_orphan(const struct keeper *keeper, uint32_t partition)
 
 void keeper_tell_forgotten(struct keeper *keeper, const struct kept *kept)
 {
+	const struct partition_entry *vote =
+		&gossip_vote_of(keeper->gossip, kept->partition)->accepted;
+	bool is_in_map = !kept_is_mine(keeper, kept);
 	char name[NODE_NAME_SIZE];
 
 	keeper->counters.forgotten++;
@@ -109,8 +112,10 @@ void keeper_tell_forgotten(struct keeper *keeper, const struct kept *kept)
 		    "another node took a partition of this one: its data is deleted here",
 		    "partition=%u owner=%s epoch=%u", kept->partition,
 		    membership_name(keeper->members,
-				    partition_map_owner(keeper->map, kept->partition), name),
-		    partition_map_epoch(keeper->map, kept->partition));
+				    is_in_map ? partition_map_owner(keeper->map, kept->partition)
+					      : vote->owner.id,
+				    name),
+		    is_in_map ? partition_map_epoch(keeper->map, kept->partition) : vote->epoch);
 }
 
 static void forget(struct keeper *keeper, struct kept *kept)

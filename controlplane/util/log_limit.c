@@ -5,15 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-/* FNV-1a. */
-static uint64_t hash_of(const char *text, size_t size)
-{
-	uint64_t hash = UINT64_C(0xcbf29ce484222325);
-
-	for (size_t i = 0; i < size; i++)
-		hash = (hash ^ (unsigned char)text[i]) * UINT64_C(0x100000001b3);
-	return hash;
-}
+#define XXH_INLINE_ALL
+#include <xxhash.h>
 
 /* Returns the size of what precedes the first field. */
 static size_t kind_size(const char *text)
@@ -88,10 +81,10 @@ bool log_limit_pass(struct log_limit *limit, const char *line, uint64_t now_ms)
 
 	if (strncmp(text, "debug ", 6) == 0 || strncmp(text, "warning log: ", 13) == 0)
 		return true;
-	kind = find_kind(limit, hash_of(text, kind_size(text)), now_ms);
+	kind = find_kind(limit, XXH3_64bits(text, kind_size(text)), now_ms);
 	if (kind == LOG_LIMIT_KINDS)
 		return true;
-	subject = find_subject(limit, hash_of(text, subject_size(text)), now_ms);
+	subject = find_subject(limit, XXH3_64bits(text, subject_size(text)), now_ms);
 	if (subject->spent < LOG_LIMIT_LINES && limit->kinds[kind].spent < LOG_LIMIT_KIND_LINES) {
 		subject->spent++;
 		limit->kinds[kind].spent++;

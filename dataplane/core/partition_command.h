@@ -68,11 +68,11 @@ struct partition_command {
 			bool may_exceed;  /* see shard_allow_excess() */
 		};
 		struct { /* about one copy */
-			uint64_t
-				copy; /* its number, another one for each time that a copy is opened; not 0 */
-			uint64_t token; /* in what its owner sends, */
-			uint32_t
-				ipv4; /* and the address of the other node: see route_find_peer() */
+			/* Its number, which is another one for each time that a copy is opened, and not 0. */
+			uint64_t copy;
+			/* The token in what its owner sends, and the address of the other node: see route_find_peer(). */
+			uint64_t token;
+			uint32_t ipv4;
 			bool is_handed_over; /* DEMOTE: to an heir, so no reply was lost */
 			bool keeps_reserve;  /* BEGIN_COPY: see shard_copy.h */
 			bool is_cold; /* no lane: writes are parked, and the partition is frozen */
