@@ -413,6 +413,10 @@ void cluster_set_health(struct cluster *cluster, const struct node_health *healt
 	self.health.rebalancing = settings->rebalancing;
 	self.health.is_cache = settings->is_cache;
 	self.health.is_unfenced = settings->is_unfenced;
+	self.health.value_size_max = settings->value_size_max;
+	self.health.copies_min = settings->copies_min;
+	self.health.evicts = settings->evicts;
+	self.health.acknowledges_locally = settings->acknowledges_locally;
 	cluster_collect_overlaps(cluster, &self.health);
 	cluster_collect_lack(cluster, &self.health);
 	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });

@@ -103,13 +103,13 @@ static void check_hot_key(struct findings *f, const struct node_key *key)
 	printable_write(key->bytes, key->size, "", stream);
 	fclose(stream);
 	partition = wire_partition_of(key->bytes, key->size, map->partition_count);
-	cluster_check_found(f, "hot_key",
-			    "the key \"%s\" in partition %u gives a worker of %s more than its "
-			    "share of the load, and no move can divide a key: cache its value in "
-			    "the clients, or store it under several keys (see godwitctl hot)",
-			    text, partition,
-			    membership_name(cluster_members(f->cluster),
-					    partition_map_owner(map, partition), name));
+	cluster_check_notice(f, "hot_key",
+			     "the key \"%s\" in partition %u gives a worker of %s more than its "
+			     "share of the load, and no move can divide a key: cache its value in "
+			     "the clients, or store it under several keys (see godwitctl hot)",
+			     text, partition,
+			     membership_name(cluster_members(f->cluster),
+					     partition_map_owner(map, partition), name));
 }
 
 uint32_t cluster_advise(const struct cluster *cluster, struct cluster_problem *problems)
@@ -120,12 +120,12 @@ uint32_t cluster_advise(const struct cluster *cluster, struct cluster_problem *p
 
 	check_hot_key(f, &cluster_planner(f->cluster)->balance.hot_key);
 	if (with && without)
-		cluster_check_found(f, "balance_differs",
-				    "cluster.balance is load at %s, but not at %s: partitions move "
-				    "by their load only when all members have it",
-				    with->name, without->name);
+		cluster_check_notice(
+			f, "balance_differs",
+			"cluster.balance is load at %s, but not at %s: partitions move "
+			"by their load only when all members have it",
+			with->name, without->name);
+	cluster_advise_settings(f);
 	cluster_check_limits(f);
-	for (uint32_t i = 0; i < f->count; i++)
-		f->problems[i].is_notice = true;
 	return f->count;
 }

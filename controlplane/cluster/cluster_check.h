@@ -22,8 +22,8 @@ struct cluster_problem {
  */
 uint32_t cluster_check(const struct cluster *cluster, struct cluster_problem *problems);
 
-/* The same for what is no problem, so that no script waits for its end: a key that overloads its worker, members whose cluster.balance differs,
- * and limits that members have reached lately.
+/* The same for what is no problem, so that no script waits for its end: a key that overloads its worker, members whose settings differ
+ * in a way that a rolling restart may intend, and limits that members have reached lately.
  */
 uint32_t cluster_advise(const struct cluster *cluster, struct cluster_problem *problems);
 

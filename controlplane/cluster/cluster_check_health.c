@@ -128,10 +128,11 @@ static void check_full(struct findings *f, const struct node *node)
 		cluster_check_found(
 			f, "full",
 			"%s is full: %s%s. It lacks %s: delete items, or %sstart it again with "
-			"more %s or with storage.eviction: on%s",
+			"more %s%s or with storage.eviction: on%s",
 			node->name, own, others, room_limit_lack(limit),
 			live_count == 1 || live_count >= copy_count ? "" : "add a node, or ",
 			room_limit_option(limit),
+			live_count == 1 ? "" : ", with a smaller cluster.weight,",
 			live_count == 1 && !cluster_config_of(f->cluster)->has_snapshots
 				? ", which empties it"
 				: "");
@@ -274,6 +275,49 @@ void cluster_check_settings(struct findings *f)
 				"of them again with the value of the other",
 				own->is_cache ? self->name : member->node.name,
 				own->is_cache ? member->node.name : self->name);
+	}
+}
+
+static void advise_setting(struct findings *f, bool differs, const char *option,
+			   const struct node *other, const char *effect)
+{
+	if (differs)
+		cluster_check_notice(
+			f, "settings_differ",
+			"%s differs between %s and %s, so %s: give all members the same value",
+			option, membership_self(members_of(f))->name, other->name, effect);
+}
+
+/* These settings matter only at a member that takes partitions. */
+static bool tells_settings(const struct node *node)
+{
+	return node->weight > 0 && node->health.value_size_max != 0;
+}
+
+/* The first member that differs stands for all. */
+void cluster_advise_settings(struct findings *f)
+{
+	const struct node *self = membership_self(members_of(f));
+	const struct node_health *own = &self->health;
+	uint32_t count = f->count;
+
+	for (uint32_t i = 1; i < end_of(f) && tells_settings(self) && f->count == count; i++) {
+		const struct member *member = cluster_check_living(f, i);
+		const struct node_health *other = member ? &member->node.health : NULL;
+
+		if (!other || !tells_settings(&member->node))
+			continue;
+		advise_setting(f, own->evicts != other->evicts, "storage.eviction", &member->node,
+			       "one of them deletes items that the other would keep");
+		advise_setting(f, own->value_size_max != other->value_size_max,
+			       "storage.value_size_max", &member->node,
+			       "a large value can be written to some partitions only");
+		advise_setting(f, own->copies_min != other->copies_min, "cluster.copies_min",
+			       &member->node,
+			       "one of them takes writes that the other would refuse");
+		advise_setting(f, own->acknowledges_locally != other->acknowledges_locally,
+			       "cluster.acknowledge", &member->node,
+			       "a failover can lose the last writes of one of them");
 	}
 }
 

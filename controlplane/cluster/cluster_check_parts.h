@@ -33,6 +33,8 @@ void cluster_check_troubles(struct findings *findings);
 void cluster_check_limits(struct findings *findings);
 /* Members whose settings differ. */
 void cluster_check_settings(struct findings *findings);
+/* Members whose settings differ in a way that may be intended for a while, as during a rolling restart. */
+void cluster_advise_settings(struct findings *findings);
 /* Members that were stopped and are not back, or have not got their share yet. */
 void cluster_check_shares(struct findings *findings);
 

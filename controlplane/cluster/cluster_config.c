@@ -116,6 +116,10 @@ int cluster_config_make(struct cluster_config *config, const struct options *opt
 	config->acknowledges_locally = options->cluster_acknowledges_locally;
 	config->takes_proof = options->cluster_proof;
 	config->self.health.troubles = NODE_TROUBLE_FENCED; /* until it has joined */
+	config->self.health.value_size_max = (uint32_t)options->storage_value_size_max;
+	config->self.health.copies_min = config->copies_min;
+	config->self.health.evicts = options->storage_eviction != EVICTION_NONE;
+	config->self.health.acknowledges_locally = config->acknowledges_locally;
 	config->self.health.probe_ms = config->probe_ms;
 	config->self.health.rebalancing =
 		config->auto_rebalance ? NODE_REBALANCING_AUTOMATIC : NODE_REBALANCING_ASKED;

@@ -35,6 +35,8 @@ bool node_health_equals(const struct node_health *a, const struct node_health *b
 	       a->handover_ms == b->handover_ms && a->is_cache == b->is_cache &&
 	       a->is_unfenced == b->is_unfenced && a->limit == b->limit &&
 	       a->full_backup == b->full_backup && room_equals(&a->room, &b->room) &&
-	       a->hands_over == b->hands_over && a->full_taker == b->full_taker &&
-	       a->taker_limit == b->taker_limit;
+	       a->hands_over == b->hands_over && a->value_size_max == b->value_size_max &&
+	       a->copies_min == b->copies_min && a->evicts == b->evicts &&
+	       a->acknowledges_locally == b->acknowledges_locally &&
+	       a->full_taker == b->full_taker && a->taker_limit == b->taker_limit;
 }

@@ -63,9 +63,13 @@ struct node_health {
 	uint32_t handover_ms;
 	/* Settings that all members have in common; 0: the node does not tell. */
 	uint32_t probe_ms;
-	uint32_t rebalancing; /* enum node_rebalancing */
-	bool is_cache;        /* storage.mode */
-	bool is_unfenced;     /* cluster.fencing: none; only a cache tells */
+	uint32_t rebalancing;    /* enum node_rebalancing */
+	bool is_cache;           /* storage.mode */
+	bool is_unfenced;        /* cluster.fencing: none; only a cache tells */
+	uint32_t value_size_max; /* storage.value_size_max; 0: the node tells none of these four */
+	uint32_t copies_min;     /* cluster.copies_min */
+	bool evicts;             /* storage.eviction */
+	bool acknowledges_locally; /* cluster.acknowledge */
 };
 
 enum node_rebalancing {

@@ -277,6 +277,10 @@ static Godwit__NodeHealth *health_encode(const struct node_health *health,
 	message->rebalancing = health->rebalancing;
 	message->is_cache = health->is_cache;
 	message->is_unfenced = health->is_unfenced;
+	message->value_size_max = health->value_size_max;
+	message->copies_min = health->copies_min;
+	message->evicts = health->evicts;
+	message->acknowledges_locally = health->acknowledges_locally;
 	return godwit__node_health__get_packed_size(message) > 0 ? message : NULL;
 }
 
@@ -300,6 +304,10 @@ static void health_decode(struct node_health *health, const Godwit__NodeHealth *
 	health->rebalancing = message->rebalancing;
 	health->is_cache = message->is_cache;
 	health->is_unfenced = message->is_unfenced;
+	health->value_size_max = message->value_size_max;
+	health->copies_min = message->copies_min;
+	health->evicts = message->evicts;
+	health->acknowledges_locally = message->acknowledges_locally;
 	if (message->lost)
 		loss_decode(&health->lost, message->lost);
 	for (size_t i = 0; i < message->n_silent && i < NODE_SILENT_MAX; i++)

@@ -151,6 +151,22 @@ test_without_a_majority_nobody_is_told_to_wait() {
 	expect_equal "the hint" "$(follow a "$(hint a 'cluster remove b --is-off')")" "removed: b"
 }
 
+# advises NODE TEXT: whether the strict check passes there, and prints that.
+advises() {
+	[ "$(code_of ctl "$1" cluster check --strict)" = 0 ] && grep -qF "$2" "$WORK/output"
+}
+
+test_settings_that_differ_get_advice_and_fail_no_check() {
+	local option
+	cluster_net_create a b
+	cluster_found a
+	cluster_start b --set storage.eviction=on --set storage.value_size_max=2M --set cluster.acknowledge=local
+	for option in storage.eviction storage.value_size_max cluster.acknowledge; do
+		wait_until 30 advises a "$option differs between a and b"
+	done
+	! grep -qF cluster.copies_min "$WORK/output" || fail "an equal setting is named"
+}
+
 test_an_empty_node_of_its_name_takes_the_place_of_a_dead_one() {
 	cluster_net_create a b
 	cluster_form a b
