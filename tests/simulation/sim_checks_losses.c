@@ -112,8 +112,7 @@ static void check_newest_file(struct sim *sim, uint32_t index, uint32_t partitio
 {
 	for (uint32_t i = 0; i < sim->node_count; i++) {
 		if (sim->servers[i].filed[partition] > version &&
-		    counts_for(sim, index, i, partition) &&
-		    !sim_was_left_to_lost_disk(sim, i, partition))
+		    counts_for(sim, index, i, partition) && sim_is_in_file(sim, i, partition))
 			sim_history_violate(&sim->history, 15,
 					    "node %u takes partition %u with version %" PRIx64
 					    ", and node %u has loaded %" PRIx64,

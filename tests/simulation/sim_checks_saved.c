@@ -123,32 +123,25 @@ void sim_forget_disk(struct sim *sim, uint32_t index)
 
 	if (!open_file(sim->servers[index].disk, &reader, &info))
 		return;
-	for (uint32_t i = 0; i < info.row_count + info.former_count; i++) {
-		uint32_t partition = info.rows[i].partition;
-
-		forget_partition(sim, partition, sim->epochs[partition]);
-		sim->lost_with_disk[partition] =
-			RTE_MAX(sim->lost_with_disk[partition], info.rows[i].version);
-	}
+	for (uint32_t i = 0; i < info.row_count + info.former_count; i++)
+		forget_partition(sim, info.rows[i].partition, sim->epochs[info.rows[i].partition]);
 	snapshot_info_free(&info);
 	snapshot_reader_close(&reader);
 }
 
-bool sim_was_left_to_lost_disk(const struct sim *sim, uint32_t index, uint32_t partition)
+bool sim_is_in_file(const struct sim *sim, uint32_t index, uint32_t partition)
 {
-	const struct server *server = &sim->servers[index];
 	struct snapshot_reader reader;
 	struct snapshot_info info;
-	bool is_in_file = false;
+	bool is_found = false;
 
-	if (sim->lost_with_disk[partition] < server->filed[partition] ||
-	    !open_file(server->disk, &reader, &info))
+	if (!open_file(sim->servers[index].disk, &reader, &info))
 		return false;
 	for (uint32_t i = 0; i < info.row_count + info.former_count; i++)
-		is_in_file |= info.rows[i].partition == partition;
+		is_found |= info.rows[i].partition == partition;
 	snapshot_info_free(&info);
 	snapshot_reader_close(&reader);
-	return !is_in_file;
+	return is_found;
 }
 
 void sim_note_saved(struct sim *sim, uint32_t index)

@@ -175,7 +175,6 @@ struct sim {
 	uint64_t owners[SIM_PARTITION_MAX]; /* SIM_OWNER_UNKNOWN: anybody */
 	/* By an operator: the next owner may have nothing of it. */
 	bool is_given_up[SIM_PARTITION_MAX];
-	uint64_t lost_with_disk[SIM_PARTITION_MAX]; /* the highest version in a file that was lost */
 	bool is_loss_accepted[SIM_PARTITION_MAX]; /* by a claim, in advance */
 	uint64_t disks_busy_until_us;             /* a series of crashes goes on */
 	struct prng copies_prng;
