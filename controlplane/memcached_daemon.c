@@ -353,7 +353,7 @@ static void log_refusals(struct memcached_daemon *daemon)
 		[MEMCACHED_REFUSAL_FORBIDDEN] = "refused commands that memcached.flush_all or memcached.list_keys forbids",
 		[MEMCACHED_REFUSAL_LOGIN] = "refused clients without a name and password of memcached.password_file",
 		[MEMCACHED_REFUSAL_TOO_LARGE] = "refused values that are larger than storage.value_size_max",
-		[MEMCACHED_REFUSAL_NO_MEMORY] = "refused values for lack of memory: raise storage.memory, or set storage.mode to cache",
+		[MEMCACHED_REFUSAL_NO_MEMORY] = "refused values for lack of memory: godwitctl cluster check names the full node and the option to raise",
 		[MEMCACHED_REFUSAL_CLUSTER] = "commands have failed in the cluster: see godwitctl cluster check",
 		[MEMCACHED_REFUSAL_STRANGER] = "refused connections from outside memcached.allow",
 		[MEMCACHED_REFUSAL_TOO_MANY] = "refused connections: raise memcached.connections, or the limit of open files",

@@ -192,7 +192,7 @@ static const char *advice_for(enum godwit_status status, size_t key_size)
 							 "data.mtu if that is below 630: "
 							 "it leaves no room beside so long a key";
 	case GODWIT_NO_SPACE:
-		return "; raise storage.memory, or add a node";
+		return "; godwitctl cluster check names the full node and the option to raise";
 	case GODWIT_TOO_FEW_COPIES:
 		return "; run godwitctl cluster check";
 	case GODWIT_UNSUPPORTED:
