@@ -39,9 +39,9 @@ struct snapshot_keeper {
 	bool is_rewriting;          /* that save has only what was loaded */
 	uint32_t repeats;
 	uint64_t member_ids[NODE_COUNT_MAX]; /* by index, at the last tick; 0 = none */
-	uint32_t arrivals;                   /* ticks at which a member had come */
-	uint32_t arrivals_planned;           /* of those, known to that save or note */
-	uint32_t arrivals_filed;
+	uint32_t member_changes;             /* ticks at which a member had come or gone */
+	uint32_t member_changes_planned;     /* of those, known to that save or note */
+	uint32_t member_changes_filed;
 	uint64_t cluster_planned;
 	uint64_t cluster_filed; /* the id that the file names; 0 = none */
 	bool is_ordered;
@@ -117,22 +117,24 @@ static bool look_at_partitions(struct snapshot_keeper *keeper)
 	return has_moved;
 }
 
-/* Returns whether a member has come. A file that lacks it would let this node continue the cluster with too small a majority. */
+/* Returns whether a member has come or gone. With a file that lacks a member, this node would continue the cluster with too small a majority.
+ * With one that names a former member, it would wait for that node.
+ */
 static bool look_at_members(struct snapshot_keeper *keeper)
 {
 	const struct membership *members =
 		gossip_membership(cluster_gossip(keeper->options.cluster));
-	bool has_come = false;
+	bool has_changed = false;
 
 	for (uint32_t i = 1; i < membership_index_end(members); i++) {
 		const struct member *member = membership_at(members, i);
 		uint64_t id = member && member_state(member) <= MEMBER_DEAD ? member->node.id : 0;
 
-		has_come |= id != 0 && id != keeper->member_ids[i];
+		has_changed |= id != keeper->member_ids[i];
 		keeper->member_ids[i] = id;
 	}
-	keeper->arrivals += has_come;
-	return has_come;
+	keeper->member_changes += has_changed;
+	return has_changed;
 }
 
 /* Whether the node has items that it has not loaded: it serves them, or keeps their last copy. */
@@ -294,11 +296,11 @@ static bool stays_member(const struct cluster *cluster)
 }
 
 /* A save may be far off, and none is made during a restore. */
-static bool must_add_members(const struct snapshot_keeper *keeper)
+static bool must_note_members(const struct snapshot_keeper *keeper)
 {
 	const struct gossip *gossip = cluster_gossip(keeper->options.cluster);
 
-	return keeper->arrivals != keeper->arrivals_filed &&
+	return keeper->member_changes != keeper->member_changes_filed &&
 	       keeper->watch.presence == SNAPSHOT_IS_INTACT && gossip_is_joined(gossip) &&
 	       keeper->cluster_filed == gossip_cluster_id(gossip) &&
 	       stays_member(keeper->options.cluster) && !keeper->is_stopped;
@@ -317,7 +319,7 @@ static int plan_members(struct snapshot_keeper *keeper)
 	}
 	keeper->note.state = state;
 	keeper->note.state_size = (uint32_t)size;
-	keeper->arrivals_planned = keeper->arrivals;
+	keeper->member_changes_planned = keeper->member_changes;
 	return 0;
 }
 
@@ -338,7 +340,7 @@ static void end_note(struct snapshot_keeper *keeper)
 	int error = snapshot_note_end(note);
 
 	if (error == 0 && has_members) {
-		keeper->arrivals_filed = keeper->arrivals_planned;
+		keeper->member_changes_filed = keeper->member_changes_planned;
 	} else if (error == 0 && !note->is_look) {
 		snapshot_ledger_note(&keeper->ledger, note->changes, note->count);
 		keeper->is_marked |= note->count == 0;
@@ -352,7 +354,7 @@ static void end_note(struct snapshot_keeper *keeper)
 static bool begin_note(struct snapshot_keeper *keeper, bool is_save_due)
 {
 	struct snapshot_note *note = &keeper->note;
-	bool has_members = must_add_members(keeper);
+	bool has_members = must_note_members(keeper);
 	bool marks = must_mark_first(keeper);
 	int error;
 
@@ -425,7 +427,7 @@ static void succeed(struct snapshot_keeper *keeper, const struct snapshot_result
 	if (!keeper->is_rewriting)
 		offer_file(keeper, plan);
 	keeper->orphans_kept = keeper->orphans_planned;
-	keeper->arrivals_filed = keeper->arrivals_planned;
+	keeper->member_changes_filed = keeper->member_changes_planned;
 	keeper->cluster_filed = keeper->cluster_planned;
 	keeper->note_at_ms = 0;
 	keeper->is_marked = plan->is_outdated;
@@ -491,7 +493,7 @@ static void confirm_rewrite(struct snapshot_keeper *keeper)
 {
 	const struct cluster_kept *kept = cluster_config_of(keeper->options.cluster)->kept;
 
-	keeper->arrivals_planned = 0;
+	keeper->member_changes_planned = 0;
 	keeper->cluster_planned = kept->cluster_id;
 	snapshot_save_confirm(keeper->save, kept->state, kept->state_size);
 }
@@ -505,7 +507,7 @@ static void confirm_with_state(struct snapshot_keeper *keeper)
 	if (state && stays_member(cluster))
 		size = cluster_give_state(cluster, false, GOSSIP_SCOPE_ALL, state,
 					  GOSSIP_STATE_SIZE_MAX);
-	keeper->arrivals_planned = keeper->arrivals;
+	keeper->member_changes_planned = keeper->member_changes;
 	keeper->cluster_planned = size > 0 ? gossip_cluster_id(cluster_gossip(cluster)) : 0;
 	if (size < 0)
 		snapshot_save_cancel(keeper->save);
@@ -609,10 +611,10 @@ static bool is_due(const struct snapshot_keeper *keeper)
 
 void snapshot_keeper_tick(struct snapshot_keeper *keeper)
 {
-	bool has_grown = look_at_members(keeper);
+	bool have_members_changed = look_at_members(keeper);
 	bool is_noted, is_save_due;
 
-	if (look_at_partitions(keeper) || has_grown)
+	if (look_at_partitions(keeper) || have_members_changed)
 		keeper->change_at_ms = RTE_MIN(keeper->change_at_ms, now_of(keeper) + CHANGE_MS);
 	if (keeper->note.job.is_running && snapshot_job_is_done(&keeper->note.job))
 		end_note(keeper);

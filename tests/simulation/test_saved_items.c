@@ -242,6 +242,54 @@ static void a_node_does_not_leave_before_the_others_have_saved(void)
 	play_with_all_copies((struct scene){ leave_beside_failing_disks, crash_all, 0, false });
 }
 
+static bool has_node_0_left(struct sim *sim)
+{
+	return sim->servers[0].is_away;
+}
+
+static void leave_for_good(struct sim *sim)
+{
+	leave(sim);
+	CU_ASSERT(sim_run_for(sim, 20 * SECOND_US, has_node_0_left));
+}
+
+static void remove_node_0(struct sim *sim)
+{
+	char error[CLUSTER_ERROR_SIZE];
+
+	sim_prove_death(sim, 0);
+	sim_crash_node(sim, 0);
+	sim_run_for(sim, 15 * SECOND_US, NULL);
+	CU_ASSERT_EQUAL(sim_node_remove(sim->servers[1].node, sim->now_us, "node-0", false, error),
+			0);
+}
+
+static void crash_all_and_serve_without_node_0(struct sim *sim)
+{
+	CU_ASSERT_PTR_NULL(sim->servers[0].node);
+	crash_all(sim);
+	for (uint32_t i = 1; i < sim->node_count; i++)
+		sim_restart_node(sim, i);
+	sim_run_for(sim, 15 * SECOND_US, NULL);
+	CU_ASSERT(sim_node_sees(sim->servers[1].node, 0) != MEMBER_DEAD);
+	for (uint32_t p = 0; p < sim->partition_count; p++) {
+		bool is_served = false;
+
+		for (uint32_t i = 1; i < sim->node_count; i++)
+			is_served |= sim_node_serves(sim->servers[i].node, p);
+		CU_ASSERT(is_served);
+	}
+}
+
+static void nobody_waits_for_a_former_member_after_a_power_failure(void)
+{
+	play_with_all_copies((struct scene){ leave_for_good, crash_all_and_serve_without_node_0,
+					     SECOND_US / 5, false });
+	play((struct scene){ remove_node_0, crash_all_and_serve_without_node_0, SECOND_US / 2,
+			     false },
+	     2);
+}
+
 static struct snapshot_status status_of(const struct sim *sim, uint32_t index)
 {
 	struct snapshot_status status;
@@ -380,6 +428,7 @@ int main(void)
 		UNIT_TEST(the_power_fails_after_a_failover),
 		UNIT_TEST(a_restarted_target_waits_for_the_file_of_its_source),
 		UNIT_TEST(a_node_does_not_leave_before_the_others_have_saved),
+		UNIT_TEST(nobody_waits_for_a_former_member_after_a_power_failure),
 		UNIT_TEST(the_target_saves_while_more_arrives_and_the_source_then_lets_go),
 		UNIT_TEST(an_heir_gives_way_to_a_newer_file),
 		UNIT_TEST(a_file_that_is_saved_again_keeps_its_former_partitions),
