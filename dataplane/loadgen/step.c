@@ -63,7 +63,8 @@ static json_t *json_step(const struct tally *tally, const struct histogram *late
 
 	for (unsigned kind = 0; kind < OPERATION_KIND_COUNT; kind++)
 		errors += tally_errors(tally, kind);
-	return json_pack("{s:f, s:I, s:o, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I}",
+	return json_pack("{s:f, s:I, s:o, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, "
+			 "s:I, s:I, s:o, s:o}",
 			 "seconds", seconds, "answered", (json_int_t)histogram_count(latency),
 			 "latency_us", report_json_latency(latency), "overdue",
 			 (json_int_t)histogram_count_above(latency, timeout_ns), "lost",
@@ -71,7 +72,10 @@ static json_t *json_step(const struct tally *tally, const struct histogram *late
 			 (json_int_t)errors, "retried", (json_int_t)tally->retried, "retry_ops",
 			 (json_int_t)retry_ops, "not_owner_ops", (json_int_t)tally->not_owner,
 			 "checked", (json_int_t)tally->checked, "wrong", (json_int_t)tally->wrong,
-			 "stale", (json_int_t)tally->stale, "missing", (json_int_t)tally->missing);
+			 "stale", (json_int_t)tally->stale, "missing", (json_int_t)tally->missing,
+			 "planned", (json_int_t)tally->planned, "late", (json_int_t)tally->late,
+			 "get_latency_us", report_json_latency(&tally->latency[OPERATION_GET]),
+			 "set_latency_us", report_json_latency(&tally->latency[OPERATION_SET]));
 }
 
 bool step_write(FILE *file, const struct tally *tally, double seconds, uint64_t timeout_ns)

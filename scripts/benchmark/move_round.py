@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Protocol
 
 from benchmark.pair import Moved, Pair
-from benchmark.steps import Load
+from benchmark.steps import Load, Step
 
 WARMUP_S, WARMUP_RATE = 0.2, 1000
 PEAK_S = 0.5
@@ -34,6 +34,7 @@ class Data:
 class Speed:
     keys_per_s: float
     slice_share: float | None  # of one CPU, in all workers together
+    moved: Moved
 
 
 class Cluster(Protocol):
@@ -72,6 +73,7 @@ class Rounds:
     data: Data
     seconds: float  # of moving, in each phase
     first_moves: list[Moved] = dataclasses.field(default_factory=list)  # of warm_up()
+    last_steps: dict[str, Step] = dataclasses.field(default_factory=dict)  # before and during the moves of the last beside()
 
     def move(self) -> Speed:
         """Ends when the sources have dropped what they gave away. The speed counts only until the last change of owner."""
@@ -79,7 +81,7 @@ class Rounds:
         moved = self.cluster.move_for(self.seconds)
         share = None if before is None else (self.cluster.metrics()[SLICE_SECONDS] - before) / moved.seconds
         self.cluster.settle()
-        return Speed(moved.share * self.data.keys / moved.seconds, share)
+        return Speed(moved.share * self.data.keys / moved.seconds, share, moved)
 
     def mb(self, keys: float) -> float:
         return keys * self.data.value_size / 1e6
@@ -109,11 +111,12 @@ class Rounds:
         speed = self.move()
         during = self.load.tell("pause")
         after = self.cluster.metrics()
+        self.last_steps = {"before": before, "during": during}
         latencies = {f"{name}_{when}_us": step["latency_us"][name] for name in ("p50", "p99", "p99_9")
-                     for when, step in (("before", before), ("during", during))}
+                     for when, step in self.last_steps.items()}
         return {"offered_per_s": rate, "requests_per_s": during["answered"] / during["seconds"], "mb_per_s": self.mb(speed.keys_per_s),
                 "keys_per_s": speed.keys_per_s, "slice_share": speed.slice_share, **latencies,
-                "max_during_us": during["latency_us"]["max"],
+                "moves": speed.moved.share, "seconds": speed.moved.seconds, "max_during_us": during["latency_us"]["max"],
                 "slice_p99_9_us": quantile_us("godwit_move_slice_seconds", 0.999, metrics, after),
                 "slice_p99_us": quantile_us("godwit_move_slice_seconds", 0.99, metrics, after),
                 "slice_median_us": quantile_us("godwit_move_slice_seconds", 0.5, metrics, after),

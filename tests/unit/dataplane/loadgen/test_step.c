@@ -81,6 +81,7 @@ static void test_a_step_has_only_what_came_since_the_last(void)
 	CU_ASSERT_PTR_NOT_NULL(strstr(text, "\"max\":2.0}"));
 	CU_ASSERT_PTR_NOT_NULL(strstr(text, "\"overdue\":1,\"lost\":2,\"unsent\":0,\"errors\":6,"));
 	CU_ASSERT_PTR_NOT_NULL(strstr(text, "\"retry_ops\":4,\"not_owner_ops\":3,"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(text, "\"max\":1.0},\"set_latency_us\":"));
 	fclose(file);
 	free(all);
 	free(earlier);
