@@ -39,6 +39,7 @@ struct snapshot_keeper {
 	bool is_rewriting;          /* that save has only what was loaded */
 	uint32_t repeats;
 	uint64_t member_ids[NODE_COUNT_MAX]; /* by index, at the last tick; 0 = none */
+	bool is_awaited[NODE_COUNT_MAX];     /* likewise: it runs, is dead, or is only stopped */
 	uint32_t member_changes;             /* ticks at which a member had come or gone */
 	uint32_t member_changes_planned;     /* of those, known to that save or note */
 	uint32_t member_changes_filed;
@@ -117,24 +118,27 @@ static bool look_at_partitions(struct snapshot_keeper *keeper)
 	return has_moved;
 }
 
-/* Returns whether a member has come or gone. With a file that lacks a member, this node would continue the cluster with too small a majority.
+/* Counts members that come, or go for good, and returns whether one has come. With a file that lacks a member, this node would continue the cluster with too small a majority.
  * With one that names a former member, it would wait for that node.
  */
 static bool look_at_members(struct snapshot_keeper *keeper)
 {
 	const struct membership *members =
 		gossip_membership(cluster_gossip(keeper->options.cluster));
-	bool has_changed = false;
+	bool has_come = false, has_gone = false;
 
 	for (uint32_t i = 1; i < membership_index_end(members); i++) {
 		const struct member *member = membership_at(members, i);
 		uint64_t id = member && member_state(member) <= MEMBER_DEAD ? member->node.id : 0;
+		bool is_awaited = member && member_may_serve_again(member);
 
-		has_changed |= id != keeper->member_ids[i];
+		has_come |= id != 0 && id != keeper->member_ids[i];
+		has_gone |= keeper->is_awaited[i] && !is_awaited;
 		keeper->member_ids[i] = id;
+		keeper->is_awaited[i] = is_awaited;
 	}
-	keeper->member_changes += has_changed;
-	return has_changed;
+	keeper->member_changes += has_come || has_gone;
+	return has_come;
 }
 
 /* Whether the node has items that it has not loaded: it serves them, or keeps their last copy. */
@@ -611,10 +615,10 @@ static bool is_due(const struct snapshot_keeper *keeper)
 
 void snapshot_keeper_tick(struct snapshot_keeper *keeper)
 {
-	bool have_members_changed = look_at_members(keeper);
+	bool has_grown = look_at_members(keeper);
 	bool is_noted, is_save_due;
 
-	if (look_at_partitions(keeper) || have_members_changed)
+	if (look_at_partitions(keeper) || has_grown)
 		keeper->change_at_ms = RTE_MIN(keeper->change_at_ms, now_of(keeper) + CHANGE_MS);
 	if (keeper->note.job.is_running && snapshot_job_is_done(&keeper->note.job))
 		end_note(keeper);

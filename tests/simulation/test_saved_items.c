@@ -264,14 +264,31 @@ static void remove_node_0(struct sim *sim)
 			0);
 }
 
+static void stop_and_remove_node_0(struct sim *sim)
+{
+	char error[CLUSTER_ERROR_SIZE];
+
+	stop(sim);
+	sim->servers[0].is_away = true;
+	for (uint32_t i = 0; i < 2000 && sim->servers[0].node; i++)
+		sim_run_for(sim, SECOND_US / 100, NULL);
+	sim_run_for(sim, SECOND_US / 5, NULL);
+	CU_ASSERT_EQUAL(sim_node_remove(sim->servers[1].node, sim->now_us, "node-0", false, error),
+			0);
+}
+
 static void crash_all_and_serve_without_node_0(struct sim *sim)
 {
+	const struct member *former;
+
 	CU_ASSERT_PTR_NULL(sim->servers[0].node);
 	crash_all(sim);
+	sim->servers[0].life++; /* a return that was planned for it does not happen */
 	for (uint32_t i = 1; i < sim->node_count; i++)
 		sim_restart_node(sim, i);
 	sim_run_for(sim, 15 * SECOND_US, NULL);
-	CU_ASSERT(sim_node_sees(sim->servers[1].node, 0) != MEMBER_DEAD);
+	former = membership_find(gossip_membership(sim->servers[1].node->gossip), sim_node_id(0));
+	CU_ASSERT(!former || !member_may_serve_again(former));
 	for (uint32_t p = 0; p < sim->partition_count; p++) {
 		bool is_served = false;
 
@@ -285,6 +302,9 @@ static void nobody_waits_for_a_former_member_after_a_power_failure(void)
 {
 	play_with_all_copies((struct scene){ leave_for_good, crash_all_and_serve_without_node_0,
 					     SECOND_US / 5, false });
+	play((struct scene){ stop_and_remove_node_0, crash_all_and_serve_without_node_0,
+			     SECOND_US / 5, false },
+	     2);
 	play((struct scene){ remove_node_0, crash_all_and_serve_without_node_0, SECOND_US / 2,
 			     false },
 	     2);
