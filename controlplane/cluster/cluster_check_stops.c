@@ -4,8 +4,8 @@
 #include "controlplane/cluster/cluster_room.h"
 #include "controlplane/cluster/cluster_state.h"
 
-/* Whether it has told that a stop of the node would lose items. */
-static bool check_stop(struct findings *f, const struct node *node)
+/* Whether it has told that a stop of the node would lose items. 'takers' counts all members that take partitions. */
+static bool check_stop(struct findings *f, const struct node *node, uint32_t takers)
 {
 	const struct member *taker =
 		membership_find(cluster_members(f->cluster), node->health.full_taker);
@@ -14,7 +14,7 @@ static bool check_stop(struct findings *f, const struct node *node)
 	if (!node->health.hands_over || node->health.room.entries == 0 ||
 	    partition_map_count_owned(gossip_map(f->cluster->gossip), node->id) == 0)
 		return false;
-	if (cluster_count_takers(f->cluster, node->id, 0) == 0) {
+	if (takers <= 1 && cluster_count_takers(f->cluster, node->id, 0) == 0) {
 		cluster_check_notice(
 			f, "handover_no_room",
 			"%s would lose its items if it were stopped, because no other "
@@ -38,13 +38,14 @@ static bool check_stop(struct findings *f, const struct node *node)
 void cluster_check_stops(struct findings *f)
 {
 	const struct membership *members = cluster_members(f->cluster);
+	uint32_t takers = cluster_count_takers(f->cluster, 0, 0);
 
 	if (cluster_backups_wanted(f->cluster) > 0 || membership_live_count(members) < 2)
 		return;
 	for (uint32_t i = 0; i < membership_index_end(members); i++) {
 		const struct member *member = cluster_check_living(f, i);
 
-		if (member && check_stop(f, &member->node))
+		if (member && check_stop(f, &member->node, takers))
 			return;
 	}
 }

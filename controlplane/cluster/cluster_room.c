@@ -231,7 +231,9 @@ void cluster_collect_lack(const struct cluster *cluster, struct node_health *hea
 {
 	struct cluster_lack lack = { 0 };
 
-	if (health->hands_over && cluster_backups_wanted(cluster) == 0)
+	if (health->hands_over && health->room.entries > 0 &&
+	    cluster_backups_wanted(cluster) == 0 &&
+	    membership_live_count(cluster_members(cluster)) > 1)
 		lack = cluster_find_lack_without_self(cluster);
 	health->full_taker = lack.node ? lack.node->id : 0;
 	health->taker_limit = lack.limit;
