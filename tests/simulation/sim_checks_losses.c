@@ -142,7 +142,7 @@ static void check_taken(struct sim *sim, uint32_t index, uint32_t partition)
 	if (is_from_file)
 		version = RTE_MAX(version, node->cluster->offers.ranks[partition]);
 	/* A cache that takes over for another node begins empty, because any file may have values that were overwritten. */
-	if (!sim->options.is_cache || !sim->is_given_up[partition])
+	if (is_from_file || !sim->options.is_cache || !sim->is_given_up[partition])
 		check_newest_file(sim, index, partition, version);
 }
 

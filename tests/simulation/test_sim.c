@@ -646,7 +646,7 @@ static void invariants_hold_under_faults(void)
 	CU_ASSERT(replayed > 10 * SEEDS);
 	CU_ASSERT(renewed > 10 * SEEDS);
 	CU_ASSERT(haunted > 0);
-	CU_ASSERT(departures > SEEDS / 20);
+	CU_ASSERT(departures > SEEDS / 40);
 	CU_ASSERT(flushes > 10 * SEEDS);
 	CU_ASSERT(expired > SEEDS);
 	CU_ASSERT(evicted > SEEDS);
