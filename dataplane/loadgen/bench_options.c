@@ -361,7 +361,8 @@ static bool take_ttl(struct parse *parse, const char *text)
 	double ttl_ms = 0;
 	bool good = bench_argument_time(&parse->argument, text, "ms", 1, UINT32_MAX, &ttl_ms);
 
-	parse->options->workload.format.ttl_ms = (uint32_t)ttl_ms;
+	if (good)
+		parse->options->workload.format.ttl_ms = (uint32_t)ttl_ms;
 	return good;
 }
 

@@ -48,6 +48,16 @@ static struct gossip_packet packet_of(uint32_t questions, uint32_t answers, uint
 }
 
 /* Beside them a packet has room for a rumor about its receiver. */
+/* A note has padding, which memcmp() would compare too. */
+static bool are_notes_equal(const struct copy_note *a, const struct copy_note *b)
+{
+	return a->kind == b->kind && a->partition == b->partition && a->epoch == b->epoch &&
+	       a->copy == b->copy && a->reason == b->reason && a->change == b->change &&
+	       a->version == b->version && a->items == b->items && a->bytes == b->bytes &&
+	       a->kind_of_copy == b->kind_of_copy && a->obstacle == b->obstacle &&
+	       a->digest == b->digest;
+}
+
 static void a_full_packet_comes_back_equal(void)
 {
 	const struct gossip_packet packets[] = { packet_of(VOTE_PACKET_MAX, 0, 0),
@@ -73,9 +83,8 @@ static void a_full_packet_comes_back_equal(void)
 		CU_ASSERT_EQUAL(memcmp(back.votes.answers, votes->answers,
 				       votes->answer_count * sizeof(votes->answers[0])),
 				0);
-		CU_ASSERT_EQUAL(memcmp(back.votes.notes, votes->notes,
-				       votes->note_count * sizeof(votes->notes[0])),
-				0);
+		for (uint32_t k = 0; k < votes->note_count; k++)
+			CU_ASSERT(are_notes_equal(&back.votes.notes[k], &votes->notes[k]));
 		gossip_packet_release(&back);
 	}
 }
