@@ -12,7 +12,8 @@ STAGES := check-tests integration-slow:1/2 integration-slow:2/2 negative-control
 	check-integration:1/3 check-integration:2/3 check-integration:3/3 check-shapes check-abi check-arm
 
 check: ## run everything that a release needs, also after a failure, and end with a table of the stages (root; STAGES="model check-abi" for some)
-	@[ "$$(id -u)" = 0 ] || { echo "make check skips nothing, so it needs root: sudo make check" >&2; exit 1; }
+	@[ "$$(id -u)" = 0 ] || { echo "make check needs root for the cases with real nodes: sudo make check" >&2; exit 1; }
+	@[ -n "$(HAS_RELEASE)" ] || { echo "make check needs the last release, $(RELEASE_COMMIT): run git fetch --unshallow" >&2; exit 1; }
 	scripts/install-deps check
 	+scripts/run-tests --stages $(STAGES)
 
