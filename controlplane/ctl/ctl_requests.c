@@ -137,9 +137,10 @@ const struct command commands_requests[] = {
 	  "-o json also has the client's port, and the time in milliseconds.\n",
 	  run_slow, COMMAND_LOOKS },
 	{ "hot", "[--all]", "show the keys of the cluster that are asked for most",
-	  "Estimated from samples of the last 5 to 15 seconds. The first 20 keys, or with --all "
-	  "up to 100 that have at least\n"
-	  "a thousandth of their node's requests.\n",
+	  "Estimated from samples of the last 15 seconds at most; a busy node uses only the last 1 "
+	  "to 5.\n"
+	  "The first 20 keys, or with --all up to 100 that have at least 0.2 % of their node's "
+	  "requests.\n",
 	  run_hot, COMMAND_LOOKS },
 	{ 0 },
 };
