@@ -138,7 +138,7 @@ static struct taker *find_next_owner(struct forecast *forecast, uint32_t partiti
 {
 	const struct rebalance_plan *plan = &forecast->plan;
 
-	while (forecast->next_move < plan->move_count &&
+	while (forecast->leaver && forecast->next_move < plan->move_count &&
 	       plan->moves[forecast->next_move].partition <= partition) {
 		const struct rebalance_move *move = &plan->moves[forecast->next_move++];
 
@@ -194,7 +194,7 @@ static const struct taker *place(struct forecast *forecast, uint32_t partition)
 static struct cluster_lack find_lack(const struct cluster *cluster, const struct node *leaver,
 				     uint32_t backups)
 {
-	const struct room_need average = leaver ? (struct room_need){ 0 } : average_copy(cluster);
+	struct room_need average = { 0 };
 	struct forecast *forecast = malloc(sizeof(*forecast));
 	const struct taker *full = NULL;
 	struct cluster_lack lack = { 0 };
@@ -205,6 +205,8 @@ static struct cluster_lack find_lack(const struct cluster *cluster, const struct
 	forecast->leaver = leaver;
 	forecast->backups = backups;
 	forecast->taker_count = 0;
+	if (!leaver)
+		average = average_copy(cluster);
 	prepare(forecast);
 	for (uint32_t p = 0; p < gossip_map(cluster->gossip)->partition_count && !full; p++) {
 		forecast->copy = leaver ? cluster->sizes[p] : average;
