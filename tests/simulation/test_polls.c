@@ -202,39 +202,9 @@ static void an_owner_without_bus_is_replaced_though_it_sends(void)
 	run(1, 3, NULL, cut_bus_cable);
 }
 
-static bool is_promoting(struct sim *sim)
-{
-	return keeper_view(migrator_keeper(sim->servers[1].node->migrator), 0).role ==
-	       KEEPER_PROMOTING;
-}
-
 static bool is_served_again(struct sim *sim)
 {
 	return sim_node_serves(sim->servers[0].node, 0);
-}
-
-/* Node 1 has won partition 0, and never hears that its backup is ready. Its lane to that backup lives on with partition 1. */
-static void go_deaf_before_serving(void *context, struct sim *sim)
-{
-	(void)context;
-	begin(sim);
-	CU_ASSERT(sim_order(sim, 1, 1));
-	sim_run_for(sim, SECOND_US, NULL);
-	CU_ASSERT(sim_order(sim, 1, 0));
-	for (uint32_t us = 0; us < SECOND_US && !is_promoting(sim); us += 10)
-		sim_run_for(sim, 10, NULL);
-	CU_ASSERT(is_promoting(sim));
-	sim->servers[1].defects = SIM_DEFECT_BUS_IN;
-	CU_ASSERT(sim_run_for(sim, 5 * SECOND_US, is_served_again));
-	sim_repair(sim);
-}
-
-static void a_new_owner_that_never_serves_is_replaced_in_time(void)
-{
-	static const struct sim_layout layout = { .witnesses = 1u << 2 };
-
-	for (uint64_t seed = 1; seed <= 8; seed++)
-		run(seed, 3, &layout, go_deaf_before_serving);
 }
 
 static uint64_t count_given_up(const struct sim *sim)
@@ -414,7 +384,6 @@ int main(void)
 		UNIT_TEST(an_owner_names_the_backup_that_writes_wait_for),
 		UNIT_TEST(a_new_backup_that_refuses_its_entry_holds_up_no_vote),
 		UNIT_TEST(an_owner_without_bus_is_replaced_though_it_sends),
-		UNIT_TEST(a_new_owner_that_never_serves_is_replaced_in_time),
 		UNIT_TEST(a_switch_that_comes_back_costs_no_copy),
 		UNIT_TEST(an_old_owner_that_has_all_is_not_told_to_accept_a_loss),
 		UNIT_TEST(a_partition_that_is_taken_back_is_no_failover),

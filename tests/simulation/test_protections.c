@@ -3,9 +3,9 @@
  * The simulation's invariants judge what the clients see.
  */
 #include "controlplane/copies/keeper_state.h"
+#include "controlplane/membership/membership_parts.h"
 #include "tests/simulation/disk_scenes.h"
 
-#define MS UINT64_C(1000)
 /* What docs/cluster.md promises. */
 #define OUTAGE_US_MAX (5 * SECOND_US)
 
@@ -26,6 +26,8 @@
 
 /* Only nodes 0 and 1 keep data. */
 static const struct sim_layout pair = { .witnesses = ~3u };
+/* Node 2 keeps no data, and is not on the data network. */
+static const struct sim_layout remote_witness = { .witnesses = 1u << 2, .remote = 1u << 2 };
 
 static void set_pauses(struct sim *sim, uint32_t pause_us)
 {
@@ -169,6 +171,47 @@ SCENE(an_owner_with_a_stalled_worker_is_replaced_in_time, .copies = 2, .node_cou
 	CU_ASSERT(sim_run_for(sim, OUTAGE_US_MAX, is_taken_over));
 }
 
+static bool is_node_1_promoting(struct sim *sim)
+{
+	return keeper_view(migrator_keeper(sim->servers[1].node->migrator), 0).role ==
+	       KEEPER_PROMOTING;
+}
+
+static bool is_served_by_node_0(struct sim *sim)
+{
+	return sim_node_serves(sim->servers[0].node, 0);
+}
+
+static void set_probe_interval(struct sim *sim, uint32_t interval_ms)
+{
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		const struct membership *members = gossip_membership(sim->servers[i].node->gossip);
+
+		((struct membership *)members)->prober.interval_ms = interval_ms;
+	}
+}
+
+/* Node 1 has won partition 0, and never hears that its backup is ready. Partition 2 has the same worker, and keeps the lane to that backup
+ * busy. Gossip probes too seldom to suspect node 1 in time.
+ */
+SCENE(a_new_owner_that_never_serves_is_replaced_in_time, .copies = 2, .node_count = 3,
+      .layout = &pair)
+{
+	begin(sim);
+	sim->forgives_nothing = true;
+	set_probe_interval(sim, 10000);
+	CU_ASSERT(sim_order(sim, 1, 2));
+	sim_run_for(sim, SECOND_US, NULL);
+	CU_ASSERT(sim_order(sim, 1, 0));
+	for (uint32_t us = 0; us < SECOND_US && !is_node_1_promoting(sim); us++)
+		sim_run_for(sim, 1, NULL);
+	CU_ASSERT(is_node_1_promoting(sim));
+	sim->servers[1].defects = SIM_DEFECT_BUS_IN;
+	CU_ASSERT(sim_run_for(sim, OUTAGE_US_MAX, is_served_by_node_0));
+	set_probe_interval(sim, MEMBERSHIP_PROBE_INTERVAL_MS);
+	sim_repair(sim);
+}
+
 static bool has_node_2_all_copies(struct sim *sim)
 {
 	for (uint32_t p = 0; p < sim->partition_count; p++) {
@@ -208,11 +251,11 @@ SCENE(no_new_copy_goes_to_a_silent_node, .copies = 2, .node_count = 3)
 	sim_repair(sim);
 }
 
-/* Neither of the two may give the other up. */
+/* No node may give another one up. */
 static void expect_no_change(struct sim *sim)
 {
 	sim_run_for(sim, 6 * SECOND_US, NULL);
-	for (uint32_t i = 0; i < 2; i++) {
+	for (uint32_t i = 0; i < sim->node_count; i++) {
 		const struct keeper_counters *counters =
 			keeper_counters(migrator_keeper(sim->servers[i].node->migrator));
 
@@ -229,19 +272,68 @@ SCENE(nobody_is_lost_while_the_witness_reaches_both, .copies = 2, .node_count = 
 }
 
 SCENE(a_witness_without_data_network_agrees_with_nobody, .copies = 2, .node_count = 3,
-      .layout = &(struct sim_layout){ .witnesses = 1u << 2, .remote = 1u << 2 })
+      .layout = &remote_witness)
 {
 	begin(sim);
 	sim->servers[0].defects = SIM_DEFECT_DATA;
 	expect_no_change(sim);
 }
 
-SCENE(nobody_is_lost_while_the_switch_is_off, .copies = 2, .node_count = 3, .layout = &pair)
+static void turn_switch_off(struct sim *sim, uint32_t defects)
 {
 	begin(sim);
 	for (uint32_t i = 0; i < sim->node_count; i++)
-		sim->servers[i].defects = SIM_DEFECT_DATA | SIM_DEFECT_LINK;
+		sim->servers[i].defects = defects;
+	sim_run_for(sim, 6 * SECOND_US, NULL);
+}
+
+SCENE(nobody_is_lost_while_the_switch_is_off, .copies = 2, .node_count = 3, .layout = &pair)
+{
+	turn_switch_off(sim, SIM_DEFECT_DATA | SIM_DEFECT_LINK);
 	expect_no_change(sim);
+}
+
+/* The switch connects all other nodes at once, and node 'last' less than a second later. */
+static void turn_switch_on(struct sim *sim, uint32_t last)
+{
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		if (i != last)
+			sim->servers[i].defects = 0;
+	}
+	sim_run_for(sim, 700 * MS, NULL);
+	sim_repair(sim);
+	expect_no_change(sim);
+}
+
+SCENE(the_last_node_on_a_restarted_data_switch_is_not_lost, .copies = 2, .node_count = 3,
+      .layout = &pair)
+{
+	turn_switch_off(sim, SIM_DEFECT_DATA);
+	turn_switch_on(sim, 1);
+}
+
+/* Both backups have missed the owner for seconds when they first hear each other again. */
+SCENE(the_last_node_on_a_restarted_bus_switch_is_not_lost, .copies = 3, .node_count = 3)
+{
+	turn_switch_off(sim, SIM_DEFECT_BUS);
+	turn_switch_on(sim, 0);
+}
+
+static bool has_node_0_a_link(struct sim *sim)
+{
+	return !(gossip_self(sim->servers[0].node->gossip)->health.troubles &
+		 NODE_TROUBLE_PORT_DOWN);
+}
+
+/* The owner knows that its link is back, while the backup still says that it has none. Their two votes would be a majority. */
+SCENE(the_last_node_whose_link_returns_is_not_lost, .copies = 2, .node_count = 3,
+      .layout = &remote_witness)
+{
+	turn_switch_off(sim, SIM_DEFECT_DATA | SIM_DEFECT_LINK);
+	CU_ASSERT_FALSE(has_node_0_a_link(sim));
+	sim->servers[0].defects = 0;
+	CU_ASSERT(sim_run_for(sim, 2 * SECOND_US, has_node_0_a_link));
+	turn_switch_on(sim, 1);
 }
 
 /* ---- one copy ---- */
@@ -292,6 +384,31 @@ SCENE(an_owner_that_wakes_up_answers_nothing, .is_cache = true, .node_count = 3)
 	CU_ASSERT(sim->result->counts.takeovers > 0);
 }
 
+static uint64_t count_items_at_node_0(const struct sim *sim)
+{
+	struct partition_stats stats;
+
+	partition_stats(unit_dataplane_partition(&sim->servers[0].node->dataplane, 0), &stats);
+	return stats.items;
+}
+
+/* The target of a move is cut off before another node has heard that it serves. The source cannot know which items were overwritten there. */
+SCENE(a_cache_is_empty_when_the_target_of_its_move_may_have_served, .is_cache = true,
+      .node_count = 3)
+{
+	begin(sim);
+	set_idle(sim, true);
+	sim_run_for(sim, 100 * MS, NULL);
+	CU_ASSERT(count_items_at_node_0(sim) > 0);
+	CU_ASSERT(sim_order(sim, 1, 0));
+	for (uint32_t us = 0; us < SECOND_US && !has_moved(sim); us++)
+		sim_run_for(sim, 1, NULL);
+	CU_ASSERT(has_moved(sim));
+	sim_cut_group_off(sim, 1u << 1);
+	CU_ASSERT(sim_run_for(sim, 30 * SECOND_US, is_served_by_node_0));
+	CU_ASSERT_EQUAL(count_items_at_node_0(sim), 0);
+}
+
 /* ---- disks ---- */
 
 SCENE(a_partition_without_a_file_is_reported_as_lost, WITH_DISKS, .node_count = 5, .layout = &pair)
@@ -323,14 +440,19 @@ int main(void)
 		UNIT_TEST(no_member_accepts_a_new_backup_before_it_does),
 		UNIT_TEST(a_deaf_owner_is_replaced_in_time),
 		UNIT_TEST(an_owner_with_a_stalled_worker_is_replaced_in_time),
+		UNIT_TEST(a_new_owner_that_never_serves_is_replaced_in_time),
 		UNIT_TEST(a_backup_that_only_the_owner_misses_is_replaced),
 		UNIT_TEST(no_new_copy_goes_to_a_silent_node),
 		UNIT_TEST(nobody_is_lost_while_the_witness_reaches_both),
 		UNIT_TEST(a_witness_without_data_network_agrees_with_nobody),
 		UNIT_TEST(nobody_is_lost_while_the_switch_is_off),
+		UNIT_TEST(the_last_node_on_a_restarted_data_switch_is_not_lost),
+		UNIT_TEST(the_last_node_on_a_restarted_bus_switch_is_not_lost),
+		UNIT_TEST(the_last_node_whose_link_returns_is_not_lost),
 		UNIT_TEST(an_operators_claim_waits_for_the_owners_fence),
 		UNIT_TEST(an_owner_parks_requests_before_it_hands_over),
 		UNIT_TEST(an_owner_that_wakes_up_answers_nothing),
+		UNIT_TEST(a_cache_is_empty_when_the_target_of_its_move_may_have_served),
 		UNIT_TEST(a_partition_without_a_file_is_reported_as_lost),
 		UNIT_TEST(a_backup_that_stops_saves_the_last_copy),
 		{ 0 },
