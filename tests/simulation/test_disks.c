@@ -440,8 +440,11 @@ static void interrupt_a_restore(void *context, struct sim *sim)
 	crash_all(sim);
 	start_all(sim);
 	newest = sim->servers[2].node;
-	for (uint32_t i = 0; i < 2000000 && !is_node_2_about_to_take(sim); i++)
+	for (uint32_t i = 0; i < 2000000 && !is_node_2_about_to_take(sim); i++) {
+		/* Its worker has to finish the partition before the next step of the restore. */
+		sim_turn_in(sim, 2, MS);
 		sim_run_for(sim, 1, NULL); /* one event */
+	}
 	CU_ASSERT(is_node_2_about_to_take(sim));
 	for (uint32_t i = 0; i < 3; i++)
 		hold_snapshots(sim, i, true);
@@ -460,11 +463,7 @@ static void interrupt_a_restore(void *context, struct sim *sim)
 
 static void a_file_is_on_offer_until_it_is_taken(void)
 {
-	const struct sim_script script = { .run = interrupt_a_restore };
-	struct sim_options options = stage(&script, 4, NULL);
-
-	options.seed = 3; /* Not every seed has the moment that the scene waits for. */
-	run(&options);
+	play(interrupt_a_restore, 4);
 }
 
 /* Node 2 joins, and the others crash before their next save. */
