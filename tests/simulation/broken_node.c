@@ -297,8 +297,7 @@ static void run(void *context, struct sim *sim)
 
 	(void)context;
 	trial.victim = sim_below(sim, sim->node_count);
-	for (uint32_t i = 0; i < sim->client_count; i++)
-		sim->clients[i].options.pause_us = CLIENT_PAUSE_US;
+	sim_set_pauses(sim, CLIENT_PAUSE_US);
 	if (!spread(&trial))
 		return;
 	sim->forgives_nothing = true;

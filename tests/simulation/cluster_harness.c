@@ -10,26 +10,17 @@
 #include <string.h>
 
 #include "controlplane/bus/bus_crypto.h"
+#include "tests/simulation/event_heap.h"
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
 #define UDP_IP_HEADER_SIZE 28u
+#define US_PER_MS 1000u
 #define START_MS 1000u
 
+/* The kinds of events. The life of a timer is that of its node when it was set. */
 enum message_kind { MESSAGE_TIMER, MESSAGE_DATAGRAM, MESSAGE_STATE };
-
-/* Something that will happen: a message arrives, or a node's deadline passes. */
-struct message {
-	uint64_t at_ms;
-	uint64_t order; /* of creation: breaks ties */
-	enum message_kind kind;
-	uint32_t from;
-	uint32_t to;
-	uint64_t life; /* of the receiver when a timer was set; stale ones are skipped */
-	size_t size;
-	uint8_t *bytes;
-};
 
 struct harness_node {
 	struct gossip *gossip; /* NULL while it does not run */
@@ -43,11 +34,8 @@ struct harness {
 	struct harness_options options;
 	struct prng prng;
 	uint64_t now_ms;
-	uint64_t order;
 	uint64_t trace;
-	uint32_t heap_count;
-	uint32_t heap_capacity;
-	struct message *heap;
+	struct event_heap heap;
 	struct harness_node *nodes;
 	bool *cut;      /* [from * node_count + to] */
 	uint8_t *state; /* scratch for whole states */
@@ -60,54 +48,6 @@ static void *need(void *memory)
 		abort();
 	}
 	return memory;
-}
-
-/* ---- what will happen: a binary heap ---- */
-
-static bool comes_first(const struct message *a, const struct message *b)
-{
-	return a->at_ms != b->at_ms ? a->at_ms < b->at_ms : a->order < b->order;
-}
-
-static void heap_push(struct harness *harness, const struct message *message)
-{
-	uint32_t at = harness->heap_count;
-
-	if (at == harness->heap_capacity) {
-		harness->heap_capacity = at ? 2 * at : 1024;
-		harness->heap = need(
-			realloc(harness->heap, harness->heap_capacity * sizeof(harness->heap[0])));
-	}
-	harness->heap_count++;
-	while (at > 0 && comes_first(message, &harness->heap[(at - 1) / 2])) {
-		harness->heap[at] = harness->heap[(at - 1) / 2];
-		at = (at - 1) / 2;
-	}
-	harness->heap[at] = *message;
-	harness->heap[at].order = message->order;
-}
-
-static struct message heap_pop(struct harness *harness)
-{
-	struct message first = harness->heap[0];
-	struct message last = harness->heap[--harness->heap_count];
-	uint32_t at = 0;
-
-	for (;;) {
-		uint32_t child = 2 * at + 1;
-
-		if (child >= harness->heap_count)
-			break;
-		if (child + 1 < harness->heap_count &&
-		    comes_first(&harness->heap[child + 1], &harness->heap[child]))
-			child++;
-		if (comes_first(&last, &harness->heap[child]))
-			break;
-		harness->heap[at] = harness->heap[child];
-		at = child;
-	}
-	harness->heap[at] = last;
-	return first;
 }
 
 /* ---- the network ---- */
@@ -132,18 +72,14 @@ static uint32_t delay_ms(struct harness *harness)
 static void deliver_later(struct harness *harness, enum message_kind kind, uint32_t from,
 			  uint32_t to, const uint8_t *bytes, size_t size)
 {
-	struct message message = {
-		.at_ms = harness->now_ms + delay_ms(harness),
-		.order = ++harness->order,
+	const struct sim_event message = {
+		.at_us = (harness->now_ms + delay_ms(harness)) * US_PER_MS,
 		.kind = kind,
 		.from = from,
-		.to = to,
-		.size = size,
-		.bytes = need(malloc(size)),
+		.node = to,
 	};
 
-	memcpy(message.bytes, bytes, size);
-	heap_push(harness, &message);
+	event_heap_push(&harness->heap, message, bytes, size);
 }
 
 static bool is_chosen(struct harness *harness, uint32_t percent)
@@ -206,22 +142,21 @@ static void set_timer(struct harness *harness, uint32_t node)
 {
 	struct harness_node *self = &harness->nodes[node];
 	uint64_t deadline_ms = gossip_deadline_ms(self->gossip);
-	struct message timer = { .kind = MESSAGE_TIMER, .to = node, .life = self->life };
+	struct sim_event timer = { .kind = MESSAGE_TIMER, .node = node, .life = self->life };
 
 	if (deadline_ms < harness->now_ms)
 		deadline_ms = harness->now_ms;
 	if (self->timer_ms != 0 && self->timer_ms <= deadline_ms)
 		return; /* that one comes first and sets the next */
 	self->timer_ms = deadline_ms;
-	timer.at_ms = deadline_ms;
-	timer.order = ++harness->order;
-	heap_push(harness, &timer);
+	timer.at_us = deadline_ms * US_PER_MS;
+	event_heap_push(&harness->heap, timer, NULL, 0);
 }
 
 static void check(struct harness *harness, uint32_t node)
 {
 	struct gossip *gossip = harness->nodes[node].gossip;
-	bool is_sampled = harness->order % 64 == 0;
+	bool is_sampled = harness->heap.order % 64 == 0;
 
 	if (harness->nodes[node].traffic.datagram_size_max <= BUS_DATAGRAM_SIZE_MAX &&
 	    (!is_sampled || (membership_is_sound(gossip_membership(gossip)) &&
@@ -375,9 +310,7 @@ void harness_destroy(struct harness *harness)
 {
 	for (uint32_t i = 0; i < harness->options.node_count; i++)
 		gossip_destroy(harness->nodes[i].gossip);
-	for (uint32_t i = 0; i < harness->heap_count; i++)
-		free(harness->heap[i].bytes);
-	free(harness->heap);
+	event_heap_fini(&harness->heap);
 	free(harness->nodes);
 	free(harness->cut);
 	free(harness->state);
@@ -415,7 +348,7 @@ void harness_set_network(struct harness *harness, const struct harness_network *
 
 /* ---- time ---- */
 
-static void receive(struct harness *harness, const struct message *message)
+static void receive(struct harness *harness, const struct sim_event *message)
 {
 	struct gossip_event event = {
 		.kind = message->kind == MESSAGE_DATAGRAM ? GOSSIP_PACKET : GOSSIP_STATE,
@@ -424,14 +357,14 @@ static void receive(struct harness *harness, const struct message *message)
 		.size = message->size,
 	};
 
-	if (harness->cut[message->from * harness->options.node_count + message->to])
+	if (harness->cut[message->from * harness->options.node_count + message->node])
 		return;
-	harness_event(harness, message->to, &event);
+	harness_event(harness, message->node, &event);
 }
 
-static void happen(struct harness *harness, const struct message *message)
+static void happen(struct harness *harness, const struct sim_event *message)
 {
-	struct harness_node *node = &harness->nodes[message->to];
+	struct harness_node *node = &harness->nodes[message->node];
 	struct gossip_event timer = { .kind = GOSSIP_TIMER };
 
 	if (!node->gossip)
@@ -440,13 +373,13 @@ static void happen(struct harness *harness, const struct message *message)
 		receive(harness, message);
 		return;
 	}
-	if (message->life != node->life || message->at_ms != node->timer_ms)
+	if (message->life != node->life || message->at_us != node->timer_ms * US_PER_MS)
 		return;
 	node->timer_ms = 0;
 	if (gossip_deadline_ms(node->gossip) <= harness->now_ms)
-		harness_event(harness, message->to, &timer);
+		harness_event(harness, message->node, &timer);
 	else
-		set_timer(harness, message->to);
+		set_timer(harness, message->node);
 }
 
 bool harness_run_until(struct harness *harness, uint64_t duration_max_ms,
@@ -455,18 +388,18 @@ bool harness_run_until(struct harness *harness, uint64_t duration_max_ms,
 	uint64_t end_ms = harness->now_ms + duration_max_ms;
 	uint64_t look_ms = harness->now_ms;
 
-	while (harness->heap_count > 0 && harness->heap[0].at_ms <= end_ms) {
-		struct message message = heap_pop(harness);
+	while (harness->heap.count > 0 && harness->heap.events[0].at_us / US_PER_MS <= end_ms) {
+		uint64_t at_ms = harness->heap.events[0].at_us / US_PER_MS;
+		struct sim_event message;
 
 		/* Between two moments, so that looking costs no more than the run. */
-		if (is_done && message.at_ms > look_ms) {
-			if (is_done(harness, context)) {
-				heap_push(harness, &message);
+		if (is_done && at_ms > look_ms) {
+			if (is_done(harness, context))
 				return true;
-			}
-			look_ms = message.at_ms + 9;
+			look_ms = at_ms + 9;
 		}
-		harness->now_ms = message.at_ms;
+		message = event_heap_pop(&harness->heap);
+		harness->now_ms = at_ms;
 		happen(harness, &message);
 		free(message.bytes);
 	}

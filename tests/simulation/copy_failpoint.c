@@ -141,8 +141,7 @@ static void run(void *context, struct sim *sim)
 			      (choice.plot == PLOT_OWNER_DIES ? SECOND_US : 0);
 
 	(void)context;
-	for (uint32_t i = 0; i < sim->client_count; i++)
-		sim->clients[i].options.pause_us = CLIENT_PAUSE_US;
+	sim_set_pauses(sim, CLIENT_PAUSE_US);
 	if (!sim_run_for(sim, 10 * SECOND_US, are_all_copied)) {
 		sim_history_violate(&sim->history, 5, "the first copies are not made");
 		return;

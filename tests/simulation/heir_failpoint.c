@@ -360,12 +360,6 @@ static void claim_as_operator(struct sim *sim, const struct choice *choice)
 
 /* ---- the script ---- */
 
-static void set_pauses(struct sim *sim, uint32_t pause_us)
-{
-	for (uint32_t i = 0; i < sim->client_count; i++)
-		sim->clients[i].options.pause_us = pause_us;
-}
-
 static bool is_target_silent(struct sim *sim)
 {
 	const struct keeper *keeper = keeper_of(sim, SOURCE);
@@ -381,13 +375,13 @@ static bool is_served(struct sim *sim)
 
 static void begin_move(struct sim *sim, enum plot plot)
 {
-	set_pauses(sim, CALM_PAUSE_US);
+	sim_set_pauses(sim, CALM_PAUSE_US);
 	if (plot == PLOT_COLD) {
 		split(sim);
 		if (!sim_run_for(sim, SILENCE_US, is_target_silent))
 			sim_history_violate(&sim->history, 5, "the source misses no target");
 	}
-	set_pauses(sim, BUSY_PAUSE_US);
+	sim_set_pauses(sim, BUSY_PAUSE_US);
 	sim_run_for(sim, BUSY_US, NULL);
 	sim->forgives_nothing = true;
 	if (!sim_order(sim, TARGET, PARTITION))
@@ -411,7 +405,7 @@ static void run(void *context, struct sim *sim)
 		 choice.fault.name, (int)choice.fault.victim);
 	expected = strike(sim, &choice);
 	sim_run_for(sim, BUSY_US / 4, NULL);
-	set_pauses(sim, CALM_PAUSE_US);
+	sim_set_pauses(sim, CALM_PAUSE_US);
 	if ((kind == STRIKE_POWER_OFF_CLAIM || kind == STRIKE_ISOLATE_CLAIM) && expected != NOBODY)
 		claim_as_operator(sim, &choice);
 	if (kind == STRIKE_RESTART)

@@ -24,4 +24,14 @@ static inline struct sim_counts run(const struct sim_options *options)
 	return result.counts;
 }
 
+/* Whether every partition has all its backups, and these are equal to it. */
+static inline bool are_all_copied(const struct sim *sim)
+{
+	for (uint32_t p = 0; p < sim->partition_count; p++) {
+		if (!sim_are_copies_settled(sim, p))
+			return false;
+	}
+	return true;
+}
+
 #endif

@@ -347,8 +347,7 @@ static bool settle(struct sim *sim)
 	if (sim_has_copies(sim)) {
 		if (sim_run_for(sim, BUSY_SETTLE_US, sim_is_settled))
 			return true;
-		for (uint32_t i = 0; i < sim->client_count; i++)
-			sim->clients[i].options.pause_us = WAITING_PAUSE_US;
+		sim_set_pauses(sim, WAITING_PAUSE_US);
 	}
 	if (sim->faults & SIM_FAULT_DISKS) {
 		if (sim_run_for(sim, RESUME_US_MAX, sim_is_settled))

@@ -112,22 +112,16 @@ static bool has_asked(struct sim *sim)
 	return sim_ask_planner(sim, false, &answer) && answer.number != 0;
 }
 
-static void set_pauses(struct sim *sim, uint32_t pause_us)
-{
-	for (uint32_t i = 0; i < sim->client_count; i++)
-		sim->clients[i].options.pause_us = pause_us;
-}
-
 static void run_rounds(void *context, struct sim *sim)
 {
 	uint32_t steps = 1 + sim->steps_left / ROUNDS, pause_us = sim->clients[0].options.pause_us;
 
 	for (uint32_t round = 0; round < ROUNDS; round++) {
 		sim_load_skew(context, sim, sim_any_node(sim), 0.7);
-		set_pauses(sim, WAITING_PAUSE_US);
+		sim_set_pauses(sim, WAITING_PAUSE_US);
 		sim_run_for(sim, WAIT_US_MAX,
 			    sim->options.seed % 5 == 0 ? has_asked : sim_is_balancing);
-		set_pauses(sim, pause_us);
+		sim_set_pauses(sim, pause_us);
 		/* a small partition moves in milliseconds, so most faults would come too late */
 		if (sim_has(sim, SIM_FAULT_AIM))
 			sim_throw(sim, SIM_FAULT_NUMBER_AIM);

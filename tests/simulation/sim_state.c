@@ -74,6 +74,12 @@ void sim_plan_client(struct sim *sim, uint32_t index)
 		 due_us > sim->now_us ? due_us - sim->now_us : 0, NULL, 0);
 }
 
+void sim_set_pauses(struct sim *sim, uint32_t pause_us)
+{
+	for (uint32_t i = 0; i < sim->client_count; i++)
+		sim->clients[i].options.pause_us = pause_us;
+}
+
 struct server *sim_server_of(struct sim *sim, uint32_t index)
 {
 	return &sim->servers[index];

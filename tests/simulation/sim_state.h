@@ -209,6 +209,8 @@ void sim_push(struct sim *sim, struct sim_event event, uint64_t delay_us, const 
 void sim_turn_in(struct sim *sim, uint32_t index, uint64_t delay_us);
 /* Plans what the client wants next. */
 void sim_plan_client(struct sim *sim, uint32_t index);
+/* Sets the mean pause between two operations for all clients. */
+void sim_set_pauses(struct sim *sim, uint32_t pause_us);
 
 struct server *sim_server_of(struct sim *sim, uint32_t index);
 struct link *sim_link_of(struct sim *sim, uint32_t from, uint32_t to);

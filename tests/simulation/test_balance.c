@@ -54,8 +54,7 @@ static void begin_scene(void *context, struct sim *sim)
 {
 	struct scene *scene = context;
 
-	for (uint32_t i = 0; i < sim->client_count; i++)
-		sim->clients[i].options.pause_us = 50000;
+	sim_set_pauses(sim, 50000);
 	wait_s(sim, sim_has_copies(sim) ? 20 : 3);
 	CU_ASSERT_FATAL(sim_run_for(sim, 60 * SECOND_US, sim_is_settled));
 	scene->play(&scene->load, sim);

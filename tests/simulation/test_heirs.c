@@ -44,12 +44,6 @@ static struct sim_result play(void (*scene)(void *context, struct sim *sim), uin
 	return result;
 }
 
-static void set_pauses(struct sim *sim, uint32_t pause_us)
-{
-	for (uint32_t i = 0; i < sim->client_count; i++)
-		sim->clients[i].options.pause_us = pause_us;
-}
-
 static void split(struct sim *sim)
 {
 	sim_link_of(sim, 0, 1)->is_split = sim_link_of(sim, 1, 0)->is_split = true;
@@ -91,10 +85,10 @@ static void fill_the_lane(void *context, struct sim *sim)
 	sim_run_for(sim, SECOND_US / 10, NULL);
 	move_until_checking(sim);
 	split(sim);
-	set_pauses(sim, 20);
+	sim_set_pauses(sim, 20);
 	CU_ASSERT(sim_run_for(sim, 8 * SECOND_US, has_lane_run_over));
 	CU_ASSERT(sim_cancel(sim, 1, 0)); /* the next attempt would be cold */
-	set_pauses(sim, 1000);
+	sim_set_pauses(sim, 1000);
 }
 
 static void a_full_lane_to_an_heir_delays_no_write(void)
@@ -107,7 +101,7 @@ static void spoil_a_cold_copy(void *context, struct sim *sim)
 {
 	(void)context;
 	split(sim);
-	set_pauses(sim, 30000);
+	sim_set_pauses(sim, 30000);
 	sim_run_for(sim, 6 * SECOND_US, NULL);
 	move_until_checking(sim);
 	CU_ASSERT(copy_of(sim)->is_cold);
@@ -138,7 +132,7 @@ static void wake_a_late_heir(void *context, struct sim *sim)
 	uint64_t end_us = sim->now_us + SECOND_US;
 
 	(void)context;
-	set_pauses(sim, 30000);
+	sim_set_pauses(sim, 30000);
 	move_until_checking(sim);
 	while (heir->kept[0].backup.hand_over.kind == 0 && sim->now_us < end_us &&
 	       sim->history.violation.invariant == 0)
@@ -167,7 +161,7 @@ static bool has_scanned_again(struct sim *sim)
 /* The lane has room for a few writes, and is slow. */
 static void overrun_the_lane(struct sim *sim)
 {
-	set_pauses(sim, 200);
+	sim_set_pauses(sim, 200);
 	sim_run_for(sim, SECOND_US / 10, NULL);
 	sim->servers[1].queue_us = 20000;
 	CU_ASSERT(sim_order(sim, 1, 0));
@@ -183,7 +177,7 @@ static void write_in_a_burst(void *context, struct sim *sim)
 {
 	(void)context;
 	overrun_the_lane(sim);
-	set_pauses(sim, SECOND_US / 10);
+	sim_set_pauses(sim, SECOND_US / 10);
 	CU_ASSERT(sim_run_for(sim, 5 * SECOND_US, has_moved));
 	CU_ASSERT_EQUAL(migrator_keeper(sim->servers[0].node->migrator)->kept[0].giving.attempt, 1);
 	sim_repair(sim);
@@ -202,7 +196,7 @@ static void write_too_fast(void *context, struct sim *sim)
 	overrun_the_lane(sim);
 	CU_ASSERT(sim_run_for(sim, 8 * SECOND_US, is_at_last_scan));
 	CU_ASSERT(sim_run_for(sim, SECOND_US, has_lane_run_over));
-	set_pauses(sim, SECOND_US / 10);
+	sim_set_pauses(sim, SECOND_US / 10);
 	CU_ASSERT(sim_run_for(sim, 5 * SECOND_US, has_moved));
 	sim_repair(sim);
 }

@@ -21,8 +21,7 @@ static void play(void (*scene)(void *context, struct sim *sim), uint32_t node_co
 static void warm_up(struct sim *sim)
 {
 	sim_run_for(sim, 2 * SECOND_US, NULL);
-	for (uint32_t i = 0; i < sim->client_count; i++)
-		sim->clients[i].options.pause_us = CALM_PAUSE_US;
+	sim_set_pauses(sim, CALM_PAUSE_US);
 }
 
 static bool is_taken_over(struct sim *sim)

@@ -1,54 +1,32 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Polls in situations that the faults of broken_node.c do not bring about. Node 0 owns all partitions, and is the broken one. */
-#include <inttypes.h>
-
 #include "controlplane/cluster/cluster_check.h"
 #include "controlplane/cluster/cluster_copies.h"
 #include "dataplane/replication/copy_core.h"
-#include "tests/simulation/sim_state.h"
-#include "tests/unit/unit.h"
+#include "tests/simulation/scenes.h"
 
-#define SECOND_US UINT64_C(1000000)
-
-static void run_with_copies(uint64_t seed, uint32_t node_count, uint32_t copies,
-			    const struct sim_layout *layout,
-			    void (*story)(void *context, struct sim *sim))
+static void play_with_copies(uint64_t seed, uint32_t node_count, uint32_t copies,
+			     const struct sim_layout *layout,
+			     void (*story)(void *context, struct sim *sim))
 {
-	const struct sim_script script = { .run = story };
-	struct sim_result result;
-
-	sim_run(&(struct sim_options){ .seed = seed,
-				       .copies = copies,
-				       .node_count = node_count,
-				       .layout = layout,
-				       .script = &script },
-		&result);
-	if (result.violation.invariant != 0)
-		printf("seed %" PRIu64 ": %s\n", seed, result.violation.story);
-	CU_ASSERT_EQUAL(result.violation.invariant, 0);
+	run(&(struct sim_options){ .seed = seed,
+				   .copies = copies,
+				   .node_count = node_count,
+				   .layout = layout,
+				   .script = &(struct sim_script){ .run = story } });
 }
 
-static void run(uint64_t seed, uint32_t node_count, const struct sim_layout *layout,
-		void (*story)(void *context, struct sim *sim))
+static void play(uint64_t seed, uint32_t node_count, const struct sim_layout *layout,
+		 void (*story)(void *context, struct sim *sim))
 {
-	run_with_copies(seed, node_count, 2, layout, story);
-}
-
-static bool is_copied(struct sim *sim)
-{
-	for (uint32_t p = 0; p < sim->partition_count; p++) {
-		if (!sim_are_copies_settled(sim, p))
-			return false;
-	}
-	return true;
+	play_with_copies(seed, node_count, 2, layout, story);
 }
 
 static void begin(struct sim *sim)
 {
-	for (uint32_t i = 0; i < sim->client_count; i++)
-		sim->clients[i].options.pause_us = SECOND_US / 10;
+	sim_set_pauses(sim, SECOND_US / 10);
 	sim_run_for(sim, 4 * SECOND_US, NULL);
-	CU_ASSERT(is_copied(sim));
+	CU_ASSERT(are_all_copied(sim));
 	sim->forgives_nothing = true;
 }
 
@@ -97,7 +75,7 @@ static void overflow_while_deaf(void *context, struct sim *sim)
 
 static void a_lane_that_overflows_is_no_refusal(void)
 {
-	run(1, 3, NULL, overflow_while_deaf);
+	play(1, 3, NULL, overflow_while_deaf);
 }
 
 static void overflow_while_healthy(void *context, struct sim *sim)
@@ -111,12 +89,12 @@ static void overflow_while_healthy(void *context, struct sim *sim)
 	overflow_lanes(sim);
 	sim_run_for(sim, SECOND_US, NULL);
 	CU_ASSERT_EQUAL(keeper_counters(keeper)->failed - failed, sim->partition_count);
-	CU_ASSERT(is_copied(sim));
+	CU_ASSERT(are_all_copied(sim));
 }
 
 static void a_backup_that_answers_after_an_overflow_is_copied_anew(void)
 {
-	run(1, 2, NULL, overflow_while_healthy);
+	play(1, 2, NULL, overflow_while_healthy);
 }
 
 static void cut_data_cable(void *context, struct sim *sim)
@@ -132,7 +110,7 @@ static void a_witness_without_data_network_abstains(void)
 {
 	static const struct sim_layout layout = { .witnesses = 1u << 3, .remote = 1u << 3 };
 
-	run(1, 4, &layout, cut_data_cable);
+	play(1, 4, &layout, cut_data_cable);
 }
 
 static uint64_t awaited_by_owner(struct sim *sim)
@@ -159,7 +137,7 @@ static void lose_copies(void *context, struct sim *sim)
 
 static void an_owner_names_the_backup_that_writes_wait_for(void)
 {
-	run(1, 2, NULL, lose_copies);
+	play(1, 2, NULL, lose_copies);
 }
 
 /* The target of a move has accepted a claim of the backup that no other member has heard of. So it refuses the entry that would name it. */
@@ -184,7 +162,7 @@ static void move_to_one_who_knows_more(void *context, struct sim *sim)
 
 static void a_new_backup_that_refuses_its_entry_holds_up_no_vote(void)
 {
-	run(1, 3, NULL, move_to_one_who_knows_more);
+	play(1, 3, NULL, move_to_one_who_knows_more);
 }
 
 /* The owner's lanes work, so it is never quiet. Only gossip tells that something is wrong. */
@@ -199,7 +177,7 @@ static void cut_bus_cable(void *context, struct sim *sim)
 
 static void an_owner_without_bus_is_replaced_though_it_sends(void)
 {
-	run(1, 3, NULL, cut_bus_cable);
+	play(1, 3, NULL, cut_bus_cable);
 }
 
 static bool is_served_again(struct sim *sim)
@@ -265,10 +243,10 @@ static void a_switch_that_comes_back_costs_no_copy(void)
 	static const struct sim_layout layout = { .witnesses = 1u << 2, .remote = 1u << 2 };
 
 	for (uint64_t seed = 1; seed <= 6; seed++) {
-		run(seed, 3, &(struct sim_layout){ .witnesses = 1u << 2 },
-		    restart_switch_with_links);
-		run(seed, 3, &layout, restart_switch_without_links);
-		run(seed, 3, NULL, restart_switch_of_bus);
+		play(seed, 3, &(struct sim_layout){ .witnesses = 1u << 2 },
+		     restart_switch_with_links);
+		play(seed, 3, &layout, restart_switch_without_links);
+		play(seed, 3, NULL, restart_switch_of_bus);
 	}
 }
 
@@ -303,7 +281,7 @@ static void cut_off_the_target(void *context, struct sim *sim)
 
 static void an_old_owner_that_has_all_is_not_told_to_accept_a_loss(void)
 {
-	run(1, 2, NULL, cut_off_the_target);
+	play(1, 2, NULL, cut_off_the_target);
 }
 
 static void take_back_from_the_target(void *context, struct sim *sim)
@@ -327,7 +305,7 @@ static void take_back_from_the_target(void *context, struct sim *sim)
 
 static void a_partition_that_is_taken_back_is_no_failover(void)
 {
-	run(1, 3, &(struct sim_layout){ .witnesses = 1u << 2 }, take_back_from_the_target);
+	play(1, 3, &(struct sim_layout){ .witnesses = 1u << 2 }, take_back_from_the_target);
 }
 
 static void go_deaf_on_slow_links(void *context, struct sim *sim)
@@ -344,7 +322,7 @@ static void go_deaf_on_slow_links(void *context, struct sim *sim)
 
 static void polls_are_won_on_slow_links(void)
 {
-	run(1, 3, NULL, go_deaf_on_slow_links);
+	play(1, 3, NULL, go_deaf_on_slow_links);
 }
 
 /* The move's target is a backup, and the other backup falls silent for the owner alone. */
@@ -372,7 +350,7 @@ static void move_beside_a_silent_backup(void *context, struct sim *sim)
 
 static void a_move_keeps_no_silent_backup_from_being_replaced(void)
 {
-	run_with_copies(1, 4, 3, NULL, move_beside_a_silent_backup);
+	play_with_copies(1, 4, 3, NULL, move_beside_a_silent_backup);
 }
 
 int main(void)

@@ -29,26 +29,11 @@ static const struct sim_layout pair = { .witnesses = ~3u };
 /* Node 2 keeps no data, and is not on the data network. */
 static const struct sim_layout remote_witness = { .witnesses = 1u << 2, .remote = 1u << 2 };
 
-static void set_pauses(struct sim *sim, uint32_t pause_us)
-{
-	for (uint32_t i = 0; i < sim->client_count; i++)
-		sim->clients[i].options.pause_us = pause_us;
-}
-
-static bool is_copied(struct sim *sim)
-{
-	for (uint32_t p = 0; p < sim->partition_count; p++) {
-		if (!sim_are_copies_settled(sim, p))
-			return false;
-	}
-	return true;
-}
-
 static void begin(struct sim *sim)
 {
-	set_pauses(sim, 20 * MS);
+	sim_set_pauses(sim, 20 * MS);
 	sim_run_for(sim, 3 * SECOND_US, NULL);
-	CU_ASSERT(!sim_has_copies(sim) || is_copied(sim));
+	CU_ASSERT(!sim_has_copies(sim) || are_all_copied(sim));
 }
 
 static bool is_taken_over(struct sim *sim)
@@ -362,11 +347,11 @@ static bool has_moved(struct sim *sim)
 /* The clients write all the time. */
 static void move_under_load(struct sim *sim)
 {
-	set_pauses(sim, 20);
+	sim_set_pauses(sim, 20);
 	sim_run_for(sim, 50 * MS, NULL);
 	CU_ASSERT(sim_order(sim, 1, 0));
 	CU_ASSERT(sim_run_for(sim, SECOND_US, has_moved));
-	set_pauses(sim, 20 * MS);
+	sim_set_pauses(sim, 20 * MS);
 }
 
 SCENE(an_owner_parks_requests_before_it_hands_over, .node_count = 3)
