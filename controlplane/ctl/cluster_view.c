@@ -36,16 +36,26 @@ void cluster_view_status(const json_t *cluster, FILE *out)
 		       json_is_true_at(cluster, "node.serving") ? "serves" : "does not serve");
 }
 
-uint32_t cluster_view_problems(const json_t *cluster, FILE *out)
+static uint32_t print_findings(const json_t *findings, const char *label, FILE *out)
 {
-	const json_t *problems = json_value_at(cluster, "problems"), *problem;
+	const json_t *finding;
 	size_t i;
 
-	json_array_foreach(problems, i, problem)
+	json_array_foreach(findings, i, finding)
 	{
-		paragraph_print_field(out, "problem", LABEL_WIDTH, "%s", json_text_at(problem, "text"));
+		paragraph_print_field(out, label, LABEL_WIDTH, "%s", json_text_at(finding, "text"));
 	}
-	return (uint32_t)json_array_size(problems);
+	return (uint32_t)json_array_size(findings);
+}
+
+uint32_t cluster_view_problems(const json_t *cluster, FILE *out)
+{
+	return print_findings(json_value_at(cluster, "problems"), "problem", out);
+}
+
+void cluster_view_advice(const json_t *cluster, FILE *out)
+{
+	print_findings(json_value_at(cluster, "advice"), "advice", out);
 }
 
 const char *cluster_view_state(const json_t *node)

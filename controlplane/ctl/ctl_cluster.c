@@ -113,11 +113,12 @@ static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
 		drop_losses(json_object_get(cluster, "problems"));
 	problems = json_object_get(cluster, "problems");
 	count = json_array_size(problems);
-	json_array_extend(problems, json_object_get(cluster, "advice"));
 	if (ctl->output == CTL_OUTPUT_JSON) {
+		json_array_extend(problems, json_object_get(cluster, "advice"));
 		code = command_print_json(ctl, problems);
 	} else {
 		cluster_view_problems(cluster, ctl->out);
+		cluster_view_advice(cluster, ctl->out);
 		fputs(count == 0 ? "all is well\n" : "", ctl->out);
 	}
 	if (code == CTL_OK && (is_strict ? count : count_faults(cluster, NULL)) > 0)

@@ -153,7 +153,7 @@ test_without_a_majority_nobody_is_told_to_wait() {
 
 # advises NODE TEXT: whether the strict check passes there, and prints that.
 advises() {
-	[ "$(code_of ctl "$1" cluster check --strict)" = 0 ] && grep -qF "$2" "$WORK/output"
+	[ "$(code_of ctl "$1" cluster check --strict)" = 0 ] && grep -q "^advice  *$2" "$WORK/output"
 }
 
 test_settings_that_differ_get_advice_and_fail_no_check() {
