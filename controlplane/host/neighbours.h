@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Where other members of a node's cluster may listen, by what the kernel knows: hosts that this one has talked to on the bus' network, and
- * nodes on this machine. Older releases do not call a member that has left, so its next life asks them.
+ * nodes on this machine. Members call only the nodes that they remember, at the last address that they know. A founder that they have
+ * forgotten, or whose address has changed, asks these hosts so that it does not create a second cluster.
  */
 #ifndef CONTROLPLANE_HOST_NEIGHBOURS_H
 #define CONTROLPLANE_HOST_NEIGHBOURS_H
