@@ -177,18 +177,27 @@ static json_t *node_json(const struct cluster *cluster, const struct member *mem
 	const struct node *node = &member->node;
 	const struct room *room = &node->health.room;
 
-	return json_pack(
-		"{ss so ss ss sb so sI so so si si si si si sI sI sI so}", "name", node->name, "id",
-		hex_json(node->id), "state", member_state_name(member_state(member)), "says",
-		node_state_name(node->state), "returning", node->is_returning, "generation",
-		decimal_json(node->generation), "incarnation", (json_int_t)node->incarnation,
-		"control", address_json(&node->control), "data", address_json(&node->data),
-		"workers", node->workers, "weight", node->weight, "partitions",
-		partition_map_count_owned(map, node->id), "importing",
-		count_marks(map, node, false), "migrating", count_marks(map, node, true), "items",
-		(json_int_t)node->load.items, "item_bytes", (json_int_t)node->load.item_bytes,
-		"operations_per_s", (json_int_t)node->load.operations_per_s, "free_bytes",
-		room->capacity > 0 ? json_integer((json_int_t)room->free_bytes) : json_null());
+	/* clang-format off */
+	return json_pack("{ss so ss ss sb so sI so so si si si si si sI sI sI so}",
+			 "name", node->name,
+			 "id", hex_json(node->id),
+			 "state", member_state_name(member_state(member)),
+			 "says", node_state_name(node->state),
+			 "returning", node->is_returning,
+			 "generation", decimal_json(node->generation),
+			 "incarnation", (json_int_t)node->incarnation,
+			 "control", address_json(&node->control),
+			 "data", address_json(&node->data),
+			 "workers", node->workers,
+			 "weight", node->weight,
+			 "partitions", partition_map_count_owned(map, node->id),
+			 "importing", count_marks(map, node, false),
+			 "migrating", count_marks(map, node, true),
+			 "items", (json_int_t)node->load.items,
+			 "item_bytes", (json_int_t)node->load.item_bytes,
+			 "operations_per_s", (json_int_t)node->load.operations_per_s,
+			 "free_bytes", room->capacity > 0 ? json_integer((json_int_t)room->free_bytes) : json_null());
+	/* clang-format on */
 }
 
 json_t *cluster_nodes_json(const struct cluster *cluster)

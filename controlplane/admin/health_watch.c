@@ -5,7 +5,6 @@
 #include <inttypes.h>
 #include <rte_common.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/cluster/cluster_room.h"
@@ -243,23 +242,6 @@ static bool are_moves_short_of_memory(const struct migrator *migrator)
 	return false;
 }
 
-/* Whether the other node of a move has died so late that neither of them serves the partition. */
-static bool is_any_move_in_doubt(const struct health_source *source)
-{
-	const struct membership *membership = gossip_membership(cluster_gossip(source->cluster));
-	struct migration_view *views = malloc(PARTITION_COUNT_MAX * sizeof(*views));
-	uint32_t count = views ? migrator_list(source->migrator, views, PARTITION_COUNT_MAX) : 0;
-	bool is_found = false;
-
-	for (uint32_t i = 0; i < count && !is_found; i++) {
-		const struct member *peer = membership_find(membership, views[i].peer);
-
-		is_found = views[i].is_in_doubt && peer && member_state(peer) == MEMBER_DEAD;
-	}
-	free(views);
-	return is_found;
-}
-
 static void look_at_port(const struct health_source *source, struct node_health *health)
 {
 	struct dataplane_port_status port;
@@ -308,9 +290,10 @@ void health_watch_look(struct health_watch *watch, const struct health_source *s
 	look_at_port(source, &health);
 	look_at_cluster(source, &health);
 	look_at_handover(source, &health);
+	cluster_collect_lack(source->cluster, &health);
 	if (are_moves_short_of_memory(source->migrator))
 		health.troubles |= NODE_TROUBLE_MOVES_NO_MEMORY;
-	if (cluster_backups_wanted(source->cluster) == 0 && is_any_move_in_doubt(source))
+	if (migrator_has_move_in_doubt(source->migrator))
 		health.troubles |= NODE_TROUBLE_MOVE_IN_DOUBT;
 	if (source->is_stalled)
 		health.troubles |= NODE_TROUBLE_STALLED;

@@ -10,7 +10,6 @@
 
 #include "controlplane/bus/bus_transport.h"
 #include "controlplane/cluster/cluster_deaths.h"
-#include "controlplane/cluster/cluster_room.h"
 #include "controlplane/cluster/route_publish.h"
 
 /* Timer steps before other events have their turn. */
@@ -397,7 +396,7 @@ void cluster_set_load(struct cluster *cluster, const struct node_load *load)
 
 void cluster_set_health(struct cluster *cluster, const struct node_health *health)
 {
-	const struct node_health *settings = &cluster->config.self.health;
+	const struct node_health *configured = &cluster->config.self.health;
 	struct node self = *gossip_self(cluster->gossip);
 
 	self.health = *health;
@@ -408,17 +407,9 @@ void cluster_set_health(struct cluster *cluster, const struct node_health *healt
 		self.health.troubles |= NODE_TROUBLE_OFFERS;
 	if (cluster_may_lack_data(cluster))
 		self.health.troubles |= NODE_TROUBLE_RESTORING;
-	self.health.troubles |= settings->troubles & NODE_TROUBLE_CRASHED;
-	self.health.probe_ms = settings->probe_ms;
-	self.health.rebalancing = settings->rebalancing;
-	self.health.is_cache = settings->is_cache;
-	self.health.is_unfenced = settings->is_unfenced;
-	self.health.value_size_max = settings->value_size_max;
-	self.health.copies_min = settings->copies_min;
-	self.health.evicts = settings->evicts;
-	self.health.acknowledges_locally = settings->acknowledges_locally;
+	self.health.troubles |= configured->troubles & NODE_TROUBLE_CRASHED;
+	self.health.settings = configured->settings;
 	cluster_collect_overlaps(cluster, &self.health);
-	cluster_collect_lack(cluster, &self.health);
 	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });
 }
 

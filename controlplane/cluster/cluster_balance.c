@@ -112,11 +112,10 @@ static void check_hot_key(struct findings *f, const struct node_key *key)
 					     partition_map_owner(map, partition), name));
 }
 
-uint32_t cluster_advise(const struct cluster *cluster, struct cluster_problem *problems)
+void cluster_advise_balance(struct findings *f)
 {
-	const struct node *with = find_by_mode(cluster, true);
-	const struct node *without = find_by_mode(cluster, false);
-	struct findings *f = &(struct findings){ cluster, problems, 0 };
+	const struct node *with = find_by_mode(f->cluster, true);
+	const struct node *without = find_by_mode(f->cluster, false);
 
 	check_hot_key(f, &cluster_planner(f->cluster)->balance.hot_key);
 	if (with && without)
@@ -125,7 +124,4 @@ uint32_t cluster_advise(const struct cluster *cluster, struct cluster_problem *p
 			"cluster.balance is load at %s, but not at %s: partitions move "
 			"by their load only when all members have it",
 			with->name, without->name);
-	cluster_advise_settings(f);
-	cluster_check_limits(f);
-	return f->count;
 }

@@ -349,3 +349,13 @@ uint32_t cluster_check(const struct cluster *cluster, struct cluster_problem *pr
 		checks[i](&findings);
 	return findings.count;
 }
+
+uint32_t cluster_advise(const struct cluster *cluster, struct cluster_problem *problems)
+{
+	struct findings findings = { cluster, problems, 0 };
+
+	cluster_advise_balance(&findings);
+	cluster_advise_settings(&findings);
+	cluster_check_limits(&findings);
+	return findings.count;
+}

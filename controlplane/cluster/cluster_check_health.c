@@ -188,14 +188,13 @@ static void check_node(struct findings *f, const struct node *node)
 			node->name);
 }
 
-/* The lower bits have findings of their own, in check_node(). */
 static void check_limit(struct findings *f, const struct limit_row *row)
 {
 	const struct node *first = NULL;
 	uint32_t others = 0;
 	char more[48] = "";
 
-	for (uint32_t i = 0; i < end_of(f) && row->trouble >= NODE_TROUBLE_LIMIT_FIRST; i++) {
+	for (uint32_t i = 0; i < end_of(f); i++) {
 		const struct member *member = cluster_check_living(f, i);
 
 		if (!member || !(member->node.health.troubles & row->trouble))
@@ -214,11 +213,13 @@ static void check_limit(struct findings *f, const struct limit_row *row)
 			     more, row->module, row->counter, row->begun);
 }
 
-/* One line for each limit, so that a large cluster does not fill the findings with them. */
+/* One line for each limit, so that a large cluster does not fill the findings with them. Full sessions are a problem, which check_node() tells. */
 void cluster_check_limits(struct findings *f)
 {
-	for (uint32_t i = 0; i < limit_row_count; i++)
-		check_limit(f, &limit_rows[i]);
+	for (uint32_t i = 0; i < limit_row_count; i++) {
+		if (limit_rows[i].trouble != NODE_TROUBLE_SESSIONS)
+			check_limit(f, &limit_rows[i]);
+	}
 }
 
 void cluster_check_troubles(struct findings *f)
@@ -248,11 +249,11 @@ static const char *rebalancing_name(uint32_t rebalancing)
 void cluster_check_settings(struct findings *f)
 {
 	const struct node *self = membership_self(members_of(f));
-	const struct node_health *own = &self->health;
+	const struct node_settings *own = &self->health.settings;
 
 	for (uint32_t i = 1; i < end_of(f); i++) {
 		const struct member *member = cluster_check_living(f, i);
-		const struct node_health *other = member ? &member->node.health : own;
+		const struct node_settings *other = member ? &member->node.health.settings : own;
 
 		if (other->probe_ms != 0 && own->probe_ms != 0 && other->probe_ms != own->probe_ms)
 			cluster_check_found(f, "settings_differ",
@@ -291,19 +292,19 @@ static void advise_setting(struct findings *f, bool differs, const char *option,
 /* These settings matter only at a member that takes partitions. */
 static bool tells_settings(const struct node *node)
 {
-	return node->weight > 0 && node->health.value_size_max != 0;
+	return node->weight > 0 && node->health.settings.value_size_max != 0;
 }
 
 /* The first member that differs stands for all. */
 void cluster_advise_settings(struct findings *f)
 {
 	const struct node *self = membership_self(members_of(f));
-	const struct node_health *own = &self->health;
+	const struct node_settings *own = &self->health.settings;
 	uint32_t count = f->count;
 
 	for (uint32_t i = 1; i < end_of(f) && tells_settings(self) && f->count == count; i++) {
 		const struct member *member = cluster_check_living(f, i);
-		const struct node_health *other = member ? &member->node.health : NULL;
+		const struct node_settings *other = member ? &member->node.health.settings : NULL;
 
 		if (!other || !tells_settings(&member->node))
 			continue;

@@ -38,6 +38,11 @@ void cluster_advise_settings(struct findings *findings);
 /* Members that were stopped and are not back, or have not got their share yet. */
 void cluster_check_shares(struct findings *findings);
 
+/* --- cluster_balance.c --- */
+
+/* A key that overloads its worker, and members that differ in cluster.balance. This is advice. */
+void cluster_advise_balance(struct findings *findings);
+
 /* --- cluster_check_copies.c --- */
 
 /* Partitions with too few backups, and too few members for a failover. */

@@ -99,7 +99,7 @@ int cluster_config_make(struct cluster_config *config, const struct options *opt
 		 options->cluster_name);
 	make_self(&config->self, options, world);
 	config->partition_count = options->storage_partitions;
-	config->self.health.is_cache = options->storage_mode == OPTION_MODE_CACHE;
+	config->self.health.settings.is_cache = options->storage_mode == OPTION_MODE_CACHE;
 	config->has_bus = options->cluster_listen.port != 0;
 	if (!config->has_bus)
 		return 0;
@@ -109,19 +109,20 @@ int cluster_config_make(struct cluster_config *config, const struct options *opt
 	config->may_found = options->cluster_bootstrap;
 	config->auto_rebalance = options->cluster_auto_rebalance;
 	config->is_fencing = options->cluster_fencing == OPTION_FENCING_MAJORITY;
-	config->self.health.is_unfenced = config->self.health.is_cache && !config->is_fencing;
+	config->self.health.settings.is_unfenced =
+		config->self.health.settings.is_cache && !config->is_fencing;
 	config->fence_ms = options->cluster_fence_ms;
 	config->probe_ms = options->cluster_probe_ms;
 	config->copies_min = options->cluster_copies_min;
 	config->acknowledges_locally = options->cluster_acknowledges_locally;
 	config->takes_proof = options->cluster_proof;
 	config->self.health.troubles = NODE_TROUBLE_FENCED; /* until it has joined */
-	config->self.health.value_size_max = (uint32_t)options->storage_value_size_max;
-	config->self.health.copies_min = config->copies_min;
-	config->self.health.evicts = options->storage_eviction != EVICTION_NONE;
-	config->self.health.acknowledges_locally = config->acknowledges_locally;
-	config->self.health.probe_ms = config->probe_ms;
-	config->self.health.rebalancing =
+	config->self.health.settings.value_size_max = (uint32_t)options->storage_value_size_max;
+	config->self.health.settings.copies_min = config->copies_min;
+	config->self.health.settings.evicts = options->storage_eviction != EVICTION_NONE;
+	config->self.health.settings.acknowledges_locally = config->acknowledges_locally;
+	config->self.health.settings.probe_ms = config->probe_ms;
+	config->self.health.settings.rebalancing =
 		config->auto_rebalance ? NODE_REBALANCING_AUTOMATIC : NODE_REBALANCING_ASKED;
 	if (options->cluster_key_file[0] == '\0')
 		return 0;

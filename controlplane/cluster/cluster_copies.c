@@ -327,7 +327,7 @@ void cluster_force_vacancy(struct cluster *cluster, uint32_t partition)
 {
 	if (cluster->copies.forced_ms != cluster_now(cluster)) {
 		/* Members may have saved since they last told this node, so they are asked again. */
-		if (!cluster->config.self.health.is_cache)
+		if (!cluster->config.self.health.settings.is_cache)
 			gossip_free_offers(cluster->gossip);
 		for (uint32_t p = 0; p < cluster->config.partition_count; p++) {
 			if (!is_forced(cluster, p))

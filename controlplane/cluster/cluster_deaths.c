@@ -22,7 +22,7 @@ static uint32_t fence_ms_of(const struct cluster *cluster, const struct node *no
 /* Whether a cache's process has surely ended. */
 static bool has_ended(const struct cluster *cluster, const struct member *member)
 {
-	return member->node.health.is_cache &&
+	return member->node.health.settings.is_cache &&
 	       cluster_is_end_proven(
 		       cluster, &(struct node_life){ member->node.id, member->node.generation });
 }

@@ -10,10 +10,10 @@ bool cluster_is_cache(const struct cluster *cluster)
 		const struct member *member = membership_at(cluster_members(cluster), i);
 
 		if (cluster_is_counted(member) && member->node.weight > 0 &&
-		    !member->node.health.is_cache)
+		    !member->node.health.settings.is_cache)
 			return false;
 	}
-	return cluster->config.self.health.is_cache;
+	return cluster->config.self.health.settings.is_cache;
 }
 
 bool cluster_doubt(struct cluster *cluster, uint32_t partition, enum loss_cause cause)

@@ -272,7 +272,7 @@ int cluster_take_empty(struct cluster *cluster, uint32_t partition)
 	const struct member *owner =
 		membership_find(cluster_members(cluster),
 				partition_map_owner(gossip_map(cluster->gossip), partition));
-	bool is_missed = !owner || !owner->node.health.is_cache;
+	bool is_missed = !owner || !owner->node.health.settings.is_cache;
 	int result;
 
 	if (cluster_pass_to_kept(cluster, partition))

@@ -128,7 +128,7 @@ bool cluster_may_offer(const struct cluster *cluster)
 /* Whether this node has to know all files before it takes the partition. A cache prefers a miss to waiting. */
 static bool must_know_all(const struct cluster *cluster, uint32_t partition)
 {
-	return !cluster->config.self.health.is_cache &&
+	return !cluster->config.self.health.settings.is_cache &&
 	       !partition_set_has(&cluster->offers.passed, partition) &&
 	       !partition_set_has(&cluster->insisted, partition) &&
 	       cluster->copies.forced[partition] != partition_map_epoch(map_of(cluster), partition);

@@ -243,7 +243,7 @@ int cluster_claim(struct cluster *cluster, uint32_t partition, char *error)
 	if (result != 0)
 		return refuse(error, result, "cannot take partition %u: %s", partition,
 			      strerror(-result));
-	if (cluster->config.self.health.is_cache)
+	if (cluster->config.self.health.settings.is_cache)
 		log_info(cluster->options.log, "cluster", "takes a lost partition over, empty",
 			 "partition=%u", partition);
 	else

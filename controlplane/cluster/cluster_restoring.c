@@ -217,7 +217,7 @@ bool cluster_pass_to_kept(struct cluster *cluster, uint32_t partition)
 	uint32_t epoch = partition_map_epoch(gossip_map(cluster->gossip), partition);
 
 	/* A cache that takes another node's partition over must not bring back older values. */
-	if (cluster->config.self.health.is_cache && !is_mine(cluster, partition))
+	if (cluster->config.self.health.settings.is_cache && !is_mine(cluster, partition))
 		return false;
 	if (cluster_pass_to_newer(cluster, partition))
 		return true;

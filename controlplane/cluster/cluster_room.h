@@ -15,7 +15,7 @@ struct cluster_lack {
  * everything.
  */
 
-/* Tells what this node's items of the partition take. Call it for all partitions before cluster_set_health(). */
+/* Tells what this node's items of the partition take. Call it for all partitions before cluster_collect_lack(). */
 void cluster_note_size(struct cluster *cluster, uint32_t partition, struct room_need size);
 
 /* What is lacking if this node gives all its partitions and backups away. Only it knows the size of each. */

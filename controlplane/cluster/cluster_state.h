@@ -34,8 +34,8 @@ struct cluster_fencing {
 	uint64_t whole[CLUSTER_MEMBER_WORDS]; /* of those, whose memory is whole */
 	uint64_t teller;                      /* whose state was just fed in; 0: nobody's */
 	bool is_teller_whole;
-	uint64_t
-		majority_ms; /* when a majority last answered before the fence closed; 0 = it never did close */
+	/* When a majority last answered before the fence closed; 0 = it never did close. */
+	uint64_t majority_ms;
 	bool doubts_all;           /* see cluster_doubts_all() */
 	uint32_t waits_for_logged; /* in the last line about waiting; 0 = none */
 	uint64_t log_at_ms;        /* when that is repeated */
@@ -107,8 +107,9 @@ struct cluster {
 	struct partition_set
 		insisted; /* of those: the operator wants it, whatever a dead member has */
 	struct cluster_offers offers;
-	struct room_need sizes[PARTITION_COUNT_MAX]; /* see cluster_note_size() */
-	bool is_founder;                             /* of this cluster, in this life */
+	/* See cluster_note_size(). */
+	struct room_need sizes[PARTITION_COUNT_MAX];
+	bool is_founder;     /* of this cluster, in this life */
 	bool is_excluded;    /* removed, or the name is another's: serves nothing any more */
 	bool are_routes_old; /* publish at the end of this turn */
 	bool is_ended;

@@ -94,7 +94,7 @@ static struct route_table *make(const struct route_view *view, struct route_node
 		return NULL;
 	table->map_version = partition_map_version32(view->map);
 	table->turns_away = view->turns_away;
-	table->is_cache = membership_self(view->membership)->health.is_cache;
+	table->is_cache = membership_self(view->membership)->health.settings.is_cache;
 	memcpy(table->peers, nodes->peers, nodes->count * sizeof(*nodes->peers));
 	for (uint16_t p = 0; p < table->partition_count; p++) {
 		bool is_lost = view->lost && partition_set_has(view->lost, p);

@@ -124,7 +124,7 @@ static void add_caches(struct end_watch *watch)
 	for (uint32_t i = 1; i < membership_index_end(members); i++) {
 		const struct member *member = membership_at(members, i);
 
-		if (member && member->node.health.is_cache)
+		if (member && member->node.health.settings.is_cache)
 			add(watch, &(struct node_life){ member->node.id, member->node.generation });
 	}
 }

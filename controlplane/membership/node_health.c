@@ -30,13 +30,10 @@ bool node_health_equals(const struct node_health *a, const struct node_health *b
 	return a->troubles == b->troubles && a->silent_count == b->silent_count &&
 	       memcmp(a->silent, b->silent, a->silent_count * sizeof(a->silent[0])) == 0 &&
 	       are_losses_equal(a, b) && partition_loss_equals(&a->lost, &b->lost) &&
-	       are_overlaps_equal(a, b) && a->probe_ms == b->probe_ms &&
-	       a->rebalancing == b->rebalancing && a->handover_needed_s == b->handover_needed_s &&
-	       a->handover_ms == b->handover_ms && a->is_cache == b->is_cache &&
-	       a->is_unfenced == b->is_unfenced && a->limit == b->limit &&
+	       are_overlaps_equal(a, b) && a->handover_needed_s == b->handover_needed_s &&
+	       a->handover_ms == b->handover_ms && a->limit == b->limit &&
 	       a->full_backup == b->full_backup && room_equals(&a->room, &b->room) &&
-	       a->hands_over == b->hands_over && a->value_size_max == b->value_size_max &&
-	       a->copies_min == b->copies_min && a->evicts == b->evicts &&
-	       a->acknowledges_locally == b->acknowledges_locally &&
-	       a->full_taker == b->full_taker && a->taker_limit == b->taker_limit;
+	       a->hands_over == b->hands_over && a->full_taker == b->full_taker &&
+	       a->taker_limit == b->taker_limit &&
+	       memcmp(&a->settings, &b->settings, sizeof(a->settings)) == 0;
 }

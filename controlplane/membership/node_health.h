@@ -3,6 +3,7 @@
 #ifndef CONTROLPLANE_MEMBERSHIP_NODE_HEALTH_H
 #define CONTROLPLANE_MEMBERSHIP_NODE_HEALTH_H
 
+#include <assert.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -40,6 +41,20 @@ struct node_loss {
 	uint64_t items;
 };
 
+/* The options that all members should have in common. Two of these are compared as bytes, so the struct must have no padding. */
+struct node_settings {
+	uint32_t probe_ms;         /* cluster.probe_ms; 0: the node does not tell */
+	uint32_t rebalancing;      /* enum node_rebalancing */
+	uint32_t value_size_max;   /* storage.value_size_max; 0: it tells none of the next three */
+	uint32_t copies_min;       /* cluster.copies_min */
+	bool evicts;               /* storage.eviction */
+	bool acknowledges_locally; /* cluster.acknowledge */
+	bool is_cache;             /* storage.mode */
+	bool is_unfenced;          /* cluster.fencing: none; only a cache tells */
+};
+static_assert(sizeof(struct node_settings) == 4 * sizeof(uint32_t) + 4 * sizeof(bool),
+	      "no padding");
+
 struct node_health {
 	uint32_t troubles;       /* enum node_trouble */
 	uint64_t writes_refused; /* answered NO_SPACE since it is full */
@@ -61,15 +76,7 @@ struct node_health {
 	/* Seconds that it needs to hand its items over, and cluster.handover_ms; both 0 unless that is too short. */
 	uint32_t handover_needed_s;
 	uint32_t handover_ms;
-	/* Settings that all members have in common; 0: the node does not tell. */
-	uint32_t probe_ms;
-	uint32_t rebalancing;    /* enum node_rebalancing */
-	bool is_cache;           /* storage.mode */
-	bool is_unfenced;        /* cluster.fencing: none; only a cache tells */
-	uint32_t value_size_max; /* storage.value_size_max; 0: the node tells none of these four */
-	uint32_t copies_min;     /* cluster.copies_min */
-	bool evicts;             /* storage.eviction */
-	bool acknowledges_locally; /* cluster.acknowledge */
+	struct node_settings settings;
 };
 
 enum node_rebalancing {
@@ -81,7 +88,7 @@ enum node_rebalancing {
 /* Whether others may take the node's partitions over when it is dead, and it theirs. Without a fence it would serve them on. */
 static inline bool node_health_allows_takeover(const struct node_health *health)
 {
-	return health->is_cache && !health->is_unfenced;
+	return health->settings.is_cache && !health->settings.is_unfenced;
 }
 
 /* Whether the node says that member 'id' does not answer it on the data network. */

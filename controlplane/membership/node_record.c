@@ -273,14 +273,14 @@ static Godwit__NodeHealth *health_encode(const struct node_health *health,
 	message->handover_needed_s = health->handover_needed_s;
 	message->handover_ms = health->handover_ms;
 	message->lost = loss_encode(&health->lost, room);
-	message->probe_ms = health->probe_ms;
-	message->rebalancing = health->rebalancing;
-	message->is_cache = health->is_cache;
-	message->is_unfenced = health->is_unfenced;
-	message->value_size_max = health->value_size_max;
-	message->copies_min = health->copies_min;
-	message->evicts = health->evicts;
-	message->acknowledges_locally = health->acknowledges_locally;
+	message->probe_ms = health->settings.probe_ms;
+	message->rebalancing = health->settings.rebalancing;
+	message->is_cache = health->settings.is_cache;
+	message->is_unfenced = health->settings.is_unfenced;
+	message->value_size_max = health->settings.value_size_max;
+	message->copies_min = health->settings.copies_min;
+	message->evicts = health->settings.evicts;
+	message->acknowledges_locally = health->settings.acknowledges_locally;
 	return godwit__node_health__get_packed_size(message) > 0 ? message : NULL;
 }
 
@@ -300,14 +300,14 @@ static void health_decode(struct node_health *health, const Godwit__NodeHealth *
 		message->taker_limit < ROOM_LIMIT_COUNT ? message->taker_limit : ROOM_NO_LIMIT;
 	health->handover_needed_s = message->handover_needed_s;
 	health->handover_ms = message->handover_ms;
-	health->probe_ms = message->probe_ms;
-	health->rebalancing = message->rebalancing;
-	health->is_cache = message->is_cache;
-	health->is_unfenced = message->is_unfenced;
-	health->value_size_max = message->value_size_max;
-	health->copies_min = message->copies_min;
-	health->evicts = message->evicts;
-	health->acknowledges_locally = message->acknowledges_locally;
+	health->settings.probe_ms = message->probe_ms;
+	health->settings.rebalancing = message->rebalancing;
+	health->settings.is_cache = message->is_cache;
+	health->settings.is_unfenced = message->is_unfenced;
+	health->settings.value_size_max = message->value_size_max;
+	health->settings.copies_min = message->copies_min;
+	health->settings.evicts = message->evicts;
+	health->settings.acknowledges_locally = message->acknowledges_locally;
 	if (message->lost)
 		loss_decode(&health->lost, message->lost);
 	for (size_t i = 0; i < message->n_silent && i < NODE_SILENT_MAX; i++)

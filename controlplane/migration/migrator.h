@@ -65,6 +65,9 @@ struct migration_past {
 uint32_t migrator_past(const struct migrator *migrator, struct migration_past *past,
 		       uint32_t past_max);
 
+/* Whether a move waits for the operator, because its other node has ended and no backup can decide it. */
+bool migrator_has_move_in_doubt(const struct migrator *migrator);
+
 /* Whether a claim would take a copy whose source may have acknowledged later writes. */
 bool migrator_has_unfenced_copy(const struct migrator *migrator, uint32_t partition);
 

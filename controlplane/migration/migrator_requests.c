@@ -70,7 +70,8 @@ static int explain(const struct migrator *migrator, int result, uint32_t partiti
 static int begin(struct migrator *migrator, uint32_t partition, char *error)
 {
 	uint64_t generation =
-		migrator_find_living(migrator, partition_map_owner(migrator->map, partition))->node.generation;
+		migrator_find_living(migrator, partition_map_owner(migrator->map, partition))
+			->node.generation;
 	int result = migrator_begin_move(migrator, partition, generation);
 
 	return result == 0 ? 0 : explain(migrator, result, partition, error);
@@ -126,12 +127,31 @@ static bool is_handing_over(const struct migrator *migrator, uint32_t partition)
 	       !partition_set_has(migrator->held, partition);
 }
 
+/* Whether the other node of the move has ended so late that neither of them serves the partition. */
+static bool is_stranded(const struct migrator *migrator, const struct migration_view *move)
+{
+	return move->is_in_doubt && !migrator_find_living(migrator, move->peer);
+}
+
+bool migrator_has_move_in_doubt(const struct migrator *migrator)
+{
+	struct migration_view move;
+
+	if (cluster_backups_wanted(migrator->options.cluster) > 0)
+		return false;
+	for (uint32_t p = 0; p < migrator->map->partition_count; p++) {
+		if (migrator_view_move(migrator, p, &move) && is_stranded(migrator, &move))
+			return true;
+	}
+	return false;
+}
+
 /* With backups the members see to it. */
 static int claim_move(struct migrator *migrator, const struct migration_view *move)
 {
 	if (!keeper_view(migrator->keeper, move->partition).has_heir)
 		return cluster_backups_wanted(migrator->options.cluster) > 0 ? -ENOENT : -EBUSY;
-	if (!move->is_in_doubt || migrator_find_living(migrator, move->peer))
+	if (!is_stranded(migrator, move))
 		return -EBUSY;
 	keeper_insist(migrator->keeper, move->partition);
 	return 0;

@@ -288,7 +288,7 @@ static void make_self(struct sim_node *node, struct node *self)
 		.backups = options->backups,
 		.zone = options->zone,
 		.balance.mode = options->balance,
-		.health.is_cache = options->is_cache,
+		.health.settings.is_cache = options->is_cache,
 	};
 	make_name(self->name, options->index);
 	random_bytes(node, self->session_secret, sizeof(self->session_secret));
@@ -641,6 +641,7 @@ void sim_node_tell_health(struct sim_node *node, uint32_t troubles)
 		health.hands_over = !node->snapshots;
 		for (uint32_t p = 0; p < node->options.partition_count; p++)
 			cluster_note_size(node->cluster, p, dataplane_room_needed(&node->dataplane.dataplane, p));
+		cluster_collect_lack(node->cluster, &health);
 	}
 	cluster_collect_losses(node->cluster, &health);
 	cluster_set_health(node->cluster, &health);

@@ -90,8 +90,8 @@ static void lose_an_owner(struct sim *sim, bool is_cache, bool is_unfenced)
 	struct cluster *owner = sim->servers[0].node->cluster;
 	struct node_health health = gossip_self(owner->gossip)->health;
 
-	owner->config.self.health.is_cache = is_cache;
-	owner->config.self.health.is_unfenced = is_unfenced;
+	owner->config.self.health.settings.is_cache = is_cache;
+	owner->config.self.health.settings.is_unfenced = is_unfenced;
 	cluster_set_health(owner, &health);
 	sim_run_for(sim, 2 * SECOND_US, NULL);
 	sim_crash_node(sim, 0);

@@ -112,8 +112,8 @@ static struct stage *stage_begin_with(uint32_t copies_min)
 		.probe_ms = 500,
 		.copies_min = copies_min,
 	};
-	stage->config.self.health.probe_ms = 500;
-	stage->config.self.health.rebalancing = NODE_REBALANCING_AUTOMATIC;
+	stage->config.self.health.settings.probe_ms = 500;
+	stage->config.self.health.settings.rebalancing = NODE_REBALANCING_AUTOMATIC;
 	const struct cluster_options options = {
 		.config = &stage->config,
 		.world = &stage->world,
@@ -349,13 +349,13 @@ static void settings_that_differ_are_told(void)
 	struct stage *stage = stage_begin();
 	struct node other = node_of(1);
 
-	other.health.probe_ms = 500;
-	other.health.rebalancing = NODE_REBALANCING_ASKED;
+	other.health.settings.probe_ms = 500;
+	other.health.settings.rebalancing = NODE_REBALANCING_ASKED;
 	tell(stage, &other);
 	CU_ASSERT_TRUE(has(stage, "settings_differ", "auto_rebalance is on at n0 and off at n1"));
 	CU_ASSERT_EQUAL(stage->problem_count, 1);
-	other.health.probe_ms = 250;
-	other.health.rebalancing = NODE_REBALANCING_AUTOMATIC;
+	other.health.settings.probe_ms = 250;
+	other.health.settings.rebalancing = NODE_REBALANCING_AUTOMATIC;
 	other.record_version++;
 	tell(stage, &other);
 	CU_ASSERT_TRUE(has(stage, "settings_differ", "probe_ms is 500 at n0 and 250 at n1"));

@@ -95,10 +95,12 @@ static struct net *leave_a_whole_heir(void)
 	struct net *net = move_until(1, "verified", 0);
 
 	run_ms(net, 1); /* the check arrives */
+	CU_ASSERT_FALSE(migrator_has_move_in_doubt(net->peers[1].migrator));
 	kill_node(net, 0);
 	run_to_thought(net, 0, MEMBER_DEAD);
 	run_ms(net, 2 * FENCE_MS);
 	CU_ASSERT_PTR_NULL(server_of(net));
+	CU_ASSERT_TRUE(migrator_has_move_in_doubt(net->peers[1].migrator));
 	CU_ASSERT_TRUE(view_of(&net->peers[1]).is_in_doubt);
 	CU_ASSERT_TRUE(migrator_has_unfenced_copy(net->peers[1].migrator, P));
 	return net;
