@@ -24,11 +24,6 @@
 /* Bytes of entries kept resident ahead of the owner, who adds some millions per second at most. */
 #define ENTRIES_LEAD ((size_t)256 << 10)
 
-/* For ThreadSanitizer, which does not see rte_hash add an entry: see tests/thread_notes.h. */
-#ifndef NOTE_ITEM_FOUND
-#define NOTE_ITEM_FOUND(item) ((void)0)
-#endif
-
 static uint32_t table_signature(const void *key, uint32_t size, uint32_t seed)
 {
 	uint64_t digest;

@@ -16,6 +16,12 @@
 #include "storage/limits.h"
 #include "storage/resident_range.h"
 
+/* ThreadSanitizer does not see what rte_hash writes and reads, so tests/thread_notes.h tells it by these. */
+#ifndef NOTE_ITEM_FOUND
+#define NOTE_ITEM_PUBLISHED(item) ((void)0)
+#define NOTE_ITEM_FOUND(item) ((void)0)
+#endif
+
 /* An rte_hash (lock-free readers, one writer, entries not freed on delete) with the digest as key
  * and the item as data. It may take two digests for the same when about 50 of their bits are: see index_entries.h. What a table takes
  * for the same, each smaller one does too.
@@ -102,6 +108,7 @@ static inline bool index_table_update_at(struct index_table *table, int32_t posi
 {
 	if (unlikely(position < 0 || index_entry_item(table->entries[position]) != old))
 		return false;
+	NOTE_ITEM_PUBLISHED(item);
 	__atomic_store_n(&table->entries[position],
 			 index_entry_make(table->entries[position], item), __ATOMIC_RELEASE);
 	return true;

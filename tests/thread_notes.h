@@ -2,7 +2,7 @@
 /* Tells ThreadSanitizer what it cannot see: who waits for whom inside DPDK and liburcu, whose code has no instrumentation.
  * `make check-threads` puts this file in front of every other one; nothing includes it.
  *
- *      rte_hash        an item found happens after the item was added
+ *      rte_hash        an item found happens after the item was added, or replaced another
  *      liburcu QSBR    the end of a grace period happens after the quiescent states that it waited for
  */
 #ifndef TESTS_THREAD_NOTES_H
@@ -146,6 +146,7 @@ static inline int note_wait_lcore(unsigned lcore)
 		value_;                                                                            \
 	})
 #define rte_hash_add_key_with_hash_data note_hash_add
+#define NOTE_ITEM_PUBLISHED(item) __tsan_release(item)
 #define NOTE_ITEM_FOUND(item) ((item) ? __tsan_acquire(item) : (void)0)
 #define rte_hash_lookup_with_hash_data note_hash_lookup
 #define rte_hash_lookup_with_hash_bulk_data note_hash_lookup_bulk
