@@ -58,7 +58,7 @@ static inline bool load_map_is_old(const struct load_map *map, uint32_t version)
 	return map->is_followed && !map->is_asked && (int32_t)(version - map->version) > 0;
 }
 
-/* A request got no answer, so its owner may have been replaced. The next node in turn will be asked for the map. */
+/* A request got no answer or UNAVAILABLE, so its owner may have been replaced. The next node in turn will be asked for the map. */
 static inline void load_map_doubt(struct load_map *map)
 {
 	map->is_asked = map->is_followed;

@@ -2,6 +2,8 @@
 /* Replies: matching, checking, counting. */
 #include "dataplane/loadgen/load_steps.h"
 
+#include "dataplane/wire/wire_recall.h"
+
 /* Kinds are counted as they are named in a mix. */
 static unsigned counted_as(const struct operation *operation)
 {
@@ -87,6 +89,8 @@ static void fail_to_load(struct load_worker *worker, unsigned status)
 
 /* Redirects of one operation that are followed without waiting: two nodes may name each other. */
 #define REDIRECTS_AT_ONCE 2u
+/* Without copies only a newer map helps against UNAVAILABLE. libgodwit waits as long for one. */
+#define NEWER_MAP_SECONDS 0.1
 
 /* When an operation that was not executed may be asked again. Follows a redirect. */
 static uint64_t take_refusal(struct load_worker *worker, struct operation *operation,
@@ -96,6 +100,8 @@ static uint64_t take_refusal(struct load_worker *worker, struct operation *opera
 
 	if (reply->status == WIRE_RETRY && reply->value_size == 4)
 		us = wire_get_u32(reply->value);
+	if (reply->status == WIRE_UNAVAILABLE)
+		load_map_doubt(&worker->map);
 	if (reply->status == WIRE_NOT_OWNER) {
 		if (load_connect_redirect(worker, operation, reply) &&
 		    operation->redirects < REDIRECTS_AT_ONCE)
@@ -136,8 +142,7 @@ static void take_load_outcome(struct load_worker *worker, struct operation *oper
 	const struct load_settings *settings = worker->settings;
 	unsigned status = reply->status;
 
-	if (status == WIRE_RETRY || status == WIRE_UNAVAILABLE || status == WIRE_NOT_OWNER ||
-	    status == WIRE_TOO_FEW_COPIES) {
+	if (wire_status_is_refusal(reply->status) || status == WIRE_TOO_FEW_COPIES) {
 		ask_again(worker, operation, now, take_refusal(worker, operation, reply, now));
 		load_reply_note_refusal(worker, status, now);
 		return;
@@ -166,19 +171,25 @@ static void follow_up(struct load_worker *worker, const struct operation *operat
 	}
 }
 
-/* Not executed, and the same server may do it a little later: a partition is on its way, or has been. */
-static bool is_passing(unsigned status)
+/* For how long after its planned time an operation that was refused with 'status' is asked again. */
+static uint64_t persistence_ticks(const struct load_worker *worker, unsigned status)
 {
-	return status == WIRE_RETRY || status == WIRE_NOT_OWNER;
+	const struct load_settings *settings = worker->settings;
+
+	if (status != WIRE_UNAVAILABLE || worker->has_copies)
+		return settings->timeout_ticks;
+	if (!worker->map.is_followed)
+		return 0;
+	return RTE_MIN(settings->timeout_ticks, clock_ticks(&settings->clock, NEWER_MAP_SECONDS));
 }
 
-/* As a client does, asks again later, but no longer than the time-out after the planned time. False when it does not. */
+/* Asks a refused operation again later, as libgodwit does. False: it is too late for that. */
 static bool put_off(struct load_worker *worker, struct operation *operation, uint64_t planned,
 		    const struct wire_reply_op *reply, uint64_t now)
 {
 	uint64_t due = take_refusal(worker, operation, reply, now);
 
-	if (due - planned > worker->settings->timeout_ticks)
+	if (due - planned > persistence_ticks(worker, reply->status))
 		return false;
 	ask_again(worker, operation, planned, due);
 	operation->is_put_off = true;
@@ -190,9 +201,10 @@ static void take_operation(struct load_worker *worker, struct operation *operati
 			   uint64_t planned, const struct wire_reply_op *reply, struct tally *tally,
 			   uint64_t now)
 {
-	if (__builtin_expect(is_passing(reply->status), 0) && worker->phase.kind == LOAD_RUN &&
-	    put_off(worker, operation, planned, reply, now)) {
-		tally_add(&tally->put_off, 1);
+	if (__builtin_expect(wire_status_is_refusal(reply->status), 0) &&
+	    worker->phase.kind == LOAD_RUN && put_off(worker, operation, planned, reply, now)) {
+		tally_add(reply->status == WIRE_UNAVAILABLE ? &tally->unavailable : &tally->put_off,
+			  1);
 		tally_add(&tally->not_owner, reply->status == WIRE_NOT_OWNER);
 		return;
 	}
@@ -401,6 +413,7 @@ void load_reply_take(struct load_worker *worker, const struct transport_datagram
 	}
 	if (header.kind == WIRE_HELLO_REPLY) {
 		flow_take_hello_reply(flow, datagram->payload, datagram->size, &worker->server);
+		worker->has_copies |= (worker->server.features & WIRE_FEATURE_COPIES) != 0;
 		worker->expire_next = now; /* says the next HELLO at once */
 		return;
 	}

@@ -47,6 +47,7 @@ struct load_worker {
 	uint32_t places_opened; /* of the map: those that have their flows */
 	uint8_t flow_next[LOAD_PLACE_COUNT_MAX]; /* by server worker: the last flow used; the search for room starts there */
 	struct wire_hello_reply server;
+	bool has_copies; /* some node has said so; one that has just started does not know it yet */
 	struct tally *measured;   /* of requests planned within the measured time */
 	struct tally *rest;       /* of all others */
 	uint32_t burst_datagrams; /* answered in the burst at hand, and their operations */

@@ -60,7 +60,7 @@ struct operation {
 	uint64_t number; /* see below */
 	uint8_t kind;
 	uint8_t space;
-	bool is_put_off; /* answered RETRY or NOT_OWNER: it is asked again in another request */
+	bool is_put_off;   /* it was refused, and is asked again in another request */
 	uint8_t redirects; /* times it was answered NOT_OWNER, up to UINT8_MAX */
 };
 /* 'number' of a write: what its value is made of, different for each write of a key; of a CAS: the

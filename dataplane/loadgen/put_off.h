@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Operations that the server answered RETRY or NOT_OWNER, each waiting for its time. */
+/* Operations that the server answered RETRY, NOT_OWNER or UNAVAILABLE, each waiting for its time. */
 #ifndef LOADGEN_PUT_OFF_H
 #define LOADGEN_PUT_OFF_H
 

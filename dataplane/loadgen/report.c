@@ -221,6 +221,11 @@ static void print_measured(const struct report *report, FILE *file)
 	if (measured->not_owner)
 		fprintf(file, "  redirected     %llu operations were answered NOT_OWNER and asked again\n",
 			(unsigned long long)measured->not_owner);
+	if (measured->unavailable)
+		fprintf(file,
+			"  unavailable    %llu operations were answered UNAVAILABLE and asked "
+			"again\n",
+			(unsigned long long)measured->unavailable);
 	if (report->options->more_socket_count)
 		fprintf(file, "  between nodes  %llu frames passed, %llu lost by --loss, %llu dropped\n",
 			(unsigned long long)result->switched.passed,
@@ -335,15 +340,16 @@ static json_t *json_datagrams(const struct report *report)
 	const struct tally *measured = result->measured;
 
 	return json_pack(
-		"{s:I, s:I, s:I, s:f, s:I, s:I, s:I, s:I, s:I, s:I, s:I}", "sent",
-		(json_int_t)measured->sent,
-		"received", (json_int_t)measured->received_datagrams, "lost",
-		(json_int_t)measured->lost, "loss_share", share(measured->lost, measured->sent),
-		"retried", (json_int_t)measured->retried, "put_off_ops",
-		(json_int_t)measured->put_off, "not_owner_ops", (json_int_t)measured->not_owner,
-		"malformed", (json_int_t)measured->malformed, "need_hello", (json_int_t)measured->need_hello,
-		"unexpected", (json_int_t)(TOTAL(result, unexpected) + result->unexpected),
-		"send_errors", (json_int_t)result->send_errors);
+		"{s:I, s:I, s:I, s:f, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I}", "sent",
+		(json_int_t)measured->sent, "received", (json_int_t)measured->received_datagrams,
+		"lost", (json_int_t)measured->lost, "loss_share",
+		share(measured->lost, measured->sent), "retried", (json_int_t)measured->retried,
+		"put_off_ops", (json_int_t)measured->put_off, "not_owner_ops",
+		(json_int_t)measured->not_owner, "malformed", (json_int_t)measured->malformed,
+		"need_hello", (json_int_t)measured->need_hello, "unexpected",
+		(json_int_t)(TOTAL(result, unexpected) + result->unexpected), "send_errors",
+		(json_int_t)result->send_errors, "unavailable_ops",
+		(json_int_t)measured->unavailable);
 }
 
 static json_t *json_lateness(const struct report *report)

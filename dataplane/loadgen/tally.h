@@ -20,6 +20,7 @@ struct tally {
 	uint64_t lost;    /* datagrams given up without reply */
 	uint64_t put_off; /* operations answered RETRY or NOT_OWNER that were asked again */
 	uint64_t not_owner; /* of these: the latter */
+	uint64_t unavailable; /* operations answered UNAVAILABLE that were asked again */
 	uint64_t late;    /* sent later than the limit after their planned time, or not at all */
 	uint64_t unsent;  /* of these: not at all */
 	uint64_t blocked; /* turns: a datagram was due, no flow had room for it */

@@ -51,6 +51,8 @@ struct responder {
 	unsigned retry_each;        /* every n-th operation is answered RETRY ... */
 	uint32_t retry_us;          /* ... with that time to wait */
 	unsigned disown_each;       /* every n-th operation is answered NOT_OWNER */
+	unsigned unavailable_each;  /* every n-th operation is answered UNAVAILABLE */
+	unsigned copy_sessions;     /* it announces copies to so many sessions, then no more */
 	bool no_space;              /* SET is answered NO_SPACE */
 	unsigned worker_count;      /* ports */
 	/* what it saw; read after responder_stop() */
@@ -59,6 +61,7 @@ struct responder {
 	uint64_t replayed;
 	uint64_t misrouted;
 	uint64_t sessions_granted;
+	uint64_t map_requests; /* it answers none */
 	/* its own */
 	uint16_t port;
 	int sockets[RESPONDER_WORKERS_MAX];
@@ -69,7 +72,7 @@ struct responder {
 	struct responder_item plain[RESPONDER_KEYS];
 	struct responder_item counters[RESPONDER_COUNTERS];
 	struct responder_reply *replies[RESPONDER_SESSIONS]; /* RESPONDER_WINDOW each */
-	uint64_t gets, sets, ops, asked;
+	uint64_t gets, sets, ops, asked, offered;
 };
 
 static inline bool responder_each(uint64_t *count, unsigned n)
@@ -149,6 +152,8 @@ static inline uint8_t *responder_execute(struct responder *r, const struct wire_
 	struct responder_item *item = responder_find(r, op);
 	uint8_t status = item->version ? WIRE_OK : WIRE_NOT_FOUND;
 
+	if (responder_each(&r->offered, r->unavailable_each))
+		return wire_reply_op_write(at, op->opcode, WIRE_UNAVAILABLE, 0, 0);
 	if (responder_each(&r->asked, r->disown_each)) {
 		at = wire_reply_op_write(at, op->opcode, WIRE_NOT_OWNER, 0, 4);
 		wire_put_u32(at, 0x0a000001); /* an address, no time */
@@ -241,6 +246,8 @@ static inline void responder_hello(struct responder *r, unsigned worker, const u
 	wire_put_u16(body + 22, 64);
 	wire_put_u32(body + 24, RESPONDER_DATAGRAM_SIZE);
 	wire_put_u16(body + 36, r->port);
+	if (r->sessions_granted < r->copy_sessions)
+		wire_put_u32(body + 52, WIRE_FEATURE_COPIES);
 	if (challenge == 4711) {
 		uint32_t slot = (uint32_t)(r->sessions_granted++ % RESPONDER_SESSIONS);
 
@@ -303,6 +310,8 @@ static inline void responder_receive(struct responder *r, unsigned worker)
 			responder_hello(r, worker, bytes, &from);
 		else if (header.kind == WIRE_REQUEST)
 			responder_request(r, worker, &header, bytes, (size_t)size, &from);
+		else if (header.kind == WIRE_MAP_REQUEST)
+			r->map_requests++;
 	}
 }
 

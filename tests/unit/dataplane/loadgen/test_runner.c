@@ -65,6 +65,7 @@ static void fill_settings(struct trial *trial)
 	settings->repeat_ticks = clock_ticks(&settings->clock, options->repeat_ms / 1e3);
 	settings->late_limit_ticks = clock_ticks(&settings->clock, 0.01);
 	settings->seed = options->seed;
+	settings->follow_map = options->follow_map;
 	settings->ledger =
 		ledger_create(settings->workload.key_count, settings->workload.counter_count);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(settings->ledger);
@@ -317,6 +318,52 @@ static void test_who_is_put_off_too_long_is_an_error(void)
 	CU_ASSERT(SUM(&trial, put_off) <=
 		  2 * (SUM(&trial, statuses[OPERATION_GET][WIRE_RETRY]) +
 		       trial.options.outstanding * trial.options.ops));
+	trial_fini(&trial);
+}
+
+/* Only the first session hears of the copies: a node that has just started does not know of them. */
+static void test_with_copies_unavailable_is_asked_again(void)
+{
+	struct trial trial;
+	const struct tally *measured;
+
+	trial_init(&trial, "get=50,set=30,increment=20");
+	trial.options.sessions = 2;
+	trial.responder->unavailable_each = 10;
+	trial.responder->copy_sessions = 1;
+	trial_run(&trial);
+	measured = trial.result.measured;
+	expect_valid(&trial);
+	CU_ASSERT(measured->unavailable > 0);
+	CU_ASSERT_EQUAL(measured->put_off, 0);
+	for (unsigned kind = 0; kind < OPERATION_KIND_COUNT; kind++)
+		CU_ASSERT_EQUAL(tally_errors(measured, kind), 0);
+	trial_fini(&trial);
+}
+
+static void run_without_an_owner(struct trial *trial, bool follows_map)
+{
+	trial_init(trial, "get=1");
+	trial->options.load = false;
+	trial->options.verify = false;
+	trial->options.follow_map = follows_map;
+	trial->options.duration_seconds = 1;
+	trial->responder->unavailable_each = 1;
+	trial_run(trial);
+	CU_ASSERT(SUM(trial, statuses[OPERATION_GET][WIRE_UNAVAILABLE]) > 0);
+}
+
+/* The operations fail long before their time-out of 5 s. */
+static void test_without_copies_unavailable_waits_only_for_a_newer_map(void)
+{
+	struct trial trial;
+
+	run_without_an_owner(&trial, true);
+	CU_ASSERT(SUM(&trial, unavailable) > 0);
+	CU_ASSERT(trial.responder->map_requests > 0);
+	trial_fini(&trial);
+	run_without_an_owner(&trial, false);
+	CU_ASSERT_EQUAL(SUM(&trial, unavailable), 0);
 	trial_fini(&trial);
 }
 
@@ -633,6 +680,8 @@ int main(void)
 		UNIT_TEST(test_operations_answered_retry_are_asked_again),
 		UNIT_TEST(test_operations_of_moved_partitions_are_asked_again),
 		UNIT_TEST(test_who_is_put_off_too_long_is_an_error),
+		UNIT_TEST(test_with_copies_unavailable_is_asked_again),
+		UNIT_TEST(test_without_copies_unavailable_waits_only_for_a_newer_map),
 		UNIT_TEST(test_a_full_server_ends_the_load_phase_with_a_reason),
 		UNIT_TEST(test_a_forgotten_session_is_opened_again),
 		UNIT_TEST(test_every_key_goes_to_the_server_worker_that_owns_it),

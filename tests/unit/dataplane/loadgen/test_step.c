@@ -74,6 +74,7 @@ static void test_a_step_has_only_what_came_since_the_last(void)
 	all->lost = 3;
 	all->put_off = 7;
 	all->not_owner = 3;
+	all->unavailable = 9;
 	all->statuses[OPERATION_SET][WIRE_UNAVAILABLE] = 6;
 	tally_subtract(all, earlier);
 	CU_ASSERT_TRUE(step_write(file, all, 1.0, 1500));
@@ -82,6 +83,7 @@ static void test_a_step_has_only_what_came_since_the_last(void)
 	CU_ASSERT_PTR_NOT_NULL(strstr(text, "\"overdue\":1,\"lost\":2,\"unsent\":0,\"errors\":6,"));
 	CU_ASSERT_PTR_NOT_NULL(strstr(text, "\"retry_ops\":4,\"not_owner_ops\":3,"));
 	CU_ASSERT_PTR_NOT_NULL(strstr(text, "\"max\":1.0},\"set_latency_us\":"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(text, "\"unavailable_ops\":9"));
 	fclose(file);
 	free(all);
 	free(earlier);
