@@ -402,6 +402,8 @@ static void look_at_health(struct daemon *daemon)
 		.counted_troubles = node_watch_troubles(daemon->watch),
 		.is_stalled = node_watch_is_stalled(daemon->watch),
 		.is_snapshot_failing = snapshot_daemon_is_failing(daemon->snapshots),
+		.lacks_room_for_moves = daemon->steering.rebalancer &&
+					rebalance_driver_lacks_room(daemon->steering.rebalancer),
 		.now_ms = world_now_ms(&daemon->process->world),
 	};
 

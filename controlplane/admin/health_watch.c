@@ -225,23 +225,6 @@ static void look_at_counters(struct health_watch *watch, const struct health_sou
 	health->troubles |= source->counted_troubles;
 }
 
-/* Whether the last attempt to take some partition over failed for want of memory, not long ago. */
-static bool are_moves_short_of_memory(const struct migrator *migrator)
-{
-	struct migration_past past[MIGRATOR_PAST_MAX];
-	uint32_t count = migrator_past(migrator, past, MIGRATOR_PAST_MAX);
-
-	for (uint32_t i = 0; i < count && past[i].ended_ms < HEALTH_WATCH_MOVES_MS; i++) {
-		if (past[i].is_source)
-			continue;
-		if (past[i].is_ok)
-			return false;
-		if (past[i].reason == MIGRATION_OUT_OF_MEMORY)
-			return true;
-	}
-	return false;
-}
-
 static void look_at_port(const struct health_source *source, struct node_health *health)
 {
 	struct dataplane_port_status port;
@@ -291,7 +274,7 @@ void health_watch_look(struct health_watch *watch, const struct health_source *s
 	look_at_cluster(source, &health);
 	look_at_handover(source, &health);
 	cluster_collect_lack(source->cluster, &health);
-	if (are_moves_short_of_memory(source->migrator))
+	if (source->lacks_room_for_moves)
 		health.troubles |= NODE_TROUBLE_MOVES_NO_MEMORY;
 	if (migrator_has_move_in_doubt(source->migrator))
 		health.troubles |= NODE_TROUBLE_MOVE_IN_DOUBT;

@@ -13,8 +13,6 @@
 
 /* Something that was counted lately is told for so long. */
 #define HEALTH_WATCH_MS 30000u
-/* Likewise partitions that found no memory: they are tried again at long intervals. */
-#define HEALTH_WATCH_MOVES_MS 600000u
 
 /* An event that is counted: when it was counted last, and how often since it began. */
 struct health_event {
@@ -72,6 +70,7 @@ struct health_source {
 	uint32_t counted_troubles; /* node_watch_troubles() */
 	bool is_stalled;
 	bool is_snapshot_failing;
+	bool lacks_room_for_moves; /* rebalance_driver_lacks_room() */
 	uint64_t now_ms;
 };
 

@@ -98,6 +98,20 @@ static bool has_room_for(const struct keeper *keeper, const struct copy_note *of
 	       ROOM_NO_LIMIT;
 }
 
+bool keeper_has_room_for_last_offer(const struct keeper *keeper, uint32_t partition)
+{
+	const struct backup_side *backup = &keeper->kept[partition].backup;
+	const struct member *owner = keeper_find(keeper, &backup->offerer.life);
+	struct copy_note offer = backup->offer;
+
+	offer.partition = partition;
+	if (owner && owner->node.health.room.capacity > 0) {
+		offer.items = RTE_MIN(offer.items, owner->node.health.room.entries);
+		offer.bytes = RTE_MIN(offer.bytes, owner->node.health.room.used_bytes);
+	}
+	return has_room_for(keeper, &offer);
+}
+
 static enum copy_reason judge_invitation(struct keeper *keeper, const struct kept *kept)
 {
 	const struct copy_note *offer = &kept->backup.offer;

@@ -20,6 +20,7 @@ struct rebalance_driver {
 	struct rebalancer_member members[NODE_COUNT_MAX]; /* of the last look */
 	struct partition_set running;
 	struct partition_set by_load; /* of these */
+	struct partition_set unfit;   /* their last import for the present goal found no memory */
 	uint64_t deposals; /* that the rebalancer was told of */
 	struct migration_view views[VIEW_COUNT_MAX];
 };
@@ -132,8 +133,14 @@ static void look_at_ended(struct rebalance_driver *driver)
 		if (past[i].is_source || partition_set_has(&seen, partition))
 			continue;
 		partition_set_add(&seen, partition); /* the latest one counts */
-		if (partition_set_has(&driver->rebalancer.ordered, partition) &&
-		    !partition_set_has(&driver->running, partition) && is_final(driver, &past[i]))
+		if (!partition_set_has(&driver->rebalancer.ordered, partition) ||
+		    partition_set_has(&driver->running, partition))
+			continue;
+		if (past[i].reason == MIGRATION_OUT_OF_MEMORY)
+			partition_set_add(&driver->unfit, partition);
+		else
+			partition_set_remove(&driver->unfit, partition);
+		if (is_final(driver, &past[i]))
 			rebalancer_set_aside(&driver->rebalancer, partition);
 	}
 }
@@ -245,6 +252,7 @@ void rebalance_driver_run(struct rebalance_driver *driver, struct partition_set 
 {
 	uint32_t orders[REBALANCER_PARALLEL_MAX];
 	uint32_t before = state_by_count(driver), count;
+	uint64_t goal = rebalancer_goal(&driver->rebalancer);
 	struct rebalancer_view view;
 
 	cache_takeover_run(driver->options.cluster, driver->options.migrator, claimed);
@@ -256,6 +264,8 @@ void rebalance_driver_run(struct rebalance_driver *driver, struct partition_set 
 		return;
 	count = rebalancer_step(&driver->rebalancer, world_now_ms(driver->options.world), &view,
 				orders);
+	if (rebalancer_goal(&driver->rebalancer) != goal)
+		partition_set_clear(&driver->unfit);
 	cluster_set_moves_left(
 		driver->options.cluster,
 		driver->rebalancer.is_by_load ? 0 : rebalancer_moves_left(&driver->rebalancer));
@@ -306,6 +316,27 @@ bool rebalance_driver_has_move(const struct rebalance_driver *driver, uint32_t p
 			       uint64_t to)
 {
 	return rebalancer_has_move(&driver->rebalancer, partition, to);
+}
+
+/* A move that the goal still has is repeated, and its next attempt shows whether it fits. One that was set aside is judged here. */
+bool rebalance_driver_lacks_room(struct rebalance_driver *driver)
+{
+	const struct keeper *keeper = migrator_keeper(driver->options.migrator);
+	struct rebalancer_view view;
+	struct partition_set due;
+
+	if (partition_set_is_empty(&driver->unfit))
+		return false;
+	view = look(driver, driver->members);
+	rebalancer_find_due(&view, &due);
+	for (uint32_t p = partition_set_next(&due, 0); p < PARTITION_COUNT_MAX;
+	     p = partition_set_next(&due, p + 1)) {
+		if (partition_set_has(&driver->unfit, p) &&
+		    (rebalancer_has_move(&driver->rebalancer, p, view.self) ||
+		     !keeper_has_room_for_last_offer(keeper, p)))
+			return true;
+	}
+	return false;
 }
 
 int rebalance_driver_create(struct rebalance_driver **driver,

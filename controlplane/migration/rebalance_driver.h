@@ -47,5 +47,7 @@ uint32_t rebalance_driver_moves_left(const struct rebalance_driver *driver);
 /* Whether 'to' takes 'partition' over for a rebalance, or because its owner leaves. */
 bool rebalance_driver_has_move(const struct rebalance_driver *driver, uint32_t partition,
 			       uint64_t to);
+/* Whether this node has refused a partition for want of memory that is still due to it, and still finds no room. */
+bool rebalance_driver_lacks_room(struct rebalance_driver *driver);
 
 #endif

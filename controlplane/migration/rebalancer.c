@@ -98,6 +98,19 @@ int rebalancer_plan(const struct rebalancer_view *view, struct rebalance_plan *p
 	return plan_by_count(view, false, plan);
 }
 
+void rebalancer_find_due(const struct rebalancer_view *view, struct partition_set *due)
+{
+	struct rebalance_plan plan;
+
+	partition_set_clear(due);
+	if (plan_by_count(view, true, &plan) != 0)
+		return;
+	for (uint32_t i = 0; i < plan.move_count; i++) {
+		if (plan.moves[i].to == view->self)
+			partition_set_add(due, plan.moves[i].partition);
+	}
+}
+
 /* ---- the goal ---- */
 
 static void keep_moves(struct rebalance_plan *plan,

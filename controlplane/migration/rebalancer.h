@@ -125,6 +125,9 @@ uint32_t rebalancer_moves_left(const struct rebalancer *rebalancer);
 /* Whether the goal moves 'partition' to 'to'. */
 bool rebalancer_has_move(const struct rebalancer *rebalancer, uint32_t partition, uint64_t to);
 
+/* Fills 'due' with the partitions that this node lacks of its share, also those that were set aside. */
+void rebalancer_find_due(const struct rebalancer_view *view, struct partition_set *due);
+
 /* The whole plan of the view, for people: what a rebalance would do. */
 int rebalancer_plan(const struct rebalancer_view *view, struct rebalance_plan *plan);
 

@@ -73,6 +73,42 @@ test_a_leave_with_copies_needs_room_for_all_of_them() {
 	expect_equal "items" "$(ctl a --server 127.0.0.2 --admin 127.0.0.2 count)" 9000
 }
 
+lacks_no_room() {
+	[[ ! $(ctl a cluster check 2>&1) =~ "too little memory" ]]
+}
+
+# The others take a part of the items, refuse the rest, and give their part back when the node returns.
+test_a_restart_that_did_not_fit_leaves_no_problem() {
+	local node=(--set storage.memory=16M --set storage.huge_pages=off --set data.workers=1 --set cluster.handover_ms=4000
+		--set storage.snapshot="$WORK/snapshot" --set cluster.join=127.0.0.1:7800)
+	form
+	node_stop a/3
+	socket_node 3 "${node[@]}"
+	wait_until 30 has_share n3
+	wait_until 30 is_well a
+	wait_until 20 load 36k
+	node_stop a/3
+	logged a/1 'too little memory for a partition' || fail "n1 has refused nothing"
+	socket_node 3 "${node[@]}"
+	wait_until 30 has_share n3
+	wait_until 20 ctl a cluster check >/dev/null
+}
+
+# The share of n4 is more than half of the items, which is more than its memory.
+test_a_share_that_does_not_fit_is_a_problem_until_it_fits() {
+	form
+	wait_until 20 load 36k
+	socket_node 4 --set storage.memory=16M --set storage.huge_pages=off --set data.workers=1 --set cluster.weight=400 \
+		--set cluster.join=127.0.0.1:7800
+	wait_until 30 logged a/4 'too little memory for a partition'
+	wait_until 30 logged a/4 'rebalance: is done'
+	sleep 2 # it looks at its health once a second
+	is_refused 'n4 has too little memory' --admin 127.0.0.4 cluster check || fail "check: $(cat "$WORK/output")"
+	wait_until 20 is_refused 'n4 has too little memory' cluster check
+	ctl a flush >/dev/null
+	wait_until 20 lacks_no_room
+}
+
 # The second start has 3 % less memory, which stands for items that take more when they are loaded.
 test_a_full_store_starts_from_its_snapshot() {
 	local node=(--set storage.huge_pages=off --set data.workers=1 --set cluster.listen=none --set storage.snapshot="$WORK/snapshot") items
