@@ -126,6 +126,20 @@ static void tell_full(const struct refusal_watch *watch, const struct refusal_fa
 		    room_limit_lack(watch->limit));
 }
 
+/* Whether the node that caused the refusals is still full. 'used_bytes' are what its items take now. */
+static bool stays_full(struct health_event *event, uint64_t count, uint64_t *peak_bytes,
+		       uint64_t used_bytes, uint64_t now_ms)
+{
+	*peak_bytes = RTE_MAX(*peak_bytes, used_bytes);
+	if (count == event->value &&
+	    *peak_bytes - used_bytes > room_bytes_reserved(*peak_bytes, ROOM_FOR_WRITES))
+		event->seen_ms = 0;
+	if (health_event_happens(event, count, now_ms))
+		return true;
+	*peak_bytes = used_bytes;
+	return false;
+}
+
 static void look_at_own_refusals(struct refusal_watch *watch, const struct refusal_facts *facts,
 				 struct node_health *health)
 {
@@ -134,10 +148,14 @@ static void look_at_own_refusals(struct refusal_watch *watch, const struct refus
 				 watch->own.value);
 	enum room_limit before = watch->limit;
 
-	if (!health_event_happens(&watch->own, count, facts->now_ms)) {
+	if (!stays_full(&watch->own, count, &watch->own_peak_bytes, facts->used_bytes,
+			facts->now_ms)) {
 		if (before != ROOM_NO_LIMIT)
-			log_info(facts->log, "memory", "there is room again", "count=%" PRIu64,
-				 watch->own.value - watch->own.before);
+			log_info(facts->log, "memory",
+				 facts->limit == ROOM_NO_LIMIT
+					 ? "there is room again"
+					 : "has refused no write lately, but is still nearly full",
+				 "count=%" PRIu64, watch->own.value - watch->own.before);
 		watch->limit = ROOM_NO_LIMIT;
 		return;
 	}
@@ -158,7 +176,10 @@ void refusal_watch_look(struct refusal_watch *watch, const struct refusal_facts 
 	struct health_event *event = &watch->for_backup;
 
 	look_at_own_refusals(watch, facts, health);
-	if (!health_event_happens(event, facts->for_backup, facts->now_ms)) {
+	if (facts->backup != 0 && facts->backup != watch->backup)
+		watch->backup_peak_bytes = 0;
+	if (!stays_full(event, facts->for_backup, &watch->backup_peak_bytes,
+			facts->backup_used_bytes, facts->now_ms)) {
 		if (watch->backup != 0)
 			log_info(facts->log, "memory", "the backups have room again",
 				 "count=%" PRIu64, event->value - event->before);
@@ -185,7 +206,10 @@ static void look_at_refusals(struct health_watch *watch, const struct health_sou
 				       .options = source->options,
 				       .log = source->log,
 				       .now_ms = source->now_ms };
+	const struct membership *membership = gossip_membership(cluster_gossip(source->cluster));
+	const struct member *backup;
 	char name[NODE_NAME_SIZE];
+	struct room room;
 
 	for (uint32_t i = 0; i < dataplane_worker_count(source->dataplane); i++) {
 		const struct dataplane_peer peer = dataplane_take_full_backup(source->dataplane, i);
@@ -193,8 +217,11 @@ static void look_at_refusals(struct health_watch *watch, const struct health_sou
 		if (peer.ipv4 != 0)
 			facts.backup = find_member(source->cluster, &peer);
 	}
-	facts.backup_name = membership_name(gossip_membership(cluster_gossip(source->cluster)),
-					    facts.backup, name);
+	facts.backup_name = membership_name(membership, facts.backup, name);
+	backup = membership_find(membership, facts.backup ? facts.backup : watch->refusals.backup);
+	facts.backup_used_bytes = backup ? backup->node.health.room.used_bytes : 0;
+	dataplane_room(source->dataplane, DATAPLANE_ANY_PARTITION, &room);
+	facts.used_bytes = room.used_bytes;
 	refusal_watch_look(&watch->refusals, &facts, health);
 }
 

@@ -24,10 +24,12 @@ struct health_event {
 /* Whether the event happens: it was counted within the last HEALTH_WATCH_MS. 'value' is its counter's now. */
 bool health_event_happens(struct health_event *event, uint64_t value, uint64_t now_ms);
 
-/* Writes that were answered NO_SPACE, by their cause. */
+/* Writes that were answered NO_SPACE, by their cause. A cause ends like any event, or as soon as the full node has freed a reserve. */
 struct refusal_watch {
 	struct health_event own;        /* this node has no room */
 	struct health_event for_backup; /* a backup on another node has none */
+	uint64_t own_peak_bytes;        /* the most that items took since the event began */
+	uint64_t backup_peak_bytes;     /* likewise, at that backup */
 	enum room_limit limit;          /* that the log has named; ROOM_NO_LIMIT = it is not full */
 	uint64_t backup;                /* likewise, the member; 0 = none is full */
 };
@@ -39,6 +41,8 @@ struct refusal_facts {
 	enum room_limit limit;
 	uint64_t backup; /* the member that was the cause last; 0 = it is not known */
 	const char *backup_name;
+	uint64_t used_bytes;        /* by the items of this node */
+	uint64_t backup_used_bytes; /* as 'backup' announces them, or else the watch's backup */
 	const struct options *options;
 	const struct log *log;
 	uint64_t now_ms;

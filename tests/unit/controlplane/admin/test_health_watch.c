@@ -116,7 +116,46 @@ static void a_full_node_names_the_option_that_helps(void)
 	CU_ASSERT_EQUAL(times_logged(&stage, "full: writes are refused; raise storage.memory"), 1);
 	pass(&stage, 40, 0, 0);
 	CU_ASSERT_EQUAL(stage.health.troubles, 0);
-	CU_ASSERT_EQUAL(times_logged(&stage, "there is room again count=1000"), 1);
+	CU_ASSERT_EQUAL(times_logged(&stage, "but is still nearly full count=1000"), 1);
+	CU_ASSERT_EQUAL(times_logged(&stage, "there is room again"), 0);
+	stage_end(&stage);
+}
+
+static void a_node_is_full_only_until_it_has_freed_a_reserve(void)
+{
+	struct stage stage;
+
+	stage_begin(&stage);
+	stage.facts.used_bytes = 16000;
+	pass(&stage, 2, 10, 0);
+	stage.facts.used_bytes = 15500;
+	pass(&stage, 2, 0, 0);
+	CU_ASSERT_EQUAL(stage.health.troubles, NODE_TROUBLE_FULL);
+	stage.facts.used_bytes = 14000;
+	pass(&stage, 1, 10, 0); /* a large value still does not fit */
+	CU_ASSERT_EQUAL(stage.health.troubles, NODE_TROUBLE_FULL);
+	pass(&stage, 1, 0, 0);
+	CU_ASSERT_EQUAL(stage.health.troubles, 0);
+	CU_ASSERT_EQUAL(times_logged(&stage, "there is room again count=30"), 1);
+	pass(&stage, 1, 10, 0); /* what was freed before this refusal does not end it */
+	pass(&stage, 5, 0, 0);
+	CU_ASSERT_EQUAL(stage.health.troubles, NODE_TROUBLE_FULL);
+	stage_end(&stage);
+}
+
+static void a_backup_is_full_only_until_it_has_freed_a_reserve(void)
+{
+	struct stage stage;
+
+	stage_begin(&stage);
+	stage.facts.backup_used_bytes = 16000;
+	pass(&stage, 2, 0, 10);
+	stage.facts.backup_used_bytes = 15500;
+	pass(&stage, 2, 0, 0);
+	CU_ASSERT_EQUAL(stage.health.full_backup, 77);
+	stage.facts.backup_used_bytes = 14000;
+	pass(&stage, 1, 0, 0);
+	CU_ASSERT_EQUAL(stage.health.full_backup, 0);
 	stage_end(&stage);
 }
 
@@ -126,6 +165,8 @@ int main(void)
 		UNIT_TEST(an_event_happens_until_it_was_not_counted_for_a_while),
 		UNIT_TEST(an_owner_names_its_full_backup_and_is_not_full_itself),
 		UNIT_TEST(a_full_node_names_the_option_that_helps),
+		UNIT_TEST(a_node_is_full_only_until_it_has_freed_a_reserve),
+		UNIT_TEST(a_backup_is_full_only_until_it_has_freed_a_reserve),
 		{ NULL, NULL },
 	};
 
