@@ -49,8 +49,6 @@
 /* For a start in the same process, during which the watchdog hears nothing. As TimeoutStartSec of the unit. */
 #define START_ANEW_S_MAX 600u
 #define SAMPLE_INTERVAL_MS 1000u
-/* The cluster is told of the load with every so manieth sample. */
-#define LOAD_SAMPLES 5u
 
 /* A node that stops finishes what it has begun: it has FINISH_MS_MAX for all of that, of which what is under way to other
  * nodes takes MIGRATIONS_MS_MAX at most, requests by HTTP HTTP_MS_MAX (an item's is answered before that, one way or another),
@@ -92,7 +90,6 @@ struct daemon {
 	struct node_report report; /* of the last look at the load, or at the history */
 	struct node_history history;
 	struct inspection inspection;
-	uint32_t samples;
 	uint64_t library_bytes;
 	struct admin_http *admin;
 	struct item_service *items;
@@ -428,9 +425,9 @@ static void sample(void *context)
 	memcached_daemon_look(daemon->memcached);
 	tell_manager(daemon);
 	cluster_set_stalled(daemon->cluster, node_watch_is_stalled(daemon->watch));
+	/* A new load alone is not announced. It is set first, so that it travels with a new room. */
+	tell_load(daemon);
 	look_at_health(daemon);
-	if (daemon->samples++ % LOAD_SAMPLES == 0)
-		tell_load(daemon);
 }
 
 static void remember(void *context)

@@ -127,7 +127,7 @@ static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
 	return code;
 }
 
-/* What gossip says of a node's load can be half a minute old. */
+/* What gossip says of a node's load can be a minute old, or more. */
 static void refresh_load(struct ctl *ctl, const json_t *nodes)
 {
 	json_t *load = NULL, *node, *known;
@@ -517,8 +517,8 @@ const struct command commands_cluster[] = {
 	{ "nodes", "", "list the nodes of the cluster",
 	  "The first is the node that was asked. OWNS counts its partitions; IN and OUT those that "
 	  "it takes and sends, new backups included.\n"
-	  "ITEMS and BYTES include backups. They and OPS/S are some seconds old: godwitctl top asks "
-	  "each node.\n"
+	  "ITEMS and BYTES include backups. Small changes, and those of a node that evicts, can "
+	  "take a minute or more to show: godwitctl top asks each node.\n"
 	  "--wide adds workers, weight and the address of the bus.\n",
 	  run_nodes, COMMAND_LOOKS },
 	{ "partitions", "[--of NODE]", "list the partitions, their owners and their load",

@@ -73,6 +73,18 @@ test_a_leave_with_copies_needs_room_for_all_of_them() {
 	expect_equal "items" "$(ctl a --server 127.0.0.2 --admin 127.0.0.2 count)" 9000
 }
 
+# An item takes less than 1.2 times its bytes, so those and the free bytes of a node of 16 MB add up to more than 15 MB.
+test_the_items_of_a_member_are_as_new_as_its_room() {
+	local step
+	form
+	for step in 1 2 3; do
+		wait_until 20 load "$((9 * step))k"
+		wait_until 20 has_heard_of_less_room_than 3 $((17 - 3 * step))
+		expect_equal "nodes with an old count in step $step" \
+			"$(ctl a -o json nodes | fields item_bytes free_bytes | awk '1.2 * $1 + $2 < 15 * 2^20')" ""
+	done
+}
+
 lacks_no_room() {
 	[[ ! $(ctl a cluster check 2>&1) =~ "too little memory" ]]
 }
