@@ -126,12 +126,14 @@ static void tell_full(const struct refusal_watch *watch, const struct refusal_fa
 		    room_limit_lack(watch->limit));
 }
 
-/* Whether the node that caused the refusals is still full. 'used_bytes' are what its items take now. */
+/* Whether the node that caused the refusals is still full. Its items take 'used_bytes' now. Scattered deletes may free no slab, so
+ * it must also be below its limits.
+ */
 static bool stays_full(struct health_event *event, uint64_t count, uint64_t *peak_bytes,
-		       uint64_t used_bytes, uint64_t now_ms)
+		       uint64_t used_bytes, enum room_limit limit, uint64_t now_ms)
 {
 	*peak_bytes = RTE_MAX(*peak_bytes, used_bytes);
-	if (count == event->value &&
+	if (count == event->value && limit == ROOM_NO_LIMIT &&
 	    *peak_bytes - used_bytes > room_bytes_reserved(*peak_bytes, ROOM_FOR_WRITES))
 		event->seen_ms = 0;
 	if (health_event_happens(event, count, now_ms))
@@ -148,7 +150,7 @@ static void look_at_own_refusals(struct refusal_watch *watch, const struct refus
 				 watch->own.value);
 	enum room_limit before = watch->limit;
 
-	if (!stays_full(&watch->own, count, &watch->own_peak_bytes, facts->used_bytes,
+	if (!stays_full(&watch->own, count, &watch->own_peak_bytes, facts->used_bytes, facts->limit,
 			facts->now_ms)) {
 		if (before != ROOM_NO_LIMIT)
 			log_info(facts->log, "memory",
@@ -179,9 +181,13 @@ void refusal_watch_look(struct refusal_watch *watch, const struct refusal_facts 
 	if (facts->backup != 0 && facts->backup != watch->backup)
 		watch->backup_peak_bytes = 0;
 	if (!stays_full(event, facts->for_backup, &watch->backup_peak_bytes,
-			facts->backup_used_bytes, facts->now_ms)) {
+			facts->backup_used_bytes, facts->backup_limit, facts->now_ms)) {
 		if (watch->backup != 0)
-			log_info(facts->log, "memory", "the backups have room again",
+			log_info(facts->log, "memory",
+				 facts->backup_limit == ROOM_NO_LIMIT
+					 ? "the backups have room again"
+					 : "has refused no write lately, but a backup is still "
+					   "nearly full",
 				 "count=%" PRIu64, event->value - event->before);
 		watch->backup = 0;
 		return;
@@ -219,7 +225,11 @@ static void look_at_refusals(struct health_watch *watch, const struct health_sou
 	}
 	facts.backup_name = membership_name(membership, facts.backup, name);
 	backup = membership_find(membership, facts.backup ? facts.backup : watch->refusals.backup);
-	facts.backup_used_bytes = backup ? backup->node.health.room.used_bytes : 0;
+	if (backup) {
+		room = backup->node.health.room;
+		facts.backup_used_bytes = room.used_bytes;
+		facts.backup_limit = room_take(&room, (struct room_need){ 0 }, ROOM_FOR_WRITES);
+	}
 	dataplane_room(source->dataplane, DATAPLANE_ANY_PARTITION, &room);
 	facts.used_bytes = room.used_bytes;
 	refusal_watch_look(&watch->refusals, &facts, health);

@@ -43,6 +43,7 @@ struct refusal_facts {
 	const char *backup_name;
 	uint64_t used_bytes;        /* by the items of this node */
 	uint64_t backup_used_bytes; /* as 'backup' announces them, or else the watch's backup */
+	enum room_limit backup_limit; /* that it has reached, by the same announcement */
 	const struct options *options;
 	const struct log *log;
 	uint64_t now_ms;

@@ -134,6 +134,10 @@ static void a_node_is_full_only_until_it_has_freed_a_reserve(void)
 	stage.facts.used_bytes = 14000;
 	pass(&stage, 1, 10, 0); /* a large value still does not fit */
 	CU_ASSERT_EQUAL(stage.health.troubles, NODE_TROUBLE_FULL);
+	stage.facts.limit = ROOM_MEMORY; /* the deletes have freed no slab */
+	pass(&stage, 2, 0, 0);
+	CU_ASSERT_EQUAL(stage.health.troubles, NODE_TROUBLE_FULL);
+	stage.facts.limit = ROOM_NO_LIMIT;
 	pass(&stage, 1, 0, 0);
 	CU_ASSERT_EQUAL(stage.health.troubles, 0);
 	CU_ASSERT_EQUAL(times_logged(&stage, "there is room again count=30"), 1);
@@ -154,8 +158,20 @@ static void a_backup_is_full_only_until_it_has_freed_a_reserve(void)
 	pass(&stage, 2, 0, 0);
 	CU_ASSERT_EQUAL(stage.health.full_backup, 77);
 	stage.facts.backup_used_bytes = 14000;
+	stage.facts.backup_limit = ROOM_INDEX;
+	pass(&stage, 1, 0, 0);
+	CU_ASSERT_EQUAL(stage.health.full_backup, 77);
+	stage.facts.backup_limit = ROOM_NO_LIMIT;
 	pass(&stage, 1, 0, 0);
 	CU_ASSERT_EQUAL(stage.health.full_backup, 0);
+	CU_ASSERT_EQUAL(times_logged(&stage, "the backups have room again"), 1);
+
+	stage.facts.backup_limit = ROOM_INDEX;
+	pass(&stage, 1, 0, 10);
+	pass(&stage, 40, 0, 0);
+	CU_ASSERT_EQUAL(stage.health.full_backup, 0);
+	CU_ASSERT_EQUAL(times_logged(&stage, "a backup is still nearly full"), 1);
+	CU_ASSERT_EQUAL(times_logged(&stage, "the backups have room again"), 1);
 	stage_end(&stage);
 }
 
