@@ -78,43 +78,42 @@ static struct room_need find_rest(const struct kept *kept)
 				    RTE_MIN(progress->bytes, progress->bytes_expected));
 }
 
-/* Whether the offered copy fits beside all that are on their way here. Those of other workers take the node's memory, but not this worker's index. */
-static bool has_room_for(const struct keeper *keeper, const struct copy_note *offer)
+/* Whether the copy fits beside all that are on their way here. Those of other workers take the node's memory, but not this worker's index. */
+static bool has_room_for(const struct keeper *keeper, uint32_t partition, enum copy_kind kind,
+			 struct room_need need)
 {
 	uint32_t worker_count = dataplane_worker_count(keeper->options.dataplane);
-	struct room_need need = room_need_of(offer->items, offer->bytes);
 	struct room room;
 
 	for (uint32_t p = 0; p < keeper->map->partition_count; p++) {
 		const struct room_need rest = find_rest(&keeper->kept[p]);
 
 		need.bytes += rest.bytes;
-		if (p % worker_count == offer->partition % worker_count)
+		if (p % worker_count == partition % worker_count)
 			need.entries += rest.entries;
 	}
-	dataplane_room(keeper->options.dataplane, offer->partition, &room);
-	return room_take(&room, need,
-			 offer->kind_of_copy == COPY_HEIR ? ROOM_FOR_OWNER : ROOM_FOR_COPY) ==
+	dataplane_room(keeper->options.dataplane, partition, &room);
+	return room_take(&room, need, kind == COPY_HEIR ? ROOM_FOR_OWNER : ROOM_FOR_COPY) ==
 	       ROOM_NO_LIMIT;
 }
 
 bool keeper_has_room_for_last_offer(const struct keeper *keeper, uint32_t partition)
 {
-	const struct backup_side *backup = &keeper->kept[partition].backup;
-	const struct member *owner = keeper_find(keeper, &backup->offerer.life);
-	struct copy_note offer = backup->offer;
+	const struct last_offer *offer = &keeper->kept[partition].last_offer;
+	const struct member *owner = keeper_find(keeper, &offer->owner);
+	struct room_need need = offer->need;
 
-	offer.partition = partition;
 	if (owner && owner->node.health.room.capacity > 0) {
-		offer.items = RTE_MIN(offer.items, owner->node.health.room.entries);
-		offer.bytes = RTE_MIN(offer.bytes, owner->node.health.room.used_bytes);
+		need.entries = RTE_MIN(need.entries, owner->node.health.room.entries);
+		need.bytes = RTE_MIN(need.bytes, owner->node.health.room.used_bytes);
 	}
-	return has_room_for(keeper, &offer);
+	return has_room_for(keeper, partition, offer->kind, need);
 }
 
-static enum copy_reason judge_invitation(struct keeper *keeper, const struct kept *kept)
+static enum copy_reason judge_invitation(struct keeper *keeper, struct kept *kept)
 {
 	const struct copy_note *offer = &kept->backup.offer;
+	enum copy_kind kind = (enum copy_kind)offer->kind_of_copy;
 	bool is_heir = offer->kind_of_copy == COPY_HEIR;
 
 	if (offer->kind != COPY_NOTE_INVITE || (!is_heir && offer->kind_of_copy != COPY_BACKUP) ||
@@ -122,8 +121,10 @@ static enum copy_reason judge_invitation(struct keeper *keeper, const struct kep
 	    cluster_phase(keeper->options.cluster) != CLUSTER_MEMBER ||
 	    offer->epoch < partition_map_epoch(keeper->map, offer->partition))
 		return COPY_REASON_BUSY;
-	return !has_room_for(keeper, offer) ||
-			       !keeper_prepare(keeper, (enum copy_kind)offer->kind_of_copy)
+	kept->last_offer = (struct last_offer){ kept->backup.offerer.life, kind,
+						room_need_of(offer->items, offer->bytes) };
+	return !has_room_for(keeper, kept->partition, kind, kept->last_offer.need) ||
+			       !keeper_prepare(keeper, kind)
 		       ? COPY_REASON_NO_MEMORY
 		       : COPY_REASON_NONE;
 }

@@ -135,6 +135,13 @@ struct vacancy_side {
 	uint64_t ask_at_ms;
 };
 
+/* The copy that this node was last invited to take, whether it accepted or not. */
+struct last_offer {
+	struct node_life owner;
+	enum copy_kind kind;
+	struct room_need need;
+};
+
 /* One partition. It has at most one command and one ballot at a time. */
 struct kept {
 	uint32_t partition;
@@ -156,6 +163,7 @@ struct kept {
 	struct sync_progress progress;
 	struct giving_side giving;
 	struct taking_side taking;
+	struct last_offer last_offer;
 	uint64_t settled_stamp; /* its backups need no better place among these candidates */
 	struct owner_side owner;
 	struct backup_side backup;

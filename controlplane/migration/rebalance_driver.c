@@ -20,7 +20,7 @@ struct rebalance_driver {
 	struct rebalancer_member members[NODE_COUNT_MAX]; /* of the last look */
 	struct partition_set running;
 	struct partition_set by_load; /* of these */
-	struct partition_set unfit;   /* their last import for the present goal found no memory */
+	struct partition_set unfit;   /* their last import for a rebalance found no memory */
 	uint64_t deposals; /* that the rebalancer was told of */
 	struct migration_view views[VIEW_COUNT_MAX];
 };
@@ -252,7 +252,6 @@ void rebalance_driver_run(struct rebalance_driver *driver, struct partition_set 
 {
 	uint32_t orders[REBALANCER_PARALLEL_MAX];
 	uint32_t before = state_by_count(driver), count;
-	uint64_t goal = rebalancer_goal(&driver->rebalancer);
 	struct rebalancer_view view;
 
 	cache_takeover_run(driver->options.cluster, driver->options.migrator, claimed);
@@ -264,8 +263,6 @@ void rebalance_driver_run(struct rebalance_driver *driver, struct partition_set 
 		return;
 	count = rebalancer_step(&driver->rebalancer, world_now_ms(driver->options.world), &view,
 				orders);
-	if (rebalancer_goal(&driver->rebalancer) != goal)
-		partition_set_clear(&driver->unfit);
 	cluster_set_moves_left(
 		driver->options.cluster,
 		driver->rebalancer.is_by_load ? 0 : rebalancer_moves_left(&driver->rebalancer));

@@ -134,6 +134,32 @@ static void a_target_without_memory_gives_up_and_says_so(void)
 	net_close(net);
 }
 
+static void put_half_of_small_memory(struct peer *peer, uint32_t partition)
+{
+	for (uint64_t number = 0; number < SMALL_MEMORY / 2 / 1000; number++) {
+		CU_ASSERT_TRUE_FATAL(
+			unit_dataplane_put(&peer->data, partition, number, 1, 1000, 0));
+		unit_dataplane_turn(&peer->data);
+	}
+}
+
+static void a_target_remembers_the_size_of_a_copy_that_it_has_dropped(void)
+{
+	struct net *net = net_open_with(SMALL_MEMORY);
+	const struct keeper *keeper = migrator_keeper(net->peers[2].migrator);
+	char error[MIGRATOR_ERROR_SIZE];
+
+	put_half_of_small_memory(&net->peers[0], P);
+	CU_ASSERT_EQUAL(import(net, 2, P), 0);
+	run_to_state(net, &net->peers[0], "copying");
+	CU_ASSERT_EQUAL(migrator_cancel(net->peers[2].migrator, P, error), 0);
+	run_to_rest(net);
+	CU_ASSERT_TRUE(keeper_has_room_for_last_offer(keeper, P));
+	put_half_of_small_memory(&net->peers[2], 0);
+	CU_ASSERT_FALSE(keeper_has_room_for_last_offer(keeper, P));
+	net_close(net);
+}
+
 /* It moves some 700 KB. */
 static void a_running_copy_takes_on_a_new_rate(void)
 {
@@ -254,6 +280,7 @@ int main(void)
 		UNIT_TEST(what_a_dead_node_owns_is_not_imported),
 		UNIT_TEST(a_cancelled_job_leaves_everything_as_it_was),
 		UNIT_TEST(a_target_without_memory_gives_up_and_says_so),
+		UNIT_TEST(a_target_remembers_the_size_of_a_copy_that_it_has_dropped),
 		UNIT_TEST(a_running_copy_takes_on_a_new_rate),
 		UNIT_TEST(a_third_node_waits_for_its_turn),
 		UNIT_TEST(a_node_that_stops_keeps_what_is_undecided),
