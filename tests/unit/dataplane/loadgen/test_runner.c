@@ -353,13 +353,15 @@ static void run_without_an_owner(struct trial *trial, bool follows_map)
 	CU_ASSERT(SUM(trial, statuses[OPERATION_GET][WIRE_UNAVAILABLE]) > 0);
 }
 
-/* The operations fail long before their time-out of 5 s. */
+/* An operation is asked again every millisecond at most. That is 100 times in 0.1 s, and far more often until its time-out of 5 s. */
 static void test_without_copies_unavailable_waits_only_for_a_newer_map(void)
 {
 	struct trial trial;
 
 	run_without_an_owner(&trial, true);
 	CU_ASSERT(SUM(&trial, unavailable) > 0);
+	CU_ASSERT(SUM(&trial, unavailable) <=
+		  100 * SUM(&trial, statuses[OPERATION_GET][WIRE_UNAVAILABLE]));
 	CU_ASSERT(trial.responder->map_requests > 0);
 	trial_fini(&trial);
 	run_without_an_owner(&trial, false);
