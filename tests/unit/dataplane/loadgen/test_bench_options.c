@@ -9,16 +9,17 @@
 #include "dataplane/loadgen/bench_options.h"
 #include "tests/unit/unit.h"
 
-/* Parses a command line cut at blanks. */
+/* Parses a command line cut at blanks. The options point into it until the next call. */
 static int parse(struct bench_options *options, const char *line, char *error, size_t error_size)
 {
 	static char words[1024];
-	char *argv[64] = { (char *)(uintptr_t) "godwit-bench" };
+	static char *argv[64] = { (char *)(uintptr_t) "godwit-bench" };
 	int argc = 1;
 
 	snprintf(words, sizeof(words), "%s", line);
 	for (char *word = strtok(words, " "); word; word = strtok(NULL, " "))
 		argv[argc++] = word;
+	argv[argc] = NULL;
 	error[0] = '\0';
 	return bench_options_parse(options, argc, argv, error, error_size);
 }
