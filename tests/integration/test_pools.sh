@@ -192,7 +192,7 @@ has_failed_to_load() {
 
 # n2 cannot save the partitions that move to it. So only the file of n1 has them, and n1 comes back with too little memory.
 test_a_load_that_finds_no_memory_backs_off() {
-	local at both=(--set data.workers=1 --set cluster.auto_rebalance=off)
+	local at waiting both=(--set data.workers=1 --set cluster.auto_rebalance=off)
 	local first=("${both[@]}" --set cluster.bootstrap=on --set storage.snapshot="$WORK/n1.snapshot")
 	local second=("${both[@]}" --set cluster.join=127.0.0.1:7800 --set storage.snapshot="$WORK/disk/n2.snapshot")
 	net_create a
@@ -216,7 +216,9 @@ test_a_load_that_finds_no_memory_backs_off() {
 	wait_until 30 has_failed_to_load 3
 	mapfile -t at < <(failed_loads)
 	[ $((at[2] - at[1])) -ge 10000 ] || fail "the second pause took only $((at[2] - at[1])) ms"
-	ctl a partition claim 63 --accept-data-loss >/dev/null
+	# Which partitions have fitted depends on the order in which n2 gave them back.
+	waiting=$(ctl a -o json partitions | fields partition state | awk '$2 != "owned" { last = $1 } END { print last }')
+	ctl a partition claim "$waiting" --accept-data-loss >/dev/null
 	wait_until 5 logged a/1 'loaded former partitions.* partitions=1$'
 	! has_failed_to_load 4 || fail "the claim has waited for the end of the pause"
 }
