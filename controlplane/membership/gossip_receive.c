@@ -375,8 +375,11 @@ void gossip_on_state(struct gossip *gossip, uint64_t now_ms, const struct gossip
 
 /* ---- what an earlier life knew ---- */
 
+/* The saved votes may be all that keeps a backup from taking over that was voted out before a majority crashed. */
 void gossip_recall(struct gossip *gossip, uint64_t now_ms, bool with_members)
 {
+	const struct node *node = membership_self(gossip->membership);
+	const struct node_life self = { node->id, node->generation };
 	struct gossip_state state;
 
 	if (gossip->kept_size == 0 ||
@@ -389,6 +392,7 @@ void gossip_recall(struct gossip *gossip, uint64_t now_ms, bool with_members)
 			take_members(gossip, now_ms, &state);
 		if (take_map(gossip, now_ms, &state))
 			gossip_add_action(gossip, GOSSIP_MAP_CHANGED);
+		votes_merge(&gossip->votes, &self, state.votes_told);
 	}
 	gossip_state_release(&state);
 }

@@ -542,6 +542,39 @@ static void a_vote_that_a_majority_has_forgotten_is_told(void)
 	play(outvote_the_owner, 3);
 }
 
+/* The same, but the two have saved after the vote. Their files have newer items than the backup, which must therefore not take over. */
+static void save_a_vote_against_the_backup(void *context, struct sim *sim)
+{
+	uint32_t backup, other;
+
+	(void)context;
+	prepare(sim);
+	backup = sim_is_backup(sim->servers[1].node, 0) ? 1 : 2;
+	other = 3 - backup;
+	set_apart(sim, backup);
+	for (uint32_t i = 0; i < sim->client_count; i++) {
+		sim->clients[i].gone = 1u << backup;
+		sim->clients[i].refuge = 0;
+	}
+	sim_run_for(sim, 8 * SECOND_US, NULL);
+	set_idle(sim, true);
+	sim_run_for(sim, SECOND_US / 5, NULL);
+	snapshot_keeper_order(sim->servers[0].node->snapshots->keeper);
+	snapshot_keeper_order(sim->servers[other].node->snapshots->keeper);
+	sim_run_for(sim, SECOND_US / 2, NULL);
+	sim_crash_node(sim, 0);
+	sim_crash_node(sim, other);
+	sim_mend(sim);
+	sim_restart_node(sim, 0);
+	sim_restart_node(sim, other);
+	sim_run_for(sim, 10 * SECOND_US, NULL);
+}
+
+static void a_saved_vote_outlives_the_crash_of_a_majority(void)
+{
+	CU_ASSERT(play(save_a_vote_against_the_backup, 3).restored > 0);
+}
+
 /* The survivor sees both processes end while it is in step, so there was no time for a vote. */
 static void kill_two_of_three(void *context, struct sim *sim)
 {
@@ -772,6 +805,7 @@ int main(void)
 		UNIT_TEST(a_file_is_on_offer_until_it_is_taken),
 		UNIT_TEST(a_member_that_has_just_joined_is_not_forgotten),
 		UNIT_TEST(a_vote_that_a_majority_has_forgotten_is_told),
+		UNIT_TEST(a_saved_vote_outlives_the_crash_of_a_majority),
 		UNIT_TEST(the_last_of_three_copies_tells_no_loss),
 		UNIT_TEST(a_forgotten_move_to_a_witness_is_told),
 		UNIT_TEST(a_forgotten_leave_is_told),
