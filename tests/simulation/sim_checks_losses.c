@@ -152,7 +152,9 @@ static enum keeper_role role_of(const struct sim_node *node, uint32_t partition)
 			      : KEEPER_IDLE;
 }
 
-/* A report names all partitions that were ever lost. A new one is about those that the node has taken and not yet served. */
+/* A report names all partitions that were ever lost. A new one is about those that the node has taken and not yet served. It has also taken one
+ * that it still owns by its map, if another node has served that since.
+ */
 static void see_report(struct sim *sim, struct server *server)
 {
 	const struct partition_loss *loss = &server->node->cluster->loss;
@@ -165,7 +167,8 @@ static void see_report(struct sim *sim, struct server *server)
 	for (uint32_t p = 0; p < sim->partition_count; p++) {
 		bool is_taken = role_of(server->node, p) == KEEPER_PROMOTING ||
 				(partition_map_owner(map, p) == loss->node &&
-				 partition_map_epoch(map, p) != server->served[p]);
+				 (partition_map_epoch(map, p) != server->served[p] ||
+				  sim->history.fates[p].server != server->node->id));
 
 		sim->history.fates[p].is_noted |=
 			is_taken && partition_set_has(&loss->partitions, p);
@@ -282,6 +285,7 @@ void sim_check_served(struct sim *sim, uint32_t index, uint32_t partition, uint3
 		return;
 	see_report(sim, server);
 	server->served[partition] = epoch;
+	fate->server = server->node->id;
 	if (server->disk)
 		sim_check_saved(sim, index, partition, epoch);
 	version = version_at(server->node, partition);

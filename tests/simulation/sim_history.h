@@ -56,6 +56,7 @@ struct sim_fate {
 	bool is_orphan;    /* no life had to survive, and nobody has served it since */
 	bool is_noted;     /* a node has noted a loss of it since it was last served */
 	bool must_be_told; /* writes were lost, and the operator has not accepted that */
+	uint64_t server;   /* the id of the node that began to serve it last */
 };
 
 struct sim_key {
