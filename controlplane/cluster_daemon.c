@@ -54,14 +54,14 @@ static void set_timer(struct cluster_daemon *daemon)
 		event_add(daemon->timer, &time);
 }
 
-/* A node that may found a cluster, and was told of no member, asks its neighbours first whether there is one. Members that answer are joined. */
+/* A node with cluster.bootstrap that was told of no member asks its neighbours first whether there is one. Members that answer are joined. */
 static void ask_neighbours(struct cluster_daemon *daemon)
 {
 	const struct cluster_config *config = cluster_config_of(daemon->cluster);
 	uint64_t now_ms = world_now_ms(daemon->options.world);
 
-	if (!config->may_found || cluster_phase(daemon->cluster) != CLUSTER_JOINING ||
-	    now_ms < daemon->neighbours_at_ms)
+	if (!config->may_found || config->expected > 0 ||
+	    cluster_phase(daemon->cluster) != CLUSTER_JOINING || now_ms < daemon->neighbours_at_ms)
 		return;
 	if (daemon->neighbours_at_ms == 0)
 		neighbours_find(&daemon->neighbours, config->listen_ipv4, config->listen_port);

@@ -98,11 +98,12 @@ static enum exit_code end_output(const struct process *process, enum exit_code c
 	return EXIT_CANNOT_START;
 }
 
-/* 'argv' with two more words, behind all options and before what is for DPDK. NULL: out of memory. */
-static char **add_options(const struct command_line *line, char **argv, char *first, char *second)
+/* 'argv' with three more words, behind all options and before what is for DPDK. NULL: out of memory. */
+static char **add_options(const struct command_line *line, char **argv, char *first, char *second,
+			  char *third)
 {
 	size_t at = (size_t)(line->eal - argv), count = at + (size_t)line->eal_count;
-	char **words = calloc(count + 3, sizeof(*words));
+	char **words = calloc(count + 4, sizeof(*words));
 
 	if (!words)
 		return NULL;
@@ -110,7 +111,8 @@ static char **add_options(const struct command_line *line, char **argv, char *fi
 	memcpy(words, argv, at * sizeof(*words));
 	words[at] = first;
 	words[at + 1] = second;
-	memcpy(words + at + 2, argv + at, (count - at) * sizeof(*words));
+	words[at + 2] = third;
+	memcpy(words + at + 3, argv + at, (count - at) * sizeof(*words));
 	return words;
 }
 
@@ -120,8 +122,8 @@ static char **add_options(const struct command_line *line, char **argv, char *fi
 static enum exit_code start_anew(const struct process *process, char **argv, const cpu_set_t *cpus)
 {
 	char path[PATH_MAX] = "", join[CLUSTER_SEEDS_TEXT_SIZE + 32];
-	char bootstrap[] = "--set=cluster.bootstrap=off";
-	char **words = add_options(&process->line, argv, bootstrap, join);
+	char bootstrap[] = "--set=cluster.bootstrap=off", expect[] = "--set=cluster.expect=none";
+	char **words = add_options(&process->line, argv, bootstrap, expect, join);
 
 	snprintf(join, sizeof(join), "--set=cluster.join=%s", process->rejoin);
 	alarm(0);
@@ -132,8 +134,8 @@ static enum exit_code start_anew(const struct process *process, char **argv, con
 	if (words)
 		execvp(words[0], words); /* an upgrade has replaced the program */
 	free(words);
-	fprintf(stderr, "godwitd: cannot start anew by itself: start it again with %s %s\n",
-		bootstrap, join);
+	fprintf(stderr, "godwitd: cannot start anew by itself: start it again with %s %s %s\n",
+		bootstrap, expect, join);
 	return EXIT_CANNOT_START;
 }
 

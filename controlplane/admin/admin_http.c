@@ -70,6 +70,13 @@ int admin_status_of(int result)
 	}
 }
 
+void admin_reply_retry_after(struct admin_reply *reply, uint32_t wait_s)
+{
+	json_object_set_new(json_object_get(reply->json, "error"), "retry_after_s",
+			    json_integer(wait_s));
+	admin_reply_header(reply, "Retry-After", "%u", wait_s);
+}
+
 void admin_reply_error(struct admin_reply *reply, int status, const char *format, ...)
 {
 	char message[512];

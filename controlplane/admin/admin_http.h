@@ -100,6 +100,9 @@ void admin_reply_constant_header(struct admin_reply *reply, const char *name, co
 /* The HTTP status of an -errno: 400 for -EINVAL, 404 for -ENOENT, 409 for all others. */
 int admin_status_of(int result);
 
+/* After admin_reply_error(): the same request may succeed in so many seconds. */
+void admin_reply_retry_after(struct admin_reply *reply, uint32_t wait_s);
+
 #define ADMIN_BODY_SIZE_MIN (1u << 20) /* bytes of the smallest limit of a body */
 #define ADMIN_HEADERS_SIZE_MAX (16u << 10)
 #define ADMIN_TIMEOUT_S 10

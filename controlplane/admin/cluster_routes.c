@@ -44,9 +44,14 @@ static void handle_create(void *context, const struct admin_request *request,
 			  struct admin_reply *reply)
 {
 	char error[CLUSTER_ERROR_SIZE];
+	int result;
 
-	if (admin_body_read(request, reply, "{}", "{!}"))
-		reply_outcome(reply, cluster_found(context, error), error, context);
+	if (!admin_body_read(request, reply, "{}", "{!}"))
+		return;
+	result = cluster_found(context, error);
+	reply_outcome(reply, result, error, context);
+	if (result == -EAGAIN)
+		admin_reply_retry_after(reply, 1);
 }
 
 /* The addresses in 'array'; their count, or 0 when there is something else in it. */

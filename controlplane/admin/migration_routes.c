@@ -335,11 +335,8 @@ static void reply_claim_refusal(struct admin_reply *reply, int result,
 				const struct partition_claims *claims)
 {
 	reply_refusal(reply, result, claims->error);
-	if (claims->wait_s == 0)
-		return;
-	json_object_set_new(json_object_get(reply->json, "error"), "retry_after_s",
-			    json_integer(claims->wait_s));
-	admin_reply_header(reply, "Retry-After", "%u", claims->wait_s);
+	if (claims->wait_s != 0)
+		admin_reply_retry_after(reply, claims->wait_s);
 }
 
 static void claim(struct migration_routes *routes, const struct admin_request *request,

@@ -292,7 +292,7 @@ static void tick(struct cluster *cluster)
 		break;
 	}
 	if (cluster->config.has_bus && gossip_is_joined(cluster->gossip)) {
-		cluster_tick_resumed(cluster);
+		cluster_tick_seeds(cluster);
 		cluster_tick_fence(cluster);
 		cluster_tick_offers(cluster);
 		cluster_tick_take_back(cluster);
@@ -374,7 +374,7 @@ void cluster_exchanged(struct cluster *cluster, const struct node_address *to,
 	if (close && close->kind == BUS_CLOSE_REFUSED)
 		heed_refusal(cluster, to, close->refusal);
 	if (close && cluster_is_in(cluster, CLUSTER_JOINING))
-		cluster_join_failed(cluster, to, close);
+		cluster_join_failed(cluster, to, purpose, close);
 	cluster_settle(cluster);
 }
 

@@ -57,7 +57,7 @@ struct cluster;
  */
 #define CLUSTER_ERROR_SIZE REFUSAL_TEXT_SIZE
 
-/* This node becomes the first one of a new cluster. */
+/* This node becomes the first one of a new cluster. -EAGAIN: it asks its seeds first, so call it again in a second. */
 int cluster_found(struct cluster *cluster, char *error);
 /* Starts to join; how it goes is told by cluster_phase() and cluster_join_reason(). */
 int cluster_join(struct cluster *cluster, const struct node_address *seeds, uint32_t seed_count,

@@ -87,7 +87,7 @@ static void check_phase(struct findings *f)
 			cluster_config_of(f->cluster)->may_found || has_met_cluster
 				? ""
 				: ". If there is no cluster yet, start one node with "
-				  "cluster.bootstrap: on");
+				  "cluster.bootstrap: on, or all with cluster.expect");
 }
 
 /* The name of a dead member, for an order that can be given as it stands. */

@@ -88,6 +88,8 @@ static void make_seeds(struct cluster_config *config, const struct options *opti
 		if (!node_address_equals(&seed, &config->self.control))
 			config->seeds[config->seed_count++] = seed;
 	}
+	config->lacks_seeds =
+		options->cluster_join.resolved_host_count < options->cluster_join.host_count;
 	config->is_joining = options->cluster_join.count + options->cluster_join.host_count > 0;
 }
 
@@ -106,7 +108,8 @@ int cluster_config_make(struct cluster_config *config, const struct options *opt
 	config->listen_ipv4 = options->cluster_listen.ipv4;
 	config->listen_port = (uint16_t)options->cluster_listen.port;
 	make_seeds(config, options);
-	config->may_found = options->cluster_bootstrap;
+	config->expected = options->cluster_expect;
+	config->may_found = options->cluster_bootstrap || config->expected > 0;
 	config->auto_rebalance = options->cluster_auto_rebalance;
 	config->is_fencing = options->cluster_fencing == OPTION_FENCING_MAJORITY;
 	config->self.health.settings.is_unfenced =

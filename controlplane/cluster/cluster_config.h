@@ -26,7 +26,9 @@ struct cluster_config {
 	uint32_t seed_count;             /* this node's own address left out */
 	struct node_address seeds[OPTION_ENDPOINT_COUNT_MAX];
 	bool is_joining; /* seeds were given, be they this node's own */
+	bool lacks_seeds; /* a name among them has not resolved */
 	bool may_found;
+	uint32_t expected; /* cluster.expect */
 	bool auto_rebalance;
 	bool is_fencing;
 	uint32_t fence_ms;

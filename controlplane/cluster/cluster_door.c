@@ -49,7 +49,8 @@ void cluster_introduce(const struct cluster *cluster, struct bus_peer *self)
 		.data = node->data,
 		.workers = node->workers,
 		.features = node->features,
-		.may_found = cluster->config.may_found && cluster_is_in(cluster, CLUSTER_JOINING),
+		.may_found = cluster->config.may_found && cluster->join.may_found &&
+			     cluster_is_in(cluster, CLUSTER_JOINING),
 		.remembered = !gossip_is_joined(cluster->gossip) || cluster->is_resumed
 				      ? cluster->remembered
 				      : 0,
@@ -147,6 +148,8 @@ static enum bus_refusal admit(struct cluster *cluster, const struct bus_open *op
 	const struct bus_peer *peer = &open->peer;
 	enum bus_refusal refusal = admit_stranger(cluster, peer, detail);
 
+	if (refusal == BUS_REFUSED_NOT_MEMBER)
+		cluster_answer_roll_call(cluster, peer);
 	if (peer->remembered != 0 && peer->id != cluster->config.self.id &&
 	    (refusal == BUS_ACCEPTED || refusal == BUS_REFUSED_NOT_MEMBER) &&
 	    cluster_meet_remembering(cluster, peer)) {

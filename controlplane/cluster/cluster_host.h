@@ -16,6 +16,7 @@ enum cluster_exchange_kind {
 	CLUSTER_EXCHANGE_GOSSIP,
 	CLUSTER_EXCHANGE_FENCE,
 	CLUSTER_EXCHANGE_SPREAD,
+	CLUSTER_EXCHANGE_ROLL_CALL,
 };
 
 struct cluster_exchange_purpose {

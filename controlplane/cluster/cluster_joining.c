@@ -8,8 +8,12 @@
 
 /* So long a founder that is still alone gives way to the cluster that it was a member of; one without items always does. */
 #define YIELD_MS 600000u
-/* Between two calls of a seed by a node that continues its cluster. */
-#define SEED_CALL_MS 1000u
+/* Between two roll calls. */
+#define ROLL_CALL_MS 1000u
+/* A node that has called, and has not been heard for so long since, no longer holds the roll calls up. */
+#define LEARNED_MS 30000u
+
+_Static_assert(JOIN_SEED_COUNT_MAX == GOSSIP_SEED_COUNT_MAX, "a roll call can count all seeds");
 
 void cluster_became_member(struct cluster *cluster)
 {
@@ -49,7 +53,8 @@ void cluster_start_founding(struct cluster *cluster)
 		log_info(cluster->options.log, "cluster",
 			 "items are kept in memory only: they are lost if this node ends before "
 			 "other nodes have taken them over");
-	if (!cluster->config.has_snapshots && cluster->seed_count > 0)
+	if (!cluster->config.has_snapshots && cluster->seed_count > 0 &&
+	    cluster->config.may_found && cluster->config.expected == 0)
 		log_warning(
 			cluster->options.log, "cluster",
 			"no node of cluster.join is a member, or none is reached: if the cluster "
@@ -75,13 +80,60 @@ static void follow(struct cluster *cluster, enum join_verdict verdict)
 		give_up_joining(cluster);
 }
 
+/* The last answer may have made the node give up. */
+static void end_roll_call(struct cluster *cluster)
+{
+	if (cluster_is_in(cluster, CLUSTER_JOINING))
+		follow(cluster, join_policy_end_roll(&cluster->join, cluster_now(cluster)));
+}
+
 void cluster_join_failed(struct cluster *cluster, const struct node_address *to,
+			 const struct cluster_exchange_purpose *purpose,
 			 const struct bus_close *close)
 {
 	follow(cluster, join_policy_failed(&cluster->join, cluster_now(cluster), to, close));
-	if (cluster_is_in(cluster, CLUSTER_JOINING))
+	if (purpose->kind == CLUSTER_EXCHANGE_ROLL_CALL) {
+		if (join_policy_count(&cluster->join, purpose->round, close))
+			end_roll_call(cluster);
+	} else if (cluster_is_in(cluster, CLUSTER_JOINING) && cluster->join.reason[0] != '\0') {
 		log_info(cluster->options.log, "cluster", "not joined yet:", "%s",
 			 cluster->join.reason);
+	}
+}
+
+static void call_the_roll(struct cluster *cluster)
+{
+	struct join_policy *join = &cluster->join;
+	bool has_ended;
+
+	if (join->expected > 0 && cluster->learned_count > 0 &&
+	    cluster_now(cluster) > join->found_at_ms + LEARNED_MS) {
+		cluster->seed_count -= cluster->learned_count;
+		cluster->learned_count = 0;
+		cluster_ask_seeds(cluster);
+	}
+	if (cluster_now(cluster) < cluster->seed_at_ms ||
+	    !join_policy_begin_roll(join, cluster->lacks_seeds))
+		return;
+	has_ended = cluster->seed_count == 0;
+	cluster->seed_at_ms = cluster_now(cluster) + ROLL_CALL_MS;
+	for (uint32_t i = 0; i < cluster->seed_count; i++) {
+		const struct cluster_exchange_purpose purpose = { CLUSTER_EXCHANGE_ROLL_CALL,
+								  join->roll.number };
+
+		if (cluster_exchange(cluster, &cluster->seeds[i], GOSSIP_SCOPE_ALL, purpose) != 0)
+			has_ended = join_policy_count(join, purpose.round, NULL);
+	}
+	if (has_ended)
+		end_roll_call(cluster);
+}
+
+void cluster_ask_seeds(struct cluster *cluster)
+{
+	join_policy_set_seeds(&cluster->join, cluster->seed_count);
+	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_JOIN,
+						     .seeds = cluster->seeds,
+						     .seed_count = cluster->seed_count });
 }
 
 void cluster_start_joining(struct cluster *cluster, bool may_found, bool is_asked)
@@ -93,16 +145,17 @@ void cluster_start_joining(struct cluster *cluster, bool may_found, bool is_aske
 						 : join_policy_alone_ms(cluster->config.probe_ms),
 			 cluster_now(cluster));
 	cluster->join.remembers = cluster->remembered != 0;
+	cluster->join.expected = may_found ? cluster->config.expected : 0;
 	cluster_move(cluster, CLUSTER_JOINING);
 	if (cluster->seed_count > 0)
-		cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_JOIN,
-							     .seeds = cluster->seeds,
-							     .seed_count = cluster->seed_count });
+		cluster_ask_seeds(cluster);
 }
 
 void cluster_tick_joining(struct cluster *cluster)
 {
 	follow(cluster, join_policy_tick(&cluster->join, cluster_now(cluster)));
+	if (cluster_is_in(cluster, CLUSTER_JOINING))
+		call_the_roll(cluster);
 }
 
 static bool has_seed(const struct cluster *cluster, const struct node_address *address)
@@ -114,19 +167,36 @@ static bool has_seed(const struct cluster *cluster, const struct node_address *a
 	return false;
 }
 
+/* False: the node has that seed already, or has no room for it. */
+static bool add_seed(struct cluster *cluster, const struct node_address *address)
+{
+	if (has_seed(cluster, address) || cluster->seed_count == GOSSIP_SEED_COUNT_MAX)
+		return false;
+	cluster->seeds[cluster->seed_count++] = *address;
+	cluster->learned_count++;
+	cluster_ask_seeds(cluster);
+	return true;
+}
+
+/* The caller may create a cluster on this node's answer. So this node must hear from it before it creates one, also if its own seeds lack the caller. */
+void cluster_answer_roll_call(struct cluster *cluster, const struct bus_peer *peer)
+{
+	if (!cluster_is_in(cluster, CLUSTER_JOINING) || cluster->join.expected == 0 ||
+	    !peer->may_found || peer->id > cluster->config.self.id)
+		return;
+	join_policy_meet(&cluster->join, cluster_now(cluster), peer);
+	add_seed(cluster, &peer->control);
+}
+
 static void join_also(struct cluster *cluster, const struct node_address *member)
 {
-	if (has_seed(cluster, member) || cluster->seed_count == GOSSIP_SEED_COUNT_MAX)
+	if (!add_seed(cluster, member))
 		return;
-	cluster->seeds[cluster->seed_count++] = *member;
 	log_info(cluster->options.log, "cluster",
 		 "found members of a cluster that knows this node: joins it instead of creating a "
 		 "new one");
 	if (cluster->join.found_at_ms < cluster_now(cluster) + JOIN_FOUND_MS)
 		cluster->join.found_at_ms = cluster_now(cluster) + JOIN_FOUND_MS;
-	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_JOIN,
-						     .seeds = cluster->seeds,
-						     .seed_count = cluster->seed_count });
 }
 
 /* A founder that waits whether there is a cluster hears one: its earlier life was a member. It creates none while that calls, even if its own
@@ -140,8 +210,8 @@ void cluster_hear_members(struct cluster *cluster, const struct node_address *fr
 		return;
 	if (cluster->seed_count == 0 || would_create)
 		join_also(cluster, from);
-	if (would_create)
-		cluster->join.found_at_ms = cluster_now(cluster) + JOIN_DEFER_MS;
+	if (!cluster->join.remembers)
+		join_policy_meet_cluster(&cluster->join, cluster_now(cluster));
 }
 
 /* Whether this node was a member of what 'peer' remembers, and has created another cluster since that nobody will miss. Its items outlive
@@ -196,18 +266,6 @@ void cluster_format_seeds(const struct cluster *cluster, char text[CLUSTER_SEEDS
 					 node_address_format(&cluster->seeds[i], address));
 }
 
-void cluster_tick_resumed(struct cluster *cluster)
-{
-	cluster->is_resumed &= !cluster->fence.is_whole;
-	if (!cluster->is_resumed || cluster->seed_count == 0 ||
-	    cluster_now(cluster) < cluster->seed_at_ms)
-		return;
-	cluster->seed_at_ms = cluster_now(cluster) + SEED_CALL_MS;
-	cluster_exchange(cluster, &cluster->seeds[cluster->seed_next++ % cluster->seed_count],
-			 GOSSIP_SCOPE_ALL,
-			 (struct cluster_exchange_purpose){ .kind = CLUSTER_EXCHANGE_GOSSIP });
-}
-
 void cluster_start(struct cluster *cluster)
 {
 	const struct cluster_config *config = &cluster->config;
@@ -219,6 +277,7 @@ void cluster_start(struct cluster *cluster)
 	}
 	memcpy(cluster->seeds, config->seeds, config->seed_count * sizeof(config->seeds[0]));
 	cluster->seed_count = config->seed_count;
+	cluster->lacks_seeds = config->lacks_seeds;
 	if (config->may_found || config->seed_count > 0)
 		cluster_start_joining(cluster, config->may_found, false);
 	else if (!cluster_resume(cluster))

@@ -30,11 +30,26 @@ static int need_waiting(const struct cluster *cluster, char *error)
 
 /* ---- forming ---- */
 
-int cluster_found(struct cluster *cluster, char *error)
+/* A node that looks for a cluster may stop that if it has one to continue, or if all its seeds look for one, too. */
+static int may_stop_looking(struct cluster *cluster, char *error)
 {
 	const struct cluster_kept *kept = cluster->config.kept;
-	bool continues = cluster_is_in(cluster, CLUSTER_JOINING) && kept && kept->cluster_id != 0;
-	int result = continues ? 0 : need_waiting(cluster, error);
+	int result = kept && kept->cluster_id != 0
+			     ? 0
+			     : join_policy_may_create(&cluster->join, cluster_now(cluster));
+
+	if (result == -EAGAIN)
+		return refuse(
+			error, result,
+			"this node first asks the nodes in cluster.join whether one of them is "
+			"in a cluster: try again in a second");
+	return result == 0 ? 0 : need_waiting(cluster, error);
+}
+
+int cluster_found(struct cluster *cluster, char *error)
+{
+	int result = cluster_is_in(cluster, CLUSTER_JOINING) ? may_stop_looking(cluster, error)
+							     : need_waiting(cluster, error);
 
 	if (result == 0)
 		cluster_start_founding(cluster);

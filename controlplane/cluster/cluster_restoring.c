@@ -36,6 +36,9 @@ void cluster_restoring_init(struct cluster *cluster)
 	for (uint32_t p = 0; p < cluster->config.partition_count; p++)
 		partition_set_add(&cluster->restoring, p);
 	cluster->remembered = recall_members(cluster, kept);
+	/* Otherwise a new node might create the cluster, when one that was alone returns together with it. */
+	if (cluster->remembered == 0 && kept->cluster_id != 0 && cluster->config.expected > 0)
+		cluster->remembered = bus_peer_bits(cluster->config.self.id);
 	cluster_step(cluster, &(struct gossip_event){ .kind = GOSSIP_REMEMBER,
 						      .bytes = kept->latest,
 						      .size = kept->latest_size });

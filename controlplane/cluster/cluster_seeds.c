@@ -1,27 +1,89 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* New seeds for a node that joins. */
+/* Takes new seeds, and lets a member that misses others call them. */
 #include "controlplane/cluster/cluster_seeds.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "controlplane/cluster/cluster_state.h"
 
+/* Between two calls of a seed by a member. */
+#define SEED_CALL_MS 1000u
+/* The pause after it has called all of them, unless the node needs the others to serve at all. */
+#define SEED_ROUND_MS 8000u
+
 void cluster_offer_seeds(struct cluster *cluster, const struct node_address *seeds,
-			 uint32_t seed_count)
+			 uint32_t seed_count, bool are_all)
 {
 	char error[CLUSTER_ERROR_SIZE];
 
-	if (seed_count == 0 || seed_count > GOSSIP_SEED_COUNT_MAX)
-		return;
+	assert(seed_count <= GOSSIP_SEED_COUNT_MAX);
+	cluster->lacks_seeds = !are_all;
+	if (seed_count == 0 && (!are_all || cluster->config.expected == 0))
+		return; /* the earlier ones may still be right */
 	if (cluster_is_in(cluster, CLUSTER_WAITING)) {
 		cluster_join(cluster, seeds, seed_count, error);
-	} else if (cluster_is_in(cluster, CLUSTER_JOINING)) {
-		memcpy(cluster->seeds, seeds, seed_count * sizeof(*seeds));
-		cluster->seed_count = seed_count;
-		cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_JOIN,
-							     .seeds = cluster->seeds,
-							     .seed_count = seed_count });
+		return;
 	}
+	memcpy(cluster->seeds, seeds, seed_count * sizeof(*seeds));
+	cluster->seed_count = seed_count;
+	cluster->learned_count = 0;
+	cluster->seed_at_ms = 0;
+	if (cluster_is_in(cluster, CLUSTER_JOINING))
+		cluster_ask_seeds(cluster);
+}
+
+static bool is_missed(const struct member *member)
+{
+	return member && (member_state(member) == MEMBER_DEAD ||
+			  (member_state(member) == MEMBER_LEFT && member->node.is_returning));
+}
+
+bool cluster_needs_seeds(const struct cluster *cluster)
+{
+	const struct membership *members = cluster_members(cluster);
+
+	if (cluster->machine.state < CLUSTER_MEMBER || cluster->is_resumed ||
+	    membership_live_count(members) == 1)
+		return true;
+	for (uint32_t i = 1; i < membership_index_end(members); i++) {
+		if (is_missed(membership_at(members, i)))
+			return true;
+	}
+	return false;
+}
+
+static bool is_known_address(const struct cluster *cluster, const struct node_address *address)
+{
+	const struct membership *members = cluster_members(cluster);
+
+	for (uint32_t i = 0; i < membership_index_end(members); i++) {
+		const struct member *member = membership_at(members, i);
+
+		if (member && node_address_equals(&member->node.control, address))
+			return true;
+	}
+	return false;
+}
+
+/* Gossip calls the addresses that it knows. A node that continues its cluster has them from its file, so it trusts none of them. */
+void cluster_tick_seeds(struct cluster *cluster)
+{
+	const struct node_address *seed;
+
+	cluster->is_resumed &= !cluster->fence.is_whole;
+	if (cluster->seed_count == 0 || cluster_now(cluster) < cluster->seed_at_ms ||
+	    !cluster_needs_seeds(cluster))
+		return;
+	seed = &cluster->seeds[cluster->seed_next++ % cluster->seed_count];
+	cluster->seed_at_ms = cluster_now(cluster) +
+			      (cluster->is_resumed || cluster->seed_next % cluster->seed_count != 0
+				       ? SEED_CALL_MS
+				       : SEED_ROUND_MS);
+	if (cluster->is_resumed || !is_known_address(cluster, seed))
+		cluster_exchange(
+			cluster, seed, GOSSIP_SCOPE_ALL,
+			(struct cluster_exchange_purpose){ .kind = CLUSTER_EXCHANGE_GOSSIP });
 }
 
 void cluster_ask_neighbours(struct cluster *cluster, const struct node_address *neighbours,

@@ -5,11 +5,14 @@
 
 #include "controlplane/cluster/cluster.h"
 
-/* A node that looks for its cluster asks these from here on, at most GOSSIP_SEED_COUNT_MAX; one that is in none begins to join. Does nothing for
- * a member.
+/* Whether the node is in no cluster, is alone, or misses a member. Others may then run at addresses that only its seeds give. */
+bool cluster_needs_seeds(const struct cluster *cluster);
+
+/* The node asks these from here on, at most GOSSIP_SEED_COUNT_MAX. One that is in no cluster begins to join. 'are_all' is false if
+ * a name did not resolve.
  */
 void cluster_offer_seeds(struct cluster *cluster, const struct node_address *seeds,
-			 uint32_t seed_count);
+			 uint32_t seed_count, bool are_all);
 
 /* Asks hosts that may be members, of whatever release, to call this node; a member that does is joined. For a node that may found a cluster
  * and knows no seeds: does nothing for others.

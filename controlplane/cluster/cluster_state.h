@@ -119,11 +119,13 @@ struct cluster {
 	bool is_join_asked; /* by the operator, not by the configuration */
 	uint32_t seed_count;
 	struct node_address seeds[GOSSIP_SEED_COUNT_MAX];
+	uint32_t learned_count; /* the last of these are nodes that have called */
+	bool lacks_seeds;       /* a name in cluster.join has not resolved */
 
 	uint64_t
 		remembered; /* as in struct bus_peer, of the other members that the snapshot names */
 	bool is_resumed;    /* it continues that cluster */
-	uint32_t seed_next;  /* to be called then, */
+	uint32_t seed_next; /* the next seed to be called, */
 	uint64_t seed_at_ms; /* and when */
 	uint64_t member_ms;  /* since when */
 	bool has_yielded;    /* see CLUSTER_END_YIELDS */
@@ -209,16 +211,24 @@ void cluster_start_joining(struct cluster *cluster, bool may_found, bool is_aske
 void cluster_start_founding(struct cluster *cluster);
 /* The machine says that this node is a member now. */
 void cluster_became_member(struct cluster *cluster);
+/* A node that joins has other cluster->seeds than before. */
+void cluster_ask_seeds(struct cluster *cluster);
 /* An exchange with a seed failed. */
 void cluster_join_failed(struct cluster *cluster, const struct node_address *to,
+			 const struct cluster_exchange_purpose *purpose,
 			 const struct bus_close *close);
 /* An authentic datagram came while this node is in no cluster. */
 void cluster_hear_members(struct cluster *cluster, const struct node_address *from);
+/* This node is about to tell 'peer' that it is in no cluster. */
+void cluster_answer_roll_call(struct cluster *cluster, const struct bus_peer *peer);
 void cluster_tick_joining(struct cluster *cluster);
 /* 'peer' opens a channel, and remembers a cluster. True: this node gives its own up for that one. */
 bool cluster_meet_remembering(struct cluster *cluster, const struct bus_peer *peer);
-/* A node that continues its cluster calls its seeds until enough members are back: they may have new addresses. */
-void cluster_tick_resumed(struct cluster *cluster);
+
+/* --- cluster_seeds.c --- */
+
+/* A member calls its seeds while cluster_needs_seeds(), because other members may have new addresses. */
+void cluster_tick_seeds(struct cluster *cluster);
 
 /* --- cluster_fencing.c: what this node may serve --- */
 

@@ -30,6 +30,7 @@ struct seed_lookup {
 	struct event *timer;
 	struct round *round; /* NULL = none is under way */
 	struct option_endpoints told;
+	bool has_failed; /* the last round did not resolve all names */
 };
 
 static void release(struct round *round)
@@ -52,8 +53,10 @@ static void add_address(struct option_endpoints *join, uint32_t ipv4, uint32_t p
 		if (join->items[i].ipv4 == ipv4 && join->items[i].port == port)
 			return;
 	}
-	if (join->count < OPTION_ENDPOINT_COUNT_MAX)
-		join->items[join->count++] = (struct option_endpoint){ ipv4, port };
+	if (join->count == OPTION_ENDPOINT_COUNT_MAX)
+		return;
+	join->items[join->count++] = (struct option_endpoint){ ipv4, port };
+	join->resolved_count++;
 }
 
 static void look_up(struct round *round, const struct option_host *host)
@@ -62,6 +65,7 @@ static void look_up(struct round *round, const struct option_host *host)
 	struct addrinfo *found = NULL;
 	int error = getaddrinfo(host->name, NULL, &hints, &found);
 
+	round->join.resolved_host_count += error == 0;
 	if (error != 0)
 		snprintf(round->failed, sizeof(round->failed), "%s: %s", host->name,
 			 gai_strerror(error));
@@ -107,6 +111,8 @@ static struct round *begin_round(const struct option_endpoints *join)
 	if (!round)
 		return NULL;
 	round->join = *join;
+	round->join.count -= join->resolved_count;
+	round->join.resolved_count = round->join.resolved_host_count = 0;
 	pthread_mutex_init(&round->lock, NULL);
 	pthread_condattr_init(&attributes);
 	pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
@@ -175,13 +181,15 @@ static void finish_round(struct seed_lookup *lookup)
 
 	if (!wait_for(round, 0))
 		return;
-	if (round->failed[0])
+	if (round->failed[0] && !lookup->has_failed)
 		log_info(lookup->log, "cluster",
 			 "cannot resolve a name in cluster.join: the node keeps trying",
 			 "reason=\"%s\"", round->failed);
+	lookup->has_failed = round->failed[0] != '\0';
 	if (memcmp(&round->join, &lookup->told, sizeof(lookup->told)) != 0) {
 		lookup->told = round->join;
-		cluster_offer_seeds(lookup->cluster, seeds, seeds_of(lookup, &round->join, seeds));
+		cluster_offer_seeds(lookup->cluster, seeds, seeds_of(lookup, &round->join, seeds),
+				    !lookup->has_failed);
 	}
 	release(round);
 	lookup->round = NULL;
@@ -195,8 +203,7 @@ static void on_timer(evutil_socket_t fd, short events, void *context)
 	(void)events;
 	if (lookup->round)
 		finish_round(lookup);
-	else if (cluster_phase(lookup->cluster) == CLUSTER_WAITING ||
-		 cluster_phase(lookup->cluster) == CLUSTER_JOINING)
+	else if (cluster_needs_seeds(lookup->cluster))
 		lookup->round = begin_round(&lookup->options->cluster_join);
 }
 

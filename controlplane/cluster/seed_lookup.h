@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Host names in cluster.join: looked up in a thread, again and again until the node is a member. */
+/* Host names in cluster.join: looked up in a thread, again and again while cluster_needs_seeds(). */
 #ifndef CONTROLPLANE_CLUSTER_SEED_LOOKUP_H
 #define CONTROLPLANE_CLUSTER_SEED_LOOKUP_H
 

@@ -74,6 +74,8 @@ struct option_host {
 struct option_endpoints {
 	uint32_t count; /* 0 = none */
 	uint32_t host_count;
+	uint32_t resolved_count;      /* the last of the items are what the hosts were resolved to */
+	uint32_t resolved_host_count; /* hosts that had an address then */
 	struct option_endpoint items[OPTION_ENDPOINT_COUNT_MAX];
 	struct option_host hosts[OPTION_ENDPOINT_COUNT_MAX];
 };
@@ -157,6 +159,7 @@ struct options {
 	uint32_t cluster_insecure_bus; /* bool */
 	struct option_endpoints cluster_join;
 	uint32_t cluster_bootstrap; /* bool */
+	uint32_t cluster_expect;    /* 0: none */
 	uint32_t cluster_weight;
 	uint32_t cluster_auto_rebalance; /* bool */
 	uint32_t cluster_balances_load;

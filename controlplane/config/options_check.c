@@ -319,6 +319,27 @@ static uint32_t check_bus_key(struct options *options, FILE *errors)
 	return 0;
 }
 
+static uint32_t check_expect(struct options *options, FILE *errors)
+{
+	const struct option_endpoints *join = &options->cluster_join;
+	const char *mistake = NULL;
+
+	if (options->cluster_expect == 0)
+		return 0;
+	if (options->cluster_bootstrap)
+		mistake = "expected either this or cluster.bootstrap, which creates a cluster "
+			  "without waiting for other nodes";
+	else if (join->count + join->host_count == 0)
+		mistake = "expected cluster.join as well, with the addresses or names of the nodes "
+			  "to wait for";
+	else if (join->host_count == 0 && join->count + 1 < options->cluster_expect)
+		mistake = "expected no more nodes than cluster.join can give: add the addresses of "
+			  "the others there";
+	if (mistake)
+		options_mistake(options, errors, "cluster.expect", "%s", mistake);
+	return mistake != NULL;
+}
+
 static uint32_t check_copies(struct options *options, FILE *errors)
 {
 	if (options->cluster_copies_min > options->cluster_copies) {
@@ -339,11 +360,13 @@ static uint32_t check_cluster(struct options *options, FILE *errors)
 
 	if (options->cluster_listen.port != 0)
 		return check_bus_address(options, errors) + check_bus_key(options, errors) +
-		       check_copies(options, errors);
+		       check_expect(options, errors) + check_copies(options, errors);
 	if (options->cluster_join.count + options->cluster_join.host_count > 0)
 		key = "cluster.join";
 	else if (options->cluster_bootstrap)
 		key = "cluster.bootstrap";
+	else if (options->cluster_expect > 0)
+		key = "cluster.expect";
 	else if (options->cluster_advertise.port != 0)
 		key = "cluster.advertise";
 	else if (options->cluster_copies > 1)

@@ -474,8 +474,9 @@ static enum ctl_exit run_claim(struct ctl *ctl, int argc, char **argv)
 const struct command commands_cluster[] = {
 	{ "cluster key", "", "print a new key for cluster.key_file", NULL, run_key, COMMAND_LOOKS },
 	{ "cluster create", "", "make this node the first member of a new cluster",
-	  "For a node that has cluster.listen and is in no cluster. cluster.bootstrap does the "
-	  "same at the start.\n",
+	  "For a node that has cluster.listen and is in no cluster. If it has cluster.join, all "
+	  "of those nodes must answer that they are in none either. cluster.bootstrap and "
+	  "cluster.expect do the same at the start.\n",
 	  run_create, COMMAND_CHANGES },
 	{ "cluster join", "ADDRESS:PORT...", "let this node join the cluster of a member",
 	  "Give the cluster.listen address of one or more members; one that answers is enough. The "

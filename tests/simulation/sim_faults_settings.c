@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Operators change keys, and what nodes do when their members change; and order a member to found or join a cluster. */
+#include "controlplane/cluster/cluster_state.h"
 #include "tests/simulation/sim_state.h"
 
 #define STAGES_PER_KEY 3u
@@ -63,6 +64,8 @@ static bool order_cluster(struct sim *sim)
 		return false;
 	if (cluster_phase(node->cluster) == CLUSTER_JOINING && sim_snapshots_kept(node->snapshots))
 		return false; /* it would continue the cluster of its file */
+	if (cluster_phase(node->cluster) == CLUSTER_JOINING && node->cluster->join.has_met_outsider)
+		return false; /* it would create a cluster if none of its seeds has one */
 	if (cluster_found(node->cluster, error) == 0 ||
 	    cluster_join(node->cluster, &seed, 1, error) == 0)
 		sim_history_violate(&sim->history, 1,

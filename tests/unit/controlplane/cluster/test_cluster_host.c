@@ -3,6 +3,7 @@
 #include "controlplane/cluster/cluster_check.h"
 #include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/cluster/cluster_host.h"
+#include "controlplane/cluster/cluster_state.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -51,6 +52,8 @@ struct member_node {
 	uint32_t ask_count;
 	struct ask asks[ASKS];
 	bool may_found;
+	uint32_t expected;
+	uint32_t unknown; /* a bit for each node that is not among its seeds */
 	struct cluster_kept kept; /* by the life before; cluster_id 0 = nothing */
 	uint8_t state[8192];      /* of that */
 };
@@ -171,8 +174,9 @@ static void fail(struct member_node *node, const struct ask *ask)
 
 static void refuse_ask(struct member_node *node, const struct ask *ask, enum bus_refusal refusal)
 {
-	const struct bus_close close = { .kind = BUS_CLOSE_REFUSED, .refusal = refusal };
+	struct bus_close close = { .kind = BUS_CLOSE_REFUSED, .refusal = refusal };
 
+	cluster_introduce(node->fleet->nodes[index_of(&ask->to)].cluster, &close.peer);
 	cluster_exchanged(node->cluster, &ask->to, &ask->purpose, &close);
 }
 
@@ -293,12 +297,13 @@ static void make_config(const struct member_node *node, struct cluster_config *c
 		.fence_ms = 5000,
 		.probe_ms = 500,
 		.may_found = node->may_found,
+		.expected = node->expected,
 		.kept = node->kept.cluster_id != 0 ? &node->kept : NULL,
 	};
 	snprintf(config->self.name, sizeof(config->self.name), "n%u", node->index);
 	config->self.id = node_id_of_name(config->self.name);
 	for (uint32_t i = 0; i < NODES; i++) {
-		if (i != node->index)
+		if (i != node->index && !(node->unknown >> i & 1))
 			config->seeds[config->seed_count++] = address_of(i);
 	}
 }
@@ -338,15 +343,22 @@ static void kill_node(struct member_node *node)
 	node->cluster = NULL;
 }
 
-static struct fleet *create_of(uint32_t node_count)
+static struct fleet *create_empty(void)
 {
 	struct fleet *fleet = calloc(1, sizeof(*fleet));
-	char error[CLUSTER_ERROR_SIZE];
 
 	CU_ASSERT_FATAL(fleet != NULL);
 	fleet->now_ms = 1000;
 	fleet->world = (struct world){ now_ms, now_ms, random_bytes, now_ms, fleet };
 	fleet->log = (struct log){ fopen("/dev/null", "w"), LOG_LEVEL_ERROR, &fleet->world };
+	return fleet;
+}
+
+static struct fleet *create_of(uint32_t node_count)
+{
+	struct fleet *fleet = create_empty();
+	char error[CLUSTER_ERROR_SIZE];
+
 	for (uint32_t i = 0; i < node_count; i++)
 		start(fleet, i);
 	CU_ASSERT_EQUAL(cluster_found(fleet->nodes[0].cluster, error), 0);
@@ -431,6 +443,47 @@ static void a_founder_that_members_call_creates_no_second_cluster(void)
 	run(fleet, 10000);
 	CU_ASSERT_EQUAL(cluster_phase(node->cluster), CLUSTER_MEMBER);
 	CU_ASSERT_EQUAL(gossip_cluster_id(cluster_gossip(node->cluster)), id);
+	destroy(fleet);
+}
+
+/* Nodes 0 and 1 each find enough nodes with node 2. One of them has an older list that lacks the other. */
+static void of_two_founders_one_is_enough_that_knows_the_other(void)
+{
+	for (uint32_t blind = 0; blind < 2; blind++) {
+		struct fleet *fleet = create_empty();
+		uint32_t founders = 0;
+
+		for (uint32_t i = 0; i < 3; i++) {
+			fleet->nodes[i].may_found = i < 2;
+			fleet->nodes[i].expected = i < 2 ? 2 : 0;
+			fleet->nodes[i].unknown = ~7u | (i == blind ? 3 : 0) | (i == 2 ? 3 : 0);
+			cluster_start(start(fleet, i)->cluster);
+		}
+		run(fleet, 30000);
+		for (uint32_t i = 0; i < 2; i++)
+			founders += fleet->nodes[i].cluster->is_founder;
+		CU_ASSERT_EQUAL(founders, 1);
+		CU_ASSERT_EQUAL(cluster_phase(fleet->nodes[!blind].cluster), CLUSTER_MEMBER);
+		destroy(fleet);
+	}
+}
+
+/* A member that its seeds no longer name calls once, and then ends. */
+static void a_caller_that_is_gone_holds_no_roll_call_up_for_ever(void)
+{
+	struct fleet *fleet = create_empty();
+	struct member_node *node = &fleet->nodes[0];
+	const struct node_address gone = address_of(1);
+
+	node->may_found = true;
+	node->expected = 1;
+	node->unknown = ~0u;
+	cluster_start(start(fleet, 0)->cluster);
+	cluster_hear_members(node->cluster, &gone);
+	run(fleet, 30000);
+	CU_ASSERT_EQUAL(cluster_phase(node->cluster), CLUSTER_JOINING);
+	run(fleet, 15000);
+	CU_ASSERT_EQUAL(cluster_phase(node->cluster), CLUSTER_MEMBER);
 	destroy(fleet);
 }
 
@@ -1140,6 +1193,8 @@ int main(void)
 		UNIT_TEST(the_founder_serves_and_those_that_join_serve_nothing),
 		UNIT_TEST(what_a_node_had_is_served_again_when_a_majority_knows),
 		UNIT_TEST(a_founder_that_members_call_creates_no_second_cluster),
+		UNIT_TEST(of_two_founders_one_is_enough_that_knows_the_other),
+		UNIT_TEST(a_caller_that_is_gone_holds_no_roll_call_up_for_ever),
 		UNIT_TEST(what_is_claimed_during_a_round_is_confirmed_by_the_next),
 		UNIT_TEST(a_node_that_is_cut_off_serves_nothing_until_it_has_asked_the_others),
 		UNIT_TEST(the_operator_gives_up_what_a_dead_node_had),

@@ -323,6 +323,7 @@ static void a_cluster_needs_an_address_and_a_key(void)
 {
 	refused("cluster: {join: 10.0.0.1:7800}\n",
 		"f:1: cluster.join: expected cluster.listen as well\n");
+	refused("cluster: {expect: 3}\n", "f:1: cluster.expect: expected cluster.listen as well\n");
 	refused("cluster: {bootstrap: on}\n",
 		"f:1: cluster.bootstrap: expected cluster.listen as well\n");
 	refused("cluster: {listen: 10.0.0.1:7800}\n",
