@@ -26,7 +26,9 @@ $(BUILD)/controls/%/changed: tests/controls/%.patch scripts/mutant $(LIB_CONTROL
 
 # The simulation and the model have stand-ins for some files of the product, so each program is linked only with its own helpers.
 UNIT_OBJ := $(call obj,$(wildcard tests/unit/unit_*.c))
-objects_of = $(if $(filter keepers,$(1)),$(KEEPERS_OBJ),$(call obj,$(patsubst simulate,tests/simulation/simulate,$(1)).c) $(UNIT_OBJ) \
+MODEL_OBJ_keepers = $(KEEPERS_OBJ)
+MODEL_OBJ_voters = $(VOTERS_OBJ)
+objects_of = $(or $(MODEL_OBJ_$(1)),$(call obj,$(patsubst simulate,tests/simulation/simulate,$(1)).c) $(UNIT_OBJ) \
 	$(if $(filter tests/unit/%,$(1)),,$(call obj,$(SIMULATION_SHARED_SRC))))
 
 # The changed files come first, so the linker does not take their originals from the libraries.

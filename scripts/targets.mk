@@ -275,17 +275,22 @@ gossip-cost: $(BUILD)/tests/simulation/gossip_cost ## print what gossip costs at
 build-tests: $(UNIT_BIN) $(SIMULATION_TEST_BIN) $(BUILD)/simulate $(FUZZ_BIN) ## build all test programs, run none
 
 # Its objects stand in for the cluster and the data plane, which are then not taken from the libraries.
-KEEPERS_OBJ := $(call obj,$(wildcard tests/model/keepers/*.c))
+KEEPERS_OBJ := $(call obj,$(wildcard tests/model/keepers/*.c tests/model/*.c))
+VOTERS_OBJ := $(call obj,$(wildcard tests/model/voters/*.c tests/model/*.c))
 
 $(BUILD)/keepers: $(KEEPERS_OBJ) $(LIB_CONTROLPLANE) $(LIB_DATAPLANE) $(LIB_STORAGE)
 	$(call say,LINK,$@)
 	$(Q)$(LINK) -o $@ $^ $(LIBS_CONTROL)
 
+$(BUILD)/voters: $(VOTERS_OBJ) $(LIB_CONTROLPLANE)
+	$(call say,LINK,$@)
+	$(Q)$(LINK) -o $@ $^
+
 include scripts/controls.mk
 
 .PHONY: model model-keepers
-model: $(BUILD)/keepers ## try faults, deaths and late messages at every step of three nodes with one to three copies (under a minute)
-	@scripts/model $<
+model: $(BUILD)/keepers $(BUILD)/voters ## try faults, deaths and late messages at every step of a few keepers, and of the table's voters (two minutes)
+	@scripts/model $^
 
 model-keepers: model
 

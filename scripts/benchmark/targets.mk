@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # Measurements. Included by the Makefile; `make help` prints the text after '##'.
-.PHONY: bench bench-quick bench-stages bench-sharing check-instructions record-instructions
+.PHONY: bench bench-quick bench-stages bench-sharing bench-commit check-instructions record-instructions
 
 # These know neither DPDK nor the node.
 BENCH_TOOLS := $(BUILD)/tests/bench/bench_pace $(BUILD)/tests/bench/memcached_load $(BUILD)/tests/bench/delay_line
@@ -90,6 +90,14 @@ bench-stages: ## print the cycles that a request takes in each stage of a burst 
 
 bench-sharing: $(BUILD)/tests/bench/bench_sharing ## count the cache lines that move between workers for each operation
 	$<
+
+$(BUILD)/tests/bench/bench_commit: $(BUILD)/obj/tests/bench/bench_commit.o $(LIB_CONTROLPLANE)
+	@mkdir -p $(@D)
+	$(call say,LINK,$@)
+	$(Q)$(LINK) -o $@ $^ $(control_libs)
+
+bench-commit: $(BUILD)/tests/bench/bench_commit ## time a commit of the cluster's table beside a round trip, with and without state files
+	$< $(BUILD)
 
 INSTRUCTIONS = PYTHONPATH=scripts python3 -B -m benchmark.instructions --build $(BUILD) --cc "$(CC)" \
 	--other-flags="$(filter-out -O3,$(OPT)) $(SANITIZE) $(CPPFLAGS) $(CFLAGS)"

@@ -6,37 +6,13 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
+
+#include "tests/model/model_options.h"
 
 #define START_MS 100000u
 /* Until then the first copies are made. */
 #define SETTLE_MS 2000u
 #define JOB 7u
-
-static bool read_option(struct model *model, uint32_t *table_bits, const char *name,
-			const char *text)
-{
-	struct budgets *budgets = &model->state.budgets;
-	const struct {
-		const char *name;
-		uint32_t *value;
-		uint32_t min;
-		uint32_t max;
-	} options[] = {
-		{ "--faults", &budgets->faults, 0, 3 }, { "--repairs", &budgets->repairs, 0, 3 },
-		{ "--deaths", &budgets->deaths, 0, 1 }, { "--late", &budgets->late, 0, LATE_MAX },
-		{ "--copies", &model->copies, 1, 3 },   { "--witness", &model->has_witness, 0, 1 },
-		{ "--move", &model->moves, 0, 1 },      { "--table-bits", table_bits, 16, 32 },
-	};
-
-	for (uint32_t i = 0; text && i < RTE_DIM(options); i++) {
-		if (strcmp(name, options[i].name) != 0)
-			continue;
-		*options[i].value = (uint32_t)strtoul(text, NULL, 10);
-		return *options[i].value >= options[i].min && *options[i].value <= options[i].max;
-	}
-	return false;
-}
 
 static void begin(struct model *model)
 {
@@ -94,18 +70,22 @@ static void tell_story(const struct model *model)
 int main(int argc, char **argv)
 {
 	static struct model model;
+	struct budgets *budgets = &model.state.budgets;
 	uint32_t table_bits = 24;
+	const struct model_option options[] = {
+		{ "--faults", &budgets->faults, 0, 3 },
+		{ "--repairs", &budgets->repairs, 0, 3 },
+		{ "--deaths", &budgets->deaths, 0, 1 },
+		{ "--late", &budgets->late, 0, LATE_MAX },
+		{ "--copies", &model.copies, 1, 3 },
+		{ "--witness", &model.has_witness, 0, 1 },
+		{ "--move", &model.moves, 0, 1 },
+		{ "--table-bits", &table_bits, 16, 32 },
+		{ NULL },
+	};
 
 	model.copies = 2;
-	for (int i = 1; i < argc; i += 2) {
-		if (!read_option(&model, &table_bits, argv[i], argv[i + 1])) {
-			fprintf(stderr,
-				"keepers: %s is unknown or out of range: see " __FILE__ "\n",
-				argv[i]);
-			return 2;
-		}
-	}
-	if (!visited_init(&model.visited, table_bits))
+	if (!model_read_options(options, argc, argv) || !visited_init(&model.visited, table_bits))
 		return 2;
 	begin(&model);
 	search_all(&model);

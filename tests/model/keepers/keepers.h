@@ -6,7 +6,7 @@
 #include <stddef.h>
 
 #include "controlplane/copies/keeper_state.h"
-#include "tests/model/keepers/model_visited.h"
+#include "tests/model/model_visited.h"
 
 /* Keepers, polls, ballots and votes are the product's. Gossip, workers and full syncs are a few lines each.
  *

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The states that a search has visited, by 128-bit hashes. */
-#ifndef TESTS_MODEL_KEEPERS_MODEL_VISITED_H
-#define TESTS_MODEL_KEEPERS_MODEL_VISITED_H
+#ifndef TESTS_MODEL_MODEL_VISITED_H
+#define TESTS_MODEL_MODEL_VISITED_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* A table with open addressing. */
-#include "tests/model/keepers/model_visited.h"
+#include "tests/model/model_visited.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,0 +1,114 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The one record of a cluster: its members, its settings, and the owner and backups of each partition. Only a committed command changes it. */
+#ifndef CONTROLPLANE_TABLE_CLUSTER_TABLE_H
+#define CONTROLPLANE_TABLE_CLUSTER_TABLE_H
+
+#include "controlplane/membership/node.h"
+#include "controlplane/membership/partition_vote.h"
+
+/*              it asks for a lease             it has been silent
+ *              and hears the answer            for a lease
+ *      (none) ---------------------> ACTIVE <--------------------> SUSPENDED
+ *         ^                           ^  |     it is heard again       |
+ *         |            this life or a |  | its process has             | its last lease
+ *         | removed,   later one asks |  v ended for certain           | has run out
+ *         +------------------------- EXPIRED <-------------------------+
+ *           or forgotten
+ *
+ * Only an active life serves. A row gets another life only when it has expired, so a life that has no row has expired, too.
+ * The numbers are on the wire: never change one.
+ */
+enum table_standing {
+	TABLE_ACTIVE = 1,
+	TABLE_SUSPENDED = 2,
+	TABLE_EXPIRED = 3,
+};
+
+struct table_member {
+	struct node_life life; /* id 0: the row is free */
+	uint64_t memory;       /* see struct raft_id */
+	uint32_t zone;         /* 0: none */
+	uint32_t lease_ms;
+	bool may_vote; /* false for a proxy, and for a node that is stopping */
+	bool has_disk;
+	enum table_standing standing;
+	uint64_t version; /* the index of the entry that last changed the row */
+};
+
+struct table_partition {
+	struct partition_entry entry; /* epoch 0: it has never had an owner */
+	uint32_t losses;              /* enum loss_cause, since the operator last accepted them */
+};
+
+/* A new era raises all epochs by this much, so that those that the cluster has forgotten are not used again. That fails only if
+ * it has forgotten a whole era.
+ */
+#define TABLE_ERA_EPOCHS 1024u
+
+/* Thread safety: none. Its fields are for reading. */
+struct cluster_table {
+	uint32_t partition_count; /* 0: this node has no table yet */
+	bool is_cache;            /* a cache notes no losses */
+	bool is_settling; /* a new era has begun, and leases of the earlier one may still run */
+	uint32_t copies;
+	uint64_t copies_version;
+	uint64_t losses_version;
+	uint32_t member_end; /* all rows from here on are free */
+	struct table_member members[NODE_COUNT_MAX];
+	struct table_partition partitions[];
+};
+
+/* The numbers are on the wire: never change one. */
+enum table_verb {
+	TABLE_SET_MEMBER = 1,    /* only the leader proposes it */
+	TABLE_REMOVE_MEMBER = 2, /* an expired one; 'member' is its row */
+	TABLE_SET_BACKUPS = 3,   /* by the owner */
+	TABLE_TAKE_COPY = 4,     /* by a life that the entry names */
+	TABLE_TAKE_GIVEN = 5,    /* by the target of a move, which the owner has handed over to */
+	/* From a file or empty, when all other lives of the entry have expired. */
+	TABLE_TAKE_VACANT = 6,
+	TABLE_SET_COPIES = 7,
+	TABLE_ACCEPT_LOSSES = 8,
+	TABLE_SETTLE = 9, /* only the leader proposes it */
+	TABLE_VERB_END,
+};
+
+/* Each command names the state that it expects, and has no effect in any other. So it may be repeated, and arrive late. */
+struct table_command {
+	enum table_verb verb;
+	uint64_t version; /* expected: of the member (0: no row), the copies or the losses */
+	struct table_member member;
+	uint32_t copies;
+
+	uint32_t partition;
+	uint32_t epoch; /* expected, with 'change' */
+	uint32_t change;
+	struct node_life owner; /* who proposes it, and owns the partition afterwards */
+	struct node_life backups[BACKUP_COUNT_MAX];
+	uint32_t losses; /* enum loss_cause, which a new owner adds */
+};
+
+/* A table without members and owners. NULL: there is no memory. free() releases it. */
+struct cluster_table *cluster_table_create(uint32_t partition_count);
+
+/* NULL: the node has no row. */
+const struct table_member *cluster_table_find(const struct cluster_table *table, uint64_t id);
+
+/* The standing of that life, whether or not it has a row. */
+enum table_standing cluster_table_standing_of(const struct cluster_table *table,
+					      const struct node_life *life);
+
+/* Whether any partition's entry names the node. */
+bool cluster_table_names(const struct cluster_table *table, uint64_t id);
+
+/* Whether the command would have an effect now. */
+bool cluster_table_allows(const struct cluster_table *table, const struct table_command *command);
+
+/* Applies the command of the entry 'index' if the table allows it, and says whether it did. */
+bool cluster_table_apply(struct cluster_table *table, uint64_t index,
+			 const struct table_command *command);
+
+/* Committed commands may be forgotten. A store therefore reports a possible loss of every partition. */
+void cluster_table_begin_era(struct cluster_table *table, uint64_t index);
+
+#endif

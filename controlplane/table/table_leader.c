@@ -1,0 +1,306 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A lease is a confirmed read of the table. So the leader keeps no leases, and a new leader has none to wait for. */
+#include "controlplane/table/table_leader.h"
+
+#include <string.h>
+#include <sys/param.h>
+
+#include "controlplane/table/voter_choice.h"
+
+/* The leader looks at all members so often, and after each commit. */
+#define LOOK_MS 100u
+/* A member whose table was current so lately hears the leader, and is heard by it. */
+#define REACHABLE_MS (4 * TABLE_ASK_MS)
+
+static bool is_leading(const struct table_leader *leader)
+{
+	const struct raft *raft = leader->raft;
+
+	return raft->role == RAFT_LEADER && raft->is_ready &&
+	       raft_term_compare(leader->term, raft->saved.term) == 0;
+}
+
+/* What was noted of another life must not count for the one that has the row now. */
+static struct table_watch *watch_of(struct table_leader *leader, const struct cluster_table *table,
+				    const struct table_member *row)
+{
+	struct table_watch *watch = &leader->watches[row - table->members];
+
+	if (!node_life_equals(&watch->life, &row->life))
+		*watch = (struct table_watch){ .life = row->life };
+	return watch;
+}
+
+static bool is_reachable(const struct table_watch *watch, uint64_t now_ms)
+{
+	return !watch->has_ended && watch->current_ms != 0 &&
+	       now_ms - watch->current_ms < REACHABLE_MS;
+}
+
+/* ---- the queue ---- */
+
+/* Only one of two such commands can have an effect. */
+static bool are_rivals(const struct table_command *a, const struct table_command *b)
+{
+	return a->verb == b->verb && a->member.life.id == b->member.life.id &&
+	       a->version == b->version && a->partition == b->partition && a->epoch == b->epoch &&
+	       a->change == b->change;
+}
+
+static void enqueue(struct table_leader *leader, const struct cluster_table *table,
+		    const struct table_command *command)
+{
+	if (leader->queued == TABLE_QUEUE_MAX || !cluster_table_allows(table, command))
+		return;
+	for (uint32_t i = 0; i < leader->queued; i++) {
+		if (are_rivals(&leader->queue[i], command))
+			return;
+	}
+	leader->queue[leader->queued++] = *command;
+}
+
+/* Moves the oldest commands that the table still allows into 'batch'. Returns how many. */
+static uint32_t dequeue(struct table_leader *leader, const struct cluster_table *table,
+			struct table_command batch[TABLE_BATCH_MAX])
+{
+	uint32_t taken = 0, count = 0;
+
+	for (; taken < leader->queued && count < TABLE_BATCH_MAX; taken++) {
+		if (cluster_table_allows(table, &leader->queue[taken]))
+			batch[count++] = leader->queue[taken];
+	}
+	leader->queued -= taken;
+	memmove(leader->queue, leader->queue + taken, leader->queued * sizeof(leader->queue[0]));
+	return count;
+}
+
+/* 'row' is the member as the table has it; NULL: it has none. */
+static void set_member(struct table_leader *leader, const struct cluster_table *table,
+		       const struct table_member *row, const struct table_member *member,
+		       enum table_standing standing)
+{
+	struct table_command command = { .verb = TABLE_SET_MEMBER,
+					 .version = row ? row->version : 0,
+					 .member = *member };
+
+	command.member.standing = standing;
+	enqueue(leader, table, &command);
+}
+
+/* ---- what members send ---- */
+
+static void on_ask(struct table_leader *leader, const struct cluster_table *table, uint64_t now_ms,
+		   const struct table_packet *ask)
+{
+	const struct table_member *asker = &ask->member;
+	const struct table_member *row = cluster_table_find(table, asker->life.id);
+	struct table_watch *watch;
+
+	if (!row || !node_life_equals(&row->life, &asker->life)) {
+		set_member(leader, table, row, asker, TABLE_ACTIVE);
+		return;
+	}
+	watch = watch_of(leader, table, row);
+	if (ask->asked_ms <= watch->asked_ms)
+		return; /* the ask is late */
+	if (ask->age_ms < now_ms)
+		watch->current_ms = MAX(watch->current_ms, now_ms - ask->age_ms);
+	watch->position = ask->raft.position;
+	/* An ask whose round is under way stays, or a member with a slow link would never get an answer. */
+	if (watch->round == 0 || watch->round == raft_next_round(leader->raft)) {
+		watch->asked_ms = ask->asked_ms;
+		watch->round = raft_next_round(leader->raft);
+	}
+	if (is_reachable(watch, now_ms) &&
+	    (row->standing != TABLE_ACTIVE || row->may_vote != asker->may_vote))
+		set_member(leader, table, row, asker, TABLE_ACTIVE);
+}
+
+/* The indexes and epochs that a command expects mean something only in the era in which it was made. */
+static void on_propose(struct table_leader *leader, const struct cluster_table *table,
+		       const struct raft_message *proposal)
+{
+	const struct table_member *row = cluster_table_find(table, proposal->from.node);
+	struct table_command commands[TABLE_BATCH_MAX];
+	int count = table_commands_decode(commands, proposal->entry);
+
+	if (!row || raft_term_compare(proposal->position.era, leader->raft->saved.base.era) != 0)
+		return;
+	for (int i = 0; i < count; i++) {
+		if (commands[i].verb != TABLE_SET_MEMBER && commands[i].verb != TABLE_SETTLE)
+			enqueue(leader, table, &commands[i]);
+	}
+	watch_of(leader, table, row)->position = proposal->position;
+	watch_of(leader, table, row)->awaits_commit = true;
+}
+
+void table_leader_take(struct table_leader *leader, const struct cluster_table *table,
+		       uint64_t now_ms, const struct table_packet *packet)
+{
+	if (!is_leading(leader))
+		return;
+	if (packet->kind == TABLE_ASK)
+		on_ask(leader, table, now_ms, packet);
+	else
+		on_propose(leader, table, &packet->raft);
+}
+
+void table_leader_hear_end(struct table_leader *leader, const struct cluster_table *table,
+			   const struct table_member *row)
+{
+	watch_of(leader, table, row)->has_ended = true;
+	leader->look_at_ms = 0;
+}
+
+void table_leader_forget_rows(struct table_leader *leader)
+{
+	memset(leader->watches, 0, sizeof(leader->watches));
+}
+
+/* ---- answers ---- */
+
+static void answer_members(struct table_leader *leader, const struct cluster_table *table)
+{
+	const struct raft *raft = leader->raft;
+
+	for (uint32_t row = 0; row < table->member_end; row++) {
+		const struct table_member *member = &table->members[row];
+		struct table_watch *watch = watch_of(leader, table, member);
+		bool is_granted = watch->round != 0 && raft_has_confirmed(raft, watch->round);
+
+		if (member->life.id == 0 || (!is_granted && !watch->awaits_commit))
+			continue;
+		leader->host.catch_up(leader->host.context, member->life.id, &watch->position);
+		watch->awaits_commit &= leader->queued > 0 || raft->is_proposing;
+		if (!is_granted)
+			continue;
+		watch->round = 0;
+		leader->host.send(leader->host.context, member->life.id,
+				  &(struct table_packet){ .kind = TABLE_GRANT,
+							  .member = *member,
+							  .asked_ms = watch->asked_ms });
+	}
+	leader->served_index = raft->saved.base.index;
+	leader->served_round = raft->answered_round;
+}
+
+/* ---- decisions ---- */
+
+/* A lease that does not know of the suspension was asked for before that was committed, and so before this node saw it. */
+static void look_at_member(struct table_leader *leader, const struct cluster_table *table,
+			   uint64_t now_ms, const struct table_member *member)
+{
+	struct table_watch *watch = watch_of(leader, table, member);
+	uint64_t silent_ms, unchanged_ms;
+
+	if (watch->version != member->version) {
+		watch->version = member->version;
+		watch->changed_ms = now_ms;
+	}
+	unchanged_ms = now_ms - watch->changed_ms;
+	silent_ms = MIN(unchanged_ms, now_ms - MAX(watch->current_ms, leader->since_ms));
+	if (member->standing == TABLE_EXPIRED) {
+		if (unchanged_ms >= leader->forget_ms &&
+		    raft_voters_find(&leader->raft->saved.base.voters, member->life.id) ==
+			    RAFT_VOTER_COUNT_MAX &&
+		    !cluster_table_names(table, member->life.id))
+			enqueue(leader, table,
+				&(struct table_command){ .verb = TABLE_REMOVE_MEMBER,
+							 .version = member->version,
+							 .member = *member });
+	} else if (watch->has_ended || (member->standing == TABLE_SUSPENDED &&
+					unchanged_ms >= table_lease_wait_ms(member->lease_ms))) {
+		set_member(leader, table, member, member, TABLE_EXPIRED);
+	} else if (member->standing == TABLE_ACTIVE && silent_ms >= member->lease_ms) {
+		set_member(leader, table, member, member, TABLE_SUSPENDED);
+	}
+}
+
+/* The earlier era has confirmed no read since this leader is ready. This assumes that no forgotten member had a longer lease than those in the table. */
+static void look_at_members(struct table_leader *leader, const struct cluster_table *table,
+			    uint64_t now_ms)
+{
+	uint32_t lease_ms = 0;
+
+	for (uint32_t row = 0; row < table->member_end; row++) {
+		lease_ms = MAX(lease_ms, table->members[row].lease_ms);
+		if (table->members[row].life.id != 0)
+			look_at_member(leader, table, now_ms, &table->members[row]);
+	}
+	if (table->is_settling && now_ms - leader->since_ms >= table_lease_wait_ms(lease_ms))
+		enqueue(leader, table, &(struct table_command){ .verb = TABLE_SETTLE });
+}
+
+/* A voter that has just died still seems reachable. So a change is made only with the voters that have answered since it was first wanted.
+ * While an era settles there is none, because the rows may still have the memories that the voters have lost.
+ */
+static bool choose_voters(struct table_leader *leader, const struct cluster_table *table,
+			  uint64_t now_ms, struct raft_voters *voters)
+{
+	const struct raft *raft = leader->raft;
+	struct raft_voters wanted = *voters;
+	bool reachable[NODE_COUNT_MAX];
+
+	for (uint32_t row = 0; row < table->member_end; row++)
+		reachable[row] = is_reachable(&leader->watches[row], now_ms);
+	if (table->is_settling || !voter_choice_improve(&wanted, table, reachable)) {
+		leader->change_round = 0;
+		return false;
+	}
+	if (leader->change_round == 0)
+		leader->change_round = raft_next_round(raft);
+	for (uint32_t i = 0; i < voters->count; i++) {
+		const struct table_member *row = cluster_table_find(table, voters->ids[i].node);
+
+		if (row && raft->answers[i].round < leader->change_round)
+			reachable[row - table->members] = false;
+	}
+	return voter_choice_improve(voters, table, reachable);
+}
+
+/* Commands go before a change of the voters, which costs an election. */
+static void propose(struct table_leader *leader, const struct cluster_table *table, uint64_t now_ms,
+		    bool has_looked)
+{
+	struct raft_voters voters = leader->raft->saved.base.voters;
+	struct table_command batch[TABLE_BATCH_MAX];
+	uint32_t count = dequeue(leader, table, batch);
+	struct raft_entry entry;
+
+	if (count == 0 && !(has_looked && choose_voters(leader, table, now_ms, &voters)))
+		return;
+	table_commands_encode(batch, count, &entry);
+	raft_propose(leader->raft, now_ms, &voters, entry.payload, entry.size);
+}
+
+/* What was queued in an earlier term may be of another era. */
+static void begin_to_lead(struct table_leader *leader, uint64_t now_ms)
+{
+	leader->term = leader->raft->saved.term;
+	leader->since_ms = now_ms;
+	leader->queued = 0;
+	leader->look_at_ms = leader->served_index = leader->served_round = leader->change_round = 0;
+}
+
+uint64_t table_leader_run(struct table_leader *leader, const struct cluster_table *table,
+			  uint64_t now_ms)
+{
+	struct raft *raft = leader->raft;
+	bool has_news = leader->served_index != raft->saved.base.index;
+	bool has_looked = false;
+
+	if (raft->role != RAFT_LEADER || !raft->is_ready)
+		return UINT64_MAX;
+	if (!is_leading(leader))
+		begin_to_lead(leader, now_ms);
+	if (has_news || now_ms >= leader->look_at_ms) {
+		look_at_members(leader, table, now_ms);
+		leader->look_at_ms = now_ms + LOOK_MS;
+		has_looked = true;
+	}
+	if (raft_may_propose(raft) && raft_voters_have(&raft->saved.base.voters, raft->saved.id))
+		propose(leader, table, now_ms, has_looked);
+	if (has_news || leader->served_round != raft->answered_round)
+		answer_members(leader, table);
+	return leader->look_at_ms;
+}

@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What the leader decides: who gets a lease, who is a member, who votes, and what goes into the next entry. */
+#ifndef CONTROLPLANE_TABLE_TABLE_LEADER_H
+#define CONTROLPLANE_TABLE_TABLE_LEADER_H
+
+#include "controlplane/table/table_message.h"
+
+/* A member asks for a lease so often. */
+#define TABLE_ASK_MS 500u
+/* Commands that wait for their entry. Further ones are dropped, and their proposers repeat them. */
+#define TABLE_QUEUE_MAX 512u
+
+/* How long a lease may last by another node's clock. The holder's clock may run half as fast, and a second is for what is under way. */
+static inline uint64_t table_lease_wait_ms(uint32_t lease_ms)
+{
+	return 2 * (uint64_t)lease_ms + 1000;
+}
+
+/* What this node has noticed of the member in one row of the table. */
+struct table_watch {
+	struct node_life life;
+	uint64_t version;    /* of the row ... */
+	uint64_t changed_ms; /* ... and when this node first saw that version */
+	bool has_ended;
+	uint64_t current_ms; /* when the member's table was last known to be current; 0: never */
+
+	struct raft_position position; /* how far the member is, with what was sent to it */
+	bool awaits_commit;
+	uint64_t round; /* that its ask waits for; 0: it has not asked */
+	uint64_t asked_ms;
+};
+
+struct table_leader_host {
+	void *context;
+	/* Fills in the sender and its position, and sends. */
+	void (*send)(void *context, uint64_t node, struct table_packet *packet);
+	/* Sends what a node at that position lacks, and moves 'position' on by what it has sent. */
+	void (*catch_up)(void *context, uint64_t node, struct raft_position *position);
+};
+
+/* Thread safety: none. Every node has one, and it acts only while its raft is a leader that is ready. */
+struct table_leader {
+	struct table_leader_host host;
+	struct raft *raft;
+	/* An expired member that no partition names is removed after this time. */
+	uint64_t forget_ms;
+
+	struct raft_term term; /* in which it has led lately */
+	uint64_t since_ms;     /* when it became ready in that term */
+	uint64_t look_at_ms;
+	uint64_t change_round; /* the first since it has wanted other voters; 0: it wants none */
+	uint64_t served_index; /* the members that waited have got this commit ... */
+	uint64_t served_round; /* ... and their grants for this round */
+	uint32_t queued;
+	struct table_command queue[TABLE_QUEUE_MAX];
+	struct table_watch watches[NODE_COUNT_MAX];
+};
+
+/* A TABLE_ASK or a TABLE_PROPOSE. */
+void table_leader_take(struct table_leader *leader, const struct cluster_table *table,
+		       uint64_t now_ms, const struct table_packet *packet);
+
+/* The process of the member in that row has ended for certain, so it need not be waited for. */
+void table_leader_hear_end(struct table_leader *leader, const struct cluster_table *table,
+			   const struct table_member *row);
+
+/* The node has got a whole table, in which the members may have other rows. */
+void table_leader_forget_rows(struct table_leader *leader);
+
+/* Does what can be done now. Call it after each event, and at the time that it returns. */
+uint64_t table_leader_run(struct table_leader *leader, const struct cluster_table *table,
+			  uint64_t now_ms);
+
+#endif

@@ -1,0 +1,465 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* To and from protobuf. */
+#include "controlplane/table/table_message.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "controlplane/membership/partition_map.h"
+#include "controlplane/table/table.pb-c.h"
+#include "controlplane/util/proto_budget.h"
+
+/* The memory that decoding may take. */
+#define PACKET_BUDGET ((size_t)16 << 10)
+#define STATE_BUDGET ((size_t)4 << 20)
+
+#define LIFE_WORDS_MAX (2 * (1 + BACKUP_COUNT_MAX))
+
+/* An encoded message, with what it points at. */
+struct entry_message {
+	Godwit__TableEntry message;
+	Godwit__TableTerm era;
+	uint64_t voters[2 * RAFT_VOTER_COUNT_MAX];
+};
+
+struct partition_message {
+	Godwit__TablePartition message;
+	uint64_t lives[LIFE_WORDS_MAX];
+};
+
+/* ---- parts ---- */
+
+static Godwit__TableTerm *term_encode(struct raft_term term, Godwit__TableTerm *message)
+{
+	godwit__table_term__init(message);
+	message->number = term.number;
+	message->memory = term.memory;
+	return term.number != 0 ? message : NULL;
+}
+
+static struct raft_term term_decode(const Godwit__TableTerm *message)
+{
+	return message && message->number != 0
+		       ? (struct raft_term){ message->number, message->memory }
+		       : (struct raft_term){ 0 };
+}
+
+static Godwit__TableEntry *entry_encode(const struct raft_entry *entry, struct entry_message *room)
+{
+	Godwit__TableEntry *message = &room->message;
+
+	godwit__table_entry__init(message);
+	message->era = term_encode(entry->era, &room->era);
+	message->index = entry->index;
+	message->voters = room->voters;
+	for (uint32_t i = 0; i < entry->voters.count; i++) {
+		room->voters[message->n_voters++] = entry->voters.ids[i].node;
+		room->voters[message->n_voters++] = entry->voters.ids[i].memory;
+	}
+	message->payload =
+		(ProtobufCBinaryData){ entry->size, (uint8_t *)(uintptr_t)entry->payload };
+	return message;
+}
+
+/* An entry has voters exactly if it belongs to an era. */
+static bool entry_decode(struct raft_entry *entry, const Godwit__TableEntry *message)
+{
+	if (!message || message->n_voters > 2 * RAFT_VOTER_COUNT_MAX ||
+	    message->n_voters % 2 != 0 || message->payload.len > RAFT_PAYLOAD_SIZE_MAX)
+		return false;
+	entry->era = term_decode(message->era);
+	entry->index = message->index;
+	entry->voters = (struct raft_voters){ 0 };
+	for (size_t i = 0; i < message->n_voters; i += 2) {
+		const struct raft_id id = { message->voters[i], message->voters[i + 1] };
+
+		if (id.node == 0 || id.memory == 0 ||
+		    raft_voters_find(&entry->voters, id.node) < RAFT_VOTER_COUNT_MAX)
+			return false;
+		entry->voters.ids[entry->voters.count++] = id;
+	}
+	entry->size = (uint32_t)message->payload.len;
+	if (entry->size > 0)
+		memcpy(entry->payload, message->payload.data, entry->size);
+	return entry->era.number <= RAFT_TERM_NUMBER_MAX &&
+	       (entry->era.number != 0) == (entry->voters.count > 0);
+}
+
+static Godwit__TableMember *member_encode(const struct table_member *member,
+					  Godwit__TableMember *message)
+{
+	godwit__table_member__init(message);
+	message->id = member->life.id;
+	message->generation = member->life.generation;
+	message->memory = member->memory;
+	message->zone = member->zone;
+	message->lease_ms = member->lease_ms;
+	message->may_vote = member->may_vote;
+	message->has_disk = member->has_disk;
+	message->standing = member->standing;
+	message->version = member->version;
+	return member->life.id != 0 ? message : NULL;
+}
+
+static bool member_decode(struct table_member *member, const Godwit__TableMember *message)
+{
+	*member = (struct table_member){ 0 };
+	if (!message)
+		return true;
+	if (message->id == 0 || message->memory == 0 || message->standing < TABLE_ACTIVE ||
+	    message->standing > TABLE_EXPIRED)
+		return false;
+	*member = (struct table_member){ .life = { message->id, message->generation },
+					 .memory = message->memory,
+					 .zone = message->zone,
+					 .lease_ms = message->lease_ms,
+					 .may_vote = message->may_vote,
+					 .has_disk = message->has_disk,
+					 .standing = (enum table_standing)message->standing,
+					 .version = message->version };
+	return true;
+}
+
+static Godwit__TablePartition *partition_encode(const struct table_partition *partition,
+						struct partition_message *room)
+{
+	Godwit__TablePartition *message = &room->message;
+
+	godwit__table_partition__init(message);
+	message->epoch = partition->entry.epoch;
+	message->change = partition->entry.change;
+	message->losses = partition->losses;
+	message->lives = room->lives;
+	for (size_t i = 0; i <= BACKUP_COUNT_MAX; i++) {
+		const struct node_life *life = partition_entry_life(&partition->entry, (uint32_t)i);
+
+		room->lives[2 * i] = life->id;
+		room->lives[2 * i + 1] = life->generation;
+		if (life->id != 0)
+			message->n_lives = 2 * i + 2;
+	}
+	return message;
+}
+
+static bool partition_decode(struct table_partition *partition,
+			     const Godwit__TablePartition *message)
+{
+	struct partition_entry *entry = &partition->entry;
+
+	*partition = (struct table_partition){ 0 };
+	if (!message)
+		return true;
+	if (message->epoch > PARTITION_EPOCH_MAX || message->n_lives > LIFE_WORDS_MAX ||
+	    message->n_lives % 2 != 0)
+		return false;
+	entry->epoch = message->epoch;
+	entry->change = message->change;
+	partition->losses = message->losses;
+	for (size_t i = 0; i < message->n_lives / 2; i++)
+		*(i == 0 ? &entry->owner : &entry->backups[i - 1]) =
+			(struct node_life){ message->lives[2 * i], message->lives[2 * i + 1] };
+	return true;
+}
+
+/* ---- commands ---- */
+
+static bool is_about_partition(enum table_verb verb)
+{
+	return verb >= TABLE_SET_BACKUPS && verb <= TABLE_TAKE_VACANT;
+}
+
+void table_commands_encode(const struct table_command *commands, uint32_t count,
+			   struct raft_entry *entry)
+{
+	Godwit__TableCommands all = GODWIT__TABLE_COMMANDS__INIT;
+	Godwit__TableCommand messages[TABLE_BATCH_MAX], *pointers[TABLE_BATCH_MAX];
+	Godwit__TableMember members[TABLE_BATCH_MAX];
+	struct partition_message rows[TABLE_BATCH_MAX];
+
+	assert(count <= TABLE_BATCH_MAX);
+	for (uint32_t i = 0; i < count; i++) {
+		const struct table_command *command = &commands[i];
+		Godwit__TableCommand *message = pointers[i] = &messages[i];
+		struct table_partition row = {
+			{ command->epoch, command->change, command->owner, { { 0 } } },
+			command->losses
+		};
+
+		godwit__table_command__init(message);
+		message->verb = command->verb;
+		if (is_about_partition(command->verb)) {
+			memcpy(row.entry.backups, command->backups, sizeof(command->backups));
+			message->partition = command->partition;
+			message->row = partition_encode(&row, &rows[i]);
+		} else {
+			message->version = command->version;
+			message->copies = command->copies;
+			message->member = member_encode(&command->member, &members[i]);
+		}
+	}
+	all.commands = pointers;
+	all.n_commands = count;
+	assert(godwit__table_commands__get_packed_size(&all) <= RAFT_PAYLOAD_SIZE_MAX);
+	entry->size = (uint32_t)godwit__table_commands__pack(&all, entry->payload);
+}
+
+static bool command_decode(struct table_command *command, const Godwit__TableCommand *message)
+{
+	struct table_partition row;
+
+	if (message->verb < TABLE_SET_MEMBER || message->verb >= TABLE_VERB_END ||
+	    !partition_decode(&row, message->row))
+		return false;
+	*command = (struct table_command){ .verb = (enum table_verb)message->verb,
+					   .version = message->version,
+					   .copies = message->copies,
+					   .partition = message->partition,
+					   .epoch = row.entry.epoch,
+					   .change = row.entry.change,
+					   .owner = row.entry.owner,
+					   .losses = row.losses };
+	memcpy(command->backups, row.entry.backups, sizeof(command->backups));
+	return member_decode(&command->member, message->member);
+}
+
+int table_commands_decode(struct table_command commands[TABLE_BATCH_MAX],
+			  const struct raft_entry *entry)
+{
+	struct proto_budget budget;
+	Godwit__TableCommands *all;
+	int count;
+
+	proto_budget_init(&budget, PACKET_BUDGET);
+	all = godwit__table_commands__unpack(&budget.allocator, entry->size, entry->payload);
+	if (!all)
+		return -EINVAL;
+	count = all->n_commands <= TABLE_BATCH_MAX ? (int)all->n_commands : -EINVAL;
+	for (int i = 0; i < count; i++) {
+		if (!command_decode(&commands[i], all->commands[i]))
+			count = -EINVAL;
+	}
+	godwit__table_commands__free_unpacked(all, NULL);
+	return count;
+}
+
+static bool has_commands(const struct raft_entry *entry)
+{
+	struct table_command commands[TABLE_BATCH_MAX];
+
+	return table_commands_decode(commands, entry) >= 0;
+}
+
+/* A node must be able to apply each entry that it accepts. */
+static bool is_applicable(const struct raft_entry *entry)
+{
+	return entry->voters.count > 0 && has_commands(entry);
+}
+
+/* ---- datagrams ---- */
+
+size_t table_packet_encode(const struct table_packet *packet, uint8_t bytes[TABLE_PACKET_SIZE_MAX])
+{
+	const struct raft_message *raft = &packet->raft;
+	Godwit__TablePacket message = GODWIT__TABLE_PACKET__INIT;
+	Godwit__TableTerm terms[3];
+	Godwit__TableMember member;
+	struct entry_message entry;
+
+	message.kind = packet->kind;
+	message.node = raft->from.node;
+	message.memory = raft->from.memory;
+	message.term = term_encode(raft->term, &terms[0]);
+	message.era = term_encode(raft->position.era, &terms[1]);
+	message.index = raft->position.index;
+	message.pending_term = term_encode(raft->position.pending_term, &terms[2]);
+	message.round = raft->round;
+	message.is_granted = raft->is_granted;
+	message.entry = raft->entry ? entry_encode(raft->entry, &entry) : NULL;
+	message.member = member_encode(&packet->member, &member);
+	message.asked_ms = packet->asked_ms;
+	message.age_ms = packet->age_ms;
+	assert(godwit__table_packet__get_packed_size(&message) <= TABLE_PACKET_SIZE_MAX);
+	return godwit__table_packet__pack(&message, bytes);
+}
+
+/* Whether the packet has what its kind needs. */
+static bool is_complete(const struct table_packet *packet)
+{
+	const struct raft_message *raft = &packet->raft;
+
+	if (raft->from.node == 0 || raft->from.memory == 0 ||
+	    raft->term.number > RAFT_TERM_NUMBER_MAX)
+		return false;
+	switch (packet->kind) {
+	case RAFT_APPEND:
+		return raft->term.number != 0 && raft->position.era.number != 0 &&
+		       (!raft->entry || (raft->entry->index == raft->position.index + 1 &&
+					 is_applicable(raft->entry)));
+	case TABLE_ASK:
+		return packet->member.life.id == raft->from.node &&
+		       packet->member.standing == TABLE_ACTIVE;
+	case TABLE_PROPOSE:
+		return raft->entry && has_commands(raft->entry);
+	case TABLE_COMMITTED:
+		return raft->entry && is_applicable(raft->entry);
+	default:
+		return packet->kind >= RAFT_POLL && packet->kind <= TABLE_COMMITTED;
+	}
+}
+
+int table_packet_decode(struct table_packet *packet, struct raft_entry *entry, const uint8_t *bytes,
+			size_t size)
+{
+	struct proto_budget budget;
+	Godwit__TablePacket *message;
+	bool is_good;
+
+	proto_budget_init(&budget, PACKET_BUDGET);
+	message = godwit__table_packet__unpack(&budget.allocator, size, bytes);
+	if (!message)
+		return -EINVAL;
+	*packet = (struct table_packet){
+		.kind = message->kind,
+		.raft = { .kind = message->kind <= RAFT_APPENDED ? (enum raft_kind)message->kind
+								 : 0,
+			  .from = { message->node, message->memory },
+			  .term = term_decode(message->term),
+			  .position = { term_decode(message->era), message->index,
+					term_decode(message->pending_term) },
+			  .round = message->round,
+			  .is_granted = message->is_granted,
+			  .entry = message->entry ? entry : NULL },
+		.asked_ms = message->asked_ms,
+		.age_ms = message->age_ms,
+	};
+	is_good = (!message->entry || entry_decode(entry, message->entry)) &&
+		  member_decode(&packet->member, message->member) && is_complete(packet);
+	godwit__table_packet__free_unpacked(message, NULL);
+	return is_good ? 0 : -EINVAL;
+}
+
+/* ---- the state ---- */
+
+struct state_message {
+	Godwit__TableState message;
+	Godwit__TableTerm term, pending_term;
+	struct entry_message base, pending;
+	Godwit__TableMember members[NODE_COUNT_MAX], *member_pointers[NODE_COUNT_MAX];
+	struct partition_message partitions[PARTITION_COUNT_MAX];
+	Godwit__TablePartition *partition_pointers[PARTITION_COUNT_MAX];
+};
+
+static void rows_encode(const struct cluster_table *table, struct state_message *room)
+{
+	Godwit__TableState *message = &room->message;
+
+	message->is_cache = table->is_cache;
+	message->is_settling = table->is_settling;
+	message->copies = table->copies;
+	message->copies_version = table->copies_version;
+	message->losses_version = table->losses_version;
+	message->members = room->member_pointers;
+	for (uint32_t row = 0; row < table->member_end; row++) {
+		if (member_encode(&table->members[row], &room->members[row]))
+			message->members[message->n_members++] = &room->members[row];
+	}
+	message->partitions = room->partition_pointers;
+	message->n_partitions = table->partition_count;
+	for (uint32_t p = 0; p < table->partition_count; p++)
+		message->partitions[p] =
+			partition_encode(&table->partitions[p], &room->partitions[p]);
+}
+
+uint8_t *table_state_encode(const struct raft_saved *saved, const struct cluster_table *table,
+			    size_t *size)
+{
+	const struct raft_entry base = { .era = saved->base.era,
+					 .index = saved->base.index,
+					 .voters = saved->base.voters };
+	struct state_message *room = malloc(sizeof(*room));
+	Godwit__TableState *message;
+	uint8_t *bytes;
+
+	if (!room)
+		return NULL;
+	message = &room->message;
+	godwit__table_state__init(message);
+	message->committed = entry_encode(&base, &room->base);
+	message->era_index = saved->base.era_index;
+	message->node = saved->id.node;
+	message->memory = saved->id.memory;
+	message->term = term_encode(saved->term, &room->term);
+	message->pending_term = term_encode(saved->pending_term, &room->pending_term);
+	if (message->pending_term)
+		message->pending = entry_encode(&saved->pending, &room->pending);
+	rows_encode(table, room);
+	*size = godwit__table_state__get_packed_size(message);
+	bytes = malloc(*size);
+	if (bytes)
+		godwit__table_state__pack(message, bytes);
+	free(room);
+	return bytes;
+}
+
+static bool saved_decode(struct raft_saved *saved, const Godwit__TableState *message)
+{
+	struct raft_entry base;
+
+	if (!entry_decode(&base, message->committed) || message->node == 0 ||
+	    message->memory == 0 || (base.voters.count > 0) != (message->n_partitions > 0))
+		return false;
+	*saved = (struct raft_saved){
+		.id = { message->node, message->memory },
+		.term = term_decode(message->term),
+		.base = { base.era, message->era_index, base.index, base.voters },
+		.pending_term = term_decode(message->pending_term),
+	};
+	if (saved->term.number > RAFT_TERM_NUMBER_MAX)
+		return false;
+	return saved->pending_term.number == 0 ||
+	       (entry_decode(&saved->pending, message->pending) &&
+		saved->pending.index == base.index + 1 && is_applicable(&saved->pending));
+}
+
+static bool rows_decode(struct cluster_table *table, const Godwit__TableState *message)
+{
+	table->is_cache = message->is_cache;
+	table->is_settling = message->is_settling;
+	table->copies = message->copies;
+	table->copies_version = message->copies_version;
+	table->losses_version = message->losses_version;
+	for (size_t i = 0; i < message->n_members; i++) {
+		if (cluster_table_find(table, message->members[i]->id) ||
+		    !member_decode(&table->members[table->member_end++], message->members[i]))
+			return false;
+	}
+	for (uint32_t p = 0; p < table->partition_count; p++) {
+		if (!partition_decode(&table->partitions[p], message->partitions[p]))
+			return false;
+	}
+	return true;
+}
+
+struct cluster_table *table_state_decode(struct raft_saved *saved, const uint8_t *bytes,
+					 size_t size)
+{
+	struct cluster_table *table = NULL;
+	struct proto_budget budget;
+	Godwit__TableState *message;
+
+	proto_budget_init(&budget, STATE_BUDGET);
+	message = godwit__table_state__unpack(&budget.allocator, size, bytes);
+	if (!message)
+		return NULL;
+	if (message->n_members <= NODE_COUNT_MAX && message->n_partitions <= PARTITION_COUNT_MAX &&
+	    saved_decode(saved, message))
+		table = cluster_table_create((uint32_t)message->n_partitions);
+	if (table && !rows_decode(table, message)) {
+		free(table);
+		table = NULL;
+	}
+	godwit__table_state__free_unpacked(message, NULL);
+	return table;
+}

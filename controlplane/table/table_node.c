@@ -1,0 +1,429 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Binds raft to the table, holds answers back until the state file has them, and keeps the lease. */
+#include "controlplane/table/table_node.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "controlplane/table/table_leader.h"
+
+/* A node that lacks more entries than this gets the whole table. */
+#define HISTORY_COUNT 128u
+/* Entries that are sent in answer to one message. */
+#define CATCH_UP_MAX 32u
+/* Messages that wait for the state file. Further ones are dropped, and are asked for again. */
+#define HELD_MAX 32u
+
+struct held_message {
+	uint64_t node;
+	uint64_t save; /* the number of the save that it waits for */
+	struct raft_message message;
+};
+
+struct table_node {
+	struct table_host host;
+	struct table_member self;
+	struct cluster_table *table;
+	struct raft raft;
+
+	uint64_t saves_begun;
+	uint64_t saves_ended;
+	uint32_t held_count;
+	struct held_message held[HELD_MAX];
+
+	uint64_t ask_at_ms;
+	uint32_t ask_interval_ms;
+	uint64_t granted_ms; /* when this node sent the ask that was answered last */
+	struct raft_position granted;
+	struct raft_position voted; /* the last table in which this node was a voter */
+	uint64_t current_ms; /* when its table was last known to be current; 0: never in this era */
+
+	uint64_t history_first; /* the index of the oldest entry that it has */
+	struct raft_entry history[HISTORY_COUNT];
+	struct table_leader leader;
+};
+
+/* ---- sending ---- */
+
+static void send_packet(const struct table_node *node, uint64_t to,
+			const struct table_packet *packet)
+{
+	uint8_t bytes[TABLE_PACKET_SIZE_MAX];
+
+	node->host.send(node->host.context, to, bytes, table_packet_encode(packet, bytes));
+}
+
+static void send_raft(const struct table_node *node, uint64_t to,
+		      const struct raft_message *message)
+{
+	send_packet(node, to, &(struct table_packet){ .kind = message->kind, .raft = *message });
+}
+
+static void send_own(void *context, uint64_t to, struct table_packet *packet)
+{
+	const struct table_node *node = context;
+
+	packet->raft.from = node->raft.saved.id;
+	packet->raft.position = raft_position(&node->raft);
+	send_packet(node, to, packet);
+}
+
+/* The leader of a node that is no voter is the one that has granted its last ask. If that is too long ago, all voters are tried. */
+static void send_to_leader(struct table_node *node, uint64_t now_ms, struct table_packet *packet)
+{
+	const struct raft *raft = &node->raft;
+
+	if (raft->leader != 0 && now_ms < raft->until_ms) {
+		send_own(node, raft->leader, packet);
+		return;
+	}
+	for (uint32_t i = 0; i < raft->saved.base.voters.count; i++)
+		send_own(node, raft->saved.base.voters.ids[i].node, packet);
+}
+
+static void catch_up(void *context, uint64_t to, struct raft_position *position)
+{
+	struct table_node *node = context;
+	const struct raft_position own = raft_position(&node->raft);
+
+	if (to == node->self.life.id || raft_position_compare(position, &own) >= 0)
+		return;
+	if (raft_term_compare(position->era, own.era) != 0 ||
+	    position->index + 1 < node->history_first) {
+		node->host.send_state(node->host.context, to);
+		return;
+	}
+	for (uint32_t sent = 0; sent < CATCH_UP_MAX && position->index < own.index; sent++)
+		send_own(node, to,
+			 &(struct table_packet){
+				 .kind = TABLE_COMMITTED,
+				 .raft.entry = &node->history[++position->index % HISTORY_COUNT] });
+}
+
+/* ---- raft's host ---- */
+
+static void on_raft_send(void *context, uint64_t to, const struct raft_message *message)
+{
+	struct table_node *node = context;
+	uint64_t save = node->saves_begun + node->raft.is_unsaved;
+
+	if (!node->host.save || message->kind == RAFT_APPEND || save == node->saves_ended)
+		send_raft(node, to, message);
+	else if (node->held_count < HELD_MAX)
+		node->held[node->held_count++] = (struct held_message){ to, save, *message };
+}
+
+/* A lease of one era says nothing about another. */
+static void enter_era(struct table_node *node)
+{
+	node->current_ms = 0;
+	node->granted = (struct raft_position){ 0 };
+}
+
+/* Each entry was checked when it arrived. Without memory to decode it again, this node's table would differ from the others'. */
+static void on_raft_apply(void *context, const struct raft_entry *entry)
+{
+	struct table_node *node = context;
+	struct table_command commands[TABLE_BATCH_MAX];
+	int count = table_commands_decode(commands, entry);
+
+	if (count < 0)
+		abort();
+	if (raft_term_compare(entry->era, node->raft.saved.base.era) != 0) {
+		cluster_table_begin_era(node->table, entry->index);
+		enter_era(node);
+	}
+	for (int i = 0; i < count; i++)
+		cluster_table_apply(node->table, entry->index, &commands[i]);
+	node->history[entry->index % HISTORY_COUNT] = *entry;
+	if (entry->index >= node->history_first + HISTORY_COUNT)
+		node->history_first++;
+}
+
+static void on_raft_catch_up(void *context, uint64_t to, const struct raft_position *position)
+{
+	struct raft_position copy = *position;
+
+	catch_up(context, to, &copy);
+}
+
+static bool on_raft_is_off(void *context, uint64_t id)
+{
+	const struct table_node *node = context;
+
+	return node->host.is_off(node->host.context, id);
+}
+
+void table_node_saved(struct table_node *node)
+{
+	uint32_t sent = 0;
+
+	assert(node->saves_ended + 1 == node->saves_begun);
+	node->saves_ended++;
+	for (; sent < node->held_count && node->held[sent].save <= node->saves_ended; sent++)
+		send_raft(node, node->held[sent].node, &node->held[sent].message);
+	node->held_count -= sent;
+	memmove(node->held, node->held + sent, node->held_count * sizeof(node->held[0]));
+}
+
+/* ---- the lease ---- */
+
+static struct table_packet ask_of(const struct table_node *node, uint64_t now_ms)
+{
+	return (struct table_packet){ .kind = TABLE_ASK,
+				      .member = node->self,
+				      .asked_ms = now_ms,
+				      .age_ms = node->current_ms != 0 ? now_ms - node->current_ms
+								      : UINT64_MAX };
+}
+
+static void ask_soon(struct table_node *node)
+{
+	node->ask_at_ms = 0;
+	node->ask_interval_ms = RAFT_RETRY_MS;
+}
+
+static void ask(struct table_node *node, uint64_t now_ms)
+{
+	struct table_packet packet = ask_of(node, now_ms);
+
+	send_to_leader(node, now_ms, &packet);
+	node->ask_at_ms = now_ms + node->ask_interval_ms;
+	node->ask_interval_ms = MIN(2 * node->ask_interval_ms, TABLE_ASK_MS);
+}
+
+static void on_grant(struct table_node *node, uint64_t now_ms, const struct table_packet *grant)
+{
+	if (!node_life_equals(&grant->member.life, &node->self.life) ||
+	    grant->asked_ms <= node->granted_ms || grant->asked_ms > now_ms)
+		return;
+	raft_hear_leader(&node->raft, now_ms, grant->raft.from.node);
+	/* A node that is catching up keeps its goal, or steady commits would move that away for ever. */
+	if (node->granted_ms > node->current_ms &&
+	    now_ms - node->granted_ms < node->self.lease_ms / 2 &&
+	    raft_term_compare(node->granted.era, grant->raft.position.era) == 0) {
+		ask_soon(node);
+		return;
+	}
+	node->granted_ms = grant->asked_ms;
+	node->granted = grant->raft.position;
+}
+
+static void renew_lease(struct table_node *node)
+{
+	const struct raft_base *base = &node->raft.saved.base;
+
+	if (node->granted.era.number == 0 || raft_term_compare(node->granted.era, base->era) != 0 ||
+	    base->index < node->granted.index)
+		return;
+	if (node->current_ms == 0)
+		ask_soon(node); /* the leader learns from the next ask that this node hears it */
+	node->current_ms = node->granted_ms;
+}
+
+uint64_t table_node_serves_until_ms(const struct table_node *node)
+{
+	if (node->current_ms == 0 || node->table->is_settling ||
+	    cluster_table_standing_of(node->table, &node->self.life) != TABLE_ACTIVE)
+		return 0;
+	return node->current_ms + node->self.lease_ms;
+}
+
+/* A leader grants only when a quorum of its voters has its table. */
+bool table_node_is_needed(const struct table_node *node)
+{
+	return raft_voters_have(&node->raft.saved.base.voters, node->raft.saved.id) ||
+	       (node->voted.era.number != 0 &&
+		raft_position_compare(&node->granted, &node->voted) <= 0);
+}
+
+/* ---- events ---- */
+
+uint64_t table_node_run(struct table_node *node, uint64_t now_ms)
+{
+	uint64_t leader_due_ms;
+
+	raft_tick(&node->raft, now_ms);
+	if (raft_voters_have(&node->raft.saved.base.voters, node->raft.saved.id))
+		node->voted = raft_position(&node->raft);
+	leader_due_ms = table_leader_run(&node->leader, node->table, now_ms);
+	if (now_ms >= node->ask_at_ms)
+		ask(node, now_ms);
+	if (node->host.save && node->raft.is_unsaved && node->saves_begun == node->saves_ended) {
+		node->raft.is_unsaved = false;
+		node->saves_begun++;
+		node->host.save(node->host.context);
+	}
+	return MIN(MIN(node->raft.due_ms, leader_due_ms), node->ask_at_ms);
+}
+
+int table_node_take(struct table_node *node, uint64_t now_ms, const uint8_t *bytes, size_t size)
+{
+	struct table_packet packet;
+	struct raft_entry entry;
+
+	if (table_packet_decode(&packet, &entry, bytes, size) != 0)
+		return -EINVAL;
+	switch (packet.kind) {
+	case TABLE_ASK:
+	case TABLE_PROPOSE:
+		catch_up(node, packet.raft.from.node, &packet.raft.position);
+		table_leader_take(&node->leader, node->table, now_ms, &packet);
+		break;
+	case TABLE_GRANT:
+		on_grant(node, now_ms, &packet);
+		break;
+	case TABLE_COMMITTED:
+		raft_learn(&node->raft, now_ms, &entry);
+		break;
+	default:
+		raft_take(&node->raft, now_ms, &packet.raft);
+		break;
+	}
+	renew_lease(node);
+	return 0;
+}
+
+static void set_table(struct table_node *node, struct cluster_table *table)
+{
+	free(node->table);
+	node->table = table;
+	node->history_first = node->raft.saved.base.index + 1;
+	table_leader_forget_rows(&node->leader);
+	ask_soon(node);
+}
+
+int table_node_take_state(struct table_node *node, uint64_t now_ms, const uint8_t *bytes,
+			  size_t size)
+{
+	const struct raft_term era = node->raft.saved.base.era;
+	struct raft_saved other;
+	struct cluster_table *table = table_state_decode(&other, bytes, size);
+
+	if (!table)
+		return -EINVAL;
+	if (!raft_install(&node->raft, now_ms, &other.base)) {
+		free(table);
+		return 0;
+	}
+	if (raft_term_compare(era, other.base.era) != 0)
+		enter_era(node);
+	set_table(node, table);
+	renew_lease(node);
+	return 0;
+}
+
+void table_node_meet(struct table_node *node, uint64_t now_ms, uint64_t id)
+{
+	struct table_packet packet = ask_of(node, now_ms);
+
+	send_own(node, id, &packet);
+}
+
+void table_node_hear_end(struct table_node *node, uint64_t now_ms, const struct node_life *life)
+{
+	const struct table_member *row = cluster_table_find(node->table, life->id);
+
+	if (!row || !node_life_equals(&row->life, life))
+		return;
+	table_leader_hear_end(&node->leader, node->table, row);
+	raft_hear_end(&node->raft, now_ms, life->id);
+}
+
+void table_node_set_may_vote(struct table_node *node, bool may_vote)
+{
+	node->self.may_vote = may_vote;
+	ask_soon(node);
+}
+
+void table_node_propose(struct table_node *node, uint64_t now_ms,
+			const struct table_command *commands, uint32_t count)
+{
+	struct raft_entry entry = { 0 };
+
+	for (uint32_t first = 0; first < count; first += TABLE_BATCH_MAX) {
+		table_commands_encode(commands + first, MIN(count - first, TABLE_BATCH_MAX),
+				      &entry);
+		send_to_leader(
+			node, now_ms,
+			&(struct table_packet){ .kind = TABLE_PROPOSE, .raft.entry = &entry });
+	}
+}
+
+/* ---- life ---- */
+
+int table_node_create(struct table_node **result, const struct table_options *options,
+		      uint64_t now_ms, const uint8_t *state, size_t size)
+{
+	struct raft_saved saved = { .id = { options->self.life.id, options->self.memory } };
+	struct cluster_table *table =
+		state ? table_state_decode(&saved, state, size) : cluster_table_create(0);
+	struct table_node *node;
+
+	if (state && (!table || saved.id.node != options->self.life.id)) {
+		free(table);
+		return -EINVAL;
+	}
+	node = table ? calloc(1, sizeof(*node)) : NULL;
+	if (!node) {
+		free(table);
+		return -ENOMEM;
+	}
+	node->host = options->host;
+	node->self = options->self;
+	node->self.memory = saved.id.memory;
+	node->self.has_disk = options->host.save != NULL;
+	node->self.standing = TABLE_ACTIVE;
+	node->self.version = 0;
+	raft_init(&node->raft, now_ms,
+		  &(struct raft_host){ node, on_raft_send, on_raft_apply, on_raft_catch_up,
+				       on_raft_is_off },
+		  &saved);
+	node->raft.is_unsaved = !state; /* so that it keeps its memory from the start */
+	node->leader.host = (struct table_leader_host){ node, send_own, catch_up };
+	node->leader.raft = &node->raft;
+	node->leader.forget_ms = options->forget_ms;
+	set_table(node, table);
+	*result = node;
+	return 0;
+}
+
+void table_node_destroy(struct table_node *node)
+{
+	if (node)
+		free(node->table);
+	free(node);
+}
+
+int table_node_found(struct table_node *node, uint64_t now_ms, uint32_t partition_count,
+		     uint32_t copies, bool is_cache)
+{
+	struct cluster_table *table = cluster_table_create(partition_count);
+
+	assert(partition_count >= 1 && partition_count <= PARTITION_COUNT_MAX);
+	if (!table)
+		return -ENOMEM;
+	table->copies = copies;
+	table->is_cache = is_cache;
+	raft_found(&node->raft, now_ms);
+	set_table(node, table);
+	return 0;
+}
+
+const struct cluster_table *table_node_table(const struct table_node *node)
+{
+	return node->table;
+}
+
+const struct raft *table_node_raft(const struct table_node *node)
+{
+	return &node->raft;
+}
+
+uint8_t *table_node_state(const struct table_node *node, size_t *size)
+{
+	return table_state_encode(&node->raft.saved, node->table, size);
+}

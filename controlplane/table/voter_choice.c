@@ -1,0 +1,135 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Compares the worst voter with the best member that does not vote. */
+#include "controlplane/table/voter_choice.h"
+
+#include <stddef.h>
+
+/* Lower costs are better. One more voter in the same zone weighs more than a missing disk. */
+#define COST_NO_DISK 1u
+#define COST_SAME_ZONE 2u
+/* The voter has lost its memory, or is stopping. It goes after the silent ones, because it may be needed to outvote them. */
+#define COST_USELESS 100u
+#define COST_UNREACHABLE 200u
+#define COST_SILENT 300u
+
+/* What the member costs as a voter beside all voters but the one at 'except'. */
+static uint32_t cost_of(const struct raft_voters *voters, uint32_t except,
+			const struct cluster_table *table, const struct table_member *member)
+{
+	uint32_t cost = member->has_disk ? 0 : COST_NO_DISK;
+
+	for (uint32_t i = 0; i < voters->count; i++) {
+		const struct table_member *other = cluster_table_find(table, voters->ids[i].node);
+
+		if (i != except && other && other->zone == member->zone)
+			cost += COST_SAME_ZONE;
+	}
+	return cost;
+}
+
+static uint32_t cost_of_voter(const struct raft_voters *voters, uint32_t place,
+			      const struct cluster_table *table, const bool *reachable)
+{
+	const struct table_member *member = cluster_table_find(table, voters->ids[place].node);
+
+	if (member && member->standing != TABLE_ACTIVE)
+		return COST_SILENT;
+	if (!member || !member->may_vote || member->memory != voters->ids[place].memory)
+		return COST_USELESS;
+	return reachable[member - table->members] ? cost_of(voters, place, table, member)
+						  : COST_UNREACHABLE;
+}
+
+static uint32_t find_worst(const struct raft_voters *voters, const struct cluster_table *table,
+			   const bool *reachable)
+{
+	uint32_t worst = 0;
+
+	for (uint32_t i = 1; i < voters->count; i++) {
+		if (cost_of_voter(voters, i, table, reachable) >
+		    cost_of_voter(voters, worst, table, reachable))
+			worst = i;
+	}
+	return worst;
+}
+
+static bool has_useless(const struct raft_voters *voters, const struct cluster_table *table,
+			const bool *reachable)
+{
+	for (uint32_t i = 0; i < voters->count; i++) {
+		if (cost_of_voter(voters, i, table, reachable) == COST_USELESS)
+			return true;
+	}
+	return false;
+}
+
+/* The member that would be best at 'place', which is taken or is the next free one. NULL: there is none. */
+static const struct table_member *find_best(const struct raft_voters *voters, uint32_t place,
+					    const struct cluster_table *table,
+					    const bool *reachable)
+{
+	const struct table_member *best = NULL;
+	uint32_t best_cost = UINT32_MAX;
+
+	for (uint32_t row = 0; row < table->member_end; row++) {
+		const struct table_member *member = &table->members[row];
+		uint32_t own_place = raft_voters_find(voters, member->life.id);
+		uint32_t cost;
+
+		if (member->standing != TABLE_ACTIVE || !member->may_vote || !reachable[row] ||
+		    (own_place < voters->count && own_place != place))
+			continue;
+		cost = cost_of(voters, place, table, member);
+		if (cost < best_cost) {
+			best = member;
+			best_cost = cost;
+		}
+	}
+	return best;
+}
+
+/* Puts the best member at 'place' if it costs less than 'cost'. */
+static bool put_better(struct raft_voters *voters, uint32_t place, uint32_t cost,
+		       const struct cluster_table *table, const bool *reachable)
+{
+	const struct table_member *best = find_best(voters, place, table, reachable);
+
+	if (!best || cost_of(voters, place, table, best) >= cost)
+		return false;
+	voters->ids[place] = (struct raft_id){ best->life.id, best->memory };
+	voters->count += place == voters->count;
+	return true;
+}
+
+/* All voters are well. */
+static bool improve_spread(struct raft_voters *voters, const struct cluster_table *table,
+			   const bool *reachable)
+{
+	if (voters->count < RAFT_VOTER_COUNT_MAX)
+		return put_better(voters, voters->count, UINT32_MAX, table, reachable);
+	for (uint32_t place = 0; place < voters->count; place++) {
+		if (put_better(voters, place, cost_of_voter(voters, place, table, reachable), table,
+			       reachable))
+			return true;
+	}
+	return false;
+}
+
+bool voter_choice_improve(struct raft_voters *voters, const struct cluster_table *table,
+			  const bool reachable[NODE_COUNT_MAX])
+{
+	uint32_t worst = find_worst(voters, table, reachable);
+	uint32_t cost = cost_of_voter(voters, worst, table, reachable);
+
+	if (cost < COST_USELESS)
+		return improve_spread(voters, table, reachable);
+	/* That voter is soon heard or suspended. If it is dead, any other change could leave too few for a quorum. */
+	if (cost == COST_UNREACHABLE)
+		return false;
+	if (put_better(voters, worst, cost, table, reachable))
+		return true;
+	if (voters->count <= (has_useless(voters, table, reachable) ? 1 : VOTER_COUNT_KEPT))
+		return false;
+	voters->ids[worst] = voters->ids[--voters->count];
+	return true;
+}

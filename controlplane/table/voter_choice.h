@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Decides which members vote. */
+#ifndef CONTROLPLANE_TABLE_VOTER_CHOICE_H
+#define CONTROLPLANE_TABLE_VOTER_CHOICE_H
+
+#include "controlplane/table/raft.h"
+#include "controlplane/table/cluster_table.h"
+
+/* A cluster keeps so many voters even if some of them are silent, because those may return. */
+#define VOTER_COUNT_KEPT 3u
+
+/* Makes one step towards five active voters, in as many zones as possible and with disks where possible. A step adds one voter,
+ * drops one, or does both. Only members that are 'reachable', by their rows, are added. False: 'voters' stay as they are.
+ */
+bool voter_choice_improve(struct raft_voters *voters, const struct cluster_table *table,
+			  const bool reachable[NODE_COUNT_MAX]);
+
+#endif

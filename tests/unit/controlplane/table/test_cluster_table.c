@@ -1,0 +1,218 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What each command needs, and what it changes. */
+#include "controlplane/table/cluster_table.h"
+
+#include <stdlib.h>
+
+#include "controlplane/membership/partition_loss.h"
+#include "controlplane/membership/partition_map.h"
+#include "tests/unit/unit.h"
+
+static const struct node_life a = { 1, 10 }, b = { 2, 20 }, c = { 3, 30 }, nobody;
+
+/* The table, and the index of the last entry. */
+struct stage {
+	struct cluster_table *table;
+	uint64_t index;
+};
+
+static bool apply(struct stage *stage, struct table_command command)
+{
+	return cluster_table_apply(stage->table, ++stage->index, &command);
+}
+
+static struct table_command about(const struct stage *stage, enum table_verb verb,
+				  struct node_life life, enum table_standing standing)
+{
+	const struct table_member *row = cluster_table_find(stage->table, life.id);
+
+	return (struct table_command){ .verb = verb,
+				       .version = row ? row->version : 0,
+				       .member = { .life = life, .standing = standing } };
+}
+
+static bool set(struct stage *stage, struct node_life life, enum table_standing standing)
+{
+	return apply(stage, about(stage, TABLE_SET_MEMBER, life, standing));
+}
+
+/* A command about partition 0 that expects its present entry. */
+static struct table_command wish(const struct stage *stage, enum table_verb verb,
+				 struct node_life owner, struct node_life backup)
+{
+	const struct partition_entry *entry = &stage->table->partitions[0].entry;
+
+	return (struct table_command){ .verb = verb,
+				       .epoch = entry->epoch,
+				       .change = entry->change,
+				       .owner = owner,
+				       .backups = { backup } };
+}
+
+/* Three active members. Partition 0 is a's, and b is its backup. */
+static struct stage stage_begin(void)
+{
+	struct stage stage = { cluster_table_create(2), 0 };
+
+	CU_ASSERT_TRUE(set(&stage, a, TABLE_ACTIVE) && set(&stage, b, TABLE_ACTIVE) &&
+		       set(&stage, c, TABLE_ACTIVE));
+	CU_ASSERT_TRUE(apply(&stage, wish(&stage, TABLE_TAKE_VACANT, a, nobody)));
+	CU_ASSERT_TRUE(apply(&stage, wish(&stage, TABLE_SET_BACKUPS, a, b)));
+	return stage;
+}
+
+static void a_row_gets_a_later_life_only_when_it_has_expired(void)
+{
+	struct stage stage = stage_begin();
+	const struct node_life later = { a.id, a.generation + 1 };
+
+	CU_ASSERT_FALSE(set(&stage, later, TABLE_ACTIVE));
+	CU_ASSERT_TRUE(set(&stage, a, TABLE_SUSPENDED));
+	CU_ASSERT_FALSE(set(&stage, later, TABLE_ACTIVE));
+	CU_ASSERT_TRUE(set(&stage, a, TABLE_EXPIRED));
+	CU_ASSERT_FALSE(set(&stage, (struct node_life){ a.id, a.generation - 1 }, TABLE_ACTIVE));
+	CU_ASSERT_TRUE(set(&stage, later, TABLE_ACTIVE));
+	CU_ASSERT_EQUAL(cluster_table_standing_of(stage.table, &later), TABLE_ACTIVE);
+	CU_ASSERT_EQUAL(cluster_table_standing_of(stage.table, &a), TABLE_EXPIRED);
+	free(stage.table);
+}
+
+static void a_member_that_has_returned_does_not_expire_by_a_late_command(void)
+{
+	struct stage stage = stage_begin();
+	struct table_command late;
+
+	CU_ASSERT_TRUE(set(&stage, a, TABLE_SUSPENDED));
+	late = about(&stage, TABLE_SET_MEMBER, a, TABLE_EXPIRED);
+	CU_ASSERT_TRUE(set(&stage, a, TABLE_ACTIVE));
+	CU_ASSERT_FALSE(apply(&stage, late));
+	free(stage.table);
+}
+
+static void only_an_expired_member_is_removed_and_its_row_is_used_again(void)
+{
+	struct stage stage = stage_begin();
+	uint32_t added = 0;
+
+	while (set(&stage, (struct node_life){ 100 + added, 1 }, TABLE_ACTIVE))
+		added++;
+	CU_ASSERT_EQUAL(added, NODE_COUNT_MAX - 3);
+	CU_ASSERT_FALSE(apply(&stage, about(&stage, TABLE_REMOVE_MEMBER, c, TABLE_ACTIVE)));
+	CU_ASSERT_TRUE(set(&stage, c, TABLE_EXPIRED));
+	CU_ASSERT_TRUE(apply(&stage, about(&stage, TABLE_REMOVE_MEMBER, c, TABLE_EXPIRED)));
+	CU_ASSERT_PTR_NULL(cluster_table_find(stage.table, c.id));
+	CU_ASSERT_TRUE(set(&stage, (struct node_life){ 99, 1 }, TABLE_ACTIVE));
+	free(stage.table);
+}
+
+static void only_a_life_that_the_entry_names_takes_a_partition_with_its_data(void)
+{
+	struct stage stage = stage_begin();
+	const struct partition_entry *entry = &stage.table->partitions[0].entry;
+
+	CU_ASSERT_FALSE(apply(&stage, wish(&stage, TABLE_TAKE_COPY, c, nobody)));
+	CU_ASSERT_FALSE(apply(&stage, wish(&stage, TABLE_SET_BACKUPS, b, c)));
+	CU_ASSERT_FALSE(apply(&stage, wish(&stage, TABLE_TAKE_COPY, b, c)));
+	CU_ASSERT_TRUE(apply(&stage, wish(&stage, TABLE_TAKE_COPY, b, a)));
+	CU_ASSERT_TRUE(entry->epoch == 2 && entry->change == 0);
+	CU_ASSERT_TRUE(node_life_equals(&entry->owner, &b) && node_life_equals(entry->backups, &a));
+	CU_ASSERT_TRUE(apply(&stage, wish(&stage, TABLE_TAKE_GIVEN, c, nobody)));
+	CU_ASSERT_FALSE(cluster_table_names(stage.table, a.id));
+	free(stage.table);
+}
+
+static void a_backup_that_was_voted_out_cannot_take_over_by_a_late_command(void)
+{
+	struct stage stage = stage_begin();
+	const struct table_command late = wish(&stage, TABLE_TAKE_COPY, b, nobody);
+
+	CU_ASSERT_TRUE(apply(&stage, wish(&stage, TABLE_SET_BACKUPS, a, nobody)));
+	CU_ASSERT_TRUE(apply(&stage, wish(&stage, TABLE_SET_BACKUPS, a, b)));
+	CU_ASSERT_FALSE(apply(&stage, late));
+	free(stage.table);
+}
+
+static void a_partition_is_vacant_when_all_its_lives_have_expired(void)
+{
+	struct stage stage = stage_begin();
+	struct table_command take = wish(&stage, TABLE_TAKE_VACANT, c, nobody);
+
+	take.losses = LOSS_EMPTY;
+	CU_ASSERT_TRUE(set(&stage, a, TABLE_EXPIRED) && set(&stage, b, TABLE_SUSPENDED));
+	CU_ASSERT_FALSE(apply(&stage, take));
+	CU_ASSERT_TRUE(set(&stage, b, TABLE_EXPIRED) && set(&stage, c, TABLE_SUSPENDED));
+	CU_ASSERT_FALSE(apply(&stage, take));
+	CU_ASSERT_TRUE(set(&stage, c, TABLE_ACTIVE));
+	CU_ASSERT_TRUE(apply(&stage, take));
+	CU_ASSERT_EQUAL(stage.table->partitions[0].losses, LOSS_EMPTY);
+	CU_ASSERT_FALSE(apply(&stage, take));
+	free(stage.table);
+}
+
+static void the_operator_accepts_only_the_losses_that_were_shown(void)
+{
+	struct stage stage = stage_begin();
+	struct table_command accept = { .verb = TABLE_ACCEPT_LOSSES,
+					.version = stage.table->losses_version };
+
+	cluster_table_begin_era(stage.table, ++stage.index);
+	CU_ASSERT_FALSE(apply(&stage, accept));
+	CU_ASSERT_EQUAL(stage.table->partitions[1].losses, LOSS_FORGOTTEN_VOTE);
+	accept.version = stage.table->losses_version;
+	CU_ASSERT_TRUE(apply(&stage, accept));
+	CU_ASSERT_EQUAL(stage.table->partitions[1].losses, 0);
+	free(stage.table);
+}
+
+static void a_new_era_raises_epochs_and_lets_nobody_take_until_it_has_settled(void)
+{
+	struct stage stage = stage_begin();
+
+	stage.table->is_cache = true;
+	stage.table->partitions[1].entry.epoch = PARTITION_EPOCH_MAX - 1;
+	cluster_table_begin_era(stage.table, ++stage.index);
+	CU_ASSERT_EQUAL(stage.table->partitions[0].entry.epoch, 1 + TABLE_ERA_EPOCHS);
+	CU_ASSERT_EQUAL(stage.table->partitions[1].entry.epoch, PARTITION_EPOCH_MAX);
+	CU_ASSERT_EQUAL(stage.table->partitions[0].losses, 0);
+	CU_ASSERT_FALSE(apply(&stage, wish(&stage, TABLE_TAKE_COPY, b, nobody)));
+	CU_ASSERT_TRUE(apply(&stage, (struct table_command){ .verb = TABLE_SETTLE }));
+	CU_ASSERT_TRUE(apply(&stage, wish(&stage, TABLE_TAKE_COPY, b, nobody)));
+	free(stage.table);
+}
+
+static void values_out_of_range_have_no_effect(void)
+{
+	struct stage stage = stage_begin();
+	struct table_command command = wish(&stage, TABLE_SET_BACKUPS, a, nobody);
+
+	command.partition = 2;
+	CU_ASSERT_FALSE(apply(&stage, command));
+	for (uint32_t copies = 0; copies < 6; copies++)
+		CU_ASSERT_EQUAL(
+			apply(&stage,
+			      (struct table_command){ .verb = TABLE_SET_COPIES,
+						      .version = stage.table->copies_version,
+						      .copies = copies }),
+			copies >= 1 && copies <= 3);
+	stage.table->partitions[0].entry.epoch = PARTITION_EPOCH_MAX;
+	CU_ASSERT_FALSE(apply(&stage, wish(&stage, TABLE_TAKE_COPY, b, nobody)));
+	free(stage.table);
+}
+
+int main(void)
+{
+	static const struct unit_test tests[] = {
+		UNIT_TEST(a_row_gets_a_later_life_only_when_it_has_expired),
+		UNIT_TEST(a_member_that_has_returned_does_not_expire_by_a_late_command),
+		UNIT_TEST(only_an_expired_member_is_removed_and_its_row_is_used_again),
+		UNIT_TEST(only_a_life_that_the_entry_names_takes_a_partition_with_its_data),
+		UNIT_TEST(a_backup_that_was_voted_out_cannot_take_over_by_a_late_command),
+		UNIT_TEST(a_partition_is_vacant_when_all_its_lives_have_expired),
+		UNIT_TEST(the_operator_accepts_only_the_losses_that_were_shown),
+		UNIT_TEST(a_new_era_raises_epochs_and_lets_nobody_take_until_it_has_settled),
+		UNIT_TEST(values_out_of_range_have_no_effect),
+		{ NULL, NULL },
+	};
+
+	return unit_run("cluster_table", tests);
+}
