@@ -136,8 +136,9 @@ bool keeper_view_backup(const struct keeper *keeper, uint32_t partition,
 			struct migration_view *view);
 /* A member that writes of the partition wait for: its lane is not answered; 0 = none. */
 uint64_t keeper_find_awaited(const struct keeper *keeper, uint32_t partition);
-/* Whether the copy of the partition that was offered last would fit now. Its owner may have lost items since, so all that the owner has bounds it. */
-bool keeper_has_room_for_last_offer(const struct keeper *keeper, uint32_t partition);
+/* Whether the copies of these partitions that were offered last would fit now, all together. */
+bool keeper_has_room_for_last_offers(const struct keeper *keeper,
+				     const struct partition_set *partitions);
 const struct keeper_counters *keeper_counters(const struct keeper *keeper);
 /* '*now_ms' is the present on the clock of its times. */
 const struct failover_log *keeper_failovers(const struct keeper *keeper, uint64_t *now_ms);

@@ -97,7 +97,8 @@ static bool has_room_for(const struct keeper *keeper, uint32_t partition, enum c
 	       ROOM_NO_LIMIT;
 }
 
-bool keeper_has_room_for_last_offer(const struct keeper *keeper, uint32_t partition)
+/* The owner may have lost items since its offer, so all that it has is an upper bound. */
+static struct room_need find_offered(const struct keeper *keeper, uint32_t partition)
 {
 	const struct last_offer *offer = &keeper->kept[partition].last_offer;
 	const struct member *owner = keeper_find(keeper, &offer->owner);
@@ -107,7 +108,27 @@ bool keeper_has_room_for_last_offer(const struct keeper *keeper, uint32_t partit
 		need.entries = RTE_MIN(need.entries, owner->node.health.room.entries);
 		need.bytes = RTE_MIN(need.bytes, owner->node.health.room.used_bytes);
 	}
-	return has_room_for(keeper, partition, offer->kind, need);
+	return need;
+}
+
+bool keeper_has_room_for_last_offers(const struct keeper *keeper,
+				     const struct partition_set *partitions)
+{
+	uint32_t worker_count = dataplane_worker_count(keeper->options.dataplane);
+	uint64_t bytes = 0, entries[WORKER_COUNT_MAX] = { 0 };
+
+	for (uint32_t p = partition_set_next(partitions, 0); p < PARTITION_COUNT_MAX;
+	     p = partition_set_next(partitions, p + 1)) {
+		const struct room_need need = find_offered(keeper, p);
+
+		bytes += need.bytes;
+		entries[p % worker_count] += need.entries;
+		if (!has_room_for(keeper, p, keeper->kept[p].last_offer.kind,
+				  (struct room_need){ .bytes = bytes,
+						      .entries = entries[p % worker_count] }))
+			return false;
+	}
+	return true;
 }
 
 static enum copy_reason judge_invitation(struct keeper *keeper, struct kept *kept)

@@ -315,7 +315,7 @@ bool rebalance_driver_has_move(const struct rebalance_driver *driver, uint32_t p
 	return rebalancer_has_move(&driver->rebalancer, partition, to);
 }
 
-/* A move that the goal still has is repeated, and its next attempt shows whether it fits. One that was set aside is judged here. */
+/* A move that the goal still has is repeated, and its next attempt shows whether it fits. Those that were set aside are judged here. */
 bool rebalance_driver_lacks_room(struct rebalance_driver *driver)
 {
 	const struct keeper *keeper = migrator_keeper(driver->options.migrator);
@@ -328,12 +328,12 @@ bool rebalance_driver_lacks_room(struct rebalance_driver *driver)
 	rebalancer_find_due(&view, &due);
 	for (uint32_t p = partition_set_next(&due, 0); p < PARTITION_COUNT_MAX;
 	     p = partition_set_next(&due, p + 1)) {
-		if (partition_set_has(&driver->unfit, p) &&
-		    (rebalancer_has_move(&driver->rebalancer, p, view.self) ||
-		     !keeper_has_room_for_last_offer(keeper, p)))
+		if (!partition_set_has(&driver->unfit, p))
+			partition_set_remove(&due, p);
+		else if (rebalancer_has_move(&driver->rebalancer, p, view.self))
 			return true;
 	}
-	return false;
+	return !keeper_has_room_for_last_offers(keeper, &due);
 }
 
 int rebalance_driver_create(struct rebalance_driver **driver,

@@ -143,20 +143,33 @@ static void put_half_of_small_memory(struct peer *peer, uint32_t partition)
 	}
 }
 
+/* Node 2 begins to take half of its memory, and drops that again. */
+static void begin_and_drop(struct net *net, uint32_t partition)
+{
+	char error[MIGRATOR_ERROR_SIZE];
+
+	put_half_of_small_memory(&net->peers[0], partition);
+	CU_ASSERT_EQUAL(import(net, 2, partition), 0);
+	run_to_state(net, &net->peers[0], "copying");
+	CU_ASSERT_EQUAL(migrator_cancel(net->peers[2].migrator, partition, error), 0);
+	run_to_rest(net);
+}
+
 static void a_target_remembers_the_size_of_a_copy_that_it_has_dropped(void)
 {
 	struct net *net = net_open_with(SMALL_MEMORY);
 	const struct keeper *keeper = migrator_keeper(net->peers[2].migrator);
-	char error[MIGRATOR_ERROR_SIZE];
+	struct partition_set one = { 0 }, both = { 0 };
 
-	put_half_of_small_memory(&net->peers[0], P);
-	CU_ASSERT_EQUAL(import(net, 2, P), 0);
-	run_to_state(net, &net->peers[0], "copying");
-	CU_ASSERT_EQUAL(migrator_cancel(net->peers[2].migrator, P, error), 0);
-	run_to_rest(net);
-	CU_ASSERT_TRUE(keeper_has_room_for_last_offer(keeper, P));
+	partition_set_add(&one, P);
+	partition_set_add(&both, P);
+	partition_set_add(&both, P + 1);
+	begin_and_drop(net, P);
+	begin_and_drop(net, P + 1);
+	CU_ASSERT_TRUE(keeper_has_room_for_last_offers(keeper, &one));
+	CU_ASSERT_FALSE(keeper_has_room_for_last_offers(keeper, &both));
 	put_half_of_small_memory(&net->peers[2], 0);
-	CU_ASSERT_FALSE(keeper_has_room_for_last_offer(keeper, P));
+	CU_ASSERT_FALSE(keeper_has_room_for_last_offers(keeper, &one));
 	net_close(net);
 }
 
