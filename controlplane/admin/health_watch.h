@@ -41,8 +41,8 @@ struct refusal_facts {
 	enum room_limit limit;
 	uint64_t backup; /* the member that was the cause last; 0 = it is not known */
 	const char *backup_name;
-	uint64_t used_bytes;        /* by the items of this node */
-	uint64_t backup_used_bytes; /* as 'backup' announces them, or else the watch's backup */
+	uint64_t used_bytes;          /* by the items of this node */
+	uint64_t backup_used_bytes;   /* as 'backup' announces them, or else the watch's backup */
 	enum room_limit backup_limit; /* that it has reached, by the same announcement */
 	const struct options *options;
 	const struct log *log;
