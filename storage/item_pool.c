@@ -492,14 +492,15 @@ static struct size_class *next_sunken(struct item_pool *pool)
 }
 
 /* One class after the other, one per call: finds those that became sparse without a slab leaving
- * its band, and gives idle slabs to a node that has no other.
+ * its band, and gives idle slabs to a node that has no other. A class without items gives its slab
+ * back at once, because a backup counts as full long before the last slab is taken.
  */
 static struct size_class *next_in_round(struct item_pool *pool, uint32_t slabs_free)
 {
 	struct size_class *class = &pool->classes[pool->round_class];
 
 	pool->round_class = (pool->round_class + 1) % ITEM_CLASS_COUNT;
-	if (slabs_free == 0)
+	if (slabs_free == 0 || class->items == 0)
 		release_kept(pool, class);
 	return class_is_sparse(pool, class) ? class : NULL;
 }

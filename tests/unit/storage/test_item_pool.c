@@ -698,6 +698,26 @@ static void test_an_idle_pool_gives_its_empty_slabs_up(void)
 	item_memory_destroy(memory);
 }
 
+/* A backup judges its room by the free slabs, so sizes that it no longer holds must not keep any. */
+static void test_sizes_that_have_gone_keep_no_slab(void)
+{
+	struct fixture fixture;
+
+	fixture_init(&fixture, 12 * ITEM_SLAB_SIZE);
+	for (uint32_t size = 100; size <= 400; size += 100) {
+		CU_ASSERT_FATAL(hold_new(&fixture, size));
+		drop(&fixture, 0);
+	}
+	for (uint32_t size = 1000; size <= 3000; size += 1000)
+		CU_ASSERT_FATAL(hold_new(&fixture, size));
+	CU_ASSERT_EQUAL(slabs_free(&fixture), 5);
+	for (uint32_t turn = 0; turn < ITEM_CLASS_COUNT; turn++)
+		CU_ASSERT_PTR_NULL(item_pool_compact_next(fixture.pool, 16));
+	CU_ASSERT_EQUAL(slabs_free(&fixture), 9);
+	CU_ASSERT(all_intact(&fixture));
+	fixture_fini(&fixture);
+}
+
 /* --- Memory made resident ahead --- */
 
 static bool is_resident(const uint8_t *address)
@@ -888,6 +908,7 @@ int main(void)
 		UNIT_TEST(test_a_swelling_class_is_left_alone),
 		UNIT_TEST(test_two_pools_hand_memory_to_each_other),
 		UNIT_TEST(test_an_idle_pool_gives_its_empty_slabs_up),
+		UNIT_TEST(test_sizes_that_have_gone_keep_no_slab),
 		UNIT_TEST(test_housekeeping_makes_the_next_slabs_resident),
 		UNIT_TEST(test_two_cores_share_memory_at_full_speed),
 		UNIT_TEST(test_slabs_are_lent_to_one_core_at_a_time),
