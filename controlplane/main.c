@@ -98,21 +98,19 @@ static enum exit_code end_output(const struct process *process, enum exit_code c
 	return EXIT_CANNOT_START;
 }
 
-/* 'argv' with three more words, behind all options and before what is for DPDK. NULL: out of memory. */
-static char **add_options(const struct command_line *line, char **argv, char *first, char *second,
-			  char *third)
+/* 'argv' with more words, behind all options and before what is for DPDK. NULL: out of memory. */
+static char **add_options(const struct command_line *line, char **argv, char *const *added,
+			  size_t added_count)
 {
 	size_t at = (size_t)(line->eal - argv), count = at + (size_t)line->eal_count;
-	char **words = calloc(count + 4, sizeof(*words));
+	char **words = calloc(count + added_count + 1, sizeof(*words));
 
 	if (!words)
 		return NULL;
 	at -= strcmp(argv[at - 1], "--") == 0;
 	memcpy(words, argv, at * sizeof(*words));
-	words[at] = first;
-	words[at + 1] = second;
-	words[at + 2] = third;
-	memcpy(words + at + 3, argv + at, (count - at) * sizeof(*words));
+	memcpy(words + at, added, added_count * sizeof(*words));
+	memcpy(words + at + added_count, argv + at, (count - at) * sizeof(*words));
 	return words;
 }
 
@@ -123,7 +121,8 @@ static enum exit_code start_anew(const struct process *process, char **argv, con
 {
 	char path[PATH_MAX] = "", join[CLUSTER_SEEDS_TEXT_SIZE + 32];
 	char bootstrap[] = "--set=cluster.bootstrap=off", expect[] = "--set=cluster.expect=none";
-	char **words = add_options(&process->line, argv, bootstrap, expect, join);
+	char *const added[] = { bootstrap, expect, join };
+	char **words = add_options(&process->line, argv, added, sizeof(added) / sizeof(*added));
 
 	snprintf(join, sizeof(join), "--set=cluster.join=%s", process->rejoin);
 	alarm(0);

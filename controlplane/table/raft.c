@@ -90,7 +90,7 @@ static struct tally count(const struct raft *raft, uint64_t round, bool needs_ac
 	return tally;
 }
 
-static bool is_voter(const struct raft *raft)
+bool raft_is_voter(const struct raft *raft)
 {
 	return raft_voters_have(&raft->saved.base.voters, raft->saved.id);
 }
@@ -103,7 +103,7 @@ static bool is_quorum(const struct raft *raft, struct tally tally)
 	uint32_t voter_count = raft->saved.base.voters.count;
 
 	return 2 * tally.remembering > voter_count ||
-	       (2 * tally.remembering == voter_count && tally.is_complete && is_voter(raft));
+	       (2 * tally.remembering == voter_count && tally.is_complete && raft_is_voter(raft));
 }
 
 static bool has_won(const struct raft *raft)
@@ -158,8 +158,9 @@ static void ask_voters(struct raft *raft, uint64_t now_ms)
 	}
 	for (uint32_t i = 0; i < voters->count; i++)
 		raft->host.send(raft->host.context, voters->ids[i].node, &message);
-	raft->due_ms = now_ms + (raft->role == RAFT_POLLING && !is_voter(raft) ? RAFT_ELECTION_MS
-									       : raft->retry_ms);
+	raft->due_ms =
+		now_ms + (raft->role == RAFT_POLLING && !raft_is_voter(raft) ? RAFT_ELECTION_MS
+									     : raft->retry_ms);
 	raft->retry_ms = MIN(2 * raft->retry_ms, RAFT_HEARTBEAT_MS);
 }
 
@@ -184,7 +185,7 @@ static void follow(struct raft *raft, uint64_t leader, uint64_t until_ms)
 	take_role(raft, RAFT_FOLLOWER, leader, until_ms);
 	if (saved->base.voters.count == 0)
 		raft->due_ms = UINT64_MAX;
-	else if (is_voter(raft))
+	else if (raft_is_voter(raft))
 		raft->due_ms =
 			until_ms + (uint64_t)STAGGER_MS *
 					   raft_voters_find(&saved->base.voters, saved->id.node);
@@ -356,7 +357,7 @@ static bool is_up_to_date(const struct raft *raft, const struct raft_position *c
 	if (order != 0)
 		return order > 0;
 	return raft_term_compare(candidate->pending_term, own.pending_term) >= 0 ||
-	       (!is_voter(raft) && !begins_era(raft, &raft->saved.pending));
+	       (!raft_is_voter(raft) && !begins_era(raft, &raft->saved.pending));
 }
 
 /* A node that hears another leader refuses, so that a node with a broken link cannot depose that leader. */
@@ -571,7 +572,7 @@ void raft_tick(struct raft *raft, uint64_t now_ms)
 
 void raft_hear_leader(struct raft *raft, uint64_t now_ms, uint64_t node)
 {
-	if (raft->role <= RAFT_POLLING && !is_voter(raft))
+	if (raft->role <= RAFT_POLLING && !raft_is_voter(raft))
 		follow(raft, node, now_ms + RAFT_ELECTION_MS);
 }
 

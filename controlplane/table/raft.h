@@ -195,6 +195,9 @@ static inline bool raft_may_propose(const struct raft *raft)
 	return raft->role == RAFT_LEADER && raft->is_ready && !raft->is_proposing;
 }
 
+/* Whether this node, with its present memory, is among the committed voters. */
+bool raft_is_voter(const struct raft *raft);
+
 /* Only if raft_may_propose(). 'voters' are those after the entry. It is committed, or is lost with the leadership. */
 void raft_propose(struct raft *raft, uint64_t now_ms, const struct raft_voters *voters,
 		  const uint8_t *payload, uint32_t size);

@@ -298,7 +298,7 @@ uint64_t table_leader_run(struct table_leader *leader, const struct cluster_tabl
 		leader->look_at_ms = now_ms + LOOK_MS;
 		has_looked = true;
 	}
-	if (raft_may_propose(raft) && raft_voters_have(&raft->saved.base.voters, raft->saved.id))
+	if (raft_may_propose(raft) && raft_is_voter(raft))
 		propose(leader, table, now_ms, has_looked);
 	if (has_news || leader->served_round != raft->answered_round)
 		answer_members(leader, table);

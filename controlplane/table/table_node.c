@@ -235,7 +235,7 @@ uint64_t table_node_serves_until_ms(const struct table_node *node)
 /* A leader grants only when a quorum of its voters has its table. */
 bool table_node_is_needed(const struct table_node *node)
 {
-	return raft_voters_have(&node->raft.saved.base.voters, node->raft.saved.id) ||
+	return raft_is_voter(&node->raft) ||
 	       (node->voted.era.number != 0 &&
 		raft_position_compare(&node->granted, &node->voted) <= 0);
 }
@@ -247,7 +247,7 @@ uint64_t table_node_run(struct table_node *node, uint64_t now_ms)
 	uint64_t leader_due_ms;
 
 	raft_tick(&node->raft, now_ms);
-	if (raft_voters_have(&node->raft.saved.base.voters, node->raft.saved.id))
+	if (raft_is_voter(&node->raft))
 		node->voted = raft_position(&node->raft);
 	leader_due_ms = table_leader_run(&node->leader, node->table, now_ms);
 	if (now_ms >= node->ask_at_ms)
