@@ -143,12 +143,13 @@ static bool are_stopped_needed(const struct cluster *cluster)
 	return is_any_open && membership_stopped_count(cluster_members(cluster)) > 1;
 }
 
-/* Each removal makes the majority smaller, so a minority could make itself one. A node that has just started was a majority by itself a moment
- * ago, so only answers count that came after it had learned of the dead member.
+/* Each removal makes the majority smaller, so a minority could make itself one. A node counts itself in the majority that it sees, also if
+ * no majority has admitted it. So its fence must be open, as for every other decision. A node that was alone was a majority by itself a moment ago,
+ * so only answers count that came after it had learned of the dead member.
  */
 bool cluster_majority_misses(const struct cluster *cluster, const struct member *dead)
 {
-	return cluster_sees_majority(cluster) &&
+	return fence_is_open(&cluster->fence) && cluster_sees_majority(cluster) &&
 	       membership_majority_seen_ms(cluster_members(cluster), cluster_now(cluster)) >
 		       dead->life_ms;
 }
@@ -185,9 +186,10 @@ int cluster_remove(struct cluster *cluster, const char *name, char *error)
 	if (member_state(member) == MEMBER_DEAD && !cluster_majority_misses(cluster, member))
 		return refuse(
 			error, -EAGAIN,
-			"this node cannot reach a majority of the members, so %s may only be "
-			"cut off from it: repair the network, or %s; or, if it is off for good, "
-			"run godwitctl cluster remove %s --is-off",
+			"this node %s, so %s may only be cut off from it: repair the network, or "
+			"%s; or, if it is off for good, run godwitctl cluster remove %s --is-off",
+			cluster_sees_majority(cluster) ? "still waits for the state of more members"
+						       : "cannot reach a majority of the members",
 			name, advise_waiting(cluster), name);
 	if (resize_check(cluster_members(cluster), gossip_map(cluster->gossip), member->node.id,
 			 &cluster->yielding, error, CLUSTER_ERROR_SIZE) != 0)

@@ -388,6 +388,8 @@ static void report(const struct settings *settings, struct sim_options *options)
 		printf(" --copies %u", options->copies);
 	if (options->is_cache)
 		printf(" --cache");
+	if (options->is_filling)
+		printf(" --fill");
 	if (options->copies_min)
 		printf(" --copies-min %u", options->copies_min);
 	if (settings->has_failpoints)

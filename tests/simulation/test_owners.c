@@ -129,6 +129,30 @@ static void a_minority_cannot_remove_the_others(void)
 	play(remove_the_majority, 3, 0);
 }
 
+/* Four members are cut in halves. The node that joins one half counts three of five nodes on its side, itself among them. */
+static void remove_at_a_new_node(void *context, struct sim *sim)
+{
+	char error[CLUSTER_ERROR_SIZE];
+
+	(void)context;
+	warm_up(sim);
+	sim_cut_group_off(sim, 0x13);
+	sim_restart_node(sim, 4);
+	for (uint32_t step = 0; step < 60; step++) {
+		sim_run_for(sim, 250 * MS, NULL);
+		CU_ASSERT(sim_node_remove(sim->servers[4].node, sim->now_us, "node-2", false,
+					  error) != 0);
+	}
+	CU_ASSERT_EQUAL(sim_node_sees(sim->servers[4].node, 2), MEMBER_DEAD);
+	CU_ASSERT_PTR_NOT_NULL(strstr(error, "cluster remove node-2 --is-off"));
+	sim_mend(sim);
+}
+
+static void a_new_node_cannot_remove_the_other_half(void)
+{
+	play(remove_at_a_new_node, 5, 0x10);
+}
+
 static bool is_vote_accepted(const struct sim *sim, uint32_t index)
 {
 	const struct gossip *gossip = sim->servers[index].node->gossip;
@@ -222,6 +246,7 @@ int main(void)
 		UNIT_TEST(nodes_that_join_a_minority_make_no_majority),
 		UNIT_TEST(a_node_serves_on_while_twenty_join_it),
 		UNIT_TEST(a_minority_cannot_remove_the_others),
+		UNIT_TEST(a_new_node_cannot_remove_the_other_half),
 		UNIT_TEST(an_owner_that_was_voted_out_does_not_serve_again),
 		UNIT_TEST(a_cache_is_empty_when_its_takeover_may_be_forgotten),
 		UNIT_TEST(a_cache_returns_no_old_value_after_a_fault_at_the_hand_over),
