@@ -144,12 +144,12 @@ static bool are_stopped_needed(const struct cluster *cluster)
 }
 
 /* Each removal makes the majority smaller, so a minority could make itself one. A node counts itself in the majority that it sees, also if
- * no majority has admitted it. So its fence must be open, as for every other decision. A node that was alone was a majority by itself a moment ago,
+ * no majority has admitted it. So its fence must have been open in this life. A node that was alone was a majority by itself a moment ago,
  * so only answers count that came after it had learned of the dead member.
  */
 bool cluster_majority_misses(const struct cluster *cluster, const struct member *dead)
 {
-	return fence_is_open(&cluster->fence) && cluster_sees_majority(cluster) &&
+	return cluster->fence.is_whole && cluster_sees_majority(cluster) &&
 	       membership_majority_seen_ms(cluster_members(cluster), cluster_now(cluster)) >
 		       dead->life_ms;
 }
@@ -188,8 +188,9 @@ int cluster_remove(struct cluster *cluster, const char *name, char *error)
 			error, -EAGAIN,
 			"this node %s, so %s may only be cut off from it: repair the network, or "
 			"%s; or, if it is off for good, run godwitctl cluster remove %s --is-off",
-			cluster_sees_majority(cluster) ? "still waits for the state of more members"
-						       : "cannot reach a majority of the members",
+			cluster_sees_majority(cluster) && !cluster->fence.is_whole
+				? "has not served since it started"
+				: "cannot reach a majority of the members",
 			name, advise_waiting(cluster), name);
 	if (resize_check(cluster_members(cluster), gossip_map(cluster->gossip), member->node.id,
 			 &cluster->yielding, error, CLUSTER_ERROR_SIZE) != 0)

@@ -738,6 +738,8 @@ static void who_is_gone_for_good_is_removed_and_not_waited_for(void)
 	struct fleet *fleet = create_with_half_of_a_majority_forgotten();
 	char error[CLUSTER_ERROR_SIZE];
 
+	CU_ASSERT_EQUAL(cluster_remove(fleet->nodes[1].cluster, "n2", error), -EAGAIN);
+	CU_ASSERT_PTR_NOT_NULL(strstr(error, "has not served since it started"));
 	CU_ASSERT_EQUAL(cluster_remove(fleet->nodes[0].cluster, "n2", error), 0);
 	run(fleet, 10000);
 	CU_ASSERT_TRUE(cluster_is_serving(fleet->nodes[0].cluster));
