@@ -491,18 +491,17 @@ static struct size_class *next_sunken(struct item_pool *pool)
 	return NULL;
 }
 
-/* One class after the other, one per call: finds those that became sparse without a slab leaving
- * its band, and gives idle slabs to a node that has no other. A class without items gives its slab
- * back at once, because a backup counts as full long before the last slab is taken.
+/* One class after the other, one per call. It gives its idle slabs to a node that has no other. A
+ * class without items always does, because a backup counts as full long before the last slab is taken.
  */
 static struct size_class *next_in_round(struct item_pool *pool, uint32_t slabs_free)
 {
 	struct size_class *class = &pool->classes[pool->round_class];
 
 	pool->round_class = (pool->round_class + 1) % ITEM_CLASS_COUNT;
-	if (slabs_free == 0 || class->items == 0)
+	if (class->blocks > 0 && (slabs_free == 0 || class->items == 0))
 		release_kept(pool, class);
-	return class_is_sparse(pool, class) ? class : NULL;
+	return class;
 }
 
 /* Of those that are wanted: neither free nor being emptied. */
@@ -563,7 +562,7 @@ bool item_pool_is_pressed(const struct item_pool *pool)
 static bool choose_victim(struct item_pool *pool)
 {
 	uint32_t slabs_free = item_memory_slabs_free(pool->memory);
-	struct size_class *class;
+	struct size_class *in_turn = next_in_round(pool, slabs_free), *class;
 
 	if (slabs_free > item_memory_slab_count(pool->memory) / 4 * 3 ||
 	    pool->draining_count >= DRAINING_SLABS_MAX)
@@ -573,8 +572,8 @@ static bool choose_victim(struct item_pool *pool)
 	if (pool->victim)
 		return true;
 	class = next_sunken(pool);
-	if (!class)
-		class = next_in_round(pool, slabs_free);
+	if (!class && class_is_sparse(pool, in_turn)) /* although no slab has left its band */
+		class = in_turn;
 	if (!class)
 		return false;
 	cache_flush(pool, class, class->cached);

@@ -19,7 +19,7 @@
  * A slab whose last block comes back goes to the node, and can serve any size and any core. Cached
  * blocks and an empty current slab stay while the node has slabs; when it has none, they are given
  * up too: before this pool answers NULL, and bit by bit in item_pool_compact_next(). That function
- * also takes them from a class without items, as soon as a quarter of the node's slabs is in use.
+ * always takes them from a class without items.
  *
  * Thread safety: owner core only, except item_pool_stats (any thread; naturally atomic counters).
  */

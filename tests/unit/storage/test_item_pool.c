@@ -703,17 +703,17 @@ static void test_sizes_that_have_gone_keep_no_slab(void)
 {
 	struct fixture fixture;
 
-	fixture_init(&fixture, 12 * ITEM_SLAB_SIZE);
+	fixture_init(&fixture, 64 * ITEM_SLAB_SIZE);
 	for (uint32_t size = 100; size <= 400; size += 100) {
 		CU_ASSERT_FATAL(hold_new(&fixture, size));
 		drop(&fixture, 0);
 	}
 	for (uint32_t size = 1000; size <= 3000; size += 1000)
 		CU_ASSERT_FATAL(hold_new(&fixture, size));
-	CU_ASSERT_EQUAL(slabs_free(&fixture), 5);
+	CU_ASSERT_EQUAL(slabs_free(&fixture), 64 - 7);
 	for (uint32_t turn = 0; turn < ITEM_CLASS_COUNT; turn++)
 		CU_ASSERT_PTR_NULL(item_pool_compact_next(fixture.pool, 16));
-	CU_ASSERT_EQUAL(slabs_free(&fixture), 9);
+	CU_ASSERT_EQUAL(slabs_free(&fixture), 64 - 3);
 	CU_ASSERT(all_intact(&fixture));
 	fixture_fini(&fixture);
 }
