@@ -90,16 +90,36 @@ uint64_t partition_version_next(struct partition *partition)
 	return next;
 }
 
+static bool add_chunk(struct partition *partition)
+{
+	uintptr_t *chunk = slot_space_take_chunk(partition->space);
+
+	if (chunk)
+		__atomic_store_n(&partition->chunks[partition->chunk_count++], chunk,
+				 __ATOMIC_RELEASE);
+	return chunk != NULL;
+}
+
+/* A scan that began before the partition became empty goes on to its old end. It finds 'no_items' there, and never another partition's slots. */
+uintptr_t *partition_remove_spare_chunk(struct partition *partition)
+{
+	static uintptr_t no_items[SLOT_CHUNK_SLOTS];
+	uintptr_t **last, *chunk;
+
+	if (partition->chunk_count <= (partition->slot_count >> SLOT_CHUNK_BITS) + 1)
+		return NULL;
+	last = &partition->chunks[--partition->chunk_count];
+	chunk = *last;
+	__atomic_store_n(last, no_items, __ATOMIC_RELEASE);
+	return chunk;
+}
+
 static uint32_t take_unused_slot(struct partition *partition)
 {
 	uint64_t slot = partition->slot_count;
-	uintptr_t **chunk = &partition->chunks[slot >> SLOT_CHUNK_BITS];
 
-	if (slot >= SLOT_NONE)
-		return SLOT_NONE;
-	if (!*chunk)
-		*chunk = slot_space_take_chunk(partition->space);
-	if (!*chunk)
+	if (slot >= SLOT_NONE ||
+	    (slot >> SLOT_CHUNK_BITS == partition->chunk_count && !add_chunk(partition)))
 		return SLOT_NONE;
 	__atomic_store_n(&partition->slot_count, slot + 1, __ATOMIC_RELEASE);
 	return (uint32_t)slot;
@@ -254,6 +274,8 @@ static void forget_slots(struct partition *partition)
 {
 	partition->free_first = SLOT_NONE;
 	__atomic_store_n(&partition->slot_count, 0, __ATOMIC_RELEASE);
+	if (partition->chunk_count > 1)
+		partition->space->unvisited = partition->space->partition_count;
 }
 
 static bool is_empty(const struct partition *partition)
@@ -530,8 +552,7 @@ static inline uint32_t collect(const struct partition *partition, struct partiti
 	uint32_t count = 0;
 
 	while (slot < end && count < item_max) {
-		uintptr_t word =
-			__atomic_load_n(partition_slot_at(partition, slot++), __ATOMIC_CONSUME);
+		uintptr_t word = partition_slot_read(partition, slot++);
 
 		if (slot_has_item(word) && (now_ms == 0 || may_be_expired(word, now_ms)))
 			items[count++] = slot_item(word);

@@ -146,6 +146,11 @@ void partition_set_sequence_first(struct partition *partition, uint64_t sequence
  */
 uint32_t partition_slot_take(struct partition *partition);
 
+/* Takes a chunk of slots that the partition no longer needs away from readers; NULL: there is none. The caller gives it to the slot space after
+ * a grace period.
+ */
+uintptr_t *partition_remove_spare_chunk(struct partition *partition);
+
 /* Fetches the word of 'slot' from memory, for a partition_slot_publish() soon. */
 void partition_slot_prefetch(const struct partition *partition, uint32_t slot);
 /* The same for the slots of 'items'. items[i] is NULL, or in by_number[keys[i].partition]. */

@@ -92,7 +92,7 @@ void partition_mark_key_migrated(struct partition *partition, uint32_t slot)
 /* A hint: what is there when the scan comes may be something else. */
 static void prefetch_item(const struct partition *partition, uint32_t slot)
 {
-	uintptr_t word = __atomic_load_n(partition_slot_at(partition, slot), __ATOMIC_RELAXED);
+	uintptr_t word = partition_slot_read(partition, slot);
 
 	if (!slot_has_item(word))
 		return;
@@ -129,8 +129,7 @@ uint32_t partition_export_take(struct partition *partition, uint32_t slot_max,
 		prefetch_item(partition, slot);
 	partition_mark_key_migrated(partition, end - 1);
 	for (uint32_t slot = first; slot < end; slot++) {
-		uintptr_t word =
-			__atomic_load_n(partition_slot_at(partition, slot), __ATOMIC_CONSUME);
+		uintptr_t word = partition_slot_read(partition, slot);
 
 		if (slot_has_item(word) && is_wanted(slot_item(word), since))
 			items[count++] = slot_item(word);

@@ -51,6 +51,8 @@ struct partition {
 	uint64_t flush_at_ms; /* when all that it has then will be; 0 = never. Likewise */
 	struct slot_space *space;
 	uint32_t number;
+	uint32_t
+		chunk_count; /* of 'chunks'; later entries are NULL, or a chunk that never has items */
 	uint32_t drop_next;    /* the first slot that dropping has not yet passed */
 	uint8_t mode;          /* enum partition_mode */
 	bool is_flushing;      /* flushed items may be in its slots */
@@ -79,9 +81,19 @@ static inline void partition_note_watchers(struct partition *partition)
 	partition->is_watched = partition->export || partition->listener;
 }
 
+/* For the owner. */
 static inline uintptr_t *partition_slot_at(const struct partition *partition, uint32_t slot)
 {
 	return &partition->chunks[slot >> SLOT_CHUNK_BITS][slot & (SLOT_CHUNK_SLOTS - 1)];
+}
+
+/* For any thread. 'slot' was below 'slot_count' at some time. */
+static inline uintptr_t partition_slot_read(const struct partition *partition, uint32_t slot)
+{
+	const uintptr_t *chunk =
+		__atomic_load_n(&partition->chunks[slot >> SLOT_CHUNK_BITS], __ATOMIC_CONSUME);
+
+	return __atomic_load_n(&chunk[slot & (SLOT_CHUNK_SLOTS - 1)], __ATOMIC_CONSUME);
 }
 
 static inline bool slot_has_item(uintptr_t word)

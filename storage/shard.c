@@ -24,8 +24,9 @@
 
 #define CACHE_LINE_SIZE 64u
 
-/* Tells items from what the index retires; the item's size is added. */
-#define ARGUMENT_ITEM (INDEX_ARGUMENT_MAX + 1)
+/* These tell chunks of slots and items from what the index retires. An item's size is added. */
+#define ARGUMENT_CHUNK (INDEX_ARGUMENT_MAX + 1)
+#define ARGUMENT_ITEM (INDEX_ARGUMENT_MAX + 2)
 
 /* All uploads of large values take this share of the worker's memory at most. */
 #define UPLOAD_SHARE 16u
@@ -52,12 +53,14 @@ static void free_retired(void *context, void *object, uint32_t argument)
 {
 	struct shard *shard = context;
 
-	if (argument < ARGUMENT_ITEM) {
+	if (argument >= ARGUMENT_ITEM) {
+		shard->retired_bytes -= argument - ARGUMENT_ITEM;
+		item_pool_free_retired(shard->pool, object, argument - ARGUMENT_ITEM);
+	} else if (argument == ARGUMENT_CHUNK) {
+		slot_space_give_chunk(&shard->slots, object);
+	} else {
 		index_reclaimed(shard->index, object, argument);
-		return;
 	}
-	shard->retired_bytes -= argument - ARGUMENT_ITEM;
-	item_pool_free_retired(shard->pool, object, argument - ARGUMENT_ITEM);
 }
 
 static int create_partitions(struct shard *shard, const struct shard_options *options)
@@ -86,7 +89,7 @@ static int create_partitions(struct shard *shard, const struct shard_options *op
 	return eviction_init(&shard->clock, &shard->expiry.walk);
 }
 
-/* Twice as many slots as the node's memory can hold of the smallest items, because a partition keeps its slots when its items go. One more chunk for
+/* Twice as many slots as the node's memory can hold of the smallest items, because a partition keeps its slots until all its items have gone. One more chunk for
  * each partition is the reserve of a backup.
  */
 static int create_slots(struct shard *shard, uint32_t worker_count)
@@ -257,6 +260,24 @@ void shard_retire(struct shard *shard, struct item *item)
 	shard->retired_bytes += size;
 	shard->retired_lately++;
 	reclaim_retire(shard->reclaim, item, ARGUMENT_ITEM + size);
+}
+
+uint32_t shard_retire_chunks(struct shard *shard, uint32_t work_max)
+{
+	uint32_t work = 0;
+
+	for (; shard->slots.unvisited > 0 && work < work_max; work++) {
+		uint32_t i = shard->slots.unvisited - 1;
+		uintptr_t *chunk = i < shard->owned_count
+					   ? partition_remove_spare_chunk(shard->partitions[i])
+					   : NULL;
+
+		if (chunk)
+			reclaim_retire(shard->reclaim, chunk, ARGUMENT_CHUNK);
+		else
+			shard->slots.unvisited = i;
+	}
+	return work;
 }
 
 void shard_unlink(struct shard *shard, struct partition *partition, struct item *item,

@@ -256,15 +256,15 @@ uint32_t shard_background(struct shard *shard, uint64_t now_ms, uint32_t work_ma
 	work += evict_for_index(shard, work_max);
 	work += evict_for_backup(shard, work_max);
 	work += compact(shard);
+	if (shard->slots.unvisited > 0)
+		work += shard_retire_chunks(shard, work_max);
 	work += large_check_background(shard, work_max);
 	large_uploads_background(shard);
 	large_reads_background(shard);
 	return work;
 }
 
-/* A partition keeps its slots when its items go, so a shard through which partitions pass can have more of them than its table has
- * entries.
- */
+/* A partition keeps its slots until all its items have gone, so a shard can have more of them than its table has entries. */
 static void borrow_for_slots(struct shard *shard)
 {
 	uint64_t bytes = resident_range_bytes(&shard->slots.resident);

@@ -87,6 +87,8 @@ static inline struct key_digest shard_digest_of(const struct shard *shard, const
 
 /* Frees 'item', which no reader can find any more, after a grace period. */
 void shard_retire(struct shard *shard, struct item *item);
+/* The same for chunks of slots that empty partitions no longer need. Returns the work done. */
+uint32_t shard_retire_chunks(struct shard *shard, uint32_t work_max);
 /* 'version' is the removal's, or 0: see partition_slot_release(). */
 void shard_unpublish(struct shard *shard, struct partition *partition, struct item *item,
 		     struct key_digest digest, uint64_t version);

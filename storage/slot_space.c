@@ -16,10 +16,7 @@
 int slot_space_init(struct slot_space *space, uint64_t slot_max, uint32_t partition_count)
 {
 	size_t chunk_max = slot_max / SLOT_CHUNK_SLOTS + partition_count;
-	/* One entry more than chunks: it stays NULL, where a partition that took all of them looks
-	 * for the next.
-	 */
-	size_t directory_size = mapping_round_up((chunk_max + 1) * sizeof(uintptr_t *) +
+	size_t directory_size = mapping_round_up(chunk_max * sizeof(uintptr_t *) +
 							 DIRECTORY_SHIFT * DIRECTORY_SHIFTS,
 						 MAPPING_PAGE_SIZE);
 	size_t directories_size =
@@ -52,17 +49,32 @@ uintptr_t **slot_space_directory(const struct slot_space *space, uint32_t index)
 
 uintptr_t *slot_space_take_chunk(struct slot_space *space)
 {
-	uint32_t chunk = space->chunk_count;
+	uintptr_t *chunk = space->returned;
 
-	if (chunk == space->chunk_max)
+	if (chunk) {
+		space->returned = (uintptr_t *)chunk[0];
+		chunk[0] = 0;
+	} else if (space->chunks_touched < space->chunk_max) {
+		chunk = space->slots + (size_t)space->chunks_touched * SLOT_CHUNK_SLOTS;
+		__atomic_store_n(&space->chunks_touched, space->chunks_touched + 1,
+				 __ATOMIC_RELAXED);
+	} else {
 		return NULL;
-	__atomic_store_n(&space->chunk_count, chunk + 1, __ATOMIC_RELAXED);
-	return space->slots + (size_t)chunk * SLOT_CHUNK_SLOTS;
+	}
+	__atomic_store_n(&space->chunk_count, space->chunk_count + 1, __ATOMIC_RELAXED);
+	return chunk;
+}
+
+void slot_space_give_chunk(struct slot_space *space, uintptr_t *chunk)
+{
+	chunk[0] = (uintptr_t)space->returned;
+	space->returned = chunk;
+	__atomic_store_n(&space->chunk_count, space->chunk_count - 1, __ATOMIC_RELAXED);
 }
 
 bool slot_space_prefault(struct slot_space *space)
 {
-	size_t used = __atomic_load_n(&space->chunk_count, __ATOMIC_RELAXED) * CHUNK_SIZE;
+	size_t used = __atomic_load_n(&space->chunks_touched, __ATOMIC_RELAXED) * CHUNK_SIZE;
 
 	return resident_range_advance(&space->resident, used);
 }

@@ -17,8 +17,9 @@
 #define SLOT_CHUNK_SLOTS (1u << SLOT_CHUNK_BITS)
 
 /* Address space for every chunk a shard can ever need and for each partition's directory of chunks.
- * It is reserved at creation; taking a chunk is an addition. The kernel makes pages resident when
- * they are first written, which the housekeeper does ahead of the owner.
+ * It is reserved at creation. The kernel makes pages resident when they are first written, which
+ * the housekeeper does ahead of the owner. A partition that has become empty gives its chunks back,
+ * except for the first, and those are taken before any new one.
  *
  * Thread safety: owner core only, but for the last two functions. The slots themselves are read by
  * anyone: they stay mapped until slot_space_fini().
@@ -27,7 +28,10 @@ struct slot_space {
 	struct mapping mapping;
 	size_t directory_size; /* bytes, of one partition */
 	uintptr_t *slots;
-	uint32_t chunk_count; /* handed out: written by the owner, naturally atomic */
+	uint32_t chunk_count;    /* handed out at present: written by the owner, naturally atomic */
+	uint32_t chunks_touched; /* handed out ever; likewise */
+	uintptr_t *returned;     /* a stack of chunks, linked by their first slots */
+	uint32_t unvisited; /* partitions with an index below this may have chunks to give back */
 	uint32_t chunk_max;
 	uint32_t partition_count;
 	struct resident_range resident; /* of the slots (housekeeper) */
@@ -45,8 +49,10 @@ void slot_space_fini(struct slot_space *space);
  */
 uintptr_t **slot_space_directory(const struct slot_space *space, uint32_t index);
 
-/* The next chunk, all slots zero; NULL when the reservation is used up. */
+/* A chunk without items; NULL when the reservation is used up. */
 uintptr_t *slot_space_take_chunk(struct slot_space *space);
+/* Takes back a chunk without items, which no reader can reach any more. */
+void slot_space_give_chunk(struct slot_space *space, uintptr_t *chunk);
 
 /* Makes the chunks resident that will be taken next (housekeeper: one thread, while the owner
  * works). Returns whether there was anything to do.

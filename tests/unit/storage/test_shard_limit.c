@@ -172,6 +172,80 @@ static void a_cache_whose_table_cannot_grow_evicts(void)
 	fixture_close(&fixture);
 }
 
+/* Fills the partition with 'count' keys. Returns how many were stored. */
+static uint32_t fill_partition(struct fixture *fixture, uint32_t partition, uint32_t count)
+{
+	struct fixture_key key;
+	uint32_t stored = 0;
+
+	for (uint64_t number = 0; count > 0; number++) {
+		if (fixture_key(fixture, number, &key).partition != partition)
+			continue;
+		count--;
+		stored += put_small(fixture, number) == STATUS_OK;
+		if (count % 64 == 0)
+			fixture_turn(fixture);
+	}
+	return stored;
+}
+
+static void drop_partition(struct fixture *fixture, uint32_t partition)
+{
+	while (!shard_drop_slice(fixture->shard, shard_partition(fixture->shard, partition), 1024))
+		fixture_turn(fixture);
+	for (uint32_t turn = 0; turn < 1000; turn++) {
+		fixture->now_ms++;
+		fixture_turn(fixture);
+	}
+}
+
+static uint64_t entries_max_of(const struct fixture *fixture)
+{
+	struct room room;
+
+	shard_room(&fixture->shard, 1, NULL, &room);
+	return room.entries_max;
+}
+
+/* Together they have twice as many keys as the shard has slots. */
+static void partitions_that_pass_through_give_their_slots_back(void)
+{
+	struct fixture fixture;
+	uint64_t entries_max;
+
+	fixture_open(&fixture, &(struct fixture_options){ .memory_bytes = MIB,
+							  .capacity = 32768,
+							  .partition_count = 16 });
+	entries_max = entries_max_of(&fixture);
+	CU_ASSERT(16 * 16000 > 2 * entries_max);
+	for (uint32_t p = 0; p < 16; p++) {
+		CU_ASSERT_EQUAL(fill_partition(&fixture, p, 16000), 16000);
+		drop_partition(&fixture, p);
+	}
+	/* Each partition keeps its first chunk. */
+	CU_ASSERT_EQUAL(entries_max_of(&fixture), entries_max - 16 * UINT64_C(1024));
+	CU_ASSERT_EQUAL(shard_find_limit(fixture.shard, ROOM_FOR_COPY), ROOM_NO_LIMIT);
+	fixture_close(&fixture);
+}
+
+static void an_old_scan_does_not_see_the_next_user_of_its_slots(void)
+{
+	const struct item *found[1];
+	struct partition_scan scan;
+	struct fixture fixture;
+
+	fixture_open(&fixture, &(struct fixture_options){ .memory_bytes = MIB,
+							  .capacity = 32768,
+							  .partition_count = 2 });
+	CU_ASSERT_EQUAL(fill_partition(&fixture, 0, 5000), 5000);
+	partition_scan_open(fixture_partition(&fixture), &scan);
+	drop_partition(&fixture, 0);
+	CU_ASSERT_EQUAL(fill_partition(&fixture, 1, 5000), 5000);
+	CU_ASSERT_EQUAL(partition_scan_next(fixture_partition(&fixture), &scan, 5000, found, 1), 0);
+	CU_ASSERT_EQUAL(scan.next, 5000);
+	fixture_close(&fixture);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -180,6 +254,8 @@ int main(void)
 		UNIT_TEST(a_range_that_shrinks_keeps_reserved_pages),
 		UNIT_TEST(a_store_whose_table_cannot_grow_refuses_until_it_can),
 		UNIT_TEST(a_cache_whose_table_cannot_grow_evicts),
+		UNIT_TEST(partitions_that_pass_through_give_their_slots_back),
+		UNIT_TEST(an_old_scan_does_not_see_the_next_user_of_its_slots),
 		{ NULL, NULL },
 	};
 
