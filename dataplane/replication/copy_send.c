@@ -231,7 +231,7 @@ void copy_send_end(struct core *core, struct copy_out *out)
 	copy_send_renew(core, partition);
 }
 
-static bool is_way_leased(const struct core *core, const struct copy_way *way)
+bool copy_way_is_leased(const struct core *core, const struct copy_way *way)
 {
 	return core->now_ms <
 	       copy_lane_stats(way->lane)->acked_sent_ms + core->replication->settings.lease_ms;
@@ -242,7 +242,7 @@ bool copy_send_is_leased(const struct core *core, const struct copy_out *out)
 {
 	const struct copy_way *way = &core->replication->ways[out->way];
 
-	return out->status.state == COPY_WHOLE && is_way_leased(core, way) &&
+	return out->status.state == COPY_WHOLE && copy_way_is_leased(core, way) &&
 	       copy_lane_done(way->lane) >= out->needed_turn;
 }
 
@@ -254,7 +254,7 @@ void copy_send_end_leases(struct core *core)
 	replication->leases_ms = core->now_ms;
 	for (uint32_t i = 0; i < replication->way_count; i++)
 		is_any_over |= replication->ways[i].needed > 0 &&
-			       !is_way_leased(core, &replication->ways[i]);
+			       !copy_way_is_leased(core, &replication->ways[i]);
 	if (is_any_over)
 		memset(replication->told, 0,
 		       core->shared->partition_count * sizeof(*replication->told));

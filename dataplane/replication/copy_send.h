@@ -16,6 +16,8 @@ void copy_send_synced(struct core *core, struct copy_out *out, struct partition_
 void copy_send_need(struct core *core, struct copy_out *out);
 /* What the partition's copies have: updates copies->told and their status. */
 void copy_send_renew(struct core *core, uint32_t partition);
+/* Whether the other end has acknowledged a datagram that was sent within the last lease. */
+bool copy_way_is_leased(const struct core *core, const struct copy_way *way);
 /* Whether this node may answer for the copy's partition without asking. */
 bool copy_send_is_leased(const struct core *core, const struct copy_out *out);
 /* The clock has moved: replies about partitions whose lease is over are looked at from now on. */

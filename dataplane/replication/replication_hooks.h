@@ -18,7 +18,7 @@
 
 enum write_admission {
 	WRITE_ADMITTED,
-	WRITE_PUT_OFF, /* a lane is full: it is to be answered RETRY */
+	WRITE_PUT_OFF, /* a lane is full, or its lease is over: it is to be answered RETRY */
 	WRITE_SHED,    /* the worker is overloaded, too: it is to be dropped */
 };
 

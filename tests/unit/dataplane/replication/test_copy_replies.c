@@ -45,6 +45,38 @@ static void a_hand_over_fails_without_the_backup(void)
 	unit_cluster_destroy(&cluster);
 }
 
+static uint64_t owners_version(void)
+{
+	return partition_version(shard_partition(cluster.nodes[OWNER].cores[0]->shard, partition));
+}
+
+static void an_owner_whose_lease_is_over_executes_no_write(void)
+{
+	uint64_t version;
+
+	begin();
+	withholds = true;
+	pass(1600);
+	version = owners_version();
+	CU_ASSERT(ask(unit_operation(WIRE_SET, KEY, "2")));
+	CU_ASSERT_EQUAL(reply.status, WIRE_RETRY);
+	CU_ASSERT_EQUAL(owners_version(), version);
+	withholds = false;
+	pass(1000);
+	CU_ASSERT(ask(unit_operation(WIRE_SET, KEY, "2")));
+	CU_ASSERT_EQUAL(reply.status, WIRE_OK);
+	unit_cluster_destroy(&cluster);
+}
+
+static void an_idle_owner_keeps_its_lease(void)
+{
+	begin();
+	pass(10000);
+	CU_ASSERT(ask(unit_operation(WIRE_SET, KEY, "2")));
+	CU_ASSERT_EQUAL(reply.status, WIRE_OK);
+	unit_cluster_destroy(&cluster);
+}
+
 /* The owner has never seen this write. */
 static const struct wire_recall late = {
 	.token = 77, .session_id = 5, .sequence = 1, .opcode = WIRE_SET
@@ -92,6 +124,8 @@ int main(void)
 		UNIT_TEST(a_miss_waits_for_the_removal),
 		UNIT_TEST(a_former_owner_drops_waiting_replies),
 		UNIT_TEST(a_hand_over_fails_without_the_backup),
+		UNIT_TEST(an_owner_whose_lease_is_over_executes_no_write),
+		UNIT_TEST(an_idle_owner_keeps_its_lease),
 		UNIT_TEST(a_backup_drops_a_recalled_write),
 		UNIT_TEST(a_new_copy_drops_a_write_that_was_recalled_before),
 		{ NULL, NULL },
