@@ -93,7 +93,7 @@ enum sim_fault {
 #undef FAULT
 #undef TRAIT
 	SIM_FAULT_ALL = SIM_FAULT_BIT(SIM_FAULT_COUNT) - 1,
-	/* With 2 or 3 copies any of these gives the nodes disks. Other clusters do not take them. */
+	/* Any of these gives the nodes disks. A cache takes them only with 2 or 3 copies. */
 	SIM_FAULT_DISKS = SIM_FAULT_SNAPSHOT | SIM_FAULT_WIPE | SIM_FAULT_BLACKOUT | SIM_FAULT_LAST,
 };
 /* clang-format on */
