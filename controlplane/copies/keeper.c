@@ -49,9 +49,7 @@ void keeper_move(struct keeper *keeper, struct kept *kept, enum keeper_role role
 {
 	state_machine_move(&kept->machine, role, kept);
 	kept->since_ms = keeper->now_ms;
-	kept->has_ballot &=
-		role == KEEPER_PROMOTING || role == KEEPER_OWNING ||
-		(kept->ballot.is_held && role >= KEEPER_CLOSED && role <= KEEPER_CLAIMING);
+	ownership_follow_role(kept);
 	run_within(keeper, COMMAND_WAIT_US);
 	log_debug(keeper->options.log, "copies", "role", "node=%s partition=%u role=%s entry=%u.%u",
 		  gossip_self(keeper->gossip)->name, kept->partition,
@@ -102,8 +100,7 @@ static bool is_orphan(const struct keeper *keeper, uint32_t partition)
 
 void keeper_tell_forgotten(struct keeper *keeper, const struct kept *kept)
 {
-	const struct partition_entry *vote =
-		&gossip_vote_of(keeper->gossip, kept->partition)->accepted;
+	const struct partition_entry *vote = ownership_newest(keeper, kept->partition);
 	bool is_in_map = !kept_is_mine(keeper, kept);
 	char name[NODE_NAME_SIZE];
 
@@ -135,7 +132,7 @@ static void step_idle(struct keeper *keeper, struct kept *kept)
 		if (kept_is_mine(keeper, kept) &&
 		    (keeper->backups_wanted > 0 || kept->giving.target != 0))
 			owner_begin(keeper, kept);
-	} else if (kept->backup.offer.kind != 0) {
+	} else if (kept->held.offer.kind != 0) {
 		backup_take_offer(keeper, kept);
 	} else {
 		vacancy_step(keeper, kept);
@@ -169,13 +166,6 @@ static void end_parking(struct keeper *keeper, struct kept *kept)
 						PARTITION_BY_ROUTE) != 0;
 }
 
-static void follow_news(struct keeper *keeper, struct kept *kept)
-{
-	if (kept->news.epoch != 0)
-		keeper->are_routes_old |= cluster_learn(keeper->options.cluster, &kept->news);
-	kept->news.epoch = 0;
-}
-
 /* Those that the members have decided on: only they may take over. */
 static uint32_t count_backups(const struct kept *kept)
 {
@@ -192,7 +182,7 @@ static bool is_handing_over(const struct keeper *keeper, const struct kept *kept
 		return kept->is_parking && keeper->now_ms < kept->command_ms + HAND_OVER_MS;
 	if (kept_is(kept, KEEPER_IDLE) || kept->machine.state >= KEEPER_DROPPING)
 		return false;
-	return (kept->is_parking || kept->backup.is_released) &&
+	return (kept->is_parking || held_is_released(&kept->held)) &&
 	       keeper->now_ms < RTE_MAX(kept->since_ms, kept->command_ms) + HAND_OVER_MS;
 }
 
@@ -226,7 +216,7 @@ static void run_one(struct keeper *keeper, struct kept *kept)
 {
 	uint32_t role = KEEPER_ROLE_COUNT;
 
-	follow_news(keeper, kept);
+	ownership_learn(keeper, kept);
 	conclude(keeper, kept);
 	if (kept->is_parking)
 		end_parking(keeper, kept);
@@ -239,8 +229,7 @@ static void run_one(struct keeper *keeper, struct kept *kept)
 	dataplane_set_backups(keeper->options.dataplane, kept->partition, count_backups(kept));
 	if (kept->has_command)
 		command_submit(keeper->options.dataplane, &kept->command);
-	if (kept->has_ballot)
-		keeper_ask(keeper, kept);
+	ownership_run(keeper, kept);
 	plan_run(keeper, kept);
 }
 
@@ -276,6 +265,7 @@ static bool make_roles(struct keeper *keeper)
 	for (uint32_t p = 0; keeper->kept && p < count; p++) {
 		keeper->kept[p].partition = p;
 		state_machine_init(&keeper->kept[p].machine, &role_kind, KEEPER_IDLE);
+		held_begin(&keeper->kept[p].held, BACKUP_WATCHING);
 	}
 	return keeper->kept != NULL;
 }
@@ -449,7 +439,7 @@ static void hear(void *context, uint64_t from, const struct vote_packet *packet)
 
 	read_clock(keeper);
 	if (packet && make_roles(keeper)) {
-		keeper_take_answers(keeper, from, packet);
+		ownership_hear(keeper, from, packet);
 		for (uint32_t i = 0; i < packet->note_count; i++) {
 			const struct copy_note *note = &packet->notes[i];
 

@@ -31,6 +31,7 @@ struct full_syncs;
  * 4. No node gives up another one that has the data, unless that has ended, says so itself, is replaced, or is lost to a majority.
  *
  * Without backups the target of a move, the heir, is named by no entry before its own, and no reply waits for it: see keeper_heir.c.
+ * held_copy.h has the states of a node that holds items which it does not serve, and ownership.h the way to change an entry.
  */
 enum keeper_role {
 	KEEPER_IDLE,

@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* A partition's backup: takes the copy, watches the owner, and claims the partition when that has gone. */
-#include <string.h>
-
 #include "controlplane/copies/keeper_state.h"
 #include "dataplane/inspect/dataplane_memory.h"
 
@@ -24,9 +22,9 @@ static void decline(struct keeper *keeper, uint64_t to, const struct copy_note *
 
 void backup_drop(struct keeper *keeper, struct kept *kept)
 {
-	if (kept_has_heir(kept) && !kept->backup.is_releasing)
-		keeper_say(keeper, kept->backup.peer.life.id, COPY_NOTE_DECLINE, kept,
-			   kept->backup.number);
+	if (kept_has_heir(kept) && !held_is_releasing(&kept->held))
+		keeper_say(keeper, kept->held.peer.life.id, COPY_NOTE_DECLINE, kept,
+			   kept->held.number);
 	full_sync_end(keeper->options.syncs, kept->partition);
 	kept->entry = (struct partition_entry){ 0 };
 	keeper_move(keeper, kept, KEEPER_DROPPING);
@@ -36,32 +34,33 @@ void backup_drop(struct keeper *keeper, struct kept *kept)
 /* ---- offers ---- */
 
 /* The copy that is offered takes the place of the present one. */
-static void turn_to_offer(const struct keeper *keeper, struct backup_side *backup)
+static void turn_to_offer(const struct keeper *keeper, struct held_copy *held)
 {
-	const struct copy_note offer = backup->offer;
+	const struct copy_note offer = held->offer;
+	const struct keeper_peer offerer = held->offerer;
+	uint64_t version = held->version;
 	bool is_resumed = offer.kind == COPY_NOTE_RESUME;
 
-	*backup = (struct backup_side){
-		.peer = backup->offerer,
-		.number = offer.copy,
-		.kind = (enum copy_kind)offer.kind_of_copy,
-		.first = { .epoch = offer.epoch, .change = is_resumed ? 0 : offer.change + 1 },
-		.version = backup->version,
-		.heard_ms = keeper->now_ms,
-		.claim_at_ms = keeper->now_ms + KEEPER_CLAIM_MS,
-		.tell_at_ms = keeper->now_ms + HOLDING_MS,
-		.is_whole = is_resumed,
-	};
+	held_begin(held, offer.kind_of_copy == COPY_HEIR ? HEIR_RECEIVING : BACKUP_WATCHING);
+	held->peer = offerer;
+	held->number = offer.copy;
+	held->first = (struct partition_entry){ .epoch = offer.epoch,
+						.change = is_resumed ? 0 : offer.change + 1 };
+	held->version = version;
+	held->heard_ms = keeper->now_ms;
+	held->claim_at_ms = keeper->now_ms + KEEPER_CLAIM_MS;
+	held->tell_at_ms = keeper->now_ms + HOLDING_MS;
+	held->is_whole = is_resumed;
 }
 
 static void follow(struct keeper *keeper, struct kept *kept, enum partition_command_kind kind)
 {
 	struct partition_command *command = keeper_command(keeper, kept, kind);
 
-	command->copy = kept->backup.number;
-	command->token = kept->backup.peer.token_in;
-	command->ipv4 = kept->backup.peer.ipv4;
-	command->keeps_reserve = kept->backup.kind != COPY_HEIR;
+	command->copy = kept->held.number;
+	command->token = kept->held.peer.token_in;
+	command->ipv4 = kept->held.peer.ipv4;
+	command->keeps_reserve = held_by_backup(&kept->held);
 	keeper_move(keeper, kept, KEEPER_FOLLOWING);
 }
 
@@ -133,7 +132,7 @@ bool keeper_has_room_for_last_offers(const struct keeper *keeper,
 
 static enum copy_reason judge_invitation(struct keeper *keeper, struct kept *kept)
 {
-	const struct copy_note *offer = &kept->backup.offer;
+	const struct copy_note *offer = &kept->held.offer;
 	enum copy_kind kind = (enum copy_kind)offer->kind_of_copy;
 	bool is_heir = offer->kind_of_copy == COPY_HEIR;
 
@@ -142,7 +141,7 @@ static enum copy_reason judge_invitation(struct keeper *keeper, struct kept *kep
 	    cluster_phase(keeper->options.cluster) != CLUSTER_MEMBER ||
 	    offer->epoch < partition_map_epoch(keeper->map, offer->partition))
 		return COPY_REASON_BUSY;
-	kept->last_offer = (struct last_offer){ kept->backup.offerer.life, kind,
+	kept->last_offer = (struct last_offer){ kept->held.offerer.life, kind,
 						room_need_of(offer->items, offer->bytes) };
 	return !has_room_for(keeper, kept->partition, kind, kept->last_offer.need) ||
 			       !keeper_prepare(keeper, kind)
@@ -152,7 +151,7 @@ static enum copy_reason judge_invitation(struct keeper *keeper, struct kept *kep
 
 void backup_take_offer(struct keeper *keeper, struct kept *kept)
 {
-	struct backup_side *backup = &kept->backup;
+	struct held_copy *held = &kept->held;
 	enum copy_reason reason;
 
 	if (full_sync_find(keeper->options.syncs, kept->partition))
@@ -161,27 +160,26 @@ void backup_take_offer(struct keeper *keeper, struct kept *kept)
 	if (reason != COPY_REASON_NONE) {
 		if (reason == COPY_REASON_NO_MEMORY)
 			kept->taking.obstacle = MIGRATION_OUT_OF_MEMORY;
-		decline(keeper, backup->offerer.life.id, &backup->offer, reason);
-		backup->offer.kind = 0;
+		decline(keeper, held->offerer.life.id, &held->offer, reason);
+		held->offer.kind = 0;
 		return;
 	}
 	/* so that this node does not take the partition for its own, lost one */
-	kept->news = (struct partition_owner){ kept->partition, backup->offer.epoch,
-					       backup->offerer.life.id };
+	kept->news = (struct partition_owner){ kept->partition, held->offer.epoch,
+					       held->offerer.life.id };
 	kept->entry = (struct partition_entry){ 0 };
-	kept->progress = (struct sync_progress){ .items_expected = backup->offer.items,
-						 .bytes_expected = backup->offer.bytes };
+	kept->progress = (struct sync_progress){ .items_expected = held->offer.items,
+						 .bytes_expected = held->offer.bytes };
 	kept->taking.attempt++;
-	turn_to_offer(keeper, backup);
+	turn_to_offer(keeper, held);
 	follow(keeper, kept, PARTITION_BEGIN_COPY);
 }
 
 /* The worker is ready for the copy. */
 static void begin_taking(struct keeper *keeper, struct kept *kept)
 {
-	const struct backup_side *backup = &kept->backup;
-	const struct full_sync_name name = { kept->partition, backup->number,
-					     backup->peer.life.id };
+	const struct held_copy *held = &kept->held;
+	const struct full_sync_name name = { kept->partition, held->number, held->peer.life.id };
 
 	if (kept->command.kind == PARTITION_BEGIN_COPY &&
 	    !full_sync_receive(keeper->options.syncs, name))
@@ -203,7 +201,8 @@ static bool watch_sync(struct keeper *keeper, struct kept *kept)
 		kept->taking.obstacle = sync->reason;
 		return false;
 	}
-	if (kept->entry.epoch != 0 || kept->has_ballot || !kept_is(kept, KEEPER_FOLLOWING))
+	if (kept->entry.epoch != 0 || !kept_proposal_is(kept, PROPOSAL_NONE) ||
+	    !kept_is(kept, KEEPER_FOLLOWING))
 		full_sync_end(keeper->options.syncs, kept->partition);
 	return true;
 }
@@ -211,25 +210,24 @@ static bool watch_sync(struct keeper *keeper, struct kept *kept)
 /* Whether a later owner than the present one has won with an entry that names this node, and wants to go on with its copy. */
 static bool is_asked_to_resume(const struct kept *kept)
 {
-	const struct backup_side *backup = &kept->backup;
+	const struct held_copy *held = &kept->held;
 
-	return backup->offer.kind == COPY_NOTE_RESUME &&
-	       backup->offer.epoch > backup->first.epoch &&
-	       backup->offer.epoch == kept->entry.epoch &&
-	       node_life_equals(&kept->entry.owner, &backup->offerer.life);
+	return held->offer.kind == COPY_NOTE_RESUME && held->offer.epoch > held->first.epoch &&
+	       held->offer.epoch == kept->entry.epoch &&
+	       node_life_equals(&kept->entry.owner, &held->offerer.life);
 }
 
 /* Two backups may differ in writes that were not acknowledged. Then this one keeps its data until it is voted out. */
 static void resume(struct keeper *keeper, struct kept *kept)
 {
-	const struct copy_note offer = kept->backup.offer;
+	const struct copy_note offer = kept->held.offer;
 
-	turn_to_offer(keeper, &kept->backup);
+	turn_to_offer(keeper, &kept->held);
 	kept->giving.target = 0;
-	if (offer.version == kept->backup.version)
+	if (offer.version == kept->held.version)
 		follow(keeper, kept, PARTITION_RESUME_COPY);
 	else
-		decline(keeper, kept->backup.peer.life.id, &offer, COPY_REASON_NONE);
+		decline(keeper, kept->held.peer.life.id, &offer, COPY_REASON_NONE);
 }
 
 /* ---- watching the owner ---- */
@@ -242,16 +240,16 @@ static uint64_t answered_ms(const struct keeper *keeper, const struct kept *kept
 /* An owner may still send although it serves no more: when it is troubled, or when its word that it has handed over does not come. */
 static bool is_owner_gone(struct keeper *keeper, const struct kept *kept)
 {
-	const struct backup_side *backup = &kept->backup;
+	const struct held_copy *held = &kept->held;
 	uint64_t quiet_ms = RTE_MAX(answered_ms(keeper, kept), kept->since_ms);
 
-	if (keeper_has_ended(keeper, &backup->peer))
+	if (keeper_has_ended(keeper, &held->peer))
 		return keeper->now_ms >= quiet_ms + ENDED_MS;
-	if (backup->expecting_ms != 0)
-		return keeper_is_lost(keeper, &backup->peer.life, backup->expecting_ms);
-	return keeper_is_lost(keeper, &backup->peer.life, quiet_ms) &&
+	if (held->expecting_ms != 0)
+		return keeper_is_lost(keeper, &held->peer.life, held->expecting_ms);
+	return keeper_is_lost(keeper, &held->peer.life, quiet_ms) &&
 	       (keeper->now_ms >= RTE_MAX(quiet_ms, keeper->awake_ms) + KEEPER_CLAIM_MS ||
-		keeper_is_troubled(keeper_find(keeper, &backup->peer.life)));
+		keeper_is_troubled(keeper_find(keeper, &held->peer.life)));
 }
 
 /* A lane that was closed or forgotten while its owner was lost is never opened again. */
@@ -266,36 +264,37 @@ static bool is_lane_closed(const struct keeper *keeper, const struct kept *kept)
 static bool expects_new_owner(const struct keeper *keeper, const struct kept *kept)
 {
 	return (kept->taking.job != 0 && kept->entry.epoch != 0) ||
-	       partition_map_epoch(keeper->map, kept->partition) < kept->backup.first.epoch;
+	       partition_map_epoch(keeper->map, kept->partition) < kept->held.first.epoch;
 }
 
 static void step_following(struct keeper *keeper, struct kept *kept)
 {
 	if (!expects_new_owner(keeper, kept))
-		kept->backup.expecting_ms = 0;
-	else if (kept->backup.expecting_ms == 0)
-		kept->backup.expecting_ms = keeper->now_ms;
-	if (kept->backup.is_released || is_asked_to_resume(kept))
+		kept->held.expecting_ms = 0;
+	else if (kept->held.expecting_ms == 0)
+		kept->held.expecting_ms = keeper->now_ms;
+	if (held_is(&kept->held, BACKUP_RELEASED) || is_asked_to_resume(kept))
 		keeper_command(keeper, kept, PARTITION_STOP_COPY);
-	else if (kept->backup.is_shut_out || is_owner_gone(keeper, kept))
+	else if (held_is(&kept->held, BACKUP_SHUT_OUT) || is_owner_gone(keeper, kept))
 		keeper_command(keeper, kept, PARTITION_CLOSE_COPY);
 }
 
 /* The worker acknowledges nothing more. It may have done so until a moment ago, so the lease is counted anew. */
 static void close_copy(struct keeper *keeper, struct kept *kept)
 {
-	struct backup_side *backup = &kept->backup;
-	bool is_resumed = backup->first.change == 0;
+	struct held_copy *held = &kept->held;
+	bool is_resumed = held->first.change == 0;
 
 	/* a new owner that finds no lane for a resumed copy lets it go */
-	backup->was_steady =
+	held->was_steady =
 		kept->command.was_taking &&
 		(!is_resumed || answered_ms(keeper, kept) >= kept->since_ms + KEEPER_CLAIM_MS);
-	backup->is_whole |= kept->command.is_done;
-	backup->has_left_owner = kept->command.kind == PARTITION_CLOSE_COPY;
-	backup->version = kept->command.stats.version_last;
-	backup->heard_ms = RTE_MAX(backup->heard_ms, answered_ms(keeper, kept));
-	backup->claim_at_ms = answered_ms(keeper, kept) + KEEPER_CLAIM_MS;
+	held->is_whole |= kept->command.is_done;
+	if (kept->command.kind == PARTITION_CLOSE_COPY)
+		held_advance(held, BACKUP_ABANDONED);
+	held->version = kept->command.stats.version_last;
+	held->heard_ms = RTE_MAX(held->heard_ms, answered_ms(keeper, kept));
+	held->claim_at_ms = answered_ms(keeper, kept) + KEEPER_CLAIM_MS;
 	keeper_move(keeper, kept, KEEPER_CLOSED);
 }
 
@@ -306,43 +305,32 @@ static bool has_rival(const struct keeper *keeper, const struct kept *kept)
 {
 	const struct node_life *owner = &kept->entry.owner;
 
-	return owner->id != kept->backup.peer.life.id && owner->id != keeper->self.id &&
+	return owner->id != kept->held.peer.life.id && owner->id != keeper->self.id &&
 	       !cluster_is_end_proven(keeper->options.cluster, owner);
 }
 
 static bool may_claim(const struct keeper *keeper, const struct kept *kept)
 {
-	const struct backup_side *backup = &kept->backup;
+	const struct held_copy *held = &kept->held;
 
-	if (backup->is_released)
+	if (held_is(held, BACKUP_RELEASED))
 		return true;
 	if ((kept->entry.backups[1].id == keeper->self.id || has_rival(keeper, kept)) &&
 	    keeper->now_ms < kept->since_ms + SECOND_MS)
 		return false;
-	return keeper->now_ms >= backup->claim_at_ms || keeper_has_ended(keeper, &backup->peer);
+	return keeper->now_ms >= held->claim_at_ms || keeper_has_ended(keeper, &held->peer);
 }
 
 /* Whether a life that has all of the partition should stay in step after this node's claim. */
 static bool may_stay(struct keeper *keeper, const struct kept *kept, const struct node_life *life)
 {
-	const struct backup_side *backup = &kept->backup;
+	const struct held_copy *held = &kept->held;
 
 	return life->id != keeper->self.id &&
 	       !cluster_is_end_proven(keeper->options.cluster, life) &&
-	       (life->id != backup->peer.life.id || backup->is_released || backup->is_releasing) &&
+	       (life->id != held->peer.life.id || held_is_released(held) ||
+		held_is_releasing(held)) &&
 	       !keeper_is_lost(keeper, life, keeper->now_ms);
-}
-
-void backup_bid(struct keeper *keeper, struct kept *kept, const struct partition_entry *known)
-{
-	uint32_t seen = gossip_vote_of(keeper->gossip, kept->partition)->promised;
-
-	/* a no to the earlier ground may still be on its way */
-	if (kept->has_ballot && partition_entry_compare(known, &kept->ballot.known) > 0)
-		seen = RTE_MAX(seen, kept->ballot.entry.epoch);
-	ballot_claim(&kept->ballot, keeper->now_ms, kept->partition, known, &keeper->self,
-		     RTE_MAX(seen, known->epoch));
-	kept->has_ballot = true;
 }
 
 void backup_claim(struct keeper *keeper, struct kept *kept)
@@ -356,23 +344,23 @@ void backup_claim(struct keeper *keeper, struct kept *kept)
 		if (may_stay(keeper, kept, life))
 			backups[count++] = *life;
 	}
-	if (kept->backup.former.epoch == 0)
-		kept->backup.former = kept->entry;
+	if (kept->held.former.epoch == 0)
+		kept->held.former = kept->entry;
 	keeper_move(keeper, kept, KEEPER_CLAIMING);
-	backup_bid(keeper, kept, &kept->entry);
-	ballot_amend(&kept->ballot, keeper->now_ms, backups);
+	ownership_take(keeper, kept, &kept->entry);
+	ownership_set_backups(keeper, kept, backups);
 }
 
 /* The owner's question may still be on its way. If this node accepted it without the data, the backup that it replaces could never claim. */
 static bool may_be_named(const struct keeper *keeper, const struct kept *kept)
 {
-	return keeper_find(keeper, &kept->backup.peer.life) &&
+	return keeper_find(keeper, &kept->held.peer.life) &&
 	       cluster_vacancy(keeper->options.cluster, kept->partition) == CLUSTER_NO_VACANCY;
 }
 
 static void step_closed(struct keeper *keeper, struct kept *kept)
 {
-	if (!kept->backup.is_whole || (kept->entry.epoch == 0 && !may_be_named(keeper, kept)))
+	if (!kept->held.is_whole || (kept->entry.epoch == 0 && !may_be_named(keeper, kept)))
 		backup_drop(keeper, kept);
 	else if (kept->entry.epoch == 0)
 		return;
@@ -387,21 +375,20 @@ static void leave_out_silent(struct keeper *keeper, struct kept *kept)
 	struct node_life backups[BACKUP_COUNT_MAX] = { 0 };
 
 	for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++) {
-		if (!keeper_misses_backup(keeper, kept, i) &&
-		    may_stay(keeper, kept, &kept->ballot.entry.backups[i]))
-			backups[i] = kept->ballot.entry.backups[i];
+		if (!ownership_misses_backup(keeper, kept, i) &&
+		    may_stay(keeper, kept, &proposal_next(&kept->proposal)->backups[i]))
+			backups[i] = proposal_next(&kept->proposal)->backups[i];
 	}
-	if (memcmp(backups, kept->ballot.entry.backups, sizeof(backups)) != 0)
-		ballot_amend(&kept->ballot, keeper->now_ms, backups);
+	ownership_set_backups(keeper, kept, backups);
 }
 
 static void step_claiming(struct keeper *keeper, struct kept *kept)
 {
-	if (kept->ballot.state == BALLOT_LOST)
+	if (kept_proposal_is(kept, PROPOSAL_LOST))
 		backup_drop(keeper, kept);
 	else if (is_asked_to_resume(kept))
 		keeper_move(keeper, kept, KEEPER_CLOSED);
-	else if (kept->ballot.state == BALLOT_DECIDED)
+	else if (kept_proposal_is(kept, PROPOSAL_DECIDED))
 		owner_promote(keeper, kept);
 	else
 		leave_out_silent(keeper, kept);
@@ -413,35 +400,35 @@ static void step_claiming(struct keeper *keeper, struct kept *kept)
 static bool is_left_out(const struct keeper *keeper, const struct kept *kept)
 {
 	return partition_map_epoch(keeper->map, kept->partition) >
-	       RTE_MAX(kept->entry.epoch, kept->backup.first.epoch);
+	       RTE_MAX(kept->entry.epoch, kept->held.first.epoch);
 }
 
 static void remind_peer(struct keeper *keeper, struct kept *kept)
 {
-	struct backup_side *backup = &kept->backup;
+	struct held_copy *held = &kept->held;
 
-	if (backup->is_releasing && !kept_is(kept, KEEPER_CLOSED))
+	if (held_is_releasing(held) && !kept_is(kept, KEEPER_CLOSED))
 		return;
-	if (!keeper_is_due(keeper, &backup->tell_at_ms,
-			   backup->is_releasing ? KEEPER_REPEAT_MS : HOLDING_MS) ||
-	    !keeper_find(keeper, &backup->peer.life))
+	if (!keeper_is_due(keeper, &held->tell_at_ms,
+			   held_is_releasing(held) ? KEEPER_REPEAT_MS : HOLDING_MS) ||
+	    !keeper_find(keeper, &held->peer.life))
 		return;
-	if (backup->is_releasing && backup->kind == COPY_HEIR)
-		keeper_tell(keeper, backup->peer.life.id, &backup->hand_over);
+	if (held_is(held, FORMER_HANDING_OVER))
+		keeper_tell(keeper, held->peer.life.id, &held->hand_over);
 	else
-		keeper_say(keeper, backup->peer.life.id,
-			   backup->is_releasing ? COPY_NOTE_RELEASE : COPY_NOTE_HOLDING, kept,
-			   backup->number);
+		keeper_say(keeper, held->peer.life.id,
+			   held_is_releasing(held) ? COPY_NOTE_RELEASE : COPY_NOTE_HOLDING, kept,
+			   held->number);
 }
 
 void backup_step(struct keeper *keeper, struct kept *kept)
 {
-	const struct partition_entry *own = &gossip_vote_of(keeper->gossip, kept->partition)->own;
+	const struct partition_entry *own = ownership_newest_own(keeper, kept->partition);
 
-	if (partition_entry_compare(own, &kept->backup.first) >= 0 &&
+	if (partition_entry_compare(own, &kept->held.first) >= 0 &&
 	    partition_entry_compare(own, &kept->entry) > 0)
 		kept->entry = *own;
-	if (kept->backup.is_dismissed || is_left_out(keeper, kept) || !watch_sync(keeper, kept)) {
+	if (kept->held.is_dismissed || is_left_out(keeper, kept) || !watch_sync(keeper, kept)) {
 		backup_drop(keeper, kept);
 		return;
 	}
@@ -489,28 +476,37 @@ void backup_done(struct keeper *keeper, struct kept *kept)
 	}
 }
 
+/* A DECLINE would then let the owner go on alone. */
+static bool is_about_to_claim(const struct kept *kept)
+{
+	return held_is(&kept->held, HEIR_VERIFIED) ||
+	       (held_is(&kept->held, BACKUP_ABANDONED) && kept->entry.epoch != 0);
+}
+
 void backup_hear(struct keeper *keeper, struct kept *kept, uint64_t from,
 		 const struct copy_note *note)
 {
-	struct backup_side *backup = &kept->backup;
-	bool is_present = note->copy == backup->number && from == backup->peer.life.id &&
-			  keeper_find(keeper, &backup->peer.life);
+	struct held_copy *held = &kept->held;
+	bool is_present = note->copy == held->number && from == held->peer.life.id &&
+			  keeper_find(keeper, &held->peer.life);
 
 	if (note->kind == COPY_NOTE_DISMISS) {
-		backup->is_dismissed |= is_present;
-		if (note->copy == backup->offer.copy)
-			backup->offer.kind = 0;
+		held->is_dismissed |= is_present;
+		if (note->copy == held->offer.copy)
+			held->offer.kind = 0;
 	} else if (note->kind == COPY_NOTE_RELEASE) {
-		backup->is_released |= is_present && backup->kind != COPY_HEIR;
+		if (is_present)
+			held_advance(held, BACKUP_RELEASED);
 	} else if (note->kind == COPY_NOTE_SEARCH) {
-		backup->is_shut_out |= is_present && is_lane_closed(keeper, kept);
+		if (is_present && is_lane_closed(keeper, kept))
+			held_advance(held, held_by_heir(held) ? HEIR_SHUT_OUT : BACKUP_SHUT_OUT);
 	} else if (!is_present) {
-		backup->offer = *note;
-		backup->offerer = keeper_peer_of(keeper, from);
+		held->offer = *note;
+		held->offerer = keeper_peer_of(keeper, from);
 	} else if (!kept_is(kept, KEEPER_FOLLOWING)) {
-		if (!backup->is_verified && (!backup->has_left_owner || kept->entry.epoch == 0))
+		if (!is_about_to_claim(kept))
 			decline(keeper, from, note, COPY_REASON_BUSY);
 	} else if (!kept->has_command) {
-		keeper_say(keeper, from, COPY_NOTE_READY, kept, backup->number);
+		keeper_say(keeper, from, COPY_NOTE_READY, kept, held->number);
 	}
 }

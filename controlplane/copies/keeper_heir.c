@@ -25,24 +25,24 @@
 /* The other end may have saved writes that this node's items lack. */
 static enum cluster_file_age compare_peer_file(const struct keeper *keeper, const struct kept *kept)
 {
-	return cluster_compare_file(keeper->options.cluster, kept->backup.peer.life.id,
-				    kept->partition, kept->backup.version);
+	return cluster_compare_file(keeper->options.cluster, kept->held.peer.life.id,
+				    kept->partition, kept->held.version);
 }
 
 /* Whether the other end has nothing newer for certain, or the operator has given it up; and this node knows what the members know. */
 static bool may_do_without_peer(const struct keeper *keeper, const struct kept *kept)
 {
-	const struct backup_side *backup = &kept->backup;
-	const struct member *member = membership_find(keeper->members, backup->peer.life.id);
+	const struct held_copy *held = &kept->held;
+	const struct member *member = membership_find(keeper->members, held->peer.life.id);
 
 	if (!member || !keeper->is_able ||
 	    cluster_fence_state(keeper->options.cluster) != FENCE_OPEN ||
 	    cluster_has_overlap(keeper->options.cluster, member->node.id))
 		return false;
-	return (member->node.generation > backup->peer.life.generation &&
+	return (member->node.generation > held->peer.life.generation &&
 		compare_peer_file(keeper, kept) == CLUSTER_FILE_NOT_NEWER) ||
 	       member_state(member) == MEMBER_REMOVED ||
-	       (backup->is_insisting && member_state(member) >= MEMBER_DEAD);
+	       (held->is_insisting && member_state(member) >= MEMBER_DEAD);
 }
 
 /* ---- the owner ---- */
@@ -82,50 +82,46 @@ void heir_hand_over(struct keeper *keeper, struct kept *kept)
 	uint64_t patience_ms = TAKE_BACK_MS + 2 * (heir.promised_ms - heir.since_ms);
 
 	owner_step_down(keeper, kept, &heir);
-	kept->backup.claim_at_ms =
-		keeper->now_ms + RTE_MIN(patience_ms, (uint64_t)TAKE_BACK_MS_MAX);
-	kept->backup.tell_at_ms = keeper->now_ms + KEEPER_REPEAT_MS;
-	kept->backup.hand_over = (struct copy_note){ .kind = COPY_NOTE_HAND_OVER,
-						     .partition = kept->partition,
-						     .copy = heir.number,
-						     .version = stats.version_last,
-						     .items = stats.items,
-						     .digest = stats.digest };
-	keeper_tell(keeper, heir.peer.life.id, &kept->backup.hand_over);
+	kept->held.claim_at_ms = keeper->now_ms + RTE_MIN(patience_ms, (uint64_t)TAKE_BACK_MS_MAX);
+	kept->held.tell_at_ms = keeper->now_ms + KEEPER_REPEAT_MS;
+	kept->held.hand_over = (struct copy_note){ .kind = COPY_NOTE_HAND_OVER,
+						   .partition = kept->partition,
+						   .copy = heir.number,
+						   .version = stats.version_last,
+						   .items = stats.items,
+						   .digest = stats.digest };
+	keeper_tell(keeper, heir.peer.life.id, &kept->held.hand_over);
 	keeper_command(keeper, kept, PARTITION_COPY_DRAIN)->slot = slot;
 }
 
 /* Members have accepted the heir's claim, but it has died before anybody heard that it serves. This node has the newest items that are left. */
 static bool may_succeed_heir(const struct keeper *keeper, const struct kept *kept)
 {
-	const struct backup_side *backup = &kept->backup;
-	const struct partition_entry *rival = &kept->ballot.rival;
+	const struct held_copy *held = &kept->held;
+	const struct partition_entry *rival = proposal_rival(&kept->proposal);
 
-	return node_life_equals(&rival->owner, &backup->peer.life) &&
-	       partition_entry_compare(rival, &kept->ballot.known) > 0 &&
+	return node_life_equals(&rival->owner, &held->peer.life) &&
+	       partition_entry_compare(rival, proposal_expected(&kept->proposal)) > 0 &&
 	       may_do_without_peer(keeper, kept);
 }
 
 /* The items stay until the map has the next owner, also when the claim is lost. */
 static void step_former_owner(struct keeper *keeper, struct kept *kept)
 {
-	const struct backup_side *backup = &kept->backup;
-	const struct partition_entry rival = kept->ballot.rival;
+	const struct held_copy *held = &kept->held;
 
 	if (kept_is(kept, KEEPER_CLOSED)) {
-		if (keeper->now_ms >= backup->claim_at_ms ||
-		    keeper_has_ended(keeper, &backup->peer))
+		if (keeper->now_ms >= held->claim_at_ms || keeper_has_ended(keeper, &held->peer))
 			backup_claim(keeper, kept);
-	} else if (kept->ballot.state == BALLOT_DECIDED) {
+	} else if (kept_proposal_is(kept, PROPOSAL_DECIDED)) {
 		owner_promote(keeper, kept);
 	} else if (may_succeed_heir(keeper, kept)) {
-		kept->backup.may_lack_writes = true;
-		backup_bid(keeper, kept, &rival);
-	} else if (kept->ballot.state == BALLOT_LOST &&
-		   keeper->now_ms >= kept->ballot.asked_ms + KEEPER_LEASE_MS) {
-		const struct partition_entry known = kept->ballot.known;
-
-		backup_bid(keeper, kept, &known); /* to learn who is next */
+		held_advance(&kept->held, FORMER_SUCCEEDING);
+		ownership_take(keeper, kept, proposal_rival(&kept->proposal));
+	} else if (kept_proposal_is(kept, PROPOSAL_LOST) &&
+		   keeper->now_ms >= proposal_asked_ms(&kept->proposal) + KEEPER_LEASE_MS) {
+		/* The answers tell who is next. */
+		ownership_take(keeper, kept, proposal_expected(&kept->proposal));
 	}
 }
 
@@ -134,47 +130,45 @@ static void step_former_owner(struct keeper *keeper, struct kept *kept)
 /* On the ground of the entry that the owner had when it sent the copy: if it has claimed again since, this claim is lost. */
 static void bid(struct keeper *keeper, struct kept *kept)
 {
-	const struct partition_entry *first = &kept->backup.first;
+	const struct partition_entry *first = &kept->held.first;
 
-	if (kept->has_ballot)
-		return;
-	backup_bid(keeper, kept,
-		   &(struct partition_entry){ .epoch = first->epoch, .change = first->change - 1 });
-	ballot_hold(&kept->ballot);
+	if (kept_proposal_is(kept, PROPOSAL_NONE))
+		ownership_prepare(keeper, kept,
+				  &(struct partition_entry){ .epoch = first->epoch,
+							     .change = first->change - 1 });
 }
 
 static void claim(struct keeper *keeper, struct kept *kept)
 {
 	bid(keeper, kept);
-	kept->backup.may_lack_writes = !kept->backup.is_verified;
 	keeper_move(keeper, kept, KEEPER_CLAIMING);
-	ballot_go_on(&kept->ballot, keeper->now_ms);
+	ownership_go_on(keeper, kept);
 }
 
 static void verify(struct keeper *keeper, struct kept *kept)
 {
 	struct partition_command *command = keeper_command(keeper, kept, PARTITION_VERIFY);
 
-	command->version = kept->backup.hand_over.version;
-	command->items = kept->backup.hand_over.items;
-	command->digest = kept->backup.hand_over.digest;
+	command->version = kept->held.hand_over.version;
+	command->items = kept->held.hand_over.items;
+	command->digest = kept->held.hand_over.digest;
 }
 
 static void step_following(struct keeper *keeper, struct kept *kept)
 {
-	struct backup_side *backup = &kept->backup;
-	const struct member *owner = keeper_find(keeper, &backup->peer.life);
+	struct held_copy *held = &kept->held;
+	const struct member *owner = keeper_find(keeper, &held->peer.life);
 
-	if (kept->taking.job == 0 || backup->is_shut_out) {
+	if (kept->taking.job == 0 || held_is(held, HEIR_SHUT_OUT)) {
 		backup_drop(keeper, kept);
 	} else if (!owner || member_state(owner) == MEMBER_DEAD) {
 		keeper_command(keeper, kept, PARTITION_STOP_COPY);
-	} else if (backup->is_asked_to_bid) {
+	} else if (held_is(held, HEIR_ASKED_TO_BID)) {
 		bid(keeper, kept);
-		if (kept->ballot.is_promised) {
-			keeper_say(keeper, backup->peer.life.id, COPY_NOTE_PROMISED, kept,
-				   backup->number);
-			backup->is_asked_to_bid = false;
+		if (kept_proposal_is(kept, PROPOSAL_PREPARED)) {
+			keeper_say(keeper, held->peer.life.id, COPY_NOTE_PROMISED, kept,
+				   held->number);
+			held_advance(held, HEIR_RECEIVING);
 		}
 	}
 }
@@ -184,13 +178,13 @@ static void step_following(struct keeper *keeper, struct kept *kept)
  */
 static void step_closed(struct keeper *keeper, struct kept *kept)
 {
-	const struct backup_side *backup = &kept->backup;
-	const struct member *owner = membership_find(keeper->members, backup->peer.life.id);
-	bool may_take = backup->is_whole && kept->taking.job != 0 && owner &&
+	const struct held_copy *held = &kept->held;
+	const struct member *owner = membership_find(keeper->members, held->peer.life.id);
+	bool may_take = held->is_whole && kept->taking.job != 0 && owner &&
 			member_state(owner) != MEMBER_LEFT &&
 			compare_peer_file(keeper, kept) != CLUSTER_FILE_NEWER;
 
-	if (backup->is_verified || (may_take && may_do_without_peer(keeper, kept)))
+	if (held_is(held, HEIR_VERIFIED) || (may_take && may_do_without_peer(keeper, kept)))
 		claim(keeper, kept);
 	else if (!may_take)
 		backup_drop(keeper, kept);
@@ -200,34 +194,31 @@ static void step_closed(struct keeper *keeper, struct kept *kept)
 void heir_verified(struct keeper *keeper, struct kept *kept)
 {
 	const struct partition_command *command = &kept->command;
-	struct backup_side *backup = &kept->backup;
+	struct held_copy *held = &kept->held;
 	bool differs = command->is_done && !command->is_ok;
 
 	keeper->counters.differed += differs;
-	backup->is_whole = !differs;
-	backup->is_verified = backup->is_released = command->is_ok;
-	if (!command->is_ok)
-		backup->hand_over.kind = 0;
+	held->is_whole = !differs;
+	held_advance(held, command->is_ok ? HEIR_VERIFIED : HEIR_RECEIVING);
 	if (kept_is(kept, KEEPER_FOLLOWING))
 		keeper_move(keeper, kept, KEEPER_CLOSED);
 }
 
 void heir_step(struct keeper *keeper, struct kept *kept)
 {
-	struct backup_side *backup = &kept->backup;
+	struct held_copy *held = &kept->held;
 
-	if (backup->is_insisting &&
-	    keeper_may_reach(keeper, keeper_find(keeper, &backup->peer.life)))
-		backup->is_insisting = false; /* it is back */
-	if (backup->is_releasing) {
+	if (held->is_insisting && keeper_may_reach(keeper, keeper_find(keeper, &held->peer.life)))
+		held->is_insisting = false; /* it is back */
+	if (held_is_releasing(held)) {
 		step_former_owner(keeper, kept);
-	} else if (kept->has_ballot && kept->ballot.state == BALLOT_LOST) {
+	} else if (kept_proposal_is(kept, PROPOSAL_LOST)) {
 		backup_drop(keeper, kept);
 	} else if (kept_is(kept, KEEPER_CLAIMING)) {
-		if (kept->ballot.state == BALLOT_DECIDED)
+		if (kept_proposal_is(kept, PROPOSAL_DECIDED))
 			owner_promote(keeper, kept);
-	} else if (backup->hand_over.kind != 0 && !backup->is_released && kept->taking.job != 0) {
-		backup->is_released = true;
+	} else if (held_is(held, HEIR_TOLD) && kept->taking.job != 0) {
+		held_advance(held, HEIR_VERIFYING);
 		verify(keeper, kept);
 	} else if (kept_is(kept, KEEPER_FOLLOWING)) {
 		step_following(keeper, kept);
@@ -255,24 +246,25 @@ static void answer_late(struct keeper *keeper, const struct kept *kept, uint64_t
 void heir_hear(struct keeper *keeper, struct kept *kept, uint64_t from,
 	       const struct copy_note *note)
 {
-	struct backup_side *backup = &kept->backup;
+	struct held_copy *held = &kept->held;
 	bool is_present =
-		kept_has_heir(kept) && note->copy == backup->number && from == backup->peer.life.id;
+		kept_has_heir(kept) && note->copy == held->number && from == held->peer.life.id;
 
 	if (note->kind == COPY_NOTE_DECLINE) {
-		if (is_present && backup->is_releasing)
-			backup->claim_at_ms = keeper->now_ms;
+		if (is_present && held_is_releasing(held))
+			held->claim_at_ms = keeper->now_ms;
 	} else if (!is_present) {
 		answer_late(keeper, kept, from, note);
 	} else if (note->kind == COPY_NOTE_BID) {
-		backup->is_asked_to_bid = true;
-	} else if (!backup->is_releasing) {
-		backup->hand_over = *note;
+		held_advance(held, HEIR_ASKED_TO_BID);
+	} else if (held_by_heir(held)) {
+		held->hand_over = *note;
+		held_advance(held, HEIR_TOLD);
 	}
 }
 
 void keeper_insist(struct keeper *keeper, uint32_t partition)
 {
-	keeper->kept[partition].backup.is_insisting = true;
+	keeper->kept[partition].held.is_insisting = true;
 	keeper_wake(keeper);
 }

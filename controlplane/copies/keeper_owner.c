@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* A partition's owner: has the members vote on its backups, begins to serve after a claim, and hands over. */
-#include <string.h>
-
 #include "controlplane/copies/keeper_state.h"
 
 /* Between two attempts to hand over. */
@@ -28,12 +26,12 @@ static void go_on_without(const struct keeper *keeper, struct kept *kept,
 /* No entry names the other end of a move with one copy, but that node may have served, too. An operator's claim accepts a store's loss. */
 static void doubt_move(const struct keeper *keeper, struct kept *kept)
 {
-	const struct backup_side *was = &kept->backup;
+	const struct held_copy *was = &kept->held;
 	struct cluster *cluster = keeper->options.cluster;
 
 	if (was->is_insisting && !cluster_is_cache(cluster))
 		return;
-	if (was->may_lack_writes)
+	if (held_is(was, FORMER_SUCCEEDING) || (held_by_heir(was) && !held_is(was, HEIR_VERIFIED)))
 		kept->is_doubted |= cluster_doubt(cluster, kept->partition, LOSS_UNFINISHED_MOVE);
 	else
 		go_on_without(keeper, kept, &was->peer.life, was->heard_ms, CLUSTER_HOLDER_OTHER);
@@ -42,16 +40,16 @@ static void doubt_move(const struct keeper *keeper, struct kept *kept)
 void owner_promote(struct keeper *keeper, struct kept *kept)
 {
 	for (uint32_t i = 0; i <= BACKUP_COUNT_MAX; i++) {
-		const struct node_life *life = partition_entry_life(&kept->backup.former, i);
+		const struct node_life *life = partition_entry_life(&kept->held.former, i);
 
-		if (life->id != 0 && !partition_entry_names(&kept->ballot.entry, life))
-			go_on_without(keeper, kept, life, kept->backup.heard_ms,
-				      kept->backup.was_steady ? CLUSTER_HOLDER_STEADY
-							      : CLUSTER_HOLDER_OTHER);
+		if (life->id != 0 && !partition_entry_names(proposal_next(&kept->proposal), life))
+			go_on_without(keeper, kept, life, kept->held.heard_ms,
+				      kept->held.was_steady ? CLUSTER_HOLDER_STEADY
+							    : CLUSTER_HOLDER_OTHER);
 	}
 	if (kept_has_heir(kept))
 		doubt_move(keeper, kept);
-	kept->entry = kept->ballot.entry;
+	kept->entry = *proposal_next(&kept->proposal);
 	kept->owner = (struct owner_side){ 0 };
 	keeper_move(keeper, kept, KEEPER_PROMOTING);
 	for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++) {
@@ -63,33 +61,11 @@ void owner_promote(struct keeper *keeper, struct kept *kept)
 	}
 }
 
-/* ---- the map ---- */
-
-/* Gossip would tell the others, too; but requests wait for it. */
-static void enter_map(struct keeper *keeper, const struct kept *kept)
-{
-	const struct partition_owner owner = { kept->partition, kept->entry.epoch,
-					       keeper->self.id };
-	const struct copy_note note = { .kind = COPY_NOTE_SERVING,
-					.partition = kept->partition,
-					.epoch = owner.epoch,
-					.copy = 1 };
-
-	if (owner.epoch <= partition_map_epoch(keeper->map, kept->partition))
-		return;
-	cluster_learn(keeper->options.cluster, &owner);
-	keeper->are_routes_old = true;
-	for (uint32_t i = 1; i < membership_index_end(keeper->members); i++) {
-		const struct member *member = membership_at(keeper->members, i);
-
-		if (member && member_state(member) <= MEMBER_SUSPECT)
-			keeper_tell(keeper, member->node.id, &note);
-	}
-}
+/* ---- being deposed ---- */
 
 static bool is_deposed(const struct keeper *keeper, const struct kept *kept)
 {
-	const struct partition_entry *own = &gossip_vote_of(keeper->gossip, kept->partition)->own;
+	const struct partition_entry *own = ownership_newest_own(keeper, kept->partition);
 
 	/* It claims the partition again, and is emptied then. */
 	if (kept_is(kept, KEEPER_OWNING) && kept->is_doubted)
@@ -98,9 +74,9 @@ static bool is_deposed(const struct keeper *keeper, const struct kept *kept)
 	    cluster_is_voted_out(keeper->options.cluster, kept->partition))
 		return true;
 	/* two backups have claimed one after the other, and would wait for each other */
-	if (kept_is(kept, KEEPER_PROMOTING) && own->epoch > kept->ballot.entry.epoch)
+	if (kept_is(kept, KEEPER_PROMOTING) && own->epoch > proposal_next(&kept->proposal)->epoch)
 		return true;
-	return (kept->has_ballot && kept->ballot.state == BALLOT_LOST) ||
+	return kept_proposal_is(kept, PROPOSAL_LOST) ||
 	       (partition_map_owner(keeper->map, kept->partition) != keeper->self.id &&
 		partition_map_epoch(keeper->map, kept->partition) >= kept->entry.epoch);
 }
@@ -111,20 +87,21 @@ static void stop_serving(const struct keeper *keeper, const struct kept *kept)
 	cluster_publish(keeper->options.cluster);
 }
 
-/* ---- votes ---- */
+/* ---- proposals ---- */
 
 /* Only a decision frees the owner of a backup that it has proposed. */
-static void follow_ballot(struct keeper *keeper, struct kept *kept)
+static void follow_proposal(struct keeper *keeper, struct kept *kept)
 {
 	for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++) {
-		if (keeper_misses_backup(keeper, kept, i))
-			sending_fail(keeper, kept,
-				     sending_find(kept, kept->ballot.entry.backups[i].id),
-				     MIGRATION_PEER_SILENT, "the node does not vote");
+		if (ownership_misses_backup(keeper, kept, i))
+			sending_fail(
+				keeper, kept,
+				sending_find(kept, proposal_next(&kept->proposal)->backups[i].id),
+				MIGRATION_PEER_SILENT, "the node does not vote");
 	}
-	if (!kept->has_ballot || kept->ballot.state != BALLOT_DECIDED)
+	if (!kept_proposal_is(kept, PROPOSAL_DECIDED))
 		return;
-	kept->entry = kept->ballot.entry;
+	kept->entry = *proposal_next(&kept->proposal);
 	for (uint32_t slot = 0; slot < COPY_SLOTS; slot++) {
 		struct sent_copy *copy = &kept->owner.copies[slot];
 
@@ -137,15 +114,12 @@ static void follow_ballot(struct keeper *keeper, struct kept *kept)
 	}
 	if (!kept_is(kept, KEEPER_OWNING))
 		return;
-	enter_map(keeper, kept);
-	if (kept->ballot.outbid + kept->ballot.outdated > 0 &&
-	    keeper_is_due(keeper, &kept->owner.renew_at_ms, KEEPER_CLAIM_MS))
-		ballot_renew(&kept->ballot, keeper->now_ms);
+	ownership_announce(keeper, kept);
+	ownership_renew(keeper, kept);
 }
 
 static void propose(struct keeper *keeper, struct kept *kept)
 {
-	const struct partition_entry *last = kept->has_ballot ? &kept->ballot.entry : &kept->entry;
 	struct partition_entry next = { .owner = keeper->self };
 
 	placing_select(keeper, kept, next.backups);
@@ -157,14 +131,7 @@ static void propose(struct keeper *keeper, struct kept *kept)
 		copy->is_named = partition_entry_names(&next, &copy->peer.life);
 		copy->is_given_up = !copy->is_named;
 	}
-	if (memcmp(next.backups, last->backups, sizeof(next.backups)) == 0)
-		return;
-	if (kept->has_ballot)
-		ballot_amend(&kept->ballot, keeper->now_ms, next.backups);
-	else
-		ballot_change(&kept->ballot, keeper->now_ms, kept->partition, &kept->entry,
-			      next.backups);
-	kept->has_ballot = true;
+	ownership_set_backups(keeper, kept, next.backups);
 }
 
 /* ---- steps ---- */
@@ -220,7 +187,7 @@ static void finalize(struct keeper *keeper, struct kept *kept)
 	struct partition_command *command = keeper_command(keeper, kept, PARTITION_FINALIZE);
 
 	command->epoch = kept->entry.epoch;
-	command->version = kept->backup.hand_over.version;
+	command->version = kept->held.hand_over.version;
 	command->is_emptied = kept->is_doubted;
 }
 
@@ -250,13 +217,13 @@ static void step_steady(struct keeper *keeper, struct kept *kept)
 
 void owner_step(struct keeper *keeper, struct kept *kept)
 {
-	follow_ballot(keeper, kept);
+	follow_proposal(keeper, kept);
 	if (is_deposed(keeper, kept)) {
 		keeper->deposals += kept_is(kept, KEEPER_OWNING);
 		if (keeper->backups_wanted == 0 && kept_is(kept, KEEPER_OWNING) &&
 		    !kept_is_mine(keeper, kept))
 			keeper_tell_forgotten(keeper, kept);
-		kept->has_ballot = false;
+		ownership_withdraw(kept);
 		kept->giving.target = 0;
 		kept->giving.obstacle = MIGRATION_SUPERSEDED;
 		stop_serving(keeper, kept);
@@ -276,52 +243,57 @@ void owner_step(struct keeper *keeper, struct kept *kept)
 
 /* ---- commands that are done ---- */
 
+static enum held_state find_former_state(const struct sent_copy *successor)
+{
+	if (!successor)
+		return FORMER_DEPOSED;
+	return successor->kind == COPY_HEIR ? FORMER_HANDING_OVER : FORMER_RELEASING;
+}
+
 /* This node still has all that was acknowledged. If nobody goes on with it or votes it out, it claims the partition again. */
 void owner_step_down(struct keeper *keeper, struct kept *kept, const struct sent_copy *successor)
 {
-	kept->backup = (struct backup_side){
-		.first = kept->entry,
-		.version = kept->command.stats.version_last,
-		.heard_ms = keeper->now_ms,
-		.claim_at_ms = keeper->now_ms + KEEPER_LEASE_MS,
-		.is_whole = true,
-	};
+	struct held_copy *held = &kept->held;
+
+	held_begin(held, find_former_state(successor));
+	held->first = kept->entry;
+	held->version = kept->command.stats.version_last;
+	held->heard_ms = keeper->now_ms;
+	held->claim_at_ms = keeper->now_ms + KEEPER_LEASE_MS;
+	held->is_whole = true;
 	if (successor) {
-		kept->backup.peer = successor->peer;
-		kept->backup.number = successor->number;
-		kept->backup.kind = successor->kind;
-		kept->backup.is_releasing = true;
+		held->peer = successor->peer;
+		held->number = successor->number;
 		stop_serving(keeper, kept);
 	}
 	kept->owner = (struct owner_side){ 0 };
 	keeper_move(keeper, kept, KEEPER_CLOSED);
 }
 
-static const char *tell_takeover(const struct backup_side *was)
+static const char *tell_takeover(const struct held_copy *was)
 {
-	if (was->is_released)
+	if (held_is_released(was))
 		return "a partition was taken over";
-	if (was->is_releasing)
+	if (held_is_releasing(was))
 		return "took a partition back: the target of its move has not taken it";
-	return was->kind == COPY_HEIR ? "took over a partition without its owner, which is dead"
-				      : "took over a partition whose owner has failed";
+	return held_by_heir(was) ? "took over a partition without its owner, which is dead"
+				 : "took over a partition whose owner has failed";
 }
 
 /* Not the end of a move, nor an owner that has stepped down and takes its own partition back. */
-static bool is_failover(const struct backup_side *was)
+static bool is_failover(const struct held_copy *was)
 {
-	return !was->is_released && !was->is_releasing && was->kind != COPY_HEIR &&
-	       was->peer.life.id != 0;
+	return held_by_backup(was) && !held_is(was, BACKUP_RELEASED);
 }
 
 static void serve(struct keeper *keeper, struct kept *kept)
 {
-	const struct backup_side *was = &kept->backup;
+	const struct held_copy *was = &kept->held;
 	char name[NODE_NAME_SIZE];
 
 	kept->is_doubted &= !kept->command.is_emptied;
 	keeper_move(keeper, kept, KEEPER_OWNING);
-	enter_map(keeper, kept);
+	ownership_announce(keeper, kept);
 	cluster_hold(keeper->options.cluster, kept->partition, true);
 	membership_name(keeper->members, was->peer.life.id, name);
 	if (is_failover(was)) {
@@ -330,7 +302,7 @@ static void serve(struct keeper *keeper, struct kept *kept)
 	}
 	kept->giving.target = 0;
 	kept->giving.obstacle = MIGRATION_PEER_SILENT;
-	log_info(keeper->options.log, was->kind == COPY_HEIR ? "migration" : "copies",
+	log_info(keeper->options.log, held_has_heir(was) ? "migration" : "copies",
 		 tell_takeover(was), "partition=%u from=%s epoch=%u items=%" PRIu64,
 		 kept->partition, name, kept->entry.epoch, kept->command.stats.items);
 }

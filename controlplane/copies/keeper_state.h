@@ -6,11 +6,12 @@
 #include <inttypes.h>
 #include <rte_common.h>
 
-#include "controlplane/cluster/ballot.h"
 #include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/cluster/cluster_doubts.h"
 #include "controlplane/copies/backup_choice.h"
+#include "controlplane/copies/held_copy.h"
 #include "controlplane/copies/keeper.h"
+#include "controlplane/copies/ownership.h"
 #include "controlplane/sync/full_sync.h"
 #include "controlplane/util/state_machine.h"
 #include "dataplane/dataplane.h"
@@ -18,15 +19,6 @@
 
 /* Between two times that the same note is sent. */
 #define KEEPER_REPEAT_MS 100u
-
-/* The process at the other end of a copy. */
-struct keeper_peer {
-	struct node_life life;
-	struct node_address control;
-	uint64_t token_in;
-	uint64_t token_out;
-	uint32_t ipv4;
-};
 
 enum sent_state {
 	SENT_NONE,
@@ -97,35 +89,6 @@ struct owner_side {
 	uint64_t best_stamp;             /* ... by these candidates */
 };
 
-/* FOLLOWING, CLOSED and CLAIMING. */
-struct backup_side {
-	struct keeper_peer peer; /* the owner, or whom this node has handed over to */
-	uint64_t number;
-	enum copy_kind kind;
-	struct partition_entry
-		first;    /* epoch and change of the first entry that may be about this copy */
-	uint64_t version; /* of the last write, once it is closed */
-	struct partition_entry former; /* by which this node first claimed */
-	uint64_t heard_ms;             /* the last COPY, once it is closed, or its beginning */
-	uint64_t claim_at_ms;
-	uint64_t tell_at_ms;
-	uint64_t expecting_ms; /* since then a change of the owner is due; 0 = none is */
-	bool is_whole;
-	bool was_steady; /* until it was closed: see CLUSTER_HOLDER_STEADY */
-	bool is_dismissed;
-	bool has_left_owner;  /* and is about to claim: a DECLINE would let the owner go on alone */
-	bool is_shut_out;     /* the peer waits for this copy on a lane that is closed here */
-	bool is_released;     /* by the peer */
-	bool is_releasing;    /* to the peer */
-	bool is_insisting;    /* see keeper_insist() */
-	bool may_lack_writes; /* it claims without the other end of the move, which is gone */
-	struct copy_note hand_over; /* to or from an heir; kind 0 = none yet */
-	bool is_asked_to_bid;
-	bool is_verified;       /* the heir has what that names */
-	struct copy_note offer; /* an INVITE or RESUME that waits for its turn; kind 0 = none */
-	struct keeper_peer offerer;
-};
-
 /* VACATING, and IDLE before it. */
 struct vacancy_side {
 	struct partition_entry entry; /* the newest that is known */
@@ -142,7 +105,7 @@ struct last_offer {
 	struct room_need need;
 };
 
-/* One partition. It has at most one command and one ballot at a time. */
+/* One partition. It has at most one command and one proposal at a time. */
 struct kept {
 	uint32_t partition;
 	struct state_machine machine; /* enum keeper_role */
@@ -154,8 +117,7 @@ struct kept {
 	uint64_t command_ms;
 	struct partition_command command;
 
-	bool has_ballot;
-	struct ballot ballot;
+	struct proposal proposal;
 
 	bool is_parking; /* requests wait here for the next owner */
 	bool is_doubted; /* a cache's items may be outdated, and are deleted before this node serves again */
@@ -166,7 +128,7 @@ struct kept {
 	struct last_offer last_offer;
 	uint64_t settled_stamp; /* its backups need no better place among these candidates */
 	struct owner_side owner;
-	struct backup_side backup;
+	struct held_copy held;
 	struct vacancy_side vacancy;
 };
 
@@ -242,9 +204,14 @@ static inline bool kept_is(const struct kept *kept, enum keeper_role role)
 	return kept->machine.state == role;
 }
 
+static inline bool kept_proposal_is(const struct kept *kept, enum proposal_state state)
+{
+	return proposal_state(&kept->proposal) == state;
+}
+
 static inline bool kept_is_decided(const struct kept *kept)
 {
-	return !kept->has_ballot || kept->ballot.state == BALLOT_DECIDED;
+	return kept_proposal_is(kept, PROPOSAL_NONE) || kept_proposal_is(kept, PROPOSAL_DECIDED);
 }
 
 static inline bool kept_is_owner(const struct kept *kept)
@@ -260,7 +227,7 @@ static inline bool kept_is_mine(const struct keeper *keeper, const struct kept *
 /* Whether this node is an heir, or has handed over to one. */
 static inline bool kept_has_heir(const struct kept *kept)
 {
-	return kept->backup.kind == COPY_HEIR && kept->machine.state >= KEEPER_FOLLOWING &&
+	return held_has_heir(&kept->held) && kept->machine.state >= KEEPER_FOLLOWING &&
 	       kept->machine.state <= KEEPER_PROMOTING;
 }
 
@@ -314,12 +281,8 @@ void keeper_tell(struct keeper *keeper, uint64_t to, const struct copy_note *not
 /* A note that has nothing but its copy's number. */
 void keeper_say(struct keeper *keeper, uint64_t to, enum copy_note_kind kind,
 		const struct kept *kept, uint64_t number);
-/* Puts the ballot's question to those who have not answered, when it is due. */
-void keeper_ask(struct keeper *keeper, struct kept *kept);
-void keeper_take_answers(struct keeper *keeper, uint64_t from, const struct vote_packet *packet);
+void keeper_ask(struct keeper *keeper, uint64_t id, const struct vote_question *question);
 void keeper_send_all(struct keeper *keeper);
-/* Whether the ballot waits for nothing but the yes of its backup number 'i', which is lost, or is new and does not give it. */
-bool keeper_misses_backup(struct keeper *keeper, const struct kept *kept, uint32_t i);
 
 /* --- keeper_sending.c: each copy of an owner --- */
 
@@ -383,8 +346,6 @@ void owner_step_down(struct keeper *keeper, struct kept *kept, const struct sent
 
 void backup_take_offer(struct keeper *keeper, struct kept *kept);
 void backup_drop(struct keeper *keeper, struct kept *kept);
-/* Asks for the next epoch, on the ground of 'known'. */
-void backup_bid(struct keeper *keeper, struct kept *kept, const struct partition_entry *known);
 void backup_claim(struct keeper *keeper, struct kept *kept);
 void backup_step(struct keeper *keeper, struct kept *kept);
 void backup_done(struct keeper *keeper, struct kept *kept);

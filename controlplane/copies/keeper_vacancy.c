@@ -54,40 +54,32 @@ static bool search(struct keeper *keeper, struct kept *kept, enum cluster_vacanc
 
 static void step_idle(struct keeper *keeper, struct kept *kept, enum cluster_vacancy kind)
 {
-	const struct partition_vote *vote = gossip_vote_of(keeper->gossip, kept->partition);
 	uint32_t epoch = partition_map_epoch(keeper->map, kept->partition);
-	uint32_t seen = RTE_MAX(epoch, vote->promised);
 	struct vacancy_side *vacancy = &kept->vacancy;
 
-	learn(keeper, vacancy, &vote->accepted);
+	learn(keeper, vacancy, ownership_newest(keeper, kept->partition));
 	if (!keeper_is_due(keeper, &vacancy->ask_at_ms, SEARCH_MS) ||
 	    (vacancy->entry.epoch >= epoch && !search(keeper, kept, kind)))
 		return;
 	vacancy->kind = kind;
 	kept->entry = (struct partition_entry){ 0 };
 	keeper_move(keeper, kept, KEEPER_VACATING);
-	ballot_claim(&kept->ballot, keeper->now_ms, kept->partition, &vacancy->entry, &keeper->self,
-		     RTE_MAX(seen, vacancy->entry.epoch));
-	kept->has_ballot = true;
+	ownership_take(keeper, kept, &vacancy->entry);
 }
 
 void vacancy_step(struct keeper *keeper, struct kept *kept)
 {
 	enum cluster_vacancy kind = cluster_vacancy(keeper->options.cluster, kept->partition);
-	const struct ballot *ballot = &kept->ballot;
 
 	if (kept_is(kept, KEEPER_IDLE)) {
 		if (kind != CLUSTER_NO_VACANCY)
 			step_idle(keeper, kept, kind);
-	} else if (ballot->state == BALLOT_DECIDED) {
-		if (!cluster_gather_offers(keeper->options.cluster, kept->partition,
-					   ballot->asked_ms))
-			return;
-		cluster_fill_vacancy(keeper->options.cluster, kept->partition, ballot->entry.epoch,
-				     kept->vacancy.kind);
-		keeper_move(keeper, kept, KEEPER_IDLE);
-	} else if (learn(keeper, &kept->vacancy, &ballot->rival) || ballot->state == BALLOT_LOST ||
-		   (kind == CLUSTER_NO_VACANCY && ballot->state == BALLOT_PROMISE)) {
+	} else if (kept_proposal_is(kept, PROPOSAL_DECIDED)) {
+		if (ownership_fill_vacancy(keeper, kept))
+			keeper_move(keeper, kept, KEEPER_IDLE);
+	} else if (learn(keeper, &kept->vacancy, proposal_rival(&kept->proposal)) ||
+		   kept_proposal_is(kept, PROPOSAL_LOST) ||
+		   (kind == CLUSTER_NO_VACANCY && !proposal_may_be_decided(&kept->proposal))) {
 		keeper_move(keeper, kept, KEEPER_IDLE);
 	}
 }

@@ -33,8 +33,8 @@ struct keeper_view keeper_view(const struct keeper *keeper, uint32_t partition)
 			      !kept_has_heir(kept) && kept->giving.target == 0,
 		.has_heir = kept_has_heir(kept),
 		.is_doubted = kept->is_doubted,
-		.may_be_last = kept_has_heir(kept) &&
-			       (kept->backup.is_releasing || kept->backup.is_verified),
+		.may_be_last = kept_has_heir(kept) && (held_is_releasing(&kept->held) ||
+						       held_is(&kept->held, HEIR_VERIFIED)),
 	};
 }
 
@@ -120,12 +120,14 @@ bool keeper_view_giving(const struct keeper *keeper, uint32_t partition,
 
 static enum migration_target_state phase_of_taking(const struct kept *kept)
 {
-	bool is_verified = kept->entry.epoch != 0 || kept->has_ballot || kept->backup.is_whole;
+	bool is_verified = kept->entry.epoch != 0 || !kept_proposal_is(kept, PROPOSAL_NONE) ||
+			   kept->held.is_whole;
 
 	switch ((enum keeper_role)kept->machine.state) {
 	case KEEPER_FOLLOWING:
 	case KEEPER_CLOSED:
-		if (kept->backup.is_released && (kept->entry.epoch != 0 || kept_has_heir(kept)))
+		if (held_is_released(&kept->held) &&
+		    (kept->entry.epoch != 0 || kept_has_heir(kept)))
 			return TARGET_READY;
 		return is_verified ? TARGET_VERIFIED : TARGET_RECEIVING;
 	case KEEPER_CLAIMING:
@@ -149,7 +151,7 @@ uint64_t keeper_view_taking(const struct keeper *keeper, uint32_t partition,
 	view->reason = kept->taking.obstacle;
 	view->phase = phase_of_taking(kept);
 	view->is_in_doubt = kept_has_heir(kept) && kept_is(kept, KEEPER_CLOSED) &&
-			    kept->backup.is_whole && !kept->backup.is_released;
+			    kept->held.is_whole && !held_is_released(&kept->held);
 	return kept->taking.served_ms;
 }
 
@@ -167,8 +169,8 @@ bool keeper_view_backup(const struct keeper *keeper, uint32_t partition,
 	view->is_backup = true;
 	view->reason = is_scanned_again(copy) ? MIGRATION_DELTAS_LOST : MIGRATION_NO_REASON;
 	view->is_source = copy != NULL;
-	view->job = copy ? copy->number : kept->backup.number;
-	view->peer = copy ? copy->peer.life.id : kept->backup.peer.life.id;
+	view->job = copy ? copy->number : kept->held.number;
+	view->peer = copy ? copy->peer.life.id : kept->held.peer.life.id;
 	view->phase = copy ? (uint32_t)phase_of_copy(copy) : (uint32_t)TARGET_RECEIVING;
 	return true;
 }

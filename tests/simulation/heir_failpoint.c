@@ -126,6 +126,11 @@ static const struct kept *kept_of(const struct sim *sim, uint32_t index)
 	return keeper->kept ? &keeper->kept[PARTITION] : &idle;
 }
 
+static bool is_told(const struct kept *heir)
+{
+	return held_by_heir(&heir->held) && heir->held.machine.state >= HEIR_TOLD;
+}
+
 /* Roles and votes do not tell the steps of the two ends apart. */
 static uint64_t state_of(const struct sim *sim)
 {
@@ -137,9 +142,9 @@ static uint64_t state_of(const struct sim *sim)
 		source->is_parking,
 		source->has_command,
 		target->progress.items != 0,
-		target->has_ballot && target->ballot.is_promised,
-		target->backup.hand_over.kind,
-		target->backup.is_verified,
+		kept_proposal_is(target, PROPOSAL_PREPARED),
+		is_told(target),
+		held_is(&target->held, HEIR_VERIFIED),
 	};
 	uint64_t state = copy_failpoint_state(sim);
 
@@ -157,7 +162,7 @@ static bool has_target_served(const struct sim *sim)
 
 static bool is_target_sure(const struct sim *sim)
 {
-	return has_target_served(sim) || kept_of(sim, TARGET)->backup.is_verified;
+	return has_target_served(sim) || held_is(&kept_of(sim, TARGET)->held, HEIR_VERIFIED);
 }
 
 /* By the items, not by what the target says. A cold copy is known to be whole only by the source's word. */
@@ -169,10 +174,9 @@ static bool has_target_all(const struct sim *sim, enum plot plot)
 		partition_stats(
 			unit_dataplane_partition(&sim->servers[i].node->dataplane, PARTITION),
 			&stats[i]);
-	return is_target_sure(sim) ||
-	       (kept_of(sim, SOURCE)->backup.is_releasing &&
-		stats[SOURCE].digest == stats[TARGET].digest &&
-		(plot != PLOT_COLD || kept_of(sim, TARGET)->backup.hand_over.kind != 0));
+	return is_target_sure(sim) || (held_is_releasing(&kept_of(sim, SOURCE)->held) &&
+				       stats[SOURCE].digest == stats[TARGET].digest &&
+				       (plot != PLOT_COLD || is_told(kept_of(sim, TARGET))));
 }
 
 static bool takes_writes(struct sim *sim, uint32_t index)
@@ -206,9 +210,9 @@ static enum role expect_without(const struct sim *sim, const struct choice *choi
 	if (choice->fault.victim == SOURCE)
 		return (has_majority ? is_target_sure(sim) : has_target_served(sim)) ? TARGET
 										     : NOBODY;
-	if (has_target_served(sim) || target->backup.is_verified)
+	if (has_target_served(sim) || held_is(&target->held, HEIR_VERIFIED))
 		return NOBODY;
-	return has_majority || !target->ballot.is_promised ? SOURCE : NOBODY;
+	return has_majority || !kept_proposal_is(target, PROPOSAL_PREPARED) ? SOURCE : NOBODY;
 }
 
 /* Who has to take writes after the outage. */

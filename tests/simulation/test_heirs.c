@@ -134,7 +134,7 @@ static void wake_a_late_heir(void *context, struct sim *sim)
 	(void)context;
 	sim_set_pauses(sim, 30000);
 	move_until_checking(sim);
-	while (heir->kept[0].backup.hand_over.kind == 0 && sim->now_us < end_us &&
+	while (heir->kept[0].held.hand_over.kind == 0 && sim->now_us < end_us &&
 	       sim->history.violation.invariant == 0)
 		sim_run_for(sim, 1, NULL);
 	for (uint32_t i = 0; i < sim->node_count; i++) {

@@ -132,7 +132,7 @@ SCENE(no_member_accepts_a_new_backup_before_it_does, .copies = 2, .node_count = 
 		sim_run_for(sim, 1, NULL);
 	sim->servers[target].defects = SIM_DEFECT_BUS_IN;
 	sim_run_for(sim, 300 * MS, NULL);
-	CU_ASSERT(kept_at_owner(sim)->has_ballot);
+	CU_ASSERT_FALSE(kept_proposal_is(kept_at_owner(sim), PROPOSAL_NONE));
 	CU_ASSERT_EQUAL(
 		gossip_vote_of(sim->servers[backup].node->gossip, 0)->accepted.backups[0].id,
 		sim_node_id(backup));

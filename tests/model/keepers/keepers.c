@@ -49,7 +49,7 @@ static void tell_node(const struct host *host)
 	       host->site->vote.promised);
 	tell_entry("accepted", &host->site->vote.accepted);
 	if (!kept_is_decided(kept))
-		tell_entry("asks for", &kept->ballot.entry);
+		tell_entry("asks for", proposal_next(&kept->proposal));
 	printf("\n");
 }
 

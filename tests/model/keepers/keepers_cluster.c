@@ -379,7 +379,7 @@ void host_operate(const struct host *host)
 
 	if (!kept_has_heir(kept))
 		return;
-	other = index_of(kept->backup.peer.life.id);
+	other = index_of(kept->held.peer.life.id);
 	if (host->model->state.sites[other].is_dead && host_takes_for_dead(host, other))
 		keeper_insist(host->keeper, 0);
 }

@@ -139,12 +139,12 @@ static bool end_pause(struct model *model, uint64_t until_ms)
 	for (struct host *host = model->hosts; host < model->hosts + NODES; host++) {
 		const struct kept *kept = host->keeper->kept;
 
-		if (!is_running(host->site) || !kept->has_ballot ||
-		    kept->ballot.pause_until_ms <= model->state.now_ms ||
-		    kept->ballot.pause_until_ms >= until_ms)
+		if (!is_running(host->site) || !kept->proposal.exists ||
+		    kept->proposal.ballot.pause_until_ms <= model->state.now_ms ||
+		    kept->proposal.ballot.pause_until_ms >= until_ms)
 			continue;
 		first = host;
-		until_ms = kept->ballot.pause_until_ms;
+		until_ms = kept->proposal.ballot.pause_until_ms;
 	}
 	if (!first)
 		return false;
