@@ -7,6 +7,7 @@
 #include "controlplane/admin/number_json.h"
 #include "controlplane/bus/bus_transport.h"
 #include "controlplane/cluster/cluster_check.h"
+#include "controlplane/cluster/cluster_margin.h"
 #include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/cluster/cluster_service.h"
 
@@ -145,14 +146,22 @@ static json_t *loss_json(const struct cluster *cluster)
 			 (json_int_t)loss.first_ms, "last_unix_ms", (json_int_t)loss.last_ms);
 }
 
+static json_t *margin_json(const struct cluster *cluster)
+{
+	const struct cluster_margin margin = cluster_margin(cluster);
+
+	return json_pack("{si ss ss}", "failures", (int)margin.failures, "limit", margin.limit,
+			 "text", margin.text);
+}
+
 json_t *cluster_json(struct cluster *cluster)
 {
-	return json_pack("{so so so so so so so si}", "cluster", head_json(cluster), "node",
+	return json_pack("{so so so so so so so si so}", "cluster", head_json(cluster), "node",
 			 self_json(cluster), "bus", bus_json(cluster), "gossip",
 			 gossip_json(cluster), "problems", problems_json(cluster, cluster_check),
 			 "advice", problems_json(cluster, cluster_advise), "loss",
-			 loss_json(cluster), "claims_pending",
-			 (int)cluster_claims_pending(cluster));
+			 loss_json(cluster), "claims_pending", (int)cluster_claims_pending(cluster),
+			 "survives", margin_json(cluster));
 }
 
 /* Moves, and new backups: their owner sends them, and any other node takes them. */

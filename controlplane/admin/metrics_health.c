@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "controlplane/cluster/cluster_check.h"
+#include "controlplane/cluster/cluster_margin.h"
 
 static void write_one(struct metrics_text *text, const char *name, const char *type, double value,
 		      const char *help)
@@ -31,6 +32,8 @@ static void write_cluster(const struct cluster *cluster, struct metrics_text *te
 	write_one(text, "godwit_partitions", "gauge",
 		  partition_map_count_owned(gossip_map(gossip), gossip_self(gossip)->id),
 		  "Partitions that this node owns.");
+	write_one(text, "godwit_survivable_failures", "gauge", cluster_margin(cluster).failures,
+		  "Members that can crash at the same time without the need for an operator.");
 	write_one(text, "godwit_problems", "gauge", count,
 		  "Findings of godwitctl cluster check at this node.");
 	if (count > 0)

@@ -58,6 +58,16 @@ void cluster_view_advice(const json_t *cluster, FILE *out)
 	print_findings(json_value_at(cluster, "advice"), "advice", out);
 }
 
+void cluster_view_margin(const json_t *cluster, FILE *out)
+{
+	uint64_t failures = json_integer_at(cluster, "survives.failures");
+
+	if (json_value_at(cluster, "survives"))
+		paragraph_print_field(
+			out, "survives", LABEL_WIDTH, "%" PRIu64 " more failure%s; %s", failures,
+			failures == 1 ? "" : "s", json_text_at(cluster, "survives.text"));
+}
+
 const char *cluster_view_state(const json_t *node)
 {
 	const char *state = json_text_at(node, "state");

@@ -14,6 +14,8 @@ void cluster_view_status(const json_t *cluster, FILE *out);
 uint32_t cluster_view_problems(const json_t *cluster, FILE *out);
 /* What fails no check, in the same form. */
 void cluster_view_advice(const json_t *cluster, FILE *out);
+/* Prints nothing for a node of an earlier release, which does not tell. */
+void cluster_view_margin(const json_t *cluster, FILE *out);
 
 /* Prints the reply of GET /v1/nodes. 0, or -ENOMEM. */
 int cluster_view_nodes(const json_t *nodes, FILE *out);

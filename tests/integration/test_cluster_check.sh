@@ -192,4 +192,21 @@ test_a_founder_that_comes_back_joins_those_who_miss_it() {
 	wait_until 20 ctl a cluster check >/dev/null
 }
 
+# survives NODE REGEX: whether the check there tells this margin.
+survives() {
+	[[ $(ctl "$1" cluster check --wide) =~ survives\ +$2 ]]
+}
+
+test_the_check_and_a_metric_say_how_many_failures_are_survived() {
+	cluster_net_create a b c
+	cluster_form a b c
+	wait_until 10 survives a '0 more failures; one copy of each partition must be left'
+	ctl a cluster copies 2 >/dev/null
+	wait_until 30 survives b '1 more failure;'
+	expect_match "metric" "$(in_net b curl -s http://127.0.0.1:7780/metrics)" 'godwit_survivable_failures 1'
+	node_kill c
+	wait_until 30 survives b '0 more failures; members that are away still count'
+	expect_match "metric" "$(in_net b curl -s http://127.0.0.1:7780/metrics)" 'godwit_survivable_failures 0'
+}
+
 run_tests

@@ -71,6 +71,7 @@ def backups(browser):
     order("v1/cluster/copies", {"copies": 2})
     browser.wait(f"{detail}.includes('2 of 2 copies, backed up by b.')", 30)
     browser.wait("document.querySelector('#partition-rows').rows[5]?.cells[2].textContent === 'b'")
+    browser.wait("/^Survives 0 more failures; a takeover needs a majority/.test(document.querySelector('#margin').textContent)")
     look_is_sound(browser)
 
 

@@ -11,6 +11,12 @@ function drawVerdict(isSilent) {
 	document.title = `${text} · ${shown.cluster.cluster.name} · Godwit`;
 }
 
+function drawMargin()
+{
+	const { failures, text } = shown.cluster.survives;
+	write(at("margin"), `Survives ${plural(failures, "more failure")}; ${text}.`);
+}
+
 function drawProblems() {
 	const { problems } = shown.cluster;
 	at("problems").hidden = problems.length === 0;
@@ -42,6 +48,7 @@ function draw() {
 		if (shown.cluster) {
 			write(at("cluster"), shown.cluster.cluster.name);
 			write(at("viewpoint"), `${plural(shown.cluster.cluster.alive, "node")} alive, as ${shown.cluster.node.name} sees it · set to keep ${copiesText(grid.copies)}`);
+			drawMargin();
 			drawVerdict(isSilent);
 			drawProblems();
 		}

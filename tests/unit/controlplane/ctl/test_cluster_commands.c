@@ -96,6 +96,32 @@ static void check_exits_with_no_when_something_is_wrong(void)
 	ctl_run_fini(&run);
 }
 
+static void check_tells_the_margin_only_when_asked(void)
+{
+	static const struct fake_step present[] = {
+		{ .request = "GET /v1/cluster",
+		  .status = 200,
+		  .reply = "{\"problems\": [], \"survives\": {\"failures\": 1, \"text\": "
+			   "\"why\"}}" },
+		{ 0 },
+	};
+	static const struct fake_step earlier[] = {
+		{ .request = "GET /v1/cluster", .status = 200, .reply = "{\"problems\": []}" },
+		{ 0 },
+	};
+	struct ctl_run run;
+
+	ctl_run_steps(&run, present, CTL_WORDS("cluster", "check"));
+	CU_ASSERT_STRING_EQUAL(run.out, "all is well\n");
+	ctl_run_fini(&run);
+	ctl_run_steps(&run, present, CTL_WORDS("cluster", "check", "--wide"));
+	CU_ASSERT_STRING_EQUAL(run.out, "survives    1 more failure; why\nall is well\n");
+	ctl_run_fini(&run);
+	ctl_run_steps(&run, earlier, CTL_WORDS("cluster", "check", "--wide"));
+	CU_ASSERT_STRING_EQUAL(run.out, "all is well\n");
+	ctl_run_fini(&run);
+}
+
 static void check_waits_shortly_for_a_member_that_has_just_joined(void)
 {
 	static const char fenced[] =
@@ -674,6 +700,7 @@ int main(void)
 		UNIT_TEST(leave_can_be_begun_only_and_cancelled),
 		UNIT_TEST(remove_and_reload_keys_send_what_they_say),
 		UNIT_TEST(a_claim_is_sent_only_by_someone_who_accepts_the_loss),
+		UNIT_TEST(check_tells_the_margin_only_when_asked),
 		UNIT_TEST(check_waits_shortly_for_a_member_that_has_just_joined),
 		UNIT_TEST(a_claim_returns_when_the_partition_is_served),
 		UNIT_TEST(a_claim_waits_as_long_as_the_node_says),
