@@ -231,7 +231,7 @@ void copy_send_end(struct core *core, struct copy_out *out)
 	copy_send_renew(core, partition);
 }
 
-bool copy_way_is_leased(const struct core *core, const struct copy_way *way)
+static bool is_way_leased(const struct core *core, const struct copy_way *way)
 {
 	return core->now_ms <
 	       copy_lane_stats(way->lane)->acked_sent_ms + core->replication->settings.lease_ms;
@@ -242,8 +242,20 @@ bool copy_send_is_leased(const struct core *core, const struct copy_out *out)
 {
 	const struct copy_way *way = &core->replication->ways[out->way];
 
-	return out->status.state == COPY_WHOLE && copy_way_is_leased(core, way) &&
+	return out->status.state == COPY_WHOLE && is_way_leased(core, way) &&
 	       copy_lane_done(way->lane) >= out->needed_turn;
+}
+
+bool copy_send_lacks_lease(const struct core *core, uint32_t partition)
+{
+	const struct replication *replication = core->replication;
+	const struct copy_outs *outs = &replication->out[partition];
+
+	for (const struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
+		if (out->is_needed && !is_way_leased(core, &replication->ways[out->way]))
+			return true;
+	}
+	return false;
 }
 
 void copy_send_end_leases(struct core *core)
@@ -254,7 +266,7 @@ void copy_send_end_leases(struct core *core)
 	replication->leases_ms = core->now_ms;
 	for (uint32_t i = 0; i < replication->way_count; i++)
 		is_any_over |= replication->ways[i].needed > 0 &&
-			       !copy_way_is_leased(core, &replication->ways[i]);
+			       !is_way_leased(core, &replication->ways[i]);
 	if (is_any_over)
 		memset(replication->told, 0,
 		       core->shared->partition_count * sizeof(*replication->told));

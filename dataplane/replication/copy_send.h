@@ -16,10 +16,10 @@ void copy_send_synced(struct core *core, struct copy_out *out, struct partition_
 void copy_send_need(struct core *core, struct copy_out *out);
 /* What the partition's copies have: updates copies->told and their status. */
 void copy_send_renew(struct core *core, uint32_t partition);
-/* Whether the other end has acknowledged a datagram that was sent within the last lease. */
-bool copy_way_is_leased(const struct core *core, const struct copy_way *way);
 /* Whether this node may answer for the copy's partition without asking. */
 bool copy_send_is_leased(const struct core *core, const struct copy_out *out);
+/* Whether a backup of the partition has acknowledged no datagram that was sent within the last lease. */
+bool copy_send_lacks_lease(const struct core *core, uint32_t partition);
 /* The clock has moved: replies about partitions whose lease is over are looked at from now on. */
 void copy_send_end_leases(struct core *core);
 /* Whether this node or a backup of the partition has said that it is full. Only then is the next function needed. */

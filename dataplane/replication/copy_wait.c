@@ -33,15 +33,6 @@ static bool has_room(const struct core *core, const struct copy_way *way, uint32
 	       reply_hold_has_room(way->held, SHARD_BATCH_MAX);
 }
 
-/* When the lease is over, a backup may have taken the partition and told a client to send its write again. This node may have executed that write
- * already. If it executed the repetition too, its copy would have the write twice, and that copy is used when all others die.
- */
-static bool takes_writes(const struct core *core, const struct copy_way *way, bool is_awaited,
-			 uint32_t size)
-{
-	return has_room(core, way, size) && (!is_awaited || copy_way_is_leased(core, way));
-}
-
 /* Bytes that its records take at most. */
 static uint32_t records_size(const struct core *core, const struct request *request)
 {
@@ -68,7 +59,7 @@ static bool may_write_large(const struct core *core, const struct request *reque
 	for (uint32_t i = 0; i < replication->way_count; i++) {
 		const struct copy_way *way = &replication->ways[i];
 
-		if (way->needed > 0 && (way->refused > 0 || !takes_writes(core, way, true, size)))
+		if (way->needed > 0 && (way->refused > 0 || !has_room(core, way, size)))
 			return false;
 	}
 	return true;
@@ -84,8 +75,7 @@ bool copy_wait_may_tell(const struct core *core, uint32_t partition, uint32_t si
 			continue;
 		if (copy_state_is_broken(out->status.state)
 			    ? out->is_needed
-			    : !takes_writes(core, &replication->ways[out->way], out->is_needed,
-					    size))
+			    : !has_room(core, &replication->ways[out->way], size))
 			return false;
 	}
 	return true;

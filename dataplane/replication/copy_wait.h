@@ -5,11 +5,11 @@
 
 #include "dataplane/replication/replication_state.h"
 
-/* Whether the writes of a request find room on all their ways, and their reply there, too, and no lease is over; else it is to be answered RETRY ... */
+/* Whether the writes of a request find room on all their ways, and their reply there, too; else it is to be answered RETRY ... */
 bool copy_wait_may_write(struct core *core, const struct request *request);
 /* ... or dropped, if this says so. Acknowledgements wait in the port's queue behind such requests, and an answer costs nearly as much as a write. */
 bool copy_wait_sheds(struct core *core, const struct request *request);
-/* Whether each copy of the partition has room for so many bytes of records, and no backup's lease is over. */
+/* Whether each copy of the partition has room for so many bytes of records. */
 bool copy_wait_may_tell(const struct core *core, uint32_t partition, uint32_t size);
 /* The version that 'answer', to operation 'i' of the batch, tells of; 0 = none. Behind a CAS value that is the version of the item which the operation
  * has found or made, or the partition's newest if it has removed the item.

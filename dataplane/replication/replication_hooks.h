@@ -18,7 +18,7 @@
 
 enum write_admission {
 	WRITE_ADMITTED,
-	WRITE_PUT_OFF, /* a lane is full, or its lease is over: it is to be answered RETRY */
+	WRITE_PUT_OFF, /* a lane is full: it is to be answered RETRY */
 	WRITE_SHED,    /* the worker is overloaded, too: it is to be dropped */
 };
 
@@ -49,13 +49,17 @@ static inline bool replication_covers(const struct core *core, const struct requ
 	return unlikely(core->has_backups) && request->has_ticket;
 }
 
-/* Refuses operation 'i' of the batch if it may need memory that is not there. */
+/* Refuses operation 'i' of the batch if it may need memory that is not there, or if the lease is over. A backup may then have taken the partition, and
+ * told a client to send its write again. If this node executed that write twice, its copy would be wrong, and that copy is used when all others die.
+ */
 static inline void replication_before_write(struct core *core, uint32_t i)
 {
 	uint32_t partition = core->batch.keys.keys[i].partition;
 	struct request_op *op = &core->batch.ops[i];
 	uint8_t opcode;
 
+	if (unlikely(copy_send_lacks_lease(core, partition)) && op->refusal == WIRE_OK)
+		op->refusal = WIRE_UNAVAILABLE;
 	if (likely(!copy_send_may_be_full(core, partition)) || op->refusal != WIRE_OK)
 		return;
 	opcode = wire_meta_opcode(&op->wire);
