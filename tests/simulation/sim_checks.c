@@ -30,7 +30,8 @@ static void check_owner(struct sim *sim, uint32_t node, uint32_t partition, uint
 			sim_history_forget(&sim->history, partition);
 		sim->is_given_up[partition] &= sim_is_vacated(sim, partition, epoch);
 	}
-	sim_check_served(sim, node, partition, epoch);
+	if (sim_server_of(sim, node)->served[partition] != epoch)
+		sim_check_served(sim, node, partition, epoch);
 	sim->epochs[partition] = epoch;
 	sim->owners[partition] = owner;
 }

@@ -281,8 +281,7 @@ void sim_check_served(struct sim *sim, uint32_t index, uint32_t partition, uint3
 	struct sim_fate *fate = &sim->history.fates[partition];
 	uint64_t version;
 
-	if (!server->node ||
-	    (server->served[partition] == epoch && fate->server == server->node->id))
+	if (!server->node)
 		return;
 	see_report(sim, server);
 	server->served[partition] = epoch;

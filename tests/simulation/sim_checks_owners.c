@@ -45,6 +45,10 @@ static void check_successors(struct sim *sim, uint32_t index)
 				"node %u answers for partition %u in epoch %u, and node "
 				"%u has served it in epoch %u",
 				index, p, table->epochs[p], owner, sim->epochs[p]);
+		/* An owner whose successor was forgotten keeps its routes. It serves again when it has its leases back. */
+		if (table->epochs[p] == sim->epochs[p] &&
+		    sim->history.fates[p].server != node->id && would_answer(sim, node, p))
+			sim_check_served(sim, index, p, table->epochs[p]);
 	}
 }
 

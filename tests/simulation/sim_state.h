@@ -488,7 +488,7 @@ void sim_note_file(struct sim *sim, uint32_t index);
 void sim_note_meetings(struct sim *sim, uint32_t index);
 /* Looks at the partitions that the node has begun to take from its file, or empty (invariants 14 and 15). */
 void sim_check_taken(struct sim *sim, uint32_t index);
-/* The node serves the partition in the newest epoch: notes whether writes are lost. */
+/* The node begins to serve the partition in the newest epoch: notes whether writes are lost. */
 void sim_check_served(struct sim *sim, uint32_t index, uint32_t partition, uint32_t epoch);
 /* The node has made its last save, and is about to end (invariant 16). */
 void sim_check_last_save(struct sim *sim, uint32_t index);

@@ -226,6 +226,27 @@ static void a_cache_is_empty_when_its_takeover_may_be_forgotten(void)
 	play(forget_a_takeover, 3, 0);
 }
 
+static void forget_a_failover(void *context, struct sim *sim)
+{
+	sim_run_for(sim, 10 * SECOND_US, NULL);
+	CU_ASSERT(are_all_copied(sim));
+	forget_a_takeover(context, sim);
+}
+
+static void a_store_reports_a_takeover_that_was_forgotten(void)
+{
+	for (uint32_t copies = 2; copies <= 3; copies++) {
+		const struct sim_options options = { .seed = 1,
+						     .node_count = 3,
+						     .copies = copies,
+						     .layout = &(struct sim_layout){ 0 },
+						     .script = &(struct sim_script){
+							     .run = forget_a_failover } };
+
+		CU_ASSERT(run(&options).told > 0);
+	}
+}
+
 /* The faults that make a node take a partition without the other end of its move. */
 static void a_cache_returns_no_old_value_after_a_fault_at_the_hand_over(void)
 {
@@ -249,6 +270,7 @@ int main(void)
 		UNIT_TEST(a_new_node_cannot_remove_the_other_half),
 		UNIT_TEST(an_owner_that_was_voted_out_does_not_serve_again),
 		UNIT_TEST(a_cache_is_empty_when_its_takeover_may_be_forgotten),
+		UNIT_TEST(a_store_reports_a_takeover_that_was_forgotten),
 		UNIT_TEST(a_cache_returns_no_old_value_after_a_fault_at_the_hand_over),
 		{ 0 },
 	};
