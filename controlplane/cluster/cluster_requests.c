@@ -154,6 +154,21 @@ bool cluster_majority_misses(const struct cluster *cluster, const struct member 
 		       dead->life_ms;
 }
 
+static int refuse_unconfirmed(const struct cluster *cluster, const char *name, char *error)
+{
+	if (cluster_sees_majority(cluster) && !cluster->fence.is_whole)
+		return refuse(error, -EAGAIN,
+			      "this node has not served since it started, so it may not remove %s: "
+			      "ask a member that has served, or start %s again; or, if it is off "
+			      "for good, run godwitctl cluster remove %s --is-off",
+			      name, name, name);
+	return refuse(error, -EAGAIN,
+		      "this node cannot reach a majority of the members, so %s may only be cut off "
+		      "from it: repair the network, or %s; or, if it is off for good, run "
+		      "godwitctl cluster remove %s --is-off",
+		      name, advise_waiting(cluster), name);
+}
+
 int cluster_remove(struct cluster *cluster, const char *name, char *error)
 {
 	const struct member *member = find_by_name(cluster, name);
@@ -184,14 +199,7 @@ int cluster_remove(struct cluster *cluster, const char *name, char *error)
 			      "if it is off for good, run godwitctl cluster remove %s --is-off",
 			      name, advise_waiting(cluster), name);
 	if (member_state(member) == MEMBER_DEAD && !cluster_majority_misses(cluster, member))
-		return refuse(
-			error, -EAGAIN,
-			"this node %s, so %s may only be cut off from it: repair the network, or "
-			"%s; or, if it is off for good, run godwitctl cluster remove %s --is-off",
-			cluster_sees_majority(cluster) && !cluster->fence.is_whole
-				? "has not served since it started"
-				: "cannot reach a majority of the members",
-			name, advise_waiting(cluster), name);
+		return refuse_unconfirmed(cluster, name, error);
 	if (resize_check(cluster_members(cluster), gossip_map(cluster->gossip), member->node.id,
 			 &cluster->yielding, error, CLUSTER_ERROR_SIZE) != 0)
 		return -EBUSY;
