@@ -39,7 +39,7 @@ enum held_state {
 	HELD_STATE_COUNT,
 };
 
-/* A keeper has one for each partition. It counts in the roles FOLLOWING, CLOSED, CLAIMING and PROMOTING. */
+/* A keeper has one for each partition. It counts in the roles FOLLOWING, CLOSED, CLAIMING and PROMOTING, and an offer also in IDLE. */
 struct held_copy {
 	struct state_machine machine; /* enum held_state */
 	struct keeper_peer peer;      /* the owner, or the node that this one has handed over to */

@@ -281,6 +281,7 @@ void keeper_tell(struct keeper *keeper, uint64_t to, const struct copy_note *not
 /* A note that has nothing but its copy's number. */
 void keeper_say(struct keeper *keeper, uint64_t to, enum copy_note_kind kind,
 		const struct kept *kept, uint64_t number);
+/* Queues a question of a ballot for the member. */
 void keeper_ask(struct keeper *keeper, uint64_t id, const struct vote_question *question);
 void keeper_send_all(struct keeper *keeper);
 
