@@ -246,16 +246,23 @@ bool copy_send_is_leased(const struct core *core, const struct copy_out *out)
 	       copy_lane_done(way->lane) >= out->needed_turn;
 }
 
-bool copy_send_lacks_lease(const struct core *core, uint32_t partition)
+enum wire_status copy_send_judge_lease(const struct core *core, uint32_t partition)
 {
 	const struct replication *replication = core->replication;
 	const struct copy_outs *outs = &replication->out[partition];
+	enum wire_status status = WIRE_OK;
 
 	for (const struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
-		if (out->is_needed && !is_way_leased(core, &replication->ways[out->way]))
-			return true;
+		uint64_t acked_ms;
+
+		if (!out->is_needed || likely(is_way_leased(core, &replication->ways[out->way])))
+			continue;
+		acked_ms = copy_lane_stats(replication->ways[out->way].lane)->acked_sent_ms;
+		if (acked_ms != 0 && core->now_ms >= acked_ms + 2 * replication->settings.lease_ms)
+			return WIRE_UNAVAILABLE;
+		status = WIRE_RETRY;
 	}
-	return false;
+	return status;
 }
 
 void copy_send_end_leases(struct core *core)

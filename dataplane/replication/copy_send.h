@@ -18,8 +18,10 @@ void copy_send_need(struct core *core, struct copy_out *out);
 void copy_send_renew(struct core *core, uint32_t partition);
 /* Whether this node may answer for the copy's partition without asking. */
 bool copy_send_is_leased(const struct core *core, const struct copy_out *out);
-/* Whether a backup of the partition has acknowledged no datagram that was sent within the last lease. */
-bool copy_send_lacks_lease(const struct core *core, uint32_t partition);
+/* The answer to a write: WIRE_OK if each backup has acknowledged a datagram that was sent within the last lease. Else WIRE_RETRY, because a lane that
+ * is new will soon answer, and a silent backup will soon be given up. After two leases a backup may be the owner, and WIRE_UNAVAILABLE sends clients there.
+ */
+enum wire_status copy_send_judge_lease(const struct core *core, uint32_t partition);
 /* The clock has moved: replies about partitions whose lease is over are looked at from now on. */
 void copy_send_end_leases(struct core *core);
 /* Whether this node or a backup of the partition has said that it is full. Only then is the next function needed. */

@@ -58,8 +58,8 @@ static inline void replication_before_write(struct core *core, uint32_t i)
 	struct request_op *op = &core->batch.ops[i];
 	uint8_t opcode;
 
-	if (unlikely(copy_send_lacks_lease(core, partition)) && op->refusal == WIRE_OK)
-		op->refusal = WIRE_UNAVAILABLE;
+	if (likely(op->refusal == WIRE_OK))
+		op->refusal = (uint8_t)copy_send_judge_lease(core, partition);
 	if (likely(!copy_send_may_be_full(core, partition)) || op->refusal != WIRE_OK)
 		return;
 	opcode = wire_meta_opcode(&op->wire);

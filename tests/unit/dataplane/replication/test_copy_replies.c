@@ -59,6 +59,9 @@ static void an_owner_whose_lease_is_over_executes_no_write(void)
 	pass(1600);
 	version = owners_version();
 	CU_ASSERT(ask(unit_operation(WIRE_SET, KEY, "2")));
+	CU_ASSERT_EQUAL(reply.status, WIRE_RETRY);
+	pass(1500);
+	CU_ASSERT(ask(unit_operation(WIRE_SET, KEY, "2")));
 	CU_ASSERT_EQUAL(reply.status, WIRE_UNAVAILABLE);
 	CU_ASSERT_EQUAL(owners_version(), version);
 	withholds = false;
