@@ -154,19 +154,14 @@ bool cluster_majority_misses(const struct cluster *cluster, const struct member 
 		       dead->life_ms;
 }
 
-static int refuse_unconfirmed(const struct cluster *cluster, const char *name, char *error)
+/* Waiting does not help such a node, because it may be waiting for that very member. */
+static int refuse_unadmitted(const char *name, char *error)
 {
-	if (cluster_sees_majority(cluster) && !cluster->fence.is_whole)
-		return refuse(error, -EAGAIN,
-			      "this node has not served since it started, so it may not remove %s: "
-			      "ask a member that has served, or start %s again; or, if it is off "
-			      "for good, run godwitctl cluster remove %s --is-off",
-			      name, name, name);
 	return refuse(error, -EAGAIN,
-		      "this node cannot reach a majority of the members, so %s may only be cut off "
-		      "from it: repair the network, or %s; or, if it is off for good, run "
-		      "godwitctl cluster remove %s --is-off",
-		      name, advise_waiting(cluster), name);
+		      "this node has not served since it started, so it may not remove %s: "
+		      "ask a member that has served, or start %s again; or, if it is off "
+		      "for good, run godwitctl cluster remove %s --is-off",
+		      name, name, name);
 }
 
 int cluster_remove(struct cluster *cluster, const char *name, char *error)
@@ -193,13 +188,21 @@ int cluster_remove(struct cluster *cluster, const char *name, char *error)
 			"some partitions have no living owner, and %s may have voted on them: "
 			"start it again, or try again when godwitctl partitions shows none as lost",
 			name);
+	if (member_state(member) == MEMBER_DEAD && !cluster->fence.is_whole &&
+	    cluster_sees_majority(cluster))
+		return refuse_unadmitted(name, error);
 	if (member_state(member) == MEMBER_DEAD && cluster_may_be_in_step(cluster, member))
 		return refuse(error, -EBUSY,
 			      "%s may have the last copy of a partition: %s; or, "
 			      "if it is off for good, run godwitctl cluster remove %s --is-off",
 			      name, advise_waiting(cluster), name);
 	if (member_state(member) == MEMBER_DEAD && !cluster_majority_misses(cluster, member))
-		return refuse_unconfirmed(cluster, name, error);
+		return refuse(
+			error, -EAGAIN,
+			"this node cannot reach a majority of the members, so %s may only be "
+			"cut off from it: repair the network, or %s; or, if it is off for good, "
+			"run godwitctl cluster remove %s --is-off",
+			name, advise_waiting(cluster), name);
 	if (resize_check(cluster_members(cluster), gossip_map(cluster->gossip), member->node.id,
 			 &cluster->yielding, error, CLUSTER_ERROR_SIZE) != 0)
 		return -EBUSY;
