@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A takeover needs a majority of the votes, and a node that has the items or may do without them. The scarcer of the two is the margin. */
+/* A takeover needs a majority of the votes, and a copy unless the cluster is a cache, and nodes to keep the partitions. The scarcest of these is the margin. */
 #include "controlplane/cluster/cluster_margin.h"
 
 #include <rte_common.h>
@@ -17,6 +17,20 @@ static bool is_all_served(const struct cluster *cluster)
 			return false;
 	}
 	return cluster_sees_majority(cluster);
+}
+
+/* What such a member can still do is not known. */
+static bool is_any_failing(const struct cluster *cluster)
+{
+	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_living_at(cluster_members(cluster), i);
+
+		if (member && (member_state(member) == MEMBER_SUSPECT ||
+			       member->node.health.troubles &
+				       (NODE_TROUBLE_PORT_DOWN | NODE_TROUBLE_STALLED)))
+			return true;
+	}
+	return false;
 }
 
 static bool votes_now(const struct cluster *cluster, const struct member *member)
@@ -39,7 +53,7 @@ static struct cluster_margin count_votes(const struct cluster *cluster)
 		voters - RTE_MIN(needed, voters), "votes",
 		voters < counted ? "members that are away still count in the majority: start them "
 				   "again, or remove them"
-				 : "a takeover needs a majority of the members: add nodes for more"
+				 : "a takeover needs a majority of the members"
 	};
 }
 
@@ -55,35 +69,48 @@ static bool are_all_caches(const struct cluster *cluster)
 	return true;
 }
 
-static struct cluster_margin count_successors(const struct cluster *cluster)
+static struct cluster_margin count_copies(const struct cluster *cluster)
 {
 	const struct node *backups[BACKUP_COUNT_MAX];
 	uint32_t wanted = cluster_backups_wanted(cluster), least = wanted;
 
-	if (are_all_caches(cluster))
-		return (struct cluster_margin){
-			RTE_MAX(cluster_count_takers(cluster, 0, 0), 1u) - 1, "nodes",
-			"a node with a cluster.weight above 0 must be left: add such nodes for more"
-		};
 	for (uint32_t p = 0; p < gossip_map(cluster->gossip)->partition_count; p++)
 		least = RTE_MIN(least, cluster_find_backups(cluster, p, backups));
 	return (struct cluster_margin){
 		least, "copies",
 		least < wanted ? "some partitions lack a copy: wait until it is made, or add nodes"
-		: wanted < BACKUP_COUNT_MAX ? "one copy of each partition must be left: godwitctl "
-					      "cluster copies keeps more"
-					    : "one copy of each partition must be left"
+			       : "one copy of each partition must be left"
 	};
+}
+
+static struct cluster_margin count_nodes(const struct cluster *cluster)
+{
+	uint32_t needed = RTE_MAX(cluster->config.copies_min, 1u);
+
+	return (struct cluster_margin){
+		RTE_MAX(cluster_count_takers(cluster, 0, 0), needed) - needed, "nodes",
+		needed > 1 ? "writes need as many nodes with a cluster.weight above 0 as "
+			     "cluster.copies_min says"
+			   : "a node with a cluster.weight above 0 must be left"
+	};
+}
+
+static struct cluster_margin find_smaller(struct cluster_margin first, struct cluster_margin second)
+{
+	return first.failures <= second.failures ? first : second;
 }
 
 struct cluster_margin cluster_margin(const struct cluster *cluster)
 {
-	struct cluster_margin votes, successors;
+	struct cluster_margin margin;
 
 	if (cluster_phase(cluster) < CLUSTER_MEMBER || !is_all_served(cluster))
 		return (struct cluster_margin){ 0, "service",
 						"not all partitions are served at present" };
-	votes = count_votes(cluster);
-	successors = count_successors(cluster);
-	return votes.failures <= successors.failures ? votes : successors;
+	if (is_any_failing(cluster))
+		return (struct cluster_margin){ 0, "service", "a member is failing at present" };
+	margin = count_votes(cluster);
+	if (!are_all_caches(cluster))
+		margin = find_smaller(margin, count_copies(cluster));
+	return find_smaller(margin, count_nodes(cluster));
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The cluster survives as many crashes as it says, and not one more. */
 #include "controlplane/cluster/cluster_margin.h"
+#include "controlplane/cluster/cluster_state.h"
 #include "tests/simulation/scenes.h"
 
 #define CALM_PAUSE_US 20000u
@@ -133,6 +134,45 @@ static void a_cache_needs_a_node_that_takes_partitions(void)
 			    .limit = "nodes" });
 }
 
+static void expect_no_margin_for_writes(void *context, struct sim *sim)
+{
+	(void)context;
+	sim_run_for(sim, 15 * SECOND_US, NULL);
+	CU_ASSERT_EQUAL(cluster_margin(find_living(sim)).failures, 1);
+	sim->servers[0].node->cluster->config.copies_min = 2;
+	CU_ASSERT_EQUAL(cluster_margin(find_living(sim)).failures, 0);
+	CU_ASSERT_STRING_EQUAL(cluster_margin(find_living(sim)).limit, "nodes");
+}
+
+static void writes_need_nodes_for_their_minimum_of_copies(void)
+{
+	run(&(struct sim_options){
+		.seed = 1,
+		.node_count = 3,
+		.copies = 2,
+		.layout = &(struct sim_layout){ .witnesses = 4 },
+		.script = &(struct sim_script){ .run = expect_no_margin_for_writes } });
+}
+
+static void stall_a_worker(void *context, struct sim *sim)
+{
+	(void)context;
+	sim_run_for(sim, 5 * SECOND_US, NULL);
+	CU_ASSERT_EQUAL(cluster_margin(find_living(sim)).failures, 1);
+	sim_stall_worker(sim, 2, 0, 10 * SECOND_US);
+	sim_run_for(sim, 8 * SECOND_US, NULL);
+	CU_ASSERT_EQUAL(cluster_margin(find_living(sim)).failures, 0);
+}
+
+static void a_failing_member_leaves_no_margin(void)
+{
+	run(&(struct sim_options){ .seed = 1,
+				   .node_count = 3,
+				   .is_cache = true,
+				   .layout = &(struct sim_layout){ 0 },
+				   .script = &(struct sim_script){ .run = stall_a_worker } });
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -141,6 +181,8 @@ int main(void)
 		UNIT_TEST(a_dead_member_still_counts_in_the_majority),
 		UNIT_TEST(a_cache_needs_a_majority_and_no_copy),
 		UNIT_TEST(a_cache_needs_a_node_that_takes_partitions),
+		UNIT_TEST(writes_need_nodes_for_their_minimum_of_copies),
+		UNIT_TEST(a_failing_member_leaves_no_margin),
 		{ NULL, NULL },
 	};
 
