@@ -250,6 +250,21 @@ static bool is_shared(const struct playground_plan *plan, const json_t *partitio
 	return count > 0;
 }
 
+/* A node counts the moves that are left a moment after the last one has ended. */
+static bool reports_moves(const struct playground *playground, uint32_t node)
+{
+	json_t *cluster = ask(playground, node, "/v1/cluster"), *problem;
+	bool is_reported = false;
+	size_t i;
+
+	json_array_foreach(json_value_at(cluster, "problems"), i, problem)
+	{
+		is_reported |= strcmp(json_text_at(problem, "kind"), "rebalancing") == 0;
+	}
+	json_decref(cluster);
+	return is_reported;
+}
+
 static bool do_all_see_it_shared(const struct playground *playground)
 {
 	bool is_done = !has(playground, NODE_JOINING);
@@ -257,7 +272,8 @@ static bool do_all_see_it_shared(const struct playground *playground)
 	for (uint32_t i = 0; is_done && i < playground->plan->node_count; i++) {
 		json_t *reply = ask(playground, i, "/v1/partitions");
 
-		is_done = is_shared(playground->plan, json_value_at(reply, "partitions"));
+		is_done = is_shared(playground->plan, json_value_at(reply, "partitions")) &&
+			  !reports_moves(playground, i);
 		json_decref(reply);
 	}
 	return is_done;
