@@ -7,6 +7,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
+#include <limits.h>
+#include <string.h>
 
 #include "controlplane/cluster/cluster_exchange.h"
 #include "controlplane/cluster/cluster_host.h"
@@ -14,6 +16,7 @@
 #include "controlplane/copies/end_watch.h"
 #include "controlplane/host/neighbours.h"
 #include "controlplane/process/control_loop.h"
+#include "controlplane/cluster/state_file.h"
 
 static_assert(GOSSIP_PACKET_SIZE_MAX == BUS_PLAIN_SIZE_MAX, "gossip fills a datagram of the bus");
 
@@ -30,6 +33,8 @@ struct cluster_daemon {
 	struct bus_transport *bus; /* NULL = a node by itself */
 	struct cluster_exchange *exchange;
 	struct end_watch *ends;
+	struct state_file *state_file; /* NULL = the node keeps its votes in memory only */
+	char state_path[PATH_MAX];
 	struct event *timer;
 	struct neighbours neighbours;
 	uint64_t neighbours_at_ms; /* when they are asked next; 0 = not looked up yet */
@@ -148,6 +153,13 @@ static int host_exchange(void *context, const struct node_address *to, enum goss
 	return cluster_exchange_begin(daemon->exchange, to, scope, purpose);
 }
 
+static void host_save_table(void *context, uint64_t cluster_id, uint8_t *bytes, size_t size)
+{
+	struct cluster_daemon *daemon = context;
+
+	state_file_save(daemon->state_file, cluster_id, bytes, size);
+}
+
 static void host_set_keys(void *context, const struct bus_keys *keys)
 {
 	struct cluster_daemon *daemon = context;
@@ -191,10 +203,53 @@ static void host_end(void *context, enum cluster_end end)
 
 /* ---- life ---- */
 
+static void on_saved(void *context, int error, bool is_removed)
+{
+	struct cluster_daemon *daemon = context;
+
+	if (error != 0)
+		log_error(daemon->options.log, "cluster",
+			  is_removed
+				  ? "cannot save its votes, and keeps them in memory from now on: "
+				    "repair the disk, and start this node again"
+				  : "cannot save its votes, and keeps them in memory from now on: "
+				    "repair the disk, delete the file, and start this node again",
+			  "path=\"%s\" reason=\"%s\"", daemon->state_path, strerror(-error));
+	cluster_table_saved(daemon->cluster, error == 0   ? CLUSTER_SAVED
+					     : is_removed ? CLUSTER_SAVE_REMOVED_FILE
+							  : CLUSTER_SAVE_LEFT_OLD_FILE);
+}
+
+static void open_state_file(struct cluster_daemon *daemon, struct cluster_config *config)
+{
+	const struct state_file_options options = { daemon->state_path, config->partition_count,
+						    daemon->options.base, on_saved, daemon };
+	int result;
+
+	if (!config->has_bus || !daemon->options.snapshot_path)
+		return;
+	snprintf(daemon->state_path, sizeof(daemon->state_path), "%s" STATE_FILE_ENDING,
+		 daemon->options.snapshot_path);
+	result = state_file_open(&daemon->state_file, &options, &config->state_file);
+	config->state_file.has_failed = result != 0;
+	if (result != 0)
+		log_warning(daemon->options.log, "cluster",
+			    "cannot use the file for its votes, and keeps them in memory only: "
+			    "mend that, and start this node again",
+			    "path=\"%s\" reason=\"%s\"", daemon->state_path,
+			    result == -EWOULDBLOCK ? "another process has it" : strerror(-result));
+	else if (config->state_file.is_discarded)
+		log_warning(daemon->options.log, "cluster",
+			    "the file of its votes is damaged, or is a copy, so it votes as a new "
+			    "member",
+			    "path=\"%s\"", daemon->state_path);
+}
+
 static int create_cluster(struct cluster_daemon *daemon)
 {
-	const struct cluster_options options = {
-		.config = daemon->options.config,
+	struct cluster_config config = *daemon->options.config;
+	struct cluster_options options = {
+		.config = &config,
 		.world = daemon->options.world,
 		.log = daemon->options.log,
 		.host = { .context = daemon,
@@ -208,6 +263,9 @@ static int create_cluster(struct cluster_daemon *daemon)
 			  .end = host_end },
 	};
 
+	open_state_file(daemon, &config);
+	if (daemon->state_file)
+		options.host.save_table = host_save_table;
 	return cluster_create(&daemon->cluster, &options);
 }
 
@@ -310,6 +368,7 @@ void cluster_daemon_destroy(struct cluster_daemon *daemon)
 	cluster_exchange_destroy(daemon->exchange);
 	end_watch_destroy(daemon->ends);
 	cluster_destroy(daemon->cluster);
+	state_file_close(daemon->state_file);
 	free(daemon);
 }
 

@@ -14,6 +14,7 @@ struct cluster_daemon_options {
 	struct event_base *base;
 	const struct world *world;
 	struct log *log;
+	const char *snapshot_path; /* the votes are kept beside it; NULL = in memory only */
 	/* Called with 'context'; the table is taken. */
 	void (*set_routes)(void *context, struct route_table *table);
 	void (*serve_until)(void *context, uint64_t until_ms); /* as cluster_host.serve_until() */

@@ -269,14 +269,17 @@ static void end_by_cluster(void *context, enum cluster_end why)
 static int start_cluster(struct daemon *daemon, char *error)
 {
 	struct cluster_config config;
-	const struct cluster_daemon_options options = { .config = &config,
-							.base = control_loop_base(daemon->loop),
-							.world = &daemon->process->world,
-							.log = daemon->log,
-							.set_routes = set_routes,
-							.serve_until = serve_until,
-							.end = end_by_cluster,
-							.context = daemon };
+	const struct cluster_daemon_options options = {
+		.config = &config,
+		.base = control_loop_base(daemon->loop),
+		.world = &daemon->process->world,
+		.log = daemon->log,
+		.snapshot_path = daemon->snapshots ? daemon->options->storage_snapshot : NULL,
+		.set_routes = set_routes,
+		.serve_until = serve_until,
+		.end = end_by_cluster,
+		.context = daemon
+	};
 	int result;
 
 	seed_lookup_first(daemon->options, daemon->log);

@@ -10,6 +10,7 @@
 #include "controlplane/cluster/cluster_margin.h"
 #include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/cluster/cluster_service.h"
+#include "controlplane/cluster/cluster_entries.h"
 
 static json_t *address_json(const struct node_address *address)
 {
@@ -44,7 +45,7 @@ static json_t *head_json(const struct cluster *cluster)
 		count_in(membership, MEMBER_ALIVE), "suspect", count_in(membership, MEMBER_SUSPECT),
 		"dead", count_in(membership, MEMBER_DEAD), "partitions", map->partition_count,
 		"map_version", decimal_json(map->version), "join_reason",
-		cluster_join_reason(cluster), "copies", 1 + cluster_backups_wanted(cluster));
+		cluster_join_reason(cluster), "copies", cluster_copies_ordered(cluster));
 }
 
 static json_t *self_json(const struct cluster *cluster)
@@ -154,14 +155,40 @@ static json_t *margin_json(const struct cluster *cluster)
 			 "text", margin.text);
 }
 
+static json_t *name_json(const struct cluster *cluster, uint64_t id)
+{
+	char name[NODE_NAME_SIZE];
+
+	return id != 0 ? json_string(membership_name(gossip_membership(cluster_gossip(cluster)), id,
+						     name))
+		       : json_null();
+}
+
+static json_t *table_json(const struct cluster *cluster)
+{
+	const struct raft *raft = cluster_uses_table(cluster) ? cluster_raft(cluster) : NULL;
+	json_t *voters;
+
+	if (!raft)
+		return json_null();
+	voters = json_array();
+	for (uint32_t i = 0; i < raft->saved.base.voters.count; i++)
+		json_array_append_new(voters,
+				      name_json(cluster, raft->saved.base.voters.ids[i].node));
+	return json_pack("{so so sI sI}", "voters", voters, "leader",
+			 name_json(cluster, raft->leader), "era",
+			 (json_int_t)raft->saved.base.era.number, "version",
+			 (json_int_t)raft->saved.base.index);
+}
+
 json_t *cluster_json(struct cluster *cluster)
 {
-	return json_pack("{so so so so so so so si so}", "cluster", head_json(cluster), "node",
+	return json_pack("{so so so so so so so si so so}", "cluster", head_json(cluster), "node",
 			 self_json(cluster), "bus", bus_json(cluster), "gossip",
 			 gossip_json(cluster), "problems", problems_json(cluster, cluster_check),
 			 "advice", problems_json(cluster, cluster_advise), "loss",
 			 loss_json(cluster), "claims_pending", (int)cluster_claims_pending(cluster),
-			 "survives", margin_json(cluster));
+			 "survives", margin_json(cluster), "table", table_json(cluster));
 }
 
 /* Moves, and new backups: their owner sends them, and any other node takes them. */

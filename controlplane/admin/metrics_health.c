@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "controlplane/cluster/cluster_check.h"
+#include "controlplane/cluster/cluster_entries.h"
 #include "controlplane/cluster/cluster_margin.h"
 
 static void write_one(struct metrics_text *text, const char *name, const char *type, double value,
@@ -43,6 +44,27 @@ static void write_cluster(const struct cluster *cluster, struct metrics_text *te
 		if (is_first_of_kind(problems, i))
 			metrics_print(text, "godwit_problem{kind=\"%s\"} 1\n", problems[i].kind);
 	}
+}
+
+static void write_table(const struct cluster *cluster, struct metrics_text *text)
+{
+	static const struct raft none;
+	const struct raft *raft = cluster_uses_table(cluster) ? cluster_raft(cluster) : &none;
+
+	write_one(text, "godwit_table_voters", "gauge", raft->saved.base.voters.count,
+		  "Members that vote on changes of the cluster's table.");
+	write_one(text, "godwit_table_voters_alive", "gauge",
+		  raft != &none ? cluster_count_able_voters(cluster) : 0,
+		  "Voters that are alive and remember their votes, as this node sees it.");
+	write_one(text, "godwit_table_is_voter", "gauge", raft_is_voter(raft),
+		  "Whether this node is one of the voters.");
+	write_one(text, "godwit_table_is_leader", "gauge", raft->role == RAFT_LEADER,
+		  "Whether this node leads the voters.");
+	write_one(
+		text, "godwit_table_era", "gauge", (double)raft->saved.base.era.number,
+		"Era of the table. It grows when the cluster goes on after most votes were lost.");
+	write_one(text, "godwit_table_version", "gauge", (double)raft->saved.base.index,
+		  "Version of this node's copy of the table.");
 }
 
 static void write_loss(const struct cluster *cluster, struct metrics_text *text)
@@ -88,6 +110,7 @@ void metrics_health_write(const struct cluster *cluster, const struct snapshot_k
 			  struct metrics_text *text)
 {
 	write_cluster(cluster, text);
+	write_table(cluster, text);
 	write_loss(cluster, text);
 	if (snapshots)
 		write_snapshots(snapshots, text);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What /metrics tells for alerts: the findings of `cluster check`, and snapshots. */
+/* What /metrics tells for alerts: the findings of `cluster check`, the voters, and snapshots. */
 #ifndef CONTROLPLANE_ADMIN_METRICS_HEALTH_H
 #define CONTROLPLANE_ADMIN_METRICS_HEALTH_H
 

@@ -75,10 +75,9 @@ bool cluster_is_leaving(const struct cluster *cluster)
 
 bool cluster_is_serving(const struct cluster *cluster)
 {
-	if (cluster->is_excluded || cluster->fencing.doubts_all ||
-	    !gossip_is_joined(cluster->gossip))
+	if (cluster->is_excluded || cluster->doubts_all || !gossip_is_joined(cluster->gossip))
 		return false;
-	return !cluster->config.is_fencing || fence_is_open(&cluster->fence);
+	return !cluster->config.is_fencing || cluster_has_lease(cluster);
 }
 
 void cluster_publish(struct cluster *cluster)
@@ -93,9 +92,9 @@ void cluster_publish(struct cluster *cluster)
 					 .is_cut_off = cluster_is_cut_off(cluster) };
 	struct route_table *table;
 
-	/* The keeper gives such a partition up at its next step. The fence may open before that. */
+	/* The keeper gives up a partition that was voted out at its next step. The lease may come before that. */
 	for (uint32_t p = 0; p < view.map->partition_count; p++) {
-		if (cluster_is_voted_out(cluster, p))
+		if (cluster_is_voted_out(cluster, p) || partition_set_has(&cluster->unreported, p))
 			partition_set_remove(&served, p);
 	}
 	cluster_collect_lost(cluster, &cluster->lost);
@@ -103,8 +102,8 @@ void cluster_publish(struct cluster *cluster)
 	table = route_publish_make(&view);
 	if (table) {
 		cluster->are_routes_old = false;
-		cluster_renew_lease(cluster);
 		cluster->options.host.set_routes(cluster->options.host.context, table);
+		cluster_renew_lease(cluster);
 	}
 }
 
@@ -197,8 +196,9 @@ static void act(struct cluster *cluster, const struct gossip_action *action)
 		cluster->answer_scope = action->scope;
 		return;
 	case GOSSIP_STATE_TAKEN:
-		cluster->fencing.teller = action->id;
-		cluster->fencing.is_teller_whole = action->is_whole;
+		cluster->legacy.fencing.teller = action->id;
+		cluster->legacy.fencing.is_teller_whole = action->is_whole;
+		cluster->legacy.fencing.is_teller_switching = action->has_ended_votes;
 		return;
 	case GOSSIP_JOINED:
 		cluster_became_member(cluster);
@@ -208,7 +208,7 @@ static void act(struct cluster *cluster, const struct gossip_action *action)
 		break;
 	case GOSSIP_MEMBER_RESTARTED:
 		log_restart(cluster, action);
-		cluster_spread_forgotten(cluster);
+		legacy_spread_forgotten(cluster);
 		break;
 	case GOSSIP_PEER_IMPORTS:
 	case GOSSIP_MAP_CHANGED:
@@ -226,6 +226,11 @@ static void act(struct cluster *cluster, const struct gossip_action *action)
 		return;
 	case GOSSIP_LOAD_TOLD:
 		cluster_hear_load(cluster, action->id, action->load);
+		return;
+	case GOSSIP_TABLE_AHEAD:
+	case GOSSIP_TABLE_PACKET:
+	case GOSSIP_TABLE_STATE:
+		table_driver_hear(cluster, action);
 		return;
 	case GOSSIP_VOTED:
 		cluster_hear_votes(cluster, action);
@@ -247,10 +252,12 @@ static void wake(struct cluster *cluster)
  */
 void cluster_settle(struct cluster *cluster)
 {
-	cluster_tell_overlaps(cluster);
+	legacy_tell_overlaps(cluster);
 	cluster_news_tell(&cluster->news);
 	if (cluster->are_routes_old)
 		cluster_publish(cluster);
+	else
+		cluster_renew_lease(cluster);
 	wake(cluster);
 }
 
@@ -265,6 +272,8 @@ void cluster_step(struct cluster *cluster, const struct gossip_event *event)
 void cluster_run(struct cluster *cluster, const struct gossip_event *event)
 {
 	cluster_step(cluster, event);
+	if (event->kind != GOSSIP_UPDATE_SELF)
+		table_driver_run(cluster);
 	cluster_settle(cluster);
 }
 
@@ -282,30 +291,29 @@ static void run_timers(struct cluster *cluster)
 static void tick(struct cluster *cluster)
 {
 	cluster->tick_at_ms = cluster_now(cluster) + CLUSTER_TICK_MS;
-	switch (cluster->machine.state) {
-	case CLUSTER_JOINING:
+	if (cluster_is_in(cluster, CLUSTER_JOINING))
 		cluster_tick_joining(cluster);
-		break;
-	case CLUSTER_LEAVING:
-	case CLUSTER_LEFT:
+	else if (cluster_is_leaving(cluster) || cluster->leaving.is_stopping)
 		cluster_tick_leaving(cluster);
-		break;
-	}
 	if (cluster->config.has_bus && gossip_is_joined(cluster->gossip)) {
 		cluster_tick_seeds(cluster);
-		cluster_tick_fence(cluster);
+		if (!cluster_uses_table(cluster))
+			legacy_tick(cluster);
 		cluster_tick_offers(cluster);
 		cluster_tick_take_back(cluster);
 		cluster_tick_given_up(cluster);
 		cluster_tick_lost(cluster);
-		cluster_tick_spread(cluster);
-		cluster_tick_copies(cluster);
+		if (!cluster_uses_table(cluster)) {
+			legacy_tick_spread(cluster);
+			cluster_tick_copies(cluster);
+		}
 	}
 }
 
 void cluster_turn(struct cluster *cluster)
 {
 	run_timers(cluster);
+	table_driver_run(cluster);
 	if (cluster_now(cluster) >= cluster->tick_at_ms)
 		tick(cluster);
 	cluster_settle(cluster);
@@ -315,6 +323,8 @@ uint64_t cluster_due_ms(const struct cluster *cluster)
 {
 	uint64_t deadline_ms = gossip_deadline_ms(cluster->gossip);
 
+	if (cluster->table.node && cluster->table.due_ms < deadline_ms)
+		deadline_ms = cluster->table.due_ms;
 	return deadline_ms < cluster->tick_at_ms ? deadline_ms : cluster->tick_at_ms;
 }
 
@@ -335,16 +345,30 @@ void cluster_take_datagram(struct cluster *cluster, const struct node_address *f
 int cluster_give_state(struct cluster *cluster, bool is_request, enum gossip_scope scope,
 		       uint8_t *bytes, size_t size_max)
 {
-	return gossip_state(cluster->gossip, is_request, scope, bytes, size_max);
+	struct gossip_slice slice;
+	uint8_t *table;
+	int size;
+
+	if (!cluster_uses_table(cluster))
+		return gossip_state(cluster->gossip, is_request, scope, NULL, bytes, size_max);
+	slice.bytes = table = table_node_state(cluster->table.node, &slice.size);
+	size = table ? gossip_state(cluster->gossip, is_request, scope, &slice, bytes, size_max)
+		     : -ENOMEM;
+	free(table);
+	return size;
 }
 
 bool cluster_take_state(struct cluster *cluster, const uint8_t *bytes, size_t size,
 			enum gossip_scope *scope)
 {
 	cluster->is_answer_wanted = false;
-	cluster->fencing.teller = 0;
+	cluster->legacy.fencing.teller = 0;
 	cluster_run(cluster,
 		    &(struct gossip_event){ .kind = GOSSIP_STATE, .bytes = bytes, .size = size });
+	if (gossip_is_joined(cluster->gossip) && !cluster_uses_table(cluster)) {
+		legacy_hear_state(cluster);
+		cluster_settle(cluster);
+	}
 	*scope = cluster->answer_scope;
 	return cluster->is_answer_wanted;
 }
@@ -367,10 +391,7 @@ void cluster_exchanged(struct cluster *cluster, const struct node_address *to,
 {
 	if (close && close->kind == BUS_CLOSE_TOO_OLD && gossip_is_joined(cluster->gossip))
 		cluster_met_too_old(cluster, &close->peer);
-	if (purpose->kind == CLUSTER_EXCHANGE_FENCE)
-		cluster_fence_answered(cluster, purpose->round, !close);
-	if (purpose->kind == CLUSTER_EXCHANGE_SPREAD)
-		cluster_spread_answered(cluster, purpose->round, !close);
+	legacy_exchanged(cluster, purpose, !close);
 	if (close && close->kind == BUS_CLOSE_REFUSED)
 		heed_refusal(cluster, to, close->refusal);
 	if (close && cluster_is_in(cluster, CLUSTER_JOINING))
@@ -382,6 +403,7 @@ void cluster_exchanged(struct cluster *cluster, const struct node_address *to,
 
 void cluster_set_stalled(struct cluster *cluster, bool is_stalled)
 {
+	cluster->is_stalled = is_stalled;
 	cluster_run(cluster,
 		    &(struct gossip_event){ .kind = GOSSIP_STALLED, .is_stalled = is_stalled });
 }
@@ -402,14 +424,17 @@ void cluster_set_health(struct cluster *cluster, const struct node_health *healt
 	self.health = *health;
 	if (cluster->leaving.is_stopping)
 		self.health.troubles |= NODE_TROUBLE_STOPPING;
-	self.health.troubles &= ~(uint32_t)(NODE_TROUBLE_RESTORING | NODE_TROUBLE_OFFERS);
+	self.health.troubles &= ~(uint32_t)(NODE_TROUBLE_RESTORING | NODE_TROUBLE_OFFERS |
+					    NODE_TROUBLE_VOTES_UNSAVED);
+	if (cluster->table.last_save != CLUSTER_SAVED)
+		self.health.troubles |= NODE_TROUBLE_VOTES_UNSAVED;
 	if (cluster_may_offer(cluster))
 		self.health.troubles |= NODE_TROUBLE_OFFERS;
 	if (cluster_may_lack_data(cluster))
 		self.health.troubles |= NODE_TROUBLE_RESTORING;
 	self.health.troubles |= configured->troubles & NODE_TROUBLE_CRASHED;
 	self.health.settings = configured->settings;
-	cluster_collect_overlaps(cluster, &self.health);
+	legacy_collect_overlaps(cluster, &self.health);
 	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });
 }
 
@@ -444,6 +469,7 @@ uint32_t cluster_moves_left(const struct cluster *cluster)
 void cluster_hold(struct cluster *cluster, uint32_t partition, bool is_held)
 {
 	partition_set_remove(&cluster->forgiven, partition);
+	partition_set_remove(&cluster->outdated, partition);
 	if (is_held) {
 		partition_set_add(&cluster->held, partition);
 		partition_set_remove(&cluster->unserved, partition);
@@ -453,31 +479,13 @@ void cluster_hold(struct cluster *cluster, uint32_t partition, bool is_held)
 	cluster->are_routes_old = true;
 }
 
-/* The two below return no actions, so what follows from a new map is done here. */
-static void map_changed(struct cluster *cluster)
+void cluster_map_changed(struct cluster *cluster)
 {
 	const struct gossip_action action = { .kind = GOSSIP_MAP_CHANGED };
 
+	cluster->are_routes_old = true;
 	cluster_news_add(&cluster->news, &action);
 	wake(cluster);
-}
-
-int cluster_take(struct cluster *cluster, uint32_t partition, uint32_t epoch_seen)
-{
-	int result = gossip_claim(cluster->gossip, cluster_now(cluster), partition, epoch_seen);
-
-	if (result == 0)
-		map_changed(cluster);
-	return result;
-}
-
-bool cluster_learn(struct cluster *cluster, const struct partition_owner *owner)
-{
-	bool is_news = gossip_learn(cluster->gossip, cluster_now(cluster), owner);
-
-	if (is_news)
-		map_changed(cluster);
-	return is_news;
 }
 
 void cluster_observe(struct cluster *cluster, const struct cluster_observer *observer)
@@ -505,21 +513,6 @@ const char *cluster_join_reason(const struct cluster *cluster)
 const struct gossip *cluster_gossip(const struct cluster *cluster)
 {
 	return cluster->gossip;
-}
-
-enum fence_state cluster_fence_state(const struct cluster *cluster)
-{
-	return (enum fence_state)cluster->fence.machine.state;
-}
-
-uint32_t cluster_fence_waits_for(const struct cluster *cluster)
-{
-	return fence_is_open(&cluster->fence) ? 0 : cluster->fence.waits_for;
-}
-
-bool cluster_sees_majority(const struct cluster *cluster)
-{
-	return membership_sees_majority(cluster_members(cluster), cluster_now(cluster));
 }
 
 const struct partition_set *cluster_held(const struct cluster *cluster)
@@ -575,7 +568,7 @@ int cluster_create(struct cluster **cluster, const struct cluster_options *optio
 	new->options = *options;
 	new->tick_at_ms = cluster_now(new) + CLUSTER_TICK_MS;
 	state_machine_init(&new->machine, &phase_kind, CLUSTER_WAITING);
-	fence_init(&new->fence, new->config.fence_ms);
+	fence_init(&new->legacy.fence, new->config.fence_ms);
 	result = create_gossip(new);
 	if (result == 0)
 		result = publish_nothing(new);
@@ -591,6 +584,7 @@ void cluster_destroy(struct cluster *cluster)
 {
 	if (!cluster)
 		return;
+	table_driver_destroy(&cluster->table);
 	gossip_destroy(cluster->gossip);
 	cluster_news_fini(&cluster->news);
 	free(cluster);

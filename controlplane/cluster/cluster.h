@@ -12,7 +12,6 @@
 #include "controlplane/bus/bus_greeting.h"
 #include "controlplane/cluster/cluster_config.h"
 #include "controlplane/cluster/cluster_news.h"
-#include "controlplane/cluster/fence.h"
 #include "controlplane/membership/gossip.h"
 #include "controlplane/util/log.h"
 #include "controlplane/util/refusal.h"
@@ -99,8 +98,18 @@ enum cluster_phase cluster_phase(const struct cluster *cluster);
 /* What the last attempt to join came to; "" = nothing to say. */
 const char *cluster_join_reason(const struct cluster *cluster);
 const struct gossip *cluster_gossip(const struct cluster *cluster);
-enum fence_state cluster_fence_state(const struct cluster *cluster);
-/* Members that have to tell yet before the fence opens, by the last round of questions; 0 = none, or it is open. */
+/* Whether this node has a lease. With cluster.fencing: none it also serves without one, but takes no partition. */
+bool cluster_has_lease(const struct cluster *cluster);
+
+/* The same for operators. */
+enum cluster_fence {
+	CLUSTER_FENCE_CLOSED,
+	CLUSTER_FENCE_CHECKING, /* it reaches a majority, and has no lease yet */
+	CLUSTER_FENCE_OPEN,
+};
+
+enum cluster_fence cluster_fence_state(const struct cluster *cluster);
+/* Members that must answer before this node gets a lease, although a majority runs; 0 = none, or it has one. */
 uint32_t cluster_fence_waits_for(const struct cluster *cluster);
 /* After CLUSTER_END_YIELDS: where the old cluster is, as a value of cluster.join. */
 #define CLUSTER_SEEDS_TEXT_SIZE 1024u
@@ -109,6 +118,14 @@ void cluster_format_seeds(const struct cluster *cluster, char text[CLUSTER_SEEDS
 bool cluster_is_serving(const struct cluster *cluster);
 bool cluster_is_leaving(const struct cluster *cluster);
 bool cluster_sees_majority(const struct cluster *cluster);
+/* 0, or -EAGAIN and the reason: too few could vote on a move. With 'is_leaving', also if this node has to stay for that. */
+int cluster_need_majority(const struct cluster *cluster, bool is_leaving, char *error);
+
+/* Writes the names of the voters that do not answer and were not declared off, and returns their number. Only for a cluster that uses its table. */
+#define CLUSTER_VOTERS_TEXT_SIZE 176u
+uint32_t cluster_name_absent_voters(const struct cluster *cluster,
+				    char text[CLUSTER_VOTERS_TEXT_SIZE]);
+
 /* Whether a dead member may have the last copy of a partition. cluster_remove() refuses it then. */
 bool cluster_may_be_in_step(const struct cluster *cluster, const struct member *member);
 /* Whether this node is part of a majority that does not have the dead member. Without that, cluster_remove() refuses it. */
@@ -171,14 +188,6 @@ void cluster_announce_backups(struct cluster *cluster, const struct partition_se
 
 /* This node has the data of 'partition' (not any more). Routes follow at the next publication. */
 void cluster_hold(struct cluster *cluster, uint32_t partition, bool is_held);
-
-/* Ownership, entered in the map; the cluster is told, the workers by cluster_publish() only. True when it was news. */
-bool cluster_learn(struct cluster *cluster, const struct partition_owner *owner);
-
-/* Sees to it that a majority of the members has the partition's present entry of the map; observers hear when it has.
- * Goes on until then.
- */
-void cluster_confirm(struct cluster *cluster, uint32_t partition);
 
 /* Shows the present map to the workers. */
 void cluster_publish(struct cluster *cluster);

@@ -4,12 +4,49 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/cluster/cluster_room.h"
 #include "controlplane/cluster/cluster_service.h"
 #include "controlplane/cluster/cluster_state.h"
 #include "controlplane/cluster/resize.h"
+
+#define LEFT_OUT " (More of this kind are left out.)"
+
+static uint32_t count_kind(const struct findings *findings, const char *kind)
+{
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < findings->count; i++)
+		count += strcmp(findings->problems[i].kind, kind) == 0;
+	return count;
+}
+
+/* Drops the last finding of the most frequent kind, so that many of one kind hide no other. The one before it says so. */
+static void make_room(struct findings *findings)
+{
+	struct cluster_problem *problems = findings->problems;
+	char *text = NULL;
+	uint32_t last = 0, most = 0;
+
+	for (uint32_t i = 0; i < findings->count; i++) {
+		uint32_t count = count_kind(findings, problems[i].kind);
+
+		if (count >= most) {
+			most = count;
+			last = i;
+		}
+	}
+	for (uint32_t i = 0; i < last; i++) {
+		if (strcmp(problems[i].kind, problems[last].kind) == 0)
+			text = problems[i].text;
+	}
+	if (text && !strstr(text, LEFT_OUT))
+		snprintf(text + strlen(text), CLUSTER_PROBLEM_SIZE - strlen(text), LEFT_OUT);
+	memmove(problems + last, problems + last + 1,
+		(--findings->count - last) * sizeof(*problems));
+}
 
 __attribute__((format(printf, 4, 0))) static void add_finding(struct findings *findings,
 							      const char *kind, bool is_notice,
@@ -18,7 +55,7 @@ __attribute__((format(printf, 4, 0))) static void add_finding(struct findings *f
 	struct cluster_problem *problem;
 
 	if (findings->count == CLUSTER_PROBLEM_COUNT_MAX)
-		return;
+		make_room(findings);
 	problem = &findings->problems[findings->count++];
 	problem->kind = kind;
 	problem->is_notice = is_notice;
@@ -90,7 +127,7 @@ static void check_phase(struct findings *f)
 				  "cluster.bootstrap: on, or all with cluster.expect");
 }
 
-/* The name of a dead member, for an order that can be given as it stands. */
+/* The name of a dead voter, for an order that can be given as it stands. */
 static const char *dead_name(const struct findings *f)
 {
 	const struct membership *membership = gossip_membership(cluster_gossip(f->cluster));
@@ -98,7 +135,10 @@ static const char *dead_name(const struct findings *f)
 	for (uint32_t i = 1; i < membership_index_end(membership); i++) {
 		const struct member *member = membership_at(membership, i);
 
-		if (member && member_state(member) == MEMBER_DEAD)
+		if (member && member_state(member) == MEMBER_DEAD &&
+		    (!cluster_uses_table(f->cluster) ||
+		     raft_voters_find(&cluster_raft(f->cluster)->saved.base.voters,
+				      member->node.id) < RAFT_VOTER_COUNT_MAX))
 			return member->node.name;
 	}
 	return NULL;
@@ -110,9 +150,15 @@ static void check_fence(struct findings *f)
 
 	if (cluster_phase(f->cluster) < CLUSTER_MEMBER)
 		return;
+	if (f->cluster->table.lacks_data_network) {
+		cluster_check_found(f, "fenced",
+				    "this cache serves no partition, because most members do not "
+				    "reach it on the data network: repair that network");
+		return;
+	}
 	if (!cluster_sees_majority(f->cluster))
 		cluster_check_found(f, "no_majority",
-				    "this node cannot reach a majority of the members: repair the "
+				    "this node cannot reach a majority of the voters: repair the "
 				    "network, or start dead members again%s%s%s",
 				    dead ? "; if one is off for good, run godwitctl cluster remove "
 					 : "",
@@ -121,7 +167,7 @@ static void check_fence(struct findings *f)
 		cluster_check_found(
 			f, "fenced",
 			"this node does not serve its partitions at present: it serves them again "
-			"when it reaches a majority of the members and has their state");
+			"when it reaches a majority of the voters");
 	if (cluster_fence_waits_for(f->cluster) > 0)
 		cluster_check_found(f, "fence_waits",
 				    "this node waits for the state of %u more members before it "
@@ -156,9 +202,10 @@ static void check_dead(struct findings *f, const struct member *member)
 	else if (uncopied == 0)
 		cluster_check_found(f, "member_dead",
 				    "%s is dead, and its backups take over its %u partitions when "
-				    "a majority of the members agrees: start it again",
+				    "a majority of the voters agrees: start it again",
 				    node->name, owned);
-	else if (cluster_config_of(f->cluster)->has_snapshots)
+	else if (cluster_config_of(f->cluster)->has_snapshots ||
+		 node->health.troubles & NODE_TROUBLE_OFFERS)
 		cluster_check_found(f, "member_dead",
 				    "%s is dead and has the only copy of %u partitions: start it "
 				    "again with its "
@@ -238,6 +285,32 @@ static void check_awaited(struct findings *f)
 	}
 }
 
+/* Only the owner knows which partitions wait, and for whom. */
+static void check_restoring(struct findings *f)
+{
+	const struct membership *membership = cluster_members(f->cluster);
+	bool is_file_away = false;
+
+	for (uint32_t i = 1; i < membership_index_end(membership); i++) {
+		const struct member *member = membership_at(membership, i);
+
+		is_file_away |= member && member_state(member) >= MEMBER_DEAD &&
+				member_may_serve_again(member) &&
+				member->node.health.troubles & NODE_TROUBLE_OFFERS;
+	}
+	for (uint32_t i = 1; is_file_away && i < membership_index_end(membership); i++) {
+		const struct member *member = cluster_check_living(f, i);
+
+		if (member && member->node.health.troubles & NODE_TROUBLE_RESTORING)
+			cluster_check_found(f, "awaited",
+					    "%s does not serve all its partitions yet, and may be "
+					    "waiting for the snapshot of a member that is away: "
+					    "start that member again, or remove it. godwitctl "
+					    "cluster check at %s names it",
+					    member->node.name, member->node.name);
+	}
+}
+
 static void tell_ownerless(struct findings *f, const struct node *node, uint32_t owned)
 {
 	if (node->is_returning)
@@ -268,6 +341,30 @@ static void check_ownerless(struct findings *f)
 
 		if (owned > 0 && member_state(member) > MEMBER_DEAD && member->node.name[0])
 			tell_ownerless(f, &member->node, owned);
+	}
+}
+
+/* The table is newer than what this node has heard by gossip, as after a restore from older snapshots. */
+static void check_unknown_owners(struct findings *f)
+{
+	const struct cluster_table *table = cluster_table_of(f->cluster);
+	char name[NODE_NAME_SIZE];
+
+	for (uint32_t row = 0; table && row < table->member_end; row++) {
+		uint64_t id = table->members[row].life.id;
+		uint32_t owned;
+
+		if (table->members[row].standing != TABLE_EXPIRED ||
+		    membership_find(cluster_members(f->cluster), id))
+			continue;
+		owned = cluster_count_uncopied(f->cluster, id);
+		if (owned > 0)
+			cluster_check_found(f, "ownerless",
+					    "a member whose name this node does not know owns %u "
+					    "partitions: start it again, or run "
+					    "godwitctl partition claim --of %s --accept-data-loss",
+					    owned,
+					    membership_name(cluster_members(f->cluster), id, name));
 	}
 }
 
@@ -329,10 +426,13 @@ uint32_t cluster_check(const struct cluster *cluster, struct cluster_problem *pr
 	static void (*const checks[])(struct findings *) = {
 		check_phase,
 		check_fence,
+		cluster_check_voters,
 		check_members,
 		check_leaving,
 		check_awaited,
+		check_restoring,
 		check_ownerless,
+		check_unknown_owners,
 		check_partitions,
 		check_strangers,
 		cluster_check_data_network,
@@ -356,6 +456,7 @@ uint32_t cluster_advise(const struct cluster *cluster, struct cluster_problem *p
 
 	cluster_advise_balance(&findings);
 	cluster_advise_settings(&findings);
+	cluster_advise_voters(&findings);
 	cluster_check_limits(&findings);
 	return findings.count;
 }

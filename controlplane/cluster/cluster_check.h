@@ -17,7 +17,7 @@ struct cluster_problem {
 	char text[CLUSTER_PROBLEM_SIZE];
 };
 
-/* Fills 'problems', which has room for CLUSTER_PROBLEM_COUNT_MAX; more are left out. Returns how many;
+/* Fills 'problems', which has room for CLUSTER_PROBLEM_COUNT_MAX; of a frequent kind some may be left out. Returns how many;
  * 0: all is well.
  */
 uint32_t cluster_check(const struct cluster *cluster, struct cluster_problem *problems);

@@ -77,6 +77,23 @@ static void check_minimum(struct findings *f, uint32_t copies)
 				    copies, minimum, minimum);
 }
 
+/* A dead member counts, because it has a finding of its own. */
+static uint32_t count_possible_voters(const struct cluster *cluster)
+{
+	const struct cluster_table *table = cluster_table_of(cluster);
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_at(cluster_members(cluster), i);
+		const struct table_member *row =
+			member && table ? cluster_table_find(table, member->node.id) : NULL;
+
+		count += cluster_is_counted(member) &&
+			 (!row || row->may_vote || member->node.state != NODE_ACTIVE);
+	}
+	return count;
+}
+
 void cluster_check_copies(struct findings *f)
 {
 	uint32_t wanted = cluster_backups_wanted(f->cluster);
@@ -86,7 +103,7 @@ void cluster_check_copies(struct findings *f)
 		return;
 	check_missing(f, wanted);
 	check_zones(f);
-	if (cluster_count_members(f->cluster) == 2)
+	if (count_possible_voters(f->cluster) == 2)
 		cluster_check_found(f, "no_failover",
 				    "two members cannot fail over: if one dies, the other keeps "
 				    "the data but stops serving. "

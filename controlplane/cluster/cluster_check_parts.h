@@ -48,6 +48,13 @@ void cluster_advise_balance(struct findings *findings);
 /* Partitions with too few backups, and too few members for a failover. */
 void cluster_check_copies(struct findings *findings);
 
+/* --- cluster_check_voters.c --- */
+
+/* Voters that are away or cannot save, a new era, and a switch to the table that is under way. */
+void cluster_check_voters(struct findings *findings);
+/* The member that keeps the cluster from switching to the table. This is advice. */
+void cluster_advise_voters(struct findings *findings);
+
 /* --- cluster_check_stops.c --- */
 
 /* Members whose items the others could not take if they were stopped. */

@@ -73,7 +73,8 @@ static void make_self(struct node *self, const struct options *options, const st
 	self->weight = (uint16_t)options->cluster_weight;
 	self->memory_mb = (uint32_t)((options->storage_memory + (1u << 20) - 1) >> 20);
 	self->fence_ms = options->cluster_fence_ms;
-	self->features = WIRE_FEATURES | WIRE_FEATURE_COPIES | WIRE_FEATURE_FULL_SYNC;
+	self->features =
+		WIRE_FEATURES | WIRE_FEATURE_COPIES | WIRE_FEATURE_FULL_SYNC | WIRE_FEATURE_TABLE;
 	self->balance.mode = options->cluster_balances_load ? BALANCE_LOAD : BALANCE_COUNT;
 	self->backups = options->cluster_copies > 1 ? options->cluster_copies - 1 : 0;
 	if (options->cluster_zone[0] != '\0')
@@ -118,6 +119,8 @@ int cluster_config_make(struct cluster_config *config, const struct options *opt
 	config->probe_ms = options->cluster_probe_ms;
 	config->copies_min = options->cluster_copies_min;
 	config->acknowledges_locally = options->cluster_acknowledges_locally;
+	config->never_votes = !options->cluster_votes;
+	config->forget_ms = options->cluster_forget_ms;
 	config->takes_proof = options->cluster_proof;
 	config->self.health.troubles = NODE_TROUBLE_FENCED; /* until it has joined */
 	config->self.health.settings.value_size_max = (uint32_t)options->storage_value_size_max;

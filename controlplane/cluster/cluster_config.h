@@ -13,6 +13,15 @@
 #include "controlplane/membership/node.h"
 #include "controlplane/util/world.h"
 
+/* What an earlier life of this node has given to cluster_host.save_table() last. */
+struct cluster_state_file {
+	uint64_t cluster_id;  /* 0 = nothing */
+	const uint8_t *bytes; /* they outlive the cluster */
+	size_t size;
+	bool has_failed;   /* the node should have the file, but cannot use it */
+	bool is_discarded; /* the file was damaged, or was a copy */
+};
+
 struct cluster_config {
 	char name[BUS_CLUSTER_NAME_SIZE];
 	struct node self; /* the first record */
@@ -25,7 +34,7 @@ struct cluster_config {
 	bool is_key_open_to_all;         /* others of this host can read the file */
 	uint32_t seed_count;             /* this node's own address left out */
 	struct node_address seeds[OPTION_ENDPOINT_COUNT_MAX];
-	bool is_joining; /* seeds were given, be they this node's own */
+	bool is_joining;  /* seeds were given, be they this node's own */
 	bool lacks_seeds; /* a name among them has not resolved */
 	bool may_found;
 	uint32_t expected; /* cluster.expect */
@@ -33,9 +42,12 @@ struct cluster_config {
 	bool is_fencing;
 	uint32_t fence_ms;
 	uint32_t probe_ms;
-	uint32_t copies_min;             /* cluster.copies_min */
-	bool acknowledges_locally;       /* writes do not wait for backups */
-	bool takes_proof;                /* cluster.proof */
+	uint32_t copies_min;       /* cluster.copies_min */
+	bool acknowledges_locally; /* writes do not wait for backups */
+	bool takes_proof;          /* cluster.proof */
+	bool never_votes;          /* cluster.votes: off */
+	uint32_t forget_ms;        /* cluster.forget_ms */
+	struct cluster_state_file state_file;
 	bool has_snapshots;              /* what this node has survives its process */
 	const struct cluster_kept *kept; /* by an earlier life of this node; outlives the cluster. NULL = nothing */
 };

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The number of copies in the members' records, and what stands between a lost partition and its next owner. */
+/* The number of copies, and what stands between a lost partition and its next owner. */
 #include "controlplane/cluster/cluster_copies.h"
 
 #include <errno.h>
@@ -8,15 +8,6 @@
 #include "controlplane/cluster/cluster_doubts.h"
 #include "controlplane/cluster/cluster_room.h"
 #include "controlplane/cluster/cluster_state.h"
-
-/* Between two exchanges with members that count other lives than this node. */
-#define COMPARE_MS 500u
-/* No poll finds a node lost within so long after it was last heard on a lane, ... */
-#define UNDOUBTED_MS 750u
-/* ... unless its bus has been silent for longer than this and a probe. */
-#define BUS_UNDOUBTED_MS 1000u
-/* A backup that was let go has learned it after so long: it asks the owner every second. */
-#define DISMISSED_MS 10000u
 
 /* ---- the setting ---- */
 
@@ -38,7 +29,41 @@ static const struct node *find_setting(const struct cluster *cluster)
 
 uint32_t cluster_backups_wanted(const struct cluster *cluster)
 {
-	return find_setting(cluster)->backups;
+	const struct cluster_table *table = cluster_table_of(cluster);
+
+	return table && table->copies != 0 ? table->copies - 1 : find_setting(cluster)->backups;
+}
+
+uint32_t cluster_copies_ordered(const struct cluster *cluster)
+{
+	return cluster->copies.ordered != 0 ? cluster->copies.ordered
+					    : 1 + cluster_backups_wanted(cluster);
+}
+
+uint32_t cluster_copies_in_records(const struct cluster *cluster)
+{
+	return find_setting(cluster)->backups_serial > 0 ? 1 + find_setting(cluster)->backups : 0;
+}
+
+void cluster_follow_copies(struct cluster *cluster, bool repeats)
+{
+	const struct cluster_table *table = cluster_table_of(cluster);
+	struct cluster_copies *copies = &cluster->copies;
+
+	if (table->copies_version != copies->ordered_version && table->copies == copies->ordered)
+		copies->ordered = 0;
+	/* Another operator may have given a later order while this node was cut off. */
+	if (copies->ordered != 0 && !cluster_has_lease(cluster)) {
+		log_warning(
+			cluster->options.log, "copies",
+			"lost the voters before they had the new number of copies: set it again",
+			"copies=%u", copies->ordered);
+		copies->ordered = 0;
+	}
+	if (repeats && copies->ordered != 0)
+		cluster_propose(cluster, &(struct table_command){ .verb = TABLE_SET_COPIES,
+								  .version = table->copies_version,
+								  .copies = copies->ordered });
 }
 
 static void announce_setting(struct cluster *cluster, uint32_t backups, uint32_t serial)
@@ -47,6 +72,12 @@ static void announce_setting(struct cluster *cluster, uint32_t backups, uint32_t
 
 	log_info(cluster->options.log, "copies", "the operator has set the number of copies",
 		 "copies=%u", backups + 1);
+	if (cluster_uses_table(cluster)) {
+		cluster->copies.ordered = backups + 1;
+		cluster->copies.ordered_version = cluster_table_of(cluster)->copies_version;
+		table_driver_hurry(cluster);
+		return;
+	}
 	self.backups = backups;
 	self.backups_serial = serial;
 	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });
@@ -65,9 +96,13 @@ int cluster_set_copies(struct cluster *cluster, int64_t copies, char *error)
 			      cluster->config.copies_min);
 	if (!cluster->config.has_bus)
 		return refuse(error, -ENOTSUP, CLUSTER_TEXT_NO_BUS);
-	if (!fence_is_open(&cluster->fence) || !cluster_sees_majority(cluster))
+	if (gossip_self(cluster->gossip)->way == NODE_WAY_SWITCHING)
 		return refuse(error, -EAGAIN,
-			      "this node cannot reach a majority of the members: see godwitctl "
+			      "the cluster is finishing its upgrade from release 0.2.0: see "
+			      "godwitctl cluster check");
+	if (!cluster_has_lease(cluster) || !cluster_sees_majority(cluster))
+		return refuse(error, -EAGAIN,
+			      "this node cannot reach a majority of the voters: see godwitctl "
 			      "cluster check");
 	if (copies > 1 && !cluster->config.is_fencing)
 		return refuse(error, -ENOTSUP,
@@ -110,6 +145,11 @@ static void tell_listener(const struct cluster *cluster, uint64_t id,
 		listener->heard(listener->context, id, packet);
 }
 
+void cluster_wake_listener(const struct cluster *cluster)
+{
+	tell_listener(cluster, 0, NULL);
+}
+
 /* A member that votes is back, although it may count as dead for a while. Orders to give up its partitions are over. */
 static void end_orders_against(struct cluster *cluster, uint64_t id)
 {
@@ -121,15 +161,6 @@ static void end_orders_against(struct cluster *cluster, uint64_t id)
 	}
 }
 
-static void compare_with(struct cluster *cluster, const struct member *member, uint64_t *at_ms)
-{
-	if (cluster_now(cluster) < *at_ms)
-		return;
-	*at_ms = cluster_now(cluster) + COMPARE_MS;
-	cluster_exchange(cluster, &member->node.control, GOSSIP_SCOPE_ALL,
-			 (struct cluster_exchange_purpose){ .kind = CLUSTER_EXCHANGE_GOSSIP });
-}
-
 void cluster_hear_votes(struct cluster *cluster, const struct gossip_action *action)
 {
 	const struct member *member = membership_find(cluster_members(cluster), action->id);
@@ -138,8 +169,7 @@ void cluster_hear_votes(struct cluster *cluster, const struct gossip_action *act
 		return;
 	if (member_state(member) == MEMBER_DEAD)
 		end_orders_against(cluster, action->id);
-	if (action->votes->lives != membership_lives(cluster_members(cluster)))
-		compare_with(cluster, member, &cluster->copies.compare_at_ms);
+	legacy_compare_lives(cluster, member, action->votes->lives);
 	tell_listener(cluster, action->id, action->votes);
 }
 
@@ -149,16 +179,10 @@ void cluster_tell_votes(struct cluster *cluster, uint64_t id, const struct vote_
 				      .kind = GOSSIP_TELL_VOTES, .id = id, .votes = packet });
 }
 
-bool cluster_vote(struct cluster *cluster, const struct vote_question *question,
-		  struct vote_answer *answer)
-{
-	return gossip_vote(cluster->gossip, question, answer);
-}
-
 uint32_t cluster_find_backups(const struct cluster *cluster, uint32_t partition,
 			      const struct node *backups[BACKUP_COUNT_MAX])
 {
-	const struct partition_entry *entry = &gossip_vote_of(cluster->gossip, partition)->accepted;
+	const struct partition_entry *entry = cluster_entry(cluster, partition);
 	const struct partition_map *map = gossip_map(cluster->gossip);
 	uint32_t count = 0;
 
@@ -181,24 +205,12 @@ uint32_t cluster_find_backups(const struct cluster *cluster, uint32_t partition,
 
 bool cluster_is_changing_places(const struct cluster *cluster, uint32_t partition)
 {
-	const struct partition_entry *entry = &gossip_vote_of(cluster->gossip, partition)->accepted;
+	const struct partition_entry *entry = cluster_entry(cluster, partition);
 	const struct node *self = gossip_self(cluster->gossip);
 
 	return entry->backups[0].id != 0 &&
 	       entry->epoch >= partition_map_epoch(gossip_map(cluster->gossip), partition) &&
 	       partition_entry_names(entry, &(struct node_life){ self->id, self->generation });
-}
-
-bool cluster_may_miss_entry(const struct cluster *cluster, uint32_t partition)
-{
-	const struct partition_entry *entry = &gossip_vote_of(cluster->gossip, partition)->accepted;
-	const struct member *owner = membership_find(cluster_members(cluster), entry->owner.id);
-
-	if (entry->epoch == 0 || cluster_backups_wanted(cluster) == 0)
-		return false;
-	return !owner || member_state(owner) != MEMBER_ALIVE ||
-	       owner->node.generation != entry->owner.generation ||
-	       owner->node.id != partition_map_owner(gossip_map(cluster->gossip), partition);
 }
 
 uint32_t cluster_count_uncopied(const struct cluster *cluster, uint64_t id)
@@ -223,19 +235,21 @@ void cluster_set_keeping(struct cluster *cluster, bool is_keeping)
 void cluster_prove_end(struct cluster *cluster, const struct node_life *life)
 {
 	uint64_t now_ms = cluster_now(cluster);
-	uint64_t silent_ms = now_ms - membership_majority_seen_ms(cluster_members(cluster), now_ms);
 	char name[NODE_NAME_SIZE];
 
 	cluster->copies.ended[cluster->copies.ended_count++ % CLUSTER_ENDED_MAX] =
-		(struct ended_life){ *life, now_ms,
-				     silent_ms <= BUS_UNDOUBTED_MS + cluster->config.probe_ms };
+		(struct ended_life){ *life, now_ms, legacy_is_in_touch(cluster) };
 	log_info(cluster->options.log, "copies", "the process of a member has ended", "node=%s",
 		 membership_name(cluster_members(cluster), life->id, name));
+	if (cluster_uses_table(cluster)) {
+		table_node_hear_end(cluster->table.node, now_ms, life->id);
+		table_driver_hurry(cluster);
+	}
 	tell_listener(cluster, life->id, NULL);
 }
 
-static const struct ended_life *find_ended(const struct cluster *cluster,
-					   const struct node_life *life)
+const struct ended_life *cluster_find_ended(const struct cluster *cluster,
+					    const struct node_life *life)
 {
 	for (uint32_t i = 0; i < CLUSTER_ENDED_MAX && i < cluster->copies.ended_count; i++) {
 		if (node_life_equals(&cluster->copies.ended[i].life, life))
@@ -246,56 +260,15 @@ static const struct ended_life *find_ended(const struct cluster *cluster,
 
 bool cluster_is_end_proven(const struct cluster *cluster, const struct node_life *life)
 {
-	return find_ended(cluster, life) != NULL;
-}
-
-/* An owner needs no poll to let a backup go that refuses or leaves, or to replace it by the target of a move. That can be any member without a copy,
- * even a witness.
- */
-static bool may_be_out_without_poll(const struct cluster *cluster, uint64_t heard_ms,
-				    enum cluster_holder holder)
-{
-	const struct membership *members = cluster_members(cluster);
-	uint64_t stayed_ms = cluster->leaving.cancelled_ms;
-	uint32_t count = 0;
-
-	if (holder != CLUSTER_HOLDER_STEADY)
-		return holder != CLUSTER_HOLDER_OWNER;
-	if (cluster_is_leaving(cluster) || (stayed_ms != 0 && stayed_ms + DISMISSED_MS > heard_ms))
-		return true;
-	for (uint32_t i = 0; i < membership_index_end(members); i++) {
-		const struct member *member = membership_at(members, i);
-
-		count += member && (member_may_serve_again(member) ||
-				    member->since_ms + DISMISSED_MS > heard_ms);
-	}
-	return count > 1 + cluster_backups_wanted(cluster);
-}
-
-bool cluster_go_on_without(struct cluster *cluster, uint32_t partition,
-			   const struct node_life *life, uint64_t heard_ms,
-			   enum cluster_holder holder)
-{
-	const struct ended_life *ended = find_ended(cluster, life);
-	uint64_t until_ms = ended && ended->was_in_touch ? ended->at_ms : cluster_now(cluster);
-
-	return (until_ms > heard_ms + UNDOUBTED_MS ||
-		may_be_out_without_poll(cluster, heard_ms, holder)) &&
-	       membership_may_have_forgotten(cluster_members(cluster), heard_ms) &&
-	       cluster_doubt(cluster, partition, LOSS_FORGOTTEN_VOTE);
+	return cluster_find_ended(cluster, life) != NULL;
 }
 
 /* ---- partitions that are to be taken without their data ---- */
 
 bool cluster_needs_vote(const struct cluster *cluster, uint32_t partition)
 {
-	const struct partition_vote *vote = gossip_vote_of(cluster->gossip, partition);
-	uint32_t epoch = partition_map_epoch(gossip_map(cluster->gossip), partition);
-	uint32_t won = cluster->copies.won[partition];
-
-	if (won > epoch && won >= vote->promised)
-		return false;
-	return cluster->config.has_bus || cluster_backups_wanted(cluster) > 0;
+	return !cluster_has_won(cluster, partition) &&
+	       (cluster->config.has_bus || cluster_backups_wanted(cluster) > 0);
 }
 
 /* With one copy the partition is taken in the epoch that was won, as an heir takes it. */
@@ -320,7 +293,7 @@ static bool is_forced(const struct cluster *cluster, uint32_t partition)
 	owner = membership_find(cluster_members(cluster), partition_map_owner(map, partition));
 	return cluster_is_lost_here(cluster, partition) || !owner ||
 	       member_state(owner) > MEMBER_DEAD ||
-	       (member_state(owner) == MEMBER_DEAD && owner->since_ms <= cluster->copies.forced_ms);
+	       (cluster_is_out(cluster, owner) && owner->since_ms <= cluster->copies.forced_ms);
 }
 
 void cluster_force_vacancy(struct cluster *cluster, uint32_t partition)
@@ -343,7 +316,9 @@ enum cluster_vacancy cluster_vacancy(const struct cluster *cluster, uint32_t par
 {
 	struct partition_set moving;
 
-	if (!fence_is_open(&cluster->fence) || cluster->is_excluded)
+	if (!cluster_has_lease(cluster) || cluster->is_excluded ||
+	    partition_set_has(&cluster->taken, partition) ||
+	    partition_set_has(&cluster->passing, partition))
 		return CLUSTER_NO_VACANCY;
 	if (is_forced(cluster, partition))
 		return CLUSTER_VACANCY_FORCED;
@@ -383,6 +358,8 @@ void cluster_fill_vacancy(struct cluster *cluster, uint32_t partition, uint32_t 
 			   partition_map_owner(map, partition) != cluster->config.self.id;
 
 	cluster->copies.won[partition] = epoch;
+	cluster->takes[partition].epoch = cluster_entry(cluster, partition)->epoch;
+	cluster->takes[partition].change = cluster_entry(cluster, partition)->change;
 	if (has_deposed || cluster->copies.forced[partition] == partition_map_epoch(map, partition))
 		cluster_take_empty(cluster, partition);
 }

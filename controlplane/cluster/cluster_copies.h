@@ -3,12 +3,14 @@
 #ifndef CONTROLPLANE_CLUSTER_CLUSTER_COPIES_H
 #define CONTROLPLANE_CLUSTER_CLUSTER_COPIES_H
 
-#include "controlplane/cluster/cluster.h"
+#include "controlplane/cluster/cluster_entries.h"
 
 /* --- The setting --- */
 
 /* Backups that each partition should have: the operator's last order, else the most that a member is configured for. */
 uint32_t cluster_backups_wanted(const struct cluster *cluster);
+/* The number of copies to show. It includes an order that the table does not have yet, on which no node may act. */
+uint32_t cluster_copies_ordered(const struct cluster *cluster);
 
 /* The operator's order; as the others in cluster.h. */
 int cluster_set_copies(struct cluster *cluster, int64_t copies, char *error);
@@ -17,7 +19,7 @@ int cluster_set_copies(struct cluster *cluster, int64_t copies, char *error);
 
 struct cluster_listener {
 	void *context;
-	/* Answers and notes of member 'id'; NULL: its process has ended. Must not call the cluster, except to look. */
+	/* Answers and notes of member 'id'; NULL: its process has ended, or the table has changed. Must not call the cluster, except to look. */
 	void (*heard)(void *context, uint64_t id, const struct vote_packet *packet);
 };
 
@@ -26,23 +28,7 @@ void cluster_listen(struct cluster *cluster, struct cluster_listener listener);
 /* Sends questions, or notes, to a member. They may get lost. */
 void cluster_tell_votes(struct cluster *cluster, uint64_t id, const struct vote_packet *packet);
 
-/* Whether a member has accepted that another node takes the partition without this one, and the map does not show that yet. The winner may begin
- * to serve at any moment, so an owner that returns from a fault must not.
- */
-static inline bool cluster_is_voted_out(const struct cluster *cluster, uint32_t partition)
-{
-	const struct gossip *gossip = cluster_gossip(cluster);
-	const struct partition_entry *entry = &gossip_vote_of(gossip, partition)->accepted;
-
-	return entry->epoch > partition_map_epoch(gossip_map(gossip), partition) &&
-	       entry->owner.id != gossip_self(gossip)->id;
-}
-
-/* This node's own vote: as gossip_vote(). */
-bool cluster_vote(struct cluster *cluster, const struct vote_question *question,
-		  struct vote_answer *answer);
-
-/* The backups that are in step with the partition's owner and thought alive, by this node's last vote. Returns how many. */
+/* The backups that are in step with the partition's owner and thought alive. Returns how many. */
 uint32_t cluster_find_backups(const struct cluster *cluster, uint32_t partition,
 			      const struct node *backups[BACKUP_COUNT_MAX]);
 
@@ -64,24 +50,9 @@ bool cluster_is_changing_places(const struct cluster *cluster, uint32_t partitio
 /* Whether an earlier process of that member may only be cut off, and still serve. */
 bool cluster_has_overlap(const struct cluster *cluster, uint64_t id);
 
-/* How a node has kept its copy of a partition. */
-enum cluster_holder {
-	CLUSTER_HOLDER_OWNER,
-	CLUSTER_HOLDER_STEADY, /* a backup that has given its owner no cause to let it go */
-	CLUSTER_HOLDER_OTHER,
-};
-
-/* The members have agreed that this node goes on with its copy of the partition, without 'life', which had one too and was last heard at
- * 'heard_ms'. They may have agreed to the opposite before, and forgotten that in a crash. Then cluster_doubt() is called,
- * and its result is returned.
- */
-bool cluster_go_on_without(struct cluster *cluster, uint32_t partition,
-			   const struct node_life *life, uint64_t heard_ms,
-			   enum cluster_holder holder);
-
 /* --- Partitions that are to be taken without their data ---
  *
- * Where backups may exist, the members vote first. So no backup takes the partition at the same time.
+ * The keeper first makes sure that no life of the entry has any, and that the owner has expired. It has then won the vacancy.
  */
 
 enum cluster_vacancy {
@@ -90,7 +61,7 @@ enum cluster_vacancy {
 	CLUSTER_VACANCY_FORCED, /* the operator gives up what dead members have of it */
 };
 
-/* Whether this node waits for such a vote. */
+/* Whether this node wants to win the partition's vacancy. */
 enum cluster_vacancy cluster_vacancy(const struct cluster *cluster, uint32_t partition);
 
 /* Whether all living members have told what their snapshots offer, or have had this time for it. cluster_tick_offers() asks them. */

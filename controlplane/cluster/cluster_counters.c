@@ -4,6 +4,7 @@
 
 #include "controlplane/bus/bus_transport.h"
 #include "controlplane/cluster/cluster.h"
+#include "controlplane/cluster/cluster_state.h"
 
 /* Everything that is counted, at one moment. */
 struct cluster_counts {
@@ -89,6 +90,7 @@ void cluster_counters(const void *context, uint64_t *values)
 					 .membership =
 						 *membership_counters(gossip_membership(gossip)) };
 
+	counts.gossip.refused_malformed += cluster->table.malformed;
 	cluster_bus_counters(cluster, &counts.bus);
 	counter_table_read(&cluster_counter_table, &counts, values);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* When members that are thought dead have closed their fences. */
+/* When members that are thought dead have stopped serving, and which partitions are lost with them. */
 #include "controlplane/cluster/cluster_deaths.h"
 
 #include <string.h>
@@ -27,15 +27,71 @@ static bool has_ended(const struct cluster *cluster, const struct member *member
 		       cluster, &(struct node_life){ member->node.id, member->node.generation });
 }
 
+/* The standing of a cache that runs; TABLE_ACTIVE for any other member. One that has just started has no row yet. */
+static enum table_standing find_cache_standing(const struct cluster *cluster,
+					       const struct member *member)
+{
+	const struct table_member *row;
+
+	if (!cluster_uses_table(cluster) || member_state(member) >= MEMBER_DEAD ||
+	    !node_health_allows_takeover(&member->node.health))
+		return TABLE_ACTIVE;
+	row = cluster_table_find(cluster_table_of(cluster), member->node.id);
+	return row && row->life.generation == member->node.generation ? row->standing
+								      : TABLE_ACTIVE;
+}
+
+bool cluster_is_out(const struct cluster *cluster, const struct member *member)
+{
+	return member_state(member) >= MEMBER_DEAD ||
+	       find_cache_standing(cluster, member) == TABLE_EXPIRED;
+}
+
+/* A member that misses many others may be broken itself, so its word does not count. Neither does that of a member without items. */
+bool cluster_lacks_data_network(const struct cluster *cluster)
+{
+	const struct membership *members = cluster_members(cluster);
+	uint32_t keepers = 0, missing = 0;
+
+	if (!cluster_takes_over_caches(cluster) || cluster->config.self.weight == 0)
+		return false;
+	for (uint32_t i = 0; i < membership_index_end(members); i++) {
+		const struct member *member = membership_living_at(members, i);
+		const struct node_health *health = member ? &member->node.health : NULL;
+
+		if (!member || member->node.weight == 0)
+			continue;
+		keepers++;
+		missing += node_health_misses(health, cluster->config.self.id) &&
+			   health->silent_count < NODE_SILENT_MAX &&
+			   2 * health->silent_count < membership_live_count(members);
+	}
+	return 2 * missing > keepers && cluster_backups_wanted(cluster) == 0;
+}
+
+/* Of whichever life of the member may have a lease. */
+static uint64_t find_expiry_ms(const struct cluster *cluster, const struct member *member)
+{
+	const struct table_member *row =
+		cluster_table_find(cluster_table_of(cluster), member->node.id);
+
+	if (!cluster_has_lease(cluster) || !cluster_sees_majority(cluster))
+		return CLUSTER_NEVER;
+	return row ? table_node_expiry_ms(cluster->table.node, cluster_now(cluster), &row->life)
+		   : 0;
+}
+
 uint64_t cluster_stopped_at_ms(const struct cluster *cluster, const struct member *member)
 {
 	if (member_state(member) > MEMBER_DEAD)
 		return 0;
-	if (member_state(member) < MEMBER_DEAD)
+	if (!cluster_is_out(cluster, member))
 		return CLUSTER_NEVER;
+	if (cluster_uses_table(cluster))
+		return find_expiry_ms(cluster, member);
 	if (has_ended(cluster, member))
 		return 0;
-	return fence_other_closed_ms(&cluster->fence, member->since_ms,
+	return fence_other_closed_ms(&cluster->legacy.fence, member->since_ms,
 				     fence_ms_of(cluster, &member->node));
 }
 
@@ -75,10 +131,13 @@ bool cluster_is_lost(const struct cluster *cluster, uint32_t partition)
 				partition_map_owner(gossip_map(cluster->gossip), partition));
 	const struct node *backups[BACKUP_COUNT_MAX];
 
+	if (owner && find_cache_standing(cluster, owner) != TABLE_ACTIVE &&
+	    cluster_find_backups(cluster, partition, backups) == 0)
+		return true;
 	if (!owner || member_state(owner) == MEMBER_ALIVE)
 		return false;
 	if (member_state(owner) <= MEMBER_DEAD && cluster_backups_wanted(cluster) == 0 &&
-	    gossip_vote_of(cluster->gossip, partition)->accepted.backups[0].id == 0)
+	    cluster_entry(cluster, partition)->backups[0].id == 0)
 		return member_state(owner) == MEMBER_DEAD || has_ended(cluster, owner);
 	return member_state(owner) >= MEMBER_DEAD &&
 	       cluster_now(cluster) >= owner->since_ms + SUCCESSION_MS &&
@@ -88,7 +147,7 @@ bool cluster_is_lost(const struct cluster *cluster, uint32_t partition)
 /* Whether a living member is winning the partition by a vote that the map does not show yet. */
 static bool is_being_taken(const struct cluster *cluster, uint32_t partition)
 {
-	const struct partition_entry *entry = &gossip_vote_of(cluster->gossip, partition)->accepted;
+	const struct partition_entry *entry = cluster_entry(cluster, partition);
 	const struct member *heir = membership_find(cluster_members(cluster), entry->owner.id);
 
 	return entry->epoch > partition_map_epoch(gossip_map(cluster->gossip), partition) && heir &&
@@ -132,13 +191,15 @@ bool cluster_is_left_by_caches(const struct cluster *cluster, uint32_t partition
 	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
 		const struct member *member = membership_at(cluster_members(cluster), i);
 
-		if (!member || member_state(member) < MEMBER_DEAD ||
-		    !may_have(cluster, member, partition) ||
+		if (!member || !may_have(cluster, member, partition) ||
+		    !cluster_is_out(cluster, member) ||
 		    (member_state(member) > MEMBER_DEAD && member->node.id != owner))
 			continue;
 		if (!node_health_allows_takeover(&member->node.health))
 			return false;
-		if (cluster_now(cluster) - member->since_ms < *dead_ms)
+		if (member_state(member) < MEMBER_DEAD)
+			*dead_ms = 0;
+		else if (cluster_now(cluster) - member->since_ms < *dead_ms)
 			*dead_ms = cluster_now(cluster) - member->since_ms;
 	}
 	return *dead_ms != CLUSTER_NEVER;

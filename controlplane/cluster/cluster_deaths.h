@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* When a node that does not answer has surely stopped serving. Whoever takes a partition without its owner's word asks here: a
- * member that is declared dead may be cut off from this node only, and answer clients until its fence closes.
+ * member that is declared dead may be cut off from this node only, and answer clients until its lease ends.
  *
  * Thread safety: that of the cluster.
  */
@@ -20,6 +20,12 @@ struct partition_set;
  * or this node sees no majority.
  */
 uint64_t cluster_stopped_at_ms(const struct cluster *cluster, const struct member *member);
+
+/* Whether the member is dead or has left, or is a cache that runs and whose lease has expired. */
+bool cluster_is_out(const struct cluster *cluster, const struct member *member);
+
+/* Whether this is a cache with one copy, and most others miss it on the data network. It then asks for no lease, so that they take over. */
+bool cluster_lacks_data_network(const struct cluster *cluster);
 
 /* The dead member that may serve 'partition' all the same, and for how long yet: its owner, or who was giving or taking it. NULL:
  * there is none. '*left_ms' is CLUSTER_NEVER as long as this node sees no majority.

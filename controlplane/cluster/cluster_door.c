@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Strangers, namesakes, earlier lives: who may open a channel, and what is said to who may not. */
 #include "controlplane/cluster/cluster_state.h"
+#include "dataplane/wire/wire_format.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -19,12 +20,12 @@ void cluster_met_stranger(struct cluster *cluster, const struct node_address *at
 		  "at=%s", address);
 }
 
-/* A node asks every member for its state before it serves for the first time. So it finds a member of release 0.1.0 while it holds no
+/* A node without a table asks every member for its state before it serves for the first time. So it finds a member of release 0.1.0 while it holds no
  * items that only its memory has, and can exit. A node that has served stays, and only refuses that member.
  */
 void cluster_met_too_old(struct cluster *cluster, const struct bus_peer *peer)
 {
-	if (!cluster->fence.is_whole && !cluster->is_ended) {
+	if (!cluster->lease.was_held && !cluster->is_ended) {
 		cluster->is_excluded = true;
 		cluster->are_routes_old = true;
 		log_error(cluster->options.log, "cluster",
@@ -164,6 +165,13 @@ static enum bus_refusal admit(struct cluster *cluster, const struct bus_open *op
 			 "and start the nodes of the other one again with cluster.join");
 		cluster_met_stranger(cluster, &peer->control);
 		return BUS_REFUSED_CLUSTER;
+	}
+	if (cluster->table.node && !(peer->features & WIRE_FEATURE_TABLE)) {
+		snprintf(detail, BUS_DETAIL_SIZE,
+			 "%s runs release 0.2.0, and all members run a later one: start it with "
+			 "their release",
+			 peer->name);
+		return BUS_REFUSED_SERVICE;
 	}
 	if (is_life_over(cluster, peer)) {
 		snprintf(detail, BUS_DETAIL_SIZE,

@@ -24,26 +24,13 @@ bool cluster_doubt(struct cluster *cluster, uint32_t partition, enum loss_cause 
 	return false;
 }
 
-void cluster_judge_absence(struct cluster *cluster)
-{
-	uint64_t since_ms = cluster->fencing.majority_ms;
-
-	if (since_ms == 0 || !cluster->config.is_fencing || !cluster_is_cache(cluster) ||
-	    !membership_may_have_forgotten(cluster_members(cluster), since_ms))
-		return;
-	cluster->fencing.doubts_all = true;
-	log_warning(cluster->options.log, "cluster",
-		    "deletes its items: most members have crashed since this cache last reached "
-		    "them, and they may have served newer values meanwhile");
-}
-
 bool cluster_doubts_all(const struct cluster *cluster)
 {
-	return cluster->fencing.doubts_all;
+	return cluster->doubts_all;
 }
 
 void cluster_end_doubt(struct cluster *cluster)
 {
-	cluster->fencing.doubts_all = false;
+	cluster->doubts_all = false;
 	cluster->are_routes_old = true;
 }

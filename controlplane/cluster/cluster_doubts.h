@@ -14,7 +14,7 @@ bool cluster_is_cache(const struct cluster *cluster);
 /* This node's copy of the partition may lack writes. Returns true if the caller must empty it; otherwise the loss is noted. */
 bool cluster_doubt(struct cluster *cluster, uint32_t partition, enum loss_cause cause);
 
-/* Whether this is a cache that was fenced while a majority crashed. That majority may have taken its partitions over, and forgotten it. The node
+/* Whether this is a cache, and a majority has lost its memory. That majority may have taken its partitions over, and forgotten it. The node
  * serves nothing until the keeper has given up its items and has called cluster_end_doubt().
  */
 bool cluster_doubts_all(const struct cluster *cluster);

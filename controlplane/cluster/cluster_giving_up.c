@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "controlplane/cluster/resize.h"
+#include "controlplane/table/table_leader.h"
 
 /* Whether 'member' may be given up; it is not NULL. */
 static int check_member(const struct cluster *cluster, const struct member *member, char *error)
@@ -24,20 +25,25 @@ static int check_member(const struct cluster *cluster, const struct member *memb
 			    &cluster->yielding, error, CLUSTER_ERROR_SIZE);
 }
 
-/* The removal takes the member out of the majority that is needed to take its partitions. So they are taken after it. */
+/* The voters may be able to decide only when this one is known to be off. So its partitions are taken after the removal. */
 int cluster_give_up(struct cluster *cluster, const char *name, char *error)
 {
 	const struct partition_map *map = gossip_map(cluster->gossip);
-	uint64_t id = node_name_is_valid(name) ? node_id_of_name(name) : 0;
+	uint64_t id = cluster_id_of_name(cluster, name);
 	const struct member *member = membership_find(cluster_members(cluster), id);
+	uint32_t place = cluster_uses_table(cluster)
+				 ? raft_voters_find(&cluster_raft(cluster)->saved.base.voters, id)
+				 : RAFT_VOTER_COUNT_MAX;
 	int result;
 
-	if (!member || member_state(member) == MEMBER_REMOVED)
+	if ((!member || member_state(member) == MEMBER_REMOVED) && place == RAFT_VOTER_COUNT_MAX)
 		return refuse(error, -ENOENT,
 			      "no member is named %.64s; godwitctl nodes lists them", name);
-	result = check_member(cluster, member, error);
+	result = member ? check_member(cluster, member, error) : 0;
 	if (result != 0)
 		return result;
+	if (place < RAFT_VOTER_COUNT_MAX)
+		cluster->off[place] = id;
 	for (uint32_t p = 0; p < map->partition_count; p++) {
 		if (partition_map_owner(map, p) == id)
 			partition_set_add(&cluster->given_up, p);
@@ -53,14 +59,22 @@ int cluster_give_up(struct cluster *cluster, const char *name, char *error)
 	return 0;
 }
 
-/* Whether the partition's owner is still one that was removed. */
+void cluster_note_owner(struct cluster *cluster, const struct partition_owner *owner)
+{
+	for (uint32_t place = 0; place < RAFT_VOTER_COUNT_MAX; place++) {
+		if (cluster->off[place] == owner->owner)
+			partition_set_add(&cluster->given_up, owner->partition);
+	}
+}
+
+/* Whether the partition's owner is still one that was removed, or that only the table knows. */
 static bool is_ownerless(const struct cluster *cluster, uint32_t partition)
 {
 	const struct partition_map *map = gossip_map(cluster->gossip);
 	const struct member *owner =
 		membership_find(cluster_members(cluster), partition_map_owner(map, partition));
 
-	return owner && member_state(owner) == MEMBER_REMOVED;
+	return !owner || member_state(owner) == MEMBER_REMOVED;
 }
 
 /* The operator says that it is off. Should it only be cut off from this node, it has stopped by then. */
@@ -70,7 +84,8 @@ static bool may_serve(const struct cluster *cluster, uint32_t partition)
 		membership_find(cluster_members(cluster),
 				partition_map_owner(gossip_map(cluster->gossip), partition));
 
-	return cluster_now(cluster) < owner->heard_ms + fence_wait_ms(cluster->config.fence_ms);
+	return owner && cluster_now(cluster) <
+				owner->heard_ms + table_lease_wait_ms(cluster->config.fence_ms);
 }
 
 void cluster_tick_given_up(struct cluster *cluster)
@@ -80,6 +95,12 @@ void cluster_tick_given_up(struct cluster *cluster)
 
 	for (uint32_t p = partition_set_next(given_up, 0); p < PARTITION_COUNT_MAX;
 	     p = partition_set_next(given_up, p + 1)) {
+		if (is_ownerless(cluster, p) && !may_serve(cluster, p) &&
+		    cluster_uses_table(cluster))
+			cluster_propose(cluster,
+					&(struct table_command){
+						.verb = TABLE_END_LIFE,
+						.life = cluster_entry(cluster, p)->owner });
 		if (is_ownerless(cluster, p) &&
 		    (may_serve(cluster, p) || cluster_claim(cluster, p, error) != 0))
 			return; /* or there is no majority yet: others are dead as well */

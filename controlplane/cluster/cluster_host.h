@@ -40,6 +40,10 @@ struct cluster_host {
 	 */
 	int (*exchange)(void *context, const struct node_address *to, enum gossip_scope scope,
 			const struct cluster_exchange_purpose *purpose);
+	/* Begins to put the node's votes and its table on the disk, and calls cluster_table_saved() later. It takes 'bytes', which are from
+	 * malloc(). Only one save is under way at a time. NULL: the node has no disk.
+	 */
+	void (*save_table)(void *context, uint64_t cluster_id, uint8_t *bytes, size_t size);
 	/* The bus uses 'keys' from now on. */
 	void (*set_keys)(void *context, const struct bus_keys *keys);
 	void (*count_bus)(void *context, struct bus_counters *counters);
@@ -77,6 +81,17 @@ void cluster_turn(struct cluster *cluster);
 /* When cluster_turn() is to be called at the latest; CLUSTER_TICK_MS from now at most. */
 uint64_t cluster_due_ms(const struct cluster *cluster);
 #define CLUSTER_TICK_MS 100u
+
+/* An attempt to save is over. After a failure the host tries again, and the node gives its vote up meanwhile. */
+enum cluster_save {
+	CLUSTER_SAVED,
+	/* After a failure the node keeps its votes in memory for the rest of its life, as one without a disk does. */
+	CLUSTER_SAVE_REMOVED_FILE,
+	/* A later life may read old votes from the file. So this one votes only while the others cannot do without it. */
+	CLUSTER_SAVE_LEFT_OLD_FILE,
+};
+
+void cluster_table_saved(struct cluster *cluster, enum cluster_save outcome);
 
 /* --- What comes over the bus --- */
 

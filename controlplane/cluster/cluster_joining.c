@@ -24,6 +24,7 @@ void cluster_became_member(struct cluster *cluster)
 	cluster->member_ms = cluster_now(cluster);
 	cluster_recall_losses(cluster);
 	cluster_restoring_joined(cluster);
+	table_driver_start(cluster);
 	log_info(cluster->options.log, "cluster", "member",
 		 "name=%s id=%016" PRIx64 " nodes=%u partitions=%u", cluster->config.name,
 		 gossip_cluster_id(cluster->gossip),
@@ -65,7 +66,7 @@ void cluster_start_founding(struct cluster *cluster)
 		if (!partition_set_has(&cluster->restoring, p))
 			partition_set_add(&cluster->held, p);
 	}
-	cluster_open_fence(cluster);
+	legacy_open_fence(cluster);
 	cluster_run(cluster,
 		    &(struct gossip_event){ .kind = GOSSIP_BOOTSTRAP,
 					    .partition_count = cluster->config.partition_count,

@@ -15,6 +15,8 @@
 #define TURN_AWAY_MS 300u
 /* A good-bye is repeated until all have heard it, or for so long. */
 #define GOODBYE_MS 3000u
+/* A node that hands nothing more over waits so long at most until it no longer votes. */
+#define VOTE_MS 2000u
 /* Between two lines of the log about a hand-over. */
 #define REPORT_MS 5000u
 /* A member that stopped to start again so lately is waited for, so long. */
@@ -41,16 +43,6 @@ static bool is_drained(const struct cluster *cluster)
 
 	return owned_count(cluster) == 0 && partition_set_is_empty(&self->migrating_partitions) &&
 	       partition_set_is_empty(&self->importing_partitions);
-}
-
-/* Whoever got partitions of this node may have died since, and nobody else may have heard who it was. */
-static void hand_over_map(struct cluster *cluster)
-{
-	const struct partition_map *map = gossip_map(cluster->gossip);
-
-	cluster->leaving.is_map_handed_over = true;
-	for (uint32_t p = 0; p < map->partition_count; p++)
-		cluster_confirm(cluster, p);
 }
 
 static void wait_for_goodbye(struct cluster *cluster)
@@ -110,6 +102,29 @@ static bool have_clients_gone(struct cluster *cluster)
 	       !can_be_relieved(cluster);
 }
 
+static bool may_another_vote(const struct cluster *cluster)
+{
+	const struct cluster_table *table = cluster_table_of(cluster);
+
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_living_at(cluster_members(cluster), i);
+		const struct table_member *row =
+			member ? cluster_table_find(table, member->node.id) : NULL;
+
+		if (row && row->may_vote && row->standing == TABLE_ACTIVE &&
+		    !cluster_is_end_proven(cluster, &row->life))
+			return true;
+	}
+	return false;
+}
+
+/* Whether the others would miss this node's vote, and one of them can do without it if this node waits a moment. */
+static bool is_vote_needed(const struct cluster *cluster)
+{
+	return cluster_uses_table(cluster) && table_node_is_needed(cluster->table.node) &&
+	       may_another_vote(cluster);
+}
+
 static void try_to_leave(struct cluster *cluster)
 {
 	if (!is_drained(cluster) || cluster->copies.is_keeping || cluster_find_unsaved(cluster)) {
@@ -117,9 +132,8 @@ static void try_to_leave(struct cluster *cluster)
 		cluster->leaving.drained_ms = 0;
 		return;
 	}
-	if (!cluster->leaving.is_map_handed_over)
-		hand_over_map(cluster);
-	if (!partition_set_is_empty(&cluster->spread.wanted) || !have_clients_gone(cluster))
+	if ((!cluster_uses_table(cluster) && !legacy_hand_over_map(cluster)) ||
+	    !have_clients_gone(cluster) || is_vote_needed(cluster))
 		return;
 	cluster_move(cluster, CLUSTER_LEFT);
 	log_info(cluster->options.log, "cluster", "left the cluster", "name=%s",
@@ -133,8 +147,8 @@ static const char *find_obstacle(const struct cluster *cluster)
 {
 	if (cluster_now(cluster) >= cluster->leaving.stop_at_ms)
 		return "the time that cluster.handover_ms gives is over";
-	if (!fence_is_open(&cluster->fence))
-		return "this node sees no majority of the members";
+	if (!cluster_has_lease(cluster))
+		return "this node sees no majority of the voters";
 	if (owned_count(cluster) > 0 && !can_be_relieved(cluster))
 		return "no other member can take them";
 	return NULL;
@@ -155,8 +169,22 @@ static void report(struct cluster *cluster)
 /* Ends the process with what is left when that cannot be handed over, or not in time. */
 static void go_on_stopping(struct cluster *cluster)
 {
-	cluster->leaving.obstacle = find_obstacle(cluster);
-	if (cluster->leaving.obstacle)
+	struct cluster_leaving *leaving = &cluster->leaving;
+	const char *obstacle = find_obstacle(cluster);
+
+	if (!obstacle)
+		leaving->vote_until_ms = 0;
+	else if (leaving->vote_until_ms == 0)
+		leaving->vote_until_ms = cluster_now(cluster) + VOTE_MS;
+	if (obstacle && cluster_now(cluster) < leaving->vote_until_ms &&
+	    cluster_sees_majority(cluster) && is_vote_needed(cluster))
+		return;
+	if (cluster_is_in(cluster, CLUSTER_MEMBER)) {
+		cluster_move(cluster, CLUSTER_LEAVING);
+		announce_state(cluster, NODE_LEAVING, true);
+	}
+	leaving->obstacle = obstacle;
+	if (obstacle)
 		cluster_end_process(cluster, CLUSTER_END_LEFT);
 	else
 		report(cluster);
@@ -174,10 +202,7 @@ void cluster_stop(struct cluster *cluster, uint32_t within_ms, bool has_items)
 	cluster->leaving.has_items = has_items;
 	cluster->leaving.told_ms = cluster_now(cluster);
 	cluster->leaving.stop_at_ms = cluster->leaving.told_ms + within_ms;
-	if (cluster_is_in(cluster, CLUSTER_MEMBER)) {
-		cluster_move(cluster, CLUSTER_LEAVING);
-		announce_state(cluster, NODE_LEAVING, true);
-	}
+	table_driver_hurry(cluster);
 	go_on_stopping(cluster);
 }
 
@@ -196,9 +221,9 @@ void cluster_tick_leaving(struct cluster *cluster)
 {
 	if (cluster_is_in(cluster, CLUSTER_LEAVING))
 		try_to_leave(cluster);
-	else
+	else if (cluster_is_in(cluster, CLUSTER_LEFT))
 		wait_for_goodbye(cluster);
-	if (cluster_is_in(cluster, CLUSTER_LEAVING) && cluster->leaving.is_stopping)
+	if (!cluster_is_in(cluster, CLUSTER_LEFT) && cluster->leaving.is_stopping)
 		go_on_stopping(cluster);
 }
 
@@ -244,9 +269,14 @@ static int may_leave(const struct cluster *cluster, char *error)
 	result = resize_check(cluster_members(cluster), gossip_map(cluster->gossip), 0,
 			      &cluster->yielding, error, CLUSTER_ERROR_SIZE);
 	if (result == 0)
-		result = resize_need_majority(cluster_members(cluster), cluster->config.is_fencing,
-					      error);
-	return result == 0 ? need_takers(cluster, error) : result;
+		result = cluster_need_majority(cluster, cluster->config.is_fencing, error);
+	if (result == 0)
+		result = need_takers(cluster, error);
+	if (result == 0 && cluster_uses_table(cluster) && !may_another_vote(cluster))
+		return refuse(error, -EPERM,
+			      "no other living member may vote, so the cluster would stop: add a "
+			      "node without cluster.votes: off first");
+	return result;
 }
 
 static int start_leaving(struct cluster *cluster, char *error)
@@ -285,6 +315,9 @@ int cluster_leave(struct cluster *cluster, bool is_leaving, char *error)
 		return refuse(error, -ENOTSUP, CLUSTER_TEXT_NO_BUS);
 	if (!cluster_is_in(cluster, CLUSTER_MEMBER) && !cluster_is_in(cluster, CLUSTER_LEAVING))
 		return refuse(error, -ENOENT, "this node is in no cluster");
+	if (cluster_is_in(cluster, CLUSTER_MEMBER) && cluster->leaving.is_stopping)
+		return stay(cluster,
+			    error); /* which refuses: it only waits until it no longer votes */
 	if (cluster_is_in(cluster, CLUSTER_MEMBER))
 		return is_leaving ? start_leaving(cluster, error) : 0;
 	if (!is_leaving)

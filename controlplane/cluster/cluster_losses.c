@@ -21,6 +21,10 @@ void cluster_tell_loss(struct cluster *cluster, uint64_t items)
 void cluster_find_loss(const struct cluster *cluster, struct partition_loss *loss)
 {
 	*loss = cluster->loss;
+	if (cluster_uses_table(cluster)) {
+		partition_loss_merge(loss, &cluster_table_of(cluster)->loss);
+		return;
+	}
 	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
 		const struct member *member = membership_at(cluster_members(cluster), i);
 
@@ -58,6 +62,23 @@ void cluster_note_loss(struct cluster *cluster, uint32_t partition, enum loss_ca
 	loss.last_ms = now_ms > next_ms(&cluster->loss) ? now_ms : next_ms(&cluster->loss);
 	partition_set_add(&loss.partitions, partition);
 	partition_loss_merge(&cluster->loss, &loss);
+	if (cluster_uses_table(cluster)) {
+		partition_set_add(&cluster->unreported, partition);
+		table_driver_hurry(cluster);
+	}
+}
+
+void cluster_follow_losses(struct cluster *cluster, bool repeats)
+{
+	const struct table_command command = { .verb = TABLE_MERGE_LOSS, .loss = cluster->loss };
+
+	if (repeats)
+		cluster_propose(cluster, &command);
+	if (partition_set_is_empty(&cluster->unreported) ||
+	    cluster_table_allows(cluster_table_of(cluster), &command))
+		return;
+	partition_set_clear(&cluster->unreported);
+	cluster->are_routes_old = true;
 }
 
 void cluster_publish_losses(struct cluster *cluster)
@@ -96,6 +117,7 @@ void cluster_accept_losses(struct cluster *cluster)
 	cluster->loss = (struct partition_loss){ .accepted_ms = next_ms(&cluster->loss) };
 	cluster->loss_accepted_at_ms = cluster_now(cluster);
 	log_info(cluster->options.log, "cluster", "the operator has accepted the losses");
+	table_driver_hurry(cluster);
 	health.loss_count = 0;
 	health.lost = cluster->loss;
 	cluster_set_health(cluster, &health);
@@ -186,9 +208,9 @@ static void check_partitions(struct findings *f, const struct partition_loss *lo
 		loss->causes & LOSS_OTHER_CLUSTER ? " A snapshot was of another cluster or a "
 						    "single node: see that node's log."
 						  : "",
-		loss->causes & LOSS_FORGOTTEN_VOTE
-			? " The copy that outlived a majority may be behind."
-			: "",
+		loss->causes & LOSS_FORGOTTEN_VOTE ? " Most voters had lost their votes, so a "
+						     "later owner may have had newer items."
+						   : "",
 		loss->causes & LOSS_UNFINISHED_MOVE ? " A node ended during a move." : "");
 }
 

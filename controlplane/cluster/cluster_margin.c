@@ -4,7 +4,6 @@
 
 #include <rte_common.h>
 
-#include "controlplane/cluster/ballot.h"
 #include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/cluster/cluster_room.h"
 #include "controlplane/cluster/cluster_service.h"
@@ -33,28 +32,60 @@ static bool is_any_failing(const struct cluster *cluster)
 	return false;
 }
 
-static bool votes_now(const struct cluster *cluster, const struct member *member)
+static bool votes_now(const struct cluster *cluster, struct raft_id voter)
 {
-	return member && member_state(member) == MEMBER_ALIVE && !member->node.is_new &&
-	       !cluster_is_end_proven(
-		       cluster, &(struct node_life){ member->node.id, member->node.generation });
+	const struct table_member *row = cluster_table_find(cluster_table_of(cluster), voter.node);
+	const struct member *member = membership_find(cluster_members(cluster), voter.node);
+
+	return row && row->memory == voter.memory && member &&
+	       member_state(member) == MEMBER_ALIVE &&
+	       member->node.generation == row->life.generation &&
+	       !cluster_is_end_proven(cluster, &row->life);
+}
+
+uint32_t cluster_count_able_voters(const struct cluster *cluster)
+{
+	const struct raft_voters *voters = &cluster_raft(cluster)->saved.base.voters;
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < voters->count; i++)
+		count += votes_now(cluster, voters->ids[i]);
+	return count;
+}
+
+bool cluster_are_voters_chosen(const struct cluster *cluster)
+{
+	const struct cluster_table *table = cluster_table_of(cluster);
+	uint32_t willing = 0;
+
+	if (!table)
+		return true;
+	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_at(cluster_members(cluster), i);
+		const struct table_member *row =
+			member ? cluster_table_find(table, member->node.id) : NULL;
+
+		if (!member || member_state(member) != MEMBER_ALIVE ||
+		    member->node.state != NODE_ACTIVE)
+			continue;
+		if (!row || row->life.generation != member->node.generation ||
+		    row->memory == TABLE_MEMORY_UNKNOWN)
+			return false;
+		willing += row->may_vote && row->standing == TABLE_ACTIVE;
+	}
+	return cluster_count_able_voters(cluster) >= RTE_MIN(willing, RAFT_VOTER_COUNT_MAX);
 }
 
 static struct cluster_margin count_votes(const struct cluster *cluster)
 {
-	const struct membership *members = cluster_members(cluster);
-	uint32_t counted = ballot_voter_count(cluster_count_members(cluster),
-					      membership_stopped_count(members));
-	uint32_t needed = counted / 2 + 1, voters = 0;
+	uint32_t count = cluster_raft(cluster)->saved.base.voters.count;
+	uint32_t able = cluster_count_able_voters(cluster);
 
-	for (uint32_t i = 0; i < membership_index_end(members); i++)
-		voters += votes_now(cluster, membership_at(members, i));
-	return (struct cluster_margin){
-		voters - RTE_MIN(needed, voters), "votes",
-		voters < counted ? "members that are away still count in the majority: start them "
-				   "again, or remove them"
-				 : "a takeover needs a majority of the members"
-	};
+	return (struct cluster_margin){ able - RTE_MIN(count / 2 + 1, able), "votes",
+					able < count
+						? "some voters are away: start them again, or add "
+						  "nodes that take their places"
+						: "a takeover needs a majority of the voters" };
 }
 
 /* Whether any member's partitions are taken over empty when all their copies are gone. */
@@ -109,7 +140,7 @@ struct cluster_margin cluster_margin(const struct cluster *cluster)
 						"not all partitions are served at present" };
 	if (is_any_failing(cluster))
 		return (struct cluster_margin){ 0, "service", "a member is failing at present" };
-	margin = count_votes(cluster);
+	margin = cluster_uses_table(cluster) ? count_votes(cluster) : legacy_count_votes(cluster);
 	if (!are_all_caches(cluster))
 		margin = find_smaller(margin, count_copies(cluster));
 	return find_smaller(margin, count_nodes(cluster));

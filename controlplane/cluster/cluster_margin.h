@@ -14,4 +14,10 @@ struct cluster_margin {
 
 struct cluster_margin cluster_margin(const struct cluster *cluster);
 
+/* The voters that run, and remember their votes. Only for a cluster that uses its table. */
+uint32_t cluster_count_able_voters(const struct cluster *cluster);
+
+/* Whether the table has all running members, and as many of them vote as can. Without a table it is true. */
+bool cluster_are_voters_chosen(const struct cluster *cluster);
+
 #endif

@@ -4,6 +4,8 @@
 
 #include "controlplane/cluster/cluster_state.h"
 #include "storage/version.h"
+#include "controlplane/table/table_message.h"
+#include <stdlib.h>
 
 /* Between two rounds of questions: while a partition or a leave waits for the answers, and while only the next save can use them. */
 #define URGENT_ASK_MS 200u
@@ -129,21 +131,60 @@ bool cluster_may_offer(const struct cluster *cluster)
 static bool must_know_all(const struct cluster *cluster, uint32_t partition)
 {
 	return !cluster->config.self.health.settings.is_cache &&
-	       !partition_set_has(&cluster->offers.passed, partition) &&
+	       !cluster_was_passed(cluster, partition) &&
 	       !partition_set_has(&cluster->insisted, partition) &&
 	       cluster->copies.forced[partition] != partition_map_epoch(map_of(cluster), partition);
 }
 
-/* With copies, any member may have saved the partition as its backup, and the votes that named the backups may be forgotten. With one copy,
- * only a later owner can have saved newer items.
- */
+void cluster_recall_saved_table(struct cluster *cluster)
+{
+	const struct cluster_kept *kept = cluster->config.kept;
+	struct cluster_table *table;
+	struct gossip_state state;
+	struct raft_saved saved;
+
+	if (!kept || kept->cluster_id != gossip_cluster_id(cluster->gossip) ||
+	    gossip_state_decode(&state, kept->state, kept->state_size) != 0)
+		return;
+	table = state.table.size > 0
+			? table_state_decode(&saved, state.table.bytes, state.table.size)
+			: NULL;
+	for (uint32_t p = 0; table && p < table->partition_count; p++) {
+		if (node_life_equals(&table->entries[p].owner,
+				     &(struct node_life){ state.sender, state.generation }))
+			partition_set_add(&cluster->offers.saved_own, p);
+	}
+	if (table)
+		cluster->offers.saved_table =
+			(struct raft_position){ .era = saved.base.era, .index = saved.base.index };
+	free(table);
+	gossip_state_release(&state);
+}
+
+/* Whether the member had already expired when this node saved the partition as its owner, and has not been back since. */
+static bool was_gone_at_save(const struct cluster *cluster, const struct member *member,
+			     uint32_t partition)
+{
+	const struct raft_position *saved = &cluster->offers.saved_table;
+	const struct table_member *row;
+
+	if (!cluster_uses_table(cluster) ||
+	    !partition_set_has(&cluster->offers.saved_own, partition) ||
+	    raft_term_compare(saved->era, cluster_raft(cluster)->saved.base.era) != 0)
+		return false;
+	row = cluster_table_find(cluster_table_of(cluster), member->node.id);
+	return row && row->standing == TABLE_EXPIRED && row->version <= saved->index;
+}
+
+/* A later owner may have saved newer items. With copies, so may any member that was a backup after this node's save. */
 static bool may_have_newer(const struct cluster *cluster, const struct member *member,
 			   uint32_t partition)
 {
 	return has_trouble(member, NODE_TROUBLE_OFFERS) &&
-	       (cluster_backups_wanted(cluster) > 0 ||
-		cluster->offers.loaded_epochs[partition] <
-			partition_map_epoch(map_of(cluster), partition));
+	       (cluster->offers.loaded_epochs[partition] <
+			partition_map_epoch(map_of(cluster), partition) ||
+		(cluster_backups_wanted(cluster) > 0 &&
+		 !was_gone_at_save(cluster, member, partition)));
 }
 
 const struct member *cluster_find_absent_file(const struct cluster *cluster, uint32_t partition)
@@ -209,7 +250,6 @@ bool cluster_pass_to_newer(struct cluster *cluster, uint32_t partition)
 {
 	uint32_t won = cluster->copies.won[partition];
 	struct gossip_offer offer;
-	struct partition_owner owner;
 	char name[NODE_NAME_SIZE];
 
 	if (won <= partition_map_epoch(map_of(cluster), partition))
@@ -219,35 +259,17 @@ bool cluster_pass_to_newer(struct cluster *cluster, uint32_t partition)
 	if (!gossip_find_offer(cluster->gossip, partition, &offer) || !has_items(offer.version) ||
 	    offer.version <= cluster->offers.ranks[partition])
 		return false;
-	owner = (struct partition_owner){ partition, won + 1, offer.life.id };
 	gossip_forget_offer(cluster->gossip, partition, offer.life.id);
-	if (!cluster_learn(cluster, &owner))
+	if (cluster_pass(cluster, partition, won, offer.life.id) != 0)
 		return false;
-	cluster->are_routes_old = true;
 	log_info(cluster->options.log, "cluster",
 		 "gives a partition to the member whose snapshot has its newest items",
 		 "partition=%u node=%s", partition,
-		 membership_name(cluster_members(cluster), owner.owner, name));
+		 membership_name(cluster_members(cluster), offer.life.id, name));
 	return true;
 }
 
 /* ---- ticks ---- */
-
-/* Notes the partitions that another node has given to this one right after a vote. That node has already waited for absent members, or an
- * operator has given them up.
- */
-static void note_passed(struct cluster *cluster)
-{
-	for (uint32_t p = 0; p < map_of(cluster)->partition_count; p++) {
-		const struct partition_entry *entry = &gossip_vote_of(cluster->gossip, p)->accepted;
-
-		if (!cluster_is_lost_here(cluster, p))
-			partition_set_remove(&cluster->offers.passed, p);
-		else if (entry->epoch != 0 && entry->owner.id != cluster->config.self.id &&
-			 entry->epoch + 1 == partition_map_epoch(map_of(cluster), p))
-			partition_set_add(&cluster->offers.passed, p);
-	}
-}
 
 static bool has_vacancy(const struct cluster *cluster)
 {
@@ -310,7 +332,6 @@ void cluster_tick_offers(struct cluster *cluster)
 			  partition_map_count_owned(map_of(cluster), cluster->config.self.id) == 0;
 	bool is_vacant = has_vacancy(cluster);
 
-	note_passed(cluster);
 	if (cluster_may_offer(cluster) != ((health.troubles & NODE_TROUBLE_OFFERS) != 0))
 		cluster_set_health(cluster, &health);
 	report_wait(cluster, is_drained ? cluster_find_unsaved(cluster) : NULL);

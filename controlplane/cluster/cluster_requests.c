@@ -8,6 +8,7 @@
 
 #include "controlplane/cluster/resize.h"
 #include "controlplane/util/secret_file.h"
+#include "controlplane/cluster/cluster_deaths.h"
 
 static int need_bus(const struct cluster *cluster, char *error)
 {
@@ -120,38 +121,17 @@ bool cluster_may_be_in_step(const struct cluster *cluster, const struct member *
 	const struct node_life life = { member->node.id, member->node.generation };
 	const struct partition_map *map = gossip_map(cluster->gossip);
 
-	if (!fence_is_open(&cluster->fence) && cluster_backups_wanted(cluster) > 0)
+	if (!cluster_has_lease(cluster) && cluster_backups_wanted(cluster) > 0)
 		return true;
 	for (uint32_t p = 0; p < map->partition_count; p++) {
-		const struct partition_entry *entry = &gossip_vote_of(cluster->gossip, p)->accepted;
+		const struct partition_entry *entry = cluster_entry(cluster, p);
 
-		if (cluster_may_miss_entry(cluster, p) ||
+		if (legacy_may_miss_entry(cluster, p) ||
 		    (entry->epoch >= partition_map_epoch(map, p) &&
 		     partition_entry_names(entry, &life)))
 			return true;
 	}
 	return false;
-}
-
-/* Votes need more members while several are stopped. That must not end before every partition has a living owner. */
-static bool are_stopped_needed(const struct cluster *cluster)
-{
-	bool is_any_open = false;
-
-	for (uint32_t p = 0; p < gossip_map(cluster->gossip)->partition_count; p++)
-		is_any_open |= cluster_may_miss_entry(cluster, p);
-	return is_any_open && membership_stopped_count(cluster_members(cluster)) > 1;
-}
-
-/* Each removal makes the majority smaller, so a minority could make itself one. A node counts itself in the majority that it sees, also if
- * no majority has admitted it. So its fence must have been open in this life. A node that was alone was a majority by itself a moment ago,
- * so only answers count that came after it had learned of the dead member.
- */
-bool cluster_majority_misses(const struct cluster *cluster, const struct member *dead)
-{
-	return cluster->fence.is_whole && cluster_sees_majority(cluster) &&
-	       membership_majority_seen_ms(cluster_members(cluster), cluster_now(cluster)) >
-		       dead->life_ms;
 }
 
 /* Waiting does not help such a node, because it may be waiting for that very member. */
@@ -182,13 +162,13 @@ int cluster_remove(struct cluster *cluster, const char *name, char *error)
 			      name);
 	if (partition_map_count_owned(gossip_map(cluster->gossip), member->node.id) > 0)
 		return refuse_owner(cluster, name, error);
-	if (member_state(member) == MEMBER_LEFT && are_stopped_needed(cluster))
+	if (member_state(member) == MEMBER_LEFT && legacy_are_stopped_needed(cluster))
 		return refuse(
 			error, -EBUSY,
 			"some partitions have no living owner, and %s may have voted on them: "
 			"start it again, or try again when godwitctl partitions shows none as lost",
 			name);
-	if (member_state(member) == MEMBER_DEAD && !cluster->fence.is_whole &&
+	if (member_state(member) == MEMBER_DEAD && !cluster->lease.was_held &&
 	    cluster_sees_majority(cluster))
 		return refuse_unadmitted(name, error);
 	if (member_state(member) == MEMBER_DEAD && cluster_may_be_in_step(cluster, member))
@@ -199,7 +179,7 @@ int cluster_remove(struct cluster *cluster, const char *name, char *error)
 	if (member_state(member) == MEMBER_DEAD && !cluster_majority_misses(cluster, member))
 		return refuse(
 			error, -EAGAIN,
-			"this node cannot reach a majority of the members, so %s may only be "
+			"this node cannot reach a majority of the voters, so %s may only be "
 			"cut off from it: repair the network, or %s; or, if it is off for good, "
 			"run godwitctl cluster remove %s --is-off",
 			name, advise_waiting(cluster), name);
@@ -219,8 +199,7 @@ static int need_ownerless(const struct cluster *cluster, uint32_t partition, cha
 	uint64_t owner = partition_map_owner(gossip_map(cluster->gossip), partition);
 	const struct member *member = membership_find(cluster_members(cluster), owner);
 
-	if (member && member_state(member) <= MEMBER_SUSPECT &&
-	    !cluster_is_lost_here(cluster, partition))
+	if (member && !cluster_is_out(cluster, member) && !cluster_is_lost_here(cluster, partition))
 		return refuse(error, -EBUSY,
 			      "partition %u belongs to %s, which is alive: move it with godwitctl "
 			      "migrate",
@@ -248,10 +227,15 @@ int cluster_claim(struct cluster *cluster, uint32_t partition, char *error)
 	result = need_ownerless(cluster, partition, error);
 	if (result != 0)
 		return result;
-	if (!cluster_sees_majority(cluster) || !fence_is_open(&cluster->fence))
+	if (!cluster_sees_majority(cluster) || !cluster_has_lease(cluster))
 		return refuse(error, -EAGAIN,
-			      "this node cannot reach a majority of the members, so it must not "
+			      "this node cannot reach a majority of the voters, so it must not "
 			      "take partitions: repair the network, or start dead members again");
+	if (cluster_is_asking_for(cluster, partition))
+		return refuse(error, -EAGAIN,
+			      "this node is already taking partition %u: look at godwitctl "
+			      "partitions in a moment",
+			      partition);
 	cluster_collect_moving(cluster, &moving);
 	if (partition_set_has(&moving, partition))
 		return refuse(error, -EBUSY,

@@ -52,6 +52,7 @@ void cluster_restoring_joined(struct cluster *cluster)
 	if (!cluster->is_founder &&
 	    (!kept || kept->cluster_id != gossip_cluster_id(cluster->gossip)))
 		memset(&cluster->offers, 0, sizeof(cluster->offers));
+	cluster_recall_saved_table(cluster);
 	if (cluster->config.has_snapshots)
 		gossip_offer(cluster->gossip, cluster->offers.ranks);
 }
@@ -64,19 +65,13 @@ bool cluster_resume(struct cluster *cluster)
 		return false;
 	log_info(cluster->options.log, "cluster",
 		 "found no member, and continues the cluster that this node knew before it ended: "
-		 "it serves as soon as a majority of the members is back");
+		 "it serves as soon as a majority of the voters is back");
 	cluster->is_resumed = true;
 	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_RESUME });
 	return gossip_is_joined(cluster->gossip);
 }
 
 /* ---- partitions ---- */
-
-static bool is_mine(const struct cluster *cluster, uint32_t partition)
-{
-	return partition_map_owner(gossip_map(cluster->gossip), partition) ==
-	       cluster->config.self.id;
-}
 
 /* Whether some member may bring newer data: one that lives and is at it, or one that died at it. */
 static bool is_brought(const struct cluster *cluster, uint32_t partition)
@@ -90,7 +85,7 @@ static bool is_brought(const struct cluster *cluster, uint32_t partition)
 /* Whether all that this node has to hear has been heard. */
 static bool may_judge(const struct cluster *cluster)
 {
-	return fence_is_open(&cluster->fence) && !cluster->is_excluded &&
+	return cluster_has_lease(cluster) && !cluster->is_excluded &&
 	       cluster_sees_majority(cluster) && !cluster_is_overlapped(cluster);
 }
 
@@ -102,7 +97,7 @@ bool cluster_may_lack_data(const struct cluster *cluster)
 		if (cluster_is_lost_here(cluster, p))
 			return true;
 	}
-	return !cluster->fence.is_whole;
+	return !cluster->lease.was_held;
 }
 
 enum cluster_kept_fate cluster_judge_kept(const struct cluster *cluster, uint32_t partition,
@@ -114,10 +109,11 @@ enum cluster_kept_fate cluster_judge_kept(const struct cluster *cluster, uint32_
 	if (!gossip_is_joined(cluster->gossip))
 		return CLUSTER_KEPT_WAITS;
 	if (is_of_start && cluster->is_founder)
-		return is_mine(cluster, partition) ? CLUSTER_KEPT_IS_GOOD : CLUSTER_KEPT_IS_OLD;
+		return cluster_is_mine(cluster, partition) ? CLUSTER_KEPT_IS_GOOD
+							   : CLUSTER_KEPT_IS_OLD;
 	if (is_of_start && cluster->config.kept->cluster_id != gossip_cluster_id(cluster->gossip))
 		return CLUSTER_KEPT_IS_STRANGE;
-	if (!may_judge(cluster))
+	if (!may_judge(cluster) || partition_set_has(&cluster->passing, partition))
 		return CLUSTER_KEPT_WAITS;
 	if (!cluster_is_lost_here(cluster, partition) ||
 	    partition_map_epoch(map, partition) < epoch)
@@ -130,7 +126,7 @@ enum cluster_kept_fate cluster_judge_kept(const struct cluster *cluster, uint32_
 								: CLUSTER_KEPT_IS_GOOD;
 }
 
-static bool find_record(const struct gossip_state *state, uint64_t id, struct node *node)
+bool cluster_find_record(const struct gossip_state *state, uint64_t id, struct node *node)
 {
 	for (uint32_t i = 0; i < state->record_count; i++) {
 		if (node_record_decode(node, state->records[i].bytes, state->records[i].size) ==
@@ -150,54 +146,10 @@ uint64_t cluster_generation_after_kept(const struct cluster_kept *kept, const st
 	if (!kept || kept->cluster_id == 0 ||
 	    gossip_state_decode(&state, kept->latest, kept->latest_size) != 0)
 		return generation;
-	if (find_record(&state, self->id, &then) && then.generation >= generation)
+	if (cluster_find_record(&state, self->id, &then) && then.generation >= generation)
 		generation = node_generation_after(self, then.generation);
 	gossip_state_release(&state);
 	return generation;
-}
-
-static bool has_rumor(const struct gossip_state *state, const struct membership_rumor *rumor)
-{
-	for (uint32_t i = 0; i < state->rumor_count; i++) {
-		if (state->rumors[i].id == rumor->id && state->rumors[i].kind == rumor->kind &&
-		    state->rumors[i].generation == rumor->generation)
-			return true;
-	}
-	return false;
-}
-
-/* Whether the member may have forgotten votes that it gave after 'state'. A witness votes too. */
-static bool has_crashed_since(const struct gossip_state *state, const struct member *member)
-{
-	struct node then;
-	bool is_known = find_record(state, member->node.id, &then);
-	bool is_same_life = is_known && then.generation == member->node.generation;
-
-	if (is_known && !is_same_life && (member->node.health.troubles & NODE_TROUBLE_CRASHED))
-		return true;
-	if (member_state(member) != MEMBER_DEAD && member_state(member) != MEMBER_REMOVED)
-		return false;
-	return is_known && !(is_same_life && then.state == NODE_LEFT) &&
-	       !has_rumor(state, &member->rumor);
-}
-
-bool cluster_has_crashed_since_kept(const struct cluster *cluster)
-{
-	const struct cluster_kept *kept = cluster->config.kept;
-	struct gossip_state state;
-	bool has_crashed = false;
-
-	if (cluster_backups_wanted(cluster) == 0 || kept->cluster_id == 0)
-		return false;
-	if (gossip_state_decode(&state, kept->state, kept->state_size) != 0)
-		return true;
-	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
-		const struct member *member = membership_at(cluster_members(cluster), i);
-
-		has_crashed |= member && has_crashed_since(&state, member);
-	}
-	gossip_state_release(&state);
-	return has_crashed;
 }
 
 void cluster_note_loaded(struct cluster *cluster, uint32_t partition, uint32_t epoch_last)
@@ -220,7 +172,7 @@ bool cluster_pass_to_kept(struct cluster *cluster, uint32_t partition)
 	uint32_t epoch = partition_map_epoch(gossip_map(cluster->gossip), partition);
 
 	/* A cache that takes another node's partition over must not bring back older values. */
-	if (cluster->config.self.health.settings.is_cache && !is_mine(cluster, partition))
+	if (cluster->config.self.health.settings.is_cache && !cluster_is_mine(cluster, partition))
 		return false;
 	if (cluster_pass_to_newer(cluster, partition))
 		return true;
@@ -231,12 +183,12 @@ bool cluster_pass_to_kept(struct cluster *cluster, uint32_t partition)
 		partition_set_add(&cluster->restoring, partition);
 		partition_set_add(&cluster->offers.wanted, partition);
 	}
-	if (!is_mine(cluster, partition) || cluster->copies.forced[partition] == epoch)
+	if (!cluster_is_mine(cluster, partition) || cluster->copies.forced[partition] == epoch)
 		partition_set_add(&cluster->insisted, partition); /* the operator has claimed it */
-	if (is_mine(cluster, partition))
+	if (cluster_is_mine(cluster, partition))
 		return true;
-	cluster->are_routes_old = true;
-	return cluster_take(cluster, partition, cluster_epoch_seen(cluster, partition)) == 0;
+	return cluster_pass(cluster, partition, cluster_epoch_seen(cluster, partition),
+			    cluster->config.self.id) == 0;
 }
 
 uint32_t cluster_kept_epoch(const struct cluster *cluster, uint32_t partition, uint32_t epoch_last)
@@ -254,24 +206,23 @@ static void end_restoring(struct cluster *cluster, uint32_t partition)
 	cluster->offers.loaded_epochs[partition] = 0;
 }
 
-/* Without a bus there is nobody who has to know. */
 int cluster_take_kept(struct cluster *cluster, uint32_t partition, uint32_t epoch)
 {
-	int result =
-		is_mine(cluster, partition) ? cluster_take(cluster, partition, epoch - 1) : -ESTALE;
+	int result;
 
+	partition_set_add(&cluster->unserved, partition);
+	result = cluster_is_mine(cluster, partition) ? cluster_take(cluster, partition, epoch - 1)
+						     : -ESTALE;
 	if (result != 0)
 		return result;
 	end_restoring(cluster, partition);
-	partition_set_add(&cluster->unserved, partition);
-	if (cluster->config.has_bus) {
-		partition_set_add(&cluster->taken, partition);
-		cluster_confirm(cluster, partition);
-	} else {
-		cluster_hold(cluster, partition, true);
-	}
 	cluster_settle(cluster);
 	return 0;
+}
+
+bool cluster_is_taking(const struct cluster *cluster, uint32_t partition)
+{
+	return cluster_is_mine(cluster, partition) && partition_set_has(&cluster->taken, partition);
 }
 
 bool cluster_has_served_kept(const struct cluster *cluster, uint32_t partition)
@@ -292,7 +243,8 @@ void cluster_forget_kept(struct cluster *cluster, uint32_t partition)
 
 bool cluster_insist_on_kept(struct cluster *cluster, uint32_t partition)
 {
-	if (!partition_set_has(&cluster->restoring, partition) || !is_mine(cluster, partition))
+	if (!partition_set_has(&cluster->restoring, partition) ||
+	    !cluster_is_mine(cluster, partition))
 		return false;
 	partition_set_add(&cluster->insisted, partition);
 	return true;

@@ -8,8 +8,10 @@
 
 #include "controlplane/cluster/cluster_offers.h"
 #include "controlplane/membership/partition_map.h"
+#include "controlplane/legacy/gossip_votes.h"
 
 struct cluster;
+struct gossip_state;
 struct node;
 
 /* As the configuration has it from the start (cluster_config.kept). */
@@ -43,11 +45,6 @@ enum cluster_kept_fate {
 enum cluster_kept_fate cluster_judge_kept(const struct cluster *cluster, uint32_t partition,
 					  uint32_t epoch, uint32_t epoch_last);
 
-/* Whether a member has crashed, died or been removed since the state was kept. With copies it may have taken partitions over before that, and nobody may remember: votes are
- * in no file until the next save.
- */
-bool cluster_has_crashed_since_kept(const struct cluster *cluster);
-
 /* The partition was loaded at the start, and the node had owned it up to 'epoch_last'. */
 void cluster_note_loaded(struct cluster *cluster, uint32_t partition, uint32_t epoch_last);
 
@@ -70,6 +67,9 @@ uint32_t cluster_kept_epoch(const struct cluster *cluster, uint32_t partition, u
  */
 int cluster_take_kept(struct cluster *cluster, uint32_t partition, uint32_t epoch);
 
+/* Of a partition that was taken so: whether this node still waits for the agreement. */
+bool cluster_is_taking(const struct cluster *cluster, uint32_t partition);
+
 /* Of a partition that was taken so: whether it has been served. It may have moved on since, and left a backup here. */
 bool cluster_has_served_kept(const struct cluster *cluster, uint32_t partition);
 
@@ -80,6 +80,8 @@ void cluster_forget_kept(struct cluster *cluster, uint32_t partition);
 
 /* That of 'self', or a later one than the kept life's if the clock was set back. 'kept' may be NULL. */
 uint64_t cluster_generation_after_kept(const struct cluster_kept *kept, const struct node *self);
+bool cluster_find_record(const struct gossip_state *state, uint64_t id, struct node *node);
+
 void cluster_restoring_init(struct cluster *cluster);
 void cluster_restoring_joined(struct cluster *cluster);
 /* For NODE_TROUBLE_RESTORING. */

@@ -70,7 +70,7 @@ void cluster_tick_seeds(struct cluster *cluster)
 {
 	const struct node_address *seed;
 
-	cluster->is_resumed &= !cluster->fence.is_whole;
+	cluster->is_resumed &= !cluster->lease.was_held;
 	if (cluster->seed_count == 0 || cluster_now(cluster) < cluster->seed_at_ms ||
 	    !cluster_needs_seeds(cluster))
 		return;

@@ -8,41 +8,31 @@
 #include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/cluster/cluster_host.h"
 #include "controlplane/cluster/join_policy.h"
+#include "controlplane/cluster/table_driver.h"
+#include "controlplane/legacy/legacy.h"
 
 #define CLUSTER_STRANGER_SIZE 128u
 
 #define CLUSTER_TEXT_NO_BUS "this node has no cluster bus: start it with cluster.listen"
 
-/* What cluster_confirm() wants, and the round that sees to it. */
-struct cluster_spread {
-	struct partition_set wanted;
-	struct partition_set in_round; /* of those, what was entered before the round began */
-	uint64_t retry_at_ms;
-	bool is_under_way;
-	uint32_t round;
-	uint32_t next; /* index of the first member not asked yet */
-	uint32_t outstanding;
-	uint32_t taken; /* members that have the state */
+/* This node's right to serve. */
+struct cluster_lease {
+	bool is_held;
+	bool was_held; /* in this life */
+	uint64_t until_ms;
 };
 
-#define CLUSTER_MEMBER_WORDS (NODE_COUNT_MAX / 64u)
-
-/* The questions before the fence opens. Bits are indices of members. */
-struct cluster_fencing {
-	uint32_t next; /* index of the first member not asked yet */
-	uint64_t told[CLUSTER_MEMBER_WORDS];
-	uint64_t whole[CLUSTER_MEMBER_WORDS]; /* of those, whose memory is whole */
-	uint64_t teller;                      /* whose state was just fed in; 0: nobody's */
-	bool is_teller_whole;
-	/* When a majority last answered before the fence closed; 0 = it never did close. */
-	uint64_t majority_ms;
-	bool doubts_all;           /* see cluster_doubts_all() */
-	uint32_t waits_for_logged; /* in the last line about waiting; 0 = none */
-	uint64_t log_at_ms;        /* when that is repeated */
+/* A partition without data that this node has asked the table to give to it, or to pass to another node. */
+struct cluster_take {
+	uint32_t epoch; /* of the entry that was found vacant, with 'change' */
+	uint32_t change;
+	uint32_t next_epoch;
+	uint64_t receiver; /* of a partition that is passed */
 };
 
 /* While the node gives its partitions away. */
 struct cluster_leaving {
+	uint64_t vote_until_ms;  /* it waits no longer than this for the leader to take its vote */
 	bool is_map_handed_over; /* a majority knows, or is told, who has what */
 	uint64_t drained_ms;     /* since when; 0 = there is something left */
 	bool turns_away;         /* clients are told to ask other nodes; for good */
@@ -62,14 +52,15 @@ struct cluster_leaving {
 struct ended_life {
 	struct node_life life;
 	uint64_t at_ms;    /* of the proof */
-	bool was_in_touch; /* this node, with a majority */
+	bool was_in_touch; /* see legacy_is_in_touch() */
 };
 
 struct cluster_copies {
 	struct cluster_listener listener;
 	bool is_keeping;
-	uint64_t compare_at_ms;
-	uint32_t ended_count; /* ever */
+	uint32_t ordered; /* the number of copies that the operator wants, until the table has it */
+	uint64_t ordered_version; /* the table's, then */
+	uint32_t ended_count;     /* ever */
 	struct ended_life ended[CLUSTER_ENDED_MAX];
 	uint64_t forced_ms;                   /* when the operator last gave up a partition */
 	uint32_t forced[PARTITION_COUNT_MAX]; /* the epoch in which it was given up */
@@ -82,9 +73,10 @@ struct cluster_offers {
 	uint64_t ranks[PARTITION_COUNT_MAX];         /* see cluster_offer_kept() */
 	uint32_t loaded_epochs[PARTITION_COUNT_MAX]; /* see cluster_note_loaded(); 0 once judged */
 	struct partition_set wanted;                 /* see cluster_wants_kept() */
-	struct partition_set passed; /* lost here, and given to this node for its file */
-	uint32_t asked;              /* index of the member that was asked last, */
-	uint64_t asked_ms;           /* and when */
+	struct raft_position saved_table;            /* when the file was saved, */
+	struct partition_set saved_own;              /* and what this node owned by it */
+	uint32_t asked;                              /* index of the member that was asked last, */
+	uint64_t asked_ms;                           /* and when */
 	uint64_t report_at_ms;
 };
 
@@ -93,13 +85,18 @@ struct cluster {
 	struct cluster_options options;
 	struct state_machine machine; /* enum cluster_phase */
 	struct gossip *gossip;
-	struct fence fence;
-	struct cluster_fencing fencing;
-	struct cluster_spread spread;
+	struct cluster_lease lease;
+	struct table_driver table;
+	struct legacy legacy;
 	struct cluster_copies copies;
 	uint64_t tick_at_ms;
 	struct partition_set held;
-	struct partition_set taken;     /* without data; held once a majority knows of it */
+	struct partition_set outdated; /* held in an earlier epoch than the table's */
+	struct partition_set taken;    /* without data; held once that is agreed */
+	struct partition_set passing;  /* see cluster_pass() */
+	struct cluster_take takes[PARTITION_COUNT_MAX]; /* of those two */
+	bool doubts_all;                                /* see cluster_doubts_all() */
+	bool is_stalled;
 	struct partition_set lost;      /* as the routes have them, see cluster_is_lost() */
 	bool is_cut_off;                /* likewise, see cluster_is_cut_off() */
 	struct partition_set awaited;   /* own, lost, and a dead member may bring them: said so */
@@ -131,15 +128,18 @@ struct cluster {
 	bool has_yielded;    /* see CLUSTER_END_YIELDS */
 
 	struct cluster_leaving leaving;
-	struct partition_set given_up; /* of members that the operator said are off; to be taken */
+	uint64_t off
+		[RAFT_VOTER_COUNT_MAX]; /* voters that the operator said are off, by their places */
+	struct partition_set given_up;  /* of members that the operator said are off; to be taken */
 	char stranger[CLUSTER_STRANGER_SIZE];
 	uint64_t stranger_met_ms;
 	struct cluster_applicant refused;
 
-	struct partition_loss loss;    /* with what members have said, up to the last look */
-	uint64_t loss_accepted_at_ms;  /* when this node last heard of an acceptance */
-	struct partition_set unserved; /* taken from the snapshot, and not held since */
-	struct partition_set forgiven; /* the operator has accepted their loss in advance */
+	struct partition_loss loss;      /* with what members have said, up to the last look */
+	uint64_t loss_accepted_at_ms;    /* when this node last heard of an acceptance */
+	struct partition_set unreported; /* whose loss the table lacks yet; they are not served */
+	struct partition_set unserved;   /* taken from the snapshot, and not held since */
+	struct partition_set forgiven;   /* the operator has accepted their loss in advance */
 
 	uint32_t moves_left; /* of a rebalance */
 	struct cluster_load_listener load_listener;
@@ -194,8 +194,20 @@ int cluster_exchange(struct cluster *cluster, const struct node_address *to,
 /* Asks for the end of the process, once. */
 void cluster_end_process(struct cluster *cluster, enum cluster_end why);
 
-/* This node owns 'partition' from the next epoch on; as cluster_learn(). Errors of gossip_claim(). */
-int cluster_take(struct cluster *cluster, uint32_t partition, uint32_t epoch_seen);
+/* Tells the observers and the workers at the end of this turn. */
+void cluster_map_changed(struct cluster *cluster);
+
+static inline struct node_life cluster_life(const struct cluster *cluster)
+{
+	return (struct node_life){ cluster->config.self.id,
+				   gossip_self(cluster->gossip)->generation };
+}
+
+static inline bool cluster_is_mine(const struct cluster *cluster, uint32_t partition)
+{
+	return partition_map_owner(gossip_map(cluster->gossip), partition) ==
+	       cluster->config.self.id;
+}
 
 /* --- cluster_door.c: who may open a channel to this node --- */
 
@@ -230,35 +242,66 @@ bool cluster_meet_remembering(struct cluster *cluster, const struct bus_peer *pe
 /* A member calls its seeds while cluster_needs_seeds(), because other members may have new addresses. */
 void cluster_tick_seeds(struct cluster *cluster);
 
-/* --- cluster_fencing.c: what this node may serve --- */
+/* --- cluster_lease.c: whether this node may serve --- */
 
-void cluster_follow_fence(struct cluster *cluster, enum fence_step step);
-void cluster_tick_fence(struct cluster *cluster);
-/* Tells the workers how long they may serve. */
+/* The workers stop serving at 'until_ms' by themselves, also if this thread stands still. */
+void cluster_set_lease(struct cluster *cluster, bool is_held, uint64_t until_ms);
+
+/* Tells the workers. The routes must be up to date. */
 void cluster_renew_lease(const struct cluster *cluster);
-/* The serving fence of a founder: there is nobody to ask. */
-void cluster_open_fence(struct cluster *cluster);
-/* Somebody has told what it knows, in that round of questions: the state just fed in; or it has not. */
-void cluster_fence_answered(struct cluster *cluster, uint32_t round, bool is_ok);
+
+/* --- cluster_taking.c: partitions that no running node has --- */
+
+/* This node, which has found the partition vacant, owns it from the epoch after 'epoch_seen' on. It holds it when that is agreed.
+ * 0, or the errors of partition_map_claim().
+ */
+int cluster_take(struct cluster *cluster, uint32_t partition, uint32_t epoch_seen);
+
+/* The same, but the partition goes to 'receiver', which may be this node, to be loaded from its file. */
+int cluster_pass(struct cluster *cluster, uint32_t partition, uint32_t epoch_seen,
+		 uint64_t receiver);
+
+/* Whether one of those two is under way. */
+bool cluster_is_asking_for(const struct cluster *cluster, uint32_t partition);
+
+/* Draws the conclusions from the table. With 'repeats' it also proposes again what is still open. */
+void cluster_follow_takes(struct cluster *cluster, bool repeats);
+
+/* Whether this node has found the partition vacant, and that still holds. */
+bool cluster_has_won(const struct cluster *cluster, uint32_t partition);
+
+/* Whether the partition was passed to this node, by one that has already waited for absent members. */
+bool cluster_was_passed(const struct cluster *cluster, uint32_t partition);
+
 /* The partitions on their way: a living member takes or gives them, or this node does. */
 void cluster_collect_moving(const struct cluster *cluster, struct partition_set *moving);
 /* Takes back, empty, what this node owned when it died, once nobody can bring it any more: no living member takes or gives
  * it, and none that died did, unless it started anew since, or was removed.
  */
 void cluster_tick_take_back(struct cluster *cluster);
-/* This node takes 'partition' without data, and serves it when a majority knows: else its next life would not, and take the
+/* This node takes 'partition' without data, and serves it when that is agreed: else its next life would not, and take the
  * same epoch. If a snapshot has the partition, cluster_pass_to_kept() is done instead. Errors of cluster_take().
  */
 int cluster_take_empty(struct cluster *cluster, uint32_t partition);
-/* A majority knows who owns 'partition'. */
+/* It is agreed that this node owns 'partition'. */
 void cluster_serve_taken(struct cluster *cluster, uint32_t partition);
 
 /* --- cluster_copies.c --- */
 
 void cluster_tick_copies(struct cluster *cluster);
 void cluster_hear_votes(struct cluster *cluster, const struct gossip_action *action);
-/* An owner repeats its entries until all members have them. If it has ended, this node may have missed the newest. */
-bool cluster_may_miss_entry(const struct cluster *cluster, uint32_t partition);
+/* Proposes the number of copies that the operator has ordered. */
+void cluster_follow_copies(struct cluster *cluster, bool repeats);
+
+/* The number of copies by the members' records, if an operator has ordered it; else 0. */
+uint32_t cluster_copies_in_records(const struct cluster *cluster);
+
+/* NULL: this node has no proof that the life has ended. */
+const struct ended_life *cluster_find_ended(const struct cluster *cluster,
+					    const struct node_life *life);
+
+/* Has the keeper look at once. */
+void cluster_wake_listener(const struct cluster *cluster);
 /* Whether the members have to vote before this node takes the partition empty or from a snapshot. */
 bool cluster_needs_vote(const struct cluster *cluster, uint32_t partition);
 /* The operator wants that vote. */
@@ -266,37 +309,31 @@ void cluster_force_vacancy(struct cluster *cluster, uint32_t partition);
 /* The partition is then taken in a later epoch than this one. */
 uint32_t cluster_epoch_seen(const struct cluster *cluster, uint32_t partition);
 
-/* --- cluster_doubts.c --- */
+/* --- cluster_offers.c --- */
 
-/* The fence opens. Decides whether cluster_doubts_all() holds. */
-void cluster_judge_absence(struct cluster *cluster);
+/* Notes what the table said when this node's snapshot was saved. */
+void cluster_recall_saved_table(struct cluster *cluster);
 
 /* --- cluster_losses.c --- */
 
 /* Takes over the losses that an earlier life knew of this cluster. */
 void cluster_recall_losses(struct cluster *cluster);
 
-/* --- cluster_overlaps.c --- */
+/* Proposes the losses that the table lacks, and serves their partitions once it has them. */
+void cluster_follow_losses(struct cluster *cluster, bool repeats);
 
-/* Members whose earlier process may serve, although a later one has joined from another address. */
-void cluster_collect_overlaps(const struct cluster *cluster, struct node_health *health);
-/* Puts them into this node's record. */
-void cluster_tell_overlaps(struct cluster *cluster);
-/* Whether that holds of this node: another process of its name may serve. */
+/* --- cluster_members.c --- */
+
+/* Tells the table which lives have ended, and forgets members that are gone and hold nothing. */
+void cluster_tend_members(struct cluster *cluster);
+
+/* Whether another process of this node's name may serve. */
 bool cluster_is_overlapped(const struct cluster *cluster);
 
-/* --- cluster_spreading.c --- */
-
-/* Begins a round when one is wanted. */
-void cluster_tick_spread(struct cluster *cluster);
-/* One of 'round' has taken this node's state, or not. */
-void cluster_spread_answered(struct cluster *cluster, uint32_t round, bool is_ok);
-/* A member has started anew. It may be one of those that have taken the state, and has forgotten it, and asked others for
- * what they know before they were told: the round is void, and begins again.
- */
-void cluster_spread_forgotten(struct cluster *cluster);
-
 /* --- cluster_giving_up.c --- */
+
+/* The map has a new owner. A voter may have got the partition by an entry that is committed only after it was given up. */
+void cluster_note_owner(struct cluster *cluster, const struct partition_owner *owner);
 
 /* Takes partitions of members that were given up, as soon as that is allowed. */
 void cluster_tick_given_up(struct cluster *cluster);

@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "controlplane/cluster/ballot.h"
 #include "controlplane/util/refusal.h"
 
 static bool concerns(const struct node *node, uint32_t partition)
@@ -135,32 +134,6 @@ const struct node *resize_find_without_share(const struct membership *membership
 	}
 	free(plan);
 	return found;
-}
-
-int resize_need_majority(const struct membership *membership, bool is_leaving, char *error)
-{
-	uint32_t living = membership_live_count(membership), dead = 0;
-	const char *name = NULL;
-	bool can_vote;
-
-	for (uint32_t i = 1; i < membership_index_end(membership); i++) {
-		const struct member *member = membership_at(membership, i);
-
-		if (member && member_state(member) == MEMBER_DEAD) {
-			dead++;
-			name = member->node.name;
-		}
-	}
-	can_vote = 2 * living >
-		   ballot_voter_count(living + dead, membership_stopped_count(membership));
-	if (dead == 0 || (can_vote && living > dead + is_leaving))
-		return 0;
-	return refuse(error, -EAGAIN,
-		      "%u of %u members are dead, %s among them, so %s: start dead members again, "
-		      "or remove them first (see godwitctl cluster check)",
-		      dead, living + dead, name,
-		      can_vote ? "no majority would be left without this node"
-			       : "too few could vote on a move");
 }
 
 int resize_check(const struct membership *membership, const struct partition_map *map,

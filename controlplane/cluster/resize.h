@@ -40,11 +40,6 @@ uint32_t resize_list_members(const struct membership *membership, struct rebalan
 const struct node *resize_find_without_share(const struct membership *membership,
 					     const struct partition_map *map);
 
-/* A move needs the votes of a majority, and the cluster needs one to serve. Refuses as the commands of cluster.h do if too many members are dead
- * for a vote; with 'is_leaving', also if no majority would be left without this node.
- */
-int resize_need_majority(const struct membership *membership, bool is_leaving, char *error);
-
 /* Whether the size may be changed now: 0, or -EBUSY and a sentence in 'error' that names the partition on
  * its way, or the node that leaves, and says what to do. Moves of the partitions in 'yielding' (NULL = none) are not in the way.
  */

@@ -175,6 +175,8 @@ struct options {
 	char cluster_zone[OPTION_TEXT_SIZE];
 	uint32_t cluster_probe_ms;
 	uint32_t cluster_handover_ms;
+	uint32_t cluster_votes; /* 0 or 1 */
+	uint32_t cluster_forget_ms;
 
 	uint32_t migration_jobs;    /* at once, on each side */
 	uint64_t migration_rate;    /* bytes per second; OPTION_NONE = no limit */

@@ -107,12 +107,28 @@ static void add_partners(struct end_watch *watch)
 	const struct gossip *gossip = cluster_gossip(watch->cluster);
 
 	for (uint32_t p = 0; p < gossip_map(gossip)->partition_count; p++) {
-		const struct partition_entry *own = &gossip_vote_of(gossip, p)->own;
+		const struct partition_entry *own = cluster_own_entry(watch->cluster, p);
 
 		for (uint32_t i = 0; i <= BACKUP_COUNT_MAX && own->epoch != 0; i++) {
 			if (partition_entry_life(own, i)->id != gossip_self(gossip)->id)
 				add(watch, partition_entry_life(own, i));
 		}
+	}
+}
+
+/* So that a leader which has ended is replaced at once. */
+static void add_voters(struct end_watch *watch)
+{
+	const struct cluster_table *table = cluster_table_of(watch->cluster);
+	const struct raft *raft = table ? cluster_raft(watch->cluster) : NULL;
+
+	for (uint32_t i = 0; raft && raft_is_voter(raft) && i < raft->saved.base.voters.count;
+	     i++) {
+		const struct table_member *row =
+			cluster_table_find(table, raft->saved.base.voters.ids[i].node);
+
+		if (row && row->life.id != raft->saved.id.node)
+			add(watch, &row->life);
 	}
 }
 
@@ -136,6 +152,7 @@ void end_watch_tick(struct end_watch *watch)
 	if (now_ms < watch->tick_at_ms || !cluster_config_of(watch->cluster)->takes_proof)
 		return;
 	watch->tick_at_ms = now_ms + TICK_MS;
+	add_voters(watch);
 	add_partners(watch);
 	if (cluster_takes_over_caches(watch->cluster))
 		add_caches(watch);

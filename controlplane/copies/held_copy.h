@@ -4,7 +4,7 @@
 #define CONTROLPLANE_COPIES_HELD_COPY_H
 
 #include "controlplane/membership/node.h"
-#include "controlplane/membership/partition_vote.h"
+#include "controlplane/membership/partition_entry.h"
 #include "controlplane/membership/vote_message.h"
 #include "controlplane/util/state_machine.h"
 
@@ -52,6 +52,7 @@ struct held_copy {
 	uint64_t tell_at_ms;
 	bool is_whole;
 	bool is_dismissed;
+	bool has_peer_served; /* the owner, or the heir, is known to have begun to serve */
 
 	/* A backup has these. */
 	uint64_t expecting_ms; /* since then a change of the owner is due; 0 = none is */

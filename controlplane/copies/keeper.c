@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "controlplane/copies/keeper_state.h"
+#include "controlplane/legacy/ownership_ballots.h"
 
 /* Between two runs: at rest, and while something is under way. */
 #define REST_US 50000u
@@ -98,9 +99,19 @@ static bool is_orphan(const struct keeper *keeper, uint32_t partition)
 		cluster_is_voted_out(keeper->options.cluster, partition));
 }
 
+/* A new era has raised the epoch of a partition that this node holds. */
+static bool must_take_again(const struct keeper *keeper, uint32_t partition)
+{
+	const struct cluster *cluster = keeper->options.cluster;
+
+	return cluster_is_voted_out(cluster, partition) &&
+	       node_life_equals(&cluster_entry(cluster, partition)->owner, &keeper->self);
+}
+
 void keeper_tell_forgotten(struct keeper *keeper, const struct kept *kept)
 {
-	const struct partition_entry *vote = ownership_newest(keeper, kept->partition);
+	const struct partition_entry *vote =
+		cluster_entry(keeper->options.cluster, kept->partition);
 	bool is_in_map = !kept_is_mine(keeper, kept);
 	char name[NODE_NAME_SIZE];
 
@@ -126,11 +137,12 @@ static void forget(struct keeper *keeper, struct kept *kept)
 
 static void step_idle(struct keeper *keeper, struct kept *kept)
 {
-	if (is_orphan(keeper, kept->partition)) {
+	if (is_orphan(keeper, kept->partition) && !must_take_again(keeper, kept->partition)) {
 		forget(keeper, kept);
 	} else if (partition_set_has(cluster_held(keeper->options.cluster), kept->partition)) {
 		if (kept_is_mine(keeper, kept) &&
-		    (keeper->backups_wanted > 0 || kept->giving.target != 0))
+		    (keeper->backups_wanted > 0 || kept->giving.target != 0 ||
+		     must_take_again(keeper, kept->partition)))
 			owner_begin(keeper, kept);
 	} else if (kept->held.offer.kind != 0) {
 		backup_take_offer(keeper, kept);
@@ -156,7 +168,7 @@ static void end_parking(struct keeper *keeper, struct kept *kept)
 	const struct sent_copy *copy = sending_find_new(kept);
 	bool goes_on = kept_is(kept, KEEPER_OWNING)
 			       ? kept->has_command || (copy && copy->is_cold)
-			       : kept_is_mine(keeper, kept) &&
+			       : (kept_is_mine(keeper, kept) || kept_is(kept, KEEPER_CLAIMING)) &&
 					 keeper->now_ms < kept->since_ms + PARKING_MS;
 
 	if (goes_on)
@@ -216,7 +228,7 @@ static void run_one(struct keeper *keeper, struct kept *kept)
 {
 	uint32_t role = KEEPER_ROLE_COUNT;
 
-	ownership_learn(keeper, kept);
+	ownership_follow(keeper, kept);
 	conclude(keeper, kept);
 	if (kept->is_parking)
 		end_parking(keeper, kept);
@@ -328,6 +340,7 @@ static void run_all(struct keeper *keeper)
 	if (keeper->are_routes_old)
 		cluster_publish(keeper->options.cluster);
 	keeper->are_routes_old = false;
+	cluster_send_proposals(keeper->options.cluster);
 	keeper_send_all(keeper);
 }
 
@@ -370,6 +383,12 @@ uint64_t keeper_wait_us(const struct keeper *keeper)
 
 /* ---- what others say ---- */
 
+/* A backup's peer serves in the epoch of the copy, and the node that a partition was handed to in the next one. */
+static uint32_t find_peer_epoch(const struct held_copy *held)
+{
+	return held_is_releasing(held) ? held->first.epoch + 1 : held->first.epoch;
+}
+
 static void hear_note(struct keeper *keeper, struct kept *kept, uint64_t from,
 		      const struct copy_note *note)
 {
@@ -387,7 +406,7 @@ static void hear_note(struct keeper *keeper, struct kept *kept, uint64_t from,
 		heir_hear(keeper, kept, from, note);
 		break;
 	case COPY_NOTE_HOLDING:
-		owner_hear_holder(keeper, kept, from, note->copy);
+		owner_hear_holder(keeper, kept, from, note);
 		break;
 	case COPY_NOTE_WANT:
 	case COPY_NOTE_CANCEL:
@@ -416,6 +435,8 @@ static void hear_note(struct keeper *keeper, struct kept *kept, uint64_t from,
 		break;
 	case COPY_NOTE_SERVING:
 		kept->news = (struct partition_owner){ note->partition, note->epoch, from };
+		kept->held.has_peer_served |= from == kept->held.peer.life.id &&
+					      note->epoch >= find_peer_epoch(&kept->held);
 		break;
 	default:
 		break;
@@ -439,7 +460,7 @@ static void hear(void *context, uint64_t from, const struct vote_packet *packet)
 
 	read_clock(keeper);
 	if (packet && make_roles(keeper)) {
-		ownership_hear(keeper, from, packet);
+		ballots_hear(keeper, from, packet);
 		for (uint32_t i = 0; i < packet->note_count; i++) {
 			const struct copy_note *note = &packet->notes[i];
 

@@ -17,7 +17,7 @@ struct full_syncs;
  *              invited                    the owner is silent,              its lease
  *      IDLE ------------> FOLLOWING ----- has ended, or lets go ---> CLOSED - is over --> CLAIMING
  *       | ^                 |   ^                                    |  ^  ^                 |
- *       | |    dismissed,   |   +------- a new owner goes on --------+  |  |                 | a majority
+ *       | |    dismissed,   |   +------- a new owner goes on --------+  |  |                 | the table
  *       | +--- or voted out-+                                           |  +-- voted out --+ | agrees
  *       |      (also from CLOSED and CLAIMING)       hands over, or     |                  | v
  *       +--- owns it ---> OWNING ------------------- is voted out ------+               PROMOTING
@@ -25,9 +25,9 @@ struct full_syncs;
  *                           +------------ the other backups follow, or are voted out --------+
  *
  * Four rules keep every acknowledged write:
- * 1. Replies wait for a backup from before an entry names it until a majority has accepted one that does not.
+ * 1. Replies wait for a backup from before an entry names it until the table has one that does not.
  * 2. Only a life that the newest entry names takes the partition with data.
- * 3. It asks for votes only when the owner cannot answer any more.
+ * 3. It claims only when the owner cannot answer any more.
  * 4. No node gives up another one that has the data, unless that has ended, says so itself, is replaced, or is lost to a majority.
  *
  * Without backups the target of a move, the heir, is named by no entry before its own, and no reply waits for it: see keeper_heir.c.
@@ -41,7 +41,7 @@ enum keeper_role {
 	KEEPER_CLAIMING,
 	KEEPER_PROMOTING,
 	KEEPER_DROPPING, /* on the way to IDLE */
-	KEEPER_VACATING, /* has no data, and asks the members to agree that nobody has */
+	KEEPER_VACATING, /* has no data, and finds out whether anybody has */
 	KEEPER_ROLE_COUNT,
 };
 

@@ -2,6 +2,7 @@
 /* A partition's backup: takes the copy, watches the owner, and claims the partition when that has gone. */
 #include "controlplane/copies/keeper_state.h"
 #include "dataplane/inspect/dataplane_memory.h"
+#include "controlplane/legacy/ownership_ballots.h"
 
 /* Between two times that the owner is told of the copy. */
 #define HOLDING_MS 1000u
@@ -51,6 +52,7 @@ static void turn_to_offer(const struct keeper *keeper, struct held_copy *held)
 	held->claim_at_ms = keeper->now_ms + KEEPER_CLAIM_MS;
 	held->tell_at_ms = keeper->now_ms + HOLDING_MS;
 	held->is_whole = is_resumed;
+	held->has_peer_served = !is_resumed;
 }
 
 static void follow(struct keeper *keeper, struct kept *kept, enum partition_command_kind kind)
@@ -139,7 +141,9 @@ static enum copy_reason judge_invitation(struct keeper *keeper, struct kept *kep
 	if (offer->kind != COPY_NOTE_INVITE || (!is_heir && offer->kind_of_copy != COPY_BACKUP) ||
 	    (is_heir && kept->taking.job == 0) || !keeper->is_able ||
 	    cluster_phase(keeper->options.cluster) != CLUSTER_MEMBER ||
-	    offer->epoch < partition_map_epoch(keeper->map, offer->partition))
+	    offer->epoch < partition_map_epoch(keeper->map, offer->partition) ||
+	    (cluster_uses_table(keeper->options.cluster) &&
+	     offer->epoch > partition_map_epoch(keeper->map, offer->partition)))
 		return COPY_REASON_BUSY;
 	kept->last_offer = (struct last_offer){ kept->held.offerer.life, kind,
 						room_need_of(offer->items, offer->bytes) };
@@ -245,6 +249,8 @@ static bool is_owner_gone(struct keeper *keeper, const struct kept *kept)
 
 	if (keeper_has_ended(keeper, &held->peer))
 		return keeper->now_ms >= quiet_ms + ENDED_MS;
+	if (!cluster_is_active(keeper->options.cluster, &held->peer.life))
+		return true;
 	if (held->expecting_ms != 0)
 		return keeper_is_lost(keeper, &held->peer.life, held->expecting_ms);
 	return keeper_is_lost(keeper, &held->peer.life, quiet_ms) &&
@@ -263,8 +269,11 @@ static bool is_lane_closed(const struct keeper *keeper, const struct kept *kept)
 /* A hand-over to this node is due, or the next owner has not begun to serve. Its lane may carry other partitions meanwhile, so it is never quiet. */
 static bool expects_new_owner(const struct keeper *keeper, const struct kept *kept)
 {
-	return (kept->taking.job != 0 && kept->entry.epoch != 0) ||
-	       partition_map_epoch(keeper->map, kept->partition) < kept->held.first.epoch;
+	if (kept->taking.job != 0 && kept->entry.epoch != 0)
+		return true;
+	return cluster_uses_table(keeper->options.cluster)
+		       ? !kept->held.has_peer_served
+		       : partition_map_epoch(keeper->map, kept->partition) < kept->held.first.epoch;
 }
 
 static void step_following(struct keeper *keeper, struct kept *kept)
@@ -333,6 +342,14 @@ static bool may_stay(struct keeper *keeper, const struct kept *kept, const struc
 	       !keeper_is_lost(keeper, life, keeper->now_ms);
 }
 
+/* The table shows the new owner to the other nodes before it serves. Their requests wait here meanwhile. */
+void backup_begin_claiming(struct keeper *keeper, struct kept *kept)
+{
+	keeper_move(keeper, kept, KEEPER_CLAIMING);
+	if (cluster_uses_table(keeper->options.cluster))
+		owner_park(keeper, kept, PARTITION_ALL_FENCED);
+}
+
 void backup_claim(struct keeper *keeper, struct kept *kept)
 {
 	struct node_life backups[BACKUP_COUNT_MAX] = { 0 };
@@ -346,16 +363,21 @@ void backup_claim(struct keeper *keeper, struct kept *kept)
 	}
 	if (kept->held.former.epoch == 0)
 		kept->held.former = kept->entry;
-	keeper_move(keeper, kept, KEEPER_CLAIMING);
+	backup_begin_claiming(keeper, kept);
 	ownership_take(keeper, kept, &kept->entry);
 	ownership_set_backups(keeper, kept, backups);
 }
 
-/* The owner's question may still be on its way. If this node accepted it without the data, the backup that it replaces could never claim. */
+/* The owner's proposal may still be on its way. If this node were named without the data, the backup that it replaces could never claim. */
 static bool may_be_named(const struct keeper *keeper, const struct kept *kept)
 {
-	return keeper_find(keeper, &kept->held.peer.life) &&
-	       cluster_vacancy(keeper->options.cluster, kept->partition) == CLUSTER_NO_VACANCY;
+	const struct cluster *cluster = keeper->options.cluster;
+	const struct node_life *owner = &kept->held.peer.life;
+
+	return (keeper_find(keeper, owner) ||
+		(cluster_uses_table(cluster) &&
+		 cluster_table_standing_of(cluster_table_of(cluster), owner) != TABLE_EXPIRED)) &&
+	       cluster_vacancy(cluster, kept->partition) == CLUSTER_NO_VACANCY;
 }
 
 static void step_closed(struct keeper *keeper, struct kept *kept)
@@ -375,9 +397,9 @@ static void leave_out_silent(struct keeper *keeper, struct kept *kept)
 	struct node_life backups[BACKUP_COUNT_MAX] = { 0 };
 
 	for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++) {
-		if (!ownership_misses_backup(keeper, kept, i) &&
-		    may_stay(keeper, kept, &proposal_next(&kept->proposal)->backups[i]))
-			backups[i] = proposal_next(&kept->proposal)->backups[i];
+		if (!ballots_miss_backup(keeper, kept, i) &&
+		    may_stay(keeper, kept, &kept->proposal.next.backups[i]))
+			backups[i] = kept->proposal.next.backups[i];
 	}
 	ownership_set_backups(keeper, kept, backups);
 }
@@ -386,7 +408,8 @@ static void step_claiming(struct keeper *keeper, struct kept *kept)
 {
 	if (kept_proposal_is(kept, PROPOSAL_LOST))
 		backup_drop(keeper, kept);
-	else if (is_asked_to_resume(kept))
+	else if (is_asked_to_resume(kept) &&
+		 (kept->proposal.is_ballot || !kept->proposal.may_be_decided))
 		keeper_move(keeper, kept, KEEPER_CLOSED);
 	else if (kept_proposal_is(kept, PROPOSAL_DECIDED))
 		owner_promote(keeper, kept);
@@ -396,34 +419,42 @@ static void step_claiming(struct keeper *keeper, struct kept *kept)
 
 /* ---- steps ---- */
 
-/* No entry that names a backup is decided without its vote. So a later epoch that it has not voted for does without it. */
+/* A backup knows each entry that names it before the map has that epoch. So a later epoch does without it. */
 static bool is_left_out(const struct keeper *keeper, const struct kept *kept)
 {
 	return partition_map_epoch(keeper->map, kept->partition) >
-	       RTE_MAX(kept->entry.epoch, kept->held.first.epoch);
+		       RTE_MAX(kept->entry.epoch, kept->held.first.epoch) &&
+	       !heir_is_awaited(keeper, kept);
 }
 
 static void remind_peer(struct keeper *keeper, struct kept *kept)
 {
 	struct held_copy *held = &kept->held;
 
-	if (held_is_releasing(held) && !kept_is(kept, KEEPER_CLOSED))
+	if (held_is_releasing(held) && !kept_is(kept, KEEPER_CLOSED) &&
+	    !heir_is_awaited(keeper, kept))
 		return;
 	if (!keeper_is_due(keeper, &held->tell_at_ms,
 			   held_is_releasing(held) ? KEEPER_REPEAT_MS : HOLDING_MS) ||
 	    !keeper_find(keeper, &held->peer.life))
 		return;
-	if (held_is(held, FORMER_HANDING_OVER))
+	if (held_is_releasing(held) && held_has_heir(held))
 		keeper_tell(keeper, held->peer.life.id, &held->hand_over);
+	else if (held_is_releasing(held))
+		keeper_say(keeper, held->peer.life.id, COPY_NOTE_RELEASE, kept, held->number);
 	else
-		keeper_say(keeper, held->peer.life.id,
-			   held_is_releasing(held) ? COPY_NOTE_RELEASE : COPY_NOTE_HOLDING, kept,
-			   held->number);
+		keeper_tell(keeper, held->peer.life.id,
+			    &(struct copy_note){
+				    .kind = COPY_NOTE_HOLDING,
+				    .partition = kept->partition,
+				    .copy = held->number,
+				    .epoch = held->has_peer_served ? 0 : held->first.epoch });
 }
 
 void backup_step(struct keeper *keeper, struct kept *kept)
 {
-	const struct partition_entry *own = ownership_newest_own(keeper, kept->partition);
+	const struct partition_entry *own =
+		cluster_own_entry(keeper->options.cluster, kept->partition);
 
 	if (partition_entry_compare(own, &kept->held.first) >= 0 &&
 	    partition_entry_compare(own, &kept->entry) > 0)

@@ -1,17 +1,17 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The end of a move without backups: the heir has a whole copy, wins a vote, and the owner drops its own.
+/* The end of a move without backups: the heir has a whole copy, claims the partition, and the owner drops its own.
  *
- *      owner                                    heir                          members
- *      BID ---------------------------------->  asks for the next epoch --->  promise
- *          <------------------------ PROMISED
- *      parks requests, and serves no more
- *      HAND_OVER {version, count, digest} --->  waits for the last writes,
- *                                               compares, claims ---------->  accept
- *          <------------------------- SERVING   serves
- *      forwards what was parked, drops
+ *   owner                                   heir                         voters
+ *   BID ----------------------------------> checks that it reaches them
+ *       <------------------------ PROMISED
+ *   parks requests, and serves no more
+ *   HAND_OVER {version, count, digest} ---> waits for the last writes,
+ *                                           compares, claims ----------> commit
+ *       <------------------------- SERVING  serves
+ *   forwards what was parked, drops
  *
- * The promises come first, so that requests are parked for two round trips, and only when the vote can be won. No reply ever waits for the heir:
- * it claims only what is equal to a partition that takes no more writes. An owner that hears nothing claims again. The vote lets one of them win.
+ * BID comes first, so that requests are parked only when the claim is likely to be committed. No reply ever waits for the heir: it claims
+ * only what is equal to a partition that takes no more writes. An owner that hears nothing claims again. The table lets one of them win.
  */
 #include "controlplane/cluster/cluster_offers.h"
 #include "controlplane/copies/keeper_state.h"
@@ -35,8 +35,7 @@ static bool may_do_without_peer(const struct keeper *keeper, const struct kept *
 	const struct held_copy *held = &kept->held;
 	const struct member *member = membership_find(keeper->members, held->peer.life.id);
 
-	if (!member || !keeper->is_able ||
-	    cluster_fence_state(keeper->options.cluster) != FENCE_OPEN ||
+	if (!member || !keeper->is_able || !cluster_has_lease(keeper->options.cluster) ||
 	    cluster_has_overlap(keeper->options.cluster, member->node.id))
 		return false;
 	return (member->node.generation > held->peer.life.generation &&
@@ -94,14 +93,28 @@ void heir_hand_over(struct keeper *keeper, struct kept *kept)
 	keeper_command(keeper, kept, PARTITION_COPY_DRAIN)->slot = slot;
 }
 
+/* If the heir has saved newer items, it has served. */
+bool heir_is_awaited(const struct keeper *keeper, const struct kept *kept)
+{
+	const struct partition_entry *entry =
+		cluster_entry(keeper->options.cluster, kept->partition);
+	const struct held_copy *held = &kept->held;
+
+	return cluster_uses_table(keeper->options.cluster) && kept_has_heir(kept) &&
+	       held_is_releasing(held) && !held->has_peer_served &&
+	       node_life_equals(&entry->owner, &held->peer.life) &&
+	       entry->epoch == held->first.epoch + 1 &&
+	       compare_peer_file(keeper, kept) != CLUSTER_FILE_NEWER;
+}
+
 /* Members have accepted the heir's claim, but it has died before anybody heard that it serves. This node has the newest items that are left. */
 static bool may_succeed_heir(const struct keeper *keeper, const struct kept *kept)
 {
 	const struct held_copy *held = &kept->held;
-	const struct partition_entry *rival = proposal_rival(&kept->proposal);
+	const struct partition_entry *rival = &kept->proposal.rival;
 
 	return node_life_equals(&rival->owner, &held->peer.life) &&
-	       partition_entry_compare(rival, proposal_expected(&kept->proposal)) > 0 &&
+	       partition_entry_compare(rival, &kept->proposal.expected) > 0 &&
 	       may_do_without_peer(keeper, kept);
 }
 
@@ -117,11 +130,11 @@ static void step_former_owner(struct keeper *keeper, struct kept *kept)
 		owner_promote(keeper, kept);
 	} else if (may_succeed_heir(keeper, kept)) {
 		held_advance(&kept->held, FORMER_SUCCEEDING);
-		ownership_take(keeper, kept, proposal_rival(&kept->proposal));
+		ownership_take(keeper, kept, &kept->proposal.rival);
 	} else if (kept_proposal_is(kept, PROPOSAL_LOST) &&
-		   keeper->now_ms >= proposal_asked_ms(&kept->proposal) + KEEPER_LEASE_MS) {
+		   keeper->now_ms >= kept->proposal.asked_ms + KEEPER_LEASE_MS) {
 		/* The answers tell who is next. */
-		ownership_take(keeper, kept, proposal_expected(&kept->proposal));
+		ownership_take(keeper, kept, &kept->proposal.expected);
 	}
 }
 
@@ -141,7 +154,7 @@ static void bid(struct keeper *keeper, struct kept *kept)
 static void claim(struct keeper *keeper, struct kept *kept)
 {
 	bid(keeper, kept);
-	keeper_move(keeper, kept, KEEPER_CLAIMING);
+	backup_begin_claiming(keeper, kept);
 	ownership_go_on(keeper, kept);
 }
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A partition's owner: has the members vote on its backups, begins to serve after a claim, and hands over. */
+/* A partition's owner: has its backups entered, begins to serve after a claim, and hands over. */
 #include "controlplane/copies/keeper_state.h"
+#include "controlplane/legacy/ownership_ballots.h"
 
 /* Between two attempts to hand over. */
 #define HAND_OVER_PAUSE_MS 1000u
@@ -9,7 +10,9 @@ void owner_begin(struct keeper *keeper, struct kept *kept)
 {
 	uint32_t epoch = partition_map_epoch(keeper->map, kept->partition);
 
-	if (kept->entry.epoch != epoch)
+	if (cluster_uses_table(keeper->options.cluster))
+		kept->entry = *cluster_entry(keeper->options.cluster, kept->partition);
+	else if (kept->entry.epoch != epoch)
 		kept->entry = (struct partition_entry){ .epoch = epoch, .owner = keeper->self };
 	kept->owner = (struct owner_side){ 0 };
 	keeper_move(keeper, kept, KEEPER_OWNING);
@@ -19,8 +22,8 @@ static void go_on_without(const struct keeper *keeper, struct kept *kept,
 			  const struct node_life *life, uint64_t heard_ms,
 			  enum cluster_holder holder)
 {
-	kept->is_doubted |= cluster_go_on_without(keeper->options.cluster, kept->partition, life,
-						  heard_ms, holder);
+	kept->is_doubted |= legacy_go_on_without(keeper->options.cluster, kept->partition, life,
+						 heard_ms, holder);
 }
 
 /* No entry names the other end of a move with one copy, but that node may have served, too. An operator's claim accepts a store's loss. */
@@ -42,14 +45,14 @@ void owner_promote(struct keeper *keeper, struct kept *kept)
 	for (uint32_t i = 0; i <= BACKUP_COUNT_MAX; i++) {
 		const struct node_life *life = partition_entry_life(&kept->held.former, i);
 
-		if (life->id != 0 && !partition_entry_names(proposal_next(&kept->proposal), life))
+		if (life->id != 0 && !partition_entry_names(&kept->proposal.next, life))
 			go_on_without(keeper, kept, life, kept->held.heard_ms,
 				      kept->held.was_steady ? CLUSTER_HOLDER_STEADY
 							    : CLUSTER_HOLDER_OTHER);
 	}
 	if (kept_has_heir(kept))
 		doubt_move(keeper, kept);
-	kept->entry = *proposal_next(&kept->proposal);
+	kept->entry = kept->proposal.next;
 	kept->owner = (struct owner_side){ 0 };
 	keeper_move(keeper, kept, KEEPER_PROMOTING);
 	for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++) {
@@ -65,7 +68,8 @@ void owner_promote(struct keeper *keeper, struct kept *kept)
 
 static bool is_deposed(const struct keeper *keeper, const struct kept *kept)
 {
-	const struct partition_entry *own = ownership_newest_own(keeper, kept->partition);
+	const struct partition_entry *own =
+		cluster_own_entry(keeper->options.cluster, kept->partition);
 
 	/* It claims the partition again, and is emptied then. */
 	if (kept_is(kept, KEEPER_OWNING) && kept->is_doubted)
@@ -74,7 +78,7 @@ static bool is_deposed(const struct keeper *keeper, const struct kept *kept)
 	    cluster_is_voted_out(keeper->options.cluster, kept->partition))
 		return true;
 	/* two backups have claimed one after the other, and would wait for each other */
-	if (kept_is(kept, KEEPER_PROMOTING) && own->epoch > proposal_next(&kept->proposal)->epoch)
+	if (kept_is(kept, KEEPER_PROMOTING) && own->epoch > kept->proposal.next.epoch)
 		return true;
 	return kept_proposal_is(kept, PROPOSAL_LOST) ||
 	       (partition_map_owner(keeper->map, kept->partition) != keeper->self.id &&
@@ -93,15 +97,14 @@ static void stop_serving(const struct keeper *keeper, const struct kept *kept)
 static void follow_proposal(struct keeper *keeper, struct kept *kept)
 {
 	for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++) {
-		if (ownership_misses_backup(keeper, kept, i))
-			sending_fail(
-				keeper, kept,
-				sending_find(kept, proposal_next(&kept->proposal)->backups[i].id),
-				MIGRATION_PEER_SILENT, "the node does not vote");
+		if (ballots_miss_backup(keeper, kept, i))
+			sending_fail(keeper, kept,
+				     sending_find(kept, kept->proposal.next.backups[i].id),
+				     MIGRATION_PEER_SILENT, "the node does not vote");
 	}
 	if (!kept_proposal_is(kept, PROPOSAL_DECIDED))
 		return;
-	kept->entry = *proposal_next(&kept->proposal);
+	kept->entry = kept->proposal.next;
 	for (uint32_t slot = 0; slot < COPY_SLOTS; slot++) {
 		struct sent_copy *copy = &kept->owner.copies[slot];
 
@@ -112,10 +115,8 @@ static void follow_proposal(struct keeper *keeper, struct kept *kept)
 			copy->is_given_up = true;
 		}
 	}
-	if (!kept_is(kept, KEEPER_OWNING))
-		return;
-	ownership_announce(keeper, kept);
-	ownership_renew(keeper, kept);
+	if (kept_is(kept, KEEPER_OWNING))
+		ballots_renew(keeper, kept);
 }
 
 static void propose(struct keeper *keeper, struct kept *kept)
@@ -274,6 +275,8 @@ static const char *tell_takeover(const struct held_copy *was)
 {
 	if (held_is_released(was))
 		return "a partition was taken over";
+	if (held_is(was, FORMER_DEPOSED))
+		return "took its own partition again";
 	if (held_is_releasing(was))
 		return "took a partition back: the target of its move has not taken it";
 	return held_by_heir(was) ? "took over a partition without its owner, which is dead"
@@ -292,8 +295,9 @@ static void serve(struct keeper *keeper, struct kept *kept)
 	char name[NODE_NAME_SIZE];
 
 	kept->is_doubted &= !kept->command.is_emptied;
+	if (!ownership_announce(keeper, kept))
+		return; /* it is deposed at its next step */
 	keeper_move(keeper, kept, KEEPER_OWNING);
-	ownership_announce(keeper, kept);
 	cluster_hold(keeper->options.cluster, kept->partition, true);
 	membership_name(keeper->members, was->peer.life.id, name);
 	if (is_failover(was)) {
@@ -331,11 +335,25 @@ void owner_done(struct keeper *keeper, struct kept *kept)
 
 /* ---- notes ---- */
 
+void owner_tell_serving(struct keeper *keeper, const struct kept *kept, uint64_t to)
+{
+	/* The note is about no copy, but one with the number 0 would be refused. */
+	keeper_tell(keeper, to,
+		    &(struct copy_note){ .kind = COPY_NOTE_SERVING,
+					 .partition = kept->partition,
+					 .epoch = kept->entry.epoch,
+					 .copy = 1 });
+}
+
 /* Right after a hand-over the other backups hear from the new owner. */
-void owner_hear_holder(struct keeper *keeper, struct kept *kept, uint64_t from, uint64_t number)
+void owner_hear_holder(struct keeper *keeper, struct kept *kept, uint64_t from,
+		       const struct copy_note *note)
 {
 	const struct sent_copy *copy = sending_find(kept, from);
+	uint64_t number = note->copy;
 
+	if (note->epoch != 0 && kept_is(kept, KEEPER_OWNING))
+		owner_tell_serving(keeper, kept, from);
 	if (kept_is(kept, KEEPER_PROMOTING) || (copy && (copy->number == number || copy->is_named)))
 		return;
 	if (partition_set_has(cluster_held(keeper->options.cluster), kept->partition))

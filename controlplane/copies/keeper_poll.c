@@ -69,9 +69,22 @@ static enum peer_reach data_reach(const struct keeper *keeper, const struct memb
 	return keeper_data_reach(keeper, &peer);
 }
 
+static bool is_active(const struct keeper *keeper, const struct member *member)
+{
+	return cluster_is_active(keeper->options.cluster,
+				 &(struct node_life){ member->node.id, member->node.generation });
+}
+
+/* A member that has lost its lease no longer counts in polls, so any number of members can die one after the other. */
+static bool is_polled(const struct keeper *keeper, const struct member *member)
+{
+	return keeper_is_voter(member) && is_active(keeper, member);
+}
+
 bool keeper_may_reach(const struct keeper *keeper, const struct member *member)
 {
-	return member && !keeper_is_troubled(member) && data_reach(keeper, member) != PEER_SILENT;
+	return member && is_active(keeper, member) && !keeper_is_troubled(member) &&
+	       data_reach(keeper, member) != PEER_SILENT;
 }
 
 static bool is_silent_on_bus(const struct keeper *keeper, const struct keeper_probe *probe)
@@ -102,7 +115,7 @@ static bool is_lost_to_majority(const struct keeper *keeper, const struct keeper
 		const struct member *voter = membership_at(keeper->members, i);
 		enum copy_note_kind answer = COPY_NOTE_REACHED;
 
-		if (!keeper_is_voter(voter))
+		if (!is_polled(keeper, voter))
 			continue;
 		if (keeper->now_ms < probe->answers[i].asked_ms + POLL_MS)
 			answer = probe->answers[i].kind;
@@ -118,7 +131,7 @@ bool keeper_is_lost(struct keeper *keeper, const struct node_life *life, uint64_
 	const struct member *member = keeper_find(keeper, life);
 	struct keeper_probe *probe;
 
-	if (!member)
+	if (!member || !is_active(keeper, member))
 		return true;
 	if (keeper->now_ms < RTE_MAX(quiet_ms, keeper->awake_ms) + DOUBT_MS &&
 	    !keeper_is_troubled(member))
@@ -146,7 +159,7 @@ static void ask(struct keeper *keeper, const struct keeper_probe *probe)
 	for (uint32_t i = 1; i < membership_index_end(keeper->members); i++) {
 		const struct member *voter = membership_at(keeper->members, i);
 
-		if (keeper_is_voter(voter) && (is_doubted || voter->node.id == probe->life.id))
+		if (is_polled(keeper, voter) && (is_doubted || voter->node.id == probe->life.id))
 			keeper_tell(keeper, voter->node.id, &note);
 	}
 }

@@ -206,7 +206,7 @@ static inline bool kept_is(const struct kept *kept, enum keeper_role role)
 
 static inline bool kept_proposal_is(const struct kept *kept, enum proposal_state state)
 {
-	return proposal_state(&kept->proposal) == state;
+	return kept->proposal.state == state;
 }
 
 static inline bool kept_is_decided(const struct kept *kept)
@@ -327,6 +327,9 @@ void heir_offer(struct keeper *keeper, struct kept *kept, struct sent_copy *copy
 void heir_hand_over(struct keeper *keeper, struct kept *kept);
 /* In place of backup_step(), while kept_has_heir(). */
 void heir_step(struct keeper *keeper, struct kept *kept);
+/* Whether the table names the heir of this former owner, which has not said yet that it serves. */
+bool heir_is_awaited(const struct keeper *keeper, const struct kept *kept);
+
 /* PARTITION_VERIFY is done. */
 void heir_verified(struct keeper *keeper, struct kept *kept);
 void heir_hear(struct keeper *keeper, struct kept *kept, uint64_t from,
@@ -339,7 +342,9 @@ void owner_begin(struct keeper *keeper, struct kept *kept);
 void owner_promote(struct keeper *keeper, struct kept *kept);
 void owner_step(struct keeper *keeper, struct kept *kept);
 void owner_done(struct keeper *keeper, struct kept *kept);
-void owner_hear_holder(struct keeper *keeper, struct kept *kept, uint64_t from, uint64_t number);
+void owner_hear_holder(struct keeper *keeper, struct kept *kept, uint64_t from,
+		       const struct copy_note *note);
+void owner_tell_serving(struct keeper *keeper, const struct kept *kept, uint64_t to);
 /* Parks the partition's requests. False: no memory. */
 bool owner_park(struct keeper *keeper, struct kept *kept, enum partition_access access);
 /* It serves no more, and keeps its items as a copy. 'successor' may be NULL. */
@@ -347,6 +352,7 @@ void owner_step_down(struct keeper *keeper, struct kept *kept, const struct sent
 
 void backup_take_offer(struct keeper *keeper, struct kept *kept);
 void backup_drop(struct keeper *keeper, struct kept *kept);
+void backup_begin_claiming(struct keeper *keeper, struct kept *kept);
 void backup_claim(struct keeper *keeper, struct kept *kept);
 void backup_step(struct keeper *keeper, struct kept *kept);
 void backup_done(struct keeper *keeper, struct kept *kept);

@@ -57,7 +57,7 @@ static void step_idle(struct keeper *keeper, struct kept *kept, enum cluster_vac
 	uint32_t epoch = partition_map_epoch(keeper->map, kept->partition);
 	struct vacancy_side *vacancy = &kept->vacancy;
 
-	learn(keeper, vacancy, ownership_newest(keeper, kept->partition));
+	learn(keeper, vacancy, cluster_entry(keeper->options.cluster, kept->partition));
 	if (!keeper_is_due(keeper, &vacancy->ask_at_ms, SEARCH_MS) ||
 	    (vacancy->entry.epoch >= epoch && !search(keeper, kept, kind)))
 		return;
@@ -77,9 +77,9 @@ void vacancy_step(struct keeper *keeper, struct kept *kept)
 	} else if (kept_proposal_is(kept, PROPOSAL_DECIDED)) {
 		if (ownership_fill_vacancy(keeper, kept))
 			keeper_move(keeper, kept, KEEPER_IDLE);
-	} else if (learn(keeper, &kept->vacancy, proposal_rival(&kept->proposal)) ||
+	} else if (learn(keeper, &kept->vacancy, &kept->proposal.rival) ||
 		   kept_proposal_is(kept, PROPOSAL_LOST) ||
-		   (kind == CLUSTER_NO_VACANCY && !proposal_may_be_decided(&kept->proposal))) {
+		   (kind == CLUSTER_NO_VACANCY && !kept->proposal.may_be_decided)) {
 		keeper_move(keeper, kept, KEEPER_IDLE);
 	}
 }

@@ -8,7 +8,7 @@ bool last_copy_is_here(const struct keeper *keeper, const struct cluster *cluste
 		       uint32_t partition, bool is_stopping)
 {
 	const struct gossip *gossip = cluster_gossip(cluster);
-	const struct node_life *life = &gossip_vote_of(gossip, partition)->own.owner;
+	const struct node_life *life = &cluster_own_entry(cluster, partition)->owner;
 	const struct member *owner;
 
 	if (keeper_view(keeper, partition).may_be_last)

@@ -1,237 +1,270 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Proposals are decided by a ballot among all members, and decided owners go into the map. */
+/* A proposal is a command for the table. Its outcome is read from the partition's entry. */
 #include "controlplane/copies/ownership.h"
 
 #include <string.h>
 
 #include "controlplane/cluster/cluster_offers.h"
 #include "controlplane/copies/keeper_state.h"
+#include "controlplane/legacy/ownership_ballots.h"
 
-const struct partition_entry *ownership_newest(const struct keeper *keeper, uint32_t partition)
-{
-	return &gossip_vote_of(keeper->gossip, partition)->accepted;
-}
+/* A command is repeated after so long. */
+#define REPEAT_MS 50u
+/* Another backup that has just taken over gets this time to ask this one to go on. */
+#define RIVAL_MS 300u
 
-const struct partition_entry *ownership_newest_own(const struct keeper *keeper, uint32_t partition)
+static bool uses_table(const struct keeper *keeper)
 {
-	return &gossip_vote_of(keeper->gossip, partition)->own;
+	return cluster_uses_table(keeper->options.cluster);
 }
 
 /* ---- proposals ---- */
+
+static void open_proposal(const struct keeper *keeper, struct proposal *proposal)
+{
+	proposal->state = PROPOSAL_OPEN;
+	proposal->asked_ms = keeper->now_ms;
+	proposal->send_at_ms = 0;
+}
+
+/* A new owner can keep only those backups that the entry before names. */
+static void build_take_on(const struct keeper *keeper, struct proposal *proposal,
+			  struct partition_entry expected)
+{
+	proposal->is_take = true;
+	proposal->may_be_decided = false;
+	proposal->expected = expected;
+	proposal->next.epoch = expected.epoch + 1;
+	proposal->next.change = 0;
+	proposal->next.owner = keeper->self;
+	for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++) {
+		if (!partition_entry_names(&expected, &proposal->next.backups[i]))
+			proposal->next.backups[i] = (struct node_life){ 0 };
+	}
+	open_proposal(keeper, proposal);
+}
+
+/* 'expected' is an entry of this node's own. The backups stay those of the proposal. */
+static void build_change_on(const struct keeper *keeper, struct proposal *proposal,
+			    struct partition_entry expected)
+{
+	proposal->is_take = false;
+	proposal->expected = expected;
+	proposal->next.epoch = expected.epoch;
+	proposal->next.change = expected.change + 1;
+	proposal->next.owner = keeper->self;
+	open_proposal(keeper, proposal);
+}
 
 void ownership_take(struct keeper *keeper, struct kept *kept,
 		    const struct partition_entry *expected)
 {
 	const struct partition_entry known = *expected; /* it may be a part of the last proposal */
-	uint32_t seen = RTE_MAX(gossip_vote_of(keeper->gossip, kept->partition)->promised,
-				partition_map_epoch(keeper->map, kept->partition));
 
-	/* a no to the earlier ground may still be on its way */
-	if (kept->proposal.exists &&
-	    partition_entry_compare(&known, &kept->proposal.ballot.known) > 0)
-		seen = RTE_MAX(seen, kept->proposal.ballot.entry.epoch);
-	ballot_claim(&kept->proposal.ballot, keeper->now_ms, kept->partition, &known, &keeper->self,
-		     RTE_MAX(seen, known.epoch));
-	kept->proposal.exists = true;
+	if (!uses_table(keeper)) {
+		ballots_take(keeper, kept, &known);
+		return;
+	}
+	kept->proposal = (struct proposal){ .state = PROPOSAL_NONE };
+	build_take_on(keeper, &kept->proposal, known);
 }
 
 void ownership_prepare(struct keeper *keeper, struct kept *kept,
 		       const struct partition_entry *expected)
 {
 	ownership_take(keeper, kept, expected);
-	ballot_hold(&kept->proposal.ballot);
+	kept->proposal.is_held = true;
+	if (kept->proposal.is_ballot)
+		ballot_hold(&kept->proposal.ballot);
+	else
+		ownership_follow(keeper, kept);
 }
 
 void ownership_go_on(struct keeper *keeper, struct kept *kept)
 {
-	ballot_go_on(&kept->proposal.ballot, keeper->now_ms);
+	kept->proposal.is_held = false;
+	if (kept->proposal.is_ballot)
+		ballots_go_on(keeper, kept);
+	else if (kept_proposal_is(kept, PROPOSAL_PREPARED))
+		open_proposal(keeper, &kept->proposal);
 }
 
+/* A command that was sent may be committed yet. So a proposal that is changed back is not decided until the entry has moved on. */
 void ownership_set_backups(struct keeper *keeper, struct kept *kept,
 			   const struct node_life backups[BACKUP_COUNT_MAX])
 {
-	const struct partition_entry *last =
-		kept->proposal.exists ? &kept->proposal.ballot.entry : &kept->entry;
+	struct proposal *proposal = &kept->proposal;
+	const struct partition_entry last =
+		kept_proposal_is(kept, PROPOSAL_NONE) ? kept->entry : proposal->next;
 
-	if (memcmp(backups, last->backups, sizeof(last->backups)) == 0)
+	if (memcmp(backups, last.backups, sizeof(last.backups)) == 0)
 		return;
-	if (kept->proposal.exists)
-		ballot_amend(&kept->proposal.ballot, keeper->now_ms, backups);
+	if (!uses_table(keeper)) {
+		ballots_set_backups(keeper, kept, backups);
+		return;
+	}
+	proposal->is_ballot = false;
+	memcpy(proposal->next.backups, backups, sizeof(last.backups));
+	if (kept_is_decided(kept))
+		build_change_on(keeper, proposal, last);
 	else
-		ballot_change(&kept->proposal.ballot, keeper->now_ms, kept->partition, &kept->entry,
-			      backups);
-	kept->proposal.exists = true;
-}
-
-void ownership_renew(struct keeper *keeper, struct kept *kept)
-{
-	if (kept->proposal.ballot.outbid + kept->proposal.ballot.outdated > 0 &&
-	    keeper_is_due(keeper, &kept->owner.renew_at_ms, KEEPER_CLAIM_MS))
-		ballot_renew(&kept->proposal.ballot, keeper->now_ms);
+		open_proposal(keeper, proposal);
 }
 
 void ownership_withdraw(struct kept *kept)
 {
-	kept->proposal.exists = false;
+	kept->proposal.state = PROPOSAL_NONE;
 }
 
 void ownership_follow_role(struct kept *kept)
 {
-	kept->proposal.exists &= kept_is_owner(kept) ||
-				 (kept->proposal.ballot.is_held &&
-				  (kept_is(kept, KEEPER_CLOSED) || kept_is(kept, KEEPER_CLAIMING)));
+	if (!kept_is_owner(kept) && !(kept->proposal.is_held && (kept_is(kept, KEEPER_CLOSED) ||
+								 kept_is(kept, KEEPER_CLAIMING))))
+		ownership_withdraw(kept);
 }
 
-/* ---- questions and answers ---- */
+/* ---- outcomes ---- */
 
-static uint32_t count_voters(const struct keeper *keeper, const struct kept *kept)
+/* 'entry' is the result of one of this node's commands. No other that it has sent can have an effect any more. */
+static void conclude(const struct keeper *keeper, struct proposal *proposal,
+		     const struct partition_entry *entry)
 {
-	uint32_t count = 0;
-
-	for (uint32_t i = 0; i < membership_index_end(keeper->members); i++)
-		count += keeper_is_voter(membership_at(keeper->members, i));
-	/* without backups a vote on an empty partition has nothing to forget */
-	if (!keeper->has_backups && kept_is(kept, KEEPER_VACATING))
-		return count;
-	return ballot_voter_count(count, membership_stopped_count(keeper->members));
+	if (memcmp(entry->backups, proposal->next.backups, sizeof(entry->backups)) != 0) {
+		build_change_on(keeper, proposal, *entry);
+		return;
+	}
+	proposal->next = *entry;
+	proposal->state = PROPOSAL_DECIDED;
 }
 
-static void ask_others(struct keeper *keeper, const struct ballot *ballot,
-		       const struct vote_question *question)
+static void follow_entry(const struct keeper *keeper, struct kept *kept,
+			 const struct partition_entry *entry)
 {
-	for (uint32_t i = 1; i < membership_index_end(keeper->members); i++) {
-		const struct member *member = membership_at(keeper->members, i);
+	struct proposal *proposal = &kept->proposal;
+	bool is_own = node_life_equals(&entry->owner, &keeper->self);
 
-		if (keeper_is_voter(member) && !ballot_has_answer_of(ballot, i) &&
-		    (ballot->state != BALLOT_DECIDED || member_state(member) != MEMBER_DEAD))
-			keeper_ask(keeper, member->node.id, question);
+	if (is_own && entry->epoch == proposal->next.epoch && !kept_is(kept, KEEPER_VACATING)) {
+		conclude(keeper, proposal, entry);
+	} else if (kept_is(kept, KEEPER_CLAIMING) && partition_entry_names(entry, &keeper->self)) {
+		build_take_on(keeper, proposal, *entry);
+		proposal->send_at_ms = is_own ? 0 : keeper->now_ms + RIVAL_MS;
+	} else {
+		proposal->rival = *entry;
+		proposal->state = PROPOSAL_LOST;
 	}
 }
 
-static bool lacks_yes(const struct ballot *ballot, uint32_t i)
+/* The first table has the newest entry that any member had accepted, which may be this ballot's. */
+static void leave_ballot(const struct keeper *keeper, struct kept *kept,
+			 const struct partition_entry *entry)
 {
-	return ballot->state == BALLOT_ACCEPT && ballot->entry.backups[i].id != 0 &&
-	       !ballot->has_backup_agreed[i];
+	struct proposal *proposal = &kept->proposal;
+
+	proposal->is_ballot = proposal->may_be_decided = false;
+	if (kept_proposal_is(kept, PROPOSAL_LOST))
+		return;
+	if (node_life_equals(&entry->owner, &keeper->self) && !kept_is(kept, KEEPER_VACATING) &&
+	    (kept_is_owner(kept) || entry->epoch == proposal->next.epoch))
+		conclude(keeper, proposal, entry);
+	else if (kept_is_owner(kept) || kept_is(kept, KEEPER_VACATING))
+		proposal->state = PROPOSAL_LOST;
+	else
+		build_take_on(keeper, proposal,
+			      partition_entry_compare(entry, &proposal->expected) < 0
+				      ? *entry
+				      : proposal->expected);
 }
 
-/* A new backup is asked before all others; 0 = none has to be. Else a majority could have an entry that leaves the old backup out, while the new
- * one does not know that it may claim.
- */
-static uint64_t find_newcomer(const struct kept *kept)
+/* A vacancy is won without a command: the one that takes the partition afterwards expects the same entry. */
+void ownership_follow(struct keeper *keeper, struct kept *kept)
 {
-	for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++) {
-		const struct node_life *life = &kept->proposal.ballot.entry.backups[i];
+	const struct cluster *cluster = keeper->options.cluster;
+	const struct partition_entry *entry = cluster_entry(cluster, kept->partition);
+	struct proposal *proposal = &kept->proposal;
 
-		if (lacks_yes(&kept->proposal.ballot, i) &&
-		    !partition_entry_names(&kept->entry, life))
-			return life->id;
+	if (!uses_table(keeper)) {
+		ballots_learn(keeper, kept);
+		return;
 	}
-	return 0;
+	if (proposal->is_ballot && !kept_proposal_is(kept, PROPOSAL_NONE))
+		leave_ballot(keeper, kept, entry);
+	if (kept_proposal_is(kept, PROPOSAL_NONE) || kept_proposal_is(kept, PROPOSAL_LOST) ||
+	    (kept_proposal_is(kept, PROPOSAL_DECIDED) && !kept_is(kept, KEEPER_VACATING)))
+		return;
+	if (partition_entry_compare(entry, &proposal->expected) > 0)
+		follow_entry(keeper, kept, entry);
+	else if (kept_is(kept, KEEPER_VACATING))
+		proposal->state =
+			cluster_vacancy(cluster, kept->partition) != CLUSTER_NO_VACANCY &&
+					cluster_table_is_vacant(cluster_table_of(cluster),
+								kept->partition, &keeper->self)
+				? PROPOSAL_DECIDED
+				: PROPOSAL_OPEN;
+	else if (proposal->is_held)
+		proposal->state =
+			cluster_has_lease(cluster) && cluster_sees_majority(cluster) &&
+					partition_entry_compare(entry, &proposal->expected) == 0
+				? PROPOSAL_PREPARED
+				: PROPOSAL_OPEN;
+}
+
+/* ---- commands ---- */
+
+/* An heir that has not got the owner's word, or a former owner after its heir, has to wait until the other has expired. */
+static enum table_verb choose_verb(const struct keeper *keeper, const struct kept *kept)
+{
+	if (!kept->proposal.is_take)
+		return TABLE_SET_BACKUPS;
+	if (partition_entry_names(&kept->proposal.expected, &keeper->self))
+		return TABLE_TAKE_COPY;
+	return held_is(&kept->held, HEIR_VERIFIED) ? TABLE_TAKE_GIVEN : TABLE_TAKE_VACANT;
 }
 
 void ownership_run(struct keeper *keeper, struct kept *kept)
 {
-	struct ballot *ballot = &kept->proposal.ballot;
-	struct vote_question question;
-	struct vote_answer answer;
+	struct proposal *proposal = &kept->proposal;
 
-	if (!kept->proposal.exists)
-		return;
-	ballot_tick(ballot, keeper->now_ms, keeper->lives);
-	if (!ballot_question(ballot, keeper->now_ms, &question) ||
-	    !keeper_is_due(keeper, &ballot->ask_at_ms,
-			   ballot->state == BALLOT_DECIDED ? BALLOT_TELL_MS : BALLOT_ASK_MS))
-		return;
-	if (find_newcomer(kept) != 0) {
-		keeper_ask(keeper, find_newcomer(kept), &question);
-		return;
-	}
-	ask_others(keeper, ballot, &question);
-	if (!ballot_has_answer_of(ballot, 0) &&
-	    cluster_vote(keeper->options.cluster, &question, &answer))
-		ballot_take(ballot, keeper->now_ms, 0, keeper->self.id, keeper->lives,
-			    count_voters(keeper, kept), &answer);
-}
-
-void ownership_hear(struct keeper *keeper, uint64_t from, const struct vote_packet *packet)
-{
-	const struct member *sender = membership_find(keeper->members, from);
-	uint32_t index;
-
-	if (!sender || packet->lives != membership_lives(keeper->members))
-		return;
-	index = keeper_index_of(keeper, sender);
-	for (uint32_t i = 0; i < packet->answer_count; i++) {
-		const struct vote_answer *answer = &packet->answers[i];
-		struct kept *kept;
-		uint64_t newcomer;
-
-		if (answer->partition >= keeper->map->partition_count ||
-		    !keeper->kept[answer->partition].proposal.exists)
-			continue;
-		kept = &keeper->kept[answer->partition];
-		newcomer = find_newcomer(kept);
-		ballot_take(&kept->proposal.ballot, keeper->now_ms, index, from, packet->lives,
-			    count_voters(keeper, kept), answer);
-		if (find_newcomer(kept) != newcomer)
-			kept->proposal.ballot.ask_at_ms = 0;
+	if (!uses_table(keeper))
+		ballots_run(keeper, kept);
+	else if (kept_proposal_is(kept, PROPOSAL_OPEN) && !proposal->is_held &&
+		 !kept_is(kept, KEEPER_VACATING) &&
+		 keeper_is_due(keeper, &proposal->send_at_ms, REPEAT_MS)) {
+		proposal->may_be_decided = true;
+		cluster_propose(keeper->options.cluster,
+				&(struct table_command){ .verb = choose_verb(keeper, kept),
+							 .partition = kept->partition,
+							 .epoch = proposal->expected.epoch,
+							 .change = proposal->expected.change,
+							 .next = proposal->next });
 	}
 }
 
-bool ownership_misses_backup(struct keeper *keeper, const struct kept *kept, uint32_t i)
-{
-	const struct ballot *ballot = &kept->proposal.ballot;
-	bool is_newcomer;
+/* ---- what follows from a decision ---- */
 
-	if (!kept->proposal.exists || !lacks_yes(ballot, i))
-		return false;
-	is_newcomer = ballot->entry.backups[i].id == find_newcomer(kept);
-	/* nobody else is asked before it, though it has refused or only this node does not reach it */
-	if (is_newcomer &&
-	    (ballot->outdated > 0 ||
-	     keeper->now_ms >= RTE_MAX(ballot->asked_ms, keeper->awake_ms) + KEEPER_CLAIM_MS))
+/* The table names an owner before it serves. A former owner keeps its items until then, and backups watch it more closely. */
+bool ownership_announce(struct keeper *keeper, const struct kept *kept)
+{
+	if (!uses_table(keeper)) {
+		ballots_announce(keeper, kept);
 		return true;
-	return (is_newcomer || 2 * ballot->yes > count_voters(keeper, kept)) &&
-	       keeper_is_lost(keeper, &ballot->entry.backups[i], ballot->asked_ms);
-}
-
-/* ---- the map ---- */
-
-/* Gossip would tell the others, too; but requests wait for it. */
-void ownership_announce(struct keeper *keeper, const struct kept *kept)
-{
-	const struct partition_owner owner = { kept->partition, kept->entry.epoch,
-					       keeper->self.id };
-	const struct copy_note note = { .kind = COPY_NOTE_SERVING,
-					.partition = kept->partition,
-					.epoch = owner.epoch,
-					.copy = 1 };
-
-	if (owner.epoch <= partition_map_epoch(keeper->map, kept->partition))
-		return;
-	cluster_learn(keeper->options.cluster, &owner);
-	keeper->are_routes_old = true;
-	for (uint32_t i = 1; i < membership_index_end(keeper->members); i++) {
-		const struct member *member = membership_at(keeper->members, i);
-
-		if (member && member_state(member) <= MEMBER_SUSPECT)
-			keeper_tell(keeper, member->node.id, &note);
 	}
-}
-
-void ownership_learn(struct keeper *keeper, struct kept *kept)
-{
-	if (kept->news.epoch != 0)
-		keeper->are_routes_old |= cluster_learn(keeper->options.cluster, &kept->news);
-	kept->news.epoch = 0;
+	if (cluster_entry(keeper->options.cluster, kept->partition)->epoch != kept->entry.epoch)
+		return false;
+	if (held_by_heir(&kept->held))
+		owner_tell_serving(keeper, kept, kept->held.peer.life.id);
+	for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++) {
+		if (kept->entry.backups[i].id != 0)
+			owner_tell_serving(keeper, kept, kept->entry.backups[i].id);
+	}
+	return true;
 }
 
 bool ownership_fill_vacancy(struct keeper *keeper, const struct kept *kept)
 {
 	if (!cluster_gather_offers(keeper->options.cluster, kept->partition,
-				   kept->proposal.ballot.asked_ms))
+				   kept->proposal.asked_ms))
 		return false;
-	cluster_fill_vacancy(keeper->options.cluster, kept->partition,
-			     kept->proposal.ballot.entry.epoch, kept->vacancy.kind);
+	cluster_fill_vacancy(keeper->options.cluster, kept->partition, kept->proposal.next.epoch,
+			     kept->vacancy.kind);
 	return true;
 }

@@ -12,6 +12,24 @@
 
 #define LABEL_WIDTH 12u
 
+/* A node of an earlier release, or one beside it, has no table. */
+static void print_voters(const json_t *cluster, FILE *out)
+{
+	const json_t *voters = json_value_at(cluster, "table.voters"), *voter;
+	const char *leader = json_string_value(json_value_at(cluster, "table.leader"));
+	char names[256] = "";
+	size_t i;
+
+	json_array_foreach(voters, i, voter)
+	{
+		snprintf(names + strlen(names), sizeof(names) - strlen(names), "%s%s",
+			 i > 0 ? ", " : "", json_is_string(voter) ? json_string_value(voter) : "?");
+	}
+	if (json_array_size(voters) > 0)
+		paragraph_print_field(out, "voters", LABEL_WIDTH, "%s; %s leads", names,
+				      leader ? leader : "none");
+}
+
 void cluster_view_status(const json_t *cluster, FILE *out)
 {
 	paragraph_print_field(out, "cluster", LABEL_WIDTH, "%s, id %s, this node is %s",
@@ -28,6 +46,7 @@ void cluster_view_status(const json_t *cluster, FILE *out)
 	if (json_integer_at(cluster, "cluster.copies") > 1)
 		fprintf(out, "%-12s%" PRIu64 " of each partition\n", "copies",
 			json_integer_at(cluster, "cluster.copies"));
+	print_voters(cluster, out);
 	paragraph_print_field(out, "node", LABEL_WIDTH, "%s, generation %s, bus %s, %s a majority, %s",
 		       json_text_at(cluster, "node.name"), json_text_at(cluster, "node.generation"),
 		       json_value_at(cluster, "bus.port") ? json_text_at(cluster, "node.control")

@@ -439,7 +439,7 @@ static void wait_for_claims(struct ctl *ctl)
 	if (get_settled(ctl, has_pending_claims, &cluster) != CTL_OK)
 		return;
 	if (has_pending_claims(cluster))
-		fputs("godwitctl: the node serves what it claimed once a majority of the members "
+		fputs("godwitctl: the node serves what it claimed once a majority of the voters "
 		      "knows of it: run godwitctl cluster check\n",
 		      ctl->err);
 	json_decref(cluster);

@@ -12,13 +12,13 @@ enum copy_note_kind {
 	COPY_NOTE_DECLINE = 3, /* backup: does not take it; reason */
 	COPY_NOTE_DISMISS = 4, /* owner: no entry counts on it any more, drop it */
 	COPY_NOTE_HOLDING =
-		5, /* backup: has it; answered with DISMISS or RELEASE if it is not sent any more */
+		5, /* backup: has it; answered with DISMISS or RELEASE if it is not sent any more; with an epoch, by SERVING too */
 	COPY_NOTE_RESUME =
 		6, /* new owner: go on with what you have, as this copy; epoch, version */
 	COPY_NOTE_RELEASE = 7, /* former owner: serves no more, claim the partition */
 	COPY_NOTE_WANT = 8, /* target of a move, whose number is 'copy': hand the partition over */
 	COPY_NOTE_CANCEL = 9,   /* target of a move: no longer; obstacle */
-	COPY_NOTE_SERVING = 10, /* new owner, to all: epoch */
+	COPY_NOTE_SERVING = 10, /* new owner: epoch */
 	COPY_NOTE_SEARCH =
 		11, /* who would take the partition empty, or misses a backup: do you have any data? */
 	COPY_NOTE_NOTHING = 12, /* the answer, if it is no */

@@ -70,6 +70,7 @@ void gossip_destroy(struct gossip *gossip)
 	gossip_queue_fini(&gossip->queue);
 	partition_votes_fini(&gossip->votes);
 	gossip_free_offers(gossip);
+	free(gossip->table_taken);
 	free(gossip->actions);
 	free(gossip);
 }
@@ -444,8 +445,7 @@ static void dispatch(struct gossip *gossip, uint64_t now_ms, const struct gossip
 	gossip_step_membership(gossip, now_ms, &to_membership);
 }
 
-/* Keeps map version and stamp in this node's record true. */
-static void note_map(struct gossip *gossip, uint64_t now_ms)
+void gossip_note_map(struct gossip *gossip, uint64_t now_ms)
 {
 	struct membership_event event = { .kind = MEMBERSHIP_UPDATE_SELF };
 	struct node self;
@@ -463,10 +463,12 @@ static void note_map(struct gossip *gossip, uint64_t now_ms)
 struct gossip_actions gossip_step(struct gossip *gossip, uint64_t now_ms,
 				  const struct gossip_event *event)
 {
+	free(gossip->table_taken);
+	gossip->table_taken = NULL;
 	gossip->action_count = 0;
 	gossip->send_count = 0;
 	dispatch(gossip, now_ms, event);
-	note_map(gossip, now_ms);
+	gossip_note_map(gossip, now_ms);
 	return (struct gossip_actions){ gossip->action_count, gossip->actions };
 }
 
@@ -491,49 +493,16 @@ uint64_t gossip_deadline_ms(const struct gossip *gossip)
 
 /* ---- ownership ---- */
 
-static void owner_changed(struct gossip *gossip, uint64_t now_ms, uint32_t partition)
+void gossip_use_table(struct gossip *gossip, uint64_t stamp)
 {
-	gossip->map_changed_ms = now_ms;
-	gossip_tell(gossip, now_ms, GOSSIP_TOPIC_OWNER, partition, true);
-	note_map(gossip, now_ms);
+	gossip->table_stamp = stamp;
+	membership_end_quorum(gossip->membership);
 }
 
-int gossip_claim(struct gossip *gossip, uint64_t now_ms, uint32_t partition, uint32_t epoch_seen)
+void gossip_set_owner(struct gossip *gossip, const struct partition_owner *owner)
 {
-	uint64_t self = membership_self(gossip->membership)->id;
-	int error = partition_map_claim(&gossip->map, partition, epoch_seen, self);
-
-	if (error == 0)
-		owner_changed(gossip, now_ms, partition);
-	return error;
-}
-
-bool gossip_learn(struct gossip *gossip, uint64_t now_ms, const struct partition_owner *owner)
-{
-	bool is_news = gossip_take_owner(gossip, now_ms, owner);
-
-	if (is_news)
-		note_map(gossip, now_ms);
-	return is_news;
-}
-
-/* ---- votes ---- */
-
-bool gossip_vote(struct gossip *gossip, const struct vote_question *question,
-		 struct vote_answer *answer)
-{
-	const struct node *self = membership_self(gossip->membership);
-	const struct node_life life = { self->id, self->generation };
-
-	return gossip->is_whole && question->partition < gossip->map.partition_count &&
-	       partition_votes_judge(&gossip->votes, &life,
-				     partition_map_epoch(&gossip->map, question->partition),
-				     question, answer);
-}
-
-const struct partition_vote *gossip_vote_of(const struct gossip *gossip, uint32_t partition)
-{
-	return partition_votes_of(&gossip->votes, partition);
+	assert(gossip->table_stamp != 0);
+	partition_map_set(&gossip->map, owner);
 }
 
 /* ---- questions ---- */
@@ -542,11 +511,6 @@ void gossip_set_whole(struct gossip *gossip)
 {
 	gossip->is_whole = true;
 	gossip->has_missed_votes = false;
-}
-
-void gossip_ask_for_votes(struct gossip *gossip)
-{
-	gossip->has_missed_votes = true;
 }
 
 const struct membership *gossip_membership(const struct gossip *gossip)

@@ -93,6 +93,10 @@ enum gossip_action_kind {
 	/* id, votes: that member's answers and notes; neither: it does not count the same members as this node */
 	GOSSIP_VOTED,
 	GOSSIP_LOAD_TOLD, /* id, load: of the life of that member that is known here */
+	/* These three are about the cluster's table, which gossip only carries. 'to' and 'id' are the sender's. */
+	GOSSIP_TABLE_AHEAD,  /* the sender has a newer table, or this node has none */
+	GOSSIP_TABLE_PACKET, /* bytes, size; size 0: this node should fetch the sender's table */
+	GOSSIP_TABLE_STATE,  /* bytes, size */
 };
 
 struct gossip_action {
@@ -106,6 +110,7 @@ struct gossip_action {
 	enum member_state before;
 	enum member_state after;
 	bool is_whole; /* gossip_set_whole() was called there, in this life of it */
+	bool has_ended_votes; /* that member gives no vote any more, and this node has taken over its last */
 	const struct vote_packet *votes; /* valid until the next step */
 	const struct load_message *load; /* likewise */
 };
@@ -159,31 +164,21 @@ struct gossip_actions gossip_step(struct gossip *gossip, uint64_t now_ms,
 uint64_t gossip_deadline_ms(const struct gossip *gossip);
 
 /* Writes this node's whole state, for GOSSIP_PUSH_PULL (is_request) and GOSSIP_REPLY_STATE. Returns
- * the size, or -EMSGSIZE or -ENOMEM. GOSSIP_STATE_SIZE_MAX bytes always suffice.
+ * the size, or -EMSGSIZE or -ENOMEM. GOSSIP_STATE_SIZE_MAX bytes always suffice. 'table' may be NULL.
  */
-int gossip_state(struct gossip *gossip, bool is_request, enum gossip_scope scope, uint8_t *bytes,
-		 size_t size_max);
+int gossip_state(struct gossip *gossip, bool is_request, enum gossip_scope scope,
+		 const struct gossip_slice *table, uint8_t *bytes, size_t size_max);
+
+/* From now on the map changes only by gossip_set_owner(), and packets say how far this node's table is. A greater 'stamp' is further. */
+void gossip_use_table(struct gossip *gossip, uint64_t stamp);
+void gossip_set_owner(struct gossip *gossip, const struct partition_owner *owner);
+
+/* Puts a packet of the table into one of gossip, and returns its size. It may be called between the actions of a step. */
+size_t gossip_wrap_table(struct gossip *gossip, const struct gossip_slice *table,
+			 uint8_t bytes[GOSSIP_PACKET_SIZE_MAX]);
 
 /* This node's states say from now on that it knows all that its earlier lives knew. */
 void gossip_set_whole(struct gossip *gossip);
-/* The members may have voted without this node. Until the next gossip_set_whole() it takes their votes from each state that it gets. */
-void gossip_ask_for_votes(struct gossip *gossip);
-
-/* The two below return no actions: the caller knows that the map changed, and asks for the deadline
- * anew.
- */
-
-/* This node takes 'partition' without its owner. Errors of partition_map_claim(). */
-int gossip_claim(struct gossip *gossip, uint64_t now_ms, uint32_t partition, uint32_t epoch_seen);
-/* An ownership learned otherwise (from a COMMIT, a refusal). True when it was news. */
-bool gossip_learn(struct gossip *gossip, uint64_t now_ms, const struct partition_owner *owner);
-
-/* This node's own vote, as other members are asked for theirs. False: its memory is not whole, or there is none left for votes. */
-bool gossip_vote(struct gossip *gossip, const struct vote_question *question,
-		 struct vote_answer *answer);
-/* What it has promised and accepted. */
-const struct partition_vote *gossip_vote_of(const struct gossip *gossip, uint32_t partition);
-
 const struct membership *gossip_membership(const struct gossip *gossip);
 const struct partition_map *gossip_map(const struct gossip *gossip);
 const struct node *gossip_self(const struct gossip *gossip);

@@ -132,6 +132,8 @@ int gossip_packet_encode(const struct gossip_packet *packet, uint8_t *bytes, siz
 	room.message.target_address =
 		node_address_encode(&packet->target_address, &room.target_address);
 	room.message.map_stamp = packet->map_stamp;
+	room.message.table_stamp = packet->table_stamp;
+	slices_encode(&room.message.table, &packet->table, 1);
 	packet_updates(&room, packet);
 	if (packet->kind == GOSSIP_VOTES)
 		vote_packet_encode(&packet->votes, &room.message, &room.votes);
@@ -149,7 +151,7 @@ static int message_to_packet(struct gossip_packet *packet, const Godwit__GossipP
 	    message->n_rumors > GOSSIP_PACKET_RUMOR_MAX ||
 	    message->n_partitions > GOSSIP_PACKET_OWNER_MAX)
 		return -EMSGSIZE;
-	if (message->sender == 0 || message->kind < GOSSIP_UPDATE || message->kind > GOSSIP_LOAD ||
+	if (message->sender == 0 || message->kind < GOSSIP_UPDATE || message->kind > GOSSIP_TABLE ||
 	    node_address_decode(&packet->target_address, message->target_address) != 0)
 		return -EINVAL;
 	packet->sender = message->sender;
@@ -159,6 +161,8 @@ static int message_to_packet(struct gossip_packet *packet, const Godwit__GossipP
 	packet->sequence = message->sequence;
 	packet->target = message->target;
 	packet->map_stamp = message->map_stamp;
+	packet->table_stamp = message->table_stamp;
+	slices_decode(&packet->table, &message->table, 1);
 	packet->record_count = (uint32_t)message->n_records;
 	packet->rumor_count = (uint32_t)message->n_rumors;
 	packet->owner_count = (uint32_t)message->n_partitions;
@@ -315,11 +319,13 @@ int gossip_state_encode(const struct gossip_state *state, uint8_t *bytes, size_t
 	room->message.cluster = state->cluster_id;
 	room->message.is_request = state->is_request;
 	room->message.is_whole = state->is_whole;
+	room->message.has_ended_votes = state->has_ended_votes;
 	room->message.scope = state->scope;
 	room->message.reply_to = node_address_encode(&state->reply_to, &room->reply_to);
 	result = state_contents(room, state);
 	room->message.kept_versions = (uint64_t *)state->kept_versions;
 	room->message.n_kept_versions = state->kept_versions ? state->partition_count : 0;
+	slices_encode(&room->message.table, &state->table, 1);
 	if (state->votes)
 		room->message.votes = votes_encode(state->votes, state->partition_count);
 	size = result == 0 ? godwit__cluster_state__get_packed_size(&room->message) : 0;
@@ -363,6 +369,7 @@ static int message_to_state(struct gossip_state *state, const Godwit__ClusterSta
 	state->cluster_id = message->cluster;
 	state->is_request = message->is_request;
 	state->is_whole = message->is_whole;
+	state->has_ended_votes = message->has_ended_votes;
 	state->scope = (enum gossip_scope)message->scope;
 	error = state_lists(state, message);
 	if (error == 0 && message->map)
@@ -370,6 +377,7 @@ static int message_to_state(struct gossip_state *state, const Godwit__ClusterSta
 	if (error == 0)
 		error = votes_check(message->votes);
 	state->votes_told = message->votes;
+	slices_decode(&state->table, &message->table, 1);
 	if (message->n_kept_versions > 0 && message->n_kept_versions == state->partition_count)
 		state->kept_versions = message->kept_versions;
 	return error;

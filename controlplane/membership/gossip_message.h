@@ -24,7 +24,7 @@
 #define GOSSIP_PACKET_RUMOR_MAX 64u
 #define GOSSIP_PACKET_OWNER_MAX 128u
 
-/* Bytes of a whole state: NODE_COUNT_MAX of the largest records, their rumors, the largest map. */
+/* Bytes of a whole state: NODE_COUNT_MAX of the largest records, their rumors, the largest map and table. */
 #define GOSSIP_STATE_SIZE_MAX (2u * 1024u * 1024u)
 
 /* Upper bounds of what one update adds to a packet. */
@@ -32,7 +32,7 @@
 #define GOSSIP_RUMOR_SIZE_MAX 70u
 #define GOSSIP_OWNER_SIZE_MAX 24u
 /* Of all fields that are no updates. */
-#define GOSSIP_HEADER_SIZE_MAX 92u
+#define GOSSIP_HEADER_SIZE_MAX 93u
 
 static_assert(GOSSIP_HEADER_SIZE_MAX + GOSSIP_RECORD_OVERHEAD + NODE_RECORD_SIZE_MAX <=
 		      GOSSIP_PACKET_SIZE_MAX,
@@ -46,6 +46,8 @@ enum gossip_packet_kind {
 	GOSSIP_NACK = 5,     /* sequence of the ping_req, target: who did not answer */
 	GOSSIP_VOTES = 6,    /* votes */
 	GOSSIP_LOAD = 7,     /* load; only to members whose record has a balance mode */
+	GOSSIP_TABLE =
+		8, /* table; without one it says that the receiver should fetch the sender's */
 };
 
 struct gossip_slice {
@@ -63,6 +65,8 @@ struct gossip_packet {
 	uint64_t target;
 	struct node_address target_address;
 	uint64_t map_stamp; /* of the sender's partition map */
+	uint64_t table_stamp; /* in its place: see gossip_use_table() */
+	struct gossip_slice table;
 	uint32_t record_count;
 	uint32_t rumor_count;
 	uint32_t owner_count;
@@ -86,7 +90,7 @@ void gossip_packet_release(struct gossip_packet *packet);
 
 enum gossip_scope {
 	GOSSIP_SCOPE_ALL = 1, /* records, rumors, map */
-	GOSSIP_SCOPE_MAP = 2, /* the map alone */
+	GOSSIP_SCOPE_MAP = 2, /* the map alone, or the table */
 };
 
 /* The head of a whole state; its contents are streamed to and from the caller. */
@@ -95,7 +99,8 @@ struct gossip_state {
 	uint64_t generation;
 	uint64_t cluster_id;
 	bool is_request; /* the receiver shall answer with its own */
-	bool is_whole;   /* the sender knows all that its earlier lives knew, see fence.h */
+	bool is_whole;   /* the sender knows all that its earlier lives knew, see legacy/fence.h */
+	bool has_ended_votes; /* its record says NODE_WAY_SWITCHING */
 	enum gossip_scope scope;
 	struct node_address reply_to; /* the sender's control address */
 	uint32_t record_count;
@@ -107,6 +112,7 @@ struct gossip_state {
 	const struct partition_votes *votes; /* to be encoded; NULL = none */
 	const Godwit__PartitionVotes *votes_told; /* decoded and checked; NULL = none */
 	const uint64_t *kept_versions; /* partition_count, see gossip_offer(); NULL = none */
+	struct gossip_slice table;     /* size 0 = none */
 	void *memory;
 };
 

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The inside of the gossip machine, for gossip.c, gossip_send.c and gossip_receive.c alone. */
+/* The inside of the gossip machine, for the files named gossip*.c alone. */
 #ifndef CONTROLPLANE_MEMBERSHIP_GOSSIP_PARTS_H
 #define CONTROLPLANE_MEMBERSHIP_GOSSIP_PARTS_H
 
 #include "controlplane/membership/gossip.h"
 #include "controlplane/membership/gossip_queue.h"
+#include "controlplane/legacy/gossip_votes.h"
 
 #define GOSSIP_NEVER UINT64_MAX
 #define GOSSIP_SELF 0u /* this node's index in membership */
@@ -31,6 +32,9 @@ struct gossip {
 	bool is_joined;
 	bool is_joining;
 	bool is_whole;
+	bool has_ended_votes;
+	uint64_t table_stamp;  /* 0 = the table is not used */
+	uint8_t *table_taken;  /* the bytes of the last action about the table */
 	bool has_missed_votes; /* see gossip_ask_for_votes() */
 	uint64_t spread_at_ms; /* GOSSIP_NEVER while there is nothing to tell */
 	uint64_t spread_done_ms;
@@ -80,6 +84,9 @@ void gossip_tell(struct gossip *gossip, uint64_t now_ms, enum gossip_topic topic
 void gossip_step_membership(struct gossip *gossip, uint64_t now_ms,
 			    const struct membership_event *event);
 
+/* Keeps map version and stamp in this node's record true. */
+void gossip_note_map(struct gossip *gossip, uint64_t now_ms);
+
 /* This node is in the cluster from now on. */
 void gossip_become_member(struct gossip *gossip, uint64_t now_ms);
 
@@ -112,7 +119,12 @@ void gossip_on_resume(struct gossip *gossip, uint64_t now_ms);
 /* What this node remembers of the cluster that it joins may be news to all. Without a cluster it takes the remembered one. */
 void gossip_recall(struct gossip *gossip, uint64_t now_ms, bool with_members);
 
+/* --- controlplane/legacy/gossip_votes.c --- */
+
 /* Returns whether it was news. */
 bool gossip_take_owner(struct gossip *gossip, uint64_t now_ms, const struct partition_owner *owner);
+void gossip_answer_questions(struct gossip *gossip, const struct gossip_packet *packet,
+			     const struct node_address *from);
+void gossip_compare_map(struct gossip *gossip, uint64_t now_ms, const struct gossip_packet *packet);
 
 #endif

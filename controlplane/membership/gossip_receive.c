@@ -3,6 +3,8 @@
 #include "controlplane/membership/gossip_parts.h"
 
 #include "controlplane/membership/node_record.h"
+#include <stdlib.h>
+#include <string.h>
 
 /* ---- the pieces ---- */
 
@@ -61,24 +63,6 @@ static void take_rumor(struct gossip *gossip, uint64_t now_ms, const struct memb
 	struct membership_event event = { .kind = MEMBERSHIP_RUMOR, .rumor = rumor };
 
 	gossip_step_membership(gossip, now_ms, &event);
-}
-
-bool gossip_take_owner(struct gossip *gossip, uint64_t now_ms, const struct partition_owner *owner)
-{
-	switch (partition_map_merge(&gossip->map, owner)) {
-	case PARTITION_MERGE_TAKEN:
-		gossip->map_changed_ms = now_ms;
-		gossip_tell(gossip, now_ms, GOSSIP_TOPIC_OWNER, owner->partition, false);
-		return true;
-	case PARTITION_MERGE_OLDER: /* whoever sent this has not heard */
-		if (!gossip_queue_has(&gossip->queue, GOSSIP_TOPIC_OWNER, owner->partition))
-			gossip_tell(gossip, now_ms, GOSSIP_TOPIC_OWNER, owner->partition, false);
-		return false;
-	case PARTITION_MERGE_SAME:
-	case PARTITION_MERGE_INVALID:
-		break;
-	}
-	return false;
 }
 
 /* ---- who may speak ---- */
@@ -146,7 +130,7 @@ static void take_probe(struct gossip *gossip, uint64_t now_ms, const struct goss
 		[GOSSIP_UPDATE] = MEMBERSHIP_HEARD,      [GOSSIP_PING] = MEMBERSHIP_PING,
 		[GOSSIP_PING_REQ] = MEMBERSHIP_PING_REQ, [GOSSIP_ACK] = MEMBERSHIP_ACK,
 		[GOSSIP_NACK] = MEMBERSHIP_NACK,         [GOSSIP_VOTES] = MEMBERSHIP_HEARD,
-		[GOSSIP_LOAD] = MEMBERSHIP_HEARD,
+		[GOSSIP_LOAD] = MEMBERSHIP_HEARD,        [GOSSIP_TABLE] = MEMBERSHIP_HEARD,
 	};
 	struct membership_event event = {
 		.kind = kinds[packet->kind],
@@ -160,25 +144,6 @@ static void take_probe(struct gossip *gossip, uint64_t now_ms, const struct goss
 	gossip_step_membership(gossip, now_ms, &event);
 }
 
-/* A member that has forgotten says nothing. One that counts other members, or other lives of them, says only that: majorities of the two
- * need not have a member in common.
- */
-static void answer_questions(struct gossip *gossip, const struct gossip_packet *packet,
-			     const struct node_address *from)
-{
-	const struct vote_packet *votes = &packet->votes;
-	struct gossip_packet answer = { .kind = GOSSIP_VOTES };
-	bool counts_the_same = votes->lives == membership_lives(gossip->membership);
-
-	if (!gossip->is_whole)
-		return;
-	for (uint32_t i = 0; i < votes->question_count && counts_the_same; i++)
-		answer.votes.answer_count +=
-			gossip_vote(gossip, &votes->questions[i],
-				    &answer.votes.answers[answer.votes.answer_count]);
-	gossip_send_votes(gossip, &answer, from, packet->sender);
-}
-
 static void take_votes(struct gossip *gossip, const struct gossip_packet *packet,
 		       const struct node_address *from)
 {
@@ -188,7 +153,7 @@ static void take_votes(struct gossip *gossip, const struct gossip_packet *packet
 	if (!gossip->is_joined)
 		return;
 	if (packet->votes.question_count > 0) {
-		answer_questions(gossip, packet, from);
+		gossip_answer_questions(gossip, packet, from);
 		return;
 	}
 	gossip->votes_taken = packet->votes;
@@ -212,17 +177,23 @@ static void take_load(struct gossip *gossip, const struct gossip_packet *packet)
 	action->load = &gossip->load_taken;
 }
 
-/* A member's map differs though no news of owners are under way here: fetch it, now and then. */
-static void compare_map(struct gossip *gossip, uint64_t now_ms, const struct gossip_packet *packet)
+/* Without memory the bytes are lost, as on the network. */
+static void tell_of_table(struct gossip *gossip, enum gossip_action_kind kind, uint64_t sender,
+			  const struct node_address *from, struct gossip_slice table)
 {
-	const struct member *member = membership_find(gossip->membership, packet->sender);
+	struct gossip_action *action;
 
-	if (packet->map_stamp == gossip->map.stamp || !member ||
-	    gossip->queue.counts[GOSSIP_TOPIC_OWNER] > 0 || now_ms < gossip->map_pull_at_ms ||
-	    now_ms < gossip->map_changed_ms + GOSSIP_MAP_PULL_INTERVAL_MS)
-		return;
-	gossip->map_pull_at_ms = now_ms + GOSSIP_MAP_PULL_INTERVAL_MS;
-	gossip_push_pull(gossip, &member->node.control, GOSSIP_SCOPE_MAP);
+	if (table.size > 0) {
+		gossip->table_taken = malloc(table.size);
+		if (!gossip->table_taken)
+			return;
+		memcpy(gossip->table_taken, table.bytes, table.size);
+	}
+	action = gossip_add_action(gossip, kind);
+	action->id = sender;
+	action->to = *from;
+	action->bytes = gossip->table_taken;
+	action->size = table.size;
 }
 
 /* A member is in a later life than the one known here: that news went round while this node was cut off. With the old record this node
@@ -259,8 +230,12 @@ static void take_packet(struct gossip *gossip, uint64_t now_ms, const struct gos
 		take_votes(gossip, packet, from);
 	if (packet->kind == GOSSIP_LOAD)
 		take_load(gossip, packet);
+	if (packet->kind == GOSSIP_TABLE)
+		tell_of_table(gossip, GOSSIP_TABLE_PACKET, packet->sender, from, packet->table);
+	else if (packet->table_stamp > gossip->table_stamp)
+		tell_of_table(gossip, GOSSIP_TABLE_AHEAD, packet->sender, from, packet->table);
 	compare_life(gossip, now_ms, packet, from);
-	compare_map(gossip, now_ms, packet);
+	gossip_compare_map(gossip, now_ms, packet);
 }
 
 void gossip_on_packet(struct gossip *gossip, uint64_t now_ms, const struct gossip_event *event)
@@ -306,6 +281,7 @@ static void state_taken(struct gossip *gossip, const struct gossip_state *state)
 
 	action->id = state->sender;
 	action->is_whole = state->is_whole;
+	action->has_ended_votes = state->has_ended_votes && gossip->has_ended_votes;
 }
 
 static void take_members(struct gossip *gossip, uint64_t now_ms, const struct gossip_state *state)
@@ -333,7 +309,7 @@ static void take_state(struct gossip *gossip, uint64_t now_ms, const struct goss
 	if (take_map(gossip, now_ms, state))
 		gossip_add_action(gossip, GOSSIP_MAP_CHANGED);
 	gossip_take_offers(gossip, state);
-	is_all_taken = (gossip->is_whole && !gossip->has_missed_votes &&
+	is_all_taken = (gossip->is_whole && !gossip->has_missed_votes && !gossip->has_ended_votes &&
 			!is_leaving(gossip, state->sender)) ||
 		       votes_merge(&gossip->votes, &self, state->votes_told);
 	if (state->scope == GOSSIP_SCOPE_ALL && is_all_taken)
@@ -345,6 +321,9 @@ static void take_state(struct gossip *gossip, uint64_t now_ms, const struct goss
 			      !state->is_whole || is_leaving(gossip, state->sender));
 		gossip_become_member(gossip, now_ms);
 	}
+	if (gossip->is_joined && state->table.size > 0 && state->cluster_id == gossip->cluster_id)
+		tell_of_table(gossip, GOSSIP_TABLE_STATE, state->sender, &state->reply_to,
+			      state->table);
 }
 
 static void answer_state(struct gossip *gossip, const struct gossip_state *state)

@@ -86,7 +86,7 @@ static bool is_current(struct gossip *gossip, enum gossip_topic topic, uint32_t 
 		return record_slice(gossip, index).size > 0;
 	if (topic == GOSSIP_TOPIC_RUMOR)
 		return has_rumor(membership_at(gossip->membership, index));
-	return gossip->map.partitions[index].epoch > 0;
+	return gossip->table_stamp == 0 && gossip->map.partitions[index].epoch > 0;
 }
 
 static bool add_piece(struct gossip *gossip, struct gossip_packet *packet, enum gossip_topic topic,
@@ -117,35 +117,55 @@ static void add_news(struct gossip *gossip, struct gossip_packet *packet, size_t
 	}
 }
 
-static void send(struct gossip *gossip, struct gossip_packet *packet, const struct node_address *to,
-		 uint64_t about, bool has_news)
+static void sign(const struct gossip *gossip, struct gossip_packet *packet)
 {
 	const struct node *self = membership_self(gossip->membership);
-	const struct member *receiver = membership_find(gossip->membership, about);
-	size_t left = GOSSIP_PACKET_SIZE_MAX - GOSSIP_HEADER_SIZE_MAX;
-	struct gossip_action *action;
-	int size;
 
-	if (gossip->send_count == GOSSIP_SEND_COUNT_MAX)
-		return;
 	packet->sender = self->id;
 	packet->generation = self->generation;
 	packet->cluster_id = gossip->cluster_id;
-	packet->map_stamp = gossip->map.stamp;
+	packet->table_stamp = gossip->table_stamp;
+	packet->map_stamp = gossip->table_stamp == 0 ? gossip->map.stamp : 0;
+}
+
+static size_t encode(struct gossip *gossip, const struct gossip_packet *packet, uint8_t *bytes)
+{
+	int size = gossip_packet_encode(packet, bytes, GOSSIP_PACKET_SIZE_MAX);
+
+	assert(size > 0); /* the sizes added up are upper bounds */
+	gossip->counters.packets_out++;
+	gossip->counters.bytes_out += (uint64_t)size;
+	return (size_t)size;
+}
+
+static void send(struct gossip *gossip, struct gossip_packet *packet, const struct node_address *to,
+		 uint64_t about, bool has_news)
+{
+	const struct member *receiver = membership_find(gossip->membership, about);
+	size_t left = GOSSIP_PACKET_SIZE_MAX - GOSSIP_HEADER_SIZE_MAX;
+	struct gossip_action *action;
+
+	if (gossip->send_count == GOSSIP_SEND_COUNT_MAX)
+		return;
+	sign(gossip, packet);
 	if (has_rumor(receiver))
 		add_rumor(packet, receiver, &left);
 	if (has_news)
 		add_news(gossip, packet, left);
-	size = gossip_packet_encode(packet, gossip->sends[gossip->send_count],
-				    GOSSIP_PACKET_SIZE_MAX);
-	assert(size > 0); /* the sizes added up are upper bounds */
 	action = gossip_add_action(gossip, GOSSIP_SEND);
 	action->to = *to;
 	action->id = about;
-	action->bytes = gossip->sends[gossip->send_count++];
-	action->size = (size_t)size;
-	gossip->counters.packets_out++;
-	gossip->counters.bytes_out += (uint64_t)size;
+	action->bytes = gossip->sends[gossip->send_count];
+	action->size = encode(gossip, packet, gossip->sends[gossip->send_count++]);
+}
+
+size_t gossip_wrap_table(struct gossip *gossip, const struct gossip_slice *table,
+			 uint8_t bytes[GOSSIP_PACKET_SIZE_MAX])
+{
+	struct gossip_packet packet = { .kind = GOSSIP_TABLE, .table = *table };
+
+	sign(gossip, &packet);
+	return encode(gossip, &packet, bytes);
 }
 
 void gossip_send_packet(struct gossip *gossip, struct gossip_packet *packet,
@@ -211,8 +231,8 @@ static int encode_state(struct gossip *gossip, struct gossip_state *state, uint8
 	return size;
 }
 
-int gossip_state(struct gossip *gossip, bool is_request, enum gossip_scope scope, uint8_t *bytes,
-		 size_t size_max)
+int gossip_state(struct gossip *gossip, bool is_request, enum gossip_scope scope,
+		 const struct gossip_slice *table, uint8_t *bytes, size_t size_max)
 {
 	const struct node *self = membership_self(gossip->membership);
 	struct gossip_state state = {
@@ -222,10 +242,12 @@ int gossip_state(struct gossip *gossip, bool is_request, enum gossip_scope scope
 		.is_request = is_request,
 		.scope = scope,
 		.is_whole = gossip->is_whole,
+		.has_ended_votes = self->way == NODE_WAY_SWITCHING,
 		.reply_to = self->control,
 		.partition_count = gossip->map.partition_count,
 		.owners = gossip->map.partitions,
-		.votes = scope == GOSSIP_SCOPE_ALL ? &gossip->votes : NULL,
+		.votes = scope == GOSSIP_SCOPE_ALL && !table ? &gossip->votes : NULL,
+		.table = table ? *table : (struct gossip_slice){ 0 },
 		.kept_versions = gossip->offered,
 	};
 	int size = encode_state(gossip, &state, bytes, size_max);

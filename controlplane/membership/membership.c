@@ -171,7 +171,7 @@ static void on_timer(struct membership *membership, uint64_t now_ms,
 		sweep(membership, now_ms, actions);
 		return;
 	}
-	if (now_ms < prober_deadline_ms(&membership->prober) &&
+	if (now_ms < prober_deadline_ms(&membership->prober) && !membership->has_no_quorum &&
 	    now_ms >= membership->quorum.ask_at_ms) {
 		quorum_ask(&membership->quorum, &membership->prober, now_ms, actions);
 		return;
@@ -250,7 +250,8 @@ uint64_t membership_deadline_ms(const struct membership *membership)
 
 	if (membership->sweep_at_ms < deadline_ms)
 		deadline_ms = membership->sweep_at_ms;
-	if (quorum_electorate(&membership->table) > 1 && membership->quorum.ask_at_ms < deadline_ms)
+	if (!membership->has_no_quorum && quorum_electorate(&membership->table) > 1 &&
+	    membership->quorum.ask_at_ms < deadline_ms)
 		deadline_ms = membership->quorum.ask_at_ms;
 	return suspects_ms < deadline_ms ? suspects_ms : deadline_ms;
 }

@@ -260,6 +260,9 @@ const struct member *membership_pick(struct membership *membership, bool is_dead
  * claim any while membership_sees_majority() is false.
  */
 uint64_t membership_majority_seen_ms(const struct membership *membership, uint64_t now_ms);
+/* The node has its lease from the table, so it sends no further PINGs to reach a majority. */
+void membership_end_quorum(struct membership *membership);
+
 /* Within the last MEMBERSHIP_MAJORITY_WINDOW_MS. */
 bool membership_sees_majority(const struct membership *membership, uint64_t now_ms);
 

@@ -5,7 +5,7 @@
 
 #include "controlplane/membership/member_table.h"
 #include "controlplane/membership/membership.h"
-#include "controlplane/membership/quorum.h"
+#include "controlplane/legacy/quorum.h"
 
 #define MEMBERSHIP_SELF 0u /* this node's index */
 
@@ -13,6 +13,7 @@ struct membership {
 	struct member_table table;
 	struct prober prober;
 	struct quorum quorum;
+	bool has_no_quorum; /* see membership_end_quorum() */
 	struct prng prng;
 	struct membership_counters counters;
 	bool is_joined; /* this node has heard what others knew of its earlier lives */

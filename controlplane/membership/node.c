@@ -137,7 +137,7 @@ bool node_balance_equals(const struct node_balance *a, const struct node_balance
 bool node_announcement_equals(const struct node *a, const struct node *b)
 {
 	return a->id == b->id && strcmp(a->name, b->name) == 0 && a->state == b->state &&
-	       a->is_returning == b->is_returning && a->is_new == b->is_new &&
+	       a->is_returning == b->is_returning && a->is_new == b->is_new && a->way == b->way &&
 	       node_address_equals(&a->control, &b->control) &&
 	       node_address_equals(&a->data, &b->data) && a->workers == b->workers &&
 	       a->weight == b->weight && a->memory_mb == b->memory_mb &&

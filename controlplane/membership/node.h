@@ -52,6 +52,13 @@ enum node_state {
 	NODE_LEFT = 3,    /* said good-bye */
 };
 
+/* How a node agrees with the others on who owns what. The numbers are on the wire. */
+enum node_way {
+	NODE_WAY_VOTES = 0,     /* that of release 0.2.0, or it is in no cluster yet */
+	NODE_WAY_SWITCHING = 1, /* it votes no more, and waits for the first table */
+	NODE_WAY_TABLE = 2,
+};
+
 struct node_load {
 	uint64_t items;
 	uint64_t item_bytes;
@@ -94,7 +101,8 @@ struct node {
 	uint64_t record_version;
 	enum node_state state;
 	bool is_returning;           /* while LEAVING, and LEFT: the node only starts again */
-	bool is_new;                 /* its fence has not been open in this life; 0.2.0 does not say it */
+	bool is_new;                 /* it has had no lease in this life; 0.2.0 does not say it */
+	uint32_t way;                /* enum node_way */
 	struct node_address control; /* gossip (UDP) and sync (TCP) */
 	struct node_address data;    /* worker w answers on port + w */
 	uint16_t workers;

@@ -6,6 +6,7 @@
 
 #include <errno.h>
 #include <string.h>
+#include <assert.h>
 
 #include "controlplane/util/proto_budget.h"
 
@@ -200,6 +201,11 @@ static void room_decode(struct room *room, const uint64_t *numbers, size_t count
 	};
 }
 
+struct loss_message {
+	Godwit__PartitionLoss message;
+	struct set_message partitions;
+};
+
 struct health_message {
 	Godwit__NodeHealth message;
 	uint64_t room[NUMBER_COUNT];
@@ -207,24 +213,23 @@ struct health_message {
 	uint64_t losers[NODE_LOSS_MAX];
 	uint64_t items_lost[NODE_LOSS_MAX];
 	uint64_t overlaps[NODE_OVERLAP_MAX];
-	Godwit__PartitionLoss lost;
-	struct set_message lost_partitions;
+	struct loss_message lost;
 };
 
 static Godwit__PartitionLoss *loss_encode(const struct partition_loss *loss,
-					  struct health_message *room)
+					  struct loss_message *room)
 {
 	if (loss->accepted_ms == 0 && loss->last_ms == 0)
 		return NULL;
-	godwit__partition_loss__init(&room->lost);
-	room->lost.accepted_ms = loss->accepted_ms;
-	room->lost.last_ms = loss->last_ms;
-	room->lost.first_ms = loss->first_ms;
-	room->lost.saved_ms = loss->saved_ms;
-	room->lost.node = loss->node;
-	room->lost.causes = loss->causes;
-	room->lost.partitions = set_encode(&loss->partitions, &room->lost_partitions);
-	return &room->lost;
+	godwit__partition_loss__init(&room->message);
+	room->message.accepted_ms = loss->accepted_ms;
+	room->message.last_ms = loss->last_ms;
+	room->message.first_ms = loss->first_ms;
+	room->message.saved_ms = loss->saved_ms;
+	room->message.node = loss->node;
+	room->message.causes = loss->causes;
+	room->message.partitions = set_encode(&loss->partitions, &room->partitions);
+	return &room->message;
 }
 
 /* One that makes no sense is none. */
@@ -239,6 +244,34 @@ static void loss_decode(struct partition_loss *loss, const Godwit__PartitionLoss
 
 	if (set_decode(&told.partitions, message->partitions) == 0)
 		partition_loss_merge(loss, &told);
+}
+
+size_t partition_loss_encode(const struct partition_loss *loss,
+			     uint8_t bytes[PARTITION_LOSS_SIZE_MAX])
+{
+	struct loss_message room;
+	const Godwit__PartitionLoss *message = loss_encode(loss, &room);
+
+	assert(!message ||
+	       godwit__partition_loss__get_packed_size(message) <= PARTITION_LOSS_SIZE_MAX);
+	return message ? godwit__partition_loss__pack(message, bytes) : 0;
+}
+
+int partition_loss_decode(struct partition_loss *loss, const uint8_t *bytes, size_t size)
+{
+	Godwit__PartitionLoss *message;
+
+	*loss = (struct partition_loss){ 0 };
+	if (size == 0)
+		return 0;
+	message = size <= PARTITION_LOSS_SIZE_MAX
+			  ? godwit__partition_loss__unpack(NULL, size, bytes)
+			  : NULL;
+	if (!message)
+		return -EINVAL;
+	loss_decode(loss, message);
+	godwit__partition_loss__free_unpacked(message, NULL);
+	return 0;
 }
 
 static Godwit__NodeHealth *health_encode(const struct node_health *health,
@@ -272,7 +305,7 @@ static Godwit__NodeHealth *health_encode(const struct node_health *health,
 	message->n_overlaps = health->overlap_count;
 	message->handover_needed_s = health->handover_needed_s;
 	message->handover_ms = health->handover_ms;
-	message->lost = loss_encode(&health->lost, room);
+	message->lost = loss_encode(&health->lost, &room->lost);
 	message->probe_ms = health->settings.probe_ms;
 	message->rebalancing = health->settings.rebalancing;
 	message->is_cache = health->settings.is_cache;
@@ -388,6 +421,7 @@ int node_record_encode(const struct node *node, uint8_t *bytes, size_t size_max)
 	record.state = node->state;
 	record.is_returning = node->is_returning;
 	record.is_new = node->is_new;
+	record.way = node->way;
 	record.memory_mb = node->memory_mb;
 	record.fence_ms = node->fence_ms;
 	record.items_lost = node->items_lost;
@@ -439,6 +473,7 @@ static int message_to_node(struct node *node, const Godwit__NodeRecord *record)
 	node->state = state_decode(record->state);
 	node->is_returning = record->is_returning;
 	node->is_new = record->is_new;
+	node->way = record->way;
 	node->memory_mb = record->memory_mb;
 	node->fence_ms = record->fence_ms;
 	node->items_lost = record->items_lost;

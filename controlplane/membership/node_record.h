@@ -37,6 +37,12 @@ Godwit__Address *node_address_encode(const struct node_address *address,
 				     struct node_address_message *room);
 int node_address_decode(struct node_address *address, const Godwit__Address *message);
 
+/* The same for losses. "No loss and no acceptance" takes 0 bytes. Decoding returns 0 or -EINVAL. */
+#define PARTITION_LOSS_SIZE_MAX 600u
+size_t partition_loss_encode(const struct partition_loss *loss,
+			     uint8_t bytes[PARTITION_LOSS_SIZE_MAX]);
+int partition_loss_decode(struct partition_loss *loss, const uint8_t *bytes, size_t size);
+
 /* The result points into 'key'. */
 ProtobufCBinaryData node_key_encode(const struct node_key *key);
 /* 0, or -EINVAL: it is too long. */

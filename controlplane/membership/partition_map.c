@@ -30,10 +30,15 @@ static void set(struct partition_map *map, uint32_t partition, uint64_t owner, u
 	struct partition_owner *entry = &map->partitions[partition];
 
 	map->stamp ^= stamp_of(entry);
-	map->version += epoch - entry->epoch;
+	map->version += (uint64_t)epoch - entry->epoch;
 	entry->owner = owner;
 	entry->epoch = epoch;
 	map->stamp ^= stamp_of(entry);
+}
+
+void partition_map_set(struct partition_map *map, const struct partition_owner *owner)
+{
+	set(map, owner->partition, owner->owner, owner->epoch);
 }
 
 bool partition_map_bootstrap(struct partition_map *map, uint64_t owner)

@@ -52,6 +52,9 @@ static inline bool partition_count_is_valid(uint32_t partition_count)
  */
 void partition_map_init(struct partition_map *map, uint32_t partition_count);
 
+/* Copies what the cluster's table says. */
+void partition_map_set(struct partition_map *map, const struct partition_owner *owner);
+
 /* The first node of a cluster takes all partitions at epoch 1. False, and nothing changed, unless
  * nobody owns any.
  */

@@ -7,7 +7,7 @@
 
 #include "controlplane/membership/cluster.pb-c.h"
 #include "controlplane/membership/copy_note.h"
-#include "controlplane/membership/partition_vote.h"
+#include "controlplane/legacy/vote_codec.h"
 
 /* Of each kind in one packet: as many of the largest fit beside what every packet has. */
 #define VOTE_PACKET_MAX 10u
@@ -39,18 +39,5 @@ void vote_packet_encode(const struct vote_packet *packet, Godwit__GossipPacket *
 			struct vote_packet_message *room);
 /* 0; -EMSGSIZE: too many; -EINVAL: one makes no sense. */
 int vote_packet_decode(struct vote_packet *packet, const Godwit__GossipPacket *message);
-
-/* All votes of a member; NULL when there are none, or without memory. */
-Godwit__PartitionVotes *votes_encode(const struct partition_votes *votes, uint32_t partition_count);
-/* Accepts NULL. */
-void votes_message_free(Godwit__PartitionVotes *message);
-
-/* Whether the message makes sense; NULL does. */
-int votes_check(const Godwit__PartitionVotes *message);
-/* Takes over what it says, for a member whose memory is not whole yet: see partition_votes_merge(). 'message' was checked. False: without memory,
- * not all.
- */
-bool votes_merge(struct partition_votes *votes, const struct node_life *self,
-		 const Godwit__PartitionVotes *message);
 
 #endif

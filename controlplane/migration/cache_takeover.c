@@ -30,7 +30,9 @@ static bool is_heir(const struct cluster *cluster, uint32_t partition, uint64_t 
 		drawn = backup_draw(&(struct backup_candidate){ .id = member->node.id,
 								.weight = member->node.weight },
 				    lot);
-		if (!best || drawn < least) {
+		if ((!best || drawn < least) &&
+		    cluster_is_active(cluster, &(struct node_life){ member->node.id,
+								    member->node.generation })) {
 			best = member;
 			least = drawn;
 		}

@@ -9,6 +9,7 @@
 #include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/cluster_deaths.h"
 #include "controlplane/migration/migrator.h"
+#include "controlplane/cluster/cluster_entries.h"
 
 static const struct partition_map *map_of(const struct cluster *cluster)
 {
@@ -21,7 +22,8 @@ static int need_known_owner(const struct cluster *cluster, uint32_t partition,
 {
 	uint64_t owner = partition_map_owner(map_of(cluster), partition);
 
-	if (owner == 0 || membership_find(gossip_membership(cluster_gossip(cluster)), owner))
+	if (owner == 0 || membership_find(gossip_membership(cluster_gossip(cluster)), owner) ||
+	    !cluster_is_active(cluster, &cluster_entry(cluster, partition)->owner))
 		return 0;
 	claims->wait_s = 1;
 	return refuse(
@@ -41,7 +43,7 @@ static int need_abandoned(const struct cluster *cluster, uint32_t partition,
 		return 0;
 	if (left_ms == CLUSTER_NEVER)
 		return refuse(claims->error, -EAGAIN,
-			      "this node cannot reach a majority of the members, so it must not "
+			      "this node cannot reach a majority of the voters, so it must not "
 			      "take partitions: start %s again, or start an empty node with "
 			      "node.name %s in its place; or, if it is off for good, run godwitctl "
 			      "cluster remove %s --is-off",
@@ -91,7 +93,7 @@ int partition_claim_all_of(struct cluster *cluster, struct migrator *migrator, c
 			   struct partition_claims *claims)
 {
 	const struct partition_map *map = map_of(cluster);
-	uint64_t id = node_name_is_valid(name) ? node_id_of_name(name) : 0;
+	uint64_t id = cluster_id_of_name(cluster, name);
 	int result = 0;
 
 	*claims = (struct partition_claims){ 0 };

@@ -86,6 +86,8 @@ static struct snapshot_tenure find_tenure(const struct snapshot_keeper *keeper, 
 
 	if (row)
 		return (struct snapshot_tenure){ row->epoch, row->epoch_last, breaks };
+	if (snapshot_restore_is_old(keeper->options.restore, p) && !is_held)
+		return (struct snapshot_tenure){ 0 };
 	/* In the middle of a hand-over, which may still fail. A migration changes the map first, a move to a backup stops serving first. */
 	if (is_held != is_owned && keeper->ledger.present[p].epoch_last != 0 &&
 	    keeper->ledger.present[p].breaks == breaks)

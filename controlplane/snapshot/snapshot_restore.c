@@ -7,6 +7,7 @@
 #include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/snapshot/snapshot_advice.h"
 #include "controlplane/sync/migration.h"
+#include "controlplane/legacy/legacy.h"
 
 /*             good           the file has            the worker           a majority
  *      LOADED ----> NOTING -- the epoch --> FINAL -- is done --> TAKEN -- knows ----> DONE
@@ -99,7 +100,7 @@ static bool is_orphan(const struct snapshot_restore *restore, const struct entry
 static bool has_member_crashed(struct snapshot_restore *restore)
 {
 	if (!restore->has_looked_for_crash)
-		restore->has_member_crashed = cluster_has_crashed_since_kept(restore->cluster);
+		restore->has_member_crashed = legacy_has_crashed_since_kept(restore->cluster);
 	restore->has_looked_for_crash = true;
 	return restore->has_member_crashed;
 }
@@ -119,14 +120,19 @@ static enum stage judge(struct snapshot_restore *restore, struct entry *entry)
 	struct cluster *cluster = restore->cluster;
 	enum cluster_kept_fate fate =
 		cluster_judge_kept(cluster, row->partition, row->epoch, row->epoch_last);
-	bool needs_epoch = fate == CLUSTER_KEPT_IS_LAST ||
-			   (fate == CLUSTER_KEPT_IS_GOOD && entry->stage == LOADED);
+	/* The epoch that was noted in the file may have been given out since. */
+	bool is_epoch_free =
+		entry->stage != LOADED &&
+		row->epoch_last >
+			partition_map_epoch(gossip_map(cluster_gossip(cluster)), row->partition);
+	bool needs_epoch =
+		fate == CLUSTER_KEPT_IS_LAST || (fate == CLUSTER_KEPT_IS_GOOD && !is_epoch_free);
 
 	if (fate == CLUSTER_KEPT_WAITS ||
 	    (needs_epoch && cluster_pass_to_newer(cluster, row->partition)))
 		return entry->stage;
 	if (needs_epoch) {
-		entry->is_last = fate == CLUSTER_KEPT_IS_LAST;
+		entry->is_last |= fate == CLUSTER_KEPT_IS_LAST;
 		row->epoch_last = cluster_kept_epoch(cluster, row->partition, row->epoch_last);
 		restore->is_taking |= !entry->is_former;
 		return NOTING;
@@ -144,10 +150,7 @@ static enum stage judge(struct snapshot_restore *restore, struct entry *entry)
 
 static enum stage wait_for_majority(struct snapshot_restore *restore, const struct entry *entry)
 {
-	const struct gossip *gossip = cluster_gossip(restore->cluster);
-	uint32_t partition = entry->row.partition;
-
-	if (partition_map_owner(gossip_map(gossip), partition) == gossip_self(gossip)->id)
+	if (cluster_is_taking(restore->cluster, entry->row.partition))
 		return TAKEN;
 	restore->orphans += is_orphan(restore, entry);
 	return OLD;
@@ -373,7 +376,7 @@ bool snapshot_restore_suspects_loss(const struct snapshot_restore *restore)
 		is_offering = true;
 	}
 	return snapshot_restore_is_outdated(restore) ||
-	       (is_offering && cluster_has_crashed_since_kept(restore->cluster));
+	       (is_offering && legacy_has_crashed_since_kept(restore->cluster));
 }
 
 bool snapshot_restore_is_taking(const struct snapshot_restore *restore)
@@ -390,6 +393,11 @@ const struct snapshot_partition *snapshot_restore_row(const struct snapshot_rest
 	    is_dropped(restore, entry) || is_served(restore, entry))
 		return NULL;
 	return &entry->row;
+}
+
+bool snapshot_restore_is_old(const struct snapshot_restore *restore, uint32_t partition)
+{
+	return restore->entries[partition].stage == OLD;
 }
 
 uint32_t snapshot_restore_orphans(const struct snapshot_restore *restore)

@@ -42,6 +42,9 @@ bool snapshot_restore_is_taking(const struct snapshot_restore *restore);
 const struct snapshot_partition *snapshot_restore_row(const struct snapshot_restore *restore,
 						      uint32_t partition);
 
+/* Whether the partition was loaded, and is about to be dropped. */
+bool snapshot_restore_is_old(const struct snapshot_restore *restore, uint32_t partition);
+
 /* Partitions that were dropped and that no other node is sure to have: the file may have the only copy of their items. */
 uint32_t snapshot_restore_orphans(const struct snapshot_restore *restore);
 

@@ -5,13 +5,12 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-#include "controlplane/membership/partition_loss.h"
 #include "controlplane/membership/partition_map.h"
 
 struct cluster_table *cluster_table_create(uint32_t partition_count)
 {
 	struct cluster_table *table =
-		calloc(1, sizeof(*table) + partition_count * sizeof(table->partitions[0]));
+		calloc(1, sizeof(*table) + partition_count * sizeof(table->entries[0]));
 
 	if (table)
 		table->partition_count = partition_count;
@@ -47,11 +46,20 @@ bool cluster_table_names(const struct cluster_table *table, uint64_t id)
 {
 	for (uint32_t p = 0; p < table->partition_count; p++) {
 		for (uint32_t i = 0; i <= BACKUP_COUNT_MAX; i++) {
-			if (partition_entry_life(&table->partitions[p].entry, i)->id == id)
+			if (partition_entry_life(&table->entries[p], i)->id == id)
 				return true;
 		}
 	}
 	return false;
+}
+
+bool cluster_table_is_vacant(const struct cluster_table *table, uint32_t partition,
+			     const struct node_life *taker)
+{
+	const struct node_life *owner = &table->entries[partition].owner;
+
+	return node_life_equals(owner, taker) ||
+	       cluster_table_standing_of(table, owner) == TABLE_EXPIRED;
 }
 
 /* ---- conditions ---- */
@@ -62,38 +70,34 @@ static bool allows_member(const struct cluster_table *table, const struct table_
 
 	if (command->member.life.id == 0 || command->version != (row ? row->version : 0))
 		return false;
-	if (command->verb == TABLE_REMOVE_MEMBER)
-		return row && row->standing == TABLE_EXPIRED;
 	if (!row)
 		return find_row(table, 0) < NODE_COUNT_MAX;
 	return node_life_equals(&row->life, &command->member.life) ||
-	       (row->standing == TABLE_EXPIRED &&
-		command->member.life.generation > row->life.generation);
+	       row->standing == TABLE_EXPIRED;
 }
 
-static bool have_others_expired(const struct cluster_table *table,
-				const struct partition_entry *entry, const struct node_life *taker)
+static bool allows_life(const struct cluster_table *table, const struct table_command *command)
 {
-	for (uint32_t i = 0; i <= BACKUP_COUNT_MAX; i++) {
-		const struct node_life *life = partition_entry_life(entry, i);
+	const struct table_member *row = cluster_table_find(table, command->life.id);
 
-		if (!node_life_equals(life, taker) &&
-		    cluster_table_standing_of(table, life) != TABLE_EXPIRED)
-			return false;
-	}
-	return true;
+	if (!row || !node_life_equals(&row->life, &command->life))
+		return false;
+	if (command->verb == TABLE_END_LIFE)
+		return row->standing != TABLE_EXPIRED;
+	if (command->verb == TABLE_RETIRE)
+		return row->may_vote;
+	return row->standing == TABLE_EXPIRED && !cluster_table_names(table, row->life.id);
 }
 
 /* An owner makes new backups itself. A new owner can keep only those that have every write already. */
-static bool are_backups_allowed(const struct partition_entry *entry,
-				const struct table_command *command)
+static bool keeps_only_named(const struct partition_entry *entry,
+			     const struct table_command *command)
 {
 	for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++) {
-		const struct node_life *backup = &command->backups[i];
+		const struct node_life *backup = &command->next.backups[i];
 
-		if (backup->id == 0 || command->verb == TABLE_SET_BACKUPS)
-			continue;
-		if (command->verb == TABLE_TAKE_VACANT || !partition_entry_names(entry, backup))
+		if (backup->id != 0 &&
+		    (command->verb != TABLE_TAKE_COPY || !partition_entry_names(entry, backup)))
 			return false;
 	}
 	return true;
@@ -101,41 +105,56 @@ static bool are_backups_allowed(const struct partition_entry *entry,
 
 static bool allows_partition(const struct cluster_table *table, const struct table_command *command)
 {
-	const struct partition_entry *entry;
+	const struct partition_entry *entry, *next = &command->next;
+	const struct node_life *proposer =
+		command->verb == TABLE_PASS_VACANT ? &command->life : &next->owner;
 
 	if (command->partition >= table->partition_count || table->is_settling ||
-	    cluster_table_standing_of(table, &command->owner) != TABLE_ACTIVE)
+	    cluster_table_standing_of(table, proposer) != TABLE_ACTIVE)
 		return false;
-	entry = &table->partitions[command->partition].entry;
-	if (entry->epoch != command->epoch || entry->change != command->change ||
-	    !are_backups_allowed(entry, command))
+	entry = &table->entries[command->partition];
+	if (entry->epoch != command->epoch || entry->change != command->change)
 		return false;
 	if (command->verb == TABLE_SET_BACKUPS)
-		return node_life_equals(&entry->owner, &command->owner);
-	if (entry->epoch == PARTITION_EPOCH_MAX)
+		return node_life_equals(&entry->owner, proposer) && next->epoch == entry->epoch &&
+		       next->change > entry->change;
+	if (next->epoch <= entry->epoch || next->epoch > PARTITION_EPOCH_MAX ||
+	    next->owner.id == 0 || !keeps_only_named(entry, command))
 		return false;
 	if (command->verb == TABLE_TAKE_COPY)
-		return partition_entry_names(entry, &command->owner);
+		return partition_entry_names(entry, proposer);
 	return command->verb == TABLE_TAKE_GIVEN ||
-	       have_others_expired(table, entry, &command->owner);
+	       cluster_table_is_vacant(table, command->partition, proposer);
+}
+
+static bool is_loss_news(const struct cluster_table *table, const struct partition_loss *loss)
+{
+	struct partition_loss merged = table->loss;
+
+	partition_loss_merge(&merged, loss);
+	return !partition_loss_equals(&merged, &table->loss);
 }
 
 bool cluster_table_allows(const struct cluster_table *table, const struct table_command *command)
 {
 	switch (command->verb) {
 	case TABLE_SET_MEMBER:
-	case TABLE_REMOVE_MEMBER:
 		return allows_member(table, command);
+	case TABLE_REMOVE_MEMBER:
+	case TABLE_END_LIFE:
+	case TABLE_RETIRE:
+		return allows_life(table, command);
 	case TABLE_SET_BACKUPS:
 	case TABLE_TAKE_COPY:
 	case TABLE_TAKE_GIVEN:
 	case TABLE_TAKE_VACANT:
+	case TABLE_PASS_VACANT:
 		return allows_partition(table, command);
 	case TABLE_SET_COPIES:
 		return command->version == table->copies_version && command->copies >= 1 &&
 		       command->copies <= 1 + BACKUP_COUNT_MAX;
-	case TABLE_ACCEPT_LOSSES:
-		return command->version == table->losses_version;
+	case TABLE_MERGE_LOSS:
+		return is_loss_news(table, &command->loss);
 	case TABLE_SETTLE:
 		return table->is_settling;
 	case TABLE_VERB_END:
@@ -158,31 +177,18 @@ static void set_member(struct cluster_table *table, uint64_t index,
 	table->member_end = MAX(table->member_end, row + 1);
 }
 
-static void note_losses(struct cluster_table *table, uint64_t index,
-			struct table_partition *partition, uint32_t losses)
+static void change_life(struct cluster_table *table, uint64_t index,
+			const struct table_command *command)
 {
-	if (losses == 0 || table->is_cache)
-		return;
-	partition->losses |= losses;
-	table->losses_version = index;
-}
+	struct table_member *row = &table->members[find_row(table, command->life.id)];
 
-static void set_partition(struct cluster_table *table, uint64_t index,
-			  const struct table_command *command)
-{
-	struct table_partition *partition = &table->partitions[command->partition];
-	struct partition_entry *entry = &partition->entry;
-
-	if (command->verb == TABLE_SET_BACKUPS) {
-		entry->change++;
-	} else {
-		entry->epoch++;
-		entry->change = 0;
-		entry->owner = command->owner;
-	}
-	for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++)
-		entry->backups[i] = command->backups[i];
-	note_losses(table, index, partition, command->losses);
+	row->version = index;
+	if (command->verb == TABLE_END_LIFE)
+		row->standing = TABLE_EXPIRED;
+	else if (command->verb == TABLE_RETIRE)
+		row->may_vote = false;
+	else
+		*row = (struct table_member){ 0 };
 }
 
 bool cluster_table_apply(struct cluster_table *table, uint64_t index,
@@ -195,37 +201,34 @@ bool cluster_table_apply(struct cluster_table *table, uint64_t index,
 		set_member(table, index, &command->member);
 		break;
 	case TABLE_REMOVE_MEMBER:
-		table->members[find_row(table, command->member.life.id)] =
-			(struct table_member){ 0 };
+	case TABLE_END_LIFE:
+	case TABLE_RETIRE:
+		change_life(table, index, command);
 		break;
 	case TABLE_SET_COPIES:
 		table->copies = command->copies;
 		table->copies_version = index;
 		break;
-	case TABLE_ACCEPT_LOSSES:
-		for (uint32_t p = 0; p < table->partition_count; p++)
-			table->partitions[p].losses = 0;
-		table->losses_version = index;
+	case TABLE_MERGE_LOSS:
+		partition_loss_merge(&table->loss, &command->loss);
 		break;
 	case TABLE_SETTLE:
 		table->is_settling = false;
 		break;
 	default:
-		set_partition(table, index, command);
+		table->entries[command->partition] = command->next;
 		break;
 	}
 	return true;
 }
 
-void cluster_table_begin_era(struct cluster_table *table, uint64_t index)
+void cluster_table_begin_era(struct cluster_table *table)
 {
 	table->is_settling = true;
 	for (uint32_t p = 0; p < table->partition_count; p++) {
-		struct table_partition *partition = &table->partitions[p];
+		struct partition_entry *entry = &table->entries[p];
 
-		partition->entry.epoch =
-			MIN(partition->entry.epoch + TABLE_ERA_EPOCHS, PARTITION_EPOCH_MAX);
-		partition->entry.change = 0;
-		note_losses(table, index, partition, LOSS_FORGOTTEN_VOTE);
+		entry->epoch = MIN(entry->epoch + TABLE_ERA_EPOCHS, PARTITION_EPOCH_MAX);
+		entry->change = 0;
 	}
 }

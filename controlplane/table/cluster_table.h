@@ -4,14 +4,15 @@
 #define CONTROLPLANE_TABLE_CLUSTER_TABLE_H
 
 #include "controlplane/membership/node.h"
-#include "controlplane/membership/partition_vote.h"
+#include "controlplane/membership/partition_entry.h"
+#include "controlplane/membership/partition_loss.h"
 
 /*              it asks for a lease             it has been silent
- *              and hears the answer            for a lease
+ *              and hears the answer            for most of a lease
  *      (none) ---------------------> ACTIVE <--------------------> SUSPENDED
  *         ^                           ^  |     it is heard again       |
- *         |            this life or a |  | its process has             | its last lease
- *         | removed,   later one asks |  v ended for certain           | has run out
+ *         |              this life or |  | its process has             | its last lease
+ *         | removed,     another asks |  v ended for certain           | has run out
  *         +------------------------- EXPIRED <-------------------------+
  *           or forgotten
  *
@@ -27,17 +28,13 @@ enum table_standing {
 struct table_member {
 	struct node_life life; /* id 0: the row is free */
 	uint64_t memory;       /* see struct raft_id */
+	uint64_t place;        /* a hash of its bus address, which only one process can have */
 	uint32_t zone;         /* 0: none */
 	uint32_t lease_ms;
-	bool may_vote; /* false for a proxy, and for a node that is stopping */
+	bool may_vote; /* false for a proxy, and for a node that is stopping or was removed */
 	bool has_disk;
 	enum table_standing standing;
 	uint64_t version; /* the index of the entry that last changed the row */
-};
-
-struct table_partition {
-	struct partition_entry entry; /* epoch 0: it has never had an owner */
-	uint32_t losses;              /* enum loss_cause, since the operator last accepted them */
 };
 
 /* A new era raises all epochs by this much, so that those that the cluster has forgotten are not used again. That fails only if
@@ -48,44 +45,46 @@ struct table_partition {
 /* Thread safety: none. Its fields are for reading. */
 struct cluster_table {
 	uint32_t partition_count; /* 0: this node has no table yet */
-	bool is_cache;            /* a cache notes no losses */
 	bool is_settling; /* a new era has begun, and leases of the earlier one may still run */
-	uint32_t copies;
+	uint32_t copies;  /* by the operator's last order; 0: there was none */
 	uint64_t copies_version;
-	uint64_t losses_version;
+	struct partition_loss loss;
 	uint32_t member_end; /* all rows from here on are free */
 	struct table_member members[NODE_COUNT_MAX];
-	struct table_partition partitions[];
+	/* By partition. An owner of generation 0 was passed the partition, and has yet to load it. */
+	struct partition_entry entries[];
 };
 
 /* The numbers are on the wire: never change one. */
 enum table_verb {
 	TABLE_SET_MEMBER = 1,    /* only the leader proposes it */
-	TABLE_REMOVE_MEMBER = 2, /* an expired one; 'member' is its row */
+	TABLE_REMOVE_MEMBER = 2, /* 'life' has expired, and no entry names its node */
 	TABLE_SET_BACKUPS = 3,   /* by the owner */
 	TABLE_TAKE_COPY = 4,     /* by a life that the entry names */
 	TABLE_TAKE_GIVEN = 5,    /* by the target of a move, which the owner has handed over to */
-	/* From a file or empty, when all other lives of the entry have expired. */
-	TABLE_TAKE_VACANT = 6,
-	TABLE_SET_COPIES = 7,
-	TABLE_ACCEPT_LOSSES = 8,
-	TABLE_SETTLE = 9, /* only the leader proposes it */
+	TABLE_TAKE_VACANT = 6,   /* by any life, if the owner has expired or is that life */
+	TABLE_PASS_VACANT = 7,   /* likewise, by 'life', to the node that has the newest file */
+	TABLE_SET_COPIES = 8,
+	TABLE_MERGE_LOSS = 9, /* new losses, or the operator's acceptance */
+	TABLE_SETTLE = 10,    /* only the leader proposes it */
+	TABLE_END_LIFE = 11,  /* the process of 'life' has ended for certain */
+	TABLE_RETIRE = 12,    /* 'life' was removed or has left, so nobody waits for its vote */
 	TABLE_VERB_END,
 };
 
 /* Each command names the state that it expects, and has no effect in any other. So it may be repeated, and arrive late. */
 struct table_command {
 	enum table_verb verb;
-	uint64_t version; /* expected: of the member (0: no row), the copies or the losses */
+	uint64_t version; /* expected: of the member (0: no row), or of the copies */
 	struct table_member member;
+	struct node_life life;
 	uint32_t copies;
+	struct partition_loss loss;
 
 	uint32_t partition;
 	uint32_t epoch; /* expected, with 'change' */
 	uint32_t change;
-	struct node_life owner; /* who proposes it, and owns the partition afterwards */
-	struct node_life backups[BACKUP_COUNT_MAX];
-	uint32_t losses; /* enum loss_cause, which a new owner adds */
+	struct partition_entry next;
 };
 
 /* A table without members and owners. NULL: there is no memory. free() releases it. */
@@ -101,6 +100,10 @@ enum table_standing cluster_table_standing_of(const struct cluster_table *table,
 /* Whether any partition's entry names the node. */
 bool cluster_table_names(const struct cluster_table *table, uint64_t id);
 
+/* Whether 'taker' may take the partition without its owner's word. */
+bool cluster_table_is_vacant(const struct cluster_table *table, uint32_t partition,
+			     const struct node_life *taker);
+
 /* Whether the command would have an effect now. */
 bool cluster_table_allows(const struct cluster_table *table, const struct table_command *command);
 
@@ -108,7 +111,7 @@ bool cluster_table_allows(const struct cluster_table *table, const struct table_
 bool cluster_table_apply(struct cluster_table *table, uint64_t index,
 			 const struct table_command *command);
 
-/* Committed commands may be forgotten. A store therefore reports a possible loss of every partition. */
-void cluster_table_begin_era(struct cluster_table *table, uint64_t index);
+/* Committed commands may be forgotten. All epochs rise, so each owner has to take its partitions again. */
+void cluster_table_begin_era(struct cluster_table *table);
 
 #endif

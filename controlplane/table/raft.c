@@ -8,6 +8,7 @@
 
 /* Voters begin an election one after the other, so that usually only one does. */
 #define STAGGER_MS 15u
+#define DOUBLINGS_MAX 4u
 
 /* ---- comparing ---- */
 
@@ -174,6 +175,8 @@ static void take_role(struct raft *raft, enum raft_role role, uint64_t leader, u
 	raft->retry_ms = RAFT_RETRY_MS;
 	raft->is_ready = raft->is_proposing = false;
 	raft->answered_round = 0;
+	if (leader != 0)
+		raft->elections = 0;
 	memset(raft->answers, 0, sizeof(raft->answers));
 }
 
@@ -200,6 +203,15 @@ static void promise(struct raft *raft, struct raft_term term)
 	raft->saved.term = term;
 }
 
+/* Votes wait for the voters' disks. So each election in a row gets twice the time, until one has enough. */
+static uint64_t find_election_end(struct raft *raft, uint64_t now_ms)
+{
+	uint64_t end_ms = now_ms + ((uint64_t)RAFT_ELECTION_MS << raft->elections);
+
+	raft->elections = MIN(raft->elections + 1, DOUBLINGS_MAX);
+	return end_ms;
+}
+
 void raft_campaign(struct raft *raft, uint64_t now_ms)
 {
 	const struct raft_saved *saved = &raft->saved;
@@ -207,7 +219,7 @@ void raft_campaign(struct raft *raft, uint64_t now_ms)
 	assert(saved->base.voters.count > 0);
 	promise(raft, (struct raft_term){ MAX(saved->term.number, saved->base.era.number) + 1,
 					  saved->id.memory });
-	take_role(raft, RAFT_CANDIDATE, 0, now_ms + RAFT_ELECTION_MS);
+	take_role(raft, RAFT_CANDIDATE, 0, find_election_end(raft, now_ms));
 	ask_voters(raft, now_ms);
 }
 
@@ -376,7 +388,7 @@ static void on_vote(struct raft *raft, uint64_t now_ms, const struct raft_messag
 
 	if (is_granted && order > 0) {
 		promise(raft, vote->term);
-		follow(raft, 0, now_ms + RAFT_ELECTION_MS);
+		follow(raft, 0, find_election_end(raft, now_ms));
 	}
 	answer(raft, vote, RAFT_VOTED, is_granted);
 }
@@ -551,6 +563,15 @@ void raft_found(struct raft *raft, uint64_t now_ms)
 
 	assert(raft->saved.base.voters.count == 0);
 	set_base(raft, &(struct raft_base){ .era = { 1, id.memory }, .voters = { 1, { id } } });
+	raft_campaign(raft, now_ms);
+}
+
+void raft_go_on_alone(struct raft *raft, uint64_t now_ms)
+{
+	raft_campaign(raft, now_ms);
+	begin_entry(raft, &(struct raft_voters){ 1, { raft->saved.id } });
+	raft->proposal.era = raft->saved.term;
+	commit(raft, &raft->proposal);
 	raft_campaign(raft, now_ms);
 }
 

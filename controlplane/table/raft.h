@@ -151,6 +151,7 @@ struct raft {
 	uint64_t until_ms; /* when the leader, the election or the own leadership is given up */
 	uint64_t due_ms;   /* when raft_tick() has something to do */
 	uint32_t retry_ms;
+	uint32_t elections; /* that it has taken part in since it last had a leader */
 	struct raft_answer answers[RAFT_VOTER_COUNT_MAX]; /* by the voters' places */
 
 	/* Of a leader: */
@@ -167,6 +168,9 @@ void raft_init(struct raft *raft, uint64_t now_ms, const struct raft_host *host,
 
 /* A node that has never been in a cluster becomes the only voter of a new one. */
 void raft_found(struct raft *raft, uint64_t now_ms);
+
+/* All voters are off for good. This node begins a new era as the only voter. No other node may do the same. */
+void raft_go_on_alone(struct raft *raft, uint64_t now_ms);
 
 /* Does what is due. */
 void raft_tick(struct raft *raft, uint64_t now_ms);
@@ -206,6 +210,13 @@ void raft_propose(struct raft *raft, uint64_t now_ms, const struct raft_voters *
 static inline uint64_t raft_next_round(const struct raft *raft)
 {
 	return raft->round + 1;
+}
+
+/* Begins that round in a millisecond, instead of with the next heartbeat. */
+static inline void raft_hurry(struct raft *raft, uint64_t now_ms)
+{
+	if (raft->due_ms > now_ms + 1)
+		raft->due_ms = now_ms + 1;
 }
 
 static inline bool raft_has_confirmed(const struct raft *raft, uint64_t round)

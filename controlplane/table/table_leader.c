@@ -9,6 +9,8 @@
 
 /* The leader looks at all members so often, and after each commit. */
 #define LOOK_MS 100u
+/* It looks again so soon after it has first wanted other voters. */
+#define CHANGE_MS 5u
 /* A member whose table was current so lately hears the leader, and is heard by it. */
 #define REACHABLE_MS (4 * TABLE_ASK_MS)
 
@@ -28,23 +30,23 @@ static struct table_watch *watch_of(struct table_leader *leader, const struct cl
 
 	if (!node_life_equals(&watch->life, &row->life))
 		*watch = (struct table_watch){ .life = row->life };
+	leader->watch_end = MAX(leader->watch_end, table->member_end);
 	return watch;
 }
 
 static bool is_reachable(const struct table_watch *watch, uint64_t now_ms)
 {
-	return !watch->has_ended && watch->current_ms != 0 &&
-	       now_ms - watch->current_ms < REACHABLE_MS;
+	return watch->current_ms != 0 && now_ms - watch->current_ms < REACHABLE_MS;
 }
 
 /* ---- the queue ---- */
 
-/* Only one of two such commands can have an effect. */
+/* Only one of two such commands can have an effect. Two losses are joined into one. */
 static bool are_rivals(const struct table_command *a, const struct table_command *b)
 {
 	return a->verb == b->verb && a->member.life.id == b->member.life.id &&
-	       a->version == b->version && a->partition == b->partition && a->epoch == b->epoch &&
-	       a->change == b->change;
+	       node_life_equals(&a->life, &b->life) && a->version == b->version &&
+	       a->partition == b->partition && a->epoch == b->epoch && a->change == b->change;
 }
 
 static void enqueue(struct table_leader *leader, const struct cluster_table *table,
@@ -53,8 +55,10 @@ static void enqueue(struct table_leader *leader, const struct cluster_table *tab
 	if (leader->queued == TABLE_QUEUE_MAX || !cluster_table_allows(table, command))
 		return;
 	for (uint32_t i = 0; i < leader->queued; i++) {
-		if (are_rivals(&leader->queue[i], command))
+		if (are_rivals(&leader->queue[i], command)) {
+			partition_loss_merge(&leader->queue[i].loss, &command->loss);
 			return;
+		}
 	}
 	leader->queue[leader->queued++] = *command;
 }
@@ -66,8 +70,12 @@ static uint32_t dequeue(struct table_leader *leader, const struct cluster_table 
 	uint32_t taken = 0, count = 0;
 
 	for (; taken < leader->queued && count < TABLE_BATCH_MAX; taken++) {
-		if (cluster_table_allows(table, &leader->queue[taken]))
-			batch[count++] = leader->queue[taken];
+		if (!cluster_table_allows(table, &leader->queue[taken]))
+			continue;
+		batch[count] = leader->queue[taken];
+		if (table_commands_fit(batch, count + 1) == count)
+			break;
+		count++;
 	}
 	leader->queued -= taken;
 	memmove(leader->queue, leader->queue + taken, leader->queued * sizeof(leader->queue[0]));
@@ -89,6 +97,27 @@ static void set_member(struct table_leader *leader, const struct cluster_table *
 
 /* ---- what members send ---- */
 
+static void send_grant(struct table_leader *leader, uint64_t via, struct table_packet grant)
+{
+	grant.kind = TABLE_GRANT;
+	leader->host.send(leader->host.context, grant.member.life.id, &grant);
+	if (via != 0)
+		leader->host.send(leader->host.context, via, &grant);
+}
+
+/* A node gets a row when it has none, or when its earlier life has expired. That life gets no further lease once a later one asks. */
+static void admit(struct table_leader *leader, const struct cluster_table *table,
+		  const struct table_member *row, const struct table_packet *ask)
+{
+	if (row && row->standing == TABLE_ACTIVE && !leader->suspends_nobody &&
+	    row->life.generation < ask->member.life.generation)
+		set_member(leader, table, row, row, TABLE_SUSPENDED);
+	else
+		set_member(leader, table, row, &ask->member, TABLE_ACTIVE);
+	send_grant(leader, ask->via,
+		   (struct table_packet){ .member = ask->member, .asked_ms = ask->asked_ms });
+}
+
 static void on_ask(struct table_leader *leader, const struct cluster_table *table, uint64_t now_ms,
 		   const struct table_packet *ask)
 {
@@ -97,22 +126,32 @@ static void on_ask(struct table_leader *leader, const struct cluster_table *tabl
 	struct table_watch *watch;
 
 	if (!row || !node_life_equals(&row->life, &asker->life)) {
-		set_member(leader, table, row, asker, TABLE_ACTIVE);
+		if (row && row->life.generation < asker->life.generation)
+			watch_of(leader, table, row)->outlived_until_ms = now_ms + REACHABLE_MS;
+		admit(leader, table, row, ask);
 		return;
 	}
 	watch = watch_of(leader, table, row);
+	if (ask->via != 0)
+		watch->via = ask->via;
 	if (ask->asked_ms <= watch->asked_ms)
 		return; /* the ask is late */
 	if (ask->age_ms < now_ms)
 		watch->current_ms = MAX(watch->current_ms, now_ms - ask->age_ms);
 	watch->position = ask->raft.position;
+	/* A member that has just come, or has changed, must not wait for the next heartbeat. */
+	if (ask->age_ms >= REACHABLE_MS || ask->asked_ms - watch->asked_ms < TABLE_ASK_MS / 4) {
+		raft_hurry(leader->raft, now_ms);
+		leader->look_at_ms = MIN(leader->look_at_ms, now_ms + 1);
+	}
 	/* An ask whose round is under way stays, or a member with a slow link would never get an answer. */
 	if (watch->round == 0 || watch->round == raft_next_round(leader->raft)) {
 		watch->asked_ms = ask->asked_ms;
 		watch->round = raft_next_round(leader->raft);
 	}
-	if (is_reachable(watch, now_ms) &&
-	    (row->standing != TABLE_ACTIVE || row->may_vote != asker->may_vote))
+	if (is_reachable(watch, now_ms) && now_ms >= watch->outlived_until_ms &&
+	    (row->standing != TABLE_ACTIVE || row->may_vote != asker->may_vote ||
+	     row->memory != asker->memory || row->has_disk != asker->has_disk))
 		set_member(leader, table, row, asker, TABLE_ACTIVE);
 }
 
@@ -131,7 +170,6 @@ static void on_propose(struct table_leader *leader, const struct cluster_table *
 			enqueue(leader, table, &commands[i]);
 	}
 	watch_of(leader, table, row)->position = proposal->position;
-	watch_of(leader, table, row)->awaits_commit = true;
 }
 
 void table_leader_take(struct table_leader *leader, const struct cluster_table *table,
@@ -145,20 +183,15 @@ void table_leader_take(struct table_leader *leader, const struct cluster_table *
 		on_propose(leader, table, &packet->raft);
 }
 
-void table_leader_hear_end(struct table_leader *leader, const struct cluster_table *table,
-			   const struct table_member *row)
-{
-	watch_of(leader, table, row)->has_ended = true;
-	leader->look_at_ms = 0;
-}
-
 void table_leader_forget_rows(struct table_leader *leader)
 {
-	memset(leader->watches, 0, sizeof(leader->watches));
+	memset(leader->watches, 0, leader->watch_end * sizeof(leader->watches[0]));
+	leader->noted = (struct raft_position){ 0 };
 }
 
 /* ---- answers ---- */
 
+/* Each commit goes to all active members at once, because requests may wait for it. */
 static void answer_members(struct table_leader *leader, const struct cluster_table *table)
 {
 	const struct raft *raft = leader->raft;
@@ -168,17 +201,18 @@ static void answer_members(struct table_leader *leader, const struct cluster_tab
 		struct table_watch *watch = watch_of(leader, table, member);
 		bool is_granted = watch->round != 0 && raft_has_confirmed(raft, watch->round);
 
-		if (member->life.id == 0 || (!is_granted && !watch->awaits_commit))
-			continue;
-		leader->host.catch_up(leader->host.context, member->life.id, &watch->position);
-		watch->awaits_commit &= leader->queued > 0 || raft->is_proposing;
+		if (watch->position.era.number != 0 &&
+		    (is_granted || (member->standing == TABLE_ACTIVE &&
+				    leader->served_index != raft->saved.base.index)))
+			leader->host.catch_up(leader->host.context, member->life.id,
+					      &watch->position);
 		if (!is_granted)
 			continue;
-		watch->round = 0;
-		leader->host.send(leader->host.context, member->life.id,
-				  &(struct table_packet){ .kind = TABLE_GRANT,
-							  .member = *member,
-							  .asked_ms = watch->asked_ms });
+		send_grant(leader, watch->via,
+			   (struct table_packet){ .raft.is_granted = true,
+						  .member = *member,
+						  .asked_ms = watch->asked_ms });
+		watch->round = watch->via = 0;
 	}
 	leader->served_index = raft->saved.base.index;
 	leader->served_round = raft->answered_round;
@@ -186,34 +220,61 @@ static void answer_members(struct table_leader *leader, const struct cluster_tab
 
 /* ---- decisions ---- */
 
+/* Every node notes this, so that a new leader need not wait from the beginning. */
+static void note_changes(struct table_leader *leader, const struct cluster_table *table,
+			 uint64_t now_ms)
+{
+	const struct raft_position position = raft_position(leader->raft);
+
+	if (raft_position_compare(&position, &leader->noted) == 0)
+		return;
+	leader->noted = position;
+	for (uint32_t row = 0; row < table->member_end; row++) {
+		struct table_watch *watch = watch_of(leader, table, &table->members[row]);
+
+		if (watch->changed_ms != 0 && watch->version == table->members[row].version)
+			continue;
+		watch->version = table->members[row].version;
+		watch->changed_ms = now_ms;
+	}
+}
+
+uint64_t table_leader_expiry_ms(const struct table_leader *leader,
+				const struct cluster_table *table, uint64_t now_ms,
+				const struct node_life *life)
+{
+	const struct table_member *row = cluster_table_find(table, life->id);
+	enum table_standing standing = cluster_table_standing_of(table, life);
+
+	if (standing == TABLE_EXPIRED)
+		return 0;
+	return MAX(now_ms + 1,
+		   table_lease_wait_ms(row->lease_ms) +
+			   (standing == TABLE_ACTIVE
+				    ? now_ms
+				    : leader->watches[row - table->members].changed_ms));
+}
+
+/* A member asks twice a second. Its lease is nearly over after this time, so suspending it then takes little from it. */
+static uint64_t silence_max_ms(const struct table_member *member)
+{
+	return MAX((uint64_t)member->lease_ms * 7 / 10, REACHABLE_MS + 2 * TABLE_ASK_MS);
+}
+
 /* A lease that does not know of the suspension was asked for before that was committed, and so before this node saw it. */
 static void look_at_member(struct table_leader *leader, const struct cluster_table *table,
 			   uint64_t now_ms, const struct table_member *member)
 {
-	struct table_watch *watch = watch_of(leader, table, member);
-	uint64_t silent_ms, unchanged_ms;
+	const struct table_watch *watch = watch_of(leader, table, member);
+	uint64_t unchanged_ms = now_ms - watch->changed_ms;
+	uint64_t silent_ms = MIN(unchanged_ms, now_ms - MAX(watch->current_ms, leader->since_ms));
 
-	if (watch->version != member->version) {
-		watch->version = member->version;
-		watch->changed_ms = now_ms;
-	}
-	unchanged_ms = now_ms - watch->changed_ms;
-	silent_ms = MIN(unchanged_ms, now_ms - MAX(watch->current_ms, leader->since_ms));
-	if (member->standing == TABLE_EXPIRED) {
-		if (unchanged_ms >= leader->forget_ms &&
-		    raft_voters_find(&leader->raft->saved.base.voters, member->life.id) ==
-			    RAFT_VOTER_COUNT_MAX &&
-		    !cluster_table_names(table, member->life.id))
-			enqueue(leader, table,
-				&(struct table_command){ .verb = TABLE_REMOVE_MEMBER,
-							 .version = member->version,
-							 .member = *member });
-	} else if (watch->has_ended || (member->standing == TABLE_SUSPENDED &&
-					unchanged_ms >= table_lease_wait_ms(member->lease_ms))) {
+	if (member->standing == TABLE_SUSPENDED &&
+	    unchanged_ms >= table_lease_wait_ms(member->lease_ms))
 		set_member(leader, table, member, member, TABLE_EXPIRED);
-	} else if (member->standing == TABLE_ACTIVE && silent_ms >= member->lease_ms) {
+	else if (member->standing == TABLE_ACTIVE && silent_ms >= silence_max_ms(member) &&
+		 !leader->suspends_nobody)
 		set_member(leader, table, member, member, TABLE_SUSPENDED);
-	}
 }
 
 /* The earlier era has confirmed no read since this leader is ready. This assumes that no forgotten member had a longer lease than those in the table. */
@@ -247,8 +308,11 @@ static bool choose_voters(struct table_leader *leader, const struct cluster_tabl
 		leader->change_round = 0;
 		return false;
 	}
-	if (leader->change_round == 0)
+	if (leader->change_round == 0) {
 		leader->change_round = raft_next_round(raft);
+		leader->look_at_ms = now_ms + CHANGE_MS;
+		raft_hurry(leader->raft, now_ms);
+	}
 	for (uint32_t i = 0; i < voters->count; i++) {
 		const struct table_member *row = cluster_table_find(table, voters->ids[i].node);
 
@@ -279,6 +343,8 @@ static void begin_to_lead(struct table_leader *leader, uint64_t now_ms)
 	leader->term = leader->raft->saved.term;
 	leader->since_ms = now_ms;
 	leader->queued = 0;
+	for (uint32_t row = 0; row < leader->watch_end; row++)
+		leader->watches[row].position = (struct raft_position){ 0 };
 	leader->look_at_ms = leader->served_index = leader->served_round = leader->change_round = 0;
 }
 
@@ -289,6 +355,7 @@ uint64_t table_leader_run(struct table_leader *leader, const struct cluster_tabl
 	bool has_news = leader->served_index != raft->saved.base.index;
 	bool has_looked = false;
 
+	note_changes(leader, table, now_ms);
 	if (raft->role != RAFT_LEADER || !raft->is_ready)
 		return UINT64_MAX;
 	if (!is_leading(leader))

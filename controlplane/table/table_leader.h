@@ -21,13 +21,13 @@ struct table_watch {
 	struct node_life life;
 	uint64_t version;    /* of the row ... */
 	uint64_t changed_ms; /* ... and when this node first saw that version */
-	bool has_ended;
 	uint64_t current_ms; /* when the member's table was last known to be current; 0: never */
+	uint64_t outlived_until_ms; /* a later life asks, so this one stays inactive until then */
 
 	struct raft_position position; /* how far the member is, with what was sent to it */
-	bool awaits_commit;
-	uint64_t round; /* that its ask waits for; 0: it has not asked */
+	uint64_t round;                /* that its ask waits for; 0: it has not asked */
 	uint64_t asked_ms;
+	uint64_t via; /* the voter that has passed that ask on; 0: none has */
 };
 
 struct table_leader_host {
@@ -42,17 +42,18 @@ struct table_leader_host {
 struct table_leader {
 	struct table_leader_host host;
 	struct raft *raft;
-	/* An expired member that no partition names is removed after this time. */
-	uint64_t forget_ms;
+	bool suspends_nobody; /* see table_node_suspend_nobody() */
 
-	struct raft_term term; /* in which it has led lately */
-	uint64_t since_ms;     /* when it became ready in that term */
+	struct raft_position noted; /* the watches have the versions of this table */
+	struct raft_term term;      /* in which it has led lately */
+	uint64_t since_ms;          /* when it became ready in that term */
 	uint64_t look_at_ms;
 	uint64_t change_round; /* the first since it has wanted other voters; 0: it wants none */
 	uint64_t served_index; /* the members that waited have got this commit ... */
 	uint64_t served_round; /* ... and their grants for this round */
 	uint32_t queued;
 	struct table_command queue[TABLE_QUEUE_MAX];
+	uint32_t watch_end; /* all watches from here on are unused */
 	struct table_watch watches[NODE_COUNT_MAX];
 };
 
@@ -60,9 +61,10 @@ struct table_leader {
 void table_leader_take(struct table_leader *leader, const struct cluster_table *table,
 		       uint64_t now_ms, const struct table_packet *packet);
 
-/* The process of the member in that row has ended for certain, so it need not be waited for. */
-void table_leader_hear_end(struct table_leader *leader, const struct cluster_table *table,
-			   const struct table_member *row);
+/* When the life will have expired at the earliest, if it stays silent. */
+uint64_t table_leader_expiry_ms(const struct table_leader *leader,
+				const struct cluster_table *table, uint64_t now_ms,
+				const struct node_life *life);
 
 /* The node has got a whole table, in which the members may have other rows. */
 void table_leader_forget_rows(struct table_leader *leader);

@@ -10,6 +10,7 @@
 #include "controlplane/membership/partition_map.h"
 #include "controlplane/table/table.pb-c.h"
 #include "controlplane/util/proto_budget.h"
+#include "controlplane/membership/node_record.h"
 
 /* The memory that decoding may take. */
 #define PACKET_BUDGET ((size_t)16 << 10)
@@ -94,6 +95,7 @@ static Godwit__TableMember *member_encode(const struct table_member *member,
 	message->id = member->life.id;
 	message->generation = member->life.generation;
 	message->memory = member->memory;
+	message->place = member->place;
 	message->zone = member->zone;
 	message->lease_ms = member->lease_ms;
 	message->may_vote = member->may_vote;
@@ -113,6 +115,7 @@ static bool member_decode(struct table_member *member, const Godwit__TableMember
 		return false;
 	*member = (struct table_member){ .life = { message->id, message->generation },
 					 .memory = message->memory,
+					 .place = message->place,
 					 .zone = message->zone,
 					 .lease_ms = message->lease_ms,
 					 .may_vote = message->may_vote,
@@ -122,18 +125,17 @@ static bool member_decode(struct table_member *member, const Godwit__TableMember
 	return true;
 }
 
-static Godwit__TablePartition *partition_encode(const struct table_partition *partition,
+static Godwit__TablePartition *partition_encode(const struct partition_entry *entry,
 						struct partition_message *room)
 {
 	Godwit__TablePartition *message = &room->message;
 
 	godwit__table_partition__init(message);
-	message->epoch = partition->entry.epoch;
-	message->change = partition->entry.change;
-	message->losses = partition->losses;
+	message->epoch = entry->epoch;
+	message->change = entry->change;
 	message->lives = room->lives;
 	for (size_t i = 0; i <= BACKUP_COUNT_MAX; i++) {
-		const struct node_life *life = partition_entry_life(&partition->entry, (uint32_t)i);
+		const struct node_life *life = partition_entry_life(entry, (uint32_t)i);
 
 		room->lives[2 * i] = life->id;
 		room->lives[2 * i + 1] = life->generation;
@@ -143,12 +145,9 @@ static Godwit__TablePartition *partition_encode(const struct table_partition *pa
 	return message;
 }
 
-static bool partition_decode(struct table_partition *partition,
-			     const Godwit__TablePartition *message)
+static bool partition_decode(struct partition_entry *entry, const Godwit__TablePartition *message)
 {
-	struct partition_entry *entry = &partition->entry;
-
-	*partition = (struct table_partition){ 0 };
+	*entry = (struct partition_entry){ 0 };
 	if (!message)
 		return true;
 	if (message->epoch > PARTITION_EPOCH_MAX || message->n_lives > LIFE_WORDS_MAX ||
@@ -156,7 +155,6 @@ static bool partition_decode(struct table_partition *partition,
 		return false;
 	entry->epoch = message->epoch;
 	entry->change = message->change;
-	partition->losses = message->losses;
 	for (size_t i = 0; i < message->n_lives / 2; i++)
 		*(i == 0 ? &entry->owner : &entry->backups[i - 1]) =
 			(struct node_life){ message->lives[2 * i], message->lives[2 * i + 1] };
@@ -165,9 +163,14 @@ static bool partition_decode(struct table_partition *partition,
 
 /* ---- commands ---- */
 
-static bool is_about_partition(enum table_verb verb)
+uint32_t table_commands_fit(const struct table_command *commands, uint32_t count)
 {
-	return verb >= TABLE_SET_BACKUPS && verb <= TABLE_TAKE_VACANT;
+	uint32_t fitting = 0;
+
+	while (fitting < count && fitting < TABLE_BATCH_MAX &&
+	       commands[fitting].verb != TABLE_MERGE_LOSS)
+		fitting++;
+	return fitting == 0 && count > 0 ? 1 : fitting;
 }
 
 void table_commands_encode(const struct table_command *commands, uint32_t count,
@@ -177,27 +180,29 @@ void table_commands_encode(const struct table_command *commands, uint32_t count,
 	Godwit__TableCommand messages[TABLE_BATCH_MAX], *pointers[TABLE_BATCH_MAX];
 	Godwit__TableMember members[TABLE_BATCH_MAX];
 	struct partition_message rows[TABLE_BATCH_MAX];
+	uint8_t loss[PARTITION_LOSS_SIZE_MAX];
 
-	assert(count <= TABLE_BATCH_MAX);
+	assert(count == table_commands_fit(commands, count));
 	for (uint32_t i = 0; i < count; i++) {
 		const struct table_command *command = &commands[i];
 		Godwit__TableCommand *message = pointers[i] = &messages[i];
-		struct table_partition row = {
-			{ command->epoch, command->change, command->owner, { { 0 } } },
-			command->losses
-		};
 
 		godwit__table_command__init(message);
 		message->verb = command->verb;
-		if (is_about_partition(command->verb)) {
-			memcpy(row.entry.backups, command->backups, sizeof(command->backups));
-			message->partition = command->partition;
-			message->row = partition_encode(&row, &rows[i]);
-		} else {
-			message->version = command->version;
-			message->copies = command->copies;
-			message->member = member_encode(&command->member, &members[i]);
-		}
+		message->version = command->version;
+		message->member = member_encode(&command->member, &members[i]);
+		message->id = command->life.id;
+		message->generation = command->life.generation;
+		message->copies = command->copies;
+		message->partition = command->partition;
+		message->epoch = command->epoch;
+		message->change = command->change;
+		if (command->next.epoch != 0)
+			message->next = partition_encode(&command->next, &rows[i]);
+		if (command->verb == TABLE_MERGE_LOSS)
+			message->loss =
+				(ProtobufCBinaryData){ partition_loss_encode(&command->loss, loss),
+						       loss };
 	}
 	all.commands = pointers;
 	all.n_commands = count;
@@ -205,23 +210,38 @@ void table_commands_encode(const struct table_command *commands, uint32_t count,
 	entry->size = (uint32_t)godwit__table_commands__pack(&all, entry->payload);
 }
 
+/* It keeps only what the verb needs, so that the leader can encode any ten that the table allows. */
 static bool command_decode(struct table_command *command, const Godwit__TableCommand *message)
 {
-	struct table_partition row;
+	const struct node_life life = { message->id, message->generation };
 
-	if (message->verb < TABLE_SET_MEMBER || message->verb >= TABLE_VERB_END ||
-	    !partition_decode(&row, message->row))
+	if (message->verb < TABLE_SET_MEMBER || message->verb >= TABLE_VERB_END)
 		return false;
-	*command = (struct table_command){ .verb = (enum table_verb)message->verb,
-					   .version = message->version,
-					   .copies = message->copies,
-					   .partition = message->partition,
-					   .epoch = row.entry.epoch,
-					   .change = row.entry.change,
-					   .owner = row.entry.owner,
-					   .losses = row.losses };
-	memcpy(command->backups, row.entry.backups, sizeof(command->backups));
-	return member_decode(&command->member, message->member);
+	*command = (struct table_command){ .verb = (enum table_verb)message->verb };
+	switch (command->verb) {
+	case TABLE_SET_MEMBER:
+		command->version = message->version;
+		return member_decode(&command->member, message->member);
+	case TABLE_SET_COPIES:
+		command->version = message->version;
+		command->copies = message->copies;
+		return true;
+	case TABLE_MERGE_LOSS:
+		return partition_loss_decode(&command->loss, message->loss.data,
+					     message->loss.len) == 0;
+	case TABLE_REMOVE_MEMBER:
+	case TABLE_END_LIFE:
+	case TABLE_RETIRE:
+	case TABLE_SETTLE:
+		command->life = life;
+		return true;
+	default:
+		command->life = command->verb == TABLE_PASS_VACANT ? life : (struct node_life){ 0 };
+		command->partition = message->partition;
+		command->epoch = message->epoch;
+		command->change = message->change;
+		return partition_decode(&command->next, message->next);
+	}
 }
 
 int table_commands_decode(struct table_command commands[TABLE_BATCH_MAX],
@@ -280,6 +300,8 @@ size_t table_packet_encode(const struct table_packet *packet, uint8_t bytes[TABL
 	message.member = member_encode(&packet->member, &member);
 	message.asked_ms = packet->asked_ms;
 	message.age_ms = packet->age_ms;
+	message.via = packet->via;
+	message.off_voters = packet->off_voters;
 	assert(godwit__table_packet__get_packed_size(&message) <= TABLE_PACKET_SIZE_MAX);
 	return godwit__table_packet__pack(&message, bytes);
 }
@@ -301,7 +323,7 @@ static bool is_complete(const struct table_packet *packet)
 		return packet->member.life.id == raft->from.node &&
 		       packet->member.standing == TABLE_ACTIVE;
 	case TABLE_PROPOSE:
-		return raft->entry && has_commands(raft->entry);
+		return raft->entry && has_commands(raft->entry) && packet->member.life.id == 0;
 	case TABLE_COMMITTED:
 		return raft->entry && is_applicable(raft->entry);
 	default:
@@ -333,6 +355,8 @@ int table_packet_decode(struct table_packet *packet, struct raft_entry *entry, c
 			  .entry = message->entry ? entry : NULL },
 		.asked_ms = message->asked_ms,
 		.age_ms = message->age_ms,
+		.via = message->via,
+		.off_voters = message->off_voters,
 	};
 	is_good = (!message->entry || entry_decode(entry, message->entry)) &&
 		  member_decode(&packet->member, message->member) && is_complete(packet);
@@ -346,20 +370,21 @@ struct state_message {
 	Godwit__TableState message;
 	Godwit__TableTerm term, pending_term;
 	struct entry_message base, pending;
+	uint8_t loss[PARTITION_LOSS_SIZE_MAX];
 	Godwit__TableMember members[NODE_COUNT_MAX], *member_pointers[NODE_COUNT_MAX];
-	struct partition_message partitions[PARTITION_COUNT_MAX];
 	Godwit__TablePartition *partition_pointers[PARTITION_COUNT_MAX];
+	struct partition_message partitions[];
 };
 
 static void rows_encode(const struct cluster_table *table, struct state_message *room)
 {
 	Godwit__TableState *message = &room->message;
 
-	message->is_cache = table->is_cache;
+	message->loss = (ProtobufCBinaryData){ partition_loss_encode(&table->loss, room->loss),
+					       room->loss };
 	message->is_settling = table->is_settling;
 	message->copies = table->copies;
 	message->copies_version = table->copies_version;
-	message->losses_version = table->losses_version;
 	message->members = room->member_pointers;
 	for (uint32_t row = 0; row < table->member_end; row++) {
 		if (member_encode(&table->members[row], &room->members[row]))
@@ -368,8 +393,7 @@ static void rows_encode(const struct cluster_table *table, struct state_message 
 	message->partitions = room->partition_pointers;
 	message->n_partitions = table->partition_count;
 	for (uint32_t p = 0; p < table->partition_count; p++)
-		message->partitions[p] =
-			partition_encode(&table->partitions[p], &room->partitions[p]);
+		message->partitions[p] = partition_encode(&table->entries[p], &room->partitions[p]);
 }
 
 uint8_t *table_state_encode(const struct raft_saved *saved, const struct cluster_table *table,
@@ -378,7 +402,8 @@ uint8_t *table_state_encode(const struct raft_saved *saved, const struct cluster
 	const struct raft_entry base = { .era = saved->base.era,
 					 .index = saved->base.index,
 					 .voters = saved->base.voters };
-	struct state_message *room = malloc(sizeof(*room));
+	struct state_message *room =
+		malloc(sizeof(*room) + table->partition_count * sizeof(room->partitions[0]));
 	Godwit__TableState *message;
 	uint8_t *bytes;
 
@@ -425,21 +450,19 @@ static bool saved_decode(struct raft_saved *saved, const Godwit__TableState *mes
 
 static bool rows_decode(struct cluster_table *table, const Godwit__TableState *message)
 {
-	table->is_cache = message->is_cache;
 	table->is_settling = message->is_settling;
 	table->copies = message->copies;
 	table->copies_version = message->copies_version;
-	table->losses_version = message->losses_version;
 	for (size_t i = 0; i < message->n_members; i++) {
 		if (cluster_table_find(table, message->members[i]->id) ||
 		    !member_decode(&table->members[table->member_end++], message->members[i]))
 			return false;
 	}
 	for (uint32_t p = 0; p < table->partition_count; p++) {
-		if (!partition_decode(&table->partitions[p], message->partitions[p]))
+		if (!partition_decode(&table->entries[p], message->partitions[p]))
 			return false;
 	}
-	return true;
+	return partition_loss_decode(&table->loss, message->loss.data, message->loss.len) == 0;
 }
 
 struct cluster_table *table_state_decode(struct raft_saved *saved, const uint8_t *bytes,

@@ -8,16 +8,20 @@
 #include "controlplane/table/raft.h"
 #include "controlplane/table/cluster_table.h"
 
-#define TABLE_PACKET_SIZE_MAX 1344u
+/* So much fits into a packet of gossip. */
+#define TABLE_PACKET_SIZE_MAX 1248u
+/* No state is larger. */
+#define TABLE_STATE_SIZE(partition_count)                                                          \
+	(4096u + 72u * NODE_COUNT_MAX + 68u * (size_t)(partition_count))
 /* Commands in one entry. So many of the largest ones fit. */
 #define TABLE_BATCH_MAX 10u
 
 /* These follow enum raft_kind. The numbers are on the wire: never change one. */
 enum table_kind {
 	TABLE_ASK = RAFT_APPENDED + 1, /* for a lease; with 'member', 'asked_ms' and 'age_ms' */
-	TABLE_GRANT,                   /* with the ask's 'asked_ms', and its life in 'member' */
-	TABLE_PROPOSE,                 /* the entry's payload has the commands */
-	TABLE_COMMITTED,               /* with the entry */
+	TABLE_GRANT, /* with the ask's 'asked_ms' and life; not 'is_granted' for a life without a row */
+	TABLE_PROPOSE,   /* the entry's payload has the commands */
+	TABLE_COMMITTED, /* with the entry */
 };
 
 struct table_packet {
@@ -26,6 +30,10 @@ struct table_packet {
 	struct table_member member;
 	uint64_t asked_ms; /* by the asker's clock */
 	uint64_t age_ms;   /* since the asker's table was last known to be current */
+	uint64_t
+		via; /* ASK and PROPOSE: the voter that has passed it on to the leader; 0: none has */
+	uint32_t
+		off_voters; /* ASK: the places (bits) of voters that the asker's operator has declared off */
 };
 
 /* Returns the size. */
@@ -34,7 +42,9 @@ size_t table_packet_encode(const struct table_packet *packet, uint8_t bytes[TABL
 int table_packet_decode(struct table_packet *packet, struct raft_entry *entry, const uint8_t *bytes,
 			size_t size);
 
-/* Writes at most TABLE_BATCH_MAX commands into the entry's payload. */
+/* How many of the first commands fit into one entry. A loss takes an entry of its own. */
+uint32_t table_commands_fit(const struct table_command *commands, uint32_t count);
+/* Writes commands that fit into the entry's payload. */
 void table_commands_encode(const struct table_command *commands, uint32_t count,
 			   struct raft_entry *entry);
 /* Returns how many there are, or -EINVAL. */

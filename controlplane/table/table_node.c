@@ -17,6 +17,15 @@
 /* Messages that wait for the state file. Further ones are dropped, and are asked for again. */
 #define HELD_MAX 32u
 
+/* An operator's promise that a voter is off counts for so long after it was last heard. */
+#define OFF_MS 2000u
+
+struct off_voter {
+	uint64_t node;
+	uint64_t until_ms;
+	uint64_t own_until_ms; /* by this node's operator */
+};
+
 struct held_message {
 	uint64_t node;
 	uint64_t save; /* the number of the save that it waits for */
@@ -28,6 +37,11 @@ struct table_node {
 	struct table_member self;
 	struct cluster_table *table;
 	struct raft raft;
+	uint64_t now_ms;
+	uint64_t proposed_ms; /* when the last proposal came */
+	bool is_unfit;
+	bool was_voter;                             /* when it last looked */
+	struct off_voter off[RAFT_VOTER_COUNT_MAX]; /* by the voters' places */
 
 	uint64_t saves_begun;
 	uint64_t saves_ended;
@@ -36,7 +50,11 @@ struct table_node {
 
 	uint64_t ask_at_ms;
 	uint32_t ask_interval_ms;
-	uint64_t granted_ms; /* when this node sent the ask that was answered last */
+	uint64_t asked_ms;    /* when this node sent its last ask, */
+	uint64_t answered_ms; /* the last one that was answered, */
+	uint64_t granted_ms;  /* and the last one that was granted */
+	bool has_missed;      /* the ask before the last one has had no answer */
+	uint64_t row_version; /* of this node's row, when it last looked */
 	struct raft_position granted;
 	struct raft_position voted; /* the last table in which this node was a voter */
 	uint64_t current_ms; /* when its table was last known to be current; 0: never in this era */
@@ -71,12 +89,12 @@ static void send_own(void *context, uint64_t to, struct table_packet *packet)
 	send_packet(node, to, packet);
 }
 
-/* The leader of a node that is no voter is the one that has granted its last ask. If that is too long ago, all voters are tried. */
+/* The leader of a node that is no voter is the one that has granted its last ask. If that fails, all voters are tried. */
 static void send_to_leader(struct table_node *node, uint64_t now_ms, struct table_packet *packet)
 {
 	const struct raft *raft = &node->raft;
 
-	if (raft->leader != 0 && now_ms < raft->until_ms) {
+	if (raft->leader != 0 && now_ms < raft->until_ms && !node->has_missed) {
 		send_own(node, raft->leader, packet);
 		return;
 	}
@@ -105,19 +123,26 @@ static void catch_up(void *context, uint64_t to, struct raft_position *position)
 
 /* ---- raft's host ---- */
 
+/* An answer to the leader also goes out at once, without what it has accepted. So a slow disk delays commits, but no lease. */
 static void on_raft_send(void *context, uint64_t to, const struct raft_message *message)
 {
 	struct table_node *node = context;
 	uint64_t save = node->saves_begun + node->raft.is_unsaved;
+	struct raft_message early = *message;
 
-	if (!node->host.save || message->kind == RAFT_APPEND || save == node->saves_ended)
+	if (!node->host.save || message->kind == RAFT_APPEND || save == node->saves_ended) {
 		send_raft(node, to, message);
-	else if (node->held_count < HELD_MAX)
+		return;
+	}
+	if (node->held_count < HELD_MAX)
 		node->held[node->held_count++] = (struct held_message){ to, save, *message };
+	early.position.pending_term = (struct raft_term){ 0 };
+	if (message->kind == RAFT_APPENDED)
+		send_raft(node, to, &early);
 }
 
-/* A lease of one era says nothing about another. */
-static void enter_era(struct table_node *node)
+/* A lease of one era or life says nothing about another. */
+static void drop_lease(struct table_node *node)
 {
 	node->current_ms = 0;
 	node->granted = (struct raft_position){ 0 };
@@ -133,8 +158,8 @@ static void on_raft_apply(void *context, const struct raft_entry *entry)
 	if (count < 0)
 		abort();
 	if (raft_term_compare(entry->era, node->raft.saved.base.era) != 0) {
-		cluster_table_begin_era(node->table, entry->index);
-		enter_era(node);
+		cluster_table_begin_era(node->table);
+		drop_lease(node);
 	}
 	for (int i = 0; i < count; i++)
 		cluster_table_apply(node->table, entry->index, &commands[i]);
@@ -153,32 +178,89 @@ static void on_raft_catch_up(void *context, uint64_t to, const struct raft_posit
 static bool on_raft_is_off(void *context, uint64_t id)
 {
 	const struct table_node *node = context;
+	uint32_t place = raft_voters_find(&node->raft.saved.base.voters, id);
 
-	return node->host.is_off(node->host.context, id);
+	return place < RAFT_VOTER_COUNT_MAX && node->off[place].node == id &&
+	       node->now_ms < node->off[place].until_ms;
 }
 
-void table_node_saved(struct table_node *node)
+static void send_held(struct table_node *node)
 {
 	uint32_t sent = 0;
 
-	assert(node->saves_ended + 1 == node->saves_begun);
-	node->saves_ended++;
 	for (; sent < node->held_count && node->held[sent].save <= node->saves_ended; sent++)
 		send_raft(node, node->held[sent].node, &node->held[sent].message);
 	node->held_count -= sent;
 	memmove(node->held, node->held + sent, node->held_count * sizeof(node->held[0]));
 }
 
-/* ---- the lease ---- */
-
-static struct table_packet ask_of(const struct table_node *node, uint64_t now_ms)
+void table_node_saved(struct table_node *node)
 {
-	return (struct table_packet){ .kind = TABLE_ASK,
-				      .member = node->self,
-				      .asked_ms = now_ms,
-				      .age_ms = node->current_ms != 0 ? now_ms - node->current_ms
-								      : UINT64_MAX };
+	assert(node->saves_ended + 1 == node->saves_begun);
+	node->saves_ended++;
+	send_held(node);
 }
+
+void table_node_lose_disk(struct table_node *node)
+{
+	node->host.save = NULL;
+	node->self.has_disk = false;
+	node->saves_ended = UINT64_MAX;
+	send_held(node);
+}
+
+/* ---- voters that are off ---- */
+
+static struct off_voter *note_off(struct table_node *node, uint32_t place)
+{
+	struct off_voter *off = &node->off[place];
+	uint64_t id = node->raft.saved.base.voters.ids[place].node;
+
+	if (off->node != id)
+		*off = (struct off_voter){ .node = id };
+	off->until_ms = node->now_ms + OFF_MS;
+	return off;
+}
+
+/* The places (bits) of the voters that this node's operator has declared off. */
+static uint32_t find_declared_off(const struct table_node *node)
+{
+	const struct raft_voters *voters = &node->raft.saved.base.voters;
+	uint32_t places = 0;
+
+	for (uint32_t i = 0; i < voters->count; i++)
+		places |= (uint32_t)(node->off[i].node == voters->ids[i].node &&
+				     node->now_ms < node->off[i].own_until_ms)
+			  << i;
+	return places;
+}
+
+/* A node with an older table must not act on it: its voters may have been replaced before they went off. */
+static void hear_of_off(struct table_node *node, const struct table_packet *ask)
+{
+	const struct raft_position own = raft_position(&node->raft);
+
+	for (uint32_t i = 0; i < node->raft.saved.base.voters.count; i++) {
+		if ((ask->off_voters >> i & 1) &&
+		    raft_position_compare(&ask->raft.position, &own) == 0)
+			note_off(node, i);
+	}
+}
+
+void table_node_declare_off(struct table_node *node, uint64_t now_ms, uint64_t id)
+{
+	const struct raft_voters *voters = &node->raft.saved.base.voters;
+	uint32_t place = raft_voters_find(voters, id);
+
+	node->now_ms = now_ms;
+	if (place == RAFT_VOTER_COUNT_MAX)
+		return;
+	note_off(node, place)->own_until_ms = now_ms + OFF_MS;
+	if (find_declared_off(node) == (1u << voters->count) - 1)
+		raft_go_on_alone(&node->raft, now_ms);
+}
+
+/* ---- the lease ---- */
 
 static void ask_soon(struct table_node *node)
 {
@@ -188,11 +270,32 @@ static void ask_soon(struct table_node *node)
 
 static void ask(struct table_node *node, uint64_t now_ms)
 {
-	struct table_packet packet = ask_of(node, now_ms);
+	struct table_packet packet = { .kind = TABLE_ASK,
+				       .member = node->self,
+				       .asked_ms = now_ms,
+				       .age_ms = node->current_ms != 0 ? now_ms - node->current_ms
+								       : UINT64_MAX,
+				       .off_voters = find_declared_off(node) };
 
-	send_to_leader(node, now_ms, &packet);
+	node->has_missed =
+		node->answered_ms < node->asked_ms && now_ms - node->answered_ms > TABLE_ASK_MS;
+	node->asked_ms = now_ms;
+	if (!node->is_unfit)
+		send_to_leader(node, now_ms, &packet);
 	node->ask_at_ms = now_ms + node->ask_interval_ms;
 	node->ask_interval_ms = MIN(2 * node->ask_interval_ms, TABLE_ASK_MS);
+}
+
+/* A row that has changed may give this node a lease, or need its word. */
+static void watch_own_row(struct table_node *node)
+{
+	const struct table_member *row = cluster_table_find(node->table, node->self.life.id);
+
+	if ((row && row->version != node->row_version) ||
+	    node->was_voter != raft_is_voter(&node->raft))
+		ask_soon(node);
+	node->was_voter = raft_is_voter(&node->raft);
+	node->row_version = row ? row->version : 0;
 }
 
 static void on_grant(struct table_node *node, uint64_t now_ms, const struct table_packet *grant)
@@ -201,6 +304,9 @@ static void on_grant(struct table_node *node, uint64_t now_ms, const struct tabl
 	    grant->asked_ms <= node->granted_ms || grant->asked_ms > now_ms)
 		return;
 	raft_hear_leader(&node->raft, now_ms, grant->raft.from.node);
+	node->answered_ms = MAX(node->answered_ms, grant->asked_ms);
+	if (!grant->raft.is_granted)
+		return;
 	/* A node that is catching up keeps its goal, or steady commits would move that away for ever. */
 	if (node->granted_ms > node->current_ms &&
 	    now_ms - node->granted_ms < node->self.lease_ms / 2 &&
@@ -232,6 +338,17 @@ uint64_t table_node_serves_until_ms(const struct table_node *node)
 	return node->current_ms + node->self.lease_ms;
 }
 
+uint64_t table_node_answered_ms(const struct table_node *node)
+{
+	return node->is_unfit ? 0 : node->answered_ms;
+}
+
+uint64_t table_node_expiry_ms(const struct table_node *node, uint64_t now_ms,
+			      const struct node_life *life)
+{
+	return table_leader_expiry_ms(&node->leader, node->table, now_ms, life);
+}
+
 /* A leader grants only when a quorum of its voters has its table. */
 bool table_node_is_needed(const struct table_node *node)
 {
@@ -246,18 +363,44 @@ uint64_t table_node_run(struct table_node *node, uint64_t now_ms)
 {
 	uint64_t leader_due_ms;
 
+	node->now_ms = now_ms;
 	raft_tick(&node->raft, now_ms);
 	if (raft_is_voter(&node->raft))
 		node->voted = raft_position(&node->raft);
 	leader_due_ms = table_leader_run(&node->leader, node->table, now_ms);
-	if (now_ms >= node->ask_at_ms)
+	watch_own_row(node);
+	if (now_ms >= node->ask_at_ms && now_ms > node->asked_ms)
 		ask(node, now_ms);
 	if (node->host.save && node->raft.is_unsaved && node->saves_begun == node->saves_ended) {
 		node->raft.is_unsaved = false;
 		node->saves_begun++;
 		node->host.save(node->host.context);
 	}
-	return MIN(MIN(node->raft.due_ms, leader_due_ms), node->ask_at_ms);
+	return MIN(MIN(node->raft.due_ms, leader_due_ms), MAX(node->ask_at_ms, node->asked_ms + 1));
+}
+
+/* An ASK, or a PROPOSE. One without commands only asks for the entries that its sender lacks. */
+static void on_request(struct table_node *node, uint64_t now_ms, struct table_packet *packet)
+{
+	const struct raft *raft = &node->raft;
+
+	if (packet->kind == TABLE_ASK && node->host.has_left &&
+	    node->host.has_left(node->host.context, &packet->member.life))
+		return;
+	/* Proposals come in bursts, and one answer is enough. */
+	if (packet->via == 0 && (packet->kind == TABLE_ASK || now_ms != node->proposed_ms))
+		catch_up(node, packet->raft.from.node, &packet->raft.position);
+	if (packet->kind == TABLE_PROPOSE)
+		node->proposed_ms = now_ms;
+	hear_of_off(node, packet);
+	if (packet->kind == TABLE_PROPOSE && packet->raft.entry->size == 0)
+		return;
+	table_leader_take(&node->leader, node->table, now_ms, packet);
+	if (raft->role != RAFT_FOLLOWER || raft->leader == 0 || packet->via != 0 ||
+	    packet->raft.from.node == node->self.life.id)
+		return;
+	packet->via = node->self.life.id;
+	send_packet(node, raft->leader, packet);
 }
 
 int table_node_take(struct table_node *node, uint64_t now_ms, const uint8_t *bytes, size_t size)
@@ -267,14 +410,17 @@ int table_node_take(struct table_node *node, uint64_t now_ms, const uint8_t *byt
 
 	if (table_packet_decode(&packet, &entry, bytes, size) != 0)
 		return -EINVAL;
+	node->now_ms = now_ms;
 	switch (packet.kind) {
 	case TABLE_ASK:
 	case TABLE_PROPOSE:
-		catch_up(node, packet.raft.from.node, &packet.raft.position);
-		table_leader_take(&node->leader, node->table, now_ms, &packet);
+		on_request(node, now_ms, &packet);
 		break;
 	case TABLE_GRANT:
-		on_grant(node, now_ms, &packet);
+		if (packet.member.life.id == node->self.life.id)
+			on_grant(node, now_ms, &packet);
+		else if (packet.member.life.id != 0)
+			send_packet(node, packet.member.life.id, &packet);
 		break;
 	case TABLE_COMMITTED:
 		raft_learn(&node->raft, now_ms, &entry);
@@ -310,33 +456,50 @@ int table_node_take_state(struct table_node *node, uint64_t now_ms, const uint8_
 		return 0;
 	}
 	if (raft_term_compare(era, other.base.era) != 0)
-		enter_era(node);
+		drop_lease(node);
 	set_table(node, table);
 	renew_lease(node);
 	return 0;
 }
 
-void table_node_meet(struct table_node *node, uint64_t now_ms, uint64_t id)
+void table_node_meet(struct table_node *node, uint64_t id)
 {
-	struct table_packet packet = ask_of(node, now_ms);
-
-	send_own(node, id, &packet);
+	send_own(node, id,
+		 &(struct table_packet){ .kind = TABLE_PROPOSE,
+					 .raft.entry = &(struct raft_entry){ .size = 0 } });
 }
 
-void table_node_hear_end(struct table_node *node, uint64_t now_ms, const struct node_life *life)
+void table_node_hear_end(struct table_node *node, uint64_t now_ms, uint64_t id)
 {
-	const struct table_member *row = cluster_table_find(node->table, life->id);
-
-	if (!row || !node_life_equals(&row->life, life))
-		return;
-	table_leader_hear_end(&node->leader, node->table, row);
-	raft_hear_end(&node->raft, now_ms, life->id);
+	raft_hear_end(&node->raft, now_ms, id);
 }
 
 void table_node_set_may_vote(struct table_node *node, bool may_vote)
 {
+	if (node->self.may_vote != may_vote)
+		ask_soon(node);
 	node->self.may_vote = may_vote;
+}
+
+void table_node_set_fit(struct table_node *node, bool is_fit)
+{
+	if (node->is_unfit && is_fit)
+		ask_soon(node);
+	node->is_unfit = !is_fit;
+}
+
+void table_node_set_generation(struct table_node *node, uint64_t generation)
+{
+	if (node->self.life.generation == generation)
+		return;
+	node->self.life.generation = generation;
+	drop_lease(node);
 	ask_soon(node);
+}
+
+void table_node_suspend_nobody(struct table_node *node, bool is_set)
+{
+	node->leader.suspends_nobody = is_set;
 }
 
 void table_node_propose(struct table_node *node, uint64_t now_ms,
@@ -344,9 +507,9 @@ void table_node_propose(struct table_node *node, uint64_t now_ms,
 {
 	struct raft_entry entry = { 0 };
 
-	for (uint32_t first = 0; first < count; first += TABLE_BATCH_MAX) {
-		table_commands_encode(commands + first, MIN(count - first, TABLE_BATCH_MAX),
-				      &entry);
+	for (uint32_t first = 0, fitting; first < count; first += fitting) {
+		fitting = table_commands_fit(commands + first, count - first);
+		table_commands_encode(commands + first, fitting, &entry);
 		send_to_leader(
 			node, now_ms,
 			&(struct table_packet){ .kind = TABLE_PROPOSE, .raft.entry = &entry });
@@ -385,7 +548,6 @@ int table_node_create(struct table_node **result, const struct table_options *op
 	node->raft.is_unsaved = !state; /* so that it keeps its memory from the start */
 	node->leader.host = (struct table_leader_host){ node, send_own, catch_up };
 	node->leader.raft = &node->raft;
-	node->leader.forget_ms = options->forget_ms;
 	set_table(node, table);
 	*result = node;
 	return 0;
@@ -398,19 +560,15 @@ void table_node_destroy(struct table_node *node)
 	free(node);
 }
 
-int table_node_found(struct table_node *node, uint64_t now_ms, uint32_t partition_count,
-		     uint32_t copies, bool is_cache)
+void table_node_found(struct table_node *node, uint64_t now_ms, struct cluster_table *table)
 {
-	struct cluster_table *table = cluster_table_create(partition_count);
-
-	assert(partition_count >= 1 && partition_count <= PARTITION_COUNT_MAX);
-	if (!table)
-		return -ENOMEM;
-	table->copies = copies;
-	table->is_cache = is_cache;
+	assert(table->partition_count >= 1 && !cluster_table_find(table, node->self.life.id));
+	cluster_table_apply(
+		table, 0,
+		&(struct table_command){ .verb = TABLE_SET_MEMBER, .member = node->self });
 	raft_found(&node->raft, now_ms);
 	set_table(node, table);
-	return 0;
+	node->current_ms = node->answered_ms = now_ms;
 }
 
 const struct cluster_table *table_node_table(const struct table_node *node)

@@ -16,6 +16,7 @@
  *
  * When the member has that table, it knows all that was committed before it asked. It serves for one lease from the moment of its
  * ask, if its row says that it is active. The same exchange admits a node, tells the leader that it lives, and spreads the table.
+ * A member whose last ask has had no answer asks all voters, and they pass that on. So one broken link costs it nothing.
  */
 
 /* None of these calls the machine, except to look. Messages may be lost, repeated and reordered. */
@@ -23,20 +24,18 @@ struct table_host {
 	void *context;
 	/* Sends a datagram to a node, which may be this one, for table_node_take(). */
 	void (*send)(void *context, uint64_t node, const uint8_t *bytes, size_t size);
-	/* Sends table_node_state() to a node over a channel, for table_node_take_state(). It does nothing while that is under way. */
+	/* Has table_node_state() brought to a node over a channel, for table_node_take_state(). It does nothing while that is under way. */
 	void (*send_state)(void *context, uint64_t node);
 	/* Begins to replace the state file by table_node_state(). Calls table_node_saved() when that is on the disk. NULL: there is no disk. */
 	void (*save)(void *context);
-	/* Whether the operator has promised that the node is off for good. */
-	bool (*is_off)(void *context, uint64_t node);
+	/* Whether that life has left or was removed. An ask of it is late, and must not make it a member or a voter again. It may be NULL. */
+	bool (*has_left)(void *context, const struct node_life *life);
 };
 
 struct table_options {
 	struct table_host host;
 	/* The machine sets 'has_disk', 'standing' and 'version'. 'memory' is a new random number, which a state file overrides. */
 	struct table_member self;
-	/* An expired member that no partition names is removed after this time. */
-	uint64_t forget_ms;
 };
 
 /* Thread safety: none. It knows no socket, no file and no clock. */
@@ -48,9 +47,8 @@ int table_node_create(struct table_node **node, const struct table_options *opti
 /* Accepts NULL. */
 void table_node_destroy(struct table_node *node);
 
-/* A node without a table creates a cluster. 0, or -ENOMEM. */
-int table_node_found(struct table_node *node, uint64_t now_ms, uint32_t partition_count,
-		     uint32_t copies, bool is_cache);
+/* A node without a table becomes the only voter of 'table', which it takes and adds itself to. It has a lease at once. */
+void table_node_found(struct table_node *node, uint64_t now_ms, struct cluster_table *table);
 
 /* --- Events --- */
 
@@ -64,14 +62,29 @@ int table_node_take_state(struct table_node *node, uint64_t now_ms, const uint8_
 
 void table_node_saved(struct table_node *node);
 
-/* Gossip knows a member whose table is newer. This is how a node joins, and how it finds voters that its table does not name. */
-void table_node_meet(struct table_node *node, uint64_t now_ms, uint64_t id);
+/* A save has failed. From now on the node answers from its memory, so the host must not give the state file to a later life. */
+void table_node_lose_disk(struct table_node *node);
 
-/* The process of that life has ended for certain. A whole table erases that, so repeat it until the life has expired. */
-void table_node_hear_end(struct table_node *node, uint64_t now_ms, const struct node_life *life);
+/* Gossip knows a member whose table is newer. This is how a node joins, and how it finds voters that its table does not name. */
+void table_node_meet(struct table_node *node, uint64_t id);
+
+/* The process of that node has ended. If it was the leader, the election begins at once. */
+void table_node_hear_end(struct table_node *node, uint64_t now_ms, uint64_t id);
+
+/* The operator has promised that the node is off for good. That holds for two seconds, so the caller repeats it. */
+void table_node_declare_off(struct table_node *node, uint64_t now_ms, uint64_t id);
 
 /* A node that stops gives its vote up first. It has done so when table_node_is_needed() is false. */
 void table_node_set_may_vote(struct table_node *node, bool may_vote);
+
+/* A node that is not fit to serve asks for no lease. It votes until the leader has replaced it. */
+void table_node_set_fit(struct table_node *node, bool is_fit);
+
+/* The process goes on as another life. */
+void table_node_set_generation(struct table_node *node, uint64_t generation);
+
+/* As the leader, this node lets no silent member expire while that is set: members may have leases that it knows nothing of. */
+void table_node_suspend_nobody(struct table_node *node, bool is_set);
 
 /* Sends the commands to the leader once. The caller repeats them for as long as cluster_table_allows() them. */
 void table_node_propose(struct table_node *node, uint64_t now_ms,
@@ -89,6 +102,13 @@ const struct raft *table_node_raft(const struct table_node *node);
  * TABLE_TAKE_COPY its backup must have let the lease of their lane run out, as keeper.h describes.
  */
 uint64_t table_node_serves_until_ms(const struct table_node *node);
+
+/* When this node sent the last ask that the leader has answered, with a lease or without; 0: none was. */
+uint64_t table_node_answered_ms(const struct table_node *node);
+
+/* As table_leader_expiry_ms(). */
+uint64_t table_node_expiry_ms(const struct table_node *node, uint64_t now_ms,
+			      const struct node_life *life);
 
 /* Whether this node votes, or the others may not know yet that it no longer does. */
 bool table_node_is_needed(const struct table_node *node);

@@ -11,6 +11,8 @@
 #define COST_USELESS 100u
 #define COST_UNREACHABLE 200u
 #define COST_SILENT 300u
+/* It is silent, and was stopped or removed. */
+#define COST_GONE 400u
 
 /* What the member costs as a voter beside all voters but the one at 'except'. */
 static uint32_t cost_of(const struct raft_voters *voters, uint32_t except,
@@ -33,7 +35,7 @@ static uint32_t cost_of_voter(const struct raft_voters *voters, uint32_t place,
 	const struct table_member *member = cluster_table_find(table, voters->ids[place].node);
 
 	if (member && member->standing != TABLE_ACTIVE)
-		return COST_SILENT;
+		return member->may_vote ? COST_SILENT : COST_GONE;
 	if (!member || !member->may_vote || member->memory != voters->ids[place].memory)
 		return COST_USELESS;
 	return reachable[member - table->members] ? cost_of(voters, place, table, member)
@@ -53,11 +55,14 @@ static uint32_t find_worst(const struct raft_voters *voters, const struct cluste
 	return worst;
 }
 
-static bool has_useless(const struct raft_voters *voters, const struct cluster_table *table,
-			const bool *reachable)
+/* Whether some voter costs between 'least' and 'most'. */
+static bool has_voter(const struct raft_voters *voters, const struct cluster_table *table,
+		      const bool *reachable, uint32_t least, uint32_t most)
 {
 	for (uint32_t i = 0; i < voters->count; i++) {
-		if (cost_of_voter(voters, i, table, reachable) == COST_USELESS)
+		uint32_t cost = cost_of_voter(voters, i, table, reachable);
+
+		if (cost >= least && cost <= most)
 			return true;
 	}
 	return false;
@@ -115,6 +120,20 @@ static bool improve_spread(struct raft_voters *voters, const struct cluster_tabl
 	return false;
 }
 
+/* Whether the reachable voters are a majority without the one at 'except'. */
+static bool keeps_majority(const struct raft_voters *voters, uint32_t except,
+			   const struct cluster_table *table, const bool *reachable)
+{
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < voters->count; i++) {
+		const struct table_member *member = cluster_table_find(table, voters->ids[i].node);
+
+		count += i != except && member && reachable[member - table->members];
+	}
+	return 2 * count > voters->count - 1;
+}
+
 bool voter_choice_improve(struct raft_voters *voters, const struct cluster_table *table,
 			  const bool reachable[NODE_COUNT_MAX])
 {
@@ -128,7 +147,13 @@ bool voter_choice_improve(struct raft_voters *voters, const struct cluster_table
 		return false;
 	if (put_better(voters, worst, cost, table, reachable))
 		return true;
-	if (voters->count <= (has_useless(voters, table, reachable) ? 1 : VOTER_COUNT_KEPT))
+	/* When all nodes are stopped together they keep their votes, so that any majority of them can begin again. */
+	if (!has_voter(voters, table, reachable, 0, COST_USELESS - 1))
+		return false;
+	if (cost == COST_SILENT && voters->count <= VOTER_COUNT_KEPT &&
+	    !has_voter(voters, table, reachable, COST_USELESS, COST_USELESS))
+		return false;
+	if (!keeps_majority(voters, worst, table, reachable))
 		return false;
 	voters->ids[worst] = voters->ids[--voters->count];
 	return true;

@@ -104,6 +104,8 @@ enum wire_feature {
 	WIRE_FEATURE_META = 0x200, /* META and BY_CAS: items may have stamps */
 	/* Copies get their items over the bus, and a vote ends each move. Clients are not told. */
 	WIRE_FEATURE_FULL_SYNC = 0x400,
+	WIRE_FEATURE_TABLE =
+		0x800, /* The node can use the cluster's table. Clients are not told. */
 };
 
 /* Reply operation:

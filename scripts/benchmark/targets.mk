@@ -91,7 +91,7 @@ bench-stages: ## print the cycles that a request takes in each stage of a burst 
 bench-sharing: $(BUILD)/tests/bench/bench_sharing ## count the cache lines that move between workers for each operation
 	$<
 
-$(BUILD)/tests/bench/bench_commit: $(BUILD)/obj/tests/bench/bench_commit.o $(LIB_CONTROLPLANE)
+$(BUILD)/tests/bench/bench_commit: $(BUILD)/obj/tests/bench/bench_commit.o $(LIB_CONTROLPLANE) $(LIB_STORAGE)
 	@mkdir -p $(@D)
 	$(call say,LINK,$@)
 	$(Q)$(LINK) -o $@ $^ $(control_libs)

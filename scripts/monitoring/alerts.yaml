@@ -9,7 +9,7 @@ groups:
         labels: {severity: critical}
         annotations: {summary: "The node does not answer Prometheus."}
       - alert: GodwitPartitionsUnserved
-        expr: godwit_problem{kind=~"unserved|ownerless|no_majority"}
+        expr: godwit_problem{kind=~"unserved|ownerless|no_majority|voters_away|new_era"}
         for: 1m
         labels: {severity: critical}
         annotations: {summary: "Requests for some keys fail."}
@@ -80,7 +80,7 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "The snapshot is older than three intervals."}
       - alert: GodwitClusterProblem
-        expr: godwit_problem{kind!~"rebalancing|unserved|ownerless|no_majority|port_down|worker_stalled|full|sessions_full|snapshot_failed|copies_missing|items_lost"}
+        expr: godwit_problem{kind!~"rebalancing|unserved|ownerless|no_majority|voters_away|new_era|port_down|worker_stalled|full|sessions_full|snapshot_failed|copies_missing|items_lost"}
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "The cluster has a problem that no other alert covers."}

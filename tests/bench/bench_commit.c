@@ -89,12 +89,6 @@ static void on_save(void *context)
 	((struct host *)context)->is_saving = true;
 }
 
-static bool on_is_off(void *context, uint64_t node)
-{
-	(void)context, (void)node;
-	return false;
-}
-
 /* It overwrites the file and syncs once, which is the least that any safe way takes. */
 static void save(struct host *host)
 {
@@ -121,7 +115,7 @@ static void turn(struct host *host)
 		return;
 	}
 	if (table_node_table(host->node)->partition_count == 0)
-		table_node_meet(host->node, now_ms(), 1);
+		table_node_meet(host->node, 1);
 	if (poll(&socket, 1, (int)(MAX(due_ms, now_ms() + 1) - now_ms())) <= 0)
 		return;
 	size = recv(socket.fd, bytes, sizeof(bytes), 0);
@@ -145,20 +139,23 @@ static void run_for(struct host *host, double duration_us)
 static void start(struct host *host, uint32_t index, const char *folder)
 {
 	const struct table_options options = {
-		.host = { host, on_send, on_send_state, folder ? on_save : NULL, on_is_off },
+		.host = { host, on_send, on_send_state, folder ? on_save : NULL },
 		.self = { .life = { index + 1, 1 },
 			  .memory = index + 1,
 			  .lease_ms = 5000,
 			  .may_vote = true },
-		.forget_ms = UINT64_MAX,
 	};
 
 	host->index = index;
 	host->file = folder ? open(folder, O_TMPFILE | O_WRONLY, 0600) : -1;
 	need(!folder || host->file >= 0, folder);
 	need(table_node_create(&host->node, &options, now_ms(), NULL, 0) == 0, "table");
-	if (index == 0)
-		need(table_node_found(host->node, now_ms(), PARTITIONS, 1, false) == 0, "table");
+	if (index == 0) {
+		struct cluster_table *table = cluster_table_create(PARTITIONS);
+
+		need(table != NULL, "table");
+		table_node_found(host->node, now_ms(), table);
+	}
 }
 
 /* The asker's own vote and the first answer are a majority. The second answer is awaited outside the measured time. */
@@ -179,18 +176,18 @@ static double time_round_trip(struct host *host)
 
 static double time_commit(struct host *host, uint32_t partition)
 {
-	const struct cluster_table *table = table_node_table(host->node);
+	const uint32_t epoch = table_node_table(host->node)->entries[partition].epoch;
 	const struct table_command take = { .verb = TABLE_TAKE_GIVEN,
 					    .partition = partition,
-					    .epoch = table->partitions[partition].entry.epoch,
-					    .owner = { NODES, 1 } };
+					    .epoch = epoch,
+					    .next = { .epoch = epoch + 1, .owner = { NODES, 1 } } };
 	double begin_us = now_us();
 
 	table_node_propose(host->node, now_ms(), &take, 1);
 	while (cluster_table_allows(table_node_table(host->node), &take) &&
 	       now_us() < begin_us + 1e6)
 		turn(host);
-	need(table_node_table(host->node)->partitions[partition].entry.epoch == take.epoch + 1,
+	need(table_node_table(host->node)->entries[partition].epoch == take.next.epoch,
 	     "no commit");
 	return now_us() - begin_us;
 }

@@ -37,12 +37,6 @@ static void on_send_state(void *context, uint64_t node)
 	(void)context, (void)node;
 }
 
-static bool on_is_off(void *context, uint64_t node)
-{
-	(void)context, (void)node;
-	return false;
-}
-
 static void run(struct table_node *node, struct mail *mail, uint64_t now_ms)
 {
 	table_node_run(node, now_ms);
@@ -69,15 +63,20 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	static struct mail mail;
 	const struct table_options options = {
-		.host = { &mail, on_send, on_send_state, NULL, on_is_off },
+		.host = { &mail, on_send, on_send_state, NULL },
 		.self = { .life = { SELF, 1 }, .memory = 1, .lease_ms = 5000, .may_vote = true },
 	};
+	struct cluster_table *table = cluster_table_create(4);
 	struct table_node *node;
 
 	if (size > 0 && table_node_create(&node, &options, 1, data, size) == 0)
 		table_node_destroy(node);
 	FUZZ_CHECK(table_node_create(&node, &options, 1, NULL, 0) == 0);
-	FUZZ_CHECK(table_node_found(node, 1, 4, 1, false) == 0);
+	FUZZ_CHECK(table);
+	for (uint32_t p = 0; p < table->partition_count; p++)
+		table->entries[p] =
+			(struct partition_entry){ .epoch = 1, .owner = options.self.life };
+	table_node_found(node, 1, table);
 	run(node, &mail, 1);
 	run(node, &mail, 100);
 	table_node_take(node, 100, data, size);

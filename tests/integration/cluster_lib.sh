@@ -46,6 +46,7 @@ data_address() {
 }
 
 # cluster_launch NODE [ARGUMENT...]: starts it as a member-to-be, which knows of all nodes. It hands nothing over when it is stopped.
+# With HAS_DISKS set it has a snapshot.
 cluster_launch() {
 	local node=$1 seeds file
 	shift
@@ -54,7 +55,7 @@ cluster_launch() {
 		--set cluster.listen="$(control_address "$node"):7800" --set cluster.key_file="$WORK/key" \
 		--set cluster.join="$seeds" --set cluster.probe_ms="${CLUSTER_PROBE_MS:-250}" --set data.port.kind=af_packet --set data.port.device=data \
 		--set data.address="$(data_address "$node")/24" --set cluster.auto_rebalance=off \
-		--set cluster.handover_ms=0 "$@"
+		--set cluster.handover_ms=0 ${HAS_DISKS:+--set storage.snapshot="$WORK/$node.snapshot"} "$@"
 }
 
 # cluster_start NODE [ARGUMENT...]: the same, and waits until it is ready.

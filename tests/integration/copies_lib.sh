@@ -12,6 +12,24 @@ are_well() {
 	done
 }
 
+# survive_a_failure NODE...: whether each says that the cluster survives the next failure.
+survive_a_failure() {
+	local node
+	for node in "$@"; do
+		cluster_value_is "$node" survives.failures 1 && cluster_value_is "$node" node.serving True || return 1
+	done
+}
+
+has_leader() {
+	[[ $(cluster_value "$1" table.leader 2>/dev/null) =~ ^[a-z] ]]
+}
+
+# leader_at NODE: the host of the leader. A node's name is that of its host, and perhaps a number.
+leader_at() {
+	wait_until 10 has_leader "$1"
+	cluster_value "$1" table.leader | tr -d 0-9
+}
+
 # has_copies NODE COUNT: whether all partitions have so many, as NODE sees it.
 has_copies() {
 	[ "$(ctl "$1" partitions | grep -c " $2/$2 ")" = 64 ]

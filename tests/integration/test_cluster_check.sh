@@ -133,7 +133,8 @@ test_two_of_three_are_gone_for_good() {
 		wait_until 10 finds a 'this node cannot reach a majority .*cluster remove [bc] --is-off'
 		follow a "$(hint a 'cluster remove [^ ]+ --is-off')"
 	done
-	accept_loss a
+	# One of three cannot know what the other two had decided, so all partitions are in doubt.
+	accept_loss a '64 partitions .* may have lost items'
 	wait_until 20 is_well a
 	item a set key value >/dev/null
 }
@@ -205,7 +206,7 @@ test_the_check_and_a_metric_say_how_many_failures_are_survived() {
 	wait_until 30 survives b '1 more failure;'
 	expect_match "metric" "$(in_net b curl -s http://127.0.0.1:7780/metrics)" 'godwit_survivable_failures 1'
 	node_kill c
-	wait_until 30 survives b '0 more failures; members that are away still count'
+	wait_until 30 survives b '0 more failures; some voters are away'
 	expect_match "metric" "$(in_net b curl -s http://127.0.0.1:7780/metrics)" 'godwit_survivable_failures 0'
 }
 

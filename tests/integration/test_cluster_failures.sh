@@ -11,7 +11,7 @@ test_a_node_cut_off_stops_serving_until_it_has_asked_the_others() {
 	cluster_form a b c
 	item a set key value >/dev/null
 	cable a control down
-	wait_until 15 logged a 'error cluster: this node cannot reach a majority of the members'
+	wait_until 15 logged a 'error cluster: this node cannot reach a majority of the voters'
 	expect_equal "exit code of get" "$(code_of item a get key)" 5
 	expect_match "message" "$(cat "$WORK/output")" 'no node serves the key'
 	expect_equal "partitions at a" "$(partitions_at a)" "64 a 1 fenced"

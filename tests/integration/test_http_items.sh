@@ -261,7 +261,7 @@ test_a_node_without_majority_says_that_nothing_was_done() {
 	cluster_form a b
 	expect_http 200 a PUT k -d before
 	cable a control down
-	wait_until 20 logged a 'error cluster: this node cannot reach a majority of the members'
+	wait_until 20 logged a 'error cluster: this node cannot reach a majority of the voters'
 	expect_http 503 a PUT k -d after
 	expect_equal "outcome" "$(error outcome)" "not applied"
 	expect_http 503 a GET k

@@ -86,7 +86,7 @@ move_first() {
 }
 
 # rolling_upgrade COPIES [ARGUMENT...]: upgrades c, b and a in turn. Nodes of both releases get the arguments.
-# While a is old, a partition goes from it to the newest node and back.
+# While a is old, a partition goes from it to the newest node and back. In the end the cluster has switched to its table.
 rolling_upgrade() {
 	local node
 	use_release "$LAST_RELEASE"
@@ -105,6 +105,10 @@ rolling_upgrade() {
 		move_first $node
 		move_first a
 	done
+	for node in a b c; do
+		wait_until 40 cluster_value_is $node table.era 1
+	done
+	move_first b
 	checked_load_end
 	expect_match "outcome" "$OUTCOME" ' 0 failed, 0 unknown'
 }
@@ -116,6 +120,34 @@ test_a_rolling_upgrade_with_one_copy_loses_nothing() {
 
 test_a_rolling_upgrade_with_two_copies_loses_nothing() {
 	rolling_upgrade 2
+}
+
+test_a_rolling_upgrade_with_three_copies_and_disks_loses_nothing() {
+	HAS_DISKS=1 rolling_upgrade 3
+	node_stop c
+	GODWITD=$OLD_GODWITD cluster_launch c
+	node_end c
+	[ "$NODE_CODE" != 0 ] || fail "c has exited with code 0"
+	logged c 'c runs release 0.2.0, and all members run a later one' || fail "c does not say why it cannot join"
+}
+
+# All nodes are stopped, and begin from the snapshots of the last release.
+test_snapshots_of_the_last_release_open_whole() {
+	local node
+	use_release "$LAST_RELEASE"
+	COPIES+=(--set cluster.handover_ms=0)
+	HAS_DISKS=1 GODWITD=$OLD_GODWITD copies_form a b c
+	fill a 200
+	kill -TERM "$(node_pid a)" "$(node_pid b)" "$(node_pid c)"
+	for node in a b c; do
+		node_end $node
+	done
+	for node in a b c; do
+		HAS_DISKS=1 cluster_launch $node "${COPIES[@]}"
+	done
+	wait_until 60 cluster_value_is a table.era 1
+	wait_until 40 are_well a b c
+	check_items b 200
 }
 
 run_tests

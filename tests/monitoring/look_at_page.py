@@ -72,6 +72,7 @@ def backups(browser):
     browser.wait(f"{detail}.includes('2 of 2 copies, backed up by b.')", 30)
     browser.wait("document.querySelector('#partition-rows').rows[5]?.cells[2].textContent === 'b'")
     browser.wait("/^Survives 0 more failures; a takeover needs a majority/.test(document.querySelector('#margin').textContent)")
+    browser.wait("/^Voters: (a, b|b, a); [ab] leads[.]$/.test(document.querySelector('#voters').innerText)")
     look_is_sound(browser)
 
 

@@ -125,7 +125,7 @@ static void send_state(struct harness *harness, uint32_t from, const struct goss
 {
 	uint32_t to = node_at(harness, &action->to);
 	int size = gossip_state(harness->nodes[from].gossip, action->kind == GOSSIP_PUSH_PULL,
-				action->scope, harness->state, GOSSIP_STATE_SIZE_MAX);
+				action->scope, NULL, harness->state, GOSSIP_STATE_SIZE_MAX);
 
 	if (size < 0) {
 		fprintf(stderr, "harness: state of node %u: error %d\n", from, size);
@@ -189,6 +189,9 @@ static void do_action(struct harness *harness, uint32_t node, const struct gossi
 	case GOSSIP_STATE_TAKEN:
 	case GOSSIP_OTHER_CLUSTER:
 	case GOSSIP_VOTED:
+	case GOSSIP_TABLE_AHEAD:
+	case GOSSIP_TABLE_PACKET:
+	case GOSSIP_TABLE_STATE:
 	case GOSSIP_LOAD_TOLD:
 		if (harness->options.on_action)
 			harness->options.on_action(harness->options.context, node, action);

@@ -3,6 +3,7 @@
 #include "tests/simulation/copy_failpoint.h"
 
 #include "tests/simulation/sim_state.h"
+#include "controlplane/legacy/gossip_votes.h"
 
 #define PARTITION 0u
 #define OWNER 0u /* the founder */
@@ -46,22 +47,30 @@ static struct choice choice_of(uint64_t seed)
 				n / PLOT_COUNT / STRIKE_COUNT / NODES };
 }
 
+/* Whether the node has accepted an entry of the table that it does not know to be committed. */
+static bool has_pending(const struct sim_node *node)
+{
+	return cluster_uses_table(node->cluster) &&
+	       cluster_raft(node->cluster)->saved.pending_term.number != 0;
+}
+
 uint64_t copy_failpoint_state(const struct sim *sim)
 {
 	uint64_t state = 0;
 
 	for (uint32_t i = 0; i < sim->node_count; i++) {
 		const struct sim_node *node = sim->servers[i].node;
-		const struct partition_vote *vote;
+		const struct partition_entry *entry;
 		struct keeper_view view;
 
 		if (!node)
 			continue;
 		view = keeper_view(migrator_keeper(node->migrator), PARTITION);
-		vote = gossip_vote_of(node->gossip, PARTITION);
+		entry = cluster_entry(node->cluster, PARTITION);
 		state = state * 1000003 + (view.role | (uint32_t)view.is_settled << 3 |
-					   vote->promised << 4 | vote->accepted.epoch << 9 |
-					   vote->accepted.change << 14);
+					   gossip_vote_of(node->gossip, PARTITION)->promised << 4 |
+					   entry->epoch << 9 | entry->change << 14 |
+					   (uint64_t)has_pending(node) << 31);
 	}
 	return state;
 }

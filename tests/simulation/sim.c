@@ -155,6 +155,7 @@ void sim_run_steps(struct sim *sim, uint32_t count)
 static void heal(struct sim *sim)
 {
 	sim_tell(sim, "everything heals");
+	sim_offer_table(sim);
 	sim->is_healed = true;
 	sim->history.stalled_until_us = sim->now_us;
 	sim_mend(sim);
@@ -223,6 +224,9 @@ static void choose(struct sim *sim)
 		sim->faults &= prng_next(&sim->prng);
 	sim_draw_nodes(sim);
 	sim->steps_left = sim->options.steps ? sim->options.steps : 20 + sim_below(sim, 80);
+	sim->knows_table = sim->options.way == SIM_WAY_TABLE;
+	sim->switch_step =
+		sim->steps_left - (uint32_t)(sim->options.seed % (sim->steps_left / 2 + 1));
 	sim_history_init(&sim->history, 12 + sim_below(sim, SIM_KEY_MAX - 12),
 			 sim->partition_count);
 	sim->history.has_copies = sim_has_copies(sim);
@@ -320,7 +324,7 @@ static void collect(struct sim *sim)
 			counts->longest_us = client->longest_us;
 	}
 	for (uint32_t p = 0; p < sim->partition_count; p++)
-		counts->moves += sim->epochs[p] > 0 ? sim->epochs[p] - 1 : 0;
+		counts->moves += sim->epochs[p] > 0 ? (sim->epochs[p] - 1) % TABLE_ERA_EPOCHS : 0;
 	counts->flushes = sim->history.flush_count;
 	collect_shards(sim);
 	collect_room(sim);

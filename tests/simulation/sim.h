@@ -122,9 +122,17 @@ struct sim_script {
 /* What the nodes of a cluster with copies are. Sets of nodes have a bit for each. */
 struct sim_layout {
 	uint32_t witnesses; /* keep no data */
+	uint32_t proxies;   /* never vote */
 	uint32_t remote;    /* are on the bus only, until all is healed */
 	uint32_t away;      /* are no members at first */
 	uint32_t zones[SIM_NODE_MAX];
+};
+
+/* How the nodes agree. */
+enum sim_way {
+	SIM_WAY_TABLE,
+	SIM_WAY_VOTES,  /* as beside a member of release 0.2.0 */
+	SIM_WAY_SWITCH, /* so at first; at some moment all nodes can use the table */
 };
 
 struct sim_options {
@@ -134,9 +142,11 @@ struct sim_options {
 	uint64_t faults;                 /* enum sim_fault, of which the seed takes some */
 	bool is_every_fault;             /* the seed takes all of them */
 	uint32_t copies; /* cluster.copies; 0 = 1; SIM_COPIES_ANY: operators change it */
+	enum sim_way way;
 	bool is_cache; /* storage.mode: cache */
 	bool is_unfenced; /* cluster.fencing: none */
 	bool is_filling;  /* memory and indexes of nodes fill up now and then */
+	uint32_t forget_ms;              /* cluster.forget_ms; 0 = a day */
 	uint32_t copies_min;             /* cluster.copies_min; 0 = 1 */
 	FILE *story;                     /* where all that happens is told; NULL = nowhere */
 	const struct sim_script *script; /* NULL = steps drawn from the seed */
@@ -177,6 +187,7 @@ struct sim_counts {
 	uint64_t takeovers; /* partitions that a cache claimed by itself */
 	uint64_t restored; /* partitions that were taken from a file */
 	uint64_t told;     /* times that acknowledged writes were lost, which has to be told */
+	uint64_t eras;     /* that began after a majority of the voters had lost its memory */
 	uint64_t squeezed;    /* times that a node was left with little memory */
 	uint64_t full_memory; /* answers in which a backup said that it is full, ... */
 	uint64_t full_index;  /* ... and that its index is */

@@ -210,11 +210,30 @@ static void note_vote(const struct sim *sim, struct server *server, uint32_t par
 		*vacating_us = sim->now_us;
 }
 
+/* The leader of a new era reports a possible loss of every partition. sim_check_losses_told() finds out if it does not. */
+static void see_era(struct sim *sim, const struct server *server)
+{
+	const struct cluster *cluster = server->node->cluster;
+	const struct raft_term era =
+		cluster_uses_table(cluster) ? cluster_raft(cluster)->saved.base.era : sim->era;
+
+	if (raft_term_compare(era, sim->era) <= 0)
+		return;
+	sim->era = era;
+	if (cluster_raft(cluster)->saved.base.era_index == 0)
+		return;
+	sim_tell(sim, "node %u has begun a new era", server->node->options.index);
+	sim->result->counts.eras++;
+	for (uint32_t p = 0; p < sim->partition_count; p++)
+		sim->history.fates[p].is_noted = true;
+}
+
 void sim_check_taken(struct sim *sim, uint32_t index)
 {
 	struct server *server = sim_server_of(sim, index);
 	uint64_t taken, begun;
 
+	see_era(sim, server);
 	see_report(sim, server);
 	if (!server->disk)
 		return;

@@ -2,6 +2,7 @@
 /* Invariant 19: two nodes never answer for one partition, and a minority does not become a majority. */
 #include "dataplane/replication/copy_send.h"
 #include "tests/simulation/sim_state.h"
+#include "controlplane/cluster/cluster_entries.h"
 
 /* The fence of the slowest clock has closed by then; a second is for what was under way, and for the node's next tick. */
 #define FENCED_US (UINT64_C(1000000000) * SIM_FENCE_MS / (1000000 + SIM_RATE_PPM_MIN) + 1000000)
@@ -65,10 +66,50 @@ static bool is_counted_by(const struct sim *sim, uint32_t side, uint32_t other)
 	return true;
 }
 
+/* NULL: no running node has a table. */
+static const struct raft *find_newest_raft(const struct sim *sim)
+{
+	struct raft_position newest = { 0 };
+	const struct raft *found = NULL;
+
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		const struct sim_node *node = sim->servers[i].node;
+		struct raft_position position;
+
+		if (!node || !cluster_uses_table(node->cluster))
+			continue;
+		position = raft_position(cluster_raft(node->cluster));
+		if (raft_position_compare(&position, &newest) > 0 ||
+		    (raft_position_compare(&position, &newest) == 0 &&
+		     raft_term_compare(position.pending_term, newest.pending_term) > 0)) {
+			newest = position;
+			found = cluster_raft(node->cluster);
+		}
+	}
+	return found;
+}
+
+static bool has_most_voters(const struct sim *sim, uint32_t side, const struct raft_voters *voters)
+{
+	uint32_t inside = 0;
+
+	for (uint32_t i = 0; i < sim->node_count; i++)
+		inside +=
+			(side >> i & 1) && raft_voters_find(voters, sim_node_id(i)) < voters->count;
+	return 2 * inside > voters->count;
+}
+
 uint32_t sim_find_minority(const struct sim *sim, uint32_t side)
 {
+	const struct raft *raft = find_newest_raft(sim);
 	uint32_t inside = 0, outside = 0;
 
+	if (raft)
+		return has_most_voters(sim, side, &raft->saved.base.voters) ||
+				       (raft->saved.pending_term.number != 0 &&
+					has_most_voters(sim, side, &raft->saved.pending.voters))
+			       ? 0
+			       : side;
 	for (uint32_t i = 0; i < sim->node_count; i++) {
 		const struct server *server = &sim->servers[i];
 

@@ -4,6 +4,7 @@
 #include "controlplane/cluster/cluster_state.h"
 #include "dataplane/replication/copy_core.h"
 #include "tests/simulation/sim_state.h"
+#include "controlplane/copies/keeper_state.h"
 
 #define CHANGE_STEPS 12u
 #define PROOF_US_MAX 20000u
@@ -87,7 +88,7 @@ void sim_announce_death(struct sim *sim, uint32_t index)
 
 static const struct partition_entry *accepted_by(const struct sim_node *node, uint32_t partition)
 {
-	return &gossip_vote_of(node->gossip, partition)->accepted;
+	return cluster_entry(node->cluster, partition);
 }
 
 /* The newest entry that any member has accepted; epoch 0: there is none, or the partition has changed its owner without votes since. */
@@ -120,8 +121,9 @@ static bool has_survivor(const struct sim *sim, uint32_t index, uint32_t partiti
 			continue;
 		life = life_of(node);
 		if (partition_entry_names(entry, &life) &&
-		    partition_entry_compare(&gossip_vote_of(node->gossip, partition)->own, entry) >=
-			    0)
+		    (cluster_uses_table(node->cluster) ||
+		     partition_entry_compare(cluster_own_entry(node->cluster, partition), entry) >=
+			     0))
 			return true;
 	}
 	return false;
@@ -144,6 +146,25 @@ static bool is_survivor_known(const struct sim *sim, uint32_t index, uint32_t pa
 	return 2 * count > sim_member_count(sim);
 }
 
+/* The table may yet commit what a node has proposed before its death. */
+static bool survives_proposal(const struct sim *sim, uint32_t index, uint32_t partition)
+{
+	const struct keeper *keeper = migrator_keeper(sim->servers[index].node->migrator);
+	const struct kept *kept = keeper->kept ? &keeper->kept[partition] : NULL;
+
+	return !kept || !kept_proposal_is(kept, PROPOSAL_OPEN) || kept->proposal.is_held ||
+	       kept_is(kept, KEEPER_VACATING) ||
+	       has_survivor(sim, index, partition, &kept->proposal.next);
+}
+
+static bool is_survival_agreed(const struct sim *sim, uint32_t index, uint32_t partition,
+			       const struct partition_entry *newest)
+{
+	if (cluster_uses_table(sim->servers[index].node->cluster))
+		return survives_proposal(sim, index, partition);
+	return newest->owner.id != sim_node_id(index) || is_survivor_known(sim, index, partition);
+}
+
 /* By votes alone, not by what a node has: a backup that was named too early, or has dropped its data, is no excuse. */
 bool sim_must_survive(struct sim *sim, uint32_t index, uint32_t partition, bool *is_voted)
 {
@@ -151,7 +172,7 @@ bool sim_must_survive(struct sim *sim, uint32_t index, uint32_t partition, bool 
 
 	*is_voted = newest.epoch != 0 && sim_has_copies(sim);
 	if (*is_voted && has_survivor(sim, index, partition, &newest) &&
-	    (newest.owner.id != sim_node_id(index) || is_survivor_known(sim, index, partition))) {
+	    is_survival_agreed(sim, index, partition, &newest)) {
 		sim->result->counts.survivals += newest.owner.id == sim_node_id(index);
 		return true;
 	}
@@ -163,7 +184,7 @@ const struct node_life *sim_find_last_owner(const struct sim *sim, uint32_t inde
 					    uint32_t partition)
 {
 	const struct sim_node *node = sim->servers[index].node;
-	const struct partition_entry *own = &gossip_vote_of(node->gossip, partition)->own;
+	const struct partition_entry *own = cluster_own_entry(node->cluster, partition);
 	const struct partition_entry newest = find_newest(sim, partition);
 	const struct node_life life = life_of(node);
 

@@ -52,6 +52,8 @@ void sim_disk_wipe(struct sim_disk *disk)
 {
 	snapshot_file_abort(&disk->file);
 	set_file(&disk->file, -1);
+	free(disk->votes.bytes);
+	disk->votes = (struct sim_state_file){ 0 };
 }
 
 void sim_disk_select(struct sim_disk *disk, struct reader *reader)

@@ -9,6 +9,7 @@
 #include "storage/reader.h"
 #include "storage/snapshot_file.h"
 #include "tests/simulation/sim_history.h"
+#include "controlplane/cluster/cluster_host.h"
 
 struct snapshot_file {
 	int fd;      /* -1: there is none */
@@ -23,9 +24,18 @@ struct snapshot_file {
 	char path[32];
 };
 
+/* It stands in for controlplane/cluster/state_file.c. */
+struct sim_state_file {
+	uint64_t cluster_id;
+	uint8_t *bytes; /* NULL: there is nothing */
+	size_t size;
+};
+
 /* Thread safety: none. */
 struct sim_disk {
 	struct snapshot_file file;
+	struct sim_state_file votes;
+	enum cluster_save next_save; /* of the votes; a script sets it */
 	struct prng prng;
 	uint32_t interval_ms; /* storage.snapshot_interval_ms */
 	uint32_t ticks_max;   /* that a job takes beyond the first */

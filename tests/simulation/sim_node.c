@@ -16,9 +16,15 @@
 #include "storage/version.h"
 #include "tests/simulation/sim_client.h"
 #include "tests/unit/unit_require.h"
+#include "controlplane/cluster/cluster_state.h"
+#include "controlplane/membership/node_session.h"
+#include "dataplane/dataplane_copies.h"
 
 #define SLICE_CPU_US 25u
 #define FRAME_SIZE 2048u
+#define SAVE_US_MAX 2000u
+#define SLOW_SAVE_US_MAX 50000u
+#define FORGET_MS 86400000u
 
 /* ---- the world ---- */
 
@@ -131,6 +137,15 @@ void sim_node_set_wall(struct sim_node *node, int64_t wall_ms)
 	node->options.clock.wall_ms = wall_ms;
 }
 
+void sim_node_learn_table(struct sim_node *node)
+{
+	struct node self = *gossip_self(node->gossip);
+
+	self.features |= WIRE_FEATURE_TABLE;
+	cluster_run(node->cluster,
+		    &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });
+}
+
 void sim_node_age_sessions(struct sim_node *node)
 {
 	for (uint32_t worker = 0; worker < node->options.worker_count; worker++) {
@@ -165,6 +180,32 @@ static int cluster_asks(void *context, const struct node_address *to, enum gossi
 		return -ENOBUFS;
 	node->asks[node->ask_count++] = (struct sim_ask){ address, scope, *purpose };
 	return 0;
+}
+
+/* One save in sixteen is slow. */
+static void cluster_saves(void *context, uint64_t cluster_id, uint8_t *bytes, size_t size)
+{
+	struct sim_node *node = context;
+	struct prng *prng = &node->options.disk->prng;
+
+	node->saving = (struct sim_state_file){ cluster_id, bytes, size };
+	node->saved_us = node->now_us + 1 +
+			 prng_below(prng, prng_below(prng, 16) ? SAVE_US_MAX : SLOW_SAVE_US_MAX);
+}
+
+static void end_save(struct sim_node *node)
+{
+	struct sim_disk *disk = node->options.disk;
+
+	if (disk->next_save != CLUSTER_SAVE_LEFT_OLD_FILE) {
+		free(disk->votes.bytes);
+		disk->votes = (struct sim_state_file){ 0 };
+	}
+	if (disk->next_save == CLUSTER_SAVED)
+		disk->votes = node->saving;
+	else
+		free(node->saving.bytes);
+	node->saving = (struct sim_state_file){ 0 };
 }
 
 static void cluster_routes(void *context, struct route_table *table)
@@ -284,7 +325,9 @@ static void make_self(struct sim_node *node, struct node *self)
 		.workers = (uint16_t)options->worker_count,
 		.weight = options->weight,
 		.memory_mb = options->memory_mb,
-		.features = WIRE_FEATURES | WIRE_FEATURE_COPIES | WIRE_FEATURE_FULL_SYNC,
+		.features = WIRE_FEATURES | WIRE_FEATURE_COPIES | WIRE_FEATURE_FULL_SYNC |
+			    (options->knows_table ? WIRE_FEATURE_TABLE : 0),
+		.fence_ms = SIM_FENCE_MS,
 		.backups = options->backups,
 		.zone = options->zone,
 		.balance.mode = options->balance,
@@ -306,6 +349,11 @@ static void make_config(struct sim_node *node, struct cluster_config *config)
 		.is_fencing = !node->options.is_unfenced,
 		.fence_ms = SIM_FENCE_MS,
 		.probe_ms = MEMBERSHIP_PROBE_INTERVAL_MS,
+		.never_votes = node->options.never_votes,
+		.forget_ms = node->options.forget_ms ? node->options.forget_ms : FORGET_MS,
+		.state_file = { .cluster_id = node->loaded.cluster_id,
+				.bytes = node->loaded.bytes,
+				.size = node->loaded.size },
 		.has_snapshots = node->snapshots != NULL,
 		.kept = sim_snapshots_kept(node->snapshots),
 	};
@@ -328,6 +376,7 @@ static void create_cluster(struct sim_node *node)
 		.host = { .context = node,
 			  .send = cluster_sends,
 			  .exchange = cluster_asks,
+			  .save_table = node->options.disk ? cluster_saves : NULL,
 			  .set_routes = cluster_routes,
 			  .serve_until = cluster_serves_until,
 			  .wake = wake,
@@ -427,8 +476,15 @@ static void open_snapshots(struct sim_node *node)
 	char name[NODE_NAME_SIZE];
 
 	make_name(name, node->options.index);
-	if (node->options.disk)
-		node->snapshots = sim_snapshots_create(node, name);
+	if (!node->options.disk)
+		return;
+	node->snapshots = sim_snapshots_create(node, name);
+	node->loaded = node->options.disk->votes;
+	if (!node->loaded.bytes)
+		return;
+	node->loaded.bytes = malloc(node->loaded.size);
+	require(node->loaded.bytes, "no memory");
+	memcpy(node->loaded.bytes, node->options.disk->votes.bytes, node->loaded.size);
 }
 
 struct sim_node *sim_node_create(const struct sim_node_options *options)
@@ -466,6 +522,10 @@ void sim_node_destroy(struct sim_node *node)
 	cluster_destroy(node->cluster);
 	unit_dataplane_destroy(&node->dataplane);
 	sim_snapshots_destroy(node->snapshots);
+	if (node->saving.bytes && node->saved_us % 2 == 0)
+		end_save(node); /* it had reached the disk */
+	free(node->saving.bytes);
+	free(node->loaded.bytes);
 	free(node);
 }
 
@@ -584,6 +644,10 @@ void sim_node_turn(struct sim_node *node, uint64_t now_us)
 {
 	set_clocks(node, now_us);
 	unit_dataplane_turn(&node->dataplane);
+	if (node->saving.bytes && node->now_us >= node->saved_us) {
+		end_save(node);
+		cluster_table_saved(node->cluster, node->options.disk->next_save);
+	}
 	cluster_turn(node->cluster);
 	cluster_publish_losses(node->cluster);
 	rebalance(node);
@@ -600,6 +664,8 @@ uint64_t sim_node_due_us(const struct sim_node *node)
 	uint64_t migrator_us = node->now_us + wait_ms * 1000;
 	uint64_t cluster_us = cluster_due_ms(node->cluster) * 1000;
 
+	if (node->saving.bytes && node->saved_us < cluster_us)
+		cluster_us = node->saved_us;
 	return by_true_clock(node, cluster_us < migrator_us ? cluster_us : migrator_us);
 }
 
@@ -630,11 +696,31 @@ void sim_node_set_stalled(struct sim_node *node, uint64_t now_us, bool is_stalle
 	send_asks(node);
 }
 
+/* A cache goes by what the others miss on the data network. */
+static void collect_silent(const struct sim_node *node, struct node_health *health)
+{
+	const struct membership *members = gossip_membership(node->gossip);
+
+	for (uint32_t i = 1;
+	     i < membership_index_end(members) && health->silent_count < NODE_SILENT_MAX; i++) {
+		const struct member *member = membership_living_at(members, i);
+
+		if (member &&
+		    dataplane_peer_reach(&node->dataplane.dataplane,
+					 node_address_to_ipv4(&member->node.data),
+					 node_session_token(gossip_self(node->gossip),
+							    &member->node)) == PEER_SILENT)
+			health->silent[health->silent_count++] = member->node.id;
+	}
+}
+
 void sim_node_tell_health(struct sim_node *node, uint32_t troubles)
 {
 	struct node_health health = { .troubles = troubles };
 
 	dataplane_ping_peers(&node->dataplane.dataplane, now_ms(node));
+	if (node->options.is_cache && cluster_uses_table(node->cluster))
+		collect_silent(node, &health);
 	if (node->options.is_limited) {
 		dataplane_room(&node->dataplane.dataplane, DATAPLANE_ANY_PARTITION, &health.room);
 		health.room.loose_bytes = 0;
@@ -800,5 +886,7 @@ bool sim_node_is_settled(const struct sim_node *node)
 			return false;
 	}
 	return sim_node_is_open(node) && cluster_phase(node->cluster) == CLUSTER_MEMBER &&
-	       migrator_is_idle(node->migrator);
+	       migrator_is_idle(node->migrator) && cluster_are_voters_chosen(node->cluster) &&
+	       cluster_uses_table(node->cluster) ==
+		       !!(gossip_self(node->gossip)->features & WIRE_FEATURE_TABLE);
 }

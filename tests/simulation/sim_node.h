@@ -15,6 +15,7 @@
 #include "storage/prng.h"
 #include "tests/simulation/sim_snapshots.h"
 #include "tests/unit/unit_dataplane.h"
+#include "tests/simulation/sim_disk.h"
 
 /* What a whole state is sent for; told when the answer has come. */
 enum sim_purpose {
@@ -81,6 +82,9 @@ struct sim_node_options {
 	uint32_t backups_min;
 	bool is_cache;
 	bool is_unfenced;
+	bool never_votes;
+	uint32_t forget_ms; /* 0 = a day */
+	bool knows_table;   /* it has WIRE_FEATURE_TABLE */
 	uint32_t backlog_max;
 	uint32_t zone;
 	uint32_t memory_mb;      /* that it says it has; 0 = it does not */
@@ -123,6 +127,9 @@ struct sim_node {
 	uint64_t balance_us;       /* of its next look */
 	struct node_key hottest;   /* what samples of its requests would show */
 	double hottest_per_s;
+	struct sim_state_file saving; /* on its way to the disk, ... */
+	uint64_t saved_us;            /* ... until then */
+	struct sim_state_file loaded;
 	uint32_t ask_count;
 	struct sim_ask asks[SIM_NODE_ASK_MAX];
 	uint8_t message[65536];
@@ -139,6 +146,9 @@ void sim_node_join(struct sim_node *node);
 
 /* The wall clock jumps: to so many milliseconds ahead of true time. The data plane's is that of the start. */
 void sim_node_set_wall(struct sim_node *node, int64_t wall_ms);
+/* From now on the node says that it can use the table. */
+void sim_node_learn_table(struct sim_node *node);
+
 /* No session has been used for a long time. */
 void sim_node_age_sessions(struct sim_node *node);
 

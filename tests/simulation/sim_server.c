@@ -116,6 +116,9 @@ void sim_start_node(struct sim *sim, uint32_t index)
 		.memory_bytes = memory_of(sim),
 		.is_evicting = sim->history.is_evicting,
 		.is_unfenced = sim->options.is_unfenced,
+		.knows_table = sim->knows_table,
+		.never_votes = sim->options.layout && sim->options.layout->proxies >> index & 1,
+		.forget_ms = sim->options.forget_ms,
 		.is_limited = sim->options.is_filling && !sim->history.is_evicting,
 		.backlog_max = sim_has(sim, SIM_FAULT_RING) ? SMALL_BACKLOG : BACKLOG,
 		.job_max = sim_has(sim, SIM_FAULT_FULL) ? 1 : 4,
@@ -166,6 +169,18 @@ void sim_start_node(struct sim *sim, uint32_t index)
 	sim_turn_in(sim, index, 1);
 }
 
+void sim_offer_table(struct sim *sim)
+{
+	if (sim->options.way != SIM_WAY_SWITCH || sim->knows_table)
+		return;
+	sim_tell(sim, "all nodes can use the table");
+	sim->knows_table = true;
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		if (sim->servers[i].node)
+			sim_node_learn_table(sim->servers[i].node);
+	}
+}
+
 void sim_stop_node(struct sim *sim, uint32_t index)
 {
 	struct server *server = sim_server_of(sim, index);
@@ -184,7 +199,7 @@ static void take_down(struct sim *sim, uint32_t index)
 	struct server *server = sim_server_of(sim, index);
 
 	for (uint32_t p = 0; server->disk && p < sim->partition_count; p++)
-		server->accepted[p] = gossip_vote_of(server->node->gossip, p)->accepted;
+		server->accepted[p] = *cluster_entry(server->node->cluster, p);
 	sim_stop_node(sim, index);
 	server->is_back = false;
 	sim_forget_epochs(sim);

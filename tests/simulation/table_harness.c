@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The hosts, their network and their disks, and the checks. A node's id is the index of its site plus one. */
+/* The hosts, their network and their disks, and the checks. A node's id is the index of its first site plus one. */
 #include "tests/simulation/table_harness.h"
 
 #include <assert.h>
@@ -9,7 +9,6 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "controlplane/membership/partition_loss.h"
 #include "tests/unit/unit.h"
 
 #define MS UINT64_C(1000)
@@ -33,6 +32,18 @@ uint32_t table_harness_draw(struct table_harness *harness, uint32_t bound)
 static uint32_t index_of(const struct table_site *site)
 {
 	return (uint32_t)(site - site->harness->sites);
+}
+
+static bool is_among(uint64_t bits, const struct table_site *site)
+{
+	return index_of(site) < TABLE_HARNESS_BITS && (bits >> index_of(site) & 1);
+}
+
+static struct table_site *site_of(struct table_harness *harness, const struct node_life *life)
+{
+	struct table_site *site = &harness->sites[life->id - 1];
+
+	return site->later && life->generation > site->life.generation ? site->later : site;
 }
 
 static uint64_t clock_ms(struct table_site *site)
@@ -59,7 +70,8 @@ static void schedule(struct table_site *site, enum event_kind kind, uint64_t del
 
 static bool reaches(const struct table_site *from, const struct table_site *to)
 {
-	return from == to || (from->side == to->side && !from->is_mute && !to->is_deaf);
+	return from == to || (from->side == to->side && !from->is_mute && !to->is_deaf &&
+			      !is_among(from->cut_links, to));
 }
 
 static bool talk(const struct table_site *a, const struct table_site *b)
@@ -75,11 +87,10 @@ static uint64_t draw_delay_us(struct table_harness *harness)
 	return 1 + table_harness_draw(harness, is_late ? 3000 * MS : harness->delay_max_us);
 }
 
-static void on_send(void *context, uint64_t id, const uint8_t *bytes, size_t size)
+static void send_datagram(struct table_site *from, struct table_site *to, const uint8_t *bytes,
+			  size_t size)
 {
-	struct table_site *from = context;
 	struct table_harness *harness = from->harness;
-	struct table_site *to = &harness->sites[id - 1];
 
 	harness->datagrams++;
 	if (from == to) {
@@ -93,6 +104,14 @@ static void on_send(void *context, uint64_t id, const uint8_t *bytes, size_t siz
 		schedule(to, EVENT_DATAGRAM, draw_delay_us(harness), bytes, size);
 }
 
+static void on_send(void *context, uint64_t id, const uint8_t *bytes, size_t size)
+{
+	struct table_site *from = context;
+
+	for (struct table_site *to = &from->harness->sites[id - 1]; to; to = to->later)
+		send_datagram(from, to, bytes, size);
+}
+
 static void schedule_state(struct table_site *from, struct table_site *to, enum event_kind kind,
 			   uint64_t delay_us)
 {
@@ -104,11 +123,9 @@ static void schedule_state(struct table_site *from, struct table_site *to, enum 
 	free(bytes);
 }
 
-static void on_send_state(void *context, uint64_t id)
+static void send_state(struct table_site *from, struct table_site *to)
 {
-	struct table_site *from = context;
 	struct table_harness *harness = from->harness;
-	struct table_site *to = &harness->sites[id - 1];
 	uint64_t delay_us = 3 * draw_delay_us(harness);
 
 	if (!talk(from, to) || harness->now_us < to->state_until_us)
@@ -117,19 +134,23 @@ static void on_send_state(void *context, uint64_t id)
 	schedule_state(from, to, EVENT_STATE, delay_us);
 }
 
+static void on_send_state(void *context, uint64_t id)
+{
+	struct table_site *from = context;
+
+	for (struct table_site *to = &from->harness->sites[id - 1]; to; to = to->later)
+		send_state(from, to);
+}
+
 static void on_save(void *context)
 {
 	struct table_site *site = context;
 
+	if (site->save_ms == UINT64_MAX)
+		return;
 	schedule_state(site, site, EVENT_SAVED,
-		       1 + table_harness_draw(site->harness, site->harness->save_max_us));
-}
-
-static bool on_is_off(void *context, uint64_t id)
-{
-	const struct table_site *site = context;
-
-	return site->harness->sites[id - 1].is_off;
+		       site->save_ms * MS + 1 +
+			       table_harness_draw(site->harness, site->harness->save_max_us));
 }
 
 /* ---- checks ---- */
@@ -149,15 +170,13 @@ static uint64_t mix(uint64_t digest, uint64_t value)
 /* Members may be in other rows at a node that got the whole table, so their order does not count. */
 static uint64_t digest_of(const struct cluster_table *table)
 {
-	uint64_t digest =
-		mix(mix(table->copies_version, table->losses_version), table->is_settling);
+	uint64_t digest = mix(mix(table->copies_version, table->loss.last_ms), table->is_settling);
 
 	for (uint32_t p = 0; p < table->partition_count; p++) {
-		const struct table_partition *partition = &table->partitions[p];
+		const struct partition_entry *entry = &table->entries[p];
 
-		digest = mix(mix(digest, partition->entry.epoch), partition->losses);
-		digest = mix(mix(digest, partition->entry.owner.id),
-			     partition->entry.owner.generation);
+		digest = mix(mix(mix(digest, entry->epoch), entry->owner.id),
+			     entry->owner.generation);
 	}
 	for (const struct table_member *m = table->members; m < table->members + table->member_end;
 	     m++) {
@@ -211,10 +230,10 @@ static const struct partition_entry *served_entry(struct table_site *site, uint3
 	const struct cluster_table *table = site->node ? table_node_table(site->node) : NULL;
 
 	if (!table || table->partition_count == 0 ||
-	    !node_life_equals(&table->partitions[partition].entry.owner, &site->life) ||
+	    !node_life_equals(&table->entries[partition].owner, &site->life) ||
 	    !table_harness_is_serving(site->harness, index_of(site)))
 		return NULL;
-	return &table->partitions[partition].entry;
+	return &table->entries[partition];
 }
 
 /* Whether 'era' is 'earlier', or has grown out of it. An era can raise only the epochs of the table that it begins with. */
@@ -237,8 +256,8 @@ static void check_owner(struct table_site *site, uint32_t partition)
 
 	if (!entry)
 		return;
-	if (last->owner.id != 0 && last->owner.id != site->life.id &&
-	    served_entry(&harness->sites[last->owner.id - 1], partition))
+	if (last->owner.id != 0 && site_of(harness, &last->owner) != site &&
+	    served_entry(site_of(harness, &last->owner), partition))
 		violate(harness, "two nodes serve one partition");
 	if (!descends_from(harness, site->checked.era, harness->served_eras[partition]))
 		last->epoch = 0;
@@ -268,7 +287,19 @@ void table_harness_touch(struct table_harness *harness, uint32_t index)
 		check_owner(site, p);
 }
 
-/* Stands in for gossip: the node hears of a newer table, and finds out that a process has ended. */
+static void tell_end(struct table_site *site, struct node_life life)
+{
+	const struct table_command end = { .verb = TABLE_END_LIFE, .life = life };
+
+	if (!cluster_table_allows(table_node_table(site->node), &end))
+		return;
+	table_node_hear_end(site->node, clock_ms(site), life.id);
+	table_node_propose(site->node, clock_ms(site), &end, 1);
+}
+
+/* Stands in for gossip: the node hears of a newer table, and finds out that a process has ended.
+ * A host says nothing about a life that runs elsewhere.
+ */
 static void meet(struct table_site *site, struct table_site *other)
 {
 	const struct table_member *row =
@@ -276,15 +307,15 @@ static void meet(struct table_site *site, struct table_site *other)
 	const struct raft_position own = raft_position(table_node_raft(site->node));
 	bool is_answering = talk(site, other) && (other->node || other->is_host_up);
 
-	if (row &&
-	    (other->is_off ||
+	if (row && !other->later &&
+	    (is_among(site->declared_off, other) ||
 	     (is_answering && (!other->node || !node_life_equals(&row->life, &other->life)))))
-		table_node_hear_end(site->node, clock_ms(site), &row->life);
+		tell_end(site, row->life);
 	if (is_answering && other->node) {
 		const struct raft_position position = raft_position(table_node_raft(other->node));
 
 		if (raft_position_compare(&position, &own) > 0)
-			table_node_meet(site->node, clock_ms(site), index_of(other) + 1);
+			table_node_meet(site->node, index_of(other) + 1);
 	}
 }
 
@@ -294,18 +325,25 @@ static void take_vacant(struct table_site *site)
 	const struct cluster_table *table = table_node_table(site->node);
 
 	for (uint32_t p = 0; p < table->partition_count && !site->is_proxy; p++) {
-		const struct partition_entry *entry = &table->partitions[p].entry;
+		const struct partition_entry *entry = &table->entries[p];
 		const struct table_command take = { .verb = TABLE_TAKE_VACANT,
 						    .partition = p,
 						    .epoch = entry->epoch,
 						    .change = entry->change,
-						    .owner = site->life,
-						    .losses =
-							    entry->owner.id != 0 ? LOSS_EMPTY : 0 };
+						    .next = { .epoch = entry->epoch + 1,
+							      .owner = site->life } };
 
 		if (!node_life_equals(&entry->owner, &site->life) &&
 		    cluster_table_allows(table, &take) && table_harness_draw(site->harness, 2) == 0)
 			table_node_propose(site->node, clock_ms(site), &take, 1);
+	}
+}
+
+static void repeat_declarations(struct table_site *site)
+{
+	for (uint32_t i = 0; i < MIN(site->harness->site_count, TABLE_HARNESS_BITS); i++) {
+		if (is_among(site->declared_off, &site->harness->sites[i]))
+			table_node_declare_off(site->node, clock_ms(site), i + 1);
 	}
 }
 
@@ -314,6 +352,7 @@ static void turn(struct table_site *site)
 	struct table_harness *harness = site->harness;
 
 	meet(site, &harness->sites[table_harness_draw(harness, harness->site_count)]);
+	repeat_declarations(site);
 	if (index_of(site) < 32) /* in a large cluster some nodes are enough */
 		take_vacant(site);
 	schedule(site, EVENT_TURN, TURN_US, NULL, 0);
@@ -410,14 +449,12 @@ void table_harness_start(struct table_harness *harness, uint32_t index)
 {
 	struct table_site *site = &harness->sites[index];
 	const struct table_options options = {
-		.host = { site, on_send, on_send_state, site->has_disk ? on_save : NULL,
-			  on_is_off },
+		.host = { site, on_send, on_send_state, site->has_disk ? on_save : NULL },
 		.self = { .life = { site->life.id, ++site->life.generation },
 			  .memory = unit_random(&harness->random) | 1,
 			  .zone = site->zone,
 			  .lease_ms = TABLE_HARNESS_LEASE_MS,
 			  .may_vote = !site->is_proxy },
-		.forget_ms = TABLE_HARNESS_FORGET_MS,
 	};
 
 	assert(!site->node && !site->is_off);
@@ -429,14 +466,23 @@ void table_harness_start(struct table_harness *harness, uint32_t index)
 	table_harness_touch(harness, index);
 }
 
+void table_harness_start_elsewhere(struct table_harness *harness, uint32_t index, uint32_t earlier)
+{
+	assert(harness->sites[index].life.generation == 0 && !harness->sites[earlier].later);
+	harness->sites[index].life = harness->sites[earlier].life;
+	harness->sites[earlier].later = &harness->sites[index];
+	table_harness_start(harness, index);
+}
+
 void table_harness_found(struct table_harness *harness, uint32_t count)
 {
+	struct cluster_table *table = cluster_table_create(TABLE_HARNESS_PARTITIONS);
 	struct table_site *first = &harness->sites[0];
 
 	for (uint32_t i = 0; i < count; i++)
 		table_harness_start(harness, i);
-	if (table_node_found(first->node, clock_ms(first), TABLE_HARNESS_PARTITIONS, 1, false) != 0)
-		abort();
+	assert(table);
+	table_node_found(first->node, clock_ms(first), table);
 	table_harness_touch(harness, 0);
 }
 
@@ -462,6 +508,22 @@ void table_harness_wipe(struct table_harness *harness, uint32_t index)
 	harness->sites[index].file = NULL;
 }
 
+void table_harness_declare_off(struct table_harness *harness, uint32_t index, uint32_t off)
+{
+	assert(off < TABLE_HARNESS_BITS && !harness->sites[off].node);
+	harness->sites[off].is_off = true;
+	harness->sites[index].declared_off |= UINT64_C(1) << off;
+}
+
+void table_harness_propose(struct table_harness *harness, uint32_t index,
+			   const struct table_command *command)
+{
+	struct table_site *site = &harness->sites[index];
+
+	table_node_propose(site->node, clock_ms(site), command, 1);
+	table_harness_touch(harness, index);
+}
+
 void table_harness_write(struct table_harness *harness, uint32_t index)
 {
 	struct table_site *site = &harness->sites[index];
@@ -470,8 +532,7 @@ void table_harness_write(struct table_harness *harness, uint32_t index)
 						       table_node_table(site->node)->copies_version,
 					       .copies = 1 };
 
-	table_node_propose(site->node, clock_ms(site), &command, 1);
-	table_harness_touch(harness, index);
+	table_harness_propose(harness, index, &command);
 }
 
 uint32_t table_harness_leader(const struct table_harness *harness)
@@ -515,9 +576,9 @@ bool table_harness_is_well(struct table_harness *harness)
 					   table_node_raft(site->node)->saved.id);
 	}
 	for (uint32_t p = 0; p < TABLE_HARNESS_PARTITIONS; p++) {
-		uint64_t owner = harness->served[p].owner.id;
+		const struct node_life *owner = &harness->served[p].owner;
 
-		if (owner == 0 || !served_entry(&harness->sites[owner - 1], p))
+		if (owner->id == 0 || !served_entry(site_of(harness, owner), p))
 			return false;
 	}
 	return voting == MIN(eligible, RAFT_VOTER_COUNT_MAX);

@@ -13,7 +13,8 @@
 #define TABLE_HARNESS_PARTITIONS 8u
 #define TABLE_HARNESS_ERAS_MAX 64u
 #define TABLE_HARNESS_LEASE_MS 5000u
-#define TABLE_HARNESS_FORGET_MS 60000u
+/* Links can be cut, and hosts declared off, only among so many hosts. */
+#define TABLE_HARNESS_BITS 64u
 
 /* One host. A test sets the fields up to 'node' at any time; zone, disk and vote count from the next start. */
 struct table_site {
@@ -24,11 +25,16 @@ struct table_site {
 	uint32_t side; /* only hosts on the same side reach each other */
 	bool is_deaf;
 	bool is_mute;
-	bool is_off; /* the operator has said so */
+	uint64_t cut_links; /* the hosts (bits) that this one does not reach */
+	uint64_t save_ms;   /* each save takes so much longer; UINT64_MAX: it never ends */
 
 	struct table_node *node; /* NULL: no process runs */
 	struct node_life life;
-	bool is_host_up; /* while no process runs: others can find that out */
+	bool is_host_up;       /* while no process runs: others can find that out */
+	bool is_off;           /* the operator has said so at some node */
+	uint64_t declared_off; /* the hosts (bits) of which the operator has said so here */
+	struct table_site
+		*later; /* the host that runs a later life of this node; NULL: none does */
 	uint8_t *file;
 	size_t file_size;
 
@@ -69,13 +75,20 @@ uint32_t table_harness_draw(struct table_harness *harness, uint32_t bound);
 
 /* Starts a process, with the host's state file if it has one. */
 void table_harness_start(struct table_harness *harness, uint32_t site);
+/* Starts a later life of the node 'earlier' on a host that was never used. What is sent to the node goes to both hosts. */
+void table_harness_start_elsewhere(struct table_harness *harness, uint32_t site, uint32_t earlier);
 /* Starts the first 'count' hosts. The first one creates a store, and the others join it. */
 void table_harness_found(struct table_harness *harness, uint32_t count);
 /* Ends the process. If its host stays up, the others soon have proof of that. */
 void table_harness_kill(struct table_harness *harness, uint32_t site, bool is_host_up);
 /* Deletes the state file of a host where no process runs. */
 void table_harness_wipe(struct table_harness *harness, uint32_t site);
+/* The operator tells the node 'site', and no other, that the host 'off' is off for good. */
+void table_harness_declare_off(struct table_harness *harness, uint32_t site, uint32_t off);
 
+/* Proposes the command once. */
+void table_harness_propose(struct table_harness *harness, uint32_t site,
+			   const struct table_command *command);
 /* Proposes, once, what that node's table allows: a change of nothing but the version of the number of copies. */
 void table_harness_write(struct table_harness *harness, uint32_t site);
 /* After a test has called the node's machine directly. */

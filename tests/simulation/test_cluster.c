@@ -8,6 +8,7 @@
 
 #include "tests/simulation/cluster_harness.h"
 #include "tests/unit/unit.h"
+#include "controlplane/legacy/gossip_votes.h"
 
 static const struct harness_network quiet = { .delay_min_ms = 1, .delay_max_ms = 3 };
 static const struct harness_network lossy = {

@@ -309,19 +309,30 @@ static void an_owner_waits_for_the_vote_on_a_backup_that_refuses(void)
 	run(&(struct sim_options){ .seed = 1, .copies = 2, .node_count = 3, .script = &script });
 }
 
+/* ---- beside a member of release 0.2.0 ---- */
+
+ALSO_BY_VOTES(partitions_outlive_their_owners_under_all_faults)
+ALSO_BY_VOTES(a_fault_at_any_step_loses_nothing)
+ALSO_BY_VOTES(a_member_that_missed_votes_does_not_remove_the_last_copy)
+ALSO_BY_VOTES(members_that_stop_take_no_majority_with_them)
+ALSO_BY_VOTES(a_node_leaves_when_a_majority_of_the_others_has_its_votes)
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(moves_fail_no_request),
 		UNIT_TEST(partitions_outlive_their_owners_under_all_faults),
+		UNIT_TEST(partitions_outlive_their_owners_under_all_faults_by_votes),
 		UNIT_TEST(no_write_is_taken_with_too_few_copies),
 		UNIT_TEST(moves_never_leave_too_few_copies),
 		UNIT_TEST(no_share_is_taken_from_an_owner_out_of_reach),
 		UNIT_TEST(a_fault_at_any_step_loses_nothing),
+		UNIT_TEST(a_fault_at_any_step_loses_nothing_by_votes),
 		UNIT_TEST(a_broken_node_costs_nothing),
 		UNIT_TEST(a_member_that_missed_votes_does_not_remove_the_last_copy),
-		UNIT_TEST(members_that_stop_take_no_majority_with_them),
-		UNIT_TEST(a_node_leaves_when_a_majority_of_the_others_has_its_votes),
+		UNIT_TEST(a_member_that_missed_votes_does_not_remove_the_last_copy_by_votes),
+		UNIT_TEST(members_that_stop_take_no_majority_with_them_by_votes),
+		UNIT_TEST(a_node_leaves_when_a_majority_of_the_others_has_its_votes_by_votes),
 		UNIT_TEST(no_owner_waits_for_ever_on_a_closed_lane),
 		UNIT_TEST(an_owner_waits_for_the_vote_on_a_backup_that_refuses),
 		{ 0 },

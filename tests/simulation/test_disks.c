@@ -93,7 +93,9 @@ static struct sim_counts play(void (*scene)(void *context, struct sim *sim), uin
 static void stop_at_once(struct sim *sim, uint32_t index)
 {
 	CU_ASSERT(sim_tell_to_stop(sim, index, 0));
-	sim_run_for(sim, 1000, NULL);
+	/* It waits until it no longer votes, for two seconds at most. */
+	for (uint32_t ms = 0; ms < 2200 && sim->servers[index].node; ms++)
+		sim_run_for(sim, MS, NULL);
 	CU_ASSERT_PTR_NULL(sim->servers[index].node);
 }
 
@@ -396,7 +398,8 @@ static void miss_the_offers(void *context, struct sim *sim)
 	crash_all(sim);
 	start_all(sim);
 	owner = sim->servers[0].node;
-	for (uint32_t i = 0; i < 200000 && gossip_vote_of(owner->gossip, 0)->accepted.epoch == 0;
+	for (uint32_t i = 0;
+	     i < 200000 && keeper_view(migrator_keeper(owner->migrator), 0).role != KEEPER_VACATING;
 	     i++) {
 		gossip_free_offers(owner->cluster->gossip);
 		sim_run_for(sim, 100, NULL);
@@ -785,34 +788,67 @@ static void an_earlier_report_hides_no_loss_from_the_check(void)
 	CU_ASSERT_EQUAL(result.violation.invariant, 17);
 }
 
+/* ---- beside a member of release 0.2.0 ---- */
+
+ALSO_BY_VOTES(seeds_that_have_failed)
+ALSO_BY_VOTES(seeds_that_have_failed_with_two_copies)
+ALSO_BY_VOTES(a_failover_that_all_have_forgotten_is_told)
+ALSO_BY_VOTES(a_cluster_that_is_stopped_tells_no_loss)
+ALSO_BY_VOTES(a_failover_to_a_member_that_is_given_up_is_told)
+ALSO_BY_VOTES(a_file_is_on_offer_until_it_is_taken)
+ALSO_BY_VOTES(a_saved_vote_outlives_the_crash_of_a_majority)
+ALSO_BY_VOTES(a_forgotten_move_to_a_witness_is_told)
+ALSO_BY_VOTES(a_forgotten_leave_is_told)
+ALSO_BY_VOTES(a_forgotten_refusal_is_told)
+ALSO_BY_VOTES(the_last_of_three_copies_tells_no_loss)
+ALSO_BY_VOTES(an_owner_that_sees_the_others_end_tells_no_loss)
+ALSO_BY_VOTES(a_member_that_has_long_gone_causes_no_report)
+ALSO_BY_VOTES(an_older_file_says_so_before_it_gets_a_newer_epoch)
+ALSO_BY_VOTES(a_member_that_has_just_joined_is_not_forgotten)
+ALSO_BY_VOTES(a_vote_that_a_majority_has_forgotten_is_told)
+ALSO_BY_VOTES(only_a_copy_whose_owner_has_just_changed_is_doubted)
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(files_count_and_losses_are_told),
 		UNIT_TEST(a_broken_node_costs_nothing_with_or_without_its_disk),
 		UNIT_TEST(seeds_that_have_failed),
+		UNIT_TEST(seeds_that_have_failed_by_votes),
 		UNIT_TEST(seeds_that_have_failed_with_two_copies),
+		UNIT_TEST(seeds_that_have_failed_with_two_copies_by_votes),
 		UNIT_TEST(the_first_write_after_a_save_is_told_as_lost),
 		UNIT_TEST(a_failover_that_all_have_forgotten_is_told),
-		UNIT_TEST(an_older_file_says_so_before_it_gets_a_newer_epoch),
+		UNIT_TEST(a_failover_that_all_have_forgotten_is_told_by_votes),
+		UNIT_TEST(an_older_file_says_so_before_it_gets_a_newer_epoch_by_votes),
 		UNIT_TEST(a_cluster_that_is_stopped_tells_no_loss),
+		UNIT_TEST(a_cluster_that_is_stopped_tells_no_loss_by_votes),
 		UNIT_TEST(a_restore_drops_no_backup),
 		UNIT_TEST(a_node_that_is_still_restoring_saves_its_last_copies),
 		UNIT_TEST(a_failover_to_a_member_that_is_given_up_is_told),
+		UNIT_TEST(a_failover_to_a_member_that_is_given_up_is_told_by_votes),
 		UNIT_TEST(a_partition_is_passed_on_until_it_reaches_the_newest_file),
 		UNIT_TEST(the_second_newest_file_counts_when_the_newest_is_gone),
 		UNIT_TEST(a_member_that_has_just_come_back_is_asked_for_its_file),
 		UNIT_TEST(a_file_is_on_offer_until_it_is_taken),
-		UNIT_TEST(a_member_that_has_just_joined_is_not_forgotten),
-		UNIT_TEST(a_vote_that_a_majority_has_forgotten_is_told),
+		UNIT_TEST(a_file_is_on_offer_until_it_is_taken_by_votes),
+		UNIT_TEST(a_member_that_has_just_joined_is_not_forgotten_by_votes),
+		UNIT_TEST(a_vote_that_a_majority_has_forgotten_is_told_by_votes),
 		UNIT_TEST(a_saved_vote_outlives_the_crash_of_a_majority),
+		UNIT_TEST(a_saved_vote_outlives_the_crash_of_a_majority_by_votes),
 		UNIT_TEST(the_last_of_three_copies_tells_no_loss),
+		UNIT_TEST(the_last_of_three_copies_tells_no_loss_by_votes),
 		UNIT_TEST(a_forgotten_move_to_a_witness_is_told),
+		UNIT_TEST(a_forgotten_move_to_a_witness_is_told_by_votes),
 		UNIT_TEST(a_forgotten_leave_is_told),
+		UNIT_TEST(a_forgotten_leave_is_told_by_votes),
 		UNIT_TEST(a_forgotten_refusal_is_told),
-		UNIT_TEST(only_a_copy_whose_owner_has_just_changed_is_doubted),
+		UNIT_TEST(a_forgotten_refusal_is_told_by_votes),
+		UNIT_TEST(only_a_copy_whose_owner_has_just_changed_is_doubted_by_votes),
 		UNIT_TEST(an_owner_that_sees_the_others_end_tells_no_loss),
+		UNIT_TEST(an_owner_that_sees_the_others_end_tells_no_loss_by_votes),
 		UNIT_TEST(a_member_that_has_long_gone_causes_no_report),
+		UNIT_TEST(a_member_that_has_long_gone_causes_no_report_by_votes),
 		UNIT_TEST(a_node_that_has_just_started_does_not_remove_the_last_copy),
 		UNIT_TEST(an_earlier_report_hides_no_loss_from_the_check),
 		{ 0 },

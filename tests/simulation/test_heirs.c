@@ -8,10 +8,8 @@
 #include "storage/partition_export.h"
 #include "storage/partition_layout.h"
 #include "tests/simulation/heir_failpoint.h"
-#include "tests/simulation/sim_state.h"
-#include "tests/unit/unit.h"
+#include "tests/simulation/scenes.h"
 
-#define SECOND_US UINT64_C(1000000)
 /* It draws few partitions and many clients, so that one partition gets many writes. */
 #define SEED 7u
 
@@ -39,7 +37,10 @@ static struct sim_result play(void (*scene)(void *context, struct sim *sim), uin
 	const struct sim_script script = { .run = scene };
 	struct sim_result result;
 
-	sim_run(&(struct sim_options){ .seed = SEED, .node_count = node_count, .script = &script },
+	sim_run(&(struct sim_options){ .seed = SEED,
+				       .node_count = node_count,
+				       .way = scene_way,
+				       .script = &script },
 		&result);
 	return result;
 }
@@ -225,6 +226,10 @@ static void scans_end_when_writes_stay_faster_than_the_lane(void)
 	play_with_small_lanes(write_too_fast);
 }
 
+/* ---- beside a member of release 0.2.0 ---- */
+
+ALSO_BY_VOTES(a_late_heir_loses_to_an_operators_claim)
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -233,6 +238,7 @@ int main(void)
 		UNIT_TEST(scans_end_when_writes_stay_faster_than_the_lane),
 		UNIT_TEST(an_heir_claims_no_copy_that_differs),
 		UNIT_TEST(a_late_heir_loses_to_an_operators_claim),
+		UNIT_TEST(a_late_heir_loses_to_an_operators_claim_by_votes),
 		UNIT_TEST(a_fault_at_any_step_has_its_defined_end),
 		{ 0 },
 	};

@@ -105,7 +105,7 @@ static void a_store_survives_as_many_crashes_as_it_has_backups(void)
 		play((struct plot){ .node_count = 7,
 				    .copies = copies,
 				    .failures = copies - 1,
-				    .limit = "copies" });
+				    .limit = copies < 3 ? "copies" : "votes" });
 }
 
 static void three_copies_on_four_nodes_are_limited_by_votes(void)
@@ -117,6 +117,12 @@ static void a_dead_member_still_counts_in_the_majority(void)
 {
 	play((struct plot){
 		.node_count = 4, .copies = 2, .dead_count = 1, .failures = 0, .limit = "votes" });
+}
+
+static void a_dead_member_has_given_up_its_vote(void)
+{
+	play((struct plot){
+		.node_count = 4, .copies = 2, .dead_count = 1, .failures = 1, .limit = "votes" });
 }
 
 static void a_cache_needs_a_majority_and_no_copy(void)
@@ -173,12 +179,17 @@ static void a_failing_member_leaves_no_margin(void)
 				   .script = &(struct sim_script){ .run = stall_a_worker } });
 }
 
+/* ---- beside a member of release 0.2.0 ---- */
+
+ALSO_BY_VOTES(a_dead_member_still_counts_in_the_majority)
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_store_survives_as_many_crashes_as_it_has_backups),
 		UNIT_TEST(three_copies_on_four_nodes_are_limited_by_votes),
-		UNIT_TEST(a_dead_member_still_counts_in_the_majority),
+		UNIT_TEST(a_dead_member_still_counts_in_the_majority_by_votes),
+		UNIT_TEST(a_dead_member_has_given_up_its_vote),
 		UNIT_TEST(a_cache_needs_a_majority_and_no_copy),
 		UNIT_TEST(a_cache_needs_a_node_that_takes_partitions),
 		UNIT_TEST(writes_need_nodes_for_their_minimum_of_copies),

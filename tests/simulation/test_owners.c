@@ -3,6 +3,7 @@
 #include "controlplane/cluster/cluster_state.h"
 #include "tests/simulation/heir_failpoint.h"
 #include "tests/simulation/scenes.h"
+#include "controlplane/legacy/gossip_votes.h"
 
 #define TAKEOVER_US_MAX (30 * SECOND_US)
 #define CALM_PAUSE_US 20000u
@@ -96,8 +97,11 @@ static void join_the_founder(void *context, struct sim *sim)
 	warm_up(sim);
 	for (uint32_t i = 1; i < sim->node_count; i++)
 		sim_restart_node(sim, i);
-	CU_ASSERT(sim_run_for(sim, 10 * SECOND_US, sim_are_all_joined));
-	CU_ASSERT_EQUAL(sim->servers[0].node->cluster->fence.round, 0); /* it never closed */
+	while (!sim_are_all_joined(sim) && sim->now_us < TAKEOVER_US_MAX) {
+		sim_run_for(sim, MS, NULL);
+		CU_ASSERT_FATAL(sim_node_is_open(sim->servers[0].node));
+	}
+	CU_ASSERT(sim_are_all_joined(sim));
 }
 
 static void a_node_serves_on_while_twenty_join_it(void)
@@ -197,6 +201,41 @@ static void an_owner_that_was_voted_out_does_not_serve_again(void)
 	play(return_during_the_takeover, 3, 0);
 }
 
+/* Node 2 starts again at once. Returns whether it serves before half of its earlier lease is over. */
+static bool serves_soon_after_restart(struct sim *sim, bool is_elsewhere)
+{
+	warm_up(sim);
+	CU_ASSERT(sim_node_is_open(sim->servers[2].node));
+	sim_crash_node(sim, 2);
+	sim->homes[2] += is_elsewhere;
+	sim_restart_node(sim, 2);
+	sim_run_for(sim, SIM_FENCE_MS / 2 * MS, NULL);
+	return sim_node_is_open(sim->servers[2].node);
+}
+
+static void restart_in_place(void *context, struct sim *sim)
+{
+	(void)context;
+	CU_ASSERT(serves_soon_after_restart(sim, false));
+}
+
+static void a_node_at_the_same_address_serves_at_once(void)
+{
+	play(restart_in_place, 3, 0);
+}
+
+/* Nobody can tell whether the process at the earlier address still runs. */
+static void restart_elsewhere(void *context, struct sim *sim)
+{
+	(void)context;
+	CU_ASSERT_FALSE(serves_soon_after_restart(sim, true));
+}
+
+static void a_node_at_another_address_waits_for_its_earlier_lease(void)
+{
+	play(restart_elsewhere, 3, 0);
+}
+
 /* ---- old values ---- */
 
 static void crash_and_restart(struct sim *sim, uint32_t nodes)
@@ -259,18 +298,38 @@ static void a_cache_returns_no_old_value_after_a_fault_at_the_hand_over(void)
 	}
 }
 
+/* ---- beside a member of release 0.2.0 ---- */
+
+ALSO_BY_VOTES(a_node_that_only_receives_stops_serving)
+ALSO_BY_VOTES(nodes_that_join_a_minority_make_no_majority)
+ALSO_BY_VOTES(a_node_serves_on_while_twenty_join_it)
+ALSO_BY_VOTES(a_minority_cannot_remove_the_others)
+ALSO_BY_VOTES(a_new_node_cannot_remove_the_other_half)
+ALSO_BY_VOTES(a_cache_is_empty_when_its_takeover_may_be_forgotten)
+ALSO_BY_VOTES(a_store_reports_a_takeover_that_was_forgotten)
+ALSO_BY_VOTES(an_owner_that_was_voted_out_does_not_serve_again)
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_node_that_only_receives_stops_serving),
+		UNIT_TEST(a_node_that_only_receives_stops_serving_by_votes),
 		UNIT_TEST(a_large_minority_stops_serving),
 		UNIT_TEST(nodes_that_join_a_minority_make_no_majority),
+		UNIT_TEST(nodes_that_join_a_minority_make_no_majority_by_votes),
 		UNIT_TEST(a_node_serves_on_while_twenty_join_it),
+		UNIT_TEST(a_node_serves_on_while_twenty_join_it_by_votes),
 		UNIT_TEST(a_minority_cannot_remove_the_others),
+		UNIT_TEST(a_minority_cannot_remove_the_others_by_votes),
 		UNIT_TEST(a_new_node_cannot_remove_the_other_half),
-		UNIT_TEST(an_owner_that_was_voted_out_does_not_serve_again),
+		UNIT_TEST(a_new_node_cannot_remove_the_other_half_by_votes),
+		UNIT_TEST(an_owner_that_was_voted_out_does_not_serve_again_by_votes),
+		UNIT_TEST(a_node_at_the_same_address_serves_at_once),
+		UNIT_TEST(a_node_at_another_address_waits_for_its_earlier_lease),
 		UNIT_TEST(a_cache_is_empty_when_its_takeover_may_be_forgotten),
+		UNIT_TEST(a_cache_is_empty_when_its_takeover_may_be_forgotten_by_votes),
 		UNIT_TEST(a_store_reports_a_takeover_that_was_forgotten),
+		UNIT_TEST(a_store_reports_a_takeover_that_was_forgotten_by_votes),
 		UNIT_TEST(a_cache_returns_no_old_value_after_a_fault_at_the_hand_over),
 		{ 0 },
 	};

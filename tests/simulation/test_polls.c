@@ -4,6 +4,8 @@
 #include "controlplane/cluster/cluster_copies.h"
 #include "dataplane/replication/copy_core.h"
 #include "tests/simulation/scenes.h"
+#include "controlplane/legacy/legacy.h"
+#include "controlplane/legacy/gossip_votes.h"
 
 static void play_with_copies(uint64_t seed, uint32_t node_count, uint32_t copies,
 			     const struct sim_layout *layout,
@@ -154,7 +156,7 @@ static void move_to_one_who_knows_more(void *context, struct sim *sim)
 	entry = &gossip_vote_of(sim->servers[0].node->gossip, 0)->accepted;
 	claim.entry =
 		(struct partition_entry){ .epoch = entry->epoch + 1, .owner = entry->backups[0] };
-	CU_ASSERT(cluster_vote(sim->servers[target].node->cluster, &claim, &answer));
+	CU_ASSERT(legacy_vote(sim->servers[target].node->cluster, &claim, &answer));
 	CU_ASSERT(sim_order(sim, target, 0));
 	sim_run_for(sim, 5 * SECOND_US, NULL);
 	CU_ASSERT(sim_node_serves(sim->servers[target].node, 0));
@@ -343,7 +345,7 @@ static void move_beside_a_silent_backup(void *context, struct sim *sim)
 	sim_link_of(sim, 0, backups[1])->is_data_cut = true;
 	CU_ASSERT(sim_order(sim, backups[0], 0));
 	sim_run_for(sim, 4 * SECOND_US, NULL);
-	entry = &gossip_vote_of(sim->servers[spare].node->gossip, 0)->accepted;
+	entry = cluster_entry(sim->servers[spare].node->cluster, 0);
 	CU_ASSERT_EQUAL(entry->owner.id, sim_node_id(backups[0]));
 	sim_repair(sim);
 }
@@ -353,6 +355,10 @@ static void a_move_keeps_no_silent_backup_from_being_replaced(void)
 	play_with_copies(1, 4, 3, NULL, move_beside_a_silent_backup);
 }
 
+/* ---- beside a member of release 0.2.0 ---- */
+
+ALSO_BY_VOTES(a_new_backup_that_refuses_its_entry_holds_up_no_vote)
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -360,7 +366,7 @@ int main(void)
 		UNIT_TEST(a_backup_that_answers_after_an_overflow_is_copied_anew),
 		UNIT_TEST(a_witness_without_data_network_abstains),
 		UNIT_TEST(an_owner_names_the_backup_that_writes_wait_for),
-		UNIT_TEST(a_new_backup_that_refuses_its_entry_holds_up_no_vote),
+		UNIT_TEST(a_new_backup_that_refuses_its_entry_holds_up_no_vote_by_votes),
 		UNIT_TEST(an_owner_without_bus_is_replaced_though_it_sends),
 		UNIT_TEST(a_switch_that_comes_back_costs_no_copy),
 		UNIT_TEST(an_old_owner_that_has_all_is_not_told_to_accept_a_loss),

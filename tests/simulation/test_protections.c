@@ -5,6 +5,7 @@
 #include "controlplane/copies/keeper_state.h"
 #include "controlplane/membership/membership_parts.h"
 #include "tests/simulation/disk_scenes.h"
+#include "controlplane/legacy/gossip_votes.h"
 
 /* What docs/cluster.md promises. */
 #define OUTAGE_US_MAX (5 * SECOND_US)
@@ -112,6 +113,19 @@ SCENE(a_restarted_owner_leaves_its_partitions_to_the_backup, .copies = 2, .node_
 	sim->forgives_nothing = true;
 	sim_crash_node(sim, 0);
 	sim_restart_node(sim, 0);
+	CU_ASSERT(sim_run_for(sim, OUTAGE_US_MAX, is_taken_over));
+}
+
+/* The witnesses give the restarted owner a lease while the backup stands still, so the owner could be the first to ask the table. */
+SCENE(a_restarted_owner_waits_for_a_slow_backup, .copies = 2, .node_count = 5, .layout = &pair)
+{
+	begin(sim);
+	sim->forgives_nothing = true;
+	sim->servers[1].paused_us = sim->now_us + 4 * SECOND_US;
+	sim_crash_node(sim, 0);
+	sim_restart_node(sim, 0);
+	sim_run_for(sim, 3900 * MS, NULL);
+	CU_ASSERT(sim_node_is_open(sim->servers[0].node));
 	CU_ASSERT(sim_run_for(sim, OUTAGE_US_MAX, is_taken_over));
 }
 
@@ -344,13 +358,31 @@ static bool has_moved(struct sim *sim)
 	return sim_node_serves(sim->servers[1].node, 0);
 }
 
-/* The clients write all the time. */
+static bool is_owner_freezing(const struct sim *sim)
+{
+	return migrator_keeper(sim->servers[0].node->migrator)->kept &&
+	       kept_at_owner(sim)->has_command &&
+	       kept_at_owner(sim)->command.kind == PARTITION_FREEZE;
+}
+
+/* The clients write all the time. A write still seldom arrives between the freeze and the hand-over, so the scene also looks at the fence. */
 static void move_under_load(struct sim *sim)
 {
+	bool was_freezing = false, was_exposed = false;
+
 	sim_set_pauses(sim, 20);
 	sim_run_for(sim, 50 * MS, NULL);
 	CU_ASSERT(sim_order(sim, 1, 0));
-	CU_ASSERT(sim_run_for(sim, SECOND_US, has_moved));
+	for (uint32_t events = 0; events < SECOND_US && !has_moved(sim); events++) {
+		sim_run_for(sim, 1, NULL);
+		if (!is_owner_freezing(sim))
+			continue;
+		was_freezing = true;
+		was_exposed |= !sim_node_is_fenced(sim->servers[0].node, 0);
+	}
+	CU_ASSERT(has_moved(sim));
+	CU_ASSERT(was_freezing);
+	CU_ASSERT_FALSE(was_exposed);
 	sim_set_pauses(sim, 20 * MS);
 }
 
@@ -414,6 +446,12 @@ SCENE(a_backup_that_stops_saves_the_last_copy, WITH_DISKS, .node_count = 2)
 	sim_run_for(sim, 3 * SECOND_US, NULL);
 }
 
+/* ---- beside a member of release 0.2.0 ---- */
+
+ALSO_BY_VOTES(an_owner_that_wakes_up_answers_nothing)
+ALSO_BY_VOTES(a_new_owner_that_never_serves_is_replaced_in_time)
+ALSO_BY_VOTES(no_member_accepts_a_new_backup_before_it_does)
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -422,10 +460,12 @@ int main(void)
 		UNIT_TEST(a_backup_that_differs_from_the_new_owner_is_copied_anew),
 		UNIT_TEST(no_write_is_taken_after_the_backup_has_died),
 		UNIT_TEST(a_restarted_owner_leaves_its_partitions_to_the_backup),
-		UNIT_TEST(no_member_accepts_a_new_backup_before_it_does),
+		UNIT_TEST(a_restarted_owner_waits_for_a_slow_backup),
+		UNIT_TEST(no_member_accepts_a_new_backup_before_it_does_by_votes),
 		UNIT_TEST(a_deaf_owner_is_replaced_in_time),
 		UNIT_TEST(an_owner_with_a_stalled_worker_is_replaced_in_time),
 		UNIT_TEST(a_new_owner_that_never_serves_is_replaced_in_time),
+		UNIT_TEST(a_new_owner_that_never_serves_is_replaced_in_time_by_votes),
 		UNIT_TEST(a_backup_that_only_the_owner_misses_is_replaced),
 		UNIT_TEST(no_new_copy_goes_to_a_silent_node),
 		UNIT_TEST(nobody_is_lost_while_the_witness_reaches_both),
@@ -437,6 +477,7 @@ int main(void)
 		UNIT_TEST(an_operators_claim_waits_for_the_owners_fence),
 		UNIT_TEST(an_owner_parks_requests_before_it_hands_over),
 		UNIT_TEST(an_owner_that_wakes_up_answers_nothing),
+		UNIT_TEST(an_owner_that_wakes_up_answers_nothing_by_votes),
 		UNIT_TEST(a_cache_is_empty_when_the_target_of_its_move_may_have_served),
 		UNIT_TEST(a_partition_without_a_file_is_reported_as_lost),
 		UNIT_TEST(a_backup_that_stops_saves_the_last_copy),

@@ -65,10 +65,14 @@ static void a_claim_that_has_ended_hides_no_later_loss(void)
 	play(remove_after_a_claim_has_ended);
 }
 
+/* ---- beside a member of release 0.2.0 ---- */
+
+ALSO_BY_VOTES(a_claim_ends_when_the_owner_votes)
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
-		UNIT_TEST(a_claim_ends_when_the_owner_votes),
+		UNIT_TEST(a_claim_ends_when_the_owner_votes_by_votes),
 		UNIT_TEST(a_claim_that_has_ended_hides_no_later_loss),
 		{ 0 },
 	};

@@ -143,6 +143,10 @@ static void a_leave_that_would_end_the_majority_is_refused(void)
 	play(leave_beside_a_dead_member, 1);
 }
 
+/* ---- beside a member of release 0.2.0 ---- */
+
+ALSO_BY_VOTES(a_leave_that_would_end_the_majority_is_refused)
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -150,7 +154,7 @@ int main(void)
 		UNIT_TEST(a_backup_without_memory_keeps_its_copy),
 		UNIT_TEST(a_backup_with_a_full_index_keeps_its_copy),
 		UNIT_TEST(what_does_not_fit_is_refused_until_there_is_room),
-		UNIT_TEST(a_leave_that_would_end_the_majority_is_refused),
+		UNIT_TEST(a_leave_that_would_end_the_majority_is_refused_by_votes),
 		{ 0 },
 	};
 

@@ -2,6 +2,7 @@
 /* Invariant 21 in scripts: all items are saved, partitions change their owners, and nodes crash. Node 0 owns all partitions at first. */
 #include "controlplane/cluster/cluster_state.h"
 #include "tests/simulation/disk_scenes.h"
+#include "controlplane/copies/keeper_state.h"
 
 #define NODE_COUNT 5u
 #define JOINER 4u
@@ -341,9 +342,11 @@ static void cut_the_owner_off(struct sim *sim)
 	const struct keeper *heir = migrator_keeper(sim->servers[1].node->migrator);
 
 	CU_ASSERT(sim_order(sim, 1, 0));
-	while (gossip_vote_of(sim->servers[2].node->gossip, 0)->promised == 0 &&
+	while ((!heir->kept || kept_proposal_is(&heir->kept[0], PROPOSAL_NONE)) &&
 	       sim->now_us < 30 * SECOND_US)
 		sim_run_for(sim, 1, NULL); /* one event */
+	sim_cut(sim, 1, 0); /* so the copy gets whole, and the owner does not hear that */
+	sim_run_for(sim, 10 * MS, NULL);
 	sim_cut_group_off(sim, 1u << 0);
 	set_idle(sim, false);
 	sim_run_for(sim, SECOND_US / 2, NULL);

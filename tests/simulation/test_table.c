@@ -6,13 +6,13 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "controlplane/membership/partition_loss.h"
 #include "controlplane/table/table_leader.h"
 #include "tests/simulation/table_harness.h"
 #include "tests/unit/unit.h"
 
 #define NEVER UINT64_MAX
 #define LEASE_MS TABLE_HARNESS_LEASE_MS
+#define BIT(site) (UINT64_C(1) << (site))
 
 static bool gets_well(struct table_harness *h)
 {
@@ -62,6 +62,50 @@ static bool votes(struct table_harness *h, uint32_t site)
 {
 	return raft_voters_find(&base_at(h, table_harness_leader(h))->voters, site + 1) <
 	       RAFT_VOTER_COUNT_MAX;
+}
+
+/* The first node but the leader that votes, or the first that does not. */
+static uint32_t find_follower(struct table_harness *h, bool is_voter)
+{
+	uint32_t site = 0;
+
+	while (site == table_harness_leader(h) || votes(h, site) != is_voter)
+		site++;
+	return site;
+}
+
+/* The era in which a cluster is founded has the term 1. */
+static bool is_in_later_era(struct table_harness *h, uint32_t site)
+{
+	return base_at(h, site)->era.number > 1;
+}
+
+/* How the leader's table sees the life that runs on that host. */
+static enum table_standing standing_of(struct table_harness *h, uint32_t site)
+{
+	uint32_t leader = table_harness_leader(h);
+
+	return leader < h->site_count
+		       ? cluster_table_standing_of(table_at(h, leader), &h->sites[site].life)
+		       : 0;
+}
+
+/* Returns the milliseconds until that life has the standing. */
+static uint64_t time_standing(struct table_harness *h, uint32_t site, enum table_standing standing)
+{
+	for (uint64_t passed_ms = 0; passed_ms < 30000; passed_ms++) {
+		if (standing_of(h, site) == standing)
+			return passed_ms;
+		table_harness_run(h, 1);
+	}
+	return NEVER;
+}
+
+static bool is_within(uint64_t value, uint64_t least, uint64_t most)
+{
+	if (value < least || value > most)
+		printf("%" PRIu64 " is not within %" PRIu64 "..%" PRIu64 "\n", value, least, most);
+	return value >= least && value <= most;
 }
 
 static uint32_t owner_of(struct table_harness *h, uint32_t partition)
@@ -200,6 +244,68 @@ static void a_voter_that_stops_beside_a_dead_one_leaves_a_quorum(void)
 	finish(h);
 }
 
+static void give_up_all_votes(struct table_harness *h)
+{
+	for (uint32_t site = 0; site < h->site_count; site++) {
+		table_node_set_may_vote(h->sites[site].node, false);
+		table_harness_touch(h, site);
+	}
+	table_harness_run(h, 2 * LEASE_MS);
+}
+
+static void voters_that_all_stop_together_keep_their_votes(void)
+{
+	for (uint32_t count = 2; count <= RAFT_VOTER_COUNT_MAX; count++) {
+		struct table_harness *h = cluster_of(count, 0, true);
+		const struct raft_voters voters = base_at(h, 0)->voters;
+
+		give_up_all_votes(h);
+		for (uint32_t site = 0; site < count; site++) {
+			CU_ASSERT_FALSE(cluster_table_find(table_at(h, 0), site + 1)->may_vote);
+			CU_ASSERT_TRUE(raft_voters_equal(&base_at(h, site)->voters, &voters));
+		}
+		finish(h);
+	}
+}
+
+static void a_majority_begins_again_after_all_voters_have_stopped(void)
+{
+	for (uint32_t seed = 0; seed < 60; seed++) {
+		uint32_t count = 3 + seed % 3, first = seed / 3 % count;
+		struct table_harness *h = table_harness_create(seed, count);
+
+		for (uint32_t site = 0; site < count; site++)
+			h->sites[site].has_disk = true;
+		begin(h, count);
+		give_up_all_votes(h);
+		for (uint32_t site = 0; site < count; site++)
+			table_harness_kill(h, site, false);
+		for (uint32_t i = 0; i <= count / 2; i++)
+			table_harness_start(h, (first + i) % count);
+		CU_ASSERT_TRUE(gets_well(h));
+		CU_ASSERT_FALSE(is_in_later_era(h, first));
+		finish(h);
+	}
+}
+
+static void a_silent_voter_of_three_is_dropped_only_when_it_is_retired(void)
+{
+	struct table_harness *h = cluster_of(3, 0, true);
+	uint32_t leader = table_harness_leader(h), silent = find_follower(h, true);
+
+	table_harness_kill(h, silent, false);
+	table_harness_run(h, 60000);
+	CU_ASSERT_EQUAL(standing_of(h, silent), TABLE_EXPIRED);
+	CU_ASSERT_TRUE(votes(h, silent));
+	table_harness_propose(
+		h, leader,
+		&(struct table_command){ .verb = TABLE_RETIRE, .life = h->sites[silent].life });
+	CU_ASSERT_TRUE(all_serve_for(h, 1000));
+	CU_ASSERT_FALSE(votes(h, silent));
+	CU_ASSERT_EQUAL(base_at(h, leader)->voters.count, 2);
+	finish(h);
+}
+
 /* A proxy takes no partitions, so setting that field on a running host keeps it from taking any more. */
 static void give_all_partitions_to(struct table_harness *h, uint32_t taker)
 {
@@ -216,21 +322,6 @@ static void give_all_partitions_to(struct table_harness *h, uint32_t taker)
 		table_harness_run(h, 3000);
 		CU_ASSERT_EQUAL_FATAL(owner_of(h, p), taker);
 	}
-}
-
-static void a_dead_member_is_forgotten_only_when_it_holds_nothing(void)
-{
-	struct table_harness *h = cluster_of(5, 0, false);
-
-	give_all_partitions_to(h, 4);
-	table_harness_kill(h, 3, true);
-	table_harness_kill(h, 4, true);
-	table_harness_run(h, TABLE_HARNESS_FORGET_MS - 1000);
-	CU_ASSERT_PTR_NOT_NULL(cluster_table_find(table_at(h, 0), 4));
-	table_harness_run(h, 3000);
-	CU_ASSERT_PTR_NULL(cluster_table_find(table_at(h, 0), 4));
-	CU_ASSERT_PTR_NOT_NULL(cluster_table_find(table_at(h, 0), 5));
-	finish(h);
 }
 
 /* ---- elections and leases ---- */
@@ -262,6 +353,46 @@ static void no_healthy_node_loses_its_lease_when_the_leader_is_cut_off(void)
 		CU_ASSERT_FALSE(table_harness_is_serving(h, leader));
 		CU_ASSERT_FALSE(votes(h, leader));
 		finish(h);
+	}
+}
+
+/* The first bit of 'directions' cuts the way to the leader, and the second the way back. */
+static void cut_link_to_leader(bool is_voter, uint32_t directions)
+{
+	struct table_harness *h = cluster_of(7, 0, true);
+	uint32_t leader = table_harness_leader(h), member = find_follower(h, is_voter);
+	const struct raft_term term = table_node_raft(h->sites[leader].node)->saved.term;
+	uint64_t version = cluster_table_find(table_at(h, leader), member + 1)->version;
+	uint64_t slowest_ms = 0;
+
+	h->sites[member].cut_links = directions & 1 ? BIT(leader) : 0;
+	h->sites[leader].cut_links = directions & 2 ? BIT(member) : 0;
+	CU_ASSERT_TRUE(all_serve_for(h, 4 * LEASE_MS));
+	for (uint32_t i = 0; i < 20; i++) {
+		uint64_t took_ms = time_write(h, member);
+
+		slowest_ms = MAX(slowest_ms, took_ms);
+		CU_ASSERT_TRUE(all_serve_for(h, 5 + 70 * (uint64_t)i));
+	}
+	printf("a %s with a cut link %s the leader commits within %" PRIu64 " ms\n",
+	       is_voter ? "voter" : "member",
+	       directions == 1   ? "to"
+	       : directions == 2 ? "from"
+				 : "to and from",
+	       slowest_ms);
+	CU_ASSERT_TRUE(slowest_ms <= 4 * TABLE_ASK_MS);
+	/* The member was never suspended, and there was no election. */
+	CU_ASSERT_EQUAL(cluster_table_find(table_at(h, leader), member + 1)->version, version);
+	CU_ASSERT_EQUAL(raft_term_compare(table_node_raft(h->sites[leader].node)->saved.term, term),
+			0);
+	finish(h);
+}
+
+static void a_member_whose_link_to_the_leader_is_cut_serves_and_commits(void)
+{
+	for (uint32_t directions = 1; directions <= 3; directions++) {
+		cut_link_to_leader(false, directions);
+		cut_link_to_leader(true, directions);
 	}
 }
 
@@ -309,6 +440,97 @@ static void leases_last_while_commands_are_committed_steadily(void)
 	finish(h);
 }
 
+/* The harness checks that the earlier life has stopped serving before another node takes its partitions. */
+static void a_later_life_elsewhere_suspends_the_earlier_one_and_waits_for_it(void)
+{
+	struct table_harness *h = cluster_of(7, 1, false);
+	uint32_t earlier = find_follower(h, false);
+	uint64_t wait_ms = table_lease_wait_ms(LEASE_MS);
+
+	h->sites[earlier].is_slow = true;
+	table_harness_run(h, 3000);
+	h->sites[earlier].side = 1;
+	table_harness_start_elsewhere(h, 7, earlier);
+	CU_ASSERT_TRUE(is_within(time_standing(h, earlier, TABLE_SUSPENDED), 1, TABLE_ASK_MS));
+	CU_ASSERT_TRUE(table_harness_is_serving(h, earlier));
+	CU_ASSERT_TRUE(
+		is_within(time_standing(h, 7, TABLE_ACTIVE), wait_ms, wait_ms + 2 * TABLE_ASK_MS));
+	CU_ASSERT_FALSE(table_harness_is_serving(h, earlier));
+	h->sites[earlier].side = 0;
+	table_harness_run(h, 2 * LEASE_MS);
+	CU_ASSERT_FALSE(table_harness_is_serving(h, earlier));
+	CU_ASSERT_TRUE(table_harness_is_serving(h, 7));
+	finish(h);
+}
+
+static void an_earlier_life_that_is_still_heard_gives_way_to_a_later_one(void)
+{
+	struct table_harness *h = cluster_of(7, 1, false);
+	uint32_t earlier = find_follower(h, false);
+	uint64_t wait_ms = table_lease_wait_ms(LEASE_MS);
+
+	table_harness_start_elsewhere(h, 7, earlier);
+	CU_ASSERT_TRUE(is_within(time_standing(h, earlier, TABLE_SUSPENDED), 1, TABLE_ASK_MS));
+	CU_ASSERT_TRUE(
+		is_within(time_standing(h, 7, TABLE_ACTIVE), wait_ms, wait_ms + 2 * TABLE_ASK_MS));
+	table_harness_run(h, 2 * LEASE_MS);
+	CU_ASSERT_FALSE(table_harness_is_serving(h, earlier));
+	CU_ASSERT_TRUE(table_harness_is_serving(h, 7));
+	finish(h);
+}
+
+/* One member is only silent. Of the other one a later life asks. */
+static void a_leader_that_suspends_nobody_keeps_silent_members_active(void)
+{
+	struct table_harness *h = cluster_of(7, 1, false);
+	struct table_node *leader = h->sites[table_harness_leader(h)].node;
+	uint32_t replaced = find_follower(h, false), silent = find_follower(h, true);
+	uint64_t wait_ms = table_lease_wait_ms(LEASE_MS);
+
+	table_node_suspend_nobody(leader, true);
+	h->sites[replaced].side = h->sites[silent].side = 1;
+	table_harness_start_elsewhere(h, 7, replaced);
+	table_harness_run(h, 60000);
+	CU_ASSERT_EQUAL(standing_of(h, silent), TABLE_ACTIVE);
+	CU_ASSERT_EQUAL(standing_of(h, replaced), TABLE_ACTIVE);
+	CU_ASSERT_FALSE(table_harness_is_serving(h, 7));
+	table_node_suspend_nobody(leader, false);
+	CU_ASSERT_TRUE(is_within(time_standing(h, silent, TABLE_SUSPENDED), 1, 200));
+	CU_ASSERT_TRUE(
+		is_within(time_standing(h, silent, TABLE_EXPIRED), wait_ms - 10, wait_ms + 200));
+	CU_ASSERT_TRUE(is_within(time_standing(h, 7, TABLE_ACTIVE), 0, 2 * TABLE_ASK_MS));
+	finish(h);
+}
+
+static void an_unfit_node_expires_and_returns_as_the_same_life(void)
+{
+	for (uint32_t role = 0; role < 3; role++) {
+		struct table_harness *h = cluster_of(7, 0, false);
+		uint32_t unfit = role == 2 ? table_harness_leader(h) : find_follower(h, role == 1);
+		uint64_t wait_ms = table_lease_wait_ms(LEASE_MS);
+		/* The leader suspends a member that has been silent for so long. */
+		uint64_t silence_ms = LEASE_MS * 7 / 10;
+
+		table_harness_run(h, 3000);
+		table_node_set_fit(h->sites[unfit].node, false);
+		CU_ASSERT_EQUAL(table_node_answered_ms(h->sites[unfit].node), 0);
+		CU_ASSERT_TRUE(is_within(time_standing(h, unfit, TABLE_SUSPENDED),
+					 silence_ms - 3 * TABLE_ASK_MS, silence_ms));
+		CU_ASSERT_TRUE(is_within(time_standing(h, unfit, TABLE_EXPIRED), wait_ms - 10,
+					 wait_ms + 200));
+		table_harness_run(h, 3000);
+		CU_ASSERT_FALSE(table_harness_is_serving(h, unfit) || votes(h, unfit));
+		for (uint32_t p = 0; p < TABLE_HARNESS_PARTITIONS; p++)
+			CU_ASSERT_NOT_EQUAL(owner_of(h, p), unfit);
+		table_node_set_fit(h->sites[unfit].node, true);
+		table_harness_touch(h, unfit);
+		CU_ASSERT_TRUE(
+			is_within(time_standing(h, unfit, TABLE_ACTIVE), 1, 2 * TABLE_ASK_MS));
+		CU_ASSERT_TRUE(gets_well(h));
+		finish(h);
+	}
+}
+
 static bool have_all_the_leaders_table(struct table_harness *h)
 {
 	uint64_t version = table_at(h, h->site_count - 1)->copies_version;
@@ -320,7 +542,7 @@ static bool have_all_the_leaders_table(struct table_harness *h)
 	return true;
 }
 
-static void a_thousand_nodes_know_a_change_within_a_second(void)
+static void every_commit_reaches_a_thousand_nodes_at_once(void)
 {
 	struct table_harness *h = cluster_of(1000, 0, false);
 	uint64_t took_ms = 0, datagrams;
@@ -328,7 +550,7 @@ static void a_thousand_nodes_know_a_change_within_a_second(void)
 	for (uint32_t i = 0; i < 5; i++) {
 		uint64_t begin_us = h->now_us;
 
-		time_write(h, 999);
+		CU_ASSERT_TRUE(time_write(h, 999) != NEVER);
 		table_harness_run_until(h, 5000, have_all_the_leaders_table);
 		took_ms = MAX(took_ms, (h->now_us - begin_us) / 1000);
 		table_harness_run(h, 110 * (uint64_t)i);
@@ -339,23 +561,13 @@ static void a_thousand_nodes_know_a_change_within_a_second(void)
 	printf("1,000 nodes: all know a change after %" PRIu64 " ms; %" PRIu64
 	       " datagrams a second at rest\n",
 	       took_ms, datagrams);
-	CU_ASSERT_TRUE(took_ms <= 1000);
+	/* The proposal, the entry, its acceptance and the commit each take up to half a millisecond. */
+	CU_ASSERT_TRUE(took_ms <= 2);
 	CU_ASSERT_TRUE(datagrams < 5000);
 	finish(h);
 }
 
 /* ---- memory ---- */
-
-static bool is_loss_of_votes_reported(struct table_harness *h)
-{
-	const struct cluster_table *table = table_at(h, table_harness_leader(h));
-	uint32_t count = 0;
-
-	for (uint32_t p = 0; p < table->partition_count; p++)
-		count += (table->partitions[p].losses & LOSS_FORGOTTEN_VOTE) != 0;
-	CU_ASSERT_TRUE(count == 0 || count == table->partition_count);
-	return count > 0;
-}
 
 static void nodes_without_disks_restart_one_after_the_other_and_forget_nothing(void)
 {
@@ -367,7 +579,7 @@ static void nodes_without_disks_restart_one_after_the_other_and_forget_nothing(v
 			CU_ASSERT_TRUE_FATAL(
 				table_harness_run_until(h, 4000, table_harness_is_well) != NEVER);
 		}
-		CU_ASSERT_FALSE(is_loss_of_votes_reported(h));
+		CU_ASSERT_FALSE(is_in_later_era(h, 0));
 		finish(h);
 	}
 }
@@ -388,8 +600,64 @@ static void a_power_failure_forgets_no_committed_command(void)
 		table_harness_start(h, site);
 	CU_ASSERT_TRUE_FATAL(gets_well(h));
 	CU_ASSERT_EQUAL(table_at(h, 0)->copies_version, version);
-	CU_ASSERT_FALSE(is_loss_of_votes_reported(h));
+	CU_ASSERT_FALSE(is_in_later_era(h, 0));
 	finish(h);
+}
+
+/* Seven nodes whose saves take that long, just after a command was proposed. */
+static struct table_harness *write_to_slow_disks(uint64_t save_ms)
+{
+	struct table_harness *h = cluster_of(7, 0, true);
+
+	table_harness_run(h, 3000);
+	for (uint32_t site = 0; site < 7; site++)
+		h->sites[site].save_ms = save_ms;
+	table_harness_write(h, find_follower(h, false));
+	return h;
+}
+
+static uint32_t count_nodes_with_write(struct table_harness *h)
+{
+	uint32_t count = 0;
+
+	for (uint32_t site = 0; site < h->site_count; site++)
+		count += table_at(h, site)->copies_version != 0;
+	return count;
+}
+
+static void slow_saves_delay_a_commit_and_cost_no_lease(void)
+{
+	struct table_harness *h = write_to_slow_disks(20000);
+
+	CU_ASSERT_TRUE(all_serve_for(h, 20000));
+	CU_ASSERT_EQUAL(count_nodes_with_write(h), 0);
+	CU_ASSERT_TRUE(all_serve_for(h, RAFT_HEARTBEAT_MS + 10));
+	CU_ASSERT_EQUAL(count_nodes_with_write(h), 7);
+	CU_ASSERT_TRUE(all_serve_for(h, 30000));
+	finish(h);
+}
+
+static void saves_that_never_end_commit_nothing_and_cost_no_lease(void)
+{
+	struct table_harness *h = write_to_slow_disks(NEVER);
+
+	CU_ASSERT_TRUE(all_serve_for(h, 120000));
+	CU_ASSERT_EQUAL(count_nodes_with_write(h), 0);
+	finish(h);
+}
+
+static void an_election_succeeds_on_disks_that_are_slower_than_it(void)
+{
+	for (uint32_t fast = 0; fast < 2; fast++) {
+		struct table_harness *h = cluster_of(5, 0, true);
+
+		table_harness_run(h, 3000);
+		table_harness_kill(h, table_harness_leader(h), true);
+		for (uint32_t site = 2 * fast; site < 5; site++)
+			h->sites[site].save_ms = 3000;
+		CU_ASSERT_TRUE(table_harness_run_until(h, 120000, table_harness_is_well) != NEVER);
+		finish(h);
+	}
 }
 
 static void a_majority_that_loses_its_memory_begins_an_era_when_all_have_answered(void)
@@ -403,7 +671,7 @@ static void a_majority_that_loses_its_memory_begins_an_era_when_all_have_answere
 	CU_ASSERT_EQUAL(table_harness_run_until(h, 30000, table_harness_is_well), NEVER);
 	table_harness_start(h, 1);
 	CU_ASSERT_TRUE_FATAL(gets_well(h));
-	CU_ASSERT_TRUE(is_loss_of_votes_reported(h));
+	CU_ASSERT_TRUE(is_in_later_era(h, 0));
 	CU_ASSERT_TRUE(h->served[0].epoch >= epoch + TABLE_ERA_EPOCHS);
 	finish(h);
 }
@@ -432,7 +700,7 @@ static void a_new_era_waits_for_the_leases_that_it_has_forgotten(void)
 	table_harness_run(h, 30000);
 	h->sites[4].side = 0;
 	CU_ASSERT_TRUE(gets_well(h));
-	CU_ASSERT_TRUE(is_loss_of_votes_reported(h));
+	CU_ASSERT_TRUE(is_in_later_era(h, 0));
 	finish(h);
 }
 
@@ -464,36 +732,100 @@ static void former_voters_begin_no_era_while_one_has_its_file(void)
 	finish(h);
 }
 
-static void no_node_begins_an_era_by_itself_when_all_voters_are_off(void)
-{
-	struct table_harness *h = table_harness_create(1, 3);
+/* ---- voters that are off ---- */
 
-	h->sites[1].is_proxy = h->sites[2].is_proxy = true;
-	begin(h, 3);
-	table_harness_kill(h, 0, false);
-	h->sites[0].is_off = true;
-	h->sites[2].side = 1;
+/* 'count' voters with disks, and a proxy behind them. */
+static struct table_harness *voters_and_proxy(uint32_t count)
+{
+	struct table_harness *h = table_harness_create(1, count + 1);
+
+	for (uint32_t site = 0; site < count; site++)
+		h->sites[site].has_disk = true;
+	h->sites[count].is_proxy = true;
+	begin(h, count + 1);
+	table_harness_run(h, 1000);
+	return h;
+}
+
+static void declare_all_but_the_first_off(uint32_t count, bool is_at_proxy)
+{
+	struct table_harness *h = voters_and_proxy(count);
+
+	for (uint32_t site = 1; site < count; site++)
+		table_harness_kill(h, site, false);
 	table_harness_run(h, 60000);
-	CU_ASSERT_FALSE(table_harness_is_serving(h, 1) || table_harness_is_serving(h, 2));
+	CU_ASSERT_FALSE(table_harness_is_serving(h, 0));
+	for (uint32_t site = 1; site < count; site++)
+		table_harness_declare_off(h, is_at_proxy ? count : 0, site);
+	CU_ASSERT_TRUE(gets_well(h));
+	/* One of two has every committed command, but one of three may not. */
+	CU_ASSERT_EQUAL(is_in_later_era(h, 0), count == 3);
 	finish(h);
 }
 
-static void a_minority_serves_only_when_the_others_are_declared_off(void)
+static void a_minority_serves_when_the_others_are_declared_off_at_any_one_node(void)
 {
 	for (uint32_t count = 2; count <= 3; count++) {
-		struct table_harness *h = cluster_of(count, 0, true);
-
-		for (uint32_t site = 1; site < count; site++)
-			table_harness_kill(h, site, false);
-		table_harness_run(h, 60000);
-		CU_ASSERT_FALSE(table_harness_is_serving(h, 0));
-		for (uint32_t site = 1; site < count; site++)
-			h->sites[site].is_off = true;
-		CU_ASSERT_TRUE_FATAL(gets_well(h));
-		/* One of two has every committed command, but one of three may not. */
-		CU_ASSERT_EQUAL(is_loss_of_votes_reported(h), count == 3);
-		finish(h);
+		declare_all_but_the_first_off(count, false);
+		declare_all_but_the_first_off(count, true);
 	}
+}
+
+/* The last voter hears the proxy's asks. It cannot reach the proxy, which alone has the last commit. */
+static void a_node_with_an_older_table_does_not_act_on_a_declaration(void)
+{
+	struct table_harness *h = voters_and_proxy(3);
+	uint32_t last = find_follower(h, true);
+	uint64_t version;
+
+	h->sites[last].side = 1;
+	CU_ASSERT_TRUE(time_write(h, 3) != NEVER);
+	version = table_at(h, 3)->copies_version;
+	for (uint32_t site = 0; site < 3; site++) {
+		if (site == last)
+			continue;
+		table_harness_kill(h, site, false);
+		table_harness_declare_off(h, 3, site);
+	}
+	h->sites[last].side = 0;
+	h->sites[last].cut_links = BIT(3);
+	table_harness_run(h, 60000);
+	CU_ASSERT_FALSE(is_in_later_era(h, last) || table_harness_is_serving(h, last));
+	h->sites[last].cut_links = 0;
+	CU_ASSERT_TRUE(gets_well(h));
+	CU_ASSERT_TRUE(is_in_later_era(h, last));
+	CU_ASSERT_EQUAL(table_at(h, last)->copies_version, version);
+	finish(h);
+}
+
+static void only_the_node_at_which_all_voters_are_declared_off_goes_on_alone(void)
+{
+	struct table_harness *h = table_harness_create(1, 4);
+	uint32_t epoch;
+
+	h->sites[2].is_proxy = h->sites[3].is_proxy = true;
+	begin(h, 4);
+	epoch = h->served[0].epoch;
+	table_harness_kill(h, 0, false);
+	table_harness_kill(h, 1, false);
+	h->sites[2].is_proxy = false;
+	table_node_set_may_vote(h->sites[2].node, true);
+	table_harness_declare_off(h, 2, 0);
+	table_harness_run(h, 60000);
+	CU_ASSERT_FALSE(is_in_later_era(h, 2) || table_harness_is_serving(h, 2));
+	h->sites[3].side = 1;
+	table_harness_declare_off(h, 2, 1);
+	table_harness_run(h, table_lease_wait_ms(LEASE_MS));
+	CU_ASSERT_TRUE(is_in_later_era(h, 2));
+	CU_ASSERT_FALSE(table_harness_is_serving(h, 2));
+	table_harness_run(h, 1000);
+	CU_ASSERT_TRUE(table_harness_is_serving(h, 2));
+	table_harness_run(h, 60000);
+	CU_ASSERT_FALSE(is_in_later_era(h, 3) || table_harness_is_serving(h, 3));
+	h->sites[3].side = 0;
+	CU_ASSERT_TRUE(gets_well(h));
+	CU_ASSERT_TRUE(h->served[0].epoch > epoch + TABLE_ERA_EPOCHS);
+	finish(h);
 }
 
 /* ---- random faults ---- */
@@ -525,6 +857,7 @@ static void heal(struct table_harness *h)
 	h->loss_percent = 0;
 	for (uint32_t site = 0; site < h->site_count; site++) {
 		h->sites[site].side = 0;
+		h->sites[site].cut_links = 0;
 		h->sites[site].is_deaf = h->sites[site].is_mute = false;
 	}
 }
@@ -537,6 +870,16 @@ static void start_all(struct table_harness *h)
 	}
 }
 
+/* Cuts one link of that host, in one direction or in both. */
+static void cut_link(struct table_harness *h, uint32_t site)
+{
+	uint32_t other = table_harness_draw(h, h->site_count);
+	uint32_t directions = 1 + table_harness_draw(h, 3);
+
+	h->sites[site].cut_links |= directions & 1 ? BIT(other) : 0;
+	h->sites[other].cut_links |= directions & 2 ? BIT(site) : 0;
+}
+
 static void cause_fault(struct table_harness *h)
 {
 	uint32_t leader = table_harness_leader(h);
@@ -544,7 +887,7 @@ static void cause_fault(struct table_harness *h)
 				? leader
 				: table_harness_draw(h, h->site_count);
 
-	switch (table_harness_draw(h, 12)) {
+	switch (table_harness_draw(h, 14)) {
 	case 0:
 	case 1:
 		end_process(h, site);
@@ -580,6 +923,10 @@ static void cause_fault(struct table_harness *h)
 	case 9:
 		heal(h);
 		break;
+	case 10:
+	case 11:
+		cut_link(h, site);
+		break;
 	default:
 		if (h->sites[site].node)
 			table_harness_write(h, site);
@@ -610,7 +957,7 @@ static bool run_seed(uint64_t seed)
 	heal(h);
 	start_all(h);
 	is_well = gets_well(h);
-	has_new_era = is_well && is_loss_of_votes_reported(h);
+	has_new_era = is_well && is_in_later_era(h, 0);
 	if (!is_well || h->violation)
 		printf("seed %" PRIu64 ": %s\n", seed,
 		       h->violation ? h->violation : "the cluster does not get well");
@@ -642,21 +989,32 @@ int main(void)
 		UNIT_TEST(proxies_never_vote_and_may_all_die),
 		UNIT_TEST(voters_spread_over_zones_and_prefer_disks),
 		UNIT_TEST(a_leader_that_stops_gives_its_vote_up_first),
-		UNIT_TEST(a_dead_member_is_forgotten_only_when_it_holds_nothing),
+		UNIT_TEST(a_voter_that_stops_beside_a_dead_one_leaves_a_quorum),
+		UNIT_TEST(voters_that_all_stop_together_keep_their_votes),
+		UNIT_TEST(a_majority_begins_again_after_all_voters_have_stopped),
+		UNIT_TEST(a_silent_voter_of_three_is_dropped_only_when_it_is_retired),
 		UNIT_TEST(a_killed_leader_is_replaced_at_once),
 		UNIT_TEST(no_healthy_node_loses_its_lease_when_the_leader_is_cut_off),
+		UNIT_TEST(a_member_whose_link_to_the_leader_is_cut_serves_and_commits),
 		UNIT_TEST(a_node_that_cannot_hear_does_not_depose_the_leader),
 		UNIT_TEST(a_cut_off_owner_with_a_slow_clock_stops_before_another_begins),
-		UNIT_TEST(a_thousand_nodes_know_a_change_within_a_second),
+		UNIT_TEST(leases_last_while_commands_are_committed_steadily),
+		UNIT_TEST(a_later_life_elsewhere_suspends_the_earlier_one_and_waits_for_it),
+		UNIT_TEST(an_earlier_life_that_is_still_heard_gives_way_to_a_later_one),
+		UNIT_TEST(a_leader_that_suspends_nobody_keeps_silent_members_active),
+		UNIT_TEST(an_unfit_node_expires_and_returns_as_the_same_life),
+		UNIT_TEST(every_commit_reaches_a_thousand_nodes_at_once),
 		UNIT_TEST(nodes_without_disks_restart_one_after_the_other_and_forget_nothing),
 		UNIT_TEST(a_power_failure_forgets_no_committed_command),
+		UNIT_TEST(slow_saves_delay_a_commit_and_cost_no_lease),
+		UNIT_TEST(an_election_succeeds_on_disks_that_are_slower_than_it),
+		UNIT_TEST(saves_that_never_end_commit_nothing_and_cost_no_lease),
 		UNIT_TEST(a_majority_that_loses_its_memory_begins_an_era_when_all_have_answered),
 		UNIT_TEST(a_new_era_waits_for_the_leases_that_it_has_forgotten),
-		UNIT_TEST(a_minority_serves_only_when_the_others_are_declared_off),
-		UNIT_TEST(a_voter_that_stops_beside_a_dead_one_leaves_a_quorum),
-		UNIT_TEST(leases_last_while_commands_are_committed_steadily),
 		UNIT_TEST(former_voters_begin_no_era_while_one_has_its_file),
-		UNIT_TEST(no_node_begins_an_era_by_itself_when_all_voters_are_off),
+		UNIT_TEST(a_minority_serves_when_the_others_are_declared_off_at_any_one_node),
+		UNIT_TEST(a_node_with_an_older_table_does_not_act_on_a_declaration),
+		UNIT_TEST(only_the_node_at_which_all_voters_are_declared_off_goes_on_alone),
 		UNIT_TEST(the_table_outlives_random_faults),
 		{ NULL, NULL },
 	};

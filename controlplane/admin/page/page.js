@@ -17,6 +17,16 @@ function drawMargin()
 	write(at("margin"), `Survives ${plural(failures, "more failure")}; ${text}.`);
 }
 
+/** A node has no table without a bus, or while a member runs release 0.2.0. */
+function drawVoters()
+{
+	const { table } = shown.cluster;
+	at("voters").hidden = !table;
+	if (table)
+		write(at("voters"),
+		      `Voters: ${table.voters.join(", ")}; ${table.leader ?? "none"} leads.`);
+}
+
 function drawProblems() {
 	const { problems } = shown.cluster;
 	at("problems").hidden = problems.length === 0;
@@ -49,6 +59,7 @@ function draw() {
 			write(at("cluster"), shown.cluster.cluster.name);
 			write(at("viewpoint"), `${plural(shown.cluster.cluster.alive, "node")} alive, as ${shown.cluster.node.name} sees it · set to keep ${copiesText(grid.copies)}`);
 			drawMargin();
+			drawVoters();
 			drawVerdict(isSilent);
 			drawProblems();
 		}

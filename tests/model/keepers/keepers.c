@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Faults, repairs, deaths and late messages at every step of three keepers: `keepers [--faults N] [--repairs N] [--deaths N] [--late N]
- * [--copies 1|2|3] [--witness 0|1] [--move 0|1] [--table-bits N]`.
+ * [--copies 1|2|3] [--witness 0|1] [--move 0|1] [--hasty 0|1] [--ballots 0|1] [--table-bits N]`.
  */
 #include "tests/model/keepers/keepers.h"
 
@@ -22,6 +22,8 @@ static void begin(struct model *model)
 	model->is_service_promised = state->budgets.faults <= 1;
 	state->now_ms = state->served_ms = START_MS;
 	state->victim = NODES;
+	if (!model->has_ballots)
+		table_init(model);
 	for (uint32_t i = 0; i < NODES; i++)
 		host_init(model, i);
 	while (state->now_ms < START_MS + SETTLE_MS || state->queue_count > 0)
@@ -44,12 +46,16 @@ static void tell_node(const struct host *host)
 {
 	const struct kept *kept = &host->keeper->kept[0];
 
-	printf("node %u is %s, has promised %u", host->index,
-	       host->site->is_dead ? "dead" : state_machine_state_name(&kept->machine),
-	       host->site->vote.promised);
-	tell_entry("accepted", &host->site->vote.accepted);
+	printf("node %u is %s", host->index,
+	       host->site->is_dead ? "dead" : state_machine_state_name(&kept->machine));
+	if (host->model->has_ballots) {
+		printf(", has promised %u", host->site->vote.promised);
+		tell_entry("accepted", &host->site->vote.accepted);
+	} else {
+		tell_entry("knows", &host->site->table.entry);
+	}
 	if (!kept_is_decided(kept))
-		tell_entry("asks for", proposal_next(&kept->proposal));
+		tell_entry("asks for", &kept->proposal.next);
 	printf("\n");
 }
 
@@ -57,6 +63,11 @@ static void tell_story(const struct model *model)
 {
 	printf("violated: %s, at %.2f s\n", model->violation,
 	       (double)(model->state.now_ms - model->begin_ms) / 1000);
+	if (!model->has_ballots) {
+		printf("the table has %u commits", model->state.table.index);
+		tell_entry("and the entry", &model->state.table.entry);
+		printf("\n");
+	}
 	for (uint32_t i = 0; i < NODES; i++)
 		tell_node(&model->hosts[i]);
 	for (uint32_t i = 0; i < model->depth; i++) {
@@ -80,6 +91,8 @@ int main(int argc, char **argv)
 		{ "--copies", &model.copies, 1, 3 },
 		{ "--witness", &model.has_witness, 0, 1 },
 		{ "--move", &model.moves, 0, 1 },
+		{ "--hasty", &model.is_hasty, 0, 1 },
+		{ "--ballots", &model.has_ballots, 0, 1 },
 		{ "--table-bits", &table_bits, 16, 32 },
 		{ NULL },
 	};

@@ -8,7 +8,10 @@
 #include "controlplane/copies/keeper_state.h"
 #include "tests/model/model_visited.h"
 
-/* Keepers, polls, ballots and votes are the product's. Gossip, workers and full syncs are a few lines each.
+/* Keepers, polls, ballots, votes and the rules of the table are the product's. Gossip, Raft, workers and full syncs are a few lines each.
+ *
+ * The table decides who owns the partition, unless the search is told to use ballots. A command is a message to the table, and each commit is a
+ * message to each active node.
  *
  * Time passes in ticks, and all that is sent arrives within the tick, in order. Before each tick, and before each message that is no poll, the
  * search also tries each of these, as far as their budgets go:
@@ -19,10 +22,12 @@
  *
  * What is checked after each step, by the numbers of docs/migration.md:
  *    9  a node that may answer has the last acknowledged write; with one copy, unless the node is dead that acknowledged it
+ *       with the table and backups, each node that the committed entry names has that write, or had it when it died
  *   11  at most one node may answer
  *   12  with one fault at most: a write is acknowledged at least every OUTAGE_MS, where the members can tell who is broken
  *
- * With one copy an operator claims the partition at one end of the move as soon as the other end is dead, and counts as dead.
+ * With one copy an operator claims the partition at one end of the move as soon as the other end is dead, and counts as dead. A hasty
+ * operator also claims when the other end only counts as dead, and so gives up the writes that it has acknowledged.
  */
 #define NODES 3u
 #define TARGET 1u /* of the move; its source is node 0 */
@@ -31,6 +36,9 @@
 #define QUEUE_MAX 64u
 #define LATE_MAX 2u
 #define CHOICES_MAX 16u
+
+/* Messages to and from the committed table have this address. */
+#define LEADER NODES
 
 enum defect {
 	DEFECT_DATA_IN = 1,
@@ -95,15 +103,26 @@ struct keeper_image {
 	uint8_t probes[NODES][PROBE_SIZE];
 };
 
+/* These are the parts of a table that change. */
+struct table_image {
+	uint32_t index; /* It counts the commits. */
+	enum table_standing standings[NODES];
+	struct partition_entry entry;
+};
+
 struct site {
 	uint32_t defects;
 	bool is_dead;
 	bool is_held;
 	bool is_wanting;
 	bool has_taken_over;
+	bool is_outdated; /* It holds the partition in an earlier epoch than its table has. */
+	bool is_given_up; /* An operator has claimed against it while it lived. */
 	uint64_t numbers_drawn;
 	struct partition_owner owner; /* by its map */
 	struct partition_vote vote;
+	struct table_image table;
+	uint64_t current_ms; /* Its table was last known to be current then. */
 	struct sight sights[NODES];
 	struct worker worker;
 	struct sync_end sync;
@@ -113,6 +132,23 @@ enum message_kind {
 	MESSAGE_QUESTION,
 	MESSAGE_ANSWER,
 	MESSAGE_NOTE,
+	MESSAGE_COMMAND,
+	MESSAGE_TABLE,
+};
+
+/* These are the members of a table_command that the nodes use. */
+struct sent_command {
+	enum table_verb verb;
+	uint32_t epoch;
+	uint32_t change;
+	struct node_life life;
+	struct partition_entry next;
+};
+
+struct table_news {
+	struct table_image table;
+	uint64_t
+		asked_ms; /* The message grants the ask of that time. It grants none if this is 0. */
 };
 
 struct message {
@@ -123,6 +159,8 @@ struct message {
 		struct vote_question question;
 		struct vote_answer answer;
 		struct copy_note note;
+		struct sent_command command;
+		struct table_news news;
 	};
 };
 
@@ -142,6 +180,8 @@ struct state {
 	uint32_t acked_by;
 	uint32_t victim; /* NODES = none yet */
 	struct budgets budgets;
+	struct table_image table; /* This one is committed. */
+	uint64_t asked_ms[NODES]; /* The leader last granted each node a lease then. */
 	struct site sites[NODES];
 	struct keeper_image images[NODES]; /* up to date only while the search chooses */
 	uint32_t late_count;
@@ -165,6 +205,7 @@ struct host {
 	struct member members[NODES]; /* itself first. These three show the site */
 	struct partition_map map;
 	struct partition_set held;
+	struct cluster_table *table; /* It shows the site's. */
 };
 
 struct choice {
@@ -178,10 +219,13 @@ struct model {
 	uint32_t copies;
 	uint32_t has_witness; /* the last node */
 	uint32_t moves;       /* the partition, from node 0 to node 1, as the search begins */
+	uint32_t has_ballots;
+	uint32_t is_hasty;
 	bool is_service_promised;
 	uint64_t begin_ms;
 	struct cluster_config config;
 	struct state state;
+	struct cluster_table *table; /* It shows the committed one. */
 	struct host hosts[NODES];
 	struct visited visited;
 	uint64_t takeovers; /* steps in which a node became the owner */
@@ -202,6 +246,16 @@ static inline uint32_t index_of(uint64_t id)
 	return (uint32_t)(id & 0x7f) - 1;
 }
 
+static inline struct node_life life_of(uint32_t index)
+{
+	return (struct node_life){ id_of(index), 1 };
+}
+
+static inline struct host *host_of(const void *handle)
+{
+	return (struct host *)(uintptr_t)handle;
+}
+
 static inline bool is_running(const struct site *site)
 {
 	return !site->is_dead && !(site->defects & DEFECT_PAUSE);
@@ -218,8 +272,25 @@ void host_take(struct host *host, const struct message *message);
 void host_gossip(struct host *host);
 void host_operate(const struct host *host);
 void host_prove_end(struct host *host, uint32_t index);
+bool host_suspects(const struct host *host, uint32_t index);
 bool host_takes_for_dead(const struct host *host, uint32_t index);
+bool bus_reaches(const struct state *state, uint32_t to);
 bool bus_carries(const struct state *state, uint32_t from, uint32_t to);
+/* The caller fills in what the message says. */
+struct message *bus_enqueue(struct state *state, enum message_kind kind, uint32_t from,
+			    uint32_t to);
+
+/* --- keepers_table.c --- */
+
+/* All nodes are active and have a lease, and node 0 owns the partition. */
+void table_init(struct model *model);
+/* The leader suspends silent nodes, and lets suspended ones expire. */
+void table_tick(struct model *model);
+/* The node asks for a lease, and reports the processes whose end is proven. */
+void table_tick_host(struct host *host);
+void table_take_command(struct model *model, const struct sent_command *sent);
+void table_take_news(const struct host *host, const struct table_news *news);
+bool table_gives_lease(const struct host *host);
 
 /* --- keepers_worker.c --- */
 

@@ -6,9 +6,11 @@
 #include "controlplane/cluster/cluster_balance.h"
 #include "controlplane/cluster/cluster_deaths.h"
 #include "controlplane/cluster/cluster_offers.h"
+#include "controlplane/legacy/legacy.h"
 #include "controlplane/membership/node_session.h"
 #include "dataplane/wire/wire_format.h"
 #include "tests/model/keepers/keepers.h"
+#include "controlplane/legacy/gossip_votes.h"
 
 #define SUSPECT_MS 1000u
 #define DEAD_MS 3000u
@@ -17,34 +19,39 @@
 /* So short that a cold attempt follows a silent lane while the search still has choices. */
 #define SILENCE_MS 2000u
 
-static struct host *host_of(const void *handle)
-{
-	return (struct host *)(uintptr_t)handle;
-}
-
 /* ---- the bus ---- */
+
+bool bus_reaches(const struct state *state, uint32_t to)
+{
+	return is_running(&state->sites[to]) && !(state->sites[to].defects & DEFECT_BUS_IN);
+}
 
 bool bus_carries(const struct state *state, uint32_t from, uint32_t to)
 {
-	return !(state->sites[from].defects & DEFECT_BUS_OUT) && is_running(&state->sites[to]) &&
-	       !(state->sites[to].defects & DEFECT_BUS_IN);
+	return !(state->sites[from].defects & DEFECT_BUS_OUT) && bus_reaches(state, to);
+}
+
+struct message *bus_enqueue(struct state *state, enum message_kind kind, uint32_t from, uint32_t to)
+{
+	struct message *message = &state->queue[state->queue_count];
+
+	if (state->queue_count++ == QUEUE_MAX)
+		abort();
+	memset(message, 0, sizeof(*message));
+	message->kind = kind;
+	message->from = from;
+	message->to = to;
+	return message;
 }
 
 /* With what the message says still to be filled in; NULL: it is lost. */
 static struct message *post(const struct host *host, uint64_t id, enum message_kind kind)
 {
 	struct state *state = &host->model->state;
-	struct message *message = &state->queue[state->queue_count];
 
 	if (!bus_carries(state, host->index, index_of(id)))
 		return NULL;
-	if (state->queue_count++ == QUEUE_MAX)
-		abort();
-	memset(message, 0, sizeof(*message));
-	message->kind = kind;
-	message->from = host->index;
-	message->to = index_of(id);
-	return message;
+	return bus_enqueue(state, kind, host->index, index_of(id));
 }
 
 void cluster_tell_votes(struct cluster *cluster, uint64_t id, const struct vote_packet *packet)
@@ -62,6 +69,11 @@ void cluster_tell_votes(struct cluster *cluster, uint64_t id, const struct vote_
 }
 
 /* ---- members ---- */
+
+bool host_suspects(const struct host *host, uint32_t index)
+{
+	return host->site->sights[index].bus_silent_ms >= SUSPECT_MS;
+}
 
 bool host_takes_for_dead(const struct host *host, uint32_t index)
 {
@@ -97,7 +109,8 @@ void host_gossip(struct host *host)
 		}
 		sight->bus_silent_ms = 0;
 		sight->troubles = other->defects & DEFECT_LINK ? NODE_TROUBLE_PORT_DOWN : 0;
-		cluster_learn((struct cluster *)host, &other->owner);
+		if (host->model->has_ballots)
+			legacy_learn((struct cluster *)host, &other->owner);
 	}
 }
 
@@ -154,18 +167,23 @@ bool cluster_sees_majority(const struct cluster *cluster)
 {
 	const struct host *host = host_of(cluster);
 
+	if (!host->model->has_ballots)
+		return host->model->state.now_ms <=
+		       host->site->current_ms + MEMBERSHIP_MAJORITY_WINDOW_MS;
 	return member_state(&host->members[1]) == MEMBER_ALIVE ||
 	       member_state(&host->members[2]) == MEMBER_ALIVE;
 }
 
 bool cluster_is_serving(const struct cluster *cluster)
 {
-	return cluster_sees_majority(cluster);
+	return cluster_has_lease(cluster);
 }
 
-enum fence_state cluster_fence_state(const struct cluster *cluster)
+bool cluster_has_lease(const struct cluster *cluster)
 {
-	return cluster_sees_majority(cluster) ? FENCE_OPEN : FENCE_CLOSED;
+	const struct host *host = host_of(cluster);
+
+	return host->model->has_ballots ? cluster_sees_majority(cluster) : table_gives_lease(host);
 }
 
 bool cluster_is_end_proven(const struct cluster *cluster, const struct node_life *life)
@@ -204,9 +222,9 @@ bool cluster_is_moving_by_load(const struct cluster *cluster __rte_unused)
 	return false;
 }
 
-bool cluster_go_on_without(struct cluster *cluster __rte_unused, uint32_t partition __rte_unused,
-			   const struct node_life *life __rte_unused,
-			   uint64_t heard_ms __rte_unused, enum cluster_holder holder __rte_unused)
+bool legacy_go_on_without(struct cluster *cluster __rte_unused, uint32_t partition __rte_unused,
+			  const struct node_life *life __rte_unused, uint64_t heard_ms __rte_unused,
+			  enum cluster_holder holder __rte_unused)
 {
 	return false;
 }
@@ -232,7 +250,7 @@ const struct partition_map *gossip_map(const struct gossip *gossip)
 	return &host_of(gossip)->map;
 }
 
-bool cluster_learn(struct cluster *cluster, const struct partition_owner *owner)
+bool legacy_learn(struct cluster *cluster, const struct partition_owner *owner)
 {
 	struct host *host = host_of(cluster);
 
@@ -252,6 +270,7 @@ const struct partition_set *cluster_held(const struct cluster *cluster)
 void cluster_hold(struct cluster *cluster, uint32_t partition __rte_unused, bool is_held)
 {
 	host_of(cluster)->site->is_held = is_held;
+	host_of(cluster)->site->is_outdated = false;
 	show_site(host_of(cluster));
 }
 
@@ -261,14 +280,14 @@ const struct partition_vote *gossip_vote_of(const struct gossip *gossip,
 	return &host_of(gossip)->site->vote;
 }
 
-bool cluster_vote(struct cluster *cluster, const struct vote_question *question,
-		  struct vote_answer *answer)
+bool legacy_vote(struct cluster *cluster, const struct vote_question *question,
+		 struct vote_answer *answer)
 {
 	const struct host *host = host_of(cluster);
+	const struct node_life self = life_of(host->index);
 	struct partition_votes votes = { &host->site->vote };
 
-	return partition_votes_judge(&votes, &(struct node_life){ id_of(host->index), 1 },
-				     host->site->owner.epoch, question, answer);
+	return partition_votes_judge(&votes, &self, host->site->owner.epoch, question, answer);
 }
 
 /* ---- what never changes here ---- */
@@ -350,8 +369,14 @@ void host_take(struct host *host, const struct message *message)
 	struct vote_answer answer;
 	struct message *reply;
 
+	if (message->kind == MESSAGE_TABLE) {
+		table_take_news(host, &message->news);
+		host->listener.heard(host->listener.context, 0, NULL);
+		host_run(host);
+		return;
+	}
 	if (message->kind == MESSAGE_QUESTION) {
-		cluster_vote((struct cluster *)host, &message->question, &answer);
+		legacy_vote((struct cluster *)host, &message->question, &answer);
 		if ((reply = post(host, id_of(message->from), MESSAGE_ANSWER)))
 			reply->answer = answer;
 		return;
@@ -375,13 +400,17 @@ void host_prove_end(struct host *host, uint32_t index)
 void host_operate(const struct host *host)
 {
 	const struct kept *kept = host->keeper->kept;
+	struct site *site;
 	uint32_t other;
 
 	if (!kept_has_heir(kept))
 		return;
 	other = index_of(kept->held.peer.life.id);
-	if (host->model->state.sites[other].is_dead && host_takes_for_dead(host, other))
-		keeper_insist(host->keeper, 0);
+	site = &host->model->state.sites[other];
+	if (!host_takes_for_dead(host, other) || !(site->is_dead || host->model->is_hasty))
+		return;
+	site->is_given_up |= !site->is_dead;
+	keeper_insist(host->keeper, 0);
 }
 
 static uint64_t now_ms(void *context)

@@ -90,18 +90,38 @@ static bool is_service_promised(const struct model *model)
 		state->sites[state->victim].is_dead || (model->copies == 2 && !model->has_witness));
 }
 
+static bool is_loss_forgiven(const struct host *host)
+{
+	const struct state *state = &host->model->state;
+	const struct site *writer = &state->sites[state->acked_by];
+
+	return host->model->copies == 1 &&
+	       (writer->is_dead || (writer->is_given_up && writer != host->site));
+}
+
+/* The table lets any life that it names take the partition. */
+static bool is_named_in_vain(const struct host *host)
+{
+	const struct state *state = &host->model->state;
+	const struct node_life life = life_of(host->index);
+
+	return host->model->copies > 1 && partition_entry_names(&state->table.entry, &life) &&
+	       host->site->worker.version < state->acked;
+}
+
 static void check(struct model *model)
 {
 	const struct state *state = &model->state;
-	bool is_loss_forgiven = model->copies == 1 && state->sites[state->acked_by].is_dead;
 	uint32_t count = 0;
 
 	for (const struct host *host = model->hosts; host < model->hosts + NODES; host++) {
+		if (is_named_in_vain(host))
+			model->violation = "invariant 9: the table names a copy that lacks a write";
 		if (!worker_may_answer(host))
 			continue;
 		if (++count > 1)
 			model->violation = "invariant 11: two nodes may answer";
-		else if (host->site->worker.version < state->acked && !is_loss_forgiven)
+		else if (host->site->worker.version < state->acked && !is_loss_forgiven(host))
 			model->violation = "invariant 9: an acknowledged write is missing";
 	}
 	if (is_service_promised(model))
@@ -120,7 +140,9 @@ static struct message take_first(struct state *state)
 
 static void deliver(struct model *model, struct message message)
 {
-	if (is_running(&model->state.sites[message.to]))
+	if (message.to == LEADER)
+		table_take_command(model, &message.command);
+	else if (is_running(&model->state.sites[message.to]))
 		host_take(&model->hosts[message.to], &message);
 	check(model);
 }
@@ -139,7 +161,8 @@ static bool end_pause(struct model *model, uint64_t until_ms)
 	for (struct host *host = model->hosts; host < model->hosts + NODES; host++) {
 		const struct kept *kept = host->keeper->kept;
 
-		if (!is_running(host->site) || !kept->proposal.exists ||
+		if (!is_running(host->site) || !kept->proposal.is_ballot ||
+		    kept_proposal_is(kept, PROPOSAL_NONE) ||
 		    kept->proposal.ballot.pause_until_ms <= model->state.now_ms ||
 		    kept->proposal.ballot.pause_until_ms >= until_ms)
 			continue;
@@ -164,12 +187,16 @@ static void pass_time(struct model *model)
 		if (!is_running(host->site))
 			continue;
 		host_gossip(host);
+		if (!model->has_ballots)
+			table_tick_host(host);
 		host_operate(host);
 		sync_tick(host);
 		worker_tick(host);
 		host_run(host);
 		check(model);
 	}
+	if (!model->has_ballots)
+		table_tick(model);
 }
 
 void search_step(struct model *model)
@@ -188,11 +215,13 @@ void search_step(struct model *model)
 
 static const char *name_next(const struct state *state)
 {
-	if (state->queue_count == 0)
-		return "a tick";
-	if (state->queue[0].kind == MESSAGE_NOTE)
-		return "a note";
-	return state->queue[0].kind == MESSAGE_ANSWER ? "a vote" : "a question";
+	static const char *const names[] = {
+		[MESSAGE_QUESTION] = "a question", [MESSAGE_ANSWER] = "a vote",
+		[MESSAGE_NOTE] = "a note",         [MESSAGE_COMMAND] = "a command",
+		[MESSAGE_TABLE] = "a table",
+	};
+
+	return state->queue_count == 0 ? "a tick" : names[state->queue[0].kind];
 }
 
 /* Goes on from the present state, which 'what' has made of 'before', and back. */
@@ -252,6 +281,11 @@ static void try_deaths(struct model *model, const struct state *before, uint32_t
 	}
 }
 
+static uint32_t node_of(const struct message *message)
+{
+	return message->to == LEADER ? message->from : message->to;
+}
+
 static void try_late(struct model *model, const struct state *before)
 {
 	struct state *state = &model->state;
@@ -259,13 +293,13 @@ static void try_late(struct model *model, const struct state *before)
 	if (before->queue_count > 0 && before->budgets.late > 0 && !model->violation) {
 		state->budgets.late--;
 		state->late[state->late_count++] = take_first(state);
-		go_on(model, before, "that message is held back", before->queue[0].to);
+		go_on(model, before, "that message is held back", node_of(&before->queue[0]));
 	}
 	for (uint32_t i = 0; i < before->late_count && !model->violation; i++) {
 		state->late[i] = state->late[--state->late_count];
 		memset(&state->late[state->late_count], 0, sizeof(*state->late));
 		deliver(model, before->late[i]);
-		go_on(model, before, "a message arrives late", before->late[i].to);
+		go_on(model, before, "a message arrives late", node_of(&before->late[i]));
 	}
 }
 

@@ -10,11 +10,6 @@
 #define UNSURE_MS (PEER_LINK_URGENT_MISSED_MAX / 2 * PEER_LINK_URGENT_ASK_MS)
 #define SILENT_MS (PEER_LINK_URGENT_MISSED_MAX * PEER_LINK_URGENT_ASK_MS)
 
-static struct host *host_of(const void *handle)
-{
-	return (struct host *)(uintptr_t)handle;
-}
-
 static bool is_pair_cut(const struct state *state, uint32_t a, uint32_t b)
 {
 	return (state->sites[a].defects & DEFECT_PAIR) && b == (a + 1) % NODES;
@@ -83,12 +78,24 @@ static bool exchange_all(const struct host *host)
 	return is_acknowledged;
 }
 
+/* Ballots have no lease here. */
+static bool has_lease(const struct host *host)
+{
+	return host->model->has_ballots || table_gives_lease(host);
+}
+
+/* With backups the lanes alone must keep an owner from answering, because a node's lease may be set to a minute. */
+static bool is_serving(const struct host *host)
+{
+	return host->site->is_held && (host->model->copies > 1 || has_lease(host));
+}
+
 /* A paused node counts: it may wake at any time. */
 bool worker_may_answer(const struct host *host)
 {
 	const struct worker *worker = &host->site->worker;
-	bool may_answer = !host->site->is_dead && host->site->is_held &&
-			  worker->access != PARTITION_ALL_FENCED;
+	bool may_answer =
+		!host->site->is_dead && is_serving(host) && worker->access != PARTITION_ALL_FENCED;
 
 	for (const struct lane *lane = worker->lanes; lane < worker->lanes + COPY_SLOTS; lane++)
 		may_answer &= !lane->is_needed || (lane->status.state == COPY_WHOLE &&
@@ -106,9 +113,9 @@ static void ping(const struct host *host, uint32_t to)
 		is_answered ? 0 : RTE_MIN(sight->data_silent_ms + TICK_MS, SILENT_MS);
 }
 
-static bool takes_writes(const struct site *site)
+static bool takes_writes(const struct host *host)
 {
-	return site->is_held && site->worker.access == PARTITION_BY_ROUTE;
+	return is_serving(host) && host->site->worker.access == PARTITION_BY_ROUTE;
 }
 
 static void execute_write(const struct host *host)
@@ -133,7 +140,7 @@ static void acknowledge(const struct host *host)
 void worker_tick(struct host *host)
 {
 	struct state *state = &host->model->state;
-	bool is_writing = takes_writes(host->site);
+	bool is_writing = takes_writes(host);
 
 	for (uint32_t i = 1; i < NODES; i++)
 		ping(host, (host->index + i) % NODES);
@@ -142,7 +149,7 @@ void worker_tick(struct host *host)
 	if (!exchange_all(host) || !is_writing)
 		return;
 	acknowledge(host);
-	if (!(host->site->defects & DEFECT_DATA))
+	if (!(host->site->defects & DEFECT_DATA) && has_lease(host))
 		state->served_ms = state->now_ms;
 }
 
@@ -273,7 +280,7 @@ int dataplane_set_access(struct dataplane *dataplane, uint32_t partition __rte_u
 {
 	const struct host *host = host_of(dataplane);
 
-	if (host->model->copies == 1 && takes_writes(host->site)) {
+	if (host->model->copies == 1 && takes_writes(host)) {
 		execute_write(host);
 		acknowledge(host);
 	}

@@ -226,7 +226,7 @@ static void load(struct run *run, struct model *model, uint8_t index)
 	unpack_entry(&raft->proposal, &node->proposal);
 	raft->is_unsaved = false;
 	raft->role = (enum raft_role)node->role;
-	raft->leader = raft->until_ms = raft->due_ms = raft->retry_ms = 0;
+	raft->leader = raft->until_ms = raft->due_ms = raft->retry_ms = raft->elections = 0;
 	raft->is_ready = node->is_ready;
 	raft->is_proposing = node->proposal.index != 0;
 	raft->round = node->round;

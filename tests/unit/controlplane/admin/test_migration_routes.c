@@ -13,6 +13,7 @@
 #include "controlplane/cluster/resize.h"
 #include "tests/unit/controlplane/membership/unit_member.h"
 #include "tests/unit/unit.h"
+#include "controlplane/cluster/cluster_entries.h"
 
 #define RECORD_SIZE 4u
 #define ASKED_MAX 100u
@@ -28,6 +29,8 @@ struct asked {
 
 /* The node under test, a, which owns partitions 0 to 31; b owns the rest, and c is dead. */
 static struct stage {
+	bool has_owner_expired;
+	bool lacks_majority;
 	struct membership *membership;
 	struct partition_map map;
 	enum cluster_phase phase;
@@ -97,6 +100,33 @@ bool cluster_is_serving(const struct cluster *cluster)
 {
 	(void)cluster;
 	return false;
+}
+
+int cluster_need_majority(const struct cluster *cluster, bool is_leaving, char *error)
+{
+	(void)cluster, (void)is_leaving;
+	strcpy(error, "too few could vote");
+	return stage.lacks_majority ? -EAGAIN : 0;
+}
+
+uint64_t cluster_id_of_name(const struct cluster *cluster, const char *name)
+{
+	(void)cluster;
+	return node_name_is_valid(name) ? node_id_of_name(name) : 0;
+}
+
+const struct partition_entry *cluster_entry(const struct cluster *cluster, uint32_t partition)
+{
+	static const struct partition_entry entry;
+
+	(void)cluster, (void)partition;
+	return &entry;
+}
+
+bool cluster_is_active(const struct cluster *cluster, const struct node_life *life)
+{
+	(void)cluster, (void)life;
+	return !stage.has_owner_expired;
 }
 
 int cluster_claim(struct cluster *cluster, uint32_t partition, char *error)
@@ -608,6 +638,8 @@ static void nothing_is_claimed_of_a_node_that_is_not_known_yet(void)
 	CU_ASSERT_EQUAL(claim(claim_of(9)), 409);
 	CU_ASSERT_TRUE(says("does not know the owner of partition"));
 	CU_ASSERT_EQUAL(stage.claimed, UINT32_MAX);
+	stage.has_owner_expired = true;
+	CU_ASSERT_EQUAL(claim(claim_of(9)), 200);
 	stage_fini();
 }
 
@@ -758,6 +790,16 @@ static void a_rebalance_is_begun_by_all_living_nodes(void)
 	stage_fini();
 }
 
+static void no_rebalance_begins_without_a_majority(void)
+{
+	stage_init();
+	stage.lacks_majority = true;
+	CU_ASSERT_EQUAL(call(migration_routes, ADMIN_POST, "/v1/rebalance", NULL), 409);
+	CU_ASSERT_EQUAL(stage.rebalances, 0);
+	CU_ASSERT_EQUAL(stage.asked_count, 0);
+	stage_fini();
+}
+
 static void a_rebalance_is_refused_while_a_partition_is_on_its_way(void)
 {
 	stage_init();
@@ -836,6 +878,7 @@ int main(void)
 		UNIT_TEST(many_nodes_are_asked_some_at_a_time),
 		UNIT_TEST(a_node_without_a_bus_lists_its_own),
 		UNIT_TEST(a_rebalance_is_begun_by_all_living_nodes),
+		UNIT_TEST(no_rebalance_begins_without_a_majority),
 		UNIT_TEST(a_rebalance_is_refused_while_a_partition_is_on_its_way),
 		UNIT_TEST(the_planner_answers_about_load),
 		{ NULL, NULL },

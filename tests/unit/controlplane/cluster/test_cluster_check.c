@@ -9,12 +9,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "controlplane/cluster/cluster_state.h"
 #include "controlplane/membership/node_record.h"
 #include "dataplane/wire/wire_format.h"
+#include "tests/unit/controlplane/cluster/both_ways.h"
 #include "tests/unit/unit.h"
 
 #define PARTITIONS 8u
-#define FEATURES WIRE_FEATURE_FULL_SYNC
+#define FEATURES (WIRE_FEATURE_FULL_SYNC | (uses_old_votes ? 0u : WIRE_FEATURE_TABLE))
 
 /* A founder "n0" on a clock that is set, and the records of others, told by hand. */
 struct stage {
@@ -110,6 +112,7 @@ static struct stage *stage_begin_with(uint32_t copies_min)
 		.auto_rebalance = true,
 		.fence_ms = 5000,
 		.probe_ms = 500,
+		.forget_ms = 86400000,
 		.copies_min = copies_min,
 	};
 	stage->config.self.health.settings.probe_ms = 500;
@@ -142,6 +145,48 @@ static void stage_end(struct stage *stage)
 	free(stage);
 }
 
+/* Lets the founder, which is the only voter, commit what is waiting. */
+static void commit(struct stage *stage)
+{
+	for (uint32_t i = 0; i < 3; i++) {
+		stage->now_ms++;
+		cluster_turn(stage->cluster);
+	}
+}
+
+/* The node asks for a row in the table as one that never votes. With 'owned' it then takes that partition. */
+static void enter_in_table(struct stage *stage, const struct node *node,
+			   const struct partition_owner *owned)
+{
+	struct table_packet ask = { .kind = TABLE_ASK,
+				    .raft.from = { node->id, 2 },
+				    .member = table_driver_describe(node),
+				    .asked_ms = stage->now_ms };
+	uint8_t bytes[TABLE_PACKET_SIZE_MAX];
+	const struct partition_entry *entry;
+
+	ask.member.memory = ask.raft.from.memory;
+	ask.member.lease_ms = stage->config.fence_ms;
+	commit(stage);
+	CU_ASSERT_EQUAL(table_node_take(stage->cluster->table.node, stage->now_ms, bytes,
+					table_packet_encode(&ask, bytes)),
+			0);
+	table_driver_hurry(stage->cluster);
+	commit(stage);
+	if (!owned)
+		return;
+	entry = cluster_entry(stage->cluster, owned->partition);
+	cluster_propose(stage->cluster,
+			&(struct table_command){
+				.verb = TABLE_TAKE_GIVEN,
+				.partition = owned->partition,
+				.epoch = entry->epoch,
+				.change = entry->change,
+				.next = { .epoch = owned->epoch, .owner = ask.member.life } });
+	cluster_send_proposals(stage->cluster);
+	commit(stage);
+}
+
 /* A packet with the record of 'node', from itself; with 'owned' that it owns that partition, too. */
 static void tell_owned(struct stage *stage, const struct node *node,
 		       const struct partition_owner *owned)
@@ -163,6 +208,8 @@ static void tell_owned(struct stage *stage, const struct node *node,
 	size = gossip_packet_encode(&packet, bytes, sizeof(bytes));
 	CU_ASSERT_TRUE_FATAL(size > 0);
 	cluster_take_datagram(stage->cluster, &node->control, bytes, (size_t)size);
+	if (cluster_uses_table(stage->cluster))
+		enter_in_table(stage, node, owned);
 }
 
 static void tell(struct stage *stage, const struct node *node)
@@ -232,6 +279,7 @@ static void each_trouble_of_each_member_is_told(void)
 		{ NODE_TROUBLE_SESSIONS, "sessions_full" },
 		{ NODE_TROUBLE_MOVES_NO_MEMORY, "moves_no_memory" },
 		{ NODE_TROUBLE_MOVE_IN_DOUBT, "move_in_doubt" },
+		{ NODE_TROUBLE_VOTES_UNSAVED, "votes_unsaved" },
 		{ NODE_TROUBLE_PORT_DOWN, "port_down" },
 		{ NODE_TROUBLE_STALLED, "worker_stalled" },
 		{ NODE_TROUBLE_FENCED, "member_fenced" },
@@ -413,11 +461,11 @@ static void partitions_of_a_stopped_node_wait_for_it(void)
 	struct node other = node_of(1);
 	const struct partition_owner owned = { .partition = 3, .epoch = 2, .owner = other.id };
 
-	tell(stage, &other);
+	tell_owned(stage, &other, &owned);
 	other.state = NODE_LEFT;
 	other.is_returning = true;
 	other.record_version++;
-	tell_owned(stage, &other, &owned);
+	tell(stage, &other);
 	CU_ASSERT_TRUE(has(stage, "ownerless", "n1 was stopped while it owned 1 partitions"));
 	CU_ASSERT_TRUE(has(stage, "ownerless", "start it again"));
 	other.is_returning = false;
@@ -444,8 +492,17 @@ static void no_claim_is_advised_for_what_a_backup_has(void)
 	struct vote_answer answer;
 
 	tell_owned(stage, &other, &owned);
-	CU_ASSERT_FATAL(cluster_vote(stage->cluster, &question, &answer) &&
-			answer.verdict == VOTE_YES);
+	if (uses_old_votes) {
+		CU_ASSERT_FATAL(legacy_vote(stage->cluster, &question, &answer) &&
+				answer.verdict == VOTE_YES);
+	} else {
+		cluster_propose(stage->cluster, &(struct table_command){ .verb = TABLE_SET_BACKUPS,
+									 .partition = 3,
+									 .epoch = 2,
+									 .next = question.entry });
+		cluster_send_proposals(stage->cluster);
+		commit(stage);
+	}
 	other.state = NODE_LEFT;
 	other.is_returning = true;
 	other.record_version++;
@@ -535,6 +592,33 @@ static void lost_partitions_are_told_until_the_operator_accepts_it(void)
 	stage_end(stage);
 }
 
+static void losses_in_the_table_are_told_until_the_operator_accepts_them(void)
+{
+	struct stage *stage = stage_begin();
+	struct node taker = node_of(1);
+	struct table_command report = { .verb = TABLE_MERGE_LOSS,
+					.loss = { .first_ms = 86400000,
+						  .last_ms = 86400000,
+						  .node = taker.id,
+						  .causes = LOSS_EMPTY,
+						  .partitions.words = { 0x1d } } };
+
+	tell(stage, &taker);
+	cluster_propose(stage->cluster, &report);
+	cluster_send_proposals(stage->cluster);
+	commit(stage);
+	CU_ASSERT_TRUE(
+		has(stage, "items_lost", "(0,2-4) lost their items, on n1 at 1970-01-02T00:00"));
+	cluster_accept_losses(stage->cluster);
+	commit(stage);
+	CU_ASSERT_TRUE(is_well(stage));
+	CU_ASSERT_FALSE(cluster_table_allows(cluster_table_of(stage->cluster), &report));
+	cluster_note_loss(stage->cluster, 1, LOSS_OLDER_FILE, 1000);
+	commit(stage);
+	CU_ASSERT_TRUE(has(stage, "items_lost", "(1) may have lost items"));
+	stage_end(stage);
+}
+
 static void a_node_that_is_refused_is_told(void)
 {
 	struct stage *stage = stage_begin();
@@ -548,7 +632,10 @@ static void a_node_that_is_refused_is_told(void)
 
 	CU_ASSERT_EQUAL(cluster_admit(stage->cluster, &open, detail), BUS_REFUSED_PARTITIONS);
 	CU_ASSERT_TRUE(has(stage, "join_refused", "n7 cannot join this cluster: "));
-	stage->now_ms += CLUSTER_REFUSED_MS;
+	for (uint32_t ms = 0; ms < CLUSTER_REFUSED_MS; ms += 100) {
+		stage->now_ms += 100;
+		cluster_turn(stage->cluster); /* the node renews its lease */
+	}
 	CU_ASSERT_TRUE(is_well(stage));
 	stage_end(stage);
 }
@@ -605,6 +692,11 @@ static void an_earlier_process_elsewhere_is_told_until_it_has_stopped(void)
 	stage_end(stage);
 }
 
+/* With the old votes, losses and overlaps travel in the members' records. */
+BY_VOTES(lost_partitions_are_told_until_the_operator_accepts_it)
+BY_VOTES(an_earlier_process_elsewhere_is_told_until_it_has_stopped)
+BY_VOTES(no_claim_is_advised_for_what_a_backup_has)
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -622,12 +714,14 @@ int main(void)
 		UNIT_TEST(partitions_of_a_fenced_or_ended_owner_are_unserved),
 		UNIT_TEST(partitions_of_a_stopped_node_wait_for_it),
 		UNIT_TEST(no_claim_is_advised_for_what_a_backup_has),
+		UNIT_TEST(no_claim_is_advised_for_what_a_backup_has_by_votes),
 		UNIT_TEST(items_lost_by_a_stop_are_told_once),
-		UNIT_TEST(lost_partitions_are_told_until_the_operator_accepts_it),
+		UNIT_TEST(lost_partitions_are_told_until_the_operator_accepts_it_by_votes),
 		UNIT_TEST(this_node_tells_what_others_lost_for_an_hour),
+		UNIT_TEST(losses_in_the_table_are_told_until_the_operator_accepts_them),
 		UNIT_TEST(a_node_that_is_refused_is_told),
 		UNIT_TEST(a_node_of_an_old_release_is_refused_and_reported),
-		UNIT_TEST(an_earlier_process_elsewhere_is_told_until_it_has_stopped),
+		UNIT_TEST(an_earlier_process_elsewhere_is_told_until_it_has_stopped_by_votes),
 		{ NULL, NULL },
 	};
 

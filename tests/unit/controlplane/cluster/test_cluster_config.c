@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "dataplane/wire/wire_format.h"
 #include "tests/unit/unit.h"
 
 static struct options options;
@@ -181,6 +182,56 @@ static void test_keys_are_read_from_their_file(void)
 			       "or directory");
 }
 
+static void test_by_default_a_node_may_vote_and_forgets_after_a_day(void)
+{
+	static const char *const pairs[] = { "cluster.listen=10.1.0.2:7800", NULL };
+
+	prepare(pairs);
+	CU_ASSERT_EQUAL(make(), 0);
+	CU_ASSERT_FALSE(config.never_votes);
+	CU_ASSERT_EQUAL(config.forget_ms, 24 * 3600 * 1000);
+	CU_ASSERT_TRUE(config.self.features & WIRE_FEATURE_TABLE);
+}
+
+static void test_votes_and_forgetting_follow_their_options(void)
+{
+	static const char *const least[] = { "cluster.listen=10.1.0.2:7800", "cluster.votes=off",
+					     "cluster.forget_ms=1000", NULL };
+	static const char *const most[] = { "cluster.listen=10.1.0.2:7800", "cluster.votes=on",
+					    "cluster.forget_ms=86400000", NULL };
+
+	prepare(least);
+	CU_ASSERT_EQUAL(make(), 0);
+	CU_ASSERT_TRUE(config.never_votes);
+	CU_ASSERT_EQUAL(config.forget_ms, 1000);
+	prepare(most);
+	CU_ASSERT_EQUAL(make(), 0);
+	CU_ASSERT_FALSE(config.never_votes);
+	CU_ASSERT_EQUAL(config.forget_ms, 86400000);
+}
+
+static void test_wrong_votes_and_forgetting_are_refused_with_what_is_expected(void)
+{
+	static const char *const cases[][2] = {
+		{ "cluster.votes=5", "off or on" },
+		{ "cluster.votes=", "off or on" },
+		{ "cluster.forget_ms=999", "1000..86400000" },
+		{ "cluster.forget_ms=86400001", "1000..86400000" },
+		{ "cluster.forget_ms=never", "1000..86400000" },
+	};
+
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		char text[512] = "";
+		FILE *out = fmemopen(text, sizeof(text), "w");
+
+		CU_ASSERT_PTR_NOT_NULL_FATAL(out);
+		options_init(&options);
+		CU_ASSERT_EQUAL(options_set_pair(&options, cases[i][0], out), -EINVAL);
+		fclose(out);
+		CU_ASSERT_PTR_NOT_NULL(strstr(text, cases[i][1]));
+	}
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -191,6 +242,9 @@ int main(void)
 		UNIT_TEST(test_each_start_draws_a_session_secret),
 		UNIT_TEST(test_the_own_address_is_no_seed),
 		UNIT_TEST(test_keys_are_read_from_their_file),
+		UNIT_TEST(test_by_default_a_node_may_vote_and_forgets_after_a_day),
+		UNIT_TEST(test_votes_and_forgetting_follow_their_options),
+		UNIT_TEST(test_wrong_votes_and_forgetting_are_refused_with_what_is_expected),
 		{ NULL, NULL },
 	};
 

@@ -10,7 +10,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "controlplane/admin/cluster_json.h"
+#include "controlplane/admin/metrics_health.h"
+#include "controlplane/bus/bus_transport.h"
 #include "dataplane/wire/wire_format.h"
+#include "tests/unit/controlplane/cluster/both_ways.h"
 #include "tests/unit/unit.h"
 
 #define NODES 5u
@@ -40,9 +44,17 @@ struct member_node {
 	struct cluster *cluster; /* NULL: it is dead */
 	uint64_t generation;
 	bool is_cut;     /* hears nobody, and nobody hears it */
-	bool is_mute;    /* its rounds are not answered yet */
+	bool is_mute; /* its rounds are not answered yet; with the table, its datagrams are lost */
 	bool lacks_tcp;  /* its exchanges fail */
 	bool is_too_old; /* it answers calls as release 0.1.0 does */
+	bool is_earlier; /* it lacks the table, as release 0.2.0 does */
+	bool never_votes;
+	bool has_disk;
+	bool is_disk_stuck;
+	bool is_disk_broken;
+	bool is_saving;
+	struct cluster_state_file state_file;
+	uint8_t votes[8192]; /* the bytes of that */
 	bool has_ended;
 	bool turns_away;
 	enum cluster_end end;
@@ -61,6 +73,8 @@ struct member_node {
 struct fleet {
 	uint64_t now_ms;
 	uint64_t random;
+	uint32_t forget_ms;
+	bool is_cache;
 	struct world world;
 	struct log log;
 	struct member_node nodes[NODES];
@@ -105,7 +119,8 @@ static void host_send(void *context, const struct node_address *to, const uint8_
 	struct fleet *fleet = node->fleet;
 	struct datagram *datagram = &fleet->datagrams[fleet->datagram_count];
 
-	if (fleet->datagram_count == DATAGRAMS || index_of(to) >= NODES)
+	if (fleet->datagram_count == DATAGRAMS || index_of(to) >= NODES ||
+	    (node->is_mute && !uses_old_votes))
 		return;
 	fleet->datagram_count++;
 	datagram->from = node->index;
@@ -136,6 +151,27 @@ static void host_set_routes(void *context, struct route_table *table)
 			partition_set_add(&node->served, p);
 	}
 	route_table_destroy(table);
+}
+
+static void host_save_table(void *context, uint64_t cluster_id, uint8_t *bytes, size_t size)
+{
+	struct member_node *node = context;
+
+	CU_ASSERT_TRUE_FATAL(size <= sizeof(node->votes));
+	if (!node->is_disk_broken) {
+		memcpy(node->votes, bytes, size);
+		node->state_file = (struct cluster_state_file){ .cluster_id = cluster_id,
+								.bytes = node->votes,
+								.size = size };
+	}
+	free(bytes);
+	node->is_saving = true;
+}
+
+static void host_count_bus(void *context, struct bus_counters *counters)
+{
+	(void)context;
+	*counters = (struct bus_counters){ 0 };
 }
 
 static void host_wake(void *context)
@@ -270,6 +306,17 @@ static void run(struct fleet *fleet, uint64_t ms)
 				continue;
 			if (cluster_due_ms(node->cluster) <= fleet->now_ms)
 				cluster_turn(node->cluster);
+			if (node->is_saving && !node->is_disk_stuck) {
+				node->is_saving = false;
+				cluster_table_saved(node->cluster,
+						    node->is_disk_broken
+							    ? CLUSTER_SAVE_LEFT_OLD_FILE
+							    : CLUSTER_SAVED);
+				/* The daemon's health watch does this. */
+				cluster_set_health(
+					node->cluster,
+					&gossip_self(cluster_gossip(node->cluster))->health);
+			}
 			win_votes(node->cluster);
 			exchange_all(node);
 		}
@@ -289,18 +336,24 @@ static void make_config(const struct member_node *node, struct cluster_config *c
 			  .data = node_address_ipv4(0x0a000101 + node->index, 7700),
 			  .workers = 1,
 			  .weight = NODE_WEIGHT_DEFAULT,
-			  .features = WIRE_FEATURE_FULL_SYNC },
+			  .features =
+				  WIRE_FEATURE_FULL_SYNC |
+				  (uses_old_votes || node->is_earlier ? 0 : WIRE_FEATURE_TABLE) },
 		.partition_count = PARTITIONS,
 		.has_bus = true,
 		.is_joining = true,
 		.is_fencing = true,
 		.fence_ms = 5000,
 		.probe_ms = 500,
+		.state_file = node->state_file,
+		.never_votes = node->never_votes,
+		.forget_ms = node->fleet->forget_ms,
 		.may_found = node->may_found,
 		.expected = node->expected,
 		.kept = node->kept.cluster_id != 0 ? &node->kept : NULL,
 	};
 	snprintf(config->self.name, sizeof(config->self.name), "n%u", node->index);
+	config->self.health.settings.is_cache = node->fleet->is_cache;
 	config->self.id = node_id_of_name(config->self.name);
 	for (uint32_t i = 0; i < NODES; i++) {
 		if (i != node->index && !(node->unknown >> i & 1))
@@ -319,6 +372,8 @@ static struct member_node *start(struct fleet *fleet, uint32_t index)
 		.host = { .context = node,
 			  .send = host_send,
 			  .exchange = host_exchange,
+			  .save_table = node->has_disk ? host_save_table : NULL,
+			  .count_bus = host_count_bus,
 			  .set_routes = host_set_routes,
 			  .wake = host_wake,
 			  .end = host_end },
@@ -328,6 +383,7 @@ static struct member_node *start(struct fleet *fleet, uint32_t index)
 	node->index = index;
 	node->generation++;
 	node->has_ended = false;
+	node->is_saving = false;
 	node->ask_count = 0;
 	partition_set_clear(&node->confirmed);
 	make_config(node, &config);
@@ -349,14 +405,15 @@ static struct fleet *create_empty(void)
 
 	CU_ASSERT_FATAL(fleet != NULL);
 	fleet->now_ms = 1000;
+	fleet->forget_ms = 86400000;
 	fleet->world = (struct world){ now_ms, now_ms, random_bytes, now_ms, fleet };
 	fleet->log = (struct log){ fopen("/dev/null", "w"), LOG_LEVEL_ERROR, &fleet->world };
 	return fleet;
 }
 
-static struct fleet *create_of(uint32_t node_count)
+/* Node 0 founds, and the others join. */
+static struct fleet *form(struct fleet *fleet, uint32_t node_count)
 {
-	struct fleet *fleet = create_empty();
 	char error[CLUSTER_ERROR_SIZE];
 
 	for (uint32_t i = 0; i < node_count; i++)
@@ -372,13 +429,35 @@ static struct fleet *create_of(uint32_t node_count)
 	return fleet;
 }
 
+static struct fleet *create_of(uint32_t node_count)
+{
+	return form(create_empty(), node_count);
+}
+
 static struct fleet *create(void)
 {
 	return create_of(3);
 }
 
+static struct fleet *create_with_disks(void)
+{
+	struct fleet *fleet = create_empty();
+
+	for (uint32_t i = 0; i < 3; i++)
+		fleet->nodes[i].has_disk = true;
+	return form(fleet, 3);
+}
+
+/* For what only controlplane/legacy/ does. */
+static struct fleet *create_with_old_votes(void)
+{
+	uses_old_votes = true;
+	return create();
+}
+
 static void destroy(struct fleet *fleet)
 {
+	uses_old_votes = false;
 	for (uint32_t i = 0; i < NODES; i++)
 		cluster_destroy(fleet->nodes[i].cluster);
 	fclose(fleet->log.stream);
@@ -388,6 +467,31 @@ static void destroy(struct fleet *fleet)
 static uint32_t epoch_at(const struct member_node *node, uint32_t partition)
 {
 	return partition_map_epoch(gossip_map(cluster_gossip(node->cluster)), partition);
+}
+
+/* Node 'to' becomes the owner at 'epoch' by the word of node 'from', as at the end of a move. */
+static void give(struct fleet *fleet, uint32_t from, uint32_t to, uint32_t partition,
+		 uint32_t epoch)
+{
+	struct cluster *target = fleet->nodes[to].cluster;
+
+	if (uses_old_votes) {
+		legacy_learn(
+			fleet->nodes[from].cluster,
+			&(struct partition_owner){ partition, epoch, cluster_life(target).id });
+		return;
+	}
+	propose_as_target(target, partition, epoch);
+	run(fleet, 100);
+	CU_ASSERT_EQUAL(epoch_at(&fleet->nodes[to], partition), epoch);
+}
+
+/* Runs until others may take the partitions of a node that has just fallen silent. The table waits for an election, for the
+ * node's suspension and for its lease. With the old votes the keeper would wait for the lease.
+ */
+static void outwait_owner(struct fleet *fleet)
+{
+	run(fleet, uses_old_votes ? 12000 : 18000);
 }
 
 /* ---- tests ---- */
@@ -406,7 +510,7 @@ static void the_founder_serves_and_those_that_join_serve_nothing(void)
 
 static void what_a_node_had_is_served_again_when_a_majority_knows(void)
 {
-	struct fleet *fleet = create();
+	struct fleet *fleet = create_with_old_votes();
 	struct member_node *node = &fleet->nodes[0];
 
 	kill_node(node);
@@ -489,17 +593,17 @@ static void a_caller_that_is_gone_holds_no_roll_call_up_for_ever(void)
 
 static void what_is_claimed_during_a_round_is_confirmed_by_the_next(void)
 {
-	struct fleet *fleet = create();
+	struct fleet *fleet = create_with_old_votes();
 	struct member_node *node = &fleet->nodes[1];
 
 	node->is_mute = true;
-	cluster_confirm(node->cluster, 3);
-	cluster_confirm(node->cluster, 4);
+	legacy_confirm(node->cluster, 3);
+	legacy_confirm(node->cluster, 4);
 	run(fleet, 200);
 	CU_ASSERT_EQUAL(node->ask_count, 2);
 	/* The states of this round were asked for before. */
-	cluster_confirm(node->cluster, 4);
-	cluster_confirm(node->cluster, 5);
+	legacy_confirm(node->cluster, 4);
+	legacy_confirm(node->cluster, 5);
 	run(fleet, 600);
 	CU_ASSERT_TRUE(partition_set_is_empty(&node->confirmed));
 	node->is_mute = false;
@@ -515,11 +619,11 @@ static void what_is_claimed_during_a_round_is_confirmed_by_the_next(void)
 
 static void a_node_that_is_cut_off_serves_nothing_until_it_has_asked_the_others(void)
 {
-	struct fleet *fleet = create();
+	struct fleet *fleet = create_with_old_votes();
 	struct member_node *node = &fleet->nodes[0];
 
 	node->is_cut = true;
-	cluster_confirm(node->cluster, 1);
+	legacy_confirm(node->cluster, 1);
 	run(fleet, 9000);
 	CU_ASSERT_FALSE(cluster_is_serving(node->cluster));
 	CU_ASSERT_TRUE(partition_set_is_empty(&node->served));
@@ -532,6 +636,40 @@ static void a_node_that_is_cut_off_serves_nothing_until_it_has_asked_the_others(
 	destroy(fleet);
 }
 
+static void a_new_life_takes_back_what_the_earlier_one_had_in_the_next_epoch(void)
+{
+	struct fleet *fleet = create();
+	struct member_node *node = &fleet->nodes[0];
+
+	kill_node(node);
+	run(fleet, 1000);
+	cluster_start(start(fleet, 0)->cluster);
+	for (uint32_t ms = 0; ms < 5000 && !partition_set_has(&node->served, 0); ms += STEP_MS)
+		run(fleet, STEP_MS);
+	CU_ASSERT_TRUE(partition_set_has(&node->served, 0));
+	/* A majority knows it by then. */
+	CU_ASSERT_EQUAL(epoch_at(node, 0), 2);
+	CU_ASSERT_TRUE(epoch_at(&fleet->nodes[1], 0) == 2 || epoch_at(&fleet->nodes[2], 0) == 2);
+	destroy(fleet);
+}
+
+static void a_node_that_is_cut_off_serves_nothing_until_it_has_a_lease_again(void)
+{
+	struct fleet *fleet = create();
+	struct member_node *node = &fleet->nodes[0];
+
+	node->is_cut = true;
+	run(fleet, 9000);
+	CU_ASSERT_FALSE(cluster_is_serving(node->cluster));
+	CU_ASSERT_TRUE(partition_set_is_empty(&node->served));
+	node->is_cut = false;
+	run(fleet, 20000);
+	CU_ASSERT_TRUE(cluster_is_serving(node->cluster));
+	CU_ASSERT_TRUE(partition_set_has(&node->served, 1));
+	CU_ASSERT_EQUAL(epoch_at(node, 1), 1);
+	destroy(fleet);
+}
+
 static void the_operator_gives_up_what_a_dead_node_had(void)
 {
 	struct fleet *fleet = create();
@@ -540,7 +678,7 @@ static void the_operator_gives_up_what_a_dead_node_had(void)
 
 	CU_ASSERT_EQUAL(cluster_claim(node->cluster, 2, error), -EBUSY);
 	kill_node(&fleet->nodes[0]);
-	run(fleet, 12000);
+	outwait_owner(fleet);
 	CU_ASSERT_EQUAL(cluster_claim(node->cluster, PARTITIONS, error), -EINVAL);
 	CU_ASSERT_EQUAL(cluster_claim(node->cluster, 2, error), 0);
 	CU_ASSERT_FALSE(partition_set_has(&node->served, 2));
@@ -555,20 +693,14 @@ static void the_operator_gives_up_what_a_dead_node_had(void)
 /* Of five, node 1 comes back without data while node 0, which was giving partition 3 to it, is cut off. */
 static struct fleet *lose_a_target_in_doubt(void)
 {
-	const struct partition_owner given = { .partition = 3,
-					       .epoch = 2,
-					       .owner = node_id_of_name("n1") };
-	const struct partition_owner other = { .partition = 4,
-					       .epoch = 2,
-					       .owner = node_id_of_name("n1") };
 	const struct partition_set none = { { 0 } };
 	struct fleet *fleet = create_of(5);
 	struct partition_set migrating = none;
 
 	partition_set_add(&migrating, 3);
 	cluster_announce(fleet->nodes[0].cluster, &none, &migrating);
-	cluster_learn(fleet->nodes[0].cluster, &given);
-	cluster_learn(fleet->nodes[0].cluster, &other);
+	give(fleet, 0, 1, 3, 2);
+	give(fleet, 0, 1, 4, 2);
 	run(fleet, 1000);
 	kill_node(&fleet->nodes[1]);
 	fleet->nodes[0].is_cut = true;
@@ -579,16 +711,23 @@ static struct fleet *lose_a_target_in_doubt(void)
 	return fleet;
 }
 
-static bool is_found(const struct member_node *node, const char *kind)
+/* Whether 'look' reports a finding of this kind whose text has 'words'. */
+static bool is_told(uint32_t (*look)(const struct cluster *, struct cluster_problem *),
+		    const struct member_node *node, const char *kind, const char *words)
 {
 	struct cluster_problem problems[CLUSTER_PROBLEM_COUNT_MAX];
-	uint32_t count = cluster_check(node->cluster, problems);
+	uint32_t count = look(node->cluster, problems);
 
 	for (uint32_t i = 0; i < count; i++) {
-		if (strcmp(problems[i].kind, kind) == 0)
+		if (strcmp(problems[i].kind, kind) == 0 && strstr(problems[i].text, words))
 			return true;
 	}
 	return false;
+}
+
+static bool is_found(const struct member_node *node, const char *kind)
+{
+	return is_told(cluster_check, node, kind, "");
 }
 
 static void what_a_dead_member_may_bring_is_not_taken_back_empty(void)
@@ -660,7 +799,7 @@ static struct fleet *create_with_half_of_a_majority_forgotten(void)
 	char error[CLUSTER_ERROR_SIZE];
 
 	fleet->nodes[0].is_cut = true;
-	run(fleet, 12000);
+	outwait_owner(fleet);
 	CU_ASSERT_EQUAL_FATAL(cluster_claim(fleet->nodes[1].cluster, 2, error), 0);
 	run(fleet, 1000);
 	CU_ASSERT_TRUE_FATAL(partition_set_has(&fleet->nodes[1].served, 2));
@@ -678,11 +817,12 @@ static void who_forgot_what_it_confirmed_waits_for_those_that_know(void)
 	struct member_node *node = &fleet->nodes[1];
 
 	CU_ASSERT_EQUAL(cluster_phase(node->cluster), CLUSTER_MEMBER);
-	CU_ASSERT_TRUE(cluster_sees_majority(node->cluster));
+	/* With the table a voter that has lost its memory is not part of a majority. */
+	CU_ASSERT_EQUAL(cluster_sees_majority(node->cluster), uses_old_votes);
 	CU_ASSERT_FALSE(cluster_is_serving(node->cluster));
 	CU_ASSERT_EQUAL(cluster_fence_waits_for(node->cluster), 1);
 	/* The owner has not forgotten, but node 1 has nothing to tell it. */
-	CU_ASSERT_TRUE(cluster_sees_majority(fleet->nodes[0].cluster));
+	CU_ASSERT_EQUAL(cluster_sees_majority(fleet->nodes[0].cluster), uses_old_votes);
 	CU_ASSERT_FALSE(cluster_is_serving(fleet->nodes[0].cluster));
 	CU_ASSERT_EQUAL(cluster_fence_waits_for(fleet->nodes[0].cluster), 1);
 	fleet->nodes[2].is_cut = false;
@@ -720,6 +860,22 @@ static void a_node_that_waits_for_a_dead_member_logs_the_command_that_removes_it
 	destroy(fleet);
 }
 
+static void a_voter_is_waited_for_until_the_operator_says_that_it_is_off(void)
+{
+	struct fleet *fleet = create_with_half_of_a_majority_forgotten();
+	struct member_node *node = &fleet->nodes[0];
+	char error[CLUSTER_ERROR_SIZE];
+
+	CU_ASSERT_TRUE(is_told(cluster_check, node, "voters_away", "do not answer: n2."));
+	CU_ASSERT_EQUAL(cluster_remove(node->cluster, "n2", error), -EAGAIN);
+	CU_ASSERT_PTR_NOT_NULL(strstr(error, "godwitctl cluster remove n2 --is-off"));
+	CU_ASSERT_EQUAL(cluster_give_up(node->cluster, "n2", error), 0);
+	run(fleet, 20000);
+	CU_ASSERT_TRUE(cluster_is_serving(fleet->nodes[0].cluster));
+	CU_ASSERT_TRUE(cluster_is_serving(fleet->nodes[1].cluster));
+	destroy(fleet);
+}
+
 static void when_all_are_back_there_is_nobody_left_to_wait_for(void)
 {
 	struct fleet *fleet = create_with_half_of_a_majority_forgotten();
@@ -750,11 +906,11 @@ static void who_is_gone_for_good_is_removed_and_not_waited_for(void)
 /* One of those that took the state may have forgotten it before the others took it. */
 static void a_round_in_which_a_member_starts_anew_begins_again(void)
 {
-	struct fleet *fleet = create();
+	struct fleet *fleet = create_with_old_votes();
 	struct member_node *node = &fleet->nodes[1];
 
 	node->is_mute = true;
-	cluster_confirm(node->cluster, 3);
+	legacy_confirm(node->cluster, 3);
 	run(fleet, 200);
 	CU_ASSERT_EQUAL(node->ask_count, 2);
 	kill_node(&fleet->nodes[2]);
@@ -822,16 +978,10 @@ static void what_another_node_has_had_since_is_old(void)
 {
 	struct fleet *fleet = create();
 	struct member_node *node = &fleet->nodes[0];
-	struct partition_owner given = { .partition = 3,
-					 .epoch = 2,
-					 .owner = node_id_of_name("n1") };
 
 	save(node);
-	cluster_learn(node->cluster, &given);
-	given = (struct partition_owner){ .partition = 4,
-					  .epoch = 3,
-					  .owner = node_id_of_name("n0") };
-	cluster_learn(node->cluster, &given);
+	give(fleet, 0, 1, 3, 2);
+	give(fleet, 0, 0, 4, 3);
 	run(fleet, 1000);
 	kill_node(node);
 	run(fleet, 1000);
@@ -868,7 +1018,7 @@ static void what_a_dead_member_may_bring_is_not_served_from_disk(void)
 
 static void a_cluster_survives_that_all_its_nodes_end(void)
 {
-	struct fleet *fleet = create();
+	struct fleet *fleet = create_with_disks();
 	struct member_node *node = &fleet->nodes[0];
 	uint64_t id = gossip_cluster_id(cluster_gossip(node->cluster));
 
@@ -897,7 +1047,7 @@ static void a_cluster_survives_that_all_its_nodes_end(void)
 /* Node 3 joins through another member. The nodes that already serve may hold the only copies of items. */
 static void only_a_node_that_has_not_served_exits_beside_an_old_release(void)
 {
-	struct fleet *fleet = create();
+	struct fleet *fleet = create_with_old_votes();
 	struct member_node *node = start(fleet, 3);
 
 	cluster_start(node->cluster);
@@ -950,7 +1100,7 @@ static void a_node_without_partitions_leaves(void)
 /* Who got its last partitions may be dead, and the others may not have heard who that was. */
 static void who_leaves_stays_until_a_majority_has_its_map(void)
 {
-	struct fleet *fleet = create();
+	struct fleet *fleet = create_with_old_votes();
 	struct member_node *node = &fleet->nodes[1];
 	char error[CLUSTER_ERROR_SIZE];
 
@@ -976,14 +1126,10 @@ static const struct member *seen_by(const struct member_node *node, const char *
 }
 
 /* As migrations do it: by the owner's word. */
-static void give_all(struct member_node *node, const char *to)
+static void give_all(struct member_node *node, uint32_t to)
 {
 	for (uint32_t p = 0; p < PARTITIONS; p++) {
-		const struct partition_owner given = { .partition = p,
-						       .epoch = epoch_at(node, p) + 1,
-						       .owner = node_id_of_name(to) };
-
-		cluster_learn(node->cluster, &given);
+		give(node->fleet, node->index, to, p, epoch_at(node, p) + 1);
 		cluster_hold(node->cluster, p, false);
 	}
 }
@@ -1016,7 +1162,7 @@ static void a_node_that_stops_hands_over_first_and_the_last_one_serves_on(void)
 	CU_ASSERT_FALSE(node->has_ended);
 	CU_ASSERT_TRUE(partition_set_has(&node->served, 0));
 	CU_ASSERT_EQUAL(seen_by(other, "n0")->node.state, NODE_LEAVING);
-	give_all(node, "n1");
+	give_all(node, 1);
 	run(fleet, 4000);
 	CU_ASSERT_TRUE(node->has_ended);
 	CU_ASSERT_PTR_NULL(cluster_stop_obstacle(node->cluster));
@@ -1189,43 +1335,340 @@ static void clients_are_sent_away_before_the_others_forget_the_node(void)
 	destroy(fleet);
 }
 
+/* ---- what an operator learns about the voters ---- */
+
+/* Compares a member of the node's /v1/cluster, or a member of that if 'inner' is not NULL, with JSON text. */
+static bool json_is(const struct member_node *node, const char *outer, const char *inner,
+		    const char *text)
+{
+	json_t *all = cluster_json(node->cluster),
+	       *wanted = json_loads(text, JSON_DECODE_ANY, NULL);
+	const json_t *value = json_object_get(all, outer);
+	bool is_equal = json_equal(inner ? json_object_get(value, inner) : value, wanted);
+
+	json_decref(wanted);
+	json_decref(all);
+	return is_equal;
+}
+
+/* Returns -1 if the node's /metrics lack it. */
+static int64_t metric(const struct member_node *node, const char *name)
+{
+	struct metrics_text text = { .buffer = evbuffer_new() };
+	const char *line;
+	char start[64];
+	int64_t value;
+
+	CU_ASSERT_PTR_NOT_NULL_FATAL(text.buffer);
+	metrics_health_write(node->cluster, NULL, &text);
+	evbuffer_add(text.buffer, "", 1);
+	snprintf(start, sizeof(start), "\ngodwit_%s ", name);
+	line = strstr((const char *)evbuffer_pullup(text.buffer, -1), start);
+	value = line ? strtoll(line + strlen(start), NULL, 10) : -1;
+	evbuffer_free(text.buffer);
+	return value;
+}
+
+/* Returns whether the node reports the finding within 'ms'. */
+static bool run_until_found(struct member_node *node, const char *kind, uint32_t ms)
+{
+	for (; ms > 0 && !is_found(node, kind); ms -= STEP_MS)
+		run(node->fleet, STEP_MS);
+	return is_found(node, kind);
+}
+
+static void json_and_metrics_show_the_table(void)
+{
+	struct fleet *fleet = create_empty();
+	struct member_node *leader = &fleet->nodes[0], *voter = &fleet->nodes[1],
+			   *proxy = &fleet->nodes[2];
+	char text[128];
+	int64_t version;
+
+	proxy->never_votes = true;
+	form(fleet, 3);
+	version = metric(leader, "table_version");
+	snprintf(text, sizeof(text),
+		 "{\"voters\": [\"n0\", \"n1\"], \"leader\": \"n0\", \"era\": 1, \"version\": %d}",
+		 (int)version);
+	for (uint32_t i = 0; i < 3; i++) {
+		const struct member_node *node = &fleet->nodes[i];
+
+		CU_ASSERT_TRUE(json_is(node, "table", NULL, text));
+		CU_ASSERT_EQUAL(metric(node, "table_voters"), 2);
+		CU_ASSERT_EQUAL(metric(node, "table_voters_alive"), 2);
+		CU_ASSERT_EQUAL(metric(node, "table_era"), 1);
+		CU_ASSERT_EQUAL(metric(node, "table_is_voter"), node != proxy);
+		CU_ASSERT_EQUAL(metric(node, "table_is_leader"), node == leader);
+	}
+	give(fleet, 0, 1, 3, 2);
+	CU_ASSERT_EQUAL(metric(voter, "table_version"), version + 1);
+	kill_node(leader);
+	run(fleet, 20000);
+	CU_ASSERT_TRUE(json_is(voter, "table", "leader", "null"));
+	CU_ASSERT_EQUAL(metric(voter, "table_voters"), 2);
+	CU_ASSERT_EQUAL(metric(voter, "table_voters_alive"), 1);
+	CU_ASSERT_TRUE(json_is(start(fleet, 3), "table", NULL, "null"));
+	destroy(fleet);
+}
+
+static void the_margin_counts_voters_and_not_members(void)
+{
+	for (uint32_t proxies = 0; proxies <= 3; proxies++) {
+		struct fleet *fleet = create_empty();
+		int64_t failures = (NODES - proxies - 1) / 2;
+
+		for (uint32_t i = NODES - proxies; i < NODES; i++)
+			fleet->nodes[i].never_votes = true;
+		fleet->is_cache = true; /* so the copies set no limit */
+		form(fleet, NODES);
+		for (uint32_t i = 0; i < NODES; i++) {
+			CU_ASSERT_EQUAL(metric(&fleet->nodes[i], "survivable_failures"), failures);
+			CU_ASSERT_TRUE(json_is(&fleet->nodes[i], "survives", "failures",
+					       (const char *[]){ "0", "1", "2" }[failures]));
+			CU_ASSERT_TRUE(json_is(&fleet->nodes[i], "survives", "limit", "\"votes\""));
+		}
+		if (proxies == 0 || proxies == 2) {
+			kill_node(&fleet->nodes[NODES - 1]); /* a voter of five, or a proxy */
+			run(fleet, 20000);
+			CU_ASSERT_EQUAL(metric(&fleet->nodes[0], "survivable_failures"), 1);
+		}
+		destroy(fleet);
+	}
+}
+
+static void a_dead_member_is_forgotten_in_time_if_it_holds_nothing(void)
+{
+	struct fleet *fleet = create_empty();
+	const struct member_node *node = &fleet->nodes[1];
+
+	fleet->forget_ms = 30000;
+	form(fleet, NODES);
+	kill_node(&fleet->nodes[0]);
+	kill_node(&fleet->nodes[4]);
+	run(fleet, 29000);
+	CU_ASSERT_EQUAL(state_at(node, 4), MEMBER_DEAD);
+	run(fleet, 20000);
+	CU_ASSERT_EQUAL(state_at(node, 4), MEMBER_REMOVED);
+	CU_ASSERT_EQUAL(state_at(node, 0), MEMBER_DEAD);
+	destroy(fleet);
+}
+
+static void the_check_tells_that_voters_change_while_a_node_is_admitted(void)
+{
+	struct fleet *fleet = create();
+	struct member_node *node = &fleet->nodes[0];
+
+	CU_ASSERT_FALSE(is_found(node, "voters_changing"));
+	cluster_start(start(fleet, 3)->cluster);
+	CU_ASSERT_TRUE(run_until_found(node, "voters_changing", 3000));
+	run(fleet, 3000);
+	CU_ASSERT_FALSE(is_found(node, "voters_changing"));
+	CU_ASSERT_EQUAL(metric(node, "table_voters"), 4);
+	destroy(fleet);
+}
+
+static void the_check_names_the_voters_that_a_majority_lacks(void)
+{
+	struct fleet *fleet = create();
+	struct member_node *node = &fleet->nodes[0];
+
+	fleet->nodes[1].is_cut = fleet->nodes[2].is_cut = true;
+	run(fleet, 30000);
+	CU_ASSERT_TRUE(is_told(cluster_check, node, "voters_away", "n1"));
+	CU_ASSERT_TRUE(is_told(cluster_check, node, "voters_away", "n2"));
+	CU_ASSERT_FALSE(is_told(cluster_check, node, "voters_away", "n0"));
+	fleet->nodes[1].is_cut = false;
+	run(fleet, 30000);
+	CU_ASSERT_FALSE(is_found(node, "voters_away"));
+	destroy(fleet);
+}
+
+static void the_check_tells_of_a_new_era_until_the_leases_are_over(void)
+{
+	struct fleet *fleet = create();
+	struct member_node *node = &fleet->nodes[0];
+	int64_t era = metric(node, "table_era");
+
+	for (uint32_t i = 1; i < 3; i++) {
+		kill_node(&fleet->nodes[i]);
+		bring_back(fleet, i);
+	}
+	CU_ASSERT_TRUE(run_until_found(node, "new_era", 20000));
+	CU_ASSERT_TRUE(metric(node, "table_era") > era);
+	run(fleet, 2 * 5000 + 1000 + 200); /* what the finding says, and the leader's next look */
+	CU_ASSERT_FALSE(is_found(node, "new_era"));
+	run(fleet, 1000);
+	CU_ASSERT_TRUE(cluster_is_serving(node->cluster));
+	destroy(fleet);
+}
+
+static void a_node_that_cannot_save_its_votes_is_reported_and_does_not_vote(void)
+{
+	struct fleet *fleet = create_empty();
+	struct member_node *node = &fleet->nodes[0], *broken = &fleet->nodes[3];
+
+	broken->has_disk = true;
+	form(fleet, 4);
+	CU_ASSERT_EQUAL(metric(node, "table_voters"), 4);
+	broken->is_disk_broken = true;
+	give(fleet, 0, 1, 3, 2);
+	run(fleet, 10000);
+	CU_ASSERT_TRUE(is_told(cluster_check, node, "votes_unsaved", "n3 cannot save"));
+	CU_ASSERT_TRUE(json_is(node, "table", "voters", "[\"n0\", \"n1\", \"n2\"]"));
+	broken->is_disk_broken = false;
+	kill_node(broken);
+	bring_back(fleet, 3);
+	run(fleet, 20000);
+	CU_ASSERT_FALSE(is_found(node, "votes_unsaved"));
+	CU_ASSERT_EQUAL(metric(node, "table_voters"), 4);
+	destroy(fleet);
+}
+
+static void upgrade(struct fleet *fleet, uint32_t index)
+{
+	kill_node(&fleet->nodes[index]);
+	fleet->nodes[index].is_earlier = false;
+	bring_back(fleet, index);
+	run(fleet, 20000);
+}
+
+/* The disk of the last node to be upgraded holds the switch up. */
+static void the_check_follows_an_upgrade_from_the_old_votes_to_the_table(void)
+{
+	struct fleet *fleet = create_empty();
+	struct member_node *node = &fleet->nodes[1], *last = &fleet->nodes[2];
+
+	fleet->nodes[0].is_earlier = last->is_earlier = true;
+	form(fleet, 3);
+	upgrade(fleet, 0);
+	CU_ASSERT_FALSE(is_told(cluster_advise, node, "old_votes", ""));
+	kill_node(last);
+	run(fleet, 10000);
+	CU_ASSERT_TRUE(is_told(cluster_advise, node, "old_votes", "n2 runs an earlier release"));
+	CU_ASSERT_FALSE(is_found(node, "old_votes") || is_found(node, "switching"));
+	CU_ASSERT_TRUE(json_is(node, "table", NULL, "null"));
+	CU_ASSERT_EQUAL(metric(node, "table_voters"), 0);
+	last->has_disk = last->is_disk_stuck = true;
+	last->is_earlier = false;
+	bring_back(fleet, 2);
+	run(fleet, 20000);
+	CU_ASSERT_TRUE(is_found(last, "switching"));
+	last->is_disk_stuck = false;
+	run(fleet, 20000);
+	for (uint32_t i = 0; i < 3; i++) {
+		CU_ASSERT_FALSE(is_found(&fleet->nodes[i], "switching"));
+		CU_ASSERT_FALSE(is_told(cluster_advise, &fleet->nodes[i], "old_votes", ""));
+		CU_ASSERT_EQUAL(metric(&fleet->nodes[i], "table_voters"), 3);
+	}
+	destroy(fleet);
+}
+
+BY_VOTES(the_founder_serves_and_those_that_join_serve_nothing)
+BY_VOTES(a_founder_that_members_call_creates_no_second_cluster)
+BY_VOTES(of_two_founders_one_is_enough_that_knows_the_other)
+BY_VOTES(a_caller_that_is_gone_holds_no_roll_call_up_for_ever)
+BY_VOTES(the_operator_gives_up_what_a_dead_node_had)
+BY_VOTES(what_a_dead_member_may_bring_is_not_taken_back_empty)
+BY_VOTES(the_mark_of_a_life_that_is_over_means_nothing)
+BY_VOTES(the_operator_gives_up_what_a_dead_member_may_bring)
+BY_VOTES(who_forgot_what_it_confirmed_waits_for_those_that_know)
+BY_VOTES(a_node_that_waits_for_a_dead_member_logs_the_command_that_removes_it)
+BY_VOTES(when_all_are_back_there_is_nobody_left_to_wait_for)
+BY_VOTES(who_is_gone_for_good_is_removed_and_not_waited_for)
+BY_VOTES(what_was_kept_is_served_with_its_data)
+BY_VOTES(what_another_node_has_had_since_is_old)
+BY_VOTES(what_a_dead_member_may_bring_is_not_served_from_disk)
+BY_VOTES(a_cluster_survives_that_all_its_nodes_end)
+BY_VOTES(a_removed_node_ends)
+BY_VOTES(a_node_without_partitions_leaves)
+BY_VOTES(a_node_that_nobody_can_relieve_stops_at_once)
+BY_VOTES(a_node_that_stops_hands_over_first_and_the_last_one_serves_on)
+BY_VOTES(a_node_whose_time_is_over_says_goodbye_and_the_last_one_serves_on)
+BY_VOTES(when_all_are_told_to_stop_none_waits)
+BY_VOTES(who_stopped_a_moment_ago_is_waited_for)
+BY_VOTES(for_nothing_nobody_is_waited_for)
+BY_VOTES(who_is_cut_off_cannot_hand_over)
+BY_VOTES(a_stop_cannot_be_taken_back_but_become_for_good)
+BY_VOTES(who_leaves_and_is_told_to_stop_has_its_time)
+BY_VOTES(clients_are_sent_away_before_the_others_forget_the_node)
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(the_founder_serves_and_those_that_join_serve_nothing),
+		UNIT_TEST(the_founder_serves_and_those_that_join_serve_nothing_by_votes),
 		UNIT_TEST(what_a_node_had_is_served_again_when_a_majority_knows),
 		UNIT_TEST(a_founder_that_members_call_creates_no_second_cluster),
+		UNIT_TEST(a_founder_that_members_call_creates_no_second_cluster_by_votes),
 		UNIT_TEST(of_two_founders_one_is_enough_that_knows_the_other),
+		UNIT_TEST(of_two_founders_one_is_enough_that_knows_the_other_by_votes),
 		UNIT_TEST(a_caller_that_is_gone_holds_no_roll_call_up_for_ever),
+		UNIT_TEST(a_caller_that_is_gone_holds_no_roll_call_up_for_ever_by_votes),
 		UNIT_TEST(what_is_claimed_during_a_round_is_confirmed_by_the_next),
 		UNIT_TEST(a_node_that_is_cut_off_serves_nothing_until_it_has_asked_the_others),
+		UNIT_TEST(a_new_life_takes_back_what_the_earlier_one_had_in_the_next_epoch),
+		UNIT_TEST(a_node_that_is_cut_off_serves_nothing_until_it_has_a_lease_again),
 		UNIT_TEST(the_operator_gives_up_what_a_dead_node_had),
+		UNIT_TEST(the_operator_gives_up_what_a_dead_node_had_by_votes),
 		UNIT_TEST(what_a_dead_member_may_bring_is_not_taken_back_empty),
+		UNIT_TEST(what_a_dead_member_may_bring_is_not_taken_back_empty_by_votes),
 		UNIT_TEST(the_mark_of_a_life_that_is_over_means_nothing),
+		UNIT_TEST(the_mark_of_a_life_that_is_over_means_nothing_by_votes),
 		UNIT_TEST(the_operator_gives_up_what_a_dead_member_may_bring),
+		UNIT_TEST(the_operator_gives_up_what_a_dead_member_may_bring_by_votes),
 		UNIT_TEST(who_forgot_what_it_confirmed_waits_for_those_that_know),
-		UNIT_TEST(a_node_that_waits_for_a_dead_member_logs_the_command_that_removes_it),
+		UNIT_TEST(who_forgot_what_it_confirmed_waits_for_those_that_know_by_votes),
+		UNIT_TEST(
+			a_node_that_waits_for_a_dead_member_logs_the_command_that_removes_it_by_votes),
+		UNIT_TEST(a_voter_is_waited_for_until_the_operator_says_that_it_is_off),
 		UNIT_TEST(when_all_are_back_there_is_nobody_left_to_wait_for),
-		UNIT_TEST(who_is_gone_for_good_is_removed_and_not_waited_for),
+		UNIT_TEST(when_all_are_back_there_is_nobody_left_to_wait_for_by_votes),
+		UNIT_TEST(who_is_gone_for_good_is_removed_and_not_waited_for_by_votes),
 		UNIT_TEST(a_round_in_which_a_member_starts_anew_begins_again),
 		UNIT_TEST(what_was_kept_is_served_with_its_data),
+		UNIT_TEST(what_was_kept_is_served_with_its_data_by_votes),
 		UNIT_TEST(what_another_node_has_had_since_is_old),
+		UNIT_TEST(what_another_node_has_had_since_is_old_by_votes),
 		UNIT_TEST(what_a_dead_member_may_bring_is_not_served_from_disk),
+		UNIT_TEST(what_a_dead_member_may_bring_is_not_served_from_disk_by_votes),
 		UNIT_TEST(a_cluster_survives_that_all_its_nodes_end),
+		UNIT_TEST(a_cluster_survives_that_all_its_nodes_end_by_votes),
 		UNIT_TEST(only_a_node_that_has_not_served_exits_beside_an_old_release),
 		UNIT_TEST(a_removed_node_ends),
+		UNIT_TEST(a_removed_node_ends_by_votes),
 		UNIT_TEST(a_node_without_partitions_leaves),
+		UNIT_TEST(a_node_without_partitions_leaves_by_votes),
 		UNIT_TEST(who_leaves_stays_until_a_majority_has_its_map),
 		UNIT_TEST(a_node_that_nobody_can_relieve_stops_at_once),
+		UNIT_TEST(a_node_that_nobody_can_relieve_stops_at_once_by_votes),
 		UNIT_TEST(a_node_that_stops_hands_over_first_and_the_last_one_serves_on),
+		UNIT_TEST(a_node_that_stops_hands_over_first_and_the_last_one_serves_on_by_votes),
 		UNIT_TEST(a_node_whose_time_is_over_says_goodbye_and_the_last_one_serves_on),
+		UNIT_TEST(
+			a_node_whose_time_is_over_says_goodbye_and_the_last_one_serves_on_by_votes),
 		UNIT_TEST(when_all_are_told_to_stop_none_waits),
+		UNIT_TEST(when_all_are_told_to_stop_none_waits_by_votes),
 		UNIT_TEST(who_stopped_a_moment_ago_is_waited_for),
+		UNIT_TEST(who_stopped_a_moment_ago_is_waited_for_by_votes),
 		UNIT_TEST(for_nothing_nobody_is_waited_for),
+		UNIT_TEST(for_nothing_nobody_is_waited_for_by_votes),
 		UNIT_TEST(who_is_cut_off_cannot_hand_over),
+		UNIT_TEST(who_is_cut_off_cannot_hand_over_by_votes),
 		UNIT_TEST(a_stop_cannot_be_taken_back_but_become_for_good),
+		UNIT_TEST(a_stop_cannot_be_taken_back_but_become_for_good_by_votes),
 		UNIT_TEST(who_leaves_and_is_told_to_stop_has_its_time),
+		UNIT_TEST(who_leaves_and_is_told_to_stop_has_its_time_by_votes),
 		UNIT_TEST(clients_are_sent_away_before_the_others_forget_the_node),
+		UNIT_TEST(clients_are_sent_away_before_the_others_forget_the_node_by_votes),
+		UNIT_TEST(json_and_metrics_show_the_table),
+		UNIT_TEST(the_margin_counts_voters_and_not_members),
+		UNIT_TEST(a_dead_member_is_forgotten_in_time_if_it_holds_nothing),
+		UNIT_TEST(the_check_tells_that_voters_change_while_a_node_is_admitted),
+		UNIT_TEST(the_check_names_the_voters_that_a_majority_lacks),
+		UNIT_TEST(the_check_tells_of_a_new_era_until_the_leases_are_over),
+		UNIT_TEST(a_node_that_cannot_save_its_votes_is_reported_and_does_not_vote),
+		UNIT_TEST(the_check_follows_an_upgrade_from_the_old_votes_to_the_table),
 		{ NULL, NULL },
 	};
 

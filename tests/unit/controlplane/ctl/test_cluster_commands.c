@@ -96,6 +96,31 @@ static void check_exits_with_no_when_something_is_wrong(void)
 	ctl_run_fini(&run);
 }
 
+/* 'line' is NULL if the status must not speak of voters. */
+static void expect_voters(const char *reply, const char *line)
+{
+	const struct fake_step steps[] = {
+		{ .request = "GET /v1/cluster", .status = 200, .reply = reply },
+		{ 0 },
+	};
+	struct ctl_run run;
+
+	ctl_run_steps(&run, steps, CTL_WORDS("cluster", "status"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(run.out, line ? line : "\nnode "));
+	CU_ASSERT_EQUAL(strstr(run.out, "voters") != NULL, line != NULL);
+	ctl_run_fini(&run);
+}
+
+static void status_names_the_voters_and_their_leader(void)
+{
+	expect_voters("{\"table\": {\"voters\": [\"a\", \"b\", \"c\"], \"leader\": \"b\"}}",
+		      "\nvoters      a, b, c; b leads\n");
+	expect_voters("{\"table\": {\"voters\": [\"a\", 7], \"leader\": null}}",
+		      "\nvoters      a, ?; none leads\n");
+	expect_voters("{\"table\": null}", NULL);
+	expect_voters(MEMBER, NULL);
+}
+
 static void check_tells_the_margin_only_when_asked(void)
 {
 	static const struct fake_step present[] = {
@@ -706,6 +731,7 @@ int main(void)
 		UNIT_TEST(a_claim_waits_as_long_as_the_node_says),
 		UNIT_TEST(what_was_sent_and_not_answered_is_in_doubt),
 		UNIT_TEST(what_a_node_answers_is_printed_safely),
+		UNIT_TEST(status_names_the_voters_and_their_leader),
 		{ NULL, NULL },
 	};
 

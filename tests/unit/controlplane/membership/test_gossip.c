@@ -8,6 +8,7 @@
 
 #include "controlplane/bus/bus_crypto.h"
 #include "tests/unit/unit.h"
+#include "controlplane/legacy/gossip_votes.h"
 
 static uint64_t now_ms;
 static uint8_t state_bytes[GOSSIP_STATE_SIZE_MAX];
@@ -73,7 +74,7 @@ static struct gossip_actions give_state(struct gossip *from, struct gossip *to, 
 					enum gossip_scope scope)
 {
 	struct gossip_event event = { .kind = GOSSIP_STATE, .bytes = state_bytes };
-	int size = gossip_state(from, is_request, scope, state_bytes, sizeof(state_bytes));
+	int size = gossip_state(from, is_request, scope, NULL, state_bytes, sizeof(state_bytes));
 
 	CU_ASSERT_TRUE_FATAL(size > 0);
 	event.size = (size_t)size;
@@ -159,7 +160,8 @@ static bool brings_its_members(bool is_seed_whole, bool has_seed_left)
 	take(earlier, &found);
 	take(other, &found);
 	give_state(other, earlier, true, GOSSIP_SCOPE_ALL);
-	remember.size = (size_t)gossip_state(earlier, false, GOSSIP_SCOPE_ALL, file, sizeof(file));
+	remember.size =
+		(size_t)gossip_state(earlier, false, GOSSIP_SCOPE_ALL, NULL, file, sizeof(file));
 	if (is_seed_whole)
 		gossip_set_whole(first);
 	if (has_seed_left)
@@ -702,7 +704,7 @@ static size_t keep_state_of_second(struct gossip *first)
 	give_state(second, first, true, GOSSIP_SCOPE_ALL);
 	give_state(first, second, false, GOSSIP_SCOPE_ALL);
 	CU_ASSERT_EQUAL(gossip_claim(second, now_ms, 5, 1), 0);
-	size = gossip_state(second, false, GOSSIP_SCOPE_ALL, kept, sizeof(kept));
+	size = gossip_state(second, false, GOSSIP_SCOPE_ALL, NULL, kept, sizeof(kept));
 	CU_ASSERT_TRUE_FATAL(size > 0);
 	gossip_destroy(second);
 	return (size_t)size;

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "controlplane/table/table_message.h"
 #include "tests/unit/unit.h"
 
 static uint8_t record_bytes[NODE_RECORD_SIZE_MAX];
@@ -79,6 +80,11 @@ static void test_the_largest_of_everything_stays_within_its_bound(void)
 	memset(&packet.target_address, 0xff, sizeof(packet.target_address));
 	header = gossip_packet_encode(&packet, bytes, sizeof(bytes));
 	CU_ASSERT_TRUE(header > 0 && header <= (int)GOSSIP_HEADER_SIZE_MAX);
+	/* A packet has one of the two stamps, and that of the table takes a byte more. */
+	packet.map_stamp = 0;
+	packet.table_stamp = UINT64_MAX;
+	header = gossip_packet_encode(&packet, bytes, sizeof(bytes));
+	CU_ASSERT_TRUE(header > 0 && header <= (int)GOSSIP_HEADER_SIZE_MAX);
 	packet.records[packet.record_count++] =
 		(struct gossip_slice){ record_bytes, NODE_RECORD_SIZE_MAX };
 	with_record = gossip_packet_encode(&packet, bytes, sizeof(bytes));
@@ -137,7 +143,7 @@ static void test_values_out_of_range_are_refused(void)
 	packet.sender = 0;
 	refuse(&packet);
 	packet = sample_packet();
-	packet.kind = (enum gossip_packet_kind)GOSSIP_LOAD + 1;
+	packet.kind = (enum gossip_packet_kind)GOSSIP_TABLE + 1;
 	refuse(&packet);
 	packet = sample_packet();
 	packet.rumors[0].kind = (enum membership_rumor_kind)4;
@@ -313,6 +319,127 @@ static void test_truncated_and_mutated_states_never_break_the_decoder(void)
 			-EMSGSIZE);
 }
 
+/* ---- the table, which gossip only carries ---- */
+
+static uint8_t table_bytes[TABLE_STATE_SIZE(PARTITION_COUNT_MAX)];
+
+static struct gossip_slice sample_table(size_t size)
+{
+	for (size_t i = 0; i < size; i++)
+		table_bytes[i] = (uint8_t)(i * 11 + 1);
+	return (struct gossip_slice){ table_bytes, size };
+}
+
+static bool is_sample_table(struct gossip_slice table, size_t size)
+{
+	return table.size == size && (size == 0 || memcmp(table.bytes, table_bytes, size) == 0);
+}
+
+/* An empty one tells the receiver to fetch the table. */
+static void test_packets_of_the_table_survive_the_wire(void)
+{
+	static const size_t sizes[] = { 0, 1, TABLE_PACKET_SIZE_MAX };
+
+	for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
+		struct gossip_packet back, packet = { .sender = UINT64_MAX,
+						      .generation = UINT64_MAX,
+						      .cluster_id = UINT64_MAX,
+						      .kind = GOSSIP_TABLE,
+						      .table_stamp = UINT64_MAX - i,
+						      .table = sample_table(sizes[i]) };
+		uint8_t bytes[GOSSIP_PACKET_SIZE_MAX];
+		int size = gossip_packet_encode(&packet, bytes, sizeof(bytes));
+
+		CU_ASSERT_TRUE_FATAL(size > 0);
+		CU_ASSERT_EQUAL_FATAL(gossip_packet_decode(&back, bytes, (size_t)size), 0);
+		CU_ASSERT_EQUAL(back.kind, 8);
+		CU_ASSERT_EQUAL(back.table_stamp, UINT64_MAX - i);
+		CU_ASSERT_EQUAL(back.map_stamp, 0);
+		CU_ASSERT_TRUE(is_sample_table(back.table, sizes[i]));
+		gossip_packet_release(&back);
+	}
+}
+
+/* Decodes the sample packet, which has no table, with the bytes of 'tail' behind it. */
+static int decode_packet_with(struct gossip_packet *back, const char *tail, size_t tail_size)
+{
+	static uint8_t bytes[GOSSIP_PACKET_SIZE_MAX];
+	struct gossip_packet packet = sample_packet();
+	int size = gossip_packet_encode(&packet, bytes, sizeof(bytes));
+
+	CU_ASSERT_TRUE_FATAL(size > 0);
+	memcpy(bytes + size, tail, tail_size);
+	return gossip_packet_decode(back, bytes, (size_t)size + tail_size);
+}
+
+static void test_a_packet_has_the_stamp_in_field_18_and_the_table_in_19(void)
+{
+	struct gossip_packet back;
+
+	CU_ASSERT_EQUAL_FATAL(decode_packet_with(&back, "", 0), 0);
+	CU_ASSERT_EQUAL(back.table_stamp, 0);
+	CU_ASSERT_EQUAL(back.table.size, 0);
+	gossip_packet_release(&back);
+	CU_ASSERT_EQUAL_FATAL(
+		decode_packet_with(&back, "\x91\x01\x07\0\0\0\0\0\0\0\x9a\x01\x02xy", 15), 0);
+	CU_ASSERT_EQUAL(back.table_stamp, 7);
+	CU_ASSERT_TRUE(back.table.size == 2 && memcmp(back.table.bytes, "xy", 2) == 0);
+	gossip_packet_release(&back);
+}
+
+static void test_a_packet_with_a_malformed_table_is_refused(void)
+{
+	struct gossip_packet back;
+
+	/* The stamp is cut off, the table is cut off, and the table is a number. */
+	CU_ASSERT_EQUAL(decode_packet_with(&back, "\x91\x01\x07", 3), -EINVAL);
+	CU_ASSERT_EQUAL(decode_packet_with(&back, "\x9a\x01\x03xy", 5), -EINVAL);
+	CU_ASSERT_EQUAL(decode_packet_with(&back, "\x98\x01\x03", 3), -EINVAL);
+}
+
+static void test_the_largest_table_survives_in_a_state(void)
+{
+	struct gossip_state state = sample_state(NULL, NULL), back;
+	int size;
+
+	state.table = sample_table(sizeof(table_bytes));
+	state.has_ended_votes = true;
+	size = gossip_state_encode(&state, state_bytes, sizeof(state_bytes));
+	CU_ASSERT_TRUE_FATAL(size > 0);
+	CU_ASSERT_EQUAL_FATAL(gossip_state_decode(&back, state_bytes, (size_t)size), 0);
+	CU_ASSERT_TRUE(is_sample_table(back.table, sizeof(table_bytes)));
+	CU_ASSERT_TRUE(back.has_ended_votes);
+	gossip_state_release(&back);
+	CU_ASSERT_EQUAL(gossip_state_encode(&state, state_bytes, (size_t)size - 1), -EMSGSIZE);
+}
+
+/* Decodes the sample state, which has no table, with the bytes of 'tail' behind it. */
+static int decode_state_with(struct gossip_state *back, const char *tail)
+{
+	struct gossip_state state = sample_state(NULL, NULL);
+	int size = gossip_state_encode(&state, state_bytes, sizeof(state_bytes));
+
+	CU_ASSERT_TRUE_FATAL(size > 0);
+	memcpy(state_bytes + size, tail, strlen(tail) + 1);
+	return gossip_state_decode(back, state_bytes, (size_t)size + strlen(tail));
+}
+
+static void test_a_state_has_the_table_in_field_17(void)
+{
+	struct gossip_state back;
+
+	CU_ASSERT_EQUAL_FATAL(decode_state_with(&back, ""), 0);
+	CU_ASSERT_EQUAL(back.table.size, 0);
+	CU_ASSERT_FALSE(back.has_ended_votes);
+	gossip_state_release(&back);
+	CU_ASSERT_EQUAL_FATAL(decode_state_with(&back, "\x8a\x01\x02xy"), 0);
+	CU_ASSERT_TRUE(back.table.size == 2 && memcmp(back.table.bytes, "xy", 2) == 0);
+	gossip_state_release(&back);
+	/* The table is cut off, and the table is a number. */
+	CU_ASSERT_EQUAL(decode_state_with(&back, "\x8a\x01\x03xy"), -EINVAL);
+	CU_ASSERT_EQUAL(decode_state_with(&back, "\x88\x01\x03"), -EINVAL);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -325,6 +452,11 @@ int main(void)
 		UNIT_TEST(test_the_largest_cluster_fits_a_state),
 		UNIT_TEST(test_a_usual_map_is_small),
 		UNIT_TEST(test_truncated_and_mutated_states_never_break_the_decoder),
+		UNIT_TEST(test_packets_of_the_table_survive_the_wire),
+		UNIT_TEST(test_a_packet_has_the_stamp_in_field_18_and_the_table_in_19),
+		UNIT_TEST(test_a_packet_with_a_malformed_table_is_refused),
+		UNIT_TEST(test_the_largest_table_survives_in_a_state),
+		UNIT_TEST(test_a_state_has_the_table_in_field_17),
 		{ NULL, NULL },
 	};
 

@@ -169,6 +169,7 @@ static void test_the_largest_record_fits(void)
 	node.state = NODE_LEFT;
 	node.is_returning = true;
 	node.is_new = true;
+	node.way = NODE_WAY_TABLE;
 	for (uint32_t p = 1; p < PARTITION_COUNT_MAX; p += 2) {
 		partition_set_add(&node.importing_partitions, p);
 		partition_set_add(&node.migrating_partitions, p);
@@ -387,6 +388,36 @@ static void test_a_record_that_is_too_large_keeps_its_moves_and_not_its_new_back
 	CU_ASSERT_EQUAL(partition_set_count(&back.migrating_partitions), PARTITION_COUNT_MAX / 2 + 1);
 }
 
+/* A later release may have more ways. */
+static void test_the_way_travels_and_is_news(void)
+{
+	const struct node earlier = sample();
+	struct node node = earlier, back;
+
+	for (node.way = NODE_WAY_VOTES; node.way <= NODE_WAY_TABLE + 1; node.way++) {
+		round_trip(&node, &back);
+		CU_ASSERT_EQUAL(back.way, node.way);
+		CU_ASSERT_EQUAL(node_announcement_equals(&earlier, &back),
+				node.way == NODE_WAY_VOTES);
+	}
+}
+
+static void test_the_way_is_a_number_in_field_41(void)
+{
+	static const uint8_t as_number[] = { 0xc8, 0x02, 2 }, as_bytes[] = { 0xca, 0x02, 0 };
+	uint8_t bytes[NODE_RECORD_SIZE_MAX];
+	struct node node = sample(), back;
+	int size = node_record_encode(&node, bytes, sizeof(bytes));
+
+	CU_ASSERT_TRUE_FATAL(size > 0);
+	memcpy(bytes + size, as_number, sizeof(as_number));
+	CU_ASSERT_EQUAL(node_record_decode(&back, bytes, (size_t)size + 3), 0);
+	CU_ASSERT_EQUAL(back.way, NODE_WAY_TABLE);
+	CU_ASSERT_EQUAL(node_record_decode(&back, bytes, (size_t)size + 2), -EINVAL);
+	memcpy(bytes + size, as_bytes, sizeof(as_bytes));
+	CU_ASSERT_EQUAL(node_record_decode(&back, bytes, (size_t)size + 3), -EINVAL);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -406,6 +437,8 @@ int main(void)
 		UNIT_TEST(test_mutated_records_never_break_the_decoder),
 		UNIT_TEST(test_new_backups_travel_apart_from_moves),
 		UNIT_TEST(test_a_record_that_is_too_large_keeps_its_moves_and_not_its_new_backups),
+		UNIT_TEST(test_the_way_travels_and_is_news),
+		UNIT_TEST(test_the_way_is_a_number_in_field_41),
 		{ NULL, NULL },
 	};
 

@@ -16,6 +16,7 @@
 #include "controlplane/sync/sync_record.h"
 #include "dataplane/wire/wire_opcode.h"
 #include "storage/prng.h"
+#include "tests/unit/controlplane/cluster/both_ways.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/unit_dataplane.h"
 
@@ -27,6 +28,8 @@
 #define MS_MAX 120000u
 #define PROBE_MS 100u
 #define FENCE_MS 3000u
+/* The first node leads the voters. The others have replaced it so soon after it fell silent. */
+#define ELECTION_MS (RAFT_ELECTION_MS + 2 * RAFT_HEARTBEAT_MS)
 #define ASKS_MAX 64u
 #define SMALL_MEMORY ((size_t)2 << 20)
 #define BACKLOG_MAX (64u << 10)
@@ -255,13 +258,15 @@ static inline void create_cluster(struct peer *peer)
 			  .data = node_address_ipv4(UNIT_NODE_IPV4 + peer->index, UNIT_NODE_PORT),
 			  .workers = 2,
 			  .weight = NODE_WEIGHT_DEFAULT,
-			  .features = WIRE_FEATURES | WIRE_FEATURE_COPIES | WIRE_FEATURE_FULL_SYNC },
+			  .features = WIRE_FEATURES | WIRE_FEATURE_COPIES | WIRE_FEATURE_FULL_SYNC |
+				      (uses_old_votes ? 0 : WIRE_FEATURE_TABLE) },
 		.partition_count = PARTITIONS,
 		.has_bus = true,
 		.is_joining = true,
 		.is_fencing = true,
 		.fence_ms = FENCE_MS,
 		.probe_ms = PROBE_MS,
+		.forget_ms = 86400000,
 	};
 	const struct cluster_options options = { .config = &config,
 						 .world = &net->world,
@@ -606,6 +611,7 @@ static inline void run_to_majorities(struct net *net)
 
 		for (uint32_t i = 0; i < NODES; i++)
 			is_ready &= cluster_is_serving(net->peers[i].cluster) &&
+				    cluster_are_voters_chosen(net->peers[i].cluster) &&
 				    is_thought(net, i, MEMBER_ALIVE);
 		if (is_ready)
 			return;

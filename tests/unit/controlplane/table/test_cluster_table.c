@@ -21,32 +21,42 @@ static bool apply(struct stage *stage, struct table_command command)
 	return cluster_table_apply(stage->table, ++stage->index, &command);
 }
 
-static struct table_command about(const struct stage *stage, enum table_verb verb,
-				  struct node_life life, enum table_standing standing)
+static struct table_command setting(const struct stage *stage, struct node_life life,
+				    enum table_standing standing)
 {
 	const struct table_member *row = cluster_table_find(stage->table, life.id);
 
-	return (struct table_command){ .verb = verb,
-				       .version = row ? row->version : 0,
-				       .member = { .life = life, .standing = standing } };
+	return (struct table_command){
+		.verb = TABLE_SET_MEMBER,
+		.version = row ? row->version : 0,
+		.member = { .life = life, .may_vote = true, .standing = standing }
+	};
+}
+
+static struct table_command about(enum table_verb verb, struct node_life life)
+{
+	return (struct table_command){ .verb = verb, .life = life };
 }
 
 static bool set(struct stage *stage, struct node_life life, enum table_standing standing)
 {
-	return apply(stage, about(stage, TABLE_SET_MEMBER, life, standing));
+	return apply(stage, setting(stage, life, standing));
 }
 
 /* A command about partition 0 that expects its present entry. */
 static struct table_command wish(const struct stage *stage, enum table_verb verb,
 				 struct node_life owner, struct node_life backup)
 {
-	const struct partition_entry *entry = &stage->table->partitions[0].entry;
+	const struct partition_entry *entry = &stage->table->entries[0];
+	const bool is_same_epoch = verb == TABLE_SET_BACKUPS;
 
 	return (struct table_command){ .verb = verb,
 				       .epoch = entry->epoch,
 				       .change = entry->change,
-				       .owner = owner,
-				       .backups = { backup } };
+				       .next = { .epoch = entry->epoch + !is_same_epoch,
+						 .change = is_same_epoch ? entry->change + 1 : 0,
+						 .owner = owner,
+						 .backups = { backup } } };
 }
 
 /* Three active members. Partition 0 is a's, and b is its backup. */
@@ -61,7 +71,7 @@ static struct stage stage_begin(void)
 	return stage;
 }
 
-static void a_row_gets_a_later_life_only_when_it_has_expired(void)
+static void a_row_gets_another_life_only_when_it_has_expired(void)
 {
 	struct stage stage = stage_begin();
 	const struct node_life later = { a.id, a.generation + 1 };
@@ -70,10 +80,13 @@ static void a_row_gets_a_later_life_only_when_it_has_expired(void)
 	CU_ASSERT_TRUE(set(&stage, a, TABLE_SUSPENDED));
 	CU_ASSERT_FALSE(set(&stage, later, TABLE_ACTIVE));
 	CU_ASSERT_TRUE(set(&stage, a, TABLE_EXPIRED));
-	CU_ASSERT_FALSE(set(&stage, (struct node_life){ a.id, a.generation - 1 }, TABLE_ACTIVE));
 	CU_ASSERT_TRUE(set(&stage, later, TABLE_ACTIVE));
 	CU_ASSERT_EQUAL(cluster_table_standing_of(stage.table, &later), TABLE_ACTIVE);
 	CU_ASSERT_EQUAL(cluster_table_standing_of(stage.table, &a), TABLE_EXPIRED);
+	/* The same holds for a life with a lower generation. */
+	CU_ASSERT_FALSE(set(&stage, a, TABLE_ACTIVE));
+	CU_ASSERT_TRUE(set(&stage, later, TABLE_EXPIRED) && set(&stage, a, TABLE_ACTIVE));
+	CU_ASSERT_EQUAL(cluster_table_standing_of(stage.table, &later), TABLE_EXPIRED);
 	free(stage.table);
 }
 
@@ -83,7 +96,7 @@ static void a_member_that_has_returned_does_not_expire_by_a_late_command(void)
 	struct table_command late;
 
 	CU_ASSERT_TRUE(set(&stage, a, TABLE_SUSPENDED));
-	late = about(&stage, TABLE_SET_MEMBER, a, TABLE_EXPIRED);
+	late = setting(&stage, a, TABLE_EXPIRED);
 	CU_ASSERT_TRUE(set(&stage, a, TABLE_ACTIVE));
 	CU_ASSERT_FALSE(apply(&stage, late));
 	free(stage.table);
@@ -97,9 +110,9 @@ static void only_an_expired_member_is_removed_and_its_row_is_used_again(void)
 	while (set(&stage, (struct node_life){ 100 + added, 1 }, TABLE_ACTIVE))
 		added++;
 	CU_ASSERT_EQUAL(added, NODE_COUNT_MAX - 3);
-	CU_ASSERT_FALSE(apply(&stage, about(&stage, TABLE_REMOVE_MEMBER, c, TABLE_ACTIVE)));
+	CU_ASSERT_FALSE(apply(&stage, about(TABLE_REMOVE_MEMBER, c)));
 	CU_ASSERT_TRUE(set(&stage, c, TABLE_EXPIRED));
-	CU_ASSERT_TRUE(apply(&stage, about(&stage, TABLE_REMOVE_MEMBER, c, TABLE_EXPIRED)));
+	CU_ASSERT_TRUE(apply(&stage, about(TABLE_REMOVE_MEMBER, c)));
 	CU_ASSERT_PTR_NULL(cluster_table_find(stage.table, c.id));
 	CU_ASSERT_TRUE(set(&stage, (struct node_life){ 99, 1 }, TABLE_ACTIVE));
 	free(stage.table);
@@ -108,7 +121,7 @@ static void only_an_expired_member_is_removed_and_its_row_is_used_again(void)
 static void only_a_life_that_the_entry_names_takes_a_partition_with_its_data(void)
 {
 	struct stage stage = stage_begin();
-	const struct partition_entry *entry = &stage.table->partitions[0].entry;
+	const struct partition_entry *entry = &stage.table->entries[0];
 
 	CU_ASSERT_FALSE(apply(&stage, wish(&stage, TABLE_TAKE_COPY, c, nobody)));
 	CU_ASSERT_FALSE(apply(&stage, wish(&stage, TABLE_SET_BACKUPS, b, c)));
@@ -132,35 +145,102 @@ static void a_backup_that_was_voted_out_cannot_take_over_by_a_late_command(void)
 	free(stage.table);
 }
 
-static void a_partition_is_vacant_when_all_its_lives_have_expired(void)
+static void a_member_is_removed_only_when_no_entry_names_its_node(void)
 {
 	struct stage stage = stage_begin();
-	struct table_command take = wish(&stage, TABLE_TAKE_VACANT, c, nobody);
 
-	take.losses = LOSS_EMPTY;
-	CU_ASSERT_TRUE(set(&stage, a, TABLE_EXPIRED) && set(&stage, b, TABLE_SUSPENDED));
+	CU_ASSERT_TRUE(set(&stage, b, TABLE_EXPIRED));
+	CU_ASSERT_FALSE(apply(&stage, about(TABLE_REMOVE_MEMBER, b)));
+	CU_ASSERT_TRUE(apply(&stage, wish(&stage, TABLE_SET_BACKUPS, a, nobody)));
+	CU_ASSERT_TRUE(apply(&stage, about(TABLE_REMOVE_MEMBER, b)));
+	free(stage.table);
+}
+
+static void only_the_life_of_the_row_is_ended_or_retired(void)
+{
+	struct stage stage = stage_begin();
+	const struct node_life earlier = { a.id, a.generation - 1 };
+	const struct table_member *row = cluster_table_find(stage.table, a.id);
+	const struct table_command late = setting(&stage, a, TABLE_ACTIVE);
+
+	CU_ASSERT_FALSE(apply(&stage, about(TABLE_RETIRE, earlier)));
+	CU_ASSERT_FALSE(apply(&stage, about(TABLE_END_LIFE, earlier)));
+	CU_ASSERT_TRUE(apply(&stage, about(TABLE_RETIRE, a)));
+	CU_ASSERT_TRUE(!row->may_vote && row->standing == TABLE_ACTIVE);
+	CU_ASSERT_FALSE(apply(&stage, about(TABLE_RETIRE, a)));
+	CU_ASSERT_TRUE(apply(&stage, about(TABLE_END_LIFE, a)));
+	CU_ASSERT_TRUE(row->standing == TABLE_EXPIRED && row->version == stage.index);
+	CU_ASSERT_FALSE(apply(&stage, about(TABLE_END_LIFE, a)));
+	CU_ASSERT_FALSE(apply(&stage, late));
+	free(stage.table);
+}
+
+static void a_partition_is_vacant_when_its_owner_has_expired(void)
+{
+	struct stage stage = stage_begin();
+	const struct table_command take = wish(&stage, TABLE_TAKE_VACANT, c, nobody);
+
 	CU_ASSERT_FALSE(apply(&stage, take));
-	CU_ASSERT_TRUE(set(&stage, b, TABLE_EXPIRED) && set(&stage, c, TABLE_SUSPENDED));
+	CU_ASSERT_TRUE(set(&stage, a, TABLE_SUSPENDED));
+	CU_ASSERT_FALSE(apply(&stage, take));
+	CU_ASSERT_TRUE(set(&stage, a, TABLE_EXPIRED) && set(&stage, c, TABLE_SUSPENDED));
 	CU_ASSERT_FALSE(apply(&stage, take));
 	CU_ASSERT_TRUE(set(&stage, c, TABLE_ACTIVE));
+	CU_ASSERT_FALSE(apply(&stage, wish(&stage, TABLE_TAKE_VACANT, c, b)));
 	CU_ASSERT_TRUE(apply(&stage, take));
-	CU_ASSERT_EQUAL(stage.table->partitions[0].losses, LOSS_EMPTY);
+	CU_ASSERT_TRUE(node_life_equals(&stage.table->entries[0].owner, &c));
 	CU_ASSERT_FALSE(apply(&stage, take));
+	/* An owner may take its own partition again. */
+	CU_ASSERT_TRUE(apply(&stage, wish(&stage, TABLE_TAKE_VACANT, c, nobody)));
+	CU_ASSERT_EQUAL(stage.table->entries[0].epoch, 3);
 	free(stage.table);
+}
+
+static void an_active_life_passes_a_vacant_partition_to_another_node(void)
+{
+	struct stage stage = stage_begin();
+	const struct node_life heir = { 9, 0 };
+	struct table_command pass = wish(&stage, TABLE_PASS_VACANT, heir, nobody);
+
+	pass.life = c;
+	CU_ASSERT_FALSE(apply(&stage, pass));
+	CU_ASSERT_TRUE(set(&stage, a, TABLE_EXPIRED) && set(&stage, c, TABLE_SUSPENDED));
+	CU_ASSERT_FALSE(apply(&stage, pass));
+	pass.life = b;
+	pass.next.backups[0] = b;
+	CU_ASSERT_FALSE(apply(&stage, pass));
+	pass.next.backups[0] = nobody;
+	CU_ASSERT_TRUE(apply(&stage, pass));
+	CU_ASSERT_TRUE(node_life_equals(&stage.table->entries[0].owner, &heir));
+	CU_ASSERT_EQUAL(stage.table->entries[0].epoch, 2);
+	free(stage.table);
+}
+
+static bool merge(struct stage *stage, struct partition_loss loss)
+{
+	return apply(stage, (struct table_command){ .verb = TABLE_MERGE_LOSS, .loss = loss });
 }
 
 static void the_operator_accepts_only_the_losses_that_were_shown(void)
 {
 	struct stage stage = stage_begin();
-	struct table_command accept = { .verb = TABLE_ACCEPT_LOSSES,
-					.version = stage.table->losses_version };
+	const struct partition_loss shown = { .last_ms = 100,
+					      .causes = LOSS_EMPTY,
+					      .partitions = { { 1 } } };
+	const struct partition_loss later = { .last_ms = 200,
+					      .causes = LOSS_OLDER_FILE,
+					      .partitions = { { 2 } } };
+	const struct partition_loss *loss = &stage.table->loss;
 
-	cluster_table_begin_era(stage.table, ++stage.index);
-	CU_ASSERT_FALSE(apply(&stage, accept));
-	CU_ASSERT_EQUAL(stage.table->partitions[1].losses, LOSS_FORGOTTEN_VOTE);
-	accept.version = stage.table->losses_version;
-	CU_ASSERT_TRUE(apply(&stage, accept));
-	CU_ASSERT_EQUAL(stage.table->partitions[1].losses, 0);
+	CU_ASSERT_TRUE(merge(&stage, shown));
+	CU_ASSERT_FALSE(merge(&stage, shown));
+	CU_ASSERT_TRUE(merge(&stage, later));
+	CU_ASSERT_TRUE(merge(&stage, (struct partition_loss){ .accepted_ms = 100 }));
+	CU_ASSERT_EQUAL(loss->causes, LOSS_EMPTY | LOSS_OLDER_FILE);
+	CU_ASSERT_EQUAL(loss->partitions.words[0], 3);
+	CU_ASSERT_TRUE(merge(&stage, (struct partition_loss){ .accepted_ms = 200 }));
+	CU_ASSERT_FALSE(merge(&stage, later));
+	CU_ASSERT_TRUE(partition_loss_equals(loss, &(struct partition_loss){ .accepted_ms = 200 }));
 	free(stage.table);
 }
 
@@ -168,12 +248,11 @@ static void a_new_era_raises_epochs_and_lets_nobody_take_until_it_has_settled(vo
 {
 	struct stage stage = stage_begin();
 
-	stage.table->is_cache = true;
-	stage.table->partitions[1].entry.epoch = PARTITION_EPOCH_MAX - 1;
-	cluster_table_begin_era(stage.table, ++stage.index);
-	CU_ASSERT_EQUAL(stage.table->partitions[0].entry.epoch, 1 + TABLE_ERA_EPOCHS);
-	CU_ASSERT_EQUAL(stage.table->partitions[1].entry.epoch, PARTITION_EPOCH_MAX);
-	CU_ASSERT_EQUAL(stage.table->partitions[0].losses, 0);
+	stage.table->entries[1].epoch = PARTITION_EPOCH_MAX - 1;
+	cluster_table_begin_era(stage.table);
+	CU_ASSERT_EQUAL(stage.table->entries[0].epoch, 1 + TABLE_ERA_EPOCHS);
+	CU_ASSERT_EQUAL(stage.table->entries[1].epoch, PARTITION_EPOCH_MAX);
+	CU_ASSERT_EQUAL(stage.table->entries[0].change, 0);
 	CU_ASSERT_FALSE(apply(&stage, wish(&stage, TABLE_TAKE_COPY, b, nobody)));
 	CU_ASSERT_TRUE(apply(&stage, (struct table_command){ .verb = TABLE_SETTLE }));
 	CU_ASSERT_TRUE(apply(&stage, wish(&stage, TABLE_TAKE_COPY, b, nobody)));
@@ -187,6 +266,12 @@ static void values_out_of_range_have_no_effect(void)
 
 	command.partition = 2;
 	CU_ASSERT_FALSE(apply(&stage, command));
+	command.partition = 0;
+	command.next.change = command.change;
+	CU_ASSERT_FALSE(apply(&stage, command));
+	command = wish(&stage, TABLE_TAKE_COPY, b, nobody);
+	command.next.epoch = command.epoch;
+	CU_ASSERT_FALSE(apply(&stage, command));
 	for (uint32_t copies = 0; copies < 6; copies++)
 		CU_ASSERT_EQUAL(
 			apply(&stage,
@@ -194,7 +279,7 @@ static void values_out_of_range_have_no_effect(void)
 						      .version = stage.table->copies_version,
 						      .copies = copies }),
 			copies >= 1 && copies <= 3);
-	stage.table->partitions[0].entry.epoch = PARTITION_EPOCH_MAX;
+	stage.table->entries[0].epoch = PARTITION_EPOCH_MAX;
 	CU_ASSERT_FALSE(apply(&stage, wish(&stage, TABLE_TAKE_COPY, b, nobody)));
 	free(stage.table);
 }
@@ -202,12 +287,15 @@ static void values_out_of_range_have_no_effect(void)
 int main(void)
 {
 	static const struct unit_test tests[] = {
-		UNIT_TEST(a_row_gets_a_later_life_only_when_it_has_expired),
+		UNIT_TEST(a_row_gets_another_life_only_when_it_has_expired),
 		UNIT_TEST(a_member_that_has_returned_does_not_expire_by_a_late_command),
 		UNIT_TEST(only_an_expired_member_is_removed_and_its_row_is_used_again),
 		UNIT_TEST(only_a_life_that_the_entry_names_takes_a_partition_with_its_data),
 		UNIT_TEST(a_backup_that_was_voted_out_cannot_take_over_by_a_late_command),
-		UNIT_TEST(a_partition_is_vacant_when_all_its_lives_have_expired),
+		UNIT_TEST(a_member_is_removed_only_when_no_entry_names_its_node),
+		UNIT_TEST(only_the_life_of_the_row_is_ended_or_retired),
+		UNIT_TEST(a_partition_is_vacant_when_its_owner_has_expired),
+		UNIT_TEST(an_active_life_passes_a_vacant_partition_to_another_node),
 		UNIT_TEST(the_operator_accepts_only_the_losses_that_were_shown),
 		UNIT_TEST(a_new_era_raises_epochs_and_lets_nobody_take_until_it_has_settled),
 		UNIT_TEST(values_out_of_range_have_no_effect),

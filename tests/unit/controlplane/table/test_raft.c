@@ -49,11 +49,37 @@ static void a_node_with_a_new_memory_insists_only_on_a_new_era(void)
 	CU_ASSERT_FALSE(votes_for_one_who_lacks(23, (struct raft_term){ 4, 11 }));
 }
 
+static void ignore_message(void *context, uint64_t node, const struct raft_message *message)
+{
+	(void)context, (void)node, (void)message;
+}
+
+static bool is_always_off(void *context, uint64_t node)
+{
+	(void)context, (void)node;
+	return true;
+}
+
+static void no_election_is_won_without_an_answer_when_all_voters_are_off(void)
+{
+	const struct raft_saved saved = { .id = { 3, 33 }, .term = { 4, 11 }, .base = two_voters };
+	struct raft raft;
+
+	raft_init(&raft, 1, &(struct raft_host){ .send = ignore_message, .is_off = is_always_off },
+		  &saved);
+	for (uint64_t now_ms = 1; now_ms < 10 * RAFT_ELECTION_MS; now_ms += RAFT_RETRY_MS) {
+		raft_tick(&raft, now_ms);
+		CU_ASSERT_EQUAL_FATAL(raft_term_compare(raft.saved.term, saved.term), 0);
+	}
+	CU_ASSERT_EQUAL(raft.role, RAFT_POLLING);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_voter_insists_on_the_entry_that_it_has_accepted),
 		UNIT_TEST(a_node_with_a_new_memory_insists_only_on_a_new_era),
+		UNIT_TEST(no_election_is_won_without_an_answer_when_all_voters_are_off),
 		{ NULL, NULL },
 	};
 

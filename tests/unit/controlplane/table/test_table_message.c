@@ -3,8 +3,10 @@
 #include "controlplane/table/table_message.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "controlplane/membership/partition_map.h"
 #include "tests/unit/unit.h"
@@ -13,9 +15,80 @@
 
 static const struct raft_term last_term = { RAFT_TERM_NUMBER_MAX, ANY };
 static const struct node_life last_life = { ANY, ANY };
-static const struct table_member largest_member = { { ANY, ANY }, ANY,  UINT32_MAX,   UINT32_MAX,
-						    true,         true, TABLE_ACTIVE, ANY };
+static const struct table_member largest_member = {
+	.life = { ANY, ANY },
+	.memory = ANY,
+	.place = ANY,
+	.zone = UINT32_MAX,
+	.lease_ms = UINT32_MAX,
+	.may_vote = true,
+	.has_disk = true,
+	.standing = TABLE_ACTIVE,
+	.version = ANY,
+};
+static const struct partition_entry largest_partition = {
+	PARTITION_EPOCH_MAX, UINT32_MAX, { ANY, ANY }, { { ANY, ANY }, { ANY, ANY } }
+};
 
+static struct partition_loss largest_loss(void)
+{
+	struct partition_loss loss = { ANY - 1, ANY, ANY, ANY, ANY, UINT32_MAX, { { 0 } } };
+
+	memset(&loss.partitions, 0xaa, sizeof(loss.partitions));
+	return loss;
+}
+
+/* The largest command of that verb that a table can allow. */
+static struct table_command largest_command(enum table_verb verb)
+{
+	struct table_command command = { .verb = verb };
+
+	switch (verb) {
+	case TABLE_SET_MEMBER:
+		return (struct table_command){ .verb = verb,
+					       .version = ANY,
+					       .member = largest_member };
+	case TABLE_SET_COPIES:
+		return (struct table_command){ .verb = verb, .version = ANY, .copies = UINT32_MAX };
+	case TABLE_MERGE_LOSS:
+		return (struct table_command){ .verb = verb, .loss = largest_loss() };
+	case TABLE_REMOVE_MEMBER:
+	case TABLE_END_LIFE:
+	case TABLE_RETIRE:
+	case TABLE_SETTLE:
+		return (struct table_command){ .verb = verb, .life = last_life };
+	default:
+		break;
+	}
+	command.partition = PARTITION_COUNT_MAX - 1;
+	command.epoch = PARTITION_EPOCH_MAX;
+	command.change = UINT32_MAX;
+	command.next = largest_partition;
+	if (verb == TABLE_PASS_VACANT) {
+		command.life = last_life;
+		memset(command.next.backups, 0, sizeof(command.next.backups));
+	}
+	return command;
+}
+
+static bool members_equal(const struct table_member *a, const struct table_member *b)
+{
+	return node_life_equals(&a->life, &b->life) && a->memory == b->memory &&
+	       a->place == b->place && a->zone == b->zone && a->lease_ms == b->lease_ms &&
+	       a->may_vote == b->may_vote && a->has_disk == b->has_disk &&
+	       a->standing == b->standing && a->version == b->version;
+}
+
+static bool commands_equal(const struct table_command *a, const struct table_command *b)
+{
+	return a->verb == b->verb && a->version == b->version &&
+	       members_equal(&a->member, &b->member) && node_life_equals(&a->life, &b->life) &&
+	       a->copies == b->copies && partition_loss_equals(&a->loss, &b->loss) &&
+	       a->partition == b->partition && a->epoch == b->epoch && a->change == b->change &&
+	       memcmp(&a->next, &b->next, sizeof(a->next)) == 0;
+}
+
+/* An entry with as many copies of the command as fit. */
 static struct raft_entry entry_with(struct table_command command)
 {
 	struct raft_entry entry = { last_term, ANY, { RAFT_VOTER_COUNT_MAX, { { 0 } } }, 0, { 0 } };
@@ -25,7 +98,7 @@ static struct raft_entry entry_with(struct table_command command)
 		entry.voters.ids[i] = (struct raft_id){ ANY - i, ANY };
 	for (uint32_t i = 0; i < TABLE_BATCH_MAX; i++)
 		commands[i] = command;
-	table_commands_encode(commands, TABLE_BATCH_MAX, &entry);
+	table_commands_encode(commands, table_commands_fit(commands, TABLE_BATCH_MAX), &entry);
 	return entry;
 }
 
@@ -47,34 +120,76 @@ static int pass(const struct table_packet *packet, struct raft_entry *entry)
 	return table_packet_decode(&read, entry, bytes, table_packet_encode(packet, bytes));
 }
 
-static void a_batch_of_the_largest_commands_fits_one_datagram(void)
+static void a_batch_of_the_largest_commands_of_each_verb_fits_one_datagram(void)
 {
-	const struct raft_entry entries[] = {
-		entry_with((struct table_command){ .verb = TABLE_SET_MEMBER,
-						   .version = ANY,
-						   .member = largest_member,
-						   .copies = UINT32_MAX }),
-		entry_with((struct table_command){ .verb = TABLE_TAKE_COPY,
-						   .partition = PARTITION_COUNT_MAX - 1,
-						   .epoch = PARTITION_EPOCH_MAX,
-						   .change = UINT32_MAX,
-						   .owner = last_life,
-						   .backups = { last_life, last_life },
-						   .losses = UINT32_MAX }),
-	};
-	struct table_command commands[TABLE_BATCH_MAX];
-	struct raft_entry read;
+	uint32_t largest = 0;
 
-	for (uint32_t i = 0; i < 2; i++) {
-		const struct table_packet packet = append_of(&entries[i]);
+	for (enum table_verb verb = TABLE_SET_MEMBER; verb < TABLE_VERB_END; verb++) {
+		const struct table_command command = largest_command(verb);
+		const struct raft_entry entry = entry_with(command);
+		const struct table_packet packet = append_of(&entry);
+		const int count = verb == TABLE_MERGE_LOSS ? 1 : 10;
+		struct table_command commands[TABLE_BATCH_MAX];
+		struct raft_entry read;
 
+		largest = MAX(largest, entry.size);
 		CU_ASSERT_EQUAL_FATAL(pass(&packet, &read), 0);
-		CU_ASSERT_TRUE(raft_voters_equal(&read.voters, &entries[i].voters));
-		CU_ASSERT_EQUAL(table_commands_decode(commands, &read), TABLE_BATCH_MAX);
+		CU_ASSERT_TRUE(raft_voters_equal(&read.voters, &entry.voters));
+		CU_ASSERT_EQUAL_FATAL(table_commands_decode(commands, &read), count);
+		for (int i = 0; i < count; i++)
+			CU_ASSERT_TRUE(commands_equal(&commands[i], &command));
 	}
-	CU_ASSERT_EQUAL(commands[9].partition, PARTITION_COUNT_MAX - 1);
-	CU_ASSERT_EQUAL(commands[9].change, UINT32_MAX);
-	CU_ASSERT_TRUE(node_life_equals(&commands[9].backups[1], &last_life));
+	printf("the largest payload has %u of %u bytes\n", largest, RAFT_PAYLOAD_SIZE_MAX);
+	CU_ASSERT_TRUE(largest <= RAFT_PAYLOAD_SIZE_MAX);
+}
+
+static void a_loss_takes_an_entry_of_its_own(void)
+{
+	const struct table_command commands[] = { { .verb = TABLE_SETTLE },
+						  { .verb = TABLE_SETTLE },
+						  { .verb = TABLE_MERGE_LOSS },
+						  { .verb = TABLE_SETTLE } };
+
+	CU_ASSERT_EQUAL(table_commands_fit(commands, 4), 2);
+	CU_ASSERT_EQUAL(table_commands_fit(commands + 2, 2), 1);
+	CU_ASSERT_EQUAL(table_commands_fit(commands, 0), 0);
+}
+
+/* No kind has both an entry and a member, so the largest packet has a full entry and all other fields. */
+static void the_largest_packet_is_within_its_bound(void)
+{
+	struct raft_entry entry = entry_with(largest_command(TABLE_SET_MEMBER));
+	struct table_packet packet = append_of(&entry);
+	uint8_t bytes[2 * TABLE_PACKET_SIZE_MAX];
+	size_t size;
+
+	entry.size = RAFT_PAYLOAD_SIZE_MAX;
+	packet.raft.is_granted = true;
+	packet.asked_ms = packet.age_ms = packet.via = ANY;
+	packet.off_voters = UINT32_MAX;
+	size = table_packet_encode(&packet, bytes);
+	printf("the largest packet has %zu of %u bytes\n", size, TABLE_PACKET_SIZE_MAX);
+	CU_ASSERT_TRUE(size > RAFT_PAYLOAD_SIZE_MAX && size <= TABLE_PACKET_SIZE_MAX);
+}
+
+static void an_ask_comes_back_whole(void)
+{
+	const struct table_packet ask = { .kind = TABLE_ASK,
+					  .raft.from = { ANY, ANY },
+					  .member = largest_member,
+					  .asked_ms = ANY - 1,
+					  .age_ms = ANY - 2,
+					  .via = ANY - 3,
+					  .off_voters = 0x15 };
+	uint8_t bytes[TABLE_PACKET_SIZE_MAX];
+	struct table_packet read;
+	struct raft_entry entry;
+
+	CU_ASSERT_EQUAL_FATAL(
+		table_packet_decode(&read, &entry, bytes, table_packet_encode(&ask, bytes)), 0);
+	CU_ASSERT_TRUE(members_equal(&read.member, &largest_member));
+	CU_ASSERT_TRUE(read.asked_ms == ask.asked_ms && read.age_ms == ask.age_ms);
+	CU_ASSERT_TRUE(read.via == ask.via && read.off_voters == ask.off_voters);
 }
 
 static void an_entry_that_this_release_cannot_apply_is_refused(void)
@@ -96,38 +211,57 @@ static void an_entry_that_this_release_cannot_apply_is_refused(void)
 	CU_ASSERT_EQUAL(pass(&packet, &read), -EINVAL);
 }
 
-static void the_largest_state_comes_back_whole(void)
+static struct cluster_table *largest_table(uint32_t partition_count)
 {
-	struct cluster_table *table = cluster_table_create(PARTITION_COUNT_MAX), *read;
-	struct raft_saved saved = { .id = { 1, 2 },
-				    .term = last_term,
-				    .pending_term = last_term,
-				    .pending = entry_with(
-					    (struct table_command){ .verb = TABLE_SETTLE }) };
-	struct raft_saved back;
-	uint8_t *bytes;
-	size_t size;
+	struct cluster_table *table = cluster_table_create(partition_count);
 
-	saved.base = (struct raft_base){ last_term, 5, ANY - 1, saved.pending.voters };
-	table->copies = 3;
+	table->copies = UINT32_MAX;
+	table->copies_version = ANY;
 	table->is_settling = true;
+	table->loss = largest_loss();
 	for (; table->member_end < NODE_COUNT_MAX; table->member_end++) {
 		table->members[table->member_end] = largest_member;
 		table->members[table->member_end].life.id -= table->member_end;
 	}
-	for (uint32_t p = 0; p < PARTITION_COUNT_MAX; p++)
-		table->partitions[p] =
-			(struct table_partition){ { p, p, last_life, { last_life, last_life } },
-						  p };
+	for (uint32_t p = 0; p < partition_count; p++) {
+		table->entries[p] = largest_partition;
+		table->entries[p].change -= p;
+	}
+	return table;
+}
+
+static void check_largest_state(uint32_t partition_count)
+{
+	struct cluster_table *table = largest_table(partition_count), *read;
+	struct raft_saved saved = { .id = { ANY, ANY - 1 },
+				    .term = last_term,
+				    .pending_term = last_term,
+				    .pending = entry_with(largest_command(TABLE_SET_MEMBER)) };
+	struct raft_saved back;
+	uint8_t *bytes;
+	size_t size;
+
+	saved.base = (struct raft_base){ last_term, ANY - 2, ANY - 1, saved.pending.voters };
 	bytes = table_state_encode(&saved, table, &size);
+	/* The pending entry could have a full payload. */
+	printf("the largest state with %u partitions has %zu of %zu bytes\n", partition_count,
+	       size + RAFT_PAYLOAD_SIZE_MAX - saved.pending.size,
+	       TABLE_STATE_SIZE(partition_count));
+	CU_ASSERT_TRUE(size + RAFT_PAYLOAD_SIZE_MAX - saved.pending.size <=
+		       TABLE_STATE_SIZE(partition_count));
 	read = table_state_decode(&back, bytes, size);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(read);
-	CU_ASSERT_TRUE(read->copies == 3 && read->is_settling && !read->is_cache);
+	CU_ASSERT_TRUE(read->copies == UINT32_MAX && read->copies_version == ANY &&
+		       read->is_settling);
+	CU_ASSERT_TRUE(partition_loss_equals(&read->loss, &table->loss));
 	CU_ASSERT_EQUAL(read->member_end, NODE_COUNT_MAX);
-	CU_ASSERT_EQUAL(cluster_table_find(read, ANY - 1000)->zone, UINT32_MAX);
-	CU_ASSERT_EQUAL(read->partitions[4095].losses, 4095);
-	CU_ASSERT_TRUE(node_life_equals(&read->partitions[4095].entry.backups[1], &last_life));
-	CU_ASSERT_TRUE(back.id.memory == 2 && back.base.era_index == 5 &&
+	for (uint32_t row = 0; row < NODE_COUNT_MAX; row++)
+		CU_ASSERT_TRUE(members_equal(&read->members[row], &table->members[row]));
+	CU_ASSERT_EQUAL_FATAL(read->partition_count, partition_count);
+	CU_ASSERT_EQUAL(
+		memcmp(read->entries, table->entries, partition_count * sizeof(table->entries[0])),
+		0);
+	CU_ASSERT_TRUE(back.id.memory == ANY - 1 && back.base.era_index == ANY - 2 &&
 		       back.pending.index == ANY);
 	CU_ASSERT_EQUAL(memcmp(back.pending.payload, saved.pending.payload, saved.pending.size), 0);
 	CU_ASSERT_PTR_NULL(table_state_decode(&back, bytes, size / 2));
@@ -136,12 +270,21 @@ static void the_largest_state_comes_back_whole(void)
 	free(table);
 }
 
+static void the_largest_state_is_within_its_bound_and_comes_back_whole(void)
+{
+	check_largest_state(1);
+	check_largest_state(PARTITION_COUNT_MAX);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
-		UNIT_TEST(a_batch_of_the_largest_commands_fits_one_datagram),
+		UNIT_TEST(a_batch_of_the_largest_commands_of_each_verb_fits_one_datagram),
+		UNIT_TEST(a_loss_takes_an_entry_of_its_own),
+		UNIT_TEST(the_largest_packet_is_within_its_bound),
+		UNIT_TEST(an_ask_comes_back_whole),
 		UNIT_TEST(an_entry_that_this_release_cannot_apply_is_refused),
-		UNIT_TEST(the_largest_state_comes_back_whole),
+		UNIT_TEST(the_largest_state_is_within_its_bound_and_comes_back_whole),
 		{ NULL, NULL },
 	};
 

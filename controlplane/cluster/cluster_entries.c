@@ -1,0 +1,97 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Reads the table, and gathers proposals. */
+#include "controlplane/cluster/cluster_entries.h"
+
+#include "controlplane/cluster/cluster_state.h"
+#include "controlplane/legacy/gossip_votes.h"
+#include <string.h>
+
+const struct cluster_table *cluster_table_of(const struct cluster *cluster)
+{
+	const struct cluster_table *table =
+		cluster->table.node ? table_node_table(cluster->table.node) : NULL;
+
+	return table && table->partition_count > 0 ? table : NULL;
+}
+
+const struct raft *cluster_raft(const struct cluster *cluster)
+{
+	return table_node_raft(cluster->table.node);
+}
+
+const struct partition_entry *cluster_entry(const struct cluster *cluster, uint32_t partition)
+{
+	const struct cluster_table *table = cluster_table_of(cluster);
+
+	return table ? &table->entries[partition]
+		     : &gossip_vote_of(cluster->gossip, partition)->accepted;
+}
+
+const struct partition_entry *cluster_own_entry(const struct cluster *cluster, uint32_t partition)
+{
+	static const struct partition_entry none;
+	const struct partition_entry *entry = cluster_entry(cluster, partition);
+	const struct node_life self = cluster_life(cluster);
+
+	if (!cluster_uses_table(cluster))
+		return &gossip_vote_of(cluster->gossip, partition)->own;
+	return partition_entry_names(entry, &self) ? entry : &none;
+}
+
+/* Without the table, the winner of a vote may begin to serve at any moment before the map shows that. */
+bool cluster_is_voted_out(const struct cluster *cluster, uint32_t partition)
+{
+	const struct partition_entry *entry = cluster_entry(cluster, partition);
+	const struct node_life self = cluster_life(cluster);
+
+	if (!cluster_uses_table(cluster))
+		return entry->epoch > partition_map_epoch(gossip_map(cluster->gossip), partition) &&
+		       entry->owner.id != self.id;
+	return !node_life_equals(&entry->owner, &self) ||
+	       partition_set_has(&cluster->outdated, partition);
+}
+
+bool cluster_is_active(const struct cluster *cluster, const struct node_life *life)
+{
+	const struct cluster_table *table = cluster_table_of(cluster);
+
+	return !table || cluster_table_standing_of(table, life) == TABLE_ACTIVE;
+}
+
+uint64_t cluster_id_of_name(const struct cluster *cluster, const char *name)
+{
+	const struct cluster_table *table = cluster_table_of(cluster);
+	char shown[NODE_NAME_SIZE];
+
+	for (uint32_t row = 0; table && row < table->member_end; row++) {
+		uint64_t id = table->members[row].life.id;
+
+		if (id != 0 &&
+		    strcmp(membership_name(cluster_members(cluster), id, shown), name) == 0)
+			return id;
+	}
+	return node_name_is_valid(name) ? node_id_of_name(name) : 0;
+}
+
+void cluster_propose(struct cluster *cluster, const struct table_command *command)
+{
+	struct table_driver *driver = &cluster->table;
+
+	if (!cluster_table_allows(cluster_table_of(cluster), command))
+		return;
+	driver->commands[driver->command_count++] = *command;
+	if (driver->command_count == TABLE_BATCH_MAX)
+		cluster_send_proposals(cluster);
+}
+
+void cluster_send_proposals(struct cluster *cluster)
+{
+	struct table_driver *driver = &cluster->table;
+
+	if (driver->command_count == 0)
+		return;
+	table_node_propose(driver->node, cluster_now(cluster), driver->commands,
+			   driver->command_count);
+	driver->command_count = 0;
+	cluster->options.host.wake(cluster->options.host.context);
+}

@@ -1,0 +1,270 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A slot, with all numbers in the byte order of the protocol:
+ *
+ *      0          8            16       24           32      40     44     48
+ *      +----------+------------+--------+------------+-------+------+------+----------------------------+
+ *      | checksum | "gdwtvot1" | number | cluster id | inode | size | zero | a TableState (table.proto) |
+ *
+ * The checksum is XXH3 of all that follows it. Of two slots that are whole, the one with the higher number counts.
+ */
+#include "controlplane/cluster/state_file.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <sys/file.h>
+#include <sys/param.h>
+#include <sys/stat.h>
+#include <sys/uio.h>
+#include <unistd.h>
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+#include "controlplane/table/table_message.h"
+#include "dataplane/wire/wire_codec.h"
+#include "storage/thread_start.h"
+
+#define MAGIC "gdwtvot1"
+enum { AT_MAGIC = 8, AT_NUMBER = 16, AT_CLUSTER = 24, AT_INODE = 32, AT_SIZE = 40, HEAD_SIZE = 48 };
+#define BLOCK_SIZE_MAX 4096u
+
+struct state_file {
+	struct state_file_options options;
+	int fd;
+	uint64_t inode;
+	size_t slot_size;
+	uint8_t *loaded; /* the state that the file had when it was opened */
+
+	/* The save under way. Only its thread touches these while 'is_running'. */
+	uint64_t number;
+	uint64_t cluster_id;
+	uint8_t *bytes;
+	size_t size;
+	int error;
+	bool is_removed;
+
+	bool is_running;
+	pthread_t thread;
+	int done_fd; /* an eventfd */
+	struct event *done;
+};
+
+static uint64_t checksum_of(const uint8_t *head, const uint8_t *bytes, size_t size)
+{
+	return XXH3_64bits_withSeed(bytes, size,
+				    XXH3_64bits(head + AT_MAGIC, HEAD_SIZE - AT_MAGIC));
+}
+
+/* ---- saving ---- */
+
+static int write_slot(const struct state_file *file)
+{
+	uint8_t head[HEAD_SIZE] = { 0 };
+	const struct iovec parts[] = { { head, sizeof(head) }, { file->bytes, file->size } };
+	ssize_t written;
+
+	memcpy(head + AT_MAGIC, MAGIC, AT_NUMBER - AT_MAGIC);
+	wire_put_u64(head + AT_NUMBER, file->number);
+	wire_put_u64(head + AT_CLUSTER, file->cluster_id);
+	wire_put_u64(head + AT_INODE, file->inode);
+	wire_put_u32(head + AT_SIZE, (uint32_t)file->size);
+	wire_put_u64(head, checksum_of(head, file->bytes, file->size));
+	written = pwritev(file->fd, parts, 2, (off_t)(file->number % 2 * file->slot_size));
+	if (written >= 0 && (size_t)written < HEAD_SIZE + file->size)
+		return -ENOSPC;
+	return written < 0 || fdatasync(file->fd) != 0 ? -errno : 0;
+}
+
+static int sync_folder(const char *path)
+{
+	char copy[PATH_MAX];
+	int fd, result;
+
+	snprintf(copy, sizeof(copy), "%s", path);
+	fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (fd < 0)
+		return -errno;
+	result = fsync(fd) == 0 || errno == EINVAL ? 0 : -errno;
+	close(fd);
+	return result;
+}
+
+static void *run(void *context)
+{
+	struct state_file *file = context;
+
+	file->error = write_slot(file);
+	if (file->error != 0)
+		file->is_removed =
+			unlink(file->options.path) == 0 && sync_folder(file->options.path) == 0;
+	eventfd_write(file->done_fd, 1);
+	return NULL;
+}
+
+static void on_done(evutil_socket_t fd, short events, void *context)
+{
+	struct state_file *file = context;
+	eventfd_t count;
+
+	(void)events;
+	if (eventfd_read(fd, &count) != 0)
+		return;
+	if (file->is_running)
+		pthread_join(file->thread, NULL);
+	file->is_running = false;
+	free(file->bytes);
+	file->bytes = NULL;
+	file->options.saved(file->options.context, file->error, file->is_removed);
+}
+
+void state_file_save(struct state_file *file, uint64_t cluster_id, uint8_t *bytes, size_t size)
+{
+	assert(!file->bytes && file->error == 0 && HEAD_SIZE + size <= file->slot_size);
+	file->number++;
+	file->cluster_id = cluster_id;
+	file->bytes = bytes;
+	file->size = size;
+	file->is_running = thread_start(&file->thread, run, file) == 0;
+	if (!file->is_running)
+		run(file);
+}
+
+/* ---- opening ---- */
+
+static bool is_whole(const struct state_file *file, const uint8_t *slot)
+{
+	uint32_t size = wire_get_u32(slot + AT_SIZE);
+
+	return memcmp(slot + AT_MAGIC, MAGIC, AT_NUMBER - AT_MAGIC) == 0 &&
+	       size <= file->slot_size - HEAD_SIZE &&
+	       wire_get_u64(slot + AT_INODE) == file->inode &&
+	       wire_get_u64(slot) == checksum_of(slot, slot + HEAD_SIZE, size);
+}
+
+static int load(struct state_file *file, uint8_t *slots, struct cluster_state_file *content)
+{
+	const uint8_t *newest = NULL;
+
+	if (pread(file->fd, slots, 2 * file->slot_size, 0) != (ssize_t)(2 * file->slot_size))
+		return -EIO;
+	for (const uint8_t *slot = slots; slot <= slots + file->slot_size;
+	     slot += file->slot_size) {
+		if (is_whole(file, slot) && wire_get_u64(slot + AT_NUMBER) > file->number) {
+			newest = slot;
+			file->number = wire_get_u64(slot + AT_NUMBER);
+		}
+	}
+	content->is_discarded =
+		!newest && (wire_get_u64(slots) | wire_get_u64(slots + file->slot_size)) != 0;
+	if (!newest)
+		return 0;
+	file->loaded = malloc(wire_get_u32(newest + AT_SIZE));
+	if (!file->loaded)
+		return -ENOMEM;
+	*content = (struct cluster_state_file){ .cluster_id = wire_get_u64(newest + AT_CLUSTER),
+						.bytes = file->loaded,
+						.size = wire_get_u32(newest + AT_SIZE) };
+	memcpy(file->loaded, newest + HEAD_SIZE, content->size);
+	/* The earlier process may have ended before this slot was on the disk. */
+	return fdatasync(file->fd) == 0 ? 0 : -errno;
+}
+
+/* The blocks are written, and not only reserved, so that a save need not wait for the file system's journal. */
+static int lay_out(const struct state_file *file, const uint8_t *zeros)
+{
+	ssize_t written =
+		ftruncate(file->fd, 0) == 0 ? pwrite(file->fd, zeros, 2 * file->slot_size, 0) : -1;
+
+	if (written >= 0 && (size_t)written < 2 * file->slot_size)
+		return -ENOSPC;
+	return written < 0 || fsync(file->fd) != 0 ? -errno : sync_folder(file->options.path);
+}
+
+/* A file of another size was never finished, or is of a cluster with another number of partitions. */
+static int open_slots(struct state_file *file, struct cluster_state_file *content)
+{
+	struct stat status;
+	uint8_t *slots;
+	int result;
+
+	file->fd = open(file->options.path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK,
+			0600);
+	if (file->fd < 0 || fstat(file->fd, &status) != 0)
+		return -errno;
+	if (!S_ISREG(status.st_mode))
+		return -EINVAL;
+	if (flock(file->fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+		return -EWOULDBLOCK;
+	file->inode = status.st_ino;
+	slots = calloc(2, file->slot_size);
+	if (!slots)
+		return -ENOMEM;
+	result = (size_t)status.st_size == 2 * file->slot_size ? load(file, slots, content)
+							       : lay_out(file, slots);
+	free(slots);
+	if (result == -ENOSPC)
+		unlink(file->options
+			       .path); /* a part of it would only take room from the snapshot */
+	return result;
+}
+
+static int create_events(struct state_file *file)
+{
+	file->done_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+	if (file->done_fd < 0)
+		return -errno;
+	file->done =
+		event_new(file->options.base, file->done_fd, EV_READ | EV_PERSIST, on_done, file);
+
+	return file->done && event_add(file->done, NULL) == 0 ? 0 : -ENOMEM;
+}
+
+int state_file_open(struct state_file **file, const struct state_file_options *options,
+		    struct cluster_state_file *content)
+{
+	struct state_file *new = calloc(1, sizeof(*new));
+	int result;
+
+	*content = (struct cluster_state_file){ 0 };
+	if (!new)
+		return -ENOMEM;
+	new->options = *options;
+	new->fd = new->done_fd = -1;
+	new->slot_size =
+		roundup(HEAD_SIZE + TABLE_STATE_SIZE(options->partition_count), BLOCK_SIZE_MAX);
+	result = open_slots(new, content);
+	if (result == 0)
+		result = create_events(new);
+	if (result != 0) {
+		*content = (struct cluster_state_file){ 0 };
+		state_file_close(new);
+		return result;
+	}
+	*file = new;
+	return 0;
+}
+
+void state_file_close(struct state_file *file)
+{
+	if (!file)
+		return;
+	if (file->is_running)
+		pthread_join(file->thread, NULL);
+	if (file->done)
+		event_free(file->done);
+
+	if (file->done_fd >= 0)
+		close(file->done_fd);
+	if (file->fd >= 0)
+		close(file->fd);
+	free(file->bytes);
+	free(file->loaded);
+	free(file);
+}

@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The file in which a node keeps its votes and its copy of the table, beside its snapshot. */
+#ifndef CONTROLPLANE_CLUSTER_STATE_FILE_H
+#define CONTROLPLANE_CLUSTER_STATE_FILE_H
+
+#include <event2/event.h>
+
+#include "controlplane/cluster/cluster_config.h"
+
+/* The snapshot's path with this ending is the file's. */
+#define STATE_FILE_ENDING ".votes"
+
+struct state_file_options {
+	const char *path;
+	uint32_t partition_count;
+	struct event_base *base;
+	/* A save is over; 'error' is 0 or -errno. After a failure the file is removed if that is possible, and no save may follow. */
+	void (*saved)(void *context, int error, bool is_removed);
+	void *context;
+};
+
+/* The file has two slots of a fixed size. A save overwrites the older one, so a crash leaves the other whole, and most file systems need no free space for it.
+ * A copy of the file counts as empty: a node that began from old votes could give the contrary ones.
+ *
+ * Thread safety: none; the event loop owns it. A thread of its own waits for the disk.
+ */
+struct state_file;
+
+/* Creates the file if necessary, and locks it. '*content' lives as long as '*file'. 0, or -errno; -EWOULDBLOCK: another process has it. */
+int state_file_open(struct state_file **file, const struct state_file_options *options,
+		    struct cluster_state_file *content);
+
+/* Waits for a save that is under way, without calling 'saved'. Accepts NULL. */
+void state_file_close(struct state_file *file);
+
+/* As cluster_host.save_table(). */
+void state_file_save(struct state_file *file, uint64_t cluster_id, uint8_t *bytes, size_t size);
+
+#endif

@@ -1,0 +1,427 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The table's packets travel inside those of gossip, and a whole table inside an exchange of states. */
+#include "controlplane/cluster/table_driver.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+#include <rte_common.h>
+
+#include "controlplane/cluster/cluster_doubts.h"
+#include "controlplane/cluster/cluster_state.h"
+#include "dataplane/wire/wire_format.h"
+#include "controlplane/cluster/cluster_deaths.h"
+#include "controlplane/legacy/gossip_votes.h"
+
+static_assert(GOSSIP_HEADER_SIZE_MAX + GOSSIP_RECORD_OVERHEAD + TABLE_PACKET_SIZE_MAX <=
+		      GOSSIP_PACKET_SIZE_MAX,
+	      "a packet of the table fits into one of gossip");
+
+/* Between two questions to members that have a newer table: for entries, and for all of it. */
+#define MEET_MS 20u
+#define FETCH_MS 200u
+/* Steps of the machine before other events have their turn. */
+#define STEPS_MAX 16u
+/* Bits of a stamp for the index. The era is above them. */
+#define STAMP_INDEX_BITS 40u
+
+struct table_letter {
+	struct table_letter *next;
+	size_t size;
+	uint8_t bytes[];
+};
+
+/* ---- the machine's host ---- */
+
+/* The machine must not be called while it sends. Without memory the packet is lost, as on the network. */
+static void send_to_self(struct table_driver *driver, const uint8_t *bytes, size_t size)
+{
+	struct table_letter *letter = malloc(sizeof(*letter) + size);
+
+	if (!letter)
+		return;
+	*letter = (struct table_letter){ .size = size };
+	memcpy(letter->bytes, bytes, size);
+	*(driver->letters ? &driver->last_letter->next : &driver->letters) = letter;
+	driver->last_letter = letter;
+	driver->due_ms = 0;
+}
+
+static void on_send(void *context, uint64_t id, const uint8_t *bytes, size_t size)
+{
+	struct cluster *cluster = context;
+	const struct cluster_host *host = &cluster->options.host;
+	const struct member *member = membership_find(cluster_members(cluster), id);
+	uint8_t packet[GOSSIP_PACKET_SIZE_MAX];
+
+	if (id == cluster->config.self.id)
+		send_to_self(&cluster->table, bytes, size);
+	else if (member && !node_address_is_none(&member->node.control))
+		host->send(host->context, &member->node.control, packet,
+			   gossip_wrap_table(cluster->gossip, &(struct gossip_slice){ bytes, size },
+					     packet));
+}
+
+/* The other node fetches the table, so that it gets one at a time however many members notice that it is behind. */
+static void on_send_state(void *context, uint64_t id)
+{
+	on_send(context, id, (const uint8_t *)"", 0);
+}
+
+static void on_save(void *context)
+{
+	struct cluster *cluster = context;
+	const struct cluster_host *host = &cluster->options.host;
+	size_t size;
+	uint8_t *bytes = table_node_state(cluster->table.node, &size);
+
+	if (!bytes)
+		abort(); /* the machine has no way to put a save off */
+	host->save_table(host->context, gossip_cluster_id(cluster->gossip), bytes, size);
+}
+
+static bool on_has_left(void *context, const struct node_life *life)
+{
+	const struct member *member = membership_find(cluster_members(context), life->id);
+
+	return member && member_state(member) >= MEMBER_LEFT &&
+	       life->generation <= member->node.generation;
+}
+
+void cluster_table_saved(struct cluster *cluster, enum cluster_save outcome)
+{
+	cluster->table.last_save = outcome;
+	cluster->table.has_saved = true;
+	if (outcome == CLUSTER_SAVED)
+		table_node_saved(cluster->table.node);
+	else
+		table_node_lose_disk(cluster->table.node);
+	table_driver_run(cluster);
+	cluster_settle(cluster);
+}
+
+/* ---- life ---- */
+
+struct table_member table_driver_describe(const struct node *node)
+{
+	return (struct table_member){
+		.life = { node->id, node->generation },
+		.memory = TABLE_MEMORY_UNKNOWN,
+		.place = XXH3_64bits_withSeed(node->control.ip, sizeof(node->control.ip),
+					      node->control.port),
+		.zone = node->zone,
+		.lease_ms = node->fence_ms,
+		.standing = TABLE_ACTIVE,
+	};
+}
+
+/* 'state' is the content of the state file, or NULL. */
+static bool create_node(struct cluster *cluster, const uint8_t *state, size_t size)
+{
+	struct table_options options = {
+		.host = { cluster, on_send, on_send_state,
+			  cluster->options.host.save_table ? on_save : NULL, on_has_left },
+		.self = table_driver_describe(gossip_self(cluster->gossip)),
+	};
+
+	options.self.memory =
+		RTE_MAX(world_random_u64(cluster->options.world), TABLE_MEMORY_UNKNOWN + 1);
+	options.self.lease_ms = cluster->config.fence_ms;
+	options.self.may_vote = !cluster->config.never_votes;
+	if (table_node_create(&cluster->table.node, &options, cluster_now(cluster), state, size) !=
+	    0)
+		return false;
+	cluster->table.has_saved = state || !cluster->options.host.save_table;
+	cluster->table.due_ms = 0;
+	gossip_end_votes(cluster->gossip);
+	return true;
+}
+
+bool table_driver_open(struct cluster *cluster)
+{
+	return cluster->table.node || create_node(cluster, NULL, 0);
+}
+
+void table_driver_found(struct cluster *cluster, struct cluster_table *table)
+{
+	table_node_found(cluster->table.node, cluster_now(cluster), table);
+	cluster->table.due_ms = 0;
+}
+
+static void take_state(struct cluster *cluster, const uint8_t *bytes, size_t size)
+{
+	if (table_driver_open(cluster))
+		cluster->table.malformed +=
+			table_node_take_state(cluster->table.node, cluster_now(cluster), bytes,
+					      size) != 0;
+}
+
+/* Without memory the cluster begins with the old votes, and switches later. */
+static void found_cluster(struct cluster *cluster)
+{
+	struct cluster_table *table = cluster_table_create(cluster->config.partition_count);
+
+	if (!table || !table_driver_open(cluster)) {
+		free(table);
+		return;
+	}
+	for (uint32_t p = 0; p < table->partition_count; p++)
+		table->entries[p] =
+			(struct partition_entry){ .epoch = 1, .owner = cluster_life(cluster) };
+	table_driver_found(cluster, table);
+}
+
+/* A snapshot has a copy of the table, but none of the node's votes. */
+static void recall(struct cluster *cluster)
+{
+	const struct cluster_state_file *file = &cluster->config.state_file;
+	const struct cluster_kept *kept = cluster->config.kept;
+	uint64_t id = gossip_cluster_id(cluster->gossip);
+	struct gossip_state state;
+
+	if (file->cluster_id == id && !create_node(cluster, file->bytes, file->size))
+		log_warning(cluster->options.log, "cluster",
+			    "cannot use its state file, which is another node's or of a later "
+			    "release: it votes as a new member");
+	if (!kept || kept->cluster_id != id ||
+	    gossip_state_decode(&state, kept->latest, kept->latest_size) != 0)
+		return;
+	if (state.table.size > 0)
+		take_state(cluster, state.table.bytes, state.table.size);
+	gossip_state_release(&state);
+}
+
+void table_driver_start(struct cluster *cluster)
+{
+	if (cluster->config.state_file.has_failed)
+		cluster->table.last_save = CLUSTER_SAVE_REMOVED_FILE;
+	if (!cluster->config.has_bus ||
+	    !(gossip_self(cluster->gossip)->features & WIRE_FEATURE_TABLE))
+		return;
+	if (cluster->is_founder)
+		found_cluster(cluster);
+	else
+		recall(cluster);
+}
+
+void table_driver_destroy(struct table_driver *driver)
+{
+	while (driver->letters) {
+		struct table_letter *letter = driver->letters;
+
+		driver->letters = letter->next;
+		free(letter);
+	}
+	table_node_destroy(driver->node);
+}
+
+/* ---- what comes ---- */
+
+static bool is_due(const struct cluster *cluster, uint64_t *at_ms, uint32_t interval_ms)
+{
+	if (cluster_now(cluster) < *at_ms)
+		return false;
+	*at_ms = cluster_now(cluster) + interval_ms;
+	return true;
+}
+
+void table_driver_hear(struct cluster *cluster, const struct gossip_action *action)
+{
+	struct table_driver *driver = &cluster->table;
+
+	if (!cluster_uses_table(cluster))
+		legacy_see_table(cluster);
+	if (action->kind == GOSSIP_TABLE_STATE) {
+		take_state(cluster, action->bytes, action->size);
+	} else if (!cluster_uses_table(cluster) ||
+		   (action->kind == GOSSIP_TABLE_PACKET && action->size == 0)) {
+		if (is_due(cluster, &driver->fetch_at_ms, FETCH_MS))
+			cluster_exchange(cluster, &action->to, GOSSIP_SCOPE_MAP,
+					 (struct cluster_exchange_purpose){
+						 .kind = CLUSTER_EXCHANGE_GOSSIP });
+	} else if (action->kind == GOSSIP_TABLE_PACKET) {
+		driver->malformed += table_node_take(driver->node, cluster_now(cluster),
+						     action->bytes, action->size) != 0;
+	} else if (is_due(cluster, &driver->meet_at_ms, MEET_MS)) {
+		table_node_meet(driver->node, action->id);
+	}
+	driver->due_ms = 0;
+}
+
+/* ---- following the table ---- */
+
+/* This is the only place that writes the map. */
+static void copy_owners(struct cluster *cluster, const struct cluster_table *table)
+{
+	const struct partition_map *map = gossip_map(cluster->gossip);
+	uint64_t stamp = map->stamp;
+
+	for (uint32_t p = 0; p < table->partition_count; p++) {
+		const struct partition_owner owner = { p, table->entries[p].epoch,
+						       table->entries[p].owner.id };
+
+		if (owner.epoch == partition_map_epoch(map, p) &&
+		    owner.owner == partition_map_owner(map, p))
+			continue;
+		if (partition_set_has(&cluster->held, p))
+			partition_set_add(&cluster->outdated, p);
+		gossip_set_owner(cluster->gossip, &owner);
+		cluster_note_owner(cluster, &owner);
+	}
+	if (map->stamp != stamp)
+		cluster_map_changed(cluster);
+}
+
+static void announce_way(struct cluster *cluster)
+{
+	struct node self = *gossip_self(cluster->gossip);
+
+	legacy_see_table(cluster);
+	self.way = NODE_WAY_TABLE;
+	cluster_step(cluster, &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });
+}
+
+/* Another node may have served newer values in a part of the earlier era that is forgotten. */
+static void enter_era(struct cluster *cluster)
+{
+	cluster->doubts_all |=
+		cluster_is_cache(cluster) && cluster->config.is_fencing && cluster->lease.was_held;
+	log_warning(cluster->options.log, "cluster",
+		    cluster_is_cache(cluster) && cluster->config.is_fencing
+			    ? "most voters have lost their memory, so the cluster begins a new "
+			      "era: this cache deletes its items, and serves again when all "
+			      "earlier leases are over"
+			    : "most voters have lost their memory, so the cluster begins a new "
+			      "era: it may have lost writes, and serves again when all earlier "
+			      "leases are over");
+}
+
+/* The leader settles an era only after it has led for two leases, so the loss is in the table by then. */
+static void note_loss_of_era(struct cluster *cluster, const struct cluster_table *table)
+{
+	const struct raft *raft = cluster_raft(cluster);
+
+	if (!table->is_settling || raft->role != RAFT_LEADER || cluster_is_cache(cluster) ||
+	    raft_term_compare(cluster->table.noted_era, raft->saved.base.era) == 0)
+		return;
+	cluster->table.noted_era = raft->saved.base.era;
+	for (uint32_t p = 0; p < table->partition_count; p++)
+		cluster_note_loss(cluster, p, LOSS_FORGOTTEN_VOTE, 0);
+}
+
+/* Returns whether the table has changed. */
+static bool follow_table(struct cluster *cluster, const struct cluster_table *table)
+{
+	const struct raft_position before = cluster->table.position,
+				   now = raft_position(cluster_raft(cluster));
+
+	if (raft_position_compare(&before, &now) == 0)
+		return false;
+	cluster->table.position = now;
+	gossip_use_table(cluster->gossip,
+			 now.era.number << STAMP_INDEX_BITS | now.index | UINT64_C(1) << 63);
+	copy_owners(cluster, table);
+	if (before.era.number == 0)
+		announce_way(cluster);
+	else if (raft_term_compare(before.era, now.era) != 0)
+		enter_era(cluster);
+	cluster_wake_listener(cluster);
+	return true;
+}
+
+static void follow_lease(struct cluster *cluster)
+{
+	uint64_t until_ms = RTE_MAX(table_node_serves_until_ms(cluster->table.node),
+				    cluster->legacy.last_lease_ms);
+
+	cluster_set_lease(cluster, cluster_now(cluster) < until_ms, until_ms);
+}
+
+/* ---- turns ---- */
+
+static void describe_self(struct cluster *cluster)
+{
+	struct table_node *node = cluster->table.node;
+
+	table_node_set_generation(node, gossip_self(cluster->gossip)->generation);
+	table_node_set_may_vote(
+		node, !cluster->config.never_votes &&
+			      cluster->table.last_save != CLUSTER_SAVE_LEFT_OLD_FILE &&
+			      !cluster_is_leaving(cluster) && !cluster->leaving.is_stopping);
+	table_node_set_fit(node,
+			   !cluster->is_excluded && !cluster_is_in(cluster, CLUSTER_LEFT) &&
+				   !cluster->table.lacks_data_network &&
+				   (!cluster->is_stalled || cluster_count_members(cluster) == 1));
+}
+
+static void watch_data_network(struct cluster *cluster)
+{
+	bool lacks = cluster_lacks_data_network(cluster);
+
+	if (lacks && !cluster->table.lacks_data_network)
+		log_error(cluster->options.log, "cluster",
+			  "most members do not reach this cache on the data network, so it lets "
+			  "them take its partitions over: repair that network");
+	cluster->table.lacks_data_network = lacks;
+}
+
+static void run_machine(struct cluster *cluster)
+{
+	struct table_driver *driver = &cluster->table;
+	uint64_t now_ms = cluster_now(cluster);
+	uint64_t due_ms = table_node_run(driver->node, now_ms);
+
+	for (uint32_t step = 0; step < STEPS_MAX && driver->letters; step++) {
+		struct table_letter *letter = driver->letters;
+
+		driver->letters = NULL;
+		while (letter) {
+			struct table_letter *next = letter->next;
+
+			table_node_take(driver->node, now_ms, letter->bytes, letter->size);
+			free(letter);
+			letter = next;
+		}
+		due_ms = table_node_run(driver->node, now_ms);
+	}
+	driver->due_ms = driver->letters ? 0 : due_ms;
+}
+
+void table_driver_run(struct cluster *cluster)
+{
+	struct table_driver *driver = &cluster->table;
+	bool has_changed, repeats;
+
+	if (!driver->node)
+		return;
+	describe_self(cluster);
+	run_machine(cluster);
+	if (!cluster_uses_table(cluster))
+		return;
+	has_changed = follow_table(cluster, cluster_table_of(cluster));
+	follow_lease(cluster);
+	if (cluster->leaving.vote_until_ms != 0 && !cluster->is_ended &&
+	    !table_node_is_needed(driver->node))
+		cluster->tick_at_ms = 0; /* a stopping node that has lost its vote ends at once */
+	repeats = is_due(cluster, &driver->repeat_at_ms, CLUSTER_TICK_MS);
+	if (!has_changed && !repeats)
+		return;
+	note_loss_of_era(cluster, cluster_table_of(cluster));
+	cluster_follow_losses(cluster, repeats);
+	cluster_follow_copies(cluster, repeats);
+	cluster_follow_takes(cluster, repeats);
+	if (repeats) {
+		watch_data_network(cluster);
+		cluster_tend_members(cluster);
+	}
+	cluster_send_proposals(cluster);
+}
+
+void table_driver_hurry(struct cluster *cluster)
+{
+	cluster->table.repeat_at_ms = cluster->table.due_ms = 0;
+	cluster->options.host.wake(cluster->options.host.context);
+}

@@ -1,0 +1,275 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What a node finds in its state file after saves, crashes, copies and failures of the disk. */
+#include "controlplane/cluster/state_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "controlplane/table/table_message.h"
+#include "tests/unit/unit.h"
+
+#define PARTITIONS 16u
+#define CLUSTER_ID 77u
+/* No save has ended in time. */
+#define NO_RESULT 1
+
+struct stage {
+	char folder[32];
+	char path[64];
+	struct event_base *base;
+	struct state_file *file;
+	struct cluster_state_file content;
+	int result; /* of the last attempt to save */
+};
+
+static void on_saved(void *context, int error, bool is_removed)
+{
+	struct stage *stage = context;
+
+	stage->result = error;
+	CU_ASSERT_EQUAL(is_removed, error != 0);
+	event_base_loopbreak(stage->base);
+}
+
+static int open_file(struct stage *stage, struct state_file **file, uint32_t partition_count)
+{
+	const struct state_file_options options = { stage->path, partition_count, stage->base,
+						    on_saved, stage };
+
+	return state_file_open(file, &options, &stage->content);
+}
+
+static void reopen(struct stage *stage, uint32_t partition_count)
+{
+	state_file_close(stage->file);
+	CU_ASSERT_EQUAL_FATAL(open_file(stage, &stage->file, partition_count), 0);
+}
+
+static void stage_begin(struct stage *stage)
+{
+	*stage = (struct stage){ .folder = "/tmp/godwit-state-XXXXXX", .base = event_base_new() };
+	CU_ASSERT_PTR_NOT_NULL_FATAL(mkdtemp(stage->folder));
+	snprintf(stage->path, sizeof(stage->path), "%s/node" STATE_FILE_ENDING, stage->folder);
+	reopen(stage, PARTITIONS);
+}
+
+static void stage_end(struct stage *stage)
+{
+	state_file_close(stage->file);
+	event_base_free(stage->base);
+	CU_ASSERT_TRUE(unlink(stage->path) == 0 && rmdir(stage->folder) == 0);
+}
+
+static void on_timeout(evutil_socket_t fd, short events, void *context)
+{
+	(void)fd, (void)events;
+	on_saved(context, NO_RESULT, true);
+}
+
+static int await_result(struct stage *stage)
+{
+	struct event *timeout = evtimer_new(stage->base, on_timeout, stage);
+
+	evtimer_add(timeout, &(struct timeval){ .tv_sec = 20 });
+	event_base_dispatch(stage->base);
+	event_free(timeout);
+	return stage->result;
+}
+
+static int save(struct stage *stage, const char *text)
+{
+	state_file_save(stage->file, CLUSTER_ID, (uint8_t *)strdup(text), strlen(text));
+	return await_result(stage);
+}
+
+/* Whether the file had that state when it was opened. */
+static bool has(const struct stage *stage, const char *text)
+{
+	return stage->content.cluster_id == CLUSTER_ID && stage->content.size == strlen(text) &&
+	       memcmp(stage->content.bytes, text, strlen(text)) == 0;
+}
+
+static bool is_empty(const struct stage *stage)
+{
+	return stage->content.cluster_id == 0 && !stage->content.bytes && stage->content.size == 0;
+}
+
+/* The caller frees the result. */
+static char *read_all(int fd, size_t *size)
+{
+	struct stat status;
+	char *bytes;
+
+	CU_ASSERT_EQUAL_FATAL(fstat(fd, &status), 0);
+	*size = (size_t)status.st_size;
+	bytes = malloc(*size);
+	CU_ASSERT_EQUAL_FATAL(pread(fd, bytes, *size, 0), status.st_size);
+	return bytes;
+}
+
+/* Changes the last byte of that state in the file, as if a crash had kept it from the disk. */
+static void tear(const struct stage *stage, const char *text)
+{
+	int fd = open(stage->path, O_RDWR);
+	size_t size;
+	char *bytes = read_all(fd, &size);
+	const char *found = memmem(bytes, size, text, strlen(text));
+
+	CU_ASSERT_PTR_NOT_NULL_FATAL(found);
+	CU_ASSERT_EQUAL(pwrite(fd, "", 1, found + strlen(text) - 1 - bytes), 1);
+	free(bytes);
+	close(fd);
+}
+
+static void a_new_file_is_empty_and_the_largest_state_comes_back(void)
+{
+	const size_t size = TABLE_STATE_SIZE(PARTITIONS);
+	char *text = calloc(1, size + 1);
+	struct stage stage;
+
+	stage_begin(&stage);
+	CU_ASSERT_TRUE(is_empty(&stage));
+	reopen(&stage, PARTITIONS);
+	CU_ASSERT_TRUE(is_empty(&stage));
+	for (size_t slot = 0; slot < 2; slot++) {
+		for (size_t i = 0; i < size; i++)
+			text[i] = (char)('a' + (i + slot) % 23);
+		CU_ASSERT_EQUAL(save(&stage, text), 0);
+		reopen(&stage, PARTITIONS);
+		CU_ASSERT_TRUE(has(&stage, text));
+	}
+	free(text);
+	stage_end(&stage);
+}
+
+static void the_newer_slot_wins(void)
+{
+	static const char *const texts[] = { "the first state", "the second", "a third", "fourth" };
+	struct stage stage;
+
+	stage_begin(&stage);
+	for (uint32_t i = 0; i < 4; i++) {
+		CU_ASSERT_EQUAL(save(&stage, texts[i]), 0);
+		reopen(&stage, PARTITIONS);
+		CU_ASSERT_TRUE(has(&stage, texts[i]));
+	}
+	stage_end(&stage);
+}
+
+static void a_torn_newer_slot_falls_back_to_the_older_one(void)
+{
+	struct stage stage;
+
+	stage_begin(&stage);
+	CU_ASSERT_TRUE(save(&stage, "older") == 0 && save(&stage, "newer") == 0);
+	tear(&stage, "newer");
+	reopen(&stage, PARTITIONS);
+	CU_ASSERT_TRUE(has(&stage, "older"));
+	/* The next save goes to the torn slot, so a second crash leaves the whole one, too. */
+	CU_ASSERT_EQUAL(save(&stage, "again"), 0);
+	tear(&stage, "again");
+	reopen(&stage, PARTITIONS);
+	CU_ASSERT_TRUE(has(&stage, "older"));
+	stage_end(&stage);
+}
+
+static void a_copy_of_the_file_counts_as_empty(void)
+{
+	struct stage stage;
+	int original, copy;
+	char *bytes;
+	size_t size;
+
+	stage_begin(&stage);
+	CU_ASSERT_EQUAL(save(&stage, "votes"), 0);
+	/* The original stays open, so the copy cannot get its inode. */
+	original = open(stage.path, O_RDONLY);
+	bytes = read_all(original, &size);
+	CU_ASSERT_EQUAL(unlink(stage.path), 0);
+	copy = open(stage.path, O_WRONLY | O_CREAT | O_EXCL, 0600);
+	CU_ASSERT_EQUAL(write(copy, bytes, size), (ssize_t)size);
+	close(copy);
+	close(original);
+	free(bytes);
+	reopen(&stage, PARTITIONS);
+	CU_ASSERT_TRUE(is_empty(&stage));
+	CU_ASSERT_EQUAL(save(&stage, "new votes"), 0);
+	reopen(&stage, PARTITIONS);
+	CU_ASSERT_TRUE(has(&stage, "new votes"));
+	stage_end(&stage);
+}
+
+static void a_file_for_another_number_of_partitions_counts_as_empty(void)
+{
+	struct stage stage;
+
+	stage_begin(&stage);
+	CU_ASSERT_TRUE(save(&stage, "few") == 0 && save(&stage, "still few") == 0);
+	reopen(&stage, PARTITION_COUNT_MAX);
+	CU_ASSERT_TRUE(is_empty(&stage));
+	CU_ASSERT_EQUAL(save(&stage, "many"), 0);
+	reopen(&stage, PARTITION_COUNT_MAX);
+	CU_ASSERT_TRUE(has(&stage, "many"));
+	reopen(&stage, PARTITIONS);
+	CU_ASSERT_TRUE(is_empty(&stage));
+	stage_end(&stage);
+}
+
+static void a_second_opener_is_refused_and_changes_nothing(void)
+{
+	struct state_file *second = NULL;
+	struct stage stage;
+
+	stage_begin(&stage);
+	CU_ASSERT_EQUAL(save(&stage, "votes"), 0);
+	CU_ASSERT_EQUAL(open_file(&stage, &second, PARTITION_COUNT_MAX), -EWOULDBLOCK);
+	CU_ASSERT_TRUE(!second && is_empty(&stage));
+	state_file_close(second);
+	reopen(&stage, PARTITIONS);
+	CU_ASSERT_TRUE(has(&stage, "votes"));
+	stage_end(&stage);
+}
+
+/* The node goes on voting from memory, so its next life must not find the votes before. */
+static void a_failed_save_removes_the_file(void)
+{
+	struct rlimit usual;
+	struct stage stage;
+	int result;
+
+	stage_begin(&stage);
+	CU_ASSERT_EQUAL(save(&stage, "earlier"), 0);
+	signal(SIGXFSZ, SIG_IGN);
+	CU_ASSERT_EQUAL_FATAL(getrlimit(RLIMIT_FSIZE, &usual), 0);
+	CU_ASSERT_EQUAL_FATAL(setrlimit(RLIMIT_FSIZE, &(struct rlimit){ 0, usual.rlim_max }), 0);
+	result = save(&stage, "votes");
+	CU_ASSERT_EQUAL_FATAL(setrlimit(RLIMIT_FSIZE, &usual), 0);
+	CU_ASSERT_EQUAL(result, -EFBIG);
+	reopen(&stage, PARTITIONS);
+	CU_ASSERT_EQUAL(stage.content.size, 0);
+	CU_ASSERT_FALSE(stage.content.is_discarded);
+	stage_end(&stage);
+}
+
+int main(void)
+{
+	static const struct unit_test tests[] = {
+		UNIT_TEST(a_new_file_is_empty_and_the_largest_state_comes_back),
+		UNIT_TEST(the_newer_slot_wins),
+		UNIT_TEST(a_torn_newer_slot_falls_back_to_the_older_one),
+		UNIT_TEST(a_copy_of_the_file_counts_as_empty),
+		UNIT_TEST(a_file_for_another_number_of_partitions_counts_as_empty),
+		UNIT_TEST(a_second_opener_is_refused_and_changes_nothing),
+		UNIT_TEST(a_failed_save_removes_the_file),
+		{ NULL, NULL },
+	};
+
+	return unit_run("state_file", tests);
+}
