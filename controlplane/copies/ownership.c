@@ -210,6 +210,17 @@ void ownership_follow(struct keeper *keeper, struct kept *kept)
 
 /* ---- commands ---- */
 
+/* The first table after the switch names each owner's present life. If that is a later one than sent the copy, it has no data, and never expires. */
+static bool has_owner_restarted(const struct keeper *keeper, const struct kept *kept)
+{
+	const struct partition_entry *entry =
+		cluster_entry(keeper->options.cluster, kept->partition);
+	const struct node_life *peer = &kept->held.peer.life;
+
+	return held_by_heir(&kept->held) && entry->epoch == kept->held.first.epoch &&
+	       entry->owner.id == peer->id && entry->owner.generation > peer->generation;
+}
+
 /* An heir that has not got the owner's word, or a former owner after its heir, has to wait until the other has expired. */
 static enum table_verb choose_verb(const struct keeper *keeper, const struct kept *kept)
 {
@@ -217,7 +228,9 @@ static enum table_verb choose_verb(const struct keeper *keeper, const struct kep
 		return TABLE_SET_BACKUPS;
 	if (partition_entry_names(&kept->proposal.expected, &keeper->self))
 		return TABLE_TAKE_COPY;
-	return held_is(&kept->held, HEIR_VERIFIED) ? TABLE_TAKE_GIVEN : TABLE_TAKE_VACANT;
+	return held_is(&kept->held, HEIR_VERIFIED) || has_owner_restarted(keeper, kept)
+		       ? TABLE_TAKE_GIVEN
+		       : TABLE_TAKE_VACANT;
 }
 
 void ownership_run(struct keeper *keeper, struct kept *kept)

@@ -663,6 +663,15 @@ static void clusters_switch_under_all_faults(void)
 					   .faults = SIM_FAULT_ALL });
 }
 
+/* In this run the source of a move restarts during the switch. */
+static void a_seed_that_has_failed(void)
+{
+	run(&(struct sim_options){ .seed = 120900338,
+				   .way = SIM_WAY_SWITCH,
+				   .is_cache = true,
+				   .faults = SIM_FAULT_ALL });
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -692,6 +701,7 @@ int main(void)
 		UNIT_TEST(a_fault_at_any_step_of_the_switch_loses_nothing),
 		UNIT_TEST(the_switch_fails_no_request),
 		UNIT_TEST(clusters_switch_under_all_faults),
+		UNIT_TEST(a_seed_that_has_failed),
 		{ 0 },
 	};
 
