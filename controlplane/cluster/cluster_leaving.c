@@ -102,7 +102,8 @@ static bool have_clients_gone(struct cluster *cluster)
 	       !can_be_relieved(cluster);
 }
 
-static bool may_another_vote(const struct cluster *cluster)
+/* With 'is_now' that member must also be able to take a vote at present. */
+static bool may_another_vote(const struct cluster *cluster, bool is_now)
 {
 	const struct cluster_table *table = cluster_table_of(cluster);
 
@@ -111,8 +112,9 @@ static bool may_another_vote(const struct cluster *cluster)
 		const struct table_member *row =
 			member ? cluster_table_find(table, member->node.id) : NULL;
 
-		if (row && row->may_vote && row->standing == TABLE_ACTIVE &&
-		    !cluster_is_end_proven(cluster, &row->life))
+		if (row && row->may_vote &&
+		    (!is_now || (row->standing == TABLE_ACTIVE &&
+				 !cluster_is_end_proven(cluster, &row->life))))
 			return true;
 	}
 	return false;
@@ -122,7 +124,7 @@ static bool may_another_vote(const struct cluster *cluster)
 static bool is_vote_needed(const struct cluster *cluster)
 {
 	return cluster_uses_table(cluster) && table_node_is_needed(cluster->table.node) &&
-	       may_another_vote(cluster);
+	       may_another_vote(cluster, true);
 }
 
 static void try_to_leave(struct cluster *cluster)
@@ -272,7 +274,7 @@ static int may_leave(const struct cluster *cluster, char *error)
 		result = cluster_need_majority(cluster, cluster->config.is_fencing, error);
 	if (result == 0)
 		result = need_takers(cluster, error);
-	if (result == 0 && cluster_uses_table(cluster) && !may_another_vote(cluster))
+	if (result == 0 && cluster_uses_table(cluster) && !may_another_vote(cluster, false))
 		return refuse(error, -EPERM,
 			      "no other living member may vote, so the cluster would stop: add a "
 			      "node without cluster.votes: off first");
