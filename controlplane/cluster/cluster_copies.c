@@ -317,8 +317,7 @@ enum cluster_vacancy cluster_vacancy(const struct cluster *cluster, uint32_t par
 	struct partition_set moving;
 
 	if (!cluster_has_lease(cluster) || cluster->is_excluded ||
-	    partition_set_has(&cluster->taken, partition) ||
-	    partition_set_has(&cluster->passing, partition))
+	    cluster_is_asking_for(cluster, partition))
 		return CLUSTER_NO_VACANCY;
 	if (is_forced(cluster, partition))
 		return CLUSTER_VACANCY_FORCED;

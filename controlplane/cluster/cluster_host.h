@@ -82,7 +82,7 @@ void cluster_turn(struct cluster *cluster);
 uint64_t cluster_due_ms(const struct cluster *cluster);
 #define CLUSTER_TICK_MS 100u
 
-/* An attempt to save is over. After a failure the host tries again, and the node gives its vote up meanwhile. */
+/* How a save has ended. No further save follows one that has failed. */
 enum cluster_save {
 	CLUSTER_SAVED,
 	/* After a failure the node keeps its votes in memory for the rest of its life, as one without a disk does. */
