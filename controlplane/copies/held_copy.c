@@ -8,7 +8,7 @@ static const struct state_machine_kind held_kind = {
 	.name = "held copy",
 	.state_count = HELD_STATE_COUNT,
 	.state_names = { "watching", "shut out", "abandoned", "released", "receiving", "asked to bid", "shut out", "told", "verifying",
-			 "verified", "deposed", "releasing", "handing over", "succeeding" },
+			 "verified", "succeeding the owner", "deposed", "releasing", "handing over", "succeeding the heir" },
 	.allowed = {
 		[BACKUP_WATCHING] = TO(BACKUP_SHUT_OUT) | TO(BACKUP_ABANDONED) | TO(BACKUP_RELEASED),
 		[BACKUP_SHUT_OUT] = TO(BACKUP_ABANDONED) | TO(BACKUP_RELEASED),
@@ -19,6 +19,7 @@ static const struct state_machine_kind held_kind = {
 		[HEIR_SHUT_OUT] = TO(HEIR_TOLD),
 		[HEIR_TOLD] = TO(HEIR_VERIFYING),
 		[HEIR_VERIFYING] = TO(HEIR_VERIFIED) | TO(HEIR_RECEIVING),
+		[HEIR_VERIFIED] = TO(HEIR_SUCCEEDING),
 
 		[FORMER_HANDING_OVER] = TO(FORMER_SUCCEEDING),
 	},

@@ -30,6 +30,7 @@ enum held_state {
 	HEIR_TOLD,         /* the owner serves no more, and has said what the copy must contain */
 	HEIR_VERIFYING,    /* the worker compares the copy with that */
 	HEIR_VERIFIED,
+	HEIR_SUCCEEDING, /* it claims after an owner that has taken the partition back, and is gone */
 
 	FORMER_DEPOSED,      /* it stopped serving without a successor */
 	FORMER_RELEASING,    /* it has told a backup to claim */
@@ -52,7 +53,7 @@ struct held_copy {
 	uint64_t tell_at_ms;
 	bool is_whole;
 	bool is_dismissed;
-	bool has_peer_served; /* the owner, or the heir, is known to have begun to serve */
+	bool has_peer_served; /* the peer is known to serve; in a move, since the hand-over */
 
 	/* A backup has these. */
 	uint64_t expecting_ms; /* since then a change of the owner is due; 0 = none is */
@@ -83,7 +84,7 @@ static inline bool held_by_backup(const struct held_copy *held)
 
 static inline bool held_by_heir(const struct held_copy *held)
 {
-	return held->machine.state >= HEIR_RECEIVING && held->machine.state <= HEIR_VERIFIED;
+	return held->machine.state >= HEIR_RECEIVING && held->machine.state <= HEIR_SUCCEEDING;
 }
 
 /* Whether this node is one end of a move without backups. */
@@ -103,6 +104,12 @@ static inline bool held_is_released(const struct held_copy *held)
 static inline bool held_is_releasing(const struct held_copy *held)
 {
 	return held->machine.state >= FORMER_RELEASING;
+}
+
+/* Whether this node is one end of a move without backups, and has every write up to the hand-over. */
+static inline bool held_has_handed_items(const struct held_copy *held)
+{
+	return held_has_heir(held) && held->machine.state >= HEIR_VERIFIED;
 }
 
 #endif

@@ -166,9 +166,10 @@ static void step(struct keeper *keeper, struct kept *kept)
 static void end_parking(struct keeper *keeper, struct kept *kept)
 {
 	const struct sent_copy *copy = sending_find_new(kept);
+	bool may_win = kept_is(kept, KEEPER_CLAIMING) && !kept_proposal_is(kept, PROPOSAL_LOST);
 	bool goes_on = kept_is(kept, KEEPER_OWNING)
 			       ? kept->has_command || (copy && copy->is_cold)
-			       : (kept_is_mine(keeper, kept) || kept_is(kept, KEEPER_CLAIMING)) &&
+			       : (kept_is_mine(keeper, kept) || may_win) &&
 					 keeper->now_ms < kept->since_ms + PARKING_MS;
 
 	if (goes_on)
@@ -383,10 +384,11 @@ uint64_t keeper_wait_us(const struct keeper *keeper)
 
 /* ---- what others say ---- */
 
-/* A backup's peer serves in the epoch of the copy, and the node that a partition was handed to in the next one. */
+/* A backup's peer serves in the epoch of the copy, and the winner of a hand-over in the next one. */
 static uint32_t find_peer_epoch(const struct held_copy *held)
 {
-	return held_is_releasing(held) ? held->first.epoch + 1 : held->first.epoch;
+	return held_is_releasing(held) || held_by_heir(held) ? held->first.epoch + 1
+							     : held->first.epoch;
 }
 
 static void hear_note(struct keeper *keeper, struct kept *kept, uint64_t from,

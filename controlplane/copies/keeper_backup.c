@@ -424,7 +424,7 @@ static bool is_left_out(const struct keeper *keeper, const struct kept *kept)
 {
 	return partition_map_epoch(keeper->map, kept->partition) >
 		       RTE_MAX(kept->entry.epoch, kept->held.first.epoch) &&
-	       !heir_is_awaited(keeper, kept);
+	       !heir_awaits_winner(keeper, kept);
 }
 
 static void remind_peer(struct keeper *keeper, struct kept *kept)
@@ -432,7 +432,7 @@ static void remind_peer(struct keeper *keeper, struct kept *kept)
 	struct held_copy *held = &kept->held;
 
 	if (held_is_releasing(held) && !kept_is(kept, KEEPER_CLOSED) &&
-	    !heir_is_awaited(keeper, kept))
+	    !heir_awaits_winner(keeper, kept))
 		return;
 	if (!keeper_is_due(keeper, &held->tell_at_ms,
 			   held_is_releasing(held) ? KEEPER_REPEAT_MS : HOLDING_MS) ||

@@ -12,6 +12,7 @@
  *
  * BID comes first, so that requests are parked only when the claim is likely to be committed. No reply ever waits for the heir: it claims
  * only what is equal to a partition that takes no more writes. An owner that hears nothing claims again. The table lets one of them win.
+ * The other one keeps its items until it hears that the winner serves, and takes the partition if the winner is gone before that.
  */
 #include "controlplane/cluster/cluster_offers.h"
 #include "controlplane/copies/keeper_state.h"
@@ -42,6 +43,37 @@ static bool may_do_without_peer(const struct keeper *keeper, const struct kept *
 		compare_peer_file(keeper, kept) == CLUSTER_FILE_NOT_NEWER) ||
 	       member_state(member) == MEMBER_REMOVED ||
 	       (held->is_insisting && member_state(member) >= MEMBER_DEAD);
+}
+
+/* If the winner has saved newer items, it has served. */
+bool heir_awaits_winner(const struct keeper *keeper, const struct kept *kept)
+{
+	const struct partition_entry *entry =
+		cluster_entry(keeper->options.cluster, kept->partition);
+	const struct held_copy *held = &kept->held;
+
+	return cluster_uses_table(keeper->options.cluster) && kept_has_heir(kept) &&
+	       held_has_handed_items(held) && !held->has_peer_served &&
+	       node_life_equals(&entry->owner, &held->peer.life) &&
+	       entry->epoch == held->first.epoch + 1 &&
+	       compare_peer_file(keeper, kept) != CLUSTER_FILE_NEWER;
+}
+
+/* The other end has won, but has died before this node heard that it serves. So this node has the newest items that are left. */
+static bool may_succeed_winner(const struct keeper *keeper, const struct kept *kept)
+{
+	const struct held_copy *held = &kept->held;
+	const struct partition_entry *rival = &kept->proposal.rival;
+
+	return node_life_equals(&rival->owner, &held->peer.life) &&
+	       partition_entry_compare(rival, &kept->proposal.expected) > 0 &&
+	       may_do_without_peer(keeper, kept);
+}
+
+static void succeed_winner(struct keeper *keeper, struct kept *kept)
+{
+	held_advance(&kept->held, held_by_heir(&kept->held) ? HEIR_SUCCEEDING : FORMER_SUCCEEDING);
+	ownership_take(keeper, kept, &kept->proposal.rival);
 }
 
 /* ---- the owner ---- */
@@ -93,31 +125,6 @@ void heir_hand_over(struct keeper *keeper, struct kept *kept)
 	keeper_command(keeper, kept, PARTITION_COPY_DRAIN)->slot = slot;
 }
 
-/* If the heir has saved newer items, it has served. */
-bool heir_is_awaited(const struct keeper *keeper, const struct kept *kept)
-{
-	const struct partition_entry *entry =
-		cluster_entry(keeper->options.cluster, kept->partition);
-	const struct held_copy *held = &kept->held;
-
-	return cluster_uses_table(keeper->options.cluster) && kept_has_heir(kept) &&
-	       held_is_releasing(held) && !held->has_peer_served &&
-	       node_life_equals(&entry->owner, &held->peer.life) &&
-	       entry->epoch == held->first.epoch + 1 &&
-	       compare_peer_file(keeper, kept) != CLUSTER_FILE_NEWER;
-}
-
-/* Members have accepted the heir's claim, but it has died before anybody heard that it serves. This node has the newest items that are left. */
-static bool may_succeed_heir(const struct keeper *keeper, const struct kept *kept)
-{
-	const struct held_copy *held = &kept->held;
-	const struct partition_entry *rival = &kept->proposal.rival;
-
-	return node_life_equals(&rival->owner, &held->peer.life) &&
-	       partition_entry_compare(rival, &kept->proposal.expected) > 0 &&
-	       may_do_without_peer(keeper, kept);
-}
-
 /* The items stay until the map has the next owner, also when the claim is lost. */
 static void step_former_owner(struct keeper *keeper, struct kept *kept)
 {
@@ -128,9 +135,8 @@ static void step_former_owner(struct keeper *keeper, struct kept *kept)
 			backup_claim(keeper, kept);
 	} else if (kept_proposal_is(kept, PROPOSAL_DECIDED)) {
 		owner_promote(keeper, kept);
-	} else if (may_succeed_heir(keeper, kept)) {
-		held_advance(&kept->held, FORMER_SUCCEEDING);
-		ownership_take(keeper, kept, &kept->proposal.rival);
+	} else if (may_succeed_winner(keeper, kept)) {
+		succeed_winner(keeper, kept);
 	} else if (kept_proposal_is(kept, PROPOSAL_LOST) &&
 		   keeper->now_ms >= kept->proposal.asked_ms + KEEPER_LEASE_MS) {
 		/* The answers tell who is next. */
@@ -203,7 +209,17 @@ static void step_closed(struct keeper *keeper, struct kept *kept)
 		backup_drop(keeper, kept);
 }
 
-/* A copy whose last writes have not come is as it was before the owner's word. */
+static void step_outvoted(struct keeper *keeper, struct kept *kept)
+{
+	if (!heir_awaits_winner(keeper, kept))
+		backup_drop(keeper, kept);
+	else if (kept_is(kept, KEEPER_CLOSED))
+		keeper_move(keeper, kept, KEEPER_CLAIMING);
+	else if (may_succeed_winner(keeper, kept))
+		succeed_winner(keeper, kept);
+}
+
+/* If the last writes have not arrived in time, the heir keeps its copy and awaits another HAND_OVER. */
 void heir_verified(struct keeper *keeper, struct kept *kept)
 {
 	const struct partition_command *command = &kept->command;
@@ -212,6 +228,7 @@ void heir_verified(struct keeper *keeper, struct kept *kept)
 
 	keeper->counters.differed += differs;
 	held->is_whole = !differs;
+	held->has_peer_served = !command->is_ok;
 	held_advance(held, command->is_ok ? HEIR_VERIFIED : HEIR_RECEIVING);
 	if (kept_is(kept, KEEPER_FOLLOWING))
 		keeper_move(keeper, kept, KEEPER_CLOSED);
@@ -226,7 +243,7 @@ void heir_step(struct keeper *keeper, struct kept *kept)
 	if (held_is_releasing(held)) {
 		step_former_owner(keeper, kept);
 	} else if (kept_proposal_is(kept, PROPOSAL_LOST)) {
-		backup_drop(keeper, kept);
+		step_outvoted(keeper, kept);
 	} else if (kept_is(kept, KEEPER_CLAIMING)) {
 		if (kept_proposal_is(kept, PROPOSAL_DECIDED))
 			owner_promote(keeper, kept);

@@ -327,8 +327,8 @@ void heir_offer(struct keeper *keeper, struct kept *kept, struct sent_copy *copy
 void heir_hand_over(struct keeper *keeper, struct kept *kept);
 /* In place of backup_step(), while kept_has_heir(). */
 void heir_step(struct keeper *keeper, struct kept *kept);
-/* Whether the table names the heir of this former owner, which has not said yet that it serves. */
-bool heir_is_awaited(const struct keeper *keeper, const struct kept *kept);
+/* Whether the table has given the partition to the other end of the move, which has not said yet that it serves. */
+bool heir_awaits_winner(const struct keeper *keeper, const struct kept *kept);
 
 /* PARTITION_VERIFY is done. */
 void heir_verified(struct keeper *keeper, struct kept *kept);

@@ -33,8 +33,7 @@ struct keeper_view keeper_view(const struct keeper *keeper, uint32_t partition)
 			      !kept_has_heir(kept) && kept->giving.target == 0,
 		.has_heir = kept_has_heir(kept),
 		.is_doubted = kept->is_doubted,
-		.may_be_last = kept_has_heir(kept) && (held_is_releasing(&kept->held) ||
-						       held_is(&kept->held, HEIR_VERIFIED)),
+		.may_be_last = kept_has_heir(kept) && held_has_handed_items(&kept->held),
 	};
 }
 
@@ -150,8 +149,9 @@ uint64_t keeper_view_taking(const struct keeper *keeper, uint32_t partition,
 	view->attempt = RTE_MAX(kept->taking.attempt, 1u);
 	view->reason = kept->taking.obstacle;
 	view->phase = phase_of_taking(kept);
-	view->is_in_doubt = kept_has_heir(kept) && kept_is(kept, KEEPER_CLOSED) &&
-			    kept->held.is_whole && !held_is_released(&kept->held);
+	view->is_in_doubt = heir_awaits_winner(keeper, kept) ||
+			    (kept_has_heir(kept) && kept_is(kept, KEEPER_CLOSED) &&
+			     kept->held.is_whole && !held_is_released(&kept->held));
 	return kept->taking.served_ms;
 }
 

@@ -221,7 +221,7 @@ static bool has_owner_restarted(const struct keeper *keeper, const struct kept *
 	       entry->owner.id == peer->id && entry->owner.generation > peer->generation;
 }
 
-/* An heir that has not got the owner's word, or a former owner after its heir, has to wait until the other has expired. */
+/* An heir that has not got the owner's word, or either end of a move after the other one has won, has to wait until the other has expired. */
 static enum table_verb choose_verb(const struct keeper *keeper, const struct kept *kept)
 {
 	if (!kept->proposal.is_take)
@@ -254,7 +254,7 @@ void ownership_run(struct keeper *keeper, struct kept *kept)
 
 /* ---- what follows from a decision ---- */
 
-/* The table names an owner before it serves. A former owner keeps its items until then, and backups watch it more closely. */
+/* The table names an owner before it serves. The other end of a move keeps its items until then, and backups watch it more closely. */
 bool ownership_announce(struct keeper *keeper, const struct kept *kept)
 {
 	if (!uses_table(keeper)) {
@@ -263,7 +263,7 @@ bool ownership_announce(struct keeper *keeper, const struct kept *kept)
 	}
 	if (cluster_entry(keeper->options.cluster, kept->partition)->epoch != kept->entry.epoch)
 		return false;
-	if (held_by_heir(&kept->held))
+	if (held_has_heir(&kept->held))
 		owner_tell_serving(keeper, kept, kept->held.peer.life.id);
 	for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++) {
 		if (kept->entry.backups[i].id != 0)

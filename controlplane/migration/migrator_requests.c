@@ -182,7 +182,7 @@ bool migrator_has_unfenced_copy(const struct migrator *migrator, uint32_t partit
 	struct migration_view move;
 
 	return migrator_view_move(migrator, partition, &move) && !move.is_source &&
-	       move.is_in_doubt;
+	       move.is_in_doubt && !migrator_is_move_decided(&move);
 }
 
 /* ---- how fast ---- */

@@ -126,22 +126,33 @@ static bool is_claimed(struct sim *sim)
 	return sim_node_claim(sim->servers[2].node, sim->now_us, 0, &claims) == 0;
 }
 
-/* The heir has its promises and its owner's word, and is cut off before it claims. The owner dies, and an operator takes the partition empty. */
-static void wake_a_late_heir(void *context, struct sim *sim)
+/* Runs until the heir has its owner's word. */
+static void move_until_handed_over(struct sim *sim)
 {
 	const struct keeper *heir = migrator_keeper(sim->servers[1].node->migrator);
 	uint64_t end_us = sim->now_us + SECOND_US;
 
-	(void)context;
 	sim_set_pauses(sim, 30000);
 	move_until_checking(sim);
 	while (heir->kept[0].held.hand_over.kind == 0 && sim->now_us < end_us &&
 	       sim->history.violation.invariant == 0)
 		sim_run_for(sim, 1, NULL);
+}
+
+static void isolate_heir(struct sim *sim)
+{
 	for (uint32_t i = 0; i < sim->node_count; i++) {
 		sim_cut(sim, 1, i);
 		sim_cut(sim, i, 1);
 	}
+}
+
+/* The heir has its promises and its owner's word, and is cut off before it claims. The owner dies, and an operator takes the partition empty. */
+static void wake_a_late_heir(void *context, struct sim *sim)
+{
+	(void)context;
+	move_until_handed_over(sim);
+	isolate_heir(sim);
 	sim_crash_node(sim, 0);
 	sim->is_given_up[0] = true;
 	CU_ASSERT(sim_run_for(sim, 30 * SECOND_US, is_claimed));
@@ -172,6 +183,56 @@ static void overrun_the_lane(struct sim *sim)
 static bool has_moved(struct sim *sim)
 {
 	return sim_node_serves(sim->servers[1].node, 0);
+}
+
+/* The heir's claim does not arrive, so the owner takes the partition back. It dies before it serves again. */
+static void kill_the_owner_that_has_won(struct sim *sim)
+{
+	const struct cluster *owner = sim->servers[0].node->cluster;
+	uint64_t end_us = sim->now_us + 5 * SECOND_US;
+
+	sim_run_for(sim, SECOND_US, NULL);
+	move_until_handed_over(sim);
+	isolate_heir(sim);
+	sim_run_for(sim, 100 * MS, NULL);
+	sim_stall_worker(sim, 0, 0, SECOND_US);
+	while (cluster_entry(owner, 0)->epoch == 1 && sim->now_us < end_us &&
+	       sim->history.violation.invariant == 0)
+		sim_run_for(sim, 1, NULL);
+	CU_ASSERT_EQUAL(cluster_entry(owner, 0)->owner.id, sim_node_id(0));
+	CU_ASSERT_FALSE(sim_node_serves(sim->servers[0].node, 0));
+	sim_crash_node(sim, 0);
+	sim_mend(sim);
+	sim_set_pauses(sim, SECOND_US / 10);
+}
+
+static void restart_the_winner(void *context, struct sim *sim)
+{
+	(void)context;
+	kill_the_owner_that_has_won(sim);
+	sim_restart_node(sim, 0);
+	CU_ASSERT(sim_run_for(sim, 20 * SECOND_US, has_moved));
+}
+
+static bool is_claimed_at_heir(struct sim *sim)
+{
+	struct partition_claims claims;
+
+	return sim_node_claim(sim->servers[1].node, sim->now_us, 0, &claims) == 0;
+}
+
+static void give_the_winner_up(void *context, struct sim *sim)
+{
+	(void)context;
+	kill_the_owner_that_has_won(sim);
+	CU_ASSERT(sim_run_for(sim, 30 * SECOND_US, is_claimed_at_heir));
+	CU_ASSERT(sim_run_for(sim, SECOND_US, has_moved));
+}
+
+static void an_heir_keeps_its_copy_until_the_owner_that_has_won_serves(void)
+{
+	CU_ASSERT_EQUAL(play(restart_the_winner, 3).violation.invariant, 0);
+	CU_ASSERT_EQUAL(play(give_the_winner_up, 3).violation.invariant, 0);
 }
 
 static void write_in_a_burst(void *context, struct sim *sim)
@@ -239,6 +300,7 @@ int main(void)
 		UNIT_TEST(an_heir_claims_no_copy_that_differs),
 		UNIT_TEST(a_late_heir_loses_to_an_operators_claim),
 		UNIT_TEST(a_late_heir_loses_to_an_operators_claim_by_votes),
+		UNIT_TEST(an_heir_keeps_its_copy_until_the_owner_that_has_won_serves),
 		UNIT_TEST(a_fault_at_any_step_has_its_defined_end),
 		{ 0 },
 	};
