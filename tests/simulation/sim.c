@@ -163,10 +163,11 @@ static void heal(struct sim *sim)
 		sim_client_wake(&sim->clients[i], sim->now_us);
 		sim_plan_client(sim, i);
 	}
+	for (uint32_t i = 0; i < sim->node_count; i++)
+		sim->servers[i].paused_us = 0;
 	sim_end_resizes(sim);
 	for (uint32_t i = 0; i < sim->node_count; i++) {
 		sim_relieve(sim, i);
-		sim->servers[i].paused_us = 0;
 		sim->servers[i].out_of_buffers_until_us = 0;
 		memset(sim->servers[i].stalled_until_us, 0,
 		       sizeof(sim->servers[i].stalled_until_us));

@@ -146,22 +146,54 @@ static bool is_survivor_known(const struct sim *sim, uint32_t index, uint32_t pa
 	return 2 * count > sim_member_count(sim);
 }
 
-/* The table may yet commit what a node has proposed before its death. */
-static bool survives_proposal(const struct sim *sim, uint32_t index, uint32_t partition)
+static void note_proposal(struct sim_proposals *sent, const struct proposal *proposal)
+{
+	int order = partition_entry_compare(&proposal->expected, &sent->expected);
+
+	if (order < 0)
+		return;
+	if (order > 0)
+		*sent = (struct sim_proposals){ .expected = proposal->expected };
+	for (uint32_t i = 0; i < sent->count; i++) {
+		if (memcmp(&sent->entries[i], &proposal->next, sizeof(proposal->next)) == 0)
+			return;
+	}
+	if (sent->count < RTE_DIM(sent->entries))
+		sent->entries[sent->count++] = proposal->next;
+}
+
+void sim_note_proposals(struct sim *sim, uint32_t index)
 {
 	const struct keeper *keeper = migrator_keeper(sim->servers[index].node->migrator);
-	const struct kept *kept = keeper->kept ? &keeper->kept[partition] : NULL;
 
-	return !kept || !kept_proposal_is(kept, PROPOSAL_OPEN) || kept->proposal.is_held ||
-	       kept_is(kept, KEEPER_VACATING) ||
-	       has_survivor(sim, index, partition, &kept->proposal.next);
+	for (uint32_t p = 0; keeper->kept && sim_has_copies(sim) && p < sim->partition_count; p++) {
+		const struct kept *kept = &keeper->kept[p];
+
+		if (kept_proposal_is(kept, PROPOSAL_OPEN) && !kept->proposal.is_held &&
+		    !kept_is(kept, KEEPER_VACATING))
+			note_proposal(&sim->proposals[p], &kept->proposal);
+	}
+}
+
+/* Until the entry changes, the table may commit any command that was sent for it, also after the death of its sender. */
+static bool survives_proposals(const struct sim *sim, uint32_t index, uint32_t partition,
+			       const struct partition_entry *newest)
+{
+	const struct sim_proposals *sent = &sim->proposals[partition];
+
+	for (uint32_t i = 0; i < sent->count; i++) {
+		if (partition_entry_compare(&sent->expected, newest) >= 0 &&
+		    !has_survivor(sim, index, partition, &sent->entries[i]))
+			return false;
+	}
+	return true;
 }
 
 static bool is_survival_agreed(const struct sim *sim, uint32_t index, uint32_t partition,
 			       const struct partition_entry *newest)
 {
 	if (cluster_uses_table(sim->servers[index].node->cluster))
-		return survives_proposal(sim, index, partition);
+		return survives_proposals(sim, index, partition, newest);
 	return newest->owner.id != sim_node_id(index) || is_survivor_known(sim, index, partition);
 }
 

@@ -489,6 +489,7 @@ void sim_happen_at_node(struct sim *sim, const struct sim_event *event)
 	if (event->kind == EVENT_FRAME ? !sim_is_cut(sim, event) : is_turn)
 		sim_check_one_owner(sim, event->node);
 	sim_note_copies(sim, event->node);
+	sim_note_proposals(sim, event->node);
 	sim_check_taken(sim, event->node);
 	end_if_wanted(sim, event->node);
 }

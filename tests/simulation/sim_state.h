@@ -132,6 +132,13 @@ struct aim {
 };
 
 /* Thread safety: none. */
+/* The entries that nodes have proposed to follow one entry of a partition. */
+struct sim_proposals {
+	struct partition_entry expected;
+	uint32_t count;
+	struct partition_entry entries[16];
+};
+
 struct sim {
 	struct sim_options options;
 	struct sim_result *result;
@@ -168,6 +175,7 @@ struct sim {
 	bool is_healed;
 	bool is_settled;
 	struct server servers[SIM_NODE_MAX];
+	struct sim_proposals proposals[SIM_PARTITION_MAX];
 	uint32_t homes[SIM_NODE_MAX];  /* at which address of the bus each node is, */
 	uint32_t places[SIM_NODE_MAX]; /* and of the data network: below SIM_PLACE_MAX, no two the same */
 	struct link links[SIM_NODE_MAX][SIM_NODE_MAX];
@@ -480,6 +488,8 @@ const struct node_life *sim_find_last_owner(const struct sim *sim, uint32_t inde
 void sim_check_promotion(struct sim *sim, uint32_t index, uint32_t partition, uint32_t epoch);
 /* Notes the partitions that have cluster.copies_min at the node now (invariant 13). */
 void sim_note_copies(struct sim *sim, uint32_t index);
+/* Remembers what the node has proposed to the table. */
+void sim_note_proposals(struct sim *sim, uint32_t index);
 /* Whether the node is a backup of the partition. */
 bool sim_is_backup(const struct sim_node *node, uint32_t partition);
 /* Whether a vote to take the partition without the data of that epoch is under way, or won. Its owner may come back meanwhile. */
