@@ -83,6 +83,7 @@ test_readers_and_snapshots_finish_beside_a_writer() {
 	doors busy 127.0.0.1
 	node_kill a/1
 	door_node 1 "${options[@]}" --set storage.value_size_max=100K
+	wait_until 10 logged a/1 'snapshot: restored' # until then HTTP answers 503
 	doors kept 127.0.0.1
 }
 
