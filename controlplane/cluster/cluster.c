@@ -80,6 +80,14 @@ bool cluster_is_serving(const struct cluster *cluster)
 	return !cluster->config.is_fencing || cluster_has_lease(cluster);
 }
 
+/* The keeper gives up a partition that was voted out at its next step. The lease may come before that. */
+bool cluster_may_serve(const struct cluster *cluster, uint32_t partition)
+{
+	return partition_set_has(&cluster->held, partition) &&
+	       !cluster_is_voted_out(cluster, partition) &&
+	       !partition_set_has(&cluster->unreported, partition);
+}
+
 void cluster_publish(struct cluster *cluster)
 {
 	struct partition_set served = cluster->held;
@@ -92,9 +100,8 @@ void cluster_publish(struct cluster *cluster)
 					 .is_cut_off = cluster_is_cut_off(cluster) };
 	struct route_table *table;
 
-	/* The keeper gives up a partition that was voted out at its next step. The lease may come before that. */
 	for (uint32_t p = 0; p < view.map->partition_count; p++) {
-		if (cluster_is_voted_out(cluster, p) || partition_set_has(&cluster->unreported, p))
+		if (!cluster_may_serve(cluster, p))
 			partition_set_remove(&served, p);
 	}
 	cluster_collect_lost(cluster, &cluster->lost);

@@ -116,6 +116,8 @@ uint32_t cluster_fence_waits_for(const struct cluster *cluster);
 void cluster_format_seeds(const struct cluster *cluster, char text[CLUSTER_SEEDS_TEXT_SIZE]);
 /* Whether this node answers for the partitions it owns. */
 bool cluster_is_serving(const struct cluster *cluster);
+/* Whether this node answers for the partition while cluster_is_serving(). */
+bool cluster_may_serve(const struct cluster *cluster, uint32_t partition);
 bool cluster_is_leaving(const struct cluster *cluster);
 bool cluster_sees_majority(const struct cluster *cluster);
 /* 0, or -EAGAIN and the reason: too few could vote on a move. With 'is_leaving', also if this node has to stay for that. */

@@ -163,10 +163,12 @@ void cluster_collect_lost(const struct cluster *cluster, struct partition_set *l
 	}
 }
 
+/* A node that has just joined has had no time for an answer. */
 bool cluster_is_cut_off(const struct cluster *cluster)
 {
 	return gossip_is_joined(cluster->gossip) && !cluster_is_serving(cluster) &&
-	       !cluster_sees_majority(cluster);
+	       !cluster_sees_majority(cluster) &&
+	       cluster_now(cluster) - cluster->member_ms > MEMBERSHIP_MAJORITY_WINDOW_MS;
 }
 
 void cluster_tick_lost(struct cluster *cluster)

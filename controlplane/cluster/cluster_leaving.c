@@ -127,6 +127,14 @@ static bool is_vote_needed(const struct cluster *cluster)
 	       may_another_vote(cluster, true);
 }
 
+/* A node that leaves for good has no hurry. If it left while it is cut off, the others would count it as dead, and might miss its vote. */
+static bool would_be_missed(const struct cluster *cluster)
+{
+	if (!cluster_uses_table(cluster) || cluster->leaving.is_stopping)
+		return false;
+	return !cluster_sees_majority(cluster) || !may_another_vote(cluster, true);
+}
+
 static void try_to_leave(struct cluster *cluster)
 {
 	if (!is_drained(cluster) || cluster->copies.is_keeping || cluster_find_unsaved(cluster)) {
@@ -135,7 +143,7 @@ static void try_to_leave(struct cluster *cluster)
 		return;
 	}
 	if ((!cluster_uses_table(cluster) && !legacy_hand_over_map(cluster)) ||
-	    !have_clients_gone(cluster) || is_vote_needed(cluster))
+	    would_be_missed(cluster) || !have_clients_gone(cluster) || is_vote_needed(cluster))
 		return;
 	cluster_move(cluster, CLUSTER_LEFT);
 	log_info(cluster->options.log, "cluster", "left the cluster", "name=%s",

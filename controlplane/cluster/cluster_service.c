@@ -23,8 +23,7 @@ enum cluster_service cluster_service_of(const struct cluster *cluster, uint32_t 
 	if (!owner || is_lost(cluster, owner))
 		return CLUSTER_OWNER_LOST;
 	if (owner->node.id == gossip_self(gossip)->id)
-		serves = cluster_is_serving(cluster) &&
-			 partition_set_has(cluster_held(cluster), partition);
+		serves = cluster_is_serving(cluster) && cluster_may_serve(cluster, partition);
 	else
 		serves = !(owner->node.health.troubles & NODE_TROUBLE_FENCED);
 	return serves ? CLUSTER_SERVED : CLUSTER_OWNER_FENCED;

@@ -187,6 +187,36 @@ SCENE(a_node_leaves_beside_a_dead_member, .node_count = 3)
 	CU_ASSERT(sim->result->counts.departures > 0);
 }
 
+/* Node 2 owns nothing, so only the cut keeps it from leaving at once. */
+SCENE(a_node_that_is_cut_off_leaves_only_when_the_others_hear_it, .node_count = 3)
+{
+	char error[CLUSTER_ERROR_SIZE];
+
+	begin(sim);
+	sim_cut_group_off(sim, 1u << 2);
+	CU_ASSERT_EQUAL(sim_node_leave(sim->servers[2].node, sim->now_us, true, error), 0);
+	sim_run_for(sim, 60 * SECOND_US, NULL);
+	CU_ASSERT_EQUAL(sim->result->counts.departures, 0);
+	sim_mend(sim);
+	sim_run_for(sim, 20 * SECOND_US, NULL);
+	CU_ASSERT_EQUAL(sim->result->counts.departures, 1);
+}
+
+/* Its routes would otherwise tell the first clients that waiting is of no use. */
+SCENE(a_node_that_has_just_joined_does_not_count_as_cut_off, .node_count = 3)
+{
+	begin(sim);
+	sim_crash_node(sim, 2);
+	sim_restart_node(sim, 2);
+	while (!gossip_is_joined(sim->servers[2].node->gossip))
+		sim_run_for(sim, 1, NULL);
+	sim_cut_group_off(sim, 1u << 2);
+	CU_ASSERT_FALSE(cluster_sees_majority(cluster_at(sim, 2)));
+	CU_ASSERT_FALSE(cluster_at(sim, 2)->is_cut_off);
+	sim_run_for(sim, (MEMBERSHIP_MAJORITY_WINDOW_MS + 500) * MS, NULL);
+	CU_ASSERT(cluster_at(sim, 2)->is_cut_off);
+}
+
 static void take_late_ask(struct sim *sim, const struct table_member *member, uint64_t asked_ms)
 {
 	const struct table_packet ask = { .kind = TABLE_ASK,
@@ -679,6 +709,8 @@ int main(void)
 		UNIT_TEST(a_cluster_that_was_shrunk_by_stops_fails_over),
 		UNIT_TEST(the_last_node_serves_on_when_the_others_stop_at_once),
 		UNIT_TEST(a_node_leaves_beside_a_dead_member),
+		UNIT_TEST(a_node_that_is_cut_off_leaves_only_when_the_others_hear_it),
+		UNIT_TEST(a_node_that_has_just_joined_does_not_count_as_cut_off),
 		UNIT_TEST(late_asks_make_no_voter_of_a_node_that_has_left),
 		UNIT_TEST(dead_proxies_stop_nothing),
 		UNIT_TEST(only_a_dead_member_that_holds_nothing_is_forgotten),
