@@ -531,7 +531,7 @@ uint64_t snapshot_file_size(const struct snapshot_file *file)
 }
 
 /* Without it the new name may be gone after a power failure; the file of the old one is then still there. */
-static int sync_folder(const char *path)
+int snapshot_file_sync_folder(const char *path)
 {
 	char folder[PATH_MAX];
 	int fd, result;
@@ -615,7 +615,7 @@ int snapshot_file_commit(struct snapshot_file *file, struct snapshot_head *head,
 	snapshot_file_adopt(file, file->fd, file->id);
 	close(file->fd);
 	file->fd = -1;
-	result = sync_folder(file->path);
+	result = snapshot_file_sync_folder(file->path);
 	open_temporary(file, false); /* the next one's; without it the next save tries again */
 	if (result == 0 && !is_own(snapshot_file_look(file)))
 		return -ESTALE;

@@ -73,6 +73,9 @@ int snapshot_file_begin(struct snapshot_file *file, uint64_t id, bool stays_cach
 int snapshot_file_append(struct snapshot_file *file, struct snapshot_section *section,
 			 uint8_t *contents);
 
+/* Makes a change of the name 'path' outlive a power failure. 0 or -errno. */
+int snapshot_file_sync_folder(const char *path);
+
 /* Bytes so far. */
 uint64_t snapshot_file_size(const struct snapshot_file *file);
 

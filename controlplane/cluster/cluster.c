@@ -160,6 +160,12 @@ static void log_restart(const struct cluster *cluster, const struct gossip_actio
 		 name_of(cluster, action->id, name));
 }
 
+static void tell_life_ended(const struct cluster *cluster, uint64_t id)
+{
+	if (cluster->observer.life_ended)
+		cluster->observer.life_ended(cluster->observer.context, id);
+}
+
 static void exclude(struct cluster *cluster, const char *message)
 {
 	if (cluster->is_excluded)
@@ -212,9 +218,12 @@ static void act(struct cluster *cluster, const struct gossip_action *action)
 		break;
 	case GOSSIP_MEMBER_CHANGED:
 		log_change(cluster, action);
+		if (action->after >= MEMBER_DEAD)
+			tell_life_ended(cluster, action->id);
 		break;
 	case GOSSIP_MEMBER_RESTARTED:
 		log_restart(cluster, action);
+		tell_life_ended(cluster, action->id);
 		legacy_spread_forgotten(cluster);
 		break;
 	case GOSSIP_PEER_IMPORTS:
@@ -244,7 +253,6 @@ static void act(struct cluster *cluster, const struct gossip_action *action)
 		return;
 	}
 	cluster->are_routes_old = true;
-	cluster_news_add(&cluster->news, action);
 }
 
 /* ---- turns ---- */
@@ -254,13 +262,9 @@ static void wake(struct cluster *cluster)
 	cluster->options.host.wake(cluster->options.host.context);
 }
 
-/* The end of every turn: the observers, the workers and the clock learn what it brought. Observers first: they may have
- * requests wait for a partition that the map gives to this node before it has the data.
- */
 void cluster_settle(struct cluster *cluster)
 {
 	legacy_tell_overlaps(cluster);
-	cluster_news_tell(&cluster->news);
 	if (cluster->are_routes_old)
 		cluster_publish(cluster);
 	else
@@ -488,16 +492,13 @@ void cluster_hold(struct cluster *cluster, uint32_t partition, bool is_held)
 
 void cluster_map_changed(struct cluster *cluster)
 {
-	const struct gossip_action action = { .kind = GOSSIP_MAP_CHANGED };
-
 	cluster->are_routes_old = true;
-	cluster_news_add(&cluster->news, &action);
 	wake(cluster);
 }
 
-void cluster_observe(struct cluster *cluster, const struct cluster_observer *observer)
+void cluster_observe(struct cluster *cluster, struct cluster_observer observer)
 {
-	cluster_news_observe(&cluster->news, observer);
+	cluster->observer = observer;
 }
 
 /* ---- what is known ---- */
@@ -593,6 +594,5 @@ void cluster_destroy(struct cluster *cluster)
 		return;
 	table_driver_destroy(&cluster->table);
 	gossip_destroy(cluster->gossip);
-	cluster_news_fini(&cluster->news);
 	free(cluster);
 }

@@ -11,7 +11,6 @@
 
 #include "controlplane/bus/bus_greeting.h"
 #include "controlplane/cluster/cluster_config.h"
-#include "controlplane/cluster/cluster_news.h"
 #include "controlplane/membership/gossip.h"
 #include "controlplane/util/log.h"
 #include "controlplane/util/refusal.h"
@@ -158,10 +157,14 @@ const struct cluster_applicant *cluster_refused(const struct cluster *cluster);
 
 /* --- For this node's other parts --- */
 
-/* At most CLUSTER_OBSERVER_COUNT_MAX; 'observer' outlives the cluster. Observers are called at the end of
- * a turn.
- */
-void cluster_observe(struct cluster *cluster, const struct cluster_observer *observer);
+/* Is told when a member has died, left or restarted. It must not call the cluster, except to look. */
+struct cluster_observer {
+	void *context;
+	void (*life_ended)(void *context, uint64_t id);
+};
+
+/* There is one observer. */
+void cluster_observe(struct cluster *cluster, struct cluster_observer observer);
 
 /* Whether a worker stands still. */
 void cluster_set_stalled(struct cluster *cluster, bool is_stalled);

@@ -322,23 +322,31 @@ void cluster_advise_settings(struct findings *f)
 	}
 }
 
+static void check_stopped(struct findings *f)
+{
+	for (uint32_t i = 1; i < membership_index_end(members_of(f)); i++) {
+		const struct member *member = membership_at(members_of(f), i);
+
+		if (member && member_state(member) == MEMBER_LEFT && member->node.is_returning)
+			cluster_check_found(f, "stopped",
+					    "%s was stopped and has not started again: start it "
+					    "before you stop another node; or, if it will not come "
+					    "back, run godwitctl cluster remove %s",
+					    member->node.name, member->node.name);
+	}
+}
+
 /* What the restart of the next node has to wait for. With cluster.auto_rebalance: off the operator may want it so. */
 void cluster_check_shares(struct findings *f)
 {
 	const struct membership *membership = members_of(f);
-	const struct member *stopped = resize_find_stopped(membership);
 	const struct node *node =
 		cluster_config_of(f->cluster)->auto_rebalance
 			? resize_find_without_share(membership,
 						    gossip_map(cluster_gossip(f->cluster)))
 			: NULL;
 
-	if (stopped)
-		cluster_check_found(f, "stopped",
-				    "%s was stopped and has not started again: start it before you "
-				    "stop another node; or, if it will not come back, run "
-				    "godwitctl cluster remove %s",
-				    stopped->node.name, stopped->node.name);
+	check_stopped(f);
 	if (cluster_moves_left(f->cluster) > 0)
 		cluster_check_found(
 			f, "rebalancing",

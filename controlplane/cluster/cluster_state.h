@@ -145,7 +145,7 @@ struct cluster {
 	struct cluster_load_listener load_listener;
 	struct partition_set yielding; /* see cluster_set_yielding() */
 
-	struct cluster_news news;
+	struct cluster_observer observer;
 
 	/* The state just fed in asks for an answer. */
 	bool is_answer_wanted;
@@ -184,7 +184,7 @@ void cluster_move(struct cluster *cluster, enum cluster_phase phase);
 void cluster_step(struct cluster *cluster, const struct gossip_event *event);
 void cluster_run(struct cluster *cluster, const struct gossip_event *event);
 
-/* The end of every turn: the observers, the workers and the clock learn what it brought. */
+/* The end of every turn: the workers and the clock learn what it brought. */
 void cluster_settle(struct cluster *cluster);
 
 /* An exchange that the machine wants; as cluster_host.exchange(). */
@@ -194,7 +194,7 @@ int cluster_exchange(struct cluster *cluster, const struct node_address *to,
 /* Asks for the end of the process, once. */
 void cluster_end_process(struct cluster *cluster, enum cluster_end why);
 
-/* Tells the observers and the workers at the end of this turn. */
+/* Tells the workers at the end of this turn. */
 void cluster_map_changed(struct cluster *cluster);
 
 static inline struct node_life cluster_life(const struct cluster *cluster)

@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "controlplane/cluster/cluster_state.h"
+#include "controlplane/cluster/resize.h"
 #include "controlplane/legacy/gossip_votes.h"
 
 /* ---- asking the table ---- */
@@ -117,22 +118,9 @@ void cluster_follow_takes(struct cluster *cluster, bool repeats)
 
 /* ---- partitions of an earlier life ---- */
 
-static void add_marks(const struct node *node, struct partition_set *marked)
-{
-	for (uint32_t w = 0; w < PARTITION_SET_WORD_COUNT; w++)
-		marked->words[w] |=
-			node->importing_partitions.words[w] | node->migrating_partitions.words[w];
-}
-
 void cluster_collect_moving(const struct cluster *cluster, struct partition_set *moving)
 {
-	partition_set_clear(moving);
-	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++) {
-		const struct member *member = membership_at(cluster_members(cluster), i);
-
-		if (member && (i == 0 || member_state(member) <= MEMBER_SUSPECT))
-			add_marks(&member->node, moving);
-	}
+	resize_collect_moving(cluster_members(cluster), moving);
 }
 
 static bool is_marked_by(const struct member *member, uint32_t partition)

@@ -31,7 +31,7 @@ static bool find_ends(const struct membership *membership, uint32_t partition,
 	return move->from || move->to;
 }
 
-static void collect(const struct membership *membership, struct partition_set *moving)
+void resize_collect_moving(const struct membership *membership, struct partition_set *moving)
 {
 	partition_set_clear(moving);
 	for (uint32_t i = 0; i < membership_index_end(membership); i++) {
@@ -49,7 +49,7 @@ bool resize_find_move(const struct membership *membership, const struct partitio
 	const struct member *excepted = membership_find(membership, except);
 	struct partition_set moving;
 
-	collect(membership, &moving);
+	resize_collect_moving(membership, &moving);
 	for (uint32_t p = partition_set_next(&moving, first); p < map->partition_count;
 	     p = partition_set_next(&moving, p + 1)) {
 		const struct member *owner;
@@ -72,17 +72,6 @@ const struct node *resize_find_leaving(const struct membership *membership)
 
 		if (member && member->node.state == NODE_LEAVING)
 			return &member->node;
-	}
-	return NULL;
-}
-
-const struct member *resize_find_stopped(const struct membership *membership)
-{
-	for (uint32_t i = 1; i < membership_index_end(membership); i++) {
-		const struct member *member = membership_at(membership, i);
-
-		if (member && member_state(member) == MEMBER_LEFT && member->node.is_returning)
-			return member;
 	}
 	return NULL;
 }

@@ -30,8 +30,8 @@ bool resize_find_move(const struct membership *membership, const struct partitio
 /* A living member that leaves; NULL = none does. */
 const struct node *resize_find_leaving(const struct membership *membership);
 
-/* A member that was stopped to start again, and is not back; NULL = none. */
-const struct member *resize_find_stopped(const struct membership *membership);
+/* The partitions that living members take or give. */
+void resize_collect_moving(const struct membership *membership, struct partition_set *moving);
 
 /* Fills 'members' (NODE_COUNT_MAX) with the living ones, without surplus and room; returns how many. */
 uint32_t resize_list_members(const struct membership *membership, struct rebalance_member *members);

@@ -12,7 +12,6 @@
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -30,6 +29,7 @@
 #include "controlplane/table/table_message.h"
 #include "dataplane/wire/wire_codec.h"
 #include "storage/thread_start.h"
+#include "storage/snapshot_file.h"
 
 #define MAGIC "gdwtvot1"
 enum { AT_MAGIC = 8, AT_NUMBER = 16, AT_CLUSTER = 24, AT_INODE = 32, AT_SIZE = 40, HEAD_SIZE = 48 };
@@ -82,28 +82,14 @@ static int write_slot(const struct state_file *file)
 	return written < 0 || fdatasync(file->fd) != 0 ? -errno : 0;
 }
 
-static int sync_folder(const char *path)
-{
-	char copy[PATH_MAX];
-	int fd, result;
-
-	snprintf(copy, sizeof(copy), "%s", path);
-	fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (fd < 0)
-		return -errno;
-	result = fsync(fd) == 0 || errno == EINVAL ? 0 : -errno;
-	close(fd);
-	return result;
-}
-
 static void *run(void *context)
 {
 	struct state_file *file = context;
 
 	file->error = write_slot(file);
 	if (file->error != 0)
-		file->is_removed =
-			unlink(file->options.path) == 0 && sync_folder(file->options.path) == 0;
+		file->is_removed = unlink(file->options.path) == 0 &&
+				   snapshot_file_sync_folder(file->options.path) == 0;
 	eventfd_write(file->done_fd, 1);
 	return NULL;
 }
@@ -184,7 +170,8 @@ static int lay_out(const struct state_file *file, const uint8_t *zeros)
 
 	if (written >= 0 && (size_t)written < 2 * file->slot_size)
 		return -ENOSPC;
-	return written < 0 || fsync(file->fd) != 0 ? -errno : sync_folder(file->options.path);
+	return written < 0 || fsync(file->fd) != 0 ? -errno
+						   : snapshot_file_sync_folder(file->options.path);
 }
 
 /* A file of another size was never finished, or is of a cluster with another number of partitions. */

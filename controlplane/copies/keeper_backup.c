@@ -355,6 +355,7 @@ void backup_claim(struct keeper *keeper, struct kept *kept)
 	struct node_life backups[BACKUP_COUNT_MAX] = { 0 };
 	uint32_t count = 0;
 
+	assert(kept_is(kept, KEEPER_CLOSED) && kept->held.is_whole); /* rules 2 and 3 of keeper.h */
 	for (uint32_t i = 0; i <= BACKUP_COUNT_MAX && count < BACKUP_COUNT_MAX; i++) {
 		const struct node_life *life = partition_entry_life(&kept->entry, i);
 

@@ -315,6 +315,7 @@ void sending_done(struct keeper *keeper, struct kept *kept)
 	struct sent_copy *copy = &kept->owner.copies[command->slot];
 
 	if (command->kind == PARTITION_COPY_END) {
+		assert(!copy->is_named); /* rule 1 of keeper.h */
 		keeper_say(keeper, copy->peer.life.id, COPY_NOTE_DISMISS, kept, copy->number);
 		*copy = (struct sent_copy){ .state = SENT_NONE };
 	} else if (command->kind == PARTITION_COPY_SYNCED) {

@@ -3,6 +3,7 @@
 #ifndef CONTROLPLANE_COPIES_KEEPER_STATE_H
 #define CONTROLPLANE_COPIES_KEEPER_STATE_H
 
+#include <assert.h>
 #include <inttypes.h>
 #include <rte_common.h>
 

@@ -50,7 +50,6 @@ static void confirm_all(struct cluster *cluster)
 			continue; /* entered anew by what one of the others brought about */
 		partition_set_remove(&cluster->legacy.spread.wanted, p);
 		cluster_serve_taken(cluster, p);
-		cluster_news_confirmed(&cluster->news, p);
 	}
 }
 

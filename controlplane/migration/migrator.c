@@ -54,20 +54,12 @@ static void wake(void *context)
 	host->wake(host->context);
 }
 
-static void on_member_restarted(void *context, uint64_t id)
+static void on_life_ended(void *context, uint64_t id)
 {
 	struct migrator *migrator = context;
 
 	migrator->options.host.reset(migrator->options.host.context, id);
 	keeper_hurry(migrator->keeper);
-}
-
-static void on_member_changed(void *context, uint64_t id, enum member_state before,
-			      enum member_state after)
-{
-	(void)before;
-	if (after >= MEMBER_DEAD)
-		on_member_restarted(context, id);
 }
 
 /* ---- frames ---- */
@@ -170,10 +162,8 @@ void migrator_destroy(struct migrator *migrator)
 
 void migrator_start(struct migrator *migrator)
 {
-	migrator->observer = (struct cluster_observer){ .context = migrator,
-							.member_changed = on_member_changed,
-							.member_restarted = on_member_restarted };
-	cluster_observe(migrator->options.cluster, &migrator->observer);
+	cluster_observe(migrator->options.cluster,
+			(struct cluster_observer){ migrator, on_life_ended });
 }
 
 uint32_t migrator_ended(const struct migrator *migrator)

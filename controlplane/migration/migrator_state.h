@@ -56,7 +56,6 @@ struct migrator {
 	const struct partition_set *held; /* likewise */
 	struct migrator_counters counters;
 	struct migrator_phases phases;
-	struct cluster_observer observer;
 	bool is_stopping;
 
 	struct keeper *keeper;

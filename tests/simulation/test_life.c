@@ -91,16 +91,19 @@ static void kill_node(struct sim *sim, uint32_t index)
 	sim_crash_node(sim, index);
 }
 
-static bool has_finding(const struct cluster *cluster, const char *kind)
+static uint32_t count_findings(const struct cluster *cluster, const char *kind)
 {
 	struct cluster_problem problems[CLUSTER_PROBLEM_COUNT_MAX];
-	uint32_t count = cluster_check(cluster, problems);
+	uint32_t count = cluster_check(cluster, problems), found = 0;
 
-	for (uint32_t i = 0; i < count; i++) {
-		if (strcmp(problems[i].kind, kind) == 0)
-			return true;
-	}
-	return false;
+	for (uint32_t i = 0; i < count; i++)
+		found += strcmp(problems[i].kind, kind) == 0;
+	return found;
+}
+
+static bool has_finding(const struct cluster *cluster, const char *kind)
+{
+	return count_findings(cluster, kind) > 0;
 }
 
 /* Whether all running nodes that have no fault keep their leases for that long. */
@@ -156,6 +159,7 @@ SCENE(a_cluster_that_was_shrunk_by_stops_fails_over, .copies = 2, .node_count = 
 		sim_run_for(sim, 4 * SECOND_US, NULL);
 		CU_ASSERT_PTR_NULL_FATAL(sim->servers[i].node);
 	}
+	CU_ASSERT_EQUAL(count_findings(cluster_at(sim, 0), "stopped"), 2);
 	CU_ASSERT(sim_run_for(sim, 10 * SECOND_US, survives_a_failure));
 	sim->forgives_nothing = true;
 	kill_node(sim, 0);

@@ -59,8 +59,6 @@ struct member_node {
 	bool turns_away;
 	enum cluster_end end;
 	struct partition_set served;
-	struct partition_set confirmed;
-	struct cluster_observer observer;
 	uint32_t ask_count;
 	struct ask asks[ASKS];
 	bool may_found;
@@ -188,9 +186,10 @@ static void host_end(void *context, enum cluster_end end)
 	node->end = end;
 }
 
-static void on_confirmed(void *context, uint32_t partition)
+/* For a partition that legacy_confirm() was called for. */
+static bool is_confirmed(const struct member_node *node, uint32_t partition)
 {
-	partition_set_add(&((struct member_node *)context)->confirmed, partition);
+	return !partition_set_has(&node->cluster->legacy.spread.wanted, partition);
 }
 
 /* ---- the network ---- */
@@ -385,11 +384,8 @@ static struct member_node *start(struct fleet *fleet, uint32_t index)
 	node->has_ended = false;
 	node->is_saving = false;
 	node->ask_count = 0;
-	partition_set_clear(&node->confirmed);
 	make_config(node, &config);
 	CU_ASSERT_EQUAL_FATAL(cluster_create(&node->cluster, &options), 0);
-	node->observer = (struct cluster_observer){ .context = node, .confirmed = on_confirmed };
-	cluster_observe(node->cluster, &node->observer);
 	return node;
 }
 
@@ -605,15 +601,15 @@ static void what_is_claimed_during_a_round_is_confirmed_by_the_next(void)
 	legacy_confirm(node->cluster, 4);
 	legacy_confirm(node->cluster, 5);
 	run(fleet, 600);
-	CU_ASSERT_TRUE(partition_set_is_empty(&node->confirmed));
+	CU_ASSERT_FALSE(is_confirmed(node, 3) || is_confirmed(node, 4) || is_confirmed(node, 5));
 	node->is_mute = false;
 	run(fleet, STEP_MS);
-	CU_ASSERT_TRUE(partition_set_has(&node->confirmed, 3));
-	CU_ASSERT_FALSE(partition_set_has(&node->confirmed, 4));
-	CU_ASSERT_FALSE(partition_set_has(&node->confirmed, 5));
+	CU_ASSERT_TRUE(is_confirmed(node, 3));
+	CU_ASSERT_FALSE(is_confirmed(node, 4));
+	CU_ASSERT_FALSE(is_confirmed(node, 5));
 	run(fleet, 700);
-	CU_ASSERT_TRUE(partition_set_has(&node->confirmed, 4));
-	CU_ASSERT_TRUE(partition_set_has(&node->confirmed, 5));
+	CU_ASSERT_TRUE(is_confirmed(node, 4));
+	CU_ASSERT_TRUE(is_confirmed(node, 5));
 	destroy(fleet);
 }
 
@@ -627,12 +623,12 @@ static void a_node_that_is_cut_off_serves_nothing_until_it_has_asked_the_others(
 	run(fleet, 9000);
 	CU_ASSERT_FALSE(cluster_is_serving(node->cluster));
 	CU_ASSERT_TRUE(partition_set_is_empty(&node->served));
-	CU_ASSERT_FALSE(partition_set_has(&node->confirmed, 1));
+	CU_ASSERT_FALSE(is_confirmed(node, 1));
 	node->is_cut = false;
 	run(fleet, 20000);
 	CU_ASSERT_TRUE(cluster_is_serving(node->cluster));
 	CU_ASSERT_TRUE(partition_set_has(&node->served, 1));
-	CU_ASSERT_TRUE(partition_set_has(&node->confirmed, 1));
+	CU_ASSERT_TRUE(is_confirmed(node, 1));
 	destroy(fleet);
 }
 
@@ -917,10 +913,10 @@ static void a_round_in_which_a_member_starts_anew_begins_again(void)
 	bring_back(fleet, 2);
 	run(fleet, 1500);
 	CU_ASSERT_EQUAL(node->ask_count, 4);
-	CU_ASSERT_TRUE(partition_set_is_empty(&node->confirmed));
+	CU_ASSERT_FALSE(is_confirmed(node, 3));
 	node->is_mute = false;
 	run(fleet, STEP_MS);
-	CU_ASSERT_TRUE(partition_set_has(&node->confirmed, 3));
+	CU_ASSERT_TRUE(is_confirmed(node, 3));
 	destroy(fleet);
 }
 

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "controlplane/legacy/legacy.h"
+#include "controlplane/cluster/cluster_state.h"
 #include "dataplane/wire/wire_format.h"
 #include "tests/unit/unit.h"
 
@@ -92,19 +92,15 @@ static void run_until_members(const struct cluster *cluster, uint32_t count)
 			      count);
 }
 
-/* Which partition a majority knows of; UINT32_MAX = none yet. */
-static void on_confirmed(void *context, uint32_t partition)
+static bool is_confirmed_within(struct cluster *cluster, uint32_t partition, uint32_t ms)
 {
-	*(uint32_t *)context = partition;
-}
-
-static uint32_t confirmed_of(const uint32_t *confirmed, uint32_t ms)
-{
+	const struct partition_set *wanted = &cluster->legacy.spread.wanted;
 	uint64_t end_ms = world_now_ms(&world) + ms;
 
-	while (*confirmed == UINT32_MAX && world_now_ms(&world) < end_ms)
+	legacy_confirm(cluster, partition);
+	while (partition_set_has(wanted, partition) && world_now_ms(&world) < end_ms)
 		run_for(10);
-	return *confirmed;
+	return !partition_set_has(wanted, partition);
 }
 
 static void what_is_confirmed_is_in_the_maps_of_a_majority(void)
@@ -112,11 +108,7 @@ static void what_is_confirmed_is_in_the_maps_of_a_majority(void)
 	struct cluster_daemon *first = start(1, true), *second;
 	struct cluster *a = cluster_daemon_cluster(first), *b;
 	struct partition_owner owner = { .partition = 3, .epoch = 9 };
-	uint32_t confirmed = UINT32_MAX;
-	const struct cluster_observer observer = { .context = &confirmed,
-						   .confirmed = on_confirmed };
 
-	cluster_observe(a, &observer);
 	run_until_members(a, 1);
 	second = start(2, false);
 	b = cluster_daemon_cluster(second);
@@ -124,15 +116,12 @@ static void what_is_confirmed_is_in_the_maps_of_a_majority(void)
 	run_until_members(b, 2);
 	owner.owner = gossip_self(cluster_gossip(b))->id;
 	CU_ASSERT_TRUE(legacy_learn(a, &owner));
-	legacy_confirm(a, owner.partition);
-	CU_ASSERT_EQUAL(confirmed_of(&confirmed, WAIT_MS), 3);
+	CU_ASSERT_TRUE(is_confirmed_within(a, 3, WAIT_MS));
 	/* It has no data of it, and so may have taken it back, empty, at the next epoch by now. */
 	CU_ASSERT(partition_map_epoch(gossip_map(cluster_gossip(b)), 3) >= 9);
 	/* Of two, one is no majority. */
 	cluster_daemon_destroy(second);
-	confirmed = UINT32_MAX;
-	legacy_confirm(a, owner.partition);
-	CU_ASSERT_EQUAL(confirmed_of(&confirmed, 700), UINT32_MAX);
+	CU_ASSERT_FALSE(is_confirmed_within(a, 3, 700));
 	cluster_daemon_destroy(first);
 }
 
@@ -140,14 +129,9 @@ static void a_node_by_itself_is_a_majority(void)
 {
 	struct cluster_daemon *daemon = start(3, true);
 	struct cluster *a = cluster_daemon_cluster(daemon);
-	uint32_t confirmed = UINT32_MAX;
-	const struct cluster_observer observer = { .context = &confirmed,
-						   .confirmed = on_confirmed };
 
-	cluster_observe(a, &observer);
 	run_until_members(a, 1);
-	legacy_confirm(a, 5);
-	CU_ASSERT_EQUAL(confirmed_of(&confirmed, WAIT_MS), 5);
+	CU_ASSERT_TRUE(is_confirmed_within(a, 5, WAIT_MS));
 	cluster_daemon_destroy(daemon);
 }
 
