@@ -16,6 +16,13 @@ static json_t *file_json(const struct snapshot_status *status)
 			 "partitions", (json_int_t)status->partitions);
 }
 
+/* A proxy or a witness has nothing to save. */
+static bool keeps_items(const struct cluster *cluster)
+{
+	return cluster_config_of(cluster)->self.weight > 0 ||
+	       !partition_set_is_empty(cluster_held(cluster));
+}
+
 static json_t *snapshot_here(const struct inspection *inspection)
 {
 	static const char *const states[] = { [SNAPSHOT_IDLE] = "idle",
@@ -25,7 +32,8 @@ static json_t *snapshot_here(const struct inspection *inspection)
 	json_t *json;
 
 	if (!inspection->snapshots)
-		return json_pack("{ss}", "state", "off");
+		return json_pack("{ss sb}", "state", "off", "is_needed",
+				 keeps_items(inspection->cluster));
 	snapshot_keeper_status(inspection->snapshots, &status);
 	json = json_pack("{ss ss? sI sI so}", "state", states[status.activity], "failure",
 			 status.failure, "bytes_written", (json_int_t)status.bytes_written,

@@ -85,6 +85,8 @@ static enum ctl_exit run_status(struct ctl *ctl, int argc, char **argv)
 /* Why the node has not saved and is not going to; "" = it has, or is at it. */
 static const char *find_obstacle(const json_t *node)
 {
+	if (json_is_false(json_value_at(node, "is_needed")))
+		return "";
 	if (is_in_state(node, "off"))
 		return "set storage.snapshot to the path of a file, and restart it";
 	if (is_in_state(node, "waiting"))

@@ -78,6 +78,18 @@ test_dead_proxies_stop_nothing_and_are_forgotten() {
 	wait_until 10 is_well a
 }
 
+test_a_save_needs_no_snapshot_of_a_proxy() {
+	cluster_net_create a b p
+	HAS_DISKS=1 cluster_found a
+	cluster_start p --set cluster.votes=off --set cluster.weight=0
+	wait_until 30 are_well a p
+	expect_equal "exit code beside a proxy" "$(code_of ctl a snapshot save)" 0
+	cluster_start b
+	wait_until 30 are_well a b
+	expect_equal "exit code beside a member without a file" "$(code_of ctl a snapshot save)" 5
+	expect_match "reason" "$(cat "$WORK/output")" 'b has not saved: set storage.snapshot'
+}
+
 # No snapshot is saved after the move, so only the votes know of it.
 test_a_power_failure_forgets_no_move() {
 	local node HAS_DISKS=1
