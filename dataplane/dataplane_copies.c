@@ -24,7 +24,7 @@ void dataplane_copy_status(const struct dataplane *dp, uint32_t partition, uint3
 {
 	const struct replication *replication = copies_of(dp, partition);
 	const struct copy_status *from;
-	uint8_t way;
+	uint16_t way;
 
 	*status = (struct copy_status){ .state = COPY_NONE };
 	if (!replication)
@@ -38,8 +38,7 @@ void dataplane_copy_status(const struct dataplane *dp, uint32_t partition, uint3
 	status->copy = __atomic_load_n(&from->copy, __ATOMIC_RELAXED);
 	status->version_acked = __atomic_load_n(&from->version_acked, __ATOMIC_RELAXED);
 	status->answered_ms = monotonic_ms(
-		dp, __atomic_load_n(&copy_lane_stats(replication->ways[way].lane)->answered_ms,
-				    __ATOMIC_RELAXED));
+		dp, __atomic_load_n(&replication->ways[way].answered_ms, __ATOMIC_RELAXED));
 }
 
 uint64_t dataplane_copy_answered_ms(const struct dataplane *dp, uint32_t partition)

@@ -53,13 +53,9 @@ const struct limit_row limit_rows[] = {
 	  "have to send again: run godwitctl migrations, and lower migration.jobs if many end at "
 	  "once",
 	  "requests wait for hand-overs again" },
-	{ "lanes_out_full", 1, 1, 1, LIMIT_BIT(7), "data.workers", "copies",
-	  "a worker sends to as many workers of other nodes as it can, so further backups and "
-	  "moves fail: give all nodes the same data.workers, or lower migration.jobs",
-	  "no worker has lacked a lane to another node lately" },
-	{ "lanes_in_full", 1, 1, 1, LIMIT_BIT(8), "data.workers", "copies",
-	  "a worker receives from as many workers of other nodes as it can, so further backups and "
-	  "moves fail: give all nodes the same data.workers",
+	{ "lanes_in_full", 1, 1, 1, LIMIT_BIT(8), NULL, "copies",
+	  "lanes whose copies have ended take all places of a worker, so new backups and moves are "
+	  "tried again later: restart the node if that lasts",
 	  "no worker has refused a lane from another node lately" },
 	{ "recall_list_full", 1, 1, 1, LIMIT_BIT(9), "data.workers", "copies",
 	  "a worker has no room to note more writes that a failover interrupted, so their clients "

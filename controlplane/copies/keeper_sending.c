@@ -324,9 +324,6 @@ void sending_done(struct keeper *keeper, struct kept *kept)
 	} else if (!command->is_ok && copy->is_named &&
 		   keeper_is_troubled(keeper_find(keeper, &copy->peer.life))) {
 		copy->state = SENT_INVITED; /* no lane leads to a member that is said to be dead */
-	} else if (command->lacks_lane) {
-		sending_fail(keeper, kept, copy, MIGRATION_NO_LANE,
-			     migration_reason_text(MIGRATION_NO_LANE));
 	} else if (!command->is_ok) {
 		sending_fail(keeper, kept, copy, MIGRATION_PEER_SILENT,
 			     "there is no working lane to the node");

@@ -27,7 +27,6 @@ static const struct reason reasons[REASON_COUNT] = {
 	[MIGRATION_RESTARTED] = { "the target began a new attempt", true },
 	[MIGRATION_LOST] = { "the target lost the partition", false },
 	[MIGRATION_NO_MAJORITY] = { "too few members vote for the new owner", true },
-	[MIGRATION_NO_LANE] = { "all lanes of the source's worker are in use", true },
 	[MIGRATION_OTHER] = { "a reason unknown to this version", true },
 };
 

@@ -31,8 +31,7 @@ enum migration_reason {
 	MIGRATION_RESTARTED = 14,     /* the target began a new attempt */
 	MIGRATION_LOST = 15,          /* the target was given the partition and has lost it */
 	MIGRATION_NO_MAJORITY = 16,   /* the target gets the promises of no majority */
-	MIGRATION_NO_LANE = 17,       /* all lanes of the source's worker are in use */
-	MIGRATION_OTHER = 18,         /* a reason that only a newer version knows */
+	MIGRATION_OTHER = 17,         /* a reason that only a newer version knows */
 };
 
 /* A few words for people, such as "target out of memory". */

@@ -87,7 +87,6 @@ struct partition_command {
 	bool is_ok;
 	bool is_done;    /* DROP: nothing is left */
 	bool was_taking; /* STOP_COPY, CLOSE_COPY: the worker had not refused the copy */
-	bool lacks_lane; /* COPY_TO, COPY_ON: it failed because all lanes are in use */
 	struct partition_stats stats;
 
 	/* The worker's. */

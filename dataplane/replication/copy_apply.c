@@ -8,8 +8,8 @@
 
 #include "storage/large_value.h"
 
-#define NOBODY UINT8_MAX
-/* Answers that a node keeps, for all partitions together and for one. */
+#define NOBODY UINT16_MAX
+/* Answers that a worker keeps, for all its partitions together and for one. */
 #define ANSWERS_MAX (1u << 18)
 #define PARTITION_ANSWERS_MAX 4096u
 /* A full backup compares sizes so often. It minds copies that are larger than its own partitions by this share. */
@@ -21,8 +21,7 @@ static_assert((int)WIRE_COPY_PART == ITEM_PART && (int)WIRE_COPY_MANIFEST == ITE
 static_assert((int)WIRE_COPY_USED == ITEM_USED && (int)WIRE_COPY_VISITED == ITEM_VISITED,
 	      "so do their marks");
 static_assert(WIRE_COPY_SECTIONS_MAX <= WIRE_REFUSALS_MAX, "all copies of a COPY may be refused");
-static_assert(COPY_LIVES_MAX <= NOBODY && COPY_SOURCES_MAX <= NOBODY,
-	      "they have numbers of 8 bits");
+static_assert(PARTITION_COUNT_MAX + COPY_SOURCES_SPARE <= NOBODY, "places have numbers of 16 bits");
 
 struct life {
 	struct copy_life is; /* token 0 = the place is free */
@@ -37,9 +36,9 @@ struct life {
 
 /* The copy that a partition takes. */
 struct taken {
-	uint64_t copy;  /* 0 = none */
-	uint8_t life;   /* naturally atomic */
-	uint8_t source; /* likewise; NOBODY until a lane has brought something of it */
+	uint64_t copy;   /* 0 = none */
+	uint16_t life;   /* naturally atomic */
+	uint16_t source; /* likewise; NOBODY until a lane has brought something of it */
 	bool is_refused;
 	bool is_whole;
 	bool keeps_reserve;
@@ -70,6 +69,12 @@ struct copy_source {
 	uint8_t pieces[ITEM_BODY_SIZE_MAX];
 };
 
+/* What any thread may read of the place of a source. Each field is naturally atomic. */
+struct source_status {
+	uint64_t answered_ms; /* is never set back */
+	uint32_t copies;      /* that have this place as their source */
+};
+
 struct copy_apply {
 	struct shard *shard;
 	struct recall_list *recalled;
@@ -90,36 +95,45 @@ struct copy_apply {
 
 	uint32_t life_count; /* places that were ever taken, the first ones */
 	uint32_t source_count;
-	struct life lives[COPY_LIVES_MAX];
-	struct copy_source sources[COPY_SOURCES_MAX];
-	uint64_t
-		answered_ms[COPY_SOURCES_MAX]; /* by source; naturally atomic, and never set back */
+	uint32_t place_max; /* of each of the next three, which are touched as far as they are used */
+	struct life *lives;
+	struct copy_source *sources;
+	struct source_status *statuses;
 };
 
 uint64_t copy_apply_bytes_max(void)
 {
-	return sizeof(struct copy_apply) + ANSWERS_MAX * sizeof(struct logged_answer);
+	return sizeof(struct copy_apply) + COPY_SOURCES_SPARE * sizeof(struct copy_source) +
+	       ANSWERS_MAX * sizeof(struct logged_answer);
 }
 
 struct copy_apply *copy_apply_create(struct shard *shard, struct recall_list *recalled,
-				     struct core_counters *counters, uint32_t partition_count)
+				     struct core_counters *counters, uint32_t partition_count,
+				     uint32_t worker_count)
 {
+	uint32_t own_max = (partition_count + worker_count - 1) / worker_count;
 	struct copy_apply *apply = calloc(1, sizeof(*apply));
 	uint32_t answer_count = PARTITION_ANSWERS_MAX;
 
 	if (!apply)
 		return NULL;
 	apply->taken = calloc(partition_count, sizeof(*apply->taken));
-	while (answer_count * partition_count > ANSWERS_MAX)
+	while (answer_count * own_max > ANSWERS_MAX)
 		answer_count /= 2;
-	apply->answers = malloc((size_t)partition_count * answer_count * sizeof(*apply->answers));
-	if (!apply->taken || !apply->answers) {
+	apply->answers = malloc((size_t)own_max * answer_count * sizeof(*apply->answers));
+	apply->place_max = own_max + COPY_SOURCES_SPARE;
+	apply->lives = calloc(apply->place_max, sizeof(*apply->lives));
+	apply->sources = malloc(apply->place_max * sizeof(*apply->sources));
+	apply->statuses = calloc(apply->place_max, sizeof(*apply->statuses));
+	if (!apply->taken || !apply->answers || !apply->lives || !apply->sources ||
+	    !apply->statuses) {
 		copy_apply_destroy(apply);
 		return NULL;
 	}
 	for (uint32_t i = 0; i < partition_count; i++) {
-		apply->taken[i].life = NOBODY;
-		answer_log_init(&apply->taken[i].answers, apply->answers + (size_t)i * answer_count,
+		apply->taken[i].life = apply->taken[i].source = NOBODY;
+		answer_log_init(&apply->taken[i].answers,
+				apply->answers + (size_t)(i / worker_count) * answer_count,
 				answer_count);
 	}
 	apply->shard = shard;
@@ -135,6 +149,9 @@ void copy_apply_destroy(struct copy_apply *apply)
 		return;
 	free(apply->taken);
 	free(apply->answers);
+	free(apply->lives);
+	free(apply->sources);
+	free(apply->statuses);
 	free(apply);
 }
 
@@ -172,13 +189,24 @@ static struct life *meet_life(struct copy_apply *apply, struct copy_life is)
 		if (apply->lives[i].copies == 0)
 			life = &apply->lives[i];
 	}
-	if (!life && apply->life_count < COPY_LIVES_MAX)
+	if (!life && apply->life_count < apply->place_max)
 		life = &apply->lives[apply->life_count++];
 	if (!life || is_same(life->is, is))
 		return life;
 	forget_life(apply, life);
 	life->is = is;
 	return life;
+}
+
+static void set_source(struct copy_apply *apply, struct taken *taken, uint16_t source)
+{
+	if (taken->source == source)
+		return;
+	if (taken->source != NOBODY)
+		__atomic_fetch_sub(&apply->statuses[taken->source].copies, 1, __ATOMIC_RELAXED);
+	if (source != NOBODY)
+		__atomic_fetch_add(&apply->statuses[source].copies, 1, __ATOMIC_RELAXED);
+	__atomic_store_n(&taken->source, source, __ATOMIC_RELAXED);
 }
 
 bool copy_apply_begin(struct copy_apply *apply, uint32_t partition, uint64_t copy,
@@ -200,8 +228,7 @@ bool copy_apply_begin(struct copy_apply *apply, uint32_t partition, uint64_t cop
 	apply->taken[partition].copy = copy;
 	apply->taken[partition].is_refused = false;
 	apply->taken[partition].is_whole = false;
-	__atomic_store_n(&apply->taken[partition].source, NOBODY, __ATOMIC_RELAXED);
-	__atomic_store_n(&apply->taken[partition].life, (uint8_t)(life - apply->lives),
+	__atomic_store_n(&apply->taken[partition].life, (uint16_t)(life - apply->lives),
 			 __ATOMIC_RELEASE);
 	return true;
 }
@@ -255,6 +282,7 @@ uint64_t copy_apply_end(struct copy_apply *apply, uint32_t partition)
 		return 0;
 	life = &apply->lives[taken->life];
 	life->copies--;
+	set_source(apply, taken, NOBODY);
 	apply->copy_count--;
 	apply->new_count -= !taken->is_whole;
 	answer_log_close(&taken->answers,
@@ -267,19 +295,19 @@ uint64_t copy_apply_end(struct copy_apply *apply, uint32_t partition)
 
 uint64_t copy_apply_answered_ms(const struct copy_apply *apply, uint32_t partition)
 {
-	uint8_t life = __atomic_load_n(&apply->taken[partition].life, __ATOMIC_ACQUIRE);
-	uint8_t source = __atomic_load_n(&apply->taken[partition].source, __ATOMIC_RELAXED);
+	uint16_t life = __atomic_load_n(&apply->taken[partition].life, __ATOMIC_ACQUIRE);
+	uint16_t source = __atomic_load_n(&apply->taken[partition].source, __ATOMIC_RELAXED);
 
 	if (life == NOBODY)
 		return 0;
 	return __atomic_load_n(source == NOBODY ? &apply->lives[life].answered_ms
-						: &apply->answered_ms[source],
+						: &apply->statuses[source].answered_ms,
 			       __ATOMIC_RELAXED);
 }
 
 uint64_t copy_apply_ignored_ms(const struct copy_apply *apply, uint32_t partition)
 {
-	uint8_t life = __atomic_load_n(&apply->taken[partition].life, __ATOMIC_ACQUIRE);
+	uint16_t life = __atomic_load_n(&apply->taken[partition].life, __ATOMIC_ACQUIRE);
 
 	return life == NOBODY ? 0
 			      : __atomic_load_n(&apply->lives[life].ignored_ms, __ATOMIC_RELAXED);
@@ -309,16 +337,10 @@ uint8_t copy_apply_fullness(const struct copy_apply *apply)
  */
 static struct copy_source *find_abandoned(struct copy_apply *apply, uint64_t now_ms)
 {
-	bool has_copy[COPY_SOURCES_MAX] = { false };
-
-	for (uint32_t i = 0; i < apply->partition_count; i++) {
-		if (apply->taken[i].copy != 0 && apply->taken[i].source != NOBODY)
-			has_copy[apply->taken[i].source] = true;
-	}
 	for (uint32_t i = 0; i < apply->source_count; i++) {
 		struct copy_source *source = &apply->sources[i];
 
-		if (!has_copy[i] && !source->is_closed &&
+		if (apply->statuses[i].copies == 0 && !source->is_closed &&
 		    now_ms >= source->heard_ms + COPY_SOURCE_IDLE_MS)
 			return source;
 	}
@@ -339,7 +361,7 @@ static struct copy_source *find_source(struct copy_apply *apply, struct life *li
 		if (!source->life || source->life->copies == 0)
 			place = source;
 	}
-	if (!place && apply->source_count < COPY_SOURCES_MAX)
+	if (!place && apply->source_count < apply->place_max)
 		place = &apply->sources[apply->source_count++];
 	if (!place)
 		place = find_abandoned(apply, now_ms);
@@ -785,8 +807,8 @@ static const uint8_t *take_section(struct copy_apply *apply, const uint8_t *at, 
 	if (at && (!is_taken(apply, &section) || apply->taken[section.partition].is_refused))
 		refuse(apply, section.copy, section.partition, WIRE_REFUSED_UNKNOWN);
 	else if (at)
-		__atomic_store_n(&apply->taken[section.partition].source,
-				 (uint8_t)(apply->source - apply->sources), __ATOMIC_RELAXED);
+		set_source(apply, &apply->taken[section.partition],
+			   (uint16_t)(apply->source - apply->sources));
 	return at;
 }
 
@@ -843,7 +865,8 @@ struct copy_source *copy_apply_take(struct copy_apply *apply, struct copy_life i
 	    !take_copy(apply, body + WIRE_COPY_HEAD_SIZE, body + size))
 		return source;
 	source->number = head.number;
-	__atomic_store_n(&apply->answered_ms[source - apply->sources], now_ms, __ATOMIC_RELAXED);
+	__atomic_store_n(&apply->statuses[source - apply->sources].answered_ms, now_ms,
+			 __ATOMIC_RELAXED);
 	__atomic_store_n(&life->answered_ms, now_ms, __ATOMIC_RELAXED);
 	if (head.clock_ms > life->clock_ms)
 		life->clock_ms = head.clock_ms;

@@ -21,9 +21,8 @@
  */
 struct copy_apply;
 
-/* Lives, and lanes, that a worker takes copies from at a time. */
-#define COPY_LIVES_MAX 64u
-#define COPY_SOURCES_MAX 64u
+/* A worker has a place for a lane for each of its partitions, and so many more for lanes whose copies have ended. */
+#define COPY_SOURCES_SPARE 64u
 /* The place of a lane that carries no copy may go to another lane when it has been silent for so long. */
 #define COPY_SOURCE_IDLE_MS 5000u
 
@@ -32,12 +31,13 @@ struct copy_apply;
 /* The same for the backup of a store, which waits only while a larger index is built. */
 #define COPY_KEPT_PATIENCE_MS 30000u
 
-/* NULL: no memory. The shard, the list and the worker's counters outlive it. */
+/* NULL: no memory. The shard, the list and the worker's counters outlive it. The worker has one in 'worker_count' of the partitions. */
 struct copy_apply *copy_apply_create(struct shard *shard, struct recall_list *recalled,
-				     struct core_counters *counters, uint32_t partition_count);
+				     struct core_counters *counters, uint32_t partition_count,
+				     uint32_t worker_count);
 /* Accepts NULL. */
 void copy_apply_destroy(struct copy_apply *apply);
-/* What one takes when its logs of answers are full. Pure. */
+/* What one takes when its logs of answers are full, and COPY_SOURCES_SPARE lanes lead to it. Pure. */
 uint64_t copy_apply_bytes_max(void);
 
 /* One life of another node, by what it sends. */

@@ -19,6 +19,7 @@
 static struct replication *create(struct core *core)
 {
 	uint32_t partition_count = core->shared->partition_count;
+	uint32_t worker_count = core->shared->worker_count;
 	struct replication *replication = calloc(1, sizeof(*replication));
 
 	if (!replication)
@@ -27,14 +28,18 @@ static struct replication *create(struct core *core)
 	replication->out = calloc(partition_count, sizeof(*replication->out));
 	replication->recalled = recall_list_create(core->replay, partition_count);
 	replication->apply = copy_apply_create(core->shard, replication->recalled, &core->counters,
-					       partition_count);
+					       partition_count, worker_count);
+	replication->way_max = (partition_count + worker_count - 1) / worker_count * COPY_SLOTS;
+	replication->ways = calloc(replication->way_max, sizeof(*replication->ways));
 	if (!replication->told || !replication->out || !replication->recalled ||
-	    !replication->apply) {
+	    !replication->apply || !replication->ways) {
 		copy_core_destroy(replication);
 		return NULL;
 	}
-	for (uint32_t p = 0; p < partition_count; p++) {
+	for (uint32_t p = 0; p < partition_count; p++)
 		replication->told[p] = UINT64_MAX;
+	/* The slots of other workers' partitions are never read, so their pages stay untouched. */
+	for (uint32_t p = core->index; p < partition_count; p += worker_count) {
 		for (uint32_t slot = 0; slot < COPY_SLOTS; slot++)
 			replication->out[p].slots[slot].way = COPY_WAY_NONE;
 	}
@@ -70,6 +75,9 @@ void copy_core_destroy(struct replication *replication)
 	}
 	copy_lane_destroy(replication->spare_lane);
 	reply_hold_destroy(replication->spare_held);
+	copy_lane_destroy(replication->retired_lane);
+	reply_hold_destroy(replication->retired_held);
+	free(replication->ways);
 	block_pool_free(&replication->pool);
 	copy_apply_destroy(replication->apply);
 	recall_list_destroy(replication->recalled);
@@ -98,6 +106,18 @@ uint64_t copy_core_bytes_max(uint32_t payload_size, uint32_t lane_count)
 	return copy_apply_bytes_max() + recall_list_bytes_max() + lane_count * lane;
 }
 
+static void free_retired(struct replication *replication)
+{
+	struct copy_lane *lane = __atomic_load_n(&replication->retired_lane, __ATOMIC_ACQUIRE);
+
+	if (!lane)
+		return;
+	copy_lane_destroy(lane);
+	reply_hold_destroy(replication->retired_held);
+	replication->retired_held = NULL;
+	__atomic_store_n(&replication->retired_lane, NULL, __ATOMIC_RELEASE);
+}
+
 bool copy_core_housekeeping(struct core *core)
 {
 	struct replication *replication = __atomic_load_n(&core->replication, __ATOMIC_ACQUIRE);
@@ -105,6 +125,7 @@ bool copy_core_housekeeping(struct core *core)
 
 	if (!replication)
 		return false;
+	free_retired(replication);
 	if (!__atomic_load_n(&replication->wants_spare, __ATOMIC_RELAXED) ||
 	    __atomic_load_n(&replication->spare_lane, __ATOMIC_ACQUIRE))
 		return block_pool_grow(&replication->pool);
@@ -129,7 +150,7 @@ bool copy_core_turn(struct core *core)
 	if (replication->arrival_count > 0)
 		copy_take_all(core);
 	replication->is_full = core->has_backups && copy_apply_fullness(replication->apply) != 0;
-	if (replication->way_count == 0 || (!core->has_backups && replication->open_count == 0)) {
+	if (replication->way_count == 0) {
 		replication->turn++;
 		return !replication_may_send(core);
 	}

@@ -13,10 +13,11 @@ static const struct replication *replication_of(const struct core *core)
 /* Repeats and deadlines go by ticks of a millisecond. */
 static uint64_t way_due_ms(const struct core *core, const struct copy_way *way, uint32_t idle_ms)
 {
-	if (way->held->count > 0)
+	if (copy_way_holds_replies(way))
 		return core->now_ms;
 	if (way->copies == 0)
-		return UINT64_MAX;
+		return way->lane ? RTE_MAX(way->ended_ms + COPY_WAY_UNUSED_MS, core->now_ms + 1)
+				 : UINT64_MAX;
 	if (way->copies > way->needed || way->is_tight || copy_lane_has_more(way->lane))
 		return core->now_ms;
 	if (copy_lane_done(way->lane) != UINT64_MAX)
@@ -57,6 +58,6 @@ uint64_t copy_rest_mark(const struct core *core)
 	if (!replication)
 		return 0;
 	return ((uint64_t)replication->pool.wanted << 32) +
-	       ((uint64_t)replication->pool.lent << 1) +
+	       ((uint64_t)replication->pool.lent << 2) + replication->lanes_retired % 2 * 2 +
 	       __atomic_load_n(&replication->wants_spare, __ATOMIC_RELAXED);
 }

@@ -76,30 +76,50 @@ static bool leads_to(const struct copy_way *way, const struct copy_way *other)
 
 static bool is_free(const struct copy_way *way)
 {
-	return way->copies == 0 && way->held->count == 0;
+	return way->lane && way->copies == 0 && way->held->count == 0;
 }
 
 /* A place with memory; NULL: there is none yet. */
 static struct copy_way *find_place(struct replication *replication)
 {
+	uint32_t empty = replication->way_count;
 	struct copy_way *way;
 
 	for (uint32_t i = 0; i < replication->way_count; i++) {
 		if (is_free(&replication->ways[i]))
 			return &replication->ways[i];
+		if (!replication->ways[i].lane && i < empty)
+			empty = i;
 	}
-	if (replication->way_count == COPY_WAYS_MAX ||
+	/* If all places are taken, one of them has no copy, and is free when its replies have left. */
+	if (empty == replication->way_max ||
 	    !__atomic_load_n(&replication->spare_lane, __ATOMIC_ACQUIRE)) {
 		__atomic_store_n(&replication->wants_spare, 1, __ATOMIC_RELAXED);
 		return NULL;
 	}
-	way = &replication->ways[replication->way_count++];
+	way = &replication->ways[empty];
+	replication->way_count = RTE_MAX(replication->way_count, empty + 1);
 	way->lane = replication->spare_lane;
 	way->held = replication->spare_held;
 	copy_lane_set_pool(way->lane, &replication->pool);
 	replication->spare_held = NULL;
 	__atomic_store_n(&replication->spare_lane, NULL, __ATOMIC_RELEASE);
 	return way;
+}
+
+/* Hands the memory of a free place to the housekeeping thread, which takes one at a time. */
+static void retire(struct replication *replication, struct copy_way *way)
+{
+	if (__atomic_load_n(&replication->retired_lane, __ATOMIC_ACQUIRE))
+		return;
+	reply_hold_fit(way->held, &replication->pool, 0);
+	replication->retired_held = way->held;
+	__atomic_store_n(&replication->retired_lane, way->lane, __ATOMIC_RELEASE);
+	replication->lanes_retired++;
+	way->lane = NULL;
+	way->held = NULL;
+	while (replication->way_count > 0 && !replication->ways[replication->way_count - 1].lane)
+		replication->way_count--;
 }
 
 static struct copy_way *find_way(struct replication *replication, const struct copy_way *wanted)
@@ -114,7 +134,8 @@ static struct copy_way *find_way(struct replication *replication, const struct c
 	way = find_place(replication);
 	if (!way)
 		return NULL;
-	/* Not the whole struct: the control thread may be reading 'lane', for the copy that went this way before. */
+	/* The control thread may be reading this, for the copy that went this way before. */
+	__atomic_store_n(&way->answered_ms, 0, __ATOMIC_RELAXED);
 	memset((char *)way + offsetof(struct copy_way, life), 0,
 	       sizeof(*way) - offsetof(struct copy_way, life));
 	way->life = wanted->life;
@@ -167,16 +188,11 @@ bool copy_send_open(struct core *core, struct partition *partition,
 	    partition_export_of(partition) || !find_other(core, command, &wanted))
 		return true;
 	way = find_way(replication, &wanted);
-	if (!way) {
-		command->lacks_lane = replication->way_count == COPY_WAYS_MAX;
-		core_count_add(&core->counters, COUNT_LANES_OUT_FULL, command->lacks_lane);
-		return command->lacks_lane;
-	}
+	if (!way)
+		return false;
 	command->is_ok = true;
-	/* For dataplane_copy_status(): whichever way it reads, that way's lane is visible. The assignment may store 0 first. */
-	__atomic_thread_fence(__ATOMIC_RELEASE);
 	*out = (struct copy_out){ .way = COPY_WAY_NONE, .status = { .copy = command->copy } };
-	__atomic_store_n(&out->way, (uint8_t)(way - replication->ways), __ATOMIC_RELEASE);
+	__atomic_store_n(&out->way, (uint16_t)(way - replication->ways), __ATOMIC_RELEASE);
 	outs->slot_end = RTE_MAX(outs->slot_end, command->slot + 1);
 	replication->open_count++;
 	way->copies++;
@@ -221,6 +237,7 @@ void copy_send_end(struct core *core, struct copy_out *out)
 	if (--way->copies == 0) /* it gives back what it has borrowed */
 		copy_lane_begin(way->lane, way->lane_id, 0);
 	way->is_changed = true;
+	way->ended_ms = core->now_ms;
 	replication->open_count--;
 	out->is_needed = false;
 	out->way = COPY_WAY_NONE;
@@ -391,7 +408,8 @@ static void note_refusals(struct core *core, const struct wire_copied *copied)
 	for (uint32_t i = 0; i < copied->refusal_count; i++) {
 		const struct wire_refusal *refusal = &copied->refusals[i];
 
-		if (refusal->partition >= core->shared->partition_count)
+		if (refusal->partition >= core->shared->partition_count ||
+		    core->shared->worker_of[refusal->partition] != core->index)
 			continue;
 		for (uint32_t slot = 0; slot < COPY_SLOTS; slot++) {
 			struct copy_out *out = &replication->out[refusal->partition].slots[slot];
@@ -423,6 +441,8 @@ void copy_send_acknowledge(struct core *core, struct rte_mbuf *mbuf, const struc
 	if (copied.lane == way->lane_id) {
 		note_refusals(core, &copied); /* first: they are not acknowledged */
 		copy_lane_acknowledge(way->lane, copied.number, copied.flags, core->now_ms);
+		__atomic_store_n(&way->answered_ms, copy_lane_stats(way->lane)->answered_ms,
+				 __ATOMIC_RELAXED);
 		way->flags = copied.flags;
 		if ((copied.flags & WIRE_COPIED_CROWDED) && core->has_backups)
 			shard_ask_to_evict(core->shard);
@@ -617,8 +637,12 @@ void copy_send_tick(struct core *core)
 
 	look_at_workers(core);
 	for (uint32_t i = 0; i < replication->way_count; i++) {
-		if (replication->ways[i].copies > 0)
-			tick_way(core, &replication->ways[i]);
+		struct copy_way *way = &replication->ways[i];
+
+		if (way->copies > 0)
+			tick_way(core, way);
+		else if (is_free(way) && core->now_ms >= way->ended_ms + COPY_WAY_UNUSED_MS)
+			retire(replication, way);
 	}
 	look_at_next(core);
 	for (; replication->ticks_missed > 0; replication->ticks_missed--)

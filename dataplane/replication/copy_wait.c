@@ -170,13 +170,15 @@ static bool needs_fresh_ack(const struct core *core, uint32_t i, const struct co
 		absent_since_ms(core, i) > copy_lane_stats(lane)->acked_sent_ms);
 }
 
-static void wait_for(struct copy_need *need, uint8_t way, uint16_t partition)
+static void wait_for(struct copy_need *need, uint16_t way, uint16_t partition)
 {
 	if (need->lanes == 0)
 		need->partition = partition;
 	else if (need->partition != partition)
 		need->partition = HELD_SEVERAL;
-	need->lanes |= UINT64_C(1) << way;
+	if (need->lanes == 0 || way < need->way)
+		need->way = way;
+	need->lanes |= UINT64_C(1) << way % HELD_LANE_BITS;
 }
 
 static void judge(struct core *core, uint32_t i, const uint8_t *answer, uint64_t version)
@@ -232,7 +234,7 @@ void copy_wait_note(struct core *core, const struct request *request, uint32_t f
 /* ---- holding ---- */
 
 static bool waits_for(const struct replication *replication, const struct held_reply *held,
-		      uint8_t i)
+		      uint16_t i)
 {
 	const struct copy_way *way = &replication->ways[i];
 	bool is_behind = copy_lane_done(way->lane) < held->turn;
@@ -251,13 +253,14 @@ static bool waits_for(const struct replication *replication, const struct held_r
 }
 
 /* The first lane that the reply still waits for; COPY_WAY_NONE: it may go. */
-static uint8_t next_way(const struct replication *replication, const struct held_reply *held)
+static uint16_t next_way(const struct replication *replication, const struct held_reply *held)
 {
 	for (uint64_t lanes = held->lanes; lanes; lanes &= lanes - 1) {
-		uint8_t i = (uint8_t)__builtin_ctzll(lanes);
-
-		if (waits_for(replication, held, i))
-			return i;
+		for (uint32_t i = (uint32_t)__builtin_ctzll(lanes); i < replication->way_count;
+		     i += HELD_LANE_BITS) {
+			if (replication->ways[i].lane && waits_for(replication, held, (uint16_t)i))
+				return (uint16_t)i;
+		}
 	}
 	return COPY_WAY_NONE;
 }
@@ -304,7 +307,7 @@ static void fill(const struct core *core, struct held_reply *held, const struct 
 
 void copy_wait_hold(struct core *core, const struct request *request, const struct copy_need *need)
 {
-	struct copy_way *way = &core->replication->ways[__builtin_ctzll(need->lanes)];
+	struct copy_way *way = &core->replication->ways[need->way];
 	struct held_reply *held = reply_hold_add(way->held, request->mbuf->data_len);
 
 	if (likely(held)) {
@@ -347,8 +350,7 @@ struct copy_need copy_wait_need(struct core *core, struct request *request)
 	replication->noted = (struct copy_need){ 0 };
 	if (!request->has_ticket &&
 	    (need.has_no_room ||
-	     !reply_hold_has_room(replication->ways[__builtin_ctzll(need.lanes)].held,
-				  SHARD_BATCH_MAX))) {
+	     !reply_hold_has_room(replication->ways[need.way].held, SHARD_BATCH_MAX))) {
 		request->at = request->reply + put_off(core, request);
 		return (struct copy_need){ 0 };
 	}
@@ -398,7 +400,7 @@ static bool send_held(struct core *core, const struct held_reply *held)
 }
 
 /* False: it stays where it is. */
-static bool move_to(struct core *core, const struct held_reply *held, uint8_t way)
+static bool move_to(struct core *core, const struct held_reply *held, uint16_t way)
 {
 	struct held_reply *moved = reply_hold_add(core->replication->ways[way].held, held->size);
 
@@ -409,9 +411,9 @@ static bool move_to(struct core *core, const struct held_reply *held, uint8_t wa
 }
 
 /* Whether the reply left lane 'from'. */
-static bool let_go(struct core *core, const struct held_reply *held, uint8_t from)
+static bool let_go(struct core *core, const struct held_reply *held, uint16_t from)
 {
-	uint8_t way;
+	uint16_t way;
 
 	if (unlikely(is_lost(core->replication, held))) {
 		forget_write(core, held);
@@ -424,7 +426,7 @@ static bool let_go(struct core *core, const struct held_reply *held, uint8_t fro
 }
 
 /* In order, up to the first that has to wait for what is not acknowledged yet. Those of a refused copy are passed: they wait for its end. */
-static void release(struct core *core, uint8_t i)
+static void release(struct core *core, uint16_t i)
 {
 	struct copy_way *way = &core->replication->ways[i];
 	uint64_t done = way->copies > 0 ? copy_lane_done(way->lane) : UINT64_MAX;
@@ -447,8 +449,8 @@ void copy_wait_release(struct core *core)
 
 	replication->admitted_size = 0;
 	for (uint32_t i = 0; i < replication->way_count; i++) {
-		if (replication->ways[i].held->count > 0)
-			release(core, (uint8_t)i);
+		if (copy_way_holds_replies(&replication->ways[i]))
+			release(core, (uint16_t)i);
 	}
 }
 
@@ -460,6 +462,8 @@ void copy_wait_expire(struct core *core)
 		struct reply_hold *list = replication->ways[i].held;
 		struct held_reply *held;
 
+		if (!list)
+			continue;
 		while ((held = reply_hold_first(list)) &&
 		       core->now_ms >= held->since_ms + HELD_MS_MAX) {
 			forget_write(core, held);
@@ -477,7 +481,7 @@ void copy_wait_forget(struct core *core, uint32_t session_id, uint64_t token)
 	for (uint32_t i = 0; i < replication->way_count; i++) {
 		struct reply_hold *list = replication->ways[i].held;
 
-		for (struct held_reply *held = reply_hold_first(list); held;
+		for (struct held_reply *held = list ? reply_hold_first(list) : NULL; held;
 		     held = reply_hold_next(held)) {
 			if (held->session_id == session_id && held->token == token)
 				held->has_ticket = false;

@@ -30,14 +30,18 @@
  * Thread safety: the worker alone, but for the functions that say otherwise.
  */
 
-/* Lanes of a worker: one for each worker of another node that its copies go to. */
-#define COPY_WAYS_MAX 32u
-#define COPY_WAY_NONE UINT8_MAX
+/* A worker has one lane for each worker of another node that its copies go to. It has a place for each copy that it can send. */
+#define COPY_WAY_NONE UINT16_MAX
+static_assert(PARTITION_COUNT_MAX * COPY_SLOTS < COPY_WAY_NONE, "a place has a number of 16 bits");
+
+/* A lane that has had no copy for so long gives its memory back. */
+#define COPY_WAY_UNUSED_MS 10000u
 
 /* Where a lane leads, and who waits for it. */
 struct copy_way {
-	struct copy_lane *lane;  /* NULL: the place was never used */
+	struct copy_lane *lane;  /* NULL: the place has no memory */
 	struct reply_hold *held; /* replies that wait for this lane first */
+	uint64_t answered_ms;    /* the lane's, for any thread: the lane itself may be freed */
 	struct copy_life life;   /* by what is sent to it */
 	uint16_t port;           /* UDP, of its worker */
 	uint32_t lane_id;
@@ -49,13 +53,19 @@ struct copy_way {
 	uint8_t flags;                 /* of the other node's last COPIED */
 	const struct route_peer *peer; /* by the routes of 'peer_serial'; NULL: not known now */
 	uint64_t peer_serial;
+	uint64_t ended_ms; /* when a copy last ended */
 };
+
+static inline bool copy_way_holds_replies(const struct copy_way *way)
+{
+	return way->held && way->held->count > 0;
+}
 
 /* One copy of a partition of this worker that goes to another node. */
 struct copy_out {
 	struct copy_stream stream;
 	struct copy_status status;
-	uint8_t way; /* COPY_WAY_NONE: no copy is open */
+	uint16_t way; /* COPY_WAY_NONE: no copy is open */
 	bool is_needed;
 	bool is_checked;       /* its first check was sent, */
 	uint64_t checked_turn; /* in this turn */
@@ -92,7 +102,8 @@ struct copy_arrival {
 
 /* What a reply has to wait for. */
 struct copy_need {
-	uint64_t lanes;
+	uint64_t lanes; /* as in struct held_reply */
+	uint16_t way;   /* the lowest of these lanes, which holds the reply first */
 	uint16_t partition;
 	bool has_no_room; /* it cannot wait */
 };
@@ -109,9 +120,11 @@ struct replication {
 	struct copy_need noted; /* of the request that is being executed, up to now */
 	uint32_t
 		admitted_size; /* bytes of records of the requests that were let in since the last turn */
-	struct copy_way ways[COPY_WAYS_MAX];
-	uint32_t way_count; /* places that were ever used, the first ones */
+	struct copy_way *ways;
+	uint32_t way_max;
+	uint32_t way_count; /* no later place has memory */
 	uint32_t lanes_begun;
+	uint32_t lanes_retired;
 	uint32_t open_count;    /* copies */
 	uint32_t sending_count; /* of those, COPY_SENDING */
 	uint32_t new_next;      /* the partition that is looked at next */
@@ -135,6 +148,9 @@ struct replication {
 	struct copy_lane *spare_lane;
 	struct reply_hold *spare_held;
 	uint32_t wants_spare;
+	/* The memory of a lane that is no longer used, for that thread to free. Naturally atomic. */
+	struct copy_lane *retired_lane;
+	struct reply_hold *retired_held;
 };
 
 /* Whether core->tx takes one frame more, and perhaps an ARP request. */

@@ -22,10 +22,15 @@ struct reply_hold {
 /* A reply tells of several partitions. */
 #define HELD_SEVERAL UINT16_MAX
 
+/* Lane i has bit i modulo this number. A reply about several partitions waits for all lanes that share a bit, which is safe. A reply about one
+ * partition waits only for the lanes of that partition.
+ */
+#define HELD_LANE_BITS 64u
+
 struct held_reply {
 	struct queued queued;
 	uint64_t turn;  /* it goes when all up to this turn is done ... */
-	uint64_t lanes; /* ... in these lanes, a bit each */
+	uint64_t lanes; /* ... in the lanes that have these bits */
 	uint64_t since_ms;
 	uint64_t token; /* of the session that asked, and its number */
 	uint32_t session_id;

@@ -86,7 +86,7 @@ static struct copy_apply *begin(bool is_merging)
 
 	FUZZ_CHECK(replay_table_create(&replay, &(struct replay_options){ 2, 32 }) == 0);
 	recalled = recall_list_create(replay, 1);
-	apply = copy_apply_create(fixture.shard, recalled, &counters, 1);
+	apply = copy_apply_create(fixture.shard, recalled, &counters, 1, 1);
 	FUZZ_CHECK(recalled && apply);
 	partition_begin_copy(fixture_partition(&fixture), is_merging);
 	FUZZ_CHECK(copy_apply_begin(apply, 0, COPY, life, true));

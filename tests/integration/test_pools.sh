@@ -166,19 +166,18 @@ test_the_replay_windows_of_clients_that_vanished_serve_new_ones() {
 	wait_until 40 leave_writers 1
 }
 
-# The one worker of n1 owns all partitions, and their backups are at 33 workers.
-test_a_worker_without_a_free_lane_says_so_and_gets_its_lanes_back() {
-	local options=(--set cluster.copies=2 --set cluster.auto_rebalance=off --set cluster.handover_ms=0)
+# The one worker of n1 owns all partitions, and their backups are at 70 workers.
+test_a_worker_has_lanes_to_all_workers_of_larger_nodes() {
+	local n options=(--set cluster.copies=3 --set cluster.auto_rebalance=off --set cluster.handover_ms=0)
 	net_create a
 	socket_node 1 "${options[@]}" --set cluster.bootstrap=on --set data.workers=1
-	socket_node 2 "${options[@]}" --set cluster.join=127.0.0.1:7800 --set data.workers=33
-	wait_until 30 is_told lanes_out_full
-	logged a/1 'gives up a copy.* reason="all lanes of the source.s worker are in use"' || fail "the log does not name the reason"
-	! has_copies a 2 || fail "all partitions have a backup"
-	ctl a set key value >/dev/null
-	node_stop a/2
-	socket_node 2 "${options[@]}" --set cluster.join=127.0.0.1:7800 --set data.workers=32
-	wait_until 30 has_copies a 2
+	for n in 2 3; do
+		socket_node $n "${options[@]}" --set cluster.join=127.0.0.1:7800 --set data.workers=35
+	done
+	wait_until 60 has_copies a 3
+	for n in $(seq 20); do
+		ctl a set "key$n" value >/dev/null
+	done
 }
 
 # failed_loads: the times of n1's attempts, in milliseconds.

@@ -71,7 +71,7 @@ static inline struct pair *pair_begin_limited(size_t owner_bytes, size_t other_b
 	fixture_open(&pair->other, &options);
 	memset(pair->other.secret.bytes, 0x31, sizeof(pair->other.secret.bytes));
 	pair->lane = copy_lane_create(PAYLOAD_MAX);
-	pair->apply = copy_apply_create(pair->other.shard, NULL, &pair->counters, PARTITIONS);
+	pair->apply = copy_apply_create(pair->other.shard, NULL, &pair->counters, PARTITIONS, 1);
 	CU_ASSERT_FATAL(pair->lane && pair->apply);
 	copy_lane_begin(pair->lane, 1, 0);
 	pair->turn = 1;

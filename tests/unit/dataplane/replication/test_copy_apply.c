@@ -5,6 +5,8 @@
 #include "dataplane/replication/copy_send.h"
 #include "tests/unit/dataplane/replication/copy_pair.h"
 
+#define PLACES (PARTITIONS + COPY_SOURCES_SPARE)
+
 static void a_copy_equals_its_owner_at_every_version(void)
 {
 	struct pair *pair = pair_begin((size_t)32 << 20, (size_t)32 << 20, EVICTION_NONE);
@@ -31,7 +33,7 @@ static bool is_answered(struct pair *pair, struct copy_life life, uint16_t port)
 static void a_lane_without_copies_gives_its_place_to_another(void)
 {
 	struct pair *pair = pair_begin((size_t)32 << 20, (size_t)32 << 20, EVICTION_NONE);
-	const uint16_t last = PORT + COPY_SOURCES_MAX;
+	const uint16_t last = PORT + PLACES;
 
 	open_copy(pair, 0);
 	settle(pair);
@@ -41,7 +43,7 @@ static void a_lane_without_copies_gives_its_place_to_another(void)
 	CU_ASSERT_FALSE(is_answered(pair, owner_life, last));
 	CU_ASSERT_EQUAL(pair->counters.values[COUNT_LANES_IN_FULL], 1);
 	pass_time(pair, 1);
-	for (uint16_t i = 0; i < COPY_SOURCES_MAX - 1; i++)
+	for (uint16_t i = 0; i < PLACES - 1; i++)
 		CU_ASSERT_TRUE(is_answered(pair, owner_life, (uint16_t)(last + i)));
 	/* The lane that has the copy was silent for as long, and keeps its place. */
 	CU_ASSERT_FALSE(is_answered(pair, owner_life, PORT + 1));
@@ -55,7 +57,7 @@ static void the_places_of_nodes_whose_copies_have_ended_serve_new_nodes(void)
 
 	open_copy(pair, 0);
 	settle(pair);
-	for (uint32_t i = 1; i <= 3 * COPY_LIVES_MAX; i++) {
+	for (uint32_t i = 1; i <= 3 * PLACES; i++) {
 		const struct copy_life life = { owner_life.token + i, owner_life.ipv4 + i };
 
 		CU_ASSERT_TRUE(copy_apply_begin(pair->apply, 1, i, life, false));
@@ -65,6 +67,16 @@ static void the_places_of_nodes_whose_copies_have_ended_serve_new_nodes(void)
 	CU_ASSERT_EQUAL(pair->counters.values[COUNT_LANES_IN_FULL], 0);
 	CU_ASSERT_TRUE(copy_apply_takes(pair->apply, 0));
 	pair_end(pair);
+}
+
+static void the_answers_of_a_worker_are_divided_among_its_own_partitions(void)
+{
+	struct copy_apply *apply = copy_apply_create(NULL, NULL, NULL, PARTITION_COUNT_MAX, 32);
+	const struct answer_log *first = copy_apply_answers(apply, 5);
+
+	CU_ASSERT_EQUAL(first->mask + 1, 2048);
+	CU_ASSERT_PTR_EQUAL(copy_apply_answers(apply, 5 + 32)->answers, first->answers + 2048);
+	copy_apply_destroy(apply);
 }
 
 static void a_bad_network_changes_nothing(void)
@@ -274,7 +286,8 @@ static enum wire_status room_for(struct copy_apply *apply, uint8_t first, uint8_
 				 bool adds_key)
 {
 	static struct core core;
-	static struct replication replication;
+	static struct copy_way ways[2];
+	static struct replication replication = { .ways = ways };
 	static struct copy_outs outs = { .slots = { { .is_needed = true, .way = 0 },
 						    { .is_needed = true, .way = 1 } },
 					 .slot_end = 2 };
@@ -553,6 +566,7 @@ int main(void)
 		UNIT_TEST(a_copy_equals_its_owner_at_every_version),
 		UNIT_TEST(a_lane_without_copies_gives_its_place_to_another),
 		UNIT_TEST(the_places_of_nodes_whose_copies_have_ended_serve_new_nodes),
+		UNIT_TEST(the_answers_of_a_worker_are_divided_among_its_own_partitions),
 		UNIT_TEST(a_bad_network_changes_nothing),
 		UNIT_TEST(copies_begin_in_the_middle),
 		UNIT_TEST(eviction_goes_with_the_owner),

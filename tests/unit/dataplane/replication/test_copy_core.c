@@ -226,31 +226,50 @@ static void verify_fails_when_count_or_digest_differ(void)
 	}
 }
 
-static void a_copy_beyond_the_last_lane_is_counted_and_says_why(void)
+static void a_lane_without_copies_gives_its_memory_back(void)
 {
-	struct partition_command command;
-	struct replication *replication;
-	struct core *core;
+	const struct replication *replication;
 
 	begin(true, false);
-	command = about_copy(OWNER, PARTITION_COPY_END, false);
-	command.kind = PARTITION_COPY_TO;
-	core = cluster.nodes[OWNER].cores[0];
-	replication = core->replication;
-	/* All lanes lead to other workers. They have no memory, so the worker must not turn meanwhile. */
-	for (uint32_t i = 0; i < COPY_WAYS_MAX; i++) {
-		replication->ways[i].copies = 1;
-		replication->ways[i].port = 1;
-	}
-	replication->way_count = COPY_WAYS_MAX;
-	CU_ASSERT_TRUE(copy_send_open(core, partition_at(OWNER), &command));
-	CU_ASSERT_TRUE(!command.is_ok && command.lacks_lane);
-	CU_ASSERT_EQUAL(core->counters.values[COUNT_LANES_OUT_FULL], 1);
-	for (uint32_t i = 0; i < COPY_WAYS_MAX; i++)
-		replication->ways[i].copies = 0;
-	replication->way_count = 1;
-	command = about_copy(OWNER, PARTITION_COPY_TO, false);
-	CU_ASSERT_TRUE(command.is_ok && !command.lacks_lane);
+	replication = cluster.nodes[OWNER].cores[0]->replication;
+	about_copy(OWNER, PARTITION_COPY_END, false);
+	pass(COPY_WAY_UNUSED_MS / 2);
+	CU_ASSERT_PTR_NOT_NULL(replication->ways[0].lane);
+	pass(COPY_WAY_UNUSED_MS);
+	CU_ASSERT_TRUE(!replication->ways[0].lane && !replication->retired_lane);
+	CU_ASSERT_EQUAL(replication->pool.lent, 0);
+	CU_ASSERT_TRUE(about_copy(OWNER, PARTITION_COPY_TO, false).is_ok);
+	unit_cluster_destroy(&cluster);
+}
+
+/* The lane is moved to a place that shares its bit with an empty one. */
+static void a_reply_waits_for_a_lane_beyond_the_bits(void)
+{
+	const struct wire_request_op op = unit_operation(WIRE_SET, KEY, "value");
+	struct replication *replication;
+	struct unit_datagram datagram;
+	struct copy_way *ways = calloc(HELD_LANE_BITS + 1, sizeof(*ways));
+	uint8_t payload[2048];
+
+	begin(true, false);
+	make_whole();
+	CU_ASSERT_TRUE(about_copy(OWNER, PARTITION_COPY_NEED, false).is_ok);
+	replication = cluster.nodes[OWNER].cores[0]->replication;
+	ways[HELD_LANE_BITS] = replication->ways[0];
+	free(replication->ways);
+	replication->ways = ways;
+	replication->way_count = replication->way_max = HELD_LANE_BITS + 1;
+	replication->out[partition].slots[0].way = HELD_LANE_BITS;
+	withholds = true;
+	unit_request_begin(&datagram, &client);
+	unit_request_add(&datagram, &op);
+	CU_ASSERT_EQUAL(unit_cluster_exchange(&cluster, &client, 0, &datagram, payload), 0);
+	ways[HELD_LANE_BITS].is_changed = true; /* as when another copy of the lane has ended */
+	pass(20);
+	CU_ASSERT_EQUAL(ways[HELD_LANE_BITS].held->count, 1);
+	withholds = false;
+	pass(200);
+	CU_ASSERT_EQUAL(ways[HELD_LANE_BITS].held->count, 0);
 	unit_cluster_destroy(&cluster);
 }
 
@@ -310,7 +329,8 @@ int main(void)
 		UNIT_TEST(verify_waits_for_the_last_write_and_takes_no_later_one),
 		UNIT_TEST(verify_fails_when_the_last_write_does_not_come),
 		UNIT_TEST(verify_fails_when_count_or_digest_differ),
-		UNIT_TEST(a_copy_beyond_the_last_lane_is_counted_and_says_why),
+		UNIT_TEST(a_lane_without_copies_gives_its_memory_back),
+		UNIT_TEST(a_reply_waits_for_a_lane_beyond_the_bits),
 		UNIT_TEST(a_whole_copy_takes_no_batch),
 		UNIT_TEST(a_cold_copy_is_frozen_scanned_and_verified_without_a_lane),
 		UNIT_TEST(a_cold_copy_that_lacks_a_batch_is_not_verified_and_its_end_thaws),

@@ -11,7 +11,9 @@ static struct replication replication;
 
 static void begin(void)
 {
-	replication = (struct replication){ .way_count = 1 };
+	static struct copy_way way;
+
+	replication = (struct replication){ .ways = &way, .way_count = 1 };
 	replication.ways[0] =
 		(struct copy_way){ .lane = copy_lane_create(1472), .copies = 1, .needed = 1 };
 	CU_ASSERT_PTR_NOT_NULL_FATAL(replication.ways[0].lane);
