@@ -57,6 +57,23 @@ uint64_t dataplane_copy_ignored_ms(const struct dataplane *dp, uint32_t partitio
 			   : 0;
 }
 
+bool dataplane_has_troubled_lane(const struct dataplane *dp, uint64_t since_ms)
+{
+	for (uint32_t i = 0; i < dp->options.worker_count; i++) {
+		const struct replication *replication =
+			__atomic_load_n(&dp->workers[i].core->replication, __ATOMIC_ACQUIRE);
+		uint64_t ms;
+
+		if (!replication)
+			continue;
+		ms = RTE_MIN(__atomic_load_n(&replication->all_answered_ms, __ATOMIC_RELAXED),
+			     copy_apply_all_answered_ms(replication->apply));
+		if (ms != UINT64_MAX && monotonic_ms(dp, ms) <= since_ms)
+			return true;
+	}
+	return false;
+}
+
 struct dataplane_peer dataplane_take_full_backup(struct dataplane *dp, uint32_t worker)
 {
 	struct replication *replication =

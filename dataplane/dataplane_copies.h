@@ -25,6 +25,11 @@ uint64_t dataplane_copy_answered_ms(const struct dataplane *dataplane, uint32_t 
 /* When the owner last sent on a lane that this one has closed or forgotten; 0 = never. */
 uint64_t dataplane_copy_ignored_ms(const struct dataplane *dataplane, uint32_t partition);
 
+/* Whether a lane to or from a backup has had nothing new acknowledged after 'since_ms', or a backup has refused its copy. Its cost does not
+ * depend on the number of partitions.
+ */
+bool dataplane_has_troubled_lane(const struct dataplane *dataplane, uint64_t since_ms);
+
 /* The worker of a full backup for which 'worker' has refused a write since the last call; all zero: there is none. */
 struct dataplane_peer dataplane_take_full_backup(struct dataplane *dataplane, uint32_t worker);
 

@@ -268,6 +268,10 @@ fast-simulate: ## build build/fast/simulate, optimized by a profile: for runs of
 soak-copies: all $(BUILD)/tests/integration/history_client ## break and kill one real node after the other under a checked load (SOAK_MINUTES=10)
 	BUILD=$(BUILD) tests/integration/soak_copies.sh
 
+.PHONY: many-nodes
+many-nodes: $(BUILD)/tests/simulation/many_nodes ## show that 200 simulated nodes make all their copies
+	$<
+
 gossip-cost: $(BUILD)/tests/simulation/gossip_cost ## print what gossip costs at 3 to 1,000 nodes
 	$<
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A run over all partitions: each one's command is looked after, then its role takes a step. */
+/* A run over the partitions that are due: each one's command is looked after, then its role takes a step. */
 #include "controlplane/copies/keeper.h"
 
 #include <assert.h>
@@ -48,6 +48,8 @@ static void run_within(struct keeper *keeper, uint64_t us)
 
 void keeper_move(struct keeper *keeper, struct kept *kept, enum keeper_role role)
 {
+	keeper->role_count += kept_is(kept, KEEPER_IDLE);
+	keeper->role_count -= role == KEEPER_IDLE;
 	state_machine_move(&kept->machine, role, kept);
 	kept->since_ms = keeper->now_ms;
 	ownership_follow_role(kept);
@@ -292,6 +294,7 @@ static void doubt_all(struct keeper *keeper)
 		struct kept *kept = &keeper->kept[p];
 		bool is_held = partition_set_has(cluster_held(cluster), p);
 
+		partition_set_add(&keeper->agenda.due, p);
 		kept->is_doubted =
 			is_held || (!kept_is(kept, KEEPER_IDLE) && !kept_is(kept, KEEPER_VACATING));
 		if (is_held)
@@ -314,30 +317,39 @@ static bool has_work(const struct keeper *keeper)
 	       cluster_doubts_all(keeper->options.cluster);
 }
 
+/* A partition with a new copy is always due, so this counts all of them. */
+static void run_due(struct keeper *keeper)
+{
+	const struct partition_set *due = &keeper->agenda.due;
+	uint32_t count_before = keeper->sending_count, count = 0;
+
+	agenda_fill(keeper);
+	for (uint32_t p = partition_set_next(due, 0); p < PARTITION_COUNT_MAX;
+	     p = partition_set_next(due, p + 1)) {
+		run_one(keeper, &keeper->kept[p]);
+		count += sending_find_new(&keeper->kept[p]) != NULL;
+		agenda_review(keeper, &keeper->kept[p]);
+	}
+	if (agenda_note_copies(keeper, keeper->sending_count - count_before,
+			       keeper->sending_count - RTE_MIN(count, keeper->sending_count)))
+		run_within(keeper, COMMAND_WAIT_US);
+	keeper->sending_count = count;
+}
+
 static void run_all(struct keeper *keeper)
 {
-	uint32_t sending_count = 0;
-	bool is_keeping = false;
-
 	if (cluster_doubts_all(keeper->options.cluster))
 		doubt_all(keeper);
 	keeper_look_at_members(keeper);
 	if (keeper->backups_wanted > 0 && !keeper_prepare(keeper, COPY_BACKUP))
 		return;
-	for (uint32_t p = 0; p < keeper->map->partition_count; p++) {
-		run_one(keeper, &keeper->kept[p]);
-		sending_count += sending_find_new(&keeper->kept[p]) != NULL;
-		is_keeping |= !kept_is(&keeper->kept[p], KEEPER_IDLE);
-	}
-	if (sending_count < keeper->sending_count) /* others may have waited for that */
-		run_within(keeper, COMMAND_WAIT_US);
-	keeper->sending_count = sending_count;
+	run_due(keeper);
 	if (keeper->candidate_count > 0)
 		keeper->counters.deposals = keeper->deposals;
 	keeper_run_probes(keeper);
 	if (keeper->probes)
 		run_within(keeper, BUSY_US);
-	cluster_set_keeping(keeper->options.cluster, is_keeping);
+	cluster_set_keeping(keeper->options.cluster, keeper->role_count > 0);
 	if (keeper->are_routes_old)
 		cluster_publish(keeper->options.cluster);
 	keeper->are_routes_old = false;
@@ -394,6 +406,7 @@ static uint32_t find_peer_epoch(const struct held_copy *held)
 static void hear_note(struct keeper *keeper, struct kept *kept, uint64_t from,
 		      const struct copy_note *note)
 {
+	partition_set_add(&keeper->agenda.due, kept->partition);
 	switch (note->kind) {
 	case COPY_NOTE_READY:
 	case COPY_NOTE_PROMISED:
@@ -450,10 +463,16 @@ void keeper_hurry(struct keeper *keeper)
 	keeper->wait_us = 0;
 }
 
-void keeper_wake(struct keeper *keeper)
+static void wake(struct keeper *keeper)
 {
 	keeper_hurry(keeper);
 	keeper->options.host.wake(keeper->options.host.context);
+}
+
+void keeper_wake(struct keeper *keeper, uint32_t partition)
+{
+	partition_set_add(&keeper->agenda.due, partition);
+	wake(keeper);
 }
 
 static void hear(void *context, uint64_t from, const struct vote_packet *packet)
@@ -470,7 +489,8 @@ static void hear(void *context, uint64_t from, const struct vote_packet *packet)
 				hear_note(keeper, &keeper->kept[note->partition], from, note);
 		}
 	}
-	keeper_wake(keeper);
+	keeper->agenda.has_table_changed |= !packet;
+	wake(keeper);
 }
 
 /* ---- for this node's other parts ---- */
@@ -493,7 +513,7 @@ bool keeper_want(struct keeper *keeper, uint32_t partition, uint64_t job)
 		kept->progress = (struct sync_progress){ 0 };
 		kept->settled_stamp = 0;
 	}
-	keeper_wake(keeper);
+	keeper_wake(keeper, partition);
 	return true;
 }
 

@@ -100,6 +100,8 @@ void keeper_destroy(struct keeper *keeper);
 /* Does what is due; false: nothing was. To be called several times a second, and when keeper_wait_us() is over. */
 bool keeper_run(struct keeper *keeper);
 uint64_t keeper_wait_us(const struct keeper *keeper);
+/* The partitions that get a step in the next run. Every move and every new backup is among them. */
+const struct partition_set *keeper_due(const struct keeper *keeper);
 /* A full sync has news. */
 void keeper_hurry(struct keeper *keeper);
 /* Whether requests wait for a hand-over that this node takes part in, and that is not stalled. */

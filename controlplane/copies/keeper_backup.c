@@ -6,6 +6,8 @@
 
 /* Between two times that the owner is told of the copy. */
 #define HOLDING_MS 1000u
+/* A backup that the table names tells it that often with up to so many partitions, and in proportion less often with more. */
+#define HOLDING_PARTITIONS 256u
 /* An owner whose end is proven must have been silent for longer than one that lives ever is. */
 #define ENDED_MS 200u
 /* The second backup lets the first one claim. */
@@ -84,9 +86,11 @@ static bool has_room_for(const struct keeper *keeper, uint32_t partition, enum c
 			 struct room_need need)
 {
 	uint32_t worker_count = dataplane_worker_count(keeper->options.dataplane);
+	const struct partition_set *due = keeper_due(keeper);
 	struct room room;
 
-	for (uint32_t p = 0; p < keeper->map->partition_count; p++) {
+	for (uint32_t p = partition_set_next(due, 0); p < PARTITION_COUNT_MAX;
+	     p = partition_set_next(due, p + 1)) {
 		const struct room_need rest = find_rest(&keeper->kept[p]);
 
 		need.bytes += rest.bytes;
@@ -428,6 +432,22 @@ static bool is_left_out(const struct keeper *keeper, const struct kept *kept)
 	       !heir_awaits_winner(keeper, kept);
 }
 
+static bool is_named_by_table(const struct keeper *keeper, const struct kept *kept)
+{
+	return kept_is(kept, KEEPER_FOLLOWING) && kept->held.expecting_ms == 0 &&
+	       cluster_uses_table(keeper->options.cluster) &&
+	       cluster_own_entry(keeper->options.cluster, kept->partition)->epoch != 0;
+}
+
+static uint32_t find_reminder_ms(const struct keeper *keeper, const struct kept *kept)
+{
+	if (held_is_releasing(&kept->held))
+		return KEEPER_REPEAT_MS;
+	return is_named_by_table(keeper, kept)
+		       ? HOLDING_MS * RTE_MAX(keeper->map->partition_count / HOLDING_PARTITIONS, 1u)
+		       : HOLDING_MS;
+}
+
 static void remind_peer(struct keeper *keeper, struct kept *kept)
 {
 	struct held_copy *held = &kept->held;
@@ -435,8 +455,9 @@ static void remind_peer(struct keeper *keeper, struct kept *kept)
 	if (held_is_releasing(held) && !kept_is(kept, KEEPER_CLOSED) &&
 	    !heir_awaits_winner(keeper, kept))
 		return;
-	if (!keeper_is_due(keeper, &held->tell_at_ms,
-			   held_is_releasing(held) ? KEEPER_REPEAT_MS : HOLDING_MS) ||
+	if (!is_named_by_table(keeper, kept))
+		held->tell_at_ms = RTE_MIN(held->tell_at_ms, keeper->now_ms + HOLDING_MS);
+	if (!keeper_is_due(keeper, &held->tell_at_ms, find_reminder_ms(keeper, kept)) ||
 	    !keeper_find(keeper, &held->peer.life))
 		return;
 	if (held_is_releasing(held) && held_has_heir(held))

@@ -296,5 +296,5 @@ void heir_hear(struct keeper *keeper, struct kept *kept, uint64_t from,
 void keeper_insist(struct keeper *keeper, uint32_t partition)
 {
 	keeper->kept[partition].held.is_insisting = true;
-	keeper_wake(keeper);
+	keeper_wake(keeper, partition);
 }

@@ -150,5 +150,5 @@ void keeper_refuse(struct keeper *keeper, uint32_t partition)
 		return;
 	tell_status(keeper, kept, kept->giving.target, kept->giving.job, MIGRATION_CANCELLED);
 	end_giving(kept, MIGRATION_CANCELLED);
-	keeper_wake(keeper);
+	keeper_wake(keeper, partition);
 }

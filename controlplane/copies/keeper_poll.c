@@ -4,8 +4,6 @@
 
 #include "controlplane/copies/keeper_state.h"
 
-/* A partner that is quiet for so long is asked about. */
-#define DOUBT_MS 500u
 /* A member that answers no note for so long is not reached on the bus. */
 #define BUS_SILENT_MS 1000u
 /* A probe goes on for so long after the last interest in it, and an answer counts for so long after its question. */
@@ -133,7 +131,7 @@ bool keeper_is_lost(struct keeper *keeper, const struct node_life *life, uint64_
 
 	if (!member || !is_active(keeper, member))
 		return true;
-	if (keeper->now_ms < RTE_MAX(quiet_ms, keeper->awake_ms) + DOUBT_MS &&
+	if (keeper->now_ms < RTE_MAX(quiet_ms, keeper->awake_ms) + KEEPER_DOUBT_MS &&
 	    !keeper_is_troubled(member))
 		return false;
 	probe = want_probe(keeper, member);

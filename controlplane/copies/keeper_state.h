@@ -12,6 +12,7 @@
 #include "controlplane/copies/backup_choice.h"
 #include "controlplane/copies/held_copy.h"
 #include "controlplane/copies/keeper.h"
+#include "controlplane/copies/keeper_agenda.h"
 #include "controlplane/copies/ownership.h"
 #include "controlplane/sync/full_sync.h"
 #include "controlplane/util/state_machine.h"
@@ -20,6 +21,8 @@
 
 /* Between two times that the same note is sent. */
 #define KEEPER_REPEAT_MS 100u
+/* A partner that is quiet for so long is asked about. */
+#define KEEPER_DOUBT_MS 500u
 
 enum sent_state {
 	SENT_NONE,
@@ -180,6 +183,7 @@ struct keeper {
 	bool are_routes_old;
 	bool is_handing_over;
 	uint32_t sending_count;
+	uint32_t role_count; /* partitions that are not KEEPER_IDLE */
 	uint64_t deposals;
 
 	/* The members, as of this run. */
@@ -198,6 +202,8 @@ struct keeper {
 	uint32_t letter_count;
 	uint32_t letter_max;
 	struct keeper_letter *letters;
+
+	struct keeper_agenda agenda;
 };
 
 static inline bool kept_is(const struct kept *kept, enum keeper_role role)
@@ -242,8 +248,8 @@ struct partition_command *keeper_command(struct keeper *keeper, struct kept *kep
 bool keeper_prepare(struct keeper *keeper, enum copy_kind kind);
 /* Somebody has claimed a partition without backups while this node was cut off. */
 void keeper_tell_forgotten(struct keeper *keeper, const struct kept *kept);
-/* The next run comes at once. */
-void keeper_wake(struct keeper *keeper);
+/* The next run comes at once, and gives the partition a step. */
+void keeper_wake(struct keeper *keeper, uint32_t partition);
 /* Whether '*at_ms' has come; then it is set 'interval_ms' ahead. */
 bool keeper_is_due(const struct keeper *keeper, uint64_t *at_ms, uint32_t interval_ms);
 

@@ -5,7 +5,9 @@
 /* Where either node has another trouble, that is the cause. A stalled worker is known as one before a claim would be due. */
 uint64_t keeper_find_awaited(const struct keeper *keeper, uint32_t partition)
 {
-	for (uint32_t slot = 0; keeper->kept && slot < COPY_SLOTS; slot++) {
+	if (!partition_set_has(keeper_due(keeper), partition))
+		return 0;
+	for (uint32_t slot = 0; slot < COPY_SLOTS; slot++) {
 		const struct sent_copy *copy = &keeper->kept[partition].owner.copies[slot];
 		struct copy_status status;
 
@@ -35,6 +37,11 @@ struct keeper_view keeper_view(const struct keeper *keeper, uint32_t partition)
 		.is_doubted = kept->is_doubted,
 		.may_be_last = kept_has_heir(kept) && held_has_handed_items(&kept->held),
 	};
+}
+
+const struct partition_set *keeper_due(const struct keeper *keeper)
+{
+	return &keeper->agenda.due;
 }
 
 const struct keeper_counters *keeper_counters(const struct keeper *keeper)

@@ -348,6 +348,7 @@ static void follow_backup(struct migrator *migrator, struct migrator_job *job)
 
 void migrator_follow_keeper(struct migrator *migrator)
 {
+	const struct partition_set *due = keeper_due(migrator->keeper);
 	struct migration_view view;
 
 	for (struct migrator_job *job = migrator->jobs, *next; job; job = next) {
@@ -359,7 +360,8 @@ void migrator_follow_keeper(struct migrator *migrator)
 		else
 			follow_taking(migrator, job);
 	}
-	for (uint32_t p = 0; p < migrator->map->partition_count; p++) {
+	for (uint32_t p = partition_set_next(due, 0); p < PARTITION_COUNT_MAX;
+	     p = partition_set_next(due, p + 1)) {
 		if (keeper_view_giving(migrator->keeper, p, &view) &&
 		    !partition_set_has(&migrator->migrating, p))
 			begin(migrator, &view);

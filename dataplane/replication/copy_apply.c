@@ -313,6 +313,20 @@ uint64_t copy_apply_ignored_ms(const struct copy_apply *apply, uint32_t partitio
 			      : __atomic_load_n(&apply->lives[life].ignored_ms, __ATOMIC_RELAXED);
 }
 
+uint64_t copy_apply_all_answered_ms(const struct copy_apply *apply)
+{
+	uint32_t count = __atomic_load_n(&apply->source_count, __ATOMIC_RELAXED);
+	uint64_t oldest_ms = UINT64_MAX;
+
+	for (uint32_t i = 0; i < count; i++) {
+		uint64_t ms = __atomic_load_n(&apply->statuses[i].answered_ms, __ATOMIC_RELAXED);
+
+		if (ms < oldest_ms && __atomic_load_n(&apply->statuses[i].copies, __ATOMIC_RELAXED))
+			oldest_ms = ms;
+	}
+	return oldest_ms;
+}
+
 struct answer_log *copy_apply_answers(struct copy_apply *apply, uint32_t partition)
 {
 	return &apply->taken[partition].answers;
@@ -362,7 +376,8 @@ static struct copy_source *find_source(struct copy_apply *apply, struct life *li
 			place = source;
 	}
 	if (!place && apply->source_count < apply->place_max)
-		place = &apply->sources[apply->source_count++];
+		place = &apply->sources[__atomic_fetch_add(&apply->source_count, 1,
+							   __ATOMIC_RELAXED)];
 	if (!place)
 		place = find_abandoned(apply, now_ms);
 	if (!place) {

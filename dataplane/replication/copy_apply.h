@@ -17,7 +17,7 @@
  * What is acknowledged is done: a COPY that finds no memory for a while is not done yet, and comes again. A copy that cannot go on is refused by name, and
  * nothing else of the lane waits for it. Nothing is acknowledged on a lane that was closed.
  *
- * Thread safety: the worker alone, but for copy_apply_answered_ms() and copy_apply_ignored_ms().
+ * Thread safety: the worker alone, but for the functions that say otherwise.
  */
 struct copy_apply;
 
@@ -76,6 +76,9 @@ uint64_t copy_apply_end(struct copy_apply *apply, uint32_t partition);
 uint64_t copy_apply_answered_ms(const struct copy_apply *apply, uint32_t partition);
 /* Likewise, when that life last sent on a lane that cannot go on: it is closed, forgotten, or one too many. */
 uint64_t copy_apply_ignored_ms(const struct copy_apply *apply, uint32_t partition);
+
+/* The oldest copy_apply_answered_ms() of all copies whose lane is known; UINT64_MAX: there is none. Any thread. */
+uint64_t copy_apply_all_answered_ms(const struct copy_apply *apply);
 
 /* What the owners of the partition have answered. It stays when the copy ends. */
 struct answer_log *copy_apply_answers(struct copy_apply *apply, uint32_t partition);

@@ -44,6 +44,7 @@ static struct replication *create(struct core *core)
 			replication->out[p].slots[slot].way = COPY_WAY_NONE;
 	}
 	replication->turn = 1;
+	replication->all_answered_ms = UINT64_MAX;
 	replication->new_next = core->index;
 	replication->check_next = core->index;
 	return replication;

@@ -9,8 +9,6 @@
 #include "dataplane/core/request_reply.h"
 #include "storage/shard_copy.h"
 
-/* Partitions that one turn looks at for a new copy. */
-#define NEW_PARTITIONS 64u
 /* Recalled writes that a new copy is sent in one turn. */
 #define PASSED_ON_MAX 32u
 /* A whole copy is compared so often. */
@@ -46,6 +44,7 @@ static void break_off(struct replication *replication, struct copy_out *out, enu
 		out->is_needed && !copy_state_is_broken(out->status.state);
 	replication->told[out->stream.name.partition] = 0;
 	set_state(replication, out, state);
+	__atomic_store_n(&replication->all_answered_ms, 0, __ATOMIC_RELAXED);
 }
 
 /* ---- ways ---- */
@@ -194,6 +193,7 @@ bool copy_send_open(struct core *core, struct partition *partition,
 	*out = (struct copy_out){ .way = COPY_WAY_NONE, .status = { .copy = command->copy } };
 	__atomic_store_n(&out->way, (uint16_t)(way - replication->ways), __ATOMIC_RELEASE);
 	outs->slot_end = RTE_MAX(outs->slot_end, command->slot + 1);
+	replication->has_new[command->partition / 64] |= UINT64_C(1) << command->partition % 64;
 	replication->open_count++;
 	way->copies++;
 	copy_stream_open(&out->stream, partition, way->lane, name, &replication->turn);
@@ -540,16 +540,32 @@ static bool has_new(const struct replication *replication)
 	return replication->open_count > needed;
 }
 
+/* The next partition in 'has_new', in a circle; PARTITION_COUNT_MAX: there is none. */
+static uint32_t find_new(const struct replication *replication)
+{
+	uint32_t from = replication->new_next;
+
+	for (uint32_t i = 0; i <= RTE_DIM(replication->has_new); i++) {
+		uint64_t bits = replication->has_new[from / 64] >> from % 64;
+
+		if (bits)
+			return from + (uint32_t)__builtin_ctzll(bits);
+		from = (from / 64 + 1) * 64 % PARTITION_COUNT_MAX;
+	}
+	return PARTITION_COUNT_MAX;
+}
+
 void copy_send_look_at_new(struct core *core)
 {
 	struct replication *replication = core->replication;
+	uint32_t partition;
 
 	if (likely(!has_new(replication)))
 		return;
-	for (uint32_t i = 0; i < NEW_PARTITIONS; i++) {
-		struct copy_outs *outs = &replication->out[replication->new_next];
+	while ((partition = find_new(replication)) < PARTITION_COUNT_MAX) {
+		struct copy_outs *outs = &replication->out[partition];
 
-		replication->new_next = step(core, replication->new_next);
+		replication->new_next = step(core, partition);
 		for (struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
 			if (!is_open(out) || out->is_needed ||
 			    copy_state_is_broken(out->status.state))
@@ -557,6 +573,7 @@ void copy_send_look_at_new(struct core *core)
 			look_at_new(core, out);
 			return;
 		}
+		replication->has_new[partition / 64] &= ~(UINT64_C(1) << partition % 64);
 	}
 }
 
@@ -634,6 +651,7 @@ static bool waits_for_worker(const struct core *core)
 void copy_send_tick(struct core *core)
 {
 	struct replication *replication = core->replication;
+	uint64_t answered_ms = UINT64_MAX;
 
 	look_at_workers(core);
 	for (uint32_t i = 0; i < replication->way_count; i++) {
@@ -643,7 +661,10 @@ void copy_send_tick(struct core *core)
 			tick_way(core, way);
 		else if (is_free(way) && core->now_ms >= way->ended_ms + COPY_WAY_UNUSED_MS)
 			retire(replication, way);
+		if (way->needed > 0)
+			answered_ms = way->refused > 0 ? 0 : RTE_MIN(answered_ms, way->answered_ms);
 	}
+	__atomic_store_n(&replication->all_answered_ms, answered_ms, __ATOMIC_RELAXED);
 	look_at_next(core);
 	for (; replication->ticks_missed > 0; replication->ticks_missed--)
 		look_at_next(core);

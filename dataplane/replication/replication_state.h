@@ -128,6 +128,10 @@ struct replication {
 	uint32_t open_count;    /* copies */
 	uint32_t sending_count; /* of those, COPY_SENDING */
 	uint32_t new_next;      /* the partition that is looked at next */
+	/* The partitions that may have a copy for which no reply waits, a bit each. */
+	uint64_t has_new[PARTITION_COUNT_MAX / 64];
+	/* Each lane with a needed copy was answered then or later; 0: such a copy is broken. Naturally atomic. */
+	uint64_t all_answered_ms;
 	uint32_t check_next;
 	uint32_t ticks_missed; /* while the worker slept */
 	uint64_t ticked_ms;

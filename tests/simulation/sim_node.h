@@ -132,7 +132,7 @@ struct sim_node {
 	struct sim_state_file loaded;
 	uint32_t ask_count;
 	struct sim_ask asks[SIM_NODE_ASK_MAX];
-	uint8_t message[65536];
+	uint8_t message[1u << 20];
 };
 
 /* Aborts when anything fails. */

@@ -321,6 +321,13 @@ uint64_t dataplane_copy_answered_ms(const struct dataplane *dataplane,
 	return host_of(dataplane)->site->worker.answered_ms;
 }
 
+/* The model's one partition gets a step in every run. test_wide covers the keeper's agenda. */
+bool dataplane_has_troubled_lane(const struct dataplane *dataplane __rte_unused,
+				 uint64_t since_ms __rte_unused)
+{
+	return true;
+}
+
 uint64_t dataplane_copy_ignored_ms(const struct dataplane *dataplane,
 				   uint32_t partition __rte_unused)
 {

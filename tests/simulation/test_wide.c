@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Clusters with many lanes make all copies, and many partitions cost the keeper neither work nor time. */
+#include "controlplane/copies/keeper_state.h"
+#include "tests/simulation/wide_cluster.h"
+#include "tests/unit/unit.h"
+
+#define MS_MAX 60000u
+
+/* The first node is alone in its zone, so it also has the backups of all 80 other workers. */
+static void one_worker_has_lanes_to_and_from_more_than_64(void)
+{
+	struct wide_cluster wide = { .partition_count = 1024, .step_ms = 10, .rebalances = true };
+
+	wide_add(&wide, 1, 1);
+	wide_add(&wide, 39, 2);
+	wide_add(&wide, 41, 2);
+	CU_ASSERT(wide_run(&wide, wide_has_all_copies, MS_MAX) < MS_MAX);
+	CU_ASSERT(wide_count_lanes(&wide) > 64);
+	CU_ASSERT_EQUAL(wide.nodes[0]->dataplane.node.cores[0]->counters.values[COUNT_LANES_IN_FULL], 0);
+	wide_fini(&wide);
+}
+
+static bool have_backups_taken_over(const struct wide_cluster *wide)
+{
+	for (uint32_t p = 0; p < wide->partition_count; p++) {
+		if (!sim_node_serves(wide->nodes[1], p) && !sim_node_serves(wide->nodes[2], p))
+			return false;
+	}
+	return true;
+}
+
+/* Gossip finds nothing wrong with the owner, so only the quiet lanes can wake the partitions. */
+static uint64_t measure_failover_ms(uint32_t partition_count)
+{
+	struct wide_cluster wide = { .partition_count = partition_count, .step_ms = 5 };
+	uint64_t ms;
+
+	for (uint32_t i = 0; i < 3; i++)
+		wide_add(&wide, 1, 0);
+	CU_ASSERT(wide_run(&wide, wide_has_all_copies, MS_MAX) < MS_MAX);
+	wide_run(&wide, NULL, 1000 - wide.now_ms % 1000 + 1000);
+	for (uint32_t i = 0; i < 3; i++) {
+		const struct keeper *keeper = migrator_keeper(wide.nodes[i]->migrator);
+
+		/* A few backups may still be moving to better places. */
+		CU_ASSERT(partition_set_count(keeper_due(keeper)) <= 32);
+	}
+	wide.loses_frames[0] = true;
+	ms = wide_run(&wide, have_backups_taken_over, MS_MAX);
+	printf("# %u partitions have failed over in %" PRIu64 " ms\n", partition_count, ms);
+	wide_fini(&wide);
+	return ms;
+}
+
+static void settled_partitions_rest_and_fail_over_in_time(void)
+{
+	CU_ASSERT(measure_failover_ms(64) <= KEEPER_CLAIM_MS + 250);
+	CU_ASSERT(measure_failover_ms(PARTITION_COUNT_MAX) <= KEEPER_CLAIM_MS + 250);
+}
+
+int main(void)
+{
+	static const struct unit_test tests[] = {
+		UNIT_TEST(one_worker_has_lanes_to_and_from_more_than_64),
+		UNIT_TEST(settled_partitions_rest_and_fail_over_in_time),
+		{ 0 },
+	};
+
+	unit_eal_init();
+	return unit_run("wide", tests);
+}
