@@ -4,6 +4,7 @@
 
 #include <arpa/inet.h>
 #include <assert.h>
+#include <event2/event.h>
 #include <inttypes.h>
 #include <rte_eal.h>
 #include <stdio.h>
@@ -23,6 +24,7 @@
 #include "controlplane/admin/queue_watch.h"
 #include "controlplane/admin/status_page.h"
 #include "controlplane/cluster/cluster_counters.h"
+#include "controlplane/cluster/cluster_partitions.h"
 #include "controlplane/cluster/seed_lookup.h"
 #include "controlplane/cluster_daemon.h"
 #include "controlplane/process/control_loop.h"
@@ -36,6 +38,7 @@
 #include "controlplane/process/node_stop.h"
 #include "controlplane/secrets_reload.h"
 #include "controlplane/process/service_manager.h"
+#include "controlplane/snapshot/snapshot_found.h"
 #include "controlplane/snapshot_daemon.h"
 #include "controlplane/process/start_guard.h"
 #include "controlplane/util/process_usage.h"
@@ -48,6 +51,8 @@
 #define ERROR_SIZE 512u
 /* For a start in the same process, during which the watchdog hears nothing. As TimeoutStartSec of the unit. */
 #define START_ANEW_S_MAX 600u
+/* A joining node waits so long for the first answer of a seed before it says that it is ready. */
+#define SEED_MS_MAX 1000u
 #define SAMPLE_INTERVAL_MS 1000u
 
 /* A node that stops finishes what it has begun: it has FINISH_MS_MAX for all of that, of which what is under way to other
@@ -257,11 +262,12 @@ static void end_by_cluster(void *context, enum cluster_end why)
 		[CLUSTER_END_CANNOT_JOIN] = EXIT_CANNOT_START,
 		[CLUSTER_END_EXCLUDED] = EXIT_EXCLUDED,
 		[CLUSTER_END_YIELDS] = EXIT_STOPPED,
+		[CLUSTER_END_OTHER_PARTITIONS] = EXIT_STOPPED,
 	};
 	struct daemon *daemon = context;
 
 	daemon->exit_code = codes[why];
-	daemon->starts_anew = why == CLUSTER_END_YIELDS;
+	daemon->starts_anew = why == CLUSTER_END_YIELDS || why == CLUSTER_END_OTHER_PARTITIONS;
 	control_loop_end(daemon->loop);
 }
 
@@ -821,19 +827,42 @@ static void log_ready(const struct daemon *daemon)
 		 daemon->options->admin_listen.port);
 }
 
+/* A node that starts anew closes its addresses for a moment, so it must not have said that it is ready. The loop's timers end each turn. */
+static void await_first_seed(const struct daemon *daemon)
+{
+	uint64_t until_ms = world_now_ms(&daemon->process->world) + SEED_MS_MAX;
+
+	while (cluster_awaits_partitions(daemon->cluster) &&
+	       world_now_ms(&daemon->process->world) < until_ms)
+		event_base_loop(control_loop_base(daemon->loop), EVLOOP_ONCE);
+}
+
+static void plan_next_life(const struct daemon *daemon)
+{
+	struct process *process = daemon->process;
+
+	process->starts_anew = true;
+	process->partitions_found = cluster_partitions_found(daemon->cluster);
+	if (process->partitions_found == 0 || cluster_has_other_seeds(daemon->cluster))
+		cluster_format_seeds(daemon->cluster, process->rejoin);
+}
+
 /* Until a signal, or until the cluster ends the node. After a signal it hands over first. */
 static void serve(struct daemon *daemon)
 {
 	const struct node_stop stop = { daemon->loop,      daemon->cluster,
 					copies_of(daemon), daemon->dataplane,
 					daemon->log,       daemon->options->cluster_handover_ms };
-	int signal = control_loop_run(daemon->loop);
+	int signal;
 
+	if (daemon->starts_anew) /* the loop has ended already, but a signal may have come since */
+		event_base_loop(control_loop_base(daemon->loop), EVLOOP_NONBLOCK);
+	signal = control_loop_run(daemon->loop);
 	control_loop_guard_stop(STOP_S_MAX);
 	daemon->is_stopping = true;
 	daemon->starts_anew &= signal == 0;
 	if (daemon->starts_anew)
-		cluster_format_seeds(daemon->cluster, daemon->process->rejoin);
+		plan_next_life(daemon);
 	else
 		service_manager_tell(&daemon->manager, "STOPPING=1\nSTATUS=stopping");
 	log_info(daemon->log, "node", "stopping", "signal=%s", signal ? strsignal(signal) : "none");
@@ -862,6 +891,7 @@ static uint32_t prepare(struct daemon *daemon)
 		log_error(daemon->log, "dataplane", error);
 		mistakes++;
 	}
+	snapshot_found_take_partitions(daemon->options);
 	mistakes += memory_plan_apply(daemon->options, daemon->log->stream);
 	mistakes += eal_plan_make(&daemon->plan, daemon->options, &daemon->host,
 				  daemon->process->line.eal_count, daemon->process->line.eal,
@@ -882,8 +912,11 @@ static enum exit_code run(struct daemon *daemon)
 		eal_log_set_started(&daemon->eal_log);
 		memcached_daemon_look(daemon->memcached);
 		memory_plan_warn(daemon->options, daemon->log);
-		log_ready(daemon);
-		service_manager_tell(&daemon->manager, "READY=1\nSTATUS=serving");
+		await_first_seed(daemon);
+		if (!daemon->starts_anew) {
+			log_ready(daemon);
+			service_manager_tell(&daemon->manager, "READY=1\nSTATUS=serving");
+		}
 		start_guard_hand_over(&daemon->guard);
 		serve(daemon);
 	}

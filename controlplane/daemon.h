@@ -24,8 +24,10 @@ struct process {
 	struct world world;
 	struct log log;
 	struct log_writer *log_writer;
-	/* After daemon_run(): the node wants another life at once, with this cluster.join; "" = it does not. */
-	char rejoin[CLUSTER_SEEDS_TEXT_SIZE];
+	/* After daemon_run(): whether the node wants another life at once, and what that is told. */
+	bool starts_anew;
+	char rejoin[CLUSTER_SEEDS_TEXT_SIZE]; /* its cluster.join; "" = the same */
+	uint32_t partitions_found;            /* the number that the cluster has; 0 = unknown */
 };
 
 /* Starts the node, runs it until it is told to stop or its cluster ends it, and stops it. */

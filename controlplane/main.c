@@ -16,6 +16,8 @@
 
 /* What the log's readers have left after that. */
 #define LOG_MS_MAX 200u
+/* A node that starts anew tells its next life the cluster's number of partitions in this variable. */
+#define PARTITIONS_VARIABLE "GODWITD_PARTITIONS_FOUND"
 
 /* Each client of the admin address and each channel to another node takes a descriptor. */
 static void raise_file_limit(void)
@@ -75,6 +77,19 @@ static enum exit_code print_config(struct process *process)
 	return EXIT_STOPPED;
 }
 
+static void take_partitions_found(struct options *options)
+{
+	const char *text = getenv(PARTITIONS_VARIABLE);
+	uint64_t count = text ? strtoull(text, NULL, 10) : 0;
+
+	options->are_partitions_fixed = text != NULL;
+	if (options_allow_partitions(count, options->data_workers)) {
+		options->storage_partitions = (uint32_t)count;
+		options->partitions_origin = PARTITIONS_OF_CLUSTER;
+	}
+	unsetenv(PARTITIONS_VARIABLE);
+}
+
 static enum exit_code act(struct process *process)
 {
 	if (command_line_options(&process->line, &process->options, stderr) != 0)
@@ -85,6 +100,7 @@ static enum exit_code act(struct process *process)
 	case COMMAND_LINE_PRINT_CONFIG:
 		return print_config(process);
 	default:
+		take_partitions_found(&process->options);
 		return run_logged(process);
 	}
 }
@@ -114,16 +130,21 @@ static char **add_options(const struct command_line *line, char **argv, char *co
 	return words;
 }
 
-/* In the same process, so that it needs nobody who starts it. The next life cannot create a cluster, so this does not repeat. DPDK has
- * changed the CPUs of this thread, and leaves descriptors open.
+/* In the same process, so that it needs nobody who starts it. The next life cannot create a cluster, or takes no other number of
+ * partitions, so this does not repeat. DPDK has changed the CPUs of this thread, and leaves descriptors open.
  */
 static enum exit_code start_anew(const struct process *process, char **argv, const cpu_set_t *cpus)
 {
 	char path[PATH_MAX] = "", join[CLUSTER_SEEDS_TEXT_SIZE + 32];
 	char bootstrap[] = "--set=cluster.bootstrap=off", expect[] = "--set=cluster.expect=none";
 	char *const added[] = { bootstrap, expect, join };
-	char **words = add_options(&process->line, argv, added, sizeof(added) / sizeof(*added));
+	size_t added_count = process->rejoin[0] ? sizeof(added) / sizeof(*added) : 0;
+	char **words = add_options(&process->line, argv, added, added_count);
+	char partitions[16];
 
+	snprintf(partitions, sizeof(partitions), "%u", process->partitions_found);
+	if (process->partitions_found != 0)
+		setenv(PARTITIONS_VARIABLE, partitions, 1);
 	snprintf(join, sizeof(join), "--set=cluster.join=%s", process->rejoin);
 	alarm(0);
 	sched_setaffinity(0, sizeof(*cpus), cpus);
@@ -133,8 +154,12 @@ static enum exit_code start_anew(const struct process *process, char **argv, con
 	if (words)
 		execvp(words[0], words); /* an upgrade has replaced the program */
 	free(words);
-	fprintf(stderr, "godwitd: cannot start anew by itself: start it again with %s %s %s\n",
-		bootstrap, expect, join);
+	fputs("godwitd: cannot start anew by itself: start it again with", stderr);
+	for (size_t i = 0; i < added_count; i++)
+		fprintf(stderr, " %s", added[i]);
+	if (process->partitions_found != 0)
+		fprintf(stderr, " --set=storage.partitions=%s", partitions);
+	fputc('\n', stderr);
 	return EXIT_CANNOT_START;
 }
 
@@ -157,7 +182,7 @@ int main(int argc, char **argv)
 		release_print(stdout, "godwitd", GODWIT_VERSION);
 	else
 		code = act(process);
-	if (code == EXIT_STOPPED && process->rejoin[0] != '\0')
+	if (code == EXIT_STOPPED && process->starts_anew)
 		code = start_anew(process, argv, &cpus);
 	code = end_output(process, code);
 	free(process);

@@ -14,7 +14,7 @@ data:
 
 storage:
   memory: 1G # of items
-  partitions: 64
+  partitions: auto
   mode: store # a full node answers NO_SPACE; cache: it evicts
   huge_pages: auto
   snapshot: none # a file: items survive a restart

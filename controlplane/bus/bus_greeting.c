@@ -48,6 +48,8 @@ static void peer_encode(const struct bus_peer *peer, struct peer_message *room)
 	message->control = node_address_encode(&peer->control, &room->control);
 	message->cluster = peer->cluster_id;
 	message->partition_count = peer->partition_count;
+	message->has_auto_partitions = peer->has_auto_partitions;
+	message->may_start_anew = peer->may_start_anew;
 	message->may_found = peer->may_found;
 	message->remembered = peer->remembered;
 	message->data = node_address_encode(&peer->data, &room->data);
@@ -69,6 +71,8 @@ static int peer_decode(struct bus_peer *peer, const Godwit__Peer *message)
 	peer->generation = message->generation;
 	peer->cluster_id = message->cluster;
 	peer->partition_count = message->partition_count;
+	peer->has_auto_partitions = message->has_auto_partitions;
+	peer->may_start_anew = message->may_start_anew;
 	peer->may_found = message->may_found;
 	peer->remembered = message->remembered;
 	peer->workers = (uint16_t)message->workers;

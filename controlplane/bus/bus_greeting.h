@@ -27,6 +27,8 @@ struct bus_peer {
 	struct node_address data; /* of its first worker */
 	uint16_t workers;         /* with ports from that of 'data' on */
 	uint32_t features;        /* see struct node */
+	bool has_auto_partitions; /* no option has set its partition_count */
+	bool may_start_anew;      /* with another partition_count */
 	bool may_found;           /* not a member yet, and founds a cluster when it finds none */
 	/* It is going to continue the cluster of its snapshot, or waits for its members: bus_peer_bits() of each of them. 0 = neither. */
 	uint64_t remembered;

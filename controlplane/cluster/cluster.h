@@ -43,6 +43,7 @@ enum cluster_end {
 	CLUSTER_END_CANNOT_JOIN, /* the configuration does not fit the cluster; logged */
 	CLUSTER_END_EXCLUDED, /* removed by the operator, or the name is another node's; logged */
 	CLUSTER_END_YIELDS, /* it has created a cluster by mistake, and is to start anew and join the old one */
+	CLUSTER_END_OTHER_PARTITIONS, /* it is to start anew: see cluster_partitions.h */
 };
 
 struct bus_counters;

@@ -4,10 +4,16 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/cluster/limit_table.h"
 #include "controlplane/cluster/resize.h"
+
+/* A cluster has outgrown its partitions when its busiest worker must have over this share of the mean, or a worker can have none. */
+#define UNEVEN_PERCENT 130u
+/* It is then advised to have so many. */
+#define PARTITIONS_PER_WORKER 16u
 
 static const struct membership *members_of(const struct findings *f)
 {
@@ -279,47 +285,84 @@ void cluster_check_settings(struct findings *f)
 	}
 }
 
-static void advise_setting(struct findings *f, bool differs, const char *option,
-			   const struct node *other, const char *effect)
+#define SETTING(field) offsetof(struct node_settings, field), sizeof(((struct node_settings *)0)->field)
+
+static const struct advised_setting {
+	const char *option;
+	size_t offset, size;
+	bool is_of_items; /* it matters only at a member that takes partitions */
+	const char *effect;
+} advised_settings[] = {
+	{ "storage.eviction", SETTING(evicts), true,
+	  "one of them deletes items that the other would keep" },
+	{ "storage.value_size_max", SETTING(value_size_max), true,
+	  "a large value can be written to some partitions only" },
+	{ "cluster.copies_min", SETTING(copies_min), true,
+	  "one of them takes writes that the other would refuse" },
+	{ "cluster.acknowledge", SETTING(acknowledges_locally), true,
+	  "a failover can lose the last writes of one of them" },
+	{ "cluster.fencing", SETTING(is_unfenced), true,
+	  "one of them goes on serving when it is cut off" },
+	{ "cluster.forget_ms", SETTING(forget_ms), false,
+	  "they remove a dead member after different times" },
+};
+
+/* The first two members that differ stand for all. Release 0.2.0 does not tell these settings. */
+static void advise_setting(struct findings *f, const struct advised_setting *setting)
 {
-	if (differs)
+	const struct node *first = NULL;
+
+	for (uint32_t i = 0; i < end_of(f); i++) {
+		const struct member *member = cluster_check_living(f, i);
+
+		if (!member || member->node.health.settings.value_size_max == 0 ||
+		    (setting->is_of_items && member->node.weight == 0))
+			continue;
+		if (!first)
+			first = &member->node;
+		if (memcmp((const char *)&first->health.settings + setting->offset,
+			   (const char *)&member->node.health.settings + setting->offset,
+			   setting->size) == 0)
+			continue;
 		cluster_check_notice(
 			f, "settings_differ",
 			"%s differs between %s and %s, so %s: give all members the same value",
-			option, membership_self(members_of(f))->name, other->name, effect);
+			setting->option, first->name, member->node.name, setting->effect);
+		return;
+	}
 }
 
-/* These settings matter only at a member that takes partitions. */
-static bool tells_settings(const struct node *node)
-{
-	return node->weight > 0 && node->health.settings.value_size_max != 0;
-}
-
-/* The first member that differs stands for all. */
 void cluster_advise_settings(struct findings *f)
 {
-	const struct node *self = membership_self(members_of(f));
-	const struct node_settings *own = &self->health.settings;
-	uint32_t count = f->count;
+	for (size_t i = 0; i < sizeof(advised_settings) / sizeof(*advised_settings); i++)
+		advise_setting(f, &advised_settings[i]);
+}
 
-	for (uint32_t i = 1; i < end_of(f) && tells_settings(self) && f->count == count; i++) {
+void cluster_advise_partitions(struct findings *f)
+{
+	uint32_t count = gossip_map(cluster_gossip(f->cluster))->partition_count;
+	uint32_t workers = 0, better = count, busiest;
+
+	for (uint32_t i = 0; i < end_of(f); i++) {
 		const struct member *member = cluster_check_living(f, i);
-		const struct node_settings *other = member ? &member->node.health.settings : NULL;
 
-		if (!other || !tells_settings(&member->node))
-			continue;
-		advise_setting(f, own->evicts != other->evicts, "storage.eviction", &member->node,
-			       "one of them deletes items that the other would keep");
-		advise_setting(f, own->value_size_max != other->value_size_max,
-			       "storage.value_size_max", &member->node,
-			       "a large value can be written to some partitions only");
-		advise_setting(f, own->copies_min != other->copies_min, "cluster.copies_min",
-			       &member->node,
-			       "one of them takes writes that the other would refuse");
-		advise_setting(f, own->acknowledges_locally != other->acknowledges_locally,
-			       "cluster.acknowledge", &member->node,
-			       "a failover can lose the last writes of one of them");
+		if (member && member->node.weight > 0 && member->node.state == NODE_ACTIVE)
+			workers += member->node.workers;
 	}
+	if (workers == 0 || count == 0)
+		return;
+	busiest = (count + workers - 1) / workers;
+	if (workers <= count && 100 * busiest * workers <= UNEVEN_PERCENT * count)
+		return;
+	while (better < PARTITIONS_PER_WORKER * workers && better < PARTITION_COUNT_MAX)
+		better *= 2;
+	cluster_check_notice(
+		f, "few_partitions",
+		"the cluster has outgrown its %u partitions: its %u workers can use at most %u %% of "
+		"their capacity. %s cluster with storage.partitions: %u (godwitctl export and import)",
+		count, workers, 100 * count / (busiest * workers),
+		better > count ? "Move the items to a new" : "Move a part of the items to a second",
+		better);
 }
 
 static void check_stopped(struct findings *f)

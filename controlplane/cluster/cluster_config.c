@@ -102,6 +102,8 @@ int cluster_config_make(struct cluster_config *config, const struct options *opt
 		 options->cluster_name);
 	make_self(&config->self, options, world);
 	config->partition_count = options->storage_partitions;
+	config->has_auto_partitions = options->partitions_origin != PARTITIONS_SET;
+	config->may_start_anew = !options->are_partitions_fixed;
 	config->self.health.settings.is_cache = options->storage_mode == OPTION_MODE_CACHE;
 	config->has_bus = options->cluster_listen.port != 0;
 	if (!config->has_bus)
@@ -113,14 +115,14 @@ int cluster_config_make(struct cluster_config *config, const struct options *opt
 	config->may_found = options->cluster_bootstrap || config->expected > 0;
 	config->auto_rebalance = options->cluster_auto_rebalance;
 	config->is_fencing = options->cluster_fencing == OPTION_FENCING_MAJORITY;
-	config->self.health.settings.is_unfenced =
-		config->self.health.settings.is_cache && !config->is_fencing;
+	config->self.health.settings.is_unfenced = !config->is_fencing;
 	config->fence_ms = options->cluster_fence_ms;
 	config->probe_ms = options->cluster_probe_ms;
 	config->copies_min = options->cluster_copies_min;
 	config->acknowledges_locally = options->cluster_acknowledges_locally;
 	config->never_votes = !options->cluster_votes;
 	config->forget_ms = options->cluster_forget_ms;
+	config->self.health.settings.forget_ms = config->forget_ms;
 	config->takes_proof = options->cluster_proof;
 	config->self.health.troubles = NODE_TROUBLE_FENCED; /* until it has joined */
 	config->self.health.settings.value_size_max = (uint32_t)options->storage_value_size_max;

@@ -26,6 +26,8 @@ struct cluster_config {
 	char name[BUS_CLUSTER_NAME_SIZE];
 	struct node self; /* the first record */
 	uint32_t partition_count;
+	bool has_auto_partitions; /* no option has set that number */
+	bool may_start_anew;      /* with the number of the cluster: see cluster_partitions.h */
 	bool has_bus;         /* false: a node by itself; what follows is not looked at */
 	uint32_t listen_ipv4; /* host byte order */
 	uint16_t listen_port;

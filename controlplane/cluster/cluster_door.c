@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Strangers, namesakes, earlier lives: who may open a channel, and what is said to who may not. */
 #include "controlplane/cluster/cluster_state.h"
+#include "controlplane/cluster/cluster_partitions.h"
 #include "dataplane/wire/wire_format.h"
 
 #include <stdio.h>
@@ -47,6 +48,8 @@ void cluster_introduce(const struct cluster *cluster, struct bus_peer *self)
 		.control = node->control,
 		.cluster_id = gossip_cluster_id(cluster->gossip),
 		.partition_count = cluster->config.partition_count,
+		.has_auto_partitions = cluster->config.has_auto_partitions,
+		.may_start_anew = cluster->config.may_start_anew,
 		.data = node->data,
 		.workers = node->workers,
 		.features = node->features,
@@ -152,7 +155,8 @@ static enum bus_refusal admit(struct cluster *cluster, const struct bus_open *op
 	if (refusal == BUS_REFUSED_NOT_MEMBER)
 		cluster_answer_roll_call(cluster, peer);
 	if (peer->remembered != 0 && peer->id != cluster->config.self.id &&
-	    (refusal == BUS_ACCEPTED || refusal == BUS_REFUSED_NOT_MEMBER) &&
+	    (refusal == BUS_ACCEPTED || refusal == BUS_REFUSED_NOT_MEMBER ||
+	     (refusal == BUS_REFUSED_PARTITIONS && cluster->config.has_auto_partitions)) &&
 	    cluster_meet_remembering(cluster, peer)) {
 		snprintf(detail, BUS_DETAIL_SIZE, "this node starts anew to join the old cluster");
 		return BUS_REFUSED_NOT_MEMBER;
@@ -199,7 +203,8 @@ enum bus_refusal cluster_admit(struct cluster *cluster, const struct bus_open *o
 
 	if (open->peer.cluster_id == 0 &&
 	    (refusal == BUS_REFUSED_NAME || refusal == BUS_REFUSED_DATA ||
-	     refusal == BUS_REFUSED_PARTITIONS || refusal == BUS_REFUSED_SERVICE))
+	     refusal == BUS_REFUSED_SERVICE ||
+	     (refusal == BUS_REFUSED_PARTITIONS && !cluster_is_followed_by(cluster, &open->peer))))
 		note_refused(cluster, &open->peer, detail);
 	return refusal;
 }

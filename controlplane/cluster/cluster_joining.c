@@ -6,6 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "controlplane/cluster/cluster_partitions.h"
+
 /* So long a founder that is still alone gives way to the cluster that it was a member of; one without items always does. */
 #define YIELD_MS 600000u
 /* Between two roll calls. */
@@ -92,6 +94,8 @@ void cluster_join_failed(struct cluster *cluster, const struct node_address *to,
 			 const struct cluster_exchange_purpose *purpose,
 			 const struct bus_close *close)
 {
+	if (cluster_follow_partitions(cluster, close))
+		return;
 	follow(cluster, join_policy_failed(&cluster->join, cluster_now(cluster), to, close));
 	if (purpose->kind == CLUSTER_EXCHANGE_ROLL_CALL) {
 		if (join_policy_count(&cluster->join, purpose->round, close))

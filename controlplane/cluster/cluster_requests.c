@@ -69,6 +69,7 @@ int cluster_join(struct cluster *cluster, const struct node_address *seeds, uint
 			      GOSSIP_SEED_COUNT_MAX);
 	memcpy(cluster->seeds, seeds, seed_count * sizeof(*seeds));
 	cluster->seed_count = seed_count;
+	cluster->has_operator_seeds = true;
 	cluster_start_joining(cluster, false, true);
 	return 0;
 }

@@ -23,6 +23,7 @@ void cluster_offer_seeds(struct cluster *cluster, const struct node_address *see
 		return; /* the earlier ones may still be right */
 	if (cluster_is_in(cluster, CLUSTER_WAITING)) {
 		cluster_join(cluster, seeds, seed_count, error);
+		cluster->has_operator_seeds = false;
 		return;
 	}
 	memcpy(cluster->seeds, seeds, seed_count * sizeof(*seeds));

@@ -127,6 +127,12 @@ struct cluster {
 	uint64_t member_ms;  /* since when */
 	bool has_yielded;    /* see CLUSTER_END_YIELDS */
 
+	/* See cluster_partitions.h. */
+	uint32_t partitions_found;
+	bool has_seed_answered;
+	bool has_operator_seeds;
+
+
 	struct cluster_leaving leaving;
 	uint64_t off
 		[RAFT_VOTER_COUNT_MAX]; /* voters that the operator said are off, by their places */

@@ -20,6 +20,17 @@
 /* Numbers that stand for words an option takes instead of a value. */
 #define OPTION_NONE 0u
 #define OPTION_AUTO 0u
+
+/* The least that storage.partitions: auto chooses. It was the default of release 0.2.0. */
+#define OPTION_PARTITIONS_USUAL 64u
+
+/* Where the value of storage.partitions comes from. */
+enum partitions_origin {
+	PARTITIONS_SET,
+	PARTITIONS_BY_WORKERS,
+	PARTITIONS_OF_SNAPSHOT,
+	PARTITIONS_OF_CLUSTER,
+};
 #define OPTION_IPV4_AUTO UINT32_MAX
 #define OPTION_THREADS_AUTO UINT32_MAX
 
@@ -141,6 +152,8 @@ struct options {
 	uint32_t storage_mode; /* enum option_mode */
 	uint64_t storage_memory;
 	uint32_t storage_partitions;
+	enum partitions_origin partitions_origin; /* no option sets this */
+	bool are_partitions_fixed;                /* nor this: the node takes no other number */
 	uint64_t storage_value_size_max;
 	uint32_t storage_eviction;   /* enum eviction */
 	uint32_t storage_huge_pages; /* enum option_switch */
@@ -243,6 +256,9 @@ int options_set_pair(struct options *options, const char *pair, FILE *errors);
  * missing. Resolves "auto" where it depends on other options alone. Returns the number of mistakes reported.
  */
 uint32_t options_check(struct options *options, FILE *errors);
+
+/* Whether a node with so many workers can have so many partitions. */
+bool options_allow_partitions(uint64_t count, uint32_t worker_count);
 
 /* Notes what is doubtful about the value of 'key', which is an option; 'doubt' is a constant. */
 void options_note_doubt(struct options *options, const char *key, const char *doubt);

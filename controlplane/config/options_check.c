@@ -100,6 +100,23 @@ static uint32_t check_network(struct options *options, FILE *errors)
 	return mistakes;
 }
 
+bool options_allow_partitions(uint64_t count, uint32_t worker_count)
+{
+	return count >= worker_count && count <= PARTITION_COUNT_MAX && (count & (count - 1)) == 0;
+}
+
+/* Each worker gets at least 32 partitions, so that the cluster can grow. Decision 0045 has the reasons. */
+static void choose_partitions(struct options *options)
+{
+	if (options->storage_partitions != OPTION_AUTO)
+		return;
+	options->partitions_origin = PARTITIONS_BY_WORKERS;
+	options->storage_partitions = OPTION_PARTITIONS_USUAL;
+	while (options->cluster_listen.port != 0 &&
+	       options->storage_partitions < OPTION_PARTITIONS_USUAL * (options->data_workers - 1))
+		options->storage_partitions *= 2;
+}
+
 static uint32_t check_workers(struct options *options, FILE *errors)
 {
 	uint32_t workers = options->data_workers;
@@ -117,6 +134,7 @@ static uint32_t check_workers(struct options *options, FILE *errors)
 				options->data_cores.count);
 		mistakes++;
 	}
+	choose_partitions(options);
 	if (options->storage_partitions & (options->storage_partitions - 1)) {
 		options_mistake(options, errors, "storage.partitions",
 				"expected a power of two, not %u", options->storage_partitions);

@@ -2,6 +2,7 @@
 /* Commands that form, watch and change a cluster over the admin address of one of its nodes. */
 #include <stdbool.h>
 #include <string.h>
+#include <time.h>
 
 #include "controlplane/ctl/admin_client.h"
 #include "controlplane/ctl/cluster_key.h"
@@ -269,14 +270,18 @@ static enum ctl_exit run_create(struct ctl *ctl, int argc, char **argv)
 	return code;
 }
 
-/* One look at how joining goes, which has begun; false: go on waiting. */
-static bool look_at_join(struct ctl *ctl, enum ctl_exit *code)
+/* One look at how joining goes, which has begun; false: go on waiting. A node does not answer while it starts anew with the
+ * cluster's number of partitions.
+ */
+static bool look_at_join(struct ctl *ctl, bool is_last, enum ctl_exit *code)
 {
 	json_t *cluster;
 	const char *phase;
 	bool is_over = true;
 
-	*code = admin_get(ctl, "/v1/cluster", &cluster);
+	*code = (is_last ? admin_get : admin_get_quietly)(ctl, "/v1/cluster", &cluster);
+	if (*code != CTL_OK && !is_last)
+		return false;
 	if (*code == CTL_UNREACHABLE)
 		*code = CTL_UNKNOWN;
 	if (*code != CTL_OK)
@@ -296,10 +301,11 @@ static bool look_at_join(struct ctl *ctl, enum ctl_exit *code)
 
 static enum ctl_exit wait_for_join(struct ctl *ctl)
 {
+	time_t end_s = time(NULL) + JOIN_MS_MAX / 1000; /* each look may take a whole timeout */
 	enum ctl_exit code;
 
 	for (int waited_ms = 0; waited_ms < JOIN_MS_MAX; waited_ms += POLL_MS) {
-		if (look_at_join(ctl, &code))
+		if (look_at_join(ctl, waited_ms + POLL_MS >= JOIN_MS_MAX || time(NULL) > end_s, &code))
 			return code;
 		ctl->pause(ctl, POLL_MS);
 	}

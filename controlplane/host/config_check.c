@@ -380,6 +380,7 @@ uint32_t config_check_machine(const struct options *given, FILE *errors, bool *h
 	host_read(&host);
 	host_choose_port(&chosen, error, sizeof(error));
 	look_at_cpus(&check, &host);
+	snapshot_found_take_partitions(&chosen);
 	mistakes = memory_plan_apply(&chosen, errors);
 	return mistakes + check_files(&check) + check_port(&check) +
 	       host_check_limits(options, errors) + check_memory(&check, &host) +

@@ -111,6 +111,10 @@ uint32_t memory_plan_apply(struct options *options, FILE *errors)
 
 	if (options->node_memory_max == 0)
 		return 0;
+	while (options->partitions_origin == PARTITIONS_BY_WORKERS &&
+	       options->storage_partitions > OPTION_PARTITIONS_USUAL &&
+	       options->node_memory_max < memory_plan_reserve(options) + shared_size_min(options))
+		options->storage_partitions /= 2;
 	reserve = memory_plan_reserve(options);
 	if (options->node_memory_max < reserve + shared_size_min(options)) {
 		refuse(options, errors);

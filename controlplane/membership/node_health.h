@@ -46,14 +46,15 @@ struct node_loss {
 struct node_settings {
 	uint32_t probe_ms;         /* cluster.probe_ms; 0: the node does not tell */
 	uint32_t rebalancing;      /* enum node_rebalancing */
+	uint32_t forget_ms;        /* cluster.forget_ms; 0: the node does not tell */
 	uint32_t value_size_max;   /* storage.value_size_max; 0: it tells none of the next three */
 	uint32_t copies_min;       /* cluster.copies_min */
 	bool evicts;               /* storage.eviction */
 	bool acknowledges_locally; /* cluster.acknowledge */
 	bool is_cache;             /* storage.mode */
-	bool is_unfenced;          /* cluster.fencing: none; only a cache tells */
+	bool is_unfenced;          /* cluster.fencing: none; in release 0.2.0 only a cache tells */
 };
-static_assert(sizeof(struct node_settings) == 4 * sizeof(uint32_t) + 4 * sizeof(bool),
+static_assert(sizeof(struct node_settings) == 5 * sizeof(uint32_t) + 4 * sizeof(bool),
 	      "no padding");
 
 struct node_health {

@@ -309,6 +309,7 @@ static Godwit__NodeHealth *health_encode(const struct node_health *health,
 	message->probe_ms = health->settings.probe_ms;
 	message->rebalancing = health->settings.rebalancing;
 	message->is_cache = health->settings.is_cache;
+	message->forget_ms = health->settings.forget_ms;
 	message->is_unfenced = health->settings.is_unfenced;
 	message->value_size_max = health->settings.value_size_max;
 	message->copies_min = health->settings.copies_min;
@@ -336,6 +337,7 @@ static void health_decode(struct node_health *health, const Godwit__NodeHealth *
 	health->settings.probe_ms = message->probe_ms;
 	health->settings.rebalancing = message->rebalancing;
 	health->settings.is_cache = message->is_cache;
+	health->settings.forget_ms = message->forget_ms;
 	health->settings.is_unfenced = message->is_unfenced;
 	health->settings.value_size_max = message->value_size_max;
 	health->settings.copies_min = message->copies_min;

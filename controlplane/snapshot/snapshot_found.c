@@ -99,6 +99,32 @@ static enum snapshot_outcome read_cluster(struct snapshot_found *found,
 	return SNAPSHOT_FOREIGN;
 }
 
+/* A member that has 64 set may have joined a cluster with more: see cluster_partitions.h. */
+static bool takes_partitions(const struct options *options, const struct snapshot_info *info)
+{
+	if (options->partitions_origin != PARTITIONS_SET)
+		return options->partitions_origin == PARTITIONS_BY_WORKERS;
+	return options->storage_partitions == OPTION_PARTITIONS_USUAL && info->cluster &&
+	       options->cluster_listen.port != 0 && info->partition_count > OPTION_PARTITIONS_USUAL;
+}
+
+void snapshot_found_take_partitions(struct options *options)
+{
+	struct snapshot_found found = { 0 };
+
+	if (options->storage_snapshot[0] == '\0')
+		return;
+	snapshot_found_open(&found, options->storage_snapshot, options);
+	options->are_partitions_fixed |= found.reader.head.items > 0;
+	if ((found.reader.head.items > 0 || found.info.cluster) &&
+	    takes_partitions(options, &found.info) &&
+	    options_allow_partitions(found.info.partition_count, options->data_workers)) {
+		options->storage_partitions = found.info.partition_count;
+		options->partitions_origin = PARTITIONS_OF_SNAPSHOT;
+	}
+	snapshot_found_close(&found);
+}
+
 enum snapshot_outcome snapshot_found_open(struct snapshot_found *found, const char *path,
 					  const struct options *options)
 {
@@ -113,8 +139,9 @@ enum snapshot_outcome snapshot_found_open(struct snapshot_found *found, const ch
 		return outcome;
 	if (found->info.partition_count == options->storage_partitions)
 		return read_cluster(found, options);
-	/* as when a service is configured after its first start */
-	if (found->reader.head.items == 0 && !found->info.cluster) {
+	/* as when a service is configured after its first start, or a founder has given way to an older cluster */
+	if (found->reader.head.items == 0 &&
+	    (!found->info.cluster || options->partitions_origin == PARTITIONS_OF_CLUSTER)) {
 		found->info.row_count = found->info.former_count = 0;
 		return SNAPSHOT_GOOD;
 	}

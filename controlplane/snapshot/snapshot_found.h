@@ -19,6 +19,9 @@ struct snapshot_found {
 	struct snapshot_salvage salvage;
 };
 
+/* Gives the options the number of partitions of their snapshot, unless they insist on another one. snapshot_found_open() reports a bad file. */
+void snapshot_found_take_partitions(struct options *options);
+
 /* Reads all of the file at 'path' but its items. GOOD also if there is none; else the reader has the problem. To be closed in any case. */
 enum snapshot_outcome snapshot_found_open(struct snapshot_found *found, const char *path,
 					  const struct options *options);

@@ -77,11 +77,11 @@ test_all_kinds_of_items_survive_a_stop_and_an_export() {
 	node_stop a
 	! logged a "are lost" || fail "it tells of a loss"
 	expect_equal "who may read it" "$(stat -c %a "$WORK/snapshot")" 600
-	start --set storage.partitions=1024 --set data.workers=2
+	start --set data.workers=2 # it takes the number of the file
 	expect_equal "items" "$(contents)" "$before"
 	expect_equal "version" "$(ctl a exists key-1)" "$version"
 	node_stop a
-	is_refused 'saved with storage.partitions=1024'
+	is_refused 'saved with storage.partitions=1024' --set storage.partitions=64
 	start --set storage.snapshot=none
 	"$GODWITCTL" snapshot export "$WORK/snapshot" 2>/dev/null | ctl a import 2>/dev/null
 	expect_equal "imported items" "$(contents)" "$before"

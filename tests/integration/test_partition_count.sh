@@ -1,0 +1,78 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# A new cluster chooses its number of partitions, and other nodes take the number that they find.
+# shellcheck source=tests/integration/lib.sh
+. "$(dirname "$0")/lib.sh"
+# shellcheck source=tests/integration/cluster_lib.sh
+. "$(dirname "$0")/cluster_lib.sh"
+
+NODE_DEFAULTS+=(--set cluster.auto_rebalance=off --set cluster.handover_ms=0 --set cluster.probe_ms=250)
+JOIN=(--set cluster.join=127.0.0.1:7800)
+
+# is_member NUMBER PARTITIONS
+is_member() {
+	logged "a/$1" "cluster: member .* partitions=$2\$"
+}
+
+# says NUMBER TEXT: whether the check at that node prints the text.
+says() {
+	[[ $(ctl a --admin "127.0.0.$1" cluster check | tr -s ' \n' ' ') == *"$2"* ]]
+}
+
+# found PARTITIONS ARGUMENT...: n1 creates a cluster, which must have that number.
+found() {
+	net_create a
+	socket_node 1 "${@:2}"
+	ctl a cluster create >/dev/null
+	wait_until 20 is_member 1 "$1"
+}
+
+test_joining_nodes_take_the_number_that_the_founder_chose() {
+	found 256 --set data.workers=4
+	socket_node 2 "${JOIN[@]}"
+	wait_until 20 is_member 2 256
+	socket_node 3 --set data.workers=3
+	ctl a --admin 127.0.0.3 cluster join 127.0.0.1:7800 >/dev/null
+	wait_until 20 is_member 3 256
+	! says 1 'cannot join' || fail "the founder reports a refusal"
+}
+
+test_a_node_with_the_old_default_set_joins_and_restarts() {
+	local options=("${JOIN[@]}" --set storage.partitions=64 --set storage.snapshot="$WORK/n2")
+	found 256 --set data.workers=4
+	socket_node 2 "${options[@]}"
+	wait_until 20 is_member 2 256
+	logged a/2 'warning.*remove the option' || fail "the log does not warn"
+	ctl a --admin 127.0.0.2 snapshot save >/dev/null
+	node_stop a/2
+	socket_node 2 "${options[@]}"
+	wait_until 20 is_member 2 256
+}
+
+test_unequal_nodes_that_expect_each_other_agree() {
+	local n count
+	net_create a
+	for n in 1 2 3; do
+		socket_node $n --set data.workers=$((n + 1)) --set cluster.expect=3 \
+			--set cluster.join=127.0.0.1:7800,127.0.0.2:7800,127.0.0.3:7800
+	done
+	wait_until 60 is_member 1 '[0-9]*'
+	count=$(sed -n 's/.*cluster: member .* partitions=//p' "$(node_log a/1)")
+	wait_until 30 is_member 2 "$count"
+	wait_until 30 is_member 3 "$count"
+	expect_equal "founders" "$(cat "$WORK"/*.log | grep -c 'creates a new cluster')" 1
+}
+
+test_a_proxy_tells_of_few_partitions_and_of_each_setting_that_differs() {
+	found 4 --set storage.partitions=4
+	socket_node 2 "${JOIN[@]}" --set cluster.weight=0 --set cluster.forget_ms=60000
+	socket_node 3 "${JOIN[@]}" --set storage.eviction=on
+	wait_until 20 says 2 'storage.eviction differs'
+	! says 2 outgrown || fail "four workers have outgrown four partitions"
+	socket_node 4 "${JOIN[@]}" --set cluster.fencing=none
+	wait_until 20 says 2 'cluster.fencing differs'
+	wait_until 20 says 2 'cluster.forget_ms differs'
+	wait_until 20 says 2 'outgrown its 4 partitions: its 6 workers can use at most 66 %'
+}
+
+run_tests
