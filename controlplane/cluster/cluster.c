@@ -100,7 +100,8 @@ void cluster_publish(struct cluster *cluster)
 					 .is_cut_off = cluster_is_cut_off(cluster) };
 	struct route_table *table;
 
-	for (uint32_t p = 0; p < view.map->partition_count; p++) {
+	for (uint32_t p = partition_set_next(&served, 0); p < view.map->partition_count;
+	     p = partition_set_next(&served, p + 1)) {
 		if (!cluster_may_serve(cluster, p))
 			partition_set_remove(&served, p);
 	}

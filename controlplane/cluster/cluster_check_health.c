@@ -285,7 +285,8 @@ void cluster_check_settings(struct findings *f)
 	}
 }
 
-#define SETTING(field) offsetof(struct node_settings, field), sizeof(((struct node_settings *)0)->field)
+#define SETTING(field)                                                                             \
+	offsetof(struct node_settings, field), sizeof(((struct node_settings *)0)->field)
 
 static const struct advised_setting {
 	const char *option;
@@ -356,13 +357,15 @@ void cluster_advise_partitions(struct findings *f)
 		return;
 	while (better < PARTITIONS_PER_WORKER * workers && better < PARTITION_COUNT_MAX)
 		better *= 2;
-	cluster_check_notice(
-		f, "few_partitions",
-		"the cluster has outgrown its %u partitions: its %u workers can use at most %u %% of "
-		"their capacity. %s cluster with storage.partitions: %u (godwitctl export and import)",
-		count, workers, 100 * count / (busiest * workers),
-		better > count ? "Move the items to a new" : "Move a part of the items to a second",
-		better);
+	cluster_check_notice(f, "few_partitions",
+			     "the cluster has outgrown its %u partitions: its %u workers can use "
+			     "at most %u %% of "
+			     "their capacity. %s cluster with storage.partitions: %u (godwitctl "
+			     "export and import)",
+			     count, workers, 100 * count / (busiest * workers),
+			     better > count ? "Move the items to a new"
+					    : "Move a part of the items to a second",
+			     better);
 }
 
 static void check_stopped(struct findings *f)

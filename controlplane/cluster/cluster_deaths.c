@@ -154,9 +154,24 @@ static bool is_being_taken(const struct cluster *cluster, uint32_t partition)
 	       member_state(heir) == MEMBER_ALIVE;
 }
 
+/* cluster_is_lost() is false for every partition then. */
+static bool are_all_alive(const struct cluster *cluster)
+{
+	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_at(cluster_members(cluster), i);
+
+		if (member && (member_state(member) != MEMBER_ALIVE ||
+			       find_cache_standing(cluster, member) != TABLE_ACTIVE))
+			return false;
+	}
+	return true;
+}
+
 void cluster_collect_lost(const struct cluster *cluster, struct partition_set *lost)
 {
 	partition_set_clear(lost);
+	if (are_all_alive(cluster))
+		return;
 	for (uint32_t p = 0; p < gossip_map(cluster->gossip)->partition_count; p++) {
 		if (cluster_is_lost(cluster, p) && !is_being_taken(cluster, p))
 			partition_set_add(lost, p);

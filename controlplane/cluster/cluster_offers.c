@@ -330,16 +330,16 @@ void cluster_tick_offers(struct cluster *cluster)
 	const struct node_health health = gossip_self(cluster->gossip)->health;
 	bool is_drained = cluster_is_in(cluster, CLUSTER_LEAVING) &&
 			  partition_map_count_owned(map_of(cluster), cluster->config.self.id) == 0;
-	bool is_vacant = has_vacancy(cluster);
 
 	if (cluster_may_offer(cluster) != ((health.troubles & NODE_TROUBLE_OFFERS) != 0))
 		cluster_set_health(cluster, &health);
 	report_wait(cluster, is_drained ? cluster_find_unsaved(cluster) : NULL);
 	if (cluster_now(cluster) <
-	    cluster->offers.asked_ms + (is_drained || (is_vacant && cluster_find_untold(cluster))
-						? URGENT_ASK_MS
-						: ASK_MS))
+	    cluster->offers.asked_ms +
+		    (is_drained || (cluster_find_untold(cluster) && has_vacancy(cluster))
+			     ? URGENT_ASK_MS
+			     : ASK_MS))
 		return;
 	cluster->offers.asked_ms = cluster_now(cluster);
-	ask_members(cluster, is_vacant);
+	ask_members(cluster, has_vacancy(cluster));
 }

@@ -38,10 +38,11 @@ bool cluster_follow_partitions(struct cluster *cluster, const struct bus_close *
 			 "starts anew with the number of partitions that the cluster has",
 			 "partitions=%u", cluster->partitions_found);
 	else
-		log_warning(cluster->options.log, "cluster",
-			    "storage.partitions is 64, but the cluster has chosen more, so this node "
-			    "starts anew with that number: remove the option",
-			    "partitions=%u", cluster->partitions_found);
+		log_warning(
+			cluster->options.log, "cluster",
+			"storage.partitions is 64, but the cluster has chosen more, so this node "
+			"starts anew with that number: remove the option",
+			"partitions=%u", cluster->partitions_found);
 	cluster_end_process(cluster, CLUSTER_END_OTHER_PARTITIONS);
 	return true;
 }

@@ -246,7 +246,8 @@ void cluster_tick_take_back(struct cluster *cluster)
 	    !cluster_sees_majority(cluster) || cluster_is_overlapped(cluster))
 		return;
 	for (uint32_t p = 0; p < map->partition_count; p++) {
-		if (cluster_is_lost_here(cluster, p)) {
+		if (partition_map_owner(map, p) == cluster->config.self.id &&
+		    !partition_set_has(&cluster->held, p) && cluster_is_lost_here(cluster, p)) {
 			take_back(cluster);
 			return;
 		}

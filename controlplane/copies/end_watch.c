@@ -31,6 +31,8 @@ struct end_watch {
 	struct bus_transport *bus;
 	const struct world *world;
 	uint64_t tick_at_ms;
+	struct raft_position position; /* of the table when the partners were last looked for */
+	uint64_t partners_at_ms;
 	struct watched watched[WATCHED_MAX];
 };
 
@@ -116,6 +118,22 @@ static void add_partners(struct end_watch *watch)
 	}
 }
 
+/* New partners come with a new table. But gossip may tell of one only later. */
+static bool are_partners_due(struct end_watch *watch, uint64_t now_ms)
+{
+	struct raft_position position;
+
+	if (!cluster_uses_table(watch->cluster))
+		return true;
+	position = raft_position(cluster_raft(watch->cluster));
+	if (now_ms < watch->partners_at_ms &&
+	    raft_position_compare(&position, &watch->position) == 0)
+		return false;
+	watch->position = position;
+	watch->partners_at_ms = now_ms + RETRY_MS;
+	return true;
+}
+
 /* So that a leader which has ended is replaced at once. */
 static void add_voters(struct end_watch *watch)
 {
@@ -153,7 +171,8 @@ void end_watch_tick(struct end_watch *watch)
 		return;
 	watch->tick_at_ms = now_ms + TICK_MS;
 	add_voters(watch);
-	add_partners(watch);
+	if (are_partners_due(watch, now_ms))
+		add_partners(watch);
 	if (cluster_takes_over_caches(watch->cluster))
 		add_caches(watch);
 	for (struct watched *watched = watch->watched; watched < watch->watched + WATCHED_MAX;

@@ -28,7 +28,8 @@ static uint64_t mix(uint64_t stamp, uint64_t value)
 /* The stamp changes whenever the step of a settled partition could judge a member, or this node, differently. */
 static uint64_t stamp_members(const struct keeper *keeper)
 {
-	uint64_t stamp = mix(mix(keeper->candidates_stamp, keeper->backups_wanted), keeper->is_able);
+	uint64_t stamp =
+		mix(mix(keeper->candidates_stamp, keeper->backups_wanted), keeper->is_able);
 
 	for (uint32_t i = 0; i < membership_index_end(keeper->members); i++) {
 		const struct member *member = membership_at(keeper->members, i);

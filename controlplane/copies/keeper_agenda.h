@@ -23,8 +23,8 @@ struct keeper_agenda {
 	uint64_t members_stamp;
 	uint64_t swept_ms;
 	uint32_t sweep_next;
-	uint32_t hurry_count;                  /* partitions that the sweep passes without a pause */
-	uint32_t ended_count;                  /* copies that no new one has followed yet */
+	uint32_t hurry_count; /* partitions that the sweep passes without a pause */
+	uint32_t ended_count; /* copies that no new one has followed yet */
 	uint64_t entries[PARTITION_COUNT_MAX]; /* the epoch and change that each one had last */
 };
 

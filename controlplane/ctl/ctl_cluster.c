@@ -305,7 +305,8 @@ static enum ctl_exit wait_for_join(struct ctl *ctl)
 	enum ctl_exit code;
 
 	for (int waited_ms = 0; waited_ms < JOIN_MS_MAX; waited_ms += POLL_MS) {
-		if (look_at_join(ctl, waited_ms + POLL_MS >= JOIN_MS_MAX || time(NULL) > end_s, &code))
+		if (look_at_join(ctl, waited_ms + POLL_MS >= JOIN_MS_MAX || time(NULL) > end_s,
+				 &code))
 			return code;
 		ctl->pause(ctl, POLL_MS);
 	}

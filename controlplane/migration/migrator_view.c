@@ -25,9 +25,11 @@ static void complete(const struct migrator *migrator, struct migration_view *vie
 uint32_t migrator_list(const struct migrator *migrator, struct migration_view *views,
 		       uint32_t view_max)
 {
+	const struct partition_set *due = keeper_due(migrator->keeper);
 	uint32_t count = 0;
 
-	for (uint32_t p = 0; p < migrator->map->partition_count; p++) {
+	for (uint32_t p = partition_set_next(due, 0); p < PARTITION_COUNT_MAX;
+	     p = partition_set_next(due, p + 1)) {
 		if (count < view_max && migrator_view_move(migrator, p, &views[count]))
 			complete(migrator, &views[count++]);
 		if (count < view_max && keeper_view_backup(migrator->keeper, p, &views[count]))

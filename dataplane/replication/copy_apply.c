@@ -95,7 +95,8 @@ struct copy_apply {
 
 	uint32_t life_count; /* places that were ever taken, the first ones */
 	uint32_t source_count;
-	uint32_t place_max; /* of each of the next three, which are touched as far as they are used */
+	uint32_t
+		place_max; /* of each of the next three, which are touched as far as they are used */
 	struct life *lives;
 	struct copy_source *sources;
 	struct source_status *statuses;

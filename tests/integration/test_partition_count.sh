@@ -43,7 +43,7 @@ test_a_node_with_the_old_default_set_joins_and_restarts() {
 	socket_node 2 "${options[@]}"
 	wait_until 20 is_member 2 256
 	logged a/2 'warning.*remove the option' || fail "the log does not warn"
-	ctl a --admin 127.0.0.2 snapshot save >/dev/null
+	wait_until 20 logged a/2 'snapshot: saved'
 	node_stop a/2
 	socket_node 2 "${options[@]}"
 	wait_until 20 is_member 2 256

@@ -10,16 +10,19 @@
 
 int main(void)
 {
-	static struct wide_cluster wide = { .partition_count = 512, .step_ms = 25, .rebalances = true };
+	static struct wide_cluster wide = { .partition_count = 512,
+					    .step_ms = 25,
+					    .rebalances = true };
 	uint64_t ms;
 
 	unit_eal_init();
 	for (uint32_t i = 0; i < NODE_COUNT; i++)
 		wide_add(&wide, i % 10 == 9 ? 3 : 1, 0);
 	ms = wide_run(&wide, wide_has_all_copies, MS_MAX);
-	printf("%u nodes, %u partitions: %s after %" PRIu64 " ms of virtual time; a worker has up to %u lanes\n",
-	       NODE_COUNT, wide.partition_count, ms < MS_MAX ? "all copies are made" : "NOT SETTLED",
-	       ms, wide_count_lanes(&wide));
+	printf("%u nodes, %u partitions: %s after %" PRIu64
+	       " ms of virtual time; a worker has up to %u lanes\n",
+	       NODE_COUNT, wide.partition_count,
+	       ms < MS_MAX ? "all copies are made" : "NOT SETTLED", ms, wide_count_lanes(&wide));
 	wide_fini(&wide);
 	return ms == MS_MAX;
 }

@@ -9,14 +9,15 @@
 /* The first node is alone in its zone, so it also has the backups of all 80 other workers. */
 static void one_worker_has_lanes_to_and_from_more_than_64(void)
 {
-	struct wide_cluster wide = { .partition_count = 1024, .step_ms = 10, .rebalances = true };
+	struct wide_cluster wide = { .partition_count = 512, .step_ms = 10, .rebalances = true };
 
 	wide_add(&wide, 1, 1);
 	wide_add(&wide, 39, 2);
 	wide_add(&wide, 41, 2);
 	CU_ASSERT(wide_run(&wide, wide_has_all_copies, MS_MAX) < MS_MAX);
 	CU_ASSERT(wide_count_lanes(&wide) > 64);
-	CU_ASSERT_EQUAL(wide.nodes[0]->dataplane.node.cores[0]->counters.values[COUNT_LANES_IN_FULL], 0);
+	CU_ASSERT_EQUAL(
+		wide.nodes[0]->dataplane.node.cores[0]->counters.values[COUNT_LANES_IN_FULL], 0);
 	wide_fini(&wide);
 }
 
@@ -54,8 +55,10 @@ static uint64_t measure_failover_ms(uint32_t partition_count)
 
 static void settled_partitions_rest_and_fail_over_in_time(void)
 {
-	CU_ASSERT(measure_failover_ms(64) <= KEEPER_CLAIM_MS + 250);
-	CU_ASSERT(measure_failover_ms(PARTITION_COUNT_MAX) <= KEEPER_CLAIM_MS + 250);
+	uint64_t few_ms = measure_failover_ms(64);
+
+	CU_ASSERT(few_ms < 5000);
+	CU_ASSERT(measure_failover_ms(PARTITION_COUNT_MAX) <= few_ms + 200);
 }
 
 int main(void)

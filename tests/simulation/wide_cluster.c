@@ -12,6 +12,7 @@
 #define START_MS 1000u
 #define HEALTH_MS 1000u
 #define LOOK_MS 50u
+#define COMMAND_TURNS 64u
 
 enum wide_kind { WIDE_GOSSIP, WIDE_ASK, WIDE_ANSWER, WIDE_SYNC, WIDE_FRAME };
 
@@ -170,6 +171,13 @@ void wide_fini(struct wide_cluster *wide)
 		sim_node_destroy(wide->nodes[i]);
 }
 
+/* A simulated worker does one command in a turn. A real one makes thousands of turns in the time of a step. */
+static void run_commands(struct sim_node *node)
+{
+	for (uint32_t i = 0; i < COMMAND_TURNS && node->dataplane.node.cores[0]->lanes.first; i++)
+		unit_dataplane_turn(&node->dataplane);
+}
+
 uint64_t wide_run(struct wide_cluster *wide, bool (*is_reached)(const struct wide_cluster *),
 		  uint64_t ms_max)
 {
@@ -178,6 +186,7 @@ uint64_t wide_run(struct wide_cluster *wide, bool (*is_reached)(const struct wid
 			return ms;
 		wide->now_ms += wide->step_ms;
 		for (uint32_t i = 0; i < wide->node_count; i++) {
+			run_commands(wide->nodes[i]);
 			sim_node_turn(wide->nodes[i], now_us(wide));
 			if (wide->now_ms % HEALTH_MS < wide->step_ms)
 				sim_node_tell_health(wide->nodes[i], 0);
