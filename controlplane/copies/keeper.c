@@ -317,6 +317,14 @@ static bool has_work(const struct keeper *keeper)
 	       cluster_doubts_all(keeper->options.cluster);
 }
 
+/* The state of a settled partition has left the CPU's caches since its last step. */
+static void prefetch(const struct keeper *keeper, uint32_t partition)
+{
+	for (size_t at = 0; partition < PARTITION_COUNT_MAX && at < sizeof(struct kept);
+	     at += RTE_CACHE_LINE_SIZE)
+		__builtin_prefetch((const char *)&keeper->kept[partition] + at);
+}
+
 /* A partition with a new copy is always due, so this counts all of them. */
 static void run_due(struct keeper *keeper)
 {
@@ -326,6 +334,7 @@ static void run_due(struct keeper *keeper)
 	agenda_fill(keeper);
 	for (uint32_t p = partition_set_next(due, 0); p < PARTITION_COUNT_MAX;
 	     p = partition_set_next(due, p + 1)) {
+		prefetch(keeper, partition_set_next(due, p + 1));
 		run_one(keeper, &keeper->kept[p]);
 		count += sending_find_new(&keeper->kept[p]) != NULL;
 		agenda_review(keeper, &keeper->kept[p]);
