@@ -151,9 +151,14 @@ owns() {
 	[ "$(ctl "$1" -o json partitions | fields owner | grep -cxF "$2")" = "$3" ]
 }
 
+# verdict NODE [ARGUMENT...]: what `cluster check` prints. Cases choose few partitions on purpose, so that advice is left out.
+verdict() {
+	ctl "$1" cluster check "${@:2}" 2>&1 | grep -v '^advice.* has outgrown its'
+}
+
 # is_well NODE: whether `cluster check` is content there.
 is_well() {
-	[ "$(ctl "$1" cluster check 2>&1)" = "all is well" ]
+	[ "$(verdict "$1")" = "all is well" ]
 }
 
 # accept_loss NODE [REGEX]: waits until that node tells of lost partitions and of nothing else, and accepts the loss.
@@ -163,7 +168,7 @@ accept_loss() {
 }
 
 tells_only_loss() {
-	[ "$(ctl "$1" cluster check --accept-data-loss 2>&1)" = "all is well" ] && [[ $(ctl "$1" cluster check) =~ $2 ]]
+	[ "$(verdict "$1" --accept-data-loss)" = "all is well" ] && [[ $(ctl "$1" cluster check) =~ $2 ]]
 }
 
 # fill NODE COUNT: so many items of that node.

@@ -49,6 +49,21 @@ test_a_node_with_the_old_default_set_joins_and_restarts() {
 	wait_until 20 is_member 2 256
 }
 
+test_an_empty_founder_with_another_number_gives_way_to_its_old_cluster() {
+	local first=(--set data.workers=4 --set storage.snapshot="$WORK/n1") second=("${JOIN[@]}" --set storage.snapshot="$WORK/n2")
+	found 64 --set data.workers=4 --set storage.partitions=64
+	socket_node 2 "${second[@]}"
+	wait_until 20 logged a/2 'snapshot: saved'
+	kill -KILL "$(node_pid a/1)" "$(node_pid a/2)"
+	node_end a/1
+	node_end a/2
+	socket_node 1 "${first[@]}"
+	ctl a cluster create >/dev/null
+	wait_until 20 is_member 1 256
+	socket_node 2 "${second[@]}"
+	wait_until 60 logged a/1 'cluster: member .* nodes=2 partitions=64$'
+}
+
 test_unequal_nodes_that_expect_each_other_agree() {
 	local n count
 	net_create a

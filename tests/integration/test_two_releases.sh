@@ -150,4 +150,15 @@ test_snapshots_of_the_last_release_open_whole() {
 	check_items b 200
 }
 
+test_a_larger_node_takes_the_partitions_and_copies_of_the_last_release() {
+	local options=(--set cluster.copies=2 --set cluster.handover_ms=0)
+	use_release "$LAST_RELEASE"
+	net_create a
+	GODWITD=$OLD_GODWITD socket_node 1 "${options[@]}" --set cluster.bootstrap=on
+	socket_node 2 "${options[@]}" --set cluster.join=127.0.0.1:7800 --set data.workers=5
+	wait_until 60 has_share n2
+	wait_until 60 has_copies a 2
+	logged a/2 'cluster: member .* partitions=64$' || fail "n2 has another number of partitions"
+}
+
 run_tests
