@@ -230,6 +230,16 @@ void cluster_set_keeping(struct cluster *cluster, bool is_keeping)
 	cluster->copies.is_keeping = is_keeping;
 }
 
+bool cluster_is_about_to_end(const struct cluster *cluster)
+{
+	return cluster->leaving.is_stopping && cluster->leaving.vote_until_ms != 0;
+}
+
+void cluster_set_claiming(struct cluster *cluster, bool is_claiming)
+{
+	cluster->copies.is_claiming = is_claiming;
+}
+
 /* ---- processes that have ended ---- */
 
 void cluster_prove_end(struct cluster *cluster, const struct node_life *life)

@@ -72,4 +72,9 @@ bool cluster_gather_offers(const struct cluster *cluster, uint32_t partition, ui
 void cluster_fill_vacancy(struct cluster *cluster, uint32_t partition, uint32_t epoch,
 			  enum cluster_vacancy kind);
 
+/* Whether this stopping node only waits until it no longer votes, and may end at any moment. */
+bool cluster_is_about_to_end(const struct cluster *cluster);
+/* Whether the keeper has claimed a partition that it does not serve yet. A stopping node waits for that as long as for its vote, so that it saves the items. */
+void cluster_set_claiming(struct cluster *cluster, bool is_claiming);
+
 #endif

@@ -187,7 +187,9 @@ static void go_on_stopping(struct cluster *cluster)
 	else if (leaving->vote_until_ms == 0)
 		leaving->vote_until_ms = cluster_now(cluster) + VOTE_MS;
 	if (obstacle && cluster_now(cluster) < leaving->vote_until_ms &&
-	    cluster_sees_majority(cluster) && is_vote_needed(cluster))
+	    cluster_sees_majority(cluster) &&
+	    (is_vote_needed(cluster) ||
+	     (cluster->config.has_snapshots && cluster->copies.is_claiming)))
 		return;
 	if (cluster_is_in(cluster, CLUSTER_MEMBER)) {
 		cluster_move(cluster, CLUSTER_LEAVING);

@@ -57,6 +57,7 @@ struct ended_life {
 
 struct cluster_copies {
 	struct cluster_listener listener;
+	bool is_claiming; /* see cluster_set_claiming() */
 	bool is_keeping;
 	uint32_t ordered; /* the number of copies that the operator wants, until the table has it */
 	uint64_t ordered_version; /* the table's, then */

@@ -404,7 +404,7 @@ void table_driver_run(struct cluster *cluster)
 	has_changed = follow_table(cluster, cluster_table_of(cluster));
 	follow_lease(cluster);
 	if (cluster->leaving.vote_until_ms != 0 && !cluster->is_ended &&
-	    !table_node_is_needed(driver->node))
+	    !cluster->copies.is_claiming && !table_node_is_needed(driver->node))
 		cluster->tick_at_ms = 0; /* a stopping node that has lost its vote ends at once */
 	repeats = is_due(cluster, &driver->repeat_at_ms, CLUSTER_TICK_MS);
 	if (!has_changed && !repeats)

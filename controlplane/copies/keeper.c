@@ -330,6 +330,7 @@ static void run_due(struct keeper *keeper)
 {
 	const struct partition_set *due = &keeper->agenda.due;
 	uint32_t count_before = keeper->sending_count, count = 0;
+	bool is_claiming = false;
 
 	agenda_fill(keeper);
 	for (uint32_t p = partition_set_next(due, 0); p < PARTITION_COUNT_MAX;
@@ -337,8 +338,11 @@ static void run_due(struct keeper *keeper)
 		prefetch(keeper, partition_set_next(due, p + 1));
 		run_one(keeper, &keeper->kept[p]);
 		count += sending_find_new(&keeper->kept[p]) != NULL;
+		is_claiming |= kept_is(&keeper->kept[p], KEEPER_CLAIMING) ||
+			       kept_is(&keeper->kept[p], KEEPER_PROMOTING);
 		agenda_review(keeper, &keeper->kept[p]);
 	}
+	cluster_set_claiming(keeper->options.cluster, is_claiming);
 	if (agenda_note_copies(keeper, keeper->sending_count - count_before,
 			       keeper->sending_count - RTE_MIN(count, keeper->sending_count)))
 		run_within(keeper, COMMAND_WAIT_US);

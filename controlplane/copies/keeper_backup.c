@@ -280,6 +280,17 @@ static bool expects_new_owner(const struct keeper *keeper, const struct kept *ke
 		       : partition_map_epoch(keeper->map, kept->partition) < kept->held.first.epoch;
 }
 
+/* This node could win a claim and end before it serves. The snapshot of the stopped owner would then count as outdated, and as a loss. */
+static bool stops_after_owner(const struct keeper *keeper, const struct kept *kept)
+{
+	const struct member *owner;
+
+	if (!cluster_is_about_to_end(keeper->options.cluster))
+		return false;
+	owner = membership_find(keeper->members, kept->held.peer.life.id);
+	return owner && member_state(owner) == MEMBER_LEFT;
+}
+
 static void step_following(struct keeper *keeper, struct kept *kept)
 {
 	if (!expects_new_owner(keeper, kept))
@@ -288,7 +299,8 @@ static void step_following(struct keeper *keeper, struct kept *kept)
 		kept->held.expecting_ms = keeper->now_ms;
 	if (held_is(&kept->held, BACKUP_RELEASED) || is_asked_to_resume(kept))
 		keeper_command(keeper, kept, PARTITION_STOP_COPY);
-	else if (held_is(&kept->held, BACKUP_SHUT_OUT) || is_owner_gone(keeper, kept))
+	else if (held_is(&kept->held, BACKUP_SHUT_OUT) ||
+		 (is_owner_gone(keeper, kept) && !stops_after_owner(keeper, kept)))
 		keeper_command(keeper, kept, PARTITION_CLOSE_COPY);
 }
 

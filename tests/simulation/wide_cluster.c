@@ -36,7 +36,7 @@ static uint64_t now_us(const struct wide_cluster *wide)
 static struct wide_message *post(struct wide_cluster *wide, enum wide_kind kind, uint32_t from,
 				 uint32_t to, const uint8_t *bytes, size_t size)
 {
-	struct wide_message *message = malloc(sizeof(*message) + size);
+	struct wide_message *message = calloc(1, sizeof(*message) + size);
 
 	require(message, "no memory");
 	*message = (struct wide_message){ .kind = kind, .from = from, .to = to, .size = size };

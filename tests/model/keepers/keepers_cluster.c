@@ -317,6 +317,15 @@ uint32_t cluster_moves_left(const struct cluster *cluster __rte_unused)
 	return 0;
 }
 
+bool cluster_is_about_to_end(const struct cluster *cluster __rte_unused)
+{
+	return false;
+}
+
+void cluster_set_claiming(struct cluster *cluster __rte_unused, bool is_claiming __rte_unused)
+{
+}
+
 void cluster_publish(struct cluster *cluster __rte_unused)
 {
 }
