@@ -524,13 +524,6 @@ static void stop_watch(struct daemon *daemon)
 	node_watch_destroy(daemon->watch);
 }
 
-static uint64_t spare_room(void *context)
-{
-	const struct daemon *daemon = context;
-
-	return migrator_spare_room(migrator_daemon_migrator(daemon->migrations));
-}
-
 static double hottest_key(void *context, struct node_key *key)
 {
 	const struct daemon *daemon = context;
@@ -561,7 +554,6 @@ static int start_balancer(struct daemon *daemon, char *error)
 							: set->cluster_balance_moves,
 			      .floor = set->cluster_balance_floor },
 		.context = daemon,
-		.room = spare_room,
 		.hottest = hottest_key,
 	};
 
@@ -594,7 +586,6 @@ static int start_steering(struct daemon *daemon, char *error)
 		.migrator = migrator_daemon_migrator(daemon->migrations),
 		.parallel_max = daemon->options->migration_jobs,
 		.seed = world_random_u64(&daemon->process->world),
-		.balancer = daemon->balancer,
 	};
 
 	*steering = (struct migration_routes){

@@ -251,8 +251,6 @@ static int create_migrator(struct migrator_daemon *daemon)
 		.source_max = sync_sources_max(options->migration_jobs),
 		.target_max = options->migration_jobs,
 		.backlog_max = (uint32_t)(options->migration_ring / 2),
-		.memory_size =
-			options->storage_eviction == EVICTION_NONE ? options->storage_memory : 0,
 		.host = { daemon, host_send, host_reset, host_wake, host_load },
 	};
 

@@ -9,6 +9,7 @@
 #include "controlplane/cluster/cluster_check.h"
 #include "controlplane/cluster/cluster_margin.h"
 #include "controlplane/cluster/cluster_copies.h"
+#include "controlplane/cluster/cluster_room.h"
 #include "controlplane/cluster/cluster_service.h"
 #include "controlplane/cluster/cluster_entries.h"
 
@@ -181,14 +182,28 @@ static json_t *table_json(const struct cluster *cluster)
 			 (json_int_t)raft->saved.base.index);
 }
 
+json_t *cluster_room_json(const struct cluster *cluster, bool is_rebalanced)
+{
+	const struct cluster_outlook outlook = cluster_find_outlook(cluster, is_rebalanced);
+	const struct node *needed;
+
+	if (!outlook.first)
+		return json_null();
+	needed = cluster_find_indispensable(cluster);
+	return json_pack("{ss si si ss?}", "fills_first", outlook.first->name, "fill_percent",
+			 outlook.fill_percent, "usable_percent", outlook.usable_percent,
+			 "no_room_without", needed ? needed->name : NULL);
+}
+
 json_t *cluster_json(struct cluster *cluster)
 {
-	return json_pack("{so so so so so so so si so so}", "cluster", head_json(cluster), "node",
-			 self_json(cluster), "bus", bus_json(cluster), "gossip",
+	return json_pack("{so so so so so so so si so so so}", "cluster", head_json(cluster),
+			 "node", self_json(cluster), "bus", bus_json(cluster), "gossip",
 			 gossip_json(cluster), "problems", problems_json(cluster, cluster_check),
 			 "advice", problems_json(cluster, cluster_advise), "loss",
 			 loss_json(cluster), "claims_pending", (int)cluster_claims_pending(cluster),
-			 "survives", margin_json(cluster), "table", table_json(cluster));
+			 "survives", margin_json(cluster), "table", table_json(cluster), "room",
+			 cluster_room_json(cluster, false));
 }
 
 /* Moves, and new backups: their owner sends them, and any other node takes them. */

@@ -12,4 +12,7 @@ json_t *cluster_json(struct cluster *cluster);
 json_t *cluster_nodes_json(const struct cluster *cluster);
 json_t *cluster_partitions_json(const struct cluster *cluster);
 
+/* Which member is full first, now or after a rebalance, and whether there is room to lose one. It is null if all members evict. */
+json_t *cluster_room_json(const struct cluster *cluster, bool is_rebalanced);
+
 #endif

@@ -109,12 +109,14 @@ static json_t *answer_json(struct migration_routes *routes, const struct balance
 {
 	const struct migration_names names = routes_names(routes);
 	const struct balance_case *facts = answer->facts;
-	json_t *json = migration_plan_json(&facts->plan, &names);
+	json_t *json = migration_plan_json(&facts->plan.owners, &names);
 
-	for (uint32_t i = 0; i < facts->plan.move_count; i++) {
-		const struct rebalance_move *move = &facts->plan.moves[i];
-		const struct rebalance_partition *partition = &facts->partitions[move->partition];
-		bool is_swap = rebalance_is_swap(partition, move->to);
+	for (uint32_t i = 0; i < facts->plan.owners.move_count; i++) {
+		const struct rebalance_move *move = &facts->plan.owners.moves[i];
+		const struct plan_partition *partition =
+			&facts->cluster.partitions[move->partition];
+		bool is_swap = plan_holders_have(&partition->now,
+						 plan_find_member(&facts->cluster, move->to));
 
 		json_object_update_new(
 			json_array_get(json_object_get(json, "moves"), i),

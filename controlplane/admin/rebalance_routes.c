@@ -6,6 +6,7 @@
 
 #include "controlplane/admin/admin_body.h"
 #include "controlplane/admin/admin_gather.h"
+#include "controlplane/admin/cluster_json.h"
 #include "controlplane/admin/migration_routes_parts.h"
 #include "controlplane/cluster/resize.h"
 
@@ -48,7 +49,8 @@ static json_t *rebalance_json(const struct migration_routes *routes)
 {
 	if (!routes->rebalancer)
 		return json_null();
-	return json_pack("{ss ss si}", "by", balancer_plan(routes->balancer) ? "load" : "count",
+	return json_pack("{ss ss si}", "by",
+			 rebalance_driver_is_by_load(routes->rebalancer) ? "load" : "count",
 			 "state", rebalance_driver_state(routes->rebalancer), "moves_left",
 			 rebalance_driver_moves_left(routes->rebalancer));
 }
@@ -152,10 +154,12 @@ void routes_rebalance(void *context, const struct admin_request *request, struct
 	plan = plan_json(routes, reply);
 	if (!plan)
 		return;
-	if (is_dry)
-		reply->json = plan;
-	else
+	if (!is_dry) {
 		begin_everywhere(routes, plan, reply);
+		return;
+	}
+	json_object_set_new(plan, "room", cluster_room_json(routes->cluster, true));
+	reply->json = plan;
 }
 
 void routes_rebalance_begin(void *context, const struct admin_request *request,

@@ -4,7 +4,9 @@
 
 #include <sys/param.h>
 
+#include "controlplane/cluster/cluster_balance.h"
 #include "controlplane/cluster/cluster_copies.h"
+#include "controlplane/cluster/cluster_goals.h"
 
 #define TROUBLES (NODE_TROUBLE_STALLED | NODE_TROUBLE_FENCED | NODE_TROUBLE_RESTORING)
 
@@ -73,14 +75,20 @@ static const char *look_at_partitions(const struct cluster *cluster, uint32_t co
 	return NULL;
 }
 
-const char *balance_find_obstacle(const struct cluster *cluster,
-				  const struct partition_set *planned)
+const char *balance_find_obstacle(const struct cluster *cluster)
 {
+	const struct partition_set *planned = cluster_yielding(cluster);
 	const struct membership *members = gossip_membership(cluster_gossip(cluster));
 	uint32_t keepers = 0;
 
 	if (!cluster_is_serving(cluster) || !cluster_sees_majority(cluster))
 		return "the planner reaches no majority";
+	if (!cluster_uses_table(cluster) && cluster_config_of(cluster)->has_bus)
+		return "the upgrade from release 0.2.0 is not finished";
+	if (cluster_is_plan_pending(cluster))
+		return "other moves are under way";
+	if (cluster_uses_table(cluster) && !cluster_may_plan(cluster))
+		return "the voters are electing their leader";
 	for (uint32_t i = 0; i < membership_index_end(members); i++) {
 		const struct member *member = membership_living_at(members, i);
 		const char *obstacle = member ? look_at_member(cluster, member, planned) : NULL;

@@ -5,8 +5,7 @@
 
 #include "controlplane/cluster/cluster.h"
 
-/* A phrase for people; NULL: the cluster is calm. The partitions in 'planned' may be on their way. */
-const char *balance_find_obstacle(const struct cluster *cluster,
-				  const struct partition_set *planned);
+/* For people: why nothing may move by load now; NULL = it may. */
+const char *balance_find_obstacle(const struct cluster *cluster);
 
 #endif

@@ -37,16 +37,6 @@ const char *balance_finding_text(enum balance_finding finding)
 	return texts[finding];
 }
 
-static struct rebalance_peak peak_of(const struct balance_case *it, const double *loads,
-				     const struct rebalance_plan *plan,
-				     const struct rebalance_peak *only)
-{
-	struct rebalance_peak peak;
-
-	rebalance_find_peak(&peak, it->map, it->members, it->member_count, loads, plan, only);
-	return peak;
-}
-
 /* A plan that must last is made of the newer half alone, so the older half tests it. */
 static uint32_t slices_planned(const struct balance_case *it)
 {
@@ -62,29 +52,29 @@ static double level_wanted(const struct balance_case *it)
 }
 
 /* Whether the busiest worker was above 'level' all along, and 'plan' (NULL = none) would have helped all along. */
-static bool lasts(const struct balance_case *it, double level, const struct rebalance_plan *plan)
+static bool lasts(const struct balance_case *it, double level, const struct plan *plan)
 {
 	uint32_t count = it->must_last ? load_window_count(it->window) : 0, gaps = 0;
 	double loads[PARTITION_COUNT_MAX];
 
 	for (uint32_t i = 0; i < count && gaps <= count / SLICES_PER_GAP; i++) {
-		struct rebalance_peak busiest;
+		struct plan_peak busiest;
 
 		load_window_mean(it->window, i, 1, loads);
-		busiest = peak_of(it, loads, NULL, &it->before);
+		busiest = plan_find_peak(&it->cluster, loads, NULL, &it->before);
 		gaps += busiest.load < it->floor || busiest.level <= level ||
-			(plan && peak_of(it, loads, plan, NULL).level >=
-					 peak_of(it, loads, NULL, NULL).level);
+			(plan && plan_find_peak(&it->cluster, loads, plan, NULL).level >=
+					 plan_find_peak(&it->cluster, loads, NULL, NULL).level);
 	}
 	return gaps <= count / SLICES_PER_GAP;
 }
 
 enum balance_finding balance_look(struct balance_case *it)
 {
-	const struct rebalance_peak *peak = &it->before;
+	const struct plan_peak *peak = &it->before;
 
 	load_window_mean(it->window, 0, slices_planned(it), it->loads);
-	it->before = peak_of(it, it->loads, NULL, NULL);
+	it->before = plan_find_peak(&it->cluster, it->loads, NULL, NULL);
 	if (peak->node == 0)
 		return BALANCE_IDLE;
 	if (peak->load < it->floor)
@@ -99,10 +89,8 @@ enum balance_finding balance_look(struct balance_case *it)
 
 static bool plan_gains(struct balance_case *it, uint32_t move_max)
 {
-	const struct rebalance_load measure = { it->loads, it->partitions, move_max };
-
-	rebalance_plan_make(&it->plan, it->map, it->members, it->member_count, &measure);
-	it->after = peak_of(it, it->loads, &it->plan, NULL);
+	plan_make_by_load(&it->plan, &it->cluster, it->loads, move_max);
+	it->after = plan_find_peak(&it->cluster, it->loads, &it->plan, NULL);
 	return it->after.node != 0 && it->after.level <= level_wanted(it);
 }
 
@@ -114,7 +102,7 @@ static enum balance_finding plan(struct balance_case *it)
 		return BALANCE_BRIEF;
 	if (!plan_gains(it, PARTITION_COUNT_MAX))
 		return it->before.level < HOT_LEVEL_MIN ? BALANCE_LEVEL : BALANCE_STUCK;
-	if (it->plan.move_count > it->move_max && !plan_gains(it, it->move_max))
+	if (it->plan.owners.move_count > it->move_max && !plan_gains(it, it->move_max))
 		return BALANCE_SPENT;
 	/* a third of the difference at least, or a small one that lasts would let a burst through */
 	return lasts(it, it->after.level + (it->before.level - it->after.level) / 3, &it->plan)
@@ -129,7 +117,7 @@ enum balance_finding balance_judge(struct balance_case *it)
 	if (finding == BALANCE_UNEVEN)
 		finding = plan(it);
 	if (finding != BALANCE_MOVES) {
-		it->plan.move_count = it->plan.unmovable_count = 0;
+		it->plan.owners.move_count = it->plan.owners.unmovable_count = 0;
 		it->after = it->before;
 	}
 	return finding;

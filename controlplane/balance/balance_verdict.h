@@ -4,7 +4,7 @@
 #define CONTROLPLANE_BALANCE_BALANCE_VERDICT_H
 
 #include "controlplane/balance/load_window.h"
-#include "controlplane/cluster/rebalance_plan.h"
+#include "controlplane/plan/plan.h"
 
 enum balance_finding {
 	BALANCE_IDLE,
@@ -20,12 +20,9 @@ enum balance_finding {
 
 const char *balance_finding_text(enum balance_finding finding);
 
-/* About 400 KB; the arrays are by partition. */
+/* About 500 KB; the arrays are by partition. */
 struct balance_case {
-	const struct partition_map *map;
-	uint32_t member_count;
-	struct rebalance_member members[NODE_COUNT_MAX];
-	struct rebalance_partition partitions[PARTITION_COUNT_MAX];
+	struct plan_facts cluster;
 	struct partition_set one_key;     /* has most of the operations of each of these */
 	const struct load_window *window; /* has a slice at least */
 	bool must_last;                   /* through the window, which is full */
@@ -34,13 +31,13 @@ struct balance_case {
 
 	/* Found by balance_look(): */
 	double loads[PARTITION_COUNT_MAX];
-	struct rebalance_peak before;
+	struct plan_peak before;
 	/* By balance_judge(); no moves unless it says so: */
-	struct rebalance_plan plan;
-	struct rebalance_peak after;
+	struct plan plan;
+	struct plan_peak after;
 };
 
-/* One of the first five findings. Needs neither 'partitions' nor 'move_max'. Without memory nothing is found. */
+/* One of the first five findings. It does not need 'move_max'. Without memory nothing is found. */
 enum balance_finding balance_look(struct balance_case *it);
 
 /* Looks, and plans if the load is uneven. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What every member does: it reports its load, and hears plans. */
+/* What every member does: it reports its load, and notes the moves by load. */
 #include <stdlib.h>
 #include <sys/param.h>
 
@@ -7,8 +7,8 @@
 
 /* Enough for the most partitions in a second, and few enough to leave room for votes in the planner's socket. */
 #define REPORTS_PER_TICK 16u
-/* A plan that is not repeated for so long is over. */
-#define PLAN_FRESH_MS 5000u
+/* Members' records may announce a move for so long after its plan has ended. */
+#define YIELD_MS 5000u
 
 static_assert(REPORTS_PER_TICK * LOAD_ROW_MAX * (BALANCER_SECOND_MS / BALANCER_TICK_MS) >=
 		      PARTITION_COUNT_MAX,
@@ -19,53 +19,36 @@ static uint64_t self_of(const struct balancer *balancer)
 	return membership_self(balancer->members)->id;
 }
 
-static void hear_plan(struct balancer *balancer, uint64_t id, const struct load_plan *plan)
+/* Each new table comes by here, because a move may be over before the next tick. */
+static void see_goals(void *context)
 {
-	const struct node *planner = cluster_planner(balancer->options.cluster);
-	const struct node_life life = { planner->id, planner->generation };
-	uint64_t now_ms = balancer_now(balancer);
+	struct balancer *balancer = context;
+	struct cluster *cluster = balancer->options.cluster;
+	const struct cluster_table *table = cluster_table_of(cluster);
+	struct partition_set yielding;
 
-	if (id != life.id ||
-	    (node_life_equals(&life, &balancer->heard_from) &&
-	     plan->serial <= balancer->heard.serial) ||
-	    (plan->move_count > 0 &&
-	     plan->moves[plan->move_count - 1].partition >= balancer->map->partition_count))
+	if (!table->plan.is_by_load || table->partition_count != balancer->partition_count)
 		return;
-	balancer->heard = *plan;
-	balancer->heard_from = life;
-	balancer->heard_until_ms = now_ms + PLAN_FRESH_MS;
-	for (const struct load_move *move = plan->moves; move < plan->moves + plan->move_count;
-	     move++) {
-		partition_set_add(&balancer->yielding, move->partition);
-		if (!move_ledger_note(balancer->ledger, now_ms, plan->number, move))
+	yielding = *cluster_yielding(cluster);
+	for (uint32_t p = partition_set_next(&table->open_goals, 0); p < PARTITION_COUNT_MAX;
+	     p = partition_set_next(&table->open_goals, p + 1)) {
+		if (!table->goals[p].moves_owner)
 			continue;
-		if (move->from == self_of(balancer) || move->to == self_of(balancer))
-			partition_set_add(&balancer->awaited, move->partition);
-		else
-			partition_set_remove(&balancer->awaited, move->partition);
+		partition_set_add(&yielding, p);
+		move_ledger_note(balancer->ledger, balancer_now(balancer), table->plan.number, p,
+				 table->entries[p].owner.id);
 	}
-	cluster_set_yielding(balancer->options.cluster, &balancer->yielding);
+	cluster_set_yielding(cluster, &yielding);
+	balancer->yields_until_ms = balancer_now(balancer) + YIELD_MS;
 }
 
-static void hear(void *context, uint64_t id, const struct load_message *message)
+static void hear(void *context, uint64_t id, const struct load_report *message)
 {
 	struct balancer *balancer = context;
 
-	if (balancer->map->partition_count != balancer->partition_count)
-		return;
-	if (message->is_plan)
-		hear_plan(balancer, id, &message->plan);
-	else if (balancer->planning)
+	if (balancer->map->partition_count == balancer->partition_count && balancer->planning)
 		load_table_take(balancer->planning->table, balancer_now(balancer), balancer->map,
-				id, &message->report);
-}
-
-const struct load_plan *balancer_plan(const struct balancer *balancer)
-{
-	return balancer && balancer->heard.move_count > 0 &&
-			       balancer_now(balancer) < balancer->heard_until_ms
-		       ? &balancer->heard
-		       : NULL;
+				id, message);
 }
 
 uint64_t balancer_own_load(const struct balancer *balancer, uint32_t partition)
@@ -73,56 +56,18 @@ uint64_t balancer_own_load(const struct balancer *balancer, uint32_t partition)
 	return load_meter_load(balancer->meter, partition);
 }
 
-/* Partitions that have come since the last look, less those that have left. */
-static int32_t count_arrivals(struct balancer *balancer)
-{
-	int32_t count = 0;
-
-	for (uint32_t p = partition_set_next(&balancer->awaited, 0); p < PARTITION_COUNT_MAX;
-	     p = partition_set_next(&balancer->awaited, p + 1)) {
-		uint64_t to = balancer->ledger[p].last.to;
-
-		if (partition_map_owner(balancer->map, p) != to)
-			continue;
-		count += to == self_of(balancer) ? 1 : -1;
-		partition_set_remove(&balancer->awaited, p);
-	}
-	return count;
-}
-
-/* All surpluses add up to 0, so the others' tell what an earlier life of this node had. */
-static int32_t recall_surplus(const struct balancer *balancer)
-{
-	int32_t surplus = 0;
-
-	for (uint32_t i = 1; i < membership_index_end(balancer->members); i++) {
-		const struct member *member = membership_at(balancer->members, i);
-
-		if (member && member_may_serve_again(member))
-			surplus -= member->node.balance.surplus;
-	}
-	return surplus;
-}
-
 static void announce(struct balancer *balancer)
 {
 	struct node_balance balance = membership_self(balancer->members)->balance;
 
-	balance.surplus +=
-		balancer->has_announced ? count_arrivals(balancer) : recall_surplus(balancer);
-	balancer->has_announced = true;
-	if (!cluster_balances_load(balancer->options.cluster))
-		balance.surplus = 0;
 	balance.hot_key = balancer->planning ? balancer->planning->hot_key : (struct node_key){ 0 };
 	cluster_announce_balance(balancer->options.cluster, &balance);
 }
 
 static void forget_plan(struct balancer *balancer)
 {
-	balancer->heard_until_ms = 0;
-	partition_set_clear(&balancer->awaited);
-	partition_set_clear(&balancer->yielding);
-	cluster_set_yielding(balancer->options.cluster, &balancer->yielding);
+	balancer->yields_until_ms = 0;
+	cluster_set_yielding(balancer->options.cluster, &(struct partition_set){ { 0 } });
 }
 
 static void begin_second(struct balancer *balancer, uint64_t now_ms)
@@ -133,7 +78,7 @@ static void begin_second(struct balancer *balancer, uint64_t now_ms)
 
 	balancer->second_at_ms =
 		MAX(balancer->second_at_ms, now_ms - BALANCER_TICK_MS) + BALANCER_SECOND_MS;
-	load_meter_read(balancer->meter, now_ms, options->room(options->context), &hottest, per_s);
+	load_meter_read(balancer->meter, now_ms, cluster_held(options->cluster), &hottest, per_s);
 	if (cluster_planner(options->cluster)->id != self_of(balancer))
 		planning_end(balancer);
 	else if (!balancer->planning)
@@ -143,10 +88,10 @@ static void begin_second(struct balancer *balancer, uint64_t now_ms)
 static void report(struct balancer *balancer)
 {
 	struct cluster *cluster = balancer->options.cluster;
-	struct load_message message = { .is_plan = false };
+	struct load_report message;
 
-	for (uint32_t i = 0;
-	     i < REPORTS_PER_TICK && load_meter_report(balancer->meter, &message.report); i++)
+	for (uint32_t i = 0; i < REPORTS_PER_TICK && load_meter_report(balancer->meter, &message);
+	     i++)
 		cluster_tell_load(cluster, cluster_planner(cluster)->id, &message);
 }
 
@@ -162,10 +107,10 @@ void balancer_run(struct balancer *balancer)
 	if (is_new_second)
 		begin_second(balancer, now_ms);
 	report(balancer);
-	if (balancer->planning)
-		planning_run(balancer, is_new_second);
+	if (balancer->planning && is_new_second)
+		planning_run(balancer);
 	announce(balancer);
-	if (balancer->heard_until_ms != 0 && now_ms >= balancer->heard_until_ms)
+	if (balancer->yields_until_ms != 0 && now_ms >= balancer->yields_until_ms)
 		forget_plan(balancer);
 }
 
@@ -192,7 +137,8 @@ struct balancer *balancer_create(const struct balancer_options *options)
 		balancer_destroy(balancer);
 		return NULL;
 	}
-	cluster_listen_to_load(options->cluster, (struct cluster_load_listener){ balancer, hear });
+	cluster_listen_to_load(options->cluster,
+			       (struct cluster_load_listener){ balancer, hear, see_goals });
 	return balancer;
 }
 

@@ -10,10 +10,9 @@ struct dataplane;
 
 /*      every member                              the planner, see cluster_planner()
  *      reads its workers' counters --- report -> keeps the last seconds, and judges them
- *      notes the moves in its ledger <-- plan -- repeats the moves that are left, until none is,
- *      its rebalancer takes its own              or something is more urgent
+ *      notes the moves in its ledger <-- table - enters a plan
  *
- * Both are datagrams, sent every second. No data depends on them: the moves are those that an operator could ask for.
+ * Reports are datagrams, sent every second. planner.h ends the plan when no move is left, or something is more urgent.
  */
 #define BALANCER_TICK_MS 100u
 
@@ -30,8 +29,6 @@ struct balancer_options {
 	const struct dataplane *dataplane;
 	struct balance_settings settings;
 	void *context;
-	/* As in a rebalance_member. */
-	uint64_t (*room)(void *context);
 	/* The key that was asked for most in the last second; returns how often. */
 	double (*hottest)(void *context, struct node_key *key);
 };
@@ -46,9 +43,6 @@ void balancer_destroy(struct balancer *balancer);
 
 /* Does what is due; called every BALANCER_TICK_MS. */
 void balancer_run(struct balancer *balancer);
-
-/* The moves that the planner wants now; NULL = none. Accepts NULL. */
-const struct load_plan *balancer_plan(const struct balancer *balancer);
 
 /* At this node in the last second. */
 uint64_t balancer_own_load(const struct balancer *balancer, uint32_t partition);

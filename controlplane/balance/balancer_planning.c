@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What the planner does: it judges the load every second, and sees a plan to its end. */
+/* What the planner does: it judges the load every second, and enters a plan if that pays. */
 #include <errno.h>
 #include <math.h>
 #include <stdlib.h>
@@ -8,15 +8,15 @@
 #include "controlplane/balance/balance_obstacle.h"
 #include "controlplane/balance/balancer_state.h"
 #include "controlplane/cluster/cluster_copies.h"
-#include "controlplane/cluster/resize.h"
+#include "controlplane/cluster/cluster_facts.h"
 #include "dataplane/wire/wire_partition.h"
 
 /* An operator's plan is for the load of so many seconds. A key is named when it has been the cause for longer, so one burst is not. */
 #define RECENT_S 5u
 /* By then the rebalance that follows a change of the members has begun. */
 #define RECENT_S_MIN 3u
-/* A plan ends when nothing of it is under way for so long. Each move is begun once. */
-#define PATIENCE_MS 5000u
+/* A backup's work for a write counts as so much of its owner's. */
+#define BACKUP_WRITE_COST 0.5
 /* Plans that are not carried out take time too, so only so many are made in cluster.balance_ms. */
 #define JUDGEMENTS_PER_WINDOW 5u
 
@@ -90,26 +90,37 @@ static void sample(const struct balancer *balancer)
 	load_window_add(planning->calm, loads);
 }
 
+static void gather_cluster(const struct balancer *balancer, struct plan_facts *facts)
+{
+	const struct cluster *cluster = balancer->options.cluster;
+
+	cluster_gather_facts(cluster, 1 + cluster_backups_wanted(cluster), facts);
+	for (uint32_t p = 0; p < facts->partition_count; p++) {
+		const struct load_row *row = balancer_load(balancer, p);
+
+		facts->partitions[p].backup_work =
+			row ? BACKUP_WRITE_COST * row->write_percent / 100 : 0;
+	}
+}
+
 /* For a look at the recent load. False: something is not known. */
 static bool gather_members(const struct balancer *balancer)
 {
 	const struct planning *planning = balancer->planning;
 	struct balance_case *facts = planning->facts;
 
-	facts->map = balancer->map;
-	facts->member_count = resize_list_members(balancer->members, facts->members);
+	gather_cluster(balancer, &facts->cluster);
 	facts->window = planning->recent;
 	facts->must_last = false;
 	facts->floor = balancer->options.settings.floor;
 	partition_set_clear(&facts->one_key);
-	for (uint32_t i = 0; i < facts->member_count; i++) {
+	for (uint32_t i = 0; i < facts->cluster.member_count; i++) {
 		const struct member_load *told = load_table_member(
-			planning->table, balancer_now(balancer), facts->members[i].id);
+			planning->table, balancer_now(balancer), facts->cluster.members[i].id);
 		uint32_t hot;
 
 		if (!told)
 			return false;
-		facts->members[i].room = told->room;
 		hot = wire_partition_of(told->hot_key.bytes, told->hot_key.size,
 					balancer->partition_count);
 		if (told->hot_key.size > 0 && partition_map_owner(balancer->map, hot) == told->id)
@@ -119,132 +130,35 @@ static bool gather_members(const struct balancer *balancer)
 	       planning->sampled_lives == membership_lives(balancer->members);
 }
 
-static void gather_partitions(const struct balancer *balancer, bool is_asked)
-{
-	for (uint32_t p = 0; p < balancer->partition_count; p++) {
-		struct rebalance_partition *partition = &balancer->planning->facts->partitions[p];
-		const struct node *backups[BACKUP_COUNT_MAX];
-		uint32_t count = cluster_find_backups(balancer->options.cluster, p, backups);
-
-		*partition = (struct rebalance_partition){ .size = load_table_size(
-								   balancer->planning->table, p) };
-		for (uint32_t i = 0; i < count; i++)
-			partition->backups[i] = backups[i]->id;
-		if (!is_asked)
-			move_ledger_limit(balancer->ledger, balancer_now(balancer), p, partition);
-	}
-}
-
 /* ---- a plan ---- */
 
-static void tell_moves(struct balancer *balancer)
+static uint16_t percent_of(double level)
 {
-	const struct balance_case *facts = balancer->planning->facts;
-	struct load_plan *told = &balancer->planning->told;
-	struct load_message message = { .is_plan = true };
-
-	told->serial = ++balancer->serial;
-	told->moves_left = facts->plan.move_count;
-	told->move_count = MIN(told->moves_left, LOAD_MOVE_MAX);
-	for (uint32_t i = 0; i < told->move_count; i++) {
-		const struct rebalance_move *move = &facts->plan.moves[i];
-
-		told->moves[i] =
-			(struct load_move){ move->partition, move->from, move->to,
-					    (uint64_t)llround(facts->loads[move->partition]) };
-	}
-	message.plan = *told;
-	for (uint32_t i = 0; i < membership_index_end(balancer->members); i++) {
-		const struct member *member = membership_living_at(balancer->members, i);
-
-		if (member)
-			cluster_tell_load(balancer->options.cluster, member->node.id, &message);
-	}
+	return (uint16_t)lround(MIN(100 * level, UINT16_MAX));
 }
 
-static void begin_plan(struct balancer *balancer, bool is_asked)
+/* Returns its number. */
+static uint32_t begin_plan(struct balancer *balancer, bool is_asked)
 {
-	struct planning *planning = balancer->planning;
-	const struct balance_case *facts = planning->facts;
+	struct table_plan head = *cluster_plan(balancer->options.cluster);
+	const struct balance_case *facts = balancer->planning->facts;
 	char name[NODE_NAME_SIZE];
 
-	planning->told = (struct load_plan){
-		.number = (uint32_t)world_random_u64(balancer->options.world) | 1,
-		.is_asked = is_asked,
-		.before_percent = (uint32_t)lround(100 * facts->before.level),
-		.after_percent = (uint32_t)lround(100 * facts->after.level),
-	};
-	planning->state = balance_finding_text(BALANCE_MOVES);
-	planning->lives = membership_lives(balancer->members);
-	planning->going_on_ms = balancer_now(balancer);
-	for (uint32_t i = 0; i < facts->plan.move_count; i++)
-		partition_set_add(&planning->planned, facts->plan.moves[i].partition);
+	head.is_by_load = head.is_shifted = true;
+	head.is_asked = is_asked;
+	head.before_percent = percent_of(facts->before.level);
+	head.after_percent = percent_of(facts->after.level);
+	head.number = cluster_enter_plan(balancer->options.cluster, &head, facts->plan.goals);
+	balancer->planning->state = balance_finding_text(BALANCE_MOVES);
+	balancer->planning->calm->seconds = 0;
 	log_info(balancer->options.log, "balance",
 		 "plans moves: a worker has more than its share of the load",
 		 "plan=%u moves=%u node=%s worker=%u load=%.0f busiest_before=%.2f "
 		 "busiest_after=%.2f",
-		 planning->told.number, facts->plan.move_count,
+		 head.number, facts->plan.owners.move_count,
 		 membership_name(balancer->members, facts->before.node, name), facts->before.worker,
 		 facts->before.load, facts->before.level, facts->after.level);
-	tell_moves(balancer);
-}
-
-static void end_plan(struct balancer *balancer, const char *obstacle)
-{
-	struct planning *planning = balancer->planning;
-	struct rebalance_plan *left = &planning->facts->plan;
-
-	if (obstacle)
-		log_info(balancer->options.log, "balance", "ends its plan early",
-			 "plan=%u moves_left=%u reason=\"%s\"", planning->told.number,
-			 left->move_count, obstacle);
-	else
-		log_info(balancer->options.log, "balance", "has carried out its plan", "plan=%u",
-			 planning->told.number);
-	left->move_count = 0;
-	planning->calm->seconds = 0;
-	partition_set_clear(&planning->planned);
-	tell_moves(balancer);
-}
-
-/* Drops the moves that are over. Whether there were any, or one is under way. */
-static bool is_going_on(const struct balancer *balancer, struct rebalance_plan *left)
-{
-	uint32_t count = left->move_count;
-	bool is_under_way = false;
-
-	left->move_count = 0;
-	for (uint32_t i = 0; i < count; i++) {
-		const struct rebalance_move move = left->moves[i];
-		const struct member *target = membership_find(balancer->members, move.to);
-
-		if (partition_map_owner(balancer->map, move.partition) != move.from)
-			continue;
-		left->moves[left->move_count++] = move;
-		is_under_way |= target && member_state(target) == MEMBER_ALIVE &&
-				node_is_importing(&target->node, move.partition);
-	}
-	return is_under_way || left->move_count < count;
-}
-
-static void watch_plan(struct balancer *balancer, bool is_new_second)
-{
-	struct planning *planning = balancer->planning;
-	struct rebalance_plan *left = &planning->facts->plan;
-	const char *obstacle = balance_find_obstacle(balancer->options.cluster, &planning->planned);
-
-	if (is_going_on(balancer, left))
-		planning->going_on_ms = balancer_now(balancer);
-	if (left->move_count == 0)
-		end_plan(balancer, NULL);
-	else if (planning->lives != membership_lives(balancer->members))
-		end_plan(balancer, "the members have changed");
-	else if (obstacle)
-		end_plan(balancer, obstacle);
-	else if (balancer_now(balancer) - planning->going_on_ms >= PATIENCE_MS)
-		end_plan(balancer, "moves have failed or were cancelled");
-	else if (is_new_second || planning->told.moves_left - left->move_count >= LOAD_MOVE_MAX / 2)
-		tell_moves(balancer);
+	return head.number;
 }
 
 /* ---- judging ---- */
@@ -270,7 +184,9 @@ static void judge_window(struct balancer *balancer)
 
 	planning->judge_at_ms = balancer_now(balancer) +
 				balancer->options.settings.lasting_ms / JUDGEMENTS_PER_WINDOW;
-	gather_partitions(balancer, false);
+	for (uint32_t p = 0; p < balancer->partition_count; p++)
+		move_ledger_limit(balancer->ledger, balancer_now(balancer), p,
+				  &facts->cluster.partitions[p]);
 	facts->window = planning->calm;
 	facts->must_last = true;
 	facts->move_max = view.moves_per_hour - MIN(view.moves_last_hour, view.moves_per_hour);
@@ -283,7 +199,7 @@ static void judge_window(struct balancer *balancer)
 static void judge(struct balancer *balancer)
 {
 	struct planning *planning = balancer->planning;
-	const char *obstacle = balance_find_obstacle(balancer->options.cluster, &planning->planned);
+	const char *obstacle = balance_find_obstacle(balancer->options.cluster);
 	bool is_known = gather_members(balancer);
 	enum balance_finding finding = is_known ? balance_look(planning->facts) : BALANCE_IDLE;
 
@@ -300,13 +216,12 @@ static void judge(struct balancer *balancer)
 	}
 }
 
-void planning_run(struct balancer *balancer, bool is_new_second)
+void planning_run(struct balancer *balancer)
 {
-	if (is_new_second)
-		sample(balancer);
-	if (balancer->planning->told.move_count > 0)
-		watch_plan(balancer, is_new_second);
-	else if (is_new_second)
+	sample(balancer);
+	if (cluster_plan(balancer->options.cluster)->is_by_load)
+		balancer->planning->calm->seconds = 0;
+	else
 		judge(balancer);
 }
 
@@ -319,9 +234,9 @@ static const char *find_refusal(const struct balancer *balancer)
 
 	if (!planning)
 		return TEXT_UNKNOWN;
-	if (planning->told.move_count > 0)
+	if (cluster_plan(balancer->options.cluster)->is_by_load)
 		return "the moves of the last plan are under way";
-	obstacle = balance_find_obstacle(balancer->options.cluster, &planning->planned);
+	obstacle = balance_find_obstacle(balancer->options.cluster);
 	return obstacle || gather_members(balancer) ? obstacle : TEXT_UNKNOWN;
 }
 
@@ -335,15 +250,12 @@ int balancer_ask(struct balancer *balancer, bool is_dry, struct balance_answer *
 			      "cannot plan by load, because %s: try again when that is over (see "
 			      "godwitctl cluster check and godwitctl migrations)",
 			      refusal);
-	gather_partitions(balancer, true);
 	facts = balancer->planning->facts;
 	facts->floor = 0;
 	facts->move_max = PARTITION_COUNT_MAX;
 	*answer = (struct balance_answer){ .facts = facts, .finding = balance_judge(facts) };
-	if (answer->finding == BALANCE_MOVES && !is_dry) {
-		begin_plan(balancer, true);
-		answer->number = balancer->planning->told.number;
-	}
+	if (answer->finding == BALANCE_MOVES && !is_dry)
+		answer->number = begin_plan(balancer, true);
 	return 0;
 }
 

@@ -7,6 +7,7 @@
 #include "controlplane/balance/load_meter.h"
 #include "controlplane/balance/load_table.h"
 #include "controlplane/balance/move_ledger.h"
+#include "controlplane/cluster/cluster_goals.h"
 
 #define BALANCER_SECOND_MS 1000u
 
@@ -21,13 +22,7 @@ struct planning {
 	uint64_t judge_at_ms;
 	uint32_t hot_s;          /* for so long one key has been the cause, ... */
 	struct node_key hot_key; /* ... and is named; size 0 = none */
-
-	/* While a plan runs, 'facts' has the moves that are left. */
 	struct balance_case *facts;
-	struct load_plan told; /* no moves: none runs */
-	struct partition_set planned;
-	uint64_t lives; /* of the members when it began */
-	uint64_t going_on_ms;
 };
 
 struct balancer {
@@ -37,18 +32,10 @@ struct balancer {
 	uint32_t partition_count;
 	struct load_meter *meter;
 	uint64_t second_at_ms;
-	bool has_announced;
-
-	struct load_plan heard;
-	struct node_life heard_from;
-	uint64_t heard_until_ms;       /* 0: that is over */
-	struct partition_set yielding; /* all that was heard of since it last was */
-	struct partition_set
-		awaited; /* of these, what is yet to come to this node, or to leave it */
+	uint64_t yields_until_ms; /* see cluster_set_yielding(); 0: nothing does */
 	struct move_ledger *ledger;
 
 	struct planning *planning; /* NULL: another member plans */
-	uint64_t serial;           /* of the last plan that this node has sent */
 };
 
 static inline uint64_t balancer_now(const struct balancer *balancer)
@@ -62,6 +49,7 @@ static inline uint64_t balancer_now(const struct balancer *balancer)
 void planning_begin(struct balancer *balancer);
 /* Accepts that it is NULL. */
 void planning_end(struct balancer *balancer);
-void planning_run(struct balancer *balancer, bool is_new_second);
+/* Once a second. */
+void planning_run(struct balancer *balancer);
 
 #endif

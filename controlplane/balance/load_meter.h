@@ -15,7 +15,7 @@ struct load_meter *load_meter_create(const struct dataplane *dataplane, uint32_t
 				     uint64_t now_ms);
 
 /* Takes the rates since the last time, which was before 'now_ms', and begins a round of reports. 'hottest' had 'per_s' operations a second. */
-void load_meter_read(struct load_meter *meter, uint64_t now_ms, uint64_t room,
+void load_meter_read(struct load_meter *meter, uint64_t now_ms, const struct partition_set *owned,
 		     const struct node_key *hottest, double per_s);
 
 /* The next report of the round; false: there is none. */

@@ -37,11 +37,6 @@ const struct member_load *load_table_member(const struct load_table *table, uint
 	return NULL;
 }
 
-uint64_t load_table_size(const struct load_table *table, uint32_t partition)
-{
-	return (uint64_t)table->rows[partition].row.size_kb << 10;
-}
-
 static void take_member(struct load_table *table, uint64_t now_ms, uint64_t id,
 			const struct load_report *report)
 {
@@ -55,7 +50,6 @@ static void take_member(struct load_table *table, uint64_t now_ms, uint64_t id,
 	member = &table->members[at];
 	member->id = id;
 	member->until_ms = now_ms + LOAD_FRESH_MS;
-	member->room = report->room;
 	if (report->hot_key.size > 0)
 		member->hot_until_ms = member->until_ms;
 	if (report->hot_key.size > 0 || now_ms >= member->hot_until_ms)
@@ -70,7 +64,7 @@ void load_table_take(struct load_table *table, uint64_t now_ms, const struct par
 	take_member(table, now_ms, id, report);
 	for (uint32_t p = report->first; p < report->end && p < map->partition_count; p++) {
 		struct known_row *known = &table->rows[p];
-		struct load_row row = { .partition = p, .size_kb = known->row.size_kb };
+		struct load_row row = { .partition = p, .write_percent = known->row.write_percent };
 
 		if (next < report->row_count && report->rows[next].partition == p)
 			row = report->rows[next++];

@@ -12,7 +12,6 @@
 struct member_load {
 	uint64_t id;
 	uint64_t until_ms;
-	uint64_t room;
 	struct node_key hot_key; /* the last one that it named, ... */
 	uint64_t hot_until_ms;   /* ... since samples miss it now and then */
 };
@@ -32,8 +31,5 @@ const struct load_row *load_table_row(const struct load_table *table, uint64_t n
 				      uint32_t partition);
 const struct member_load *load_table_member(const struct load_table *table, uint64_t now_ms,
 					    uint64_t id);
-
-/* Bytes of the partition when it last had load. */
-uint64_t load_table_size(const struct load_table *table, uint32_t partition);
 
 #endif

@@ -2,16 +2,15 @@
 /* Two moves for each partition. */
 #include "controlplane/balance/move_ledger.h"
 
-bool move_ledger_note(struct move_ledger *ledger, uint64_t now_ms, uint32_t plan,
-		      const struct load_move *move)
+void move_ledger_note(struct move_ledger *ledger, uint64_t now_ms, uint32_t plan,
+		      uint32_t partition, uint64_t from)
 {
-	struct move_ledger *moves = &ledger[move->partition];
+	struct move_ledger *moves = &ledger[partition];
 
 	if (moves->last.plan == plan)
-		return false;
+		return;
 	moves->before = moves->last;
-	moves->last = (struct ledger_move){ now_ms + MOVE_LEDGER_MS, move->from, move->to, plan };
-	return true;
+	moves->last = (struct ledger_move){ now_ms + MOVE_LEDGER_MS, from, plan };
 }
 
 uint32_t move_ledger_count(const struct move_ledger *ledger, uint64_t now_ms,
@@ -27,7 +26,7 @@ uint32_t move_ledger_count(const struct move_ledger *ledger, uint64_t now_ms,
 }
 
 void move_ledger_limit(const struct move_ledger *ledger, uint64_t now_ms, uint32_t partition,
-		       struct rebalance_partition *limits)
+		       struct plan_partition *limits)
 {
 	const struct move_ledger *moves = &ledger[partition];
 

@@ -3,15 +3,13 @@
 #ifndef CONTROLPLANE_BALANCE_MOVE_LEDGER_H
 #define CONTROLPLANE_BALANCE_MOVE_LEDGER_H
 
-#include "controlplane/cluster/rebalance_plan.h"
-#include "controlplane/membership/load_message.h"
+#include "controlplane/plan/plan.h"
 
 #define MOVE_LEDGER_MS 3600000u
 
 struct ledger_move {
 	uint64_t until_ms;
 	uint64_t from;
-	uint64_t to;
 	uint32_t plan;
 };
 
@@ -21,15 +19,15 @@ struct move_ledger {
 	struct ledger_move before;
 };
 
-/* False: it is noted already. */
-bool move_ledger_note(struct move_ledger *ledger, uint64_t now_ms, uint32_t plan,
-		      const struct load_move *move);
+/* A move that is noted already is not counted again. */
+void move_ledger_note(struct move_ledger *ledger, uint64_t now_ms, uint32_t plan,
+		      uint32_t partition, uint64_t from);
 
 uint32_t move_ledger_count(const struct move_ledger *ledger, uint64_t now_ms,
 			   uint32_t partition_count);
 
 /* Within the hour a partition does not go back, and is not planned a third time. */
 void move_ledger_limit(const struct move_ledger *ledger, uint64_t now_ms, uint32_t partition,
-		       struct rebalance_partition *limits);
+		       struct plan_partition *limits);
 
 #endif

@@ -595,5 +595,6 @@ void cluster_destroy(struct cluster *cluster)
 		return;
 	table_driver_destroy(&cluster->table);
 	gossip_destroy(cluster->gossip);
+	free(cluster->goals.entering);
 	free(cluster);
 }

@@ -5,16 +5,23 @@
 #include <stdio.h>
 
 #include "controlplane/cluster/cluster_check_parts.h"
+#include "controlplane/cluster/cluster_room.h"
 #include "controlplane/cluster/cluster_state.h"
 #include "controlplane/util/printable.h"
 #include "dataplane/wire/wire_partition.h"
+
+/* The check advises when one member is full before the cluster is as full as this. */
+#define USABLE_PERCENT_MIN 65u
+/* A reported size holds for so long, so a few reports may get lost. */
+#define SIZE_FRESH_MS (3 * LOAD_IDLE_ROW_S * 1000)
 
 static bool is_older(const struct node *a, const struct node *b)
 {
 	return a->generation != b->generation ? a->generation < b->generation : a->id < b->id;
 }
 
-const struct node *cluster_planner(const struct cluster *cluster)
+/* Members of release 0.2.0 report to this one. */
+static const struct node *find_oldest(const struct cluster *cluster)
 {
 	const struct membership *members = cluster_members(cluster);
 	const struct node *planner = NULL;
@@ -28,6 +35,17 @@ const struct node *cluster_planner(const struct cluster *cluster)
 			planner = &member->node;
 	}
 	return planner ? planner : membership_self(members);
+}
+
+const struct node *cluster_planner(const struct cluster *cluster)
+{
+	const struct member *leader;
+
+	if (!cluster_uses_table(cluster))
+		return find_oldest(cluster);
+	leader = membership_find(cluster_members(cluster), cluster_raft(cluster)->leader);
+	return leader && member_state(leader) <= MEMBER_SUSPECT ? &leader->node
+								: gossip_self(cluster->gossip);
 }
 
 /* A living member that has cluster.balance: load, or one that has not; NULL = none. */
@@ -52,14 +70,22 @@ void cluster_listen_to_load(struct cluster *cluster, struct cluster_load_listene
 	cluster->load_listener = listener;
 }
 
-void cluster_hear_load(const struct cluster *cluster, uint64_t id,
-		       const struct load_message *message)
+void cluster_hear_load(struct cluster *cluster, uint64_t id, const struct load_report *message)
 {
+	for (uint32_t i = 0; i < message->row_count; i++) {
+		const struct load_row *row = &message->rows[i];
+
+		if (partition_map_owner(gossip_map(cluster->gossip), row->partition) != id)
+			continue;
+		cluster->sizes[row->partition].reported_bytes = (uint64_t)row->size_kb << 10;
+		cluster->sizes[row->partition].reported_until_ms =
+			cluster_now(cluster) + SIZE_FRESH_MS;
+	}
 	if (cluster->load_listener.heard)
 		cluster->load_listener.heard(cluster->load_listener.context, id, message);
 }
 
-void cluster_tell_load(struct cluster *cluster, uint64_t id, const struct load_message *message)
+void cluster_tell_load(struct cluster *cluster, uint64_t id, const struct load_report *message)
 {
 	if (id == cluster->config.self.id)
 		cluster_hear_load(cluster, id, message);
@@ -85,9 +111,9 @@ void cluster_set_yielding(struct cluster *cluster, const struct partition_set *p
 	cluster->yielding = *partitions;
 }
 
-bool cluster_is_moving_by_load(const struct cluster *cluster)
+const struct partition_set *cluster_yielding(const struct cluster *cluster)
 {
-	return !partition_set_is_empty(&cluster->yielding);
+	return &cluster->yielding;
 }
 
 static void check_hot_key(struct findings *f, const struct node_key *key)
@@ -112,12 +138,30 @@ static void check_hot_key(struct findings *f, const struct node_key *key)
 					     partition_map_owner(map, partition), name));
 }
 
+/* No plan can mend this: the cause is in zones, weights, the number of copies or one large partition. */
+static void check_usable_memory(struct findings *f)
+{
+	struct cluster_outlook outlook = cluster_find_outlook(f->cluster, false);
+
+	if (outlook.first && outlook.usable_percent < USABLE_PERCENT_MIN)
+		outlook = cluster_find_outlook(f->cluster, true);
+	if (outlook.first && outlook.usable_percent < USABLE_PERCENT_MIN)
+		cluster_check_notice(
+			f, "fills_first",
+			"%s will be full when only %u %% of the cluster's memory is used, because "
+			"zones, weights or the number of copies give it more than its memory "
+			"bears: "
+			"give it more memory, or add a node to its zone",
+			outlook.first->name, outlook.usable_percent);
+}
+
 void cluster_advise_balance(struct findings *f)
 {
 	const struct node *with = find_by_mode(f->cluster, true);
 	const struct node *without = find_by_mode(f->cluster, false);
 
 	check_hot_key(f, &cluster_planner(f->cluster)->balance.hot_key);
+	check_usable_memory(f);
 	if (with && without)
 		cluster_check_notice(
 			f, "balance_differs",

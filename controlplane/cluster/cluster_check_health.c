@@ -8,7 +8,7 @@
 
 #include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/cluster/limit_table.h"
-#include "controlplane/cluster/resize.h"
+#include "controlplane/cluster/cluster_room.h"
 
 /* A cluster has outgrown its partitions when its busiest worker must have over this share of the mean, or a worker can have none. */
 #define UNEVEN_PERCENT 130u
@@ -385,12 +385,9 @@ static void check_stopped(struct findings *f)
 /* What the restart of the next node has to wait for. With cluster.auto_rebalance: off the operator may want it so. */
 void cluster_check_shares(struct findings *f)
 {
-	const struct membership *membership = members_of(f);
-	const struct node *node =
-		cluster_config_of(f->cluster)->auto_rebalance
-			? resize_find_without_share(membership,
-						    gossip_map(cluster_gossip(f->cluster)))
-			: NULL;
+	const struct node *node = cluster_config_of(f->cluster)->auto_rebalance
+					  ? cluster_find_without_share(f->cluster)
+					  : NULL;
 
 	check_stopped(f);
 	if (cluster_moves_left(f->cluster) > 0)

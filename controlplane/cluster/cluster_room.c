@@ -1,35 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Plays the moves and the new backups through on a copy of each member's room. */
+/* Makes plans that are not carried out. */
 #include "controlplane/cluster/cluster_room.h"
 
+#include <math.h>
 #include <stdlib.h>
 
 #include "controlplane/cluster/cluster_state.h"
-#include "controlplane/cluster/resize.h"
-
-struct taker {
-	const struct node *node;
-	struct room room;
-	enum room_limit limit; /* that it has reached in the forecast */
-};
-
-/* The living members that have a partition. */
-struct holders {
-	uint32_t count;
-	const struct node *nodes[2 + BACKUP_COUNT_MAX];
-};
-
-struct forecast {
-	const struct cluster *cluster;
-	const struct node *leaver; /* NULL = all members stay */
-	uint32_t backups;
-	struct room_need copy; /* of the partition that is being placed */
-	uint32_t taker_count;
-	struct taker takers[NODE_COUNT_MAX];
-	struct rebalance_member members[NODE_COUNT_MAX];
-	struct rebalance_plan plan; /* only with a leaver */
-	uint32_t next_move;         /* the first of the plan that was not looked at yet */
-};
 
 static bool is_taker(const struct member *member, uint64_t except)
 {
@@ -50,178 +26,35 @@ uint32_t cluster_count_takers(const struct cluster *cluster, uint64_t except, ui
 	return count;
 }
 
-static struct holders find_holders(const struct cluster *cluster, uint32_t partition)
+static const struct node *node_at(const struct cluster *cluster, const struct plan_facts *facts,
+				  uint32_t index)
 {
-	const struct member *owner =
-		membership_find(cluster_members(cluster),
-				partition_map_owner(gossip_map(cluster->gossip), partition));
-	struct holders holders;
-
-	holders.count = cluster_find_backups(cluster, partition, holders.nodes);
-	if (owner && member_state(owner) <= MEMBER_SUSPECT)
-		holders.nodes[holders.count++] = &owner->node;
-	return holders;
+	return &membership_find(cluster_members(cluster), facts->members[index].id)->node;
 }
 
-static bool holds(const struct holders *holders, const struct node *node)
-{
-	for (uint32_t i = 0; i < holders->count; i++) {
-		if (holders->nodes[i] == node)
-			return true;
-	}
-	return false;
-}
-
-/* Members announce only the sum of what they hold, so this is the size of a copy on average. */
-static struct room_need average_copy(const struct cluster *cluster)
-{
-	const struct membership *members = cluster_members(cluster);
-	struct room_need all = { 0 };
-	uint64_t copies = 0;
-
-	for (uint32_t i = 0; i < membership_index_end(members); i++) {
-		const struct member *member = membership_living_at(members, i);
-
-		if (member) {
-			all.bytes += member->node.health.room.used_bytes;
-			all.entries += member->node.health.room.entries;
-		}
-	}
-	for (uint32_t p = 0; p < gossip_map(cluster->gossip)->partition_count; p++) {
-		const struct holders holders = find_holders(cluster, p);
-
-		for (uint32_t i = 0; i < holders.count; i++)
-			copies += holders.nodes[i]->health.room.capacity > 0;
-	}
-	if (copies == 0)
-		return (struct room_need){ 0 };
-	return (struct room_need){ all.bytes / copies, all.entries / copies };
-}
-
-/* Lists the takers, and makes the plan that the rebalancer would make. */
-static void prepare(struct forecast *forecast)
-{
-	const struct membership *members = cluster_members(forecast->cluster);
-	uint64_t leaver = forecast->leaver ? forecast->leaver->id : 0;
-	uint32_t count = resize_list_members(members, forecast->members);
-	bool has_surpluses = cluster_balances_load(forecast->cluster);
-
-	for (uint32_t i = 0; i < count; i++) {
-		const struct member *member = membership_find(members, forecast->members[i].id);
-
-		forecast->members[i].surplus = has_surpluses ? member->node.balance.surplus : 0;
-		if (is_taker(member, leaver))
-			forecast->takers[forecast->taker_count++] =
-				(struct taker){ &member->node, member->node.health.room,
-						ROOM_NO_LIMIT };
-		else
-			forecast->members[i].weight = 0;
-	}
-	forecast->plan.move_count = forecast->next_move = 0;
-	if (forecast->leaver)
-		rebalance_plan_make(&forecast->plan, gossip_map(forecast->cluster->gossip),
-				    forecast->members, count, NULL);
-}
-
-/* The taker gets a copy if that fits. Without backups a reserve stays free too, because the sizes are estimates. */
-static bool give(const struct forecast *forecast, struct taker *taker, struct holders *holders)
-{
-	taker->limit = room_take(&taker->room, forecast->copy,
-				 forecast->backups == 0 ? ROOM_FOR_WRITES : ROOM_FOR_COPY);
-	if (taker->limit == ROOM_NO_LIMIT)
-		holders->nodes[holders->count++] = taker->node;
-	return taker->limit == ROOM_NO_LIMIT;
-}
-
-/* The taker to which the plan moves a partition of the leaver; NULL if the leaver does not own it. The partitions are asked for in ascending order. */
-static struct taker *find_next_owner(struct forecast *forecast, uint32_t partition)
-{
-	const struct rebalance_plan *plan = &forecast->plan;
-
-	while (forecast->leaver && forecast->next_move < plan->move_count &&
-	       plan->moves[forecast->next_move].partition <= partition) {
-		const struct rebalance_move *move = &plan->moves[forecast->next_move++];
-
-		if (move->partition != partition || move->from != forecast->leaver->id)
-			continue;
-		for (uint32_t t = 0; t < forecast->taker_count; t++) {
-			if (forecast->takers[t].node->id == move->to)
-				return &forecast->takers[t];
-		}
-	}
-	return NULL;
-}
-
-/* An owner asks one member after the other to keep a backup. So the best is any that is not full yet; NULL if all takers hold the partition. */
-static struct taker *find_next_backup(struct forecast *forecast, const struct holders *holders)
-{
-	struct taker *best = NULL;
-
-	for (uint32_t i = 0; i < forecast->taker_count; i++) {
-		struct taker *taker = &forecast->takers[i];
-
-		if (holds(holders, taker->node))
-			continue;
-		if (!best || best->limit != ROOM_NO_LIMIT ||
-		    (taker->limit == ROOM_NO_LIMIT &&
-		     taker->room.free_bytes > best->room.free_bytes))
-			best = taker;
-	}
-	return best;
-}
-
-/* Makes the copies that the partition needs. Returns the taker that has no room for one, or NULL. */
-static const struct taker *place(struct forecast *forecast, uint32_t partition)
-{
-	struct holders holders = find_holders(forecast->cluster, partition);
-	uint32_t count = 1 + forecast->backups + (forecast->leaver != NULL);
-	struct taker *taker;
-
-	if (holders.count == 0 || (forecast->leaver && !holds(&holders, forecast->leaver)))
-		return NULL;
-	taker = find_next_owner(forecast, partition);
-	if (taker && holders.count < count && !holds(&holders, taker->node) &&
-	    !give(forecast, taker, &holders))
-		return taker;
-	while (holders.count < count && (taker = find_next_backup(forecast, &holders))) {
-		if (taker->limit != ROOM_NO_LIMIT)
-			return taker;
-		give(forecast, taker, &holders);
-	}
-	return NULL;
-}
-
+/* 'leaver' may be NULL. */
 static struct cluster_lack find_lack(const struct cluster *cluster, const struct node *leaver,
 				     uint32_t backups)
 {
-	struct room_need average = { 0 };
-	struct forecast *forecast = malloc(sizeof(*forecast));
-	const struct taker *full = NULL;
+	struct cluster_draft *draft = cluster_begin_draft(cluster, 1 + backups);
 	struct cluster_lack lack = { 0 };
+	uint16_t index;
 
-	if (!forecast)
+	if (!draft)
 		return lack;
-	forecast->cluster = cluster;
-	forecast->leaver = leaver;
-	forecast->backups = backups;
-	forecast->taker_count = 0;
-	if (!leaver)
-		average = average_copy(cluster);
-	prepare(forecast);
-	for (uint32_t p = 0; p < gossip_map(cluster->gossip)->partition_count && !full; p++) {
-		forecast->copy = leaver ? cluster->sizes[p] : average;
-		if (forecast->copy.bytes > 0)
-			full = place(forecast, p);
+	index = leaver ? plan_find_member(&draft->facts, leaver->id) : PLAN_NOBODY;
+	if (index != PLAN_NOBODY) {
+		draft->facts.members[index].weight = 0;
+		draft->facts.members[index].is_leaving = true;
 	}
-	if (full)
-		lack = (struct cluster_lack){ full->node, full->limit };
-	free(forecast);
+	index = plan_find_lacking(&draft->facts);
+	if (index != PLAN_NOBODY) {
+		lack.node = node_at(cluster, &draft->facts, index);
+		lack.limit = room_first_limit(&lack.node->health.room,
+					      cluster_room_use(1 + backups), NULL);
+	}
+	free(draft);
 	return lack;
-}
-
-void cluster_note_size(struct cluster *cluster, uint32_t partition, struct room_need size)
-{
-	cluster->sizes[partition] = size;
 }
 
 struct cluster_lack cluster_find_lack_without_self(const struct cluster *cluster)
@@ -244,4 +77,73 @@ void cluster_collect_lack(const struct cluster *cluster, struct node_health *hea
 struct cluster_lack cluster_find_lack_for(const struct cluster *cluster, uint32_t backups)
 {
 	return find_lack(cluster, NULL, backups);
+}
+
+struct cluster_outlook cluster_find_outlook(const struct cluster *cluster, bool is_rebalanced)
+{
+	struct cluster_draft *draft =
+		cluster_begin_draft(cluster, 1 + cluster_backups_wanted(cluster));
+	struct cluster_outlook result = { 0 };
+	struct plan_outlook outlook;
+
+	if (!draft)
+		return result;
+	draft->facts.relieves = draft->facts.relieves_owners = true;
+	if (is_rebalanced)
+		plan_make(&draft->plan, &draft->facts);
+	outlook = plan_find_outlook(&draft->facts, is_rebalanced ? &draft->plan : NULL);
+	if (outlook.first != PLAN_NOBODY)
+		result = (struct cluster_outlook){ node_at(cluster, &draft->facts, outlook.first),
+						   (uint32_t)lround(100 * fmin(outlook.fill, 1)),
+						   (uint32_t)lround(100 * outlook.usable) };
+	free(draft);
+	return result;
+}
+
+const struct node *cluster_find_indispensable(const struct cluster *cluster)
+{
+	const struct node *fullest = NULL, *largest = NULL;
+	uint32_t backups = cluster_backups_wanted(cluster);
+
+	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_living_at(cluster_members(cluster), i);
+
+		if (!is_taker(member, 0))
+			continue;
+		if (!fullest ||
+		    member->node.health.room.used_bytes > fullest->health.room.used_bytes)
+			fullest = &member->node;
+		if (!largest || member->node.memory_mb > largest->memory_mb)
+			largest = &member->node;
+	}
+	if (!fullest || !largest || cluster_count_takers(cluster, fullest->id, 0) == 0 ||
+	    find_lack(cluster, fullest, backups).node)
+		return fullest;
+	return largest->memory_mb > fullest->memory_mb && find_lack(cluster, largest, backups).node
+		       ? largest
+		       : NULL;
+}
+
+const struct node *cluster_find_without_share(const struct cluster *cluster)
+{
+	struct cluster_draft *draft =
+		cluster_begin_draft(cluster, 1 + cluster_backups_wanted(cluster));
+	bool owns[NODE_COUNT_MAX] = { false };
+	const struct node *found = NULL;
+
+	if (!draft)
+		return NULL;
+	for (uint32_t p = 0; p < draft->facts.partition_count; p++) {
+		if (draft->facts.partitions[p].now.members[0] != PLAN_NOBODY)
+			owns[draft->facts.partitions[p].now.members[0]] = true;
+	}
+	plan_make(&draft->plan, &draft->facts);
+	for (uint32_t i = 0; i < draft->plan.owners.move_count && !found; i++) {
+		uint16_t to = plan_find_member(&draft->facts, draft->plan.owners.moves[i].to);
+
+		if (!owns[to])
+			found = node_at(cluster, &draft->facts, to);
+	}
+	free(draft);
+	return found;
 }

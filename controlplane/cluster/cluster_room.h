@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Predicts whether the members have room for the copies that a command or a stop would make. */
+/* Predicts, by making the plan, whether the members have room for a command, a stop or a death. */
 #ifndef CONTROLPLANE_CLUSTER_CLUSTER_ROOM_H
 #define CONTROLPLANE_CLUSTER_CLUSTER_ROOM_H
 
-#include "controlplane/cluster/cluster.h"
+#include "controlplane/cluster/cluster_facts.h"
 
 /* The member that would be full first, and the limit that it would reach. 'node' is NULL if everything fits. */
 struct cluster_lack {
@@ -15,16 +15,29 @@ struct cluster_lack {
  * everything.
  */
 
-/* Tells what this node's items of the partition take. Call it for all partitions before cluster_collect_lack(). */
-void cluster_note_size(struct cluster *cluster, uint32_t partition, struct room_need size);
-
 /* What is lacking if this node gives all its partitions and backups away. Only it knows the size of each. */
 struct cluster_lack cluster_find_lack_without_self(const struct cluster *cluster);
 /* Puts that into 'health' if a stop of this node would lose items by it. */
 void cluster_collect_lack(const struct cluster *cluster, struct node_health *health);
 
-/* What is lacking if every partition is to have that many backups. It assumes that the partitions are of equal size. */
+/* What is lacking if every partition is to have that many backups. */
 struct cluster_lack cluster_find_lack_for(const struct cluster *cluster, uint32_t backups);
+
+struct cluster_outlook {
+	const struct node
+		*first;          /* that is full first as the items grow; NULL: all members evict */
+	uint32_t fill_percent;   /* of that member */
+	uint32_t usable_percent; /* of the memory of all members is used when that one is full */
+};
+
+/* With the copies where they are, or where a rebalance would put them. */
+struct cluster_outlook cluster_find_outlook(const struct cluster *cluster, bool is_rebalanced);
+
+/* A member whose copies the others have no room for; NULL: there is none. It tries the one with most items, and the largest one. */
+const struct node *cluster_find_indispensable(const struct cluster *cluster);
+
+/* A member that owns nothing, and would get partitions by a rebalance; NULL: there is none, or no memory. */
+const struct node *cluster_find_without_share(const struct cluster *cluster);
 
 /* The living members that take partitions and backups, without the member 'except' and without those in 'except_zone' (0 = none). */
 uint32_t cluster_count_takers(const struct cluster *cluster, uint64_t except, uint64_t except_zone);

@@ -81,6 +81,21 @@ struct cluster_offers {
 	uint64_t report_at_ms;
 };
 
+/* What this node wants of the table's plan: see cluster_goals.h. */
+struct cluster_goals {
+	struct cluster_entering *entering; /* NULL: nothing */
+	bool is_asking;
+	bool asks_by_count;
+	uint32_t requests_before; /* that the table had when this node began to ask */
+};
+
+/* What the items of a partition take. */
+struct cluster_size {
+	uint64_t own_bytes;
+	uint64_t reported_bytes; /* by its owner */
+	uint64_t reported_until_ms;
+};
+
 struct cluster {
 	struct cluster_config config;
 	struct cluster_options options;
@@ -105,8 +120,8 @@ struct cluster {
 	struct partition_set
 		insisted; /* of those: the operator wants it, whatever a dead member has */
 	struct cluster_offers offers;
-	/* See cluster_note_size(). */
-	struct room_need sizes[PARTITION_COUNT_MAX];
+	struct cluster_goals goals;
+	struct cluster_size sizes[PARTITION_COUNT_MAX];
 	bool is_founder;     /* of this cluster, in this life */
 	bool is_excluded;    /* removed, or the name is another's: serves nothing any more */
 	bool are_routes_old; /* publish at the end of this turn */
@@ -329,6 +344,10 @@ void cluster_recall_losses(struct cluster *cluster);
 /* Proposes the losses that the table lacks, and serves their partitions once it has them. */
 void cluster_follow_losses(struct cluster *cluster, bool repeats);
 
+/* --- cluster_goals.c --- */
+
+void cluster_follow_goals(struct cluster *cluster, bool repeats);
+
 /* --- cluster_members.c --- */
 
 /* Tells the table which lives have ended, and forgets members that are gone and hold nothing. */
@@ -351,7 +370,7 @@ void cluster_tick_leaving(struct cluster *cluster);
 
 /* --- cluster_balance.c --- */
 
-void cluster_hear_load(const struct cluster *cluster, uint64_t id,
-		       const struct load_message *message);
+void cluster_hear_load(struct cluster *cluster, uint64_t id,
+		       const struct load_report *message);
 
 #endif

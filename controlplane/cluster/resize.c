@@ -4,7 +4,6 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "controlplane/util/refusal.h"
 
@@ -74,55 +73,6 @@ const struct node *resize_find_leaving(const struct membership *membership)
 			return &member->node;
 	}
 	return NULL;
-}
-
-uint32_t resize_list_members(const struct membership *membership, struct rebalance_member *members)
-{
-	uint32_t count = 0;
-
-	for (uint32_t i = 0; i < membership_index_end(membership) && count < NODE_COUNT_MAX; i++) {
-		const struct member *member = membership_living_at(membership, i);
-
-		if (member)
-			members[count++] = (struct rebalance_member){
-				.id = member->node.id,
-				.weight =
-					member->node.state == NODE_ACTIVE ? member->node.weight : 0,
-				.memory_mb = member->node.memory_mb,
-				.workers = member->node.workers,
-				.zone = member->node.zone,
-			};
-	}
-	return count;
-}
-
-static int make_plan(struct rebalance_plan *plan, const struct membership *membership,
-		     const struct partition_map *map)
-{
-	struct rebalance_member members[NODE_COUNT_MAX];
-
-	return rebalance_plan_make(plan, map, members, resize_list_members(membership, members),
-				   NULL);
-}
-
-const struct node *resize_find_without_share(const struct membership *membership,
-					     const struct partition_map *map)
-{
-	struct rebalance_plan *plan = malloc(sizeof(*plan));
-	const struct node *found = NULL;
-
-	if (!plan)
-		return NULL;
-	if (make_plan(plan, membership, map) == 0) {
-		for (uint32_t i = 0; i < plan->move_count && !found; i++) {
-			uint64_t to = plan->moves[i].to;
-
-			if (partition_map_count_owned(map, to) == 0)
-				found = &membership_find(membership, to)->node;
-		}
-	}
-	free(plan);
-	return found;
 }
 
 int resize_check(const struct membership *membership, const struct partition_map *map,

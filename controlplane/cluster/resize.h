@@ -7,7 +7,6 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "controlplane/cluster/rebalance_plan.h"
 #include "controlplane/membership/membership.h"
 #include "controlplane/membership/partition_map.h"
 
@@ -32,13 +31,6 @@ const struct node *resize_find_leaving(const struct membership *membership);
 
 /* The partitions that living members take or give. */
 void resize_collect_moving(const struct membership *membership, struct partition_set *moving);
-
-/* Fills 'members' (NODE_COUNT_MAX) with the living ones, without surplus and room; returns how many. */
-uint32_t resize_list_members(const struct membership *membership, struct rebalance_member *members);
-
-/* A living member that owns nothing, and would get partitions by a rebalance; NULL = none, or out of memory. */
-const struct node *resize_find_without_share(const struct membership *membership,
-					     const struct partition_map *map);
 
 /* Whether the size may be changed now: 0, or -EBUSY and a sentence in 'error' that names the partition on
  * its way, or the node that leaves, and says what to do. Moves of the partitions in 'yielding' (NULL = none) are not in the way.

@@ -413,6 +413,7 @@ void table_driver_run(struct cluster *cluster)
 	cluster_follow_losses(cluster, repeats);
 	cluster_follow_copies(cluster, repeats);
 	cluster_follow_takes(cluster, repeats);
+	cluster_follow_goals(cluster, repeats);
 	if (repeats) {
 		watch_data_network(cluster);
 		cluster_tend_members(cluster);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Which member should keep the next copy of a partition. Pure. */
+/* Which member gets a missing copy that the plan has no place for yet. Pure. */
 #ifndef CONTROLPLANE_COPIES_BACKUP_CHOICE_H
 #define CONTROLPLANE_COPIES_BACKUP_CHOICE_H
 

@@ -522,10 +522,8 @@ bool keeper_want(struct keeper *keeper, uint32_t partition, uint64_t job)
 						 .copy = kept->taking.job,
 						 .obstacle = kept->taking.obstacle });
 	kept->taking = (struct taking_side){ .job = job };
-	if (job != 0) {
+	if (job != 0)
 		kept->progress = (struct sync_progress){ 0 };
-		kept->settled_stamp = 0;
-	}
 	keeper_wake(keeper, partition);
 	return true;
 }

@@ -109,8 +109,6 @@ bool keeper_is_handing_over(const struct keeper *keeper);
 
 /* This node asks the partition's owner to hand it over, by the move of that number; 0 = no longer. False: there is no memory. */
 bool keeper_want(struct keeper *keeper, uint32_t partition, uint64_t job);
-/* No further copy is to follow the move that it wants: the backups stay where they then are until the members change. */
-void keeper_keep_holders(struct keeper *keeper, uint32_t partition);
 /* It wants it no longer, and the owner is told why. */
 void keeper_give_up(struct keeper *keeper, uint32_t partition, enum migration_reason reason);
 /* This node, the owner, ends the move that is asked of it. */
@@ -139,9 +137,6 @@ bool keeper_view_backup(const struct keeper *keeper, uint32_t partition,
 			struct migration_view *view);
 /* A member that writes of the partition wait for: its lane is not answered; 0 = none. */
 uint64_t keeper_find_awaited(const struct keeper *keeper, uint32_t partition);
-/* Whether the copies of these partitions that were offered last would fit now, all together. */
-bool keeper_has_room_for_last_offers(const struct keeper *keeper,
-				     const struct partition_set *partitions);
 const struct keeper_counters *keeper_counters(const struct keeper *keeper);
 /* '*now_ms' is the present on the clock of its times. */
 const struct failover_log *keeper_failovers(const struct keeper *keeper, uint64_t *now_ms);

@@ -102,40 +102,6 @@ static bool has_room_for(const struct keeper *keeper, uint32_t partition, enum c
 	       ROOM_NO_LIMIT;
 }
 
-/* The owner may have lost items since its offer, so all that it has is an upper bound. */
-static struct room_need find_offered(const struct keeper *keeper, uint32_t partition)
-{
-	const struct last_offer *offer = &keeper->kept[partition].last_offer;
-	const struct member *owner = keeper_find(keeper, &offer->owner);
-	struct room_need need = offer->need;
-
-	if (owner && owner->node.health.room.capacity > 0) {
-		need.entries = RTE_MIN(need.entries, owner->node.health.room.entries);
-		need.bytes = RTE_MIN(need.bytes, owner->node.health.room.used_bytes);
-	}
-	return need;
-}
-
-bool keeper_has_room_for_last_offers(const struct keeper *keeper,
-				     const struct partition_set *partitions)
-{
-	uint32_t worker_count = dataplane_worker_count(keeper->options.dataplane);
-	uint64_t bytes = 0, entries[WORKER_COUNT_MAX] = { 0 };
-
-	for (uint32_t p = partition_set_next(partitions, 0); p < PARTITION_COUNT_MAX;
-	     p = partition_set_next(partitions, p + 1)) {
-		const struct room_need need = find_offered(keeper, p);
-
-		bytes += need.bytes;
-		entries[p % worker_count] += need.entries;
-		if (!has_room_for(keeper, p, keeper->kept[p].last_offer.kind,
-				  (struct room_need){ .bytes = bytes,
-						      .entries = entries[p % worker_count] }))
-			return false;
-	}
-	return true;
-}
-
 static enum copy_reason judge_invitation(struct keeper *keeper, struct kept *kept)
 {
 	const struct copy_note *offer = &kept->held.offer;
@@ -149,9 +115,8 @@ static enum copy_reason judge_invitation(struct keeper *keeper, struct kept *kep
 	    (cluster_uses_table(keeper->options.cluster) &&
 	     offer->epoch > partition_map_epoch(keeper->map, offer->partition)))
 		return COPY_REASON_BUSY;
-	kept->last_offer = (struct last_offer){ kept->held.offerer.life, kind,
-						room_need_of(offer->items, offer->bytes) };
-	return !has_room_for(keeper, kept->partition, kind, kept->last_offer.need) ||
+	return !has_room_for(keeper, kept->partition, kind,
+			     room_need_of(offer->items, offer->bytes)) ||
 			       !keeper_prepare(keeper, kind)
 		       ? COPY_REASON_NO_MEMORY
 		       : COPY_REASON_NONE;

@@ -2,7 +2,6 @@
 /* The members as a keeper sees them: who may take a copy, and whose process has ended. */
 #include <stdlib.h>
 
-#include "controlplane/cluster/cluster_balance.h"
 #include "controlplane/copies/keeper_state.h"
 #include "controlplane/membership/node_session.h"
 #include "dataplane/wire/wire_format.h"
@@ -61,9 +60,6 @@ void keeper_look_at_members(struct keeper *keeper)
 	}
 	if (stamp != keeper->candidates_stamp)
 		collect_candidates(keeper);
-	if (stamp != keeper->candidates_stamp || cluster_moves_left(keeper->options.cluster) > 0 ||
-	    cluster_is_moving_by_load(keeper->options.cluster))
-		keeper->calm_ms = keeper->now_ms;
 	keeper->candidates_stamp = stamp;
 }
 

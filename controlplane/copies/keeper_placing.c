@@ -2,10 +2,9 @@
 /* Which copies an owner keeps, and where it begins the next one. A backup goes only when its successor is in step. */
 #include <string.h>
 
+#include "controlplane/cluster/cluster_goals.h"
 #include "controlplane/copies/keeper_state.h"
 
-/* Backups move to better places only when the members have not changed for so long. */
-#define CALM_MS 5000u
 /* Failures are forgotten so long after the last pause that they caused. */
 #define FORGET_MS 60000u
 
@@ -35,21 +34,35 @@ static uint64_t choose(const struct keeper *keeper, const struct kept *kept,
 	return chosen ? chosen->id : 0;
 }
 
-static void find_best(const struct keeper *keeper, struct kept *kept)
+static bool is_candidate(const struct keeper *keeper, uint64_t id)
 {
-	struct owner_side *owner = &kept->owner;
-	struct holders holders = { 0 };
+	for (uint32_t i = 0; i < keeper->candidate_count; i++) {
+		if (keeper->candidates[i].id == id)
+			return true;
+	}
+	return false;
+}
 
-	if (owner->best_stamp == keeper->candidates_stamp)
+/* A member that the plan wants to have a copy, and that gets none yet; 0: there is none, or none that can take it now. */
+static uint64_t find_planned(const struct keeper *keeper, struct kept *kept)
+{
+	const struct partition_goal *goal = cluster_goal(keeper->options.cluster, kept->partition);
+
+	for (uint32_t i = 0; goal && i < COPY_COUNT_MAX; i++) {
+		if (!sending_find(kept, goal->nodes[i]) && is_candidate(keeper, goal->nodes[i]))
+			return goal->nodes[i];
+	}
+	return 0;
+}
+
+/* What has failed may work with other members. */
+static void watch_candidates(const struct keeper *keeper, struct owner_side *owner)
+{
+	if (owner->candidates_stamp == keeper->candidates_stamp)
 		return;
-	owner->best_stamp = keeper->candidates_stamp;
+	owner->candidates_stamp = keeper->candidates_stamp;
 	owner->failures = 0;
 	owner->invite_at_ms = 0;
-	add_holder(keeper, &holders, keeper->self.id);
-	for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++) {
-		owner->best[i] = i < keeper->backups_wanted ? choose(keeper, kept, &holders, 0) : 0;
-		add_holder(keeper, &holders, owner->best[i]);
-	}
 }
 
 static bool is_leaving(const struct keeper *keeper, const struct sent_copy *copy)
@@ -91,14 +104,14 @@ enum rank {
 	RANK_LEAVING,
 	RANK_NEW,
 	RANK_NAMED,
-	RANK_BEST,
+	RANK_PLANNED,
 	RANK_TARGET,
 };
 
 static enum rank rank_of(const struct keeper *keeper, const struct kept *kept,
 			 const struct sent_copy *copy)
 {
-	const struct owner_side *owner = &kept->owner;
+	const struct partition_goal *goal = cluster_goal(keeper->options.cluster, kept->partition);
 
 	if (!is_usable(copy))
 		return RANK_NONE;
@@ -108,10 +121,8 @@ static enum rank rank_of(const struct keeper *keeper, const struct kept *kept,
 		return RANK_SILENT;
 	if (copy->peer.life.id == kept->giving.target)
 		return RANK_TARGET;
-	for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++) {
-		if (copy->peer.life.id == owner->best[i])
-			return RANK_BEST;
-	}
+	if (goal && partition_goal_names(goal, copy->peer.life.id))
+		return RANK_PLANNED;
 	return copy->is_named ? RANK_NAMED : RANK_NEW;
 }
 
@@ -121,7 +132,7 @@ void placing_select(struct keeper *keeper, struct kept *kept,
 	enum rank ranks[COPY_SLOTS];
 	uint32_t count = 0;
 
-	find_best(keeper, kept);
+	watch_candidates(keeper, &kept->owner);
 	memset(backups, 0, BACKUP_COUNT_MAX * sizeof(*backups));
 	for (uint32_t slot = 0; slot < COPY_SLOTS; slot++)
 		ranks[slot] = rank_of(keeper, kept, &kept->owner.copies[slot]);
@@ -136,23 +147,21 @@ void placing_select(struct keeper *keeper, struct kept *kept,
 	}
 }
 
-void keeper_keep_holders(struct keeper *keeper, uint32_t partition)
+/* A missing copy does not wait for a plan, and goes elsewhere if the planned member fails. Others move one at a time, once the owner stays. */
+static uint64_t find_next_backup(const struct keeper *keeper, struct kept *kept)
 {
-	if (keeper->kept)
-		keeper->kept[partition].settled_stamp = keeper->candidates_stamp;
-}
+	uint64_t drawn = find_missing(keeper, kept), planned = find_planned(keeper, kept);
+	const struct partition_goal *goal = cluster_goal(keeper->options.cluster, kept->partition);
 
-/* One at a time, and after all that is more urgent. */
-static uint64_t find_better(const struct keeper *keeper, struct kept *kept)
-{
-	if (keeper->sending_count > 0 || kept->settled_stamp == keeper->candidates_stamp ||
-	    keeper->now_ms < RTE_MAX(keeper->calm_ms, kept->since_ms) + CALM_MS)
+	if (drawn != 0)
+		return planned != 0 && kept->owner.failures < 2 ? planned : drawn;
+	if (planned == 0 || keeper->sending_count > 0 || goal->moves_owner)
 		return 0;
-	for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++) {
-		if (kept->owner.best[i] != 0 && !sending_find(kept, kept->owner.best[i]))
-			return kept->owner.best[i];
-	}
-	return 0;
+	/* With fewer copies than the goal has, the new one would be dropped at once. */
+	return keeper->backups_wanted == BACKUP_COUNT_MAX ||
+			       goal->nodes[1 + keeper->backups_wanted] == 0
+		       ? planned
+		       : 0;
 }
 
 void placing_invite(struct keeper *keeper, struct kept *kept)
@@ -167,9 +176,7 @@ void placing_invite(struct keeper *keeper, struct kept *kept)
 	if (keeper->now_ms > owner->invite_at_ms + FORGET_MS)
 		owner->failures = 0;
 	if (id == 0 && keeper->sending_count < keeper->options.sending_max)
-		id = find_missing(keeper, kept);
-	if (id == 0)
-		id = find_better(keeper, kept);
+		id = find_next_backup(keeper, kept);
 	if (id == 0 || sending_find(kept, id) ||
 	    (keeper->backups_wanted == 0 && !membership_find(keeper->members, id)) ||
 	    !keeper_prepare(keeper, keeper->backups_wanted == 0 ? COPY_HEIR : COPY_BACKUP))

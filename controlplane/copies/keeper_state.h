@@ -89,8 +89,7 @@ struct owner_side {
 	uint64_t invite_at_ms;
 	uint64_t hand_over_at_ms;
 	uint64_t renew_at_ms;
-	uint64_t best[BACKUP_COUNT_MAX]; /* where its backups should be, ... */
-	uint64_t best_stamp;             /* ... by these candidates */
+	uint64_t candidates_stamp; /* the keeper's, when the failures were counted */
 };
 
 /* VACATING, and IDLE before it. */
@@ -100,13 +99,6 @@ struct vacancy_side {
 	enum cluster_vacancy kind;              /* when the vote began */
 	bool has_nothing[1 + BACKUP_COUNT_MAX]; /* its owner and its backups have said so */
 	uint64_t ask_at_ms;
-};
-
-/* The copy that this node was last invited to take, whether it accepted or not. */
-struct last_offer {
-	struct node_life owner;
-	enum copy_kind kind;
-	struct room_need need;
 };
 
 /* One partition. It has at most one command and one proposal at a time. */
@@ -129,8 +121,6 @@ struct kept {
 	struct sync_progress progress;
 	struct giving_side giving;
 	struct taking_side taking;
-	struct last_offer last_offer;
-	uint64_t settled_stamp; /* its backups need no better place among these candidates */
 	struct owner_side owner;
 	struct held_copy held;
 	struct vacancy_side vacancy;
@@ -192,7 +182,6 @@ struct keeper {
 	bool is_able; /* this node serves, and sees a majority */
 	uint64_t lives;
 	uint64_t candidates_stamp;
-	uint64_t calm_ms; /* since then they have not changed, and nothing was rebalanced */
 	uint32_t candidate_count;
 	struct backup_candidate candidates[NODE_COUNT_MAX];
 

@@ -16,6 +16,8 @@ uint32_t cluster_view_problems(const json_t *cluster, FILE *out);
 void cluster_view_advice(const json_t *cluster, FILE *out);
 /* Prints nothing for a node of an earlier release, which does not tell. */
 void cluster_view_margin(const json_t *cluster, FILE *out);
+/* Likewise, and for caches. It also takes the reply to a dry run of a rebalance. */
+void cluster_view_room(const json_t *reply, FILE *out);
 
 /* Prints the reply of GET /v1/nodes. 0, or -ENOMEM. */
 int cluster_view_nodes(const json_t *nodes, FILE *out);

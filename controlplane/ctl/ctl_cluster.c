@@ -122,8 +122,10 @@ static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
 		cluster_view_problems(cluster, ctl->out);
 		cluster_view_advice(cluster, ctl->out);
 		/* Scripts compare the whole output with "all is well". */
-		if (ctl->is_wide || paragraph_terminal_width(ctl->out) != 0)
+		if (ctl->is_wide || paragraph_terminal_width(ctl->out) != 0) {
 			cluster_view_margin(cluster, ctl->out);
+			cluster_view_room(cluster, ctl->out);
+		}
 		fputs(count == 0 ? "all is well\n" : "", ctl->out);
 	}
 	if (code == CTL_OK && (is_strict ? count : count_faults(cluster, NULL)) > 0)
@@ -516,7 +518,8 @@ const struct command commands_cluster[] = {
 	  "A loss of items is reported until you run godwitctl cluster accept-loss.\n"
 	  "Partitions that have lost items give exit code 1 only with --strict.\n"
 	  "--accept-data-loss leaves losses out of this one check: for caches.\n"
-	  "On a terminal or with --wide, it also says how many failures the cluster survives.\n",
+	  "On a terminal or with --wide, it also says how many failures the cluster survives,\n"
+	  "which node fills first, and whether there is room to lose one.\n",
 	  run_check, COMMAND_LOOKS },
 	{ "cluster accept-loss", "", "end the reports of items that were lost so far",
 	  "Holds for the whole cluster. A later loss is reported again.\n", run_accept_loss,

@@ -8,7 +8,9 @@
 #include "controlplane/ctl/admin_client.h"
 #include "controlplane/ctl/command.h"
 #include "controlplane/ctl/json_path.h"
+#include "controlplane/ctl/cluster_view.h"
 #include "controlplane/ctl/migration_view.h"
+#include "controlplane/ctl/paragraph.h"
 #include "controlplane/util/printable.h"
 
 #define POLL_MS 200
@@ -318,6 +320,9 @@ static enum ctl_exit show_moves(struct ctl *ctl, const json_t *reply)
 		return command_print_json(ctl, reply);
 	if (migration_view_moves(reply, ctl->out) != 0)
 		return command_fail(ctl, CTL_ERROR, "out of memory");
+	/* Scripts count the lines of the table. */
+	if (ctl->is_wide || paragraph_terminal_width(ctl->out) != 0)
+		cluster_view_room(reply, ctl->out);
 	return CTL_OK;
 }
 

@@ -55,7 +55,7 @@ enum gossip_event_kind {
 	/* this node has ended: tells as many members as one step can, and they the others */
 	GOSSIP_GOODBYE,
 	GOSSIP_TELL_VOTES, /* id, votes: questions or notes for that member */
-	GOSSIP_TELL_LOAD,  /* id, load: a report or a plan for that member */
+	GOSSIP_TELL_LOAD,  /* id, load: a report for that member */
 };
 
 struct gossip_event {
@@ -70,7 +70,7 @@ struct gossip_event {
 	uint64_t id;
 	bool is_stalled;
 	const struct vote_packet *votes;
-	const struct load_message *load;
+	const struct load_report *load;
 };
 
 enum gossip_action_kind {
@@ -112,7 +112,7 @@ struct gossip_action {
 	bool is_whole; /* gossip_set_whole() was called there, in this life of it */
 	bool has_ended_votes; /* that member gives no vote any more, and this node has taken over its last */
 	const struct vote_packet *votes; /* valid until the next step */
-	const struct load_message *load; /* likewise */
+	const struct load_report *load;  /* likewise */
 };
 
 struct gossip_actions {

@@ -74,7 +74,7 @@ struct gossip_packet {
 	struct membership_rumor rumors[GOSSIP_PACKET_RUMOR_MAX];
 	struct partition_owner owners[GOSSIP_PACKET_OWNER_MAX];
 	struct vote_packet votes;
-	struct load_message load;
+	struct load_report load;
 	void *memory; /* what the slices of a decoded packet point into */
 };
 

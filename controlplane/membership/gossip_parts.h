@@ -22,7 +22,7 @@ struct gossip {
 	struct partition_map map;
 	struct partition_votes votes;
 	struct vote_packet votes_taken; /* of the last packet with answers or notes */
-	struct load_message load_taken;
+	struct load_report load_taken;
 	const uint64_t *offered;                      /* see gossip_offer() */
 	struct member_offers *offers[NODE_COUNT_MAX]; /* by member; NULL = none were told */
 	struct gossip_queue queue;
@@ -104,7 +104,7 @@ void gossip_call(struct gossip *gossip, const struct node_address *to, uint64_t 
 /* Sends a packet of votes, without news. */
 void gossip_send_votes(struct gossip *gossip, struct gossip_packet *packet,
 		       const struct node_address *to, uint64_t about);
-void gossip_send_load(struct gossip *gossip, const struct load_message *load, uint64_t id);
+void gossip_send_load(struct gossip *gossip, const struct load_report *load, uint64_t id);
 
 /* --- gossip_offers.c --- */
 

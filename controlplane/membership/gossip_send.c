@@ -189,7 +189,7 @@ void gossip_send_votes(struct gossip *gossip, struct gossip_packet *packet,
 	send(gossip, packet, to, about, false);
 }
 
-void gossip_send_load(struct gossip *gossip, const struct load_message *load, uint64_t id)
+void gossip_send_load(struct gossip *gossip, const struct load_report *load, uint64_t id)
 {
 	const struct member *member = membership_find(gossip->membership, id);
 	struct gossip_packet packet = { .kind = GOSSIP_LOAD, .load = *load };

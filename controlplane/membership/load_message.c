@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Reports and plans, to and from protobuf. */
+/* Reports, to and from protobuf. */
 #include "controlplane/membership/load_message.h"
 
 #include <errno.h>
@@ -15,7 +15,6 @@ static Godwit__LoadReport *report_encode(const struct load_report *report,
 	godwit__load_report__init(&room->report);
 	room->report.first = report->first;
 	room->report.end = report->end;
-	room->report.room = report->room;
 	room->report.hot_key = node_key_encode(&report->hot_key);
 	room->report.rows = room->row_pointers;
 	room->report.n_rows = report->row_count;
@@ -27,6 +26,7 @@ static Godwit__LoadReport *report_encode(const struct load_report *report,
 		row->operations_per_s = report->rows[i].operations_per_s;
 		row->bytes_per_s = report->rows[i].bytes_per_s;
 		row->size_kb = report->rows[i].size_kb;
+		row->write_percent = report->rows[i].write_percent;
 	}
 	return &room->report;
 }
@@ -39,83 +39,32 @@ static int report_decode(struct load_report *report, const Godwit__LoadReport *m
 		return -EINVAL;
 	*report = (struct load_report){ .first = message->first,
 					.end = message->end,
-					.room = message->room,
 					.row_count = (uint32_t)message->n_rows };
 	for (uint32_t i = 0; i < report->row_count; i++) {
 		const Godwit__PartitionLoad *row = message->rows[i];
 
 		if (row->partition < next || row->partition >= report->end ||
-		    row->bytes_per_s > BYTES_PER_S_MAX)
+		    row->bytes_per_s > BYTES_PER_S_MAX || row->write_percent > 100)
 			return -EINVAL;
 		next = row->partition + 1;
-		report->rows[i] = (struct load_row){ row->partition, row->operations_per_s,
-						     row->bytes_per_s, row->size_kb };
+		report->rows[i] =
+			(struct load_row){ row->partition, row->operations_per_s, row->bytes_per_s,
+					   row->size_kb, row->write_percent };
 	}
 	return node_key_decode(&report->hot_key, &message->hot_key);
 }
 
-static Godwit__LoadPlan *plan_encode(const struct load_plan *plan, struct load_message_room *room)
-{
-	godwit__load_plan__init(&room->plan);
-	room->plan.number = plan->number;
-	room->plan.serial = plan->serial;
-	room->plan.moves_left = plan->moves_left;
-	room->plan.is_asked = plan->is_asked;
-	room->plan.before_percent = plan->before_percent;
-	room->plan.after_percent = plan->after_percent;
-	room->plan.moves = room->move_pointers;
-	room->plan.n_moves = plan->move_count;
-	for (uint32_t i = 0; i < plan->move_count; i++) {
-		Godwit__LoadMove *move = room->move_pointers[i] = &room->moves[i];
-
-		godwit__load_move__init(move);
-		move->partition = plan->moves[i].partition;
-		move->from = plan->moves[i].from;
-		move->to = plan->moves[i].to;
-		move->load = plan->moves[i].load;
-	}
-	return &room->plan;
-}
-
-static int plan_decode(struct load_plan *plan, const Godwit__LoadPlan *message)
-{
-	uint32_t next = 0;
-
-	if (message->n_moves > LOAD_MOVE_MAX || message->number == 0)
-		return -EINVAL;
-	*plan = (struct load_plan){ .number = message->number,
-				    .serial = message->serial,
-				    .moves_left = message->moves_left,
-				    .is_asked = message->is_asked,
-				    .before_percent = message->before_percent,
-				    .after_percent = message->after_percent,
-				    .move_count = (uint32_t)message->n_moves };
-	for (uint32_t i = 0; i < plan->move_count; i++) {
-		const Godwit__LoadMove *move = message->moves[i];
-
-		if (move->partition < next || move->partition >= PARTITION_COUNT_MAX ||
-		    move->from == 0 || move->to == 0 || move->from == move->to)
-			return -EINVAL;
-		next = move->partition + 1;
-		plan->moves[i] =
-			(struct load_move){ move->partition, move->from, move->to, move->load };
-	}
-	return 0;
-}
-
-void load_message_encode(const struct load_message *load, Godwit__GossipPacket *packet,
+void load_message_encode(const struct load_report *load, Godwit__GossipPacket *packet,
 			 struct load_message_room *room)
 {
-	if (load->is_plan)
-		packet->load_plan = plan_encode(&load->plan, room);
-	else
-		packet->load_report = report_encode(&load->report, room);
+	packet->load_report = report_encode(load, room);
 }
 
-int load_message_decode(struct load_message *load, const Godwit__GossipPacket *packet)
+/* A plan of release 0.2.0 is not followed, and counts as a report about no partition. */
+int load_message_decode(struct load_report *load, const Godwit__GossipPacket *packet)
 {
-	load->is_plan = packet->load_plan != NULL;
-	if (load->is_plan)
-		return plan_decode(&load->plan, packet->load_plan);
-	return packet->load_report ? report_decode(&load->report, packet->load_report) : -EINVAL;
+	if (packet->load_report)
+		return report_decode(load, packet->load_report);
+	*load = (struct load_report){ 0 };
+	return packet->load_plan.len > 0 ? 0 : -EINVAL;
 }

@@ -79,8 +79,8 @@ struct node_key {
 };
 
 struct node_balance {
-	uint32_t mode;   /* enum balance_mode */
-	int32_t surplus; /* partitions that it has taken for their load, less those given */
+	uint32_t mode; /* enum balance_mode */
+	int32_t surplus; /* only of release 0.2.0: partitions taken for their load, less those given */
 	struct node_key
 		hot_key; /* that overloads a worker of any member; only the planner says it */
 };

@@ -2,7 +2,7 @@
 /* A fixed time for the plan, then work divided by speed. */
 #include "controlplane/migration/handover_time.h"
 
-#include "controlplane/migration/rebalancer.h"
+#include "controlplane/balance/planner.h"
 
 /* To move an item costs as much as to move so many more bytes. */
 #define WORK_PER_ITEM 150u
@@ -16,7 +16,7 @@
 /* To begin and to hand over one partition, beside other jobs. */
 #define PARTITION_MS UINT64_C(1)
 /* The others learn that the node stops, and wait until its members have settled. */
-#define PLAN_MS (REBALANCER_SETTLE_MS + 200u)
+#define PLAN_MS (PLANNER_SETTLE_MS + 200u)
 
 static uint64_t work_of(const struct handover_load *load)
 {

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 
 #include "controlplane/migration/migrator_state.h"
-#include "dataplane/inspect/dataplane_memory.h"
 
 /* ---- this node and the others ---- */
 
@@ -23,28 +22,6 @@ const struct member *migrator_find_living(const struct migrator *migrator, uint6
 	const struct member *member = membership_find(members_of(migrator), node);
 
 	return member && member_state(member) <= MEMBER_SUSPECT ? member : NULL;
-}
-
-uint64_t migrator_room(const struct migrator *migrator)
-{
-	struct room room;
-	uint64_t bytes;
-
-	if (migrator->options.memory_size == 0)
-		return 0;
-	dataplane_room(migrator->options.dataplane, DATAPLANE_ANY_PARTITION, &room);
-	room_first_limit(&room, ROOM_FOR_OWNER, &bytes);
-	return bytes > 0 ? bytes : 1;
-}
-
-/* A quarter stays free, for rounding, new items and the partitions of a node that dies. */
-uint64_t migrator_spare_room(const struct migrator *migrator)
-{
-	uint64_t room = migrator_room(migrator), kept = migrator->options.memory_size / 4;
-
-	if (room == 0)
-		return 0;
-	return room > kept ? room - kept : 1;
 }
 
 static void wake(void *context)

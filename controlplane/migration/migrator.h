@@ -26,9 +26,6 @@ struct migrator;
  */
 int migrator_import(struct migrator *migrator, uint32_t partition, char *error);
 
-/* After migrator_import(): see keeper_keep_holders(). */
-void migrator_keep_holders(struct migrator *migrator, uint32_t partition);
-
 /* Ends the job that works on 'partition', unless it is decided. -ENOENT: there is none here; -EALREADY: too late. */
 int migrator_cancel(struct migrator *migrator, uint32_t partition, char *error);
 
@@ -70,9 +67,6 @@ bool migrator_has_move_in_doubt(const struct migrator *migrator);
 
 /* Whether a claim would take a copy whose source may have acknowledged later writes. */
 bool migrator_has_unfenced_copy(const struct migrator *migrator, uint32_t partition);
-
-/* Bytes that moves by load may bring here, as in a rebalance_member. */
-uint64_t migrator_spare_room(const struct migrator *migrator);
 
 /* About how long this node would need to hand over the items that it holds; 0: it holds none. */
 uint64_t migrator_handover_ms(const struct migrator *migrator);

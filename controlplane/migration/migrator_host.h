@@ -38,8 +38,6 @@ struct migrator_options {
 	uint32_t source_max;
 	uint32_t target_max;
 	uint32_t backlog_max; /* see struct copy_settings */
-	uint64_t
-		memory_size; /* bytes that all items of the node may take; 0 = not known, or others are evicted */
 	struct migration_options migration;
 	struct migrator_host host;
 };

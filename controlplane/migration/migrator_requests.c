@@ -88,11 +88,6 @@ int migrator_import(struct migrator *migrator, uint32_t partition, char *error)
 	return result == 0 ? begin(migrator, partition, error) : result;
 }
 
-void migrator_keep_holders(struct migrator *migrator, uint32_t partition)
-{
-	keeper_keep_holders(migrator->keeper, partition);
-}
-
 /* ---- cancel, claim ---- */
 
 static int refuse_none(uint32_t partition, char *error)

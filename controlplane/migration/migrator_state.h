@@ -82,8 +82,6 @@ static inline uint64_t migrator_now(const struct migrator *migrator)
 const char *migrator_name(const struct migrator *migrator, uint64_t node, char text[NODE_NAME_SIZE]);
 /* NULL: it is not known, or is not thought alive. */
 const struct member *migrator_find_living(const struct migrator *migrator, uint64_t node);
-/* Bytes that items may still take, by memory and index. 0 = not known. */
-uint64_t migrator_room(const struct migrator *migrator);
 
 /* --- migrator_pace.c: who has a turn --- */
 

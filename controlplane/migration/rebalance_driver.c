@@ -7,57 +7,41 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "controlplane/balance/planner.h"
+#include "controlplane/cluster/cluster_balance.h"
 #include "controlplane/cluster/cluster_copies.h"
+#include "controlplane/cluster/cluster_facts.h"
+#include "controlplane/legacy/rebalancer.h"
 #include "controlplane/migration/cache_takeover.h"
 #include "controlplane/migration/migrator_host.h"
-#include "controlplane/migration/rebalancer.h"
 
 #define VIEW_COUNT_MAX 256u
 
 struct rebalance_driver {
 	struct rebalance_driver_options options;
-	struct rebalancer rebalancer;
-	struct rebalancer_member members[NODE_COUNT_MAX]; /* of the last look */
+	const struct membership *members; /* these two are the cluster's */
+	const struct partition_map *map;
+	struct planner planner;
+	struct importer importer;
+	struct table_plan followed; /* as it was at the last run */
+	uint32_t moves_left;        /* of all nodes */
+	bool is_moving_by_count;    /* as the log has last said */
 	struct partition_set running;
-	struct partition_set by_load; /* of these */
-	struct partition_set unfit;   /* their last import for a rebalance found no memory */
-	uint64_t deposals; /* that the rebalancer was told of */
+	struct partition_set unfit; /* their last import for a rebalance found no memory */
+	uint64_t deposals;          /* that a plan was asked for */
+	struct rebalance_plan mine; /* the moves that this node could begin now */
 	struct migration_view views[VIEW_COUNT_MAX];
+	struct rebalancer rebalancer; /* while the cluster has no table */
 };
 
-static int compare_members(const void *a, const void *b)
+static bool uses_table(const struct rebalance_driver *driver)
 {
-	const struct rebalancer_member *left = a, *right = b;
-
-	return (left->id > right->id) - (left->id < right->id);
+	return cluster_uses_table(driver->options.cluster);
 }
 
-static uint32_t look_at_members(const struct rebalance_driver *driver,
-				struct rebalancer_member *members)
+static uint64_t self_of(const struct rebalance_driver *driver)
 {
-	const struct membership *membership =
-		gossip_membership(cluster_gossip(driver->options.cluster));
-	bool has_surpluses = cluster_balances_load(driver->options.cluster);
-	uint32_t count = 0;
-
-	for (uint32_t i = 0; i < membership_index_end(membership); i++) {
-		const struct member *member = membership_living_at(membership, i);
-
-		if (!member || count == NODE_COUNT_MAX)
-			continue;
-		members[count++] = (struct rebalancer_member){
-			.id = member->node.id,
-			.weight = member->node.weight,
-			.memory_mb = member->node.memory_mb,
-			.is_leaving = member->node.state == NODE_LEAVING,
-			.is_suspect = member_state(member) == MEMBER_SUSPECT,
-			.importing = &member->node.importing_partitions,
-			.migrating = &member->node.migrating_partitions,
-			.surplus = has_surpluses ? member->node.balance.surplus : 0,
-		};
-	}
-	qsort(members, count, sizeof(*members), compare_members);
-	return count;
+	return membership_self(driver->members)->id;
 }
 
 static bool is_able(const struct cluster *cluster)
@@ -68,24 +52,7 @@ static bool is_able(const struct cluster *cluster)
 	       cluster_is_serving(cluster) && cluster_sees_majority(cluster);
 }
 
-/* The view borrows from the driver. */
-static struct rebalancer_view look(const struct rebalance_driver *driver,
-				   struct rebalancer_member *members)
-{
-	const struct cluster *cluster = driver->options.cluster;
-
-	return (struct rebalancer_view){
-		.self = cluster_config_of(cluster)->self.id,
-		.is_auto = cluster_config_of(cluster)->auto_rebalance,
-		.is_able = is_able(cluster),
-		.parallel_max = driver->options.parallel_max,
-		.map = gossip_map(cluster_gossip(cluster)),
-		.running = &driver->running,
-		.member_count = look_at_members(driver, members),
-		.members = members,
-		.by_load = balancer_plan(driver->options.balancer),
-	};
-}
+/* ---- this node's imports ---- */
 
 static void look_at_jobs(struct rebalance_driver *driver)
 {
@@ -114,12 +81,12 @@ static void tell_no_room(const struct rebalance_driver *driver, uint32_t partiti
 static bool is_final(const struct rebalance_driver *driver, const struct migration_past *past)
 {
 	if (past->reason == MIGRATION_OUT_OF_MEMORY &&
-	    !partition_set_has(&driver->rebalancer.set_aside, past->partition))
+	    !partition_set_has(&driver->unfit, past->partition))
 		tell_no_room(driver, past->partition);
 	return past->reason == MIGRATION_CANCELLED || past->reason == MIGRATION_OUT_OF_MEMORY;
 }
 
-/* Imports that the operator cancelled, or that did not fit, are not begun again until the members change. */
+/* Imports that the operator cancelled, or that did not fit, are set aside. */
 static void look_at_ended(struct rebalance_driver *driver)
 {
 	struct migration_past past[MIGRATOR_PAST_MAX];
@@ -133,15 +100,15 @@ static void look_at_ended(struct rebalance_driver *driver)
 		if (past[i].is_source || partition_set_has(&seen, partition))
 			continue;
 		partition_set_add(&seen, partition); /* the latest one counts */
-		if (!partition_set_has(&driver->rebalancer.ordered, partition) ||
+		if (!partition_set_has(&driver->importer.ordered, partition) ||
 		    partition_set_has(&driver->running, partition))
 			continue;
+		if (is_final(driver, &past[i]))
+			partition_set_add(&driver->importer.set_aside, partition);
 		if (past[i].reason == MIGRATION_OUT_OF_MEMORY)
 			partition_set_add(&driver->unfit, partition);
 		else
 			partition_set_remove(&driver->unfit, partition);
-		if (is_final(driver, &past[i]))
-			rebalancer_set_aside(&driver->rebalancer, partition);
 	}
 }
 
@@ -155,7 +122,10 @@ static void look_at_deposals(struct rebalance_driver *driver)
 	    self->health.troubles & (NODE_TROUBLE_PORT_DOWN | NODE_TROUBLE_STALLED))
 		return;
 	driver->deposals = deposals;
-	rebalancer_deposed(&driver->rebalancer);
+	if (!uses_table(driver))
+		rebalancer_deposed(&driver->rebalancer);
+	else if (cluster_config_of(driver->options.cluster)->auto_rebalance)
+		cluster_ask_for_plan(driver->options.cluster, false);
 }
 
 /* With copies a partition comes over the data network. */
@@ -168,172 +138,266 @@ static bool is_out_of_reach(const struct cluster *cluster, uint32_t partition)
 				  partition_map_owner(gossip_map(gossip), partition));
 }
 
-static void note_by_load(struct rebalance_driver *driver, const struct load_plan *plan,
-			 uint32_t partition)
+static void tell_move_by_load(const struct rebalance_driver *driver, uint32_t partition)
 {
-	const struct membership *members =
-		gossip_membership(cluster_gossip(driver->options.cluster));
-	const struct load_move *move = plan->moves;
+	const struct table_plan *plan = cluster_plan(driver->options.cluster);
 	char name[NODE_NAME_SIZE];
 
-	while (move->partition != partition)
-		move++;
-	partition_set_add(&driver->by_load, partition);
-	migrator_keep_holders(driver->options.migrator, partition);
-	log_info(driver->options.log, "balance", "takes a partition to level the load",
-		 "partition=%u from=%s load=%" PRIu64
-		 " busiest_before=%.2f busiest_after=%.2f cause=%s plan=%u",
-		 partition, membership_name(members, move->from, name), move->load,
-		 plan->before_percent / 100.0, plan->after_percent / 100.0,
-		 plan->is_asked ? "operator" : "cluster.balance", plan->number);
+	log_info(
+		driver->options.log, "balance", "takes a partition to level the load",
+		"partition=%u from=%s load=%u busiest_before=%.2f busiest_after=%.2f cause=%s "
+		"plan=%u",
+		partition,
+		membership_name(driver->members, partition_map_owner(driver->map, partition), name),
+		cluster_goal(driver->options.cluster, partition)->load,
+		plan->before_percent / 100.0, plan->after_percent / 100.0,
+		plan->is_asked ? "operator" : "cluster.balance", plan->number);
 }
 
-/* Moves by load end with their plan, so that nothing more urgent waits for them. */
-static void give_way(struct rebalance_driver *driver, const struct rebalancer_view *view)
-{
-	char error[MIGRATOR_ERROR_SIZE];
-
-	for (uint32_t p = partition_set_next(&driver->by_load, 0); p < PARTITION_COUNT_MAX;
-	     p = partition_set_next(&driver->by_load, p + 1)) {
-		bool is_running = partition_set_has(&driver->running, p);
-
-		if (is_running && driver->rebalancer.is_by_load)
-			continue;
-		if (is_running && partition_map_owner(view->map, p) != view->self) {
-			if (migrator_cancel(driver->options.migrator, p, error) != 0)
-				continue;
-			rebalancer_refused(&driver->rebalancer, p);
-		}
-		partition_set_remove(&driver->by_load, p);
-	}
-}
-
-static void import(struct rebalance_driver *driver, const struct rebalancer_view *view,
-		   uint32_t partition)
+static void import(struct rebalance_driver *driver, uint64_t now_ms, uint32_t partition)
 {
 	char error[MIGRATOR_ERROR_SIZE] = "its owner does not answer on the data network";
 
 	if (!is_out_of_reach(driver->options.cluster, partition) &&
 	    migrator_import(driver->options.migrator, partition, error) == 0) {
-		if (driver->rebalancer.is_by_load)
-			note_by_load(driver, view->by_load, partition);
+		if (rebalance_driver_is_by_load(driver))
+			tell_move_by_load(driver, partition);
 		return;
 	}
 	log_debug(driver->options.log, "rebalance", "not yet", "partition=%u error=\"%s\"",
 		  partition, error);
-	rebalancer_refused(&driver->rebalancer, partition);
+	importer_note_end(&driver->importer, now_ms, partition, IMPORTER_REFUSED);
 }
+
+/* ---- following the table's goals ---- */
+
+/* NULL: it is not known. */
+static const struct member *find_owner(const struct rebalance_driver *driver, uint32_t partition)
+{
+	return membership_find(driver->members, partition_map_owner(driver->map, partition));
+}
+
+/* An owner that leaves cannot do so while it has the partition, so that move is never given up. */
+static bool is_given_up(const struct rebalance_driver *driver, uint32_t partition)
+{
+	const struct member *owner = find_owner(driver, partition);
+
+	return partition_set_has(&driver->importer.set_aside, partition) && owner &&
+	       owner->node.state == NODE_ACTIVE;
+}
+
+/* An import ends with its goal, so that nothing more urgent waits for it. A move by load is begun only once. */
+static void watch_order(struct rebalance_driver *driver, uint64_t now_ms, uint32_t partition)
+{
+	bool is_running = partition_set_has(&driver->running, partition);
+	struct importer *importer = &driver->importer;
+	char error[MIGRATOR_ERROR_SIZE];
+
+	if (partition_map_owner(driver->map, partition) == self_of(driver)) {
+		importer_note_end(importer, now_ms, partition, IMPORTER_ARRIVED);
+	} else if (cluster_next_owner(driver->options.cluster, partition) != self_of(driver)) {
+		if (!is_running || migrator_cancel(driver->options.migrator, partition, error) == 0)
+			importer_note_end(importer, now_ms, partition, IMPORTER_NEEDLESS);
+	} else if (!is_running) {
+		if (rebalance_driver_is_by_load(driver))
+			partition_set_add(&importer->set_aside, partition);
+		importer_note_end(importer, now_ms, partition,
+				  is_given_up(driver, partition) ? IMPORTER_NEEDLESS
+								 : IMPORTER_FAILED);
+	}
+}
+
+static void look_at_goals(struct rebalance_driver *driver)
+{
+	struct cluster *cluster = driver->options.cluster;
+	const struct partition_set *open = &cluster_table_of(cluster)->open_goals;
+	struct partition_set given_up = { { 0 } };
+
+	driver->moves_left = driver->mine.move_count = 0;
+	for (uint32_t p = partition_set_next(open, 0); p < PARTITION_COUNT_MAX;
+	     p = partition_set_next(open, p + 1)) {
+		uint64_t next = cluster_next_owner(cluster, p);
+		const struct member *owner = next == self_of(driver) ? find_owner(driver, p) : NULL;
+
+		driver->moves_left += next != 0;
+		if (owner && is_given_up(driver, p))
+			partition_set_add(&given_up, p);
+		else if (owner && member_state(owner) == MEMBER_ALIVE)
+			driver->mine.moves[driver->mine.move_count++] =
+				(struct rebalance_move){ p, owner->node.id, next };
+	}
+	driver->importer.set_aside = given_up;
+	if (!partition_set_is_empty(&given_up))
+		cluster_end_goal(cluster, partition_set_next(&given_up, 0));
+}
+
+static uint32_t follow_goals(struct rebalance_driver *driver, uint64_t now_ms, uint32_t *orders)
+{
+	const struct table_plan *plan = cluster_plan(driver->options.cluster);
+	const struct partition_set *ordered = &driver->importer.ordered;
+
+	planner_run(&driver->planner, now_ms);
+	for (uint32_t p = partition_set_next(ordered, 0); p < PARTITION_COUNT_MAX;
+	     p = partition_set_next(ordered, p + 1))
+		watch_order(driver, now_ms, p);
+	if (plan->members != driver->followed.members ||
+	    plan->answered != driver->followed.answered ||
+	    (plan->number != driver->followed.number && driver->moves_left == 0))
+		importer_reset(&driver->importer);
+	driver->followed = *plan;
+	look_at_goals(driver);
+	if (!is_able(driver->options.cluster) || planner_wants_pause(&driver->planner, now_ms))
+		return 0;
+	return importer_order(&driver->importer, now_ms, &driver->mine, &driver->running,
+			      driver->options.parallel_max, orders);
+}
+
+/* ---- beside a member of release 0.2.0 ---- */
+
+/* The view borrows from the driver, and 'members'. */
+static struct rebalancer_view look(const struct rebalance_driver *driver,
+				   struct rebalancer_member *members)
+{
+	const struct cluster *cluster = driver->options.cluster;
+
+	return (struct rebalancer_view){
+		.self = self_of(driver),
+		.is_auto = cluster_config_of(cluster)->auto_rebalance,
+		.is_able = is_able(cluster),
+		.parallel_max = driver->options.parallel_max,
+		.map = driver->map,
+		.running = &driver->running,
+		.member_count = rebalancer_list_members(driver->members,
+							cluster_balances_load(cluster), members),
+		.members = members,
+	};
+}
+
+static uint32_t follow_own_plan(struct rebalance_driver *driver, uint64_t now_ms, uint32_t *orders)
+{
+	struct rebalancer_member members[NODE_COUNT_MAX];
+	const struct rebalancer_view view = look(driver, members);
+	uint32_t count = rebalancer_step(&driver->rebalancer, now_ms, &view, orders);
+
+	driver->moves_left = rebalancer_moves_left(&driver->rebalancer);
+	return count;
+}
+
+static int make_own_plan(const struct rebalance_driver *driver, struct rebalance_plan *plan)
+{
+	struct rebalancer_member members[NODE_COUNT_MAX];
+	const struct rebalancer_view view = look(driver, members);
+
+	return rebalancer_plan(&view, plan);
+}
+
+/* ---- runs ---- */
 
 /* The planner speaks for moves by load. */
-static uint32_t state_by_count(const struct rebalance_driver *driver)
+static void tell_progress(struct rebalance_driver *driver)
 {
-	return driver->rebalancer.is_by_load ? REBALANCER_IDLE : driver->rebalancer.machine.state;
-}
+	uint32_t left = rebalance_driver_is_by_load(driver) ? 0 : driver->moves_left;
 
-static void log_change(const struct rebalance_driver *driver, uint32_t before)
-{
-	uint32_t after = state_by_count(driver);
-
-	if (before == after)
+	cluster_set_moves_left(driver->options.cluster, left);
+	if (driver->is_moving_by_count == (left > 0) || driver->followed.next != 0)
 		return;
-	if (after == REBALANCER_MOVING)
+	driver->is_moving_by_count = left > 0;
+	if (left > 0)
 		log_info(driver->options.log, "rebalance", "begins", "moves=%u goal=%016" PRIx64,
-			 rebalancer_moves_left(&driver->rebalancer),
-			 rebalancer_goal(&driver->rebalancer));
-	else if (driver->rebalancer.is_abandoned)
+			 left,
+			 uses_table(driver) ? driver->followed.members
+					    : rebalancer_goal(&driver->rebalancer));
+	else if (!uses_table(driver) && driver->rebalancer.is_abandoned)
 		log_warning(driver->options.log, "rebalance",
 			    "ended, but other nodes did not take over their partitions: when all "
 			    "nodes can be reached, run godwitctl rebalance");
-	else if (before == REBALANCER_MOVING && after == REBALANCER_IDLE)
+	else
 		log_info(driver->options.log, "rebalance", "is done");
 }
 
 void rebalance_driver_run(struct rebalance_driver *driver, struct partition_set *claimed)
 {
-	uint32_t orders[REBALANCER_PARALLEL_MAX];
-	uint32_t before = state_by_count(driver), count;
-	struct rebalancer_view view;
+	uint64_t now_ms = world_now_ms(driver->options.world);
+	uint32_t orders[IMPORTER_PARALLEL_MAX], count;
 
 	cache_takeover_run(driver->options.cluster, driver->options.migrator, claimed);
+	if (driver->map->partition_count == 0)
+		return;
 	look_at_jobs(driver);
 	look_at_ended(driver);
 	look_at_deposals(driver);
-	view = look(driver, driver->members);
-	if (view.map->partition_count == 0)
-		return;
-	count = rebalancer_step(&driver->rebalancer, world_now_ms(driver->options.world), &view,
-				orders);
-	cluster_set_moves_left(
-		driver->options.cluster,
-		driver->rebalancer.is_by_load ? 0 : rebalancer_moves_left(&driver->rebalancer));
-	give_way(driver, &view);
-	log_change(driver, before);
+	count = uses_table(driver) ? follow_goals(driver, now_ms, orders)
+				   : follow_own_plan(driver, now_ms, orders);
+	tell_progress(driver);
 	for (uint32_t i = 0; i < count; i++)
-		import(driver, &view, orders[i]);
+		import(driver, now_ms, orders[i]);
 }
 
 void rebalance_driver_ask(struct rebalance_driver *driver)
 {
-	struct node_balance balance = gossip_self(cluster_gossip(driver->options.cluster))->balance;
-
-	balance.surplus = 0;
-	cluster_announce_balance(driver->options.cluster, &balance);
-	rebalancer_ask(&driver->rebalancer, world_now_ms(driver->options.world));
+	if (uses_table(driver))
+		cluster_ask_for_plan(driver->options.cluster, true);
+	else
+		rebalancer_ask(&driver->rebalancer, world_now_ms(driver->options.world));
 }
 
 int rebalance_driver_plan(const struct rebalance_driver *driver, struct rebalance_plan *plan)
 {
-	struct rebalancer_member *members = calloc(NODE_COUNT_MAX, sizeof(*members));
-	struct rebalancer_view view;
+	const struct cluster *cluster = driver->options.cluster;
+	struct cluster_draft *draft;
 	int result;
 
-	if (!members)
+	if (!uses_table(driver))
+		return make_own_plan(driver, plan);
+	draft = cluster_begin_draft(cluster, 1 + cluster_backups_wanted(cluster));
+	if (!draft)
 		return -ENOMEM;
-	view = look(driver, members);
-	result = rebalancer_plan(&view, plan);
-	free(members);
+	draft->facts.relieves = draft->facts.relieves_owners = true;
+	result = plan_make(&draft->plan, &draft->facts);
+	*plan = draft->plan.owners;
+	free(draft);
 	return result;
 }
 
+/* A plan that has come since the last run has not been counted yet. */
 const char *rebalance_driver_state(const struct rebalance_driver *driver)
 {
-	if (balancer_plan(driver->options.balancer))
+	if (!uses_table(driver))
+		return state_machine_state_name(&driver->rebalancer.machine);
+	if (driver->moves_left > 0)
 		return "moving";
-	return state_machine_state_name(&driver->rebalancer.machine);
+	return planner_is_settling(&driver->planner) || driver->followed.next != 0 ||
+			       driver->followed.number !=
+				       cluster_plan(driver->options.cluster)->number
+		       ? "settling"
+		       : "idle";
+}
+
+bool rebalance_driver_is_by_load(const struct rebalance_driver *driver)
+{
+	return cluster_plan(driver->options.cluster)->is_by_load;
 }
 
 uint32_t rebalance_driver_moves_left(const struct rebalance_driver *driver)
 {
-	const struct load_plan *by_load = balancer_plan(driver->options.balancer);
-
-	return by_load ? by_load->moves_left : rebalancer_moves_left(&driver->rebalancer);
+	return driver->moves_left;
 }
 
 bool rebalance_driver_has_move(const struct rebalance_driver *driver, uint32_t partition,
 			       uint64_t to)
 {
-	return rebalancer_has_move(&driver->rebalancer, partition, to);
+	return uses_table(driver) ? cluster_next_owner(driver->options.cluster, partition) == to
+				  : rebalancer_has_move(&driver->rebalancer, partition, to);
 }
 
-/* A move that the goal still has is repeated, and its next attempt shows whether it fits. Those that were set aside are judged here. */
 bool rebalance_driver_lacks_room(struct rebalance_driver *driver)
 {
-	const struct keeper *keeper = migrator_keeper(driver->options.migrator);
-	struct rebalancer_view view;
-	struct partition_set due;
-
-	if (partition_set_is_empty(&driver->unfit))
-		return false;
-	view = look(driver, driver->members);
-	rebalancer_find_due(&view, &due);
-	for (uint32_t p = partition_set_next(&due, 0); p < PARTITION_COUNT_MAX;
-	     p = partition_set_next(&due, p + 1)) {
-		if (!partition_set_has(&driver->unfit, p))
-			partition_set_remove(&due, p);
-		else if (rebalancer_has_move(&driver->rebalancer, p, view.self))
-			return true;
+	for (uint32_t p = partition_set_next(&driver->unfit, 0); p < PARTITION_COUNT_MAX;
+	     p = partition_set_next(&driver->unfit, p + 1)) {
+		if (!rebalance_driver_has_move(driver, p, self_of(driver)))
+			partition_set_remove(&driver->unfit, p);
 	}
-	return !keeper_has_room_for_last_offers(keeper, &due);
+	return !partition_set_is_empty(&driver->unfit);
 }
 
 int rebalance_driver_create(struct rebalance_driver **driver,
@@ -344,7 +408,11 @@ int rebalance_driver_create(struct rebalance_driver **driver,
 	if (!new)
 		return -ENOMEM;
 	new->options = *options;
-	rebalancer_init(&new->rebalancer, options->seed);
+	new->members = gossip_membership(cluster_gossip(options->cluster));
+	new->map = gossip_map(cluster_gossip(options->cluster));
+	new->planner = (struct planner){ .cluster = options->cluster, .log = options->log };
+	prng_init(&new->importer.prng, options->seed);
+	rebalancer_init(&new->rebalancer, &new->importer);
 	*driver = new;
 	return 0;
 }

@@ -10,10 +10,13 @@
 struct cluster_table *cluster_table_create(uint32_t partition_count)
 {
 	struct cluster_table *table =
-		calloc(1, sizeof(*table) + partition_count * sizeof(table->entries[0]));
+		calloc(1, sizeof(*table) + partition_count * (sizeof(table->entries[0]) +
+							      sizeof(table->goals[0])));
 
-	if (table)
-		table->partition_count = partition_count;
+	if (!table)
+		return NULL;
+	table->partition_count = partition_count;
+	table->goals = (struct partition_goal *)&table->entries[partition_count];
 	return table;
 }
 
@@ -135,6 +138,15 @@ static bool is_loss_news(const struct cluster_table *table, const struct partiti
 	return !partition_loss_equals(&merged, &table->loss);
 }
 
+static bool allows_piece(const struct cluster_table *table, const struct table_command *command)
+{
+	for (uint32_t i = 0; i < command->piece.count; i++) {
+		if (command->piece.partitions[i] >= table->partition_count)
+			return false;
+	}
+	return command->version == table->plan_version;
+}
+
 bool cluster_table_allows(const struct cluster_table *table, const struct table_command *command)
 {
 	switch (command->verb) {
@@ -157,6 +169,8 @@ bool cluster_table_allows(const struct cluster_table *table, const struct table_
 		return is_loss_news(table, &command->loss);
 	case TABLE_SETTLE:
 		return table->is_settling;
+	case TABLE_PLAN:
+		return allows_piece(table, command);
 	case TABLE_VERB_END:
 		break;
 	}
@@ -191,6 +205,34 @@ static void change_life(struct cluster_table *table, uint64_t index,
 		*row = (struct table_member){ 0 };
 }
 
+static void set_entry(struct cluster_table *table, uint32_t partition,
+		      const struct partition_entry *entry)
+{
+	if (partition_set_has(&table->open_goals, partition)) {
+		partition_goal_follow(&table->goals[partition], entry,
+				      table->entries[partition].owner.id);
+		if (!partition_goal_is_open(&table->goals[partition]))
+			partition_set_remove(&table->open_goals, partition);
+	}
+	table->entries[partition] = *entry;
+}
+
+void cluster_table_set_goal(struct cluster_table *table, uint32_t partition,
+			    const struct partition_goal *goal)
+{
+	table->goals[partition] = *goal;
+	partition_set_add(&table->open_goals, partition);
+	set_entry(table, partition, &table->entries[partition]);
+}
+
+static void take_piece(struct cluster_table *table, uint64_t index, const struct table_piece *piece)
+{
+	table->plan = piece->plan;
+	table->plan_version = index;
+	for (uint32_t i = 0; i < piece->count; i++)
+		cluster_table_set_goal(table, piece->partitions[i], &piece->goals[i]);
+}
+
 bool cluster_table_apply(struct cluster_table *table, uint64_t index,
 			 const struct table_command *command)
 {
@@ -215,8 +257,11 @@ bool cluster_table_apply(struct cluster_table *table, uint64_t index,
 	case TABLE_SETTLE:
 		table->is_settling = false;
 		break;
+	case TABLE_PLAN:
+		take_piece(table, index, &command->piece);
+		break;
 	default:
-		table->entries[command->partition] = command->next;
+		set_entry(table, command->partition, &command->next);
 		break;
 	}
 	return true;

@@ -6,6 +6,7 @@
 #include "controlplane/membership/node.h"
 #include "controlplane/membership/partition_entry.h"
 #include "controlplane/membership/partition_loss.h"
+#include "controlplane/table/partition_goal.h"
 
 /*              it asks for a lease             it has been silent
  *              and hears the answer            for most of a lease
@@ -42,6 +43,30 @@ struct table_member {
  */
 #define TABLE_ERA_EPOCHS 1024u
 
+/* What the goals of the partitions are for. */
+struct table_plan {
+	uint64_t members;  /* a digest of the members that got their shares last */
+	uint32_t number;   /* random; 0: there was no plan yet */
+	uint32_t next;     /* the partition with which its next piece begins; 0: it is complete */
+	uint32_t requests; /* for a plan, ever */
+	uint32_t answered; /* of those */
+	bool is_asked;     /* it answers a request, or an operator */
+	bool is_by_load;
+	bool is_shifted; /* plans by load have moved partitions since the last shares by count */
+	uint16_t before_percent; /* by load: of its share that the busiest worker has */
+	uint16_t after_percent;
+};
+
+/* So many goals fit into one entry. */
+#define TABLE_PIECE_MAX 20u
+
+struct table_piece {
+	struct table_plan plan;
+	uint32_t count;
+	uint16_t partitions[TABLE_PIECE_MAX];
+	struct partition_goal goals[TABLE_PIECE_MAX];
+};
+
 /* Thread safety: none. Its fields are for reading. */
 struct cluster_table {
 	uint32_t partition_count; /* 0: this node has no table yet */
@@ -49,7 +74,11 @@ struct cluster_table {
 	uint32_t copies;  /* by the operator's last order; 0: there was none */
 	uint64_t copies_version;
 	struct partition_loss loss;
-	uint32_t member_end; /* all rows from here on are free */
+	struct table_plan plan;
+	uint64_t plan_version;
+	struct partition_set open_goals;
+	struct partition_goal *goals; /* by partition; they are part of the table's memory */
+	uint32_t member_end;          /* all rows from here on are free */
 	struct table_member members[NODE_COUNT_MAX];
 	/* By partition. An owner of generation 0 was passed the partition, and has yet to load it. */
 	struct partition_entry entries[];
@@ -69,17 +98,21 @@ enum table_verb {
 	TABLE_SETTLE = 10,    /* only the leader proposes it */
 	TABLE_END_LIFE = 11,  /* the process of 'life' has ended for certain */
 	TABLE_RETIRE = 12,    /* 'life' was removed or has left, so nobody waits for its vote */
+	TABLE_PLAN = 13,      /* a piece of a plan, a request for one, or the end of a goal */
 	TABLE_VERB_END,
 };
 
 /* Each command names the state that it expects, and has no effect in any other. So it may be repeated, and arrive late. */
 struct table_command {
 	enum table_verb verb;
-	uint64_t version; /* expected: of the member (0: no row), or of the copies */
+	uint64_t version; /* expected: of the member (0: no row), the copies or the plan */
 	struct table_member member;
 	struct node_life life;
 	uint32_t copies;
-	struct partition_loss loss;
+	union {
+		struct table_piece piece;
+		struct partition_loss loss;
+	};
 
 	uint32_t partition;
 	uint32_t epoch; /* expected, with 'change' */
@@ -103,6 +136,10 @@ bool cluster_table_names(const struct cluster_table *table, uint64_t id);
 /* Whether 'taker' may take the partition without its owner's word. */
 bool cluster_table_is_vacant(const struct cluster_table *table, uint32_t partition,
 			     const struct node_life *taker);
+
+/* A goal that the partition has reached already ends at once. */
+void cluster_table_set_goal(struct cluster_table *table, uint32_t partition,
+			    const struct partition_goal *goal);
 
 /* Whether the command would have an effect now. */
 bool cluster_table_allows(const struct cluster_table *table, const struct table_command *command);

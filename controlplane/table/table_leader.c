@@ -56,7 +56,8 @@ static void enqueue(struct table_leader *leader, const struct cluster_table *tab
 		return;
 	for (uint32_t i = 0; i < leader->queued; i++) {
 		if (are_rivals(&leader->queue[i], command)) {
-			partition_loss_merge(&leader->queue[i].loss, &command->loss);
+			if (command->verb == TABLE_MERGE_LOSS)
+				partition_loss_merge(&leader->queue[i].loss, &command->loss);
 			return;
 		}
 	}

@@ -30,6 +30,11 @@ struct partition_message {
 	uint64_t lives[LIFE_WORDS_MAX];
 };
 
+struct piece_message {
+	Godwit__TablePlan message;
+	Godwit__TableGoal goals[TABLE_PIECE_MAX], *pointers[TABLE_PIECE_MAX];
+};
+
 /* ---- parts ---- */
 
 static Godwit__TableTerm *term_encode(struct raft_term term, Godwit__TableTerm *message)
@@ -161,6 +166,88 @@ static bool partition_decode(struct partition_entry *entry, const Godwit__TableP
 	return true;
 }
 
+static Godwit__TableGoal *goal_encode(uint32_t partition, const struct partition_goal *goal,
+				      Godwit__TableGoal *message)
+{
+	godwit__table_goal__init(message);
+	message->partition = partition;
+	message->nodes = (uint64_t *)(uintptr_t)goal->nodes;
+	while (message->n_nodes < COPY_COUNT_MAX && goal->nodes[message->n_nodes] != 0)
+		message->n_nodes++;
+	message->moves_owner = goal->moves_owner;
+	message->load = goal->load;
+	return message;
+}
+
+static bool goal_decode(struct partition_goal *goal, const Godwit__TableGoal *message)
+{
+	*goal = (struct partition_goal){ .load = message->load,
+					 .moves_owner = message->moves_owner };
+	for (size_t i = 0; i < message->n_nodes; i++) {
+		if (i == COPY_COUNT_MAX || message->nodes[i] == 0 ||
+		    partition_goal_names(goal, message->nodes[i]))
+			return false;
+		goal->nodes[i] = message->nodes[i];
+	}
+	return message->partition < PARTITION_COUNT_MAX &&
+	       (message->n_nodes > 0 || !goal->moves_owner);
+}
+
+/* The caller adds the goals. */
+static Godwit__TablePlan *plan_encode(const struct table_plan *plan, Godwit__TablePlan *message,
+				      Godwit__TableGoal **goals)
+{
+	godwit__table_plan__init(message);
+	message->members = plan->members;
+	message->number = plan->number;
+	message->next = plan->next;
+	message->requests = plan->requests;
+	message->answered = plan->answered;
+	message->is_asked = plan->is_asked;
+	message->is_by_load = plan->is_by_load;
+	message->is_shifted = plan->is_shifted;
+	message->before_percent = plan->before_percent;
+	message->after_percent = plan->after_percent;
+	message->goals = goals;
+	return message;
+}
+
+static struct table_plan plan_decode(const Godwit__TablePlan *message)
+{
+	return (struct table_plan){ .members = message->members,
+				    .number = message->number,
+				    .next = message->next,
+				    .requests = message->requests,
+				    .answered = message->answered,
+				    .is_asked = message->is_asked,
+				    .is_by_load = message->is_by_load,
+				    .is_shifted = message->is_shifted,
+				    .before_percent = (uint16_t)message->before_percent,
+				    .after_percent = (uint16_t)message->after_percent };
+}
+
+static Godwit__TablePlan *piece_encode(const struct table_piece *piece, struct piece_message *room)
+{
+	plan_encode(&piece->plan, &room->message, room->pointers)->n_goals = piece->count;
+	for (uint32_t i = 0; i < piece->count; i++)
+		room->pointers[i] =
+			goal_encode(piece->partitions[i], &piece->goals[i], &room->goals[i]);
+	return &room->message;
+}
+
+static bool piece_decode(struct table_piece *piece, const Godwit__TablePlan *message)
+{
+	if (!message || message->n_goals > TABLE_PIECE_MAX)
+		return false;
+	piece->plan = plan_decode(message);
+	for (piece->count = 0; piece->count < message->n_goals; piece->count++) {
+		if (!goal_decode(&piece->goals[piece->count], message->goals[piece->count]))
+			return false;
+		piece->partitions[piece->count] = (uint16_t)message->goals[piece->count]->partition;
+	}
+	return true;
+}
+
 /* ---- commands ---- */
 
 uint32_t table_commands_fit(const struct table_command *commands, uint32_t count)
@@ -168,7 +255,7 @@ uint32_t table_commands_fit(const struct table_command *commands, uint32_t count
 	uint32_t fitting = 0;
 
 	while (fitting < count && fitting < TABLE_BATCH_MAX &&
-	       commands[fitting].verb != TABLE_MERGE_LOSS)
+	       commands[fitting].verb != TABLE_MERGE_LOSS && commands[fitting].verb != TABLE_PLAN)
 		fitting++;
 	return fitting == 0 && count > 0 ? 1 : fitting;
 }
@@ -181,6 +268,7 @@ void table_commands_encode(const struct table_command *commands, uint32_t count,
 	Godwit__TableMember members[TABLE_BATCH_MAX];
 	struct partition_message rows[TABLE_BATCH_MAX];
 	uint8_t loss[PARTITION_LOSS_SIZE_MAX];
+	struct piece_message piece;
 
 	assert(count == table_commands_fit(commands, count));
 	for (uint32_t i = 0; i < count; i++) {
@@ -199,6 +287,8 @@ void table_commands_encode(const struct table_command *commands, uint32_t count,
 		message->change = command->change;
 		if (command->next.epoch != 0)
 			message->next = partition_encode(&command->next, &rows[i]);
+		if (command->verb == TABLE_PLAN)
+			message->plan = piece_encode(&command->piece, &piece);
 		if (command->verb == TABLE_MERGE_LOSS)
 			message->loss =
 				(ProtobufCBinaryData){ partition_loss_encode(&command->loss, loss),
@@ -226,6 +316,9 @@ static bool command_decode(struct table_command *command, const Godwit__TableCom
 		command->version = message->version;
 		command->copies = message->copies;
 		return true;
+	case TABLE_PLAN:
+		command->version = message->version;
+		return piece_decode(&command->piece, message->plan);
 	case TABLE_MERGE_LOSS:
 		return partition_loss_decode(&command->loss, message->loss.data,
 					     message->loss.len) == 0;
@@ -373,7 +466,12 @@ struct state_message {
 	uint8_t loss[PARTITION_LOSS_SIZE_MAX];
 	Godwit__TableMember members[NODE_COUNT_MAX], *member_pointers[NODE_COUNT_MAX];
 	Godwit__TablePartition *partition_pointers[PARTITION_COUNT_MAX];
-	struct partition_message partitions[];
+	Godwit__TablePlan plan;
+	Godwit__TableGoal *goal_pointers[PARTITION_COUNT_MAX];
+	struct {
+		struct partition_message entry;
+		Godwit__TableGoal goal;
+	} partitions[];
 };
 
 static void rows_encode(const struct cluster_table *table, struct state_message *room)
@@ -392,8 +490,15 @@ static void rows_encode(const struct cluster_table *table, struct state_message 
 	}
 	message->partitions = room->partition_pointers;
 	message->n_partitions = table->partition_count;
-	for (uint32_t p = 0; p < table->partition_count; p++)
-		message->partitions[p] = partition_encode(&table->entries[p], &room->partitions[p]);
+	message->plan = plan_encode(&table->plan, &room->plan, room->goal_pointers);
+	message->plan_version = table->plan_version;
+	for (uint32_t p = 0; p < table->partition_count; p++) {
+		message->partitions[p] =
+			partition_encode(&table->entries[p], &room->partitions[p].entry);
+		if (partition_set_has(&table->open_goals, p))
+			room->goal_pointers[room->plan.n_goals++] =
+				goal_encode(p, &table->goals[p], &room->partitions[p].goal);
+	}
 }
 
 uint8_t *table_state_encode(const struct raft_saved *saved, const struct cluster_table *table,
@@ -448,6 +553,20 @@ static bool saved_decode(struct raft_saved *saved, const Godwit__TableState *mes
 		saved->pending.index == base.index + 1 && is_applicable(&saved->pending));
 }
 
+static bool goals_decode(struct cluster_table *table, const Godwit__TablePlan *message)
+{
+	struct partition_goal goal;
+
+	table->plan = plan_decode(message);
+	for (size_t i = 0; i < message->n_goals; i++) {
+		if (!goal_decode(&goal, message->goals[i]) ||
+		    message->goals[i]->partition >= table->partition_count)
+			return false;
+		cluster_table_set_goal(table, message->goals[i]->partition, &goal);
+	}
+	return true;
+}
+
 static bool rows_decode(struct cluster_table *table, const Godwit__TableState *message)
 {
 	table->is_settling = message->is_settling;
@@ -462,7 +581,9 @@ static bool rows_decode(struct cluster_table *table, const Godwit__TableState *m
 		if (!partition_decode(&table->entries[p], message->partitions[p]))
 			return false;
 	}
-	return partition_loss_decode(&table->loss, message->loss.data, message->loss.len) == 0;
+	table->plan_version = message->plan_version;
+	return (!message->plan || goals_decode(table, message->plan)) &&
+	       partition_loss_decode(&table->loss, message->loss.data, message->loss.len) == 0;
 }
 
 struct cluster_table *table_state_decode(struct raft_saved *saved, const uint8_t *bytes,

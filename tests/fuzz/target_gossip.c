@@ -304,21 +304,15 @@ static void add_notes(struct gossip_packet *packet, unsigned *seed)
 
 static void add_load(struct gossip_packet *packet, unsigned *seed)
 {
-	struct load_message *load = &packet->load;
+	struct load_report *load = &packet->load;
 	uint32_t partition = (uint32_t)fuzz_interesting(seed, 13);
 	uint64_t number = fuzz_interesting(seed, 64);
 
 	packet->kind = GOSSIP_LOAD;
-	load->is_plan = fuzz_below(seed, 2);
-	if (load->is_plan)
-		load->plan = (struct load_plan){ .number = 1,
-						 .move_count = 1,
-						 .moves = { { partition, 1, 2, number } } };
-	else
-		load->report = (struct load_report){ .end = partition + 1,
-						     .hot_key = { 3, "key" },
-						     .row_count = 1,
-						     .rows = { { partition, 1, number, 1 } } };
+	*load = (struct load_report){ .end = partition + 1,
+				      .hot_key = { 3, "key" },
+				      .row_count = 1,
+				      .rows = { { partition, 1, number, 1, 50 } } };
 }
 
 static size_t write_packet(uint8_t *bytes, size_t size_max, unsigned *seed)

@@ -50,16 +50,22 @@ test_a_stop_and_a_leave_that_do_not_fit_are_told_beforehand() {
 	expect_equal "items" "$(ctl a --server 127.0.0.2 --admin 127.0.0.2 count)" 24000
 }
 
-# Half of the owner's items would fit into either other node, but one partition has most of them.
+# Only n4 has room for the value, so one key after the other is tried.
+stores_a_large_value() {
+	head -c 14000000 /dev/zero | ctl a --server 127.0.0.4 set "large$RANDOM" - >/dev/null 2>&1
+}
+
+# The others together have room for the items of n4, but one partition has half of them.
 test_a_partition_that_fits_nowhere_is_told_beforehand() {
-	local owner
-	form --set storage.memory=32M --set storage.value_size_max=16M
-	wait_until 20 load 36k
-	head -c 14000000 /dev/zero | ctl a --server 127.0.0.1 set large - >/dev/null
-	wait_until 20 has_heard_of_less_room_than 1 10
-	owner=$(ctl a -o json nodes | fields item_bytes name | sort -n | tail -n 1 | cut -d ' ' -f 2)
-	wait_until 20 is_refused "$owner would lose items if it were stopped" --admin "127.0.0.${owner#n}" cluster check --strict
-	is_refused "no room for this node's items" --admin "127.0.0.${owner#n}" cluster leave --no-wait || fail "leave: $(cat "$WORK/output")"
+	form --set storage.value_size_max=16M
+	socket_node 4 --set storage.memory=64M --set storage.huge_pages=off --set data.workers=1 --set storage.value_size_max=16M \
+		--set cluster.join=127.0.0.1:7800
+	wait_until 30 logged a/4 'rebalance: is done'
+	wait_until 20 load 21k
+	wait_until 20 is_well a
+	wait_until 20 stores_a_large_value
+	wait_until 20 is_refused "n4 would lose items if it were stopped" --admin 127.0.0.4 cluster check --strict
+	is_refused "no room for this node's items" --admin 127.0.0.4 cluster leave --no-wait || fail "leave: $(cat "$WORK/output")"
 }
 
 test_a_leave_with_copies_needs_room_for_all_of_them() {
@@ -85,8 +91,9 @@ test_the_items_of_a_member_are_as_new_as_its_room() {
 	done
 }
 
-lacks_no_room() {
-	[[ ! $(ctl a cluster check 2>&1) =~ "too little memory" ]]
+# says REGEX ARGUMENT...: whether godwitctl prints that, whatever its exit code and its line breaks.
+says() {
+	[[ $(ctl a "${@:2}" 2>&1 | tr -s ' \n' ' ') =~ $1 ]]
 }
 
 # The others take a part of the items, refuse the rest, and give their part back when the node returns.
@@ -106,19 +113,64 @@ test_a_restart_that_did_not_fit_leaves_no_problem() {
 	wait_until 20 ctl a cluster check >/dev/null
 }
 
-# The share of n4 is more than half of the items, which is more than its memory.
-test_a_share_that_does_not_fit_is_a_problem_until_it_fits() {
+# The share of n4 by its weight is more than half of the items, which is more than its memory.
+test_a_node_takes_no_more_of_its_share_than_fits() {
 	form
 	wait_until 20 load 36k
+	wait_until 20 has_heard_of_less_room_than 3 6
 	socket_node 4 --set storage.memory=16M --set storage.huge_pages=off --set data.workers=1 --set cluster.weight=400 \
 		--set cluster.join=127.0.0.1:7800
-	wait_until 30 logged a/4 'too little memory for a partition'
 	wait_until 30 logged a/4 'rebalance: is done'
-	sleep 2 # it looks at its health once a second
-	is_refused 'n4 has too little memory' --admin 127.0.0.4 cluster check || fail "check: $(cat "$WORK/output")"
-	wait_until 20 is_refused 'n4 has too little memory' cluster check
+	wait_until 20 ctl a cluster check >/dev/null
+	! logged a/4 'too little memory for a partition' || fail "n4 was given more than fits"
+	wait_until 20 says 'n4 fills first.*There is room to lose a node' --wide cluster check
+	wait_until 20 says 'n4 fills first' --wide rebalance --dry-run
 	ctl a flush >/dev/null
-	wait_until 20 lacks_no_room
+	wait_until 20 says 'n4 will be full when only 4. % of the cluster' cluster check
+}
+
+# holds_evenly: whether each node's part of all copies is within one copy of its part of MEMORIES.
+holds_evenly() {
+	ctl a -o json partitions | python3 -c 'import json, sys
+rows, sizes = json.load(sys.stdin)["partitions"], list(map(int, sys.argv[1:]))
+held = [name for row in rows for name in [row["owner"]] + row["backups"]]
+sys.exit(any(abs(held.count(f"n{i + 1}") - 128 * size / sum(sizes)) >= 1 for i, size in enumerate(sizes)))' "${MEMORIES[@]}"
+}
+
+# fill_up LEAST_PERCENT MEMORY_MB...: nodes with two copies are written to until one refuses. The emptiest must then be so full beside the fullest.
+fill_up() {
+	local number=0 memory percent MEMORIES=("${@:2}") start=cluster.bootstrap=on
+	skip_when_sanitized
+	net_create a
+	for memory in "${MEMORIES[@]}"; do
+		socket_node $((++number)) --set storage.memory="${memory}M" --set storage.huge_pages=off --set data.workers=1 \
+			--set cluster.copies=2 --set "$start"
+		wait_until $READY_S_MAX logged a/$number 'cluster: member '
+		start=cluster.join=127.0.0.1:7800
+	done
+	wait_until 40 holds_evenly
+	wait_until 20 is_well a
+	in_net a env GODWIT_LIBRARY="$BUILD/libgodwit.so" PYTHONPATH="$TOP/dataplane/client/python" python3 -B -c 'import godwit
+client = godwit.Client(["127.0.0.1"], timeout=20)
+try:
+    for first in range(0, 10**6, 100):
+        client.set_many({f"key{key}": bytes(1000) for key in range(first, first + 100)})
+except godwit.NoSpaceError:
+    pass'
+	percent=$(ctl a -o json memory | python3 -c 'import json, sys
+fills = [1 / (1 + node["free_bytes"] / (node["data_bytes"] + node["overhead_bytes"])) for node in json.load(sys.stdin)["nodes"]]
+print(int(100 * min(fills) / max(fills)))')
+	echo "# ${MEMORIES[*]} MB: at the first refusal the emptiest node has $percent % of the fill of the fullest"
+	[ "$percent" -ge "$1" ] || fail "less than $1 %"
+	wait_until 20 says 'There is no room to lose' --wide cluster check
+}
+
+test_equal_nodes_fill_up_together() {
+	fill_up 90 32 32 32 32 32 32
+}
+
+test_unequal_nodes_fill_up_together() {
+	fill_up 85 128 128 128 32
 }
 
 # The second start has 3 % less memory, which stands for items that take more when they are loaded.

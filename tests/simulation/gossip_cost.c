@@ -108,8 +108,8 @@ static void announce_balancing(struct harness *harness, uint32_t node_count)
 /* What each member tells the planner every second, when all its partitions are busy and large. */
 static void report_load(struct harness *harness, uint32_t node_count)
 {
-	struct load_message message = { .report = { .end = PARTITION_COUNT_MAX,
-						    .room = UINT64_C(64) << 30 } };
+	struct load_report message = { .report = { .end = PARTITION_COUNT_MAX,
+						   .room = UINT64_C(64) << 30 } };
 	const struct gossip_event event = { .kind = GOSSIP_TELL_LOAD,
 					    .id = harness_id(harness, 0),
 					    .load = &message };

@@ -2,6 +2,7 @@
 /* Counters that grow by a model, and seeds whose faults meet moves by load. */
 #include "tests/simulation/sim_balance.h"
 
+#include "controlplane/cluster/cluster_goals.h"
 #include "dataplane/wire/wire_partition.h"
 
 #define ADD_US 20000u
@@ -28,19 +29,19 @@ static void add_load(struct sim_load *load, const struct sim *sim, struct sim_no
 
 static void count_moves(struct sim_load *load, const struct sim *sim, const struct sim_node *node)
 {
-	const struct load_plan *plan = balancer_plan(node->balancer);
+	const struct table_plan *plan = cluster_plan(node->cluster);
 
-	for (uint32_t i = 0; plan && i < plan->move_count; i++) {
-		uint32_t p = plan->moves[i].partition;
-
-		if (plan->moves[i].to != node->id || load->planned[p].plan == plan->number)
+	for (uint32_t p = 0; plan->is_by_load && p < sim->partition_count; p++) {
+		if (cluster_next_owner(node->cluster, p) != node->id ||
+		    load->planned[p].plan == plan->number)
 			continue;
 		load->planned[p].plan = plan->number;
 		load->planned[p].to = node->id;
 		sim->result->counts.load_planned++;
 	}
 	for (uint32_t p = 0; p < sim->partition_count; p++) {
-		if (load->planned[p].to != node->id || (plan && !sim_node_serves(node, p)))
+		if (load->planned[p].to != node->id ||
+		    (plan->is_by_load && !sim_node_serves(node, p)))
 			continue;
 		load->planned[p].to = 0;
 		sim->result->counts.load_moves += sim_node_serves(node, p);
@@ -51,9 +52,10 @@ bool sim_load_watch(void *context, struct sim *sim, const struct sim_event *even
 {
 	struct sim_load *load = context;
 
-	(void)event;
 	if (sim->result->counts.events == 1)
 		*load = (struct sim_load){ .prng = { sim->options.seed } };
+	if (event->kind == EVENT_GOSSIP && sim->servers[event->node].node)
+		count_moves(load, sim, sim->servers[event->node].node);
 	if (sim->now_us < load->added_us + ADD_US)
 		return false;
 	for (uint32_t i = 0; i < sim->node_count; i++) {
@@ -85,7 +87,7 @@ void sim_load_skew(struct sim_load *load, const struct sim *sim, uint32_t index,
 bool sim_is_balancing(struct sim *sim)
 {
 	for (uint32_t i = 0; i < sim->node_count; i++) {
-		if (sim->servers[i].node && balancer_plan(sim->servers[i].node->balancer))
+		if (sim->servers[i].node && cluster_plan(sim->servers[i].node->cluster)->is_by_load)
 			return true;
 	}
 	return false;

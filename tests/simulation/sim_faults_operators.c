@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Several orders in one moment: two targets, an order and its cancel, cancels at both ends, a plan while moves run. */
-#include "controlplane/cluster/rebalance_plan.h"
+#include "controlplane/legacy/count_plan.h"
 #include "tests/simulation/sim_state.h"
 
 /* At every node that has a job of it. */
@@ -53,8 +53,7 @@ static bool order_plan(struct sim *sim)
 	for (uint32_t i = 0; i < sim->node_count; i++)
 		members[i] = (struct rebalance_member){ .id = sim_node_id(i),
 							.weight = 1 + sim_below(sim, 4) };
-	if (rebalance_plan_make(&plan, gossip_map(node->gossip), members, sim->node_count, NULL) !=
-	    0)
+	if (count_plan_make(&plan, gossip_map(node->gossip), members, sim->node_count) != 0)
 		return false;
 	for (uint32_t m = 0; m < plan.move_count; m++) {
 		for (uint32_t i = 0; i < sim->node_count; i++)

@@ -332,6 +332,8 @@ static void make_self(struct sim_node *node, struct node *self)
 		.zone = options->zone,
 		.balance.mode = options->balance,
 		.health.settings.is_cache = options->is_cache,
+		.health.settings.rebalancing =
+			options->is_auto ? NODE_REBALANCING_AUTOMATIC : NODE_REBALANCING_ASKED,
 	};
 	make_name(self->name, options->index);
 	random_bytes(node, self->session_secret, sizeof(self->session_secret));
@@ -408,11 +410,6 @@ static void create_migrator(struct sim_node *node)
 	migrator_start(node->migrator);
 }
 
-static uint64_t spare_room(void *context)
-{
-	return migrator_spare_room(((const struct sim_node *)context)->migrator);
-}
-
 static double hottest_key(void *context, struct node_key *key)
 {
 	const struct sim_node *node = context;
@@ -427,7 +424,7 @@ static void create_balancer(struct sim_node *node)
 		return;
 	node->balancer = balancer_create(&(struct balancer_options){
 		&node->world, &node->log, node->cluster, &node->dataplane.dataplane,
-		node->options.balancing, node, spare_room, hottest_key });
+		node->options.balancing, node, hottest_key });
 	require(node->balancer, "no balancer");
 }
 
@@ -440,7 +437,6 @@ static void create_rebalancer(struct sim_node *node)
 		.migrator = node->migrator,
 		.parallel_max = node->options.job_max,
 		.seed = node->options.rebalance_seed,
-		.balancer = node->balancer,
 	};
 
 	require(rebalance_driver_create(&node->rebalancer, &options) == 0, "no rebalancer");
@@ -871,7 +867,9 @@ enum member_state sim_node_sees(const struct sim_node *node, uint32_t other)
 
 bool sim_node_is_rebalancing(const struct sim_node *node)
 {
-	return strcmp(rebalance_driver_state(node->rebalancer), "idle") != 0;
+	return strcmp(rebalance_driver_state(node->rebalancer), "idle") != 0 ||
+	       (cluster_uses_table(node->cluster) &&
+		!partition_set_is_empty(&cluster_table_of(node->cluster)->open_goals));
 }
 
 bool sim_node_is_settled(const struct sim_node *node)

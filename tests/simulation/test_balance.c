@@ -271,7 +271,7 @@ static void level_when_asked(struct sim_load *load, struct sim *sim)
 	CU_ASSERT(sim_ask_planner(sim, false, &answer) && answer.number != 0);
 	CU_ASSERT_FALSE(sim_ask_planner(sim, false, &answer));
 	wait_s(sim, 3);
-	CU_ASSERT(planned(sim) > LOAD_MOVE_MAX && promised < 1.06);
+	CU_ASSERT(planned(sim) > TABLE_PIECE_MAX && promised < 1.06);
 	CU_ASSERT_DOUBLE_EQUAL(busiest(load, sim), promised, 0.03);
 	CU_ASSERT(sim_ask_planner(sim, true, &answer) && answer.finding == BALANCE_LEVEL);
 }

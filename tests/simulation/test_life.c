@@ -4,28 +4,12 @@
 #include "controlplane/cluster/cluster_margin.h"
 #include "controlplane/cluster/cluster_state.h"
 #include "tests/simulation/disk_scenes.h"
-#include "tests/simulation/scenes.h"
+#include "tests/simulation/cluster_scenes.h"
 #include "tests/simulation/copy_failpoint.h"
 #include "controlplane/cluster/cluster_check_parts.h"
 #include "controlplane/table/table_message.h"
 
 #define CALM_PAUSE_US 20000u
-
-/* Defines a test, whose body is the scene. The arguments are fields of struct sim_options. */
-#define SCENE(name, ...)                                                                           \
-	static void name##_scene(void *context __rte_unused, struct sim *sim);                     \
-	static void name(void)                                                                     \
-	{                                                                                          \
-		run(&(struct sim_options){ .seed = 1,                                              \
-					   .script = &(struct sim_script){ .run = name##_scene },  \
-					   __VA_ARGS__ });                                         \
-	}                                                                                          \
-	static void name##_scene(void *context __rte_unused, struct sim *sim)
-
-static struct cluster *cluster_at(const struct sim *sim, uint32_t index)
-{
-	return sim->servers[index].node->cluster;
-}
 
 static uint32_t find_running(const struct sim *sim)
 {
@@ -34,17 +18,6 @@ static uint32_t find_running(const struct sim *sim)
 	while (!sim->servers[index].node)
 		index++;
 	return index;
-}
-
-/* 'node_count': there is none. */
-static uint32_t find_leader(const struct sim *sim)
-{
-	uint32_t i = 0;
-
-	while (i < sim->node_count &&
-	       !(sim->servers[i].node && cluster_raft(cluster_at(sim, i))->role == RAFT_LEADER))
-		i++;
-	return i;
 }
 
 static bool votes(const struct sim *sim, uint32_t index)
@@ -89,21 +62,6 @@ static void kill_node(struct sim *sim, uint32_t index)
 {
 	sim_prove_death(sim, index);
 	sim_crash_node(sim, index);
-}
-
-static uint32_t count_findings(const struct cluster *cluster, const char *kind)
-{
-	struct cluster_problem problems[CLUSTER_PROBLEM_COUNT_MAX];
-	uint32_t count = cluster_check(cluster, problems), found = 0;
-
-	for (uint32_t i = 0; i < count; i++)
-		found += strcmp(problems[i].kind, kind) == 0;
-	return found;
-}
-
-static bool has_finding(const struct cluster *cluster, const char *kind)
-{
-	return count_findings(cluster, kind) > 0;
 }
 
 /* Whether all running nodes that have no fault keep their leases for that long. */

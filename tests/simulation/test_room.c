@@ -95,24 +95,24 @@ static bool has_node_0_left(struct sim *sim)
 	return sim->servers[0].is_away;
 }
 
-/* Node 1 has room for everything, but the plan gives half of it to node 2. */
+/* A leave needs room at one of the others, and three copies need it at both. */
 static void order_without_room(void *context, struct sim *sim)
 {
 	struct sim_node *node = sim->servers[0].node;
 	char error[CLUSTER_ERROR_SIZE];
 
 	(void)context;
+	sim_squeeze(sim, 1, 0);
 	sim_squeeze(sim, 2, 0);
 	sim_run_for(sim, 3 * SECOND_US, NULL);
 	CU_ASSERT(warns_of_a_stop(sim, 1,
-				  "node-0 would lose items if it were stopped, because node-2"));
+				  "node-0 would lose items if it were stopped, because node-"));
 	CU_ASSERT_EQUAL(sim_node_leave(node, sim->now_us, true, error), -ENOSPC);
-	CU_ASSERT_PTR_NOT_NULL(
-		strstr(error, "node-2 would lack memory for items (node.memory_max)"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(error, "would lack memory for items (node.memory_max)"));
+	sim_relieve(sim, 1);
+	sim_run_for(sim, 3 * SECOND_US, NULL);
 	CU_ASSERT_EQUAL(cluster_set_copies(node->cluster, 3, error), -ENOSPC);
 	CU_ASSERT_PTR_NOT_NULL(strstr(error, "no room for 3 copies: node-2"));
-	sim_relieve(sim, 2);
-	sim_run_for(sim, 3 * SECOND_US, NULL);
 	CU_ASSERT_FALSE(warns_of_a_stop(sim, 1, ""));
 	CU_ASSERT_EQUAL(sim_node_leave(node, sim->now_us, true, error), 0);
 	CU_ASSERT(sim_run_for(sim, 20 * SECOND_US, has_node_0_left));

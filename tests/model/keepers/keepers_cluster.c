@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "controlplane/cluster/cluster_balance.h"
+#include "controlplane/cluster/cluster_goals.h"
 #include "controlplane/cluster/cluster_deaths.h"
 #include "controlplane/cluster/cluster_offers.h"
 #include "controlplane/legacy/legacy.h"
@@ -217,9 +217,10 @@ void cluster_end_doubt(struct cluster *cluster __rte_unused)
 {
 }
 
-bool cluster_is_moving_by_load(const struct cluster *cluster __rte_unused)
+const struct partition_goal *cluster_goal(const struct cluster *cluster __rte_unused,
+					  uint32_t partition __rte_unused)
 {
-	return false;
+	return NULL;
 }
 
 bool legacy_go_on_without(struct cluster *cluster __rte_unused, uint32_t partition __rte_unused,
@@ -310,11 +311,6 @@ uint32_t cluster_backups_wanted(const struct cluster *cluster)
 enum cluster_phase cluster_phase(const struct cluster *cluster __rte_unused)
 {
 	return CLUSTER_MEMBER;
-}
-
-uint32_t cluster_moves_left(const struct cluster *cluster __rte_unused)
-{
-	return 0;
 }
 
 bool cluster_is_about_to_end(const struct cluster *cluster __rte_unused)

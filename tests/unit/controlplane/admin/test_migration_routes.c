@@ -12,6 +12,7 @@
 #include "controlplane/cluster/cluster_deaths.h"
 #include "controlplane/cluster/resize.h"
 #include "tests/unit/controlplane/membership/unit_member.h"
+#include "controlplane/admin/cluster_json.h"
 #include "tests/unit/unit.h"
 #include "controlplane/cluster/cluster_entries.h"
 
@@ -270,10 +271,17 @@ const struct load_row *balancer_load(const struct balancer *balancer, uint32_t p
 	return partition < 2 ? &row : NULL;
 }
 
-const struct load_plan *balancer_plan(const struct balancer *balancer)
+bool rebalance_driver_is_by_load(const struct rebalance_driver *driver)
 {
-	(void)balancer;
-	return NULL;
+	(void)driver;
+	return false;
+}
+
+json_t *cluster_room_json(const struct cluster *cluster, bool is_rebalanced)
+{
+	(void)cluster;
+	CU_ASSERT(is_rebalanced);
+	return json_null();
 }
 
 struct balancer_view balancer_view(const struct balancer *balancer)

@@ -20,16 +20,20 @@ static void begin(uint32_t seconds)
 {
 	free(window);
 	window = load_window_create(PARTITIONS, seconds);
-	it = (struct balance_case){ .map = &map,
-				    .member_count = 4,
-				    .window = window,
-				    .must_last = true,
-				    .floor = 500,
-				    .move_max = PARTITIONS };
+	it = (struct balance_case){
+		.cluster = { .member_count = 4, .partition_count = PARTITIONS, .copies = 1 },
+		.window = window,
+		.must_last = true,
+		.floor = 500,
+		.move_max = PARTITIONS
+	};
 	partition_map_init(&map, PARTITIONS);
 	for (uint32_t p = 0; p < PARTITIONS; p++) {
 		partition_map_merge(&map, &(struct partition_owner){ p, 1, 1 + p % 4 });
-		it.members[p % 4] = (struct rebalance_member){ .id = 1 + p % 4, .weight = 100 };
+		it.cluster.members[p % 4] =
+			(struct plan_member){ .id = 1 + p % 4, .weight = 100, .workers = 1 };
+		it.cluster.partitions[p].now = PLAN_NO_HOLDERS;
+		it.cluster.partitions[p].now.members[0] = p % 4;
 	}
 }
 
@@ -52,11 +56,11 @@ static void a_difference_must_last(void)
 		CU_ASSERT_EQUAL(balance_judge(&it), BALANCE_LEVEL);
 		add(seconds * 17 / 20, 400, 100);
 		CU_ASSERT_EQUAL(balance_judge(&it), BALANCE_BRIEF);
-		CU_ASSERT_EQUAL(it.plan.move_count, 0);
+		CU_ASSERT_EQUAL(it.plan.owners.move_count, 0);
 		add(seconds / 20, 400, 100);
 		CU_ASSERT_EQUAL(balance_judge(&it), BALANCE_MOVES);
 		CU_ASSERT_DOUBLE_EQUAL(it.before.load, 16 * 400, 0.01);
-		CU_ASSERT_EQUAL(it.plan.move_count, 9);
+		CU_ASSERT_EQUAL(it.plan.owners.move_count, 9);
 	}
 }
 
@@ -93,7 +97,7 @@ static void two_hot_keys_of_one_worker_are_parted(void)
 	begin(1);
 	partition_set_add(&it.one_key, 0);
 	load_window_add(window, loads);
-	CU_ASSERT(balance_judge(&it) == BALANCE_MOVES && it.plan.move_count == 1);
+	CU_ASSERT(balance_judge(&it) == BALANCE_MOVES && it.plan.owners.move_count == 1);
 	loads[4] = 2000;
 	load_window_add(window, loads);
 	CU_ASSERT_EQUAL(balance_judge(&it), BALANCE_HOT_KEY);
@@ -105,7 +109,7 @@ static void only_whole_fresh_seconds_of_the_owner_count(void)
 {
 	struct load_report report = { .end = PARTITIONS,
 				      .row_count = 1,
-				      .rows = { { 4, 100, 0, 1 } } };
+				      .rows = { { 4, 100, 0, 1, 0 } } };
 	struct load_table *table = load_table_create(PARTITIONS);
 
 	begin(1);
@@ -127,11 +131,12 @@ static void only_whole_fresh_seconds_of_the_owner_count(void)
 static void moves_count_for_an_hour(void)
 {
 	struct move_ledger ledger[2] = { 0 };
-	struct rebalance_partition limits = { 0 };
+	struct plan_partition limits = { 0 };
 
-	CU_ASSERT(move_ledger_note(ledger, 0, 7, &(struct load_move){ 1, 1, 2, 0 }));
-	CU_ASSERT_FALSE(move_ledger_note(ledger, 5, 7, &(struct load_move){ 1, 1, 2, 0 }));
-	CU_ASSERT(move_ledger_note(ledger, 10, 9, &(struct load_move){ 1, 2, 3, 0 }));
+	move_ledger_note(ledger, 0, 7, 1, 1);
+	move_ledger_note(ledger, 5, 7, 1, 1);
+	CU_ASSERT_EQUAL(move_ledger_count(ledger, 5, 2), 1);
+	move_ledger_note(ledger, 10, 9, 1, 2);
 	move_ledger_limit(ledger, MOVE_LEDGER_MS + 10, 1, &limits);
 	CU_ASSERT(limits.barred == 0 && move_ledger_count(ledger, MOVE_LEDGER_MS + 10, 2) == 0);
 	move_ledger_limit(ledger, MOVE_LEDGER_MS, 1, &limits);

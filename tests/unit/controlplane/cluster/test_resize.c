@@ -177,38 +177,6 @@ static void one_that_stopped_is_found_until_it_is_back(void)
 	fixture_fini(&f);
 }
 
-static void one_without_its_share_is_found(void)
-{
-	struct node b = unit_member("b"), c = unit_member("c");
-	const struct node *found;
-	struct fixture f;
-
-	fixture_init(&f);
-	c.weight = 0;
-	hear(&f, &c);
-	CU_ASSERT_PTR_NULL(resize_find_without_share(f.membership, &f.map));
-	hear(&f, &b);
-	found = resize_find_without_share(f.membership, &f.map);
-	CU_ASSERT_PTR_NOT_NULL_FATAL(found);
-	CU_ASSERT_STRING_EQUAL(found->name, "b");
-	partition_map_claim(&f.map, 0, 1, b.id);
-	CU_ASSERT_PTR_NULL(resize_find_without_share(f.membership, &f.map));
-	fixture_fini(&f);
-}
-
-static void where_there_is_too_little_for_all_nobody_lacks_a_share(void)
-{
-	struct node b = unit_member("b");
-	struct fixture f;
-
-	fixture_init(&f);
-	partition_map_init(&f.map, 1);
-	partition_map_bootstrap(&f.map, node_id_of_name("a"));
-	hear(&f, &b);
-	CU_ASSERT_PTR_NULL(resize_find_without_share(f.membership, &f.map));
-	fixture_fini(&f);
-}
-
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -218,8 +186,6 @@ int main(void)
 		UNIT_TEST(what_the_dead_announced_stands_in_nobodys_way),
 		UNIT_TEST(one_that_leaves_is_named),
 		UNIT_TEST(one_that_stopped_is_found_until_it_is_back),
-		UNIT_TEST(one_without_its_share_is_found),
-		UNIT_TEST(where_there_is_too_little_for_all_nobody_lacks_a_share),
 		{ NULL, NULL },
 	};
 

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Reports and plans in gossip's packets. */
+/* Reports in gossip's packets. */
 #include <errno.h>
 #include <string.h>
 
 #include "controlplane/membership/gossip_message.h"
 #include "tests/unit/unit.h"
 
-static int send_and_receive(struct load_message *message)
+static int send_and_receive(struct load_report *message)
 {
 	struct gossip_packet packet = { .sender = UINT64_MAX,
 					.generation = UINT64_MAX,
@@ -29,18 +29,17 @@ static int send_and_receive(struct load_message *message)
 
 static void the_largest_report_fits_beside_a_rumor(void)
 {
-	struct load_message message = { .report = { .first = 4000,
-						    .end = 4096,
-						    .room = UINT64_MAX,
-						    .hot_key = { KEY_SIZE_MAX, "a\0b" },
-						    .row_count = LOAD_ROW_MAX } };
-	struct load_report *report = &message.report;
+	struct load_report message = { .first = 4000,
+				       .end = 4096,
+				       .hot_key = { KEY_SIZE_MAX, "a\0b" },
+				       .row_count = LOAD_ROW_MAX };
+	struct load_report *report = &message;
 
 	for (uint32_t i = 0; i < LOAD_ROW_MAX; i++)
 		report->rows[i] = (struct load_row){ 4000 + i, UINT32_MAX, UINT64_C(1) << 41,
-						     UINT32_MAX - i };
+						     UINT32_MAX - i, 100 };
 	CU_ASSERT_EQUAL(send_and_receive(&message), 0);
-	CU_ASSERT(!message.is_plan && report->first == 4000 && report->room == UINT64_MAX);
+	CU_ASSERT(report->first == 4000 && report->rows[0].write_percent == 100);
 	CU_ASSERT(report->hot_key.size == KEY_SIZE_MAX && report->hot_key.bytes[2] == 'b');
 	CU_ASSERT_EQUAL(load_of(&report->rows[31]), UINT32_MAX + (UINT64_C(1) << 31));
 	CU_ASSERT_EQUAL(report->rows[31].size_kb, UINT32_MAX - 31);
@@ -52,39 +51,22 @@ static void the_largest_report_fits_beside_a_rumor(void)
 	CU_ASSERT_EQUAL(send_and_receive(&message), -EINVAL);
 }
 
-static void the_largest_plan_fits_beside_a_rumor(void)
+static void a_plan_of_the_last_release_says_nothing(void)
 {
-	struct load_message message = { .is_plan = true,
-					.plan = { UINT32_MAX,
-						  UINT64_MAX,
-						  4096,
-						  true,
-						  UINT32_MAX,
-						  108,
-						  LOAD_MOVE_MAX,
-						  { { 0 } } } };
-	struct load_plan *plan = &message.plan;
+	Godwit__GossipPacket packet = GODWIT__GOSSIP_PACKET__INIT;
+	struct load_report report = { .end = 1 };
 
-	for (uint32_t i = 0; i < LOAD_MOVE_MAX; i++)
-		plan->moves[i] = (struct load_move){ 4000 + i, 1, 2, UINT64_MAX };
-	CU_ASSERT_EQUAL(send_and_receive(&message), 0);
-	CU_ASSERT(message.is_plan && plan->is_asked && plan->serial == UINT64_MAX &&
-		  plan->moves_left == 4096 && plan->after_percent == 108);
-	CU_ASSERT(plan->moves[31].from == 1 && plan->moves[31].to == 2 &&
-		  plan->moves[31].load == UINT64_MAX);
-	plan->moves[31].partition = 4030;
-	CU_ASSERT_EQUAL(send_and_receive(&message), -EINVAL);
-	plan->moves[31].partition = 4096;
-	CU_ASSERT_EQUAL(send_and_receive(&message), -EINVAL);
-	plan->moves[31] = (struct load_move){ 4031, 1, 1, 0 };
-	CU_ASSERT_EQUAL(send_and_receive(&message), -EINVAL);
+	CU_ASSERT_EQUAL(load_message_decode(&report, &packet), -EINVAL);
+	packet.load_plan = (ProtobufCBinaryData){ 2, (uint8_t[]){ 8, 1 } };
+	CU_ASSERT_EQUAL(load_message_decode(&report, &packet), 0);
+	CU_ASSERT_EQUAL(report.end, 0);
 }
 
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(the_largest_report_fits_beside_a_rumor),
-		UNIT_TEST(the_largest_plan_fits_beside_a_rumor),
+		UNIT_TEST(a_plan_of_the_last_release_says_nothing),
 		{ 0 },
 	};
 

@@ -226,6 +226,8 @@ static struct cluster_table *largest_table(uint32_t partition_count)
 	for (uint32_t p = 0; p < partition_count; p++) {
 		table->entries[p] = largest_partition;
 		table->entries[p].change -= p;
+		cluster_table_set_goal(table, p,
+				       &(struct partition_goal){ { 1, 2, 3 }, UINT32_MAX, true });
 	}
 	return table;
 }

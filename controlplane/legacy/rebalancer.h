@@ -1,25 +1,18 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* When this node takes which partitions over: what the plan gives it, a few at a time, as a pure machine. */
-#ifndef CONTROLPLANE_MIGRATION_REBALANCER_H
-#define CONTROLPLANE_MIGRATION_REBALANCER_H
+/* When this node takes which partitions over while the cluster has no table, as a pure machine. */
+#ifndef CONTROLPLANE_LEGACY_REBALANCER_H
+#define CONTROLPLANE_LEGACY_REBALANCER_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "controlplane/cluster/rebalance_plan.h"
-#include "controlplane/membership/load_message.h"
-#include "controlplane/membership/partition_map.h"
-#include "controlplane/membership/partition_set.h"
+#include "controlplane/balance/importer.h"
+#include "controlplane/legacy/count_plan.h"
+#include "controlplane/membership/membership.h"
 #include "controlplane/util/state_machine.h"
-#include "storage/prng.h"
 
 /* Changes that come in so short a time are one: nodes that start together, news on their way. */
 #define REBALANCER_SETTLE_MS 1500u
-/* Imports of one node at once, at most. */
-#define REBALANCER_PARALLEL_MAX 64u
-/* After a failure until the next import; doubled each time, with a quarter of it up or down by chance. */
-#define REBALANCER_RETRY_MS 1000u
-#define REBALANCER_RETRY_MS_MAX 60000u
 /* What others are to take and do not even begin for so long is not waited for: they were not asked, or told not to. */
 #define REBALANCER_PATIENCE_MS 30000u
 
@@ -38,8 +31,6 @@
  *
  * The goal is the whole plan when this node rebalances by itself or was asked to, and otherwise only the
  * moves away from nodes that leave. A member that dies takes no part any more, nor do its partitions.
- *
- * When it is IDLE, it follows the planner's moves by load instead, and begins each once. Any other goal ends that plan here for good.
  */
 enum rebalancer_state {
 	REBALANCER_IDLE,
@@ -70,31 +61,22 @@ struct rebalancer_view {
 	const struct partition_set *running; /* this node's jobs as a target */
 	uint32_t member_count;
 	const struct rebalancer_member *members; /* ascending by id; this node too */
-	const struct load_plan *by_load;         /* NULL = none */
 };
 
 /* About 110 KB. Thread safety: none; one event loop drives it. It knows neither socket nor clock. */
 struct rebalancer {
 	struct state_machine machine; /* enum rebalancer_state */
-	struct prng prng;
+	struct importer *importer;
 	uint64_t members; /* what they were at the last step, as a number; 0: unknown */
 	uint64_t settled_at_ms;
 	uint64_t
 		going_on_ms; /* when last something was on its way to the goal; valid while MOVING */
 	bool is_abandoned;   /* the last goal ended with moves that others were to make */
 	bool is_asked;
-	bool is_by_load;              /* the goal is ... */
-	uint32_t followed;            /* ... the plan of this number, or was last */
-	struct rebalance_plan plan;   /* the goal's moves that are left; valid while MOVING */
-	struct partition_set ordered; /* given out, and not known to have ended */
-	/* cancelled by the operator: not before the members change */
-	struct partition_set set_aside;
-	uint32_t failures; /* without a success in between */
-	uint64_t retry_at_ms;
-	uint8_t tries[PARTITION_COUNT_MAX]; /* that failed, by partition, at most UINT8_MAX */
+	struct rebalance_plan plan; /* the goal's moves that are left; valid while MOVING */
 };
 
-void rebalancer_init(struct rebalancer *rebalancer, uint64_t seed);
+void rebalancer_init(struct rebalancer *rebalancer, struct importer *importer);
 
 /* The operator wants one rebalance, whatever view->is_auto says. */
 void rebalancer_ask(struct rebalancer *rebalancer, uint64_t now_ms);
@@ -102,19 +84,11 @@ void rebalancer_ask(struct rebalancer *rebalancer, uint64_t now_ms);
 /* Backups have taken over partitions of this node. That counts as a change of the members, even if nobody was declared dead. */
 void rebalancer_deposed(struct rebalancer *rebalancer);
 
-/* Call a few times a second. Fills 'orders' (REBALANCER_PARALLEL_MAX) with the partitions to import now;
+/* Call a few times a second. Fills 'orders' (IMPORTER_PARALLEL_MAX) with the partitions to import now;
  * returns how many.
  */
 uint32_t rebalancer_step(struct rebalancer *rebalancer, uint64_t now_ms,
 			 const struct rebalancer_view *view, uint32_t *orders);
-
-/* An order could not be begun: the others first, then it again. One that failed later is seen by itself. */
-void rebalancer_refused(struct rebalancer *rebalancer, uint32_t partition);
-
-/* The operator cancelled the import of 'partition', or it did not fit: it is not begun again for this goal. If its owner
- * leaves, it is, after the same pause as any failure.
- */
-void rebalancer_set_aside(struct rebalancer *rebalancer, uint32_t partition);
 
 /* The goal's number, the same on every node that sees the same members; never 0. */
 uint64_t rebalancer_goal(const struct rebalancer *rebalancer);
@@ -125,10 +99,11 @@ uint32_t rebalancer_moves_left(const struct rebalancer *rebalancer);
 /* Whether the goal moves 'partition' to 'to'. */
 bool rebalancer_has_move(const struct rebalancer *rebalancer, uint32_t partition, uint64_t to);
 
-/* Fills 'due' with the partitions that this node lacks of its share, also those that were set aside. */
-void rebalancer_find_due(const struct rebalancer_view *view, struct partition_set *due);
-
 /* The whole plan of the view, for people: what a rebalance would do. */
 int rebalancer_plan(const struct rebalancer_view *view, struct rebalance_plan *plan);
+
+/* Fills 'members' (NODE_COUNT_MAX) for a view, and returns how many there are. */
+uint32_t rebalancer_list_members(const struct membership *membership, bool has_surpluses,
+				 struct rebalancer_member *members);
 
 #endif

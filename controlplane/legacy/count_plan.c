@@ -1,16 +1,31 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The fewest moves that give each node its share of the partitions; the same plan on every node. */
-#include "controlplane/cluster/rebalance_plan.h"
+#include "controlplane/legacy/count_plan.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 
-#include "controlplane/cluster/rebalance_shares.h"
-
 /* A petabyte; so the sums of add_surpluses() fit 64 bits. */
 #define MEMORY_MB_MAX (1u << 30)
+
+/* A member, with what it owns and what it shall own by count. */
+struct share {
+	uint64_t id;
+	const struct rebalance_member *member;
+	uint64_t weight;
+	uint32_t owned;
+	uint32_t quota;
+	uint64_t remainder; /* of movable * weight / weights: 0 when the share is a whole number */
+};
+
+struct shares {
+	uint32_t count;
+	uint64_t weights;
+	uint32_t movable;
+	struct share items[NODE_COUNT_MAX]; /* ascending by id */
+};
 
 static int compare_ids(const void *a, const void *b)
 {
@@ -20,7 +35,7 @@ static int compare_ids(const void *a, const void *b)
 	return (left->id > right->id) - (left->id < right->id);
 }
 
-struct share *shares_find(struct shares *shares, uint64_t id)
+static struct share *shares_find(struct shares *shares, uint64_t id)
 {
 	struct share key = { .id = id };
 
@@ -180,8 +195,8 @@ static void choose_takers(struct rebalance_plan *plan, const struct shares *shar
 	}
 }
 
-int shares_make(struct shares *shares, const struct partition_map *map,
-		const struct rebalance_member *members, uint32_t member_count)
+static int shares_make(struct shares *shares, const struct partition_map *map,
+		       const struct rebalance_member *members, uint32_t member_count)
 {
 	int error = take_members(shares, members, member_count);
 
@@ -197,9 +212,8 @@ int shares_make(struct shares *shares, const struct partition_map *map,
 	return 0;
 }
 
-int rebalance_plan_make(struct rebalance_plan *plan, const struct partition_map *map,
-			const struct rebalance_member *members, uint32_t member_count,
-			const struct rebalance_load *load)
+int count_plan_make(struct rebalance_plan *plan, const struct partition_map *map,
+		    const struct rebalance_member *members, uint32_t member_count)
 {
 	struct shares shares;
 	int error = shares_make(&shares, map, members, member_count);
@@ -208,25 +222,7 @@ int rebalance_plan_make(struct rebalance_plan *plan, const struct partition_map 
 	plan->unmovable_count = error ? 0 : map->partition_count - shares.movable;
 	if (error || shares.movable == 0)
 		return error;
-	if (load)
-		return shares_choose_by_load(plan, &shares, map, load);
 	choose_partitions(plan, &shares, map);
 	choose_takers(plan, &shares);
 	return 0;
-}
-
-uint32_t rebalance_plan_import(const struct rebalance_plan *plan, struct node *node, uint32_t limit)
-{
-	uint32_t count = partition_set_count(&node->importing_partitions);
-	uint32_t added = 0;
-
-	for (uint32_t i = 0; i < plan->move_count && count + added < limit; i++) {
-		const struct rebalance_move *move = &plan->moves[i];
-
-		if (move->to != node->id || node_is_importing(node, move->partition))
-			continue;
-		partition_set_add(&node->importing_partitions, move->partition);
-		added++;
-	}
-	return added;
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Rebalancers of several nodes on one map and virtual time: who takes what, when, and when not. */
-#include "controlplane/migration/rebalancer.h"
+#include "controlplane/legacy/rebalancer.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -35,6 +35,7 @@ struct cluster {
 	struct partition_set importing[NODES_MAX];
 	struct partition_set migrating[NODES_MAX];
 	struct rebalancer rebalancers[NODES_MAX];
+	struct importer importers[NODES_MAX];
 };
 
 static struct cluster *cluster_create(uint32_t count)
@@ -48,7 +49,7 @@ static struct cluster *cluster_create(uint32_t count)
 	for (uint32_t i = 0; i < count; i++) {
 		cluster->members[i] = (struct rebalancer_member){ .id = i + 1, .weight = 100 };
 		cluster->is_here[i] = true;
-		rebalancer_init(&cluster->rebalancers[i], i);
+		rebalancer_init(&cluster->rebalancers[i], &cluster->importers[i]);
 	}
 	return cluster;
 }
@@ -59,7 +60,8 @@ static struct rebalancer_view view_of(const struct cluster *cluster, uint32_t se
 {
 	struct rebalancer_view view = { .self = self + 1,
 					.is_auto = cluster->is_auto,
-					.is_able = !cluster->is_unable && !cluster->is_cut_off[self],
+					.is_able =
+						!cluster->is_unable && !cluster->is_cut_off[self],
 					.parallel_max = PARALLEL,
 					.map = &cluster->map,
 					.running = &cluster->importing[self],
@@ -98,7 +100,7 @@ static void step_node(struct cluster *cluster, uint32_t node)
 {
 	struct rebalancer_member members[NODES_MAX];
 	struct rebalancer_view view = view_of(cluster, node, members);
-	uint32_t orders[REBALANCER_PARALLEL_MAX];
+	uint32_t orders[IMPORTER_PARALLEL_MAX];
 	uint32_t count =
 		rebalancer_step(&cluster->rebalancers[node], cluster->now_ms, &view, orders);
 
@@ -332,7 +334,7 @@ static void what_another_was_told_not_to_take_is_not_waited_for(void)
 	cluster->fate = hang_all;
 	run_for(cluster, 2 * REBALANCER_SETTLE_MS);
 	for (uint32_t p = 0; p < PARTITIONS; p++)
-		rebalancer_set_aside(&cluster->rebalancers[2], p);
+		partition_set_add(&cluster->importers[2].set_aside, p);
 	partition_set_clear(&cluster->importing[2]);
 	partition_set_clear(&cluster->migrating[0]);
 	cluster->fate = NULL;
@@ -409,7 +411,7 @@ static void what_the_operator_cancels_is_not_begun_again(void)
 	cluster->fate = hang_all;
 	run_for(cluster, 3000);
 	cancelled = cluster->last_begun;
-	rebalancer_set_aside(&cluster->rebalancers[1], cancelled);
+	partition_set_add(&cluster->importers[1].set_aside, cancelled);
 	partition_set_remove(&cluster->importing[1], cancelled);
 	partition_set_remove(&cluster->migrating[0], cancelled);
 	cluster->fate = NULL;
@@ -455,7 +457,7 @@ static void what_does_not_fit_is_asked_of_a_leaving_node_after_growing_pauses(vo
 	cluster->fate = fail_all;
 	for (uint32_t ms = 0; ms < 120000; ms += 100) {
 		for (uint32_t p = 0; p < PARTITIONS; p++)
-			rebalancer_set_aside(&cluster->rebalancers[1], p);
+			partition_set_add(&cluster->importers[1].set_aside, p);
 		run_for(cluster, 100);
 	}
 	CU_ASSERT(begun(cluster) > before && begun(cluster) - before <= 12 * PARALLEL);
@@ -490,7 +492,7 @@ static void an_order_that_is_refused_is_retried(void)
 {
 	uint32_t refused[PARALLEL];
 	struct cluster *cluster = cluster_create(2);
-	uint32_t orders[REBALANCER_PARALLEL_MAX];
+	uint32_t orders[IMPORTER_PARALLEL_MAX];
 	struct rebalancer_member members[NODES_MAX];
 	struct rebalancer_view view;
 
@@ -499,7 +501,7 @@ static void an_order_that_is_refused_is_retried(void)
 	CU_ASSERT_EQUAL(rebalancer_step(&cluster->rebalancers[1], 2000, &view, orders), PARALLEL);
 	for (uint32_t i = 0; i < PARALLEL; i++) {
 		refused[i] = orders[i];
-		rebalancer_refused(&cluster->rebalancers[1], orders[i]);
+		importer_note_end(&cluster->importers[1], 0, orders[i], IMPORTER_REFUSED);
 	}
 	/* at once, but the others first */
 	CU_ASSERT_EQUAL(rebalancer_step(&cluster->rebalancers[1], 2200, &view, orders), PARALLEL);

@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Goals, and the steps towards them. */
-#include "controlplane/migration/rebalancer.h"
+#include "controlplane/legacy/rebalancer.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include "controlplane/sync/migration.h"
 
 static const struct state_machine_kind rebalancer_kind = {
 	.name = "rebalancer",
@@ -32,11 +30,11 @@ static void move_to(struct rebalancer *rebalancer, enum rebalancer_state state)
 		state_machine_move(&rebalancer->machine, state, rebalancer);
 }
 
-void rebalancer_init(struct rebalancer *rebalancer, uint64_t seed)
+void rebalancer_init(struct rebalancer *rebalancer, struct importer *importer)
 {
 	memset(rebalancer, 0, sizeof(*rebalancer));
 	state_machine_init(&rebalancer->machine, &rebalancer_kind, REBALANCER_IDLE);
-	prng_init(&rebalancer->prng, seed);
+	rebalancer->importer = importer;
 }
 
 /* ---- the view ---- */
@@ -54,6 +52,31 @@ static const struct rebalancer_member *find_member(const struct rebalancer_view 
 	const struct rebalancer_member key = { .id = id };
 
 	return bsearch(&key, view->members, view->member_count, sizeof(key), compare_ids);
+}
+
+uint32_t rebalancer_list_members(const struct membership *membership, bool has_surpluses,
+				 struct rebalancer_member *members)
+{
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < membership_index_end(membership); i++) {
+		const struct member *member = membership_living_at(membership, i);
+
+		if (!member || count == NODE_COUNT_MAX)
+			continue;
+		members[count++] = (struct rebalancer_member){
+			.id = member->node.id,
+			.weight = member->node.weight,
+			.memory_mb = member->node.memory_mb,
+			.is_leaving = member->node.state == NODE_LEAVING,
+			.is_suspect = member_state(member) == MEMBER_SUSPECT,
+			.importing = &member->node.importing_partitions,
+			.migrating = &member->node.migrating_partitions,
+			.surplus = has_surpluses ? member->node.balance.surplus : 0,
+		};
+	}
+	qsort(members, count, sizeof(*members), compare_ids);
+	return count;
 }
 
 /* What decides about a plan, whatever the members' order; the number of a goal. */
@@ -90,25 +113,12 @@ static int plan_by_count(const struct rebalancer_view *view, bool keeps_surpluse
 			.memory_mb = view->members[i].memory_mb,
 			.surplus = keeps_surpluses ? view->members[i].surplus : 0,
 		};
-	return rebalance_plan_make(plan, view->map, members, view->member_count, NULL);
+	return count_plan_make(plan, view->map, members, view->member_count);
 }
 
 int rebalancer_plan(const struct rebalancer_view *view, struct rebalance_plan *plan)
 {
 	return plan_by_count(view, false, plan);
-}
-
-void rebalancer_find_due(const struct rebalancer_view *view, struct partition_set *due)
-{
-	struct rebalance_plan plan;
-
-	partition_set_clear(due);
-	if (plan_by_count(view, true, &plan) != 0)
-		return;
-	for (uint32_t i = 0; i < plan.move_count; i++) {
-		if (plan.moves[i].to == view->self)
-			partition_set_add(due, plan.moves[i].partition);
-	}
 }
 
 /* ---- the goal ---- */
@@ -134,7 +144,7 @@ static bool is_of_goal(const struct rebalancer *rebalancer, const struct rebalan
 	if (find_member(view, move->from)->is_leaving)
 		return true;
 	return (view->is_auto || rebalancer->is_asked) &&
-	       !partition_set_has(&rebalancer->set_aside, move->partition);
+	       !partition_set_has(&rebalancer->importer->set_aside, move->partition);
 }
 
 static void make_goal(struct rebalancer *rebalancer, const struct rebalancer_view *view)
@@ -198,12 +208,8 @@ static void settle(struct rebalancer *rebalancer, uint64_t now_ms, uint32_t wait
 	move_to(rebalancer, REBALANCER_SETTLING);
 	rebalancer->settled_at_ms = now_ms + wait_ms;
 	rebalancer->is_abandoned = false;
-	rebalancer->is_by_load = false;
 	rebalancer->plan.move_count = 0;
-	rebalancer->failures = 0;
-	rebalancer->retry_at_ms = 0;
-	memset(rebalancer->tries, 0, sizeof(rebalancer->tries));
-	partition_set_clear(&rebalancer->set_aside);
+	importer_reset(rebalancer->importer);
 }
 
 void rebalancer_ask(struct rebalancer *rebalancer, uint64_t now_ms)
@@ -221,7 +227,6 @@ static void rest(struct rebalancer *rebalancer)
 {
 	move_to(rebalancer, REBALANCER_IDLE);
 	rebalancer->is_asked = false;
-	rebalancer->is_by_load = false;
 	rebalancer->plan.move_count = 0;
 }
 
@@ -246,8 +251,6 @@ static void watch_members(struct rebalancer *rebalancer, uint64_t now_ms,
 	bool is_news = members != rebalancer->members;
 
 	rebalancer->members = members;
-	if (rebalancer->is_by_load && !is_news)
-		return;
 	if (!has_goal(rebalancer, view)) {
 		rest(rebalancer);
 	} else if (is_news) {
@@ -262,34 +265,6 @@ static void watch_members(struct rebalancer *rebalancer, uint64_t now_ms,
 
 /* ---- orders ---- */
 
-static void count_try(struct rebalancer *rebalancer, uint32_t partition)
-{
-	if (rebalancer->tries[partition] < UINT8_MAX)
-		rebalancer->tries[partition]++;
-}
-
-static void count_failure(struct rebalancer *rebalancer, uint64_t now_ms, uint32_t partition)
-{
-	uint64_t pause_ms = migration_backoff_ms(REBALANCER_RETRY_MS, rebalancer->failures,
-						 REBALANCER_RETRY_MS_MAX);
-
-	pause_ms = pause_ms * 3 / 4 + prng_below(&rebalancer->prng, (uint32_t)pause_ms / 2);
-	rebalancer->failures++;
-	rebalancer->retry_at_ms = now_ms + pause_ms;
-	count_try(rebalancer, partition);
-}
-
-void rebalancer_refused(struct rebalancer *rebalancer, uint32_t partition)
-{
-	partition_set_remove(&rebalancer->ordered, partition);
-	count_try(rebalancer, partition);
-}
-
-void rebalancer_set_aside(struct rebalancer *rebalancer, uint32_t partition)
-{
-	partition_set_add(&rebalancer->set_aside, partition);
-}
-
 /* Whether an import that has failed will be ordered again: it was not set aside, or its owner cannot leave without it. */
 static bool will_be_repeated(const struct rebalancer *rebalancer,
 			     const struct rebalancer_view *view, uint32_t partition)
@@ -297,24 +272,24 @@ static bool will_be_repeated(const struct rebalancer *rebalancer,
 	const struct rebalancer_member *owner =
 		find_member(view, partition_map_owner(view->map, partition));
 
-	return !partition_set_has(&rebalancer->set_aside, partition) || (owner && owner->is_leaving);
+	return !partition_set_has(&rebalancer->importer->set_aside, partition) ||
+	       (owner && owner->is_leaving);
 }
 
 /* What became of the orders that were given out. */
 static void watch_orders(struct rebalancer *rebalancer, uint64_t now_ms,
 			 const struct rebalancer_view *view)
 {
-	for (uint32_t p = partition_set_next(&rebalancer->ordered, 0); p < PARTITION_COUNT_MAX;
-	     p = partition_set_next(&rebalancer->ordered, p + 1)) {
+	for (uint32_t p = partition_set_next(&rebalancer->importer->ordered, 0);
+	     p < PARTITION_COUNT_MAX;
+	     p = partition_set_next(&rebalancer->importer->ordered, p + 1)) {
 		if (partition_map_owner(view->map, p) == view->self)
-			rebalancer->failures = 0;
-		else if (partition_set_has(view->running, p))
-			continue;
-		else if (rebalancer->is_by_load)
-			rebalancer_set_aside(rebalancer, p);
-		else if (will_be_repeated(rebalancer, view, p))
-			count_failure(rebalancer, now_ms, p);
-		partition_set_remove(&rebalancer->ordered, p);
+			importer_note_end(rebalancer->importer, now_ms, p, IMPORTER_ARRIVED);
+		else if (!partition_set_has(view->running, p))
+			importer_note_end(rebalancer->importer, now_ms, p,
+					  will_be_repeated(rebalancer, view, p)
+						  ? IMPORTER_FAILED
+						  : IMPORTER_NEEDLESS);
 	}
 }
 
@@ -325,48 +300,14 @@ static bool is_for_now(const struct rebalancer *rebalancer, const struct rebalan
 	return move->to == view->self && !find_member(view, move->from)->is_suspect;
 }
 
-/* Those that failed least often first: one that cannot be moved must not keep back the others. */
-static void keep_least_tried(struct rebalancer *rebalancer, struct rebalance_plan *plan,
-			     const struct partition_set *running)
-{
-	uint8_t least = UINT8_MAX;
-	uint32_t kept = 0;
-
-	for (uint32_t i = 0; i < plan->move_count; i++) {
-		uint32_t p = plan->moves[i].partition;
-
-		if (!partition_set_has(running, p) && rebalancer->tries[p] < least)
-			least = rebalancer->tries[p];
-	}
-	for (uint32_t i = 0; i < plan->move_count; i++) {
-		if (rebalancer->tries[plan->moves[i].partition] <= least)
-			plan->moves[kept++] = plan->moves[i];
-	}
-	plan->move_count = kept;
-}
-
-/* Adds what the plan gives to this node to its importing partitions; what is new among them is ordered. */
-static uint32_t give_orders(struct rebalancer *rebalancer, const struct rebalancer_view *view,
-			    uint32_t *orders)
+static uint32_t give_orders(struct rebalancer *rebalancer, uint64_t now_ms,
+			    const struct rebalancer_view *view, uint32_t *orders)
 {
 	struct rebalance_plan mine = rebalancer->plan;
-	struct node self = { .id = view->self, .importing_partitions = *view->running };
-	uint32_t count = 0;
 
 	keep_moves(&mine, is_for_now, rebalancer, view);
-	keep_least_tried(rebalancer, &mine, view->running);
-	rebalance_plan_import(&mine, &self,
-			      view->parallel_max < REBALANCER_PARALLEL_MAX
-				      ? view->parallel_max
-				      : REBALANCER_PARALLEL_MAX);
-	for (uint32_t p = partition_set_next(&self.importing_partitions, 0);
-	     p < PARTITION_COUNT_MAX; p = partition_set_next(&self.importing_partitions, p + 1)) {
-		if (partition_set_has(view->running, p))
-			continue;
-		partition_set_add(&rebalancer->ordered, p);
-		orders[count++] = p;
-	}
-	return count;
+	return importer_order(rebalancer->importer, now_ms, &mine, view->running,
+			      view->parallel_max, orders);
 }
 
 /* Whether something of the goal is this node's to do, on its way, or cannot be left as it is. */
@@ -392,42 +333,6 @@ static bool is_abandoned(struct rebalancer *rebalancer, uint64_t now_ms,
 	return rebalancer->is_abandoned;
 }
 
-/* ---- moves by load ---- */
-
-static void watch_planner(struct rebalancer *rebalancer, uint64_t now_ms,
-			  const struct rebalancer_view *view)
-{
-	const struct load_plan *plan = view->by_load;
-
-	if (rebalancer->is_by_load && (!plan || plan->number != rebalancer->followed))
-		rest(rebalancer);
-	if (!plan || plan->number == rebalancer->followed || !is_in(rebalancer, REBALANCER_IDLE) ||
-	    is_anyone_leaving(view))
-		return;
-	settle(rebalancer, now_ms, 0);
-	move_to(rebalancer, REBALANCER_MOVING);
-	rebalancer->is_by_load = true;
-	rebalancer->followed = plan->number;
-}
-
-static uint32_t follow_planner(struct rebalancer *rebalancer, const struct rebalancer_view *view,
-			       uint32_t *orders)
-{
-	struct rebalance_plan *goal = &rebalancer->plan;
-
-	goal->move_count = 0;
-	for (uint32_t i = 0; i < view->by_load->move_count; i++) {
-		const struct load_move *move = &view->by_load->moves[i];
-		uint32_t p = move->partition;
-
-		if (partition_map_owner(view->map, p) == move->from &&
-		    find_member(view, move->from) && !partition_set_has(&rebalancer->set_aside, p))
-			goal->moves[goal->move_count++] =
-				(struct rebalance_move){ p, move->from, move->to };
-	}
-	return give_orders(rebalancer, view, orders);
-}
-
 /* ---- steps ---- */
 
 /* Members that are asked give up their surpluses, and that news takes a moment. */
@@ -448,14 +353,9 @@ uint32_t rebalancer_step(struct rebalancer *rebalancer, uint64_t now_ms,
 	if (!view->is_able) {
 		/* The others may go without this node meanwhile: that it is back is news to them, and to itself. */
 		rebalancer->members = 0;
-		if (rebalancer->is_by_load)
-			rest(rebalancer);
 		return 0;
 	}
 	watch_members(rebalancer, now_ms, view);
-	watch_planner(rebalancer, now_ms, view);
-	if (rebalancer->is_by_load)
-		return follow_planner(rebalancer, view, orders);
 	if (is_in(rebalancer, REBALANCER_IDLE))
 		return 0;
 	make_goal(rebalancer, view);
@@ -469,7 +369,7 @@ uint32_t rebalancer_step(struct rebalancer *rebalancer, uint64_t now_ms,
 		return 0;
 	}
 	move_to(rebalancer, REBALANCER_MOVING);
-	return now_ms >= rebalancer->retry_at_ms ? give_orders(rebalancer, view, orders) : 0;
+	return give_orders(rebalancer, now_ms, view, orders);
 }
 
 /* ---- what is known ---- */

@@ -2,7 +2,7 @@
 /* Rebalance plans: balanced, with the fewest moves, the same everywhere, the same whichever way
  * they are carried out.
  */
-#include "controlplane/cluster/rebalance_plan.h"
+#include "controlplane/legacy/count_plan.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -125,9 +125,8 @@ static void check_plan(struct cluster *cluster)
 
 	count_owned(cluster, owned);
 	fewest = fewest_moves(cluster, owned);
-	CU_ASSERT_EQUAL(rebalance_plan_make(&plan, &cluster->map, cluster->members,
-					    cluster->member_count, NULL),
-			0);
+	CU_ASSERT_EQUAL(
+		count_plan_make(&plan, &cluster->map, cluster->members, cluster->member_count), 0);
 	CU_ASSERT_EQUAL(plan.move_count, fewest);
 	for (uint32_t i = 0; i < plan.move_count; i++) {
 		CU_ASSERT_NOT_EQUAL(plan.moves[i].from, plan.moves[i].to);
@@ -136,9 +135,8 @@ static void check_plan(struct cluster *cluster)
 	}
 	count_owned(cluster, owned);
 	CU_ASSERT_TRUE(is_balanced(cluster, owned));
-	CU_ASSERT_EQUAL(rebalance_plan_make(&plan, &cluster->map, cluster->members,
-					    cluster->member_count, NULL),
-			0);
+	CU_ASSERT_EQUAL(
+		count_plan_make(&plan, &cluster->map, cluster->members, cluster->member_count), 0);
 	CU_ASSERT_EQUAL(plan.move_count, 0);
 }
 
@@ -165,7 +163,7 @@ static void test_the_order_of_members_does_not_matter(void)
 
 	for (uint32_t round = 0; round < 50; round++) {
 		make_cluster(&cluster, 30, 1024, true, &seed);
-		rebalance_plan_make(&plan, &cluster.map, cluster.members, 30, NULL);
+		count_plan_make(&plan, &cluster.map, cluster.members, 30);
 		for (uint32_t i = 29; i > 0; i--) {
 			uint32_t j = (uint32_t)(unit_random(&seed) % (i + 1));
 			struct rebalance_member member = cluster.members[i];
@@ -173,7 +171,7 @@ static void test_the_order_of_members_does_not_matter(void)
 			cluster.members[i] = cluster.members[j];
 			cluster.members[j] = member;
 		}
-		rebalance_plan_make(&shuffled, &cluster.map, cluster.members, 30, NULL);
+		count_plan_make(&shuffled, &cluster.map, cluster.members, 30);
 		CU_ASSERT_EQUAL(plan.move_count, shuffled.move_count);
 		CU_ASSERT_EQUAL(
 			memcmp(plan.moves, shuffled.moves, plan.move_count * sizeof(plan.moves[0])),
@@ -192,8 +190,7 @@ static void test_a_plan_half_done_is_the_rest_of_it(void)
 
 	for (uint32_t round = 0; round < 20; round++) {
 		make_cluster(&cluster, 2 + (uint32_t)(unit_random(&seed) % 20), 256, true, &seed);
-		rebalance_plan_make(&plan, &cluster.map, cluster.members, cluster.member_count,
-				    NULL);
+		count_plan_make(&plan, &cluster.map, cluster.members, cluster.member_count);
 		while (plan.move_count > 0) {
 			uint32_t at = (uint32_t)(unit_random(&seed) % plan.move_count);
 
@@ -201,8 +198,7 @@ static void test_a_plan_half_done_is_the_rest_of_it(void)
 			memmove(plan.moves + at, plan.moves + at + 1,
 				(plan.move_count - at - 1) * sizeof(plan.moves[0]));
 			plan.move_count--;
-			rebalance_plan_make(&rest, &cluster.map, cluster.members,
-					    cluster.member_count, NULL);
+			count_plan_make(&rest, &cluster.map, cluster.members, cluster.member_count);
 			CU_ASSERT_EQUAL(rest.move_count, plan.move_count);
 			CU_ASSERT_EQUAL(memcmp(rest.moves, plan.moves,
 					       plan.move_count * sizeof(plan.moves[0])),
@@ -227,7 +223,7 @@ static void test_a_joiner_takes_its_share(void)
 	static struct rebalance_plan plan;
 
 	make_bootstrapped(&cluster, 2, 64);
-	CU_ASSERT_EQUAL(rebalance_plan_make(&plan, &cluster.map, cluster.members, 2, NULL), 0);
+	CU_ASSERT_EQUAL(count_plan_make(&plan, &cluster.map, cluster.members, 2), 0);
 	CU_ASSERT_EQUAL(plan.move_count, 32);
 	for (uint32_t i = 0; i < plan.move_count; i++) {
 		CU_ASSERT_EQUAL(plan.moves[i].from, 1);
@@ -242,11 +238,11 @@ static void test_a_leaving_node_is_drained(void)
 	uint32_t owned[3];
 
 	make_bootstrapped(&cluster, 3, 64);
-	rebalance_plan_make(&plan, &cluster.map, cluster.members, 3, NULL);
+	count_plan_make(&plan, &cluster.map, cluster.members, 3);
 	for (uint32_t i = 0; i < plan.move_count; i++)
 		apply(&cluster, &plan.moves[i]);
 	cluster.members[1].weight = 0;
-	rebalance_plan_make(&plan, &cluster.map, cluster.members, 3, NULL);
+	count_plan_make(&plan, &cluster.map, cluster.members, 3);
 	for (uint32_t i = 0; i < plan.move_count; i++) {
 		CU_ASSERT_EQUAL(plan.moves[i].from, 2);
 		apply(&cluster, &plan.moves[i]);
@@ -265,7 +261,7 @@ static void test_weights_set_the_shares(void)
 
 	make_bootstrapped(&cluster, 2, 64);
 	cluster.members[1].weight = 300;
-	rebalance_plan_make(&plan, &cluster.map, cluster.members, 2, NULL);
+	count_plan_make(&plan, &cluster.map, cluster.members, 2);
 	for (uint32_t i = 0; i < plan.move_count; i++)
 		apply(&cluster, &plan.moves[i]);
 	count_owned(&cluster, owned);
@@ -286,7 +282,7 @@ static void check_shares(const uint32_t weights[3], const uint32_t memory_mb[3],
 		cluster.members[i].weight = weights[i];
 		cluster.members[i].memory_mb = memory_mb[i];
 	}
-	CU_ASSERT_EQUAL(rebalance_plan_make(&plan, &cluster.map, cluster.members, 3, NULL), 0);
+	CU_ASSERT_EQUAL(count_plan_make(&plan, &cluster.map, cluster.members, 3), 0);
 	for (uint32_t i = 0; i < plan.move_count; i++)
 		apply(&cluster, &plan.moves[i]);
 	count_owned(&cluster, owned);
@@ -320,7 +316,7 @@ static void test_partitions_of_the_dead_stay(void)
 	make_bootstrapped(&cluster, 2, 64);
 	for (uint32_t p = 0; p < 10; p++)
 		apply(&cluster, &(struct rebalance_move){ .partition = p, .from = 1, .to = 2 });
-	CU_ASSERT_EQUAL(rebalance_plan_make(&plan, &cluster.map, survivors, 2, NULL), 0);
+	CU_ASSERT_EQUAL(count_plan_make(&plan, &cluster.map, survivors, 2), 0);
 	CU_ASSERT_EQUAL(plan.unmovable_count, 54);
 	CU_ASSERT_EQUAL(plan.move_count, 5);
 }
@@ -337,11 +333,11 @@ static void test_bad_members_are_refused(void)
 	struct rebalance_member drained[] = { { .id = 1, .weight = 0 } };
 
 	make_bootstrapped(&cluster, 2, 64);
-	CU_ASSERT_EQUAL(rebalance_plan_make(&plan, &cluster.map, twice, 3, NULL), -EINVAL);
-	CU_ASSERT_EQUAL(rebalance_plan_make(&plan, &cluster.map, twice, 0, NULL), -EINVAL);
-	CU_ASSERT_EQUAL(rebalance_plan_make(&plan, &cluster.map, nobody, 1, NULL), -EINVAL);
-	CU_ASSERT_EQUAL(rebalance_plan_make(&plan, &cluster.map, heavy, 1, NULL), -EINVAL);
-	CU_ASSERT_EQUAL(rebalance_plan_make(&plan, &cluster.map, drained, 1, NULL), -EINVAL);
+	CU_ASSERT_EQUAL(count_plan_make(&plan, &cluster.map, twice, 3), -EINVAL);
+	CU_ASSERT_EQUAL(count_plan_make(&plan, &cluster.map, twice, 0), -EINVAL);
+	CU_ASSERT_EQUAL(count_plan_make(&plan, &cluster.map, nobody, 1), -EINVAL);
+	CU_ASSERT_EQUAL(count_plan_make(&plan, &cluster.map, heavy, 1), -EINVAL);
+	CU_ASSERT_EQUAL(count_plan_make(&plan, &cluster.map, drained, 1), -EINVAL);
 	CU_ASSERT_EQUAL(plan.move_count, 0);
 }
 
@@ -354,7 +350,7 @@ static void test_the_plan_sets_importing(void)
 	struct node other = { .id = 3 };
 
 	make_bootstrapped(&cluster, 2, 64);
-	rebalance_plan_make(&plan, &cluster.map, cluster.members, 2, NULL);
+	count_plan_make(&plan, &cluster.map, cluster.members, 2);
 	CU_ASSERT_EQUAL(rebalance_plan_import(&plan, &node, PARTITION_COUNT_MAX), 32);
 	for (uint32_t i = 0; i < plan.move_count; i++)
 		CU_ASSERT_TRUE(node_is_importing(&node, plan.moves[i].partition));
@@ -370,13 +366,29 @@ static void test_imports_at_once_are_limited(void)
 	struct node node = { .id = 2 };
 
 	make_bootstrapped(&cluster, 2, 64);
-	rebalance_plan_make(&plan, &cluster.map, cluster.members, 2, NULL);
+	count_plan_make(&plan, &cluster.map, cluster.members, 2);
 	CU_ASSERT_EQUAL(rebalance_plan_import(&plan, &node, 4), 4);
 	CU_ASSERT_EQUAL(rebalance_plan_import(&plan, &node, 4), 0);
 	partition_set_remove(&node.importing_partitions,
 			     partition_set_next(&node.importing_partitions, 0));
 	CU_ASSERT_EQUAL(rebalance_plan_import(&plan, &node, 4), 1);
 	CU_ASSERT_EQUAL(partition_set_count(&node.importing_partitions), 4);
+}
+
+static void test_surpluses_shift_the_shares(void)
+{
+	struct rebalance_member members[] = { { 1, 100, 0, -5 }, { 2, 100, 0, 5 } };
+	static struct partition_map owners;
+	static struct rebalance_plan moves;
+
+	partition_map_init(&owners, 64);
+	partition_map_bootstrap(&owners, 1);
+	CU_ASSERT_EQUAL(count_plan_make(&moves, &owners, members, 2), 0);
+	CU_ASSERT_EQUAL(moves.move_count, 37);
+	members[0].surplus = INT32_MIN;
+	members[1].surplus = 31;
+	CU_ASSERT_EQUAL(count_plan_make(&moves, &owners, members, 2), 0);
+	CU_ASSERT_EQUAL(moves.move_count, 63);
 }
 
 int main(void)
@@ -391,6 +403,7 @@ int main(void)
 		UNIT_TEST(test_memory_sets_the_shares_when_nobody_set_a_weight),
 		UNIT_TEST(test_weights_set_the_shares_as_long_as_an_older_release_is_there),
 		UNIT_TEST(test_partitions_of_the_dead_stay),
+		UNIT_TEST(test_surpluses_shift_the_shares),
 		UNIT_TEST(test_bad_members_are_refused),
 		UNIT_TEST(test_the_plan_sets_importing),
 		UNIT_TEST(test_imports_at_once_are_limited),

@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What this node knows of members, copies and sizes, in the form that a plan needs. */
+#ifndef CONTROLPLANE_CLUSTER_CLUSTER_FACTS_H
+#define CONTROLPLANE_CLUSTER_CLUSTER_FACTS_H
+
+#include "controlplane/cluster/cluster.h"
+#include "controlplane/plan/plan.h"
+
+/* The facts for a plan, and room for it. */
+struct cluster_draft {
+	struct plan_facts facts;
+	struct plan plan;
+};
+
+/* Whether the member takes part in plans. Accepts NULL. */
+bool cluster_is_planned_with(const struct cluster *cluster, const struct member *member);
+
+/* Describes the present places for a plan with so many copies. No partition is pinned or aimed anywhere, and no flag is set.
+ *
+ * A node knows the sizes of the partitions that it holds, and the planner those that were reported to it. Any other partition counts as an average one of its owner.
+ */
+void cluster_gather_facts(const struct cluster *cluster, uint32_t copies, struct plan_facts *facts);
+
+/* The same in new memory, which the caller frees. NULL: there is none, or this node is in no cluster. */
+struct cluster_draft *cluster_begin_draft(const struct cluster *cluster, uint32_t copies);
+
+/* Tells what this node's items of the partition take. */
+void cluster_note_size(struct cluster *cluster, uint32_t partition, struct room_need size);
+
+/* How much of its room a member may give to new copies. Without backups a reserve stays free too, because the sizes are estimates. */
+static inline enum room_use cluster_room_use(uint32_t copies)
+{
+	return copies > 1 ? ROOM_FOR_COPY : ROOM_FOR_WRITES;
+}
+
+#endif

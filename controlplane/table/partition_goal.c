@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Compares goals with each other, and with entries. */
+#include "controlplane/table/partition_goal.h"
+
+bool partition_goal_names(const struct partition_goal *goal, uint64_t id)
+{
+	for (uint32_t i = 0; i < COPY_COUNT_MAX && id != 0; i++) {
+		if (goal->nodes[i] == id)
+			return true;
+	}
+	return false;
+}
+
+static bool names_all(const struct partition_goal *goal, const struct partition_goal *other)
+{
+	for (uint32_t i = 0; i < COPY_COUNT_MAX; i++) {
+		if (other->nodes[i] != 0 && !partition_goal_names(goal, other->nodes[i]))
+			return false;
+	}
+	return true;
+}
+
+bool partition_goal_equals(const struct partition_goal *a, const struct partition_goal *b)
+{
+	return a->nodes[0] == b->nodes[0] && names_all(a, b) && names_all(b, a);
+}
+
+static struct partition_goal holders_of(const struct partition_entry *entry)
+{
+	struct partition_goal holders = { 0 };
+
+	for (uint32_t i = 0; i < COPY_COUNT_MAX; i++)
+		holders.nodes[i] = partition_entry_life(entry, i)->id;
+	return holders;
+}
+
+uint64_t partition_goal_next_owner(const struct partition_goal *goal,
+				   const struct partition_entry *entry)
+{
+	const struct partition_goal holders = holders_of(entry);
+
+	if (!goal->moves_owner)
+		return 0;
+	if (partition_goal_names(goal, entry->owner.id))
+		return goal->nodes[0];
+	for (uint32_t i = 0; i < COPY_COUNT_MAX; i++) {
+		if (partition_goal_names(&holders, goal->nodes[i]))
+			return goal->nodes[i];
+	}
+	return goal->nodes[0];
+}
+
+void partition_goal_follow(struct partition_goal *goal, const struct partition_entry *entry,
+			   uint64_t owner_before)
+{
+	const struct partition_goal holders = holders_of(entry);
+	uint64_t owner = entry->owner.id;
+	bool goes_on;
+
+	if (owner == goal->nodes[0]) {
+		goal->moves_owner = false;
+		goes_on = !names_all(&holders, goal);
+	} else {
+		goes_on = goal->moves_owner &&
+			  (owner == owner_before || partition_goal_names(goal, owner));
+	}
+	if (!goes_on)
+		*goal = (struct partition_goal){ 0 };
+}

@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* For scenes that look at the table and at cluster check. */
+#ifndef TESTS_SIMULATION_CLUSTER_SCENES_H
+#define TESTS_SIMULATION_CLUSTER_SCENES_H
+
+#include "controlplane/cluster/cluster_check.h"
+#include "tests/simulation/scenes.h"
+
+/* Defines a test, whose body is the scene. The arguments are fields of struct sim_options. */
+#define SCENE(name, ...)                                                                           \
+	static void name##_scene(void *context __rte_unused, struct sim *sim);                     \
+	static void name(void)                                                                     \
+	{                                                                                          \
+		run(&(struct sim_options){ .seed = 1,                                              \
+					   .script = &(struct sim_script){ .run = name##_scene },  \
+					   __VA_ARGS__ });                                         \
+	}                                                                                          \
+	static void name##_scene(void *context __rte_unused, struct sim *sim)
+
+static inline struct cluster *cluster_at(const struct sim *sim, uint32_t index)
+{
+	return sim->servers[index].node->cluster;
+}
+
+/* 'node_count': there is none. */
+static inline uint32_t find_leader(const struct sim *sim)
+{
+	uint32_t i = 0;
+
+	while (i < sim->node_count &&
+	       !(sim->servers[i].node && cluster_raft(cluster_at(sim, i))->role == RAFT_LEADER))
+		i++;
+	return i;
+}
+
+static inline uint32_t count_findings(const struct cluster *cluster, const char *kind)
+{
+	struct cluster_problem problems[CLUSTER_PROBLEM_COUNT_MAX];
+	uint32_t count = cluster_check(cluster, problems), found = 0;
+
+	for (uint32_t i = 0; i < count; i++)
+		found += strcmp(problems[i].kind, kind) == 0;
+	return found;
+}
+
+static inline bool has_finding(const struct cluster *cluster, const char *kind)
+{
+	return count_findings(cluster, kind) > 0;
+}
+
+#endif

@@ -1,0 +1,232 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Whole clusters that follow the plan in their table. */
+#include "controlplane/cluster/cluster_copies.h"
+#include "tests/simulation/cluster_scenes.h"
+
+static const struct sim_layout fourth_away = { .away = 1u << 3 };
+
+static void wait_s(struct sim *sim, uint32_t seconds)
+{
+	sim_run_for(sim, seconds * SECOND_US, NULL);
+}
+
+static void begin(struct sim *sim)
+{
+	sim_set_pauses(sim, 50000);
+	wait_s(sim, 6);
+}
+
+static uint32_t owned_by(const struct sim *sim, uint32_t index)
+{
+	return partition_map_count_owned(gossip_map(sim->servers[index].node->gossip),
+					 sim_node_id(index));
+}
+
+static uint32_t held_by(const struct sim *sim, uint32_t index)
+{
+	uint32_t count = owned_by(sim, index);
+
+	for (uint32_t p = 0; p < sim->partition_count; p++)
+		count += sim_is_backup(sim->servers[index].node, p);
+	return count;
+}
+
+static uint64_t copies_begun(const struct sim *sim)
+{
+	uint64_t count = 0;
+
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		if (sim->servers[i].node)
+			count += keeper_counters(migrator_keeper(sim->servers[i].node->migrator))
+					 ->begun;
+	}
+	return count;
+}
+
+static bool stays_calm(struct sim *sim)
+{
+	uint64_t index = cluster_raft(cluster_at(sim, find_leader(sim)))->saved.base.index;
+
+	wait_s(sim, 15);
+	return cluster_raft(cluster_at(sim, find_leader(sim)))->saved.base.index == index;
+}
+
+/* Gives each partition of the node so many items of 1,000 bytes. Each 'round' has other keys. */
+static void fill(const struct sim *sim, uint32_t index, uint32_t count, uint32_t round)
+{
+	struct sim_node *node = sim->servers[index].node;
+
+	for (uint32_t i = 0; i < count * sim->partition_count; i++) {
+		if (sim_node_serves(node, i % sim->partition_count))
+			CU_ASSERT_FATAL(unit_dataplane_put(&node->dataplane,
+							   i % sim->partition_count,
+							   round << 16 | i, 1, 1000, 0));
+	}
+}
+
+static void set_rate(const struct sim *sim, uint64_t bytes_per_s)
+{
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		if (sim->servers[i].node)
+			migrator_set_rate(sim->servers[i].node->migrator, bytes_per_s);
+	}
+}
+
+SCENE(a_node_that_joins_gets_its_share_by_one_copy_each, .copies = 2, .node_count = 4,
+      .partition_count = 64, .worker_count = 1, .is_auto = true, .layout = &fourth_away)
+{
+	uint64_t begun;
+
+	begin(sim);
+	begun = copies_begun(sim);
+	sim_restart_node(sim, 3);
+	wait_s(sim, 1);
+	CU_ASSERT(has_finding(cluster_at(sim, 0), "no_share"));
+	wait_s(sim, 5);
+	for (uint32_t i = 0; i < 4; i++)
+		CU_ASSERT(owned_by(sim, i) == 16 && held_by(sim, i) == 32);
+	CU_ASSERT_EQUAL(copies_begun(sim) - begun, 32);
+	CU_ASSERT_FALSE(has_finding(cluster_at(sim, 0), "no_share"));
+	CU_ASSERT(stays_calm(sim));
+}
+
+SCENE(nobody_lacks_a_share_where_there_are_too_few_partitions, .node_count = 5,
+      .partition_count = 4, .is_auto = true)
+{
+	begin(sim);
+	CU_ASSERT_FALSE(has_finding(cluster_at(sim, 0), "no_share"));
+}
+
+SCENE(backups_are_level_again_after_a_death, .copies = 3, .node_count = 7, .partition_count = 32,
+      .is_auto = true)
+{
+	begin(sim);
+	sim_crash_node(sim, find_leader(sim));
+	wait_s(sim, 20);
+	for (uint32_t i = 0; i < sim->node_count; i++)
+		CU_ASSERT(!sim->servers[i].node ||
+			  (held_by(sim, i) == 16 && owned_by(sim, i) - 5 <= 1));
+}
+
+SCENE(a_move_by_hand_stays_and_its_backup_finds_another_zone, .copies = 2, .node_count = 4,
+      .partition_count = 8, .is_auto = true,
+      .layout = &(struct sim_layout){ .zones = { 1, 1, 2, 2 } })
+{
+	uint32_t partition = 0;
+
+	begin(sim);
+	while (!sim_node_serves(sim->servers[0].node, partition))
+		partition++;
+	CU_ASSERT(sim_order(sim, 1, partition));
+	wait_s(sim, 1);
+	CU_ASSERT(has_finding(cluster_at(sim, 0), "copies_in_one_zone"));
+	wait_s(sim, 8);
+	CU_ASSERT_FALSE(has_finding(cluster_at(sim, 0), "copies_in_one_zone"));
+	CU_ASSERT(stays_calm(sim) && sim_node_serves(sim->servers[1].node, partition));
+}
+
+SCENE(without_auto_rebalance_one_request_at_any_node_is_enough, .node_count = 4,
+      .partition_count = 64)
+{
+	begin(sim);
+	CU_ASSERT_EQUAL(owned_by(sim, 0), 64);
+	sim_node_rebalance(sim->servers[2].node, sim->now_us);
+	CU_ASSERT(sim_node_is_rebalancing(sim->servers[2].node));
+	wait_s(sim, 3);
+	for (uint32_t i = 0; i < 4; i++)
+		CU_ASSERT(owned_by(sim, i) == 16 && !sim_node_is_rebalancing(sim->servers[i].node));
+}
+
+static void begin_slow_rebalance(struct sim *sim)
+{
+	begin(sim);
+	fill(sim, 0, 100, 0);
+	set_rate(sim, 2000);
+	sim_node_rebalance(sim->servers[0].node, sim->now_us);
+	wait_s(sim, 1);
+	CU_ASSERT(cluster_moves_left(cluster_at(sim, 0)) > 0);
+}
+
+SCENE(a_move_that_the_operator_cancels_is_not_begun_again, .node_count = 2, .partition_count = 4)
+{
+	uint32_t partition = 0;
+
+	begin_slow_rebalance(sim);
+	while (partition < 4 && !sim_cancel(sim, 1, partition))
+		partition++;
+	set_rate(sim, 0);
+	wait_s(sim, 3);
+	CU_ASSERT(stays_calm(sim) && owned_by(sim, 1) == 1);
+	CU_ASSERT_FALSE(sim_node_is_rebalancing(sim->servers[0].node));
+}
+
+SCENE(moves_that_are_under_way_go_on_when_a_node_joins, .node_count = 4, .partition_count = 16,
+      .layout = &fourth_away)
+{
+	begin_slow_rebalance(sim);
+	sim_restart_node(sim, 3);
+	wait_s(sim, 4);
+	CU_ASSERT_EQUAL(migrator_ended(sim->servers[1].node->migrator) +
+				migrator_ended(sim->servers[2].node->migrator),
+			0);
+	set_rate(sim, 0);
+	wait_s(sim, 5);
+	for (uint32_t i = 0; i < 4; i++)
+		CU_ASSERT_EQUAL(owned_by(sim, i), 4);
+}
+
+SCENE(a_plan_whose_leader_dies_between_two_pieces_is_made_again, .copies = 2, .node_count = 5,
+      .partition_count = 64)
+{
+	uint32_t leader;
+
+	begin(sim);
+	leader = find_leader(sim);
+	sim_node_rebalance(sim->servers[leader].node, sim->now_us);
+	for (uint32_t i = 0; i < 10000 && cluster_plan(cluster_at(sim, leader))->next == 0; i++)
+		sim_run_for(sim, 1, NULL);
+	CU_ASSERT_NOT_EQUAL(cluster_plan(cluster_at(sim, leader))->next, 0);
+	sim_prove_death(sim, leader);
+	sim_crash_node(sim, leader);
+	wait_s(sim, 15);
+	for (uint32_t i = 0; i < sim->node_count; i++)
+		CU_ASSERT(i == leader || owned_by(sim, i) == 16);
+}
+
+/* The items are not written by clients, so the planner knows their sizes only by the reports about idle partitions. */
+SCENE(a_node_that_fills_up_is_relieved_for_good, .node_count = 3, .partition_count = 32,
+      .worker_count = 1, .is_auto = true, .is_filling = true, .balance = BALANCE_COUNT,
+      .balancing.lasting_ms = 20000)
+{
+	uint32_t full, owned;
+
+	begin(sim);
+	full = (find_leader(sim) + 1) % 3;
+	owned = owned_by(sim, full);
+	for (uint32_t round = 0; round < 40 && owned_by(sim, full) == owned; round++) {
+		fill(sim, full, 50, round);
+		wait_s(sim, 1);
+	}
+	wait_s(sim, 10);
+	CU_ASSERT(owned_by(sim, full) < owned && owned_by(sim, full) >= owned - 3);
+	CU_ASSERT(stays_calm(sim));
+}
+
+int main(void)
+{
+	static const struct unit_test tests[] = {
+		UNIT_TEST(a_node_that_joins_gets_its_share_by_one_copy_each),
+		UNIT_TEST(nobody_lacks_a_share_where_there_are_too_few_partitions),
+		UNIT_TEST(backups_are_level_again_after_a_death),
+		UNIT_TEST(a_move_by_hand_stays_and_its_backup_finds_another_zone),
+		UNIT_TEST(without_auto_rebalance_one_request_at_any_node_is_enough),
+		UNIT_TEST(a_move_that_the_operator_cancels_is_not_begun_again),
+		UNIT_TEST(moves_that_are_under_way_go_on_when_a_node_joins),
+		UNIT_TEST(a_plan_whose_leader_dies_between_two_pieces_is_made_again),
+		UNIT_TEST(a_node_that_fills_up_is_relieved_for_good),
+		{ 0 },
+	};
+
+	unit_eal_init();
+	return unit_run("goals", tests);
+}
