@@ -20,7 +20,7 @@ endif
 Q := $(if $(V),,@)
 say = $(if $(V),,@printf '  %-7s %s\n' $(1) $(2))
 SANITIZE ?=
-PKGS_DPDK := libdpdk
+PKGS_DPDK := libdpdk libbpf libxdp
 PKGS_CONTROL := libevent libevent_pthreads libprotobuf-c jansson yaml-0.1 libsodium libcrypto
 
 # Warnings are errors where the code is developed: in a git checkout. WERROR= switches that off.

@@ -694,7 +694,7 @@ void dataplane_port_status(const struct dataplane *dp, struct dataplane_port_sta
 		.rx_missed = port_rx_missed(port),
 		.unsegmented = port->datagrams ? port_datagrams_unsegmented(port->datagrams) : 0,
 	};
-	status->checks_checksums = port->rx_checks_checksums;
+	status->checks_checksums = port->rx_checks_checksums && !port->bypass;
 	status->fills_checksums = port->tx_fills_checksums;
 	memcpy(status->driver, port->driver, sizeof(status->driver));
 	memcpy(status->device, link.device, sizeof(status->device));

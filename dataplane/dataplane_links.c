@@ -6,6 +6,7 @@
 #include "dataplane/dataplane_copies.h"
 #include "dataplane/dataplane_state.h"
 #include "dataplane/net/packet_build.h"
+#include "dataplane/net/port_hops.h"
 #include "dataplane/core/core_mailbox.h"
 #include "dataplane/core/core_outbox.h"
 
@@ -89,10 +90,27 @@ static bool ask_node(const struct dataplane *dp, uint16_t node, bool is_urgent, 
 				 mac, &ask);
 	if (ask)
 		ask_for_station(dp, peer->neighbor->ipv4);
+	/* The kernel keeps a next hop's address fresh only while it sends there itself. */
 	if (is_known)
-		send_ping(dp, peer, mac,
+		send_ping(dp, peer, dp->port && dp->port->bypass ? port_datagram_kernel_mac : mac,
 			  &(struct ping){ WORKER, peer->link->worker, peer->link->asked });
 	return true;
+}
+
+/* In a large cluster, each call looks up the next PORT_HOPS_MAX nodes. */
+static void learn_hops_from_kernel(struct dataplane *dp, uint64_t now_ms)
+{
+	const struct route_table *route = dp->shared->route;
+	struct neighbor *neighbors[PORT_HOPS_MAX];
+	uint32_t count = 0;
+
+	for (uint16_t i = 0; i < route->node_count && count < PORT_HOPS_MAX; i++) {
+		dp->hop_next = (uint16_t)((dp->hop_next + 1u) % route->node_count);
+		if (route->peers[dp->hop_next].neighbor)
+			neighbors[count++] = route->peers[dp->hop_next].neighbor;
+	}
+	port_hops_learn(dp->port->interface, dp->shared->local.ipv4, neighbors, count,
+			dp->shared->clock_epoch_ns / 1000000u + now_ms);
 }
 
 void dataplane_ping_peers(struct dataplane *dp, uint64_t now_ms)
@@ -100,6 +118,8 @@ void dataplane_ping_peers(struct dataplane *dp, uint64_t now_ms)
 	uint16_t node_count = dp->shared->route->node_count;
 	uint32_t sent = 0;
 
+	if (dp->port && dp->port->bypass)
+		learn_hops_from_kernel(dp, now_ms);
 	dp->ping_next++; /* the last ones may find the mailbox full: not the same each time */
 	for (uint16_t i = 0; i < node_count && sent < PINGS_MAX; i++) {
 		dp->ping_next = (uint16_t)((dp->ping_next + 1u) % node_count);

@@ -134,7 +134,7 @@ static void begin_trials(struct dataplane *dp)
 static bool may_mix_queues(const struct dataplane *dp)
 {
 	return dp->options.worker_count > 1 && dp->port->kind != PORT_MEMIF &&
-	       dp->port->kind != PORT_SOCKET;
+	       (dp->port->kind != PORT_SOCKET || dp->port->bypass);
 }
 
 enum dataplane_queues dataplane_try_queues(struct dataplane *dp, const struct dataplane_link *link)

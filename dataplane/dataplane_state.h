@@ -38,6 +38,7 @@ struct dataplane {
 	struct reclaim *old_routes; /* the control thread's, as are those two: no worker looks at them */
 	uint64_t route_serial;
 	uint16_t ping_next;                  /* index of the node that was asked last */
+	uint16_t hop_next;                   /* index of the node whose next hop was looked up last */
 	bool is_link_up;                     /* at the last look */
 	struct port_trial trial;      /* of the port's transmit queues, since its link came up */
 	struct port_probe probe;      /* of its receive queues, likewise */

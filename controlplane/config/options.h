@@ -125,6 +125,8 @@ struct option_origin {
 	uint32_t line;      /* in the file; 0 = none */
 };
 
+enum option_xdp { OPTION_XDP_AUTO, OPTION_XDP_SHARED, OPTION_XDP_GENERIC, OPTION_XDP_WHOLE };
+
 /* The values, each described by the row of the table with its key. Numbers of time and size carry
  * their unit in the key's documentation.
  */
@@ -148,6 +150,8 @@ struct options {
 	uint32_t port_memif_server; /* bool */
 	uint32_t port_host_address;
 	uint32_t port_ring_size;
+	uint32_t port_xdp; /* enum option_xdp; host_choose_port() replaces auto */
+	uint32_t port_interface_queues; /* no option: host_choose_port() finds it */
 
 	uint32_t storage_mode; /* enum option_mode */
 	uint64_t storage_memory;
@@ -293,6 +297,9 @@ bool options_has_key(const char *key);
 
 /* Threads that serve memcached's clients alone, with 'auto' resolved. */
 uint32_t options_memcached_threads(const struct options *options);
+
+/* Tells whether the node has UDP sockets on an address of this host. A socket port has them, and so has af_xdp beside the host. */
+bool options_has_sockets(const struct options *options);
 
 /* Where the value of 'key' came from. */
 struct option_origin options_origin(const struct options *options, const char *key);

@@ -65,6 +65,13 @@ bool options_use_sockets(struct options *options)
 	return true;
 }
 
+bool options_has_sockets(const struct options *options)
+{
+	return options->port_kind == PORT_SOCKET ||
+	       (options->port_kind == PORT_AF_XDP && (options->port_xdp == OPTION_XDP_SHARED ||
+						      options->port_xdp == OPTION_XDP_GENERIC));
+}
+
 static uint32_t check_network(struct options *options, FILE *errors)
 {
 	const struct option_network *network = &options->data_address;
@@ -190,6 +197,9 @@ static uint32_t check_device(struct options *options, FILE *errors)
 		break;
 	case PORT_SOCKET:
 		is_good = !device[0];
+		break;
+	case PORT_AF_XDP:
+		is_good = device[0] ? is_interface_name(device) : options->port_xdp != OPTION_XDP_WHOLE;
 		break;
 	default:
 		is_good = device[0] && is_interface_name(device);

@@ -325,7 +325,7 @@ static uint32_t check_bus(const struct check *check)
 		check_address(check, "cluster.listen", bus, true) +
 		check_apart(check, "cluster.listen", bus, "admin.listen", options->admin_listen);
 
-	for (uint32_t i = 0; options->port_kind == PORT_SOCKET && i < options->data_workers; i++)
+	for (uint32_t i = 0; options_has_sockets(options) && i < options->data_workers; i++)
 		mistakes += check_apart(check, "cluster.listen", bus, "a worker (data.udp_port)",
 					(struct option_endpoint){ options->data_address.ipv4,
 								  options->data_udp_port + i });

@@ -31,6 +31,13 @@ void port_options_make(struct port_options *port, const struct options *options)
 	if (options->node_memory_max && !options->data_mtu)
 		port->mtu_max = MTU_UNDER_LIMIT;
 	port->ring_size = (uint16_t)options->port_ring_size;
+	if (port->kind == PORT_AF_XDP && options_has_sockets(options)) {
+		port->kind = PORT_SOCKET;
+		port->bypass = options->port_xdp == OPTION_XDP_GENERIC ? PORT_BYPASS_GENERIC
+								       : PORT_BYPASS_NATIVE;
+		port->interface_queues = options->port_interface_queues;
+		port->gateway_ipv4 = 0; /* the kernel's routes decide */
+	}
 }
 
 /* The programs of this host always may, where it reaches the port by an address of its own. */
@@ -40,7 +47,7 @@ static void allow_clients(struct network_list *allowed, const struct options *op
 
 	for (uint32_t i = 0; i < networks->count; i++)
 		network_list_add(allowed, networks->items[i].ipv4, networks->items[i].prefix);
-	if (networks->count > 0 && options->port_kind == PORT_SOCKET) {
+	if (networks->count > 0 && options_has_sockets(options)) {
 		network_list_add(allowed, 127u << 24, 8);
 		network_list_add(allowed, options->data_address.ipv4, 32);
 	} else if (networks->count > 0 && options->port_kind == PORT_TAP) {

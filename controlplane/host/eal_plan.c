@@ -94,7 +94,7 @@ static uint64_t dpdk_heap_mib(const struct options *options)
 {
 	uint32_t cores = options->data_workers + options_memcached_threads(options);
 
-	if (port_buffers_are_lazy((enum port_kind)options->port_kind))
+	if (options_has_sockets(options) || port_buffers_are_lazy((enum port_kind)options->port_kind))
 		return LAZY_MIB_BASE + cores * LAZY_MIB_PER_WORKER;
 	return dpdk_bytes(options) / MIB;
 }

@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <limits.h>
 #include <rte_ether.h>
+#include <string.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -51,10 +52,46 @@ int host_find_port(const struct options *options, char *error, size_t error_size
 	return port_check(&port, &failure);
 }
 
+/* Fills in the interface and the address that were left out. port_check() complains if the host has none. */
+static void find_shared_interface(struct options *options)
+{
+	char *device = options->port_device;
+	struct option_network address;
+	struct port_route route;
+
+	if (options_origin(options, "data.address").source) {
+		if (!device[0])
+			if_indextoname(port_kernel_interface_of(options->data_address.ipv4), device);
+		return;
+	}
+	if (!device[0] && port_route_find_default(&route))
+		memcpy(device, route.interface, sizeof(route.interface));
+	if (port_kernel_address(device, &address.ipv4, &address.prefix))
+		options->data_address = address;
+}
+
+static void choose_xdp(struct options *options)
+{
+	int owner = (int)port_kernel_interface_of(options->data_address.ipv4);
+	const char *device = options->port_device;
+	bool can_share = !device[0] || (owner != 0 && owner == port_kernel_index(device));
+	struct port_kernel_queues queues;
+
+	if (options->port_xdp == OPTION_XDP_AUTO)
+		options->port_xdp = can_share ? OPTION_XDP_SHARED : OPTION_XDP_WHOLE;
+	if (options->port_xdp == OPTION_XDP_WHOLE)
+		return;
+	find_shared_interface(options);
+	queues = port_kernel_queues(device);
+	options->port_interface_queues = queues.combined + queues.receive;
+}
+
 bool host_choose_port(struct options *options, char *reason, size_t reason_size)
 {
 	int result = 0;
 
+	if (options->port_kind == PORT_AF_XDP)
+		choose_xdp(options);
 	if (options->port_kind == PORT_TAP)
 		result = host_find_port(options, reason, reason_size);
 	return (result == -EPERM || result == -EACCES || result == -ENOENT || result == -ENODEV ||
@@ -136,6 +173,7 @@ static uint32_t check_open_files(const struct options *options, FILE *errors)
 static uint32_t check_telemetry(const struct options *options, FILE *errors)
 {
 	if (!options->dpdk_telemetry || options->port_kind != PORT_AF_XDP ||
+	    options_has_sockets(options) ||
 	    RTE_MIN(port_kernel_queues(options->port_device).combined, options->data_workers) <=
 		    XDP_TELEMETRY_QUEUES_MAX)
 		return 0;
@@ -164,7 +202,7 @@ static void warn_of_address(const struct options *options, const struct log *log
 	const char *message = NULL;
 	struct port_route route;
 
-	if (options->port_kind == PORT_MEMIF || options->port_kind == PORT_SOCKET ||
+	if (options->port_kind == PORT_MEMIF || options_has_sockets(options) ||
 	    !port_route_find(data->ipv4, &route))
 		return;
 	if (route.is_local)
@@ -192,7 +230,8 @@ static bool shares_card(const struct options *options)
 		return port_pci_read(&pci, "", options->port_device) &&
 		       pci.owner == PORT_PCI_SHARED;
 	snprintf(path, sizeof(path), "/sys/class/net/%s/device", options->port_device);
-	return options->port_kind == PORT_AF_XDP && access(path, F_OK) == 0;
+	return options->port_kind == PORT_AF_XDP && !options_has_sockets(options) &&
+	       access(path, F_OK) == 0;
 }
 
 static void warn_of_card(const struct options *options, const struct log *log)

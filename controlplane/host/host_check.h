@@ -15,6 +15,8 @@
 
 /* A node without a configuration creates an interface. Where this process cannot do that, it gets sockets instead: returns
  * whether that is so, with one line in 'reason' that says what is missing and what to do.
+ *
+ * For af_xdp this decides whether the interface is shared, and fills in the interface and the address if they were left out.
  */
 bool host_choose_port(struct options *options, char *reason, size_t reason_size);
 

@@ -19,6 +19,7 @@
 #include "dataplane/net/port_restart.h"
 #include "dataplane/net/port_setup.h"
 #include "dataplane/net/port_wake.h"
+#include "dataplane/net/xdp_socket.h"
 
 /* A card may have several devices, and then names them by itself (mlx4): the first one of it counts. */
 static int find_device(const char *name, uint16_t *id)
@@ -327,7 +328,7 @@ static int choose_mtu_of_host(struct port_opening *o)
 	mtu = o->options.mtu ? o->options.mtu : interface.mtu;
 	if (o->options.mtu_max)
 		mtu = RTE_MIN(mtu, o->options.mtu_max);
-	port->mtu = (uint16_t)RTE_MIN(mtu, PORT_MTU_MAX);
+	port->mtu = (uint16_t)RTE_MIN(mtu, o->options.bypass ? XDP_SOCKET_MTU_MAX : PORT_MTU_MAX);
 	return 0;
 }
 
@@ -344,6 +345,8 @@ static int open_datagrams(struct port_opening *o)
 	};
 
 	port_setup_choose_mac(o, &none);
+	if (o->options.bypass)
+		port_kernel_mac(port->device, port->mac);
 	memcpy(options.mac, port->mac, sizeof(options.mac));
 	port->rx_checks_checksums = true;
 	port->tx_fills_checksums = true;
@@ -356,7 +359,9 @@ static int open_sockets_alone(struct port_opening *o)
 
 	if (result == 0)
 		result = port_setup_pool(o);
-	return result == 0 ? open_datagrams(o) : result;
+	if (result == 0)
+		result = open_datagrams(o);
+	return result == 0 && o->options.bypass ? port_bypass_open(o) : result;
 }
 
 static struct port *create_port(const struct port_opening *opening)
@@ -474,6 +479,7 @@ void port_close(struct port *port)
 	if (port->kernel_socket >= 0)
 		close(port->kernel_socket);
 	port_log_fini(&port->log);
+	port_bypass_close(port->bypass);
 	port_datagrams_close(port->datagrams);
 	port_packets_close(port->packets);
 	port_missed_destroy(port->missed);
@@ -524,7 +530,7 @@ uint64_t port_rx_missed(const struct port *port)
 	uint64_t missed = port_missed_read(port->missed);
 
 	if (port->datagrams)
-		return port_datagrams_missed(port->datagrams);
+		return port_datagrams_missed(port->datagrams) + port_bypass_missed(port->bypass);
 	if (port->packets)
 		return port_packets_missed(port->packets);
 	for (uint16_t i = 0; i < port->device_count; i++) {

@@ -10,6 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "dataplane/net/port_bypass.h"
 #include "dataplane/net/port_datagram.h"
 #include "dataplane/net/port_guard.h"
 #include "dataplane/net/port_log.h"
@@ -90,6 +91,7 @@ struct port {
 	uint16_t socket_count; /* af_packet: one for each queue, to transmit; 0 = the device does */
 	struct port_socket sockets[WORKER_COUNT_MAX]; /* these change */
 	struct port_datagrams *datagrams;             /* instead of a device; NULL = there is one */
+	struct port_bypass *bypass;                   /* beside 'datagrams'; NULL = there is none */
 	struct port_packets *packets;                 /* af_packet: receives; otherwise NULL */
 	bool wakes;                                   /* see port_wake.h */
 	int wake_fds[WORKER_COUNT_MAX];
@@ -128,6 +130,8 @@ static inline uint16_t port_receive(struct port *port, uint16_t queue, struct rt
 	const struct port_place *place = &port->places[queue];
 	struct port_guard *guard = &port->guards[2u * queue];
 
+	if (port->bypass)
+		return port_bypass_receive(port->bypass, queue, mbufs, count);
 	if (port->datagrams)
 		return port_datagrams_receive(port->datagrams, queue, mbufs, count);
 	if (port->packets)
@@ -152,6 +156,8 @@ static inline uint16_t port_transmit(struct port *port, uint16_t queue, struct r
 
 	if (port->socket_count)
 		return port_socket_transmit(&port->sockets[queue], mbufs, count);
+	if (port->bypass)
+		return port_bypass_transmit(port->bypass, queue, mbufs, count);
 	if (port->datagrams)
 		return port_datagrams_transmit(port->datagrams, queue, mbufs, count);
 	port_guard_enter(guard);

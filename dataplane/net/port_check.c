@@ -14,6 +14,7 @@
 #include "dataplane/net/port_host.h"
 #include "dataplane/net/port_kernel.h"
 #include "dataplane/net/port_pci.h"
+#include "dataplane/net/xdp_socket.h"
 
 /* ---- tap ---- */
 
@@ -133,7 +134,8 @@ static int check_host_route(const char *device, const struct failure *failure)
 			failure, -EBUSY,
 			"this host's default route leaves by %s (interface %s): the node "
 			"would take all its traffic, and cut the host off; use another "
-			"card, or a virtual function of this one",
+			"card, or a virtual function of this one, or share the interface: set "
+			"data.port.kind=af_xdp with the host's address as data.address",
 			device, interface);
 	return 0;
 }
@@ -152,6 +154,33 @@ static int check_xdp(const struct port_options *options, const struct failure *f
 	int result = check_xdp_socket(options, failure);
 
 	return result < 0 ? result : check_xdp_host(options, failure);
+}
+
+static int check_bypass(const struct port_options *options, const struct failure *failure)
+{
+	const char *name = options->device;
+	int result, mtu_max;
+
+	if (!name[0] || (int)port_kernel_interface_of(options->ipv4) != port_kernel_index(name))
+		return failure_set(failure, -EADDRNOTAVAIL,
+				   "af_xdp finds no interface to share with this host: set "
+				   "data.address to an address that 'ip address' lists%s%s",
+				   name[0] ? " for " : "", name);
+	result = check_xdp_socket(options, failure);
+	if (result < 0)
+		return result;
+	if (!port_kernel_is_ethernet(name))
+		return failure_set(failure, -ENOTSUP,
+				   "af_xdp needs an Ethernet interface, and %s is none: set another "
+				   "data.address, or data.port.kind=socket",
+				   name);
+	mtu_max = RTE_MIN(port_kernel_mtu(name), (int)XDP_SOCKET_MTU_MAX);
+	if (options->mtu > mtu_max)
+		return failure_set(failure, -EINVAL,
+				   "af_xdp on %s takes an MTU of %d at most, not %u: lower data.mtu, "
+				   "or leave it out",
+				   name, mtu_max, options->mtu);
+	return 0;
 }
 
 /* ---- pci ---- */
@@ -241,5 +270,7 @@ int port_check(const struct port_options *options, const struct failure *failure
 		[PORT_SOCKET] = NULL,
 	};
 
+	if (options->bypass)
+		return check_bypass(options, failure);
 	return checks[options->kind] ? checks[options->kind](options, failure) : 0;
 }

@@ -40,9 +40,6 @@ struct port_datagrams {
 	struct datagram_queue queues[WORKER_COUNT_MAX];
 };
 
-/* Every station is reached through the kernel. */
-static const uint8_t kernel_mac[PACKET_MAC_SIZE] = { 0x02, 0x47, 0, 0, 0, 1 };
-
 /* ---- opening ---- */
 
 static int bind_queue(struct port_datagrams *datagrams, uint16_t queue,
@@ -141,7 +138,7 @@ static void write_headers(const struct port_datagram_options *options, uint16_t 
 			  const struct sockaddr_in *from, uint8_t *frame, uint16_t payload_size)
 {
 	memcpy(frame + PACKET_AT_DESTINATION_MAC, options->mac, PACKET_MAC_SIZE);
-	memcpy(frame + PACKET_AT_SOURCE_MAC, kernel_mac, PACKET_MAC_SIZE);
+	memcpy(frame + PACKET_AT_SOURCE_MAC, port_datagram_kernel_mac, PACKET_MAC_SIZE);
 	wire_put_u16(frame + PACKET_AT_ETHERTYPE, PACKET_ETHERTYPE_IPV4);
 	wire_put_u16(frame + PACKET_AT_IPV4_VERSION, 0x4500);
 	wire_put_u16(frame + PACKET_AT_IPV4_LENGTH,
@@ -253,7 +250,7 @@ static void answer_arp(struct port_datagrams *datagrams, struct datagram_queue *
 		rte_pktmbuf_free(mbuf);
 		return;
 	}
-	packet_build_arp_reply(frame, kernel_mac);
+	packet_build_arp_reply(frame, port_datagram_kernel_mac);
 	queue->answers[queue->answer_count++] = mbuf;
 }
 

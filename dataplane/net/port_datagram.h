@@ -21,6 +21,9 @@
  */
 struct port_datagrams;
 
+/* Every station that is reached through the kernel has this address in the port's frames. */
+static const uint8_t port_datagram_kernel_mac[6] = { 0x02, 0x47, 0, 0, 0, 1 };
+
 struct port_datagram_options {
 	uint32_t ipv4; /* host byte order, of this host */
 	uint16_t udp_port_base;

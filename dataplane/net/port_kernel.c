@@ -11,6 +11,7 @@
 #include <linux/if_tun.h>
 #include <linux/sockios.h>
 #include <net/if.h>
+#include <net/if_arp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -104,9 +105,40 @@ struct port_kernel_queues port_kernel_queues(const char *name)
 
 	interface_name(&ifreq, name);
 	ifreq.ifr_data = (char *)&channels;
-	if (interface_ioctl(SIOCETHTOOL, &ifreq) < 0)
+	if (interface_ioctl(SIOCETHTOOL, &ifreq) < 0 ||
+	    channels.combined_count + channels.rx_count == 0)
 		return (struct port_kernel_queues){ .receive = 1 };
-	return (struct port_kernel_queues){ channels.combined_count, channels.rx_count };
+	return (struct port_kernel_queues){ channels.combined_count, channels.rx_count,
+					    channels.tx_count };
+}
+
+bool port_kernel_is_ethernet(const char *name)
+{
+	struct ifreq ifreq;
+
+	interface_name(&ifreq, name);
+	return interface_ioctl(SIOCGIFHWADDR, &ifreq) == 0 &&
+	       ifreq.ifr_hwaddr.sa_family == ARPHRD_ETHER;
+}
+
+/* Returns 0 if the interface has no address. */
+static uint32_t get_ipv4(unsigned long request, const char *name)
+{
+	struct sockaddr_in address;
+	struct ifreq ifreq;
+
+	interface_name(&ifreq, name);
+	if (interface_ioctl(request, &ifreq) < 0)
+		return 0;
+	memcpy(&address, &ifreq.ifr_addr, sizeof(address));
+	return ntohl(address.sin_addr.s_addr);
+}
+
+bool port_kernel_address(const char *name, uint32_t *ipv4, uint32_t *prefix)
+{
+	*ipv4 = get_ipv4(SIOCGIFADDR, name);
+	*prefix = (uint32_t)__builtin_popcount(get_ipv4(SIOCGIFNETMASK, name));
+	return *ipv4 != 0;
 }
 
 static int set_ipv4(unsigned long request, const char *name, uint32_t ipv4)

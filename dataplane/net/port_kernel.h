@@ -37,11 +37,18 @@ bool port_kernel_find(int fd, uint32_t index, struct port_kernel_interface *inte
 /* The number of this host's interface that has the address (host byte order); 0 = none has it. */
 uint32_t port_kernel_interface_of(uint32_t ipv4);
 
+/* Finds the first IPv4 address of an interface (host byte order) and the bits of its prefix. Returns false if it has none. */
+bool port_kernel_address(const char *name, uint32_t *ipv4, uint32_t *prefix);
+
+/* Tells whether the interface carries Ethernet frames. The loopback and most tunnels do not. */
+bool port_kernel_is_ethernet(const char *name);
+
 /* Receive queues that an interface spreads packets over. */
 struct port_kernel_queues {
 	/* that transmit as well; DPDK's AF_XDP can use more than one of these alone */
 	uint32_t combined;
 	uint32_t receive; /* others */
+	uint32_t transmit; /* queues that only transmit */
 };
 
 /* One other queue when the driver does not tell. */

@@ -17,8 +17,17 @@ enum port_kind {
 	PORT_SOCKET,    /* UDP sockets of this host's own address; no device */
 };
 
+/* A socket port may have a bypass on the interface 'device': see port_bypass.h. */
+enum port_bypass_mode {
+	PORT_BYPASS_NONE,
+	PORT_BYPASS_NATIVE,  /* XDP runs in the driver, if the driver has it */
+	PORT_BYPASS_GENERIC, /* XDP runs in the kernel's stack */
+};
+
 struct port_options {
 	enum port_kind kind;
+	enum port_bypass_mode bypass;
+	uint32_t interface_queues; /* with a bypass: the receive queues that memory is planned for */
 	char device[DATAPLANE_TEXT_SIZE];
 	char device_args[DATAPLANE_TEXT_SIZE]; /* more arguments of the DPDK device, "" = none */
 	bool memif_server;                     /* memif: whether this side creates the socket */

@@ -16,6 +16,8 @@ struct question {
 	struct rtmsg message;
 	struct rtattr attribute;
 	uint32_t destination;
+	struct rtattr source_attribute;
+	uint32_t source;
 };
 
 static void read_attributes(const struct nlmsghdr *header, struct port_route *route)
@@ -59,15 +61,23 @@ static bool ask(int fd, const struct question *question, struct port_route *rout
 
 bool port_route_find(uint32_t ipv4, struct port_route *route)
 {
+	return port_route_find_from(INADDR_ANY, ipv4, route);
+}
+
+bool port_route_find_from(uint32_t source, uint32_t ipv4, struct port_route *route)
+{
 	const struct question question = {
 		.header = { .nlmsg_len = sizeof(question),
 			    .nlmsg_type = RTM_GETROUTE,
 			    .nlmsg_flags = NLM_F_REQUEST },
 		.message = { .rtm_family = AF_INET,
 			     .rtm_dst_len = 32,
+			     .rtm_src_len = 32,
 			     .rtm_flags = RTM_F_FIB_MATCH },
 		.attribute = { .rta_len = RTA_LENGTH(sizeof(uint32_t)), .rta_type = RTA_DST },
 		.destination = htonl(ipv4),
+		.source_attribute = { .rta_len = RTA_LENGTH(sizeof(uint32_t)), .rta_type = RTA_SRC },
+		.source = htonl(source),
 	};
 	int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
 	bool is_found;

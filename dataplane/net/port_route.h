@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Which way this host's kernel sends packets. Set-up only. */
+/* Which way this host's kernel sends packets. Workers do not ask. */
 #ifndef DATAPLANE_NET_PORT_ROUTE_H
 #define DATAPLANE_NET_PORT_ROUTE_H
 
@@ -16,6 +16,9 @@ struct port_route {
 
 /* The route to 'ipv4' (host byte order). False when there is none. */
 bool port_route_find(uint32_t ipv4, struct port_route *route);
+
+/* The same for packets from the address 'source', for which the host may have rules of its own. */
+bool port_route_find_from(uint32_t source, uint32_t ipv4, struct port_route *route);
 
 /* The default route that has a gateway. False when there is none. */
 bool port_route_find_default(struct port_route *route);

@@ -13,6 +13,8 @@
 #include "dataplane/net/port_reason.h"
 #include "dataplane/net/port_steer.h"
 #include "dataplane/net/port_wake.h"
+#include "dataplane/net/port_xdp.h"
+#include "dataplane/net/xdp_socket.h"
 
 /* Buffers that a core keeps for itself. A lazy pool has fewer, but not none: a thread that loses its CPU during a visit to the pool's
  * ring makes all others spin until it is back.
@@ -196,6 +198,9 @@ uint64_t port_bytes_max(const struct port_options *options, uint32_t queues, uin
 	uint64_t in_rings = port_buffers_are_lazy(options->kind) ? 2 * ring : 4 * ring;
 	uint64_t bytes = (queues * (in_rings + 2 * POOL_CACHE_SIZE) + mbufs_held) * size;
 
+	if (options->bypass)
+		bytes += (options->interface_queues + queues) *
+			 xdp_socket_ring_bytes(ring_size_wanted(options), port_mtu_max(options));
 	if (options->kind != PORT_AF_PACKET)
 		return bytes;
 	ring = options->ring_size ? options->ring_size : PORT_PACKET_RING_SIZE_DEFAULT;
@@ -244,6 +249,7 @@ static int set_up_queue(const struct port_opening *o, const struct port_place *p
 
 int port_setup_queues(struct port_opening *o)
 {
+	char advice[PORT_XDP_ADVICE_SIZE];
 	struct port *port = o->port;
 	int result = 0;
 
@@ -251,6 +257,9 @@ int port_setup_queues(struct port_opening *o)
 		result = set_up_queue(o, &port->places[q]);
 		port_wake_note_queue(port, q);
 	}
+	if (result < 0 && port->kind == PORT_AF_XDP && o->device.mtu > RTE_ETHER_MTU)
+		return failure_set(o->failure, result, "cannot set up XDP on %s: %s", port->device,
+				   port_xdp_advice(port->device, advice));
 	if (result < 0)
 		return port_setup_failed(o, result, "set up the queues of");
 	return 0;

@@ -44,6 +44,8 @@ void port_wake_note_queue(struct port *port, uint16_t queue)
 
 static int find_fd(const struct port *port, uint16_t queue)
 {
+	if (port->bypass)
+		return port_bypass_wake_fd(port->bypass, queue);
 	switch (port->kind) {
 	case PORT_SOCKET:
 		return port_datagrams_socket(port->datagrams, queue);

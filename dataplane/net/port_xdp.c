@@ -1,42 +1,48 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* libbpf's and libxdp's messages, which DPDK does not catch. */
+/* Passes libbpf's and libxdp's messages to DPDK's log, and compares an interface with what drivers need for XDP. */
 #include "dataplane/net/port_xdp.h"
 
-#include <dlfcn.h>
+#include <bpf/libbpf.h>
+#include <rte_ether.h>
 #include <rte_log.h>
 #include <stdarg.h>
-#include <stddef.h>
+#include <xdp/libxdp.h>
 
-/* The levels of both libraries, enum libbpf_print_level and enum libxdp_print_level. */
-enum print_level { PRINT_WARN, PRINT_INFO, PRINT_DEBUG };
+#include "dataplane/net/port_kernel.h"
 
-typedef int print_function(enum print_level level, const char *format, va_list arguments);
-
-/* Both print whole lines. */
-__attribute__((format(printf, 2, 0))) static int print(enum print_level level, const char *format,
-						       va_list arguments)
+/* Both libraries print whole lines. */
+__attribute__((format(printf, 2, 0))) static int print_bpf(enum libbpf_print_level level,
+							   const char *format, va_list arguments)
 {
-	if (level == PRINT_DEBUG)
-		return 0;
-	return rte_vlog(RTE_LOG_NOTICE, RTE_LOGTYPE_USER1, format, arguments);
+	return level == LIBBPF_DEBUG
+		       ? 0
+		       : rte_vlog(RTE_LOG_NOTICE, RTE_LOGTYPE_USER1, format, arguments);
 }
 
-/* The driver brings the libraries along; this program does not link them. */
-static void catch_log_of(const char *library, const char *setter_name)
+__attribute__((format(printf, 2, 0))) static int print_xdp(enum libxdp_print_level level,
+							   const char *format, va_list arguments)
 {
-	void *handle = dlopen(library, RTLD_NOW | RTLD_NOLOAD);
-	print_function *(*set_print)(print_function *);
-
-	if (!handle)
-		return;
-	*(void **)&set_print = dlsym(handle, setter_name);
-	if (set_print)
-		set_print(print);
-	dlclose(handle);
+	return level == LIBXDP_DEBUG ? 0 : print_bpf(LIBBPF_INFO, format, arguments);
 }
 
 void port_xdp_catch_log(void)
 {
-	catch_log_of("libbpf.so.1", "libbpf_set_print");
-	catch_log_of("libxdp.so.1", "libxdp_set_print");
+	libbpf_set_print(print_bpf);
+	libxdp_set_print(print_xdp);
+}
+
+const char *port_xdp_advice(const char *device, char advice[PORT_XDP_ADVICE_SIZE])
+{
+	int mtu = port_kernel_mtu(device);
+	int used = 0;
+
+	if (mtu > RTE_ETHER_MTU)
+		used = snprintf(advice, PORT_XDP_ADVICE_SIZE,
+				"its MTU is %d, and XDP takes 1500 to about 3500, depending on the "
+				"driver: run 'ip link set %.15s mtu 1500'; ",
+				mtu, device);
+	snprintf(advice + used, PORT_XDP_ADVICE_SIZE - (size_t)used,
+		 "some drivers need half of their queues unused (ethtool -L) or LRO off (ethtool "
+		 "-K), and say so in dmesg");
+	return advice;
 }

@@ -23,7 +23,7 @@ static unsigned checked_by_port(const struct core *core, const struct rte_mbuf *
 	if (!port)
 		return checked;
 	if (port->rx_partial_checksums)
-		return PACKET_UDP_MAY_BE_PARTIAL;
+		checked = PACKET_UDP_MAY_BE_PARTIAL;
 	if (!port->rx_checks_checksums)
 		return checked;
 	if ((mbuf->ol_flags & RTE_MBUF_F_RX_IP_CKSUM_MASK) == RTE_MBUF_F_RX_IP_CKSUM_GOOD)

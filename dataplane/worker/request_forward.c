@@ -96,11 +96,12 @@ void request_forward_send(struct core *core, const struct request *request,
 
 /* ---- at the owner ---- */
 
-/* The other node's address is fresh: the frame came from its next hop, if that is its own. */
+/* The other node's address is fresh: the frame came from its next hop, if that is its own. On the host's address, the kernel chooses next hops. */
 static void hear_from(const struct core *core, const struct route_peer *peer,
 		      const struct packet_view *view)
 {
-	if (peer->neighbor && peer->neighbor->ipv4 == view->source_ipv4)
+	if (peer->neighbor && peer->neighbor->ipv4 == view->source_ipv4 &&
+	    !core->shared->local.is_shared)
 		neighbor_learn(peer->neighbor, packet_source_mac(view), core->now_ms);
 }
 

@@ -1,0 +1,153 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# Tests af_xdp beside the host. As in a cloud, each host has one interface with a /32 address, and only the router answers ARP:
+#
+#	namespace a, b or c                    namespace hub
+#	eth0 10.77.0.N/32 ------- veth ------- router and clients, 10.77.0.254
+# shellcheck source=tests/integration/lib.sh
+. "$(dirname "$0")/lib.sh"
+# shellcheck source=tests/integration/cluster_lib.sh
+. "$(dirname "$0")/cluster_lib.sh"
+# shellcheck source=tests/integration/copies_lib.sh
+. "$(dirname "$0")/copies_lib.sh"
+
+XDP=(--set data.port.kind=af_xdp)
+
+# hosts_create QUEUES HOST...
+hosts_create() {
+	local host number=0
+	net_create hub
+	in_net hub ip address add 10.77.0.254/32 dev lo
+	in_net hub sysctl -qw net.ipv4.ip_forward=1
+	for host in "${@:2}"; do
+		echo $((++number)) >"$WORK/$host.number"
+		net_create "$host"
+		link_create "$host" eth0 hub "to-$host" "$1"
+		# A veth leaves checksums unfinished, and a real wire does not.
+		in_net hub ethtool -K "to-$host" tx off >/dev/null
+		in_net hub ip route add "10.77.0.$number" dev "to-$host"
+		in_net "$host" ip address add "10.77.0.$number/32" dev eth0
+		in_net "$host" ip route add default via 10.77.0.254 dev eth0 onlink
+	done
+}
+
+xdp_start() {
+	node_launch "$1" "${XDP[@]}" "${@:2}"
+	wait_until $READY_S_MAX is_ready_or_gone "$1"
+	! logged "$1" 'cannot open an AF_XDP socket\|XDP program (Operation not permitted' || skip "this machine allows no AF_XDP"
+	node_is_ready "$1"
+}
+
+is_ready_or_gone() {
+	logged "$1" ' node: ready ' || node_is_gone "$1"
+}
+
+has_no_program() {
+	[[ $(in_net "$1" ip link show eth0) != *xdp* ]]
+}
+
+# Prints how many UDP datagrams the host's kernel has received and sent.
+kernel_datagrams() {
+	in_net "$1" cat /proc/net/snmp | awk '/^Udp: [0-9]/ { print $2 + $5 }'
+}
+
+# verified_load NETWORK
+verified_load() {
+	in_net "$1" "$BUILD/godwit-bench" --server 10.77.0.1 --load 5k --value-size 32-1200 --duration 0 --verify --sessions 16 \
+		--outstanding 64 --retries 50 --quiet >"$WORK/output" 2>&1 || fail "godwit-bench found faults"
+}
+
+# expect_refusal REGEX ARGUMENT...
+expect_refusal() {
+	expect_equal "exit code" "$(code_of in_net a timeout 60 "$GODWITD" "${NODE_DEFAULTS[@]}" "${XDP[@]}" "${@:2}")" 1
+	expect_match "message" "$(cat "$WORK/output")" "$1"
+}
+
+test_one_option_bypasses_the_kernel_and_the_host_goes_on() {
+	hosts_create 1 a
+	xdp_start a --set memcached.listen=10.77.0.1:11211 --set memcached.allow=10.77.0.0/24
+	logged a 'device=eth0 driver=xdp_native' || fail "XDP does not run in the driver"
+	verified_load hub
+	expect_equal "datagrams through the kernel" "$(kernel_datagrams a)" 0
+	ctl a --server 10.77.0.1 set key local >/dev/null
+	expect_match "answer over TCP" "$(printf 'get key\r\nquit\r\n' | in_net hub nc -w 60 10.77.0.1 11211)" local
+	node_signal a STOP
+	in_net hub ping -c 1 -W 60 10.77.0.1 >/dev/null || fail "a stopped node silences its host"
+	! has_no_program a || fail "ip shows no program"
+	node_kill a
+	wait_until 5 has_no_program a
+	xdp_start a
+	item a set key again >/dev/null
+	node_stop a
+}
+
+test_queues_and_workers_need_not_match() {
+	local workers before
+	hosts_create 3 a
+	for workers in 2 5; do
+		xdp_start a --set data.workers=$workers
+		in_net a ip link set eth0 down
+		in_net a ip link set eth0 up
+		in_net a ip route add default via 10.77.0.254 dev eth0 onlink
+		wait_until 10 item a set key value >/dev/null
+		before=$(kernel_datagrams a)
+		verified_load hub
+		expect_equal "datagrams through the kernel" "$(kernel_datagrams a)" "$before"
+		verified_load a
+		node_stop a
+	done
+}
+
+test_what_xdp_cannot_do_is_explained() {
+	hosts_create 1 a
+	in_net a ip link set eth0 mtu 9001
+	in_net hub ip link set to-a mtu 9001
+	xdp_start a --set data.port.xdp=generic
+	logged a 'driver=xdp_generic .* mtu=3826' || fail "the node has another mode or MTU"
+	item a set large "$(printf '%09000d' 7)" >/dev/null
+	expect_equal "large value" "$(item a get large)" "$(printf '%09000d' 7)"
+	expect_equal "datagrams through the kernel" "$(kernel_datagrams a)" 0
+	expect_refusal 'already has an XDP program' --set data.udp_port=7900 --set admin.listen=127.0.0.1:7781
+	node_stop a
+	expect_refusal "its MTU is 9001.*ip link set eth0 mtu 1500"
+	expect_refusal 'takes an MTU of 3826 at most' --set data.mtu=9000
+	expect_refusal 'finds no interface to share' --set data.address=10.77.0.9/24
+	has_no_program a || fail "a node that did not start has left its program"
+	expect_refusal "its MTU is 9001" --set data.port.device=eth0 --set data.address=10.77.0.9/24
+}
+
+member_start() {
+	xdp_start "$1" "${COPIES[@]}" --set node.name="$1" --set data.workers=2 --set cluster.listen="$(data_address "$1"):7800" \
+		--set cluster.insecure_bus=on --set cluster.join=10.77.0.1:7800 "${@:2}"
+}
+
+# Gossip and PINGs always go through the kernel. Writes to backups do so only until it has resolved the router.
+most_frames_bypass_the_kernel() {
+	local frames datagrams
+	datagrams=$(kernel_datagrams "$1")
+	frames=$(counter "$1" frames_transmitted)
+	wait_until 20 has_counted "$1" frames_transmitted $((frames + 5000))
+	[ $(($(kernel_datagrams "$1") - datagrams)) -lt 250 ]
+}
+
+test_three_routed_nodes_move_partitions_and_survive_a_kill() {
+	build_target "${BUILD#"$TOP"/}/tests/integration/history_client"
+	hosts_create 2 a b c
+	member_start a --set cluster.bootstrap=on
+	member_start b
+	wait_until 40 has_copies a 2
+	checked_load_start 3000
+	member_start c
+	wait_until 40 has_share c
+	wait_until 40 are_well a b c
+	wait_until 20 most_frames_bypass_the_kernel a
+	node_kill b
+	wait_until 10 owns a b 0
+	member_start b
+	wait_until 40 has_share b
+	wait_until 40 are_well a b c
+	checked_load_end
+	expect_match "outcome" "$OUTCOME" ' 0 failed, 0 unknown'
+}
+
+run_tests
