@@ -164,6 +164,9 @@ static int open_port(const struct building *b)
 		.step = dp->options.step,
 	};
 
+	if (port_thread_is_needed(&dp->options.port))
+		return port_thread_start(&dp->port_thread, &dp->port, &dp->options.port, &needs,
+					 b->failure);
 	return port_open(&dp->port, &dp->options.port, &needs, b->failure->text, b->failure->size);
 }
 
@@ -380,6 +383,22 @@ static int open_bells(const struct building *b)
 	return 0;
 }
 
+static void count_given_frames(const void *context, struct port_trial_counts *counts)
+{
+	const struct dataplane *dp = context;
+
+	for (uint16_t queue = 0; queue < dp->port->queues; queue++)
+		counts->given[queue] = core_counter_read(&dp->workers[queue].core->counters,
+							 COUNT_FRAMES_TRANSMITTED);
+}
+
+static int watch_port(const struct building *b)
+{
+	if (b->dataplane->port_thread)
+		port_thread_watch(b->dataplane->port_thread, count_given_frames, b->dataplane);
+	return 0;
+}
+
 /* ---- sizes ---- */
 
 uint32_t dataplane_writers_max(const struct dataplane_options *o)
@@ -412,6 +431,7 @@ int dataplane_create(struct dataplane **dataplane, const struct dataplane_option
 		{ "plan the index", plan_index },
 		{ "create the workers", create_workers },
 		{ "prepare the threads' sleep", open_bells },
+		{ "watch the port", watch_port },
 	};
 	const struct failure failure = { error, error_size };
 	struct building b = { rte_zmalloc(NULL, sizeof(*b.dataplane), RTE_CACHE_LINE_SIZE),
@@ -460,6 +480,7 @@ void dataplane_destroy(struct dataplane *dp)
 	if (!dp)
 		return;
 	dataplane_stop(dp);
+	port_thread_stop(dp->port_thread);
 	for (uint32_t i = 0; i < WORKER_COUNT_MAX; i++)
 		destroy_worker(&dp->workers[i]);
 	reclaim_destroy(dp->old_routes);
@@ -680,9 +701,10 @@ void dataplane_counters(const struct dataplane *dp, struct core_counters *sums)
 void dataplane_port_status(const struct dataplane *dp, struct dataplane_port_status *status)
 {
 	const struct port *port = dp->port;
+	struct port_thread *thread = dp->port_thread;
 	struct dataplane_link link;
 
-	port_link_read(port, &link);
+	dataplane_link(dp, &link);
 	*status = (struct dataplane_port_status){
 		/* an interface may take less than it did at the start */
 		.mtu = (uint16_t)RTE_MIN((uint32_t)port->mtu, link.mtu),
@@ -691,7 +713,8 @@ void dataplane_port_status(const struct dataplane *dp, struct dataplane_port_sta
 		.steers_by_flow_rule = port->steers_by_flow_rule,
 		.steering = (enum dataplane_steering)dp->steering,
 		.fails_to_wake = port_wake_is_possible(port->kind) && !port->wakes,
-		.rx_missed = port_rx_missed(port),
+		.rx_missed = thread ? port_thread_reading(thread).missed : port_rx_missed(port),
+		.driver_counters = thread ? port_thread_counters(thread) : NULL,
 		.unsegmented = port->datagrams ? port_datagrams_unsegmented(port->datagrams) : 0,
 	};
 	status->checks_checksums = port->rx_checks_checksums && !port->bypass;

@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "dataplane/net/network_list.h"
+#include "dataplane/net/port_counters.h"
 #include "dataplane/net/port_options.h"
 #include "dataplane/core/core_counters.h"
 #include "dataplane/core/partition_command.h"
@@ -203,6 +204,7 @@ struct dataplane_port_status {
 	bool fails_to_wake;       /* its kind can wake a worker, but that could not be set up */
 	uint64_t rx_missed;       /* lost or refused by the device before a worker saw them */
 	uint64_t unsegmented;     /* of a socket port: see port_datagrams_unsegmented() */
+	const struct port_counters *driver_counters; /* valid until the next call; NULL = there are none */
 };
 void dataplane_port_status(const struct dataplane *dataplane, struct dataplane_port_status *status);
 

@@ -7,12 +7,17 @@
 #include "dataplane/dataplane_state.h"
 #include "dataplane/net/packet_build.h"
 #include "dataplane/net/port_link.h"
-#include "dataplane/net/port_restart.h"
 #include "dataplane/core/core_outbox.h"
 
 void dataplane_link(const struct dataplane *dp, struct dataplane_link *link)
 {
-	port_link_read(dp->port, link);
+	if (dp->port->kind == PORT_PCI) {
+		port_link_describe(dp->port, link);
+		link->state = port_thread_reading(dp->port_thread).is_link_up ? PORT_LINK_UP
+									      : PORT_LINK_LOST;
+	} else {
+		port_link_read(dp->port, link);
+	}
 	link->rival_heard_ms = neighbor_heard(&dp->shared->rival, link->rival_mac);
 }
 
@@ -40,13 +45,17 @@ void dataplane_send_arp(struct dataplane *dp, enum dataplane_arp what)
 		dataplane_send_arp_by(dp, what, 0);
 }
 
-int dataplane_restart_port(struct dataplane *dp, char *error, size_t error_size)
+int dataplane_port_restarted(struct dataplane *dp, char *error, size_t error_size)
 {
-	int result;
+	struct port_reading reading;
 
-	if (!port_needs_restart(dp->port))
+	if (!dp->port_thread)
 		return 0;
-	result = port_restart(dp->port, error, error_size);
+	reading = port_thread_reading(dp->port_thread);
+	snprintf(error, error_size, "%s", reading.error);
+	if (reading.restarts == dp->port_restarts)
+		return reading.restart_result;
+	dp->port_restarts = reading.restarts;
 	dp->is_link_up = false; /* what is known of the queues is not sure any more */
-	return result < 0 ? result : 1;
+	return 1;
 }

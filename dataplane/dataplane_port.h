@@ -34,9 +34,9 @@ enum dataplane_queues {
 enum dataplane_queues dataplane_try_queues(struct dataplane *dataplane,
 					   const struct dataplane_link *link);
 
-/* Sets the card up again when it was reset. 1 when it did, 0 when there was no need, -errno with one line in 'error' when it failed: then the
- * next call tries again. The control thread.
+/* Returns 1 if the port's thread has set the card up again since the last call, -errno with one line in 'error' while its attempts fail,
+ * and otherwise 0. The control thread calls it.
  */
-int dataplane_restart_port(struct dataplane *dataplane, char *error, size_t error_size);
+int dataplane_port_restarted(struct dataplane *dataplane, char *error, size_t error_size);
 
 #endif

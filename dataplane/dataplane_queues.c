@@ -2,28 +2,22 @@
 /* Tries the port's queues, and acts on what was found. */
 #include "dataplane/dataplane_port.h"
 #include "dataplane/dataplane_state.h"
-#include "dataplane/net/port_restart.h"
 
 /* ---- transmit queues ---- */
-
-static void count_frames(const struct dataplane *dp, struct port_trial_counts *counts)
-{
-	counts->sent = port_device_stats(dp->port, 0).opackets;
-	for (uint16_t queue = 0; queue < dp->port->queues; queue++)
-		counts->given[queue] = core_counter_read(&dp->workers[queue].core->counters,
-							 COUNT_FRAMES_TRANSMITTED);
-}
 
 /* Goes on with the trial; true when it has just found dead queues. */
 static bool finds_dead_queues(struct dataplane *dp)
 {
 	enum port_trial_verdict verdict;
-	struct port_trial_counts counts = { 0 };
+	struct port_reading reading;
 
 	if (dp->trial.queue == dp->trial.queues || dp->port->transmit_queues < dp->port->queues)
 		return false;
-	count_frames(dp, &counts);
-	verdict = port_trial_look(&dp->trial, &counts);
+	reading = port_thread_reading(dp->port_thread);
+	if (reading.serial == dp->reading_serial)
+		return false;
+	dp->reading_serial = reading.serial;
+	verdict = port_trial_look(&dp->trial, &reading.frames);
 	if (verdict == PORT_TRIAL_GOES_ON)
 		dataplane_send_arp_by(dp, DATAPLANE_ARP_QUESTION, dp->trial.queue);
 	if (verdict != PORT_TRIAL_FAILED || dp->trial.queue == 0)
@@ -86,7 +80,7 @@ static enum dataplane_queues give_up_queues(struct dataplane *dp)
 	if (queues == 0)
 		queues = dp->queues_at_start;
 	if (queues != dp->port->queues)
-		port_restart_with(dp->port, queues);
+		port_thread_restart_with(dp->port_thread, queues);
 	return dp->is_network_to_blame ? DATAPLANE_QUEUES_CUT : DATAPLANE_QUEUES_LOST;
 }
 
@@ -123,7 +117,7 @@ static void begin_trials(struct dataplane *dp)
 	if (dp->queues_at_start == 0)
 		dp->queues_at_start = dp->port->queues;
 	if (dp->port->kind == PORT_PCI)
-		count_frames(dp, &counts);
+		counts = port_thread_reading(dp->port_thread).frames;
 	port_trial_start(&dp->trial, dp->port->queues, &counts);
 	port_probe_start(&dp->probe, (uint16_t)dp->options.worker_count, dp->port->queues);
 	count_requests(dp, &dp->requests, &dp->passed_on);

@@ -10,6 +10,7 @@
 #include "dataplane/dataplane.h"
 #include "dataplane/dataplane_port.h"
 #include "dataplane/net/port_probe.h"
+#include "dataplane/net/port_thread.h"
 #include "dataplane/net/port_trial.h"
 #include "dataplane/core/core_state.h"
 #include "storage/grace_thread.h"
@@ -32,6 +33,9 @@ struct dataplane {
 	struct dataplane_options options;
 	struct core_shared *shared;
 	struct port *port;
+	struct port_thread *port_thread; /* NULL = the port needs none */
+	uint64_t reading_serial;         /* of the thread's reading that the trial has seen last */
+	uint32_t port_restarts;          /* that have been reported */
 	struct item_memory *memory;
 	struct grace_period *period;
 	struct grace_thread *grace_thread;

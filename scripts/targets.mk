@@ -43,7 +43,12 @@ include scripts/checks.mk
 include scripts/systems.mk
 include tests/shapes/targets.mk
 
-INTEGRATION_BIN := $(patsubst %.c,$(BUILD)/%,$(wildcard tests/integration/*.c))
+INTEGRATION_BIN := $(patsubst %.c,$(BUILD)/%,$(wildcard tests/integration/*.c)) $(BUILD)/tests/card/mock_card.so
+
+$(BUILD)/tests/card/mock_card.so: tests/card/mock_card.c
+	@mkdir -p $(@D)
+	$(call say,CC,$<)
+	$(Q)$(CC) $(CFLAGS_TESTS) -shared -fPIC -o $@ $< $(dpdk_libs)
 
 # An interpreter that was built without a sanitizer cannot load a library with one.
 UNIT_PYTHON := $(if $(SANITIZE),,$(wildcard tests/unit/*/*/*/test_*.py))

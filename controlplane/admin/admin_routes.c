@@ -31,11 +31,11 @@ static json_t *port_json(const struct node_report *report)
 
 	snprintf(mac, sizeof(mac), "%02x:%02x:%02x:%02x:%02x:%02x", m[0], m[1], m[2], m[3], m[4],
 		 m[5]);
-	return json_pack("{ss ss ss si si sb sb ss sI}", "kind", report->port_kind, "device",
+	return json_pack("{ss ss ss si si sb sb ss sI ss}", "kind", report->port_kind, "device",
 			 port->device, "mac", mac, "mtu", port->mtu, "queues", port->queues,
 			 "link_up", port->link_up, "steers_by_flow_rule", port->steers_by_flow_rule,
 			 "steering", steering_name(port->steering), "rx_missed",
-			 (json_int_t)port->rx_missed);
+			 (json_int_t)port->rx_missed, "driver", port->driver);
 }
 
 static json_t *worker_json(const struct node_report *report, uint32_t index)
@@ -96,6 +96,16 @@ json_t *admin_status_json(const struct node_report *report)
 		"slow_paths", slow_paths_json(report), "workers", workers);
 }
 
+static json_t *driver_counters_json(const struct port_counters *counters)
+{
+	json_t *values = json_object();
+
+	for (uint32_t i = 0; counters && i < counters->count; i++)
+		json_object_set_new(values, counters->items[i].name,
+				    json_integer((json_int_t)counters->items[i].value));
+	return values;
+}
+
 json_t *admin_counters_json(const struct node_report *report)
 {
 	json_t *counters = json_array();
@@ -108,8 +118,9 @@ json_t *admin_counters_json(const struct node_report *report)
 						(json_int_t)counter->value, "per_second",
 						counter->per_second, "help", counter->help));
 	}
-	return json_pack("{sI so}", "uptime_ms", (json_int_t)report->uptime_ms, "counters",
-			 counters);
+	return json_pack("{sI so so}", "uptime_ms", (json_int_t)report->uptime_ms, "counters",
+			 counters, "driver_counters",
+			 driver_counters_json(report->port.driver_counters));
 }
 
 /* Reports are large: kept off the stack. */

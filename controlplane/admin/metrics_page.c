@@ -123,9 +123,20 @@ static void print_node(struct metrics_text *text, const struct node_report *repo
 	metrics_print(text, "godwit_port_missed_total %" PRIu64 "\n", report->port.rx_missed);
 }
 
+/* Most of these only grow, but a driver does not say which. */
+static void print_driver_counters(struct metrics_text *text, const struct port_counters *counters)
+{
+	metrics_begin(text, "godwit_port_driver_value", "gauge",
+		      "Extended counters of the driver of a pci or af_xdp port.");
+	for (uint32_t i = 0; counters && i < counters->count; i++)
+		metrics_print(text, "godwit_port_driver_value{name=\"%s\"} %" PRIu64 "\n",
+			      counters->items[i].name, counters->items[i].value);
+}
+
 void metrics_page_write(const struct node_report *report, struct metrics_text *text)
 {
 	print_node(text, report);
+	print_driver_counters(text, report->port.driver_counters);
 	print_workers(text, report);
 	print_counters(text, report);
 }

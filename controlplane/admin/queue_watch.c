@@ -7,7 +7,7 @@
 static void look_after_resets(struct queue_watch *watch, struct dataplane *dataplane)
 {
 	char error[ERROR_SIZE] = "";
-	int result = dataplane_restart_port(dataplane, error, sizeof(error));
+	int result = dataplane_port_restarted(dataplane, error, sizeof(error));
 
 	if (result > 0)
 		log_warning(watch->log, "port", "the network card was reset, and is set up again");

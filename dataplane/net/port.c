@@ -453,13 +453,11 @@ static void stop_devices_in_interrupt_thread(const struct port *port)
 	sem_destroy(&stopping.done);
 }
 
-void port_close(struct port *port)
+static void remove_devices(struct port *port)
 {
 	struct rte_device *devices[WORKER_COUNT_MAX] = { NULL };
 	struct rte_eth_dev_info info;
 
-	if (!port)
-		return;
 	port_restart_unwatch(port);
 	for (uint16_t i = 0; i < port->device_count; i++)
 		devices[i] =
@@ -472,6 +470,27 @@ void port_close(struct port *port)
 		if (devices[i])
 			rte_dev_remove(devices[i]);
 	}
+	port->device_count = 0;
+}
+
+int port_replace_devices(struct port_opening *o)
+{
+	int result;
+
+	remove_devices(o->port);
+	result = create_devices(o);
+	if (result == 0) {
+		__atomic_store_n(&o->port->is_removed, false, __ATOMIC_RELAXED);
+		port_restart_watch(o->port);
+	}
+	return result;
+}
+
+void port_close(struct port *port)
+{
+	if (!port)
+		return;
+	remove_devices(port);
 	for (uint16_t i = 0; i < port->socket_count; i++)
 		port_socket_close(&port->sockets[i]);
 	for (uint16_t i = 0; i < port->claim_count; i++)
@@ -536,7 +555,7 @@ uint64_t port_rx_missed(const struct port *port)
 	for (uint16_t i = 0; i < port->device_count; i++) {
 		struct rte_eth_stats stats = port_device_stats(port, i);
 
-		missed += stats.imissed + stats.ierrors + stats.rx_nombuf;
+		missed += port_stats_missed(&stats);
 	}
 	return missed;
 }

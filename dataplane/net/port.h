@@ -67,6 +67,7 @@ struct port {
 	uint16_t
 		open_queues; /* that may be polled: 0 while the card is set up again. Naturally atomic */
 	bool needs_restart; /* likewise; see port_restart.h */
+	bool is_removed;    /* likewise: the card has left the machine, and may come back */
 	uint16_t mtu;       /* bytes of IP packet */
 	uint8_t mac[6];
 	struct rte_mempool *pool;
@@ -120,7 +121,12 @@ bool port_link_is_up(const struct port *port);
 /* The counters of DPDK device 'index' of the port; zeros if its driver has none. Call this, never rte_eth_stats_get(). */
 struct rte_eth_stats port_device_stats(const struct port *port, uint16_t index);
 
-/* Frames the device or the kernel lost for want of descriptors or buffers, or refused. The control thread. */
+static inline uint64_t port_stats_missed(const struct rte_eth_stats *stats)
+{
+	return stats->imissed + stats->ierrors + stats->rx_nombuf;
+}
+
+/* Frames the device or the kernel lost for want of descriptors or buffers, or refused. One thread asks. */
 uint64_t port_rx_missed(const struct port *port);
 
 /* Receives up to 'count' frames of one queue. */

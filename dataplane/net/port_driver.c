@@ -4,20 +4,16 @@
 
 #include <dlfcn.h>
 #include <rte_common.h>
-#include <rte_version.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
-
-/* Of DPDK's yearly release with long support, which is the one that Debian has: 22.11 is 23. */
-#define ABI_VERSION (RTE_VER_YEAR + 1)
 
 static bool is_loaded(const char *plugin)
 {
 	char library[64];
 	void *handle;
 
-	snprintf(library, sizeof(library), "librte_%s.so.%d", plugin, ABI_VERSION);
+	snprintf(library, sizeof(library), "librte_%s.so.%d", plugin, PORT_DRIVER_ABI);
 	handle = dlopen(library, RTLD_LAZY | RTLD_NOLOAD);
 	if (handle)
 		dlclose(handle);
@@ -29,7 +25,7 @@ static void add_package(const char *plugin, char *packages, size_t size)
 {
 	size_t used = strlen(packages);
 
-	snprintf(packages + used, size - used, " librte-%s%d", plugin, ABI_VERSION);
+	snprintf(packages + used, size - used, " librte-%s%d", plugin, PORT_DRIVER_ABI);
 	for (char *at = packages + used; *at; at++) {
 		if (*at == '_')
 			*at = '-';

@@ -98,14 +98,20 @@ bool port_kernel_find(int fd, uint32_t index, struct port_kernel_interface *inte
 	return true;
 }
 
-struct port_kernel_queues port_kernel_queues(const char *name)
+int port_kernel_ethtool(const char *name, void *command)
 {
-	struct ethtool_channels channels = { .cmd = ETHTOOL_GCHANNELS };
 	struct ifreq ifreq;
 
 	interface_name(&ifreq, name);
-	ifreq.ifr_data = (char *)&channels;
-	if (interface_ioctl(SIOCETHTOOL, &ifreq) < 0 ||
+	ifreq.ifr_data = command;
+	return interface_ioctl(SIOCETHTOOL, &ifreq);
+}
+
+struct port_kernel_queues port_kernel_queues(const char *name)
+{
+	struct ethtool_channels channels = { .cmd = ETHTOOL_GCHANNELS };
+
+	if (port_kernel_ethtool(name, &channels) < 0 ||
 	    channels.combined_count + channels.rx_count == 0)
 		return (struct port_kernel_queues){ .receive = 1 };
 	return (struct port_kernel_queues){ channels.combined_count, channels.rx_count,

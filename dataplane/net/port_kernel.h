@@ -43,6 +43,9 @@ bool port_kernel_address(const char *name, uint32_t *ipv4, uint32_t *prefix);
 /* Tells whether the interface carries Ethernet frames. The loopback and most tunnels do not. */
 bool port_kernel_is_ethernet(const char *name);
 
+/* Runs a command of <linux/ethtool.h>, which calls the interface's driver. 0 or -errno. */
+int port_kernel_ethtool(const char *name, void *command);
+
 /* Receive queues that an interface spreads packets over. */
 struct port_kernel_queues {
 	/* that transmit as well; DPDK's AF_XDP can use more than one of these alone */

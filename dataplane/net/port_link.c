@@ -47,11 +47,16 @@ static enum port_link link_of_device(const struct port *port)
 	return PORT_LINK_LOST;
 }
 
-void port_link_read(const struct port *port, struct dataplane_link *link)
+void port_link_describe(const struct port *port, struct dataplane_link *link)
 {
 	*link = (struct dataplane_link){ .mtu = port->mtu, .mtu_used = port->mtu };
 	snprintf(link->device, sizeof(link->device), "%s", port->device);
 	if (port->datagrams)
 		link->room = port_datagrams_room(port->datagrams);
+}
+
+void port_link_read(const struct port *port, struct dataplane_link *link)
+{
+	port_link_describe(port, link);
 	link->state = port->interface ? link_of_interface(port, link) : link_of_device(port);
 }

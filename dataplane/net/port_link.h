@@ -38,4 +38,7 @@ struct dataplane_link {
  */
 void port_link_read(const struct port *port, struct dataplane_link *link);
 
+/* Fills all of 'link' but its state, and calls no driver. */
+void port_link_describe(const struct port *port, struct dataplane_link *link);
+
 #endif

@@ -21,4 +21,7 @@ struct port_opening {
 	struct port_rings rings;
 };
 
+/* Closes the devices of a card that was removed, and opens it anew. 0, or -errno with one line in o->failure while it is missing. */
+int port_replace_devices(struct port_opening *o);
+
 #endif

@@ -131,6 +131,7 @@ struct rte_eth_conf port_plan_conf(const struct rte_eth_dev_info *info, uint16_t
 		conf.rxmode.offloads |= CHECKSUMS_RX;
 	if ((info->tx_offload_capa & CHECKSUMS_TX) == CHECKSUMS_TX)
 		conf.txmode.offloads |= CHECKSUMS_TX;
+	conf.intr_conf.rmv = info->dev_flags && (*info->dev_flags & RTE_ETH_DEV_INTR_RMV);
 	if (queues > 1)
 		conf.rx_adv_conf.rss_conf.rss_hf = info->flow_type_rss_offloads & RSS_TYPES;
 	if (conf.rx_adv_conf.rss_conf.rss_hf)

@@ -5,9 +5,9 @@
 #include <dlfcn.h>
 #include <errno.h>
 #include <rte_ethdev.h>
-#include <rte_version.h>
 #include <stdio.h>
 
+#include "dataplane/net/port_driver.h"
 #include "dataplane/net/port_setup.h"
 
 static int on_reset(uint16_t id, enum rte_eth_event_type event, void *context, void *result)
@@ -15,8 +15,9 @@ static int on_reset(uint16_t id, enum rte_eth_event_type event, void *context, v
 	struct port *port = context;
 
 	(void)id;
-	(void)event;
 	(void)result;
+	if (event == RTE_ETH_EVENT_INTR_RMV)
+		__atomic_store_n(&port->is_removed, true, __ATOMIC_RELAXED);
 	__atomic_store_n(&port->needs_restart, true, __ATOMIC_RELAXED);
 	return 0;
 }
@@ -28,7 +29,7 @@ static void find_timers(struct port *port)
 	void *handle;
 	int (*init)(void);
 
-	snprintf(library, sizeof(library), "librte_timer.so.%d", RTE_VER_YEAR + 1);
+	snprintf(library, sizeof(library), "librte_timer.so.%d", PORT_DRIVER_ABI);
 	handle = dlopen(library, RTLD_NOW | RTLD_NOLOAD);
 	if (!handle)
 		return;
@@ -46,13 +47,15 @@ void port_restart_watch(struct port *port)
 	find_timers(port);
 	rte_eth_dev_callback_register(port->device_ids[0], RTE_ETH_EVENT_INTR_RESET, on_reset,
 				      port);
+	rte_eth_dev_callback_register(port->device_ids[0], RTE_ETH_EVENT_INTR_RMV, on_reset, port);
 }
 
 void port_restart_unwatch(struct port *port)
 {
-	if (port->kind == PORT_PCI && port->device_count > 0)
-		rte_eth_dev_callback_unregister(port->device_ids[0], RTE_ETH_EVENT_INTR_RESET,
-						on_reset, port);
+	if (port->kind != PORT_PCI || port->device_count == 0)
+		return;
+	rte_eth_dev_callback_unregister(port->device_ids[0], RTE_ETH_EVENT_INTR_RESET, on_reset, port);
+	rte_eth_dev_callback_unregister(port->device_ids[0], RTE_ETH_EVENT_INTR_RMV, on_reset, port);
 }
 
 bool port_needs_restart(const struct port *port)
@@ -83,8 +86,11 @@ static int pause_workers(struct port_opening *o)
 static int stop_device(struct port_opening *o)
 {
 	uint16_t id = o->port->device_ids[0];
-	int result = rte_eth_dev_reset(id);
+	int result;
 
+	if (__atomic_load_n(&o->port->is_removed, __ATOMIC_RELAXED))
+		return port_replace_devices(o);
+	result = rte_eth_dev_reset(id);
 	if (result == -ENOTSUP)
 		result = rte_eth_dev_stop(id);
 	return result < 0 ? port_setup_failed(o, result, "reset") : 0;

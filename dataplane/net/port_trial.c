@@ -5,6 +5,8 @@
 void port_trial_start(struct port_trial *trial, uint16_t queues,
 		      const struct port_trial_counts *counts)
 {
+	if (queues > PORT_TRIAL_QUEUES_MAX)
+		queues = PORT_TRIAL_QUEUES_MAX;
 	*trial = (struct port_trial){ .queues = queues, .last = *counts };
 }
 

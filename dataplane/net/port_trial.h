@@ -13,6 +13,9 @@
 /* One that is never alone is believed after so many. */
 #define PORT_TRIAL_LOOKS_MAX 50u
 
+/* Some drivers add only the first 16 queues to the card's count (bnxt), so later queues are not tried. */
+#define PORT_TRIAL_QUEUES_MAX 16u
+
 /* What was counted up to now. */
 struct port_trial_counts {
 	uint64_t given[WORKER_COUNT_MAX]; /* frames, by queue */

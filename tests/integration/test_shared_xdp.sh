@@ -51,6 +51,11 @@ kernel_datagrams() {
 	in_net "$1" cat /proc/net/snmp | awk '/^Udp: [0-9]/ { print $2 + $5 }'
 }
 
+# has_driver_counter HOST NAME: tells whether it is above 0.
+has_driver_counter() {
+	ctl "$1" -o json counters | grep -q "\"$2\": [1-9]"
+}
+
 # verified_load NETWORK
 verified_load() {
 	in_net "$1" "$BUILD/godwit-bench" --server 10.77.0.1 --load 5k --value-size 32-1200 --duration 0 --verify --sessions 16 \
@@ -69,6 +74,8 @@ test_one_option_bypasses_the_kernel_and_the_host_goes_on() {
 	logged a 'device=eth0 driver=xdp_native' || fail "XDP does not run in the driver"
 	verified_load hub
 	expect_equal "datagrams through the kernel" "$(kernel_datagrams a)" 0
+	wait_until 10 has_driver_counter a node_xdp_sent
+	wait_until 10 has_driver_counter a rx_queue_0_xdp_redirect
 	ctl a --server 10.77.0.1 set key local >/dev/null
 	expect_match "answer over TCP" "$(printf 'get key\r\nquit\r\n' | in_net hub nc -w 60 10.77.0.1 11211)" local
 	node_signal a STOP

@@ -76,6 +76,15 @@ static void a_queue_that_is_never_alone_is_believed(void)
 	CU_ASSERT_EQUAL(looks, 1 + PORT_TRIAL_LOOKS_MAX);
 }
 
+static void queues_that_a_driver_may_not_count_are_not_tried(void)
+{
+	const struct card card = { .queues = 20, .real = 16 };
+	uint32_t looks;
+
+	working_queues(&card, &looks);
+	CU_ASSERT_EQUAL(looks, 16);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -83,6 +92,7 @@ int main(void)
 		UNIT_TEST(a_queue_that_the_card_does_not_have_is_found),
 		UNIT_TEST(a_counter_that_lags_condemns_no_queue),
 		UNIT_TEST(a_queue_that_is_never_alone_is_believed),
+		UNIT_TEST(queues_that_a_driver_may_not_count_are_not_tried),
 		{ NULL, NULL },
 	};
 

@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The thread that calls a card's driver. Such a call can take seconds, and the control thread must go on gossiping. */
+#ifndef DATAPLANE_NET_PORT_THREAD_H
+#define DATAPLANE_NET_PORT_THREAD_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "dataplane/net/failure.h"
+#include "dataplane/net/port.h"
+#include "dataplane/net/port_counters.h"
+#include "dataplane/net/port_trial.h"
+
+/* The thread opens the port, because DPDK runs a driver's timers only in the thread that started the card. It then reads the link and
+ * the counters again and again, and sets the card up anew after a reset or a removal.
+ *
+ * Thread safety: the control thread calls these functions. Only start and stop wait for the driver.
+ */
+struct port_thread;
+
+/* This is what the thread has found out last. */
+struct port_reading {
+	bool is_link_up; /* false while the card is set up again */
+	uint64_t missed; /* see port_rx_missed() */
+	uint64_t serial; /* grows each time that 'frames' is read */
+	struct port_trial_counts frames;
+	uint32_t restarts;  /* that have succeeded */
+	int restart_result; /* of the last attempt: 0, or -errno with one line in 'error' */
+	char error[512];
+};
+
+/* Fills counts->given. The thread calls it right after it has read counts->sent, so both are of the same moment. */
+typedef void port_count_fn(const void *context, struct port_trial_counts *counts);
+
+/* The other kinds of port never ask hardware. Pure. */
+static inline bool port_thread_is_needed(const struct port_options *options)
+{
+	return options->kind == PORT_PCI || options->kind == PORT_AF_XDP || options->bypass;
+}
+
+/* Works like port_open(). The caller stops '*thread' in the end, also after a failure, and closes '*port' after that. */
+int port_thread_start(struct port_thread **thread, struct port **port,
+		      const struct port_options *options, const struct port_needs *needs,
+		      const struct failure *failure);
+
+/* Lets the thread begin its rounds. 'context' must live until port_thread_stop(). */
+void port_thread_watch(struct port_thread *thread, port_count_fn *count_given, const void *context);
+
+/* Accepts NULL. */
+void port_thread_stop(struct port_thread *thread);
+
+struct port_reading port_thread_reading(struct port_thread *thread);
+
+/* The counters are about a second old. The next call overwrites them. */
+const struct port_counters *port_thread_counters(struct port_thread *thread);
+
+/* Asks the thread to set the card up again, as port_restart_with() describes. */
+void port_thread_restart_with(struct port_thread *thread, uint16_t queues);
+
+#endif

@@ -1,0 +1,352 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A network card for tests, with the known quirks of real drivers. It is preloaded into an unchanged godwitd.
+ *
+ * Debian has no headers for writing a DPDK driver. So the card wraps DPDK's public functions around the null driver, and carries its
+ * frames over the veth "card". The folder $MOCK_CARD controls it: a quirk is on while a file of its name is there.
+ */
+#include <arpa/inet.h>
+#include <dlfcn.h>
+#include <fcntl.h>
+#include <linux/if_ether.h>
+#include <linux/if_packet.h>
+#include <net/if.h>
+#include <rte_alarm.h>
+#include <rte_ethdev.h>
+#include <rte_flow.h>
+#include <rte_timer.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "dataplane/net/packet_format.h"
+#include "dataplane/wire/wire_codec.h"
+
+#define REAL(name) ((__typeof__(&(name)))dlsym(RTLD_NEXT, #name))
+#define QUEUES_MAX 64
+#define POLL_US 20000
+
+enum quirk {
+	COUNTS_16,
+	NO_COUNTS,
+	OVERRUNS,
+	NO_RULE_0,
+	IGNORES_RULES,
+	NO_HASH,
+	POWER_OF_2,
+	MUTE_QUEUES,
+	HANGS_IN_COUNT,
+	HANGS_IN_RESET,
+	FAULT,
+	REMOVED,
+	KERNEL_MTU
+};
+
+static const char *const quirk_names[] = {
+	[COUNTS_16] = "counts_16",           /* bnxt sums only 16 queues. */
+	[NO_COUNTS] = "no_counts",           /* gve in DPDK 22.11 has no counters. */
+	[OVERRUNS] = "overruns",             /* af_xdp writes counters beyond 16 queues. */
+	[NO_RULE_0] = "no_rule_0",           /* bnxt refuses a rule for queue 0. */
+	[IGNORES_RULES] = "ignores_rules",   /* QEMU's igb accepts rules and ignores them. */
+	[NO_HASH] = "no_hash",               /* virtio may have neither rules nor a hash. */
+	[POWER_OF_2] = "power_of_2",         /* vmxnet3 refuses other numbers of queues. */
+	[MUTE_QUEUES] = "mute_queues",       /* Old e1000 cards send only on queue 0. */
+	[HANGS_IN_COUNT] = "hangs_in_count", /* ENA can take seconds for its counters. */
+	[HANGS_IN_RESET] = "hangs_in_reset", /* iavf can take 40 s for a reset. */
+	[FAULT] = "fault",                   /* ENA's timer asks for a reset, which ends this. */
+	[REMOVED] = "removed",               /* A host takes a virtual function away. */
+	[KERNEL_MTU] = "kernel_mtu",         /* mlx5 has the MTU of the kernel's interface. */
+};
+
+static struct {
+	int folder;
+	uint16_t id;
+	uint16_t queues;
+	int sockets[QUEUES_MAX]; /* each gets all frames, and its queue picks its own */
+	uint16_t rule_ports[QUEUES_MAX];
+	uint64_t sent[QUEUES_MAX];
+	bool has_hash;
+	bool is_mute;
+	bool is_faulty;  /* the card is deaf until it is reset */
+	bool is_removed; /* the card is deaf until it is opened again */
+	bool tells_removal;
+	struct rte_timer watchdog;
+	rte_eth_dev_cb_fn listeners[RTE_ETH_EVENT_MAX];
+	void *listener_context;
+} card;
+
+static bool has(enum quirk quirk)
+{
+	return faccessat(card.folder, quirk_names[quirk], F_OK, 0) == 0;
+}
+
+static void leave_note(const char *name)
+{
+	close(openat(card.folder, name, O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
+}
+
+static void note_caller(void)
+{
+	if (gettid() == getpid())
+		leave_note("called_by_control_thread");
+}
+
+static void hang_while(enum quirk quirk)
+{
+	note_caller();
+	for (; has(quirk); usleep(POLL_US))
+		leave_note("hanging");
+	unlinkat(card.folder, "hanging", 0);
+}
+
+/* ---- events ---- */
+
+int rte_eth_dev_callback_register(uint16_t id __rte_unused, enum rte_eth_event_type event,
+				  rte_eth_dev_cb_fn listener, void *context)
+{
+	card.listener_context = context;
+	card.listeners[event] = listener;
+	return 0;
+}
+
+static void tell(enum rte_eth_event_type event)
+{
+	if (card.listeners[event])
+		card.listeners[event](card.id, event, card.listener_context, NULL);
+}
+
+static void look_for_fault(struct rte_timer *timer __rte_unused, void *context __rte_unused)
+{
+	card.is_faulty = has(FAULT);
+	if (card.is_faulty)
+		tell(RTE_ETH_EVENT_INTR_RESET);
+}
+
+static void look_for_removal(void *context)
+{
+	card.is_removed = has(REMOVED);
+	if (!card.is_removed)
+		rte_eal_alarm_set(POLL_US, look_for_removal, context);
+	else if (card.tells_removal)
+		tell(RTE_ETH_EVENT_INTR_RMV);
+}
+
+/* ---- frames ---- */
+
+static uint16_t queue_of(const uint8_t *frame)
+{
+	if (card.queues < 2 || wire_get_u16(frame + PACKET_AT_ETHERTYPE) != PACKET_ETHERTYPE_IPV4)
+		return 0;
+	for (uint16_t queue = 0; queue < card.queues; queue++) {
+		if (card.rule_ports[queue] == wire_get_u16(frame + PACKET_AT_UDP_DESTINATION))
+			return queue;
+	}
+	return card.has_hash ? wire_get_u16(frame + PACKET_AT_UDP_SOURCE) % card.queues : 0;
+}
+
+/* The null driver has filled 'mbufs' with empty buffers. */
+static uint16_t receive(uint16_t id __rte_unused, uint16_t queue, struct rte_mbuf **mbufs,
+			uint16_t count, uint16_t room __rte_unused, void *context __rte_unused)
+{
+	uint16_t received = 0;
+
+	while (received < count) {
+		struct rte_mbuf *mbuf = mbufs[received];
+		uint8_t *frame = rte_pktmbuf_mtod(mbuf, uint8_t *);
+		ssize_t size = recv(card.sockets[queue], frame, mbuf->buf_len - mbuf->data_off,
+				    MSG_DONTWAIT);
+
+		if (size < 0)
+			break;
+		mbuf->pkt_len = mbuf->data_len = (uint16_t)size;
+		if (!card.is_faulty && !card.is_removed && queue_of(frame) == queue)
+			received++;
+	}
+	rte_pktmbuf_free_bulk(mbufs + received, count - received);
+	return received;
+}
+
+/* The null driver frees the buffers afterwards. */
+static uint16_t transmit(uint16_t id __rte_unused, uint16_t queue, struct rte_mbuf **mbufs,
+			 uint16_t count, void *context __rte_unused)
+{
+	if (card.is_mute && queue > 0)
+		return count;
+	for (uint16_t i = 0; i < count; i++)
+		send(card.sockets[queue], rte_pktmbuf_mtod(mbufs[i], void *), mbufs[i]->data_len,
+		     0);
+	card.sent[queue] += count;
+	return count;
+}
+
+static void connect_queue(uint16_t queue)
+{
+	const struct sockaddr_ll address = { .sll_family = AF_PACKET,
+					     .sll_protocol = htons(ETH_P_ALL),
+					     .sll_ifindex = (int)if_nametoindex("card") };
+	const int on = 1;
+	int fd = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, 0);
+
+	if (setsockopt(fd, SOL_PACKET, PACKET_IGNORE_OUTGOING, &on, sizeof(on)) < 0 ||
+	    bind(fd, (const struct sockaddr *)&address, sizeof(address)) < 0)
+		abort();
+	card.sockets[queue] = fd;
+	rte_eth_add_rx_callback(card.id, queue, receive, NULL);
+	rte_eth_add_tx_callback(card.id, queue, transmit, NULL);
+}
+
+/* ---- setting up ---- */
+
+/* The node asks for huge pages and physical addresses, and this card needs neither. */
+int rte_eal_init(int argc, char **argv)
+{
+	char *plain[] = { argv[0],          NULL,     "--no-huge", "--no-shconf", "--no-pci",
+			  "--no-telemetry", "-m1024", NULL };
+	const char *folder = getenv("MOCK_CARD");
+
+	if (!folder)
+		abort();
+	card.folder = open(folder, O_DIRECTORY | O_CLOEXEC);
+	for (int i = 1; i < argc; i++) {
+		if (strstr(argv[i], "--lcores="))
+			plain[1] = argv[i];
+	}
+	return REAL(rte_eal_init)(RTE_DIM(plain) - 1, plain);
+}
+
+int rte_eal_hotplug_add(const char *bus __rte_unused, const char *name __rte_unused,
+			const char *arguments __rte_unused)
+{
+	if (has(REMOVED))
+		return -ENODEV;
+	look_for_removal(NULL);
+	memset(card.listeners, 0, sizeof(card.listeners));
+	return REAL(rte_eal_hotplug_add)("vdev", "net_null0", "");
+}
+
+int rte_eth_dev_get_port_by_name(const char *name __rte_unused, uint16_t *id)
+{
+	return REAL(rte_eth_dev_get_port_by_name)("net_null0", id);
+}
+
+int rte_eth_dev_info_get(uint16_t id, struct rte_eth_dev_info *info)
+{
+	static const uint32_t flags = RTE_ETH_DEV_INTR_RMV;
+	int result = REAL(rte_eth_dev_info_get)(id, info);
+
+	info->driver_name = "net_mock";
+	info->dev_flags = &flags;
+	info->if_index = has(KERNEL_MTU) ? if_nametoindex("card") : 0;
+	if (has(NO_HASH))
+		info->flow_type_rss_offloads = 0;
+	return result;
+}
+
+int rte_eth_macaddr_get(uint16_t id __rte_unused, struct rte_ether_addr *mac)
+{
+	return rte_ether_unformat_addr("02:00:00:00:00:02", mac);
+}
+
+int rte_eth_dev_configure(uint16_t id, uint16_t queues, uint16_t transmit_queues,
+			  const struct rte_eth_conf *wanted)
+{
+	struct rte_eth_conf conf = *wanted;
+
+	if (has(POWER_OF_2) && !rte_is_power_of_2(queues))
+		return -EINVAL;
+	card.id = id;
+	card.queues = queues;
+	card.has_hash = conf.rxmode.mq_mode == RTE_ETH_MQ_RX_RSS;
+	card.is_mute = has(MUTE_QUEUES);
+	card.tells_removal = conf.intr_conf.rmv;
+	conf.intr_conf.rmv = 0;
+	rte_flow_flush(id, NULL);
+	return REAL(rte_eth_dev_configure)(id, queues, transmit_queues, &conf);
+}
+
+/* Like ENA's, the timer belongs to the thread that starts the card. */
+int rte_eth_dev_start(uint16_t id)
+{
+	for (uint16_t queue = 0; queue < card.queues; queue++) {
+		if (card.sockets[queue] == 0)
+			connect_queue(queue);
+	}
+	rte_timer_subsystem_init();
+	rte_timer_reset(&card.watchdog, rte_get_timer_hz() / 10, PERIODICAL, rte_lcore_id(),
+			look_for_fault, NULL);
+	return REAL(rte_eth_dev_start)(id);
+}
+
+int rte_eth_dev_reset(uint16_t id)
+{
+	hang_while(HANGS_IN_RESET);
+	unlinkat(card.folder, quirk_names[FAULT], 0);
+	card.is_faulty = false;
+	return rte_eth_dev_stop(id);
+}
+
+struct rte_flow *rte_flow_create(uint16_t id __rte_unused,
+				 const struct rte_flow_attr *attributes __rte_unused,
+				 const struct rte_flow_item pattern[],
+				 const struct rte_flow_action actions[],
+				 struct rte_flow_error *error __rte_unused)
+{
+	const struct rte_flow_action_queue *queue = actions[0].conf;
+	const struct rte_flow_item_udp *udp = pattern[2].spec;
+
+	if (has(NO_HASH) || (has(NO_RULE_0) && queue->index == 0))
+		return NULL;
+	if (!has(IGNORES_RULES))
+		card.rule_ports[queue->index] = ntohs(udp->hdr.dst_port);
+	return (struct rte_flow *)&card;
+}
+
+int rte_flow_flush(uint16_t id __rte_unused, struct rte_flow_error *error __rte_unused)
+{
+	memset(card.rule_ports, 0, sizeof(card.rule_ports));
+	return 0;
+}
+
+/* ---- questions ---- */
+
+int rte_eth_link_get_nowait(uint16_t id, struct rte_eth_link *link)
+{
+	note_caller();
+	return REAL(rte_eth_link_get_nowait)(id, link);
+}
+
+/* The count of missed frames tells a test how often the node has asked. */
+int rte_eth_stats_get(uint16_t id __rte_unused, struct rte_eth_stats *stats)
+{
+	static uint64_t calls;
+	uint32_t counted = has(COUNTS_16) ? 16 : QUEUES_MAX;
+
+	hang_while(HANGS_IN_COUNT);
+	if (has(NO_COUNTS))
+		return -ENOTSUP;
+	*stats = (struct rte_eth_stats){ .imissed = ++calls };
+	for (uint32_t queue = 0; queue < counted; queue++)
+		stats->opackets += card.sent[queue];
+	if (has(OVERRUNS))
+		memset((char *)stats + offsetof(struct rte_eth_stats, q_obytes), 0xff,
+		       QUEUES_MAX * sizeof(uint64_t));
+	return 0;
+}
+
+static const struct rte_eth_xstat_name extended_names[] = { { "pps_allowance_exceeded" },
+							    { "odd \"name\"" },
+							    { "odd \"name\"" } };
+
+int rte_eth_xstats_get_names(uint16_t id __rte_unused, struct rte_eth_xstat_name *names,
+			     unsigned count)
+{
+	if (count >= RTE_DIM(extended_names))
+		memcpy(names, extended_names, sizeof(extended_names));
+	return has(NO_COUNTS) ? -ENOTSUP : (int)RTE_DIM(extended_names);
+}
+
+int rte_eth_xstats_get(uint16_t id __rte_unused, struct rte_eth_xstat *values, unsigned count)
+{
+	hang_while(HANGS_IN_COUNT);
+	for (uint32_t i = 0; i < count; i++)
+		values[i] = (struct rte_eth_xstat){ i, 41 + i };
+	return RTE_DIM(extended_names);
+}

@@ -1,0 +1,152 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# Tests the pci port on the mock card. tests/card/mock_card.c has the table of its quirks.
+#
+#	node 10.77.0.2 on the mock card --- veth "card" --- veth "wire" 10.77.0.1, with the clients
+# shellcheck source=tests/integration/lib.sh
+. "$(dirname "$0")/lib.sh"
+
+GODWITD=$TOP/tests/card/godwitd
+CARD=(--set data.port.kind=pci --set data.port.device=0000:7f:00.0)
+
+card_create() {
+	build_target "${BUILD#"$TOP"/}/tests/card/mock_card.so"
+	export MOCK_CARD=$WORK/card MOCK_BUILD=$BUILD
+	DEVICE=$MOCK_CARD/bus/pci/devices/0000:7f:00.0
+	PAGES=$MOCK_CARD/mm/hugepages/hugepages-2048kB
+	mkdir -p "$DEVICE" "$PAGES"
+	ln -s uio_pci_generic "$DEVICE/driver"
+	echo 4096 >"$PAGES/free_hugepages"
+	net_create a
+	link_create a card a wire
+	in_net a ip address add $HOST_ADDRESS/24 dev wire
+	in_net a ip link set card arp off
+	in_net a ethtool -K wire tx off >/dev/null
+}
+
+quirks_on() {
+	(cd "$MOCK_CARD" && touch "$@")
+}
+
+quirks_off() {
+	(cd "$MOCK_CARD" && rm "$@")
+}
+
+# card_start WORKERS
+card_start() {
+	node_start a "${CARD[@]}" --set data.workers="$1"
+}
+
+card_stop() {
+	[ ! -e "$MOCK_CARD/called_by_control_thread" ] || fail "the control thread has called the driver"
+	node_stop a
+}
+
+verified_load() {
+	in_net a "$BUILD/godwit-bench" --server $NODE_ADDRESS --load 1500 --duration 0 --verify --outstanding 64 --retries 50 --quiet \
+		>"$WORK/output" 2>&1 || fail "godwit-bench found faults"
+}
+
+# port_has FIELD VALUE
+port_has() {
+	ctl a -o json status | grep -qE "\"$1\": \"?$2\"?,?\$"
+}
+
+metrics() {
+	in_net a curl -s -m 60 http://127.0.0.1:7780/metrics
+}
+
+has_metric() {
+	metrics | grep -qxF "$1"
+}
+
+# expect_card QUIRKS WORKERS QUEUES STEERING_AS_SET_UP STEERING_AS_FOUND
+expect_card() {
+	local quirks
+	read -r -a quirks <<<"$1"
+	quirks_on "${quirks[@]}"
+	card_start "$2"
+	logged a "driver=net_mock .* queues=$3 workers=$2 steering=$4" || fail "$1: the card was set up otherwise"
+	wait_until 10 is_steering_under_load "$5"
+	card_stop
+	quirks_off "${quirks[@]}"
+}
+
+is_steering_under_load() {
+	verified_load
+	port_has steering "$1"
+}
+
+test_cards_with_quirks_serve() {
+	card_create
+	expect_card overruns 2 2 rules right
+	expect_card ignores_rules 2 2 rules mixed
+	expect_card no_rule_0 2 2 hash mixed
+	expect_card "no_hash no_counts power_of_2" 3 2 hash unknown
+}
+
+test_the_node_goes_on_while_the_driver_hangs() {
+	card_create
+	card_start 2
+	wait_until 10 has_metric 'godwit_port_driver_value{name="pps_allowance_exceeded"} 41'
+	expect_equal "a name that occurs twice" "$(metrics | grep odd_)" 'godwit_port_driver_value{name="odd__name_"} 42'
+	quirks_on hangs_in_count
+	wait_until 10 test -e "$MOCK_CARD/hanging"
+	port_has link_up true || fail "the node gives no status while the driver counts"
+	verified_load
+	quirks_on hangs_in_reset fault
+	quirks_off hangs_in_count
+	wait_until 10 port_has link_up false
+	quirks_off hangs_in_reset
+	wait_until 10 logged a 'was reset, and is set up again'
+	verified_load
+	card_stop
+}
+
+test_a_card_is_removed_and_comes_back() {
+	card_create
+	card_start 2
+	ctl a --server $NODE_ADDRESS set key kept >/dev/null
+	quirks_on removed
+	wait_until 10 logged a 'cannot be set up again yet'
+	port_has link_up false || fail "a missing card has a link"
+	quirks_off removed
+	wait_until 10 port_has link_up true
+	expect_equal "value" "$(ctl a --server $NODE_ADDRESS get key)" kept
+	quirks_on removed
+	wait_until 10 port_has link_up false
+	card_stop
+}
+
+# The mock card reports its number of readings as missed frames. A trial takes under 60 readings to give up the 17th queue.
+test_queues_beyond_the_counted_sixteen_are_kept() {
+	card_create
+	quirks_on counts_16
+	card_start 17
+	wait_until 60 port_has rx_missed '([6-9][0-9]|[0-9]{3,})'
+	! logged a 'fewer working queues' || fail "working queues were given up"
+	card_stop
+}
+
+test_queues_that_send_nothing_are_given_up() {
+	card_create
+	quirks_on mute_queues
+	card_start 2
+	wait_until 20 logged a 'fewer working queues'
+	verified_load
+	card_stop
+}
+
+test_a_card_that_the_kernel_shares_has_its_mtu() {
+	card_create
+	in_net a ip link set card mtu 9000
+	in_net a ip link set wire mtu 9000
+	quirks_on kernel_mtu
+	card_start 1
+	port_has mtu 9000 || fail "the port has another MTU"
+	ctl a --server $NODE_ADDRESS set large "$(printf '%08000d' 7)" >/dev/null
+	expect_equal "value" "$(ctl a --server $NODE_ADDRESS get large)" "$(printf '%08000d' 7)"
+	card_stop
+}
+
+run_tests
