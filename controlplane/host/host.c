@@ -155,6 +155,36 @@ static void read_cpus(struct host *host)
 	}
 }
 
+/* Workers get isolated CPUs first, and higher numbers before lower ones. */
+static bool is_taken_before(const struct host *host, uint16_t cpu, uint16_t other)
+{
+	return host->is_isolated[cpu] == host->is_isolated[other] ? cpu > other
+								  : host->is_isolated[cpu];
+}
+
+void host_note_siblings(struct host *host, uint16_t cpu, const bool is_sibling[HOST_CPU_MAX])
+{
+	for (uint32_t i = 0; i < host->cpu_count; i++) {
+		if (is_sibling[host->cpus[i]] && is_taken_before(host, host->cpus[i], cpu))
+			host->is_second_thread[cpu] = true;
+	}
+}
+
+static void read_siblings(struct host *host)
+{
+	char path[96];
+
+	for (uint32_t i = 0; i < host->cpu_count; i++) {
+		bool is_sibling[HOST_CPU_MAX] = { false };
+		uint16_t cpu = host->cpus[i];
+
+		snprintf(path, sizeof(path),
+			 "/sys/devices/system/cpu/cpu%u/topology/thread_siblings_list", cpu);
+		mark_cpus_of_file(is_sibling, path);
+		host_note_siblings(host, cpu, is_sibling);
+	}
+}
+
 static void read_nodes(struct host *host)
 {
 	char path[64];
@@ -246,6 +276,7 @@ void host_read(struct host *host)
 	memset(host, 0, sizeof(*host));
 	host->nic_node = -1;
 	read_cpus(host);
+	read_siblings(host);
 	read_nodes(host);
 	if (!file)
 		return;

@@ -21,6 +21,7 @@ struct host {
 	bool is_isolated
 		[HOST_CPU_MAX]; /* kept free of other processes: the scheduler moves no thread there, or away */
 	uint8_t node_of[HOST_CPU_MAX]; /* of NUMA */
+	bool is_second_thread[HOST_CPU_MAX]; /* its core also has a CPU that workers get first */
 	int nic_node;                  /* of the network card; -1 = not told, or there is none */
 	bool nic_needs_physical;       /* DPDK must give it physical addresses, see port_pci.h */
 	bool nic_locks_memory;         /* the kernel locks DPDK's memory for it ... */
@@ -46,6 +47,9 @@ void host_read_huge_pages(struct host *host, const char *root);
 
 /* Marks the CPUs of a list as the kernel writes it, "0-3,6". */
 void host_mark_cpus(bool marks[HOST_CPU_MAX], const char *list);
+
+/* Decides whether 'cpu' is a second thread, given the CPUs of its core. */
+void host_note_siblings(struct host *host, uint16_t cpu, const bool is_sibling[HOST_CPU_MAX]);
 
 /* Takes what is known of the card behind a port, which may have none. */
 void host_read_nic(struct host *host, const struct options *options);

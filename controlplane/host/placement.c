@@ -5,6 +5,8 @@
 #include <stdbool.h>
 #include <string.h>
 
+#define RANK_COUNT 8u
+
 static bool is_near(const struct host *host, uint16_t cpu)
 {
 	return host->nic_node < 0 || host->node_of[cpu] == host->nic_node;
@@ -13,7 +15,8 @@ static bool is_near(const struct host *host, uint16_t cpu)
 /* Of a CPU for a worker: 0 is best. */
 static uint32_t rank(const struct host *host, uint16_t cpu)
 {
-	return (host->is_isolated[cpu] ? 0u : 2u) + (is_near(host, cpu) ? 0u : 1u);
+	return (host->is_isolated[cpu] ? 0u : 4u) + (host->is_second_thread[cpu] ? 2u : 0u) +
+	       (is_near(host, cpu) ? 0u : 1u);
 }
 
 static void choose_workers(struct placement *placement, const struct host *host,
@@ -22,7 +25,7 @@ static void choose_workers(struct placement *placement, const struct host *host,
 	bool is_taken[HOST_CPU_MAX] = { false };
 	uint32_t taken = 0, worker = 0;
 
-	for (uint32_t r = 0; r < 4; r++) {
+	for (uint32_t r = 0; r < RANK_COUNT; r++) {
 		for (uint32_t i = host->cpu_count; i-- > 0 && taken < worker_count;) {
 			is_taken[i] |= rank(host, host->cpus[i]) == r;
 			taken += rank(host, host->cpus[i]) == r;

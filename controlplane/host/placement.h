@@ -8,7 +8,7 @@
 #include "controlplane/config/options.h"
 #include "controlplane/host/host.h"
 
-/* Pinned workers have a CPU each, the operator's choice or the best there are: isolated ones, then those of the network card's NUMA node, then
+/* Pinned workers have a CPU each, the operator's choice or the best there are: isolated ones, then one of each core, then those of the network card's NUMA node, then
  * the last ones. The control thread, and those that it starts, share others: never isolated ones while there are any, as the scheduler
  * would leave all of them on one.
  */

@@ -86,6 +86,21 @@ static void threads_that_share_keep_off_isolated_cpus(void)
 	CU_ASSERT_EQUAL(placement.control[3], 3);
 }
 
+static void each_core_gets_a_worker_before_any_gets_two(void)
+{
+	struct host host = two_sockets(0);
+
+	for (uint16_t cpu = 0; cpu < 16; cpu++) {
+		bool is_sibling[HOST_CPU_MAX] = { false };
+
+		is_sibling[cpu] = is_sibling[cpu ^ 1] = true;
+		host_note_siblings(&host, cpu, is_sibling);
+	}
+	expect(&host, 3, &no_cores, "3,5,7 / 0-2,4,6");
+	expect(&host, 6, &no_cores, "1,3,5,7,13,15 / 0,2,4,6");
+	expect(&host, 9, &no_cores, "1,3,5-7,9,11,13,15 / 0,2,4");
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -94,6 +109,7 @@ int main(void)
 		UNIT_TEST(the_operators_choice_stands),
 		UNIT_TEST(all_cpus_are_shared_when_workers_have_them_all),
 		UNIT_TEST(threads_that_share_keep_off_isolated_cpus),
+		UNIT_TEST(each_core_gets_a_worker_before_any_gets_two),
 		{ NULL, NULL },
 	};
 
