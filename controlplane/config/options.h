@@ -136,6 +136,7 @@ struct options {
 
 	struct option_network data_address;
 	uint32_t data_gateway;
+	uint32_t data_vlan;
 	uint32_t data_udp_port;
 	uint32_t data_workers;
 	struct option_cpus data_cores;

@@ -18,13 +18,32 @@ static uint32_t network_mask(const struct option_network *network)
 	return UINT32_MAX << (32 - network->prefix);
 }
 
+/* A /31 or /32 network has no address of its own, and none for broadcasts. */
+static bool is_point_to_point(const struct option_network *network)
+{
+	return network->prefix >= 31;
+}
+
 /* Whether 'ipv4' can be a host of the data network. */
 static bool is_host_of(const struct option_network *network, uint32_t ipv4)
 {
 	uint32_t host_bits = ~network_mask(network);
 
-	return (ipv4 & ~host_bits) == (network->ipv4 & ~host_bits) && (ipv4 & host_bits) != 0 &&
-	       (ipv4 & host_bits) != host_bits;
+	if ((ipv4 & ~host_bits) != (network->ipv4 & ~host_bits))
+		return false;
+	return is_point_to_point(network) ||
+	       ((ipv4 & host_bits) != 0 && (ipv4 & host_bits) != host_bits);
+}
+
+static bool is_unicast(uint32_t ipv4)
+{
+	return ipv4 >> 28 < 14 && ipv4 >> 24 != 0;
+}
+
+static bool can_be_gateway(const struct option_network *network, uint32_t ipv4)
+{
+	return ipv4 != network->ipv4 &&
+	       (is_point_to_point(network) ? is_unicast(ipv4) : is_host_of(network, ipv4));
 }
 
 static uint32_t check_name(struct options *options, FILE *errors)
@@ -78,8 +97,7 @@ static uint32_t check_network(struct options *options, FILE *errors)
 	uint32_t mistakes = 0;
 
 	choose_address(options);
-	if (!is_host_of(network, network->ipv4) || network->ipv4 >> 28 >= 14 ||
-	    network->ipv4 >> 24 == 0) {
+	if (!is_host_of(network, network->ipv4) || !is_unicast(network->ipv4)) {
 		options_mistake(options, errors, "data.address",
 				"expected the address of a host, not of a network, broadcast or "
 				"multicast");
@@ -90,10 +108,10 @@ static uint32_t check_network(struct options *options, FILE *errors)
 				"data.port.kind=socket");
 		mistakes++;
 	}
-	if (options->data_gateway != OPTION_NONE && (!is_host_of(network, options->data_gateway) ||
-						     options->data_gateway == network->ipv4)) {
+	if (options->data_gateway != OPTION_NONE && !can_be_gateway(network, options->data_gateway)) {
 		options_mistake(options, errors, "data.gateway",
-				"expected another host's address in the network of data.address");
+				"expected another host's address%s",
+				is_point_to_point(network) ? "" : " in the network of data.address");
 		mistakes++;
 	}
 	if (options->port_host_address != OPTION_NONE &&
@@ -221,6 +239,13 @@ static uint32_t check_port(struct options *options, FILE *errors)
 	if (options->port_kind == PORT_PCI && options->storage_huge_pages == OPTION_SWITCH_OFF) {
 		options_mistake(options, errors, "storage.huge_pages",
 				"expected auto or on: a NIC on PCI reads packets from huge pages");
+		mistakes++;
+	}
+	if (options->data_vlan && options->port_kind != PORT_PCI &&
+	    options->port_kind != PORT_AF_PACKET) {
+		options_mistake(options, errors, "data.vlan",
+				"expected none: only pci and af_packet ports tag their frames; for "
+				"other kinds, use a VLAN interface of the kernel");
 		mistakes++;
 	}
 	if (options->port_ring_size & (options->port_ring_size - 1)) {
@@ -418,7 +443,7 @@ static uint32_t check_migration(struct options *options, FILE *errors)
 static void resolve_host_address(struct options *options)
 {
 	const struct option_network *network = &options->data_address;
-	uint32_t ipv4 = (network->ipv4 & network_mask(network)) + 1;
+	uint32_t ipv4 = (network->ipv4 & network_mask(network)) + !is_point_to_point(network);
 
 	if (options->port_host_address != OPTION_IPV4_AUTO)
 		return;

@@ -25,6 +25,7 @@ void port_options_make(struct port_options *port, const struct options *options)
 	port->ipv4 = options->data_address.ipv4;
 	port->ipv4_prefix = (uint8_t)options->data_address.prefix;
 	port->gateway_ipv4 = options->data_gateway;
+	port->vlan = (uint16_t)options->data_vlan;
 	if (port->kind == PORT_TAP)
 		port->host_ipv4 = options->port_host_address;
 	port->mtu = (uint16_t)options->data_mtu;

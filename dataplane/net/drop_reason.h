@@ -14,7 +14,7 @@
 	X(SHORT_FRAME, short_frame, "fewer bytes than the headers its type needs")                 \
 	X(FOREIGN_MAC, foreign_mac, "Ethernet destination is another station or a group")          \
 	X(BAD_SOURCE_MAC, bad_source_mac, "Ethernet source is a group address")                    \
-	X(VLAN, vlan, "a VLAN tag; the port delivers untagged frames")                             \
+	X(VLAN, vlan, "the frame is of another VLAN than data.vlan")                               \
 	X(FOREIGN_ETHERTYPE, foreign_ethertype, "neither IPv4 nor ARP")                            \
 	X(ARP_BAD, arp_bad, "ARP for other media, or neither request nor reply")                   \
 	X(ARP_FOREIGN_ADDRESS, arp_foreign_address, "ARP for another host's address")              \

@@ -378,6 +378,7 @@ static struct port *create_port(const struct port_opening *opening)
 	*port->opening = *opening;
 	port->opening->port = port;
 	port->kind = opening->options.kind;
+	port->vlan = opening->options.vlan;
 	memcpy(port->device, opening->options.device, sizeof(port->device));
 	return port;
 }

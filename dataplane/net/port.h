@@ -18,6 +18,7 @@
 #include "dataplane/net/port_options.h"
 #include "dataplane/net/port_packet.h"
 #include "dataplane/net/port_socket.h"
+#include "dataplane/net/port_vlan.h"
 #include "storage/limits.h"
 
 /* Packets per receive and transmit call. */
@@ -69,6 +70,7 @@ struct port {
 	bool needs_restart; /* likewise; see port_restart.h */
 	bool is_removed;    /* likewise: the card has left the machine, and may come back */
 	uint16_t mtu;       /* bytes of IP packet */
+	uint16_t vlan;      /* 0 = frames have no tag */
 	uint8_t mac[6];
 	struct rte_mempool *pool;
 	struct port_missed *missed; /* that the driver does not count */
@@ -129,9 +131,8 @@ static inline uint64_t port_stats_missed(const struct rte_eth_stats *stats)
 /* Frames the device or the kernel lost for want of descriptors or buffers, or refused. One thread asks. */
 uint64_t port_rx_missed(const struct port *port);
 
-/* Receives up to 'count' frames of one queue. */
-static inline uint16_t port_receive(struct port *port, uint16_t queue, struct rte_mbuf **mbufs,
-				    uint16_t count)
+static inline uint16_t port_receive_raw(struct port *port, uint16_t queue, struct rte_mbuf **mbufs,
+					uint16_t count)
 {
 	const struct port_place *place = &port->places[queue];
 	struct port_guard *guard = &port->guards[2u * queue];
@@ -151,11 +152,18 @@ static inline uint16_t port_receive(struct port *port, uint16_t queue, struct rt
 	return count;
 }
 
-/* Transmits frames in order; returns how many the device took. The caller still owns the others. Of those taken, port_take_refused()
- * tells how many did not go out.
- */
-static inline uint16_t port_transmit(struct port *port, uint16_t queue, struct rte_mbuf **mbufs,
-				     uint16_t count)
+/* Receives up to 'count' frames of one queue. */
+static inline uint16_t port_receive(struct port *port, uint16_t queue, struct rte_mbuf **mbufs,
+				    uint16_t count)
+{
+	count = port_receive_raw(port, queue, mbufs, count);
+	if (unlikely(port->vlan))
+		port_vlan_strip(port->vlan, mbufs, count);
+	return count;
+}
+
+static inline uint16_t port_transmit_raw(struct port *port, uint16_t queue, struct rte_mbuf **mbufs,
+					 uint16_t count)
 {
 	const struct port_place *place = &port->places[queue];
 	struct port_guard *guard = &port->guards[2u * queue + 1];
@@ -175,13 +183,33 @@ static inline uint16_t port_transmit(struct port *port, uint16_t queue, struct r
 	return count;
 }
 
+/* Transmits frames in order; returns how many the device took. The caller still owns the others. Of those taken, port_take_refused()
+ * tells how many did not go out.
+ */
+static inline uint16_t port_transmit(struct port *port, uint16_t queue, struct rte_mbuf **mbufs,
+				     uint16_t count)
+{
+	uint16_t sent;
+
+	if (unlikely(port->vlan))
+		port_vlan_insert(port->vlan, mbufs, count);
+	sent = port_transmit_raw(port, queue, mbufs, count);
+	if (unlikely(port->vlan))
+		port_vlan_strip(port->vlan, mbufs + sent, count - sent);
+	return sent;
+}
+
 /* What port_transmit() took since the last call, and that the kernel refused: larger than the interface or its other end
  * takes, or the interface is down. Called by the queue's transmitter.
  */
 static inline struct port_refused port_take_refused(struct port *port, uint16_t queue)
 {
-	if (port->socket_count)
-		return port_socket_take_refused(&port->sockets[queue]);
+	if (port->socket_count) {
+		struct port_refused refused = port_socket_take_refused(&port->sockets[queue]);
+
+		refused.bytes -= port->vlan ? refused.frames * RTE_VLAN_HLEN : 0;
+		return refused;
+	}
 	return port->datagrams ? port_datagrams_take_refused(port->datagrams, queue)
 			       : (struct port_refused){ 0 };
 }

@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <net/if.h>
+#include <rte_version.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -231,6 +232,23 @@ static int check_vfio(const char *address, const struct port_pci *pci,
 	return check_group(address, pci, failure);
 }
 
+/* uio_pci_generic gives ENA no interrupts, and its driver needs them unless it is told to poll. */
+static int check_uio(const struct port_options *options, const struct port_pci *pci,
+		     const struct failure *failure)
+{
+	const bool can_poll = RTE_VERSION >= RTE_VERSION_NUM(24, 3, 0, 0);
+
+	if (!pci->is_ena || strcmp(pci->driver, "uio_pci_generic") != 0 ||
+	    (can_poll && strstr(options->device_args, "control_path_poll_interval=")))
+		return 0;
+	return failure_set(failure, -ENOTSUP,
+			   "%s is an Amazon ENA, which gets no interrupts from uio_pci_generic: it "
+			   "needs %sdata.port.args=control_path_poll_interval=1000. Or run "
+			   "'godwit-setup unbind %s', and set data.port.kind=af_xdp",
+			   options->device, can_poll ? "" : "a newer DPDK (Debian 13) and ",
+			   options->device);
+}
+
 static int check_pci(const struct port_options *options, const struct failure *failure)
 {
 	const char *address = options->device;
@@ -241,11 +259,18 @@ static int check_pci(const struct port_options *options, const struct failure *f
 				   "no PCI device %s: 'dpdk-devbind.py --status' lists all "
 				   "devices, such as 0000:01:00.0",
 				   address);
+	if (pci.is_under_netvsc)
+		return failure_set(failure, -ENOTSUP,
+				   "%s is a virtual function of Azure or Hyper-V, which gets only "
+				   "part of the traffic and can be taken away at any time: set "
+				   "data.port.kind=af_xdp and data.port.xdp=generic, and leave "
+				   "data.port.device out",
+				   address);
 	switch (pci.owner) {
 	case PORT_PCI_VFIO:
 		return check_vfio(address, &pci, failure);
 	case PORT_PCI_UIO:
-		return 0;
+		return check_uio(options, &pci, failure);
 	case PORT_PCI_SHARED:
 		return check_host_route(address, failure);
 	case PORT_PCI_KERNEL:

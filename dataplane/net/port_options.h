@@ -36,6 +36,7 @@ struct port_options {
 	uint8_t ipv4_prefix;                   /* bits of the on-link prefix */
 	uint32_t gateway_ipv4; /* 0 = none: off-link peers are answered by their frame's MAC */
 	uint32_t host_ipv4;    /* tap: address godwitd gives the kernel's side, 0 = none */
+	uint16_t vlan;         /* 0 = frames have no tag */
 	uint16_t mtu;          /* bytes of IP packet, 0 = the device's */
 	uint16_t mtu_max;      /* socket: the device's counts up to this; 0 = any */
 	uint16_t ring_size;    /* descriptors per queue, 0 = default */

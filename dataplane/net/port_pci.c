@@ -4,6 +4,7 @@
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,6 +12,7 @@
 #include <unistd.h>
 
 #define VENDOR_VIRTIO 0x1af4u
+#define VENDOR_AMAZON 0x1d0fu
 #define CLASS_BRIDGE 0x06u
 
 /* Writes "folder/name"; one that does not fit becomes a path that is not there. */
@@ -63,6 +65,18 @@ static enum port_pci_owner owner_by_driver(const char *driver)
 	if (strncmp(driver, "uio_", 4) == 0 || strcmp(driver, "igb_uio") == 0)
 		return PORT_PCI_UIO;
 	return strncmp(driver, "mlx", 3) == 0 ? PORT_PCI_SHARED : PORT_PCI_KERNEL;
+}
+
+static bool is_under_netvsc(const char *folder)
+{
+	char pattern[PATH_MAX], driver[32] = "";
+	glob_t masters;
+
+	join(pattern, folder, "net/*/master/device");
+	if (glob(pattern, 0, NULL, &masters) == 0)
+		read_link(masters.gl_pathv[0], "driver", driver, sizeof(driver));
+	globfree(&masters);
+	return strcmp(driver, "hv_netvsc") == 0;
 }
 
 /* ---- the group ---- */
@@ -124,6 +138,8 @@ bool port_pci_read(struct port_pci *pci, const char *root, const char *address)
 	pci->owner = owner_by_driver(pci->driver);
 	pci->numa_node = (int)read_number(folder, "numa_node", -1);
 	pci->is_virtio = read_number(folder, "vendor", 0) == VENDOR_VIRTIO;
+	pci->is_ena = read_number(folder, "vendor", 0) == VENDOR_AMAZON;
+	pci->is_under_netvsc = is_under_netvsc(folder);
 	read_word(root, "sys/module/vfio/parameters/enable_unsafe_noiommu_mode", word);
 	pci->has_no_iommu = pci->owner == PORT_PCI_VFIO && word[0] == 'Y';
 	read_word(folder, "iommu_group/name", word);

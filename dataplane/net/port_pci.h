@@ -17,6 +17,8 @@ struct port_pci {
 	char driver[32]; /* of the kernel; "" = none */
 	enum port_pci_owner owner;
 	bool is_virtio;
+	bool is_ena;          /* Amazon's */
+	bool is_under_netvsc; /* a virtual function behind the synthetic interface of Azure or Hyper-V */
 	bool has_no_iommu;    /* vfio may run without one: DPDK goes by that for all devices */
 	bool is_group_unsafe; /* and does for this one */
 	bool sees_physical; /* this process can find out physical addresses: it has CAP_SYS_ADMIN */

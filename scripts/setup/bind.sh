@@ -75,6 +75,18 @@ rebind() {
 	[ "$(driver_of "$1")" = "$2" ]
 }
 
+# Dies if $1 is a virtual function behind the synthetic interface of Azure or Hyper-V.
+check_not_under_netvsc() {
+	[[ $(readlink "$SYSFS/bus/pci/devices/$1"/net/*/master/device/driver) != *hv_netvsc ]] || die 1 "$1 is a virtual \
+function of Azure or Hyper-V, which gets only part of the traffic: bind nothing, and set data.port.kind=af_xdp and data.port.xdp=generic"
+}
+
+warn_of_ena() {
+	[ "$USER_DRIVER" = uio_pci_generic ] && [ "$(read_file "$SYSFS/bus/pci/devices/$1/vendor")" = 0x1d0f ] || return 0
+	echo "godwit-setup: $1 is an Amazon ENA, which gets no interrupts from uio_pci_generic: godwitd needs the DPDK of Debian 13 and \
+data.port.args=control_path_poll_interval=1000; data.port.kind=af_xdp needs no binding" >&2
+}
+
 bind_device() {
 	local driver
 	check_device "${1:-}"
@@ -84,10 +96,12 @@ bind_device() {
 		echo "$1 is bound to $driver already"
 		return 0
 	fi
+	check_not_under_netvsc "$1"
 	! is_shared_driver "$driver" || die 1 "$1 needs no binding: godwitd uses it together with its kernel driver, \
 $driver; start it with --set data.port.kind=pci --set data.port.device=$1"
 	check_not_needed "$1"
 	load_user_driver
+	warn_of_ena "$1"
 	check_siblings "$1"
 	run mkdir -p "$STATE"
 	write_file "$driver" "$STATE/$1.driver" || die 1 "cannot write $STATE/$1.driver"

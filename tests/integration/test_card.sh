@@ -149,4 +149,21 @@ test_a_card_that_the_kernel_shares_has_its_mtu() {
 	card_stop
 }
 
+# expect_refusal REGEX
+expect_refusal() {
+	expect_equal "exit code" "$(code_of in_net a timeout 60 "$GODWITD" "${NODE_DEFAULTS[@]}" "${CARD[@]}")" 1
+	expect_match "message" "$(cat "$WORK/output")" "$1"
+}
+
+test_cards_of_clouds_that_cannot_work_are_explained() {
+	card_create
+	echo 0x1d0f >"$DEVICE/vendor"
+	expect_refusal 'Amazon ENA.*control_path_poll_interval.*af_xdp'
+	echo 0x15b3 >"$DEVICE/vendor"
+	ln -sfn mlx5_core "$DEVICE/driver"
+	mkdir -p "$DEVICE/net/eth1/master/device"
+	ln -s hv_netvsc "$DEVICE/net/eth1/master/device/driver"
+	expect_refusal 'virtual function of Azure.*af_xdp'
+}
+
 run_tests

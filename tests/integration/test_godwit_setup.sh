@@ -151,6 +151,15 @@ test_without_vfio_for_it_another_driver_is_used() {
 	expect_equal "bind" "$("$SETUP" --no-iommu bind 0000:02:00.0)" "0000:02:00.0 bound to uio_pci_generic (was i40e)"
 	expect_match "status" "$("$SETUP" status)" 'IOMMU +off'
 	expect_equal "unbind" "$("$SETUP" unbind 0000:02:00.0)" "0000:02:00.0 given back to i40e"
+	echo 0x1d0f >"$SYS/bus/pci/devices/0000:02:00.0/vendor"
+	expect_match "ENA" "$("$SETUP" --no-iommu bind 0000:02:00.0 2>&1)" 'Amazon ENA.*control_path_poll_interval'
+}
+
+test_a_virtual_function_of_azure_is_not_bound() {
+	machine
+	mkdir -p "$SYS/class/net/eth1/master/device"
+	ln -s ../hv_netvsc "$SYS/class/net/eth1/master/device/driver"
+	refused 1 '0000:02:00.0 is a virtual function of Azure' bind 0000:02:00.0
 }
 
 test_huge_pages_leave_memory_for_others() {

@@ -279,4 +279,47 @@ test_ports_that_cannot_be_opened_are_named() {
 	expect_match "without device" "$(cat "$WORK/output")" "no PCI device ffff:1f:00.0"
 }
 
+# Prints the tag of the answer to three ARP requests, and the number of the request that it answers.
+ask_arp_in_vlans() {
+	in_net b python3 - <<-'END'
+		import socket, struct
+		SOL_PACKET, PACKET_AUXDATA, ALL = 263, 8, 3
+		raw = socket.socket(socket.AF_PACKET, socket.SOCK_RAW)
+		raw.setsockopt(SOL_PACKET, PACKET_AUXDATA, 1)
+		raw.settimeout(60)
+		raw.bind(("godwit-b", ALL))
+		mac = raw.getsockname()[4]
+		for number, tag in enumerate(("", "8100 0008", "8100 a007"), 1):
+		    raw.send(b"\xff" * 6 + mac + bytes.fromhex(tag + "0806 0001 0800 0604 0001") + mac + bytes([10, 78, 1, number]) +
+		             bytes(6) + socket.inet_aton("10.78.0.1"))
+		frame = b""
+		while frame[20:22] != b"\0\2":
+		    frame, notes, _, _ = raw.recvmsg(100, 100)
+		print("vlan", struct.unpack_from("H", notes[0][2], 16)[0], "request", frame[41])
+	END
+}
+
+test_a_node_in_a_vlan_answers_only_there() {
+	veth_networks
+	node_start a --set data.port.kind=af_packet "${VETH_NODE[@]}" --set data.vlan=7
+	expect_equal "first answer" "$(ask_arp_in_vlans)" "vlan 7 request 3"
+	node_stop a
+}
+
+has_pongs() {
+	[ "$(counter "$1" pongs)" -gt 0 ]
+}
+
+# The bridge passes no frames between the two nodes, so they reach each other only through its address.
+test_nodes_with_31_and_32_bits_use_a_gateway_outside() {
+	cluster_net_create a b
+	in_net hub sysctl -qw net.ipv4.ip_forward=1
+	in_net hub ip link set data-a type bridge_slave isolated on
+	in_net hub ip link set data-b type bridge_slave isolated on
+	cluster_found a --set data.address=10.77.0.1/32 --set data.gateway=10.77.0.254
+	cluster_start b --set data.address=10.77.0.2/31 --set data.gateway=10.77.0.254
+	wait_until 20 has_pongs a
+	wait_until 20 has_pongs b
+}
+
 run_tests

@@ -378,7 +378,7 @@ static void values_of_the_wrong_type_or_range_are_refused(void)
 	refused("storage:\n  memory: 1M\n",
 		"f:2: storage.memory: expected a size such as 512M or 4G, 16M..16T, not '1M'\n");
 	refused("data:\n  address: 10.0.0.1\n",
-		"f:2: data.address: expected an IPv4 address with its prefix, /8../30, such as "
+		"f:2: data.address: expected an IPv4 address with its prefix, /8../32, such as "
 		"10.77.0.2/24, not '10.0.0.1'\n");
 	refused("data:\n  mac: 01:00:5e:00:00:01\n",
 		"f:2: data.mac: expected a unicast MAC address such as 02:00:00:00:00:01 or auto, "
@@ -466,6 +466,11 @@ static void relations_between_options_are_checked(void)
 	refused("data:\n  address: 127.0.0.2/8\n  port:\n    kind: tap\n",
 		"f:2: data.address: expected an address that is not loopback, or "
 		"data.port.kind=socket\n");
+	refused("data:\n  address: 10.0.0.0/31\n  gateway: 224.0.0.1\n",
+		"f:3: data.gateway: expected another host's address\n");
+	refused("data:\n  vlan: 7\n",
+		"f:2: data.vlan: expected none: only pci and af_packet ports tag their frames; for "
+		"other kinds, use a VLAN interface of the kernel\n");
 	refused("data:\n  gateway: 10.99.0.1\n", "f:2: data.gateway: expected another host's "
 						 "address in the network of data.address\n");
 	refused("data:\n  port:\n    host_address: 10.77.0.2\n",

@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Moves the MAC addresses of a frame within its buffer's headroom. */
+#include "dataplane/net/port_vlan.h"
+
+#include <rte_ether.h>
+
+#include "dataplane/net/packet_format.h"
+#include "dataplane/wire/wire_codec.h"
+
+/* The other bits of a tag give the frame's priority. */
+#define VLAN_ID_MASK 0xfffu
+
+static bool has_tag(const struct rte_mbuf *mbuf, uint16_t vlan)
+{
+	const uint8_t *frame = rte_pktmbuf_mtod(mbuf, const uint8_t *);
+
+	return mbuf->data_len >= PACKET_ETHERNET_SIZE + RTE_VLAN_HLEN &&
+	       wire_get_u16(frame + PACKET_AT_ETHERTYPE) == PACKET_ETHERTYPE_VLAN &&
+	       (wire_get_u16(frame + PACKET_ETHERNET_SIZE) & VLAN_ID_MASK) == vlan;
+}
+
+void port_vlan_strip(uint16_t vlan, struct rte_mbuf **mbufs, uint16_t count)
+{
+	for (uint16_t i = 0; i < count; i++) {
+		if (has_tag(mbufs[i], vlan))
+			rte_vlan_strip(mbufs[i]);
+		else
+			port_vlan_insert(0, &mbufs[i], 1);
+	}
+}
+
+/* A card that fills in checksums finds the IP header by l2_len. */
+void port_vlan_insert(uint16_t vlan, struct rte_mbuf **mbufs, uint16_t count)
+{
+	for (uint16_t i = 0; i < count; i++) {
+		mbufs[i]->vlan_tci = vlan;
+		rte_vlan_insert(&mbufs[i]);
+		mbufs[i]->l2_len = PACKET_ETHERNET_SIZE + RTE_VLAN_HLEN;
+	}
+}
