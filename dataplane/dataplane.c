@@ -21,6 +21,7 @@
 #include "dataplane/replication/copy_core.h"
 #include "dataplane/worker/core_loop.h"
 #include "dataplane/core/request_local.h"
+#include "storage/growth_turns.h"
 
 /* Packets that wait in one mailbox: enough for a few bursts, more where senders are few. */
 #define MAILBOX_CAPACITY_FEW 511u
@@ -540,10 +541,13 @@ static bool keep_house(void *context)
 {
 	struct dataplane *dp = context;
 	bool worked = item_memory_housekeeping(dp->memory);
+	struct growth_turns turns = { 0 };
 
+	for (uint32_t i = 0; i < dp->options.worker_count; i++)
+		growth_turns_count(&turns, dp->workers[i].shard);
 	for (uint32_t i = 0; i < dp->options.worker_count; i++) {
 		struct worker *worker = &dp->workers[i];
-		bool has_made = shard_housekeeping(worker->shard);
+		bool has_made = growth_turns_housekeeping(&turns, worker->shard);
 
 		has_made |= copy_core_housekeeping(worker->core);
 		if (has_made)

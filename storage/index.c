@@ -74,6 +74,8 @@ struct index {
 	uint32_t build_pause;          /* calls to skip after a failure; naturally atomic */
 	uint32_t build_skip;
 	uint32_t tables_made;
+	uint32_t table_count; /* that exist now */
+	bool is_held_back;
 	uint64_t resident_bytes; /* naturally atomic */
 	char name[NAME_SIZE - 7];
 };
@@ -136,6 +138,7 @@ static void generation_destroy(struct index *index, struct generation *generatio
 	index_table_destroy(generation->table);
 	repay(index, generation->borrowed_bytes);
 	free(generation);
+	index->table_count--;
 }
 
 /* A table needs more while it is built than later, with slots and all. */
@@ -169,6 +172,7 @@ static struct generation *generation_create(struct index *index, uint32_t entry_
 		repay(index, bytes_to_build(entry_max));
 		return NULL;
 	}
+	index->table_count++;
 	generation->borrowed_bytes = bytes_to_build(entry_max);
 	snprintf(name, sizeof(name), "%s_%u", index->name, index->tables_made++ % 1000000);
 	generation->table = index_table_create(name, entry_max);
@@ -796,7 +800,7 @@ static bool build_wanted(struct index *index)
 	uint32_t wanted = __atomic_load_n(&index->wanted, __ATOMIC_ACQUIRE);
 	int error;
 
-	if (wanted == 0)
+	if (wanted == 0 || (index->is_held_back && !index->unfinished))
 		return false;
 	if (index->build_skip > 0) {
 		index->build_skip--;
@@ -833,6 +837,23 @@ bool index_housekeeping(struct index *index)
 	/* No table that a view names is destroyed but here. */
 	prefaulted = prefault_table(index, rcu_dereference(index->view)->current);
 	return build_wanted(index) || destroyed || prefaulted;
+}
+
+struct index_progress index_progress(const struct index *index)
+{
+	bool has_unused_table = index->unfinished || __atomic_load_n(&index->built, __ATOMIC_RELAXED);
+
+	return (struct index_progress){
+		.is_building = index->unfinished != NULL,
+		.has_two_tables = index->table_count > 1,
+		.is_due = index_entries(index) >= index_capacity(index) / 4 * 3 ||
+			  (index->table_count > 1 && !has_unused_table),
+	};
+}
+
+void index_hold_back(struct index *index, bool is_held_back)
+{
+	index->is_held_back = is_held_back;
 }
 
 void index_stats(const struct index *index, struct index_stats *stats)

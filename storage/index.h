@@ -163,6 +163,17 @@ void index_move(struct index *index, const struct key_digest *digests, struct it
  */
 bool index_housekeeping(struct index *index);
 
+/* This is how far an index has come on its way to a larger table. */
+struct index_progress {
+	bool is_building;
+	bool has_two_tables; /* from the start of the building until the old table is destroyed */
+	bool is_due;         /* it will use the larger table as soon as that is built, or has begun to */
+};
+
+/* The housekeeper calls these two. While an index is held back, index_housekeeping() begins no new table. */
+struct index_progress index_progress(const struct index *index);
+void index_hold_back(struct index *index, bool is_held_back);
+
 void index_stats(const struct index *index, struct index_stats *stats);
 
 #endif
