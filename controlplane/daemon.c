@@ -877,6 +877,7 @@ static uint32_t prepare(struct daemon *daemon)
 			 "address=127.0.0.1 udp_port=%u reason=\"%s\"",
 			 daemon->options->data_udp_port, error);
 	host_read_nic(&daemon->host, daemon->options);
+	eal_plan_add_threads(daemon->options, &daemon->host);
 	mistakes = host_check_limits(daemon->options, daemon->log->stream);
 	if (host_find_port(daemon->options, error, sizeof(error)) != 0) {
 		log_error(daemon->log, "dataplane", error);

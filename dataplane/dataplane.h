@@ -38,6 +38,8 @@ struct dataplane_options {
 	uint32_t worker_lcores[WORKER_COUNT_MAX]; /* EAL lcore of each worker */
 	uint32_t guest_core_count; /* threads without partitions, for clients over TCP; with the workers at most WORKER_COUNT_MAX */
 	enum idle_mode idle;
+	uint32_t shared_cpus; /* that the threads without a CPU of their own can keep busy; 0 = under one */
+	bool are_workers_apart; /* no worker runs on those */
 	bool skips_samples; /* workers note no keys for the list of hot ones */
 	struct port_options port;
 	uint16_t udp_port_base; /* worker w listens on udp_port_base + w */

@@ -208,6 +208,7 @@ struct options {
 	uint32_t memcached_flush_all; /* bool */
 	uint32_t memcached_list_keys; /* bool */
 	uint32_t memcached_threads;
+	uint32_t memcached_threads_added; /* no option: what eal_plan_add_threads() adds to auto */
 	struct option_networks memcached_allow;
 	char memcached_password_file[OPTION_TEXT_SIZE];
 	uint32_t memcached_connections;

@@ -296,7 +296,9 @@ uint32_t options_memcached_threads(const struct options *options)
 		return 0;
 	if (options->memcached_threads != OPTION_THREADS_AUTO)
 		return options->memcached_threads;
-	return bypasses_kernel && options->data_workers < WORKER_COUNT_MAX ? 1 : 0;
+	return bypasses_kernel && options->data_workers < WORKER_COUNT_MAX
+		       ? 1 + options->memcached_threads_added
+		       : 0;
 }
 
 static uint32_t check_memcached_threads(struct options *options, FILE *errors)

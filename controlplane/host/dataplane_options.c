@@ -67,6 +67,8 @@ void dataplane_options_make(struct dataplane_options *target, const struct optio
 		target->worker_lcores[worker] = eal_worker_lcore(worker);
 	target->guest_core_count = options_memcached_threads(options);
 	target->idle = plan->idle;
+	target->shared_cpus = plan->shared_cpus;
+	target->are_workers_apart = plan->are_workers_apart;
 	target->skips_samples = !options->admin_hot_keys;
 	port_options_make(&target->port, options);
 	target->udp_port_base = (uint16_t)options->data_udp_port;

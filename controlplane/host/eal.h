@@ -23,6 +23,8 @@ struct eal_plan {
 	uint64_t huge_pages_needed; /* for all of it, whether they are there or not */
 	uint64_t shared_bytes;  /* of node.memory_max, for items and the index; 0 = there is none */
 	enum idle_mode idle;
+	uint32_t shared_cpus; /* that the threads without a CPU of their own can keep busy */
+	bool are_workers_apart; /* no worker runs on those */
 	char text[EAL_TEXT_SIZE]; /* of the arguments */
 	size_t text_used;
 };
@@ -30,6 +32,11 @@ struct eal_plan {
 /* Reports on 'errors' when items and packets would find no room on the machine; returns the number of mistakes. Pure. */
 uint32_t eal_plan_check_memory(const struct options *options, const struct host *host,
 			       FILE *errors);
+
+/* Lets memcached.threads: auto grow with the free CPUs. It adds no thread that would cost the node its huge pages, its start, or a part of
+ * node.memory_max. Call it before eal_plan_make().
+ */
+void eal_plan_add_threads(struct options *options, const struct host *host);
 
 /* Plans and checks what the machine must have for it. 'extra' are the operator's own arguments,
  * 'extra_count' of them, which must outlive the plan. Returns the number of mistakes reported on

@@ -21,6 +21,7 @@
 
 /* Threads of a node that are no workers: control and housekeeping. */
 #define OTHER_THREADS 2u
+#define AUTO_THREADS_MAX 16u
 
 /* What DPDK allocates beside packet buffers: rings, mailboxes, devices, the EAL itself. */
 #define DPDK_MIB_BASE 64u
@@ -129,6 +130,15 @@ static bool is_pinned(const struct planning *p)
 	       (p->plan->idle == IDLE_SPIN && p->host->cpu_count >= p->options->data_workers);
 }
 
+static void note_shared_cpus(struct planning *p, const struct placement *placement)
+{
+	uint32_t cpus = host_cpu_time(p->host), workers = p->options->data_workers;
+
+	p->plan->are_workers_apart = is_pinned(p) && cpus > workers;
+	cpus -= p->plan->are_workers_apart ? workers : 0;
+	p->plan->shared_cpus = RTE_MIN(placement->control_count, cpus);
+}
+
 static void plan_cores(struct planning *p)
 {
 	uint32_t worker_count = p->options->data_workers;
@@ -138,11 +148,13 @@ static void plan_cores(struct planning *p)
 
 	if (!is_pinned(p)) {
 		placement_share(&placement, p->host);
+		note_shared_cpus(p, &placement);
 		host_cpu_list(placement.control, placement.control_count, list, sizeof(list));
 		add(p->plan, "--lcores=(0-%u)@(%s)", worker_count, list);
 		return;
 	}
 	placement_pin(&placement, p->host, worker_count, &p->options->data_cores);
+	note_shared_cpus(p, &placement);
 	host_cpu_list(placement.control, placement.control_count, list, sizeof(list));
 	for (uint32_t worker = 0; worker < worker_count && used < sizeof(pins); worker++)
 		used += (size_t)snprintf(pins + used, sizeof(pins) - used, ",%u@%u",
@@ -177,6 +189,45 @@ static uint64_t huge_pages_for(const struct options *options, uint64_t page)
 	if (page <= HUGE_PAGE_USUAL)
 		return (options->storage_memory + dpdk + page - 1) / page;
 	return item_memory_size(options->storage_memory, page) / page + (dpdk + page - 1) / page;
+}
+
+enum fit { FITS_NOWHERE, FITS_MEMORY, FITS_HUGE_PAGES };
+
+static enum fit fit_of(const struct options *options, const struct host *host)
+{
+	if (host->huge_page_bytes && options->storage_huge_pages != OPTION_SWITCH_OFF &&
+	    huge_pages_for(options, host->huge_page_bytes) <= host->huge_pages_free)
+		return FITS_HUGE_PAGES;
+	if (options->port_kind == PORT_PCI || options->storage_huge_pages == OPTION_SWITCH_ON)
+		return FITS_NOWHERE;
+	return options->storage_memory + dpdk_bytes(options) <= host->memory_bytes ? FITS_MEMORY
+										   : FITS_NOWHERE;
+}
+
+/* Only workers use isolated CPUs. */
+static uint32_t free_cpus(const struct options *options, const struct host *host)
+{
+	uint32_t cpus = host_cpu_time(host), isolated = 0, taken;
+
+	for (uint32_t i = 0; i < host->cpu_count; i++)
+		isolated += host->is_isolated[host->cpus[i]];
+	taken = RTE_MAX(options->data_workers, isolated) + OTHER_THREADS;
+	return cpus > taken ? cpus - taken : 0;
+}
+
+/* Half of the free CPUs are left to the kernel, which handles the TCP packets of these threads. */
+void eal_plan_add_threads(struct options *options, const struct host *host)
+{
+	const enum fit fit = fit_of(options, host);
+	uint32_t threads = free_cpus(options, host) / 2;
+
+	threads = RTE_MIN(threads, AUTO_THREADS_MAX);
+	threads = RTE_MIN(threads, WORKER_COUNT_MAX - options->data_workers);
+	if (threads == 0 || options->node_memory_max || fit == FITS_NOWHERE)
+		return;
+	options->memcached_threads_added = threads - 1;
+	while (fit_of(options, host) != fit)
+		options->memcached_threads_added--;
 }
 
 /* Each slab has a header. Reserved huge pages count whole: the last one of the items, and that of DPDK. */

@@ -7,7 +7,7 @@
 
 #include "dataplane/dataplane.h"
 
-/* Thread safety: the control thread fills it in, and leaves it and what the work uses alone while 'is_running'. */
+/* Thread safety: the thread that begins it fills it in, and leaves it and what the work uses alone while 'is_running'. */
 struct snapshot_job {
 	/* 'reader' is offline; NULL without 'dataplane', or without memory. */
 	void (*work)(void *context, struct reader *reader);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Partitions in groups, a block of one after a block of another, so that all workers of a later start have something to do. */
+/* The first job saves the items. The second one copies former partitions and ends the file. */
 #include "controlplane/snapshot/snapshot_save.h"
 
 #include <errno.h>
@@ -8,34 +8,21 @@
 #include <string.h>
 
 #include "controlplane/snapshot/snapshot_former.h"
+#include "controlplane/snapshot/snapshot_items.h"
 #include "controlplane/snapshot/snapshot_job.h"
 #include "dataplane/inspect/dataplane_shard.h"
-#include "storage/snapshot_scan.h"
-
-/* Partitions that are scanned side by side. */
-#define GROUP_MAX 16u
-/* Bytes of contents of one section, about. */
-#define BLOCK_SIZE (64u << 10)
-/* Scanned between two pauses: some 50 microseconds of work. */
-#define SLICE_SIZE (32u << 10)
-/* After the last request the node counts as serving for so long. */
-#define SERVING_MS 100u
+#include "storage/snapshot_reader.h"
 
 struct snapshot_save {
 	struct snapshot_save_options options;
 	struct snapshot_job job; /* the scan, then the end of the file */
 	enum snapshot_save_state state;
 	uint64_t begun_ms;
-	uint32_t is_cancelled; /* these three are naturally atomic */
-	uint64_t items;
-	uint64_t bytes;
+	struct snapshot_items items;
 
 	/* the job's, while one runs */
-	struct reader *reader;
 	struct snapshot_buffer block;
-	uint32_t sections; /* written so far */
-	uint64_t requests; /* at the last look */
-	uint64_t asked_ms; /* when that number last changed */
+	struct cpu_look look;
 	struct snapshot_result result;
 	uint8_t *cluster;
 	uint32_t cluster_size;
@@ -44,30 +31,8 @@ struct snapshot_save {
 
 static bool is_cancelled(const struct snapshot_save *save)
 {
-	return __atomic_load_n(&save->is_cancelled, __ATOMIC_RELAXED);
+	return __atomic_load_n(&save->items.is_cancelled, __ATOMIC_RELAXED);
 }
-
-/* ---- requests have the right of way ---- */
-
-/* A worker or a client that shares this thread's CPU waits for one slice at most. */
-static void give_way(struct snapshot_save *save)
-{
-	uint64_t now_ms = world_now_ms(save->options.world);
-	struct core_counters counters;
-
-	if (save->options.is_last)
-		return;
-	if (now_ms - save->asked_ms >= SERVING_MS) {
-		dataplane_counters(save->options.dataplane, &counters);
-		if (counters.values[COUNT_REQUESTS] == save->requests)
-			return;
-		save->requests = counters.values[COUNT_REQUESTS];
-		save->asked_ms = now_ms;
-	}
-	snapshot_job_pause();
-}
-
-/* ---- items ---- */
 
 /* Room for the head of a section, and the contents behind it. */
 static uint8_t *contents_of(const struct snapshot_save *save)
@@ -77,112 +42,7 @@ static uint8_t *contents_of(const struct snapshot_save *save)
 
 static int append(struct snapshot_save *save, struct snapshot_section *section)
 {
-	int result = snapshot_file_append(save->options.file, section, contents_of(save));
-
-	save->sections++;
-	__atomic_store_n(&save->bytes, snapshot_file_size(save->options.file), __ATOMIC_RELAXED);
-	return result;
-}
-
-static int append_items(struct snapshot_save *save, const struct snapshot_scan *scan, size_t size,
-			uint32_t count)
-{
-	struct snapshot_section section = { .kind = SNAPSHOT_ITEMS,
-					    .size = (uint32_t)size,
-					    .partition = partition_number(scan->partition),
-					    .count = count };
-
-	if (count == 0)
-		return 0;
-	__atomic_store_n(&save->items, save->items + count, __ATOMIC_RELAXED);
-	return append(save, &section);
-}
-
-/* Each is a section of its own. */
-static int save_large(struct snapshot_save *save, struct snapshot_scan *scan)
-{
-	int result = 0;
-
-	while (scan->large_count > 0 && result == 0) {
-		int64_t size = snapshot_scan_large(scan, world_unix_ms(save->options.world),
-						   SNAPSHOT_ROOM_BEFORE, &save->block);
-
-		result = size < 0 ? (int)size : append_items(save, scan, (size_t)size, size > 0);
-		give_way(save);
-	}
-	return result;
-}
-
-static int save_block(struct snapshot_save *save, struct snapshot_scan *scan)
-{
-	size_t size = 0;
-	uint32_t count = 0;
-	int result;
-
-	while (size + SNAPSHOT_SMALL_SIZE_MAX <= BLOCK_SIZE && !snapshot_scan_is_done(scan) &&
-	       scan->large_count == 0 && !is_cancelled(save)) {
-		size_t room = BLOCK_SIZE - size < SLICE_SIZE ? BLOCK_SIZE - size : SLICE_SIZE;
-
-		give_way(save);
-		size += snapshot_scan_next(scan, world_unix_ms(save->options.world),
-					   contents_of(save) + size, room, &count);
-	}
-	give_way(save);
-	result = append_items(save, scan, size, count);
-	if (result == 0)
-		result = save_large(save, scan);
-	return result == 0 && is_cancelled(save) ? -ECANCELED : result;
-}
-
-/* After the scan, so that no item has a higher version, and those that were flushed meanwhile count as such. */
-static void conclude(struct snapshot_save *save, const struct snapshot_scan *scan,
-		     struct snapshot_partition *row)
-{
-	struct partition_stats stats;
-
-	partition_stats(scan->partition, &stats);
-	row->version = stats.version_last > row->version ? stats.version_last : row->version;
-	row->flushed = partition_flushed(scan->partition);
-	row->flush_at_ms = partition_flush_at_ms(scan->partition);
-	row->items = scan->items;
-	save->result.missed += scan->missed;
-}
-
-static int save_group(struct snapshot_save *save, struct snapshot_partition *rows, uint32_t count)
-{
-	struct snapshot_scan scans[GROUP_MAX];
-	uint32_t open = count;
-	int result = 0;
-
-	for (uint32_t i = 0; i < count; i++)
-		snapshot_scan_open(&scans[i],
-				   dataplane_shard(save->options.dataplane, rows[i].partition),
-				   dataplane_partition(save->options.dataplane, rows[i].partition),
-				   save->reader);
-	while (open > 0 && result == 0) {
-		open = 0;
-		for (uint32_t i = 0; i < count && result == 0; i++) {
-			if (!snapshot_scan_is_done(&scans[i]))
-				result = save_block(save, &scans[i]);
-			open += !snapshot_scan_is_done(&scans[i]);
-		}
-	}
-	for (uint32_t i = 0; i < count; i++)
-		conclude(save, &scans[i], &rows[i]);
-	return result;
-}
-
-static int save_items(struct snapshot_save *save)
-{
-	int result = 0;
-
-	for (uint32_t first = 0; first < save->plan.count && result == 0; first += GROUP_MAX) {
-		uint32_t left = save->plan.count - first;
-
-		result = save_group(save, &save->plan.rows[first],
-				    left < GROUP_MAX ? left : GROUP_MAX);
-	}
-	return result;
+	return snapshot_items_append(&save->items, section, contents_of(save));
 }
 
 /* ---- former partitions ---- */
@@ -194,7 +54,8 @@ static int copy_section(struct snapshot_save *save, struct snapshot_section *sec
 				  SNAPSHOT_ROOM_BEFORE + section->size + SNAPSHOT_ROOM_BEHIND))
 		return -ENOMEM;
 	memcpy(contents_of(save), contents, section->size);
-	give_way(save);
+	if (snapshot_items_must_pause(&save->items, &save->look, 0))
+		snapshot_job_pause();
 	return is_cancelled(save) ? -ECANCELED : append(save, section);
 }
 
@@ -239,7 +100,7 @@ static void add_former_rows(struct snapshot_save *save, const struct snapshot_fo
 /* A present file that cannot be read does not fail the save, because no later save could succeed either. */
 static int copy_former(struct snapshot_save *save)
 {
-	uint32_t first_section = save->sections;
+	uint32_t first_section = save->items.sections;
 	struct snapshot_former *former;
 	int result = 0;
 
@@ -343,7 +204,7 @@ static int finish(struct snapshot_save *save)
 
 /* ---- the two jobs ---- */
 
-static int scan(struct snapshot_save *save)
+static int scan(struct snapshot_save *save, struct reader *reader)
 {
 	uint64_t id = world_random_u64(save->options.world);
 	int result;
@@ -351,11 +212,8 @@ static int scan(struct snapshot_save *save)
 	save->result.head.saved_ms = save->options.saved_ms != 0
 					     ? save->options.saved_ms
 					     : world_unix_ms(save->options.world);
-	if (!snapshot_buffer_hold(&save->block,
-				  SNAPSHOT_ROOM_BEFORE + BLOCK_SIZE + SNAPSHOT_ROOM_BEHIND))
-		return -ENOMEM;
 	result = snapshot_file_begin(save->options.file, id, save->options.is_last);
-	return result == 0 ? save_items(save) : result;
+	return result == 0 ? snapshot_items_save(&save->items, reader) : result;
 }
 
 static void set_result(struct snapshot_save *save, int error)
@@ -370,8 +228,8 @@ static void work_on_items(void *context, struct reader *reader)
 {
 	struct snapshot_save *save = context;
 
-	save->reader = reader;
-	set_result(save, reader ? scan(save) : -ENOMEM);
+	set_result(save, reader ? scan(save, reader) : -ENOMEM);
+	save->result.missed = save->items.missed;
 }
 
 static void work_on_end(void *context, struct reader *reader)
@@ -417,6 +275,7 @@ int snapshot_save_begin(struct snapshot_save **result, const struct snapshot_sav
 		return -ENOMEM;
 	save->options = *options;
 	save->plan = *plan;
+	save->items = (struct snapshot_items){ .options = &save->options, .plan = &save->plan };
 	save->begun_ms = world_now_ms(options->world);
 	save->job = (struct snapshot_job){ .work = work_on_items,
 					   .context = save,
@@ -436,8 +295,8 @@ void snapshot_save_progress(struct snapshot_save *save, struct snapshot_progress
 		end_job(save);
 	*progress = (struct snapshot_progress){
 		.state = save->state,
-		.items = __atomic_load_n(&save->items, __ATOMIC_RELAXED),
-		.bytes = __atomic_load_n(&save->bytes, __ATOMIC_RELAXED),
+		.items = __atomic_load_n(&save->items.items, __ATOMIC_RELAXED),
+		.bytes = __atomic_load_n(&save->items.bytes, __ATOMIC_RELAXED),
 	};
 }
 
@@ -461,7 +320,7 @@ void snapshot_save_confirm(struct snapshot_save *save, const uint8_t *cluster, u
 
 void snapshot_save_cancel(struct snapshot_save *save)
 {
-	__atomic_store_n(&save->is_cancelled, 1, __ATOMIC_RELAXED);
+	__atomic_store_n(&save->items.is_cancelled, true, __ATOMIC_RELAXED);
 	if (save->state == SNAPSHOT_SAVE_ASKING)
 		begin_end(save);
 }

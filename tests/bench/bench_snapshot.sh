@@ -59,6 +59,24 @@ while True:
 	echo $WRITER >>"$WORK/pids"
 }
 
+# Both saves of a round write the same items, and each replaces a file of the same size.
+test_a_save_beside_few_requests() {
+	net_create a
+	start
+	bench --load 1M --ops 16 --duration 0 >/dev/null
+	ctl a snapshot save >/dev/null
+	for _ in $(seq "${ROUNDS:-3}"); do
+		bench --mix get=1,set=1 --rate 20 --warmup 0 --duration 3 --late-share 100 >/dev/null &
+		sleep 1
+		ctl a snapshot save >/dev/null
+		wait $!
+		echo "save beside 20 requests a second: $(took saved)"
+		node_stop a
+		echo "save at the stop:                 $(took saved)"
+		start
+	done
+}
+
 test_snapshots() {
 	net_create a
 	start

@@ -464,6 +464,32 @@ static void a_member_keeps_room_for_batches_and_lanes(void)
 	CU_ASSERT(member_reserve_mib("data.mtu=9000") - usual >= 8 * 5);
 }
 
+static uint32_t threads_on(uint32_t cpus, uint64_t huge_pages, const char *pair)
+{
+	struct fixture f;
+
+	fixture_init(&f, cpus, huge_pages);
+	set(&f, "data.port.kind=pci");
+	set(&f, "memcached.listen=127.0.0.1:11211");
+	set(&f, pair);
+	eal_plan_add_threads(&f.options, &f.host);
+	return options_memcached_threads(&f.options);
+}
+
+static void memcached_threads_grow_with_the_free_cpus(void)
+{
+	CU_ASSERT_EQUAL(threads_on(2, 4000, "data.workers=4"), 1);
+	CU_ASSERT_EQUAL(threads_on(16, 4000, "data.workers=4"), 5);
+	CU_ASSERT_EQUAL(threads_on(128, 4000, "data.workers=4"), 16);
+	CU_ASSERT_EQUAL(threads_on(128, 4000, "data.workers=62"), 2);
+	CU_ASSERT_EQUAL(threads_on(128, 4000, "memcached.threads=3"), 3);
+	CU_ASSERT_EQUAL(threads_on(128, 4000, "data.port.kind=socket"), 0);
+	CU_ASSERT_EQUAL(threads_on(128, 4000, "node.memory_max=2G"), 1);
+	/* One worker and one thread need 571 pages, and a second thread 14 more. */
+	CU_ASSERT_EQUAL(threads_on(128, 571, "data.workers=1"), 1);
+	CU_ASSERT_EQUAL(threads_on(128, 585, "data.workers=1"), 2);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -490,6 +516,7 @@ int main(void)
 		UNIT_TEST(a_limit_of_the_process_must_fit_the_machine),
 		UNIT_TEST(a_member_keeps_room_for_batches_and_lanes),
 		UNIT_TEST(meminfo_is_understood),
+		UNIT_TEST(memcached_threads_grow_with_the_free_cpus),
 		{ NULL, NULL },
 	};
 
