@@ -118,7 +118,7 @@ check_nic() {
 	for interface in $(interfaces_of "$1"); do
 		text="$text$(describe_interface "$interface")"
 	done
-	[ -z "$(route_carried_by "$1" "$DEFAULT_ROUTES")" ] || text="$text, carries the default route: not for godwitd"
+	[ -z "$(route_carried_by "$1" "$DEFAULT_ROUTES")" ] || text="$text, carries the default route: not for binding, but af_xdp can share it"
 	report "" "$1" "$text"
 	siblings_in_use "$1" | while read -r sibling sibling_driver; do
 		advise must "$1" "$sibling (driver $sibling_driver) is in the same IOMMU group: programs get both or none" \

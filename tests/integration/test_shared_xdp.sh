@@ -88,6 +88,15 @@ test_one_option_bypasses_the_kernel_and_the_host_goes_on() {
 	node_stop a
 }
 
+test_four_capabilities_are_enough() {
+	local rights=-all,+net_admin,+net_raw,+bpf,+ipc_lock
+	hosts_create 1 a
+	NODE_DEFAULTS=(--bounding-set "$rights" "$GODWITD" "${NODE_DEFAULTS[@]}")
+	GODWITD=setpriv xdp_start a
+	verified_load hub
+	node_stop a
+}
+
 test_queues_and_workers_need_not_match() {
 	local workers before
 	hosts_create 3 a
@@ -121,6 +130,24 @@ test_what_xdp_cannot_do_is_explained() {
 	expect_refusal 'finds no interface to share' --set data.address=10.77.0.9/24
 	has_no_program a || fail "a node that did not start has left its program"
 	expect_refusal "its MTU is 9001" --set data.port.device=eth0 --set data.address=10.77.0.9/24
+}
+
+# report ARGUMENT...: prints the exit code.
+report() {
+	code_of in_net a env PATH="$BUILD:$PATH" "$TOP/scripts/godwit-setup" report eth0 --output "$WORK/report" \
+		--bench '--load 2k --warmup 0 --duration 1 --outstanding 16' "$@"
+}
+
+test_a_report_has_a_verified_load_and_no_addresses() {
+	hosts_create 2 a
+	expect_equal "exit code" "$(report --workers 1,2 --client "ip netns exec $(net_name hub)")" 0
+	expect_match "row" "$(sed -n 3p "$WORK/report")" '^2 +xdp_native +2 +(mixed|right) +[1-9][0-9]* +[0-9]+ +verified$'
+	expect_match "counters" "$(cat "$WORK/report")" 'op_get [1-9].*driver node_xdp_received [1-9]'
+	! grep -F -e 10.77.0. -e "$(in_net a cat /sys/class/net/eth0/address)" -e "$(net_name hub)" "$WORK/report" || fail "the report tells too much"
+	expect_equal "exit code without a client" "$(report)" 2
+	expect_equal "exit code with a client that fails" "$(report --workers 1 --client false)" 1
+	expect_equal "exit code with a client on this host" "$(report --workers 1 --client env)" 1
+	expect_match "row" "$(sed -n 2p "$WORK/report")" 'no request came by XDP'
 }
 
 member_start() {

@@ -15,7 +15,8 @@
 . "$(dirname "$0")/../integration/lib.sh"
 
 # shellcheck disable=SC2034 # lib.sh reads it
-CASES="test_default_route_stays test_bind test_serve test_jumbo_frames test_kill_and_restart test_move_between_two_nodes test_unbind"
+CASES="test_default_route_stays test_bind test_serve test_jumbo_frames test_kill_and_restart test_move_between_two_nodes test_report test_unbind
+test_xdp_beside_the_host"
 READY_S_MAX=300 # emulated CPUs are slow, and the host may have other work
 END_S_MAX=60
 WORKERS=${1:-1}
@@ -165,6 +166,31 @@ test_move_between_two_nodes() {
 	wait_until $READY_S_MAX b_has_two_partitions
 	node_stop b
 	node_stop a
+}
+
+# report DEVICE ARGUMENT...
+report() {
+	godwit-setup report "$@" --workers "$WORKERS" --output "$WORK/report.log" --set storage.memory=64M --set data.idle=adaptive \
+		--bench '--workers 1 --load 1k --warmup 0 --duration 1 --outstanding 16' || fail "the report has a failure"
+}
+
+test_report() {
+	report 0000:01:00.0 --address 10.77.0.2/24
+	expect_match "report" "$(cat "$WORK/report.log")" 'net_[a-z0-9_]+ .* verified.*driver rx_good_packets [1-9]'
+}
+
+# The kernel has both cards again. The second one stands for another machine.
+test_xdp_beside_the_host() {
+	local own other
+	own=$(interface_of 0000:01:00.0)
+	other=$(interface_of 0000:02:00.0)
+	net_create other
+	ip link set "$client_interface" down
+	ip address add 10.78.0.1/24 dev "$own"
+	ip link set "$other" netns "$(net_name other)" up
+	in_net other ip address add 10.78.0.2/24 dev "$other"
+	wait_until 10 in_net other ping -c 1 -W 1 10.78.0.1 >/dev/null
+	report "$own" --client "ip netns exec $(net_name other)" --set storage.huge_pages=off
 }
 
 test_unbind() {

@@ -1,0 +1,193 @@
+# shellcheck shell=bash
+# SPDX-License-Identifier: BSD-3-Clause
+# Runs an empty node on a card under a verified load, and writes what happened into one file. godwit-setup reads this file.
+
+REPORT_ADDRESS=""
+REPORT_CLIENT=()
+REPORT_LOAD=()
+REPORT_SETTINGS=()
+REPORT_WORKERS=""
+REPORT_FILE=godwit-report.txt
+REPORT_ADMIN=127.0.0.1:7779
+REPORT_START_S_MAX=300
+REPORT_LOAD_S_MAX=900
+REPORT_NODE=""
+REPORT_BENCH=""
+
+# take_report_option OPTION VALUE
+take_report_option() {
+	[ -n "$2" ] || die 2 "$1: expected a value; see godwit-setup --help"
+	case $1 in
+	--address)
+		[[ $2 =~ ^[0-9.]+/[0-9]+$ ]] || die 2 "--address: expected an address with its prefix, such as 10.77.0.2/24, not '$2'"
+		REPORT_ADDRESS=$2
+		;;
+	--workers)
+		[[ $2 =~ ^[1-9][0-9]?(,[1-9][0-9]?)*$ ]] || die 2 "--workers: expected numbers such as 1,2,4, not '$2'"
+		REPORT_WORKERS=${2//,/ }
+		;;
+	--client) read -r -a REPORT_CLIENT <<<"$2" ;;
+	--bench) read -r -a REPORT_LOAD <<<"$2" ;;
+	--set) REPORT_SETTINGS+=(--set "$2") ;;
+	--output) REPORT_FILE=$2 ;;
+	esac
+}
+
+# Prints the powers of two up to half of the CPUs.
+default_workers() {
+	local workers
+	for ((workers = 1; workers == 1 || (workers <= $(nproc) / 2 && workers <= 64); workers *= 2)); do
+		echo $workers
+	done
+}
+
+# Copies its input without MAC addresses and IPv4 addresses.
+hide_addresses() {
+	sed -E 's/([0-9a-fA-F]{2}:){5}[0-9a-fA-F]{2}/MAC/g; s/([0-9]{1,3}\.){3}[0-9]{1,3}/ADDRESS/g'
+}
+
+# describe_machine DEVICE
+describe_machine() {
+	local card=$SYSFS/bus/pci/devices/$1
+	echo "== machine"
+	godwitd --version
+	uname -srm
+	echo "$(nproc) CPUs:$(sed -n 's/^model name[^:]*://p' "$PROC/cpuinfo" | head -n 1)"
+	grep MemTotal "$PROC/meminfo"
+	show_status
+	echo "== card $1"
+	if [ -d "$card" ]; then
+		echo "vendor $(read_file "$card/vendor"), device $(read_file "$card/device"), bound to $(driver_of "$1")"
+	else
+		"$ETHTOOL" -i "$1"
+		"$ETHTOOL" -l "$1"
+	fi
+}
+
+ask_node() {
+	godwitctl --admin $REPORT_ADMIN --timeout 20s -o json "$1"
+}
+
+# start_node WORKERS: fails if the node does not get ready.
+start_node() {
+	local deadline=$((SECONDS + REPORT_START_S_MAX))
+	: >"$REPORT_WORK/log"
+	godwitd --set node.name=report --set storage.memory=256M "${REPORT_SETTINGS[@]}" --set admin.listen=$REPORT_ADMIN \
+		--set data.workers="$1" >>"$REPORT_WORK/log" 2>&1 &
+	REPORT_NODE=$!
+	until grep -q ' node: ready ' "$REPORT_WORK/log" && ask_node status | grep -q '"link_up": true'; do
+		kill -0 "$REPORT_NODE" 2>/dev/null && [ $SECONDS -lt $deadline ] || return 1
+		sleep 0.2
+	done
+}
+
+# The node has a deadline of its own for stopping.
+stop_programs() {
+	local pid
+	for pid in $REPORT_BENCH $REPORT_NODE; do
+		kill "$pid" 2>/dev/null
+		wait "$pid"
+	done
+	REPORT_NODE="" REPORT_BENCH=""
+}
+
+# status_field NAME: prints the first such field of the status that was read last.
+status_field() {
+	sed -n -E "s/^ *\"$1\": \"?([^\",]*).*/\1/p" "$REPORT_WORK/status" | head -n 1
+}
+
+# run_load WORKERS. The errors of --client may name users and hosts, so they go to the terminal only.
+run_load() {
+	local code=0
+	timeout --foreground $REPORT_LOAD_S_MAX "${REPORT_CLIENT[@]}" godwit-bench --server "$(status_field address):$(status_field udp_port)" \
+		--workers "$1" --load 100k --mix get=95,set=5 --duration 5 --retries 20 --quiet "${REPORT_LOAD[@]}" --verify >"$REPORT_WORK/load" &
+	REPORT_BENCH=$!
+	wait $REPORT_BENCH || code=$?
+	REPORT_BENCH=""
+	return $code
+}
+
+# Prints the node's and the driver's counters that are not 0.
+show_counters() {
+	ask_node counters | tr -d '",:' | awk '$1 == "driver_counters" { is_driver = 1; next }
+		is_driver { if ($2 != 0 && NF == 2) print "driver", $1, $2; next }
+		$1 == "name" { name = $2 }
+		$1 == "value" && $2 != 0 { print name, $2 }'
+}
+
+print_row() {
+	printf '%-8s %-14s %-7s %-9s %-10s %-8s %s\n' "$@" | tee -a "$REPORT_WORK/table"
+}
+
+# try_workers WORKERS: prints a row of the table, and adds the details to the report. It fails unless the load was verified.
+try_workers() {
+	local result=verified part rate
+	for part in status load counters; do
+		: >"$REPORT_WORK/$part"
+	done
+	if start_node "$1"; then
+		ask_node status >"$REPORT_WORK/status"
+		run_load "$1" || result="FAILED: the load ended with exit code $?"
+		sleep 1.2 # The node reads the driver's counters once a second.
+		ask_node status >"$REPORT_WORK/status"
+		show_counters >"$REPORT_WORK/counters"
+		if [ "$result" = verified ] && [[ $(status_field driver) == xdp_* ]] && ! grep -q node_xdp_received "$REPORT_WORK/counters"; then
+			result="FAILED: no request came by XDP"
+		fi
+	else
+		result="FAILED: the node did not start, or has no link"
+		tail -n 3 "$REPORT_WORK/log" >&2
+	fi
+	stop_programs
+	for part in log load counters; do
+		echo "== $part with data.workers=$1"
+		cat "$REPORT_WORK/$part"
+	done >>"$REPORT_WORK/details"
+	rate=$(awk '$1 == "throughput" { print $2 }' "$REPORT_WORK/load")
+	print_row "$1" "$(status_field driver)" "$(status_field queues)" "$(status_field steering)" "$rate" "$(status_field rx_missed)" "$result"
+	[ "$result" = verified ]
+}
+
+# choose_port DEVICE: puts the port's options before those of --set.
+choose_port() {
+	local port=(--set data.port.device="$1")
+	if [[ $1 == *:* ]]; then
+		check_device "$1"
+		[ -n "$REPORT_ADDRESS" ] || die 2 "report: a PCI card needs --address, a free address of its network"
+		port+=(--set data.port.kind=pci)
+	else
+		[ -n "$1" ] && [ -d "$SYSFS/class/net/$1" ] || die 2 "report: expected a PCI address or an interface, not '$1'"
+		[[ ${#REPORT_CLIENT[@]} -gt 0 || ${REPORT_LOAD[*]} == *--port* ]] ||
+			die 2 "report: this host's own requests would not pass $1: name another machine with --client 'ssh HOST'"
+		port+=(--set data.port.kind=af_xdp --set data.port.xdp=shared)
+	fi
+	[ -z "$REPORT_ADDRESS" ] || port+=(--set data.address="$REPORT_ADDRESS")
+	REPORT_SETTINGS=("${port[@]}" "${REPORT_SETTINGS[@]}")
+}
+
+# write_report DEVICE
+write_report() {
+	local workers program code=0
+	choose_port "$1"
+	need_root
+	if [ "$DRY_RUN" = 1 ]; then
+		run godwitd "${REPORT_SETTINGS[@]}"
+		return
+	fi
+	PATH=$PATH:$(dirname "$ME"):$(dirname "$ME")/../build
+	for program in godwitd godwitctl; do
+		command -v $program >/dev/null || die 1 "$program is missing: install the packages godwit and godwit-tools"
+	done
+	true 2>/dev/null >>"$REPORT_FILE" || die 1 "cannot write $REPORT_FILE: name another file with --output"
+	REPORT_WORK=$(mktemp -d) || die 1 "cannot create a temporary folder"
+	trap 'stop_programs; rm -rf "$REPORT_WORK"' EXIT
+	trap 'exit 130' INT TERM
+	describe_machine "$1" >"$REPORT_WORK/details" 2>&1
+	print_row WORKERS DRIVER QUEUES STEERING OPS/S MISSED RESULT
+	for workers in ${REPORT_WORKERS:-$(default_workers)}; do
+		try_workers "$workers" || code=1
+	done
+	cat "$REPORT_WORK/table" "$REPORT_WORK/details" | hide_addresses >"$REPORT_FILE" || die 1 "cannot write $REPORT_FILE"
+	echo "the report is in $REPORT_FILE"
+	return $code
+}
