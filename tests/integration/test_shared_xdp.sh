@@ -51,9 +51,14 @@ kernel_datagrams() {
 	in_net "$1" cat /proc/net/snmp | awk '/^Udp: [0-9]/ { print $2 + $5 }'
 }
 
-# has_driver_counter HOST NAME: tells whether it is above 0.
+# driver_counter HOST NAME
+driver_counter() {
+	ctl "$1" -o json counters | tr -d '",:' | awk -v name="$2" '$1 == name { value = $2 } END { print value + 0 }'
+}
+
+# has_driver_counter HOST NAME [MINIMUM]
 has_driver_counter() {
-	ctl "$1" -o json counters | grep -q "\"$2\": [1-9]"
+	[ "$(driver_counter "$1" "$2")" -ge "${3:-1}" ]
 }
 
 # verified_load NETWORK
@@ -155,13 +160,12 @@ member_start() {
 		--set cluster.insecure_bus=on --set cluster.join=10.77.0.1:7800 "${@:2}"
 }
 
-# Gossip and PINGs always go through the kernel. Writes to backups do so only until it has resolved the router.
+# PINGs always go through the kernel. Writes to backups do so only until it has resolved the router.
 most_frames_bypass_the_kernel() {
-	local frames datagrams
-	datagrams=$(kernel_datagrams "$1")
-	frames=$(counter "$1" frames_transmitted)
-	wait_until 20 has_counted "$1" frames_transmitted $((frames + 5000))
-	[ $(($(kernel_datagrams "$1") - datagrams)) -lt 250 ]
+	local before
+	before=$(driver_counter "$1" node_kernel_sent)
+	wait_until 20 has_driver_counter "$1" node_xdp_sent $(($(driver_counter "$1" node_xdp_sent) + 3000))
+	! has_driver_counter "$1" node_kernel_sent $((before + 300))
 }
 
 test_three_routed_nodes_move_partitions_and_survive_a_kill() {
