@@ -63,7 +63,7 @@ LIBS_CONTROL = $(control_libs) $(LIBS_SERVER)
 # ---- sources: one noun per file, found by folder ----
 STORAGE_SRC := $(wildcard storage/*.c)
 DATAPLANE_SRC := $(wildcard dataplane/*.c dataplane/wire/*.c dataplane/net/*.c dataplane/core/*.c dataplane/replication/*.c \
-	dataplane/worker/*.c dataplane/memcached/*.c dataplane/inspect/*.c)
+	dataplane/worker/*.c dataplane/front/*.c dataplane/memcached/*.c dataplane/inspect/*.c)
 WIRE_SRC := $(wildcard dataplane/wire/*.c)
 CLIENT_SRC := $(wildcard dataplane/client/*.c)
 LOADGEN_SRC := $(filter-out dataplane/loadgen/main.c,$(wildcard dataplane/loadgen/*.c))

@@ -33,7 +33,7 @@
 #include "controlplane/host/host.h"
 #include "controlplane/host/host_check.h"
 #include "controlplane/host/memory_plan.h"
-#include "controlplane/memcached_daemon.h"
+#include "controlplane/front_daemon.h"
 #include "controlplane/migrator_daemon.h"
 #include "controlplane/process/node_stop.h"
 #include "controlplane/secrets_reload.h"
@@ -84,8 +84,8 @@ struct daemon {
 	struct cluster_daemon *membership;
 	struct cluster *cluster; /* of the membership */
 	struct migrator_daemon *migrations;
-	struct memcached_daemon *memcached; /* NULL = off */
-	struct snapshot_daemon *snapshots;  /* NULL = off */
+	struct front_daemon *front;        /* NULL = off */
+	struct snapshot_daemon *snapshots; /* NULL = off */
 	struct balancer *balancer;
 	struct migration_routes steering;
 	struct node_watch *watch;
@@ -352,17 +352,17 @@ static void stop_migrator(struct daemon *daemon)
 	migrator_daemon_destroy(daemon->migrations);
 }
 
-static int start_memcached(struct daemon *daemon, char *error)
+static int start_front(struct daemon *daemon, char *error)
 {
-	const struct memcached_daemon_options options = { daemon->options, daemon->dataplane,
-							  daemon->cluster, daemon->log };
+	const struct front_daemon_options options = { daemon->options, daemon->dataplane,
+						      daemon->cluster, daemon->log };
 
-	return memcached_daemon_create(&daemon->memcached, &options, error, ERROR_SIZE);
+	return front_daemon_create(&daemon->front, &options, error, ERROR_SIZE);
 }
 
-static void stop_memcached(struct daemon *daemon)
+static void stop_front(struct daemon *daemon)
 {
-	memcached_daemon_destroy(daemon->memcached);
+	front_daemon_destroy(daemon->front);
 }
 
 static int start_workers(struct daemon *daemon, char *error)
@@ -431,7 +431,7 @@ static void sample(void *context)
 
 	node_watch_sample(daemon->watch);
 	request_log_look(daemon->inspection.log);
-	memcached_daemon_look(daemon->memcached);
+	front_daemon_look(daemon->front);
 	tell_manager(daemon);
 	cluster_set_stalled(daemon->cluster, node_watch_is_stalled(daemon->watch));
 	/* A new load alone is not announced. It is set first, so that it travels with a new room. */
@@ -495,7 +495,7 @@ static int start_watch(struct daemon *daemon, char *error)
 		  { &cluster_counter_table, cluster_counters, daemon->cluster },
 		  { &migrator_counter_table, migrator_counters,
 		    migrator_daemon_migrator(daemon->migrations) },
-		  { &memcached_counter_table, memcached_daemon_counters, daemon->memcached },
+		  { &memcached_counter_table, front_daemon_counters, daemon->front },
 		  { &log_counter_table, log_counters, daemon->process->log_writer },
 		  { &admin_http_counter_table, read_http_counters, daemon } },
 		cluster_is_serving,
@@ -730,7 +730,7 @@ static int start_secrets(struct daemon *daemon, char *error)
 {
 	daemon->secrets = (struct secrets_reload){ .cluster = daemon->cluster,
 						   .admin = daemon->admin,
-						   .memcached = daemon->memcached,
+						   .front = daemon->front,
 						   .log = daemon->log };
 	snprintf(error, ERROR_SIZE, "out of memory");
 	return secrets_reload_start(&daemon->secrets, control_loop_base(daemon->loop));
@@ -761,7 +761,7 @@ static const struct module {
 	{ "names", start_names, stop_names },
 	{ "migrator", start_migrator, stop_migrator },
 	{ "snapshot", begin_snapshot, save_snapshot },
-	{ "memcached", start_memcached, stop_memcached },
+	{ "memcached", start_front, stop_front },
 	{ "workers", start_workers, stop_workers },
 	{ "snapshot", load_snapshot, NULL },
 	{ "watch", start_watch, stop_watch },
@@ -902,7 +902,7 @@ static enum exit_code run(struct daemon *daemon)
 	started = start_modules(daemon);
 	if (started == MODULE_COUNT) {
 		eal_log_set_started(&daemon->eal_log);
-		memcached_daemon_look(daemon->memcached);
+		front_daemon_look(daemon->front);
 		memory_plan_warn(daemon->options, daemon->log);
 		await_first_seed(daemon);
 		if (!daemon->starts_anew) {

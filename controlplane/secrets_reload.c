@@ -26,8 +26,7 @@ static void on_hangup(evutil_socket_t signal, short events, void *context)
 		report(reload, cluster_reload_keys(reload->cluster, error), error);
 	if (reload->admin)
 		report(reload, admin_http_reload_token(reload->admin, error, sizeof(error)), error);
-	report(reload, memcached_daemon_reload_users(reload->memcached, error, sizeof(error)),
-	       error);
+	report(reload, front_daemon_reload_users(reload->front, error, sizeof(error)), error);
 }
 
 int secrets_reload_start(struct secrets_reload *reload, struct event_base *base)

@@ -7,14 +7,14 @@
 
 #include "controlplane/admin/admin_http.h"
 #include "controlplane/cluster/cluster.h"
-#include "controlplane/memcached_daemon.h"
+#include "controlplane/front_daemon.h"
 #include "controlplane/util/log.h"
 
 /* All borrowed, and outliving the event. */
 struct secrets_reload {
 	struct cluster *cluster;
-	struct admin_http *admin;           /* NULL = off */
-	struct memcached_daemon *memcached; /* likewise */
+	struct admin_http *admin;   /* NULL = off */
+	struct front_daemon *front; /* likewise */
 	const struct log *log;
 	struct event *event;
 };

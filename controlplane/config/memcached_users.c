@@ -9,12 +9,12 @@
 
 #include "controlplane/util/secret_file.h"
 
-static bool add_user(struct memcached_users *users, const struct secret_line *line)
+static bool add_user(struct front_users *users, const struct secret_line *line)
 {
 	const char *colon = memchr(line->text, ':', line->size);
-	struct memcached_user *user = &users->items[users->count];
+	struct front_user *user = &users->items[users->count];
 
-	if (users->count == MEMCACHED_USERS_MAX || line->size > sizeof(user->text) || !colon ||
+	if (users->count == FRONT_USERS_MAX || line->size > sizeof(user->text) || !colon ||
 	    colon == line->text || colon + 1 == line->text + line->size)
 		return false;
 	memcpy(user->text, line->text, line->size);
@@ -48,8 +48,8 @@ static const char *doubt_line(const struct secret_line *line)
 	return NULL;
 }
 
-static int read_lines(struct memcached_users *users, const struct secret_file *file,
-		      const char *path, const struct log *log, char *error, size_t error_size)
+static int read_lines(struct front_users *users, const struct secret_file *file, const char *path,
+		      const struct log *log, char *error, size_t error_size)
 {
 	struct secret_line line = { 0 };
 
@@ -64,7 +64,7 @@ static int read_lines(struct memcached_users *users, const struct secret_file *f
 			error, error_size,
 			"%.200s:%u: expected NAME:PASSWORD, at most %zu characters, and at most %u "
 			"users",
-			path, line.number, sizeof(users->items[0].text), MEMCACHED_USERS_MAX);
+			path, line.number, sizeof(users->items[0].text), FRONT_USERS_MAX);
 		return -EINVAL;
 	}
 	if (users->count > 0)
@@ -73,7 +73,7 @@ static int read_lines(struct memcached_users *users, const struct secret_file *f
 	return -EINVAL;
 }
 
-int memcached_users_read(struct memcached_users *users, const char *path, uint32_t ms_max,
+int memcached_users_read(struct front_users *users, const char *path, uint32_t ms_max,
 			 const struct log *log, char *error, size_t error_size)
 {
 	struct secret_file file;

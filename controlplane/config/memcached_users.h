@@ -7,12 +7,12 @@
 #include <stdint.h>
 
 #include "controlplane/util/log.h"
-#include "dataplane/memcached/memcached_session.h"
+#include "dataplane/front/front_session.h"
 
 /* Reads lines "NAME:PASSWORD" from the file at 'path', as memcached does for -Y. It may take 'ms_max'. 0, or -errno after writing what is wrong
  * into 'error'. Lines that were probably meant otherwise are taken as they are, with a warning in 'log'.
  */
-int memcached_users_read(struct memcached_users *users, const char *path, uint32_t ms_max,
+int memcached_users_read(struct front_users *users, const char *path, uint32_t ms_max,
 			 const struct log *log, char *error, size_t error_size);
 
 #endif

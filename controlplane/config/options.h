@@ -85,7 +85,7 @@ struct option_host {
 struct option_endpoints {
 	uint32_t count; /* 0 = none */
 	uint32_t host_count;
-	uint32_t resolved_count;      /* the last of the items are what the hosts were resolved to */
+	uint32_t resolved_count; /* the last of the items are what the hosts were resolved to */
 	uint32_t resolved_host_count; /* hosts that had an address then */
 	struct option_endpoint items[OPTION_ENDPOINT_COUNT_MAX];
 	struct option_host hosts[OPTION_ENDPOINT_COUNT_MAX];
@@ -184,7 +184,7 @@ struct options {
 	uint32_t cluster_balance_ms;
 	uint32_t cluster_balance_moves; /* or OPTION_AUTO */
 	uint32_t cluster_balance_floor;
-	uint32_t cluster_fencing;        /* enum option_fencing */
+	uint32_t cluster_fencing; /* enum option_fencing */
 	uint32_t cluster_fence_ms;
 	uint32_t cluster_copies;
 	uint32_t cluster_copies_min;
@@ -213,6 +213,7 @@ struct options {
 	char memcached_password_file[OPTION_TEXT_SIZE];
 	uint32_t memcached_connections;
 	uint32_t memcached_idle_ms; /* OPTION_NONE = no limit */
+	uint32_t memcached_wait_ms; /* or OPTION_AUTO */
 	uint32_t memcached_line_size;
 	uint64_t memcached_unread_size;
 

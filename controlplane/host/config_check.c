@@ -123,7 +123,7 @@ static uint32_t judge_file(const struct check *check, int result, const char *ke
 static uint32_t check_users(const struct check *check)
 {
 	const char *file = check->options->memcached_password_file;
-	struct memcached_users users = { 0 };
+	struct front_users users = { 0 };
 	char error[ERROR_SIZE] = "";
 	int result = 0;
 

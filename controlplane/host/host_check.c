@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "controlplane/host/dataplane_options.h"
-#include "dataplane/dataplane_memcached.h"
+#include "dataplane/dataplane_front.h"
 #include "dataplane/net/port_check.h"
 #include "dataplane/net/port_host.h"
 #include "dataplane/net/port_kernel.h"
@@ -157,8 +157,8 @@ static uint32_t check_open_files(const struct options *options, FILE *errors)
 
 	if (options->memcached_listen.count > 0)
 		needed += options->memcached_listen.count +
-			  dataplane_memcached_descriptors(options->data_workers,
-							  options_memcached_threads(options));
+			  dataplane_front_descriptors(options->data_workers,
+						      options_memcached_threads(options));
 	if (getrlimit(RLIMIT_NOFILE, &files) != 0 || files.rlim_max >= needed)
 		return 0;
 	options_mistake(options, errors, "data.workers",

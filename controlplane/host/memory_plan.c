@@ -8,7 +8,7 @@
 #include "controlplane/sync/sync_sizes.h"
 #include "dataplane/core/session.h"
 #include "dataplane/dataplane_copies.h"
-#include "dataplane/dataplane_memcached.h"
+#include "dataplane/dataplane_front.h"
 #include "dataplane/net/port.h"
 #include "storage/shard.h"
 
@@ -40,13 +40,12 @@ static uint64_t cluster_size(const struct options *options,
 static uint64_t memcached_size(const struct options *options,
 			       const struct dataplane_options *dataplane)
 {
-	const struct memcached_limits limits = {
+	const struct front_limits limits = {
 		.connections_max = options->memcached_connections,
 		.output_size_max = (uint32_t)options->memcached_unread_size,
 	};
 
-	return options->memcached_listen.count ? dataplane_memcached_bytes_max(dataplane, &limits)
-					       : 0;
+	return options->memcached_listen.count ? dataplane_front_bytes_max(dataplane, &limits) : 0;
 }
 
 uint64_t memory_plan_reserve(const struct options *options)

@@ -45,10 +45,12 @@ static struct left count_left(const struct node_stop *stop)
 static void log_loss(const struct node_stop *stop)
 {
 	const struct left left = count_left(stop);
+	const struct cluster_config *config = cluster_config_of(stop->cluster);
 	const char *obstacle = cluster_stop_obstacle(stop->cluster);
 
 	cluster_tell_loss(stop->cluster, left.items);
-	if (left.items > 0)
+	/* A cache that stands alone is expected to end with its items. */
+	if (left.items > 0 && (config->has_bus || !config->self.health.settings.is_cache))
 		log_warning(stop->log, "node",
 			    "items are lost: they were kept in memory only, and no other node has "
 			    "taken them over",

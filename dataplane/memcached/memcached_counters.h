@@ -5,22 +5,16 @@
 
 #include <stdint.h>
 
-#include "dataplane/core/counter_table.h"
+#include "dataplane/front/front_counters.h"
 
 /* X(CONSTANT, name, help): `stats` says "name", the node's counters and metrics "memcached_name". */
 #define MEMCACHED_COUNTERS(X)                                                                      \
-	X(TOTAL_CONNECTIONS, total_connections, "TCP connections of memcached clients")            \
-	X(CLOSED_CONNECTIONS, closed_connections, "of those, closed")                              \
-	X(REJECTED_CONNECTIONS, rejected_connections,                                              \
-	  "connections refused: too many, or not in memcached.allow")                              \
-	X(CONNECTIONS_FULL, connections_full, "of those, because there were too many")             \
-	X(IDLE_KICKS, idle_kicks, "connections closed because they were idle for too long")        \
-	X(SLOW_KICKS, slow_kicks, "connections closed because too many answers waited for them")   \
+	FRONT_COUNTERS(X)                                                                          \
 	X(CMD_GET, cmd_get, "keys asked for")                                                      \
 	X(CMD_SET, cmd_set, "commands that store")                                                 \
 	X(CMD_FLUSH, cmd_flush, "flush_all commands")                                              \
 	X(CMD_TOUCH, cmd_touch, "keys touched: touch, gat, gats, mg with T")                       \
-	X(CMD_META, cmd_meta, "meta commands")                                                     \
+	X(CMD_META, cmd_meta, "me commands")                                                       \
 	X(GET_HITS, get_hits, "keys asked for and found")                                          \
 	X(GET_MISSES, get_misses, "keys asked for and not found")                                  \
 	X(DELETE_HITS, delete_hits, "keys deleted")                                                \
@@ -35,13 +29,7 @@
 	X(TOUCH_HITS, touch_hits, "keys touched that were there")                                  \
 	X(TOUCH_MISSES, touch_misses, "keys to touch that were not there")                         \
 	X(STORE_TOO_LARGE, store_too_large, "values refused because they are too large")           \
-	X(STORE_NO_MEMORY, store_no_memory, "values refused because memory is full")               \
-	X(AUTH_CMDS, auth_cmds, "attempts to log in")                                              \
-	X(AUTH_ERRORS, auth_errors, "of those, refused")                                           \
-	X(ERRORS, errors, "commands refused with an error, also if that is not sent")              \
-	X(UNANSWERED, unanswered, "keys whose owner is dead, or did not answer in time")           \
-	X(BYTES_READ, bytes_read, "bytes received from clients")                                   \
-	X(BYTES_WRITTEN, bytes_written, "bytes sent to clients")
+	X(STORE_NO_MEMORY, store_no_memory, "values refused because memory is full")
 
 enum memcached_counter {
 #define MEMCACHED_COUNTER_ENUM(constant, name, help) MEMCACHED_COUNT_##constant,
@@ -50,33 +38,9 @@ enum memcached_counter {
 		MEMCACHED_COUNTER_COUNT,
 };
 
-/* Thread safety: one core adds; any thread reads single counters, which are naturally atomic. */
-struct memcached_counters {
-	_Alignas(64) uint64_t values[MEMCACHED_COUNTER_COUNT];
-};
+static_assert(MEMCACHED_COUNTER_COUNT <= FRONT_COUNTERS_MAX, "they fit");
 
-static inline void memcached_count_add(struct memcached_counters *counters,
-				       enum memcached_counter counter, uint64_t count)
-{
-	__atomic_store_n(&counters->values[counter], counters->values[counter] + count,
-			 __ATOMIC_RELAXED);
-}
-
-static inline void memcached_count(struct memcached_counters *counters,
-				   enum memcached_counter counter)
-{
-	memcached_count_add(counters, counter, 1);
-}
-
-/* Adds 'counters' to 'sums'. Any thread. */
-static inline void memcached_counters_sum(struct memcached_counters *sums,
-					  const struct memcached_counters *counters)
-{
-	for (uint32_t i = 0; i < MEMCACHED_COUNTER_COUNT; i++)
-		sums->values[i] += __atomic_load_n(&counters->values[i], __ATOMIC_RELAXED);
-}
-
-/* Of struct memcached_counters; its rows stand in the order of enum memcached_counter. */
+/* Of struct front_counters; its rows stand in the order of enum memcached_counter. */
 extern const struct counter_table memcached_counter_table;
 
 #endif

@@ -8,6 +8,7 @@
 
 #include "dataplane/memcached/memcached_binary_reply.h"
 #include "dataplane/memcached/memcached_number.h"
+#include "dataplane/memcached/memcached_stats.h"
 #include "dataplane/memcached/memcached_transfer.h"
 
 /* ---- the list ---- */
@@ -22,13 +23,8 @@ struct memcached_entry *memcached_entry_add(struct memcached_session *session,
 					    enum memcached_entry_kind kind,
 					    const struct memcached_command *command)
 {
-	struct memcached_host *host = session->host;
-	struct memcached_entry *entry =
-		host->free ? host->free : &host->entries[MEMCACHED_ENTRIES_MAX - host->free_count];
+	struct memcached_entry *entry = memcached_entry_of(front_entry_add(&session->front));
 
-	host->free = entry->next;
-	host->free_count--;
-	entry->next = NULL;
 	entry->session = session;
 	entry->text = command->text;
 	entry->kind = (uint8_t)kind;
@@ -37,8 +33,6 @@ struct memcached_entry *memcached_entry_add(struct memcached_session *session,
 	entry->is_over = false;
 	entry->removes_if_refused = false;
 	entry->removes_after = false;
-	entry->holds = false;
-	entry->is_large = false;
 	entry->value_size = command->value_size;
 	entry->transfer = NULL;
 	entry->ends_line = command->ends_line;
@@ -53,41 +47,14 @@ struct memcached_entry *memcached_entry_add(struct memcached_session *session,
 	entry->form.is_down = command->is_down;
 	if (command->is_binary)
 		entry->form.binary = command->binary;
-	if (command->is_meta)
+	if (command->is_meta) {
 		entry->form.meta = command->meta;
-	else if (unlikely(kind == ENTRY_STATS))
+		entry->creates = command->creates;
+		entry->cas = command->cas;
+	} else if (unlikely(kind == ENTRY_STATS)) {
 		keep_argument(entry, command);
-	if (session->last)
-		session->last->next = entry;
-	else
-		session->first = entry;
-	session->last = entry;
-	session->entry_count++;
-	return entry;
-}
-
-static void free_entry(struct memcached_session *session, struct memcached_entry *entry)
-{
-	entry->next = session->host->free;
-	session->host->free = entry;
-	session->host->free_count++;
-	session->entry_count--;
-}
-
-void memcached_entry_take_back(struct memcached_session *session, struct memcached_entry *entry)
-{
-	struct memcached_entry *before = session->first;
-
-	while (before != entry && before->next != entry)
-		before = before->next;
-	if (before == entry) {
-		session->first = NULL;
-		session->last = NULL;
-	} else {
-		before->next = NULL;
-		session->last = before;
 	}
-	free_entry(session, entry);
+	return entry;
 }
 
 static bool has_operation(const struct memcached_entry *entry)
@@ -95,27 +62,18 @@ static bool has_operation(const struct memcached_entry *entry)
 	return entry->kind < ENTRY_RESULT;
 }
 
-static void remove_first(struct memcached_session *session)
+static void remove_first(struct front_session *front)
 {
-	struct memcached_entry *entry = session->first;
-
-	session->first = entry->next;
-	if (!session->first)
-		session->last = NULL;
-	if (unlikely(entry->is_large)) {
-		memcached_transfer_end(entry->transfer);
-		session->large_count--;
-	}
-	session->is_held &= !entry->holds;
-	if (has_operation(entry) && likely(entry->question.parcel))
-		core_question_end(session->host->client, &entry->question);
-	free_entry(session, entry);
+	if (unlikely(front->first->is_large))
+		memcached_transfer_end(memcached_entry_of(front->first)->transfer);
+	front_entry_remove_first(front);
 }
 
-void memcached_session_fini(struct memcached_session *session)
+void memcached_entries_forget(struct front_session *front)
 {
-	while (session->first)
-		remove_first(session);
+	front_entries_abandon(front);
+	while (front->first)
+		remove_first(front);
 }
 
 /* ---- answers ---- */
@@ -174,12 +132,12 @@ static enum memcached_result result_of_failure(const struct core_question *quest
 
 static enum memcached_result result_of(const struct memcached_entry *entry)
 {
-	const struct core_question *question = &entry->question;
+	const struct core_question *question = &entry->front.question;
 	enum memcached_result result;
 
 	if (unlikely(entry->refusal != MEMCACHED_DONE) || !has_operation(entry))
 		return (enum memcached_result)entry->refusal;
-	if (unlikely(entry->is_large) && is_read(entry))
+	if (unlikely(entry->front.is_large) && is_read(entry))
 		return entry->form.verb == MEMCACHED_TOUCH &&
 				       question->reply.status == WIRE_NO_SPACE
 			       ? MEMCACHED_NO_MEMORY
@@ -221,7 +179,7 @@ static enum memcached_result result_in_cache(const struct memcached_entry *entry
 /* A value that could not be stored removes the one before it. */
 static bool is_to_remove(struct memcached_entry *entry)
 {
-	const struct core_question *question = &entry->question;
+	const struct core_question *question = &entry->front.question;
 
 	if (!entry->removes_if_refused || question->outcome != CORE_ANSWERED ||
 	    (question->reply.status != WIRE_TOO_LARGE && question->reply.status != WIRE_NO_SPACE))
@@ -233,7 +191,7 @@ static bool is_to_remove(struct memcached_entry *entry)
 
 static bool may_be_large(const struct memcached_entry *entry)
 {
-	const struct wire_reply_op *reply = &entry->question.reply;
+	const struct wire_reply_op *reply = &entry->front.question.reply;
 
 	return reply->status == WIRE_TOO_LARGE || reply->opcode == WIRE_TOUCH ||
 	       reply->opcode == WIRE_META || (reply->flags & WIRE_REPLY_STALE) ||
@@ -243,7 +201,7 @@ static bool may_be_large(const struct memcached_entry *entry)
 /* Of META's OK. */
 static bool lacks_value(const struct memcached_entry *entry)
 {
-	const struct wire_reply_op *reply = &entry->question.reply;
+	const struct wire_reply_op *reply = &entry->front.question.reply;
 
 	return memcached_form_wants_value(&entry->form) &&
 	       reply->value_size - WIRE_META_FOUND_SIZE != wire_meta_found_read(reply->value).size;
@@ -255,62 +213,50 @@ static bool lacks_value(const struct memcached_entry *entry)
  */
 static uint8_t find_large(struct memcached_entry *entry)
 {
-	const struct wire_reply_op *reply = &entry->question.reply;
+	const struct wire_reply_op *reply = &entry->front.question.reply;
 
-	if (!is_read(entry) || entry->is_large || entry->question.outcome != CORE_ANSWERED)
+	if (!is_read(entry) || entry->front.is_large ||
+	    entry->front.question.outcome != CORE_ANSWERED)
 		return 0;
 	if (reply->opcode == WIRE_TOUCH) {
-		entry->is_large = reply->status == WIRE_OK || reply->status == WIRE_NO_SPACE;
+		entry->front.is_large = reply->status == WIRE_OK || reply->status == WIRE_NO_SPACE;
 	} else if (reply->status == WIRE_TOO_LARGE && reply->version != 0) {
 		if (reply->opcode == WIRE_GET_AND_TOUCH)
 			return WIRE_TOUCH;
-		entry->is_large = true;
+		entry->front.is_large = true;
 	} else if (reply->status == WIRE_OK) {
-		entry->is_large =
+		entry->front.is_large =
 			reply->opcode == WIRE_META
 				? lacks_value(entry)
 				: entry->removes_after || memcached_entry_has_to_claim(entry);
 	}
-	entry->session->large_count += entry->is_large;
+	entry->session->front.large_count += entry->front.is_large;
 	return 0;
 }
 
 /* An owner appends and prepends only as far as the result fits a datagram. Beyond that a transfer does it. */
 static void find_large_result(struct memcached_entry *entry)
 {
-	if (entry->is_large || entry->question.outcome != CORE_ANSWERED ||
-	    entry->question.reply.status != WIRE_TOO_LARGE)
+	if (entry->front.is_large || entry->front.question.outcome != CORE_ANSWERED ||
+	    entry->front.question.reply.status != WIRE_TOO_LARGE)
 		return;
-	entry->is_large = true;
-	entry->session->large_count++;
-	entry->holds = true;
-	entry->session->is_held = true;
-}
-
-static void note_answer(struct memcached_host *host, struct memcached_session *session)
-{
-	if (--session->open_count == 0) {
-		session->has_write = false;
-		memset(session->touched, 0, sizeof(session->touched));
-	}
-	host->ready(session);
+	entry->front.is_large = true;
+	entry->session->front.large_count++;
 }
 
 uint8_t memcached_entry_done(void *context, struct core_question *question)
 {
 	struct memcached_entry *entry = (struct memcached_entry *)question;
 
-	if (unlikely(question->is_part)) {
-		note_answer(context, memcached_transfer_session(question));
-		return 0;
-	}
 	if (unlikely(is_to_remove(entry)))
 		return WIRE_DELETE;
 	if (unlikely(may_be_large(entry)) && find_large(entry) != 0)
 		return WIRE_TOUCH;
 	if (unlikely(memcached_entry_extends(entry)))
 		find_large_result(entry);
-	note_answer(context, entry->session);
+	if (likely(!entry->front.is_large))
+		front_entry_leave_line(&entry->front);
+	front_session_answered(context);
 	return 0;
 }
 
@@ -328,7 +274,7 @@ static void read_value(const struct wire_reply_op *reply, struct memcached_answe
 /* The OK of a META that reads. */
 static void read_found(const struct memcached_entry *entry, struct memcached_answer *answer)
 {
-	const struct wire_reply_op *reply = &entry->question.reply;
+	const struct wire_reply_op *reply = &entry->front.question.reply;
 	const struct wire_meta_found found = wire_meta_found_read(reply->value);
 
 	answer->value = reply->value + WIRE_META_FOUND_SIZE;
@@ -342,12 +288,12 @@ static void read_found(const struct memcached_entry *entry, struct memcached_ans
 static void read_answer(const struct memcached_session *session,
 			const struct memcached_entry *entry, struct memcached_answer *answer)
 {
-	const struct wire_reply_op *reply = &entry->question.reply;
+	const struct wire_reply_op *reply = &entry->front.question.reply;
 
 	answer->result = (uint8_t)result_of(entry);
 	if (unlikely(answer->result == MEMCACHED_NOT_YET || answer->result == MEMCACHED_UNKNOWN)) {
-		memcached_count(session->host->counters, MEMCACHED_COUNT_UNANSWERED);
-		if (session->host->core->route->is_cache)
+		front_count(session->front.counters, MEMCACHED_COUNT_UNANSWERED);
+		if (session->front.host->core->route->is_cache)
 			answer->result = (uint8_t)result_in_cache(entry, answer->result);
 	}
 	answer->ttl_s = session->aside_ttl_s;
@@ -356,11 +302,11 @@ static void read_answer(const struct memcached_session *session,
 	answer->value_size = entry->value_size;
 	answer->number = 0;
 	answer->is_value_apart = false;
-	if (unlikely(entry->is_large)) {
+	if (unlikely(entry->front.is_large)) {
 		memcached_transfer_answer(entry->transfer, answer);
 		return;
 	}
-	answer->key = core_question_key(&entry->question, &answer->key_size);
+	answer->key = core_question_key(&entry->front.question, &answer->key_size);
 	if (answer->result != MEMCACHED_DONE)
 		return;
 	if (entry->form.verb == MEMCACHED_COUNT && reply->value_size == sizeof(uint64_t))
@@ -373,65 +319,58 @@ static void read_answer(const struct memcached_session *session,
 
 /* ---- counters ---- */
 
-void memcached_count_refusal(struct memcached_session *session, enum memcached_refusal_kind kind,
-			     const char *answer)
-{
-	memcached_count(session->host->counters, MEMCACHED_COUNT_ERRORS);
-	memcached_refusal_note(&session->host->refusals[kind], session->client, answer);
-}
-
 static void count_error(struct memcached_session *session, uint8_t result)
 {
-	enum memcached_refusal_kind kind = MEMCACHED_REFUSAL_CLUSTER;
+	enum front_refusal_kind kind = FRONT_REFUSAL_CLUSTER;
 
 	if (result == MEMCACHED_TOO_LARGE) {
-		memcached_count(session->host->counters, MEMCACHED_COUNT_STORE_TOO_LARGE);
-		kind = MEMCACHED_REFUSAL_TOO_LARGE;
+		front_count(session->front.counters, MEMCACHED_COUNT_STORE_TOO_LARGE);
+		kind = FRONT_REFUSAL_TOO_LARGE;
 	} else if (result == MEMCACHED_NO_MEMORY) {
-		memcached_count(session->host->counters, MEMCACHED_COUNT_STORE_NO_MEMORY);
-		kind = MEMCACHED_REFUSAL_NO_MEMORY;
+		front_count(session->front.counters, MEMCACHED_COUNT_STORE_NO_MEMORY);
+		kind = FRONT_REFUSAL_NO_MEMORY;
 	} else if (result == MEMCACHED_NO_NUMBER || result == MEMCACHED_BAD_DATA) {
-		kind = MEMCACHED_REFUSAL_COMMAND;
+		kind = FRONT_REFUSAL_COMMAND;
 	}
-	memcached_count_refusal(session, kind, memcached_reply_error(result));
+	front_count_refusal(&session->front, kind, memcached_reply_error(result));
 }
 
-static void count_hit(struct memcached_counters *counters, uint8_t result,
-		      enum memcached_counter hits, enum memcached_counter misses)
+static void count_hit(struct front_counters *counters, uint8_t result, enum memcached_counter hits,
+		      enum memcached_counter misses)
 {
 	if (result == MEMCACHED_DONE || result == MEMCACHED_ABSENT)
-		memcached_count(counters, result == MEMCACHED_DONE ? hits : misses);
+		front_count(counters, result == MEMCACHED_DONE ? hits : misses);
 }
 
-static void count_store(struct memcached_counters *counters, const struct memcached_entry *entry,
+static void count_store(struct front_counters *counters, const struct memcached_entry *entry,
 			uint8_t result)
 {
-	memcached_count(counters, MEMCACHED_COUNT_CMD_SET);
+	front_count(counters, MEMCACHED_COUNT_CMD_SET);
 	if (!entry->form.has_cas || entry->form.verb == MEMCACHED_ADD ||
 	    memcached_entry_extends(entry))
 		return;
 	if (result == MEMCACHED_CHANGED)
-		memcached_count(counters, MEMCACHED_COUNT_CAS_BADVAL);
+		front_count(counters, MEMCACHED_COUNT_CAS_BADVAL);
 	else
 		count_hit(counters, result, MEMCACHED_COUNT_CAS_HITS, MEMCACHED_COUNT_CAS_MISSES);
 }
 
-static void count_touch(struct memcached_counters *counters, uint8_t result)
+static void count_touch(struct front_counters *counters, uint8_t result)
 {
-	memcached_count(counters, MEMCACHED_COUNT_CMD_TOUCH);
+	front_count(counters, MEMCACHED_COUNT_CMD_TOUCH);
 	count_hit(counters, result, MEMCACHED_COUNT_TOUCH_HITS, MEMCACHED_COUNT_TOUCH_MISSES);
 }
 
-static void count_result(struct memcached_counters *counters, const struct memcached_entry *entry,
+static void count_result(struct front_counters *counters, const struct memcached_entry *entry,
 			 uint8_t result)
 {
-	if (entry->form.is_meta)
-		memcached_count(counters, MEMCACHED_COUNT_CMD_META);
+	if (unlikely(entry->form.verb == MEMCACHED_DEBUG))
+		front_count(counters, MEMCACHED_COUNT_CMD_META);
 	if (unlikely(memcached_reply_error(result)))
 		count_error(entry->session, result);
 	switch (entry->form.verb) {
 	case MEMCACHED_GET:
-		memcached_count(counters, MEMCACHED_COUNT_CMD_GET);
+		front_count(counters, MEMCACHED_COUNT_CMD_GET);
 		count_hit(counters, result, MEMCACHED_COUNT_GET_HITS, MEMCACHED_COUNT_GET_MISSES);
 		if (entry->form.has_expiry)
 			count_touch(counters, result);
@@ -461,7 +400,7 @@ static void count_result(struct memcached_counters *counters, const struct memca
 
 /* ---- telling ---- */
 
-static void write_text(struct memcached_output *output, const char *text)
+static void write_text(struct front_output *output, const char *text)
 {
 	size_t size = strlen(text);
 
@@ -470,24 +409,24 @@ static void write_text(struct memcached_output *output, const char *text)
 }
 
 /* Says an error instead of what was gathered of a reply; if some of it has left, after that. */
-static void break_reply(struct memcached_session *session, struct memcached_output *output,
+static void break_reply(struct memcached_session *session, struct front_output *output,
 			const char *error)
 {
-	output->used -= session->gathered;
-	session->gathered = 0;
+	output->used -= session->front.gathered;
+	session->front.gathered = 0;
 	write_text(output, error);
 }
 
-static void end_keys(struct memcached_session *session, struct memcached_output *output)
+static void end_keys(struct memcached_session *session, struct front_output *output)
 {
 	if (likely(!session->is_broken))
 		write_text(output, "END\r\n");
 	session->is_broken = false;
-	session->gathered = 0;
+	session->front.gathered = 0;
 }
 
 static void tell_key(struct memcached_session *session, const struct memcached_entry *entry,
-		     struct memcached_output *output)
+		     struct front_output *output)
 {
 	uint8_t *at = output->bytes + output->used;
 	struct memcached_answer answer;
@@ -495,7 +434,7 @@ static void tell_key(struct memcached_session *session, const struct memcached_e
 
 	read_answer(session, entry, &answer);
 	error = memcached_reply_error(answer.result);
-	count_result(session->host->counters, entry, answer.result);
+	count_result(session->front.counters, entry, answer.result);
 	if (unlikely(error && !session->is_broken)) {
 		break_reply(session, output, error);
 		session->is_broken = true;
@@ -503,9 +442,9 @@ static void tell_key(struct memcached_session *session, const struct memcached_e
 		size_t size = (size_t)(memcached_reply_write(at, &entry->form, &answer) - at);
 
 		output->used += size;
-		session->gathered += size;
+		session->front.gathered += size;
 	}
-	if (entry->ends_line && likely(!entry->is_large))
+	if (entry->ends_line && likely(!entry->front.is_large))
 		end_keys(session, output);
 }
 
@@ -516,16 +455,34 @@ static void hide_sum(const struct memcached_entry *entry, struct memcached_answe
 		answer->result = MEMCACHED_NOT_STORED;
 }
 
-static void tell_reply(struct memcached_session *session, const struct memcached_entry *entry,
-		       struct memcached_output *output)
+/* mg with C leaves out a value that the client has already. With N, where no owner can choose a winner, every client wins: otherwise
+ * nobody would compute the value.
+ */
+static void adjust_mg(struct memcached_entry *entry, struct memcached_answer *answer)
+{
+	if (answer->result == MEMCACHED_DONE && entry->form.has_cas && answer->cas == entry->cas)
+		entry->form.meta.wants_value = false;
+	if (answer->result == MEMCACHED_ABSENT && entry->creates &&
+	    result_of(entry) != MEMCACHED_ABSENT)
+		*answer = (struct memcached_answer){ .result = MEMCACHED_DONE,
+						     .marks = WIRE_REPLY_WON,
+						     .key = answer->key,
+						     .key_size = answer->key_size,
+						     .ttl_s = entry->initial_ttl_s };
+}
+
+static void tell_reply(struct memcached_session *session, struct memcached_entry *entry,
+		       struct front_output *output)
 {
 	uint8_t *at = output->bytes + output->used;
 	struct memcached_answer answer;
 
 	read_answer(session, entry, &answer);
 	session->aside_ttl_s = -1;
-	count_result(session->host->counters, entry, answer.result);
+	count_result(session->front.counters, entry, answer.result);
 	hide_sum(entry, &answer);
+	if (entry->form.is_meta && entry->form.verb == MEMCACHED_GET)
+		adjust_mg(entry, &answer);
 	output->used += (size_t)(memcached_reply_write(at, &entry->form, &answer) - at);
 }
 
@@ -533,7 +490,7 @@ static void tell_reply(struct memcached_session *session, const struct memcached
  * reading, and then take the rest for the answers to their next requests. So the request that ends the row tells the error.
  */
 static void tell_binary_reply(struct memcached_session *session, struct memcached_entry *entry,
-			      struct memcached_output *output)
+			      struct front_output *output)
 {
 	const struct memcached_form *form = &entry->form;
 	uint8_t *at = output->bytes + output->used;
@@ -545,7 +502,7 @@ static void tell_binary_reply(struct memcached_session *session, struct memcache
 		session->keys_result = MEMCACHED_DONE;
 	}
 	read_answer(session, entry, &answer);
-	count_result(session->host->counters, entry, answer.result);
+	count_result(session->front.counters, entry, answer.result);
 	if (form->is_quiet && form->binary.wants_key &&
 	    unlikely(memcached_reply_error(answer.result))) {
 		if (session->keys_result != MEMCACHED_UNKNOWN)
@@ -558,7 +515,7 @@ static void tell_binary_reply(struct memcached_session *session, struct memcache
 
 /* Of a command without an operation of its own: what became of those that were silent. */
 static void tell_result(struct memcached_session *session, const struct memcached_entry *entry,
-			struct memcached_output *output)
+			struct front_output *output)
 {
 	uint8_t *at = output->bytes + output->used;
 	struct memcached_answer answer = { .result = entry->refusal, .ttl_s = -1 };
@@ -581,7 +538,7 @@ static void tell_result(struct memcached_session *session, const struct memcache
 /* What is not yet told, or not by itself. */
 static void put_aside(struct memcached_session *session, const struct memcached_entry *entry)
 {
-	const struct wire_reply_op *reply = &entry->question.reply;
+	const struct wire_reply_op *reply = &entry->front.question.reply;
 	enum memcached_result result = result_of(entry);
 	uint64_t ms;
 
@@ -607,10 +564,10 @@ static bool is_error(const char *text)
 }
 
 static void tell_text(struct memcached_session *session, const struct memcached_entry *entry,
-		      struct memcached_output *output)
+		      struct front_output *output)
 {
 	if (is_error(entry->text))
-		memcached_count_refusal(session, entry->refusal_kind, entry->text);
+		front_count_refusal(&session->front, entry->refusal_kind, entry->text);
 	if (entry->form.is_quiet)
 		return;
 	if (!entry->breaks_reply) {
@@ -623,13 +580,13 @@ static void tell_text(struct memcached_session *session, const struct memcached_
 }
 
 static void tell_binary_text(struct memcached_session *session, const struct memcached_entry *entry,
-			     struct memcached_output *output)
+			     struct front_output *output)
 {
 	const struct memcached_binary *request = &entry->form.binary;
 	uint8_t *at = output->bytes + output->used;
 
 	if (request->status != BINARY_OK && request->status != BINARY_AUTH_GOES_ON)
-		memcached_count_refusal(session, entry->refusal_kind, "a binary status");
+		front_count_refusal(&session->front, entry->refusal_kind, "a binary status");
 	if (unlikely(session->keys_result != MEMCACHED_DONE) && entry->form.verb == MEMCACHED_SAY &&
 	    request->opcode == BINARY_NOOP) {
 		at = memcached_binary_reply_fail(at, request, session->keys_result);
@@ -644,8 +601,8 @@ static void tell_binary_text(struct memcached_session *session, const struct mem
 static void count_refused_page(struct memcached_session *session, const uint8_t *page)
 {
 	if (memcmp(page, "ERR", 3) == 0 || memcmp(page, "CLI", 3) == 0)
-		memcached_count_refusal(session, MEMCACHED_REFUSAL_COMMAND,
-					"an error to stats or config");
+		front_count_refusal(&session->front, FRONT_REFUSAL_COMMAND,
+				    "an error to stats or config");
 }
 
 /* Not inlined: its page would be on the stack of every reply. */
@@ -653,19 +610,19 @@ static __attribute__((noinline)) uint8_t *write_binary_stats(struct memcached_se
 							     const struct memcached_form *form,
 							     uint8_t *at)
 {
-	uint8_t lines[MEMCACHED_STATS_SIZE_MAX + sizeof("END\r\n")];
+	uint8_t lines[FRONT_PAGE_SIZE_MAX + sizeof("END\r\n")];
 	const uint8_t *end =
-		session->host->stats(session->host, (const char *)form->meta.opaque, lines);
+		session->stats(session->front.host->node, (const char *)form->meta.opaque, lines);
 
 	count_refused_page(session, lines);
-	return memcached_binary_reply_stats(at, MEMCACHED_STATS_SIZE_MAX, &form->binary, lines,
+	return memcached_binary_reply_stats(at, FRONT_PAGE_SIZE_MAX, &form->binary, lines,
 					    (size_t)(end - lines));
 }
 
 static void tell_page(struct memcached_session *session, const struct memcached_entry *entry,
-		      struct memcached_output *output)
+		      struct front_output *output)
 {
-	struct memcached_host *host = session->host;
+	struct front_host *host = session->front.host;
 	uint8_t *at = output->bytes + output->used;
 	const uint8_t *end;
 
@@ -673,27 +630,28 @@ static void tell_page(struct memcached_session *session, const struct memcached_
 		end = write_binary_stats(session, &entry->form, at);
 	} else {
 		end = entry->kind == ENTRY_SERVERS
-			      ? host->servers(session, at)
-			      : host->stats(host, (const char *)entry->form.meta.opaque, at);
+			      ? memcached_servers_write(host->node, session->front.server, at)
+			      : session->stats(host->node, (const char *)entry->form.meta.opaque,
+					       at);
 		count_refused_page(session, at);
 	}
 	output->used += (size_t)(end - at);
 }
 
 /* One piece; then other clients have their turn. */
-static void tell_list(struct memcached_session *session, struct memcached_output *output)
+static void tell_list(struct memcached_session *session, struct front_output *output)
 {
 	uint8_t *at = output->bytes + output->used;
-	const uint8_t *end = memcached_listing_write(&session->listing, session->host->core, at,
-						     output->bytes + output->size);
+	const uint8_t *end = memcached_listing_write(&session->listing, session->front.host->core,
+						     at, output->bytes + output->size);
 
-	static_assert(MEMCACHED_LISTING_ROOM_MIN <= MEMCACHED_STATS_SIZE_MAX, "there is room");
+	static_assert(MEMCACHED_LISTING_ROOM_MIN <= FRONT_PAGE_SIZE_MAX, "there is room");
 	output->used += (size_t)(end - at);
-	session->is_starved = true;
+	session->front.is_starved = true;
 }
 
 static void tell(struct memcached_session *session, struct memcached_entry *entry,
-		 struct memcached_output *output)
+		 struct front_output *output)
 {
 	switch ((enum memcached_entry_kind)entry->kind) {
 	case ENTRY_KEY:
@@ -731,17 +689,9 @@ static void tell(struct memcached_session *session, struct memcached_entry *entr
 	}
 }
 
-size_t memcached_output_size_min(const struct memcached_host *host)
-{
-	size_t value_size = host->core->shared->datagram_size_max;
-
-	return (value_size > MEMCACHED_STATS_SIZE_MAX ? value_size : MEMCACHED_STATS_SIZE_MAX) +
-	       MEMCACHED_REPLY_SIZE_MAX;
-}
-
 /* Tells the reply of a command whose value no datagram can carry, as far as there is room. False: there is more. */
 static bool tell_large(struct memcached_session *session, struct memcached_entry *entry,
-		       struct memcached_output *output)
+		       struct front_output *output)
 {
 	if (!entry->transfer->is_told)
 		tell(session, entry, output);
@@ -757,46 +707,50 @@ static bool tell_large(struct memcached_session *session, struct memcached_entry
 /* Whether the first entry can be told. */
 static bool is_due(struct memcached_session *session)
 {
-	struct memcached_entry *entry = session->first;
+	struct memcached_entry *entry = memcached_entry_of(session->front.first);
 
-	if (unlikely(entry->is_large))
+	if (unlikely(entry->front.is_large))
 		return memcached_transfer_run(entry);
-	return !has_operation(entry) || entry->question.outcome != CORE_OPEN;
+	return !has_operation(entry) || entry->front.question.outcome != CORE_OPEN;
 }
 
-bool memcached_entries_tell(struct memcached_session *session, struct memcached_output *output)
+bool memcached_entries_tell(struct front_session *front, struct front_output *output)
 {
-	size_t size_min = memcached_output_size_min(session->host);
+	struct memcached_session *session = (struct memcached_session *)front;
+	size_t size_min = front_output_size_min(session->front.host);
 
-	while (session->first) {
-		struct memcached_entry *entry = session->first;
+	while (session->front.first) {
+		struct memcached_entry *entry = memcached_entry_of(session->front.first);
 
 		if (!is_due(session))
 			return true;
 		if (unlikely(output->size - output->used < size_min))
 			return false;
-		if (likely(!entry->is_large))
+		if (likely(!entry->front.is_large))
 			tell(session, entry, output);
 		else if (!tell_large(session, entry, output))
 			return false;
 		if (unlikely(entry->kind == ENTRY_LIST) && session->listing.is_open)
 			return true;
-		remove_first(session);
+		remove_first(front);
 	}
 	return true;
 }
 
-void memcached_session_settle(struct memcached_session *session, struct memcached_output *output)
+void memcached_entries_settle(struct front_session *front, struct front_output *output)
 {
-	size_t size_min = memcached_output_size_min(session->host);
+	struct memcached_session *session = (struct memcached_session *)front;
+	size_t size_min = front_output_size_min(front->host);
+	struct memcached_entry *entry;
 
-	while (session->first && !session->first->is_large && session->first->kind != ENTRY_LIST &&
-	       is_due(session) && output->size - output->used >= size_min) {
-		tell(session, session->first, output);
-		remove_first(session);
+	while ((entry = memcached_entry_of(front->first)) && !entry->front.is_large &&
+	       entry->kind != ENTRY_LIST && is_due(session) &&
+	       output->size - output->used >= size_min) {
+		tell(session, entry, output);
+		remove_first(front);
 	}
-	session->gathered = 0;
-	session->is_starved = false;
-	if (session->first && session->first->transfer)
-		memcached_transfer_run(session->first);
+	front->gathered = 0;
+	front->is_starved = false;
+	if (entry && entry->transfer)
+		memcached_transfer_run(entry);
 }

@@ -3,6 +3,7 @@
 #ifndef DATAPLANE_MEMCACHED_MEMCACHED_ENTRY_H
 #define DATAPLANE_MEMCACHED_MEMCACHED_ENTRY_H
 
+#include "dataplane/front/front_entry.h"
 #include "dataplane/memcached/memcached_session.h"
 #include "dataplane/wire/wire_meta.h"
 
@@ -24,27 +25,35 @@ enum memcached_entry_kind {
 };
 
 struct memcached_entry {
-	struct core_question question; /* first, so that it leads to the entry */
-	struct memcached_entry *next;
+	struct front_entry front; /* the value of a large one comes or goes by 'transfer' */
 	struct memcached_session *session;
 	const char *text;
 	uint8_t kind; /* enum memcached_entry_kind */
 	uint8_t refusal; /* enum memcached_result that is told, whatever the operation was answered; DONE = none */
 	uint8_t refusal_kind; /* of ENTRY_TEXT: the command's */
 	bool is_over;
+	bool creates; /* mg has N */
 	bool removes_if_refused;
 	bool removes_after; /* a read with a time that is past */
-	bool holds;         /* see is_held of the session */
 	bool ends_line;
 	bool breaks_reply;
-	bool is_large;       /* its value comes or goes by 'transfer' */
 	bool knows_ttl;      /* 'ttl_s' is told of an item that is there, not what it had left */
 	uint32_t value_size; /* of the command */
+	uint64_t cas;        /* of the command */
 	int64_t ttl_s;
 	int64_t initial_ttl_s;               /* is told of an item that the command makes */
 	struct memcached_transfer *transfer; /* NULL: has not begun */
 	struct memcached_form form;
 };
+
+static_assert(sizeof(struct memcached_entry) <= FRONT_ENTRY_SIZE, "it fits its place");
+static_assert(MEMCACHED_REPLY_SIZE_MAX <= FRONT_REPLY_SIZE_MAX,
+	      "the front leaves room for a reply");
+
+static inline struct memcached_entry *memcached_entry_of(struct front_entry *entry)
+{
+	return (struct memcached_entry *)entry;
+}
 
 static inline bool memcached_entry_extends(const struct memcached_entry *entry)
 {
@@ -68,7 +77,7 @@ static inline bool memcached_form_wants_value(const struct memcached_form *form)
 /* Whether a plain GET has found a stale item that nobody was told to renew, for an mg: then the owner has to choose. */
 static inline bool memcached_entry_has_to_claim(const struct memcached_entry *entry)
 {
-	const struct wire_reply_op *reply = &entry->question.reply;
+	const struct wire_reply_op *reply = &entry->front.question.reply;
 
 	return (reply->flags & (WIRE_REPLY_STALE | WIRE_REPLY_TAKEN)) == WIRE_REPLY_STALE &&
 	       reply->opcode == WIRE_GET && entry->form.is_meta &&
@@ -80,20 +89,13 @@ struct memcached_entry *memcached_entry_add(struct memcached_session *session,
 					    enum memcached_entry_kind kind,
 					    const struct memcached_command *command);
 
-/* The last entry was never asked. */
-void memcached_entry_take_back(struct memcached_session *session, struct memcached_entry *entry);
-
 /* What an operation's status tells the client. */
 enum memcached_result memcached_result_of_status(uint8_t status);
 
-/* Counts a command as refused, and notes it for the log. 'answer' is a constant. */
-void memcached_count_refusal(struct memcached_session *session, enum memcached_refusal_kind kind,
-			     const char *answer);
-
-/* As core_question_done. */
+/* These are answered(), tell(), settle() and close() of struct front_dialect. */
 uint8_t memcached_entry_done(void *context, struct core_question *question);
-
-/* Adds the replies that are due to 'output'. False: there are more, for which it has no room. */
-bool memcached_entries_tell(struct memcached_session *session, struct memcached_output *output);
+bool memcached_entries_tell(struct front_session *front, struct front_output *output);
+void memcached_entries_settle(struct front_session *front, struct front_output *output);
+void memcached_entries_forget(struct front_session *front);
 
 #endif

@@ -3,7 +3,7 @@
 #ifndef DATAPLANE_MEMCACHED_MEMCACHED_LISTING_H
 #define DATAPLANE_MEMCACHED_MEMCACHED_LISTING_H
 
-#include "dataplane/memcached/key_walk.h"
+#include "dataplane/worker/key_walk.h"
 #include "dataplane/core/core_state.h"
 
 /* Slots that one piece passes at most, and bytes of room that it needs. */

@@ -6,31 +6,16 @@
 
 #define MECHANISM "PLAIN"
 
-/* Takes the same time whatever the first difference is. */
-static bool is_user(const struct memcached_user *user, const uint8_t *text, uint32_t size)
-{
-	uint8_t difference = user->size != size;
-
-	for (uint32_t i = 0; i < size && i < user->size; i++)
-		difference |= (uint8_t)(user->text[i] ^ text[i]);
-	return difference == 0;
-}
-
 /* One attempt with "name password"; no user has a 'size' of 0. */
-static void try_users(struct memcached_session *session, const struct memcached_users *users,
+static void try_users(struct memcached_session *session, const struct front_users *users,
 		      const uint8_t *text, uint32_t size)
 {
-	memcached_count(session->host->counters, MEMCACHED_COUNT_AUTH_CMDS);
-	session->is_known = false;
-	for (uint32_t i = 0; i < users->count; i++)
-		session->is_known |= is_user(&users->items[i], text, size);
-	if (!session->is_known)
-		memcached_count(session->host->counters, MEMCACHED_COUNT_AUTH_ERRORS);
+	session->front.is_known = front_session_try_users(&session->front, users, text, size);
 }
 
 /* ---- before the user is known ---- */
 
-static void judge_text(struct memcached_session *session, const struct memcached_users *users,
+static void judge_text(struct memcached_session *session, const struct front_users *users,
 		       struct memcached_command *command)
 {
 	if (command->verb == MEMCACHED_QUIT)
@@ -38,9 +23,9 @@ static void judge_text(struct memcached_session *session, const struct memcached
 	if (command->verb == MEMCACHED_SET && !command->is_meta && !command->is_too_large)
 		try_users(session, users, command->value, command->value_size);
 	command->verb = MEMCACHED_SAY;
-	command->text = session->is_known ? "STORED\r\n" : "CLIENT_ERROR unauthenticated\r\n";
+	command->text = session->front.is_known ? "STORED\r\n" : "CLIENT_ERROR unauthenticated\r\n";
 	command->is_quiet = false;
-	command->refusal_kind = MEMCACHED_REFUSAL_LOGIN;
+	command->refusal_kind = FRONT_REFUSAL_LOGIN;
 	command->breaks_reply = false;
 	session->parser.place.skips_line |= session->parser.place.has_keys;
 	session->parser.place.has_keys = false;
@@ -54,13 +39,13 @@ static void judge_binary(struct memcached_command *command)
 	    command->binary.opcode == BINARY_VERSION)
 		return;
 	command->verb = MEMCACHED_QUIT;
-	command->refusal_kind = MEMCACHED_REFUSAL_LOGIN;
+	command->refusal_kind = FRONT_REFUSAL_LOGIN;
 	command->text = NULL;
 	command->is_quiet = false;
 	command->binary.status = BINARY_AUTH_FAILED;
 }
 
-void memcached_log_in(struct memcached_session *session, const struct memcached_users *users,
+void memcached_log_in(struct memcached_session *session, const struct front_users *users,
 		      struct memcached_command *command)
 {
 	if (command->is_binary)
@@ -74,7 +59,7 @@ void memcached_log_in(struct memcached_session *session, const struct memcached_
 /* PLAIN's message is: whom the client acts for, NUL, its name, NUL, its password. Nobody may act for another. Writes "name password" and returns
  * its size; 0: the message is wrong.
  */
-static uint32_t read_plain(const struct memcached_command *command, struct memcached_user *user)
+static uint32_t read_plain(const struct memcached_command *command, struct front_user *user)
 {
 	const uint8_t *role = command->value;
 	const uint8_t *end = role + command->value_size;
@@ -97,26 +82,26 @@ static uint32_t read_plain(const struct memcached_command *command, struct memca
 
 /* The message comes with the auth request. If that has none, the client is asked for it, and sends it by a step. */
 static enum binary_status authenticate(struct memcached_session *session,
-				       const struct memcached_users *users,
+				       const struct front_users *users,
 				       const struct memcached_command *command)
 {
 	const struct memcached_word mechanism = { command->key, command->key_size };
 	bool is_first = command->binary.opcode == BINARY_SASL_AUTH;
 	bool is_plain = memcached_word_is(mechanism, MECHANISM) && !command->is_too_large &&
 			(is_first || session->awaits_step);
-	struct memcached_user user = { 0 };
+	struct front_user user = { 0 };
 
 	session->awaits_step = is_plain && is_first && command->value_size == 0;
 	if (session->awaits_step) {
-		session->is_known = false;
+		session->front.is_known = false;
 		return BINARY_AUTH_GOES_ON;
 	}
 	try_users(session, users, (const uint8_t *)user.text,
 		  is_plain ? read_plain(command, &user) : 0);
-	return session->is_known ? BINARY_OK : BINARY_AUTH_FAILED;
+	return session->front.is_known ? BINARY_OK : BINARY_AUTH_FAILED;
 }
 
-void memcached_sasl(struct memcached_session *session, const struct memcached_users *users,
+void memcached_sasl(struct memcached_session *session, const struct front_users *users,
 		    struct memcached_command *command)
 {
 	if (!users) {
@@ -125,8 +110,8 @@ void memcached_sasl(struct memcached_session *session, const struct memcached_us
 		command->text = MECHANISM;
 	} else {
 		command->binary.status = (uint8_t)authenticate(session, users, command);
-		command->text = session->is_known ? "Authenticated" : NULL;
-		command->refusal_kind = MEMCACHED_REFUSAL_LOGIN;
+		command->text = session->front.is_known ? "Authenticated" : NULL;
+		command->refusal_kind = FRONT_REFUSAL_LOGIN;
 	}
 	command->verb = MEMCACHED_SAY;
 }

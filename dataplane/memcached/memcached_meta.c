@@ -26,7 +26,7 @@ static const char *returns_of(uint8_t verb)
 {
 	switch (verb) {
 	case MEMCACHED_GET:
-		return "tfsckOh";
+		return "tfsckOhl";
 	case MEMCACHED_COUNT:
 		return "tckO";
 	case MEMCACHED_DELETE:
@@ -145,6 +145,7 @@ static const char *read_flag(struct reading *reading, struct memcached_word flag
 	case 'f':
 	case 'h':
 	case 'k':
+	case 'l':
 	case 's':
 	case 't':
 		return give_back(reading, letter);
@@ -157,8 +158,6 @@ static const char *read_flag(struct reading *reading, struct memcached_word flag
 	case 'x':
 		command->wishes.empties = true;
 		return NULL;
-	case 'l': /* items do not know when they were read last */
-		return command->verb == MEMCACHED_GET ? BAD_FLAG : NULL;
 	case 'L': /* for proxies */
 	case 'P':
 		return NULL;

@@ -159,6 +159,8 @@ static uint8_t *write_return(uint8_t *at, char letter, const struct memcached_fo
 		return memcached_write_u64(at, answer->client_flags);
 	case 'h':
 		return memcached_write_text(at, answer->marks & WIRE_REPLY_USED ? "1" : "0");
+	case 'l': /* items do not know when they were read last */
+		return memcached_write_text(at, "0");
 	case 's':
 		return memcached_write_u64(at, answer->value_size);
 	default:

@@ -2,112 +2,14 @@
 /* From commands to operations. What becomes of their answers is in memcached_entry.c. */
 #include "dataplane/memcached/memcached_session.h"
 
-#include <errno.h>
 #include <rte_branch_prediction.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <sys/param.h>
 
 #include "dataplane/memcached/memcached_entry.h"
 #include "dataplane/memcached/memcached_expiry.h"
 #include "dataplane/memcached/memcached_login.h"
+#include "dataplane/memcached/memcached_stats.h"
 #include "dataplane/memcached/memcached_transfer.h"
-#include "dataplane/wire/wire_opcode.h"
-#include "dataplane/wire/wire_partition.h"
-
-#define BATCH_ENTRIES CORE_PARCEL_OPERATIONS_MAX
-
-/* ---- life ---- */
-
-/* Numbers as text, one for each partition. */
-static void find_partition_keys(struct memcached_host *host, uint32_t partition_count)
-{
-	uint32_t missing = partition_count;
-	char key[12];
-
-	for (uint32_t i = 0; missing > 0; i++) {
-		size_t size = (size_t)snprintf(key, sizeof(key), "%u", i);
-		uint32_t partition = wire_partition_of(key, size, partition_count);
-
-		if (host->partition_keys[partition][0])
-			continue;
-		memcpy(host->partition_keys[partition], key, sizeof(key));
-		missing--;
-	}
-}
-
-int memcached_host_init(struct memcached_host *host, uint64_t seed)
-{
-	const struct core_shared *shared = host->core->shared;
-	const struct core_client_world world = core_client_world_of(host->core);
-
-	host->entries = calloc(MEMCACHED_ENTRIES_MAX, sizeof(*host->entries));
-	host->partition_keys = calloc(shared->partition_count, sizeof(*host->partition_keys));
-	host->scratch = malloc(shared->datagram_size_max);
-	if (!host->entries || !host->partition_keys || !host->scratch ||
-	    core_client_create(&host->client, &world, seed, memcached_entry_done, host) != 0) {
-		memcached_host_fini(host);
-		return -ENOMEM;
-	}
-	host->free_count = MEMCACHED_ENTRIES_MAX;
-	for (uint32_t i = 0; i < MEMCACHED_UPLOADS_MAX; i++)
-		host->uploads[i].token = core_client_draw_token(host->client);
-	find_partition_keys(host, shared->partition_count);
-	return 0;
-}
-
-void memcached_host_fini(struct memcached_host *host)
-{
-	core_client_destroy(host->client);
-	free(host->scratch);
-	free(host->partition_keys);
-	free(host->entries);
-}
-
-void memcached_session_init(struct memcached_session *session, struct memcached_host *host,
-			    uint32_t line_size_max, uint32_t value_size_max)
-{
-	memset(session, 0, sizeof(*session));
-	session->host = host;
-	session->aside_ttl_s = -1;
-	memcached_parser_init(&session->parser, line_size_max, value_size_max);
-}
-
-/* ---- waiting ---- */
-
-/* The bit of a key: others may have it too, and then wait without need. */
-static uint32_t bit_of(const struct wire_request_op *op)
-{
-	uint64_t end = 0;
-	size_t size = op->key_size < sizeof(end) ? op->key_size : sizeof(end);
-
-	memcpy(&end, op->key + op->key_size - size, size);
-	return (uint32_t)((end + op->key_size) * UINT64_C(0x9e3779b97f4a7c15) >> 56);
-}
-
-/* Whether the operation may be on its way together with those that are. */
-static bool may_ask(const struct memcached_session *session, uint32_t destination, bool is_write,
-		    const struct wire_request_op *op, uint32_t bit)
-{
-	/* a large value is not yet read when its GET was answered */
-	if (is_write && unlikely(session->large_count > 0))
-		return false;
-	if (likely(session->open_count == 0) || (!is_write && !session->has_write))
-		return true;
-	return session->parcel != 0 && !(session->touched[bit / 64] >> bit % 64 & 1) &&
-	       session->parcel == core_client_parcel(session->host->client, destination, op);
-}
-
-static void note_open(struct memcached_session *session, uint64_t parcel, bool is_write,
-		      uint32_t bit)
-{
-	if (session->open_count++ == 0)
-		session->parcel = parcel;
-	else if (session->parcel != parcel)
-		session->parcel = 0;
-	session->has_write |= is_write;
-	session->touched[bit / 64] |= UINT64_C(1) << bit % 64;
-}
 
 /* ---- asking ---- */
 
@@ -117,33 +19,18 @@ struct question {
 	struct wire_request_op op;
 	enum memcached_entry_kind kind;
 	bool is_over; /* the item expires at once, so another operation stands for the command's */
-	bool is_barrier_passed; /* it may be on its way together with others of its command */
 	bool removes_if_refused;
 };
 
 /* False: it has to wait. */
 static bool ask(struct memcached_session *session, const struct question *question)
 {
-	struct core_client *client = session->host->client;
-	const struct wire_request_op *op = &question->op;
-	bool is_write = wire_opcode_rule(op->opcode)->is_write;
-	uint32_t destination = core_client_destination(client, op);
-	uint32_t bit = bit_of(op);
-	struct memcached_entry *entry;
-	uint64_t parcel;
+	struct memcached_entry *entry =
+		memcached_entry_add(session, question->kind, question->command);
 
-	if (!question->is_barrier_passed && !may_ask(session, destination, is_write, op, bit))
-		return false;
-	entry = memcached_entry_add(session, question->kind, question->command);
-	parcel = core_client_ask(client, destination, &entry->question, op);
-	if (unlikely(parcel == 0)) {
-		memcached_entry_take_back(session, entry);
-		return false;
-	}
 	entry->is_over = question->is_over;
 	entry->removes_if_refused = question->removes_if_refused;
-	note_open(session, parcel, is_write, bit);
-	return true;
+	return front_entry_ask(&session->front, &question->op);
 }
 
 static struct question question_of(const struct memcached_command *command, uint8_t opcode)
@@ -163,7 +50,7 @@ static void set_expiry(struct wire_request_op *op, const struct memcached_expiry
 
 static struct memcached_expiry expiry_of(const struct memcached_session *session, int64_t said)
 {
-	uint64_t now_ms = session->host->core->now_ms;
+	uint64_t now_ms = session->front.host->core->now_ms;
 
 	return session->parser.dialect == MEMCACHED_DIALECT_BINARY
 		       ? memcached_expiry_of_seconds(said, now_ms)
@@ -239,15 +126,15 @@ static bool ask_in_meta(struct memcached_session *session, struct question *ques
 	struct wire_request_op *op = &question->op;
 
 	if (op->value_size > 0)
-		memmove(session->host->scratch, op->value, op->value_size);
-	wire_meta_wrap(op, session->host->scratch, meta);
+		memmove(session->front.host->scratch, op->value, op->value_size);
+	wire_meta_wrap(op, session->front.host->scratch, meta);
 	return ask(session, question);
 }
 
 /* For the last entry: t tells what the flags before it have made of the item's time. */
 static void note_times(struct memcached_session *session, const struct memcached_command *command)
 {
-	struct memcached_entry *entry = session->last;
+	struct memcached_entry *entry = memcached_entry_of(session->front.last);
 
 	entry->knows_ttl = command->is_meta && command->wishes.tells_touch;
 	if (!command->is_meta)
@@ -331,11 +218,7 @@ static bool act_get(struct memcached_session *session, const struct memcached_co
 	if (unlikely(needs_meta(command, &expiry)) ? !ask_found(session, &question)
 						   : !ask_value(session, &question))
 		return false;
-	if (unlikely(expiry.is_over)) {
-		session->last->removes_after = true;
-		session->last->holds = true;
-		session->is_held = true;
-	}
+	memcached_entry_of(session->front.last)->removes_after = expiry.is_over;
 	return true;
 }
 
@@ -356,11 +239,11 @@ static void set_value(const struct memcached_session *session, struct wire_reque
 	op->value_size = command->value_size;
 	if (command->client_flags == 0)
 		return;
-	op->value = session->host->scratch;
+	op->value = session->front.host->scratch;
 	op->value_size += (uint32_t)sizeof(command->client_flags);
 	op->flags |= WIRE_CLIENT_FLAGS;
-	memcpy(session->host->scratch, command->value, command->value_size);
-	wire_put_u32(session->host->scratch + command->value_size, command->client_flags);
+	memcpy(session->front.host->scratch, command->value, command->value_size);
+	wire_put_u32(session->front.host->scratch + command->value_size, command->client_flags);
 }
 
 /* ms with E, or with I and C. */
@@ -375,21 +258,21 @@ static bool stores_stamp(const struct memcached_command *command)
 static bool is_storable(const struct memcached_session *session,
 			const struct memcached_command *command)
 {
-	const struct core_shared *shared = session->host->core->shared;
+	const struct core_shared *shared = session->front.host->core->shared;
 	/* with a version, a time to live and client flags */
 	uint32_t size = WIRE_HEADER_SIZE + WIRE_REQUEST_OP_SIZE + 8 + 4 + 4 + command->key_size +
 			(stores_stamp(command) ? WIRE_META_SIZE : 0);
 
 	return !command->is_too_large &&
 	       command->value_size + (command->client_flags ? 4 : 0) <= shared->value_size_max &&
-	       size + command->value_size <= core_client_datagram_size(session->host->client);
+	       size + command->value_size <= core_client_datagram_size(session->front.host->client);
 }
 
 /* Whether it can be stored in parts. */
 static bool is_divisible(const struct memcached_session *session,
 			 const struct memcached_command *command)
 {
-	return command->value_size <= session->host->core->shared->large_value_size_max;
+	return command->value_size <= session->front.host->core->shared->large_value_size_max;
 }
 
 static uint8_t opcode_of(const struct memcached_command *command)
@@ -431,18 +314,8 @@ static bool act_refuse_value(struct memcached_session *session,
 		return refuse(session, command, refusal);
 	if (!ask(session, &question))
 		return false;
-	session->last->refusal = (uint8_t)refusal;
+	memcached_entry_of(session->front.last)->refusal = (uint8_t)refusal;
 	return true;
-}
-
-/* Whether a value that found no memory waits for it a little longer. */
-static bool may_wait_for_memory(struct memcached_session *session)
-{
-	uint64_t now_ms = session->host->core->now_ms;
-
-	if (session->short_since_ms == 0)
-		session->short_since_ms = now_ms;
-	return now_ms < session->short_since_ms + CORE_CLIENT_DEADLINE_MS;
 }
 
 /* The bytes of the value are behind the command, or still to come: then the session takes them instead of the parser, which would throw them
@@ -455,16 +328,16 @@ static bool act_store_large(struct memcached_session *session, const struct ques
 	struct memcached_entry *entry;
 
 	/* a client has one large value in memory at a time */
-	if (session->first)
+	if (session->front.first)
 		return false;
 	transfer = memcached_transfer_begin_store(session, &question->op, command);
-	if (!transfer && may_wait_for_memory(session)) {
-		session->is_starved = true;
+	if (!transfer && front_session_may_wait(&session->front)) {
+		session->front.is_starved = true;
 		return false;
 	}
 	if (!transfer && !act_refuse_value(session, command, MEMCACHED_NO_MEMORY))
 		return false;
-	session->short_since_ms = 0;
+	session->front.short_since_ms = 0;
 	if (!transfer)
 		return true;
 	if (stores_stamp(command) || command->creates)
@@ -480,15 +353,11 @@ static bool act_store_large(struct memcached_session *session, const struct ques
 	return true;
 }
 
-/* The result may turn out to be large and take more operations, so no later command goes along with this one. */
 static bool act_extend(struct memcached_session *session, struct question *question)
 {
 	question->op.value = question->command->value;
 	question->op.value_size = question->command->value_size;
-	if (!ask(session, question))
-		return false;
-	session->parcel = 0;
-	return true;
+	return ask(session, question);
 }
 
 /* An owner's append has no condition, makes no item, and tells no size. */
@@ -607,10 +476,10 @@ static bool act_count(struct memcached_session *session, const struct memcached_
 /* One operation for each partition, all on their way together. */
 static bool act_flush(struct memcached_session *session, const struct memcached_command *command)
 {
-	const struct memcached_host *host = session->host;
+	const struct front_host *host = session->front.host;
 	struct memcached_expiry delay = { 0 };
 
-	if (session->step == 0 && (session->open_count > 0 || session->large_count > 0))
+	if (session->step == 0 && (session->front.open_count > 0 || session->front.large_count > 0))
 		return false;
 	if (command->expiry > 0)
 		delay = expiry_of(session, command->expiry);
@@ -619,17 +488,17 @@ static bool act_flush(struct memcached_session *session, const struct memcached_
 
 		if (host->free_count < 2)
 			return false;
-		question.op.key = (const uint8_t *)host->partition_keys[session->step];
-		question.op.key_size = (uint16_t)strlen(host->partition_keys[session->step]);
+		question.op.key = host->partition_keys[session->step];
+		question.op.key_size = WIRE_PARTITION_KEY_SIZE;
 		question.kind = ENTRY_SILENT;
-		question.is_barrier_passed = true;
 		if (delay.ttl > 0)
 			set_expiry(&question.op, &delay);
 		if (!ask(session, &question))
 			return false;
 	}
-	memcached_entry_add(session, ENTRY_RESULT, command)->refusal = MEMCACHED_DONE;
-	memcached_count(host->counters, MEMCACHED_COUNT_CMD_FLUSH);
+	front_entry_hold(&session->front,
+			 &memcached_entry_add(session, ENTRY_RESULT, command)->front);
+	front_count(session->front.counters, MEMCACHED_COUNT_CMD_FLUSH);
 	return true;
 }
 
@@ -674,22 +543,16 @@ static bool act_quit(struct memcached_session *session, const struct memcached_c
 	if (command->is_binary)
 		memcached_entry_add(session, ENTRY_TEXT, command);
 	else if (command->text)
-		memcached_count_refusal(session, MEMCACHED_REFUSAL_COMMAND, command->text);
-	session->is_over = true;
+		front_count_refusal(&session->front, FRONT_REFUSAL_COMMAND, command->text);
+	session->front.is_over = true;
 	return true;
-}
-
-/* NULL: nobody has to log in. */
-static const struct memcached_users *users_of(const struct memcached_host *host)
-{
-	return unlikely(host->users) ? __atomic_load_n(host->users, __ATOMIC_ACQUIRE) : NULL;
 }
 
 static bool act_sasl(struct memcached_session *session, const struct memcached_command *command)
 {
 	struct memcached_command answer = *command;
 
-	memcached_sasl(session, users_of(session->host), &answer);
+	memcached_sasl(session, front_users_of(session->front.host), &answer);
 	return act_say(session, &answer);
 }
 
@@ -710,7 +573,7 @@ static act_fn *const acts[] = {
 /* ---- all ---- */
 
 /* Turns a command that the operator has switched off into memcached's answer to it. */
-static void forbid(const struct memcached_host *host, struct memcached_command *command)
+static void forbid(const struct front_host *host, struct memcached_command *command)
 {
 	if (command->verb == MEMCACHED_FLUSH && host->forbids_flush)
 		command->text = "CLIENT_ERROR flush_all not allowed\r\n";
@@ -721,7 +584,7 @@ static void forbid(const struct memcached_host *host, struct memcached_command *
 	else
 		return;
 	command->verb = MEMCACHED_SAY;
-	command->refusal_kind = MEMCACHED_REFUSAL_FORBIDDEN;
+	command->refusal_kind = FRONT_REFUSAL_FORBIDDEN;
 	if (!command->is_binary)
 		return;
 	command->text = NULL;
@@ -731,43 +594,28 @@ static void forbid(const struct memcached_host *host, struct memcached_command *
 
 static bool act(struct memcached_session *session, struct memcached_command *command)
 {
-	const struct memcached_users *users = users_of(session->host);
+	const struct front_users *users = front_users_of(session->front.host);
 
-	if (unlikely(users && !session->is_known))
+	if (unlikely(users && !session->front.is_known))
 		memcached_log_in(session, users, command);
 	if (unlikely(command->verb == MEMCACHED_FLUSH || command->verb == MEMCACHED_LIST))
-		forbid(session->host, command);
+		forbid(session->front.host, command);
 	if (!acts[command->verb](session, command))
 		return false;
 	session->step = 0;
 	return true;
 }
 
-/* After each batch, what this core can answer is answered and told. So only a session that waits for others gets many entries, and none whose
- * replies wait behind a large value. 'done' is what take() has taken so far.
- */
-static bool may_ask_ahead(const struct memcached_session *session, size_t done)
-{
-	return session->entry_count < MEMCACHED_SESSION_ENTRIES_MAX && session->large_count == 0 &&
-	       (done == 0 || session->entry_count % BATCH_ENTRIES != 0);
-}
-
-static bool has_room(const struct memcached_session *session, size_t done)
-{
-	return session->host->free_count >= MEMCACHED_COMMAND_ENTRIES_MAX &&
-	       (likely(session->entry_count < BATCH_ENTRIES) || may_ask_ahead(session, done));
-}
-
 /* Asks what commands ask, until one has to wait, or is not whole. Returns how many bytes are done with. */
-static size_t take(struct memcached_session *session, const uint8_t *bytes, size_t size)
+static size_t take_commands(struct memcached_session *session, const uint8_t *bytes, size_t size)
 {
 	struct memcached_parser *parser = &session->parser;
 	size_t done = 0;
 
 	if (unlikely(session->store))
 		return memcached_transfer_fill(session->store, bytes, size);
-	while (!session->is_over && !session->store && !session->is_held &&
-	       !session->listing.is_open && has_room(session, done)) {
+	while (!session->front.is_over && !session->store && !session->front.is_held &&
+	       !session->listing.is_open && front_entry_has_room(&session->front, done > 0)) {
 		struct memcached_place before = parser->place;
 		struct memcached_command command;
 		size_t taken = memcached_parse(parser, bytes + done, size - done, &command);
@@ -780,32 +628,47 @@ static size_t take(struct memcached_session *session, const uint8_t *bytes, size
 		}
 		done += taken;
 	}
-	return session->is_over ? size : done;
+	return session->front.is_over ? size : done;
 }
 
-bool memcached_session_run(struct memcached_session *session, const uint8_t *bytes, size_t size,
-			   size_t *done, struct memcached_output *output)
-{
-	session->is_starved = false;
-	for (;;) {
-		size_t taken = take(session, bytes + *done, size - *done);
-		uint32_t open_count = session->open_count;
-		uint32_t large_count = session->large_count;
-		bool is_held = session->is_held;
+/* ---- the dialect ---- */
 
-		*done += taken;
-		if (open_count > 0 &&
-		    !(session->host->is_gathering && open_count == 1 && *done == size))
-			core_client_send(session->host->client, CORE_CLIENT_SELF);
-		if (!memcached_entries_tell(session, output))
-			return false;
-		if (taken == 0 && session->open_count >= open_count &&
-		    session->large_count >= large_count && session->is_held >= is_held)
-			return true;
-	}
+static size_t take(struct front_session *front, const uint8_t *bytes, size_t size)
+{
+	struct memcached_session *session = (struct memcached_session *)front;
+	size_t done = take_commands(session, bytes, size);
+
+	front->need = MAX(session->parser.need, 1);
+	return done;
 }
 
-bool memcached_session_is_filling(const struct memcached_session *session)
+static void open_session(struct front_session *front)
 {
+	struct memcached_session *session = (struct memcached_session *)front;
+
+	session->stats = memcached_stats_write;
+	session->aside_ttl_s = -1;
+	memcached_parser_init(&session->parser, front->host->line_size_max,
+			      front->host->core->shared->value_size_max);
+}
+
+static bool is_filling(const struct front_session *front)
+{
+	const struct memcached_session *session = (const struct memcached_session *)front;
+
 	return session->store && memcached_transfer_is_filling(session->store);
 }
+
+const struct front_dialect memcached_dialect = {
+	.name = "memcached",
+	.index = FRONT_MEMCACHED,
+	.too_many = "ERROR Too many open connections\r\n",
+	.session_size = sizeof(struct memcached_session),
+	.open = open_session,
+	.close = memcached_entries_forget,
+	.take = take,
+	.answered = memcached_entry_done,
+	.tell = memcached_entries_tell,
+	.settle = memcached_entries_settle,
+	.is_filling = is_filling,
+};

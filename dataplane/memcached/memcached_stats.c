@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* What "stats" answers: the names that memcached's tools read, and Godwit's own. */
+#include "dataplane/memcached/memcached_stats.h"
+
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -7,7 +9,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "dataplane/memcached/memcached_front.h"
+#include "dataplane/memcached/memcached_command.h"
+#include "dataplane/memcached/memcached_counters.h"
 #include "dataplane/memcached/memcached_number.h"
 
 struct page {
@@ -37,37 +40,11 @@ static void say_number(struct page *page, const char *name, uint64_t number)
 	say(page, name, "%" PRIu64, number);
 }
 
-/* All workers of the node together. */
-struct totals {
-	uint64_t sums[MEMCACHED_SUM_COUNT]; /* the counters, and enum memcached_sum */
-	uint64_t items;
-	uint64_t item_bytes;
-};
-
-static void add_up_since_start(const struct memcached_node *node, struct totals *totals)
-{
-	struct memcached_counters counters = { 0 };
-
-	memset(totals, 0, sizeof(*totals));
-	for (uint32_t i = 0; i < node->front_count; i++)
-		memcached_counters_sum(&counters, memcached_front_counters(node->fronts[i]));
-	memcpy(totals->sums, counters.values, sizeof(counters.values));
-	for (uint32_t i = 0; i < node->shared->worker_count; i++) {
-		struct shard_stats shard;
-
-		shard_stats(node->shared->cores[i]->shard, &shard);
-		totals->items += shard.items;
-		totals->item_bytes += shard.item_bytes;
-		totals->sums[MEMCACHED_SUM_EXPIRED] += shard.expired;
-		totals->sums[MEMCACHED_SUM_EVICTED] += shard.evicted;
-	}
-}
-
 /* Since "stats reset". Another thread may reset meanwhile, at higher sums. */
-static void add_up(const struct memcached_node *node, struct totals *totals)
+static void add_up(const struct front_node *node, struct front_totals *totals)
 {
-	add_up_since_start(node, totals);
-	for (uint32_t i = 0; i < MEMCACHED_SUM_COUNT; i++) {
+	front_node_add_up(node, FRONT_MEMCACHED, totals);
+	for (uint32_t i = 0; i < FRONT_SUM_COUNT; i++) {
 		uint64_t before = __atomic_load_n(&node->sums_at_reset[i], __ATOMIC_RELAXED);
 
 		totals->sums[i] -= before < totals->sums[i] ? before : totals->sums[i];
@@ -75,22 +52,16 @@ static void add_up(const struct memcached_node *node, struct totals *totals)
 }
 
 /* The counters themselves go on, for /metrics. */
-static void reset(struct memcached_node *node)
+static void reset(struct front_node *node)
 {
-	struct totals totals;
+	struct front_totals totals;
 
-	add_up_since_start(node, &totals);
-	for (uint32_t i = 0; i < MEMCACHED_SUM_COUNT; i++)
+	front_node_add_up(node, FRONT_MEMCACHED, &totals);
+	for (uint32_t i = 0; i < FRONT_SUM_COUNT; i++)
 		__atomic_store_n(&node->sums_at_reset[i], totals.sums[i], __ATOMIC_RELAXED);
 }
 
-/* As the cores' clocks tell it. That of a core that sleeps stands still. */
-static uint64_t now_ms_of(const struct memcached_node *node)
-{
-	return (node->shared->clock_epoch_ns + core_clock_read_ns(CLOCK_MONOTONIC)) / 1000000u;
-}
-
-static void say_process(struct page *page, const struct memcached_node *node)
+static void say_process(struct page *page, const struct front_node *node)
 {
 	struct timespec now;
 	struct rusage usage;
@@ -98,7 +69,7 @@ static void say_process(struct page *page, const struct memcached_node *node)
 	clock_gettime(CLOCK_REALTIME, &now);
 	getrusage(RUSAGE_SELF, &usage);
 	say_number(page, "pid", (uint64_t)getpid());
-	say_number(page, "uptime", (now_ms_of(node) - node->shared->started_ms) / 1000);
+	say_number(page, "uptime", (front_node_now_ms(node) - node->shared->started_ms) / 1000);
 	say_number(page, "time", (uint64_t)now.tv_sec);
 	say(page, "version", "%s", MEMCACHED_VERSION);
 	say(page, "godwit_version", "%s", GODWIT_VERSION);
@@ -141,9 +112,9 @@ static void say_zeros(struct page *page)
 	say_number(page, "accepting_conns", 1);
 }
 
-static void say_general(struct page *page, const struct memcached_node *node)
+static void say_general(struct page *page, const struct front_node *node)
 {
-	struct totals totals;
+	struct front_totals totals;
 
 	add_up(node, &totals);
 	say_process(page, node);
@@ -154,14 +125,14 @@ static void say_general(struct page *page, const struct memcached_node *node)
 	say_number(page, "bytes", totals.item_bytes);
 	say_number(page, "curr_items", totals.items);
 	say_number(page, "total_items", totals.sums[MEMCACHED_COUNT_CMD_SET]);
-	say_number(page, "evictions", totals.sums[MEMCACHED_SUM_EVICTED]);
-	say_number(page, "reclaimed", totals.sums[MEMCACHED_SUM_EXPIRED]);
+	say_number(page, "evictions", totals.sums[FRONT_SUM_EVICTED]);
+	say_number(page, "reclaimed", totals.sums[FRONT_SUM_EXPIRED]);
 	say_zeros(page);
 }
 
-static void say_settings(struct page *page, const struct memcached_node *node)
+static void say_settings(struct page *page, const struct front_node *node)
 {
-	const struct memcached_settings *settings = &node->settings;
+	const struct front_settings *settings = &node->settings;
 	const char *has_users = __atomic_load_n(&node->users, __ATOMIC_RELAXED) ? "yes" : "no";
 
 	say_number(page, "maxbytes", node->memory_limit_bytes);
@@ -193,9 +164,9 @@ static void say_settings(struct page *page, const struct memcached_node *node)
 }
 
 /* All items are of one class here: enough for tools that add up classes. */
-static void say_items(struct page *page, const struct memcached_node *node)
+static void say_items(struct page *page, const struct front_node *node)
 {
-	struct totals totals;
+	struct front_totals totals;
 
 	add_up(node, &totals);
 	if (totals.items == 0)
@@ -203,15 +174,15 @@ static void say_items(struct page *page, const struct memcached_node *node)
 	say_number(page, "items:1:number", totals.items);
 	say_number(page, "items:1:age", 0);
 	say_number(page, "items:1:mem_requested", totals.item_bytes);
-	say_number(page, "items:1:evicted", totals.sums[MEMCACHED_SUM_EVICTED]);
+	say_number(page, "items:1:evicted", totals.sums[FRONT_SUM_EVICTED]);
 	say_number(page, "items:1:evicted_time", 0);
 	say_number(page, "items:1:outofmemory", totals.sums[MEMCACHED_COUNT_STORE_NO_MEMORY]);
-	say_number(page, "items:1:reclaimed", totals.sums[MEMCACHED_SUM_EXPIRED]);
+	say_number(page, "items:1:reclaimed", totals.sums[FRONT_SUM_EXPIRED]);
 }
 
-static void say_slabs(struct page *page, const struct memcached_node *node)
+static void say_slabs(struct page *page, const struct front_node *node)
 {
-	struct totals totals;
+	struct front_totals totals;
 
 	add_up(node, &totals);
 	if (totals.items > 0) {
@@ -227,32 +198,38 @@ static void say_slabs(struct page *page, const struct memcached_node *node)
 	say_number(page, "total_malloced", totals.item_bytes);
 }
 
-const char *memcached_client_text(uint64_t client, char text[MEMCACHED_CLIENT_TEXT_SIZE])
+static void say_address(struct page *page, const struct front_node *node, const char *name,
+			uint64_t address)
 {
-	if (client == MEMCACHED_CLIENT_UNIX)
-		snprintf(text, MEMCACHED_CLIENT_TEXT_SIZE, "unix");
+	char text[FRONT_CLIENT_TEXT_SIZE];
+
+	if (address == FRONT_CLIENT_UNIX)
+		say(page, name, "unix:%s", node->settings.path);
 	else
-		snprintf(text, MEMCACHED_CLIENT_TEXT_SIZE, "%u.%u.%u.%u:%u",
-			 (uint8_t)(client >> 40), (uint8_t)(client >> 32), (uint8_t)(client >> 24),
-			 (uint8_t)(client >> 16), (uint16_t)client);
-	return text;
+		say(page, name, "tcp:%s", front_client_text(address, text));
 }
 
-/* As many as fit the page. */
-static void say_connections(struct page *page, const struct memcached_node *node)
+/* Lists as many listeners and connections as fit the page. */
+static void say_connections(struct page *page, const struct front_node *node)
 {
-	uint64_t now_ms = now_ms_of(node);
-	char name[48], text[MEMCACHED_CLIENT_TEXT_SIZE];
+	uint64_t now_ms = front_node_now_ms(node);
+	char name[48];
 
-	for (uint32_t fd = 0; fd < MEMCACHED_PEERS_MAX && page->end - page->at > 128; fd++) {
+	for (uint32_t fd = 0; fd < FRONT_PEERS_MAX && page->end - page->at > 384; fd++) {
 		uint64_t client = __atomic_load_n(&node->peers[fd].client, __ATOMIC_RELAXED);
+		uint64_t server = __atomic_load_n(&node->peers[fd].server, __ATOMIC_RELAXED);
 		uint64_t active_ms = __atomic_load_n(&node->peers[fd].active_ms, __ATOMIC_RELAXED);
 
-		if (client == 0)
+		if (server == 0)
 			continue;
 		snprintf(name, sizeof(name), "%u:addr", fd);
-		say(page, name, "%s%s", client == MEMCACHED_CLIENT_UNIX ? "" : "tcp:",
-		    memcached_client_text(client, text));
+		say_address(page, node, name, client ? client : server);
+		snprintf(name, sizeof(name), "%u:state", fd);
+		say(page, name, "%s", client ? "conn_waiting" : "conn_listening");
+		if (client == 0)
+			continue;
+		snprintf(name, sizeof(name), "%u:listen_addr", fd);
+		say_address(page, node, name, server);
 		snprintf(name, sizeof(name), "%u:secs_since_last_cmd", fd);
 		say_number(page, name, now_ms > active_ms ? now_ms / 1000 - active_ms / 1000 : 0);
 	}
@@ -266,11 +243,11 @@ static bool begins(const char *argument, const char *words)
 	return strncmp(argument, words, size) == 0 && (!argument[size] || argument[size] == ' ');
 }
 
-uint8_t *memcached_stats_write(struct memcached_node *node, const char *argument, uint8_t *at)
+uint8_t *memcached_stats_write(struct front_node *node, const char *argument, uint8_t *at)
 {
 	static const struct {
 		const char *argument;
-		void (*say)(struct page *page, const struct memcached_node *node);
+		void (*say)(struct page *page, const struct front_node *node);
 		const char *end;
 	} pages[] = {
 		{ "", say_general, "END\r\n" },
@@ -289,7 +266,7 @@ uint8_t *memcached_stats_write(struct memcached_node *node, const char *argument
 		{ "detail dump", NULL, "END\r\n" },
 		{ "detail", NULL, "CLIENT_ERROR usage: stats detail on|off|dump\r\n" },
 	};
-	struct page page = { at, at + MEMCACHED_STATS_SIZE_MAX };
+	struct page page = { at, at + FRONT_PAGE_SIZE_MAX };
 
 	if (begins(argument, "reset"))
 		reset(node);
@@ -304,23 +281,23 @@ uint8_t *memcached_stats_write(struct memcached_node *node, const char *argument
 }
 
 /* The form of ElastiCache's auto discovery. Clients take a list whose version is higher, and ours can change only at a start. */
-uint8_t *memcached_servers_write(const struct memcached_node *node, uint64_t asked, uint8_t *at)
+uint8_t *memcached_servers_write(const struct front_node *node, uint64_t asked, uint8_t *at)
 {
-	char body[MEMCACHED_SERVERS_SIZE + 32], address[MEMCACHED_CLIENT_TEXT_SIZE];
+	char body[FRONT_SERVERS_SIZE + 32], address[FRONT_CLIENT_TEXT_SIZE];
 	uint64_t version = node->shared->started_ms / 1000;
 	int size;
 
-	memcached_client_text(asked, address);
+	front_client_text(asked, address);
 	address[strcspn(address, ":")] = '\0';
 	if (node->settings.servers[0])
 		size = snprintf(body, sizeof(body), "%" PRIu64 "\n%s\n", version,
 				node->settings.servers);
-	else if (asked != MEMCACHED_CLIENT_UNIX)
+	else if (asked != FRONT_CLIENT_UNIX)
 		size = snprintf(body, sizeof(body), "%" PRIu64 "\n%s|%s|%u\n", version, address,
 				address, (uint16_t)asked);
 	else
 		return memcached_write_text(
 			at, "ERROR a Unix socket has no address: set memcached.servers\r\n");
-	return at + snprintf((char *)at, MEMCACHED_STATS_SIZE_MAX,
+	return at + snprintf((char *)at, FRONT_PAGE_SIZE_MAX,
 			     "CONFIG cluster 0 %d\r\n%s\r\nEND\r\n", size, body);
 }

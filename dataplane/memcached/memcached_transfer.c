@@ -10,9 +10,9 @@
 #define VALUE_END "\r\n"
 #define VALUE_END_SIZE 2u
 
-static struct memcached_host *host_of(const struct memcached_transfer *transfer)
+static struct front_host *host_of(const struct memcached_transfer *transfer)
 {
-	return transfer->session->host;
+	return transfer->session->front.host;
 }
 
 /* Bytes behind a value, as the client sends and reads it. */
@@ -26,7 +26,7 @@ static uint32_t end_size_of(const struct memcached_transfer *transfer)
 /* A value that has all memory for itself may be of any size. */
 static bool make_room(struct memcached_transfer *transfer, uint32_t total)
 {
-	struct memcached_host *host = host_of(transfer);
+	struct front_host *host = host_of(transfer);
 	uint64_t size = (uint64_t)total + transfer->added_size + VALUE_END_SIZE;
 
 	if (host->large_size == transfer->added_size ||
@@ -71,6 +71,15 @@ static uint8_t *room_for_read(void *context, uint32_t total)
 	return transfer->bytes;
 }
 
+static uint8_t take_part(void *context, struct core_question *question)
+{
+	const struct memcached_transfer *transfer = context;
+
+	(void)question;
+	front_session_answered(&transfer->session->front);
+	return 0;
+}
+
 static struct memcached_transfer *create(struct memcached_session *session, const uint8_t *key,
 					 uint32_t key_size)
 {
@@ -78,11 +87,12 @@ static struct memcached_transfer *create(struct memcached_session *session, cons
 
 	if (!transfer)
 		return NULL;
+	transfer->asker.answered = take_part;
 	transfer->session = session;
 	memcpy(transfer->key, key, key_size);
 	transfer->op.key = transfer->key;
 	transfer->op.key_size = (uint16_t)key_size;
-	transfer->parts.client = session->host->client;
+	transfer->parts.client = session->front.host->client;
 	transfer->parts.room = room_for_read;
 	transfer->parts.context = transfer;
 	return transfer;
@@ -114,11 +124,11 @@ void memcached_transfer_attach(struct memcached_transfer *transfer, struct memca
 {
 	transfer->entry = entry;
 	entry->transfer = transfer;
-	entry->is_large = true;
+	entry->front.is_large = true;
 	/* it gets the result of the transfer */
-	entry->question.outcome = CORE_ANSWERED;
-	entry->question.reply = (struct wire_reply_op){ .opcode = transfer->op.opcode };
-	transfer->session->large_count++;
+	entry->front.question.outcome = CORE_ANSWERED;
+	entry->front.question.reply = (struct wire_reply_op){ .opcode = transfer->op.opcode };
+	transfer->session->front.large_count++;
 	transfer->session->store = transfer;
 }
 
@@ -141,7 +151,7 @@ size_t memcached_transfer_fill(struct memcached_transfer *transfer, const uint8_
 
 bool memcached_transfer_is_filling(const struct memcached_transfer *transfer)
 {
-	return transfer->missing > 0 && transfer->session->first == transfer->entry;
+	return transfer->missing > 0 && transfer->session->front.first == &transfer->entry->front;
 }
 
 /* ---- what steps share. Each step returns whether the next one may follow at once. ---- */
@@ -155,7 +165,7 @@ static bool go_to(struct memcached_transfer *transfer, enum memcached_transfer_s
 /* Waits for what others use: nothing of its own will wake the session. */
 static bool starve(const struct memcached_transfer *transfer)
 {
-	transfer->session->is_starved = true;
+	transfer->session->front.is_starved = true;
 	return false;
 }
 
@@ -179,19 +189,19 @@ static bool has_lasted(const struct memcached_transfer *transfer, uint32_t ms)
 /* An owner that is silent ends a transfer much earlier. */
 static bool is_late(const struct memcached_transfer *transfer)
 {
-	return has_lasted(transfer, MEMCACHED_TRANSFER_MS_MAX);
+	return has_lasted(transfer, FRONT_TRANSFER_MS_MAX);
 }
 
 /* Asks by the entry's own question. */
 static bool ask_op(struct memcached_transfer *transfer, const struct wire_request_op *op,
 		   enum memcached_transfer_state next)
 {
-	if (transfer->entry->question.parcel)
-		core_question_end(host_of(transfer)->client, &transfer->entry->question);
-	if (!core_client_ask_alone(host_of(transfer)->client, &transfer->entry->question, op, 0))
+	if (transfer->entry->front.question.parcel)
+		core_question_end(host_of(transfer)->client, &transfer->entry->front.question);
+	if (!core_client_ask_alone(host_of(transfer)->client, &transfer->entry->front.question, op,
+				   0))
 		return is_late(transfer) ? refuse(transfer, MEMCACHED_BUSY) : starve(transfer);
-	transfer->session->open_count++;
-	transfer->session->parcel = 0;
+	transfer->session->front.open_count++;
 	return go_to(transfer, next);
 }
 
@@ -210,15 +220,8 @@ static bool ask(struct memcached_transfer *transfer, uint8_t opcode, uint8_t fla
 /* Returns whether the read or write is over. */
 static bool move_parts(struct memcached_transfer *transfer)
 {
-	struct memcached_host *host = host_of(transfer);
-	uint32_t asked;
-
-	host->part_count -= core_transfer_take(&transfer->parts);
-	asked = core_transfer_ask(&transfer->parts, MEMCACHED_PARTS_MAX - host->part_count);
-	host->part_count += asked;
-	transfer->session->open_count += asked;
-	if (asked > 0)
-		transfer->session->parcel = 0;
+	transfer->session->front.open_count +=
+		front_host_move_parts(host_of(transfer), &transfer->parts);
 	return core_transfer_is_over(&transfer->parts) ||
 	       (transfer->parts.open == 0 && starve(transfer));
 }
@@ -235,7 +238,7 @@ static bool read_again(struct memcached_transfer *transfer, uint32_t wait_ms)
 /* What became of the entry's own question, which is not open. */
 static enum memcached_result result_of_question(const struct memcached_transfer *transfer)
 {
-	const struct core_question *question = &transfer->entry->question;
+	const struct core_question *question = &transfer->entry->front.question;
 
 	if (question->outcome == CORE_ANSWERED)
 		return memcached_result_of_status(question->reply.status);
@@ -244,7 +247,7 @@ static enum memcached_result result_of_question(const struct memcached_transfer 
 
 static bool is_asking(const struct memcached_transfer *transfer)
 {
-	return transfer->entry->question.outcome == CORE_OPEN;
+	return transfer->entry->front.question.outcome == CORE_OPEN;
 }
 
 static bool is_read(const struct memcached_transfer *transfer)
@@ -259,7 +262,7 @@ static bool is_read(const struct memcached_transfer *transfer)
 /* A client that has won stays the winner, whatever is found later. */
 static void note_found(struct memcached_transfer *transfer)
 {
-	const struct wire_reply_op *reply = &transfer->entry->question.reply;
+	const struct wire_reply_op *reply = &transfer->entry->front.question.reply;
 	uint8_t kept = transfer->found_marks & (WIRE_REPLY_WON | WIRE_REPLY_USED);
 
 	transfer->found_cas = reply->version;
@@ -283,7 +286,7 @@ static bool take_claim(struct memcached_transfer *transfer)
 {
 	if (is_asking(transfer))
 		return false;
-	if (transfer->entry->question.outcome != CORE_ANSWERED)
+	if (transfer->entry->front.question.outcome != CORE_ANSWERED)
 		return refuse(transfer, result_of_question(transfer));
 	if (result_of_question(transfer) == MEMCACHED_DONE)
 		note_found(transfer);
@@ -320,8 +323,8 @@ static bool may_have_marks(const struct memcached_transfer *transfer)
 	const struct memcached_entry *entry = transfer->entry;
 
 	return entry->form.is_meta && entry->form.verb == MEMCACHED_GET &&
-	       (((transfer->found_marks | entry->question.reply.flags) & STAMP_MARKS) ||
-		transfer->total == 0 || entry->question.outcome != CORE_ANSWERED);
+	       (((transfer->found_marks | entry->front.question.reply.flags) & STAMP_MARKS) ||
+		transfer->total == 0 || entry->front.question.outcome != CORE_ANSWERED);
 }
 
 /* The item is not the one that was found. A value must not be told with the marks of another, so it begins again with what is there now. */
@@ -343,7 +346,7 @@ static bool take_check(struct memcached_transfer *transfer)
 		return false;
 	result = result_of_question(transfer);
 	is_there = result == MEMCACHED_DONE || result == MEMCACHED_TOO_LARGE;
-	if (is_there && transfer->entry->question.reply.version == transfer->found_cas)
+	if (is_there && transfer->entry->front.question.reply.version == transfer->found_cas)
 		return end_reading(transfer);
 	if (!may_have_marks(transfer))
 		return forget_found(transfer);
@@ -384,7 +387,7 @@ static bool begin_creating(struct memcached_transfer *transfer)
 
 	if (ttl_s == WIRE_META_OVER) {
 		transfer->total = transfer->added_size;
-		transfer->entry->question.reply = (struct wire_reply_op){ .status = WIRE_OK };
+		transfer->entry->front.question.reply = (struct wire_reply_op){ .status = WIRE_OK };
 		return go_to(transfer, TRANSFER_DONE);
 	}
 	drop_bytes(transfer);
@@ -410,7 +413,7 @@ static bool begin_reading(struct memcached_transfer *transfer)
 	drop_bytes(transfer);
 	if (host_of(transfer)->core->now_ms < transfer->wait_until_ms)
 		return starve(transfer);
-	core_transfer_read(&transfer->parts, &get, transfer->began_ms + MEMCACHED_TRANSFER_MS_MAX);
+	core_transfer_read(&transfer->parts, &get, transfer->began_ms + FRONT_TRANSFER_MS_MAX);
 	if (!wants_bytes(transfer->entry))
 		wire_transfer_resize(&transfer->parts.machine, 1, 0);
 	return go_to(transfer, TRANSFER_READING);
@@ -453,7 +456,7 @@ static void keep_expiry(const struct memcached_transfer *transfer, struct wire_r
 
 static bool begin_writing(struct memcached_transfer *transfer)
 {
-	struct memcached_host *host = host_of(transfer);
+	struct front_host *host = host_of(transfer);
 	struct wire_request_op op = transfer->op;
 
 	op.value = transfer->bytes;
@@ -469,8 +472,8 @@ static bool begin_writing(struct memcached_transfer *transfer)
 	/* what is stored in parts is no number for incr, however short it is */
 	if (transfer->added && core_client_fits(host->client, &op))
 		return ask_op(transfer, &op, TRANSFER_STORING);
-	if (core_transfer_write(&transfer->parts, &op, host->uploads, MEMCACHED_UPLOADS_MAX,
-				transfer->began_ms + MEMCACHED_TRANSFER_MS_MAX))
+	if (core_transfer_write(&transfer->parts, &op, host->uploads, FRONT_UPLOADS_MAX,
+				transfer->began_ms + FRONT_TRANSFER_MS_MAX))
 		return go_to(transfer, TRANSFER_WRITING);
 	return is_late(transfer) ? refuse(transfer, MEMCACHED_BUSY) : starve(transfer);
 }
@@ -478,7 +481,7 @@ static bool begin_writing(struct memcached_transfer *transfer)
 /* Whether append or prepend have met another client's write, and begin again. */
 static bool is_overtaken(const struct memcached_transfer *transfer)
 {
-	const struct core_question *question = &transfer->entry->question;
+	const struct core_question *question = &transfer->entry->front.question;
 
 	if (!transfer->added || question->outcome != CORE_ANSWERED)
 		return false;
@@ -497,7 +500,7 @@ static bool take_stored(struct memcached_transfer *transfer)
 
 static bool go_on_writing(struct memcached_transfer *transfer)
 {
-	struct core_question *question = &transfer->entry->question;
+	struct core_question *question = &transfer->entry->front.question;
 	struct core_transfer *parts = &transfer->parts;
 	uint8_t status;
 
@@ -525,7 +528,7 @@ static bool go_on_writing(struct memcached_transfer *transfer)
 /* Takes the client's bytes: those that have gathered, or those of the operation that was refused. */
 static bool begin_extending(struct memcached_transfer *transfer)
 {
-	struct core_question *question = &transfer->entry->question;
+	struct core_question *question = &transfer->entry->front.question;
 	const uint8_t *bytes = transfer->bytes;
 	uint32_t size = transfer->total;
 
@@ -551,7 +554,7 @@ static bool take_comparison(struct memcached_transfer *transfer)
 		return read_again(transfer, 0);
 	if (result_of_question(transfer) != MEMCACHED_DONE)
 		return go_to(transfer, TRANSFER_DONE);
-	return transfer->entry->question.reply.version == transfer->cas
+	return transfer->entry->front.question.reply.version == transfer->cas
 		       ? go_to(transfer, TRANSFER_TO_TIME)
 		       : refuse(transfer, MEMCACHED_CHANGED);
 }
@@ -559,7 +562,7 @@ static bool take_comparison(struct memcached_transfer *transfer)
 /* When its time to live is known, the value that was read becomes the one to be stored. */
 static bool extend(struct memcached_transfer *transfer)
 {
-	struct core_question *question = &transfer->entry->question;
+	struct core_question *question = &transfer->entry->front.question;
 	uint8_t *at = transfer->bytes + transfer->total;
 	uint64_t ttl_ms;
 
@@ -590,7 +593,7 @@ static bool extend(struct memcached_transfer *transfer)
 /* The time counts from when the client has said all. */
 static bool begin(struct memcached_transfer *transfer)
 {
-	const struct wire_reply_op *reply = &transfer->entry->question.reply;
+	const struct wire_reply_op *reply = &transfer->entry->front.question.reply;
 
 	if (transfer->missing > 0)
 		return false;
@@ -608,7 +611,7 @@ static bool begin(struct memcached_transfer *transfer)
 							wire_meta_found_read(reply->value).ttl_s);
 	}
 	/* its parts need a parcel, and reads that wait for their turn may hold all others */
-	core_question_end(host_of(transfer)->client, &transfer->entry->question);
+	core_question_end(host_of(transfer)->client, &transfer->entry->front.question);
 	return go_to(transfer, memcached_entry_has_to_claim(transfer->entry) ? TRANSFER_TO_CLAIM
 									     : TRANSFER_TO_READ);
 }
@@ -658,11 +661,11 @@ bool memcached_transfer_run(struct memcached_entry *entry)
 {
 	if (!entry->transfer) {
 		uint32_t key_size;
-		const uint8_t *key = core_question_key(&entry->question, &key_size);
+		const uint8_t *key = core_question_key(&entry->front.question, &key_size);
 
 		entry->transfer = create(entry->session, key, key_size);
 		if (!entry->transfer) {
-			entry->session->is_starved = true;
+			entry->session->front.is_starved = true;
 			return false;
 		}
 		entry->transfer->entry = entry;
@@ -692,15 +695,16 @@ void memcached_transfer_answer(const struct memcached_transfer *transfer,
 		answer->ttl_s = transfer->ttl_s;
 }
 
-bool memcached_transfer_write(struct memcached_transfer *transfer, struct memcached_output *output)
+bool memcached_transfer_write(struct memcached_transfer *transfer, struct front_output *output)
 {
 	/* a line may follow */
-	size_t room = MIN(output->size, MEMCACHED_TRANSFER_OUTPUT_SIZE) - 16;
+	size_t room = MIN(output->size, FRONT_TRANSFER_OUTPUT_SIZE) - 16;
 	uint32_t left = transfer->total + end_size_of(transfer) - transfer->told;
 
-	if (!is_read(transfer) || !transfer->bytes || transfer->entry->refusal != MEMCACHED_DONE)
+	if (!is_read(transfer) || !transfer->bytes || !wants_bytes(transfer->entry) ||
+	    transfer->entry->refusal != MEMCACHED_DONE)
 		return true;
-	transfer->session->gathered = 0;
+	transfer->session->front.gathered = 0;
 	room = output->used < room ? room - output->used : 0;
 	if (left < room)
 		room = left;

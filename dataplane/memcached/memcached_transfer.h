@@ -16,15 +16,10 @@
  * past removes the item afterwards.
  *
  * Each belongs to an entry, and is under way when that is the first one of its session. So what came before is done, and nothing that
- * comes behind a store, and no write behind a read, is begun.
+ * comes behind a store, and no write of the same key behind a read, is begun.
  *
  * Without sockets and clocks, as the session.
  */
-
-/* From its first part to its result, however often its owner puts it off or changes. */
-#define MEMCACHED_TRANSFER_MS_MAX 30000u
-/* Bytes of output behind which the rest of a value waits until they are sent. */
-#define MEMCACHED_TRANSFER_OUTPUT_SIZE 65536u
 
 enum memcached_transfer_state {
 	TRANSFER_FILLING, /* the client's bytes gather */
@@ -47,6 +42,7 @@ enum memcached_transfer_state {
 };
 
 struct memcached_transfer {
+	struct front_asker asker;
 	struct memcached_session *session;
 	struct memcached_entry *entry;
 	enum memcached_transfer_state state;
@@ -95,16 +91,9 @@ void memcached_transfer_answer(const struct memcached_transfer *transfer,
 			       struct memcached_answer *answer);
 
 /* Adds the value that follows the reply's first line, if one does. False: there is more, for which 'output' has no room. */
-bool memcached_transfer_write(struct memcached_transfer *transfer, struct memcached_output *output);
+bool memcached_transfer_write(struct memcached_transfer *transfer, struct front_output *output);
 
 /* Accepts NULL. */
 void memcached_transfer_end(struct memcached_transfer *transfer);
-
-/* Whose part it is. */
-static inline struct memcached_session *
-memcached_transfer_session(const struct core_question *question)
-{
-	return ((const struct memcached_transfer *)core_transfer_context(question))->session;
-}
 
 #endif

@@ -13,6 +13,11 @@ uint32_t wire_partition_of(const void *key, size_t key_size, uint32_t partition_
 	return (uint32_t)XXH3_64bits(key, key_size) & (partition_count - 1);
 }
 
+uint32_t wire_key_hash(const void *key, size_t key_size)
+{
+	return (uint32_t)XXH3_64bits(key, key_size);
+}
+
 void wire_partition_keys(uint8_t (*keys)[WIRE_PARTITION_KEY_SIZE], uint32_t partition_count)
 {
 	bool is_found[PARTITION_COUNT_MAX] = { false };

@@ -9,6 +9,9 @@
 /* The low bits of XXH3-64 (seed 0) of the key; 'partition_count' is a power of two. Public, so that clients can route. */
 uint32_t wire_partition_of(const void *key, size_t key_size, uint32_t partition_count);
 
+/* The low 32 bits of that hash. */
+uint32_t wire_key_hash(const void *key, size_t key_size);
+
 /* Finds a key for each partition, for who has to name all of them, as with FLUSH: keys[p] is in partition p. */
 #define WIRE_PARTITION_KEY_SIZE 4u
 void wire_partition_keys(uint8_t (*keys)[WIRE_PARTITION_KEY_SIZE], uint32_t partition_count);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The node's one client, for memcached's port and HTTP: requests are packed, sent, repeated, matched with their answers. */
+/* The node's one client, for the TCP front and HTTP: requests are packed, sent, repeated, matched with their answers. */
 #ifndef DATAPLANE_WORKER_CORE_CLIENT_H
 #define DATAPLANE_WORKER_CORE_CLIENT_H
 
@@ -75,6 +75,7 @@ struct core_question {
 	uint16_t unanswered_at;
 	uint8_t unanswered_index;
 	uint8_t number[sizeof(uint64_t)]; /* in the reply that was recalled */
+	void *asker;                      /* the asker's own */
 	uint64_t token;                   /* of the parcels that hold it; 0 = the client's */
 	uint64_t due_ms;
 	uint64_t end_ms;      /* whatever its owner does */
@@ -93,6 +94,11 @@ int core_client_create(struct core_client **client, const struct core_client_wor
 /* Forgets what is open. Accepts NULL. */
 void core_client_destroy(struct core_client *client);
 
+/* From now on, a question that depends on another node is given up after 'wait_ms'. Its partition then counts as silent: further questions
+ * for it end at once as CORE_NOT_APPLIED, until a probe is answered or the partition has a new owner. To be called once. 0 or -ENOMEM.
+ */
+int core_client_limit_wait(struct core_client *client, uint32_t wait_ms);
+
 uint64_t core_client_now_ms(const struct core_client *client);
 
 /* Bytes of the largest datagram that every member takes. */
@@ -101,16 +107,16 @@ uint32_t core_client_datagram_size(const struct core_client *client);
 /* Whether the operation fits such a datagram, and its value an item at every member. */
 bool core_client_fits(const struct core_client *client, const struct wire_request_op *op);
 
-/* For whom the operation is, by the routes of this turn. */
-uint32_t core_client_destination(struct core_client *client, const struct wire_request_op *op);
+/* Copies the operation as core_client_ask() does, but sends nothing. core_client_ask_kept() or core_question_end() follows. */
+bool core_client_keep(struct core_client *client, struct core_question *question,
+		      const struct wire_request_op *op);
 
-/* The parcel to 'destination' that takes the operation now, until it is full or sent, by a number of its own; 0: there is none yet. */
-uint64_t core_client_parcel(const struct core_client *client, uint32_t destination,
-			    const struct wire_request_op *op);
+/* Asks a question that was kept. Its time begins now. It may be called within core_question_done. */
+void core_client_ask_kept(struct core_client *client, struct core_question *question);
 
-/* Puts the operation, which fits a datagram of its own, into a parcel, whose number it returns. It is copied. 0: too many parcels are in use. */
-uint64_t core_client_ask(struct core_client *client, uint32_t destination,
-			 struct core_question *question, const struct wire_request_op *op);
+/* Copies the operation, which fits a datagram of its own, into a parcel. 'hash' is wire_key_hash() of its key. False: too many parcels are in use. */
+bool core_client_ask(struct core_client *client, uint32_t hash, struct core_question *question,
+		     const struct wire_request_op *op);
 
 /* The same in a parcel of its own, which has the asker's 'token' if that is not 0: uploads are known by it. False: too many parcels are in use. */
 bool core_client_ask_alone(struct core_client *client, struct core_question *question,
@@ -138,6 +144,9 @@ uint32_t core_client_open(const struct core_client *client);
 
 /* Whether all parcels are in use. */
 bool core_client_is_full(const struct core_client *client);
+
+/* Whether more than half of them are. */
+bool core_client_is_crowded(const struct core_client *client);
 
 /* The question, which was asked alone, is given up at 'end_ms' at the latest. */
 void core_question_limit(struct core_question *question, uint64_t end_ms);

@@ -12,19 +12,11 @@
 #include "dataplane/wire/wire_partition.h"
 #include "dataplane/wire/wire_recall.h"
 #include "dataplane/worker/core_client_ask.h"
+#include "dataplane/worker/core_client_probe.h"
 #include "dataplane/worker/request_forward.h"
 
 /* Refused by a node that is not the owner, or not any more: who is it will be known soon. */
 #define REFUSED_WAIT_MS 5u
-
-void core_client_ask_again(struct core_client *client, struct core_question *question,
-			   uint64_t wait_ms)
-{
-	client->has_more |= wait_ms == 0;
-	question->due_ms = core_client_now_ms(client) + wait_ms;
-	question->next = client->again;
-	client->again = question;
-}
 
 /* The question is its write again. */
 static void end_recall(struct core_client *client, struct core_question *question)
@@ -44,28 +36,28 @@ void core_client_finish(struct core_client *client, struct core_question *questi
 		outcome = CORE_UNKNOWN;
 	}
 	question->outcome = (uint8_t)outcome;
-	question->becomes = client->done(client->context, question);
+	if (unlikely(core_client_is_probe(client, question))) {
+		question->becomes = core_client_take_probe(client, question);
+	} else {
+		if (unlikely(outcome != CORE_ANSWERED))
+			core_client_note_silence(client, question);
+		question->becomes = client->done(client->context, question);
+	}
 	if (likely(question->becomes == 0)) {
 		client->open_count--;
 		return;
 	}
 	question->outcome = CORE_OPEN;
-	core_client_begin_time(client, question, question->becomes);
+	core_client_begin_time(client, question, question->becomes,
+			       core_client_partition_of(client, question));
 	core_client_ask_again(client, question, 0);
-}
-
-static uint32_t partition_of(const struct core_client *client, const struct core_question *question)
-{
-	const struct wire_request_op op = core_client_operation_of(question);
-
-	return wire_partition_of(op.key, op.key_size, client->world.shared->partition_count);
 }
 
 /* Whether somebody is there who can do it, by the routes of this turn. */
 static bool has_owner(const struct core_client *client, const struct core_question *question)
 {
 	const struct route_table *route = route_of(client);
-	uint16_t node = route->owners[partition_of(client, question)];
+	uint16_t node = route->owners[core_client_partition_of(client, question)];
 
 	return node != WIRE_MAP_NO_OWNER &&
 	       (node == route->self || request_forward_reaches(&route->peers[node]));
@@ -74,8 +66,10 @@ static bool has_owner(const struct core_client *client, const struct core_questi
 /* Its owner lives, and puts it off. */
 static void note_sign(const struct core_client *client, struct core_question *question)
 {
-	question->deadline_ms =
-		MIN(core_client_now_ms(client) + core_client_silence_ms(client), question->end_ms);
+	question->deadline_ms = MIN(
+		core_client_now_ms(client) +
+			core_client_silence_ms(client, core_client_partition_of(client, question)),
+		question->end_ms);
 }
 
 /* Put off or refused: not executed. */
@@ -141,7 +135,7 @@ static void take_reply(struct core_client *client, struct core_question *questio
 		break;
 	case WIRE_UNAVAILABLE:
 		if ((is_control(client) && !route_of(client)->keeps_copies) ||
-		    route_of(client)->is_lost[partition_of(client, question)])
+		    route_of(client)->is_lost[core_client_partition_of(client, question)])
 			core_question_limit(question, 0);
 		take_refusal(client, question, REFUSED_WAIT_MS);
 		break;

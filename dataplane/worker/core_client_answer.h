@@ -5,10 +5,6 @@
 
 #include "dataplane/worker/core_client_parcel.h"
 
-/* Asks the question again after 'wait_ms'. */
-void core_client_ask_again(struct core_client *client, struct core_question *question,
-			   uint64_t wait_ms);
-
 /* Ends the question, and tells its asker. */
 void core_client_finish(struct core_client *client, struct core_question *question,
 			enum core_outcome outcome);

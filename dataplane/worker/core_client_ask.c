@@ -19,12 +19,11 @@ static uint32_t destination_of_read(const struct core_client *client, uint32_t w
 	return TO_READ_AT_OWNER | worker;
 }
 
-static uint32_t destination_of(struct core_client *client, const struct wire_request_op *op,
-			       bool is_write)
+static inline uint32_t destination_of(const struct core_client *client, uint32_t partition,
+				      bool is_write)
 {
 	const struct core_shared *shared = client->world.shared;
 	const struct route_table *route = route_of(client);
-	uint32_t partition = wire_partition_of(op->key, op->key_size, shared->partition_count);
 	uint32_t worker = shared->worker_of[partition];
 	uint32_t node = route->owners[partition];
 
@@ -56,7 +55,8 @@ static uint32_t reply_size_of(const struct core_client *client, const struct wir
 static bool has_room(const struct core_client *client, const struct core_parcel *parcel,
 		     const struct wire_request_op *op)
 {
-	uint32_t size_max = core_client_datagram_size(client);
+	uint32_t size_max =
+		route_datagram_size(route_of(client), client->world.shared->datagram_size_max);
 
 	return parcel->count < CORE_PARCEL_OPERATIONS_MAX &&
 	       parcel->size + wire_request_op_size(op) <= size_max &&
@@ -95,6 +95,7 @@ static struct core_parcel *open_parcel(struct core_client *client, uint32_t dest
 	if (unlikely(!parcel))
 		return NULL;
 	client->free = parcel->next;
+	client->used_count++;
 	core_client_add_parcel(client);
 	bytes = parcel->bytes;
 	memset(parcel, 0, offsetof(struct core_parcel, questions));
@@ -132,22 +133,15 @@ static uint32_t find_filling(const struct core_client *client, uint32_t destinat
 	return FILLING_MAX;
 }
 
-static uint64_t serial_of(const struct core_parcel *parcel)
+static uint32_t partition_of(const struct core_client *client, const struct wire_request_op *op)
 {
-	return parcel->token ^ parcel->sequence;
+	return wire_partition_of(op->key, op->key_size, client->world.shared->partition_count);
 }
 
 uint32_t core_client_destination(struct core_client *client, const struct wire_request_op *op)
 {
-	return destination_of(client, op, wire_opcode_rule(op->opcode)->is_write);
-}
-
-uint64_t core_client_parcel(const struct core_client *client, uint32_t destination,
-			    const struct wire_request_op *op)
-{
-	uint32_t index = find_filling(client, destination, op);
-
-	return index < FILLING_MAX ? serial_of(client->filling[index]) : 0;
+	return destination_of(client, partition_of(client, op),
+			      wire_opcode_rule(op->opcode)->is_write);
 }
 
 void core_client_put_into(struct core_client *client, struct core_parcel *parcel,
@@ -182,42 +176,107 @@ struct core_parcel *core_client_parcel_for(struct core_client *client, uint32_t 
 	return parcel;
 }
 
-uint32_t core_client_silence_ms(const struct core_client *client)
+/* ---- asking ---- */
+
+uint32_t core_client_silence_ms(const struct core_client *client, uint32_t partition)
 {
+	if (core_client_is_impatient(client, partition))
+		return client->wait_ms;
 	return route_of(client)->keeps_copies ? REQUEST_LOCAL_FAILOVER_MS : CORE_CLIENT_SILENCE_MS;
 }
 
+/* The parts of large values take turns for an owner's uploads, so they may be put off for longer than 'wait_ms'. */
 void core_client_begin_time(const struct core_client *client, struct core_question *question,
-			    uint8_t opcode)
+			    uint8_t opcode, uint32_t partition)
 {
-	uint64_t now_ms = core_client_now_ms(client);
+	uint64_t now_ms = *client->world.now_ms;
+	bool is_brief = is_control(client) ||
+			(core_client_is_impatient(client, partition) && opcode != WIRE_PUT_PART);
 
 	question->is_write = wire_opcode_rule(opcode)->is_write;
-	question->deadline_ms = now_ms + core_client_silence_ms(client);
-	question->end_ms =
-		is_control(client) ? question->deadline_ms : now_ms + CORE_CLIENT_DEADLINE_MS;
+	question->deadline_ms = now_ms + core_client_silence_ms(client, partition);
+	question->end_ms = is_brief ? question->deadline_ms : now_ms + CORE_CLIENT_DEADLINE_MS;
 }
 
-static void begin_question(struct core_client *client, struct core_parcel *parcel,
-			   struct core_question *question, const struct wire_request_op *op)
+static void begin_question(struct core_client *client, struct core_question *question,
+			   uint8_t opcode, uint32_t partition)
 {
-	core_client_begin_time(client, question, op->opcode);
+	core_client_begin_time(client, question, opcode, partition);
 	question->unanswered = NULL;
 	client->open_count++;
-	core_client_put_into(client, parcel, question, op);
 }
 
-uint64_t core_client_ask(struct core_client *client, uint32_t destination,
-			 struct core_question *question, const struct wire_request_op *op)
+void core_client_ask_again(struct core_client *client, struct core_question *question,
+			   uint64_t wait_ms)
 {
-	struct core_parcel *parcel = core_client_parcel_for(client, destination, op);
+	client->has_more |= wait_ms == 0;
+	question->due_ms = core_client_now_ms(client) + wait_ms;
+	question->next = client->again;
+	client->again = question;
+}
 
-	if (unlikely(!parcel))
-		return 0;
+static bool is_silent(const struct core_client *client, uint32_t partition)
+{
+	return unlikely(client->probe_count > 0) && client->probes[partition].question.parcel &&
+	       client->probes[partition].epoch == route_of(client)->epochs[partition];
+}
+
+bool core_client_keep(struct core_client *client, struct core_question *question,
+		      const struct wire_request_op *op)
+{
+	if (!client->keeping || !has_room(client, client->keeping, op)) {
+		client->keeping = open_parcel(client, TO_NOBODY_YET);
+		if (!client->keeping)
+			return false;
+		client->places[client->keeping->sequence % PLACES] = NULL;
+	}
 	question->token = 0;
 	question->is_alone = false;
-	begin_question(client, parcel, question, op);
-	return serial_of(parcel);
+	question->reply =
+		(struct wire_reply_op){ .opcode = op->opcode, .status = WIRE_UNAVAILABLE };
+	core_client_put_into(client, client->keeping, question, op);
+	return true;
+}
+
+void core_client_ask_kept(struct core_client *client, struct core_question *question)
+{
+	uint32_t partition = core_client_partition_of(client, question);
+
+	begin_question(client, question, question->reply.opcode, partition);
+	if (is_silent(client, partition))
+		core_question_limit(question, 0);
+	core_client_ask_again(client, question, 0);
+}
+
+/* The question is for a silent partition. It ends at the next core_client_send(), without having been sent. */
+static __attribute__((noinline)) bool ask_in_vain(struct core_client *client,
+						  struct core_question *question,
+						  const struct wire_request_op *op)
+{
+	if (!core_client_keep(client, question, op))
+		return false;
+	core_client_ask_kept(client, question);
+	return true;
+}
+
+__attribute__((flatten)) bool core_client_ask(struct core_client *client, uint32_t hash,
+					      struct core_question *question,
+					      const struct wire_request_op *op)
+{
+	uint32_t partition = hash & (client->world.shared->partition_count - 1);
+	bool is_write = wire_opcode_rule(op->opcode)->is_write;
+	struct core_parcel *parcel;
+
+	if (is_silent(client, partition))
+		return ask_in_vain(client, question, op);
+	parcel = core_client_parcel_for(client, destination_of(client, partition, is_write), op);
+	if (unlikely(!parcel))
+		return false;
+	question->token = 0;
+	question->is_alone = false;
+	begin_question(client, question, op->opcode, partition);
+	core_client_put_into(client, parcel, question, op);
+	return true;
 }
 
 struct core_parcel *core_client_open_alone(struct core_client *client, uint64_t token,
@@ -237,13 +296,18 @@ struct core_parcel *core_client_open_alone(struct core_client *client, uint64_t 
 bool core_client_ask_alone(struct core_client *client, struct core_question *question,
 			   const struct wire_request_op *op, uint64_t token)
 {
-	struct core_parcel *parcel = core_client_open_alone(client, token, op);
+	uint32_t partition = partition_of(client, op);
+	struct core_parcel *parcel;
 
+	if (is_silent(client, partition))
+		return ask_in_vain(client, question, op);
+	parcel = core_client_open_alone(client, token, op);
 	if (!parcel)
 		return false;
 	question->token = token;
 	question->is_alone = true;
-	begin_question(client, parcel, question, op);
+	begin_question(client, question, op->opcode, partition);
+	core_client_put_into(client, parcel, question, op);
 	return true;
 }
 

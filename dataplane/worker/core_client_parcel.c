@@ -109,6 +109,8 @@ void core_client_destroy(struct core_client *client)
 		return;
 	for (uint32_t i = 0; i < client->made_count; i++)
 		rte_pktmbuf_free(client->parcels[i].reply);
+	free(client->probes);
+	free(client->probe_keys);
 	free(client->parcels[0].bytes);
 	free(client);
 }
@@ -118,6 +120,9 @@ void core_client_release(struct core_client *client, struct core_parcel *parcel)
 	if (--parcel->held > 0)
 		return;
 	rte_pktmbuf_free(parcel->reply);
+	if (client->keeping == parcel)
+		client->keeping = NULL;
+	client->used_count--;
 	parcel->reply = NULL;
 	parcel->next = client->free;
 	client->free = parcel;
@@ -132,6 +137,14 @@ struct wire_request_op core_client_operation_of(const struct core_question *ques
 
 	wire_request_op_read(parcel->bytes + question->at, parcel->bytes + parcel->size, &op);
 	return op;
+}
+
+uint32_t core_client_partition_of(const struct core_client *client,
+				  const struct core_question *question)
+{
+	const struct wire_request_op op = core_client_operation_of(question);
+
+	return wire_partition_of(op.key, op.key_size, client->world.shared->partition_count);
 }
 
 /* The worker whose port and queue the parcel takes if it leaves the node; the same for all its copies. */
@@ -205,6 +218,11 @@ uint32_t core_client_open(const struct core_client *client)
 bool core_client_is_full(const struct core_client *client)
 {
 	return !client->free;
+}
+
+bool core_client_is_crowded(const struct core_client *client)
+{
+	return client->used_count > PARCELS_MAX / 2;
 }
 
 void core_question_limit(struct core_question *question, uint64_t end_ms)

@@ -5,6 +5,7 @@
 
 #include "dataplane/worker/core_client.h"
 #include "dataplane/core/route_table.h"
+#include "dataplane/wire/wire_partition.h"
 #include "storage/prng.h"
 
 /* Parcels in use, and those of them that are being filled. */
@@ -46,6 +47,13 @@ struct core_parcel {
 	uint8_t *bytes; /* of the datagram */
 };
 
+/* Asks a silent partition again and again, until its owner answers. */
+struct core_probe {
+	struct core_question
+		question; /* is first; it has a parcel while the partition counts as silent */
+	uint32_t epoch;   /* of the partition when it fell silent */
+};
+
 struct core_client {
 	struct core_client_world world;
 	core_question_done *done;
@@ -61,6 +69,12 @@ struct core_client {
 	struct core_parcel *filling[FILLING_MAX];
 	struct core_parcel *closed; /* full, not sent */
 	struct core_parcel *free;
+	struct core_parcel *keeping; /* takes the operations that are kept, and is never sent */
+	uint32_t used_count;         /* parcels */
+	uint32_t wait_ms;            /* 0 = core_client_limit_wait() was not called */
+	uint32_t probe_count;        /* that are open */
+	struct core_probe *probes;   /* by partition */
+	uint8_t (*probe_keys)[WIRE_PARTITION_KEY_SIZE];
 	size_t parcel_size;
 	uint32_t made_count; /* parcels after so many were never used, and need not be resident */
 	struct core_question *again;
@@ -97,6 +111,9 @@ void core_client_release(struct core_client *client, struct core_parcel *parcel)
 
 /* The operation as it stands in its parcel. */
 struct wire_request_op core_client_operation_of(const struct core_question *question);
+
+uint32_t core_client_partition_of(const struct core_client *client,
+				  const struct core_question *question);
 
 /* Sends a copy of the parcel. Without memory the copy is lost, as on any way. */
 void core_client_transmit(struct core_client *client, struct core_parcel *parcel);

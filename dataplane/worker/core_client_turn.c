@@ -51,6 +51,16 @@ static void recall_all(struct core_client *client, struct core_parcel *parcel)
 	}
 }
 
+/* Under a limited wait, a question that was asked again must not get the time of a newer one in its parcel. */
+static uint64_t deadline_of(const struct core_client *client, const struct core_parcel *parcel)
+{
+	uint64_t deadline_ms = parcel->questions[0]->deadline_ms;
+
+	for (uint32_t i = 1; client->wait_ms != 0 && i < parcel->count; i++)
+		deadline_ms = RTE_MIN(deadline_ms, parcel->questions[i]->deadline_ms);
+	return deadline_ms;
+}
+
 static void look_at_parcels(struct core_client *client)
 {
 	uint64_t now_ms = core_client_now_ms(client);
@@ -60,14 +70,16 @@ static void look_at_parcels(struct core_client *client)
 
 		if (!parcel || !parcel->is_sent)
 			continue;
-		if (now_ms >= parcel->questions[0]->deadline_ms) {
+		if (now_ms >= deadline_of(client, parcel)) {
 			/* the answer to a write that has just left tells more than "unknown" */
 			if (!parcel->has_write || !parcel->is_unanswered ||
 			    now_ms >= parcel->sent_ms + REQUEST_LOCAL_REPEAT_MS)
 				give_up(client, parcel);
 			continue;
 		}
-		if (now_ms < parcel->due_ms)
+		/* A limited wait may end before the next repetition, so a RECALL does not wait for that. */
+		if (now_ms < parcel->due_ms &&
+		    !(client->wait_ms != 0 && has_successor(client, parcel)))
 			continue;
 		if (has_successor(client, parcel))
 			recall_all(client, parcel);

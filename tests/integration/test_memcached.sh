@@ -65,7 +65,7 @@ test_memcacheds_arguments_and_tools_work() {
 	expect_equal "flush_all" "$(say flush_all)" 'CLIENT_ERROR flush_all not allowed'
 	expect_equal "settings" "$(say 'stats settings' | grep -E 'tcpport|evictions|flush_enabled' | xargs)" \
 		'STAT tcpport 11211 STAT evictions on STAT flush_enabled no'
-	expect_match "conns" "$(say 'stats conns')" ':addr tcp:127.0.0.1:'
+	expect_match "conns" "$(say 'stats conns')" ':addr tcp:127.0.0.1:11211.*:state conn_listening.*:listen_addr tcp:127.0.0.1:11211'
 	expect_equal "after a reset" "$(say 'stats reset\r\nget a\r\nstats' | grep -E ' (cmd_[gs]et|curr_items) ' | xargs)" \
 		'STAT cmd_get 1 STAT cmd_set 0 STAT curr_items 3000'
 	expect_equal "the node's own counter" "$(counter a memcached_cmd_set)" 3000
@@ -75,6 +75,8 @@ test_memcacheds_arguments_and_tools_work() {
 	say 'flush_all\r\nsecret' >/dev/null
 	wait_until 10 logged a/1 'unknown or malformed count=1 client=127.0.0.1:'
 	expect_equal "lines about flush_all" "$(grep -c 'forbids\|secret' "$(node_log a/1)")" 1
+	node_stop a/1
+	! logged a/1 'items are lost' || fail "a cache that stands alone warns of its end"
 }
 
 test_the_socket_has_its_mode_and_the_servers_are_told() {

@@ -14,7 +14,7 @@ static struct log warnings = { NULL, LOG_LEVEL_WARNING, &world };
 static char warned[512]; /* of the last file */
 
 /* Reads a file with 'text'; whether it is good. */
-static bool read_text(const char *text, struct memcached_users *users, char error[512])
+static bool read_text(const char *text, struct front_users *users, char error[512])
 {
 	char path[] = "/tmp/godwit-users-XXXXXX";
 	int fd = mkstemp(path);
@@ -33,7 +33,7 @@ static bool read_text(const char *text, struct memcached_users *users, char erro
 
 static void reads_names_and_passwords(void)
 {
-	struct memcached_users users;
+	struct front_users users;
 	char error[512];
 
 	CU_ASSERT_FATAL(
@@ -54,7 +54,7 @@ static void warns_of_lines_that_were_meant_otherwise(void)
 		{ "shop:${secret}\n", "a variable" },
 		{ "shop:$2y$05$secret\n", "a hash" },
 	};
-	struct memcached_users users;
+	struct front_users users;
 	char error[512];
 
 	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
@@ -70,7 +70,7 @@ static void warns_of_lines_that_were_meant_otherwise(void)
 static void says_what_is_wrong(void)
 {
 	static const char *const wrong[] = { "ann\n", ":secret\n", "ann:\n", "a:b\nc\n" };
-	struct memcached_users users;
+	struct front_users users;
 	char error[512];
 
 	for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {

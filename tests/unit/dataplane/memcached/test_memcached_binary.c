@@ -140,7 +140,7 @@ static void exchange(struct story *story, const char *expected)
 	char *text;
 	FILE *stream = open_memstream(&text, &text_size);
 
-	for (uint32_t i = 0; i < 3000 && (sent < client.size || story->session.first); i++) {
+	for (uint32_t i = 0; i < 3000 && (sent < client.size || story->session.front.first); i++) {
 		size = MIN(client.size - sent, MIN(step, sizeof(story->input) - story->input_size));
 		give(story, (const char *)client.bytes + sent, size);
 		sent += size;
@@ -175,9 +175,9 @@ static struct story *begin_spread(void)
 
 static void connect_again(struct story *story)
 {
-	memcached_session_fini(&story->session);
-	memcached_session_init(&story->session, &story->host, MEMCACHED_LINE_SIZE_MAX,
-			       story->host.core->shared->value_size_max);
+	memcached_dialect.close(&story->session.front);
+	front_session_init(&story->front, &story->host, &memcached_dialect);
+	story->session.stats = stats;
 	story->input_size = 0;
 }
 
@@ -232,15 +232,15 @@ static void answers_as_memcached_whatever_the_pieces(void)
 	struct story *story = begin_spread();
 
 	ask_everything(story);
-	CU_ASSERT_EQUAL(story->counters.values[MEMCACHED_COUNT_TOUCH_HITS], 3);
-	CU_ASSERT_EQUAL(story->counters.values[MEMCACHED_COUNT_CMD_GET], 7);
+	CU_ASSERT_EQUAL(story->session.front.counters->values[MEMCACHED_COUNT_TOUCH_HITS], 3);
+	CU_ASSERT_EQUAL(story->session.front.counters->values[MEMCACHED_COUNT_CMD_GET], 7);
 	client.step = 1;
 	ask_everything(story);
 	client.step = 0;
 	ASK(QUIT);
 	ASK(NOOP);
 	exchange(story, "0:0");
-	CU_ASSERT(story->session.is_over);
+	CU_ASSERT(story->session.front.is_over);
 	end(story);
 }
 
@@ -270,7 +270,7 @@ static void quiet_forms_say_the_rest(void)
 	ASK(QUITQ);
 	exchange(story, "1:2, 11:0 c f7 '132', 12:0 c f7 ka '132', 13:0 c f7 '132', 14:0 c f7 ka "
 			"'132', 16:1");
-	CU_ASSERT(story->session.is_over);
+	CU_ASSERT(story->session.front.is_over);
 	end(story);
 }
 
@@ -354,7 +354,8 @@ static void large_values_come_back(void)
 /* Stores values of 'size' bytes until one is refused. */
 static void fill(struct story *story, uint32_t size)
 {
-	const uint64_t *refused = &story->counters.values[MEMCACHED_COUNT_STORE_NO_MEMORY];
+	const uint64_t *refused =
+		&story->session.front.counters->values[MEMCACHED_COUNT_STORE_NO_MEMORY];
 	const uint64_t before = *refused;
 	char key[32];
 
@@ -498,14 +499,14 @@ static void a_wrong_header_ends_the_connection(void)
 		add_header(cases[i].opcode, cases[i].extras_size, cases[i].key_size,
 			   cases[i].body_size, 0);
 		exchange(story, cases[i].expected);
-		CU_ASSERT(story->session.is_over);
+		CU_ASSERT(story->session.front.is_over);
 		connect_again(story);
 	}
 	ASK(NOOP);
 	add_bytes("version\r\nversion\r\nversion\r\n", 27);
 	exchange(story, "0:0");
-	CU_ASSERT(story->session.is_over);
-	CU_ASSERT_EQUAL(story->counters.values[MEMCACHED_COUNT_ERRORS], count + 1);
+	CU_ASSERT(story->session.front.is_over);
+	CU_ASSERT_EQUAL(story->session.front.counters->values[MEMCACHED_COUNT_ERRORS], count + 1);
 	end(story);
 }
 
@@ -521,15 +522,14 @@ static void what_is_refused_is_thrown_away(void)
 	exchange(story, "0:3");
 	CU_ASSERT_EQUAL(story->host.large_size, 0);
 	CU_ASSERT_EQUAL(story->input_size, 0);
-	CU_ASSERT_FALSE(story->session.is_over);
+	CU_ASSERT_FALSE(story->session.front.is_over);
 	end(story);
 }
 
 /* ---- users ---- */
 
-static const struct memcached_users users = {
-	.count = 2, .items = { { 11, "user secret" }, { 8, "bob word" } }
-};
+static const struct front_users users = { .count = 2,
+					  .items = { { 11, "user secret" }, { 8, "bob word" } } };
 
 #define PLAIN(text) .key = "PLAIN", .value = (text), .value_size = sizeof(text) - 1
 
@@ -546,7 +546,7 @@ static void only_users_get_in(void)
 	ASK(SETQ, .key = "a", .value = "user secret");
 	ASK(VERSION);
 	exchange(story, "0:0 '1.6.99', 1:0 'PLAIN', 2:20");
-	CU_ASSERT(story->session.is_over);
+	CU_ASSERT(story->session.front.is_over);
 	connect_again(story);
 	ASK(SASL_AUTH, PLAIN("\0user\0secret"));
 	ASK(GET, .key = "a");
@@ -558,8 +558,8 @@ static void only_users_get_in(void)
 	ASK(NOOP);
 	exchange(story, "0:0 'Authenticated', 1:1, 2:0 'Authenticated', 3:21, 4:0 'Authenticated', "
 			"5:0, 6:20, 7:20");
-	CU_ASSERT_EQUAL(story->counters.values[MEMCACHED_COUNT_AUTH_CMDS], 4);
-	CU_ASSERT_EQUAL(story->counters.values[MEMCACHED_COUNT_AUTH_ERRORS], 1);
+	CU_ASSERT_EQUAL(story->session.front.counters->values[MEMCACHED_COUNT_AUTH_CMDS], 4);
+	CU_ASSERT_EQUAL(story->session.front.counters->values[MEMCACHED_COUNT_AUTH_ERRORS], 1);
 	end(story);
 }
 
@@ -582,7 +582,7 @@ static void wrong_messages_let_nobody_in(void)
 	ASK(SASL_AUTH, .key = "PLAIN", .value = large);
 	ASK(SET, .key = "a", .value = large);
 	exchange(story, "0:20, 1:20, 2:20, 3:20, 4:20, 5:20, 6:20, 7:20, 8:20, 9:20, 10:20, 11:20");
-	CU_ASSERT(story->session.is_over);
+	CU_ASSERT(story->session.front.is_over);
 	end(story);
 }
 

@@ -55,7 +55,7 @@ static uint64_t cas_of_a(struct story *story)
 	const char *answer;
 
 	give(story, "me a\r\n", 6);
-	for (uint32_t i = 0; i < 200 && (i == 0 || story->session.first); i++)
+	for (uint32_t i = 0; i < 200 && (i == 0 || story->session.front.first); i++)
 		turn(story);
 	answer = strstr(said(story), " cas=");
 	CU_ASSERT_PTR_NOT_NULL_FATAL(answer);
@@ -157,6 +157,18 @@ static void a_time_that_is_past_reads_and_removes(void)
 	}
 }
 
+static void a_value_that_the_client_has_is_left_out(void)
+{
+	struct story *story = begin(1, 1);
+
+	talk(story, "ms a 1 E7\r\nx\r\nmg a v C7 c l\r\nmg a v C8\r\n",
+	     "HD\r\nHD c7 l0\r\nVA 1\r\nx\r\n");
+	talk(story, text("ms a 3000 E9\r\n%03000d\r\nmg a v C9\r\nme b\r\n", 1),
+	     "HD\r\nHD\r\nEN\r\n");
+	CU_ASSERT_EQUAL(story->front.counters->values[MEMCACHED_COUNT_CMD_META], 1);
+	end(story);
+}
+
 static void a_cache_misses_without_an_owner(void)
 {
 	struct story *story = begin(1, 1);
@@ -168,7 +180,7 @@ static void a_cache_misses_without_an_owner(void)
 	talk(story,
 	     "mg a v N30\r\nmg a T5\r\ngat -1 a\r\nms a 1 E5\r\nx\r\nms a 1 MA N5\r\nx\r\nma a "
 	     "E5\r\nmd a I\r\n",
-	     "EN\r\nEN\r\nEND\r\nNS\r\nNS\r\nNF\r\nSERVER_ERROR not done, try again\r\n");
+	     "VA 0 W\r\n\r\nEN\r\nEND\r\nNS\r\nNS\r\nNF\r\nSERVER_ERROR not done, try again\r\n");
 	talk(story, "cas a 0 0 1 5\r\nx\r\nms a 1 C5\r\nx\r\n", "NOT_FOUND\r\nNF\r\n");
 	end(story);
 }
@@ -182,7 +194,7 @@ static void stop_at(struct story *story, const char *input, enum memcached_trans
 	give(story, input, strlen(input));
 	for (uint32_t i = 0; i < 200; i++) {
 		turn(story);
-		entry = story->session.first;
+		entry = memcached_entry_of(story->front.first);
 		if (!entry || (entry->transfer && entry->transfer->state == state))
 			break;
 	}
@@ -225,7 +237,7 @@ static void a_vacant_item_is_not_told_as_a_value(void)
 	struct story *story = begin_elsewhere(LARGE);
 
 	give(story, "mg a v\r\n", 8);
-	while (story->session.large_count == 0)
+	while (story->session.front.large_count == 0)
 		turn(story);
 	interfere(story, unit_operation(WIRE_DELETE, "a", NULL), NULL);
 	interfere(story, unit_operation(WIRE_GET, "a", NULL),
@@ -260,6 +272,7 @@ int main(void)
 		UNIT_TEST(flags_of_later_releases),
 		UNIT_TEST(use_is_told),
 		UNIT_TEST(a_time_that_is_past_reads_and_removes),
+		UNIT_TEST(a_value_that_the_client_has_is_left_out),
 		UNIT_TEST(a_cache_misses_without_an_owner),
 		UNIT_TEST(stale_bytes_are_not_told_as_fresh_ones),
 		UNIT_TEST(a_vacant_item_is_not_told_as_a_value),

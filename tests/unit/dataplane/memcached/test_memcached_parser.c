@@ -298,7 +298,7 @@ static void reads_meta_commands(void)
 		  "CLIENT_ERROR opaque token too long" },
 		{ "mg a N30\r\nmg a R30 E5\r\nmg a h\r\nmg a u Px Ly\r\n",
 		  "get a N30=0 []; get a []; get a [h]; get a []" },
-		{ "mg a l\r\nmg a Rx\r\nmg a E-1\r\n", BAD_FLAG "; " BAD_TOKEN "; " BAD_TOKEN },
+		{ "mg a y\r\nmg a Rx\r\nmg a E-1\r\n", BAD_FLAG "; " BAD_TOKEN "; " BAD_TOKEN },
 		{ "mg\r\nmg " K250 "k\r\n", "ERROR; " BAD },
 		{ "ms a 2 T10 F5 c\r\nhi\r\n", "set a T10 F5 'hi' [c]" },
 		{ "ms a 2 C7 q\r\nhi\r\n", "set a C7 'hi' quiet []" },

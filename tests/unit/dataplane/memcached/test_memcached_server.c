@@ -8,7 +8,8 @@
 static const char *ask(struct story *story, const char *input)
 {
 	give(story, input, strlen(input));
-	for (uint32_t i = 0; i < 10000 && (story->input_size > 0 || story->session.first); i++)
+	for (uint32_t i = 0; i < 10000 && (story->input_size > 0 || story->session.front.first);
+	     i++)
 		turn(story);
 	return said(story);
 }
@@ -94,14 +95,13 @@ static void a_list_comes_in_pieces_and_waits_for_its_reader(void)
 
 	fill(story);
 	give(story, line, strlen(line));
-	CU_ASSERT_TRUE(
-		memcached_session_run(&story->session, story->input, strlen(line), &done,
-				      &(struct memcached_output){ story->bytes, 0, HEARD_SIZE }));
-	CU_ASSERT_TRUE(story->session.is_starved && story->session.listing.is_open);
+	CU_ASSERT_TRUE(front_session_run(&story->session.front, story->input, strlen(line), &done,
+					 &(struct front_output){ story->bytes, 0, HEARD_SIZE }));
+	CU_ASSERT_TRUE(story->session.front.is_starved && story->session.listing.is_open);
 	for (uint32_t i = 0; i < 1000; i++)
-		memcached_session_run(&story->session, story->input, done, &done, &story->output);
+		front_session_run(&story->session.front, story->input, done, &done, &story->output);
 	CU_ASSERT(story->output.used > 0 && story->output.used <= OUTPUT_SIZE);
-	CU_ASSERT_TRUE(!story->session.is_starved && story->session.listing.is_open);
+	CU_ASSERT_TRUE(!story->session.front.is_starved && story->session.listing.is_open);
 	end(story); /* the client has gone */
 }
 
@@ -123,16 +123,17 @@ static void what_is_forbidden_is_not_done(void)
 	CU_ASSERT_EQUAL(said(story)[BINARY_AT_STATUS + 1], BINARY_AUTH_FAILED);
 	story->session.parser.dialect = MEMCACHED_DIALECT_TEXT;
 	talk(story, "get a\r\n", "VALUE a 0 1\r\nx\r\nEND\r\n");
-	CU_ASSERT_EQUAL(story->host.refusals[MEMCACHED_REFUSAL_FORBIDDEN].count, 5);
+	CU_ASSERT_EQUAL(story->host.refusals[FRONT_MEMCACHED][FRONT_REFUSAL_FORBIDDEN].count, 5);
 	end(story);
 }
 
 static void refusals_are_noted_also_when_nobody_is_told(void)
 {
 	struct story *story = begin(1, 1);
-	const struct memcached_refusal *noted = &story->host.refusals[MEMCACHED_REFUSAL_COMMAND];
+	const struct front_refusal *noted =
+		&story->host.refusals[FRONT_MEMCACHED][FRONT_REFUSAL_COMMAND];
 
-	story->session.client = memcached_client_of(0x0a000001, 4000);
+	story->session.front.client = front_client_of(0x0a000001, 4000);
 	talk(story,
 	     "cache_memlimit 64 noreply\r\nincr a x noreply\r\nverbosity 1 noreply\r\nmn\r\n",
 	     "MN\r\n");
@@ -140,8 +141,8 @@ static void refusals_are_noted_also_when_nobody_is_told(void)
 	CU_ASSERT_STRING_EQUAL(noted->answer, "ERROR\r\n");
 	talk(story, "GET / HTTP/1.1\r\n", "");
 	CU_ASSERT_EQUAL(noted->count, 4);
-	CU_ASSERT_EQUAL(noted->client, story->session.client);
-	CU_ASSERT_EQUAL(story->counters.values[MEMCACHED_COUNT_ERRORS], 4);
+	CU_ASSERT_EQUAL(noted->client, story->session.front.client);
+	CU_ASSERT_EQUAL(story->session.front.counters->values[MEMCACHED_COUNT_ERRORS], 4);
 	end(story);
 }
 

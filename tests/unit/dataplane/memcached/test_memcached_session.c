@@ -134,7 +134,7 @@ static void replies_leave_in_order(void)
 	sprintf(input + input_size, "\r\n");
 	sprintf(expected + expected_size, "END\r\n");
 	give(story, input, strlen(input));
-	for (uint32_t i = 0; i < 2000 && (story->input_size > 0 || story->session.first); i++)
+	for (uint32_t i = 0; i < 2000 && (story->input_size > 0 || story->session.front.first); i++)
 		turn(story);
 	expect(story, expected);
 	end(story);
@@ -341,7 +341,7 @@ static void too_large_values_leave_nothing(void)
 	sprintf(input, "replace a 0 0 3000\r\n%03000d\r\nget a\r\n", 1);
 	talk(story, input,
 	     "SERVER_ERROR object too large for cache\r\nVALUE a 0 1\r\nx\r\nEND\r\n");
-	CU_ASSERT_EQUAL(story->counters.values[MEMCACHED_COUNT_STORE_TOO_LARGE], 2);
+	CU_ASSERT_EQUAL(story->session.front.counters->values[MEMCACHED_COUNT_STORE_TOO_LARGE], 2);
 	end(story);
 }
 
@@ -367,7 +367,7 @@ static void values_come_whole(void)
 
 static void only_users_get_in(void)
 {
-	static const struct memcached_users users = {
+	static const struct front_users users = {
 		.count = 2, .items = { { 11, "user secret" }, { 8, "bob word" } }
 	};
 	struct story *story = begin(1, 1);
@@ -378,8 +378,8 @@ static void only_users_get_in(void)
 	     "secret\r\nget a\r\n",
 	     "CLIENT_ERROR unauthenticated\r\nCLIENT_ERROR unauthenticated\r\n"
 	     "CLIENT_ERROR unauthenticated\r\nSTORED\r\nEND\r\n");
-	CU_ASSERT_EQUAL(story->counters.values[MEMCACHED_COUNT_AUTH_CMDS], 2);
-	CU_ASSERT_EQUAL(story->counters.values[MEMCACHED_COUNT_AUTH_ERRORS], 1);
+	CU_ASSERT_EQUAL(story->session.front.counters->values[MEMCACHED_COUNT_AUTH_CMDS], 2);
+	CU_ASSERT_EQUAL(story->session.front.counters->values[MEMCACHED_COUNT_AUTH_ERRORS], 1);
 	end(story);
 }
 
@@ -406,7 +406,8 @@ static void counts_as_memcached(void)
 	     "STORED\r\nVALUE a 0 1\r\n5\r\nVALUE a 0 1\r\n5\r\nEND\r\n6\r\nNOT_FOUND\r\n5\r\n"
 	     "EXISTS\r\nNOT_FOUND\r\nTOUCHED\r\nDELETED\r\nNOT_FOUND\r\nERROR\r\n");
 	for (size_t i = 0; i < sizeof(expected) / sizeof(expected[0]); i++)
-		CU_ASSERT_EQUAL(story->counters.values[expected[i].counter], expected[i].value);
+		CU_ASSERT_EQUAL(story->session.front.counters->values[expected[i].counter],
+				expected[i].value);
 	end(story);
 }
 

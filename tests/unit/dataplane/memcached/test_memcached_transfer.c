@@ -61,7 +61,8 @@ static void expect_text(struct story *story, const struct text *expected)
 {
 	const char *text;
 
-	for (uint32_t i = 0; i < 6000 && (story->input_size > 0 || story->session.first); i++) {
+	for (uint32_t i = 0; i < 6000 && (story->input_size > 0 || story->session.front.first);
+	     i++) {
 		turn(story);
 		unit_cluster_advance(&story->cluster, 5);
 	}
@@ -177,7 +178,7 @@ static void every_command_takes_them(void)
 	add(&talk->expected,
 	    "x\r\nEND\r\nSTORED\r\nVALUE a 0 1\r\nx\r\nEND\r\nVALUE a 0 1\r\nx\r\nEND\r\nEND\r\n");
 	end_talk(story, talk);
-	CU_ASSERT_EQUAL(story->counters.values[MEMCACHED_COUNT_TOUCH_HITS], 2);
+	CU_ASSERT_EQUAL(story->session.front.counters->values[MEMCACHED_COUNT_TOUCH_HITS], 2);
 	end(story);
 }
 
@@ -324,7 +325,7 @@ static void an_upload_ends_at_its_deadline(void)
 	char key[16];
 
 	begin_upload(story, talk, key, MIB);
-	for (uint32_t ms = 4000; ms < MEMCACHED_TRANSFER_MS_MAX; ms += 4000) {
+	for (uint32_t ms = 4000; ms < FRONT_TRANSFER_MS_MAX; ms += 4000) {
 		hold_up(story, 4000);
 		pass(story, 20);
 	}
@@ -371,7 +372,7 @@ static struct story *overwrite_during(const char *command, const char *key)
 	for (uint32_t i = 0; i < 5; i++)
 		turn(story);
 	CU_ASSERT_EQUAL(heard(story), 0);
-	CU_ASSERT_EQUAL(story->session.large_count, 1);
+	CU_ASSERT_EQUAL(story->session.front.large_count, 1);
 	unit_cluster_hello(&story->cluster, &client);
 	unit_request_begin(&datagram, &client);
 	unit_request_add(&datagram, &op);
@@ -435,7 +436,7 @@ static void append_and_prepend_outgrow_a_datagram(void)
 		add(&talk->expected, "\r\n");
 		end_talk(story, talk);
 	}
-	CU_ASSERT_EQUAL(story->counters.values[MEMCACHED_COUNT_CAS_HITS], 0);
+	CU_ASSERT_EQUAL(story->session.front.counters->values[MEMCACHED_COUNT_CAS_HITS], 0);
 	end(story);
 }
 
@@ -452,7 +453,7 @@ static void an_append_that_is_refused_changes_nothing(void)
 	add(&talk->expected, "NOT_STORED\r\nNOT_STORED\r\nEND\r\n");
 	end_talk(story, talk);
 	expect_value(story, "a", MIB, 1);
-	CU_ASSERT_EQUAL(story->session.host->large_size, 0);
+	CU_ASSERT_EQUAL(story->session.front.host->large_size, 0);
 	end(story);
 }
 
@@ -514,12 +515,12 @@ static void who_leaves_leaves_nothing(void)
 	give(story, said_last, strlen(said_last));
 	for (uint32_t i = 0; i < 3; i++)
 		turn(story);
-	CU_ASSERT_EQUAL(story->session.large_count, 1);
+	CU_ASSERT_EQUAL(story->session.front.large_count, 1);
 	CU_ASSERT(story->host.large_size > 100000);
-	CU_ASSERT_FALSE(memcached_session_is_filling(&story->session));
+	CU_ASSERT_FALSE(memcached_dialect.is_filling(&story->session.front));
 	for (uint32_t i = 0; i < 50; i++)
 		turn(story);
-	CU_ASSERT(memcached_session_is_filling(&story->session));
+	CU_ASSERT(memcached_dialect.is_filling(&story->session.front));
 	CU_ASSERT_EQUAL(story->host.large_size, 5002);
 	end(story);
 }

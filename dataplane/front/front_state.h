@@ -1,23 +1,23 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The state that the three files of a front share. memcached_front.c waits for events and takes turns, memcached_accept.c admits
- * clients, and memcached_connection.c serves them.
+/* The state that the three files of a front share. front.c waits for events and takes turns, front_accept.c admits
+ * clients, and front_connection.c serves them.
  *
  * Thread safety: only the front's core uses it. Another front only adds descriptors to its epoll.
  */
-#ifndef DATAPLANE_MEMCACHED_MEMCACHED_FRONT_STATE_H
-#define DATAPLANE_MEMCACHED_MEMCACHED_FRONT_STATE_H
+#ifndef DATAPLANE_FRONT_FRONT_STATE_H
+#define DATAPLANE_FRONT_FRONT_STATE_H
 
 #include <sys/epoll.h>
 #include <sys/socket.h>
 
-#include "dataplane/memcached/memcached_front.h"
+#include "dataplane/front/front.h"
 
 /* Events of one call, and connections that a turn serves. */
 #define EVENTS_MAX 64u
 #define INPUT_SIZE 65536u
 /* How often connections are searched for idle and stalled ones. */
 #define IDLE_LOOK_MS 100u
-#define LISTENERS_MAX 8u
+#define LISTENERS_MAX (8u * FRONT_DIALECTS)
 
 /* Bytes that wait between two turns. */
 struct held {
@@ -26,7 +26,6 @@ struct held {
 };
 
 struct connection {
-	struct memcached_session session; /* first, so that it leads to the connection */
 	int fd;
 	bool is_readable;
 	bool is_writable;
@@ -40,6 +39,8 @@ struct connection {
 	struct connection *next; /* that is to be served */
 	struct connection *older;
 	struct connection *younger;
+	struct front_session
+		session; /* is last, because the rest of the dialect's session follows it */
 };
 
 /* Connections by their last activity. */
@@ -48,10 +49,9 @@ struct ages {
 	struct connection *youngest;
 };
 
-struct memcached_front {
-	struct memcached_host host;
-	struct memcached_counters counters;
-	struct memcached_node *node;
+struct front {
+	struct front_host host;
+	struct front_node *node;
 	struct core *core;
 	int epoll;
 	int alarm; /* a timer that ends sleeps */
@@ -102,7 +102,14 @@ static inline uint64_t tag(int fd, enum event_tag tag)
 	return (uint64_t)fd << 2 | tag;
 }
 
-static inline void serve_later(struct memcached_front *front, struct connection *connection)
+/* The tag of a listener or an arrival has its dialect above the descriptor. */
+#define EVENT_DIALECT_SHIFT 40
+static inline uint64_t tag_with(int fd, enum event_tag kind, enum front_dialect_index dialect)
+{
+	return (uint64_t)dialect << EVENT_DIALECT_SHIFT | tag(fd, kind);
+}
+
+static inline void serve_later(struct front *front, struct connection *connection)
 {
 	if (connection->is_listed)
 		return;
@@ -115,40 +122,37 @@ static inline void serve_later(struct memcached_front *front, struct connection 
 	front->to_serve_last = connection;
 }
 
-static inline void count(struct memcached_front *front, enum memcached_counter counter)
-{
-	memcached_count(&front->counters, counter);
-}
+/* ---- front_connection.c ---- */
 
-/* ---- memcached_connection.c ---- */
-
-uint64_t memcached_client_of_address(const struct sockaddr_storage *address);
+/* Notes the own address of a socket for "stats conns", and returns it. */
+uint64_t front_show_server(const struct front *front, int fd);
 
 /* getpeername() would not tell of a client that has gone, though its commands are still to be read. */
-uint64_t memcached_client_at(int fd);
+uint64_t front_client_at(int fd);
 
-void memcached_count_rejected(struct memcached_front *front, enum memcached_refusal_kind kind,
-			      uint64_t client, const char *answer);
+void front_count_rejected(struct front *front, const struct front_dialect *dialect,
+			  enum front_refusal_kind kind, uint64_t client, const char *answer);
 
 /* Takes the descriptor. */
-void memcached_connection_open(struct memcached_front *front, int fd, int operation);
+void front_connection_open(struct front *front, const struct front_dialect *dialect, int fd,
+			   int operation);
 
 /* The socket is closed at once, the rest when no operation is on its way. */
-void memcached_connection_lose(struct memcached_front *front, struct connection *connection);
+void front_connection_lose(struct front *front, struct connection *connection);
 
 /* Clients that send one command at a time share a lookup, so that their cache misses overlap: all are read first, then all are answered. */
-uint32_t memcached_connections_serve(struct memcached_front *front);
+uint32_t front_connections_serve(struct front *front);
 
 /* Makes room where a client has left off in the midst of a large value. */
-void memcached_connections_end_stalled(struct memcached_front *front);
+void front_connections_end_stalled(struct front *front);
 
-void memcached_connections_close(struct memcached_front *front);
+void front_connections_close(struct front *front);
 
-/* ---- memcached_accept.c ---- */
+/* ---- front_accept.c ---- */
 
-void memcached_accept_some(struct memcached_front *front, int listener);
+void front_accept_some(struct front *front, const struct front_dialect *dialect, int listener);
 
 /* Who connects from here on is refused, and tries another node. */
-void memcached_accept_stop(struct memcached_front *front);
+void front_accept_stop(struct front *front);
 
 #endif

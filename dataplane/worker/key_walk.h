@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The items that a list of keys shows, in short walks over the slots of a partition: for memcached's clients and for the admin address. */
-#ifndef DATAPLANE_MEMCACHED_KEY_WALK_H
-#define DATAPLANE_MEMCACHED_KEY_WALK_H
+#ifndef DATAPLANE_WORKER_KEY_WALK_H
+#define DATAPLANE_WORKER_KEY_WALK_H
 
 #include "storage/partition.h"
 

@@ -7,8 +7,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "dataplane/memcached/memcached_front_state.h"
-#include "dataplane/memcached/memcached_transfer.h"
+#include "dataplane/front/front_state.h"
 #include "dataplane/worker/core_loop.h"
 
 /* A connection that stands still for so long is closed if others wait for what it holds. */
@@ -34,15 +33,17 @@ static void join(struct ages *ages, struct connection *connection, uint64_t now_
 }
 
 /* For "stats conns"; 'client' 0: the descriptor is about to be closed. */
-static void show(const struct memcached_front *front, int fd, uint64_t client)
+static void show(const struct front *front, int fd, uint64_t client)
 {
-	if ((uint32_t)fd >= MEMCACHED_PEERS_MAX)
+	if ((uint32_t)fd >= FRONT_PEERS_MAX)
 		return;
+	if (client == 0)
+		__atomic_store_n(&front->node->peers[fd].server, 0, __ATOMIC_RELAXED);
 	__atomic_store_n(&front->node->peers[fd].active_ms, front->core->now_ms, __ATOMIC_RELAXED);
 	__atomic_store_n(&front->node->peers[fd].client, client, __ATOMIC_RELAXED);
 }
 
-static void note_activity(struct memcached_front *front, struct connection *connection)
+static void note_activity(struct front *front, struct connection *connection)
 {
 	if (connection->active_ms == front->core->now_ms)
 		return;
@@ -54,7 +55,7 @@ static void note_activity(struct memcached_front *front, struct connection *conn
 
 /* ---- bytes that wait ---- */
 
-static void drop_held(struct memcached_front *front, struct held *held)
+static void drop_held(struct front *front, struct held *held)
 {
 	front->held_size -= held->size;
 	free(held->bytes);
@@ -62,7 +63,7 @@ static void drop_held(struct memcached_front *front, struct held *held)
 }
 
 /* Moves what waited to 'bytes'; returns its size. */
-static size_t take_held(struct memcached_front *front, struct held *held, uint8_t *bytes)
+static size_t take_held(struct front *front, struct held *held, uint8_t *bytes)
 {
 	size_t size = held->size;
 
@@ -74,8 +75,7 @@ static size_t take_held(struct memcached_front *front, struct held *held, uint8_
 }
 
 /* False: there is no memory. */
-static bool hold(struct memcached_front *front, struct held *held, const uint8_t *bytes,
-		 size_t size)
+static bool hold(struct front *front, struct held *held, const uint8_t *bytes, size_t size)
 {
 	if (likely(size == 0))
 		return true;
@@ -90,46 +90,63 @@ static bool hold(struct memcached_front *front, struct held *held, const uint8_t
 
 /* ---- the life of a connection ---- */
 
-uint64_t memcached_client_of_address(const struct sockaddr_storage *address)
+static uint64_t client_of_address(const struct sockaddr_storage *address)
 {
 	struct sockaddr_in internet;
 
 	if (address->ss_family != AF_INET)
-		return MEMCACHED_CLIENT_UNIX;
+		return FRONT_CLIENT_UNIX;
 	memcpy(&internet, address, sizeof(internet));
-	return memcached_client_of(ntohl(internet.sin_addr.s_addr), ntohs(internet.sin_port));
+	return front_client_of(ntohl(internet.sin_addr.s_addr), ntohs(internet.sin_port));
 }
 
-uint64_t memcached_client_at(int fd)
+uint64_t front_client_at(int fd)
 {
 	struct sockaddr_storage address = { 0 };
 	socklen_t size = sizeof(struct sockaddr_in);
 
 	getsockopt(fd, SOL_SOCKET, SO_PEERNAME, &address, &size);
-	return memcached_client_of_address(&address);
+	return client_of_address(&address);
 }
 
-void memcached_count_rejected(struct memcached_front *front, enum memcached_refusal_kind kind,
-			      uint64_t client, const char *answer)
+uint64_t front_show_server(const struct front *front, int fd)
 {
-	count(front, MEMCACHED_COUNT_REJECTED_CONNECTIONS);
-	if (kind == MEMCACHED_REFUSAL_TOO_MANY)
-		count(front, MEMCACHED_COUNT_CONNECTIONS_FULL);
-	memcached_refusal_note(&front->host.refusals[kind], client, answer ? answer : "none");
+	struct sockaddr_storage address = { 0 };
+	socklen_t size = sizeof(address);
+	uint64_t server;
+
+	getsockname(fd, (struct sockaddr *)&address, &size);
+	server = client_of_address(&address);
+	if ((uint32_t)fd < FRONT_PEERS_MAX)
+		__atomic_store_n(&front->node->peers[fd].server, server, __ATOMIC_RELAXED);
+	return server;
 }
 
-static void count_slow(struct memcached_front *front, const struct connection *connection)
+void front_count_rejected(struct front *front, const struct front_dialect *dialect,
+			  enum front_refusal_kind kind, uint64_t client, const char *answer)
 {
-	count(front, MEMCACHED_COUNT_SLOW_KICKS);
-	memcached_refusal_note(&front->host.refusals[MEMCACHED_REFUSAL_SLOW],
-			       connection->session.client, "none");
+	front_count(&front->host.counters[dialect->index], FRONT_COUNT_REJECTED_CONNECTIONS);
+	if (kind == FRONT_REFUSAL_TOO_MANY)
+		front_count(&front->host.counters[dialect->index], FRONT_COUNT_CONNECTIONS_FULL);
+	front_refusal_note(&front->host.refusals[dialect->index][kind], client,
+			   answer ? answer : "none");
 }
 
-void memcached_connection_open(struct memcached_front *front, int fd, int operation)
+static void count_slow(struct front *front, const struct connection *connection)
 {
-	const struct memcached_limits *limits = &front->node->limits;
-	struct connection *connection = calloc(1, sizeof(*connection));
-	const uint64_t client = memcached_client_at(fd);
+	front_count(connection->session.counters, FRONT_COUNT_SLOW_KICKS);
+	front_refusal_note(
+		&front->host.refusals[connection->session.dialect->index][FRONT_REFUSAL_SLOW],
+		connection->session.client, "none");
+}
+
+void front_connection_open(struct front *front, const struct front_dialect *dialect, int fd,
+			   int operation)
+{
+	const struct front_limits *limits = &front->node->limits;
+	struct connection *connection =
+		calloc(1, offsetof(struct connection, session) + dialect->session_size);
+	const uint64_t client = front_client_at(fd);
 	const int on = 1, unsent = UNSENT_SIZE;
 
 	if (!connection ||
@@ -137,7 +154,7 @@ void memcached_connection_open(struct memcached_front *front, int fd, int operat
 		free(connection);
 		close(fd);
 		__atomic_sub_fetch(&front->node->connection_count, 1, __ATOMIC_RELAXED);
-		memcached_count_rejected(front, MEMCACHED_REFUSAL_TOO_MANY, client, NULL);
+		front_count_rejected(front, dialect, FRONT_REFUSAL_TOO_MANY, client, NULL);
 		return;
 	}
 	setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on)); /* fails for Unix sockets */
@@ -145,16 +162,16 @@ void memcached_connection_open(struct memcached_front *front, int fd, int operat
 	if (limits->spares_kernel)
 		setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent, sizeof(unsent));
 	connection->fd = fd;
-	memcached_session_init(&connection->session, &front->host, limits->line_size_max,
-			       front->core->shared->value_size_max);
+	front_session_init(&connection->session, &front->host, dialect);
 	connection->session.client = client;
 	show(front, fd, client);
+	connection->session.server = front_show_server(front, fd);
 	join(&front->open, connection, front->core->now_ms);
 	front->connection_count++;
-	count(front, MEMCACHED_COUNT_TOTAL_CONNECTIONS);
+	front_count(connection->session.counters, FRONT_COUNT_TOTAL_CONNECTIONS);
 }
 
-void memcached_connection_lose(struct memcached_front *front, struct connection *connection)
+void front_connection_lose(struct front *front, struct connection *connection)
 {
 	if (connection->is_lost)
 		return;
@@ -165,16 +182,16 @@ void memcached_connection_lose(struct memcached_front *front, struct connection 
 	join(&front->lost, connection, front->core->now_ms);
 	drop_held(front, &connection->input);
 	drop_held(front, &connection->output);
-	count(front, MEMCACHED_COUNT_CLOSED_CONNECTIONS);
+	front_count(connection->session.counters, FRONT_COUNT_CLOSED_CONNECTIONS);
 	__atomic_sub_fetch(&front->node->connection_count, 1, __ATOMIC_RELAXED);
 	serve_later(front, connection);
 }
 
-static void end_lost(struct memcached_front *front, struct connection *connection)
+static void end_lost(struct front *front, struct connection *connection)
 {
 	if (connection->session.open_count > 0)
 		return;
-	memcached_session_fini(&connection->session);
+	connection->session.dialect->close(&connection->session);
 	leave(&front->lost, connection);
 	front->connection_count--;
 	free(connection);
@@ -183,13 +200,13 @@ static void end_lost(struct memcached_front *front, struct connection *connectio
 /* ---- reading and writing ---- */
 
 /* A worker that is to stop reads nothing more. */
-static bool may_read(const struct memcached_front *front, const struct connection *connection)
+static bool may_read(const struct front *front, const struct connection *connection)
 {
 	return connection->is_readable && likely(front->core->command_seen == CORE_RUN);
 }
 
 /* Reads behind the 'size' bytes of input that wait already; returns how many there are then. */
-static size_t read_more(struct memcached_front *front, struct connection *connection, size_t size)
+static size_t read_more(struct front *front, struct connection *connection, size_t size)
 {
 	size_t room = INPUT_SIZE - size;
 	ssize_t count_read;
@@ -199,8 +216,8 @@ static size_t read_more(struct memcached_front *front, struct connection *connec
 	count_read = recv(connection->fd, front->input + size, room, 0);
 	if (count_read > 0) {
 		connection->is_readable = (size_t)count_read == room || connection->is_shut;
-		memcached_count_add(&front->counters, MEMCACHED_COUNT_BYTES_READ,
-				    (uint64_t)count_read);
+		front_count_add(connection->session.counters, FRONT_COUNT_BYTES_READ,
+				(uint64_t)count_read);
 		note_activity(front, connection);
 		return size + (size_t)count_read;
 	}
@@ -211,15 +228,15 @@ static size_t read_more(struct memcached_front *front, struct connection *connec
 }
 
 /* Sends the first 'size' bytes of 'output', and moves the rest to its front. */
-static void write_some(struct memcached_front *front, struct connection *connection,
-		       struct memcached_output *output, size_t size)
+static void write_some(struct front *front, struct connection *connection,
+		       struct front_output *output, size_t size)
 {
 	ssize_t sent = 0;
 
 	if (size > 0 && connection->is_writable)
 		sent = send(connection->fd, output->bytes, size, MSG_NOSIGNAL);
 	if (sent < 0 && errno != EAGAIN && errno != EINTR) {
-		memcached_connection_lose(front, connection);
+		front_connection_lose(front, connection);
 		return;
 	}
 	if (sent <= 0) {
@@ -227,7 +244,7 @@ static void write_some(struct memcached_front *front, struct connection *connect
 		return;
 	}
 	connection->is_writable = (size_t)sent == size;
-	memcached_count_add(&front->counters, MEMCACHED_COUNT_BYTES_WRITTEN, (uint64_t)sent);
+	front_count_add(connection->session.counters, FRONT_COUNT_BYTES_WRITTEN, (uint64_t)sent);
 	note_activity(front, connection);
 	output->used -= (size_t)sent;
 	if (output->used > 0)
@@ -235,10 +252,10 @@ static void write_some(struct memcached_front *front, struct connection *connect
 }
 
 /* A reply without its end is kept as long as there is room: an error may take its place. */
-static void write_output(struct memcached_front *front, struct connection *connection,
-			 struct memcached_output *output, bool is_full)
+static void write_output(struct front *front, struct connection *connection,
+			 struct front_output *output, bool is_full)
 {
-	struct memcached_session *session = &connection->session;
+	struct front_session *session = &connection->session;
 
 	if (is_full && session->gathered == output->used)
 		session->gathered = 0;
@@ -248,22 +265,22 @@ static void write_output(struct memcached_front *front, struct connection *conne
 /* ---- serving ---- */
 
 /* A client that does not read keeps only bytes, which make_room() limits. Entries and parcels are few, and all clients need them. */
-static void settle(const struct memcached_front *front, struct connection *connection,
-		   struct memcached_output *output)
+static void settle(const struct front *front, struct connection *connection,
+		   struct front_output *output)
 {
 	if (connection->is_lost || connection->is_writable)
 		return;
-	output->size = front->node->limits.output_size_max + MEMCACHED_SETTLED_SIZE;
-	memcached_session_settle(&connection->session, output);
+	output->size = front->node->limits.output_size_max + FRONT_SETTLED_SIZE;
+	connection->session.dialect->settle(&connection->session, output);
 }
 
 /* Lets the session go on until it has to wait. Returns how many bytes of input are done with. */
-static size_t run(struct memcached_front *front, struct connection *connection, size_t size,
-		  struct memcached_output *output)
+static size_t run(struct front *front, struct connection *connection, size_t size,
+		  struct front_output *output)
 {
 	size_t done = 0;
 
-	while (!memcached_session_run(&connection->session, front->input, size, &done, output)) {
+	while (!front_session_run(&connection->session, front->input, size, &done, output)) {
 		write_output(front, connection, output, true);
 		if (connection->is_lost || !connection->is_writable) {
 			settle(front, connection, output);
@@ -276,27 +293,27 @@ static size_t run(struct memcached_front *front, struct connection *connection, 
 /* Whether it waits for nothing but parcels or entries that others use. */
 static bool lacks_room(const struct connection *connection)
 {
-	const struct memcached_session *session = &connection->session;
+	const struct front_session *session = &connection->session;
 
 	/* Gathered output waits for the rest of its reply, so no event of the socket follows it. */
-	return session->is_starved ||
-	       (connection->input.size >= session->parser.need && !session->first &&
-		connection->output.size == session->gathered);
+	return session->is_starved || (connection->input.size >= session->need && !session->first &&
+				       connection->output.size == session->gathered);
 }
 
 /* Whether it waits for the client alone. */
 static bool wants_input(const struct connection *connection)
 {
-	return !connection->session.first || memcached_session_is_filling(&connection->session);
+	return !connection->session.first ||
+	       connection->session.dialect->is_filling(&connection->session);
 }
 
 static bool is_finished(const struct connection *connection)
 {
-	const struct memcached_session *session = &connection->session;
+	const struct front_session *session = &connection->session;
 
 	return (connection->has_ended || session->is_over) && wants_input(connection) &&
 	       session->open_count == 0 && connection->output.size == 0 &&
-	       (session->is_over || connection->input.size < session->parser.need);
+	       (session->is_over || connection->input.size < session->need);
 }
 
 static size_t held_size_of(const struct connection *connection)
@@ -305,7 +322,7 @@ static size_t held_size_of(const struct connection *connection)
 }
 
 /* Makes room for 'size' bytes of 'connection' by closing the one that holds most, if that holds as many. False: there is no room. */
-static bool make_room(struct memcached_front *front, struct connection *connection, size_t size)
+static bool make_room(struct front *front, struct connection *connection, size_t size)
 {
 	struct connection *largest = connection; /* holds nothing while it is served */
 
@@ -318,14 +335,13 @@ static bool make_room(struct memcached_front *front, struct connection *connecti
 	if (held_size_of(largest) < size)
 		return false;
 	count_slow(front, largest);
-	memcached_connection_lose(front, largest);
+	front_connection_lose(front, largest);
 	return true;
 }
 
 /* Keeps what could not be read or written now. False: too much waits, and this connection would hold most. */
-static bool hold_rest(struct memcached_front *front, struct connection *connection,
-		      const uint8_t *input, size_t input_size,
-		      const struct memcached_output *output)
+static bool hold_rest(struct front *front, struct connection *connection, const uint8_t *input,
+		      size_t input_size, const struct front_output *output)
 {
 	if (make_room(front, connection, input_size + output->used) &&
 	    hold(front, &connection->input, input, input_size) &&
@@ -342,11 +358,10 @@ static bool is_behind(const struct connection *connection)
 }
 
 /* Sends those replies, or adds the answers that have come since. Returns whether all are sent. */
-static __attribute__((noinline)) bool catch_up(struct memcached_front *front,
-					       struct connection *connection)
+static __attribute__((noinline)) bool catch_up(struct front *front, struct connection *connection)
 {
-	const struct memcached_session *session = &connection->session;
-	struct memcached_output output = { .bytes = front->output };
+	const struct front_session *session = &connection->session;
+	struct front_output output = { .bytes = front->output };
 	size_t size;
 
 	if (!connection->is_writable && (!session->first || session->open_count > 0))
@@ -361,14 +376,14 @@ static __attribute__((noinline)) bool catch_up(struct memcached_front *front,
 	write_output(front, connection, &output, false);
 	settle(front, connection, &output);
 	if (!connection->is_lost && !hold_rest(front, connection, front->input, size, &output))
-		memcached_connection_lose(front, connection);
+		front_connection_lose(front, connection);
 	return !connection->is_lost && connection->is_writable;
 }
 
 /* Returns whether it has something to do at once. */
-static bool serve(struct memcached_front *front, struct connection *connection)
+static bool serve(struct front *front, struct connection *connection)
 {
-	struct memcached_output output = { .bytes = front->output, .size = front->step_size };
+	struct front_output output = { .bytes = front->output, .size = front->step_size };
 	size_t size, done;
 
 	/* who does not read is not read */
@@ -383,13 +398,13 @@ static bool serve(struct memcached_front *front, struct connection *connection)
 	if (!connection->is_lost &&
 	    (!hold_rest(front, connection, front->input + done, size - done, &output) ||
 	     is_finished(connection)))
-		memcached_connection_lose(front, connection);
+		front_connection_lose(front, connection);
 	return connection->is_lost || lacks_room(connection) ||
 	       (may_read(front, connection) && connection->is_writable && wants_input(connection));
 }
 
 /* Those that are listed now; who is listed meanwhile comes next turn. */
-static uint32_t serve_listed(struct memcached_front *front)
+static uint32_t serve_listed(struct front *front)
 {
 	struct connection *connection = front->to_serve;
 	uint32_t served = 0;
@@ -410,7 +425,7 @@ static uint32_t serve_listed(struct memcached_front *front)
 	return served;
 }
 
-uint32_t memcached_connections_serve(struct memcached_front *front)
+uint32_t front_connections_serve(struct front *front)
 {
 	uint32_t served;
 
@@ -426,22 +441,22 @@ uint32_t memcached_connections_serve(struct memcached_front *front)
 /* ---- stalled clients ---- */
 
 /* Whether something is short that an upload holds: memory, or an entry. */
-static bool needs_uploads_room(const struct memcached_host *host)
+static bool needs_uploads_room(const struct front_host *host)
 {
-	return host->lacks_memory || host->free_count < MEMCACHED_COMMAND_ENTRIES_MAX;
+	return host->lacks_memory || host->free_count < FRONT_COMMAND_ENTRIES_MAX;
 }
 
 /* Whether it has replies that settle() could not take, or room for a large value that others lack, and waits for its client alone. */
 static bool is_in_the_way(const struct connection *connection, bool ends_uploads)
 {
-	const struct memcached_session *session = &connection->session;
+	const struct front_session *session = &connection->session;
 
 	return session->open_count == 0 &&
-	       ((ends_uploads && memcached_session_is_filling(session)) ||
+	       ((ends_uploads && connection->session.dialect->is_filling(session)) ||
 		(session->first && is_behind(connection)));
 }
 
-void memcached_connections_end_stalled(struct memcached_front *front)
+void front_connections_end_stalled(struct front *front)
 {
 	uint64_t now_ms = front->core->now_ms;
 	struct connection *connection = front->open.oldest;
@@ -458,21 +473,21 @@ void memcached_connections_end_stalled(struct memcached_front *front)
 
 		if (is_in_the_way(connection, ends_uploads)) {
 			count_slow(front, connection);
-			memcached_connection_lose(front, connection);
+			front_connection_lose(front, connection);
 		}
 		connection = younger;
 	}
 }
 
-void memcached_connections_close(struct memcached_front *front)
+void front_connections_close(struct front *front)
 {
 	struct connection *connection, *younger;
 
 	while (front->open.oldest)
-		memcached_connection_lose(front, front->open.oldest);
+		front_connection_lose(front, front->open.oldest);
 	for (connection = front->lost.oldest; connection; connection = younger) {
 		younger = connection->younger;
-		memcached_session_fini(&connection->session);
+		connection->session.dialect->close(&connection->session);
 		free(connection);
 	}
 }

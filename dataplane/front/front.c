@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Edge-triggered epoll: a connection costs one system call to read and one to write, and none to be waited for. */
-#include "dataplane/memcached/memcached_front.h"
+#include "dataplane/front/front.h"
 
 #include <errno.h>
 #include <rte_branch_prediction.h>
@@ -12,22 +12,21 @@
 #include <sys/timerfd.h>
 #include <unistd.h>
 
-#include "dataplane/memcached/memcached_front_state.h"
-#include "dataplane/memcached/memcached_transfer.h"
+#include "dataplane/front/front_state.h"
 #include "dataplane/worker/core_loop.h"
 #include "dataplane/worker/core_sleep.h"
 
 /* How often sockets are looked at while no client is connected. */
 #define LOOK_MS 1u
 /* With 'spares_kernel': bytes of replies that are made before they are sent. */
-#define STEP_SIZE (MEMCACHED_TRANSFER_OUTPUT_SIZE + MEMCACHED_STATS_SIZE_MAX)
+#define STEP_SIZE (FRONT_TRANSFER_OUTPUT_SIZE + FRONT_PAGE_SIZE_MAX)
 
 /* ---- before the node ends ---- */
 
 /* Whether the client has all its answers and has asked for nothing since. */
 static bool is_at_rest(const struct connection *connection)
 {
-	const struct memcached_session *session = &connection->session;
+	const struct front_session *session = &connection->session;
 	uint8_t byte;
 
 	return !connection->is_listed && !connection->is_readable && !session->first &&
@@ -37,36 +36,37 @@ static bool is_at_rest(const struct connection *connection)
 }
 
 /* Closes connections between two commands, so that a command without an answer was not carried out. */
-static void turn_away(struct memcached_front *front)
+static void turn_away(struct front *front)
 {
 	struct connection *connection = front->open.oldest;
 
 	if (likely(!front->core->route->turns_away) || front->core->now_ms == front->turned_away_ms)
 		return;
 	front->turned_away_ms = front->core->now_ms;
-	memcached_accept_stop(front);
+	front_accept_stop(front);
 	while (connection) {
 		struct connection *younger = connection->younger;
 
 		if (is_at_rest(connection))
-			memcached_connection_lose(front, connection);
+			front_connection_lose(front, connection);
 		connection = younger;
 	}
 }
 
 /* ---- turns ---- */
 
-static void take_event(struct memcached_front *front, const struct epoll_event *event)
+static void take_event(struct front *front, const struct epoll_event *event)
 {
 	struct connection *connection = (struct connection *)(uintptr_t)event->data.u64;
-	int fd = (int)(event->data.u64 >> 2);
+	uint64_t dialect = event->data.u64 >> EVENT_DIALECT_SHIFT;
+	int fd = (int)(uint32_t)(event->data.u64 >> 2);
 
 	switch (event->data.u64 & EVENT_TAGS) {
 	case EVENT_LISTENER:
-		memcached_accept_some(front, fd);
+		front_accept_some(front, front->node->dialects[dialect], fd);
 		return;
 	case EVENT_ARRIVAL:
-		memcached_connection_open(front, fd, EPOLL_CTL_MOD);
+		front_connection_open(front, front->node->dialects[dialect], fd, EPOLL_CTL_MOD);
 		return;
 	case EVENT_BELL:
 		front->is_alarm_set &= fd != front->alarm;
@@ -83,12 +83,12 @@ static void take_event(struct memcached_front *front, const struct epoll_event *
 	serve_later(front, connection);
 }
 
-static void fetch_events(struct memcached_front *front, int timeout_ms)
+static void fetch_events(struct front *front, int timeout_ms)
 {
 	front->event_count = epoll_wait(front->epoll, front->events, EVENTS_MAX, timeout_ms);
 }
 
-static bool has_to_fetch(const struct memcached_front *front)
+static bool has_to_fetch(const struct front *front)
 {
 	if (front->event_count > 0)
 		return false;
@@ -98,7 +98,7 @@ static bool has_to_fetch(const struct memcached_front *front)
 	return !front->has_served || front->to_serve || !core_sleep_is_in_guest(front->core);
 }
 
-static void take_events(struct memcached_front *front)
+static void take_events(struct front *front)
 {
 	if (has_to_fetch(front)) {
 		front->looked_ms = front->core->now_ms;
@@ -109,7 +109,7 @@ static void take_events(struct memcached_front *front)
 	front->event_count = 0;
 }
 
-static void end_idle(struct memcached_front *front)
+static void end_idle(struct front *front)
 {
 	uint32_t idle_ms = front->node->limits.idle_ms;
 
@@ -118,22 +118,22 @@ static void end_idle(struct memcached_front *front)
 	front->idle_looked_ms = front->core->now_ms;
 	while (front->open.oldest &&
 	       front->open.oldest->active_ms + idle_ms <= front->core->now_ms) {
-		count(front, MEMCACHED_COUNT_IDLE_KICKS);
-		memcached_connection_lose(front, front->open.oldest);
+		front_count(front->open.oldest->session.counters, FRONT_COUNT_IDLE_KICKS);
+		front_connection_lose(front, front->open.oldest);
 	}
 }
 
 static uint32_t turn(void *context)
 {
-	struct memcached_front *front = context;
+	struct front *front = context;
 	uint32_t served;
 
 	take_events(front);
-	served = memcached_connections_serve(front);
+	served = front_connections_serve(front);
 	front->has_served = served > 0;
 	front->has_served_since_alarm |= served > 0;
 	end_idle(front);
-	memcached_connections_end_stalled(front);
+	front_connections_end_stalled(front);
 	turn_away(front);
 	core_client_poll(front->host.client);
 	if (core_client_open(front->host.client) > 0)
@@ -143,14 +143,14 @@ static uint32_t turn(void *context)
 
 static void answer(void *context, struct rte_mbuf *mbuf)
 {
-	struct memcached_front *front = context;
+	struct front *front = context;
 
 	core_client_answer(front->host.client, mbuf);
 }
 
 static uint64_t due_ms(void *context)
 {
-	const struct memcached_front *front = context;
+	const struct front *front = context;
 	const struct connection *oldest = front->open.oldest;
 	uint32_t idle_ms = front->node->limits.idle_ms;
 
@@ -165,7 +165,7 @@ static uint64_t due_ms(void *context)
 }
 
 /* A sleep with its own time-out programs the CPU's timer twice, which is slow in a virtual machine. One alarm serves many sleeps. */
-static void set_alarm(struct memcached_front *front, uint32_t ns)
+static void set_alarm(struct front *front, uint32_t ns)
 {
 	uint64_t alarm_ms = front->core->now_ms + ns / 1000000u;
 	const struct itimerspec time = {
@@ -182,7 +182,7 @@ static void set_alarm(struct memcached_front *front, uint32_t ns)
 
 static void wait_for_events(void *context, uint32_t ns)
 {
-	struct memcached_front *front = context;
+	struct front *front = context;
 
 	if (ns > 0)
 		set_alarm(front, ns);
@@ -191,37 +191,21 @@ static void wait_for_events(void *context, uint32_t ns)
 
 /* ---- life ---- */
 
-static void session_ready(struct memcached_session *session)
+static void session_ready(struct front_session *session)
 {
-	serve_later(session->host->context, (struct connection *)session);
-}
-
-static uint8_t *tell_stats(struct memcached_host *host, const char *argument, uint8_t *at)
-{
-	const struct memcached_front *front = host->context;
-
-	return memcached_stats_write(front->node, argument, at);
-}
-
-static uint8_t *tell_servers(struct memcached_session *session, uint8_t *at)
-{
-	const struct memcached_front *front = session->host->context;
-	struct sockaddr_storage address = { 0 };
-	socklen_t size = sizeof(address);
-
-	getsockname(((struct connection *)session)->fd, (struct sockaddr *)&address, &size);
-	return memcached_servers_write(front->node, memcached_client_of_address(&address), at);
+	serve_later(container_of(session->host, struct front, host),
+		    container_of(session, struct connection, session));
 }
 
 /* Edge-triggered, so that they need not be read. */
-static bool watch_bell(const struct memcached_front *front, int fd)
+static bool watch_bell(const struct front *front, int fd)
 {
 	return fd >= 0 &&
 	       watch(front->epoll, EPOLL_CTL_ADD, fd, EPOLLIN | EPOLLET, tag(fd, EVENT_BELL));
 }
 
 /* Where the core sleeps in wait_for_events(). */
-static bool watch_core(const struct memcached_front *front)
+static bool watch_core(const struct front *front)
 {
 	const struct core *core = front->core;
 	int fd;
@@ -233,9 +217,9 @@ static bool watch_core(const struct memcached_front *front)
 	       (fd < 0 || watch(front->epoll, EPOLL_CTL_ADD, fd, EPOLLIN, tag(fd, EVENT_BELL)));
 }
 
-static int make(struct memcached_front *front)
+static int make(struct front *front)
 {
-	const struct memcached_limits *limits = &front->node->limits;
+	const struct front_limits *limits = &front->node->limits;
 	uint64_t seed;
 
 	if (limits->line_size_max + front->core->shared->value_size_max + 2 > INPUT_SIZE)
@@ -246,19 +230,19 @@ static int make(struct memcached_front *front)
 	if (front->epoll < 0 || front->spare < 0 || !watch_bell(front, front->alarm))
 		return -errno;
 	front->input = malloc(INPUT_SIZE);
-	front->output = malloc(limits->output_size_max + MEMCACHED_SETTLED_SIZE);
+	front->output = malloc(limits->output_size_max + FRONT_SETTLED_SIZE);
 	front->step_size = limits->spares_kernel ? RTE_MIN(limits->output_size_max, STEP_SIZE)
 						 : limits->output_size_max;
 	if (!front->input || !front->output)
 		return -ENOMEM;
 	if (getrandom(&seed, sizeof(seed), 0) != (ssize_t)sizeof(seed))
 		return -EIO;
-	return memcached_host_init(&front->host, seed);
+	return front_host_init(&front->host, seed);
 }
 
-int memcached_front_create(struct memcached_node *node, struct core *core)
+int front_create(struct front_node *node, struct core *core)
 {
-	struct memcached_front *front = aligned_alloc(64, sizeof(*front));
+	struct front *front = aligned_alloc(64, sizeof(*front));
 	int result;
 
 	if (!front)
@@ -270,19 +254,18 @@ int memcached_front_create(struct memcached_node *node, struct core *core)
 	front->spare = -1;
 	front->alarm = -1;
 	/* However small the node is, one client may have all that its own limits allow. */
-	front->held_size_max = RTE_MAX(node->limits.held_size_max,
-				       (uint64_t)INPUT_SIZE + node->limits.output_size_max +
-					       MEMCACHED_SETTLED_SIZE);
-	front->host = (struct memcached_host){ .core = core,
-					       .counters = &front->counters,
-					       .users = &node->users,
-					       .ready = session_ready,
-					       .stats = tell_stats,
-					       .servers = tell_servers,
-					       .forbids_flush = node->settings.forbids_flush,
-					       .forbids_listing = node->settings.forbids_listing,
-					       .large_size_max = node->limits.held_size_max,
-					       .context = front };
+	front->held_size_max =
+		RTE_MAX(node->limits.held_size_max,
+			(uint64_t)INPUT_SIZE + node->limits.output_size_max + FRONT_SETTLED_SIZE);
+	front->host = (struct front_host){ .core = core,
+					   .node = node,
+					   .users = &node->users,
+					   .ready = session_ready,
+					   .line_size_max = node->limits.line_size_max,
+					   .wait_ms = node->limits.wait_ms,
+					   .forbids_flush = node->settings.forbids_flush,
+					   .forbids_listing = node->settings.forbids_listing,
+					   .large_size_max = node->limits.held_size_max };
 	result = make(front);
 	core->guest = (struct core_guest){
 		.turn = turn,
@@ -295,19 +278,20 @@ int memcached_front_create(struct memcached_node *node, struct core *core)
 	if (result == 0 && !watch_core(front))
 		result = -errno;
 	if (result != 0) {
-		memcached_front_destroy(front);
+		front_destroy(front);
 		return result;
 	}
+	node->hosts[node->front_count] = &front->host;
 	node->fronts[node->front_count++] = front;
 	return 0;
 }
 
-void memcached_front_destroy(struct memcached_front *front)
+void front_destroy(struct front *front)
 {
 	if (!front)
 		return;
-	memcached_connections_close(front);
-	memcached_host_fini(&front->host);
+	front_connections_close(front);
+	front_host_fini(&front->host);
 	if (front->epoll >= 0)
 		close(front->epoll);
 	if (front->spare >= 0)
@@ -318,14 +302,4 @@ void memcached_front_destroy(struct memcached_front *front)
 	free(front->output);
 	front->core->guest = (struct core_guest){ 0 };
 	free(front);
-}
-
-const struct memcached_counters *memcached_front_counters(const struct memcached_front *front)
-{
-	return &front->counters;
-}
-
-const struct memcached_refusal *memcached_front_refusals(const struct memcached_front *front)
-{
-	return front->host.refusals;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* memcached's protocol in the daemon: when and where its clients may connect. */
-#ifndef CONTROLPLANE_MEMCACHED_DAEMON_H
-#define CONTROLPLANE_MEMCACHED_DAEMON_H
+#ifndef CONTROLPLANE_FRONT_DAEMON_H
+#define CONTROLPLANE_FRONT_DAEMON_H
 
 #include <stddef.h>
 #include <stdint.h>
@@ -10,7 +10,7 @@
 #include "controlplane/config/options.h"
 #include "controlplane/util/log.h"
 
-struct memcached_daemon_options {
+struct front_daemon_options {
 	const struct options *options;
 	struct dataplane *dataplane;
 	const struct cluster *cluster;
@@ -21,22 +21,21 @@ struct memcached_daemon_options {
  *
  * Thread safety: the control thread owns it.
  */
-struct memcached_daemon;
+struct front_daemon;
 
 /* Before the workers start. '*daemon' is NULL when the options do not ask for it. 0, or -errno after writing what failed and what to do into 'error'. */
-int memcached_daemon_create(struct memcached_daemon **daemon,
-			    const struct memcached_daemon_options *options, char *error,
-			    size_t error_size);
+int front_daemon_create(struct front_daemon **daemon, const struct front_daemon_options *options,
+			char *error, size_t error_size);
 /* When the workers have stopped. Accepts NULL. */
-void memcached_daemon_destroy(struct memcached_daemon *daemon);
+void front_daemon_destroy(struct front_daemon *daemon);
 
 /* To be called about once a second: lets clients connect when it is time, and logs what they were refused. Accepts NULL. */
-void memcached_daemon_look(struct memcached_daemon *daemon);
+void front_daemon_look(struct front_daemon *daemon);
 
 /* Reads the password file again; 0, or -errno and 'error': nothing changed. Accepts NULL. */
-int memcached_daemon_reload_users(struct memcached_daemon *daemon, char *error, size_t error_size);
+int front_daemon_reload_users(struct front_daemon *daemon, char *error, size_t error_size);
 
 /* Fills the values of memcached_counter_table. 'context' is the daemon; NULL: all are 0. */
-void memcached_daemon_counters(const void *context, uint64_t *values);
+void front_daemon_counters(const void *context, uint64_t *values);
 
 #endif

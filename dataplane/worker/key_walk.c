@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* From slots to items. */
-#include "dataplane/memcached/key_walk.h"
+#include "dataplane/worker/key_walk.h"
 
 #include "storage/large_value.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Sockets that are bound at the start, and listen when the cluster is ready. */
-#include "controlplane/memcached_daemon.h"
+#include "controlplane/front_daemon.h"
 
 #include <arpa/inet.h>
 #include <assert.h>
@@ -21,16 +21,20 @@
 #include "controlplane/config/memcached_users.h"
 #include "controlplane/util/secret_file.h"
 #include "controlplane/util/token_bucket.h"
-#include "dataplane/dataplane_memcached.h"
+#include "dataplane/dataplane_front.h"
+#include "dataplane/memcached/memcached_counters.h"
 
 #define BACKLOG 1024
+
+/* Proxies commonly give a server 400 ms or more before they take it for dead. */
+#define CACHE_WAIT_MS 250u
 
 /* At the start no descriptor has a higher number. */
 #define DESCRIPTORS_COUNTED 4096u
 
 /* A set of users that workers may still look at when there is a newer one. */
 struct user_set {
-	struct memcached_users users;
+	struct front_users users;
 	struct user_set *older;
 };
 
@@ -42,14 +46,14 @@ struct refusal_log {
 	uint64_t seen[WORKER_COUNT_MAX];
 };
 
-struct memcached_daemon {
-	struct memcached_daemon_options options;
-	struct memcached_node *node;
+struct front_daemon {
+	struct front_daemon_options options;
+	struct front_node *node;
 	struct user_set *users;
 	uint32_t socket_count;
 	int sockets[OPTION_LISTENERS_MAX];
 	bool is_listening;
-	struct refusal_log refusals[MEMCACHED_REFUSAL_KINDS];
+	struct refusal_log refusals[FRONT_REFUSAL_KINDS];
 };
 
 /* ---- sockets ---- */
@@ -123,7 +127,7 @@ static const char *advice(int error)
 	}
 }
 
-static int open_socket(struct memcached_daemon *daemon, const struct option_listener *listener,
+static int open_socket(struct front_daemon *daemon, const struct option_listener *listener,
 		       char *error, size_t error_size)
 {
 	uint32_t mode = daemon->options.options->memcached_socket_mode;
@@ -145,7 +149,7 @@ static int open_socket(struct memcached_daemon *daemon, const struct option_list
 	return result;
 }
 
-static int open_sockets(struct memcached_daemon *daemon, char *error, size_t error_size)
+static int open_sockets(struct front_daemon *daemon, char *error, size_t error_size)
 {
 	const struct option_listeners *listeners = &daemon->options.options->memcached_listen;
 	int result = 0;
@@ -155,7 +159,7 @@ static int open_sockets(struct memcached_daemon *daemon, char *error, size_t err
 	return result;
 }
 
-static void close_sockets(struct memcached_daemon *daemon)
+static void close_sockets(struct front_daemon *daemon)
 {
 	const struct option_listeners *listeners = &daemon->options.options->memcached_listen;
 
@@ -168,8 +172,7 @@ static void close_sockets(struct memcached_daemon *daemon)
 
 /* ---- users ---- */
 
-static int read_users(struct memcached_daemon *daemon, uint32_t ms_max, char *error,
-		      size_t error_size)
+static int read_users(struct front_daemon *daemon, uint32_t ms_max, char *error, size_t error_size)
 {
 	const char *path = daemon->options.options->memcached_password_file;
 	struct user_set *set;
@@ -190,11 +193,11 @@ static int read_users(struct memcached_daemon *daemon, uint32_t ms_max, char *er
 	}
 	set->older = daemon->users;
 	daemon->users = set;
-	dataplane_memcached_set_users(daemon->node, &set->users);
+	dataplane_front_set_users(daemon->node, &set->users);
 	return 0;
 }
 
-int memcached_daemon_reload_users(struct memcached_daemon *daemon, char *error, size_t error_size)
+int front_daemon_reload_users(struct front_daemon *daemon, char *error, size_t error_size)
 {
 	return daemon ? read_users(daemon, SECRET_FILE_RUNNING_MS, error, error_size) : 0;
 }
@@ -205,8 +208,8 @@ int memcached_daemon_reload_users(struct memcached_daemon *daemon, char *error, 
 static uint32_t connections_max(const struct options *options, const struct log *log)
 {
 	uint64_t kept = options->memcached_listen.count +
-			dataplane_memcached_descriptors(options->data_workers,
-							options_memcached_threads(options));
+			dataplane_front_descriptors(options->data_workers,
+						    options_memcached_threads(options));
 	struct rlimit files;
 	uint64_t left;
 
@@ -230,27 +233,27 @@ static uint32_t connections_max(const struct options *options, const struct log 
 }
 
 /* "NAME|ADDRESS|PORT ...": clients look a name without an address up. */
-static void list_servers(char text[MEMCACHED_SERVERS_SIZE], const struct option_endpoints *servers)
+static void list_servers(char text[FRONT_SERVERS_SIZE], const struct option_endpoints *servers)
 {
 	size_t used = 0;
 
-	static_assert(OPTION_ENDPOINT_COUNT_MAX * (OPTION_HOST_SIZE + 8) < MEMCACHED_SERVERS_SIZE,
+	static_assert(OPTION_ENDPOINT_COUNT_MAX * (OPTION_HOST_SIZE + 8) < FRONT_SERVERS_SIZE,
 		      "all of them fit");
 	for (uint32_t i = 0; i < servers->count; i++) {
 		const struct in_addr ipv4 = { htonl(servers->items[i].ipv4) };
 		char address[INET_ADDRSTRLEN];
 
 		inet_ntop(AF_INET, &ipv4, address, sizeof(address));
-		used += (size_t)snprintf(text + used, MEMCACHED_SERVERS_SIZE - used, "%s%s|%s|%u",
+		used += (size_t)snprintf(text + used, FRONT_SERVERS_SIZE - used, "%s%s|%s|%u",
 					 used ? " " : "", address, address, servers->items[i].port);
 	}
 	for (uint32_t i = 0; i < servers->host_count; i++)
-		used += (size_t)snprintf(text + used, MEMCACHED_SERVERS_SIZE - used, "%s%s||%u",
+		used += (size_t)snprintf(text + used, FRONT_SERVERS_SIZE - used, "%s%s||%u",
 					 used ? " " : "", servers->hosts[i].name,
 					 servers->hosts[i].port);
 }
 
-static void make_settings(struct memcached_settings *settings, const struct options *options)
+static void make_settings(struct front_settings *settings, const struct options *options)
 {
 	settings->forbids_flush = !options->memcached_flush_all;
 	settings->forbids_listing = !options->memcached_list_keys;
@@ -272,12 +275,20 @@ static void make_settings(struct memcached_settings *settings, const struct opti
 	}
 }
 
+static uint32_t wait_ms_of(const struct options *options)
+{
+	if (options->memcached_wait_ms != OPTION_AUTO)
+		return options->memcached_wait_ms;
+	return options->storage_mode == OPTION_MODE_CACHE ? CACHE_WAIT_MS : 0;
+}
+
 /* When the sockets are bound. */
-static void make_options(struct dataplane_memcached_options *made, const struct options *options)
+static void make_options(struct dataplane_front_options *made, const struct options *options)
 {
 	memset(made, 0, sizeof(*made));
-	made->limits = (struct memcached_limits){
+	made->limits = (struct front_limits){
 		.idle_ms = options->memcached_idle_ms,
+		.wait_ms = wait_ms_of(options),
 		.line_size_max = options->memcached_line_size,
 		.output_size_max = (uint32_t)options->memcached_unread_size,
 	};
@@ -287,16 +298,15 @@ static void make_options(struct dataplane_memcached_options *made, const struct 
 		const struct option_network *network = &options->memcached_allow.items[i];
 		uint32_t mask = network->prefix == 0 ? 0 : UINT32_MAX << (32 - network->prefix);
 
-		made->networks.items[i] = (struct memcached_network){ network->ipv4 & mask, mask };
+		made->networks.items[i] = (struct front_network){ network->ipv4 & mask, mask };
 	}
 }
 
-int memcached_daemon_create(struct memcached_daemon **result,
-			    const struct memcached_daemon_options *options, char *error,
-			    size_t error_size)
+int front_daemon_create(struct front_daemon **result, const struct front_daemon_options *options,
+			char *error, size_t error_size)
 {
-	struct dataplane_memcached_options made;
-	struct memcached_daemon *daemon;
+	struct dataplane_front_options made;
+	struct front_daemon *daemon;
 	uint32_t connections;
 	int status;
 
@@ -308,7 +318,7 @@ int memcached_daemon_create(struct memcached_daemon **result,
 	if (!daemon)
 		return -ENOMEM;
 	daemon->options = *options;
-	for (uint32_t kind = 0; kind < MEMCACHED_REFUSAL_KINDS; kind++)
+	for (uint32_t kind = 0; kind < FRONT_REFUSAL_KINDS; kind++)
 		token_bucket_init(&daemon->refusals[kind].seconds, 1, 1,
 				  world_now_ms(options->log->world));
 	connections = connections_max(options->options, options->log);
@@ -316,21 +326,21 @@ int memcached_daemon_create(struct memcached_daemon **result,
 	make_options(&made, options->options);
 	made.limits.connections_max = connections;
 	if (status == 0)
-		status = dataplane_memcached_create(&daemon->node, options->dataplane, &made);
+		status = dataplane_front_create(&daemon->node, options->dataplane, &made);
 	if (status == 0)
 		status = read_users(daemon, SECRET_FILE_START_MS, error, error_size);
 	if (status == 0)
 		*result = daemon;
 	else
-		memcached_daemon_destroy(daemon);
+		front_daemon_destroy(daemon);
 	return status;
 }
 
-void memcached_daemon_destroy(struct memcached_daemon *daemon)
+void front_daemon_destroy(struct front_daemon *daemon)
 {
 	if (!daemon)
 		return;
-	dataplane_memcached_destroy(daemon->node);
+	dataplane_front_destroy(daemon->node);
 	close_sockets(daemon);
 	while (daemon->users) {
 		struct user_set *set = daemon->users;
@@ -345,44 +355,44 @@ void memcached_daemon_destroy(struct memcached_daemon *daemon)
 /* ---- refusals ---- */
 
 /* Each line counts those since the one before, and names the client of one of the last. */
-static void log_refusals(struct memcached_daemon *daemon)
+static void log_refusals(struct front_daemon *daemon)
 {
-	static const char *const messages[MEMCACHED_REFUSAL_KINDS] = {
+	static const char *const messages[FRONT_REFUSAL_KINDS] = {
 		/* clang-format off */
-		[MEMCACHED_REFUSAL_COMMAND] = "refused commands that are unknown or malformed",
-		[MEMCACHED_REFUSAL_FORBIDDEN] = "refused commands that memcached.flush_all or memcached.list_keys forbids",
-		[MEMCACHED_REFUSAL_LOGIN] = "refused clients without a name and password of memcached.password_file",
-		[MEMCACHED_REFUSAL_TOO_LARGE] = "refused values that are larger than storage.value_size_max",
-		[MEMCACHED_REFUSAL_NO_MEMORY] = "refused values for lack of memory: godwitctl cluster check names the full node and the option to raise",
-		[MEMCACHED_REFUSAL_CLUSTER] = "commands have failed in the cluster: see godwitctl cluster check",
-		[MEMCACHED_REFUSAL_STRANGER] = "refused connections from outside memcached.allow",
-		[MEMCACHED_REFUSAL_TOO_MANY] = "refused connections: raise memcached.connections, or the limit of open files",
-		[MEMCACHED_REFUSAL_SLOW] = "closed connections of slow clients, whose bytes took too much memory",
+		[FRONT_REFUSAL_COMMAND] = "refused commands that are unknown or malformed",
+		[FRONT_REFUSAL_FORBIDDEN] = "refused commands that memcached.flush_all or memcached.list_keys forbids",
+		[FRONT_REFUSAL_LOGIN] = "refused clients without a name and password of memcached.password_file",
+		[FRONT_REFUSAL_TOO_LARGE] = "refused values that are larger than storage.value_size_max",
+		[FRONT_REFUSAL_NO_MEMORY] = "refused values for lack of memory: godwitctl cluster check names the full node and the option to raise",
+		[FRONT_REFUSAL_CLUSTER] = "commands have failed in the cluster: see godwitctl cluster check",
+		[FRONT_REFUSAL_STRANGER] = "refused connections from outside memcached.allow",
+		[FRONT_REFUSAL_TOO_MANY] = "refused connections: raise memcached.connections, or the limit of open files",
+		[FRONT_REFUSAL_SLOW] = "closed connections of slow clients, whose bytes took too much memory",
 		/* clang-format on */
 	};
 	uint64_t now_ms = world_now_ms(daemon->options.log->world);
-	char client[MEMCACHED_CLIENT_TEXT_SIZE];
+	char client[FRONT_CLIENT_TEXT_SIZE];
 
-	for (uint32_t kind = 0; kind < MEMCACHED_REFUSAL_KINDS; kind++) {
+	for (uint32_t kind = 0; kind < FRONT_REFUSAL_KINDS; kind++) {
 		struct refusal_log *log = &daemon->refusals[kind];
-		struct memcached_refusal news;
+		struct front_refusal news;
 
 		if (!token_bucket_is_open(&log->seconds, now_ms))
 			continue;
-		news = dataplane_memcached_refusals(daemon->node, kind, log->seen);
+		news = dataplane_front_refusals(daemon->node, FRONT_MEMCACHED, kind, log->seen);
 		if (news.count == 0)
 			continue;
 		token_bucket_spend(&log->seconds, REFUSAL_LOG_S + 1); /* one was saved up */
 		log_warning(daemon->options.log, "memcached", messages[kind],
 			    "count=%" PRIu64 " client=%s answer=\"%.*s\"", news.count,
-			    memcached_client_text(news.client, client),
-			    (int)strcspn(news.answer, "\r"), news.answer);
+			    front_client_text(news.client, client), (int)strcspn(news.answer, "\r"),
+			    news.answer);
 	}
 }
 
 /* ---- when ---- */
 
-static void start_listening(struct memcached_daemon *daemon)
+static void start_listening(struct front_daemon *daemon)
 {
 	const struct option_listeners *listeners = &daemon->options.options->memcached_listen;
 	char text[OPTION_PATH_SIZE];
@@ -392,7 +402,8 @@ static void start_listening(struct memcached_daemon *daemon)
 		int result = listen(daemon->sockets[i], BACKLOG) == 0 ? 0 : -errno;
 
 		if (result == 0)
-			result = dataplane_memcached_listen(daemon->node, daemon->sockets[i]);
+			result = dataplane_front_listen(daemon->node, daemon->sockets[i],
+							FRONT_MEMCACHED);
 		if (result == 0)
 			log_info(daemon->options.log, "memcached", "clients can connect",
 				 "address=%s", name);
@@ -403,7 +414,7 @@ static void start_listening(struct memcached_daemon *daemon)
 	}
 }
 
-void memcached_daemon_look(struct memcached_daemon *daemon)
+void front_daemon_look(struct front_daemon *daemon)
 {
 	if (daemon)
 		log_refusals(daemon);
@@ -416,12 +427,12 @@ void memcached_daemon_look(struct memcached_daemon *daemon)
 
 /* ---- counters ---- */
 
-void memcached_daemon_counters(const void *context, uint64_t *values)
+void front_daemon_counters(const void *context, uint64_t *values)
 {
-	const struct memcached_daemon *daemon = context;
-	struct memcached_counters sums = { 0 };
+	const struct front_daemon *daemon = context;
+	struct front_counters sums = { 0 };
 
 	if (daemon)
-		dataplane_memcached_counters(daemon->node, &sums);
+		dataplane_front_counters(daemon->node, FRONT_MEMCACHED, &sums);
 	counter_table_read(&memcached_counter_table, &sums, values);
 }

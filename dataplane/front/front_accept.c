@@ -5,12 +5,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "dataplane/memcached/memcached_front_state.h"
+#include "dataplane/front/front_state.h"
 
 #define ACCEPTS_MAX 16u
-#define TOO_MANY_CONNECTIONS "ERROR Too many open connections\r\n"
 
-static bool is_allowed(const struct memcached_networks *networks,
+static bool is_allowed(const struct front_networks *networks,
 		       const struct sockaddr_storage *address)
 {
 	struct sockaddr_in internet;
@@ -27,36 +26,36 @@ static bool is_allowed(const struct memcached_networks *networks,
 	return false;
 }
 
-static void refuse(struct memcached_front *front, int fd, enum memcached_refusal_kind kind,
-		   const char *text)
+static void refuse(struct front *front, const struct front_dialect *dialect, int fd,
+		   enum front_refusal_kind kind, const char *text)
 {
-	memcached_count_rejected(front, kind, memcached_client_at(fd), text);
+	front_count_rejected(front, dialect, kind, front_client_at(fd), text);
 	if (text)
 		send(fd, text, strlen(text), MSG_NOSIGNAL | MSG_DONTWAIT);
 	close(fd);
 }
 
 /* Gives the connection to the workers in turn. */
-static void deal(struct memcached_front *front, int fd)
+static void deal(struct front *front, const struct front_dialect *dialect, int fd)
 {
-	struct memcached_node *node = front->node;
-	struct memcached_front *to = node->fronts[node->next++ % node->front_count];
+	struct front_node *node = front->node;
+	struct front *to = node->fronts[node->next++ % node->front_count];
 
 	if (__atomic_add_fetch(&node->connection_count, 1, __ATOMIC_RELAXED) >
 	    node->limits.connections_max) {
 		__atomic_sub_fetch(&node->connection_count, 1, __ATOMIC_RELAXED);
-		refuse(front, fd, MEMCACHED_REFUSAL_TOO_MANY, TOO_MANY_CONNECTIONS);
+		refuse(front, dialect, fd, FRONT_REFUSAL_TOO_MANY, dialect->too_many);
 	} else if (to == front) {
-		memcached_connection_open(front, fd, EPOLL_CTL_ADD);
+		front_connection_open(front, dialect, fd, EPOLL_CTL_ADD);
 	} else if (!watch(to->epoll, EPOLL_CTL_ADD, fd, EVENTS_OF_CONNECTION,
-			  tag(fd, EVENT_ARRIVAL))) {
+			  tag_with(fd, EVENT_ARRIVAL, dialect->index))) {
 		__atomic_sub_fetch(&node->connection_count, 1, __ATOMIC_RELAXED);
-		refuse(front, fd, MEMCACHED_REFUSAL_TOO_MANY, NULL);
+		refuse(front, dialect, fd, FRONT_REFUSAL_TOO_MANY, NULL);
 	}
 }
 
 /* Without a descriptor the connection would stay in the queue, and call without end. */
-static void refuse_by_spare(struct memcached_front *front, int listener)
+static void refuse_by_spare(struct front *front, const struct front_dialect *dialect, int listener)
 {
 	struct sockaddr_storage address = { 0 };
 	socklen_t size = sizeof(address);
@@ -66,13 +65,13 @@ static void refuse_by_spare(struct memcached_front *front, int listener)
 		close(front->spare);
 	fd = accept4(listener, (struct sockaddr *)&address, &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
 	if (fd >= 0 && is_allowed(&front->node->networks, &address))
-		refuse(front, fd, MEMCACHED_REFUSAL_TOO_MANY, TOO_MANY_CONNECTIONS);
+		refuse(front, dialect, fd, FRONT_REFUSAL_TOO_MANY, dialect->too_many);
 	else if (fd >= 0)
-		refuse(front, fd, MEMCACHED_REFUSAL_STRANGER, NULL);
+		refuse(front, dialect, fd, FRONT_REFUSAL_STRANGER, NULL);
 	front->spare = epoll_create1(EPOLL_CLOEXEC);
 }
 
-void memcached_accept_some(struct memcached_front *front, int listener)
+void front_accept_some(struct front *front, const struct front_dialect *dialect, int listener)
 {
 	if (front->spare < 0) /* another thread took its number */
 		front->spare = epoll_create1(EPOLL_CLOEXEC);
@@ -84,27 +83,28 @@ void memcached_accept_some(struct memcached_front *front, int listener)
 
 		if (fd < 0) {
 			if (errno == EMFILE || errno == ENFILE)
-				refuse_by_spare(front, listener);
+				refuse_by_spare(front, dialect, listener);
 			return;
 		}
 		if (is_allowed(&front->node->networks, &address))
-			deal(front, fd);
+			deal(front, dialect, fd);
 		else
-			refuse(front, fd, MEMCACHED_REFUSAL_STRANGER, NULL);
+			refuse(front, dialect, fd, FRONT_REFUSAL_STRANGER, NULL);
 	}
 }
 
-int memcached_front_listen(struct memcached_front *front, int fd)
+int front_listen(struct front *front, int fd, enum front_dialect_index dialect)
 {
 	if (front->listener_count == LISTENERS_MAX)
 		return -ENOSPC;
-	if (!watch(front->epoll, EPOLL_CTL_ADD, fd, EPOLLIN, tag(fd, EVENT_LISTENER)))
+	if (!watch(front->epoll, EPOLL_CTL_ADD, fd, EPOLLIN, tag_with(fd, EVENT_LISTENER, dialect)))
 		return -errno;
+	front_show_server(front, fd);
 	front->listeners[front->listener_count++] = fd;
 	return 0;
 }
 
-void memcached_accept_stop(struct memcached_front *front)
+void front_accept_stop(struct front *front)
 {
 	while (front->listener_count > 0) {
 		int fd = front->listeners[--front->listener_count];

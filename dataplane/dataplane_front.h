@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Clients of the TCP front, served by the cores of a data plane. */
+#ifndef DATAPLANE_DATAPLANE_FRONT_H
+#define DATAPLANE_DATAPLANE_FRONT_H
+
+#include "dataplane/dataplane.h"
+#include "dataplane/front/front.h"
+
+struct dataplane_front_options {
+	struct front_limits limits; /* but for 'held_size_max' */
+	struct front_networks networks;
+	struct front_settings settings;
+};
+
+/* Descriptors that dataplane_front_create() opens at most. */
+uint32_t dataplane_front_descriptors(uint32_t worker_count, uint32_t guest_core_count);
+
+/* The most memory that the fronts and their connections take, where options->buffer_bytes_max is set. Pure. */
+uint64_t dataplane_front_bytes_max(const struct dataplane_options *options,
+				   const struct front_limits *limits);
+
+/* Gives each guest core a front; each worker if there are none. Before the workers start. 0 or -errno. */
+int dataplane_front_create(struct front_node **node, struct dataplane *dataplane,
+			   const struct dataplane_front_options *options);
+/* When the workers have stopped. Accepts NULL. */
+void dataplane_front_destroy(struct front_node *node);
+
+/* Lets the workers accept what connects to the listening socket 'fd', which does not block and outlives 'node'. 0 or -errno. */
+int dataplane_front_listen(struct front_node *node, int fd, enum front_dialect_index dialect);
+
+/* From now on clients have to log in as one of 'users'; NULL: nobody has to. What was given before must live on, too. */
+void dataplane_front_set_users(struct front_node *node, const struct front_users *users);
+
+/* As dataplane_counters(), of the dialect's table. */
+void dataplane_front_counters(const struct front_node *node, enum front_dialect_index dialect,
+			      struct front_counters *sums);
+
+/* What the fronts have refused of one kind since 'seen', which has a count for each front, is zero at first, and is moved on. */
+struct front_refusal dataplane_front_refusals(const struct front_node *node,
+					      enum front_dialect_index dialect,
+					      enum front_refusal_kind kind,
+					      uint64_t seen[WORKER_COUNT_MAX]);
+
+#endif

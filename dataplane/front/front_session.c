@@ -1,0 +1,126 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The life of hosts and sessions, and the loop that lets a dialect take commands and tell replies. */
+#include "dataplane/front/front_session.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+static uint8_t pass_answer(void *context, struct core_question *question)
+{
+	struct front_asker *asker =
+		unlikely(question->is_part) ? core_transfer_context(question) : question->asker;
+
+	(void)context;
+	return asker->answered(asker, question);
+}
+
+int front_host_init(struct front_host *host, uint64_t seed)
+{
+	const struct core_shared *shared = host->core->shared;
+	const struct core_client_world world = core_client_world_of(host->core);
+
+	host->entries = calloc(FRONT_ENTRIES_MAX, FRONT_ENTRY_SIZE);
+	host->partition_keys = calloc(shared->partition_count, sizeof(*host->partition_keys));
+	host->scratch = malloc(shared->datagram_size_max);
+	if (!host->entries || !host->partition_keys || !host->scratch ||
+	    core_client_create(&host->client, &world, seed, pass_answer, NULL) != 0)
+		return -ENOMEM;
+	host->free_count = FRONT_ENTRIES_MAX;
+	for (uint32_t i = 0; i < FRONT_UPLOADS_MAX; i++)
+		host->uploads[i].token = core_client_draw_token(host->client);
+	wire_partition_keys(host->partition_keys, shared->partition_count);
+	return host->wait_ms ? core_client_limit_wait(host->client, host->wait_ms) : 0;
+}
+
+void front_host_fini(struct front_host *host)
+{
+	core_client_destroy(host->client);
+	free(host->scratch);
+	free(host->partition_keys);
+	free(host->entries);
+}
+
+uint32_t front_host_move_parts(struct front_host *host, struct core_transfer *transfer)
+{
+	uint32_t asked;
+
+	host->part_count -= core_transfer_take(transfer);
+	asked = core_transfer_ask(transfer, FRONT_PARTS_MAX - host->part_count);
+	host->part_count += asked;
+	return asked;
+}
+
+void front_session_init(struct front_session *session, struct front_host *host,
+			const struct front_dialect *dialect)
+{
+	memset(session, 0, dialect->session_size);
+	session->asker.answered = dialect->answered;
+	session->dialect = dialect;
+	session->host = host;
+	session->counters = &host->counters[dialect->index];
+	session->need = 1;
+	dialect->open(session);
+}
+
+bool front_session_run(struct front_session *session, const uint8_t *bytes, size_t size,
+		       size_t *done, struct front_output *output)
+{
+	session->is_starved = false;
+	for (;;) {
+		size_t taken = session->dialect->take(session, bytes + *done, size - *done);
+		uint32_t open_count = session->open_count;
+		uint32_t entry_count = session->entry_count;
+
+		*done += taken;
+		if (open_count > 0 &&
+		    !(session->host->is_gathering && open_count == 1 && *done == size))
+			core_client_send(session->host->client, CORE_CLIENT_SELF);
+		if (entry_count > 0 && !session->dialect->tell(session, output))
+			return false;
+		if (size - *done < session->need && !session->first)
+			return true;
+		if (taken == 0 && session->open_count >= open_count &&
+		    session->entry_count >= entry_count)
+			return true;
+	}
+}
+
+bool front_session_may_wait(struct front_session *session)
+{
+	uint64_t now_ms = session->host->core->now_ms;
+
+	if (session->short_since_ms == 0)
+		session->short_since_ms = now_ms;
+	return now_ms < session->short_since_ms + CORE_CLIENT_DEADLINE_MS;
+}
+
+/* Takes the same time whatever the first difference is. */
+static bool is_user(const struct front_user *user, const uint8_t *text, uint32_t size)
+{
+	uint8_t difference = user->size != size;
+
+	for (uint32_t i = 0; i < size && i < user->size; i++)
+		difference |= (uint8_t)(user->text[i] ^ text[i]);
+	return difference == 0;
+}
+
+bool front_session_try_users(struct front_session *session, const struct front_users *users,
+			     const uint8_t *text, uint32_t size)
+{
+	bool is_known = false;
+
+	front_count(session->counters, FRONT_COUNT_AUTH_CMDS);
+	for (uint32_t i = 0; i < users->count; i++)
+		is_known |= is_user(&users->items[i], text, size);
+	if (!is_known)
+		front_count(session->counters, FRONT_COUNT_AUTH_ERRORS);
+	return is_known;
+}
+
+void front_count_refusal(struct front_session *session, enum front_refusal_kind kind,
+			 const char *answer)
+{
+	front_count(session->counters, FRONT_COUNT_ERRORS);
+	front_refusal_note(&session->host->refusals[session->dialect->index][kind], session->client,
+			   answer);
+}

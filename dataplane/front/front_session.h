@@ -1,0 +1,218 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A client of any dialect: its commands become entries, and their answers become replies. It knows no socket and no clock. */
+#ifndef DATAPLANE_FRONT_FRONT_SESSION_H
+#define DATAPLANE_FRONT_FRONT_SESSION_H
+
+#include "dataplane/core/core_state.h"
+#include "dataplane/front/front_counters.h"
+#include "dataplane/front/front_refusal.h"
+#include "dataplane/wire/wire_partition.h"
+#include "dataplane/worker/core_transfer.h"
+
+/* The commands of a session for one key are carried out in their order. Commands for different keys are under way together, so other
+ * clients may see them in another order. Replies leave in the order of the commands.
+ *
+ * Thread safety: a host, its sessions and their entries belong to one core.
+ */
+struct front_session;
+struct front_host;
+struct front_node;
+
+/* Users by name and password, as in the file of memcached's -Y. */
+#define FRONT_USERS_MAX 64u
+struct front_users {
+	uint32_t count;
+	struct front_user {
+		uint8_t size;   /* of 'text' */
+		char text[255]; /* "name password" */
+	} items[FRONT_USERS_MAX];
+};
+
+/* Commands, and keys of them, that wait for their answers: of all sessions of a core, and of one. */
+#define FRONT_ENTRIES_MAX 16384u
+#define FRONT_SESSION_ENTRIES_MAX 512u
+/* That one command may need. */
+#define FRONT_COMMAND_ENTRIES_MAX 4u
+
+/* Values that are sent to their owners in parts at a time, and parts of all values that are on their way. */
+#define FRONT_UPLOADS_MAX 8u
+#define FRONT_PARTS_MAX 256u
+
+/* A large value has so long from its first part to its result, however often its owner puts it off or changes. */
+#define FRONT_TRANSFER_MS_MAX 30000u
+/* Bytes of output behind which the rest of a large value waits until they are sent. */
+#define FRONT_TRANSFER_OUTPUT_SIZE 65536u
+/* Bytes of a page of statistics, and bytes that a reply takes beside its value or page. */
+#define FRONT_PAGE_SIZE_MAX 16384u
+#define FRONT_REPLY_SIZE_MAX 640u
+
+struct front_output {
+	uint8_t *bytes;
+	size_t used;
+	size_t size;
+};
+
+/* The first member of whatever asks the node's client. A question's 'asker' and a transfer's 'context' point to it. */
+struct front_asker {
+	core_question_done *answered; /* gets the asker as its context */
+};
+
+/* How an entry uses its key. Neighbours in a key's line go together if both read, or if both are queued. */
+enum front_use {
+	FRONT_USE_NONE, /* it stands in no line */
+	FRONT_USE_READ,
+	FRONT_USE_WRITE,
+	FRONT_USE_QUEUED, /* the dialect carries it out, and keeps the order among such entries */
+};
+
+/* Something that a session still has to tell. A dialect's entry begins with it, and has at most FRONT_ENTRY_SIZE bytes. */
+#define FRONT_ENTRY_SIZE 288u
+struct front_entry {
+	struct core_question
+		question; /* is first, so that it leads to the entry; its asker is the session */
+	struct front_entry *next;
+	/* The session's unfinished entries for one key form a line. The youngest one is in the host's 'lines'. */
+	struct front_entry *older;
+	struct front_entry *younger;
+	struct front_entry *next_line;
+	uint32_t hash;   /* of the key */
+	uint8_t use;     /* enum front_use */
+	bool is_waiting; /* for an older entry of its line */
+	bool is_large; /* the dialect goes on with it when it is the first entry, and tells it piece by piece */
+	bool holds; /* no later command begins until it is told */
+};
+
+enum front_dialect_index {
+	FRONT_MEMCACHED,
+	FRONT_DIALECTS,
+};
+
+/* A protocol that clients speak. Each listener names one. */
+struct front_dialect {
+	const char *name; /* of its options and its lines in the log */
+	enum front_dialect_index index;
+	const char *too_many; /* is sent to a connection that is one too many */
+	size_t session_size;  /* of its session, which begins with a front_session */
+	void (*open)(struct front_session *session);
+	/* Forgets the entries. No operation is on its way, or none will be answered. */
+	void (*close)(struct front_session *session);
+	/* Parses and begins commands until one has to wait or is incomplete. Sets 'need', and returns how many bytes are done with. */
+	size_t (*take)(struct front_session *session, const uint8_t *bytes, size_t size);
+	/* Takes the answer to an entry's operation; its context is the session. */
+	core_question_done *answered;
+	/* Begins an entry of FRONT_USE_QUEUED when its turn has come. */
+	void (*begin)(struct front_entry *entry);
+	/* Adds the replies that are due to 'output'. False: there are more, for which it has no room. */
+	bool (*tell)(struct front_session *session, struct front_output *output);
+	/* Does the same for a client that does not read, up to the first large value, so that entries and parcels serve other sessions. */
+	void (*settle)(struct front_session *session, struct front_output *output);
+	/* Whether the session holds memory for an incomplete command, and waits only for its client. */
+	bool (*is_filling)(const struct front_session *session);
+};
+
+#define FRONT_LINE_BITS 11u
+
+/* What the sessions of a core share. */
+struct front_host {
+	struct core *core;
+	struct front_node *node;
+	/* '*users' NULL: nobody has to log in. Any thread may change it. */
+	const struct front_users *const *users;
+	/* Called when a session that waited can go on. */
+	void (*ready)(struct front_session *session);
+	bool forbids_flush;
+	bool forbids_listing;
+	uint32_t line_size_max;
+	uint32_t wait_ms;        /* see core_client_limit_wait(); 0 = no such limit */
+	uint64_t large_size_max; /* of 'large_size'; a single value may have more */
+
+	struct core_client *client;
+	struct front_entry *free; /* of those that were used before */
+	uint32_t free_count;      /* with the others: the last ones, which need not be resident */
+	uint32_t waiting_count;   /* operations that wait for their keys */
+	uint8_t *entries;
+	uint8_t (*partition_keys)[WIRE_PARTITION_KEY_SIZE]; /* a key of each partition */
+	uint8_t *scratch;                                   /* has room for a datagram */
+	uint64_t large_size; /* bytes of values that no datagram can carry, whole in memory */
+	bool is_gathering; /* a single operation is not sent: the caller sends those of many sessions together */
+	bool lacks_memory;   /* for another large value; whoever makes room clears it */
+	uint32_t part_count; /* on their way */
+	struct core_upload uploads[FRONT_UPLOADS_MAX];
+	struct front_counters counters[FRONT_DIALECTS];
+	struct front_refusal refusals[FRONT_DIALECTS][FRONT_REFUSAL_KINDS];
+	struct front_entry *lines[1u << FRONT_LINE_BITS]; /* by session and key */
+};
+
+struct front_session {
+	struct front_asker asker;
+	const struct front_dialect *dialect;
+	struct front_host *host;
+	struct front_counters *counters;
+	struct front_entry *first; /* of those that wait, in the order of the commands */
+	struct front_entry *last;
+	uint32_t entry_count;
+	uint32_t open_count;    /* of operations on their way */
+	uint32_t waiting_count; /* of operations that wait for their keys */
+	uint32_t large_count;   /* of entries with 'is_large' */
+	bool is_over;           /* the client said goodbye, or is refused: nothing more is read */
+	bool is_known;          /* the user has logged in */
+	bool is_starved; /* it waits for what others use, and is to be run in the next turn */
+	bool is_held;    /* an entry has 'holds' */
+	size_t need;     /* bytes of input with which it could go on */
+	size_t gathered; /* bytes at the end of the output that are a reply without its end */
+	uint64_t
+		short_since_ms; /* since then a command has found no memory; 0 = none waits for it */
+	uint64_t client;        /* see front_refusal.h; set by whoever knows it */
+	uint64_t server;        /* the address that the client has reached, in the same form */
+};
+
+/* Fills the rest of 'host', of which everything above 'client' is set. 0 or -ENOMEM; front_host_fini() follows in both cases. */
+int front_host_init(struct front_host *host, uint64_t seed);
+void front_host_fini(struct front_host *host);
+
+/* 'session' has the dialect's 'session_size'. The dialect's close() ends it. */
+void front_session_init(struct front_session *session, struct front_host *host,
+			const struct front_dialect *dialect);
+
+/* Carries out the commands in 'bytes' behind the first '*done', and adds their replies to 'output', until one has to wait: for the rest of it, or for
+ * an answer; host->ready() tells when to go on. Moves '*done' behind what needs not be given again. False: it waits for room in 'output', which has
+ * less than front_output_size_min() left.
+ */
+bool front_session_run(struct front_session *session, const uint8_t *bytes, size_t size,
+		       size_t *done, struct front_output *output);
+
+/* Bytes that the largest reply may take, but for values that no datagram can carry: they leave piece by piece. */
+static inline size_t front_output_size_min(const struct front_host *host)
+{
+	return RTE_MAX(host->core->shared->datagram_size_max, FRONT_PAGE_SIZE_MAX) +
+	       FRONT_REPLY_SIZE_MAX;
+}
+
+/* Notes that an operation of the session has its answer. */
+static inline void front_session_answered(struct front_session *session)
+{
+	session->open_count--;
+	session->host->ready(session);
+}
+
+/* NULL: nobody has to log in. */
+static inline const struct front_users *front_users_of(const struct front_host *host)
+{
+	return __atomic_load_n(host->users, __ATOMIC_ACQUIRE);
+}
+
+/* Counts an attempt to log in, and returns whether 'text' is the "name password" of a user. */
+bool front_session_try_users(struct front_session *session, const struct front_users *users,
+			     const uint8_t *text, uint32_t size);
+
+/* Whether a command that found no memory waits for it a little longer. The caller clears 'short_since_ms' when the wait ends. */
+bool front_session_may_wait(struct front_session *session);
+
+/* Counts a command as refused, and notes it for the log. 'answer' is a constant. */
+void front_count_refusal(struct front_session *session, enum front_refusal_kind kind,
+			 const char *answer);
+
+/* Takes the answered parts of a large value, and asks for as many more as the host allows. Returns how many it asked for. */
+uint32_t front_host_move_parts(struct front_host *host, struct core_transfer *transfer);
+
+#endif

@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What memcached's clients are told about the node. */
+#ifndef DATAPLANE_MEMCACHED_MEMCACHED_STATS_H
+#define DATAPLANE_MEMCACHED_MEMCACHED_STATS_H
+
+#include "dataplane/front/front.h"
+
+/* Writes what "stats ARGUMENT" answers, in at most FRONT_PAGE_SIZE_MAX bytes and a last line. Returns the byte behind it. */
+uint8_t *memcached_stats_write(struct front_node *node, const char *argument, uint8_t *at);
+
+/* The same for "config get cluster", asked at the address 'asked', which has the form of a client's. */
+uint8_t *memcached_servers_write(const struct front_node *node, uint64_t asked, uint8_t *at);
+
+#endif
