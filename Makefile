@@ -21,7 +21,7 @@ Q := $(if $(V),,@)
 say = $(if $(V),,@printf '  %-7s %s\n' $(1) $(2))
 SANITIZE ?=
 PKGS_DPDK := libdpdk libbpf libxdp
-PKGS_CONTROL := libevent libevent_pthreads libprotobuf-c jansson yaml-0.1 libsodium libcrypto
+PKGS_CONTROL := libevent libevent_pthreads libprotobuf-c jansson yaml-0.1 libsodium libcrypto lua5.4
 
 # Warnings are errors where the code is developed: in a git checkout. WERROR= switches that off.
 WERROR ?= $(if $(wildcard .git),-Werror)
@@ -63,7 +63,7 @@ LIBS_CONTROL = $(control_libs) $(LIBS_SERVER)
 # ---- sources: one noun per file, found by folder ----
 STORAGE_SRC := $(wildcard storage/*.c)
 DATAPLANE_SRC := $(wildcard dataplane/*.c dataplane/wire/*.c dataplane/net/*.c dataplane/core/*.c dataplane/replication/*.c \
-	dataplane/worker/*.c dataplane/front/*.c dataplane/memcached/*.c dataplane/inspect/*.c)
+	dataplane/worker/*.c dataplane/front/*.c dataplane/memcached/*.c dataplane/resp/*.c dataplane/inspect/*.c)
 WIRE_SRC := $(wildcard dataplane/wire/*.c)
 CLIENT_SRC := $(wildcard dataplane/client/*.c)
 LOADGEN_SRC := $(filter-out dataplane/loadgen/main.c,$(wildcard dataplane/loadgen/*.c))
@@ -138,6 +138,9 @@ $(BUILD)/obj/tests/%.o: tests/%.c | $(patsubst %.proto,$(BUILD)/gen/%.pb-c.h,$(P
 	@mkdir -p $(@D)
 	$(call say,CC,$<)
 	$(Q)$(CC) $(CFLAGS_TESTS) -c $< -o $@
+
+# Redis' protocol needs Lua and digests, which only godwitd and the tests link.
+$(BUILD)/obj/dataplane/resp/%.o: private CFLAGS_SERVER += $(control_cflags)
 
 # On the path of a request, gcc 12 gathers neighbouring fields in vector registers, which takes longer than storing them.
 $(call obj,$(addprefix dataplane/,net/packet_parse.c core/replay_window.c worker/request_dispatch.c worker/request_execute.c)): \

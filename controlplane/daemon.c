@@ -46,6 +46,7 @@
 #include "dataplane/dataplane_port.h"
 #include "dataplane/control_client.h"
 #include "dataplane/memcached/memcached_counters.h"
+#include "dataplane/resp/resp_node.h"
 #include "storage/version.h"
 
 #define ERROR_SIZE 512u
@@ -495,7 +496,8 @@ static int start_watch(struct daemon *daemon, char *error)
 		  { &cluster_counter_table, cluster_counters, daemon->cluster },
 		  { &migrator_counter_table, migrator_counters,
 		    migrator_daemon_migrator(daemon->migrations) },
-		  { &memcached_counter_table, front_daemon_counters, daemon->front },
+		  { &memcached_counter_table, front_daemon_memcached_counters, daemon->front },
+		  { &resp_counter_table, front_daemon_resp_counters, daemon->front },
 		  { &log_counter_table, log_counters, daemon->process->log_writer },
 		  { &admin_http_counter_table, read_http_counters, daemon } },
 		cluster_is_serving,
@@ -761,7 +763,7 @@ static const struct module {
 	{ "names", start_names, stop_names },
 	{ "migrator", start_migrator, stop_migrator },
 	{ "snapshot", begin_snapshot, save_snapshot },
-	{ "memcached", start_front, stop_front },
+	{ "front", start_front, stop_front },
 	{ "workers", start_workers, stop_workers },
 	{ "snapshot", load_snapshot, NULL },
 	{ "watch", start_watch, stop_watch },

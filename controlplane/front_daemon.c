@@ -46,14 +46,24 @@ struct refusal_log {
 	uint64_t seen[WORKER_COUNT_MAX];
 };
 
+static const char *const listen_keys[FRONT_DIALECTS] = {
+	[FRONT_MEMCACHED] = "memcached.listen", [FRONT_RESP] = "resp.listen"
+};
+
+struct bound_socket {
+	int fd;
+	enum front_dialect_index dialect;
+	const struct option_listener *listener;
+};
+
 struct front_daemon {
 	struct front_daemon_options options;
 	struct front_node *node;
 	struct user_set *users;
 	uint32_t socket_count;
-	int sockets[OPTION_LISTENERS_MAX];
+	struct bound_socket sockets[FRONT_DIALECTS * OPTION_LISTENERS_MAX];
 	bool is_listening;
-	struct refusal_log refusals[FRONT_REFUSAL_KINDS];
+	struct refusal_log refusals[FRONT_DIALECTS][FRONT_REFUSAL_KINDS];
 };
 
 /* ---- sockets ---- */
@@ -110,25 +120,23 @@ static int bind_endpoint(int fd, const struct option_endpoint *endpoint)
 	return bind(fd, (const struct sockaddr *)&address, sizeof(address));
 }
 
+/* The name of the option follows it. */
 static const char *advice(int error)
 {
 	switch (error) {
 	case EADDRINUSE:
-		return ": another process uses it; stop that, or set another address in "
-		       "memcached.listen";
+		return "another process uses it; stop that, or set another address in";
 	case EADDRNOTAVAIL:
-		return ": set one of this host's addresses in memcached.listen ('ip address' lists "
-		       "them)";
+		return "set one of this host's addresses ('ip address' lists them) in";
 	case EACCES:
-		return ": set a port above 1023, or a folder that this user may write to, in "
-		       "memcached.listen";
+		return "set a port above 1023, or a folder that this user may write to, in";
 	default:
-		return "";
+		return "check";
 	}
 }
 
-static int open_socket(struct front_daemon *daemon, const struct option_listener *listener,
-		       char *error, size_t error_size)
+static int open_socket(struct front_daemon *daemon, enum front_dialect_index dialect,
+		       const struct option_listener *listener, char *error, size_t error_size)
 {
 	uint32_t mode = daemon->options.options->memcached_socket_mode;
 	bool is_path = listener->endpoint.port == 0;
@@ -138,12 +146,13 @@ static int open_socket(struct front_daemon *daemon, const struct option_listener
 
 	if (fd >= 0 && (is_path ? bind_path(fd, listener->path, mode)
 				: bind_endpoint(fd, &listener->endpoint)) == 0) {
-		daemon->sockets[daemon->socket_count++] = fd;
+		daemon->sockets[daemon->socket_count++] =
+			(struct bound_socket){ fd, dialect, listener };
 		return 0;
 	}
 	result = -errno;
-	snprintf(error, error_size, "cannot listen on %s: %s%s", describe(listener, text),
-		 strerror(-result), advice(-result));
+	snprintf(error, error_size, "cannot listen on %s: %s: %s %s", describe(listener, text),
+		 strerror(-result), advice(-result), listen_keys[dialect]);
 	if (fd >= 0)
 		close(fd);
 	return result;
@@ -151,22 +160,26 @@ static int open_socket(struct front_daemon *daemon, const struct option_listener
 
 static int open_sockets(struct front_daemon *daemon, char *error, size_t error_size)
 {
-	const struct option_listeners *listeners = &daemon->options.options->memcached_listen;
+	const struct option_listeners *lists[FRONT_DIALECTS] = {
+		[FRONT_MEMCACHED] = &daemon->options.options->memcached_listen,
+		[FRONT_RESP] = &daemon->options.options->resp_listen,
+	};
 	int result = 0;
 
-	for (uint32_t i = 0; i < listeners->count && result == 0; i++)
-		result = open_socket(daemon, &listeners->items[i], error, error_size);
+	for (uint32_t dialect = 0; dialect < FRONT_DIALECTS; dialect++) {
+		for (uint32_t i = 0; i < lists[dialect]->count && result == 0; i++)
+			result = open_socket(daemon, dialect, &lists[dialect]->items[i], error,
+					     error_size);
+	}
 	return result;
 }
 
 static void close_sockets(struct front_daemon *daemon)
 {
-	const struct option_listeners *listeners = &daemon->options.options->memcached_listen;
-
 	for (uint32_t i = 0; i < daemon->socket_count; i++) {
-		close(daemon->sockets[i]);
-		if (listeners->items[i].endpoint.port == 0)
-			unlink(listeners->items[i].path);
+		close(daemon->sockets[i].fd);
+		if (daemon->sockets[i].listener->endpoint.port == 0)
+			unlink(daemon->sockets[i].listener->path);
 	}
 }
 
@@ -207,7 +220,7 @@ int front_daemon_reload_users(struct front_daemon *daemon, char *error, size_t e
 /* memcached.connections, or as many as the limit of open files allows. */
 static uint32_t connections_max(const struct options *options, const struct log *log)
 {
-	uint64_t kept = options->memcached_listen.count +
+	uint64_t kept = options_listener_count(options) +
 			dataplane_front_descriptors(options->data_workers,
 						    options_memcached_threads(options));
 	struct rlimit files;
@@ -293,6 +306,14 @@ static void make_options(struct dataplane_front_options *made, const struct opti
 		.output_size_max = (uint32_t)options->memcached_unread_size,
 	};
 	make_settings(&made->settings, options);
+	made->serves_resp = options->resp_listen.count > 0;
+	made->resp = (struct resp_settings){
+		.lets_trusted_script = options->resp_scripts != OPTION_PERMISSION_OFF,
+		.lets_others_script = options->resp_scripts == OPTION_PERMISSION_ON,
+		.allows_several_keys = options->resp_several_keys == OPTION_PERMISSION_AUTO
+					       ? options->storage_mode == OPTION_MODE_CACHE
+					       : options->resp_several_keys == OPTION_PERMISSION_ON,
+	};
 	made->networks.count = options->memcached_allow.count;
 	for (uint32_t i = 0; i < made->networks.count; i++) {
 		const struct option_network *network = &options->memcached_allow.items[i];
@@ -311,16 +332,18 @@ int front_daemon_create(struct front_daemon **result, const struct front_daemon_
 	int status;
 
 	*result = NULL;
-	if (options->options->memcached_listen.count == 0)
+	if (options_listener_count(options->options) == 0)
 		return 0;
 	snprintf(error, error_size, "out of memory");
 	daemon = calloc(1, sizeof(*daemon));
 	if (!daemon)
 		return -ENOMEM;
 	daemon->options = *options;
-	for (uint32_t kind = 0; kind < FRONT_REFUSAL_KINDS; kind++)
-		token_bucket_init(&daemon->refusals[kind].seconds, 1, 1,
-				  world_now_ms(options->log->world));
+	for (uint32_t dialect = 0; dialect < FRONT_DIALECTS; dialect++) {
+		for (uint32_t kind = 0; kind < FRONT_REFUSAL_KINDS; kind++)
+			token_bucket_init(&daemon->refusals[dialect][kind].seconds, 1, 1,
+					  world_now_ms(options->log->world));
+	}
 	connections = connections_max(options->options, options->log);
 	status = open_sockets(daemon, error, error_size);
 	make_options(&made, options->options);
@@ -355,12 +378,12 @@ void front_daemon_destroy(struct front_daemon *daemon)
 /* ---- refusals ---- */
 
 /* Each line counts those since the one before, and names the client of one of the last. */
-static void log_refusals(struct front_daemon *daemon)
+static void log_refusals(struct front_daemon *daemon, enum front_dialect_index dialect)
 {
 	static const char *const messages[FRONT_REFUSAL_KINDS] = {
 		/* clang-format off */
 		[FRONT_REFUSAL_COMMAND] = "refused commands that are unknown or malformed",
-		[FRONT_REFUSAL_FORBIDDEN] = "refused commands that memcached.flush_all or memcached.list_keys forbids",
+		[FRONT_REFUSAL_FORBIDDEN] = "refused commands that memcached.flush_all, memcached.list_keys, resp.scripts or resp.several_keys forbids",
 		[FRONT_REFUSAL_LOGIN] = "refused clients without a name and password of memcached.password_file",
 		[FRONT_REFUSAL_TOO_LARGE] = "refused values that are larger than storage.value_size_max",
 		[FRONT_REFUSAL_NO_MEMORY] = "refused values for lack of memory: godwitctl cluster check names the full node and the option to raise",
@@ -374,19 +397,19 @@ static void log_refusals(struct front_daemon *daemon)
 	char client[FRONT_CLIENT_TEXT_SIZE];
 
 	for (uint32_t kind = 0; kind < FRONT_REFUSAL_KINDS; kind++) {
-		struct refusal_log *log = &daemon->refusals[kind];
+		struct refusal_log *log = &daemon->refusals[dialect][kind];
 		struct front_refusal news;
 
 		if (!token_bucket_is_open(&log->seconds, now_ms))
 			continue;
-		news = dataplane_front_refusals(daemon->node, FRONT_MEMCACHED, kind, log->seen);
+		news = dataplane_front_refusals(daemon->node, dialect, kind, log->seen);
 		if (news.count == 0)
 			continue;
 		token_bucket_spend(&log->seconds, REFUSAL_LOG_S + 1); /* one was saved up */
-		log_warning(daemon->options.log, "memcached", messages[kind],
-			    "count=%" PRIu64 " client=%s answer=\"%.*s\"", news.count,
-			    front_client_text(news.client, client), (int)strcspn(news.answer, "\r"),
-			    news.answer);
+		log_warning(daemon->options.log, daemon->node->dialects[dialect]->name,
+			    messages[kind], "count=%" PRIu64 " client=%s answer=\"%.*s\"",
+			    news.count, front_client_text(news.client, client),
+			    (int)strcspn(news.answer, "\r"), news.answer);
 	}
 }
 
@@ -394,30 +417,31 @@ static void log_refusals(struct front_daemon *daemon)
 
 static void start_listening(struct front_daemon *daemon)
 {
-	const struct option_listeners *listeners = &daemon->options.options->memcached_listen;
 	char text[OPTION_PATH_SIZE];
 
 	for (uint32_t i = 0; i < daemon->socket_count; i++) {
-		const char *name = describe(&listeners->items[i], text);
-		int result = listen(daemon->sockets[i], BACKLOG) == 0 ? 0 : -errno;
+		const struct bound_socket *bound = &daemon->sockets[i];
+		const char *module = daemon->node->dialects[bound->dialect]->name;
+		const char *name = describe(bound->listener, text);
+		int result = listen(bound->fd, BACKLOG) == 0 ? 0 : -errno;
 
 		if (result == 0)
-			result = dataplane_front_listen(daemon->node, daemon->sockets[i],
-							FRONT_MEMCACHED);
+			result = dataplane_front_listen(daemon->node, bound->fd, bound->dialect);
 		if (result == 0)
-			log_info(daemon->options.log, "memcached", "clients can connect",
-				 "address=%s", name);
+			log_info(daemon->options.log, module, "clients can connect", "address=%s",
+				 name);
 		else
-			log_error(daemon->options.log, "memcached",
-				  "cannot listen: restart the node with another memcached.listen",
-				  "address=%s reason=\"%s\"", name, strerror(-result));
+			log_error(daemon->options.log, module,
+				  "cannot listen: restart the node with another address",
+				  "option=%s address=%s reason=\"%s\"", listen_keys[bound->dialect],
+				  name, strerror(-result));
 	}
 }
 
 void front_daemon_look(struct front_daemon *daemon)
 {
-	if (daemon)
-		log_refusals(daemon);
+	for (uint32_t dialect = 0; daemon && dialect < FRONT_DIALECTS; dialect++)
+		log_refusals(daemon, dialect);
 	if (!daemon || daemon->is_listening ||
 	    cluster_phase(daemon->options.cluster) != CLUSTER_MEMBER)
 		return;
@@ -427,12 +451,22 @@ void front_daemon_look(struct front_daemon *daemon)
 
 /* ---- counters ---- */
 
-void front_daemon_counters(const void *context, uint64_t *values)
+static void read_counters(const struct front_daemon *daemon, enum front_dialect_index dialect,
+			  const struct counter_table *table, uint64_t *values)
 {
-	const struct front_daemon *daemon = context;
 	struct front_counters sums = { 0 };
 
 	if (daemon)
-		dataplane_front_counters(daemon->node, FRONT_MEMCACHED, &sums);
-	counter_table_read(&memcached_counter_table, &sums, values);
+		dataplane_front_counters(daemon->node, dialect, &sums);
+	counter_table_read(table, &sums, values);
+}
+
+void front_daemon_memcached_counters(const void *context, uint64_t *values)
+{
+	read_counters(context, FRONT_MEMCACHED, &memcached_counter_table, values);
+}
+
+void front_daemon_resp_counters(const void *context, uint64_t *values)
+{
+	read_counters(context, FRONT_RESP, &resp_counter_table, values);
 }

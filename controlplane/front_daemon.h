@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* memcached's protocol in the daemon: when and where its clients may connect. */
+/* The TCP front in the daemon: when and where its clients may connect. */
 #ifndef CONTROLPLANE_FRONT_DAEMON_H
 #define CONTROLPLANE_FRONT_DAEMON_H
 
@@ -35,7 +35,8 @@ void front_daemon_look(struct front_daemon *daemon);
 /* Reads the password file again; 0, or -errno and 'error': nothing changed. Accepts NULL. */
 int front_daemon_reload_users(struct front_daemon *daemon, char *error, size_t error_size);
 
-/* Fills the values of memcached_counter_table. 'context' is the daemon; NULL: all are 0. */
-void front_daemon_counters(const void *context, uint64_t *values);
+/* These fill the values of memcached_counter_table and resp_counter_table. 'context' is the daemon; NULL: all are 0. */
+void front_daemon_memcached_counters(const void *context, uint64_t *values);
+void front_daemon_resp_counters(const void *context, uint64_t *values);
 
 #endif

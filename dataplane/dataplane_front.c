@@ -8,12 +8,13 @@
 
 #include "dataplane/dataplane_state.h"
 #include "dataplane/memcached/memcached_session.h"
+#include "dataplane/resp/resp_session.h"
 
 /* Share of the memory for items that may wait for slow clients besides. */
 #define HELD_SHARE 16u
 
-/* A connection, and a parcel without its datagram. */
-#define CONNECTION_BYTES 704u
+/* A connection without its session, and a parcel without its datagram. */
+#define CONNECTION_BYTES 128u
 #define PARCEL_BYTES 512u
 
 static int make_fronts(struct front_node *node, const struct dataplane_options *options)
@@ -42,16 +43,19 @@ uint32_t dataplane_front_descriptors(uint32_t worker_count, uint32_t guest_core_
 
 /* As much as waits for slow clients may be in large values, and one value more. */
 uint64_t dataplane_front_bytes_max(const struct dataplane_options *options,
-				   const struct front_limits *limits)
+				   const struct front_limits *limits, bool serves_resp)
 {
 	uint64_t fronts =
 		options->guest_core_count ? options->guest_core_count : options->worker_count;
 	uint64_t front = FRONT_ENTRIES_MAX * (uint64_t)FRONT_ENTRY_SIZE +
 			 CORE_CLIENT_PARCELS_MAX * (PARCEL_BYTES + port_mtu_max(&options->port)) +
 			 limits->output_size_max + FRONT_SETTLED_SIZE + options->value_size_max;
+	uint64_t session = RTE_MAX(memcached_dialect.session_size,
+				   serves_resp ? resp_dialect.session_size : 0);
 
 	return fronts * front + 2 * options->buffer_bytes_max +
-	       (uint64_t)limits->connections_max * CONNECTION_BYTES;
+	       (uint64_t)limits->connections_max * (CONNECTION_BYTES + session) +
+	       (serves_resp ? resp_bytes_max(fronts, options->value_size_max) : 0);
 }
 
 int dataplane_front_create(struct front_node **result, struct dataplane *dp,
@@ -69,7 +73,13 @@ int dataplane_front_create(struct front_node **result, struct dataplane *dp,
 	node->networks = options->networks;
 	node->settings = options->settings;
 	node->memory_limit_bytes = dp->options.memory_limit_bytes;
-	status = make_fronts(node, &dp->options);
+	if (options->serves_resp) {
+		node->dialects[FRONT_RESP] = &resp_dialect;
+		node->states[FRONT_RESP] = resp_node_create(&options->resp);
+	}
+	status = options->serves_resp && !node->states[FRONT_RESP]
+			 ? -ENOMEM
+			 : make_fronts(node, &dp->options);
 	if (status == 0)
 		*result = node;
 	else
@@ -83,6 +93,7 @@ void dataplane_front_destroy(struct front_node *node)
 		return;
 	for (uint32_t i = 0; i < node->front_count; i++)
 		front_destroy(node->fronts[i]);
+	resp_node_destroy(node->states[FRONT_RESP]);
 	free(node);
 }
 

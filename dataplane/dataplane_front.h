@@ -5,11 +5,14 @@
 
 #include "dataplane/dataplane.h"
 #include "dataplane/front/front.h"
+#include "dataplane/resp/resp_node.h"
 
 struct dataplane_front_options {
 	struct front_limits limits; /* but for 'held_size_max' */
 	struct front_networks networks;
 	struct front_settings settings;
+	bool serves_resp;
+	struct resp_settings resp;
 };
 
 /* Descriptors that dataplane_front_create() opens at most. */
@@ -17,7 +20,7 @@ uint32_t dataplane_front_descriptors(uint32_t worker_count, uint32_t guest_core_
 
 /* The most memory that the fronts and their connections take, where options->buffer_bytes_max is set. Pure. */
 uint64_t dataplane_front_bytes_max(const struct dataplane_options *options,
-				   const struct front_limits *limits);
+				   const struct front_limits *limits, bool serves_resp);
 
 /* Gives each guest core a front; each worker if there are none. Before the workers start. 0 or -errno. */
 int dataplane_front_create(struct front_node **node, struct dataplane *dataplane,

@@ -101,6 +101,14 @@ monitoring-test: ## install what is missing, and try the status page in Chromium
 	$(MAKE) all
 	BUILD=$(BUILD) tests/integration/run tests/monitoring/test_*.sh
 
+.PHONY: clients-test
+clients-test: ## install what is missing, and run client libraries for Redis and memcached from Debian and npm through moves and a death (root)
+	scripts/install-deps clients
+	$(MAKE) all
+	install -D -m 644 tests/clients/package.json $(BUILD)/clients/package.json
+	npm install --prefix $(BUILD)/clients --ignore-scripts --no-audit --no-fund
+	BUILD=$(BUILD) tests/integration/run tests/clients/test_*.sh
+
 # The client's tests share a server, those of godwitctl have it and an admin address.
 $(filter $(BUILD)/tests/unit/dataplane/client/% $(BUILD)/tests/unit/controlplane/ctl/%,$(UNIT_BIN)): $(BUILD)/obj/tests/unit/dataplane/client/fake_server.o
 $(filter $(BUILD)/tests/unit/controlplane/ctl/%,$(UNIT_BIN)): $(BUILD)/obj/tests/unit/controlplane/ctl/fake_admin.o

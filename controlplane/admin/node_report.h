@@ -6,9 +6,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "controlplane/config/option_value.h"
 #include "dataplane/dataplane.h"
 
-#define REPORT_COUNTER_MAX 256u
+#define REPORT_COUNTER_MAX 320u
 
 struct report_worker {
 	struct worker_status status;
@@ -52,6 +53,8 @@ struct node_report {
 	uint32_t ipv4; /* host byte order */
 	uint32_t ipv4_prefix;
 	uint32_t udp_port;
+	char memcached_listen[OPTION_VALUE_SIZE]; /* as in the configuration */
+	char resp_listen[OPTION_VALUE_SIZE];
 	const char *port_kind;
 	const char *idle;
 	struct dataplane_port_status port;

@@ -16,8 +16,9 @@
 #define UNSEGMENTED_MS 60000u
 
 static const struct report_slow_path slow_paths[SLOW_PATH_COUNT] = {
-	[SLOW_PATH_INDEX] = { "index", "DPDK is not 22.11 or 24.11, or its hash table is not laid out "
-				       "as expected: lookups are slower, and the index takes more memory" },
+	[SLOW_PATH_INDEX] = { "index",
+			      "DPDK is not 22.11 or 24.11, or its hash table is not laid out "
+			      "as expected: lookups are slower, and the index takes more memory" },
 	[SLOW_PATH_AES] = { "aes",
 			    "the CPU has no AES instructions: short keys take longer to hash" },
 	[SLOW_PATH_SEGMENTATION] = { "udp_segmentation",
@@ -259,6 +260,8 @@ static void report_facts(const struct node_watch *watch, struct node_report *rep
 	report->uptime_ms = world_now_ms(watch->facts.world) - watch->started_ms;
 	report->ipv4 = options->data_address.ipv4;
 	report->ipv4_prefix = options->data_address.prefix;
+	options_value_text(options, "memcached.listen", report->memcached_listen);
+	options_value_text(options, "resp.listen", report->resp_listen);
 	report->udp_port = options->data_udp_port;
 	report->port_kind = kinds[options->port_kind];
 	report->idle = idle_mode_name(watch->facts.idle);

@@ -17,7 +17,7 @@ struct counter_source {
 	const void *context;
 };
 
-#define NODE_COUNTER_SOURCES 6u
+#define NODE_COUNTER_SOURCES 7u
 
 struct cluster;
 

@@ -291,7 +291,12 @@ static int parse_endpoints(const struct option *option, const char *text, void *
 	return 0;
 }
 
-/* A port alone is on loopback; an address alone has memcached's port. */
+static bool is_resp(const struct option *option)
+{
+	return option->offset == offsetof(struct options, resp_listen);
+}
+
+/* A port alone is on loopback; an address alone has the usual port of its protocol. */
 static int parse_short_listener(const struct option *option, const char *text, void *value)
 {
 	char whole[OPTION_PATH_SIZE + 16];
@@ -301,7 +306,8 @@ static int parse_short_listener(const struct option *option, const char *text, v
 	if (text[strspn(text, "0123456789")] == '\0')
 		snprintf(whole, sizeof(whole), "localhost:%s", text);
 	else
-		snprintf(whole, sizeof(whole), "%s:%u", text, OPTION_MEMCACHED_PORT);
+		snprintf(whole, sizeof(whole), "%s:%u", text,
+			 is_resp(option) ? OPTION_RESP_PORT : OPTION_MEMCACHED_PORT);
 	return parse_listener(option, whole, value);
 }
 
@@ -588,10 +594,9 @@ static void expect_endpoints(const struct option *option, char *text)
 
 static void expect_listeners(const struct option *option, char *text)
 {
-	(void)option;
 	snprintf(text, OPTION_EXPECTED_SIZE,
-		 "up to %u addresses or paths, such as 127.0.0.1:11211,/run/godwit/memcached.sock",
-		 OPTION_LISTENERS_MAX);
+		 "up to %u addresses or paths, such as 127.0.0.1:%s.sock", OPTION_LISTENERS_MAX,
+		 is_resp(option) ? "6379,/run/godwit/resp" : "11211,/run/godwit/memcached");
 }
 
 static void expect_networks(const struct option *option, char *text)

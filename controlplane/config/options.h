@@ -94,6 +94,7 @@ struct option_endpoints {
 /* Where to listen: an address, or the path of a Unix socket. */
 #define OPTION_LISTENERS_MAX 8u
 #define OPTION_MEMCACHED_PORT 11211u
+#define OPTION_RESP_PORT 6379u
 #define OPTION_PATH_SIZE 108u
 struct option_listeners {
 	uint32_t count; /* 0 = off */
@@ -130,6 +131,12 @@ enum option_xdp { OPTION_XDP_AUTO, OPTION_XDP_SHARED, OPTION_XDP_GENERIC, OPTION
 /* The values, each described by the row of the table with its key. Numbers of time and size carry
  * their unit in the key's documentation.
  */
+enum option_permission {
+	OPTION_PERMISSION_AUTO,
+	OPTION_PERMISSION_OFF,
+	OPTION_PERMISSION_ON,
+};
+
 struct options {
 	char node_name[OPTION_TEXT_SIZE];
 	uint64_t node_memory_max; /* 0 = none */
@@ -217,6 +224,10 @@ struct options {
 	uint32_t memcached_line_size;
 	uint64_t memcached_unread_size;
 
+	struct option_listeners resp_listen;
+	uint32_t resp_scripts;      /* enum option_permission */
+	uint32_t resp_several_keys; /* enum option_permission */
+
 	uint32_t log_level; /* enum log_level */
 
 	uint32_t dpdk_telemetry; /* bool */
@@ -297,6 +308,12 @@ bool options_print_visibly(const char *text, FILE *out);
 /* Whether 'section' ("data.port") holds options, and whether 'key' ("data.port.kind") is one. */
 bool options_has_section(const char *section);
 bool options_has_key(const char *key);
+
+/* Addresses at which the TCP front listens, for all protocols. */
+static inline uint32_t options_listener_count(const struct options *options)
+{
+	return options->memcached_listen.count + options->resp_listen.count;
+}
 
 /* Threads that serve memcached's clients alone, with 'auto' resolved. */
 uint32_t options_memcached_threads(const struct options *options);

@@ -292,7 +292,7 @@ uint32_t options_memcached_threads(const struct options *options)
 	bool bypasses_kernel = options->port_kind == PORT_PCI || options->port_kind == PORT_MEMIF ||
 			       options->port_kind == PORT_AF_XDP;
 
-	if (options->memcached_listen.count == 0)
+	if (options_listener_count(options) == 0)
 		return 0;
 	if (options->memcached_threads != OPTION_THREADS_AUTO)
 		return options->memcached_threads;
@@ -314,10 +314,9 @@ static uint32_t check_memcached_threads(struct options *options, FILE *errors)
 }
 
 /* Whoever reaches the port could read and change everything. */
-static uint32_t check_memcached(struct options *options, FILE *errors)
+static uint32_t check_listeners(const struct options *options, FILE *errors, const char *key,
+				const struct option_listeners *listeners)
 {
-	const struct option_listeners *listeners = &options->memcached_listen;
-
 	if (options->memcached_allow.count > 0 || options->memcached_password_file[0])
 		return 0;
 	for (uint32_t i = 0; i < listeners->count; i++) {
@@ -325,13 +324,41 @@ static uint32_t check_memcached(struct options *options, FILE *errors)
 
 		if (endpoint->port == 0 || endpoint->ipv4 >> 24 == 127)
 			continue;
-		options_mistake(options, errors, "memcached.listen",
+		options_mistake(options, errors, key,
 				"expected loopback addresses or paths; any other address needs "
 				"memcached.allow (the networks of its clients) or "
 				"memcached.password_file");
 		return 1;
 	}
 	return 0;
+}
+
+static uint32_t check_memcached(struct options *options, FILE *errors)
+{
+	return check_listeners(options, errors, "memcached.listen", &options->memcached_listen);
+}
+
+static bool overlap(const struct option_listener *a, const struct option_listener *b)
+{
+	return a->endpoint.port == b->endpoint.port && strcmp(a->path, b->path) == 0 &&
+	       (a->endpoint.ipv4 == b->endpoint.ipv4 || a->endpoint.ipv4 == 0 ||
+		b->endpoint.ipv4 == 0);
+}
+
+static uint32_t check_resp(struct options *options, FILE *errors)
+{
+	for (uint32_t i = 0; i < options->resp_listen.count; i++) {
+		for (uint32_t k = 0; k < options->memcached_listen.count; k++) {
+			if (!overlap(&options->resp_listen.items[i],
+				     &options->memcached_listen.items[k]))
+				continue;
+			options_mistake(
+				options, errors, "resp.listen",
+				"expected another port or path than that of memcached.listen");
+			return 1;
+		}
+	}
+	return check_listeners(options, errors, "resp.listen", &options->resp_listen);
 }
 
 static uint32_t check_bus_address(struct options *options, FILE *errors)
@@ -467,6 +494,7 @@ uint32_t options_check(struct options *options, FILE *errors)
 		{ apply_mode, { "storage", "" } },
 		{ check_admin, { "admin", "" } },
 		{ check_memcached, { "memcached", "" } },
+		{ check_resp, { "resp", "memcached" } },
 		{ check_memcached_threads, { "memcached", "data" } },
 		{ check_cluster, { "cluster", "node" } },
 		{ check_migration, { "migration", "" } },

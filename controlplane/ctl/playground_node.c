@@ -23,10 +23,10 @@ struct arguments {
 bool playground_node_is_fixed(const char *setting)
 {
 	static const char *const beginnings[] = {
-		"node.name=",        "data.address=",      "data.udp_port=",    "data.port.",
-		"admin.listen=",     "admin.token_file=",  "cluster.listen=",   "cluster.join=",
-		"cluster.key_file=", "cluster.advertise=", "memcached.listen=", "cluster.copies=",
-		"cluster.bootstrap="
+		"node.name=",         "data.address=",      "data.udp_port=",    "data.port.",
+		"admin.listen=",      "admin.token_file=",  "cluster.listen=",   "cluster.join=",
+		"cluster.key_file=",  "cluster.advertise=", "memcached.listen=", "cluster.copies=",
+		"cluster.bootstrap=", "resp.listen="
 	};
 
 	for (size_t i = 0; i < sizeof(beginnings) / sizeof(beginnings[0]); i++) {
@@ -109,6 +109,8 @@ static void set_all(struct arguments *arguments, const struct playground_site *s
 	    playground_site_address(site, node, PLAYGROUND_ADMIN, address));
 	set(arguments, "memcached.listen=%s",
 	    playground_site_address(site, node, PLAYGROUND_MEMCACHED, address));
+	set(arguments, "resp.listen=%s",
+	    playground_site_address(site, node, PLAYGROUND_RESP, address));
 	set(arguments, "cluster.listen=%s",
 	    playground_site_address(site, node, PLAYGROUND_BUS, address));
 	set(arguments, "cluster.name=playground");

@@ -333,34 +333,42 @@ static uint32_t check_bus(const struct check *check)
 }
 
 /* The node replaces a socket that is left over, and nothing else. */
-static uint32_t check_socket_path(const struct check *check, const char *path)
+static uint32_t check_socket_path(const struct check *check, const char *key, const char *path)
 {
 	struct stat about;
 
 	if (lstat(path, &about) != 0 || S_ISSOCK(about.st_mode))
 		return 0;
-	options_mistake(check->options, check->errors, "memcached.listen",
+	options_mistake(check->options, check->errors, key,
 			"%s exists and is no socket: name the socket's own path", path);
 	return 1;
 }
 
-static uint32_t check_memcached(const struct check *check)
+static uint32_t check_listeners(const struct check *check, const char *key,
+				const struct option_listeners *listeners)
 {
-	const struct option_listeners *listeners = &check->options->memcached_listen;
-	uint32_t mistakes = check_users(check);
+	uint32_t mistakes = 0;
 
 	for (uint32_t i = 0; i < listeners->count; i++) {
 		const struct option_endpoint *endpoint = &listeners->items[i].endpoint;
 
 		if (endpoint->port == 0)
-			mistakes += check_socket_path(check, listeners->items[i].path);
-		mistakes += check_address(check, "memcached.listen", endpoint, false) +
-			    check_apart(check, "memcached.listen", endpoint, "admin.listen",
+			mistakes += check_socket_path(check, key, listeners->items[i].path);
+		mistakes += check_address(check, key, endpoint, false) +
+			    check_apart(check, key, endpoint, "admin.listen",
 					check->options->admin_listen) +
-			    check_apart(check, "memcached.listen", endpoint, "cluster.listen",
+			    check_apart(check, key, endpoint, "cluster.listen",
 					check->options->cluster_listen);
 	}
 	return mistakes;
+}
+
+static uint32_t check_front(const struct check *check)
+{
+	uint32_t mistakes = check_users(check);
+
+	mistakes += check_listeners(check, "memcached.listen", &check->options->memcached_listen);
+	return mistakes + check_listeners(check, "resp.listen", &check->options->resp_listen);
 }
 
 uint32_t config_check_machine(const struct options *given, FILE *errors, bool *has_doubts)
@@ -385,5 +393,5 @@ uint32_t config_check_machine(const struct options *given, FILE *errors, bool *h
 	return mistakes + check_files(&check) + check_port(&check) +
 	       host_check_limits(options, errors) + check_memory(&check, &host) +
 	       check_address(&check, "admin.listen", &options->admin_listen, false) +
-	       check_memcached(&check) + check_bus(&check);
+	       check_front(&check) + check_bus(&check);
 }

@@ -155,8 +155,8 @@ static uint32_t check_open_files(const struct options *options, FILE *errors)
 	uint32_t needed = FILES_OF_NODE + FILES_OF_WORKER * options->data_workers;
 	struct rlimit files;
 
-	if (options->memcached_listen.count > 0)
-		needed += options->memcached_listen.count +
+	if (options_listener_count(options) > 0)
+		needed += options_listener_count(options) +
 			  dataplane_front_descriptors(options->data_workers,
 						      options_memcached_threads(options));
 	if (getrlimit(RLIMIT_NOFILE, &files) != 0 || files.rlim_max >= needed)

@@ -45,7 +45,10 @@ static uint64_t memcached_size(const struct options *options,
 		.output_size_max = (uint32_t)options->memcached_unread_size,
 	};
 
-	return options->memcached_listen.count ? dataplane_front_bytes_max(dataplane, &limits) : 0;
+	return options_listener_count(options)
+		       ? dataplane_front_bytes_max(dataplane, &limits,
+						   options->resp_listen.count > 0)
+		       : 0;
 }
 
 uint64_t memory_plan_reserve(const struct options *options)
@@ -95,7 +98,7 @@ static void refuse(const struct options *options, FILE *errors)
 
 	snprintf(advice, sizeof(advice),
 		 "lower %s%sdata.workers, storage.capacity or storage.value_size_max",
-		 options->memcached_listen.count > 0 ? "memcached.connections, " : "",
+		 options_listener_count(options) > 0 ? "memcached.connections, " : "",
 		 options->cluster_listen.port != 0 ? "migration.jobs, " : "");
 	options_mistake(options, errors, "node.memory_max",
 			"this node needs at least %" PRIu64 "M, of which %" PRIu64

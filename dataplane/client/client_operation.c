@@ -60,7 +60,7 @@ static bool is_known(const struct godwit_operation *wanted)
 		       opcode <= WIRE_TTL && wanted->delta >= 0 && wanted->delta <= UINT32_MAX;
 	return without_unit(wanted->opcode) == opcode && wire_opcode_is_known(opcode) &&
 	       opcode != WIRE_GET_PART && opcode != WIRE_PUT_PART && opcode != WIRE_RECALL &&
-	       opcode != WIRE_META;
+	       opcode != WIRE_META && opcode != WIRE_KEYS;
 }
 
 /* Those of INCREMENT and COUNT are made of their numbers. */

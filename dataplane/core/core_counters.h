@@ -70,6 +70,7 @@
 	X(OP_PREPEND, op_prepend, "PREPENDs executed")                                             \
 	X(OP_RECALL, op_recall, "RECALLs executed")                                                \
 	X(OP_META, op_meta, "METAs executed")                                                      \
+	X(OP_KEYS, op_keys, "pages of keys listed or counted")                                     \
 	X(GET_MISSES, get_misses, "GETs and GET_AND_TOUCHes that found nothing")                   \
 	X(STATUS_OK, status_ok, "operations answered OK")                                          \
 	X(STATUS_NOT_FOUND, status_not_found, "operations answered NOT_FOUND")                     \
@@ -107,7 +108,7 @@ enum core_counter {
 };
 
 /* Counters by opcode and by status stand in the order of their numbers. */
-static_assert(COUNT_OP_GET + WIRE_META - WIRE_GET == COUNT_OP_META,
+static_assert(COUNT_OP_GET + WIRE_KEYS - WIRE_GET == COUNT_OP_KEYS,
 	      "op_* in the order of enum wire_opcode");
 static_assert(COUNT_STATUS_OK + WIRE_NEED_HELLO == COUNT_NEED_HELLOS &&
 		      COUNT_STATUS_OK + WIRE_TOO_FEW_COPIES == COUNT_STATUS_TOO_FEW_COPIES,

@@ -29,9 +29,9 @@ static bool is_at_rest(const struct connection *connection)
 	const struct front_session *session = &connection->session;
 	uint8_t byte;
 
-	return !connection->is_listed && !connection->is_readable && !session->first &&
-	       session->open_count == 0 && connection->input.size == 0 &&
-	       connection->output.size == 0 &&
+	return !session->dialect->is_filling(session) && !connection->is_listed &&
+	       !connection->is_readable && !session->first && session->open_count == 0 &&
+	       connection->input.size == 0 && connection->output.size == 0 &&
 	       recv(connection->fd, &byte, sizeof(byte), MSG_PEEK | MSG_DONTWAIT) < 0;
 }
 
@@ -95,7 +95,8 @@ static bool has_to_fetch(const struct front *front)
 	if (front->connection_count == 0)
 		return front->core->now_ms >= front->looked_ms + LOOK_MS;
 	/* a core that has finished its work is about to sleep, and gets its events by that */
-	return !front->has_served || front->to_serve || !core_sleep_is_in_guest(front->core);
+	return !front->has_served || front->to_serve || front->host.needs_turn ||
+	       !core_sleep_is_in_guest(front->core);
 }
 
 static void take_events(struct front *front)
@@ -135,9 +136,8 @@ static uint32_t turn(void *context)
 	end_idle(front);
 	front_connections_end_stalled(front);
 	turn_away(front);
-	core_client_poll(front->host.client);
-	if (core_client_open(front->host.client) > 0)
-		core_client_send(front->host.client, CORE_CLIENT_ALL);
+	served += front->host.needs_turn;
+	front_host_turn(&front->host);
 	return served;
 }
 
@@ -154,7 +154,7 @@ static uint64_t due_ms(void *context)
 	const struct connection *oldest = front->open.oldest;
 	uint32_t idle_ms = front->node->limits.idle_ms;
 
-	if (front->to_serve)
+	if (front->to_serve || front->host.needs_turn)
 		return 0;
 	if (core_client_open(front->host.client) > 0 || front->host.lacks_memory ||
 	    (oldest && front->turned_away_ms == front->core->now_ms))

@@ -126,8 +126,9 @@ void front_count_rejected(struct front *front, const struct front_dialect *diale
 			  enum front_refusal_kind kind, uint64_t client, const char *answer)
 {
 	front_count(&front->host.counters[dialect->index], FRONT_COUNT_REJECTED_CONNECTIONS);
-	if (kind == FRONT_REFUSAL_TOO_MANY)
-		front_count(&front->host.counters[dialect->index], FRONT_COUNT_CONNECTIONS_FULL);
+	/* All dialects share the pool of connections, so each of them tells that it is full. */
+	for (uint32_t i = 0; kind == FRONT_REFUSAL_TOO_MANY && i < FRONT_DIALECTS; i++)
+		front_count(&front->host.counters[i], FRONT_COUNT_CONNECTIONS_FULL);
 	front_refusal_note(&front->host.refusals[dialect->index][kind], client,
 			   answer ? answer : "none");
 }

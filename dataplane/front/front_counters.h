@@ -14,7 +14,8 @@
 	X(CLOSED_CONNECTIONS, closed_connections, "of those, closed")                              \
 	X(REJECTED_CONNECTIONS, rejected_connections,                                              \
 	  "connections refused: too many, or not in memcached.allow")                              \
-	X(CONNECTIONS_FULL, connections_full, "of those, because there were too many")             \
+	X(CONNECTIONS_FULL, connections_full,                                                      \
+	  "connections of any protocol refused because there were too many")                       \
 	X(IDLE_KICKS, idle_kicks, "connections closed because they were idle for too long")        \
 	X(SLOW_KICKS, slow_kicks, "connections closed because too many answers waited for them")   \
 	X(AUTH_CMDS, auth_cmds, "attempts to log in")                                              \

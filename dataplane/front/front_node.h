@@ -71,7 +71,8 @@ struct front_node {
 	struct front_settings settings;
 	uint64_t memory_limit_bytes;     /* of items */
 	const struct front_users *users; /* any thread; see struct front_host */
-	const struct front_dialect *dialects[FRONT_DIALECTS];
+	const struct front_dialect *dialects[FRONT_DIALECTS]; /* NULL: it is not served */
+	void *states[FRONT_DIALECTS]; /* what each of them shares among the fronts */
 	uint32_t front_count;
 	uint32_t next; /* that gets the next connection; the accepting worker's */
 	_Alignas(64) uint32_t connection_count; /* now; changed by all workers */

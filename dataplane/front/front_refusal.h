@@ -3,6 +3,7 @@
 #ifndef DATAPLANE_FRONT_FRONT_REFUSAL_H
 #define DATAPLANE_FRONT_FRONT_REFUSAL_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 enum front_refusal_kind {
@@ -25,6 +26,12 @@ enum front_refusal_kind {
 static inline uint64_t front_client_of(uint32_t ipv4, uint16_t port)
 {
 	return (uint64_t)ipv4 << 16 | port;
+}
+
+/* Whether a client that has reached the address 'server' runs on this host. */
+static inline bool front_client_is_local(uint64_t client, uint64_t server)
+{
+	return client >> 40 == 127 || client >> 16 == server >> 16;
 }
 
 /* "10.0.0.1:40000" or "unix"; returns 'text'. In front_node.c. */

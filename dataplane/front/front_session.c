@@ -5,6 +5,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "dataplane/front/front_node.h"
+
 static uint8_t pass_answer(void *context, struct core_question *question)
 {
 	struct front_asker *asker =
@@ -29,15 +31,37 @@ int front_host_init(struct front_host *host, uint64_t seed)
 	for (uint32_t i = 0; i < FRONT_UPLOADS_MAX; i++)
 		host->uploads[i].token = core_client_draw_token(host->client);
 	wire_partition_keys(host->partition_keys, shared->partition_count);
+	for (uint32_t i = 0; i < FRONT_DIALECTS; i++) {
+		const struct front_dialect *dialect = host->node->dialects[i];
+		int result = dialect && dialect->start ? dialect->start(host) : 0;
+
+		if (result != 0)
+			return result;
+	}
 	return host->wait_ms ? core_client_limit_wait(host->client, host->wait_ms) : 0;
 }
 
 void front_host_fini(struct front_host *host)
 {
+	for (uint32_t i = 0; i < FRONT_DIALECTS; i++) {
+		if (host->states[i])
+			host->node->dialects[i]->stop(host);
+	}
 	core_client_destroy(host->client);
 	free(host->scratch);
 	free(host->partition_keys);
 	free(host->entries);
+}
+
+void front_host_turn(struct front_host *host)
+{
+	for (uint32_t i = 0; i < FRONT_DIALECTS; i++) {
+		if (host->states[i])
+			host->node->dialects[i]->turn(host);
+	}
+	core_client_poll(host->client);
+	if (core_client_open(host->client) > 0)
+		core_client_send(host->client, CORE_CLIENT_ALL);
 }
 
 uint32_t front_host_move_parts(struct front_host *host, struct core_transfer *transfer)

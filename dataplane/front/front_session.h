@@ -84,6 +84,7 @@ struct front_entry {
 
 enum front_dialect_index {
 	FRONT_MEMCACHED,
+	FRONT_RESP,
 	FRONT_DIALECTS,
 };
 
@@ -108,9 +109,13 @@ struct front_dialect {
 	void (*settle)(struct front_session *session, struct front_output *output);
 	/* Whether the session holds memory for an incomplete command, and waits only for its client. */
 	bool (*is_filling)(const struct front_session *session);
+	/* A dialect that keeps something in the host's 'states' has these three. start() returns 0 or -errno. */
+	int (*start)(struct front_host *host);
+	void (*turn)(struct front_host *host);
+	void (*stop)(struct front_host *host);
 };
 
-#define FRONT_LINE_BITS 11u
+#define FRONT_LINE_BITS 9u
 
 /* What the sessions of a core share. */
 struct front_host {
@@ -135,7 +140,9 @@ struct front_host {
 	uint8_t *scratch;                                   /* has room for a datagram */
 	uint64_t large_size; /* bytes of values that no datagram can carry, whole in memory */
 	bool is_gathering; /* a single operation is not sent: the caller sends those of many sessions together */
-	bool lacks_memory;   /* for another large value; whoever makes room clears it */
+	bool lacks_memory; /* for another large value; whoever makes room clears it */
+	bool needs_turn;   /* a dialect has work that no answer will wake */
+	void *states[FRONT_DIALECTS];
 	uint32_t part_count; /* on their way */
 	struct core_upload uploads[FRONT_UPLOADS_MAX];
 	struct front_counters counters[FRONT_DIALECTS];
@@ -169,6 +176,9 @@ struct front_session {
 /* Fills the rest of 'host', of which everything above 'client' is set. 0 or -ENOMEM; front_host_fini() follows in both cases. */
 int front_host_init(struct front_host *host, uint64_t seed);
 void front_host_fini(struct front_host *host);
+
+/* Ends a turn of the core: the dialects do their own work, and all operations are sent, repeated or given up. */
+void front_host_turn(struct front_host *host);
 
 /* 'session' has the dialect's 'session_size'. The dialect's close() ends it. */
 void front_session_init(struct front_session *session, struct front_host *host,

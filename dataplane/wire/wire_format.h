@@ -85,6 +85,7 @@ enum wire_request_flag {
 	WIRE_TTL_SECONDS = 0x10,  /* ttl_ms counts seconds */
 	/* Versions are CAS values, as memcached has them: see wire_meta.h. A node announces it by WIRE_FEATURE_META. */
 	WIRE_BY_CAS = 0x20,
+	WIRE_KEEP_TTL = 0x40, /* CAS keeps the expiry of the item that it replaces */
 };
 #define WIRE_REQUEST_FLAGS_BASE 0x03u  /* of every release */
 #define WIRE_REQUEST_FLAGS_KNOWN 0x1fu /* with those that are the bit of their feature */
@@ -106,6 +107,8 @@ enum wire_feature {
 	WIRE_FEATURE_FULL_SYNC = 0x400,
 	WIRE_FEATURE_TABLE =
 		0x800, /* The node can use the cluster's table. Clients are not told. */
+	/* KEYS and KEEP_TTL. Only the requests of nodes have this feature, and it is never announced. */
+	WIRE_FEATURE_OF_NODES = 0x1000,
 };
 
 /* Reply operation:
@@ -166,6 +169,7 @@ enum wire_reply_flag {
  * PREPEND        as APPEND, at the beginning
  * RECALL         what became of a write whose answer never came: see wire_recall.h
  * META           another operation, with what memcached's meta commands add to it: see wire_meta.h
+ * KEYS           a page of the keys of a partition: see wire_keys.h
  */
 enum wire_opcode {
 	WIRE_GET = 1,
@@ -187,7 +191,8 @@ enum wire_opcode {
 	WIRE_PREPEND = 17,
 	WIRE_RECALL = 18,
 	WIRE_META = 19,
-	WIRE_OPCODE_COUNT = 20,
+	WIRE_KEYS = 20,
+	WIRE_OPCODE_COUNT = 21,
 };
 #define WIRE_TTL_NEVER UINT64_MAX
 

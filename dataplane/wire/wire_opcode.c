@@ -8,6 +8,7 @@
 #define CLIENT WIRE_CLIENT_FLAGS
 #define EXPIRY (WIRE_HAS_TTL | WIRE_TTL_SECONDS)
 #define STORE (EXPIRY | CLIENT | WIRE_UPLOAD)
+#define SWAP (VERSION | WIRE_KEEP_TTL)
 #define ANY_SIZE UINT16_MAX
 
 /* clang-format off */
@@ -18,7 +19,7 @@ const struct wire_opcode_rule wire_opcode_rules[WIRE_OPCODE_COUNT] = {
 	[WIRE_DELETE] =        { VERSION | BY_CAS,          0,       0, 0,            0,       true,   false,  false },
 	[WIRE_ADD] =           { STORE,                     0,       0, ANY_SIZE,     0,       true,   true,   false },
 	[WIRE_REPLACE] =       { STORE,                     0,       0, ANY_SIZE,     0,       true,   true,   false },
-	[WIRE_CAS] =           { VERSION | STORE | BY_CAS,  VERSION, 0, ANY_SIZE,     0,       true,   true,   false },
+	[WIRE_CAS] =           { SWAP | STORE | BY_CAS,     VERSION, 0, ANY_SIZE,     0,       true,   true,   false },
 	[WIRE_INCREMENT] =     { EXPIRY,                    0,       8, 16,           8,       true,   false,  false },
 	[WIRE_APPEND] =        { 0,                         0,       0, ANY_SIZE,     0,       true,   false,  false },
 	[WIRE_TOUCH] =         { EXPIRY | BY_CAS,           TTL,     0, 0,            0,       true,   false,  false },
@@ -32,5 +33,6 @@ const struct wire_opcode_rule wire_opcode_rules[WIRE_OPCODE_COUNT] = {
 	[WIRE_PREPEND] =       { 0,                         0,       0, ANY_SIZE,     0,       true,   false,  false },
 	[WIRE_RECALL] =        { 0,                         0,       24, 24,          8,       false,  false,  false },
 	[WIRE_META] =          { VERSION | STORE | BY_CAS,  0,       24, ANY_SIZE,    12,      true,   false,  true },
+	[WIRE_KEYS] =          { 0,                         0,       8, 258,          0,       false,  false,  false },
 };
 /* clang-format on */

@@ -82,7 +82,9 @@ static inline enum wire_status wire_opcode_judge(const struct wire_request_op *o
 	const struct wire_opcode_rule *rule = wire_opcode_rule(op->opcode);
 
 	if (!wire_opcode_is_known(op->opcode) ||
-	    (op->flags & ~(WIRE_REQUEST_FLAGS_KNOWN | WIRE_BY_CAS)) != 0 ||
+	    (op->flags & ~(WIRE_REQUEST_FLAGS_KNOWN | WIRE_BY_CAS | WIRE_KEEP_TTL)) != 0 ||
+	    ((op->opcode == WIRE_KEYS || (op->flags & WIRE_KEEP_TTL)) &&
+	     !(features & WIRE_FEATURE_OF_NODES)) ||
 	    (op->opcode == WIRE_RECALL && !(features & WIRE_FEATURE_COPIES)))
 		return WIRE_UNSUPPORTED;
 	if (((op->flags & ~rule->flags_allowed) | (rule->flags_needed & ~op->flags)) != 0 ||

@@ -24,7 +24,7 @@
 struct request_summary {
 	uint32_t reply_size_min; /* bytes */
 	uint32_t write_count;
-	bool has_part;  /* GET_PART, PUT_PART or RECALL: its value is read when it is executed */
+	bool has_part; /* GET_PART, PUT_PART, RECALL or KEYS: its value is read when it is executed */
 	bool tells_cas; /* wire_tells_cas() of one of them */
 
 	uint32_t elsewhere_count;   /* operations on partitions of other workers ... */
@@ -116,14 +116,17 @@ static __rte_noinline void judge_owner(struct core *core, struct request_op *op,
 }
 
 /* For an operation that is not plain. */
-static __rte_noinline void judge_opcode(const struct core *core, struct request_op *op,
-					struct request_summary *summary)
+static __rte_noinline void judge_opcode(const struct core *core, const struct request *request,
+					struct request_op *op, struct request_summary *summary)
 {
 	const struct wire_opcode_rule *rule = wire_opcode_rule(op->wire.opcode);
+	uint32_t more =
+		request->view->source_ipv4 == REQUEST_LOCAL_IPV4 ? WIRE_FEATURE_OF_NODES : 0;
 
-	op->refusal = (uint8_t)wire_opcode_judge(&op->wire, core->route->features);
+	op->refusal = (uint8_t)wire_opcode_judge(&op->wire, core->route->features | more);
 	summary->write_count += rule->is_write;
-	summary->has_part |= wire_opcode_is_part(op->wire.opcode) || op->wire.opcode == WIRE_RECALL;
+	summary->has_part |= wire_opcode_is_part(op->wire.opcode) ||
+			     op->wire.opcode == WIRE_RECALL || op->wire.opcode == WIRE_KEYS;
 	summary->tells_cas |= wire_tells_cas(&op->wire);
 	summary->reply_size_min += rule->number_size;
 }
@@ -164,7 +167,7 @@ static __rte_always_inline const uint8_t *read_ops(struct core *core, const stru
 		op->wire = wire;
 		op->refusal = WIRE_OK;
 		if (unlikely(!wire_opcode_is_plain(&wire)))
-			judge_opcode(core, op, summary);
+			judge_opcode(core, request, op, summary);
 		else if (wire.opcode == WIRE_SET)
 			summary->write_count++;
 		key->bytes = wire.key;

@@ -5,6 +5,7 @@
 #include "dataplane/replication/copy_recall.h"
 #include "dataplane/worker/request_execution.h"
 #include "dataplane/worker/request_forward.h"
+#include "dataplane/worker/request_keys.h"
 #include "dataplane/worker/request_meta.h"
 #include "dataplane/worker/request_part.h"
 #include "dataplane/worker/request_update.h"
@@ -123,6 +124,14 @@ static void execute_replace(const struct execution *e)
 		reply(e, WIRE_NOT_FOUND, 0);
 }
 
+static void execute_set_until(const struct execution *e, uint64_t expires_at_ms)
+{
+	const struct execution_extra extra = { .sets_expiry = true,
+					       .expires_at_ms = expires_at_ms };
+
+	execute_set(&(struct execution){ e->core, e->request, e->op, e->i, &extra });
+}
+
 static void execute_cas(const struct execution *e)
 {
 	const struct item *item = live_item(e);
@@ -131,6 +140,8 @@ static void execute_cas(const struct execution *e)
 		reply(e, WIRE_NOT_FOUND, 0);
 	else if (version_for(e, item) != e->op->version)
 		reply(e, WIRE_VERSION_MISMATCH, version_for(e, item));
+	else if (e->op->flags & WIRE_KEEP_TTL)
+		execute_set_until(e, item_expires_at_ms(item));
 	else
 		execute_set(e);
 }
@@ -260,6 +271,9 @@ static __rte_noinline void execute(struct core *core, struct request *request, u
 		break;
 	case WIRE_META:
 		request_meta(&e, in_meta);
+		break;
+	case WIRE_KEYS:
+		request_keys(&e);
 		break;
 	/* Refused as long as no node says that it has the feature. */
 	case WIRE_OPCODE_COUNT:

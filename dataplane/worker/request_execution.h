@@ -24,7 +24,7 @@ struct execution {
 	struct request *request;
 	const struct wire_request_op *op;
 	uint32_t i;                          /* in the batch */
-	const struct execution_extra *extra; /* NULL, but in a META */
+	const struct execution_extra *extra; /* NULL, but in a META and with KEEP_TTL */
 };
 
 /* Whether the item counts as absent since its partition was flushed; it may be another worker's. */

@@ -21,7 +21,7 @@ CONNECTIONS = 50
 KEYS = CONNECTIONS * 1024  # memcaslap's least window for each connection
 WARMUP_S = 0.2
 START_S_MAX = 30
-PROTOCOLS = ("text", "binary")
+PROTOCOLS = ("text", "binary", "resp")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -29,7 +29,7 @@ class Load:
     command: str
     keys: int = 1  # of one get
     depth: int = 1  # of the pipeline
-    is_binary: bool = False
+    protocol: str = "text"
 
 
 LOADS = {"get1": Load("get"), "set1": Load("set"), "get16": Load("get", depth=16), "set16": Load("set", depth=16),
@@ -38,10 +38,12 @@ LOADS = {"get1": Load("get"), "set1": Load("set"), "get16": Load("get", depth=16
 
 def operations_done(load: Load) -> int:
     """Only hits count: a miss is cheaper."""
-    name = "get_hits" if load.command == "get" else "cmd_set"
+    question, names = b"stats", {"get": "STAT get_hits ", "set": "STAT cmd_set "}
+    if load.protocol == "resp":
+        question, names = b"info stats", {"get": "keyspace_hits:", "set": "total_commands_processed:"}
     with socket.create_connection(("127.0.0.1", MEMCACHED_PORT), timeout=10) as connection, connection.makefile() as lines:
-        connection.sendall(b"stats\r\nquit\r\n")
-        return int(lines.read().split(f"STAT {name} ")[1].split()[0])
+        connection.sendall(question + b"\r\nquit\r\n")
+        return int(lines.read().split(names[load.command])[1].split()[0])
 
 
 def memcaslap(bench: Kernel, load: Load, seconds: int) -> list[str]:
@@ -50,18 +52,18 @@ def memcaslap(bench: Kernel, load: Load, seconds: int) -> list[str]:
     path = bench.folder / "memcaslap.cnf"
     path.write_text(f"key\n{KEY_SIZE} {KEY_SIZE} 1\nvalue\n{VALUE_SIZE} {VALUE_SIZE} 1\ncmd\n0 {sets}\n1 {1 - sets}\n")
     return ["memcaslap", f"--servers=127.0.0.1:{MEMCACHED_PORT}", "--threads=1", f"--concurrency={CONNECTIONS}", "--win_size=1k",
-            f"--division={load.keys}", f"--cfg_cmd={path}", f"--time={seconds}s", *(["--binary"] if load.is_binary else [])]
+            f"--division={load.keys}", f"--cfg_cmd={path}", f"--time={seconds}s", *(["--binary"] if load.protocol == "binary" else [])]
 
 
 @contextlib.contextmanager
 def generator(bench: Kernel, load: Load) -> Iterator[None]:
     """The block begins when the load has."""
     seconds = int(START_S_MAX + bench.run.seconds) + 2
-    if load.depth == 1:
+    if load.depth == 1 and load.protocol != "resp":
         argv = [*bench.on_generator, *memcaslap(bench, load, seconds)]
     else:
-        way = "binary" if load.is_binary else "tcp"
-        output_of(bench.memcached_load(way, "set", load.depth, CONNECTIONS, KEYS, 0))
+        way = "tcp" if load.protocol == "text" else load.protocol
+        output_of(bench.memcached_load(way, "set", 16, CONNECTIONS, KEYS, 0))
         argv = bench.memcached_load(way, "get-each" if load.command == "get" else "set", load.depth, CONNECTIONS, KEYS, seconds)
     before = operations_done(load)
     with Server(bench.folder / "generator.log", argv, lambda _: operations_done(load) > before + KEYS // 10) as asker:
@@ -83,16 +85,16 @@ def measure(bench: Kernel, server: Server, name: str, load: Load) -> float:
     return operations / cpu_s
 
 
-def node(bench: Kernel) -> Server:
+def node(bench: Kernel, section: str = "memcached") -> Server:
     options = {"data.port.kind": "socket", "data.address": "127.0.0.1/8", "storage.memory": "1G", "memcached.threads": 0,
-               "memcached.listen": f"127.0.0.1:{MEMCACHED_PORT}"}
+               f"{section}.listen": f"127.0.0.1:{MEMCACHED_PORT}"}
     server = godwitd(bench.folder, bench.run.node_build, options, bench.on_server)
     server.ready = lambda _: is_listening(MEMCACHED_PORT)
     return server
 
 
 def compare(bench: Kernel, protocol: str) -> None:
-    loads = {name: dataclasses.replace(load, is_binary=protocol == "binary") for name, load in LOADS.items()}
+    loads = {name: dataclasses.replace(load, protocol=protocol) for name, load in LOADS.items()}
     ratios: dict[str, list[float]] = {name: [] for name in loads}
     for number in range(bench.run.rounds):
         print(f"memcached's {protocol} protocol, round {number + 1}, {CONNECTIONS} connections")
@@ -112,4 +114,5 @@ def measure_clients(run: Run) -> None:
         return
     with kernel(run) as bench:
         for protocol in run.protocols:
-            compare(bench, protocol)
+            if protocol != "resp":
+                compare(bench, protocol)

@@ -9,7 +9,7 @@ The server gets the first CPU, the generator the second. Parts (--only):
     big          8 million keys: memory per item, and GETs that miss every cache
     workers      2, 4 and 8 workers, where there are two CPUs for each
     kernel       what passes through the kernel: Godwit over tap and UDP sockets, memcached, Redis
-    clients      memcached's text and binary protocol over TCP: Godwit and memcached under the same load
+    clients      memcached's and Redis' protocols over TCP: Godwit beside memcached, Redis and Valkey; one busy connection
     idle         CPU time and memory of nodes without requests, alone and in clusters, beside memcached, Redis and Valkey
     bytes        resident bytes for each of 4 to 8 million small items, beside the same
     full         items in a full cache of 70 and 280 MB, beside the same
@@ -43,6 +43,7 @@ from benchmark.clients import PROTOCOLS, measure_clients
 from benchmark.copies import COPY_ROWS, measure_copies
 from benchmark.cycles import measure_cycles
 from benchmark.footprint import measure_bytes, measure_full, measure_misses
+from benchmark.fronts import measure_fronts
 from benchmark.idle import measure_idle
 from benchmark.kernel import kernel, measure_kernel
 from benchmark.large import measure_large
@@ -65,6 +66,12 @@ def measure_all_batches(run: Run) -> None:
     run.others["gets_by_batch"] = found
 
 
+def measure_all_clients(run: Run) -> None:
+    measure_clients(run)
+    if "resp" in run.protocols:
+        measure_fronts(run)
+
+
 def measure_tables(run: Run) -> None:
     """With keys that fit a large cache, and with many."""
     environment = {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"}  # as the node's own memory has huge pages
@@ -82,7 +89,7 @@ def draw_plots(run: Run) -> None:
 
 
 PARTS = {"cycles": measure_cycles, "peak": measure_peak, "latency": measure_latency, "big": measure_big, "workers": measure_workers,
-         "kernel": measure_kernel, "clients": measure_clients, "idle": measure_idle, "bytes": measure_bytes, "full": measure_full,
+         "kernel": measure_kernel, "clients": measure_all_clients, "idle": measure_idle, "bytes": measure_bytes, "full": measure_full,
          "misses": measure_misses, "large": measure_large, "copies": measure_copies,
          "batches": measure_all_batches, "tables": measure_tables, "stages": measure_stages, "moves": measure_moves,
          "migration": measure_migration, "timeline": measure_timeline, "plots": draw_plots}

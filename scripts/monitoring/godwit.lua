@@ -17,7 +17,7 @@ local KINDS = {
 local OPCODES = {
 	[1] = "GET", [2] = "SET", [3] = "DELETE", [4] = "ADD", [5] = "REPLACE", [6] = "CAS", [7] = "INCREMENT", [8] = "APPEND",
 	[9] = "TOUCH", [10] = "GET_AND_TOUCH", [11] = "EXISTS", [12] = "TTL", [13] = "GET_PART", [14] = "PUT_PART", [15] = "FLUSH",
-	[16] = "COUNT", [17] = "PREPEND", [18] = "RECALL", [19] = "META",
+	[16] = "COUNT", [17] = "PREPEND", [18] = "RECALL", [19] = "META", [20] = "KEYS",
 }
 local STATUSES = {
 	[0] = "OK", [1] = "NOT_FOUND", [2] = "EXISTS_ALREADY", [3] = "VERSION_MISMATCH", [4] = "NOT_A_NUMBER", [5] = "TOO_LARGE",

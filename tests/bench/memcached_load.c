@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Loads a server of memcached's protocol on this host with GETs or SETs of 16-byte keys and 32-byte values, in a closed loop, and checks every reply.
+/* Loads a server of memcached's or Redis' protocol on this host with GETs or SETs of 16-byte keys and 32-byte values, in a closed loop, and checks every reply.
  *
- * Usage: memcached_load PORT udp|tcp|binary get|get-each|set BATCH OUTSTANDING KEYS SECONDS
+ * Usage: memcached_load PORT udp|tcp|binary|resp get|get-each|set BATCH OUTSTANDING KEYS SECONDS
  *
- *      binary        the binary protocol, over TCP; it has get-each and set. The others speak text
+ *      binary, resp  the binary protocol and that of Redis, over TCP; they have get-each and set. The others speak text
  *      BATCH         operations of a request: one GET of so many keys, or so many GETs (get-each) or SETs in a row
  *      OUTSTANDING   requests that wait for their replies: one on each TCP connection, or so many over four UDP sockets
  *      KEYS          of which keys are chosen evenly; all must be there. With SECONDS = 0 each is stored once, not by udp
@@ -97,6 +97,17 @@ static const struct format binary_set_format = {
 	.reply_unit = 8,
 	.reply_tail = BYTES("\x81\x01\0\0" ZERO4 ZERO4 ZERO4),
 	.reply_rest = 8, /* the CAS value */
+};
+
+static const struct format resp_get_format = {
+	.unit = BYTES("*2\r\n$3\r\nGET\r\n$16\r\n" KEY_ROOM "\r\n"),
+	.key_at = 18,
+	.reply_tail = BYTES("$32\r\n" VALUE "\r\n"),
+};
+static const struct format resp_set_format = {
+	.unit = BYTES("*3\r\n$3\r\nSET\r\n$16\r\n" KEY_ROOM "\r\n$32\r\n" VALUE "\r\n"),
+	.key_at = 18,
+	.reply_tail = BYTES("+OK\r\n"),
 };
 
 struct request {
@@ -428,16 +439,19 @@ static void parse(struct load *load, char **argv)
 	bool sets = strcmp(argv[3], "set") == 0;
 	bool is_pipeline = sets || strcmp(argv[3], "get-each") == 0;
 	bool is_binary = strcmp(argv[2], "binary") == 0;
+	bool is_resp = strcmp(argv[2], "resp") == 0;
 
 	load->server = (struct sockaddr_in){ .sin_family = AF_INET,
 					     .sin_port = htons((uint16_t)atoi(argv[1])),
 					     .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
 	load->is_udp = strcmp(argv[2], "udp") == 0;
 	load->format = sets ? &set_format : is_pipeline ? &get_each_format : &get_format;
-	if (is_binary && !is_pipeline)
-		fail("binary has no GET of several keys: use get-each");
+	if ((is_binary || is_resp) && !is_pipeline)
+		fail("binary and resp have no GET of several keys: use get-each");
 	if (is_binary)
 		load->format = sets ? &binary_set_format : &binary_get_format;
+	if (is_resp)
+		load->format = sets ? &resp_set_format : &resp_get_format;
 	load->batch = (uint32_t)atoi(argv[4]);
 	load->outstanding = (uint32_t)atoi(argv[5]);
 	load->keys = strtoull(argv[6], NULL, 10);
@@ -458,7 +472,7 @@ int main(int argc, char **argv)
 	double rate;
 
 	if (argc != 8)
-		fail("usage: memcached_load PORT udp|tcp|binary get|get-each|set BATCH OUTSTANDING "
+		fail("usage: memcached_load PORT udp|tcp|binary|resp get|get-each|set BATCH OUTSTANDING "
 		     "KEYS SECONDS");
 	parse(&load, argv);
 	load.requests = calloc(load.outstanding, sizeof(*load.requests));

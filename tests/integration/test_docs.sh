@@ -71,6 +71,19 @@ test_the_page_for_those_who_come_from_redis_or_memcached() {
 	expect_match "flags and time to live" "$(ctl a export small 2>&1)" '"ttl_ms":7[0-9]{6},"flags":7,"value":"two.r.nlines"'
 }
 
+test_the_page_about_redis() {
+	net_create a
+	node_start a --set resp.listen=6379
+	ip netns exec "$(net_name a)" redis-server --port 6390 --bind 127.0.0.1 --save '' --dir "$WORK" >"$WORK/redis.log" 2>&1 &
+	echo $! >>"$WORK/pids"
+	wait_until 10 grep -qs 'eady to accept' "$WORK/redis.log"
+	wait_until 10 logged a 'resp: clients can connect'
+	printf 'SET k%s "a\\x00b" EX 7200\n' {1..250} | in_net a redis-cli -p 6390 -n 1 >/dev/null
+	run_page resp.md
+	expect_match "output" "$(cat "$WORK/page.log")" 'get greeting.hello.*250 keys copied, 0 failed'
+	expect_match "size and time to live" "$(printf 'STRLEN k7\nTTL k7\n' | in_net a redis-cli -n 1 | xargs)" '^3 7[0-9]{3}$'
+}
+
 # Fewer keys and seconds than there. A busy machine may take longer to start a node than godwitctl waits by default.
 test_the_readme() {
 	net_create a

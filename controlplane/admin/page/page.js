@@ -34,13 +34,15 @@ function drawProblems() {
 }
 
 function drawSelf() {
-	const { node: self, data, memory, workers, sessions } = shown.status;
+	const { node: self, data, memory, workers, sessions, listen } = shown.status;
 	const stalled = workers.filter((worker) => worker.state !== "ok").length;
 	const facts = {
 		Name: self.name,
 		Version: self.version,
 		Running: `for ${duration(self.uptime_ms)}`,
 		"Data port": `${data.address}, UDP ${data.udp_port}, ${data.port.kind}, link ${data.port.link_up ? "up" : "down"}`,
+		"memcached port": listen.memcached,
+		"Redis port": listen.resp,
 		Memory: `${bytes(memory.allocated_bytes)} of ${bytes(memory.limit_bytes)}`,
 		Workers: workers.map((worker) => percent(worker.busy_share)).join(", ") + " busy" + (stalled ? `, ${stalled} stalled` : ""),
 		Sessions: count(sessions),

@@ -9,7 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "dataplane/front/front_node.h"
 #include "dataplane/memcached/memcached_session.h"
+#include "dataplane/resp/resp_state.h"
 #include "dataplane/wire/wire_partition.h"
 #include "dataplane/core/request_local.h"
 #include "tests/unit/unit.h"
@@ -22,10 +24,12 @@
 /* A client of node A, worker 0. */
 struct story {
 	struct unit_cluster cluster;
+	struct front_node node;
 	struct front_host host;
 	union {
 		struct front_session front;
 		struct memcached_session session;
+		struct resp_session resp;
 	};
 	const struct front_users *users;
 	struct front_output output;
@@ -66,7 +70,14 @@ static inline struct story *begin_in(const struct front_dialect *dialect, uint32
 	unit_cluster_introduce(&story->cluster);
 	story->mbufs_before = mbufs_left();
 	core = story->cluster.nodes[0].cores[0];
+	story->node.shared = story->cluster.nodes[0].shared;
+	story->node.dialects[dialect->index] = dialect;
+	story->node.hosts[story->node.front_count++] = &story->host;
+	if (dialect->index == FRONT_RESP)
+		story->node.states[FRONT_RESP] =
+			resp_node_create(&(struct resp_settings){ .lets_trusted_script = true });
 	story->host = (struct front_host){ .core = core,
+					   .node = &story->node,
 					   .users = &story->users,
 					   .ready = ready,
 					   .line_size_max = MEMCACHED_LINE_SIZE_MAX,
@@ -89,6 +100,7 @@ static inline void end(struct story *story)
 	CU_ASSERT_EQUAL(story->host.free_count, FRONT_ENTRIES_MAX);
 	CU_ASSERT_EQUAL(mbufs_left(), story->mbufs_before);
 	front_host_fini(&story->host);
+	resp_node_destroy(story->node.states[FRONT_RESP]);
 	unit_cluster_destroy(&story->cluster);
 	free(story);
 }
@@ -125,8 +137,7 @@ static inline void turn(struct story *story)
 		hear(story);
 	story->input_size -= done;
 	memmove(story->input, story->input + done, story->input_size);
-	core_client_poll(story->host.client);
-	core_client_send(story->host.client, CORE_CLIENT_ALL);
+	front_host_turn(&story->host);
 	unit_node_receive(&story->cluster.nodes[0], 0, NULL, NULL,
 			  0); /* passes frames and mail on */
 	unit_cluster_pump(&story->cluster);

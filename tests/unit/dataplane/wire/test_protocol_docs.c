@@ -192,6 +192,7 @@ static void kinds_opcodes_and_statuses_have_their_numbers(void)
 		{ WIRE_PREPEND, "PREPEND" },
 		{ WIRE_RECALL, "RECALL" },
 		{ WIRE_META, "META" },
+		{ WIRE_KEYS, "KEYS" },
 		{ WIRE_OK, "OK" },
 		{ WIRE_NOT_FOUND, "NOT_FOUND" },
 		{ WIRE_EXISTS_ALREADY, "EXISTS" },

@@ -1,0 +1,213 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* MULTI, MGET a b, INCR a, EXEC becomes the calls:   array of 2 | MGET's array | GET a | GET b | INCR a,   and GET a leads to INCR a. */
+#include "dataplane/resp/resp_batch.h"
+
+#include <stdlib.h>
+
+#include "dataplane/resp/resp_local.h"
+#include "dataplane/resp/resp_script.h"
+
+/* ---- splitting ---- */
+
+static uint32_t call_count_of(const struct resp_command *command)
+{
+	return command->rule->fold == RESP_FOLD_NONE ? 1 : 1 + resp_command_key_count(command);
+}
+
+static void split(struct resp_session *session, const struct resp_command *command,
+		  struct resp_call *head)
+{
+	struct resp_call *call = head;
+
+	if (command->rule->verb > RESP_EVAL) {
+		head->reply = resp_local_answer(session, command);
+		return;
+	}
+	if (command->rule->verb == RESP_EVAL) {
+		resp_script_prepare(session, command, head);
+		return;
+	}
+	head->fold = command->rule->fold;
+	head->part_count = call_count_of(command) - 1;
+	call += head->part_count > 0;
+	for (uint32_t i = 0; i < resp_command_key_count(command); i++, call++) {
+		call->reply = resp_command_read(session->front.host, command, i, &call->key,
+						&call->action);
+		if (call->reply.kind != RESP_NOTHING) {
+			call->key.at = NULL;
+			return;
+		}
+	}
+}
+
+static int compare_calls(const void *left, const void *right)
+{
+	const struct resp_call *a = *(struct resp_call *const *)left,
+			       *b = *(struct resp_call *const *)right;
+	int order = resp_word_compare(a->key, b->key);
+
+	return order != 0 ? order : (a > b) - (a < b);
+}
+
+/* Links the calls of each key in their order, so that they run on one image. False: there is no room. */
+static bool link_calls(struct front_host *host, struct resp_batch *batch)
+{
+	struct resp_call **sorted =
+		resp_room_resize(host, NULL, batch->count * sizeof(struct resp_call *));
+	uint32_t count = 0;
+
+	if (!sorted)
+		return false;
+	for (uint32_t i = 0; i < batch->count; i++) {
+		if (batch->calls[i].key.at)
+			sorted[count++] = &batch->calls[i];
+	}
+	qsort(sorted, count, sizeof(struct resp_call *), compare_calls);
+	for (uint32_t i = 1; i < count; i++) {
+		sorted[i]->follows = resp_word_compare(sorted[i - 1]->key, sorted[i]->key) == 0;
+		if (sorted[i]->follows)
+			sorted[i - 1]->next = sorted[i];
+		else
+			batch->has_several_keys = true;
+	}
+	resp_room_free(host, sorted);
+	return true;
+}
+
+/* The watched key is checked by a last call, whose reply is not told. So a transaction that names no key is checked, too.
+ * False: the transaction names another key.
+ */
+static bool add_watch(struct resp_batch *batch, const struct resp_watch *watch)
+{
+	struct resp_call *check = &batch->calls[batch->count++];
+	const struct resp_word stored = { memcpy(check + 1, watch->key, watch->key_size),
+					  watch->key_size };
+	uint8_t room[WIRE_KEY_SIZE_MAX];
+
+	batch->is_watching = true;
+	batch->watched_version = watch->version;
+	check->action.verb = RESP_EXISTS;
+	check->key = resp_key_listed(stored);
+	for (const struct resp_call *call = batch->calls; call < check; call++) {
+		if (call->key.at)
+			check->key = call->key;
+	}
+	return resp_word_compare(resp_key_stored(batch->database, check->key, room), stored) == 0;
+}
+
+/* Returns RESP_NOTHING if the keys of a transaction, or of MSET, may be used together. */
+static struct resp_reply check_keys(struct front_host *host, struct resp_batch *batch,
+				    const struct resp_watch *watch)
+{
+	bool has_other_key = watch && watch->key_size > 0 && !add_watch(batch, watch);
+
+	if (!link_calls(host, batch))
+		return resp_no_room();
+	if (has_other_key || (batch->is_watching && batch->has_several_keys))
+		return resp_error(
+			"CROSSSLOT after WATCH, a transaction may use only the watched key");
+	if (batch->has_several_keys && !resp_host_of(host)->node->settings.allows_several_keys)
+		return resp_refusal(FRONT_REFUSAL_FORBIDDEN,
+				    "CROSSSLOT Godwit cannot use several keys atomically: set "
+				    "resp.several_keys: on to run MSET and MULTI key by key");
+	return resp_nothing();
+}
+
+struct resp_reply resp_batch_create(struct resp_session *session, struct resp_command *commands,
+				    const struct resp_watch *watch)
+{
+	struct front_host *host = session->front.host;
+	struct resp_reply error = resp_nothing();
+	size_t count = watch ? 2 : 0;
+	int64_t command_count = 0;
+	struct resp_batch *batch;
+
+	for (const struct resp_command *command = commands; command;
+	     command = command->next, command_count++)
+		count += call_count_of(command);
+	batch = resp_room_take(host, sizeof(*batch) + count * sizeof(batch->calls[0]) +
+					     (watch ? watch->key_size : 0));
+	if (!batch) {
+		resp_commands_destroy(host, commands);
+		return resp_no_room();
+	}
+	batch->commands = commands;
+	batch->database = session->database;
+	batch->is_transaction = watch != NULL;
+	if (batch->is_transaction)
+		batch->calls[batch->count++].reply = resp_number(RESP_ARRAY, command_count);
+	for (const struct resp_command *command = commands; command; command = command->next) {
+		split(session, command, &batch->calls[batch->count]);
+		batch->count += call_count_of(command);
+	}
+	if (batch->is_transaction || batch->calls[0].fold == RESP_FOLD_OK)
+		error = check_keys(host, batch, watch);
+	if (error.kind == RESP_NOTHING)
+		session->batch = batch;
+	else
+		resp_batch_destroy(host, batch);
+	return error;
+}
+
+static void drop_replies(struct front_host *host, struct resp_call *calls, uint32_t count)
+{
+	for (uint32_t i = 0; i < count; i++)
+		resp_reply_replace(host, &calls[i].reply, resp_nothing());
+}
+
+void resp_batch_destroy(struct front_host *host, struct resp_batch *batch)
+{
+	if (!batch)
+		return;
+	drop_replies(host, batch->calls, batch->count);
+	resp_commands_destroy(host, batch->commands);
+	resp_room_free(host, batch);
+}
+
+/* ---- joining ---- */
+
+/* One key that fails makes the whole command fail. "Not done" is told only if it holds for all keys that were to be written. */
+static void fold(struct front_host *host, struct resp_call *head)
+{
+	struct resp_call *parts = head + 1, *failed = NULL;
+	bool are_alike = true;
+	int64_t sum = 0;
+
+	for (struct resp_call *part = parts; part < parts + head->part_count; part++) {
+		if (part->reply.kind == RESP_ERROR && !failed)
+			failed = part;
+		else if (part->reply.kind == RESP_INTEGER)
+			sum += part->reply.number;
+		are_alike &=
+			part->reply.kind == RESP_ERROR && part->reply.bytes == parts->reply.bytes;
+	}
+	if (failed && failed->reply.refusal == FRONT_REFUSAL_CLUSTER && !are_alike &&
+	    !resp_action_is_read(&failed->action)) {
+		head->reply = resp_failure(CORE_UNKNOWN, 0);
+	} else if (failed) {
+		head->reply = failed->reply;
+		failed->reply = resp_nothing();
+	} else if (head->fold == RESP_FOLD_ARRAY) {
+		head->reply = resp_number(RESP_ARRAY, head->part_count);
+		return;
+	} else {
+		head->reply = head->fold == RESP_FOLD_SUM ? resp_integer(sum) : resp_status("OK");
+	}
+	drop_replies(host, parts, head->part_count);
+}
+
+void resp_batch_join(struct front_host *host, struct resp_batch *batch)
+{
+	batch->is_joined = true;
+	if (batch->is_transaction && !batch->has_several_keys &&
+	    batch->verdict.kind != RESP_NOTHING) {
+		drop_replies(host, batch->calls, batch->count);
+		batch->calls[0].reply = batch->verdict;
+		return;
+	}
+	batch->count -= batch->is_watching;
+	for (uint32_t i = 0; i < batch->count; i++) {
+		if (batch->calls[i].fold != RESP_FOLD_NONE)
+			fold(host, &batch->calls[i]);
+	}
+}

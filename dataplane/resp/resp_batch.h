@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Splits commands into calls on single keys, and joins the replies of these calls. */
+#ifndef DATAPLANE_RESP_RESP_BATCH_H
+#define DATAPLANE_RESP_RESP_BATCH_H
+
+#include "dataplane/resp/resp_state.h"
+
+/* Makes the session's 'batch' of one lasting command, or of those of a transaction with its 'watch'. It takes the commands in any case.
+ * Returns RESP_NOTHING, or the error that is told instead.
+ */
+struct resp_reply resp_batch_create(struct resp_session *session, struct resp_command *commands,
+				    const struct resp_watch *watch);
+
+/* Accepts NULL. */
+void resp_batch_destroy(struct front_host *host, struct resp_batch *batch);
+
+/* All calls are done. Afterwards their replies, one after the other, are the reply of the batch. */
+void resp_batch_join(struct front_host *host, struct resp_batch *batch);
+
+#endif

@@ -1,0 +1,257 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* From words to rules and actions. Errors have the words of Redis where clients look at them. */
+#include "dataplane/resp/resp_command.h"
+
+#include "dataplane/wire/wire_ttl.h"
+
+#define MS RESP_HAS_TIME
+#define SECONDS (RESP_HAS_TIME | RESP_IN_SECONDS)
+#define TIME_OPTIONS (SECONDS | RESP_IS_ABSOLUTE | RESP_KEEPS_TTL | RESP_ENDS_TTL)
+
+/* The table is searched from its beginning, so frequent commands come first. */
+static const struct resp_rule rules[] = {
+	{ "get", 2, RESP_GET, RESP_FOLD_NONE, 0 },
+	{ "set", -3, RESP_SET, RESP_FOLD_NONE, 0 },
+	{ "del", -2, RESP_DEL, RESP_FOLD_SUM, 0 },
+	{ "mget", -2, RESP_GET, RESP_FOLD_ARRAY, 0 },
+	{ "setex", 4, RESP_SET, RESP_FOLD_NONE, SECONDS },
+	{ "incr", 2, RESP_INCR, RESP_FOLD_NONE, 0 },
+	{ "evalsha", -3, RESP_EVAL, RESP_FOLD_NONE, RESP_BY_DIGEST },
+	{ "eval", -3, RESP_EVAL, RESP_FOLD_NONE, 0 },
+	{ "expire", -3, RESP_EXPIRE, RESP_FOLD_NONE, SECONDS },
+	{ "exists", -2, RESP_EXISTS, RESP_FOLD_SUM, 0 },
+	{ "multi", 1, RESP_MULTI, RESP_FOLD_NONE, 0 },
+	{ "exec", 1, RESP_EXEC, RESP_FOLD_NONE, 0 },
+	{ "ping", -1, RESP_PING, RESP_FOLD_NONE, 0 },
+	{ "mset", -3, RESP_SET, RESP_FOLD_OK, 0 },
+	{ "psetex", 4, RESP_SET, RESP_FOLD_NONE, MS },
+	{ "setnx", 3, RESP_SET, RESP_FOLD_NONE, RESP_NX | RESP_TELLS_COUNT },
+	{ "getset", 3, RESP_SET, RESP_FOLD_NONE, RESP_TELLS_OLD },
+	{ "unlink", -2, RESP_DEL, RESP_FOLD_SUM, 0 },
+	{ "getdel", 2, RESP_DEL, RESP_FOLD_NONE, RESP_TELLS_OLD },
+	{ "getex", -2, RESP_GETEX, RESP_FOLD_NONE, 0 },
+	{ "incrby", 3, RESP_INCR, RESP_FOLD_NONE, 0 },
+	{ "decr", 2, RESP_INCR, RESP_FOLD_NONE, RESP_IS_DOWN },
+	{ "decrby", 3, RESP_INCR, RESP_FOLD_NONE, RESP_IS_DOWN },
+	{ "pexpire", -3, RESP_EXPIRE, RESP_FOLD_NONE, MS },
+	{ "expireat", -3, RESP_EXPIRE, RESP_FOLD_NONE, SECONDS | RESP_IS_ABSOLUTE },
+	{ "pexpireat", -3, RESP_EXPIRE, RESP_FOLD_NONE, MS | RESP_IS_ABSOLUTE },
+	{ "persist", 2, RESP_PERSIST, RESP_FOLD_NONE, RESP_ENDS_TTL },
+	{ "ttl", 2, RESP_TTL, RESP_FOLD_NONE, RESP_IN_SECONDS },
+	{ "pttl", 2, RESP_TTL, RESP_FOLD_NONE, 0 },
+	{ "type", 2, RESP_TYPE, RESP_FOLD_NONE, 0 },
+	{ "strlen", 2, RESP_STRLEN, RESP_FOLD_NONE, 0 },
+	{ "watch", -2, RESP_WATCH, RESP_FOLD_NONE, 0 },
+	{ "unwatch", 1, RESP_UNWATCH, RESP_FOLD_NONE, 0 },
+	{ "discard", 1, RESP_DISCARD, RESP_FOLD_NONE, 0 },
+	{ "scan", -2, RESP_SCAN, RESP_FOLD_NONE, 0 },
+	{ "keys", 2, RESP_KEYS, RESP_FOLD_NONE, 0 },
+	{ "dbsize", 1, RESP_DBSIZE, RESP_FOLD_NONE, 0 },
+	{ "flushdb", -1, RESP_FLUSHDB, RESP_FOLD_NONE, 0 },
+	{ "flushall", -1, RESP_FLUSHALL, RESP_FOLD_NONE, 0 },
+	{ "hello", -1, RESP_HELLO, RESP_FOLD_NONE, 0 },
+	{ "auth", -2, RESP_AUTH, RESP_FOLD_NONE, 0 },
+	{ "select", 2, RESP_SELECT, RESP_FOLD_NONE, 0 },
+	{ "echo", 2, RESP_ECHO, RESP_FOLD_NONE, 0 },
+	{ "time", 1, RESP_TIME, RESP_FOLD_NONE, 0 },
+	{ "info", -1, RESP_INFO, RESP_FOLD_NONE, 0 },
+	{ "client", -2, RESP_CLIENT, RESP_FOLD_NONE, 0 },
+	{ "script", -2, RESP_SCRIPT, RESP_FOLD_NONE, 0 },
+	{ "readonly", 1, RESP_READONLY, RESP_FOLD_NONE, 0 },
+	{ "quit", -1, RESP_QUIT, RESP_FOLD_NONE, 0 },
+	/* A web page can make a browser send HTTP to this port. The connection ends before the request's body is read as commands. */
+	{ "post", -1, RESP_QUIT, RESP_FOLD_NONE, 0 },
+	{ "host:", -1, RESP_QUIT, RESP_FOLD_NONE, 0 },
+};
+
+struct resp_reply resp_wrong_arity(struct front_host *host, const struct resp_command *command)
+{
+	return resp_line(host, RESP_ERROR, "ERR wrong number of arguments for '%s' command",
+			 command->rule->name);
+}
+
+struct resp_reply resp_command_identify(struct front_host *host, struct resp_command *command)
+{
+	const struct resp_word name = command->words[0];
+	const int32_t count = (int32_t)command->count;
+
+	for (const struct resp_rule *rule = rules; rule < rules + RTE_DIM(rules); rule++) {
+		if (!resp_word_is(name, rule->name))
+			continue;
+		command->rule = rule;
+		if (unlikely(rule->arity > 0 ? count != rule->arity : count < -rule->arity))
+			return resp_wrong_arity(host, command);
+		return resp_nothing();
+	}
+	return resp_line(host, RESP_ERROR,
+			 "ERR unknown command '%.*s': Godwit has strings and counters, but no "
+			 "hashes, lists or sets; resp.md in its manual lists the commands",
+			 (int)RTE_MIN(name.size, 64u), name.at);
+}
+
+/* ---- options and times ---- */
+
+/* Returns the enum resp_option that the word names; 0 if it is not among 'allowed'. */
+static uint16_t option_of(struct resp_word word, uint16_t allowed)
+{
+	static const struct {
+		const char *name;
+		uint16_t options;
+	} names[] = {
+		{ "ex", SECONDS },
+		{ "px", MS },
+		{ "nx", RESP_NX },
+		{ "xx", RESP_XX },
+		{ "gt", RESP_GT },
+		{ "lt", RESP_LT },
+		{ "get", RESP_TELLS_OLD },
+		{ "exat", SECONDS | RESP_IS_ABSOLUTE },
+		{ "pxat", MS | RESP_IS_ABSOLUTE },
+		{ "keepttl", RESP_KEEPS_TTL },
+		{ "persist", RESP_ENDS_TTL },
+	};
+
+	for (size_t i = 0; i < RTE_DIM(names); i++) {
+		if (resp_word_is(word, names[i].name))
+			return names[i].options & allowed;
+	}
+	return 0;
+}
+
+static struct resp_reply read_time(struct front_host *host, const struct resp_command *command,
+				   struct resp_word word, struct resp_action *action)
+{
+	const int64_t now_ms = (int64_t)host->core->now_ms;
+	int64_t at_ms;
+
+	if (!resp_word_number(word, &at_ms))
+		return resp_error(RESP_NO_INTEGER);
+	if ((at_ms <= 0 && action->verb != RESP_EXPIRE) ||
+	    __builtin_mul_overflow(at_ms, action->options & RESP_IN_SECONDS ? 1000 : 1, &at_ms) ||
+	    __builtin_add_overflow(at_ms, action->options & RESP_IS_ABSOLUTE ? 0 : now_ms, &at_ms))
+		return resp_line(host, RESP_ERROR, "ERR invalid expire time in '%s' command",
+				 command->rule->name);
+	action->number = at_ms <= now_ms ? 0 : RTE_MIN(at_ms - now_ms, (int64_t)WIRE_TTL_MS_MAX);
+	return resp_nothing();
+}
+
+/* Reads the options of SET and GETEX, from word 'i' on. */
+static struct resp_reply read_options(struct front_host *host, const struct resp_command *command,
+				      uint32_t i, uint16_t allowed, struct resp_action *action)
+{
+	const struct resp_word *time = NULL;
+
+	for (; i < command->count; i++) {
+		uint16_t option =
+			option_of(command->words[i], allowed | SECONDS | RESP_IS_ABSOLUTE);
+		uint16_t group = option & TIME_OPTIONS ? TIME_OPTIONS : RESP_NX | RESP_XX;
+		uint16_t rival = option & group ? action->options & group : 0;
+
+		if (!option || (rival && rival != option) ||
+		    ((option & RESP_HAS_TIME) && i + 1 == command->count))
+			return resp_error(RESP_SYNTAX);
+		action->options |= option;
+		if (option & RESP_HAS_TIME)
+			time = &command->words[++i];
+	}
+	return time ? read_time(host, command, *time, action) : resp_nothing();
+}
+
+/* ---- actions ---- */
+
+static struct resp_reply read_expire(struct front_host *host, const struct resp_command *command,
+				     struct resp_action *action)
+{
+	for (const struct resp_word *word = command->words + 3;
+	     word < command->words + command->count; word++) {
+		uint16_t option = option_of(*word, RESP_NX | RESP_XX | RESP_GT | RESP_LT);
+
+		if (!option)
+			return resp_line(host, RESP_ERROR, "ERR Unsupported option %.*s",
+					 (int)RTE_MIN(word->size, 64u), word->at);
+		action->options |= option;
+	}
+	if ((action->options & RESP_NX) && (action->options & (RESP_XX | RESP_GT | RESP_LT)))
+		return resp_error(
+			"ERR NX and XX, GT or LT options at the same time are not compatible");
+	if ((action->options & RESP_GT) && (action->options & RESP_LT))
+		return resp_error("ERR GT and LT options at the same time are not compatible");
+	return read_time(host, command, command->words[2], action);
+}
+
+static struct resp_reply read_incr(const struct resp_command *command, struct resp_action *action)
+{
+	action->number = 1;
+	if (command->count == 3 && !resp_word_number(command->words[2], &action->number))
+		return resp_error(RESP_NO_INTEGER);
+	if ((action->options & RESP_IS_DOWN) &&
+	    __builtin_sub_overflow(0, action->number, &action->number))
+		return resp_error("ERR decrement would overflow");
+	return resp_nothing();
+}
+
+struct resp_reply resp_command_read(struct front_host *host, const struct resp_command *command,
+				    uint32_t index, struct resp_word *key,
+				    struct resp_action *action)
+{
+	const struct resp_rule *rule = command->rule;
+	const struct resp_word *words =
+		command->words + 1 + (rule->fold == RESP_FOLD_OK ? 2 * index : index);
+
+	*key = words[0];
+	*action = (struct resp_action){ .verb = rule->verb, .options = rule->options };
+	switch (rule->verb) {
+	case RESP_SET:
+		if (rule->fold == RESP_FOLD_OK && command->count % 2 == 0)
+			return resp_wrong_arity(host, command);
+		action->value = words[rule->options & RESP_HAS_TIME ? 2 : 1];
+		if (rule->options & RESP_HAS_TIME)
+			return read_time(host, command, words[1], action);
+		if (command->count == 3 || rule->fold == RESP_FOLD_OK)
+			return resp_nothing();
+		return read_options(host, command, 3,
+				    RESP_NX | RESP_XX | RESP_TELLS_OLD | RESP_KEEPS_TTL, action);
+	case RESP_GETEX:
+		if (command->count == 2)
+			action->verb = RESP_GET;
+		return read_options(host, command, 2, RESP_ENDS_TTL, action);
+	case RESP_EXPIRE:
+		return read_expire(host, command, action);
+	case RESP_INCR:
+		return read_incr(command, action);
+	default:
+		return resp_nothing();
+	}
+}
+
+/* ---- lasting commands ---- */
+
+struct resp_command *resp_command_create(struct front_host *host, const struct resp_command *like,
+					 struct resp_buffer *text)
+{
+	struct resp_command *command =
+		text->has_failed ? NULL
+				 : resp_room_resize(host, NULL,
+						    sizeof(*command) +
+							    like->count * sizeof(struct resp_word));
+	struct resp_parser parser = { 0 };
+	struct resp_word *words;
+
+	if (!command)
+		return NULL;
+	words = (struct resp_word *)(command + 1);
+	resp_parse(&parser, text->bytes, text->size, words, like->count);
+	assert(parser.is_whole);
+	*command = (struct resp_command){ like->rule, words, like->count, text->bytes, NULL };
+	*text = (struct resp_buffer){ 0 };
+	return command;
+}
+
+void resp_commands_destroy(struct front_host *host, struct resp_command *first)
+{
+	for (struct resp_command *next; first; first = next) {
+		next = first->next;
+		resp_room_free(host, first->text);
+		resp_room_free(host, first);
+	}
+}

@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The table of commands, and what their words mean. */
+#ifndef DATAPLANE_RESP_RESP_COMMAND_H
+#define DATAPLANE_RESP_RESP_COMMAND_H
+
+#include "dataplane/resp/resp_action.h"
+
+/* How the replies for the keys of a command become one. */
+enum resp_fold {
+	RESP_FOLD_NONE, /* the command has at most one key */
+	RESP_FOLD_SUM,
+	RESP_FOLD_ARRAY,
+	RESP_FOLD_OK, /* MSET, in which a value follows each key */
+};
+
+struct resp_rule {
+	char name[12];
+	int8_t arity;     /* words with the name; -n: at least n */
+	uint8_t verb;     /* enum resp_verb */
+	uint8_t fold;     /* enum resp_fold */
+	uint16_t options; /* enum resp_option: those that the name implies */
+};
+
+struct resp_command {
+	const struct resp_rule *rule;
+	const struct resp_word *words;
+	uint32_t count;
+	/* A command that outlives the client's input has these. It and its text are blocks of resp_room.h. */
+	const uint8_t *text;
+	struct resp_command *next;
+};
+
+/* Sets the command's rule by its first word, and checks the number of words. Returns RESP_NOTHING, or the error. */
+struct resp_reply resp_command_identify(struct front_host *host, struct resp_command *command);
+
+struct resp_reply resp_wrong_arity(struct front_host *host, const struct resp_command *command);
+
+/* The next two are for verbs below RESP_EVAL. */
+static inline uint32_t resp_command_key_count(const struct resp_command *command)
+{
+	if (command->rule->fold == RESP_FOLD_NONE)
+		return 1;
+	return command->rule->fold == RESP_FOLD_OK ? command->count / 2 : command->count - 1;
+}
+
+/* Reads what the command does to its key number 'index'. The results borrow from its words. Returns RESP_NOTHING, or the error. */
+struct resp_reply resp_command_read(struct front_host *host, const struct resp_command *command,
+				    uint32_t index, struct resp_word *key,
+				    struct resp_action *action);
+
+/* Makes a lasting command of 'like', whose bytes are in 'text', and takes these out of the buffer. NULL: there is no room. */
+struct resp_command *resp_command_create(struct front_host *host, const struct resp_command *like,
+					 struct resp_buffer *text);
+
+/* Frees a list of lasting commands. Accepts NULL. */
+void resp_commands_destroy(struct front_host *host, struct resp_command *first);
+
+#endif

@@ -1,0 +1,238 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* From calls to operations and steps, and from their answers to the output. */
+#include "dataplane/resp/resp_entry.h"
+
+#include "dataplane/resp/resp_batch.h"
+#include "dataplane/resp/resp_step.h"
+#include "dataplane/resp/resp_walk.h"
+
+/* ---- adding ---- */
+
+static inline struct resp_entry *add(struct resp_session *session, enum resp_entry_kind kind)
+{
+	struct resp_entry *entry = (struct resp_entry *)front_entry_add(&session->front);
+
+	entry->kind = (uint8_t)kind;
+	entry->is_resp3 = session->is_resp3;
+	entry->is_done = false;
+	entry->calls = NULL;
+	entry->batch = session->batch;
+	entry->own.reply = resp_nothing();
+	return entry;
+}
+
+void resp_entry_say(struct resp_session *session, struct resp_reply reply)
+{
+	struct resp_entry *entry = add(session, RESP_ENTRY_SINGLE);
+
+	entry->own.reply = reply;
+	entry->is_done = true;
+}
+
+enum resp_asked resp_entry_ask(struct resp_session *session, struct resp_word key,
+			       const struct resp_action *action)
+{
+	uint8_t room[WIRE_KEY_SIZE_MAX], numbers[16];
+	const struct resp_word stored = resp_key_stored(session->database, key, room);
+	struct wire_request_op op = { .key = stored.at, .key_size = (uint16_t)stored.size };
+	struct resp_entry *entry;
+
+	if (!resp_action_shortcut(action, &op, numbers) ||
+	    (action->verb == RESP_SET && !core_client_fits(session->front.host->client, &op)))
+		return RESP_NO_SHORTCUT;
+	entry = add(session, RESP_ENTRY_SINGLE);
+	entry->own.action.verb = action->verb;
+	entry->own.action.options = action->options;
+	entry->own.action.number = action->number;
+	entry->own.next = NULL;
+	entry->calls = &entry->own;
+	return front_entry_ask(&session->front, &op) ? RESP_ASKED : RESP_NOT_NOW;
+}
+
+bool resp_entry_add_next(struct resp_session *session)
+{
+	struct resp_batch *batch = session->batch;
+	struct resp_call *call = &batch->calls[batch->begun];
+	enum resp_asked asked = RESP_NO_SHORTCUT;
+	struct resp_entry *entry;
+
+	for (; batch->begun < batch->count && (!call->key.at || call->follows); call++)
+		batch->begun++;
+	if (batch->begun == batch->count) {
+		add(session, RESP_ENTRY_BATCH)->is_done = true;
+		session->batch = NULL;
+		return true;
+	}
+	if (!call->next && !batch->is_watching)
+		asked = resp_entry_ask(session, call->key, &call->action);
+	if (asked == RESP_NOT_NOW)
+		return false;
+	batch->begun++;
+	entry = asked == RESP_ASKED ? (struct resp_entry *)session->front.last
+				    : add(session, RESP_ENTRY_PART);
+	entry->kind = RESP_ENTRY_PART;
+	entry->calls = call;
+	if (asked == RESP_NO_SHORTCUT) {
+		uint8_t room[WIRE_KEY_SIZE_MAX];
+		const struct resp_word stored = resp_key_stored(batch->database, call->key, room);
+
+		front_entry_queue(&session->front, stored.at, stored.size);
+	}
+	return true;
+}
+
+void resp_entry_add_walk(struct resp_session *session)
+{
+	front_entry_hold(&session->front, &add(session, RESP_ENTRY_WALK)->front);
+}
+
+/* ---- carrying out ---- */
+
+void resp_entry_begin(struct front_entry *front)
+{
+	struct resp_entry *entry = (struct resp_entry *)front;
+	uint8_t room[WIRE_KEY_SIZE_MAX];
+
+	resp_step_join(entry, resp_key_stored(entry->batch->database, entry->calls->key, room));
+}
+
+uint8_t resp_entry_answered(void *context, struct core_question *question)
+{
+	struct resp_entry *entry = (struct resp_entry *)question;
+	struct resp_session *session = context;
+	struct resp_call *call = entry->calls;
+
+	if (likely(question->outcome == CORE_ANSWERED))
+		call->reply = resp_action_conclude(&call->action, &question->reply);
+	else
+		resp_calls_go_unanswered(entry, question->outcome);
+	if (unlikely(call->action.verb == RESP_WATCH)) {
+		session->watch.version = question->reply.version;
+		session->watch.has_failed |= call->reply.kind == RESP_ERROR;
+	}
+	if (likely(call->reply.kind != RESP_NOTHING)) {
+		entry->is_done = true;
+		front_entry_leave_line(&entry->front);
+	} else {
+		/* It goes to a step when it is the first entry, so that a pipeline of GETs has one large value in memory at a time. */
+		entry->front.is_large = true;
+		session->front.large_count++;
+	}
+	front_session_answered(&session->front);
+	return 0;
+}
+
+/* Goes on with a first entry that is not done. Returns whether it is done now. */
+static __rte_noinline bool go_on(struct resp_session *session, struct resp_entry *entry)
+{
+	struct core_question *question = &entry->front.question;
+	struct resp_word key;
+
+	if (entry->front.is_large && question->parcel) {
+		key.at = core_question_key(question, &key.size);
+		resp_step_join(entry, key);
+		core_question_end(session->front.host->client, question);
+	} else if (entry->kind == RESP_ENTRY_WALK) {
+		entry->own.reply = resp_walk_run(session->walk);
+		if (entry->own.reply.kind == RESP_NOTHING)
+			return false;
+		resp_walk_destroy(session->walk);
+		session->walk = NULL;
+		entry->kind = RESP_ENTRY_SINGLE;
+		entry->is_done = true;
+	}
+	return entry->is_done;
+}
+
+/* ---- telling ---- */
+
+static inline void count_hit(const struct front_session *front, const struct resp_call *call)
+{
+	if ((call->action.verb == RESP_GET || call->action.verb == RESP_GETEX) &&
+	    (call->reply.kind == RESP_STRING || call->reply.kind == RESP_NULL))
+		front_count(front->counters, call->reply.kind == RESP_STRING
+						     ? RESP_COUNT_GET_HITS
+						     : RESP_COUNT_GET_MISSES);
+}
+
+static inline bool tell_reply(struct resp_session *session, const struct resp_entry *entry,
+			      const struct resp_reply *reply, struct front_output *output)
+{
+	if (unlikely(output->size - output->used < front_output_size_min(session->front.host)) ||
+	    !resp_reply_write(reply, entry->is_resp3, &session->told, output))
+		return false;
+	/* An error that is no constant may hold the client's bytes, which the log must not show. */
+	if (unlikely(reply->kind == RESP_ERROR) && reply->refusal < FRONT_REFUSAL_KINDS)
+		front_count_refusal(&session->front, reply->refusal,
+				    reply->is_owned ? "ERR" : (const char *)reply->bytes);
+	return true;
+}
+
+/* False: the output has no room for the rest. */
+static inline bool tell(struct resp_session *session, const struct resp_entry *entry,
+			struct front_output *output)
+{
+	struct resp_batch *batch = entry->batch;
+
+	if (likely(entry->kind == RESP_ENTRY_SINGLE)) {
+		if (!tell_reply(session, entry, &entry->own.reply, output))
+			return false;
+		if (entry->calls)
+			count_hit(&session->front, entry->calls);
+	} else if (entry->kind == RESP_ENTRY_PART) {
+		for (struct resp_call *call = entry->calls; call; call = call->next) {
+			count_hit(&session->front, call);
+			resp_reply_keep(session->front.host, &call->reply);
+			batch->reply_size += call->reply.size;
+		}
+	} else {
+		if (!batch->is_joined)
+			resp_batch_join(session->front.host, batch);
+		for (; batch->told < batch->count; batch->told++) {
+			if (!tell_reply(session, entry, &batch->calls[batch->told].reply, output))
+				return false;
+		}
+	}
+	return true;
+}
+
+static inline void remove_first(struct front_session *front)
+{
+	struct resp_entry *entry = (struct resp_entry *)front->first;
+
+	resp_reply_replace(front->host, &entry->own.reply, resp_nothing());
+	if (unlikely(entry->kind == RESP_ENTRY_BATCH))
+		resp_batch_destroy(front->host, entry->batch);
+	front_entry_remove_first(front);
+}
+
+bool resp_entries_tell(struct front_session *front, struct front_output *output)
+{
+	struct resp_session *session = (struct resp_session *)front;
+	struct resp_entry *entry;
+
+	while ((entry = (struct resp_entry *)front->first) &&
+	       (entry->is_done || go_on(session, entry))) {
+		if (!tell(session, entry, output))
+			return false;
+		remove_first(front);
+	}
+	return true;
+}
+
+void resp_entries_settle(struct front_session *front, struct front_output *output)
+{
+	const struct resp_entry *entry;
+
+	while ((entry = (struct resp_entry *)front->first) && entry->is_done &&
+	       !entry->front.is_large && tell((struct resp_session *)front, entry, output))
+		remove_first(front);
+	front->is_starved = false;
+}
+
+void resp_entries_forget(struct front_session *front)
+{
+	front_entries_abandon(front);
+	while (front->first)
+		remove_first(front);
+}

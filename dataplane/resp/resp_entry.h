@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The entries of a session: they carry out its calls, and tell the replies in order. The host has a free entry for each that is added. */
+#ifndef DATAPLANE_RESP_RESP_ENTRY_H
+#define DATAPLANE_RESP_RESP_ENTRY_H
+
+#include "dataplane/resp/resp_state.h"
+
+/* Adds an entry that only tells 'reply', and takes what that owns. */
+void resp_entry_say(struct resp_session *session, struct resp_reply reply);
+
+enum resp_asked {
+	RESP_ASKED,
+	RESP_NOT_NOW, /* there is no room for its operation */
+	RESP_NO_SHORTCUT,
+};
+
+/* Adds an entry that carries out the action by one operation, and tells its reply. It borrows nothing. */
+enum resp_asked resp_entry_ask(struct resp_session *session, struct resp_word key,
+			       const struct resp_action *action);
+
+/* Adds the next entry of the session's 'batch', which is NULL after the last one. False: it has to wait. */
+bool resp_entry_add_next(struct resp_session *session);
+
+/* Adds the entry of the session's 'walk'. It begins after all earlier commands, and holds up all later ones. */
+void resp_entry_add_walk(struct resp_session *session);
+
+/* These are answered(), begin(), tell() and settle() of struct front_dialect. */
+uint8_t resp_entry_answered(void *context, struct core_question *question);
+void resp_entry_begin(struct front_entry *front);
+bool resp_entries_tell(struct front_session *front, struct front_output *output);
+void resp_entries_settle(struct front_session *front, struct front_output *output);
+
+/* Removes all entries of a session that ends. */
+void resp_entries_forget(struct front_session *front);
+
+#endif

@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* How a key of a database is stored, and which keys a pattern names. Pure. */
+#ifndef DATAPLANE_RESP_RESP_KEY_H
+#define DATAPLANE_RESP_RESP_KEY_H
+
+#include "dataplane/resp/resp_parser.h"
+#include "dataplane/wire/wire_keys.h"
+
+/* A key of database n is stored behind the bytes 0xff and n. A key of database 0 is stored as it is, so that all other clients share it,
+ * unless it is empty or begins with 0xff. What would be longer than 250 bytes becomes its first 217, 0xff and the key's SHA-256.
+ */
+#define RESP_DATABASES 16u
+#define RESP_KEY_MARK 0xffu
+#define RESP_PATTERN_SIZE_MAX 512u
+
+struct resp_word resp_key_build(uint8_t database, struct resp_word key,
+				uint8_t room[WIRE_KEY_SIZE_MAX]);
+
+/* Returns the key as it is stored: 'key' itself, or bytes in 'room'. */
+static inline struct resp_word resp_key_stored(uint8_t database, struct resp_word key,
+					       uint8_t room[WIRE_KEY_SIZE_MAX])
+{
+	if (database == 0 && key.size - 1 < WIRE_KEY_SIZE_MAX && key.at[0] != RESP_KEY_MARK)
+		return key;
+	return resp_key_build(database, key, room);
+}
+
+/* Returns the name under which a stored key is listed. Commands with that name reach the key, also if it was shortened. */
+struct resp_word resp_key_listed(struct resp_word stored);
+
+/* Makes 'request' select the keys of the database that begin as the pattern does. Its prefix is written to 'room'. */
+void resp_key_select(struct wire_keys *request, uint8_t database, struct resp_word pattern,
+		     uint8_t room[WIRE_KEY_SIZE_MAX]);
+
+/* Patterns have *, ?, [a-c], [^a] and \ before a byte that stands for itself. The time is at most the product of both sizes. */
+bool resp_key_matches(struct resp_word key, struct resp_word pattern);
+
+#endif

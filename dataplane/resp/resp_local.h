@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Commands that the front answers by itself. */
+#ifndef DATAPLANE_RESP_RESP_LOCAL_H
+#define DATAPLANE_RESP_RESP_LOCAL_H
+
+#include "dataplane/resp/resp_state.h"
+
+/* Carries out a command with a verb from RESP_PING to RESP_SELECT. The reply borrows nothing. */
+struct resp_reply resp_local_answer(struct resp_session *session,
+				    const struct resp_command *command);
+
+#endif

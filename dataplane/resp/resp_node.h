@@ -1,0 +1,80 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What all clients of Redis' protocol at a node share: settings, the sources of scripts, and the table of counters. */
+#ifndef DATAPLANE_RESP_RESP_NODE_H
+#define DATAPLANE_RESP_RESP_NODE_H
+
+#include <pthread.h>
+
+#include "dataplane/front/front_counters.h"
+#include "dataplane/resp/resp_parser.h"
+
+/* X(CONSTANT, name, help): the node's counters and metrics say "resp_name". */
+#define RESP_COUNTERS(X)                                                                           \
+	FRONT_COUNTERS(X)                                                                          \
+	X(COMMANDS, commands, "commands received")                                                 \
+	X(GET_HITS, get_hits, "keys asked for by GET, MGET or GETEX, and found")                   \
+	X(GET_MISSES, get_misses, "keys asked for and not found")                                  \
+	X(STEP_WRITES, step_writes,                                                                \
+	  "writes of keys that transactions, scripts and similar commands have changed")           \
+	X(STEP_CONFLICTS, step_conflicts,                                                          \
+	  "times that such commands ran again, because another client had changed the key")        \
+	X(SCRIPTS, scripts, "runs of scripts")                                                     \
+	X(SCRIPTS_STOPPED, scripts_stopped, "runs of scripts that met a limit")
+
+enum resp_counter {
+#define RESP_COUNTER_ENUM(constant, name, help) RESP_COUNT_##constant,
+	RESP_COUNTERS(RESP_COUNTER_ENUM)
+#undef RESP_COUNTER_ENUM
+		RESP_COUNTER_COUNT,
+};
+
+/* Describes the dialect's struct front_counters. */
+extern const struct counter_table resp_counter_table;
+
+#define RESP_SCRIPTS_MAX 1000u
+#define RESP_SOURCE_SIZE_MAX 16384u
+
+struct resp_settings {
+	bool lets_trusted_script; /* clients that have logged in, or come from this host */
+	bool lets_others_script;
+	bool allows_several_keys; /* in MSET and transactions, which are then not atomic */
+};
+
+/* The SHA-1 of a script's source, in lower-case hexadecimal digits. */
+struct resp_digest {
+	char text[41];
+};
+
+/* Thread safety: any thread may call the functions but the first two. They hold 'lock' for a search and one copy. */
+struct resp_node {
+	struct resp_settings settings;
+	uint32_t
+		flushes; /* is naturally atomic; threads drop their compiled scripts when it changes */
+	pthread_mutex_t lock;
+	uint32_t script_count;
+	uint32_t oldest; /* is replaced next when all places are taken */
+	struct resp_source {
+		struct resp_digest digest;
+		uint32_t size;
+		uint8_t *bytes;
+	} scripts[RESP_SCRIPTS_MAX];
+};
+
+/* NULL without memory. */
+struct resp_node *resp_node_create(const struct resp_settings *settings);
+/* Accepts NULL. */
+void resp_node_destroy(struct resp_node *node);
+
+struct resp_digest resp_digest_of(struct resp_word source);
+/* Reads a digest as a client names it. A word of another size gives one that no script has. */
+struct resp_digest resp_digest_read(struct resp_word word);
+
+/* Remembers a source of at most RESP_SOURCE_SIZE_MAX bytes. False: there is no memory. */
+bool resp_node_add_script(struct resp_node *node, const struct resp_digest *digest,
+			  struct resp_word source);
+/* Returns the size of the source, or -1 if it is unknown. Copies it to 'source' unless that is NULL. */
+int32_t resp_node_find_script(struct resp_node *node, const struct resp_digest *digest,
+			      uint8_t *source);
+void resp_node_flush_scripts(struct resp_node *node);
+
+#endif

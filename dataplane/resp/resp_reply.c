@@ -1,0 +1,168 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Every reply is a head, its bytes if it has any, and CRLF. */
+#include "dataplane/resp/resp_reply.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#define HEAD_SIZE_MAX (DECIMAL_SIZE_MAX + 3)
+
+struct resp_reply resp_line(struct front_host *host, enum resp_kind kind, const char *format, ...)
+{
+	struct resp_reply reply;
+	va_list arguments;
+	char text[256];
+
+	va_start(arguments, format);
+	vsnprintf(text, sizeof(text), format, arguments);
+	va_end(arguments);
+	for (char *at = text; *at; at++) {
+		if ((uint8_t)*at < ' ')
+			*at = ' ';
+	}
+	reply = resp_string(text, strlen(text));
+	if (resp_reply_keep(host, &reply))
+		reply.kind = (uint8_t)kind;
+	return reply;
+}
+
+struct resp_reply resp_no_room(void)
+{
+	return resp_refusal(FRONT_REFUSAL_NO_MEMORY,
+			    "OOM the command or its reply finds no room in transit: use fewer keys "
+			    "at once, or raise storage.memory");
+}
+
+struct resp_reply resp_failure(uint8_t outcome, uint8_t status)
+{
+	if (outcome == CORE_UNKNOWN)
+		return resp_refusal(FRONT_REFUSAL_CLUSTER,
+				    "ERR may be done or not: read before you repeat it");
+	if (outcome != CORE_ANSWERED)
+		return resp_refusal(FRONT_REFUSAL_CLUSTER,
+				    "TRYAGAIN not done: the key's owner is away or busy");
+	switch (status) {
+	case WIRE_TOO_LARGE:
+		return resp_refusal(
+			FRONT_REFUSAL_TOO_LARGE,
+			"ERR string exceeds maximum allowed size (storage.value_size_max)");
+	case WIRE_NO_SPACE:
+		return resp_refusal(FRONT_REFUSAL_NO_MEMORY,
+				    "OOM command not allowed when used memory > 'storage.memory'.");
+	case WIRE_TOO_FEW_COPIES:
+		return resp_refusal(
+			FRONT_REFUSAL_CLUSTER,
+			"TRYAGAIN not done: there are fewer copies than cluster.copies_min");
+	default:
+		return resp_refusal(
+			FRONT_REFUSAL_CLUSTER,
+			"ERR not all nodes of the cluster can do this yet: finish the upgrade");
+	}
+}
+
+bool resp_reply_keep(struct front_host *host, struct resp_reply *reply)
+{
+	uint8_t *copy;
+
+	if (reply->kind != RESP_STRING || reply->is_owned)
+		return true;
+	copy = resp_room_resize(host, NULL, reply->size);
+	if (!copy) {
+		*reply = resp_no_room();
+		return false;
+	}
+	reply->bytes = memcpy(copy, reply->bytes, reply->size);
+	reply->is_owned = true;
+	return true;
+}
+
+static inline uint8_t *write_number(uint8_t *at, uint8_t mark, int64_t number)
+{
+	*at++ = mark;
+	if (number < 0 || number > 99)
+		return at + decimal_write(at, number);
+	if (number > 9)
+		*at++ = (uint8_t)('0' + number / 10);
+	*at++ = (uint8_t)('0' + number % 10);
+	return at;
+}
+
+static inline uint8_t *write_head(uint8_t *at, const struct resp_reply *reply, bool is_resp3)
+{
+	switch (reply->kind) {
+	case RESP_STRING:
+		return mempcpy(write_number(at, '$', reply->size), "\r\n", 2);
+	case RESP_STATUS:
+		return mempcpy(at, "+", 1);
+	case RESP_ERROR:
+		return mempcpy(at, "-", 1);
+	case RESP_NULL:
+	case RESP_NULL_ARRAY:
+		return is_resp3 ? mempcpy(at, "_", 1)
+				: mempcpy(at, reply->kind == RESP_NULL ? "$-1" : "*-1", 3);
+	case RESP_INTEGER:
+		return write_number(at, ':', reply->number);
+	case RESP_ARRAY:
+		return write_number(at, '*', reply->number);
+	case RESP_MAP:
+		return is_resp3 ? write_number(at, '%', reply->number)
+				: write_number(at, '*', 2 * reply->number);
+	default:
+		return at;
+	}
+}
+
+void resp_reply_encode(struct front_host *host, struct resp_buffer *buffer, struct resp_reply reply,
+		       bool is_resp3)
+{
+	uint8_t head[HEAD_SIZE_MAX] = { 0 };
+
+	resp_buffer_add(host, buffer, head, (size_t)(write_head(head, &reply, is_resp3) - head));
+	resp_buffer_add(host, buffer, reply.bytes, reply.size);
+	resp_buffer_add(host, buffer, "\r\n", 2);
+	resp_reply_replace(host, &reply, resp_nothing());
+}
+
+struct resp_reply resp_reply_of_buffer(struct front_host *host, struct resp_buffer *buffer)
+{
+	const struct resp_reply reply = { .kind = RESP_ENCODED,
+					  .is_owned = true,
+					  .size = (uint32_t)buffer->size - 2,
+					  .bytes = buffer->bytes };
+
+	if (buffer->has_failed) {
+		resp_buffer_clear(host, buffer);
+		return resp_no_room();
+	}
+	*buffer = (struct resp_buffer){ 0 };
+	return reply;
+}
+
+bool resp_reply_write(const struct resp_reply *reply, bool is_resp3, uint32_t *told,
+		      struct front_output *output)
+{
+	uint8_t *at = output->bytes + output->used;
+	uint32_t size = reply->size - *told;
+	bool ends = true;
+
+	if (unlikely(reply->kind == RESP_NOTHING))
+		return true;
+	if (unlikely(reply->size > FRONT_PAGE_SIZE_MAX)) {
+		size_t end = RTE_MIN(output->size, (size_t)FRONT_TRANSFER_OUTPUT_SIZE) -
+			     HEAD_SIZE_MAX - 2;
+
+		if (output->used >= end)
+			return false;
+		ends = size <= end - output->used;
+		size = ends ? size : (uint32_t)(end - output->used);
+	}
+	if (likely(*told == 0))
+		at = write_head(at, reply, is_resp3);
+	if (size > 0)
+		at = mempcpy(at, reply->bytes + *told, size);
+	if (ends)
+		at = mempcpy(at, "\r\n", 2);
+	*told = ends ? 0 : *told + size;
+	output->used = (size_t)(at - output->bytes);
+	return ends;
+}

@@ -1,0 +1,118 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A reply, or one element of it, and its bytes in versions 2 and 3 of the protocol. */
+#ifndef DATAPLANE_RESP_RESP_REPLY_H
+#define DATAPLANE_RESP_RESP_REPLY_H
+
+#include "dataplane/resp/resp_room.h"
+#include "dataplane/worker/decimal.h"
+
+enum resp_kind {
+	RESP_NOTHING, /* takes no bytes */
+	RESP_NULL,
+	RESP_NULL_ARRAY,
+	/* These have a number. The elements of an array, and the pairs of a map, are the replies that follow. */
+	RESP_INTEGER,
+	RESP_ARRAY,
+	RESP_MAP,
+	/* These have bytes. */
+	RESP_STATUS,
+	RESP_ERROR,
+	RESP_STRING,
+	RESP_ENCODED, /* whole replies, without their last CRLF */
+};
+
+struct resp_reply {
+	uint8_t kind;    /* enum resp_kind */
+	uint8_t refusal; /* of an error: enum front_refusal_kind; FRONT_REFUSAL_KINDS for one that is normal, and is not logged */
+	bool is_owned; /* 'bytes' is a block of resp_room.h; otherwise they are a constant, or borrowed by a string */
+	uint32_t size;
+	union {
+		int64_t number;
+		const uint8_t *bytes;
+	};
+};
+
+#define RESP_SYNTAX "ERR syntax error"
+#define RESP_NO_INTEGER "ERR value is not an integer or out of range"
+
+static inline struct resp_reply resp_number(enum resp_kind kind, int64_t number)
+{
+	return (struct resp_reply){ .kind = (uint8_t)kind, .number = number };
+}
+
+static inline struct resp_reply resp_integer(int64_t number)
+{
+	return resp_number(RESP_INTEGER, number);
+}
+
+static inline struct resp_reply resp_null(void)
+{
+	return resp_number(RESP_NULL, 0);
+}
+
+static inline struct resp_reply resp_nothing(void)
+{
+	return resp_number(RESP_NOTHING, 0);
+}
+
+static inline struct resp_reply resp_string(const void *bytes, size_t size)
+{
+	return (struct resp_reply){ .kind = RESP_STRING, .size = (uint32_t)size, .bytes = bytes };
+}
+
+/* The texts of the next three are constants. */
+static inline struct resp_reply resp_status(const char *text)
+{
+	return (struct resp_reply){ .kind = RESP_STATUS,
+				    .size = (uint32_t)strlen(text),
+				    .bytes = (const uint8_t *)text };
+}
+
+static inline struct resp_reply resp_refusal(enum front_refusal_kind kind, const char *text)
+{
+	struct resp_reply reply = resp_status(text);
+
+	reply.kind = RESP_ERROR;
+	reply.refusal = (uint8_t)kind;
+	return reply;
+}
+
+static inline struct resp_reply resp_error(const char *text)
+{
+	return resp_refusal(FRONT_REFUSAL_COMMAND, text);
+}
+
+/* An owned status or error of at most 255 bytes, in which control characters have become blanks. */
+__attribute__((format(printf, 3, 4))) struct resp_reply
+resp_line(struct front_host *host, enum resp_kind kind, const char *format, ...);
+
+/* The error for a command or a reply that finds no room in the front. */
+struct resp_reply resp_no_room(void);
+
+/* The error for an operation with this enum core_outcome and, if it was answered, this enum wire_status. */
+struct resp_reply resp_failure(uint8_t outcome, uint8_t status);
+
+/* Copies the bytes that a string has borrowed. False: there is no room, and the reply has become that error. */
+bool resp_reply_keep(struct front_host *host, struct resp_reply *reply);
+
+/* Frees what '*reply' owns, and replaces it. */
+static inline void resp_reply_replace(struct front_host *host, struct resp_reply *reply,
+				      struct resp_reply by)
+{
+	if (unlikely(reply->is_owned))
+		resp_room_free(host, reply->bytes);
+	*reply = by;
+}
+
+/* Adds the reply's bytes to a buffer, and frees what it owns. */
+void resp_reply_encode(struct front_host *host, struct resp_buffer *buffer, struct resp_reply reply,
+		       bool is_resp3);
+
+/* Takes the replies that were encoded into the buffer, which is empty afterwards. */
+struct resp_reply resp_reply_of_buffer(struct front_host *host, struct resp_buffer *buffer);
+
+/* Adds the reply to an output that has front_output_size_min() left. '*told' is 0 at first. False: a large reply goes on in the next call. */
+bool resp_reply_write(const struct resp_reply *reply, bool is_resp3, uint32_t *told,
+		      struct front_output *output);
+
+#endif

@@ -1,0 +1,231 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Scripts get no pcall, so they cannot catch the error that ends them. They get no string library, because no hook interrupts a pattern. */
+#include "dataplane/resp/resp_sandbox.h"
+
+#include <lauxlib.h>
+#include <lualib.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "dataplane/core/core_clock.h"
+
+#define HOOK_INSTRUCTIONS 100
+#define HEAVY_SIZE 4096u
+#define UNPACK_MAX 1000
+/* Reading the CPU clock is a system call, so only a run that has lasted this long begins to look at it. */
+#define UNTIMED_NS 100000u
+#define ENVIRONMENT "environment"
+
+static struct resp_sandbox *sandbox_of(lua_State *lua)
+{
+	void *sandbox;
+
+	lua_getallocf(lua, &sandbox);
+	return sandbox;
+}
+
+void *resp_sandbox_context(lua_State *lua)
+{
+	return sandbox_of(lua)->context;
+}
+
+/* ---- limits ---- */
+
+/* The limit is on CPU time, so that a script does not fail because its thread had to wait for a CPU. */
+static bool is_late(struct resp_sandbox *sandbox)
+{
+	uint64_t passed_ns = core_clock_read_ns(CLOCK_MONOTONIC) - sandbox->began_ns;
+
+	if (passed_ns >= UNTIMED_NS && sandbox->cpu_began_ns == 0)
+		sandbox->cpu_began_ns = core_clock_read_ns(CLOCK_THREAD_CPUTIME_ID);
+	if (passed_ns < RESP_SCRIPT_NS_MAX)
+		return false;
+	passed_ns = core_clock_read_ns(CLOCK_THREAD_CPUTIME_ID) - sandbox->cpu_began_ns;
+	sandbox->began_ns = core_clock_read_ns(CLOCK_MONOTONIC) - passed_ns;
+	return passed_ns >= RESP_SCRIPT_NS_MAX;
+}
+
+static void check_limits(lua_State *lua, lua_Debug *where)
+{
+	struct resp_sandbox *sandbox = sandbox_of(lua);
+
+	(void)where;
+	sandbox->instructions += (uint32_t)lua_gethookcount(lua);
+	sandbox->has_met_limit = true;
+	if (sandbox->instructions > RESP_INSTRUCTIONS_MAX)
+		luaL_error(lua, "the script took more than %d instructions",
+			   (int)RESP_INSTRUCTIONS_MAX);
+	if (is_late(sandbox))
+		luaL_error(lua, "the script took more than %d ms",
+			   (int)(RESP_SCRIPT_NS_MAX / 1000000));
+	sandbox->has_met_limit = false;
+}
+
+static void set_hook(const struct resp_sandbox *sandbox)
+{
+	lua_sethook(sandbox->lua, check_limits, LUA_MASKCOUNT,
+		    sandbox->is_heavy ? 1 : HOOK_INSTRUCTIONS);
+}
+
+static void *allocate(void *context, void *block, size_t old_size, size_t size)
+{
+	struct resp_sandbox *sandbox = context;
+	size_t others = sandbox->size - (block ? old_size : 0);
+	void *resized = NULL;
+
+	if (size > sandbox->size_max - others)
+		return NULL;
+	/* Lua allows lua_sethook() at any moment, even in a signal handler. It comes first because the block may be the stack. */
+	if (size >= HEAVY_SIZE && !sandbox->is_heavy && sandbox->lua) {
+		sandbox->is_heavy = true;
+		set_hook(sandbox);
+	}
+	if (size == 0)
+		free(block);
+	else
+		resized = realloc(block, size);
+	if (resized || size == 0)
+		sandbox->size = others + size;
+	return resized;
+}
+
+/* ---- what scripts see ---- */
+
+static int refuse_change(lua_State *lua)
+{
+	return luaL_error(lua, "Attempt to modify a readonly table: declare variables as local");
+}
+
+static int look_up(lua_State *lua)
+{
+	lua_pushvalue(lua, 2);
+	if (lua_rawget(lua, lua_upvalueindex(1)) == LUA_TNIL)
+		return luaL_error(lua, "Godwit's scripts have no '%s'",
+				  luaL_tolstring(lua, 2, NULL));
+	return 1;
+}
+
+/* Replaces the table on top of the stack by an empty one through which it can only be read. */
+static void make_read_only(lua_State *lua)
+{
+	lua_pushcclosure(lua, look_up, 1);
+	lua_newtable(lua);
+	lua_newtable(lua);
+	lua_rotate(lua, -3, -1);
+	lua_setfield(lua, -2, "__index");
+	lua_pushcfunction(lua, refuse_change);
+	lua_setfield(lua, -2, "__newindex");
+	lua_setmetatable(lua, -2);
+}
+
+static int unpack(lua_State *lua)
+{
+	lua_Integer first = luaL_optinteger(lua, 2, 1);
+	lua_Integer last = luaL_optinteger(lua, 3, (lua_Integer)lua_rawlen(lua, 1));
+	int count;
+
+	luaL_checktype(lua, 1, LUA_TTABLE);
+	if (first > last)
+		return 0;
+	if ((lua_Unsigned)last - (lua_Unsigned)first >= UNPACK_MAX)
+		return luaL_error(lua, "unpack takes at most %d values", UNPACK_MAX);
+	count = (int)(last - first) + 1;
+	luaL_checkstack(lua, count, NULL);
+	for (int i = 0; i < count; i++)
+		lua_rawgeti(lua, 1, first + i);
+	return count;
+}
+
+static int furnish(lua_State *lua)
+{
+	static const char *const offered[] = { "tonumber", "tostring", "type",   "pairs", "ipairs",
+					       "next",     "select",   "assert", "error" };
+
+	luaL_requiref(lua, LUA_GNAME, luaopen_base, 0);
+	lua_newtable(lua);
+	for (size_t i = 0; i < sizeof(offered) / sizeof(offered[0]); i++) {
+		lua_getglobal(lua, offered[i]);
+		lua_setfield(lua, -2, offered[i]);
+	}
+	lua_pushvalue(lua, -1);
+	lua_rawseti(lua, LUA_REGISTRYINDEX, LUA_RIDX_GLOBALS);
+	make_read_only(lua);
+	lua_setfield(lua, LUA_REGISTRYINDEX, ENVIRONMENT);
+	lua_register(lua, "unpack", unpack);
+	luaL_requiref(lua, LUA_MATHLIBNAME, luaopen_math, 0);
+	make_read_only(lua);
+	lua_setglobal(lua, "math");
+	lua_newtable(lua);
+	luaL_setfuncs(lua, sandbox_of(lua)->functions, 0);
+	make_read_only(lua);
+	lua_setglobal(lua, "redis");
+	/* ARGV[1] + 1 needs the metatable of strings, which their library makes. Its way to the library's functions is removed. */
+	luaL_requiref(lua, LUA_STRLIBNAME, luaopen_string, 0);
+	lua_pushliteral(lua, "");
+	lua_getmetatable(lua, -1);
+	lua_pushnil(lua);
+	lua_setfield(lua, -2, "__index");
+	return 0;
+}
+
+/* ---- runs ---- */
+
+void resp_sandbox_call(lua_State *lua)
+{
+	struct resp_sandbox *sandbox = sandbox_of(lua);
+
+	/* An earlier run may have assigned to _ENV. */
+	lua_getfield(lua, LUA_REGISTRYINDEX, ENVIRONMENT);
+	lua_setupvalue(lua, -2, 1);
+	sandbox->instructions = 0;
+	sandbox->cpu_began_ns = 0;
+	sandbox->began_ns = core_clock_read_ns(CLOCK_MONOTONIC);
+	set_hook(sandbox);
+	lua_call(lua, 0, 1);
+}
+
+void resp_sandbox_reset(struct resp_sandbox *sandbox)
+{
+	lua_State *lua = sandbox->lua;
+
+	sandbox->lua = NULL;
+	if (lua)
+		lua_close(lua);
+}
+
+static int protect(lua_State *lua, lua_CFunction function)
+{
+	lua_settop(lua, 0);
+	lua_pushcfunction(lua, function);
+	return lua_pcall(lua, 0, 0, 0);
+}
+
+bool resp_sandbox_run(struct resp_sandbox *sandbox, lua_CFunction function, void *context)
+{
+	uint64_t began_ns = core_clock_read_ns(CLOCK_MONOTONIC);
+	int status;
+
+	sandbox->context = context;
+	sandbox->size_max = sandbox->size + sandbox->run_size_max;
+	sandbox->has_met_limit = false;
+	sandbox->is_heavy = false;
+	if (!sandbox->lua) {
+		sandbox->lua = lua_newstate(allocate, sandbox);
+		if (sandbox->lua && protect(sandbox->lua, furnish) != LUA_OK)
+			resp_sandbox_reset(sandbox);
+	}
+	status = sandbox->lua ? protect(sandbox->lua, function) : LUA_ERRMEM;
+	if (status == LUA_ERRMEM) {
+		sandbox->has_met_limit = true;
+		snprintf(sandbox->error, sizeof(sandbox->error),
+			 "the script took more than %zu bytes of memory", sandbox->run_size_max);
+	} else if (status != LUA_OK) {
+		snprintf(sandbox->error, sizeof(sandbox->error), "%s",
+			 lua_type(sandbox->lua, -1) == LUA_TSTRING ? lua_tostring(sandbox->lua, -1)
+								   : "the script raised an error");
+	}
+	if (sandbox->size > RESP_SANDBOX_KEPT_SIZE)
+		resp_sandbox_reset(sandbox);
+	sandbox->spent_ns += core_clock_read_ns(CLOCK_MONOTONIC) - began_ns;
+	return status == LUA_OK;
+}

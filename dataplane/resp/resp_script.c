@@ -1,0 +1,487 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Between Lua's values and commands and replies. A Lua error jumps out of these functions, so 'struct run' owns all that they allocate. */
+#include "dataplane/resp/resp_script.h"
+
+#include <lauxlib.h>
+#include <math.h>
+#include <stdio.h>
+
+#define CALL_WORDS_MAX 16
+#define ARGUMENTS_MAX 1000u
+#define DEPTH_MAX 8u
+#define ELEMENTS_MAX 10000u
+/* Under this name the registry keeps the string that the image borrows. */
+#define ANCHOR "value"
+
+struct run {
+	struct front_host *host;
+	struct resp_digest digest;
+	struct resp_word source; /* 'at' NULL: the node is to have it */
+	const struct resp_call *call;
+	bool is_resp3;
+	struct resp_image *image;
+	const uint8_t *anchored;
+	struct resp_made **made;
+	struct resp_reply last; /* of the last command */
+	bool fails_with_last;
+	uint32_t element_count;
+	struct resp_buffer result;
+};
+
+static int fail(lua_State *lua, struct resp_reply error)
+{
+	struct run *run = resp_sandbox_context(lua);
+
+	resp_reply_replace(run->host, &run->last, error);
+	run->fails_with_last = true;
+	lua_pushnil(lua);
+	return lua_error(lua);
+}
+
+/* ---- the table 'redis' ---- */
+
+/* Replaces the value on top of the stack by a table that has it as 'field'. */
+static int wrap(lua_State *lua, const char *field)
+{
+	lua_createtable(lua, 0, 1);
+	lua_insert(lua, -2);
+	lua_setfield(lua, -2, field);
+	return 1;
+}
+
+static void push_reply(lua_State *lua, const struct resp_reply *reply)
+{
+	if (reply->kind == RESP_INTEGER)
+		lua_pushinteger(lua, reply->number);
+	else if (reply->kind == RESP_NULL)
+		lua_pushboolean(lua, false);
+	else
+		lua_pushlstring(lua, (const char *)reply->bytes, reply->size);
+	if (reply->kind == RESP_STATUS || reply->kind == RESP_ERROR)
+		wrap(lua, reply->kind == RESP_STATUS ? "ok" : "err");
+}
+
+/* Lua 5.4 would write 10 / 2 as "5.0", which no command takes for a number. */
+static struct resp_word word_at(lua_State *lua, int index)
+{
+	const char *text;
+	char digits[32];
+	size_t size;
+
+	if (lua_type(lua, index) == LUA_TNUMBER && !lua_isinteger(lua, index)) {
+		snprintf(digits, sizeof(digits), "%.17g", lua_tonumber(lua, index));
+		lua_pushstring(lua, digits);
+		lua_replace(lua, index);
+	}
+	text = luaL_checklstring(lua, index, &size);
+	return (struct resp_word){ (const uint8_t *)text, (uint32_t)size };
+}
+
+static struct resp_reply apply(lua_State *lua, const struct run *run, struct resp_command *command)
+{
+	struct resp_reply error = resp_command_identify(run->host, command);
+	struct resp_action action;
+	struct resp_word key;
+
+	if (error.kind != RESP_NOTHING)
+		return error;
+	if (command->rule->verb >= RESP_EVAL || command->rule->verb == RESP_WATCH)
+		return resp_error("ERR a script may call only TIME and commands for its key");
+	error = resp_command_read(run->host, command, 0, &key, &action);
+	if (error.kind != RESP_NOTHING)
+		return error;
+	if (!run->call->key.at || resp_command_key_count(command) > 1 ||
+	    resp_word_compare(key, run->call->key) != 0)
+		fail(lua,
+		     resp_error(
+			     "CROSSSLOT a script may use only one key, which has to be KEYS[1]"));
+	if (action.value.size > resp_value_size_max(run->host))
+		return resp_failure(CORE_ANSWERED, WIRE_TOO_LARGE);
+	return resp_action_apply(&action, run->image);
+}
+
+static int push_time(lua_State *lua, uint64_t now_ms)
+{
+	lua_createtable(lua, 2, 0);
+	lua_pushfstring(lua, "%I", (lua_Integer)(now_ms / 1000));
+	lua_rawseti(lua, -2, 1);
+	lua_pushfstring(lua, "%I", (lua_Integer)(now_ms % 1000) * 1000);
+	lua_rawseti(lua, -2, 2);
+	return 1;
+}
+
+static int redis_pcall(lua_State *lua)
+{
+	struct run *run = resp_sandbox_context(lua);
+	const int count = lua_gettop(lua);
+	struct resp_word words[CALL_WORDS_MAX];
+	struct resp_command command = { .words = words, .count = (uint32_t)count };
+
+	resp_reply_replace(run->host, &run->last, resp_nothing());
+	if (count < 1 || count > CALL_WORDS_MAX)
+		return luaL_error(lua, "a command in a script has 1 to %d words", CALL_WORDS_MAX);
+	for (int i = 0; i < count; i++)
+		words[i] = word_at(lua, i + 1);
+	if (resp_word_is(words[0], "time"))
+		return push_time(lua, run->host->core->now_ms);
+	run->last = apply(lua, run, &command);
+	push_reply(lua, &run->last);
+	if (run->last.kind != RESP_ERROR && command.rule->fold == RESP_FOLD_ARRAY) {
+		lua_createtable(lua, 1, 0);
+		lua_insert(lua, -2);
+		lua_rawseti(lua, -2, 1);
+	}
+	for (int i = 2; i < count; i++) {
+		if (words[i].at != run->image->value.at)
+			continue;
+		lua_pushvalue(lua, i + 1);
+		lua_setfield(lua, LUA_REGISTRYINDEX, ANCHOR);
+		run->anchored = words[i].at;
+	}
+	return 1;
+}
+
+static int redis_call(lua_State *lua)
+{
+	struct run *run = resp_sandbox_context(lua);
+
+	redis_pcall(lua);
+	run->fails_with_last = run->last.kind == RESP_ERROR;
+	return run->fails_with_last ? lua_error(lua) : 1;
+}
+
+/* An error begins with a code, so a single word gets the usual one. */
+static int redis_error_reply(lua_State *lua)
+{
+	const char *text = luaL_checkstring(lua, 1);
+
+	lua_pushfstring(lua, "%s%s", strchr(text, ' ') ? "" : "ERR ", text + (text[0] == '-'));
+	return wrap(lua, "err");
+}
+
+static int redis_status_reply(lua_State *lua)
+{
+	lua_pushstring(lua, luaL_checkstring(lua, 1));
+	return wrap(lua, "ok");
+}
+
+void resp_script_init(struct front_host *host)
+{
+	static const luaL_Reg functions[] = {
+		{ "call", redis_call },
+		{ "pcall", redis_pcall },
+		{ "error_reply", redis_error_reply },
+		{ "status_reply", redis_status_reply },
+		{ NULL, NULL },
+	};
+	struct resp_sandbox *sandbox = &resp_host_of(host)->sandbox;
+
+	sandbox->functions = functions;
+	sandbox->run_size_max = (size_t)4 * resp_value_size_max(host) + RESP_SCRIPT_SPARE_SIZE;
+}
+
+/* ---- results ---- */
+
+/* Returns that field of the table on top of the stack, if it is a string. The table keeps it alive. */
+static const char *text_field(lua_State *lua, const char *field)
+{
+	const char *text;
+
+	lua_pushstring(lua, field);
+	text = lua_rawget(lua, -2) == LUA_TSTRING ? lua_tostring(lua, -1) : NULL;
+	lua_pop(lua, 1);
+	return text;
+}
+
+static struct resp_reply reply_of_table(lua_State *lua, const struct run *run)
+{
+	const char *error = text_field(lua, "err");
+	const char *status = text_field(lua, "ok");
+	int64_t count = 0;
+
+	if (error || status)
+		return resp_line(run->host, error ? RESP_ERROR : RESP_STATUS, "%.255s",
+				 error ? error : status);
+	for (; lua_rawgeti(lua, -1, count + 1) != LUA_TNIL; count++)
+		lua_pop(lua, 1);
+	lua_pop(lua, 1);
+	return resp_number(RESP_ARRAY, count);
+}
+
+/* The reply for the value on top of the stack, without the elements of an array. */
+static struct resp_reply reply_of(lua_State *lua, const struct run *run)
+{
+	switch (lua_type(lua, -1)) {
+	case LUA_TSTRING:
+		return resp_string(lua_tostring(lua, -1), lua_rawlen(lua, -1));
+	case LUA_TNUMBER:
+		if (lua_isinteger(lua, -1))
+			return resp_integer(lua_tointeger(lua, -1));
+		return resp_integer(fabs(lua_tonumber(lua, -1)) < 0x1p63
+					    ? (int64_t)lua_tonumber(lua, -1)
+					    : INT64_MIN);
+	case LUA_TBOOLEAN:
+		return lua_toboolean(lua, -1) ? resp_integer(1) : resp_null();
+	case LUA_TTABLE:
+		return reply_of_table(lua, run);
+	default:
+		return resp_null();
+	}
+}
+
+/* Pops a value into the result. A table may hold itself, or one large string many times, so each dimension has a limit. */
+static void encode(lua_State *lua, struct run *run, uint32_t depth)
+{
+	struct resp_sandbox *sandbox = &resp_host_of(run->host)->sandbox;
+	struct resp_reply reply;
+
+	if (depth > DEPTH_MAX || ++run->element_count > ELEMENTS_MAX ||
+	    run->result.size > sandbox->run_size_max) {
+		sandbox->has_met_limit = true;
+		luaL_error(lua, "the script's reply is too large or too deeply nested");
+	}
+	reply = reply_of(lua, run);
+	resp_reply_encode(run->host, &run->result, reply, run->is_resp3);
+	for (int64_t i = 1; reply.kind == RESP_ARRAY && i <= reply.number; i++) {
+		lua_rawgeti(lua, -1, i);
+		encode(lua, run, depth + 1);
+	}
+	lua_pop(lua, 1);
+}
+
+/* ---- in the sandbox ---- */
+
+/* Pushes the compiled script. The registry keeps it under its digest. */
+static int compile(lua_State *lua)
+{
+	const struct run *run = resp_sandbox_context(lua);
+	struct resp_word source = run->source;
+	uint8_t copy[RESP_SOURCE_SIZE_MAX];
+
+	lua_pushlstring(lua, run->digest.text, sizeof(run->digest.text) - 1);
+	if (lua_rawget(lua, LUA_REGISTRYINDEX) == LUA_TFUNCTION)
+		return 1;
+	if (!source.at) {
+		int32_t size =
+			resp_node_find_script(resp_host_of(run->host)->node, &run->digest, copy);
+
+		if (size < 0)
+			return fail(lua,
+				    resp_refusal(FRONT_REFUSAL_KINDS,
+						 "NOSCRIPT No matching script. Please use EVAL."));
+		source = (struct resp_word){ copy, (uint32_t)size };
+	}
+	/* Lua does not check bytecode, so only text is accepted. */
+	if (luaL_loadbufferx(lua, (const char *)source.at, source.size, "@user_script", "t") !=
+	    LUA_OK)
+		return luaL_error(lua, "Error compiling script (new function): %s",
+				  lua_tostring(lua, -1));
+	lua_pushvalue(lua, -1);
+	lua_setfield(lua, LUA_REGISTRYINDEX, run->digest.text);
+	return 1;
+}
+
+static void set_words(lua_State *lua, const char *name, const struct resp_word *words,
+		      int64_t count)
+{
+	lua_createtable(lua, (int)count, 0);
+	for (int64_t i = 0; i < count; i++) {
+		lua_pushlstring(lua, (const char *)words[i].at, words[i].size);
+		lua_rawseti(lua, -2, i + 1);
+	}
+	lua_setglobal(lua, name);
+}
+
+static int evaluate(lua_State *lua)
+{
+	struct run *run = resp_sandbox_context(lua);
+	const struct resp_command *command = run->call->action.command;
+	const int64_t key_count = run->call->action.number;
+	struct resp_word *value = &run->image->value;
+	struct resp_made *made;
+
+	compile(lua);
+	set_words(lua, "KEYS", command->words + 3, key_count);
+	set_words(lua, "ARGV", command->words + 3 + key_count, command->count - 3 - key_count);
+	resp_sandbox_call(lua);
+	encode(lua, run, 0);
+	if (run->result.has_failed)
+		return fail(lua, resp_no_room());
+	if (!value->at || value->at != run->anchored)
+		return 0;
+	made = resp_room_resize(run->host, NULL, sizeof(*made) + value->size);
+	if (!made)
+		return fail(lua, resp_no_room());
+	value->at = memcpy(made->bytes, value->at, value->size);
+	made->next = *run->made;
+	*run->made = made;
+	return 0;
+}
+
+/* ---- commands ---- */
+
+/* Returns RESP_NOTHING, or the error. */
+static struct resp_reply enter(struct run *run, lua_CFunction function)
+{
+	struct resp_host *state = resp_host_of(run->host);
+	uint32_t flushes = __atomic_load_n(&state->node->flushes, __ATOMIC_RELAXED);
+
+	if (state->flushes != flushes)
+		resp_sandbox_reset(&state->sandbox);
+	state->flushes = flushes;
+	if (resp_sandbox_run(&state->sandbox, function, run))
+		resp_reply_replace(run->host, &run->last, resp_nothing());
+	else if (!run->fails_with_last)
+		resp_reply_replace(
+			run->host, &run->last,
+			resp_line(run->host, RESP_ERROR, "ERR %s", state->sandbox.error));
+	if (state->sandbox.has_met_limit)
+		front_count(&run->host->counters[FRONT_RESP], RESP_COUNT_SCRIPTS_STOPPED);
+	return run->last;
+}
+
+struct resp_reply resp_script_run(struct front_host *host, const struct resp_call *call,
+				  bool is_resp3, struct resp_image *image, struct resp_made **made)
+{
+	struct run run = {
+		.host = host, .call = call, .is_resp3 = is_resp3, .image = image, .made = made
+	};
+	const struct resp_word script = call->action.command->words[1];
+	const struct resp_image before = *image;
+	struct resp_reply error;
+
+	if (call->action.options & RESP_BY_DIGEST) {
+		run.digest = resp_digest_read(script);
+	} else {
+		run.digest = resp_digest_of(script);
+		run.source = script;
+	}
+	front_count(&host->counters[FRONT_RESP], RESP_COUNT_SCRIPTS);
+	error = enter(&run, evaluate);
+	if (error.kind == RESP_NOTHING)
+		return resp_reply_of_buffer(host, &run.result);
+	*image = before;
+	resp_buffer_clear(host, &run.result);
+	return error;
+}
+
+/* Compiles a source, and makes it known to the whole node. Returns RESP_NOTHING, or the error. */
+static struct resp_reply load(struct front_host *host, struct resp_word source,
+			      struct resp_digest *digest)
+{
+	struct run run = { .host = host, .source = source };
+	struct resp_reply error;
+
+	if (source.size > RESP_SOURCE_SIZE_MAX)
+		return resp_line(host, RESP_ERROR, "ERR a script may have at most %u bytes",
+				 RESP_SOURCE_SIZE_MAX);
+	*digest = run.digest = resp_digest_of(source);
+	if (!digest->text[0])
+		return resp_error(
+			"ERR scripts need SHA-1, which this host's OpenSSL does not offer");
+	error = enter(&run, compile);
+	if (error.kind == RESP_NOTHING &&
+	    !resp_node_add_script(resp_host_of(host)->node, digest, source))
+		return resp_no_room();
+	return error;
+}
+
+/* Returns RESP_NOTHING if the client may use scripts. */
+static struct resp_reply check_access(const struct front_session *front)
+{
+	const struct resp_settings *settings = &resp_host_of(front->host)->node->settings;
+	bool is_trusted = front->is_known || front_client_is_local(front->client, front->server);
+
+	if (is_trusted ? settings->lets_trusted_script : settings->lets_others_script)
+		return resp_nothing();
+	return resp_refusal(
+		FRONT_REFUSAL_FORBIDDEN,
+		settings->lets_trusted_script
+			? "NOPERM scripts are for clients that have logged in or come from this "
+			  "host: set memcached.password_file, or resp.scripts: on"
+			: "NOPERM scripts are switched off by resp.scripts");
+}
+
+static struct resp_reply check_eval(const struct front_session *front,
+				    const struct resp_command *command, int64_t *key_count)
+{
+	struct resp_reply error = check_access(front);
+	struct resp_digest digest;
+
+	if (error.kind != RESP_NOTHING)
+		return error;
+	if (!resp_word_number(command->words[2], key_count))
+		return resp_error(RESP_NO_INTEGER);
+	if (*key_count < 0)
+		return resp_error("ERR Number of keys can't be negative");
+	if (*key_count > command->count - 3)
+		return resp_error("ERR Number of keys can't be greater than number of args");
+	if (command->count - 3 > ARGUMENTS_MAX)
+		return resp_line(front->host, RESP_ERROR,
+				 "ERR a script may have at most %u arguments", ARGUMENTS_MAX);
+	for (int64_t i = 1; i < *key_count; i++) {
+		if (resp_word_compare(command->words[3], command->words[3 + i]) != 0)
+			return resp_error("CROSSSLOT a script may use only one key, because Godwit "
+					  "cannot change several keys atomically");
+	}
+	return command->rule->options & RESP_BY_DIGEST
+		       ? error
+		       : load(front->host, command->words[1], &digest);
+}
+
+void resp_script_prepare(struct resp_session *session, const struct resp_command *command,
+			 struct resp_call *call)
+{
+	struct resp_image none = { 0 };
+
+	call->action = (struct resp_action){ .verb = RESP_EVAL,
+					     .options = command->rule->options,
+					     .command = command };
+	call->reply = check_eval(&session->front, command, &call->action.number);
+	if (call->reply.kind != RESP_NOTHING)
+		return;
+	if (call->action.number > 0)
+		call->key = command->words[3];
+	else
+		call->reply =
+			resp_script_run(session->front.host, call, session->is_resp3, &none, NULL);
+}
+
+static struct resp_reply tell_known(struct front_host *host, const struct resp_command *command)
+{
+	struct resp_buffer buffer = { 0 };
+
+	resp_reply_encode(host, &buffer, resp_number(RESP_ARRAY, command->count - 2), false);
+	for (uint32_t i = 2; i < command->count; i++) {
+		const struct resp_digest digest = resp_digest_read(command->words[i]);
+
+		resp_reply_encode(host, &buffer,
+				  resp_integer(resp_node_find_script(resp_host_of(host)->node,
+								     &digest, NULL) >= 0),
+				  false);
+	}
+	return resp_reply_of_buffer(host, &buffer);
+}
+
+struct resp_reply resp_script_manage(struct resp_session *session,
+				     const struct resp_command *command)
+{
+	struct front_host *host = session->front.host;
+	struct resp_reply reply = check_access(&session->front);
+	struct resp_digest digest;
+
+	if (reply.kind != RESP_NOTHING)
+		return reply;
+	if (resp_word_is(command->words[1], "exists") && command->count > 2 &&
+	    command->count - 2 <= RESP_SCRIPTS_MAX)
+		return tell_known(host, command);
+	if (resp_word_is(command->words[1], "flush") && command->count <= 3) {
+		resp_node_flush_scripts(resp_host_of(host)->node);
+		return resp_status("OK");
+	}
+	if (!resp_word_is(command->words[1], "load") || command->count != 3)
+		return resp_error("ERR unknown subcommand or wrong number of arguments: SCRIPT has "
+				  "LOAD, EXISTS and FLUSH");
+	reply = load(host, command->words[2], &digest);
+	return reply.kind == RESP_NOTHING ? resp_line(host, RESP_STRING, "%s", digest.text) : reply;
+}

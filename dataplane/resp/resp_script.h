@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* EVAL, EVALSHA and SCRIPT: scripts run commands on the image of one key. */
+#ifndef DATAPLANE_RESP_RESP_SCRIPT_H
+#define DATAPLANE_RESP_RESP_SCRIPT_H
+
+#include "dataplane/resp/resp_state.h"
+
+/* Bytes that a run may take beside four of the largest values. */
+#define RESP_SCRIPT_SPARE_SIZE (1u << 20)
+
+/* A value that a script has given to an image. It is a block of resp_room.h. */
+struct resp_made {
+	struct resp_made *next;
+	uint8_t bytes[];
+};
+
+void resp_script_init(struct front_host *host);
+
+/* Answers SCRIPT. */
+struct resp_reply resp_script_manage(struct resp_session *session,
+				     const struct resp_command *command);
+
+/* Makes a zeroed call of EVAL or EVALSHA. If the command is refused, or names no key and so runs at once, the call has its reply and no key. */
+void resp_script_prepare(struct resp_session *session, const struct resp_command *command,
+			 struct resp_call *call);
+
+/* Runs such a call, and returns its reply. The image's new value may be added to '*made'. A script that fails leaves the image as it was. */
+struct resp_reply resp_script_run(struct front_host *host, const struct resp_call *call,
+				  bool is_resp3, struct resp_image *image, struct resp_made **made);
+
+#endif

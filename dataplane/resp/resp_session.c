@@ -1,0 +1,489 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Takes whole commands from the input, and chooses the way of each. */
+#include "dataplane/resp/resp_session.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "dataplane/front/front_node.h"
+#include "dataplane/resp/resp_batch.h"
+#include "dataplane/resp/resp_entry.h"
+#include "dataplane/resp/resp_local.h"
+#include "dataplane/resp/resp_script.h"
+#include "dataplane/resp/resp_step.h"
+#include "dataplane/resp/resp_walk.h"
+
+/* Words that are noted while a command is parsed. A command with more is copied, and parsed again. */
+#define SHORT_WORDS_MAX 8u
+/* An incomplete command waits in the connection's input up to this size. A client that has to log in first gets no more. */
+#define SHORT_SIZE_MAX RESP_LINE_SIZE_MAX
+
+/* A whole command, in the input or in the session's 'text'. */
+struct arrival {
+	struct resp_command command;
+	const uint8_t *bytes;
+	size_t size;
+	struct resp_word words[SHORT_WORDS_MAX];
+};
+
+/* Returns true, as all functions here do that have finished with their command. RESP_NOTHING adds no entry. */
+static bool say(struct resp_session *session, struct resp_reply reply)
+{
+	if (reply.kind != RESP_NOTHING)
+		resp_entry_say(session, reply);
+	return true;
+}
+
+static bool must_log_in(const struct resp_session *session)
+{
+	return unlikely(front_users_of(session->front.host)) && !session->front.is_known;
+}
+
+/* ---- memory ---- */
+
+enum finding {
+	FINDING_NOW,
+	FINDING_LATER,
+	FINDING_NEVER,
+};
+
+/* A session waits for memory that others hold, but not for what it holds itself. */
+static enum finding find_room(struct resp_session *session, size_t size)
+{
+	struct front_session *front = &session->front;
+	enum finding room = FINDING_NEVER;
+
+	if (session->transaction.size + session->text.capacity + size <=
+	    resp_room_limit(front->host, RESP_STAGE_COMMAND)) {
+		if (resp_room_has(front->host, size, RESP_STAGE_COMMAND))
+			room = FINDING_NOW;
+		else if (front_session_may_wait(front))
+			room = FINDING_LATER;
+	}
+	if (room == FINDING_LATER)
+		front->is_starved = true;
+	else
+		front->short_since_ms = 0;
+	return room;
+}
+
+/* Bytes that a lasting command and its calls take beside its text. */
+static size_t overhead_of(const struct resp_command *command)
+{
+	size_t call_count = command->rule->fold == RESP_FOLD_NONE ? 1 : command->count;
+
+	return 128 + command->count * sizeof(struct resp_word) +
+	       call_count * sizeof(struct resp_call);
+}
+
+/* ---- transactions ---- */
+
+static void end_transaction(struct resp_session *session)
+{
+	resp_commands_destroy(session->front.host, session->transaction.first);
+	session->transaction = (struct resp_transaction){ 0 };
+	session->watch = (struct resp_watch){ 0 };
+}
+
+/* A command that is refused makes its whole transaction fail. */
+static bool refuse(struct resp_session *session, struct resp_reply error)
+{
+	if (session->transaction.is_open) {
+		end_transaction(session);
+		session->transaction.is_open = true;
+		session->transaction.has_failed = true;
+	}
+	return say(session, error);
+}
+
+static bool queue(struct resp_session *session, struct resp_command *command, size_t size)
+{
+	struct resp_transaction *transaction = &session->transaction;
+
+	*(transaction->first ? &transaction->last->next : &transaction->first) = command;
+	transaction->last = command;
+	transaction->size += size + overhead_of(command);
+	transaction->script_count += command->rule->verb == RESP_EVAL ||
+				     command->rule->verb == RESP_SCRIPT ||
+				     command->rule->verb == RESP_INFO;
+	if (++transaction->count > RESP_QUEUED_MAX ||
+	    transaction->script_count > RESP_QUEUED_SCRIPTS_MAX)
+		return refuse(session, resp_line(session->front.host, RESP_ERROR,
+						 "ERR a transaction may have at most %u commands, "
+						 "and %u scripts or INFOs",
+						 RESP_QUEUED_MAX, RESP_QUEUED_SCRIPTS_MAX));
+	return say(session, resp_status("QUEUED"));
+}
+
+static struct resp_reply execute(struct resp_session *session)
+{
+	struct resp_command *commands = session->transaction.first;
+	const struct resp_watch watch = session->watch;
+
+	if (session->transaction.has_failed || watch.has_failed)
+		return resp_error("EXECABORT Transaction discarded because of previous errors.");
+	session->transaction.first = NULL;
+	return resp_batch_create(session, commands, &watch);
+}
+
+static struct resp_reply control(struct resp_session *session, uint8_t verb)
+{
+	struct resp_reply reply = resp_status("OK");
+
+	if (verb == RESP_QUIT) {
+		session->front.is_over = true;
+	} else if (verb == RESP_MULTI) {
+		if (session->transaction.is_open)
+			return resp_error("ERR MULTI calls can not be nested");
+		session->transaction.is_open = true;
+	} else {
+		if (!session->transaction.is_open)
+			return resp_error(verb == RESP_EXEC ? "ERR EXEC without MULTI"
+							    : "ERR DISCARD without MULTI");
+		if (verb == RESP_EXEC)
+			reply = execute(session);
+		end_transaction(session);
+	}
+	return reply;
+}
+
+/* The answer to its operation brings the version, so later commands wait for it. */
+static bool watch(struct resp_session *session, const struct resp_command *command)
+{
+	uint8_t room[WIRE_KEY_SIZE_MAX];
+	const struct resp_word key = resp_key_stored(session->database, command->words[1], room);
+	const struct resp_word watched = { session->watch.key, session->watch.key_size };
+
+	if (session->transaction.is_open)
+		return say(session, resp_error("ERR WATCH inside MULTI is not allowed"));
+	if (command->count > 2 || (watched.size > 0 && resp_word_compare(key, watched) != 0)) {
+		session->watch.has_failed = true;
+		return say(session, resp_error("CROSSSLOT only one key can be watched, because "
+					       "Godwit cannot use several keys atomically"));
+	}
+	if (watched.size > 0)
+		return say(session, resp_status("OK"));
+	if (resp_entry_ask(session, command->words[1],
+			   &(struct resp_action){ .verb = RESP_WATCH }) != RESP_ASKED)
+		return false;
+	front_entry_hold(&session->front, session->front.last);
+	memcpy(session->watch.key, key.at, key.size);
+	session->watch.key_size = (uint8_t)key.size;
+	return true;
+}
+
+/* ---- the ways of commands. Each function returns false if the command has to wait. ---- */
+
+static bool begin_without_key(struct resp_session *session, const struct resp_command *command)
+{
+	if (command->rule->verb < RESP_SCAN)
+		return say(session, resp_local_answer(session, command));
+	say(session, resp_walk_create(session, command));
+	if (session->walk)
+		resp_entry_add_walk(session);
+	return true;
+}
+
+/* Begins a command that has to outlive the input, or has many words. */
+static bool begin_lasting(struct resp_session *session, const struct arrival *arrival)
+{
+	struct front_host *host = session->front.host;
+	enum finding room = FINDING_NOW;
+	struct resp_command *command = NULL;
+
+	/* A command that has gathered does not wait again, because others may wait for its memory. */
+	if (!session->text.bytes) {
+		room = find_room(session, arrival->size + overhead_of(&arrival->command));
+		if (room == FINDING_LATER)
+			return false;
+		resp_buffer_add(host, &session->text, arrival->bytes, arrival->size);
+	}
+	if (room == FINDING_NOW)
+		command = resp_command_create(host, &arrival->command, &session->text);
+	resp_buffer_clear(host, &session->text);
+	if (!command)
+		return refuse(session, resp_no_room());
+	if (session->transaction.is_open)
+		return queue(session, command, arrival->size);
+	if (command->rule->verb <= RESP_EVAL)
+		return say(session, resp_batch_create(session, command, NULL));
+	begin_without_key(session, command);
+	resp_commands_destroy(host, command);
+	return true;
+}
+
+static bool begin_on_one_key(struct resp_session *session, const struct arrival *arrival)
+{
+	struct resp_action action;
+	struct resp_word key;
+	const struct resp_reply error =
+		resp_command_read(session->front.host, &arrival->command, 0, &key, &action);
+	enum resp_asked asked;
+
+	if (unlikely(error.kind != RESP_NOTHING))
+		return say(session, error);
+	asked = resp_entry_ask(session, key, &action);
+	return asked == RESP_NO_SHORTCUT ? begin_lasting(session, arrival) : asked == RESP_ASKED;
+}
+
+static __rte_noinline bool begin_other(struct resp_session *session, const struct arrival *arrival)
+{
+	const struct resp_command *command = &arrival->command;
+	const uint8_t verb = command->rule->verb;
+
+	if ((verb == RESP_EVAL || verb == RESP_SCRIPT || verb == RESP_EXEC) &&
+	    resp_scripts_must_wait(session->front.host)) {
+		session->front.is_starved = true;
+		return false;
+	}
+	/* SCRIPT FLUSH must not overtake an EVALSHA that waits for its key. */
+	if (verb == RESP_SCRIPT && session->front.first)
+		return false;
+	if (verb >= RESP_MULTI)
+		return say(session, control(session, verb));
+	if (verb == RESP_WATCH)
+		return watch(session, command);
+	if (session->transaction.is_open && verb >= RESP_HELLO)
+		return refuse(session, resp_line(session->front.host, RESP_ERROR,
+						 "ERR Godwit cannot run '%s' in a transaction: "
+						 "send it before MULTI or after EXEC",
+						 command->rule->name));
+	if (session->transaction.has_failed)
+		return say(session, resp_status("QUEUED"));
+	if (session->transaction.is_open || verb <= RESP_EVAL || command->count > SHORT_WORDS_MAX)
+		return begin_lasting(session, arrival);
+	return begin_without_key(session, command);
+}
+
+static bool choose_way(struct resp_session *session, struct arrival *arrival)
+{
+	const struct resp_command *command = &arrival->command;
+	const struct resp_reply error =
+		resp_command_identify(session->front.host, &arrival->command);
+	uint8_t verb;
+
+	if (unlikely(error.kind != RESP_NOTHING))
+		return refuse(session, error);
+	verb = command->rule->verb;
+	if (must_log_in(session) && verb != RESP_AUTH && verb != RESP_HELLO && verb != RESP_QUIT)
+		return refuse(session,
+			      resp_refusal(FRONT_REFUSAL_LOGIN, "NOAUTH Authentication required."));
+	if (likely(verb < RESP_EVAL && verb != RESP_WATCH && !session->transaction.is_open &&
+		   command->count <= SHORT_WORDS_MAX && command->rule->fold != RESP_FOLD_ARRAY &&
+		   resp_command_key_count(command) == 1))
+		return begin_on_one_key(session, arrival);
+	return begin_other(session, arrival);
+}
+
+/* Parses an array, and begins its command if it is whole. Returns its size if that was done, else 0. */
+static size_t begin(struct resp_session *session, struct resp_parser *parser, const uint8_t *bytes,
+		    size_t size)
+{
+	struct arrival arrival;
+
+	arrival.bytes = bytes;
+	arrival.size = resp_parse(parser, bytes, size, arrival.words, SHORT_WORDS_MAX);
+	arrival.command = (struct resp_command){ .words = arrival.words, .count = parser->count };
+	if (!parser->is_whole || (parser->count > 0 && !choose_way(session, &arrival)))
+		return 0;
+	front_count_add(session->front.counters, RESP_COUNT_COMMANDS, parser->count > 0);
+	return arrival.size;
+}
+
+/* ---- the input. Each function returns how many bytes are done with; 0 if it has to wait. ---- */
+
+static size_t end_with(struct resp_session *session, const char *error)
+{
+	say(session, resp_error(error));
+	session->front.is_over = true;
+	return 0;
+}
+
+/* Adds to a long command. Room for a word is taken when its length is known. A command that gets none is skipped, and then refused. */
+static size_t gather(struct resp_session *session, const uint8_t *bytes, size_t size)
+{
+	struct front_host *host = session->front.host;
+	struct resp_buffer *text = &session->text;
+	struct resp_parser parser = session->parser;
+	size_t taken = resp_parse(&parser, bytes, size, NULL, 0);
+	size_t wanted = taken + parser.missing;
+
+	if (parser.error)
+		return end_with(session, parser.error);
+	if (must_log_in(session))
+		return end_with(session, "NOAUTH Authentication required.");
+	if (parser.size_max > RTE_MAX(resp_value_size_max(host), SHORT_SIZE_MAX))
+		session->refusal = resp_failure(CORE_ANSWERED, WIRE_TOO_LARGE);
+	if (session->refusal.kind == RESP_NOTHING && text->size + wanted > text->capacity) {
+		enum finding room = find_room(session, wanted);
+
+		if (room == FINDING_LATER)
+			return 0;
+		if (room == FINDING_NEVER || !resp_buffer_reserve(host, text, wanted))
+			session->refusal = resp_no_room();
+	}
+	if (session->refusal.kind == RESP_NOTHING)
+		resp_buffer_add(host, text, bytes, taken);
+	else
+		resp_buffer_clear(host, text);
+	session->parser = parser;
+	if (taken == 0)
+		session->front.need = size + 1;
+	return taken;
+}
+
+static size_t take_command(struct resp_session *session, const uint8_t *bytes, size_t size)
+{
+	struct resp_parser parser = { 0 };
+	size_t taken;
+
+	if (likely(bytes[0] == '*')) {
+		taken = begin(session, &parser, bytes, size);
+	} else {
+		uint8_t *array = resp_host_of(session->front.host)->line_array;
+
+		taken = resp_parse_line(bytes, size, array, &parser.error);
+		if (taken > 0 && begin(session, &parser, array, RESP_LINE_ARRAY_SIZE) == 0)
+			taken = 0;
+	}
+	if (likely(parser.is_whole))
+		return taken;
+	if (parser.error)
+		return end_with(session, parser.error);
+	if (size + parser.missing > SHORT_SIZE_MAX)
+		return gather(session, bytes, size);
+	session->front.need = size + 1;
+	return 0;
+}
+
+/* Goes on with a command that is no longer in the input. False: it has to wait. */
+static bool go_on(struct resp_session *session)
+{
+	struct resp_parser parser = { 0 };
+
+	if (session->batch)
+		return resp_entry_add_next(session);
+	if (session->refusal.kind != RESP_NOTHING)
+		refuse(session, session->refusal);
+	else if (begin(session, &parser, session->text.bytes, session->text.size) == 0)
+		return false;
+	resp_buffer_clear(session->front.host, &session->text);
+	session->refusal = resp_nothing();
+	session->parser = (struct resp_parser){ 0 };
+	return true;
+}
+
+static bool has_command(const struct resp_session *session)
+{
+	return unlikely(session->batch || session->parser.is_whole);
+}
+
+static size_t take(struct front_session *front, const uint8_t *bytes, size_t size)
+{
+	struct resp_session *session = (struct resp_session *)front;
+	size_t done = 0, taken;
+
+	front->need = 1;
+	while (!front->is_over && !front->is_held && front_entry_has_room(front, done > 0)) {
+		if (has_command(session)) {
+			if (!go_on(session))
+				break;
+			continue;
+		}
+		if (done == size)
+			break;
+		taken = unlikely(session->parser.count > 0)
+				? gather(session, bytes + done, size - done)
+				: take_command(session, bytes + done, size - done);
+		if (taken == 0)
+			break;
+		done += taken;
+	}
+	if (has_command(session))
+		front->need = 0;
+	return front->is_over ? size : done;
+}
+
+/* ---- the dialect ---- */
+
+static void open_session(struct front_session *front)
+{
+	struct resp_session *session = (struct resp_session *)front;
+
+	session->id = ++resp_host_of(front->host)->session_count * WORKER_COUNT_MAX +
+		      front->host->core->index;
+}
+
+static void close_session(struct front_session *front)
+{
+	struct resp_session *session = (struct resp_session *)front;
+
+	resp_entries_forget(front);
+	resp_batch_destroy(front->host, session->batch);
+	resp_walk_destroy(session->walk);
+	resp_buffer_clear(front->host, &session->text);
+	end_transaction(session);
+}
+
+static bool is_filling(const struct front_session *front)
+{
+	const struct resp_session *session = (const struct resp_session *)front;
+
+	return !front->first && !front->is_starved && !has_command(session) &&
+	       (session->text.bytes || session->transaction.first);
+}
+
+static int start(struct front_host *host)
+{
+	struct resp_host *state = calloc(1, sizeof(*state));
+
+	if (!state)
+		return -ENOMEM;
+	state->node = host->node->states[FRONT_RESP];
+	host->states[FRONT_RESP] = state;
+	resp_script_init(host);
+	return 0;
+}
+
+/* Sessions and steps each get their own share of time for scripts, so that neither starves the other. */
+static void turn(struct front_host *host)
+{
+	resp_host_of(host)->sandbox.spent_ns = 0;
+	resp_steps_run(host);
+	resp_host_of(host)->sandbox.spent_ns = 0;
+}
+
+static void stop(struct front_host *host)
+{
+	resp_steps_destroy(host);
+	resp_sandbox_reset(&resp_host_of(host)->sandbox);
+	free(resp_host_of(host));
+}
+
+const struct front_dialect resp_dialect = {
+	.name = "resp",
+	.index = FRONT_RESP,
+	.too_many = "-ERR max number of clients reached\r\n",
+	.session_size = sizeof(struct resp_session),
+	.open = open_session,
+	.close = close_session,
+	.take = take,
+	.answered = resp_entry_answered,
+	.begin = resp_entry_begin,
+	.tell = resp_entries_tell,
+	.settle = resp_entries_settle,
+	.is_filling = is_filling,
+	.start = start,
+	.turn = turn,
+	.stop = stop,
+};
+
+uint64_t resp_bytes_max(uint64_t front_count, uint64_t value_size_max)
+{
+	uint64_t room = (RESP_STAGE_REPLY + 1) * (value_size_max + RESP_STAGE_SIZE);
+	uint64_t sandbox = RESP_SANDBOX_KEPT_SIZE + 4 * value_size_max + RESP_SCRIPT_SPARE_SIZE;
+
+	return front_count * (sizeof(struct resp_host) + room + sandbox +
+			      (uint64_t)FRONT_ENTRIES_MAX * RESP_STEP_SIZE) +
+	       (uint64_t)RESP_SCRIPTS_MAX * RESP_SOURCE_SIZE_MAX;
+}

@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Redis' protocol, versions 2 and 3, as a dialect of the front. Its node has a struct resp_node in 'states'. */
+#ifndef DATAPLANE_RESP_RESP_SESSION_H
+#define DATAPLANE_RESP_RESP_SESSION_H
+
+#include "dataplane/front/front_session.h"
+
+#define RESP_QUEUED_MAX 100000u
+/* The scripts of a transaction run without a pause, so they are fewer. INFO counts as one. */
+#define RESP_QUEUED_SCRIPTS_MAX 100u
+
+extern const struct front_dialect resp_dialect;
+
+/* The most memory that the dialect adds to so many fronts, beside their connections. Pure. */
+uint64_t resp_bytes_max(uint64_t front_count, uint64_t value_size_max);
+
+#endif

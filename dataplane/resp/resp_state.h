@@ -1,0 +1,137 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The state of a core and of a session that the files of this dialect share. All of it belongs to one core. */
+#ifndef DATAPLANE_RESP_RESP_STATE_H
+#define DATAPLANE_RESP_RESP_STATE_H
+
+#include "dataplane/front/front_entry.h"
+#include "dataplane/resp/resp_command.h"
+#include "dataplane/resp/resp_key.h"
+#include "dataplane/resp/resp_node.h"
+#include "dataplane/resp/resp_sandbox.h"
+
+/* The way of a command:
+ *
+ *      resp_session    takes it from the input
+ *        resp_local    answers it at once
+ *        resp_walk     visits all partitions for it
+ *        resp_batch    splits it, or a transaction, into calls, and joins their replies
+ *      resp_entry      carries out the calls for one key, by one operation or else by
+ *        resp_step     reading the key, running them and their scripts on its image, and writing it back
+ */
+
+#define RESP_STEP_BUCKETS 1024u
+
+struct resp_host {
+	struct resp_node *node;
+	struct resp_step *steps[RESP_STEP_BUCKETS]; /* by the hash of their keys */
+	struct resp_step *ready;                    /* steps that can go on, oldest first */
+	struct resp_step *ready_last;
+	uint64_t session_count; /* since the start */
+	uint32_t flushes;       /* of the node's scripts, as the sandbox has seen them */
+	struct resp_sandbox sandbox;
+	uint8_t line_array[RESP_LINE_ARRAY_SIZE];
+};
+
+/* What a command does to one key, and its reply. A call without a key has its reply from the beginning. */
+struct resp_call {
+	struct resp_action action;
+	struct resp_word key; /* as the client names it; 'at' NULL: it has none */
+	struct resp_reply reply;
+	struct resp_call *next; /* of the transaction, for the same key */
+	bool follows;           /* it is the 'next' of another call */
+	uint8_t fold;        /* enum resp_fold: its reply is made of those of the following ... */
+	uint32_t part_count; /* ... so many calls */
+};
+
+/* The calls of a transaction, or of a command that is more than one operation, in the order of their replies. */
+struct resp_batch {
+	struct resp_command *commands; /* are owned */
+	uint8_t database;
+	bool is_transaction;
+	bool has_several_keys;
+	bool is_watching; /* the calls run only if their key has 'watched_version' */
+	bool is_joined;
+	uint64_t watched_version;
+	/* Replaces the reply of a transaction on one key: the key was not as watched, or could not be reached. */
+	struct resp_reply verdict;
+	uint64_t
+		reply_size; /* bytes of the replies so far; RESP_BATCH_FULL after one has found no room */
+	uint32_t begun; /* calls that were given to entries */
+	uint32_t told;
+	uint32_t count;
+	struct resp_call calls[];
+};
+
+#define RESP_BATCH_FULL (UINT64_MAX / 2)
+
+enum resp_entry_kind {
+	RESP_ENTRY_SINGLE, /* tells the reply of 'own' */
+	RESP_ENTRY_PART,   /* carries out the calls of a batch for one key, and tells nothing */
+	RESP_ENTRY_BATCH,  /* follows these, owns the batch, and tells its replies */
+	RESP_ENTRY_WALK,   /* runs the session's walk, and then becomes a single one */
+};
+
+struct resp_entry {
+	struct front_entry front;
+	uint8_t kind; /* enum resp_entry_kind */
+	bool is_resp3;
+	bool is_done; /* its calls have their replies */
+	struct resp_call *calls;
+	struct resp_batch *batch; /* or NULL */
+	struct resp_call own;
+	struct resp_entry *next_in_step;
+	uint64_t end_ms; /* of its time in a step */
+};
+
+static_assert(sizeof(struct resp_entry) <= FRONT_ENTRY_SIZE, "it fits its place");
+
+#define RESP_NAME_SIZE_MAX 128u
+
+struct resp_session {
+	struct front_session front;
+	bool is_resp3;
+	uint8_t database;
+	uint32_t told; /* bytes of a large reply */
+	uint64_t id;
+	/* A long command gathers in 'text', unless it is skipped because of 'refusal'. */
+	struct resp_parser parser;
+	struct resp_buffer text;
+	struct resp_reply refusal;
+	struct resp_batch
+		*batch; /* whose entries are being added; no later command begins meanwhile */
+	struct resp_walk *walk;
+	struct resp_transaction {
+		bool is_open;
+		bool has_failed; /* a command was refused, so EXEC will be */
+		uint32_t count;
+		uint32_t script_count;
+		uint64_t size; /* bytes that its commands take, or will take as a batch */
+		struct resp_command *first;
+		struct resp_command *last;
+	} transaction;
+	struct resp_watch {
+		bool has_failed;                /* a WATCH was refused, so EXEC will be */
+		uint8_t key_size;               /* 0: no key is watched */
+		uint8_t key[WIRE_KEY_SIZE_MAX]; /* as it is stored */
+		uint64_t version;               /* 0: it was absent */
+	} watch;
+	char name[RESP_NAME_SIZE_MAX + 1];
+};
+
+static inline struct resp_host *resp_host_of(const struct front_host *host)
+{
+	return host->states[FRONT_RESP];
+}
+
+static inline struct resp_session *resp_session_of(const struct resp_entry *entry)
+{
+	return entry->front.question.asker;
+}
+
+/* Whether scripts have had their share of this turn. Further ones wait for the next turn, so that the worker serves others. */
+static inline bool resp_scripts_must_wait(const struct front_host *host)
+{
+	return resp_host_of(host)->sandbox.spent_ns >= RESP_SCRIPT_NS_MAX;
+}
+
+#endif

@@ -1,0 +1,589 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Each state has a function, which returns whether the next one may follow at once. */
+#include "dataplane/resp/resp_step.h"
+
+#include <stdlib.h>
+
+#include "dataplane/resp/resp_script.h"
+
+#define ROUND_ENTRIES_MAX 256u
+/* A step on this core's own key needs three passes: to read, to write, and to take the answer. */
+#define PASSES_MAX 3u
+
+enum step_state {
+	STEP_BEGIN,
+	STEP_READ,
+	STEP_READ_PARTS,
+	STEP_RUN,
+	STEP_WRITE,
+	STEP_STORING,
+	STEP_WRITE_PARTS,
+};
+
+struct resp_step {
+	struct front_asker asker;
+	struct front_host *host;
+	struct resp_step *next; /* in its bucket */
+	struct resp_step *next_ready;
+	bool is_ready;
+	bool has_old_owner; /* which does not know WIRE_KEEP_TTL */
+	enum step_state state;
+	struct resp_entry *first;
+	struct resp_entry *last;
+	uint64_t paused_until_ms; /* for lack of memory */
+	struct round {
+		uint32_t count; /* of the first entries, which take part */
+		bool is_blind;  /* the key is written without having been read */
+		bool needs_ttl;
+		uint32_t client_flags;
+		uint64_t version; /* that was read; 0: the key was absent */
+		uint8_t *value;   /* that was read, with room for its client flags behind it */
+		struct resp_made *made;
+		struct core_transfer *parts;
+		struct core_question question; /* reads the value, and later writes it */
+		struct core_question ttl;
+		struct resp_image image;
+	} round;
+	uint32_t hash;
+	uint16_t key_size;
+	uint8_t key[WIRE_KEY_SIZE_MAX];
+};
+
+static_assert(sizeof(struct resp_step) <= RESP_STEP_SIZE, "the plan of memory has its size");
+
+/* ---- entries ---- */
+
+static bool only_reads(const struct resp_entry *entry)
+{
+	for (const struct resp_call *call = entry->calls; call; call = call->next) {
+		if (!resp_action_is_read(&call->action))
+			return false;
+	}
+	return !entry->batch || !entry->batch->is_watching;
+}
+
+/* 'reply' owns nothing. */
+static void set_replies(struct resp_entry *entry, struct resp_reply reply)
+{
+	for (struct resp_call *call = entry->calls; call; call = call->next)
+		resp_reply_replace(resp_session_of(entry)->front.host, &call->reply, reply);
+	if (entry->batch)
+		entry->batch->verdict = reply;
+}
+
+void resp_calls_go_unanswered(struct resp_entry *entry, uint8_t outcome)
+{
+	const struct front_session *front = &resp_session_of(entry)->front;
+	struct resp_image absent = { 0 };
+
+	front_count(front->counters, FRONT_COUNT_UNANSWERED);
+	if (!front->host->core->route->is_cache || !only_reads(entry)) {
+		set_replies(entry, resp_failure(outcome, 0));
+		return;
+	}
+	for (struct resp_call *call = entry->calls; call; call = call->next)
+		resp_reply_replace(front->host, &call->reply,
+				   resp_action_apply(&call->action, &absent));
+}
+
+static void finish_first(struct resp_step *step)
+{
+	struct resp_entry *entry = step->first;
+
+	step->first = entry->next_in_step;
+	entry->is_done = true;
+	front_entry_leave_line(&entry->front);
+	front_session_answered(&resp_session_of(entry)->front);
+}
+
+/* ---- what states share ---- */
+
+static void make_ready(struct resp_step *step)
+{
+	struct resp_host *state = resp_host_of(step->host);
+
+	if (step->is_ready)
+		return;
+	step->is_ready = true;
+	step->host->needs_turn = true;
+	step->next_ready = NULL;
+	*(state->ready ? &state->ready_last->next_ready : &state->ready) = step;
+	state->ready_last = step;
+}
+
+static bool go_to(struct resp_step *step, enum step_state state)
+{
+	step->state = state;
+	return true;
+}
+
+static void end_question(const struct resp_step *step, struct core_question *question)
+{
+	if (question->parcel)
+		core_question_end(step->host->client, question);
+}
+
+static bool is_open(const struct core_question *question)
+{
+	return question->parcel && question->outcome == CORE_OPEN;
+}
+
+/* No question is open. The entries that are not finished take part in the next round. */
+static bool end_round(struct resp_step *step)
+{
+	struct round *round = &step->round;
+
+	end_question(step, &round->question);
+	end_question(step, &round->ttl);
+	if (round->parts)
+		step->host->part_count -= core_transfer_fini(round->parts);
+	resp_room_free(step->host, round->parts);
+	resp_room_free(step->host, round->value);
+	for (struct resp_made *next; round->made; round->made = next) {
+		next = round->made->next;
+		resp_room_free(step->host, round->made);
+	}
+	memset(round, 0, sizeof(*round));
+	return go_to(step, STEP_BEGIN);
+}
+
+/* Ends all entries of the round with the result of its last operation. */
+static bool finish_round(struct resp_step *step, uint8_t outcome, uint8_t status)
+{
+	for (; step->round.count > 0 && step->first; step->round.count--) {
+		if (outcome != CORE_ANSWERED)
+			resp_calls_go_unanswered(step->first, outcome);
+		else if (status != WIRE_OK)
+			set_replies(step->first, resp_failure(outcome, status));
+		finish_first(step);
+	}
+	return end_round(step);
+}
+
+static bool meet_conflict(struct resp_step *step)
+{
+	front_count(&step->host->counters[FRONT_RESP], RESP_COUNT_STEP_CONFLICTS);
+	return end_round(step);
+}
+
+static bool is_late(const struct resp_step *step)
+{
+	return step->host->core->now_ms >= step->first->end_ms;
+}
+
+/* Waits for something that others use, so that no answer will wake the step. */
+static bool starve(struct resp_step *step)
+{
+	if (is_late(step))
+		return end_round(step);
+	make_ready(step);
+	return false;
+}
+
+/* Tries again a little later, unless the replies of the entry's own batch leave no room for 'size' more bytes. */
+static bool lack_memory(struct resp_step *step, size_t size)
+{
+	const struct resp_batch *batch = step->first->batch;
+
+	if (batch && batch->reply_size + size > resp_room_limit(step->host, RESP_STAGE_COMMAND))
+		step->first->end_ms = 0;
+	step->paused_until_ms = step->host->core->now_ms + 2;
+	return end_round(step);
+}
+
+static struct wire_request_op operation(const struct resp_step *step, uint8_t opcode, uint8_t flags)
+{
+	return (struct wire_request_op){
+		.opcode = opcode, .flags = flags, .key = step->key, .key_size = step->key_size
+	};
+}
+
+/* Does nothing if the question was asked already. */
+static bool ask(struct resp_step *step, struct core_question *question, struct wire_request_op op)
+{
+	question->asker = step;
+	return question->parcel || core_client_ask(step->host->client, step->hash, question, &op);
+}
+
+/* As core_transfer_room. A session's first entry may use more of the room, because the replies behind it cannot leave before it. */
+static uint8_t *room_for_value(void *context, uint32_t size)
+{
+	struct resp_step *step = context;
+	bool is_first = resp_session_of(step->first)->front.first == &step->first->front;
+
+	resp_room_free(step->host, step->round.value);
+	step->round.value = NULL;
+	if (!step->round.parts ||
+	    resp_room_has(step->host, size, is_first ? RESP_STAGE_VALUE : RESP_STAGE_COMMAND))
+		step->round.value =
+			resp_room_resize(step->host, NULL, size + WIRE_CLIENT_FLAGS_SIZE);
+	step->round.image.value = (struct resp_word){ step->round.value, size };
+	return step->round.value;
+}
+
+static bool make_parts(struct resp_step *step)
+{
+	struct core_transfer *parts =
+		step->round.parts ? step->round.parts : resp_room_take(step->host, sizeof(*parts));
+
+	if (!parts)
+		return false;
+	parts->client = step->host->client;
+	parts->room = room_for_value;
+	parts->context = step;
+	step->round.parts = parts;
+	return true;
+}
+
+/* Returns whether the transfer is over. It has a deadline of its own. */
+static bool move_parts(struct resp_step *step)
+{
+	front_host_move_parts(step->host, step->round.parts);
+	if (core_transfer_is_over(step->round.parts))
+		return true;
+	if (step->round.parts->open == 0)
+		make_ready(step);
+	return false;
+}
+
+/* ---- reading ---- */
+
+static bool begin_parts(struct resp_step *step)
+{
+	const struct wire_request_op get = operation(step, WIRE_GET, WIRE_CLIENT_FLAGS);
+
+	if (!make_parts(step))
+		return lack_memory(step, 0);
+	core_transfer_read(step->round.parts, &get,
+			   step->host->core->now_ms + FRONT_TRANSFER_MS_MAX);
+	return go_to(step, STEP_READ_PARTS);
+}
+
+/* Only entries that are here before the read may take part. A later one could miss a write that was acknowledged before it came. */
+static bool begin(struct resp_step *step)
+{
+	struct resp_entry *first = step->first;
+	struct round *round = &step->round;
+
+	if (is_late(step)) {
+		set_replies(first, step->paused_until_ms ? resp_no_room()
+							 : resp_failure(CORE_NOT_APPLIED, 0));
+		if (step->paused_until_ms && first->batch)
+			first->batch->reply_size = RESP_BATCH_FULL;
+		finish_first(step);
+		return true;
+	}
+	if (step->host->core->now_ms < step->paused_until_ms)
+		return starve(step);
+	for (const struct resp_entry *entry = first; entry && round->count < ROUND_ENTRIES_MAX;
+	     entry = entry->next_in_step) {
+		round->needs_ttl |= entry->calls->action.verb != RESP_GET || entry->calls->next;
+		round->count++;
+	}
+	round->is_blind = resp_action_is_blind(&first->calls->action) &&
+			  !(first->batch && first->batch->is_watching);
+	if (round->is_blind)
+		return go_to(step, STEP_RUN);
+	return first->front.is_large && !round->needs_ttl ? begin_parts(step)
+							  : go_to(step, STEP_READ);
+}
+
+/* The value and its time to live are two answers, which must be about the same version. */
+static bool end_reading(struct resp_step *step, uint8_t outcome, uint8_t status, uint64_t version)
+{
+	struct round *round = &step->round;
+
+	if (outcome != CORE_ANSWERED || (status != WIRE_OK && status != WIRE_NOT_FOUND))
+		return finish_round(step, outcome, status);
+	if (status == WIRE_NOT_FOUND)
+		round->image.value = (struct resp_word){ 0 };
+	else if (round->needs_ttl && round->ttl.reply.version != version)
+		return meet_conflict(step);
+	round->version = status == WIRE_OK ? version : 0;
+	return go_to(step, STEP_RUN);
+}
+
+static bool read_key(struct resp_step *step)
+{
+	struct round *round = &step->round;
+	const struct wire_reply_op *reply = &round->question.reply;
+	bool is_asked = ask(step, &round->question, operation(step, WIRE_GET, WIRE_CLIENT_FLAGS)) &&
+			(!round->needs_ttl || ask(step, &round->ttl, operation(step, WIRE_TTL, 0)));
+
+	if (is_open(&round->question) || is_open(&round->ttl))
+		return false;
+	if (!is_asked)
+		return end_round(step);
+	if (round->question.outcome != CORE_ANSWERED ||
+	    (round->needs_ttl && round->ttl.outcome != CORE_ANSWERED))
+		return finish_round(step, CORE_NOT_APPLIED, 0);
+	if (round->needs_ttl && round->ttl.reply.status == WIRE_OK)
+		round->image.ttl_ms = (int64_t)wire_get_u64(round->ttl.reply.value);
+	if (reply->status == WIRE_OK) {
+		bool has_flags = (reply->flags & WIRE_REPLY_CLIENT_FLAGS) &&
+				 reply->value_size >= WIRE_CLIENT_FLAGS_SIZE;
+		uint32_t size = reply->value_size - (has_flags ? WIRE_CLIENT_FLAGS_SIZE : 0);
+
+		if (!room_for_value(step, size))
+			return lack_memory(step, size);
+		memcpy(round->value, reply->value, size);
+		round->client_flags = has_flags ? wire_get_u32(reply->value + size) : 0;
+	}
+	end_question(step, &round->question);
+	end_question(step, &round->ttl);
+	return reply->status == WIRE_TOO_LARGE
+		       ? begin_parts(step)
+		       : end_reading(step, CORE_ANSWERED, reply->status, reply->version);
+}
+
+static bool read_parts(struct resp_step *step)
+{
+	const struct core_transfer *parts = step->round.parts;
+
+	if (!move_parts(step))
+		return false;
+	if (parts->outcome == CORE_ANSWERED && parts->machine.status != WIRE_NOT_FOUND &&
+	    !step->round.value)
+		return lack_memory(step, parts->machine.total);
+	step->round.client_flags = parts->machine.client_flags;
+	return end_reading(step, parts->outcome, parts->machine.status, parts->machine.version);
+}
+
+/* ---- running ---- */
+
+/* Returns 0, or how many bytes of replies found no room. The image is then as it was. */
+static size_t run_entry(struct resp_step *step, struct resp_entry *entry)
+{
+	struct resp_image *image = &step->round.image;
+	const struct resp_image before = *image;
+	const struct resp_batch *batch = entry->batch;
+	size_t size = 1;
+
+	if (batch && batch->is_watching &&
+	    (image->is_changed || step->round.version != batch->watched_version)) {
+		set_replies(entry, resp_number(RESP_NULL_ARRAY, 0));
+		return 0;
+	}
+	set_replies(entry, resp_nothing());
+	for (struct resp_call *call = entry->calls; call; call = call->next) {
+		call->reply = call->action.verb == RESP_EVAL
+				      ? resp_script_run(step->host, call, entry->is_resp3, image,
+							&step->round.made)
+				      : resp_action_apply(&call->action, image);
+		size += call->reply.size;
+		if (!resp_reply_keep(step->host, &call->reply)) {
+			set_replies(entry, resp_nothing());
+			*image = before;
+			return size;
+		}
+	}
+	return 0;
+}
+
+/* Entries before the first change are finished at once. An entry that only reads is left for the next round after a change, so that it does
+ * not fail with another entry's write.
+ */
+static bool run(struct resp_step *step)
+{
+	struct round *round = &step->round;
+	struct resp_entry *entry = step->first;
+	uint32_t left = round->count;
+
+	if (resp_scripts_must_wait(step->host))
+		return starve(step);
+	for (round->count = 0; left > 0 && entry && !resp_scripts_must_wait(step->host); left--) {
+		size_t missing;
+
+		if (round->image.is_changed && only_reads(entry))
+			break;
+		missing = run_entry(step, entry);
+		if (missing > 0)
+			return round->count > 0 ? go_to(step, STEP_WRITE)
+						: lack_memory(step, missing);
+		step->paused_until_ms = 0;
+		entry = entry->next_in_step;
+		if (round->image.is_changed)
+			round->count++;
+		else
+			finish_first(step);
+	}
+	return round->count > 0 ? go_to(step, STEP_WRITE) : end_round(step);
+}
+
+/* ---- writing ---- */
+
+static struct wire_request_op write_of(const struct resp_step *step)
+{
+	const struct round *round = &step->round;
+	const struct resp_image *image = &round->image;
+	struct wire_request_op op =
+		operation(step, WIRE_DELETE, round->version ? WIRE_HAS_VERSION : 0);
+
+	op.version = round->version;
+	if (!image->value.at)
+		return op;
+	op.opcode = round->is_blind ? WIRE_SET : round->version ? WIRE_CAS : WIRE_ADD;
+	op.value = image->value.at;
+	op.value_size = image->value.size;
+	if (op.value == round->value && round->client_flags != 0) {
+		wire_put_u32(round->value + op.value_size, round->client_flags);
+		op.flags |= WIRE_CLIENT_FLAGS;
+		op.value_size += WIRE_CLIENT_FLAGS_SIZE;
+	}
+	if (image->ttl_ms == RESP_TTL_NONE)
+		return op;
+	/* Writing back the time that was read would add the round trip to it, at each step. */
+	if (image->has_new_ttl || step->has_old_owner)
+		resp_set_ttl(&op, RTE_MAX(image->ttl_ms, INT64_C(1)));
+	else
+		op.flags |= WIRE_KEEP_TTL;
+	return op;
+}
+
+static bool write_key(struct resp_step *step)
+{
+	const struct wire_request_op op = write_of(step);
+	struct front_host *host = step->host;
+
+	/* The key was absent and is absent again. A DELETE would remove what another client has stored since. */
+	if (op.opcode == WIRE_DELETE && step->round.version == 0 && !step->round.is_blind)
+		return finish_round(step, CORE_ANSWERED, WIRE_OK);
+	if (core_client_fits(host->client, &op))
+		return ask(step, &step->round.question, op) ? go_to(step, STEP_STORING)
+							    : starve(step);
+	if (!make_parts(step))
+		return lack_memory(step, 0);
+	if (core_transfer_write(step->round.parts, &op, host->uploads, FRONT_UPLOADS_MAX,
+				host->core->now_ms + FRONT_TRANSFER_MS_MAX))
+		return go_to(step, STEP_WRITE_PARTS);
+	resp_room_free(host, step->round.parts);
+	step->round.parts = NULL;
+	return starve(step);
+}
+
+static bool end_writing(struct resp_step *step, uint8_t outcome, uint8_t status)
+{
+	front_count(&step->host->counters[FRONT_RESP], RESP_COUNT_STEP_WRITES);
+	if (outcome != CORE_ANSWERED)
+		return finish_round(step, outcome, status);
+	if (status == WIRE_UNSUPPORTED && !step->has_old_owner) {
+		step->has_old_owner = true;
+		return end_round(step);
+	}
+	if (status == WIRE_NOT_FOUND && step->round.is_blind)
+		status = WIRE_OK;
+	if (status == WIRE_NOT_FOUND || status == WIRE_EXISTS_ALREADY ||
+	    status == WIRE_VERSION_MISMATCH)
+		return meet_conflict(step);
+	return finish_round(step, outcome, status);
+}
+
+/* ---- all steps ---- */
+
+static bool go_on(struct resp_step *step)
+{
+	const struct round *round = &step->round;
+
+	switch (step->state) {
+	case STEP_BEGIN:
+		return begin(step);
+	case STEP_READ:
+		return !round->question.parcel && core_client_is_full(step->host->client)
+			       ? starve(step)
+			       : read_key(step);
+	case STEP_READ_PARTS:
+		return read_parts(step);
+	case STEP_RUN:
+		return run(step);
+	case STEP_WRITE:
+		return write_key(step);
+	case STEP_STORING:
+		return !is_open(&round->question) &&
+		       end_writing(step, round->question.outcome, round->question.reply.status);
+	case STEP_WRITE_PARTS:
+		return move_parts(step) &&
+		       end_writing(step, round->parts->outcome, round->parts->machine.status);
+	}
+	return false;
+}
+
+static struct resp_step **find(const struct front_host *host, uint32_t hash, struct resp_word key)
+{
+	struct resp_step **link = &resp_host_of(host)->steps[hash % RESP_STEP_BUCKETS];
+
+	while (*link &&
+	       resp_word_compare(key, (struct resp_word){ (*link)->key, (*link)->key_size }) != 0)
+		link = &(*link)->next;
+	return link;
+}
+
+static uint8_t take_answer(void *context, struct core_question *question)
+{
+	(void)question;
+	make_ready(context);
+	return 0;
+}
+
+void resp_step_join(struct resp_entry *entry, struct resp_word key)
+{
+	struct front_session *front = &resp_session_of(entry)->front;
+	struct resp_step **link = find(front->host, entry->front.hash, key);
+	struct resp_step *step = *link ? *link : malloc(sizeof(*step));
+
+	if (!step) {
+		set_replies(entry, resp_no_room());
+		entry->is_done = true;
+		return;
+	}
+	if (!*link) {
+		*step = (struct resp_step){ .asker = { take_answer },
+					    .host = front->host,
+					    .hash = entry->front.hash,
+					    .key_size = (uint16_t)key.size };
+		memcpy(step->key, key.at, key.size);
+		*link = step;
+		make_ready(step);
+	}
+	entry->end_ms = front->host->core->now_ms + CORE_CLIENT_DEADLINE_MS;
+	entry->next_in_step = NULL;
+	*(step->first ? &step->last->next_in_step : &step->first) = entry;
+	step->last = entry;
+	front->open_count++;
+}
+
+void resp_steps_run(struct front_host *host)
+{
+	struct resp_host *state = resp_host_of(host);
+
+	for (uint32_t pass = 0; pass < PASSES_MAX && state->ready; pass++) {
+		struct resp_step *step = state->ready;
+
+		state->ready = NULL;
+		for (struct resp_step *next; step; step = next) {
+			next = step->next_ready;
+			step->is_ready = false;
+			while (step->first && go_on(step))
+				;
+			if (step->first)
+				continue;
+			assert(!step->is_ready && step->state == STEP_BEGIN);
+			*find(host, step->hash, (struct resp_word){ step->key, step->key_size }) =
+				step->next;
+			free(step);
+		}
+		core_client_send(host->client, CORE_CLIENT_SELF);
+	}
+	host->needs_turn = state->ready != NULL;
+}
+
+void resp_steps_destroy(struct front_host *host)
+{
+	for (uint32_t i = 0; i < RESP_STEP_BUCKETS; i++) {
+		for (struct resp_step *step = resp_host_of(host)->steps[i], *next; step;
+		     step = next) {
+			next = step->next;
+			end_round(step);
+			free(step);
+		}
+	}
+}

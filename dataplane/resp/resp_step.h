@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The step makes any calls on one key atomic: it reads the key, runs them on its image, and writes that back if the key has not changed. */
+#ifndef DATAPLANE_RESP_RESP_STEP_H
+#define DATAPLANE_RESP_RESP_STEP_H
+
+#include "dataplane/resp/resp_state.h"
+
+/*      BEGIN -> READ -> [READ_PARTS] -> RUN -> WRITE -> STORING or WRITE_PARTS
+ *        ^                               |                  |
+ *        +-------------------------------+------------------+   after a conflict, and for the entries that have come since
+ *
+ * A core has one step for each key. The entries that wait when a round begins share its read and its write, so a hot key costs two round
+ * trips for many commands. A write whose outcome is unknown is never repeated.
+ */
+
+/* Bytes of a step at most. There is one for each entry at worst. */
+#define RESP_STEP_SIZE 768u
+
+/* Lets the step of the stored key carry out the entry's calls. The entry counts as open in its session until it is done. */
+void resp_step_join(struct resp_entry *entry, struct resp_word key);
+
+/* Lets the steps go on that can. */
+void resp_steps_run(struct front_host *host);
+
+/* Frees all steps of a host that ends. Their entries are not touched. */
+void resp_steps_destroy(struct front_host *host);
+
+/* Gives the entry's calls their replies for an operation that was not answered. In a cache, an entry that only reads finds its key absent. */
+void resp_calls_go_unanswered(struct resp_entry *entry, uint8_t outcome);
+
+#endif

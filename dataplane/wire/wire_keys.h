@@ -1,0 +1,77 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* KEYS: a page of the keys in the partition of the operation's key. Only nodes may ask for it. */
+#ifndef DATAPLANE_WIRE_WIRE_KEYS_H
+#define DATAPLANE_WIRE_WIRE_KEYS_H
+
+#include "dataplane/wire/wire_codec.h"
+
+/* Request:  0 slot u32 | 4 count_max u16 | 6 head_max u16 | 8 prefix
+ * OK:       0 next_slot u32 | 4 epoch u32 | 8 count u32 | 12 the keys, each behind its size as u8
+ */
+#define WIRE_KEYS_SIZE 8u
+#define WIRE_KEYS_HEAD_SIZE 12u
+/* Bytes of the keys of a page, with their sizes. */
+#define WIRE_KEYS_PAGE_SIZE_MAX 2048u
+
+struct wire_keys {
+	uint32_t slot;      /* at which the page begins */
+	uint16_t count_max; /* 0: the keys are only counted */
+	uint16_t head_max;  /* keys whose first two bytes are a higher number are left out */
+	uint32_t prefix_size;
+	const uint8_t *prefix;
+};
+
+struct wire_keys_page {
+	uint32_t next_slot; /* 0: this is the last page */
+	uint32_t epoch;     /* of the partition; at another one its keys are in other slots */
+	uint32_t count;
+	uint32_t size;
+	const uint8_t *keys;
+};
+
+/* Returns the size of the value. */
+static inline uint32_t wire_keys_write(uint8_t *value, const struct wire_keys *keys)
+{
+	wire_put_u32(value, keys->slot);
+	wire_put_u16(value + 4, keys->count_max);
+	wire_put_u16(value + 6, keys->head_max);
+	memcpy(value + WIRE_KEYS_SIZE, keys->prefix, keys->prefix_size);
+	return WIRE_KEYS_SIZE + keys->prefix_size;
+}
+
+/* 'size' is at least WIRE_KEYS_SIZE. */
+static inline struct wire_keys wire_keys_read(const uint8_t *value, uint32_t size)
+{
+	return (struct wire_keys){ wire_get_u32(value), wire_get_u16(value + 4),
+				   wire_get_u16(value + 6), size - WIRE_KEYS_SIZE,
+				   value + WIRE_KEYS_SIZE };
+}
+
+static inline void wire_keys_page_write(uint8_t *value, const struct wire_keys_page *page)
+{
+	wire_put_u32(value, page->next_slot);
+	wire_put_u32(value + 4, page->epoch);
+	wire_put_u32(value + 8, page->count);
+	memcpy(value + WIRE_KEYS_HEAD_SIZE, page->keys, page->size);
+}
+
+/* False: the reply is no page of whole keys. */
+static inline bool wire_keys_page_read(const struct wire_reply_op *reply,
+				       struct wire_keys_page *page)
+{
+	const uint8_t *value = reply->value;
+	uint32_t at = 0;
+
+	if (reply->value_size < WIRE_KEYS_HEAD_SIZE ||
+	    reply->value_size > WIRE_KEYS_HEAD_SIZE + WIRE_KEYS_PAGE_SIZE_MAX)
+		return false;
+	*page = (struct wire_keys_page){ wire_get_u32(value), wire_get_u32(value + 4),
+					 wire_get_u32(value + 8),
+					 reply->value_size - WIRE_KEYS_HEAD_SIZE,
+					 value + WIRE_KEYS_HEAD_SIZE };
+	while (at < page->size && page->keys[at] > 0 && page->keys[at] <= WIRE_KEY_SIZE_MAX)
+		at += 1u + page->keys[at];
+	return at == page->size;
+}
+
+#endif

@@ -1,0 +1,68 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# Client libraries from Debian and npm, with the settings that docs/resp.md and docs/memcached.md give. `make clients-test` installs them.
+. "$(dirname "$0")/../integration/lib.sh"
+# shellcheck source=tests/integration/resp_lib.sh
+. "$TOP/tests/integration/resp_lib.sh"
+
+export NODE_PATH=$BUILD/clients/node_modules
+STARTED=()
+
+# start_jobs ERRORS SERVERS py|php|rb|js JOB...
+start_jobs() {
+	local -A programs=([py]=python3 [php]=php [rb]=ruby [js]=node)
+	local job
+	for job in "${@:4}"; do
+		start_client "$job" python3 "$TOP/tests/clients/drive.py" "$WORK" "$job" "$1" "${programs[$3]}" "$TOP/tests/clients/jobs.$3" "$2"
+		wait_until 60 has_begun "$job"
+		STARTED+=("$job")
+	done
+}
+
+# A job loses its connection at most once, so one round may fail.
+start_redis_jobs() {
+	start_jobs 1 "$1" py django_redis redis_py
+	start_jobs 1 "$1" php php_sessions php_locked_sessions symfony laravel
+	start_jobs 1 "$1" rb rails rack_attack
+	start_jobs 1 "$1" js node_redis ioredis connect_redis keyv rate_limiter_flexible rate_limit_redis redlock
+}
+
+# start_balancer PORT: HAProxy at 127.0.0.1:16000, with the configuration of the manual.
+start_balancer() {
+	sed -n '/^    listen godwit/,/^$/p' "$TOP/docs/resp.md" |
+		sed "s/bind .*/bind 127.0.0.1:16000/; s/10\.0\.0\./127.0.0./; s/:6379/:$1/" >"$WORK/haproxy.cfg"
+	start_server haproxy 16000 /usr/sbin/haproxy -n 500 -f "$WORK/haproxy.cfg"
+}
+
+test_libraries_for_redis_work_on_one_node() {
+	net_create a
+	resp_node 1 --set storage.mode=cache
+	start_redis_jobs 127.0.0.1:6379
+	stop_clients "${STARTED[@]}"
+	start_server exporter 9121 prometheus-redis-exporter -redis.addr 127.0.0.1:6379 -web.listen-address 127.0.0.1:9121
+	expect_match "the exporter" "$(in_net a curl -s http://127.0.0.1:9121/metrics)" 'redis_keyspace_hits_total [1-9].*redis_up 1'
+}
+
+test_libraries_for_redis_work_through_moves_and_a_death() {
+	resp_cluster --set resp.several_keys=on
+	start_balancer 6379
+	start_redis_jobs 127.0.0.1:16000
+	move_and_kill "${STARTED[@]}"
+	expect_equal "commands that failed at n1" "$(counter a resp_unanswered)" 0
+	expect_match "and at n2" "$(in_net a curl -s http://127.0.0.2:7780/metrics)" 'godwit_resp_unanswered_total 0'
+}
+
+# A library with a list of servers takes some failures before it skips a dead one.
+test_libraries_for_memcached_go_on_after_a_death() {
+	local list=127.0.0.1:11211,127.0.0.2:11211,127.0.0.3:11211
+	resp_cluster
+	start_balancer 11211
+	start_jobs 50 $list rb dalli
+	start_jobs 50 $list py django_pymemcache
+	start_jobs 50 $list js memjs keyv_memcache
+	start_jobs 50 127.0.0.1:16000 py django_pylibmc bmemcached
+	start_jobs 1 127.0.0.1:16000 php memcached_sessions memcache_sessions memcached_symfony memcached_laravel
+	move_and_kill "${STARTED[@]}"
+}
+
+run_tests

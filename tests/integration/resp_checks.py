@@ -1,0 +1,170 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""What Redis' clients rely on in a cluster. Each check ends with exit code 0 if it holds, and prints what it has measured.
+
+    resp_checks.py CHECK WORK NODE...     each node is HOST:PORT
+
+A check that runs beside faults makes WORK/CHECK.ready after its first round, and ends when WORK/stop exists. The last node may die once
+WORK/killed exists.
+"""
+import itertools
+import os
+import pathlib
+import signal
+import sys
+import threading
+import time
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+
+from resp_link import Command, Link, encode
+
+CHECK, WORK, NODES = sys.argv[1], pathlib.Path(sys.argv[2]), sys.argv[3:]
+OK = b"+OK\r\n"
+HIT = "local n = redis.call('incr', KEYS[1]) if n == 1 then redis.call('pexpire', KEYS[1], ARGV[1]) end return n"
+RELEASE = "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end return 0"
+
+
+def rounds() -> Iterator[int]:
+    for number in itertools.count():
+        is_last = (WORK / "stop").exists()
+        yield number
+        (WORK / f"{CHECK}.ready").touch()
+        if is_last:
+            return
+
+
+def together(work: Callable[[Link], None]) -> bool:
+    """Runs it on eight connections. Returns whether all of them lived."""
+    def run(number: int) -> bool:
+        address = NODES[number % len(NODES)]
+        try:
+            work(Link(address))
+        except ConnectionError:
+            assert address == NODES[-1] and (WORK / "killed").exists(), f"{address} has closed a connection"
+            return False
+        return True
+    with ThreadPoolExecutor(8) as pool:
+        return all(list(pool.map(run, range(8))))
+
+
+def limiter() -> None:
+    """800 hits on a limit of 500. No two get the same count, so never more than 500 are admitted."""
+    for number in rounds():
+        counts: list[int] = []
+        if together(lambda link: counts.extend(link.number("EVAL", HIT, 1, f"limit{number}", 600000) for _ in range(100))):
+            assert sorted(counts) == list(range(1, 801)), "hits were lost"
+        assert len(set(counts)) == len(counts) >= 500, "two hits have the same count"
+    print(f"{number + 1} windows")
+
+
+def window() -> None:
+    """Hits must not move the end of a window. The quickest of 20 answers tells that end, also on a busy machine."""
+    def end_ms() -> float:
+        return link.number("PTTL", "window") + time.monotonic() * 1000
+    link = Link(NODES[0])
+    link.ask("EVAL", HIT, 1, "window", 600000)
+    first = min(end_ms() for _ in range(20))
+    for address in NODES:
+        other = Link(address)
+        assert all(other.number("EVAL", HIT, 1, "window", 1) > 1 for _ in range(800))
+    moved = min(end_ms() for _ in range(20)) - first
+    print(f"the window's end has moved by {moved:.1f} ms")
+    assert abs(moved) < 50
+
+
+def lock() -> None:
+    def contend(link: Link) -> None:
+        token = os.urandom(8)
+        for _ in range(30):
+            reply = link.ask("SET", f"lock{number}", token, "NX", "PX", 600000)
+            assert reply in (OK, b"$-1\r\n"), reply
+            if reply == OK:
+                assert held.acquire(blocking=False), "the lock has two holders"
+                holders.append(token)
+                time.sleep(0.001)
+                held.release()
+            assert link.number("EVAL", RELEASE, 1, f"lock{number}", token) == (reply == OK)
+    held = threading.Lock()
+    holders: list[bytes] = []
+    for number in rounds():
+        together(contend)
+    assert len(set(holders)) > 1
+    print(f"held {len(holders)} times")
+
+
+def fill(link: Link, count: int) -> None:
+    for first in range(0, count, 5000):
+        keys = range(first, min(first + 5000, count))
+        link.socket.sendall(b"".join(b"SET key:%d v\r\n" % key for key in keys))
+        assert link.replies.read(len(OK) * len(keys)) == OK * len(keys)
+
+
+def scan() -> None:
+    link = Link(NODES[0])
+    link.ask("SELECT", 9)
+    fill(link, 3000)
+    for number in rounds():
+        cursor, found = b"", set()
+        while cursor != b"0":
+            lines = link.ask("SCAN", cursor or 0, "COUNT", 20).split()
+            cursor = lines[2]
+            found |= set(lines[5::2])
+        assert found == {b"key:%d" % key for key in range(3000)}
+        assert link.number("DBSIZE") == 3000 and link.ask("KEYS", "*").startswith(b"*3000\r\n")
+    print(f"{number + 1} scans")
+
+
+def flush() -> None:
+    link, other = Link(NODES[0]), Link(NODES[-1])
+    link.ask("SELECT", 1)
+    fill(link, 1_000_000)
+    fill(other, 1000)
+    began = time.monotonic()
+    assert link.ask("FLUSHDB") == OK
+    print(f"FLUSHDB of a million keys took {time.monotonic() - began:.1f} s")
+    assert (link.number("DBSIZE"), other.number("DBSIZE")) == (0, 1000)
+
+
+def pipeline() -> None:
+    fill(Link(NODES[0]), 3000)
+
+
+def frozen() -> None:
+    """Freezes the process in WORK/victim. Unlimited, the wait is 2 s or more; the limit here leaves room for a busy machine."""
+    link, longest = Link(NODES[0]), 0.0
+    os.kill(int((WORK / "victim").read_text()), signal.SIGSTOP)
+    is_refused = True
+    while is_refused:
+        is_refused = False
+        for key in range(200):
+            began = time.monotonic()
+            replies = link.ask_all([["SET", key, 1], ["EVAL", HIT, 1, key, 1000], ["GET", key]])
+            longest = max(longest, time.monotonic() - began)
+            is_refused |= replies[0] != OK
+            assert replies[2].startswith(b"$"), replies
+            time.sleep(0.001)
+    print(f"the longest wait was {longest * 1000:.0f} ms")
+    assert 0.2 < longest < 1.5
+
+
+def rude() -> None:
+    """Clients that stall, do not read or vanish, beside those that together want more memory than the front has."""
+    def use_large(link: Link) -> None:
+        key = os.urandom(4)
+        assert link.ask_all([["SET", key, value], ["GET", "large"], ["GET", key], ["GETDEL", key]]) == [OK] + 3 * [encode([value])[4:]]
+    value = os.urandom(1 << 20)
+    assert Link(NODES[0]).ask("SET", "large", value) == OK
+    beginnings: list[list[Command]] = [[["GET", "large"]] * 50, [["MULTI"], ["SET", "a", value]], [["KEYS", "*"], ["GETSET", "b", 1]] * 50]
+    links = []
+    for number in range(12):
+        link = Link(NODES[0])
+        link.socket.sendall(b"".join(map(encode, beginnings[number % 3])) + b"*2\r\n$4\r\nECHO\r\n$1000000\r\n")
+        if number % 2:
+            links.append(link)
+    together(use_large)
+    many = 10000
+    assert Link(NODES[0]).ask("EXISTS", *["large", "none"] * (many // 2)) == b":%d\r\n" % (many // 2)
+
+
+if __name__ == "__main__":
+    {check.__name__: check for check in (limiter, window, lock, scan, flush, pipeline, frozen, rude)}[CHECK]()

@@ -1,0 +1,78 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Sends the same seeded pipelines to Redis and to a node, in both versions of the protocol, and compares the replies byte by byte.
+
+    resp_same.py REDIS NODE SEED PIPELINES     each server is HOST:PORT
+
+It leaves out what docs/resp.md lists under "What differs". Times to live are compared to 1,000 s, and KEYS in any order.
+"""
+import random
+import sys
+
+from resp_link import Command, Link
+
+KEYS: list[bytes] = [b"a", b"b", b"user:1", b"user:22", b"", b"\xff\x01a", b"with blank\0", b"long" * 80]
+VALUES: list[bytes | int] = [b"", b"x", b"a\r\nb\0", 0, 7, -3, b"1.5", b" 1", 2**63 - 1, -2**63, b"m" * 1390, b"l" * 20000]
+SCRIPTS = [
+    "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) else return 0 end",
+    "return {redis.call('set', KEYS[1], ARGV[1], 'NX'), redis.call('mget', KEYS[1]), redis.call('type', KEYS[1])['ok']}",
+    "return {redis.pcall('incrby', KEYS[1], 'x'), redis.call('set', KEYS[1], 10 / 2), redis.call('incr', KEYS[1]) + '1'}",
+    "return {1, -2.7, 'a', false, true, {{}}, redis.status_reply('FINE'), redis.error_reply('MY fault'), nil, 3}",
+    "return redis.call('getset', KEYS[1], #ARGV[1] .. 'x')",
+]
+
+
+def command_for(draw: random.Random, keys: list[bytes]) -> Command:
+    key, value = draw.choice(keys), draw.choice(VALUES)
+    some = draw.choices(keys, k=draw.choice([1, 2, 12]))
+    # Each time is new, so that GT and LT never compare two that differ only by the moment of their commands.
+    seconds = draw.choice([0, -1, 2**62] + 6 * [draw.randrange(1, 10**5) * 10**4])
+    times: list[Command] = [["EX", seconds], ["px", seconds * 1000], ["EXAT", 1], ["KEEPTTL"], ["PERSIST"], ["EX"], ["EX", "x"], [], []]
+    flags = draw.sample(["NX", "XX", "GET"], draw.randrange(3))
+    conditions = draw.sample(["NX", "XX", "GT", "LT", "no"], draw.choice([0, 1, 1, 2]))
+    commands: list[Command] = [
+        ["SET", key, value], ["SET", key, value, *flags, *draw.choice(times)], ["SETEX", key, seconds, value],
+        ["PSETEX", key, seconds * 1000, value], [draw.choice(["SETNX", "GETSET", "INCRBY", "DECRBY"]), key, value],
+        [draw.choice(["GET", "INCR", "DECR", "STRLEN", "TYPE", "PERSIST", "GETDEL"]), key], ["get", key],
+        [draw.choice(["MGET", "DEL", "UNLINK", "EXISTS"]), *some], ["MSET", *(word for each in some for word in (each, len(each)))],
+        ["EXPIRE", key, seconds, *conditions], ["PEXPIRE", key, seconds * 1000, *conditions], ["EXPIREAT", key, 1],
+        ["GETEX", key, *draw.choice([["PERSIST"], ["NX"], ["EX", "50000"], ["PXAT", "1"], []])],
+        ["EVAL", draw.choice(SCRIPTS), 1, key, value],
+        draw.choice([["PING"], ["PING", "a", "b"], ["ECHO", ""], ["GET"], ["MSET", "a", "b", "c"], ["EVAL", "", "2", "a"],
+                     ["EVALSHA", "0" * 40, "0"], ["SCRIPT", "LOAD", "return 1"]]),
+    ]
+    return draw.choice(commands)
+
+
+def pipeline(draw: random.Random) -> list[Command]:
+    key = draw.choice(KEYS)
+    is_watching = draw.random() < 0.5
+    commands = [command_for(draw, KEYS) for _ in range(draw.randrange(12))]
+    if is_watching:
+        commands += [["WATCH", key], [draw.choice(["GET", "DEL", "INCR"]), key]]
+    commands += [["MULTI"], *(command_for(draw, [key] if is_watching else KEYS) for _ in range(draw.randrange(5)))]
+    commands += [[draw.choice(["EXEC"] * 5 + ["DISCARD"])], ["TTL", key], ["EXISTS", *KEYS], ["DBSIZE"]]
+    others: list[Command] = [["KEYS", draw.choice(["user:*", "?", "[^a]", "*[0-2]2", "w*\\ *"])], ["SELECT", draw.choice([0, 1, 15, 16])],
+                             [draw.choice(["FLUSHDB", "FLUSHALL", "EXEC", "DISCARD", "UNWATCH"])]]
+    return commands + [draw.choice(others)]
+
+
+def comparable(command: Command, reply: bytes) -> object:
+    if command[0] == "TTL" and int(reply[1:]) > 0:
+        return round(int(reply[1:]), -3)
+    return sorted(reply.split(b"\r\n")) if command[0] == "KEYS" else reply
+
+
+def main(redis: str, node: str, seed: str, pipelines: str) -> None:
+    draw = random.Random(seed)
+    links = Link(redis), Link(node)
+    for number in range(int(pipelines)):
+        commands = pipeline(draw)
+        theirs, ours = (link.ask_all([["HELLO", 2 + number % 2], *commands])[1:] for link in links)
+        for command, expected, reply in zip(commands, theirs, ours):
+            if comparable(command, expected) != comparable(command, reply):
+                shown = [[f"{word!r:.40}" for word in each] for each in commands]
+                sys.exit(f"pipeline {number}: {shown}\n{command!r:.200}\nRedis: {expected!r:.400}\nnode:  {reply!r:.400}")
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])

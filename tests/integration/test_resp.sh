@@ -1,0 +1,107 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# Redis' protocol, by Redis' own tools and beside Debian's own server. tests/clients/ has the client libraries.
+. "$(dirname "$0")/lib.sh"
+# shellcheck source=tests/integration/resp_lib.sh
+. "$(dirname "$0")/resp_lib.sh"
+
+NODES=(127.0.0.{1,2,3}:6379)
+
+cli() {
+	in_net a timeout 60 redis-cli "$@" 2>&1
+}
+
+# holds CHECK NODE...
+holds() {
+	in_net a python3 "$HERE/resp_checks.py" "$1" "$WORK" "${@:2}" >"$WORK/said" 2>&1 || fail "$(cat "$WORK/said")"
+	sed 's/^/# /' "$WORK/said"
+}
+
+# compare_with_redis NODE PIPELINES
+compare_with_redis() {
+	start_server redis 6390 redis-server --port 6390 --bind 127.0.0.1 --save '' --dir "$WORK"
+	in_net a python3 "$HERE/resp_same.py" 127.0.0.1:6390 "$1" "${SEED:-1}" "${PIPELINES:-$2}" >"$WORK/same" 2>&1 || fail "$(cat "$WORK/same")"
+}
+
+test_the_same_commands_get_the_same_replies() {
+	net_create a
+	resp_node 1 --set resp.several_keys=on
+	compare_with_redis "${NODES[0]}" 300
+	node_stop a/1
+}
+
+test_a_cluster_gives_the_same_replies() {
+	resp_cluster --set resp.several_keys=on
+	compare_with_redis "${NODES[1]}" 600
+}
+
+test_the_tools_of_redis_work() {
+	net_create a
+	node_start a --set data.port.kind=socket --set storage.mode=cache --set "resp.listen=6379,$WORK/r.sock"
+	wait_until 10 logged a 'resp: clients can connect.*r.sock'
+	expect_match "--pipe" "$(printf 'SET k%s hello\r\n' {1..500} | cli --pipe)" 'errors: 0, replies: 500'
+	expect_equal "--scan" "$(cli -s "$WORK/r.sock" --scan --pattern 'k1??' | sort -u | wc -l)" 100
+	expect_match "--bigkeys" "$(cli --bigkeys)" '500 strings with 2500 bytes'
+	expect_match "--stat" "$(in_net a timeout 60 stdbuf -oL redis-cli --stat -i 0.05 | head -n 3)" $'\n500 '
+	expect_equal "an item for other clients" "$(ctl a get k7)" hello
+	expect_equal "GET" "$(cli -3 get k7)" hello
+	expect_match "metrics" "$(in_net a curl -s http://127.0.0.1:7780/metrics)" 'godwit_resp_get_hits_total 1'
+	expect_match "status" "$(ctl a -o json status)" '"resp": "127.0.0.1:6379,'
+	expect_equal "benchmarks" "$(in_net a redis-benchmark -n 500 -t ping,set,get,incr,mset --csv 2>/dev/null | grep -c '^"[A-Z]')" 6
+	expect_equal "increments" "$(cli get counter:__rand_int__)" 500
+	expect_match "a hash" "$(cli hset a b c)" "unknown command 'hset'.* no hashes"
+	node_stop a
+}
+
+test_options_decide_who_may_do_what() {
+	net_create a
+	expect_equal "exit code" "$(code_of in_net a "$GODWITD" --check-config --set resp.listen=0.0.0.0)" 2
+	expect_match "message" "$(cat "$WORK/output")" 'resp.listen: expected loopback .* memcached.allow'
+	expect_equal "exit code" "$(code_of in_net a "$GODWITD" --check-config --set resp.listen=6379 --set memcached.listen=6379)" 2
+	ip -n "$(net_name a)" address add 10.9.0.1/24 dev lo
+	resp_node 1 --set resp.listen=0.0.0.0 --set memcached.allow=10.9.0.0/24
+	expect_match "a script from elsewhere" "$(printf 'EVAL "return 7" 0\nQUIT\n' | in_net a nc -s 10.9.0.2 10.9.0.1 6379)" '^-NOPERM'
+	expect_equal "a script from this host" "$(cli -h 10.9.0.1 eval 'return 7' 0)" 7
+	expect_match "MSET in a store" "$(cli mset a 1 b 2)" 'CROSSSLOT .* resp.several_keys'
+	node_stop a/1
+	(umask 077 && echo default:secret >"$WORK/users")
+	resp_node 1 --set memcached.password_file="$WORK/users" --set resp.scripts=off
+	expect_match "without a password" "$(cli get a)" NOAUTH
+	expect_match "with one" "$(REDISCLI_AUTH=secret cli eval 'return 7' 0)" 'switched off by resp.scripts'
+}
+
+test_rude_clients_harm_nobody() {
+	net_create a
+	resp_node 1 --set data.workers=1
+	holds rude "${NODES[0]}"
+	node_stop a/1
+}
+
+test_limiters_locks_and_scans_hold_through_moves_and_a_death() {
+	local check
+	resp_cluster
+	holds window "${NODES[@]}"
+	for check in limiter lock scan; do
+		start_client $check python3 "$HERE/resp_checks.py" $check "$WORK" "${NODES[@]}"
+	done
+	move_and_kill limiter lock scan
+}
+
+test_a_million_keys_are_flushed_and_others_stay() {
+	resp_cluster --set storage.memory=256M --set data.workers=1
+	holds flush "${NODES[@]}"
+}
+
+test_a_cache_packs_writes_and_does_not_wait_for_a_frozen_node() {
+	local datagrams
+	prefer_this_case
+	resp_cluster --set storage.mode=cache --set data.workers=1 --set memcached.threads=0
+	wait_until 20 in_net a python3 "$HERE/resp_checks.py" pipeline "$WORK" "${NODES[0]}"
+	datagrams=$(($(counter a forwards_sent) * 2 * 3000 / $(counter a resp_commands)))
+	echo "# 3,000 SETs took $datagrams datagrams to their owners and back"
+	expect_at_most "datagrams" $datagrams 300
+	node_pid a/3 >"$WORK/victim"
+	holds frozen "${NODES[0]}"
+}
+
+run_tests

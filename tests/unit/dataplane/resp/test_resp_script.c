@@ -1,0 +1,157 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Scripts: what they can do, who may run them, and each of their limits. */
+#include "tests/unit/dataplane/resp/resp_story.h"
+
+#define WRITE "redis.call('set', KEYS[1], 'new') "
+
+/* Runs a script that writes first. It must fail with this error, and write nothing. */
+static void check_stopped(struct story *story, const char *script, const char *error)
+{
+	check(story, text("EVAL \"" WRITE "%s\" 1 k\n", script), error);
+	check(story, "GET k\n", "$-1 ");
+}
+
+static void values_pass_between_lua_and_commands(void)
+{
+	struct story *story = begin(2, 1);
+
+	check(story,
+	      "EVAL \"redis.call('set', KEYS[1], ARGV[1] / 2, unpack(ARGV, 2)) return "
+	      "{redis.call('incr', KEYS[1]), 2.9, false, {true}, nil, 1}\" 1 k 10 EX 7\nTTL k\n",
+	      "*4 :6 :2 $-1 *1 :1 :7 ");
+	check(story, "EVAL \"" WRITE "return redis.pcall('incr', KEYS[1])\" 1 k\nGET k\n",
+	      "-ERR value is not ~ $3 new ");
+	check(story, "EVAL \"return redis.status_reply('a\\\\r\\\\nb')\" 0\n", "+a  b ");
+	end(story);
+}
+
+static void a_script_has_one_key(void)
+{
+	struct story *story = begin(1, 1);
+
+	check_stopped(story, "redis.pcall('get', 'other')", "-CROSSSLOT ~");
+	check_stopped(story, "redis.call('flushall')", "-ERR a script may call only ~");
+	check_stopped(story, "redis.call('hset', KEYS[1], 1, 2)", "-ERR unknown command ~");
+	check(story, "EVAL '' 2 a b\nEVAL \"redis.call('get', 'a')\" 0\n",
+	      "-CROSSSLOT ~-CROSSSLOT ~");
+	end(story);
+}
+
+static void instructions_are_limited(void)
+{
+	struct story *story = begin(1, 1);
+
+	check(story, "EVAL 'for i = 1, 9000 do end return 1' 0\n", ":1 ");
+	check_stopped(story, "for i = 1, 11000 do end", "-ERR ~more than 10000 instructions ");
+	CU_ASSERT_EQUAL(story->front.counters->values[RESP_COUNT_SCRIPTS_STOPPED], 1);
+	end(story);
+}
+
+static void time_is_limited(void)
+{
+	struct story *story = begin(1, 1);
+
+	check_stopped(
+		story,
+		"local s = '1' for i = 1, 19 do s = s .. s end for i = 1, 500 do tonumber(s) end",
+		"-ERR ~more than 2 ms ");
+	end(story);
+}
+
+/* One instruction asks for all of it, so that the time does not run out first. */
+static void memory_is_limited(void)
+{
+	struct story *story = begin(1, 1);
+	const char *script = "local s = redis.call('getdel', KEYS[1]) return "
+			     "#(s..s..s..s..s..s..s..s..s..s..s..s..s..s..s..s..s..s..s..s..s..s.."
+			     "s..s..s..s..s..s)";
+
+	check(story, set_large("k", 200000), "+OK ");
+	check(story, text("EVAL \"%s\" 1 k\nSTRLEN k\n", script), "-ERR ~bytes of memory :200000 ");
+	end(story);
+}
+
+static void replies_are_limited(void)
+{
+	struct story *story = begin(1, 1);
+
+	check_stopped(story, "local t = {} t[1] = t return t", "-ERR ~too deeply nested ");
+	check_stopped(story, "local t = 1 for i = 1, 7 do t = {t, t, t, t, t} end return t",
+		      "-ERR ~too large~");
+	check_stopped(story, "unpack({}, 1, 1001)", "-ERR ~at most 1000 values ");
+	end(story);
+}
+
+static void sources_are_limited_in_size_and_number(void)
+{
+	struct story *story = begin(1, 1);
+	const char *digest = "e0e1f9fabfc9d4800c877a703b823ac0578ff8db";
+
+	check(story, text("*3\r\n$4\r\nEVAL\r\n$16384\r\n%16384s\r\n$1\r\n0\r\n", ""), "$-1 ");
+	check(story, text("*3\r\n$4\r\nEVAL\r\n$16385\r\n%16385s\r\n$1\r\n0\r\n", ""),
+	      "-ERR ~16384 bytes ");
+	for (uint32_t i = 1; i <= RESP_SCRIPTS_MAX; i++)
+		check(story, text("SCRIPT LOAD 'return %u'\n", i), "$40 ~");
+	/* Another thread has not compiled it yet. */
+	resp_sandbox_reset(&resp_host_of(&story->host)->sandbox);
+	check(story, text("EVALSHA %s 0\nEVAL 'return 0' 0\nSCRIPT EXISTS %s\n", digest, digest),
+	      ":1 :0 *1 :0 ");
+	check(story, text("SCRIPT FLUSH\nEVALSHA %s 1 k\n", digest), "+OK -NOSCRIPT ~");
+	end(story);
+}
+
+static void a_script_reaches_nothing_and_leaves_nothing(void)
+{
+	struct story *story = begin(1, 1);
+	static const char *const names[] = { "string",        "table",  "os",    "io",
+					     "load",          "dofile", "pcall", "setmetatable",
+					     "getmetatable",  "rawset", "_G",    "print",
+					     "collectgarbage" };
+
+	for (size_t i = 0; i < RTE_DIM(names); i++)
+		check(story, text("EVAL 'return %s' 0\n", names[i]), "-ERR ~scripts have no ~");
+	check_stopped(story, "return ('a'):rep(3)", "-ERR ~attempt to index a string~");
+	check_stopped(story, "x = 1", "-ERR ~readonly~");
+	check_stopped(story, "redis.call = 1", "-ERR ~readonly~");
+	check_stopped(story, "math.floor = 1", "-ERR ~readonly~");
+	check(story, "EVAL \"\\x1bLua\" 0\n", "-ERR ~attempt to load a binary chunk~");
+	for (int i = 0; i < 2; i++)
+		check(story, "EVAL 'local n = #ARGV _ENV = nil return n' 0\n", ":0 ");
+	end(story);
+}
+
+static void strangers_may_not_run_scripts(void)
+{
+	struct story *story = begin(1, 1);
+
+	story->front.server = front_client_of(0x0a000001, 6379);
+	story->front.client = front_client_of(0x0a000001, 40000);
+	check(story, "EVAL 'return 1' 0\n", ":1 ");
+	story->front.client = front_client_of(0x0a000002, 40000);
+	check(story, "EVAL 'return 1' 0\nSCRIPT LOAD ''\nMULTI\nEVALSHA a 1 k\nEXEC\n",
+	      "-NOPERM ~-NOPERM ~*1 -NOPERM ~");
+	story->front.is_known = true;
+	check(story, "EVAL 'return 1' 0\n", ":1 ");
+	settings_of(story)->lets_trusted_script = false;
+	check(story, "EVAL 'return 1' 0\n", "-NOPERM scripts are switched off~");
+	end(story);
+}
+
+int main(void)
+{
+	static const struct unit_test tests[] = {
+		UNIT_TEST(values_pass_between_lua_and_commands),
+		UNIT_TEST(a_script_has_one_key),
+		UNIT_TEST(instructions_are_limited),
+		UNIT_TEST(time_is_limited),
+		UNIT_TEST(memory_is_limited),
+		UNIT_TEST(replies_are_limited),
+		UNIT_TEST(sources_are_limited_in_size_and_number),
+		UNIT_TEST(a_script_reaches_nothing_and_leaves_nothing),
+		UNIT_TEST(strangers_may_not_run_scripts),
+		{ NULL, NULL },
+	};
+
+	unit_eal_init();
+	return unit_run("resp_script", tests);
+}

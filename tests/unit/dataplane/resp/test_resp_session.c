@@ -1,0 +1,328 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Whole conversations without sockets: commands, transactions, lists of keys, and what is refused. */
+#include "tests/unit/dataplane/resp/resp_story.h"
+
+static void commands_may_come_byte_by_byte(void)
+{
+	struct story *story = begin(3, 2);
+	const char *input = "*3\r\n$3\r\nsEt\r\n$0\r\n\r\n$4\r\na\r\nb\r\n*0\r\n\r\nGET ''\r\nECHO "
+			    "\"\\x41 \\\"\"\n";
+
+	for (const char *at = input; *at; at++)
+		send_all(story, at, 1);
+	expect(story, "+OK\r\n$4\r\na\r\nb\r\n$3\r\nA \"\r\n");
+	end(story);
+}
+
+/* A second call on the key makes a transaction run on an image. */
+static void shortcuts_do_what_images_do(void)
+{
+	struct story *story = begin(2, 1);
+	static const char *const states[] = { "DEL k", "SET k 5", "SET k 007 PX 7000",
+					      "SET k x EX 9", "SET k 9223372036854775807" };
+	static const char *const commands[] = { "GET k",
+						"EXISTS k",
+						"TYPE k",
+						"TTL k",
+						"PTTL k",
+						"DEL k",
+						"SET k v",
+						"SET k v NX PX 30",
+						"SET k v XX",
+						"SETNX k v",
+						"SETEX k 5000000 v",
+						"INCR k",
+						"DECRBY k 9",
+						"EXPIRE k 4",
+						"PEXPIRE k -1",
+						"EXPIREAT k 1",
+						"GETEX k PX 50",
+						"MGET k",
+						"MSET k v" };
+	char direct[256];
+
+	for (size_t i = 0; i < RTE_DIM(states) * RTE_DIM(commands); i++) {
+		const char *state = states[i % RTE_DIM(states)],
+			   *command = commands[i / RTE_DIM(states)];
+
+		replies_to(story, text("%s\n", state));
+		snprintf(direct, sizeof(direct), "+OK +QUEUED +QUEUED *2 %.200s",
+			 replies_to(story, text("EXISTS k\n%s\nGET k\nPTTL k\n", command)));
+		replies_to(story, text("%s\n", state));
+		check(story, text("MULTI\nEXISTS k\n%s\nEXEC\nGET k\nPTTL k\n", command), direct);
+	}
+	CU_ASSERT(story->front.counters->values[RESP_COUNT_STEP_WRITES] > 40);
+	end(story);
+}
+
+static void a_reply_has_the_version_of_its_command(void)
+{
+	struct story *story = begin(2, 1);
+
+	check(story, "GET k\nHELLO 3\nGET k\nHELLO 4\nHELLO 2\nGET k\n",
+	      "$-1 %7 ~standalone~*0 _ -NOPROTO ~*14 ~*0 $-1 ");
+	end(story);
+}
+
+static void large_values_come_whole_and_keep_their_order(void)
+{
+	struct story *story = begin(2, 2);
+
+	for (int size = 1300; size < 500000; size = size * 3 / 2) {
+		check(story, set_large("k", size), "+OK ");
+		check(story,
+		      "GET k\nEXPIRE k 9 NX\nGETEX k EX 5\nTTL k\nMGET k n\nSET k x\nGET k\n",
+		      text("$%d %0*d :1 $%d %0*d :5 *2 $%d %0*d $-1 +OK $1 x ", size, size, 7, size,
+			   size, 7, size, size, 7));
+	}
+	end(story);
+}
+
+static void what_is_too_large_is_skipped_and_changes_nothing(void)
+{
+	struct story *story = begin(1, 1);
+
+	story->host.large_size_max = 0;
+	check(story, "SET k old\n", "+OK ");
+	check(story, "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$2000000\r\n", "");
+	CU_ASSERT_EQUAL(story->host.large_size, 0);
+	check(story, text("%02000000d\r\nGET k\n", 1), "-ERR string exceeds ~) $3 old ");
+	check(story, "*5\r\n$3\r\nDEL\r\n", "");
+	for (int i = 0; i < 3; i++)
+		check(story, text("$1000000\r\n%01000000d\r\n", 1), "");
+	check(story, "$1\r\nk\r\nGET k\n", "-OOM ~ $3 old ");
+	check(story, set_large("k", 1000000), "+OK ");
+	check(story, "MGET k k k k k k k k k k\nSTRLEN k\n", "-OOM ~ :1000000 ");
+	end(story);
+}
+
+static void a_broken_protocol_ends_the_session(void)
+{
+	const char *const inputs[] = { "*1048577\r\n",
+				       "*-1\r\n",
+				       "*1\r\n$536870913\r\n",
+				       "*1\r\n$99999999999999999999\r\n",
+				       "*1\r\n*1\r\n",
+				       "*1\r\n$1\r\nabc",
+				       "*1\n",
+				       "GET \"a\n",
+				       text("%020000d", 1) };
+
+	for (size_t i = 0; i < RTE_DIM(inputs); i++) {
+		struct story *story = begin(1, 1);
+
+		check(story, inputs[i], "-ERR Protocol error: ~");
+		CU_ASSERT(story->front.is_over);
+		end(story);
+	}
+}
+
+static void the_body_of_a_web_request_is_no_command(void)
+{
+	struct story *story = begin(1, 1);
+
+	check(story, "PUT / HTTP/1.1\r\nHost: localhost\r\n\r\nPING\r\n",
+	      "-ERR unknown command 'PUT'~ +OK ");
+	CU_ASSERT(story->front.is_over);
+	end(story);
+}
+
+static void only_users_get_in(void)
+{
+	struct story *story = begin(1, 1);
+	static const struct front_users users = {
+		.count = 2, .items = { { 11, "user secret" }, { 12, "default word" } }
+	};
+
+	story->users = &users;
+	check(story, "GET k\nHELLO 3\nAUTH secret\nHELLO 3 AUTH user word\nMULTI\n",
+	      "-NOAUTH ~-NOAUTH ~-WRONGPASS ~-WRONGPASS ~-NOAUTH ~");
+	check(story, "AUTH word\nGET k\n", "+OK $-1 ");
+	story->front.is_known = false;
+	check(story, "HELLO 3 AUTH user secret SETNAME me\nCLIENT GETNAME\n", "%7 ~*0 $2 me ");
+	story->front.is_known = false;
+	check(story, "*2\r\n$4\r\nAUTH\r\n$500000\r\n", "-NOAUTH ~");
+	CU_ASSERT(story->front.is_over && story->host.large_size == 0);
+	end(story);
+}
+
+static void several_keys_need_the_option(void)
+{
+	struct story *story = begin(3, 1);
+
+	check(story, "MSET a 1 b 2\nMULTI\nINCR a\nINCR b\nEXEC\nEXISTS a b\n",
+	      "-CROSSSLOT ~resp.several_keys~+QUEUED -CROSSSLOT ~ :0 ");
+	settings_of(story)->allows_several_keys = true;
+	check(story, "MSET a 1 b 2\nMULTI\nINCR a\nPING\nMGET b a\nDEL a b c\nEXEC\n",
+	      "+OK +OK ~ *4 :2 +PONG *2 $1 2 $1 2 :2 ");
+	check(story, "WATCH a\nMULTI\nINCR b\nEXEC\nWATCH a b\nMULTI\nINCR b\nEXEC\nGET b\n",
+	      "+OK +OK +QUEUED -CROSSSLOT ~-CROSSSLOT ~-EXECABORT ~ $-1 ");
+	end(story);
+}
+
+static void a_transaction_has_limits(void)
+{
+	struct story *story = begin(1, 1);
+
+	story->host.large_size_max = 1u << 30;
+	check(story, "MULTI\n", "+OK ");
+	for (uint32_t i = 0; i < RESP_QUEUED_MAX / 4; i++)
+		check(story, "INCR k\nINCR k\nINCR k\nINCR k\n",
+		      "+QUEUED +QUEUED +QUEUED +QUEUED ");
+	check(story, "INCR k\nEXEC\nGET k\nMULTI\n",
+	      "-ERR a transaction may ~-EXECABORT ~ $-1 +OK ");
+	for (uint32_t i = 0; i < RESP_QUEUED_SCRIPTS_MAX; i++)
+		check(story, "EVAL '' 0\n", "+QUEUED ");
+	check(story, "EVAL '' 0\nEXEC\nMULTI\nSELECT 1\nEXEC\n",
+	      "-ERR a transaction may ~-EXECABORT ~'select'~-EXECABORT ~");
+	end(story);
+}
+
+static void a_cache_misses_but_no_write_pretends(void)
+{
+	struct story *story = begin(1, 1);
+	uint32_t partition = wire_partition_of("k", 1, UNIT_CLUSTER_PARTITIONS);
+
+	unit_cluster_agree(&story->cluster, partition, WIRE_MAP_NO_OWNER, 3);
+	story->cluster.nodes[0].route->is_lost[partition] = true;
+	check(story, "GET k\nMGET a k\nDBSIZE\nDEL a b c k\nFLUSHALL\n",
+	      "-TRYAGAIN ~-TRYAGAIN ~-TRYAGAIN ~-ERR may be ~-ERR may be ~");
+	story->cluster.nodes[0].route->is_cache = true;
+	check(story, "GET k\nSTRLEN k\nTTL k\nSET k v NX\nGETDEL k\nWATCH k\nMULTI\nEXEC\n",
+	      "$-1 :0 :-2 -TRYAGAIN ~-TRYAGAIN ~-TRYAGAIN ~-EXECABORT ~");
+	end(story);
+}
+
+/* ---- all keys ---- */
+
+static void databases_and_long_keys_are_apart(void)
+{
+	struct story *story = begin(3, 2);
+
+	check(story, "SET a 0\nSET \"\\xff\\x01a\" 0\nSELECT 1\nGET a\nSET a 1\nKEYS *\n",
+	      "+OK +OK +OK $-1 +OK *1 $1 a ");
+	check(story, text("SET %0300d x\nSET %0300d y\nGET %0300d\nDBSIZE\n", 1, 2, 1),
+	      "+OK +OK $1 x :3 ");
+	check(story, "FLUSHDB\nDBSIZE\nSELECT 0\nDBSIZE\nKEYS ??a\nFLUSHALL\nDBSIZE\n",
+	      "+OK :0 +OK :2 *1 $3 \377\001a +OK :0 ");
+	end(story);
+}
+
+static void options_forbid_flushing_and_listing(void)
+{
+	struct story *story = begin(1, 1);
+
+	story->host.forbids_flush = story->host.forbids_listing = true;
+	check(story, "SET k v\nFLUSHDB\nFLUSHALL\nSCAN 0\nKEYS *\nDBSIZE\n",
+	      "+OK -NOPERM ~-NOPERM ~-NOPERM ~-NOPERM ~ :1 ");
+	end(story);
+}
+
+/* The keys stand behind empty slots, which their new owner does not have. */
+static void a_scan_finds_all_keys_of_a_partition_that_moves(void)
+{
+	struct story *story = begin(2, 1);
+	const char *found;
+	uint64_t cursor;
+	char key[16];
+
+	for (uint32_t i = 0; i < 60; i++)
+		check(story, text("SET %s v\n", nth_key_in(2, i, key)), "+OK ");
+	for (uint32_t i = 0; i < 30; i++)
+		check(story, text("DEL %s\n", nth_key_in(2, i, key)), ":1 ");
+	cursor = strtoull(strchr(replies_to(story, "SCAN 0 COUNT 5\n") + 3, ' '), NULL, 10);
+	CU_ASSERT(cursor > 0 && cursor < UINT64_C(1) << 53);
+	unit_cluster_move_data(&story->cluster, 2, 0, 1, 3);
+	unit_cluster_agree(&story->cluster, 2, 1, 3);
+	found = replies_to(story, text("SCAN %" PRIu64 " COUNT 100\n", cursor));
+	CU_ASSERT(is_like(found, "*2 $1 0 *30 ~"));
+	end(story);
+}
+
+/* ---- the step ---- */
+
+static void a_step_begins_again_after_another_write(void)
+{
+	struct story *story = begin(2, 1);
+
+	check(story, "SET k 1\n", "+OK ");
+	give_text(story, "MULTI\nINCR k\nINCR k\nEXEC\n");
+	turn(story);
+	interfere(story, "SET k 10\n");
+	check(story, "GET k\nDEL k\n", "+OK +QUEUED +QUEUED *2 :11 :12 $2 12 :1 ");
+	give_text(story, "SET k mine NX GET\n");
+	turn(story);
+	interfere(story, "SET k other\n");
+	check(story, "GET k\n", "$5 other $5 other ");
+	CU_ASSERT_EQUAL(story->front.counters->values[RESP_COUNT_STEP_CONFLICTS], 2);
+	end(story);
+}
+
+static void a_watched_key_must_not_change(void)
+{
+	struct story *story = begin(2, 1);
+
+	check(story, "WATCH k\nMULTI\nSET k 1\nEXEC\nWATCH k\n", "+OK +OK +QUEUED *1 +OK +OK ");
+	give_text(story, "MULTI\nSET k 2\nEXEC\n");
+	turn(story);
+	interfere(story, "SET k 1\n");
+	check(story, "GET k\nWATCH k\nDEL k\nMULTI\nEXEC\n",
+	      "+OK +QUEUED *-1 $1 1 +OK :1 +OK *-1 ");
+	end(story);
+}
+
+static void steps_share_a_write_and_keep_the_expiry(void)
+{
+	struct story *story = begin(2, 1);
+
+	check(story, "SET k 0 PX 1000\n", "+OK ");
+	for (uint32_t i = 1; i <= 50; i++)
+		give_text(story, "SET k %u KEEPTTL\n", i);
+	turn(story);
+	unit_cluster_advance(&story->cluster, 40);
+	check(story, "GET k\nPTTL k\n", "+OK ~ $2 50 :960 ");
+	CU_ASSERT_EQUAL(story->front.counters->values[RESP_COUNT_STEP_WRITES], 1);
+	end(story);
+}
+
+static void a_write_without_an_answer_is_not_repeated(void)
+{
+	struct story *story = begin(2, 1);
+
+	give_text(story, "MULTI\nINCR k\nINCR k\nEXEC\n");
+	turn(story);
+	story->cluster.decide = silence_node_1;
+	pass_ms(story, CORE_CLIENT_SILENCE_MS + 100);
+	story->cluster.decide = NULL;
+	pass_ms(story, 500);
+	check(story, "", "+OK +QUEUED +QUEUED -ERR may be done or not~");
+	end(story);
+}
+
+int main(void)
+{
+	static const struct unit_test tests[] = {
+		UNIT_TEST(commands_may_come_byte_by_byte),
+		UNIT_TEST(shortcuts_do_what_images_do),
+		UNIT_TEST(a_reply_has_the_version_of_its_command),
+		UNIT_TEST(large_values_come_whole_and_keep_their_order),
+		UNIT_TEST(what_is_too_large_is_skipped_and_changes_nothing),
+		UNIT_TEST(a_broken_protocol_ends_the_session),
+		UNIT_TEST(the_body_of_a_web_request_is_no_command),
+		UNIT_TEST(only_users_get_in),
+		UNIT_TEST(several_keys_need_the_option),
+		UNIT_TEST(a_transaction_has_limits),
+		UNIT_TEST(a_cache_misses_but_no_write_pretends),
+		UNIT_TEST(databases_and_long_keys_are_apart),
+		UNIT_TEST(options_forbid_flushing_and_listing),
+		UNIT_TEST(a_scan_finds_all_keys_of_a_partition_that_moves),
+		UNIT_TEST(a_step_begins_again_after_another_write),
+		UNIT_TEST(a_watched_key_must_not_change),
+		UNIT_TEST(steps_share_a_write_and_keep_the_expiry),
+		UNIT_TEST(a_write_without_an_answer_is_not_repeated),
+		{ NULL, NULL },
+	};
+
+	unit_eal_init();
+	return unit_run("resp_session", tests);
+}
