@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <netinet/tcp.h>
 #include <rte_branch_prediction.h>
+#include <rte_cycles.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -14,6 +15,7 @@
 #define STALLED_MS 1000u
 /* With 'spares_kernel': bytes that a socket takes beyond what its client has room for. */
 #define UNSENT_SIZE 65536
+#define LINGER_US 100u
 
 /* ---- lists ---- */
 
@@ -381,26 +383,45 @@ static __attribute__((noinline)) bool catch_up(struct front *front, struct conne
 	return !connection->is_lost && connection->is_writable;
 }
 
+/* A pipeline whose rest is with other workers of this node is answered within microseconds. If no other client waits, the core polls for
+ * these answers, and sends all replies together. That saves a send() and a wake-up.
+ */
+static bool begin_lingering(const struct front *front, struct connection *connection)
+{
+	if (likely(connection->session.open_count < FRONT_PIPELINE_MIN) ||
+	    front->host.is_gathering || !front->core->route->serves_all || !connection->is_writable)
+		return false;
+	connection->lingers_until_tsc = rte_rdtsc() + rte_get_tsc_hz() * LINGER_US / US_PER_S;
+	return true;
+}
+
 /* Returns whether it has something to do at once. */
 static bool serve(struct front *front, struct connection *connection)
 {
 	struct front_output output = { .bytes = front->output, .size = front->step_size };
+	bool has_lingered = connection->lingers_until_tsc != 0;
 	size_t size, done;
 
+	if (unlikely(has_lingered) && connection->session.open_count > 0 &&
+	    rte_rdtsc() < connection->lingers_until_tsc)
+		return true;
+	connection->lingers_until_tsc = 0;
 	/* who does not read is not read */
-	if (unlikely(is_behind(connection)) && !catch_up(front, connection))
+	if (unlikely(is_behind(connection)) && !has_lingered && !catch_up(front, connection))
 		return connection->is_lost ||
 		       (connection->session.first && connection->session.is_starved);
 	output.used = take_held(front, &connection->output, front->output);
 	size = read_more(front, connection, take_held(front, &connection->input, front->input));
 	done = run(front, connection, size, &output);
-	if (!connection->is_lost)
+	if (!connection->is_lost &&
+	    (has_lingered || done == 0 || !begin_lingering(front, connection)))
 		write_output(front, connection, &output, false);
 	if (!connection->is_lost &&
 	    (!hold_rest(front, connection, front->input + done, size - done, &output) ||
 	     is_finished(connection)))
 		front_connection_lose(front, connection);
-	return connection->is_lost || lacks_room(connection) ||
+	return connection->is_lost || connection->lingers_until_tsc != 0 ||
+	       lacks_room(connection) ||
 	       (may_read(front, connection) && connection->is_writable && wants_input(connection));
 }
 

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "dataplane/core/core_outbox.h"
 #include "dataplane/front/front_node.h"
 
 static uint8_t pass_answer(void *context, struct core_question *question)
@@ -96,6 +97,11 @@ bool front_session_run(struct front_session *session, const uint8_t *bytes, size
 		uint32_t entry_count = session->entry_count;
 
 		*done += taken;
+		/* Other workers get their share first, so that they wake up while this one executes its own. */
+		if (open_count >= FRONT_PIPELINE_MIN && taken > 0 && !session->host->is_gathering) {
+			core_client_send(session->host->client, CORE_CLIENT_WORKERS);
+			core_outbox_flush(session->host->core);
+		}
 		if (open_count > 0 &&
 		    !(session->host->is_gathering && open_count == 1 && *done == size))
 			core_client_send(session->host->client, CORE_CLIENT_SELF);

@@ -46,6 +46,9 @@ struct front_users {
 #define FRONT_PAGE_SIZE_MAX 16384u
 #define FRONT_REPLY_SIZE_MAX 640u
 
+/* A session with so many operations on their way is worth waking other workers early, and polling for their answers. */
+#define FRONT_PIPELINE_MIN 8u
+
 struct front_output {
 	uint8_t *bytes;
 	size_t used;

@@ -33,6 +33,7 @@ struct connection {
 	bool has_ended; /* the client sends nothing more */
 	bool is_lost;   /* nor does it read */
 	bool is_listed; /* as one that is to be served */
+	uint64_t lingers_until_tsc; /* 0: it does not wait for other workers with its output */
 	struct held input;
 	struct held output;
 	uint64_t active_ms;      /* when it last sent or read something */

@@ -126,7 +126,8 @@ bool core_client_ask_alone(struct core_client *client, struct core_question *que
 uint64_t core_client_draw_token(struct core_client *client);
 
 enum core_client_whom {
-	CORE_CLIENT_SELF, /* what this worker is likely to answer at once */
+	CORE_CLIENT_SELF,    /* what this worker is likely to answer at once */
+	CORE_CLIENT_WORKERS, /* writes for the other workers of this node */
 	CORE_CLIENT_ALL,
 };
 

@@ -163,7 +163,8 @@ static void send_filled(struct core_client *client, enum core_client_whom whom)
 	for (uint32_t i = client->filling_count; i-- > 0;) {
 		uint32_t destination = client->filling[i]->destination;
 
-		if (whom == CORE_CLIENT_ALL || destination == TO_SELF)
+		if (whom == CORE_CLIENT_ALL ||
+		    destination >> 24 == (whom == CORE_CLIENT_SELF ? TO_SELF : TO_WORKER) >> 24)
 			core_client_close_parcel(client, i);
 	}
 	while (client->closed) {
