@@ -82,7 +82,9 @@ static bool add(struct resp_node *node, const struct resp_digest *digest, struct
 		node->script_count++;
 	node->oldest = (node->oldest + 1) % RESP_SCRIPTS_MAX;
 	memcpy(bytes, source.at, source.size);
-	*place = (struct resp_source){ *digest, source.size, bytes };
+	place->digest = *digest;
+	place->size = source.size;
+	place->bytes = bytes;
 	return true;
 }
 

@@ -24,14 +24,16 @@ bool resp_room_has(struct front_host *host, size_t size, enum resp_stage stage)
 
 void *resp_room_resize(struct front_host *host, void *block, size_t size)
 {
-	uint64_t *head = block ? (uint64_t *)block - 1 : NULL;
-	uint64_t before = head ? *head : 0;
+	uint64_t *old = block ? (uint64_t *)block - 1 : NULL;
+	uint64_t before = old ? *old : 0;
+	uint64_t *head;
 
-	size += sizeof(*head);
-	if (size > BLOCK_SIZE_MAX ||
-	    (size > before && !resp_room_has(host, size - before, RESP_STAGE_REPLY)))
+	if (size > BLOCK_SIZE_MAX)
 		return NULL;
-	head = realloc(head, size);
+	size += sizeof(*head);
+	if (size > before && !resp_room_has(host, size - before, RESP_STAGE_REPLY))
+		return NULL;
+	head = realloc(old, size);
 	if (!head)
 		return NULL;
 	host->large_size += size - before;

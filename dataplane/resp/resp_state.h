@@ -24,7 +24,13 @@
 struct resp_host {
 	struct resp_node *node;
 	struct resp_step *steps[RESP_STEP_BUCKETS]; /* by the hash of their keys */
-	struct resp_step *ready;                    /* steps that can go on, oldest first */
+	/* For each bucket, the key that steps wrote last, and since when they have done so without a break. */
+	struct resp_streak {
+		uint32_t hash;
+		uint64_t first_ms;
+		uint64_t last_ms;
+	} streaks[RESP_STEP_BUCKETS];
+	struct resp_step *ready; /* steps that can go on, oldest first */
 	struct resp_step *ready_last;
 	uint64_t session_count; /* since the start */
 	uint32_t flushes;       /* of the node's scripts, as the sandbox has seen them */

@@ -4,11 +4,14 @@
 
 #include <stdlib.h>
 
+#include "dataplane/front/front_node.h"
 #include "dataplane/resp/resp_script.h"
 
 #define ROUND_ENTRIES_MAX 256u
 /* A step on this core's own key needs three passes: to read, to write, and to take the answer. */
 #define PASSES_MAX 3u
+#define STREAK_MS 16u
+#define BREAK_MS 2u
 
 enum step_state {
 	STEP_BEGIN,
@@ -246,6 +249,32 @@ static bool move_parts(struct resp_step *step)
 	return false;
 }
 
+/* ---- fairness ---- */
+
+/* The core nearest to a hot key would win every conflict. So a core that has written a key without a break leaves it alone for a moment. */
+static bool takes_break(const struct resp_step *step)
+{
+	const struct front_host *host = step->host;
+	const struct resp_streak *streak =
+		&resp_host_of(host)->streaks[step->hash % RESP_STEP_BUCKETS];
+
+	return streak->hash == step->hash && streak->last_ms >= streak->first_ms + STREAK_MS &&
+	       host->core->now_ms < streak->last_ms + BREAK_MS &&
+	       (host->node->front_count > 1 || host->core->route->node_count > 1);
+}
+
+static void note_write(const struct resp_step *step)
+{
+	struct resp_streak *streak =
+		&resp_host_of(step->host)->streaks[step->hash % RESP_STEP_BUCKETS];
+	uint64_t now_ms = step->host->core->now_ms;
+
+	if (streak->hash != step->hash || now_ms >= streak->last_ms + BREAK_MS)
+		streak->first_ms = now_ms;
+	streak->hash = step->hash;
+	streak->last_ms = now_ms;
+}
+
 /* ---- reading ---- */
 
 static bool begin_parts(struct resp_step *step)
@@ -273,7 +302,7 @@ static bool begin(struct resp_step *step)
 		finish_first(step);
 		return true;
 	}
-	if (step->host->core->now_ms < step->paused_until_ms)
+	if (step->host->core->now_ms < step->paused_until_ms || takes_break(step))
 		return starve(step);
 	for (const struct resp_entry *entry = first; entry && round->count < ROUND_ENTRIES_MAX;
 	     entry = entry->next_in_step) {
@@ -475,6 +504,7 @@ static bool end_writing(struct resp_step *step, uint8_t outcome, uint8_t status)
 	if (status == WIRE_NOT_FOUND || status == WIRE_EXISTS_ALREADY ||
 	    status == WIRE_VERSION_MISMATCH)
 		return meet_conflict(step);
+	note_write(step);
 	return finish_round(step, outcome, status);
 }
 

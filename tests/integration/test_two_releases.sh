@@ -28,6 +28,17 @@ exits_with_advice() {
 	logged "$1" "$UPGRADE_ADVICE" || fail "$1 does not say how to upgrade"
 }
 
+test_redis_clients_reach_an_owner_of_the_last_release() {
+	use_release "$LAST_RELEASE"
+	net_create a
+	GODWITD=$OLD_GODWITD socket_node 1 --set cluster.bootstrap=on
+	socket_node 2 --set cluster.join=127.0.0.1:7800 --set cluster.weight=0 --set resp.listen=6379
+	wait_until 20 logged a/2 'resp: clients can connect'
+	wait_until 20 is_well a
+	expect_match "replies" "$(printf 'SET k 1 EX 7200\nSET k 2 KEEPTTL GET\nGET k\nTTL k\nDBSIZE\n' | in_net a redis-cli | xargs)" \
+		'^OK 1 2 7[0-9]{3} ERR .* finish the upgrade'
+}
+
 test_a_node_of_the_first_release_cannot_join() {
 	use_release 772d6b6
 	cluster_net_create a b

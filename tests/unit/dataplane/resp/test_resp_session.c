@@ -285,6 +285,25 @@ static void steps_share_a_write_and_keep_the_expiry(void)
 	end(story);
 }
 
+static void a_hot_key_gets_breaks_for_other_cores(void)
+{
+	struct story *story = begin(2, 1);
+	const uint64_t *writes = &story->front.counters->values[RESP_COUNT_STEP_WRITES];
+	uint32_t quiet_ms = 0;
+
+	for (uint32_t ms = 0; ms < 60; ms++) {
+		uint64_t before = *writes;
+
+		give_text(story, "GETSET k v\n");
+		for (uint32_t i = 0; i < 4; i++)
+			turn(story);
+		quiet_ms += *writes == before;
+		unit_cluster_advance(&story->cluster, 1);
+	}
+	CU_ASSERT_EQUAL(quiet_ms, 3);
+	end(story);
+}
+
 static void a_write_without_an_answer_is_not_repeated(void)
 {
 	struct story *story = begin(2, 1);
@@ -319,6 +338,7 @@ int main(void)
 		UNIT_TEST(a_step_begins_again_after_another_write),
 		UNIT_TEST(a_watched_key_must_not_change),
 		UNIT_TEST(steps_share_a_write_and_keep_the_expiry),
+		UNIT_TEST(a_hot_key_gets_breaks_for_other_cores),
 		UNIT_TEST(a_write_without_an_answer_is_not_repeated),
 		{ NULL, NULL },
 	};
