@@ -7,22 +7,22 @@
 static void print_nodes(const struct playground_site *site, uint32_t count, const pid_t *pids,
 			FILE *out)
 {
-	static const char *const heads[] = { "NODE", "STATUS-PAGE", "MEMCACHED",
-					     "DATA", ">PID",        "REDIS" };
+	static const char *const heads[] = { "NODE", "STATUS-PAGE", "MEMCACHED", "DATA", ">PID" };
 	struct table *table = table_create(heads, sizeof(heads) / sizeof(heads[0]));
 	char admin[CLIENT_PLAYGROUND_ADDRESS_SIZE], memcached[CLIENT_PLAYGROUND_ADDRESS_SIZE];
-	char data[CLIENT_PLAYGROUND_ADDRESS_SIZE], resp[CLIENT_PLAYGROUND_ADDRESS_SIZE];
+	char data[CLIENT_PLAYGROUND_ADDRESS_SIZE];
 
 	if (!table)
 		return;
 	for (uint32_t node = 0; node < count; node++)
-		table_add(table, "%c\thttp://%s/\t%s\t%s\t%d\t%s", playground_node_name(node),
+		table_add(table, "%c\thttp://%s/\t%s\t%s\t%d", playground_node_name(node),
 			  playground_site_address(site, node, PLAYGROUND_ADMIN, admin),
 			  playground_site_address(site, node, PLAYGROUND_MEMCACHED, memcached),
-			  playground_site_address(site, node, PLAYGROUND_DATA, data), pids[node],
-			  playground_site_address(site, node, PLAYGROUND_RESP, resp));
+			  playground_site_address(site, node, PLAYGROUND_DATA, data), pids[node]);
 	table_print(table, out);
 	table_destroy(table);
+	fprintf(out, "\nEach node also serves Redis' clients: redis-cli -u redis://%s\n",
+		playground_site_address(site, 0, PLAYGROUND_RESP, data));
 }
 
 /* A program that was started by its path may not be in $PATH. */

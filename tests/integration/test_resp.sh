@@ -11,6 +11,12 @@ cli() {
 	in_net a timeout 60 redis-cli "$@" 2>&1
 }
 
+# lone_node [ARGUMENT...]
+lone_node() {
+	node_start a/1 --set data.port.kind=socket --set resp.listen=6379 "$@"
+	wait_until 10 logged a/1 'resp: clients can connect'
+}
+
 # holds CHECK NODE...
 holds() {
 	in_net a python3 "$HERE/resp_checks.py" "$1" "$WORK" "${@:2}" >"$WORK/said" 2>&1 || fail "$(cat "$WORK/said")"
@@ -25,7 +31,7 @@ compare_with_redis() {
 
 test_the_same_commands_get_the_same_replies() {
 	net_create a
-	resp_node 1 --set resp.several_keys=on
+	lone_node --set data.workers=2 --set resp.several_keys=on
 	compare_with_redis "${NODES[0]}" 300
 	node_stop a/1
 }
@@ -59,20 +65,20 @@ test_options_decide_who_may_do_what() {
 	expect_match "message" "$(cat "$WORK/output")" 'resp.listen: expected loopback .* memcached.allow'
 	expect_equal "exit code" "$(code_of in_net a "$GODWITD" --check-config --set resp.listen=6379 --set memcached.listen=6379)" 2
 	ip -n "$(net_name a)" address add 10.9.0.1/24 dev lo
-	resp_node 1 --set resp.listen=0.0.0.0 --set memcached.allow=10.9.0.0/24
+	lone_node --set resp.listen=0.0.0.0 --set memcached.allow=10.9.0.0/24
 	expect_match "a script from elsewhere" "$(printf 'EVAL "return 7" 0\nQUIT\n' | in_net a nc -s 10.9.0.2 10.9.0.1 6379)" '^-NOPERM'
 	expect_equal "a script from this host" "$(cli -h 10.9.0.1 eval 'return 7' 0)" 7
 	expect_match "MSET in a store" "$(cli mset a 1 b 2)" 'CROSSSLOT .* resp.several_keys'
 	node_stop a/1
 	(umask 077 && echo default:secret >"$WORK/users")
-	resp_node 1 --set memcached.password_file="$WORK/users" --set resp.scripts=off
+	lone_node --set memcached.password_file="$WORK/users" --set resp.scripts=off
 	expect_match "without a password" "$(cli get a)" NOAUTH
 	expect_match "with one" "$(REDISCLI_AUTH=secret cli eval 'return 7' 0)" 'switched off by resp.scripts'
 }
 
 test_rude_clients_harm_nobody() {
 	net_create a
-	resp_node 1 --set data.workers=1
+	lone_node
 	holds rude "${NODES[0]}"
 	node_stop a/1
 }

@@ -69,7 +69,7 @@ test_the_columns_of_the_playground() {
 	TMPDIR=$WORK ip netns exec "$(net_name a)" "$GODWITCTL" playground --nodes 1 --copies 1 >"$(node_log a)" 2>&1 &
 	echo $! | tee "$WORK/a.pid" >>"$WORK/pids"
 	wait_until $READY_S_MAX logged a 'Ctrl-C'
-	expect_equal "heads" "$(grep -m 1 STATUS-PAGE "$(node_log a)" | xargs)" "NODE STATUS-PAGE MEMCACHED DATA PID REDIS"
+	expect_equal "heads" "$(grep -m 1 STATUS-PAGE "$(node_log a)" | xargs)" "NODE STATUS-PAGE MEMCACHED DATA PID"
 	node_signal a TERM
 	node_end a
 }
