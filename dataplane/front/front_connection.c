@@ -90,6 +90,55 @@ static bool hold(struct front *front, struct held *held, const uint8_t *bytes, s
 	return true;
 }
 
+struct spool_piece {
+	struct spool_piece *next;
+	size_t size;
+	size_t taken;
+	uint8_t bytes[];
+};
+
+static void drop_piece(struct front *front, struct spool *spool)
+{
+	struct spool_piece *piece = spool->first;
+
+	spool->first = piece->next;
+	spool->size -= sizeof(*piece) + piece->size;
+	front->held_size -= sizeof(*piece) + piece->size;
+	free(piece);
+}
+
+/* Moves up to 'room' bytes of the first piece to 'bytes'; returns how many. */
+static size_t take_piece(struct front *front, struct spool *spool, uint8_t *bytes, size_t room)
+{
+	struct spool_piece *piece = spool->first;
+	size_t size = RTE_MIN(piece->size - piece->taken, room);
+
+	memcpy(bytes, piece->bytes + piece->taken, size);
+	piece->taken += size;
+	if (piece->taken == piece->size)
+		drop_piece(front, spool);
+	return size;
+}
+
+/* False: there is no memory. */
+static bool add_piece(struct front *front, struct spool *spool, const uint8_t *bytes, size_t size)
+{
+	struct spool_piece *piece = malloc(sizeof(*piece) + size);
+
+	if (!piece)
+		return false;
+	*piece = (struct spool_piece){ .size = size };
+	memcpy(piece->bytes, bytes, size);
+	if (spool->first)
+		spool->last->next = piece;
+	else
+		spool->first = piece;
+	spool->last = piece;
+	spool->size += sizeof(*piece) + size;
+	front->held_size += sizeof(*piece) + size;
+	return true;
+}
+
 /* ---- the life of a connection ---- */
 
 static uint64_t client_of_address(const struct sockaddr_storage *address)
@@ -185,6 +234,8 @@ void front_connection_lose(struct front *front, struct connection *connection)
 	join(&front->lost, connection, front->core->now_ms);
 	drop_held(front, &connection->input);
 	drop_held(front, &connection->output);
+	while (connection->spool.first)
+		drop_piece(front, &connection->spool);
 	front_count(connection->session.counters, FRONT_COUNT_CLOSED_CONNECTIONS);
 	__atomic_sub_fetch(&front->node->connection_count, 1, __ATOMIC_RELAXED);
 	serve_later(front, connection);
@@ -205,18 +256,16 @@ static void end_lost(struct front *front, struct connection *connection)
 /* A worker that is to stop reads nothing more. */
 static bool may_read(const struct front *front, const struct connection *connection)
 {
-	return connection->is_readable && likely(front->core->command_seen == CORE_RUN);
+	return (connection->is_readable || connection->spool.first) &&
+	       likely(front->core->command_seen == CORE_RUN);
 }
 
-/* Reads behind the 'size' bytes of input that wait already; returns how many there are then. */
-static size_t read_more(struct front *front, struct connection *connection, size_t size)
+/* Receives behind the 'size' bytes of input that wait already; returns how many there are then. */
+static size_t receive(struct front *front, struct connection *connection, size_t size)
 {
 	size_t room = INPUT_SIZE - size;
-	ssize_t count_read;
+	ssize_t count_read = recv(connection->fd, front->input + size, room, 0);
 
-	if (!may_read(front, connection) || connection->session.is_over || room == 0)
-		return size;
-	count_read = recv(connection->fd, front->input + size, room, 0);
 	if (count_read > 0) {
 		connection->is_readable = (size_t)count_read == room || connection->is_shut;
 		front_count_add(connection->session.counters, FRONT_COUNT_BYTES_READ,
@@ -228,6 +277,34 @@ static size_t read_more(struct front *front, struct connection *connection, size
 		connection->has_ended = true;
 	connection->is_readable = count_read < 0 && errno == EINTR;
 	return size;
+}
+
+/* Does the same, but takes what was read ahead first. */
+static size_t read_more(struct front *front, struct connection *connection, size_t size)
+{
+	if (!may_read(front, connection) || connection->session.is_over || size == INPUT_SIZE)
+		return size;
+	if (unlikely(connection->spool.first))
+		return size + take_piece(front, &connection->spool, front->input + size,
+					 INPUT_SIZE - size);
+	return receive(front, connection, size);
+}
+
+/* A client that reads only when it has sent its whole pipeline would wait for the node, and the node for it. So its commands are taken
+ * from the socket, though not begun, while a quarter of the room for slow clients stays free. Returns whether there is more to take.
+ */
+static bool read_ahead(struct front *front, struct connection *connection)
+{
+	size_t size;
+
+	if (!connection->session.dialect->reads_ahead || !connection->is_readable ||
+	    !may_read(front, connection) ||
+	    front->held_size + INPUT_SIZE > front->held_size_max / 4 * 3)
+		return false;
+	size = receive(front, connection, 0);
+	if (size > 0 && !add_piece(front, &connection->spool, front->input, size))
+		front_connection_lose(front, connection);
+	return connection->is_readable || connection->is_lost;
 }
 
 /* Sends the first 'size' bytes of 'output', and moves the rest to its front. */
@@ -316,18 +393,19 @@ static bool is_finished(const struct connection *connection)
 
 	return (connection->has_ended || session->is_over) && wants_input(connection) &&
 	       session->open_count == 0 && connection->output.size == 0 &&
-	       (session->is_over || connection->input.size < session->need);
+	       (session->is_over ||
+		(connection->input.size < session->need && !connection->spool.first));
 }
 
 static size_t held_size_of(const struct connection *connection)
 {
-	return connection->input.size + connection->output.size;
+	return connection->input.size + connection->output.size + connection->spool.size;
 }
 
 /* Makes room for 'size' bytes of 'connection' by closing the one that holds most, if that holds as many. False: there is no room. */
 static bool make_room(struct front *front, struct connection *connection, size_t size)
 {
-	struct connection *largest = connection; /* holds nothing while it is served */
+	struct connection *largest = connection; /* holds only its spool while it is served */
 
 	if (likely(front->held_size + size <= front->held_size_max))
 		return true;
@@ -335,7 +413,7 @@ static bool make_room(struct front *front, struct connection *connection, size_t
 		if (held_size_of(other) > held_size_of(largest))
 			largest = other;
 	}
-	if (held_size_of(largest) < size)
+	if (largest == connection || held_size_of(largest) < size)
 		return false;
 	count_slow(front, largest);
 	front_connection_lose(front, largest);
@@ -406,9 +484,9 @@ static bool serve(struct front *front, struct connection *connection)
 	    rte_rdtsc() < connection->lingers_until_tsc)
 		return true;
 	connection->lingers_until_tsc = 0;
-	/* who does not read is not read */
+	/* No further command begins while the client does not read. */
 	if (unlikely(is_behind(connection)) && !has_lingered && !catch_up(front, connection))
-		return connection->is_lost ||
+		return connection->is_lost || read_ahead(front, connection) ||
 		       (connection->session.first && connection->session.is_starved);
 	output.used = take_held(front, &connection->output, front->output);
 	size = read_more(front, connection, take_held(front, &connection->input, front->input));
@@ -422,7 +500,8 @@ static bool serve(struct front *front, struct connection *connection)
 		front_connection_lose(front, connection);
 	return connection->is_lost || connection->lingers_until_tsc != 0 ||
 	       lacks_room(connection) ||
-	       (may_read(front, connection) && connection->is_writable && wants_input(connection));
+	       (connection->is_writable ? may_read(front, connection) && wants_input(connection)
+					: read_ahead(front, connection));
 }
 
 /* Those that are listed now; who is listed meanwhile comes next turn. */

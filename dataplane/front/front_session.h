@@ -96,6 +96,7 @@ struct front_dialect {
 	const char *name; /* of its options and its lines in the log */
 	enum front_dialect_index index;
 	const char *too_many; /* is sent to a connection that is one too many */
+	bool reads_ahead;     /* its clients may send a whole pipeline before they read any reply */
 	size_t session_size;  /* of its session, which begins with a front_session */
 	void (*open)(struct front_session *session);
 	/* Forgets the entries. No operation is on its way, or none will be answered. */

@@ -25,6 +25,13 @@ struct held {
 	size_t size;
 };
 
+/* Input that was read ahead, piece by piece. It follows the held input. */
+struct spool {
+	struct spool_piece *first;
+	struct spool_piece *last;
+	size_t size; /* of the pieces, with their heads */
+};
+
 struct connection {
 	int fd;
 	bool is_readable;
@@ -36,6 +43,7 @@ struct connection {
 	uint64_t lingers_until_tsc; /* 0: it does not wait for other workers with its output */
 	struct held input;
 	struct held output;
+	struct spool spool;
 	uint64_t active_ms;      /* when it last sent or read something */
 	struct connection *next; /* that is to be served */
 	struct connection *older;

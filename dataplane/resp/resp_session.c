@@ -464,6 +464,7 @@ const struct front_dialect resp_dialect = {
 	.name = "resp",
 	.index = FRONT_RESP,
 	.too_many = "-ERR max number of clients reached\r\n",
+	.reads_ahead = true,
 	.session_size = sizeof(struct resp_session),
 	.open = open_session,
 	.close = close_session,

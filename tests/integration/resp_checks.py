@@ -10,6 +10,7 @@ import itertools
 import os
 import pathlib
 import signal
+import socket
 import sys
 import threading
 import time
@@ -129,6 +130,14 @@ def pipeline() -> None:
     fill(Link(NODES[0]), 3000)
 
 
+def long_pipeline() -> None:
+    """Commands and replies are more than the sockets hold, and the client reads only after it has sent all and closed its side."""
+    link, values = Link(NODES[0]), [b"%010000d" % number for number in range(3000)]
+    link.socket.sendall(b"".join(encode(["SET", "k", value]) + b"GET k\r\n" for value in values))
+    link.socket.shutdown(socket.SHUT_WR)
+    assert link.replies.read() == b"".join(OK + encode([value])[4:] for value in values)
+
+
 def frozen() -> None:
     """Freezes the process in WORK/victim. Unlimited, the wait is 2 s or more; the limit here leaves room for a busy machine."""
     link, longest = Link(NODES[0]), 0.0
@@ -167,4 +176,4 @@ def rude() -> None:
 
 
 if __name__ == "__main__":
-    {check.__name__: check for check in (limiter, window, lock, scan, flush, pipeline, frozen, rude)}[CHECK]()
+    {check.__name__: check for check in (limiter, window, lock, scan, flush, pipeline, long_pipeline, frozen, rude)}[CHECK]()

@@ -76,6 +76,12 @@ test_options_decide_who_may_do_what() {
 	expect_match "with one" "$(REDISCLI_AUTH=secret cli eval 'return 7' 0)" 'switched off by resp.scripts'
 }
 
+test_a_client_may_send_a_long_pipeline_before_it_reads() {
+	net_create a
+	lone_node --set storage.memory=1G
+	holds long_pipeline "${NODES[0]}"
+}
+
 test_rude_clients_harm_nobody() {
 	net_create a
 	lone_node
