@@ -551,8 +551,11 @@ static bool needs_uploads_room(const struct front_host *host)
 static bool is_in_the_way(const struct connection *connection, bool ends_uploads)
 {
 	const struct front_session *session = &connection->session;
+	/* A client whose value had to wait for room has not stalled, although nothing was read from it for long. */
+	bool has_input =
+		(connection->is_readable || connection->spool.first) && !is_behind(connection);
 
-	return session->open_count == 0 &&
+	return session->open_count == 0 && !has_input &&
 	       ((ends_uploads && connection->session.dialect->is_filling(session)) ||
 		(session->first && is_behind(connection)));
 }

@@ -472,7 +472,8 @@ int main(int argc, char **argv)
 	double rate;
 
 	if (argc != 8)
-		fail("usage: memcached_load PORT udp|tcp|binary|resp get|get-each|set BATCH OUTSTANDING "
+		fail("usage: memcached_load PORT udp|tcp|binary|resp get|get-each|set BATCH "
+		     "OUTSTANDING "
 		     "KEYS SECONDS");
 	parse(&load, argv);
 	load.requests = calloc(load.outstanding, sizeof(*load.requests));

@@ -83,6 +83,7 @@ test_a_client_may_send_a_long_pipeline_before_it_reads() {
 }
 
 test_rude_clients_harm_nobody() {
+	prefer_this_case
 	net_create a
 	lone_node
 	holds rude "${NODES[0]}"
