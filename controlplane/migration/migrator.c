@@ -126,6 +126,7 @@ void migrator_destroy(struct migrator *migrator)
 {
 	if (!migrator)
 		return;
+	cluster_observe(migrator->options.cluster, (struct cluster_observer){ 0 });
 	while (migrator->jobs) {
 		struct migrator_job *job = migrator->jobs;
 
