@@ -166,6 +166,7 @@ static void see_report(struct sim *sim, struct server *server)
 		return;
 	for (uint32_t p = 0; p < sim->partition_count; p++) {
 		bool is_taken = role_of(server->node, p) == KEEPER_PROMOTING ||
+				partition_set_has(&server->node->cluster->taken, p) ||
 				(partition_map_owner(map, p) == loss->node &&
 				 (partition_map_epoch(map, p) != server->served[p] ||
 				  sim->history.fates[p].server != server->node->id));
