@@ -176,6 +176,14 @@ static bool was_gone_at_save(const struct cluster *cluster, const struct member 
 	return row && row->standing == TABLE_EXPIRED && row->version <= saved->index;
 }
 
+/* The present number of copies says nothing about the time since this node's save, if the operator has changed it since. */
+static bool may_have_had_backups(const struct cluster *cluster)
+{
+	return cluster_backups_wanted(cluster) > 0 ||
+	       (cluster_uses_table(cluster) &&
+		cluster_table_of(cluster)->copies_version > cluster->offers.saved_table.index);
+}
+
 /* A later owner may have saved newer items. With copies, so may any member that was a backup after this node's save. */
 static bool may_have_newer(const struct cluster *cluster, const struct member *member,
 			   uint32_t partition)
@@ -183,8 +191,7 @@ static bool may_have_newer(const struct cluster *cluster, const struct member *m
 	return has_trouble(member, NODE_TROUBLE_OFFERS) &&
 	       (cluster->offers.loaded_epochs[partition] <
 			partition_map_epoch(map_of(cluster), partition) ||
-		(cluster_backups_wanted(cluster) > 0 &&
-		 !was_gone_at_save(cluster, member, partition)));
+		(may_have_had_backups(cluster) && !was_gone_at_save(cluster, member, partition)));
 }
 
 const struct member *cluster_find_absent_file(const struct cluster *cluster, uint32_t partition)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Invariant 21 in scripts: all items are saved, partitions change their owners, and nodes crash. Node 0 owns all partitions at first. */
+#include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/cluster/cluster_state.h"
 #include "tests/simulation/disk_scenes.h"
 #include "controlplane/copies/keeper_state.h"
@@ -440,6 +441,44 @@ static void a_new_file_that_lacks_writes_says_so_from_the_start(void)
 	play((struct scene){ write_behind_the_scan, expect_report_after_crash, 0, false }, 1);
 }
 
+/* Only the backup of partition 0 saves the last writes. */
+static void crash_owner_and_backup(struct sim *sim)
+{
+	uint32_t backup = 1;
+
+	while (!sim_is_backup(sim->servers[backup].node, 0))
+		backup++;
+	sim->servers[0].disk->ticks_max = STUCK_TICKS;
+	set_idle(sim, false);
+	sim_run_for(sim, SECOND_US, NULL);
+	set_idle(sim, true);
+	sim_run_for(sim, SECOND_US / 5, NULL);
+	order_save(sim, backup);
+	sim_crash_node(sim, 0);
+	sim_crash_node(sim, backup);
+}
+
+static void start_owner_with_one_copy(struct sim *sim)
+{
+	char error[CLUSTER_ERROR_SIZE];
+
+	CU_ASSERT_EQUAL(cluster_set_copies(sim->servers[sim->servers[1].node ? 1 : 2].node->cluster,
+					   1, error),
+			0);
+	sim_run_for(sim, SECOND_US, NULL);
+	sim->servers[0].disk->ticks_max = sim->servers[0].disk->ticks_left = 0;
+	sim_restart_node(sim, 0);
+	sim_run_for(sim, 10 * SECOND_US, NULL);
+	CU_ASSERT_FALSE(sim_node_serves(sim->servers[0].node, 0));
+}
+
+static void a_backup_is_awaited_although_copies_were_switched_off(void)
+{
+	play((struct scene){ crash_owner_and_backup, start_owner_with_one_copy, 8 * SECOND_US,
+			     false },
+	     2);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -457,6 +496,7 @@ int main(void)
 		UNIT_TEST(a_file_that_is_saved_again_keeps_its_former_partitions),
 		UNIT_TEST(writes_during_a_save_are_reported_as_lost),
 		UNIT_TEST(a_new_file_that_lacks_writes_says_so_from_the_start),
+		UNIT_TEST(a_backup_is_awaited_although_copies_were_switched_off),
 		{ 0 },
 	};
 
