@@ -36,6 +36,19 @@ static bool takes_others(const struct partition_map *map, const struct node *nod
 	return false;
 }
 
+/* A plan by load would end the goals of the backups that still wait for their turn. */
+static bool takes_planned_backup(const struct cluster *cluster, const struct node *node)
+{
+	const struct partition_set *taken = &node->syncing_partitions;
+
+	for (uint32_t p = partition_set_next(taken, 0); p < PARTITION_COUNT_MAX;
+	     p = partition_set_next(taken, p + 1)) {
+		if (cluster_goal(cluster, p))
+			return !cluster_plan(cluster)->is_by_load;
+	}
+	return false;
+}
+
 static const char *look_at_member(const struct cluster *cluster, const struct member *member,
 				  const struct partition_set *planned)
 {
@@ -50,7 +63,8 @@ static const char *look_at_member(const struct cluster *cluster, const struct me
 	    lacks_data_network(gossip_membership(gossip), node) ||
 	    cluster_is_end_proven(cluster, &(struct node_life){ node->id, node->generation }))
 		return "a member does not serve or does not answer";
-	if (cluster_moves_left(cluster) > 0 || takes_others(gossip_map(gossip), node, planned))
+	if (cluster_moves_left(cluster) > 0 || takes_others(gossip_map(gossip), node, planned) ||
+	    takes_planned_backup(cluster, node))
 		return "other moves are under way";
 	return NULL;
 }

@@ -16,6 +16,8 @@
 /* So long after the last move, the room that members announce is current. */
 #define CALM_MS 2500u
 #define TEND_MS 500u
+/* A new leader has heard the sizes of all partitions after so long. */
+#define LEARN_MS ((LOAD_IDLE_ROW_S + 1) * UINT64_C(1000))
 /* A plan by load ends when nothing of it is under way for so long. */
 #define PATIENCE_MS 5000u
 
@@ -322,7 +324,7 @@ static void plan_by_count(struct planner *planner, uint64_t now_ms)
 		tend(planner, &traffic, is_calm, draft);
 	if (!is_calm)
 		planner->tended = 0;
-	planner->tend_at_ms = now_ms + TEND_MS;
+	planner->tend_at_ms = MAX(planner->tend_at_ms, now_ms + TEND_MS);
 	planner->copies = copies;
 	free(draft);
 }
@@ -362,6 +364,8 @@ static void watch_plan_by_load(struct planner *planner, uint64_t now_ms)
 void planner_run(struct planner *planner, uint64_t now_ms)
 {
 	watch(planner, now_ms);
+	if (cluster_raft(planner->cluster)->role != RAFT_LEADER)
+		planner->tend_at_ms = now_ms + LEARN_MS;
 	if (!cluster_may_plan(planner->cluster))
 		return;
 	if (cluster_plan(planner->cluster)->is_by_load)

@@ -126,7 +126,7 @@ static void gather_sizes(const struct cluster *cluster, struct plan_facts *facts
 		uint16_t owner = partition->now.members[0];
 
 		if (self != PLAN_NOBODY && plan_holders_have(&partition->now, self))
-			partition->size = size->own_bytes;
+			partition->size = size->own.bytes;
 		else if (now_ms < size->reported_until_ms)
 			partition->size = size->reported_bytes;
 		else if (owner != PLAN_NOBODY)
@@ -160,5 +160,5 @@ struct cluster_draft *cluster_begin_draft(const struct cluster *cluster, uint32_
 
 void cluster_note_size(struct cluster *cluster, uint32_t partition, struct room_need size)
 {
-	cluster->sizes[partition].own_bytes = size.bytes;
+	cluster->sizes[partition].own = size;
 }

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "controlplane/cluster/cluster_state.h"
+#include "controlplane/legacy/rebalancer.h"
 
 static bool is_taker(const struct member *member, uint64_t except)
 {
@@ -32,27 +33,83 @@ static const struct node *node_at(const struct cluster *cluster, const struct pl
 	return &membership_find(cluster_members(cluster), facts->members[index].id)->node;
 }
 
+/* Only the leaver's copies count. Beside release 0.2.0 a partition without backups goes where that release's plan sends it, with or without room. */
+static void let_leave(const struct cluster *cluster, struct cluster_draft *draft, uint64_t id)
+{
+	const struct rebalance_plan *old = &draft->plan.owners;
+	struct plan_facts *facts = &draft->facts;
+	uint16_t leaver = plan_find_member(facts, id);
+
+	for (uint32_t p = 0; p < facts->partition_count; p++)
+		facts->partitions[p].is_pinned =
+			leaver == PLAN_NOBODY ||
+			!plan_holders_have(&facts->partitions[p].now, leaver);
+	if (leaver == PLAN_NOBODY)
+		return;
+	facts->members[leaver].weight = 0;
+	facts->members[leaver].is_leaving = true;
+	if (cluster_uses_table(cluster) || facts->copies > 1)
+		return;
+	rebalancer_plan_leave(cluster_members(cluster), gossip_map(cluster->gossip), id,
+			      &draft->plan.owners);
+	for (const struct rebalance_move *move = old->moves; move < old->moves + old->move_count;
+	     move++) {
+		if (move->from == id)
+			facts->partitions[move->partition].aimed.members[0] =
+				plan_find_member(facts, move->to);
+	}
+}
+
+/* The items of a partition that this node does not hold count as average ones of its owner. */
+static struct room_need find_need(const struct cluster *cluster, const struct plan_facts *facts,
+				  uint32_t number)
+{
+	const struct plan_partition *partition = &facts->partitions[number];
+	const struct room *room = &node_at(cluster, facts, partition->now.members[0])->health.room;
+	double part = (double)partition->size / fmax((double)room->used_bytes, 1);
+
+	if (cluster->sizes[number].own.bytes == partition->size)
+		return cluster->sizes[number].own;
+	return (struct room_need){ partition->size, (uint64_t)(part * (double)room->entries) };
+}
+
+/* A plan knows only bytes. This asks what each target will ask, so that its index counts too. */
+static struct cluster_lack replay(const struct cluster *cluster, const struct cluster_draft *draft)
+{
+	const struct plan_facts *facts = &draft->facts;
+	struct room rooms[NODE_COUNT_MAX];
+
+	for (uint32_t i = 0; i < facts->member_count; i++)
+		rooms[i] = node_at(cluster, facts, i)->health.room;
+	for (uint32_t i = 0; i < facts->partition_count * COPY_COUNT_MAX; i++) {
+		uint32_t p = i / COPY_COUNT_MAX;
+		uint16_t to = draft->plan.holders[p].members[i % COPY_COUNT_MAX];
+		enum room_limit limit;
+
+		if (to == PLAN_NOBODY || facts->partitions[p].size == 0 ||
+		    plan_holders_have(&facts->partitions[p].now, to))
+			continue;
+		limit = room_take(&rooms[to], find_need(cluster, facts, p),
+				  cluster_room_use(facts->copies));
+		if (limit != ROOM_NO_LIMIT)
+			return (struct cluster_lack){ node_at(cluster, facts, to), limit };
+	}
+	return (struct cluster_lack){ 0 };
+}
+
 /* 'leaver' may be NULL. */
 static struct cluster_lack find_lack(const struct cluster *cluster, const struct node *leaver,
 				     uint32_t backups)
 {
 	struct cluster_draft *draft = cluster_begin_draft(cluster, 1 + backups);
 	struct cluster_lack lack = { 0 };
-	uint16_t index;
 
 	if (!draft)
 		return lack;
-	index = leaver ? plan_find_member(&draft->facts, leaver->id) : PLAN_NOBODY;
-	if (index != PLAN_NOBODY) {
-		draft->facts.members[index].weight = 0;
-		draft->facts.members[index].is_leaving = true;
-	}
-	index = plan_find_lacking(&draft->facts);
-	if (index != PLAN_NOBODY) {
-		lack.node = node_at(cluster, &draft->facts, index);
-		lack.limit = room_first_limit(&lack.node->health.room,
-					      cluster_room_use(1 + backups), NULL);
-	}
+	if (leaver)
+		let_leave(cluster, draft, leaver->id);
+	plan_place(&draft->plan, &draft->facts);
+	lack = replay(cluster, draft);
 	free(draft);
 	return lack;
 }
@@ -128,7 +185,7 @@ const struct node *cluster_find_without_share(const struct cluster *cluster)
 {
 	struct cluster_draft *draft =
 		cluster_begin_draft(cluster, 1 + cluster_backups_wanted(cluster));
-	bool owns[NODE_COUNT_MAX] = { false };
+	bool owns[NODE_COUNT_MAX] = { false }, is_any_idle = false;
 	const struct node *found = NULL;
 
 	if (!draft)
@@ -137,8 +194,11 @@ const struct node *cluster_find_without_share(const struct cluster *cluster)
 		if (draft->facts.partitions[p].now.members[0] != PLAN_NOBODY)
 			owns[draft->facts.partitions[p].now.members[0]] = true;
 	}
-	plan_make(&draft->plan, &draft->facts);
-	for (uint32_t i = 0; i < draft->plan.owners.move_count && !found; i++) {
+	for (uint32_t i = 0; i < draft->facts.member_count; i++)
+		is_any_idle |= !owns[i] && draft->facts.members[i].weight > 0;
+	if (is_any_idle)
+		plan_make(&draft->plan, &draft->facts);
+	for (uint32_t i = 0; is_any_idle && i < draft->plan.owners.move_count && !found; i++) {
 		uint16_t to = plan_find_member(&draft->facts, draft->plan.owners.moves[i].to);
 
 		if (!owns[to])

@@ -91,7 +91,7 @@ struct cluster_goals {
 
 /* What the items of a partition take. */
 struct cluster_size {
-	uint64_t own_bytes;
+	struct room_need own;
 	uint64_t reported_bytes; /* by its owner */
 	uint64_t reported_until_ms;
 };

@@ -382,6 +382,7 @@ const struct command commands_migrations[] = {
 	  "give every node its share of partitions or load",
 	  "Shares follow storage.memory, or cluster.weight if any node has one other than 100 or "
 	  "0.\n"
+	  "With backups that holds for the copies, and the owners follow data.workers.\n"
 	  "It moves as few partitions as possible. --dry-run only shows the moves. With\n"
 	  "cluster.auto_rebalance this happens automatically when the members change.\n"
 	  "--by load relieves the busiest worker instead, and says what the moves gain and copy. "

@@ -121,6 +121,20 @@ int rebalancer_plan(const struct rebalancer_view *view, struct rebalance_plan *p
 	return plan_by_count(view, false, plan);
 }
 
+void rebalancer_plan_leave(const struct membership *membership, const struct partition_map *map,
+			   uint64_t leaver, struct rebalance_plan *plan)
+{
+	struct rebalancer_member members[NODE_COUNT_MAX];
+	const struct rebalancer_view view = { .map = map,
+					      .members = members,
+					      .member_count = rebalancer_list_members(
+						      membership, true, members) };
+
+	for (uint32_t i = 0; i < view.member_count; i++)
+		members[i].is_leaving |= members[i].id == leaver;
+	plan_by_count(&view, true, plan);
+}
+
 /* ---- the goal ---- */
 
 static void keep_moves(struct rebalance_plan *plan,

@@ -102,6 +102,10 @@ bool rebalancer_has_move(const struct rebalancer *rebalancer, uint32_t partition
 /* The whole plan of the view, for people: what a rebalance would do. */
 int rebalancer_plan(const struct rebalancer_view *view, struct rebalance_plan *plan);
 
+/* The plan that the members would follow if 'leaver' began to leave. It is empty if nobody can take its partitions. */
+void rebalancer_plan_leave(const struct membership *membership, const struct partition_map *map,
+			   uint64_t leaver, struct rebalance_plan *plan);
+
 /* Fills 'members' (NODE_COUNT_MAX) for a view, and returns how many there are. */
 uint32_t rebalancer_list_members(const struct membership *membership, bool has_surpluses,
 				 struct rebalancer_member *members);

@@ -174,8 +174,11 @@ static void add_partition(struct layout *layout, uint32_t number)
 	partition->is_owner_fixed =
 		layout->facts->fixes_owners && !layout->facts->members[owner].is_leaving;
 	for (uint32_t i = 0; i < COPY_COUNT_MAX; i++) {
-		uint16_t member = facts->now.members[i];
+		uint16_t member = facts->now.members[i], aimed = facts->aimed.members[i];
 
+		if (facts->is_pinned && aimed != PLAN_NOBODY &&
+		    !plan_holders_have(&facts->now, aimed))
+			layout->hosts[aimed].is_receiving = true;
 		partition->copies[i].partition = partition;
 		if (member == PLAN_NOBODY)
 			continue;
@@ -188,9 +191,7 @@ int layout_init(struct layout *layout, const struct plan_facts *facts)
 {
 	uint32_t takers = 0;
 
-	*layout = (struct layout){ .facts = facts,
-				   .host_count = facts->member_count,
-				   .lacking = PLAN_NOBODY };
+	*layout = (struct layout){ .facts = facts, .host_count = facts->member_count };
 	for (uint32_t i = 0; i < facts->member_count; i++) {
 		assert(facts->members[i].workers > 0);
 		layout->worker_count += facts->members[i].workers;

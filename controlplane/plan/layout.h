@@ -42,6 +42,7 @@ struct layout_host {
 	uint16_t zone; /* the index of the first member in its zone */
 	uint32_t counts[LAYOUT_MEASURE_COUNT];
 	bool has_share; /* it is no newcomer: it owns a partition, or backs one up while owners are fixed */
+	bool is_receiving; /* what has arrived of a copy counts twice, so it may look too full */
 	uint32_t share;    /* of the measure that layout_set_shares() was last called for */
 	uint64_t arriving; /* bytes */
 	uint64_t departing;
@@ -56,7 +57,6 @@ struct layout {
 	uint32_t worker_count;
 	uint32_t zone_count; /* of the members that have a weight */
 	uint32_t copies;     /* of each partition; no more than there are such members */
-	uint16_t lacking;    /* see plan_find_lacking() */
 };
 
 static inline struct layout_worker *layout_worker_of(const struct layout_host *host,

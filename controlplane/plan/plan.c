@@ -40,7 +40,7 @@ uint16_t plan_find_member(const struct plan_facts *facts, uint64_t id)
 
 /* ---- what an earlier plan has aimed at ---- */
 
-/* The room of members is current only in a plan that relieves. A copy that is on its way takes room already. */
+/* The room of members is current only in a plan that relieves. */
 static bool may_go_on(const struct layout *layout, const struct layout_partition *partition)
 {
 	const struct plan_partition *facts = partition->facts;
@@ -48,7 +48,7 @@ static bool may_go_on(const struct layout *layout, const struct layout_partition
 	for (uint32_t i = 0; i < COPY_COUNT_MAX && facts->aimed.members[i] != PLAN_NOBODY; i++) {
 		const struct layout_host *host = &layout->hosts[facts->aimed.members[i]];
 
-		if (layout->facts->relieves && !facts->is_pinned && !layout_fits(partition, host))
+		if (layout->facts->relieves && !host->is_receiving && !layout_fits(partition, host))
 			return false;
 	}
 	return facts->aimed.members[0] != PLAN_NOBODY;
@@ -173,8 +173,6 @@ static void place_missing(struct placing *it, struct layout_partition *partition
 		if (copy->worker || count_copies(partition) >= it->layout->copies ||
 		    !(host = find_place(it, copy)))
 			continue;
-		if (!layout_fits(partition, host) && it->layout->lacking == PLAN_NOBODY)
-			it->layout->lacking = host->index;
 		layout_put(copy, host);
 	}
 	for (uint32_t i = 0; i < COPY_COUNT_MAX && !partition->owner->worker; i++) {
@@ -290,7 +288,8 @@ static void relieve_all(struct layout *layout)
 	uint32_t count = 0;
 
 	for (uint32_t i = 0; i < layout->host_count; i++) {
-		if (layout_fill(&layout->hosts[i], 0) > PLAN_FILL_HIGH)
+		if (!layout->hosts[i].is_receiving &&
+		    layout_fill(&layout->hosts[i], 0) > PLAN_FILL_HIGH)
 			full[count++] = &layout->hosts[i];
 	}
 	for (uint32_t looks = 0; count > 0 && looks < LOOKS_MAX;) {
@@ -333,14 +332,13 @@ int plan_make(struct plan *plan, const struct plan_facts *facts)
 	return result;
 }
 
-uint16_t plan_find_lacking(const struct plan_facts *facts)
+void plan_place(struct plan *plan, const struct plan_facts *facts)
 {
 	struct layout layout;
 
 	if (layout_init(&layout, facts) == 0)
 		place_all(&layout);
-	layout_finish(&layout, NULL);
-	return layout.lacking;
+	layout_finish(&layout, plan);
 }
 
 uint32_t rebalance_plan_import(const struct rebalance_plan *plan, struct node *node, uint32_t limit)

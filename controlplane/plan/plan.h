@@ -89,8 +89,8 @@ struct plan {
 /* 0; -ENOMEM; -EINVAL: no member has a weight, so the plan moves nothing. */
 int plan_make(struct plan *plan, const struct plan_facts *facts);
 
-/* A member that step 1 has to give a copy which does not fit. PLAN_NOBODY: there is none, or plan_make() would fail. */
-uint16_t plan_find_lacking(const struct plan_facts *facts);
+/* Makes step 1 alone. It gives a place also to a copy that fits nowhere. Where plan_make() would fail, it moves nothing. */
+void plan_place(struct plan *plan, const struct plan_facts *facts);
 
 /* PLAN_NOBODY: the node takes no part. */
 uint16_t plan_find_member(const struct plan_facts *facts, uint64_t id);

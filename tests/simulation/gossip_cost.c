@@ -108,16 +108,14 @@ static void announce_balancing(struct harness *harness, uint32_t node_count)
 /* What each member tells the planner every second, when all its partitions are busy and large. */
 static void report_load(struct harness *harness, uint32_t node_count)
 {
-	struct load_report message = { .report = { .end = PARTITION_COUNT_MAX,
-						   .room = UINT64_C(64) << 30 } };
+	struct load_report message = { .end = PARTITION_COUNT_MAX };
 	const struct gossip_event event = { .kind = GOSSIP_TELL_LOAD,
 					    .id = harness_id(harness, 0),
 					    .load = &message };
 
-	message.report.row_count = MIN(howmany(PARTITION_COUNT_MAX, node_count), 16u);
-	for (uint32_t i = 0; i < message.report.row_count; i++)
-		message.report.rows[i] =
-			(struct load_row){ 1000 + i, 1000000, 100000000, 8u << 20 };
+	message.row_count = MIN(howmany(PARTITION_COUNT_MAX, node_count), 16u);
+	for (uint32_t i = 0; i < message.row_count; i++)
+		message.rows[i] = (struct load_row){ 1000 + i, 1000000, 100000000, 8u << 20, 50 };
 	for (uint32_t i = 1; i < node_count; i++)
 		harness_event(harness, i, &event);
 }

@@ -147,6 +147,23 @@ static void a_leave_that_would_end_the_majority_is_refused(void)
 
 ALSO_BY_VOTES(a_leave_that_would_end_the_majority_is_refused)
 
+/* The plan of that release does not go around a full member. */
+static void stop_beside_one_full_member(void *context, struct sim *sim)
+{
+	(void)context;
+	sim_squeeze(sim, 2, 0);
+	sim_run_for(sim, 3 * SECOND_US, NULL);
+	CU_ASSERT_EQUAL(warns_of_a_stop(sim, 1, "because node-2"),
+			!cluster_uses_table(sim->servers[0].node->cluster));
+}
+
+static void a_stop_is_judged_by_the_plan_in_use(void)
+{
+	play(stop_beside_one_full_member, 1);
+}
+
+ALSO_BY_VOTES(a_stop_is_judged_by_the_plan_in_use)
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -155,6 +172,7 @@ int main(void)
 		UNIT_TEST(a_backup_with_a_full_index_keeps_its_copy),
 		UNIT_TEST(what_does_not_fit_is_refused_until_there_is_room),
 		UNIT_TEST(a_leave_that_would_end_the_majority_is_refused_by_votes),
+		UNIT_TEST(a_stop_is_judged_by_the_plan_in_use_by_votes),
 		{ 0 },
 	};
 

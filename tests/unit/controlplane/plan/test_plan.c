@@ -263,12 +263,30 @@ static void what_a_leaver_has_goes_where_there_is_room(void)
 	let_leave(0);
 	facts.members[1].capacity = facts.members[1].used;
 	CU_ASSERT_EQUAL(plan_make(&plan, &facts), 0);
-	CU_ASSERT_EQUAL(plan_find_lacking(&facts), PLAN_NOBODY);
 	for (uint32_t i = 0; i < plan.owners.move_count; i++)
 		CU_ASSERT_EQUAL(plan.owners.moves[i].to, 3);
 	facts.members[2].capacity = 2 * facts.members[2].used - 1;
+	plan_place(&plan, &facts);
+	CU_ASSERT_EQUAL(plan.copy_count, owned_by(0));
+}
+
+/* The second member has 55 %, and nearly all of a copy of 15 %. */
+static void a_copy_on_its_way_causes_no_relief(void)
+{
+	uint32_t p = 0;
+
+	begin(15, 1);
+	grow(3, 1);
+	set_sizes(11000);
+	while (facts.partitions[p].now.members[0] != 0)
+		p++;
+	facts.partitions[p].size = 15000;
+	facts.partitions[p].aimed.members[0] = 1;
+	facts.partitions[p].is_pinned = true;
+	facts.members[1].used += 14000;
+	facts.fixes_owners = facts.relieves = facts.relieves_owners = true;
 	CU_ASSERT_EQUAL(plan_make(&plan, &facts), 0);
-	CU_ASSERT_NOT_EQUAL(plan_find_lacking(&facts), PLAN_NOBODY);
+	CU_ASSERT_EQUAL(plan.copy_count, 1);
 }
 
 /* ---- any cluster ---- */
@@ -394,6 +412,7 @@ int main(void)
 		UNIT_TEST(a_lone_node_in_its_zone_fills_first),
 		UNIT_TEST(a_full_node_is_relieved_and_gets_nothing_back),
 		UNIT_TEST(what_a_leaver_has_goes_where_there_is_room),
+		UNIT_TEST(a_copy_on_its_way_causes_no_relief),
 		UNIT_TEST(plans_keep_the_rules_and_come_to_rest),
 		UNIT_TEST(the_largest_clusters_are_levelled),
 		{ 0 },
