@@ -130,6 +130,7 @@ void keeper_tell_forgotten(struct keeper *keeper, const struct kept *kept)
 
 static void forget(struct keeper *keeper, struct kept *kept)
 {
+	keeper->deposals++;
 	keeper_tell_forgotten(keeper, kept);
 	cluster_hold(keeper->options.cluster, kept->partition, false);
 	cluster_publish(keeper->options.cluster);

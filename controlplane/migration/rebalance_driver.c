@@ -118,7 +118,7 @@ static void look_at_deposals(struct rebalance_driver *driver)
 	uint64_t deposals = keeper_counters(migrator_keeper(driver->options.migrator))->deposals;
 	const struct node *self = gossip_self(cluster_gossip(driver->options.cluster));
 
-	if (deposals == driver->deposals ||
+	if (deposals == driver->deposals || !is_able(driver->options.cluster) ||
 	    self->health.troubles & (NODE_TROUBLE_PORT_DOWN | NODE_TROUBLE_STALLED))
 		return;
 	driver->deposals = deposals;
