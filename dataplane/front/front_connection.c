@@ -13,6 +13,9 @@
 
 /* A connection that stands still for so long is closed if others wait for what it holds. */
 #define STALLED_MS 1000u
+/* The sizes of reads while the room for slow clients is half used: for a new command, and for a value that has its room. */
+#define SPARING_READ_SIZE 512u
+#define SPARING_FILL_SIZE 8192u
 /* With 'spares_kernel': bytes that a socket takes beyond what its client has room for. */
 #define UNSENT_SIZE 65536
 #define LINGER_US 100u
@@ -260,10 +263,9 @@ static bool may_read(const struct front *front, const struct connection *connect
 	       likely(front->core->command_seen == CORE_RUN);
 }
 
-/* Receives behind the 'size' bytes of input that wait already; returns how many there are then. */
-static size_t receive(struct front *front, struct connection *connection, size_t size)
+/* Receives up to 'room' bytes behind the 'size' bytes of input that wait already; returns how many there are then. */
+static size_t receive(struct front *front, struct connection *connection, size_t size, size_t room)
 {
-	size_t room = INPUT_SIZE - size;
 	ssize_t count_read = recv(connection->fd, front->input + size, room, 0);
 
 	if (count_read > 0) {
@@ -282,12 +284,21 @@ static size_t receive(struct front *front, struct connection *connection, size_t
 /* Does the same, but takes what was read ahead first. */
 static size_t read_more(struct front *front, struct connection *connection, size_t size)
 {
+	size_t room;
+
 	if (!may_read(front, connection) || connection->session.is_over || size == INPUT_SIZE)
 		return size;
 	if (unlikely(connection->spool.first))
 		return size + take_piece(front, &connection->spool, front->input + size,
 					 INPUT_SIZE - size);
-	return receive(front, connection, size);
+	if (likely(front->held_size <= front->held_size_max / 2))
+		return receive(front, connection, size, INPUT_SIZE - size);
+	/* Input that has to wait stays in the socket, so that no client is closed for it. */
+	if (size > 0 && size >= connection->session.need)
+		return size;
+	room = connection->session.dialect->is_filling(&connection->session) ? SPARING_FILL_SIZE
+									     : SPARING_READ_SIZE;
+	return receive(front, connection, size, RTE_MIN(INPUT_SIZE - size, room));
 }
 
 /* A client that reads only when it has sent its whole pipeline would wait for the node, and the node for it. So its commands are taken
@@ -301,7 +312,7 @@ static bool read_ahead(struct front *front, struct connection *connection)
 	    !may_read(front, connection) ||
 	    front->held_size + INPUT_SIZE > front->held_size_max / 4 * 3)
 		return false;
-	size = receive(front, connection, 0);
+	size = receive(front, connection, 0, INPUT_SIZE);
 	if (size > 0 && !add_piece(front, &connection->spool, front->input, size))
 		front_connection_lose(front, connection);
 	return connection->is_readable || connection->is_lost;

@@ -196,6 +196,19 @@ static void fold(struct front_host *host, struct resp_call *head)
 	drop_replies(host, parts, head->part_count);
 }
 
+bool resp_batch_stream(const struct front_host *host, struct resp_batch *batch)
+{
+	if (batch->is_joined || batch->stays_whole || host->large_size <= host->large_size_max / 2)
+		return batch->is_joined;
+	batch->stays_whole = batch->calls[0].fold != RESP_FOLD_ARRAY;
+	for (uint32_t i = 0; i < batch->count; i++)
+		batch->stays_whole |= batch->calls[i].reply.kind == RESP_ERROR;
+	batch->is_joined = !batch->stays_whole;
+	if (batch->is_joined)
+		batch->calls[0].reply = resp_number(RESP_ARRAY, batch->calls[0].part_count);
+	return batch->is_joined;
+}
+
 void resp_batch_join(struct front_host *host, struct resp_batch *batch)
 {
 	batch->is_joined = true;

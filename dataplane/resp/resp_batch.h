@@ -17,4 +17,9 @@ void resp_batch_destroy(struct front_host *host, struct resp_batch *batch);
 /* All calls are done. Afterwards their replies, one after the other, are the reply of the batch. */
 void resp_batch_join(struct front_host *host, struct resp_batch *batch);
 
+/* Half-built replies would wait for each other's room. So once half of the room is used, an MGET is joined early and tells each value as it
+ * comes. A key that fails afterwards is an error within the array. Returns whether the batch does so.
+ */
+bool resp_batch_stream(const struct front_host *host, struct resp_batch *batch);
+
 #endif

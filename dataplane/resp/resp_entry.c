@@ -168,6 +168,24 @@ static inline bool tell_reply(struct resp_session *session, const struct resp_en
 	return true;
 }
 
+/* Tells the replies of the entry's batch that come before 'end', and frees them. False: the output has no room for the rest. */
+static bool tell_calls(struct resp_session *session, const struct resp_entry *entry,
+		       const struct resp_call *end, struct front_output *output)
+{
+	struct resp_batch *batch = entry->batch;
+
+	for (struct resp_call *call = &batch->calls[batch->told]; call < end;
+	     call++, batch->told++) {
+		if (!tell_reply(session, entry, &call->reply, output))
+			return false;
+		if (call == entry->calls)
+			count_hit(&session->front, call);
+		resp_reply_replace(session->front.host, &call->reply, resp_nothing());
+	}
+	batch->reply_size = 0;
+	return true;
+}
+
 /* False: the output has no room for the rest. */
 static inline bool tell(struct resp_session *session, const struct resp_entry *entry,
 			struct front_output *output)
@@ -180,6 +198,8 @@ static inline bool tell(struct resp_session *session, const struct resp_entry *e
 		if (entry->calls)
 			count_hit(&session->front, entry->calls);
 	} else if (entry->kind == RESP_ENTRY_PART) {
+		if (resp_batch_stream(session->front.host, batch))
+			return tell_calls(session, entry, entry->calls + 1, output);
 		for (struct resp_call *call = entry->calls; call; call = call->next) {
 			count_hit(&session->front, call);
 			resp_reply_keep(session->front.host, &call->reply);
@@ -188,10 +208,7 @@ static inline bool tell(struct resp_session *session, const struct resp_entry *e
 	} else {
 		if (!batch->is_joined)
 			resp_batch_join(session->front.host, batch);
-		for (; batch->told < batch->count; batch->told++) {
-			if (!tell_reply(session, entry, &batch->calls[batch->told].reply, output))
-				return false;
-		}
+		return tell_calls(session, entry, batch->calls + batch->count, output);
 	}
 	return true;
 }

@@ -136,6 +136,31 @@ static int unpack(lua_State *lua)
 	return count;
 }
 
+/* Lua 5.4's math.min and math.max compare strings as texts. Scripts that were written for Redis give them ARGV, and mean numbers. */
+static int call_with_numbers(lua_State *lua)
+{
+	int count = lua_gettop(lua);
+
+	for (int i = 1; i <= count; i++) {
+		luaL_checknumber(lua, i);
+		if (lua_type(lua, i) == LUA_TSTRING &&
+		    lua_stringtonumber(lua, lua_tostring(lua, i)) > 0)
+			lua_replace(lua, i);
+	}
+	lua_pushvalue(lua, lua_upvalueindex(1));
+	lua_insert(lua, 1);
+	lua_call(lua, count, 1);
+	return 1;
+}
+
+/* Wraps that function of the table on top of the stack. */
+static void give_numbers_to(lua_State *lua, const char *name)
+{
+	lua_getfield(lua, -1, name);
+	lua_pushcclosure(lua, call_with_numbers, 1);
+	lua_setfield(lua, -2, name);
+}
+
 static int furnish(lua_State *lua)
 {
 	static const char *const offered[] = { "tonumber", "tostring", "type",   "pairs", "ipairs",
@@ -153,6 +178,8 @@ static int furnish(lua_State *lua)
 	lua_setfield(lua, LUA_REGISTRYINDEX, ENVIRONMENT);
 	lua_register(lua, "unpack", unpack);
 	luaL_requiref(lua, LUA_MATHLIBNAME, luaopen_math, 0);
+	give_numbers_to(lua, "min");
+	give_numbers_to(lua, "max");
 	make_read_only(lua);
 	lua_setglobal(lua, "math");
 	lua_newtable(lua);

@@ -57,6 +57,7 @@ struct resp_batch {
 	bool has_several_keys;
 	bool is_watching; /* the calls run only if their key has 'watched_version' */
 	bool is_joined;
+	bool stays_whole; /* see resp_batch_stream() */
 	uint64_t watched_version;
 	/* Replaces the reply of a transaction on one key: the key was not as watched, or could not be reached. */
 	struct resp_reply verdict;

@@ -55,8 +55,21 @@ test_the_tools_of_redis_work() {
 	expect_match "status" "$(ctl a -o json status)" '"resp": "127.0.0.1:6379,'
 	expect_equal "benchmarks" "$(in_net a redis-benchmark -n 500 -t ping,set,get,incr,mset --csv 2>/dev/null | grep -c '^"[A-Z]')" 6
 	expect_equal "increments" "$(cli get counter:__rand_int__)" 500
+	expect_equal "the larger argument" "$(cli eval 'return math.max(ARGV[1], ARGV[2], 2)' 0 10 9)" 10
 	expect_match "a hash" "$(cli hset a b c)" "unknown command 'hset'.* no hashes"
 	node_stop a
+}
+
+# redis-benchmark fails at the first error or closed connection.
+test_many_clients_with_large_values_wait_for_each_other() {
+	net_create a
+	lone_node --set storage.mode=cache --set storage.memory=64M
+	head -c 1000000 /dev/zero | cli -x set v >/dev/null
+	in_net a timeout 60 redis-benchmark -q -c 10 -n 10 mget v v v v v v v v v v >"$WORK/output" 2>&1
+	expect_equal "bytes" "$(cli mget v v v v v v v v v v absent v v v v v v v v v v | wc -c)" 20000021
+	in_net a timeout 60 redis-benchmark -q -c 900 -n 1800 -r 9999 -d 100000 -t set >"$WORK/output" 2>&1
+	expect_match "metrics" "$(in_net a curl -s http://127.0.0.1:7780/metrics)" 'godwit_resp_get_hits_total 120'
+	node_stop a/1
 }
 
 test_options_decide_who_may_do_what() {

@@ -92,7 +92,8 @@ static void what_is_too_large_is_skipped_and_changes_nothing(void)
 		check(story, text("$1000000\r\n%01000000d\r\n", 1), "");
 	check(story, "$1\r\nk\r\nGET k\n", "-OOM ~ $3 old ");
 	check(story, set_large("k", 1000000), "+OK ");
-	check(story, "MGET k k k k k k k k k k\nSTRLEN k\n", "-OOM ~ :1000000 ");
+	check(story, "MULTI\nMGET k k k k k k k k k k\nEXEC\nSTRLEN k\n",
+	      "+OK +QUEUED ~OOM ~ :1000000 ");
 	end(story);
 }
 
