@@ -26,7 +26,8 @@ void importer_note_end(struct importer *importer, uint64_t now_ms, uint32_t part
 	partition_set_remove(&importer->ordered, partition);
 	if (end == IMPORTER_ARRIVED)
 		importer->failures = 0;
-	if (end == IMPORTER_FAILED)
+	/* Imports that fail together lengthen the pause only once. */
+	if (end == IMPORTER_FAILED && now_ms >= importer->retry_at_ms)
 		pause_all(importer, now_ms);
 	if ((end == IMPORTER_FAILED || end == IMPORTER_REFUSED) &&
 	    importer->tries[partition] < UINT8_MAX)

@@ -16,6 +16,8 @@
 /* So long after the last move, the room that members announce is current. */
 #define CALM_MS 2500u
 #define TEND_MS 500u
+/* Each member has announced its room again after so long. */
+#define ANNOUNCE_MS 1500u
 /* A new leader has heard the sizes of all partitions after so long. */
 #define LEARN_MS ((LOAD_IDLE_ROW_S + 1) * UINT64_C(1000))
 /* A plan by load ends when nothing of it is under way for so long. */
@@ -263,6 +265,16 @@ static void plan_shares(const struct planner *planner, const struct traffic *tra
 	enter(planner, &head, &draft->plan, is_asked ? "a request" : "the members have changed");
 }
 
+/* In a burst of writes, the first member that says it is full is no fuller than the others, which have not spoken yet. */
+static bool is_newly_full(struct planner *planner, const struct plan_facts *facts, uint64_t now_ms)
+{
+	if (plan_find_outlook(facts, NULL).fill <= PLAN_FILL_HIGH)
+		planner->relieve_at_ms = 0;
+	else if (planner->relieve_at_ms == 0)
+		planner->relieve_at_ms = now_ms + ANNOUNCE_MS;
+	return now_ms < planner->relieve_at_ms;
+}
+
 /* The table is calm, or the number of copies has changed. */
 static void tend(const struct planner *planner, const struct traffic *traffic, bool is_calm,
 		 struct cluster_draft *draft)
@@ -318,6 +330,7 @@ static void plan_by_count(struct planner *planner, uint64_t now_ms)
 						 : NULL;
 	if (!draft)
 		return;
+	is_calm &= !is_newly_full(planner, &draft->facts, now_ms);
 	if (shares_are_due)
 		plan_shares(planner, &traffic, draft);
 	else

@@ -32,9 +32,10 @@ struct planner {
 
 	/* Of the leader: */
 	uint64_t tend_at_ms;
-	uint64_t tended;      /* a digest of what the last look has seen */
-	uint32_t copies;      /* of the last plan that it has made */
-	uint64_t going_on_ms; /* when a move by load was last under way */
+	uint64_t relieve_at_ms; /* 0: no member is too full */
+	uint64_t tended;        /* a digest of what the last look has seen */
+	uint32_t copies;        /* of the last plan that it has made */
+	uint64_t going_on_ms;   /* when a move by load was last under way */
 };
 
 /* Call it a few times a second, while the cluster uses its table. */

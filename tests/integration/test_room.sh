@@ -126,6 +126,8 @@ test_a_node_takes_no_more_of_its_share_than_fits() {
 	wait_until 20 says 'n4 fills first.*There is room to lose a node' --wide cluster check
 	wait_until 20 says 'n4 fills first' --wide rebalance --dry-run
 	ctl a flush >/dev/null
+	wait_until 30 says 'fills first: it is 0 % full' --wide cluster check
+	ctl a rebalance >/dev/null
 	wait_until 20 says 'n4 will be full when only 4. % of the cluster' cluster check
 }
 

@@ -9,7 +9,9 @@
 /* The first node is alone in its zone, so it also has the backups of all 80 other workers. */
 static void one_worker_has_lanes_to_and_from_more_than_64(void)
 {
-	struct wide_cluster wide = { .partition_count = 512, .step_ms = 10, .rebalances = true };
+	struct wide_cluster wide = {
+		.partition_count = 512, .step_ms = 10, .weight = 1, .rebalances = true
+	};
 
 	wide_add(&wide, 1, 1);
 	wide_add(&wide, 39, 2);

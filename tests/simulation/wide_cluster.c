@@ -143,7 +143,7 @@ void wide_add(struct wide_cluster *wide, uint32_t worker_count, uint32_t zone)
 		.place = index,
 		.seed = index + 1,
 		.now_us = now_us(wide),
-		.weight = NODE_WEIGHT_DEFAULT,
+		.weight = wide->weight > 0 ? wide->weight : NODE_WEIGHT_DEFAULT,
 		.backups = 1,
 		.knows_table = true,
 		.backlog_max = 1u << 20,

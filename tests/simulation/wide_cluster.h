@@ -11,6 +11,7 @@
 struct wide_cluster {
 	uint32_t partition_count;
 	uint32_t step_ms; /* between two turns of a node */
+	uint16_t weight;  /* of each node; 0: the default, by which owners follow workers */
 	bool rebalances;
 
 	uint32_t node_count;

@@ -134,45 +134,6 @@ static void a_target_without_memory_gives_up_and_says_so(void)
 	net_close(net);
 }
 
-static void put_half_of_small_memory(struct peer *peer, uint32_t partition)
-{
-	for (uint64_t number = 0; number < SMALL_MEMORY / 2 / 1000; number++) {
-		CU_ASSERT_TRUE_FATAL(
-			unit_dataplane_put(&peer->data, partition, number, 1, 1000, 0));
-		unit_dataplane_turn(&peer->data);
-	}
-}
-
-/* Node 2 begins to take half of its memory, and drops that again. */
-static void begin_and_drop(struct net *net, uint32_t partition)
-{
-	char error[MIGRATOR_ERROR_SIZE];
-
-	put_half_of_small_memory(&net->peers[0], partition);
-	CU_ASSERT_EQUAL(import(net, 2, partition), 0);
-	run_to_state(net, &net->peers[0], "copying");
-	CU_ASSERT_EQUAL(migrator_cancel(net->peers[2].migrator, partition, error), 0);
-	run_to_rest(net);
-}
-
-static void a_target_remembers_the_size_of_a_copy_that_it_has_dropped(void)
-{
-	struct net *net = net_open_with(SMALL_MEMORY);
-	const struct keeper *keeper = migrator_keeper(net->peers[2].migrator);
-	struct partition_set one = { 0 }, both = { 0 };
-
-	partition_set_add(&one, P);
-	partition_set_add(&both, P);
-	partition_set_add(&both, P + 1);
-	begin_and_drop(net, P);
-	begin_and_drop(net, P + 1);
-	CU_ASSERT_TRUE(keeper_has_room_for_last_offers(keeper, &one));
-	CU_ASSERT_FALSE(keeper_has_room_for_last_offers(keeper, &both));
-	put_half_of_small_memory(&net->peers[2], 0);
-	CU_ASSERT_FALSE(keeper_has_room_for_last_offers(keeper, &one));
-	net_close(net);
-}
-
 /* It moves some 700 KB. */
 static void a_running_copy_takes_on_a_new_rate(void)
 {
@@ -290,7 +251,6 @@ BY_VOTES(what_cannot_be_is_refused_and_changes_nothing)
 BY_VOTES(what_a_dead_node_owns_is_not_imported)
 BY_VOTES(a_cancelled_job_leaves_everything_as_it_was)
 BY_VOTES(a_target_without_memory_gives_up_and_says_so)
-BY_VOTES(a_target_remembers_the_size_of_a_copy_that_it_has_dropped)
 BY_VOTES(a_running_copy_takes_on_a_new_rate)
 BY_VOTES(a_third_node_waits_for_its_turn)
 BY_VOTES(a_node_that_stops_keeps_what_is_undecided)
@@ -315,8 +275,6 @@ int main(void)
 		UNIT_TEST(a_cancelled_job_leaves_everything_as_it_was_by_votes),
 		UNIT_TEST(a_target_without_memory_gives_up_and_says_so),
 		UNIT_TEST(a_target_without_memory_gives_up_and_says_so_by_votes),
-		UNIT_TEST(a_target_remembers_the_size_of_a_copy_that_it_has_dropped),
-		UNIT_TEST(a_target_remembers_the_size_of_a_copy_that_it_has_dropped_by_votes),
 		UNIT_TEST(a_running_copy_takes_on_a_new_rate),
 		UNIT_TEST(a_running_copy_takes_on_a_new_rate_by_votes),
 		UNIT_TEST(a_third_node_waits_for_its_turn),

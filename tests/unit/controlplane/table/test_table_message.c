@@ -38,6 +38,28 @@ static struct partition_loss largest_loss(void)
 	return loss;
 }
 
+static struct table_piece largest_piece(void)
+{
+	struct table_piece piece = { .plan = { .members = ANY,
+					       .number = UINT32_MAX,
+					       .requests = UINT32_MAX,
+					       .answered = UINT32_MAX,
+					       .next = PARTITION_COUNT_MAX - 1,
+					       .before_percent = UINT16_MAX,
+					       .after_percent = UINT16_MAX,
+					       .is_asked = true,
+					       .is_by_load = true,
+					       .is_shifted = true } };
+
+	for (; piece.count < TABLE_PIECE_MAX; piece.count++) {
+		piece.partitions[piece.count] =
+			(uint16_t)(PARTITION_COUNT_MAX - TABLE_PIECE_MAX + piece.count);
+		piece.goals[piece.count] =
+			(struct partition_goal){ { ANY, ANY - 1, ANY - 2 }, UINT32_MAX, true };
+	}
+	return piece;
+}
+
 /* The largest command of that verb that a table can allow. */
 static struct table_command largest_command(enum table_verb verb)
 {
@@ -52,6 +74,10 @@ static struct table_command largest_command(enum table_verb verb)
 		return (struct table_command){ .verb = verb, .version = ANY, .copies = UINT32_MAX };
 	case TABLE_MERGE_LOSS:
 		return (struct table_command){ .verb = verb, .loss = largest_loss() };
+	case TABLE_PLAN:
+		return (struct table_command){ .verb = verb,
+					       .version = ANY,
+					       .piece = largest_piece() };
 	case TABLE_REMOVE_MEMBER:
 	case TABLE_END_LIFE:
 	case TABLE_RETIRE:
@@ -85,7 +111,7 @@ static bool commands_equal(const struct table_command *a, const struct table_com
 	       members_equal(&a->member, &b->member) && node_life_equals(&a->life, &b->life) &&
 	       a->copies == b->copies && partition_loss_equals(&a->loss, &b->loss) &&
 	       a->partition == b->partition && a->epoch == b->epoch && a->change == b->change &&
-	       memcmp(&a->next, &b->next, sizeof(a->next)) == 0;
+	       a->piece.count == b->piece.count && memcmp(&a->next, &b->next, sizeof(a->next)) == 0;
 }
 
 /* An entry with as many copies of the command as fit. */
@@ -128,7 +154,7 @@ static void a_batch_of_the_largest_commands_of_each_verb_fits_one_datagram(void)
 		const struct table_command command = largest_command(verb);
 		const struct raft_entry entry = entry_with(command);
 		const struct table_packet packet = append_of(&entry);
-		const int count = verb == TABLE_MERGE_LOSS ? 1 : 10;
+		const int count = verb == TABLE_MERGE_LOSS || verb == TABLE_PLAN ? 1 : 10;
 		struct table_command commands[TABLE_BATCH_MAX];
 		struct raft_entry read;
 
