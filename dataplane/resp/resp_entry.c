@@ -108,7 +108,7 @@ uint8_t resp_entry_answered(void *context, struct core_question *question)
 		resp_calls_go_unanswered(entry, question->outcome);
 	if (unlikely(call->action.verb == RESP_WATCH)) {
 		session->watch.version = question->reply.version;
-		session->watch.has_failed |= call->reply.kind == RESP_ERROR;
+		session->watch.is_unanswered = call->reply.kind == RESP_ERROR;
 	}
 	if (likely(call->reply.kind != RESP_NOTHING)) {
 		entry->is_done = true;

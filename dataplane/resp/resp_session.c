@@ -120,7 +120,7 @@ static struct resp_reply execute(struct resp_session *session)
 	struct resp_command *commands = session->transaction.first;
 	const struct resp_watch watch = session->watch;
 
-	if (session->transaction.has_failed || watch.has_failed)
+	if (session->transaction.has_failed || watch.has_failed || watch.is_unanswered)
 		return resp_error("EXECABORT Transaction discarded because of previous errors.");
 	session->transaction.first = NULL;
 	return resp_batch_create(session, commands, &watch);
@@ -153,20 +153,23 @@ static bool watch(struct resp_session *session, const struct resp_command *comma
 	uint8_t room[WIRE_KEY_SIZE_MAX];
 	const struct resp_word key = resp_key_stored(session->database, command->words[1], room);
 	const struct resp_word watched = { session->watch.key, session->watch.key_size };
+	bool is_watching = watched.size > 0 && !session->watch.is_unanswered;
+	bool is_other = watched.size > 0 && resp_word_compare(key, watched) != 0;
 
 	if (session->transaction.is_open)
 		return say(session, resp_error("ERR WATCH inside MULTI is not allowed"));
-	if (command->count > 2 || (watched.size > 0 && resp_word_compare(key, watched) != 0)) {
+	if (command->count > 2 || (is_watching && is_other)) {
 		session->watch.has_failed = true;
 		return say(session, resp_error("CROSSSLOT only one key can be watched, because "
 					       "Godwit cannot use several keys atomically"));
 	}
-	if (watched.size > 0)
+	if (is_watching)
 		return say(session, resp_status("OK"));
 	if (resp_entry_ask(session, command->words[1],
 			   &(struct resp_action){ .verb = RESP_WATCH }) != RESP_ASKED)
 		return false;
 	front_entry_hold(&session->front, session->front.last);
+	session->watch.has_failed |= is_other;
 	memcpy(session->watch.key, key.at, key.size);
 	session->watch.key_size = (uint8_t)key.size;
 	return true;

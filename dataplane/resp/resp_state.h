@@ -118,6 +118,7 @@ struct resp_session {
 	} transaction;
 	struct resp_watch {
 		bool has_failed;                /* a WATCH was refused, so EXEC will be */
+		bool is_unanswered;             /* EXEC is refused unless WATCH is repeated */
 		uint8_t key_size;               /* 0: no key is watched */
 		uint8_t key[WIRE_KEY_SIZE_MAX]; /* as it is stored */
 		uint64_t version;               /* 0: it was absent */

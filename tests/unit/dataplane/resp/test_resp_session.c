@@ -194,6 +194,22 @@ static void a_cache_misses_but_no_write_pretends(void)
 	end(story);
 }
 
+/* Libraries send no UNWATCH after a WATCH that has failed, and use the connection again. */
+static void a_watch_may_follow_one_without_an_answer(void)
+{
+	struct story *story = begin(1, 1);
+	uint32_t partition = wire_partition_of("k", 1, UNIT_CLUSTER_PARTITIONS);
+
+	unit_cluster_agree(&story->cluster, partition, WIRE_MAP_NO_OWNER, 3);
+	story->cluster.nodes[0].route->is_lost[partition] = true;
+	check(story, "WATCH k\nWATCH a\nMULTI\nEXEC\n", "-TRYAGAIN ~busy +OK +OK -EXECABORT ~");
+	check(story, "WATCH k\nWATCH k\n", "-TRYAGAIN ~-TRYAGAIN ~");
+	unit_cluster_agree(&story->cluster, partition, 0, 4);
+	story->cluster.nodes[0].route->is_lost[partition] = false;
+	check(story, "WATCH k\nMULTI\nINCR k\nEXEC\n", "+OK +OK +QUEUED *1 :1 ");
+	end(story);
+}
+
 /* ---- all keys ---- */
 
 static void databases_and_long_keys_are_apart(void)
@@ -333,6 +349,7 @@ int main(void)
 		UNIT_TEST(several_keys_need_the_option),
 		UNIT_TEST(a_transaction_has_limits),
 		UNIT_TEST(a_cache_misses_but_no_write_pretends),
+		UNIT_TEST(a_watch_may_follow_one_without_an_answer),
 		UNIT_TEST(databases_and_long_keys_are_apart),
 		UNIT_TEST(options_forbid_flushing_and_listing),
 		UNIT_TEST(a_scan_finds_all_keys_of_a_partition_that_moves),
