@@ -161,6 +161,18 @@ static void give_numbers_to(lua_State *lua, const char *name)
 	lua_setfield(lua, -2, name);
 }
 
+/* All scripts share one generator, so none may seed it. Lua's own seed is the same for states that follow each other within a second. */
+static void push_math(lua_State *lua)
+{
+	luaL_requiref(lua, LUA_MATHLIBNAME, luaopen_math, 0);
+	lua_getfield(lua, -1, "randomseed");
+	lua_pushinteger(lua, (lua_Integer)core_clock_read_ns(CLOCK_MONOTONIC));
+	lua_pushinteger(lua, (lua_Integer)(uintptr_t)lua);
+	lua_call(lua, 2, 0);
+	lua_pushnil(lua);
+	lua_setfield(lua, -2, "randomseed");
+}
+
 static int furnish(lua_State *lua)
 {
 	static const char *const offered[] = { "tonumber", "tostring", "type",   "pairs", "ipairs",
@@ -177,7 +189,7 @@ static int furnish(lua_State *lua)
 	make_read_only(lua);
 	lua_setfield(lua, LUA_REGISTRYINDEX, ENVIRONMENT);
 	lua_register(lua, "unpack", unpack);
-	luaL_requiref(lua, LUA_MATHLIBNAME, luaopen_math, 0);
+	push_math(lua);
 	give_numbers_to(lua, "min");
 	give_numbers_to(lua, "max");
 	make_read_only(lua);

@@ -111,12 +111,27 @@ static void a_script_reaches_nothing_and_leaves_nothing(void)
 	for (size_t i = 0; i < RTE_DIM(names); i++)
 		check(story, text("EVAL 'return %s' 0\n", names[i]), "-ERR ~scripts have no ~");
 	check_stopped(story, "return ('a'):rep(3)", "-ERR ~attempt to index a string~");
+	check_stopped(story, "math.randomseed(1)", "-ERR ~scripts have no 'randomseed' ");
 	check_stopped(story, "x = 1", "-ERR ~readonly~");
 	check_stopped(story, "redis.call = 1", "-ERR ~readonly~");
 	check_stopped(story, "math.floor = 1", "-ERR ~readonly~");
 	check(story, "EVAL \"\\x1bLua\" 0\n", "-ERR ~attempt to load a binary chunk~");
 	for (int i = 0; i < 2; i++)
 		check(story, "EVAL 'local n = #ARGV _ENV = nil return n' 0\n", ":0 ");
+	end(story);
+}
+
+static void a_new_state_has_new_random_numbers(void)
+{
+	struct story *story = begin(1, 1);
+	char seen[50][32];
+
+	for (size_t i = 0; i < RTE_DIM(seen); i++) {
+		snprintf(seen[i], sizeof(seen[i]), "%.31s",
+			 replies_to(story, "SCRIPT FLUSH\nEVAL 'return math.random(0)' 0\n"));
+		for (size_t k = 0; k < i; k++)
+			CU_ASSERT_FATAL(strcmp(seen[i], seen[k]) != 0);
+	}
 	end(story);
 }
 
@@ -148,6 +163,7 @@ int main(void)
 		UNIT_TEST(replies_are_limited),
 		UNIT_TEST(sources_are_limited_in_size_and_number),
 		UNIT_TEST(a_script_reaches_nothing_and_leaves_nothing),
+		UNIT_TEST(a_new_state_has_new_random_numbers),
 		UNIT_TEST(strangers_may_not_run_scripts),
 		{ NULL, NULL },
 	};
