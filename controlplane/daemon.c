@@ -826,6 +826,7 @@ static void await_first_seed(const struct daemon *daemon)
 	uint64_t until_ms = world_now_ms(&daemon->process->world) + SEED_MS_MAX;
 
 	while (cluster_awaits_partitions(daemon->cluster) &&
+	       !control_loop_is_ending(daemon->loop) &&
 	       world_now_ms(&daemon->process->world) < until_ms)
 		event_base_loop(control_loop_base(daemon->loop), EVLOOP_ONCE);
 }

@@ -173,11 +173,16 @@ int control_loop_every(struct control_loop *loop, uint32_t interval_ms, void (*r
 	return set_to(timer->event, timer->at_us);
 }
 
+bool control_loop_is_ending(const struct control_loop *loop)
+{
+	return loop->signal != 0 || loop->is_ended;
+}
+
 int control_loop_run(struct control_loop *loop)
 {
 	int signal;
 
-	while (loop->signal == 0 && !loop->is_ended)
+	while (!control_loop_is_ending(loop))
 		event_base_dispatch(loop->base);
 	signal = loop->signal;
 	loop->signal = 0;

@@ -4,6 +4,7 @@
 #define CONTROLPLANE_PROCESS_CONTROL_LOOP_H
 
 #include <event2/event.h>
+#include <stdbool.h>
 #include <stdint.h>
 
 /* Thread safety: one thread, the one that created it. */
@@ -38,6 +39,9 @@ int control_loop_run(struct control_loop *loop);
 
 /* Ends the loop as a signal would, now or once it runs. */
 void control_loop_end(struct control_loop *loop);
+
+/* Whether control_loop_run() would return at once. */
+bool control_loop_is_ending(const struct control_loop *loop);
 
 /* Bounds the end of the process: from here on a further SIGTERM or SIGINT exits at once with 128
  * plus its number, and after 'seconds' the process exits with 1. A later call sets another time.

@@ -523,6 +523,7 @@ static void stage_init(void)
 	snprintf(stage.listen, sizeof(stage.listen), "127.%u.%u.9:7800", a, b);
 	if (options_set_pair(&stage.options, "node.name=n1", stderr) != 0 ||
 	    options_set_pair(&stage.options, "cluster.insecure_bus=on", stderr) != 0 ||
+	    options_set_pair(&stage.options, "storage.partitions=64", stderr) != 0 ||
 	    options_set_pair(&stage.options, "cluster.bootstrap=on", stderr) != 0 ||
 	    options_set_pair(&stage.options, "cluster.probe_ms=100", stderr) != 0 ||
 	    options_set(&stage.options, "cluster.listen", stage.listen, origin, stderr) != 0 ||
