@@ -387,6 +387,7 @@ uint32_t config_check_machine(const struct options *given, FILE *errors, bool *h
 	options_warn(options, &log);
 	host_read(&host);
 	host_choose_port(&chosen, error, sizeof(error));
+	eal_plan_add_threads(&chosen, &host);
 	look_at_cpus(&check, &host);
 	snapshot_found_take_partitions(&chosen);
 	mistakes = memory_plan_apply(&chosen, errors);

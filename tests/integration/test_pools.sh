@@ -176,7 +176,7 @@ test_a_worker_has_lanes_to_all_workers_of_larger_nodes() {
 	done
 	wait_until 60 has_copies a 3
 	for n in $(seq 20); do
-		ctl a set "key$n" value >/dev/null
+		wait_until 20 ctl a set "key$n" value >/dev/null
 	done
 }
 

@@ -34,7 +34,8 @@ hosts_create() {
 xdp_start() {
 	node_launch "$1" "${XDP[@]}" "${@:2}"
 	wait_until $READY_S_MAX is_ready_or_gone "$1"
-	! logged "$1" 'cannot open an AF_XDP socket\|XDP program (Operation not permitted' || skip "this machine allows no AF_XDP"
+	! logged "$1" 'cannot open an AF_XDP socket\|limit of locked memory\|XDP program (\(Operation not permitted\|Function not\)' ||
+		skip "this machine allows no AF_XDP"
 	node_is_ready "$1"
 }
 
@@ -145,6 +146,8 @@ report() {
 
 test_a_report_has_a_verified_load_and_no_addresses() {
 	hosts_create 2 a
+	xdp_start a # skips the case where that is not allowed
+	node_stop a
 	expect_equal "exit code" "$(report --workers 1,2 --client "ip netns exec $(net_name hub)")" 0
 	expect_match "row" "$(sed -n 3p "$WORK/report")" '^2 +xdp_native +2 +(mixed|right) +[1-9][0-9]* +[0-9]+ +verified$'
 	expect_match "counters" "$(cat "$WORK/report")" 'op_get [1-9].*driver node_xdp_received [1-9]'

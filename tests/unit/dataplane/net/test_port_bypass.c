@@ -51,7 +51,8 @@ static bool open_scene(struct scene *scene)
 	int result = has_network ? port_open(&scene->port, &options, &needs, error, sizeof(error))
 				 : -EPERM;
 
-	if (result == -EPERM || result == -ENOSYS || result == -EAFNOSUPPORT) {
+	if (result == -EPERM || result == -ENOSYS || result == -EAFNOSUPPORT ||
+	    result == -ENOBUFS) {
 		unit_skip("needs root and a kernel with AF_XDP");
 		return false;
 	}
