@@ -173,7 +173,7 @@ const struct node *cluster_find_indispensable(const struct cluster *cluster)
 		if (!largest || member->node.memory_mb > largest->memory_mb)
 			largest = &member->node;
 	}
-	if (!fullest || !largest || cluster_count_takers(cluster, fullest->id, 0) == 0 ||
+	if (!fullest || !largest || cluster_count_takers(cluster, fullest->id, 0) <= backups ||
 	    find_lack(cluster, fullest, backups).node)
 		return fullest;
 	return largest->memory_mb > fullest->memory_mb && find_lack(cluster, largest, backups).node

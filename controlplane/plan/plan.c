@@ -70,6 +70,7 @@ struct placing {
 	struct layout *layout;
 	uint32_t next; /* the host that is asked first */
 	uint32_t looks;
+	bool places_all; /* also backups that fit nowhere */
 };
 
 static uint32_t count_copies(const struct layout_partition *partition)
@@ -163,7 +164,9 @@ static struct layout_host *find_place(struct placing *it, const struct layout_co
 	return best;
 }
 
-/* A copy that fits nowhere gets a place all the same. Its target then declines it, and tells the operator. */
+/* A partition's only copy gets a place even if it fits nowhere. Its target then declines it, and tells the operator. A backup that fits nowhere
+ * gets none, so that it is not made an owner.
+ */
 static void place_missing(struct placing *it, struct layout_partition *partition)
 {
 	for (uint32_t i = 0; i < COPY_COUNT_MAX; i++) {
@@ -173,7 +176,8 @@ static void place_missing(struct placing *it, struct layout_partition *partition
 		if (copy->worker || count_copies(partition) >= it->layout->copies ||
 		    !(host = find_place(it, copy)))
 			continue;
-		layout_put(copy, host);
+		if (it->places_all || layout_fits(partition, host) || count_copies(partition) == 0)
+			layout_put(copy, host);
 	}
 	for (uint32_t i = 0; i < COPY_COUNT_MAX && !partition->owner->worker; i++) {
 		if (partition->copies[i].worker)
@@ -193,8 +197,10 @@ static void spread_over_zones(struct placing *it, struct layout_partition *parti
 		layout_put(copy, NULL);
 		if (neighbours > count_unavoidable(it->layout, partition))
 			host = find_place(it, copy);
-		layout_put(copy,
-			   host && layout_count_neighbours(copy, host) < neighbours ? host : home);
+		layout_put(copy, host && layout_fits(partition, host) &&
+						 layout_count_neighbours(copy, host) < neighbours
+					 ? host
+					 : home);
 	}
 }
 
@@ -209,10 +215,10 @@ static int compare_sizes(const void *a, const void *b)
 	return left < right ? -1 : 1;
 }
 
-static void place_all(struct layout *layout)
+static void place_copies(struct layout *layout, bool places_all)
 {
 	struct layout_partition *open[PARTITION_COUNT_MAX];
-	struct placing it = { .layout = layout };
+	struct placing it = { .layout = layout, .places_all = places_all };
 	uint32_t count = 0;
 
 	for (uint32_t p = 0; p < layout->facts->partition_count; p++) {
@@ -309,7 +315,7 @@ static void relieve_all(struct layout *layout)
 
 static bool take_steps(struct layout *layout)
 {
-	place_all(layout);
+	place_copies(layout, false);
 	layout_set_shares(layout, LAYOUT_COPIES); /* again, so that rounding suits the new places */
 	if (!layout_level(layout, LAYOUT_COPIES))
 		return false;
@@ -337,7 +343,7 @@ void plan_place(struct plan *plan, const struct plan_facts *facts)
 	struct layout layout;
 
 	if (layout_init(&layout, facts) == 0)
-		place_all(&layout);
+		place_copies(&layout, true);
 	layout_finish(&layout, plan);
 }
 

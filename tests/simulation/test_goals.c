@@ -125,6 +125,32 @@ SCENE(a_move_by_hand_stays_and_its_backup_finds_another_zone, .copies = 2, .node
 	CU_ASSERT(stays_calm(sim) && sim_node_serves(sim->servers[1].node, partition));
 }
 
+static bool is_any_in_one_zone(struct sim *sim)
+{
+	for (uint32_t p = 0; p < sim->partition_count; p++) {
+		const struct cluster_table *table = cluster_table_of(cluster_at(sim, 0));
+		const struct partition_entry *entry = &table->entries[p];
+
+		if (entry->backups[0].id != 0 && entry->backups[1].id == 0 &&
+		    cluster_table_find(table, entry->owner.id)->zone ==
+			    cluster_table_find(table, entry->backups[0].id)->zone)
+			return true;
+	}
+	return false;
+}
+
+SCENE(copies_stay_in_two_zones_while_both_move, .copies = 2, .node_count = 6, .partition_count = 64,
+      .is_auto = true,
+      .layout = &(struct sim_layout){ .zones = { 1, 2, 1, 2, 1, 2 }, .away = 0x3c })
+{
+	begin(sim);
+	for (uint32_t i = 2; i < 6; i++)
+		sim_restart_node(sim, i);
+	CU_ASSERT_FALSE(sim_run_for(sim, 10 * SECOND_US, is_any_in_one_zone));
+	for (uint32_t i = 0; i < 6; i++)
+		CU_ASSERT(owned_by(sim, i) - 10 <= 1 && held_by(sim, i) - 21 <= 1);
+}
+
 SCENE(without_auto_rebalance_one_request_at_any_node_is_enough, .node_count = 4,
       .partition_count = 64)
 {
@@ -219,6 +245,7 @@ int main(void)
 		UNIT_TEST(nobody_lacks_a_share_where_there_are_too_few_partitions),
 		UNIT_TEST(backups_are_level_again_after_a_death),
 		UNIT_TEST(a_move_by_hand_stays_and_its_backup_finds_another_zone),
+		UNIT_TEST(copies_stay_in_two_zones_while_both_move),
 		UNIT_TEST(without_auto_rebalance_one_request_at_any_node_is_enough),
 		UNIT_TEST(a_move_that_the_operator_cancels_is_not_begun_again),
 		UNIT_TEST(moves_that_are_under_way_go_on_when_a_node_joins),

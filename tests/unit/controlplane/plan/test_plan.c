@@ -270,6 +270,16 @@ static void what_a_leaver_has_goes_where_there_is_room(void)
 	CU_ASSERT_EQUAL(plan.copy_count, owned_by(0));
 }
 
+static void a_full_member_is_given_neither_backups_nor_their_partitions(void)
+{
+	begin(16, 2);
+	add(100, 1, 0);
+	add(100, 1, 0)->capacity = 3500;
+	set_sizes(1000);
+	rebalance();
+	CU_ASSERT(held_by(1) == 3 && owned_by(1) == 3);
+}
+
 /* The second member has 55 %, and nearly all of a copy of 15 %. */
 static void a_copy_on_its_way_causes_no_relief(void)
 {
@@ -309,14 +319,15 @@ static void check_places(bool has_room)
 	for (uint32_t p = 0; p < facts.partition_count; p++) {
 		const uint16_t *holders = facts.partitions[p].now.members;
 		uint64_t members = 0, zones = 0;
+		int missing;
 
 		for (uint32_t i = 0; i < COPY_COUNT_MAX && holders[i] != PLAN_NOBODY; i++) {
 			CU_ASSERT_FATAL(facts.members[holders[i]].weight > 0);
 			members |= UINT64_C(1) << holders[i];
 			zones |= zone_bit(holders[i]);
 		}
-		CU_ASSERT_EQUAL_FATAL(__builtin_popcountll(members),
-				      (int)MIN(takers, facts.copies));
+		missing = (int)MIN(takers, facts.copies) - __builtin_popcountll(members);
+		CU_ASSERT_FATAL(missing == 0 || (!has_room && missing > 0 && members != 0));
 		CU_ASSERT_FATAL(!has_room ||
 				__builtin_popcountll(zones) ==
 					MIN(__builtin_popcountll(all_zones), (int)facts.copies));
@@ -337,6 +348,21 @@ static void change_something(struct prng *prng, uint32_t zones)
 	facts.keeps_shares = prng_below(prng, 8) == 0;
 }
 
+static void check_that_missing_copies_fit_nowhere(void)
+{
+	for (uint32_t p = 0; p < facts.partition_count; p++) {
+		const struct plan_partition *partition = &facts.partitions[p];
+
+		for (uint32_t i = 0; i < facts.member_count &&
+				     partition->now.members[facts.copies - 1] == PLAN_NOBODY;
+		     i++)
+			CU_ASSERT_FATAL(facts.members[i].weight == 0 ||
+					plan_holders_have(&partition->now, (uint16_t)i) ||
+					facts.members[i].used + partition->size >
+						facts.members[i].capacity);
+	}
+}
+
 static void plans_keep_the_rules_and_come_to_rest(void)
 {
 	for (uint64_t seed = 1; seed <= 300; seed++) {
@@ -355,10 +381,12 @@ static void plans_keep_the_rules_and_come_to_rest(void)
 				facts.partitions[p].size +=
 					prng_below(&prng, 70000 / facts.partition_count);
 			sum_sizes();
-			while (plans < 20 && rebalance() > 0) {
+			/* The first plan may only drop copies, which counts as no move but makes room. */
+			while (plans < 20 && (rebalance() > 0 || plans == 0)) {
 				check_places(has_room);
 				plans++;
 			}
+			check_that_missing_copies_fit_nowhere();
 			if (plans > (has_room ? 2u : 8u))
 				printf("seed %d, change %u: %u plans\n", (int)seed, change, plans);
 			CU_ASSERT(plans <= (has_room ? 2u : 8u));
@@ -413,6 +441,7 @@ int main(void)
 		UNIT_TEST(a_full_node_is_relieved_and_gets_nothing_back),
 		UNIT_TEST(what_a_leaver_has_goes_where_there_is_room),
 		UNIT_TEST(a_copy_on_its_way_causes_no_relief),
+		UNIT_TEST(a_full_member_is_given_neither_backups_nor_their_partitions),
 		UNIT_TEST(plans_keep_the_rules_and_come_to_rest),
 		UNIT_TEST(the_largest_clusters_are_levelled),
 		{ 0 },
