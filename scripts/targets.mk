@@ -256,7 +256,7 @@ clean: ## remove build/
 # They start first, so that no CPU is idle at the end.
 SIMULATION_LONGEST := %/test_sim %/test_copies %/test_disks
 
-simulation: $(SIMULATION_TEST_BIN) ## run the tests that simulate many nodes in virtual time (ALL_SEEDS=1: as make check does)
+simulation: $(SIMULATION_TEST_BIN) | $(BUILD)/simulate $(BUILD)/tests/simulation/gossip_cost ## run the tests that simulate many nodes in virtual time (ALL_SEEDS=1: as make check does)
 	scripts/run-units $(filter $(SIMULATION_LONGEST),$^) $(filter-out $(SIMULATION_LONGEST),$^)
 
 $(BUILD)/simulate: $(BUILD)/tests/simulation/simulate

@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "controlplane/config/option_value.h"
+#include "controlplane/config/options.h"
 #include "dataplane/dataplane.h"
 
 #define REPORT_COUNTER_MAX 320u

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "controlplane/admin/counter_watch.h"
+#include "controlplane/config/option_value.h"
 #include "storage/index_table.h"
 #include "storage/key.h"
 

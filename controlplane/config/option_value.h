@@ -46,8 +46,6 @@ struct option {
 	const char *help; /* one sentence for the documentation */
 };
 
-#define OPTION_VALUE_SIZE 1280u
-
 /* Bytes a value of the type takes. */
 size_t option_value_size(enum option_type type);
 

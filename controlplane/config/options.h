@@ -11,6 +11,7 @@
 #include "dataplane/dataplane.h"
 
 #define OPTION_TEXT_SIZE 256u
+#define OPTION_VALUE_SIZE 1280u
 #define OPTION_COUNT_MAX 96u
 #define OPTION_EXPECTED_SIZE 160u
 
