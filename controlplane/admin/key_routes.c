@@ -109,8 +109,8 @@ static bool read_query(const struct admin_request *request, struct evkeyvalq *pa
 	/* libevent takes a zero for the end of a value */
 	is_good = !strstr(request->query, "%00") &&
 		  evhttp_parse_query_str(request->query, parameters) == 0;
-	TAILQ_FOREACH(parameter, parameters, next)
-	is_good = is_good && read_parameter(parameter, query);
+	TAILQ_FOREACH (parameter, parameters, next)
+		is_good = is_good && read_parameter(parameter, query);
 	return is_good;
 }
 

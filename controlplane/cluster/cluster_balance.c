@@ -143,6 +143,10 @@ static void check_usable_memory(struct findings *f)
 {
 	struct cluster_outlook outlook = cluster_find_outlook(f->cluster, false);
 
+	/* Too few partitions cannot be spread evenly, and another advice says so. */
+	if (gossip_map(f->cluster->gossip)->partition_count <
+	    2 * cluster_count_takers(f->cluster, 0, 0))
+		return;
 	if (outlook.first && outlook.usable_percent < USABLE_PERCENT_MIN)
 		outlook = cluster_find_outlook(f->cluster, true);
 	if (outlook.first && outlook.usable_percent < USABLE_PERCENT_MIN)

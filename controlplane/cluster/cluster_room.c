@@ -66,7 +66,7 @@ static struct room_need find_need(const struct cluster *cluster, const struct pl
 {
 	const struct plan_partition *partition = &facts->partitions[number];
 	const struct room *room = &node_at(cluster, facts, partition->now.members[0])->health.room;
-	double part = (double)partition->size / fmax((double)room->used_bytes, 1);
+	double part = fmin((double)partition->size / fmax((double)room->used_bytes, 1), 1);
 
 	if (cluster->sizes[number].own.bytes == partition->size)
 		return cluster->sizes[number].own;

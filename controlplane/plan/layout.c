@@ -202,8 +202,9 @@ int layout_init(struct layout *layout, const struct plan_facts *facts)
 	layout->copies = MIN(facts->copies, takers);
 	layout->hosts = calloc(layout->host_count, sizeof(*layout->hosts));
 	layout->workers = calloc(layout->worker_count, sizeof(*layout->workers));
-	if (layout->hosts && layout->workers)
-		layout->partitions = calloc(facts->partition_count, sizeof(*layout->partitions));
+	if (!layout->hosts || !layout->workers)
+		return -ENOMEM;
+	layout->partitions = calloc(facts->partition_count, sizeof(*layout->partitions));
 	if (!layout->partitions)
 		return -ENOMEM;
 	add_hosts(layout);

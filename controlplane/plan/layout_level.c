@@ -258,8 +258,7 @@ static bool make_chain(struct levelling *it, const struct layout_host *host,
 	else
 		reach_all(it, host, NULL, NULL);
 	for (uint32_t i = 0; i < it->step_count; i++) {
-		TAILQ_FOREACH(copy, &it->steps[i].worker->copies, link)
-		{
+		TAILQ_FOREACH (copy, &it->steps[i].worker->copies, link) {
 			if (it->looks++ >= LOOKS_MAX)
 				return false;
 			if (!may_leave(it, copy) || copy->partition->search == it->search)

@@ -217,7 +217,7 @@ static int compare_sizes(const void *a, const void *b)
 
 static void place_copies(struct layout *layout, bool places_all)
 {
-	struct layout_partition *open[PARTITION_COUNT_MAX];
+	struct layout_partition *open[PARTITION_COUNT_MAX] = { NULL };
 	struct placing it = { .layout = layout, .places_all = places_all };
 	uint32_t count = 0;
 
@@ -279,8 +279,8 @@ static bool relieve_once(const struct layout *layout, const struct layout_host *
 	struct layout_copy *copy;
 
 	for (uint32_t w = 0; w < host->member->workers; w++) {
-		TAILQ_FOREACH(copy, &host->workers[w].copies, link)
-		consider_relief(layout, copy, &best);
+		TAILQ_FOREACH (copy, &host->workers[w].copies, link)
+			consider_relief(layout, copy, &best);
 	}
 	if (best.copy)
 		layout_move(best.copy, best.to);

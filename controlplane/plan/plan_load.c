@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Which partitions move when they differ in load: a search for the lowest limit that all workers can be brought below. */
 #include <assert.h>
+#include <assert.h>
 #include <errno.h>
 #include <math.h>
 #include <stdlib.h>
@@ -75,6 +76,7 @@ struct packing {
 
 static struct bin *bin_of(const struct host *host, uint32_t partition)
 {
+	assert(host->member);
 	return &host->bins[partition % host->member->workers];
 }
 

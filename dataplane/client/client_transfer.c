@@ -111,8 +111,7 @@ static void start_next(struct godwit *client)
 {
 	struct client_transfer *transfer;
 
-	TAILQ_FOREACH(transfer, &client->transfers, link)
-	{
+	TAILQ_FOREACH (transfer, &client->transfers, link) {
 		if (client->transfers_active == CLIENT_TRANSFERS_MAX)
 			return;
 		if (transfer->is_active)
@@ -270,14 +269,12 @@ static void note_progress(struct godwit *client, const struct client_operation *
 		client->parts_max += client->parts_max < CLIENT_PARTS_MAX;
 	else
 		client->parts_max -= client->parts_max > 1;
-	TAILQ_FOREACH(transfer, &client->transfers, link)
-	{
+	TAILQ_FOREACH (transfer, &client->transfers, link) {
 		if (!needs_more_time(client, transfer))
 			continue;
 		renew(client, transfer->operation);
 		transfer->machine.limits.deadline = transfer->operation->deadline_us;
-		TAILQ_FOREACH(part, &transfer->parts, part_link)
-		{
+		TAILQ_FOREACH (part, &transfer->parts, part_link) {
 			if (part->deadline_us != 0)
 				renew(client, part);
 		}
