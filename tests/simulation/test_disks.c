@@ -215,6 +215,35 @@ static void a_cluster_that_is_stopped_tells_no_loss(void)
 	CU_ASSERT(play_in(stop_all_twice, 3, &with_witness).restored > 0);
 }
 
+/* Node 1 is stopped when its claim of a partition of node 0 has just begun, and its workers are slow. */
+static void stop_during_a_claim(void *context, struct sim *sim)
+{
+	bool is_claiming = false;
+	uint32_t served = 0;
+
+	(void)context;
+	prepare(sim);
+	stop_at_once(sim, 0);
+	for (uint32_t i = 0; i < 100000 && !is_claiming; i++) {
+		sim_run_for(sim, 20, NULL);
+		is_claiming = sim->servers[1].node->cluster->copies.is_claiming;
+	}
+	CU_ASSERT(is_claiming);
+	for (uint32_t worker = 0; worker < sim->worker_count; worker++)
+		sim_stall_worker(sim, 1, worker, 300 * MS);
+	stop_at_once(sim, 1);
+	for (uint32_t p = 0; p < sim->partition_count; p++)
+		served += sim->history.fates[p].server == sim_node_id(1);
+	CU_ASSERT(served > 0);
+	stop_at_once(sim, 2);
+	expect_no_report(sim);
+}
+
+static void a_stop_during_a_claim_tells_no_loss(void)
+{
+	play(stop_during_a_claim, 3);
+}
+
 static bool is_restored(struct sim *sim)
 {
 	return sim_node_serves(sim->servers[0].node, 0);
@@ -851,6 +880,7 @@ int main(void)
 		UNIT_TEST(a_member_that_has_long_gone_causes_no_report_by_votes),
 		UNIT_TEST(a_node_that_has_just_started_does_not_remove_the_last_copy),
 		UNIT_TEST(an_earlier_report_hides_no_loss_from_the_check),
+		UNIT_TEST(a_stop_during_a_claim_tells_no_loss),
 		{ 0 },
 	};
 

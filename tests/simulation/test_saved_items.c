@@ -441,8 +441,8 @@ static void a_new_file_that_lacks_writes_says_so_from_the_start(void)
 	play((struct scene){ write_behind_the_scan, expect_report_after_crash, 0, false }, 1);
 }
 
-/* Only the backup of partition 0 saves the last writes. */
-static void crash_owner_and_backup(struct sim *sim)
+/* Only the backup of partition 0 saves the last writes. Its next life reaches nobody. */
+static void stop_backup_after_crash(struct sim *sim)
 {
 	uint32_t backup = 1;
 
@@ -453,18 +453,26 @@ static void crash_owner_and_backup(struct sim *sim)
 	sim_run_for(sim, SECOND_US, NULL);
 	set_idle(sim, true);
 	sim_run_for(sim, SECOND_US / 5, NULL);
-	order_save(sim, backup);
 	sim_crash_node(sim, 0);
-	sim_crash_node(sim, backup);
+	CU_ASSERT(sim_tell_to_stop(sim, backup, 0));
+	for (uint32_t i = 0; i < 30 && sim->servers[backup].node; i++)
+		sim_run_for(sim, SECOND_US / 10, NULL);
+	sim_run_for(sim, SECOND_US / 10, NULL);
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		sim_cut(sim, backup, i);
+		sim_cut(sim, i, backup);
+	}
 }
 
 static void start_owner_with_one_copy(struct sim *sim)
 {
 	char error[CLUSTER_ERROR_SIZE];
 
-	CU_ASSERT_EQUAL(cluster_set_copies(sim->servers[sim->servers[1].node ? 1 : 2].node->cluster,
-					   1, error),
-			0);
+	CU_ASSERT_EQUAL(
+		cluster_set_copies(
+			sim->servers[sim_node_is_open(sim->servers[1].node) ? 1 : 2].node->cluster,
+			1, error),
+		0);
 	sim_run_for(sim, SECOND_US, NULL);
 	sim->servers[0].disk->ticks_max = sim->servers[0].disk->ticks_left = 0;
 	sim_restart_node(sim, 0);
@@ -474,7 +482,7 @@ static void start_owner_with_one_copy(struct sim *sim)
 
 static void a_backup_is_awaited_although_copies_were_switched_off(void)
 {
-	play((struct scene){ crash_owner_and_backup, start_owner_with_one_copy, 8 * SECOND_US,
+	play((struct scene){ stop_backup_after_crash, start_owner_with_one_copy, 8 * SECOND_US,
 			     false },
 	     2);
 }
