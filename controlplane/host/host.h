@@ -20,11 +20,11 @@ struct host {
 	bool is_allowed[HOST_CPU_MAX]; /* others that this process may use when it is told to */
 	bool is_isolated
 		[HOST_CPU_MAX]; /* kept free of other processes: the scheduler moves no thread there, or away */
-	uint8_t node_of[HOST_CPU_MAX]; /* of NUMA */
+	uint8_t node_of[HOST_CPU_MAX];       /* of NUMA */
 	bool is_second_thread[HOST_CPU_MAX]; /* its core also has a CPU that workers get first */
-	int nic_node;                  /* of the network card; -1 = not told, or there is none */
-	bool nic_needs_physical;       /* DPDK must give it physical addresses, see port_pci.h */
-	bool nic_locks_memory;         /* the kernel locks DPDK's memory for it ... */
+	int nic_node;               /* of the network card; -1 = not told, or there is none */
+	bool nic_needs_physical;    /* DPDK must give it physical addresses, see port_pci.h */
+	bool nic_locks_memory;      /* the kernel locks DPDK's memory for it ... */
 	uint64_t lockable_bytes;    /* ... of which this process may have so much; 0 = no limit */
 	uint32_t cpu_limit_percent; /* of one CPU's time, by control groups; 0 = no limit */
 	uint64_t memory_bytes;      /* that this process may use */

@@ -61,7 +61,8 @@ static void find_shared_interface(struct options *options)
 
 	if (options_origin(options, "data.address").source) {
 		if (!device[0])
-			if_indextoname(port_kernel_interface_of(options->data_address.ipv4), device);
+			if_indextoname(port_kernel_interface_of(options->data_address.ipv4),
+				       device);
 		return;
 	}
 	if (!device[0] && port_route_find_default(&route))

@@ -17,7 +17,7 @@ void dataplane_memory(const struct dataplane *dp, struct dataplane_memory *memor
 		.free = (uint64_t)items.slabs_free * items.slab_size_bytes,
 		.ready = items.resident_bytes > lent ? items.resident_bytes - lent : 0,
 		.packets = port_buffers_resident_bytes(dp->port->pool) +
-				port_bypass_bytes(dp->port->bypass),
+			   port_bypass_bytes(dp->port->bypass),
 		.has_packets_apart = port_buffers_are_lazy(dp->port->kind),
 	};
 	for (uint32_t i = 0; i < dp->options.worker_count; i++) {

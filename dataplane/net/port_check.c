@@ -171,16 +171,18 @@ static int check_bypass(const struct port_options *options, const struct failure
 	if (result < 0)
 		return result;
 	if (!port_kernel_is_ethernet(name))
-		return failure_set(failure, -ENOTSUP,
-				   "af_xdp needs an Ethernet interface, and %s is none: set another "
-				   "data.address, or data.port.kind=socket",
-				   name);
+		return failure_set(
+			failure, -ENOTSUP,
+			"af_xdp needs an Ethernet interface, and %s is none: set another "
+			"data.address, or data.port.kind=socket",
+			name);
 	mtu_max = RTE_MIN(port_kernel_mtu(name), (int)XDP_SOCKET_MTU_MAX);
 	if (options->mtu > mtu_max)
-		return failure_set(failure, -EINVAL,
-				   "af_xdp on %s takes an MTU of %d at most, not %u: lower data.mtu, "
-				   "or leave it out",
-				   name, mtu_max, options->mtu);
+		return failure_set(
+			failure, -EINVAL,
+			"af_xdp on %s takes an MTU of %d at most, not %u: lower data.mtu, "
+			"or leave it out",
+			name, mtu_max, options->mtu);
 	return 0;
 }
 

@@ -27,7 +27,8 @@ enum port_bypass_mode {
 struct port_options {
 	enum port_kind kind;
 	enum port_bypass_mode bypass;
-	uint32_t interface_queues; /* with a bypass: the receive queues that memory is planned for */
+	uint32_t
+		interface_queues; /* with a bypass: the receive queues that memory is planned for */
 	char device[DATAPLANE_TEXT_SIZE];
 	char device_args[DATAPLANE_TEXT_SIZE]; /* more arguments of the DPDK device, "" = none */
 	bool memif_server;                     /* memif: whether this side creates the socket */

@@ -54,8 +54,10 @@ void port_restart_unwatch(struct port *port)
 {
 	if (port->kind != PORT_PCI || port->device_count == 0)
 		return;
-	rte_eth_dev_callback_unregister(port->device_ids[0], RTE_ETH_EVENT_INTR_RESET, on_reset, port);
-	rte_eth_dev_callback_unregister(port->device_ids[0], RTE_ETH_EVENT_INTR_RMV, on_reset, port);
+	rte_eth_dev_callback_unregister(port->device_ids[0], RTE_ETH_EVENT_INTR_RESET, on_reset,
+					port);
+	rte_eth_dev_callback_unregister(port->device_ids[0], RTE_ETH_EVENT_INTR_RMV, on_reset,
+					port);
 }
 
 bool port_needs_restart(const struct port *port)

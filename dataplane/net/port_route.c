@@ -76,7 +76,8 @@ bool port_route_find_from(uint32_t source, uint32_t ipv4, struct port_route *rou
 			     .rtm_flags = RTM_F_FIB_MATCH },
 		.attribute = { .rta_len = RTA_LENGTH(sizeof(uint32_t)), .rta_type = RTA_DST },
 		.destination = htonl(ipv4),
-		.source_attribute = { .rta_len = RTA_LENGTH(sizeof(uint32_t)), .rta_type = RTA_SRC },
+		.source_attribute = { .rta_len = RTA_LENGTH(sizeof(uint32_t)),
+				      .rta_type = RTA_SRC },
 		.source = htonl(source),
 	};
 	int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);

@@ -43,7 +43,7 @@ static void a_lane_without_copies_gives_its_place_to_another(void)
 	CU_ASSERT_FALSE(is_answered(pair, owner_life, last));
 	CU_ASSERT_EQUAL(pair->counters.values[COUNT_LANES_IN_FULL], 1);
 	pass_time(pair, 1);
-	for (uint16_t i = 0; i < PLACES - 1; i++)
+	for (uint16_t i = 0; i < (uint16_t)(PLACES - 1); i++)
 		CU_ASSERT_TRUE(is_answered(pair, owner_life, (uint16_t)(last + i)));
 	/* The lane that has the copy was silent for as long, and keeps its place. */
 	CU_ASSERT_FALSE(is_answered(pair, owner_life, PORT + 1));
