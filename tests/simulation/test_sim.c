@@ -619,7 +619,8 @@ static void invariants_hold_under_faults(void)
 	uint64_t moves = 0, crashes = 0, unknown = 0, damaged = 0, expired = 0, evicted = 0;
 	uint64_t replayed = 0, haunted = 0, renewed = 0, departures = 0, flushes = 0;
 
-	for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+	/* Few seeds have a departure, so further ones run until there were enough. */
+	for (uint64_t seed = 1; seed <= (departures > SEEDS / 40 ? SEEDS : 4 * SEEDS); seed++) {
 		const struct sim_options options = { .seed = seed, .faults = SIM_FAULT_ALL };
 		struct sim_result result;
 
