@@ -145,6 +145,29 @@ bool keeper_is_lost(struct keeper *keeper, const struct node_life *life, uint64_
 
 /* ---- questions and answers ---- */
 
+static bool reaches_data_network(const struct keeper *keeper)
+{
+	for (uint32_t i = 1; i < membership_index_end(keeper->members); i++) {
+		const struct member *member = membership_living_at(keeper->members, i);
+
+		if (member && data_reach(keeper, member) != PEER_SILENT)
+			return true;
+	}
+	return false;
+}
+
+/* When a switch fails or CPUs are short, all nodes doubt each other, and their polls would cost N x N datagrams. None of those is of use:
+ * without the voters no entry can change, and no member says "not reached" of a node that is well on the bus to an asker that it does not
+ * reach itself.
+ */
+static bool is_poll_of_use(const struct keeper *keeper, const struct keeper_probe *probe)
+{
+	return cluster_sees_majority(keeper->options.cluster) &&
+	       (probe->says_unfit || is_silent_on_bus(keeper, probe) ||
+		keeper_is_troubled(keeper_find(keeper, &probe->life)) ||
+		reaches_data_network(keeper));
+}
+
 /* The life itself is always asked: its answer is the proof that the bus works both ways. */
 static void ask(struct keeper *keeper, const struct keeper_probe *probe)
 {
@@ -152,7 +175,8 @@ static void ask(struct keeper *keeper, const struct keeper_probe *probe)
 					.copy = probe->life.id,
 					.version = probe->life.generation,
 					.items = keeper->now_ms };
-	bool is_doubted = keeper->now_ms <= probe->doubted_ms + KEEPER_REPEAT_MS;
+	bool is_doubted = keeper->now_ms <= probe->doubted_ms + KEEPER_REPEAT_MS &&
+			  is_poll_of_use(keeper, probe);
 
 	for (uint32_t i = 1; i < membership_index_end(keeper->members); i++) {
 		const struct member *voter = membership_at(keeper->members, i);

@@ -502,11 +502,20 @@ void table_node_suspend_nobody(struct table_node *node, bool is_set)
 	node->leader.suspends_nobody = is_set;
 }
 
+/* Commands of such a node would go to all voters, who pass each on. That could keep a leader that is short of CPU time from recovering. */
+static bool is_unanswered(const struct table_node *node, uint64_t now_ms)
+{
+	return !node->is_unfit && node->has_missed &&
+	       now_ms - node->answered_ms > node->self.lease_ms;
+}
+
 void table_node_propose(struct table_node *node, uint64_t now_ms,
 			const struct table_command *commands, uint32_t count)
 {
 	struct raft_entry entry = { 0 };
 
+	if (is_unanswered(node, now_ms))
+		return;
 	for (uint32_t first = 0, fitting; first < count; first += fitting) {
 		fitting = table_commands_fit(commands + first, count - first);
 		table_commands_encode(commands + first, fitting, &entry);

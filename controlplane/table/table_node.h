@@ -86,7 +86,9 @@ void table_node_set_generation(struct table_node *node, uint64_t generation);
 /* As the leader, this node lets no silent member expire while that is set: members may have leases that it knows nothing of. */
 void table_node_suspend_nobody(struct table_node *node, bool is_set);
 
-/* Sends the commands to the leader once. The caller repeats them for as long as cluster_table_allows() them. */
+/* Sends the commands to the leader once. The caller repeats them for as long as cluster_table_allows() them.
+ * A node whose asks have had no answer for the time of a lease sends none.
+ */
 void table_node_propose(struct table_node *node, uint64_t now_ms,
 			const struct table_command *commands, uint32_t count);
 

@@ -355,6 +355,76 @@ static void a_move_keeps_no_silent_backup_from_being_replaced(void)
 	play_with_copies(1, 4, 3, NULL, move_beside_a_silent_backup);
 }
 
+static uint64_t count_bus_packets(const struct sim *sim)
+{
+	uint64_t count = 0;
+
+	for (uint32_t i = 0; i < sim->node_count; i++)
+		count += gossip_counters(sim->servers[i].node->gossip)->packets_out;
+	return count;
+}
+
+/* The packets on the bus in a second, for each node. */
+static uint64_t measure_bus(struct sim *sim)
+{
+	uint64_t before = count_bus_packets(sim), packets;
+
+	sim_run_for(sim, SECOND_US, NULL);
+	packets = (count_bus_packets(sim) - before) / sim->node_count;
+	printf("# each node sends %" PRIu64 " packets a second\n", packets);
+	return packets;
+}
+
+static void play_large(void (*story)(void *context, struct sim *sim))
+{
+	run(&(struct sim_options){ .seed = 1,
+				   .copies = 2,
+				   .node_count = SIM_NODE_MAX,
+				   .partition_count = 32,
+				   .is_auto = true,
+				   .script = &(struct sim_script){ .run = story } });
+}
+
+/* A poll of all members takes ten rounds a second, with a question and an answer for each. */
+#define POLL_PACKETS (2 * 10 * (SIM_NODE_MAX - 1))
+
+static void fail_data_switch(void *context, struct sim *sim)
+{
+	(void)context;
+	begin(sim);
+	for (uint32_t i = 0; i < sim->node_count; i++)
+		sim->servers[i].defects = SIM_DEFECT_DATA;
+	sim_run_for(sim, 7 * SECOND_US, NULL);
+	CU_ASSERT(measure_bus(sim) < POLL_PACKETS / 3);
+	sim_repair(sim);
+}
+
+static void nobody_polls_while_the_data_switch_is_off(void)
+{
+	play_large(fail_data_switch);
+}
+
+static void silence_voters(void *context, struct sim *sim)
+{
+	const struct raft_voters *voters;
+
+	(void)context;
+	begin(sim);
+	voters = &cluster_raft(sim->servers[0].node->cluster)->saved.base.voters;
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		if (raft_voters_find(voters, sim_node_id(i)) < voters->count)
+			sim->servers[i].defects = SIM_DEFECT_BUS | SIM_DEFECT_DATA;
+	}
+	sim_run_for(sim, 7 * SECOND_US, NULL);
+	CU_ASSERT(measure_bus(sim) < POLL_PACKETS / 3);
+	sim_repair(sim);
+}
+
+static void nobody_polls_while_the_voters_are_silent(void)
+{
+	play_large(silence_voters);
+}
+
 /* ---- beside a member of release 0.2.0 ---- */
 
 ALSO_BY_VOTES(a_new_backup_that_refuses_its_entry_holds_up_no_vote)
@@ -373,6 +443,8 @@ int main(void)
 		UNIT_TEST(a_partition_that_is_taken_back_is_no_failover),
 		UNIT_TEST(polls_are_won_on_slow_links),
 		UNIT_TEST(a_move_keeps_no_silent_backup_from_being_replaced),
+		UNIT_TEST(nobody_polls_while_the_data_switch_is_off),
+		UNIT_TEST(nobody_polls_while_the_voters_are_silent),
 		{ 0 },
 	};
 

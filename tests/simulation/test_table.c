@@ -396,6 +396,29 @@ static void a_member_whose_link_to_the_leader_is_cut_serves_and_commits(void)
 	}
 }
 
+static uint64_t count_datagrams_of_a_write(struct table_harness *h, uint32_t site)
+{
+	uint64_t before = h->datagrams;
+
+	table_harness_write(h, site);
+	return h->datagrams - before;
+}
+
+static void a_member_sends_no_commands_while_its_asks_go_unanswered(void)
+{
+	struct table_harness *h = cluster_of(7, 0, false);
+	uint32_t member = find_follower(h, false);
+
+	CU_ASSERT(count_datagrams_of_a_write(h, member) > 0);
+	h->sites[member].is_deaf = true;
+	table_harness_run(h, LEASE_MS + 1);
+	CU_ASSERT_EQUAL(count_datagrams_of_a_write(h, member), 0);
+	h->sites[member].is_deaf = false;
+	table_harness_run(h, 2 * (uint64_t)TABLE_ASK_MS);
+	CU_ASSERT(count_datagrams_of_a_write(h, member) > 0);
+	finish(h);
+}
+
 static void a_node_that_cannot_hear_does_not_depose_the_leader(void)
 {
 	struct table_harness *h = cluster_of(3, 0, false);
@@ -996,6 +1019,7 @@ int main(void)
 		UNIT_TEST(a_killed_leader_is_replaced_at_once),
 		UNIT_TEST(no_healthy_node_loses_its_lease_when_the_leader_is_cut_off),
 		UNIT_TEST(a_member_whose_link_to_the_leader_is_cut_serves_and_commits),
+		UNIT_TEST(a_member_sends_no_commands_while_its_asks_go_unanswered),
 		UNIT_TEST(a_node_that_cannot_hear_does_not_depose_the_leader),
 		UNIT_TEST(a_cut_off_owner_with_a_slow_clock_stops_before_another_begins),
 		UNIT_TEST(leases_last_while_commands_are_committed_steadily),
