@@ -150,15 +150,29 @@ static void add_voters(struct end_watch *watch)
 	}
 }
 
-/* Any cache may be the heir of any other. */
+static uint32_t count_free_places(const struct end_watch *watch)
+{
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < WATCHED_MAX; i++)
+		count += watch->watched[i].life.id == 0;
+	return count;
+}
+
+/* Any cache may be the heir of any other. Each node begins at another member, or the oldest ones would use up their channels for watchers.
+ * Some places stay free for new voters.
+ */
 static void add_caches(struct end_watch *watch)
 {
 	const struct membership *members = gossip_membership(cluster_gossip(watch->cluster));
+	uint32_t end = membership_index_end(members);
+	uint32_t first = (uint32_t)(membership_self(members)->id % end);
 
-	for (uint32_t i = 1; i < membership_index_end(members); i++) {
-		const struct member *member = membership_at(members, i);
+	for (uint32_t i = 0; i < end && count_free_places(watch) > RAFT_VOTER_COUNT_MAX; i++) {
+		const struct member *member = membership_at(members, (first + i) % end);
 
-		if (member && member->node.health.settings.is_cache)
+		if (member && &member->node != membership_self(members) &&
+		    member->node.health.settings.is_cache)
 			add(watch, &(struct node_life){ member->node.id, member->node.generation });
 	}
 }
