@@ -234,8 +234,11 @@ static void open_state_file(struct cluster_daemon *daemon, struct cluster_config
 	config->state_file.has_failed = result != 0;
 	if (result != 0)
 		log_warning(daemon->options.log, "cluster",
-			    "cannot use the file for its votes, and keeps them in memory only: "
-			    "mend that, and start this node again",
+			    config->state_file.is_left
+				    ? "cannot use the file for its votes, and keeps them in memory "
+				      "only: mend that, delete the file, and start this node again"
+				    : "cannot use the file for its votes, and keeps them in memory "
+				      "only: mend that, and start this node again",
 			    "path=\"%s\" reason=\"%s\"", daemon->state_path,
 			    result == -EWOULDBLOCK ? "another process has it" : strerror(-result));
 	else if (config->state_file.is_discarded)

@@ -438,7 +438,7 @@ void cluster_set_health(struct cluster *cluster, const struct node_health *healt
 		self.health.troubles |= NODE_TROUBLE_STOPPING;
 	self.health.troubles &= ~(uint32_t)(NODE_TROUBLE_RESTORING | NODE_TROUBLE_OFFERS |
 					    NODE_TROUBLE_VOTES_UNSAVED);
-	if (cluster->table.last_save != CLUSTER_SAVED)
+	if (cluster->table.last_save != CLUSTER_SAVED || cluster->table.is_disk_hanging)
 		self.health.troubles |= NODE_TROUBLE_VOTES_UNSAVED;
 	if (cluster_may_offer(cluster))
 		self.health.troubles |= NODE_TROUBLE_OFFERS;

@@ -19,6 +19,7 @@ struct cluster_state_file {
 	const uint8_t *bytes; /* they outlive the cluster */
 	size_t size;
 	bool has_failed;   /* the node should have the file, but cannot use it */
+	bool is_left;      /* and cannot remove it either, so a later life may read old votes */
 	bool is_discarded; /* the file was damaged, or was a copy */
 };
 

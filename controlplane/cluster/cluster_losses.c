@@ -59,7 +59,8 @@ void cluster_note_loss(struct cluster *cluster, uint32_t partition, enum loss_ca
 				       .causes = cause };
 
 	hear_members(cluster);
-	loss.last_ms = now_ms > next_ms(&cluster->loss) ? now_ms : next_ms(&cluster->loss);
+	/* An acceptance at a node that has not heard of this loss gets next_ms(), and must not cover it. */
+	loss.last_ms = now_ms > next_ms(&cluster->loss) ? now_ms : next_ms(&cluster->loss) + 1;
 	partition_set_add(&loss.partitions, partition);
 	partition_loss_merge(&cluster->loss, &loss);
 	if (cluster_uses_table(cluster)) {

@@ -152,7 +152,7 @@ static bool may_forget(const struct cluster *cluster, const struct member *membe
 	const struct table_member *row;
 
 	if (!member || member_state(member) < MEMBER_DEAD || !member_may_serve_again(member) ||
-	    cluster_now(cluster) - member->since_ms < cluster->config.forget_ms)
+	    member_age_ms(member, cluster_now(cluster)) < cluster->config.forget_ms)
 		return false;
 	row = cluster_table_find(table, member->node.id);
 	return (!row || row->standing == TABLE_EXPIRED) &&

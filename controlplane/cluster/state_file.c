@@ -82,14 +82,18 @@ static int write_slot(const struct state_file *file)
 	return written < 0 || fdatasync(file->fd) != 0 ? -errno : 0;
 }
 
+static bool remove_file(const char *path)
+{
+	return unlink(path) == 0 && snapshot_file_sync_folder(path) == 0;
+}
+
 static void *run(void *context)
 {
 	struct state_file *file = context;
 
 	file->error = write_slot(file);
 	if (file->error != 0)
-		file->is_removed = unlink(file->options.path) == 0 &&
-				   snapshot_file_sync_folder(file->options.path) == 0;
+		file->is_removed = remove_file(file->options.path);
 	eventfd_write(file->done_fd, 1);
 	return NULL;
 }
@@ -196,9 +200,6 @@ static int open_slots(struct state_file *file, struct cluster_state_file *conten
 	result = (size_t)status.st_size == 2 * file->slot_size ? load(file, slots, content)
 							       : lay_out(file, slots);
 	free(slots);
-	if (result == -ENOSPC)
-		unlink(file->options
-			       .path); /* a part of it would only take room from the snapshot */
 	return result;
 }
 
@@ -211,6 +212,16 @@ static int create_events(struct state_file *file)
 		event_new(file->options.base, file->done_fd, EV_READ | EV_PERSIST, on_done, file);
 
 	return file->done && event_add(file->done, NULL) == 0 ? 0 : -ENOMEM;
+}
+
+/* The node is about to answer without its votes, so no later life may find them. Returns whether one might. */
+static bool discard(const char *path)
+{
+	struct stat status;
+
+	if (lstat(path, &status) != 0)
+		return errno != ENOENT && errno != ENOTDIR;
+	return S_ISREG(status.st_mode) && !remove_file(path);
 }
 
 int state_file_open(struct state_file **file, const struct state_file_options *options,
@@ -230,7 +241,8 @@ int state_file_open(struct state_file **file, const struct state_file_options *o
 	if (result == 0)
 		result = create_events(new);
 	if (result != 0) {
-		*content = (struct cluster_state_file){ 0 };
+		*content = (struct cluster_state_file){ .is_left = result != -EWOULDBLOCK &&
+								   discard(options->path) };
 		state_file_close(new);
 		return result;
 	}

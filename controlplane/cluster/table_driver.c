@@ -23,6 +23,8 @@ static_assert(GOSSIP_HEADER_SIZE_MAX + GOSSIP_RECORD_OVERHEAD + TABLE_PACKET_SIZ
 /* Between two questions to members that have a newer table: for entries, and for all of it. */
 #define MEET_MS 20u
 #define FETCH_MS 200u
+/* A disk that takes longer to save the votes counts as hanging. */
+#define SAVE_MS_MAX 5000u
 /* Steps of the machine before other events have their turn. */
 #define STEPS_MAX 16u
 /* Bits of a stamp for the index. The era is above them. */
@@ -80,6 +82,7 @@ static void on_save(void *context)
 
 	if (!bytes)
 		abort(); /* the machine has no way to put a save off */
+	cluster->table.saving_since_ms = RTE_MAX(cluster_now(cluster), UINT64_C(1));
 	host->save_table(host->context, gossip_cluster_id(cluster->gossip), bytes, size);
 }
 
@@ -95,6 +98,8 @@ void cluster_table_saved(struct cluster *cluster, enum cluster_save outcome)
 {
 	cluster->table.last_save = outcome;
 	cluster->table.has_saved = true;
+	cluster->table.saving_since_ms = 0;
+	cluster->table.is_disk_hanging = false;
 	if (outcome == CLUSTER_SAVED)
 		table_node_saved(cluster->table.node);
 	else
@@ -197,7 +202,9 @@ static void recall(struct cluster *cluster)
 void table_driver_start(struct cluster *cluster)
 {
 	if (cluster->config.state_file.has_failed)
-		cluster->table.last_save = CLUSTER_SAVE_REMOVED_FILE;
+		cluster->table.last_save = cluster->config.state_file.is_left
+						   ? CLUSTER_SAVE_LEFT_OLD_FILE
+						   : CLUSTER_SAVE_REMOVED_FILE;
 	if (!cluster->config.has_bus ||
 	    !(gossip_self(cluster->gossip)->features & WIRE_FEATURE_TABLE))
 		return;
@@ -348,7 +355,7 @@ static void describe_self(struct cluster *cluster)
 
 	table_node_set_generation(node, gossip_self(cluster->gossip)->generation);
 	table_node_set_may_vote(
-		node, !cluster->config.never_votes &&
+		node, !cluster->config.never_votes && !cluster->table.is_disk_hanging &&
 			      cluster->table.last_save != CLUSTER_SAVE_LEFT_OLD_FILE &&
 			      !cluster_is_leaving(cluster) && !cluster->leaving.is_stopping);
 	table_node_set_fit(node,
@@ -366,6 +373,21 @@ static void watch_data_network(struct cluster *cluster)
 			  "most members do not reach this cache on the data network, so it lets "
 			  "them take its partitions over: repair that network");
 	cluster->table.lacks_data_network = lacks;
+}
+
+/* Such a voter still answers heartbeats, but helps with no election and no commit. */
+static void watch_disk(struct cluster *cluster)
+{
+	struct table_driver *driver = &cluster->table;
+
+	if (driver->is_disk_hanging || driver->saving_since_ms == 0 ||
+	    cluster_now(cluster) - driver->saving_since_ms < SAVE_MS_MAX)
+		return;
+	driver->is_disk_hanging = true;
+	log_error(cluster->options.log, "cluster",
+		  "its disk does not finish a save of its votes, so it gives up its vote until "
+		  "then: check the disk of storage.snapshot",
+		  "after_ms=%u", SAVE_MS_MAX);
 }
 
 static void run_machine(struct cluster *cluster)
@@ -416,6 +438,7 @@ void table_driver_run(struct cluster *cluster)
 	cluster_follow_goals(cluster, repeats);
 	if (repeats) {
 		watch_data_network(cluster);
+		watch_disk(cluster);
 		cluster_tend_members(cluster);
 	}
 	cluster_send_proposals(cluster);

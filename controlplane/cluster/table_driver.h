@@ -25,6 +25,8 @@ struct table_driver {
 	uint64_t malformed; /* packets and states that made no sense */
 	bool has_saved;     /* in this life, or it keeps its votes in memory */
 	enum cluster_save last_save;
+	uint64_t saving_since_ms; /* 0: no save is under way */
+	bool is_disk_hanging;
 	bool lacks_data_network; /* see cluster_lacks_data_network() */
 
 	struct table_letter *letters; /* from this node to itself, the oldest first */

@@ -254,26 +254,35 @@ static bool is_silent(const struct member *member)
 	       !node_address_is_none(&member->node.control);
 }
 
+/* Calls up to 'count' silent members of one kind, in turn. Returns how many calls are left. */
+static uint32_t call_some(struct gossip *gossip, bool may_serve_again, uint32_t count)
+{
+	uint32_t end = membership_index_end(gossip->membership);
+	uint32_t *next = &gossip->call_next[may_serve_again];
+
+	for (uint32_t i = 0; i < end && count > 0; i++) {
+		const struct member *member;
+
+		*next = (*next + 1) % end;
+		member = membership_at(gossip->membership, *next);
+		if (*next == GOSSIP_SELF || !is_silent(member) ||
+		    member_may_serve_again(member) != may_serve_again)
+			continue;
+		gossip_call(gossip, &member->node.control, member->node.id);
+		count--;
+	}
+	return count;
+}
+
 /* Calls members that are not there, those that left or were removed as well. One that is started anew and may found a cluster listens
- * for a short time whether it had one. In a large cluster others call, too.
+ * for a short time whether it had one. In a large cluster others call, too. Over the years many are gone for good, so they come last.
  */
 static void call_silent(struct gossip *gossip, uint64_t now_ms)
 {
-	uint32_t end = membership_index_end(gossip->membership);
 	uint32_t live = membership_live_count(gossip->membership);
-	uint32_t called = 0;
 
 	gossip->call_at_ms = now_ms + gossip->call_interval_ms * (1 + live / GOSSIP_CALLERS);
-	for (uint32_t i = 0; i < end && called < GOSSIP_CALLS_MAX; i++) {
-		const struct member *member;
-
-		gossip->call_next = (gossip->call_next + 1) % end;
-		member = membership_at(gossip->membership, gossip->call_next);
-		if (gossip->call_next == GOSSIP_SELF || !is_silent(member))
-			continue;
-		gossip_call(gossip, &member->node.control, member->node.id);
-		called++;
-	}
+	call_some(gossip, false, 1 + call_some(gossip, true, GOSSIP_CALLS_MAX - 1));
 }
 
 static void on_timer(struct gossip *gossip, uint64_t now_ms)
@@ -467,6 +476,7 @@ struct gossip_actions gossip_step(struct gossip *gossip, uint64_t now_ms,
 	gossip->table_taken = NULL;
 	gossip->action_count = 0;
 	gossip->send_count = 0;
+	gossip->stepped_ms = now_ms;
 	dispatch(gossip, now_ms, event);
 	gossip_note_map(gossip, now_ms);
 	return (struct gossip_actions){ gossip->action_count, gossip->actions };

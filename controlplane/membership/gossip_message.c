@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "controlplane/util/proto_budget.h"
 
@@ -284,17 +285,47 @@ struct state_message {
 	ProtobufCBinaryData records[NODE_COUNT_MAX];
 	struct rumor_message rumors[NODE_COUNT_MAX];
 	Godwit__Rumor *rumor_pointers[NODE_COUNT_MAX];
+	Godwit__Absence absences[NODE_COUNT_MAX];
+	Godwit__Absence *absence_pointers[NODE_COUNT_MAX];
 };
+
+static Godwit__Absence *absence_encode(const struct membership_absence *absence,
+				       Godwit__Absence *message)
+{
+	godwit__absence__init(message);
+	message->id = absence->id;
+	message->generation = absence->generation;
+	message->incarnation = absence->incarnation;
+	message->state = absence->state;
+	message->age_ms = absence->age_ms;
+	return message;
+}
+
+/* One of a state that a later release has added is left out. The age is limited so that counting on from it never wraps. */
+static void absence_decode(struct gossip_state *state, const Godwit__Absence *message)
+{
+	if (message->state >= MEMBER_DEAD && message->state <= MEMBER_REMOVED)
+		state->absences[state->absence_count++] = (struct membership_absence){
+			message->id, message->generation, message->incarnation,
+			(enum member_state)message->state,
+			MIN(message->age_ms, 2 * MEMBERSHIP_REMOVED_RETENTION_MS)
+		};
+}
 
 static int state_contents(struct state_message *room, const struct gossip_state *state)
 {
 	Godwit__ClusterState *message = &room->message;
 
-	if (state->record_count > NODE_COUNT_MAX || state->rumor_count > NODE_COUNT_MAX)
+	if (state->record_count > NODE_COUNT_MAX || state->rumor_count > NODE_COUNT_MAX ||
+	    state->absence_count > NODE_COUNT_MAX)
 		return -EMSGSIZE;
 	slices_encode(room->records, state->records, state->record_count);
 	for (uint32_t i = 0; i < state->rumor_count; i++)
 		room->rumor_pointers[i] = rumor_encode(&state->rumors[i], &room->rumors[i]);
+	for (uint32_t i = 0; i < state->absence_count; i++)
+		room->absence_pointers[i] = absence_encode(&state->absences[i], &room->absences[i]);
+	message->absences = room->absence_pointers;
+	message->n_absences = state->absence_count;
 	message->records = room->records;
 	message->n_records = state->record_count;
 	message->rumors = room->rumor_pointers;
@@ -340,12 +371,16 @@ int gossip_state_encode(const struct gossip_state *state, uint8_t *bytes, size_t
 
 static int state_lists(struct gossip_state *state, const Godwit__ClusterState *message)
 {
-	if (message->n_records > NODE_COUNT_MAX || message->n_rumors > NODE_COUNT_MAX)
+	if (message->n_records > NODE_COUNT_MAX || message->n_rumors > NODE_COUNT_MAX ||
+	    message->n_absences > NODE_COUNT_MAX)
 		return -EMSGSIZE;
 	state->records = calloc(message->n_records + 1, sizeof(*state->records));
 	state->rumors = calloc(message->n_rumors + 1, sizeof(*state->rumors));
-	if (!state->records || !state->rumors)
+	state->absences = calloc(message->n_absences + 1, sizeof(*state->absences));
+	if (!state->records || !state->rumors || !state->absences)
 		return -ENOMEM;
+	for (size_t i = 0; i < message->n_absences; i++)
+		absence_decode(state, message->absences[i]);
 	state->record_count = (uint32_t)message->n_records;
 	state->rumor_count = (uint32_t)message->n_rumors;
 	slices_decode(state->records, message->records, state->record_count);
@@ -408,6 +443,7 @@ void gossip_state_release(struct gossip_state *state)
 	godwit__cluster_state__free_unpacked(state->memory, NULL);
 	free(state->records);
 	free(state->rumors);
+	free(state->absences);
 	free(state->owners);
 	memset(state, 0, sizeof(*state));
 }

@@ -89,7 +89,7 @@ int gossip_packet_decode(struct gossip_packet *packet, const uint8_t *bytes, siz
 void gossip_packet_release(struct gossip_packet *packet);
 
 enum gossip_scope {
-	GOSSIP_SCOPE_ALL = 1, /* records, rumors, map */
+	GOSSIP_SCOPE_ALL = 1, /* records, rumors, absences, map */
 	GOSSIP_SCOPE_MAP = 2, /* the map alone, or the table */
 };
 
@@ -107,6 +107,8 @@ struct gossip_state {
 	uint32_t rumor_count;
 	struct gossip_slice *records;
 	struct membership_rumor *rumors;
+	uint32_t absence_count;
+	struct membership_absence *absences;
 	uint32_t partition_count; /* 0: no map */
 	struct partition_owner *owners; /* partition_count; epoch 0 where none is known */
 	const struct partition_votes *votes; /* to be encoded; NULL = none */

@@ -42,7 +42,9 @@ struct gossip {
 	uint64_t reconnect_at_ms;
 	uint32_t call_interval_ms;
 	uint64_t call_at_ms;
-	uint32_t call_next; /* index of the member that was called last */
+	uint32_t call_next
+		[2]; /* indexes of those called last: one that is gone for good, and another */
+	uint64_t stepped_ms; /* the time of the last event */
 	uint64_t map_changed_ms;
 	uint64_t map_pull_at_ms;  /* earliest */
 	uint64_t life_pull_at_ms; /* earliest */

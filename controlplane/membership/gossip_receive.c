@@ -290,6 +290,11 @@ static void take_members(struct gossip *gossip, uint64_t now_ms, const struct go
 		take_record(gossip, now_ms, &state->records[i]);
 	for (uint32_t i = 0; i < state->rumor_count; i++)
 		take_rumor(gossip, now_ms, &state->rumors[i]);
+	for (uint32_t i = 0; i < state->absence_count; i++)
+		gossip_step_membership(
+			gossip, now_ms,
+			&(struct membership_event){ .kind = MEMBERSHIP_ABSENCE,
+						    .absence = &state->absences[i] });
 }
 
 static bool is_leaving(const struct gossip *gossip, uint64_t id)

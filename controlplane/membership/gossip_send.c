@@ -206,6 +206,12 @@ static void collect_members(struct gossip *gossip, struct gossip_state *state)
 		const struct member *member = membership_at(gossip->membership, i);
 		struct gossip_slice slice = record_slice(gossip, i);
 
+		if (member &&
+		    membership_is_outdated(gossip->membership, member, gossip->stepped_ms))
+			continue;
+		if (member && member_state(member) >= MEMBER_DEAD)
+			state->absences[state->absence_count++] =
+				member_absence(member, gossip->stepped_ms);
 		if (slice.size > 0)
 			state->records[state->record_count++] = slice;
 		if (has_rumor(member))
@@ -221,13 +227,15 @@ static int encode_state(struct gossip *gossip, struct gossip_state *state, uint8
 
 	state->records = calloc(end, sizeof(*state->records));
 	state->rumors = calloc(end, sizeof(*state->rumors));
-	if (state->records && state->rumors) {
+	state->absences = calloc(end, sizeof(*state->absences));
+	if (state->records && state->rumors && state->absences) {
 		if (state->scope == GOSSIP_SCOPE_ALL)
 			collect_members(gossip, state);
 		size = gossip_state_encode(state, bytes, size_max);
 	}
 	free(state->records);
 	free(state->rumors);
+	free(state->absences);
 	return size;
 }
 

@@ -182,6 +182,7 @@ void member_table_move(struct member_table *table, struct member *member, enum m
 	state_machine_move(&member->machine, to, member);
 	table->state_counts[to]++;
 	member->since_ms = now_ms;
+	member->earlier_ms = 0;
 }
 
 uint32_t member_table_live_others(const struct member_table *table)
@@ -198,9 +199,10 @@ static uint32_t oldest_in_state(const struct member_table *table, enum member_st
 	for (uint32_t i = 1; i < table->end; i++) {
 		const struct member *member = table->slots[i];
 
-		if (!member || member_state(member) != state)
+		if (!member || member_state(member) != state || member_may_serve_again(member))
 			continue;
-		if (oldest == 0 || member->since_ms < table->slots[oldest]->since_ms)
+		if (oldest == 0 || member->since_ms + table->slots[oldest]->earlier_ms <
+					   table->slots[oldest]->since_ms + member->earlier_ms)
 			oldest = i;
 	}
 	return oldest;

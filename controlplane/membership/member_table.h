@@ -48,7 +48,7 @@ void member_table_move(struct member_table *table, struct member *member, enum m
 /* Members ALIVE or SUSPECT, index 0 (this node) left out. */
 uint32_t member_table_live_others(const struct member_table *table);
 
-/* The member that may make room for a new one: the one that left first, else the oldest tombstone;
+/* The member that may make room for a new one: the one that left first for good, else the oldest tombstone;
  * 0 when there is none (index 0 is this node).
  */
 uint32_t member_table_oldest_gone(const struct member_table *table);

@@ -8,6 +8,8 @@
 #include <stdlib.h>
 
 #define SWEEP_INTERVAL_MS 60000u
+/* An outdated member is kept for so long yet. Otherwise a node that counts a little less would bring it back. */
+#define OUTDATED_MS 600000u
 
 /* ---- birth and death ---- */
 
@@ -102,7 +104,7 @@ static void forget(struct membership *membership, uint32_t index,
 }
 
 struct member *membership_add(struct membership *membership, uint64_t now_ms, uint64_t id,
-			      enum member_state state, uint32_t *index,
+			      enum member_state state, bool is_gone, uint32_t *index,
 			      struct membership_actions *actions)
 {
 	struct member *member;
@@ -110,6 +112,8 @@ struct member *membership_add(struct membership *membership, uint64_t now_ms, ui
 
 	if (membership->table.count == membership->table.capacity) {
 		oldest = member_table_oldest_gone(&membership->table);
+		if (oldest != MEMBERSHIP_SELF && is_gone)
+			return NULL; /* two that are gone would displace each other with every exchange */
 		if (oldest != MEMBERSHIP_SELF)
 			forget(membership, oldest, actions);
 	}
@@ -119,12 +123,51 @@ struct member *membership_add(struct membership *membership, uint64_t now_ms, ui
 	return member;
 }
 
-static bool is_forgettable(const struct member *member, uint64_t now_ms)
-{
-	uint64_t age_ms = now_ms - member->since_ms;
+/* ---- members that are away ---- */
 
-	return (member_state(member) == MEMBER_LEFT && age_ms > MEMBERSHIP_LEFT_RETENTION_MS) ||
-	       (member_state(member) == MEMBER_REMOVED && age_ms > MEMBERSHIP_REMOVED_RETENTION_MS);
+struct membership_absence member_absence(const struct member *member, uint64_t now_ms)
+{
+	bool has_left = member_state(member) == MEMBER_LEFT;
+
+	return (struct membership_absence){
+		.id = member->node.id,
+		.generation = has_left ? member->node.generation : member->rumor.generation,
+		.incarnation = member_state(member) == MEMBER_DEAD ? member->rumor.incarnation : 0,
+		.state = member_state(member),
+		.age_ms = member_age_ms(member, now_ms),
+	};
+}
+
+static void take_absence(struct membership *membership, uint64_t now_ms,
+			 const struct membership_absence *told)
+{
+	struct member *member = member_table_find(&membership->table, told->id, NULL);
+	struct membership_absence own;
+
+	if (!member || member_state(member) != told->state)
+		return;
+	own = member_absence(member, now_ms);
+	if (own.generation == told->generation && own.incarnation == told->incarnation &&
+	    own.age_ms < told->age_ms)
+		member->earlier_ms += told->age_ms - own.age_ms;
+}
+
+/* With a table the leader removes a stopped member, and only if that holds nothing. */
+static bool is_gone_for(const struct membership *membership, const struct member *member,
+			uint64_t now_ms, uint64_t further_ms)
+{
+	if (member_state(member) < MEMBER_LEFT ||
+	    (membership->has_no_quorum && member_may_serve_again(member)))
+		return false;
+	return member_age_ms(member, now_ms) >
+	       further_ms + (member_state(member) == MEMBER_LEFT ? MEMBERSHIP_LEFT_RETENTION_MS
+								 : MEMBERSHIP_REMOVED_RETENTION_MS);
+}
+
+bool membership_is_outdated(const struct membership *membership, const struct member *member,
+			    uint64_t now_ms)
+{
+	return is_gone_for(membership, member, now_ms, 0);
 }
 
 /* Forgets one member whose time is over; comes back at once while there are more. */
@@ -134,7 +177,7 @@ static void sweep(struct membership *membership, uint64_t now_ms,
 	for (uint32_t i = 1; i < membership->table.end; i++) {
 		const struct member *member = membership->table.slots[i];
 
-		if (member && is_forgettable(member, now_ms)) {
+		if (member && is_gone_for(membership, member, now_ms, OUTDATED_MS)) {
 			forget(membership, i, actions);
 			return;
 		}
@@ -208,6 +251,9 @@ static void dispatch(struct membership *membership, uint64_t now_ms,
 		break;
 	case MEMBERSHIP_RUMOR:
 		membership_take_rumor(membership, now_ms, event->rumor, actions);
+		break;
+	case MEMBERSHIP_ABSENCE:
+		take_absence(membership, now_ms, event->absence);
 		break;
 	case MEMBERSHIP_UPDATE_SELF:
 		membership_update_self(membership, now_ms, event->node, actions);

@@ -26,7 +26,7 @@
 #define MEMBERSHIP_CONFLICT_COUNT_MAX 3u /* times this node's name may be claimed by another life */
 
 /* A member that left, and the tombstone of a removed one, are kept this long: longer than any stray
- * record of theirs may wander about.
+ * record of theirs may wander about. A member that was stopped to start again is kept until it is removed.
  */
 #define MEMBERSHIP_LEFT_RETENTION_MS (UINT64_C(24) * 3600 * 1000)
 #define MEMBERSHIP_REMOVED_RETENTION_MS (UINT64_C(30) * 24 * 3600 * 1000)
@@ -47,8 +47,7 @@ static_assert(MEMBERSHIP_PROBE_TIMEOUT_MS < MEMBERSHIP_PROBE_INTERVAL_MS,
  *      from any state: its record with a higher generation -> ALIVE (a restarted node: what was
  *                      said of its old life is void)
  *
- * DEAD members stay until the operator removes them: they count in the majority, and they may
- * return.
+ * DEAD members stay until the operator or the leader removes them, because they may return.
  */
 enum member_state {
 	MEMBER_ALIVE,
@@ -78,12 +77,22 @@ struct membership_rumor {
 	uint64_t from[MEMBERSHIP_RUMOR_FROM_MAX]; /* who found it out, each independently */
 };
 
+/* For how long a member has been DEAD, LEFT or REMOVED. Nodes tell each other, so that the count goes on when they restart. */
+struct membership_absence {
+	uint64_t id;
+	uint64_t generation;
+	uint64_t incarnation;
+	enum member_state state;
+	uint64_t age_ms;
+};
+
 struct member {
 	/* only id is valid in a tombstone that came before any record */
 	struct node node;
 	struct state_machine machine;  /* enum member_state */
 	struct membership_rumor rumor; /* in force while SUSPECT, DEAD or REMOVED */
 	uint64_t since_ms;             /* of the state */
+	uint64_t earlier_ms;           /* other nodes have known the state for so much longer */
 	uint64_t suspicion_end_ms;     /* while SUSPECT */
 	uint64_t last_call_ms;         /* while SUSPECT: when to ask once more; 0 = asked */
 	uint64_t heard_ms;             /* last packet of its own */
@@ -107,6 +116,12 @@ static inline enum member_state member_state(const struct member *member)
 	return (enum member_state)member->machine.state;
 }
 
+/* For how long any node has known the member's state, as far as this one has heard. */
+static inline uint64_t member_age_ms(const struct member *member, uint64_t now_ms)
+{
+	return now_ms - member->since_ms + member->earlier_ms;
+}
+
 /* The name of a state, for people. */
 const char *member_state_name(enum member_state state);
 
@@ -127,6 +142,7 @@ enum membership_event_kind {
 	MEMBERSHIP_NACK,     /* sequence */
 	MEMBERSHIP_RECORD,   /* node, record, record_size: a record seen, whoever sent it */
 	MEMBERSHIP_RUMOR,    /* rumor: likewise */
+	MEMBERSHIP_ABSENCE,  /* absence: likewise */
 	/* node: what this node wants to say; id and order are kept by the machine */
 	MEMBERSHIP_UPDATE_SELF,
 	/* the first exchange with a member is over; its records have been fed in */
@@ -147,6 +163,7 @@ struct membership_event {
 	const uint8_t *record;
 	uint32_t record_size;
 	const struct membership_rumor *rumor;
+	const struct membership_absence *absence;
 	bool is_stalled;
 };
 
@@ -289,6 +306,13 @@ uint32_t membership_suspicion_ms(uint32_t live_count, uint32_t confirmations,
 
 /* Whether every member is fit for its state; checked by tests after every step. */
 bool membership_is_sound(const struct membership *membership);
+
+/* Only for a member that is DEAD, LEFT or REMOVED. */
+struct membership_absence member_absence(const struct member *member, uint64_t now_ms);
+
+/* Whether the member has been gone for so long that no node tells others of it any more. It is forgotten soon. */
+bool membership_is_outdated(const struct membership *membership, const struct member *member,
+			    uint64_t now_ms);
 
 /* Whether it is counted, or was stopped to start again. */
 bool member_may_serve_again(const struct member *member);

@@ -43,9 +43,11 @@ void membership_report_change(struct membership_actions *actions, uint32_t index
 void membership_change_state(struct membership *membership, uint64_t now_ms, uint32_t index,
 			     enum member_state to, struct membership_actions *actions);
 
-/* A new member; one that is gone for longest is forgotten when the table is full. NULL when all live, or out of memory. */
+/* A new member; one that is gone for longest is forgotten when the table is full, unless the new one 'is_gone' for good, too.
+ * NULL when there is no room, or no memory.
+ */
 struct member *membership_add(struct membership *membership, uint64_t now_ms, uint64_t id,
-			      enum member_state state, uint32_t *index,
+			      enum member_state state, bool is_gone, uint32_t *index,
 			      struct membership_actions *actions);
 
 /* --- membership_self.c --- */

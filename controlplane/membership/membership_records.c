@@ -27,7 +27,9 @@ static void record_of_stranger(struct membership *membership, uint64_t now_ms,
 	struct member *member;
 	uint32_t index;
 
-	member = membership_add(membership, now_ms, event->node->id, state, &index, actions);
+	member =
+		membership_add(membership, now_ms, event->node->id, state,
+			       state == MEMBER_LEFT && !event->node->is_returning, &index, actions);
 	if (!member)
 		return;
 	if (!keep_record(member, event)) {
@@ -102,6 +104,7 @@ static void record_of_member(struct membership *membership, uint64_t now_ms, uin
 	note_loss(member, now_ms, &old, is_restarted);
 	if (is_restarted) {
 		member->life_ms = now_ms;
+		member->earlier_ms = 0;
 		if (member_state(member) != MEMBER_LEFT)
 			member->crashed_ms = now_ms;
 		member->overlap_ms = may_overlap(member, &old) ? member->heard_ms : 0;

@@ -103,6 +103,7 @@ static void die_again(struct membership *membership, uint64_t now_ms, uint32_t i
 
 	member->rumor = *rumor;
 	member->since_ms = now_ms;
+	member->earlier_ms = 0;
 	membership_report_change(actions, index, MEMBER_DEAD, MEMBER_DEAD);
 	membership_spread(actions, MEMBERSHIP_SPREAD_RUMOR, index);
 }
@@ -148,7 +149,8 @@ static void rumor_on_stranger(struct membership *membership, uint64_t now_ms,
 
 	if (rumor->kind != RUMOR_REMOVED)
 		return;
-	member = membership_add(membership, now_ms, rumor->id, MEMBER_REMOVED, &index, actions);
+	member = membership_add(membership, now_ms, rumor->id, MEMBER_REMOVED, true, &index,
+				actions);
 	if (!member)
 		return;
 	member->rumor = *rumor;

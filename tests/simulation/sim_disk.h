@@ -36,6 +36,7 @@ struct sim_disk {
 	struct snapshot_file file;
 	struct sim_state_file votes;
 	enum cluster_save next_save; /* of the votes; a script sets it */
+	bool is_hanging;             /* no save of the votes ends; a script sets it */
 	struct prng prng;
 	uint32_t interval_ms; /* storage.snapshot_interval_ms */
 	uint32_t ticks_max;   /* that a job takes beyond the first */

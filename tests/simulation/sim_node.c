@@ -640,6 +640,8 @@ void sim_node_turn(struct sim_node *node, uint64_t now_us)
 {
 	set_clocks(node, now_us);
 	unit_dataplane_turn(&node->dataplane);
+	if (node->saving.bytes && node->options.disk->is_hanging)
+		node->saved_us = node->now_us + SLOW_SAVE_US_MAX;
 	if (node->saving.bytes && node->now_us >= node->saved_us) {
 		end_save(node);
 		cluster_table_saved(node->cluster, node->options.disk->next_save);

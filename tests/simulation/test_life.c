@@ -254,6 +254,22 @@ SCENE(only_a_dead_member_that_holds_nothing_is_forgotten, .node_count = 5, .forg
 	CU_ASSERT_EQUAL(sim_node_sees(sim->servers[1].node, 0), MEMBER_DEAD);
 }
 
+SCENE(a_dead_member_is_forgotten_although_all_others_restart_meanwhile, .copies = 2,
+      .node_count = 5, .is_auto = true, .forget_ms = 40000)
+{
+	begin(sim);
+	kill_node(sim, 4);
+	sim_run_for(sim, 10 * SECOND_US, NULL);
+	for (uint32_t i = 0; i < 4; i++) {
+		kill_node(sim, i);
+		sim_restart_node(sim, i);
+		sim_run_for(sim, 7 * SECOND_US, NULL);
+	}
+	CU_ASSERT_EQUAL(sim_node_sees(sim->servers[1].node, 4), MEMBER_DEAD);
+	sim_run_for(sim, 10 * SECOND_US, NULL);
+	CU_ASSERT_EQUAL(sim_node_sees(sim->servers[1].node, 4), MEMBER_REMOVED);
+}
+
 /* Node 0 gives its vote up when it stops, so node 1 is the only voter when it dies. */
 SCENE(a_node_goes_on_when_the_last_voter_is_off, .node_count = 2, .faults = SIM_FAULT_SNAPSHOT,
       .is_every_fault = true)
@@ -474,6 +490,23 @@ SCENE(two_nodes_move_partitions_although_their_disks_fail, WITH_DISKS, .node_cou
 	}
 }
 
+SCENE(a_voter_whose_disk_hangs_is_replaced_and_reported, WITH_DISKS, .node_count = 6)
+{
+	uint32_t voter = 2;
+
+	begin(sim);
+	while (!votes(sim, voter) || voter == find_leader(sim))
+		voter++;
+	sim->servers[voter].disk->is_hanging = true;
+	CU_ASSERT(moves_a_partition(sim, 0));
+	sim_run_for(sim, 5 * SECOND_US, NULL);
+	CU_ASSERT_FALSE(votes(sim, voter));
+	CU_ASSERT(has_finding(cluster_at(sim, 0), "votes_unsaved"));
+	sim->servers[voter].disk->is_hanging = false;
+	sim_run_for(sim, 3 * SECOND_US, NULL);
+	CU_ASSERT_FALSE(has_finding(cluster_at(sim, 0), "votes_unsaved"));
+}
+
 static bool is_loss_in_table(const struct sim *sim, uint32_t partition)
 {
 	return partition_set_has(&cluster_table_of(cluster_at(sim, 0))->loss.partitions, partition);
@@ -676,6 +709,8 @@ int main(void)
 		UNIT_TEST(late_asks_make_no_voter_of_a_node_that_has_left),
 		UNIT_TEST(dead_proxies_stop_nothing),
 		UNIT_TEST(only_a_dead_member_that_holds_nothing_is_forgotten),
+		UNIT_TEST(a_dead_member_is_forgotten_although_all_others_restart_meanwhile),
+		UNIT_TEST(a_voter_whose_disk_hangs_is_replaced_and_reported),
 		UNIT_TEST(a_node_goes_on_when_the_last_voter_is_off),
 		UNIT_TEST(healthy_nodes_serve_on_while_a_leader_that_is_cut_off_is_replaced),
 		UNIT_TEST(a_leader_whose_data_port_is_dead_loses_its_partitions),

@@ -149,6 +149,28 @@ static void a_new_file_is_empty_and_the_largest_state_comes_back(void)
 	stage_end(&stage);
 }
 
+static void a_file_that_cannot_be_opened_is_removed(void)
+{
+	struct state_file *file = NULL;
+	struct rlimit usual, few;
+	struct stage stage;
+
+	stage_begin(&stage);
+	CU_ASSERT_EQUAL(save(&stage, "votes"), 0);
+	state_file_close(stage.file);
+	stage.file = NULL;
+	getrlimit(RLIMIT_NOFILE, &usual);
+	few = (struct rlimit){ 0, usual.rlim_max };
+	setrlimit(RLIMIT_NOFILE, &few);
+	CU_ASSERT_EQUAL(open_file(&stage, &file, PARTITIONS), -EMFILE);
+	setrlimit(RLIMIT_NOFILE, &usual);
+	/* The folder could not be synced either, so a power failure might bring the file back. */
+	CU_ASSERT_TRUE(stage.content.is_left);
+	reopen(&stage, PARTITIONS);
+	CU_ASSERT_TRUE(is_empty(&stage));
+	stage_end(&stage);
+}
+
 static void the_newer_slot_wins(void)
 {
 	static const char *const texts[] = { "the first state", "the second", "a third", "fourth" };
@@ -262,6 +284,7 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_new_file_is_empty_and_the_largest_state_comes_back),
+		UNIT_TEST(a_file_that_cannot_be_opened_is_removed),
 		UNIT_TEST(the_newer_slot_wins),
 		UNIT_TEST(a_torn_newer_slot_falls_back_to_the_older_one),
 		UNIT_TEST(a_copy_of_the_file_counts_as_empty),

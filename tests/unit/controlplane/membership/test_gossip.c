@@ -688,6 +688,70 @@ static void test_a_member_calls_who_asks_for_it(void)
 	gossip_destroy(founder);
 }
 
+static void give_leave(struct gossip *to, uint64_t id, bool is_returning)
+{
+	struct node left = node_of(id, 100);
+
+	left.incarnation = left.record_version = 1;
+	left.state = NODE_LEFT;
+	left.is_returning = is_returning;
+	give_record(to, &left);
+}
+
+static bool knows(const struct gossip *gossip, uint64_t id)
+{
+	return membership_find(gossip_membership(gossip), id) != NULL;
+}
+
+static void test_a_member_that_left_long_ago_is_not_brought_back(void)
+{
+	struct gossip *first = create_first(1), *second, *third;
+
+	give_leave(first, 9, false);
+	now_ms += MEMBERSHIP_LEFT_RETENTION_MS - 1000;
+	timer(first);
+	second = create_first(2);
+	give_state(first, second, true, GOSSIP_SCOPE_ALL);
+	CU_ASSERT(knows(second, 9));
+	now_ms += 2000;
+	timer(second);
+	third = create_first(3);
+	give_state(second, third, true, GOSSIP_SCOPE_ALL);
+	CU_ASSERT(knows(third, 2) && !knows(third, 9));
+	gossip_destroy(first);
+	gossip_destroy(second);
+	gossip_destroy(third);
+}
+
+/* The packets that the node sends to that member in two seconds. */
+static uint32_t count_calls(struct gossip *gossip, uint64_t id)
+{
+	const struct node_address address = node_of(id, 100).control;
+	uint32_t calls = 0;
+
+	for (uint64_t end_ms = now_ms + 2000; now_ms < end_ms;) {
+		struct gossip_actions actions = timer(gossip);
+
+		for (uint32_t i = 0; i < actions.count; i++)
+			calls += actions.items[i].kind == GOSSIP_SEND &&
+				 node_address_equals(&actions.items[i].to, &address);
+	}
+	return calls;
+}
+
+static void test_members_that_are_gone_take_no_calls_from_a_stopped_one(void)
+{
+	struct gossip *gossip = create_first(1);
+	uint32_t calls;
+
+	give_leave(gossip, 2, true);
+	calls = count_calls(gossip, 2);
+	for (uint64_t id = 3; id <= 16; id++)
+		give_leave(gossip, id, false);
+	CU_ASSERT(calls > 1 && count_calls(gossip, 2) >= calls - 1);
+	gossip_destroy(gossip);
+}
+
 /* ---- what an earlier life knew ---- */
 
 static uint8_t kept[65536];
@@ -885,6 +949,8 @@ int main(void)
 		UNIT_TEST(test_a_later_life_is_asked_who_it_is),
 		UNIT_TEST(test_the_map_alone_can_be_exchanged),
 		UNIT_TEST(test_a_member_calls_who_asks_for_it),
+		UNIT_TEST(test_a_member_that_left_long_ago_is_not_brought_back),
+		UNIT_TEST(test_members_that_are_gone_take_no_calls_from_a_stopped_one),
 		UNIT_TEST(test_a_node_goes_on_with_the_cluster_that_it_knew),
 		UNIT_TEST(test_a_node_that_joins_again_tells_what_it_knew_of_the_map),
 		UNIT_TEST(test_a_node_that_knew_no_cluster_goes_on_with_none),

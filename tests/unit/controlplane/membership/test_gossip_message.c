@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "controlplane/table/table_message.h"
+#include "controlplane/table/table_message.h"
 #include "tests/unit/unit.h"
 
 static uint8_t record_bytes[NODE_RECORD_SIZE_MAX];
@@ -241,6 +242,7 @@ static void test_the_largest_cluster_fits_a_state(void)
 {
 	struct gossip_slice *records = calloc(NODE_COUNT_MAX, sizeof(*records));
 	struct membership_rumor *rumors = calloc(NODE_COUNT_MAX, sizeof(*rumors));
+	static struct membership_absence absences[NODE_COUNT_MAX];
 	struct gossip_state state = sample_state(records, rumors), back;
 	int map_size, size;
 
@@ -254,16 +256,24 @@ static void test_the_largest_cluster_fits_a_state(void)
 						       .incarnation = UINT64_MAX,
 						       .kind = RUMOR_DEAD,
 						       .from_count = MEMBERSHIP_RUMOR_FROM_MAX };
+		absences[i] = (struct membership_absence){ UINT64_MAX, UINT64_MAX, UINT64_MAX,
+							   MEMBER_DEAD, UINT64_MAX };
 	}
 	state.partition_count = PARTITION_COUNT_MAX;
 	map_size = gossip_state_encode(&state, state_bytes, sizeof(state_bytes));
 	CU_ASSERT_TRUE(map_size > 0 && map_size < 40000);
 	state.record_count = NODE_COUNT_MAX;
 	state.rumor_count = NODE_COUNT_MAX;
+	state.absences = absences;
+	state.absence_count = NODE_COUNT_MAX;
 	size = gossip_state_encode(&state, state_bytes, sizeof(state_bytes));
 	CU_ASSERT_TRUE_FATAL(size > 0);
 	CU_ASSERT_EQUAL_FATAL(gossip_state_decode(&back, state_bytes, (size_t)size), 0);
 	CU_ASSERT_EQUAL(back.record_count, NODE_COUNT_MAX);
+	CU_ASSERT_EQUAL(back.absence_count, NODE_COUNT_MAX);
+	CU_ASSERT(size + (int)TABLE_STATE_SIZE(PARTITION_COUNT_MAX) +
+			  11 * (int)PARTITION_COUNT_MAX <
+		  (int)GOSSIP_STATE_SIZE_MAX);
 	CU_ASSERT_EQUAL(memcmp(back.owners, owners, sizeof(owners)), 0);
 	gossip_state_release(&back);
 	CU_ASSERT_EQUAL(gossip_state_encode(&state, state_bytes, (size_t)size - 1), -EMSGSIZE);

@@ -712,7 +712,9 @@ static void test_those_who_left_are_forgotten_in_time(void)
 	for (uint32_t i = 0; i < 10; i++)
 		next_timer();
 	CU_ASSERT_EQUAL(state_of(2), MEMBER_LEFT);
-	now_ms += 2000 + 60000;
+	now_ms += 2000;
+	CU_ASSERT(membership_is_outdated(machine, membership_find(machine, 2), now_ms));
+	now_ms += 600000 + 60000;
 	CU_ASSERT_PTR_NOT_NULL(timers_until(MEMBERSHIP_FORGOTTEN));
 	CU_ASSERT_EQUAL(state_of(2), MEMBER_UNKNOWN);
 	CU_ASSERT_EQUAL(state_of(4), MEMBER_REMOVED);
@@ -720,6 +722,69 @@ static void test_those_who_left_are_forgotten_in_time(void)
 	CU_ASSERT_PTR_NOT_NULL(timers_until(MEMBERSHIP_FORGOTTEN));
 	CU_ASSERT_EQUAL(state_of(4), MEMBER_UNKNOWN);
 	CU_ASSERT_EQUAL(state_of(3), MEMBER_DEAD); /* until the operator removes it */
+	end();
+}
+
+static void hear_leave(uint64_t id, bool is_returning)
+{
+	struct node left = node_of(id, 1, 1, 2);
+
+	left.state = NODE_LEFT;
+	left.is_returning = is_returning;
+	hear_node(&left);
+}
+
+static void test_a_stopped_member_is_kept_once_there_is_a_table(void)
+{
+	begin_with_capacity(3);
+	membership_end_quorum(machine);
+	hear_leave(2, true);
+	hear_leave(3, false);
+	hear(4, 1, 1, 1);
+	CU_ASSERT_EQUAL(state_of(3), MEMBER_UNKNOWN);
+	now_ms += MEMBERSHIP_REMOVED_RETENTION_MS;
+	for (uint32_t i = 0; i < 10; i++)
+		next_timer();
+	CU_ASSERT_EQUAL(state_of(2), MEMBER_LEFT);
+	end();
+}
+
+static void test_members_that_are_gone_do_not_displace_each_other(void)
+{
+	begin_with_capacity(2);
+	hear_leave(2, false);
+	hear_leave(3, false);
+	hear_rumor(RUMOR_REMOVED, 4, 1, 1, 3);
+	CU_ASSERT_EQUAL(state_of(2), MEMBER_LEFT);
+	CU_ASSERT_EQUAL(membership_counters(machine)->refused_full, 0);
+	hear_leave(5, true);
+	CU_ASSERT_EQUAL(state_of(5), MEMBER_LEFT);
+	end();
+}
+
+static uint64_t age_after_hearing(struct membership_absence absence)
+{
+	step(&(struct membership_event){ .kind = MEMBERSHIP_ABSENCE, .absence = &absence });
+	return member_age_ms(membership_find(machine, absence.id), now_ms);
+}
+
+static void test_only_the_age_of_the_same_absence_is_taken(void)
+{
+	begin();
+	hear(2, 5, 3, 1);
+	hear_rumor(RUMOR_DEAD, 2, 5, 3, 4);
+	CU_ASSERT_EQUAL(age_after_hearing((struct membership_absence){ 2, 4, 3, MEMBER_DEAD, 9 }),
+			0);
+	CU_ASSERT_EQUAL(age_after_hearing((struct membership_absence){ 2, 5, 2, MEMBER_DEAD, 9 }),
+			0);
+	CU_ASSERT_EQUAL(age_after_hearing((struct membership_absence){ 2, 5, 0, MEMBER_LEFT, 9 }),
+			0);
+	CU_ASSERT_EQUAL(age_after_hearing((struct membership_absence){ 2, 5, 3, MEMBER_DEAD, 9 }),
+			9);
+	CU_ASSERT_EQUAL(age_after_hearing((struct membership_absence){ 2, 5, 3, MEMBER_DEAD, 7 }),
+			9);
+	hear_rumor(RUMOR_DEAD, 2, 5, 4, 4);
+	CU_ASSERT_EQUAL(member_age_ms(membership_find(machine, 2), now_ms), 0);
 	end();
 }
 
@@ -1139,6 +1204,9 @@ int main(void)
 		UNIT_TEST(test_a_removed_node_learns_it),
 		UNIT_TEST(test_what_a_stop_has_lost_is_remembered),
 		UNIT_TEST(test_those_who_left_are_forgotten_in_time),
+		UNIT_TEST(test_a_stopped_member_is_kept_once_there_is_a_table),
+		UNIT_TEST(test_members_that_are_gone_do_not_displace_each_other),
+		UNIT_TEST(test_only_the_age_of_the_same_absence_is_taken),
 		UNIT_TEST(test_a_full_table_refuses_or_forgets_those_gone),
 		UNIT_TEST(test_a_change_of_self_is_spread_at_once),
 		UNIT_TEST(test_records_are_kept_as_they_came),
