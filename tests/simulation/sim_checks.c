@@ -51,11 +51,19 @@ static uint32_t latest_epoch(const struct sim *sim, uint32_t partition)
 	return latest;
 }
 
-/* Votes are not written to a disk when they are given. */
+/* Release 0.2.0 does not write votes to a disk when it gives them. */
 static bool has_majority_forgotten(const struct sim *sim)
 {
 	return (sim->faults & (SIM_FAULT_DISKS | SIM_FAULT_MAJORITY)) &&
 	       2 * sim_down_count(sim) >= sim_member_count(sim);
+}
+
+/* A table forgets commits only with a new era, whose epochs are above them. They repeat only if a whole era is forgotten. */
+static bool may_repeat_epoch(const struct sim *sim, uint32_t partition, uint32_t known_epoch)
+{
+	return has_majority_forgotten(sim) &&
+	       (sim->options.way != SIM_WAY_TABLE ||
+		known_epoch / TABLE_ERA_EPOCHS < sim->epochs[partition] / TABLE_ERA_EPOCHS);
 }
 
 void sim_forget_epochs(struct sim *sim)
@@ -63,7 +71,7 @@ void sim_forget_epochs(struct sim *sim)
 	for (uint32_t p = 0; p < sim->partition_count; p++) {
 		uint32_t epoch = latest_epoch(sim, p);
 
-		if (epoch >= sim->epochs[p] || !has_majority_forgotten(sim))
+		if (epoch >= sim->epochs[p] || !may_repeat_epoch(sim, p, epoch))
 			continue;
 		sim_tell(sim, "nobody is left who heard of epoch %u of partition %u",
 			 sim->epochs[p], p);

@@ -329,6 +329,27 @@ void sim_check_served(struct sim *sim, uint32_t index, uint32_t partition, uint3
 	forget_files(sim, partition);
 }
 
+/* Only the losses that the operator can have seen at that node need not be told any more. */
+void sim_accept_losses(struct sim *sim, uint32_t index)
+{
+	const struct server *server = sim_server_of(sim, index);
+	struct partition_loss loss;
+
+	if (!server->node || server->paused_us > sim->now_us)
+		return;
+	sim_tell(sim, "the operator accepts the losses at node %u", index);
+	cluster_find_loss(server->node->cluster, &loss);
+	cluster_accept_losses(server->node->cluster);
+	for (uint32_t p = 0; p < sim->partition_count; p++) {
+		struct sim_fate *fate = &sim->history.fates[p];
+
+		if (!partition_set_has(&loss.partitions, p))
+			continue;
+		fate->must_be_told = false;
+		sim->is_loss_accepted[p] |= fate->is_noted;
+	}
+}
+
 /* The first partition whose loss a member does not tell; 'partition_count': there is none. */
 static uint32_t find_untold(const struct sim *sim, uint32_t *index)
 {

@@ -162,10 +162,28 @@ static void note_proposal(struct sim_proposals *sent, const struct proposal *pro
 		sent->entries[sent->count++] = proposal->next;
 }
 
+/* The table has decided which command follows a death. Only one that leaves no survivor excuses a loss. */
+static void judge_late_commit(struct sim *sim, uint32_t index, uint32_t partition)
+{
+	struct sim_proposals *late = &sim->late_proposals[partition];
+	const struct partition_entry *entry = accepted_by(sim->servers[index].node, partition);
+
+	if (late->count == 0 || partition_entry_compare(entry, &late->expected) <= 0)
+		return;
+	for (uint32_t i = 0; i < late->count; i++) {
+		if (memcmp(entry, &late->entries[i], sizeof(*entry)) == 0 &&
+		    !has_survivor(sim, SIM_NODE_MAX, partition, entry))
+			sim_history_forget(&sim->history, partition);
+	}
+	late->count = 0;
+}
+
 void sim_note_proposals(struct sim *sim, uint32_t index)
 {
 	const struct keeper *keeper = migrator_keeper(sim->servers[index].node->migrator);
 
+	for (uint32_t p = 0; p < sim->partition_count; p++)
+		judge_late_commit(sim, index, p);
 	for (uint32_t p = 0; keeper->kept && sim_has_copies(sim) && p < sim->partition_count; p++) {
 		const struct kept *kept = &keeper->kept[p];
 
@@ -176,25 +194,16 @@ void sim_note_proposals(struct sim *sim, uint32_t index)
 }
 
 /* Until the entry changes, the table may commit any command that was sent for it, also after the death of its sender. */
-static bool survives_proposals(const struct sim *sim, uint32_t index, uint32_t partition,
+static bool is_survival_agreed(struct sim *sim, uint32_t index, uint32_t partition,
 			       const struct partition_entry *newest)
 {
-	const struct sim_proposals *sent = &sim->proposals[partition];
-
-	for (uint32_t i = 0; i < sent->count; i++) {
-		if (partition_entry_compare(&sent->expected, newest) >= 0 &&
-		    !has_survivor(sim, index, partition, &sent->entries[i]))
-			return false;
-	}
+	if (!cluster_uses_table(sim->servers[index].node->cluster))
+		return newest->owner.id != sim_node_id(index) ||
+		       is_survivor_known(sim, index, partition);
+	if (partition_entry_compare(&sim->proposals[partition].expected, newest) >= 0 &&
+	    !sim->forgives_nothing)
+		sim->late_proposals[partition] = sim->proposals[partition];
 	return true;
-}
-
-static bool is_survival_agreed(const struct sim *sim, uint32_t index, uint32_t partition,
-			       const struct partition_entry *newest)
-{
-	if (cluster_uses_table(sim->servers[index].node->cluster))
-		return survives_proposals(sim, index, partition, newest);
-	return newest->owner.id != sim_node_id(index) || is_survivor_known(sim, index, partition);
 }
 
 /* By votes alone, not by what a node has: a backup that was named too early, or has dropped its data, is no excuse. */

@@ -115,6 +115,7 @@ void sim_give_order(struct sim *sim, uint32_t at)
 		break;
 	default:
 		sim_order_copies(sim, at);
+		sim_accept_losses(sim, at);
 		break;
 	}
 	sim->chance = &sim->prng;

@@ -9,7 +9,7 @@
 /* A node that has a copy notices within this time that the owner is gone. */
 #define NOTICE_US_MAX (6 * SECOND_US)
 
-/* Half of the seeds have no disks, whatever faults they have drawn. Caches have disks only with a fixed number of backups. */
+/* Half of the seeds have no disks, whatever faults they have drawn. */
 void sim_draw_disks(struct sim *sim)
 {
 	static const uint32_t intervals_ms[] = { 0, 500, 2000, 8000 };
@@ -17,8 +17,7 @@ void sim_draw_disks(struct sim *sim)
 	struct prng *prng = &sim->fault_prngs[SIM_FAULT_NUMBER_SNAPSHOT];
 	uint32_t interval_ms = intervals_ms[prng_below(prng, RTE_DIM(intervals_ms))];
 
-	if ((sim->options.is_cache && !sim_has_fixed_copies(sim)) ||
-	    (prng_below(prng, 2) && !sim->options.is_every_fault))
+	if (prng_below(prng, 2) && !sim->options.is_every_fault)
 		sim->faults &= ~(uint64_t)SIM_FAULT_DISKS;
 	for (uint32_t i = 0; sim_has(sim, SIM_FAULT_DISKS) && i < sim->node_count; i++) {
 		uint32_t ticks_max = ticks[prng_below(prng, RTE_DIM(ticks))];

@@ -176,6 +176,7 @@ struct sim {
 	bool is_settled;
 	struct server servers[SIM_NODE_MAX];
 	struct sim_proposals proposals[SIM_PARTITION_MAX];
+	struct sim_proposals late_proposals[SIM_PARTITION_MAX]; /* that were open at a death */
 	uint32_t homes[SIM_NODE_MAX];  /* at which address of the bus each node is, */
 	uint32_t places[SIM_NODE_MAX]; /* and of the data network: below SIM_PLACE_MAX, no two the same */
 	struct link links[SIM_NODE_MAX][SIM_NODE_MAX];
@@ -509,6 +510,8 @@ void sim_check_taken(struct sim *sim, uint32_t index);
 void sim_check_served(struct sim *sim, uint32_t index, uint32_t partition, uint32_t epoch);
 /* The node has made its last save, and is about to end (invariant 16). */
 void sim_check_last_save(struct sim *sim, uint32_t index);
+/* An operator accepts the losses at that node, if it is up. */
+void sim_accept_losses(struct sim *sim, uint32_t index);
 /* All is settled (invariant 17). */
 void sim_check_losses_told(struct sim *sim);
 
