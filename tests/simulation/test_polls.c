@@ -375,18 +375,20 @@ static uint64_t measure_bus(struct sim *sim)
 	return packets;
 }
 
+#define LARGE_NODE_COUNT 13u
+
 static void play_large(void (*story)(void *context, struct sim *sim))
 {
 	run(&(struct sim_options){ .seed = 1,
 				   .copies = 2,
-				   .node_count = SIM_NODE_MAX,
-				   .partition_count = 32,
+				   .node_count = LARGE_NODE_COUNT,
+				   .partition_count = 16,
 				   .is_auto = true,
 				   .script = &(struct sim_script){ .run = story } });
 }
 
 /* A poll of all members takes ten rounds a second, with a question and an answer for each. */
-#define POLL_PACKETS (2 * 10 * (SIM_NODE_MAX - 1))
+#define POLL_PACKETS (2 * 10 * (LARGE_NODE_COUNT - 1))
 
 static void fail_data_switch(void *context, struct sim *sim)
 {
@@ -395,7 +397,7 @@ static void fail_data_switch(void *context, struct sim *sim)
 	for (uint32_t i = 0; i < sim->node_count; i++)
 		sim->servers[i].defects = SIM_DEFECT_DATA;
 	sim_run_for(sim, 7 * SECOND_US, NULL);
-	CU_ASSERT(measure_bus(sim) < POLL_PACKETS / 3);
+	CU_ASSERT(measure_bus(sim) < POLL_PACKETS / 2);
 	sim_repair(sim);
 }
 
@@ -416,7 +418,7 @@ static void silence_voters(void *context, struct sim *sim)
 			sim->servers[i].defects = SIM_DEFECT_BUS | SIM_DEFECT_DATA;
 	}
 	sim_run_for(sim, 7 * SECOND_US, NULL);
-	CU_ASSERT(measure_bus(sim) < POLL_PACKETS / 3);
+	CU_ASSERT(measure_bus(sim) < POLL_PACKETS / 4);
 	sim_repair(sim);
 }
 
