@@ -301,21 +301,43 @@ static size_t read_more(struct front *front, struct connection *connection, size
 	return receive(front, connection, size, RTE_MIN(INPUT_SIZE - size, room));
 }
 
+/* A quarter of the room for slow clients stays free. */
+static bool has_room_to_read_ahead(const struct front *front)
+{
+	return front->held_size + INPUT_SIZE <= front->held_size_max / 4 * 3;
+}
+
 /* A client that reads only when it has sent its whole pipeline would wait for the node, and the node for it. So its commands are taken
- * from the socket, though not begun, while a quarter of the room for slow clients stays free. Returns whether there is more to take.
+ * from the socket, though not begun. Returns whether there is more to take.
  */
 static bool read_ahead(struct front *front, struct connection *connection)
 {
 	size_t size;
 
 	if (!connection->session.dialect->reads_ahead || !connection->is_readable ||
-	    !may_read(front, connection) ||
-	    front->held_size + INPUT_SIZE > front->held_size_max / 4 * 3)
+	    !may_read(front, connection))
 		return false;
+	if (!has_room_to_read_ahead(front)) {
+		front->has_unread_pipelines = true;
+		return false;
+	}
 	size = receive(front, connection, 0, INPUT_SIZE);
 	if (size > 0 && !add_piece(front, &connection->spool, front->input, size))
 		front_connection_lose(front, connection);
 	return connection->is_readable || connection->is_lost;
+}
+
+/* The socket of a client that read_ahead() has left waiting is full, so no event tells that it may go on. */
+static void resume_pipelines(struct front *front)
+{
+	if (likely(!front->has_unread_pipelines) || !has_room_to_read_ahead(front))
+		return;
+	front->has_unread_pipelines = false;
+	for (struct connection *connection = front->open.oldest; connection;
+	     connection = connection->younger) {
+		if (connection->is_readable && !connection->is_writable)
+			serve_later(front, connection);
+	}
 }
 
 /* Sends the first 'size' bytes of 'output', and moves the rest to its front. */
@@ -534,6 +556,7 @@ static uint32_t serve_listed(struct front *front)
 		else if (connection->is_lost)
 			end_lost(front, connection);
 	}
+	resume_pipelines(front);
 	return served;
 }
 

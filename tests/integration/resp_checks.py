@@ -9,6 +9,7 @@ WORK/killed exists.
 import itertools
 import os
 import pathlib
+import select
 import signal
 import socket
 import sys
@@ -138,6 +139,23 @@ def long_pipeline() -> None:
     assert link.replies.read() == b"".join(OK + encode([value])[4:] for value in values)
 
 
+def room_returns() -> None:
+    """One client uses up the room for pipelines. Another one stands still behind it, and must go on when the first one leaves."""
+    def send_while_taken(link: Link, data: memoryview) -> memoryview:
+        while data and select.select([], [link.socket], [], 1)[1]:
+            data = data[link.socket.send(data):]
+        return data
+    first, second, value = Link(NODES[0]), Link(NODES[0]), b"v" * 10000
+    pair = encode(["SET", "k", value]) + b"GET k\r\n"
+    assert send_while_taken(first, memoryview(pair * 10000)), "the node has taken more than its room"
+    rest = send_while_taken(second, memoryview(pair * 3000))
+    assert rest, "the second client did not have to wait"
+    first.replies.close()
+    first.socket.close()
+    second.socket.sendall(rest)
+    assert all(second.read() + second.read() == OK + encode([value])[4:] for _ in range(3000))
+
+
 def frozen() -> None:
     """Freezes the process in WORK/victim. Unlimited, the wait is 2 s or more; the limit here leaves room for a busy machine."""
     link, longest = Link(NODES[0]), 0.0
@@ -176,4 +194,4 @@ def rude() -> None:
 
 
 if __name__ == "__main__":
-    {check.__name__: check for check in (limiter, window, lock, scan, flush, pipeline, long_pipeline, frozen, rude)}[CHECK]()
+    {check.__name__: check for check in (limiter, window, lock, scan, flush, pipeline, long_pipeline, room_returns, frozen, rude)}[CHECK]()

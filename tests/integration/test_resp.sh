@@ -95,6 +95,12 @@ test_a_client_may_send_a_long_pipeline_before_it_reads() {
 	holds long_pipeline "${NODES[0]}"
 }
 
+test_a_pipeline_goes_on_when_room_returns() {
+	net_create a
+	lone_node --set storage.memory=1G --set data.workers=1 --set memcached.threads=0
+	holds room_returns "${NODES[0]}"
+}
+
 test_rude_clients_harm_nobody() {
 	prefer_this_case
 	net_create a
