@@ -196,31 +196,54 @@ static void fold(struct front_host *host, struct resp_call *head)
 	drop_replies(host, parts, head->part_count);
 }
 
-bool resp_batch_stream(const struct front_host *host, struct resp_batch *batch)
+static bool has_error(const struct resp_call *call, const struct resp_call *end)
 {
-	if (batch->is_joined || batch->stays_whole || host->large_size <= host->large_size_max / 2)
-		return batch->is_joined;
-	batch->stays_whole = batch->calls[0].fold != RESP_FOLD_ARRAY;
-	for (uint32_t i = 0; i < batch->count; i++)
-		batch->stays_whole |= batch->calls[i].reply.kind == RESP_ERROR;
-	batch->is_joined = !batch->stays_whole;
-	if (batch->is_joined)
-		batch->calls[0].reply = resp_number(RESP_ARRAY, batch->calls[0].part_count);
-	return batch->is_joined;
+	while (call < end && call->reply.kind != RESP_ERROR)
+		call++;
+	return call < end;
+}
+
+/* The calls before 'end' are done. A command that has further parts stops the joining, unless it is an MGET that has not failed. */
+static void join_until(struct front_host *host, struct resp_batch *batch,
+		       const struct resp_call *end)
+{
+	for (struct resp_call *head = &batch->calls[batch->joined]; head < end;
+	     head++, batch->joined++) {
+		if (head->fold == RESP_FOLD_NONE)
+			continue;
+		if (head + head->part_count < end) {
+			fold(host, head);
+			continue;
+		}
+		if (head->fold != RESP_FOLD_ARRAY)
+			return;
+		batch->stays_whole = has_error(head + 1, end);
+		if (batch->stays_whole)
+			return;
+		head->reply = resp_number(RESP_ARRAY, head->part_count);
+	}
+}
+
+static bool takes_verdict(const struct resp_batch *batch)
+{
+	return batch->is_transaction && !batch->has_several_keys;
+}
+
+void resp_batch_join_early(struct front_host *host, struct resp_batch *batch,
+			   const struct resp_call *last)
+{
+	if (host->large_size > resp_room_half(host) && !batch->stays_whole && !takes_verdict(batch))
+		join_until(host, batch, last + 1);
 }
 
 void resp_batch_join(struct front_host *host, struct resp_batch *batch)
 {
 	batch->is_joined = true;
-	if (batch->is_transaction && !batch->has_several_keys &&
-	    batch->verdict.kind != RESP_NOTHING) {
+	if (takes_verdict(batch) && batch->verdict.kind != RESP_NOTHING) {
 		drop_replies(host, batch->calls, batch->count);
 		batch->calls[0].reply = batch->verdict;
+		batch->joined = 1;
 		return;
 	}
-	batch->count -= batch->is_watching;
-	for (uint32_t i = 0; i < batch->count; i++) {
-		if (batch->calls[i].fold != RESP_FOLD_NONE)
-			fold(host, &batch->calls[i]);
-	}
+	join_until(host, batch, batch->calls + batch->count - batch->is_watching);
 }

@@ -17,9 +17,10 @@ void resp_batch_destroy(struct front_host *host, struct resp_batch *batch);
 /* All calls are done. Afterwards their replies, one after the other, are the reply of the batch. */
 void resp_batch_join(struct front_host *host, struct resp_batch *batch);
 
-/* Half-built replies would wait for each other's room. So once half of the room is used, an MGET is joined early and tells each value as it
- * comes. A key that fails afterwards is an error within the array. Returns whether the batch does so.
+/* Half-built replies would wait for each other's room. So while half of the room is used, this joins the calls up to 'last', which are
+ * done, as far as they can be told. A key of such an MGET that fails afterwards is an error within the array.
  */
-bool resp_batch_stream(const struct front_host *host, struct resp_batch *batch);
+void resp_batch_join_early(struct front_host *host, struct resp_batch *batch,
+			   const struct resp_call *last);
 
 #endif

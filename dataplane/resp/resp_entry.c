@@ -168,21 +168,22 @@ static inline bool tell_reply(struct resp_session *session, const struct resp_en
 	return true;
 }
 
-/* Tells the replies of the entry's batch that come before 'end', and frees them. False: the output has no room for the rest. */
+/* Tells the replies of the entry's batch that are joined, and frees them. False: the output has no room for the rest. */
 static bool tell_calls(struct resp_session *session, const struct resp_entry *entry,
-		       const struct resp_call *end, struct front_output *output)
+		       struct front_output *output)
 {
 	struct resp_batch *batch = entry->batch;
 
-	for (struct resp_call *call = &batch->calls[batch->told]; call < end;
-	     call++, batch->told++) {
+	for (; batch->told < batch->joined; batch->told++) {
+		struct resp_call *call = &batch->calls[batch->told];
+
 		if (!tell_reply(session, entry, &call->reply, output))
 			return false;
 		if (call == entry->calls)
 			count_hit(&session->front, call);
 		resp_reply_replace(session->front.host, &call->reply, resp_nothing());
+		batch->reply_size = 0;
 	}
-	batch->reply_size = 0;
 	return true;
 }
 
@@ -198,8 +199,9 @@ static inline bool tell(struct resp_session *session, const struct resp_entry *e
 		if (entry->calls)
 			count_hit(&session->front, entry->calls);
 	} else if (entry->kind == RESP_ENTRY_PART) {
-		if (resp_batch_stream(session->front.host, batch))
-			return tell_calls(session, entry, entry->calls + 1, output);
+		resp_batch_join_early(session->front.host, batch, entry->calls);
+		if (!tell_calls(session, entry, output))
+			return false;
 		for (struct resp_call *call = entry->calls; call; call = call->next) {
 			count_hit(&session->front, call);
 			resp_reply_keep(session->front.host, &call->reply);
@@ -208,7 +210,7 @@ static inline bool tell(struct resp_session *session, const struct resp_entry *e
 	} else {
 		if (!batch->is_joined)
 			resp_batch_join(session->front.host, batch);
-		return tell_calls(session, entry, batch->calls + batch->count, output);
+		return tell_calls(session, entry, output);
 	}
 	return true;
 }

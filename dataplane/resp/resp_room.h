@@ -23,6 +23,12 @@ static inline uint32_t resp_value_size_max(const struct front_host *host)
 
 uint64_t resp_room_limit(const struct front_host *host, enum resp_stage stage);
 
+/* Half of the front's own limit. Half-built commands and replies that hold no more than this leave room for one of them to finish. */
+static inline uint64_t resp_room_half(const struct front_host *host)
+{
+	return host->large_size_max / 2;
+}
+
 /* Whether 'size' more bytes fit. If not, the front begins to close connections that stall while they hold memory. */
 bool resp_room_has(struct front_host *host, size_t size, enum resp_stage stage);
 

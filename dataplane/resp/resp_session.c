@@ -47,17 +47,52 @@ enum finding {
 	FINDING_NEVER,
 };
 
-/* A session waits for memory that others hold, but not for what it holds itself. */
-static enum finding find_room(struct resp_session *session, size_t size)
+/* Tells the host what the session holds for a long command or a transaction that has not begun. */
+static void count_unfinished(struct resp_session *session)
+{
+	struct resp_host *state = resp_host_of(session->front.host);
+	uint64_t size = session->transaction.size + session->text.capacity;
+
+	state->unfinished_size += size - session->unfinished_size;
+	session->unfinished_size = size;
+	if (size == 0 && unlikely(state->leader == session)) {
+		state->former_leader = session;
+		state->leader = NULL;
+	}
+}
+
+/* Whether the session may hold 'size' more bytes while it is unfinished. A leader that has finished lets the others go first. */
+static bool may_grow(const struct resp_session *session, size_t size)
+{
+	struct front_host *host = session->front.host;
+	struct resp_host *state = resp_host_of(host);
+	uint64_t led_size = state->leader ? state->leader->unfinished_size : 0;
+
+	if (state->unfinished_size - led_size + size <= resp_room_half(host))
+		return true;
+	if (!state->leader && state->former_leader != session)
+		state->leader = session;
+	host->lacks_memory |= state->leader != session;
+	return state->leader == session;
+}
+
+/* Unfinished commands and transactions hold memory while they wait for more, so they could all wait for each other. To prevent that,
+ * they share only half of the room, and one session at a time, the leader, may use the rest. A session that needs more than this rest
+ * does not wait. 'is_last' says that the session can begin its command with these bytes.
+ */
+static enum finding find_room(struct resp_session *session, size_t size, bool is_last)
 {
 	struct front_session *front = &session->front;
+	const uint64_t limit = resp_room_limit(front->host, RESP_STAGE_COMMAND);
 	enum finding room = FINDING_NEVER;
 
-	if (session->transaction.size + session->text.capacity + size <=
-	    resp_room_limit(front->host, RESP_STAGE_COMMAND)) {
-		if (resp_room_has(front->host, size, RESP_STAGE_COMMAND))
+	count_unfinished(session);
+	if (session->unfinished_size + size <= limit) {
+		if (resp_room_has(front->host, size, RESP_STAGE_COMMAND) &&
+		    ((is_last && !session->transaction.is_open) || may_grow(session, size)))
 			room = FINDING_NOW;
-		else if (front_session_may_wait(front))
+		else if (session->unfinished_size + size <= limit - resp_room_half(front->host) &&
+			 front_session_may_wait(front))
 			room = FINDING_LATER;
 	}
 	if (room == FINDING_LATER)
@@ -193,10 +228,11 @@ static bool begin_lasting(struct resp_session *session, const struct arrival *ar
 	struct front_host *host = session->front.host;
 	enum finding room = FINDING_NOW;
 	struct resp_command *command = NULL;
+	const size_t size = RTE_MAX(arrival->size, session->text.capacity);
 
 	/* A command that has gathered does not wait again, because others may wait for its memory. */
 	if (!session->text.bytes) {
-		room = find_room(session, arrival->size + overhead_of(&arrival->command));
+		room = find_room(session, arrival->size + overhead_of(&arrival->command), true);
 		if (room == FINDING_LATER)
 			return false;
 		resp_buffer_add(host, &session->text, arrival->bytes, arrival->size);
@@ -207,7 +243,7 @@ static bool begin_lasting(struct resp_session *session, const struct arrival *ar
 	if (!command)
 		return refuse(session, resp_no_room());
 	if (session->transaction.is_open)
-		return queue(session, command, arrival->size);
+		return queue(session, command, size);
 	if (command->rule->verb <= RESP_EVAL)
 		return say(session, resp_batch_create(session, command, NULL));
 	begin_without_key(session, command);
@@ -318,7 +354,7 @@ static size_t gather(struct resp_session *session, const uint8_t *bytes, size_t 
 	if (parser.size_max > RTE_MAX(resp_value_size_max(host), SHORT_SIZE_MAX))
 		session->refusal = resp_failure(CORE_ANSWERED, WIRE_TOO_LARGE);
 	if (session->refusal.kind == RESP_NOTHING && text->size + wanted > text->capacity) {
-		enum finding room = find_room(session, wanted);
+		enum finding room = find_room(session, wanted, parser.begun == parser.count);
 
 		if (room == FINDING_LATER)
 			return 0;
@@ -404,6 +440,7 @@ static size_t take(struct front_session *front, const uint8_t *bytes, size_t siz
 	}
 	if (has_command(session))
 		front->need = 0;
+	count_unfinished(session);
 	return front->is_over ? size : done;
 }
 
@@ -426,6 +463,8 @@ static void close_session(struct front_session *front)
 	resp_walk_destroy(session->walk);
 	resp_buffer_clear(front->host, &session->text);
 	end_transaction(session);
+	count_unfinished(session);
+	resp_host_of(front->host)->former_leader = NULL;
 }
 
 static bool is_filling(const struct front_session *front)
@@ -454,6 +493,7 @@ static void turn(struct front_host *host)
 	resp_host_of(host)->sandbox.spent_ns = 0;
 	resp_steps_run(host);
 	resp_host_of(host)->sandbox.spent_ns = 0;
+	resp_host_of(host)->former_leader = NULL;
 }
 
 static void stop(struct front_host *host)

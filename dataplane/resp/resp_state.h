@@ -32,8 +32,12 @@ struct resp_host {
 	} streaks[RESP_STEP_BUCKETS];
 	struct resp_step *ready; /* steps that can go on, oldest first */
 	struct resp_step *ready_last;
-	uint64_t session_count; /* since the start */
-	uint32_t flushes;       /* of the node's scripts, as the sandbox has seen them */
+	/* See find_room() in resp_session.c. */
+	uint64_t unfinished_size; /* the sum of that of all sessions */
+	const struct resp_session *leader;
+	const struct resp_session *former_leader; /* in this turn */
+	uint64_t session_count;                   /* since the start */
+	uint32_t flushes; /* of the node's scripts, as the sandbox has seen them */
 	struct resp_sandbox sandbox;
 	uint8_t line_array[RESP_LINE_ARRAY_SIZE];
 };
@@ -56,14 +60,15 @@ struct resp_batch {
 	bool is_transaction;
 	bool has_several_keys;
 	bool is_watching; /* the calls run only if their key has 'watched_version' */
-	bool is_joined;
-	bool stays_whole; /* see resp_batch_stream() */
+	bool is_joined;   /* resp_batch_join() was called */
+	bool stays_whole; /* see resp_batch_join_early() */
 	uint64_t watched_version;
 	/* Replaces the reply of a transaction on one key: the key was not as watched, or could not be reached. */
 	struct resp_reply verdict;
 	uint64_t
 		reply_size; /* bytes of the replies so far; RESP_BATCH_FULL after one has found no room */
 	uint32_t begun; /* calls that were given to entries */
+	uint32_t joined; /* calls whose replies may be told */
 	uint32_t told;
 	uint32_t count;
 	struct resp_call calls[];
@@ -100,6 +105,7 @@ struct resp_session {
 	uint8_t database;
 	uint32_t told; /* bytes of a large reply */
 	uint64_t id;
+	uint64_t unfinished_size; /* bytes of 'text' and 'transaction', as the host has counted them */
 	/* A long command gathers in 'text', unless it is skipped because of 'refusal'. */
 	struct resp_parser parser;
 	struct resp_buffer text;

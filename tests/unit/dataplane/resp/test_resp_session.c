@@ -210,6 +210,100 @@ static void a_watch_may_follow_one_without_an_answer(void)
 	end(story);
 }
 
+/* ---- room in transit ---- */
+
+#define RIVAL_COUNT 8u
+
+struct rival {
+	struct resp_session session;
+	size_t done;
+	size_t heard;
+	bool has_error;
+};
+
+/* Several clients of one core send the same bytes, each 64 KiB in a turn. All must hear 'expected' bytes without an error, long before
+ * a wait for room would end.
+ */
+static void check_rivals(struct story *story, const char *input, size_t expected)
+{
+	static uint8_t bytes[OUTPUT_SIZE];
+	struct rival rivals[RIVAL_COUNT] = { 0 };
+	const size_t size = strlen(input);
+	uint32_t finished = 0;
+
+	for (struct rival *rival = rivals; rival < rivals + RIVAL_COUNT; rival++)
+		front_session_init(&rival->session.front, &story->host, &resp_dialect);
+	for (uint32_t i = 0; i < CORE_CLIENT_DEADLINE_MS && finished < RIVAL_COUNT; i++) {
+		finished = 0;
+		for (struct rival *rival = rivals; rival < rivals + RIVAL_COUNT; rival++) {
+			struct front_output output = { bytes, 0, sizeof(bytes) };
+
+			front_session_run(&rival->session.front, (const uint8_t *)input,
+					  RTE_MIN(size, rival->done + 65536), &rival->done,
+					  &output);
+			rival->heard += output.used;
+			rival->has_error |= memchr(bytes, '-', output.used) != NULL;
+			finished += rival->done == size && !rival->session.front.first &&
+				    rival->session.front.need > 0;
+		}
+		turn(story);
+		unit_cluster_advance(&story->cluster, i % 2);
+	}
+	CU_ASSERT_EQUAL_FATAL(finished, RIVAL_COUNT);
+	for (struct rival *rival = rivals; rival < rivals + RIVAL_COUNT; rival++) {
+		CU_ASSERT(rival->heard == expected && !rival->has_error);
+		resp_dialect.close(&rival->session.front);
+	}
+}
+
+/* Together they are three times as large as the room. */
+static void large_transactions_and_commands_take_turns(void)
+{
+	static char input[3000000];
+	struct story *story = begin(1, 1);
+	char *at = stpcpy(input, "MULTI\n");
+
+	for (uint32_t i = 0; i < 25; i++)
+		at = stpcpy(at, set_large("k", 100000));
+	stpcpy(at, "EXEC\n");
+	check_rivals(story, input, strlen("+OK\r\n*25\r\n") + 25 * strlen("+QUEUED\r\n+OK\r\n"));
+	at = stpcpy(input, "*51\r\n$4\r\nMSET\r\n");
+	for (uint32_t i = 0; i < 25; i++)
+		at = stpcpy(at, text("$1\r\nk\r\n$100000\r\n%0100000d\r\n", 7));
+	check_rivals(story, input, strlen("+OK\r\n"));
+	end(story);
+}
+
+static void large_replies_of_transactions_do_not_wait_for_each_other(void)
+{
+	struct story *story = begin(1, 1);
+	char input[512], *at = stpcpy(input, "MULTI\n");
+
+	settings_of(story)->allows_several_keys = true;
+	for (char key[2] = "a"; key[0] < 'a' + 20; key[0]++) {
+		check(story, set_large(key, 100000), "+OK ");
+		at = stpcpy(at, text("GET %s\n", key));
+	}
+	stpcpy(at, "EXEC\n");
+	check_rivals(story, input,
+		     strlen("+OK\r\n*20\r\n") + 20 * (strlen("+QUEUED\r\n$100000\r\n\r\n") + 100000));
+	end(story);
+}
+
+static void replies_that_leave_early_are_the_same(void)
+{
+	struct story *story = begin(3, 1);
+
+	settings_of(story)->allows_several_keys = true;
+	for (uint32_t i = 0; i < 2; i++, story->host.large_size_max = 0)
+		check(story,
+		      "MULTI\nMSET a 1 b 2\nGET c\nPING\nMGET d a e b\nINCR a\nDEL f a g b\nEXEC\n",
+		      "+OK ~+QUEUED *6 +OK $-1 +PONG *4 $-1 $1 1 $-1 $1 2 :2 :2 ");
+	CU_ASSERT_EQUAL(story->front.counters->values[RESP_COUNT_GET_HITS], 4);
+	CU_ASSERT_EQUAL(story->front.counters->values[RESP_COUNT_GET_MISSES], 6);
+	end(story);
+}
+
 /* ---- all keys ---- */
 
 static void databases_and_long_keys_are_apart(void)
@@ -350,6 +444,9 @@ int main(void)
 		UNIT_TEST(a_transaction_has_limits),
 		UNIT_TEST(a_cache_misses_but_no_write_pretends),
 		UNIT_TEST(a_watch_may_follow_one_without_an_answer),
+		UNIT_TEST(large_transactions_and_commands_take_turns),
+		UNIT_TEST(large_replies_of_transactions_do_not_wait_for_each_other),
+		UNIT_TEST(replies_that_leave_early_are_the_same),
 		UNIT_TEST(databases_and_long_keys_are_apart),
 		UNIT_TEST(options_forbid_flushing_and_listing),
 		UNIT_TEST(a_scan_finds_all_keys_of_a_partition_that_moves),
