@@ -73,6 +73,13 @@ static inline bool wire_opcode_is_plain(const struct wire_request_op *op)
 				       : op->opcode == WIRE_SET && op->value_size <= UINT16_MAX);
 }
 
+/* A GET with any of the flags that it allows, as memcached's clients cause. It needs no look at the table either. */
+static inline bool wire_opcode_is_valid_get(const struct wire_request_op *op)
+{
+	return op->opcode == WIRE_GET && op->value_size == 0 &&
+	       (op->flags & ~(WIRE_CLIENT_FLAGS | WIRE_BY_CAS)) == 0;
+}
+
 /* WIRE_OK, or what the operation is answered instead of being executed at a node with 'features': UNSUPPORTED for an unknown opcode
  * or flag, and for RECALL without copies; BAD_REQUEST for flags or a value its opcode does not allow.
  */

@@ -119,15 +119,18 @@ static __rte_noinline void judge_owner(struct core *core, struct request_op *op,
 static __rte_noinline void judge_opcode(const struct core *core, const struct request *request,
 					struct request_op *op, struct request_summary *summary)
 {
-	const struct wire_opcode_rule *rule = wire_opcode_rule(op->wire.opcode);
-	uint32_t more =
-		request->view->source_ipv4 == REQUEST_LOCAL_IPV4 ? WIRE_FEATURE_OF_NODES : 0;
+	const struct wire_opcode_rule *rule;
+	uint32_t more;
 
+	summary->tells_cas |= wire_tells_cas(&op->wire);
+	if (wire_opcode_is_valid_get(&op->wire))
+		return;
+	rule = wire_opcode_rule(op->wire.opcode);
+	more = request->view->source_ipv4 == REQUEST_LOCAL_IPV4 ? WIRE_FEATURE_OF_NODES : 0;
 	op->refusal = (uint8_t)wire_opcode_judge(&op->wire, core->route->features | more);
 	summary->write_count += rule->is_write;
 	summary->has_part |= wire_opcode_is_part(op->wire.opcode) ||
 			     op->wire.opcode == WIRE_RECALL || op->wire.opcode == WIRE_KEYS;
-	summary->tells_cas |= wire_tells_cas(&op->wire);
 	summary->reply_size_min += rule->number_size;
 }
 

@@ -23,13 +23,13 @@ static void plain_operations_agree_with_the_table(void)
 							    .flags = (uint8_t)both,
 							    .value_size = sizes[i] };
 
-			if (!wire_opcode_is_plain(&op))
+			if (!wire_opcode_is_plain(&op) && !wire_opcode_is_valid_get(&op))
 				continue;
 			compare_with_table(&op);
 			plain++;
 		}
 	}
-	CU_ASSERT_EQUAL(plain, 4); /* a GET without a value, and SETs of three sizes */
+	CU_ASSERT_EQUAL(plain, 7); /* GETs with four sets of flags, and SETs of three sizes */
 }
 
 int main(void)
