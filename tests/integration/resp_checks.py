@@ -142,10 +142,11 @@ def long_pipeline() -> None:
 def room_returns() -> None:
     """One client uses up the room for pipelines. Another one stands still behind it, and must go on when the first one leaves."""
     def send_while_taken(link: Link, data: memoryview) -> memoryview:
-        while data and select.select([], [link.socket], [], 1)[1]:
+        """The node has stopped reading if it answers another client ten times while this socket stays full."""
+        while data and any(other.ask("PING") and select.select([], [link.socket], [], 0.05)[1] for _ in range(10)):
             data = data[link.socket.send(data):]
         return data
-    first, second, value = Link(NODES[0]), Link(NODES[0]), b"v" * 10000
+    first, second, other, value = Link(NODES[0]), Link(NODES[0]), Link(NODES[0]), b"v" * 10000
     pair = encode(["SET", "k", value]) + b"GET k\r\n"
     assert send_while_taken(first, memoryview(pair * 10000)), "the node has taken more than its room"
     rest = send_while_taken(second, memoryview(pair * 3000))
