@@ -37,7 +37,18 @@ static void report_imports(struct gossip *gossip, uint64_t id, const struct part
 	}
 }
 
-static void take_record(struct gossip *gossip, uint64_t now_ms, const struct gossip_slice *slice)
+static bool tells_removal(const struct gossip_state *state, uint64_t id)
+{
+	for (uint32_t i = 0; state && i < state->rumor_count; i++) {
+		if (state->rumors[i].id == id && state->rumors[i].kind == RUMOR_REMOVED)
+			return true;
+	}
+	return false;
+}
+
+/* 'state' is the one that has the record; NULL: it came in a packet. */
+static void take_record(struct gossip *gossip, uint64_t now_ms, const struct gossip_slice *slice,
+			const struct gossip_state *state)
 {
 	struct node node;
 	struct partition_set before = { { 0 } };
@@ -49,6 +60,9 @@ static void take_record(struct gossip *gossip, uint64_t now_ms, const struct gos
 		return;
 	}
 	member = membership_find(gossip->membership, node.id);
+	/* The last record of a removed member says that it lives, so it would displace another one. */
+	if (!member && membership_is_full(gossip->membership) && tells_removal(state, node.id))
+		return;
 	if (member)
 		before = member->node.importing_partitions;
 	event.node = &node;
@@ -114,7 +128,7 @@ static void take_updates(struct gossip *gossip, uint64_t now_ms, const struct go
 	bool is_changed = false;
 
 	for (uint32_t i = 0; i < packet->record_count; i++)
-		take_record(gossip, now_ms, &packet->records[i]);
+		take_record(gossip, now_ms, &packet->records[i], NULL);
 	for (uint32_t i = 0; i < packet->rumor_count; i++)
 		take_rumor(gossip, now_ms, &packet->rumors[i]);
 	for (uint32_t i = 0; i < packet->owner_count; i++)
@@ -287,7 +301,7 @@ static void state_taken(struct gossip *gossip, const struct gossip_state *state)
 static void take_members(struct gossip *gossip, uint64_t now_ms, const struct gossip_state *state)
 {
 	for (uint32_t i = 0; i < state->record_count; i++)
-		take_record(gossip, now_ms, &state->records[i]);
+		take_record(gossip, now_ms, &state->records[i], state);
 	for (uint32_t i = 0; i < state->rumor_count; i++)
 		take_rumor(gossip, now_ms, &state->rumors[i]);
 	for (uint32_t i = 0; i < state->absence_count; i++)

@@ -110,7 +110,7 @@ struct member *membership_add(struct membership *membership, uint64_t now_ms, ui
 	struct member *member;
 	uint32_t oldest;
 
-	if (membership->table.count == membership->table.capacity) {
+	if (membership_is_full(membership)) {
 		oldest = member_table_oldest_gone(&membership->table);
 		if (oldest != MEMBERSHIP_SELF && is_gone)
 			return NULL; /* two that are gone would displace each other with every exchange */
@@ -312,6 +312,11 @@ const struct member *membership_at(const struct membership *membership, uint32_t
 uint32_t membership_index_end(const struct membership *membership)
 {
 	return membership->table.end;
+}
+
+bool membership_is_full(const struct membership *membership)
+{
+	return membership->table.count == membership->table.capacity;
 }
 
 const struct member *membership_find(const struct membership *membership, uint64_t id)

@@ -26,7 +26,7 @@
 #define MEMBERSHIP_CONFLICT_COUNT_MAX 3u /* times this node's name may be claimed by another life */
 
 /* A member that left, and the tombstone of a removed one, are kept this long: longer than any stray
- * record of theirs may wander about. A member that was stopped to start again is kept until it is removed.
+ * record of theirs may wander about. With a table, a member that was stopped to start again is kept until it is removed.
  */
 #define MEMBERSHIP_LEFT_RETENTION_MS (UINT64_C(24) * 3600 * 1000)
 #define MEMBERSHIP_REMOVED_RETENTION_MS (UINT64_C(30) * 24 * 3600 * 1000)
@@ -254,6 +254,8 @@ static inline const struct member *membership_living_at(const struct membership 
 }
 
 uint32_t membership_index_end(const struct membership *membership);
+/* Whether a further member would displace one that is gone, or be refused. */
+bool membership_is_full(const struct membership *membership);
 /* NULL when 'id' is unknown. */
 const struct member *membership_find(const struct membership *membership, uint64_t id);
 /* The name of that node, or its number when it is not known or only a tombstone is left. Returns 'text'. */

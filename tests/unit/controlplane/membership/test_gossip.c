@@ -723,6 +723,22 @@ static void test_a_member_that_left_long_ago_is_not_brought_back(void)
 	gossip_destroy(third);
 }
 
+static void test_a_removed_member_displaces_nobody_from_a_full_list(void)
+{
+	struct gossip *full = create_first(1), *other = create_first(2);
+
+	give_state(other, full, true, GOSSIP_SCOPE_ALL);
+	for (uint64_t id = 3; id <= 16; id++)
+		give_leave(full, id, false);
+	give_leave(other, 17, true);
+	take(other, &(struct gossip_event){ .kind = GOSSIP_REMOVE, .id = 17 });
+	give_state(other, full, true, GOSSIP_SCOPE_ALL);
+	CU_ASSERT(membership_is_full(gossip_membership(full)));
+	CU_ASSERT(knows(full, 3) && !knows(full, 17));
+	gossip_destroy(full);
+	gossip_destroy(other);
+}
+
 /* The packets that the node sends to that member in two seconds. */
 static uint32_t count_calls(struct gossip *gossip, uint64_t id)
 {
@@ -950,6 +966,7 @@ int main(void)
 		UNIT_TEST(test_the_map_alone_can_be_exchanged),
 		UNIT_TEST(test_a_member_calls_who_asks_for_it),
 		UNIT_TEST(test_a_member_that_left_long_ago_is_not_brought_back),
+		UNIT_TEST(test_a_removed_member_displaces_nobody_from_a_full_list),
 		UNIT_TEST(test_members_that_are_gone_take_no_calls_from_a_stopped_one),
 		UNIT_TEST(test_a_node_goes_on_with_the_cluster_that_it_knew),
 		UNIT_TEST(test_a_node_that_joins_again_tells_what_it_knew_of_the_map),

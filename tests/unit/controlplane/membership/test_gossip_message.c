@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "controlplane/table/table_message.h"
-#include "controlplane/table/table_message.h"
 #include "tests/unit/unit.h"
 
 static uint8_t record_bytes[NODE_RECORD_SIZE_MAX];
