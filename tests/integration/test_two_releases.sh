@@ -161,6 +161,18 @@ test_snapshots_of_the_last_release_open_whole() {
 	check_items b 200
 }
 
+test_the_snapshot_of_a_single_node_of_the_last_release_opens_whole() {
+	use_release "$LAST_RELEASE"
+	net_create a
+	GODWITD=$OLD_GODWITD node_start a --set data.address=127.0.0.1/8 --set storage.snapshot="$WORK/items"
+	ctl a --server 127.0.0.1 set kept value >/dev/null
+	ctl a --server 127.0.0.1 set large "$(printf '%020000d' 7)" >/dev/null
+	node_stop a
+	node_start a --set data.address=127.0.0.1/8 --set storage.snapshot="$WORK/items"
+	expect_equal "small value" "$(ctl a --server 127.0.0.1 get kept)" value
+	expect_equal "large value" "$(ctl a --server 127.0.0.1 get large)" "$(printf '%020000d' 7)"
+}
+
 test_a_larger_node_takes_the_partitions_and_copies_of_the_last_release() {
 	local options=(--set cluster.copies=2 --set cluster.handover_ms=0)
 	use_release "$LAST_RELEASE"
