@@ -12,7 +12,8 @@ static void check_disks(struct findings *f)
 			cluster_check_found(
 				f, "votes_unsaved",
 				"%s cannot save its votes: repair the disk of its "
-				"storage.snapshot, and start it again. Its log has the reason",
+				"storage.snapshot, and start it again if this message stays. Its "
+				"log has the reason",
 				member->node.name);
 	}
 }

@@ -27,7 +27,7 @@ struct state_file_options {
 struct state_file;
 
 /* Creates the file if necessary, and locks it. '*content' lives as long as '*file'. 0, or -errno; -EWOULDBLOCK: another process has it.
- * After any other failure the file is removed, or 'content->is_left' is set.
+ * If it cannot use a regular file for another reason, it removes that, or else sets 'content->is_left'.
  */
 int state_file_open(struct state_file **file, const struct state_file_options *options,
 		    struct cluster_state_file *content);

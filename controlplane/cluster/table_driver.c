@@ -375,7 +375,7 @@ static void watch_data_network(struct cluster *cluster)
 	cluster->table.lacks_data_network = lacks;
 }
 
-/* Such a voter still answers heartbeats, but helps with no election and no commit. */
+/* A voter whose disk hangs still answers heartbeats, but helps with no election and no commit. */
 static void watch_disk(struct cluster *cluster)
 {
 	struct table_driver *driver = &cluster->table;
