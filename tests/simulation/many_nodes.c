@@ -13,6 +13,7 @@ int main(void)
 	static struct wide_cluster wide = { .partition_count = 512,
 					    .step_ms = 25,
 					    .rebalances = true };
+	uint32_t buffers;
 	uint64_t ms;
 
 	unit_eal_init();
@@ -23,6 +24,8 @@ int main(void)
 	       " ms of virtual time; a worker has up to %u lanes\n",
 	       NODE_COUNT, wide.partition_count,
 	       ms < MS_MAX ? "all copies are made" : "NOT SETTLED", ms, wide_count_lanes(&wide));
+	buffers = rte_mempool_in_use_count(wide.nodes[0]->dataplane.node.pool);
+	printf("%u packet buffers are in use\n", buffers);
 	wide_fini(&wide);
-	return ms == MS_MAX;
+	return ms == MS_MAX || buffers > 0;
 }

@@ -5,6 +5,7 @@
 #include "tests/unit/unit.h"
 
 #define MS_MAX 60000u
+#define FAILOVER_MS_MAX 5000u
 
 /* The first node is alone in its zone, so it also has the backups of all 80 other workers. */
 static void one_worker_has_lanes_to_and_from_more_than_64(void)
@@ -23,17 +24,16 @@ static void one_worker_has_lanes_to_and_from_more_than_64(void)
 	wide_fini(&wide);
 }
 
-/* The rest of a failover is a few commands for each partition, whose speed the simulation does not model. */
-static bool have_backups_begun(const struct wide_cluster *wide)
+static bool serves(const struct sim_node *node, uint32_t partition)
 {
-	for (uint32_t i = 1; i < wide->node_count; i++) {
-		const struct kept *kept = migrator_keeper(wide->nodes[i]->migrator)->kept;
+	return sim_node_serves(node, partition) && !sim_node_is_fenced(node, partition);
+}
 
-		for (uint32_t p = 0; p < wide->partition_count; p++) {
-			if (kept_is(&kept[p], KEEPER_FOLLOWING) && !kept[p].has_command &&
-			    kept[p].held.peer.life.id == wide->nodes[0]->id)
-				return false;
-		}
+static bool do_survivors_serve_all(const struct wide_cluster *wide)
+{
+	for (uint32_t p = 0; p < wide->partition_count; p++) {
+		if (!serves(wide->nodes[1], p) && !serves(wide->nodes[2], p))
+			return false;
 	}
 	return true;
 }
@@ -54,20 +54,17 @@ static uint64_t measure_failover_ms(uint32_t partition_count)
 		/* A few backups may still be moving to better places. */
 		CU_ASSERT(partition_set_count(keeper_due(keeper)) <= 32);
 	}
-	wide.step_ms = 25;
 	wide.loses_frames[0] = true;
-	ms = wide_run(&wide, have_backups_begun, MS_MAX);
-	printf("# %u partitions begin to fail over after %" PRIu64 " ms\n", partition_count, ms);
+	ms = wide_run(&wide, do_survivors_serve_all, MS_MAX);
+	printf("# %u partitions have failed over after %" PRIu64 " ms\n", partition_count, ms);
 	wide_fini(&wide);
 	return ms;
 }
 
 static void settled_partitions_rest_and_fail_over_in_time(void)
 {
-	uint64_t few_ms = measure_failover_ms(64);
-
-	CU_ASSERT(few_ms < 5000);
-	CU_ASSERT(measure_failover_ms(2048) <= few_ms + 150);
+	CU_ASSERT(measure_failover_ms(64) < FAILOVER_MS_MAX);
+	CU_ASSERT(measure_failover_ms(2048) < FAILOVER_MS_MAX);
 }
 
 int main(void)

@@ -12,7 +12,6 @@
 #define START_MS 1000u
 #define HEALTH_MS 1000u
 #define LOOK_MS 50u
-#define COMMAND_TURNS 64u
 
 enum wide_kind { WIDE_GOSSIP, WIDE_ASK, WIDE_ANSWER, WIDE_SYNC, WIDE_FRAME };
 
@@ -171,11 +170,32 @@ void wide_fini(struct wide_cluster *wide)
 		sim_node_destroy(wide->nodes[i]);
 }
 
+static bool has_commands(const struct sim_node *node)
+{
+	for (uint32_t i = 0; i < node->options.worker_count; i++) {
+		const struct core *core = node->dataplane.node.cores[i];
+
+		if (core->lanes.first || !rte_ring_empty(core->commands))
+			return true;
+	}
+	return false;
+}
+
 /* A simulated worker does one command in a turn. A real one makes thousands of turns in the time of a step. */
 static void run_commands(struct sim_node *node)
 {
-	for (uint32_t i = 0; i < COMMAND_TURNS && node->dataplane.node.cores[0]->lanes.first; i++)
+	for (uint32_t i = 0; i < PARTITION_COMMANDS_MAX && has_commands(node); i++)
 		unit_dataplane_turn(&node->dataplane);
+}
+
+/* All nodes share one small pool of packet buffers. So a node's PINGs leave in its own turn, before the next node makes any. */
+static void run_node(struct wide_cluster *wide, struct sim_node *node)
+{
+	if (wide->now_ms % HEALTH_MS < wide->step_ms)
+		sim_node_tell_health(node, 0);
+	run_commands(node);
+	sim_node_turn(node, now_us(wide));
+	deliver_all(wide);
 }
 
 uint64_t wide_run(struct wide_cluster *wide, bool (*is_reached)(const struct wide_cluster *),
@@ -185,13 +205,8 @@ uint64_t wide_run(struct wide_cluster *wide, bool (*is_reached)(const struct wid
 		if (is_reached && ms % LOOK_MS < wide->step_ms && is_reached(wide))
 			return ms;
 		wide->now_ms += wide->step_ms;
-		for (uint32_t i = 0; i < wide->node_count; i++) {
-			run_commands(wide->nodes[i]);
-			sim_node_turn(wide->nodes[i], now_us(wide));
-			if (wide->now_ms % HEALTH_MS < wide->step_ms)
-				sim_node_tell_health(wide->nodes[i], 0);
-			deliver_all(wide);
-		}
+		for (uint32_t i = 0; i < wide->node_count; i++)
+			run_node(wide, wide->nodes[i]);
 	}
 	return ms_max;
 }
