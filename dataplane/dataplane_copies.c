@@ -91,10 +91,9 @@ void dataplane_set_backups(struct dataplane *dp, uint32_t partition, uint32_t co
 		__atomic_store_n(&dp->shared->backups[partition], (uint8_t)count, __ATOMIC_RELAXED);
 }
 
-/* One more lane is made ahead. */
-uint64_t dataplane_copies_bytes_max(uint32_t mtu, uint32_t lane_count)
+uint64_t dataplane_copies_bytes_max(uint32_t mtu)
 {
-	return copy_core_bytes_max(mtu, lane_count + 1);
+	return copy_core_bytes_max(mtu);
 }
 
 int dataplane_keep_copies(struct dataplane *dp, const struct copy_settings *settings,

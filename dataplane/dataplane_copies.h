@@ -42,8 +42,8 @@ enum peer_reach dataplane_peer_reach(const struct dataplane *dataplane, uint32_t
 /* So many backups of the partition are in step: 0 until this is called. Workers know it before they get a later command. */
 void dataplane_set_backups(struct dataplane *dataplane, uint32_t partition, uint32_t count);
 
-/* The most that a worker takes for copies and moves when it sends to so many workers of other nodes, beside what its lanes borrow. Pure. */
-uint64_t dataplane_copies_bytes_max(uint32_t mtu, uint32_t lane_count);
+/* The most that a worker takes for copies and moves, beside what its lanes borrow from its pool and from the items' memory. Pure. */
+uint64_t dataplane_copies_bytes_max(uint32_t mtu);
 
 /* Prepares all workers for copies. Commands about them may follow once the workers go by routes that are set after this call. 
  * Only with 'has_backups' requests pay for that, and replies may wait; it stays so. 0 or -ENOMEM.

@@ -261,27 +261,6 @@ static uint8_t *blocks_of(const struct item_memory *memory, const struct item_sl
 	return memory->blocks + (size_t)(slab - memory->slabs) * ITEM_SLAB_SIZE;
 }
 
-/* Brings the process back within its limits: the kernel gets the pages of the overdraft, and slabs are set aside for what was borrowed without. */
-static void settle_debts(struct item_memory *memory)
-{
-	for (struct item_slab *slab; (slab = pop(memory, &memory->returned_top));) {
-		mapping_discard(blocks_of(memory, slab), ITEM_SLAB_SIZE);
-		push(memory, &memory->overdraft_top, slab);
-	}
-	if (memory->slabs_unpaid > 0)
-		item_memory_borrow(memory, 0);
-}
-
-bool item_memory_housekeeping(struct item_memory *memory)
-{
-	size_t used = (uint32_t)__atomic_load_n(&memory->untouched, __ATOMIC_RELAXED);
-	bool worked =
-		resident_range_advance(&memory->resident_headers, used * sizeof(struct item_slab));
-
-	settle_debts(memory);
-	return resident_range_advance(&memory->resident_blocks, used * ITEM_SLAB_SIZE) || worked;
-}
-
 /* --- Borrowing --- */
 
 static uint32_t untouched_count(const struct item_memory *memory)
@@ -325,6 +304,16 @@ static uint32_t set_aside_scattered(struct item_memory *memory, uint32_t count)
 		memory->aside_first = (uint32_t)(slab - memory->slabs) + 1;
 		__atomic_fetch_add(&memory->aside_scattered, 1, __ATOMIC_RELAXED);
 	}
+	return taken;
+}
+
+/* Returns how many it has got. */
+static uint32_t set_aside(struct item_memory *memory, uint32_t count)
+{
+	uint32_t taken = set_aside_untouched(memory, count);
+
+	taken += set_aside_scattered(memory, count - taken);
+	__atomic_fetch_add(&memory->slabs_aside, taken, __ATOMIC_RELAXED);
 	return taken;
 }
 
@@ -379,11 +368,8 @@ bool item_memory_borrow(struct item_memory *memory, size_t bytes)
 	if (missing > item_memory_slabs_free(memory) ||
 	    (memory->huge_pages && missing > untouched_count(memory)))
 		return false;
-	if (missing > 0) {
-		taken = set_aside_untouched(memory, (uint32_t)missing);
-		taken += set_aside_scattered(memory, (uint32_t)missing - taken);
-		__atomic_fetch_add(&memory->slabs_aside, taken, __ATOMIC_RELAXED);
-	}
+	if (missing > 0)
+		taken = set_aside(memory, (uint32_t)missing);
 	if (taken < missing) { /* cores were faster */
 		bring_back(memory, taken);
 		return false;
@@ -402,6 +388,35 @@ void item_memory_repay(struct item_memory *memory, size_t bytes)
 {
 	if (memory->spare_bytes != SIZE_MAX)
 		note_borrowed(memory, memory->borrowed_bytes - bytes);
+}
+
+bool item_memory_is_in_debt(const struct item_memory *memory)
+{
+	return __atomic_load_n(&memory->slabs_unpaid, __ATOMIC_RELAXED) > 0;
+}
+
+/* Brings the process back within its limits: the kernel gets the pages of the overdraft, and slabs are set aside for what was borrowed without. */
+static void settle_debts(struct item_memory *memory)
+{
+	for (struct item_slab *slab; (slab = pop(memory, &memory->returned_top));) {
+		mapping_discard(blocks_of(memory, slab), ITEM_SLAB_SIZE);
+		push(memory, &memory->overdraft_top, slab);
+	}
+	if (memory->slabs_unpaid == 0)
+		return;
+	/* A full cache has only a few free slabs at a time, so it pays in parts. */
+	set_aside(memory, memory->slabs_unpaid);
+	note_borrowed(memory, memory->borrowed_bytes);
+}
+
+bool item_memory_housekeeping(struct item_memory *memory)
+{
+	size_t used = (uint32_t)__atomic_load_n(&memory->untouched, __ATOMIC_RELAXED);
+	bool worked =
+		resident_range_advance(&memory->resident_headers, used * sizeof(struct item_slab));
+
+	settle_debts(memory);
+	return resident_range_advance(&memory->resident_blocks, used * ITEM_SLAB_SIZE) || worked;
 }
 
 int64_t item_memory_slabs_left(const struct item_memory *memory)

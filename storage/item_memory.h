@@ -88,6 +88,8 @@ bool item_memory_borrow(struct item_memory *memory, size_t bytes);
 /* The same for a backup that must not refuse a write. Slabs that are not free now are set aside when they are. */
 void item_memory_borrow_anyway(struct item_memory *memory, size_t bytes);
 void item_memory_repay(struct item_memory *memory, size_t bytes);
+/* Whether slabs that should be aside are not. Any thread. */
+bool item_memory_is_in_debt(const struct item_memory *memory);
 /* What can be borrowed before slabs are set aside; SIZE_MAX = any amount. Any thread. */
 size_t item_memory_spare_bytes(const struct item_memory *memory);
 

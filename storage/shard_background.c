@@ -22,6 +22,9 @@
 /* A shard counts as full so long after it had to evict. */
 #define FULL_MS 20u
 
+/* A cache frees so many bytes of slabs at a time, also without writes, while the node owes memory to its lanes. */
+#define DEBT_STEP_BYTES (4 * (uint64_t)ITEM_SLAB_SIZE)
+
 /* --- Growth of the index --- */
 
 /* Moves the entries of a few more items. Each item has one slot and keeps it, so one round over all
@@ -126,6 +129,8 @@ static uint32_t evict_ahead(struct shard *shard, uint32_t work_max)
 	eviction_tick(&shard->clock, item_pool_slabs(shard->pool) * ITEM_SLAB_SIZE, shard->now_ms);
 	if (!memory_runs_out(shard))
 		return 0;
+	if (item_memory_is_in_debt(shard->memory) && shard->reserve.slab_bytes < DEBT_STEP_BYTES)
+		shard->reserve.slab_bytes = DEBT_STEP_BYTES;
 	memory_state(shard, &memory);
 	retired_enough =
 		shard->retired_bytes + eviction_deficit(&shard->reserve, &memory, shard->now_ms);

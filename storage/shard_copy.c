@@ -204,6 +204,11 @@ bool shard_is_freeing(const struct shard *shard)
 	return shard->flushes.left > 0 || shard->retired_bytes > 0;
 }
 
+struct item_memory *shard_memory(const struct shard *shard)
+{
+	return shard->memory;
+}
+
 bool shard_evicts(const struct shard *shard)
 {
 	return shard->policy == EVICTION_ON;

@@ -52,6 +52,9 @@ enum status shard_copy_overdraw(struct shard *shard, const struct copied_write *
 /* Whether the room may grow by itself soon: flushed or removed items are not free yet. */
 bool shard_is_freeing(const struct shard *shard);
 
+/* The node's memory for items, from which lanes borrow. */
+struct item_memory *shard_memory(const struct shard *shard);
+
 /* A shard can evict only what it owns. Left alone, the fullest node would give up all of that for the copies of others. So owners evict for it. */
 
 bool shard_evicts(const struct shard *shard);

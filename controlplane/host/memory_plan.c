@@ -19,17 +19,14 @@
 /* Values on their way by HTTP, at a time. Each is there twice. */
 #define HTTP_VALUES 2u
 #define SNAPSHOT_SIZE (4 * MIB)
-/* Workers of other nodes that one worker sends writes to, for moves and for backups. */
-#define LANES_PER_WORKER 8u
 /* The least for items, as storage.memory. */
 #define ITEMS_SIZE_MIN (16 * MIB)
 
 static uint64_t cluster_size(const struct options *options,
 			     const struct dataplane_options *dataplane)
 {
-	uint64_t worker =
-		dataplane_copies_bytes_max(port_mtu_max(&dataplane->port), LANES_PER_WORKER) +
-		options->migration_ring;
+	uint64_t worker = dataplane_copies_bytes_max(port_mtu_max(&dataplane->port)) +
+			  options->migration_ring;
 
 	if (options->cluster_listen.port == 0)
 		return 0;

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* From datagrams to writes of the shard. */
+/* The copies that a worker takes, the lives and lanes that they come by, and the order of COPYs. */
 #include "dataplane/replication/copy_apply.h"
 
 #include <assert.h>
+#include <rte_common.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "storage/large_value.h"
+#include "dataplane/replication/copy_apply_state.h"
 
-#define NOBODY UINT16_MAX
 /* Answers that a worker keeps, for all its partitions together and for one. */
 #define ANSWERS_MAX (1u << 18)
 #define PARTITION_ANSWERS_MAX 4096u
@@ -16,96 +16,21 @@
 #define WEIGH_MS 4u
 #define CROWDING_SHARE 4u
 
-static_assert((int)WIRE_COPY_PART == ITEM_PART && (int)WIRE_COPY_MANIFEST == ITEM_MANIFEST,
-	      "flags of items go on the wire as they are");
-static_assert((int)WIRE_COPY_USED == ITEM_USED && (int)WIRE_COPY_VISITED == ITEM_VISITED,
-	      "so do their marks");
 static_assert(WIRE_COPY_SECTIONS_MAX <= WIRE_REFUSALS_MAX, "all copies of a COPY may be refused");
 static_assert(PARTITION_COUNT_MAX + COPY_SOURCES_SPARE <= NOBODY, "places have numbers of 16 bits");
-
-struct life {
-	struct copy_life is; /* token 0 = the place is free */
-	bool is_open;
-	bool is_crowding;
-	uint64_t weighed_ms;
-	uint32_t copies;
-	uint64_t clock_ms;    /* its own, as last heard */
-	uint64_t answered_ms; /* naturally atomic */
-	uint64_t ignored_ms;  /* likewise */
-};
-
-/* The copy that a partition takes. */
-struct taken {
-	uint64_t copy;   /* 0 = none */
-	uint16_t life;   /* naturally atomic */
-	uint16_t source; /* likewise; NOBODY until a lane has brought something of it */
-	bool is_refused;
-	bool is_whole;
-	bool keeps_reserve;
-	struct answer_log answers;
-};
-
-struct refused {
-	struct wire_refusal is;
-	uint64_t number; /* of the last COPY that named it */
-};
-
-struct copy_source {
-	struct life *life; /* NULL: the place is free */
-	uint16_t port;
-	uint32_t lane;
-	uint64_t number;         /* all up to this one is done */
-	uint32_t done;           /* records of the next, when it has found no memory */
-	uint64_t stuck_since_ms; /* 0 = it goes on */
-	uint64_t heard_ms;       /* when its last COPY was answered */
-	bool has_gap;
-	bool has_double;
-	bool is_closed;
-	uint32_t refused_count;
-	struct refused refused[WIRE_REFUSALS_MAX];
-	uint64_t piece_copy;    /* whose value is coming in pieces: of this copy, ... */
-	uint64_t piece_version; /* ... the item of this version, ... */
-	uint32_t piece_size;    /* ... so many bytes up to now */
-	uint8_t pieces[ITEM_BODY_SIZE_MAX];
-};
-
-/* What any thread may read of the place of a source. Each field is naturally atomic. */
-struct source_status {
-	uint64_t answered_ms; /* is never set back */
-	uint32_t copies;      /* that have this place as their source */
-};
-
-struct copy_apply {
-	struct shard *shard;
-	struct recall_list *recalled;
-	struct core_counters *counters;
-	uint32_t partition_count;
-	uint32_t copy_count;
-	uint32_t new_count;
-	struct taken *taken;           /* by partition */
-	struct logged_answer *answers; /* of all of them; touched as far as they are used */
-
-	/* The COPY that is being done. */
-	struct copy_source *source;
-	uint64_t now_ms;
-	uint32_t position; /* of the next record */
-	uint32_t count;    /* writes gathered */
-	struct copied_write writes[SHARD_BATCH_MAX];
-	uint32_t positions[SHARD_BATCH_MAX];
-
-	uint32_t life_count; /* places that were ever taken, the first ones */
-	uint32_t source_count;
-	uint32_t
-		place_max; /* of each of the next three, which are touched as far as they are used */
-	struct life *lives;
-	struct copy_source *sources;
-	struct source_status *statuses;
-};
 
 uint64_t copy_apply_bytes_max(void)
 {
 	return sizeof(struct copy_apply) + COPY_SOURCES_SPARE * sizeof(struct copy_source) +
 	       ANSWERS_MAX * sizeof(struct logged_answer);
+}
+
+uint64_t copy_apply_bytes_beyond(const struct copy_apply *apply)
+{
+	uint32_t count = __atomic_load_n(&apply->source_count, __ATOMIC_RELAXED);
+
+	return (RTE_MAX(count, COPY_SOURCES_SPARE) - COPY_SOURCES_SPARE) *
+	       sizeof(struct copy_source);
 }
 
 struct copy_apply *copy_apply_create(struct shard *shard, struct recall_list *recalled,
@@ -199,17 +124,6 @@ static struct life *meet_life(struct copy_apply *apply, struct copy_life is)
 	return life;
 }
 
-static void set_source(struct copy_apply *apply, struct taken *taken, uint16_t source)
-{
-	if (taken->source == source)
-		return;
-	if (taken->source != NOBODY)
-		__atomic_fetch_sub(&apply->statuses[taken->source].copies, 1, __ATOMIC_RELAXED);
-	if (source != NOBODY)
-		__atomic_fetch_add(&apply->statuses[source].copies, 1, __ATOMIC_RELAXED);
-	__atomic_store_n(&taken->source, source, __ATOMIC_RELAXED);
-}
-
 bool copy_apply_begin(struct copy_apply *apply, uint32_t partition, uint64_t copy,
 		      struct copy_life is, bool keeps_reserve)
 {
@@ -241,8 +155,7 @@ bool copy_apply_takes(const struct copy_apply *apply, uint32_t partition)
 
 bool copy_apply_has_room(const struct copy_apply *apply, uint32_t partition)
 {
-	return !apply->taken[partition].keeps_reserve ||
-	       shard_find_limit(apply->shard, ROOM_FOR_COPY) == ROOM_NO_LIMIT;
+	return taken_has_room(apply, partition);
 }
 
 uint32_t copy_apply_new_count(const struct copy_apply *apply)
@@ -402,8 +315,6 @@ static void renew_source(struct copy_source *source, uint32_t lane)
 	source->lane = lane;
 }
 
-/* ---- refusals ---- */
-
 /* The owner knows of those up to 'answered'. */
 static void forget_refusals(struct copy_source *source, uint64_t answered)
 {
@@ -416,432 +327,7 @@ static void forget_refusals(struct copy_source *source, uint64_t answered)
 	source->refused_count = kept;
 }
 
-/* There is a place: see copy_apply_take(). */
-static void refuse(struct copy_apply *apply, uint64_t copy, uint16_t partition,
-		   enum wire_refusal_reason reason)
-{
-	struct copy_source *source = apply->source;
-	uint32_t i = 0;
-
-	while (i < source->refused_count && source->refused[i].is.copy != copy)
-		i++;
-	if (i == source->refused_count) {
-		source->refused[i].is = (struct wire_refusal){ copy, partition, (uint16_t)reason };
-		source->refused_count++;
-	}
-	source->refused[i].number = source->number + 1;
-}
-
-/* A copy that was taken up to now. */
-static void give_up(struct copy_apply *apply, uint16_t partition, enum wire_refusal_reason reason)
-{
-	refuse(apply, apply->taken[partition].copy, partition, reason);
-	apply->taken[partition].is_refused = true;
-}
-
-/* ---- writing ---- */
-
-/* Forgets the writes before 'from', and those of copies that were refused. */
-static void drop_writes(struct copy_apply *apply, uint32_t from)
-{
-	uint32_t kept = 0;
-
-	for (uint32_t i = from; i < apply->count; i++) {
-		if (apply->taken[apply->writes[i].partition].is_refused)
-			continue;
-		apply->writes[kept] = apply->writes[i];
-		apply->positions[kept++] = apply->positions[i];
-	}
-	apply->count = kept;
-}
-
-static bool may_wait(struct copy_source *source, uint64_t now_ms, uint32_t patience_ms)
-{
-	if (source->stuck_since_ms == 0)
-		source->stuck_since_ms = now_ms;
-	return now_ms < source->stuck_since_ms + patience_ms;
-}
-
-/* Whether the copy is a backup of a store that has all its items. Its owner stops writing when this node is full, so what still comes is bounded. */
-static bool must_keep(const struct copy_apply *apply, uint16_t partition)
-{
-	const struct taken *taken = &apply->taken[partition];
-
-	return taken->is_whole && taken->keeps_reserve && !shard_evicts(apply->shard);
-}
-
-/* Deals with write 'i', which has failed with 'status', and forgets those before it. False: it has to wait for memory. */
-static bool handle_failure(struct copy_apply *apply, uint32_t i, enum status status)
-{
-	struct copy_source *source = apply->source;
-	uint16_t partition = apply->writes[i].partition;
-	bool is_kept = must_keep(apply, partition);
-
-	if (is_kept && (status == STATUS_RETRY || status == STATUS_NO_SPACE))
-		status = shard_copy_overdraw(apply->shard, &apply->writes[i]);
-	if (status == STATUS_RETRY &&
-	    may_wait(source, apply->now_ms, is_kept ? COPY_KEPT_PATIENCE_MS : COPY_PATIENCE_MS)) {
-		source->done = apply->positions[i];
-		return false;
-	}
-	source->stuck_since_ms = 0;
-	if (status != STATUS_OK)
-		give_up(apply, partition,
-			status == STATUS_RETRY || status == STATUS_NO_SPACE ? WIRE_REFUSED_NO_SPACE
-									    : WIRE_REFUSED_DIFFERS);
-	drop_writes(apply, i + 1);
-	return true;
-}
-
-/* Does what was gathered. False: it has to wait for memory. */
-static bool write_all(struct copy_apply *apply)
-{
-	while (apply->count > 0) {
-		enum status status;
-		uint32_t done =
-			shard_copy_writes(apply->shard, apply->writes, apply->count, &status);
-
-		if (done > 0)
-			apply->source->stuck_since_ms = 0;
-		if (status == STATUS_OK)
-			break;
-		if (!handle_failure(apply, done, status))
-			return false;
-	}
-	apply->count = 0;
-	return true;
-}
-
-/* Not with &&: gcc would read both fields in one word, which has to wait until their stores are done. */
-static bool is_stamped(const struct wire_copy_record *record)
-{
-	if (record->kind != WIRE_COPY_TOUCH)
-		return record->kind == WIRE_COPY_PUT_STAMPED;
-	return record->value_size == ITEM_STAMP_SIZE;
-}
-
-static struct copied_write *add_write(struct copy_apply *apply, uint16_t partition,
-				      enum copied_kind kind, const struct wire_copy_record *record)
-{
-	static const uint8_t no_key[1];
-	struct copied_write *write = &apply->writes[apply->count];
-	bool has_key = record->key_size > 0;
-
-	if (kind == COPIED_REMOVE)
-		apply->taken[partition].answers.has_open_removal = true;
-	else if (kind <= COPIED_FLUSH && !(record->flags & WIRE_COPY_PART))
-		apply->taken[partition].answers.has_open_write = true;
-	apply->positions[apply->count++] = apply->position;
-	*write = (struct copied_write){
-		.kind = kind,
-		.partition = partition,
-		.record = {
-			.version = record->version,
-			.expires_at_ms = record->expires_at_ms,
-			.client_flags = record->client_flags,
-			.key = has_key ? record->key : no_key,
-			.key_size = has_key ? record->key_size : 1,
-			.value = record->value,
-			.value_size = record->value_size,
-			.large = record->flags & ITEM_LARGE,
-			.marks = record->marks & ITEM_MARKS,
-			.is_stamped = is_stamped(record),
-		},
-	};
-	return write;
-}
-
-/* ---- records ---- */
-
-/* Each returns false when the record has to wait for memory; then nothing of it was done. */
-
-static bool is_going_on(const struct copy_apply *apply, uint16_t partition,
-			const struct wire_copy_record *record)
-{
-	const struct copy_source *source = apply->source;
-
-	return source->piece_version == record->version &&
-	       source->piece_copy == apply->taken[partition].copy;
-}
-
-static bool take_piece(struct copy_apply *apply, uint16_t partition,
-		       const struct wire_copy_record *record)
-{
-	struct copy_source *source = apply->source;
-
-	if (!write_all(apply)) /* the last value may still stand where this one comes */
-		return false;
-	if (!is_going_on(apply, partition, record))
-		source->piece_size = 0;
-	source->piece_copy = apply->taken[partition].copy;
-	source->piece_version = record->version;
-	if (source->piece_size + record->value_size > ITEM_BODY_SIZE_MAX) {
-		give_up(apply, partition, WIRE_REFUSED_MALFORMED);
-		return true;
-	}
-	memcpy(source->pieces + source->piece_size, record->value, record->value_size);
-	source->piece_size += record->value_size;
-	return true;
-}
-
-/* The end of a value whose beginning came in pieces. */
-static bool take_last_piece(struct copy_apply *apply, uint16_t partition,
-			    const struct wire_copy_record *record)
-{
-	struct copy_source *source = apply->source;
-	struct copied_write *write;
-
-	if (!is_going_on(apply, partition, record) ||
-	    record_bare_size(source->piece_size + record->value_size, is_stamped(record)) >
-		    VALUE_SIZE_MAX) {
-		give_up(apply, partition, WIRE_REFUSED_DIFFERS);
-		return true;
-	}
-	memcpy(source->pieces + source->piece_size, record->value, record->value_size);
-	write = add_write(apply, partition, COPIED_PUT, record);
-	write->record.value = source->pieces;
-	write->record.value_size = (uint16_t)(source->piece_size + record->value_size);
-	if (!write_all(apply))
-		return false;
-	source->piece_version = 0;
-	return true;
-}
-
-static bool makes_sense(const struct wire_copy_record *record)
-{
-	uint32_t size = record_bare_size(record->value_size, is_stamped(record));
-	struct large_manifest manifest;
-
-	/* the last piece may have less than the stamp */
-	if (record->key_size == 0 || record->key_size > KEY_SIZE_MAX ||
-	    (size > VALUE_SIZE_MAX && !(record->flags & WIRE_COPY_CONTINUED)))
-		return false;
-	if (!(record->flags & WIRE_COPY_MANIFEST))
-		return true;
-	if (size != LARGE_MANIFEST_SIZE || (record->flags & WIRE_COPY_PART))
-		return false;
-	manifest = large_manifest_read(record->value);
-	return large_manifest_is_valid(&manifest);
-}
-
-static bool take_put(struct copy_apply *apply, uint16_t partition,
-		     const struct wire_copy_record *record)
-{
-	if (!makes_sense(record)) {
-		give_up(apply, partition, WIRE_REFUSED_MALFORMED);
-		return true;
-	}
-	if (!apply->taken[partition].is_whole && !copy_apply_has_room(apply, partition)) {
-		give_up(apply, partition, WIRE_REFUSED_NO_SPACE);
-		return true;
-	}
-	if (!apply->taken[partition].is_whole)
-		shard_note_arrival(apply->shard);
-	if (record->flags & WIRE_COPY_CONTINUED)
-		return take_last_piece(apply, partition, record);
-	add_write(apply, partition, COPIED_PUT, record);
-	return true;
-}
-
-static bool take_keyed(struct copy_apply *apply, uint16_t partition, enum copied_kind kind,
-		       const struct wire_copy_record *record)
-{
-	if (record->key_size > 0 && record->key_size <= KEY_SIZE_MAX &&
-	    (record->value_size == 0 || is_stamped(record)))
-		add_write(apply, partition, kind, record);
-	else
-		give_up(apply, partition, WIRE_REFUSED_MALFORMED);
-	return true;
-}
-
-static bool take_parts(struct copy_apply *apply, uint16_t partition,
-		       const struct wire_copy_record *record)
-{
-	struct copied_write *write;
-
-	if (record->value_size != WIRE_COPY_PARTS_SIZE ||
-	    wire_get_u32(record->value + 8) > UINT16_MAX) {
-		give_up(apply, partition, WIRE_REFUSED_MALFORMED);
-		return true;
-	}
-	write = add_write(apply, partition, COPIED_PARTS, record);
-	write->part_id = wire_get_u64(record->value);
-	write->part_count = wire_get_u32(record->value + 8);
-	return true;
-}
-
-/* Compares the copy with its owner's partition at the same version. */
-static bool take_check(struct copy_apply *apply, uint16_t partition,
-		       const struct wire_copy_record *record)
-{
-	struct partition_stats stats;
-
-	add_write(apply, partition, COPIED_MARK, record);
-	if (!write_all(apply))
-		return false;
-	partition_stats(shard_partition(apply->shard, partition), &stats);
-	if (!apply->taken[partition].is_refused &&
-	    (record->value_size != WIRE_COPY_CHECK_SIZE ||
-	     wire_get_u64(record->value) != stats.items ||
-	     wire_get_u64(record->value + 8) != stats.digest))
-		give_up(apply, partition, WIRE_REFUSED_DIFFERS);
-	if (apply->taken[partition].is_refused)
-		return true;
-	apply->new_count -= !apply->taken[partition].is_whole;
-	apply->taken[partition].is_whole = true;
-	shard_end_merging(apply->shard, shard_partition(apply->shard, partition));
-	answer_log_confirm(&apply->taken[partition].answers, apply->now_ms);
-	return true;
-}
-
-static bool take_answer(struct copy_apply *apply, uint16_t partition,
-			const struct wire_copy_record *record)
-{
-	if (record->value_size < sizeof(uint64_t) || record->flags >= WIRE_STATUS_COUNT) {
-		give_up(apply, partition, WIRE_REFUSED_MALFORMED);
-		return true;
-	}
-	answer_log_add(&apply->taken[partition].answers,
-		       &(struct logged_answer){
-			       .tag = wire_get_u64(record->value),
-			       .version = record->version,
-			       .told = record->value_size >= WIRE_COPY_ANSWER_CAS_SIZE
-					       ? wire_get_u64(record->value + 16)
-					       : record->version,
-			       .number = record->value_size >= 2 * sizeof(uint64_t)
-						 ? wire_get_u64(record->value + 8)
-						 : 0,
-			       .at_ms = apply->now_ms & WIRE_COPY_EXPIRY_MAX,
-			       .status = record->flags,
-		       });
-	return true;
-}
-
-/* Makes the write of the record, and then its answer. */
-static bool take_put_answered(struct copy_apply *apply, uint16_t partition,
-			      struct wire_copy_record *record)
-{
-	if (record->value_size < WIRE_COPY_TAG_SIZE || record->flags != 0) {
-		give_up(apply, partition, WIRE_REFUSED_MALFORMED);
-		return true;
-	}
-	record->value_size = (uint16_t)(record->value_size - WIRE_COPY_TAG_SIZE);
-	take_put(apply, partition, record); /* it waits only for a value in pieces */
-	record->value += record->value_size;
-	record->value_size = WIRE_COPY_TAG_SIZE;
-	return apply->taken[partition].is_refused || take_answer(apply, partition, record);
-}
-
-static bool take_recalled(struct copy_apply *apply, uint16_t partition,
-			  const struct wire_copy_record *record)
-{
-	struct recalled_write write = { .partition = partition };
-
-	if (record->value_size != WIRE_COPY_RECALLED_SIZE || wire_get_u64(record->value) == 0 ||
-	    wire_get_u32(record->value + 16) > RECALL_LIST_MS) {
-		give_up(apply, partition, WIRE_REFUSED_MALFORMED);
-		return true;
-	}
-	write.token = wire_get_u64(record->value);
-	write.session_id = wire_get_u32(record->value + 8);
-	write.sequence = wire_get_u32(record->value + 12);
-	write.until_ms = apply->now_ms + wire_get_u32(record->value + 16);
-	if (!recall_list_add(apply->recalled, &write, apply->now_ms)) {
-		core_count(apply->counters, COUNT_RECALL_LIST_FULL);
-		give_up(apply, partition, WIRE_REFUSED_NO_SPACE);
-	}
-	return true;
-}
-
-static bool take_record(struct copy_apply *apply, uint16_t partition,
-			struct wire_copy_record *record)
-{
-	if (apply->count == SHARD_BATCH_MAX && !write_all(apply))
-		return false;
-	switch ((enum wire_copy_kind)record->kind) {
-	case WIRE_COPY_PUT:
-	case WIRE_COPY_PUT_STAMPED:
-		return take_put(apply, partition, record);
-	case WIRE_COPY_PUT_ANSWERED:
-		return take_put_answered(apply, partition, record);
-	case WIRE_COPY_TOUCH:
-		return take_keyed(apply, partition, COPIED_TOUCH, record);
-	case WIRE_COPY_REMOVE:
-		return take_keyed(apply, partition, COPIED_REMOVE, record);
-	case WIRE_COPY_FLUSH:
-		add_write(apply, partition, COPIED_FLUSH, record);
-		return true;
-	case WIRE_COPY_PARTS:
-		return take_parts(apply, partition, record);
-	case WIRE_COPY_PIECE:
-		return take_piece(apply, partition, record);
-	case WIRE_COPY_CHECK:
-		return take_check(apply, partition, record);
-	case WIRE_COPY_ANSWER:
-		return take_answer(apply, partition, record);
-	case WIRE_COPY_RECALLED:
-		return take_recalled(apply, partition, record);
-	case WIRE_COPY_USE:
-		return take_keyed(apply, partition, COPIED_USE, record);
-	}
-	give_up(apply, partition, WIRE_REFUSED_MALFORMED);
-	return true;
-}
-
 /* ---- datagrams ---- */
-
-static bool is_taken(const struct copy_apply *apply, const struct wire_copy_section *section)
-{
-	const struct taken *taken;
-
-	if (section->partition >= apply->partition_count || section->copy == 0)
-		return false;
-	taken = &apply->taken[section->partition];
-	return taken->copy == section->copy && &apply->lives[taken->life] == apply->source->life;
-}
-
-/* Whether the next record is for the copy, which takes it, and was not done before. */
-static bool is_wanted(const struct copy_apply *apply, const struct wire_copy_section *section)
-{
-	return apply->position >= apply->source->done && is_taken(apply, section) &&
-	       !apply->taken[section->partition].is_refused;
-}
-
-/* Returns the byte behind the section; NULL: it makes no sense, or has to wait. */
-static const uint8_t *take_section(struct copy_apply *apply, const uint8_t *at, const uint8_t *end)
-{
-	struct wire_copy_section section;
-	struct wire_copy_record record;
-
-	at = wire_copy_section_read(at, end, &section);
-	for (uint32_t i = 0; at && i < section.record_count; i++, apply->position++) {
-		at = wire_copy_record_read(at, end, &record);
-		if (at && is_wanted(apply, &section) &&
-		    !take_record(apply, section.partition, &record))
-			return NULL;
-	}
-	if (at && (!is_taken(apply, &section) || apply->taken[section.partition].is_refused))
-		refuse(apply, section.copy, section.partition, WIRE_REFUSED_UNKNOWN);
-	else if (at)
-		set_source(apply, &apply->taken[section.partition],
-			   (uint16_t)(apply->source - apply->sources));
-	return at;
-}
-
-/* Does a COPY, or the rest of it. False: it is not done yet, and has to come again. One that makes no sense is never done. */
-static bool take_copy(struct copy_apply *apply, const uint8_t *at, const uint8_t *end)
-{
-	uint32_t sections = 0;
-
-	apply->position = 0;
-	apply->count = 0;
-	while (at && at < end && sections++ < WIRE_COPY_SECTIONS_MAX)
-		at = take_section(apply, at, end);
-	if (at != end || !write_all(apply))
-		return false;
-	apply->source->done = 0;
-	return true;
-}
 
 static struct copy_source *ignore(struct life *life, uint64_t now_ms)
 {
@@ -878,7 +364,7 @@ struct copy_source *copy_apply_take(struct copy_apply *apply, struct copy_life i
 	source->has_gap |= head.number > source->number + 1;
 	if (head.number != source->number + 1 ||
 	    source->refused_count + WIRE_COPY_SECTIONS_MAX > WIRE_REFUSALS_MAX ||
-	    !take_copy(apply, body + WIRE_COPY_HEAD_SIZE, body + size))
+	    !copy_records_take(apply, body + WIRE_COPY_HEAD_SIZE, body + size))
 		return source;
 	source->number = head.number;
 	__atomic_store_n(&apply->statuses[source - apply->sources].answered_ms, now_ms,

@@ -9,6 +9,8 @@
 #include "dataplane/wire/wire_copy.h"
 #include "dataplane/core/core_counters.h"
 #include "dataplane/replication/answer_log.h"
+#include "dataplane/replication/copy_life.h"
+#include "dataplane/replication/copy_records.h"
 #include "dataplane/replication/recall_list.h"
 #include "storage/shard_copy.h"
 
@@ -26,11 +28,6 @@ struct copy_apply;
 /* The place of a lane that carries no copy may go to another lane when it has been silent for so long. */
 #define COPY_SOURCE_IDLE_MS 5000u
 
-/* A record that finds no memory waits so long for what is being freed; then its copy is refused. */
-#define COPY_PATIENCE_MS 250u
-/* The same for the backup of a store, which waits only while a larger index is built. */
-#define COPY_KEPT_PATIENCE_MS 30000u
-
 /* NULL: no memory. The shard, the list and the worker's counters outlive it. The worker has one in 'worker_count' of the partitions. */
 struct copy_apply *copy_apply_create(struct shard *shard, struct recall_list *recalled,
 				     struct core_counters *counters, uint32_t partition_count,
@@ -39,12 +36,8 @@ struct copy_apply *copy_apply_create(struct shard *shard, struct recall_list *re
 void copy_apply_destroy(struct copy_apply *apply);
 /* What one takes when its logs of answers are full, and COPY_SOURCES_SPARE lanes lead to it. Pure. */
 uint64_t copy_apply_bytes_max(void);
-
-/* One life of another node, by what it sends. */
-struct copy_life {
-	uint64_t token;
-	uint32_t ipv4;
-};
+/* What further lanes to it have ever taken. Any thread. */
+uint64_t copy_apply_bytes_beyond(const struct copy_apply *apply);
 
 /* The partition, one of this worker, takes copy 'copy' from now on. False: too many lives send copies.
  * With 'keeps_reserve' it is refused when the shard has too little room for a new one.

@@ -8,9 +8,8 @@
 #include "dataplane/replication/copy_send.h"
 #include "dataplane/replication/copy_take.h"
 #include "dataplane/replication/copy_wait.h"
+#include "dataplane/replication/lane_supply.h"
 
-/* Bytes of replies that wait for a lane: so many of the largest, and many more of writes. */
-#define HELD_FRAMES 256u
 /* Commands wait so long for copies to acknowledge. */
 #define AWAIT_MS 500u
 
@@ -87,59 +86,18 @@ void copy_core_destroy(struct replication *replication)
 	free(replication);
 }
 
-/* Of the largest datagram between nodes. */
-static uint32_t payload_size_max(const struct core *core)
+uint64_t copy_core_bytes_max(uint32_t payload_size)
 {
-	return core->shared->datagram_size_max + WIRE_FORWARD_SIZE;
-}
-
-static uint32_t held_size(uint32_t payload_size)
-{
-	return rte_align32pow2(HELD_FRAMES * payload_size);
-}
-
-/* Each of the two queues has one block more than it asks for. */
-uint64_t copy_core_bytes_max(uint32_t payload_size, uint32_t lane_count)
-{
-	uint64_t lane =
-		copy_lane_own_size(payload_size) + held_size(payload_size) + 2 * BLOCK_SIZE_BYTES;
-
-	return copy_apply_bytes_max() + recall_list_bytes_max() + lane_count * lane;
-}
-
-static void free_retired(struct replication *replication)
-{
-	struct copy_lane *lane = __atomic_load_n(&replication->retired_lane, __ATOMIC_ACQUIRE);
-
-	if (!lane)
-		return;
-	copy_lane_destroy(lane);
-	reply_hold_destroy(replication->retired_held);
-	replication->retired_held = NULL;
-	__atomic_store_n(&replication->retired_lane, NULL, __ATOMIC_RELEASE);
+	return copy_apply_bytes_max() + recall_list_bytes_max() +
+	       (LANE_SUPPLY_RESERVED + 1) * lane_supply_lane_bytes(payload_size);
 }
 
 bool copy_core_housekeeping(struct core *core)
 {
 	struct replication *replication = __atomic_load_n(&core->replication, __ATOMIC_ACQUIRE);
-	struct copy_lane *lane;
 
-	if (!replication)
-		return false;
-	free_retired(replication);
-	if (!__atomic_load_n(&replication->wants_spare, __ATOMIC_RELAXED) ||
-	    __atomic_load_n(&replication->spare_lane, __ATOMIC_ACQUIRE))
-		return block_pool_grow(&replication->pool);
-	if (!replication->spare_held)
-		replication->spare_held =
-			reply_hold_create(held_size(payload_size_max(core)),
-					  PACKET_HEADERS_SIZE + payload_size_max(core));
-	lane = replication->spare_held ? copy_lane_create(payload_size_max(core)) : NULL;
-	if (!lane)
-		return false; /* it is tried again */
-	__atomic_store_n(&replication->wants_spare, 0, __ATOMIC_RELAXED);
-	__atomic_store_n(&replication->spare_lane, lane, __ATOMIC_RELEASE);
-	return true;
+	return replication &&
+	       (lane_supply_housekeeping(core) || block_pool_grow(&replication->pool));
 }
 
 /* ---- turns ---- */

@@ -58,6 +58,7 @@ uint64_t copy_rest_mark(const struct core *core)
 	if (!replication)
 		return 0;
 	return ((uint64_t)replication->pool.wanted << 32) +
+	       (copy_apply_bytes_beyond(replication->apply) << 8) +
 	       ((uint64_t)replication->pool.lent << 2) + replication->lanes_retired % 2 * 2 +
 	       __atomic_load_n(&replication->wants_spare, __ATOMIC_RELAXED);
 }

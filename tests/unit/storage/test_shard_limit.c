@@ -70,6 +70,23 @@ static void slabs_that_are_set_aside_are_not_resident(void)
 	item_memory_destroy(memory);
 }
 
+static void a_debt_is_paid_slab_by_slab(void)
+{
+	struct item_memory *memory = memory_of(MIB, MIB);
+	struct item_slab *slabs[SLABS_PER_MIB];
+
+	for (uint32_t i = 0; i < SLABS_PER_MIB; i++)
+		slabs[i] = item_memory_take(memory);
+	item_memory_borrow_anyway(memory, 3 * ITEM_SLAB_SIZE);
+	for (uint32_t i = 0; i < SLABS_PER_MIB; i++) {
+		CU_ASSERT_EQUAL(item_memory_is_in_debt(memory), i < 3);
+		CU_ASSERT_EQUAL(item_memory_slab_count(memory), SLABS_PER_MIB - (i < 3 ? i : 3));
+		item_memory_give(memory, slabs[i]);
+		item_memory_housekeeping(memory);
+	}
+	item_memory_destroy(memory);
+}
+
 static void a_range_that_shrinks_keeps_reserved_pages(void)
 {
 	if (unit_skip_without_advice())
@@ -251,6 +268,7 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(what_the_slabs_leave_is_borrowed_first),
 		UNIT_TEST(slabs_that_are_set_aside_are_not_resident),
+		UNIT_TEST(a_debt_is_paid_slab_by_slab),
 		UNIT_TEST(a_range_that_shrinks_keeps_reserved_pages),
 		UNIT_TEST(a_store_whose_table_cannot_grow_refuses_until_it_can),
 		UNIT_TEST(a_cache_whose_table_cannot_grow_evicts),

@@ -1,0 +1,111 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What copy_apply.c and copy_records.c share. Others take copy_apply.h. */
+#ifndef DATAPLANE_REPLICATION_COPY_APPLY_STATE_H
+#define DATAPLANE_REPLICATION_COPY_APPLY_STATE_H
+
+#include "dataplane/core/core_counters.h"
+#include "dataplane/replication/answer_log.h"
+#include "dataplane/replication/copy_life.h"
+#include "dataplane/replication/recall_list.h"
+#include "dataplane/wire/wire_copy.h"
+#include "storage/shard_copy.h"
+
+#define NOBODY UINT16_MAX
+
+struct life {
+	struct copy_life is; /* token 0 = the place is free */
+	bool is_open;
+	bool is_crowding;
+	uint64_t weighed_ms;
+	uint32_t copies;
+	uint64_t clock_ms;    /* its own, as last heard */
+	uint64_t answered_ms; /* naturally atomic */
+	uint64_t ignored_ms;  /* likewise */
+};
+
+/* The copy that a partition takes. */
+struct taken {
+	uint64_t copy;   /* 0 = none */
+	uint16_t life;   /* naturally atomic */
+	uint16_t source; /* likewise; NOBODY until a lane has brought something of it */
+	bool is_refused;
+	bool is_whole;
+	bool keeps_reserve;
+	struct answer_log answers;
+};
+
+struct refused {
+	struct wire_refusal is;
+	uint64_t number; /* of the last COPY that named it */
+};
+
+struct copy_source {
+	struct life *life; /* NULL: the place is free */
+	uint16_t port;
+	uint32_t lane;
+	uint64_t number;         /* all up to this one is done */
+	uint32_t done;           /* records of the next, when it has found no memory */
+	uint64_t stuck_since_ms; /* 0 = it goes on */
+	uint64_t heard_ms;       /* when its last COPY was answered */
+	bool has_gap;
+	bool has_double;
+	bool is_closed;
+	uint32_t refused_count;
+	struct refused refused[WIRE_REFUSALS_MAX];
+	uint64_t piece_copy;    /* whose value is coming in pieces: of this copy, ... */
+	uint64_t piece_version; /* ... the item of this version, ... */
+	uint32_t piece_size;    /* ... so many bytes up to now */
+	uint8_t pieces[ITEM_BODY_SIZE_MAX];
+};
+
+/* What any thread may read of the place of a source. Each field is naturally atomic. */
+struct source_status {
+	uint64_t answered_ms; /* is never set back */
+	uint32_t copies;      /* that have this place as their source */
+};
+
+struct copy_apply {
+	struct shard *shard;
+	struct recall_list *recalled;
+	struct core_counters *counters;
+	uint32_t partition_count;
+	uint32_t copy_count;
+	uint32_t new_count;
+	struct taken *taken;           /* by partition */
+	struct logged_answer *answers; /* of all of them; touched as far as they are used */
+
+	/* The COPY that is being done. */
+	struct copy_source *source;
+	uint64_t now_ms;
+	uint32_t position; /* of the next record */
+	uint32_t count;    /* writes gathered */
+	struct copied_write writes[SHARD_BATCH_MAX];
+	uint32_t positions[SHARD_BATCH_MAX];
+
+	uint32_t life_count; /* places that were ever taken, the first ones */
+	uint32_t source_count;
+	uint32_t
+		place_max; /* of each of the next three, which are touched as far as they are used */
+	struct life *lives;
+	struct copy_source *sources;
+	struct source_status *statuses;
+};
+
+static inline void set_source(struct copy_apply *apply, struct taken *taken, uint16_t source)
+{
+	if (taken->source == source)
+		return;
+	if (taken->source != NOBODY)
+		__atomic_fetch_sub(&apply->statuses[taken->source].copies, 1, __ATOMIC_RELAXED);
+	if (source != NOBODY)
+		__atomic_fetch_add(&apply->statuses[source].copies, 1, __ATOMIC_RELAXED);
+	__atomic_store_n(&taken->source, source, __ATOMIC_RELAXED);
+}
+
+static inline bool taken_has_room(const struct copy_apply *apply, uint32_t partition)
+{
+	return !apply->taken[partition].keeps_reserve ||
+	       shard_find_limit(apply->shard, ROOM_FOR_COPY) == ROOM_NO_LIMIT;
+}
+
+#endif

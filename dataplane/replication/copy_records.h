@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What the records of one COPY do to the shard. Only copy_apply.c calls it. */
+#ifndef DATAPLANE_REPLICATION_COPY_RECORDS_H
+#define DATAPLANE_REPLICATION_COPY_RECORDS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct copy_apply;
+
+/* A record that finds no memory waits so long for what is being freed; then its copy is refused. */
+#define COPY_PATIENCE_MS 250u
+/* The same for the backup of a store, which waits only while a larger index is built. */
+#define COPY_KEPT_PATIENCE_MS 30000u
+
+/* Does the sections of a COPY of apply->source, or the rest of them. False: it is not done yet, and has to come again. One that makes no sense is
+ * never done.
+ */
+bool copy_records_take(struct copy_apply *apply, const uint8_t *at, const uint8_t *end);
+
+#endif

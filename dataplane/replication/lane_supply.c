@@ -1,0 +1,95 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The housekeeping thread counts the lanes that it has made, and borrows before the worker gets one. */
+#include "dataplane/replication/lane_supply.h"
+
+#include <malloc.h>
+
+#include "storage/item_memory.h"
+
+/* Bytes of replies that wait for a lane: so many of the largest, and many more of writes. */
+#define HELD_FRAMES 256u
+
+/* Of the largest datagram between nodes. */
+static uint32_t payload_size_max(const struct core *core)
+{
+	return core->shared->datagram_size_max + WIRE_FORWARD_SIZE;
+}
+
+static uint32_t held_size(uint32_t payload_size)
+{
+	return rte_align32pow2(HELD_FRAMES * payload_size);
+}
+
+/* Each of the two queues has one block more than it asks for. */
+uint64_t lane_supply_lane_bytes(uint32_t payload_size)
+{
+	return copy_lane_own_size(payload_size) + held_size(payload_size) + 2 * BLOCK_SIZE_BYTES;
+}
+
+bool lane_supply_may_grow(const struct core *core)
+{
+	return __atomic_load_n(&core->replication->lane_count, __ATOMIC_ACQUIRE) <=
+		       LANE_SUPPLY_RESERVED ||
+	       !item_memory_is_in_debt(shard_memory(core->shard));
+}
+
+/* The kernel gets the pages of freed lanes before the items get their slabs back. */
+static void account(const struct core *core, uint32_t lane_count)
+{
+	struct replication *replication = core->replication;
+	struct item_memory *memory = shard_memory(core->shard);
+	uint64_t bytes = (RTE_MAX(lane_count, LANE_SUPPLY_RESERVED) - LANE_SUPPLY_RESERVED) *
+				 lane_supply_lane_bytes(payload_size_max(core)) +
+			 copy_apply_bytes_beyond(replication->apply);
+
+	if (bytes > replication->borrowed_bytes) {
+		item_memory_borrow_anyway(memory, bytes - replication->borrowed_bytes);
+	} else if (bytes < replication->borrowed_bytes) {
+		malloc_trim(0);
+		item_memory_repay(memory, replication->borrowed_bytes - bytes);
+	}
+	replication->borrowed_bytes = bytes;
+	__atomic_store_n(&replication->lane_count, lane_count, __ATOMIC_RELEASE);
+}
+
+/* Returns whether there was one. */
+static bool free_retired(struct replication *replication)
+{
+	struct copy_lane *lane = __atomic_load_n(&replication->retired_lane, __ATOMIC_ACQUIRE);
+
+	if (!lane)
+		return false;
+	copy_lane_destroy(lane);
+	reply_hold_destroy(replication->retired_held);
+	replication->retired_held = NULL;
+	__atomic_store_n(&replication->retired_lane, NULL, __ATOMIC_RELEASE);
+	return true;
+}
+
+/* NULL: the host has no memory, so it is tried again. */
+static struct copy_lane *make_spare(const struct core *core)
+{
+	struct replication *replication = core->replication;
+	uint32_t size = payload_size_max(core);
+
+	if (!replication->spare_held)
+		replication->spare_held =
+			reply_hold_create(held_size(size), PACKET_HEADERS_SIZE + size);
+	return replication->spare_held ? copy_lane_create(size) : NULL;
+}
+
+bool lane_supply_housekeeping(const struct core *core)
+{
+	struct replication *replication = core->replication;
+	uint32_t count = replication->lane_count - free_retired(replication);
+	bool is_wanted = __atomic_load_n(&replication->wants_spare, __ATOMIC_RELAXED) &&
+			 !__atomic_load_n(&replication->spare_lane, __ATOMIC_ACQUIRE);
+	struct copy_lane *lane = is_wanted ? make_spare(core) : NULL;
+
+	account(core, count + (lane != NULL));
+	if (!lane)
+		return false;
+	__atomic_store_n(&replication->wants_spare, 0, __ATOMIC_RELAXED);
+	__atomic_store_n(&replication->spare_lane, lane, __ATOMIC_RELEASE);
+	return true;
+}
