@@ -26,6 +26,12 @@ static inline uint64_t prng_mix(uint64_t z)
 	return z ^ (z >> 31);
 }
 
+/* Adds a value to a digest of others. Their order counts. */
+static inline uint64_t prng_digest(uint64_t digest, uint64_t value)
+{
+	return prng_mix(digest + prng_mix(value));
+}
+
 static inline uint64_t prng_next(struct prng *prng)
 {
 	uint64_t number = prng_mix(prng->state);

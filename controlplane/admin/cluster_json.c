@@ -184,12 +184,14 @@ static json_t *table_json(const struct cluster *cluster)
 
 json_t *cluster_room_json(const struct cluster *cluster, bool is_rebalanced)
 {
-	const struct cluster_outlook outlook = cluster_find_outlook(cluster, is_rebalanced);
-	const struct node *needed;
+	struct cluster_draft *draft = cluster_begin_present_draft(cluster);
+	const struct cluster_outlook outlook = cluster_find_outlook(cluster, draft, is_rebalanced);
+	const struct node *needed =
+		outlook.first ? cluster_find_indispensable(cluster, draft) : NULL;
 
+	free(draft);
 	if (!outlook.first)
 		return json_null();
-	needed = cluster_find_indispensable(cluster);
 	return json_pack("{ss si si ss?}", "fills_first", outlook.first->name, "fill_percent",
 			 outlook.fill_percent, "usable_percent", outlook.usable_percent,
 			 "no_room_without", needed ? needed->name : NULL);

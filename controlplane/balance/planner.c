@@ -33,11 +33,6 @@ static const struct partition_map *map_of(const struct planner *planner)
 	return gossip_map(cluster_gossip(planner->cluster));
 }
 
-static uint64_t mix(uint64_t a, uint64_t b)
-{
-	return prng_next(&(struct prng){ a + prng_next(&(struct prng){ b }) });
-}
-
 /* ---- what every member watches ---- */
 
 static uint32_t count_movable(const struct planner *planner)
@@ -66,15 +61,16 @@ static void watch(struct planner *planner, uint64_t now_ms)
 		const struct member *member = membership_living_at(members_of(planner), i);
 
 		if (member)
-			lives += mix(mix(member->node.id, member->node.generation),
-				     2 * member->node.state +
-					     cluster_is_planned_with(planner->cluster, member));
+			lives += prng_digest(
+				prng_digest(member->node.id, member->node.generation),
+				2 * member->node.state +
+					cluster_is_planned_with(planner->cluster, member));
 	}
 	if (lives == planner->lives && map_of(planner)->stamp == planner->map_stamp)
 		return;
 	planner->lives = lives;
 	planner->map_stamp = map_of(planner)->stamp;
-	members = mix(lives, count_movable(planner));
+	members = prng_digest(lives, count_movable(planner));
 	if (members != planner->members)
 		planner->members_since_ms = now_ms;
 	planner->members = members;
@@ -296,13 +292,14 @@ static void tend(const struct planner *planner, const struct traffic *traffic, b
 /* Whether the table or a member's record has changed since the last look. */
 static bool has_news(struct planner *planner)
 {
-	uint64_t seen = mix(planner->table_index, planner->members), before = planner->tended;
+	uint64_t seen = prng_digest(planner->table_index, planner->members),
+		 before = planner->tended;
 
 	for (uint32_t i = 0; i < membership_index_end(members_of(planner)); i++) {
 		const struct member *member = membership_living_at(members_of(planner), i);
 
 		if (member)
-			seen = mix(seen, member->node.record_version);
+			seen = prng_digest(seen, member->node.record_version);
 	}
 	planner->tended = seen;
 	return seen != before;

@@ -3,6 +3,7 @@
 #include "controlplane/cluster/cluster_balance.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "controlplane/cluster/cluster_check_parts.h"
 #include "controlplane/cluster/cluster_room.h"
@@ -141,14 +142,18 @@ static void check_hot_key(struct findings *f, const struct node_key *key)
 /* No plan can mend this: the cause is in zones, weights, the number of copies or one large partition. */
 static void check_usable_memory(struct findings *f)
 {
-	struct cluster_outlook outlook = cluster_find_outlook(f->cluster, false);
+	struct cluster_outlook outlook;
+	struct cluster_draft *draft;
 
 	/* Too few partitions cannot be spread evenly, and another advice says so. */
 	if (gossip_map(f->cluster->gossip)->partition_count <
 	    2 * cluster_count_takers(f->cluster, 0, 0))
 		return;
+	draft = cluster_begin_present_draft(f->cluster);
+	outlook = cluster_find_outlook(f->cluster, draft, false);
 	if (outlook.first && outlook.usable_percent < USABLE_PERCENT_MIN)
-		outlook = cluster_find_outlook(f->cluster, true);
+		outlook = cluster_find_outlook(f->cluster, draft, true);
+	free(draft);
 	if (outlook.first && outlook.usable_percent < USABLE_PERCENT_MIN)
 		cluster_check_notice(
 			f, "fills_first",

@@ -108,9 +108,20 @@ static struct plan_holders find_holders(const struct cluster *cluster,
 	return holders;
 }
 
+bool cluster_is_held_here(const struct cluster *cluster, const struct plan_facts *facts,
+			  uint32_t partition)
+{
+	const uint16_t *holders = facts->partitions[partition].now.members;
+
+	for (uint32_t i = 0; i < COPY_COUNT_MAX && holders[i] != PLAN_NOBODY; i++) {
+		if (facts->members[holders[i]].id == cluster->config.self.id)
+			return true;
+	}
+	return false;
+}
+
 static void gather_sizes(const struct cluster *cluster, struct plan_facts *facts)
 {
-	uint16_t self = plan_find_member(facts, cluster->config.self.id);
 	uint32_t held[NODE_COUNT_MAX] = { 0 };
 	uint64_t now_ms = cluster_now(cluster);
 
@@ -125,7 +136,7 @@ static void gather_sizes(const struct cluster *cluster, struct plan_facts *facts
 		const struct cluster_size *size = &cluster->sizes[p];
 		uint16_t owner = partition->now.members[0];
 
-		if (self != PLAN_NOBODY && plan_holders_have(&partition->now, self))
+		if (cluster_is_held_here(cluster, facts, p))
 			partition->size = size->own.bytes;
 		else if (now_ms < size->reported_until_ms)
 			partition->size = size->reported_bytes;
@@ -156,6 +167,17 @@ struct cluster_draft *cluster_begin_draft(const struct cluster *cluster, uint32_
 	if (draft)
 		cluster_gather_facts(cluster, copies, &draft->facts);
 	return draft;
+}
+
+struct cluster_draft *cluster_begin_present_draft(const struct cluster *cluster)
+{
+	return cluster_begin_draft(cluster, 1 + cluster_backups_wanted(cluster));
+}
+
+int cluster_draft_rebalance(struct cluster_draft *draft)
+{
+	draft->facts.relieves = draft->facts.relieves_owners = true;
+	return plan_make(&draft->plan, &draft->facts);
 }
 
 void cluster_note_size(struct cluster *cluster, uint32_t partition, struct room_need size)

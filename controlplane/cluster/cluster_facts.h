@@ -24,6 +24,16 @@ void cluster_gather_facts(const struct cluster *cluster, uint32_t copies, struct
 /* The same in new memory, which the caller frees. NULL: there is none, or this node is in no cluster. */
 struct cluster_draft *cluster_begin_draft(const struct cluster *cluster, uint32_t copies);
 
+/* The same for as many copies as the cluster wants at present. */
+struct cluster_draft *cluster_begin_present_draft(const struct cluster *cluster);
+
+/* Whether this node has a copy of the partition, and so knows its items. */
+bool cluster_is_held_here(const struct cluster *cluster, const struct plan_facts *facts,
+			  uint32_t partition);
+
+/* Makes the plan that `godwitctl rebalance` would get. Errors as of plan_make(). */
+int cluster_draft_rebalance(struct cluster_draft *draft);
+
 /* Tells what this node's items of the partition take. */
 void cluster_note_size(struct cluster *cluster, uint32_t partition, struct room_need size);
 

@@ -31,31 +31,11 @@ const struct partition_goal *cluster_goal(const struct cluster *cluster, uint32_
 									 : NULL;
 }
 
-static bool share_zone(const struct cluster *cluster, uint64_t a, uint64_t b)
-{
-	const struct table_member *left = cluster_table_find(cluster_table_of(cluster), a);
-	const struct table_member *right = cluster_table_find(cluster_table_of(cluster), b);
-
-	return left && right && left->zone != 0 && left->zone == right->zone;
-}
-
-/* An owner stays a backup until the next step. So if it is to have no copy in the end, a node of another zone takes the partition first. */
 uint64_t cluster_next_owner(const struct cluster *cluster, uint32_t partition)
 {
-	const struct partition_goal *goal = cluster_goal(cluster, partition);
-	const struct partition_entry *entry;
-	uint64_t next;
-
-	if (!goal)
-		return 0;
-	entry = cluster_entry(cluster, partition);
-	next = partition_goal_next_owner(goal, entry);
-	if (next == goal->nodes[0] && goal->nodes[1] != 0 &&
-	    !partition_goal_names(goal, entry->owner.id) &&
-	    share_zone(cluster, next, entry->owner.id) &&
-	    !share_zone(cluster, goal->nodes[1], entry->owner.id))
-		return goal->nodes[1];
-	return next;
+	return cluster_goal(cluster, partition)
+		       ? partition_goal_next_owner(cluster_table_of(cluster), partition)
+		       : 0;
 }
 
 bool cluster_is_plan_pending(const struct cluster *cluster)

@@ -10,8 +10,8 @@ static bool follows(const struct bus_peer *joining, const struct bus_peer *membe
 	    !options_allow_partitions(member->partition_count, joining->workers))
 		return false;
 	return joining->has_auto_partitions ||
-	       (joining->partition_count == OPTION_PARTITIONS_USUAL &&
-		member->partition_count > OPTION_PARTITIONS_USUAL && member->has_auto_partitions);
+	       (member->has_auto_partitions &&
+		options_yield_partitions(joining->partition_count, member->partition_count));
 }
 
 bool cluster_is_followed_by(const struct cluster *cluster, const struct bus_peer *joining)

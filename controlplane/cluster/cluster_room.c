@@ -40,10 +40,13 @@ static void let_leave(const struct cluster *cluster, struct cluster_draft *draft
 	struct plan_facts *facts = &draft->facts;
 	uint16_t leaver = plan_find_member(facts, id);
 
-	for (uint32_t p = 0; p < facts->partition_count; p++)
+	facts->relieves = facts->relieves_owners = false;
+	for (uint32_t p = 0; p < facts->partition_count; p++) {
+		facts->partitions[p].aimed = PLAN_NO_HOLDERS;
 		facts->partitions[p].is_pinned =
 			leaver == PLAN_NOBODY ||
 			!plan_holders_have(&facts->partitions[p].now, leaver);
+	}
 	if (leaver == PLAN_NOBODY)
 		return;
 	facts->members[leaver].weight = 0;
@@ -68,7 +71,7 @@ static struct room_need find_need(const struct cluster *cluster, const struct pl
 	const struct room *room = &node_at(cluster, facts, partition->now.members[0])->health.room;
 	double part = fmin((double)partition->size / fmax((double)room->used_bytes, 1), 1);
 
-	if (cluster->sizes[number].own.bytes == partition->size)
+	if (cluster_is_held_here(cluster, facts, number))
 		return cluster->sizes[number].own;
 	return (struct room_need){ partition->size, (uint64_t)(part * (double)room->entries) };
 }
@@ -97,26 +100,29 @@ static struct cluster_lack replay(const struct cluster *cluster, const struct cl
 	return (struct cluster_lack){ 0 };
 }
 
-/* 'leaver' may be NULL. */
-static struct cluster_lack find_lack(const struct cluster *cluster, const struct node *leaver,
-				     uint32_t backups)
+/* It changes the draft's facts, so that a second call may follow but no other plan. */
+static struct cluster_lack find_lack_without(const struct cluster *cluster,
+					     struct cluster_draft *draft, uint64_t id)
 {
-	struct cluster_draft *draft = cluster_begin_draft(cluster, 1 + backups);
-	struct cluster_lack lack = { 0 };
+	uint16_t leaver = plan_find_member(&draft->facts, id);
+	struct plan_member *member = &draft->facts.members[leaver == PLAN_NOBODY ? 0 : leaver];
+	const struct plan_member before = *member;
 
-	if (!draft)
-		return lack;
-	if (leaver)
-		let_leave(cluster, draft, leaver->id);
+	let_leave(cluster, draft, id);
 	plan_place(&draft->plan, &draft->facts);
-	lack = replay(cluster, draft);
-	free(draft);
-	return lack;
+	*member = before;
+	return replay(cluster, draft);
 }
 
 struct cluster_lack cluster_find_lack_without_self(const struct cluster *cluster)
 {
-	return find_lack(cluster, gossip_self(cluster->gossip), cluster_backups_wanted(cluster));
+	struct cluster_draft *draft = cluster_begin_present_draft(cluster);
+	struct cluster_lack lack = { 0 };
+
+	if (draft)
+		lack = find_lack_without(cluster, draft, cluster->config.self.id);
+	free(draft);
+	return lack;
 }
 
 void cluster_collect_lack(const struct cluster *cluster, struct node_health *health)
@@ -133,31 +139,36 @@ void cluster_collect_lack(const struct cluster *cluster, struct node_health *hea
 
 struct cluster_lack cluster_find_lack_for(const struct cluster *cluster, uint32_t backups)
 {
-	return find_lack(cluster, NULL, backups);
+	struct cluster_draft *draft = cluster_begin_draft(cluster, 1 + backups);
+	struct cluster_lack lack = { 0 };
+
+	if (!draft)
+		return lack;
+	plan_place(&draft->plan, &draft->facts);
+	lack = replay(cluster, draft);
+	free(draft);
+	return lack;
 }
 
-struct cluster_outlook cluster_find_outlook(const struct cluster *cluster, bool is_rebalanced)
+struct cluster_outlook cluster_find_outlook(const struct cluster *cluster,
+					    struct cluster_draft *draft, bool is_rebalanced)
 {
-	struct cluster_draft *draft =
-		cluster_begin_draft(cluster, 1 + cluster_backups_wanted(cluster));
-	struct cluster_outlook result = { 0 };
 	struct plan_outlook outlook;
 
 	if (!draft)
-		return result;
-	draft->facts.relieves = draft->facts.relieves_owners = true;
+		return (struct cluster_outlook){ 0 };
 	if (is_rebalanced)
-		plan_make(&draft->plan, &draft->facts);
+		cluster_draft_rebalance(draft);
 	outlook = plan_find_outlook(&draft->facts, is_rebalanced ? &draft->plan : NULL);
-	if (outlook.first != PLAN_NOBODY)
-		result = (struct cluster_outlook){ node_at(cluster, &draft->facts, outlook.first),
-						   (uint32_t)lround(100 * fmin(outlook.fill, 1)),
-						   (uint32_t)lround(100 * outlook.usable) };
-	free(draft);
-	return result;
+	if (outlook.first == PLAN_NOBODY)
+		return (struct cluster_outlook){ 0 };
+	return (struct cluster_outlook){ node_at(cluster, &draft->facts, outlook.first),
+					 (uint32_t)lround(100 * fmin(outlook.fill, 1)),
+					 (uint32_t)lround(100 * outlook.usable) };
 }
 
-const struct node *cluster_find_indispensable(const struct cluster *cluster)
+const struct node *cluster_find_indispensable(const struct cluster *cluster,
+					      struct cluster_draft *draft)
 {
 	const struct node *fullest = NULL, *largest = NULL;
 	uint32_t backups = cluster_backups_wanted(cluster);
@@ -174,35 +185,50 @@ const struct node *cluster_find_indispensable(const struct cluster *cluster)
 			largest = &member->node;
 	}
 	if (!fullest || !largest || cluster_count_takers(cluster, fullest->id, 0) <= backups ||
-	    find_lack(cluster, fullest, backups).node)
+	    find_lack_without(cluster, draft, fullest->id).node)
 		return fullest;
-	return largest->memory_mb > fullest->memory_mb && find_lack(cluster, largest, backups).node
+	return largest->memory_mb > fullest->memory_mb &&
+			       find_lack_without(cluster, draft, largest->id).node
 		       ? largest
 		       : NULL;
+}
+
+static bool owns_nothing(const struct cluster *cluster, uint64_t id)
+{
+	const struct partition_map *map = gossip_map(cluster->gossip);
+
+	for (uint32_t p = 0; p < map->partition_count; p++) {
+		if (partition_map_owner(map, p) == id)
+			return false;
+	}
+	return true;
+}
+
+static bool is_any_taker_idle(const struct cluster *cluster)
+{
+	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_living_at(cluster_members(cluster), i);
+
+		if (is_taker(member, 0) && owns_nothing(cluster, member->node.id))
+			return true;
+	}
+	return false;
 }
 
 const struct node *cluster_find_without_share(const struct cluster *cluster)
 {
 	struct cluster_draft *draft =
-		cluster_begin_draft(cluster, 1 + cluster_backups_wanted(cluster));
-	bool owns[NODE_COUNT_MAX] = { false }, is_any_idle = false;
+		is_any_taker_idle(cluster) ? cluster_begin_present_draft(cluster) : NULL;
 	const struct node *found = NULL;
 
 	if (!draft)
 		return NULL;
-	for (uint32_t p = 0; p < draft->facts.partition_count; p++) {
-		if (draft->facts.partitions[p].now.members[0] != PLAN_NOBODY)
-			owns[draft->facts.partitions[p].now.members[0]] = true;
-	}
-	for (uint32_t i = 0; i < draft->facts.member_count; i++)
-		is_any_idle |= !owns[i] && draft->facts.members[i].weight > 0;
-	if (is_any_idle)
-		plan_make(&draft->plan, &draft->facts);
-	for (uint32_t i = 0; is_any_idle && i < draft->plan.owners.move_count && !found; i++) {
-		uint16_t to = plan_find_member(&draft->facts, draft->plan.owners.moves[i].to);
+	plan_make(&draft->plan, &draft->facts);
+	for (uint32_t i = 0; i < draft->plan.owners.move_count && !found; i++) {
+		uint64_t to = draft->plan.owners.moves[i].to;
 
-		if (!owns[to])
-			found = node_at(cluster, &draft->facts, to);
+		if (owns_nothing(cluster, to))
+			found = &membership_find(cluster_members(cluster), to)->node;
 	}
 	free(draft);
 	return found;

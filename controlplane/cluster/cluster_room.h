@@ -30,11 +30,15 @@ struct cluster_outlook {
 	uint32_t usable_percent; /* of the memory of all members is used when that one is full */
 };
 
-/* With the copies where they are, or where a rebalance would put them. */
-struct cluster_outlook cluster_find_outlook(const struct cluster *cluster, bool is_rebalanced);
+/* With the copies where they are, or where a rebalance would put them. 'draft' is of cluster_begin_present_draft(), and may be NULL. */
+struct cluster_outlook cluster_find_outlook(const struct cluster *cluster,
+					    struct cluster_draft *draft, bool is_rebalanced);
 
-/* A member whose copies the others have no room for; NULL: there is none. It tries the one with most items, and the largest one. */
-const struct node *cluster_find_indispensable(const struct cluster *cluster);
+/* A member whose copies the others have no room for; NULL: there is none. It tries the one with most items, and the largest one.
+ * 'draft' is of cluster_begin_present_draft(), and serves no other question afterwards.
+ */
+const struct node *cluster_find_indispensable(const struct cluster *cluster,
+					      struct cluster_draft *draft);
 
 /* A member that owns nothing, and would get partitions by a rebalance; NULL: there is none, or no memory. */
 const struct node *cluster_find_without_share(const struct cluster *cluster);

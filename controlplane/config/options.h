@@ -159,7 +159,7 @@ struct options {
 	uint32_t port_memif_server; /* bool */
 	uint32_t port_host_address;
 	uint32_t port_ring_size;
-	uint32_t port_xdp; /* enum option_xdp; host_choose_port() replaces auto */
+	uint32_t port_xdp;              /* enum option_xdp; host_choose_port() replaces auto */
 	uint32_t port_interface_queues; /* no option: host_choose_port() finds it */
 
 	uint32_t storage_mode; /* enum option_mode */
@@ -278,6 +278,14 @@ uint32_t options_check(struct options *options, FILE *errors);
 
 /* Whether a node with so many workers can have so many partitions. */
 bool options_allow_partitions(uint64_t count, uint32_t worker_count);
+
+/* Whether a member that has storage.partitions set to 'set' takes the number that its cluster has chosen. In release 0.2.0, nodes with and
+ * without a setting of 64 formed one cluster.
+ */
+static inline bool options_yield_partitions(uint64_t set, uint64_t chosen)
+{
+	return set == OPTION_PARTITIONS_USUAL && chosen > set;
+}
 
 /* Notes what is doubtful about the value of 'key', which is an option; 'doubt' is a constant. */
 void options_note_doubt(struct options *options, const char *key, const char *doubt);

@@ -20,16 +20,11 @@ static bool is_well(const struct keeper *keeper, const struct node_life *life)
 	       !cluster_is_end_proven(keeper->options.cluster, life);
 }
 
-static uint64_t mix(uint64_t stamp, uint64_t value)
-{
-	return prng_next(&(struct prng){ stamp ^ value });
-}
-
 /* The stamp changes whenever the step of a settled partition could judge a member, or this node, differently. */
 static uint64_t stamp_members(const struct keeper *keeper)
 {
-	uint64_t stamp =
-		mix(mix(keeper->candidates_stamp, keeper->backups_wanted), keeper->is_able);
+	uint64_t stamp = prng_digest(prng_digest(keeper->candidates_stamp, keeper->backups_wanted),
+				     keeper->is_able);
 
 	for (uint32_t i = 0; i < membership_index_end(keeper->members); i++) {
 		const struct member *member = membership_at(keeper->members, i);
@@ -38,8 +33,8 @@ static uint64_t stamp_members(const struct keeper *keeper)
 		if (!member)
 			continue;
 		life = (struct node_life){ member->node.id, member->node.generation };
-		stamp = mix(mix(stamp, life.generation),
-			    2 * (uint64_t)member->node.state + is_well(keeper, &life));
+		stamp = prng_digest(prng_digest(stamp, life.generation),
+				    2 * (uint64_t)member->node.state + is_well(keeper, &life));
 	}
 	return stamp;
 }

@@ -349,11 +349,10 @@ int rebalance_driver_plan(const struct rebalance_driver *driver, struct rebalanc
 
 	if (!uses_table(driver))
 		return make_own_plan(driver, plan);
-	draft = cluster_begin_draft(cluster, 1 + cluster_backups_wanted(cluster));
+	draft = cluster_begin_present_draft(cluster);
 	if (!draft)
 		return -ENOMEM;
-	draft->facts.relieves = draft->facts.relieves_owners = true;
-	result = plan_make(&draft->plan, &draft->facts);
+	result = cluster_draft_rebalance(draft);
 	*plan = draft->plan.owners;
 	free(draft);
 	return result;

@@ -253,9 +253,8 @@ void layout_finish(struct layout *layout, struct plan *plan)
 {
 	const struct plan_facts *facts = layout->facts;
 
-	if (plan)
-		plan->owners.move_count = plan->owners.unmovable_count = plan->copy_count = 0;
-	for (uint32_t p = 0; plan && p < facts->partition_count; p++) {
+	plan->owners.move_count = plan->owners.unmovable_count = plan->copy_count = 0;
+	for (uint32_t p = 0; p < facts->partition_count; p++) {
 		plan->holders[p] = layout->partitions ? find_holders(&layout->partitions[p])
 						      : facts->partitions[p].now;
 		write_goal(plan, facts, p);

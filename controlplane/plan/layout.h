@@ -70,7 +70,7 @@ static inline struct layout_worker *layout_worker_of(const struct layout_host *h
 /* Every copy is where it is at present. Errors as of plan_make(); layout_finish() has to follow in any case. */
 int layout_init(struct layout *layout, const struct plan_facts *facts);
 
-/* Writes what has changed into 'plan', unless that is NULL, and frees the layout's memory. */
+/* Writes what has changed into 'plan', and frees the layout's memory. */
 void layout_finish(struct layout *layout, struct plan *plan);
 
 /* 'to' may be NULL. */

@@ -99,13 +99,12 @@ static enum snapshot_outcome read_cluster(struct snapshot_found *found,
 	return SNAPSHOT_FOREIGN;
 }
 
-/* A member that has 64 set may have joined a cluster with more: see cluster_partitions.h. */
 static bool takes_partitions(const struct options *options, const struct snapshot_info *info)
 {
 	if (options->partitions_origin != PARTITIONS_SET)
 		return options->partitions_origin == PARTITIONS_BY_WORKERS;
-	return options->storage_partitions == OPTION_PARTITIONS_USUAL && info->cluster &&
-	       options->cluster_listen.port != 0 && info->partition_count > OPTION_PARTITIONS_USUAL;
+	return info->cluster && options->cluster_listen.port != 0 &&
+	       options_yield_partitions(options->storage_partitions, info->partition_count);
 }
 
 void snapshot_found_take_partitions(struct options *options)

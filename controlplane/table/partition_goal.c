@@ -2,6 +2,8 @@
 /* Compares goals with each other, and with entries. */
 #include "controlplane/table/partition_goal.h"
 
+#include "controlplane/table/cluster_table.h"
+
 bool partition_goal_names(const struct partition_goal *goal, uint64_t id)
 {
 	for (uint32_t i = 0; i < COPY_COUNT_MAX && id != 0; i++) {
@@ -34,20 +36,34 @@ static struct partition_goal holders_of(const struct partition_entry *entry)
 	return holders;
 }
 
-uint64_t partition_goal_next_owner(const struct partition_goal *goal,
-				   const struct partition_entry *entry)
+static bool share_zone(const struct cluster_table *table, uint64_t a, uint64_t b)
 {
+	const struct table_member *left = cluster_table_find(table, a);
+	const struct table_member *right = cluster_table_find(table, b);
+
+	return left && right && left->zone != 0 && left->zone == right->zone;
+}
+
+uint64_t partition_goal_next_owner(const struct cluster_table *table, uint32_t partition)
+{
+	const struct partition_goal *goal = &table->goals[partition];
+	const struct partition_entry *entry = &table->entries[partition];
 	const struct partition_goal holders = holders_of(entry);
+	uint64_t next = goal->nodes[0];
 
 	if (!goal->moves_owner)
 		return 0;
 	if (partition_goal_names(goal, entry->owner.id))
-		return goal->nodes[0];
-	for (uint32_t i = 0; i < COPY_COUNT_MAX; i++) {
+		return next;
+	for (uint32_t i = COPY_COUNT_MAX; i-- > 0;) {
 		if (partition_goal_names(&holders, goal->nodes[i]))
-			return goal->nodes[i];
+			next = goal->nodes[i];
 	}
-	return goal->nodes[0];
+	if (next == goal->nodes[0] && goal->nodes[1] != 0 &&
+	    share_zone(table, next, entry->owner.id) &&
+	    !share_zone(table, goal->nodes[1], entry->owner.id))
+		return goal->nodes[1];
+	return next;
 }
 
 void partition_goal_follow(struct partition_goal *goal, const struct partition_entry *entry,

@@ -5,6 +5,8 @@
 
 #include "controlplane/membership/partition_entry.h"
 
+struct cluster_table;
+
 #define COPY_COUNT_MAX (1u + BACKUP_COUNT_MAX)
 
 /* A goal binds nobody: owners and backups change only by the commands of their keepers. All zero: the partition stays where it is. */
@@ -28,10 +30,10 @@ bool partition_goal_equals(const struct partition_goal *a, const struct partitio
 /* The node that is to ask for the partition now; 0: none is.
  *
  * A move leaves the old owner as a backup, and drops another backup for it. So if the goal keeps a backup but not the owner, those two change
- * places first. That copies nothing, and saves a second copy.
+ * places first. That copies nothing, and saves a second copy. If the goal drops the owner and its new owner is in the same zone, a node of
+ * another zone takes the partition first, so that the copies stay in two zones.
  */
-uint64_t partition_goal_next_owner(const struct partition_goal *goal,
-				   const struct partition_entry *entry);
+uint64_t partition_goal_next_owner(const struct cluster_table *table, uint32_t partition);
 
 /* Ends the goal if 'entry' has reached it, or has an owner that the plan did not expect. 'owner_before' had the partition until now. */
 void partition_goal_follow(struct partition_goal *goal, const struct partition_entry *entry,

@@ -394,13 +394,21 @@ static void plans_keep_the_rules_and_come_to_rest(void)
 	}
 }
 
+/* It prints the least CPU time of several, because other programs slow single plans down. A time depends on the machine, so none is asserted. */
 static void time_plan(const char *what)
 {
-	clock_t began = clock();
+	clock_t least = 0;
 
+	for (uint32_t i = 0; i < 3; i++) {
+		clock_t began = clock(), used;
+
+		CU_ASSERT_EQUAL(plan_make(&plan, &facts), 0);
+		used = clock() - began;
+		least = i == 0 ? used : MIN(least, used);
+	}
 	rebalance();
 	printf("1000 nodes of %u workers, %s: %u copies, planned in %.1f ms\n",
-	       facts.members[0].workers, what, plan.copy_count, (double)(clock() - began) / 1000);
+	       facts.members[0].workers, what, plan.copy_count, (double)least / 1000);
 }
 
 static void the_largest_clusters_are_levelled(void)

@@ -14,15 +14,27 @@ static struct partition_goal move_to(uint64_t owner, uint64_t backup)
 	return (struct partition_goal){ .nodes = { owner, backup }, .moves_owner = true };
 }
 
+static uint64_t next_owner(const struct partition_goal *goal, const struct partition_entry *entry)
+{
+	struct cluster_table *table = cluster_table_create(1);
+	uint64_t next;
+
+	table->goals[0] = *goal;
+	table->entries[0] = *entry;
+	next = partition_goal_next_owner(table, 0);
+	free(table);
+	return next;
+}
+
 static void a_backup_that_stays_takes_over_first(void)
 {
 	struct partition_goal goal = move_to(3, 2);
 
-	CU_ASSERT_EQUAL(partition_goal_next_owner(&goal, ENTRY(1, 4)), 3);
-	CU_ASSERT_EQUAL(partition_goal_next_owner(&goal, ENTRY(1, 3)), 3);
-	CU_ASSERT_EQUAL(partition_goal_next_owner(&goal, ENTRY(1, 2)), 2);
+	CU_ASSERT_EQUAL(next_owner(&goal, ENTRY(1, 4)), 3);
+	CU_ASSERT_EQUAL(next_owner(&goal, ENTRY(1, 3)), 3);
+	CU_ASSERT_EQUAL(next_owner(&goal, ENTRY(1, 2)), 2);
 	partition_goal_follow(&goal, ENTRY(2, 1), 1);
-	CU_ASSERT_EQUAL(partition_goal_next_owner(&goal, ENTRY(2, 1)), 3);
+	CU_ASSERT_EQUAL(next_owner(&goal, ENTRY(2, 1)), 3);
 	partition_goal_follow(&goal, ENTRY(3, 2), 2);
 	CU_ASSERT_FALSE(partition_goal_is_open(&goal));
 }
