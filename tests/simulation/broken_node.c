@@ -192,7 +192,8 @@ static void strike(struct trial *trial, uint64_t duration_us)
 			sim->servers[i].defects = fault->defects;
 	}
 	if (fault->is_stall)
-		sim_stall_worker(sim, trial->victim, sim_below(sim, sim->worker_count),
+		sim_stall_worker(sim, trial->victim,
+				 sim_below(sim, sim->worker_counts[sim->places[trial->victim]]),
 				 duration_us);
 	if (fault->is_pause)
 		server->paused_us = sim->now_us + duration_us;

@@ -314,7 +314,7 @@ static enum role strike(struct sim *sim, const struct choice *choice)
 			(choice->fault.strike == STRIKE_SLEEP ? SILENCE_US : STALL_US);
 		break;
 	case STRIKE_STALL_WORKERS:
-		for (uint32_t i = 0; i < sim->worker_count; i++)
+		for (uint32_t i = 0; i < sim->worker_counts[sim->places[victim]]; i++)
 			sim_stall_worker(sim, victim, i, STALL_US);
 		break;
 	case STRIKE_CUT_BOTH:

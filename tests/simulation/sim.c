@@ -185,7 +185,7 @@ static void create_clients(struct sim *sim)
 			.number = i,
 			.client_count = sim->client_count,
 			.node_count = sim->node_count,
-			.worker_count = sim->worker_count,
+			.worker_counts = sim->worker_counts,
 			.partition_count = sim->partition_count,
 			.pause_us = pause_us,
 			.is_stale = sim_has(sim, SIM_FAULT_STALE),
@@ -213,10 +213,11 @@ static void choose(struct sim *sim)
 	uint32_t wanted = sim->options.node_count;
 
 	sim->node_count = wanted ? wanted : 2 + sim_below(sim, SIM_NODE_SMALL_MAX - 1);
-	sim->worker_count = 1 + sim_below(sim, SIM_WORKER_MAX);
+	sim->worker_count = 1 + sim_below(sim, SIM_WORKER_EQUAL_MAX);
 	sim->partition_count = 4u << sim_below(sim, 3);
 	if (sim->options.worker_count)
 		sim->worker_count = sim->options.worker_count;
+	sim_draw_workers(sim);
 	if (sim->options.partition_count)
 		sim->partition_count = sim->options.partition_count;
 	sim->client_count = 2 + sim_below(sim, SIM_CLIENT_MAX - 1);
@@ -287,7 +288,7 @@ static void collect_shards(struct sim *sim)
 	for (uint32_t i = 0; i < sim->node_count; i++) {
 		const struct sim_node *node = sim->servers[i].node;
 
-		for (uint32_t worker = 0; node && worker < sim->worker_count; worker++) {
+		for (uint32_t worker = 0; node && worker < node->options.worker_count; worker++) {
 			shard_stats(node->dataplane.node.cores[worker]->shard, &stats);
 			sim->result->counts.expired += stats.expired;
 			sim->result->counts.evicted += stats.evicted;
@@ -369,9 +370,9 @@ static void run_phases(struct sim *sim)
 		sim_history_violate(&sim->history, 5, "the cluster does not form");
 		return;
 	}
-	sim_tell(sim, "%u nodes of %u workers, %u partitions, %u clients, %u keys", sim->node_count,
-		 sim->worker_count, sim->partition_count, sim->client_count,
-		 sim->history.key_count);
+	sim_tell(sim, "%u nodes of %s%u workers, %u partitions, %u clients, %u keys",
+		 sim->node_count, sim->options.is_unequal ? "up to " : "", sim->worker_count,
+		 sim->partition_count, sim->client_count, sim->history.key_count);
 	trouble(sim);
 	heal(sim);
 	if (!settle(sim)) {

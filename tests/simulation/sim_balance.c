@@ -19,7 +19,7 @@ static void add_load(struct sim_load *load, const struct sim *sim, struct sim_no
 
 	for (uint32_t p = 0; p < sim->partition_count; p++) {
 		if (sim_node_serves(node, p))
-			node->dataplane.node.cores[p % sim->worker_count]->traffic[p].operations +=
+			sim_node_core_of(node, p)->traffic[p].operations +=
 				(uint64_t)(load->rates[p] * seconds *
 					   (95 + prng_below(&load->prng, 11)) / 100);
 	}

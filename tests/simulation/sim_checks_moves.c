@@ -29,7 +29,7 @@ static void check_parked(struct sim *sim, uint32_t index)
 {
 	const struct unit_node *node = &sim_server_of(sim, index)->node->dataplane.node;
 
-	for (uint32_t i = 0; i < sim->worker_count; i++) {
+	for (uint32_t i = 0; i < node->shared->worker_count; i++) {
 		const struct core *core = node->cores[i];
 
 		for (uint32_t j = 0; j < core->parking.count && !(node->stalled >> i & 1); j++) {

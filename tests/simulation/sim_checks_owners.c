@@ -20,9 +20,9 @@ static bool has_leases(const struct core *core, uint32_t partition)
 }
 
 /* Whether a read that arrived now would be answered from this node's items. It is judged by the worker's own rules. */
-static bool would_answer(const struct sim *sim, const struct sim_node *node, uint32_t partition)
+static bool would_answer(const struct sim_node *node, uint32_t partition)
 {
-	uint32_t worker = partition % sim->worker_count;
+	uint32_t worker = partition % node->options.worker_count;
 	const struct core *core = node->dataplane.node.cores[worker];
 
 	return sim_node_serves(node, partition) && !(node->dataplane.node.stalled >> worker & 1) &&
@@ -39,8 +39,7 @@ static void check_successors(struct sim *sim, uint32_t index)
 	for (uint32_t p = 0; p < sim->partition_count; p++) {
 		uint32_t owner = (uint32_t)(sim->owners[p] >> 32);
 
-		if (table->epochs[p] < sim->epochs[p] && owner != index &&
-		    would_answer(sim, node, p))
+		if (table->epochs[p] < sim->epochs[p] && owner != index && would_answer(node, p))
 			sim_history_violate(
 				&sim->history, 19,
 				"node %u answers for partition %u in epoch %u, and node "
@@ -48,7 +47,7 @@ static void check_successors(struct sim *sim, uint32_t index)
 				index, p, table->epochs[p], owner, sim->epochs[p]);
 		/* An owner whose successor was forgotten keeps its routes. It serves again when it has its leases back. */
 		if (table->epochs[p] == sim->epochs[p] &&
-		    sim->history.fates[p].server != node->id && would_answer(sim, node, p))
+		    sim->history.fates[p].server != node->id && would_answer(node, p))
 			sim_check_served(sim, index, p, table->epochs[p]);
 	}
 }

@@ -91,7 +91,7 @@ static const struct sim_key *key_of(const struct sim_client *client)
 
 static uint32_t worker_of(const struct sim_client *client)
 {
-	return key_of(client)->partition % client->options.worker_count;
+	return key_of(client)->partition % client->options.worker_counts[client->node];
 }
 
 static struct unit_client *session_of(struct sim_client *client)

@@ -15,7 +15,9 @@
 #define SIM_NODE_MAX 21u
 /* Most seeds draw a cluster of up to this size. */
 #define SIM_NODE_SMALL_MAX 5u
-#define SIM_WORKER_MAX 2u
+/* Workers of a node: with --unequal, and otherwise. */
+#define SIM_WORKER_MAX 4u
+#define SIM_WORKER_EQUAL_MAX 2u
 /* Addresses of the data network that nodes may have: UNIT_NODE_IPV4 + 0.. */
 #define SIM_PLACE_SPARE 3u
 #define SIM_PLACE_MAX (SIM_NODE_MAX + SIM_PLACE_SPARE)
@@ -59,7 +61,7 @@ struct sim_client_options {
 	uint32_t number;
 	uint32_t client_count; /* key k is written by client k % client_count */
 	uint32_t node_count;
-	uint32_t worker_count; /* of each node */
+	const uint32_t *worker_counts; /* by place */
 	uint32_t partition_count;
 	uint32_t pause_us; /* between two operations, about */
 	bool writes_whole; /* never in parts, which wait for room in the ring of deltas */

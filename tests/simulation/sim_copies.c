@@ -270,10 +270,9 @@ void sim_check_promotion(struct sim *sim, uint32_t index, uint32_t partition, ui
 /* ---- cluster.copies_min ---- */
 
 /* The node's own, and those that its worker waits for. */
-static uint32_t count_copies(const struct sim *sim, const struct sim_node *node, uint32_t partition)
+static uint32_t count_copies(const struct sim_node *node, uint32_t partition)
 {
-	const struct replication *replication =
-		node->dataplane.node.cores[partition % sim->worker_count]->replication;
+	const struct replication *replication = sim_node_core_of(node, partition)->replication;
 	uint32_t count = 1;
 
 	for (uint32_t slot = 0; replication && slot < COPY_SLOTS; slot++)
@@ -286,7 +285,7 @@ void sim_note_copies(struct sim *sim, uint32_t index)
 	const struct sim_node *node = sim->servers[index].node;
 
 	for (uint32_t p = 0; node && sim->options.copies_min > 1 && p < sim->partition_count; p++) {
-		if (count_copies(sim, node, p) >= sim->options.copies_min)
+		if (count_copies(node, p) >= sim->options.copies_min)
 			sim->history.copied_us[p] = sim->now_us;
 	}
 }

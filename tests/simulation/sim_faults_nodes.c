@@ -137,7 +137,8 @@ bool sim_act_full(struct sim *sim)
 
 bool sim_act_stall(struct sim *sim)
 {
-	uint32_t node = sim_any_node(sim), worker = sim_below(sim, sim->worker_count);
+	uint32_t node = sim_any_node(sim);
+	uint32_t worker = sim_below(sim, sim->worker_counts[sim->places[node]]);
 	uint64_t duration_us = 1000u << sim_below(sim, 15);
 
 	if (!sim->servers[node].node)

@@ -68,7 +68,7 @@ static bool say_hello(struct sim_node *node, struct unit_client *client, uint32_
 void sim_begin_bulk(struct sim *sim, uint32_t partition)
 {
 	uint32_t owner = (uint32_t)(sim->owners[partition] >> 32);
-	uint32_t worker = partition % sim->worker_count;
+	uint32_t worker;
 	struct wire_hello_reply reply = { 0 };
 	struct sim_node *node = owner < sim->node_count ? sim->servers[owner].node : NULL;
 
@@ -77,6 +77,7 @@ void sim_begin_bulk(struct sim *sim, uint32_t partition)
 	    sim->servers[owner].paused_us > sim->now_us)
 		return;
 	sim->bulk = (struct unit_client){ BULK_IPV4, BULK_PORT, .node = sim->places[owner] };
+	worker = partition % node->options.worker_count;
 	while (reply.stage != WIRE_HELLO_GRANTED) {
 		if (!say_hello(node, &sim->bulk, worker, &reply) ||
 		    (reply.stage != WIRE_HELLO_CHALLENGE && reply.stage != WIRE_HELLO_GRANTED))
@@ -107,7 +108,8 @@ void sim_write_bulk(struct sim *sim, uint32_t partition)
 								       .value_size = 1 });
 	}
 	sim_client_sends(sim, frame,
-			 unit_frame(frame, &sim->bulk, partition % sim->worker_count, &datagram));
+			 unit_frame(frame, &sim->bulk,
+				    partition % sim->worker_counts[sim->bulk.node], &datagram));
 }
 
 /* ---- steps ---- */

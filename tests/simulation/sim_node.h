@@ -206,6 +206,11 @@ void sim_node_connected(struct sim_node *node, uint64_t now_us, uint32_t to);
 
 uint64_t sim_node_id(uint32_t index);
 
+static inline struct core *sim_node_core_of(const struct sim_node *node, uint32_t partition)
+{
+	return node->dataplane.node.cores[partition % node->options.worker_count];
+}
+
 /* Whether requests of 'partition' are executed here, fenced or not, as the workers see it. */
 bool sim_node_serves(const struct sim_node *node, uint32_t partition);
 bool sim_node_is_fenced(const struct sim_node *node, uint32_t partition);

@@ -111,7 +111,7 @@ void sim_start_node(struct sim *sim, uint32_t index)
 	struct sim_node_options options = {
 		.index = index,
 		.node_count = sim->node_count,
-		.worker_count = sim->worker_count,
+		.worker_count = sim->worker_counts[sim->places[index]],
 		.partition_count = sim->partition_count,
 		.memory_bytes = memory_of(sim),
 		.is_evicting = sim->history.is_evicting,
@@ -142,6 +142,7 @@ void sim_start_node(struct sim *sim, uint32_t index)
 
 	migration_options_default(&options.migration);
 	sim_configure_copies(sim, &options);
+	sim_make_unequal(sim, &options);
 	options.balance = sim->options.balance;
 	options.balancing = sim->options.balancing;
 	if (sim_has(sim, SIM_FAULT_RING))

@@ -160,7 +160,8 @@ struct sim {
 	struct log log;
 	uint64_t now_us;
 	uint32_t node_count;
-	uint32_t worker_count;
+	uint32_t worker_count;                 /* of each node; with --unequal, the most */
+	uint32_t worker_counts[SIM_PLACE_MAX]; /* of a node that starts at that place */
 	uint32_t partition_count;
 	uint32_t client_count;
 	uint64_t faults;
@@ -405,6 +406,10 @@ void sim_strike(struct sim *sim, const struct sim_event *event);
 
 /* Whether nodes rebalance by themselves, and who is to join later. */
 void sim_draw_sizes(struct sim *sim);
+/* Sets the workers of each place. */
+void sim_draw_workers(struct sim *sim);
+/* With --unequal, gives a node that starts its own memory and zone. */
+void sim_make_unequal(const struct sim *sim, struct sim_node_options *options);
 /* The weight of a node that starts. */
 uint16_t sim_draw_weight(struct sim *sim, uint32_t index);
 /* An operator tells a node to leave; whether it obeys. */

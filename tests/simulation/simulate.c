@@ -44,6 +44,7 @@ static const char usage[] =
 	"it\n"
 	"  --balance         partitions also move by a skewed load, and the faults begin with "
 	"these moves\n"
+	"  --unequal         nodes differ in workers, memory and zone\n"
 	"  --steps K         moves and faults of each seed (default: by the seed)\n"
 	"  --verbose         tells all that happens\n"
 	"  --shrink          looks for the fewest steps and faults that still fail\n"
@@ -154,6 +155,9 @@ static void read_option(struct settings *settings, int option, char *argument)
 	case 'F':
 		settings->sim.is_filling = true;
 		return;
+	case 'U':
+		settings->sim.is_unequal = true;
+		return;
 	case 'W':
 		settings->sim.way = read_way(argument);
 		return;
@@ -213,6 +217,7 @@ static struct settings read_settings(int argc, char **argv)
 						 { "copies-min", required_argument, NULL, 'C' },
 						 { "cache", no_argument, NULL, 'a' },
 						 { "fill", no_argument, NULL, 'F' },
+						 { "unequal", no_argument, NULL, 'U' },
 						 { "way", required_argument, NULL, 'W' },
 						 { "copy-failpoints", no_argument, NULL, 'p' },
 						 { "heir-failpoints", no_argument, NULL, 'H' },
@@ -413,6 +418,8 @@ static void report(const struct settings *settings, struct sim_options *options)
 		printf(" --cache");
 	if (options->is_filling)
 		printf(" --fill");
+	if (options->is_unequal)
+		printf(" --unequal");
 	if (options->copies_min)
 		printf(" --copies-min %u", options->copies_min);
 	if (settings->has_failpoints)
