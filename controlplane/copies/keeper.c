@@ -15,6 +15,10 @@
 #define COMMAND_FRESH_MS 5u
 /* A hand-over takes a millisecond. One that stays in a role for so long waits for something that hurrying does not help. */
 #define HAND_OVER_MS 20u
+/* Each commit wakes the keeper, and a run over thousands of partitions takes longer than a commit. So while many proposals are open, the keeper
+ * leaves the thread to the table after each run: a millisecond for so many of them.
+ */
+#define PROPOSALS_PER_PAUSE_MS 128u
 /* Changes of a partition's role in one run. */
 #define STEPS_MAX 3u
 /* A thread that has not run for so long knows nothing about the silence of others. */
@@ -330,7 +334,7 @@ static void prefetch(const struct keeper *keeper, uint32_t partition)
 static void run_due(struct keeper *keeper)
 {
 	const struct partition_set *due = &keeper->agenda.due;
-	uint32_t count_before = keeper->sending_count, count = 0;
+	uint32_t count_before = keeper->sending_count, count = 0, open_count = 0;
 	bool is_claiming = false;
 
 	agenda_fill(keeper);
@@ -341,8 +345,12 @@ static void run_due(struct keeper *keeper)
 		count += sending_find_new(&keeper->kept[p]) != NULL;
 		is_claiming |= kept_is(&keeper->kept[p], KEEPER_CLAIMING) ||
 			       kept_is(&keeper->kept[p], KEEPER_PROMOTING);
+		open_count += kept_proposal_is(&keeper->kept[p], PROPOSAL_OPEN);
 		agenda_review(keeper, &keeper->kept[p]);
 	}
+	if (open_count >= PROPOSALS_PER_PAUSE_MS)
+		keeper->paused_until_ms =
+			world_now_ms(keeper->options.world) + open_count / PROPOSALS_PER_PAUSE_MS;
 	cluster_set_claiming(keeper->options.cluster, is_claiming);
 	if (agenda_note_copies(keeper, keeper->sending_count - count_before,
 			       keeper->sending_count - RTE_MIN(count, keeper->sending_count)))
@@ -383,7 +391,8 @@ bool keeper_run(struct keeper *keeper)
 	enum cluster_phase phase = cluster_phase(keeper->options.cluster);
 
 	read_clock(keeper);
-	if (keeper->now_ms < keeper->ran_ms + keeper->wait_us / 1000)
+	if (keeper->now_ms < keeper->ran_ms + keeper->wait_us / 1000 ||
+	    keeper->now_ms < keeper->paused_until_ms)
 		return false;
 	keeper->ran_ms = keeper->now_ms;
 	keeper->wait_us = REST_US;
@@ -401,8 +410,11 @@ bool keeper_is_handing_over(const struct keeper *keeper)
 
 uint64_t keeper_wait_us(const struct keeper *keeper)
 {
-	uint64_t past_us = (world_now_ms(keeper->options.world) - keeper->ran_ms) * 1000;
+	uint64_t now_ms = world_now_ms(keeper->options.world);
+	uint64_t past_us = (now_ms - keeper->ran_ms) * 1000;
 
+	if (now_ms < keeper->paused_until_ms)
+		return (keeper->paused_until_ms - now_ms) * 1000;
 	if (!keeper->kept || (keeper->wait_us == REST_US && !keeper->has_backups))
 		return UINT64_MAX;
 	return past_us < keeper->wait_us ? keeper->wait_us - past_us : 0;

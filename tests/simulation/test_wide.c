@@ -5,6 +5,7 @@
 #include "tests/unit/unit.h"
 
 #define MS_MAX 60000u
+#define STEP_MS 5u
 #define FAILOVER_MS_MAX 5000u
 
 /* The first node is alone in its zone, so it also has the backups of all 80 other workers. */
@@ -38,10 +39,36 @@ static bool do_survivors_serve_all(const struct wide_cluster *wide)
 	return true;
 }
 
+static uint32_t count_open_proposals(const struct wide_cluster *wide)
+{
+	const struct keeper *keeper = migrator_keeper(wide->nodes[1]->migrator);
+	uint32_t count = 0;
+
+	for (uint32_t p = 0; p < wide->partition_count; p++)
+		count += kept_proposal_is(&keeper->kept[p], PROPOSAL_OPEN);
+	return count;
+}
+
+/* A run of the keeper takes no virtual time, so this counts the runs. The commits of the first burst must not cause one. */
+static void check_pause_of_keeper(struct wide_cluster *wide)
+{
+	const struct keeper *keeper = migrator_keeper(wide->nodes[1]->migrator);
+	uint64_t end_ms = wide->now_ms + FAILOVER_MS_MAX, ran_ms;
+
+	while (count_open_proposals(wide) < 256 && wide->now_ms < end_ms)
+		wide_run(wide, NULL, 1);
+	CU_ASSERT(wide->now_ms < end_ms);
+	ran_ms = keeper->ran_ms;
+	wide->step_ms = 1;
+	wide_run(wide, NULL, 1);
+	wide->step_ms = STEP_MS;
+	CU_ASSERT_EQUAL(keeper->ran_ms, ran_ms);
+}
+
 /* Gossip finds nothing wrong with the owner, so only the quiet lanes can wake the partitions. */
 static uint64_t measure_failover_ms(uint32_t partition_count)
 {
-	struct wide_cluster wide = { .partition_count = partition_count, .step_ms = 5 };
+	struct wide_cluster wide = { .partition_count = partition_count, .step_ms = STEP_MS };
 	uint64_t ms;
 
 	for (uint32_t i = 0; i < 3; i++)
@@ -55,7 +82,11 @@ static uint64_t measure_failover_ms(uint32_t partition_count)
 		CU_ASSERT(partition_set_count(keeper_due(keeper)) <= 32);
 	}
 	wide.loses_frames[0] = true;
-	ms = wide_run(&wide, do_survivors_serve_all, MS_MAX);
+	ms = wide.now_ms;
+	if (partition_count > 1000)
+		check_pause_of_keeper(&wide);
+	wide_run(&wide, do_survivors_serve_all, MS_MAX);
+	ms = wide.now_ms - ms;
 	printf("# %u partitions have failed over after %" PRIu64 " ms\n", partition_count, ms);
 	wide_fini(&wide);
 	return ms;
