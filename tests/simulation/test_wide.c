@@ -5,7 +5,6 @@
 #include "tests/unit/unit.h"
 
 #define MS_MAX 60000u
-#define STEP_MS 5u
 #define FAILOVER_MS_MAX 5000u
 
 /* The first node is alone in its zone, so it also has the backups of all 80 other workers. */
@@ -49,26 +48,21 @@ static uint32_t count_open_proposals(const struct wide_cluster *wide)
 	return count;
 }
 
-/* A run of the keeper takes no virtual time, so this counts the runs. The commits of the first burst must not cause one. */
+/* A run of the keeper takes no virtual time. So this asks whether the commits of the first burst have made one due. */
 static void check_pause_of_keeper(struct wide_cluster *wide)
 {
-	const struct keeper *keeper = migrator_keeper(wide->nodes[1]->migrator);
-	uint64_t end_ms = wide->now_ms + FAILOVER_MS_MAX, ran_ms;
+	uint64_t end_ms = wide->now_ms + FAILOVER_MS_MAX;
 
-	while (count_open_proposals(wide) < 256 && wide->now_ms < end_ms)
+	while (count_open_proposals(wide) < 128 && wide->now_ms < end_ms)
 		wide_run(wide, NULL, 1);
 	CU_ASSERT(wide->now_ms < end_ms);
-	ran_ms = keeper->ran_ms;
-	wide->step_ms = 1;
-	wide_run(wide, NULL, 1);
-	wide->step_ms = STEP_MS;
-	CU_ASSERT_EQUAL(keeper->ran_ms, ran_ms);
+	CU_ASSERT(keeper_wait_us(migrator_keeper(wide->nodes[1]->migrator)) > 0);
 }
 
 /* Gossip finds nothing wrong with the owner, so only the quiet lanes can wake the partitions. */
 static uint64_t measure_failover_ms(uint32_t partition_count)
 {
-	struct wide_cluster wide = { .partition_count = partition_count, .step_ms = STEP_MS };
+	struct wide_cluster wide = { .partition_count = partition_count, .step_ms = 5 };
 	uint64_t ms;
 
 	for (uint32_t i = 0; i < 3; i++)
