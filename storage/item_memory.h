@@ -85,7 +85,7 @@ bool item_memory_housekeeping(struct item_memory *memory);
  * for it, and their pages given to the kernel. False when too few are free: nothing changed.
  */
 bool item_memory_borrow(struct item_memory *memory, size_t bytes);
-/* The same for a backup that must not refuse a write. Slabs that are not free now are set aside when they are. */
+/* The same for a need that must not be refused. Slabs that are not free now are set aside when they are. */
 void item_memory_borrow_anyway(struct item_memory *memory, size_t bytes);
 void item_memory_repay(struct item_memory *memory, size_t bytes);
 /* Whether slabs that should be aside are not. Any thread. */

@@ -53,10 +53,6 @@ const struct limit_row limit_rows[] = {
 	  "have to send again: run godwitctl migrations, and lower migration.jobs if many end at "
 	  "once",
 	  "requests wait for hand-overs again" },
-	{ "lanes_out_full", 1, 1, 1, LIMIT_BIT(7), "node.memory_max", "copies",
-	  "items take the memory that further lanes need, so new backups and moves are tried "
-	  "again later: raise node.memory_max, or set a lower storage.memory",
-	  "no worker has lacked memory for a lane lately" },
 	{ "lanes_in_full", 1, 1, 1, LIMIT_BIT(8), NULL, "copies",
 	  "lanes whose copies have ended take all places of a worker, so new backups and moves are "
 	  "tried again later: restart the node if that lasts",

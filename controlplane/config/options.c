@@ -34,7 +34,7 @@ static const struct option table[] = {
 	{ .key = "node.memory_max", FIELD(OPTION_SIZE, node_memory_max),
 	  BOUNDS(16ull << 20, 16ull << 40), .value_default = "none",
 	  .words = { { "none", OPTION_NONE } },
-	  .help = "Most resident memory of the whole process. Items and the index share what the program and its buffers leave; `storage.memory` is that much unless you set it. `none`: only `storage.memory` limits it." },
+	  .help = "Most resident memory of the whole process; a full node can exceed it by lanes beyond nine for each worker. Items and the index share what the program and its buffers leave; `storage.memory` is that much unless you set it. `none`: only `storage.memory` limits it." },
 
 	{ .key = "data.address", FIELD(OPTION_NETWORK, data_address), BOUNDS(8, 32),
 	  .value_default = "10.77.0.2/24",

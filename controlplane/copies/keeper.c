@@ -15,8 +15,8 @@
 #define COMMAND_FRESH_MS 5u
 /* A hand-over takes a millisecond. One that stays in a role for so long waits for something that hurrying does not help. */
 #define HAND_OVER_MS 20u
-/* Each commit wakes the keeper, and a run over thousands of partitions takes longer than a commit. So while many proposals are open, the keeper
- * leaves the thread to the table after each run: a millisecond for so many of them.
+/* Each commit wakes the keeper, and a run over thousands of partitions takes longer than a commit. So the keeper leaves the thread to the table
+ * after each run, for one millisecond for every 128 open proposals.
  */
 #define PROPOSALS_PER_PAUSE_MS 128u
 /* Changes of a partition's role in one run. */

@@ -91,7 +91,6 @@
 	  "writes answered TOO_FEW_COPIES: fewer are in step than cluster.copies_min")             \
 	X(NO_SPACE_AT_BACKUP, no_space_at_backup,                                                  \
 	  "writes answered NO_SPACE because a backup on another node is full")                     \
-	X(LANES_OUT_FULL, lanes_out_full, "new copies put off: no memory for another lane")        \
 	X(LANES_IN_FULL, lanes_in_full, "copies and COPYs refused: too many lanes lead here")      \
 	X(RECALL_LIST_FULL, recall_list_full, "recalled writes that found no room to be noted")    \
 	X(PACKET_BUFFERS_FULL, packet_buffers_full, "COPYs and held replies that found no buffer") \

@@ -89,7 +89,7 @@ void copy_core_destroy(struct replication *replication)
 uint64_t copy_core_bytes_max(uint32_t payload_size)
 {
 	return copy_apply_bytes_max() + recall_list_bytes_max() +
-	       (LANE_SUPPLY_RESERVED + 1) * lane_supply_lane_bytes(payload_size);
+	       LANE_SUPPLY_RESERVED * lane_supply_lane_bytes(payload_size);
 }
 
 bool copy_core_housekeeping(struct core *core)

@@ -7,7 +7,6 @@
 
 #include "dataplane/core/peer_send.h"
 #include "dataplane/core/request_reply.h"
-#include "dataplane/replication/lane_supply.h"
 #include "storage/shard_copy.h"
 
 /* Recalled writes that a new copy is sent in one turn. */
@@ -93,8 +92,11 @@ static struct copy_way *find_place(struct replication *replication)
 	}
 	/* If all places are taken, one of them has no copy, and is free when its replies have left. */
 	if (empty == replication->way_max ||
-	    !__atomic_load_n(&replication->spare_lane, __ATOMIC_ACQUIRE))
+	    !__atomic_load_n(&replication->spare_lane, __ATOMIC_ACQUIRE)) {
+		__atomic_store_n(&replication->wants_spare, 1, __ATOMIC_RELAXED);
 		return NULL;
+	}
+	__atomic_store_n(&replication->wants_spare, 0, __ATOMIC_RELAXED);
 	way = &replication->ways[empty];
 	replication->way_count = RTE_MAX(replication->way_count, empty + 1);
 	way->lane = replication->spare_lane;
@@ -170,17 +172,6 @@ void copy_send_need(struct core *core, struct copy_out *out)
 	copy_stream_check(&out->stream);
 }
 
-/* False: the command is refused. A backup that is resumed has its copy already, and must not lose it. */
-static bool ask_for_lane(struct core *core, bool is_resumed)
-{
-	if (!is_resumed && !lane_supply_may_grow(core)) {
-		core_count(&core->counters, COUNT_LANES_OUT_FULL);
-		return false;
-	}
-	__atomic_store_n(&core->replication->wants_spare, 1, __ATOMIC_RELAXED);
-	return true;
-}
-
 bool copy_send_open(struct core *core, struct partition *partition,
 		    struct partition_command *command)
 {
@@ -198,7 +189,7 @@ bool copy_send_open(struct core *core, struct partition *partition,
 		return true;
 	way = find_way(replication, &wanted);
 	if (!way)
-		return !ask_for_lane(core, is_resumed);
+		return false;
 	command->is_ok = true;
 	*out = (struct copy_out){ .way = COPY_WAY_NONE, .status = { .copy = command->copy } };
 	__atomic_store_n(&out->way, (uint16_t)(way - replication->ways), __ATOMIC_RELEASE);

@@ -26,13 +26,6 @@ uint64_t lane_supply_lane_bytes(uint32_t payload_size)
 	return copy_lane_own_size(payload_size) + held_size(payload_size) + 2 * BLOCK_SIZE_BYTES;
 }
 
-bool lane_supply_may_grow(const struct core *core)
-{
-	return __atomic_load_n(&core->replication->lane_count, __ATOMIC_ACQUIRE) <=
-		       LANE_SUPPLY_RESERVED ||
-	       !item_memory_is_in_debt(shard_memory(core->shard));
-}
-
 /* The kernel gets the pages of freed lanes before the items get their slabs back. */
 static void account(const struct core *core, uint32_t lane_count)
 {
@@ -45,11 +38,12 @@ static void account(const struct core *core, uint32_t lane_count)
 	if (bytes > replication->borrowed_bytes) {
 		item_memory_borrow_anyway(memory, bytes - replication->borrowed_bytes);
 	} else if (bytes < replication->borrowed_bytes) {
-		malloc_trim(0);
+		if (item_memory_spare_bytes(memory) != SIZE_MAX)
+			malloc_trim(0);
 		item_memory_repay(memory, replication->borrowed_bytes - bytes);
 	}
 	replication->borrowed_bytes = bytes;
-	__atomic_store_n(&replication->lane_count, lane_count, __ATOMIC_RELEASE);
+	replication->lane_count = lane_count;
 }
 
 /* Returns whether there was one. */

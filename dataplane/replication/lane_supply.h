@@ -7,16 +7,13 @@
 
 /* Further lanes from a worker borrow their memory from that of the items, as the index does. So do lanes to it beyond COPY_SOURCES_SPARE.
  *
- * The items may have no free slab at that moment. A node therefore keeps memory for one lane more, and a worker asks for the next one only when
- * the debt is paid. The lane for a backup that is in step is made in any case, because that backup would otherwise lose its copy.
+ * No lane is refused, because it may be the one that keeps a backup or relieves a full node. If the items have no free slab at that moment,
+ * they give up the next ones that become free.
  */
-#define LANE_SUPPLY_RESERVED 8u
+#define LANE_SUPPLY_RESERVED 9u
 
 /* Bytes of one lane and of the replies that wait for it, without what they borrow from the worker's pool. Pure. */
 uint64_t lane_supply_lane_bytes(uint32_t payload_size);
-
-/* Whether one more lane stays within node.memory_max (the worker). */
-bool lane_supply_may_grow(const struct core *core);
 
 /* Frees a retired lane, makes a wanted one, and borrows or repays their memory. Returns whether it has made one (housekeeper). */
 bool lane_supply_housekeeping(const struct core *core);

@@ -155,7 +155,7 @@ struct replication {
 	/* The memory of a lane that is no longer used, for that thread to free. Naturally atomic. */
 	struct copy_lane *retired_lane;
 	struct reply_hold *retired_held;
-	uint32_t lane_count;     /* that this thread has made and not freed. Naturally atomic */
+	uint32_t lane_count;     /* that this thread has made and not freed */
 	uint64_t borrowed_bytes; /* from the items' memory; only this thread uses it */
 };
 

@@ -91,23 +91,22 @@ static void further_lanes_take_the_memory_of_items_and_give_it_back(void)
 	unit_cluster_destroy(&cluster);
 }
 
-static void a_full_store_puts_new_copies_off_but_resumes_a_backup(void)
+static void a_full_store_gets_its_lanes_and_pays_when_slabs_are_free(void)
 {
 	struct item_slab *slabs[SLAB_COUNT + 1];
-	uint32_t count = 0, lane;
+	uint32_t count = 0, slab_count;
 
 	begin(false);
+	slab_count = item_memory_slab_count(node->memory);
 	while ((slabs[count] = item_memory_take(node->memory)))
 		count++;
-	lane = open_lanes(0);
-	CU_ASSERT_EQUAL(lane, LANE_SUPPLY_RESERVED + 1);
-	CU_ASSERT_EQUAL(unit_node_counter(node, "lanes_out_full"), 1);
-	partition_begin_copy(shard_partition(node->cores[0]->shard, 7), false);
-	CU_ASSERT(run(PARTITION_COPY_ON, LANE_COUNT - 1));
+	CU_ASSERT_EQUAL(open_lanes(0), LANE_COUNT);
+	CU_ASSERT(item_memory_is_in_debt(node->memory));
 	while (count > 0)
 		item_memory_give(node->memory, slabs[--count]);
 	pass(1);
-	CU_ASSERT(run(PARTITION_COPY_TO, lane));
+	CU_ASSERT_FALSE(item_memory_is_in_debt(node->memory));
+	CU_ASSERT(have_items_paid_for(slab_count, LANE_COUNT - LANE_SUPPLY_RESERVED));
 	unit_cluster_destroy(&cluster);
 }
 
@@ -157,7 +156,7 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(further_lanes_take_the_memory_of_items_and_give_it_back),
-		UNIT_TEST(a_full_store_puts_new_copies_off_but_resumes_a_backup),
+		UNIT_TEST(a_full_store_gets_its_lanes_and_pays_when_slabs_are_free),
 		UNIT_TEST(a_full_cache_evicts_for_its_lanes),
 		{ 0 },
 	};
