@@ -251,6 +251,11 @@ uint16_t port_bypass_transmit(struct port_bypass *bypass, uint16_t worker, struc
 
 /* ---- questions ---- */
 
+bool port_bypass_has_unsent(const struct port_bypass *bypass, uint16_t worker)
+{
+	return worker < bypass->queue_count && xdp_socket_has_unsent(bypass->sockets[worker]);
+}
+
 int port_bypass_wake_fd(const struct port_bypass *bypass, uint16_t worker)
 {
 	return bypass->workers[worker].epoll_fd;

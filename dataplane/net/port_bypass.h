@@ -4,6 +4,7 @@
 #define DATAPLANE_NET_PORT_BYPASS_H
 
 #include <rte_mbuf.h>
+#include <stdbool.h>
 #include <stdint.h>
 
 /* An interface may have more queues. Their datagrams reach the node through its UDP sockets. */
@@ -40,6 +41,9 @@ uint16_t port_bypass_receive(struct port_bypass *bypass, uint16_t worker, struct
 			     uint16_t count);
 uint16_t port_bypass_transmit(struct port_bypass *bypass, uint16_t worker, struct rte_mbuf **mbufs,
 			      uint16_t count);
+
+/* Tells whether the worker has frames that the interface had no room for. Its next call of either function above tries them again. */
+bool port_bypass_has_unsent(const struct port_bypass *bypass, uint16_t worker);
 
 /* The descriptor is readable while any socket of the worker has frames. */
 int port_bypass_wake_fd(const struct port_bypass *bypass, uint16_t worker);

@@ -34,6 +34,14 @@ static inline bool port_wake_has_frames(const struct port *port, uint32_t queue)
 	return port->datagrams && port_datagrams_has_answers(port->datagrams, (uint16_t)queue);
 }
 
+/* Tells whether transmitted frames wait for the queue's next port_receive(). No descriptor tells when the interface can take them, and
+ * that may be never. So the queue's receiver naps between its attempts.
+ */
+static inline bool port_wake_has_unsent(const struct port *port, uint32_t queue)
+{
+	return port->bypass && port_bypass_has_unsent(port->bypass, (uint16_t)queue);
+}
+
 /* After poll() has reported an error. A socket repeats that until it is asked. */
 void port_wake_clear_error(int fd);
 

@@ -188,6 +188,11 @@ void xdp_socket_flush(struct xdp_socket *s)
 	}
 }
 
+bool xdp_socket_has_unsent(const struct xdp_socket *s)
+{
+	return s->unsent > 0;
+}
+
 uint64_t xdp_socket_missed(const struct xdp_socket *s)
 {
 	struct xdp_statistics counts = { 0 };

@@ -50,6 +50,9 @@ uint16_t xdp_socket_transmit(struct xdp_socket *socket, struct rte_mbuf **mbufs,
 /* Makes a system call if frames wait to be sent. Those that the interface has no room for wait for the next call. */
 void xdp_socket_flush(struct xdp_socket *socket);
 
+/* Tells whether frames wait for the next xdp_socket_flush(). */
+bool xdp_socket_has_unsent(const struct xdp_socket *socket);
+
 /* Returns how many frames the kernel has dropped because the ring was full or they were too large. */
 uint64_t xdp_socket_missed(const struct xdp_socket *socket);
 

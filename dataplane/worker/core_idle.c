@@ -65,12 +65,17 @@ static void tell_housekeeper(struct core_idle *idle, struct core *core)
 	idle->copies_told = copies;
 }
 
+static bool has_unsent(const struct core *core)
+{
+	return core->outboxes_used != 0 ||
+	       (core_is_worker(core) && port_wake_has_unsent(core->shared->port, core->index));
+}
+
 static bool may_rest(const struct core_idle *idle, const struct core *core)
 {
 	return core_sleep_is_woken(core) && !idle->is_woken_by_port &&
 	       core->now_ms >= RTE_MAX(idle->busy_until_ms, idle->moving_until_ms) &&
-	       core->command_seen == CORE_RUN && core->parking.count == 0 &&
-	       core->outboxes_used == 0;
+	       core->command_seen == CORE_RUN && core->parking.count == 0 && !has_unsent(core);
 }
 
 /* Requests that wait for a core without a CPU are noticed only if it oversleeps. So a rest is no longer than the time since the last request. */

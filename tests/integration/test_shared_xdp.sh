@@ -120,6 +120,28 @@ test_queues_and_workers_need_not_match() {
 	done
 }
 
+# has_counter HOST NAME MINIMUM
+has_counter() {
+	[ "$(counter "$1" "$2")" -ge "$3" ]
+}
+
+has_redirected() {
+	in_net a ethtool -S eth0 | grep -q 'xdp_redirect: [1-9]'
+}
+
+# The interface goes down between a request and its answer. A worker that rests wakes a few times a second, and one that naps a thousand times.
+test_a_worker_does_not_rest_on_unsent_frames() {
+	hosts_create 1 a
+	xdp_start a --set data.idle=adaptive
+	node_signal a STOP
+	in_net hub "$GODWITCTL" --server 10.77.0.1 --timeout 1s get key >/dev/null 2>&1 || has_redirected || fail "no request has arrived"
+	in_net a ip link set eth0 down
+	node_signal a CONT
+	wait_until 10 has_driver_counter a node_xdp_sent
+	wait_until 20 has_counter a sleeps $(($(counter a sleeps) + 1500))
+	node_stop a
+}
+
 test_what_xdp_cannot_do_is_explained() {
 	hosts_create 1 a
 	in_net a ip link set eth0 mtu 9001
