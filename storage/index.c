@@ -71,7 +71,8 @@ struct index {
 
 	/* Housekeeper. */
 	struct generation *unfinished; /* being built */
-	uint32_t build_pause;          /* calls to skip after a failure; naturally atomic */
+	uint32_t build_pause; /* 'last_pause' while that failure counts, else 0; naturally atomic */
+	uint32_t last_pause;  /* calls to skip after the last failure; 0 = a table was built since */
 	uint32_t build_skip;
 	uint32_t tables_made;
 	uint32_t table_count; /* that exist now */
@@ -781,16 +782,22 @@ void index_reclaimed(struct index *index, void *object, uint32_t argument)
 
 /* --- Housekeeping --- */
 
+static void set_pause(struct index *index, uint32_t pause)
+{
+	index->last_pause = pause;
+	__atomic_store_n(&index->build_pause, pause, __ATOMIC_RELAXED);
+}
+
 /* Attempts become rarer while they fail. */
 static void pause_building(struct index *index)
 {
-	uint32_t pause = index->build_pause ? index->build_pause * 2 : 1;
+	uint32_t pause = index->last_pause ? index->last_pause * 2 : 1;
 
 	generation_destroy(index, index->unfinished);
 	index->unfinished = NULL;
 	if (pause > BUILD_PAUSE_MAX)
 		pause = BUILD_PAUSE_MAX;
-	__atomic_store_n(&index->build_pause, pause, __ATOMIC_RELAXED);
+	set_pause(index, pause);
 	index->build_skip = pause;
 }
 
@@ -800,15 +807,20 @@ static bool build_wanted(struct index *index)
 	uint32_t wanted = __atomic_load_n(&index->wanted, __ATOMIC_ACQUIRE);
 	int error;
 
-	if (wanted == 0 || (index->is_held_back && !index->unfinished))
+	if (wanted == 0)
 		return false;
 	if (index->build_skip > 0) {
 		index->build_skip--;
 		return false;
 	}
+	if (!index->unfinished && index->is_held_back) {
+		/* A failure counts until the next attempt is due, because its cause may be gone by then. */
+		__atomic_store_n(&index->build_pause, 0, __ATOMIC_RELAXED);
+		return false;
+	}
 	if (!index->unfinished && !borrow(index, wanted)) {
 		/* a failure, but it has cost nothing, and the next call may ask again */
-		__atomic_store_n(&index->build_pause, 1, __ATOMIC_RELAXED);
+		set_pause(index, 1);
 		return false;
 	}
 	if (!index->unfinished)
@@ -820,7 +832,7 @@ static bool build_wanted(struct index *index)
 		pause_building(index);
 		return false;
 	}
-	__atomic_store_n(&index->build_pause, 0, __ATOMIC_RELAXED);
+	set_pause(index, 0);
 	__atomic_store_n(&index->built, index->unfinished, __ATOMIC_RELEASE);
 	__atomic_store_n(&index->wanted, 0, __ATOMIC_RELEASE);
 	index->unfinished = NULL;

@@ -128,7 +128,7 @@ void index_grow_when_due(struct index *index);
 /* Whether entries should go before more come: the table is nearly full, and a larger one could not be built (owner). */
 bool index_is_cramped(const struct index *index);
 
-/* Whether the last attempt to build a larger table has failed. Any thread, as the next two. */
+/* Whether the last attempt to build a larger table has failed, and the next one does not wait for its turn. Any thread, as the next two. */
 bool index_cannot_grow(const struct index *index);
 /* Two numbers of index_stats(), for callers that ask in each turn. */
 uint64_t index_entries(const struct index *index);

@@ -103,12 +103,42 @@ static void two_tables_are_built_at_a_time(void)
 	close_shards(3);
 }
 
+/* The memory is missing at the first attempt, and is back while other indexes have the turns. */
+static void an_index_that_waits_for_its_turn_has_not_failed(void)
+{
+	const size_t shared_bytes = 64u << 20;
+	struct growth_turns all_taken = { .building = GROWTH_BUILDING_MAX };
+	struct fixture *f = &fixtures[0];
+	uint64_t capacity, borrowed = 0;
+
+	fixture_open(f, &(struct fixture_options){ .memory_bytes = shared_bytes,
+						   .shared_bytes = shared_bytes,
+						   .capacity = 1,
+						   .partition_count = 1 });
+	capacity = index_capacity(f->shard->index);
+	CU_ASSERT_TRUE_FATAL(fill(0, 1, capacity * 4 / 5));
+	for (; item_memory_borrow(f->memory, 4096); borrowed += 4096)
+		continue;
+	run_round(1);
+	CU_ASSERT_TRUE_FATAL(index_cannot_grow(f->shard->index));
+	item_memory_repay(f->memory, borrowed);
+
+	growth_turns_housekeeping(&all_taken, f->shard);
+	CU_ASSERT_FALSE(fill(0, 1, 2 * capacity));
+	for (uint32_t round = 0; !fill(0, 1, 2 * capacity); round++) {
+		run_round(1);
+		CU_ASSERT_FATAL(round < ROUNDS_MAX);
+	}
+	close_shards(1);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(few_indexes_have_two_tables_at_once),
 		UNIT_TEST(unused_tables_keep_no_full_index_waiting),
 		UNIT_TEST(two_tables_are_built_at_a_time),
+		UNIT_TEST(an_index_that_waits_for_its_turn_has_not_failed),
 		{ NULL, NULL },
 	};
 
