@@ -712,9 +712,9 @@ void dataplane_port_status(const struct dataplane *dp, struct dataplane_port_sta
 	*status = (struct dataplane_port_status){
 		/* an interface may take less than it did at the start */
 		.mtu = (uint16_t)RTE_MIN((uint32_t)port->mtu, link.mtu),
-		.queues = port->queues,
+		.queues = port_queues(port),
 		.link_up = link.state == PORT_LINK_UP,
-		.steers_by_flow_rule = port->steers_by_flow_rule,
+		.steers_by_flow_rule = __atomic_load_n(&port->steers_by_flow_rule, __ATOMIC_RELAXED),
 		.steering = (enum dataplane_steering)dp->steering,
 		.fails_to_wake = port_wake_is_possible(port->kind) && !port->wakes,
 		.rx_missed = thread ? port_thread_reading(thread).missed : port_rx_missed(port),

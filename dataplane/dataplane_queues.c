@@ -8,10 +8,11 @@
 /* Goes on with the trial; true when it has just found dead queues. */
 static bool finds_dead_queues(struct dataplane *dp)
 {
+	uint16_t working = __atomic_load_n(&dp->port->transmit_queues, __ATOMIC_RELAXED);
 	enum port_trial_verdict verdict;
 	struct port_reading reading;
 
-	if (dp->trial.queue == dp->trial.queues || dp->port->transmit_queues < dp->port->queues)
+	if (dp->trial.queue == dp->trial.queues || working < dp->trial.queues)
 		return false;
 	reading = port_thread_reading(dp->port_thread);
 	if (reading.serial == dp->reading_serial)
@@ -22,8 +23,9 @@ static bool finds_dead_queues(struct dataplane *dp)
 		dataplane_send_arp_by(dp, DATAPLANE_ARP_QUESTION, dp->trial.queue);
 	if (verdict != PORT_TRIAL_FAILED || dp->trial.queue == 0)
 		return false;
-	__atomic_store_n(&dp->port->transmit_queues, dp->trial.queue, __ATOMIC_RELAXED);
-	return true;
+	/* A restart may have left fewer queues meanwhile, and this must not raise their number. */
+	return __atomic_compare_exchange_n(&dp->port->transmit_queues, &working, dp->trial.queue,
+					   false, __ATOMIC_RELAXED, __ATOMIC_RELAXED);
 }
 
 /* ---- receive queues ---- */
@@ -62,7 +64,7 @@ static enum port_probe_verdict judge_clients(const struct dataplane *dp)
 {
 	uint64_t requests, passed_on;
 
-	if (dp->port->queues < dp->options.worker_count)
+	if (port_queues(dp->port) < dp->options.worker_count)
 		return PORT_PROBE_GOES_ON;
 	count_requests(dp, &requests, &passed_on);
 	requests = requests > dp->requests ? requests - dp->requests : 0;
@@ -79,7 +81,7 @@ static enum dataplane_queues give_up_queues(struct dataplane *dp)
 	dp->is_network_to_blame = queues == 0;
 	if (queues == 0)
 		queues = dp->queues_at_start;
-	if (queues != dp->port->queues)
+	if (queues != port_queues(dp->port))
 		port_thread_restart_with(dp->port_thread, queues);
 	return dp->is_network_to_blame ? DATAPLANE_QUEUES_CUT : DATAPLANE_QUEUES_LOST;
 }
@@ -112,14 +114,15 @@ static enum dataplane_queues look_at_steering(struct dataplane *dp)
 
 static void begin_trials(struct dataplane *dp)
 {
+	const uint16_t queues = port_queues(dp->port);
 	struct port_trial_counts counts = { 0 };
 
 	if (dp->queues_at_start == 0)
-		dp->queues_at_start = dp->port->queues;
+		dp->queues_at_start = queues;
 	if (dp->port->kind == PORT_PCI)
 		counts = port_thread_reading(dp->port_thread).frames;
-	port_trial_start(&dp->trial, dp->port->queues, &counts);
-	port_probe_start(&dp->probe, (uint16_t)dp->options.worker_count, dp->port->queues);
+	port_trial_start(&dp->trial, queues, &counts);
+	port_probe_start(&dp->probe, (uint16_t)dp->options.worker_count, queues);
 	count_requests(dp, &dp->requests, &dp->passed_on);
 	dp->steering = STEERING_UNKNOWN;
 }
@@ -140,7 +143,7 @@ enum dataplane_queues dataplane_try_queues(struct dataplane *dp, const struct da
 		return DATAPLANE_QUEUES_FINE;
 	if (!was_up)
 		begin_trials(dp);
-	if (dp->port->kind == PORT_PCI && dp->port->queues > 1 && finds_dead_queues(dp))
+	if (dp->port->kind == PORT_PCI && port_queues(dp->port) > 1 && finds_dead_queues(dp))
 		return DATAPLANE_QUEUES_DEAD;
 	return look_at_steering(dp);
 }

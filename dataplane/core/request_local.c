@@ -42,7 +42,7 @@ struct rte_mbuf *request_local_packet(const struct core_shared *shared,
 	mail = core_mail(mbuf);
 	mail->kind = MAIL_REQUEST;
 	/* by which it leaves if it is forwarded */
-	mail->queue = (uint8_t)(shared->port ? request->worker % shared->port->queues : 0);
+	mail->queue = (uint8_t)(shared->port ? request->worker % port_queues(shared->port) : 0);
 	mail->view = view_of(shared, request, frame);
 	return mbuf;
 }

@@ -100,8 +100,6 @@ static int create_devices(struct port_opening *o)
 		result = create_device(o, i);
 	if (result == 0)
 		result = rte_eth_dev_info_get(o->port->device_ids[0], &o->info);
-	if (result == 0 && o->info.driver_name)
-		snprintf(o->port->driver, sizeof(o->port->driver), "%s", o->info.driver_name);
 	if (result < 0 || o->port->kind == PORT_MEMIF || o->port->kind == PORT_PCI)
 		return result;
 	return find_interface(o);
@@ -207,6 +205,8 @@ static int open_devices(struct port_opening *o)
 		{ "reserve packet buffers", port_setup_pool },
 		{ "set up the device's queues", port_setup_queues },
 		{ "start the device", port_setup_start },
+		{ "read the device's address", port_setup_adopt },
+		{ "set the device's address", port_setup_mac },
 		{ "set the interface's address", set_host_address },
 		{ "set the device's flow rules", port_setup_steering },
 	};

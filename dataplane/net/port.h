@@ -50,8 +50,8 @@ struct port_place {
 
 struct port_opening;
 
-/* An open port. All fields but 'guards', 'sockets' and those marked as atomic are constant while it is open; port_restart() may lower the
- * number of queues.
+/* An open port. All fields but 'guards', 'sockets' and those marked as atomic are constant while it is open, with one addition:
+ * port_restart() rewrites 'places', the devices, 'log' and 'opening'. Other threads read 'places' only for an open queue, and the rest never.
  *
  * socket and af_packet ports have no DPDK device. Any other is one device, but for memif, where each queue is a device (an interface id on the same socket) with a link of
  * its own: the two sides may have different numbers of queues, and the driver must not be asked for a queue of a device
@@ -62,7 +62,7 @@ struct port_opening;
  */
 struct port {
 	struct port_place places[WORKER_COUNT_MAX]; /* of each queue */
-	uint16_t queues;                            /* receive = transmit queues granted */
+	uint16_t queues; /* granted each way. Naturally atomic: see port_queues() */
 	uint16_t
 		transmit_queues; /* that work: the first so many; naturally atomic, the control thread lowers it */
 	uint16_t
@@ -113,6 +113,12 @@ int port_open(struct port **port, const struct port_options *options,
 
 /* Stops and removes the device; frees the buffers, which nobody may hold any more. Accepts NULL. */
 void port_close(struct port *port);
+
+/* A restart may change the number of queues. So the threads that do not restart the port read it with this function. */
+static inline uint16_t port_queues(const struct port *port)
+{
+	return __atomic_load_n(&port->queues, __ATOMIC_RELAXED);
+}
 
 /* Queues whose link is up: all or none, but for memif. */
 uint16_t port_links_up(const struct port *port);

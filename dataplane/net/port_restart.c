@@ -101,8 +101,8 @@ static int stop_device(struct port_opening *o)
 int port_restart(struct port *port, char *error, size_t error_size)
 {
 	static int (*const steps[])(struct port_opening *) = {
-		pause_workers,     stop_device,      port_setup_configure,
-		port_setup_queues, port_setup_start, port_setup_steering,
+		pause_workers,     stop_device,      port_setup_check_adopted, port_setup_configure,
+		port_setup_queues, port_setup_start, port_setup_mac,           port_setup_steering,
 	};
 	const struct failure failure = { error, error_size };
 	int result = 0;

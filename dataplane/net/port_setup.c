@@ -113,7 +113,7 @@ static void lay_out_queues(struct port_opening *o, uint16_t queues)
 {
 	struct port *port = o->port;
 
-	port->queues = queues;
+	__atomic_store_n(&port->queues, queues, __ATOMIC_RELAXED);
 	o->queues_per_device = o->device.is_per_queue ? 1 : queues;
 	for (uint16_t q = 0; q < queues; q++)
 		port->places[q] = (struct port_place){
@@ -149,7 +149,6 @@ int port_setup_configure(struct port_opening *o)
 {
 	struct port *port = o->port;
 	uint16_t queues = queues_to_ask_for(o);
-	struct rte_eth_conf conf;
 	int result;
 
 	lay_out_queues(o, queues);
@@ -160,9 +159,6 @@ int port_setup_configure(struct port_opening *o)
 	}
 	if (result < 0)
 		return port_setup_failed(o, result, "configure");
-	conf = device_conf(o);
-	port->rx_checks_checksums = (conf.rxmode.offloads & RTE_ETH_RX_OFFLOAD_UDP_CKSUM) != 0;
-	port->tx_fills_checksums = (conf.txmode.offloads & RTE_ETH_TX_OFFLOAD_UDP_CKSUM) != 0;
 	o->rings = port_plan_rings(&o->info, ring_size_wanted(&o->options));
 	return 0;
 }
@@ -286,24 +282,53 @@ void port_setup_choose_mac(const struct port_opening *o, const struct rte_ether_
 		       sizeof(port->mac));
 }
 
-/* Lets frames to the port's address in. Devices of the kernel's interfaces that cannot do that filter nothing. */
-static int set_mac(struct port_opening *o)
+static bool fills_checksums(const struct port_opening *o)
+{
+	return (device_conf(o).txmode.offloads & RTE_ETH_TX_OFFLOAD_UDP_CKSUM) != 0;
+}
+
+int port_setup_adopt(struct port_opening *o)
 {
 	struct port *port = o->port;
+	struct rte_ether_addr own;
+
+	if (o->info.driver_name)
+		snprintf(port->driver, sizeof(port->driver), "%s", o->info.driver_name);
+	port->rx_checks_checksums =
+		(device_conf(o).rxmode.offloads & RTE_ETH_RX_OFFLOAD_UDP_CKSUM) != 0;
+	port->tx_fills_checksums = fills_checksums(o);
+	rte_eth_macaddr_get(port->device_ids[0], &own);
+	port_setup_choose_mac(o, &own);
+	return 0;
+}
+
+/* A card that no longer checks checksums is harmless, because workers check each frame that the card has not marked as good. */
+int port_setup_check_adopted(struct port_opening *o)
+{
+	if (!o->port->tx_fills_checksums || fills_checksums(o))
+		return 0;
+	return failure_set(o->failure, -ENOTSUP, "%s no longer fills in checksums: restart the node",
+			   o->port->device);
+}
+
+/* Devices of the kernel's interfaces that cannot take another address filter nothing. */
+int port_setup_mac(struct port_opening *o)
+{
+	const struct port *port = o->port;
+	const bool is_configured = memcmp(port->mac, o->options.mac, sizeof(port->mac)) == 0;
 	uint16_t id = port->device_ids[0];
 	struct rte_ether_addr own, mac;
 
 	rte_eth_macaddr_get(id, &own);
-	port_setup_choose_mac(o, &own);
 	memcpy(&mac, port->mac, sizeof(mac));
 	if (rte_is_same_ether_addr(&mac, &own) ||
 	    (port->kind == PORT_PCI && rte_eth_dev_default_mac_addr_set(id, &mac) == 0) ||
 	    rte_eth_promiscuous_enable(id) == 0 || port->kind != PORT_PCI)
 		return 0;
 	return failure_set(o->failure, -ENOTSUP,
-			   "%s takes no address but its own (" RTE_ETHER_ADDR_PRT_FMT
-			   "): leave data.mac out",
-			   port->device, RTE_ETHER_ADDR_BYTES(&own));
+			   "%s takes no address but its own (" RTE_ETHER_ADDR_PRT_FMT "): %s",
+			   port->device, RTE_ETHER_ADDR_BYTES(&own),
+			   is_configured ? "leave data.mac out" : "restart the node");
 }
 
 static int start_device(struct port_opening *o, uint16_t id)
@@ -329,15 +354,15 @@ int port_setup_start(struct port_opening *o)
 
 	for (uint16_t i = 0; i < port->device_count && result == 0; i++)
 		result = start_device(o, port->device_ids[i]);
-	return result < 0 ? result : set_mac(o);
+	return result;
 }
 
 int port_setup_steering(struct port_opening *o)
 {
 	struct port *port = o->port;
+	bool steers = port->kind == PORT_PCI && port->queues > 1 && o->needs.udp_port_base != 0 &&
+		      port_steer(port, o->options.ipv4, o->needs.udp_port_base);
 
-	port->steers_by_flow_rule = port->kind == PORT_PCI && port->queues > 1 &&
-				    o->needs.udp_port_base != 0 &&
-				    port_steer(port, o->options.ipv4, o->needs.udp_port_base);
+	__atomic_store_n(&port->steers_by_flow_rule, steers, __ATOMIC_RELAXED);
 	return 0;
 }

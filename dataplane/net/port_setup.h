@@ -25,4 +25,13 @@ int port_setup_failed(const struct port_opening *o, int result, const char *what
 /* Says so when a driver is missing; otherwise returns 0. */
 int port_setup_check_drivers(const struct port_opening *o);
 
+/* Takes the port's MAC address, driver and checksum offloads from the device. Other threads rely on them, so only the opening has this step. */
+int port_setup_adopt(struct port_opening *o);
+
+/* A restart has this step in its place. It fails if the card cannot do what the workers rely on. */
+int port_setup_check_adopted(struct port_opening *o);
+
+/* Makes a started device accept frames for the port's MAC address. */
+int port_setup_mac(struct port_opening *o);
+
 #endif

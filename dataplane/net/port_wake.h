@@ -25,7 +25,7 @@ void port_wake_find(struct port *port);
  */
 static inline int port_wake_fd(const struct port *port, uint32_t queue)
 {
-	return port->wakes && queue < port->queues ? port->wake_fds[queue] : -1;
+	return port->wakes && queue < port_queues(port) ? port->wake_fds[queue] : -1;
 }
 
 /* Whether port_receive() has frames that the descriptor does not tell of (the queue's receiver). */

@@ -170,7 +170,7 @@ static inline uint8_t replication_queue(const struct core *core)
 {
 	const struct port *port = core->shared->port;
 
-	return port && core->index < port->queues ? (uint8_t)core->index : 0;
+	return port && core->index < port_queues(port) ? (uint8_t)core->index : 0;
 }
 
 #endif

@@ -192,7 +192,7 @@ static uint32_t receive(struct core *core)
 	struct rte_mbuf *mbufs[PORT_BURST_MAX];
 	uint32_t count;
 
-	if (core->index >= port->queues || unlikely(core->command_seen != CORE_RUN))
+	if (core->index >= port_queues(port) || unlikely(core->command_seen != CORE_RUN))
 		return 0;
 	count = port_receive(port, (uint16_t)core->index, mbufs, PORT_BURST_MAX);
 	if (count < PORT_BURST_MAX)

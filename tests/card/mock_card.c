@@ -37,6 +37,8 @@ enum quirk {
 	HANGS_IN_RESET,
 	FAULT,
 	REMOVED,
+	OTHER_MAC,
+	CHECKSUMS,
 	KERNEL_MTU
 };
 
@@ -53,6 +55,8 @@ static const char *const quirk_names[] = {
 	[HANGS_IN_RESET] = "hangs_in_reset", /* iavf can take 40 s for a reset. */
 	[FAULT] = "fault",                   /* ENA's timer asks for a reset, which ends this. */
 	[REMOVED] = "removed",               /* A host takes a virtual function away. */
+	[OTHER_MAC] = "other_mac",           /* It may come back with another address, ... */
+	[CHECKSUMS] = "checksums",           /* ... or without its offer to fill checksums. */
 	[KERNEL_MTU] = "kernel_mtu",         /* mlx5 has the MTU of the kernel's interface. */
 };
 
@@ -60,6 +64,7 @@ static struct {
 	int folder;
 	uint16_t id;
 	uint16_t queues;
+	struct rte_ether_addr mac; /* the card drops frames for other stations */
 	int sockets[QUEUES_MAX]; /* each gets all frames, and its queue picks its own */
 	uint16_t rule_ports[QUEUES_MAX];
 	uint64_t sent[QUEUES_MAX];
@@ -123,10 +128,12 @@ static void look_for_fault(struct rte_timer *timer __rte_unused, void *context _
 static void look_for_removal(void *context)
 {
 	card.is_removed = has(REMOVED);
-	if (!card.is_removed)
+	if (!card.is_removed) {
 		rte_eal_alarm_set(POLL_US, look_for_removal, context);
-	else if (card.tells_removal)
+	} else if (card.tells_removal) {
 		tell(RTE_ETH_EVENT_INTR_RMV);
+		leave_note("told_removal");
+	}
 }
 
 /* ---- frames ---- */
@@ -140,6 +147,12 @@ static uint16_t queue_of(const uint8_t *frame)
 			return queue;
 	}
 	return card.has_hash ? wire_get_u16(frame + PACKET_AT_UDP_SOURCE) % card.queues : 0;
+}
+
+static bool accepts(const uint8_t *frame)
+{
+	return !card.is_faulty && !card.is_removed &&
+	       ((frame[0] & 1) || memcmp(frame, &card.mac, sizeof(card.mac)) == 0);
 }
 
 /* The null driver has filled 'mbufs' with empty buffers. */
@@ -157,7 +170,7 @@ static uint16_t receive(uint16_t id __rte_unused, uint16_t queue, struct rte_mbu
 		if (size < 0)
 			break;
 		mbuf->pkt_len = mbuf->data_len = (uint16_t)size;
-		if (!card.is_faulty && !card.is_removed && queue_of(frame) == queue)
+		if (accepts(frame) && queue_of(frame) == queue)
 			received++;
 	}
 	rte_pktmbuf_free_bulk(mbufs + received, count - received);
@@ -217,6 +230,7 @@ int rte_eal_hotplug_add(const char *bus __rte_unused, const char *name __rte_unu
 {
 	if (has(REMOVED))
 		return -ENODEV;
+	card.mac = (struct rte_ether_addr){ { 2, 0, 0, 0, has(OTHER_MAC), 2 } };
 	look_for_removal(NULL);
 	memset(card.listeners, 0, sizeof(card.listeners));
 	return REAL(rte_eal_hotplug_add)("vdev", "net_null0", "");
@@ -235,6 +249,8 @@ int rte_eth_dev_info_get(uint16_t id, struct rte_eth_dev_info *info)
 	info->driver_name = "net_mock";
 	info->dev_flags = &flags;
 	info->if_index = has(KERNEL_MTU) ? if_nametoindex("card") : 0;
+	if (has(CHECKSUMS))
+		info->tx_offload_capa |= RTE_ETH_TX_OFFLOAD_IPV4_CKSUM | RTE_ETH_TX_OFFLOAD_UDP_CKSUM;
 	if (has(NO_HASH))
 		info->flow_type_rss_offloads = 0;
 	return result;
@@ -242,7 +258,14 @@ int rte_eth_dev_info_get(uint16_t id, struct rte_eth_dev_info *info)
 
 int rte_eth_macaddr_get(uint16_t id __rte_unused, struct rte_ether_addr *mac)
 {
-	return rte_ether_unformat_addr("02:00:00:00:00:02", mac);
+	*mac = card.mac;
+	return 0;
+}
+
+int rte_eth_dev_default_mac_addr_set(uint16_t id __rte_unused, struct rte_ether_addr *mac)
+{
+	card.mac = *mac;
+	return 0;
 }
 
 int rte_eth_dev_configure(uint16_t id, uint16_t queues, uint16_t transmit_queues,
@@ -258,6 +281,7 @@ int rte_eth_dev_configure(uint16_t id, uint16_t queues, uint16_t transmit_queues
 	card.is_mute = has(MUTE_QUEUES);
 	card.tells_removal = conf.intr_conf.rmv;
 	conf.intr_conf.rmv = 0;
+	conf.txmode.offloads = 0;
 	rte_flow_flush(id, NULL);
 	return REAL(rte_eth_dev_configure)(id, queues, transmit_queues, &conf);
 }

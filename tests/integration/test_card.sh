@@ -107,14 +107,30 @@ test_a_card_is_removed_and_comes_back() {
 	card_create
 	card_start 2
 	ctl a --server $NODE_ADDRESS set key kept >/dev/null
-	quirks_on removed
+	quirks_on removed other_mac
 	wait_until 10 logged a 'cannot be set up again yet'
 	port_has link_up false || fail "a missing card has a link"
 	quirks_off removed
 	wait_until 10 port_has link_up true
 	expect_equal "value" "$(ctl a --server $NODE_ADDRESS get key)" kept
+	port_has mac 02:00:00:00:00:02 || fail "the node has changed its address"
 	quirks_on removed
 	wait_until 10 port_has link_up false
+	card_stop
+}
+
+test_a_card_that_comes_back_without_checksums_is_refused() {
+	card_create
+	quirks_on checksums
+	card_start 1
+	logged a fills_checksums=yes || fail "the card fills no checksums"
+	quirks_on hangs_in_count
+	wait_until 10 test -e "$MOCK_CARD/hanging"
+	quirks_on removed
+	wait_until 10 test -e "$MOCK_CARD/told_removal"
+	quirks_off checksums removed hangs_in_count
+	wait_until 10 logged a 'no longer fills in checksums: restart the node'
+	port_has link_up false || fail "the card is in use"
 	card_stop
 }
 
