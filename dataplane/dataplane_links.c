@@ -102,15 +102,17 @@ static void learn_hops_from_kernel(struct dataplane *dp, uint64_t now_ms)
 {
 	const struct route_table *route = dp->shared->route;
 	struct neighbor *neighbors[PORT_HOPS_MAX];
+	struct dataplane_link link;
 	uint32_t count = 0;
 
+	port_link_read(dp->port, &link);
 	for (uint16_t i = 0; i < route->node_count && count < PORT_HOPS_MAX; i++) {
 		dp->hop_next = (uint16_t)((dp->hop_next + 1u) % route->node_count);
 		if (route->peers[dp->hop_next].neighbor)
 			neighbors[count++] = route->peers[dp->hop_next].neighbor;
 	}
-	port_hops_learn(dp->port->interface, dp->shared->local.ipv4, neighbors, count,
-			dp->shared->clock_epoch_ns / 1000000u + now_ms);
+	port_hops_learn(link.has_lost_bypass ? 0 : dp->port->interface, dp->shared->local.ipv4,
+			neighbors, count, dp->shared->clock_epoch_ns / 1000000u + now_ms);
 }
 
 void dataplane_ping_peers(struct dataplane *dp, uint64_t now_ms)

@@ -167,7 +167,8 @@ static void write_link(const struct dataplane_link *link, struct metrics_text *t
 	static const char *const names[] = { [PORT_LINK_UP] = "up",
 					     [PORT_LINK_LOST] = "no_link",
 					     [PORT_LINK_DOWN] = "down",
-					     [PORT_LINK_GONE] = "removed" };
+					     [PORT_LINK_GONE] = "removed",
+					     [PORT_LINK_NO_ADDRESS] = "no_address" };
 
 	metrics_begin(text, "godwit_port_link", "gauge",
 		      "How the port is connected: 1 for the state that it is in.");

@@ -43,7 +43,12 @@ static const char *describe(const struct port_watch *watch, enum port_link state
 	case PORT_LINK_DOWN:
 		return "the interface is down, so no client reaches this node: run 'ip link set "
 		       "DEVICE up'";
+	case PORT_LINK_NO_ADDRESS:
+		return "this host no longer has the node's address, so clients do not reach this "
+		       "node: add the address again, or restart this node with the new one";
 	case PORT_LINK_GONE:
+		if (watch->kind == PORT_SOCKET)
+			return "the interface was removed: create it again, with the node's address";
 		return watch->kind == PORT_TAP
 			       ? "the interface was removed: restart this node, which creates it"
 			       : "the interface was removed: create it again, then restart this "
@@ -74,6 +79,19 @@ static void judge_link(struct port_watch *watch, const struct dataplane_link *li
 	else
 		log_warning(watch->log, "port", describe(watch, link->state), "device=%s",
 			    link->device);
+}
+
+static void judge_bypass(struct port_watch *watch, const struct dataplane_link *link)
+{
+	if (link->state != PORT_LINK_UP || watch->told != PORT_LINK_UP)
+		return;
+	if (link->has_lost_bypass && !watch->told_lost_bypass)
+		log_warning(watch->log, "port",
+			    "the node's address has another interface or MAC address than at the "
+			    "start, so its datagrams go through the kernel: restart this node to "
+			    "use XDP again",
+			    "device=%s", link->device);
+	watch->told_lost_bypass = link->has_lost_bypass;
 }
 
 static void judge_mtu(struct port_watch *watch, const struct dataplane_link *link)
@@ -146,6 +164,7 @@ enum dataplane_arp port_watch_look(struct port_watch *watch, const struct datapl
 	bool is_up = link->state == PORT_LINK_UP;
 
 	judge_link(watch, link);
+	judge_bypass(watch, link);
 	judge_mtu(watch, link);
 	judge_room(watch, link);
 	judge_rival(watch, link, now_ms);

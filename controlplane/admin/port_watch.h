@@ -41,6 +41,7 @@ struct port_watch {
 	bool was_up;         /* ... and at any */
 	bool is_small;       /* the interface takes less than at the start */
 	bool told_room;
+	bool told_lost_bypass;
 	uint32_t said; /* ARP packets since the link came up, the last one before 'say_ms' */
 	uint64_t say_ms;
 	uint64_t

@@ -17,6 +17,7 @@
 #include "dataplane/net/port_kernel.h"
 #include "dataplane/net/port_link.h"
 #include "dataplane/net/port_restart.h"
+#include "dataplane/net/port_route.h"
 #include "dataplane/net/port_setup.h"
 #include "dataplane/net/port_wake.h"
 #include "dataplane/net/xdp_socket.h"
@@ -323,6 +324,8 @@ static int choose_mtu_of_host(struct port_opening *o)
 	port->queues = o->needs.queues;
 	port->transmit_queues = port->queues;
 	port->interface = port_kernel_interface_of(o->options.ipv4);
+	if (port_route_interface_of(o->options.ipv4) == (int)port->interface)
+		port->host_ipv4 = o->options.ipv4;
 	port_kernel_find(port->kernel_socket, port->interface, &interface);
 	memcpy(port->device, interface.name, sizeof(interface.name));
 	mtu = o->options.mtu ? o->options.mtu : interface.mtu;

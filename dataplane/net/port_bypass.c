@@ -261,6 +261,11 @@ int port_bypass_wake_fd(const struct port_bypass *bypass, uint16_t worker)
 	return bypass->workers[worker].epoll_fd;
 }
 
+bool port_bypass_is_bound(const struct port_bypass *bypass)
+{
+	return xdp_socket_is_bound(bypass->sockets[0]);
+}
+
 uint64_t port_bypass_missed(const struct port_bypass *bypass)
 {
 	uint64_t missed = 0;

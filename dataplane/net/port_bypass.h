@@ -48,6 +48,9 @@ bool port_bypass_has_unsent(const struct port_bypass *bypass, uint16_t worker);
 /* The descriptor is readable while any socket of the worker has frames. */
 int port_bypass_wake_fd(const struct port_bypass *bypass, uint16_t worker);
 
+/* Works like xdp_socket_is_bound(). */
+bool port_bypass_is_bound(const struct port_bypass *bypass);
+
 /* Returns how many frames the AF_XDP sockets had no room for. Accepts NULL. */
 uint64_t port_bypass_missed(const struct port_bypass *bypass);
 

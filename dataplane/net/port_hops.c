@@ -17,12 +17,12 @@ struct hop {
 	struct ether_addr mac;
 };
 
-static uint32_t next_hop_to(uint32_t ipv4, uint32_t source_ipv4, const char *device)
+static uint32_t next_hop_to(uint32_t ipv4, uint32_t source_ipv4, uint32_t interface)
 {
 	struct port_route route;
 
-	if (!port_route_find_from(source_ipv4, ipv4, &route) || route.is_local ||
-	    strcmp(route.interface, device) != 0)
+	if (interface == 0 || !port_route_find_from(source_ipv4, ipv4, &route) || route.is_local ||
+	    route.index != interface)
 		return 0;
 	return route.gateway ? route.gateway : ipv4;
 }
@@ -67,13 +67,14 @@ void port_hops_learn(uint32_t interface, uint32_t source_ipv4, struct neighbor *
 	char device[IF_NAMESIZE];
 
 	assert(count <= PORT_HOPS_MAX);
-	if (count == 0 || !if_indextoname(interface, device))
+	if (count == 0)
 		return;
 	for (uint32_t i = 0; i < count; i++) {
-		hops[i].ipv4 = next_hop_to(neighbors[i]->ipv4, source_ipv4, device);
+		hops[i].ipv4 = next_hop_to(neighbors[i]->ipv4, source_ipv4, interface);
 		memcpy(&hops[i].mac, port_datagram_kernel_mac, sizeof(hops[i].mac));
 	}
-	resolve(hops, count, device);
+	if (if_indextoname(interface, device))
+		resolve(hops, count, device);
 	for (uint32_t i = 0; i < count; i++)
 		neighbor_learn(neighbors[i], hops[i].mac.ether_addr_octet, now_ms);
 }

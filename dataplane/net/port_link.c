@@ -4,9 +4,11 @@
 
 #include <poll.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "dataplane/net/port.h"
 #include "dataplane/net/port_kernel.h"
+#include "dataplane/net/port_route.h"
 
 /* A tap goes on in another network namespace, where its number means nothing. Its file can be written to while it is up. */
 static enum port_link link_of_tap_file(const struct port *port)
@@ -19,20 +21,60 @@ static enum port_link link_of_tap_file(const struct port *port)
 	return tap.revents & POLLOUT ? PORT_LINK_UP : PORT_LINK_DOWN;
 }
 
-static enum port_link link_of_interface(const struct port *port, struct dataplane_link *link)
+/* An interface that was in another network namespace keeps its number, but not the sockets that were bound to it. */
+static bool has_lost_sockets(const struct port *port, uint32_t index)
+{
+	if (port->bypass)
+		return index == port->interface && !port_bypass_is_bound(port->bypass);
+	return port->kind == PORT_AF_PACKET && !port_socket_is_bound(&port->sockets[0], index);
+}
+
+static enum port_link link_of_interface(const struct port *port, uint32_t index,
+					struct dataplane_link *link)
 {
 	struct port_kernel_interface interface;
 
-	if (!port_kernel_find(port->kernel_socket, port->interface, &interface))
+	if (!port_kernel_find(port->kernel_socket, index, &interface))
 		return port->kind == PORT_TAP ? link_of_tap_file(port) : PORT_LINK_GONE;
-	if (port->kind == PORT_AF_PACKET &&
-	    !port_socket_is_bound(&port->sockets[0], port->interface))
+	if (has_lost_sockets(port, index))
 		return PORT_LINK_GONE;
 	snprintf(link->device, sizeof(link->device), "%s", interface.name);
 	link->mtu = interface.mtu;
 	if (!interface.is_up)
 		return PORT_LINK_DOWN;
 	return interface.has_carrier ? PORT_LINK_UP : PORT_LINK_LOST;
+}
+
+/* Returns the number of the port's first interface, or of one that was created under its name after it was removed. */
+static uint32_t interface_by_name(const struct port *port)
+{
+	struct port_kernel_interface interface;
+	int index;
+
+	if (port_kernel_find(port->kernel_socket, port->interface, &interface))
+		return port->interface;
+	index = port_kernel_index(port->device);
+	return index > 0 ? (uint32_t)index : port->interface;
+}
+
+static bool has_other_mac(const struct port *port, const char *device)
+{
+	uint8_t mac[sizeof(port->mac)];
+
+	return port_kernel_mac(device, mac) == 0 && memcmp(mac, port->mac, sizeof(mac)) != 0;
+}
+
+/* UDP sockets are bound to an address, so they work on whichever interface has it now. */
+static enum port_link link_of_address(const struct port *port, struct dataplane_link *link)
+{
+	const int holder = port->host_ipv4 ? port_route_interface_of(port->host_ipv4) : -1;
+	const uint32_t index = holder > 0 ? (uint32_t)holder : interface_by_name(port);
+	const enum port_link state = link_of_interface(port, index, link);
+
+	link->has_lost_bypass =
+		port->bypass && (index != port->interface || has_other_mac(port, link->device));
+	/* With net.ipv4.ip_nonlocal_bind, a port may have opened without any interface. */
+	return holder == 0 && (state == PORT_LINK_UP || index == 0) ? PORT_LINK_NO_ADDRESS : state;
 }
 
 static enum port_link link_of_device(const struct port *port)
@@ -58,5 +100,10 @@ void port_link_describe(const struct port *port, struct dataplane_link *link)
 void port_link_read(const struct port *port, struct dataplane_link *link)
 {
 	port_link_describe(port, link);
-	link->state = port->interface ? link_of_interface(port, link) : link_of_device(port);
+	if (port->datagrams)
+		link->state = link_of_address(port, link);
+	else if (port->interface)
+		link->state = link_of_interface(port, port->interface, link);
+	else
+		link->state = link_of_device(port);
 }

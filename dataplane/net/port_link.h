@@ -14,6 +14,7 @@ enum port_link {
 	PORT_LINK_LOST, /* no carrier, or nobody at the other end of a memif */
 	PORT_LINK_DOWN, /* the interface was set down */
 	PORT_LINK_GONE, /* the interface is no more */
+	PORT_LINK_NO_ADDRESS, /* the host no longer has the address that the port shares with it */
 };
 
 /* Bytes that the kernel may hold for a queue of a port of UDP sockets; 0 for other ports. */
@@ -28,6 +29,7 @@ struct dataplane_link {
 	uint32_t mtu;                     /* that it takes now ... */
 	uint32_t mtu_used;                /* ... and that the node goes by */
 	struct port_room room;
+	bool has_lost_bypass; /* the address has moved to another interface or MAC address, so XDP does not see its datagrams */
 	/* Another station that said it has the node's address, and when it last did; 0 = none did. */
 	uint8_t rival_mac[6];
 	uint64_t rival_heard_ms;

@@ -3,6 +3,7 @@
 #include "dataplane/net/port_route.h"
 
 #include <arpa/inet.h>
+#include <errno.h>
 #include <linux/rtnetlink.h>
 #include <stdio.h>
 #include <string.h>
@@ -36,35 +37,36 @@ static void read_attributes(const struct nlmsghdr *header, struct port_route *ro
 		memcpy(&value, RTA_DATA(a), sizeof(value));
 		if (a->rta_type == RTA_GATEWAY)
 			route->gateway = ntohl(value);
-		else if (!if_indextoname(value, route->interface))
-			route->interface[0] = '\0';
+		else
+			route->index = value;
 	}
 }
 
-static bool ask(int fd, const struct question *question, struct port_route *route)
+/* Returns 0, or -errno. -ENETUNREACH means that the kernel has no route. */
+static int ask(int fd, const struct question *question, struct port_route *route)
 {
 	_Alignas(struct nlmsghdr) char answer[ANSWER_SIZE];
 	const struct nlmsghdr *header = (const void *)answer;
 	const struct rtmsg *message = NLMSG_DATA(header);
+	const struct nlmsgerr *refusal = NLMSG_DATA(header);
 	ssize_t size;
 
 	if (send(fd, question, sizeof(*question), 0) != (ssize_t)sizeof(*question))
-		return false;
+		return -EIO;
 	size = recv(fd, answer, sizeof(answer), 0);
-	if (size < 0 || !NLMSG_OK(header, (size_t)size) || header->nlmsg_type != RTM_NEWROUTE)
-		return false;
+	if (size < 0 || !NLMSG_OK(header, (size_t)size))
+		return -EIO;
+	if (header->nlmsg_type == NLMSG_ERROR && refusal->error < 0)
+		return refusal->error;
+	if (header->nlmsg_type != RTM_NEWROUTE)
+		return -EIO;
 	route->is_local = message->rtm_type == RTN_LOCAL;
 	route->prefix = message->rtm_dst_len;
 	read_attributes(header, route);
-	return route->is_local || message->rtm_type == RTN_UNICAST;
+	return route->is_local || message->rtm_type == RTN_UNICAST ? 0 : -ENETUNREACH;
 }
 
-bool port_route_find(uint32_t ipv4, struct port_route *route)
-{
-	return port_route_find_from(INADDR_ANY, ipv4, route);
-}
-
-bool port_route_find_from(uint32_t source, uint32_t ipv4, struct port_route *route)
+static int look_up(uint32_t source, uint32_t ipv4, struct port_route *route)
 {
 	const struct question question = {
 		.header = { .nlmsg_len = sizeof(question),
@@ -81,14 +83,38 @@ bool port_route_find_from(uint32_t source, uint32_t ipv4, struct port_route *rou
 		.source = htonl(source),
 	};
 	int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
-	bool is_found;
+	int result;
 
 	*route = (struct port_route){ 0 };
 	if (fd < 0)
-		return false;
-	is_found = ask(fd, &question, route);
+		return -errno;
+	result = ask(fd, &question, route);
 	close(fd);
-	return is_found;
+	return result;
+}
+
+bool port_route_find(uint32_t ipv4, struct port_route *route)
+{
+	return port_route_find_from(INADDR_ANY, ipv4, route);
+}
+
+bool port_route_find_from(uint32_t source, uint32_t ipv4, struct port_route *route)
+{
+	if (look_up(source, ipv4, route) < 0)
+		return false;
+	if (!if_indextoname(route->index, route->interface))
+		route->interface[0] = '\0';
+	return true;
+}
+
+int port_route_interface_of(uint32_t ipv4)
+{
+	struct port_route route;
+	int result = look_up(INADDR_ANY, ipv4, &route);
+
+	if (result == 0)
+		return route.is_local ? (int)route.index : 0;
+	return result == -ENETUNREACH || result == -EHOSTUNREACH ? 0 : -1;
 }
 
 bool port_route_find_default(struct port_route *route)

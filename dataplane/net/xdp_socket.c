@@ -193,6 +193,14 @@ bool xdp_socket_has_unsent(const struct xdp_socket *s)
 	return s->unsent > 0;
 }
 
+/* This call takes no frame from an AF_XDP socket. */
+bool xdp_socket_is_bound(const struct xdp_socket *s)
+{
+	char nothing;
+
+	return recv(xdp_socket_fd(s), &nothing, 0, MSG_DONTWAIT) >= 0 || errno != ENXIO;
+}
+
 uint64_t xdp_socket_missed(const struct xdp_socket *s)
 {
 	struct xdp_statistics counts = { 0 };

@@ -13,7 +13,7 @@
 /* The kernel copies frames to and from the socket's memory. The card never receives into it, so a node that stalls takes no buffers
  * from the host's own traffic.
  *
- * Thread safety: one thread receives and transmits. Any thread may call xdp_socket_missed().
+ * Thread safety: one thread receives and transmits. Any thread may call xdp_socket_is_bound() and xdp_socket_missed().
  */
 struct xdp_socket;
 
@@ -52,6 +52,9 @@ void xdp_socket_flush(struct xdp_socket *socket);
 
 /* Tells whether frames wait for the next xdp_socket_flush(). */
 bool xdp_socket_has_unsent(const struct xdp_socket *socket);
+
+/* Returns false once the interface was removed, or has left the network namespace. */
+bool xdp_socket_is_bound(const struct xdp_socket *socket);
 
 /* Returns how many frames the kernel has dropped because the ring was full or they were too large. */
 uint64_t xdp_socket_missed(const struct xdp_socket *socket);

@@ -23,12 +23,16 @@ hosts_create() {
 		echo $((++number)) >"$WORK/$host.number"
 		net_create "$host"
 		link_create "$host" eth0 hub "to-$host" "$1"
-		# A veth leaves checksums unfinished, and a real wire does not.
-		in_net hub ethtool -K "to-$host" tx off >/dev/null
-		in_net hub ip route add "10.77.0.$number" dev "to-$host"
-		in_net "$host" ip address add "10.77.0.$number/32" dev eth0
-		in_net "$host" ip route add default via 10.77.0.254 dev eth0 onlink
+		host_address "$host"
 	done
+}
+
+host_address() {
+	# A veth leaves checksums unfinished, and a real wire does not.
+	in_net hub ethtool -K "to-$1" tx off >/dev/null
+	in_net hub ip route add "$(data_address "$1")" dev "to-$1"
+	in_net "$1" ip address add "$(data_address "$1")/32" dev eth0
+	in_net "$1" ip route add default via 10.77.0.254 dev eth0 onlink
 }
 
 xdp_start() {
@@ -139,6 +143,51 @@ test_a_worker_does_not_rest_on_unsent_frames() {
 	node_signal a CONT
 	wait_until 10 has_driver_counter a node_xdp_sent
 	wait_until 20 has_counter a sleeps $(($(counter a sleeps) + 1500))
+	node_stop a
+}
+
+# expect_link up|down LINE: the status of node a has that link, and its last line about the port begins so.
+expect_link() {
+	wait_until 10 last_port_line_is "$2"
+	expect_match "status" "$(ctl a status)" "link $1"
+}
+
+last_port_line_is() {
+	grep ' port: ' "$(node_log a)" | grep -v 'socket buffers' | tail -n 1 | grep -q " port: $1"
+}
+
+# lose_address_and_interface LINE_AFTER_REMOVAL LINE_IN_THE_END
+lose_address_and_interface() {
+	in_net a ip address add 10.77.0.9/32 dev eth0
+	in_net a ip address delete 10.77.0.1/32 dev eth0
+	expect_link down "this host no longer has the node's address"
+	in_net a ip address add 10.77.0.1/32 dev eth0
+	expect_link up "the link is back"
+	in_net a ip link delete eth0
+	expect_link down "the interface was removed: $1"
+	link_create a eth0 hub to-a 1
+	expect_link down "this host no longer has the node's address"
+	host_address a
+	expect_link up "$2"
+	wait_until 10 item a set key value >/dev/null
+}
+
+test_changes_of_the_interface_are_told() {
+	hosts_create 1 a
+	xdp_start a --set data.port.kind=socket --set data.address=10.77.0.1/32
+	lose_address_and_interface "create it again, with the node's address" "the link is back"
+	node_stop a
+	xdp_start a
+	lose_address_and_interface "create it again, then restart" "the node's address has another interface"
+	node_stop a
+	xdp_start a
+	in_net a ip link set eth0 address 02:00:00:00:00:09
+	expect_link up "the node's address has another interface or MAC address"
+	net_create empty # The interface keeps its number there.
+	in_net a ip link set eth0 netns "$(net_name empty)"
+	in_net empty ip link set eth0 netns "$(net_name a)" up
+	in_net a ip address add 10.77.0.1/32 dev eth0
+	expect_link down "the interface was removed"
 	node_stop a
 }
 

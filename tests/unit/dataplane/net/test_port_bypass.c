@@ -155,13 +155,18 @@ static void a_full_ring_is_counted(void)
 	close_scene(&scene);
 }
 
-static uint64_t hop_to(uint32_t ipv4)
+static uint64_t hop_by(uint32_t interface, uint32_t ipv4)
 {
 	struct neighbor neighbor = { .ipv4 = ipv4 };
 	struct neighbor *all[] = { &neighbor };
 
-	port_hops_learn(if_nametoindex("node"), NODE, all, 1, 1);
+	port_hops_learn(interface, NODE, all, 1, 1);
 	return neighbor.mac;
+}
+
+static uint64_t hop_to(uint32_t ipv4)
+{
+	return hop_by(if_nametoindex("node"), ipv4);
 }
 
 static void next_hops_are_the_kernels(void)
@@ -180,6 +185,8 @@ static void next_hops_are_the_kernels(void)
 	CU_ASSERT_EQUAL(hop_to(0x0a020009), through_kernel);
 	CU_ASSERT_EQUAL(hop_to(0x0a4d0006), through_kernel);
 	CU_ASSERT_EQUAL(hop_to(NODE), through_kernel);
+	CU_ASSERT_EQUAL(hop_by(0, 0x0a4d0005), through_kernel);
+	CU_ASSERT_EQUAL(hop_by(1000, 0x0a4d0005), through_kernel); /* that interface is gone */
 }
 
 int main(void)
