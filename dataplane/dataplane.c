@@ -341,7 +341,8 @@ static int create_guest_core(const struct building *b, uint32_t index)
 	struct worker *guest = &dp->workers[index];
 	const struct core_parts parts = { .shared = dp->shared, .index = index };
 
-	snprintf(guest->name, sizeof(guest->name), "memcached %u", index - dp->options.worker_count);
+	snprintf(guest->name, sizeof(guest->name), "memcached %u",
+		 index - dp->options.worker_count);
 	guest->readers = dp->readers;
 	return core_create(&guest->core, &parts) < 0 ? no_memory(b, "a thread for clients") : 0;
 }
@@ -714,7 +715,8 @@ void dataplane_port_status(const struct dataplane *dp, struct dataplane_port_sta
 		.mtu = (uint16_t)RTE_MIN((uint32_t)port->mtu, link.mtu),
 		.queues = port_queues(port),
 		.link_up = link.state == PORT_LINK_UP,
-		.steers_by_flow_rule = __atomic_load_n(&port->steers_by_flow_rule, __ATOMIC_RELAXED),
+		.steers_by_flow_rule =
+			__atomic_load_n(&port->steers_by_flow_rule, __ATOMIC_RELAXED),
 		.steering = (enum dataplane_steering)dp->steering,
 		.fails_to_wake = port_wake_is_possible(port->kind) && !port->wakes,
 		.rx_missed = thread ? port_thread_reading(thread).missed : port_rx_missed(port),

@@ -72,7 +72,7 @@ struct index {
 	/* Housekeeper. */
 	struct generation *unfinished; /* being built */
 	uint32_t build_pause; /* 'last_pause' while that failure counts, else 0; naturally atomic */
-	uint32_t last_pause;  /* calls to skip after the last failure; 0 = a table was built since */
+	uint32_t last_pause; /* calls to skip after the last failure; 0 = a table was built since */
 	uint32_t build_skip;
 	uint32_t tables_made;
 	uint32_t table_count; /* that exist now */
@@ -853,7 +853,8 @@ bool index_housekeeping(struct index *index)
 
 struct index_progress index_progress(const struct index *index)
 {
-	bool has_unused_table = index->unfinished || __atomic_load_n(&index->built, __ATOMIC_RELAXED);
+	bool has_unused_table =
+		index->unfinished || __atomic_load_n(&index->built, __ATOMIC_RELAXED);
 
 	return (struct index_progress){
 		.is_building = index->unfinished != NULL,

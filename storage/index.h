@@ -39,15 +39,16 @@ struct index_options {
 	uint32_t capacity_initial; /* entries; rounded up to what a table can have */
 	uint32_t entries_planned;  /* no larger table is asked for until there are more */
 	struct reclaim *reclaim;   /* the owner's; its free function calls index_reclaimed() */
-	struct item_memory *memory; /* lends index_bytes_max() for each table; NULL = nobody has to */
+	struct item_memory
+		*memory; /* lends index_bytes_max() for each table; NULL = nobody has to */
 };
 
 struct index_stats {
 	uint64_t capacity; /* entries of the current table */
 	uint64_t entries;
-	uint64_t grown;      /* growths completed */
-	uint64_t moved;      /* entries moved by growth */
-	uint64_t collisions; /* writes refused: both halves of the key's digest are taken */
+	uint64_t grown;          /* growths completed */
+	uint64_t moved;          /* entries moved by growth */
+	uint64_t collisions;     /* writes refused: both halves of the key's digest are taken */
 	uint64_t resident_bytes; /* of its tables */
 	bool is_growing;
 	bool is_plain; /* the layout of the current rte_hash is not known: see index_buckets.h */
@@ -167,7 +168,7 @@ bool index_housekeeping(struct index *index);
 struct index_progress {
 	bool is_building;
 	bool has_two_tables; /* from the start of the building until the old table is destroyed */
-	bool is_due;         /* it will use the larger table as soon as that is built, or has begun to */
+	bool is_due; /* it will use the larger table as soon as that is built, or has begun to */
 };
 
 /* The housekeeper calls these two. While an index is held back, index_housekeeping() begins no new table. */

@@ -48,7 +48,8 @@ static const char *describe(const struct port_watch *watch, enum port_link state
 		       "node: add the address again, or restart this node with the new one";
 	case PORT_LINK_GONE:
 		if (watch->kind == PORT_SOCKET)
-			return "the interface was removed: create it again, with the node's address";
+			return "the interface was removed: create it again, with the node's "
+			       "address";
 		return watch->kind == PORT_TAP
 			       ? "the interface was removed: restart this node, which creates it"
 			       : "the interface was removed: create it again, then restart this "

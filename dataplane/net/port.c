@@ -248,10 +248,11 @@ static int set_interface_mtu(struct port_opening *o)
 	if (o->options.mtu != 0 && o->options.mtu != o->device.mtu)
 		result = port_kernel_set_mtu(o->port->device, o->options.mtu);
 	if (result < 0)
-		return failure_set(o->failure, result,
-				   "cannot set the MTU of %s to %u (%s): set it with 'ip link set', "
-				   "or give this process CAP_NET_ADMIN",
-				   o->port->device, o->options.mtu, strerror(-result));
+		return failure_set(
+			o->failure, result,
+			"cannot set the MTU of %s to %u (%s): set it with 'ip link set', "
+			"or give this process CAP_NET_ADMIN",
+			o->port->device, o->options.mtu, strerror(-result));
 	return 0;
 }
 
@@ -261,7 +262,8 @@ static int open_receivers(struct port_opening *o)
 	struct port_packet_options options = {
 		.interface = port->interface,
 		.queues = port->queues,
-		.ring_size = o->options.ring_size ? o->rings.receive : PORT_PACKET_RING_SIZE_DEFAULT,
+		.ring_size =
+			o->options.ring_size ? o->rings.receive : PORT_PACKET_RING_SIZE_DEFAULT,
 		.pool = port->pool,
 	};
 	struct rte_ether_addr own;

@@ -81,8 +81,9 @@ struct port {
 	bool steers_by_flow_rule; /* naturally atomic: false once the card turned out not to */
 	enum port_kind kind;
 	uint32_t interface; /* the kernel's number of it; 0 = there is none (memif, pci) */
-	uint32_t host_ipv4; /* that the port shares with the host, if the kernel's routes show it; else 0 */
-	int kernel_socket;  /* to ask about it */
+	uint32_t
+		host_ipv4; /* that the port shares with the host, if the kernel's routes show it; else 0 */
+	int kernel_socket; /* to ask about it */
 	uint16_t device_count;
 	uint16_t device_ids[WORKER_COUNT_MAX]; /* of DPDK */
 	char device[DATAPLANE_TEXT_SIZE];

@@ -11,9 +11,9 @@ struct port;
 
 enum port_link {
 	PORT_LINK_UP,
-	PORT_LINK_LOST, /* no carrier, or nobody at the other end of a memif */
-	PORT_LINK_DOWN, /* the interface was set down */
-	PORT_LINK_GONE, /* the interface is no more */
+	PORT_LINK_LOST,       /* no carrier, or nobody at the other end of a memif */
+	PORT_LINK_DOWN,       /* the interface was set down */
+	PORT_LINK_GONE,       /* the interface is no more */
 	PORT_LINK_NO_ADDRESS, /* the host no longer has the address that the port shares with it */
 };
 

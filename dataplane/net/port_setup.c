@@ -307,8 +307,8 @@ int port_setup_check_adopted(struct port_opening *o)
 {
 	if (!o->port->tx_fills_checksums || fills_checksums(o))
 		return 0;
-	return failure_set(o->failure, -ENOTSUP, "%s no longer fills in checksums: restart the node",
-			   o->port->device);
+	return failure_set(o->failure, -ENOTSUP,
+			   "%s no longer fills in checksums: restart the node", o->port->device);
 }
 
 /* Devices of the kernel's interfaces that cannot take another address filter nothing. */

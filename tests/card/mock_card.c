@@ -65,7 +65,7 @@ static struct {
 	uint16_t id;
 	uint16_t queues;
 	struct rte_ether_addr mac; /* the card drops frames for other stations */
-	int sockets[QUEUES_MAX]; /* each gets all frames, and its queue picks its own */
+	int sockets[QUEUES_MAX];   /* each gets all frames, and its queue picks its own */
 	uint16_t rule_ports[QUEUES_MAX];
 	uint64_t sent[QUEUES_MAX];
 	bool has_hash;
@@ -250,7 +250,8 @@ int rte_eth_dev_info_get(uint16_t id, struct rte_eth_dev_info *info)
 	info->dev_flags = &flags;
 	info->if_index = has(KERNEL_MTU) ? if_nametoindex("card") : 0;
 	if (has(CHECKSUMS))
-		info->tx_offload_capa |= RTE_ETH_TX_OFFLOAD_IPV4_CKSUM | RTE_ETH_TX_OFFLOAD_UDP_CKSUM;
+		info->tx_offload_capa |=
+			RTE_ETH_TX_OFFLOAD_IPV4_CKSUM | RTE_ETH_TX_OFFLOAD_UDP_CKSUM;
 	if (has(NO_HASH))
 		info->flow_type_rss_offloads = 0;
 	return result;
