@@ -14,16 +14,11 @@
 #include "controlplane/admin/admin_http.h"
 #include "controlplane/admin/admin_routes.h"
 #include "controlplane/admin/cluster_routes.h"
-#include "controlplane/admin/health_watch.h"
 #include "controlplane/admin/inspection.h"
 #include "controlplane/admin/item_routes.h"
 #include "controlplane/admin/migration_routes.h"
 #include "controlplane/admin/node_history.h"
-#include "controlplane/admin/node_watch.h"
-#include "controlplane/admin/port_watch.h"
-#include "controlplane/admin/queue_watch.h"
 #include "controlplane/admin/status_page.h"
-#include "controlplane/cluster/cluster_counters.h"
 #include "controlplane/cluster/cluster_partitions.h"
 #include "controlplane/cluster/seed_lookup.h"
 #include "controlplane/cluster_daemon.h"
@@ -42,11 +37,9 @@
 #include "controlplane/snapshot_daemon.h"
 #include "controlplane/process/start_guard.h"
 #include "controlplane/util/process_usage.h"
+#include "controlplane/watch_daemon.h"
 #include "dataplane/dataplane.h"
-#include "dataplane/dataplane_port.h"
 #include "dataplane/control_client.h"
-#include "dataplane/memcached/memcached_counters.h"
-#include "dataplane/resp/resp_node.h"
 #include "storage/version.h"
 
 #define ERROR_SIZE 512u
@@ -89,12 +82,7 @@ struct daemon {
 	struct snapshot_daemon *snapshots; /* NULL = off */
 	struct balancer *balancer;
 	struct migration_routes steering;
-	struct node_watch *watch;
-	struct health_watch health;
-	struct port_watch port_watch;
-	struct queue_watch queue_watch;
-	struct node_report report; /* of the last look at the load, or at the history */
-	struct node_history history;
+	struct watch_daemon watches;
 	struct inspection inspection;
 	uint64_t library_bytes;
 	struct admin_http *admin;
@@ -383,44 +371,10 @@ static void stop_workers(struct daemon *daemon)
 	dataplane_stop(daemon->dataplane);
 }
 
-static void tell_load(struct daemon *daemon)
-{
-	struct node_report *report = &daemon->report;
-	struct report_totals totals;
-
-	node_watch_report(daemon->watch, report);
-	node_report_totals(report, &totals);
-	cluster_set_load(daemon->cluster,
-			 &(struct node_load){
-				 .items = totals.items,
-				 .item_bytes = totals.item_bytes,
-				 .operations_per_s = (uint64_t)report->operations_per_s,
-			 });
-}
-
-static void look_at_health(struct daemon *daemon)
-{
-	const struct health_source source = {
-		.dataplane = daemon->dataplane,
-		.migrator = migrator_daemon_migrator(daemon->migrations),
-		.cluster = daemon->cluster,
-		.options = daemon->options,
-		.log = daemon->log,
-		.counted_troubles = node_watch_troubles(daemon->watch),
-		.is_stalled = node_watch_is_stalled(daemon->watch),
-		.is_snapshot_failing = snapshot_daemon_is_failing(daemon->snapshots),
-		.lacks_room_for_moves = daemon->steering.rebalancer &&
-					rebalance_driver_lacks_room(daemon->steering.rebalancer),
-		.now_ms = world_now_ms(&daemon->process->world),
-	};
-
-	health_watch_look(&daemon->health, &source);
-}
-
 /* A node whose worker stands still says nothing, and is started anew after the manager's WatchdogSec. */
 static void tell_manager(const struct daemon *daemon)
 {
-	if (!node_watch_is_stalled(daemon->watch))
+	if (!node_watch_is_stalled(daemon->watches.node))
 		service_manager_tell(&daemon->manager, "WATCHDOG=1");
 	if (daemon->is_stopping)
 		service_manager_ask_for_time(&daemon->manager, 2 * STOP_S_MAX);
@@ -429,49 +383,13 @@ static void tell_manager(const struct daemon *daemon)
 static void sample(void *context)
 {
 	struct daemon *daemon = context;
+	struct rebalance_driver *rebalancer = daemon->steering.rebalancer;
 
-	node_watch_sample(daemon->watch);
+	watch_daemon_sample(&daemon->watches,
+			    rebalancer && rebalance_driver_lacks_room(rebalancer));
 	request_log_look(daemon->inspection.log);
 	front_daemon_look(daemon->front);
 	tell_manager(daemon);
-	cluster_set_stalled(daemon->cluster, node_watch_is_stalled(daemon->watch));
-	/* A new load alone is not announced. It is set first, so that it travels with a new room. */
-	tell_load(daemon);
-	look_at_health(daemon);
-}
-
-static void remember(void *context)
-{
-	struct daemon *daemon = context;
-	const struct gossip *gossip = cluster_gossip(daemon->cluster);
-	struct history_reading reading;
-	struct request_times times;
-
-	node_watch_report(daemon->watch, &daemon->report);
-	history_reading_make(&reading, &daemon->report, gossip_membership(gossip),
-			     gossip_map(gossip));
-	dataplane_request_times(daemon->dataplane, &times);
-	request_times_sum(&times, &reading.times);
-	daemon->history.started_unix_ms = daemon->report.started_unix_ms;
-	node_history_add(&daemon->history, &reading);
-}
-
-static void look_at_port(void *context)
-{
-	struct daemon *daemon = context;
-	struct dataplane_link link;
-
-	dataplane_link(daemon->dataplane, &link);
-	dataplane_send_arp(daemon->dataplane, port_watch_look(&daemon->port_watch, &link));
-	queue_watch_look(&daemon->queue_watch, daemon->dataplane, &link);
-}
-
-static void read_dataplane_counters(const void *context, uint64_t *values)
-{
-	struct core_counters sums;
-
-	dataplane_counters(context, &sums);
-	counter_table_read(&core_counter_table, &sums, values);
 }
 
 /* The watch starts before the HTTP server does. */
@@ -484,46 +402,28 @@ static void read_http_counters(const void *context, uint64_t *values)
 
 static int start_watch(struct daemon *daemon, char *error)
 {
-	const struct node_facts facts = { daemon->options, &daemon->process->world, daemon->log,
-					  daemon->plan.idle,
-					  dataplane_has_huge_pages(daemon->dataplane) };
-	const struct node_source source = {
-		dataplane_worker_status,
-		dataplane_port_status,
-		daemon->dataplane,
-		daemon->options->data_workers,
-		{ { &core_counter_table, read_dataplane_counters, daemon->dataplane },
-		  { &cluster_counter_table, cluster_counters, daemon->cluster },
-		  { &migrator_counter_table, migrator_counters,
-		    migrator_daemon_migrator(daemon->migrations) },
-		  { &memcached_counter_table, front_daemon_memcached_counters, daemon->front },
-		  { &resp_counter_table, front_daemon_resp_counters, daemon->front },
-		  { &log_counter_table, log_counters, daemon->process->log_writer },
-		  { &admin_http_counter_table, read_http_counters, daemon } },
-		cluster_is_serving,
-		daemon->cluster,
-		cluster_is_leaving,
+	const struct watch_daemon_options options = {
+		.facts = { daemon->options, &daemon->process->world, daemon->log, daemon->plan.idle,
+			   dataplane_has_huge_pages(daemon->dataplane) },
+		.loop = daemon->loop,
+		.dataplane = daemon->dataplane,
+		.cluster = daemon->cluster,
+		.migrator = migrator_daemon_migrator(daemon->migrations),
+		.front = daemon->front,
+		.snapshots = daemon->snapshots,
+		.log_writer = daemon->process->log_writer,
+		.http_counters = { &admin_http_counter_table, read_http_counters, daemon },
 	};
 
 	snprintf(error, ERROR_SIZE, "out of memory");
-	daemon->watch = node_watch_create(&facts, &source);
-	if (!daemon->watch)
+	if (control_loop_every(daemon->loop, SAMPLE_INTERVAL_MS, sample, daemon) != 0)
 		return -1;
-	port_watch_init(&daemon->port_watch, (enum port_kind)daemon->options->port_kind,
-			daemon->options->port_host_address, daemon->log);
-	daemon->queue_watch = (struct queue_watch){ .log = daemon->log };
-	if (control_loop_every(daemon->loop, SAMPLE_INTERVAL_MS, sample, daemon) != 0 ||
-	    control_loop_every(daemon->loop, NODE_HISTORY_INTERVAL_MS, remember, daemon) != 0 ||
-	    control_loop_every(daemon->loop, PORT_WATCH_INTERVAL_MS, look_at_port, daemon) != 0) {
-		node_watch_destroy(daemon->watch);
-		return -1;
-	}
-	return 0;
+	return watch_daemon_init(&daemon->watches, &options);
 }
 
 static void stop_watch(struct daemon *daemon)
 {
-	node_watch_destroy(daemon->watch);
+	watch_daemon_fini(&daemon->watches);
 }
 
 static double hottest_key(void *context, struct node_key *key)
@@ -632,7 +532,7 @@ static int start_inspection(struct daemon *daemon, char *error)
 	daemon->inspection = (struct inspection){
 		.library_bytes = daemon->library_bytes,
 		.dataplane = daemon->dataplane,
-		.watch = daemon->watch,
+		.watch = daemon->watches.node,
 		.balancer = daemon->balancer,
 		.log = request_log_create(&source, &daemon->process->world),
 		.cluster = daemon->cluster,
@@ -671,12 +571,13 @@ static int start_admin(struct daemon *daemon, char *error)
 	result = admin_http_create(&daemon->admin, control_loop_base(daemon->loop), &options, error,
 				   ERROR_SIZE);
 	if (result == 0) {
-		admin_http_add_routes(daemon->admin, admin_routes_node, daemon->watch);
+		admin_http_add_routes(daemon->admin, admin_routes_node, daemon->watches.node);
 		admin_http_add_routes(daemon->admin, inspection_routes, &daemon->inspection);
 		admin_http_add_routes(daemon->admin, cluster_routes, daemon->cluster);
 		admin_http_add_routes(daemon->admin, migration_routes, &daemon->steering);
 		admin_http_add_raw_routes(daemon->admin, key_routes, &daemon->steering);
-		admin_http_add_raw_routes(daemon->admin, node_history_routes, &daemon->history);
+		admin_http_add_raw_routes(daemon->admin, node_history_routes,
+					  &daemon->watches.history);
 		admin_http_set_page(daemon->admin, status_page_reply);
 	}
 	return result;
