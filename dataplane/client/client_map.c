@@ -22,6 +22,8 @@
 #define CONFIRMED_US 1000000u
 /* The handshakes that a forced fetch begins go on for so long, although the fetch may end earlier. */
 #define GREETING_US 1000000u
+/* A node that the map does not name counts as a former one when it has not answered for so long. */
+#define FORMER_US 5000000u
 #define SILENT_MAX 128u
 
 void client_map_fini(struct client_map *map)
@@ -265,11 +267,23 @@ static void greet_others(struct godwit *client)
 		client->fetch.via = NULL;
 }
 
+/* Most former nodes have ended, and asking each in turn would delay every failover. Without a session they are greeted side by side. */
+static void leave_former_nodes(struct godwit *client)
+{
+	for (uint32_t i = 0; i < CLIENT_BUCKET_COUNT; i++)
+		for (struct client_session *at = client->buckets[i]; at; at = at->next_of_bucket)
+			if (at->routed_map != client->fetch.installed && at != client->map.home &&
+			    !at->is_active && client->now_us >= at->answered_us + FORMER_US)
+				client_session_leave(client, at);
+}
+
 static void ask_anybody(struct godwit *client, struct client_session *failed)
 {
 	struct client_map_fetch *fetch = &client->fetch;
 
 	restart(client);
+	if (is_searching(fetch))
+		leave_former_nodes(client);
 	fetch->via = choose(client, failed);
 	if (is_searching(fetch) && knows_others(client) &&
 	    (!fetch->via || tried_us(client, fetch->via) != 0))
@@ -424,6 +438,11 @@ static void install(struct godwit *client, struct client_session *home)
 	client_map_fini(map);
 	*map = fetch->pages;
 	map->home = home;
+	fetch->installed++;
+	for (uint32_t p = 0; p < map->partition_count; p++) {
+		if (map->routes[p])
+			map->routes[p]->routed_map = fetch->installed;
+	}
 	fetch->confirmed_until_us = client->now_us + CONFIRMED_US;
 	fetch->knows_others |= map->node_count > 1;
 	fetch->pages = (struct client_map){ 0 };
@@ -443,6 +462,7 @@ static void finish(struct godwit *client, struct client_session *session)
 {
 	struct client_map_fetch *fetch = &client->fetch;
 
+	session->answered_us = client->now_us;
 	fetch->via = NULL;
 	fetch->avoid = NULL;
 	fetch->is_wanted = false;

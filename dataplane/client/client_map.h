@@ -47,6 +47,7 @@ struct client_map_fetch {
 	uint64_t not_before_us;  /* the next fetch */
 	struct client_map pages; /* what is known so far; partitions [0, next) */
 	uint32_t next;
+	uint64_t installed; /* maps so far, and so the number of the one in use */
 };
 
 void client_map_fini(struct client_map *map);

@@ -167,22 +167,25 @@ void client_session_start(struct godwit *client, struct client_session *session)
 	greet(client, session);
 }
 
-void client_session_leave_all(struct godwit *client)
+void client_session_leave(struct godwit *client, struct client_session *session)
 {
 	uint8_t bytes[WIRE_HEADER_SIZE];
+	const struct wire_header header = { .kind = WIRE_GOODBYE,
+					    .session_id = session->id,
+					    .token = session->token };
 
+	if (session->state != CLIENT_SESSION_OPEN)
+		return;
+	session->state = CLIENT_SESSION_IDLE;
+	wire_header_write(bytes, &header);
+	client_send(client, session->address, bytes, sizeof(bytes));
+}
+
+void client_session_leave_all(struct godwit *client)
+{
 	for (uint32_t i = 0; i < CLIENT_BUCKET_COUNT; i++)
-		for (struct client_session *at = client->buckets[i]; at; at = at->next_of_bucket) {
-			struct wire_header header = { .kind = WIRE_GOODBYE,
-						      .session_id = at->id,
-						      .token = at->token };
-
-			if (at->state != CLIENT_SESSION_OPEN)
-				continue;
-			at->state = CLIENT_SESSION_IDLE;
-			wire_header_write(bytes, &header);
-			client_send(client, at->address, bytes, sizeof(bytes));
-		}
+		for (struct client_session *at = client->buckets[i]; at; at = at->next_of_bucket)
+			client_session_leave(client, at);
 }
 
 /* When the node of 'session' was started again, at the latest, by this client's clock; CLIENT_FOREVER when that is not
@@ -225,6 +228,7 @@ static bool open_session(struct godwit *client, struct client_session *session,
 	session->next_sequence = 1;
 	session->oldest_sequence = 1;
 	session->losses_in_row = 0;
+	session->answered_us = client->now_us;
 	session->is_wanted = false;
 	session->state = CLIENT_SESSION_OPEN;
 	client->stats.sessions_opened++;
@@ -244,10 +248,15 @@ static bool is_sane_grant(const struct wire_header *header, const struct wire_he
 	       grant->replay_window_size >= WINDOW_MIN;
 }
 
+static bool has_operations(const struct client_session *session)
+{
+	return session->queue_count || !TAILQ_EMPTY(&session->orphans);
+}
+
 /* Whether anybody waits for the handshake: operations, or the search for a map. */
 static bool is_needed(const struct godwit *client, const struct client_session *session)
 {
-	return session->queue_count || !TAILQ_EMPTY(&session->orphans) ||
+	return has_operations(session) ||
 	       (session->is_wanted &&
 		(client->fetch.is_wanted || client->now_us < client->fetch.greet_until_us));
 }
@@ -302,7 +311,8 @@ static void tick_handshake(struct godwit *client, struct client_session *session
 		session->greet_after_us = client->now_us + GREET_PAUSE_US;
 		return;
 	}
-	if (session->hello_count >= LOSSES_SUSPECT)
+	/* A search greets nodes that have ended, too. If that began the next search, they would never end. */
+	if (session->hello_count >= LOSSES_SUSPECT && has_operations(session))
 		client_map_want(client, NULL, true);
 	if (session->state == CLIENT_SESSION_PROVING && session->hello_count >= PROOF_COUNT_MAX &&
 	    client->now_us - session->hello_first_us >= 2 * session->greeting_us)
@@ -491,7 +501,7 @@ bool client_session_on_reply(struct godwit *client, struct client_session *sessi
 	    !client_request_resolve(client, request, header->op_count, body, body_size))
 		return false;
 	session->losses_in_row = 0;
-	session->quiet_since_us = client->now_us;
+	session->quiet_since_us = session->answered_us = client->now_us;
 	client_map_notice(client, session, header->map_version);
 	return true;
 }

@@ -65,6 +65,9 @@ struct client_session {
 
 	uint64_t tried_us; /* when its node last refused or was silent, or was asked for that reason; 0 = never */
 
+	uint64_t answered_us; /* when it was last granted, or got a reply or a map; 0 = never */
+	uint64_t routed_map;  /* the number of the last map that had a route to it */
+
 	/* What the server granted. */
 	uint32_t id;
 	uint64_t token;
@@ -105,6 +108,9 @@ struct client_session *client_session_find(struct godwit *client, struct client_
 struct client_session *client_session_lookup(const struct godwit *client,
 					     struct client_address address);
 void client_session_destroy_all(struct godwit *client);
+
+/* Tells the server that an open session is over, by one datagram, which may be lost. Nothing may be outstanding if the handle is used on. */
+void client_session_leave(struct godwit *client, struct client_session *session);
 
 /* Tells all servers that their sessions are over: a datagram each, which may be lost. */
 void client_session_leave_all(struct godwit *client);

@@ -218,6 +218,62 @@ static void reads_leave_a_dead_node_for_its_heir(void)
 	fake_server_destroy(fake);
 }
 
+/* The handle has sessions with three nodes. Two of them give their partitions away and end, and a minute passes. */
+static struct fake_server *outlive_two_nodes(void)
+{
+	struct fake_server *fake = open_cluster(3, 1, 8);
+	char key[16];
+
+	for (uint32_t node = 1; node < 3; node++) {
+		size_t size = fake_server_key_in(fake, node, 0, key);
+
+		fake->boot_id++; /* each node has its own */
+		CU_ASSERT_EQUAL(godwit_get(fake->client, key, size, NULL), GODWIT_NOT_FOUND);
+	}
+	move_all_to(fake, 0);
+	fake->now_us += 100000;
+	godwit_get_many(fake->client, keys, KEY_COUNT, results);
+	godwit_get_many(fake->client, keys, KEY_COUNT, results);
+	CU_ASSERT_EQUAL(fake->client->map.version, 2);
+	fake->ports[1].is_dead = fake->ports[2].is_dead = true;
+	fake->now_us += 60000000;
+	return fake;
+}
+
+/* Returns the maps that the handle has fetched meanwhile. */
+static uint64_t read_for(struct fake_server *fake, uint64_t duration_us)
+{
+	uint64_t maps = fake->client->stats.maps_fetched;
+
+	for (uint64_t end_us = fake->now_us + duration_us; fake->now_us < end_us;
+	     fake->now_us += 5000)
+		CU_ASSERT_EQUAL(godwit_get(fake->client, "k", 1, NULL), GODWIT_NOT_FOUND);
+	return fake->client->stats.maps_fetched - maps;
+}
+
+static void nodes_that_have_ended_long_ago_delay_no_search(void)
+{
+	struct fake_server *fake = outlive_two_nodes();
+
+	for (uint32_t i = 0; i < 6; i++) {
+		client_map_want(fake->client, NULL, true);
+		CU_ASSERT_EQUAL(read_for(fake, 30000), 1);
+	}
+	fake_server_destroy(fake);
+}
+
+static void greetings_of_nodes_that_have_ended_start_no_further_search(void)
+{
+	struct fake_server *fake = outlive_two_nodes();
+
+	for (uint32_t i = 0; i < 2; i++) {
+		client_map_want(fake->client, NULL, true);
+		read_for(fake, 30000);
+	}
+	CU_ASSERT_EQUAL(read_for(fake, 3000000), 0);
+	fake_server_destroy(fake);
+}
+
 /* It was stopped, and had told who has its partitions while the client asked nothing. */
 static void a_write_after_a_pause_is_not_sent_to_a_node_that_is_gone(void)
 {
@@ -709,6 +765,8 @@ int main(void)
 		UNIT_TEST(without_an_owner_the_cluster_says_unavailable),
 		UNIT_TEST(nodes_that_never_agree_are_asked_with_pauses),
 		UNIT_TEST(reads_leave_a_dead_node_for_its_heir),
+		UNIT_TEST(nodes_that_have_ended_long_ago_delay_no_search),
+		UNIT_TEST(greetings_of_nodes_that_have_ended_start_no_further_search),
 		UNIT_TEST(a_write_after_a_pause_is_not_sent_to_a_node_that_is_gone),
 		UNIT_TEST(writes_after_short_pauses_are_not_delayed),
 		UNIT_TEST(what_waits_for_a_dead_node_is_routed_anew),
