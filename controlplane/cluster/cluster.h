@@ -147,6 +147,7 @@ const char *cluster_stranger(const struct cluster *cluster);
 
 /* A node that wanted to join, and was refused. */
 struct cluster_applicant {
+	uint64_t id;
 	char name[NODE_NAME_SIZE];
 	char detail[BUS_DETAIL_SIZE]; /* why, and what to do */
 	uint64_t refused_ms;

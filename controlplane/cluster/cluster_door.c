@@ -192,6 +192,7 @@ static void note_refused(struct cluster *cluster, const struct bus_peer *peer, c
 {
 	struct cluster_applicant *refused = &cluster->refused;
 
+	refused->id = peer->id;
 	refused->refused_ms = cluster_now(cluster);
 	snprintf(refused->name, sizeof(refused->name), "%s", peer->name);
 	snprintf(refused->detail, sizeof(refused->detail), "%s", detail);
@@ -212,8 +213,10 @@ enum bus_refusal cluster_admit(struct cluster *cluster, const struct bus_open *o
 const struct cluster_applicant *cluster_refused(const struct cluster *cluster)
 {
 	const struct cluster_applicant *refused = &cluster->refused;
+	const struct member *member = membership_find(cluster_members(cluster), refused->id);
+	bool has_joined = member && member->life_ms > refused->refused_ms;
 	bool is_lately = refused->name[0] != '\0' &&
 			 cluster_now(cluster) - refused->refused_ms < CLUSTER_REFUSED_MS;
 
-	return is_lately ? refused : NULL;
+	return is_lately && !has_joined ? refused : NULL;
 }

@@ -622,6 +622,7 @@ static void losses_in_the_table_are_told_until_the_operator_accepts_them(void)
 static void a_node_that_is_refused_is_told(void)
 {
 	struct stage *stage = stage_begin();
+	struct node joined = node_of(1);
 	struct bus_open open = { .peer = { .id = 7,
 					   .generation = 1,
 					   .name = "n7",
@@ -637,6 +638,14 @@ static void a_node_that_is_refused_is_told(void)
 		cluster_turn(stage->cluster); /* the node renews its lease */
 	}
 	CU_ASSERT_TRUE(is_well(stage));
+
+	/* The report also ends when the node has joined after all. */
+	open.peer.id = joined.id;
+	CU_ASSERT_EQUAL(cluster_admit(stage->cluster, &open, detail), BUS_REFUSED_PARTITIONS);
+	CU_ASSERT_PTR_NOT_NULL(cluster_refused(stage->cluster));
+	stage->now_ms += 100;
+	tell(stage, &joined);
+	CU_ASSERT_PTR_NULL(cluster_refused(stage->cluster));
 	stage_end(stage);
 }
 
