@@ -22,7 +22,7 @@
 #define CONFIRMED_US 1000000u
 /* The handshakes that a forced fetch begins go on for so long, although the fetch may end earlier. */
 #define GREETING_US 1000000u
-/* A node that the map does not name counts as a former one when it has not answered for so long. */
+/* A port to which the map has no route counts as a former one when it has not been used for so long. */
 #define FORMER_US 5000000u
 #define SILENT_MAX 128u
 
@@ -267,13 +267,17 @@ static void greet_others(struct godwit *client)
 		client->fetch.via = NULL;
 }
 
-/* Most former nodes have ended, and asking each in turn would delay every failover. Without a session they are greeted side by side. */
+/* Most former nodes have ended, and asking each in turn would delay every failover. Without a session they are greeted several at a time.
+ * A write may be recalled until its time is over, and its session has to stay for that.
+ */
 static void leave_former_nodes(struct godwit *client)
 {
+	uint64_t unused_us = client->timeout_us > FORMER_US ? client->timeout_us : FORMER_US;
+
 	for (uint32_t i = 0; i < CLIENT_BUCKET_COUNT; i++)
 		for (struct client_session *at = client->buckets[i]; at; at = at->next_of_bucket)
 			if (at->routed_map != client->fetch.installed && at != client->map.home &&
-			    !at->is_active && client->now_us >= at->answered_us + FORMER_US)
+			    !at->is_active && client->now_us - at->used_us > unused_us)
 				client_session_leave(client, at);
 }
 
@@ -462,7 +466,7 @@ static void finish(struct godwit *client, struct client_session *session)
 {
 	struct client_map_fetch *fetch = &client->fetch;
 
-	session->answered_us = client->now_us;
+	session->used_us = client->now_us;
 	fetch->via = NULL;
 	fetch->avoid = NULL;
 	fetch->is_wanted = false;

@@ -228,7 +228,6 @@ static bool open_session(struct godwit *client, struct client_session *session,
 	session->next_sequence = 1;
 	session->oldest_sequence = 1;
 	session->losses_in_row = 0;
-	session->answered_us = client->now_us;
 	session->is_wanted = false;
 	session->state = CLIENT_SESSION_OPEN;
 	client->stats.sessions_opened++;
@@ -501,7 +500,7 @@ bool client_session_on_reply(struct godwit *client, struct client_session *sessi
 	    !client_request_resolve(client, request, header->op_count, body, body_size))
 		return false;
 	session->losses_in_row = 0;
-	session->quiet_since_us = session->answered_us = client->now_us;
+	session->quiet_since_us = client->now_us;
 	client_map_notice(client, session, header->map_version);
 	return true;
 }
@@ -597,6 +596,7 @@ void client_session_tick(struct godwit *client, struct client_session *session)
 	}
 	if (is_busy(session))
 		return;
+	session->used_us = client->now_us;
 	session->is_active = false;
 	TAILQ_REMOVE(&client->active, session, active_link);
 }

@@ -65,7 +65,7 @@ struct client_session {
 
 	uint64_t tried_us; /* when its node last refused or was silent, or was asked for that reason; 0 = never */
 
-	uint64_t answered_us; /* when it was last granted, or got a reply or a map; 0 = never */
+	uint64_t used_us;     /* when it last had anything to do, or gave a map; 0 = never */
 	uint64_t routed_map;  /* the number of the last map that had a route to it */
 
 	/* What the server granted. */
@@ -109,7 +109,9 @@ struct client_session *client_session_lookup(const struct godwit *client,
 					     struct client_address address);
 void client_session_destroy_all(struct godwit *client);
 
-/* Tells the server that an open session is over, by one datagram, which may be lost. Nothing may be outstanding if the handle is used on. */
+/* Tells the server that an open session is over, by one datagram, which may be lost. The server then forgets the
+ * session's writes, so none of them may be outstanding or being recalled.
+ */
 void client_session_leave(struct godwit *client, struct client_session *session);
 
 /* Tells all servers that their sessions are over: a datagram each, which may be lost. */

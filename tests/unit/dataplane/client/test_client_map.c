@@ -262,6 +262,28 @@ static void nodes_that_have_ended_long_ago_delay_no_search(void)
 	fake_server_destroy(fake);
 }
 
+static void a_former_session_stays_while_its_writes_may_be_recalled(void)
+{
+	struct fake_server *fake = fake_server_create(2, 1, 8);
+	struct godwit_options options = GODWIT_OPTIONS_INIT;
+
+	options.timeout_ms = 20000;
+	CU_ASSERT_EQUAL_FATAL(fake_server_open(fake, &options), GODWIT_OK);
+	godwit_set_many(fake->client, pairs, KEY_COUNT, 0, results);
+	move_all_to(fake, 0);
+	client_map_want(fake->client, client_session_lookup(fake->client, fake->ports[0].address),
+			true);
+	read_for(fake, 100000);
+	for (uint32_t i = 0; i < 2; i++) {
+		fake->now_us += 15000000;
+		client_map_want(fake->client,
+				client_session_lookup(fake->client, fake->ports[0].address), true);
+		read_for(fake, 10000);
+		CU_ASSERT_EQUAL(fake->goodbyes, i);
+	}
+	fake_server_destroy(fake);
+}
+
 static void greetings_of_nodes_that_have_ended_start_no_further_search(void)
 {
 	struct fake_server *fake = outlive_two_nodes();
@@ -766,6 +788,7 @@ int main(void)
 		UNIT_TEST(nodes_that_never_agree_are_asked_with_pauses),
 		UNIT_TEST(reads_leave_a_dead_node_for_its_heir),
 		UNIT_TEST(nodes_that_have_ended_long_ago_delay_no_search),
+		UNIT_TEST(a_former_session_stays_while_its_writes_may_be_recalled),
 		UNIT_TEST(greetings_of_nodes_that_have_ended_start_no_further_search),
 		UNIT_TEST(a_write_after_a_pause_is_not_sent_to_a_node_that_is_gone),
 		UNIT_TEST(writes_after_short_pauses_are_not_delayed),
