@@ -169,7 +169,7 @@ static void check_node(struct findings *f, const struct node *node)
 	if (node->health.troubles & NODE_TROUBLE_PORT_DOWN)
 		cluster_check_found(f, "port_down",
 				    "the data port of %s has no link: check its cable, or set the "
-				    "interface up (ip link set DEVICE up)",
+				    "interface up (ip link set DEVICE up). Its log has the reason",
 				    node->name);
 	if (node->health.troubles & NODE_TROUBLE_STALLED)
 		cluster_check_found(f, "worker_stalled",

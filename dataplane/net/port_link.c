@@ -64,10 +64,23 @@ static bool has_other_mac(const struct port *port, const char *device)
 	return port_kernel_mac(device, mac) == 0 && memcmp(mac, port->mac, sizeof(mac)) != 0;
 }
 
+/* An interface that is down may have the address too, as those of Kubernetes' services do. The port's own one counts then. */
+static int find_holder(const struct port *port)
+{
+	const int holder = port->host_ipv4 ? port_route_interface_of(port->host_ipv4) : -1;
+	struct dataplane_link ignored;
+
+	return holder > 0 && (uint32_t)holder != port->interface &&
+			       link_of_interface(port, (uint32_t)holder, &ignored) != PORT_LINK_UP &&
+			       link_of_interface(port, port->interface, &ignored) == PORT_LINK_UP
+		       ? (int)port->interface
+		       : holder;
+}
+
 /* UDP sockets are bound to an address, so they work on whichever interface has it now. */
 static enum port_link link_of_address(const struct port *port, struct dataplane_link *link)
 {
-	const int holder = port->host_ipv4 ? port_route_interface_of(port->host_ipv4) : -1;
+	const int holder = find_holder(port);
 	const uint32_t index = holder > 0 ? (uint32_t)holder : interface_by_name(port);
 	const enum port_link state = link_of_interface(port, index, link);
 

@@ -172,6 +172,18 @@ lose_address_and_interface() {
 	wait_until 10 item a set key value >/dev/null
 }
 
+test_an_interface_that_is_down_may_have_the_address_too() {
+	hosts_create 1 a
+	xdp_start a --set data.port.kind=socket --set data.address=10.77.0.1/32
+	in_net a ip address add 10.77.0.9/32 dev eth0
+	in_net a ip address delete 10.77.0.1/32 dev eth0
+	expect_link down "this host no longer has the node's address"
+	in_net a ip link add spare type veth
+	in_net a ip address add 10.77.0.1/32 dev spare
+	in_net a ip address add 10.77.0.1/32 dev eth0
+	expect_link up "the link is back"
+}
+
 test_changes_of_the_interface_are_told() {
 	hosts_create 1 a
 	xdp_start a --set data.port.kind=socket --set data.address=10.77.0.1/32
