@@ -304,11 +304,14 @@ static void turn_switch_on(struct sim *sim, uint32_t last)
 	expect_no_change(sim);
 }
 
+/* The owner polls again when its next PING to the witness is answered. Each restart comes at another moment between two PINGs. */
 SCENE(the_last_node_on_a_restarted_data_switch_is_not_lost, .copies = 2, .node_count = 3,
       .layout = &pair)
 {
-	turn_switch_off(sim, SIM_DEFECT_DATA);
-	turn_switch_on(sim, 1);
+	for (uint32_t i = 0; i < 4; i++) {
+		turn_switch_off(sim, SIM_DEFECT_DATA);
+		turn_switch_on(sim, 1);
+	}
 }
 
 /* Both backups have missed the owner for seconds when they first hear each other again. */

@@ -38,6 +38,20 @@ static bool do_survivors_serve_all(const struct wide_cluster *wide)
 	return true;
 }
 
+static bool have_backups_begun(const struct wide_cluster *wide)
+{
+	for (uint32_t i = 1; i < wide->node_count; i++) {
+		const struct kept *kept = migrator_keeper(wide->nodes[i]->migrator)->kept;
+
+		for (uint32_t p = 0; p < wide->partition_count; p++) {
+			if (kept_is(&kept[p], KEEPER_FOLLOWING) && !kept[p].has_command &&
+			    kept[p].held.peer.life.id == wide->nodes[0]->id)
+				return false;
+		}
+	}
+	return true;
+}
+
 static uint32_t count_open_proposals(const struct wide_cluster *wide)
 {
 	const struct keeper *keeper = migrator_keeper(wide->nodes[1]->migrator);
@@ -60,7 +74,7 @@ static void check_pause_of_keeper(struct wide_cluster *wide)
 }
 
 /* Gossip finds nothing wrong with the owner, so only the quiet lanes can wake the partitions. */
-static uint64_t measure_failover_ms(uint32_t partition_count)
+static uint64_t measure_failover_ms(uint32_t partition_count, uint64_t *begin_ms)
 {
 	struct wide_cluster wide = { .partition_count = partition_count, .step_ms = 5 };
 	uint64_t ms;
@@ -77,6 +91,7 @@ static uint64_t measure_failover_ms(uint32_t partition_count)
 	}
 	wide.loses_frames[0] = true;
 	ms = wide.now_ms;
+	*begin_ms = wide_run(&wide, have_backups_begun, MS_MAX);
 	if (partition_count > 1000)
 		check_pause_of_keeper(&wide);
 	wide_run(&wide, do_survivors_serve_all, MS_MAX);
@@ -88,8 +103,11 @@ static uint64_t measure_failover_ms(uint32_t partition_count)
 
 static void settled_partitions_rest_and_fail_over_in_time(void)
 {
-	CU_ASSERT(measure_failover_ms(64) < FAILOVER_MS_MAX);
-	CU_ASSERT(measure_failover_ms(2048) < FAILOVER_MS_MAX);
+	uint64_t few_ms, many_ms;
+
+	CU_ASSERT(measure_failover_ms(64, &few_ms) < FAILOVER_MS_MAX);
+	CU_ASSERT(measure_failover_ms(2048, &many_ms) < FAILOVER_MS_MAX);
+	CU_ASSERT(many_ms <= few_ms + 150);
 }
 
 int main(void)
