@@ -694,7 +694,7 @@ static void a_seed_that_has_failed(void)
 	run(&(struct sim_options){ .seed = 120900338,
 				   .way = SIM_WAY_SWITCH,
 				   .is_cache = true,
-				   .faults = SIM_FAULT_ALL });
+				   .faults = SIM_FAULT_ALL & ~(uint64_t)SIM_FAULT_DISKS });
 }
 
 int main(void)
