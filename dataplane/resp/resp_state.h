@@ -67,7 +67,7 @@ struct resp_batch {
 	struct resp_reply verdict;
 	uint64_t
 		reply_size; /* bytes of the replies so far; RESP_BATCH_FULL after one has found no room */
-	uint32_t begun; /* calls that were given to entries */
+	uint32_t begun;  /* calls that were given to entries */
 	uint32_t joined; /* calls whose replies may be told */
 	uint32_t told;
 	uint32_t count;
@@ -105,7 +105,8 @@ struct resp_session {
 	uint8_t database;
 	uint32_t told; /* bytes of a large reply */
 	uint64_t id;
-	uint64_t unfinished_size; /* bytes of 'text' and 'transaction', as the host has counted them */
+	uint64_t
+		unfinished_size; /* bytes of 'text' and 'transaction', as the host has counted them */
 	/* A long command gathers in 'text', unless it is skipped because of 'refusal'. */
 	struct resp_parser parser;
 	struct resp_buffer text;

@@ -172,7 +172,7 @@ static void judge_late_commit(struct sim *sim, uint32_t index, uint32_t partitio
 		return;
 	for (uint32_t i = 0; i < late->count; i++) {
 		if (memcmp(entry, &late->entries[i], sizeof(*entry)) == 0 &&
-		    !has_survivor(sim, SIM_NODE_MAX, partition, entry))
+		    !has_survivor(sim, sim->node_count, partition, entry))
 			sim_history_forget(&sim->history, partition);
 	}
 	late->count = 0;

@@ -286,7 +286,8 @@ static void large_replies_of_transactions_do_not_wait_for_each_other(void)
 	}
 	stpcpy(at, "EXEC\n");
 	check_rivals(story, input,
-		     strlen("+OK\r\n*20\r\n") + 20 * (strlen("+QUEUED\r\n$100000\r\n\r\n") + 100000));
+		     strlen("+OK\r\n*20\r\n") +
+			     20 * (strlen("+QUEUED\r\n$100000\r\n\r\n") + 100000));
 	end(story);
 }
 
