@@ -280,8 +280,10 @@ static void close_copy(struct keeper *keeper, struct kept *kept)
 		kept->command.was_taking &&
 		(!is_resumed || answered_ms(keeper, kept) >= kept->since_ms + KEEPER_CLAIM_MS);
 	held->is_whole |= kept->command.is_done;
-	if (kept->command.kind == PARTITION_CLOSE_COPY)
+	if (kept->command.kind == PARTITION_CLOSE_COPY) {
 		held_advance(held, BACKUP_ABANDONED);
+		keeper_note_closed(keeper, &held->peer.life);
+	}
 	held->version = kept->command.stats.version_last;
 	held->heard_ms = RTE_MAX(held->heard_ms, answered_ms(keeper, kept));
 	held->claim_at_ms = answered_ms(keeper, kept) + KEEPER_CLAIM_MS;

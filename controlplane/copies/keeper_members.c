@@ -114,3 +114,23 @@ bool keeper_has_ended(const struct keeper *keeper, const struct keeper_peer *pee
 	return node_address_equals(&member->node.control, &peer->control) &&
 	       keeper_peer_of(keeper, peer->life.id).token_in != peer->token_in;
 }
+
+/* An owner misses a backup after one lease, and asks twice in the next one. The backup then closes that copy, too. */
+void keeper_note_closed(struct keeper *keeper, const struct node_life *life)
+{
+	const struct member *member = keeper_find(keeper, life);
+
+	if (member)
+		keeper->closed[keeper_index_of(keeper, member)] =
+			(struct closed_lanes){ life->generation, keeper->now_ms + KEEPER_CLAIM_MS };
+}
+
+bool keeper_has_closed(const struct keeper *keeper, const struct node_life *life)
+{
+	const struct member *member = keeper_find(keeper, life);
+	const struct closed_lanes *closed =
+		member ? &keeper->closed[keeper_index_of(keeper, member)] : NULL;
+
+	return closed && closed->generation == life->generation &&
+	       keeper->now_ms < closed->until_ms;
+}

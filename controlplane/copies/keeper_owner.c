@@ -176,6 +176,9 @@ bool owner_park(struct keeper *keeper, struct kept *kept, enum partition_access 
 
 static void hand_over(struct keeper *keeper, struct kept *kept, const struct sent_copy *target)
 {
+	/* This node would become the target's backup on a closed lane, and take the partition back, again and again. */
+	if (keeper_has_closed(keeper, &target->peer.life))
+		return;
 	if (!keeper_is_due(keeper, &kept->owner.hand_over_at_ms, HAND_OVER_PAUSE_MS) ||
 	    !owner_park(keeper, kept, PARTITION_ALL_FENCED))
 		return;

@@ -149,6 +149,13 @@ struct keeper_probe {
 	struct poll_answer answers[NODE_COUNT_MAX]; /* by member */
 };
 
+/* This node has closed its lanes from a life of a member. */
+struct closed_lanes {
+	uint64_t generation;
+	uint64_t
+		until_ms; /* by then that life has ended them, unless this node closes another copy */
+};
+
 /* What is to be sent to one member at the end of the run. */
 struct keeper_letter {
 	uint64_t to;
@@ -188,6 +195,8 @@ struct keeper {
 
 	struct keeper_probe *probes; /* a list */
 	uint64_t fit_at_ms;          /* this node wins no poll before: it was broken itself */
+
+	struct closed_lanes closed[NODE_COUNT_MAX]; /* by member */
 
 	uint32_t letter_count;
 	uint32_t letter_max;
@@ -254,6 +263,11 @@ struct keeper_peer keeper_peer_of(const struct keeper *keeper, uint64_t id);
 bool keeper_has_ended(const struct keeper *keeper, const struct keeper_peer *peer);
 
 /* Accepts NULL. */
+/* This node has closed a copy from that life, and with it the lanes that its other copies share. */
+void keeper_note_closed(struct keeper *keeper, const struct node_life *life);
+/* Whether that life may still send on such a lane. A new copy from it would join the lane, and would never be answered. */
+bool keeper_has_closed(const struct keeper *keeper, const struct node_life *life);
+
 bool keeper_is_voter(const struct member *member);
 uint32_t keeper_index_of(const struct keeper *keeper, const struct member *member);
 

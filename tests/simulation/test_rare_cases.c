@@ -65,6 +65,17 @@ static void a_claim_that_has_ended_hides_no_later_loss(void)
 	play(remove_after_a_claim_has_ended);
 }
 
+/* Node 0 takes two partitions from a node that stood still, and the plan gives them back in turn. Each would keep the closed lane of the
+ * other in use.
+ */
+static void partitions_do_not_return_over_a_closed_lane(void)
+{
+	run(&(struct sim_options){ .seed = 210081017,
+				   .copies = SIM_COPIES_ANY,
+				   .is_filling = true,
+				   .faults = SIM_FAULT_ALL });
+}
+
 /* ---- beside a member of release 0.2.0 ---- */
 
 ALSO_BY_VOTES(a_claim_ends_when_the_owner_votes)
@@ -74,6 +85,7 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_claim_ends_when_the_owner_votes_by_votes),
 		UNIT_TEST(a_claim_that_has_ended_hides_no_later_loss),
+		UNIT_TEST(partitions_do_not_return_over_a_closed_lane),
 		{ 0 },
 	};
 
