@@ -523,5 +523,8 @@ struct client_session *client_map_route(struct godwit *client,
 	partition = wire_partition_of(client_operation_key(operation), operation->key_size,
 				      map->partition_count);
 	session = map->routes[partition];
+	/* The owner may begin to serve, or come back, without a new version of the map. */
+	if (!session && client->now_us >= client->fetch.confirmed_until_us)
+		client_map_want(client, NULL, false);
 	return session ? session : map->home; /* without an owner anybody can say so */
 }

@@ -85,13 +85,16 @@ bool load_map_take(struct load_map *map, const struct wire_header *header, const
 		return false;
 	}
 	map->next_version = header->map_version;
-	for (uint16_t i = 0; i < page.owner_count; i++)
+	map->lacks_owner &= map->next > 0;
+	for (uint16_t i = 0; i < page.owner_count; i++) {
+		map->lacks_owner |= wire_map_reply_owner(&page, i) == WIRE_MAP_NO_OWNER;
 		map->next_owners[map->next++] = place_of(map, &page, i);
+	}
 	if (map->next < map->partition_count)
 		return true;
 	memcpy(map->owners, map->next_owners, sizeof(map->owners));
 	map->version = map->next_version;
-	map->is_asked = false;
+	map->is_asked = map->lacks_owner;
 	map->next = 0;
 	return false;
 }

@@ -262,6 +262,19 @@ static void nodes_that_have_ended_long_ago_delay_no_search(void)
 	fake_server_destroy(fake);
 }
 
+static void a_map_that_lacks_an_owner_is_fetched_again(void)
+{
+	struct fake_server *fake = fake_server_create(2, 1, 1);
+
+	fake->owners[0] = WIRE_MAP_NO_OWNER;
+	CU_ASSERT_EQUAL_FATAL(fake_server_open(fake, NULL), GODWIT_OK);
+	fake->owners[0] = 1;
+	fake->forwards = true;
+	CU_ASSERT_EQUAL(read_for(fake, 3000000), 1);
+	CU_ASSERT(fake->ports[1].requests > 0);
+	fake_server_destroy(fake);
+}
+
 static void a_former_session_stays_while_its_writes_may_be_recalled(void)
 {
 	struct fake_server *fake = fake_server_create(2, 1, 8);
@@ -788,6 +801,7 @@ int main(void)
 		UNIT_TEST(nodes_that_never_agree_are_asked_with_pauses),
 		UNIT_TEST(reads_leave_a_dead_node_for_its_heir),
 		UNIT_TEST(nodes_that_have_ended_long_ago_delay_no_search),
+		UNIT_TEST(a_map_that_lacks_an_owner_is_fetched_again),
 		UNIT_TEST(a_former_session_stays_while_its_writes_may_be_recalled),
 		UNIT_TEST(greetings_of_nodes_that_have_ended_start_no_further_search),
 		UNIT_TEST(a_write_after_a_pause_is_not_sent_to_a_node_that_is_gone),

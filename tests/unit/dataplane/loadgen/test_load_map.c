@@ -123,6 +123,10 @@ static void test_partitions_without_an_owner_are_the_servers(void)
 	load_map_init(&map, &server, 9000);
 	bring(&map, owners, 5, 0, 256);
 	CU_ASSERT_EQUAL(map.places[map.owners[3]].ipv4, 0);
+	CU_ASSERT_TRUE(map.is_asked);
+	bring(&map, (const uint16_t[PARTITIONS]){ 1, 1, 1, 1, 1, 1, 1, 1 }, 5, 0, 256);
+	CU_ASSERT_EQUAL(map.places[map.owners[3]].ipv4, OTHER_IPV4);
+	CU_ASSERT_FALSE(map.is_asked);
 }
 
 static void test_a_redirect_changes_one_partition(void)
