@@ -348,7 +348,7 @@ static bool take_check(struct memcached_transfer *transfer)
 	is_there = result == MEMCACHED_DONE || result == MEMCACHED_TOO_LARGE;
 	if (is_there && transfer->entry->front.question.reply.version == transfer->found_cas)
 		return end_reading(transfer);
-	if (!may_have_marks(transfer))
+	if (result != MEMCACHED_ABSENT && !may_have_marks(transfer))
 		return forget_found(transfer);
 	return is_there ? find_again(transfer) : refuse(transfer, result);
 }

@@ -381,6 +381,52 @@ static struct story *overwrite_during(const char *command, const char *key)
 	return story;
 }
 
+/* Returns the CAS value that gets tells, or 0 for a miss. Another client deletes the item after so many turns. */
+static unsigned long long read_cas_beside_delete(uint32_t turns)
+{
+	struct story *story = begin_spread(2, 1);
+	struct unit_client client = { .ipv4 = 0x0a000063, .port = 5000, .token = 99 };
+	unsigned long long cas = 0;
+	struct unit_datagram datagram;
+	struct wire_request_op op;
+	uint8_t payload[2048];
+	char key[16], line[32];
+	const char *reply;
+
+	store(story, key_in(2, key), 9000, 1);
+	sprintf(line, "touch %s 100\r\n", key);
+	talk(story, line, "TOUCHED\r\n");
+	unit_cluster_hello(&story->cluster, &client);
+	op = unit_operation(WIRE_DELETE, key, NULL);
+	unit_request_begin(&datagram, &client);
+	unit_request_add(&datagram, &op);
+	sprintf(line, "gets %s\r\n", key);
+	give(story, line, strlen(line));
+	for (uint32_t i = 0; i < 50; i++) {
+		if (i == turns)
+			unit_cluster_exchange(&story->cluster, &client, 0, &datagram, payload);
+		turn(story);
+	}
+	reply = said(story);
+	CU_ASSERT(sscanf(reply, "VALUE %*s 7 9000 %llu", &cas) == 1 ||
+		  strcmp(reply, "END\r\n") == 0);
+	end(story);
+	return cas;
+}
+
+/* The parts tell only the item's version, and after a touch that is not its CAS value. */
+static void a_touched_value_that_goes_while_it_is_read_keeps_its_cas_value(void)
+{
+	unsigned long long usual = read_cas_beside_delete(UINT32_MAX);
+
+	CU_ASSERT(usual != 0);
+	for (uint32_t turns = 0; turns < 16; turns++) {
+		unsigned long long cas = read_cas_beside_delete(turns);
+
+		CU_ASSERT(cas == usual || cas == 0);
+	}
+}
+
 /* The reader finishes the value that it has begun; the next one gets the new value. */
 static void a_value_is_overwritten_while_it_is_read(void)
 {
@@ -538,6 +584,7 @@ int main(void)
 		UNIT_TEST(an_upload_ends_at_its_deadline),
 		UNIT_TEST(a_partition_moves_while_a_value_is_read),
 		UNIT_TEST(a_value_is_overwritten_while_it_is_read),
+		UNIT_TEST(a_touched_value_that_goes_while_it_is_read_keeps_its_cas_value),
 		UNIT_TEST(a_gat_with_a_past_time_answers_with_the_value_that_it_removes),
 		UNIT_TEST(append_and_prepend_outgrow_a_datagram),
 		UNIT_TEST(an_append_that_is_refused_changes_nothing),
