@@ -152,8 +152,8 @@ struct keeper_probe {
 /* This node has closed its lanes from a life of a member. */
 struct closed_lanes {
 	uint64_t generation;
-	uint64_t
-		until_ms; /* by then that life has ended them, unless this node closes another copy */
+	/* By then that life has ended them, unless this node closes another copy. */
+	uint64_t until_ms;
 };
 
 /* What is to be sent to one member at the end of the run. */
@@ -262,12 +262,12 @@ struct keeper_peer keeper_peer_of(const struct keeper *keeper, uint64_t id);
 /* Whether that process is certain to answer no client any more. */
 bool keeper_has_ended(const struct keeper *keeper, const struct keeper_peer *peer);
 
-/* Accepts NULL. */
 /* This node has closed a copy from that life, and with it the lanes that its other copies share. */
 void keeper_note_closed(struct keeper *keeper, const struct node_life *life);
 /* Whether that life may still send on such a lane. A new copy from it would join the lane, and would never be answered. */
 bool keeper_has_closed(const struct keeper *keeper, const struct node_life *life);
 
+/* Accepts NULL. */
 bool keeper_is_voter(const struct member *member);
 uint32_t keeper_index_of(const struct keeper *keeper, const struct member *member);
 
