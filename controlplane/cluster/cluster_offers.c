@@ -91,8 +91,7 @@ static bool awaits_save(const struct cluster *cluster, const struct member *leav
 		uint64_t rank = gossip_offer_of(cluster->gossip, leaver->node.id, p);
 
 		if (has_items(rank) && owner_of(cluster, p) == cluster->config.self.id &&
-		    version_epoch(cluster->offers.ranks[p]) <
-			    partition_map_epoch(map_of(cluster), p))
+		    !replaces(cluster, p, cluster->offers.ranks[p], rank))
 			return true;
 	}
 	return false;

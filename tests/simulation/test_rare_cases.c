@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What random seeds meet too seldom to show a protection: each case is made by a script. */
+/* What random seeds meet too seldom to show a protection: each case is made by a script, or is a seed that has met it. */
 #include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/cluster/cluster_state.h"
 #include "tests/simulation/scenes.h"
+#include "tests/simulation/sim_balance.h"
 
 static void play(void (*scene)(void *context, struct sim *sim))
 {
@@ -76,6 +77,24 @@ static void partitions_do_not_return_over_a_closed_lane(void)
 				   .faults = SIM_FAULT_ALL });
 }
 
+/* Node 1 takes the owner for dead, and saves its backups. Its file is then newer than the owner's, in the same epoch. */
+static void an_owner_saves_for_a_leaving_backup_with_a_newer_file(void)
+{
+	run(&(struct sim_options){
+		.seed = 241028249, .copies = 2, .node_count = 3, .faults = SIM_FAULT_ALL });
+}
+
+/* The source of a move crashes with the majority, while the target has all items and waits for its commit. */
+static void an_heir_keeps_its_items_in_a_new_era(void)
+{
+	struct sim_options options = { .seed = 243019005,
+				       .is_unequal = true,
+				       .faults = SIM_FAULT_ALL };
+
+	sim_balance_choose(&options);
+	run(&options);
+}
+
 /* ---- beside a member of release 0.2.0 ---- */
 
 ALSO_BY_VOTES(a_claim_ends_when_the_owner_votes)
@@ -86,6 +105,8 @@ int main(void)
 		UNIT_TEST(a_claim_ends_when_the_owner_votes_by_votes),
 		UNIT_TEST(a_claim_that_has_ended_hides_no_later_loss),
 		UNIT_TEST(partitions_do_not_return_over_a_closed_lane),
+		UNIT_TEST(an_owner_saves_for_a_leaving_backup_with_a_newer_file),
+		UNIT_TEST(an_heir_keeps_its_items_in_a_new_era),
 		{ 0 },
 	};
 
