@@ -16,6 +16,7 @@
  */
 #include "controlplane/cluster/cluster_offers.h"
 #include "controlplane/copies/keeper_state.h"
+#include "controlplane/table/cluster_table.h"
 
 /* An owner gives its heir so long, and twice the time that the promises took. */
 #define TAKE_BACK_MS 400u
@@ -45,6 +46,12 @@ static bool may_do_without_peer(const struct keeper *keeper, const struct kept *
 	       (held->is_insisting && member_state(member) >= MEMBER_DEAD);
 }
 
+/* Whether the epoch is later than 'first' by at most one change of the owner. A new era raises it without any. */
+static bool is_next_epoch(uint32_t epoch, uint32_t first)
+{
+	return epoch > first && (epoch - first) % TABLE_ERA_EPOCHS <= 1;
+}
+
 /* If the winner has saved newer items, it has served. */
 bool heir_awaits_winner(const struct keeper *keeper, const struct kept *kept)
 {
@@ -55,7 +62,7 @@ bool heir_awaits_winner(const struct keeper *keeper, const struct kept *kept)
 	return cluster_uses_table(keeper->options.cluster) && kept_has_heir(kept) &&
 	       held_has_handed_items(held) && !held->has_peer_served &&
 	       node_life_equals(&entry->owner, &held->peer.life) &&
-	       entry->epoch == held->first.epoch + 1 &&
+	       is_next_epoch(entry->epoch, held->first.epoch) &&
 	       compare_peer_file(keeper, kept) != CLUSTER_FILE_NEWER;
 }
 
