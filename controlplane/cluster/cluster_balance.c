@@ -158,9 +158,8 @@ static void check_usable_memory(struct findings *f)
 		cluster_check_notice(
 			f, "fills_first",
 			"%s will be full when only %u %% of the cluster's memory is used, because "
-			"zones, weights or the number of copies give it more than its memory "
-			"bears: "
-			"give it more memory, or add a node to its zone",
+			"zones, weights, large partitions or the number of copies give it more "
+			"than its memory bears: give it more memory, or add a node to its zone",
 			outlook.first->name, outlook.usable_percent);
 }
 

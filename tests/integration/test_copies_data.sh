@@ -10,6 +10,11 @@
 
 COPIES+=(--set memcached.listen=127.0.0.1:11211)
 
+# These cases store a few large values. If they fall into the partitions of one node, the check rightly advises that it fills first.
+is_well() {
+	[ "$(verdict "$1" | grep -v '^advice.* will be full when')" = "all is well" ]
+}
+
 items() {
 	in_net a python3 "$TOP/tests/integration/memcached_items.py" "$@"
 }
