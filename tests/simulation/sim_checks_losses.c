@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "controlplane/cluster/cluster_copies.h"
+#include "controlplane/cluster/cluster_offers.h"
 #include "controlplane/cluster/cluster_state.h"
 #include "tests/simulation/sim_checks_saved.h"
 #include "tests/simulation/sim_state.h"
@@ -108,6 +109,20 @@ static bool counts_for(const struct sim *sim, uint32_t index, uint32_t other, ui
 				  sees_alive(server->node, sim->servers[other].node));
 }
 
+/* The highest rank among the files in which the partition was never written. To begin empty is to take it from such a file. */
+static uint64_t find_unwritten_rank(const struct sim *sim, uint32_t partition)
+{
+	uint64_t rank = 0;
+
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		const struct sim_node *node = sim->servers[i].node;
+
+		if (node && !cluster_offers_items(node->cluster, partition))
+			rank = RTE_MAX(rank, node->cluster->offers.ranks[partition]);
+	}
+	return rank;
+}
+
 static void check_newest_file(struct sim *sim, uint32_t index, uint32_t partition, uint64_t version)
 {
 	for (uint32_t i = 0; i < sim->node_count; i++) {
@@ -141,6 +156,8 @@ static void check_taken(struct sim *sim, uint32_t index, uint32_t partition)
 	/* A deposed owner's file may have a last write that was never acknowledged. The file of its successor is newer without it. */
 	if (is_from_file)
 		version = RTE_MAX(version, node->cluster->offers.ranks[partition]);
+	else
+		version = find_unwritten_rank(sim, partition);
 	/* A cache that takes over for another node begins empty, because any file may have values that were overwritten. */
 	if (is_from_file || !sim->options.is_cache || !sim->is_given_up[partition])
 		check_newest_file(sim, index, partition, version);
