@@ -55,7 +55,8 @@ cluster_launch() {
 		--set cluster.listen="$(control_address "$node"):7800" --set cluster.key_file="$WORK/key" \
 		--set cluster.join="$seeds" --set cluster.probe_ms="${CLUSTER_PROBE_MS:-250}" --set data.port.kind=af_packet --set data.port.device=data \
 		--set data.address="$(data_address "$node")/24" --set cluster.auto_rebalance=off \
-		--set cluster.handover_ms=0 ${HAS_DISKS:+--set storage.snapshot="$WORK/$node.snapshot"} "$@"
+		--set cluster.handover_ms=0 ${CLUSTER_FENCE_MS:+--set cluster.fence_ms="$CLUSTER_FENCE_MS"} \
+		${HAS_DISKS:+--set storage.snapshot="$WORK/$node.snapshot"} "$@"
 }
 
 # cluster_start NODE [ARGUMENT...]: the same, and waits until it is ready.

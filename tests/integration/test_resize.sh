@@ -45,11 +45,12 @@ print(json.load(sys.stdin)["partitions"][int(sys.argv[1])]["importer"])' "$2")" 
 }
 
 # A source that stands still keeps its partition on its way for as long as it is thought alive.
-# The next two cases pause a node to keep a change from ending. It must not be declared dead meanwhile.
+# The next two cases pause a node to keep a change from ending. It must not be declared dead meanwhile, nor lose its lease.
 PATIENT_PROBE_MS=$((2000 * TIME_FACTOR))
+PATIENT_FENCE_MS=60000
 
 test_while_a_partition_is_on_its_way_the_cluster_keeps_its_size() {
-	local CLUSTER_PROBE_MS=$PATIENT_PROBE_MS way='partition 7 is on its way from a to b'
+	local CLUSTER_PROBE_MS=$PATIENT_PROBE_MS CLUSTER_FENCE_MS=$PATIENT_FENCE_MS way='partition 7 is on its way from a to b'
 	cluster_net_create a b c
 	cluster_form a b c
 	node_signal a STOP
@@ -73,7 +74,7 @@ test_while_a_partition_is_on_its_way_the_cluster_keeps_its_size() {
 }
 
 test_while_a_node_leaves_no_other_change_is_begun() {
-	local CLUSTER_PROBE_MS=$PATIENT_PROBE_MS
+	local CLUSTER_PROBE_MS=$PATIENT_PROBE_MS CLUSTER_FENCE_MS=$PATIENT_FENCE_MS
 	cluster_net_create a b c
 	cluster_form a b c
 	fill a 12
