@@ -11,6 +11,8 @@
 
 /* Of the workers, in a load. */
 #define LOAD_TURNS_MAX 100000u
+/* A load that takes more turns waits for memory, and gives up only when time passes. */
+#define LOAD_TURNS_TIMELESS 10000u
 
 static void select_disk(const struct sim_snapshots *snapshots)
 {
@@ -44,6 +46,8 @@ static void turn_workers(void *context)
 	struct sim_snapshots *snapshots = context;
 
 	require(snapshots->load_turns++ < LOAD_TURNS_MAX, "the load does not end");
+	if (snapshots->load_turns > LOAD_TURNS_TIMELESS)
+		unit_node_advance(&snapshots->node->dataplane.node, 1);
 	unit_dataplane_turn(&snapshots->node->dataplane);
 }
 
@@ -73,6 +77,10 @@ void sim_snapshots_load(struct sim_snapshots *snapshots)
 	options = load_options(snapshots);
 	require(snapshot_load(&options, &loaded) == SNAPSHOT_GOOD, options.reader->problem);
 	snapshots->is_loaded_in_part = loaded.left_out > 0;
+	/* A start takes no virtual time, so the workers' clocks go back to the node's. */
+	if (snapshots->load_turns > LOAD_TURNS_TIMELESS)
+		unit_node_advance(&snapshots->node->dataplane.node,
+				  -(uint64_t)(snapshots->load_turns - LOAD_TURNS_TIMELESS));
 }
 
 void sim_snapshots_start(struct sim_snapshots *snapshots)
