@@ -244,6 +244,7 @@ static void see_era(struct sim *sim, const struct server *server)
 	sim->result->counts.eras++;
 	for (uint32_t p = 0; p < sim->partition_count; p++)
 		sim->history.fates[p].is_noted = true;
+	sim_forget_commits(sim);
 }
 
 void sim_check_taken(struct sim *sim, uint32_t index)

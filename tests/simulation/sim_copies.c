@@ -221,6 +221,22 @@ bool sim_must_survive(struct sim *sim, uint32_t index, uint32_t partition, bool 
 	return sim->forgives_nothing;
 }
 
+void sim_forget_commits(struct sim *sim)
+{
+	for (uint32_t p = 0; sim_has_copies(sim) && p < sim->partition_count; p++) {
+		bool is_remembered = sim->forgives_nothing;
+
+		for (uint32_t i = 0; i < sim->node_count; i++) {
+			const struct sim_node *node = sim->servers[i].node;
+
+			is_remembered |=
+				node && has_survivor(sim, sim->node_count, p, accepted_by(node, p));
+		}
+		if (!is_remembered)
+			sim_history_forget(&sim->history, p);
+	}
+}
+
 const struct node_life *sim_find_last_owner(const struct sim *sim, uint32_t index,
 					    uint32_t partition)
 {

@@ -488,6 +488,8 @@ void sim_announce_death(struct sim *sim, uint32_t index);
 void sim_prove_death(struct sim *sim, uint32_t index);
 /* Whether the partition has to survive the death of the node, which is still up (invariant 9); 'is_voted': else, whether votes say so. */
 bool sim_must_survive(struct sim *sim, uint32_t index, uint32_t partition, bool *is_voted);
+/* A new era has begun. A partition need not survive if no node remembers an entry that names a living node. */
+void sim_forget_commits(struct sim *sim);
 /* The owner that the newest entry names, if it also names the life of the node and no other that runs; else NULL. */
 const struct node_life *sim_find_last_owner(const struct sim *sim, uint32_t index, uint32_t partition);
 /* The node begins to serve the partition in a new epoch (invariant 11). */

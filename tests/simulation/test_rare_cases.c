@@ -95,6 +95,24 @@ static void an_heir_keeps_its_items_in_a_new_era(void)
 	run(&options);
 }
 
+/* Only the two nodes that crash know the entry which names the third one as a backup. So its copy is not used, and every member reports the loss. */
+static void a_backup_that_a_new_era_forgets_is_reported_as_lost(void)
+{
+	run(&(struct sim_options){
+		.seed = 244032030, .copies = 2, .node_count = 3, .faults = SIM_FAULT_ALL });
+}
+
+/* The cache returns with other workers, and one of them has too few slabs for the sizes of its items. */
+static void a_cache_starts_with_the_part_of_its_file_that_fits(void)
+{
+	struct sim_options options = {
+		.seed = 244011004, .node_count = 3, .is_unequal = true, .faults = SIM_FAULT_ALL
+	};
+
+	sim_balance_choose(&options);
+	run(&options);
+}
+
 /* ---- beside a member of release 0.2.0 ---- */
 
 ALSO_BY_VOTES(a_claim_ends_when_the_owner_votes)
@@ -107,6 +125,8 @@ int main(void)
 		UNIT_TEST(partitions_do_not_return_over_a_closed_lane),
 		UNIT_TEST(an_owner_saves_for_a_leaving_backup_with_a_newer_file),
 		UNIT_TEST(an_heir_keeps_its_items_in_a_new_era),
+		UNIT_TEST(a_backup_that_a_new_era_forgets_is_reported_as_lost),
+		UNIT_TEST(a_cache_starts_with_the_part_of_its_file_that_fits),
 		{ 0 },
 	};
 
