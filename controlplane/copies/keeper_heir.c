@@ -235,6 +235,7 @@ void heir_verified(struct keeper *keeper, struct kept *kept)
 
 	keeper->counters.differed += differs;
 	held->is_whole = !differs;
+	held->version = command->is_ok ? command->version : command->stats.version_last;
 	held->has_peer_served = !command->is_ok;
 	held_advance(held, command->is_ok ? HEIR_VERIFIED : HEIR_RECEIVING);
 	if (kept_is(kept, KEEPER_FOLLOWING))

@@ -229,20 +229,20 @@ static void run_cold(struct partition *partition, struct partition_command *comm
 static bool verify(struct core *core, struct partition *partition,
 		   struct partition_command *command)
 {
-	struct partition_stats stats;
+	struct partition_stats *stats = &command->stats;
 
 	if (command->stuck_since_ms == 0)
 		begin_awaiting(core, command);
-	partition_stats(partition, &stats);
+	partition_stats(partition, stats);
 	command->is_done =
-		partition_is_merging(partition) || stats.version_last >= command->version;
+		partition_is_merging(partition) || stats->version_last >= command->version;
 	if (!command->is_done && !is_late(core, command) &&
 	    copy_apply_takes(core->replication->apply, command->partition))
 		return false;
 	copy_apply_stop(core->replication->apply, command->partition);
 	shard_end_merging(core->shard, partition);
-	command->is_ok = command->is_done && stats.items == command->items &&
-			 stats.digest == command->digest;
+	command->is_ok = command->is_done && stats->items == command->items &&
+			 stats->digest == command->digest;
 	return true;
 }
 

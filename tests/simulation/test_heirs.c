@@ -7,8 +7,8 @@
 #include "controlplane/copies/keeper_state.h"
 #include "storage/partition_export.h"
 #include "storage/partition_layout.h"
+#include "tests/simulation/disk_scenes.h"
 #include "tests/simulation/heir_failpoint.h"
-#include "tests/simulation/scenes.h"
 
 /* It draws few partitions and many clients, so that one partition gets many writes. */
 #define SEED 7u
@@ -235,6 +235,30 @@ static void an_heir_keeps_its_copy_until_the_owner_that_has_won_serves(void)
 	CU_ASSERT_EQUAL(play(give_the_winner_up, 3).violation.invariant, 0);
 }
 
+/* The owner saves early, so its file lacks writes that the heir has. */
+static void restart_the_winner_with_a_file(void *context, struct sim *sim)
+{
+	prepare(sim);
+	snapshot_keeper_order(sim->servers[0].node->snapshots->keeper);
+	sim_run_for(sim, SECOND_US / 4, NULL);
+	for (uint32_t i = 0; i < sim->node_count; i++)
+		sim->servers[i].disk->file.is_off = true;
+	restart_the_winner(context, sim);
+	CU_ASSERT_EQUAL(sim->result->counts.restored, sim->partition_count - 1);
+	for (uint32_t i = 0; i < sim->node_count; i++)
+		sim->servers[i].disk->file.is_off = false;
+}
+
+static void an_heir_keeps_a_copy_that_is_newer_than_the_owners_file(void)
+{
+	run(&(struct sim_options){
+		.seed = SEED,
+		.node_count = 3,
+		.faults = SIM_FAULT_SNAPSHOT,
+		.is_every_fault = true,
+		.script = &(struct sim_script){ .run = restart_the_winner_with_a_file } });
+}
+
 static void write_in_a_burst(void *context, struct sim *sim)
 {
 	(void)context;
@@ -301,6 +325,7 @@ int main(void)
 		UNIT_TEST(a_late_heir_loses_to_an_operators_claim),
 		UNIT_TEST(a_late_heir_loses_to_an_operators_claim_by_votes),
 		UNIT_TEST(an_heir_keeps_its_copy_until_the_owner_that_has_won_serves),
+		UNIT_TEST(an_heir_keeps_a_copy_that_is_newer_than_the_owners_file),
 		UNIT_TEST(a_fault_at_any_step_has_its_defined_end),
 		{ 0 },
 	};
