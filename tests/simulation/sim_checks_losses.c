@@ -32,6 +32,14 @@ static uint64_t version_in(const struct snapshot_info *info, uint32_t partition)
 	return row ? row->version : 0;
 }
 
+/* 0: the file has no write of the partition. */
+static uint64_t rank_in(const struct snapshot_info *info, uint32_t partition)
+{
+	const struct snapshot_partition *row = find_row(info, partition);
+
+	return row && row->version != 0 ? snapshot_partition_rank(row) : 0;
+}
+
 /* How the node sees this very life; MEMBER_UNKNOWN: it knows another one, or none. */
 static enum member_state state_of(const struct sim_node *node, const struct node_life *life)
 {
@@ -57,7 +65,7 @@ void sim_note_file(struct sim *sim, uint32_t index)
 	for (uint32_t p = 0; server->disk && p < sim->partition_count; p++) {
 		server->filed[p] = sim_is_copied(sim, p)
 					   ? 0
-					   : version_in(&server->node->snapshots->found.info, p);
+					   : rank_in(&server->node->snapshots->found.info, p);
 		server->won[p] = 0;
 	}
 	for (uint32_t i = 0; i < sim->node_count; i++)
@@ -109,15 +117,19 @@ static bool counts_for(const struct sim *sim, uint32_t index, uint32_t other, ui
 				  sees_alive(server->node, sim->servers[other].node));
 }
 
-/* The highest rank among the files in which the partition was never written. To begin empty is to take it from such a file. */
-static uint64_t find_unwritten_rank(const struct sim *sim, uint32_t partition)
+/* The highest rank among the files in which the partition was never written. To begin empty is to take it from such a file.
+ * Only files count whose offer has reached node 'index'.
+ */
+static uint64_t find_unwritten_rank(const struct sim *sim, uint32_t index, uint32_t partition)
 {
+	const struct gossip *gossip = sim->servers[index].node->gossip;
 	uint64_t rank = 0;
 
 	for (uint32_t i = 0; i < sim->node_count; i++) {
 		const struct sim_node *node = sim->servers[i].node;
 
-		if (node && !cluster_offers_items(node->cluster, partition))
+		if (node && !cluster_offers_items(node->cluster, partition) &&
+		    (i == index || gossip_offer_of(gossip, node->id, partition) != 0))
 			rank = RTE_MAX(rank, node->cluster->offers.ranks[partition]);
 	}
 	return rank;
@@ -157,7 +169,7 @@ static void check_taken(struct sim *sim, uint32_t index, uint32_t partition)
 	if (is_from_file)
 		version = RTE_MAX(version, node->cluster->offers.ranks[partition]);
 	else
-		version = find_unwritten_rank(sim, partition);
+		version = find_unwritten_rank(sim, index, partition);
 	/* A cache that takes over for another node begins empty, because any file may have values that were overwritten. */
 	if (is_from_file || !sim->options.is_cache || !sim->is_given_up[partition])
 		check_newest_file(sim, index, partition, version);

@@ -98,7 +98,7 @@ struct server {
 	uint32_t served[SIM_PARTITION_MAX]; /* the epoch in which this life has last served each */
 	uint64_t noted_ms;                  /* of the last loss that the node itself has noted */
 	uint64_t taken;                     /* partitions (bits) that it is taking without a life's data */
-	/* The version of each partition in the file that this life has loaded; 0 if a life has had the partition since. */
+	/* The rank of each partition in the file that this life has loaded; 0 if a life has had the partition since. */
 	uint64_t filed[SIM_PARTITION_MAX];
 	uint64_t met_us[SIM_NODE_MAX];      /* the present life of each other node; 0 = not yet, UINT64_MAX = thought dead since */
 	uint32_t won[SIM_PARTITION_MAX];    /* the epoch of the last vote that no life has the partition, */
