@@ -4,6 +4,7 @@
 Usage: resident.py PID CASE [NUMBER...]; see test_resident.sh.
 """
 
+import concurrent.futures
 import contextlib
 import json
 import pathlib
@@ -112,14 +113,18 @@ def stall(count: int, size: int) -> None:
 
 
 def read_large_together(count: int) -> None:
-    """Reads that wait for their turn hold as many datagrams as the node has."""
-    item = put(b"l", 3000)
+    """Reads that wait for their turn hold as many datagrams as the node has.
+
+    Each client has a thread, because the node may close one that does not read for a second while others wait.
+    """
+    reply = put(b"l", 3000) * 100 + b"END\r\n"
     with contextlib.ExitStack() as stack:
         readers = [stack.enter_context(connect()) for _ in range(count)]
-        for connection in readers:
-            connection.sendall(b"get" + b" l" * 100 + b"\r\n")
-        for connection in readers:
-            assert connection.makefile("rb").read(len(item) * 100 + 5) == item * 100 + b"END\r\n"
+        with concurrent.futures.ThreadPoolExecutor(count) as threads:
+            replies = threads.map(lambda connection: connection.makefile("rb").read(len(reply)), readers)
+            for connection in readers:
+                connection.sendall(b"get" + b" l" * 100 + b"\r\n")
+            assert all(received == reply for received in replies)
 
 
 def has_items(count: int) -> None:
