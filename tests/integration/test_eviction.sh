@@ -41,13 +41,13 @@ is_settled() {
 	[ "$2" = 1 ] || [ "$(grep -c " $2/$2 " "$WORK/partitions")" = 64 ] && ! grep -qw "n$(($1 + 1))" "$WORK/partitions"
 }
 
-# form NODE-COUNT COPIES
+# form NODE-COUNT COPIES [ARGUMENT...]
 form() {
 	local number
 	net_create a
-	cache_node 1 --set cluster.copies="$2" --set cluster.bootstrap=on
+	cache_node 1 --set cluster.copies="$2" --set cluster.bootstrap=on "${@:3}"
 	for number in $(seq 2 "$1"); do
-		cache_node "$number" --set cluster.copies="$2" --set cluster.join=127.0.0.1:7800
+		cache_node "$number" --set cluster.copies="$2" --set cluster.join=127.0.0.1:7800 "${@:3}"
 	done
 	wait_until 20 is_settled "$1" "$2"
 }
@@ -67,12 +67,13 @@ test_the_node_that_stays_keeps_what_is_used() {
 }
 
 # The others make new copies of two thirds of the partitions, and evict a third of all items for them.
+# A backup asks the owners to evict, and their workers share the CPUs here. So the copies are slowed down to a pace that these can follow.
 test_full_backups_keep_what_is_used() {
 	local before
-	form 3 2
+	form 3 2 --set migration.rate=1M
 	before=$(load fill 15000 50000)
 	node_stop a/3
-	wait_until 20 is_settled 2 2
+	wait_until 40 is_settled 2 2
 	expect_most "$before" "$(load count 15000)"
 }
 
