@@ -57,7 +57,10 @@ UNIT_CFLAGS := $(if $(filter file,$(origin OPT)),-O1 -g0)
 UNIT_LDFLAGS := $(if $(UNIT_CFLAGS),-Xlinker --strip-debug)
 # Tests are hundreds of programs, and gold links them in half the time.
 LINK_TEST := $(LINK) $(if $(and $(UNIT_CFLAGS)$(findstring address,$(SANITIZE)),$(shell command -v ld.gold)),-fuse-ld=gold)
-LIBS_SERVER = $(dpdk_libs) -lurcu-qsbr -lurcu-common -lpthread -lm
+# Debian has intel-ipsec-mb for amd64 only. Without it, or with IPSEC_MB=, OpenSSL seals the datagrams.
+IPSEC_MB ?= $(if $(filter x86_64-%,$(shell $(CC) -dumpmachine 2>/dev/null)),$(filter /%,$(shell $(CC) -print-file-name=libIPSec_MB.so)))
+LIBS_SEAL = $(if $(IPSEC_MB),-lIPSec_MB) -lcrypto
+LIBS_SERVER = $(dpdk_libs) $(LIBS_SEAL) -lurcu-qsbr -lurcu-common -lpthread -lm
 LIBS_CONTROL = $(control_libs) $(LIBS_SERVER)
 
 # ---- sources: one noun per file, found by folder ----
@@ -141,6 +144,8 @@ $(BUILD)/obj/tests/%.o: tests/%.c | $(patsubst %.proto,$(BUILD)/gen/%.pb-c.h,$(P
 
 # Redis' protocol needs Lua and digests, which only godwitd and the tests link.
 $(BUILD)/obj/dataplane/resp/%.o: private CFLAGS_SERVER += $(control_cflags)
+
+$(call obj,dataplane/core/seal_cipher.c): private CFLAGS_SERVER += $(control_cflags) $(if $(IPSEC_MB),-DGODWIT_HAS_IPSEC_MB)
 
 # On the path of a request, gcc 12 gathers neighbouring fields in vector registers, which takes longer than storing them.
 $(call obj,$(addprefix dataplane/,net/packet_parse.c core/replay_window.c worker/request_dispatch.c worker/request_execute.c)): \
