@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <errno.h>
 
+#include "dataplane/core/peer_seal.h"
 #include "dataplane/dataplane_state.h"
 
 /* Old routes freed with one publication: more than one publication makes. */
@@ -44,6 +45,8 @@ int dataplane_set_routes(struct dataplane *dp, struct route_table *table)
 
 	if (table->partition_count == dp->options.partition_count)
 		result = route_meet_neighbors(table, dp->shared->route, &network);
+	if (result == 0)
+		result = peer_seal_prepare(dp->shared, table);
 	if (result < 0) {
 		route_table_destroy(table);
 		return result;

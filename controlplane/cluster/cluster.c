@@ -97,7 +97,8 @@ void cluster_publish(struct cluster *cluster)
 					 .is_serving = cluster_is_serving(cluster),
 					 .turns_away = cluster->leaving.turns_away,
 					 .lost = &cluster->lost,
-					 .is_cut_off = cluster_is_cut_off(cluster) };
+					 .is_cut_off = cluster_is_cut_off(cluster),
+					 .keys = &cluster->config.keys };
 	struct route_table *table;
 
 	for (uint32_t p = partition_set_next(&served, 0); p < view.map->partition_count;
@@ -120,9 +121,10 @@ static int publish_nothing(struct cluster *cluster)
 {
 	struct partition_map *map = malloc(sizeof(*map));
 	struct partition_set none = { { 0 } };
-	struct route_view view = {
-		map, cluster_members(cluster), &none, false, false, NULL, false
-	};
+	struct route_view view = { .map = map,
+				   .membership = cluster_members(cluster),
+				   .held = &none,
+				   .keys = &cluster->config.keys };
 	struct route_table *table;
 
 	if (!map)
@@ -489,6 +491,13 @@ void cluster_hold(struct cluster *cluster, uint32_t partition, bool is_held)
 		partition_set_remove(&cluster->held, partition);
 	}
 	cluster->are_routes_old = true;
+}
+
+void cluster_use_keys(struct cluster *cluster, const struct bus_keys *keys)
+{
+	cluster->config.keys = *keys;
+	cluster->are_routes_old = true;
+	cluster_settle(cluster);
 }
 
 void cluster_map_changed(struct cluster *cluster)

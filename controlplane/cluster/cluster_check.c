@@ -458,6 +458,7 @@ uint32_t cluster_advise(const struct cluster *cluster, struct cluster_problem *p
 	cluster_advise_settings(&findings);
 	cluster_advise_partitions(&findings);
 	cluster_advise_voters(&findings);
+	cluster_advise_sealing(&findings);
 	cluster_check_limits(&findings);
 	return findings.count;
 }

@@ -9,6 +9,7 @@
 #include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/cluster/limit_table.h"
 #include "controlplane/cluster/cluster_room.h"
+#include "dataplane/wire/wire_format.h"
 
 /* A cluster has outgrown its partitions when its busiest worker must have over this share of the mean, or a worker can have none. */
 #define UNEVEN_PERCENT 130u
@@ -337,6 +338,34 @@ void cluster_advise_settings(struct findings *f)
 {
 	for (size_t i = 0; i < sizeof(advised_settings) / sizeof(*advised_settings); i++)
 		advise_setting(f, &advised_settings[i]);
+}
+
+/* Scripts wait for "all is well", so a bus without a key and a member of release 0.2.0, which has no table, get no advice. */
+void cluster_advise_sealing(struct findings *f)
+{
+	const struct node *first = NULL;
+	uint32_t members = 0, unsealed = 0;
+	char more[32] = "";
+
+	for (uint32_t i = 0; i < end_of(f); i++) {
+		const struct member *member = cluster_check_living(f, i);
+
+		members += member != NULL;
+		if (!member || member->node.features & WIRE_FEATURE_SEALS ||
+		    !(member->node.features & WIRE_FEATURE_TABLE))
+			continue;
+		if (unsealed++ == 0)
+			first = &member->node;
+	}
+	if (!first || members < 2 || cluster_config_of(f->cluster)->keys.count == 0)
+		return;
+	if (unsealed > 1)
+		snprintf(more, sizeof(more), " and %u more", unsealed - 1);
+	cluster_check_notice(
+		f, "unsealed",
+		"cluster.seal is off at %s%s, so keys and values cross the data network "
+		"in clear: unless that network is trusted, start %s again with it on",
+		first->name, more, unsealed > 1 ? "each" : "it");
 }
 
 void cluster_advise_partitions(struct findings *f)

@@ -35,6 +35,8 @@ void cluster_check_limits(struct findings *findings);
 void cluster_check_settings(struct findings *findings);
 /* Members whose settings differ in a way that may be intended for a while, as during a rolling restart. */
 void cluster_advise_settings(struct findings *findings);
+/* Members that exchange items in clear because of cluster.seal. This is advice. */
+void cluster_advise_sealing(struct findings *findings);
 /* Too few partitions for the workers. This is advice. */
 void cluster_advise_partitions(struct findings *findings);
 /* Members that were stopped and are not back, or have not got their share yet. */

@@ -134,6 +134,8 @@ int cluster_config_make(struct cluster_config *config, const struct options *opt
 		config->auto_rebalance ? NODE_REBALANCING_AUTOMATIC : NODE_REBALANCING_ASKED;
 	if (options->cluster_key_file[0] == '\0')
 		return 0;
+	if (options->cluster_seals)
+		config->self.features |= WIRE_FEATURE_SEALS;
 	snprintf(config->key_file, sizeof(config->key_file), "%s", options->cluster_key_file);
 	return cluster_config_read_keys(&config->keys, config->key_file, SECRET_FILE_START_MS,
 					&config->is_key_open_to_all, error, error_size);

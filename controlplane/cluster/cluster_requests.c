@@ -283,7 +283,7 @@ int cluster_reload_keys(struct cluster *cluster, char *error)
 					  &is_open_to_all, error, CLUSTER_ERROR_SIZE);
 	if (result != 0)
 		return result;
-	cluster->config.keys = keys;
+	cluster_use_keys(cluster, &keys);
 	cluster->options.host.set_keys(cluster->options.host.context, &keys);
 	log_info(cluster->options.log, "cluster", "reloaded the keys", "keys=%u", keys.count);
 	return 0;

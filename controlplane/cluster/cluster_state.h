@@ -208,6 +208,8 @@ void cluster_run(struct cluster *cluster, const struct gossip_event *event);
 
 /* The end of every turn: the workers and the clock learn what it brought. */
 void cluster_settle(struct cluster *cluster);
+/* From now on the workers seal and open with keys that are derived from these. */
+void cluster_use_keys(struct cluster *cluster, const struct bus_keys *keys);
 
 /* An exchange that the machine wants; as cluster_host.exchange(). */
 int cluster_exchange(struct cluster *cluster, const struct node_address *to,

@@ -40,11 +40,38 @@ struct route_nodes {
 	uint16_t count;
 };
 
+static bool seals(const struct node *node)
+{
+	return node->features & WIRE_FEATURE_SEALS;
+}
+
+static struct peer_life life_of(const struct node *node)
+{
+	struct peer_life life;
+
+	static_assert(sizeof(life) == sizeof(node->id) + NODE_SECRET_SIZE, "id and secret");
+	wire_put_u64(life.bytes, node->id);
+	memcpy(life.bytes + sizeof(node->id), node->session_secret, NODE_SECRET_SIZE);
+	return life;
+}
+
 static struct route_peer peer_of(const struct node *self, const struct node *other)
 {
 	return (struct route_peer){ .token_in = node_session_token(other, self),
 				    .token_out = node_session_token(self, other),
-				    .datagram_size_max = other->datagram_size_max };
+				    .datagram_size_max = other->datagram_size_max,
+				    .is_sealed = seals(self) && seals(other),
+				    .life = life_of(other) };
+}
+
+static void fill_secrets(struct peer_secrets *secrets, const struct node *self,
+			 const struct bus_keys *keys)
+{
+	static_assert(sizeof(secrets->keys) == sizeof(keys->items), "the same keys");
+	assert(keys->count > 0);
+	secrets->key_count = keys->count;
+	memcpy(secrets->keys, keys->items, keys->count * sizeof(keys->items[0]));
+	secrets->self = life_of(self);
 }
 
 /* This node first, then all whom requests can be sent to. */
@@ -95,6 +122,8 @@ static struct route_table *make(const struct route_view *view, struct route_node
 	table->map_version = partition_map_version32(view->map);
 	table->turns_away = view->turns_away;
 	table->is_cache = membership_self(view->membership)->health.settings.is_cache;
+	if (seals(membership_self(view->membership)))
+		fill_secrets(&table->secrets, membership_self(view->membership), view->keys);
 	memcpy(table->peers, nodes->peers, nodes->count * sizeof(*nodes->peers));
 	for (uint16_t p = 0; p < table->partition_count; p++) {
 		bool is_lost = view->lost && partition_set_has(view->lost, p);

@@ -5,6 +5,7 @@
 
 #include <stdbool.h>
 
+#include "controlplane/bus/bus_crypto.h"
 #include "controlplane/membership/membership.h"
 #include "controlplane/membership/partition_map.h"
 #include "controlplane/membership/partition_set.h"
@@ -22,11 +23,13 @@ struct route_view {
 	bool turns_away;                  /* see route_table.h */
 	const struct partition_set *lost; /* see cluster_is_lost(); NULL = none */
 	bool is_cut_off; /* fenced, and no majority is in sight: nothing is worth waiting for */
+	const struct bus_keys *keys; /* the cluster's; read only if this node has WIRE_FEATURE_SEALS */
 };
 
 /* A new table: this node owns what the map gives it, it holds and may serve; partitions of members
  * thought alive are theirs; all others have no owner, and requests for them are answered
  * UNAVAILABLE. With members thought alive whose records make one there is a session (node_session.h).
+ * It is sealed if both have WIRE_FEATURE_SEALS.
  * NULL without memory, or while the number of partitions is not known.
  */
 struct route_table *route_publish_make(const struct route_view *view);

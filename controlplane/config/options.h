@@ -197,6 +197,7 @@ struct options {
 	uint32_t cluster_copies;
 	uint32_t cluster_copies_min;
 	uint32_t cluster_acknowledges_locally; /* 0 or 1 */
+	uint32_t cluster_seals;                /* 0 or 1 */
 	uint32_t cluster_proof;                /* 0 or 1 */
 	char cluster_zone[OPTION_TEXT_SIZE];
 	uint32_t cluster_probe_ms;

@@ -40,6 +40,10 @@
 	X(FORWARDS_STALE, forwards_stale, "of those, made for another epoch of the partition")     \
 	X(FORWARD_REPLIES, forward_replies, "replies of other nodes passed on to clients")         \
 	X(COPIES_SENT, copies_sent, "datagrams sent to backups, including repeated ones")          \
+	X(DATAGRAMS_SEALED, datagrams_sealed, "datagrams encrypted for other nodes")               \
+	X(DATAGRAMS_OPENED, datagrams_opened, "encrypted datagrams accepted from other nodes")     \
+	X(DATAGRAMS_UNSEALED, datagrams_unsealed,                                                  \
+	  "datagrams sent in clear, because the other node does not seal as this one does")        \
 	X(WRITES_SHED, writes_shed, "requests dropped because writes overload the node")           \
 	X(REPLIES_HELD, replies_held, "replies that waited for a backup")                          \
 	X(REQUESTS_PARKED, requests_parked, "requests that waited for the end of a migration")     \

@@ -24,6 +24,7 @@
 #include "storage/shard.h"
 
 struct core;
+struct peer_sealer;
 struct replication;
 struct request_watch;
 
@@ -78,6 +79,7 @@ enum mail_kind {
 	MAIL_TRANSMIT, /* a finished frame, to a worker that has a queue */
 	MAIL_GOODBYE,  /* of a session that has ended, to each worker in turn */
 	MAIL_ANSWER,   /* to a request of a worker's guest */
+	MAIL_SEALED,   /* to the worker of its UDP port, which opens it */
 };
 
 /* A packet's private area, filled when it is put into a mailbox. */
@@ -229,6 +231,7 @@ struct core {
 	uint64_t mail_senders;  /* whose mail was not all taken in the last turn */
 	uint32_t command_seen;  /* enum core_command */
 	struct request_watch *watch;
+	struct peer_sealer *sealer; /* NULL until the node seals; set once, by the control thread */
 	struct core_counters counters;
 	uint64_t rests;   /* long sleeps: see core_idle.h */
 	struct bell bell; /* open if it may sleep */

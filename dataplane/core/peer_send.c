@@ -18,6 +18,17 @@ static void send_arp_request(struct core *core, uint32_t ipv4, uint8_t queue)
 					   local->ipv4, ipv4));
 }
 
+static void ask_for_clock(struct core *core, const struct peer_address *address, uint8_t queue)
+{
+	struct rte_mbuf *mbuf = rte_pktmbuf_alloc(core->shared->pool);
+
+	static_assert(PEER_CLOCK_SEQUENCE == 0, "peer_send() writes that sequence");
+	if (!mbuf)
+		return; /* it is asked again */
+	core_mail(mbuf)->queue = queue;
+	peer_send(core, mbuf, address, WIRE_PING, WIRE_HEADER_SIZE);
+}
+
 enum next_hop peer_resolve(struct core *core, const struct route_peer *peer, uint8_t queue,
 			   struct peer_address *address)
 {
@@ -30,6 +41,12 @@ enum next_hop peer_resolve(struct core *core, const struct route_peer *peer, uin
 	is_known = neighbor_find(peer->neighbor, core->now_ms, address->next_hop, &ask);
 	if (unlikely(ask))
 		send_arp_request(core, peer->neighbor->ipv4, queue);
+	/* A sealed peer would drop a datagram without a stamp. */
+	if (is_known && peer->keys && unlikely(peer_keys_stamp(peer->keys, core->now_ms) == 0)) {
+		if (!ask && peer_keys_ask_clock(peer->keys, core->now_ms))
+			ask_for_clock(core, address, queue);
+		return NEXT_HOP_ASKED;
+	}
 	return is_known ? NEXT_HOP_KNOWN : NEXT_HOP_ASKED;
 }
 

@@ -17,11 +17,11 @@ struct peer_address {
 
 enum next_hop {
 	NEXT_HOP_KNOWN,
-	NEXT_HOP_ASKED, /* by ARP: later */
+	NEXT_HOP_ASKED, /* by ARP, or the peer for its clock: later */
 	NEXT_HOP_NONE,  /* the node is not known well enough, or lost */
 };
 
-/* Fills in the next hop and the token of 'address'. May put an ARP request for the port's 'queue' into core->tx. */
+/* Fills in the next hop and the token of 'address'. May put an ARP request or a PING for the port's 'queue' into core->tx. */
 enum next_hop peer_resolve(struct core *core, const struct route_peer *peer, uint8_t queue,
 			   struct peer_address *address);
 

@@ -83,6 +83,7 @@ struct route_table *route_table_copy(const struct route_table *table)
 	copy->self = table->self;
 	copy->turns_away = table->turns_away;
 	copy->is_cache = table->is_cache;
+	copy->secrets = table->secrets;
 	memcpy(copy->is_lost, table->is_lost, partition_count * sizeof(*table->is_lost));
 	memcpy(copy->nodes, table->nodes, table->node_count * sizeof(*table->nodes));
 	memcpy(copy->owners, table->owners, partition_count * sizeof(*table->owners));
@@ -93,6 +94,7 @@ struct route_table *route_table_copy(const struct route_table *table)
 			copy->peers[i].neighbor->references++;
 		if (copy->peers[i].link)
 			copy->peers[i].link->references++;
+		peer_keys_acquire(copy->peers[i].keys);
 	}
 	return copy;
 }
@@ -106,7 +108,9 @@ void route_table_destroy(struct route_table *table)
 			free(table->peers[i].neighbor);
 		if (table->peers[i].link && --table->peers[i].link->references == 0)
 			free(table->peers[i].link);
+		peer_keys_release(table->peers[i].keys);
 	}
+	explicit_bzero(&table->secrets, sizeof(table->secrets));
 	free(table->nodes);
 	free(table->peers);
 	free(table->owners);
@@ -200,6 +204,43 @@ int route_meet_neighbors(struct route_table *table, const struct route_table *be
 	return 0;
 }
 
+/* ---- keys ---- */
+
+/* The keys that 'before' has for the same life of that node; NULL: it has none. */
+static struct peer_keys *find_keys(const struct route_table *before,
+				   const struct wire_map_node *node, const struct peer_life *life)
+{
+	const struct route_peer *peer;
+	uint32_t step = 0;
+
+	while ((peer = route_next_peer(before, node->ipv4, node->base_port, &step))) {
+		if (memcmp(&peer->life, life, sizeof(*life)) == 0)
+			return peer->keys;
+	}
+	return NULL;
+}
+
+int route_meet_keys(struct route_table *table, const struct route_table *before,
+		    const struct seal_cipher *cipher)
+{
+	const bool is_same = memcmp(&table->secrets, &before->secrets, sizeof(table->secrets)) == 0;
+
+	for (uint16_t i = 0; i < table->node_count; i++) {
+		struct route_peer *peer = &table->peers[i];
+		struct peer_keys *known;
+
+		if (!peer->is_sealed || peer->keys)
+			continue;
+		known = find_keys(before, &table->nodes[i], &peer->life);
+		peer->keys = known && is_same
+				     ? peer_keys_acquire(known)
+				     : peer_keys_create(cipher, &table->secrets, &peer->life, known);
+		if (!peer->keys)
+			return -ENOMEM;
+	}
+	return 0;
+}
+
 /* ---- publishing ---- */
 
 static enum route_access access_by_owner(const struct route_table *table, uint32_t partition)
@@ -240,6 +281,7 @@ struct route_table *route_publish(struct route_table **current, struct route_tab
 	}
 	table->datagram_size_min = 0;
 	for (uint32_t i = 0; i < table->node_count; i++) {
+		assert(table->peers[i].is_sealed == (table->peers[i].keys != NULL));
 		if (table->peers[i].datagram_size_max != 0)
 			table->datagram_size_min =
 				route_datagram_size(table, table->peers[i].datagram_size_max);
@@ -266,6 +308,22 @@ const struct route_peer *route_find_peer(const struct route_table *table, uint32
 		if (table->nodes[node].ipv4 == ipv4 &&
 		    (side == ROUTE_IN ? peer->token_in : peer->token_out) == token)
 			return peer;
+	}
+	return NULL;
+}
+
+const struct route_peer *route_next_peer(const struct route_table *table, uint32_t ipv4,
+					 uint16_t port, uint32_t *step)
+{
+	const uint32_t first = place_of(table, ipv4);
+	uint16_t node;
+
+	while ((node = table->sets[(first + *step) & table->set_mask]) != table->node_count) {
+		const struct wire_map_node *at = &table->nodes[node];
+
+		++*step;
+		if (at->ipv4 == ipv4 && (uint16_t)(port - at->base_port) < at->worker_count)
+			return &table->peers[node];
 	}
 	return NULL;
 }

@@ -10,6 +10,7 @@
 
 #include "dataplane/net/neighbor.h"
 #include "dataplane/wire/wire_map.h"
+#include "dataplane/core/peer_keys.h"
 #include "dataplane/core/peer_link.h"
 
 /* What becomes of a request for a partition at this node. */
@@ -30,6 +31,9 @@ struct route_peer {
 	uint32_t datagram_size_max; /* that it takes in a FORWARD; 0 = it does not say */
 	struct neighbor *neighbor;  /* the next station on the way to it; NULL: not known */
 	struct peer_link *link;     /* whether it answers; NULL: not known */
+	struct peer_keys *keys;     /* in a published table: NULL unless 'is_sealed' */
+	bool is_sealed;             /* both nodes seal what they send each other */
+	struct peer_life life;      /* if they do */
 };
 
 /* Thread safety: filled by the control plane, read-only from route_publish() on, but for what neighbours learn.
@@ -60,6 +64,7 @@ struct route_table {
 	uint8_t *access;          /* by partition: enum route_access */
 	uint16_t *sets; /* nodes by address, for route_find_peer(); empty places are node_count */
 	uint32_t set_mask;
+	struct peer_secrets secrets;
 };
 
 /* A table of which 'self' owns all partitions in epoch 1, map version 1, with all features of this release, without sessions; the
@@ -84,6 +89,10 @@ struct route_network {
 int route_meet_neighbors(struct route_table *table, const struct route_table *before,
 			 const struct route_network *network);
 
+/* Gives each sealed peer its keys: those of 'before' while its life and the cluster's keys are the same, or new ones. 0 or -ENOMEM. */
+int route_meet_keys(struct route_table *table, const struct route_table *before,
+		    const struct seal_cipher *cipher);
+
 /* Once no reader can hold it. Accepts NULL. */
 void route_table_destroy(struct route_table *table);
 
@@ -96,6 +105,12 @@ struct route_table *route_publish(struct route_table **current, struct route_tab
 static inline bool route_is_own(const struct route_table *table, uint32_t partition)
 {
 	return table->owners[partition] == table->self;
+}
+
+/* Whether this node seals, with those peers that do. */
+static inline bool route_seals(const struct route_table *table)
+{
+	return table->secrets.key_count != 0;
 }
 
 /* Bytes of the largest datagram that this node, which takes 'own_size', and all its peers take. */
@@ -114,6 +129,10 @@ enum route_side {
 /* The peer at 'ipv4' with whom this node has the session 'token', which is not 0; NULL: there is none. */
 const struct route_peer *route_find_peer(const struct route_table *table, uint32_t ipv4,
 					 uint64_t token, enum route_side side);
+
+/* Returns one more peer that has a worker at this address and port, or NULL. '*step' is 0 at the first call. */
+const struct route_peer *route_next_peer(const struct route_table *table, uint32_t ipv4,
+					 uint16_t port, uint32_t *step);
 
 /* An ARP packet to us told the MAC of 'ipv4'. Whether that is a neighbour of this table. */
 bool route_learn(const struct route_table *table, uint32_t ipv4, const uint8_t mac[PACKET_MAC_SIZE],

@@ -57,6 +57,10 @@
 	X(FORWARD_NO_ROOM, forward_no_room, "a buffer without room for a FORWARD's headers")       \
 	X(COPY_FOREIGN, copy_foreign, "COPY or COPIED, not from a node that is expected to send it") \
 	X(COPY_BAD, copy_bad, "COPIED that makes no sense")                                        \
+	X(SEAL_FORGED, seal_forged, "a sealed datagram that no key of a member opens")             \
+	X(SEAL_STALE, seal_stale, "a sealed datagram that was held up for seconds, or replayed")   \
+	X(SEAL_MISSING, seal_missing, "a datagram between nodes that must be sealed, and is not")  \
+	X(SEAL_NO_KEY, seal_no_key, "a datagram to be sealed for a node that was lost meanwhile")  \
 	X(MAILBOX_FULL, mailbox_full, "a packet for another worker whose queue is full")           \
 	X(LOCAL_FULL, local_full, "a reply for the control thread, whose queue is full")           \
 	X(TX_FULL, tx_full, "a reply that the port had no room for")

@@ -90,6 +90,17 @@ size_t packet_build_reply(uint8_t *frame, size_t payload_size, enum udp_checksum
 	return PACKET_HEADERS_SIZE + payload_size;
 }
 
+size_t packet_build_resized(uint8_t *frame, size_t payload_size, enum udp_checksum checksum)
+{
+	uint64_t addresses = (uint64_t)checksum_load_u32(frame + PACKET_AT_IPV4_SOURCE) +
+			     checksum_load_u32(frame + PACKET_AT_IPV4_DESTINATION);
+
+	write_ipv4(frame, PACKET_PROTOCOL_UDP, PACKET_UDP_SIZE + payload_size, addresses);
+	write_udp(frame, payload_size, addresses, checksum_load_u32(frame + PACKET_AT_UDP_SOURCE),
+		  checksum);
+	return PACKET_HEADERS_SIZE + payload_size;
+}
+
 void packet_build_icmp_reply(uint8_t *frame)
 {
 	size_t payload_size = wire_get_u16(frame + PACKET_AT_IPV4_LENGTH) - PACKET_IPV4_SIZE;

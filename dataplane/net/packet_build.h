@@ -35,6 +35,9 @@ static inline enum udp_checksum packet_reply_checksum(bool request_absent, bool 
  */
 size_t packet_build_reply(uint8_t *frame, size_t payload_size, enum udp_checksum checksum);
 
+/* Corrects the lengths and checksums of a finished datagram whose payload was replaced. Returns the frame's new size. */
+size_t packet_build_resized(uint8_t *frame, size_t payload_size, enum udp_checksum checksum);
+
 /* Turns an ICMP echo request that packet_parse() accepted into its reply; the frame keeps its
  * size.
  */

@@ -8,6 +8,7 @@
 
 #include "dataplane/net/checksum.h"
 #include "dataplane/wire/wire_copy.h"
+#include "dataplane/wire/wire_seal.h"
 
 #ifndef likely
 #define likely(x) __builtin_expect(!!(x), 1)
@@ -124,7 +125,7 @@ static const struct kind_rule kind_rules[] = {
 };
 #define KIND_RULE_COUNT (sizeof(kind_rules) / sizeof(kind_rules[0]))
 
-static enum drop_reason parse_wire(struct packet_view *view)
+enum drop_reason packet_parse_payload(struct packet_view *view)
 {
 	const uint8_t *payload = view->payload;
 	uint8_t kind;
@@ -133,6 +134,10 @@ static enum drop_reason parse_wire(struct packet_view *view)
 		return DROP_WIRE_SHORT;
 	if (payload[WIRE_AT_MAGIC] != WIRE_MAGIC)
 		return DROP_WIRE_BAD_MAGIC;
+	if (payload[WIRE_AT_VERSION] == WIRE_SEAL_VERSION) {
+		view->kind = PACKET_KIND_SEALED;
+		return DROP_NONE;
+	}
 	if (!wire_header_read(payload, view->payload_size, &view->wire))
 		return DROP_WIRE_BAD_VERSION;
 	kind = view->wire.kind;
@@ -165,7 +170,7 @@ static enum drop_reason parse_udp(const struct packet_local *local, const uint8_
 		return DROP_UDP_FOREIGN_PORT;
 	if (view->source_port == 0)
 		return DROP_UDP_NO_SOURCE_PORT;
-	return parse_wire(view);
+	return packet_parse_payload(view);
 }
 
 static enum drop_reason parse_icmp(const uint8_t *frame, size_t ipv4_payload_size,

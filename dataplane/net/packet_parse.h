@@ -35,6 +35,7 @@ enum packet_kind {
 	PACKET_KIND_ICMP_ECHO,   /* an echo request to our address */
 	PACKET_KIND_ARP_REQUEST, /* who has our address? */
 	PACKET_KIND_ARP_REPLY,   /* to us */
+	PACKET_KIND_SEALED, /* as a datagram, but with the version of wire_seal.h; 'wire' is not set */
 };
 
 /* Everything in host byte order. Borrows the frame. */
@@ -91,7 +92,10 @@ enum packet_checked {
 enum drop_reason packet_parse(const struct packet_local *local, const uint8_t *frame, size_t size,
 			      unsigned checked, struct packet_view *view);
 
-/* The same verdict and view, found step by step: packet_parse() falls back to it when its fast
+/* The last step of packet_parse(): judges the payload of 'view', and sets its 'wire'. For a datagram that came sealed and was opened. */
+enum drop_reason packet_parse_payload(struct packet_view *view);
+
+/* The verdict and view of packet_parse(), found step by step: it falls back to this when its fast
  * test of a plain REQUEST or REPLY fails. Public so that tests can hold the two against each
  * other.
  */

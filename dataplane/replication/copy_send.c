@@ -5,6 +5,7 @@
 #include <stddef.h>
 #include <string.h>
 
+#include "dataplane/core/peer_seal.h"
 #include "dataplane/core/peer_send.h"
 #include "dataplane/core/request_reply.h"
 #include "storage/shard_copy.h"
@@ -122,9 +123,19 @@ static void retire(struct replication *replication, struct copy_way *way)
 		replication->way_count--;
 }
 
-static struct copy_way *find_way(struct replication *replication, const struct copy_way *wanted)
+/* Bytes of the largest COPY that both nodes take, also when it is sealed. */
+static uint32_t copy_size_max(const struct core *core, const struct route_peer *peer)
 {
-	uint32_t size_max = wanted->peer->datagram_size_max;
+	uint32_t size = core->shared->datagram_size_max;
+
+	if (peer->datagram_size_max != 0)
+		size = RTE_MIN(size, peer->datagram_size_max);
+	return size + WIRE_FORWARD_SIZE - (peer->is_sealed ? PEER_SEAL_COPY_GROWTH : 0);
+}
+
+static struct copy_way *find_way(const struct core *core, const struct copy_way *wanted)
+{
+	struct replication *replication = core->replication;
 	struct copy_way *way;
 
 	for (uint32_t i = 0; i < replication->way_count; i++) {
@@ -141,7 +152,7 @@ static struct copy_way *find_way(struct replication *replication, const struct c
 	way->life = wanted->life;
 	way->port = wanted->port;
 	way->lane_id = ++replication->lanes_begun;
-	copy_lane_begin(way->lane, way->lane_id, size_max ? size_max + WIRE_FORWARD_SIZE : 0);
+	copy_lane_begin(way->lane, way->lane_id, copy_size_max(core, wanted->peer));
 	return way;
 }
 
@@ -187,7 +198,7 @@ bool copy_send_open(struct core *core, struct partition *partition,
 	if (is_open(out) || partition_is_importing(partition) != is_resumed ||
 	    partition_export_of(partition) || !find_other(core, command, &wanted))
 		return true;
-	way = find_way(replication, &wanted);
+	way = find_way(core, &wanted);
 	if (!way)
 		return false;
 	command->is_ok = true;

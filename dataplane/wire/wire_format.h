@@ -109,6 +109,8 @@ enum wire_feature {
 		0x800, /* The node can use the cluster's table. Clients are not told. */
 	/* KEYS and KEEP_TTL. Only the requests of nodes have this feature, and it is never announced. */
 	WIRE_FEATURE_OF_NODES = 0x1000,
+	/* The node seals its datagrams to each other node that has this feature: see wire_seal.h. Clients are not told. */
+	WIRE_FEATURE_SEALS = 0x2000,
 };
 
 /* Reply operation:

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "dataplane/core/core_outbox.h"
+#include "dataplane/core/peer_seal.h"
 #include "dataplane/worker/request_control.h"
 #include "dataplane/worker/request_dispatch.h"
 #include "dataplane/core/request_reply.h"
@@ -46,6 +47,16 @@ static enum drop_reason parse(const struct core *core, const struct rte_mbuf *mb
 			    mbuf->data_len, checked_by_port(core, mbuf), view);
 }
 
+/* A datagram that came in clear, and is no REQUEST. */
+static __rte_noinline void process_control(struct core *core, struct rte_mbuf *mbuf,
+					   const struct packet_view *view)
+{
+	if (peer_seal_allows_clear(core, view))
+		request_control(core, mbuf, view);
+	else
+		core_drop(core, mbuf, DROP_SEAL_MISSING);
+}
+
 /* A datagram on the core of its UDP port. */
 static __rte_always_inline void process_datagram(struct core *core, struct rte_mbuf *mbuf,
 						 const struct packet_view *view)
@@ -57,7 +68,19 @@ static __rte_always_inline void process_datagram(struct core *core, struct rte_m
 			request_refuse_session(core, mbuf, view);
 		return;
 	}
-	request_control(core, mbuf, view);
+	process_control(core, mbuf, view);
+}
+
+static void process_sealed(struct core *core, struct rte_mbuf *mbuf, struct packet_view *view)
+{
+	uint32_t worker = (uint32_t)view->destination_port - core->shared->local.port_base;
+
+	if (worker != core->index) {
+		core_count(&core->counters, COUNT_HANDED_TO_PORT);
+		core_hand_over(core, mbuf, view, MAIL_SEALED, worker);
+	} else if (peer_seal_open(core, mbuf, view)) {
+		request_control(core, mbuf, view);
+	}
 }
 
 /* ARP packets of somebody else who has this node's address: the answer to an address probe is not even to it. */
@@ -107,7 +130,7 @@ static void process_icmp(struct core *core, struct rte_mbuf *mbuf)
 
 /* Anything but a datagram for this core. */
 static __rte_noinline void process_other(struct core *core, struct rte_mbuf *mbuf,
-					 const struct packet_view *view)
+					 struct packet_view *view)
 {
 	switch ((enum packet_kind)view->kind) {
 	case PACKET_KIND_DATAGRAM:
@@ -123,6 +146,9 @@ static __rte_noinline void process_other(struct core *core, struct rte_mbuf *mbu
 		break;
 	case PACKET_KIND_ARP_REPLY:
 		process_arp_reply(core, mbuf, view);
+		break;
+	case PACKET_KIND_SEALED:
+		process_sealed(core, mbuf, view);
 		break;
 	}
 }
@@ -165,7 +191,7 @@ void core_process_burst(struct core *core, struct rte_mbuf **mbufs, uint32_t cou
 
 static void process_mail(struct core *core, struct rte_mbuf *mbuf)
 {
-	const struct core_mail *mail = core_mail(mbuf);
+	struct core_mail *mail = core_mail(mbuf);
 
 	switch ((enum mail_kind)mail->kind) {
 	case MAIL_DATAGRAM:
@@ -182,6 +208,9 @@ static void process_mail(struct core *core, struct rte_mbuf *mbuf)
 		break;
 	case MAIL_ANSWER:
 		core->guest.answer(core->guest.context, mbuf);
+		break;
+	case MAIL_SEALED:
+		process_sealed(core, mbuf, &mail->view);
 		break;
 	}
 }

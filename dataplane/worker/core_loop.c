@@ -9,6 +9,7 @@
 #include <urcu-qsbr.h>
 
 #include "dataplane/core/core_outbox.h"
+#include "dataplane/core/peer_seal.h"
 #include "dataplane/core/request_local.h"
 #include "dataplane/replication/copy_core.h"
 #include "dataplane/worker/core_burst.h"
@@ -38,6 +39,7 @@ static void free_core(struct core *core)
 {
 	bell_close(&core->bell);
 	request_watch_destroy(core->watch);
+	peer_sealer_destroy(core->sealer);
 	rte_free(core->commands);
 	rte_free(core->local_answers);
 	rte_free(core);
@@ -141,6 +143,7 @@ static void flush_tx(struct core *core)
 {
 	if (core->tx_count == 0)
 		return;
+	peer_seal_frames(core);
 	transmit(core);
 	core->tx_count = 0;
 }

@@ -99,6 +99,7 @@ static void check_answer(const struct packet_local *local, const struct packet_v
 		check_arp(local, view, copy, size);
 		break;
 	case PACKET_KIND_ARP_REPLY:
+	case PACKET_KIND_SEALED: /* see target_seal.c */
 		break;
 	}
 }

@@ -52,13 +52,13 @@ has_counted() {
 	[ "$(counter "$1" "$2")" -ge "$3" ]
 }
 
-# checked_load_start [SIZE [HOT]]: on a, b and c; see history_client.c.
+# checked_load_start [SIZE [HOT]]: on a, b and c; see history_client.c. The keys begin with LOAD_NAME.
 checked_load_start() {
 	local before
 	before=$(counter a op_set)
 	ip netns exec "$(net_name hub)" env LD_LIBRARY_PATH="$BUILD/stage/usr/local/lib" \
 		"$BUILD/tests/integration/history_client" "$(data_address a),$(data_address b),$(data_address c)" \
-		86400 3000 8 key "$@" >"$WORK/history" 2>&1 &
+		86400 3000 8 "${LOAD_NAME:-key}" "$@" >"$WORK/history" 2>&1 &
 	LOAD=$!
 	echo $LOAD >>"$WORK/pids"
 	wait_until 20 has_counted a op_set $((before + 1000))

@@ -17,7 +17,8 @@ TYPES = ("counter", "gauge", "histogram")
 # Prometheus' base units are the only ones.
 OTHER_UNITS = re.compile(r"_(ms|us|ns|milliseconds|microseconds|nanoseconds|minutes|kb|kib|mb|mib|percent)(_|$)")
 SERIES_MAX = 1000
-LABEL_VALUES_MAX = 50
+# A label for each of 64 partitions would exceed this. The reasons for drops are a fixed list that does not.
+LABEL_VALUES_MAX = 60
 
 
 class Sample(NamedTuple):

@@ -179,8 +179,14 @@ test_forwarded_increments_are_applied_once_through_a_bad_cable() {
 	[ "$(counter a requests_repeated)" -gt 0 ] || fail "no copy reached the owner: this tests nothing"
 }
 
+# For the cases that read and change FORWARDs. Tokens are what protects a cluster that does not seal.
+do_not_seal() {
+	NODE_DEFAULTS+=(--set cluster.seal=off)
+}
+
 test_forged_forwards_are_dropped_and_counted() {
 	local foreign bad late
+	do_not_seal
 	cluster_net_create a b c
 	cluster_form a b c
 	forwarding forge b data-b data-a
@@ -194,6 +200,7 @@ test_forged_forwards_are_dropped_and_counted() {
 
 test_a_forwarded_request_is_not_forwarded_again() {
 	local sent received
+	do_not_seal
 	cluster_net_create a b
 	cluster_form a b
 	forwarding second_hop b data-b data-a
@@ -252,6 +259,7 @@ test_when_the_owner_is_lost_nobody_is_told_ok() {
 
 test_a_node_that_starts_anew_has_new_sessions() {
 	local before
+	do_not_seal
 	cluster_net_create a b c
 	cluster_form a b c
 	hold_copies tap_token b data-b data-a

@@ -30,7 +30,11 @@ static void fill_peers(const struct unit_cluster *cluster, uint32_t node, struct
 		table->peers[other].token_out = token_of(node, other);
 		table->peers[other].datagram_size_max =
 			cluster->nodes[other].shared->datagram_size_max;
+		table->peers[other].is_sealed =
+			cluster->secrets[node].key_count > 0 && cluster->secrets[other].key_count > 0;
+		table->peers[other].life = cluster->secrets[other].self;
 	}
+	table->secrets = cluster->secrets[node];
 }
 
 void unit_cluster_publish(struct unit_cluster *cluster, uint32_t node)

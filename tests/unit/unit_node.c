@@ -16,6 +16,7 @@
 #include "dataplane/worker/core_commands.h"
 #include "dataplane/worker/core_loop.h"
 #include "dataplane/core/core_outbox.h"
+#include "dataplane/core/peer_seal.h"
 #include "dataplane/worker/request_dispatch.h"
 #include "storage/item_memory.h"
 #include "tests/unit/unit.h"
@@ -191,6 +192,8 @@ void unit_node_settle_once(struct unit_node *node)
 
 static void take_frames(struct unit_node *node, struct core *core)
 {
+	if (core->tx_count > 0)
+		peer_seal_frames(core);
 	for (uint32_t i = 0; i < core->tx_count; i++) {
 		require(node->reply_count < UNIT_NODE_REPLY_MAX, "too many answers");
 		node->replies[node->reply_count++] = core->tx[i];
@@ -265,6 +268,7 @@ void unit_node_set_routes(struct unit_node *node, struct route_table *table)
 	const struct route_network network = { .ipv4 = UNIT_NODE_IPV4 + node->number };
 
 	require(route_meet_neighbors(table, node->route, &network) == 0, "no neighbours");
+	require(peer_seal_prepare(node->shared, table) == 0, "no keys");
 	table->serial = ++node->route_serial;
 	route_table_destroy(route_publish(&node->shared->route, table));
 	node->route = table;

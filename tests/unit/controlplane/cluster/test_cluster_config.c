@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "dataplane/wire/wire_format.h"
+#include "dataplane/wire/wire_format.h"
 #include "tests/unit/unit.h"
 
 static struct options options;
@@ -182,6 +183,17 @@ static void test_keys_are_read_from_their_file(void)
 			       "or directory");
 }
 
+static void test_a_node_seals_if_it_has_a_key(void)
+{
+	static const char *const pairs[] = { "cluster.listen=10.1.0.2:7800", NULL };
+
+	CU_ASSERT_EQUAL(make_with_key(KEY), 0);
+	CU_ASSERT_TRUE(config.self.features & WIRE_FEATURE_SEALS);
+	prepare(pairs);
+	CU_ASSERT_EQUAL(make(), 0);
+	CU_ASSERT_FALSE(config.self.features & WIRE_FEATURE_SEALS);
+}
+
 static void test_by_default_a_node_may_vote_and_forgets_after_a_day(void)
 {
 	static const char *const pairs[] = { "cluster.listen=10.1.0.2:7800", NULL };
@@ -242,6 +254,7 @@ int main(void)
 		UNIT_TEST(test_each_start_draws_a_session_secret),
 		UNIT_TEST(test_the_own_address_is_no_seed),
 		UNIT_TEST(test_keys_are_read_from_their_file),
+		UNIT_TEST(test_a_node_seals_if_it_has_a_key),
 		UNIT_TEST(test_by_default_a_node_may_vote_and_forgets_after_a_day),
 		UNIT_TEST(test_votes_and_forgetting_follow_their_options),
 		UNIT_TEST(test_wrong_votes_and_forgetting_are_refused_with_what_is_expected),

@@ -58,7 +58,7 @@ static void own(uint32_t partition, uint64_t owner, uint32_t epoch)
 static struct route_table *make(bool is_serving)
 {
 	const struct membership_options options = { .seed = 1, .node_count_max = 8 };
-	const struct route_view view = { &map, NULL, &held, is_serving, false, NULL, false };
+	const struct route_view view = { &map, NULL, &held, is_serving, false, NULL, false, NULL };
 	struct route_view whole = view;
 	struct node self = node_of(1);
 
@@ -114,7 +114,7 @@ static struct route_table *routes_between(const struct node *self, const struct 
 {
 	const struct membership_options options = { .seed = 1, .node_count_max = 2 };
 	const struct membership_event record = { .kind = MEMBERSHIP_RECORD, .node = other };
-	struct route_view view = { &map, NULL, &held, true, false, NULL, false };
+	struct route_view view = { &map, NULL, &held, true, false, NULL, false, NULL };
 	struct membership_actions actions;
 	struct route_table *table;
 
@@ -219,12 +219,41 @@ static void test_without_a_map_there_are_no_routes(void)
 {
 	const struct membership_options options = { .seed = 1, .node_count_max = 8 };
 	struct node self = node_of(1);
-	struct route_view view = { &map, NULL, &held, true, false, NULL, false };
+	struct route_view view = { &map, NULL, &held, true, false, NULL, false, NULL };
 
 	CU_ASSERT_EQUAL_FATAL(membership_create(&membership, &options, &self, 1000), 0);
 	partition_map_init(&map, 0);
 	view.membership = membership;
 	CU_ASSERT_PTR_NULL(route_publish_make(&view));
+	membership_destroy(membership);
+}
+
+/* Nodes 1 and 2 seal, and 3 does not. */
+static void test_a_pair_is_sealed_if_both_nodes_seal(void)
+{
+	const struct membership_options options = { .seed = 1, .node_count_max = 8 };
+	const struct bus_keys keys = { 2, { { { 0x11 } }, { { 0x22 } } } };
+	struct route_view view = { .map = &map, .held = &held, .keys = &keys };
+	struct node self = node_of(1), other = node_of(2);
+	struct membership_actions actions;
+	struct route_table *table;
+
+	self.features = other.features = WIRE_FEATURE_SEALS;
+	CU_ASSERT_EQUAL_FATAL(membership_create(&membership, &options, &self, 1000), 0);
+	membership_step(membership, 1000,
+			&(struct membership_event){ .kind = MEMBERSHIP_RECORD, .node = &other },
+			&actions);
+	meet(3, (enum membership_rumor_kind)0);
+	partition_map_init(&map, PARTITIONS);
+	view.membership = membership;
+	table = route_publish_make(&view);
+	CU_ASSERT_FATAL(table && table->node_count == 3);
+	CU_ASSERT(table->peers[1].is_sealed && !table->peers[2].is_sealed);
+	CU_ASSERT(table->secrets.key_count == 2 && table->secrets.keys[1][0] == 0x22);
+	CU_ASSERT_EQUAL(wire_get_u64(table->peers[1].life.bytes), other.id);
+	CU_ASSERT(memcmp(table->peers[1].life.bytes + 8, other.session_secret, 16) == 0);
+	CU_ASSERT(memcmp(table->secrets.self.bytes + 8, self.session_secret, 16) == 0);
+	route_table_destroy(table);
 	membership_destroy(membership);
 }
 
@@ -240,6 +269,7 @@ int main(void)
 		UNIT_TEST(test_an_older_node_has_no_session),
 		UNIT_TEST(test_members_thought_alive_are_peers),
 		UNIT_TEST(test_without_a_map_there_are_no_routes),
+		UNIT_TEST(test_a_pair_is_sealed_if_both_nodes_seal),
 		{ NULL, NULL },
 	};
 

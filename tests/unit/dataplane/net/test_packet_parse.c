@@ -577,7 +577,8 @@ static bool promises_hold(const struct frame *frame, const struct packet_view *v
 	if (view->kind == PACKET_KIND_ICMP_ECHO)
 		return frame_sum(0, view->payload, view->payload_size) == 0xffff;
 	return (view->udp_checksum_absent || frame_udp_sum(frame) == 0xffff) &&
-	       view->payload_size >= WIRE_HEADER_SIZE && frame_get(frame, 42, 2) == 0x4701 &&
+	       view->payload_size >= WIRE_HEADER_SIZE &&
+	       frame_get(frame, 42, 2) == (view->kind == PACKET_KIND_SEALED ? 0x4781 : 0x4701) &&
 	       view->destination_port >= 7700 && view->destination_port <= 7703;
 }
 
@@ -626,7 +627,8 @@ static void mutated_frames_keep_the_promises(void)
 		if (reason != DROP_NONE)
 			continue;
 		accepted++;
-		broken += !promises_hold(&frame, &view) || !answer_right(&frame, &view);
+		broken += !promises_hold(&frame, &view) ||
+			  (view.kind != PACKET_KIND_SEALED && !answer_right(&frame, &view));
 		if (view.kind == PACKET_KIND_DATAGRAM)
 			(void)datagram_valid(&frame);
 	}

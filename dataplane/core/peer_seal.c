@@ -1,0 +1,343 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The cipher works between the frame and a buffer of the worker, so the frame never holds text that is not authentic. */
+#include "dataplane/core/peer_seal.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "dataplane/core/request_reply.h"
+
+static_assert(WIRE_RETRANSMIT_MS_MAX + WIRE_SEAL_FRESH_MS <= REPLAY_IDLE_MIN_MS,
+	      "the last copy of a forwarded write is stale before its owner forgets the write");
+static_assert(WORKER_COUNT_MAX <= UINT8_MAX + 1, "each worker has its own nonces");
+
+struct peer_sealer {
+	_Alignas(64) struct seal_cipher *cipher;
+	uint64_t counter; /* of the next datagram; it is never set back */
+	uint8_t plain[DATAGRAM_SIZE_MAX];
+};
+
+/* ---- life ---- */
+
+static struct peer_sealer *create_sealer(void)
+{
+	struct peer_sealer *sealer = aligned_alloc(_Alignof(struct peer_sealer), sizeof(*sealer));
+
+	if (!sealer)
+		return NULL;
+	sealer->counter = 0;
+	sealer->cipher = seal_cipher_create(SEAL_FASTEST);
+	if (sealer->cipher)
+		return sealer;
+	free(sealer);
+	return NULL;
+}
+
+void peer_sealer_destroy(struct peer_sealer *sealer)
+{
+	if (sealer)
+		seal_cipher_destroy(sealer->cipher);
+	free(sealer);
+}
+
+/* A worker reads its sealer only by a table that seals, and the publication of that table orders these stores. */
+int peer_seal_prepare(struct core_shared *shared, struct route_table *table)
+{
+	if (!route_seals(table))
+		return 0;
+	for (uint32_t i = 0; i < shared->worker_count; i++) {
+		if (!shared->cores[i]->sealer)
+			shared->cores[i]->sealer = create_sealer();
+		if (!shared->cores[i]->sealer)
+			return -ENOMEM;
+	}
+	return route_meet_keys(table, shared->route, shared->cores[0]->sealer->cipher);
+}
+
+/* ---- what is encrypted ---- */
+
+/* The key tells the token, and the wrapper the kind, so the header of the clear datagram is left out. So are other constant bytes:
+ *
+ *   PING, PONG               sequence u32 | the sender's clock in milliseconds u64
+ *   COPY, COPIED             the body
+ *   FORWARD, FORWARD_REPLY   the body without hop_count and reserved | the client's datagram without magic, version and kind
+ */
+#define PROBE_SIZE 12u
+#define PROBE_AT_CLOCK 4u
+
+#define FORWARD_CLIENT_SIZE 14u /* client_ipv4 to client_mac, which hop_count follows */
+#define FORWARD_STATE_SIZE 5u   /* flags and ownership */
+#define FORWARD_PACKED_SIZE (FORWARD_CLIENT_SIZE + FORWARD_STATE_SIZE)
+#define FORWARD_AT_REST (WIRE_FORWARD_SIZE + WIRE_AT_OP_COUNT)
+
+static_assert(FORWARD_PACKED_SIZE + WIRE_SEAL_OVERHEAD == FORWARD_AT_REST,
+	      "a sealed FORWARD is as long as the clear one");
+
+static bool is_probe(uint8_t kind)
+{
+	return kind == WIRE_PING || kind == WIRE_PONG;
+}
+
+static bool is_forward(uint8_t kind)
+{
+	return kind == WIRE_FORWARD || kind == WIRE_FORWARD_REPLY;
+}
+
+static bool is_copy(uint8_t kind)
+{
+	return kind == WIRE_COPY || kind == WIRE_COPIED;
+}
+
+static bool is_of_nodes(uint8_t kind)
+{
+	return is_forward(kind) || is_copy(kind) || is_probe(kind);
+}
+
+/* Returns the bytes written to 'plain'. */
+static size_t pack(uint8_t *plain, const uint8_t *datagram, size_t size, uint64_t now_ms)
+{
+	const uint8_t *body = datagram + WIRE_HEADER_SIZE;
+
+	if (is_probe(datagram[WIRE_AT_KIND])) {
+		wire_put_u32(plain, wire_get_u32(datagram + WIRE_AT_SEQUENCE));
+		wire_put_u64(plain + PROBE_AT_CLOCK, now_ms);
+		return PROBE_SIZE;
+	}
+	if (is_copy(datagram[WIRE_AT_KIND])) {
+		memcpy(plain, body, size - WIRE_HEADER_SIZE);
+		return size - WIRE_HEADER_SIZE;
+	}
+	memcpy(plain, body, FORWARD_CLIENT_SIZE);
+	memcpy(plain + FORWARD_CLIENT_SIZE, body + WIRE_AT_FORWARD_FLAGS, FORWARD_STATE_SIZE);
+	memcpy(plain + FORWARD_PACKED_SIZE, datagram + FORWARD_AT_REST, size - FORWARD_AT_REST);
+	return size - WIRE_SEAL_OVERHEAD;
+}
+
+static bool is_well_packed(uint8_t kind, size_t size)
+{
+	return is_copy(kind) || (is_probe(kind) && size == PROBE_SIZE) ||
+	       (is_forward(kind) && size >= FORWARD_PACKED_SIZE);
+}
+
+/* Returns the size of the clear datagram, which is at most that of the sealed one. */
+static size_t unpack(uint8_t *datagram, struct wire_header header, const uint8_t *plain,
+		     size_t size)
+{
+	uint8_t *body = datagram + WIRE_HEADER_SIZE, *inside = datagram + WIRE_FORWARD_SIZE;
+
+	if (is_probe(header.kind))
+		header.sequence = wire_get_u32(plain);
+	wire_header_write(datagram, &header);
+	if (is_probe(header.kind))
+		return WIRE_HEADER_SIZE;
+	if (is_copy(header.kind)) {
+		memcpy(body, plain, size);
+		return WIRE_HEADER_SIZE + size;
+	}
+	wire_forward_write(body, &(struct wire_forward){ .hop_count = 1 });
+	memcpy(body, plain, FORWARD_CLIENT_SIZE);
+	memcpy(body + WIRE_AT_FORWARD_FLAGS, plain + FORWARD_CLIENT_SIZE, FORWARD_STATE_SIZE);
+	inside[WIRE_AT_MAGIC] = WIRE_MAGIC;
+	inside[WIRE_AT_VERSION] = WIRE_VERSION;
+	inside[WIRE_AT_KIND] = header.kind == WIRE_FORWARD ? WIRE_REQUEST : WIRE_REPLY;
+	memcpy(datagram + FORWARD_AT_REST, plain + FORWARD_PACKED_SIZE, size - FORWARD_PACKED_SIZE);
+	return size + WIRE_SEAL_OVERHEAD;
+}
+
+/* ---- sealing ---- */
+
+/* Returns false if the cipher has failed. */
+static bool seal(struct core *core, struct rte_mbuf *mbuf, const struct peer_keys *keys)
+{
+	struct peer_sealer *sealer = core->sealer;
+	uint8_t *frame = rte_pktmbuf_mtod(mbuf, uint8_t *);
+	uint8_t *datagram = frame + PACKET_AT_UDP_PAYLOAD;
+	const struct wire_seal_header header = { .kind = datagram[WIRE_AT_KIND],
+						 .sealer = (uint8_t)core->index,
+						 .stamp = peer_keys_stamp(keys, core->now_ms),
+						 .counter = sealer->counter++ };
+	size_t size =
+		pack(sealer->plain, datagram, mbuf->data_len - PACKET_HEADERS_SIZE, core->now_ms);
+	enum udp_checksum checksum = core_checksum(core, false);
+	struct wire_seal_context context;
+
+	assert(mbuf->data_off + PACKET_HEADERS_SIZE + WIRE_SEAL_OVERHEAD + size <= mbuf->buf_len);
+	wire_seal_header_write(datagram, &header);
+	context = wire_seal_context_of(datagram, wire_get_u16(frame + PACKET_AT_UDP_SOURCE),
+				       wire_get_u16(frame + PACKET_AT_UDP_DESTINATION));
+	if (!seal_encrypt(sealer->cipher, keys->out, &context, sealer->plain, size,
+			  datagram + WIRE_SEAL_HEADER_SIZE))
+		return false;
+	core_set_frame(mbuf, packet_build_resized(frame, size + WIRE_SEAL_OVERHEAD, checksum));
+	if (checksum == UDP_CHECKSUM_OFFLOAD)
+		core_offload_checksums(mbuf);
+	core_count(&core->counters, COUNT_DATAGRAMS_SEALED);
+	return true;
+}
+
+static bool is_datagram(const uint8_t *frame)
+{
+	return wire_get_u16(frame + PACKET_AT_ETHERTYPE) == PACKET_ETHERTYPE_IPV4 &&
+	       frame[PACKET_AT_IPV4_PROTOCOL] == PACKET_PROTOCOL_UDP;
+}
+
+/* Seals the frame if it is for a sealed peer. Returns whether it may leave. */
+static __rte_noinline bool make_ready(struct core *core, struct rte_mbuf *mbuf)
+{
+	const uint8_t *frame = rte_pktmbuf_mtod(mbuf, const uint8_t *);
+	const uint8_t *datagram = frame + PACKET_AT_UDP_PAYLOAD;
+	const struct route_peer *peer;
+	bool is_pong;
+
+	if (!is_datagram(frame) || !is_of_nodes(datagram[WIRE_AT_KIND]))
+		return true;
+	/* A PONG has the token of its PING. With a token that no peer has, it is for a client. */
+	is_pong = datagram[WIRE_AT_KIND] == WIRE_PONG;
+	peer = route_find_peer(core->route, wire_get_u32(frame + PACKET_AT_IPV4_DESTINATION),
+			       wire_get_u64(datagram + WIRE_AT_TOKEN),
+			       is_pong ? ROUTE_IN : ROUTE_OUT);
+	if (!peer)
+		return is_pong;
+	if (peer->keys)
+		return seal(core, mbuf, peer->keys);
+	core_count(&core->counters, COUNT_DATAGRAMS_UNSEALED);
+	return true;
+}
+
+/* Most frames are replies to clients, which one byte tells. An ARP frame ends before that byte, and it may leave whatever is there. */
+void peer_seal_each_frame(struct core *core)
+{
+	struct rte_mbuf **at = core->tx, **end = at + core->tx_count;
+
+	while (at < end) {
+		const uint8_t *frame = rte_pktmbuf_mtod(*at, const uint8_t *);
+
+		if (likely(frame[PACKET_AT_UDP_PAYLOAD + WIRE_AT_KIND] == WIRE_REPLY) ||
+		    make_ready(core, *at)) {
+			at++;
+			continue;
+		}
+		core_drop(core, *at, DROP_SEAL_NO_KEY);
+		end--;
+		core->tx_count--;
+		memmove(at, at + 1, (size_t)(end - at) * sizeof(struct rte_mbuf *));
+	}
+}
+
+/* ---- opening ---- */
+
+/* Returns the peer whose key opens the datagram into the sealer's buffer; NULL: there is none. A node that is suspected and the one that
+ * replaces it may have the same address.
+ */
+static const struct route_peer *decrypt(struct core *core, const struct packet_view *view)
+{
+	const struct wire_seal_context context =
+		wire_seal_context_of(view->payload, view->source_port, view->destination_port);
+	const struct route_peer *peer;
+	uint32_t step = 0;
+
+	while ((peer = route_next_peer(core->route, view->source_ipv4, view->source_port, &step))) {
+		for (uint32_t i = 0; peer->keys && i < PEER_KEY_COUNT_MAX; i++) {
+			if (peer->keys->in[i] &&
+			    seal_decrypt(core->sealer->cipher, peer->keys->in[i], &context,
+					 view->payload + WIRE_SEAL_HEADER_SIZE,
+					 view->payload_size - WIRE_SEAL_OVERHEAD,
+					 core->sealer->plain))
+				return peer;
+		}
+	}
+	return NULL;
+}
+
+/* Judges the age of an authentic datagram, and learns the clock in a probe. A new peer cannot stamp its first PING. So a PING also counts
+ * as fresh if it tells a later time than all before it, which a replayed one does not.
+ */
+static bool is_fresh(const struct core *core, const struct route_peer *peer, const uint8_t *header)
+{
+	const uint8_t kind = header[WIRE_AT_KIND];
+	bool is_latest =
+		is_probe(kind) &&
+		peer_keys_hear_clock(peer->keys, wire_get_u64(core->sealer->plain + PROBE_AT_CLOCK),
+				     core->now_ms);
+
+	return (is_latest && kind == WIRE_PING) ||
+	       wire_seal_is_fresh(wire_get_u32(header + WIRE_AT_SEAL_STAMP), core->now_ms);
+}
+
+/* The sender may have a wrong idea of this node's clock, as after a pause of either. A PONG corrects that, and never gets an answer. */
+static void refuse_stale(struct core *core, struct rte_mbuf *mbuf, const struct packet_view *view,
+			 const struct route_peer *peer)
+{
+	const struct wire_header pong = { .token = peer->token_in,
+					  .sequence = PEER_CLOCK_SEQUENCE };
+
+	if (view->payload[WIRE_AT_KIND] == WIRE_PONG) {
+		core_drop(core, mbuf, DROP_SEAL_STALE);
+		return;
+	}
+	core_count_drop(&core->counters, DROP_SEAL_STALE);
+	wire_header_write(rte_pktmbuf_mtod_offset(mbuf, uint8_t *, PACKET_AT_UDP_PAYLOAD), &pong);
+	core_send_reply(core, mbuf, view, WIRE_PONG, WIRE_HEADER_SIZE);
+}
+
+/* Puts the clear datagram in the place of the sealed one, and checks it as if it had come so. */
+static enum drop_reason restore(const struct core *core, struct rte_mbuf *mbuf,
+				struct packet_view *view, const struct route_peer *peer)
+{
+	const uint8_t kind = view->payload[WIRE_AT_KIND];
+	const struct wire_header header = { .kind = kind,
+					    .token = kind == WIRE_PONG ? peer->token_out
+								       : peer->token_in };
+
+	view->kind = PACKET_KIND_DATAGRAM;
+	view->payload_size = (uint16_t)unpack(
+		rte_pktmbuf_mtod_offset(mbuf, uint8_t *, PACKET_AT_UDP_PAYLOAD), header,
+		core->sealer->plain, view->payload_size - WIRE_SEAL_OVERHEAD);
+	return packet_parse_payload(view);
+}
+
+static bool refuse(struct core *core, struct rte_mbuf *mbuf, enum drop_reason reason)
+{
+	core_drop(core, mbuf, reason);
+	return false;
+}
+
+bool peer_seal_open(struct core *core, struct rte_mbuf *mbuf, struct packet_view *view)
+{
+	const struct route_peer *peer;
+	enum drop_reason reason;
+
+	if (!route_seals(core->route))
+		return refuse(core, mbuf, DROP_WIRE_BAD_VERSION);
+	if (view->payload_size < WIRE_SEAL_OVERHEAD ||
+	    !is_well_packed(view->payload[WIRE_AT_KIND], view->payload_size - WIRE_SEAL_OVERHEAD))
+		return refuse(core, mbuf, DROP_SEAL_FORGED);
+	peer = decrypt(core, view);
+	if (!peer)
+		return refuse(core, mbuf, DROP_SEAL_FORGED);
+	if (!is_fresh(core, peer, view->payload)) {
+		refuse_stale(core, mbuf, view, peer);
+		return false;
+	}
+	reason = restore(core, mbuf, view, peer);
+	if (reason != DROP_NONE)
+		return refuse(core, mbuf, reason);
+	core_count(&core->counters, COUNT_DATAGRAMS_OPENED);
+	if (view->wire.kind != WIRE_PONG || view->wire.sequence != PEER_CLOCK_SEQUENCE)
+		return true;
+	rte_pktmbuf_free(mbuf);
+	return false;
+}
+
+bool peer_seal_allows_clear(const struct core *core, const struct packet_view *view)
+{
+	const uint8_t kind = view->wire.kind;
+	const struct route_peer *peer;
+
+	if (!route_seals(core->route) || !is_of_nodes(kind))
+		return true;
+	peer = route_find_peer(core->route, view->source_ipv4, view->wire.token,
+			       kind == WIRE_PONG ? ROUTE_OUT : ROUTE_IN);
+	/* Clients send PINGs, too. */
+	return peer ? !peer->keys : kind == WIRE_PING;
+}

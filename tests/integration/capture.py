@@ -1,0 +1,48 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Listens at ports of the test's own switch to what nodes send each other, and looks for keys and values in it.
+
+capture.py KEY_PREFIX PORT...; prints "listening", and after SIGTERM one JSON object of counts. A value is 32 equal letters in a row."""
+import collections
+import json
+import re
+import select
+import signal
+import sys
+
+import frame as eth
+
+KINDS = {5: "forward", 6: "forward_reply", 9: "ping", 10: "pong", 12: "copy", 13: "copied"}
+VALUE = re.compile(b"|".join(bytes([letter]) * 32 for letter in b"abcdefg"))
+HUB, SEALED = 254, 0x81
+
+
+def look_at(frame, key_prefix, counts, nonces):
+    if eth.word(frame, 12) != eth.IPV4 or frame[33] == HUB:
+        return
+    counts["keys"] += key_prefix in frame
+    counts["values"] += VALUE.search(frame) is not None
+    if frame[23] != eth.UDP or frame[31] != 77:
+        counts["bus"] += 1
+    elif frame[43] == SEALED:
+        counts[KINDS[frame[44]]] += 1
+        nonce = frame[26:34] + frame[45:46] + frame[50:58]  # from whom to whom, sealer, counter
+        counts["repeated_nonces"] += nonce in nonces
+        nonces.add(nonce)
+    else:
+        counts["clear"] += 1
+
+
+def main():
+    stops = []
+    signal.signal(signal.SIGTERM, lambda *_: stops.append(True))
+    sockets = [eth.Wire(port).socket for port in sys.argv[2:]]
+    counts = collections.Counter(dict.fromkeys(["keys", "values", "bus", "clear", "repeated_nonces", *KINDS.values()], 0))
+    nonces = set()
+    print("listening", flush=True)
+    while not stops:
+        for ready in select.select(sockets, [], [], 0.1)[0]:
+            look_at(ready.recv(65536), sys.argv[1].encode(), counts, nonces)
+    print(json.dumps(counts))
+
+
+main()
