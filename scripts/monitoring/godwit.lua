@@ -5,6 +5,7 @@
 local godwit = Proto("godwit", "Godwit")
 
 local MAGIC, VERSION = 0x47, 1
+local SEALED_VERSION, SEALED_SIZE_MIN = 0x81, 32
 local HEADER_SIZE, FORWARD_SIZE = 24, 24
 
 -- ---- names: a test compares them with dataplane/wire/wire_format.h ----
@@ -44,6 +45,9 @@ local f = {
 	session = ProtoField.uint32("godwit.session", "Session"),
 	token = ProtoField.uint64("godwit.token", "Token", base.HEX),
 	sequence = ProtoField.uint32("godwit.sequence", "Sequence"),
+	sealer = ProtoField.uint8("godwit.sealer", "Sealed by worker"),
+	stamp = ProtoField.uint32("godwit.stamp", "Receiver's clock"),
+	counter = ProtoField.uint64("godwit.counter", "Counter"),
 	map_version = ProtoField.uint32("godwit.map_version", "Map version"),
 
 	opcode = ProtoField.uint8("godwit.opcode", "Opcode", base.DEC, OPCODES),
@@ -486,7 +490,20 @@ end
 
 -- ---- what Wireshark calls ----
 
+local function is_sealed(tvb)
+	return tvb:len() >= SEALED_SIZE_MIN and tvb(0, 1):uint() == MAGIC and tvb(1, 1):uint() == SEALED_VERSION and KINDS[tvb(2, 1):uint()] ~= nil
+end
+
+local function dissect_sealed(tvb, pinfo, tree)
+	local words = "sealed " .. KINDS[tvb(2, 1):uint()]
+	add_all(tree:add(godwit, tvb(), "Godwit " .. words), tvb, 1, { { f.version, 1 }, { f.kind, 1 }, { f.sealer, 1 }, { f.stamp, 4 }, { f.counter, 8 } })
+	pinfo.cols.protocol = "Godwit"
+	pinfo.cols.info = words
+	return tvb:len()
+end
+
 function godwit.dissector(tvb, pinfo, tree)
+	if is_sealed(tvb) then return dissect_sealed(tvb, pinfo, tree) end
 	if not is_godwit(tvb) then return 0 end
 	local kind = KINDS[tvb(2, 1):uint()]
 	if not pinfo.visited then note(tvb, pinfo, kind) end
@@ -500,5 +517,5 @@ end
 -- Worker w of a node listens on port 7700 + w; nodes with other ports are known by their datagrams.
 DissectorTable.get("udp.port"):add("7700-7763", godwit)
 godwit:register_heuristic("udp", function(tvb, pinfo, tree)
-	return is_godwit(tvb) and godwit.dissector(tvb, pinfo, tree) > 0
+	return (is_godwit(tvb) or is_sealed(tvb)) and godwit.dissector(tvb, pinfo, tree) > 0
 end)

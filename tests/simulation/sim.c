@@ -238,7 +238,7 @@ static void choose(struct sim *sim)
 	if (sim_has(sim, SIM_FAULT_FULL))
 		sim->session_count = 1 + prng_below(&sim->fault_prngs[SIM_FAULT_NUMBER_FULL],
 						    sim->client_count - 1);
-	sim->is_sealed = sim_below(sim, 2);
+	sim->is_sealed = sim_below(sim, 2) || sim->options.is_sealing;
 	sim->history.has_copies_min = sim->options.copies_min > 1;
 	sim->history.is_evicting = sim_has(sim, SIM_FAULT_EXPIRY) && sim_below(sim, 3) == 0;
 	sim->history.is_flushing = sim_has(sim, SIM_FAULT_FLUSH);

@@ -146,6 +146,7 @@ struct sim_options {
 	bool is_cache; /* storage.mode: cache */
 	bool is_unfenced; /* cluster.fencing: none */
 	bool is_filling;  /* memory and indexes of nodes fill up now and then */
+	bool is_sealing;  /* most lives seal their datagrams to each other */
 	bool is_unequal;  /* nodes differ in workers, memory and zone */
 	uint32_t forget_ms;              /* cluster.forget_ms; 0 = a day */
 	uint32_t copies_min;             /* cluster.copies_min; 0 = 1 */

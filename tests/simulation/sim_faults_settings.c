@@ -38,6 +38,8 @@ static bool change_keys(struct sim *sim)
 		sim_tell(sim, "node %u reads its keys again, stage %u", i, sim->key_stage);
 		server->key_stage = sim->key_stage;
 		bus_crypto_set_keys(server->bus, &keys);
+		if (sim->options.is_sealing)
+			cluster_use_keys(server->node->cluster, &keys);
 		return true;
 	}
 	sim->key_stage++;

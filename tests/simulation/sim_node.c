@@ -326,7 +326,8 @@ static void make_self(struct sim_node *node, struct node *self)
 		.weight = options->weight,
 		.memory_mb = options->memory_mb,
 		.features = WIRE_FEATURES | WIRE_FEATURE_COPIES | WIRE_FEATURE_FULL_SYNC |
-			    (options->knows_table ? WIRE_FEATURE_TABLE : 0),
+			    (options->knows_table ? WIRE_FEATURE_TABLE : 0) |
+			    (options->keys.count > 0 ? WIRE_FEATURE_SEALS : 0),
 		.fence_ms = SIM_FENCE_MS,
 		.backups = options->backups,
 		.zone = options->zone,
@@ -346,6 +347,7 @@ static void make_config(struct sim_node *node, struct cluster_config *config)
 		.name = "simulated",
 		.partition_count = node->options.partition_count,
 		.has_bus = true,
+		.keys = node->options.keys,
 		.is_joining = true,
 		.auto_rebalance = node->options.is_auto,
 		.is_fencing = !node->options.is_unfenced,

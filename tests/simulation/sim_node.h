@@ -87,6 +87,7 @@ struct sim_node_options {
 	bool never_votes;
 	uint32_t forget_ms; /* 0 = a day */
 	bool knows_table;   /* it has WIRE_FEATURE_TABLE */
+	struct bus_keys keys; /* it has WIRE_FEATURE_SEALS, unless their count is 0 */
 	uint32_t backlog_max;
 	uint32_t zone;
 	uint32_t memory_mb;      /* that it says it has; 0 = it does not */

@@ -143,6 +143,9 @@ void sim_start_node(struct sim *sim, uint32_t index)
 	migration_options_default(&options.migration);
 	sim_configure_copies(sim, &options);
 	sim_make_unequal(sim, &options);
+	/* One life in five has cluster.seal off. */
+	if (sim->options.is_sealing && (sim->options.seed + index + server->life) % 5 != 0)
+		options.keys = sim_keys_at(sim->key_stage);
 	options.balance = sim->options.balance;
 	options.balancing = sim->options.balancing;
 	if (sim_has(sim, SIM_FAULT_RING))

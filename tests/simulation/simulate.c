@@ -44,6 +44,7 @@ static const char usage[] =
 	"it\n"
 	"  --balance         partitions also move by a skewed load, and the faults begin with "
 	"these moves\n"
+	"  --seal            most nodes seal their datagrams to each other\n"
 	"  --unequal         nodes differ in workers, memory and zone\n"
 	"  --steps K         moves and faults of each seed (default: by the seed)\n"
 	"  --verbose         tells all that happens\n"
@@ -155,6 +156,9 @@ static void read_option(struct settings *settings, int option, char *argument)
 	case 'F':
 		settings->sim.is_filling = true;
 		return;
+	case 'E':
+		settings->sim.is_sealing = true;
+		return;
 	case 'U':
 		settings->sim.is_unequal = true;
 		return;
@@ -217,6 +221,7 @@ static struct settings read_settings(int argc, char **argv)
 						 { "copies-min", required_argument, NULL, 'C' },
 						 { "cache", no_argument, NULL, 'a' },
 						 { "fill", no_argument, NULL, 'F' },
+						 { "seal", no_argument, NULL, 'E' },
 						 { "unequal", no_argument, NULL, 'U' },
 						 { "way", required_argument, NULL, 'W' },
 						 { "copy-failpoints", no_argument, NULL, 'p' },
@@ -418,6 +423,8 @@ static void report(const struct settings *settings, struct sim_options *options)
 		printf(" --cache");
 	if (options->is_filling)
 		printf(" --fill");
+	if (options->is_sealing)
+		printf(" --seal");
 	if (options->is_unequal)
 		printf(" --unequal");
 	if (options->copies_min)

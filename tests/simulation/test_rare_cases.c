@@ -113,6 +113,16 @@ static void a_cache_starts_with_the_part_of_its_file_that_fits(void)
 	run(&options);
 }
 
+/* Seeds seal only with --seal. These have one to three copies. */
+static void sealed_nodes_keep_the_invariants(void)
+{
+	for (uint32_t seed = 1; seed <= 6; seed++)
+		run(&(struct sim_options){ .seed = seed,
+					   .copies = 1 + seed % 3,
+					   .is_sealing = true,
+					   .faults = SIM_FAULT_ALL });
+}
+
 /* ---- beside a member of release 0.2.0 ---- */
 
 ALSO_BY_VOTES(a_claim_ends_when_the_owner_votes)
@@ -127,6 +137,7 @@ int main(void)
 		UNIT_TEST(an_heir_keeps_its_items_in_a_new_era),
 		UNIT_TEST(a_backup_that_a_new_era_forgets_is_reported_as_lost),
 		UNIT_TEST(a_cache_starts_with_the_part_of_its_file_that_fits),
+		UNIT_TEST(sealed_nodes_keep_the_invariants),
 		{ 0 },
 	};
 
