@@ -22,6 +22,7 @@ say = $(if $(V),,@printf '  %-7s %s\n' $(1) $(2))
 SANITIZE ?=
 PKGS_DPDK := libdpdk libbpf libxdp
 PKGS_CONTROL := libevent libevent_pthreads libprotobuf-c jansson yaml-0.1 libsodium libcrypto lua5.4
+PKGS_CONTROL += libssl libevent_openssl
 
 # Warnings are errors where the code is developed: in a git checkout. WERROR= switches that off.
 WERROR ?= $(if $(wildcard .git),-Werror)
@@ -66,7 +67,7 @@ LIBS_CONTROL = $(control_libs) $(LIBS_SERVER)
 # ---- sources: one noun per file, found by folder ----
 STORAGE_SRC := $(wildcard storage/*.c)
 DATAPLANE_SRC := $(wildcard dataplane/*.c dataplane/wire/*.c dataplane/net/*.c dataplane/core/*.c dataplane/replication/*.c \
-	dataplane/worker/*.c dataplane/front/*.c dataplane/memcached/*.c dataplane/resp/*.c dataplane/inspect/*.c)
+	dataplane/worker/*.c dataplane/access/*.c dataplane/front/*.c dataplane/memcached/*.c dataplane/resp/*.c dataplane/inspect/*.c)
 WIRE_SRC := $(wildcard dataplane/wire/*.c)
 CLIENT_SRC := $(wildcard dataplane/client/*.c)
 LOADGEN_SRC := $(filter-out dataplane/loadgen/main.c,$(wildcard dataplane/loadgen/*.c))
@@ -74,6 +75,7 @@ CONTROLPLANE_SRC := $(filter-out controlplane/main.c controlplane/ctl/%,$(wildca
 # godwitctl reads tokens and snapshots, and writes bytes in JSON, as godwitd does.
 CTL_SRC := $(filter-out controlplane/ctl/main.c,$(wildcard controlplane/ctl/*.c)) controlplane/util/json_bytes.c controlplane/util/secret_file.c \
 	controlplane/util/printable.c controlplane/util/timed_read.c $(addprefix storage/snapshot_,format.c reader.c salvage.c)
+CTL_SRC += controlplane/util/tls_context.c
 PROTO_SRC := $(wildcard controlplane/*/*.proto)
 UNIT_SRC := $(filter-out tests/unit/unit_%.c,$(wildcard tests/unit/*.c tests/unit/*/test_*.c tests/unit/*/*/test_*.c tests/unit/*/*/*/test_*.c))
 
@@ -142,8 +144,8 @@ $(BUILD)/obj/tests/%.o: tests/%.c | $(patsubst %.proto,$(BUILD)/gen/%.pb-c.h,$(P
 	$(call say,CC,$<)
 	$(Q)$(CC) $(CFLAGS_TESTS) -c $< -o $@
 
-# Redis' protocol needs Lua and digests, which only godwitd and the tests link.
-$(BUILD)/obj/dataplane/resp/%.o: private CFLAGS_SERVER += $(control_cflags)
+# The TCP front needs Lua, digests and TLS, which godwit-bench does not link.
+$(BUILD)/obj/dataplane/access/%.o $(BUILD)/obj/dataplane/front/%.o $(BUILD)/obj/dataplane/resp/%.o: private CFLAGS_SERVER += $(control_cflags)
 
 $(call obj,dataplane/core/seal_cipher.c): private CFLAGS_SERVER += $(control_cflags) $(if $(IPSEC_MB),-DGODWIT_HAS_IPSEC_MB)
 

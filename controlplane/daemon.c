@@ -108,6 +108,18 @@ static void stop_loop(struct daemon *daemon)
 	control_loop_destroy(daemon->loop);
 }
 
+static int open_secrets(struct daemon *daemon, char *error)
+{
+	static_assert(CLUSTER_ERROR_SIZE <= ERROR_SIZE, "its errors fit");
+	daemon->secrets = (struct secrets_reload){ .options = daemon->options, .log = daemon->log };
+	return secrets_reload_open(&daemon->secrets, error);
+}
+
+static void close_secrets(struct daemon *daemon)
+{
+	secrets_reload_close(&daemon->secrets);
+}
+
 static int open_snapshot(struct daemon *daemon, char *error)
 {
 	const struct snapshot_daemon_options options = { .options = daemon->options,
@@ -344,7 +356,8 @@ static void stop_migrator(struct daemon *daemon)
 static int start_front(struct daemon *daemon, char *error)
 {
 	const struct front_daemon_options options = { daemon->options, daemon->dataplane,
-						      daemon->cluster, daemon->log };
+						      daemon->cluster, daemon->log,
+						      daemon->secrets.tls };
 
 	return front_daemon_create(&daemon->front, &options, error, ERROR_SIZE);
 }
@@ -389,6 +402,7 @@ static void sample(void *context)
 			    rebalancer && rebalance_driver_lacks_room(rebalancer));
 	request_log_look(daemon->inspection.log);
 	front_daemon_look(daemon->front);
+	secrets_reload_look(&daemon->secrets);
 	tell_manager(daemon);
 }
 
@@ -557,19 +571,24 @@ static void stop_inspection(struct daemon *daemon)
 
 static int start_admin(struct daemon *daemon, char *error)
 {
+	const struct option_endpoint clear = daemon->options->admin_listen;
+	const struct option_endpoint secure = daemon->options->admin_tls_listen;
 	const struct admin_http_options options = {
-		.ipv4 = daemon->options->admin_listen.ipv4,
-		.port = (uint16_t)daemon->options->admin_listen.port,
+		.ipv4 = clear.port != 0 ? clear.ipv4 : ADMIN_HTTP_NO_ADDRESS,
+		.port = (uint16_t)clear.port,
 		.token_file = daemon->options->admin_token_file,
 		.log = daemon->log,
 		.value_size_max = daemon->options->storage_value_size_max,
 	};
 	int result;
 
-	if (options.port == 0)
+	if (!options_serve_http(daemon->options))
 		return 0;
 	result = admin_http_create(&daemon->admin, control_loop_base(daemon->loop), &options, error,
 				   ERROR_SIZE);
+	if (result == 0 && secure.port != 0)
+		result = admin_http_listen_tls(daemon->admin, secure.ipv4, (uint16_t)secure.port,
+					       daemon->secrets.tls, error, ERROR_SIZE);
 	if (result == 0) {
 		admin_http_add_routes(daemon->admin, admin_routes_node, daemon->watches.node);
 		admin_http_add_routes(daemon->admin, inspection_routes, &daemon->inspection);
@@ -579,6 +598,9 @@ static int start_admin(struct daemon *daemon, char *error)
 		admin_http_add_raw_routes(daemon->admin, node_history_routes,
 					  &daemon->watches.history);
 		admin_http_set_page(daemon->admin, status_page_reply);
+	} else {
+		admin_http_destroy(daemon->admin);
+		daemon->admin = NULL;
 	}
 	return result;
 }
@@ -631,10 +653,9 @@ static void stop_items(struct daemon *daemon)
 
 static int start_secrets(struct daemon *daemon, char *error)
 {
-	daemon->secrets = (struct secrets_reload){ .cluster = daemon->cluster,
-						   .admin = daemon->admin,
-						   .front = daemon->front,
-						   .log = daemon->log };
+	daemon->secrets.cluster = daemon->cluster;
+	daemon->secrets.admin = daemon->admin;
+	daemon->secrets.front = daemon->front;
 	snprintf(error, ERROR_SIZE, "out of memory");
 	return secrets_reload_start(&daemon->secrets, control_loop_base(daemon->loop));
 }
@@ -659,6 +680,7 @@ static const struct module {
 	{ "control", start_loop, stop_loop },
 	{ "snapshot", open_snapshot, close_snapshot },
 	{ "dpdk", start_dpdk, stop_dpdk },
+	{ "secrets", open_secrets, close_secrets },
 	{ "dataplane", start_dataplane, stop_dataplane },
 	{ "cluster", start_cluster, stop_cluster },
 	{ "names", start_names, stop_names },

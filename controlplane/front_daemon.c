@@ -46,13 +46,9 @@ struct refusal_log {
 	uint64_t seen[WORKER_COUNT_MAX];
 };
 
-static const char *const listen_keys[FRONT_DIALECTS] = {
-	[FRONT_MEMCACHED] = "memcached.listen", [FRONT_RESP] = "resp.listen"
-};
-
 struct bound_socket {
 	int fd;
-	enum front_dialect_index dialect;
+	struct option_door door;
 	const struct option_listener *listener;
 };
 
@@ -61,7 +57,7 @@ struct front_daemon {
 	struct front_node *node;
 	struct user_set *users;
 	uint32_t socket_count;
-	struct bound_socket sockets[FRONT_DIALECTS * OPTION_LISTENERS_MAX];
+	struct bound_socket sockets[OPTION_FRONT_DOORS * OPTION_LISTENERS_MAX];
 	bool is_listening;
 	struct refusal_log refusals[FRONT_DIALECTS][FRONT_REFUSAL_KINDS];
 };
@@ -135,7 +131,7 @@ static const char *advice(int error)
 	}
 }
 
-static int open_socket(struct front_daemon *daemon, enum front_dialect_index dialect,
+static int open_socket(struct front_daemon *daemon, struct option_door door,
 		       const struct option_listener *listener, char *error, size_t error_size)
 {
 	uint32_t mode = daemon->options.options->memcached_socket_mode;
@@ -147,12 +143,12 @@ static int open_socket(struct front_daemon *daemon, enum front_dialect_index dia
 	if (fd >= 0 && (is_path ? bind_path(fd, listener->path, mode)
 				: bind_endpoint(fd, &listener->endpoint)) == 0) {
 		daemon->sockets[daemon->socket_count++] =
-			(struct bound_socket){ fd, dialect, listener };
+			(struct bound_socket){ fd, door, listener };
 		return 0;
 	}
 	result = -errno;
 	snprintf(error, error_size, "cannot listen on %s: %s: %s %s", describe(listener, text),
-		 strerror(-result), advice(-result), listen_keys[dialect]);
+		 strerror(-result), advice(-result), door.key);
 	if (fd >= 0)
 		close(fd);
 	return result;
@@ -160,15 +156,13 @@ static int open_socket(struct front_daemon *daemon, enum front_dialect_index dia
 
 static int open_sockets(struct front_daemon *daemon, char *error, size_t error_size)
 {
-	const struct option_listeners *lists[FRONT_DIALECTS] = {
-		[FRONT_MEMCACHED] = &daemon->options.options->memcached_listen,
-		[FRONT_RESP] = &daemon->options.options->resp_listen,
-	};
 	int result = 0;
 
-	for (uint32_t dialect = 0; dialect < FRONT_DIALECTS; dialect++) {
-		for (uint32_t i = 0; i < lists[dialect]->count && result == 0; i++)
-			result = open_socket(daemon, dialect, &lists[dialect]->items[i], error,
+	for (uint32_t index = 0; index < OPTION_FRONT_DOORS; index++) {
+		const struct option_door door = options_front_door(daemon->options.options, index);
+
+		for (uint32_t i = 0; i < door.listeners->count && result == 0; i++)
+			result = open_socket(daemon, door, &door.listeners->items[i], error,
 					     error_size);
 	}
 	return result;
@@ -183,7 +177,7 @@ static void close_sockets(struct front_daemon *daemon)
 	}
 }
 
-/* ---- users ---- */
+/* ---- secrets ---- */
 
 static int read_users(struct front_daemon *daemon, uint32_t ms_max, char *error, size_t error_size)
 {
@@ -215,6 +209,12 @@ int front_daemon_reload_users(struct front_daemon *daemon, char *error, size_t e
 	return daemon ? read_users(daemon, SECRET_FILE_RUNNING_MS, error, error_size) : 0;
 }
 
+void front_daemon_set_tls(struct front_daemon *daemon, SSL_CTX *context)
+{
+	if (daemon)
+		dataplane_front_set_tls(daemon->node, context);
+}
+
 /* ---- life ---- */
 
 /* memcached.connections, or as many as the limit of open files allows. */
@@ -222,7 +222,8 @@ static uint32_t connections_max(const struct options *options, const struct log 
 {
 	uint64_t kept = options_listener_count(options) +
 			dataplane_front_descriptors(options->data_workers,
-						    options_memcached_threads(options));
+						    options_memcached_threads(options),
+						    options_front_has_tls(options));
 	struct rlimit files;
 	uint64_t left;
 
@@ -306,7 +307,7 @@ static void make_options(struct dataplane_front_options *made, const struct opti
 		.output_size_max = (uint32_t)options->memcached_unread_size,
 	};
 	make_settings(&made->settings, options);
-	made->serves_resp = options->resp_listen.count > 0;
+	made->serves_resp = options_serve_resp(options);
 	made->resp = (struct resp_settings){
 		.lets_trusted_script = options->resp_scripts != OPTION_PERMISSION_OFF,
 		.lets_others_script = options->resp_scripts == OPTION_PERMISSION_ON,
@@ -348,6 +349,7 @@ int front_daemon_create(struct front_daemon **result, const struct front_daemon_
 	status = open_sockets(daemon, error, error_size);
 	make_options(&made, options->options);
 	made.limits.connections_max = connections;
+	made.tls = options_front_has_tls(options->options) ? options->tls : NULL;
 	if (status == 0)
 		status = dataplane_front_create(&daemon->node, options->dataplane, &made);
 	if (status == 0)
@@ -391,6 +393,7 @@ static void log_refusals(struct front_daemon *daemon, enum front_dialect_index d
 		[FRONT_REFUSAL_STRANGER] = "refused connections from outside memcached.allow",
 		[FRONT_REFUSAL_TOO_MANY] = "refused connections: raise memcached.connections, or the limit of open files",
 		[FRONT_REFUSAL_SLOW] = "closed connections of slow clients, whose bytes took too much memory",
+		[FRONT_REFUSAL_HANDSHAKE] = "TLS handshakes have failed",
 		/* clang-format on */
 	};
 	uint64_t now_ms = world_now_ms(daemon->options.log->world);
@@ -421,20 +424,23 @@ static void start_listening(struct front_daemon *daemon)
 
 	for (uint32_t i = 0; i < daemon->socket_count; i++) {
 		const struct bound_socket *bound = &daemon->sockets[i];
-		const char *module = daemon->node->dialects[bound->dialect]->name;
+		enum front_dialect_index dialect =
+			bound->door.is_resp ? FRONT_RESP : FRONT_MEMCACHED;
+		const char *module = daemon->node->dialects[dialect]->name;
 		const char *name = describe(bound->listener, text);
 		int result = listen(bound->fd, BACKLOG) == 0 ? 0 : -errno;
 
 		if (result == 0)
-			result = dataplane_front_listen(daemon->node, bound->fd, bound->dialect);
+			result = dataplane_front_listen(daemon->node, bound->fd, dialect,
+							bound->door.is_tls);
 		if (result == 0)
-			log_info(daemon->options.log, module, "clients can connect", "address=%s",
-				 name);
+			log_info(daemon->options.log, module, "clients can connect", "address=%s%s",
+				 name, bound->door.is_tls ? " tls=yes" : "");
 		else
 			log_error(daemon->options.log, module,
 				  "cannot listen: restart the node with another address",
-				  "option=%s address=%s reason=\"%s\"", listen_keys[bound->dialect],
-				  name, strerror(-result));
+				  "option=%s address=%s reason=\"%s\"", bound->door.key, name,
+				  strerror(-result));
 	}
 }
 

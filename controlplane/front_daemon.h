@@ -3,6 +3,7 @@
 #ifndef CONTROLPLANE_FRONT_DAEMON_H
 #define CONTROLPLANE_FRONT_DAEMON_H
 
+#include <openssl/types.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -15,6 +16,7 @@ struct front_daemon_options {
 	struct dataplane *dataplane;
 	const struct cluster *cluster;
 	const struct log *log;
+	SSL_CTX *tls; /* for the first clients; NULL: the node has no TLS */
 };
 
 /* Clients can connect once this node is a member of its cluster, and all members understand what is needed.
@@ -31,6 +33,9 @@ void front_daemon_destroy(struct front_daemon *daemon);
 
 /* To be called about once a second: lets clients connect when it is time, and logs what they were refused. Accepts NULL. */
 void front_daemon_look(struct front_daemon *daemon);
+
+/* Clients that connect from now on are judged by 'context', of which a reference is taken. Accepts NULL. */
+void front_daemon_set_tls(struct front_daemon *daemon, SSL_CTX *context);
 
 /* Reads the password file again; 0, or -errno and 'error': nothing changed. Accepts NULL. */
 int front_daemon_reload_users(struct front_daemon *daemon, char *error, size_t error_size);

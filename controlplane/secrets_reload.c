@@ -1,32 +1,165 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* One event for SIGHUP. */
+/* One table of the kinds of secrets, for the start, for SIGHUP and for the watch. */
 #include "controlplane/secrets_reload.h"
 
 #include <errno.h>
 #include <signal.h>
+#include <stdio.h>
+#include <string.h>
 
-static void report(const struct secrets_reload *reload, int result, const char *error)
+#include "controlplane/config/options_tls.h"
+
+/* A changed file is tried so often, since its reading may fail only for a moment. */
+#define TRIES_MAX 5u
+
+/* Each kind has a function that returns 0, or -errno after writing into 'error' why nothing has changed. */
+
+static int reload_keys(struct secrets_reload *reload, char *error)
 {
+	return cluster_config_of(reload->cluster)->key_file[0]
+		       ? cluster_reload_keys(reload->cluster, error)
+		       : 0;
+}
+
+static int reload_token(struct secrets_reload *reload, char *error)
+{
+	return reload->admin ? admin_http_reload_token(reload->admin, error, CLUSTER_ERROR_SIZE)
+			     : 0;
+}
+
+static int reload_users(struct secrets_reload *reload, char *error)
+{
+	return front_daemon_reload_users(reload->front, error, CLUSTER_ERROR_SIZE);
+}
+
+/* A node starts also with a certificate that has expired, because its other ports and its copies are still of use. */
+static int read_tls(struct secrets_reload *reload, uint32_t ms_max, char *error)
+{
+	const struct tls_files files = options_tls_files(reload->options);
+	SSL_CTX *context;
+	int result;
+
+	if (!files.certificate.path[0])
+		return 0;
+	result = tls_context_create(&context, &files, ms_max, error, CLUSTER_ERROR_SIZE);
 	if (result != 0)
+		return result;
+	if (tls_context_expiry_s(context) <= (int64_t)(world_unix_ms(reload->log->world) / 1000)) {
+		snprintf(error, CLUSTER_ERROR_SIZE, "%s: %.200s: a certificate in it has expired",
+			 files.certificate.option, files.certificate.path);
+		if (reload->tls) {
+			SSL_CTX_free(context);
+			return -EINVAL;
+		}
 		log_warning(reload->log, "secrets",
-			    "cannot use a file: the node keeps the keys, the token and the users "
-			    "that it has",
+			    "clients will refuse this node: renew its certificate", "reason=\"%s\"",
+			    error);
+	}
+	front_daemon_set_tls(reload->front, context);
+	admin_http_set_tls(reload->admin, context);
+	SSL_CTX_free(reload->tls);
+	reload->tls = context;
+	return 0;
+}
+
+static int reload_tls(struct secrets_reload *reload, char *error)
+{
+	return read_tls(reload, SECRET_FILE_RUNNING_MS, error);
+}
+
+static const struct {
+	const char *name;
+	int (*reload)(struct secrets_reload *reload, char *error);
+} kinds[SECRET_KINDS] = {
+	[SECRET_KEYS] = { "keys", reload_keys },
+	[SECRET_TOKEN] = { "token", reload_token },
+	[SECRET_USERS] = { "users", reload_users },
+	[SECRET_TLS] = { "certificates", reload_tls },
+};
+
+static const struct {
+	size_t path_offset; /* in struct options */
+	enum secret_kind kind;
+} files[] = {
+	{ offsetof(struct options, cluster_key_file), SECRET_KEYS },
+	{ offsetof(struct options, admin_token_file), SECRET_TOKEN },
+	{ offsetof(struct options, memcached_password_file), SECRET_USERS },
+	{ offsetof(struct options, tls_certificate_file), SECRET_TLS },
+	{ offsetof(struct options, tls_key_file), SECRET_TLS },
+	{ offsetof(struct options, tls_client_ca_file), SECRET_TLS },
+};
+#define FILE_COUNT (sizeof(files) / sizeof(files[0]))
+
+/* Returns whether the files of that kind are in force. 'is_repetition': a problem that was logged already is not logged again. */
+static bool reload_kind(struct secrets_reload *reload, enum secret_kind kind, bool is_repetition)
+{
+	char error[CLUSTER_ERROR_SIZE] = "";
+	bool is_done = kinds[kind].reload(reload, error) == 0;
+
+	if (!is_done && !(is_repetition && strcmp(error, reload->problems[kind]) == 0))
+		log_warning(reload->log, "secrets",
+			    "cannot use a file: the node keeps the keys, the token, the users and "
+			    "the certificates that it has",
 			    "reason=\"%s\"", error);
+	snprintf(reload->problems[kind], sizeof(reload->problems[kind]), "%s",
+		 is_done ? "" : error);
+	return is_done;
 }
 
 static void on_hangup(evutil_socket_t signal, short events, void *context)
 {
-	const struct secrets_reload *reload = context;
-	char error[CLUSTER_ERROR_SIZE] = "";
+	struct secrets_reload *reload = context;
 
 	(void)signal;
 	(void)events;
 	log_info(reload->log, "secrets", "SIGHUP: reading keys and token again");
-	if (cluster_config_of(reload->cluster)->key_file[0])
-		report(reload, cluster_reload_keys(reload->cluster, error), error);
-	if (reload->admin)
-		report(reload, admin_http_reload_token(reload->admin, error, sizeof(error)), error);
-	report(reload, front_daemon_reload_users(reload->front, error, sizeof(error)), error);
+	for (enum secret_kind kind = 0; kind < SECRET_KINDS; kind++)
+		reload_kind(reload, kind, false);
+}
+
+void secrets_reload_look(struct secrets_reload *reload)
+{
+	uint32_t changed;
+
+	if (!reload->event)
+		return;
+	changed = file_watch_take(reload->watch);
+	for (uint32_t i = 0; i < FILE_COUNT; i++) {
+		if (changed >> i & 1)
+			reload->tries_left[files[i].kind] = TRIES_MAX;
+	}
+	for (enum secret_kind kind = 0; kind < SECRET_KINDS; kind++) {
+		if (reload->tries_left[kind] == 0 ||
+		    !reload_kind(reload, kind, reload->tries_left[kind]-- < TRIES_MAX))
+			continue;
+		reload->tries_left[kind] = 0;
+		log_info(reload->log, "secrets", "uses a file that has changed", "kind=%s",
+			 kinds[kind].name);
+	}
+}
+
+int secrets_reload_open(struct secrets_reload *reload, char *error)
+{
+	const char *paths[FILE_COUNT];
+	int result;
+
+	for (uint32_t i = 0; i < FILE_COUNT; i++)
+		paths[i] = (const char *)reload->options + files[i].path_offset;
+	result = file_watch_create(&reload->watch, paths, FILE_COUNT);
+	if (result != 0)
+		snprintf(error, CLUSTER_ERROR_SIZE, "cannot watch the files with secrets: %s",
+			 strerror(-result));
+	else
+		result = read_tls(reload, SECRET_FILE_START_MS, error);
+	if (result != 0)
+		secrets_reload_close(reload);
+	return result;
+}
+
+void secrets_reload_close(struct secrets_reload *reload)
+{
+	file_watch_destroy(reload->watch);
+	SSL_CTX_free(reload->tls);
 }
 
 int secrets_reload_start(struct secrets_reload *reload, struct event_base *base)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* SIGHUP: a running node reads its files with secrets again. */
+/* A running node reads its files with secrets again when they change, and at SIGHUP. */
 #ifndef CONTROLPLANE_SECRETS_RELOAD_H
 #define CONTROLPLANE_SECRETS_RELOAD_H
 
@@ -8,22 +8,47 @@
 #include "controlplane/admin/admin_http.h"
 #include "controlplane/cluster/cluster.h"
 #include "controlplane/front_daemon.h"
+#include "controlplane/util/file_watch.h"
 #include "controlplane/util/log.h"
 
-/* All borrowed, and outliving the event. */
+/* The files of one kind are read together. */
+enum secret_kind {
+	SECRET_KEYS,
+	SECRET_TOKEN,
+	SECRET_USERS,
+	SECRET_TLS,
+	SECRET_KINDS,
+};
+
+/* Thread safety: the control thread owns it. */
 struct secrets_reload {
+	/* Borrowed; the caller sets these before secrets_reload_open(): */
+	const struct options *options;
+	const struct log *log;
+	/* and these before secrets_reload_start(): */
 	struct cluster *cluster;
 	struct admin_http *admin;   /* NULL = off */
 	struct front_daemon *front; /* likewise */
-	const struct log *log;
+
+	SSL_CTX *tls; /* NULL = the node has no TLS */
+	struct file_watch *watch;
 	struct event *event;
+	char problems[SECRET_KINDS][CLUSTER_ERROR_SIZE]; /* why the last reading failed; or "" */
+	uint32_t tries_left[SECRET_KINDS];
 };
 
-/* From here on each SIGHUP reads the cluster's keys, the admin address's token and memcached's users again, and logs what came of it; a file that cannot be
- * used changes nothing. 0 or -ENOMEM.
+/* Begins to watch the files, so it comes before any of them is read. Reads those that several ports share. 0, or -errno after writing
+ * what is wrong into 'error', which has CLUSTER_ERROR_SIZE bytes.
  */
+int secrets_reload_open(struct secrets_reload *reload, char *error);
+void secrets_reload_close(struct secrets_reload *reload);
+
+/* From here on each SIGHUP reads all files again, and logs what came of it; a file that cannot be used changes nothing. 0 or -ENOMEM. */
 int secrets_reload_start(struct secrets_reload *reload, struct event_base *base);
 /* SIGHUP does again what it did before. Accepts one that is all zeros. */
 void secrets_reload_stop(struct secrets_reload *reload);
+
+/* To be called about once a second: does the same for the files that have changed. Does nothing unless it is started. */
+void secrets_reload_look(struct secrets_reload *reload);
 
 #endif

@@ -14,7 +14,7 @@
 #define HELD_SHARE 16u
 
 /* A connection without its session, and a parcel without its datagram. */
-#define CONNECTION_BYTES 144u
+#define CONNECTION_BYTES 152u
 #define PARCEL_BYTES 512u
 
 static int make_fronts(struct front_node *node, const struct dataplane_options *options)
@@ -34,16 +34,19 @@ static int make_fronts(struct front_node *node, const struct dataplane_options *
 	return status;
 }
 
-uint32_t dataplane_front_descriptors(uint32_t worker_count, uint32_t guest_core_count)
+uint32_t dataplane_front_descriptors(uint32_t worker_count, uint32_t guest_core_count, bool has_tls)
 {
+	uint32_t of_tls = has_tls ? FRONT_HANDSHAKES_DESCRIPTORS : 0;
+
 	if (guest_core_count == 0)
-		return FRONT_DESCRIPTORS * worker_count;
-	return (FRONT_DESCRIPTORS + 1) * guest_core_count; /* with their bells */
+		return of_tls + FRONT_DESCRIPTORS * worker_count;
+	return of_tls + (FRONT_DESCRIPTORS + 1) * guest_core_count; /* with their bells */
 }
 
 /* As much as waits for slow clients may be in large values, and one value more. */
 uint64_t dataplane_front_bytes_max(const struct dataplane_options *options,
-				   const struct front_limits *limits, bool serves_resp)
+				   const struct front_limits *limits, bool serves_resp,
+				   bool has_tls)
 {
 	uint64_t fronts =
 		options->guest_core_count ? options->guest_core_count : options->worker_count;
@@ -52,8 +55,10 @@ uint64_t dataplane_front_bytes_max(const struct dataplane_options *options,
 			 limits->output_size_max + FRONT_SETTLED_SIZE + options->value_size_max;
 	uint64_t session = RTE_MAX(memcached_dialect.session_size,
 				   serves_resp ? resp_dialect.session_size : 0);
+	/* A handshake has buffers of its own, beside those of its connection. */
+	uint64_t streams = has_tls ? limits->connections_max + FRONT_HANDSHAKES_MAX : 0;
 
-	return fronts * front + 2 * options->buffer_bytes_max +
+	return fronts * front + streams * TLS_STREAM_SIZE_MAX + 2 * options->buffer_bytes_max +
 	       (uint64_t)limits->connections_max * (CONNECTION_BYTES + session) +
 	       (serves_resp ? resp_bytes_max(fronts, options->value_size_max) : 0);
 }
@@ -61,6 +66,9 @@ uint64_t dataplane_front_bytes_max(const struct dataplane_options *options,
 int dataplane_front_create(struct front_node **result, struct dataplane *dp,
 			   const struct dataplane_front_options *options)
 {
+	static const struct front_handshake_limits handshake_limits = {
+		FRONT_HANDSHAKES_MAX, FRONT_HANDSHAKE_MS_MAX, FRONT_HANDSHAKE_CROWDED_MS_MAX
+	};
 	struct front_node *node = aligned_alloc(64, (sizeof(*node) + 63) / 64 * 64);
 	int status;
 
@@ -80,6 +88,9 @@ int dataplane_front_create(struct front_node **result, struct dataplane *dp,
 	status = options->serves_resp && !node->states[FRONT_RESP]
 			 ? -ENOMEM
 			 : make_fronts(node, &dp->options);
+	if (status == 0 && options->tls)
+		status = front_handshakes_create(&node->handshakes, options->tls, &handshake_limits,
+						 &node->connection_count);
 	if (status == 0)
 		*result = node;
 	else
@@ -91,15 +102,23 @@ void dataplane_front_destroy(struct front_node *node)
 {
 	if (!node)
 		return;
+	front_handshakes_destroy(node->handshakes);
 	for (uint32_t i = 0; i < node->front_count; i++)
 		front_destroy(node->fronts[i]);
 	resp_node_destroy(node->states[FRONT_RESP]);
 	free(node);
 }
 
-int dataplane_front_listen(struct front_node *node, int fd, enum front_dialect_index dialect)
+int dataplane_front_listen(struct front_node *node, int fd, enum front_dialect_index dialect,
+			   bool is_tls)
 {
-	return front_listen(node->fronts[0], fd, dialect);
+	return front_listen(node->fronts[0], fd, dialect, is_tls);
+}
+
+void dataplane_front_set_tls(struct front_node *node, SSL_CTX *context)
+{
+	if (node->handshakes)
+		front_handshakes_set_context(node->handshakes, context);
 }
 
 void dataplane_front_set_users(struct front_node *node, const struct front_users *users)

@@ -5,6 +5,7 @@
 
 #include "dataplane/dataplane.h"
 #include "dataplane/front/front.h"
+#include "dataplane/front/front_handshakes.h"
 #include "dataplane/resp/resp_node.h"
 
 struct dataplane_front_options {
@@ -13,14 +14,17 @@ struct dataplane_front_options {
 	struct front_settings settings;
 	bool serves_resp;
 	struct resp_settings resp;
+	SSL_CTX *tls; /* NULL: no listener will have TLS */
 };
 
 /* Descriptors that dataplane_front_create() opens at most. */
-uint32_t dataplane_front_descriptors(uint32_t worker_count, uint32_t guest_core_count);
+uint32_t dataplane_front_descriptors(uint32_t worker_count, uint32_t guest_core_count,
+				     bool has_tls);
 
 /* The most memory that the fronts and their connections take, where options->buffer_bytes_max is set. Pure. */
 uint64_t dataplane_front_bytes_max(const struct dataplane_options *options,
-				   const struct front_limits *limits, bool serves_resp);
+				   const struct front_limits *limits, bool serves_resp,
+				   bool has_tls);
 
 /* Gives each guest core a front; each worker if there are none. Before the workers start. 0 or -errno. */
 int dataplane_front_create(struct front_node **node, struct dataplane *dataplane,
@@ -29,7 +33,11 @@ int dataplane_front_create(struct front_node **node, struct dataplane *dataplane
 void dataplane_front_destroy(struct front_node *node);
 
 /* Lets the workers accept what connects to the listening socket 'fd', which does not block and outlives 'node'. 0 or -errno. */
-int dataplane_front_listen(struct front_node *node, int fd, enum front_dialect_index dialect);
+int dataplane_front_listen(struct front_node *node, int fd, enum front_dialect_index dialect,
+			   bool is_tls);
+
+/* Clients that connect from now on are judged by 'context', of which a reference is taken. Does nothing for fronts without TLS. */
+void dataplane_front_set_tls(struct front_node *node, SSL_CTX *context);
 
 /* From now on clients have to log in as one of 'users'; NULL: nobody has to. What was given before must live on, too. */
 void dataplane_front_set_users(struct front_node *node, const struct front_users *users);

@@ -6,17 +6,21 @@
 #include <assert.h>
 #include <errno.h>
 #include <event2/bufferevent.h>
+#include <event2/bufferevent_ssl.h>
 #include <event2/http.h>
 #include <event2/listener.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <sodium.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
+#include "controlplane/admin/admin_tls.h"
 #include "controlplane/admin/body_refusal.h"
 #include "controlplane/util/listener_guard.h"
 
@@ -41,11 +45,21 @@ struct exchange {
 	bool is_sending; /* the reply is libevent's */
 };
 
-struct admin_http {
-	struct event_base *base;
-	struct evhttp *server;
+/* An address at which the server listens. */
+struct door {
+	struct admin_http *http;
+	struct evhttp *server;                /* NULL = there is no such address */
 	struct evhttp_bound_socket *listener; /* NULL = closed */
 	struct listener_guard guard;
+	struct admin_tls *tls; /* NULL = in clear */
+};
+
+enum { DOOR_CLEAR, DOOR_TLS, DOOR_COUNT };
+
+struct admin_http {
+	struct event_base *base;
+	struct door doors[DOOR_COUNT];
+	bool is_refusing;
 	const struct log *log;
 	size_t body_size_max;
 	bool is_loopback;
@@ -207,7 +221,7 @@ static bool admit(const struct admin_http *http, const struct admin_call *call, 
 				  "token of admin.token_file");
 		return false;
 	}
-	if (!http->token.size && http->is_loopback && !is_local_host(call->host)) {
+	if (!http->token.size && http->is_loopback && !call->tls && !is_local_host(call->host)) {
 		admin_reply_error(reply, 403, "expected an IP address or localhost as host");
 		return false;
 	}
@@ -485,7 +499,7 @@ static void complete(struct exchange *exchange)
 		evhttp_request_set_on_complete_cb(request, on_sent, exchange);
 		evhttp_connection_set_closecb(connection, on_closed, exchange);
 	}
-	send_reply(request, &exchange->reply, !http->listener);
+	send_reply(request, &exchange->reply, http->is_refusing);
 	/* libevent reads while it sends, and would drop the rest when the asker has closed its direction. It reads again for the next request. */
 	if (connection)
 		bufferevent_disable(evhttp_connection_get_bufferevent(connection), EV_READ);
@@ -559,6 +573,12 @@ static struct exchange *create_exchange(struct admin_http *http, struct evhttp_r
 	return exchange;
 }
 
+static const SSL *tls_of(struct evhttp_request *request)
+{
+	return bufferevent_openssl_get_ssl(
+		evhttp_connection_get_bufferevent(evhttp_request_get_connection(request)));
+}
+
 static void handle(struct exchange *exchange, const char *path, size_t path_size)
 {
 	struct evhttp_request *request = exchange->request;
@@ -574,6 +594,7 @@ static void handle(struct exchange *exchange, const char *path, size_t path_size
 		.headers = headers,
 		.body = (const char *)evbuffer_pullup(input, -1),
 		.body_size = evbuffer_get_length(input),
+		.tls = tls_of(request),
 	};
 
 	call.is_method_known = method_of(request, &call.method);
@@ -589,7 +610,10 @@ static void on_request(struct evhttp_request *request, void *context)
 	const char *raw = evhttp_uri_get_path(evhttp_request_get_evhttp_uri(request));
 	size_t path_size = 0;
 	char *path = evhttp_uridecode(raw ? raw : "", 0, &path_size);
-	struct exchange *exchange = path ? create_exchange(context, request) : NULL;
+	const struct door *door = context;
+	/* libevent makes a connection in clear if there was no memory for one with TLS. */
+	bool is_usable = path && (!door->tls || tls_of(request));
+	struct exchange *exchange = is_usable ? create_exchange(door->http, request) : NULL;
 
 	if (exchange) {
 		handle(exchange, path, path_size);
@@ -602,12 +626,13 @@ static void on_request(struct evhttp_request *request, void *context)
 
 static struct bufferevent *make_connection(struct event_base *base, void *context)
 {
-	struct bufferevent *connection = bufferevent_socket_new(base, -1, 0);
-	struct admin_http *http = context;
+	struct door *door = context;
+	struct bufferevent *connection =
+		door->tls ? admin_tls_accept(door->tls) : bufferevent_socket_new(base, -1, 0);
 
 	if (connection)
-		body_refusal_watch(connection, &http->body_size_max);
-	listener_guard_leave_reserve(&http->guard);
+		body_refusal_watch(connection, &door->http->body_size_max);
+	listener_guard_leave_reserve(&door->guard);
 	return connection;
 }
 
@@ -686,22 +711,26 @@ int admin_http_reload_token(struct admin_http *http, char *error, size_t error_s
 /* Binds itself: evhttp_bind_socket() resolves even numeric addresses, and cannot on a machine that has
  * no address but loopback, as one whose only NIC is the node's.
  */
-static int listen_on(struct admin_http *http, struct event_base *base,
-		     const struct admin_http_options *options, char *error, size_t error_size)
+static int listen_on(struct door *door, uint32_t ipv4, uint16_t port, char *error, size_t error_size)
 {
+	const char *key = door->tls ? "admin.tls_listen" : "admin.listen";
 	const struct sockaddr_in address = { .sin_family = AF_INET,
-					     .sin_port = htons(options->port),
-					     .sin_addr.s_addr = htonl(options->ipv4) };
+					     .sin_port = htons(port),
+					     .sin_addr.s_addr = htonl(ipv4) };
 	struct evconnlistener *listener =
-		evconnlistener_new_bind(base, NULL, NULL, LISTEN_FLAGS, LISTEN_BACKLOG,
+		evconnlistener_new_bind(door->http->base, NULL, NULL, LISTEN_FLAGS, LISTEN_BACKLOG,
 					(const struct sockaddr *)&address, sizeof(address));
 	char text[INET_ADDRSTRLEN];
 	int result = listener ? 0 : -errno;
 
+	/* With TLS a reply leaves in several writes. Connections inherit the option. */
+	if (listener && door->tls)
+		setsockopt(evconnlistener_get_fd(listener), IPPROTO_TCP, TCP_NODELAY, &(int){ 1 },
+			   sizeof(int));
 	if (listener)
-		http->listener = evhttp_bind_listener(http->server, listener);
-	if (http->listener)
-		return listener_guard_init(&http->guard, listener, "admin", http->log);
+		door->listener = evhttp_bind_listener(door->server, listener);
+	if (door->listener)
+		return listener_guard_init(&door->guard, listener, "admin", door->http->log);
 	if (listener) {
 		evconnlistener_free(listener);
 		result = -ENOMEM;
@@ -710,14 +739,32 @@ static int listen_on(struct admin_http *http, struct event_base *base,
 	if (result == -EADDRINUSE)
 		snprintf(error, error_size,
 			 "admin address %s:%u is in use: is another godwitd running? Set "
-			 "admin.listen to another port, or off",
-			 text, options->port);
+			 "%s to another port, or off",
+			 text, port, key);
 	else
 		snprintf(error, error_size,
-			 "cannot listen on the admin address %s:%u (%s): set admin.listen to an "
+			 "cannot listen on the admin address %s:%u (%s): set %s to an "
 			 "address of this machine, or off",
-			 text, options->port, strerror(-result));
+			 text, port, strerror(-result), key);
 	return result;
+}
+
+static int open_door(struct admin_http *http, struct door *door, uint32_t ipv4, uint16_t port,
+		     char *error, size_t error_size)
+{
+	door->http = http;
+	door->server = evhttp_new(http->base);
+	if (!door->server)
+		return -ENOMEM;
+	evhttp_set_max_body_size(door->server, (ev_ssize_t)http->body_size_max);
+	/* else a client that is still sending too large a body may not get to read the answer */
+	evhttp_set_flags(door->server, EVHTTP_SERVER_LINGERING_CLOSE);
+	evhttp_set_bevcb(door->server, make_connection, door);
+	evhttp_set_max_headers_size(door->server, ADMIN_HEADERS_SIZE_MAX);
+	evhttp_set_timeout(door->server, ADMIN_TIMEOUT_S);
+	evhttp_set_allowed_methods(door->server, UINT16_MAX);
+	evhttp_set_gencb(door->server, on_request, door);
+	return listen_on(door, ipv4, port, error, error_size);
 }
 
 int admin_http_create(struct admin_http **http, struct event_base *base,
@@ -735,21 +782,11 @@ int admin_http_create(struct admin_http **http, struct event_base *base,
 		h->body_size_max = options->value_size_max > ADMIN_BODY_SIZE_MIN
 					   ? options->value_size_max
 					   : ADMIN_BODY_SIZE_MIN;
-		h->server = evhttp_new(base);
-	}
-	if (h && h->server) {
-		evhttp_set_max_body_size(h->server, (ev_ssize_t)h->body_size_max);
-		/* else a client that is still sending too large a body may not get to read the answer */
-		evhttp_set_flags(h->server, EVHTTP_SERVER_LINGERING_CLOSE);
-		evhttp_set_bevcb(h->server, make_connection, h);
-		evhttp_set_max_headers_size(h->server, ADMIN_HEADERS_SIZE_MAX);
-		evhttp_set_timeout(h->server, ADMIN_TIMEOUT_S);
-		evhttp_set_allowed_methods(h->server, UINT16_MAX);
-		evhttp_set_gencb(h->server, on_request, h);
 		result = read_token(h, SECRET_FILE_START_MS, error, error_size);
-		if (result == 0)
-			result = listen_on(h, base, options, error, error_size);
 	}
+	if (result == 0 && options->ipv4 != ADMIN_HTTP_NO_ADDRESS)
+		result = open_door(h, &h->doors[DOOR_CLEAR], options->ipv4, options->port, error,
+				   error_size);
 	if (result != 0) {
 		admin_http_destroy(h);
 		return result;
@@ -758,14 +795,35 @@ int admin_http_create(struct admin_http **http, struct event_base *base,
 	return 0;
 }
 
+int admin_http_listen_tls(struct admin_http *http, uint32_t ipv4, uint16_t port, SSL_CTX *context,
+			  char *error, size_t error_size)
+{
+	struct door *door = &http->doors[DOOR_TLS];
+
+	snprintf(error, error_size, "out of memory");
+	door->tls = admin_tls_create(http->base, context, &door->guard, ADMIN_TLS_HANDSHAKE_MS_MAX,
+				     http->log);
+	return door->tls ? open_door(http, door, ipv4, port, error, error_size) : -ENOMEM;
+}
+
+void admin_http_set_tls(struct admin_http *http, SSL_CTX *context)
+{
+	if (http && http->doors[DOOR_TLS].tls)
+		admin_tls_set_context(http->doors[DOOR_TLS].tls, context);
+}
+
 void admin_http_refuse(struct admin_http *http)
 {
-	if (!http || !http->listener)
+	if (!http || http->is_refusing)
 		return;
 	event_base_loop(http->base, EVLOOP_NONBLOCK);
-	listener_guard_fini(&http->guard);
-	evhttp_del_accept_socket(http->server, http->listener);
-	http->listener = NULL;
+	http->is_refusing = true;
+	for (struct door *door = http->doors; door < http->doors + DOOR_COUNT; door++) {
+		listener_guard_fini(&door->guard);
+		if (door->listener)
+			evhttp_del_accept_socket(door->server, door->listener);
+		door->listener = NULL;
+	}
 }
 
 /* Reads until no connection has a whole request any more, or the time is over. */
@@ -825,9 +883,12 @@ void admin_http_destroy(struct admin_http *http)
 	if (!http)
 		return;
 	forget_deferred(http);
-	listener_guard_fini(&http->guard);
-	if (http->server)
-		evhttp_free(http->server);
+	for (struct door *door = http->doors; door < http->doors + DOOR_COUNT; door++) {
+		listener_guard_fini(&door->guard);
+		if (door->server)
+			evhttp_free(door->server);
+		admin_tls_destroy(door->tls);
+	}
 	while (http->open)
 		destroy_exchange(http->open);
 	sodium_memzero(&http->token, sizeof(http->token));
@@ -861,11 +922,13 @@ int admin_http_add_raw_routes(struct admin_http *http, const struct admin_route 
 static const struct counter_row counter_rows[] = {
 	{ "http_connections_full", 0,
 	  "Half seconds in which no HTTP connection was accepted for lack of file descriptors." },
+	{ "http_tls_errors", 0, "TLS handshakes of HTTPS that have failed, or took too long." },
 };
 
-const struct counter_table admin_http_counter_table = { counter_rows, 1 };
+const struct counter_table admin_http_counter_table = { counter_rows, sizeof(counter_rows) / sizeof(counter_rows[0]) };
 
 void admin_http_counters(const struct admin_http *http, uint64_t *values)
 {
-	values[0] = http ? http->guard.rests : 0;
+	values[0] = http ? MAX(http->doors[DOOR_CLEAR].guard.rests, http->doors[DOOR_TLS].guard.rests) : 0;
+	values[1] = http ? admin_tls_errors(http->doors[DOOR_TLS].tls) : 0;
 }

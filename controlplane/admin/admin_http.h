@@ -7,6 +7,7 @@
 #include <event2/event.h>
 #include <event2/keyvalq_struct.h>
 #include <jansson.h>
+#include <openssl/types.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -111,8 +112,10 @@ void admin_reply_retry_after(struct admin_reply *reply, uint32_t wait_s);
 /* Thread safety: control thread only; the one that runs the event loop. */
 struct admin_http;
 
+#define ADMIN_HTTP_NO_ADDRESS UINT32_MAX
+
 struct admin_http_options {
-	uint32_t ipv4; /* host byte order */
+	uint32_t ipv4; /* host byte order; ADMIN_HTTP_NO_ADDRESS: nothing is served in clear */
 	uint16_t port;
 	const char *token_file; /* "" = no token is asked for; outlives the server */
 	const struct log *log;  /* outlives the server */
@@ -123,6 +126,11 @@ struct admin_http_options {
  */
 int admin_http_create(struct admin_http **http, struct event_base *base,
 		      const struct admin_http_options *options, char *error, size_t error_size);
+/* Listens for HTTPS, too, and takes a reference of 'context'. Fails in the same way. */
+int admin_http_listen_tls(struct admin_http *http, uint32_t ipv4, uint16_t port, SSL_CTX *context,
+			  char *error, size_t error_size);
+/* Clients that connect from now on are judged by 'context'. Does nothing without HTTPS. Accepts NULL. */
+void admin_http_set_tls(struct admin_http *http, SSL_CTX *context);
 /* Closes all connections, whatever is open. Accepts NULL. */
 void admin_http_destroy(struct admin_http *http);
 
@@ -173,6 +181,7 @@ struct admin_call {
 	const struct evkeyvalq *headers; /* all of them, for raw routes */
 	const char *body;
 	size_t body_size;
+	const SSL *tls; /* of its connection; NULL = it came in clear */
 };
 void admin_http_call(const struct admin_http *http, const struct admin_call *call,
 		     struct admin_reply *reply);

@@ -25,7 +25,7 @@ static bool begins_with(struct evbuffer *buffer, const char *text)
 }
 
 /* The whole answer stands in the buffer when its page has been added: nothing is sent before the event loop's next turn. The buffer's
- * start is frozen for all but the socket.
+ * start is frozen for all but the socket, unless the connection has TLS.
  */
 static void replace(struct evbuffer *output, size_t size_max)
 {
@@ -36,9 +36,11 @@ static void replace(struct evbuffer *output, size_t size_max)
 		"large: at most %zu bytes are allowed (storage.value_size_max)\"\n  }\n}\n",
 		size_max);
 
-	evbuffer_unfreeze(output, 1);
-	evbuffer_drain(output, evbuffer_get_length(output));
-	evbuffer_freeze(output, 1);
+	if (evbuffer_drain(output, evbuffer_get_length(output)) != 0) {
+		evbuffer_unfreeze(output, 1);
+		evbuffer_drain(output, evbuffer_get_length(output));
+		evbuffer_freeze(output, 1);
+	}
 	evbuffer_add_printf(output,
 			    STATUS_LINE "Content Too Large\r\nContent-Type: application/json\r\n"
 					"Cache-Control: no-store\r\nConnection: close\r\n"

@@ -229,7 +229,7 @@ static const struct argument {
 	{ 'D', true, NULL, .ignored = "there are no statistics by prefix; see godwitctl hot" },
 	{ 'N', true, "napi-ids", .ignored = "connections go to the threads in turn" },
 	{ 'S', false, "enable-sasl", .refused = "SASL's database is not read: use -Y FILE with lines NAME:PASSWORD, which also serves SASL PLAIN" },
-	{ 'Z', false, "enable-ssl", .refused = "there is no TLS: remove this, and put a TLS proxy before the node" },
+	{ 'Z', false, "enable-ssl", .refused = "TLS has its own port: remove this, and set memcached.tls_listen" },
 	{ 'e', true, "memory-file", .refused = "remove this; to keep items over a restart, use --set storage.snapshot=FILE" },
 	/* clang-format on */
 };

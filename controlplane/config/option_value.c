@@ -293,7 +293,8 @@ static int parse_endpoints(const struct option *option, const char *text, void *
 
 static bool is_resp(const struct option *option)
 {
-	return option->offset == offsetof(struct options, resp_listen);
+	return option->offset == offsetof(struct options, resp_listen) ||
+	       option->offset == offsetof(struct options, resp_tls_listen);
 }
 
 /* A port alone is on loopback; an address alone has the usual port of its protocol. */

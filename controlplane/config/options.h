@@ -175,6 +175,7 @@ struct options {
 	uint32_t storage_snapshot_interval_ms;
 
 	struct option_endpoint admin_listen;
+	struct option_endpoint admin_tls_listen;
 	char admin_token_file[OPTION_TEXT_SIZE];
 	uint32_t admin_hot_keys; /* bool */
 
@@ -212,6 +213,7 @@ struct options {
 	uint64_t migration_ring;    /* bytes */
 
 	struct option_listeners memcached_listen;
+	struct option_listeners memcached_tls_listen;
 	uint32_t memcached_socket_mode; /* enum option_socket_mode, or OPTION_AUTO */
 	struct option_endpoints memcached_servers;
 	uint32_t memcached_flush_all; /* bool */
@@ -227,8 +229,16 @@ struct options {
 	uint64_t memcached_unread_size;
 
 	struct option_listeners resp_listen;
+	struct option_listeners resp_tls_listen;
 	uint32_t resp_scripts;      /* enum option_permission */
 	uint32_t resp_several_keys; /* enum option_permission */
+
+	char tls_certificate_file[OPTION_TEXT_SIZE];
+	char tls_key_file[OPTION_TEXT_SIZE];
+	char tls_client_ca_file[OPTION_TEXT_SIZE];
+	uint32_t tls_requires_client_certificates; /* bool */
+
+	char users_file[OPTION_TEXT_SIZE];
 
 	uint32_t log_level; /* enum log_level */
 
@@ -319,10 +329,54 @@ bool options_print_visibly(const char *text, FILE *out);
 bool options_has_section(const char *section);
 bool options_has_key(const char *key);
 
+static inline bool options_front_has_tls(const struct options *options)
+{
+	return options->memcached_tls_listen.count + options->resp_tls_listen.count > 0;
+}
+
+static inline bool options_serve_resp(const struct options *options)
+{
+	return options->resp_listen.count + options->resp_tls_listen.count > 0;
+}
+
+static inline bool options_serve_http(const struct options *options)
+{
+	return options->admin_listen.port != 0 || options->admin_tls_listen.port != 0;
+}
+
+/* Whether only clients with a certificate get through a TLS handshake. */
+static inline bool options_demand_certificates(const struct options *options)
+{
+	return options->tls_client_ca_file[0] && options->tls_requires_client_certificates;
+}
+
+/* One of the options that say where the TCP front listens. */
+#define OPTION_FRONT_DOORS 4u
+struct option_door {
+	const char *key;
+	const struct option_listeners *listeners;
+	bool is_resp;
+	bool is_tls;
+};
+
+/* 'index' is below OPTION_FRONT_DOORS. */
+static inline struct option_door options_front_door(const struct options *options, uint32_t index)
+{
+	const struct option_door doors[OPTION_FRONT_DOORS] = {
+		{ "memcached.listen", &options->memcached_listen, false, false },
+		{ "resp.listen", &options->resp_listen, true, false },
+		{ "memcached.tls_listen", &options->memcached_tls_listen, false, true },
+		{ "resp.tls_listen", &options->resp_tls_listen, true, true },
+	};
+
+	return doors[index];
+}
+
 /* Addresses at which the TCP front listens, for all protocols. */
 static inline uint32_t options_listener_count(const struct options *options)
 {
-	return options->memcached_listen.count + options->resp_listen.count;
+	return options->memcached_listen.count + options->resp_listen.count +
+	       options->memcached_tls_listen.count + options->resp_tls_listen.count;
 }
 
 /* Threads that serve memcached's clients alone, with 'auto' resolved. */

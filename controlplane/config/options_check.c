@@ -277,14 +277,57 @@ static uint32_t apply_mode(struct options *options, FILE *errors)
 	return 0;
 }
 
-static uint32_t check_admin(struct options *options, FILE *errors)
+static uint32_t check_admin_address(const struct options *options, FILE *errors, const char *key,
+				    struct option_endpoint address, bool is_tls)
 {
-	if (options->admin_listen.port == 0 || options->admin_listen.ipv4 >> 24 == 127 ||
-	    options->admin_token_file[0])
+	if (address.port == 0 || address.ipv4 >> 24 == 127 || options->admin_token_file[0] ||
+	    (is_tls && options_demand_certificates(options)))
 		return 0;
-	options_mistake(options, errors, "admin.listen",
+	options_mistake(options, errors, key,
 			"expected a loopback address; any other address needs admin.token_file");
 	return 1;
+}
+
+static bool share_a_port(struct option_endpoint a, struct option_endpoint b)
+{
+	return a.port == b.port && (a.ipv4 == b.ipv4 || a.ipv4 == 0 || b.ipv4 == 0);
+}
+
+static uint32_t check_admin(struct options *options, FILE *errors)
+{
+	if (options->admin_tls_listen.port != 0 &&
+	    share_a_port(options->admin_listen, options->admin_tls_listen)) {
+		options_mistake(options, errors, "admin.tls_listen",
+				"expected another port than that of admin.listen, or admin.listen: off");
+		return 1;
+	}
+	return check_admin_address(options, errors, "admin.listen", options->admin_listen, false) +
+	       check_admin_address(options, errors, "admin.tls_listen", options->admin_tls_listen,
+				   true);
+}
+
+static uint32_t check_tls(struct options *options, FILE *errors)
+{
+	bool is_used = options_front_has_tls(options) || options->admin_tls_listen.port != 0;
+
+	if (is_used && !(options->tls_certificate_file[0] && options->tls_key_file[0])) {
+		options_mistake(options, errors,
+				options->tls_certificate_file[0] ? "tls.key_file"
+								 : "tls.certificate_file",
+				"expected a file, because a tls_listen option is set");
+		return 1;
+	}
+	if (!is_used && (options->tls_certificate_file[0] || options->tls_key_file[0] ||
+			 options->tls_client_ca_file[0])) {
+		options_mistake(options, errors,
+				options->tls_certificate_file[0] ? "tls.certificate_file"
+				: options->tls_key_file[0]       ? "tls.key_file"
+								 : "tls.client_ca_file",
+				"expected admin.tls_listen, memcached.tls_listen or resp.tls_listen "
+				"as well, or no port has TLS");
+		return 1;
+	}
+	return 0;
 }
 
 uint32_t options_memcached_threads(const struct options *options)
@@ -314,17 +357,17 @@ static uint32_t check_memcached_threads(struct options *options, FILE *errors)
 }
 
 /* Whoever reaches the port could read and change everything. */
-static uint32_t check_listeners(const struct options *options, FILE *errors, const char *key,
-				const struct option_listeners *listeners)
+static uint32_t check_listeners(const struct options *options, FILE *errors, struct option_door door)
 {
-	if (options->memcached_allow.count > 0 || options->memcached_password_file[0])
+	if (options->memcached_allow.count > 0 || options->memcached_password_file[0] ||
+	    (door.is_tls && options_demand_certificates(options)))
 		return 0;
-	for (uint32_t i = 0; i < listeners->count; i++) {
-		const struct option_endpoint *endpoint = &listeners->items[i].endpoint;
+	for (uint32_t i = 0; i < door.listeners->count; i++) {
+		const struct option_endpoint *endpoint = &door.listeners->items[i].endpoint;
 
 		if (endpoint->port == 0 || endpoint->ipv4 >> 24 == 127)
 			continue;
-		options_mistake(options, errors, key,
+		options_mistake(options, errors, door.key,
 				"expected loopback addresses or paths; any other address needs "
 				"memcached.allow (the networks of its clients) or "
 				"memcached.password_file");
@@ -333,32 +376,53 @@ static uint32_t check_listeners(const struct options *options, FILE *errors, con
 	return 0;
 }
 
-static uint32_t check_memcached(struct options *options, FILE *errors)
+static bool overlap(const struct option_listeners *some, const struct option_listeners *others)
 {
-	return check_listeners(options, errors, "memcached.listen", &options->memcached_listen);
+	for (const struct option_listener *a = some->items; a < some->items + some->count; a++) {
+		for (uint32_t i = 0; i < others->count; i++) {
+			if (share_a_port(a->endpoint, others->items[i].endpoint) &&
+			    strcmp(a->path, others->items[i].path) == 0)
+				return true;
+		}
+	}
+	return false;
 }
 
-static bool overlap(const struct option_listener *a, const struct option_listener *b)
+static uint32_t check_door(const struct options *options, FILE *errors, uint32_t index)
 {
-	return a->endpoint.port == b->endpoint.port && strcmp(a->path, b->path) == 0 &&
-	       (a->endpoint.ipv4 == b->endpoint.ipv4 || a->endpoint.ipv4 == 0 ||
-		b->endpoint.ipv4 == 0);
+	const struct option_door door = options_front_door(options, index);
+
+	for (uint32_t i = 0; i < index; i++) {
+		const struct option_door other = options_front_door(options, i);
+
+		if (!overlap(door.listeners, other.listeners))
+			continue;
+		options_mistake(options, errors, door.key,
+				"expected another port or path than that of %s", other.key);
+		return 1;
+	}
+	return check_listeners(options, errors, door);
+}
+
+static uint32_t check_doors(const struct options *options, FILE *errors, bool is_resp)
+{
+	uint32_t mistakes = 0;
+
+	for (uint32_t i = 0; i < OPTION_FRONT_DOORS; i++) {
+		if (options_front_door(options, i).is_resp == is_resp)
+			mistakes += check_door(options, errors, i);
+	}
+	return mistakes;
+}
+
+static uint32_t check_memcached(struct options *options, FILE *errors)
+{
+	return check_doors(options, errors, false);
 }
 
 static uint32_t check_resp(struct options *options, FILE *errors)
 {
-	for (uint32_t i = 0; i < options->resp_listen.count; i++) {
-		for (uint32_t k = 0; k < options->memcached_listen.count; k++) {
-			if (!overlap(&options->resp_listen.items[i],
-				     &options->memcached_listen.items[k]))
-				continue;
-			options_mistake(
-				options, errors, "resp.listen",
-				"expected another port or path than that of memcached.listen");
-			return 1;
-		}
-	}
-	return check_listeners(options, errors, "resp.listen", &options->resp_listen);
+	return check_doors(options, errors, true);
 }
 
 static uint32_t check_bus_address(struct options *options, FILE *errors)
@@ -495,6 +559,7 @@ uint32_t options_check(struct options *options, FILE *errors)
 		{ check_admin, { "admin", "" } },
 		{ check_memcached, { "memcached", "" } },
 		{ check_resp, { "resp", "memcached" } },
+		{ check_tls, { "tls", "admin" } },
 		{ check_memcached_threads, { "memcached", "data" } },
 		{ check_cluster, { "cluster", "node" } },
 		{ check_migration, { "migration", "" } },

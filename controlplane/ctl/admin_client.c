@@ -4,14 +4,18 @@
 
 #include <errno.h>
 #include <event2/buffer.h>
+#include <event2/bufferevent_ssl.h>
 #include <event2/event.h>
 #include <event2/http.h>
+#include <openssl/err.h>
+#include <signal.h>
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "controlplane/ctl/admin_reach.h"
 #include "controlplane/util/secret_file.h"
+#include "controlplane/util/tls_context.h"
 #include "dataplane/wire/text_value.h"
 
 #define ADMIN_PORT_DEFAULT 7780u
@@ -25,7 +29,17 @@ struct exchange {
 	enum evhttp_request_error failure; /* why there is no answer */
 	int status;                        /* HTTP; 0 = no answer */
 	json_t *body;                      /* NULL = none, or not JSON */
+	bool is_secure;
+	bool has_shaken_hands;
+	const char *tls_failure; /* a constant; NULL = TLS has refused nothing */
 };
+
+bool admin_is_secure(const struct ctl *ctl)
+{
+	return strncasecmp(ctl->admin, "https://", 8) == 0 ||
+	       (strncasecmp(ctl->admin, "http://", 7) != 0 &&
+		(ctl->ca_file || ctl->certificate_file));
+}
 
 int admin_address_parse(const char *text, char *host, size_t host_size, uint16_t *port)
 {
@@ -33,6 +47,8 @@ int admin_address_parse(const char *text, char *host, size_t host_size, uint16_t
 
 	if (strncasecmp(text, "http://", 7) == 0)
 		text += 7;
+	else if (strncasecmp(text, "https://", 8) == 0)
+		text += 8;
 	end = text + strcspn(text, "/");
 	if (*end && end[1])
 		return -EINVAL;
@@ -181,11 +197,81 @@ static enum ctl_exit send_request(struct ctl *ctl, struct exchange *exchange,
 	return CTL_OK;
 }
 
+/* libevent tells only that a connection has failed, so the reason is taken from OpenSSL. */
+static void on_tls_progress(const SSL *ssl, int where, int alert)
+{
+	struct exchange *exchange = SSL_get_app_data(ssl);
+	long verdict = SSL_get_verify_result(ssl);
+
+	if (!exchange || exchange->tls_failure)
+		return;
+	exchange->has_shaken_hands |= where == SSL_CB_HANDSHAKE_DONE;
+	if (verdict != X509_V_OK)
+		exchange->tls_failure = X509_verify_cert_error_string(verdict);
+	else if (where == SSL_CB_READ_ALERT && (alert & 0xff) != SSL_AD_CLOSE_NOTIFY)
+		exchange->tls_failure = (alert & 0xff) == SSL_AD_CERTIFICATE_REQUIRED
+						? "it demands a client certificate"
+						: SSL_alert_desc_string_long(alert);
+	else if (where == SSL_CB_CONNECT_EXIT && ERR_peek_error() != 0 &&
+		 !ERR_SYSTEM_ERROR(ERR_peek_error()))
+		exchange->tls_failure = ERR_reason_error_string(ERR_peek_error());
+}
+
+/* The node's certificate has to name the host as the user has spelled it. */
+static bool expect_host(SSL *ssl, const char *host)
+{
+	return X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), host) ||
+	       (SSL_set1_host(ssl, host) && SSL_set_tlsext_host_name(ssl, host));
+}
+
+/* On CTL_OK the caller owns '*stream'. */
+static enum ctl_exit open_tls(struct ctl *ctl, struct exchange *exchange, const char *host,
+			      struct bufferevent **stream)
+{
+	const struct tls_files files = {
+		.certificate = { ctl->certificate_file, "--cert-file" },
+		.key = { ctl->key_file ? ctl->key_file : ctl->certificate_file, "--key-file" },
+		.authorities = { ctl->ca_file, "--ca-file" },
+	};
+	SSL_CTX *context;
+	char error[512];
+	SSL *ssl;
+
+	if (tls_context_create(&context, &files, SECRET_FILE_START_MS, error, sizeof(error)) != 0)
+		return command_fail(ctl, CTL_USAGE, "%s", error);
+	ssl = SSL_new(context);
+	SSL_CTX_free(context);
+	if (!ssl || !expect_host(ssl, host) || !SSL_set_app_data(ssl, exchange)) {
+		SSL_free(ssl);
+		return command_fail(ctl, CTL_ERROR, "cannot prepare TLS for '%s'", host);
+	}
+	SSL_set_info_callback(ssl, on_tls_progress);
+	*stream = bufferevent_openssl_socket_new(exchange->base, -1, ssl,
+						 BUFFEREVENT_SSL_CONNECTING,
+						 BEV_OPT_CLOSE_ON_FREE | BEV_OPT_DEFER_CALLBACKS);
+	if (!*stream)
+		return command_fail(ctl, CTL_ERROR, "out of memory");
+	bufferevent_openssl_set_allow_dirty_shutdown(*stream, 1);
+	return CTL_OK;
+}
+
+/* A node that refuses a client's certificate closes the connection while the request is being written. */
+static void await_reply(struct exchange *exchange)
+{
+	const struct sigaction ignore = { .sa_handler = SIG_IGN };
+	struct sigaction before;
+
+	sigaction(SIGPIPE, &ignore, &before);
+	event_base_dispatch(exchange->base);
+	sigaction(SIGPIPE, &before, NULL);
+}
+
 static enum ctl_exit run_exchange(struct ctl *ctl, struct exchange *exchange,
 				  enum evhttp_cmd_type method, const char *path, const json_t *json)
 {
 	struct timeval timeout = { ctl->timeout_ms / 1000, (ctl->timeout_ms % 1000) * 1000 };
 	struct evhttp_connection *connection;
+	struct bufferevent *stream = NULL; /* libevent makes one in clear */
 	uint16_t port = ADMIN_PORT_DEFAULT;
 	enum ctl_exit code;
 	char address[INET6_ADDRSTRLEN];
@@ -196,14 +282,18 @@ static enum ctl_exit run_exchange(struct ctl *ctl, struct exchange *exchange,
 	if (admin_reach(host, port, ctl->timeout_ms, address) != 0)
 		return command_fail(ctl, CTL_UNREACHABLE,
 				    "cannot resolve '%s': check --admin HOST:PORT", host);
-	connection = evhttp_connection_base_new(exchange->base, NULL, address, port);
+	exchange->is_secure = admin_is_secure(ctl);
+	code = exchange->is_secure ? open_tls(ctl, exchange, host, &stream) : CTL_OK;
+	if (code != CTL_OK)
+		return code;
+	connection = evhttp_connection_base_bufferevent_new(exchange->base, NULL, stream, address, port);
 	if (!connection)
 		return command_fail(ctl, CTL_ERROR, "out of memory");
 	evhttp_connection_set_timeout_tv(connection, &timeout);
 	evhttp_connection_set_max_body_size(connection, ADMIN_REPLY_SIZE_MAX);
 	code = send_request(ctl, exchange, connection, host, method, path, json);
 	if (code == CTL_OK)
-		event_base_dispatch(exchange->base);
+		await_reply(exchange);
 	evhttp_connection_free(connection);
 	return code;
 }
@@ -242,15 +332,21 @@ static enum ctl_exit fail_without_answer(struct ctl *ctl, enum evhttp_request_er
 				    "%s sent an answer that is not HTTP, or is too long",
 				    ctl->admin);
 	default:
-		return command_fail(ctl, CTL_UNKNOWN, "%s closed the connection before it answered",
-				    ctl->admin);
+		return command_fail(ctl, CTL_UNKNOWN, "%s closed the connection before it answered%s",
+				    ctl->admin,
+				    admin_is_secure(ctl) ? "; it may demand --cert-file" : "");
 	}
 }
 
 /* What a finished exchange means for the caller. */
 static enum ctl_exit judge(struct ctl *ctl, struct exchange *exchange, json_t **reply)
 {
-	if (!exchange->was_connected)
+	if (exchange->status == 0 && exchange->tls_failure)
+		return command_fail(ctl, CTL_UNREACHABLE,
+				    "no TLS with %s: %s; check that this is its admin.tls_listen, "
+				    "and --ca-file and --cert-file",
+				    ctl->admin, exchange->tls_failure);
+	if (!exchange->was_connected || (exchange->is_secure && !exchange->has_shaken_hands))
 		return command_fail(ctl, CTL_UNREACHABLE,
 				    "cannot reach %s: is godwitd running there? --admin HOST:PORT "
 				    "names another node",

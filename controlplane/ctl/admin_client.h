@@ -30,7 +30,10 @@ enum ctl_exit admin_post(struct ctl *ctl, const char *path, const json_t *reques
 /* DELETE 'path'. Like admin_post. */
 enum ctl_exit admin_delete(struct ctl *ctl, const char *path, json_t **reply);
 
-/* Splits "HOST:PORT", "HOST", "[IPV6]:PORT", or one of these written as "http://.../", into 'host' (NUL-terminated, 'host_size' bytes of
+/* Whether ctl->admin is reached with HTTPS. */
+bool admin_is_secure(const struct ctl *ctl);
+
+/* Splits "HOST:PORT", "HOST", "[IPV6]:PORT", or one of these written as "http://.../" or "https://.../", into 'host' (NUL-terminated, 'host_size' bytes of
  * room) and '*port', which keeps its value when none is given. 0, or -EINVAL.
  */
 int admin_address_parse(const char *text, char *host, size_t host_size, uint16_t *port);

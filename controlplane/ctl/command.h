@@ -39,6 +39,10 @@ struct ctl {
 	const char *server;     /* data address of a node, "IPV4[:PORT]": item commands */
 	const char *admin;      /* HTTP address of a node, "HOST:PORT": node and cluster commands */
 	const char *token_file; /* its first line is sent as the bearer token; NULL = none */
+	/* For HTTPS; NULL = none. An admin address without a scheme has HTTPS if one of these is set. */
+	const char *ca_file;
+	const char *certificate_file;
+	const char *key_file;
 	struct client_playground_node playground; /* has the default addresses while one runs */
 	char found_server[CLIENT_PLAYGROUND_ADDRESS_SIZE]; /* as the admin address has told */
 	bool may_find_playground; /* or another node of this host */

@@ -42,6 +42,24 @@ static bool apply_token_file(struct ctl *ctl, const char *value)
 	return true;
 }
 
+static bool apply_ca_file(struct ctl *ctl, const char *value)
+{
+	ctl->ca_file = value;
+	return value[0] != '\0';
+}
+
+static bool apply_certificate_file(struct ctl *ctl, const char *value)
+{
+	ctl->certificate_file = value;
+	return value[0] != '\0';
+}
+
+static bool apply_key_file(struct ctl *ctl, const char *value)
+{
+	ctl->key_file = value;
+	return value[0] != '\0';
+}
+
 static bool apply_output(struct ctl *ctl, const char *value)
 {
 	bool json = strcmp(value, "json") == 0;
@@ -76,6 +94,12 @@ static const struct global_option options[] = {
 	  apply_admin, NULL },
 	{ "token-file", 0, "FILE", "bearer token for the admin address ($GODWIT_TOKEN_FILE)",
 	  apply_token_file, NULL },
+	{ "ca-file", 0, "FILE", "use HTTPS, and trust this authority ($GODWIT_CA_FILE)",
+	  apply_ca_file, NULL },
+	{ "cert-file", 0, "FILE", "client certificate for HTTPS ($GODWIT_CERT_FILE)",
+	  apply_certificate_file, NULL },
+	{ "key-file", 0, "FILE", "its key, if that is apart ($GODWIT_KEY_FILE)", apply_key_file,
+	  NULL },
 	{ "output", 'o', "table|json", "how to print (table); scripts should use json", apply_output, NULL },
 	{ "timeout", 0, "TIME",
 	  "time to wait for an answer: 250ms, 2s, ...; a plain number is seconds (2s)",
@@ -105,6 +129,9 @@ void global_options_init(struct ctl *ctl)
 		.server = environment("GODWIT_SERVER", client_default_server()),
 		.admin = environment("GODWIT_ADMIN", "127.0.0.1:7780"),
 		.token_file = environment("GODWIT_TOKEN_FILE", NULL),
+		.ca_file = environment("GODWIT_CA_FILE", NULL),
+		.certificate_file = environment("GODWIT_CERT_FILE", NULL),
+		.key_file = environment("GODWIT_KEY_FILE", NULL),
 		.server_origin = origin_of("GODWIT_SERVER"),
 		.admin_origin = origin_of("GODWIT_ADMIN"),
 		.timeout_ms = TIMEOUT_DEFAULT_MS,

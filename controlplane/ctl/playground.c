@@ -196,7 +196,7 @@ static json_t *ask(const struct playground *playground, uint32_t i, const char *
 	json_t *reply = NULL;
 
 	ctl.admin = playground_site_address(&playground->site, i, PLAYGROUND_ADMIN, admin);
-	ctl.token_file = NULL;
+	ctl.token_file = ctl.ca_file = ctl.certificate_file = ctl.key_file = NULL;
 	ctl.timeout_ms = ANSWER_MS;
 	admin_get_quietly(&ctl, path, &reply);
 	return reply;

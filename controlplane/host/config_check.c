@@ -18,6 +18,7 @@
 #include "controlplane/admin/admin_http.h"
 #include "controlplane/cluster/cluster_config.h"
 #include "controlplane/config/memcached_users.h"
+#include "controlplane/config/options_tls.h"
 #include "controlplane/host/eal.h"
 #include "controlplane/host/host.h"
 #include "controlplane/host/host_check.h"
@@ -118,6 +119,27 @@ static uint32_t judge_file(const struct check *check, int result, const char *ke
 			strncmp(error, key, size - 2) == 0 ? error + size : error);
 	*check->has_doubts |= result == -EACCES; /* the node may be another user */
 	return result != -EACCES;
+}
+
+static uint32_t check_tls(const struct check *check)
+{
+	const struct tls_files files = options_tls_files(check->options);
+	const struct tls_file *const all[] = { &files.certificate, &files.key, &files.authorities };
+	const char *key = files.certificate.option;
+	char error[ERROR_SIZE] = "";
+	SSL_CTX *context = NULL;
+	int result;
+
+	if (!files.certificate.path[0] || !can_be_read_twice(files.certificate.path) ||
+	    !can_be_read_twice(files.key.path) || !can_be_read_twice(files.authorities.path))
+		return 0;
+	result = tls_context_create(&context, &files, SECRET_FILE_START_MS, error, sizeof(error));
+	SSL_CTX_free(context);
+	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++) {
+		if (strncmp(error, all[i]->option, strlen(all[i]->option)) == 0)
+			key = all[i]->option;
+	}
+	return judge_file(check, result, key, error);
 }
 
 static uint32_t check_users(const struct check *check)
@@ -323,7 +345,9 @@ static uint32_t check_bus(const struct check *check)
 	const struct option_endpoint *bus = &options->cluster_listen;
 	uint32_t mistakes =
 		check_address(check, "cluster.listen", bus, true) +
-		check_apart(check, "cluster.listen", bus, "admin.listen", options->admin_listen);
+		check_apart(check, "cluster.listen", bus, "admin.listen", options->admin_listen) +
+		check_apart(check, "cluster.listen", bus, "admin.tls_listen",
+			    options->admin_tls_listen);
 
 	for (uint32_t i = 0; options_has_sockets(options) && i < options->data_workers; i++)
 		mistakes += check_apart(check, "cluster.listen", bus, "a worker (data.udp_port)",
@@ -357,6 +381,8 @@ static uint32_t check_listeners(const struct check *check, const char *key,
 		mistakes += check_address(check, key, endpoint, false) +
 			    check_apart(check, key, endpoint, "admin.listen",
 					check->options->admin_listen) +
+			    check_apart(check, key, endpoint, "admin.tls_listen",
+					check->options->admin_tls_listen) +
 			    check_apart(check, key, endpoint, "cluster.listen",
 					check->options->cluster_listen);
 	}
@@ -367,8 +393,12 @@ static uint32_t check_front(const struct check *check)
 {
 	uint32_t mistakes = check_users(check);
 
-	mistakes += check_listeners(check, "memcached.listen", &check->options->memcached_listen);
-	return mistakes + check_listeners(check, "resp.listen", &check->options->resp_listen);
+	for (uint32_t i = 0; i < OPTION_FRONT_DOORS; i++) {
+		const struct option_door door = options_front_door(check->options, i);
+
+		mistakes += check_listeners(check, door.key, door.listeners);
+	}
+	return mistakes;
 }
 
 uint32_t config_check_machine(const struct options *given, FILE *errors, bool *has_doubts)
@@ -394,5 +424,6 @@ uint32_t config_check_machine(const struct options *given, FILE *errors, bool *h
 	return mistakes + check_files(&check) + check_port(&check) +
 	       host_check_limits(options, errors) + check_memory(&check, &host) +
 	       check_address(&check, "admin.listen", &options->admin_listen, false) +
-	       check_front(&check) + check_bus(&check);
+	       check_address(&check, "admin.tls_listen", &options->admin_tls_listen, false) +
+	       check_tls(&check) + check_front(&check) + check_bus(&check);
 }

@@ -43,8 +43,8 @@ static uint64_t memcached_size(const struct options *options,
 	};
 
 	return options_listener_count(options)
-		       ? dataplane_front_bytes_max(dataplane, &limits,
-						   options->resp_listen.count > 0)
+		       ? dataplane_front_bytes_max(dataplane, &limits, options_serve_resp(options),
+						   options_front_has_tls(options))
 		       : 0;
 }
 
@@ -56,7 +56,7 @@ uint64_t memory_plan_reserve(const struct options *options)
 	dataplane_options_make(&dataplane, options, &(struct eal_plan){ 0 });
 	size += dataplane_bytes_max(&dataplane) + memcached_size(options, &dataplane) +
 		cluster_size(options, &dataplane);
-	if (options->admin_listen.port != 0)
+	if (options_serve_http(options))
 		size += HTTP_VALUES * 2 * options->storage_value_size_max;
 	if (options->storage_snapshot[0])
 		size += SNAPSHOT_SIZE;

@@ -56,12 +56,25 @@ void listener_guard_leave_reserve(struct listener_guard *guard)
 		evconnlistener_disable(guard->listener);
 }
 
+void listener_guard_pause(struct listener_guard *guard, bool is_paused)
+{
+	if (!guard->timer || guard->is_paused == is_paused)
+		return;
+	guard->is_paused = is_paused;
+	if (is_paused)
+		evconnlistener_disable(guard->listener);
+	else if (has_free_descriptor(guard))
+		evconnlistener_enable(guard->listener);
+}
+
 static void on_timer(evutil_socket_t fd, short events, void *context)
 {
 	struct listener_guard *guard = context;
 
 	(void)fd;
 	(void)events;
+	if (guard->is_paused)
+		return;
 	if (has_free_descriptor(guard)) {
 		evconnlistener_enable(guard->listener);
 		return;

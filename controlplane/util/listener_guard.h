@@ -22,6 +22,7 @@ struct listener_guard {
 	const struct log *log;
 	const char *module; /* as in log lines */
 	int first_free; /* the lowest free descriptor at its first client; 0 = it leaves no reserve */
+	bool is_paused;
 	uint64_t rests; /* looks, one each LISTENER_REST_MS, that found no free descriptor */
 };
 
@@ -35,6 +36,8 @@ int listener_guard_init(struct listener_guard *guard, struct evconnlistener *lis
 			const char *module, const struct log *log);
 /* To be called for each connection that a listener for clients accepts. It rests when the next one would take from the reserve. */
 void listener_guard_leave_reserve(struct listener_guard *guard);
+/* Lets the listener rest for a reason of its owner, or ends that rest. Does nothing after listener_guard_fini(). */
+void listener_guard_pause(struct listener_guard *guard, bool is_paused);
 /* Before the listener is freed. Accepts one that is all zeros. */
 void listener_guard_fini(struct listener_guard *guard);
 

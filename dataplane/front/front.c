@@ -59,14 +59,20 @@ static void take_event(struct front *front, const struct epoll_event *event)
 {
 	struct connection *connection = (struct connection *)(uintptr_t)event->data.u64;
 	uint64_t dialect = event->data.u64 >> EVENT_DIALECT_SHIFT;
-	int fd = (int)(uint32_t)(event->data.u64 >> 2);
+	int fd = (int)(uint32_t)(event->data.u64 >> EVENT_FD_SHIFT);
 
 	switch (event->data.u64 & EVENT_TAGS) {
 	case EVENT_LISTENER:
-		front_accept_some(front, front->node->dialects[dialect], fd);
+	case EVENT_TLS_LISTENER:
+		front_accept_some(front, front->node->dialects[dialect], fd,
+				  (event->data.u64 & EVENT_TAGS) == EVENT_TLS_LISTENER);
+		return;
+	case EVENT_TLS_ARRIVAL:
+		front_accept_arrival(front, arrival_of(event));
 		return;
 	case EVENT_ARRIVAL:
-		front_connection_open(front, front->node->dialects[dialect], fd, EPOLL_CTL_MOD);
+		front_connection_open(front, front->node->dialects[dialect], fd, NULL,
+				      EPOLL_CTL_MOD);
 		return;
 	case EVENT_BELL:
 		front->is_alarm_set &= fd != front->alarm;
@@ -286,11 +292,29 @@ int front_create(struct front_node *node, struct core *core)
 	return 0;
 }
 
+/* Frees the arrivals among the events that were fetched. Returns how many there were. */
+static uint32_t drop_arrivals(struct front *front)
+{
+	uint32_t count = 0;
+
+	for (int i = 0; i < front->event_count; i++) {
+		if ((front->events[i].data.u64 & EVENT_TAGS) != EVENT_TLS_ARRIVAL)
+			continue;
+		front_arrival_destroy(arrival_of(&front->events[i]));
+		count++;
+	}
+	return count;
+}
+
 void front_destroy(struct front *front)
 {
 	if (!front)
 		return;
 	front_connections_close(front);
+	drop_arrivals(front);
+	do
+		fetch_events(front, 0);
+	while (drop_arrivals(front) > 0);
 	front_host_fini(&front->host);
 	if (front->epoll >= 0)
 		close(front->epoll);

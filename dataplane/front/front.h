@@ -11,6 +11,6 @@ int front_create(struct front_node *node, struct core *core);
 void front_destroy(struct front *front);
 
 /* Accepts what connects to the listening socket 'fd', which stays the caller's, and deals it out to all workers. Any thread. 0 or -errno. */
-int front_listen(struct front *front, int fd, enum front_dialect_index dialect);
+int front_listen(struct front *front, int fd, enum front_dialect_index dialect, bool is_tls);
 
 #endif

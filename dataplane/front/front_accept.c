@@ -2,6 +2,8 @@
 /* Accepts or refuses new clients, and deals their connections to the fronts. */
 #include <arpa/inet.h>
 #include <errno.h>
+#include <netinet/tcp.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -35,8 +37,51 @@ static void refuse(struct front *front, const struct front_dialect *dialect, int
 	close(fd);
 }
 
+/* The connection reaches the front 'to' when its handshake has ended. False: there is no memory. */
+static bool begin_handshake(const struct front *to, const struct front_dialect *dialect, int fd)
+{
+	struct front_arrival *arrival = calloc(1, sizeof(*arrival));
+	const int on = 1;
+
+	if (!arrival)
+		return false;
+	setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on)); /* fails for Unix sockets */
+	arrival->fd = fd;
+	arrival->dialect = dialect->index;
+	arrival->client = front_client_at(fd);
+	arrival->epoll = to->epoll;
+	arrival->event = (uintptr_t)arrival | EVENT_TLS_ARRIVAL;
+	if (front_handshakes_begin(to->node->handshakes, arrival))
+		return true;
+	free(arrival);
+	return false;
+}
+
+void front_accept_arrival(struct front *front, struct front_arrival *arrival)
+{
+	if (arrival->tls) {
+		front_connection_open(front, front->node->dialects[arrival->dialect], arrival->fd,
+				      arrival->tls, EPOLL_CTL_MOD);
+		free(arrival);
+		return;
+	}
+	if (arrival->failure) {
+		front_count(&front->host.counters[arrival->dialect], FRONT_COUNT_TLS_ERRORS);
+		front_refusal_note(&front->host.refusals[arrival->dialect][FRONT_REFUSAL_HANDSHAKE],
+				   arrival->client, arrival->failure);
+	}
+	front_arrival_destroy(arrival);
+	__atomic_sub_fetch(&front->node->connection_count, 1, __ATOMIC_RELAXED);
+}
+
+/* A client of TLS would not understand a line in clear. */
+static const char *too_many(const struct front_dialect *dialect, bool is_tls)
+{
+	return is_tls ? NULL : dialect->too_many;
+}
+
 /* Gives the connection to the workers in turn. */
-static void deal(struct front *front, const struct front_dialect *dialect, int fd)
+static void deal(struct front *front, const struct front_dialect *dialect, int fd, bool is_tls)
 {
 	struct front_node *node = front->node;
 	struct front *to = node->fronts[node->next++ % node->front_count];
@@ -44,18 +89,20 @@ static void deal(struct front *front, const struct front_dialect *dialect, int f
 	if (__atomic_add_fetch(&node->connection_count, 1, __ATOMIC_RELAXED) >
 	    node->limits.connections_max) {
 		__atomic_sub_fetch(&node->connection_count, 1, __ATOMIC_RELAXED);
-		refuse(front, dialect, fd, FRONT_REFUSAL_TOO_MANY, dialect->too_many);
-	} else if (to == front) {
-		front_connection_open(front, dialect, fd, EPOLL_CTL_ADD);
-	} else if (!watch(to->epoll, EPOLL_CTL_ADD, fd, EVENTS_OF_CONNECTION,
-			  tag_with(fd, EVENT_ARRIVAL, dialect->index))) {
+		refuse(front, dialect, fd, FRONT_REFUSAL_TOO_MANY, too_many(dialect, is_tls));
+	} else if (to == front && !is_tls) {
+		front_connection_open(front, dialect, fd, NULL, EPOLL_CTL_ADD);
+	} else if (is_tls ? !begin_handshake(to, dialect, fd)
+			  : !watch(to->epoll, EPOLL_CTL_ADD, fd, EVENTS_OF_CONNECTION,
+				   tag_with(fd, EVENT_ARRIVAL, dialect->index))) {
 		__atomic_sub_fetch(&node->connection_count, 1, __ATOMIC_RELAXED);
 		refuse(front, dialect, fd, FRONT_REFUSAL_TOO_MANY, NULL);
 	}
 }
 
 /* Without a descriptor the connection would stay in the queue, and call without end. */
-static void refuse_by_spare(struct front *front, const struct front_dialect *dialect, int listener)
+static void refuse_by_spare(struct front *front, const struct front_dialect *dialect, int listener,
+			    bool is_tls)
 {
 	struct sockaddr_storage address = { 0 };
 	socklen_t size = sizeof(address);
@@ -65,13 +112,14 @@ static void refuse_by_spare(struct front *front, const struct front_dialect *dia
 		close(front->spare);
 	fd = accept4(listener, (struct sockaddr *)&address, &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
 	if (fd >= 0 && is_allowed(&front->node->networks, &address))
-		refuse(front, dialect, fd, FRONT_REFUSAL_TOO_MANY, dialect->too_many);
+		refuse(front, dialect, fd, FRONT_REFUSAL_TOO_MANY, too_many(dialect, is_tls));
 	else if (fd >= 0)
 		refuse(front, dialect, fd, FRONT_REFUSAL_STRANGER, NULL);
 	front->spare = epoll_create1(EPOLL_CLOEXEC);
 }
 
-void front_accept_some(struct front *front, const struct front_dialect *dialect, int listener)
+void front_accept_some(struct front *front, const struct front_dialect *dialect, int listener,
+		       bool is_tls)
 {
 	if (front->spare < 0) /* another thread took its number */
 		front->spare = epoll_create1(EPOLL_CLOEXEC);
@@ -83,21 +131,22 @@ void front_accept_some(struct front *front, const struct front_dialect *dialect,
 
 		if (fd < 0) {
 			if (errno == EMFILE || errno == ENFILE)
-				refuse_by_spare(front, dialect, listener);
+				refuse_by_spare(front, dialect, listener, is_tls);
 			return;
 		}
 		if (is_allowed(&front->node->networks, &address))
-			deal(front, dialect, fd);
+			deal(front, dialect, fd, is_tls);
 		else
 			refuse(front, dialect, fd, FRONT_REFUSAL_STRANGER, NULL);
 	}
 }
 
-int front_listen(struct front *front, int fd, enum front_dialect_index dialect)
+int front_listen(struct front *front, int fd, enum front_dialect_index dialect, bool is_tls)
 {
 	if (front->listener_count == LISTENERS_MAX)
 		return -ENOSPC;
-	if (!watch(front->epoll, EPOLL_CTL_ADD, fd, EPOLLIN, tag_with(fd, EVENT_LISTENER, dialect)))
+	if (!watch(front->epoll, EPOLL_CTL_ADD, fd, EPOLLIN,
+		   tag_with(fd, is_tls ? EVENT_TLS_LISTENER : EVENT_LISTENER, dialect)))
 		return -errno;
 	front_show_server(front, fd);
 	front->listeners[front->listener_count++] = fd;

@@ -144,33 +144,10 @@ static bool add_piece(struct front *front, struct spool *spool, const uint8_t *b
 
 /* ---- the life of a connection ---- */
 
-static uint64_t client_of_address(const struct sockaddr_storage *address)
-{
-	struct sockaddr_in internet;
-
-	if (address->ss_family != AF_INET)
-		return FRONT_CLIENT_UNIX;
-	memcpy(&internet, address, sizeof(internet));
-	return front_client_of(ntohl(internet.sin_addr.s_addr), ntohs(internet.sin_port));
-}
-
-uint64_t front_client_at(int fd)
-{
-	struct sockaddr_storage address = { 0 };
-	socklen_t size = sizeof(struct sockaddr_in);
-
-	getsockopt(fd, SOL_SOCKET, SO_PEERNAME, &address, &size);
-	return client_of_address(&address);
-}
-
 uint64_t front_show_server(const struct front *front, int fd)
 {
-	struct sockaddr_storage address = { 0 };
-	socklen_t size = sizeof(address);
-	uint64_t server;
+	const uint64_t server = front_server_at(fd);
 
-	getsockname(fd, (struct sockaddr *)&address, &size);
-	server = client_of_address(&address);
 	if ((uint32_t)fd < FRONT_PEERS_MAX)
 		__atomic_store_n(&front->node->peers[fd].server, server, __ATOMIC_RELAXED);
 	return server;
@@ -196,7 +173,7 @@ static void count_slow(struct front *front, const struct connection *connection)
 }
 
 void front_connection_open(struct front *front, const struct front_dialect *dialect, int fd,
-			   int operation)
+			   struct tls_stream *tls, int operation)
 {
 	const struct front_limits *limits = &front->node->limits;
 	struct connection *connection =
@@ -207,6 +184,7 @@ void front_connection_open(struct front *front, const struct front_dialect *dial
 	if (!connection ||
 	    !watch(front->epoll, operation, fd, EVENTS_OF_CONNECTION, (uintptr_t)connection)) {
 		free(connection);
+		tls_stream_destroy(tls);
 		close(fd);
 		__atomic_sub_fetch(&front->node->connection_count, 1, __ATOMIC_RELAXED);
 		front_count_rejected(front, dialect, FRONT_REFUSAL_TOO_MANY, client, NULL);
@@ -217,6 +195,7 @@ void front_connection_open(struct front *front, const struct front_dialect *dial
 	if (limits->spares_kernel)
 		setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent, sizeof(unsent));
 	connection->fd = fd;
+	connection->tls = tls;
 	front_session_init(&connection->session, &front->host, dialect);
 	connection->session.client = client;
 	show(front, fd, client);
@@ -224,6 +203,7 @@ void front_connection_open(struct front *front, const struct front_dialect *dial
 	join(&front->open, connection, front->core->now_ms);
 	front->connection_count++;
 	front_count(connection->session.counters, FRONT_COUNT_TOTAL_CONNECTIONS);
+	front_count_add(connection->session.counters, FRONT_COUNT_TLS_CONNECTIONS, tls != NULL);
 }
 
 void front_connection_lose(struct front *front, struct connection *connection)
@@ -232,6 +212,8 @@ void front_connection_lose(struct front *front, struct connection *connection)
 		return;
 	connection->is_lost = true;
 	show(front, connection->fd, 0);
+	tls_stream_destroy(connection->tls);
+	connection->tls = NULL;
 	close(connection->fd);
 	leave(&front->open, connection);
 	join(&front->lost, connection, front->core->now_ms);
@@ -263,11 +245,30 @@ static bool may_read(const struct front *front, const struct connection *connect
 	       likely(front->core->command_seen == CORE_RUN);
 }
 
+/* A read of TLS may leave bytes behind, and may stop before it sees the end of the input. */
+static __attribute__((noinline)) size_t
+receive_by_tls(struct front *front, struct connection *connection, size_t size, size_t room)
+{
+	ssize_t count_read = tls_stream_read(connection->tls, front->input + size, room);
+
+	connection->has_ended |= count_read == 0 || (count_read < 0 && errno != EAGAIN);
+	connection->is_readable = !connection->has_ended &&
+				  (tls_stream_has_more(connection->tls) || connection->is_shut);
+	if (count_read <= 0)
+		return size;
+	front_count_add(connection->session.counters, FRONT_COUNT_BYTES_READ, (uint64_t)count_read);
+	note_activity(front, connection);
+	return size + (size_t)count_read;
+}
+
 /* Receives up to 'room' bytes behind the 'size' bytes of input that wait already; returns how many there are then. */
 static size_t receive(struct front *front, struct connection *connection, size_t size, size_t room)
 {
-	ssize_t count_read = recv(connection->fd, front->input + size, room, 0);
+	ssize_t count_read;
 
+	if (unlikely(connection->tls))
+		return receive_by_tls(front, connection, size, room);
+	count_read = recv(connection->fd, front->input + size, room, 0);
 	if (count_read > 0) {
 		connection->is_readable = (size_t)count_read == room || connection->is_shut;
 		front_count_add(connection->session.counters, FRONT_COUNT_BYTES_READ,
@@ -340,6 +341,15 @@ static void resume_pipelines(struct front *front)
 	}
 }
 
+static __attribute__((noinline)) ssize_t send_by_tls(struct connection *connection,
+						     const uint8_t *bytes, size_t size)
+{
+	ssize_t sent = tls_stream_write(connection->tls, bytes, size);
+
+	connection->is_readable |= tls_stream_has_more(connection->tls);
+	return sent;
+}
+
 /* Sends the first 'size' bytes of 'output', and moves the rest to its front. */
 static void write_some(struct front *front, struct connection *connection,
 		       struct front_output *output, size_t size)
@@ -347,7 +357,9 @@ static void write_some(struct front *front, struct connection *connection,
 	ssize_t sent = 0;
 
 	if (size > 0 && connection->is_writable)
-		sent = send(connection->fd, output->bytes, size, MSG_NOSIGNAL);
+		sent = unlikely(connection->tls)
+			       ? send_by_tls(connection, output->bytes, size)
+			       : send(connection->fd, output->bytes, size, MSG_NOSIGNAL);
 	if (sent < 0 && errno != EAGAIN && errno != EINTR) {
 		front_connection_lose(front, connection);
 		return;

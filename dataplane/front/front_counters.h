@@ -20,6 +20,8 @@
 	X(SLOW_KICKS, slow_kicks, "connections closed because too many answers waited for them")   \
 	X(AUTH_CMDS, auth_cmds, "attempts to log in")                                              \
 	X(AUTH_ERRORS, auth_errors, "of those, refused")                                           \
+	X(TLS_CONNECTIONS, tls_connections, "connections with a complete TLS handshake")           \
+	X(TLS_ERRORS, tls_errors, "TLS handshakes that have failed, or took too long")             \
 	X(ERRORS, errors, "commands refused with an error, also if that is not sent")              \
 	X(UNANSWERED, unanswered, "keys whose owner is dead, or did not answer in time")           \
 	X(BYTES_READ, bytes_read, "bytes received from clients")                                   \
@@ -31,7 +33,7 @@ enum front_counter {
 #undef FRONT_COUNTER_ENUM
 };
 
-#define FRONT_COUNTERS_MAX 32u
+#define FRONT_COUNTERS_MAX 40u
 
 /* Thread safety: one core adds; any thread reads single counters, which are naturally atomic. */
 struct front_counters {

@@ -2,6 +2,7 @@
 /* Adds up what the fronts and workers have counted. */
 #include "dataplane/front/front_node.h"
 
+#include <arpa/inet.h>
 #include <stdio.h>
 
 void front_node_add_up(const struct front_node *node, enum front_dialect_index dialect,
@@ -28,6 +29,34 @@ void front_node_add_up(const struct front_node *node, enum front_dialect_index d
 uint64_t front_node_now_ms(const struct front_node *node)
 {
 	return (node->shared->clock_epoch_ns + core_clock_read_ns(CLOCK_MONOTONIC)) / 1000000u;
+}
+
+static uint64_t client_of_address(const struct sockaddr_storage *address)
+{
+	struct sockaddr_in internet;
+
+	if (address->ss_family != AF_INET)
+		return FRONT_CLIENT_UNIX;
+	memcpy(&internet, address, sizeof(internet));
+	return front_client_of(ntohl(internet.sin_addr.s_addr), ntohs(internet.sin_port));
+}
+
+uint64_t front_client_at(int fd)
+{
+	struct sockaddr_storage address = { 0 };
+	socklen_t size = sizeof(struct sockaddr_in);
+
+	getsockopt(fd, SOL_SOCKET, SO_PEERNAME, &address, &size);
+	return client_of_address(&address);
+}
+
+uint64_t front_server_at(int fd)
+{
+	struct sockaddr_storage address = { 0 };
+	socklen_t size = sizeof(address);
+
+	getsockname(fd, (struct sockaddr *)&address, &size);
+	return client_of_address(&address);
 }
 
 const char *front_client_text(uint64_t client, char text[FRONT_CLIENT_TEXT_SIZE])

@@ -59,6 +59,7 @@ struct front_peer {
 };
 
 struct front;
+struct front_handshakes;
 
 /* That a front opens for itself. */
 #define FRONT_DESCRIPTORS 3u
@@ -72,7 +73,8 @@ struct front_node {
 	uint64_t memory_limit_bytes;     /* of items */
 	const struct front_users *users; /* any thread; see struct front_host */
 	const struct front_dialect *dialects[FRONT_DIALECTS]; /* NULL: it is not served */
-	void *states[FRONT_DIALECTS]; /* what each of them shares among the fronts */
+	void *states[FRONT_DIALECTS];        /* what each of them shares among the fronts */
+	struct front_handshakes *handshakes; /* NULL: no listener has TLS */
 	uint32_t front_count;
 	uint32_t next; /* that gets the next connection; the accepting worker's */
 	_Alignas(64) uint32_t connection_count; /* now; changed by all workers */

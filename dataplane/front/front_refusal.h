@@ -16,6 +16,7 @@ enum front_refusal_kind {
 	FRONT_REFUSAL_STRANGER,
 	FRONT_REFUSAL_TOO_MANY,
 	FRONT_REFUSAL_SLOW,
+	FRONT_REFUSAL_HANDSHAKE,
 	FRONT_REFUSAL_KINDS,
 };
 
@@ -33,6 +34,11 @@ static inline bool front_client_is_local(uint64_t client, uint64_t server)
 {
 	return client >> 40 == 127 || client >> 16 == server >> 16;
 }
+
+/* The client of a socket, also if it has gone: getpeername() would not tell that one. In front_node.c. */
+uint64_t front_client_at(int fd);
+/* The address that this client has reached, or at which a socket listens. */
+uint64_t front_server_at(int fd);
 
 /* "10.0.0.1:40000" or "unix"; returns 'text'. In front_node.c. */
 const char *front_client_text(uint64_t client, char text[FRONT_CLIENT_TEXT_SIZE]);

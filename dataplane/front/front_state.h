@@ -11,13 +11,14 @@
 #include <sys/socket.h>
 
 #include "dataplane/front/front.h"
+#include "dataplane/front/front_handshakes.h"
 
 /* Events of one call, and connections that a turn serves. */
 #define EVENTS_MAX 64u
 #define INPUT_SIZE 65536u
 /* How often connections are searched for idle and stalled ones. */
 #define IDLE_LOOK_MS 100u
-#define LISTENERS_MAX (8u * FRONT_DIALECTS)
+#define LISTENERS_MAX (2 * 8u * FRONT_DIALECTS) /* in clear, and with TLS */
 
 /* Bytes that wait between two turns. */
 struct held {
@@ -40,6 +41,7 @@ struct connection {
 	bool has_ended; /* the client sends nothing more */
 	bool is_lost;   /* nor does it read */
 	bool is_listed; /* as one that is to be served */
+	struct tls_stream *tls;     /* NULL: it is in clear */
 	uint64_t lingers_until_tsc; /* 0: it does not wait for other workers with its output */
 	struct held input;
 	struct held output;
@@ -90,14 +92,17 @@ struct front {
 	struct epoll_event events[EVENTS_MAX];
 };
 
-/* What an event is about: a connection's address, or a descriptor and one of these. */
+/* What an event is about: one of these, together with a descriptor or with an address. */
 enum event_tag {
-	EVENT_CONNECTION = 0,
+	EVENT_CONNECTION = 0, /* with the address of a connection */
 	EVENT_LISTENER = 1,
 	EVENT_ARRIVAL = 2, /* a connection that another worker has accepted */
 	EVENT_BELL = 3,    /* only ends a sleep: mail, a datagram, the alarm */
-	EVENT_TAGS = 3,    /* all bits */
+	EVENT_TLS_LISTENER = 4,
+	EVENT_TLS_ARRIVAL = 5, /* with the address of a front_arrival */
+	EVENT_TAGS = 7,        /* all bits */
 };
+#define EVENT_FD_SHIFT 3
 #define EVENTS_OF_CONNECTION (EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET)
 
 static inline bool watch(int epoll, int operation, int fd, uint32_t events, uint64_t data)
@@ -109,7 +114,7 @@ static inline bool watch(int epoll, int operation, int fd, uint32_t events, uint
 
 static inline uint64_t tag(int fd, enum event_tag tag)
 {
-	return (uint64_t)fd << 2 | tag;
+	return (uint64_t)fd << EVENT_FD_SHIFT | tag;
 }
 
 /* The tag of a listener or an arrival has its dialect above the descriptor. */
@@ -117,6 +122,11 @@ static inline uint64_t tag(int fd, enum event_tag tag)
 static inline uint64_t tag_with(int fd, enum event_tag kind, enum front_dialect_index dialect)
 {
 	return (uint64_t)dialect << EVENT_DIALECT_SHIFT | tag(fd, kind);
+}
+
+static inline struct front_arrival *arrival_of(const struct epoll_event *event)
+{
+	return (void *)(uintptr_t)(event->data.u64 & ~(uint64_t)EVENT_TAGS);
 }
 
 static inline void serve_later(struct front *front, struct connection *connection)
@@ -137,15 +147,12 @@ static inline void serve_later(struct front *front, struct connection *connectio
 /* Notes the own address of a socket for "stats conns", and returns it. */
 uint64_t front_show_server(const struct front *front, int fd);
 
-/* getpeername() would not tell of a client that has gone, though its commands are still to be read. */
-uint64_t front_client_at(int fd);
-
 void front_count_rejected(struct front *front, const struct front_dialect *dialect,
 			  enum front_refusal_kind kind, uint64_t client, const char *answer);
 
-/* Takes the descriptor. */
+/* Takes the descriptor, and its stream if it has one. */
 void front_connection_open(struct front *front, const struct front_dialect *dialect, int fd,
-			   int operation);
+			   struct tls_stream *tls, int operation);
 
 /* The socket is closed at once, the rest when no operation is on its way. */
 void front_connection_lose(struct front *front, struct connection *connection);
@@ -160,7 +167,11 @@ void front_connections_close(struct front *front);
 
 /* ---- front_accept.c ---- */
 
-void front_accept_some(struct front *front, const struct front_dialect *dialect, int listener);
+void front_accept_some(struct front *front, const struct front_dialect *dialect, int listener,
+		       bool is_tls);
+
+/* Takes a connection whose handshake has ended. */
+void front_accept_arrival(struct front *front, struct front_arrival *arrival);
 
 /* Who connects from here on is refused, and tries another node. */
 void front_accept_stop(struct front *front);

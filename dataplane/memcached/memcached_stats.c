@@ -157,7 +157,7 @@ static void say_settings(struct page *page, const struct front_node *node)
 	say(page, "maxconns_fast", "yes");
 	say(page, "shutdown_command", "no");
 	say(page, "detail_enabled", "no");
-	say(page, "ssl_enabled", "no");
+	say(page, "ssl_enabled", "%s", node->handshakes ? "yes" : "no");
 	say(page, "binding_protocol", "auto-negotiate");
 	say(page, "auth_enabled_sasl", "%s", has_users);
 	say(page, "auth_enabled_ascii", "%s", has_users);

@@ -39,7 +39,7 @@ _godwitctl() {
 	for ((i = 1; i < COMP_CWORD; i++)); do
 		word=${COMP_WORDS[i]}
 		case $word in
-		--server | -s | --admin | -a | --token-file | --output | -o | --timeout) [ "${COMP_WORDS[i + 1]}" = = ] || ((++i)) ;;
+		--server | -s | --admin | -a | --token-file | --ca-file | --cert-file | --key-file | --output | -o | --timeout) [ "${COMP_WORDS[i + 1]}" = = ] || ((++i)) ;;
 		: | =) ((++i)) ;; # bash makes words of these in 127.0.0.1:7781 and --output=json
 		-* | help) ;;
 		*) [ -n "$first" ] && name="$first $word" && break || first=$word ;;
@@ -51,7 +51,7 @@ _godwitctl() {
 	fi
 	case ${COMP_WORDS[COMP_CWORD - 1]} in
 	--output | -o) _godwit_words 'table json' && return ;;
-	--of | remove) _godwit_words "$(_godwit_nodes)" && return ;;
+	--of | remove) [ "$first" = user ] || { _godwit_words "$(_godwit_nodes)" && return; } ;;
 	--by) _godwit_words 'count load' && return ;;
 	--set) _godwit_keys && return ;;
 	stop | kill | skew) [ "$first" != playground ] || { _godwit_words "$(_godwit_nodes)" && return; } ;;

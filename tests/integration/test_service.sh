@@ -227,7 +227,7 @@ test_man_pages_and_completion_come_from_the_programs() {
 	expect_equal "a value" "$(offered _godwitctl -o j)" json
 	expect_equal "an option" "$(offered _godwitctl set key value --f)" --flags
 	expect_equal "an option of a second word" "$(offered _godwitctl cluster check --st)" --strict
-	expect_equal "options of a command with second words" "$(offered _godwitctl playground --nodes 4 --c)" --copies
+	expect_equal "options of a command with second words" "$(offered _godwitctl playground --nodes 4 --co)" --copies
 	expect_equal "a global option after the command" "$(offered _godwitctl nodes --w)" "--wide --watch"
 	expect_equal "a key" "$(offered _godwitctl playground --set storage.mod)" storage.mode=
 	expect_equal "files" "$(offered _godwitd --config '')$(offered _godwit_bench --json '')$(offered _godwitctl --token-file '')" ""

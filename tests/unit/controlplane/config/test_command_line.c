@@ -335,8 +335,8 @@ static void what_has_no_equal_is_named(void)
 {
 	REFUSED("godwitd: unknown option '-m'; memcached's arguments go behind --memcached\n", "-m",
 		"64");
-	REFUSED("--memcached: -Z: there is no TLS: remove this, and put a TLS proxy before the "
-		"node\n"
+	REFUSED("--memcached: -Z: TLS has its own port: remove this, and set "
+		"memcached.tls_listen\n"
 		"--memcached: -U: memcached's protocol is not served over UDP: remove this\n"
 		"--memcached: -a: expected an octal mode, such as 0770\n"
 		"--memcached: -q: this is no argument of memcached 1.6 that godwitd knows\n"

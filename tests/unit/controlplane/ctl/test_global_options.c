@@ -198,7 +198,8 @@ static void admin_addresses_are_split(void)
 	CU_ASSERT_STRING_EQUAL(host, "::1");
 	CU_ASSERT_EQUAL(port, 82);
 	CU_ASSERT_NOT_EQUAL(admin_address_parse("http://h:1/v1", host, sizeof(host), &port), 0);
-	CU_ASSERT_NOT_EQUAL(admin_address_parse("https://h:1", host, sizeof(host), &port), 0);
+	CU_ASSERT_NOT_EQUAL(admin_address_parse("ftp://h:1", host, sizeof(host), &port), 0);
+	CU_ASSERT_EQUAL(admin_address_parse("https://h:1", host, sizeof(host), &port), 0);
 	CU_ASSERT_NOT_EQUAL(admin_address_parse("http://", host, sizeof(host), &port), 0);
 	CU_ASSERT_NOT_EQUAL(admin_address_parse("host:", host, sizeof(host), &port), 0);
 	CU_ASSERT_NOT_EQUAL(admin_address_parse("host:65536", host, sizeof(host), &port), 0);

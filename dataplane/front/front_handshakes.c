@@ -1,0 +1,269 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Connections come and go through epolls: a socket that is added to one reports at once that it can be written. */
+#include "dataplane/front/front_handshakes.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <openssl/ssl.h>
+#include <stdlib.h>
+#include <sys/epoll.h>
+#include <sys/eventfd.h>
+#include <sys/socket.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "storage/thread_start.h"
+
+#define EVENTS_MAX 64
+#define EVENTS (EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET)
+/* How often deadlines are looked at while there are arrivals. */
+#define LOOK_MS 50
+
+enum state {
+	STATE_NEW,
+	STATE_SILENT,
+	STATE_WAITING,
+	STATE_SHAKING,
+};
+
+TAILQ_HEAD(arrivals, front_arrival);
+
+struct front_handshakes {
+	struct front_handshake_limits limits;
+	uint32_t *connection_count;
+	int epoll;
+	int stop; /* an eventfd, whose event has no pointer */
+	pthread_t thread;
+	bool has_thread;
+	pthread_mutex_t lock;
+	SSL_CTX *context; /* under the lock */
+	/* Each list has its oldest arrival first. */
+	struct arrivals all;
+	struct arrivals waiting;
+	struct arrivals shaking;
+	uint32_t shaking_count;
+};
+
+static uint64_t now_ms(void)
+{
+	struct timespec now;
+
+	clock_gettime(CLOCK_MONOTONIC, &now);
+	return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
+static bool add_to(int epoll, int fd, uint64_t data)
+{
+	struct epoll_event event = { .events = EVENTS, .data.u64 = data };
+
+	return epoll_ctl(epoll, EPOLL_CTL_ADD, fd, &event) == 0;
+}
+
+void front_arrival_destroy(struct front_arrival *arrival)
+{
+	tls_stream_destroy(arrival->tls);
+	close(arrival->fd);
+	free(arrival);
+}
+
+/* ---- the steps of an arrival ---- */
+
+static void give_back(struct front_handshakes *handshakes, struct front_arrival *arrival)
+{
+	TAILQ_REMOVE(&handshakes->all, arrival, by_age);
+	if (arrival->state == STATE_WAITING)
+		TAILQ_REMOVE(&handshakes->waiting, arrival, in_state);
+	if (arrival->state == STATE_SHAKING) {
+		TAILQ_REMOVE(&handshakes->shaking, arrival, in_state);
+		handshakes->shaking_count--;
+	}
+	assert(TAILQ_FIRST(&handshakes->all) != arrival &&
+	       TAILQ_FIRST(&handshakes->waiting) != arrival &&
+	       TAILQ_FIRST(&handshakes->shaking) != arrival);
+	epoll_ctl(handshakes->epoll, EPOLL_CTL_DEL, arrival->fd, NULL);
+	if (add_to(arrival->epoll, arrival->fd, arrival->event))
+		return;
+	front_arrival_destroy(arrival);
+	__atomic_sub_fetch(handshakes->connection_count, 1, __ATOMIC_RELAXED);
+}
+
+/* The front counts the failure. A socket that is shut down has an event for it, whatever its client does. */
+static void fail(struct front_handshakes *handshakes, struct front_arrival *arrival,
+		 const char *failure)
+{
+	tls_stream_destroy(arrival->tls);
+	arrival->tls = NULL;
+	arrival->failure = failure;
+	shutdown(arrival->fd, SHUT_RDWR);
+	give_back(handshakes, arrival);
+}
+
+/* Returns whether the arrival still has its place. */
+static bool shake(struct front_handshakes *handshakes, struct front_arrival *arrival)
+{
+	const char *failure = "out of memory";
+	int result = arrival->tls ? tls_stream_shake(arrival->tls, &failure) : -ENOMEM;
+
+	if (result == 0)
+		give_back(handshakes, arrival);
+	else if (result != -EAGAIN)
+		fail(handshakes, arrival, failure);
+	return result == -EAGAIN;
+}
+
+static void take_place(struct front_handshakes *handshakes, struct front_arrival *arrival)
+{
+	TAILQ_REMOVE(&handshakes->waiting, arrival, in_state);
+	TAILQ_INSERT_TAIL(&handshakes->shaking, arrival, in_state);
+	handshakes->shaking_count++;
+	arrival->state = STATE_SHAKING;
+	arrival->begun_ms = now_ms();
+	pthread_mutex_lock(&handshakes->lock);
+	arrival->tls = tls_stream_create(handshakes->context, arrival->fd);
+	pthread_mutex_unlock(&handshakes->lock);
+	shake(handshakes, arrival);
+}
+
+/* A load balancer that only connects and leaves has not failed. */
+static void hear_first_byte(struct front_handshakes *handshakes, struct front_arrival *arrival)
+{
+	uint8_t byte;
+	ssize_t count = recv(arrival->fd, &byte, sizeof(byte), MSG_PEEK | MSG_DONTWAIT);
+
+	if (count > 0) {
+		arrival->state = STATE_WAITING;
+		TAILQ_INSERT_TAIL(&handshakes->waiting, arrival, in_state);
+	} else if (count == 0 || errno != EAGAIN) {
+		fail(handshakes, arrival, NULL);
+	}
+}
+
+static void take_event(struct front_handshakes *handshakes, struct front_arrival *arrival)
+{
+	if (arrival->state == STATE_NEW) {
+		arrival->state = STATE_SILENT;
+		arrival->arrived_ms = now_ms();
+		TAILQ_INSERT_TAIL(&handshakes->all, arrival, by_age);
+	}
+	if (arrival->state == STATE_SILENT)
+		hear_first_byte(handshakes, arrival);
+	else if (arrival->state == STATE_SHAKING)
+		shake(handshakes, arrival);
+}
+
+/* ---- the thread ---- */
+
+static void end_late(struct front_handshakes *handshakes)
+{
+	struct front_arrival *oldest;
+
+	while ((oldest = TAILQ_FIRST(&handshakes->all)) &&
+	       oldest->arrived_ms + handshakes->limits.ms_max <= now_ms())
+		fail(handshakes, oldest, "the handshake took too long");
+}
+
+/* Returns whether a place is free. The oldest handshake may only have waited for this thread, so it gets one more try. */
+static bool make_room(struct front_handshakes *handshakes)
+{
+	struct front_arrival *oldest = TAILQ_FIRST(&handshakes->shaking);
+
+	if (handshakes->shaking_count < handshakes->limits.count_max)
+		return true;
+	if (now_ms() < oldest->begun_ms + handshakes->limits.crowded_ms_max)
+		return false;
+	if (shake(handshakes, oldest))
+		fail(handshakes, oldest, "the handshake was slow while others waited");
+	return true;
+}
+
+static void *run(void *context)
+{
+	struct front_handshakes *handshakes = context;
+	struct epoll_event events[EVENTS_MAX];
+
+	pthread_setname_np(pthread_self(), "godwit-tls");
+	for (bool is_stopped = false; !is_stopped;) {
+		int count = epoll_wait(handshakes->epoll, events, EVENTS_MAX,
+				       TAILQ_EMPTY(&handshakes->all) ? -1 : LOOK_MS);
+
+		for (int i = 0; i < count; i++) {
+			if (events[i].data.u64 == 0)
+				is_stopped = true;
+			else
+				take_event(handshakes, (void *)(uintptr_t)events[i].data.u64);
+		}
+		end_late(handshakes);
+		while (!TAILQ_EMPTY(&handshakes->waiting) && make_room(handshakes))
+			take_place(handshakes, TAILQ_FIRST(&handshakes->waiting));
+	}
+	return NULL;
+}
+
+/* ---- life ---- */
+
+int front_handshakes_create(struct front_handshakes **result, SSL_CTX *context,
+			    const struct front_handshake_limits *limits, uint32_t *connection_count)
+{
+	struct front_handshakes *handshakes = calloc(1, sizeof(*handshakes));
+	struct epoll_event stop = { .events = EPOLLIN };
+	int status;
+
+	if (!handshakes)
+		return -ENOMEM;
+	handshakes->limits = *limits;
+	handshakes->connection_count = connection_count;
+	TAILQ_INIT(&handshakes->all);
+	TAILQ_INIT(&handshakes->waiting);
+	TAILQ_INIT(&handshakes->shaking);
+	pthread_mutex_init(&handshakes->lock, NULL);
+	front_handshakes_set_context(handshakes, context);
+	handshakes->epoll = epoll_create1(EPOLL_CLOEXEC);
+	handshakes->stop = eventfd(0, EFD_CLOEXEC);
+	if (handshakes->epoll < 0 || handshakes->stop < 0 ||
+	    epoll_ctl(handshakes->epoll, EPOLL_CTL_ADD, handshakes->stop, &stop) != 0)
+		status = -errno;
+	else
+		status = thread_start(&handshakes->thread, run, handshakes);
+	handshakes->has_thread = status == 0;
+	if (status == 0)
+		*result = handshakes;
+	else
+		front_handshakes_destroy(handshakes);
+	return status;
+}
+
+void front_handshakes_destroy(struct front_handshakes *handshakes)
+{
+	struct front_arrival *arrival, *next;
+
+	if (!handshakes)
+		return;
+	/* An epoll reports in order, so the thread has listed all arrivals when it sees this event. */
+	if (handshakes->has_thread && eventfd_write(handshakes->stop, 1) == 0)
+		pthread_join(handshakes->thread, NULL);
+	for (arrival = TAILQ_FIRST(&handshakes->all); arrival; arrival = next) {
+		next = TAILQ_NEXT(arrival, by_age);
+		front_arrival_destroy(arrival);
+	}
+	if (handshakes->epoll >= 0)
+		close(handshakes->epoll);
+	if (handshakes->stop >= 0)
+		close(handshakes->stop);
+	SSL_CTX_free(handshakes->context);
+	pthread_mutex_destroy(&handshakes->lock);
+	free(handshakes);
+}
+
+void front_handshakes_set_context(struct front_handshakes *handshakes, SSL_CTX *context)
+{
+	SSL_CTX_up_ref(context);
+	pthread_mutex_lock(&handshakes->lock);
+	SSL_CTX_free(handshakes->context);
+	handshakes->context = context;
+	pthread_mutex_unlock(&handshakes->lock);
+}
+
+bool front_handshakes_begin(struct front_handshakes *handshakes, struct front_arrival *arrival)
+{
+	return add_to(handshakes->epoll, arrival->fd, (uintptr_t)arrival);
+}
