@@ -355,9 +355,9 @@ static void stop_migrator(struct daemon *daemon)
 
 static int start_front(struct daemon *daemon, char *error)
 {
-	const struct front_daemon_options options = { daemon->options, daemon->dataplane,
-						      daemon->cluster, daemon->log,
-						      daemon->secrets.tls };
+	const struct front_daemon_options options = { daemon->options,     daemon->dataplane,
+						      daemon->cluster,     daemon->log,
+						      daemon->secrets.tls, daemon->secrets.users };
 
 	return front_daemon_create(&daemon->front, &options, error, ERROR_SIZE);
 }
@@ -590,6 +590,7 @@ static int start_admin(struct daemon *daemon, char *error)
 		result = admin_http_listen_tls(daemon->admin, secure.ipv4, (uint16_t)secure.port,
 					       daemon->secrets.tls, error, ERROR_SIZE);
 	if (result == 0) {
+		secrets_reload_give_users(&daemon->secrets, daemon->admin);
 		admin_http_add_routes(daemon->admin, admin_routes_node, daemon->watches.node);
 		admin_http_add_routes(daemon->admin, inspection_routes, &daemon->inspection);
 		admin_http_add_routes(daemon->admin, cluster_routes, daemon->cluster);

@@ -18,8 +18,6 @@
 #include <unistd.h>
 
 #include "controlplane/util/listener_guard.h"
-#include "controlplane/config/memcached_users.h"
-#include "controlplane/util/secret_file.h"
 #include "controlplane/util/token_bucket.h"
 #include "dataplane/dataplane_front.h"
 #include "dataplane/memcached/memcached_counters.h"
@@ -31,12 +29,6 @@
 
 /* At the start no descriptor has a higher number. */
 #define DESCRIPTORS_COUNTED 4096u
-
-/* A set of users that workers may still look at when there is a newer one. */
-struct user_set {
-	struct front_users users;
-	struct user_set *older;
-};
 
 /* Between two lines about one kind of refusal. */
 #define REFUSAL_LOG_S 60u
@@ -55,7 +47,6 @@ struct bound_socket {
 struct front_daemon {
 	struct front_daemon_options options;
 	struct front_node *node;
-	struct user_set *users;
 	uint32_t socket_count;
 	struct bound_socket sockets[OPTION_FRONT_DOORS * OPTION_LISTENERS_MAX];
 	bool is_listening;
@@ -179,34 +170,9 @@ static void close_sockets(struct front_daemon *daemon)
 
 /* ---- secrets ---- */
 
-static int read_users(struct front_daemon *daemon, uint32_t ms_max, char *error, size_t error_size)
+int front_daemon_set_users(struct front_daemon *daemon, const struct users *users)
 {
-	const char *path = daemon->options.options->memcached_password_file;
-	struct user_set *set;
-	int result;
-
-	if (!path[0])
-		return 0;
-	set = calloc(1, sizeof(*set));
-	if (!set) {
-		snprintf(error, error_size, "out of memory");
-		return -ENOMEM;
-	}
-	result = memcached_users_read(&set->users, path, ms_max, daemon->options.log, error,
-				      error_size);
-	if (result != 0) {
-		free(set);
-		return result;
-	}
-	set->older = daemon->users;
-	daemon->users = set;
-	dataplane_front_set_users(daemon->node, &set->users);
-	return 0;
-}
-
-int front_daemon_reload_users(struct front_daemon *daemon, char *error, size_t error_size)
-{
-	return daemon ? read_users(daemon, SECRET_FILE_RUNNING_MS, error, error_size) : 0;
+	return daemon && users ? dataplane_front_set_users(daemon->node, users) : 0;
 }
 
 void front_daemon_set_tls(struct front_daemon *daemon, SSL_CTX *context)
@@ -353,7 +319,7 @@ int front_daemon_create(struct front_daemon **result, const struct front_daemon_
 	if (status == 0)
 		status = dataplane_front_create(&daemon->node, options->dataplane, &made);
 	if (status == 0)
-		status = read_users(daemon, SECRET_FILE_START_MS, error, error_size);
+		status = front_daemon_set_users(daemon, options->users);
 	if (status == 0)
 		*result = daemon;
 	else
@@ -367,13 +333,6 @@ void front_daemon_destroy(struct front_daemon *daemon)
 		return;
 	dataplane_front_destroy(daemon->node);
 	close_sockets(daemon);
-	while (daemon->users) {
-		struct user_set *set = daemon->users;
-
-		daemon->users = set->older;
-		explicit_bzero(set, sizeof(*set));
-		free(set);
-	}
 	free(daemon);
 }
 
@@ -386,7 +345,8 @@ static void log_refusals(struct front_daemon *daemon, enum front_dialect_index d
 		/* clang-format off */
 		[FRONT_REFUSAL_COMMAND] = "refused commands that are unknown or malformed",
 		[FRONT_REFUSAL_FORBIDDEN] = "refused commands that memcached.flush_all, memcached.list_keys, resp.scripts or resp.several_keys forbids",
-		[FRONT_REFUSAL_LOGIN] = "refused clients without a name and password of memcached.password_file",
+		[FRONT_REFUSAL_LOGIN] = "refused clients without a name and password of memcached.password_file or users.file",
+		[FRONT_REFUSAL_DENIED] = "refused commands for which users.file does not give the right or the key",
 		[FRONT_REFUSAL_TOO_LARGE] = "refused values that are larger than storage.value_size_max",
 		[FRONT_REFUSAL_NO_MEMORY] = "refused values for lack of memory: godwitctl cluster check names the full node and the option to raise",
 		[FRONT_REFUSAL_CLUSTER] = "commands have failed in the cluster: see godwitctl cluster check",

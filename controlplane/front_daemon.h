@@ -10,13 +10,15 @@
 #include "controlplane/cluster/cluster.h"
 #include "controlplane/config/options.h"
 #include "controlplane/util/log.h"
+#include "dataplane/access/users.h"
 
 struct front_daemon_options {
 	const struct options *options;
 	struct dataplane *dataplane;
 	const struct cluster *cluster;
 	const struct log *log;
-	SSL_CTX *tls; /* for the first clients; NULL: the node has no TLS */
+	SSL_CTX *tls;              /* for the first clients; NULL: the node has no TLS */
+	const struct users *users; /* likewise; NULL: nobody has to log in */
 };
 
 /* Clients can connect once this node is a member of its cluster, and all members understand what is needed.
@@ -37,8 +39,8 @@ void front_daemon_look(struct front_daemon *daemon);
 /* Clients that connect from now on are judged by 'context', of which a reference is taken. Accepts NULL. */
 void front_daemon_set_tls(struct front_daemon *daemon, SSL_CTX *context);
 
-/* Reads the password file again; 0, or -errno and 'error': nothing changed. Accepts NULL. */
-int front_daemon_reload_users(struct front_daemon *daemon, char *error, size_t error_size);
+/* Copies 'users', by which all commands are judged from now on. 0, or -ENOMEM: nothing changed. Accepts NULL for either. */
+int front_daemon_set_users(struct front_daemon *daemon, const struct users *users);
 
 /* These fill the values of memcached_counter_table and resp_counter_table. 'context' is the daemon; NULL: all are 0. */
 void front_daemon_memcached_counters(const void *context, uint64_t *values);

@@ -7,7 +7,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "controlplane/config/memcached_users.h"
 #include "controlplane/config/options_tls.h"
+#include "controlplane/config/users_file.h"
 
 /* A changed file is tried so often, since its reading may fail only for a moment. */
 #define TRIES_MAX 5u
@@ -27,9 +29,45 @@ static int reload_token(struct secrets_reload *reload, char *error)
 			     : 0;
 }
 
+static int read_users(struct secrets_reload *reload, uint32_t ms_max, char *error)
+{
+	const struct options *options = reload->options;
+	bool has_passwords = options->memcached_password_file[0] && options_listener_count(options);
+	struct users *users;
+	int result;
+
+	if (!has_passwords && !options->users_file[0])
+		return 0;
+	snprintf(error, CLUSTER_ERROR_SIZE, "out of memory");
+	users = users_create();
+	result = users ? 0 : -ENOMEM;
+	if (result == 0 && has_passwords)
+		result = memcached_users_read(users, options->memcached_password_file, ms_max,
+					      reload->log, error, CLUSTER_ERROR_SIZE);
+	if (result == 0 && options->users_file[0])
+		result = users_file_read(users, options->users_file, ms_max, error,
+					 CLUSTER_ERROR_SIZE);
+	if (result == 0)
+		result = front_daemon_set_users(reload->front, users);
+	if (result != 0) {
+		users_destroy(users);
+		return result;
+	}
+	users_destroy(reload->users);
+	reload->users = users;
+	secrets_reload_give_users(reload, reload->admin);
+	return 0;
+}
+
+void secrets_reload_give_users(const struct secrets_reload *reload, struct admin_http *admin)
+{
+	if (admin && reload->options->users_file[0])
+		admin_http_set_users(admin, reload->users);
+}
+
 static int reload_users(struct secrets_reload *reload, char *error)
 {
-	return front_daemon_reload_users(reload->front, error, CLUSTER_ERROR_SIZE);
+	return read_users(reload, SECRET_FILE_RUNNING_MS, error);
 }
 
 /* A node starts also with a certificate that has expired, because its other ports and its copies are still of use. */
@@ -84,6 +122,7 @@ static const struct {
 	{ offsetof(struct options, cluster_key_file), SECRET_KEYS },
 	{ offsetof(struct options, admin_token_file), SECRET_TOKEN },
 	{ offsetof(struct options, memcached_password_file), SECRET_USERS },
+	{ offsetof(struct options, users_file), SECRET_USERS },
 	{ offsetof(struct options, tls_certificate_file), SECRET_TLS },
 	{ offsetof(struct options, tls_key_file), SECRET_TLS },
 	{ offsetof(struct options, tls_client_ca_file), SECRET_TLS },
@@ -151,6 +190,8 @@ int secrets_reload_open(struct secrets_reload *reload, char *error)
 			 strerror(-result));
 	else
 		result = read_tls(reload, SECRET_FILE_START_MS, error);
+	if (result == 0)
+		result = read_users(reload, SECRET_FILE_START_MS, error);
 	if (result != 0)
 		secrets_reload_close(reload);
 	return result;
@@ -159,6 +200,7 @@ int secrets_reload_open(struct secrets_reload *reload, char *error)
 void secrets_reload_close(struct secrets_reload *reload)
 {
 	file_watch_destroy(reload->watch);
+	users_destroy(reload->users);
 	SSL_CTX_free(reload->tls);
 }
 

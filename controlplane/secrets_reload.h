@@ -30,7 +30,8 @@ struct secrets_reload {
 	struct admin_http *admin;   /* NULL = off */
 	struct front_daemon *front; /* likewise */
 
-	SSL_CTX *tls; /* NULL = the node has no TLS */
+	SSL_CTX *tls;        /* NULL = the node has no TLS */
+	struct users *users; /* of both files; NULL = there are none */
 	struct file_watch *watch;
 	struct event *event;
 	char problems[SECRET_KINDS][CLUSTER_ERROR_SIZE]; /* why the last reading failed; or "" */
@@ -42,6 +43,9 @@ struct secrets_reload {
  */
 int secrets_reload_open(struct secrets_reload *reload, char *error);
 void secrets_reload_close(struct secrets_reload *reload);
+
+/* Lets 'admin' judge by the users, unless they all come from memcached.password_file, which is not for HTTP. Accepts NULL. */
+void secrets_reload_give_users(const struct secrets_reload *reload, struct admin_http *admin);
 
 /* From here on each SIGHUP reads all files again, and logs what came of it; a file that cannot be used changes nothing. 0 or -ENOMEM. */
 int secrets_reload_start(struct secrets_reload *reload, struct event_base *base);

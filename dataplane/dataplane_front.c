@@ -63,6 +63,12 @@ uint64_t dataplane_front_bytes_max(const struct dataplane_options *options,
 	       (serves_resp ? resp_bytes_max(fronts, options->value_size_max) : 0);
 }
 
+static void free_users(void *context, void *users, uint32_t argument)
+{
+	(void)context, (void)argument;
+	users_destroy(users);
+}
+
 int dataplane_front_create(struct front_node **result, struct dataplane *dp,
 			   const struct dataplane_front_options *options)
 {
@@ -88,6 +94,8 @@ int dataplane_front_create(struct front_node **result, struct dataplane *dp,
 	status = options->serves_resp && !node->states[FRONT_RESP]
 			 ? -ENOMEM
 			 : make_fronts(node, &dp->options);
+	if (status == 0)
+		status = reclaim_create(&node->old_users, dp->period, free_users, NULL);
 	if (status == 0 && options->tls)
 		status = front_handshakes_create(&node->handshakes, options->tls, &handshake_limits,
 						 &node->connection_count);
@@ -106,6 +114,8 @@ void dataplane_front_destroy(struct front_node *node)
 	for (uint32_t i = 0; i < node->front_count; i++)
 		front_destroy(node->fronts[i]);
 	resp_node_destroy(node->states[FRONT_RESP]);
+	reclaim_destroy(node->old_users);
+	users_destroy((void *)(uintptr_t)node->users);
 	free(node);
 }
 
@@ -121,9 +131,21 @@ void dataplane_front_set_tls(struct front_node *node, SSL_CTX *context)
 		front_handshakes_set_context(node->handshakes, context);
 }
 
-void dataplane_front_set_users(struct front_node *node, const struct front_users *users)
+int dataplane_front_set_users(struct front_node *node, const struct users *users)
 {
-	__atomic_store_n(&node->users, users, __ATOMIC_RELEASE);
+	const struct users *before = node->users;
+	struct users *copy = users_copy(users);
+
+	if (!copy)
+		return -ENOMEM;
+	copy->serial = before ? before->serial + 1 : 1;
+	__atomic_store_n(&node->users, copy, __ATOMIC_RELEASE);
+	if (!before)
+		return 0;
+	reclaim_retire(node->old_users, (void *)(uintptr_t)before, 0);
+	reclaim_poll(node->old_users, UINT32_MAX);
+	bell_ring(&node->shared->housekeeper);
+	return 0;
 }
 
 void dataplane_front_counters(const struct front_node *node, enum front_dialect_index dialect,

@@ -39,8 +39,10 @@ int dataplane_front_listen(struct front_node *node, int fd, enum front_dialect_i
 /* Clients that connect from now on are judged by 'context', of which a reference is taken. Does nothing for fronts without TLS. */
 void dataplane_front_set_tls(struct front_node *node, SSL_CTX *context);
 
-/* From now on clients have to log in as one of 'users'; NULL: nobody has to. What was given before must live on, too. */
-void dataplane_front_set_users(struct front_node *node, const struct front_users *users);
+/* From now on clients have to log in as one of 'users', which are copied. Each session has its new rights from its next command on.
+ * 0 or -ENOMEM.
+ */
+int dataplane_front_set_users(struct front_node *node, const struct users *users);
 
 /* As dataplane_counters(), of the dialect's table. */
 void dataplane_front_counters(const struct front_node *node, enum front_dialect_index dialect,

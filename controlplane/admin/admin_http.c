@@ -20,6 +20,7 @@
 #include <sys/param.h>
 #include <unistd.h>
 
+#include "controlplane/admin/admin_access.h"
 #include "controlplane/admin/admin_tls.h"
 #include "controlplane/admin/body_refusal.h"
 #include "controlplane/util/listener_guard.h"
@@ -65,6 +66,9 @@ struct admin_http {
 	bool is_loopback;
 	const char *token_file;    /* "" = none */
 	struct secret_token token; /* size 0 = none is asked for */
+	const struct users *users; /* NULL = there are none */
+	uint64_t auth_errors;
+	uint64_t denied;
 	uint32_t table_count;
 	struct route_table_entry tables[ROUTE_TABLES_MAX];
 	void (*page)(struct admin_reply *reply); /* NULL = none */
@@ -211,10 +215,32 @@ static bool asks_for_health(const struct admin_call *call)
 	       (!call->path_size || call->path_size == strlen(call->path));
 }
 
+static bool admit_user(const struct users *users, const struct admin_call *call,
+		       struct admin_reply *reply)
+{
+	const struct user *user = admin_access_user(users, call);
+
+	if (!user)
+		admin_reply_error(reply, 401,
+				  "expected the header 'Authorization: Bearer SECRET' with the "
+				  "secret of a user of users.file");
+	else if (!admin_access_allows(user, call))
+		admin_reply_error(reply, 403,
+				  "users.file does not give the user %s the right or the keys for "
+				  "this request",
+				  user->name);
+	else
+		return true;
+	return false;
+}
+
 /* Whether the caller may ask at all; the reply is made when not. */
 static bool admit(const struct admin_http *http, const struct admin_call *call, bool is_public,
 		  struct admin_reply *reply)
 {
+	if (http->users)
+		return is_public || (http->token.size && is_token_right(http, call->authorization)) ||
+		       admit_user(http->users, call, reply);
 	if (http->token.size && !is_public && !is_token_right(http, call->authorization)) {
 		admin_reply_error(reply, 401,
 				  "expected the header 'Authorization: Bearer TOKEN' with the "
@@ -492,6 +518,8 @@ static void complete(struct exchange *exchange)
 		destroy_exchange(exchange);
 		return;
 	}
+	http->auth_errors += exchange->reply.status == 401;
+	http->denied += exchange->reply.status == 403;
 	log_refusal(http, request, &exchange->reply);
 	connection = evhttp_request_get_connection(request);
 	if (connection) {
@@ -806,6 +834,11 @@ int admin_http_listen_tls(struct admin_http *http, uint32_t ipv4, uint16_t port,
 	return door->tls ? open_door(http, door, ipv4, port, error, error_size) : -ENOMEM;
 }
 
+void admin_http_set_users(struct admin_http *http, const struct users *users)
+{
+	http->users = users;
+}
+
 void admin_http_set_tls(struct admin_http *http, SSL_CTX *context)
 {
 	if (http && http->doors[DOOR_TLS].tls)
@@ -923,6 +956,8 @@ static const struct counter_row counter_rows[] = {
 	{ "http_connections_full", 0,
 	  "Half seconds in which no HTTP connection was accepted for lack of file descriptors." },
 	{ "http_tls_errors", 0, "TLS handshakes of HTTPS that have failed, or took too long." },
+	{ "http_auth_errors", 0, "HTTP requests refused for lack of a token or a user's secret." },
+	{ "http_denied", 0, "HTTP requests refused for their user's rights, or for their Host header." },
 };
 
 const struct counter_table admin_http_counter_table = { counter_rows, sizeof(counter_rows) / sizeof(counter_rows[0]) };
@@ -931,4 +966,6 @@ void admin_http_counters(const struct admin_http *http, uint64_t *values)
 {
 	values[0] = http ? MAX(http->doors[DOOR_CLEAR].guard.rests, http->doors[DOOR_TLS].guard.rests) : 0;
 	values[1] = http ? admin_tls_errors(http->doors[DOOR_TLS].tls) : 0;
+	values[2] = http ? http->auth_errors : 0;
+	values[3] = http ? http->denied : 0;
 }

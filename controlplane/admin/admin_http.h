@@ -141,6 +141,10 @@ int admin_token_read(struct secret_token *token, const char *path, uint32_t ms_m
 /* Reads the token file again; the old token counts when that fails. 0 (also without a token file), or -errno and one line in 'error'. */
 int admin_http_reload_token(struct admin_http *http, char *error, size_t error_size);
 
+/* From now on a request needs the token or one of 'users', which are borrowed until the next call. */
+struct users;
+void admin_http_set_users(struct admin_http *http, const struct users *users);
+
 /* Refuses new connections from here on, and ends those there are behind their next reply. Runs one turn
  * of the event loop, so that who has connected before is served. Accepts NULL.
  */

@@ -52,7 +52,7 @@ void command_line_print_help(FILE *out)
 	      "\n"
 	      "signals:\n"
 	      "  SIGTERM, SIGINT  stop the node cleanly; a second one ends it at once\n"
-	      "  SIGHUP           read the cluster's keys and the admin token again\n"
+	      "  SIGHUP           read the keys, the token, the users and the certificates again\n"
 	      "\n"
 	      "files:\n"
 	      "  /etc/godwit/godwitd.yaml  the service's configuration; read only by --config\n"

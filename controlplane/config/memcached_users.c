@@ -9,19 +9,20 @@
 
 #include "controlplane/util/secret_file.h"
 
-static bool add_user(struct front_users *users, const struct secret_line *line)
+static bool add_user(struct users *users, const struct secret_line *line)
 {
 	const char *colon = memchr(line->text, ':', line->size);
-	struct front_user *user = &users->items[users->count];
+	struct user user = { .right = USER_WRITE, .has_all_keys = true };
+	char text[USER_LOGIN_SIZE_MAX];
 
-	if (users->count == FRONT_USERS_MAX || line->size > sizeof(user->text) || !colon ||
-	    colon == line->text || colon + 1 == line->text + line->size)
+	if (line->size > sizeof(text) || !colon || colon == line->text ||
+	    colon + 1 == line->text + line->size)
 		return false;
-	memcpy(user->text, line->text, line->size);
-	user->text[colon - line->text] = ' ';
-	user->size = (uint8_t)line->size;
-	users->count++;
-	return true;
+	memcpy(text, line->text, line->size);
+	text[colon - line->text] = ' ';
+	user.proof = user_proof_of(USER_BY_PASSWORD, text, line->size);
+	explicit_bzero(text, sizeof(text));
+	return users_add(users, &user);
 }
 
 /* Why the user of a good line may not be able to log in; NULL: no reason is seen. */
@@ -48,38 +49,37 @@ static const char *doubt_line(const struct secret_line *line)
 	return NULL;
 }
 
-static int read_lines(struct front_users *users, const struct secret_file *file, const char *path,
+static int read_lines(struct users *users, const struct secret_file *file, const char *path,
 		      const struct log *log, char *error, size_t error_size)
 {
 	struct secret_line line = { 0 };
+	uint32_t count = 0;
 
 	while (secret_line_next(&line, file->text, file->size)) {
-		if (add_user(users, &line)) {
+		if (count++ < MEMCACHED_USERS_MAX && add_user(users, &line)) {
 			if (doubt_line(&line))
 				log_warning(log, "memcached", doubt_line(&line), "at=\"%.200s:%u\"",
 					    path, line.number);
 			continue;
 		}
-		snprintf(
-			error, error_size,
-			"%.200s:%u: expected NAME:PASSWORD, at most %zu characters, and at most %u "
-			"users",
-			path, line.number, sizeof(users->items[0].text), FRONT_USERS_MAX);
+		snprintf(error, error_size,
+			 "%.200s:%u: expected NAME:PASSWORD, at most %u characters, and at most %u "
+			 "users",
+			 path, line.number, USER_LOGIN_SIZE_MAX, MEMCACHED_USERS_MAX);
 		return -EINVAL;
 	}
-	if (users->count > 0)
+	if (count > 0)
 		return 0;
 	snprintf(error, error_size, "%.200s: expected a line NAME:PASSWORD for each user", path);
 	return -EINVAL;
 }
 
-int memcached_users_read(struct front_users *users, const char *path, uint32_t ms_max,
+int memcached_users_read(struct users *users, const char *path, uint32_t ms_max,
 			 const struct log *log, char *error, size_t error_size)
 {
 	struct secret_file file;
 	int result = secret_file_read(&file, path, ms_max);
 
-	memset(users, 0, sizeof(*users));
 	if (result != 0)
 		snprintf(error, error_size, "cannot read %.200s: %s", path, file.problem);
 	else

@@ -7,12 +7,14 @@
 #include <stdint.h>
 
 #include "controlplane/util/log.h"
-#include "dataplane/front/front_session.h"
+#include "dataplane/access/users.h"
 
-/* Reads lines "NAME:PASSWORD" from the file at 'path', as memcached does for -Y. It may take 'ms_max'. 0, or -errno after writing what is wrong
+#define MEMCACHED_USERS_MAX 64u
+
+/* Adds users who may write all keys, by the lines "NAME:PASSWORD" of the file at 'path', as memcached does for -Y. It may take 'ms_max'. 0, or -errno after writing what is wrong
  * into 'error'. Lines that were probably meant otherwise are taken as they are, with a warning in 'log'.
  */
-int memcached_users_read(struct front_users *users, const char *path, uint32_t ms_max,
+int memcached_users_read(struct users *users, const char *path, uint32_t ms_max,
 			 const struct log *log, char *error, size_t error_size);
 
 #endif

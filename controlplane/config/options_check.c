@@ -280,11 +280,12 @@ static uint32_t apply_mode(struct options *options, FILE *errors)
 static uint32_t check_admin_address(const struct options *options, FILE *errors, const char *key,
 				    struct option_endpoint address, bool is_tls)
 {
-	if (address.port == 0 || address.ipv4 >> 24 == 127 || options->admin_token_file[0] ||
+	if (address.port == 0 || address.ipv4 >> 24 == 127 || options->admin_token_file[0] || options->users_file[0] ||
 	    (is_tls && options_demand_certificates(options)))
 		return 0;
 	options_mistake(options, errors, key,
-			"expected a loopback address; any other address needs admin.token_file");
+			"expected a loopback address; any other address needs admin.token_file or "
+			"users.file");
 	return 1;
 }
 
@@ -359,7 +360,7 @@ static uint32_t check_memcached_threads(struct options *options, FILE *errors)
 /* Whoever reaches the port could read and change everything. */
 static uint32_t check_listeners(const struct options *options, FILE *errors, struct option_door door)
 {
-	if (options->memcached_allow.count > 0 || options->memcached_password_file[0] ||
+	if (options->memcached_allow.count > 0 || options->memcached_password_file[0] || options->users_file[0] ||
 	    (door.is_tls && options_demand_certificates(options)))
 		return 0;
 	for (uint32_t i = 0; i < door.listeners->count; i++) {
@@ -369,7 +370,7 @@ static uint32_t check_listeners(const struct options *options, FILE *errors, str
 			continue;
 		options_mistake(options, errors, door.key,
 				"expected loopback addresses or paths; any other address needs "
-				"memcached.allow (the networks of its clients) or "
+				"memcached.allow (the networks of its clients), users.file or "
 				"memcached.password_file");
 		return 1;
 	}

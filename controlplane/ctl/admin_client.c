@@ -356,13 +356,13 @@ static enum ctl_exit judge(struct ctl *ctl, struct exchange *exchange, json_t **
 	if (exchange->status == 401 && ctl->token_file)
 		return command_fail(ctl, CTL_ERROR,
 				    "%s answered 401: the token in %s is not this node's: give "
-				    "--token-file a copy of the node's admin.token_file",
+				    "--token-file a copy of the node's admin.token_file, or a user's secret",
 				    ctl->admin, ctl->token_file);
 	if (exchange->status == 401)
 		return command_fail(ctl, CTL_ERROR,
 				    "%s answered 401: expected the header with its token: add "
 				    "--token-file FILE, or set GODWIT_TOKEN_FILE, where FILE is a "
-				    "copy of the node's admin.token_file",
+				    "copy of the node's admin.token_file, or has a user's secret",
 				    ctl->admin);
 	if (exchange->status >= 400)
 		return command_fail(ctl, code_of_status(exchange->status), "%s answered %d: %s",

@@ -19,6 +19,7 @@
 #include "controlplane/cluster/cluster_config.h"
 #include "controlplane/config/memcached_users.h"
 #include "controlplane/config/options_tls.h"
+#include "controlplane/config/users_file.h"
 #include "controlplane/host/eal.h"
 #include "controlplane/host/host.h"
 #include "controlplane/host/host_check.h"
@@ -144,16 +145,24 @@ static uint32_t check_tls(const struct check *check)
 
 static uint32_t check_users(const struct check *check)
 {
-	const char *file = check->options->memcached_password_file;
-	struct front_users users = { 0 };
+	const char *passwords = check->options->memcached_password_file;
+	const char *file = check->options->users_file;
+	struct users *users = users_create();
 	char error[ERROR_SIZE] = "";
-	int result = 0;
+	uint32_t mistakes = 0;
 
-	if (file[0] && can_be_read_twice(file))
-		result = memcached_users_read(&users, file, SECRET_FILE_START_MS, check->log, error,
-					      sizeof(error));
-	explicit_bzero(&users, sizeof(users));
-	return judge_file(check, result, "memcached.password_file", error);
+	if (users && passwords[0] && can_be_read_twice(passwords))
+		mistakes += judge_file(check,
+				       memcached_users_read(users, passwords, SECRET_FILE_START_MS,
+							    check->log, error, sizeof(error)),
+				       "memcached.password_file", error);
+	if (users && file[0] && can_be_read_twice(file))
+		mistakes += judge_file(
+			check,
+			users_file_read(users, file, SECRET_FILE_START_MS, error, sizeof(error)),
+			"users.file", error);
+	users_destroy(users);
+	return mistakes;
 }
 
 /* Reads all of the file, as a start would. -EACCES: this user cannot. */

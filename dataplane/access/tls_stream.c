@@ -219,3 +219,33 @@ bool tls_stream_has_more(const struct tls_stream *stream)
 {
 	return stream->has_more;
 }
+
+/* ---- the client ---- */
+
+struct user_proof tls_proof_of(const SSL *ssl)
+{
+	const X509 *certificate = SSL_get0_peer_certificate(ssl);
+	struct user_proof proof = { USER_BY_NOTHING, { 0 } };
+	const X509_NAME *subject;
+	unsigned char *name;
+	int at, size;
+
+	if (!certificate || SSL_get_verify_result(ssl) != X509_V_OK)
+		return proof;
+	subject = X509_get_subject_name(certificate);
+	at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+	if (at < 0 || X509_NAME_get_index_by_NID(subject, NID_commonName, at) >= 0)
+		return proof;
+	size = ASN1_STRING_to_UTF8(&name,
+				   X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)));
+	if (size < 0)
+		return proof;
+	proof = user_proof_of(USER_BY_CERTIFICATE, name, (size_t)size);
+	OPENSSL_free(name);
+	return proof;
+}
+
+struct user_proof tls_stream_proof(const struct tls_stream *stream)
+{
+	return tls_proof_of(stream->ssl);
+}

@@ -8,6 +8,8 @@
 #include <stddef.h>
 #include <sys/types.h>
 
+#include "dataplane/access/users.h"
+
 /* Bytes that a stream may take: OpenSSL's state, and one record for each direction. */
 #define TLS_STREAM_SIZE_MAX (64u << 10)
 
@@ -35,5 +37,9 @@ ssize_t tls_stream_write(struct tls_stream *stream, const void *bytes, size_t si
 
 /* Returns whether another read may get somewhere although no event of the socket has come since the last one. */
 bool tls_stream_has_more(const struct tls_stream *stream);
+
+/* Returns the common name of the client's verified certificate as a proof; USER_BY_NOTHING if there is not exactly one such name. */
+struct user_proof tls_proof_of(const SSL *ssl);
+struct user_proof tls_stream_proof(const struct tls_stream *stream);
 
 #endif

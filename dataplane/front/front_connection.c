@@ -198,6 +198,8 @@ void front_connection_open(struct front *front, const struct front_dialect *dial
 	connection->tls = tls;
 	front_session_init(&connection->session, &front->host, dialect);
 	connection->session.client = client;
+	if (tls)
+		connection->session.proof = tls_stream_proof(tls);
 	show(front, fd, client);
 	connection->session.server = front_show_server(front, fd);
 	join(&front->open, connection, front->core->now_ms);

@@ -20,6 +20,7 @@
 	X(SLOW_KICKS, slow_kicks, "connections closed because too many answers waited for them")   \
 	X(AUTH_CMDS, auth_cmds, "attempts to log in")                                              \
 	X(AUTH_ERRORS, auth_errors, "of those, refused")                                           \
+	X(DENIED, denied, "commands refused because their user lacks the right or the key")        \
 	X(TLS_CONNECTIONS, tls_connections, "connections with a complete TLS handshake")           \
 	X(TLS_ERRORS, tls_errors, "TLS handshakes that have failed, or took too long")             \
 	X(ERRORS, errors, "commands refused with an error, also if that is not sent")              \

@@ -60,6 +60,7 @@ struct front_peer {
 
 struct front;
 struct front_handshakes;
+struct reclaim;
 
 /* That a front opens for itself. */
 #define FRONT_DESCRIPTORS 3u
@@ -70,8 +71,9 @@ struct front_node {
 	struct front_limits limits;
 	struct front_networks networks;
 	struct front_settings settings;
-	uint64_t memory_limit_bytes;     /* of items */
-	const struct front_users *users; /* any thread; see struct front_host */
+	uint64_t memory_limit_bytes; /* of items */
+	const struct users *users;   /* is read under RCU; see struct front_host */
+	struct reclaim *old_users;   /* the control thread's */
 	const struct front_dialect *dialects[FRONT_DIALECTS]; /* NULL: it is not served */
 	void *states[FRONT_DIALECTS];        /* what each of them shares among the fronts */
 	struct front_handshakes *handshakes; /* NULL: no listener has TLS */

@@ -10,6 +10,7 @@ enum front_refusal_kind {
 	FRONT_REFUSAL_COMMAND,   /* it is unknown or malformed */
 	FRONT_REFUSAL_FORBIDDEN, /* an option has switched it off */
 	FRONT_REFUSAL_LOGIN,
+	FRONT_REFUSAL_DENIED, /* its user lacks the right or the key */
 	FRONT_REFUSAL_TOO_LARGE,
 	FRONT_REFUSAL_NO_MEMORY,
 	FRONT_REFUSAL_CLUSTER, /* it could not do it */

@@ -124,33 +124,46 @@ bool front_session_may_wait(struct front_session *session)
 	return now_ms < session->short_since_ms + CORE_CLIENT_DEADLINE_MS;
 }
 
-/* Takes the same time whatever the first difference is. */
-static bool is_user(const struct front_user *user, const uint8_t *text, uint32_t size)
+/* A client whose secret was removed is disconnected, because clients log in again only on a new connection. */
+void front_session_find_user(struct front_session *session, const struct users *users)
 {
-	uint8_t difference = user->size != size;
+	static const struct user_proof nothing = { USER_BY_NOTHING, { 0 } };
+	const struct user *user =
+		session->proof.kind != USER_BY_NOTHING ? users_find(users, &session->proof) : NULL;
 
-	for (uint32_t i = 0; i < size && i < user->size; i++)
-		difference |= (uint8_t)(user->text[i] ^ text[i]);
-	return difference == 0;
+	session->is_over |= session->is_known && !user;
+	session->is_known = user != NULL;
+	session->user = user || session->is_over ? user : users_find(users, &nothing);
+	session->users_serial = users->serial;
 }
 
-bool front_session_try_users(struct front_session *session, const struct front_users *users,
-			     const uint8_t *text, uint32_t size)
+bool front_session_log_in(struct front_session *session, const struct users *users,
+			  const uint8_t *text, uint32_t size)
 {
-	bool is_known = false;
+	const struct user *user = users_find_by_login(users, text, size);
 
 	front_count(session->counters, FRONT_COUNT_AUTH_CMDS);
-	for (uint32_t i = 0; i < users->count; i++)
-		is_known |= is_user(&users->items[i], text, size);
-	if (!is_known)
+	if (!user) {
 		front_count(session->counters, FRONT_COUNT_AUTH_ERRORS);
-	return is_known;
+		return false;
+	}
+	session->proof = user->proof;
+	front_session_find_user(session, users);
+	return true;
+}
+
+void front_session_log_out(struct front_session *session)
+{
+	session->proof = (struct user_proof){ USER_BY_NOTHING, { 0 } };
+	session->is_known = false;
+	session->users_serial = 0;
 }
 
 void front_count_refusal(struct front_session *session, enum front_refusal_kind kind,
 			 const char *answer)
 {
 	front_count(session->counters, FRONT_COUNT_ERRORS);
+	front_count_add(session->counters, FRONT_COUNT_DENIED, kind == FRONT_REFUSAL_DENIED);
 	front_refusal_note(&session->host->refusals[session->dialect->index][kind], session->client,
 			   answer);
 }

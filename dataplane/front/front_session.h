@@ -3,6 +3,7 @@
 #ifndef DATAPLANE_FRONT_FRONT_SESSION_H
 #define DATAPLANE_FRONT_FRONT_SESSION_H
 
+#include "dataplane/access/users.h"
 #include "dataplane/core/core_state.h"
 #include "dataplane/front/front_counters.h"
 #include "dataplane/front/front_refusal.h"
@@ -17,16 +18,6 @@
 struct front_session;
 struct front_host;
 struct front_node;
-
-/* Users by name and password, as in the file of memcached's -Y. */
-#define FRONT_USERS_MAX 64u
-struct front_users {
-	uint32_t count;
-	struct front_user {
-		uint8_t size;   /* of 'text' */
-		char text[255]; /* "name password" */
-	} items[FRONT_USERS_MAX];
-};
 
 /* Commands, and keys of them, that wait for their answers: of all sessions of a core, and of one. */
 #define FRONT_ENTRIES_MAX 16384u
@@ -126,7 +117,7 @@ struct front_host {
 	struct core *core;
 	struct front_node *node;
 	/* '*users' NULL: nobody has to log in. Any thread may change it. */
-	const struct front_users *const *users;
+	const struct users *const *users;
 	/* Called when a session that waited can go on. */
 	void (*ready)(struct front_session *session);
 	bool forbids_flush;
@@ -175,6 +166,9 @@ struct front_session {
 		short_since_ms; /* since then a command has found no memory; 0 = none waits for it */
 	uint64_t client;        /* see front_refusal.h; set by whoever knows it */
 	uint64_t server;        /* the address that the client has reached, in the same form */
+	uint64_t users_serial;  /* of the set that 'user' is in; 0 = it has to be found */
+	const struct user *user;
+	struct user_proof proof;
 };
 
 /* Fills the rest of 'host', of which everything above 'client' is set. 0 or -ENOMEM; front_host_fini() follows in both cases. */
@@ -209,15 +203,28 @@ static inline void front_session_answered(struct front_session *session)
 	session->host->ready(session);
 }
 
-/* NULL: nobody has to log in. */
-static inline const struct front_users *front_users_of(const struct front_host *host)
+/* NULL: nobody has to log in. The set stays valid for this turn of the core. */
+static inline const struct users *front_users_of(const struct front_host *host)
 {
 	return __atomic_load_n(host->users, __ATOMIC_ACQUIRE);
 }
 
-/* Counts an attempt to log in, and returns whether 'text' is the "name password" of a user. */
-bool front_session_try_users(struct front_session *session, const struct front_users *users,
-			     const uint8_t *text, uint32_t size);
+/* For front_session_user(). */
+void front_session_find_user(struct front_session *session, const struct users *users);
+
+/* Returns the user whose rights the session has now; NULL: it has none. A session whose user is gone from 'users' is ended. */
+static inline const struct user *front_session_user(struct front_session *session,
+						    const struct users *users)
+{
+	if (unlikely(session->users_serial != users->serial))
+		front_session_find_user(session, users);
+	return session->user;
+}
+
+/* Counts an attempt to log in. If 'text' is the "name secret" of a user, the session becomes that user's, and true is returned. */
+bool front_session_log_in(struct front_session *session, const struct users *users,
+			  const uint8_t *text, uint32_t size);
+void front_session_log_out(struct front_session *session);
 
 /* Whether a command that found no memory waits for it a little longer. The caller clears 'short_since_ms' when the wait ends. */
 bool front_session_may_wait(struct front_session *session);

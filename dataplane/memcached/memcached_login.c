@@ -2,33 +2,49 @@
 /* Names and passwords of clients. */
 #include "dataplane/memcached/memcached_login.h"
 
+#include <rte_branch_prediction.h>
+
 #include "dataplane/memcached/memcached_number.h"
 
 #define MECHANISM "PLAIN"
 
 /* One attempt with "name password"; no user has a 'size' of 0. */
-static void try_users(struct memcached_session *session, const struct front_users *users,
+static void try_users(struct memcached_session *session, const struct users *users,
 		      const uint8_t *text, uint32_t size)
 {
-	session->front.is_known = front_session_try_users(&session->front, users, text, size);
+	if (front_session_log_in(&session->front, users, text, size))
+		session->has_tried_set = true;
+	else
+		front_session_log_out(&session->front);
+}
+
+static bool may_be_login(const struct memcached_command *command)
+{
+	return command->verb == MEMCACHED_SET && !command->is_meta && !command->is_binary &&
+	       !command->is_too_large;
+}
+
+static void skip_keys(struct memcached_session *session)
+{
+	session->parser.place.skips_line |= session->parser.place.has_keys;
+	session->parser.place.has_keys = false;
 }
 
 /* ---- before the user is known ---- */
 
-static void judge_text(struct memcached_session *session, const struct front_users *users,
+static void judge_text(struct memcached_session *session, const struct users *users,
 		       struct memcached_command *command)
 {
 	if (command->verb == MEMCACHED_QUIT)
 		return;
-	if (command->verb == MEMCACHED_SET && !command->is_meta && !command->is_too_large)
+	if (may_be_login(command))
 		try_users(session, users, command->value, command->value_size);
 	command->verb = MEMCACHED_SAY;
 	command->text = session->front.is_known ? "STORED\r\n" : "CLIENT_ERROR unauthenticated\r\n";
 	command->is_quiet = false;
 	command->refusal_kind = FRONT_REFUSAL_LOGIN;
 	command->breaks_reply = false;
-	session->parser.place.skips_line |= session->parser.place.has_keys;
-	session->parser.place.has_keys = false;
+	skip_keys(session);
 }
 
 static void judge_binary(struct memcached_command *command)
@@ -45,13 +61,74 @@ static void judge_binary(struct memcached_command *command)
 	command->binary.status = BINARY_AUTH_FAILED;
 }
 
-void memcached_log_in(struct memcached_session *session, const struct front_users *users,
-		      struct memcached_command *command)
+/* ---- rights ---- */
+
+static bool changes_item(const struct memcached_command *command)
 {
-	if (command->is_binary)
+	return command->has_expiry ||
+	       (command->is_meta && (command->creates || command->wishes.renewal != 0));
+}
+
+static bool is_allowed(const struct user *user, const struct memcached_command *command)
+{
+	switch (command->verb) {
+	case MEMCACHED_SAY:
+	case MEMCACHED_GET_END:
+	case MEMCACHED_QUIT:
+	case MEMCACHED_SASL:
+	case MEMCACHED_SERVERS:
+		return true;
+	case MEMCACHED_STATS:
+		return strncmp(command->text, "reset", strlen("reset")) != 0 ||
+		       user_may_use_all_keys(user, USER_WRITE);
+	case MEMCACHED_LIST:
+		return user_may_use_all_keys(user, USER_READ);
+	case MEMCACHED_FLUSH:
+		return user_may_use_all_keys(user, USER_WRITE);
+	case MEMCACHED_GET:
+	case MEMCACHED_DEBUG:
+		return user_may_use_key(user, changes_item(command) ? USER_WRITE : USER_READ,
+					command->key, command->key_size);
+	default:
+		return user_may_use_key(user, USER_WRITE, command->key, command->key_size);
+	}
+}
+
+/* In a line of keys, the error stands for the whole reply. */
+static void deny(struct memcached_session *session, struct memcached_command *command)
+{
+	bool is_classic = !command->is_meta && !command->is_binary;
+
+	command->breaks_reply = is_classic && command->verb == MEMCACHED_GET;
+	command->verb = MEMCACHED_SAY;
+	command->refusal_kind = FRONT_REFUSAL_DENIED;
+	command->is_quiet &= is_classic;
+	command->text = command->is_binary ? NULL : "CLIENT_ERROR permission denied\r\n";
+	command->binary.status = BINARY_AUTH_FAILED;
+	skip_keys(session);
+}
+
+/* Otherwise the secret would be stored as an item. */
+static bool is_needless_login(struct memcached_session *session, const struct users *users,
+			      const struct memcached_command *command)
+{
+	if (likely(session->has_tried_set) || !may_be_login(command))
+		return false;
+	session->has_tried_set = true;
+	return users_find_by_login(users, command->value, command->value_size) != NULL;
+}
+
+void memcached_judge(struct memcached_session *session, const struct users *users,
+		     struct memcached_command *command)
+{
+	const struct user *user = front_session_user(&session->front, users);
+
+	if (!user && command->is_binary)
 		judge_binary(command);
-	else
+	else if (!user || is_needless_login(session, users, command))
 		judge_text(session, users, command);
+	else if (!is_allowed(user, command))
+		deny(session, command);
 }
 
 /* ---- SASL ---- */
@@ -59,7 +136,8 @@ void memcached_log_in(struct memcached_session *session, const struct front_user
 /* PLAIN's message is: whom the client acts for, NUL, its name, NUL, its password. Nobody may act for another. Writes "name password" and returns
  * its size; 0: the message is wrong.
  */
-static uint32_t read_plain(const struct memcached_command *command, struct front_user *user)
+static uint32_t read_plain(const struct memcached_command *command,
+			   uint8_t text[USER_LOGIN_SIZE_MAX])
 {
 	const uint8_t *role = command->value;
 	const uint8_t *end = role + command->value_size;
@@ -72,36 +150,34 @@ static uint32_t read_plain(const struct memcached_command *command, struct front
 	role_size = (size_t)(name++ - role);
 	name_size = (size_t)(name_end - name);
 	size = (size_t)(end - name);
-	if (size > sizeof(user->text) ||
+	if (size > USER_LOGIN_SIZE_MAX ||
 	    (role_size > 0 && (role_size != name_size || memcmp(role, name, name_size) != 0)))
 		return 0;
-	memcpy(user->text, name, size);
-	user->text[name_size] = ' ';
+	memcpy(text, name, size);
+	text[name_size] = ' ';
 	return (uint32_t)size;
 }
 
 /* The message comes with the auth request. If that has none, the client is asked for it, and sends it by a step. */
-static enum binary_status authenticate(struct memcached_session *session,
-				       const struct front_users *users,
+static enum binary_status authenticate(struct memcached_session *session, const struct users *users,
 				       const struct memcached_command *command)
 {
 	const struct memcached_word mechanism = { command->key, command->key_size };
 	bool is_first = command->binary.opcode == BINARY_SASL_AUTH;
 	bool is_plain = memcached_word_is(mechanism, MECHANISM) && !command->is_too_large &&
 			(is_first || session->awaits_step);
-	struct front_user user = { 0 };
+	uint8_t text[USER_LOGIN_SIZE_MAX] = { 0 };
 
 	session->awaits_step = is_plain && is_first && command->value_size == 0;
 	if (session->awaits_step) {
-		session->front.is_known = false;
+		front_session_log_out(&session->front);
 		return BINARY_AUTH_GOES_ON;
 	}
-	try_users(session, users, (const uint8_t *)user.text,
-		  is_plain ? read_plain(command, &user) : 0);
+	try_users(session, users, text, is_plain ? read_plain(command, text) : 0);
 	return session->front.is_known ? BINARY_OK : BINARY_AUTH_FAILED;
 }
 
-void memcached_sasl(struct memcached_session *session, const struct front_users *users,
+void memcached_sasl(struct memcached_session *session, const struct users *users,
 		    struct memcached_command *command)
 {
 	if (!users) {

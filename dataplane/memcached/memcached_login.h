@@ -1,18 +1,20 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Clients that have to log in first. */
+/* Clients that have to log in first, and what they may do then. */
 #ifndef DATAPLANE_MEMCACHED_MEMCACHED_LOGIN_H
 #define DATAPLANE_MEMCACHED_MEMCACHED_LOGIN_H
 
 #include "dataplane/memcached/memcached_session.h"
 
-/* Judges a command of a client that is not known yet; 'command' becomes the answer, unless it is allowed. In text a 'set' of any key with
- * "name password" for its value logs in, and all else but quit is refused. In binary all but SASL and version is refused, and ends the connection.
+/* Judges a command by the session's user; 'command' becomes the answer, unless it is allowed.
+ *
+ * Without a user, in text a 'set' of any key with "name password" for its value logs in, and all else but quit is refused. In binary all but SASL and
+ * version is refused, and ends the connection. A client that has rights without a password can log in by its first 'set', too.
  */
-void memcached_log_in(struct memcached_session *session, const struct front_users *users,
-		      struct memcached_command *command);
+void memcached_judge(struct memcached_session *session, const struct users *users,
+		     struct memcached_command *command);
 
 /* Carries out a MEMCACHED_SASL, which becomes its answer. The one mechanism is PLAIN. 'users' NULL: nobody has to log in, and clients are told so. */
-void memcached_sasl(struct memcached_session *session, const struct front_users *users,
+void memcached_sasl(struct memcached_session *session, const struct users *users,
 		    struct memcached_command *command);
 
 #endif

@@ -594,10 +594,11 @@ static void forbid(const struct front_host *host, struct memcached_command *comm
 
 static bool act(struct memcached_session *session, struct memcached_command *command)
 {
-	const struct front_users *users = front_users_of(session->front.host);
+	const struct users *users = front_users_of(session->front.host);
 
-	if (unlikely(users && !session->front.is_known))
-		memcached_log_in(session, users, command);
+	/* A command that had to wait after its first step was judged before that. */
+	if (unlikely(users) && session->step == 0)
+		memcached_judge(session, users, command);
 	if (unlikely(command->verb == MEMCACHED_FLUSH || command->verb == MEMCACHED_LIST))
 		forbid(session->front.host, command);
 	if (!acts[command->verb](session, command))

@@ -15,8 +15,9 @@ struct memcached_session {
 	struct front_session front;
 	/* Writes the answer to "stats ARGUMENT", as memcached_stats_write() does. */
 	uint8_t *(*stats)(struct front_node *node, const char *argument, uint8_t *at);
-	bool awaits_step; /* SASL has asked the client for its name and password */
-	bool is_broken;   /* an error was said instead of the reply that is being written */
+	bool awaits_step;   /* SASL has asked the client for its name and password */
+	bool has_tried_set; /* see memcached_judge() */
+	bool is_broken;     /* an error was said instead of the reply that is being written */
 	/* A large value that the client sends. No later command begins before it is stored. */
 	struct memcached_transfer *store;
 	uint8_t aside_result; /* enum memcached_result of operations that have no reply of their own */

@@ -18,25 +18,24 @@
 static struct resp_reply log_in(struct front_session *front, struct resp_word name,
 				struct resp_word password)
 {
-	const struct front_users *users = front_users_of(front->host);
-	uint8_t text[sizeof(users->items[0].text)] = { 0 };
+	const struct users *users = front_users_of(front->host);
+	uint8_t text[USER_LOGIN_SIZE_MAX] = { 0 };
 	uint32_t size = 0;
 
 	if (!users)
 		return resp_refusal(
 			FRONT_REFUSAL_LOGIN,
 			"ERR AUTH <password> called without any password configured for the "
-			"default user. Set memcached.password_file, or send none.");
+			"default user. Set users.file or memcached.password_file, or send none.");
 	if (name.size + 1 + password.size <= sizeof(text)) {
 		memcpy(mempcpy(mempcpy(text, name.at, name.size), " ", 1), password.at,
 		       password.size);
 		size = name.size + 1 + password.size;
 	}
-	if (!front_session_try_users(front, users, text, size))
+	if (!front_session_log_in(front, users, text, size))
 		return resp_refusal(
 			FRONT_REFUSAL_LOGIN,
 			"WRONGPASS invalid username-password pair or user is disabled.");
-	front->is_known = true;
 	return resp_status("OK");
 }
 
@@ -98,6 +97,7 @@ static struct resp_reply greet(const struct resp_session *session)
 static struct resp_reply answer_hello(struct resp_session *session,
 				      const struct resp_command *command)
 {
+	const struct users *users = front_users_of(session->front.host);
 	const struct resp_word *words = command->words;
 	int64_t version = session->is_resp3 ? 3 : 2;
 
@@ -118,7 +118,7 @@ static struct resp_reply answer_hello(struct resp_session *session,
 		if (reply.kind == RESP_ERROR)
 			return reply;
 	}
-	if (!session->front.is_known && front_users_of(session->front.host))
+	if (users && !front_session_user(&session->front, users))
 		return resp_refusal(
 			FRONT_REFUSAL_LOGIN,
 			"NOAUTH HELLO needs AUTH first, or its own option AUTH name password");

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "dataplane/front/front_node.h"
+#include "dataplane/resp/resp_access.h"
 #include "dataplane/resp/resp_batch.h"
 #include "dataplane/resp/resp_entry.h"
 #include "dataplane/resp/resp_local.h"
@@ -34,9 +35,22 @@ static bool say(struct resp_session *session, struct resp_reply reply)
 	return true;
 }
 
-static bool must_log_in(const struct resp_session *session)
+static bool must_log_in(struct resp_session *session)
 {
-	return unlikely(front_users_of(session->front.host)) && !session->front.is_known;
+	const struct users *users = front_users_of(session->front.host);
+
+	return users && !front_session_user(&session->front, users);
+}
+
+/* Returns RESP_NOTHING if the session's user may send the command, as far as its first 'word_count' words tell. */
+static __rte_noinline struct resp_reply
+judge(struct resp_session *session, const struct resp_command *command, uint32_t word_count)
+{
+	const struct users *users = front_users_of(session->front.host);
+
+	return users ? resp_access_judge(front_session_user(&session->front, users), command,
+					 RTE_MIN(word_count, command->count))
+		     : resp_nothing();
 }
 
 /* ---- memory ---- */
@@ -157,6 +171,13 @@ static struct resp_reply execute(struct resp_session *session)
 
 	if (session->transaction.has_failed || watch.has_failed || watch.is_unanswered)
 		return resp_error("EXECABORT Transaction discarded because of previous errors.");
+	/* The user may have lost rights since the commands were queued. */
+	for (const struct resp_command *command = commands; command; command = command->next) {
+		const struct resp_reply error = judge(session, command, command->count);
+
+		if (error.kind != RESP_NOTHING)
+			return error;
+	}
 	session->transaction.first = NULL;
 	return resp_batch_create(session, commands, &watch);
 }
@@ -229,6 +250,7 @@ static bool begin_lasting(struct resp_session *session, const struct arrival *ar
 	enum finding room = FINDING_NOW;
 	struct resp_command *command = NULL;
 	const size_t size = RTE_MAX(arrival->size, session->text.capacity);
+	struct resp_reply error;
 
 	/* A command that has gathered does not wait again, because others may wait for its memory. */
 	if (!session->text.bytes) {
@@ -242,6 +264,12 @@ static bool begin_lasting(struct resp_session *session, const struct arrival *ar
 	resp_buffer_clear(host, &session->text);
 	if (!command)
 		return refuse(session, resp_no_room());
+	/* Only now are the words behind the first ones known. */
+	error = judge(session, command, command->count);
+	if (error.kind != RESP_NOTHING) {
+		resp_commands_destroy(host, command);
+		return refuse(session, error);
+	}
 	if (session->transaction.is_open)
 		return queue(session, command, size);
 	if (command->rule->verb <= RESP_EVAL)
@@ -297,16 +325,19 @@ static __rte_noinline bool begin_other(struct resp_session *session, const struc
 static bool choose_way(struct resp_session *session, struct arrival *arrival)
 {
 	const struct resp_command *command = &arrival->command;
-	const struct resp_reply error =
-		resp_command_identify(session->front.host, &arrival->command);
+	struct resp_reply error = resp_command_identify(session->front.host, &arrival->command);
 	uint8_t verb;
 
 	if (unlikely(error.kind != RESP_NOTHING))
 		return refuse(session, error);
 	verb = command->rule->verb;
-	if (must_log_in(session) && verb != RESP_AUTH && verb != RESP_HELLO && verb != RESP_QUIT)
-		return refuse(session,
-			      resp_refusal(FRONT_REFUSAL_LOGIN, "NOAUTH Authentication required."));
+	if (unlikely(front_users_of(session->front.host))) {
+		error = judge(session, command, SHORT_WORDS_MAX);
+		session->watch.has_failed |=
+			verb == RESP_WATCH && error.refusal == FRONT_REFUSAL_DENIED;
+		if (error.kind != RESP_NOTHING)
+			return refuse(session, error);
+	}
 	if (likely(verb < RESP_EVAL && verb != RESP_WATCH && !session->transaction.is_open &&
 		   command->count <= SHORT_WORDS_MAX && command->rule->fold != RESP_FOLD_ARRAY &&
 		   resp_command_key_count(command) == 1))

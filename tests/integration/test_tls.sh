@@ -7,24 +7,6 @@
 # shellcheck source=tests/integration/tls_lib.sh
 . "$(dirname "$0")/tls_lib.sh"
 
-# certify NAME [ARGUMENT...]: makes $WORK/NAME.pem and $WORK/NAME.key.
-certify() {
-	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 90 -subj "/CN=$1" \
-		-keyout "$WORK/$1.key" -out "$WORK/$1.pem" "${@:2}" 2>"$WORK/output"
-}
-
-# sign NAME: the same, by the authority.
-sign() {
-	certify "$1" -CA "$WORK/ca.pem" -CAkey "$WORK/ca.key" -addext basicConstraints=CA:FALSE \
-		-addext subjectAltName=IP:127.0.0.1,IP:127.0.0.2,IP:127.0.0.3
-}
-
-prepare() {
-	net_create a
-	certify ca
-	sign node
-}
-
 # shows FILE PORT: whether a new connection to that port gets this certificate.
 shows() {
 	[ "$(in_net a openssl s_client -connect "127.0.0.1:$2" </dev/null 2>/dev/null | openssl x509)" = "$(cat "$1")" ]

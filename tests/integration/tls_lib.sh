@@ -2,6 +2,24 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # Nodes with TLS on the usual ports plus one, by ca.pem, node.pem and node.key in $WORK. Over lib.sh and resp_lib.sh.
 
+# certify NAME [ARGUMENT...]: makes $WORK/NAME.pem and $WORK/NAME.key.
+certify() {
+	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 90 -subj "/CN=$1" \
+		-keyout "$WORK/$1.key" -out "$WORK/$1.pem" "${@:2}" 2>"$WORK/output"
+}
+
+# sign NAME: the same, by the authority.
+sign() {
+	certify "$1" -CA "$WORK/ca.pem" -CAkey "$WORK/ca.key" -addext basicConstraints=CA:FALSE \
+		-addext subjectAltName=IP:127.0.0.1,IP:127.0.0.2,IP:127.0.0.3
+}
+
+prepare() {
+	net_create a
+	certify ca
+	sign node
+}
+
 # tls_options NUMBER: sets TLS_OPTIONS for the node at 127.0.0.NUMBER.
 tls_options() {
 	TLS_OPTIONS=(--set tls.certificate_file="$WORK/node.pem" --set tls.key_file="$WORK/node.key" --set admin.tls_listen="127.0.0.$1:7781"
@@ -36,7 +54,7 @@ has_followed() {
 	cmp -s "$WORK/route" "$WORK/followed"
 }
 
-# start_load HOST clear|tls: the client 'load' counts until stop_clients, and ends at its first error.
+# start_load HOST clear|tls [SECRET]: the client 'load' counts until stop_clients, and ends at its first error.
 start_load() {
 	echo "$*" >"$WORK/route"
 	start_client load python3 "$HERE/tls_clients.py" load "$WORK"

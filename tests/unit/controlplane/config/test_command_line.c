@@ -344,7 +344,7 @@ static void what_has_no_equal_is_named(void)
 		"--memcached: -m: its value is missing\n",
 		"--memcached", "-Z", "-U", "11211", "-a", "rw", "-q", "\x1b", "-m");
 	REFUSED("--memcached: memcached.listen: expected loopback addresses or paths; any other "
-		"address needs memcached.allow (the networks of its clients) or "
+		"address needs memcached.allow (the networks of its clients), users.file or "
 		"memcached.password_file\n",
 		"--memcached", "-l", "0.0.0.0");
 	REFUSED("/none: cannot read the file: No such file or directory\n", "--memcached-config",

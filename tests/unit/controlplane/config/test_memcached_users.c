@@ -13,8 +13,15 @@ static struct world world;
 static struct log warnings = { NULL, LOG_LEVEL_WARNING, &world };
 static char warned[512]; /* of the last file */
 
+static struct users *users;
+
+static bool gets_in(const char *login)
+{
+	return users_find_by_login(users, (const uint8_t *)login, strlen(login)) != NULL;
+}
+
 /* Reads a file with 'text'; whether it is good. */
-static bool read_text(const char *text, struct front_users *users, char error[512])
+static bool read_text(const char *text, char error[512])
 {
 	char path[] = "/tmp/godwit-users-XXXXXX";
 	int fd = mkstemp(path);
@@ -25,6 +32,8 @@ static bool read_text(const char *text, struct front_users *users, char error[51
 	world_os_init(&world);
 	warned[0] = '\0';
 	warnings.stream = fmemopen(warned, sizeof(warned), "w");
+	users_destroy(users);
+	users = users_create();
 	result = memcached_users_read(users, path, 1000, &warnings, error, 512);
 	fclose(warnings.stream);
 	unlink(path);
@@ -33,15 +42,12 @@ static bool read_text(const char *text, struct front_users *users, char error[51
 
 static void reads_names_and_passwords(void)
 {
-	struct front_users users;
 	char error[512];
 
-	CU_ASSERT_FATAL(
-		read_text("# users\nann:secret\n\nbob:with: colon and blank\n", &users, error));
-	CU_ASSERT_EQUAL_FATAL(users.count, 2);
-	CU_ASSERT_EQUAL(users.items[0].size, 10);
-	CU_ASSERT_EQUAL(memcmp(users.items[0].text, "ann secret", 10), 0);
-	CU_ASSERT_EQUAL(memcmp(users.items[1].text, "bob with: colon and blank", 25), 0);
+	CU_ASSERT_FATAL(read_text("# users\nann:secret\n\nbob:with: colon and blank\n", error));
+	CU_ASSERT_EQUAL_FATAL(users->count, 2);
+	CU_ASSERT(gets_in("ann secret") && gets_in("bob with: colon and blank"));
+	CU_ASSERT(!gets_in("ann secre") && !gets_in("bob secret") && !gets_in("default secret"));
 }
 
 static void warns_of_lines_that_were_meant_otherwise(void)
@@ -54,34 +60,36 @@ static void warns_of_lines_that_were_meant_otherwise(void)
 		{ "shop:${secret}\n", "a variable" },
 		{ "shop:$2y$05$secret\n", "a hash" },
 	};
-	struct front_users users;
 	char error[512];
 
 	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
-		CU_ASSERT(read_text(rows[i][0], &users, error));
-		CU_ASSERT_EQUAL(users.items[0].size, strlen(rows[i][0]) - 1);
+		char login[64];
+
+		CU_ASSERT(read_text(rows[i][0], error));
+		snprintf(login, sizeof(login), "%.*s", (int)strlen(rows[i][0]) - 1, rows[i][0]);
+		*strchr(login, ':') = ' ';
+		CU_ASSERT(gets_in(login));
 		CU_ASSERT(strstr(warned, rows[i][1]) && strstr(warned, ":1\""));
 		CU_ASSERT_PTR_NULL(strstr(warned, "secret"));
 	}
-	CU_ASSERT(read_text("shop:two words#$\nann:$\n", &users, error));
+	CU_ASSERT(read_text("shop:two words#$\nann:$\n", error));
 	CU_ASSERT_STRING_EQUAL(warned, "");
 }
 
 static void says_what_is_wrong(void)
 {
 	static const char *const wrong[] = { "ann\n", ":secret\n", "ann:\n", "a:b\nc\n" };
-	struct front_users users;
 	char error[512];
 
 	for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
-		CU_ASSERT_FALSE(read_text(wrong[i], &users, error));
+		CU_ASSERT_FALSE(read_text(wrong[i], error));
 		CU_ASSERT_PTR_NOT_NULL(strstr(error, i < 3 ? ":1: expected NAME:PASSWORD"
 							   : ":2: expected NAME:PASSWORD"));
 	}
-	CU_ASSERT_FALSE(read_text("", &users, error));
+	CU_ASSERT_FALSE(read_text("", error));
 	CU_ASSERT_PTR_NOT_NULL(strstr(error, "expected a line NAME:PASSWORD"));
 	CU_ASSERT_NOT_EQUAL(
-		memcached_users_read(&users, "/nonexistent", 1000, &warnings, error, 512), 0);
+		memcached_users_read(users, "/nonexistent", 1000, &warnings, error, 512), 0);
 	CU_ASSERT_PTR_NOT_NULL(strstr(error, "cannot read /nonexistent"));
 }
 

@@ -428,7 +428,7 @@ static void all_mistakes_are_reported(void)
 	refused("data:\n  workers: 0\nadmin:\n  listen: 0.0.0.0:7780\nmigration:\n  ring: 3M\n",
 		"f:2: data.workers: expected a number, 1..64, not '0'\n"
 		"f:4: admin.listen: expected a loopback address; any other address needs "
-		"admin.token_file\n"
+		"admin.token_file or users.file\n"
 		"f:6: migration.ring: expected a power of two, such as 8M or 16M\n");
 }
 
@@ -487,7 +487,7 @@ static void relations_between_options_are_checked(void)
 		"f:4: storage.partitions: expected at least one for each of 8 workers\n");
 	refused("admin:\n  listen: 0.0.0.0:7780\n",
 		"f:2: admin.listen: expected a loopback address; any other address needs "
-		"admin.token_file\n");
+		"admin.token_file or users.file\n");
 }
 
 static void the_device_must_fit_the_kind_of_port(void)
@@ -590,7 +590,8 @@ static void memcached_listens_where_it_is_safe(void)
 	refused("memcached:\n  listen: 10.0.0.1:11211\n",
 		"f:2: memcached.listen: expected loopback addresses or paths; any other address "
 		"needs "
-		"memcached.allow (the networks of its clients) or memcached.password_file\n");
+		"memcached.allow (the networks of its clients), users.file or "
+		"memcached.password_file\n");
 }
 
 int main(void)

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "controlplane/config/users_file.h"
 #include "dataplane/front/front_node.h"
 #include "dataplane/memcached/memcached_session.h"
 #include "dataplane/resp/resp_state.h"
@@ -31,7 +32,7 @@ struct story {
 		struct memcached_session session;
 		struct resp_session resp;
 	};
-	const struct front_users *users;
+	const struct users *users;
 	struct front_output output;
 	size_t input_size; /* that waits */
 	uint32_t mbufs_before;
@@ -101,8 +102,41 @@ static inline void end(struct story *story)
 	CU_ASSERT_EQUAL(mbufs_left(), story->mbufs_before);
 	front_host_fini(&story->host);
 	resp_node_destroy(story->node.states[FRONT_RESP]);
+	users_destroy((void *)(uintptr_t)story->users);
 	unit_cluster_destroy(&story->cluster);
 	free(story);
+}
+
+static inline void use_users(struct story *story, struct users *users)
+{
+	users->serial = story->users ? story->users->serial + 1 : 1;
+	users_destroy((void *)(uintptr_t)story->users);
+	story->users = users;
+}
+
+/* Two lines of memcached.password_file, each as "name password". */
+static inline void use_passwords(struct story *story, const char *first, const char *second)
+{
+	struct user user = { .right = USER_WRITE, .has_all_keys = true };
+	struct users *users = users_create();
+
+	user.proof = user_proof_of(USER_BY_PASSWORD, first, strlen(first));
+	users_add(users, &user);
+	user.proof = user_proof_of(USER_BY_PASSWORD, second, strlen(second));
+	users_add(users, &user);
+	use_users(story, users);
+}
+
+/* The proof of the secret "secret", for such a file. */
+#define SECRET " sha256:2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b "
+
+static inline void use_users_file(struct story *story, const char *text)
+{
+	struct users *users = users_create();
+	uint32_t line;
+
+	CU_ASSERT_PTR_NULL_FATAL(users_file_parse(users, text, strlen(text), &line));
+	use_users(story, users);
 }
 
 /* The client reads; what may still be replaced by an error stays, unless that is all. */

@@ -528,9 +528,6 @@ static void what_is_refused_is_thrown_away(void)
 
 /* ---- users ---- */
 
-static const struct front_users users = { .count = 2,
-					  .items = { { 11, "user secret" }, { 8, "bob word" } } };
-
 #define PLAIN(text) .key = "PLAIN", .value = (text), .value_size = sizeof(text) - 1
 
 static void only_users_get_in(void)
@@ -540,7 +537,7 @@ static void only_users_get_in(void)
 	ASK(SASL_LIST);
 	ASK(SASL_AUTH, PLAIN("\0user\0secret"));
 	exchange(story, "0:81, 1:81");
-	story->users = &users;
+	use_passwords(story, "user secret", "bob word");
 	ASK(VERSION);
 	ASK(SASL_LIST);
 	ASK(SETQ, .key = "a", .value = "user secret");
@@ -563,12 +560,26 @@ static void only_users_get_in(void)
 	end(story);
 }
 
+static void rights_hold_in_binary(void)
+{
+	struct story *story = begin(1, 1);
+
+	use_users_file(story, "ann read" SECRET "a");
+	ASK(SASL_AUTH, PLAIN("\0ann\0secret"));
+	ASK(SETQ, .key = "a", .value = "1");
+	ASK(SET, .key = "a", .value = large);
+	ASK(GETQ, .key = "b");
+	ASK(GET, .key = "a");
+	exchange(story, "0:0 'Authenticated', 1:20, 2:20, 3:20, 4:1");
+	end(story);
+}
+
 static void wrong_messages_let_nobody_in(void)
 {
 	struct story *story = begin(1, 1);
 	char overlong[300] = "\0user\0secret";
 
-	story->users = &users;
+	use_passwords(story, "user secret", "bob word");
 	ASK(SASL_STEP, PLAIN("\0user\0secret"));
 	ASK(SASL_AUTH, PLAIN("bob\0user\0secret"));
 	ASK(SASL_AUTH, PLAIN("\0user secret"));
@@ -602,6 +613,7 @@ int main(void)
 		UNIT_TEST(a_wrong_header_ends_the_connection),
 		UNIT_TEST(what_is_refused_is_thrown_away),
 		UNIT_TEST(only_users_get_in),
+		UNIT_TEST(rights_hold_in_binary),
 		UNIT_TEST(wrong_messages_let_nobody_in),
 		{ NULL, NULL },
 	};

@@ -367,12 +367,9 @@ static void values_come_whole(void)
 
 static void only_users_get_in(void)
 {
-	static const struct front_users users = {
-		.count = 2, .items = { { 11, "user secret" }, { 8, "bob word" } }
-	};
 	struct story *story = begin(1, 1);
 
-	story->users = &users;
+	use_passwords(story, "user secret", "bob word");
 	talk(story,
 	     "get a b\r\nversion\r\nset x 0 0 10\r\nuser wrong\r\nset x 0 0 11\r\nuser "
 	     "secret\r\nget a\r\n",
@@ -380,6 +377,53 @@ static void only_users_get_in(void)
 	     "CLIENT_ERROR unauthenticated\r\nSTORED\r\nEND\r\n");
 	CU_ASSERT_EQUAL(story->session.front.counters->values[MEMCACHED_COUNT_AUTH_CMDS], 2);
 	CU_ASSERT_EQUAL(story->session.front.counters->values[MEMCACHED_COUNT_AUTH_ERRORS], 1);
+	end(story);
+}
+
+#define DENIED "CLIENT_ERROR permission denied\r\n"
+#define LOG_IN "set login 0 0 10\r\nann secret\r\n"
+
+static void a_user_has_only_its_keys(void)
+{
+	struct story *story = begin(1, 1);
+
+	talk(story, "set other 0 0 1\r\nx\r\n", "STORED\r\n");
+	use_users_file(story, "ann write" SECRET "a: b:");
+	talk(story, LOG_IN "set a:1 0 0 1\r\ny\r\nget a:1 b:1\r\n",
+	     "STORED\r\nSTORED\r\nVALUE a:1 0 1\r\ny\r\nEND\r\n");
+	talk(story, "get b:1 other a:1\r\nget other\r\nmg b3RoZXI= b v q\r\nme other\r\nmn\r\n",
+	     DENIED DENIED DENIED DENIED "MN\r\n");
+	talk(story, "set a 0 0 2\r\nmn\r\ndelete other noreply\r\nincr other 1\r\n", DENIED DENIED);
+	talk(story,
+	     "flush_all\r\nlru_crawler metadump all\r\nstats cachedump 1 0\r\nstats reset\r\n",
+	     DENIED DENIED DENIED DENIED);
+	CU_ASSERT_EQUAL(story->front.counters->values[MEMCACHED_COUNT_DENIED], 11);
+	CU_ASSERT_EQUAL(story->host.refusals[FRONT_MEMCACHED][FRONT_REFUSAL_DENIED].count, 11);
+	use_users_file(story, "ann read" SECRET "*");
+	talk(story, "get other\r\n", "VALUE other 0 1\r\nx\r\nEND\r\n");
+	end(story);
+}
+
+static void a_reader_changes_nothing(void)
+{
+	struct story *story = begin(1, 1);
+
+	talk(story, "set k 0 0 1\r\n1\r\n", "STORED\r\n");
+	use_users_file(story, "ann read" SECRET "*");
+	talk(story, LOG_IN "gat -1 k\r\nmg k T-1\r\nmg new N30\r\nmg k R30\r\ntouch k -1\r\n",
+	     "STORED\r\n" DENIED DENIED DENIED DENIED DENIED);
+	talk(story, "append k 0 0 1\r\n2\r\nma k\r\nmd k\r\nflush_all\r\nmg k v\r\n",
+	     DENIED DENIED DENIED DENIED "VA 1\r\n1\r\n");
+	end(story);
+}
+
+static void a_needless_login_is_not_stored(void)
+{
+	struct story *story = begin(1, 1);
+
+	use_users_file(story, "all write none *\nann read" SECRET "*");
+	talk(story, "get k\r\n" LOG_IN "get login\r\ndelete k\r\n",
+	     "END\r\nSTORED\r\nEND\r\n" DENIED);
 	end(story);
 }
 
@@ -429,6 +473,9 @@ int main(void)
 		UNIT_TEST(too_large_values_leave_nothing),
 		UNIT_TEST(values_come_whole),
 		UNIT_TEST(only_users_get_in),
+		UNIT_TEST(a_user_has_only_its_keys),
+		UNIT_TEST(a_reader_changes_nothing),
+		UNIT_TEST(a_needless_login_is_not_stored),
 		UNIT_TEST(counts_as_memcached),
 		{ NULL, NULL },
 	};

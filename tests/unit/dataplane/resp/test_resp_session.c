@@ -131,19 +131,56 @@ static void the_body_of_a_web_request_is_no_command(void)
 static void only_users_get_in(void)
 {
 	struct story *story = begin(1, 1);
-	static const struct front_users users = {
-		.count = 2, .items = { { 11, "user secret" }, { 12, "default word" } }
-	};
 
-	story->users = &users;
+	use_passwords(story, "user secret", "default word");
 	check(story, "GET k\nHELLO 3\nAUTH secret\nHELLO 3 AUTH user word\nMULTI\n",
 	      "-NOAUTH ~-NOAUTH ~-WRONGPASS ~-WRONGPASS ~-NOAUTH ~");
 	check(story, "AUTH word\nGET k\n", "+OK $-1 ");
-	story->front.is_known = false;
+	front_session_log_out(&story->front);
 	check(story, "HELLO 3 AUTH user secret SETNAME me\nCLIENT GETNAME\n", "%7 ~*0 $2 me ");
-	story->front.is_known = false;
+	front_session_log_out(&story->front);
 	check(story, "*2\r\n$4\r\nAUTH\r\n$500000\r\n", "-NOAUTH ~");
 	CU_ASSERT(story->front.is_over && story->host.large_size == 0);
+	end(story);
+}
+
+static void a_user_has_only_its_keys(void)
+{
+	struct story *story = begin(1, 1);
+
+	settings_of(story)->allows_several_keys = true;
+	check(story, "SET b 1\n", "+OK ");
+	use_users_file(story, "ann write" SECRET "a");
+	check(story, "AUTH bob secret\nAUTH secret\nSET a b\nMSET a1 b a2 b\n",
+	      "-WRONGPASS ~+OK +OK +OK ");
+	check(story, "GET b\nMSET a 1 b 2\nDEL a b\nSELECT 1\nSET b 2\nSELECT 0\n",
+	      "-NOPERM ~-NOPERM ~-NOPERM ~+OK -NOPERM ~+OK ");
+	check(story, "MGET a a a a a a a a a b\n", "-NOPERM ~");
+	check(story, "MULTI\nSET a 2\nINCR b\nEXEC\nGET a\n",
+	      "+OK +QUEUED -NOPERM ~-EXECABORT ~$1 b ");
+	check(story, "WATCH b\nMULTI\nEXEC\n", "-NOPERM ~+OK -EXECABORT ~");
+	check(story, "KEYS *\nSCAN 0\nDBSIZE\nFLUSHDB\nFLUSHALL\nSCRIPT FLUSH\n",
+	      "-NOPERM ~-NOPERM ~-NOPERM ~-NOPERM ~-NOPERM ~-NOPERM ~");
+	check(story, "EVAL 'return redis.call(\"get\", KEYS[1])' 1 b\n", "-NOPERM ~");
+	check(story, "EVAL 'return redis.call(\"get\", \"b\")' 1 a\n", "-CROSSSLOT ~");
+	check(story, "EVAL 'return redis.call(\"get\", KEYS[2])' 2 a b\n", "-CROSSSLOT ~");
+	check(story, "EVAL 'return redis.call(\"get\", KEYS[1])' 1 a\n", "$1 b ");
+	CU_ASSERT_EQUAL(story->front.counters->values[RESP_COUNT_DENIED], 14);
+	end(story);
+}
+
+static void a_connection_follows_the_file(void)
+{
+	struct story *story = begin(1, 1);
+
+	use_users_file(story, "ann write" SECRET "*");
+	check(story, "AUTH ann secret\nSET k 1\nMULTI\nINCR k\n", "+OK +OK +OK +QUEUED ");
+	use_users_file(story, "ann read" SECRET "*");
+	check(story, "EXEC\nGETEX k EX 1\nEVAL 'return 1' 0\nFLUSHALL\nGET k\nDBSIZE\n",
+	      "-NOPERM ~-NOPERM ~-NOPERM ~-NOPERM ~$1 1 :1 ");
+	use_users_file(story, "all read none *");
+	check(story, "GET k\nGET k\n", "-NOAUTH Authentication required. ");
+	CU_ASSERT_TRUE(story->front.is_over);
 	end(story);
 }
 
@@ -441,6 +478,8 @@ int main(void)
 		UNIT_TEST(a_broken_protocol_ends_the_session),
 		UNIT_TEST(the_body_of_a_web_request_is_no_command),
 		UNIT_TEST(only_users_get_in),
+		UNIT_TEST(a_user_has_only_its_keys),
+		UNIT_TEST(a_connection_follows_the_file),
 		UNIT_TEST(several_keys_need_the_option),
 		UNIT_TEST(a_transaction_has_limits),
 		UNIT_TEST(a_cache_misses_but_no_write_pretends),

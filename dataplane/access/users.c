@@ -1,0 +1,118 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A set is small, so it is searched from its beginning to its end. */
+#include "dataplane/access/users.h"
+
+#include <sodium.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define ANY_NAME "default"
+
+static size_t size_of(uint32_t count)
+{
+	return sizeof(struct users) + count * sizeof(struct user);
+}
+
+struct users *users_create(void)
+{
+	struct users *users = calloc(1, size_of(USERS_MAX));
+
+	if (users)
+		users->capacity = USERS_MAX;
+	return users;
+}
+
+struct users *users_copy(const struct users *users)
+{
+	struct users *copy = malloc(size_of(users->count));
+
+	if (!copy)
+		return NULL;
+	memcpy(copy, users, size_of(users->count));
+	copy->capacity = copy->count;
+	return copy;
+}
+
+void users_destroy(struct users *users)
+{
+	if (users)
+		explicit_bzero(users, size_of(users->count));
+	free(users);
+}
+
+bool users_add(struct users *users, const struct user *user)
+{
+	if (users->count == users->capacity)
+		return false;
+	users->items[users->count++] = *user;
+	return true;
+}
+
+struct user_proof user_proof_of(enum user_proof_kind kind, const void *bytes, size_t size)
+{
+	struct user_proof proof = { .kind = (uint8_t)kind };
+
+	crypto_hash_sha256(proof.digest, bytes, size);
+	return proof;
+}
+
+const struct user *users_find(const struct users *users, const struct user_proof *proof)
+{
+	const struct user *found = NULL;
+
+	for (const struct user *user = users->items; user < users->items + users->count; user++) {
+		if (user->proof.kind == proof->kind &&
+		    crypto_verify_32(user->proof.digest, proof->digest) == 0)
+			found = user;
+	}
+	return found;
+}
+
+static bool is_text(const uint8_t *bytes, size_t size, const char *text)
+{
+	return size == strlen(text) && memcmp(bytes, text, size) == 0;
+}
+
+const struct user *users_find_by_secret(const struct users *users, const uint8_t *text, size_t size,
+					uint8_t separator)
+{
+	const uint8_t *name_end = memchr(text, separator, size);
+	struct user_proof proof;
+	const struct user *user;
+	size_t name_size;
+
+	if (!name_end)
+		return NULL;
+	name_size = (size_t)(name_end - text);
+	proof = user_proof_of(USER_BY_SECRET, name_end + 1, size - name_size - 1);
+	user = users_find(users, &proof);
+	if (user && (is_text(text, name_size, user->name) || is_text(text, name_size, ANY_NAME)))
+		return user;
+	return NULL;
+}
+
+const struct user *users_find_by_login(const struct users *users, const uint8_t *text, size_t size)
+{
+	struct user_proof proof;
+	const struct user *user;
+
+	if (size == 0 || size > USER_LOGIN_SIZE_MAX)
+		return NULL;
+	user = users_find_by_secret(users, text, size, ' ');
+	proof = user_proof_of(USER_BY_PASSWORD, text, size);
+	return user ? user : users_find(users, &proof);
+}
+
+bool user_may_use_key(const struct user *user, enum user_right right, const uint8_t *key,
+		      size_t key_size)
+{
+	if (user->right < right)
+		return false;
+	for (uint32_t i = 0; i < user->prefix_count; i++) {
+		const struct user_prefix *prefix = &user->prefixes[i];
+
+		if (key_size >= prefix->size && memcmp(key, prefix->bytes, prefix->size) == 0)
+			return true;
+	}
+	return user->has_all_keys;
+}

@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What a command needs follows from its verb. Errors begin as those of Redis' ACL do. */
+#include "dataplane/resp/resp_access.h"
+
+static bool may_use_keys(const struct user *user, const struct resp_command *command,
+			 uint32_t word_count)
+{
+	const struct resp_rule *rule = command->rule;
+	const bool has_one_key = rule->fold == RESP_FOLD_NONE && rule->verb != RESP_WATCH;
+	const enum user_right right = rule->verb <= RESP_WATCH ? USER_READ : USER_WRITE;
+
+	for (uint32_t i = 1; i < (has_one_key ? 2 : word_count);
+	     i += rule->fold == RESP_FOLD_OK ? 2 : 1) {
+		if (!user_may_use_key(user, right, command->words[i].at, command->words[i].size))
+			return false;
+	}
+	return true;
+}
+
+static bool may_evaluate(const struct user *user, const struct resp_command *command)
+{
+	int64_t key_count;
+
+	if (command->count > 3 && resp_word_number(command->words[2], &key_count) && key_count > 0)
+		return user_may_use_key(user, USER_WRITE, command->words[3].at,
+					command->words[3].size);
+	return user->right >= USER_WRITE;
+}
+
+static bool is_allowed(const struct user *user, const struct resp_command *command,
+		       uint32_t word_count)
+{
+	switch (command->rule->verb) {
+	case RESP_EVAL:
+		return may_evaluate(user, command);
+	case RESP_SCRIPT:
+		return resp_word_is(command->words[1], "flush")
+			       ? user_may_use_all_keys(user, USER_WRITE)
+			       : user->right >= USER_WRITE;
+	case RESP_SCAN:
+	case RESP_KEYS:
+	case RESP_DBSIZE:
+		return user_may_use_all_keys(user, USER_READ);
+	case RESP_FLUSHDB:
+	case RESP_FLUSHALL:
+		return user_may_use_all_keys(user, USER_WRITE);
+	default:
+		return command->rule->verb > RESP_EVAL || may_use_keys(user, command, word_count);
+	}
+}
+
+struct resp_reply resp_access_judge(const struct user *user, const struct resp_command *command,
+				    uint32_t word_count)
+{
+	const uint8_t verb = command->rule->verb;
+
+	if (verb == RESP_AUTH || verb == RESP_HELLO || verb == RESP_QUIT)
+		return resp_nothing();
+	if (!user)
+		return resp_refusal(FRONT_REFUSAL_LOGIN, "NOAUTH Authentication required.");
+	if (is_allowed(user, command, word_count))
+		return resp_nothing();
+	return resp_refusal(
+		FRONT_REFUSAL_DENIED,
+		"NOPERM this user lacks the right for this command, or for one of its keys");
+}

@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Which commands a user may send. Pure. */
+#ifndef DATAPLANE_RESP_RESP_ACCESS_H
+#define DATAPLANE_RESP_RESP_ACCESS_H
+
+#include "dataplane/resp/resp_command.h"
+
+/* Returns RESP_NOTHING, or the error. 'user' NULL: the client has not logged in. Only keys among the first 'word_count' words are judged.
+ *
+ * Prefixes apply to keys as clients name them, in every database. A script reaches only KEYS[1], so it is judged as a write of that key.
+ */
+struct resp_reply resp_access_judge(const struct user *user, const struct resp_command *command,
+				    uint32_t word_count);
+
+#endif

@@ -1,0 +1,66 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# One file of users for all TCP ports.
+. "$(dirname "$0")/lib.sh"
+# shellcheck source=tests/integration/resp_lib.sh
+. "$(dirname "$0")/resp_lib.sh"
+# shellcheck source=tests/integration/tls_lib.sh
+. "$(dirname "$0")/tls_lib.sh"
+
+# proof SECRET
+proof() {
+	echo "sha256:$(printf %s "$1" | sha256sum | cut -d ' ' -f 1)"
+}
+
+# status_of PATH [ARGUMENT...]
+status_of() {
+	https "$@" -o /dev/null -w '%{http_code}'
+}
+
+test_one_file_guards_all_ports() {
+	local ann=(--cert "$WORK/ann.pem" --key "$WORK/ann.key")
+	prepare
+	sign ann
+	printf '%s\n' "app write $(proof one) app:" "prometheus read $(proof two)" "ann read certificate *" >"$WORK/users"
+	echo old:word >"$WORK/passwords"
+	echo the-token-of-this-node >"$WORK/token"
+	export GODWIT_TOKEN_FILE=$WORK/token
+	tls_node --set users.file="$WORK/users" --set memcached.password_file="$WORK/passwords" --set admin.token_file="$WORK/token" \
+		--set tls.client_ca_file="$WORK/ca.pem" --set tls.client_certificates=optional --set memcached.listen=11211
+	expect_match "without a login" "$(tls_cli get app:1)" NOAUTH
+	expect_equal "its key" "$(REDISCLI_AUTH=one tls_cli --user app set app:1 x)" OK
+	expect_match "another key" "$(REDISCLI_AUTH=one tls_cli get b)" NOPERM
+	expect_equal "the password file" "$(REDISCLI_AUTH=word tls_cli --user old set b y)" OK
+	expect_equal "a certificate" "$(tls_cli "${ann[@]}" get b) $(https /v1/items/b "${ann[@]}")" "y y"
+	expect_equal "memcached" "$(say 'set x 0 0 7\r\napp one\r\nmg app:1 v\r\nmg b v' | xargs)" "STORED VA 1 x CLIENT_ERROR permission denied"
+	expect_equal "HTTP" "$(status_of /metrics -u prometheus:two) $(status_of /v1/items/b -u prometheus:two) $(status_of /metrics -u old:word)" "200 403 401"
+	expect_equal "counters" "$(counter a resp_denied) $(counter a memcached_denied) $(counter a http_denied) $(counter a http_auth_errors)" "1 1 1 1"
+	wait_until 5 logged a/1 'warning resp: refused commands for which users.file .* count=1 client=127.0.0.1'
+
+	start_load 127.0.0.1 tls one
+	echo "app write one app:" >"$WORK/users"
+	wait_until 10 logged a/1 'cannot use a file.*users:1: expected sha256:'
+	has_followed
+	echo "app write $(proof three) app:" >"$WORK/users"
+	wait_until 10 test -s "$WORK/load.code"
+	expect_match "the end of the old secret's connection" "$(cat "$WORK/load")" 'Authentication|unauthenticated'
+	expect_equal "the new secret" "$(https /v1/items/app:1 -H 'Authorization: Bearer three')" x
+	node_stop a/1
+}
+
+test_a_cluster_gets_users_under_load() {
+	prepare
+	printf '%s\n' "all write none *" "app write $(proof one) app:" "root admin $(proof two) *" >"$WORK/users"
+	echo two >"$WORK/token"
+	export GODWIT_TOKEN_FILE=$WORK/token
+	resp_cluster
+	start_load 127.0.0.1 clear
+	restart_each clear --set users.file="$WORK/users"
+	follow 127.0.0.1 tls one
+	sed -i 1d "$WORK/users"
+	wait_until 10 logged a/1 'uses a file that has changed kind=users'
+	expect_match "without a login" "$(tls_cli get app:count)" NOAUTH
+	stop_clients load
+}
+
+run_tests
