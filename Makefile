@@ -75,7 +75,8 @@ CONTROLPLANE_SRC := $(filter-out controlplane/main.c controlplane/ctl/%,$(wildca
 # godwitctl reads tokens and snapshots, and writes bytes in JSON, as godwitd does.
 CTL_SRC := $(filter-out controlplane/ctl/main.c,$(wildcard controlplane/ctl/*.c)) controlplane/util/json_bytes.c controlplane/util/secret_file.c \
 	controlplane/util/printable.c controlplane/util/timed_read.c $(addprefix storage/snapshot_,format.c reader.c salvage.c)
-CTL_SRC += controlplane/util/tls_context.c
+# It also makes certificates and users, and speaks HTTPS.
+CTL_SRC += controlplane/util/tls_context.c controlplane/util/certificate.c controlplane/config/users_file.c dataplane/access/users.c
 PROTO_SRC := $(wildcard controlplane/*/*.proto)
 UNIT_SRC := $(filter-out tests/unit/unit_%.c,$(wildcard tests/unit/*.c tests/unit/*/test_*.c tests/unit/*/*/test_*.c tests/unit/*/*/*/test_*.c))
 

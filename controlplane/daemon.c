@@ -18,6 +18,7 @@
 #include "controlplane/admin/item_routes.h"
 #include "controlplane/admin/migration_routes.h"
 #include "controlplane/admin/node_history.h"
+#include "controlplane/admin/security_routes.h"
 #include "controlplane/admin/status_page.h"
 #include "controlplane/cluster/cluster_partitions.h"
 #include "controlplane/cluster/seed_lookup.h"
@@ -37,6 +38,7 @@
 #include "controlplane/snapshot_daemon.h"
 #include "controlplane/process/start_guard.h"
 #include "controlplane/util/process_usage.h"
+#include "controlplane/util/tls_context.h"
 #include "controlplane/watch_daemon.h"
 #include "dataplane/dataplane.h"
 #include "dataplane/control_client.h"
@@ -84,6 +86,7 @@ struct daemon {
 	struct migration_routes steering;
 	struct watch_daemon watches;
 	struct inspection inspection;
+	struct security_routes security;
 	uint64_t library_bytes;
 	struct admin_http *admin;
 	struct item_service *items;
@@ -532,6 +535,21 @@ static void stop_steering(struct daemon *daemon)
 	admin_relay_destroy(daemon->steering.relay);
 }
 
+static void read_security(const void *context, struct security_facts *facts)
+{
+	const struct secrets_reload *secrets = context;
+
+	static_assert(SECRET_KINDS <= SECURITY_PROBLEMS_MAX, "each kind has its place");
+	*facts = (struct security_facts){
+		.options = secrets->options,
+		.users = secrets->users,
+		.now_s = (int64_t)(world_unix_ms(secrets->log->world) / 1000),
+		.expiry_s = secrets->tls ? tls_context_expiry_s(secrets->tls) : 0,
+	};
+	for (uint32_t kind = 0; kind < SECRET_KINDS; kind++)
+		facts->problems[kind] = secrets->problems[kind];
+}
+
 static int start_inspection(struct daemon *daemon, char *error)
 {
 	const struct request_source source = {
@@ -557,9 +575,13 @@ static int start_inspection(struct daemon *daemon, char *error)
 	snprintf(error, ERROR_SIZE, "out of memory");
 	if (!daemon->inspection.log)
 		return -1;
-	if (daemon->steering.relay)
-		admin_relay_add_routes(daemon->steering.relay, inspection_relay_routes,
-				       &daemon->inspection);
+	daemon->security =
+		(struct security_routes){ &daemon->inspection, read_security, &daemon->secrets };
+	if (!daemon->steering.relay)
+		return 0;
+	admin_relay_add_routes(daemon->steering.relay, inspection_relay_routes,
+			       &daemon->inspection);
+	admin_relay_add_routes(daemon->steering.relay, security_relay_routes, &daemon->security);
 	return 0;
 }
 
@@ -593,6 +615,7 @@ static int start_admin(struct daemon *daemon, char *error)
 		secrets_reload_give_users(&daemon->secrets, daemon->admin);
 		admin_http_add_routes(daemon->admin, admin_routes_node, daemon->watches.node);
 		admin_http_add_routes(daemon->admin, inspection_routes, &daemon->inspection);
+		admin_http_add_routes(daemon->admin, security_routes, &daemon->security);
 		admin_http_add_routes(daemon->admin, cluster_routes, daemon->cluster);
 		admin_http_add_routes(daemon->admin, migration_routes, &daemon->steering);
 		admin_http_add_raw_routes(daemon->admin, key_routes, &daemon->steering);

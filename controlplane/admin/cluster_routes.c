@@ -24,6 +24,8 @@ static void handle_cluster(void *context, const struct admin_request *request,
 {
 	(void)request;
 	reply->json = cluster_json(context);
+	/* Tells godwitctl that this release has /v1/security. */
+	json_object_set_new(reply->json, "reports_security", json_true());
 }
 
 static void handle_nodes(void *context, const struct admin_request *request,

@@ -90,6 +90,7 @@ extern const struct command commands_requests[];
 extern const struct command commands_top[];
 extern const struct command commands_cluster[];
 extern const struct command commands_migrations[];
+extern const struct command commands_secure[];
 
 /* All tables, terminated by NULL. */
 extern const struct command *const command_tables[];

@@ -16,7 +16,8 @@
 const struct command *const command_tables[] = {
 	commands_playground, commands_items,   commands_keys,       commands_export,
 	commands_import,     commands_node,    commands_top,        commands_requests,
-	commands_cluster,    commands_migrations, commands_snapshots, NULL,
+	commands_cluster,    commands_migrations, commands_snapshots, commands_secure,
+	NULL,
 };
 
 /* In the list of all commands, each stands above a table and those that follow it. */
@@ -31,6 +32,7 @@ static const struct {
 	{ commands_cluster, "the cluster" },
 	{ commands_migrations, "moving partitions" },
 	{ commands_snapshots, "snapshots" },
+	{ commands_secure, "certificates and users" },
 };
 
 /* How many leading words of argv spell 'name', 0 when they do not. */

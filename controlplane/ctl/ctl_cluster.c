@@ -99,11 +99,50 @@ static bool awaits_only_members(const json_t *cluster)
 	       count_faults(cluster, NULL) == fenced + count_faults(cluster, "unserved");
 }
 
+static void advise(json_t *advice, const json_t *node, const char *kind, const char *text)
+{
+	json_array_append_new(advice, json_pack("{ss so*}", "kind", kind, "text",
+						json_sprintf("%s: %s", json_text_at(node, "name"), text)));
+}
+
+/* Adds what the nodes say of their secrets to the advice. The data port is always open, so ports are named only in detail. */
+static void advise_on_security(struct ctl *ctl, json_t *cluster, bool is_detailed)
+{
+	json_t *advice = json_object_get(cluster, "advice");
+	json_t *own = NULL, *all = NULL, *node, *finding;
+	size_t i, k;
+
+	if (!json_is_true_at(cluster, "reports_security"))
+		return;
+	if (!is_detailed)
+		admin_get_quietly(ctl, "/v1/security/local", &own);
+	if (is_detailed || json_is_true_at(own, "has_tls") || json_is_true_at(own, "has_users"))
+		admin_get(ctl, "/v1/security", &all);
+	json_array_foreach(json_value_at(all, "nodes"), i, node)
+	{
+		if (is_detailed && json_is_string(json_object_get(node, "error")))
+			advise(advice, node, "ports_unknown",
+			       "its ports and certificates are not known: it does not answer, or "
+			       "runs an older release");
+		json_array_foreach(json_value_at(node, "findings"), k, finding)
+		{
+			const char *kind = json_text_at(finding, "kind");
+
+			if (is_detailed || strncmp(kind, "port_", strlen("port_")) != 0)
+				advise(advice, node, kind, json_text_at(finding, "text"));
+		}
+	}
+	json_decref(own);
+	json_decref(all);
+}
+
 static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
 {
 	bool is_loss_accepted = command_take_word(&argc, argv, "--accept-data-loss");
 	bool is_strict = command_take_word(&argc, argv, "--strict");
 	enum ctl_exit code = no_arguments(ctl, "cluster check", argc, argv);
+	/* Scripts compare the whole output with "all is well". */
+	bool is_detailed = ctl->is_wide || paragraph_terminal_width(ctl->out) != 0;
 	json_t *cluster, *problems;
 	size_t count;
 
@@ -111,6 +150,7 @@ static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
 		code = get_settled(ctl, awaits_only_members, &cluster);
 	if (code != CTL_OK)
 		return code;
+	advise_on_security(ctl, cluster, is_detailed);
 	if (is_loss_accepted)
 		drop_losses(json_object_get(cluster, "problems"));
 	problems = json_object_get(cluster, "problems");
@@ -121,8 +161,7 @@ static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
 	} else {
 		cluster_view_problems(cluster, ctl->out);
 		cluster_view_advice(cluster, ctl->out);
-		/* Scripts compare the whole output with "all is well". */
-		if (ctl->is_wide || paragraph_terminal_width(ctl->out) != 0) {
+		if (is_detailed) {
 			cluster_view_margin(cluster, ctl->out);
 			cluster_view_room(cluster, ctl->out);
 		}
@@ -519,7 +558,8 @@ const struct command commands_cluster[] = {
 	  "Partitions that have lost items give exit code 1 only with --strict.\n"
 	  "--accept-data-loss leaves losses out of this one check: for caches.\n"
 	  "On a terminal or with --wide, it also says how many failures the cluster survives,\n"
-	  "which node fills first, and whether there is room to lose one.\n",
+	  "which node fills first, whether there is room to lose one, and which ports are open.\n"
+	  "Open ports and certificates that expire soon are advice, which leaves the exit code as it is.\n",
 	  run_check, COMMAND_LOOKS },
 	{ "cluster accept-loss", "", "end the reports of items that were lost so far",
 	  "Holds for the whole cluster. A later loss is reported again.\n", run_accept_loss,

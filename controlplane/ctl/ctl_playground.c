@@ -41,6 +41,7 @@ static enum ctl_exit run_playground(struct ctl *ctl, int argc, char **argv)
 	const char *nodes = command_take_option(&argc, argv, "--nodes");
 	const char *copies = command_take_option(&argc, argv, "--copies");
 
+	plan.is_secure = command_take_word(&argc, argv, "--secure");
 	if (take_settings(ctl, &argc, argv, &plan) != CTL_OK)
 		return CTL_USAGE;
 	if (argc > 1)
@@ -122,11 +123,12 @@ static enum ctl_exit run_skew(struct ctl *ctl, int argc, char **argv)
 }
 
 const struct command commands_playground[] = {
-	{ "playground", "[--nodes N] [--copies N] [--set KEY=VALUE]...",
+	{ "playground", "[--nodes N] [--copies N] [--secure] [--set KEY=VALUE]...",
 	  "run a cluster on this host until Ctrl-C",
 	  "Starts 3 nodes (1 to 9) that keep 2 copies (1 to 3) of each key. It needs no\n"
 	  "root, and only programs of this host reach it. It prints its addresses and\n"
 	  "commands to try. --set gives every node an option of godwitd.\n"
+	  "With --secure, its TCP ports need TLS and a user.\n"
 	  "Nothing is kept when it ends.\n",
 	  run_playground, COMMAND_CHANGES },
 	{ "playground add", "[NODE]", "start a new node, or one that has ended",

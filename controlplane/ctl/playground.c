@@ -12,6 +12,7 @@
 #include "controlplane/ctl/cluster_view.h"
 #include "controlplane/ctl/json_path.h"
 #include "controlplane/ctl/playground_view.h"
+#include "controlplane/ctl/secure_files.h"
 
 #define LOOK_MS 100
 #define ANSWER_MS 250 /* of a node, and for a request to follow its connection */
@@ -46,7 +47,9 @@ struct playground {
 	enum phase phase;
 	uint64_t deadline_ms; /* of sharing */
 	enum ctl_exit code;
-	char cluster_id[32]; /* of the node that became a member last */
+	char cluster_id[32];    /* of the node that became a member last */
+	char ca_file[PATH_MAX]; /* of a secure one */
+	char token_file[PATH_MAX];
 };
 
 static uint64_t start_deadline_ms(void)
@@ -196,7 +199,9 @@ static json_t *ask(const struct playground *playground, uint32_t i, const char *
 	json_t *reply = NULL;
 
 	ctl.admin = playground_site_address(&playground->site, i, PLAYGROUND_ADMIN, admin);
-	ctl.token_file = ctl.ca_file = ctl.certificate_file = ctl.key_file = NULL;
+	ctl.token_file = playground->plan->is_secure ? playground->token_file : NULL;
+	ctl.ca_file = playground->plan->is_secure ? playground->ca_file : NULL;
+	ctl.certificate_file = ctl.key_file = NULL;
 	ctl.timeout_ms = ANSWER_MS;
 	admin_get_quietly(&ctl, path, &reply);
 	return reply;
@@ -214,8 +219,9 @@ static void look_at_joining(struct playground *playground, uint32_t i)
 
 		node->state = NODE_MEMBER;
 		snprintf(playground->cluster_id, sizeof(playground->cluster_id), "%s", id);
-		snprintf(news, sizeof(news), "%s: http://%s/, process %d",
+		snprintf(news, sizeof(news), "%s: %s://%s/, process %d",
 			 is_new ? "began a new, empty cluster" : "has joined",
+			 playground->plan->is_secure ? "https" : "http",
 			 playground_site_address(&playground->site, i, PLAYGROUND_ADMIN, admin),
 			 node->pid);
 		tell(playground, i, CTL_OK, news);
@@ -437,11 +443,29 @@ static int open_signals(void)
 	return signalfd(-1, &taken, SFD_CLOEXEC);
 }
 
+static enum ctl_exit make_secure_files(struct playground *playground)
+{
+	const struct playground_site *site = &playground->site;
+	char addresses[PLAYGROUND_NODE_COUNT_MAX][CLIENT_PLAYGROUND_ADDRESS_SIZE];
+	const char *hosts[PLAYGROUND_NODE_COUNT_MAX + 1] = { "localhost" };
+
+	for (uint32_t i = 0; i < PLAYGROUND_NODE_COUNT_MAX; i++) {
+		hosts[i + 1] = playground_site_address(site, i, PLAYGROUND_ADMIN, addresses[i]);
+		addresses[i][strcspn(addresses[i], ":")] = '\0';
+	}
+	snprintf(playground->ca_file, PATH_MAX, "%s/ca.pem", site->folder);
+	snprintf(playground->token_file, PATH_MAX, "%s/admin.secret", site->folder);
+	return secure_files_init(playground->ctl, site->folder, hosts,
+				 PLAYGROUND_NODE_COUNT_MAX + 1);
+}
+
 static enum ctl_exit run_on_site(struct playground *playground, int signals)
 {
 	const struct playground_plan *plan = playground->plan;
-	int result = playground_node_write_key(&playground->site);
+	int result = plan->is_secure ? 0 : playground_node_write_key(&playground->site);
 
+	if (plan->is_secure && make_secure_files(playground) != CTL_OK)
+		return CTL_ERROR;
 	if (result != 0)
 		return command_fail(playground->ctl, CTL_ERROR,
 				    "cannot write a key to %s: %s; set TMPDIR to another folder",

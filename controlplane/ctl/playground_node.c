@@ -12,7 +12,7 @@
 #include "controlplane/ctl/cluster_key.h"
 #include "controlplane/util/printable.h"
 
-#define OWN_SETTING_COUNT_MAX 20u
+#define OWN_SETTING_COUNT_MAX 24u
 #define EXIT_NOT_RUN 127
 
 struct arguments {
@@ -22,12 +22,16 @@ struct arguments {
 
 bool playground_node_is_fixed(const char *setting)
 {
-	static const char *const beginnings[] = {
-		"node.name=",         "data.address=",      "data.udp_port=",    "data.port.",
-		"admin.listen=",      "admin.token_file=",  "cluster.listen=",   "cluster.join=",
-		"cluster.key_file=",  "cluster.advertise=", "memcached.listen=", "cluster.copies=",
-		"cluster.bootstrap=", "resp.listen="
-	};
+	static const char *const beginnings[] = { "node.name=",         "data.address=",
+						  "data.udp_port=",     "data.port.",
+						  "admin.listen=",      "admin.token_file=",
+						  "cluster.listen=",    "cluster.join=",
+						  "cluster.key_file=",  "cluster.advertise=",
+						  "memcached.listen=",  "cluster.copies=",
+						  "cluster.bootstrap=", "resp.listen=",
+						  "admin.tls_listen=",  "memcached.tls_listen=",
+						  "resp.tls_listen=",   "tls.",
+						  "users.file=" };
 
 	for (size_t i = 0; i < sizeof(beginnings) / sizeof(beginnings[0]); i++) {
 		if (strncmp(setting, beginnings[i], strlen(beginnings[i])) == 0)
@@ -97,24 +101,36 @@ static void set_seeds(struct arguments *arguments, const struct playground_site 
 	set(arguments, "cluster.join=%s", seeds + 1);
 }
 
+static void set_secure(struct arguments *arguments, const struct playground_site *site)
+{
+	set(arguments, "admin.listen=off");
+	set(arguments, "tls.certificate_file=%s/node.pem", site->folder);
+	set(arguments, "tls.key_file=%s/node.key", site->folder);
+	set(arguments, "users.file=%s/users", site->folder);
+}
+
 static void set_all(struct arguments *arguments, const struct playground_site *site,
 		    const struct playground_plan *plan, uint32_t node)
 {
+	const char *listen = plan->is_secure ? "tls_listen" : "listen";
 	char address[CLIENT_PLAYGROUND_ADDRESS_SIZE];
 
+	if (plan->is_secure)
+		set_secure(arguments, site);
 	set(arguments, "node.name=%c", playground_node_name(node));
 	set(arguments, "data.address=127.0.%u.%u/8", site->number, node + 1);
 	set(arguments, "data.udp_port=%u", site->ports[PLAYGROUND_DATA]);
-	set(arguments, "admin.listen=%s",
+	set(arguments, "admin.%s=%s", listen,
 	    playground_site_address(site, node, PLAYGROUND_ADMIN, address));
-	set(arguments, "memcached.listen=%s",
+	set(arguments, "memcached.%s=%s", listen,
 	    playground_site_address(site, node, PLAYGROUND_MEMCACHED, address));
-	set(arguments, "resp.listen=%s",
+	set(arguments, "resp.%s=%s", listen,
 	    playground_site_address(site, node, PLAYGROUND_RESP, address));
 	set(arguments, "cluster.listen=%s",
 	    playground_site_address(site, node, PLAYGROUND_BUS, address));
 	set(arguments, "cluster.name=playground");
-	set(arguments, "cluster.key_file=%s/key", site->folder);
+	set(arguments, "cluster.key_file=%s/%s", site->folder,
+	    plan->is_secure ? "cluster.key" : "key");
 	set(arguments, "cluster.copies=%u", plan->copies);
 	set(arguments, "cluster.balance=load");
 	set(arguments, "cluster.balance_ms=6000");

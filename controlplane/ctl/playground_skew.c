@@ -125,7 +125,8 @@ static enum ctl_exit run(struct ctl *ctl, struct skewed_load *load, const json_t
 		return code;
 	printable_line(ctl->out, "Sending %u operations a second, %u%% to partitions of node %s.",
 		       SKEWED_LOAD_KEY_COUNT, SKEWED_LOAD_HOT_PERCENT, node);
-	fprintf(ctl->out, "Watch them spread at http://%s/. Ctrl-C ends the load.\n\n", ctl->admin);
+	fprintf(ctl->out, "Watch them spread at %s://%s/. Ctrl-C ends the load.\n\n",
+		admin_is_secure(ctl) ? "https" : "http", ctl->admin);
 	code = send_until_level(load, transfer);
 	transfer_close(transfer);
 	return code;

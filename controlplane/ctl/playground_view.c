@@ -4,8 +4,8 @@
 
 #include "controlplane/ctl/table.h"
 
-static void print_nodes(const struct playground_site *site, uint32_t count, const pid_t *pids,
-			FILE *out)
+static void print_nodes(const struct playground_site *site, const struct playground_plan *plan,
+			const pid_t *pids, FILE *out)
 {
 	static const char *const heads[] = { "NODE", "STATUS-PAGE", "MEMCACHED", "DATA", ">PID" };
 	struct table *table = table_create(heads, sizeof(heads) / sizeof(heads[0]));
@@ -14,15 +14,34 @@ static void print_nodes(const struct playground_site *site, uint32_t count, cons
 
 	if (!table)
 		return;
-	for (uint32_t node = 0; node < count; node++)
-		table_add(table, "%c\thttp://%s/\t%s\t%s\t%d", playground_node_name(node),
+	for (uint32_t node = 0; node < plan->node_count; node++)
+		table_add(table, "%c\t%s://%s/\t%s\t%s\t%d", playground_node_name(node),
+			  plan->is_secure ? "https" : "http",
 			  playground_site_address(site, node, PLAYGROUND_ADMIN, admin),
 			  playground_site_address(site, node, PLAYGROUND_MEMCACHED, memcached),
 			  playground_site_address(site, node, PLAYGROUND_DATA, data), pids[node]);
 	table_print(table, out);
 	table_destroy(table);
-	fprintf(out, "\nEach node also serves Redis' clients: redis-cli -u redis://%s\n",
-		playground_site_address(site, 0, PLAYGROUND_RESP, data));
+	if (plan->is_secure)
+		fputs("\nThe TCP ports need TLS and a user. The DATA port is open to all programs "
+		      "of this\n"
+		      "host, and is in clear.\n",
+		      out);
+	else
+		fprintf(out, "\nEach node also serves Redis' clients: redis-cli -u redis://%s\n",
+			playground_site_address(site, 0, PLAYGROUND_RESP, data));
+}
+
+/* Prints 'text' as one word of a shell. */
+static void print_quoted(const char *text, FILE *out)
+{
+	fputc('\'', out);
+	for (const char *at = text; *at; at++) {
+		if (*at == '\'')
+			fputs("'\\'", out);
+		fputc(*at, out);
+	}
+	fputc('\'', out);
 }
 
 /* A program that was started by its path may not be in $PATH. */
@@ -32,13 +51,9 @@ static void print_path(FILE *out)
 
 	if (!strchr(program_invocation_name, '/') || !playground_node_programs(folder))
 		return;
-	fputs("    export PATH='", out);
-	for (const char *at = folder; *at; at++) {
-		if (*at == '\'')
-			fputs("'\\'", out);
-		fputc(*at, out);
-	}
-	fputs("':$PATH\n", out);
+	fputs("    export PATH=", out);
+	print_quoted(folder, out);
+	fputs(":$PATH\n", out);
 }
 
 static void print_way_here(const struct ctl *ctl, const struct playground_site *site)
@@ -58,6 +73,19 @@ static void print_way_here(const struct ctl *ctl, const struct playground_site *
 		fprintf(ctl->out, "In another terminal:\n\n%s",
 			is_elsewhere ? "    unset GODWIT_SERVER GODWIT_ADMIN\n" : "");
 	print_path(ctl->out);
+}
+
+static void print_secure_commands(const struct playground_site *site, FILE *out)
+{
+	fputs("    files=", out);
+	print_quoted(site->folder, out);
+	fprintf(out,
+		"\n    export GODWIT_CA_FILE=\"$files/ca.pem\" "
+		"GODWIT_TOKEN_FILE=\"$files/admin.secret\"\n"
+		"    export REDISCLI_AUTH=$(cat \"$GODWIT_TOKEN_FILE\")\n"
+		"    redis-cli --tls --cacert \"$GODWIT_CA_FILE\" -h 127.0.%u.1 -p %u ping\n"
+		"    godwitctl user add \"$files/users\" shop write shop:    # prints its secret\n",
+		site->number, site->ports[PLAYGROUND_RESP]);
 }
 
 static const char *effect_of_kill(const struct playground_plan *plan)
@@ -95,9 +123,13 @@ void playground_view(const struct ctl *ctl, const struct playground_site *site,
 		     const struct playground_plan *plan, const pid_t *pids)
 {
 	fputc('\n', ctl->out);
-	print_nodes(site, plan->node_count, pids, ctl->out);
+	print_nodes(site, plan, pids, ctl->out);
 	fputc('\n', ctl->out);
 	print_way_here(ctl, site);
+	if (plan->is_secure)
+		print_secure_commands(site, ctl->out);
+	else if (ctl->ca_file || ctl->certificate_file)
+		fputs("    unset GODWIT_CA_FILE GODWIT_CERT_FILE\n", ctl->out);
 	print_commands(plan, ctl->out);
 	fprintf(ctl->out,
 		"\nThe logs are in %s.\n"

@@ -217,6 +217,18 @@ test_two_at_once_are_two_clusters() {
 	is_all_gone || fail "left behind: $(ls -A "$WORK/tmp")"
 }
 
+test_a_secure_playground_needs_tls_and_a_user() {
+	prepare
+	start one --secure --nodes 2 --copies 1
+	expect_equal "in clear" "$(code_of play nodes)" 3
+	eval "$(grep -E '^    (files=|export (GODWIT|REDISCLI))' "$(node_log one)")"
+	expect_equal "without a secret" "$(GODWIT_TOKEN_FILE='' code_of play nodes)" 5
+	expect_equal "its command" "$(user bash -c "$(grep '^    redis-cli' "$(node_log one)")")" PONG
+	expect_equal "open ports" "$(play cluster check --wide | grep -o '[ab]: .* is open' | sort | xargs)" \
+		"a: the UDP data port 127.0.0.1:7700 is open b: the UDP data port 127.0.0.2:7700 is open"
+	finish one TERM
+}
+
 test_ports_in_use_are_avoided() {
 	prepare
 	listen tcp 0.0.0.0 11211

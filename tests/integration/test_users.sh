@@ -48,6 +48,38 @@ test_one_file_guards_all_ports() {
 	node_stop a/1
 }
 
+test_godwitctl_makes_the_files_and_checks_them() {
+	local secret kept
+	net_create a
+	ctl a secure init "$WORK" 127.0.0.1 >"$WORK/output"
+	expect_equal "modes" "$(cd "$WORK" && stat -c %a ca.key node.key cluster.key users admin.secret | sort -u)" 600
+	openssl verify -x509_strict -purpose sslserver -CAfile "$WORK/ca.pem" "$WORK/node.pem" >"$WORK/output"
+	secret=$(ctl a user add "$WORK/users" app write app:)
+	ctl a user add "$WORK/users" ann read --all-keys --certificate
+	ctl a secure client "$WORK" ann >"$WORK/output"
+	kept=$(cat "$WORK"/{ca.pem,cluster.key,users})
+	expect_equal "a pattern" "$(code_of ctl a user add "$WORK/users" bob write 'b:*')" 2
+	expect_equal "an unknown user" "$(code_of ctl a user remove "$WORK/users" ap)" 1
+	tls_node --set users.file="$WORK/users" --set tls.client_ca_file="$WORK/ca.pem" --set tls.client_certificates=optional --set admin.listen=off
+	export GODWIT_CA_FILE=$WORK/ca.pem GODWIT_ADMIN=127.0.0.1:7781
+	expect_equal "the new user" "$(REDISCLI_AUTH=$secret tls_cli set app:1 x)" OK
+	expect_equal "the client's certificate" "$(ctl a --cert-file "$WORK/client-ann.pem" keys)" app:1
+	export GODWIT_TOKEN_FILE=$WORK/admin.secret
+	expect_equal "check" "$(ctl a cluster check)" "all is well"
+	expect_match "ports" "$(ctl a cluster check --wide --strict | grep ^advice)" '^advice +godwit: the UDP data port 127.0.0.1:7700 is open[a-zA-Z,: ]*$'
+	sign node -days 5
+	wait_until 10 logged a/1 'uses a file that has changed kind=certificates'
+	expect_equal "exit code" "$(code_of ctl a cluster check --strict)" 0
+	expect_match "check" "$(cat "$WORK/output")" 'godwit: a certificate in .*node.pem expires at'
+	ctl a secure init "$WORK" 127.0.0.1 >"$WORK/output"
+	expect_equal "what a renewal keeps" "$(cat "$WORK"/{ca.pem,cluster.key,users})" "$kept"
+	wait_until 10 is_well a
+	ctl a user remove "$WORK/users" app
+	wait_until 10 logged a/1 'uses a file that has changed kind=users'
+	expect_match "the removed user" "$(REDISCLI_AUTH=$secret tls_cli get app:1)" WRONGPASS
+	node_stop a/1
+}
+
 test_a_cluster_gets_users_under_load() {
 	prepare
 	printf '%s\n' "all write none *" "app write $(proof one) app:" "root admin $(proof two) *" >"$WORK/users"

@@ -8,10 +8,10 @@ certify() {
 		-keyout "$WORK/$1.key" -out "$WORK/$1.pem" "${@:2}" 2>"$WORK/output"
 }
 
-# sign NAME: the same, by the authority.
+# sign NAME [ARGUMENT...]: the same, by the authority.
 sign() {
 	certify "$1" -CA "$WORK/ca.pem" -CAkey "$WORK/ca.key" -addext basicConstraints=CA:FALSE \
-		-addext subjectAltName=IP:127.0.0.1,IP:127.0.0.2,IP:127.0.0.3
+		-addext subjectAltName=IP:127.0.0.1,IP:127.0.0.2,IP:127.0.0.3 "${@:2}"
 }
 
 prepare() {

@@ -1,0 +1,175 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Commands for certificates and users. They change files, which running nodes read again by themselves. */
+#include <arpa/inet.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "controlplane/ctl/secure_files.h"
+#include "controlplane/util/printable.h"
+#include "dataplane/access/users.h"
+
+#define HOST_SIZE_MAX 253u
+#define LETTERS_AND_DIGITS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
+
+static bool is_made_of(const char *text, const char *bytes, size_t size_max)
+{
+	return text[0] && text[0] != '-' && strlen(text) <= size_max && !text[strspn(text, bytes)];
+}
+
+static bool is_host(const char *text)
+{
+	struct in6_addr address;
+
+	return inet_pton(AF_INET6, text, &address) == 1 ||
+	       is_made_of(text + (strncmp(text, "*.", 2) == 0 ? 2 : 0), LETTERS_AND_DIGITS "-_.",
+			  HOST_SIZE_MAX);
+}
+
+static enum ctl_exit check_name(struct ctl *ctl, const char *command, const char *name)
+{
+	if (is_made_of(name, LETTERS_AND_DIGITS "-_.@", USER_NAME_SIZE_MAX))
+		return CTL_OK;
+	return command_usage(ctl, command,
+			     "'%s': expected a name of at most %u letters, digits and - _ . @",
+			     name, USER_NAME_SIZE_MAX);
+}
+
+static enum ctl_exit run_init(struct ctl *ctl, int argc, char **argv)
+{
+	enum ctl_exit code;
+
+	if (argc < 3 || argv[1][0] == '-')
+		return command_usage(ctl, "secure init",
+				     "expected a folder, and the names or addresses of the nodes");
+	for (int i = 2; i < argc; i++) {
+		if (!is_host(argv[i]))
+			return command_usage(
+				ctl, "secure init",
+				"'%s': expected a host's name or address, without a port", argv[i]);
+	}
+	code = secure_files_init(ctl, argv[1], (const char *const *)argv + 2, (uint32_t)argc - 2);
+	if (code != CTL_OK)
+		return code;
+	printable_line(ctl->out, "The files are in %s. The nodes' certificate lasts %d days.",
+		       argv[1], SECURE_CERTIFICATE_DAYS);
+	fputs("\nCopy node.pem, node.key, users and cluster.key to /etc/godwit of each node, let\n"
+	      "the node's user read them, and set these options:\n\n"
+	      "    tls.certificate_file: /etc/godwit/node.pem\n"
+	      "    tls.key_file: /etc/godwit/node.key\n"
+	      "    users.file: /etc/godwit/users\n"
+	      "    cluster.key_file: /etc/godwit/cluster.key\n"
+	      "    admin.tls_listen: 0.0.0.0:7781\n"
+	      "    memcached.tls_listen: 0.0.0.0:11212\n"
+	      "    resp.tls_listen: 0.0.0.0:6380\n\n"
+	      "Clients need ca.pem. The secret of the user admin is in admin.secret:\n\n"
+	      "    export GODWIT_CA_FILE=ca.pem GODWIT_TOKEN_FILE=admin.secret\n"
+	      "    export GODWIT_ADMIN=HOST:7781\n"
+	      "    godwitctl status\n\n"
+	      "Keep ca.key and admin.secret away from the nodes. The UDP data port has neither\n"
+	      "users nor TLS: limit it by data.allow.\n",
+	      ctl->out);
+	return CTL_OK;
+}
+
+static enum ctl_exit run_client(struct ctl *ctl, int argc, char **argv)
+{
+	enum ctl_exit code;
+
+	if (argc != 3)
+		return command_usage(ctl, "secure client", "expected a folder and a name");
+	code = check_name(ctl, "secure client", argv[2]);
+	if (code == CTL_OK)
+		code = secure_files_certify(ctl, argv[1], argv[2]);
+	if (code == CTL_OK)
+		printable_line(ctl->out, "%s/client-%s.pem has the certificate and its key",
+			       argv[1], argv[2]);
+	return code;
+}
+
+/* Returns the line for the file, which the caller frees; NULL without memory. argv is FILE NAME RIGHT PREFIX..., from 1 on. */
+static char *make_line(int argc, char **argv, const char *proof, bool has_all_keys)
+{
+	char *line = NULL;
+	size_t size;
+	FILE *out = open_memstream(&line, &size);
+
+	if (!out)
+		return NULL;
+	fprintf(out, "%s %s %s%s", argv[2], argv[3], proof, has_all_keys ? " *" : "");
+	for (int i = 4; i < argc; i++)
+		fprintf(out, " %s", argv[i]);
+	fclose(out);
+	return line;
+}
+
+static enum ctl_exit check_user(struct ctl *ctl, int argc, char **argv, bool has_all_keys)
+{
+	if (argc < 4)
+		return command_usage(ctl, "user add", "expected a file, a name and a right");
+	if (has_all_keys && argc > 4)
+		return command_usage(ctl, "user add", "a user with all keys takes no prefix");
+	for (int i = 3; i < argc; i++) {
+		if (!argv[i][0] || argv[i][0] == '-' || strpbrk(argv[i], " \t\r\n"))
+			return command_usage(
+				ctl, "user add",
+				"unexpected argument '%s'; in a prefix, write a blank as "
+				"%%20 and a leading - as %%2D",
+				argv[i]);
+	}
+	return check_name(ctl, "user add", argv[2]);
+}
+
+static enum ctl_exit run_add(struct ctl *ctl, int argc, char **argv)
+{
+	bool has_certificate = command_take_word(&argc, argv, "--certificate");
+	bool has_all_keys = command_take_word(&argc, argv, "--all-keys") ||
+			    (argc > 3 && strcmp(argv[3], "admin") == 0);
+	struct secure_secret secret = { .proof = "certificate" };
+	enum ctl_exit code = check_user(ctl, argc, argv, has_all_keys);
+	char *line;
+
+	if (code == CTL_OK && !has_certificate)
+		code = secure_secret_make(ctl, &secret);
+	if (code != CTL_OK)
+		return code;
+	line = make_line(argc, argv, secret.proof, has_all_keys);
+	code = line ? secure_files_add_user(ctl, argv[1], line)
+		    : command_fail(ctl, CTL_ERROR, "out of memory");
+	free(line);
+	if (code == CTL_OK && !has_certificate)
+		fprintf(ctl->out, "%s\n", secret.text);
+	if (code == CTL_OK && !has_all_keys && argc == 4)
+		command_fail(ctl, code,
+			     "%s has no keys, so it can read only metrics and statistics", argv[2]);
+	return code;
+}
+
+static enum ctl_exit run_remove(struct ctl *ctl, int argc, char **argv)
+{
+	if (argc != 3)
+		return command_usage(ctl, "user remove", "expected a file and a name");
+	return secure_files_remove_user(ctl, argv[1], argv[2]);
+}
+
+const struct command commands_secure[] = {
+	{ "secure init", "FOLDER HOST...", "make certificates, a cluster key and a first user",
+	  "Each HOST is a name or an address at which clients reach a node. The command says "
+	  "which options to set.\n"
+	  "Run it again to renew the nodes' certificate or to change its hosts. The authority, the "
+	  "key and the users stay as they are.\n",
+	  run_init, COMMAND_CHANGES },
+	{ "secure client", "FOLDER NAME", "make a certificate for a client",
+	  "Nodes accept it if tls.client_ca_file is the folder's ca.pem. godwitctl user add "
+	  "--certificate gives NAME its rights.\n",
+	  run_client, COMMAND_CHANGES },
+	{ "user add", "FILE NAME read|write|admin [--all-keys | PREFIX...]",
+	  "add a user to a users.file, and print its secret",
+	  "The file keeps only a digest, so save the secret. For a name that exists, it adds a "
+	  "second secret.\n"
+	  "With --certificate the user has no secret, and is known by a certificate of that name.\n"
+	  "Copy the file to every node, which reads it again by itself.\n",
+	  run_add, COMMAND_CHANGES },
+	{ "user remove", "FILE NAME", "remove a user from a users.file",
+	  "Its connections end with their next command.\n", run_remove, COMMAND_CHANGES },
+	{ 0 },
+};
