@@ -174,11 +174,11 @@ static void host_count_bus(void *context, struct bus_counters *counters)
 	bus_transport_counters(daemon->bus, counters);
 }
 
-static void host_set_routes(void *context, struct route_table *table)
+static bool host_set_routes(void *context, struct route_table *table)
 {
 	struct cluster_daemon *daemon = context;
 
-	daemon->options.set_routes(daemon->options.context, table);
+	return daemon->options.set_routes(daemon->options.context, table);
 }
 
 static void host_serve_until(void *context, uint64_t until_ms)

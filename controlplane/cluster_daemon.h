@@ -15,8 +15,8 @@ struct cluster_daemon_options {
 	const struct world *world;
 	struct log *log;
 	const char *snapshot_path; /* the votes are kept beside it; NULL = in memory only */
-	/* Called with 'context'; the table is taken. */
-	void (*set_routes)(void *context, struct route_table *table);
+	/* Called with 'context'; as cluster_host.set_routes(). */
+	bool (*set_routes)(void *context, struct route_table *table);
 	void (*serve_until)(void *context, uint64_t until_ms); /* as cluster_host.serve_until() */
 	/* The process has to end; called once, from the loop. */
 	void (*end)(void *context, enum cluster_end end);

@@ -245,11 +245,16 @@ static void stop_dataplane(struct daemon *daemon)
 	dataplane_destroy(daemon->dataplane);
 }
 
-static void set_routes(void *context, struct route_table *table)
+static bool set_routes(void *context, struct route_table *table)
 {
 	const struct daemon *daemon = context;
 
-	dataplane_set_routes(daemon->dataplane, table);
+	if (dataplane_set_routes(daemon->dataplane, table) == 0)
+		return true;
+	log_error(daemon->log, "dataplane",
+		  "the workers cannot take new routes, and stop serving when their lease ends: "
+		  "memory is short, or OpenSSL offers no HKDF or AES-256-GCM");
+	return false;
 }
 
 static void serve_until(void *context, uint64_t until_ms)

@@ -109,11 +109,10 @@ void cluster_publish(struct cluster *cluster)
 	cluster_collect_lost(cluster, &cluster->lost);
 	cluster->is_cut_off = view.is_cut_off;
 	table = route_publish_make(&view);
-	if (table) {
-		cluster->are_routes_old = false;
-		cluster->options.host.set_routes(cluster->options.host.context, table);
+	cluster->are_routes_old =
+		!table || !cluster->options.host.set_routes(cluster->options.host.context, table);
+	if (!cluster->are_routes_old)
 		cluster_renew_lease(cluster);
-	}
 }
 
 /* Before the node knows any map: nobody owns anything. */
@@ -132,9 +131,8 @@ static int publish_nothing(struct cluster *cluster)
 	partition_map_init(map, cluster->config.partition_count);
 	table = route_publish_make(&view);
 	free(map);
-	if (!table)
+	if (!table || !cluster->options.host.set_routes(cluster->options.host.context, table))
 		return -ENOMEM;
-	cluster->options.host.set_routes(cluster->options.host.context, table);
 	return 0;
 }
 

@@ -47,8 +47,8 @@ struct cluster_host {
 	/* The bus uses 'keys' from now on. */
 	void (*set_keys)(void *context, const struct bus_keys *keys);
 	void (*count_bus)(void *context, struct bus_counters *counters);
-	/* The workers use 'table', which is taken. */
-	void (*set_routes)(void *context, struct route_table *table);
+	/* The workers use 'table', which is taken. False: they keep their old routes. */
+	bool (*set_routes)(void *context, struct route_table *table);
 	/* The workers serve what the routes give them until the monotonic clock says 'until_ms', also if this thread stands still.
 	 * 0 = for ever. NULL: there are no workers.
 	 */

@@ -30,10 +30,11 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
 	return 0;
 }
 
-static void set_routes(void *context, struct route_table *table)
+static bool set_routes(void *context, struct route_table *table)
 {
 	(void)context;
 	route_table_destroy(table);
+	return true;
 }
 
 static void wake(void *context)

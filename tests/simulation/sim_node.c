@@ -208,13 +208,14 @@ static void end_save(struct sim_node *node)
 	node->saving = (struct sim_state_file){ 0 };
 }
 
-static void cluster_routes(void *context, struct route_table *table)
+static bool cluster_routes(void *context, struct route_table *table)
 {
 	struct sim_node *node = context;
 	const struct sim_node_host *host = &node->options.host;
 
 	require(dataplane_set_routes(&node->dataplane.dataplane, table) == 0, "no routes");
 	host->routed(host->context, node->options.index, node->dataplane.node.shared->route);
+	return true;
 }
 
 static void cluster_serves_until(void *context, uint64_t until_ms)

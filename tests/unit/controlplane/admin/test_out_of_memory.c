@@ -57,10 +57,11 @@ struct subject {
 
 /* ---- preparations ---- */
 
-static void ignore(void *context, struct route_table *table)
+static bool ignore(void *context, struct route_table *table)
 {
 	(void)context;
 	route_table_destroy(table);
+	return true;
 }
 
 static void ignore_end(void *context, enum cluster_end end)

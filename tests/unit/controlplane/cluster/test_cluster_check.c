@@ -59,10 +59,11 @@ static int refuse_exchange(void *context, const struct node_address *to, enum go
 	return -ENOBUFS;
 }
 
-static void take_routes(void *context, struct route_table *table)
+static bool take_routes(void *context, struct route_table *table)
 {
 	(void)context;
 	route_table_destroy(table);
+	return true;
 }
 
 static void ignore(void *context)

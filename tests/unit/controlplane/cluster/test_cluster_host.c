@@ -56,6 +56,7 @@ struct member_node {
 	struct cluster_state_file state_file;
 	uint8_t votes[8192]; /* the bytes of that */
 	bool has_ended;
+	bool refuses_routes;
 	bool turns_away;
 	enum cluster_end end;
 	struct partition_set served;
@@ -138,10 +139,14 @@ static int host_exchange(void *context, const struct node_address *to, enum goss
 	return 0;
 }
 
-static void host_set_routes(void *context, struct route_table *table)
+static bool host_set_routes(void *context, struct route_table *table)
 {
 	struct member_node *node = context;
 
+	if (node->refuses_routes) {
+		route_table_destroy(table);
+		return false;
+	}
 	node->turns_away = table->turns_away;
 	partition_set_clear(&node->served);
 	for (uint32_t p = 0; p < PARTITIONS; p++) {
@@ -149,6 +154,7 @@ static void host_set_routes(void *context, struct route_table *table)
 			partition_set_add(&node->served, p);
 	}
 	route_table_destroy(table);
+	return true;
 }
 
 static void host_save_table(void *context, uint64_t cluster_id, uint8_t *bytes, size_t size)
@@ -1589,9 +1595,26 @@ BY_VOTES(a_stop_cannot_be_taken_back_but_become_for_good)
 BY_VOTES(who_leaves_and_is_told_to_stop_has_its_time)
 BY_VOTES(clients_are_sent_away_before_the_others_forget_the_node)
 
+static void routes_that_the_workers_have_not_taken_are_given_again(void)
+{
+	struct fleet *fleet = create();
+	struct member_node *node = &fleet->nodes[0];
+
+	partition_set_clear(&node->served);
+	node->refuses_routes = true;
+	cluster_map_changed(node->cluster);
+	run(fleet, 100);
+	CU_ASSERT_FALSE(partition_set_has(&node->served, 0));
+	node->refuses_routes = false;
+	run(fleet, 100);
+	CU_ASSERT_TRUE(partition_set_has(&node->served, 0));
+	destroy(fleet);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
+		UNIT_TEST(routes_that_the_workers_have_not_taken_are_given_again),
 		UNIT_TEST(the_founder_serves_and_those_that_join_serve_nothing),
 		UNIT_TEST(the_founder_serves_and_those_that_join_serve_nothing_by_votes),
 		UNIT_TEST(what_a_node_had_is_served_again_when_a_majority_knows),

@@ -18,10 +18,11 @@ static struct event_base *base;
 static struct world world;
 static struct log quiet;
 
-static void take_routes(void *context, struct route_table *table)
+static bool take_routes(void *context, struct route_table *table)
 {
 	(void)context;
 	route_table_destroy(table);
+	return true;
 }
 
 static void ignore_end(void *context, enum cluster_end end)

@@ -226,11 +226,12 @@ static inline int cluster_asks(void *context, const struct node_address *to,
 	return 0;
 }
 
-static inline void cluster_routes(void *context, struct route_table *table)
+static inline bool cluster_routes(void *context, struct route_table *table)
 {
 	struct peer *self = context;
 
 	CU_ASSERT_EQUAL_FATAL(dataplane_set_routes(&self->data.dataplane, table), 0);
+	return true;
 }
 
 static inline void cluster_ends(void *context, enum cluster_end end)
