@@ -58,7 +58,8 @@ bool peer_link_ask(struct peer_link *link, uint16_t worker_count, bool is_urgent
 
 void peer_link_answered(struct peer_link *link, uint32_t number)
 {
-	__atomic_store_n(&link->answered, number, __ATOMIC_RELAXED);
+	if ((int32_t)(number - __atomic_load_n(&link->answered, __ATOMIC_RELAXED)) > 0)
+		__atomic_store_n(&link->answered, number, __ATOMIC_RELAXED);
 }
 
 bool peer_link_is_silent(const struct peer_link *link)

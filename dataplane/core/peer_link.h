@@ -45,7 +45,7 @@ struct peer_link {
  */
 bool peer_link_ask(struct peer_link *link, uint16_t worker_count, bool is_urgent, uint64_t now_ms);
 
-/* PING 'number' was answered. */
+/* PING 'number' was answered. A late or replayed answer does not undo a later one. */
 void peer_link_answered(struct peer_link *link, uint32_t number);
 
 bool peer_link_is_silent(const struct peer_link *link);

@@ -94,6 +94,18 @@ static void a_node_in_doubt_is_silent_after_two_seconds(void)
 	CU_ASSERT_EQUAL(peer_link_reach(&link), PEER_ANSWERS);
 }
 
+static void a_replayed_answer_makes_no_node_silent(void)
+{
+	struct peer_link link = { 0 };
+	uint64_t now_ms = T0;
+
+	for (uint32_t i = 0; i < 3 * PEER_LINK_URGENT_MISSED_MAX; i++) {
+		run(&link, &now_ms, 1, 4);
+		peer_link_answered(&link, 1);
+		CU_ASSERT_FALSE(peer_link_is_silent(&link));
+	}
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -103,6 +115,7 @@ int main(void)
 		UNIT_TEST(one_closed_port_makes_it_silent_until_it_opens),
 		UNIT_TEST(a_late_answer_of_another_port_says_nothing),
 		UNIT_TEST(a_node_in_doubt_is_silent_after_two_seconds),
+		UNIT_TEST(a_replayed_answer_makes_no_node_silent),
 		{ NULL, NULL },
 	};
 
