@@ -58,7 +58,7 @@ UNIT_CFLAGS := $(if $(filter file,$(origin OPT)),-O1 -g0)
 UNIT_LDFLAGS := $(if $(UNIT_CFLAGS),-Xlinker --strip-debug)
 # Tests are hundreds of programs, and gold links them in half the time.
 LINK_TEST := $(LINK) $(if $(and $(UNIT_CFLAGS)$(findstring address,$(SANITIZE)),$(shell command -v ld.gold)),-fuse-ld=gold)
-# Debian has intel-ipsec-mb for amd64 only. Without it, or with IPSEC_MB=, OpenSSL seals the datagrams.
+# Debian has intel-ipsec-mb for amd64 only. Without it, or with IPSEC_MB= in a new BUILD folder, OpenSSL seals the datagrams.
 IPSEC_MB ?= $(if $(filter x86_64-%,$(shell $(CC) -dumpmachine 2>/dev/null)),$(filter /%,$(shell $(CC) -print-file-name=libIPSec_MB.so)))
 LIBS_SEAL = $(if $(IPSEC_MB),-lIPSec_MB) -lcrypto
 LIBS_SERVER = $(dpdk_libs) $(LIBS_SEAL) -lurcu-qsbr -lurcu-common -lpthread -lm

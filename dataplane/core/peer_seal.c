@@ -7,7 +7,8 @@
 
 #include "dataplane/core/request_reply.h"
 
-static_assert(WIRE_RETRANSMIT_MS_MAX + WIRE_SEAL_FRESH_MS <= REPLAY_IDLE_MIN_MS,
+static_assert(WIRE_RETRANSMIT_MS_MAX + WIRE_SEAL_FRESH_MS + PARKED_MS_MAX + REPLAY_TOUCH_MS <=
+		      REPLAY_IDLE_MIN_MS,
 	      "the last copy of a forwarded write is stale before its owner forgets the write");
 static_assert(WORKER_COUNT_MAX <= UINT8_MAX + 1, "each worker has its own nonces");
 

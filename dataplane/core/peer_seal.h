@@ -29,7 +29,9 @@ void peer_sealer_destroy(struct peer_sealer *sealer);
 /* The part of peer_seal_frames() for a node that seals. */
 void peer_seal_each_frame(struct core *core);
 
-/* Seals the frames in core->tx that are for sealed peers. It drops those for a node that has left the routes, so none leaves in clear. */
+/* Seals the frames in core->tx that are for sealed peers. It drops those for a node that has left the routes, so no item leaves in
+ * clear. A PONG for such a node cannot be told from one for a client. It leaves in clear, with a token that no sealed peer accepts.
+ */
 static inline void peer_seal_frames(struct core *core)
 {
 	if (unlikely(route_seals(core->route)))

@@ -73,7 +73,7 @@ wire_seal_context_of(const uint8_t *header, uint16_t source_port, uint16_t desti
 }
 
 /* The stamp of a fresh datagram differs from the receiver's clock by at most so many seconds. */
-#define WIRE_SEAL_STAMP_AGE_S_MAX 4u
+#define WIRE_SEAL_STAMP_AGE_S_MAX 3u
 /* Stamps are rounded down, so a fresh datagram was sealed less than this long ago. */
 #define WIRE_SEAL_FRESH_MS ((WIRE_SEAL_STAMP_AGE_S_MAX + 1u) * 1000u)
 

@@ -505,7 +505,7 @@ static void the_last_copy_is_stale_before_the_owner_forgets(void)
 	CU_ASSERT_FALSE(ask(unit_operation(WIRE_APPEND, KEY, "2")));
 	skip(WIRE_RETRANSMIT_MS_MAX);
 	CU_ASSERT_FALSE(send_request(&client, 0));
-	skip(REPLAY_IDLE_MIN_MS - WIRE_RETRANSMIT_MS_MAX);
+	skip(REPLAY_IDLE_MIN_MS - WIRE_RETRANSMIT_MS_MAX - REPLAY_TOUCH_MS - PARKED_MS_MAX);
 	inject(last_of(WIRE_FORWARD));
 	CU_ASSERT_EQUAL(counter(A, "drop_seal_stale"), 1);
 	finish();

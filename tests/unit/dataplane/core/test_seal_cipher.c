@@ -134,15 +134,15 @@ static void a_changed_bit_is_refused_and_nothing_is_allocated(void)
 	}
 }
 
-static void a_stamp_is_fresh_for_less_than_five_seconds(void)
+static void a_stamp_is_fresh_for_less_than_four_seconds(void)
 {
 	const uint64_t now_ms = UINT64_C(1700000000000);
 	const uint32_t stamp = wire_seal_stamp_of(now_ms);
 
 	CU_ASSERT(wire_seal_is_fresh(stamp, now_ms + WIRE_SEAL_FRESH_MS - 1));
 	CU_ASSERT_FALSE(wire_seal_is_fresh(stamp, now_ms + WIRE_SEAL_FRESH_MS));
-	CU_ASSERT(wire_seal_is_fresh(stamp, now_ms - 4000));
-	CU_ASSERT_FALSE(wire_seal_is_fresh(stamp, now_ms - 4001));
+	CU_ASSERT(wire_seal_is_fresh(stamp, now_ms - 3000));
+	CU_ASSERT_FALSE(wire_seal_is_fresh(stamp, now_ms - 3001));
 	CU_ASSERT(wire_seal_is_fresh(UINT32_MAX, ((uint64_t)UINT32_MAX + 3) * 1000));
 	CU_ASSERT_FALSE(wire_seal_is_fresh(0, 1000));
 }
@@ -173,7 +173,7 @@ int main(void)
 		UNIT_TEST(both_libraries_give_the_known_bytes),
 		UNIT_TEST(each_library_opens_what_the_other_has_sealed),
 		UNIT_TEST(a_changed_bit_is_refused_and_nothing_is_allocated),
-		UNIT_TEST(a_stamp_is_fresh_for_less_than_five_seconds),
+		UNIT_TEST(a_stamp_is_fresh_for_less_than_four_seconds),
 		{ NULL, NULL },
 	};
 
