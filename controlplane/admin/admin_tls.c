@@ -110,6 +110,14 @@ static void on_period(evutil_socket_t fd, short events, void *context)
 		event_del(tls->timer);
 }
 
+/* A client that has sent nothing gives its place up first, and otherwise the one that came first. */
+static bool yields_before(const struct handshake *one, const struct handshake *other)
+{
+	if ((one->client == 0) != (other->client == 0))
+		return one->client == 0;
+	return one->number < other->number;
+}
+
 static struct handshake *find_place(struct admin_tls *tls)
 {
 	struct handshake *oldest = &tls->handshakes[0];
@@ -117,7 +125,7 @@ static struct handshake *find_place(struct admin_tls *tls)
 	for (uint32_t i = 0; i < ADMIN_TLS_HANDSHAKES_MAX; i++) {
 		if (!tls->handshakes[i].ssl)
 			return &tls->handshakes[i];
-		if (tls->handshakes[i].number < oldest->number)
+		if (yields_before(&tls->handshakes[i], oldest))
 			oldest = &tls->handshakes[i];
 	}
 	end(oldest, "the handshake was slow while others waited");
@@ -145,6 +153,8 @@ struct bufferevent *admin_tls_accept(struct admin_tls *tls)
 		0,   NULL
 	};
 	SSL_set_info_callback(ssl, on_progress);
+	/* Otherwise one read would go on for as long as the client sends changes of its keys. */
+	SSL_clear_mode(ssl, SSL_MODE_AUTO_RETRY);
 	/* It takes the SSL, also if it fails. */
 	connection = bufferevent_openssl_socket_new(tls->base, -1, ssl, BUFFEREVENT_SSL_ACCEPTING,
 						    BEV_OPT_CLOSE_ON_FREE);

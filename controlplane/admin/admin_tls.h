@@ -13,7 +13,7 @@
 /* In each period so many connections are accepted. Others wait in the listener's queue. */
 #define ADMIN_TLS_PERIOD_MS 100u
 #define ADMIN_TLS_ACCEPTS_MAX 20u
-/* Unfinished handshakes. One more ends the oldest of them. */
+/* Unfinished handshakes. One more ends the oldest whose client has sent nothing, or else the oldest. */
 #define ADMIN_TLS_HANDSHAKES_MAX 64u
 #define ADMIN_TLS_HANDSHAKE_MS_MAX 10000u
 

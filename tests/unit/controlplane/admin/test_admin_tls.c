@@ -3,6 +3,9 @@
 #include "controlplane/admin/admin_tls.h"
 
 #include <arpa/inet.h>
+#include <event2/buffer.h>
+#include <fcntl.h>
+#include <netinet/tcp.h>
 #include <signal.h>
 
 #include "tests/unit/tls_fixture.h"
@@ -110,6 +113,45 @@ static void one_too_many_ends_the_oldest(void)
 	end(&stage);
 }
 
+static void a_silent_client_gives_its_place_up_first(void)
+{
+	struct stage stage;
+
+	begin(&stage, CLIENTS_MAX, 1000000);
+	CU_ASSERT_EQUAL(send(stage.clients[0], "\x16", 1, 0), 1);
+	await_error(&stage);
+	CU_ASSERT(!is_closed(stage.clients[0]) && is_closed(stage.clients[1]));
+	end(&stage);
+}
+
+static void a_turn_takes_one_change_of_keys(void)
+{
+	const uint32_t changes = 10;
+	const int on = 1;
+	struct stage stage;
+	uint32_t turns = 0;
+	SSL *client;
+
+	begin(&stage, 1, 1000000);
+	fcntl(stage.clients[0], F_SETFL, O_NONBLOCK);
+	setsockopt(stage.clients[0], IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+	client = tls_fixture_client(&fixture, PEM_ANN, dup(stage.clients[0]));
+	for (uint32_t i = 0; i < 100 && SSL_do_handshake(client) != 1; i++)
+		event_base_loop(stage.base, EVLOOP_ONCE);
+	CU_ASSERT_FATAL(SSL_is_init_finished(client));
+	bufferevent_enable(stage.connections[0], EV_READ);
+	for (uint32_t i = 0; i < changes; i++)
+		CU_ASSERT(SSL_key_update(client, SSL_KEY_UPDATE_NOT_REQUESTED) &&
+			  SSL_do_handshake(client) == 1);
+	CU_ASSERT_EQUAL(SSL_write(client, "ask", 3), 3);
+	while (evbuffer_get_length(bufferevent_get_input(stage.connections[0])) == 0 &&
+	       turns++ < 100)
+		event_base_loop(stage.base, EVLOOP_ONCE);
+	CU_ASSERT(turns >= changes / 2 && turns <= 100);
+	SSL_free(client);
+	end(&stage);
+}
+
 static void a_handshake_has_a_deadline(void)
 {
 	struct stage stage;
@@ -125,6 +167,8 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_period_accepts_only_some),
 		UNIT_TEST(one_too_many_ends_the_oldest),
+		UNIT_TEST(a_silent_client_gives_its_place_up_first),
+		UNIT_TEST(a_turn_takes_one_change_of_keys),
 		UNIT_TEST(a_handshake_has_a_deadline),
 		{ NULL, NULL },
 	};

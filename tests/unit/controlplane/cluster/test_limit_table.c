@@ -12,6 +12,7 @@
 #include "controlplane/util/log_writer.h"
 #include "dataplane/core/core_counters.h"
 #include "dataplane/memcached/memcached_counters.h"
+#include "dataplane/resp/resp_node.h"
 #include "tests/unit/unit.h"
 
 #define PAGE_SIZE_MAX 32768u
@@ -21,9 +22,10 @@
 /* The port counts missed frames itself; node_watch.c and the metrics give that number these names. */
 static bool is_counter(const char *name)
 {
-	const struct counter_table *const tables[] = { &core_counter_table, &cluster_counter_table,
-						       &memcached_counter_table, &log_counter_table,
-						       &admin_http_counter_table };
+	const struct counter_table *const tables[] = {
+		&core_counter_table, &cluster_counter_table,    &memcached_counter_table,
+		&log_counter_table,  &admin_http_counter_table, &resp_counter_table
+	};
 
 	for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++) {
 		for (uint32_t row = 0; row < tables[i]->row_count; row++) {
