@@ -363,8 +363,8 @@ static void read_file(struct translation *t, const char *path)
 /* memcached listens on all addresses by default. A node does so only if it knows whom to let in. */
 static void choose_address(struct translation *t)
 {
-	bool is_guarded = t->options->memcached_allow.count > 0 ||
-			  t->options->memcached_password_file[0] || t->options->users_file[0];
+	bool is_guarded =
+		t->options->memcached_allow.count > 0 || t->options->memcached_password_file[0];
 
 	append(t, t->addresses, is_guarded ? "0.0.0.0" : "127.0.0.1", NULL);
 	if (!is_guarded)

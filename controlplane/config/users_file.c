@@ -132,6 +132,15 @@ static const char *read_keys(struct user *user, struct word *line)
 	return problem;
 }
 
+static bool has_passwords(const struct users *users)
+{
+	for (uint32_t i = 0; i < users->count; i++) {
+		if (users->items[i].proof.kind == USER_BY_PASSWORD)
+			return true;
+	}
+	return false;
+}
+
 static const char *add_line(struct users *users, struct word line)
 {
 	struct user user = { 0 };
@@ -145,6 +154,9 @@ static const char *add_line(struct users *users, struct word line)
 		problem = read_keys(&user, &line);
 	if (problem)
 		return problem;
+	if (user.proof.kind == USER_BY_NOTHING && has_passwords(users))
+		return "none would let in clients that memcached.password_file keeps out: "
+		       "remove this line, or that option";
 	if (users_find(users, &user.proof))
 		return "an earlier line has the same secret, certificate or none";
 	return users_add(users, &user) ? NULL : "there may be at most 256 users";
@@ -164,7 +176,9 @@ const char *users_file_parse(struct users *users, const char *text, size_t size,
 			return problem;
 	}
 	*line_number = 0;
-	return users->count > count ? NULL : "expected at least one user";
+	if (users->count == count)
+		return "expected at least one user; to remove the last one, add another first";
+	return NULL;
 }
 
 int users_file_read(struct users *users, const char *path, uint32_t ms_max, char *error,

@@ -152,12 +152,28 @@ static void http_keeps_to_the_rights(void)
 	}
 }
 
+static void none_is_refused_beside_passwords(void)
+{
+	static const char text[] = "all write none *";
+	const struct user user = { .proof = user_proof_of(USER_BY_PASSWORD, "old word", 8) };
+
+	users_destroy(users);
+	users = users_create();
+	CU_ASSERT_FATAL(users && users_add(users, &user));
+	CU_ASSERT_PTR_NOT_NULL(users_file_parse(users, text, strlen(text), &line));
+	CU_ASSERT_EQUAL(users->count, 1);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
-		UNIT_TEST(lines_become_users),       UNIT_TEST(only_the_secret_gets_in),
-		UNIT_TEST(mistakes_are_named),       UNIT_TEST(http_needs_a_secret),
-		UNIT_TEST(http_keeps_to_the_rights), { NULL, NULL },
+		UNIT_TEST(none_is_refused_beside_passwords),
+		UNIT_TEST(lines_become_users),
+		UNIT_TEST(only_the_secret_gets_in),
+		UNIT_TEST(mistakes_are_named),
+		UNIT_TEST(http_needs_a_secret),
+		UNIT_TEST(http_keeps_to_the_rights),
+		{ NULL, NULL },
 	};
 
 	return unit_run("users_file", tests);
