@@ -124,12 +124,21 @@ bool front_session_may_wait(struct front_session *session)
 	return now_ms < session->short_since_ms + CORE_CLIENT_DEADLINE_MS;
 }
 
+/* A password of memcached.password_file counts only at the login, so a connection outlives its change. */
+static const struct user *find_by_proof(const struct users *users, const struct user_proof *proof)
+{
+	static const struct user of_passwords = { .right = USER_WRITE, .has_all_keys = true };
+
+	if (proof->kind == USER_BY_PASSWORD)
+		return &of_passwords;
+	return proof->kind == USER_BY_NOTHING ? NULL : users_find(users, proof);
+}
+
 /* A client whose secret was removed is disconnected, because clients log in again only on a new connection. */
 void front_session_find_user(struct front_session *session, const struct users *users)
 {
 	static const struct user_proof nothing = { USER_BY_NOTHING, { 0 } };
-	const struct user *user =
-		session->proof.kind != USER_BY_NOTHING ? users_find(users, &session->proof) : NULL;
+	const struct user *user = find_by_proof(users, &session->proof);
 
 	session->is_over |= session->is_known && !user;
 	session->is_known = user != NULL;

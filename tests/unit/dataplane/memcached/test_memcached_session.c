@@ -380,6 +380,17 @@ static void only_users_get_in(void)
 	end(story);
 }
 
+static void a_connection_outlives_the_change_of_its_password(void)
+{
+	struct story *story = begin(1, 1);
+
+	use_passwords(story, "user secret", "bob word");
+	talk(story, "set x 0 0 8\r\nbob word\r\n", "STORED\r\n");
+	use_passwords(story, "user secret", "bob other");
+	talk(story, "set a 0 0 1\r\ny\r\nget a\r\n", "STORED\r\nVALUE a 0 1\r\ny\r\nEND\r\n");
+	end(story);
+}
+
 #define DENIED "CLIENT_ERROR permission denied\r\n"
 #define LOG_IN "set login 0 0 10\r\nann secret\r\n"
 
@@ -473,6 +484,7 @@ int main(void)
 		UNIT_TEST(too_large_values_leave_nothing),
 		UNIT_TEST(values_come_whole),
 		UNIT_TEST(only_users_get_in),
+		UNIT_TEST(a_connection_outlives_the_change_of_its_password),
 		UNIT_TEST(a_user_has_only_its_keys),
 		UNIT_TEST(a_reader_changes_nothing),
 		UNIT_TEST(a_needless_login_is_not_stored),
