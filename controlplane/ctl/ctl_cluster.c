@@ -117,7 +117,12 @@ static void advise_on_security(struct ctl *ctl, json_t *cluster, bool is_detaile
 	if (!is_detailed)
 		admin_get_quietly(ctl, "/v1/security/local", &own);
 	if (is_detailed || json_is_true_at(own, "has_tls") || json_is_true_at(own, "has_users"))
-		admin_get(ctl, "/v1/security", &all);
+		admin_get_quietly(ctl, "/v1/security", &all);
+	if (is_detailed && !all)
+		json_array_append_new(
+			advice, json_pack("{ss ss}", "kind", "ports_unknown", "text",
+					  "the nodes' ports and certificates are not known: "
+					  "try again with a longer --timeout"));
 	json_array_foreach(json_value_at(all, "nodes"), i, node)
 	{
 		if (is_detailed && json_is_string(json_object_get(node, "error")))
