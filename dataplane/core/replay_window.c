@@ -358,6 +358,21 @@ void replay_forget(struct replay_table *table, uint32_t session_id, uint64_t tok
 		release(table, index);
 }
 
+void replay_bar(struct replay_table *table, uint64_t token, uint64_t now_ms, uint64_t until_ms)
+{
+	struct replay_bar *bar = &table->bars[token % REPLAY_BAR_COUNT];
+
+	bar->token = now_ms < bar->until_ms && bar->token != token ? 0 : token;
+	bar->until_ms = RTE_MAX(bar->until_ms, until_ms);
+}
+
+static bool is_barred(const struct replay_table *table, uint64_t token, uint64_t now_ms)
+{
+	const struct replay_bar *bar = &table->bars[token % REPLAY_BAR_COUNT];
+
+	return now_ms < bar->until_ms && (bar->token == 0 || bar->token == token);
+}
+
 /* Whether the session may have a window. If need be, the one that is idle longest is ended. */
 static bool make_room(struct replay_table *table, uint32_t session_id, uint64_t now_ms)
 {
@@ -378,7 +393,7 @@ static __rte_noinline uint32_t open_window(struct replay_table *table, uint32_t 
 	uint32_t *bucket = bucket_of(table, token);
 	uint32_t index;
 
-	if (!make_room(table, session_id, now_ms)) {
+	if (is_barred(table, token, now_ms) || !make_room(table, session_id, now_ms)) {
 		count_shortage(table, COUNT_REPLAY_WINDOWS_FULL);
 		return NONE;
 	}

@@ -139,6 +139,13 @@ struct replay_pool {
 	struct age_list ages;
 };
 
+/* Sessions that get no window for a while: see replay_bar(). */
+#define REPLAY_BAR_COUNT 256u
+struct replay_bar {
+	uint64_t token; /* 0: all tokens of this place, because two have met in it */
+	uint64_t until_ms;
+};
+
 /* Thread safety: one worker owns a table and calls everything. Fields are for this module. */
 struct replay_table {
 	struct replay_window *windows;
@@ -152,6 +159,7 @@ struct replay_table {
 	struct age_list ages;
 	struct replay_pool pool;
 	struct core_counters *counters; /* see replay_count_in() */
+	struct replay_bar bars[REPLAY_BAR_COUNT]; /* by token */
 };
 
 /* 0 or -errno; 'options' may be NULL for defaults. */
@@ -207,6 +215,9 @@ void replay_commit_unknown(struct replay_table *table, struct replay_ticket tick
  * of it is open.
  */
 void replay_forget(struct replay_table *table, uint32_t session_id, uint64_t token);
+
+/* For a session that has found no window, and has a write that must never be executed. It gets none before 'until_ms' either. */
+void replay_bar(struct replay_table *table, uint64_t token, uint64_t now_ms, uint64_t until_ms);
 
 /* Instead of a commit: the write is forwarded. It stays bound to that node until its answer is committed:
  * only that node knows whether it executed it, so no other may be asked.

@@ -52,7 +52,7 @@ static struct entry *entry_at(const struct recall_list *list, uint64_t position)
 }
 
 /* A write that the window knows already is not executed again either. */
-static bool block(struct replay_table *replay, const struct recalled_write *write, uint64_t now_ms)
+static void block(struct replay_table *replay, const struct recalled_write *write, uint64_t now_ms)
 {
 	static const struct replay_binding nobody = { .token = 1 };
 	struct replay_ticket ticket;
@@ -61,7 +61,8 @@ static bool block(struct replay_table *replay, const struct recalled_write *writ
 
 	if (verdict == REPLAY_NEW)
 		replay_bind(replay, ticket, &nobody);
-	return verdict != REPLAY_NO_WINDOW;
+	else if (verdict == REPLAY_NO_WINDOW)
+		replay_bar(replay, write->token, now_ms, write->until_ms);
 }
 
 bool recall_list_add(struct recall_list *list, const struct recalled_write *write, uint64_t now_ms)
@@ -69,7 +70,8 @@ bool recall_list_add(struct recall_list *list, const struct recalled_write *writ
 	while (list->expired < list->last &&
 	       entry_at(list, list->expired + 1)->write.until_ms <= now_ms)
 		list->expired++;
-	if (!block(list->replay, write, now_ms) || list->last - list->expired == RECALL_LIST_MAX)
+	block(list->replay, write, now_ms);
+	if (list->last - list->expired == RECALL_LIST_MAX)
 		return false;
 	*entry_at(list, ++list->last) = (struct entry){ *write, list->newest[write->partition] };
 	list->newest[write->partition] = list->last;

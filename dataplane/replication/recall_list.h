@@ -31,7 +31,7 @@ void recall_list_destroy(struct recall_list *list);
 /* What a full one takes. Pure. */
 uint64_t recall_list_bytes_max(void);
 
-/* This worker drops the write from now on. False: the list or the replay window has no room. */
+/* This worker drops the write from now on. False: the list has no room. */
 bool recall_list_add(struct recall_list *list, const struct recalled_write *write, uint64_t now_ms);
 
 /* This node no longer has the partition. A later copy brings the writes again. */

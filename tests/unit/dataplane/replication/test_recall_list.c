@@ -60,7 +60,38 @@ static void the_replay_window_drops_a_recalled_write(void)
 			    REPLAY_NEW);
 	CU_ASSERT_EQUAL(replay_begin(fixture.replay, SESSION, TOKEN, 2, NOW_MS, &ticket),
 			REPLAY_NEW);
-	CU_ASSERT_FALSE(add(fixture, TOKEN + 1, 1, NOW_MS)); /* there is one window */
+	end(fixture);
+}
+
+static enum replay_verdict judge(struct fixture fixture, uint64_t token, uint64_t now_ms)
+{
+	struct replay_ticket ticket;
+	enum replay_verdict verdict =
+		replay_begin(fixture.replay, SESSION, token, 1, now_ms, &ticket);
+
+	if (verdict == REPLAY_NEW)
+		replay_cancel(fixture.replay, ticket);
+	replay_forget(fixture.replay, SESSION, token);
+	return verdict;
+}
+
+/* There is one window. The second and the third token have the same bar. */
+static void a_write_that_finds_no_window_is_not_executed_when_one_is_free(void)
+{
+	const struct fixture fixture = begin();
+	const uint64_t second = TOKEN + 1, third = second + REPLAY_BAR_COUNT;
+
+	CU_ASSERT(add(fixture, TOKEN, 1, NOW_MS) && add(fixture, second, 1, NOW_MS));
+	CU_ASSERT_EQUAL(count(fixture, 1), 2);
+	replay_forget(fixture.replay, SESSION, TOKEN);
+	CU_ASSERT_EQUAL(judge(fixture, second, NOW_MS), REPLAY_NO_WINDOW);
+	CU_ASSERT_EQUAL(judge(fixture, third, NOW_MS), REPLAY_NEW);
+
+	CU_ASSERT(add(fixture, TOKEN, 1, NOW_MS) && add(fixture, third, 1, NOW_MS));
+	replay_forget(fixture.replay, SESSION, TOKEN);
+	CU_ASSERT_EQUAL(judge(fixture, second, NOW_MS + RECALL_LIST_MS - 1), REPLAY_NO_WINDOW);
+	CU_ASSERT_EQUAL(judge(fixture, third, NOW_MS + RECALL_LIST_MS - 1), REPLAY_NO_WINDOW);
+	CU_ASSERT_EQUAL(judge(fixture, second, NOW_MS + RECALL_LIST_MS), REPLAY_NEW);
 	end(fixture);
 }
 
@@ -94,6 +125,7 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(the_replay_window_drops_a_recalled_write),
+		UNIT_TEST(a_write_that_finds_no_window_is_not_executed_when_one_is_free),
 		UNIT_TEST(each_partition_has_its_own_writes),
 		UNIT_TEST(a_full_list_forgets_nothing_before_its_time),
 		{ NULL, NULL },
