@@ -145,8 +145,12 @@ bool voter_choice_improve(struct raft_voters *voters, const struct cluster_table
 	/* That voter is soon heard or suspended. If it is dead, any other change could leave too few for a quorum. */
 	if (cost == COST_UNREACHABLE)
 		return false;
-	if (put_better(voters, worst, cost, table, reachable))
-		return true;
+	/* Of voters that are equally bad, only some may have a replacement: a node that has lost its memory can take only its own place. */
+	for (uint32_t place = worst; place < voters->count; place++) {
+		if (cost_of_voter(voters, place, table, reachable) == cost &&
+		    put_better(voters, place, cost, table, reachable))
+			return true;
+	}
 	/* When all nodes are stopped together they keep their votes, so that any majority of them can begin again. */
 	if (!has_voter(voters, table, reachable, 0, COST_USELESS - 1))
 		return false;

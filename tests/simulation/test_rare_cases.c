@@ -113,6 +113,16 @@ static void a_cache_starts_with_the_part_of_its_file_that_fits(void)
 	run(&options);
 }
 
+/* One of two nodes restarts without a disk, and the other is told to leave before the first has its vote again. */
+static void a_restarted_voter_gets_its_vote_while_the_other_leaves(void)
+{
+	run(&(struct sim_options){ .seed = 252071109,
+				   .copies = SIM_COPIES_ANY,
+				   .node_count = 3,
+				   .is_sealing = true,
+				   .faults = SIM_FAULT_ALL });
+}
+
 /* Seeds seal only with --seal. These have one to three copies. */
 static void sealed_nodes_keep_the_invariants(void)
 {
@@ -137,6 +147,7 @@ int main(void)
 		UNIT_TEST(an_heir_keeps_its_items_in_a_new_era),
 		UNIT_TEST(a_backup_that_a_new_era_forgets_is_reported_as_lost),
 		UNIT_TEST(a_cache_starts_with_the_part_of_its_file_that_fits),
+		UNIT_TEST(a_restarted_voter_gets_its_vote_while_the_other_leaves),
 		UNIT_TEST(sealed_nodes_keep_the_invariants),
 		{ 0 },
 	};
