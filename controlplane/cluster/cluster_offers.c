@@ -183,13 +183,14 @@ static bool may_have_had_backups(const struct cluster *cluster)
 		cluster_table_of(cluster)->copies_version > cluster->offers.saved_table.index);
 }
 
-/* A later owner may have saved newer items. With copies, so may any member that was a backup after this node's save. */
+/* A later owner may have saved newer items, and so may the target of a move that was under way. With copies, so may any member that was a backup after this node's save. */
 static bool may_have_newer(const struct cluster *cluster, const struct member *member,
 			   uint32_t partition)
 {
 	return has_trouble(member, NODE_TROUBLE_OFFERS) &&
 	       (cluster->offers.loaded_epochs[partition] <
 			partition_map_epoch(map_of(cluster), partition) ||
+		node_is_importing(&member->node, partition) ||
 		(may_have_had_backups(cluster) && !was_gone_at_save(cluster, member, partition)));
 }
 

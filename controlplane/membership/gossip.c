@@ -371,7 +371,9 @@ static void on_goodbye(struct gossip *gossip, uint64_t now_ms)
 	struct node self = *membership_self(gossip->membership);
 
 	self.state = NODE_LEFT;
-	partition_set_clear(&self.importing_partitions);
+	/* A node saves what it was about to take over, so the owner must know that its file may be needed. */
+	if (!(self.health.troubles & NODE_TROUBLE_OFFERS))
+		partition_set_clear(&self.importing_partitions);
 	partition_set_clear(&self.migrating_partitions);
 	partition_set_clear(&self.syncing_partitions);
 	event.node = &self;

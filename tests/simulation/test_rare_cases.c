@@ -123,6 +123,12 @@ static void a_restarted_voter_gets_its_vote_while_the_other_leaves(void)
 				   .faults = SIM_FAULT_ALL });
 }
 
+/* The heir is stopped before its claim is committed, and saves its copy. The owner crashes, and is back before the heir. */
+static void an_owner_waits_for_the_file_of_a_stopped_heir(void)
+{
+	run(&(struct sim_options){ .seed = 252033145, .node_count = 3, .faults = SIM_FAULT_ALL });
+}
+
 /* Seeds seal only with --seal. These have one to three copies. */
 static void sealed_nodes_keep_the_invariants(void)
 {
@@ -148,6 +154,7 @@ int main(void)
 		UNIT_TEST(a_backup_that_a_new_era_forgets_is_reported_as_lost),
 		UNIT_TEST(a_cache_starts_with_the_part_of_its_file_that_fits),
 		UNIT_TEST(a_restarted_voter_gets_its_vote_while_the_other_leaves),
+		UNIT_TEST(an_owner_waits_for_the_file_of_a_stopped_heir),
 		UNIT_TEST(sealed_nodes_keep_the_invariants),
 		{ 0 },
 	};
