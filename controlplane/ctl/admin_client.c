@@ -349,8 +349,9 @@ static enum ctl_exit judge(struct ctl *ctl, struct exchange *exchange, json_t **
 	if (!exchange->was_connected || (exchange->is_secure && !exchange->has_shaken_hands))
 		return command_fail(ctl, CTL_UNREACHABLE,
 				    "cannot reach %s: is godwitd running there? --admin HOST:PORT "
-				    "names another node",
-				    ctl->admin);
+				    "names another node%s",
+				    ctl->admin,
+				    exchange->is_secure ? "; a node may also demand --cert-file" : "");
 	if (exchange->status == 0)
 		return fail_without_answer(ctl, exchange->failure);
 	if (exchange->status == 401 && ctl->token_file)
