@@ -181,12 +181,15 @@ static uint64_t counter(const struct scene *scene, const char *name)
 	return 0;
 }
 
+/* Each takes the 50 ms for which a request is parked. */
+#define PARKED_LOOKS_MAX 400u
+
 /* A request for 'key' is parked, and later answered RETRY. On a busy machine this thread may miss the time between: it asks again. */
 static void check_parked_and_refused(struct scene *scene, const char *key)
 {
 	bool was_parked = false;
 
-	for (uint64_t asked = 1; asked <= 20 && !was_parked; asked++) {
+	for (uint64_t asked = 1; asked <= PARKED_LOOKS_MAX && !was_parked; asked++) {
 		int status = ask(scene, 0, WIRE_EXISTS, key, "", 10);
 
 		CU_ASSERT(status == -1 || status == WIRE_RETRY);
