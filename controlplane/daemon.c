@@ -97,6 +97,7 @@ struct daemon {
 	bool is_stopping;
 	uint64_t finish_by_ms;    /* once it stops */
 	enum exit_code exit_code; /* when the cluster ended the loop */
+	bool has_all_modules;     /* all have started, and none has stopped */
 };
 
 static int start_loop(struct daemon *daemon, char *error)
@@ -249,8 +250,12 @@ static bool set_routes(void *context, struct route_table *table)
 {
 	const struct daemon *daemon = context;
 
-	if (dataplane_set_routes(daemon->dataplane, table) == 0)
+	if (dataplane_set_routes(daemon->dataplane, table) == 0) {
+		/* A node that has joined opens its TCP ports now, not at the next sample. */
+		if (daemon->has_all_modules)
+			front_daemon_look(daemon->front);
 		return true;
+	}
 	log_error(daemon->log, "dataplane",
 		  "the workers cannot take new routes, and stop serving when their lease ends: "
 		  "memory is short, or OpenSSL offers no HKDF or AES-256-GCM");
@@ -856,6 +861,7 @@ static enum exit_code run(struct daemon *daemon)
 		return EXIT_CANNOT_START;
 	started = start_modules(daemon);
 	if (started == MODULE_COUNT) {
+		daemon->has_all_modules = true;
 		eal_log_set_started(&daemon->eal_log);
 		front_daemon_look(daemon->front);
 		memory_plan_warn(daemon->options, daemon->log);
@@ -866,6 +872,7 @@ static enum exit_code run(struct daemon *daemon)
 		}
 		start_guard_hand_over(&daemon->guard);
 		serve(daemon);
+		daemon->has_all_modules = false;
 	}
 	stop_modules(daemon, started);
 	if (started < MODULE_COUNT && start_guard_end(&daemon->guard) == 0)

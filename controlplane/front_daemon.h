@@ -33,7 +33,7 @@ int front_daemon_create(struct front_daemon **daemon, const struct front_daemon_
 /* When the workers have stopped. Accepts NULL. */
 void front_daemon_destroy(struct front_daemon *daemon);
 
-/* To be called about once a second: lets clients connect when it is time, and logs what they were refused. Accepts NULL. */
+/* To be called with new routes and about once a second: lets clients connect when it is time, and logs what they were refused. Accepts NULL. */
 void front_daemon_look(struct front_daemon *daemon);
 
 /* Clients that connect from now on are judged by 'context', of which a reference is taken. Accepts NULL. */
