@@ -13,7 +13,7 @@ import frame as eth
 
 KINDS = {5: "forward", 6: "forward_reply", 9: "ping", 10: "pong", 12: "copy", 13: "copied"}
 VALUE = re.compile(b"|".join(bytes([letter]) * 32 for letter in b"abcdefg"))
-HUB, SEALED = 254, 0x81
+HUB, SEALED, UNUSED_PROTOCOL = 254, 0x81, 0x88b5
 
 
 def look_at(frame, key_prefix, counts, nonces):
@@ -42,6 +42,11 @@ def main():
     while not stops:
         for ready in select.select(sockets, [], [], 0.1)[0]:
             look_at(ready.recv(65536), sys.argv[1].encode(), counts, nonces)
+    # Frames that came before the signal may still wait. A socket that is bound to an unused protocol gets no further ones.
+    for one in sockets:
+        one.bind((one.getsockname()[0], UNUSED_PROTOCOL))
+        while select.select([one], [], [], 0)[0]:
+            look_at(one.recv(65536), sys.argv[1].encode(), counts, nonces)
     print(json.dumps(counts))
 
 

@@ -105,7 +105,7 @@ test_full_connections_and_relays_are_advice_at_every_member_and_it_ends() {
 
 	ask_while_stopped 200 "$(node_pid a/2)" >"$WORK/answers"
 	grep -q 'too many requests are under way' "$WORK/answers" || fail "no request was refused"
-	has_counted a bus_relays_full 1 || fail "the refusals are not counted"
+	wait_until 10 has_counted a bus_relays_full 1
 	wait_until 10 gathers_overview
 
 	prlimit --pid "$(node_pid a/1)" --nofile=200:

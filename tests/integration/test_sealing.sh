@@ -73,12 +73,16 @@ expect_no_drops() {
 }
 
 test_forwarded_values_are_readable_only_with_cluster_seal_off() {
+	local node
 	cluster_net_create a b c
 	cluster_found a
 	cluster_start b --set resp.listen=127.0.0.1:6379
 	cluster_start c --set resp.listen=127.0.0.1:6379 --set cluster.seal=off
-	wait_until 30 sees_all_served b
-	wait_until 30 sees_all_served c
+	for node in b c; do
+		wait_until 30 sees_all_served $node
+		wait_until 30 sees_states $node "a=alive b=alive c=alive "
+		logged $node 'resp: clients can connect' || fail "$node is a member with routes, but its Redis port is closed"
+	done
 	capture_start b
 	forward_through b
 	capture_end
@@ -88,7 +92,7 @@ test_forwarded_values_are_readable_only_with_cluster_seal_off() {
 	forward_through c
 	capture_end
 	expect_captured keys values
-	has_counted a datagrams_unsealed 54 || fail "a has not counted its replies in clear"
+	wait_until 20 has_counted a datagrams_unsealed 54
 	expect_match "check" "$(verdict b)" 'advice.* cluster.seal is off at c, so keys and values cross the data network in clear'
 }
 

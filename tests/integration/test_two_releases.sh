@@ -120,7 +120,7 @@ rolling_upgrade() {
 		wait_until 40 cluster_value_is $node table.era 1
 	done
 	move_first b
-	has_counted a datagrams_opened 1 || fail "the upgraded nodes do not seal"
+	wait_until 10 has_counted a datagrams_opened 1
 	checked_load_end
 	expect_match "outcome" "$OUTCOME" ' 0 failed, 0 unknown'
 }
