@@ -235,6 +235,19 @@ static bool is_due(const struct cluster *cluster, uint64_t *at_ms, uint32_t inte
 	return true;
 }
 
+/* The last packets of a process may arrive after the proof of its end. They must not make this node wait for it again. */
+static void take_packet(struct cluster *cluster, const struct gossip_action *action)
+{
+	const struct member *sender = membership_find(cluster_members(cluster), action->id);
+	struct table_driver *driver = &cluster->table;
+
+	driver->malformed += table_node_take(driver->node, cluster_now(cluster), action->bytes,
+					     action->size) != 0;
+	if (sender && cluster_is_end_proven(
+			      cluster, &(struct node_life){ action->id, sender->node.generation }))
+		table_node_hear_end(driver->node, cluster_now(cluster), action->id);
+}
+
 void table_driver_hear(struct cluster *cluster, const struct gossip_action *action)
 {
 	struct table_driver *driver = &cluster->table;
@@ -250,8 +263,7 @@ void table_driver_hear(struct cluster *cluster, const struct gossip_action *acti
 					 (struct cluster_exchange_purpose){
 						 .kind = CLUSTER_EXCHANGE_GOSSIP });
 	} else if (action->kind == GOSSIP_TABLE_PACKET) {
-		driver->malformed += table_node_take(driver->node, cluster_now(cluster),
-						     action->bytes, action->size) != 0;
+		take_packet(cluster, action);
 	} else if (is_due(cluster, &driver->meet_at_ms, MEET_MS)) {
 		table_node_meet(driver->node, action->id);
 	}

@@ -599,7 +599,11 @@ void raft_hear_leader(struct raft *raft, uint64_t now_ms, uint64_t node)
 
 void raft_hear_end(struct raft *raft, uint64_t now_ms, uint64_t node)
 {
-	if (raft->role == RAFT_FOLLOWER && raft->leader == node)
+	const struct raft_id candidate = { node, raft->saved.term.memory };
+	bool is_awaited = raft->leader != 0 ? raft->leader == node
+					    : raft_voters_have(&raft->saved.base.voters, candidate);
+
+	if (raft->role == RAFT_FOLLOWER && is_awaited)
 		follow(raft, 0, now_ms);
 }
 

@@ -186,7 +186,7 @@ bool raft_install(struct raft *raft, uint64_t now_ms, const struct raft_base *ba
 /* A node that is no voter gets no heartbeats. The host calls this when it has heard from the leader in another way. */
 void raft_hear_leader(struct raft *raft, uint64_t now_ms, uint64_t node);
 
-/* The process of the node has ended for certain. If it was the leader, the election begins at once. */
+/* The process of the node has ended for certain. If it was the leader, or the candidate that has this node's vote, an election begins at once. */
 void raft_hear_end(struct raft *raft, uint64_t now_ms, uint64_t node);
 
 /* Asks for votes without polling first. */

@@ -2,6 +2,7 @@
 /* What random seeds meet too seldom to show a protection: each case is made by a script, or is a seed that has met it. */
 #include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/cluster/cluster_state.h"
+#include "tests/simulation/copy_failpoint.h"
 #include "tests/simulation/scenes.h"
 #include "tests/simulation/sim_balance.h"
 
@@ -129,6 +130,15 @@ static void an_owner_waits_for_the_file_of_a_stopped_heir(void)
 	run(&(struct sim_options){ .seed = 252033145, .node_count = 3, .faults = SIM_FAULT_ALL });
 }
 
+/* One of three voters that are left gets a heartbeat of the leader after the proof of its end. */
+static void a_late_heartbeat_does_not_delay_the_election(void)
+{
+	struct sim_options options = { .seed = 253050249, .node_count = 4 };
+
+	copy_failpoint_choose(&options);
+	run(&options);
+}
+
 /* Seeds seal only with --seal. These have one to three copies. */
 static void sealed_nodes_keep_the_invariants(void)
 {
@@ -155,6 +165,7 @@ int main(void)
 		UNIT_TEST(a_cache_starts_with_the_part_of_its_file_that_fits),
 		UNIT_TEST(a_restarted_voter_gets_its_vote_while_the_other_leaves),
 		UNIT_TEST(an_owner_waits_for_the_file_of_a_stopped_heir),
+		UNIT_TEST(a_late_heartbeat_does_not_delay_the_election),
 		UNIT_TEST(sealed_nodes_keep_the_invariants),
 		{ 0 },
 	};

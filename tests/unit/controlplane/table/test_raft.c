@@ -74,12 +74,39 @@ static void no_election_is_won_without_an_answer_when_all_voters_are_off(void)
 	CU_ASSERT_EQUAL(raft.role, RAFT_POLLING);
 }
 
+static bool is_never_off(void *context, uint64_t node)
+{
+	(void)context, (void)node;
+	return false;
+}
+
+static void a_voter_does_not_wait_for_a_candidate_whose_process_has_ended(void)
+{
+	const struct raft_saved saved = { .id = { 2, 22 }, .term = { 4, 22 }, .base = two_voters };
+	const struct raft_message vote = { .kind = RAFT_VOTE,
+					   .from = { 1, 11 },
+					   .term = { 5, 11 },
+					   .position = { two_voters.era, 5, { 0 } } };
+	struct raft raft;
+
+	raft_init(&raft, 1, &(struct raft_host){ .send = ignore_message, .is_off = is_never_off },
+		  &saved);
+	raft_take(&raft, 1, &vote);
+	raft_hear_end(&raft, 2, 3);
+	raft_tick(&raft, 100);
+	CU_ASSERT_EQUAL(raft.role, RAFT_FOLLOWER);
+	raft_hear_end(&raft, 100, 1);
+	raft_tick(&raft, 200);
+	CU_ASSERT_EQUAL(raft.role, RAFT_POLLING);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_voter_insists_on_the_entry_that_it_has_accepted),
 		UNIT_TEST(a_node_with_a_new_memory_insists_only_on_a_new_era),
 		UNIT_TEST(no_election_is_won_without_an_answer_when_all_voters_are_off),
+		UNIT_TEST(a_voter_does_not_wait_for_a_candidate_whose_process_has_ended),
 		{ NULL, NULL },
 	};
 
