@@ -35,6 +35,20 @@ uint64_t mailbox_take_senders(struct mailbox_grid *grid, uint32_t to);
 uint32_t mailbox_receive(struct mailbox_grid *grid, uint32_t from, uint32_t to,
 			 struct rte_mbuf **mbufs, uint32_t count);
 
+/* One visit of a receiver to each of its senders. */
+struct mailbox_round {
+	uint64_t senders;   /* that are still to be visited, a bit each */
+	uint64_t with_more; /* that were visited, and have packets left */
+	uint32_t to;
+	uint32_t burst_max; /* packets that are taken from one sender */
+};
+
+/* Goes on with the round: takes a burst from one sender after the other, each in order, and returns the number of packets. It stops before
+ * a burst that does not fit into 'room', which is at least round->burst_max. So no sender gets less than another.
+ */
+uint32_t mailbox_gather(struct mailbox_grid *grid, struct mailbox_round *round,
+			struct rte_mbuf **mbufs, uint32_t room);
+
 /* Packets sent and not yet received, of all pairs. Any thread; a moment's truth. */
 uint32_t mailbox_waiting(const struct mailbox_grid *grid);
 

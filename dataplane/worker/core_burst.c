@@ -128,15 +128,21 @@ static void process_icmp(struct core *core, struct rte_mbuf *mbuf)
 	core_send(core, mbuf, frame_size);
 }
 
+/* A datagram for the UDP port of another core. */
+static void pass_on(struct core *core, struct rte_mbuf *mbuf, const struct packet_view *view)
+{
+	core_count(&core->counters, COUNT_HANDED_TO_PORT);
+	core_hand_over(core, mbuf, view, MAIL_DATAGRAM,
+		       (uint32_t)view->destination_port - core->shared->local.port_base);
+}
+
 /* Anything but a datagram for this core. */
 static __rte_noinline void process_other(struct core *core, struct rte_mbuf *mbuf,
 					 struct packet_view *view)
 {
 	switch ((enum packet_kind)view->kind) {
 	case PACKET_KIND_DATAGRAM:
-		core_count(&core->counters, COUNT_HANDED_TO_PORT);
-		core_hand_over(core, mbuf, view, MAIL_DATAGRAM,
-			       (uint32_t)view->destination_port - core->shared->local.port_base);
+		pass_on(core, mbuf, view);
 		break;
 	case PACKET_KIND_ARP_REQUEST:
 		process_arp(core, mbuf, view);
@@ -182,6 +188,8 @@ void core_process_burst(struct core *core, struct rte_mbuf **mbufs, uint32_t cou
 		else if (likely(view->kind == PACKET_KIND_DATAGRAM &&
 				view->destination_port == own_port))
 			process_datagram(core, mbufs[i], view);
+		else if (view->kind == PACKET_KIND_DATAGRAM)
+			pass_on(core, mbufs[i], view);
 		else
 			process_other(core, mbufs[i], view);
 	}
@@ -193,7 +201,7 @@ static void process_mail(struct core *core, struct rte_mbuf *mbuf)
 {
 	struct core_mail *mail = core_mail(mbuf);
 
-	switch ((enum mail_kind)mail->kind) {
+	switch ((enum mail_kind)__builtin_expect(mail->kind, MAIL_DATAGRAM)) {
 	case MAIL_DATAGRAM:
 		process_datagram(core, mbuf, &mail->view);
 		break;
@@ -217,8 +225,6 @@ static void process_mail(struct core *core, struct rte_mbuf *mbuf)
 
 void core_process_mail(struct core *core, struct rte_mbuf **mbufs, uint32_t count)
 {
-	for (uint32_t i = 0; i < count; i++)
-		rte_prefetch0(core_mail(mbufs[i]));
 	for (uint32_t i = 0; i < count; i++)
 		process_mail(core, mbufs[i]);
 	request_flush(core);

@@ -5,17 +5,24 @@
 
 #include "dataplane/core/core_state.h"
 
-/* Both take 'count' packets, at most PORT_BURST_MAX, and leave at most one answer for each in core->tx, and an ARP request beside
- * it, behind those that are there already, or put it into an outbox. The caller has set core->now_ms and core->route, and moves what
- * is in core->tx before it holds more than CORE_TX_MAX - 2 * PORT_BURST_MAX.
+/* Both take 'count' packets, and leave at most one answer for each in core->tx, and an ARP request beside it, behind those that are there
+ * already, or put it into an outbox. The caller has set core->now_ms and core->route, and moves what is in core->tx before it holds more
+ * than CORE_TX_MAX - 2 * PORT_BURST_MAX.
  *
  * Thread safety: the core's own.
  */
 
-/* Frames that a port received. */
+/* Returns how many packets can be processed before core->tx is moved: at least PORT_BURST_MAX. */
+static inline uint32_t core_burst_room(const struct core *core)
+{
+	assert(core->tx_count <= CORE_TX_MAX - 2 * PORT_BURST_MAX);
+	return (CORE_TX_MAX - core->tx_count) / 2;
+}
+
+/* Frames that a port received, at most PORT_BURST_MAX. */
 void core_process_burst(struct core *core, struct rte_mbuf **mbufs, uint32_t count);
 
-/* Packets from the mailboxes of this core. */
+/* Packets from the mailboxes of this core, at most core_burst_room(). */
 void core_process_mail(struct core *core, struct rte_mbuf **mbufs, uint32_t count);
 
 #endif

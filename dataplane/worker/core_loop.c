@@ -161,7 +161,7 @@ static uint32_t queue_for(const struct core *core, struct rte_mbuf *mbuf)
 }
 
 /* Lets others transmit what is not for this core's queue. */
-static void flush_tx_of_mail(struct core *core)
+static void hand_to_queues(struct core *core)
 {
 	uint32_t own = 0;
 
@@ -175,6 +175,20 @@ static void flush_tx_of_mail(struct core *core)
 			core_let_transmit(core, mbuf, to);
 	}
 	core->tx_count = own;
+}
+
+static bool has_transmit_queue(const struct core *core)
+{
+	return core->index <
+	       __atomic_load_n(&core->shared->port->transmit_queues, __ATOMIC_RELAXED);
+}
+
+static void flush_tx_of_mail(struct core *core)
+{
+	if (core->tx_count == 0)
+		return;
+	if (core->shared->port->answers_by_same_queue || !has_transmit_queue(core))
+		hand_to_queues(core);
 	flush_tx(core);
 }
 
@@ -207,7 +221,7 @@ static uint32_t receive(struct core *core)
 	request_watch_burst(core, read_clock(core), count);
 	core_count_add(&core->counters, COUNT_BYTES_RECEIVED, bytes_of(mbufs, count));
 	core_process_burst(core, mbufs, count);
-	if (likely(core->index < __atomic_load_n(&port->transmit_queues, __ATOMIC_RELAXED)))
+	if (likely(has_transmit_queue(core)))
 		flush_tx(core);
 	else
 		flush_tx_of_mail(core);
@@ -215,40 +229,64 @@ static uint32_t receive(struct core *core)
 	return count;
 }
 
-/* The control thread sends by this core's own mailbox. */
-static void process_mail(struct core *core, uint32_t from, struct rte_mbuf **mbufs, uint32_t count)
+static void process_mail(struct core *core, struct rte_mbuf **mbufs, uint32_t count)
 {
-	if (from == core->index)
-		request_watch_local(core);
-	else
-		request_watch_mail(core, mbufs, count);
 	core_process_mail(core, mbufs, count);
 	flush_tx_of_mail(core);
 	request_watch_end(core, rte_rdtsc());
 }
 
-/* Takes one burst from each sender; who has more is asked again next turn. */
+/* The control thread sends by this core's own mailbox. Its mail has no time of arrival, so it is a batch of its own. */
+static uint32_t receive_local_mail(struct core *core)
+{
+	struct rte_mbuf *mbufs[PORT_BURST_MAX];
+	uint32_t count = mailbox_receive(core->shared->mailboxes, core->index, core->index, mbufs,
+					 PORT_BURST_MAX);
+
+	if (count == PORT_BURST_MAX)
+		core->mail_senders |= UINT64_C(1) << core->index;
+	if (count > 0) {
+		request_watch_local(core);
+		process_mail(core, mbufs, count);
+	}
+	return count;
+}
+
+/* Takes one burst from each sender. A sender that has more is asked again in the next turn.
+ *
+ * The bursts of all other cores form one batch, as far as their answers find room in core->tx. Behind a card that spreads packets by a
+ * hash, each sender has only one or two packets, and a lookup and a transmit call for each sender would double the cost of a GET.
+ */
 static uint32_t receive_mail(struct core *core)
 {
-	struct mailbox_grid *mailboxes = core->shared->mailboxes;
-	uint64_t senders = core->mail_senders | mailbox_take_senders(mailboxes, core->index);
+	const uint64_t own = UINT64_C(1) << core->index;
+	struct mailbox_round round = {
+		.senders = core->mail_senders |
+			   mailbox_take_senders(core->shared->mailboxes, core->index),
+		.to = core->index,
+		.burst_max = PORT_BURST_MAX,
+	};
 	uint32_t total = 0;
 
+	if (!round.senders)
+		return 0;
 	core->mail_senders = 0;
-	if (senders)
-		read_clock(core);
-	for (; senders; senders &= senders - 1) {
-		uint32_t from = (uint32_t)__builtin_ctzll(senders);
-		struct rte_mbuf *mbufs[PORT_BURST_MAX];
-		uint32_t count =
-			mailbox_receive(mailboxes, from, core->index, mbufs, PORT_BURST_MAX);
+	read_clock(core);
+	if (round.senders & own)
+		total = receive_local_mail(core);
+	round.senders &= ~own;
+	while (round.senders) {
+		struct rte_mbuf *mbufs[CORE_TX_MAX / 2];
+		uint32_t count = mailbox_gather(core->shared->mailboxes, &round, mbufs,
+						core_burst_room(core));
 
-		if (count == PORT_BURST_MAX)
-			core->mail_senders |= UINT64_C(1) << from;
-		if (count > 0)
-			process_mail(core, from, mbufs, count);
+		if (count > 0) {
+			request_watch_mail(core, mbufs, count);
+			process_mail(core, mbufs, count);
+		}
 		total += count;
 	}
+	core->mail_senders |= round.with_more;
 	return total;
 }
 

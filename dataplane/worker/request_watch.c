@@ -176,9 +176,14 @@ void request_watch_burst(struct core *core, uint64_t tsc, uint32_t count)
 	begin(core, tsc, draw(watch, gap), gap);
 }
 
+static int32_t stamps_since_arrival(struct rte_mbuf *mbuf, uint64_t tsc)
+{
+	return (int32_t)(core_stamp(tsc) - core_mail(mbuf)->arrived);
+}
+
 static uint64_t ticks_since_arrival(struct rte_mbuf *mbuf, uint64_t tsc)
 {
-	int32_t stamps = (int32_t)(core_stamp(tsc) - core_mail(mbuf)->arrived);
+	int32_t stamps = stamps_since_arrival(mbuf, tsc);
 
 	/* counters of two CPUs may differ a little */
 	return stamps > 0 ? (uint64_t)stamps << CORE_STAMP_SHIFT : 0;
@@ -186,11 +191,14 @@ static uint64_t ticks_since_arrival(struct rte_mbuf *mbuf, uint64_t tsc)
 
 void request_watch_mail(struct core *core, struct rte_mbuf *const *mbufs, uint32_t count)
 {
-	uint64_t tsc = rte_rdtsc();
-	uint64_t first = ticks_since_arrival(mbufs[0], tsc);
-	uint64_t drawn = ticks_since_arrival(mbufs[draw(core->watch, count)], tsc);
+	const uint64_t tsc = rte_rdtsc();
+	int32_t oldest = 0;
 
-	begin(core, tsc, drawn, RTE_MAX(first, drawn));
+	/* The packets are of several senders, so any of them may have waited longest. */
+	for (uint32_t i = 0; i < count; i++)
+		oldest = RTE_MAX(oldest, stamps_since_arrival(mbufs[i], tsc));
+	begin(core, tsc, ticks_since_arrival(mbufs[draw(core->watch, count)], tsc),
+	      (uint64_t)oldest << CORE_STAMP_SHIFT);
 }
 
 void request_watch_local(struct core *core)

@@ -101,7 +101,7 @@ static inline void request_watch_wake(struct core *core, uint64_t tsc, uint32_t 
 /* The port had 'count' frames, which are processed next. */
 void request_watch_burst(struct core *core, uint64_t tsc, uint32_t count);
 
-/* Likewise the mailbox of another worker. */
+/* Likewise the mailboxes of other workers. */
 void request_watch_mail(struct core *core, struct rte_mbuf *const *mbufs, uint32_t count);
 
 /* Requests of the control thread or of the guest's clients, if there are any, are processed next. */

@@ -132,9 +132,55 @@ static void no_packet_is_forgotten_when_senders_race(void)
 	mailbox_grid_destroy(grid);
 }
 
+/* Sender 'from' sends packets first..first+count-1. They are only numbers, so they must be taken again. */
+static void send_numbers(struct mailbox_grid *grid, uint32_t from, uintptr_t first, uint32_t count)
+{
+	for (uintptr_t number = first; number < first + count; number++) {
+		struct rte_mbuf *fake = (struct rte_mbuf *)number;
+
+		CU_ASSERT_EQUAL(mailbox_send(grid, from, 0, &fake, 1), 1);
+	}
+}
+
+static void expect_numbers(struct rte_mbuf *const *fakes, uintptr_t first, uint32_t count)
+{
+	for (uint32_t i = 0; i < count; i++)
+		CU_ASSERT_EQUAL((uintptr_t)fakes[i], first + i);
+}
+
+static void a_round_takes_one_whole_burst_of_each_sender(void)
+{
+	struct mailbox_round round = { .to = 0, .burst_max = 32 };
+	struct rte_mbuf *fakes[48];
+	struct mailbox_grid *grid;
+
+	CU_ASSERT_EQUAL_FATAL(mailbox_grid_create(&grid, 5, 64), 0);
+	send_numbers(grid, 1, 100, 2);
+	send_numbers(grid, 2, 200, 40);
+	send_numbers(grid, 3, 300, 33);
+	send_numbers(grid, 4, 400, 16);
+	round.senders = mailbox_take_senders(grid, 0);
+	CU_ASSERT_EQUAL(mailbox_gather(grid, &round, fakes, 48), 34);
+	expect_numbers(fakes, 100, 2);
+	expect_numbers(fakes + 2, 200, 32);
+	CU_ASSERT_EQUAL(mailbox_gather(grid, &round, fakes, 48), 48);
+	expect_numbers(fakes, 300, 32);
+	expect_numbers(fakes + 32, 400, 16);
+	CU_ASSERT_EQUAL(round.senders, 0);
+	CU_ASSERT_EQUAL(round.with_more, 1u << 2 | 1u << 3);
+	round = (struct mailbox_round){ .senders = round.with_more, .to = 0, .burst_max = 32 };
+	CU_ASSERT_EQUAL(mailbox_gather(grid, &round, fakes, 48), 9);
+	expect_numbers(fakes, 232, 8);
+	expect_numbers(fakes + 8, 332, 1);
+	CU_ASSERT_EQUAL(round.with_more, 0);
+	CU_ASSERT_EQUAL_FATAL(mailbox_waiting(grid), 0);
+	mailbox_grid_destroy(grid);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
+		UNIT_TEST(a_round_takes_one_whole_burst_of_each_sender),
 		UNIT_TEST(packets_arrive_in_order),
 		UNIT_TEST(a_full_ring_takes_what_fits),
 		UNIT_TEST(no_packet_is_forgotten_when_senders_race),

@@ -2,6 +2,8 @@
 /* What a worker notes of its requests, on a time stamp counter that the test moves. */
 #include "dataplane/worker/request_watch.h"
 
+#include <rte_cycles.h>
+
 #include "dataplane/wire/wire_partition.h"
 #include "tests/unit/dataplane/worker/story.h"
 
@@ -172,6 +174,28 @@ static void a_request_that_waited_too_long_is_noted(void)
 	scene_end(&scene);
 }
 
+/* A batch has the mail of several senders, so its first packet need not be the oldest. */
+static void the_oldest_packet_of_a_batch_of_mail_counts(void)
+{
+	struct rte_mbuf *mbufs[8];
+	struct scene scene;
+
+	scene_begin(&scene);
+	CU_ASSERT_EQUAL_FATAL(rte_pktmbuf_alloc_bulk(scene.story.node.pool, mbufs, 8), 0);
+	for (uint32_t oldest = 0; oldest < 8; oldest++) {
+		const uint64_t now = rte_rdtsc();
+		const uint64_t long_ago = now - 5 * rte_get_tsc_hz();
+
+		for (uint32_t i = 0; i < 8; i++)
+			core_mail(mbufs[i])->arrived = core_stamp(i == oldest ? long_ago : now);
+		request_watch_mail(scene.core, mbufs, 8);
+		CU_ASSERT_TRUE((int64_t)(now - scene.core->watch->earliest_tsc) >
+			       (int64_t)(4 * rte_get_tsc_hz()));
+	}
+	rte_pktmbuf_free_bulk(mbufs, 8);
+	scene_end(&scene);
+}
+
 static void so_is_one_that_took_long(void)
 {
 	const struct request_note *note;
@@ -285,6 +309,7 @@ int main(void)
 		UNIT_TEST(a_pause_counts_for_all_that_came_in_it),
 		UNIT_TEST(a_port_that_is_always_full_is_not_behind_for_ever),
 		UNIT_TEST(a_request_that_waited_too_long_is_noted),
+		UNIT_TEST(the_oldest_packet_of_a_batch_of_mail_counts),
 		UNIT_TEST(so_is_one_that_took_long),
 		UNIT_TEST(so_is_one_that_waited_for_a_move),
 		UNIT_TEST(some_requests_are_samples),
