@@ -13,7 +13,9 @@ def measure_cycles(run: Run) -> None:
     program = program_of(run.build, "bench_cycles_beside_release")
     found = json.loads(output_of([program, str(run.keys), str(ROUNDS_QUICK if run.quick else ROUNDS)]))
     print(f"{f'one operation, {run.keys:,} keys':32s} instructions  cycles  x echo  release  x release")
-    for test, count in instructions.count(run.build).items():
+    counts = instructions.count(run.build)
+    run.efficiency["hashed_32_instructions"] = counts.pop("hashed_32")
+    for test, count in counts.items():
         row = found[test]
         row["instructions"] = count
         text = f"  {test:30s} {count:12.0f} {row['cycles']:7.0f} {row['ratio_to_echo']:7.2f}"

@@ -18,7 +18,7 @@ import tempfile
 from benchmark.process import Failed, output_of, program_of
 
 RECORDS = pathlib.Path(__file__).resolve().parents[2] / "tests/bench/instructions.json"
-TESTS = ("get1", "get16", "set1", "set16")
+TESTS = ("get1", "get16", "set1", "set16", "hashed_32")
 KEYS, SLICES = 20_000, 4
 GROWTH_MAX = 0.03
 RECORD = "run `make record-instructions` with the same CC, and commit tests/bench/instructions.json"
@@ -67,7 +67,7 @@ def judge(counts: dict[str, float], record: dict[str, float]) -> int:
     """Returns how many have failed."""
     failed = grown(counts, record)
     for test in TESTS:
-        print(f"{'FAILED' if test in failed else 'ok':6s} {test:6s} {counts[test]:7.1f} instructions, {record[test]:7.1f} recorded "
+        print(f"{'FAILED' if test in failed else 'ok':6s} {test:9s} {counts[test]:7.1f} instructions, {record[test]:7.1f} recorded "
               f"({counts[test] / record[test] - 1:+.1%})")
     if failed:
         print(f"Over {GROWTH_MAX:.0%} more than recorded. docs/testing.md says how to see where. If it is worth it, {RECORD}.")

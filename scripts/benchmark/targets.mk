@@ -10,16 +10,19 @@ $(BENCH_TOOLS): $(BUILD)/tests/bench/%: tests/bench/%.c
 	$(call say,CC,$@)
 	$(Q)$(CC) $(CFLAGS_COMMON) $(LDFLAGS) $< -o $@ -lpthread
 
+# With this, the program brings its own functions in place of a socket port.
+BENCH_OWN_PORT := -Wl,--wrap=port_datagrams_receive,--wrap=port_datagrams_transmit,--wrap=port_datagrams_take_refused
 BENCH_NODE := $(BUILD)/obj/tests/bench/bench_node.o $(LIB_DATAPLANE) $(LIB_STORAGE)
 BENCH_CYCLES := $(BUILD)/obj/tests/bench/bench_cycles.o $(BUILD)/obj/tests/unit/unit_eal.o $(BENCH_NODE)
 
 $(BUILD)/tests/bench/bench_core: $(BUILD)/obj/tests/bench/bench_core.o $(BENCH_NODE)
 $(BUILD)/tests/bench/bench_cycles: $(BENCH_CYCLES)
 $(BUILD)/tests/bench/bench_cycles_beside_release: $(BENCH_CYCLES) $(if $(HAS_RELEASE),$(BUILD)/releases/$(RELEASE_COMMIT)-node.o)
+$(addprefix $(BUILD)/tests/bench/bench_,cycles cycles_beside_release): private BENCH_LINK := $(BENCH_OWN_PORT)
 $(addprefix $(BUILD)/tests/bench/bench_,core cycles cycles_beside_release):
 	@mkdir -p $(@D)
 	$(call say,LINK,$@)
-	$(Q)$(LINK) -o $@ $^ $(LIBS_SERVER)
+	$(Q)$(LINK) $(BENCH_LINK) -o $@ $^ $(LIBS_SERVER)
 
 # The data plane of a release, from git, built like this one.
 $(BUILD)/releases/%-source/build/libdataplane.a:
@@ -66,8 +69,7 @@ $(BUILD)/tests/bench/bench_sharing: $(BUILD)/obj/tests/bench/bench_sharing.o $(B
 		$(BUILD)/obj/tests/unit/unit_node.o $(BUILD)/obj/tests/unit/unit_eal.o $(TRACED_OBJ)
 	@mkdir -p $(@D)
 	$(call say,LINK,$@)
-	$(Q)$(LINK) -Wl,--wrap=port_datagrams_receive,--wrap=port_datagrams_transmit,--wrap=port_datagrams_take_refused \
-		-o $@ $^ -lcunit $(LIBS_SERVER)
+	$(Q)$(LINK) $(BENCH_OWN_PORT) -o $@ $^ -lcunit $(LIBS_SERVER)
 
 $(BUILD)/tests/bench/bench_copies: $(BUILD)/obj/tests/bench/bench_copies.o $(BUILD)/obj/tests/unit/unit_node.o \
 		$(LIB_DATAPLANE) $(LIB_STORAGE)

@@ -7,6 +7,8 @@
  * milliseconds, so all meet the same moods of the machine. A turn has slices of one grace period, so each slice has its share of freeing. The
  * first ones fill the caches again, and the fastest of the others counts. Prints one line of JSON: medians of the cycles per operation, and of
  * the ratios within a round, over the third of the rounds that others disturbed least.
+ *
+ * Under callgrind it also counts whole turns of 32 workers behind a card that spreads packets by a hash.
  */
 #include <math.h>
 #include <rte_cycles.h>
@@ -17,6 +19,8 @@
 
 #include "dataplane/net/packet_format.h"
 #include "dataplane/wire/wire_format.h"
+#include "dataplane/worker/core_loop.h"
+#include "storage/prng.h"
 #include "tests/bench/bench_median.h"
 #include "tests/bench/bench_node.h"
 #include "tests/unit/unit.h"
@@ -212,6 +216,133 @@ static void count_instructions(struct subject *subject, uint32_t slices)
 	}
 }
 
+/* ---- many workers behind a hash ---- */
+
+#define HASHED_WORKERS 32u
+#define HASHED_KEYS (512u * HASHED_WORKERS)
+#define HASHED_ROUND_OPS (HASHED_WORKERS * BENCH_BURST)
+
+/* One thread gives each worker a turn, with a full burst for random workers. The linker puts the next three functions in place of the port. */
+static struct {
+	struct bench_node workers[HASHED_WORKERS];
+	struct rte_mempool *pool;
+	struct rte_mbuf *received[BENCH_BURST];
+	uint32_t received_count;
+	struct rte_mbuf *sent[HASHED_ROUND_OPS];
+	uint32_t sent_count;
+} hashed;
+
+__typeof__(port_datagrams_receive) __wrap_port_datagrams_receive;
+__typeof__(port_datagrams_transmit) __wrap_port_datagrams_transmit;
+__typeof__(port_datagrams_take_refused) __wrap_port_datagrams_take_refused;
+
+uint16_t __wrap_port_datagrams_receive(struct port_datagrams *datagrams __rte_unused,
+				       uint16_t queue __rte_unused, struct rte_mbuf **mbufs,
+				       uint16_t count)
+{
+	count = (uint16_t)RTE_MIN((uint32_t)count, hashed.received_count);
+	memcpy(mbufs, hashed.received, count * sizeof(struct rte_mbuf *));
+	hashed.received_count = 0;
+	return count;
+}
+
+uint16_t __wrap_port_datagrams_transmit(struct port_datagrams *datagrams __rte_unused,
+					uint16_t queue __rte_unused, struct rte_mbuf **mbufs,
+					uint16_t count)
+{
+	memcpy(hashed.sent + hashed.sent_count, mbufs, count * sizeof(struct rte_mbuf *));
+	hashed.sent_count += count;
+	return count;
+}
+
+struct port_refused
+__wrap_port_datagrams_take_refused(struct port_datagrams *datagrams __rte_unused,
+				   uint16_t queue __rte_unused)
+{
+	return (struct port_refused){ 0 };
+}
+
+static void start_hashed(void)
+{
+	static struct port port = { .queues = HASHED_WORKERS,
+				    .transmit_queues = HASHED_WORKERS,
+				    .rx_checks_checksums = true,
+				    .tx_fills_checksums = true,
+				    .datagrams = (struct port_datagrams *)&hashed };
+
+	hashed.pool =
+		rte_pktmbuf_pool_create("hashed", 2 * HASHED_ROUND_OPS, 0, sizeof(struct core_mail),
+					RTE_MBUF_DEFAULT_BUF_SIZE, 0);
+	if (!hashed.pool)
+		bench_fail("no memory for packet buffers");
+	hashed.workers[0] = (struct bench_node){ .name = "hashed", .keys = 3000, .port = &port };
+	bench_workers_start(hashed.workers, HASHED_WORKERS);
+	/* Keys are sampled by the clock, so their share would depend on how fast callgrind runs. */
+	hashed.workers[0].core->shared->skips_samples = true;
+}
+
+static void run_hashed_turn(struct core *core)
+{
+	CALLGRIND_TOGGLE_COLLECT;
+	core_turn(core);
+	CALLGRIND_TOGGLE_COLLECT;
+	rte_pktmbuf_free_bulk(hashed.sent, hashed.sent_count);
+	hashed.sent_count = 0;
+}
+
+/* Asks for 'count' keys, a multiple of HASHED_ROUND_OPS: random ones, or without 'random' each in turn. Some requests are still in mailboxes
+ * in the end.
+ */
+static void run_hashed(uint8_t opcode, uint32_t count, struct prng *random)
+{
+	for (uint32_t first = 0; first < count; first += BENCH_BURST) {
+		if (rte_pktmbuf_alloc_bulk(hashed.pool, hashed.received, BENCH_BURST) < 0)
+			bench_fail("the workers hold too many packet buffers");
+		for (uint32_t i = 0; i < BENCH_BURST; i++) {
+			bench_workers_write(hashed.workers, opcode,
+					    (random ? prng_next(random) : first + i) % HASHED_KEYS,
+					    hashed.received[i]);
+			hashed.received[i]->ol_flags =
+				RTE_MBUF_F_RX_IP_CKSUM_GOOD | RTE_MBUF_F_RX_L4_CKSUM_GOOD;
+		}
+		hashed.received_count = BENCH_BURST;
+		run_hashed_turn(hashed.workers[first / BENCH_BURST % HASHED_WORKERS].core);
+	}
+}
+
+/* Lets the workers empty their mailboxes, and checks that 'count' operations were answered OK since the start. */
+static void finish_hashed(uint64_t count)
+{
+	for (uint32_t i = 0; i < HASHED_WORKERS; i++) {
+		struct core *core = hashed.workers[i].core;
+
+		run_hashed_turn(core);
+		count -= core_counter_read(&core->counters, COUNT_STATUS_OK);
+	}
+	if (count != 0)
+		bench_fail("an operation was not answered OK");
+}
+
+/* The mailboxes are about as full at the start of the count as at its end. */
+static void count_hashed_instructions(uint32_t slices)
+{
+	const uint32_t counted = slices * SLICE_OPS;
+	struct prng random = { 1 };
+	char label[64];
+
+	CALLGRIND_STOP_INSTRUMENTATION;
+	start_hashed();
+	run_hashed(WIRE_SET, HASHED_KEYS, NULL);
+	finish_hashed(HASHED_KEYS);
+	run_hashed(WIRE_GET, HASHED_KEYS, NULL); /* the first read of an item marks it */
+	CALLGRIND_START_INSTRUMENTATION;
+	CALLGRIND_ZERO_STATS;
+	run_hashed(WIRE_GET, counted, &random);
+	snprintf(label, sizeof(label), "hashed_32 %u", counted);
+	CALLGRIND_DUMP_STATS_AT(label);
+	finish_hashed(2 * HASHED_KEYS + counted);
+}
+
 static uint64_t argument(int argc, char **argv, int i, uint64_t usual, uint64_t max)
 {
 	char *end = "";
@@ -240,9 +371,11 @@ int main(int argc, char **argv)
 		subjects[i].node.keys = keys;
 		subjects[i].calls->start(&subjects[i].node);
 	}
-	if (RUNNING_ON_VALGRIND)
+	if (RUNNING_ON_VALGRIND) {
 		count_instructions(&subjects[NOW], rounds);
-	else
+		count_hashed_instructions(rounds);
+	} else {
 		count_cycles(subjects, count, rounds);
+	}
 	return EXIT_SUCCESS;
 }

@@ -18,8 +18,11 @@
 #define UDP_PORT 7700u
 #define CLIENT_PORT 9u
 #define KEY_SIZE 16u
+#define KEY_TEXT "a key of "
 #define VALUE_SIZE 32u
 #define PARTITIONS 64u
+#define MAILBOX_CAPACITY 127u
+#define SESSIONS 1024u
 #define BACKGROUND_WORK 16u /* as in a busy turn */
 
 static_assert(BENCH_BURST == PORT_BURST_MAX, "a full burst");
@@ -60,9 +63,9 @@ void bench_node_write(const struct bench_node *node, struct bench_request reques
 	struct packet_flow flow = { .source_ipv4 = BENCH_CLIENT_IPV4,
 				    .destination_ipv4 = BENCH_SERVER_IPV4,
 				    .source_port = CLIENT_PORT,
-				    .destination_port = UDP_PORT };
+				    .destination_port = (uint16_t)(UDP_PORT + node->worker) };
 	const uint8_t value[VALUE_SIZE] = "the value";
-	const uint8_t key[KEY_SIZE] = "a key of ";
+	const uint8_t key[KEY_SIZE] = KEY_TEXT;
 	const struct wire_request_op op = {
 		.opcode = request.opcode,
 		.key_size = KEY_SIZE,
@@ -143,18 +146,20 @@ static void pass_time(struct bench_node *node)
 	item_memory_housekeeping(node->memory);
 }
 
-static struct core_shared *create_shared(struct bench_node *node)
+static struct core_shared *create_shared(struct bench_node *node, uint8_t worker_count)
 {
-	static const struct wire_map_node self = { BENCH_SERVER_IPV4, UDP_PORT, 1 };
+	const struct wire_map_node self = { BENCH_SERVER_IPV4, UDP_PORT, worker_count };
 	struct core_shared *shared = rte_zmalloc(NULL, sizeof(*shared), RTE_CACHE_LINE_SIZE);
 	struct prng random = { 1 };
 
-	if (!shared || mailbox_grid_create(&shared->mailboxes, 1, 31) < 0)
+	if (!shared || mailbox_grid_create(&shared->mailboxes, worker_count, MAILBOX_CAPACITY) < 0)
 		bench_fail("no memory");
 	if (node->port)
 		memcpy(node->mac, node->port->mac, PACKET_MAC_SIZE);
-	packet_local_init(&shared->local, node->mac, BENCH_SERVER_IPV4, UDP_PORT, 1);
-	shared->worker_count = 1;
+	packet_local_init(&shared->local, node->mac, BENCH_SERVER_IPV4, UDP_PORT, worker_count);
+	shared->worker_count = worker_count;
+	for (uint32_t p = 0; p < PARTITIONS; p++)
+		shared->worker_of[p] = (uint8_t)(p % worker_count);
 	shared->partition_count = PARTITIONS;
 	shared->datagram_size_max = 1472;
 	shared->value_size_max = 1432;
@@ -166,26 +171,36 @@ static struct core_shared *create_shared(struct bench_node *node)
 	return shared;
 }
 
-static void create_core(struct bench_node *node)
+static void create_memory(struct bench_node *node)
 {
 	const struct item_memory_options memory = { .limit_bytes = 128u * (node->keys + (1u << 20)),
 						    .huge_pages = true };
-	const uint8_t seed[SESSION_SEED_SIZE] = { 1, 2, 3 };
-	struct core_parts parts = { .shared = create_shared(node) };
-	struct shard_options shard = { .name = node->name,
-				       .worker_count = 1,
-				       .partition_count = PARTITIONS,
-				       .capacity_initial = (uint32_t)(node->keys + node->keys / 2),
-				       .secret = &parts.shared->key_secret,
-				       .partition_of = wire_partition_of };
 
 	node->period = rte_zmalloc(NULL, sizeof(*node->period), RTE_CACHE_LINE_SIZE);
 	if (!node->period || item_memory_create(&node->memory, &memory) < 0)
 		bench_fail("no memory");
-	shard.memory = node->memory;
-	shard.period = node->period;
+}
+
+static void create_core(struct bench_node *node, struct core_shared *shared)
+{
+	const uint8_t seed[SESSION_SEED_SIZE] = { 1, 2, 3 };
+	struct core_parts parts = { .shared = shared, .index = node->worker };
+	char name[16];
+	const struct shard_options shard = {
+		.name = name,
+		.worker_index = node->worker,
+		.worker_count = shared->worker_count,
+		.partition_count = PARTITIONS,
+		.capacity_initial = (uint32_t)(node->keys + node->keys / 2),
+		.memory = node->memory,
+		.period = node->period,
+		.secret = &shared->key_secret,
+		.partition_of = wire_partition_of,
+	};
+
+	snprintf(name, sizeof(name), "%s%u", node->name, node->worker);
 	if (shard_create(&parts.shard, &shard) < 0 ||
-	    session_table_create(&parts.sessions, 0, 0, seed) < 0 ||
+	    session_table_create(&parts.sessions, node->worker, SESSIONS, seed) < 0 ||
 	    replay_table_create(&parts.replay, NULL) < 0 || core_create(&node->core, &parts) < 0)
 		bench_fail("no memory for a node");
 	node->core->route = parts.shared->route;
@@ -230,10 +245,46 @@ static void ask_each_key(struct bench_node *node, uint8_t opcode)
 static void start(struct bench_node *node)
 {
 	node->random = 1;
-	create_core(node);
+	create_memory(node);
+	create_core(node, create_shared(node, 1));
 	open_session(node);
 	ask_each_key(node, WIRE_SET);
 	ask_each_key(node, WIRE_GET); /* the first read of an item marks it */
 }
 
 const struct bench_node_calls bench_node_calls = { start, turn, pass_time };
+
+/* ---- several workers ---- */
+
+void bench_workers_start(struct bench_node *workers, uint32_t count)
+{
+	struct core_shared *shared = create_shared(workers, (uint8_t)count);
+
+	create_memory(workers);
+	for (uint32_t i = 1; i < count; i++)
+		workers[i] = workers[0];
+	for (uint32_t i = 0; i < count; i++) {
+		workers[i].worker = i;
+		create_core(&workers[i], shared);
+		core_turn(workers[i].core); /* sets its clock, by which the session lives */
+		open_session(&workers[i]);
+	}
+}
+
+void bench_workers_write(struct bench_node *workers, uint8_t opcode, uint64_t key,
+			 struct rte_mbuf *mbuf)
+{
+	const struct bench_request request = { opcode, 1 };
+	uint8_t op[WIRE_REQUEST_OP_SIZE + KEY_SIZE] = { 0 };
+	struct bench_node *owner;
+	uint8_t *frame;
+
+	memcpy(op + WIRE_REQUEST_OP_SIZE, KEY_TEXT, sizeof(KEY_TEXT));
+	set_key(op, key);
+	owner = &workers[workers->core->shared->worker_of[wire_partition_of(
+		op + WIRE_REQUEST_OP_SIZE, KEY_SIZE, PARTITIONS)]];
+	bench_node_write(owner, request, mbuf);
+	frame = rte_pktmbuf_mtod(mbuf, uint8_t *);
+	bench_node_renew(owner, request, frame);
+	set_key(frame + PACKET_AT_UDP_PAYLOAD + WIRE_HEADER_SIZE, key);
+}

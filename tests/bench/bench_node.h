@@ -15,10 +15,11 @@ struct port;
 
 /* What a program needs of a node, whichever release it is of. */
 struct bench_node {
-	const char *name; /* at most 12 characters, unique in the process */
+	const char *name; /* at most 10 characters, unique in the process */
 	uint64_t keys;
 	struct port *port; /* NULL: bursts come by turn() */
 	uint8_t client_mac[6];
+	uint32_t worker; /* its number; 0 unless bench_workers_start() made it */
 
 	/* Filled by start(). */
 	uint8_t mac[6];
@@ -55,6 +56,13 @@ void bench_node_write(const struct bench_node *node, struct bench_request reques
 
 /* Gives the frame the next sequence and new random keys. */
 void bench_node_renew(struct bench_node *node, struct bench_request request, uint8_t *frame);
+
+/* Makes 'count' workers of one node, each with a session and with room for workers[0].keys keys. They have no keys yet. */
+void bench_workers_start(struct bench_node *workers, uint32_t count);
+
+/* Writes a request for key number 'key' into the mbuf. It goes to the UDP port of the worker that owns the key. */
+void bench_workers_write(struct bench_node *workers, uint8_t opcode, uint64_t key,
+			 struct rte_mbuf *mbuf);
 
 /* BENCH_BURST mbufs of no pool, always the same: nobody may free them. */
 struct rte_mbuf **bench_burst(void);
