@@ -205,11 +205,6 @@ static void stop_dpdk(struct daemon *daemon)
 	eal_stop(&daemon->eal_log, daemon->options->port_kind == PORT_MEMIF);
 }
 
-static const char *describe_steering(const struct dataplane_port_status *port)
-{
-	return port->queues == 1 ? "none" : port->steers_by_flow_rule ? "rules" : "hash";
-}
-
 /* What was found, and what was made of it. */
 static void log_port(const struct daemon *daemon)
 {
@@ -220,7 +215,7 @@ static void log_port(const struct daemon *daemon)
 		 "device=%s driver=%s numa_node=%d mtu=%u queues=%u workers=%u steering=%s "
 		 "checks_checksums=%s fills_checksums=%s addresses=%s huge_page_mib=%" PRIu64,
 		 port.device, port.driver, daemon->host.nic_node, port.mtu, port.queues,
-		 daemon->options->data_workers, describe_steering(&port),
+		 daemon->options->data_workers, dataplane_steered_by(&port),
 		 port.checks_checksums ? "yes" : "no", port.fills_checksums ? "yes" : "no",
 		 rte_eal_iova_mode() == RTE_IOVA_PA ? "physical" : "virtual",
 		 daemon->plan.huge_pages ? daemon->plan.huge_page_bytes >> 20 : 0);

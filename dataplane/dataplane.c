@@ -706,6 +706,7 @@ void dataplane_counters(const struct dataplane *dp, struct core_counters *sums)
 void dataplane_port_status(const struct dataplane *dp, struct dataplane_port_status *status)
 {
 	const struct port *port = dp->port;
+	const enum port_steerer steerer = port_steerer(port);
 	struct port_thread *thread = dp->port_thread;
 	struct dataplane_link link;
 
@@ -716,7 +717,8 @@ void dataplane_port_status(const struct dataplane *dp, struct dataplane_port_sta
 		.queues = port_queues(port),
 		.link_up = link.state == PORT_LINK_UP,
 		.steers_by_flow_rule =
-			__atomic_load_n(&port->steers_by_flow_rule, __ATOMIC_RELAXED),
+			steerer == PORT_STEERER_RULES && dp->steering != STEERING_MIXED,
+		.steerer = steerer,
 		.steering = (enum dataplane_steering)dp->steering,
 		.fails_to_wake = port_wake_is_possible(port->kind) && !port->wakes,
 		.rx_missed = thread ? port_thread_reading(thread).missed : port_rx_missed(port),
@@ -728,4 +730,14 @@ void dataplane_port_status(const struct dataplane *dp, struct dataplane_port_sta
 	memcpy(status->driver, port->driver, sizeof(status->driver));
 	memcpy(status->device, link.device, sizeof(status->device));
 	memcpy(status->mac, port->mac, sizeof(status->mac));
+}
+
+const char *dataplane_steered_by(const struct dataplane_port_status *status)
+{
+	static const char *const names[] = { [PORT_STEERER_NONE] = "hash",
+					     [PORT_STEERER_RULES] = "rules",
+					     [PORT_STEERER_KEY] = "key",
+					     [PORT_STEERER_PROGRAM] = "program" };
+
+	return status->queues == 1 ? "none" : names[status->steerer];
 }

@@ -199,6 +199,7 @@ struct dataplane_port_status {
 	uint16_t queues;
 	bool link_up;
 	bool steers_by_flow_rule; /* the NIC was told to land each worker's UDP port on its queue, and does as far as is known */
+	enum port_steerer steerer;
 	enum dataplane_steering steering; /* as it was tested; of a port with several queues */
 	char driver[32];          /* of DPDK */
 	bool checks_checksums;    /* the NIC does, of packets received ... */
@@ -209,5 +210,8 @@ struct dataplane_port_status {
 	const struct port_counters *driver_counters; /* valid until the next call; NULL = there are none */
 };
 void dataplane_port_status(const struct dataplane *dataplane, struct dataplane_port_status *status);
+
+/* How a packet's queue is chosen: "rules", "key", "program", "hash", or "none" for a single queue. Pure. */
+const char *dataplane_steered_by(const struct dataplane_port_status *status);
 
 #endif

@@ -26,6 +26,7 @@ enum dataplane_queues {
 	DATAPLANE_QUEUES_FINE, /* as far as is known */
 	DATAPLANE_QUEUES_DEAD, /* some transmit nothing: from now on the others do it for them */
 	DATAPLANE_QUEUES_MIXED, /* packets come by other queues than that of their worker, and are passed on */
+	DATAPLANE_QUEUES_STEERED_ANEW, /* the card has another way of steering now, or none */
 	DATAPLANE_QUEUES_LOST, /* some lose what they receive: the port needs a restart, and will have fewer */
 	DATAPLANE_QUEUES_CUT, /* packets to some UDP ports do not arrive, however many queues there are */
 };

@@ -30,6 +30,11 @@ static bool finds_dead_queues(struct dataplane *dp)
 
 /* ---- receive queues ---- */
 
+static uint64_t turns_of(const struct dataplane *dp, uint32_t worker)
+{
+	return core_counter_read(&dp->workers[worker].core->counters, COUNT_HEARTBEATS);
+}
+
 /* Goes on with the probes. */
 static enum port_probe_verdict probe(struct dataplane *dp)
 {
@@ -38,8 +43,7 @@ static enum port_probe_verdict probe(struct dataplane *dp)
 
 	for (uint32_t i = 0; i < dp->options.worker_count; i++) {
 		counts.came[i] = __atomic_load_n(&dp->shared->probes[i], __ATOMIC_RELAXED);
-		counts.turns[i] =
-			core_counter_read(&dp->workers[i].core->counters, COUNT_HEARTBEATS);
+		counts.turns[i] = turns_of(dp, i);
 	}
 	verdict = port_probe_look(&dp->probe, &counts);
 	if (verdict == PORT_PROBE_GOES_ON)
@@ -86,15 +90,51 @@ static enum dataplane_queues give_up_queues(struct dataplane *dp)
 	return dp->is_network_to_blame ? DATAPLANE_QUEUES_CUT : DATAPLANE_QUEUES_LOST;
 }
 
+/* A card that does not obey its rules or its key gets the next way of steering. Only a card that has none left is reported as mixed. */
 static enum dataplane_queues settle(struct dataplane *dp, enum port_probe_verdict verdict)
 {
+	const bool was_mixed = dp->steering == STEERING_MIXED;
+
 	if (verdict == PORT_PROBE_RIGHT)
 		dp->steering = STEERING_RIGHT;
-	if (verdict != PORT_PROBE_MIXED || dp->steering == STEERING_MIXED)
+	if (verdict != PORT_PROBE_MIXED)
 		return DATAPLANE_QUEUES_FINE;
 	dp->steering = STEERING_MIXED;
-	__atomic_store_n(&dp->port->steers_by_flow_rule, false, __ATOMIC_RELAXED);
-	return dp->port->kind == PORT_PCI ? DATAPLANE_QUEUES_MIXED : DATAPLANE_QUEUES_FINE;
+	if (dp->port->kind != PORT_PCI)
+		return DATAPLANE_QUEUES_FINE;
+	if (dp->steerer == PORT_STEERER_NONE)
+		return was_mixed ? DATAPLANE_QUEUES_FINE : DATAPLANE_QUEUES_MIXED;
+	port_thread_give_up_steerer(dp->port_thread, (enum port_steerer)dp->steerer);
+	return DATAPLANE_QUEUES_FINE;
+}
+
+static void begin_probes(struct dataplane *dp)
+{
+	dp->has_old_frames = false;
+	port_probe_start(&dp->probe, (uint16_t)dp->options.worker_count, port_queues(dp->port));
+	count_requests(dp, &dp->requests, &dp->passed_on);
+}
+
+/* Frames that a card received before it had its steerer must not count against that steerer. Each turn of a worker takes a burst of them. */
+static void begin_steering_trial(struct dataplane *dp)
+{
+	const uint32_t ring_size = RTE_MAX(dp->options.port.ring_size, PORT_RING_SIZE_DEFAULT);
+
+	dp->steering = STEERING_UNKNOWN;
+	dp->steerer = (uint8_t)port_steerer(dp->port);
+	begin_probes(dp);
+	dp->has_old_frames = dp->port->kind == PORT_PCI;
+	for (uint32_t i = 0; i < dp->options.worker_count; i++)
+		dp->turns_to_empty[i] = turns_of(dp, i) + ring_size / PORT_BURST_MAX + 1;
+}
+
+static bool are_old_frames_received(const struct dataplane *dp)
+{
+	for (uint32_t i = 0; i < port_queues(dp->port); i++) {
+		if (turns_of(dp, i) < dp->turns_to_empty[i])
+			return false;
+	}
+	return true;
 }
 
 static enum dataplane_queues look_at_steering(struct dataplane *dp)
@@ -122,9 +162,7 @@ static void begin_trials(struct dataplane *dp)
 	if (dp->port->kind == PORT_PCI)
 		counts = port_thread_reading(dp->port_thread).frames;
 	port_trial_start(&dp->trial, queues, &counts);
-	port_probe_start(&dp->probe, (uint16_t)dp->options.worker_count, queues);
-	count_requests(dp, &dp->requests, &dp->passed_on);
-	dp->steering = STEERING_UNKNOWN;
+	begin_steering_trial(dp);
 }
 
 /* Each queue of a memif is a client's, and the kernel brings packets to the socket of their port. */
@@ -143,7 +181,13 @@ enum dataplane_queues dataplane_try_queues(struct dataplane *dp, const struct da
 		return DATAPLANE_QUEUES_FINE;
 	if (!was_up)
 		begin_trials(dp);
+	if (dp->steerer != port_steerer(dp->port)) {
+		begin_steering_trial(dp);
+		return DATAPLANE_QUEUES_STEERED_ANEW;
+	}
 	if (dp->port->kind == PORT_PCI && port_queues(dp->port) > 1 && finds_dead_queues(dp))
 		return DATAPLANE_QUEUES_DEAD;
-	return look_at_steering(dp);
+	if (dp->has_old_frames && are_old_frames_received(dp))
+		begin_probes(dp);
+	return dp->has_old_frames ? DATAPLANE_QUEUES_FINE : look_at_steering(dp);
 }

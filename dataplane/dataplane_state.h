@@ -48,6 +48,10 @@ struct dataplane {
 	struct port_probe probe;      /* of its receive queues, likewise */
 	uint64_t requests, passed_on; /* counted up to then */
 	uint8_t steering;             /* enum dataplane_steering */
+	uint8_t steerer;              /* enum port_steerer: that 'steering' is about */
+	bool has_old_frames; /* the card's rings may hold frames that came before that steerer was set */
+	/* When a worker's count of turns has reached this, it has received those frames. */
+	uint64_t turns_to_empty[WORKER_COUNT_MAX];
 	uint16_t queues_at_start;     /* of the port */
 	bool is_network_to_blame; /* packets were lost with one queue, too: the card keeps its queues */
 	bool keeps_copies;

@@ -31,11 +31,12 @@ static json_t *port_json(const struct node_report *report)
 
 	snprintf(mac, sizeof(mac), "%02x:%02x:%02x:%02x:%02x:%02x", m[0], m[1], m[2], m[3], m[4],
 		 m[5]);
-	return json_pack("{ss ss ss si si sb sb ss sI ss}", "kind", report->port_kind, "device",
+	return json_pack("{ss ss ss si si sb sb ss sI ss ss}", "kind", report->port_kind, "device",
 			 port->device, "mac", mac, "mtu", port->mtu, "queues", port->queues,
 			 "link_up", port->link_up, "steers_by_flow_rule", port->steers_by_flow_rule,
 			 "steering", steering_name(port->steering), "rx_missed",
-			 (json_int_t)port->rx_missed, "driver", port->driver);
+			 (json_int_t)port->rx_missed, "driver", port->driver, "steered_by",
+			 dataplane_steered_by(port));
 }
 
 static json_t *worker_json(const struct node_report *report, uint32_t index)

@@ -20,6 +20,16 @@ static void look_after_resets(struct queue_watch *watch, struct dataplane *datap
 	watch->is_failing = result < 0;
 }
 
+static void tell_steering(const struct queue_watch *watch, const struct dataplane *dataplane)
+{
+	struct dataplane_port_status port;
+
+	dataplane_port_status(dataplane, &port);
+	log_info(watch->log, "port",
+		 "the network card now chooses the queue of a packet in another way",
+		 "device=%s steering=%s", port.device, dataplane_steered_by(&port));
+}
+
 void queue_watch_look(struct queue_watch *watch, struct dataplane *dataplane,
 		      const struct dataplane_link *link)
 {
@@ -41,6 +51,9 @@ void queue_watch_look(struct queue_watch *watch, struct dataplane *dataplane,
 				 "to their ports: they are passed on, which costs speed",
 				 "device=%s", link->device);
 		watch->told_mixed = true;
+		break;
+	case DATAPLANE_QUEUES_STEERED_ANEW:
+		tell_steering(watch, dataplane);
 		break;
 	case DATAPLANE_QUEUES_LOST:
 		log_warning(

@@ -209,7 +209,7 @@ static int open_devices(struct port_opening *o)
 		{ "read the device's address", port_setup_adopt },
 		{ "set the device's address", port_setup_mac },
 		{ "set the interface's address", set_host_address },
-		{ "set the device's flow rules", port_setup_steering },
+		{ "set the device's steering", port_setup_steering },
 	};
 	struct port *port = o->port;
 	int result = run_steps(o, steps, RTE_DIM(steps));
@@ -256,12 +256,24 @@ static int set_interface_mtu(struct port_opening *o)
 	return 0;
 }
 
+/* Some sandboxes have packet sockets, but no fanout programs. The kernel's hash does there. */
+static int open_packets(struct port *port, struct port_packet_options options)
+{
+	if (options.udp_port_base != 0 && port_packets_open(&port->packets, &options) == 0) {
+		port->steerer = PORT_STEERER_PROGRAM;
+		return 0;
+	}
+	options.udp_port_base = 0;
+	return port_packets_open(&port->packets, &options);
+}
+
 static int open_receivers(struct port_opening *o)
 {
 	struct port *port = o->port;
 	struct port_packet_options options = {
 		.interface = port->interface,
 		.queues = port->queues,
+		.udp_port_base = port->queues > 1 ? o->needs.udp_port_base : 0,
 		.ring_size =
 			o->options.ring_size ? o->rings.receive : PORT_PACKET_RING_SIZE_DEFAULT,
 		.pool = port->pool,
@@ -272,7 +284,7 @@ static int open_receivers(struct port_opening *o)
 	if (result == 0) {
 		port_setup_choose_mac(o, &own);
 		options.is_promiscuous = memcmp(port->mac, &own, sizeof(own)) != 0;
-		result = port_packets_open(&port->packets, &options);
+		result = open_packets(port, options);
 	}
 	if (result < 0)
 		return failure_set(o->failure, result,
@@ -382,6 +394,7 @@ static struct port *create_port(const struct port_opening *opening)
 	}
 	*port->opening = *opening;
 	port->opening->port = port;
+	port->opening->udp_ports = opening->needs.queues;
 	port->kind = opening->options.kind;
 	port->vlan = opening->options.vlan;
 	memcpy(port->device, opening->options.device, sizeof(port->device));

@@ -78,7 +78,7 @@ struct port {
 	bool tx_fills_checksums; /* the NIC fills IPv4 and UDP checksums when asked by ol_flags */
 	bool rx_partial_checksums; /* the sender may be this machine's kernel: UDP checksums may be unfinished */
 	bool answers_by_same_queue; /* only the queue that received a frame leads back to its sender */
-	bool steers_by_flow_rule; /* naturally atomic: false once the card turned out not to */
+	uint8_t steerer;            /* naturally atomic: see port_steerer() */
 	enum port_kind kind;
 	uint32_t interface; /* the kernel's number of it; 0 = there is none (memif, pci) */
 	uint32_t
@@ -120,6 +120,12 @@ void port_close(struct port *port);
 static inline uint16_t port_queues(const struct port *port)
 {
 	return __atomic_load_n(&port->queues, __ATOMIC_RELAXED);
+}
+
+/* The port's thread changes it when the card turns out not to obey, and at a restart. */
+static inline enum port_steerer port_steerer(const struct port *port)
+{
+	return (enum port_steerer)__atomic_load_n(&port->steerer, __ATOMIC_RELAXED);
 }
 
 /* Queues whose link is up: all or none, but for memif. */

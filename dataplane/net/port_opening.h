@@ -19,6 +19,7 @@ struct port_opening {
 	uint16_t
 		device_mtu; /* that it is set to: the port's, or more when the kernel's interface had more */
 	struct port_rings rings;
+	uint16_t udp_ports; /* one for each worker: the queues that were wanted at first */
 };
 
 /* Closes the devices of a card that was removed, and opens it anew. 0, or -errno with one line in o->failure while it is missing. */

@@ -24,6 +24,14 @@ enum port_bypass_mode {
 	PORT_BYPASS_GENERIC, /* XDP runs in the kernel's stack */
 };
 
+/* What brings the datagrams for a worker's UDP port to that worker's queue. */
+enum port_steerer {
+	PORT_STEERER_NONE,  /* nothing does: a card with several queues spreads them by a hash */
+	PORT_STEERER_RULES, /* the card's flow rules */
+	PORT_STEERER_KEY,   /* the card's hash, with a key that makes it depend on the port alone */
+	PORT_STEERER_PROGRAM, /* af_packet: the kernel's fanout program */
+};
+
 struct port_options {
 	enum port_kind kind;
 	enum port_bypass_mode bypass;

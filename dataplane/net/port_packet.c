@@ -4,6 +4,7 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <linux/filter.h>
 #include <linux/if_ether.h>
 #include <linux/if_packet.h>
 #include <rte_ether.h>
@@ -13,10 +14,11 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "dataplane/net/packet_format.h"
 #include "storage/limits.h"
 
-/* The kernel reassembles fragments, spreads frames by a hash of addresses and ports, and uses another ring if one is full. */
-#define FANOUT_MODE (PACKET_FANOUT_HASH | PACKET_FANOUT_FLAG_DEFRAG | PACKET_FANOUT_FLAG_ROLLOVER)
+/* The kernel reassembles fragments, and uses another ring if one is full. */
+#define FANOUT_FLAGS (PACKET_FANOUT_FLAG_DEFRAG | PACKET_FANOUT_FLAG_ROLLOVER)
 
 struct packet_queue {
 	_Alignas(64) int fd;
@@ -60,14 +62,16 @@ static int map_ring(struct packet_queue *queue, const struct port_packet_options
 /* The first queue lets the kernel choose a group number that nobody uses. The others join that group. */
 static int join_group(const struct port_packets *packets, uint16_t index)
 {
-	uint32_t fanout = (uint32_t)(FANOUT_MODE | PACKET_FANOUT_FLAG_UNIQUEID) << 16;
+	const uint32_t mode = FANOUT_FLAGS | (packets->options.udp_port_base ? PACKET_FANOUT_CBPF
+									     : PACKET_FANOUT_HASH);
+	uint32_t fanout = (mode | PACKET_FANOUT_FLAG_UNIQUEID) << 16;
 	socklen_t size = sizeof(fanout);
 
 	if (index > 0) {
 		if (getsockopt(packets->queues[0].fd, SOL_PACKET, PACKET_FANOUT, &fanout, &size) <
 		    0)
 			return -errno;
-		fanout = (uint32_t)FANOUT_MODE << 16 | (fanout & UINT16_MAX);
+		fanout = mode << 16 | (fanout & UINT16_MAX);
 	}
 	if (setsockopt(packets->queues[index].fd, SOL_PACKET, PACKET_FANOUT, &fanout, size) < 0)
 		return -errno;
@@ -97,6 +101,25 @@ static int open_queue(struct port_packets *packets, uint16_t index)
 	return options->queues > 1 ? result : 0;
 }
 
+/* The kernel gives a frame to the socket whose place in the group is the program's result, modulo the number of sockets. Frames that are no
+ * datagrams for this node may land on any queue, so the program need not look at their protocol.
+ */
+static int steer_by_udp_port(const struct port_packets *packets)
+{
+	struct sock_filter code[] = {
+		BPF_STMT(BPF_LD | BPF_H | BPF_ABS,
+			 (uint32_t)SKF_NET_OFF + PACKET_AT_UDP_DESTINATION - PACKET_ETHERNET_SIZE),
+		BPF_STMT(BPF_ALU | BPF_SUB | BPF_K, packets->options.udp_port_base),
+		BPF_STMT(BPF_RET | BPF_A, 0),
+	};
+	const struct sock_fprog program = { .len = RTE_DIM(code), .filter = code };
+
+	if (setsockopt(packets->queues[0].fd, SOL_PACKET, PACKET_FANOUT_DATA, &program,
+		       sizeof(program)) < 0)
+		return -errno;
+	return 0;
+}
+
 /* The kernel ends the promiscuous mode when the socket is closed, also after a crash. */
 static int accept_all_addresses(const struct port_packets *packets)
 {
@@ -121,6 +144,8 @@ int port_packets_open(struct port_packets **packets, const struct port_packet_op
 		opened->queues[q].fd = -1;
 	for (uint16_t q = 0; q < options->queues && result == 0; q++)
 		result = open_queue(opened, q);
+	if (result == 0 && options->udp_port_base != 0)
+		result = steer_by_udp_port(opened);
 	if (result == 0 && options->is_promiscuous)
 		result = accept_all_addresses(opened);
 	if (result == 0)

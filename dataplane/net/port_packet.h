@@ -20,8 +20,9 @@ struct port_packets;
 struct port_packet_options {
 	uint32_t interface; /* the kernel's number of it */
 	uint16_t queues;
-	uint32_t ring_size;  /* frames of each queue, a power of two */
-	bool is_promiscuous; /* the port has another MAC address than the interface */
+	uint16_t udp_port_base; /* UDP port base + q lands on queue q; 0 = a hash chooses */
+	uint32_t ring_size;     /* frames of each queue, a power of two */
+	bool is_promiscuous;    /* the port has another MAC address than the interface */
 	struct rte_mempool *pool;
 };
 

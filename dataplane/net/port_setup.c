@@ -357,12 +357,40 @@ int port_setup_start(struct port_opening *o)
 	return result;
 }
 
+/* A key that the card does not obey may bring all packets to one queue. Clients' packets show that only if each worker has a queue, so other
+ * cards get no key.
+ */
+static bool steers_by_key(const struct port_opening *o)
+{
+	return o->port->queues == o->udp_ports &&
+	       port_steer_by_key(o->port, &o->info, o->needs.udp_port_base);
+}
+
+/* A card may keep its key through a restart, so the key is always removed by hand. */
+static void set_steerer(const struct port_opening *o, enum port_steerer steerer)
+{
+	if (port_steerer(o->port) == PORT_STEERER_KEY && steerer != PORT_STEERER_KEY)
+		port_steer_remove_key(o->port, &o->info);
+	__atomic_store_n(&o->port->steerer, (uint8_t)steerer, __ATOMIC_RELAXED);
+}
+
 int port_setup_steering(struct port_opening *o)
 {
-	struct port *port = o->port;
-	bool steers = port->kind == PORT_PCI && port->queues > 1 && o->needs.udp_port_base != 0 &&
-		      port_steer(port, o->options.ipv4, o->needs.udp_port_base);
+	const struct port *port = o->port;
 
-	__atomic_store_n(&port->steers_by_flow_rule, steers, __ATOMIC_RELAXED);
+	if (port->kind != PORT_PCI || port->queues == 1 || o->needs.udp_port_base == 0)
+		set_steerer(o, PORT_STEERER_NONE);
+	else if (port_steer(port, o->options.ipv4, o->needs.udp_port_base))
+		set_steerer(o, PORT_STEERER_RULES);
+	else
+		set_steerer(o, steers_by_key(o) ? PORT_STEERER_KEY : PORT_STEERER_NONE);
 	return 0;
+}
+
+/* The rules stay, because the card may obey them for some packets. */
+void port_setup_next_steering(struct port_opening *o)
+{
+	bool has_key = port_steerer(o->port) == PORT_STEERER_RULES && steers_by_key(o);
+
+	set_steerer(o, has_key ? PORT_STEERER_KEY : PORT_STEERER_NONE);
 }

@@ -16,8 +16,11 @@ int port_setup_queues(struct port_opening *o);
 int port_setup_start(struct port_opening *o);
 /* The port's MAC address: the one that was asked for, or 'own' of a NIC, or one made from the IPv4 address. */
 void port_setup_choose_mac(const struct port_opening *o, const struct rte_ether_addr *own);
-/* Never fails: without rules workers pass packets on to each other. */
+/* Sets the first of these that the card accepts: flow rules, a key, its plain hash. Never fails: workers can pass packets on to each other. */
 int port_setup_steering(struct port_opening *o);
+
+/* Goes on to the next of these, because the card does not obey the present one. The card keeps running. */
+void port_setup_next_steering(struct port_opening *o);
 
 /* A driver has failed with 'result': says what could not be done with the device, and why. Returns 'result'. */
 int port_setup_failed(const struct port_opening *o, int result, const char *what);

@@ -10,6 +10,7 @@
 #include <time.h>
 
 #include "dataplane/net/port_restart.h"
+#include "dataplane/net/port_setup.h"
 #include "storage/thread_start.h"
 
 #define ROUND_NS 200000000
@@ -34,6 +35,7 @@ struct port_thread {
 	const void *context;
 	bool must_stop;         /* naturally atomic */
 	uint16_t queues_wanted; /* naturally atomic; 0 = no restart is asked for */
+	uint8_t failed_steerer; /* naturally atomic; PORT_STEERER_NONE = none has failed */
 
 	struct port_reading own_reading; /* only the thread uses these two */
 	struct port_counters own_counters;
@@ -105,6 +107,8 @@ static void read_frames(struct port_thread *t)
 static void run_round(struct port_thread *t, bool is_slow_round)
 {
 	uint16_t queues = __atomic_exchange_n(&t->queues_wanted, 0, __ATOMIC_RELAXED);
+	uint8_t failed =
+		__atomic_exchange_n(&t->failed_steerer, PORT_STEERER_NONE, __ATOMIC_RELAXED);
 
 	if (queues > 0)
 		port_restart_with(t->port, queues);
@@ -112,6 +116,8 @@ static void run_round(struct port_thread *t, bool is_slow_round)
 		restart(t);
 	if (t->own_reading.restart_result < 0)
 		return;
+	if (failed != PORT_STEERER_NONE && failed == port_steerer(t->port))
+		port_setup_next_steering(t->port->opening);
 	read_link(t);
 	read_frames(t);
 	if (!is_slow_round || must_stop(t))
@@ -235,4 +241,9 @@ const struct port_counters *port_thread_counters(struct port_thread *t)
 void port_thread_restart_with(struct port_thread *t, uint16_t queues)
 {
 	__atomic_store_n(&t->queues_wanted, queues, __ATOMIC_RELAXED);
+}
+
+void port_thread_give_up_steerer(struct port_thread *t, enum port_steerer steerer)
+{
+	__atomic_store_n(&t->failed_steerer, (uint8_t)steerer, __ATOMIC_RELAXED);
 }

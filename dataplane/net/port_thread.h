@@ -57,4 +57,7 @@ const struct port_counters *port_thread_counters(struct port_thread *thread);
 /* Asks the thread to set the card up again, as port_restart_with() describes. */
 void port_thread_restart_with(struct port_thread *thread, uint16_t queues);
 
+/* Asks the thread to try the next way of steering, if the card still has 'steerer'. port_steerer() changes when that is done. */
+void port_thread_give_up_steerer(struct port_thread *thread, enum port_steerer steerer);
+
 #endif

@@ -13,6 +13,7 @@
 #include <rte_alarm.h>
 #include <rte_ethdev.h>
 #include <rte_flow.h>
+#include <rte_thash.h>
 #include <rte_timer.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -22,6 +23,8 @@
 
 #define REAL(name) ((__typeof__(&(name)))dlsym(RTLD_NEXT, #name))
 #define QUEUES_MAX 64
+#define KEY_SIZE 40
+#define TABLE_SIZE 128
 #define POLL_US 20000
 
 enum quirk {
@@ -31,6 +34,8 @@ enum quirk {
 	NO_RULE_0,
 	IGNORES_RULES,
 	NO_HASH,
+	FIXED_KEY,
+	NO_PORT_HASH,
 	POWER_OF_2,
 	MUTE_QUEUES,
 	HANGS_IN_COUNT,
@@ -49,6 +54,8 @@ static const char *const quirk_names[] = {
 	[NO_RULE_0] = "no_rule_0",           /* bnxt refuses a rule for queue 0. */
 	[IGNORES_RULES] = "ignores_rules",   /* QEMU's igb accepts rules and ignores them. */
 	[NO_HASH] = "no_hash",               /* virtio may have neither rules nor a hash. */
+	[FIXED_KEY] = "fixed_key",           /* Older ENA cards take a table, but no key. */
+	[NO_PORT_HASH] = "no_port_hash",     /* A host may hash only the addresses. */
 	[POWER_OF_2] = "power_of_2",         /* vmxnet3 refuses other numbers of queues. */
 	[MUTE_QUEUES] = "mute_queues",       /* Old e1000 cards send only on queue 0. */
 	[HANGS_IN_COUNT] = "hangs_in_count", /* ENA can take seconds for its counters. */
@@ -68,7 +75,11 @@ static struct {
 	int sockets[QUEUES_MAX];   /* each gets all frames, and its queue picks its own */
 	uint16_t rule_ports[QUEUES_MAX];
 	uint64_t sent[QUEUES_MAX];
+	uint32_t key[KEY_SIZE / 4];
+	uint16_t table[TABLE_SIZE];
 	bool has_hash;
+	bool has_key; /* until it has one, the card's hash is the source port */
+	bool hashes_ports;
 	bool is_mute;
 	bool is_faulty;  /* the card is deaf until it is reset */
 	bool is_removed; /* the card is deaf until it is opened again */
@@ -138,6 +149,17 @@ static void look_for_removal(void *context)
 
 /* ---- frames ---- */
 
+static uint32_t hash_of(const uint8_t *frame)
+{
+	uint32_t tuple[] = { wire_get_u32(frame + PACKET_AT_IPV4_SOURCE),
+			     wire_get_u32(frame + PACKET_AT_IPV4_DESTINATION),
+			     wire_get_u32(frame + PACKET_AT_UDP_SOURCE) };
+
+	if (!card.has_key)
+		return wire_get_u16(frame + PACKET_AT_UDP_SOURCE);
+	return rte_softrss(tuple, card.hashes_ports ? 3 : 2, (const uint8_t *)card.key);
+}
+
 static uint16_t queue_of(const uint8_t *frame)
 {
 	if (card.queues < 2 || wire_get_u16(frame + PACKET_AT_ETHERTYPE) != PACKET_ETHERTYPE_IPV4)
@@ -146,7 +168,7 @@ static uint16_t queue_of(const uint8_t *frame)
 		if (card.rule_ports[queue] == wire_get_u16(frame + PACKET_AT_UDP_DESTINATION))
 			return queue;
 	}
-	return card.has_hash ? wire_get_u16(frame + PACKET_AT_UDP_SOURCE) % card.queues : 0;
+	return card.has_hash ? card.table[hash_of(frame) % TABLE_SIZE] : 0;
 }
 
 static bool accepts(const uint8_t *frame)
@@ -248,6 +270,8 @@ int rte_eth_dev_info_get(uint16_t id, struct rte_eth_dev_info *info)
 
 	info->driver_name = "net_mock";
 	info->dev_flags = &flags;
+	info->hash_key_size = KEY_SIZE;
+	info->reta_size = TABLE_SIZE;
 	info->if_index = has(KERNEL_MTU) ? if_nametoindex("card") : 0;
 	if (has(CHECKSUMS))
 		info->tx_offload_capa |=
@@ -279,6 +303,9 @@ int rte_eth_dev_configure(uint16_t id, uint16_t queues, uint16_t transmit_queues
 	card.id = id;
 	card.queues = queues;
 	card.has_hash = conf.rxmode.mq_mode == RTE_ETH_MQ_RX_RSS;
+	card.hashes_ports = !has(NO_PORT_HASH);
+	for (uint16_t i = 0; i < TABLE_SIZE; i++)
+		card.table[i] = i % queues;
 	card.is_mute = has(MUTE_QUEUES);
 	card.tells_removal = conf.intr_conf.rmv;
 	conf.intr_conf.rmv = 0;
@@ -327,6 +354,37 @@ struct rte_flow *rte_flow_create(uint16_t id __rte_unused,
 int rte_flow_flush(uint16_t id __rte_unused, struct rte_flow_error *error __rte_unused)
 {
 	memset(card.rule_ports, 0, sizeof(card.rule_ports));
+	return 0;
+}
+
+/* The note "has_sparse_key" is there while the key is mostly zeros. The card keeps its key through a reset. */
+int rte_eth_dev_rss_hash_update(uint16_t id __rte_unused, struct rte_eth_rss_conf *conf)
+{
+	static const uint8_t zeros[KEY_SIZE / 2];
+
+	note_caller();
+	if (has(FIXED_KEY))
+		return -ENOTSUP;
+	if (conf->rss_key_len != KEY_SIZE || !(conf->rss_hf & RTE_ETH_RSS_NONFRAG_IPV4_UDP))
+		return -EINVAL;
+	memcpy(card.key, conf->rss_key, KEY_SIZE);
+	card.has_key = true;
+	if (memcmp(conf->rss_key + KEY_SIZE / 2, zeros, sizeof(zeros)) == 0)
+		leave_note("has_sparse_key");
+	else
+		unlinkat(card.folder, "has_sparse_key", 0);
+	return 0;
+}
+
+int rte_eth_dev_rss_reta_update(uint16_t id __rte_unused, struct rte_eth_rss_reta_entry64 *groups,
+				uint16_t size)
+{
+	note_caller();
+	if (size != TABLE_SIZE)
+		return -EINVAL;
+	for (uint16_t i = 0; i < size; i++)
+		card.table[i] =
+			groups[i / RTE_ETH_RETA_GROUP_SIZE].reta[i % RTE_ETH_RETA_GROUP_SIZE];
 	return 0;
 }
 

@@ -60,29 +60,45 @@ has_metric() {
 	metrics | grep -qxF "$1"
 }
 
-# expect_card QUIRKS WORKERS QUEUES STEERING_AS_SET_UP STEERING_AS_FOUND
+# expect_card QUIRKS WORKERS QUEUES WAYS_OF_STEERING_IN_THEIR_ORDER STEERING_AS_FOUND
 expect_card() {
-	local quirks
+	local quirks last=${4##* }
 	read -r -a quirks <<<"$1"
 	quirks_on "${quirks[@]}"
 	card_start "$2"
-	logged a "driver=net_mock .* queues=$3 workers=$2 steering=$4" || fail "$1: the card was set up otherwise"
-	wait_until 10 is_steering_under_load "$5"
+	logged a "driver=net_mock .* queues=$3 workers=$2 steering=${4%% *}" || fail "$1: the card was set up otherwise"
+	wait_until 30 is_steering_under_load "$last" "$5"
+	wait_until 10 has_steered_by "$4"
+	port_has steers_by_flow_rule "$([ "$last" = rules ] && echo true || echo false)" || fail "$1: the status is wrong about rules"
+	[ "$last" = key ] || [ ! -e "$MOCK_CARD/has_sparse_key" ] || fail "$1: the card has kept a key that it does not obey"
 	card_stop
 	quirks_off "${quirks[@]}"
+	rm -f "$MOCK_CARD/has_sparse_key"
 }
 
+# is_steering_under_load WAY STEERING_AS_FOUND
 is_steering_under_load() {
 	verified_load
-	port_has steering "$1"
+	port_has steered_by "$1" && port_has steering "$2"
+}
+
+# has_steered_by WAYS: the log names these, in this order.
+has_steered_by() {
+	[ "$(grep -o ' steering=[a-z]*' "$(node_log a)" | cut -d = -f 2 | xargs)" = "$1" ]
 }
 
 test_cards_with_quirks_serve() {
 	card_create
 	expect_card overruns 2 2 rules right
-	expect_card ignores_rules 2 2 rules mixed
-	expect_card no_rule_0 2 2 hash mixed
+	expect_card no_rule_0 3 3 key right
+	expect_card "no_rule_0 fixed_key" 2 2 hash mixed
 	expect_card "no_hash no_counts power_of_2" 3 2 hash unknown
+}
+
+test_a_card_that_does_not_obey_gets_the_next_way_of_steering() {
+	card_create
+	expect_card ignores_rules 2 2 "rules key" right
+	expect_card "ignores_rules no_port_hash" 2 2 "rules key hash" mixed
 }
 
 test_the_node_goes_on_while_the_driver_hangs() {

@@ -183,13 +183,14 @@ data_link() {
 	ip -n "$(net_name "$1")" link set data "$2"
 }
 
-# The kernel spreads what packet sockets receive by a hash. No client is needed to find out, but another node.
+# A fanout program brings each datagram to the packet socket of its worker. No client is needed to find out, but another node.
 test_another_node_answers_for_the_queues() {
 	cluster_net_create a b
 	cluster_start a --set cluster.bootstrap=on --set cluster.join=none --set data.workers=4
 	steering_is a unknown || fail "a node alone knows of its queues"
 	cluster_start b
-	wait_until 30 steering_is a mixed
+	wait_until 30 steering_is a right
+	ctl a -o json status | grep -q '"steered_by": *"program"' || fail "the status does not name the program"
 	steering_is b unknown || fail "a node with one queue tells of several"
 	# again when the link is back: nothing is known as long as nobody answers
 	data_link b down
@@ -198,7 +199,7 @@ test_another_node_answers_for_the_queues() {
 	data_link a up
 	wait_until 10 steering_is a unknown
 	data_link b up
-	wait_until 30 steering_is a mixed
+	wait_until 30 steering_is a right
 }
 
 # memif_node WORKERS: a node at the end of a socket.
