@@ -63,13 +63,13 @@ TRACED_OBJ := $(patsubst %.c,$(BUILD)/traced/%.o,$(STORAGE_SRC) $(DATAPLANE_SRC)
 $(BUILD)/traced/%.o: %.c
 	@mkdir -p $(@D)
 	$(call say,CC,$@)
-	$(Q)$(CC) $(CFLAGS_SERVER) -O1 -DRTE_USE_C11_MEM_MODEL -fsanitize=thread -Wno-tsan -c $< -o $@
+	$(Q)$(CC) $(CFLAGS_CONTROL) -O1 -DRTE_USE_C11_MEM_MODEL -fsanitize=thread -Wno-tsan -c $< -o $@
 
 $(BUILD)/tests/bench/bench_sharing: $(BUILD)/obj/tests/bench/bench_sharing.o $(BUILD)/obj/tests/bench/access_trace.o \
 		$(BUILD)/obj/tests/unit/unit_node.o $(BUILD)/obj/tests/unit/unit_eal.o $(TRACED_OBJ)
 	@mkdir -p $(@D)
 	$(call say,LINK,$@)
-	$(Q)$(LINK) $(BENCH_OWN_PORT) -o $@ $^ -lcunit $(LIBS_SERVER)
+	$(Q)$(LINK) $(BENCH_OWN_PORT) -o $@ $^ -lcunit $(LIBS_CONTROL)
 
 $(BUILD)/tests/bench/bench_copies: $(BUILD)/obj/tests/bench/bench_copies.o $(BUILD)/obj/tests/unit/unit_node.o \
 		$(LIB_DATAPLANE) $(LIB_STORAGE)
