@@ -24,7 +24,7 @@ SETTLE_S_MAX = 60
 ROUND_TRIPS_US = 0, 500, 2000
 BUSY_ROUND_TRIP_US, BUSY_RATE = 500, 200_000
 CYCLES_MEMORY_MB = 1024
-CYCLES_ROUNDS = 15  # for each round of the run
+CYCLES_ROUNDS = 20  # for each round of the run
 
 
 def ctl(run: Run, *words: str) -> str:
@@ -168,7 +168,13 @@ def set_cycles(run: Run) -> Figures:
             "--log-level", "3", "--", str(data_of(run, "v32x16").keys), str(ops), str(min(1000, CYCLES_ROUNDS * run.rounds))]))
         print(f"  cycles of a SET, {ops:2} a datagram: {row['alone']:,} without a backup; the owner {row['owner']:,}, "
               f"x {row['owner_ratio']:.2f}; the backup {row['backup']:,}, both x {row['both_ratio']:.2f}; "
-              f"{row['copied_bytes']} bytes to the backup", flush=True)
+              f"{row['copied_bytes']} bytes to the backup; sealed x {row['sealed_ratio']:.2f} of both", flush=True)
+        if "ratio_to_release" in row:
+            run.efficiency[f"copy_set{ops}_cycles_ratio"] = row["ratio_to_release"]
+            print(f"    the last release: the owner {row['release_owner']:,}, the backup {row['release_backup']:,}; "
+                  f"this build x {row['ratio_to_release']:.3f}", flush=True)
+        else:
+            print("bench: this clone lacks the last release, so there is no ratio to it: `git fetch --unshallow` gets it")
     return {"set_cycles": found}
 
 

@@ -14,6 +14,7 @@ AIMS = {"get1_ops": (0.70, 0.80), "get16_ops": (1.8, 2.2), "set1_ops": (0.52, 0.
 EFFICIENCY = {"get1_cycles_ratio": (0.85, 0.7), "get16_cycles_ratio": (0.85, 0.7), "set1_cycles_ratio": (0.8, 0.65),
               "set16_cycles_ratio": (0.8, 0.65), "engine_to_rte_hash": (0.9, 0.7), "bytes_per_item": (56, 45),
               "items_to_memcached": (1.0, 1.15), "idle_resident_mb": (30, 15), "idle_cpu_percent": (0.3, 0.1),
+              "copy_set1_cycles_ratio": (0.8, 0.6), "copy_set16_cycles_ratio": (0.7, 0.5),
               "hashed_32_instructions": (1250, 1050)}
 BYPASS = "memif, no kernel"
 LOST_SHARE_MAX = 0.03

@@ -31,12 +31,19 @@ $(BUILD)/releases/%-source/build/libdataplane.a:
 	$(Q)env -i PATH="$$PATH" make -s -j$$(nproc) -C $(BUILD)/releases/$*-source CC="$(CC)" OPT="$(OPT)" CFLAGS="$(CFLAGS)" WERROR= \
 		build/libstorage.a build/libdataplane.a >$(BUILD)/releases/$*-source/build.log
 
-# bench_node.c on top of it, as one object that shows one symbol: both releases fit into one program.
+# bench_NAME.c and the release's sources $(2) on top of it, as one object that shows one symbol: both releases fit into one program.
+define link_release
+$(call say,CC,$@)
+$(Q)$(CC) -iquote $(<D)/.. $(filter-out -MMD -MP,$(CFLAGS_SERVER)) -DBENCH_OF_RELEASE -r -nostdlib -o $@ \
+	tests/bench/bench_$(1).c $(addprefix $(<D)/../,$(2)) $< $(<D)/libstorage.a
+$(Q)objcopy --redefine-sym bench_$(1)_calls=bench_$(1)_calls_of_release --keep-global-symbol bench_$(1)_calls_of_release $@
+endef
+
 $(BUILD)/releases/%-node.o: $(BUILD)/releases/%-source/build/libdataplane.a tests/bench/bench_node.c tests/bench/bench_node.h
-	$(call say,CC,$@)
-	$(Q)$(CC) -iquote $(<D)/.. $(filter-out -MMD -MP,$(CFLAGS_SERVER)) -c tests/bench/bench_node.c -o $@.part
-	$(Q)$(LD) -r -o $@ $@.part $< $(<D)/libstorage.a && rm $@.part
-	$(Q)objcopy --redefine-sym bench_node_calls=bench_node_calls_of_release --keep-global-symbol bench_node_calls_of_release $@
+	$(call link_release,node)
+
+$(BUILD)/releases/%-copies.o: $(BUILD)/releases/%-source/build/libdataplane.a tests/bench/bench_copies.c
+	$(call link_release,copies,tests/unit/unit_node.c)
 
 # A worker of bench_core with somebody who notes where it is.
 $(BUILD)/tests/bench/bench_stages: $(BUILD)/obj/tests/bench/bench_core.o $(BUILD)/obj/tests/bench/stage_sampler.o $(BENCH_NODE)
@@ -72,7 +79,7 @@ $(BUILD)/tests/bench/bench_sharing: $(BUILD)/obj/tests/bench/bench_sharing.o $(B
 	$(Q)$(LINK) $(BENCH_OWN_PORT) -o $@ $^ -lcunit $(LIBS_CONTROL)
 
 $(BUILD)/tests/bench/bench_copies: $(BUILD)/obj/tests/bench/bench_copies.o $(BUILD)/obj/tests/unit/unit_node.o \
-		$(LIB_DATAPLANE) $(LIB_STORAGE)
+		$(LIB_DATAPLANE) $(LIB_STORAGE) $(if $(HAS_RELEASE),$(BUILD)/releases/$(RELEASE_COMMIT)-copies.o)
 	@mkdir -p $(@D)
 	$(call say,LINK,$@)
 	$(Q)$(LINK) -o $@ $^ -lcunit $(LIBS_SERVER)

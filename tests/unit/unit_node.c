@@ -126,7 +126,7 @@ static void create_core(struct unit_node *node, const struct unit_node_options *
 		.partition_of = partition_of,
 	};
 
-	snprintf(name, sizeof(name), "unit%u", made++ % 1000000);
+	snprintf(name, sizeof(name), "u%u.%u", options->number % 1000, made++ % 1000000);
 	memset(seed, (int)(16 * options->number + i + options->number / 16 * 8) + 1, sizeof(seed));
 	for (size_t at = 0; at < sizeof(seed); at += 16)
 		memcpy(seed + at, &options->life, sizeof(options->life));
