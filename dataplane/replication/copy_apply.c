@@ -335,6 +335,47 @@ static struct copy_source *ignore(struct life *life, uint64_t now_ms)
 	return NULL;
 }
 
+/* Whether the lane's refusals have a place for each copy of one more COPY, and for that of each gathered write. */
+static bool has_room_to_refuse(const struct copy_apply *apply, const struct copy_source *source)
+{
+	return source->refused_count + apply->count + WIRE_COPY_SECTIONS_MAX <= WIRE_REFUSALS_MAX;
+}
+
+/* So many refusals stop the lane, so the next answer must let the owner confirm them all. A COPY that is not done is refused anew when it comes again. */
+static void let_refusals_end(struct copy_source *source)
+{
+	for (uint32_t i = 0; i < source->refused_count; i++)
+		source->refused[i].number = RTE_MIN(source->refused[i].number, source->number);
+}
+
+void copy_apply_finish(struct copy_apply *apply)
+{
+	struct copy_source *source = apply->source;
+
+	if (!source)
+		return;
+	copy_records_write(apply);
+	apply->source = NULL;
+	if (!has_room_to_refuse(apply, source))
+		let_refusals_end(source);
+	if (source->number == apply->number_before)
+		return;
+	__atomic_store_n(&apply->statuses[source - apply->sources].answered_ms, apply->now_ms,
+			 __ATOMIC_RELAXED);
+	__atomic_store_n(&source->life->answered_ms, apply->now_ms, __ATOMIC_RELAXED);
+}
+
+/* Whether the COPY may join those that are gathered: it is the next of their lane. */
+static bool follows(const struct copy_apply *apply, const struct life *life, uint16_t port,
+		    const struct wire_copy_head *head)
+{
+	const struct copy_source *source = apply->source;
+
+	return source && source->life == life && source->port == port &&
+	       source->lane == head->lane && head->number == source->number + 1 &&
+	       has_room_to_refuse(apply, source);
+}
+
 struct copy_source *copy_apply_take(struct copy_apply *apply, struct copy_life is, uint16_t port,
 				    const uint8_t *body, size_t size, uint64_t now_ms)
 {
@@ -342,6 +383,8 @@ struct copy_source *copy_apply_take(struct copy_apply *apply, struct copy_life i
 	struct life *life = is.token == 0 ? NULL : find_life(apply, is);
 	struct copy_source *source;
 
+	if (!follows(apply, life, port, &head))
+		copy_apply_finish(apply);
 	if (!life)
 		return NULL;
 	if (!life->is_open)
@@ -359,17 +402,15 @@ struct copy_source *copy_apply_take(struct copy_apply *apply, struct copy_life i
 		return ignore(life, now_ms);
 	forget_refusals(source, head.answered);
 	source->has_double |= head.number <= source->number;
+	if (!apply->source)
+		apply->number_before = source->number;
 	apply->source = source;
 	apply->now_ms = source->heard_ms = now_ms;
 	source->has_gap |= head.number > source->number + 1;
-	if (head.number != source->number + 1 ||
-	    source->refused_count + WIRE_COPY_SECTIONS_MAX > WIRE_REFUSALS_MAX ||
+	if (head.number != source->number + 1 || !has_room_to_refuse(apply, source) ||
 	    !copy_records_take(apply, body + WIRE_COPY_HEAD_SIZE, body + size))
 		return source;
 	source->number = head.number;
-	__atomic_store_n(&apply->statuses[source - apply->sources].answered_ms, now_ms,
-			 __ATOMIC_RELAXED);
-	__atomic_store_n(&life->answered_ms, now_ms, __ATOMIC_RELAXED);
 	if (head.clock_ms > life->clock_ms)
 		life->clock_ms = head.clock_ms;
 	return source;
@@ -407,6 +448,7 @@ static bool is_crowding(const struct copy_apply *apply, struct life *life, uint6
 void copy_apply_answer(struct copy_apply *apply, struct copy_source *source,
 		       struct wire_copied *copied, uint64_t now_ms)
 {
+	assert(!apply->source);
 	copied->number = source->number;
 	copied->lane = source->lane;
 	copied->flags = (source->has_gap ? WIRE_COPIED_GAP : 0) |

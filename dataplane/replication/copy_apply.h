@@ -82,11 +82,17 @@ uint8_t copy_apply_fullness(const struct copy_apply *apply);
 /* A lane as its end sees it. */
 struct copy_source;
 
-/* Does what a COPY says that has come from UDP port 'port' of a life: 'size' bytes behind the wire header, at least WIRE_COPY_HEAD_SIZE. Returns whom
+/* Takes a COPY that has come from UDP port 'port' of a life: 'size' bytes behind the wire header, at least WIRE_COPY_HEAD_SIZE. Returns whom
  * to answer, once for all COPYs of a burst; NULL: nobody.
+ *
+ * The writes of successive COPYs of a lane are gathered, because a larger batch waits less for memory. So 'body' is borrowed until copy_apply_finish(),
+ * and the worker calls nothing else of this module or of the shard before that.
  */
 struct copy_source *copy_apply_take(struct copy_apply *apply, struct copy_life life, uint16_t port,
 				    const uint8_t *body, size_t size, uint64_t now_ms);
+
+/* Does the writes that are gathered. */
+void copy_apply_finish(struct copy_apply *apply);
 
 /* The answer, up to the last COPY that was taken. */
 void copy_apply_answer(struct copy_apply *apply, struct copy_source *source,

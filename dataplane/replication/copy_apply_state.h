@@ -36,14 +36,14 @@ struct taken {
 
 struct refused {
 	struct wire_refusal is;
-	uint64_t number; /* of the last COPY that named it */
+	uint64_t number; /* it is told until the owner knows this COPY to be done */
 };
 
 struct copy_source {
 	struct life *life; /* NULL: the place is free */
 	uint16_t port;
 	uint32_t lane;
-	uint64_t number;         /* all up to this one is done */
+	uint64_t number;         /* all up to this one is done, or gathered */
 	uint32_t done;           /* records of the next, when it has found no memory */
 	uint64_t stuck_since_ms; /* 0 = it goes on */
 	uint64_t heard_ms;       /* when its last COPY was answered */
@@ -64,6 +64,12 @@ struct source_status {
 	uint32_t copies;      /* that have this place as their source */
 };
 
+/* Where a record stands in its lane. */
+struct record_place {
+	uint64_t number;   /* of its COPY */
+	uint32_t position; /* in it */
+};
+
 struct copy_apply {
 	struct shard *shard;
 	struct recall_list *recalled;
@@ -74,13 +80,14 @@ struct copy_apply {
 	struct taken *taken;           /* by partition */
 	struct logged_answer *answers; /* of all of them; touched as far as they are used */
 
-	/* The COPY that is being done. */
-	struct copy_source *source;
+	/* The COPYs that are being done. All are of one lane. */
+	struct copy_source *source; /* NULL: there are none */
+	uint64_t number_before;     /* its 'number' before them */
 	uint64_t now_ms;
 	uint32_t position; /* of the next record */
 	uint32_t count;    /* writes gathered */
 	struct copied_write writes[SHARD_BATCH_MAX];
-	uint32_t positions[SHARD_BATCH_MAX];
+	struct record_place places[SHARD_BATCH_MAX];
 
 	uint32_t life_count; /* places that were ever taken, the first ones */
 	uint32_t source_count;

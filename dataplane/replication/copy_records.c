@@ -3,6 +3,8 @@
 #include "dataplane/replication/copy_records.h"
 
 #include <assert.h>
+#include <rte_branch_prediction.h>
+#include <rte_common.h>
 #include <string.h>
 
 #include "dataplane/replication/copy_apply_state.h"
@@ -49,7 +51,7 @@ static void drop_writes(struct copy_apply *apply, uint32_t from)
 		if (apply->taken[apply->writes[i].partition].is_refused)
 			continue;
 		apply->writes[kept] = apply->writes[i];
-		apply->positions[kept++] = apply->positions[i];
+		apply->places[kept++] = apply->places[i];
 	}
 	apply->count = kept;
 }
@@ -80,7 +82,9 @@ static bool handle_failure(struct copy_apply *apply, uint32_t i, enum status sta
 		status = shard_copy_overdraw(apply->shard, &apply->writes[i]);
 	if (status == STATUS_RETRY &&
 	    may_wait(source, apply->now_ms, is_kept ? COPY_KEPT_PATIENCE_MS : COPY_PATIENCE_MS)) {
-		source->done = apply->positions[i];
+		source->number = apply->places[i].number - 1;
+		source->done = apply->places[i].position;
+		apply->count = 0;
 		return false;
 	}
 	source->stuck_since_ms = 0;
@@ -92,8 +96,7 @@ static bool handle_failure(struct copy_apply *apply, uint32_t i, enum status sta
 	return true;
 }
 
-/* Does what was gathered. False: it has to wait for memory. */
-static bool write_all(struct copy_apply *apply)
+bool copy_records_write(struct copy_apply *apply)
 {
 	while (apply->count > 0) {
 		enum status status;
@@ -119,8 +122,9 @@ static bool is_stamped(const struct wire_copy_record *record)
 	return record->value_size == ITEM_STAMP_SIZE;
 }
 
-static struct copied_write *add_write(struct copy_apply *apply, uint16_t partition,
-				      enum copied_kind kind, const struct wire_copy_record *record)
+static __rte_always_inline struct copied_write *add_write(struct copy_apply *apply,
+							  uint16_t partition, enum copied_kind kind,
+							  const struct wire_copy_record *record)
 {
 	static const uint8_t no_key[1];
 	struct copied_write *write = &apply->writes[apply->count];
@@ -130,7 +134,8 @@ static struct copied_write *add_write(struct copy_apply *apply, uint16_t partiti
 		apply->taken[partition].answers.has_open_removal = true;
 	else if (kind <= COPIED_FLUSH && !(record->flags & WIRE_COPY_PART))
 		apply->taken[partition].answers.has_open_write = true;
-	apply->positions[apply->count++] = apply->position;
+	apply->places[apply->count++] =
+		(struct record_place){ apply->source->number + 1, apply->position };
 	*write = (struct copied_write){
 		.kind = kind,
 		.partition = partition,
@@ -168,7 +173,7 @@ static bool take_piece(struct copy_apply *apply, uint16_t partition,
 {
 	struct copy_source *source = apply->source;
 
-	if (!write_all(apply)) /* the last value may still stand where this one comes */
+	if (!copy_records_write(apply)) /* the last value may still stand where this one comes */
 		return false;
 	if (!is_going_on(apply, partition, record))
 		source->piece_size = 0;
@@ -200,13 +205,13 @@ static bool take_last_piece(struct copy_apply *apply, uint16_t partition,
 	write = add_write(apply, partition, COPIED_PUT, record);
 	write->record.value = source->pieces;
 	write->record.value_size = (uint16_t)(source->piece_size + record->value_size);
-	if (!write_all(apply))
+	if (!copy_records_write(apply))
 		return false;
 	source->piece_version = 0;
 	return true;
 }
 
-static bool makes_sense(const struct wire_copy_record *record)
+static __rte_always_inline bool makes_sense(const struct wire_copy_record *record)
 {
 	uint32_t size = record_bare_size(record->value_size, is_stamped(record));
 	struct large_manifest manifest;
@@ -223,8 +228,8 @@ static bool makes_sense(const struct wire_copy_record *record)
 	return large_manifest_is_valid(&manifest);
 }
 
-static bool take_put(struct copy_apply *apply, uint16_t partition,
-		     const struct wire_copy_record *record)
+static __rte_always_inline bool take_put(struct copy_apply *apply, uint16_t partition,
+					 const struct wire_copy_record *record)
 {
 	if (!makes_sense(record)) {
 		give_up(apply, partition, WIRE_REFUSED_MALFORMED);
@@ -276,7 +281,7 @@ static bool take_check(struct copy_apply *apply, uint16_t partition,
 	struct partition_stats stats;
 
 	add_write(apply, partition, COPIED_MARK, record);
-	if (!write_all(apply))
+	if (!copy_records_write(apply))
 		return false;
 	partition_stats(shard_partition(apply->shard, partition), &stats);
 	if (!apply->taken[partition].is_refused &&
@@ -293,8 +298,8 @@ static bool take_check(struct copy_apply *apply, uint16_t partition,
 	return true;
 }
 
-static bool take_answer(struct copy_apply *apply, uint16_t partition,
-			const struct wire_copy_record *record)
+static __rte_always_inline bool take_answer(struct copy_apply *apply, uint16_t partition,
+					    const struct wire_copy_record *record)
 {
 	if (record->value_size < sizeof(uint64_t) || record->flags >= WIRE_STATUS_COUNT) {
 		give_up(apply, partition, WIRE_REFUSED_MALFORMED);
@@ -317,18 +322,18 @@ static bool take_answer(struct copy_apply *apply, uint16_t partition,
 }
 
 /* Makes the write of the record, and then its answer. */
-static bool take_put_answered(struct copy_apply *apply, uint16_t partition,
-			      struct wire_copy_record *record)
+static __rte_always_inline bool take_put_answered(struct copy_apply *apply, uint16_t partition,
+						  struct wire_copy_record record)
 {
-	if (record->value_size < WIRE_COPY_TAG_SIZE || record->flags != 0) {
+	if (record.value_size < WIRE_COPY_TAG_SIZE || record.flags != 0) {
 		give_up(apply, partition, WIRE_REFUSED_MALFORMED);
 		return true;
 	}
-	record->value_size = (uint16_t)(record->value_size - WIRE_COPY_TAG_SIZE);
-	take_put(apply, partition, record); /* it waits only for a value in pieces */
-	record->value += record->value_size;
-	record->value_size = WIRE_COPY_TAG_SIZE;
-	return apply->taken[partition].is_refused || take_answer(apply, partition, record);
+	record.value_size = (uint16_t)(record.value_size - WIRE_COPY_TAG_SIZE);
+	take_put(apply, partition, &record); /* it waits only for a value in pieces */
+	record.value += record.value_size;
+	record.value_size = WIRE_COPY_TAG_SIZE;
+	return apply->taken[partition].is_refused || take_answer(apply, partition, &record);
 }
 
 static bool take_recalled(struct copy_apply *apply, uint16_t partition,
@@ -352,17 +357,19 @@ static bool take_recalled(struct copy_apply *apply, uint16_t partition,
 	return true;
 }
 
-static bool take_record(struct copy_apply *apply, uint16_t partition,
-			struct wire_copy_record *record)
+/* Reads the record again, which has its bytes up to 'end'. So the caller's copy of a PUT_ANSWERED can stay in registers. */
+static __rte_noinline bool take_other(struct copy_apply *apply, uint16_t partition,
+				      const uint8_t *at, const uint8_t *end)
 {
-	if (apply->count == SHARD_BATCH_MAX && !write_all(apply))
+	struct wire_copy_record read;
+	const struct wire_copy_record *record = &read;
+
+	if (!wire_copy_record_read(at, end, &read))
 		return false;
 	switch ((enum wire_copy_kind)record->kind) {
 	case WIRE_COPY_PUT:
 	case WIRE_COPY_PUT_STAMPED:
 		return take_put(apply, partition, record);
-	case WIRE_COPY_PUT_ANSWERED:
-		return take_put_answered(apply, partition, record);
 	case WIRE_COPY_TOUCH:
 		return take_keyed(apply, partition, COPIED_TOUCH, record);
 	case WIRE_COPY_REMOVE:
@@ -382,9 +389,29 @@ static bool take_record(struct copy_apply *apply, uint16_t partition,
 		return take_recalled(apply, partition, record);
 	case WIRE_COPY_USE:
 		return take_keyed(apply, partition, COPIED_USE, record);
+	case WIRE_COPY_PUT_ANSWERED: /* take_record() does it */
+		break;
 	}
 	give_up(apply, partition, WIRE_REFUSED_MALFORMED);
 	return true;
+}
+
+/* Returns the byte behind the record; NULL: it makes no sense, or has to wait. */
+static __rte_always_inline const uint8_t *take_record(struct copy_apply *apply, uint16_t partition,
+						      const uint8_t *at, const uint8_t *end,
+						      bool is_wanted)
+{
+	struct wire_copy_record record;
+	const uint8_t *next;
+
+	if (unlikely(apply->count == SHARD_BATCH_MAX) && !copy_records_write(apply))
+		return NULL;
+	next = wire_copy_record_read(at, end, &record);
+	if (unlikely(!next || !is_wanted || apply->taken[partition].is_refused))
+		return next;
+	if (likely(record.kind == WIRE_COPY_PUT_ANSWERED))
+		return take_put_answered(apply, partition, record) ? next : NULL;
+	return take_other(apply, partition, at, next) ? next : NULL;
 }
 
 /* ---- sections ---- */
@@ -399,27 +426,18 @@ static bool is_taken(const struct copy_apply *apply, const struct wire_copy_sect
 	return taken->copy == section->copy && &apply->lives[taken->life] == apply->source->life;
 }
 
-/* Whether the next record is for the copy, which takes it, and was not done before. */
-static bool is_wanted(const struct copy_apply *apply, const struct wire_copy_section *section)
-{
-	return apply->position >= apply->source->done && is_taken(apply, section) &&
-	       !apply->taken[section->partition].is_refused;
-}
-
 /* Returns the byte behind the section; NULL: it makes no sense, or has to wait. */
 static const uint8_t *take_section(struct copy_apply *apply, const uint8_t *at, const uint8_t *end)
 {
 	struct wire_copy_section section;
-	struct wire_copy_record record;
+	bool is_wanted;
 
 	at = wire_copy_section_read(at, end, &section);
-	for (uint32_t i = 0; at && i < section.record_count; i++, apply->position++) {
-		at = wire_copy_record_read(at, end, &record);
-		if (at && is_wanted(apply, &section) &&
-		    !take_record(apply, section.partition, &record))
-			return NULL;
-	}
-	if (at && (!is_taken(apply, &section) || apply->taken[section.partition].is_refused))
+	is_wanted = at && is_taken(apply, &section);
+	for (uint32_t i = 0; at && i < section.record_count; i++, apply->position++)
+		at = take_record(apply, section.partition, at, end,
+				 is_wanted && apply->position >= apply->source->done);
+	if (at && (!is_wanted || apply->taken[section.partition].is_refused))
 		refuse(apply, section.copy, section.partition, WIRE_REFUSED_UNKNOWN);
 	else if (at)
 		set_source(apply, &apply->taken[section.partition],
@@ -432,11 +450,13 @@ bool copy_records_take(struct copy_apply *apply, const uint8_t *at, const uint8_
 	uint32_t sections = 0;
 
 	apply->position = 0;
-	apply->count = 0;
 	while (at && at < end && sections++ < WIRE_COPY_SECTIONS_MAX)
 		at = take_section(apply, at, end);
-	if (at != end || !write_all(apply))
-		return false;
-	apply->source->done = 0;
-	return true;
+	if (at == end) {
+		apply->source->done = 0;
+		return true;
+	}
+	while (apply->count > 0 && apply->places[apply->count - 1].number > apply->source->number)
+		apply->count--;
+	return false;
 }

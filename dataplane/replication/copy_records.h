@@ -13,9 +13,14 @@ struct copy_apply;
 /* The same for the backup of a store, which waits only while a larger index is built. */
 #define COPY_KEPT_PATIENCE_MS 30000u
 
-/* Does the sections of a COPY of apply->source, or the rest of them. False: it is not done yet, and has to come again. One that makes no sense is
- * never done.
+/* Takes the sections of the next COPY of apply->source, or the rest of them. Their writes may only be gathered. False: it is not done yet, and has to
+ * come again. One that makes no sense is never done.
  */
 bool copy_records_take(struct copy_apply *apply, const uint8_t *at, const uint8_t *end);
+
+/* Does the writes that were gathered. False: one has to wait for memory, and the lane is set back to the COPY before that write's.
+ * copy_records_take() may call this too.
+ */
+bool copy_records_write(struct copy_apply *apply);
 
 #endif

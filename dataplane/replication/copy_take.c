@@ -71,6 +71,7 @@ void copy_take_all(struct core *core)
 			arrival->source = take(core, arrival->view);
 		arrival->is_done = true;
 	}
+	copy_apply_finish(replication->apply);
 	for (uint32_t i = 0; i < replication->arrival_count; i++) {
 		if (!replication->arrivals[i].source)
 			core_drop(core, replication->arrivals[i].mbuf, DROP_COPY_FOREIGN);

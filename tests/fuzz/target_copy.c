@@ -135,6 +135,7 @@ static void take(struct copy_apply *apply, struct fuzz_reader *reader, uint64_t 
 		wire_put_u32(body + 24, 1);
 	}
 	source = copy_apply_take(apply, life, PORT, body, size, fixture.now_ms);
+	copy_apply_finish(apply);
 	if (!source)
 		return;
 	copy_apply_answer(apply, source, &copied, fixture.now_ms);

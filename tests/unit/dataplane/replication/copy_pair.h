@@ -47,8 +47,10 @@ struct pair {
 	uint32_t loss; /* of 100 datagrams */
 	uint32_t flight_count;
 	struct flight flights[FLIGHTS_MAX];
-	struct wire_copied copied; /* the last answer */
-	uint32_t refusals;         /* ever told */
+	uint32_t body_count;
+	uint8_t *bodies[FLIGHTS_MAX]; /* of the burst that is arriving */
+	struct wire_copied copied;    /* the last answer */
+	uint32_t refusals;            /* ever told */
 };
 
 /* 'shared_bytes' is what the other node's items and index may take together; 0 = any. */
@@ -87,6 +89,8 @@ static inline struct pair *pair_begin(size_t owner_bytes, size_t other_bytes,
 
 static inline void pair_end(struct pair *pair)
 {
+	while (pair->body_count > 0)
+		free(pair->bodies[--pair->body_count]);
 	for (uint32_t p = 0; p < PARTITIONS; p++) {
 		copy_stream_close(&pair->streams[p]);
 		unit_shipped_destroy(pair->batches[p]);
@@ -105,17 +109,21 @@ static inline uint32_t chance(struct pair *pair, uint32_t bound)
 	return (uint32_t)(unit_random(&pair->random) % bound);
 }
 
-/* A copy of exactly its size, so that a byte too many is seen. */
+/* The next COPY of a burst. It is a copy of exactly its size, so that a byte too many is seen. */
 static inline struct copy_source *deliver(struct pair *pair, const struct flight *flight)
 {
 	size_t size = flight->size - WIRE_HEADER_SIZE;
 	uint8_t *body = malloc(size);
-	struct copy_source *source;
 
-	memcpy(body, flight->payload + WIRE_HEADER_SIZE, size);
-	source = copy_apply_take(pair->apply, owner_life, PORT, body, size, pair->owner.now_ms);
-	free(body);
-	return source;
+	pair->bodies[pair->body_count++] = memcpy(body, flight->payload + WIRE_HEADER_SIZE, size);
+	return copy_apply_take(pair->apply, owner_life, PORT, body, size, pair->owner.now_ms);
+}
+
+static inline void end_burst(struct pair *pair)
+{
+	copy_apply_finish(pair->apply);
+	while (pair->body_count > 0)
+		free(pair->bodies[--pair->body_count]);
 }
 
 static inline void depart(struct pair *pair)
@@ -156,6 +164,7 @@ static inline void travel(struct pair *pair)
 			pair->flights[kept++] = pair->flights[i];
 	}
 	pair->flight_count = kept;
+	end_burst(pair);
 	if (source)
 		answer(pair, source);
 }

@@ -24,10 +24,12 @@ static void a_copy_equals_its_owner_at_every_version(void)
 static bool is_answered(struct pair *pair, struct copy_life life, uint16_t port)
 {
 	uint8_t body[WIRE_COPY_HEAD_SIZE];
+	struct copy_source *source;
 
 	wire_copy_head_write(body, &(struct wire_copy_head){ .number = 1, .lane = 1 });
-	return copy_apply_take(pair->apply, life, port, body, sizeof(body), pair->owner.now_ms) !=
-	       NULL;
+	source = copy_apply_take(pair->apply, life, port, body, sizeof(body), pair->owner.now_ms);
+	copy_apply_finish(pair->apply);
+	return source != NULL;
 }
 
 static void a_lane_without_copies_gives_its_place_to_another(void)
@@ -374,6 +376,88 @@ static void an_owner_evicts_for_a_full_backup(void)
 	pair_end(pair);
 }
 
+/* Partition 0 has a copy, at a cache that has memory for one more item only after a grace period. Key 0 is of that partition. */
+static struct pair *pair_without_memory(void)
+{
+	struct pair *pair = pair_begin((size_t)32 << 20, (size_t)4 << 20, EVICTION_ON);
+	enum status status = STATUS_OK;
+
+	open_copy(pair, 0);
+	settle(pair);
+	for (uint64_t number = 1; status == STATUS_OK; number++) {
+		if (fixture_partition_of(&number, sizeof(number), PARTITIONS) != 0)
+			status = fixture_put(&pair->other, number, 0);
+		shard_housekeeping(pair->other.shard);
+	}
+	CU_ASSERT_EQUAL_FATAL(status, STATUS_RETRY);
+	return pair;
+}
+
+/* Sends a COPY that also names 'count' copies which the other node does not take. */
+static void depart_with_unknown_copies(struct pair *pair, uint32_t count)
+{
+	const struct wire_copy_record record = { .kind = WIRE_COPY_FLUSH };
+
+	CU_ASSERT(copy_lane_ask(pair->lane, pair->turn));
+	for (uint32_t i = 0; i < count; i++)
+		CU_ASSERT(copy_lane_put(pair->lane, (struct copy_name){ ++pair->copies, 1 },
+					&record, pair->turn));
+	depart(pair);
+}
+
+/* Three COPYs arrive in one burst, and the second has a write that must wait. */
+static void wait_for_memory_within_a_burst(uint32_t unknown_count)
+{
+	struct pair *pair = pair_without_memory();
+	const uint64_t done = pair->copied.number;
+
+	depart_with_unknown_copies(pair, 0);
+	CU_ASSERT_EQUAL(fixture_put(&pair->owner, 0, 0), STATUS_OK);
+	depart_with_unknown_copies(pair, unknown_count);
+	depart_with_unknown_copies(pair, unknown_count);
+	CU_ASSERT_EQUAL(pair->flight_count, 3);
+	travel(pair);
+	CU_ASSERT_EQUAL(pair->copied.number, done + 1);
+	CU_ASSERT_PTR_NULL(fixture_get(&pair->other, 0));
+	settle(pair);
+	CU_ASSERT_PTR_NOT_NULL(fixture_get(&pair->other, 0));
+	compare_partition(pair, 0);
+	pair_end(pair);
+}
+
+static void a_burst_is_acknowledged_up_to_the_write_that_waits(void)
+{
+	wait_for_memory_within_a_burst(0);
+}
+
+static void refusals_behind_a_write_that_waits_do_not_stop_the_lane(void)
+{
+	wait_for_memory_within_a_burst(WIRE_COPY_SECTIONS_MAX - 4);
+}
+
+static void a_malformed_copy_leaves_the_writes_before_it(void)
+{
+	struct pair *pair = pair_begin((size_t)32 << 20, (size_t)32 << 20, EVICTION_NONE);
+	uint64_t done;
+
+	for (uint32_t p = 0; p < PARTITIONS; p++)
+		open_copy(pair, p);
+	settle(pair);
+	done = pair->copied.number;
+	fixture_put(&pair->owner, 0, 0);
+	depart(pair);
+	fixture_put(&pair->owner, 1, 0);
+	fixture_put(&pair->owner, 2, 0);
+	depart(pair);
+	pair->flights[1].size--;
+	travel(pair);
+	CU_ASSERT_EQUAL(pair->copied.number, done + 1);
+	CU_ASSERT_PTR_NOT_NULL(fixture_get(&pair->other, 0));
+	CU_ASSERT_PTR_NULL(fixture_get(&pair->other, 1));
+	compare(pair);
+	pair_end(pair);
+}
+
 static struct pair *pair_with_items(enum eviction eviction, uint64_t count, uint64_t used_step)
 {
 	struct pair *pair = pair_begin((size_t)32 << 20, (size_t)32 << 20, eviction);
@@ -466,6 +550,7 @@ static void a_copy_is_as_quiet_as_its_own_lane(void)
 	wire_copy_head_write(body, &head);
 	CU_ASSERT_PTR_NOT_NULL(copy_apply_take(pair->apply, owner_life, 1, body, sizeof(body),
 					       answered_ms + 1000));
+	copy_apply_finish(pair->apply);
 	CU_ASSERT_EQUAL(copy_apply_answered_ms(pair->apply, 0), answered_ms);
 	CU_ASSERT_EQUAL(copy_apply_answered_ms(pair->apply, 1), answered_ms + 1000);
 	pair_end(pair);
@@ -578,6 +663,9 @@ int main(void)
 		UNIT_TEST(a_full_index_refuses_only_new_keys),
 		UNIT_TEST(a_full_backup_that_is_flushed_has_writes_repeated),
 		UNIT_TEST(an_owner_evicts_for_a_full_backup),
+		UNIT_TEST(a_burst_is_acknowledged_up_to_the_write_that_waits),
+		UNIT_TEST(refusals_behind_a_write_that_waits_do_not_stop_the_lane),
+		UNIT_TEST(a_malformed_copy_leaves_the_writes_before_it),
 		UNIT_TEST(a_backup_learns_what_is_used),
 		UNIT_TEST(a_backup_that_does_not_ask_is_sent_no_reads),
 		UNIT_TEST(a_difference_is_found),
