@@ -60,7 +60,7 @@ struct copy_lane {
 	uint32_t size;          /* bytes of the open COPY; 0 = none is open */
 	uint32_t section_at;    /* in it; 0 = none yet */
 	uint32_t record_at;     /* the last of that section */
-	struct copy_name name;  /* of the section */
+	uint64_t copy;          /* of the section */
 	uint16_t record_count;  /* likewise */
 	uint32_t section_count; /* of the open COPY */
 
@@ -231,28 +231,10 @@ static void close_copy(struct copy_lane *lane)
 	lane->size = 0;
 }
 
-static void begin_section(struct copy_lane *lane, struct copy_name name)
-{
-	lane->section_at = lane->size;
-	lane->size += WIRE_COPY_SECTION_SIZE;
-	lane->name = name;
-	lane->record_count = 0;
-	lane->section_count++;
-}
-
-/* One record more in the present section. */
-static void count_record(struct copy_lane *lane)
-{
-	const struct wire_copy_section section = { lane->name.copy, lane->name.partition,
-						   ++lane->record_count };
-
-	wire_copy_section_write(newest(lane)->payload + lane->section_at, &section);
-}
-
 /* Whether the record belongs to the last section of the open COPY. */
 static bool goes_on(const struct copy_lane *lane, struct copy_name name)
 {
-	return lane->size > 0 && lane->section_at > 0 && lane->name.copy == name.copy &&
+	return lane->copy == name.copy && lane->size > 0 && lane->section_at > 0 &&
 	       lane->record_count < UINT16_MAX;
 }
 
@@ -264,22 +246,47 @@ static bool fits(const struct copy_lane *lane, struct copy_name name, uint32_t s
 	       lane->size + WIRE_COPY_SECTION_SIZE + size <= lane->payload_size_max;
 }
 
+/* Counts a record of 'size' bytes, which fits the open COPY, and returns its place. */
+static __rte_always_inline uint8_t *add_record(struct copy_lane *lane, struct copy_name name,
+					       uint32_t size)
+{
+	uint8_t *payload = newest(lane)->payload;
+	uint32_t at = lane->size;
+
+	if (goes_on(lane, name)) {
+		lane->record_count++;
+	} else {
+		lane->section_at = at;
+		lane->copy = name.copy;
+		lane->record_count = 1;
+		lane->section_count++;
+		at += WIRE_COPY_SECTION_SIZE;
+	}
+	lane->record_at = at;
+	lane->size = at + size;
+	wire_copy_section_write(
+		payload + lane->section_at,
+		&(struct wire_copy_section){ name.copy, name.partition, lane->record_count });
+	return payload + at;
+}
+
+static __rte_noinline bool open_next(struct copy_lane *lane, uint64_t turn)
+{
+	if (lane->size > 0)
+		close_copy(lane);
+	return open_copy(lane, turn);
+}
+
 /* A record that fits a datagram. */
 static __rte_always_inline bool put_whole(struct copy_lane *lane, struct copy_name name,
-					  const struct wire_copy_record *record, uint64_t turn)
+					  const struct wire_copy_record *restrict record,
+					  uint64_t turn)
 {
 	uint32_t size = (uint32_t)wire_copy_record_size(record);
 
-	if (lane->size > 0 && !fits(lane, name, size))
-		close_copy(lane);
-	if (lane->size == 0 && !open_copy(lane, turn))
+	if ((lane->size == 0 || !fits(lane, name, size)) && !open_next(lane, turn))
 		return false;
-	if (!goes_on(lane, name))
-		begin_section(lane, name);
-	wire_copy_record_write(newest(lane)->payload + lane->size, record);
-	lane->record_at = lane->size;
-	lane->size += size;
-	count_record(lane);
+	wire_copy_record_write(add_record(lane, name, size), record);
 	return true;
 }
 
@@ -335,22 +342,23 @@ bool copy_lane_put_backlog(struct copy_lane *lane, struct copy_name name,
 	return true;
 }
 
-bool copy_lane_join_answer(struct copy_lane *lane, struct copy_name name,
-			   const struct wire_copy_record *answer)
+bool copy_lane_join_answer(struct copy_lane *lane, struct copy_name name, uint64_t version,
+			   uint64_t tag)
 {
-	uint8_t *last;
+	const uint32_t size = lane->size;
+	uint8_t *payload, *last;
 
-	if (!(lane->flags & WIRE_COPIED_JOINS) || answer->flags != WIRE_OK ||
-	    !goes_on(lane, name) || answer->value_size != WIRE_COPY_TAG_SIZE ||
-	    lane->size + WIRE_COPY_TAG_SIZE > lane->payload_size_max)
+	if (!(lane->flags & WIRE_COPIED_JOINS) || !goes_on(lane, name) ||
+	    size + WIRE_COPY_TAG_SIZE > lane->payload_size_max)
 		return false;
-	last = newest(lane)->payload + lane->record_at;
-	if (last[0] != WIRE_COPY_PUT || last[1] != 0 || wire_get_u64(last + 8) != answer->version)
+	payload = newest(lane)->payload;
+	last = payload + lane->record_at;
+	if (last[0] != WIRE_COPY_PUT || last[1] != 0 || wire_get_u64(last + 8) != version)
 		return false;
+	lane->size = size + WIRE_COPY_TAG_SIZE;
 	last[0] = WIRE_COPY_PUT_ANSWERED;
 	wire_put_u16(last + 2, (uint16_t)(wire_get_u16(last + 2) + WIRE_COPY_TAG_SIZE));
-	memcpy(newest(lane)->payload + lane->size, answer->value, WIRE_COPY_TAG_SIZE);
-	lane->size += WIRE_COPY_TAG_SIZE;
+	wire_put_u64(payload + size, tag);
 	return true;
 }
 

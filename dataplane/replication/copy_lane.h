@@ -65,9 +65,9 @@ uint64_t copy_lane_backlog_max(const struct copy_lane *lane);
 /* Whether it could not borrow enough for it, and less than this share of its room is left. */
 bool copy_lane_is_cramped(const struct copy_lane *lane, uint32_t share);
 
-/* Adds an ANSWER to the last record, if that makes a PUT_ANSWERED. False: it needs a record of its own. */
-bool copy_lane_join_answer(struct copy_lane *lane, struct copy_name name,
-			   const struct wire_copy_record *answer);
+/* Adds the ANSWER "OK" with 'version' to the last record, if that makes a PUT_ANSWERED. False: it needs a record of its own. */
+bool copy_lane_join_answer(struct copy_lane *lane, struct copy_name name, uint64_t version,
+			   uint64_t tag);
 
 /* Makes sure that a COPY is sent that was closed in this turn or later, though it may be empty: its acknowledgement tells that the other node still takes
  * what is sent. False: no room.

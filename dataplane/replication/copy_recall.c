@@ -20,10 +20,10 @@ static uint64_t tag_of(uint64_t token, uint32_t sequence, uint8_t index)
 
 /* ---- at the owner ---- */
 
-/* Of operation 'i' of the batch. */
-static void tell_backups(const struct core *core, uint32_t i, uint64_t tag, const uint8_t *answer)
+/* The answer to operation 'i' of the batch, in a record of its own. */
+static __rte_noinline void tell_answer(const struct core *core, uint32_t i, uint64_t tag,
+				       const uint8_t *answer, struct copy_stream *stream)
 {
-	struct copy_outs *outs = &core->replication->out[core->batch.keys.keys[i].partition];
 	const uint64_t told = wire_get_u64(answer + 8);
 	uint8_t value[WIRE_COPY_ANSWER_CAS_SIZE] = { 0 };
 	struct wire_copy_record record = { .kind = WIRE_COPY_ANSWER,
@@ -43,11 +43,46 @@ static void tell_backups(const struct core *core, uint32_t i, uint64_t tag, cons
 		wire_put_u64(value + 2 * sizeof(uint64_t), told);
 		record.value_size = sizeof(value);
 	}
+	copy_stream_tell(stream, &record);
+}
+
+/* The write 'version' is in the open COPY of the lane, so its reply has to wait for that lane. Noting this here spares copy_wait_note() its
+ * judgement.
+ */
+static void await_write(struct replication *replication, struct copy_out *out, uint64_t version)
+{
+	if (copy_lane_done(out->stream.lane) >= out->marked_turn)
+		copy_out_move_mark(out, version, replication->turn);
+	copy_need_add(&replication->noted, out->way, out->stream.name.partition);
+}
+
+/* Of operation 'i' of the batch. */
+static void tell_backups(const struct core *core, uint32_t i, uint64_t tag, const uint8_t *answer)
+{
+	struct replication *replication = core->replication;
+	struct copy_outs *outs = &replication->out[core->batch.keys.keys[i].partition];
+	const uint64_t version = wire_get_u64(answer + 8);
+	/* The answer is OK with its version, and tells nothing else. */
+	const bool is_plain = answer[WIRE_AT_REPLY_STATUS] == WIRE_OK &&
+			      wire_get_u32(answer + 4) != sizeof(uint64_t) &&
+			      (!wire_tells_cas(&core->batch.ops[i].wire) ||
+			       copy_wait_version(core, i, answer) == version);
+	bool is_noted = !replication->settings.answers_at_once;
+
 	for (struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
-		if (out->stream.partition && !out->stream.is_syncing &&
-		    !copy_lane_join_answer(out->stream.lane, out->stream.name, &record))
-			copy_stream_tell(&out->stream, &record);
+		struct copy_stream *stream = &out->stream;
+		const bool is_in_order = stream->partition && !stream->is_syncing;
+
+		if (unlikely(!is_in_order || !is_plain || stream->is_broken ||
+			     !copy_lane_join_answer(stream->lane, stream->name, version, tag))) {
+			is_noted &= !out->is_needed;
+			if (is_in_order)
+				tell_answer(core, i, tag, answer, stream);
+		} else if (is_noted && out->is_needed) {
+			await_write(replication, out, version);
+		}
 	}
+	replication->noted_ops |= (uint64_t)is_noted << i;
 }
 
 void copy_recall_note(const struct core *core, struct request *request, uint32_t i,

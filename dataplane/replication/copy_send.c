@@ -175,6 +175,7 @@ void copy_send_need(struct core *core, struct copy_out *out)
 	struct replication *replication = core->replication;
 
 	replication->ways[out->way].needed++;
+	replication->writable_until_ms = 0;
 	replication->told[out->stream.name.partition] = 0;
 	out->is_needed = out->stream.is_needed = true;
 	out->needed_turn = replication->turn;
@@ -260,10 +261,14 @@ void copy_send_end(struct core *core, struct copy_out *out)
 	copy_send_renew(core, partition);
 }
 
+static uint64_t lease_end_ms(const struct replication *replication, const struct copy_way *way)
+{
+	return copy_lane_stats(way->lane)->acked_sent_ms + replication->settings.lease_ms;
+}
+
 static bool is_way_leased(const struct core *core, const struct copy_way *way)
 {
-	return core->now_ms <
-	       copy_lane_stats(way->lane)->acked_sent_ms + core->replication->settings.lease_ms;
+	return core->now_ms < lease_end_ms(core->replication, way);
 }
 
 /* The lane's lease counts for a copy once the other node has accepted its first check as a needed one. */
@@ -314,7 +319,7 @@ void copy_send_end_leases(struct core *core)
 static void renew_mark(struct replication *replication, struct copy_out *out)
 {
 	uint64_t done = copy_lane_done(replication->ways[out->way].lane);
-	uint64_t acked = out->marked_version;
+	uint64_t version;
 
 	if (out->stream.is_broken && !copy_state_is_broken(out->status.state)) {
 		out->marked_turn = replication->turn;
@@ -326,11 +331,10 @@ static void renew_mark(struct replication *replication, struct copy_out *out)
 		set_state(replication, out, COPY_REFUSED);
 		return;
 	}
-	out->marked_version = partition_version(out->stream.partition);
-	out->marked_turn = replication->turn;
+	version = partition_version(out->stream.partition);
 	if (done == UINT64_MAX)
-		acked = out->marked_version;
-	__atomic_store_n(&out->status.version_acked, acked, __ATOMIC_RELAXED);
+		out->marked_version = version;
+	copy_out_move_mark(out, version, replication->turn);
 }
 
 void copy_send_renew(struct core *core, uint32_t partition)
@@ -436,6 +440,22 @@ static void note_refusals(struct core *core, const struct wire_copied *copied)
 	}
 }
 
+/* A lane has a later lease, or other flags. */
+static void renew_writable(struct replication *replication)
+{
+	uint64_t until_ms = UINT64_MAX;
+
+	for (uint32_t i = 0; i < replication->way_count; i++) {
+		const struct copy_way *way = &replication->ways[i];
+
+		if (way->needed > 0 && (way->flags & WIRE_COPIED_FULL))
+			until_ms = 0;
+		else if (way->needed > 0)
+			until_ms = RTE_MIN(until_ms, lease_end_ms(replication, way));
+	}
+	replication->writable_until_ms = until_ms;
+}
+
 void copy_send_acknowledge(struct core *core, struct rte_mbuf *mbuf, const struct packet_view *view)
 {
 	struct copy_way *way = core->replication ? way_of(core, view) : NULL;
@@ -456,6 +476,7 @@ void copy_send_acknowledge(struct core *core, struct rte_mbuf *mbuf, const struc
 		__atomic_store_n(&way->answered_ms, copy_lane_stats(way->lane)->answered_ms,
 				 __ATOMIC_RELAXED);
 		way->flags = copied.flags;
+		renew_writable(core->replication);
 		if ((copied.flags & WIRE_COPIED_CROWDED) && core->has_backups)
 			shard_ask_to_evict(core->shard);
 	}

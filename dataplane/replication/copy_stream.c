@@ -13,7 +13,7 @@ static struct copy_stream *stream_of(struct partition_listener *listener)
 	return (struct copy_stream *)(void *)listener;
 }
 
-static void put(struct copy_stream *stream, const struct wire_copy_record *record)
+static inline void put(struct copy_stream *stream, const struct wire_copy_record *record)
 {
 	struct copy_lane *lane = stream->lane;
 
@@ -61,10 +61,10 @@ static bool keeps_value(const struct copy_stream *stream, const struct item *ite
 			const struct item *old)
 {
 	return old && !(item_flags(old) & ITEM_TOMBSTONE) &&
-	       old->version > partition_flushed(stream->partition) &&
 	       item_value_size(old) == item_value_size(item) &&
 	       (item_flags(old) & ITEM_LARGE) == (item_flags(item) & ITEM_LARGE) &&
-	       memcmp(item_value(old), item_value(item), item_value_size(item)) == 0;
+	       memcmp(item_value(old), item_value(item), item_value_size(item)) == 0 &&
+	       old->version > partition_flushed(stream->partition);
 }
 
 static void put_touch(struct copy_stream *stream, const struct item *item)

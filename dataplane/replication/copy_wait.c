@@ -50,11 +50,9 @@ static uint32_t records_size(const struct core *core, const struct request *requ
 	return size;
 }
 
-/* A request of several batches is not looked at one by one: all lanes must have room. */
-static bool may_write_large(const struct core *core, const struct request *request)
+static bool have_all_lanes_room(const struct core *core, uint32_t size)
 {
 	const struct replication *replication = core->replication;
-	uint32_t size = request->view->payload_size + request->view->wire.op_count * RECORD_MORE;
 
 	for (uint32_t i = 0; i < replication->way_count; i++) {
 		const struct copy_way *way = &replication->ways[i];
@@ -81,18 +79,31 @@ bool copy_wait_may_tell(const struct core *core, uint32_t partition, uint32_t si
 	return true;
 }
 
-bool copy_wait_may_write(struct core *core, const struct request *request)
+static bool have_own_lanes_room(const struct core *core, const struct request *request,
+				uint32_t size)
 {
-	struct replication *replication = core->replication;
-	uint32_t size = records_size(core, request);
-
-	if (unlikely(request->view->wire.op_count > SHARD_BATCH_MAX))
-		return may_write_large(core, request);
-
 	for (uint32_t i = request->op_first; i < request->op_end; i++) {
 		if (!copy_wait_may_tell(core, core->batch.keys.keys[i].partition, size))
 			return false;
 	}
+	return true;
+}
+
+bool copy_wait_may_write(struct core *core, const struct request *request)
+{
+	struct replication *replication = core->replication;
+	const uint32_t op_count = request->view->wire.op_count;
+	uint32_t size;
+
+	/* A request of several batches is not looked at one by one. */
+	if (unlikely(op_count > SHARD_BATCH_MAX))
+		return have_all_lanes_room(core,
+					   request->view->payload_size + op_count * RECORD_MORE);
+	size = records_size(core, request);
+	/* Where lanes are fewer than operations, it is cheaper to ask all of them first. */
+	if (!(replication->way_count <= op_count && have_all_lanes_room(core, size)) &&
+	    !have_own_lanes_room(core, request, size))
+		return false;
 	replication->admitted_size += size;
 	return true;
 }
@@ -170,18 +181,8 @@ static bool needs_fresh_ack(const struct core *core, uint32_t i, const struct co
 		absent_since_ms(core, i) > copy_lane_stats(lane)->acked_sent_ms);
 }
 
-static void wait_for(struct copy_need *need, uint16_t way, uint16_t partition)
-{
-	if (need->lanes == 0)
-		need->partition = partition;
-	else if (need->partition != partition)
-		need->partition = HELD_SEVERAL;
-	if (need->lanes == 0 || way < need->way)
-		need->way = way;
-	need->lanes |= UINT64_C(1) << way % HELD_LANE_BITS;
-}
-
-static void judge(struct core *core, uint32_t i, const uint8_t *answer, uint64_t version)
+static __rte_noinline void judge(struct core *core, uint32_t i, const uint8_t *answer,
+				 uint64_t version)
 {
 	struct replication *replication = core->replication;
 	uint16_t partition = core->batch.keys.keys[i].partition;
@@ -200,7 +201,7 @@ static void judge(struct core *core, uint32_t i, const uint8_t *answer, uint64_t
 		else if (replication->settings.answers_at_once ||
 			 version_told(out, answer, version) <= out->status.version_acked)
 			continue;
-		wait_for(&replication->noted, out->way, partition);
+		copy_need_add(&replication->noted, out->way, partition);
 	}
 }
 
@@ -209,12 +210,14 @@ static __rte_always_inline void note(struct core *core, uint32_t first, uint32_t
 				     const uint8_t *answer, bool tells_cas)
 {
 	const uint64_t *told = core->replication->told;
+	const uint64_t noted_ops = core->replication->noted_ops;
 
 	for (uint32_t i = first; i < end; i++) {
 		uint64_t version =
 			tells_cas ? copy_wait_version(core, i, answer) : wire_get_u64(answer + 8);
 
-		if (unlikely(version - 1 >= told[core->batch.keys.keys[i].partition]))
+		if (version - 1 >= told[core->batch.keys.keys[i].partition] &&
+		    unlikely(!(noted_ops >> i & 1)))
 			judge(core, i, answer, version);
 		answer += WIRE_REPLY_OP_SIZE + wire_get_u32(answer + 4);
 	}
@@ -229,6 +232,7 @@ void copy_wait_note(struct core *core, const struct request *request, uint32_t f
 		note(core, first, end, answer, true);
 	else
 		note(core, first, end, answer, false);
+	core->replication->noted_ops = 0;
 }
 
 /* ---- holding ---- */

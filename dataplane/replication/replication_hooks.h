@@ -58,6 +58,9 @@ static inline void replication_before_write(struct core *core, uint32_t i)
 	struct request_op *op = &core->batch.ops[i];
 	uint8_t opcode;
 
+	if (likely(core->now_ms < core->replication->writable_until_ms &&
+		   !core->replication->is_full))
+		return;
 	if (likely(op->refusal == WIRE_OK))
 		op->refusal = (uint8_t)copy_send_judge_lease(core, partition);
 	if (likely(!copy_send_may_be_full(core, partition)) || op->refusal != WIRE_OK)

@@ -76,6 +76,14 @@ struct copy_out {
 	uint64_t recalled_next; /* position in the recall list, of those that the copy lacks */
 };
 
+/* The lane is done with 'marked_turn', so the copy has the marked version. The next mark is 'version', the newest in this 'turn'. */
+static inline void copy_out_move_mark(struct copy_out *out, uint64_t version, uint64_t turn)
+{
+	__atomic_store_n(&out->status.version_acked, out->marked_version, __ATOMIC_RELAXED);
+	out->marked_version = version;
+	out->marked_turn = turn;
+}
+
 /* All copies of a partition. */
 struct copy_outs {
 	uint32_t slot_end; /* no copy is open in this slot or a later one */
@@ -108,16 +116,33 @@ struct copy_need {
 	bool has_no_room; /* it cannot wait */
 };
 
+static_assert(SHARD_BATCH_MAX <= 64, "'noted_ops' has a bit for each operation of a batch");
+
+/* The reply has to wait for lane 'way' too, because of what it tells of 'partition'. */
+static inline void copy_need_add(struct copy_need *need, uint16_t way, uint16_t partition)
+{
+	if (need->lanes == 0)
+		need->partition = partition;
+	else if (need->partition != partition)
+		need->partition = HELD_SEVERAL;
+	if (need->lanes == 0 || way < need->way)
+		need->way = way;
+	need->lanes |= UINT64_C(1) << way % HELD_LANE_BITS;
+}
+
 struct replication {
 	uint64_t turn;
 	struct copy_settings settings;
 	uint64_t leases_ms; /* when they were last looked at */
+	/* Before this time each lane with a needed copy has its lease, and none has said that it is full. */
+	uint64_t writable_until_ms;
 	uint64_t
 		lost_turn; /* a partition was lost then: replies up to it that tell of several are dropped */
 	uint64_t *
 		told; /* by partition: replies about newer versions are looked at; UINT64_MAX: none are */
 	struct copy_outs *out;  /* by partition */
 	struct copy_need noted; /* of the request that is being executed, up to now */
+	uint64_t noted_ops;     /* bit i: 'noted' has what operation i of the batch waits for */
 	uint32_t
 		admitted_size; /* bytes of records of the requests that were let in since the last turn */
 	struct copy_way *ways;

@@ -21,6 +21,7 @@ static uint8_t payload[2048];
 static struct wire_reply_op reply;
 static bool withholds;           /* all that the backup sends to the owner */
 static bool is_backup_old;       /* it does not say that it knows PUT_ANSWERED */
+static uint8_t added_flags;      /* to those of the backup's COPIED */
 static uint32_t answered_count;  /* such records */
 static uint32_t answer_size_max; /* of the values of ANSWER records */
 
@@ -45,11 +46,13 @@ static inline enum unit_fate decide(struct unit_cluster *network, uint32_t from,
 	const uint8_t *datagram = frame + PACKET_AT_UDP_PAYLOAD;
 
 	(void)network;
-	if (is_backup_old && datagram[WIRE_AT_KIND] == WIRE_COPIED) {
+	if ((is_backup_old || added_flags) && datagram[WIRE_AT_KIND] == WIRE_COPIED) {
 		uint8_t *changed = (uint8_t *)(uintptr_t)frame;
+		uint8_t *flags = &changed[PACKET_AT_UDP_PAYLOAD + WIRE_HEADER_SIZE + 12];
 
-		changed[PACKET_AT_UDP_PAYLOAD + WIRE_HEADER_SIZE + 12] &=
-			(uint8_t)~WIRE_COPIED_JOINS;
+		*flags |= added_flags;
+		if (is_backup_old)
+			*flags &= (uint8_t)~WIRE_COPIED_JOINS;
 		wire_put_u16(changed + PACKET_AT_UDP_CHECKSUM, 0);
 	}
 	if (to == BACKUP && datagram[WIRE_AT_KIND] == WIRE_COPY)
@@ -127,6 +130,7 @@ static inline void begin_alone(void)
 	cluster.keeps_copies = cluster.holds_delayed = true;
 	cluster.decide = decide;
 	withholds = false;
+	added_flags = 0;
 	answer_size_max = answered_count = 0;
 	partition = wire_partition_of(KEY, 1, UNIT_CLUSTER_PARTITIONS);
 	for (uint32_t node = 0; node < 2; node++)

@@ -71,6 +71,39 @@ static void an_owner_whose_lease_is_over_executes_no_write(void)
 	unit_cluster_destroy(&cluster);
 }
 
+/* The lane was last answered while no reply waited for it. */
+static void a_backup_that_becomes_needed_without_a_lease_stops_writes(void)
+{
+	struct partition_command need = { .kind = PARTITION_COPY_NEED };
+
+	begin_alone();
+	order(BACKUP, PARTITION_BEGIN_COPY);
+	order(OWNER, PARTITION_COPY_TO);
+	order(OWNER, PARTITION_COPY_SYNCED);
+	withholds = true;
+	pass(1600);
+	need.partition = partition;
+	unit_node_submit(&cluster.nodes[OWNER], &need);
+	pass(600);
+	CU_ASSERT(ask(unit_operation(WIRE_SET, KEY, "2")));
+	CU_ASSERT_EQUAL(reply.status, WIRE_RETRY);
+	unit_cluster_destroy(&cluster);
+}
+
+static void a_full_backup_stops_writes_until_it_has_room(void)
+{
+	begin();
+	added_flags = WIRE_COPIED_FULL;
+	pass(200);
+	CU_ASSERT(ask(unit_operation(WIRE_SET, KEY, "2")));
+	CU_ASSERT_EQUAL(reply.status, WIRE_NO_SPACE);
+	added_flags = 0;
+	pass(200);
+	CU_ASSERT(ask(unit_operation(WIRE_SET, KEY, "2")));
+	CU_ASSERT_EQUAL(reply.status, WIRE_OK);
+	unit_cluster_destroy(&cluster);
+}
+
 static void an_idle_owner_keeps_its_lease(void)
 {
 	begin();
@@ -128,6 +161,8 @@ int main(void)
 		UNIT_TEST(a_former_owner_drops_waiting_replies),
 		UNIT_TEST(a_hand_over_fails_without_the_backup),
 		UNIT_TEST(an_owner_whose_lease_is_over_executes_no_write),
+		UNIT_TEST(a_backup_that_becomes_needed_without_a_lease_stops_writes),
+		UNIT_TEST(a_full_backup_stops_writes_until_it_has_room),
 		UNIT_TEST(an_idle_owner_keeps_its_lease),
 		UNIT_TEST(a_backup_drops_a_recalled_write),
 		UNIT_TEST(a_new_copy_drops_a_write_that_was_recalled_before),
