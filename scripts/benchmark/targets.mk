@@ -32,10 +32,11 @@ $(BUILD)/releases/%-source/build/libdataplane.a:
 		build/libstorage.a build/libdataplane.a >$(BUILD)/releases/$*-source/build.log
 
 # bench_NAME.c and the release's sources $(2) on top of it, as one object that shows one symbol: both releases fit into one program.
+# The headers among the prerequisites come first, because the release has older ones of the same names.
 define link_release
 $(call say,CC,$@)
 $(Q)$(CC) -iquote $(<D)/.. $(filter-out -MMD -MP,$(CFLAGS_SERVER)) -DBENCH_OF_RELEASE -r -nostdlib -o $@ \
-	tests/bench/bench_$(1).c $(addprefix $(<D)/../,$(2)) $< $(<D)/libstorage.a
+	$(addprefix -include ,$(filter %.h,$^)) tests/bench/bench_$(1).c $(addprefix $(<D)/../,$(2)) $< $(<D)/libstorage.a
 $(Q)objcopy --redefine-sym bench_$(1)_calls=bench_$(1)_calls_of_release --keep-global-symbol bench_$(1)_calls_of_release $@
 endef
 
