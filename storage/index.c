@@ -16,6 +16,7 @@
 #include "storage/room.h"
 
 #define NAME_SIZE 20
+#define LINE_SIZE 64u
 
 /* Entries left when the next table is asked for: a quarter of the table, more for small ones,
  * because building takes about the same time for all of them.
@@ -43,6 +44,7 @@ struct index_view {
 /* One table with the two views that it appears in as the current one. */
 struct generation {
 	struct index_table *table;
+	uint32_t number; /* of growths before it became the current one (owner) */
 	struct index_view growing;
 	struct index_view alone;
 	bool is_settled;     /* no reader uses an older view any more (owner) */
@@ -62,6 +64,7 @@ struct index {
 	bool may_overdraw;
 	struct index_stats stats;
 	uint64_t alternate_groups[ALTERNATE_GROUPS];
+	struct index_tables tables;
 
 	/* Between the owner and the housekeeper. */
 	_Alignas(64) uint32_t wanted; /* entries; set by the owner, cleared when built */
@@ -223,6 +226,7 @@ int index_create(struct index **result, const struct index_options *options)
 	index->stats.is_plain = !index->current->table->buckets.first;
 	index->current->is_settled = true;
 	index->view = &index->current->alone;
+	index->tables.by_generation[0] = index->current->table;
 	*result = index;
 	return 0;
 }
@@ -317,15 +321,19 @@ static void find_all(const struct index_view *view, const struct key_ref *keys, 
 	index_table_find_missing(view->current, digests, count, items);
 }
 
-/* Makes what the keys map to of what is under the low halves of their digests. */
+/* Makes what the keys map to of what is under the low halves of their digests. If a value is longer than 'near' bytes, counted from the
+ * start of its key, the item's second cache line is fetched.
+ */
 static void compare_keys(const struct index *index, const struct key_ref *keys, uint32_t count,
-			 struct item **items)
+			 struct item **items, uint32_t near)
 {
 	for (const struct key_ref *key = keys; key < keys + count; key++, items++) {
-		if (likely(*items && is_item_of(*items, key)))
-			continue;
-		if (*items || counter_read(&index->alternates) > 0)
+		if (likely(*items && is_item_of(*items, key))) {
+			if (item_payload_size(*items) > near)
+				rte_prefetch0((const uint8_t *)*items + LINE_SIZE);
+		} else if (*items || counter_read(&index->alternates) > 0) {
 			*items = find_otherwise(index, key, *items);
+		}
 	}
 }
 
@@ -335,7 +343,7 @@ void index_lookup(const struct index *index, const struct key_ref *keys, uint32_
 	if (count == 0)
 		return;
 	find_all(rcu_dereference(index->view), keys, count, items);
-	compare_keys(index, keys, count, items);
+	compare_keys(index, keys, count, items, UINT32_MAX);
 }
 
 /* --- Lookup by the owner --- */
@@ -411,14 +419,15 @@ static void forget_positions(struct group group, int32_t *positions)
 }
 
 void index_lookup_step(const struct index *index, const struct key_ref *keys, uint32_t count,
-		       uint32_t step, struct item **items, int32_t *positions)
+		       uint32_t step, struct item **items, int32_t *positions, bool reads_values)
 {
 	const struct index_buckets *buckets = own_buckets(index);
 	struct group last = group_at(step, INDEX_LAST_STAGE, count);
 
 	if (last.first < last.end)
 		compare_keys(index, keys + last.first, (uint32_t)(last.end - last.first),
-			     items + last.first);
+			     items + last.first,
+			     reads_values ? LINE_SIZE - ITEM_HEADER_SIZE : UINT32_MAX);
 	if (unlikely(!buckets)) {
 		find_items(index, keys, group_at(step, 2, count), items);
 		forget_positions(group_at(step, 2, count), positions);
@@ -430,30 +439,38 @@ void index_lookup_step(const struct index *index, const struct key_ref *keys, ui
 	fetch_buckets(*buckets, keys, group_at(step, 0, count));
 }
 
-void index_prefetch_buckets(const struct index *index, const struct key_digest *digests,
-			    uint32_t count)
-{
-	const struct index_buckets *buckets = own_buckets(index);
-
-	for (uint32_t i = 0; buckets && i < count; i++)
-		index_buckets_prefetch(buckets, digests[i].low);
-}
-
-void index_prefetch(const struct index *index, const struct key_digest *digests, uint32_t count)
-{
-	const struct index_buckets *buckets = own_buckets(index);
-
-	index_prefetch_buckets(index, digests, count);
-	for (uint32_t i = 0; buckets && i < count; i++)
-		index_buckets_guess(buckets, digests[i].low);
-}
-
 static bool has_entry(const struct index *index, uint64_t digest)
 {
 	const struct index_buckets *buckets = own_buckets(index);
 
 	return buckets ? index_buckets_search(buckets, digest) >= 0
 		       : find(index->view, digest) != NULL;
+}
+
+/* An insert reads both buckets of the key. A removal mostly finds the key in the first. */
+static void fetch_for(const struct index_buckets *buckets, uint64_t digest, bool inserts)
+{
+	if (!buckets->first)
+		return;
+	index_buckets_prefetch(buckets, digest);
+	if (inserts)
+		rte_prefetch0(&buckets->first[index_secondary(buckets, digest)]);
+}
+
+void index_prefetch(const struct index *index, struct key_digest digest, bool inserts)
+{
+	if (index->previous)
+		fetch_for(&index->previous->table->buckets, digest.low, inserts);
+	fetch_for(&index->current->table->buckets, digest.low, inserts);
+}
+
+struct item *index_lookup_new(const struct index *index, const struct key_ref *key)
+{
+	struct item *item = NULL;
+
+	if (has_entry(index, key->digest.low) || may_be_alternate(index, key->digest))
+		index_lookup(index, key, 1, &item);
+	return item;
 }
 
 /* --- Writes --- */
@@ -467,16 +484,19 @@ static uint32_t taken(const struct index *index)
 	return current->entry_count + current->entry_retired + to_move;
 }
 
+/* With fewer entries taken than this, the next table is neither asked for nor used. */
+static uint32_t taken_at_request(const struct index_table *table)
+{
+	return table->entry_max -
+	       RTE_MAX(RTE_MIN(ENTRIES_LEFT_AT_REQUEST, table->entry_max / 2), table->entry_max / 4);
+}
+
 /* Asks the housekeeper for the next table in time. */
 static void request_table(struct index *index)
 {
 	const struct index_table *table = index->current->table;
-	uint32_t half = table->entry_max / 2;
-	uint32_t left = ENTRIES_LEFT_AT_REQUEST < half ? ENTRIES_LEFT_AT_REQUEST : half;
 
-	if (left < table->entry_max / 4)
-		left = table->entry_max / 4;
-	if (taken(index) < table->entry_max - left || taken(index) <= index->entries_planned ||
+	if (taken(index) < taken_at_request(table) || taken(index) <= index->entries_planned ||
 	    table->entry_max >= INDEX_TABLE_ENTRY_MAX)
 		return;
 	/* 'built' is stored before 'wanted' is cleared: read them in the opposite order. */
@@ -500,6 +520,9 @@ static bool start_growth(struct index *index)
 	index->previous = index->current;
 	index->current = built;
 	built->growing.previous = index->previous->table;
+	built->number = index->previous->number + 1;
+	rcu_assign_pointer(index->tables.by_generation[built->number % INDEX_GENERATIONS],
+			   built->table);
 	__atomic_store_n(&index->stats.is_growing, true, __ATOMIC_RELAXED);
 	__atomic_store_n(&index->stats.capacity, built->table->entry_max, __ATOMIC_RELAXED);
 	__atomic_store_n(&index->stats.is_plain, !built->table->buckets.first, __ATOMIC_RELAXED);
@@ -574,17 +597,29 @@ bool index_is_moving(const struct index *index)
 	return index->previous && index->current->is_settled;
 }
 
-/* Readers ask previous first: until the removal they find the entry there, after it in current. */
-static void move_entry(struct index *index, uint64_t digest, struct item *item)
+static uint32_t locate(const struct index *index, uint64_t half)
+{
+	int32_t position = index_table_position(index->current->table, half);
+
+	assert(position >= 0);
+	return index_locator(index->current->number, position);
+}
+
+/* Readers ask previous first: until the removal they find the entry there, after it in current. Likewise the old locator is valid until
+ * the new one is published.
+ */
+static void move_entry(struct index *index, uint64_t digest, struct item *item,
+		       const struct index_mover *mover)
 {
 	if (!index_table_add(index->current->table, digest, item))
 		return;
+	mover->moved(mover->context, item, locate(index, digest));
 	index_table_remove(index->previous->table, digest);
 	counter_add(&index->stats.moved, 1);
 }
 
 void index_move(struct index *index, const struct key_digest *digests, struct item *const *items,
-		uint32_t count)
+		uint32_t count, const struct index_mover *mover)
 {
 	struct index_table *previous = index->previous->table;
 	uint64_t low[SHARD_BATCH_MAX];
@@ -600,10 +635,10 @@ void index_move(struct index *index, const struct key_digest *digests, struct it
 	}
 	for (uint32_t i = 0; i < count; i++) {
 		if (found[i] == items[i])
-			move_entry(index, digests[i].low, items[i]);
+			move_entry(index, digests[i].low, items[i], mover);
 		else if (may_be_alternate(index, digests[i]) &&
 			 index_table_find(previous, digests[i].high) == items[i])
-			move_entry(index, digests[i].high, items[i]);
+			move_entry(index, digests[i].high, items[i], mover);
 	}
 	if (previous->entry_count == 0)
 		finish_growth(index);
@@ -661,9 +696,14 @@ static bool urge_table(struct index *index)
 /* Stores the entry under a half that no other key has. */
 static enum status insert_half(struct index *index, uint64_t digest, struct item *item)
 {
-	bool added = add_to_current(index, digest, item);
+	struct index_table *table = index->current->table;
+	bool is_roomy = !index->previous && taken(index) + 1 < taken_at_request(table);
+	bool added = is_roomy && index_table_add(table, digest, item);
 
-	request_table(index);
+	if (unlikely(!added)) {
+		added = add_to_current(index, digest, item);
+		request_table(index);
+	}
 	if (!added)
 		return awaits_table(index) || (index->may_overdraw && urge_table(index))
 			       ? STATUS_RETRY
@@ -705,6 +745,17 @@ static uint64_t half_of(const struct index *index, struct key_digest digest,
 	if (!may_be_alternate(index, digest) || find(index->view, digest.low) == item)
 		return digest.low;
 	return digest.high;
+}
+
+uint32_t index_locate_new(const struct index *index, struct key_digest digest,
+			  const struct item *item)
+{
+	return locate(index, half_of(index, digest, item));
+}
+
+const struct index_tables *index_tables(const struct index *index)
+{
+	return &index->tables;
 }
 
 __attribute__((noinline)) void index_replace(struct index *index, struct key_digest digest,

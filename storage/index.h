@@ -79,7 +79,8 @@ void index_lookup(const struct index *index, const struct key_ref *keys, uint32_
  *      stage 0   fetches the key's bucket
  *      stage 1   reads the bucket, fetches the entry
  *      stage 2   reads the entry, fetches the item
- *      stage 3   compares the item's key: items[i] is what the key maps to, or NULL, and positions[i] is for index_replace_at()
+ *      stage 3   compares the item's key: items[i] is what the key maps to, or NULL, and positions[i] is for index_replace_at().
+ *                With 'reads_values' it fetches the item's second cache line
  *
  * Steps are numbered from 0, one after the other. Keys may be added to a group until its stage 0, and keys be written between
  * steps: each stage sees the index as it is then.
@@ -87,20 +88,30 @@ void index_lookup(const struct index *index, const struct key_ref *keys, uint32_
 #define INDEX_GROUP_KEYS 16u
 #define INDEX_LAST_STAGE 3u
 void index_lookup_step(const struct index *index, const struct key_ref *keys, uint32_t count,
-		       uint32_t step, struct item **items, int32_t *positions);
+		       uint32_t step, struct item **items, int32_t *positions, bool reads_values);
 
-/* The first half of index_prefetch(): the buckets alone, without waiting for them (owner). */
-void index_prefetch_buckets(const struct index *index, const struct key_digest *digests,
-			    uint32_t count);
+/* Fetches the buckets of a key that is about to be inserted or removed (owner). Call it INDEX_PREFETCH_KEYS keys ahead: a processor
+ * drops fetches when too many come at once.
+ */
+#define INDEX_PREFETCH_KEYS 4u
+void index_prefetch(const struct index *index, struct key_digest digest, bool inserts);
 
-/* Fetches the buckets and entries of keys that are about to be removed, all at once (owner). */
-void index_prefetch(const struct index *index, const struct key_digest *digests, uint32_t count);
+/* Looks up one key that is probably not there (owner). */
+struct item *index_lookup_new(const struct index *index, const struct key_ref *key);
 
 /* Maps a key that index_lookup() did not find to 'item' (owner). On another outcome than STATUS_OK
  * nothing changed: STATUS_RETRY when there is no room and a larger table is on its way,
  * STATUS_NO_SPACE when none can be built, or both halves of the key's digest belong to other keys.
  */
 enum status index_insert(struct index *index, const struct key_ref *key, struct item *item);
+
+/* The locator of the entry that the last index_insert() has made (owner). See index_table.h for locators. */
+uint32_t index_locate_new(const struct index *index, struct key_digest digest,
+			  const struct item *item);
+
+/* The tables that its locators name. They stay at this address. */
+struct index_tables;
+const struct index_tables *index_tables(const struct index *index);
 
 /* Makes the entry of 'old' point to 'item', which has the same key (owner). */
 void index_replace(struct index *index, struct key_digest digest, const struct item *old,
@@ -152,12 +163,18 @@ bool index_awaits_reclaim(const struct index *index);
 /* Whether entries wait to be moved (owner). */
 bool index_is_moving(const struct index *index);
 
+/* Who keeps the locators. It is told of each new one while the old one is still valid. */
+struct index_mover {
+	void (*moved)(void *context, const struct item *item, uint32_t locator);
+	void *context;
+};
+
 /* Moves the entries of 'items', at most SHARD_BATCH_MAX, that are still in the previous table;
  * digests[i] is of the key of items[i] (owner). Ends the growth when none is left. An entry for
  * which the current table has no room stays.
  */
 void index_move(struct index *index, const struct key_digest *digests, struct item *const *items,
-		uint32_t count);
+		uint32_t count, const struct index_mover *mover);
 
 /* Builds and destroys tables, one step of some milliseconds per call (housekeeper). Returns whether
  * it did anything.

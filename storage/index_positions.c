@@ -4,11 +4,11 @@
 
 #include <rte_common.h>
 #include <rte_hash.h>
+#include <rte_prefetch.h>
 #include <rte_ring.h>
 #include <stdio.h>
 
-/* Given at a time. Freed ones may each wait for memory. */
-#define FREED_MAX 8u
+/* New positions that are given at a time. */
 #define NEW_MAX 64u
 
 /* So many positions pass through the ring before it has to run empty, and begin anew. */
@@ -33,10 +33,12 @@ void index_positions_init(struct index_positions *positions, const char *name, u
 
 static void provide_freed(struct index_positions *positions, const struct rte_hash *hash)
 {
-	for (uint32_t i = 0; i < FREED_MAX && positions->free_first != 0; i++) {
-		uint32_t position = positions->free_first - 1;
+	for (uint32_t i = 0; i < INDEX_FREE_LISTS && positions->free_count > 0; i++) {
+		uint32_t *first = &positions->free_first[positions->free_count-- % INDEX_FREE_LISTS];
+		uint32_t position = *first;
 
-		positions->free_first = (uint32_t)positions->entries[position];
+		*first = (uint32_t)positions->entries[position];
+		rte_prefetch0(&positions->entries[*first]);
 		rte_hash_free_key_with_position(hash, (int32_t)position);
 	}
 }
@@ -55,7 +57,7 @@ void index_positions_provide(struct index_positions *positions, const struct rte
 	if (!positions->ring || !rte_ring_empty(positions->ring))
 		return;
 	rte_ring_reset(positions->ring); /* begins at its first page again */
-	if (positions->free_first != 0)
+	if (positions->free_count > 0)
 		provide_freed(positions, hash);
 	else
 		provide_new(positions, hash);
@@ -64,10 +66,13 @@ void index_positions_provide(struct index_positions *positions, const struct rte
 void index_positions_free(struct index_positions *positions, const struct rte_hash *hash,
 			  int32_t position)
 {
+	uint32_t *first;
+
 	if (!positions->ring || positions->ring->prod.tail < RING_USED_MAX) {
 		rte_hash_free_key_with_position(hash, position);
 		return;
 	}
-	__atomic_store_n(&positions->entries[position], positions->free_first, __ATOMIC_RELAXED);
-	positions->free_first = (uint32_t)position + 1;
+	first = &positions->free_first[++positions->free_count % INDEX_FREE_LISTS];
+	__atomic_store_n(&positions->entries[position], *first, __ATOMIC_RELAXED);
+	*first = (uint32_t)position;
 }

@@ -157,6 +157,28 @@ struct item *index_table_find(const struct index_table *table, uint64_t digest)
 	return position >= 0 ? index_entry_item((uintptr_t)entry) : NULL;
 }
 
+int32_t index_table_position(const struct index_table *table, uint64_t digest)
+{
+	const struct index_key key = index_key_of(digest);
+
+	if (table->buckets.first)
+		return index_buckets_search(&table->buckets, digest);
+	return RTE_MAX(
+		rte_hash_lookup_with_hash(table->hash, &key.digest, key_digest_signature(digest)), -1);
+}
+
+/* rte_hash tells the key at a position, but not its data. */
+struct item *index_table_find_at(const struct index_table *table, int32_t position)
+{
+	void *key, *entry;
+
+	if (rte_hash_get_key_with_position(table->hash, position, &key) != 0 ||
+	    rte_hash_lookup_with_hash_data(table->hash, key, table_signature(key, 0, 0), &entry) !=
+		    position)
+		return NULL;
+	return index_entry_item((uintptr_t)entry);
+}
+
 /* Asks rte_hash for the digests at[0..count). */
 static void find_some(const struct index_table *table, const uint64_t *digests, const uint8_t *at,
 		      uint32_t count, struct item **items)

@@ -84,6 +84,9 @@ void index_table_destroy(struct index_table *table);
 /* The item under 'digest', or NULL. */
 struct item *index_table_find(const struct index_table *table, uint64_t digest);
 
+/* The position of the entry of 'digest', or -1 (owner). */
+int32_t index_table_position(const struct index_table *table, uint64_t digest);
+
 /* Sets items[i] to what digests[i] maps to, or NULL, and fetches the items. 'count' is at most SHARD_BATCH_MAX. */
 void index_table_find_bulk(const struct index_table *table, const uint64_t *digests,
 			   uint32_t count, struct item **items);
@@ -119,5 +122,59 @@ static inline bool index_table_update_at(struct index_table *table, int32_t posi
  */
 int32_t index_table_remove(struct index_table *table, uint64_t digest);
 void index_table_free_position(struct index_table *table, int32_t position);
+
+/* --- Locators --- */
+
+/* A locator names an entry by its position and its table. It stays the same while the key's item is replaced, so a partition's slots
+ * hold locators, and most writes do not touch a slot. It changes when the entry moves to a larger table.
+ *
+ * A table is named by its generation, modulo INDEX_GENERATIONS. A growth cannot end before a grace period has passed since its start. So a
+ * reader that has found a locator finds the same table under that name until its next quiescent state.
+ */
+#define INDEX_GENERATIONS 4u
+#define INDEX_LOCATOR_MAX (INDEX_TABLE_ENTRY_MAX * INDEX_GENERATIONS)
+
+struct index_tables {
+	const struct index_table *by_generation[INDEX_GENERATIONS];
+};
+
+static inline uint32_t index_locator(uint32_t generation, int32_t position)
+{
+	return (uint32_t)position * INDEX_GENERATIONS + generation % INDEX_GENERATIONS;
+}
+
+static inline const struct index_table *index_locator_table(const struct index_tables *tables,
+							    uint32_t locator)
+{
+	return __atomic_load_n(&tables->by_generation[locator % INDEX_GENERATIONS],
+			       __ATOMIC_ACQUIRE);
+}
+
+/* For index_locator_item(), in a table whose entries are not packed. */
+struct item *index_table_find_at(const struct index_table *table, int32_t position);
+
+/* The item of a locator that the caller has read since its last quiescent state. If the entry was removed meanwhile, or has
+ * moved, this is its last item or NULL.
+ */
+static inline struct item *index_locator_item(const struct index_tables *tables, uint32_t locator)
+{
+	const struct index_table *table = index_locator_table(tables, locator);
+	uint32_t position = locator / INDEX_GENERATIONS;
+	struct item *item;
+
+	if (unlikely(!table->entries))
+		return index_table_find_at(table, (int32_t)position);
+	item = index_entry_item(__atomic_load_n(&table->entries[position], __ATOMIC_ACQUIRE));
+	NOTE_ITEM_FOUND(item);
+	return item;
+}
+
+static inline void index_locator_prefetch(const struct index_tables *tables, uint32_t locator)
+{
+	const struct index_table *table = index_locator_table(tables, locator);
+
+	if (likely(table->entries))
+		rte_prefetch0(&table->entries[locator / INDEX_GENERATIONS]);
+}
 
 #endif

@@ -15,12 +15,8 @@
 #include "storage/slot_space.h"
 #include "storage/version.h"
 
-#ifndef likely
-#define likely(x) __builtin_expect(!!(x), 1)
-#define unlikely(x) __builtin_expect(!!(x), 0)
-#endif
-
-struct partition *partition_create(uint32_t number, uint32_t index, struct slot_space *space)
+struct partition *partition_create(uint32_t number, uint32_t index, struct slot_space *space,
+				   const struct index_tables *tables)
 {
 	struct partition *partition = aligned_alloc(64, sizeof(*partition));
 
@@ -31,6 +27,7 @@ struct partition *partition_create(uint32_t number, uint32_t index, struct slot_
 		.free_first = SLOT_NONE,
 		.number = number,
 		.space = space,
+		.tables = tables,
 	};
 	return partition;
 }
@@ -92,25 +89,24 @@ uint64_t partition_version_next(struct partition *partition)
 
 static bool add_chunk(struct partition *partition)
 {
-	uintptr_t *chunk = slot_space_take_chunk(partition->space);
+	uint32_t chunk = slot_space_take_chunk(partition->space);
 
-	if (chunk)
+	if (chunk != SLOT_CHUNK_NONE)
 		__atomic_store_n(&partition->chunks[partition->chunk_count++], chunk,
 				 __ATOMIC_RELEASE);
-	return chunk != NULL;
+	return chunk != SLOT_CHUNK_NONE;
 }
 
-/* A scan that began before the partition became empty goes on to its old end. It finds 'no_items' there, and never another partition's slots. */
-uintptr_t *partition_remove_spare_chunk(struct partition *partition)
+/* A scan that began before the partition became empty goes on to its old end. It finds no items there, and never another partition's slots. */
+uint32_t partition_remove_spare_chunk(struct partition *partition)
 {
-	static uintptr_t no_items[SLOT_CHUNK_SLOTS];
-	uintptr_t **last, *chunk;
+	uint32_t *last, chunk;
 
 	if (partition->chunk_count <= (partition->slot_count >> SLOT_CHUNK_BITS) + 1)
-		return NULL;
+		return SLOT_CHUNK_NONE;
 	last = &partition->chunks[--partition->chunk_count];
 	chunk = *last;
-	__atomic_store_n(last, no_items, __ATOMIC_RELEASE);
+	__atomic_store_n(last, SLOT_CHUNK_NONE, __ATOMIC_RELEASE);
 	return chunk;
 }
 
@@ -118,7 +114,7 @@ static uint32_t take_unused_slot(struct partition *partition)
 {
 	uint64_t slot = partition->slot_count;
 
-	if (slot >= SLOT_NONE ||
+	if (slot >= SLOT_COUNT_MAX ||
 	    (slot >> SLOT_CHUNK_BITS == partition->chunk_count && !add_chunk(partition)))
 		return SLOT_NONE;
 	__atomic_store_n(&partition->slot_count, slot + 1, __ATOMIC_RELEASE);
@@ -131,13 +127,13 @@ uint32_t partition_slot_take(struct partition *partition)
 
 	if (slot == SLOT_NONE)
 		return take_unused_slot(partition);
-	partition->free_first = (uint32_t)(*partition_slot_at(partition, slot) >> 2);
+	partition->free_first = (*partition_slot_at(partition, slot) >> 1) - 1;
 	return slot;
 }
 
 void partition_slot_return(struct partition *partition, uint32_t slot)
 {
-	uintptr_t link = (uintptr_t)partition->free_first << 2 | SLOT_FREE;
+	uint32_t link = (partition->free_first + 1) << 1; /* 0 for SLOT_NONE */
 
 	__atomic_store_n(partition_slot_at(partition, slot), link, __ATOMIC_RELAXED);
 	partition->free_first = slot;
@@ -148,24 +144,30 @@ void partition_slot_prefetch(const struct partition *partition, uint32_t slot)
 	rte_prefetch0(partition_slot_at(partition, slot));
 }
 
-void partition_slots_prefetch(struct partition *const *by_number, const struct key_ref *keys,
-			      struct item *const *items, uint32_t count)
+void partition_slot_link(struct partition *partition, const struct item *item, uint32_t locator)
 {
-	for (size_t i = 0; i < count; i++) {
-		if (items[i])
-			partition_slot_prefetch(by_number[keys[i].partition], items[i]->slot);
-	}
+	__atomic_store_n(partition_slot_at(partition, item->slot), locator << 1 | SLOT_USED,
+			 __ATOMIC_RELEASE);
 }
 
-static uintptr_t slot_word(const struct item *item)
+/* Of an item with an expiry. The minute that means "never" is given as the one before it. */
+static uint16_t minute_of(const struct item *item)
 {
-	uint64_t expires_at_ms = item_expires_at_ms(item);
-	uintptr_t word = (uintptr_t)item;
+	uint16_t minute = (uint16_t)(item_expires_at_ms(item) >> MINUTE_MS_BITS);
 
-	assert((word & ~SLOT_ADDRESS) == 0);
-	if (expires_at_ms != 0)
-		word |= expires_at_ms >> MINUTE_MS_BITS << SLOT_MINUTE_SHIFT | SLOT_EXPIRES;
-	return word;
+	return minute == SLOT_MINUTE_NEVER ? UINT16_MAX : minute;
+}
+
+static __attribute__((noinline)) void note_expiry(struct partition *partition,
+						  const struct item *item, const struct item *old)
+{
+	struct slot_space *space = partition->space;
+
+	if (old && item_has_expiry(old) && item_expires_at_ms(old) <= item_expires_at_ms(item))
+		return;
+	space->minutes[partition_slot_place(partition, item->slot)] = minute_of(item);
+	if (!space->has_minutes)
+		__atomic_store_n(&space->has_minutes, true, __ATOMIC_RELAXED);
 }
 
 /* Items that are counted otherwise than most. */
@@ -254,10 +256,11 @@ count_and_tell(struct partition *partition, const struct item *item, const struc
 		tell_put(partition, item, old);
 }
 
-void partition_slot_publish(struct partition *partition, struct item *item, const struct item *old)
+void partition_note_put(struct partition *partition, const struct item *item,
+			const struct item *old)
 {
-	__atomic_store_n(partition_slot_at(partition, item->slot), slot_word(item),
-			 __ATOMIC_RELEASE);
+	if (item_has_expiry(item))
+		note_expiry(partition, item, old);
 	if (unlikely(!old || ((item_flags(item) | item_flags(old)) & ITEM_UNUSUAL))) {
 		count_and_tell(partition, item, old);
 		return;
@@ -525,13 +528,26 @@ void partition_scan_open(const struct partition *partition, struct partition_sca
 	scan->end = (uint32_t)__atomic_load_n(&partition->slot_count, __ATOMIC_ACQUIRE);
 }
 
-/* Whether the item expires in the minute of 'now_ms' or before: within half a cycle of 50 days. */
-static bool may_be_expired(uintptr_t word, uint64_t now_ms)
+/* Whether it is the minute of 'now_ms' or one before: within half a cycle of 50 days. */
+static bool is_due(uint16_t minute, uint64_t now_ms)
 {
-	uint16_t minute = (uint16_t)(word >> SLOT_MINUTE_SHIFT);
 	uint16_t now = (uint16_t)(now_ms >> MINUTE_MS_BITS);
 
-	return (word & SLOT_EXPIRES) && (int16_t)(uint16_t)(minute - now) <= 0;
+	return minute != SLOT_MINUTE_NEVER && (int16_t)(uint16_t)(minute - now) <= 0;
+}
+
+/* The slot's item if it may be expired, else NULL. */
+static const struct item *item_if_due(const struct partition *partition, uint32_t slot,
+				      uint64_t now_ms)
+{
+	uint16_t *minute = &partition->space->minutes[partition_slot_place(partition, slot)];
+	const struct item *item;
+
+	if (!is_due(*minute, now_ms))
+		return NULL;
+	item = partition_slot_item(partition, slot);
+	*minute = item && item_has_expiry(item) ? minute_of(item) : SLOT_MINUTE_NEVER;
+	return is_due(*minute, now_ms) ? item : NULL;
 }
 
 uint64_t partition_scan_horizon_ms(uint64_t now_ms)
@@ -551,11 +567,12 @@ static inline uint32_t collect(const struct partition *partition, struct partiti
 	uint32_t slot = scan->next;
 	uint32_t count = 0;
 
-	while (slot < end && count < item_max) {
-		uintptr_t word = partition_slot_read(partition, slot++);
+	for (; slot < end && count < item_max; slot++) {
+		const struct item *item = now_ms == 0 ? partition_slot_item(partition, slot)
+						      : item_if_due(partition, slot, now_ms);
 
-		if (slot_has_item(word) && (now_ms == 0 || may_be_expired(word, now_ms)))
-			items[count++] = slot_item(word);
+		if (item)
+			items[count++] = item;
 	}
 	scan->next = slot;
 	return count;

@@ -9,7 +9,7 @@
 #include "storage/item.h"
 #include "storage/key.h"
 
-/* A partition's items by slot: slot -> item under RCU. A key keeps its slot from its insertion to
+/* A partition's items by slot: slot -> entry of the index -> item, under RCU. A key keeps its slot from its insertion to
  * its removal; scans walk slots, never the index (cuckoo displacement moves entries behind an index
  * cursor).
  *
@@ -54,7 +54,7 @@ void partition_set_epoch(struct partition *partition, uint32_t epoch);
  * is returned once, or not at all when its slot is behind the cursor or past the end. A key removed
  * and inserted again meanwhile is a new key in a new slot: it may be returned once for each life.
  * That a removed key's slot is given to another key at once does no harm: the slot is one word,
- * which names the old item, no item or the new one.
+ * which names the old key's entry, none, or the new key's.
  */
 struct partition_scan {
 	uint32_t next; /* the first slot not yet visited */
@@ -127,10 +127,12 @@ uint64_t partition_flush_at_ms(const struct partition *partition);
 
 /* --- For the shard: how a write changes a partition. All (owner). --- */
 
+struct index_tables;
 struct slot_space;
 
 /* 'number' is the cluster's, 'index' the shard's own count. NULL when there is no memory. */
-struct partition *partition_create(uint32_t number, uint32_t index, struct slot_space *space);
+struct partition *partition_create(uint32_t number, uint32_t index, struct slot_space *space,
+				   const struct index_tables *tables);
 /* Accepts NULL. The items are the caller's. */
 void partition_destroy(struct partition *partition);
 
@@ -146,21 +148,22 @@ void partition_set_sequence_first(struct partition *partition, uint64_t sequence
  */
 uint32_t partition_slot_take(struct partition *partition);
 
-/* Takes a chunk of slots that the partition no longer needs away from readers; NULL: there is none. The caller gives it to the slot space after
+/* Takes a chunk of slots that the partition no longer needs away from readers; SLOT_CHUNK_NONE: there is none. The caller gives it to the slot space after
  * a grace period.
  */
-uintptr_t *partition_remove_spare_chunk(struct partition *partition);
+uint32_t partition_remove_spare_chunk(struct partition *partition);
 
-/* Fetches the word of 'slot' from memory, for a partition_slot_publish() soon. */
+/* Fetches the word of 'slot' from memory, for a partition_slot_release() soon. */
 void partition_slot_prefetch(const struct partition *partition, uint32_t slot);
-/* The same for the slots of 'items'. items[i] is NULL, or in by_number[keys[i].partition]. */
-void partition_slots_prefetch(struct partition *const *by_number, const struct key_ref *keys,
-			      struct item *const *items, uint32_t count);
 
-/* Publishes 'item', whole and never to change, in its slot and counts it. 'old' is the item it
+/* Lets the item's slot name its entry of the index: a new one, or one that has moved. */
+void partition_slot_link(struct partition *partition, const struct item *item, uint32_t locator);
+
+/* Counts 'item', which the entry in its slot has just got, and tells those who watch the partition. 'old' is the item that it
  * replaces, or NULL.
  */
-void partition_slot_publish(struct partition *partition, struct item *item, const struct item *old);
+void partition_note_put(struct partition *partition, const struct item *item,
+			const struct item *old);
 
 /* Takes the slot's item away from readers and makes the slot free. 'version' is the removal's; 0
  * when the item is dropped without a removal, because the partition is another node's.
@@ -196,7 +199,7 @@ void partition_drop_open(const struct partition *partition, struct partition_sca
 bool partition_drop_close(struct partition *partition, const struct partition_scan *scan);
 
 /* Like partition_scan_next(), but leaves out items that are certain not to be expired at 'now_ms',
- * which is not 0; the caller looks at the others. Those it returns too early are within a minute of
+ * which is not 0; the caller looks at the others (owner). Those it returns too early are within two minutes of
  * their expiry, or more than 24 days away from it.
  */
 uint32_t partition_scan_next_expired(const struct partition *partition, struct partition_scan *scan,

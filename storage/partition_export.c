@@ -92,12 +92,23 @@ void partition_mark_key_migrated(struct partition *partition, uint32_t slot)
 /* A hint: what is there when the scan comes may be something else. */
 static void prefetch_item(const struct partition *partition, uint32_t slot)
 {
-	uintptr_t word = partition_slot_read(partition, slot);
+	const struct item *item = partition_slot_item(partition, slot);
 
-	if (!slot_has_item(word))
+	if (!item)
 		return;
-	__builtin_prefetch(slot_item(word));
-	__builtin_prefetch((const uint8_t *)slot_item(word) + 64);
+	__builtin_prefetch(item);
+	__builtin_prefetch((const uint8_t *)item + 64);
+}
+
+/* Fetches the items of the next 'count' slots, and the entries of as many behind them. */
+static void prefetch_from(const struct partition *partition, uint32_t first, uint32_t count)
+{
+	uint32_t left = partition->scan_end - first;
+
+	for (uint32_t i = count; i < left && i / 2 < count; i++)
+		partition_slot_prefetch_entry(partition, first + i);
+	for (uint32_t i = 0; i < left && i < count; i++)
+		prefetch_item(partition, first + i);
 }
 
 static bool is_wanted(const struct item *item, uint64_t since)
@@ -125,14 +136,13 @@ uint32_t partition_export_take(struct partition *partition, uint32_t slot_max,
 		return 0;
 	if (since < partition->scan_since)
 		since = partition->scan_since;
-	for (uint32_t slot = end; slot < partition->scan_end && slot - end < slot_max; slot++)
-		prefetch_item(partition, slot);
 	partition_mark_key_migrated(partition, end - 1);
+	prefetch_from(partition, end, slot_max);
 	for (uint32_t slot = first; slot < end; slot++) {
-		uintptr_t word = partition_slot_read(partition, slot);
+		const struct item *item = partition_slot_item(partition, slot);
 
-		if (slot_has_item(word) && is_wanted(slot_item(word), since))
-			items[count++] = slot_item(word);
+		if (item && is_wanted(item, since))
+			items[count++] = item;
 	}
 	return is_flushed(partition) ? 0 : count;
 }

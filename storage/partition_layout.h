@@ -7,35 +7,33 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "storage/index_table.h"
 #include "storage/item.h"
 #include "storage/slot_space.h"
 
 struct partition_export;
 struct partition_listener;
 
-/* What is in a slot. Items are 8-byte aligned and their addresses have 48 bits, so the rest of a
- * word tells:
+/* A slot's word:
  *
- *      0                              never used
- *      next free slot << 2 | FREE     in the list of free slots, or it was when last used
- *      minute << 48 | item | EXPIRES  an item with an expiry, and about when
- *      item                           an item without
+ *      locator << 1 | SLOT_USED       it has the item of that entry of the index: see index_table.h
+ *      (next free slot + 1) << 1      it has none, and is in the list of free slots, or was when last used
  *
- * 'minute' is the expiry in units of 65.5 seconds, modulo 2^16: the sweep for expired items reads
- * slot after slot, but only few items.
+ * A slot's minute is a hint for the sweep of expired items, which reads minute after minute, but only few items. It is a time in units of
+ * 65.5 seconds, modulo 2^16, before which the item does not expire; SLOT_MINUTE_NEVER says that it has no expiry. A write changes the
+ * minute only if it shortens the key's life. The sweep corrects one that turns out to be too early. Only the owner uses minutes.
  */
-#define SLOT_FREE ((uintptr_t)1)
-#define SLOT_EXPIRES ((uintptr_t)2)
-#define SLOT_ADDRESS ((((uintptr_t)1 << 48) - 1) & ~(SLOT_FREE | SLOT_EXPIRES))
-#define SLOT_MINUTE_SHIFT 48
+#define SLOT_USED 1u
+#define SLOT_COUNT_MAX (UINT32_MAX >> 1)
+#define SLOT_MINUTE_NEVER 0u
 #define MINUTE_MS_BITS 16
 
-static_assert(sizeof(uintptr_t) == 8, "a slot is a 64-bit word");
+static_assert(INDEX_LOCATOR_MAX <= UINT32_MAX >> 1, "a word has room for a locator");
 
 /* The first cache line is what every write touches, the second what few do. */
 struct partition {
-	uintptr_t **chunks;  /* by slot >> SLOT_CHUNK_BITS; those below 'slot_count' never change */
-	uint64_t slot_count; /* released after the chunk pointer: a bound for who begins to read */
+	uint32_t *chunks;    /* by slot >> SLOT_CHUNK_BITS; those below 'slot_count' never change */
+	uint64_t slot_count; /* released after the chunk's number: a bound for who begins to read */
 	uint32_t free_first; /* SLOT_NONE: no free slot */
 	uint32_t epoch;
 	uint64_t version_last;
@@ -50,9 +48,9 @@ struct partition {
 	uint64_t flushed;     /* items up to this version are: naturally atomic */
 	uint64_t flush_at_ms; /* when all that it has then will be; 0 = never. Likewise */
 	struct slot_space *space;
+	const struct index_tables *tables;
 	uint32_t number;
-	uint32_t
-		chunk_count; /* of 'chunks'; later entries are NULL, or a chunk that never has items */
+	uint32_t chunk_count;  /* of 'chunks'; later entries are SLOT_CHUNK_NONE */
 	uint32_t drop_next;    /* the first slot that dropping has not yet passed */
 	uint8_t mode;          /* enum partition_mode */
 	bool is_flushing;      /* flushed items may be in its slots */
@@ -81,29 +79,50 @@ static inline void partition_note_watchers(struct partition *partition)
 	partition->is_watched = partition->export || partition->listener;
 }
 
-/* For the owner. */
-static inline uintptr_t *partition_slot_at(const struct partition *partition, uint32_t slot)
+/* Where the slot is in the arrays of the space. Any thread. 'slot' was below 'slot_count' at some time. */
+static inline size_t partition_slot_place(const struct partition *partition, uint32_t slot)
 {
-	return &partition->chunks[slot >> SLOT_CHUNK_BITS][slot & (SLOT_CHUNK_SLOTS - 1)];
+	size_t chunk = __atomic_load_n(&partition->chunks[slot >> SLOT_CHUNK_BITS], __ATOMIC_ACQUIRE);
+
+	return chunk << SLOT_CHUNK_BITS | (slot & (SLOT_CHUNK_SLOTS - 1));
 }
 
-/* For any thread. 'slot' was below 'slot_count' at some time. */
-static inline uintptr_t partition_slot_read(const struct partition *partition, uint32_t slot)
+static inline uint32_t *partition_slot_at(const struct partition *partition, uint32_t slot)
 {
-	const uintptr_t *chunk =
-		__atomic_load_n(&partition->chunks[slot >> SLOT_CHUNK_BITS], __ATOMIC_CONSUME);
-
-	return __atomic_load_n(&chunk[slot & (SLOT_CHUNK_SLOTS - 1)], __ATOMIC_CONSUME);
+	return &partition->space->words[partition_slot_place(partition, slot)];
 }
 
-static inline bool slot_has_item(uintptr_t word)
+/* The item of a slot's word, or NULL. Any reader. If a locator leads to no item, its entry has moved or gone, and the word tells which. */
+static inline struct item *partition_word_item(const struct partition *partition, const uint32_t *at)
 {
-	return word != 0 && !(word & SLOT_FREE);
+	uint32_t word = __atomic_load_n(at, __ATOMIC_ACQUIRE);
+
+	while (word & SLOT_USED) {
+		struct item *item = index_locator_item(partition->tables, word >> 1);
+		uint32_t before = word;
+
+		if (likely(item))
+			return item;
+		__atomic_thread_fence(__ATOMIC_ACQUIRE);
+		word = __atomic_load_n(at, __ATOMIC_ACQUIRE);
+		if (word == before)
+			break;
+	}
+	return NULL;
 }
 
-static inline struct item *slot_item(uintptr_t word)
+static inline struct item *partition_slot_item(const struct partition *partition, uint32_t slot)
 {
-	return (struct item *)(word & SLOT_ADDRESS);
+	return partition_word_item(partition, partition_slot_at(partition, slot));
+}
+
+/* Fetches the entry that partition_slot_item() will read. */
+static inline void partition_slot_prefetch_entry(const struct partition *partition, uint32_t slot)
+{
+	uint32_t word = __atomic_load_n(partition_slot_at(partition, slot), __ATOMIC_ACQUIRE);
+
+	if (word & SLOT_USED)
+		index_locator_prefetch(partition->tables, word >> 1);
 }
 
 #endif

@@ -5,12 +5,10 @@
 #include <assert.h>
 #include <errno.h>
 #include <rte_common.h>
-#include <rte_prefetch.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 
-#include "storage/bytes.h"
 #include "storage/counter.h"
 #include "storage/partition_listener.h"
 #include "storage/shard_state.h"
@@ -21,8 +19,6 @@
 #define CAPACITY_DEFAULT_BYTES 1024u
 #define CAPACITY_DEFAULT_MIN ((1u << 16) - 1)
 #define CAPACITY_DEFAULT_MAX ((1u << 20) - 1)
-
-#define CACHE_LINE_SIZE 64u
 
 /* These tell chunks of slots and items from what the index retires. An item's size is added. */
 #define ARGUMENT_CHUNK (INDEX_ARGUMENT_MAX + 1)
@@ -57,7 +53,7 @@ static void free_retired(void *context, void *object, uint32_t argument)
 		shard->retired_bytes -= argument - ARGUMENT_ITEM;
 		item_pool_free_retired(shard->pool, object, argument - ARGUMENT_ITEM);
 	} else if (argument == ARGUMENT_CHUNK) {
-		slot_space_give_chunk(&shard->slots, object);
+		slot_space_give_chunk(&shard->slots, (uint32_t)(uintptr_t)object);
 	} else {
 		index_reclaimed(shard->index, object, argument);
 	}
@@ -73,8 +69,8 @@ static int create_partitions(struct shard *shard, const struct shard_options *op
 	if (!shard->by_number || !shard->partitions)
 		return -ENOMEM;
 	for (uint32_t i = options->worker_index; i < shard->partition_count; i += worker_count) {
-		struct partition *partition =
-			partition_create(i, shard->owned_count, &shard->slots);
+		struct partition *partition = partition_create(i, shard->owned_count, &shard->slots,
+							       index_tables(shard->index));
 
 		if (!partition)
 			return -ENOMEM;
@@ -160,14 +156,15 @@ static int create_parts(struct shard *shard, const struct shard_options *options
 	int error = create_slots(shard, options->worker_count);
 
 	if (error == 0)
-		error = create_partitions(shard, options);
-	if (error == 0)
 		error = item_pool_create(&shard->pool, options->memory);
 	if (error == 0)
 		error = reclaim_create(&shard->reclaim, options->period, free_retired, shard);
+	shard->head.pool = shard->pool;
 	index_options.reclaim = shard->reclaim;
 	if (error == 0)
 		error = index_create(&shard->index, &index_options);
+	if (error == 0)
+		error = create_partitions(shard, options);
 	if (error == 0)
 		error = create_large(shard, options->value_size_max);
 	return error;
@@ -268,12 +265,12 @@ uint32_t shard_retire_chunks(struct shard *shard, uint32_t work_max)
 
 	for (; shard->slots.unvisited > 0 && work < work_max; work++) {
 		uint32_t i = shard->slots.unvisited - 1;
-		uintptr_t *chunk = i < shard->owned_count
-					   ? partition_remove_spare_chunk(shard->partitions[i])
-					   : NULL;
+		uintptr_t chunk = i < shard->owned_count
+					  ? partition_remove_spare_chunk(shard->partitions[i])
+					  : SLOT_CHUNK_NONE;
 
-		if (chunk)
-			reclaim_retire(shard->reclaim, chunk, ARGUMENT_CHUNK);
+		if (chunk != SLOT_CHUNK_NONE)
+			reclaim_retire(shard->reclaim, (void *)chunk, ARGUMENT_CHUNK);
 		else
 			shard->slots.unvisited = i;
 	}
@@ -286,6 +283,7 @@ void shard_unlink(struct shard *shard, struct partition *partition, struct item 
 	if (shard->flushes.left > 0)
 		partition_note_flushed(partition, item);
 	index_remove(shard->index, digest, item);
+	shard->retired_lately++; /* its position in the index */
 	partition_slot_release(partition, item, version);
 	if (item_has_expiry(item))
 		shard->expiry.removed++;
@@ -334,33 +332,13 @@ void shard_lookup(const struct shard *shard, struct shard_batch *batch)
 	index_lookup(shard->index, batch->keys, batch->count, batch->items);
 }
 
-static void fetch_second_lines(struct item *const *items, uint32_t count)
-{
-	for (size_t i = 0; i < count; i++) {
-		if (items[i] && ITEM_HEADER_SIZE + item_payload_size(items[i]) > CACHE_LINE_SIZE)
-			rte_prefetch0((const uint8_t *)items[i] + CACHE_LINE_SIZE);
-	}
-}
-
 static_assert(SHARD_STEP_KEYS == INDEX_GROUP_KEYS, "a group of keys a step");
 
 void shard_lookup_step(const struct shard *shard, struct shard_batch *batch, uint32_t step,
 		       bool will_write)
 {
-	uint32_t first = (step - INDEX_LAST_STAGE) * SHARD_STEP_KEYS;
-	uint32_t count;
-
 	index_lookup_step(shard->index, batch->keys, batch->count, step, batch->items,
-			  batch->positions);
-	if (step < INDEX_LAST_STAGE || first >= batch->count)
-		return;
-	/* the rest of what an operation on the key will touch */
-	count = RTE_MIN(batch->count - first, SHARD_STEP_KEYS);
-	if (will_write)
-		partition_slots_prefetch(shard->by_number, batch->keys + first,
-					 batch->items + first, count);
-	else
-		fetch_second_lines(batch->items + first, count);
+			  batch->positions, !will_write);
 }
 
 /* An item that stays without ITEM_USED comes here again with its next read. */
@@ -416,7 +394,7 @@ static void grow_by_insert(struct shard *shard)
 /* What can be done for a request that found no memory: free what is due, and make sure the next one
  * fares better.
  */
-static __attribute__((noinline)) struct item *allocate_short(struct shard *shard, uint32_t size)
+struct item *shard_allocate_short(struct shard *shard, uint32_t size)
 {
 	struct item *item;
 
@@ -433,19 +411,6 @@ static __attribute__((noinline)) struct item *allocate_short(struct shard *shard
 	if (shard->policy == EVICTION_ON)
 		shard_evict_for_write(shard, SHORTAGE_SLOTS_MAX);
 	return NULL;
-}
-
-struct item *shard_item_create(struct shard *shard, const struct key_ref *key, uint32_t value_size,
-			       struct item_attributes attributes)
-{
-	uint32_t size = item_size_for(key->size, value_size, attributes);
-	struct item *item = item_pool_alloc(shard->pool, size);
-
-	if (unlikely(!item) && !(item = allocate_short(shard, size)))
-		return NULL;
-	item_lay_out(item, key->size, value_size, attributes);
-	bytes_copy(item->bytes, key->bytes, key->size);
-	return item;
 }
 
 enum status shard_refusal(const struct shard *shard)
@@ -483,7 +448,7 @@ shard_replace_item(struct shard *shard, struct partition *partition,
 	item->slot = old->slot;
 	item->flags |= item_flags(old) & ITEM_USE;
 	index_replace_at(shard->index, batch->keys[i].digest, batch->positions[i], old, item);
-	partition_slot_publish(partition, item, old);
+	partition_note_put(partition, item, old);
 	count_expiring(shard, item, old);
 	shard_retire(shard, old);
 }
@@ -502,7 +467,8 @@ enum status shard_insert_item(struct shard *shard, struct partition *partition,
 		return shard->policy == EVICTION_ON && index_is_cramped(shard->index) ? STATUS_RETRY
 										      : status;
 	}
-	partition_slot_publish(partition, item, NULL);
+	partition_slot_link(partition, item, index_locate_new(shard->index, key->digest, item));
+	partition_note_put(partition, item, NULL);
 	count_expiring(shard, item, NULL);
 	if (likely(!shard->clock.is_arriving) || !partition_is_importing(partition))
 		eviction_note_insert(&shard->clock, item_size(item));

@@ -7,6 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "storage/bytes.h"
 #include "storage/item.h"
 #include "storage/item_pool.h"
 #include "storage/key.h"
@@ -25,6 +26,7 @@ struct shard;
 
 /* What others read of a shard without a call: it stands at its beginning. */
 struct shard_head {
+	struct item_pool *pool;
 	uint64_t flushed_from_ms; /* from then on items may be flushed; UINT64_MAX = none are. Naturally atomic */
 };
 
@@ -128,13 +130,29 @@ static inline struct item *shard_batch_item(const struct shard *shard, struct sh
 	return item && (item_flags(item) & ITEM_RETIRED) ? shard_lookup_again(shard, batch, i) : item;
 }
 
+/* For shard_item_create(), when the pool has no block. */
+struct item *shard_allocate_short(struct shard *shard, uint32_t size);
+
 /* A new, unpublished item for 'key' with room for 'value_size' bytes, key and attributes copied,
  * version 0 (owner). NULL when there is no memory: then the sweep of expired items is hurried and, where
  * allowed, items are evicted, for later requests; shard_refusal() tells the answer to this one. The
  * caller fills the value, then calls shard_put() or shard_item_discard().
  */
-struct item *shard_item_create(struct shard *shard, const struct key_ref *key, uint32_t value_size,
-			       struct item_attributes attributes);
+static inline struct item *shard_item_create(struct shard *shard, const struct key_ref *key,
+					     uint32_t value_size, struct item_attributes attributes)
+{
+	const struct shard_head *head = (const struct shard_head *)(const void *)shard;
+	uint32_t size = item_size_for(key->size, value_size, attributes);
+	struct item *item = item_pool_alloc(head->pool, size);
+
+	if (__builtin_expect(!item, 0))
+		item = shard_allocate_short(shard, size);
+	if (item) {
+		item_lay_out(item, key->size, value_size, attributes);
+		bytes_copy(item->bytes, key->bytes, key->size);
+	}
+	return item;
+}
 
 /* Why shard_item_create() just returned NULL (owner): STATUS_RETRY when memory is on its way to it,
  * which a grace period holds up; else STATUS_NO_SPACE.
@@ -197,10 +215,6 @@ void shard_mark_used(const struct shard *shard, uint32_t partition, struct item 
  */
 uint32_t shard_apply(struct shard *shard, struct partition *partition, const struct record *records,
 		     uint32_t count, enum status *status);
-
-/* For a caller that applies 'count' records in steps of 'step', at most SHARD_BATCH_MAX: fetches what the steps after the next one need (owner). */
-void shard_apply_ahead(const struct shard *shard, const struct partition *partition,
-		       const struct record *records, uint32_t count, uint32_t step);
 
 /* Applies the record of a flush to an importing partition, passing at most 'slot_max' slots (owner): removes what is older. Returns whether
  * it is done; else it is to be called again, before any other record is applied.

@@ -27,6 +27,11 @@
 
 /* --- Growth of the index --- */
 
+static void link_moved(void *partition, const struct item *item, uint32_t locator)
+{
+	partition_slot_link(partition, item, locator);
+}
+
 /* Moves the entries of a few more items. Each item has one slot and keeps it, so one round over all
  * slots, begun when nothing had moved yet, meets every entry of the previous table. Returns the
  * slots passed.
@@ -40,7 +45,8 @@ uint32_t shard_move_some(struct shard *shard, uint32_t slot_max)
 
 	for (uint32_t i = 0; i < count; i++)
 		digests[i] = shard_digest_of(shard, items[i]);
-	index_move(shard->index, digests, items, count);
+	index_move(shard->index, digests, items, count,
+		   &(struct index_mover){ link_moved, shard->growth.partition });
 	return passed;
 }
 
@@ -197,7 +203,7 @@ static bool relocate(struct shard *shard, struct item *item)
 	memcpy(copy->bytes, item->bytes, size - ITEM_HEADER_SIZE);
 	index_replace(shard->index, shard_digest_of(shard, item), item, copy);
 	partition = shard->by_number[partition_number_of(shard, item)];
-	partition_slot_publish(partition, copy, item);
+	partition_note_put(partition, copy, item);
 	shard_retire(shard, item);
 	counter_add(&shard->relocated, 1);
 	return true;
@@ -272,14 +278,15 @@ uint32_t shard_background(struct shard *shard, uint64_t now_ms, uint32_t work_ma
 /* A partition keeps its slots until all its items have gone, so a shard can have more of them than its table has entries. */
 static void borrow_for_slots(struct shard *shard)
 {
-	uint64_t bytes = resident_range_bytes(&shard->slots.resident);
+	uint64_t bytes = resident_range_bytes(&shard->slots.resident_words) +
+			 resident_range_bytes(&shard->slots.resident_minutes);
 	struct index_stats index;
 	uint64_t covered;
 
 	index_stats(shard->index, &index);
-	covered = index.capacity * sizeof(uintptr_t) + shard->slots_borrowed +
+	covered = index.capacity * SLOT_BYTES + shard->slots_borrowed +
 		  SHARD_SLOTS_SPARE_BYTES +
-		  (uint64_t)shard->owned_count * SLOT_CHUNK_SLOTS * sizeof(uintptr_t);
+		  (uint64_t)shard->owned_count * SLOT_CHUNK_SLOTS * SLOT_BYTES;
 	if (bytes > covered && item_memory_borrow(shard->memory, bytes - covered))
 		shard->slots_borrowed += bytes - covered;
 }

@@ -113,7 +113,7 @@ void shard_note_inserted(struct shard_batch *batch, uint32_t i, struct item *ite
 /* An item for the record, not yet published; NULL without memory. */
 struct item *shard_item_of_record(struct shard *shard, const struct key_ref *key,
 				  const struct record *record);
-/* Puts the record under key 'i' of the batch, unless that has a newer one. 'may_repeat': other keys of the batch may be the same. */
+/* Puts the record under key 'i' of the batch, unless that has a newer one. 'may_repeat': later keys of the batch are looked up already, and may be the same. */
 enum status shard_merge(struct shard *shard, struct shard_batch *batch, uint32_t i,
 			const struct record *record, bool may_repeat);
 /* Its key in the partition. */

@@ -71,7 +71,6 @@ static bool apply(struct core *core, struct partition *partition, struct partiti
 		shard_allow_excess(core->shard, command->may_exceed);
 		applied = shard_apply(core->shard, partition, records, count, &status);
 		shard_allow_excess(core->shard, false);
-		shard_apply_ahead(core->shard, partition, records, left, count);
 	} else if (left > 0) {
 		applied = shard_apply_flush(core->shard, partition, records, work_max);
 	}

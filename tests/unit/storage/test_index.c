@@ -75,11 +75,21 @@ static struct key_ref key_of(const struct fixture *fixture, uint64_t number)
 				 .digest = key_digest(&fixture->secret, item->bytes, KEY_SIZE) };
 }
 
+static void check_locator(void *index, const struct item *item, uint32_t locator)
+{
+	CU_ASSERT_PTR_EQUAL(index_locator_item(index_tables(index), locator), item);
+}
+
 static enum status insert_status(struct fixture *fixture, uint64_t number)
 {
 	struct key_ref key = key_of(fixture, number);
+	struct item *item = item_of(fixture, number);
+	enum status status = index_insert(fixture->index, &key, item);
 
-	return index_insert(fixture->index, &key, item_of(fixture, number));
+	if (status == STATUS_OK)
+		check_locator(fixture->index, item,
+			      index_locate_new(fixture->index, key.digest, item));
+	return status;
 }
 
 static bool insert(struct fixture *fixture, uint64_t number)
@@ -131,6 +141,11 @@ static void keep_house(struct fixture *fixture)
 		;
 }
 
+static void move(struct index *index, struct key_digest digest, struct item *item)
+{
+	index_move(index, &digest, &item, 1, &(struct index_mover){ check_locator, index });
+}
+
 /* Offers all of the first 'count' items to be moved. */
 static void move_all(struct fixture *fixture, uint32_t count)
 {
@@ -138,7 +153,7 @@ static void move_all(struct fixture *fixture, uint32_t count)
 		struct item *item = item_of(fixture, i);
 		struct key_digest digest = key_of(fixture, i).digest;
 
-		index_move(fixture->index, &digest, &item, 1);
+		move(fixture->index, digest, item);
 	}
 }
 
@@ -507,9 +522,9 @@ static void growth_moves_keys_that_collide(void)
 		keep_house(&fixture);
 	}
 	pass_grace(&fixture);
-	index_move(fixture.index, &y.key.digest, &y.item, 1);
+	move(fixture.index, y.key.digest, y.item);
 	CU_ASSERT_PTR_EQUAL(look_up(&fixture, &y.key), y.item);
-	index_move(fixture.index, &x.key.digest, &x.item, 1);
+	move(fixture.index, x.key.digest, x.item);
 	CU_ASSERT_EQUAL(stats_of(&fixture).moved, 2);
 	move_all(&fixture, count);
 	CU_ASSERT_EQUAL(stats_of(&fixture).grown, 1);
@@ -543,7 +558,7 @@ static void keys_that_a_table_cannot_tell_apart_are_both_stored(void)
 	for (uint32_t i = 3; i-- > 0;) {
 		struct item *item = item_of(&fixture, 10000 + i);
 
-		index_move(fixture.index, &keys[i].digest, &item, 1);
+		move(fixture.index, keys[i].digest, item);
 		for (uint32_t j = 0; j < 3; j++)
 			CU_ASSERT_PTR_EQUAL(look_up(&fixture, &keys[j]), item_of(&fixture, 10000 + j));
 	}

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "storage/index_table.h"
 #include "storage/slot_space.h"
 #include "storage/version.h"
 #include "tests/unit/unit.h"
@@ -13,6 +14,10 @@
 
 struct fixture {
 	struct slot_space space;
+	/* A table that has only entries. A key's position is its slot, and only the first partition has keys. */
+	struct index_tables tables;
+	struct index_table table;
+	uint64_t entries[SLOT_MAX];
 	struct partition *first;
 	struct partition *second;
 	struct item items[SLOT_MAX];
@@ -23,8 +28,10 @@ static struct fixture *open_fixture(void)
 	struct fixture *fixture = calloc(1, sizeof(*fixture));
 
 	CU_ASSERT_EQUAL_FATAL(slot_space_init(&fixture->space, SLOT_MAX, 2), 0);
-	fixture->first = partition_create(7, 0, &fixture->space);
-	fixture->second = partition_create(9, 1, &fixture->space);
+	fixture->table.entries = fixture->entries;
+	fixture->tables.by_generation[0] = &fixture->table;
+	fixture->first = partition_create(7, 0, &fixture->space, &fixture->tables);
+	fixture->second = partition_create(9, 1, &fixture->space, &fixture->tables);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(fixture->first);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(fixture->second);
 	return fixture;
@@ -38,12 +45,22 @@ static void close_fixture(struct fixture *fixture)
 	free(fixture);
 }
 
-static uint32_t publish(struct partition *partition, struct item *item)
+static uint32_t publish(struct fixture *fixture, struct item *item)
 {
-	item->slot = partition_slot_take(partition);
-	if (item->slot != SLOT_NONE)
-		partition_slot_publish(partition, item, NULL);
+	item->slot = partition_slot_take(fixture->first);
+	if (item->slot == SLOT_NONE)
+		return SLOT_NONE;
+	fixture->entries[item->slot] = index_entry_make(0, item);
+	partition_slot_link(fixture->first, item, index_locator(0, (int32_t)item->slot));
+	partition_note_put(fixture->first, item, NULL);
 	return item->slot;
+}
+
+static void replace(struct fixture *fixture, struct item *item, const struct item *old)
+{
+	item->slot = old->slot;
+	fixture->entries[item->slot] = index_entry_make(0, item);
+	partition_note_put(fixture->first, item, old);
 }
 
 /* Counts the items of a whole scan, 'slot_max' slots and 'item_max' items a step. */
@@ -72,7 +89,7 @@ static void published_items_are_scanned_in_slot_order(void)
 	struct partition_scan scan;
 
 	for (uint32_t i = 0; i < 5; i++)
-		CU_ASSERT_EQUAL(publish(fixture->first, &fixture->items[i]), i);
+		CU_ASSERT_EQUAL(publish(fixture, &fixture->items[i]), i);
 	partition_scan_open(fixture->first, &scan);
 	CU_ASSERT_EQUAL(partition_scan_next(fixture->first, &scan, 100, found, 3), 3);
 	CU_ASSERT_FALSE(partition_scan_is_done(&scan));
@@ -103,12 +120,12 @@ static void released_slots_are_used_again(void)
 	struct partition_stats stats;
 
 	for (uint32_t i = 0; i < 100; i++)
-		publish(fixture->first, &fixture->items[i]);
+		publish(fixture, &fixture->items[i]);
 	for (uint32_t i = 0; i < 100; i += 2)
 		partition_slot_release(fixture->first, &fixture->items[i], 1);
 	CU_ASSERT_EQUAL(scan_count(fixture->first, 7, 5), 50);
 	for (uint32_t i = 0; i < 100; i += 2)
-		CU_ASSERT(publish(fixture->first, &fixture->items[i]) < 100);
+		CU_ASSERT(publish(fixture, &fixture->items[i]) < 100);
 	partition_stats(fixture->first, &stats);
 	CU_ASSERT_EQUAL(stats.slots, 100);
 	CU_ASSERT_EQUAL(stats.items, 100);
@@ -125,13 +142,13 @@ static void an_emptied_partition_begins_anew(void)
 	struct partition_scan scan;
 
 	for (uint32_t i = 0; i < 2000; i++)
-		publish(fixture->first, &fixture->items[i]);
+		publish(fixture, &fixture->items[i]);
 	partition_scan_open(fixture->first, &scan);
 	for (uint32_t i = 0; i < 2000; i++)
 		partition_slot_release(fixture->first, &fixture->items[i], 1);
 	partition_stats(fixture->first, &stats);
 	CU_ASSERT_EQUAL(stats.slots, 0);
-	CU_ASSERT_EQUAL(publish(fixture->first, &fixture->items[0]), 0);
+	CU_ASSERT_EQUAL(publish(fixture, &fixture->items[0]), 0);
 	CU_ASSERT_EQUAL(partition_slot_take(fixture->first), 1);
 	/* The scan that was under way finds the new item, and no other. */
 	CU_ASSERT_EQUAL(partition_scan_next(fixture->first, &scan, 2000, found, 8), 1);
@@ -148,7 +165,7 @@ static void the_space_ends_cleanly(void)
 	struct fixture *fixture = open_fixture();
 	uint32_t used = 0;
 
-	while (used < SLOT_MAX && publish(fixture->first, &fixture->items[used]) != SLOT_NONE)
+	while (used < SLOT_MAX && publish(fixture, &fixture->items[used]) != SLOT_NONE)
 		used++;
 	CU_ASSERT_EQUAL(used, SLOT_MAX); /* what was promised */
 	while (partition_slot_take(fixture->first) != SLOT_NONE)
@@ -181,19 +198,50 @@ static void items_that_cannot_be_expired_are_left_out(void)
 	struct item *expiring = (struct item *)(void *)bytes;
 
 	item_lay_out(expiring, 0, 0, (struct item_attributes){ .expires_at_ms = NOW_MS });
-	publish(fixture->first, &fixture->items[0]);
-	publish(fixture->first, expiring);
-	publish(fixture->first, &fixture->items[2]);
+	publish(fixture, &fixture->items[0]);
+	publish(fixture, expiring);
+	publish(fixture, &fixture->items[2]);
 	CU_ASSERT_EQUAL(count_expired(fixture, NOW_MS - 20 * MINUTE_MS), 0);
 	CU_ASSERT_EQUAL(count_expired(fixture, NOW_MS - MINUTE_MS), 0);
 	CU_ASSERT_EQUAL(count_expired(fixture, NOW_MS), 1);
 	CU_ASSERT_EQUAL(count_expired(fixture, NOW_MS + 20 * MINUTE_MS), 1);
 	CU_ASSERT_EQUAL(count_expired(fixture, NOW_MS + 30000 * MINUTE_MS), 1);
 	/* Replaced by one without an expiry. */
-	fixture->items[3].slot = expiring->slot;
-	partition_slot_publish(fixture->first, &fixture->items[3], expiring);
+	replace(fixture, &fixture->items[3], expiring);
 	CU_ASSERT_EQUAL(count_expired(fixture, NOW_MS), 0);
 	CU_ASSERT_EQUAL(scan_count(fixture->first, 100, 8), 3);
+	close_fixture(fixture);
+}
+
+static void the_sweep_follows_each_change_of_an_expiry(void)
+{
+	/* The fourth falls into the minute that stands for "never". */
+	static const uint64_t expiries_ms[] = { NOW_MS,
+						NOW_MS + 50 * MINUTE_MS,
+						NOW_MS + 10 * MINUTE_MS,
+						(NOW_MS >> 32 << 32) + (UINT64_C(1) << 32),
+						NOW_MS + 5 * MINUTE_MS };
+	_Alignas(8) uint8_t bytes[RTE_DIM(expiries_ms)][24] = { 0 };
+	struct fixture *fixture = open_fixture();
+	struct item *old = &fixture->items[0];
+
+	publish(fixture, old);
+	for (size_t i = 0; i < RTE_DIM(expiries_ms); i++) {
+		struct item *item = (struct item *)(void *)bytes[i];
+
+		item_lay_out(item, 0, 0, (struct item_attributes){ .expires_at_ms = expiries_ms[i] });
+		replace(fixture, item, old);
+		old = item;
+		for (uint64_t now_ms = NOW_MS - 9 * MINUTE_MS; now_ms < expiries_ms[i];
+		     now_ms += 1000 * MINUTE_MS)
+			count_expired(fixture, now_ms);
+		CU_ASSERT_EQUAL(count_expired(fixture, expiries_ms[i] - 2 * MINUTE_MS), 0);
+		CU_ASSERT_EQUAL(count_expired(fixture, expiries_ms[i]), 1);
+	}
+	/* The next key in this slot has no expiry. */
+	partition_slot_release(fixture->first, old, 1);
+	CU_ASSERT_EQUAL(publish(fixture, &fixture->items[1]), old->slot);
+	CU_ASSERT_EQUAL(count_expired(fixture, NOW_MS + 5 * MINUTE_MS), 0);
 	close_fixture(fixture);
 }
 
@@ -206,9 +254,8 @@ static void bytes_follow_replacement_and_release(void)
 
 	item_lay_out(small, 10, 20, (struct item_attributes){ 0 });
 	item_lay_out(large, 10, 300, (struct item_attributes){ 0 });
-	publish(fixture->first, small);
-	large->slot = small->slot;
-	partition_slot_publish(fixture->first, large, small);
+	publish(fixture, small);
+	replace(fixture, large, small);
 	partition_stats(fixture->first, &stats);
 	CU_ASSERT_EQUAL(stats.item_bytes, 310);
 	CU_ASSERT_EQUAL(stats.items, 1);
@@ -249,6 +296,7 @@ int main(void)
 		UNIT_TEST(an_emptied_partition_begins_anew),
 		UNIT_TEST(the_space_ends_cleanly),
 		UNIT_TEST(items_that_cannot_be_expired_are_left_out),
+		UNIT_TEST(the_sweep_follows_each_change_of_an_expiry),
 		UNIT_TEST(bytes_follow_replacement_and_release),
 		UNIT_TEST(versions_grow_across_epochs),
 		{ NULL, NULL },

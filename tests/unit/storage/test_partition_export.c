@@ -5,6 +5,7 @@
 #include <pthread.h>
 
 #include "storage/grace_thread.h"
+#include "storage/index_table.h"
 #include "storage/slot_space.h"
 #include "storage/version.h"
 #include "tests/unit/storage/shard_fixture.h"
@@ -456,6 +457,9 @@ static void nothing_falls_between_scan_and_ring(void)
 
 struct race {
 	struct slot_space space;
+	struct index_tables tables;
+	struct index_table table; /* has only entries, one for each slot */
+	uint64_t entries[RACE_SLOTS];
 	struct partition *partition;
 	struct unit_shipped *export;
 	struct item *items[RACE_SLOTS]; /* the last written of each slot */
@@ -472,7 +476,10 @@ static void write_slot(struct race *race, uint32_t write, uint32_t slot)
 	item_lay_out(item, 1, 0, (struct item_attributes){ .expires_at_ms = slot + 1 });
 	item->version = write + 1;
 	item->slot = slot;
-	partition_slot_publish(race->partition, item, race->items[slot]);
+	__atomic_store_n(&race->entries[slot], index_entry_make(0, item), __ATOMIC_RELEASE);
+	if (!race->items[slot])
+		partition_slot_link(race->partition, item, index_locator(0, (int32_t)slot));
+	partition_note_put(race->partition, item, race->items[slot]);
 	race->items[slot] = item;
 }
 
@@ -501,7 +508,9 @@ static struct race *open_race(void)
 	CU_ASSERT_PTR_NOT_NULL_FATAL(race);
 	memset(race, 0, sizeof(*race));
 	CU_ASSERT_EQUAL_FATAL(slot_space_init(&race->space, RACE_SLOTS, 1), 0);
-	race->partition = partition_create(0, 0, &race->space);
+	race->table.entries = race->entries;
+	race->tables.by_generation[0] = &race->table;
+	race->partition = partition_create(0, 0, &race->space, &race->tables);
 	race->export = unit_shipped_create();
 	for (uint32_t slot = 0; slot < RACE_SLOTS; slot++) {
 		CU_ASSERT_EQUAL_FATAL(partition_slot_take(race->partition), slot);

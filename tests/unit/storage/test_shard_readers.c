@@ -3,6 +3,7 @@
  * grace periods and builds tables.
  */
 #include <pthread.h>
+#include <rte_version.h>
 
 #include "storage/grace_thread.h"
 #include "tests/unit/storage/shard_fixture.h"
@@ -232,11 +233,28 @@ static void a_scanning_reader_sees_each_key_once(void)
 	run(scan_for_ever);
 }
 
+static unsigned dpdk_year = RTE_VER_YEAR;
+
+/* Replaces DPDK's function. */
+unsigned rte_version_year(void)
+{
+	return dpdk_year;
+}
+
+/* With an untested release of DPDK, the entries of the index are not packed. */
+static void a_scanning_reader_sees_each_key_once_in_plain_tables(void)
+{
+	dpdk_year = 99;
+	run(scan_for_ever);
+	dpdk_year = RTE_VER_YEAR;
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_reader_never_misses_a_key_that_is_there),
 		UNIT_TEST(a_scanning_reader_sees_each_key_once),
+		UNIT_TEST(a_scanning_reader_sees_each_key_once_in_plain_tables),
 		{ NULL, NULL },
 	};
 
