@@ -29,8 +29,6 @@
  * after a partition, for its drop and for the next one.
  */
 #define MOVING_AFTER_MS 200u
-/* A worker that shares its CPU offers it to other threads after so much work for a move. */
-#define OFFER_NS 90000u
 
 /* A core counts as busy for a while after so many turns with work, each soon after the one before. Pings and the signs of life of lanes are fewer. */
 #define SPELL_TURNS 16u
@@ -42,8 +40,11 @@
 
 static void offer_cpu(struct core_idle *idle)
 {
+	uint64_t left = rte_rdtsc(), back;
+
 	sched_yield();
-	idle->offer_at_tsc = rte_rdtsc() + idle->offer_ticks;
+	back = rte_rdtsc();
+	idle->offer_at_tsc = back + move_share_turn(idle->round_ticks, back - left);
 }
 
 static void note_work(struct core_idle *idle, uint64_t now_ms)
@@ -154,7 +155,7 @@ static void be_idle(struct core_idle *idle, struct core *core)
 
 void core_idle_init(struct core_idle *idle, const struct core *core)
 {
-	*idle = (struct core_idle){ .offer_ticks = rte_get_tsc_hz() * OFFER_NS / 1000000000u };
+	*idle = (struct core_idle){ .round_ticks = rte_get_tsc_hz() * MOVE_ROUND_NS / 1000000000u };
 	prctl(PR_SET_TIMERSLACK, TIMER_SLACK_NS);
 	if (core->shared->idle_adaptive)
 		thread_slice_set(SLICE_NS);

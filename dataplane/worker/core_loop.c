@@ -45,6 +45,13 @@ static void free_core(struct core *core)
 	rte_free(core);
 }
 
+static uint32_t slice_ns_of(const struct core_shared *shared)
+{
+	bool answers_at_once = !shared->polls_kernel && !shared->idle_adaptive && !shared->idle_yields;
+
+	return answers_at_once ? MOVE_SLICE_NS : MOVE_SLICE_LONG_NS;
+}
+
 int core_create(struct core **result, const struct core_parts *parts)
 {
 	size_t traffic_size = parts->shared->partition_count * sizeof(struct partition_traffic);
@@ -53,8 +60,7 @@ int core_create(struct core **result, const struct core_parts *parts)
 	if (!core)
 		return -ENOMEM;
 	core_clock_init(&core->clock, parts->shared->clock_epoch_ns, rte_rdtsc(), rte_get_tsc_hz());
-	move_share_init(&core->lanes.share, rte_get_tsc_hz(),
-			parts->shared->polls_kernel ? MOVE_SLICE_KERNEL_NS : MOVE_SLICE_NS);
+	move_share_init(&core->lanes.share, rte_get_tsc_hz(), slice_ns_of(parts->shared));
 	core->commands = create_ring("commands", PARTITION_COMMANDS_MAX + 1);
 	core->local_answers = create_ring("local", REQUEST_LOCAL_ANSWERS_MAX + 1);
 	if (!core->commands || !core->local_answers ||

@@ -36,7 +36,7 @@ static void an_idle_worker_gives_its_time_in_short_slices(void)
 	uint64_t slice_ns;
 
 	CU_ASSERT(work_for_a_second(true, 700, &slice_ns) > SECOND_NS * 7 / 10);
-	CU_ASSERT_EQUAL(slice_ns, 1400);
+	CU_ASSERT_EQUAL(slice_ns, 2800);
 }
 
 static void a_worker_that_is_never_idle_gives_three_percent(void)
@@ -54,8 +54,37 @@ static void time_without_a_cpu_is_not_held_against_the_move(void)
 
 	move_share_init(&share, SECOND_NS, MOVE_SLICE_NS);
 	move_share_charge(&share, 0, SECOND_NS);
-	CU_ASSERT_FALSE(move_share_is_due(&share, SECOND_NS + 50000, false));
-	CU_ASSERT_TRUE(move_share_is_due(&share, SECOND_NS + 100000, false));
+	CU_ASSERT_FALSE(move_share_is_due(&share, SECOND_NS + 100000, false));
+	CU_ASSERT_TRUE(move_share_is_due(&share, SECOND_NS + 200000, false));
+}
+
+/* The share of a CPU that a move gets beside a thread that needs 'percent' of it, and keeps it for 'turn_max' at most. */
+static double share_beside(uint64_t percent, uint64_t turn_max, uint64_t *backlog)
+{
+	uint64_t moved = 0, now = 0, served = 0;
+
+	while (now < SECOND_NS) {
+		uint64_t away = MIN(now * percent / 100 - served, turn_max);
+		uint64_t turn = move_share_turn(MOVE_ROUND_NS, away);
+
+		served += away;
+		moved += turn;
+		now += away + turn;
+	}
+	*backlog = now * percent / 100 - served;
+	return (double)moved / (double)now;
+}
+
+static void a_move_takes_what_others_leave_of_a_shared_cpu(void)
+{
+	uint64_t backlog;
+
+	for (uint64_t percent = 10; percent <= 90; percent += 10) {
+		CU_ASSERT_DOUBLE_EQUAL(share_beside(percent, 700000, &backlog),
+				       1 - (double)percent / 100, 0.01);
+		CU_ASSERT(backlog <= MOVE_ROUND_NS);
+	}
+	CU_ASSERT_DOUBLE_EQUAL(share_beside(200, 3000000, &backlog), 0.03, 0.002);
 }
 
 int main(void)
@@ -64,6 +93,7 @@ int main(void)
 		UNIT_TEST(an_idle_worker_gives_its_time_in_short_slices),
 		UNIT_TEST(a_worker_that_is_never_idle_gives_three_percent),
 		UNIT_TEST(time_without_a_cpu_is_not_held_against_the_move),
+		UNIT_TEST(a_move_takes_what_others_leave_of_a_shared_cpu),
 		{ NULL, NULL },
 	};
 
