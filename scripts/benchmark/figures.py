@@ -11,8 +11,10 @@ from benchmark.machine import is_steady
 AIMS = {"get1_ops": (0.70, 0.80), "get16_ops": (1.8, 2.2), "set1_ops": (0.52, 0.65), "set16_ops": (1.0, 1.4), "get1_8m_ops": (0.65, 0.75),
         "get16_8m_ops": (1.5, 1.9)}
 # The rows under "efficiency": what each reaches at least, and what is aimed at. Where the aim is the smaller number, less is better.
-EFFICIENCY = {"get1_cycles_ratio": (0.85, 0.7), "get16_cycles_ratio": (0.85, 0.7), "set1_cycles_ratio": (0.8, 0.65),
-              "set16_cycles_ratio": (0.8, 0.65), "engine_to_rte_hash": (0.9, 0.7), "bytes_per_item": (56, 45),
+EFFICIENCY = {"get1_cycles_ratio": (1.0, 0.85), "get16_cycles_ratio": (1.0, 0.85), "set1_cycles_ratio": (0.9, 0.7),
+              "set16_cycles_ratio": (0.9, 0.7), "engine_to_rte_hash": (0.9, 0.7), "bytes_per_item": (44, 33),
+              "move_key_cycles_ratio": (0.6, 0.35), "move_loaded_ratio": (1.6, 3), "move_to_valkey": (1.5, 3),
+              "move_writes_p99_ms": (10, 2),
               "items_to_memcached": (1.0, 1.15), "idle_resident_mb": (30, 15), "idle_cpu_percent": (0.3, 0.1),
               "copy_set1_cycles_ratio": (0.8, 0.6), "copy_set16_cycles_ratio": (0.7, 0.5),
               "hashed_32_instructions": (1250, 1050)}

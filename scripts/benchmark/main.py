@@ -20,6 +20,7 @@ The server gets the first CPU, the generator the second. Parts (--only):
     tables       the storage engine in process, beside plain rte_hash and published tables
     stages       cycles of a request by stages of a burst
     moves        partitions move between two nodes that serve: over memif, and through the kernel beside Redis and Valkey
+    move_ratios  the cost and the speed of moving small items, beside the last release
     migration    the same rounds, idle and over af_packet, compared with aims; scripts/bench-migration runs only this part
     timeline     latency while partitions move
     plots        draws batches, latency, moves and timeline from the result, as SVG
@@ -49,6 +50,7 @@ from benchmark.kernel import kernel, measure_kernel
 from benchmark.large import measure_large
 from benchmark.memif import measure_batches, measure_big, measure_latency, measure_peak, measure_workers
 from benchmark.migration import measure_migration
+from benchmark.move_ratios import measure_move_ratios
 from benchmark.moves import ROWS, measure_moves
 from benchmark.plots import draw
 from benchmark.process import Failed, output_of
@@ -92,7 +94,7 @@ PARTS = {"cycles": measure_cycles, "peak": measure_peak, "latency": measure_late
          "kernel": measure_kernel, "clients": measure_all_clients, "idle": measure_idle, "bytes": measure_bytes, "full": measure_full,
          "misses": measure_misses, "large": measure_large, "copies": measure_copies,
          "batches": measure_all_batches, "tables": measure_tables, "stages": measure_stages, "moves": measure_moves,
-         "migration": measure_migration, "timeline": measure_timeline, "plots": draw_plots}
+         "move_ratios": measure_move_ratios, "migration": measure_migration, "timeline": measure_timeline, "plots": draw_plots}
 
 
 def numbers(text: str) -> list[int]:

@@ -23,7 +23,7 @@ JOBS = 1, 4, 16
 PORT_KINDS = "memif", "tap", "af_packet"  # beside socket, which the rows of JOBS have
 SECONDS, SECONDS_QUICK = 2.0, 1.0
 KERNEL_BEFORE_S, FEW_BEFORE_S = 0.5, 0.2
-REDIS_ROUNDS_MAX = 3
+REDIS_ROUNDS_MAX, WRITES_ROUNDS_MIN = 3, 5
 
 BYPASS = "Without the kernel (memif), 5 % writes, half of the peak"
 WRITES = f"Without the kernel, 50 % writes, half of the peak; all of {HOT_PARTITIONS} partitions move at once"
@@ -73,9 +73,9 @@ class Moves:
         self.found: Figures = {}
         self.tables: dict[str, dict[str, Figures]] = {BYPASS: {}, WRITES: {}, KERNEL: {}, FEW: {}}
 
-    def repeat(self, table: str, name: str, measure: Callable[[], Figures], rounds_max: int | None = None) -> Figures:
+    def repeat(self, table: str, name: str, measure: Callable[[], Figures], count: int | None = None) -> Figures:
         found = []
-        for number in range(self.run.rounds)[:rounds_max]:
+        for number in range(count or self.run.rounds):
             found.append(measure())
             print_row(f"{name} #{number + 1}", found[-1])
         row = self.tables[table][name] = medians(found)
@@ -98,7 +98,9 @@ class Moves:
 
     def writes(self) -> None:
         with self.rig.memif(self.data["v1000"], HALF_WRITES, partitions=HOT_PARTITIONS) as rounds:
-            self.found["writes"] = self.repeat(WRITES, "writes", rounds.with_attempts)
+            count = self.run.rounds if self.run.quick else max(self.run.rounds, WRITES_ROUNDS_MIN)
+            row = self.found["writes"] = self.repeat(WRITES, "writes", rounds.with_attempts, count)
+        self.run.efficiency["move_writes_p99_ms"] = max(each["p99_during_us"] for each in row["rounds"]) / 1000
 
     def through_kernel(self, name: str) -> Figures:
         found: Figures = self.found.setdefault("kernel", {}).setdefault(name, {})
@@ -108,7 +110,8 @@ class Moves:
         """Small values move slowly in all servers, so half the time is enough for whole moves."""
         if name != KERNEL_DATA[0]:
             rounds.seconds /= 2
-        row = self.repeat(KERNEL, f"{server} {name}", partial(rounds.compare, KERNEL_RATE, KERNEL_BEFORE_S), rounds_max)
+        row = self.repeat(KERNEL, f"{server} {name}", partial(rounds.compare, KERNEL_RATE, KERNEL_BEFORE_S),
+                          min(self.run.rounds, rounds_max or self.run.rounds))
         self.through_kernel(name)[server] = row
         return row
 
@@ -153,6 +156,8 @@ class Moves:
         for name, servers in self.found.get("kernel", {}).items():
             if "godwit" in servers and "valkey" in servers:
                 servers["ratio_to_valkey"] = servers["godwit"]["mb_per_s"] / servers["valkey"]["mb_per_s"]
+                if name == KERNEL_DATA[0]:
+                    self.run.efficiency["move_to_valkey"] = servers["ratio_to_valkey"]
                 print(f"{name} beside {KERNEL_RATE:,} GETs a second: Godwit moves {servers['ratio_to_valkey']:.2f} times Valkey's MB/s")
         print(f"Godwit: {self.rig.failed} requests failed, {self.rig.wrong} values were wrong, "
               f"{self.rig.overdue} answers took over a second")

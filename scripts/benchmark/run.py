@@ -38,6 +38,7 @@ class Run:
         self.follows_map: bool = not args.one_node
         self.protocols: list[str] = args.protocols
         self.node_build = pathlib.Path(args.node_build or args.build)
+        self.release_build = self.build / "releases" / "optimized"
         self.node_options: dict[str, str] = dict(args.set)
         self.generator_options: str = args.generator
         self.repeats_max = 1 if args.quick else REPEATS_MAX

@@ -85,7 +85,14 @@ $(BUILD)/tests/bench/bench_copies: $(BUILD)/obj/tests/bench/bench_copies.o $(BUI
 	$(call say,LINK,$@)
 	$(Q)$(LINK) -o $@ $^ -lcunit $(LIBS_SERVER)
 
-BENCH_PROGRAMS := $(BENCH_TOOLS) $(addprefix $(BUILD)/tests/bench/bench_,copies cycles cycles_beside_release) \
+# The programs of the last release, built like this one.
+$(BUILD)/releases/optimized: $(BUILD)/releases/$(RELEASE_COMMIT)-source/build/libdataplane.a
+	$(call say,RELEASE,$(RELEASE_COMMIT))
+	$(Q)env -i PATH="$$PATH" make -s -j$$(nproc) -C $(<D)/.. CC="$(CC)" OPT="$(OPT)" CFLAGS="$(CFLAGS) -isystem $(CURDIR)/tests/include" WERROR= \
+		build/godwitd build/godwitctl >>$(<D)/../build.log
+	$(Q)ln -sfn $(RELEASE_COMMIT)-source/build $@
+
+BENCH_PROGRAMS := $(if $(HAS_RELEASE),$(BUILD)/releases/optimized) $(BENCH_TOOLS) $(addprefix $(BUILD)/tests/bench/bench_,copies cycles cycles_beside_release) \
 	$(BUILD)/tests/bench/bench_stages $(BUILD)/tests/bench/bench_table $(BUILD)/tests/bench/redis_load
 BENCH = scripts/install-deps bench && $(MAKE) all $(BENCH_PROGRAMS) && scripts/bench --build $(BUILD)
 
