@@ -28,6 +28,8 @@
  *      3  read cursor: s < cursor?      3  read slots[s]
  *         then ship the write
  *
+ * "slots[s]" is the slot and the entry of the index that it names: a write changes one of them, and the scanner reads both.
+ *
  * Of two full fences one comes first in the single order of all of them. If it is the owner's, the
  * scanner's read sees the item, or a later one, of which the same is true. If it is the scanner's,
  * the owner's read sees the cursor behind s, and the write is shipped. Both may happen: the
