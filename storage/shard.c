@@ -282,9 +282,10 @@ void shard_unlink(struct shard *shard, struct partition *partition, struct item 
 {
 	if (shard->flushes.left > 0)
 		partition_note_flushed(partition, item);
-	index_remove(shard->index, digest, item);
-	shard->retired_lately++; /* its position in the index */
+	/* The slot goes first: the removal retires the entry's position, which no reader may find afterwards. */
 	partition_slot_release(partition, item, version);
+	index_remove(shard->index, digest, item);
+	shard->retired_lately++;
 	if (item_has_expiry(item))
 		shard->expiry.removed++;
 }

@@ -2,6 +2,7 @@
 /* A shard against a model, and the promises of its contract one by one. */
 #include <errno.h>
 
+#include "storage/partition_listener.h"
 #include "tests/unit/storage/colliding_key.h"
 #include "tests/unit/storage/shard_fixture.h"
 
@@ -451,6 +452,37 @@ static void compaction_changes_nothing_but_the_address(void)
 	fixture_close(&fixture);
 }
 
+struct removal_watch {
+	struct partition_listener listener;
+	const struct shard *shard;
+	struct shard_stats stats; /* when the slot had just become free */
+};
+
+static void note_removal(struct partition_listener *listener, const struct item *item,
+			 uint64_t version)
+{
+	struct removal_watch *watch = (struct removal_watch *)(void *)listener;
+
+	(void)item, (void)version;
+	shard_stats(watch->shard, &watch->stats);
+}
+
+/* Otherwise a scan that begins after the grace period has begun could still read the position. */
+static void nothing_is_retired_while_a_slot_names_it(void)
+{
+	struct removal_watch watch = { .listener.removed = note_removal, .stats.items = 1 };
+	struct fixture fixture;
+
+	fixture_open(&fixture, &(struct fixture_options){ .memory_bytes = 8 << 20, .partition_count = 1 });
+	watch.shard = fixture.shard;
+	CU_ASSERT_EQUAL(fixture_put(&fixture, 1, 1), STATUS_OK);
+	partition_listen(fixture_partition(&fixture), &watch.listener);
+	CU_ASSERT_EQUAL(fixture_remove(&fixture, 1), STATUS_OK);
+	CU_ASSERT_EQUAL(watch.stats.items, 0);
+	CU_ASSERT_EQUAL(watch.stats.retired_pending, 0);
+	fixture_close(&fixture);
+}
+
 /* --- Life --- */
 
 static void options_are_checked(void)
@@ -521,6 +553,7 @@ int main(void)
 		UNIT_TEST(a_full_index_refuses_and_loses_nothing),
 		UNIT_TEST(a_collision_is_refused_and_counted),
 		UNIT_TEST(compaction_changes_nothing_but_the_address),
+		UNIT_TEST(nothing_is_retired_while_a_slot_names_it),
 		UNIT_TEST(options_are_checked),
 		UNIT_TEST(a_shard_has_the_partitions_of_its_worker),
 		{ NULL, NULL },
