@@ -298,6 +298,18 @@ static bool take_check(struct copy_apply *apply, uint16_t partition,
 	return true;
 }
 
+/* An answer without a version, such as NOT_FOUND, is true only after the writes before it. Returns the last of those that may still fail; 0 = none. */
+static uint64_t version_gathered(const struct copy_apply *apply, uint16_t partition)
+{
+	uint64_t version = 0;
+
+	for (uint32_t i = 0; i < apply->count; i++) {
+		if (apply->writes[i].partition == partition)
+			version = RTE_MAX(version, apply->writes[i].record.version);
+	}
+	return version;
+}
+
 static __rte_always_inline bool take_answer(struct copy_apply *apply, uint16_t partition,
 					    const struct wire_copy_record *record)
 {
@@ -308,7 +320,9 @@ static __rte_always_inline bool take_answer(struct copy_apply *apply, uint16_t p
 	answer_log_add(&apply->taken[partition].answers,
 		       &(struct logged_answer){
 			       .tag = wire_get_u64(record->value),
-			       .version = record->version,
+			       .version = likely(record->version != 0)
+						  ? record->version
+						  : version_gathered(apply, partition),
 			       .told = record->value_size >= WIRE_COPY_ANSWER_CAS_SIZE
 					       ? wire_get_u64(record->value + 16)
 					       : record->version,

@@ -435,6 +435,32 @@ static void refusals_behind_a_write_that_waits_do_not_stop_the_lane(void)
 	wait_for_memory_within_a_burst(WIRE_COPY_SECTIONS_MAX - 4);
 }
 
+static void an_answer_without_a_version_falls_with_the_write_before_it(void)
+{
+	static const uint8_t tag[sizeof(uint64_t)] = { [7] = 1 };
+	const struct wire_copy_record answer = { .kind = WIRE_COPY_ANSWER,
+						 .flags = WIRE_NOT_A_NUMBER,
+						 .value = tag,
+						 .value_size = sizeof(tag) };
+
+	for (uint32_t finds_memory = 0; finds_memory < 2; finds_memory++) {
+		struct pair *pair = pair_without_memory();
+
+		CU_ASSERT_EQUAL(fixture_put(&pair->owner, 0, 0), STATUS_OK);
+		CU_ASSERT(copy_lane_put(pair->lane, (struct copy_name){ pair->copies, 0 }, &answer,
+					pair->turn));
+		depart(pair);
+		travel(pair);
+		CU_ASSERT_PTR_NOT_NULL(answer_log_find(copy_apply_answers(pair->apply, 0), 1));
+		if (finds_memory)
+			settle(pair);
+		copy_apply_end(pair->apply, 0);
+		CU_ASSERT_EQUAL(answer_log_find(copy_apply_answers(pair->apply, 0), 1) != NULL,
+				finds_memory);
+		pair_end(pair);
+	}
+}
+
 static void a_malformed_copy_leaves_the_writes_before_it(void)
 {
 	struct pair *pair = pair_begin((size_t)32 << 20, (size_t)32 << 20, EVICTION_NONE);
@@ -665,6 +691,7 @@ int main(void)
 		UNIT_TEST(an_owner_evicts_for_a_full_backup),
 		UNIT_TEST(a_burst_is_acknowledged_up_to_the_write_that_waits),
 		UNIT_TEST(refusals_behind_a_write_that_waits_do_not_stop_the_lane),
+		UNIT_TEST(an_answer_without_a_version_falls_with_the_write_before_it),
 		UNIT_TEST(a_malformed_copy_leaves_the_writes_before_it),
 		UNIT_TEST(a_backup_learns_what_is_used),
 		UNIT_TEST(a_backup_that_does_not_ask_is_sent_no_reads),
