@@ -2,10 +2,11 @@
 """Moves of small items beside those of the last release: what a key costs, and how fast keys move beside requests."""
 import dataclasses
 import statistics
+import time
 from collections.abc import Callable
 
 from benchmark.move_rig import Rig
-from benchmark.move_round import Data, Figures, GodwitRounds
+from benchmark.move_round import CALM_S, Data, Figures, GodwitRounds
 from benchmark.moves import data_of, judge, rig_of
 from benchmark.process import cpu_ns
 from benchmark.run import Run
@@ -18,8 +19,9 @@ def key_ns(rounds: GodwitRounds) -> float:
     def used_ns() -> int:
         return sum(cpu_ns(node.server.process.pid) for node in rounds.cluster.nodes.values())
 
+    time.sleep(CALM_S)
     before = used_ns()
-    share = rounds.idle().moved.share
+    share = rounds.move().moved.share
     return (used_ns() - before) / (share * rounds.data.keys)
 
 
