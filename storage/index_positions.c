@@ -34,7 +34,8 @@ void index_positions_init(struct index_positions *positions, const char *name, u
 static void provide_freed(struct index_positions *positions, const struct rte_hash *hash)
 {
 	for (uint32_t i = 0; i < INDEX_FREE_LISTS && positions->free_count > 0; i++) {
-		uint32_t *first = &positions->free_first[positions->free_count-- % INDEX_FREE_LISTS];
+		uint32_t *first =
+			&positions->free_first[positions->free_count-- % INDEX_FREE_LISTS];
 		uint32_t position = *first;
 
 		*first = (uint32_t)positions->entries[position];

@@ -23,8 +23,9 @@ struct index_positions {
 		*ring; /* NULL: something is not as expected, and the hash keeps all positions */
 	uint64_t *entries;
 	uint32_t count;
-	uint32_t reached;    /* the first so many may have been used; naturally atomic */
-	uint32_t free_count; /* in all lists; the last one that was freed is in list free_count % INDEX_FREE_LISTS */
+	uint32_t reached; /* the first so many may have been used; naturally atomic */
+	uint32_t
+		free_count; /* in all lists; the last one that was freed is in list free_count % INDEX_FREE_LISTS */
 	uint32_t free_first[INDEX_FREE_LISTS]; /* the entry at a position has the next one */
 };
 

@@ -284,8 +284,7 @@ static void borrow_for_slots(struct shard *shard)
 	uint64_t covered;
 
 	index_stats(shard->index, &index);
-	covered = index.capacity * SLOT_BYTES + shard->slots_borrowed +
-		  SHARD_SLOTS_SPARE_BYTES +
+	covered = index.capacity * SLOT_BYTES + shard->slots_borrowed + SHARD_SLOTS_SPARE_BYTES +
 		  (uint64_t)shard->owned_count * SLOT_CHUNK_SLOTS * SLOT_BYTES;
 	if (bytes > covered && item_memory_borrow(shard->memory, bytes - covered))
 		shard->slots_borrowed += bytes - covered;

@@ -87,7 +87,8 @@ uint32_t shard_apply(struct shard *shard, struct partition *partition, const str
 	*status = STATUS_OK;
 	for (uint32_t i = 0; i < count; i++) {
 		if (i + INDEX_PREFETCH_KEYS < count)
-			index_prefetch(shard->index, batch.keys[i + INDEX_PREFETCH_KEYS].digest, true);
+			index_prefetch(shard->index, batch.keys[i + INDEX_PREFETCH_KEYS].digest,
+				       true);
 		/* the source may have read it just before it was flushed */
 		if (!version_is_newer(records[i].version, flushed))
 			continue;
@@ -136,7 +137,8 @@ static void drop_slots(struct shard *shard, struct partition *partition,
 			struct item *item = (struct item *)items[i]; /* the owner may write it */
 
 			if (i + INDEX_PREFETCH_KEYS < count)
-				index_prefetch(shard->index, digests[i + INDEX_PREFETCH_KEYS], false);
+				index_prefetch(shard->index, digests[i + INDEX_PREFETCH_KEYS],
+					       false);
 			if (item->version <= version)
 				shard_unpublish(shard, partition, item, digests[i], 0);
 		}

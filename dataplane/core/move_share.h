@@ -61,13 +61,14 @@ static inline void move_share_charge(struct move_share *share, uint64_t start, u
 }
 
 /* How long a worker keeps a shared CPU for a move, after other threads have had it for 'away'. It takes what they have left of a round. So
- * a move gets all the time that requests do not need, and only its floor when they need all.
+ * it gets all the time that they do not need, and only its floor when they need all. The others include workers that move items, too.
  */
 static inline uint64_t move_share_turn(uint64_t round, uint64_t away)
 {
 	uint64_t counted = MIN(away, MOVE_ABSENCE_ROUNDS_MAX * round);
 
-	return MAX(round - MIN(away, round), counted * MOVE_FLOOR_PERCENT / (100 - MOVE_FLOOR_PERCENT));
+	return MAX(round - MIN(away, round),
+		   counted * MOVE_FLOOR_PERCENT / (100 - MOVE_FLOOR_PERCENT));
 }
 
 #endif

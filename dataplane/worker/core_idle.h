@@ -28,8 +28,9 @@ struct core_idle {
 	bool is_woken_by_port; /* and no frame has come since */
 	uint64_t busy_turns;   /* with packets, as counted after the turn before */
 	uint64_t round_ticks;  /* MOVE_ROUND_NS */
-	uint64_t offer_at_tsc; /* when it next offers its CPU to other threads, although it has work */
-	uint64_t worked_ms;    /* by the core's clock, as the next three */
+	uint64_t
+		offer_at_tsc; /* when it next offers its CPU to other threads, although it has work */
+	uint64_t worked_ms;   /* by the core's clock, as the next three */
 	uint64_t asked_ms;
 	uint64_t busy_until_ms;
 	uint64_t moving_until_ms;
