@@ -45,7 +45,7 @@ control_libs = $(eval control_libs := $(shell $(PKG_CONFIG) --libs $(PKGS_CONTRO
 
 # CPPFLAGS, CFLAGS and LDFLAGS are the user's or a distribution's, and come last.
 CFLAGS_COMMON := -std=gnu11 $(OPT) -g -fno-omit-frame-pointer -fno-strict-overflow $(WARNINGS) $(SANITIZE) \
-	-I. -I$(BUILD)/gen -D_GNU_SOURCE -DGODWIT_VERSION='"$(VERSION)"' -MMD -MP $(CPPFLAGS) $(CFLAGS)
+	-I. -Idataplane/client -I$(BUILD)/gen -D_GNU_SOURCE -DGODWIT_VERSION='"$(VERSION)"' -MMD -MP $(CPPFLAGS) $(CFLAGS)
 # _LGPL_SOURCE lets liburcu inline its fast paths.
 CFLAGS_SERVER = $(needed)$(CFLAGS_COMMON) $(dpdk_cflags) -D_LGPL_SOURCE -DALLOW_EXPERIMENTAL_API
 CFLAGS_CONTROL = $(CFLAGS_SERVER) $(control_cflags)
@@ -60,17 +60,18 @@ UNIT_LDFLAGS := $(if $(UNIT_CFLAGS),-Xlinker --strip-debug)
 LINK_TEST := $(LINK) $(if $(and $(UNIT_CFLAGS)$(findstring address,$(SANITIZE)),$(shell command -v ld.gold)),-fuse-ld=gold)
 # Debian has intel-ipsec-mb for amd64 only. Without it, or with IPSEC_MB= in a new BUILD folder, OpenSSL seals the datagrams.
 IPSEC_MB ?= $(if $(filter x86_64-%,$(shell $(CC) -dumpmachine 2>/dev/null)),$(filter /%,$(shell $(CC) -print-file-name=libIPSec_MB.so)))
-LIBS_SEAL = $(if $(IPSEC_MB),-lIPSec_MB) -lcrypto
+LIBS_SEAL = $(if $(IPSEC_MB),-lIPSec_MB) -lssl -lcrypto -lsodium
 LIBS_SERVER = $(dpdk_libs) $(LIBS_SEAL) -lurcu-qsbr -lurcu-common -lpthread -lm
 LIBS_CONTROL = $(control_libs) $(LIBS_SERVER)
 
 # ---- sources: one noun per file, found by folder ----
 STORAGE_SRC := $(wildcard storage/*.c)
 DATAPLANE_SRC := $(wildcard dataplane/*.c dataplane/wire/*.c dataplane/net/*.c dataplane/core/*.c dataplane/replication/*.c \
-	dataplane/worker/*.c dataplane/access/*.c dataplane/front/*.c dataplane/memcached/*.c dataplane/resp/*.c dataplane/inspect/*.c)
+	dataplane/worker/*.c dataplane/access/*.c dataplane/front/*.c dataplane/memcached/*.c dataplane/resp/*.c dataplane/inspect/*.c \
+	dataplane/client_tls/*.c)
 WIRE_SRC := $(wildcard dataplane/wire/*.c)
 CLIENT_SRC := $(wildcard dataplane/client/*.c)
-LOADGEN_SRC := $(filter-out dataplane/loadgen/main.c,$(wildcard dataplane/loadgen/*.c))
+LOADGEN_SRC := $(filter-out dataplane/loadgen/main.c,$(wildcard dataplane/loadgen/*.c)) dataplane/client/client_login.c
 CONTROLPLANE_SRC := $(filter-out controlplane/main.c controlplane/ctl/%,$(wildcard controlplane/*.c controlplane/*/*.c controlplane/*/*/*.c))
 # godwitctl reads tokens and snapshots, and writes bytes in JSON, as godwitd does.
 CTL_SRC := $(filter-out controlplane/ctl/main.c,$(wildcard controlplane/ctl/*.c)) controlplane/util/json_bytes.c controlplane/util/secret_file.c \
@@ -96,6 +97,7 @@ CONTROLPLANE_OBJ := $(call obj,$(CONTROLPLANE_SRC))
 CTL_OBJ := $(call obj,$(CTL_SRC))
 PROTO_OBJ := $(patsubst %.proto,$(BUILD)/obj/gen/%.pb-c.o,$(PROTO_SRC))
 CLIENT_OBJ := $(patsubst %.c,$(BUILD)/client/%.o,$(WIRE_SRC) $(CLIENT_SRC))
+CLIENT_TLS_OBJ := $(patsubst %.c,$(BUILD)/client/%.o,$(wildcard dataplane/client_tls/*.c) dataplane/core/seal_cipher.c)
 SIMULATION_TEST_BIN := $(patsubst %.c,$(BUILD)/%,$(filter tests/simulation/test_%,$(SIMULATION_PROGRAM_SRC)))
 UNIT_BIN := $(patsubst %.c,$(BUILD)/%,$(UNIT_SRC))
 FUZZ_BIN := $(patsubst %.c,$(BUILD)/%,$(FUZZ_TARGET_SRC))
@@ -107,6 +109,7 @@ LIB_LOADGEN := $(BUILD)/libloadgen.a
 LIB_CTL := $(BUILD)/libctl.a
 LIB_CLIENT := $(BUILD)/libgodwit.a
 LIB_CLIENT_SO := $(BUILD)/libgodwit.so
+LIB_CLIENT_TLS_SO := $(BUILD)/libgodwit-tls.so
 
 PROGRAMS := $(if $(wildcard controlplane/main.c),$(BUILD)/godwitd) \
 	$(if $(wildcard controlplane/ctl/main.c),$(BUILD)/godwitctl) \
@@ -145,8 +148,8 @@ $(BUILD)/obj/tests/%.o: tests/%.c | $(patsubst %.proto,$(BUILD)/gen/%.pb-c.h,$(P
 	$(call say,CC,$<)
 	$(Q)$(CC) $(CFLAGS_TESTS) -c $< -o $@
 
-# The TCP front needs Lua, digests and TLS, which godwit-bench does not link.
-$(BUILD)/obj/dataplane/access/%.o $(BUILD)/obj/dataplane/front/%.o $(BUILD)/obj/dataplane/resp/%.o: private CFLAGS_SERVER += $(control_cflags)
+# These need Lua, digests or TLS.
+$(BUILD)/obj/dataplane/client_tls/%.o $(BUILD)/obj/dataplane/access/%.o $(BUILD)/obj/dataplane/front/%.o $(BUILD)/obj/dataplane/resp/%.o: private CFLAGS_SERVER += $(control_cflags)
 
 $(call obj,dataplane/core/seal_cipher.c): private CFLAGS_SERVER += $(control_cflags) $(if $(IPSEC_MB),-DGODWIT_HAS_IPSEC_MB)
 
@@ -180,8 +183,11 @@ $(BUILD)/%.a:
 	$(Q)$(AR) rcs $@ $^
 
 $(LIB_CLIENT_SO): $(CLIENT_OBJ)
+$(LIB_CLIENT_TLS_SO): $(CLIENT_TLS_OBJ)
+$(LIB_CLIENT_SO) $(LIB_CLIENT_TLS_SO):
 	$(call say,LINK,$@)
-	$(Q)$(LINK) -shared -Wl,-soname,libgodwit.so.$(firstword $(subst ., ,$(VERSION))) -Wl,-z,defs -o $@.$(VERSION) $^
+	$(Q)$(LINK) -shared -Wl,-soname,$(@F).$(firstword $(subst ., ,$(VERSION))) -Wl,-z,defs -o $@.$(VERSION) $^ \
+		$(if $(filter $(LIB_CLIENT_TLS_SO),$@),-lssl -lcrypto)
 	$(Q)ln -sf $(notdir $@).$(VERSION) $@.$(firstword $(subst ., ,$(VERSION)))
 	$(Q)ln -sf $(notdir $@).$(VERSION) $@
 
@@ -207,7 +213,7 @@ $(BUILD)/godwitd: $(BUILD)/obj/controlplane/main.o $(LIB_CONTROLPLANE) $(LIB_DAT
 	$(call say,LINK,$@)
 	$(Q)$(LINK) -o $@ $^ $(LIBS_CONTROL)
 
-$(BUILD)/godwitctl: $(BUILD)/obj/controlplane/ctl/main.o $(LIB_CTL) $(LIB_CLIENT)
+$(BUILD)/godwitctl: $(BUILD)/obj/controlplane/ctl/main.o $(LIB_CTL) $(LIB_CLIENT) $(CLIENT_TLS_OBJ)
 	$(call say,LINK,$@)
 	$(Q)$(LINK) -o $@ $^ $(control_libs) -lpthread
 

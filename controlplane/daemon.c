@@ -243,9 +243,11 @@ static void stop_dataplane(struct daemon *daemon)
 
 static bool set_routes(void *context, struct route_table *table)
 {
-	const struct daemon *daemon = context;
+	struct daemon *daemon = context;
 
-	if (dataplane_set_routes(daemon->dataplane, table) == 0) {
+	/* New keys of the cluster always bring new routes. */
+	if (dataplane_set_routes(daemon->dataplane, table) == 0 &&
+	    secrets_reload_give_keys(&daemon->secrets, false) == 0) {
 		/* A node that has joined opens its TCP ports now, not at the next sample. */
 		if (daemon->has_all_modules)
 			front_daemon_look(daemon->front);
@@ -359,6 +361,19 @@ static int start_migrator(struct daemon *daemon, char *error)
 static void stop_migrator(struct daemon *daemon)
 {
 	migrator_daemon_destroy(daemon->migrations);
+}
+
+static int start_tickets(struct daemon *daemon, char *error)
+{
+	daemon->secrets.cluster = daemon->cluster;
+	daemon->secrets.dataplane = daemon->dataplane;
+	snprintf(error, ERROR_SIZE, "memory is short, or OpenSSL offers no HKDF or AES-256-GCM");
+	return secrets_reload_give_keys(&daemon->secrets, true);
+}
+
+static void stop_tickets(struct daemon *daemon)
+{
+	daemon->secrets.dataplane = NULL;
 }
 
 static int start_front(struct daemon *daemon, char *error)
@@ -682,7 +697,6 @@ static void stop_items(struct daemon *daemon)
 
 static int start_secrets(struct daemon *daemon, char *error)
 {
-	daemon->secrets.cluster = daemon->cluster;
 	daemon->secrets.admin = daemon->admin;
 	daemon->secrets.front = daemon->front;
 	snprintf(error, ERROR_SIZE, "out of memory");
@@ -715,6 +729,7 @@ static const struct module {
 	{ "names", start_names, stop_names },
 	{ "migrator", start_migrator, stop_migrator },
 	{ "snapshot", begin_snapshot, save_snapshot },
+	{ "tickets", start_tickets, stop_tickets },
 	{ "front", start_front, stop_front },
 	{ "workers", start_workers, stop_workers },
 	{ "snapshot", load_snapshot, NULL },

@@ -18,7 +18,7 @@
 #include <unistd.h>
 
 #include "controlplane/util/listener_guard.h"
-#include "controlplane/util/token_bucket.h"
+#include "controlplane/util/refusal_log.h"
 #include "dataplane/dataplane_front.h"
 #include "dataplane/memcached/memcached_counters.h"
 
@@ -29,14 +29,6 @@
 
 /* At the start no descriptor has a higher number. */
 #define DESCRIPTORS_COUNTED 4096u
-
-/* Between two lines about one kind of refusal. */
-#define REFUSAL_LOG_S 60u
-
-struct refusal_log {
-	struct token_bucket seconds;
-	uint64_t seen[WORKER_COUNT_MAX];
-};
 
 struct bound_socket {
 	int fd;
@@ -238,6 +230,7 @@ static void make_settings(struct front_settings *settings, const struct options 
 	settings->forbids_flush = !options->memcached_flush_all;
 	settings->forbids_listing = !options->memcached_list_keys;
 	settings->evicts = options->storage_eviction != EVICTION_NONE;
+	settings->has_tls = options_front_has_tls(options);
 	settings->backlog = BACKLOG;
 	list_servers(settings->servers, &options->memcached_servers);
 	for (uint32_t i = options->memcached_listen.count; i-- > 0;) {
@@ -306,11 +299,6 @@ int front_daemon_create(struct front_daemon **result, const struct front_daemon_
 	if (!daemon)
 		return -ENOMEM;
 	daemon->options = *options;
-	for (uint32_t dialect = 0; dialect < FRONT_DIALECTS; dialect++) {
-		for (uint32_t kind = 0; kind < FRONT_REFUSAL_KINDS; kind++)
-			token_bucket_init(&daemon->refusals[dialect][kind].seconds, 1, 1,
-					  world_now_ms(options->log->world));
-	}
 	connections = connections_max(options->options, options->log);
 	status = open_sockets(daemon, error, error_size);
 	make_options(&made, options->options);
@@ -338,7 +326,6 @@ void front_daemon_destroy(struct front_daemon *daemon)
 
 /* ---- refusals ---- */
 
-/* Each line counts those since the one before, and names the client of one of the last. */
 static void log_refusals(struct front_daemon *daemon, enum front_dialect_index dialect)
 {
 	static const char *const messages[FRONT_REFUSAL_KINDS] = {
@@ -356,23 +343,15 @@ static void log_refusals(struct front_daemon *daemon, enum front_dialect_index d
 		[FRONT_REFUSAL_HANDSHAKE] = "TLS handshakes have failed",
 		/* clang-format on */
 	};
-	uint64_t now_ms = world_now_ms(daemon->options.log->world);
-	char client[FRONT_CLIENT_TEXT_SIZE];
 
 	for (uint32_t kind = 0; kind < FRONT_REFUSAL_KINDS; kind++) {
 		struct refusal_log *log = &daemon->refusals[dialect][kind];
-		struct front_refusal news;
 
-		if (!token_bucket_is_open(&log->seconds, now_ms))
-			continue;
-		news = dataplane_front_refusals(daemon->node, dialect, kind, log->seen);
-		if (news.count == 0)
-			continue;
-		token_bucket_spend(&log->seconds, REFUSAL_LOG_S + 1); /* one was saved up */
-		log_warning(daemon->options.log, daemon->node->dialects[dialect]->name,
-			    messages[kind], "count=%" PRIu64 " client=%s answer=\"%.*s\"",
-			    news.count, front_client_text(news.client, client),
-			    (int)strcspn(news.answer, "\r"), news.answer);
+		if (refusal_log_is_due(log, daemon->options.log) && daemon->node->dialects[dialect])
+			refusal_log_write(
+				log, daemon->options.log, daemon->node->dialects[dialect]->name,
+				messages[kind],
+				dataplane_front_refusals(daemon->node, dialect, kind, log->seen));
 	}
 }
 

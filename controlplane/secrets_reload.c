@@ -10,6 +10,7 @@
 #include "controlplane/config/memcached_users.h"
 #include "controlplane/config/options_tls.h"
 #include "controlplane/config/users_file.h"
+#include "dataplane/dataplane.h"
 
 /* A changed file is tried so often, since its reading may fail only for a moment. */
 #define TRIES_MAX 5u
@@ -27,6 +28,32 @@ static int reload_token(struct secrets_reload *reload, char *error)
 {
 	return reload->admin ? admin_http_reload_token(reload->admin, error, CLUSTER_ERROR_SIZE)
 			     : 0;
+}
+
+static int give_to_data_port(struct secrets_reload *reload, const struct users *users)
+{
+	const struct bus_keys *keys;
+	int result;
+
+	if (!reload->dataplane || !reload->options->users_file[0])
+		return 0;
+	keys = &cluster_config_of(reload->cluster)->keys;
+	static_assert(sizeof(keys->items) == (size_t)PEER_KEY_COUNT_MAX * WIRE_SEAL_KEY_SIZE,
+		      "the keys stand one behind the other");
+	result = dataplane_set_users(reload->dataplane, users, (const uint8_t *)keys->items,
+				     keys->count);
+	if (result == 0)
+		reload->ticket_keys = *keys;
+	return result;
+}
+
+int secrets_reload_give_keys(struct secrets_reload *reload, bool is_first)
+{
+	if (!reload->dataplane ||
+	    (!is_first && memcmp(&reload->ticket_keys, &cluster_config_of(reload->cluster)->keys,
+				 sizeof(reload->ticket_keys)) == 0))
+		return 0;
+	return give_to_data_port(reload, reload->users);
 }
 
 static int read_users(struct secrets_reload *reload, uint32_t ms_max, char *error)
@@ -47,6 +74,8 @@ static int read_users(struct secrets_reload *reload, uint32_t ms_max, char *erro
 	if (result == 0 && options->users_file[0])
 		result = users_file_read(users, options->users_file, ms_max, error,
 					 CLUSTER_ERROR_SIZE);
+	if (result == 0)
+		result = give_to_data_port(reload, users);
 	if (result == 0)
 		result = front_daemon_set_users(reload->front, users);
 	if (result != 0) {
@@ -70,10 +99,11 @@ static int reload_users(struct secrets_reload *reload, char *error)
 	return read_users(reload, SECRET_FILE_RUNNING_MS, error);
 }
 
-/* A node starts also with a certificate that has expired, because its other ports and its copies are still of use. */
+/* A node starts also with a certificate that is not valid now, because its other ports and its copies are still of use. */
 static int read_tls(struct secrets_reload *reload, uint32_t ms_max, char *error)
 {
 	const struct tls_files files = options_tls_files(reload->options);
+	const int64_t now_s = (int64_t)(world_unix_ms(reload->log->world) / 1000);
 	SSL_CTX *context;
 	int result;
 
@@ -82,9 +112,12 @@ static int read_tls(struct secrets_reload *reload, uint32_t ms_max, char *error)
 	result = tls_context_create(&context, &files, ms_max, error, CLUSTER_ERROR_SIZE);
 	if (result != 0)
 		return result;
-	if (tls_context_expiry_s(context) <= (int64_t)(world_unix_ms(reload->log->world) / 1000)) {
-		snprintf(error, CLUSTER_ERROR_SIZE, "%s: %.200s: a certificate in it has expired",
-			 files.certificate.option, files.certificate.path);
+	if (tls_context_expiry_s(context) <= now_s || tls_context_begin_s(context) > now_s) {
+		snprintf(error, CLUSTER_ERROR_SIZE, "%s: %.200s: a certificate in it %s",
+			 files.certificate.option, files.certificate.path,
+			 tls_context_expiry_s(context) <= now_s
+				 ? "has expired"
+				 : "is not valid yet: check the clock, and send SIGHUP when it is");
 		if (reload->tls) {
 			SSL_CTX_free(context);
 			return -EINVAL;
@@ -156,12 +189,33 @@ static void on_hangup(evutil_socket_t signal, short events, void *context)
 		reload_kind(reload, kind, false);
 }
 
+static void log_refusals(struct secrets_reload *reload)
+{
+	static const char *const messages[CORE_REFUSAL_KINDS] = {
+		[CORE_REFUSAL_CLEAR] = "refused clients in clear, because data.clear is refuse",
+		[CORE_REFUSAL_TICKET] = "refused tickets",
+		[CORE_REFUSAL_DENIED] =
+			"refused operations for which users.file does not give the right or the key",
+	};
+
+	for (uint32_t kind = 0; kind < CORE_REFUSAL_KINDS; kind++) {
+		struct refusal_log *log = &reload->refusals[kind];
+		struct client_refusal news;
+
+		if (!refusal_log_is_due(log, reload->log))
+			continue;
+		dataplane_refusals(reload->dataplane, kind, log->seen, &news);
+		refusal_log_write(log, reload->log, "data", messages[kind], news);
+	}
+}
+
 void secrets_reload_look(struct secrets_reload *reload)
 {
 	uint32_t changed;
 
 	if (!reload->event)
 		return;
+	log_refusals(reload);
 	changed = file_watch_take(reload->watch);
 	for (uint32_t i = 0; i < FILE_COUNT; i++) {
 		if (changed >> i & 1)
@@ -200,6 +254,7 @@ int secrets_reload_open(struct secrets_reload *reload, char *error)
 void secrets_reload_close(struct secrets_reload *reload)
 {
 	file_watch_destroy(reload->watch);
+	explicit_bzero(&reload->ticket_keys, sizeof(reload->ticket_keys));
 	users_destroy(reload->users);
 	SSL_CTX_free(reload->tls);
 }

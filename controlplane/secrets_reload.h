@@ -9,7 +9,8 @@
 #include "controlplane/cluster/cluster.h"
 #include "controlplane/front_daemon.h"
 #include "controlplane/util/file_watch.h"
-#include "controlplane/util/log.h"
+#include "controlplane/util/refusal_log.h"
+#include "dataplane/core/core_state.h"
 
 /* The files of one kind are read together. */
 enum secret_kind {
@@ -27,11 +28,14 @@ struct secrets_reload {
 	const struct log *log;
 	/* and these before secrets_reload_start(): */
 	struct cluster *cluster;
+	struct dataplane *dataplane;
 	struct admin_http *admin;   /* NULL = off */
 	struct front_daemon *front; /* likewise */
 
 	SSL_CTX *tls;        /* NULL = the node has no TLS */
 	struct users *users; /* of both files; NULL = there are none */
+	struct bus_keys ticket_keys; /* that the data plane has */
+	struct refusal_log refusals[CORE_REFUSAL_KINDS]; /* of the data port */
 	struct file_watch *watch;
 	struct event *event;
 	char problems[SECRET_KINDS][CLUSTER_ERROR_SIZE]; /* why the last reading failed; or "" */
@@ -47,12 +51,15 @@ void secrets_reload_close(struct secrets_reload *reload);
 /* Lets 'admin' judge by the users, unless they all come from memcached.password_file, which is not for HTTP. Accepts NULL. */
 void secrets_reload_give_users(const struct secrets_reload *reload, struct admin_http *admin);
 
+/* Gives the data plane the users and the cluster's keys, if those have changed since it got them, or with 'is_first'. 0 or -ENOMEM. */
+int secrets_reload_give_keys(struct secrets_reload *reload, bool is_first);
+
 /* From here on each SIGHUP reads all files again, and logs what came of it; a file that cannot be used changes nothing. 0 or -ENOMEM. */
 int secrets_reload_start(struct secrets_reload *reload, struct event_base *base);
 /* SIGHUP does again what it did before. Accepts one that is all zeros. */
 void secrets_reload_stop(struct secrets_reload *reload);
 
-/* To be called about once a second: does the same for the files that have changed. Does nothing unless it is started. */
+/* To be called about once a second: does the same for the files that have changed, and logs whom the data port has refused. Does nothing unless it is started. */
 void secrets_reload_look(struct secrets_reload *reload);
 
 #endif

@@ -13,6 +13,7 @@
 #include <sys/random.h>
 #include <unistd.h>
 
+#include "dataplane/core/client_seal.h"
 #include "dataplane/dataplane_state.h"
 #include "dataplane/net/failure.h"
 #include "dataplane/net/port_link.h"
@@ -176,7 +177,8 @@ static int draw_secrets(const struct building *b, struct core_shared *shared)
 	if (getrandom(&shared->key_secret, sizeof(shared->key_secret), 0) !=
 		    (ssize_t)sizeof(shared->key_secret) ||
 	    getrandom(&shared->boot_id, sizeof(shared->boot_id), 0) !=
-		    (ssize_t)sizeof(shared->boot_id))
+		    (ssize_t)sizeof(shared->boot_id) ||
+	    getrandom(b->dataplane->lone_key, WIRE_SEAL_KEY_SIZE, 0) != WIRE_SEAL_KEY_SIZE)
 		return failure_set(b->failure, -EIO, "cannot get random numbers from the kernel");
 	return 0;
 }
@@ -231,6 +233,7 @@ static void fill_shared(struct dataplane *dp, struct core_shared *shared)
 	shared->idle_yields = o->idle == IDLE_YIELD;
 	shared->has_guest_cores = o->guest_core_count > 0;
 	shared->skips_samples = o->skips_samples;
+	shared->refuses_clear = o->refuses_clear;
 	shared->port = dp->port;
 	shared->pool = dp->port->pool;
 	for (uint32_t p = 0; p < o->partition_count; p++)
@@ -410,8 +413,9 @@ uint32_t dataplane_writers_max(const struct dataplane_options *o)
 
 uint64_t dataplane_bytes_max(const struct dataplane_options *o)
 {
-	uint64_t worker = WORKER_BYTES + SHARD_SLOTS_SPARE_BYTES +
-			  (uint64_t)sessions_of(o) * SESSION_BYTES + replay_bytes_of(o);
+	uint64_t session = SESSION_BYTES + (o->has_users ? CLIENT_SEAL_SESSION_BYTES : 0);
+	uint64_t worker = WORKER_BYTES + SHARD_SLOTS_SPARE_BYTES + sessions_of(o) * session +
+			  replay_bytes_of(o);
 
 	return o->worker_count * worker + o->partition_count * PARTITION_BYTES +
 	       port_bytes_max(&o->port, o->worker_count, mbufs_held(o));
@@ -486,7 +490,10 @@ void dataplane_destroy(struct dataplane *dp)
 	for (uint32_t i = 0; i < WORKER_COUNT_MAX; i++)
 		destroy_worker(&dp->workers[i]);
 	reclaim_destroy(dp->old_routes);
+	reclaim_destroy(dp->old_access);
+	seal_cipher_destroy(dp->cipher);
 	if (dp->shared) {
+		client_access_destroy(dp->shared->access);
 		bell_close(&dp->shared->housekeeper);
 		mailbox_grid_destroy(dp->shared->mailboxes);
 		route_table_destroy(dp->shared->route);
@@ -689,6 +696,7 @@ void dataplane_worker_status(const struct dataplane *dp, uint32_t worker,
 	status->busy_turns = core_counter_read(&w->core->counters, COUNT_BUSY_TURNS);
 	status->rests = __atomic_load_n(&w->core->rests, __ATOMIC_RELAXED);
 	status->sessions = session_count(w->sessions);
+	status->clear_sessions = session_clear_count(w->sessions);
 	shard_stats(w->shard, &status->shard);
 }
 

@@ -61,6 +61,8 @@ struct dataplane_options {
 	uint32_t backups_min;    /* cluster.copies_min less one */
 	uint32_t session_count_max; /* per worker; 0 = default */
 	struct network_list allowed; /* whose hosts may be clients; empty = all */
+	bool refuses_clear;          /* only clients with a ticket get a session */
+	bool has_users;              /* dataplane_set_users() will be called */
 	const char **
 		step; /* gets what is being done while it is created, for those who watch; NULL = nobody does. Naturally atomic */
 };
@@ -166,12 +168,30 @@ uint32_t dataplane_parked(const struct dataplane *dataplane);
 struct reader *dataplane_reader_register(struct dataplane *dataplane, const char *name);
 void dataplane_reader_unregister(struct reader *reader);
 
+/* From now on the holders of tickets can open sealed sessions, and each request of one is judged by 'users', which are copied. 'keys' are
+ * those of the cluster, one behind the other. Without any, tickets are valid only in this life of this node. 0, or -ENOMEM: nothing changed.
+ */
+struct users;
+int dataplane_set_users(struct dataplane *dataplane, const struct users *users, const uint8_t *keys,
+			uint32_t key_count);
+
+/* Fills '*ticket' but for its proof, and seals it into TICKET_SIZE bytes. After dataplane_set_users(). False: the cipher has failed. */
+struct ticket;
+bool dataplane_issue_ticket(const struct dataplane *dataplane, uint32_t lifetime_s,
+			    struct ticket *ticket, uint8_t *sealed);
+
+/* What the workers have refused of one enum core_refusal_kind since 'seen', which is zero at first, and is moved on. */
+struct client_refusal;
+void dataplane_refusals(const struct dataplane *dataplane, uint32_t kind,
+			uint64_t seen[WORKER_COUNT_MAX], struct client_refusal *news);
+
 /* What one worker did; a copy of naturally atomic counters, any thread. */
 struct worker_status {
 	uint64_t rests;       /* long sleeps, each in the place of many turns without a packet */
 	uint64_t heartbeats;  /* loop turns; a worker whose number stands still is stalled */
 	uint64_t busy_turns;  /* turns that found a packet */
 	uint64_t sessions;    /* open now */
+	uint64_t clear_sessions; /* of those, the ones that are not sealed */
 	struct shard_stats shard;
 };
 

@@ -1,13 +1,64 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A data plane as part of a cluster: routes, fences, commands to partitions. */
+/* A data plane as part of a cluster: users and their tickets, routes, fences, commands to partitions. */
 #include <assert.h>
 #include <errno.h>
 
+#include "dataplane/core/client_seal.h"
 #include "dataplane/core/peer_seal.h"
 #include "dataplane/dataplane_state.h"
 
 /* Old routes freed with one publication: more than one publication makes. */
 #define OLD_ROUTES_FREED 4u
+
+/* ---- users ---- */
+
+static void free_access(void *context, void *access, uint32_t argument)
+{
+	(void)context, (void)argument;
+	client_access_destroy(access);
+}
+
+int dataplane_set_users(struct dataplane *dp, const struct users *users, const uint8_t *keys,
+			uint32_t key_count)
+{
+	struct client_access *before = dp->shared->access, *access;
+
+	if (!dp->cipher)
+		dp->cipher = seal_cipher_create(SEAL_FASTEST);
+	if (!dp->cipher || client_seal_prepare(dp->shared, dp->period) < 0 ||
+	    (!dp->old_access && reclaim_create(&dp->old_access, dp->period, free_access, NULL) < 0))
+		return -ENOMEM;
+	access = key_count ? client_access_create(dp->cipher, users, keys, key_count)
+			   : client_access_create(dp->cipher, users, dp->lone_key, 1);
+	if (!access)
+		return -ENOMEM;
+	access->users->serial = before ? before->users->serial + 1 : 1;
+	__atomic_store_n(&dp->shared->access, access, __ATOMIC_RELEASE);
+	if (!before)
+		return 0;
+	reclaim_retire(dp->old_access, before, 0);
+	reclaim_poll(dp->old_access, UINT32_MAX);
+	bell_ring(&dp->shared->housekeeper);
+	return 0;
+}
+
+bool dataplane_issue_ticket(const struct dataplane *dp, uint32_t lifetime_s, struct ticket *ticket,
+			    uint8_t *sealed)
+{
+	uint64_t now_ms =
+		(dp->shared->clock_epoch_ns + core_clock_read_ns(CLOCK_MONOTONIC)) / 1000000u;
+
+	wire_put_u64(ticket->expiry_ms, now_ms + lifetime_s * UINT64_C(1000));
+	return client_access_issue(dp->shared->access, dp->cipher, ticket, sealed);
+}
+
+void dataplane_refusals(const struct dataplane *dp, uint32_t kind, uint64_t seen[WORKER_COUNT_MAX],
+			struct client_refusal *news)
+{
+	*news = (struct client_refusal){ 0 };
+	for (uint32_t i = 0; i < dp->options.worker_count; i++)
+		client_refusal_gather(news, &dp->workers[i].core->refusals[kind], &seen[i]);
+}
 
 /* ---- routes ---- */
 

@@ -156,22 +156,14 @@ void dataplane_front_counters(const struct front_node *node, enum front_dialect_
 		front_counters_sum(sums, &node->hosts[i]->counters[dialect]);
 }
 
-struct front_refusal dataplane_front_refusals(const struct front_node *node,
+struct client_refusal dataplane_front_refusals(const struct front_node *node,
 					      enum front_dialect_index dialect,
 					      enum front_refusal_kind kind,
 					      uint64_t seen[WORKER_COUNT_MAX])
 {
-	struct front_refusal news = { 0 };
+	struct client_refusal news = { 0 };
 
-	for (uint32_t i = 0; i < node->front_count; i++) {
-		struct front_refusal own =
-			front_refusal_read(&node->hosts[i]->refusals[dialect][kind]);
-
-		if (own.count == seen[i])
-			continue;
-		news = (struct front_refusal){ news.count + own.count - seen[i], own.client,
-					       own.answer };
-		seen[i] = own.count;
-	}
+	for (uint32_t i = 0; i < node->front_count; i++)
+		client_refusal_gather(&news, &node->hosts[i]->refusals[dialect][kind], &seen[i]);
 	return news;
 }

@@ -41,6 +41,9 @@ struct dataplane {
 	struct grace_thread *grace_thread;
 	struct reclaim *old_routes; /* the control thread's, as are those two: no worker looks at them */
 	uint64_t route_serial;
+	struct reclaim *old_access;             /* NULL until there are users, as is the next */
+	struct seal_cipher *cipher;             /* for tickets */
+	uint8_t lone_key[WIRE_SEAL_KEY_SIZE]; /* in the place of the cluster's */
 	uint16_t ping_next;                  /* index of the node that was asked last */
 	uint16_t hop_next;                   /* index of the node whose next hop was looked up last */
 	bool is_link_up;                     /* at the last look */

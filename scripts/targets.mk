@@ -9,7 +9,7 @@ share = $(if $(SHARE),$(shell printf '%s\n' $(1) | awk -v share=$(SHARE) 'BEGIN 
 help: ## explain every target
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | awk -F':.*## ' '{printf "  %-16s %s\n", $$1, $$2}'
 
-all: $(PROGRAMS) $(LIB_CLIENT) $(LIB_CLIENT_SO) check-includes ## build everything into build/
+all: $(PROGRAMS) $(LIB_CLIENT) $(LIB_CLIENT_SO) $(LIB_CLIENT_TLS_SO) check-includes ## build everything into build/
 
 deps: ## install the Debian packages the build needs (as root, or by sudo)
 	scripts/install-deps
@@ -32,7 +32,7 @@ lint: ## install what is missing, and check format, likely mistakes and types of
 # C is compiled as in the build, generated headers included.
 lint-new: $(patsubst %.proto,$(BUILD)/gen/%.pb-c.h,$(PROTO_SRC)) $(BUILD)/gen/status_page_text.h
 	@tests/test_lint.sh
-	@scripts/lint $(FILES) -- $(CFLAGS_TESTS) -Idataplane/client -include tests/lint_notes.h
+	@scripts/lint $(FILES) -- $(CFLAGS_TESTS) -Idataplane/client -Idataplane/client_tls -include tests/lint_notes.h
 
 # The last release, which tests and measurements take from git if this clone has it.
 RELEASE_COMMIT := 8c8ce17f
@@ -53,7 +53,7 @@ $(BUILD)/tests/card/mock_card.so: tests/card/mock_card.c
 # An interpreter that was built without a sanitizer cannot load a library with one.
 UNIT_PYTHON := $(if $(SANITIZE),,$(wildcard tests/unit/*/*/*/test_*.py))
 
-unit: $(UNIT_BIN) $(LIB_CLIENT_SO) ## build and run the unit tests
+unit: $(UNIT_BIN) $(LIB_CLIENT_SO) $(LIB_CLIENT_TLS_SO) ## build and run the unit tests
 	GODWIT_LIBRARY=$(abspath $(LIB_CLIENT_SO)) scripts/run-units $(UNIT_BIN) $(UNIT_PYTHON)
 
 # godwitd of an earlier release, from git, for test_two_releases.sh. Without the commit in this clone, its cases are skipped.
@@ -113,7 +113,7 @@ clients-test: ## install what is missing, and run client libraries for Redis and
 $(filter $(BUILD)/tests/unit/dataplane/client/% $(BUILD)/tests/unit/controlplane/ctl/%,$(UNIT_BIN)): $(BUILD)/obj/tests/unit/dataplane/client/fake_server.o
 $(filter $(BUILD)/tests/unit/controlplane/ctl/%,$(UNIT_BIN)): $(BUILD)/obj/tests/unit/controlplane/ctl/fake_admin.o
 
-.PHONY: install install-client install-service install-manual install-monitoring uninstall examples
+.PHONY: install install-client install-client-tls install-service install-manual install-monitoring uninstall examples
 PREFIX ?= /usr/local
 LIBDIR := $(or $(LIBDIR),$(PREFIX)/lib)
 # Who may not write to /etc gets everything below PREFIX.
@@ -124,12 +124,12 @@ LDCONFIG = $(if $(DESTDIR),,$(if $(call writable,/etc),-ldconfig))
 SO_MAJOR = $(firstword $(subst ., ,$(VERSION)))
 
 .PHONY: may-install
-install-client install-service install-manual install-monitoring: may-install
+install-client install-client-tls install-service install-manual install-monitoring: may-install
 may-install:
 	@mkdir -p '$(DESTDIR)$(PREFIX)' 2>/dev/null && [ -w '$(DESTDIR)$(PREFIX)' ] || { \
 		echo 'cannot write to $(DESTDIR)$(PREFIX): use sudo, or install for yourself: make install PREFIX=$$HOME/opt' >&2; exit 1; }
 
-install: all install-client install-service install-manual install-monitoring ## install everything under DESTDIR, PREFIX (/usr/local), LIBDIR (PREFIX/lib) and SYSCONFDIR (/etc; without root PREFIX/etc)
+install: all install-client-tls install-service install-manual install-monitoring ## install everything under DESTDIR, PREFIX (/usr/local), LIBDIR (PREFIX/lib) and SYSCONFDIR (/etc; without root PREFIX/etc)
 	install -d $(DESTDIR)$(PREFIX)/bin
 	install -m 755 $(PROGRAMS) $(DESTDIR)$(PREFIX)/bin
 	sed 's|@VERSION@|$(VERSION)|' scripts/godwit-setup > $(DESTDIR)$(PREFIX)/bin/godwit-setup
@@ -169,16 +169,24 @@ install-monitoring: install-manual ## install the Wireshark dissector, the Grafa
 	install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/godwit scripts/monitoring/dashboard.json scripts/monitoring/alerts.yaml
 	install -D -m 644 scripts/monitoring/godwit.lua $(DESTDIR)$(WIRESHARK_PLUGINS)/godwit.lua
 
-install-client: $(LIB_CLIENT_SO) $(BUILD)/install/libgodwit.a ## install libgodwit, godwit.h and godwit.pc alone; needs no DPDK
+# Takes the library's name without "lib", and its header.
+define install_library
 	install -d $(DESTDIR)$(PREFIX)/include $(DESTDIR)$(LIBDIR)/pkgconfig
-	install -m 644 dataplane/client/godwit.h $(DESTDIR)$(PREFIX)/include
-	install -m 644 $(BUILD)/install/libgodwit.a $(DESTDIR)$(LIBDIR)
-	install -m 755 $(LIB_CLIENT_SO).$(VERSION) $(DESTDIR)$(LIBDIR)
-	ln -sf libgodwit.so.$(VERSION) $(DESTDIR)$(LIBDIR)/libgodwit.so.$(SO_MAJOR)
-	ln -sf libgodwit.so.$(SO_MAJOR) $(DESTDIR)$(LIBDIR)/libgodwit.so
+	install -m 644 $(2) $(DESTDIR)$(PREFIX)/include
+	install -m 644 $(BUILD)/install/lib$(1).a $(DESTDIR)$(LIBDIR)
+	install -m 755 $(BUILD)/lib$(1).so.$(VERSION) $(DESTDIR)$(LIBDIR)
+	ln -sf lib$(1).so.$(VERSION) $(DESTDIR)$(LIBDIR)/lib$(1).so.$(SO_MAJOR)
+	ln -sf lib$(1).so.$(SO_MAJOR) $(DESTDIR)$(LIBDIR)/lib$(1).so
 	sed 's|@PREFIX@|$(PREFIX)|; s|@LIBDIR@|$(patsubst $(PREFIX)/%,$${prefix}/%,$(LIBDIR))|; s|@VERSION@|$(VERSION)|' \
-		dataplane/client/godwit.pc.in > $(DESTDIR)$(LIBDIR)/pkgconfig/godwit.pc
+		$(dir $(2))$(1).pc.in > $(DESTDIR)$(LIBDIR)/pkgconfig/$(1).pc
 	$(LDCONFIG)
+endef
+
+install-client: $(LIB_CLIENT_SO) $(BUILD)/install/libgodwit.a ## install libgodwit, godwit.h and godwit.pc alone; needs no DPDK
+	$(call install_library,godwit,dataplane/client/godwit.h)
+
+install-client-tls: install-client $(LIB_CLIENT_TLS_SO) $(BUILD)/install/libgodwit-tls.a ## install libgodwit-tls too, for logins; needs OpenSSL
+	$(call install_library,godwit-tls,dataplane/client_tls/godwit_tls.h)
 
 .PHONY: deb
 deb: ## install what is missing, and build Debian packages into build/deb/ (root)
@@ -192,7 +200,8 @@ deb-test: deb examples ## install the packages in a fresh Debian with systemd, s
 
 uninstall: ## remove the installed files; give it the same DESTDIR, PREFIX and LIBDIR
 	rm -f $(patsubst %,$(DESTDIR)$(PREFIX)/bin/%,$(notdir $(PROGRAMS)) godwit-setup) $(DESTDIR)$(PREFIX)/include/godwit.h \
-		$(patsubst %,$(DESTDIR)$(LIBDIR)/%,libgodwit.a libgodwit.so libgodwit.so.$(SO_MAJOR) libgodwit.so.$(VERSION) pkgconfig/godwit.pc)
+		$(DESTDIR)$(PREFIX)/include/godwit_tls.h $(foreach name,godwit godwit-tls,$(DESTDIR)$(LIBDIR)/pkgconfig/$(name).pc \
+		$(addprefix $(DESTDIR)$(LIBDIR)/lib$(name).,a so so.$(SO_MAJOR) so.$(VERSION)))
 	rm -f $(foreach file,$(SERVICE_FILES),$(DESTDIR)$(PREFIX)/lib/$(lastword $(subst :, ,$(file)))) \
 		$(addprefix $(COMPLETIONS)/,godwitctl godwitd godwit-bench godwit-setup) $(DESTDIR)$(PREFIX)/share/man/man[158]/godwit*.[158]
 	rm -f $(DESTDIR)$(WIRESHARK_PLUGINS)/godwit.lua
@@ -202,12 +211,14 @@ uninstall: ## remove the installed files; give it the same DESTDIR, PREFIX and L
 
 # What applications link statically is one object that shows the API's symbols alone.
 $(BUILD)/install/libgodwit.a: $(CLIENT_OBJ)
+$(BUILD)/install/libgodwit-tls.a: $(CLIENT_TLS_OBJ)
+$(BUILD)/install/libgodwit.a $(BUILD)/install/libgodwit-tls.a:
 	@mkdir -p $(@D)
 	@rm -f $@
 	$(call say,AR,$@)
-	$(Q)$(LD) -r -o $(@D)/godwit.o $^
-	$(Q)objcopy --localize-hidden $(@D)/godwit.o
-	$(Q)$(AR) rcs $@ $(@D)/godwit.o
+	$(Q)$(LD) -r -o $(@:.a=.o) $^
+	$(Q)objcopy --localize-hidden $(@:.a=.o)
+	$(Q)$(AR) rcs $@ $(@:.a=.o)
 
 # The examples are built as docs/client.md shows it: no flag makes up for what a source lacks.
 EXAMPLES := $(patsubst docs/examples/%.c,$(BUILD)/examples/%,$(wildcard docs/examples/*.c))
@@ -226,12 +237,12 @@ $(BUILD)/tests/integration/%: tests/integration/%.c $(STAGE)/installed
 define build_against_stage
 	@mkdir -p $(@D)
 	$(call say,CC,$@)
-	$(Q)$(CC) $(1) -O2 -Wall -Wextra $(WERROR) $(SANITIZE) $(CPPFLAGS) $(CFLAGS) $(LDFLAGS) $< -o $@ $$($(STAGE_PKG_CONFIG) --cflags --libs godwit)
+	$(Q)$(CC) $(1) -O2 -Wall -Wextra $(WERROR) $(SANITIZE) $(CPPFLAGS) $(CFLAGS) $(LDFLAGS) $< -o $@ $$($(STAGE_PKG_CONFIG) --cflags --libs $(if $(shell grep -l godwit_tls.h $<),godwit-tls,godwit))
 endef
 
 $(STAGE)/installed: $(LIB_CLIENT_SO) $(BUILD)/install/libgodwit.a dataplane/client/godwit.h \
-		dataplane/client/godwit.pc.in
-	$(Q)$(MAKE) --no-print-directory install-client DESTDIR=$(STAGE) PREFIX=/usr/local LIBDIR=/usr/local/lib >$(BUILD)/stage.log
+		dataplane/client/godwit.pc.in $(LIB_CLIENT_TLS_SO) $(BUILD)/install/libgodwit-tls.a $(wildcard dataplane/client_tls/*.h dataplane/client_tls/*.in)
+	$(Q)$(MAKE) --no-print-directory install-client-tls DESTDIR=$(STAGE) PREFIX=/usr/local LIBDIR=/usr/local/lib >$(BUILD)/stage.log
 	@touch $@
 
 check-includes: ## fail on an include of a higher layer, a circle of modules, or a folder that is too full
@@ -294,6 +305,11 @@ build-tests: $(UNIT_BIN) $(SIMULATION_TEST_BIN) $(BUILD)/simulate $(FUZZ_BIN) ##
 # Its objects stand in for the cluster and the data plane, which are then not taken from the libraries.
 KEEPERS_OBJ := $(call obj,$(wildcard tests/model/keepers/*.c tests/model/*.c))
 VOTERS_OBJ := $(call obj,$(wildcard tests/model/voters/*.c tests/model/*.c))
+HANDSHAKE_OBJ := $(call obj,$(wildcard tests/model/handshake/*.c tests/unit/unit_*.c) tests/model/model_options.c) $(LIB_CLIENT)
+
+$(BUILD)/handshake: $(HANDSHAKE_OBJ) $(LIB_CONTROLPLANE) $(LIB_DATAPLANE) $(LIB_STORAGE)
+	$(call say,LINK,$@)
+	$(Q)$(LINK) -o $@ $^ -lcunit $(LIBS_CONTROL)
 
 $(BUILD)/keepers: $(KEEPERS_OBJ) $(LIB_CONTROLPLANE) $(LIB_DATAPLANE) $(LIB_STORAGE)
 	$(call say,LINK,$@)
@@ -306,7 +322,7 @@ $(BUILD)/voters: $(VOTERS_OBJ) $(LIB_CONTROLPLANE)
 include scripts/controls.mk
 
 .PHONY: model model-keepers
-model: $(BUILD)/keepers $(BUILD)/voters ## try faults, deaths and late messages at every step of a few keepers, and of the table's voters (two minutes)
+model: $(BUILD)/keepers $(BUILD)/voters $(BUILD)/handshake ## try faults, deaths and late messages at every step of a few keepers, of the table's voters, and of a sealed client (two minutes)
 	@scripts/model $^
 
 model-keepers: model

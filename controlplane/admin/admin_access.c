@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The rights of all routes, in one place. */
+/* The rights of all routes in one place, and the token that has them all. */
 #include "controlplane/admin/admin_access.h"
 
+#include <errno.h>
 #include <sodium.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "dataplane/access/tls_stream.h"
@@ -58,10 +60,66 @@ bool admin_access_allows(const struct user *user, const struct admin_call *call)
 		return user_may_use_key(user, is_read ? USER_READ : USER_WRITE,
 					(const uint8_t *)call->path + strlen(ITEMS),
 					size - strlen(ITEMS));
+	/* A ticket gives no more rights than its user has. */
+	if (is_path(call->path, size, "/v1/tickets"))
+		return true;
 	if (!is_read)
 		return user_may_use_all_keys(
 			user, is_path(call->path, size, "/v1/flush") ? USER_WRITE : USER_ADMIN);
 	/* These three reveal no key. */
 	return is_path(call->path, size, "/metrics") || is_path(call->path, size, "/v1/status") ||
 	       is_path(call->path, size, "/v1/counters") || user_may_use_all_keys(user, USER_READ);
+}
+
+/* ---- the token ---- */
+
+static void warn_of_token(const struct secret_token *token, const char *path,
+			  const struct secret_file *file, bool has_more, const struct log *log)
+{
+	if (file->is_open_to_all)
+		log_warning(log, "admin",
+			    "every user of this host can read the token: run the command",
+			    "command=\"chmod o= '%s'\"", path);
+	if (has_more)
+		log_warning(log, "admin",
+			    "the token file has more than one line: only the first one is used",
+			    "file=\"%s\"", path);
+	if (memchr(token->text, ' ', token->size))
+		log_warning(log, "admin",
+			    "the token contains spaces, so clients have to send the whole line: "
+			    "keep only the token in the file, without a name or a comment",
+			    "file=\"%s\"", path);
+}
+
+static int find_token(struct secret_token *token, const char *path, struct secret_file *file,
+		      const struct log *log, char *error, size_t error_size)
+{
+	bool has_more;
+	int result = secret_token_find(token, file, &has_more);
+
+	if (result == 0 && token->size >= ADMIN_TOKEN_SIZE_MIN) {
+		warn_of_token(token, path, file, has_more, log);
+		return 0;
+	}
+	snprintf(
+		error, error_size,
+		"admin.token_file: expected a token of at least %u characters in the first line of "
+		"%s%s%s",
+		ADMIN_TOKEN_SIZE_MIN, path, result ? ": " : "", result ? file->problem : "");
+	return -EINVAL;
+}
+
+int admin_token_read(struct secret_token *token, const char *path, uint32_t ms_max,
+		     const struct log *log, char *error, size_t error_size)
+{
+	struct secret_file file;
+	int result = secret_file_read(&file, path, ms_max);
+
+	if (result == 0)
+		result = find_token(token, path, &file, log, error, error_size);
+	else
+		snprintf(error, error_size, "admin.token_file: cannot read %s: %s", path,
+			 file.problem);
+	secret_file_forget(&file);
+	return result;
 }

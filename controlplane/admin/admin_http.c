@@ -3,7 +3,6 @@
 #include "controlplane/admin/admin_http.h"
 
 #include <arpa/inet.h>
-#include <assert.h>
 #include <errno.h>
 #include <event2/bufferevent.h>
 #include <event2/bufferevent_ssl.h>
@@ -13,27 +12,19 @@
 #include <netinet/tcp.h>
 #include <poll.h>
 #include <sodium.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 #include <unistd.h>
 
-#include "controlplane/admin/admin_access.h"
+#include "controlplane/admin/admin_router.h"
 #include "controlplane/admin/admin_tls.h"
 #include "controlplane/admin/body_refusal.h"
 #include "controlplane/util/listener_guard.h"
 
-#define ROUTE_TABLES_MAX 16u
 #define LISTEN_FLAGS (LEV_OPT_REUSEABLE | LEV_OPT_CLOSE_ON_EXEC | LEV_OPT_CLOSE_ON_FREE)
 #define LISTEN_BACKLOG 128
-
-struct route_table_entry {
-	const struct admin_route *routes;
-	void *context;
-	bool is_raw;
-};
 
 /* One request of a connection and its reply. */
 struct exchange {
@@ -63,314 +54,13 @@ struct admin_http {
 	bool is_refusing;
 	const struct log *log;
 	size_t body_size_max;
-	bool is_loopback;
-	const char *token_file;    /* "" = none */
-	struct secret_token token; /* size 0 = none is asked for */
-	const struct users *users; /* NULL = there are none */
+	const char *token_file; /* "" = none */
+	struct admin_router router;
 	uint64_t auth_errors;
 	uint64_t denied;
-	uint32_t table_count;
-	struct route_table_entry tables[ROUTE_TABLES_MAX];
-	void (*page)(struct admin_reply *reply); /* NULL = none */
 	struct exchange *open; /* exchanges from the request to the reply's last byte */
 	uint64_t begun;        /* exchanges, ever */
 };
-
-int admin_status_of(int result)
-{
-	switch (result) {
-	case -EINVAL:
-		return 400;
-	case -ENOENT:
-		return 404;
-	default:
-		return 409;
-	}
-}
-
-void admin_reply_retry_after(struct admin_reply *reply, uint32_t wait_s)
-{
-	json_object_set_new(json_object_get(reply->json, "error"), "retry_after_s",
-			    json_integer(wait_s));
-	admin_reply_header(reply, "Retry-After", "%u", wait_s);
-}
-
-void admin_reply_error(struct admin_reply *reply, int status, const char *format, ...)
-{
-	char message[512];
-	va_list arguments;
-
-	va_start(arguments, format);
-	vsnprintf(message, sizeof(message), format, arguments);
-	va_end(arguments);
-	json_decref(reply->json);
-	reply->status = status;
-	reply->json = json_pack("{s{siss}}", "error", "code", status, "message", message);
-}
-
-static struct admin_reply_header *add_header(struct admin_reply *reply, const char *name)
-{
-	struct admin_reply_header *header = &reply->headers[reply->header_count++];
-
-	assert(reply->header_count <= ADMIN_REPLY_HEADERS_MAX);
-	header->name = name;
-	return header;
-}
-
-void admin_reply_constant_header(struct admin_reply *reply, const char *name, const char *value)
-{
-	add_header(reply, name)->constant = value;
-}
-
-void admin_reply_header(struct admin_reply *reply, const char *name, const char *format, ...)
-{
-	struct admin_reply_header *header = add_header(reply, name);
-	va_list arguments;
-
-	va_start(arguments, format);
-	vsnprintf(header->value, sizeof(header->value), format, arguments);
-	va_end(arguments);
-}
-
-/* Whether 'path' of 'path_size' bytes is the route's; '*rest' = what stands for its '*'. */
-static bool route_matches(const struct admin_route *route, const char *path, size_t path_size,
-			  const char **rest)
-{
-	size_t size = strlen(route->path);
-	bool is_open = route->path[size - 1] == '*';
-	size_t fixed = is_open ? size - 1 : size;
-
-	*rest = path + fixed;
-	return (is_open ? path_size > fixed : path_size == fixed) &&
-	       memcmp(route->path, path, fixed) == 0;
-}
-
-const struct admin_route *admin_route_find(const struct admin_route *routes,
-					   enum admin_method method, const char *path,
-					   const char **rest)
-{
-	for (const struct admin_route *route = routes; route->path; route++) {
-		if (route->method == method && route_matches(route, path, strlen(path), rest))
-			return route;
-	}
-	return NULL;
-}
-
-static const char *method_name(enum admin_method method)
-{
-	static const char *const names[] = { "GET", "POST", "PUT", "DELETE" };
-
-	return names[method];
-}
-
-/* A page of another site that the operator's browser shows can send requests to a loopback address;
- * by naming its own host in DNS it could even read the replies. It cannot make the browser name an
- * IP address or localhost as host.
- */
-static bool is_local_host(const char *host)
-{
-	char name[64];
-	struct in6_addr address;
-	size_t size;
-
-	if (!host)
-		return true; /* no browser */
-	size = host[0] == '[' ? strcspn(++host, "]") : strcspn(host, ":");
-	if (size >= sizeof(name))
-		return false;
-	memcpy(name, host, size);
-	name[size] = '\0';
-	return strcmp(name, "localhost") == 0 || inet_pton(AF_INET, name, &address) == 1 ||
-	       inet_pton(AF_INET6, name, &address) == 1;
-}
-
-static bool is_token_right(const struct admin_http *http, const char *authorization)
-{
-	static const char scheme[] = "Bearer ";
-	struct secret_token given;
-	bool is_right;
-
-	if (!authorization || strncmp(authorization, scheme, sizeof(scheme) - 1) != 0)
-		return false;
-	authorization += sizeof(scheme) - 1;
-	is_right = secret_token_set(&given, authorization, strlen(authorization)) &&
-		   sodium_memcmp(given.text, http->token.text, sizeof(given.text)) == 0;
-	sodium_memzero(&given, sizeof(given));
-	return is_right;
-}
-
-static bool asks_for_page(const struct admin_http *http, const struct admin_call *call)
-{
-	const char *accept = call->headers ? evhttp_find_header(call->headers, "Accept") : NULL;
-
-	return http->page && call->is_method_known && call->method == ADMIN_GET &&
-	       strcmp(call->path, "/") == 0 && accept && strcasestr(accept, "text/html");
-}
-
-/* A load balancer should not need the token, which also allows it to flush. */
-static bool asks_for_health(const struct admin_call *call)
-{
-	return call->is_method_known && call->method == ADMIN_GET &&
-	       strcmp(call->path, "/v1/health") == 0 &&
-	       (!call->path_size || call->path_size == strlen(call->path));
-}
-
-static bool admit_user(const struct users *users, const struct admin_call *call,
-		       struct admin_reply *reply)
-{
-	const struct user *user = admin_access_user(users, call);
-
-	if (!user)
-		admin_reply_error(reply, 401,
-				  "expected the header 'Authorization: Bearer SECRET' with the "
-				  "secret of a user of users.file");
-	else if (!admin_access_allows(user, call))
-		admin_reply_error(reply, 403,
-				  "users.file does not give the user %s the right or the keys for "
-				  "this request",
-				  user->name);
-	else
-		return true;
-	return false;
-}
-
-/* Whether the caller may ask at all; the reply is made when not. */
-static bool admit(const struct admin_http *http, const struct admin_call *call, bool is_public,
-		  struct admin_reply *reply)
-{
-	if (http->users)
-		return is_public || (http->token.size && is_token_right(http, call->authorization)) ||
-		       admit_user(http->users, call, reply);
-	if (http->token.size && !is_public && !is_token_right(http, call->authorization)) {
-		admin_reply_error(reply, 401,
-				  "expected the header 'Authorization: Bearer TOKEN' with the "
-				  "token of admin.token_file");
-		return false;
-	}
-	if (!http->token.size && http->is_loopback && !call->tls && !is_local_host(call->host)) {
-		admin_reply_error(reply, 403, "expected an IP address or localhost as host");
-		return false;
-	}
-	return true;
-}
-
-/* Finds the route; the reply is made when there is none for path or method. */
-static const struct admin_route *find_route(const struct admin_http *http,
-					    const struct admin_call *call,
-					    struct admin_request *request,
-					    const struct route_table_entry **found,
-					    struct admin_reply *reply)
-{
-	char allowed[64] = "";
-
-	for (uint32_t t = 0; t < http->table_count; t++) {
-		const struct route_table_entry *table = &http->tables[t];
-
-		for (const struct admin_route *route = table->routes; route->path; route++) {
-			size_t used = strlen(allowed);
-
-			if (!route_matches(route, call->path, request->path_size, &request->rest))
-				continue;
-			*found = table;
-			if (call->is_method_known && route->method == call->method)
-				return route;
-			snprintf(allowed + used, sizeof(allowed) - used, "%s%s", used ? ", " : "",
-				 method_name(route->method));
-		}
-	}
-	if (allowed[0])
-		admin_reply_error(reply, 405, "this path takes %s", allowed);
-	else
-		admin_reply_error(reply, 404,
-				  "no such path; there are /v1/status, /v1/counters, "
-				  "/metrics, ...");
-	return NULL;
-}
-
-/* The body as JSON; false after making the reply when it is none. A browser cannot send this
- * content type, or a DELETE, to another site without asking it first.
- */
-static bool read_body(const struct admin_call *call, json_t **body, struct admin_reply *reply)
-{
-	json_error_t error;
-
-	*body = NULL;
-	if (call->body_size == 0 && (call->method == ADMIN_GET || call->method == ADMIN_DELETE))
-		return true;
-	if (call->method == ADMIN_GET) {
-		admin_reply_error(reply, 400, "a GET takes no body");
-		return false;
-	}
-	if (!call->content_type || strncmp(call->content_type, "application/json", 16) != 0) {
-		admin_reply_error(reply, 415, "expected Content-Type: application/json");
-		return false;
-	}
-	if (call->body_size == 0)
-		return true;
-	*body = json_loadb(call->body, call->body_size, JSON_REJECT_DUPLICATES, &error);
-	if (!*body)
-		admin_reply_error(reply, 400, "not valid JSON, line %d: %s", error.line,
-				  error.text);
-	else if (!json_is_object(*body))
-		admin_reply_error(reply, 400, "expected a JSON object");
-	return reply->json == NULL;
-}
-
-static void call_json(const struct admin_route *route, void *context, const struct admin_call *call,
-		      struct admin_request *request, struct admin_reply *reply)
-{
-	json_t *body;
-
-	if (call->query && call->query[0]) {
-		admin_reply_error(reply, 400, "this path takes no parameters");
-		return;
-	}
-	if (read_body(call, &body, reply)) {
-		request->body = body;
-		route->handle(context, request, reply);
-	}
-	json_decref(body);
-}
-
-static void call_raw(const struct admin_route *route, void *context, const struct admin_call *call,
-		     struct admin_request *request, struct admin_reply *reply)
-{
-	request->rest_size = request->path_size - (size_t)(request->rest - request->path);
-	request->query = call->query;
-	request->headers = call->headers;
-	request->bytes = (const uint8_t *)call->body;
-	request->size = call->body_size;
-	route->handle(context, request, reply);
-}
-
-void admin_http_call(const struct admin_http *http, const struct admin_call *call,
-		     struct admin_reply *reply)
-{
-	struct admin_request request = {
-		.method = call->method,
-		.path = call->path,
-		.path_size = call->path_size ? call->path_size : strlen(call->path),
-	};
-	const bool is_page = asks_for_page(http, call);
-	const struct route_table_entry *table;
-	const struct admin_route *route;
-
-	if (!admit(http, call, is_page || asks_for_health(call), reply))
-		return;
-	if (is_page) {
-		http->page(reply);
-		return;
-	}
-	route = find_route(http, call, &request, &table, reply);
-	if (!route)
-		return;
-	if (table->is_raw)
-		call_raw(route, table->context, call, &request, reply);
-	else
-		call_json(route, table->context, call, &request, reply);
-	if (!reply->json && !reply->content_type && !reply->is_deferred)
-		admin_reply_error(reply, 500, "out of memory");
-}
 
 static bool method_of(struct evhttp_request *request, enum admin_method *method)
 {
@@ -666,57 +356,6 @@ static struct bufferevent *make_connection(struct event_base *base, void *contex
 
 /* ---- life ---- */
 
-static void warn_of_token(const struct secret_token *token, const char *path,
-			  const struct secret_file *file, bool has_more, const struct log *log)
-{
-	if (file->is_open_to_all)
-		log_warning(log, "admin",
-			    "every user of this host can read the token: run the command",
-			    "command=\"chmod o= '%s'\"", path);
-	if (has_more)
-		log_warning(log, "admin",
-			    "the token file has more than one line: only the first one is used",
-			    "file=\"%s\"", path);
-	if (memchr(token->text, ' ', token->size))
-		log_warning(log, "admin",
-			    "the token contains spaces, so clients have to send the whole line: "
-			    "keep only the token in the file, without a name or a comment",
-			    "file=\"%s\"", path);
-}
-
-static int find_token(struct secret_token *token, const char *path, struct secret_file *file,
-		      const struct log *log, char *error, size_t error_size)
-{
-	bool has_more;
-	int result = secret_token_find(token, file, &has_more);
-
-	if (result == 0 && token->size >= ADMIN_TOKEN_SIZE_MIN) {
-		warn_of_token(token, path, file, has_more, log);
-		return 0;
-	}
-	snprintf(
-		error, error_size,
-		"admin.token_file: expected a token of at least %u characters in the first line of "
-		"%s%s%s",
-		ADMIN_TOKEN_SIZE_MIN, path, result ? ": " : "", result ? file->problem : "");
-	return -EINVAL;
-}
-
-int admin_token_read(struct secret_token *token, const char *path, uint32_t ms_max,
-		     const struct log *log, char *error, size_t error_size)
-{
-	struct secret_file file;
-	int result = secret_file_read(&file, path, ms_max);
-
-	if (result == 0)
-		result = find_token(token, path, &file, log, error, error_size);
-	else
-		snprintf(error, error_size, "admin.token_file: cannot read %s: %s", path,
-			 file.problem);
-	secret_file_forget(&file);
-	return result;
-}
-
 static int read_token(struct admin_http *http, uint32_t ms_max, char *error, size_t error_size)
 {
 	struct secret_token token;
@@ -726,7 +365,7 @@ static int read_token(struct admin_http *http, uint32_t ms_max, char *error, siz
 		return 0;
 	result = admin_token_read(&token, http->token_file, ms_max, http->log, error, error_size);
 	if (result == 0)
-		http->token = token;
+		http->router.token = token;
 	sodium_memzero(&token, sizeof(token));
 	return result;
 }
@@ -806,7 +445,7 @@ int admin_http_create(struct admin_http **http, struct event_base *base,
 		h->base = base;
 		h->log = options->log;
 		h->token_file = options->token_file;
-		h->is_loopback = options->ipv4 >> 24 == 127;
+		h->router.is_loopback = options->ipv4 >> 24 == 127;
 		h->body_size_max = options->value_size_max > ADMIN_BODY_SIZE_MIN
 					   ? options->value_size_max
 					   : ADMIN_BODY_SIZE_MIN;
@@ -836,7 +475,7 @@ int admin_http_listen_tls(struct admin_http *http, uint32_t ipv4, uint16_t port,
 
 void admin_http_set_users(struct admin_http *http, const struct users *users)
 {
-	http->users = users;
+	http->router.users = users;
 }
 
 void admin_http_set_tls(struct admin_http *http, SSL_CTX *context)
@@ -924,32 +563,38 @@ void admin_http_destroy(struct admin_http *http)
 	}
 	while (http->open)
 		destroy_exchange(http->open);
-	sodium_memzero(&http->token, sizeof(http->token));
+	sodium_memzero(&http->router.token, sizeof(http->router.token));
 	free(http);
 }
 
 void admin_http_set_page(struct admin_http *http, void (*page)(struct admin_reply *reply))
 {
-	http->page = page;
+	http->router.page = page;
 }
 
-static int add_table(struct admin_http *http, const struct route_table_entry *table)
+static int add_table(struct admin_http *http, const struct admin_route_table *table)
 {
-	if (http->table_count == ROUTE_TABLES_MAX)
+	if (http->router.table_count == ADMIN_ROUTE_TABLES_MAX)
 		return -ENOSPC;
-	http->tables[http->table_count++] = *table;
+	http->router.tables[http->router.table_count++] = *table;
 	return 0;
 }
 
 int admin_http_add_routes(struct admin_http *http, const struct admin_route *routes, void *context)
 {
-	return add_table(http, &(struct route_table_entry){ routes, context, false });
+	return add_table(http, &(struct admin_route_table){ routes, context, false });
 }
 
 int admin_http_add_raw_routes(struct admin_http *http, const struct admin_route *routes,
 			      void *context)
 {
-	return add_table(http, &(struct route_table_entry){ routes, context, true });
+	return add_table(http, &(struct admin_route_table){ routes, context, true });
+}
+
+void admin_http_call(const struct admin_http *http, const struct admin_call *call,
+		     struct admin_reply *reply)
+{
+	admin_router_call(&http->router, call, reply);
 }
 
 static const struct counter_row counter_rows[] = {

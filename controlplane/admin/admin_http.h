@@ -15,6 +15,8 @@
 #include "controlplane/util/secret_file.h"
 #include "dataplane/core/counter_table.h"
 
+struct user;
+
 enum admin_method {
 	ADMIN_GET, /* also answers HEAD */
 	ADMIN_POST,
@@ -29,6 +31,8 @@ struct admin_request {
 	size_t path_size;   /* bytes of 'path', which may hold zeros */
 	const char *rest;   /* what stands for the route's '*'; "" when it has none */
 	const json_t *body; /* an object; NULL = no body */
+	const struct user *user; /* of users.file, who has logged in; NULL = nobody, or the token */
+	bool is_over_tls;
 	/* For raw routes alone: */
 	size_t rest_size;  /* bytes of 'rest' */
 	const char *query; /* as it came; NULL = none */

@@ -71,6 +71,7 @@ GAUGE_VALUE(allocated_bytes, worker->status.shard.pool.bytes_allocated)
 GAUGE_VALUE(index_capacity, worker->status.shard.index_capacity)
 GAUGE_VALUE(retired, worker->status.shard.retired_pending)
 GAUGE_VALUE(sessions, worker->status.sessions)
+GAUGE_VALUE(clear_sessions, worker->status.clear_sessions)
 GAUGE_VALUE(busy_share, worker->busy_share)
 GAUGE_VALUE(stalled_s, (double)worker->stalled_ms / 1000)
 GAUGE_VALUE(expired, worker->status.shard.expired)
@@ -89,6 +90,7 @@ static const struct {
 	{ "godwit_index_capacity", "gauge", "Items the index has room for.", index_capacity },
 	{ "godwit_retired_items", "gauge", "Items waiting to be freed.", retired },
 	{ "godwit_sessions", "gauge", "Client sessions.", sessions },
+	{ "godwit_clear_sessions", "gauge", "Client sessions that are not sealed.", clear_sessions },
 	{ "godwit_worker_busy_ratio", "gauge", "Share of polls that found a packet.", busy_share },
 	{ "godwit_worker_stalled_seconds", "gauge",
 	  "Seconds since the worker stopped polling; 0 while it polls.", stalled_s },

@@ -55,6 +55,8 @@ struct node_report {
 	uint32_t udp_port;
 	char memcached_listen[OPTION_VALUE_SIZE]; /* as in the configuration */
 	char resp_listen[OPTION_VALUE_SIZE];
+	char memcached_tls_listen[OPTION_VALUE_SIZE];
+	char resp_tls_listen[OPTION_VALUE_SIZE];
 	const char *port_kind;
 	const char *idle;
 	struct dataplane_port_status port;

@@ -263,6 +263,8 @@ static void report_facts(const struct node_watch *watch, struct node_report *rep
 	report->ipv4_prefix = options->data_address.prefix;
 	options_value_text(options, "memcached.listen", report->memcached_listen);
 	options_value_text(options, "resp.listen", report->resp_listen);
+	options_value_text(options, "memcached.tls_listen", report->memcached_tls_listen);
+	options_value_text(options, "resp.tls_listen", report->resp_tls_listen);
 	report->udp_port = options->data_udp_port;
 	report->port_kind = kinds[options->port_kind];
 	report->idle = idle_mode_name(watch->facts.idle);

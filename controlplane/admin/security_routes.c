@@ -2,6 +2,7 @@
 /* Each node judges itself, when it is asked. Nothing of this travels by gossip. */
 #include "controlplane/admin/security_routes.h"
 
+#include <sodium.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,6 +10,7 @@
 
 #include "controlplane/admin/inspection_parts.h"
 #include "controlplane/util/printable.h"
+#include "dataplane/core/client_access.h"
 #include "dataplane/front/front_refusal.h"
 
 #define PATH_SECURITY "/v1/security"
@@ -103,19 +105,15 @@ static void judge_front(json_t *findings, const struct security_facts *facts,
 static void judge_ports(json_t *findings, const struct security_facts *facts)
 {
 	const struct options *options = facts->options;
-	const char *data_allow = key_if_limited(&options->data_allow, "data.allow");
 	const bool has_login = options->admin_token_file[0] || options->users_file[0];
 
 	judge_port(findings,
-		   (struct open_port){
-			   "the UDP data port",
-			   { options->data_address.ipv4, options->data_udp_port },
-			   data_allow,
-			   false,
-			   false,
-			   data_allow || options->data_address.ipv4 >> 24 == 127
-				   ? "users and TLS do not apply to it"
-				   : "users and TLS do not apply to it, so set data.allow" });
+		   (struct open_port){ "the UDP data port",
+				       { options->data_address.ipv4, options->data_udp_port },
+				       key_if_limited(&options->data_allow, "data.allow"),
+				       options->data_refuses_clear,
+				       options->data_refuses_clear,
+				       "let its clients log in, and set data.clear to refuse" });
 	for (uint32_t i = 0; i < OPTION_FRONT_DOORS; i++)
 		judge_front(findings, facts, options_front_door(options, i));
 	judge_port(findings, (struct open_port){ "admin.listen", options->admin_listen, NULL,
@@ -196,7 +194,51 @@ static void handle_all(void *context, const struct admin_request *request,
 	inspection_ask_all(routes->inspection, &about, report_here(routes), reply);
 }
 
+static json_t *hex_of(const uint8_t *bytes, size_t size)
+{
+	char text[2 * TICKET_SIZE + 1];
+	json_t *hex = json_string(sodium_bin2hex(text, sizeof(text), bytes, size));
+
+	sodium_memzero(text, sizeof(text));
+	return hex;
+}
+
+static void issue_ticket(const struct dataplane *dataplane, const struct user *user,
+			 uint32_t lifetime_s, struct admin_reply *reply)
+{
+	struct ticket ticket = { .proof = user->proof };
+	uint8_t sealed[TICKET_SIZE];
+
+	if (dataplane_issue_ticket(dataplane, lifetime_s, &ticket, sealed))
+		reply->json = json_pack("{ss si so so}", "user", user->name, "lifetime_s", lifetime_s,
+					"ticket", hex_of(sealed, sizeof(sealed)), "secret",
+					hex_of(ticket.secret, sizeof(ticket.secret)));
+	sodium_memzero(&ticket, sizeof(ticket));
+}
+
+static void handle_ticket(void *context, const struct admin_request *request,
+			  struct admin_reply *reply)
+{
+	const struct security_routes *routes = context;
+	const json_t *wanted = json_object_get(request->body, "lifetime_s");
+	const json_int_t lifetime_s = wanted ? json_integer_value(wanted) : TICKET_LIFETIME_S_MAX;
+
+	if (!request->is_over_tls)
+		admin_reply_error(reply, 403, "a ticket has a secret, so ask at admin.tls_listen");
+	else if (!request->user)
+		admin_reply_error(reply, 403,
+				  "a ticket is for a user: set users.file, and log in as one of them");
+	else if (lifetime_s < 1 || lifetime_s > TICKET_LIFETIME_S_MAX ||
+		 json_object_size(request->body) > (wanted != NULL))
+		admin_reply_error(reply, 400, "expected nothing, or lifetime_s from 1 to %u",
+				  TICKET_LIFETIME_S_MAX);
+	else
+		issue_ticket(routes->inspection->dataplane, request->user, (uint32_t)lifetime_s,
+			     reply);
+}
+
 const struct admin_route security_routes[] = {
+	{ ADMIN_POST, "/v1/tickets", handle_ticket },
 	{ ADMIN_GET, PATH_SECURITY, handle_all },
 	{ ADMIN_GET, PATH_SECURITY_HERE, handle_here },
 	{ ADMIN_GET, NULL, NULL },

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* /v1/security: which ports are open or in clear, and which secrets need the operator. */
+/* /v1/security: which ports are open or in clear, and which secrets need the operator. /v1/tickets: logins for the data port. */
 #ifndef CONTROLPLANE_ADMIN_SECURITY_ROUTES_H
 #define CONTROLPLANE_ADMIN_SECURITY_ROUTES_H
 

@@ -151,6 +151,7 @@ struct options {
 	uint32_t data_idle; /* enum option_idle */
 	uint32_t data_sessions;
 	struct option_networks data_allow;
+	uint32_t data_refuses_clear; /* 0 or 1 */
 	uint32_t data_mtu;
 	struct option_mac data_mac;
 	uint32_t port_kind; /* enum port_kind */

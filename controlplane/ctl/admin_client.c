@@ -113,35 +113,33 @@ static void on_reply(struct evhttp_request *request, void *context)
 	event_base_loopbreak(exchange->base);
 }
 
-/* Adds the token in 'file' as a bearer token. */
-static enum ctl_exit add_token_of(struct ctl *ctl, struct evkeyvalq *headers,
-				  struct secret_file *file)
+enum ctl_exit admin_read_token(struct ctl *ctl, struct secret_token *token)
 {
-	char value[SECRET_TOKEN_MAX + sizeof("Bearer ")];
-	struct secret_token token;
+	struct secret_file file;
+	enum ctl_exit code = CTL_OK;
 	bool has_more;
 
-	if (secret_token_find(&token, file, &has_more) != 0)
-		return command_fail(ctl, CTL_USAGE,
+	if (secret_file_read(&file, ctl->token_file, SECRET_FILE_START_MS) != 0)
+		return command_fail(ctl, CTL_USAGE, "cannot read the token file %s: %s",
+				    ctl->token_file, file.problem);
+	if (secret_token_find(token, &file, &has_more) != 0)
+		code = command_fail(ctl, CTL_USAGE,
 				    "the token file %s has no token in its first line: %s",
-				    ctl->token_file, file->problem);
-	snprintf(value, sizeof(value), "Bearer %s", token.text);
-	evhttp_add_header(headers, "Authorization", value);
-	return CTL_OK;
+				    ctl->token_file, file.problem);
+	secret_file_forget(&file);
+	return code;
 }
 
 static enum ctl_exit add_token(struct ctl *ctl, struct evkeyvalq *headers)
 {
-	struct secret_file file;
-	enum ctl_exit code;
+	char value[SECRET_TOKEN_MAX + sizeof("Bearer ")];
+	struct secret_token token;
+	enum ctl_exit code = ctl->token_file ? admin_read_token(ctl, &token) : CTL_OK;
 
-	if (!ctl->token_file)
-		return CTL_OK;
-	if (secret_file_read(&file, ctl->token_file, SECRET_FILE_START_MS) != 0)
-		return command_fail(ctl, CTL_USAGE, "cannot read the token file %s: %s",
-				    ctl->token_file, file.problem);
-	code = add_token_of(ctl, headers, &file);
-	secret_file_forget(&file);
+	if (ctl->token_file && code == CTL_OK) {
+		snprintf(value, sizeof(value), "Bearer %s", token.text);
+		evhttp_add_header(headers, "Authorization", value);
+	}
 	return code;
 }
 

@@ -30,6 +30,10 @@ enum ctl_exit admin_post(struct ctl *ctl, const char *path, const json_t *reques
 /* DELETE 'path'. Like admin_post. */
 enum ctl_exit admin_delete(struct ctl *ctl, const char *path, json_t **reply);
 
+/* Reads the token in ctl->token_file, which is set. CTL_OK, or another code after a line to ctl->err. */
+struct secret_token;
+enum ctl_exit admin_read_token(struct ctl *ctl, struct secret_token *token);
+
 /* Whether ctl->admin is reached with HTTPS. */
 bool admin_is_secure(const struct ctl *ctl);
 

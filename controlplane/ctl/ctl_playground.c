@@ -128,7 +128,7 @@ const struct command commands_playground[] = {
 	  "Starts 3 nodes (1 to 9) that keep 2 copies (1 to 3) of each key. It needs no\n"
 	  "root, and only programs of this host reach it. It prints its addresses and\n"
 	  "commands to try. --set gives every node an option of godwitd.\n"
-	  "With --secure, its TCP ports need TLS and a user.\n"
+	  "With --secure, all its ports need a user, and are encrypted.\n"
 	  "Nothing is kept when it ends.\n",
 	  run_playground, COMMAND_CHANGES },
 	{ "playground add", "[NODE]", "start a new node, or one that has ended",

@@ -60,13 +60,14 @@ static enum ctl_exit run_init(struct ctl *ctl, int argc, char **argv)
 	      "    cluster.key_file: /etc/godwit/cluster.key\n"
 	      "    admin.tls_listen: 0.0.0.0:7781\n"
 	      "    memcached.tls_listen: 0.0.0.0:11212\n"
-	      "    resp.tls_listen: 0.0.0.0:6380\n\n"
+	      "    resp.tls_listen: 0.0.0.0:6380\n"
+	      "    data.clear: refuse\n\n"
 	      "Clients need ca.pem. The secret of the user admin is in admin.secret:\n\n"
 	      "    export GODWIT_CA_FILE=ca.pem GODWIT_TOKEN_FILE=admin.secret\n"
 	      "    export GODWIT_ADMIN=HOST:7781\n"
 	      "    godwitctl status\n\n"
-	      "Keep ca.key and admin.secret away from the nodes. The UDP data port has neither\n"
-	      "users nor TLS: limit it by data.allow.\n",
+	      "Keep ca.key and admin.secret away from the nodes. In a running cluster, set\n"
+	      "data.clear only when all clients of the UDP data port log in.\n",
 	      ctl->out);
 	return CTL_OK;
 }

@@ -9,8 +9,10 @@
 #include "controlplane/ctl/admin_client.h"
 #include "controlplane/ctl/item_view.h"
 #include "controlplane/ctl/json_path.h"
+#include "controlplane/util/secret_file.h"
 #include "dataplane/client/client_default.h"
 #include "dataplane/client/client_transfer.h"
+#include "dataplane/client_tls/godwit_tls.h"
 
 /* Repetitions of what only waits in a queue would fill a slow network. */
 #define BULK_RETRY_INTERVAL_MS 100u
@@ -62,13 +64,46 @@ static const char *seeds_of(const struct ctl *ctl)
 	return ctl->server;
 }
 
+void data_client_forget_login(struct ctl *ctl)
+{
+	godwit_tls_destroy(ctl->security);
+	ctl->security = NULL;
+}
+
+/* A token without HTTPS is for the admin address alone, as in releases without users. */
+static bool has_login(const struct ctl *ctl)
+{
+	return admin_is_secure(ctl) && (ctl->token_file || ctl->certificate_file);
+}
+
+static enum ctl_exit prepare_login(struct ctl *ctl)
+{
+	struct godwit_login login = GODWIT_LOGIN_INIT;
+	struct secret_token token;
+	enum ctl_exit code = ctl->token_file ? admin_read_token(ctl, &token) : CTL_OK;
+
+	login.admin = ctl->admin;
+	login.ca_file = ctl->ca_file;
+	login.secret = ctl->token_file ? token.text : NULL;
+	login.cert_file = ctl->certificate_file;
+	login.key_file = ctl->certificate_file ? ctl->key_file : NULL;
+	data_client_forget_login(ctl);
+	if (code == CTL_OK && godwit_tls_create(&ctl->security, &login) != GODWIT_OK)
+		code = command_fail(ctl, CTL_USAGE, "%s", godwit_tls_error(ctl->security));
+	explicit_bzero(&token, sizeof(token));
+	return code;
+}
+
 static enum ctl_exit open_with(struct ctl *ctl, bool no_wait, uint32_t retry_interval_ms,
 			       struct godwit **client)
 {
 	struct godwit_options options = GODWIT_OPTIONS_INIT;
 	enum godwit_status status;
+	enum ctl_exit code = has_login(ctl) ? prepare_login(ctl) : CTL_OK;
 	const char *seeds;
 
+	if (code != CTL_OK)
+		return code;
 	find_server(ctl);
 	seeds = seeds_of(ctl);
 	options.no_wait = no_wait;
@@ -76,11 +111,23 @@ static enum ctl_exit open_with(struct ctl *ctl, bool no_wait, uint32_t retry_int
 	options.connect_timeout_ms = ctl->timeout_ms;
 	options.timeout_ms =
 		ctl->timeout_ms < GODWIT_TIMEOUT_MS_MAX ? ctl->timeout_ms : GODWIT_TIMEOUT_MS_MAX;
-	status = godwit_open(client, seeds, &options);
+	status = has_login(ctl) ? godwit_open_sealed(client, seeds, &options, ctl->security)
+				: godwit_open(client, seeds, &options);
 	if (status == GODWIT_OK && seeds != ctl->server)
 		ctl->server = client_default_server();
 	if (status == GODWIT_OK)
 		return CTL_OK;
+	if (has_login(ctl) && godwit_tls_error(ctl->security)[0])
+		return command_fail(ctl, item_view_exit(status),
+				    "%s; check --admin, --ca-file, and --token-file or --cert-file",
+				    godwit_tls_error(ctl->security));
+	if (status == GODWIT_DENIED)
+		return command_fail(
+			ctl, CTL_ERROR, "%s: %s", seeds,
+			has_login(ctl) ? "the node refuses the ticket, and its log says why; --admin "
+					 "has to be of the same cluster"
+				       : "the node refuses clients in clear: log in with --admin, "
+					 "--ca-file, and --token-file or --cert-file");
 	if (status == GODWIT_INVALID_ARGUMENT)
 		return command_fail(ctl, CTL_USAGE,
 				    "--server %s: expected IPV4[:PORT], or a name that has an IPv4 "
@@ -101,10 +148,11 @@ enum ctl_exit data_client_open(struct ctl *ctl, bool no_wait, struct godwit **cl
 	return open_with(ctl, no_wait, 0, client);
 }
 
+/* A ticket is valid only in the cluster of the admin address, so a client with a login cannot reach another one. */
 static enum ctl_exit open_cluster(struct ctl *ctl, uint32_t retry_interval_ms,
 				  struct godwit **client)
 {
-	if (ctl->admin_origin > ctl->server_origin)
+	if (ctl->admin_origin > ctl->server_origin && !has_login(ctl))
 		return command_fail(ctl, CTL_USAGE,
 				    "nothing was done: this command goes to the data port %s, not "
 				    "to the admin address %s; name the data port with --server",

@@ -12,6 +12,7 @@
 bool data_client_has_default_network(void);
 
 /* Opens ctl->server. If that is a default where no node is, it becomes the address of the node at the default admin address.
+ * With HTTPS and a secret or a certificate it logs in at ctl->admin, and seals.
  * 'no_wait': does not ask for a session yet. CTL_OK, or another code after a line to ctl->err. */
 enum ctl_exit data_client_open(struct ctl *ctl, bool no_wait, struct godwit **client);
 
@@ -20,5 +21,8 @@ enum ctl_exit data_client_open_cluster(struct ctl *ctl, struct godwit **client);
 
 /* The same for one that fills the network. It waits longer before it repeats a datagram, and for large values as long as parts arrive. */
 enum ctl_exit data_client_open_bulk(struct ctl *ctl, struct godwit **client);
+
+/* When the command has closed its clients. */
+void data_client_forget_login(struct ctl *ctl);
 
 #endif

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "controlplane/ctl/data_client.h"
 #include "controlplane/ctl/global_options.h"
 #include "controlplane/ctl/suggestion.h"
 #include "storage/release.h"
@@ -105,6 +106,7 @@ static bool asks_for_help(int argc, char **argv)
 static enum ctl_exit run_once(struct ctl *ctl, int argc, char **argv)
 {
 	const struct command *command;
+	enum ctl_exit code;
 	int words;
 
 	if (argc == 0) {
@@ -123,7 +125,9 @@ static enum ctl_exit run_once(struct ctl *ctl, int argc, char **argv)
 	if (!command)
 		return fail_to_find(ctl, argc, argv);
 	global_options_follow_playground(ctl);
-	return command->run(ctl, argc - words + 1, argv + words - 1);
+	code = command->run(ctl, argc - words + 1, argv + words - 1);
+	data_client_forget_login(ctl);
+	return code;
 }
 
 /* Until the command fails or the user interrupts. */

@@ -92,7 +92,7 @@ static const struct global_option options[] = {
 	  apply_server, NULL },
 	{ "admin", 'a', "HOST:PORT", "admin address of a node (127.0.0.1:7780, $GODWIT_ADMIN)",
 	  apply_admin, NULL },
-	{ "token-file", 0, "FILE", "bearer token for the admin address ($GODWIT_TOKEN_FILE)",
+	{ "token-file", 0, "FILE", "the admin token, or a user's secret ($GODWIT_TOKEN_FILE)",
 	  apply_token_file, NULL },
 	{ "ca-file", 0, "FILE", "use HTTPS, and trust this authority ($GODWIT_CA_FILE)",
 	  apply_ca_file, NULL },

@@ -32,6 +32,7 @@ static const struct status_row statuses[] = {
 	{ GODWIT_RETRY, CTL_ERROR, "retry" },
 	{ GODWIT_UNAVAILABLE, CTL_ERROR, "unavailable" },
 	{ GODWIT_TOO_FEW_COPIES, CTL_ERROR, "too_few_copies" },
+	{ GODWIT_DENIED, CTL_ERROR, "denied" },
 	{ GODWIT_UNKNOWN, CTL_UNKNOWN, "unknown" },
 	{ GODWIT_TIMEOUT, CTL_UNREACHABLE, "timeout" },
 	{ GODWIT_NO_SERVER, CTL_UNREACHABLE, "no_server" },

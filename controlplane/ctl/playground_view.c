@@ -23,10 +23,7 @@ static void print_nodes(const struct playground_site *site, const struct playgro
 	table_print(table, out);
 	table_destroy(table);
 	if (plan->is_secure)
-		fputs("\nThe TCP ports need TLS and a user. The DATA port is open to all programs "
-		      "of this\n"
-		      "host, and is in clear.\n",
-		      out);
+		fputs("\nAll ports need a user, and are encrypted.\n", out);
 	else
 		fprintf(out, "\nEach node also serves Redis' clients: redis-cli -u redis://%s\n",
 			playground_site_address(site, 0, PLAYGROUND_RESP, data));

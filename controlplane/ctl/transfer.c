@@ -195,6 +195,8 @@ static const char *advice_for(enum godwit_status status, size_t key_size)
 		return "; godwitctl cluster check names the full node and the option to raise";
 	case GODWIT_TOO_FEW_COPIES:
 		return "; run godwitctl cluster check";
+	case GODWIT_DENIED:
+		return "; users.file does not give this user the right or the key";
 	case GODWIT_UNSUPPORTED:
 		return "; a member has an older release, which knows neither client flags nor "
 		       "times "

@@ -84,5 +84,7 @@ void dataplane_options_make(struct dataplane_options *target, const struct optio
 	target->value_size_max = (uint32_t)options->storage_value_size_max;
 	target->backups_min = options->cluster_copies_min > 1 ? options->cluster_copies_min - 1 : 0;
 	target->session_count_max = options->data_sessions;
+	target->refuses_clear = options->data_refuses_clear;
+	target->has_users = options->users_file[0] != '\0';
 	allow_clients(&target->allowed, options);
 }

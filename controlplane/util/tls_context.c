@@ -153,20 +153,42 @@ int tls_context_create(SSL_CTX **result, const struct tls_files *files, uint32_t
 	return status;
 }
 
-static int64_t expiry_of(const X509 *certificate)
+static int64_t seconds_of(const ASN1_TIME *date)
 {
 	struct tm time;
 
-	return ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &time) ? timegm(&time) : 0;
+	return ASN1_TIME_to_tm(date, &time) ? timegm(&time) : 0;
+}
+
+/* The time in which all certificates of the context's own chain are valid. */
+static void validity_of(SSL_CTX *context, int64_t *begin_s, int64_t *expiry_s)
+{
+	STACK_OF(X509) *chain = NULL;
+
+	*begin_s = INT64_MIN;
+	*expiry_s = INT64_MAX;
+	SSL_CTX_get0_chain_certs(context, &chain);
+	for (int i = 0; i <= MAX(sk_X509_num(chain), 0); i++) {
+		const X509 *one =
+			i == 0 ? SSL_CTX_get0_certificate(context) : sk_X509_value(chain, i - 1);
+
+		*begin_s = MAX(*begin_s, seconds_of(X509_get0_notBefore(one)));
+		*expiry_s = MIN(*expiry_s, seconds_of(X509_get0_notAfter(one)));
+	}
+}
+
+int64_t tls_context_begin_s(SSL_CTX *context)
+{
+	int64_t begin_s, expiry_s;
+
+	validity_of(context, &begin_s, &expiry_s);
+	return begin_s;
 }
 
 int64_t tls_context_expiry_s(SSL_CTX *context)
 {
-	int64_t expiry_s = expiry_of(SSL_CTX_get0_certificate(context));
-	STACK_OF(X509) *chain = NULL;
+	int64_t begin_s, expiry_s;
 
-	SSL_CTX_get0_chain_certs(context, &chain);
-	for (int i = 0; i < sk_X509_num(chain); i++)
-		expiry_s = MIN(expiry_s, expiry_of(sk_X509_value(chain, i)));
+	validity_of(context, &begin_s, &expiry_s);
 	return expiry_s;
 }

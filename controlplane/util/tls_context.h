@@ -31,5 +31,7 @@ int tls_context_create(SSL_CTX **context, const struct tls_files *files, uint32_
 
 /* Returns the Unix time at which the first certificate of the context's own chain expires. */
 int64_t tls_context_expiry_s(SSL_CTX *context);
+/* Returns the Unix time from which all of them are valid. */
+int64_t tls_context_begin_s(SSL_CTX *context);
 
 #endif

@@ -65,6 +65,12 @@ static enum godwit_status init(struct godwit *client, const char *seeds,
 
 	if (!apply_options(client, options))
 		return GODWIT_INVALID_ARGUMENT;
+	if (client->login.security) {
+		client->login.burst =
+			malloc((size_t)CLIENT_SOCKET_BURST * CLIENT_DATAGRAM_SIZE_MAX);
+		if (!client->login.burst)
+			return GODWIT_NO_MEMORY;
+	}
 	if (!client_seeds_read(&client->seeds, seeds, GODWIT_PORT_DEFAULT))
 		return GODWIT_INVALID_ARGUMENT;
 	client_seeds_look_up(&client->seeds, &client->world, false);
@@ -75,14 +81,23 @@ static enum godwit_status init(struct godwit *client, const char *seeds,
 		or_default(options->socket_buffer_bytes, SOCKET_BUFFER_BYTES_DEFAULT));
 }
 
+/* Why there is no session. */
+static bool is_denied(const struct godwit *client)
+{
+	return client->is_refused || client->login.is_denied;
+}
+
 static enum godwit_status connect_first(struct godwit *client)
 {
 	uint64_t deadline_us = client->now_us + client->connect_timeout_us;
 
-	while (client->map.partition_count == 0 && client->now_us < deadline_us)
+	while (client->map.partition_count == 0 && client->now_us < deadline_us &&
+	       !client->login.is_denied)
 		client_wait(client, deadline_us);
 	if (client->map.partition_count)
 		return GODWIT_OK;
+	if (is_denied(client))
+		return GODWIT_DENIED;
 	if (client->seeds.address_count == 0)
 		return GODWIT_INVALID_ARGUMENT; /* no such name */
 	return client->saw_foreign_version ? GODWIT_VERSION_UNKNOWN : GODWIT_NO_SERVER;
@@ -96,9 +111,10 @@ static enum godwit_status start(struct godwit *client, bool no_wait)
 	return no_wait ? GODWIT_OK : connect_first(client);
 }
 
-enum godwit_status client_open(struct godwit **opened, const char *seeds,
-			       const struct godwit_options *options,
-			       const struct client_world *world)
+enum godwit_status client_open_sealed(struct godwit **opened, const char *seeds,
+				      const struct godwit_options *options,
+				      const struct client_world *world,
+				      struct godwit_security *security)
 {
 	struct godwit_options all = GODWIT_OPTIONS_INIT;
 	struct godwit *client;
@@ -113,6 +129,7 @@ enum godwit_status client_open(struct godwit **opened, const char *seeds,
 	client = create(world);
 	if (!client)
 		return GODWIT_NO_MEMORY;
+	client->login.security = security;
 	*opened = client; /* a test's world looks at it while it waits */
 	status = init(client, seeds, &all);
 	if (status == GODWIT_OK)
@@ -122,6 +139,27 @@ enum godwit_status client_open(struct godwit **opened, const char *seeds,
 		godwit_close(client);
 	}
 	return status;
+}
+
+enum godwit_status client_open(struct godwit **opened, const char *seeds,
+			       const struct godwit_options *options,
+			       const struct client_world *world)
+{
+	return client_open_sealed(opened, seeds, options, world, NULL);
+}
+
+enum godwit_status godwit_open_sealed(struct godwit **client, const char *seeds,
+				      const struct godwit_options *options,
+				      struct godwit_security *security)
+{
+	struct client_world world;
+
+	if (client)
+		*client = NULL;
+	if (!client || !security)
+		return GODWIT_INVALID_ARGUMENT;
+	client_world_init(&world);
+	return client_open_sealed(client, seeds, options, &world, security);
 }
 
 enum godwit_status godwit_open(struct godwit **client, const char *seeds,
@@ -172,10 +210,14 @@ void godwit_close(struct godwit *client)
 	end_all(client);
 	client_values_free(client);
 	client_socket_close(&client->socket);
+	free(client->login.burst);
+	explicit_bzero(&client->login, sizeof(client->login));
 	free(client);
 }
 
-/* An inherited socket neither sends nor receives, so the parent's sessions go on. */
+/* An inherited socket neither sends nor receives, so the parent's sessions go on. The child keeps the ticket, but no key of a
+ * session, so it cannot use a nonce of the parent.
+ */
 void client_renew_after_fork(struct godwit *client)
 {
 	uint32_t pending_max = client->pending_max;
@@ -346,7 +388,8 @@ void client_complete_later(struct godwit *client, struct client_operation *opera
 }
 
 /* What is known of an operation whose time is over. */
-static enum godwit_status status_at_deadline(const struct client_operation *operation)
+static enum godwit_status status_at_deadline(const struct godwit *client,
+					     const struct client_operation *operation)
 {
 	bool is_sent = operation->was_sent || operation->transfer ||
 		       (operation->request && operation->request->transmissions);
@@ -359,7 +402,7 @@ static enum godwit_status status_at_deadline(const struct client_operation *oper
 		return GODWIT_TIMEOUT;
 	if (operation->session && operation->session->state == CLIENT_SESSION_OPEN)
 		return GODWIT_TIMEOUT; /* it waited behind others */
-	return GODWIT_NO_SERVER;
+	return is_denied(client) ? GODWIT_DENIED : GODWIT_NO_SERVER;
 }
 
 static void expire(struct godwit *client)
@@ -367,7 +410,7 @@ static void expire(struct godwit *client)
 	struct client_operation *operation;
 
 	while ((operation = TAILQ_FIRST(&client->live)) && client->now_us >= operation->deadline_us)
-		client_complete_status(client, operation, status_at_deadline(operation));
+		client_complete_status(client, operation, status_at_deadline(client, operation));
 }
 
 /* ---- datagrams ---- */
@@ -396,7 +439,9 @@ static bool on_pong(struct godwit *client, struct client_address from,
 	return true;
 }
 
-static bool on_datagram(struct godwit *client, const struct client_datagram *datagram)
+/* 'is_trusted': the handle sends in clear, or the session's key has opened the datagram. */
+static bool on_datagram(struct godwit *client, const struct client_datagram *datagram,
+			bool is_trusted)
 {
 	const uint8_t *body = datagram->bytes + WIRE_HEADER_SIZE;
 	struct client_session *session;
@@ -416,16 +461,34 @@ static bool on_datagram(struct godwit *client, const struct client_datagram *dat
 		return false;
 	switch (header.kind) {
 	case WIRE_REPLY:
-		return client_session_on_reply(client, session, &header, body, body_size);
+		return is_trusted ? client_session_on_reply(client, session, &header, body, body_size)
+				  : client_session_on_hint(client, session, &header);
 	case WIRE_HELLO_REPLY:
-		return client_session_on_hello_reply(client, session, &header, body, body_size);
+		return client_session_on_hello_reply(client, session, &header, body, body_size,
+						     is_trusted);
 	case WIRE_PONG:
 		return client_path_on_pong(client, session, &header, datagram->size);
 	case WIRE_MAP_REPLY:
-		return client_map_on_reply(client, session, &header, body, body_size);
+		return is_trusted && client_map_on_reply(client, session, &header, body, body_size);
 	default:
 		return false;
 	}
+}
+
+/* A sealed handle opens the datagram in the socket's buffer. */
+static bool on_received(struct godwit *client, struct client_datagram *datagram)
+{
+	struct client_session *session;
+
+	if (!client->login.security || datagram->size < WIRE_HEADER_SIZE ||
+	    datagram->bytes[WIRE_AT_VERSION] != WIRE_CLIENT_SEAL_VERSION)
+		return on_datagram(client, datagram, !client->login.security);
+	session = client_session_lookup(client, datagram->address);
+	if (!session)
+		return false;
+	datagram->size = client_key_open(&session->key, client->login.security,
+					 (uint8_t *)datagram->bytes, datagram->size);
+	return on_datagram(client, datagram, true);
 }
 
 static void receive(struct godwit *client)
@@ -436,7 +499,7 @@ static void receive(struct godwit *client)
 		size_t count = client_socket_receive(&client->socket, datagrams);
 
 		for (size_t i = 0; i < count; i++) {
-			if (on_datagram(client, &datagrams[i]))
+			if (on_received(client, &datagrams[i]))
 				client->heard_us = client->now_us;
 			else
 				client->stats.replies_ignored++;
@@ -471,8 +534,11 @@ static void tick_unrouted(struct godwit *client)
 
 static void tick(struct godwit *client)
 {
-	struct client_session *session = TAILQ_FIRST(&client->active);
+	struct client_session *session;
 
+	if (client_login_tick(&client->login, client->now_us))
+		client_session_use_new_ticket(client);
+	session = TAILQ_FIRST(&client->active);
 	tick_unrouted(client);
 	while (session) {
 		struct client_session *next = TAILQ_NEXT(session, active_link);
@@ -527,6 +593,8 @@ static uint64_t next_due_us(const struct godwit *client)
 
 	if (first)
 		due_us = earlier(due_us, first->deadline_us);
+	if (client->login.security)
+		due_us = earlier(due_us, client->login.fetch_us);
 	if (!TAILQ_EMPTY(&client->outbox))
 		due_us = earlier(due_us, client->now_us + SEND_RETRY_US);
 	TAILQ_FOREACH(session, &client->active, active_link)

@@ -6,6 +6,7 @@
 #define DATAPLANE_CLIENT_CLIENT_H
 
 #include "dataplane/client/client_address.h"
+#include "dataplane/client/client_login.h"
 #include "dataplane/client/client_map.h"
 #include "dataplane/client/client_operation.h"
 #include "dataplane/client/client_request.h"
@@ -53,6 +54,7 @@ struct godwit {
 
 	struct client_socket socket;
 	struct client_seeds seeds;
+	struct client_login login;
 	uint32_t greeted;  /* seeds and nodes so far, to go on from there */
 	uint64_t heard_us; /* when a server answered last */
 
@@ -79,6 +81,7 @@ struct godwit {
 	size_t blocked;              /* operations the present blocking call waits for */
 	bool is_in_callback;
 	bool saw_foreign_version;
+	bool is_refused; /* the last handshake that has ended was refused */
 	bool has_copies; /* a node has said so: a partition without an owner may soon have one */
 	struct godwit_stats stats;
 };
@@ -87,6 +90,12 @@ struct godwit {
 enum godwit_status client_open(struct godwit **client, const char *seeds,
 			       const struct godwit_options *options,
 			       const struct client_world *world);
+
+/* godwit_open_sealed() likewise; 'security' may be NULL. */
+enum godwit_status client_open_sealed(struct godwit **client, const char *seeds,
+				      const struct godwit_options *options,
+				      const struct client_world *world,
+				      struct godwit_security *security);
 
 /* In a child process: ends what the parent had under way, and begins anew with a socket of its own. */
 void client_renew_after_fork(struct godwit *client);

@@ -66,6 +66,8 @@ static size_t run(struct godwit *client, describe_operation *describe, const voi
 	}
 	while (client->blocked)
 		wait_for_one(client);
+	while (client_login_is_worth_waiting(&client->login, client->now_us))
+		client_wait(client, CLIENT_FOREVER);
 	for (size_t i = 0; i < count; i++)
 		ok_count += results[i].status == GODWIT_OK;
 	return ok_count;

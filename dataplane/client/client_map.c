@@ -115,7 +115,7 @@ static void ask(struct godwit *client)
 				       (uint16_t)fetch->via->path.size_max);
 	fetch->sent_us = client->now_us;
 	fetch->tries++;
-	client_send(client, fetch->via->address, bytes, sizeof(bytes));
+	client_session_send(client, fetch->via, bytes, sizeof(bytes));
 }
 
 static void restart(struct godwit *client)

@@ -13,7 +13,8 @@ static_assert((int)GODWIT_OP_GET == WIRE_GET && (int)GODWIT_OP_TTL == WIRE_TTL &
 		      (int)GODWIT_OP_FLUSH == WIRE_FLUSH && (int)GODWIT_OP_PREPEND == WIRE_PREPEND,
 	      "opcodes are the wire's");
 static_assert((int)GODWIT_UNAVAILABLE == WIRE_UNAVAILABLE &&
-		      (int)GODWIT_TOO_FEW_COPIES == WIRE_TOO_FEW_COPIES,
+		      (int)GODWIT_TOO_FEW_COPIES == WIRE_TOO_FEW_COPIES &&
+		      (int)GODWIT_DENIED == WIRE_DENIED,
 	      "statuses are the wire's");
 static_assert(GODWIT_KEY_SIZE_MAX == WIRE_KEY_SIZE_MAX && GODWIT_TTL_NEVER == WIRE_TTL_NEVER,
 	      "limits are the wire's");

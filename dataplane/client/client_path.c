@@ -26,9 +26,15 @@ static bool is_searching(const struct client_path *path)
 	return path->state != CLIENT_PATH_SETTLED;
 }
 
+uint32_t client_path_growth(const struct godwit *client)
+{
+	return client->login.security ? WIRE_CLIENT_SEAL_GROWTH : 0;
+}
+
 static void send_round(struct godwit *client, struct client_session *session)
 {
 	uint8_t bytes[CLIENT_DATAGRAM_SIZE_MAX] = { 0 };
+	const uint32_t growth = client_path_growth(client);
 	struct client_path *path = &session->path;
 	const struct wire_header header = { .kind = WIRE_PING,
 					    .token = session->nonce,
@@ -40,13 +46,14 @@ static void send_round(struct godwit *client, struct client_session *session)
 	path->since_us = client->now_us;
 	path->rounds_lately++;
 	path->step = (path->failed - path->passed) / STEPS;
-	client_send(client, session->address, bytes, session->datagram_size_max);
+	client_send(client, session->address, bytes, session->datagram_size_max + growth);
 	if (path->round > 0) {
 		for (uint32_t i = 1; i < STEPS; i++)
-			client_send(client, session->address, bytes, path->passed + i * path->step);
-		client_send(client, session->address, bytes, session->datagram_size_max);
+			client_send(client, session->address, bytes,
+				    path->passed + i * path->step + growth);
+		client_send(client, session->address, bytes, session->datagram_size_max + growth);
 	}
-	client_send(client, session->address, bytes, WIRE_HEADER_SIZE);
+	client_send(client, session->address, bytes, WIRE_HEADER_SIZE + growth);
 }
 
 static void search(struct godwit *client, struct client_session *session,
@@ -132,6 +139,7 @@ bool client_path_on_pong(struct godwit *client, struct client_session *session,
 {
 	struct client_path *path = &session->path;
 
+	size -= client_path_growth(client); /* a shorter one wraps, and is too long */
 	if (session->state != CLIENT_SESSION_OPEN || header->token != session->nonce ||
 	    size > session->datagram_size_max)
 		return false;

@@ -66,4 +66,7 @@ void client_path_tick(struct godwit *client, struct client_session *session);
 /* When the present round is over; CLIENT_FOREVER without a search. */
 uint64_t client_path_due_us(const struct client_session *session);
 
+/* Sizes are those of clear datagrams. On the wire each is longer by so many bytes, and so is each PING of a search. */
+uint32_t client_path_growth(const struct godwit *client);
+
 #endif

@@ -318,6 +318,22 @@ static void on_too_long(struct godwit *client, struct client_request *request)
 		mark_sent(client, request, false);
 }
 
+/* 'index' is its place in the burst. If the cipher fails, the datagram is empty, and so is lost. */
+static struct client_datagram datagram_of(struct godwit *client, struct client_request *request,
+					  size_t index)
+{
+	struct client_session *session = request->session;
+	uint8_t *sealed;
+
+	if (!client->login.security)
+		return (struct client_datagram){ session->address, request->bytes, request->size };
+	sealed = memcpy(client->login.burst + index * CLIENT_DATAGRAM_SIZE_MAX, request->bytes,
+			request->size);
+	return (struct client_datagram){ session->address, sealed,
+					 client_key_seal(&session->key, client->login.security,
+							 sealed, request->size, request->stamp) };
+}
+
 /* One system call. False: nothing more can be sent now. */
 static bool flush_burst(struct godwit *client)
 {
@@ -331,8 +347,8 @@ static bool flush_burst(struct godwit *client)
 		if (count == CLIENT_SOCKET_BURST)
 			break;
 		wire_put_u32(request->bytes + WIRE_AT_MAP_VERSION, client->map.version);
-		datagrams[count++] = (struct client_datagram){ request->session->address,
-							       request->bytes, request->size };
+		datagrams[count] = datagram_of(client, request, count);
+		count++;
 	}
 	if (count == 0)
 		return false;

@@ -40,6 +40,7 @@ struct client_request {
 	uint32_t session_id;
 	uint64_t token;
 	uint32_t sequence;
+	uint32_t stamp; /* in a sealed session; each transmission has the same */
 	uint32_t transmissions; /* that the kernel took */
 	uint64_t first_sent_us;
 	uint64_t sent_us;       /* the last one */

@@ -146,6 +146,7 @@ static struct client_request *create(struct client_session *session, const struc
 	if (!request)
 		return NULL;
 	*request = (struct client_request){ .session = session,
+					    .stamp = session->key.stamp,
 					    .op_count = load->count,
 					    .live_count = load->count,
 					    .reply_size_max = reply_size_max_of(session, load),

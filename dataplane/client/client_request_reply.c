@@ -315,6 +315,7 @@ static void note_answered(struct godwit *client, struct client_request *request)
 	uint64_t elapsed_us = client->now_us - request->sent_us;
 	struct client_request *earlier;
 
+	session->stamp_us = MAX(session->stamp_us, request->first_sent_us);
 	if (request->transmissions == 1)
 		client_pace_on_reply(&session->pace, elapsed_us);
 	else if (session->losses_in_row)
@@ -404,8 +405,10 @@ bool client_request_resolve(struct godwit *client, struct client_request *reques
 
 void client_request_orphan(struct godwit *client, struct client_request *request, bool is_refused)
 {
+	/* A sealed handle expects that somebody forges NEED_HELLO, or has sent the node a copy of the request before. */
 	bool surely_not_executed =
-		request->transmissions == 0 || (is_refused && request->transmissions == 1);
+		request->transmissions == 0 ||
+		(is_refused && request->transmissions == 1 && !client->login.security);
 	struct client_session *session = request->session;
 
 	client_request_take_out(client, request);

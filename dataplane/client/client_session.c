@@ -20,6 +20,8 @@
 #define CLOCK_DOUBT_US 2000u
 /* A session ends before its sequences do. */
 #define SEQUENCE_LAST 0xffff0000u
+/* A sealed write is made only with a stamp of at most this age, so that it stays fresh for most of the longest time-out. */
+#define STAMP_AGE_US_MAX 5000000u
 /* The smallest limits a sane server grants. */
 #define DATAGRAM_SIZE_MIN 256u
 #define WINDOW_MIN 4u
@@ -54,6 +56,8 @@ struct client_session *client_session_find(struct godwit *client, struct client_
 	if (!session)
 		return NULL;
 	session->address = address;
+	if (client->login.security)
+		client_key_init(&session->key, client->world.random(client->world.context));
 	client_pace_init(&session->pace, client->retry_interval_us, client->timeout_us,
 			 client->in_flight_max);
 	TAILQ_INIT(&session->queue);
@@ -74,6 +78,7 @@ void client_session_destroy_all(struct godwit *client)
 		while (session) {
 			struct client_session *next = session->next_of_bucket;
 
+			client_key_fini(&session->key, client->login.security);
 			free(session->ring);
 			free(session);
 			session = next;
@@ -94,7 +99,9 @@ static void activate(struct godwit *client, struct client_session *session)
 
 static void send_hello(struct godwit *client, struct client_session *session)
 {
-	uint8_t bytes[WIRE_HEADER_SIZE + WIRE_HELLO_BODY_SIZE];
+	struct client_login *login = &client->login;
+	uint8_t bytes[CLIENT_KEY_HELLO_SIZE_MAX];
+	size_t size = WIRE_HELLO_SIZE;
 	struct wire_header header = { .kind = WIRE_HELLO, .map_version = client->map.version };
 	struct wire_hello hello = { session->nonce, session->challenge,
 				    (uint32_t)(client->timeout_us / 1000) };
@@ -103,7 +110,27 @@ static void send_hello(struct godwit *client, struct client_session *session)
 	wire_hello_write(bytes + WIRE_HEADER_SIZE, &hello);
 	session->hello_sent_us = client->now_us;
 	session->hello_count++;
-	client_send(client, session->address, bytes, sizeof(bytes));
+	if (login->security && session->challenge) {
+		session->ticket_us = login->fetched_us;
+		size = login->ticket.size ? client_key_prove(&session->key, login->security,
+							     &login->ticket, bytes)
+					  : 0;
+	}
+	if (size > 0)
+		client_send(client, session->address, bytes, size);
+}
+
+void client_session_send(struct godwit *client, struct client_session *session,
+			 const uint8_t *bytes, size_t size)
+{
+	uint8_t *sealed = client->login.burst;
+
+	if (client->login.security) {
+		bytes = memcpy(sealed, bytes, size);
+		size = client_key_seal(&session->key, client->login.security, sealed, size, 0);
+	}
+	if (size > 0)
+		client_send(client, session->address, bytes, size);
 }
 
 static void greet(struct godwit *client, struct client_session *session)
@@ -145,7 +172,8 @@ bool client_session_may_write(const struct godwit *client, const struct client_s
 			      const struct client_session *carrier)
 {
 	if (carrier->losses_in_row >= LOSSES_SUSPECT ||
-	    client->now_us - client->heard_us >= SILENCE_US)
+	    client->now_us - client->heard_us >= SILENCE_US ||
+	    (client->login.security && client->now_us - carrier->stamp_us >= STAMP_AGE_US_MAX))
 		return false;
 	return carrier == session || session->is_carried_well || is_at_home(carrier, session);
 }
@@ -178,7 +206,9 @@ void client_session_leave(struct godwit *client, struct client_session *session)
 		return;
 	session->state = CLIENT_SESSION_IDLE;
 	wire_header_write(bytes, &header);
-	client_send(client, session->address, bytes, sizeof(bytes));
+	/* A child process must not seal with the key of its parent. */
+	if (client_socket_is_own(&client->socket))
+		client_session_send(client, session, bytes, sizeof(bytes));
 }
 
 void client_session_leave_all(struct godwit *client)
@@ -220,7 +250,8 @@ static bool open_session(struct godwit *client, struct client_session *session,
 	session->worker_count = grant->worker_count;
 	session->value_size_max = grant->value_size_max;
 	session->large_value_size_max = grant->large_value_size_max;
-	session->datagram_size_max = MIN(grant->datagram_size_max, CLIENT_DATAGRAM_SIZE_MAX);
+	session->datagram_size_max =
+		MIN(grant->datagram_size_max, CLIENT_DATAGRAM_SIZE_MAX - client_path_growth(client));
 	session->span_max = MIN(grant->replay_window_size / 2, CLIENT_SPAN_MAX);
 	/* A lost HELLO makes a step longer than the round trip, but seldom both steps. */
 	client_pace_assume(&session->pace,
@@ -229,7 +260,10 @@ static bool open_session(struct godwit *client, struct client_session *session,
 	session->oldest_sequence = 1;
 	session->losses_in_row = 0;
 	session->is_wanted = false;
+	session->is_renewing = false;
+	session->stamp_us = session->hello_first_us;
 	session->state = CLIENT_SESSION_OPEN;
+	client->is_refused = false;
 	client->stats.sessions_opened++;
 	client_path_init(client, session);
 	if (client->map.partition_count == 0)
@@ -256,13 +290,14 @@ static bool has_operations(const struct client_session *session)
 static bool is_needed(const struct godwit *client, const struct client_session *session)
 {
 	return has_operations(session) ||
+	       (session->is_renewing && session->hello_count < LOSSES_SUSPECT) ||
 	       (session->is_wanted &&
 		(client->fetch.is_wanted || client->now_us < client->fetch.greet_until_us));
 }
 
 bool client_session_on_hello_reply(struct godwit *client, struct client_session *session,
 				   const struct wire_header *header, const uint8_t *body,
-				   size_t body_size)
+				   size_t body_size, bool is_trusted)
 {
 	bool is_proving = session->state == CLIENT_SESSION_PROVING;
 	struct wire_hello_reply reply;
@@ -273,8 +308,13 @@ bool client_session_on_hello_reply(struct godwit *client, struct client_session 
 	if (!is_proving && session->state != CLIENT_SESSION_GREETING)
 		return false;
 	if (reply.stage == WIRE_HELLO_GRANTED)
-		return is_proving && is_sane_grant(header, &reply) &&
+		return is_trusted && is_proving && is_sane_grant(header, &reply) &&
 		       open_session(client, session, header, &reply);
+	if (reply.stage == WIRE_HELLO_REFUSED && is_proving) {
+		client->is_refused = true;
+		client_login_doubt(&client->login);
+		return true;
+	}
 	if (reply.stage != WIRE_HELLO_CHALLENGE || reply.challenge == 0 ||
 	    reply.challenge == session->challenge)
 		return false;
@@ -307,6 +347,7 @@ static void tick_handshake(struct godwit *client, struct client_session *session
 	if (is_carried(client, session) ? session->hello_count >= LOSSES_SUSPECT
 					: !is_needed(client, session)) {
 		session->state = CLIENT_SESSION_IDLE;
+		session->is_renewing = false;
 		session->greet_after_us = client->now_us + GREET_PAUSE_US;
 		return;
 	}
@@ -368,9 +409,31 @@ void client_session_release(struct client_session *session, struct client_reques
 		session->oldest_sequence++;
 }
 
-static bool is_worn(const struct client_session *session)
+static bool is_worn(const struct godwit *client, const struct client_session *session)
 {
-	return session->next_sequence >= SEQUENCE_LAST;
+	return session->next_sequence >= SEQUENCE_LAST ||
+	       session->ticket_us < client->login.worn_before_us;
+}
+
+/* A session is replaced only between requests, so that the outcome of no write is in doubt. */
+static bool must_renew(const struct godwit *client, const struct client_session *session)
+{
+	return session->state == CLIENT_SESSION_OPEN && is_worn(client, session) &&
+	       session->outstanding == 0;
+}
+
+void client_session_use_new_ticket(struct godwit *client)
+{
+	for (uint32_t i = 0; i < CLIENT_BUCKET_COUNT; i++) {
+		for (struct client_session *at = client->buckets[i]; at; at = at->next_of_bucket) {
+			if (at->state == CLIENT_SESSION_OPEN) {
+				activate(client, at);
+			} else if (at->state == CLIENT_SESSION_PROVING) {
+				at->hello_count = 0;
+				greet(client, at); /* a nonce keeps its first ticket */
+			}
+		}
+	}
 }
 
 /* Whether the server would still know the reply of the oldest request in flight after one more. */
@@ -405,7 +468,7 @@ static bool can_send(const struct godwit *client, const struct client_session *s
 {
 	return carrier->state == CLIENT_SESSION_OPEN && session->queue_count &&
 	       carrier->outstanding < client->in_flight_max && is_within_window(carrier) &&
-	       !is_worn(carrier) && has_window(carrier) && has_room(client, carrier) &&
+	       !is_worn(client, carrier) && has_window(carrier) && has_room(client, carrier) &&
 	       carrier->path.state != CLIENT_PATH_AWAITED &&
 	       (!TAILQ_FIRST(&session->queue)->is_write ||
 		client_session_may_write(client, session, carrier));
@@ -472,8 +535,20 @@ static void lose_session(struct godwit *client, struct client_session *session,
 		client_request_orphan(client, refused, true);
 	for (uint32_t i = 0; i < CLIENT_SPAN_MAX && session->outstanding; i++)
 		if (session->ring[i])
-			client_request_orphan(client, session->ring[i], false);
+			client_request_orphan(client, session->ring[i],
+					      client->login.security != NULL);
 	client_session_start(client, session);
+}
+
+/* The hint does not say which request was refused. All writes wait for the next grant, which may prove that the node had restarted. */
+bool client_session_on_hint(struct godwit *client, struct client_session *session,
+			    const struct wire_header *header)
+{
+	if (session->state != CLIENT_SESSION_OPEN || !client_key_is_refused(&session->key, header))
+		return false;
+	session->is_wanted = true;
+	lose_session(client, session, NULL);
+	return true;
 }
 
 bool client_session_on_reply(struct godwit *client, struct client_session *session,
@@ -588,10 +663,10 @@ void client_session_tick(struct godwit *client, struct client_session *session)
 	tick_silence(client, session);
 	tick_overtaken(client, session);
 	tick_lists(client, session);
-	if (session->state == CLIENT_SESSION_OPEN && is_worn(session) &&
-	    session->outstanding == 0) {
+	if (must_renew(client, session)) {
 		session->state = CLIENT_SESSION_IDLE;
-		if (session->queue_count)
+		session->is_renewing = client->login.security != NULL;
+		if (session->queue_count || session->is_renewing)
 			client_session_start(client, session);
 	}
 	if (is_busy(session))
@@ -607,7 +682,7 @@ uint64_t client_session_due_us(const struct godwit *client, struct client_sessio
 	const struct client_request *request;
 	uint64_t due_us = CLIENT_FOREVER;
 
-	if (can_send(client, session, carrier))
+	if (can_send(client, session, carrier) || must_renew(client, session))
 		return 0;
 	if (is_write_waiting(client, session, carrier))
 		due_us = session->probe_after_us;

@@ -10,6 +10,7 @@
 #include <sys/queue.h>
 
 #include "dataplane/client/client_address.h"
+#include "dataplane/client/client_key.h"
 #include "dataplane/client/client_operation.h"
 #include "dataplane/client/client_pace.h"
 #include "dataplane/client/client_path.h"
@@ -31,7 +32,7 @@ TAILQ_HEAD(client_session_list, client_session);
  *   IDLE ----------> GREETING ----------> PROVING -----------> OPEN
  *    ^                |    ^                |                   |
  *    +-- not needed --+    +-- unanswered --+                   |
- *    +---------- NEED_HELLO, or all sequences used -------------+
+ *    +---------- NEED_HELLO, or it is worn ---------------------+
  */
 /* clang-format on */
 enum client_session_state {
@@ -56,6 +57,12 @@ struct client_session {
 	uint32_t hello_count;    /* sent in the present state */
 	uint64_t hello_first_us; /* when the first of them was */
 	uint64_t greeting_us;    /* how long the challenge took to come */
+
+	/* Of a sealed handle. */
+	struct client_key key;
+	uint64_t ticket_us; /* when the ticket of the key was fetched */
+	uint64_t stamp_us;  /* the key's stamp is of this time or later; a reply may have waited for long */
+	bool is_renewing;   /* the handshake replaces a session that is worn */
 
 	/* While its address was never reached: see client_session_carrier(). */
 	bool is_unreached;
@@ -130,7 +137,7 @@ struct client_session *client_session_carrier(const struct godwit *client,
 
 /* Whether writes that are queued for 'session' may be sent by 'carrier'. Not while nobody answers there, nor when no node has answered for a
  * while: the one that the map names may have been stopped since. What is not sent is not in doubt, and goes where the partition is then. A read
- * is sent to find out.
+ * is sent to find out. A sealed session also needs a recent stamp, which the answer to that read brings.
  */
 bool client_session_may_write(const struct godwit *client, const struct client_session *session,
 			      const struct client_session *carrier);
@@ -160,10 +167,21 @@ void client_session_fill(struct godwit *client, struct client_session *session, 
  */
 bool client_session_on_hello_reply(struct godwit *client, struct client_session *session,
 				   const struct wire_header *header, const uint8_t *body,
-				   size_t body_size);
+				   size_t body_size, bool is_trusted);
 bool client_session_on_reply(struct godwit *client, struct client_session *session,
 			     const struct wire_header *header, const uint8_t *body,
 			     size_t body_size);
+
+/* The same for a REPLY that has reached a sealed handle in clear. */
+bool client_session_on_hint(struct godwit *client, struct client_session *session,
+			    const struct wire_header *header);
+
+/* Sends a MAP_REQUEST or a GOODBYE, sealed if the handle is. It may be lost. */
+void client_session_send(struct godwit *client, struct client_session *session,
+			 const uint8_t *bytes, size_t size);
+
+/* Begins the handshakes anew that have waited for the ticket, and lets the sessions of old ones be renewed. */
+void client_session_use_new_ticket(struct godwit *client);
 
 /* Does what is due: handshakes, repetitions. Removes the session from the active list when nothing
  * is left to do.

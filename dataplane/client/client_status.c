@@ -36,6 +36,8 @@ const char *godwit_status_text(enum godwit_status status)
 		return "no node serves the key at present";
 	case GODWIT_TOO_FEW_COPIES:
 		return "the key has fewer copies than cluster.copies_min at present";
+	case GODWIT_DENIED:
+		return "access denied";
 	case GODWIT_UNKNOWN:
 		return "outcome unknown: sent, but not answered";
 	case GODWIT_TIMEOUT:

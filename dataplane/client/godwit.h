@@ -75,6 +75,7 @@ enum godwit_status {
 	GODWIT_RETRY = 10,       /* the server asked to try later until the time-out passed */
 	GODWIT_UNAVAILABLE = 11, /* no node serves the key's partition at present */
 	GODWIT_TOO_FEW_COPIES = 14, /* a write: fewer copies are in step than cluster.copies_min */
+	GODWIT_DENIED = 15, /* the user lacks the right or the key, or the login was refused */
 
 	/* Determined by the library. */
 	GODWIT_UNKNOWN = 64,          /* a write was sent, no answer came: see "Outcomes" above */
@@ -153,6 +154,44 @@ struct godwit_options {
  */
 GODWIT_API enum godwit_status godwit_open(struct godwit **client, const char *seeds,
 					  const struct godwit_options *options);
+
+/* What POST /v1/tickets answers. */
+struct godwit_ticket {
+	uint32_t lifetime_s;
+	uint32_t size; /* of 'bytes' */
+	uint8_t bytes[256];
+	uint8_t secret[32];
+};
+
+/* The login and the cipher of a sealed handle. libgodwit has no cryptography of its own: godwit_tls_create() of libgodwit-tls makes one of
+ * these with OpenSSL. A program with another library can fill in the functions itself.
+ */
+struct godwit_security {
+	/* Gets a new ticket over HTTPS. GODWIT_BUSY: it is under way, and is called again within milliseconds. GODWIT_DENIED: the login was
+	 * refused, or the node is not trusted. Any other failure means that no node was reached.
+	 */
+	enum godwit_status (*fetch)(struct godwit_security *security, struct godwit_ticket *ticket);
+
+	/* Derives a key of 32 bytes by HKDF-SHA256 without a salt. NULL on failure. destroy_key() wipes it. */
+	void *(*create_key)(struct godwit_security *security, const uint8_t secret[32],
+			    const void *info, size_t info_size);
+	void (*destroy_key)(void *key);
+
+	/* AES-256-GCM in place, on 'size' bytes: 16 of associated data, whose last 12 are the nonce, then the text, and a tag of 16.
+	 * open() returns whether all is authentic.
+	 */
+	bool (*seal)(struct godwit_security *security, const void *key, uint8_t *bytes, size_t size);
+	bool (*open)(struct godwit_security *security, const void *key, uint8_t *bytes, size_t size);
+};
+
+/* Like godwit_open(), for a handle that logs in as a user, and encrypts and authenticates all requests and replies. It never falls back to
+ * clear text, and renews its ticket by itself. 'security' serves only this handle, and outlives it.
+ *
+ * GODWIT_DENIED: the login or its ticket was refused. godwit_open() returns that if the nodes have data.clear: refuse.
+ */
+GODWIT_API enum godwit_status godwit_open_sealed(struct godwit **client, const char *seeds,
+						 const struct godwit_options *options,
+						 struct godwit_security *security);
 
 /* Closes the handle and tells the servers, without waiting. Pending operations end, and their
  * callbacks are called: with GODWIT_UNKNOWN for writes that were sent, with GODWIT_CLOSED for all

@@ -24,6 +24,8 @@
 	X(ICMP_ECHOES, icmp_echoes, "ICMP echo requests answered")                                 \
 	X(HELLOS_CHALLENGED, hellos_challenged, "HELLOs answered with a challenge")                \
 	X(HELLOS_GRANTED, hellos_granted, "HELLOs answered with a session")                        \
+	X(HELLOS_CLEAR, hellos_clear, "HELLOs answered with a session in clear")                   \
+	X(HELLOS_REFUSED, hellos_refused, "HELLOs refused for their ticket, or by data.clear")     \
 	X(GOODBYES, goodbyes, "sessions ended by their clients")                                   \
 	X(PINGS, pings, "PINGs answered")                                                          \
 	X(PONGS, pongs, "PINGs over the data network that other nodes answered")                   \
@@ -93,6 +95,7 @@
 	X(STATUS_NO_UPLOAD, status_no_upload, "operations answered NO_UPLOAD")                     \
 	X(STATUS_TOO_FEW_COPIES, status_too_few_copies,                                            \
 	  "writes answered TOO_FEW_COPIES: fewer are in step than cluster.copies_min")             \
+	X(STATUS_DENIED, status_denied, "operations answered DENIED: their user may not do that")  \
 	X(NO_SPACE_AT_BACKUP, no_space_at_backup,                                                  \
 	  "writes answered NO_SPACE because a backup on another node is full")                     \
 	X(LANES_IN_FULL, lanes_in_full, "copies and COPYs refused: too many lanes lead here")      \
@@ -115,7 +118,7 @@ enum core_counter {
 static_assert(COUNT_OP_GET + WIRE_KEYS - WIRE_GET == COUNT_OP_KEYS,
 	      "op_* in the order of enum wire_opcode");
 static_assert(COUNT_STATUS_OK + WIRE_NEED_HELLO == COUNT_NEED_HELLOS &&
-		      COUNT_STATUS_OK + WIRE_TOO_FEW_COPIES == COUNT_STATUS_TOO_FEW_COPIES,
+		      COUNT_STATUS_OK + WIRE_DENIED == COUNT_STATUS_DENIED,
 	      "status_* in the order of enum wire_status");
 
 /* Thread safety: the owner core adds; any thread reads single counters, which are naturally atomic. */

@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "dataplane/access/client_refusal.h"
 #include "dataplane/net/packet_parse.h"
 #include "dataplane/net/port.h"
 #include "dataplane/wire/wire_codec.h"
@@ -23,6 +24,8 @@
 #include "storage/reader.h"
 #include "storage/shard.h"
 
+struct client_access;
+struct client_sealer;
 struct core;
 struct peer_sealer;
 struct replication;
@@ -38,7 +41,7 @@ enum core_command {
 	CORE_STOP,
 };
 
-/* One node's data plane as its cores see it: constant while they run, but 'route' and 'command'. */
+/* One node's data plane as its cores see it: constant while they run, but 'route', 'access' and 'command'. */
 struct core_shared {
 	struct packet_local local; /* MAC, IPv4 address and UDP ports of the node */
 	uint32_t worker_count;
@@ -56,6 +59,7 @@ struct core_shared {
 	bool idle_yields;
 	bool has_guest_cores;
 	bool skips_samples; /* of keys */
+	bool refuses_clear; /* no client gets a session without a ticket */
 	struct port *port; /* NULL where a test moves the packets */
 	struct rte_mempool *pool;        /* of packets that a core sends unasked */
 	struct mailbox_grid *mailboxes;
@@ -66,6 +70,7 @@ struct core_shared {
 	struct core *cores[WORKER_COUNT_MAX];
 	uint8_t worker_of[PARTITION_COUNT_MAX]; /* partition -> worker */
 	_Alignas(64) struct route_table *route; /* RCU; published by the control plane */
+	struct client_access *access; /* likewise; NULL until the node has users */
 	uint32_t command; /* enum core_command; naturally atomic, written by the control plane */
 	uint64_t serves_until_ms; /* by the cores' clocks; 0 = for ever. Likewise */
 	uint8_t backups[PARTITION_COUNT_MAX]; /* in step, of this node's partitions. Likewise */
@@ -191,7 +196,15 @@ struct core_guest {
  */
 #define CORE_TX_MAX (3u * PORT_BURST_MAX)
 
-/* Thread safety: everything belongs to one thread, but 'counters', 'traffic', 'command_seen', 'routes_seen', 'rests' and 'parking.count', which are
+/* What the data port refuses to its clients. */
+enum core_refusal_kind {
+	CORE_REFUSAL_CLEAR,
+	CORE_REFUSAL_TICKET,
+	CORE_REFUSAL_DENIED,
+	CORE_REFUSAL_KINDS,
+};
+
+/* Thread safety: everything belongs to one thread, but 'counters', 'refusals', 'traffic', 'command_seen', 'routes_seen', 'rests' and 'parking.count', which are
  * naturally atomic, 'bell', the other ends of 'commands' and 'local_answers', and the functions of 'shard' and 'sessions' that their headers allow to others.
  */
 struct core {
@@ -232,6 +245,8 @@ struct core {
 	uint32_t command_seen;  /* enum core_command */
 	struct request_watch *watch;
 	struct peer_sealer *sealer; /* NULL until the node seals; set once, by the control thread */
+	struct client_sealer *client_sealer; /* likewise, before 'access' is published */
+	struct client_refusal refusals[CORE_REFUSAL_KINDS];
 	struct core_counters counters;
 	uint64_t rests;   /* long sleeps: see core_idle.h */
 	struct bell bell; /* open if it may sleep */

@@ -10,16 +10,12 @@
 static struct seal_key *derive(const struct seal_cipher *cipher, const uint8_t *cluster_key,
 			       const struct peer_life *from, const struct peer_life *to)
 {
-	uint8_t info[LABEL_SIZE + 2 * sizeof(*from)], bytes[WIRE_SEAL_KEY_SIZE];
-	struct seal_key *key = NULL;
+	uint8_t info[LABEL_SIZE + 2 * sizeof(*from)];
 
 	memcpy(info, LABEL, LABEL_SIZE);
 	memcpy(info + LABEL_SIZE, from, sizeof(*from));
 	memcpy(info + LABEL_SIZE + sizeof(*from), to, sizeof(*to));
-	if (seal_derive(bytes, cluster_key, info, sizeof(info)))
-		key = seal_key_create(cipher, bytes);
-	explicit_bzero(bytes, sizeof(bytes));
-	return key;
+	return seal_key_derive(cipher, cluster_key, info, sizeof(info));
 }
 
 struct peer_keys *peer_keys_create(const struct seal_cipher *cipher,

@@ -13,12 +13,16 @@
 #include <intel-ipsec-mb.h>
 #endif
 
+/* Bytes at the start of a key that a short message needs: the round keys, and the first powers of the hash key. */
+#define KEY_HOT_SIZE 384u
+
 struct seal_cipher {
 	EVP_CIPHER_CTX *openssl; /* NULL: intel-ipsec-mb does the work */
 #ifdef GODWIT_HAS_IPSEC_MB
 	aes_gcm_pre_t expand;
 	aes_gcm_enc_dec_t encrypt;
 	aes_gcm_enc_dec_t decrypt;
+	struct gcm_context_data state; /* of one message */
 #endif
 };
 
@@ -77,13 +81,12 @@ void seal_cipher_destroy(struct seal_cipher *cipher)
 
 /* ---- keys ---- */
 
-struct seal_key *seal_key_create(const struct seal_cipher *cipher,
-				 const uint8_t bytes[WIRE_SEAL_KEY_SIZE])
+struct seal_key *seal_key_init(void *memory, const struct seal_cipher *cipher,
+			       const uint8_t bytes[WIRE_SEAL_KEY_SIZE])
 {
-	struct seal_key *key = aligned_alloc(_Alignof(struct seal_key), sizeof(*key));
+	struct seal_key *key = memory;
 
-	if (!key)
-		return NULL;
+	static_assert(sizeof(*key) <= SEAL_KEY_BYTES, "a key fits");
 	memcpy(key->bytes, bytes, sizeof(key->bytes));
 #ifdef GODWIT_HAS_IPSEC_MB
 	if (!cipher->openssl)
@@ -92,6 +95,14 @@ struct seal_key *seal_key_create(const struct seal_cipher *cipher,
 	(void)cipher;
 #endif
 	return key;
+}
+
+struct seal_key *seal_key_create(const struct seal_cipher *cipher,
+				 const uint8_t bytes[WIRE_SEAL_KEY_SIZE])
+{
+	void *memory = aligned_alloc(_Alignof(struct seal_key), sizeof(struct seal_key));
+
+	return memory ? seal_key_init(memory, cipher, bytes) : NULL;
 }
 
 void seal_key_destroy(struct seal_key *key)
@@ -122,61 +133,118 @@ bool seal_derive(uint8_t bytes[WIRE_SEAL_KEY_SIZE], const uint8_t secret[WIRE_SE
 	return is_done;
 }
 
+struct seal_key *seal_key_derive(const struct seal_cipher *cipher,
+				 const uint8_t secret[WIRE_SEAL_KEY_SIZE], const void *info,
+				 size_t info_size)
+{
+	uint8_t bytes[WIRE_SEAL_KEY_SIZE];
+	struct seal_key *key =
+		seal_derive(bytes, secret, info, info_size) ? seal_key_create(cipher, bytes) : NULL;
+
+	OPENSSL_cleanse(bytes, sizeof(bytes));
+	return key;
+}
+
+void seal_key_prefetch(const struct seal_key *key)
+{
+	for (size_t at = 0; at < sizeof(*key) && at < KEY_HOT_SIZE; at += 64)
+		__builtin_prefetch((const uint8_t *)key + at);
+}
+
 /* ---- datagrams ---- */
 
-/* Does all of a message but its tag. */
-static bool run_openssl(EVP_CIPHER_CTX *openssl, const struct seal_key *key,
-			const struct wire_seal_context *context, const uint8_t *from, size_t size,
-			uint8_t *to, bool encrypts)
+struct message {
+	const uint8_t *nonce;
+	const uint8_t *associated;
+	size_t associated_size;
+	const uint8_t *from;
+	uint8_t *to;
+	size_t size; /* of the text; the tag stands behind the encrypted one */
+};
+
+static inline bool run_openssl(EVP_CIPHER_CTX *openssl,
+						  const struct seal_key *key,
+						  struct message m, bool encrypts)
 {
+	uint8_t *tag = encrypts ? m.to + m.size : (uint8_t *)m.from + m.size;
 	int written;
 
-	return EVP_CipherInit_ex2(openssl, NULL, key->bytes, context->nonce, encrypts, NULL) == 1 &&
-	       EVP_CipherUpdate(openssl, NULL, &written, context->associated,
-				sizeof(context->associated)) == 1 &&
-	       EVP_CipherUpdate(openssl, to, &written, from, (int)size) == 1;
+	return EVP_CipherInit_ex2(openssl, NULL, key->bytes, m.nonce, encrypts, NULL) == 1 &&
+	       EVP_CipherUpdate(openssl, NULL, &written, m.associated, (int)m.associated_size) ==
+		       1 &&
+	       EVP_CipherUpdate(openssl, m.to, &written, m.from, (int)m.size) == 1 &&
+	       (encrypts ||
+		EVP_CIPHER_CTX_ctrl(openssl, EVP_CTRL_AEAD_SET_TAG, WIRE_SEAL_TAG_SIZE, tag) == 1) &&
+	       EVP_CipherFinal_ex(openssl, m.to + m.size, &written) == 1 &&
+	       (!encrypts ||
+		EVP_CIPHER_CTX_ctrl(openssl, EVP_CTRL_AEAD_GET_TAG, WIRE_SEAL_TAG_SIZE, tag) == 1);
+}
+
+static inline bool encrypt_message(struct seal_cipher *cipher, const struct seal_key *key,
+				   struct message m)
+{
+#ifdef GODWIT_HAS_IPSEC_MB
+	if (!cipher->openssl) {
+		cipher->encrypt(&key->expanded, &cipher->state, m.to, m.from, m.size, m.nonce,
+				m.associated, m.associated_size, m.to + m.size, WIRE_SEAL_TAG_SIZE);
+		return true;
+	}
+#endif
+	return run_openssl(cipher->openssl, key, m, true);
+}
+
+static inline bool decrypt_message(struct seal_cipher *cipher, const struct seal_key *key,
+				   struct message m)
+{
+#ifdef GODWIT_HAS_IPSEC_MB
+	if (!cipher->openssl) {
+		uint8_t tag[WIRE_SEAL_TAG_SIZE];
+
+		cipher->decrypt(&key->expanded, &cipher->state, m.to, m.from, m.size, m.nonce,
+				m.associated, m.associated_size, tag, sizeof(tag));
+		return CRYPTO_memcmp(tag, m.from + m.size, sizeof(tag)) == 0;
+	}
+#endif
+	return run_openssl(cipher->openssl, key, m, false);
+}
+
+static inline struct message message_of(const struct wire_seal_context *context,
+					const uint8_t *from, uint8_t *to, size_t size)
+{
+	return (struct message){ context->nonce, context->associated, sizeof(context->associated),
+				 from, to, size };
+}
+
+static inline struct message message_in(uint8_t *datagram, size_t size)
+{
+	uint8_t *text = datagram + WIRE_AT_CLIENT_TEXT;
+
+	return (struct message){ datagram + WIRE_AT_CLIENT_NONCE, datagram, WIRE_AT_CLIENT_TEXT, text,
+				 text, wire_client_seal_text_size(size) };
 }
 
 bool seal_encrypt(struct seal_cipher *cipher, const struct seal_key *key,
 		  const struct wire_seal_context *context, const uint8_t *plain, size_t size,
 		  uint8_t *sealed)
 {
-	int written;
-
-#ifdef GODWIT_HAS_IPSEC_MB
-	if (!cipher->openssl) {
-		_Alignas(64) struct gcm_context_data state;
-
-		cipher->encrypt(&key->expanded, &state, sealed, plain, size, context->nonce,
-				context->associated, sizeof(context->associated), sealed + size,
-				WIRE_SEAL_TAG_SIZE);
-		return true;
-	}
-#endif
-	return run_openssl(cipher->openssl, key, context, plain, size, sealed, true) &&
-	       EVP_CipherFinal_ex(cipher->openssl, sealed + size, &written) == 1 &&
-	       EVP_CIPHER_CTX_ctrl(cipher->openssl, EVP_CTRL_AEAD_GET_TAG, WIRE_SEAL_TAG_SIZE,
-				   sealed + size) == 1;
+	return encrypt_message(cipher, key, message_of(context, plain, sealed, size));
 }
 
 bool seal_decrypt(struct seal_cipher *cipher, const struct seal_key *key,
 		  const struct wire_seal_context *context, const uint8_t *sealed, size_t size,
 		  uint8_t *plain)
 {
-	uint8_t tag[WIRE_SEAL_TAG_SIZE];
-	int written;
+	return decrypt_message(cipher, key, message_of(context, sealed, plain, size));
+}
 
-#ifdef GODWIT_HAS_IPSEC_MB
-	if (!cipher->openssl) {
-		_Alignas(64) struct gcm_context_data state;
+bool seal_encrypt_datagram(struct seal_cipher *cipher, const struct seal_key *key,
+			   uint8_t *datagram, size_t size)
+{
+	return encrypt_message(cipher, key, message_in(datagram, size));
+}
 
-		cipher->decrypt(&key->expanded, &state, plain, sealed, size, context->nonce,
-				context->associated, sizeof(context->associated), tag, sizeof(tag));
-		return CRYPTO_memcmp(tag, sealed + size, sizeof(tag)) == 0;
-	}
-#endif
-	memcpy(tag, sealed + size, sizeof(tag));
-	return run_openssl(cipher->openssl, key, context, sealed, size, plain, false) &&
-	       EVP_CIPHER_CTX_ctrl(cipher->openssl, EVP_CTRL_AEAD_SET_TAG, sizeof(tag), tag) == 1 &&
-	       EVP_CipherFinal_ex(cipher->openssl, plain + size, &written) == 1;
+bool seal_decrypt_datagram(struct seal_cipher *cipher, const struct seal_key *key,
+			   uint8_t *datagram, size_t size)
+{
+	return decrypt_message(cipher, key, message_in(datagram, size));
 }

@@ -3,7 +3,7 @@
 #ifndef DATAPLANE_CORE_SEAL_CIPHER_H
 #define DATAPLANE_CORE_SEAL_CIPHER_H
 
-#include "dataplane/wire/wire_seal.h"
+#include "dataplane/wire/wire_client_seal.h"
 
 /* Both libraries give the same bytes. */
 enum seal_library {
@@ -25,12 +25,24 @@ struct seal_key;
 /* NULL without memory. */
 struct seal_key *seal_key_create(const struct seal_cipher *cipher,
 				 const uint8_t bytes[WIRE_SEAL_KEY_SIZE]);
+/* The same in the caller's SEAL_KEY_BYTES bytes, which are aligned to 64. The caller wipes them. */
+#define SEAL_KEY_BYTES 1088u
+struct seal_key *seal_key_init(void *memory, const struct seal_cipher *cipher,
+			       const uint8_t bytes[WIRE_SEAL_KEY_SIZE]);
 /* Wipes the key. Accepts NULL. */
 void seal_key_destroy(struct seal_key *key);
 
 /* Derives 'bytes' from 'secret' by HKDF-SHA256 without a salt. Returns false if OpenSSL fails, as it does without memory. */
 bool seal_derive(uint8_t bytes[WIRE_SEAL_KEY_SIZE], const uint8_t secret[WIRE_SEAL_KEY_SIZE],
 		 const uint8_t *info, size_t info_size);
+
+/* Both steps in one. NULL if either fails. */
+struct seal_key *seal_key_derive(const struct seal_cipher *cipher,
+				 const uint8_t secret[WIRE_SEAL_KEY_SIZE], const void *info,
+				 size_t info_size);
+
+/* Fetches what the following functions read of the key for a short datagram. */
+void seal_key_prefetch(const struct seal_key *key);
 
 /* The next two functions neither allocate nor call the kernel. Their 'plain' and 'sealed' must not overlap. */
 
@@ -43,5 +55,11 @@ bool seal_encrypt(struct seal_cipher *cipher, const struct seal_key *key,
 bool seal_decrypt(struct seal_cipher *cipher, const struct seal_key *key,
 		  const struct wire_seal_context *context, const uint8_t *sealed, size_t size,
 		  uint8_t *plain);
+
+/* The same for a datagram of wire_client_seal.h, in place. 'size' includes the tag. */
+bool seal_encrypt_datagram(struct seal_cipher *cipher, const struct seal_key *key,
+			   uint8_t *datagram, size_t size);
+bool seal_decrypt_datagram(struct seal_cipher *cipher, const struct seal_key *key,
+			   uint8_t *datagram, size_t size);
 
 #endif

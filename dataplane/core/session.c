@@ -78,6 +78,19 @@ uint32_t session_count(const struct session_table *table)
 	return __atomic_load_n(&table->count, __ATOMIC_RELAXED);
 }
 
+uint32_t session_clear_count(const struct session_table *table)
+{
+	return __atomic_load_n(&table->clear_count, __ATOMIC_RELAXED);
+}
+
+static void count(struct session_table *table, uint64_t endpoint, int change)
+{
+	__atomic_store_n(&table->count, table->count + (uint32_t)change, __ATOMIC_RELAXED);
+	if (!(endpoint & SESSION_ENDPOINT_SEALED))
+		__atomic_store_n(&table->clear_count, table->clear_count + (uint32_t)change,
+				 __ATOMIC_RELAXED);
+}
+
 /* ---- challenges ---- */
 
 static struct siphash_key draw_secret(const struct session_table *table, uint64_t epoch)
@@ -177,7 +190,7 @@ static void take_out(struct session_table *table, uint32_t slot)
 {
 	unlink_endpoint(table, slot);
 	age_list_remove(&table->ages, slot);
-	__atomic_store_n(&table->count, table->count - 1, __ATOMIC_RELAXED);
+	count(table, table->sessions[slot].endpoint, -1);
 }
 
 /* Whether the session was used by another worker since this one saw it; notes that it was. */
@@ -252,7 +265,7 @@ static uint32_t open_session(struct session_table *table, uint64_t endpoint,
 	session->next = *bucket;
 	*bucket = slot;
 	age_list_add(&table->ages, slot);
-	__atomic_store_n(&table->count, table->count + 1, __ATOMIC_RELAXED);
+	count(table, endpoint, 1);
 	publish(session, endpoint, draw_token(table));
 	return slot;
 }
@@ -299,30 +312,53 @@ static bool is_of_ended(const struct session_table *table, uint64_t endpoint, ui
 	return false;
 }
 
-enum session_hello_result session_hello(struct session_table *table,
-					const struct session_greeting *greeting, uint64_t now_ms,
-					struct session_answer *answer)
+static uint64_t endpoint_of(const struct session_greeting *greeting, bool is_sealed)
+{
+	return session_endpoint(greeting->ipv4, greeting->port) |
+	       (is_sealed ? SESSION_ENDPOINT_SEALED : 0);
+}
+
+enum session_hello_result session_challenge(struct session_table *table,
+					    const struct session_greeting *greeting, bool is_sealed,
+					    uint64_t now_ms, struct session_answer *answer)
 {
 	uint64_t endpoint = session_endpoint(greeting->ipv4, greeting->port);
 	uint64_t client_nonce = greeting->client_nonce;
-	uint32_t slot;
 
 	*answer = (struct session_answer){ .challenge = 0 };
 	if (table->allowed && !network_list_has(table->allowed, greeting->ipv4))
 		return SESSION_NOT_ALLOWED;
 	rotate_secret(table, now_ms);
 	if (!challenge_right(table, endpoint, client_nonce, greeting->challenge) ||
-	    is_of_ended(table, endpoint, client_nonce)) {
+	    is_of_ended(table, endpoint_of(greeting, is_sealed), client_nonce)) {
 		answer->challenge = challenge_of(table->secret, endpoint, client_nonce);
 		return SESSION_CHALLENGED;
 	}
-	slot = grant(table, endpoint, greeting, now_ms);
+	return SESSION_GRANTED;
+}
+
+enum session_hello_result session_grant(struct session_table *table,
+					const struct session_greeting *greeting, bool is_sealed,
+					uint64_t now_ms, struct session_answer *answer)
+{
+	uint32_t slot = grant(table, endpoint_of(greeting, is_sealed), greeting, now_ms);
+
 	if (slot == NONE)
 		return SESSION_TABLE_FULL;
 	answer->session_id = (table->worker << SESSION_WORKER_SHIFT) + slot + 1;
 	answer->token = table->sessions[slot].token;
 	answer->challenge = greeting->challenge;
 	return SESSION_GRANTED;
+}
+
+enum session_hello_result session_hello(struct session_table *table,
+					const struct session_greeting *greeting, uint64_t now_ms,
+					struct session_answer *answer)
+{
+	enum session_hello_result result = session_challenge(table, greeting, false, now_ms, answer);
+
+	return result == SESSION_GRANTED ? session_grant(table, greeting, false, now_ms, answer)
+					 : result;
 }
 
 void session_end(struct session_table *table, uint32_t session_id)

@@ -51,10 +51,13 @@
 #define SESSION_WORKER_SHIFT 24u
 static_assert(WORKER_COUNT_MAX <= 256, "a session id keeps the worker in 8 bits");
 
+/* A sealed session has this bit in its endpoint. So no datagram in clear can use, end or replace it. */
+#define SESSION_ENDPOINT_SEALED (UINT64_C(1) << 48)
+
 /* One session: exactly what a check reads, in one cache line. */
 struct session {
 	uint64_t token;    /* 0 = free. Naturally atomic; a grant clears it first, sets it last */
-	uint64_t endpoint; /* ipv4 << 16 | port. Naturally atomic */
+	uint64_t endpoint; /* session_endpoint(), and SESSION_ENDPOINT_SEALED. Naturally atomic */
 	uint64_t client_nonce;       /* of the HELLO it was granted to */
 	uint64_t touched_ms;         /* last use, to SESSION_TOUCH_MS */
 	uint64_t foreign_touched_ms; /* last use by another worker, likewise. Naturally atomic */
@@ -74,6 +77,7 @@ struct session_table {
 	uint32_t bucket_mask;
 	uint32_t count_max;
 	uint32_t count;     /* naturally atomic */
+	uint32_t clear_count; /* of those, the ones that are not sealed; likewise */
 	uint32_t free;      /* first free slot that was used before */
 	uint32_t untouched; /* slots from this one on never were, and need not be resident */
 	uint32_t worker;
@@ -108,6 +112,7 @@ static inline void session_allow(struct session_table *table, const struct netwo
 
 /* Sessions open now. Any thread. */
 uint32_t session_count(const struct session_table *table);
+uint32_t session_clear_count(const struct session_table *table);
 
 enum session_hello_result {
 	SESSION_CHALLENGED,  /* answer->challenge is to be echoed */
@@ -144,6 +149,16 @@ enum session_hello_result session_hello(struct session_table *table,
 					const struct session_greeting *greeting, uint64_t now_ms,
 					struct session_answer *answer);
 
+/* The two steps of session_hello(), for a caller that has to check more between them. The first returns SESSION_GRANTED if the challenge is
+ * right, and remembers nothing.
+ */
+enum session_hello_result session_challenge(struct session_table *table,
+					    const struct session_greeting *greeting, bool is_sealed,
+					    uint64_t now_ms, struct session_answer *answer);
+enum session_hello_result session_grant(struct session_table *table,
+					const struct session_greeting *greeting, bool is_sealed,
+					uint64_t now_ms, struct session_answer *answer);
+
 /* Ends the session, which the caller has checked by session_check(): its client said goodbye. */
 void session_end(struct session_table *table, uint32_t session_id);
 
@@ -170,9 +185,9 @@ static inline uint32_t session_slot(const struct session_table *table, uint32_t 
 /* Notes that the session in 'slot' is in use. */
 void session_touch(struct session_table *table, uint32_t slot, uint64_t now_ms);
 
-/* Whether the sender at 'ipv4' and 'port' holds the session it claims. */
-static inline bool session_check(struct session_table *table, uint32_t session_id, uint64_t token,
-				 uint32_t ipv4, uint16_t port, uint64_t now_ms)
+/* Whether the sender at 'endpoint' holds the session it claims. */
+static inline bool session_check_at(struct session_table *table, uint32_t session_id,
+				    uint64_t token, uint64_t endpoint, uint64_t now_ms)
 {
 	uint32_t slot = session_slot(table, session_id);
 	const struct session *session;
@@ -180,12 +195,18 @@ static inline bool session_check(struct session_table *table, uint32_t session_i
 	if (slot >= table->count_max)
 		return false;
 	session = &table->sessions[slot];
-	if (token == 0 || session->token != token ||
-	    session->endpoint != session_endpoint(ipv4, port))
+	if (token == 0 || session->token != token || session->endpoint != endpoint)
 		return false;
 	if (now_ms - session->touched_ms >= SESSION_TOUCH_MS)
 		session_touch(table, slot, now_ms);
 	return true;
+}
+
+/* The same for a session in clear. */
+static inline bool session_check(struct session_table *table, uint32_t session_id, uint64_t token,
+				 uint32_t ipv4, uint16_t port, uint64_t now_ms)
+{
+	return session_check_at(table, session_id, token, session_endpoint(ipv4, port), now_ms);
 }
 
 /* The same for a session of another worker of this node: a client may use one session at all

@@ -271,6 +271,7 @@ int front_create(struct front_node *node, struct core *core)
 					   .wait_ms = node->limits.wait_ms,
 					   .forbids_flush = node->settings.forbids_flush,
 					   .forbids_listing = node->settings.forbids_listing,
+					   .has_tls = node->settings.has_tls,
 					   .large_size_max = node->limits.held_size_max };
 	result = make(front);
 	core->guest = (struct core_guest){

@@ -67,7 +67,7 @@ void front_accept_arrival(struct front *front, struct front_arrival *arrival)
 	}
 	if (arrival->failure) {
 		front_count(&front->host.counters[arrival->dialect], FRONT_COUNT_TLS_ERRORS);
-		front_refusal_note(&front->host.refusals[arrival->dialect][FRONT_REFUSAL_HANDSHAKE],
+		client_refusal_note(&front->host.refusals[arrival->dialect][FRONT_REFUSAL_HANDSHAKE],
 				   arrival->client, arrival->failure);
 	}
 	front_arrival_destroy(arrival);

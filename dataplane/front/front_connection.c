@@ -160,14 +160,14 @@ void front_count_rejected(struct front *front, const struct front_dialect *diale
 	/* All dialects share the pool of connections, so each of them tells that it is full. */
 	for (uint32_t i = 0; kind == FRONT_REFUSAL_TOO_MANY && i < FRONT_DIALECTS; i++)
 		front_count(&front->host.counters[i], FRONT_COUNT_CONNECTIONS_FULL);
-	front_refusal_note(&front->host.refusals[dialect->index][kind], client,
+	client_refusal_note(&front->host.refusals[dialect->index][kind], client,
 			   answer ? answer : "none");
 }
 
 static void count_slow(struct front *front, const struct connection *connection)
 {
 	front_count(connection->session.counters, FRONT_COUNT_SLOW_KICKS);
-	front_refusal_note(
+	client_refusal_note(
 		&front->host.refusals[connection->session.dialect->index][FRONT_REFUSAL_SLOW],
 		connection->session.client, "none");
 }

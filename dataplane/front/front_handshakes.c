@@ -9,9 +9,9 @@
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "dataplane/core/core_clock.h"
 #include "storage/thread_start.h"
 
 #define EVENTS_MAX 64
@@ -46,10 +46,7 @@ struct front_handshakes {
 
 static uint64_t now_ms(void)
 {
-	struct timespec now;
-
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+	return core_clock_read_ns(CLOCK_MONOTONIC) / 1000000;
 }
 
 static bool add_to(int epoll, int fd, uint64_t data)

@@ -34,6 +34,7 @@ struct front_settings {
 	bool forbids_flush;
 	bool forbids_listing;
 	bool evicts;
+	bool has_tls;
 	uint16_t port;        /* of the first address; 0 = there is none */
 	uint32_t socket_mode; /* of 'path' */
 	uint32_t backlog;

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What was refused, and to whom last: cores note it, and the control thread logs it. */
+/* What the TCP front refuses, and how it names its clients. */
 #ifndef DATAPLANE_FRONT_FRONT_REFUSAL_H
 #define DATAPLANE_FRONT_FRONT_REFUSAL_H
 
 #include <stdbool.h>
 #include <stdint.h>
+
+#include "dataplane/access/client_refusal.h"
 
 enum front_refusal_kind {
 	FRONT_REFUSAL_COMMAND,   /* it is unknown or malformed */
@@ -43,33 +45,5 @@ uint64_t front_server_at(int fd);
 
 /* "10.0.0.1:40000" or "unix"; returns 'text'. In front_node.c. */
 const char *front_client_text(uint64_t client, char text[FRONT_CLIENT_TEXT_SIZE]);
-
-/* Of one kind. It holds no byte that a client has sent: a line that is refused may be a password.
- *
- * Thread safety: one core writes; any thread reads. 'client' and 'answer' may be of two refusals that follow each other.
- */
-struct front_refusal {
-	uint64_t count;
-	uint64_t client;
-	const char *answer; /* a constant; may end with a line's end */
-};
-
-static inline void front_refusal_note(struct front_refusal *refusal, uint64_t client,
-				      const char *answer)
-{
-	__atomic_store_n(&refusal->client, client, __ATOMIC_RELAXED);
-	__atomic_store_n(&refusal->answer, answer, __ATOMIC_RELAXED);
-	__atomic_store_n(&refusal->count, refusal->count + 1, __ATOMIC_RELEASE);
-}
-
-static inline struct front_refusal front_refusal_read(const struct front_refusal *refusal)
-{
-	struct front_refusal copy;
-
-	copy.count = __atomic_load_n(&refusal->count, __ATOMIC_ACQUIRE);
-	copy.client = __atomic_load_n(&refusal->client, __ATOMIC_RELAXED);
-	copy.answer = __atomic_load_n(&refusal->answer, __ATOMIC_RELAXED);
-	return copy;
-}
 
 #endif

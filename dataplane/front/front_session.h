@@ -122,6 +122,7 @@ struct front_host {
 	void (*ready)(struct front_session *session);
 	bool forbids_flush;
 	bool forbids_listing;
+	bool has_tls;
 	uint32_t line_size_max;
 	uint32_t wait_ms;        /* see core_client_limit_wait(); 0 = no such limit */
 	uint64_t large_size_max; /* of 'large_size'; a single value may have more */
@@ -141,7 +142,7 @@ struct front_host {
 	uint32_t part_count; /* on their way */
 	struct core_upload uploads[FRONT_UPLOADS_MAX];
 	struct front_counters counters[FRONT_DIALECTS];
-	struct front_refusal refusals[FRONT_DIALECTS][FRONT_REFUSAL_KINDS];
+	struct client_refusal refusals[FRONT_DIALECTS][FRONT_REFUSAL_KINDS];
 	struct front_entry *lines[1u << FRONT_LINE_BITS]; /* by session and key */
 };
 

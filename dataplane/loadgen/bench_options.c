@@ -14,6 +14,7 @@
 #include "dataplane/client/client_default.h"
 #include "dataplane/client/client_playground.h"
 #include "dataplane/loadgen/bench_argument.h"
+#include "dataplane/loadgen/transport.h"
 #include "dataplane/wire/wire_format.h"
 #include "dataplane/wire/text_value.h"
 #include "storage/large_value.h"
@@ -254,7 +255,44 @@ static bool take_queues(struct parse *parse, const char *text)
 
 static bool take_sessions(struct parse *parse, const char *text)
 {
-	return bench_argument_u32(&parse->argument, text, 1, 64, &parse->options->sessions);
+	return bench_argument_u32(&parse->argument, text, 1, TRANSPORT_FLOW_COUNT_MAX,
+				  &parse->options->sessions);
+}
+
+static bool take_spread(struct parse *parse, const char *text)
+{
+	(void)text;
+	return parse->options->spreads = true;
+}
+
+static bool take_admin(struct parse *parse, const char *text)
+{
+	parse->options->login.admin = text;
+	return true;
+}
+
+static bool take_ca_file(struct parse *parse, const char *text)
+{
+	parse->options->login.ca_file = text;
+	return true;
+}
+
+static bool take_token_file(struct parse *parse, const char *text)
+{
+	parse->options->token_file = text;
+	return true;
+}
+
+static bool take_cert_file(struct parse *parse, const char *text)
+{
+	parse->options->login.cert_file = text;
+	return true;
+}
+
+static bool take_key_file(struct parse *parse, const char *text)
+{
+	parse->options->login.key_file = text;
+	return true;
 }
 
 /* ---- what ---- */
@@ -528,6 +566,16 @@ static const struct row rows[] = {
 	{ "sessions", "N", take_sessions,
 	  "sessions that each worker opens with each worker of the server (4); each allows 512 "
 	  "unanswered datagrams" },
+	{ "spread", NULL, take_spread,
+	  "send each datagram in the next session; without it a session is used while it has room" },
+	{ NULL, NULL, NULL, "Login, for sealed sessions" },
+	{ "admin", "HOST:PORT,...", take_admin,
+	  "admin.tls_listen of nodes, where it gets its tickets ($GODWIT_ADMIN, 127.0.0.1:7780)" },
+	{ "ca-file", "FILE", take_ca_file, "authority to trust ($GODWIT_CA_FILE, or the system's)" },
+	{ "token-file", "FILE", take_token_file,
+	  "a user's secret ($GODWIT_TOKEN_FILE, if there is an authority or an https:// address)" },
+	{ "cert-file", "FILE", take_cert_file, "a user's certificate ($GODWIT_CERT_FILE)" },
+	{ "key-file", "FILE", take_key_file, "its key, if that is apart ($GODWIT_KEY_FILE)" },
 	{ NULL, NULL, NULL, "What" },
 	{ "load", "N", take_load,
 	  "first store keys 0..N-1, and repeat each SET until it is acknowledged" },
@@ -679,6 +727,34 @@ static bool take_environment(struct parse *parse)
 								      : client_default_server());
 }
 
+static const char *or_environment(const char *given, const char *name)
+{
+	const char *value = getenv(name);
+
+	return given || !value || !value[0] ? given : value;
+}
+
+/* As for godwitctl, a token in the environment is for the admin address alone unless that has HTTPS. */
+static void take_login(struct bench_options *options)
+{
+	struct godwit_login *login = &options->login;
+	const bool is_asked = login->admin || login->ca_file || login->key_file || options->token_file;
+
+	login->struct_size = sizeof(*login);
+	login->admin = or_environment(login->admin, "GODWIT_ADMIN");
+	login->ca_file = or_environment(login->ca_file, "GODWIT_CA_FILE");
+	login->cert_file = or_environment(login->cert_file, "GODWIT_CERT_FILE");
+	login->key_file = login->cert_file ? or_environment(login->key_file, "GODWIT_KEY_FILE") : NULL;
+	options->token_file = or_environment(options->token_file, "GODWIT_TOKEN_FILE");
+	if (!is_asked && !login->cert_file &&
+	    !(options->token_file &&
+	      (login->ca_file || (login->admin && strncasecmp(login->admin, "https://", 8) == 0))))
+		login->admin = NULL;
+	else if (!login->admin)
+		login->admin = client_playground_find(&options->playground) ? options->playground.admin
+									    : "127.0.0.1";
+}
+
 /* What single options cannot know. */
 static bool check_together(const struct parse *parse)
 {
@@ -694,6 +770,8 @@ static bool check_together(const struct parse *parse)
 		wrong = "--echo stores nothing: drop --load and --verify";
 	else if (options->echo && workload_value_size_max(workload) > VALUE_SIZE_MAX)
 		wrong = "--echo sends no values in parts: use smaller values";
+	else if (options->echo && options->login.admin)
+		wrong = "--echo cannot seal: drop the login, also from the environment";
 	else if (options->echo && !options->over_port)
 		wrong = "--echo needs a DPDK port: --port memif:SOCKET";
 	else if (options->echo && (options->follow_map || options->more_socket_count))
@@ -774,6 +852,7 @@ int bench_options_parse(struct bench_options *options, int argc, char **argv, ch
 	}
 	if (!take_environment(&parse))
 		return -1;
+	take_login(options);
 	options->eal_argc = argc - optind;
 	options->eal_argv = argv + optind;
 	options->workload.counter_count = options->workload.key_count < WORKLOAD_COUNTERS_MAX

@@ -8,6 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "dataplane/client/client_playground.h"
 #include "dataplane/dataplane.h"
 #include "dataplane/loadgen/frame_switch.h"
 #include "dataplane/loadgen/load_settings.h"
@@ -45,6 +46,10 @@ struct bench_options {
 	uint32_t cpus[BENCH_CPUS_MAX];
 	uint32_t queues;   /* memif; 0 = as many as workers */
 	uint32_t sessions; /* per worker and server worker */
+	bool spreads;
+	struct godwit_login login; /* without the secret; 'admin' NULL = no login */
+	const char *token_file;
+	struct client_playground_node playground; /* may have the text of login.admin */
 	/* what */
 	struct workload workload;
 	bool load;

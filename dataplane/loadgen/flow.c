@@ -38,7 +38,8 @@ void flow_renew(struct flow *flow)
 	flow->nonce++;
 	flow->challenge = 0;
 	flow->hello_sent = 0;
-	flow->hellos = 0;
+	if (!flow->is_refused)
+		flow->hellos = 0;
 	if (flow->sequence_oldest == flow->sequence_next) {
 		flow->sequence_next = 1;
 		flow->sequence_oldest = 1;
@@ -62,6 +63,7 @@ static void take_grant(struct flow *flow, const struct wire_header *header)
 	flow->token = header->token;
 	flow->map_version = header->map_version;
 	flow->hellos = 0;
+	flow->is_refused = false;
 }
 
 bool flow_take_hello_reply(struct flow *flow, const uint8_t *bytes, uint32_t size,
@@ -84,6 +86,9 @@ bool flow_take_hello_reply(struct flow *flow, const uint8_t *bytes, uint32_t siz
 		take_grant(flow, &header);
 		*server = reply;
 		return true;
+	case WIRE_HELLO_REFUSED:
+		flow->is_refused = true;
+		return false;
 	default:
 		return false;
 	}

@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "dataplane/client/client_key.h"
 #include "dataplane/loadgen/operation.h"
 #include "dataplane/wire/wire_hello.h"
 
@@ -46,6 +47,9 @@ struct flow {
 	uint32_t ops_max;         /* operations per request */
 	uint32_t kept_bytes;      /* of replies that the server has to remember, of all requests so far */
 	uint32_t kept_reserve;    /* the most that one more request adds */
+	struct client_key key;  /* of a run with a login */
+	uint32_t clock_ahead_s; /* the node's clock minus the worker's 'now_s' */
+	bool is_refused;        /* the node has refused a HELLO since the last grant */
 	uint64_t nonce;
 	uint64_t challenge;
 	uint64_t hello_sent; /* ticks, 0 = not yet */

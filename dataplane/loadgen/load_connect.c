@@ -23,6 +23,7 @@ static void add_flow(struct load_worker *worker, uint16_t server_worker)
 		load_worker_fail(worker, "no memory for flow %u", index);
 		return;
 	}
+	client_key_init(&flow->key, rng_mix(nonce));
 	worker->flows[worker->flow_count++] = flow;
 	worker->transport->ops->open_flow(worker->transport, index, place.ipv4, place.port,
 					  worker->failure, sizeof(worker->failure));
@@ -43,7 +44,7 @@ static uint32_t flows_wanted(const struct load_worker *worker)
 {
 	uint32_t wanted = worker->settings->flows_per_server_worker * server_workers(worker);
 
-	return wanted < TRANSPORT_FLOW_COUNT_MAX ? wanted : TRANSPORT_FLOW_COUNT_MAX;
+	return RTE_MIN(wanted, transport_flow_count_max(worker->settings->worker_count));
 }
 
 static int route(struct load_worker *worker)
@@ -104,7 +105,7 @@ static void meet_server(struct load_worker *worker)
 	const struct wire_hello_reply *server = &worker->server;
 	struct transport *transport = worker->transport;
 
-	if (server->worker_count == 0 || server->worker_count > TRANSPORT_FLOW_COUNT_MAX ||
+	if (server->worker_count == 0 || server->worker_count > LOAD_PLACE_COUNT_MAX ||
 	    server->partition_count == 0 || server->partition_count > PARTITION_COUNT_MAX ||
 	    (server->partition_count & (server->partition_count - 1)) != 0)
 		load_worker_fail(worker,
@@ -145,6 +146,12 @@ static void send_hello(struct load_worker *worker, struct flow *flow, uint64_t n
 	struct transport_datagram datagram;
 
 	if (flow->hellos >= HELLO_TRIES_MAX && flow->server_worker < server_workers(worker)) {
+		if (flow->is_refused)
+			load_worker_fail(worker, "the server refuses %s",
+					 worker->settings->login
+						 ? "the ticket: its log says why"
+						 : "clients in clear: log in with --admin, --ca-file, "
+						   "and --token-file or --cert-file");
 		load_worker_fail(worker,
 				 "no answer to HELLO from port %u of the server: is it running, "
 				 "and is the address right?",
@@ -156,7 +163,7 @@ static void send_hello(struct load_worker *worker, struct flow *flow, uint64_t n
 	flow_write_hello(flow, datagram.payload);
 	datagram.size = FLOW_HELLO_SIZE;
 	datagram.flow = flow->index;
-	transport->ops->send(transport, &datagram, 1);
+	load_seal_send(worker, &datagram, 1);
 	flow->hello_sent = now;
 	flow->hellos++;
 }
@@ -171,6 +178,8 @@ void load_connect_greet(struct load_worker *worker, uint64_t now)
 		if (flow->state == FLOW_OPEN && flow->sequence_next >= FLOW_SEQUENCE_LAST &&
 		    flow->sequence_oldest == flow->sequence_next)
 			flow_renew(flow);
+		if (flow->is_refused)
+			client_login_doubt(&worker->login);
 		if (flow->state != FLOW_OPEN && now - flow->hello_sent > gap)
 			send_hello(worker, flow, now);
 	}
@@ -202,7 +211,7 @@ void load_connect_ask_map(struct load_worker *worker, struct flow *flow, uint64_
 	wire_map_request_write(datagram.payload + WIRE_HEADER_SIZE, map->next);
 	datagram.size = WIRE_HEADER_SIZE + WIRE_MAP_REQUEST_BODY_SIZE;
 	datagram.flow = flow->index;
-	transport->ops->send(transport, &datagram, 1);
+	load_seal_send(worker, &datagram, 1);
 }
 
 void load_connect_repeat_map(struct load_worker *worker, uint64_t now)
@@ -221,7 +230,8 @@ static void open_places(struct load_worker *worker)
 {
 	for (; worker->places_opened < worker->map.place_count; worker->places_opened++) {
 		for (uint32_t i = 0; i < worker->settings->flows_per_server_worker &&
-				     worker->flow_count < TRANSPORT_FLOW_COUNT_MAX;
+				     worker->flow_count <
+					     transport_flow_count_max(worker->settings->worker_count);
 		     i++)
 			add_flow(worker, (uint16_t)worker->places_opened);
 	}
@@ -258,8 +268,9 @@ void load_connect_take_map(struct load_worker *worker, struct flow *flow,
 
 /* ---- the end ---- */
 
-static void send_goodbye(struct transport *transport, const struct flow *flow)
+static void send_goodbye(struct load_worker *worker, const struct flow *flow)
 {
+	struct transport *transport = worker->transport;
 	const struct wire_header header = { .kind = WIRE_GOODBYE,
 					    .session_id = flow->session_id,
 					    .token = flow->token };
@@ -270,12 +281,12 @@ static void send_goodbye(struct transport *transport, const struct flow *flow)
 	wire_header_write(datagram.payload, &header);
 	datagram.size = WIRE_HEADER_SIZE;
 	datagram.flow = flow->index;
-	transport->ops->send(transport, &datagram, 1);
+	load_seal_send(worker, &datagram, 1);
 }
 
 void load_connect_leave(struct load_worker *worker)
 {
 	for (uint32_t i = 0; i < worker->flow_count && !worker->settings->echo; i++)
 		if (worker->flows[i]->state == FLOW_OPEN)
-			send_goodbye(worker->transport, worker->flows[i]);
+			send_goodbye(worker, worker->flows[i]);
 }

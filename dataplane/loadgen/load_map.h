@@ -13,7 +13,7 @@
 #include "storage/limits.h"
 
 /* Each has at least one flow. */
-#define LOAD_PLACE_COUNT_MAX TRANSPORT_FLOW_COUNT_MAX
+#define LOAD_PLACE_COUNT_MAX 256u
 
 /* One worker of one node: requests go to its UDP port. */
 struct load_place {

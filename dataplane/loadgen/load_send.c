@@ -14,12 +14,14 @@ static struct flow *search_flow(struct load_worker *worker, uint16_t server_work
 	uint32_t last = worker->flow_next[server_worker];
 	uint32_t start = stride == 1 ? last : last - last % stride + server_worker;
 
+	if (worker->settings->spreads)
+		start += stride;
 	for (uint32_t tried = 0; tried < worker->flow_count; tried += stride) {
 		uint32_t index = (start + tried) % worker->flow_count;
 
 		if (worker->flows[index]->server_worker == server_worker &&
 		    flow_has_room(worker->flows[index])) {
-			worker->flow_next[server_worker] = (uint8_t)index;
+			worker->flow_next[server_worker] = (uint16_t)index;
 			return worker->flows[index];
 		}
 	}
@@ -45,7 +47,8 @@ static inline struct flow *choose_flow(struct load_worker *worker, uint16_t serv
 	const struct load_map *map = &worker->map;
 	struct flow *flow = worker->flows[worker->flow_next[server_worker]];
 
-	if (flow->server_worker == server_worker && flow_has_room(flow))
+	if (flow->server_worker == server_worker && flow_has_room(flow) &&
+	    !worker->settings->spreads)
 		return flow;
 	flow = search_flow(worker, server_worker);
 	if (flow || !map->is_followed || server_worker < map->server_workers ||
@@ -198,7 +201,7 @@ static void send_built(struct load_worker *worker, struct transport_datagram *da
 	struct transport *transport = worker->transport;
 
 	if (built)
-		transport->ops->send(transport, datagrams, built);
+		load_seal_send(worker, datagrams, built);
 	if (built < acquired)
 		transport->ops->release(transport, datagrams + built, acquired - built);
 }
@@ -406,7 +409,7 @@ void load_send_again(struct load_worker *worker, struct flow *flow, struct reque
 	if (flow->state != FLOW_OPEN || transport->ops->acquire(transport, &datagram, 1) == 0)
 		return;
 	encode(worker, flow, request, &datagram);
-	transport->ops->send(transport, &datagram, 1);
+	load_seal_send(worker, &datagram, 1);
 	request->sent = now;
 	if (request->tries < UINT8_MAX)
 		request->tries++;

@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "dataplane/client_tls/godwit_tls.h"
 #include "dataplane/loadgen/clock.h"
 #include "dataplane/loadgen/ledger.h"
 #include "dataplane/loadgen/workload.h"
@@ -18,6 +19,8 @@ struct load_settings {
 	struct clock_rate clock;
 	struct workload workload;
 	struct ledger *ledger; /* NULL = nothing is verified */
+	const struct godwit_login *login; /* NULL = the sessions are in clear */
+	bool spreads; /* each datagram takes the next session */
 	bool missing_allowed;  /* a loaded key may be gone: evicted, or expired */
 	bool follow_map;       /* each owner is asked itself, not the server for everything */
 	bool echo;             /* the server is a reflector: requests come back as they are */

@@ -33,6 +33,19 @@ bool load_connect_redirect(struct load_worker *worker, const struct operation *o
 /* Ends the sessions, so that they take no room at the server. The worker's thread has ended. */
 void load_connect_leave(struct load_worker *worker);
 
+/* --- load_seal.c: sealed sessions, for a run with a login --- */
+
+/* Fetches a ticket when that is due. Returns whether sessions can be opened. Call it several times a second. */
+bool load_seal_look_after(struct load_worker *worker, uint64_t now);
+
+/* Seals the datagrams if the run has a login, and sends them. */
+void load_seal_send(struct load_worker *worker, struct transport_datagram *datagrams, uint32_t count);
+
+/* Opens a received datagram; one that is not authentic becomes empty. False: it came in clear, and must not be believed. */
+bool load_seal_open(struct load_worker *worker, struct transport_datagram *datagram, uint64_t now);
+
+void load_seal_fini(struct load_worker *worker);
+
 /* --- load_send.c: datagrams by plan, or as replies come in --- */
 
 /* Closed loop: keeps settings->outstanding_max datagrams outstanding. Sends up to a burst of them and

@@ -50,6 +50,7 @@ void load_worker_destroy(struct load_worker *worker)
 {
 	if (!worker)
 		return;
+	load_seal_fini(worker);
 	for (uint32_t i = 0; i < worker->flow_count; i++)
 		flow_destroy(worker->flows[i]);
 	load_source_fini(&worker->source);
@@ -131,6 +132,8 @@ static void look_after(struct load_worker *worker, uint64_t now)
 		expire_flow(worker, worker->flows[i], now);
 	/* Replies get as much time as the repetitions took. Otherwise a slow machine does nothing but repeat. */
 	worker->expire_next = now + 2 * (clock_now() - now) + worker->expire_gap;
+	if (!load_seal_look_after(worker, now))
+		return;
 	if (worker->phase.kind == LOAD_CONNECT)
 		load_connect_step(worker);
 	load_connect_greet(worker, now);
@@ -152,8 +155,10 @@ static uint32_t receive(struct load_worker *worker)
 	now = clock_now();
 	worker->burst_datagrams = 0;
 	worker->burst_ops = 0;
-	for (uint32_t i = 0; i < count; i++)
-		load_reply_take(worker, &datagrams[i], now);
+	for (uint32_t i = 0; i < count; i++) {
+		if (!worker->settings->login || load_seal_open(worker, &datagrams[i], now))
+			load_reply_take(worker, &datagrams[i], now);
+	}
 	tally = load_worker_tally(worker, now);
 	tally_add(&tally->received_datagrams, worker->burst_datagrams);
 	tally_add(&tally->received_ops, worker->burst_ops);

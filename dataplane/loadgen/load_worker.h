@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "dataplane/client/client_login.h"
 #include "dataplane/loadgen/arrival.h"
 #include "dataplane/loadgen/flow.h"
 #include "dataplane/loadgen/load_map.h"
@@ -45,8 +46,10 @@ struct load_worker {
 	uint32_t flow_count;
 	struct load_map map;    /* followed, or empty */
 	uint32_t places_opened; /* of the map: those that have their flows */
-	uint8_t flow_next[LOAD_PLACE_COUNT_MAX]; /* by server worker: the last flow used; the search for room starts there */
+	uint16_t flow_next[LOAD_PLACE_COUNT_MAX]; /* by server worker: the last flow used; the search for room starts there */
 	struct wire_hello_reply server;
+	struct client_login login;
+	uint32_t now_s; /* of a run with a login; see load_seal_look_after() */
 	bool has_copies; /* some node has said so; one that has just started does not know it yet */
 	struct tally *measured;   /* of requests planned within the measured time */
 	struct tally *rest;       /* of all others */

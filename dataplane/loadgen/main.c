@@ -34,6 +34,7 @@ struct bench {
 	struct transport *transports[LOAD_WORKERS_MAX];
 	struct runner_pthreads pthreads;
 	struct runner_threads threads;
+	char secret[4097];
 	int stop_fd;
 	bool eal_started;
 	char error[512];
@@ -71,12 +72,35 @@ static uint32_t load_ops(const struct workload *workload)
 	return ops;
 }
 
+/* The secret is the first word in the file that is not in a comment. */
+static int read_secret(struct bench *bench)
+{
+	const char *path = bench->options.token_file;
+	FILE *file = fopen(path, "re");
+	char *word = NULL, *rest;
+
+	while (file && (!word || word[0] == '#') && fgets(bench->secret, sizeof(bench->secret), file))
+		word = strtok_r(bench->secret, " \t\r\n\"'\xef\xbb\xbf", &rest);
+	if (word && word[0] != '#')
+		bench->options.login.secret = word;
+	else
+		snprintf(bench->error, sizeof(bench->error), "--token-file %.300s: %s", path,
+			 file ? "it has no secret" : strerror(errno));
+	if (file)
+		fclose(file);
+	return bench->options.login.secret ? 0 : -EINVAL;
+}
+
 static int fill_settings(struct bench *bench)
 {
 	const struct bench_options *options = &bench->options;
 	struct load_settings *settings = &bench->settings;
 	double late_limit_us = options->late_limit_us;
 
+	if (options->login.admin && options->token_file && read_secret(bench) < 0)
+		return -EINVAL;
+	settings->login = options->login.admin ? &options->login : NULL;
+	settings->spreads = options->spreads;
 	clock_rate_measure(&settings->clock);
 	if (late_limit_us < 0)
 		late_limit_us = options->over_port ? LATE_LIMIT_PORT_US : LATE_LIMIT_SOCKET_US;

@@ -94,6 +94,7 @@ const char *tally_status_name(unsigned status)
 		[WIRE_NEED_HELLO] = "need_hello",
 		[WIRE_NO_UPLOAD] = "no_upload",
 		[WIRE_TOO_FEW_COPIES] = "too_few_copies",
+		[WIRE_DENIED] = "denied",
 	};
 
 	return names[status];

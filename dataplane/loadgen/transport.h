@@ -10,7 +10,13 @@
 #define TRANSPORT_BURST_MAX 32u
 
 /* Flows one worker may have. */
-#define TRANSPORT_FLOW_COUNT_MAX 256u
+#define TRANSPORT_FLOW_COUNT_MAX 1024u
+
+/* On a DPDK port the flows of all workers share one range of UDP ports. */
+static inline uint32_t transport_flow_count_max(uint32_t worker_count)
+{
+	return worker_count <= 16 ? TRANSPORT_FLOW_COUNT_MAX : TRANSPORT_FLOW_COUNT_MAX / 4;
+}
 
 struct transport_datagram {
 	uint8_t *payload;

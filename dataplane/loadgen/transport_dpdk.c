@@ -35,6 +35,7 @@ struct transport_dpdk_link {
 	struct port *ports[FRAME_SWITCH_PORTS_MAX]; /* the first one's buffers are those we send */
 	uint16_t port_count;
 	struct frame_switch *network; /* NULL = there is one port */
+	uint32_t flow_shift; /* each worker has 1 << flow_shift UDP ports */
 	struct packet_local local;
 	uint32_t network_mask;
 	uint32_t server_ipv4;
@@ -141,7 +142,8 @@ static int open_flow(struct transport *transport, uint32_t flow, uint32_t node_i
 	to->source_ipv4 = link->local.ipv4;
 	to->destination_ipv4 = node_ipv4 ? node_ipv4 : link->server_ipv4;
 	to->source_port =
-		(uint16_t)(link->local.port_base + dpdk->worker * TRANSPORT_FLOW_COUNT_MAX + flow);
+		(uint16_t)(link->local.port_base + flow +
+			   ((uint32_t)dpdk->worker << link->flow_shift));
 	to->destination_port = port;
 	template->queue = choose_queue(dpdk, (uint16_t)(port - link->server_port));
 	/* a node of another network is behind the same router as the server */
@@ -343,14 +345,14 @@ static bool take_frame(struct transport_dpdk *dpdk, uint16_t port, struct rte_mb
 		take_arp_reply(dpdk, port, mbuf, &view);
 		return false;
 	}
-	if (view.kind != PACKET_KIND_DATAGRAM)
+	if (view.kind != PACKET_KIND_DATAGRAM && view.kind != PACKET_KIND_CLIENT_SEALED)
 		goto drop;
 	flow = (uint32_t)(view.destination_port - dpdk->link->local.port_base);
-	if (flow / TRANSPORT_FLOW_COUNT_MAX != dpdk->worker) {
-		hand_over(dpdk, mbuf, flow / TRANSPORT_FLOW_COUNT_MAX);
+	if (flow >> dpdk->link->flow_shift != dpdk->worker) {
+		hand_over(dpdk, mbuf, flow >> dpdk->link->flow_shift);
 		return false;
 	}
-	datagram->flow = flow % TRANSPORT_FLOW_COUNT_MAX;
+	datagram->flow = flow - ((uint32_t)dpdk->worker << dpdk->link->flow_shift);
 	datagram->payload = rte_pktmbuf_mtod_offset(mbuf, uint8_t *, PACKET_HEADERS_SIZE);
 	datagram->size = view.payload_size;
 	datagram->buffer = mbuf;
@@ -623,9 +625,10 @@ static int open_ports(struct transport_dpdk_link *link,
 		if (result < 0)
 			return result;
 	}
+	link->flow_shift = rte_log2_u32(transport_flow_count_max(options->worker_count));
 	packet_local_init(&link->local, link->ports[0]->mac, options->port.ipv4,
 			  TRANSPORT_DPDK_PORT_BASE,
-			  (uint16_t)(options->worker_count * TRANSPORT_FLOW_COUNT_MAX));
+			  (uint16_t)(options->worker_count << link->flow_shift));
 	if (options->checksum)
 		link->checksum = link->ports[0]->tx_fills_checksums ? UDP_CHECKSUM_OFFLOAD
 								    : UDP_CHECKSUM_SOFTWARE;

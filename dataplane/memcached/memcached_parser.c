@@ -8,6 +8,8 @@
 #include "dataplane/memcached/memcached_meta.h"
 #include "dataplane/memcached/memcached_number.h"
 
+const char memcached_no_tls[] = "Error TLS not enabled\r\n";
+
 #define ERROR "ERROR\r\n"
 #define HTTP "none: it speaks HTTP, and is closed"
 #define BAD_FORMAT "CLIENT_ERROR bad command line format\r\n"
@@ -542,7 +544,7 @@ static const struct name {
 	{ NAME("shutdown"), MEMCACHED_SAY, 1, UINT8_MAX, NULL, "ERROR: shutdown not enabled\r\n" },
 	{ NAME("cache_memlimit"), MEMCACHED_SAY, 2, 3, parse_noreply,
 	  "SERVER_ERROR the limit cannot change while the node runs: set storage.memory\r\n" },
-	{ NAME("refresh_certs"), MEMCACHED_SAY, 1, 2, parse_noreply, "Error TLS not enabled\r\n" },
+	{ NAME("refresh_certs"), MEMCACHED_SAY, 1, 2, parse_noreply, memcached_no_tls },
 	{ NAME("lru_crawler"), MEMCACHED_SAY, 3, 3, parse_crawler, NULL },
 	{ NAME("config"), MEMCACHED_SERVERS, 3, 3, parse_config, NULL },
 	/* a browser, or a request that somebody smuggles; the text is for the log */

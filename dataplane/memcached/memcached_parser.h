@@ -52,4 +52,7 @@ void memcached_parser_init(struct memcached_parser *parser, uint32_t line_size_m
 size_t memcached_parse(struct memcached_parser *parser, const uint8_t *bytes, size_t size,
 		       struct memcached_command *command);
 
+/* The text of the command that refresh_certs becomes. */
+extern const char memcached_no_tls[];
+
 #endif

@@ -505,9 +505,14 @@ static bool act_flush(struct memcached_session *session, const struct memcached_
 /* ---- others ---- */
 
 /* Also what is quiet has an entry, so that an error is counted. */
+/* A node reads its certificates again by itself, so refresh_certs has nothing to do. */
 static bool act_say(struct memcached_session *session, const struct memcached_command *command)
 {
-	memcached_entry_add(session, ENTRY_TEXT, command);
+	struct memcached_command said = *command;
+
+	if (said.text == memcached_no_tls && session->front.host->has_tls)
+		said.text = "OK\r\n";
+	memcached_entry_add(session, ENTRY_TEXT, &said);
 	return true;
 }
 

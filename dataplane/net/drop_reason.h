@@ -43,6 +43,7 @@
 	X(ARP_UNASKED, arp_unasked, "an ARP reply from a host that was not asked")                 \
 	X(NEED_HELLO_LIMITED, need_hello_limited, "no valid session, too many NEED_HELLOs sent")   \
 	X(HELLO_NOT_ALLOWED, hello_not_allowed, "a HELLO of a host that is not in data.allow")      \
+	X(HELLO_LIMITED, hello_limited, "a HELLO with a ticket while too many others came")        \
 	X(SESSION_TABLE_FULL, session_table_full, "a HELLO while all sessions are in use")         \
 	X(SESSION_OVER, session_over, "a GOODBYE for a session that has ended")                    \
 	X(REPLAY_IN_PROGRESS, replay_in_progress, "a copy of a write that is being executed now")  \
@@ -57,10 +58,10 @@
 	X(FORWARD_NO_ROOM, forward_no_room, "a buffer without room for a FORWARD's headers")       \
 	X(COPY_FOREIGN, copy_foreign, "COPY or COPIED, not from a node that is expected to send it") \
 	X(COPY_BAD, copy_bad, "COPIED that makes no sense")                                        \
-	X(SEAL_FORGED, seal_forged, "a sealed datagram that no key of a member opens")             \
+	X(SEAL_FORGED, seal_forged, "a sealed datagram that no member or session has sealed")      \
 	X(SEAL_STALE, seal_stale, "a sealed datagram that was held up for seconds, or replayed")   \
 	X(SEAL_MISSING, seal_missing, "a datagram between nodes that must be sealed, and is not")  \
-	X(SEAL_NO_KEY, seal_no_key, "a datagram to be sealed for a node that was lost meanwhile")  \
+	X(SEAL_NO_KEY, seal_no_key, "a datagram to be sealed for a node or session that is gone")  \
 	X(MAILBOX_FULL, mailbox_full, "a packet for another worker whose queue is full")           \
 	X(LOCAL_FULL, local_full, "a reply for the control thread, whose queue is full")           \
 	X(TX_FULL, tx_full, "a reply that the port had no room for")

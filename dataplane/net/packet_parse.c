@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "dataplane/net/checksum.h"
+#include "dataplane/wire/wire_client_seal.h"
 #include "dataplane/wire/wire_copy.h"
-#include "dataplane/wire/wire_seal.h"
 
 #ifndef likely
 #define likely(x) __builtin_expect(!!(x), 1)
@@ -136,6 +136,11 @@ enum drop_reason packet_parse_payload(struct packet_view *view)
 		return DROP_WIRE_BAD_MAGIC;
 	if (payload[WIRE_AT_VERSION] == WIRE_SEAL_VERSION) {
 		view->kind = PACKET_KIND_SEALED;
+		return DROP_NONE;
+	}
+	if (payload[WIRE_AT_VERSION] == WIRE_CLIENT_SEAL_VERSION &&
+	    view->payload_size >= WIRE_CLIENT_SEAL_SIZE_MIN) {
+		view->kind = PACKET_KIND_CLIENT_SEALED;
 		return DROP_NONE;
 	}
 	if (!wire_header_read(payload, view->payload_size, &view->wire))
@@ -300,7 +305,7 @@ __attribute__((noinline)) enum drop_reason packet_parse_stepwise(const struct pa
 
 /* ---- the fast test ---- */
 
-/* Whether all fixed bytes are those of a plain REQUEST or REPLY to us; the frame holds at least a
+/* Whether all fixed bytes but magic and version are those of a plain REQUEST or REPLY to us; the frame holds at least a
  * wire header.
  */
 static inline bool is_plain_datagram(const struct packet_local *local, const uint8_t *frame)
@@ -320,7 +325,6 @@ static inline bool is_plain_datagram(const struct packet_local *local, const uin
 	       checksum_load_u16(frame + PACKET_AT_UDP_SOURCE) != 0 &&
 	       (uint16_t)(wire_get_u16(frame + PACKET_AT_UDP_DESTINATION) - local->port_base) <
 		       local->port_count &&
-	       checksum_load_u16(payload) == htobe16(WIRE_MAGIC << 8 | WIRE_VERSION) &&
 	       (uint8_t)(payload[WIRE_AT_KIND] - WIRE_REQUEST) <= WIRE_REPLY - WIRE_REQUEST;
 }
 
@@ -346,6 +350,12 @@ static __attribute__((noinline)) enum drop_reason check_udp(const struct packet_
 	return packet_parse_stepwise(local, frame, size, checked, view);
 }
 
+static bool has_version(const uint8_t *frame, uint8_t version)
+{
+	return checksum_load_u16(frame + PACKET_AT_UDP_PAYLOAD) ==
+	       htobe16((uint16_t)(WIRE_MAGIC << 8 | version));
+}
+
 enum drop_reason packet_parse(const struct packet_local *local, const uint8_t *restrict frame,
 			      size_t size, unsigned checked, struct packet_view *restrict view)
 {
@@ -354,7 +364,13 @@ enum drop_reason packet_parse(const struct packet_local *local, const uint8_t *r
 		    ((checked & PACKET_CHECKED_IPV4) || ipv4_checksum_right(frame))))
 		return packet_parse_stepwise(local, frame, size, checked, view);
 	fill_datagram(view, frame, wire_get_u16(frame + PACKET_AT_UDP_LENGTH));
-	wire_header_read(view->payload, WIRE_HEADER_SIZE, &view->wire);
+	if (likely(has_version(frame, WIRE_VERSION)))
+		wire_header_read(view->payload, WIRE_HEADER_SIZE, &view->wire);
+	else if (has_version(frame, WIRE_CLIENT_SEAL_VERSION) &&
+		 view->payload_size >= WIRE_CLIENT_SEAL_SIZE_MIN)
+		view->kind = PACKET_KIND_CLIENT_SEALED;
+	else
+		return packet_parse_stepwise(local, frame, size, checked, view);
 	if ((checked & PACKET_CHECKED_UDP) || view->udp_checksum_absent)
 		return DROP_NONE;
 	return check_udp(local, frame, size, checked, view);

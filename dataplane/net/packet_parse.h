@@ -36,6 +36,8 @@ enum packet_kind {
 	PACKET_KIND_ARP_REQUEST, /* who has our address? */
 	PACKET_KIND_ARP_REPLY,   /* to us */
 	PACKET_KIND_SEALED, /* as a datagram, but with the version of wire_seal.h; 'wire' is not set */
+	PACKET_KIND_CLIENT_SEALED, /* likewise with that of wire_client_seal.h */
+	PACKET_KIND_CLIENT_OPENED, /* one of those that is authentic; see client_seal.h */
 };
 
 /* Everything in host byte order. Borrows the frame. */

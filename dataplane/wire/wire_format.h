@@ -60,11 +60,13 @@ enum wire_kind {
  * repeat_ms, uptime_ms and ipv4 may be 0: a client or node that does not tell. features and large_value_size_max may be 0: there are none.
  * stage 1: 'challenge' is to be echoed in a second HELLO from the same address and port.
  * stage 2: the header carries the granted session_id and token.
+ * stage 3: the node refuses clients in clear, or the ticket of this one: see wire_client_seal.h.
  */
 #define WIRE_HELLO_BODY_SIZE 64u
 enum wire_hello_stage {
 	WIRE_HELLO_CHALLENGE = 1,
 	WIRE_HELLO_GRANTED = 2,
+	WIRE_HELLO_REFUSED = 3,
 };
 
 /* Request operation:
@@ -86,6 +88,8 @@ enum wire_request_flag {
 	/* Versions are CAS values, as memcached has them: see wire_meta.h. A node announces it by WIRE_FEATURE_META. */
 	WIRE_BY_CAS = 0x20,
 	WIRE_KEEP_TTL = 0x40, /* CAS keeps the expiry of the item that it replaces */
+	/* Set by the node that opens a sealed request, on an operation that its user may not ask for. No release executes it. */
+	WIRE_IS_DENIED = 0x80,
 };
 #define WIRE_REQUEST_FLAGS_BASE 0x03u  /* of every release */
 #define WIRE_REQUEST_FLAGS_KNOWN 0x1fu /* with those that are the bit of their feature */
@@ -230,7 +234,8 @@ enum wire_status {
 	 * on the wire this one is UNAVAILABLE with a flag: wire_codec.h converts.
 	 */
 	WIRE_TOO_FEW_COPIES = 14,
-	WIRE_STATUS_COUNT = 15,
+	WIRE_DENIED = 15, /* in a sealed session: its user lacks the right or the key */
+	WIRE_STATUS_COUNT = 16,
 };
 #define WIRE_OWNER_SIZE 12u
 

@@ -6,6 +6,7 @@
 #include <rte_prefetch.h>
 #include <string.h>
 
+#include "dataplane/core/client_seal.h"
 #include "dataplane/core/core_outbox.h"
 #include "dataplane/core/peer_seal.h"
 #include "dataplane/worker/request_control.h"
@@ -71,6 +72,18 @@ static __rte_always_inline void process_datagram(struct core *core, struct rte_m
 	process_control(core, mbuf, view);
 }
 
+/* A datagram that has passed client_seal_decrypt(). */
+static __rte_always_inline void process_decrypted(struct core *core, struct rte_mbuf *mbuf,
+						  struct packet_view *view)
+{
+	if (unlikely(!client_seal_open(core, mbuf, view)))
+		return;
+	if (likely(view->wire.kind == WIRE_REQUEST))
+		request_dispatch(core, mbuf, view);
+	else
+		request_control(core, mbuf, view);
+}
+
 static void process_sealed(struct core *core, struct rte_mbuf *mbuf, struct packet_view *view)
 {
 	uint32_t worker = (uint32_t)view->destination_port - core->shared->local.port_base;
@@ -78,8 +91,14 @@ static void process_sealed(struct core *core, struct rte_mbuf *mbuf, struct pack
 	if (worker != core->index) {
 		core_count(&core->counters, COUNT_HANDED_TO_PORT);
 		core_hand_over(core, mbuf, view, MAIL_SEALED, worker);
-	} else if (peer_seal_open(core, mbuf, view)) {
-		request_control(core, mbuf, view);
+	} else if (view->kind == PACKET_KIND_SEALED) {
+		if (peer_seal_open(core, mbuf, view))
+			request_control(core, mbuf, view);
+	} else {
+		/* In a burst this has been done already, so it is for what came by mail. */
+		if (view == &core_mail(mbuf)->view)
+			client_seal_decrypt(core, view, &(enum drop_reason){ DROP_NONE }, 1);
+		process_decrypted(core, mbuf, view);
 	}
 }
 
@@ -154,7 +173,10 @@ static __rte_noinline void process_other(struct core *core, struct rte_mbuf *mbu
 		process_arp_reply(core, mbuf, view);
 		break;
 	case PACKET_KIND_SEALED:
+	case PACKET_KIND_CLIENT_SEALED:
 		process_sealed(core, mbuf, view);
+		break;
+	case PACKET_KIND_CLIENT_OPENED: /* the caller has taken it */
 		break;
 	}
 }
@@ -178,20 +200,25 @@ void core_process_burst(struct core *core, struct rte_mbuf **mbufs, uint32_t cou
 		if (i + PREFETCH_AHEAD < count)
 			rte_prefetch0(rte_pktmbuf_mtod(mbufs[i + PREFETCH_AHEAD], void *));
 		reasons[i] = parse(core, mbufs[i], view);
-		if (likely(reasons[i] == DROP_NONE))
+		if (likely(reasons[i] == DROP_NONE && view->kind == PACKET_KIND_DATAGRAM))
 			request_session_prefetch(core, view);
 	}
+	if (client_seal_is_on(core) && count > 0)
+		client_seal_decrypt(core, core->views, reasons, count);
 	view = core->views;
 	for (size_t i = 0; i < count; i++, view++) {
-		if (unlikely(reasons[i] != DROP_NONE))
+		if (unlikely(reasons[i] != DROP_NONE)) {
 			drop(core, mbufs[i], reasons[i]);
-		else if (likely(view->kind == PACKET_KIND_DATAGRAM &&
-				view->destination_port == own_port))
+		} else if (likely(view->kind == PACKET_KIND_DATAGRAM &&
+				  view->destination_port == own_port)) {
 			process_datagram(core, mbufs[i], view);
-		else if (view->kind == PACKET_KIND_DATAGRAM)
+		} else if (view->kind == PACKET_KIND_DATAGRAM) {
 			pass_on(core, mbufs[i], view);
-		else
+		} else if (view->kind == PACKET_KIND_CLIENT_OPENED) {
+			process_decrypted(core, mbufs[i], view);
+		} else {
 			process_other(core, mbufs[i], view);
+		}
 	}
 	request_flush(core);
 	core_count_add(&core->counters, COUNT_FRAMES_RECEIVED, count);

@@ -8,6 +8,7 @@
 #include <rte_malloc.h>
 #include <urcu-qsbr.h>
 
+#include "dataplane/core/client_seal.h"
 #include "dataplane/core/core_outbox.h"
 #include "dataplane/core/peer_seal.h"
 #include "dataplane/core/request_local.h"
@@ -40,6 +41,7 @@ static void free_core(struct core *core)
 	bell_close(&core->bell);
 	request_watch_destroy(core->watch);
 	peer_sealer_destroy(core->sealer);
+	client_sealer_destroy(core->client_sealer);
 	rte_free(core->commands);
 	rte_free(core->local_answers);
 	rte_free(core);
@@ -149,6 +151,7 @@ static void flush_tx(struct core *core)
 {
 	if (core->tx_count == 0)
 		return;
+	client_seal_frames(core);
 	peer_seal_frames(core);
 	transmit(core);
 	core->tx_count = 0;

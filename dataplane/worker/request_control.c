@@ -10,6 +10,7 @@
 #include "dataplane/replication/copy_send.h"
 #include "dataplane/replication/copy_take.h"
 #include "dataplane/replication/copy_wait.h"
+#include "dataplane/core/client_seal.h"
 #include "dataplane/core/core_outbox.h"
 #include "dataplane/worker/request_dispatch.h"
 #include "dataplane/worker/request_forward.h"
@@ -69,10 +70,43 @@ static void write_hello_reply(const struct core *core, uint8_t *payload,
 	wire_hello_reply_write(payload + WIRE_HEADER_SIZE, &reply);
 }
 
+/* For a HELLO whose challenge is right. Returns DROP_NONE, or why it gets no answer. '*answer' has no session if the client is refused. */
+static enum drop_reason grant(struct core *core, const struct packet_view *view,
+			      const struct session_greeting *greeting,
+			      struct session_answer *answer)
+{
+	const bool is_sealed = client_seal_has_ticket(view);
+	enum drop_reason reason = DROP_NONE;
+	const char *refusal = NULL;
+
+	if (is_sealed)
+		reason = client_seal_grant(core, view, greeting, answer, &refusal);
+	else if (core->shared->refuses_clear)
+		refusal = "no ticket";
+	else if (session_grant(core->sessions, greeting, false, core->now_ms, answer) !=
+		 SESSION_GRANTED)
+		reason = DROP_SESSION_TABLE_FULL;
+	else
+		core_count(&core->counters, COUNT_HELLOS_CLEAR);
+	if (refusal)
+		client_refusal_note(
+			&core->refusals[is_sealed ? CORE_REFUSAL_TICKET : CORE_REFUSAL_CLEAR],
+			session_endpoint(view->source_ipv4, view->source_port), refusal);
+	return reason;
+}
+
 static void answer_hello(struct core *core, struct rte_mbuf *mbuf, const struct packet_view *view)
 {
-	struct session_answer answer = { 0 };
+	static const enum core_counter counters[] = {
+		[WIRE_HELLO_CHALLENGE] = COUNT_HELLOS_CHALLENGED,
+		[WIRE_HELLO_GRANTED] = COUNT_HELLOS_GRANTED,
+		[WIRE_HELLO_REFUSED] = COUNT_HELLOS_REFUSED,
+	};
+	enum wire_hello_stage stage = WIRE_HELLO_CHALLENGE;
+	enum drop_reason reason = DROP_NONE;
+	struct session_greeting greeting;
 	enum session_hello_result result;
+	struct session_answer answer;
 	struct wire_hello hello;
 
 	if (!wire_hello_read(view->payload + WIRE_HEADER_SIZE,
@@ -80,24 +114,23 @@ static void answer_hello(struct core *core, struct rte_mbuf *mbuf, const struct 
 		core_drop(core, mbuf, DROP_WIRE_SHORT);
 		return;
 	}
-	result = session_hello(core->sessions,
-			       &(struct session_greeting){ view->source_ipv4, view->source_port,
-							   hello.client_nonce, hello.challenge,
-							   hello.repeat_ms },
-			       core->now_ms, &answer);
-	if (result == SESSION_TABLE_FULL || result == SESSION_NOT_ALLOWED) {
-		core_drop(core, mbuf,
-			  result == SESSION_TABLE_FULL ? DROP_SESSION_TABLE_FULL
-						       : DROP_HELLO_NOT_ALLOWED);
+	greeting = (struct session_greeting){ view->source_ipv4, view->source_port,
+					      hello.client_nonce, hello.challenge, hello.repeat_ms };
+	result = session_challenge(core->sessions, &greeting, client_seal_has_ticket(view),
+				   core->now_ms, &answer);
+	if (result == SESSION_NOT_ALLOWED)
+		reason = DROP_HELLO_NOT_ALLOWED;
+	if (result == SESSION_GRANTED) {
+		reason = grant(core, view, &greeting, &answer);
+		stage = answer.session_id ? WIRE_HELLO_GRANTED : WIRE_HELLO_REFUSED;
+	}
+	if (reason != DROP_NONE) {
+		core_drop(core, mbuf, reason);
 		return;
 	}
-	core_count(&core->counters,
-		   result == SESSION_GRANTED ? COUNT_HELLOS_GRANTED : COUNT_HELLOS_CHALLENGED);
-	write_hello_reply(core, payload_of(mbuf), &hello,
-			  result == SESSION_GRANTED ? WIRE_HELLO_GRANTED : WIRE_HELLO_CHALLENGE,
-			  &answer);
-	core_send_reply(core, mbuf, view, WIRE_HELLO_REPLY,
-			WIRE_HEADER_SIZE + WIRE_HELLO_BODY_SIZE);
+	core_count(&core->counters, counters[stage]);
+	write_hello_reply(core, payload_of(mbuf), &hello, stage, &answer);
+	core_send_reply(core, mbuf, view, WIRE_HELLO_REPLY, WIRE_HELLO_SIZE);
 }
 
 static void answer_ping(struct core *core, struct rte_mbuf *mbuf, const struct packet_view *view)
@@ -126,6 +159,17 @@ static void take_pong(struct core *core, struct rte_mbuf *mbuf, const struct pac
 	rte_pktmbuf_free(mbuf);
 }
 
+static bool has_session(const struct core *core, const struct packet_view *view)
+{
+	return view->kind == PACKET_KIND_CLIENT_OPENED || request_session_valid(core, view);
+}
+
+/* The id that the table of sessions has given. */
+static uint32_t granted_id(const struct packet_view *view)
+{
+	return view->wire.session_id & ~WIRE_SESSION_SEALED;
+}
+
 static void answer_map_request(struct core *core, struct rte_mbuf *mbuf,
 			       const struct packet_view *view)
 {
@@ -136,7 +180,7 @@ static void answer_map_request(struct core *core, struct rte_mbuf *mbuf,
 	uint16_t first_partition = 0;
 	size_t size;
 
-	if (!request_session_valid(core, view)) {
+	if (!has_session(core, view)) {
 		request_refuse_session(core, mbuf, view);
 		return;
 	}
@@ -158,7 +202,7 @@ void request_forget_session(struct core *core, struct rte_mbuf *mbuf,
 	if (unlikely(core->replication))
 		copy_wait_forget(core, view->wire.session_id, view->wire.token);
 	replay_forget(core->replay, view->wire.session_id, view->wire.token);
-	if (next == session_worker(view->wire.session_id))
+	if (next == session_worker(granted_id(view)))
 		rte_pktmbuf_free(mbuf);
 	else
 		core_hand_over(core, mbuf, view, MAIL_GOODBYE, next);
@@ -167,9 +211,9 @@ void request_forget_session(struct core *core, struct rte_mbuf *mbuf,
 /* Ends the session on the core that granted it. A copy that comes late names a token that is over. */
 static void end_session(struct core *core, struct rte_mbuf *mbuf, const struct packet_view *view)
 {
-	uint32_t worker = session_worker(view->wire.session_id);
+	uint32_t worker = session_worker(granted_id(view));
 
-	if (!request_session_valid(core, view)) {
+	if (!has_session(core, view)) {
 		core_drop(core, mbuf, DROP_SESSION_OVER);
 		return;
 	}
@@ -178,7 +222,7 @@ static void end_session(struct core *core, struct rte_mbuf *mbuf, const struct p
 		return;
 	}
 	core_count(&core->counters, COUNT_GOODBYES);
-	session_end(core->sessions, view->wire.session_id);
+	session_end(core->sessions, granted_id(view));
 	request_forget_session(core, mbuf, view);
 }
 

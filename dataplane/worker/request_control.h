@@ -26,12 +26,12 @@ static inline bool request_session_valid(const struct core *core, const struct p
 				     view->source_ipv4, view->source_port, core->now_ms);
 }
 
-/* Fetches what request_session_valid() will read. 'view' is of any kind. */
+/* Fetches what request_session_valid() will read. */
 static inline void request_session_prefetch(const struct core *core, const struct packet_view *view)
 {
 	uint32_t slot = session_slot(core->sessions, view->wire.session_id);
 
-	if (view->kind == PACKET_KIND_DATAGRAM && slot < core->sessions->count_max)
+	if (slot < core->sessions->count_max)
 		rte_prefetch0(&core->sessions->sessions[slot]);
 }
 

@@ -6,6 +6,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "dataplane/wire/wire_client_seal.h"
 #include "dataplane/wire/wire_partition.h"
 #include "dataplane/wire/wire_opcode.h"
 #include "dataplane/wire/wire_meta.h"
@@ -128,6 +129,9 @@ static __rte_noinline void judge_opcode(const struct core *core, const struct re
 	rule = wire_opcode_rule(op->wire.opcode);
 	more = request->view->source_ipv4 == REQUEST_LOCAL_IPV4 ? WIRE_FEATURE_OF_NODES : 0;
 	op->refusal = (uint8_t)wire_opcode_judge(&op->wire, core->route->features | more);
+	if (unlikely(op->refusal != WIRE_OK) && (op->wire.flags & WIRE_IS_DENIED) &&
+	    (request->view->wire.session_id & WIRE_SESSION_SEALED))
+		op->refusal = WIRE_DENIED;
 	summary->write_count += rule->is_write;
 	summary->has_part |= wire_opcode_is_part(op->wire.opcode) ||
 			     op->wire.opcode == WIRE_RECALL || op->wire.opcode == WIRE_KEYS;

@@ -5,7 +5,8 @@
 local godwit = Proto("godwit", "Godwit")
 
 local MAGIC, VERSION = 0x47, 1
-local SEALED_VERSION, SEALED_SIZE_MIN = 0x81, 32
+local CLIENT_SEALED_VERSION = 0xc1
+local SEALED_VERSIONS, SEALED_SIZE_MIN = { [0x81] = true, [CLIENT_SEALED_VERSION] = true }, 32
 local HEADER_SIZE, FORWARD_SIZE = 24, 24
 
 -- ---- names: a test compares them with dataplane/wire/wire_format.h ----
@@ -23,9 +24,9 @@ local OPCODES = {
 local STATUSES = {
 	[0] = "OK", [1] = "NOT_FOUND", [2] = "EXISTS_ALREADY", [3] = "VERSION_MISMATCH", [4] = "NOT_A_NUMBER", [5] = "TOO_LARGE",
 	[6] = "NO_SPACE", [7] = "BAD_REQUEST", [8] = "UNSUPPORTED", [9] = "NOT_OWNER", [10] = "RETRY", [11] = "UNAVAILABLE",
-	[12] = "NEED_HELLO", [13] = "NO_UPLOAD", [14] = "TOO_FEW_COPIES",
+	[12] = "NEED_HELLO", [13] = "NO_UPLOAD", [14] = "TOO_FEW_COPIES", [15] = "DENIED",
 }
--- The last one is sent as UNAVAILABLE with a flag.
+-- TOO_FEW_COPIES is sent as UNAVAILABLE with a flag.
 local UNAVAILABLE, TOO_FEW_COPIES, REPLY_TOO_FEW_COPIES = 11, 14, 0x04
 local RECORDS = {
 	[1] = "PUT", [2] = "TOUCH", [3] = "REMOVE", [4] = "FLUSH", [5] = "PARTS", [6] = "PIECE", [7] = "CHECK",
@@ -491,12 +492,14 @@ end
 -- ---- what Wireshark calls ----
 
 local function is_sealed(tvb)
-	return tvb:len() >= SEALED_SIZE_MIN and tvb(0, 1):uint() == MAGIC and tvb(1, 1):uint() == SEALED_VERSION and KINDS[tvb(2, 1):uint()] ~= nil
+	return tvb:len() >= SEALED_SIZE_MIN and tvb(0, 1):uint() == MAGIC and SEALED_VERSIONS[tvb(1, 1):uint()] ~= nil and KINDS[tvb(2, 1):uint()] ~= nil
 end
 
 local function dissect_sealed(tvb, pinfo, tree)
 	local words = "sealed " .. KINDS[tvb(2, 1):uint()]
-	add_all(tree:add(godwit, tvb(), "Godwit " .. words), tvb, 1, { { f.version, 1 }, { f.kind, 1 }, { f.sealer, 1 }, { f.stamp, 4 }, { f.counter, 8 } })
+	add_all(tree:add(godwit, tvb(), "Godwit " .. words), tvb, 1, tvb(1, 1):uint() == CLIENT_SEALED_VERSION and
+		{ { f.version, 1 }, { f.kind, 1 }, { f.op_count, 1 }, { f.session, 4 }, { f.sealer, 1 }, { f.counter, 7 } } or
+		{ { f.version, 1 }, { f.kind, 1 }, { f.sealer, 1 }, { f.stamp, 4 }, { f.counter, 8 } })
 	pinfo.cols.protocol = "Godwit"
 	pinfo.cols.info = words
 	return tvb:len()

@@ -14,10 +14,29 @@ import frame as eth
 KINDS = {5: "forward", 6: "forward_reply", 9: "ping", 10: "pong", 12: "copy", 13: "copied"}
 VALUE = re.compile(b"|".join(bytes([letter]) * 32 for letter in b"abcdefg"))
 HUB, SEALED, UNUSED_PROTOCOL = 254, 0x81, 0x88b5
+CLIENT_SEALED, HANDSHAKE_KINDS = 0xc1, (1, 2, 9, 10)
+
+
+def look_at_client(frame, key_prefix, counts, nonces):
+    """Frames from and to the hub. Only handshakes, PINGs and NEED_HELLOs of a sealed client are in clear."""
+    counts["client_readable"] += key_prefix in frame or VALUE.search(frame) is not None
+    if frame[23] != eth.UDP:
+        return
+    if frame[43] == CLIENT_SEALED:
+        counts["client_sealed"] += 1
+        nonce = frame[26:34] + frame[46:58]
+        counts["repeated_nonces"] += nonce in nonces
+        nonces.add(nonce)
+    else:
+        counts["client_clear"] += frame[44] not in HANDSHAKE_KINDS and frame[45] != 0
 
 
 def look_at(frame, key_prefix, counts, nonces):
-    if eth.word(frame, 12) != eth.IPV4 or frame[33] == HUB:
+    if eth.word(frame, 12) != eth.IPV4:
+        return
+    if HUB in (frame[29], frame[33]):
+        if frame[23] != eth.ICMP:
+            look_at_client(frame, key_prefix, counts, nonces)
         return
     counts["keys"] += key_prefix in frame
     counts["values"] += VALUE.search(frame) is not None
@@ -36,7 +55,8 @@ def main():
     stops = []
     signal.signal(signal.SIGTERM, lambda *_: stops.append(True))
     sockets = [eth.Wire(port).socket for port in sys.argv[2:]]
-    counts = collections.Counter(dict.fromkeys(["keys", "values", "bus", "clear", "repeated_nonces", *KINDS.values()], 0))
+    counts = collections.Counter(dict.fromkeys(["keys", "values", "bus", "clear", "repeated_nonces", *KINDS.values(),
+                                               "client_readable", "client_sealed", "client_clear"], 0))
     nonces = set()
     print("listening", flush=True)
     while not stops:

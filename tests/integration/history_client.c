@@ -13,7 +13,7 @@
  * failed: answered, but by an error. Exits with 0 unless an answer was wrong. NAME starts the keys' names. Values have less than SIZE bytes
  * (900). Every second key is in one of the first HOT partitions of 64.
  */
-#include <godwit.h>
+#include <godwit_tls.h>
 #include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
@@ -348,6 +348,24 @@ static void make_keys(struct run *run, const char *name, unsigned hot)
 	}
 }
 
+/* With LOGIN_SECRET it logs in. */
+static enum godwit_status open_client(struct godwit **client, const char *seeds,
+				      const struct godwit_options *options)
+{
+	static struct godwit_security *security;
+	struct godwit_login login = GODWIT_LOGIN_INIT;
+
+	login.admin = getenv("LOGIN_ADMIN");
+	login.ca_file = getenv("LOGIN_CA_FILE");
+	login.secret = getenv("LOGIN_SECRET");
+	login.lifetime_s = getenv("LOGIN_LIFETIME_S") ? (uint32_t)atoi(getenv("LOGIN_LIFETIME_S")) : 0;
+	if (!login.secret)
+		return godwit_open(client, seeds, options);
+	if (godwit_tls_create(&security, &login) != GODWIT_OK)
+		return GODWIT_INVALID_ARGUMENT;
+	return godwit_open_sealed(client, seeds, options, security);
+}
+
 int main(int argc, char **argv)
 {
 	static struct run run;
@@ -355,7 +373,7 @@ int main(int argc, char **argv)
 
 	options.timeout_ms = 5000;
 	options.connect_timeout_ms = 10000;
-	if (argc < 6 || argc > 8 || atoi(argv[3]) < 1 || godwit_open(&run.client, argv[1], &options) != GODWIT_OK)
+	if (argc < 6 || argc > 8 || atoi(argv[3]) < 1 || open_client(&run.client, argv[1], &options) != GODWIT_OK)
 		return 2;
 	signal(SIGTERM, on_signal);
 	setvbuf(stdout, NULL, _IOLBF, 0);

@@ -40,7 +40,7 @@ test_the_pages_about_snapshots_and_security() {
 	expect_match "output" "$(cat "$WORK/page.log")" 'get greeting.hello.*whole: 1 items.*1 items imported'
 	expect_match "export" "$(cat "$WORK/page.log")" 'Ada.*1 items imported.*export user:.*1 items exported.*zcat.*1 items imported'
 	run_page security.md "$WORK"
-	expect_match "output" "$(cat "$WORK/page.log")" 'the UDP data port .* is open.*refused without the token'
+	expect_match "output" "$(cat "$WORK/page.log")" 'all is well.*4.*denied.*not a key of the shop.*refused without the token'
 }
 
 test_the_runbook_and_the_trial_of_sizes() {

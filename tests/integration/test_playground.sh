@@ -224,8 +224,10 @@ test_a_secure_playground_needs_tls_and_a_user() {
 	eval "$(grep -E '^    (files=|export (GODWIT|REDISCLI))' "$(node_log one)")"
 	expect_equal "without a secret" "$(GODWIT_TOKEN_FILE='' code_of play nodes)" 5
 	expect_equal "its command" "$(user bash -c "$(grep '^    redis-cli' "$(node_log one)")")" PONG
-	expect_equal "open ports" "$(play cluster check --wide | grep -o '[ab]: .* is open' | sort | xargs)" \
-		"a: the UDP data port 127.0.0.1:7700 is open b: the UDP data port 127.0.0.2:7700 is open"
+	expect_equal "open ports" "$(play cluster check --wide | grep -o '[ab]: .* is open' | sort | xargs)" ""
+	play set greeting hello >/dev/null
+	expect_equal "an item" "$(play get greeting)" hello
+	expect_equal "an item without a login" "$(GODWIT_TOKEN_FILE='' code_of play --timeout 500ms get greeting)" 5
 	finish one TERM
 }
 

@@ -9,48 +9,10 @@
 . "$(dirname "$0")/copies_lib.sh"
 # shellcheck source=tests/integration/migration_lib.sh
 . "$(dirname "$0")/migration_lib.sh"
+# shellcheck source=tests/integration/capture_lib.sh
+. "$(dirname "$0")/capture_lib.sh"
 
-LOAD_NAME=private-key
 COPIES+=(--set resp.listen=127.0.0.1:6379)
-
-# capture_start NODE...: of both networks.
-capture_start() {
-	local node ports=()
-	for node in "$@"; do
-		ports+=("data-$node" "control-$node")
-	done
-	ip netns exec "$(net_name hub)" python3 -B "$TOP/tests/integration/capture.py" $LOAD_NAME "${ports[@]}" >"$WORK/capture" 2>&1 &
-	CAPTURE=$!
-	echo $CAPTURE >>"$WORK/pids"
-	wait_until 20 grep -qs listening "$WORK/capture"
-}
-
-capture_end() {
-	kill $CAPTURE
-	wait $CAPTURE || fail "capture.py: $(cat "$WORK/capture")"
-	sed -i "/^$CAPTURE\$/d" "$WORK/pids"
-	echo "# $(tail -n 1 "$WORK/capture")"
-}
-
-# captured NAME: a count of the last capture.
-captured() {
-	tail -n 1 "$WORK/capture" | grep -oP "\"$1\": \\K[0-9]+"
-}
-
-# expect_captured NAME...
-expect_captured() {
-	local name
-	for name in "$@"; do
-		[ "$(captured "$name")" -gt 0 ] || fail "the capture has no $name"
-	done
-}
-
-expect_nothing_readable() {
-	local name
-	for name in keys values clear repeated_nonces; do
-		expect_equal "$name in the capture" "$(captured $name)" 0
-	done
-}
 
 # forward_through NODE: a client on that node's host writes and reads values around the largest that one datagram carries.
 forward_through() {

@@ -85,10 +85,11 @@ make_clone() {
 
 test_an_ordinary_user_installs_into_a_folder_of_their_own() {
 	local prefix=$WORK/clone/opt
-	local make=(make -s PROGRAMS="build/godwitd build/godwitctl build/godwit-bench" -o all -o build/libgodwit.so -o build/install/libgodwit.a)
+	local make=(make -s PROGRAMS="build/godwitd build/godwitctl build/godwit-bench" -o all -o build/libgodwit.so -o build/install/libgodwit.a
+		-o build/libgodwit-tls.so -o build/install/libgodwit-tls.a)
 	build_target "${BUILD#"$TOP"/}/stage/installed"
 	make_clone
-	(cd "$BUILD" && cp --parents godwitd godwitctl godwit-bench libgodwit.so* install/libgodwit.a "$WORK/clone/build")
+	(cd "$BUILD" && cp --parents godwitd godwitctl godwit-bench libgodwit{,-tls}.so* install/libgodwit{,-tls}.a "$WORK/clone/build")
 	expect_equal "exit code" "$(code_of as_user "${make[@]}" install PREFIX=/usr)" 2
 	# shellcheck disable=SC2016 # the message has it
 	expect_match "hint" "$(cat "$WORK/output")" 'make install PREFIX=\$HOME/opt'

@@ -15,6 +15,7 @@
 #include "dataplane/worker/core_burst.h"
 #include "dataplane/worker/core_commands.h"
 #include "dataplane/worker/core_loop.h"
+#include "dataplane/core/client_seal.h"
 #include "dataplane/core/core_outbox.h"
 #include "dataplane/core/peer_seal.h"
 #include "dataplane/worker/request_dispatch.h"
@@ -160,6 +161,7 @@ void unit_node_create(struct unit_node *node, const struct unit_node_options *op
 
 void unit_node_destroy(struct unit_node *node)
 {
+	client_access_destroy(node->shared->access);
 	uint32_t worker_count = node->shared->worker_count;
 
 	rte_pktmbuf_free_bulk(node->replies, node->reply_count);
@@ -192,8 +194,10 @@ void unit_node_settle_once(struct unit_node *node)
 
 static void take_frames(struct unit_node *node, struct core *core)
 {
-	if (core->tx_count > 0)
+	if (core->tx_count > 0) {
+		client_seal_frames(core);
 		peer_seal_frames(core);
+	}
 	for (uint32_t i = 0; i < core->tx_count; i++) {
 		require(node->reply_count < UNIT_NODE_REPLY_MAX, "too many answers");
 		node->replies[node->reply_count++] = core->tx[i];

@@ -8,6 +8,7 @@ import hashlib
 import os
 import pathlib
 import subprocess
+import sys
 import sysconfig
 import zipfile
 from typing import Any
@@ -28,11 +29,11 @@ Tag: {}
 """
 
 
-def library() -> bytes:
-    """libgodwit.so, built if necessary."""
+def library(name: str) -> bytes:
+    """A shared library, built if necessary."""
     if not (TOP / "dataplane/client/godwit.h").exists():
         raise FileNotFoundError(f"{TOP} does not have the sources of libgodwit: install from a clone of Godwit, with pip 21.3 or later")
-    path = os.path.join(os.environ.get("BUILD") or "build", "libgodwit.so")
+    path = os.path.join(os.environ.get("BUILD") or "build", name)
     subprocess.run(["make", "-C", str(TOP), path], check=True)
     return (TOP / path).read_bytes()
 
@@ -50,7 +51,11 @@ def build_wheel(wheel_directory: str, _config_settings: Any = None, _metadata_di
     info = f"godwit-{version}.dist-info"
     files = {f"godwit/{path.name}": path.read_bytes() for path in sorted((HERE / "godwit").glob("*.py*")) if path.is_file()}
     files["godwit/py.typed"] = (HERE / "godwit/py.typed").read_bytes()
-    files["godwit/libgodwit.so"] = library()
+    files["godwit/libgodwit.so"] = library("libgodwit.so")
+    try:
+        files["godwit/libgodwit-tls.so"] = library("libgodwit-tls.so")
+    except subprocess.CalledProcessError:
+        print("godwit: built without logins, because they need the headers of OpenSSL 3 (libssl-dev)", file=sys.stderr)
     files[f"{info}/METADATA"] = METADATA.format(version).encode()
     files[f"{info}/LICENSE"] = (TOP / "LICENSE").read_bytes()
     files[f"{info}/WHEEL"] = WHEEL.format(tag).encode()

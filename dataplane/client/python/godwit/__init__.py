@@ -11,16 +11,19 @@ Client waits for results, AsyncClient is for asyncio. docs/python.md in Godwit's
 """
 from godwit.aio import AsyncClient
 from godwit.client import Client
-from godwit.errors import (GodwitError, NoSpaceError, NotANumberError, OutcomeUnknownError, TooFewCopiesError, TooLargeError,
-                           UnavailableError)
+from godwit.errors import (DeniedError, GodwitError, NoSpaceError, NotANumberError, OutcomeUnknownError, TooFewCopiesError,
+                           TooLargeError, UnavailableError)
+from godwit.handle import Login
 from godwit.native import VERSION as __version__
 from godwit.operation import Item, Operation
 
 __all__ = [
     "AsyncClient",
     "Client",
+    "DeniedError",
     "GodwitError",
     "Item",
+    "Login",
     "NoSpaceError",
     "NotANumberError",
     "Operation",

@@ -8,7 +8,7 @@ from typing import Any, AnyStr, Callable, Iterable, Mapping, Optional, TypeVar, 
 
 from godwit import native, operation
 from godwit.errors import GodwitError, error_of, failure_of
-from godwit.handle import Handle, Settings
+from godwit.handle import Handle, Login, Settings
 from godwit.native import LIBRARY, Status
 from godwit.operation import Item, Key, Operation, Value
 
@@ -31,9 +31,10 @@ class AsyncClient:
     give addresses, or names in /etc/hosts. After a fork the client is the parent's alone.
     """
 
-    def __init__(self, servers: Union[str, Iterable[str]], *, timeout: float = 1.0, local_address: Optional[str] = None) -> None:
+    def __init__(self, servers: Union[str, Iterable[str]], *, timeout: float = 1.0, local_address: Optional[str] = None,
+                 login: Optional[Login] = None) -> None:
         """See Client."""
-        self._settings = Settings(servers if isinstance(servers, str) else ",".join(servers), timeout, local_address)
+        self._settings = Settings(servers if isinstance(servers, str) else ",".join(servers), timeout, local_address, login)
         self._handle = Handle(self._settings)
         self._loop: Optional[asyncio.AbstractEventLoop] = None
         self._timer: Optional[asyncio.TimerHandle] = None

@@ -4,7 +4,7 @@ from typing import Any, AnyStr, Callable, Iterable, Mapping, Optional, TypeVar, 
 
 from godwit import batch, operation
 from godwit.errors import GodwitError
-from godwit.handle import Handle, Settings
+from godwit.handle import Handle, Login, Settings
 from godwit.operation import Item, Key, Operation, Value
 
 T = TypeVar("T")
@@ -26,15 +26,16 @@ class Client:
     """
 
     def __init__(self, servers: Union[str, Iterable[str]], *, timeout: float = 1.0, connect_timeout: float = 3.0,
-                 local_address: Optional[str] = None) -> None:
+                 local_address: Optional[str] = None, login: Optional[Login] = None) -> None:
         """Connects to a cluster.
 
         servers          one to 16 of its nodes: "ADDRESS[:PORT]", separated by commas, or a list of them
         timeout          seconds that each operation may take, at most 25
         connect_timeout  seconds to wait here for a node; 0: return at once, and let the first operations wait
         local_address    "ADDRESS[:PORT]" to send from; by default the kernel chooses
+        login            who the client is; without it, it sends in clear
         """
-        self._settings = Settings(servers if isinstance(servers, str) else ",".join(servers), timeout, local_address)
+        self._settings = Settings(servers if isinstance(servers, str) else ",".join(servers), timeout, local_address, login)
         self._is_closed = False
         self._idle = [Handle(self._settings, connect_timeout)]
 

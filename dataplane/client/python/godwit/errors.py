@@ -26,6 +26,10 @@ class OutcomeUnknownError(GodwitError, TimeoutError):
     """A write was sent, and no answer came within the time-out. It was executed once, or not at all."""
 
 
+class DeniedError(GodwitError, PermissionError):
+    """The user lacks the right or the key, or the login was refused. Nothing was changed."""
+
+
 class NoSpaceError(GodwitError):
     """The memory of the node is full. Nothing was changed."""
 
@@ -47,6 +51,7 @@ _ERRORS: dict[int, tuple[type[GodwitError], str]] = {
     Status.RETRY: (UnavailableError, "{effect}. Try again later"),
     Status.UNAVAILABLE: (UnavailableError, "{effect}. 'godwitctl cluster check' says what is wrong"),
     Status.TOO_FEW_COPIES: (TooFewCopiesError, "{effect}. 'godwitctl cluster check' says what is wrong"),
+    Status.DENIED: (DeniedError, "Give the client the login of a user of users.file who has this right and this key"),
     Status.UNKNOWN: (OutcomeUnknownError, "It may have been executed: read the key before you repeat it"),
     Status.TIMEOUT: (UnavailableError, "Try again, or give the client a longer time-out"),
     Status.NO_SERVER: (UnavailableError, "Nothing was sent. Check the address, that godwitd runs there, and that its UDP ports can be "

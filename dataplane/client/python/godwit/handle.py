@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """One handle of libgodwit. It is used by one thread at a time."""
 import ctypes
-from typing import NamedTuple, Optional, TypeVar
+import dataclasses
+import os
+from typing import NamedTuple, Optional, TypeVar, Union
 
 from godwit import native
 from godwit.errors import error_of
@@ -9,7 +11,33 @@ from godwit.native import LIBRARY, Status
 from godwit.operation import Operation, encode_ttl, exists
 
 T = TypeVar("T")
+Path = Union[str, "os.PathLike[str]"]
 TIMEOUT_S_MAX = 25
+
+
+@dataclasses.dataclass(frozen=True)
+class Login:
+    """How a client logs in as a user. It then encrypts all requests, and never falls back to clear text.
+
+    admin      the admin.tls_listen of one or more nodes: "HOST:PORT", separated by commas
+    ca_file    the authorities to trust; by default those of the system
+    secret     the user's secret, or else:
+    cert_file  a certificate with the user's name, and its key unless that is in key_file
+    lifetime   seconds for which each ticket is valid, at most 3600; the client renews them by itself
+    """
+    admin: str
+    ca_file: Optional[Path] = None
+    secret: Optional[str] = dataclasses.field(default=None, repr=False)
+    cert_file: Optional[Path] = None
+    key_file: Optional[Path] = None
+    lifetime: int = 3600
+
+    def encode(self) -> native.Login:
+        """The same for the library."""
+        if not 1 <= self.lifetime <= 3600:
+            raise ValueError(f"lifetime is 1 to 3600 seconds, not {self.lifetime}")
+        texts = (self.admin, self.ca_file, self.secret, self.cert_file, self.key_file)
+        return native.Login(ctypes.sizeof(native.Login), *(os.fsencode(text) if text else None for text in texts), self.lifetime)
 
 
 class Settings(NamedTuple):
@@ -17,6 +45,7 @@ class Settings(NamedTuple):
     servers: str
     timeout: float
     local_address: Optional[str]
+    login: Optional[Login] = None
 
 
 def milliseconds(name: str, seconds: float) -> int:
@@ -32,6 +61,7 @@ class Handle:
     def __init__(self, settings: Settings, connect_timeout: float = 0) -> None:
         """Waits 'connect_timeout' seconds for a node; with 0 the first operations do that."""
         self.pointer: Optional[int] = None
+        self.security = ctypes.c_void_p()
         self.result = native.Result()
         options = native.Options(struct_size=ctypes.sizeof(native.Options), timeout_ms=milliseconds("timeout", settings.timeout))
         if settings.local_address:
@@ -41,16 +71,29 @@ class Handle:
         else:
             options.no_wait = True
         pointer = ctypes.c_void_p()
-        status = LIBRARY.godwit_open(ctypes.byref(pointer), settings.servers.encode(), ctypes.byref(options))
+        arguments = (ctypes.byref(pointer), settings.servers.encode(), ctypes.byref(options))
+        if settings.login:
+            self.tls = native.load_tls()
+            if self.tls.godwit_tls_create(ctypes.byref(self.security), ctypes.byref(settings.login.encode())) != Status.OK:
+                raise ValueError(f"login: {self.login_error()}")
+        status = LIBRARY.godwit_open_sealed(*arguments, self.security) if settings.login else LIBRARY.godwit_open(*arguments)
         if status != Status.OK:
-            raise error_of(status, f"connect to {settings.servers}")
+            reason = self.login_error()
+            raise error_of(status, f"connect to {settings.servers}" + (f" ({reason})" if reason else ""))
         self.pointer = pointer.value
+
+    def login_error(self) -> str:
+        """Why the last login has failed, if it has."""
+        return str(self.tls.godwit_tls_error(self.security).decode(errors="replace")) if self.security else ""
 
     def close(self) -> None:
         """Ends the sessions. In a child process they are the parent's: there only the copy of the socket is closed."""
         pointer, self.pointer = self.pointer, None
         if pointer is not None:
             LIBRARY.godwit_close(pointer)
+        security, self.security = self.security, ctypes.c_void_p()
+        if security:
+            self.tls.godwit_tls_destroy(security)
 
     __del__ = close
 

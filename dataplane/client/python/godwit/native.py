@@ -2,6 +2,7 @@
 """The parts of godwit.h that the package uses, for ctypes. A unit test compares names, numbers and offsets with the header."""
 import ctypes
 import enum
+import functools
 import os
 import struct
 from typing import Any
@@ -28,6 +29,7 @@ class Status(enum.IntEnum):
     RETRY = 10
     UNAVAILABLE = 11
     TOO_FEW_COPIES = 14
+    DENIED = 15
     UNKNOWN = 64
     TIMEOUT = 65
     NO_SERVER = 66
@@ -77,6 +79,19 @@ class Options(ctypes.Structure):
     ]
 
 
+class Login(ctypes.Structure):
+    """struct godwit_login"""
+    _fields_ = [
+        ("struct_size", ctypes.c_size_t),
+        ("admin", ctypes.c_char_p),
+        ("ca_file", ctypes.c_char_p),
+        ("secret", ctypes.c_char_p),
+        ("cert_file", ctypes.c_char_p),
+        ("key_file", ctypes.c_char_p),
+        ("lifetime_s", ctypes.c_uint32),
+    ]
+
+
 class Operation(ctypes.Structure):
     """struct godwit_operation"""
     _fields_ = [
@@ -115,6 +130,7 @@ FUNCTIONS: dict[str, tuple[Any, ...]] = {
     "godwit_version": (ctypes.c_char_p,),
     "godwit_status_text": (ctypes.c_char_p, ctypes.c_int),
     "godwit_open": (ctypes.c_int, ctypes.POINTER(ctypes.c_void_p), ctypes.c_char_p, ctypes.POINTER(Options)),
+    "godwit_open_sealed": (ctypes.c_int, ctypes.POINTER(ctypes.c_void_p), ctypes.c_char_p, ctypes.POINTER(Options), ctypes.c_void_p),
     "godwit_close": (None, ctypes.c_void_p),
     "godwit_execute": (ctypes.c_size_t, ctypes.c_void_p, ctypes.c_void_p, ctypes.c_size_t, ctypes.c_void_p),
     "godwit_get_many": (ctypes.c_size_t, ctypes.c_void_p, ctypes.c_void_p, ctypes.c_size_t, ctypes.c_void_p),
@@ -127,20 +143,43 @@ FUNCTIONS: dict[str, tuple[Any, ...]] = {
     "godwit_timeout_ms": (ctypes.c_int, ctypes.c_void_p),
     "godwit_ping": (ctypes.c_int, ctypes.c_void_p, ctypes.c_char_p, ctypes.POINTER(ctypes.c_uint64)),
 }
+TLS_FUNCTIONS: dict[str, tuple[Any, ...]] = {
+    "godwit_tls_create": (ctypes.c_int, ctypes.POINTER(ctypes.c_void_p), ctypes.POINTER(Login)),
+    "godwit_tls_error": (ctypes.c_char_p, ctypes.c_void_p),
+    "godwit_tls_destroy": (None, ctypes.c_void_p),
+}
+
+
+def library_path() -> str:
+    return os.environ.get("GODWIT_LIBRARY") or os.path.join(os.path.dirname(__file__), "libgodwit.so")
+
+
+def open_library(path: str, functions: dict[str, tuple[Any, ...]]) -> ctypes.CDLL:
+    library = ctypes.CDLL(path, use_errno=True)
+    for function, (result, *arguments) in functions.items():
+        getattr(library, function).restype = result
+        getattr(library, function).argtypes = arguments
+    return library
+
+
+@functools.cache
+def load_tls() -> ctypes.CDLL:
+    """The libgodwit-tls beside libgodwit. Only a client that logs in loads it, and OpenSSL with it."""
+    folder, name = os.path.split(library_path())
+    try:
+        return open_library(os.path.join(folder, "libgodwit-tls" + name[name.find(".so"):]), TLS_FUNCTIONS)
+    except (OSError, AttributeError) as error:
+        raise ImportError(f"cannot load libgodwit-tls: {error}. Install OpenSSL 3 with its headers (libssl-dev), and then this package "
+                          "again") from None
 
 
 def load() -> ctypes.CDLL:
     """The libgodwit that was installed with the package, or the file in $GODWIT_LIBRARY."""
-    name = os.environ.get("GODWIT_LIBRARY") or os.path.join(os.path.dirname(__file__), "libgodwit.so")
     try:
-        library = ctypes.CDLL(name, use_errno=True)
-        for function, (result, *arguments) in FUNCTIONS.items():
-            getattr(library, function).restype = result
-            getattr(library, function).argtypes = arguments
+        return open_library(library_path(), FUNCTIONS)
     except (OSError, AttributeError) as error:
         raise ImportError(f"cannot load libgodwit: {error}. Run 'pip install dataplane/client/python' in a clone of Godwit, or set "
                           "GODWIT_LIBRARY to the path of a libgodwit.so of the same release") from None
-    return library
 
 
 LIBRARY = load()

@@ -41,6 +41,8 @@ static void open_ports_are_named(void)
 	options.data_allow = (struct option_networks){ .count = 1, .items = { { HOST, 8 } } };
 	facts.users = users;
 	CU_ASSERT(says(&facts, "7700 is open, in clear, to every host in data.allow"));
+	options.data_refuses_clear = true;
+	CU_ASSERT_FALSE(says(&facts, "7700"));
 	CU_ASSERT(says(&facts, "6379 carries secrets") && !says(&facts, "6380") &&
 		  !says(&facts, "7780"));
 	users_add(users, &(struct user){ .proof.kind = USER_BY_NOTHING });

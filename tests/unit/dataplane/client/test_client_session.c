@@ -180,32 +180,32 @@ static void forged_grants_are_ignored(void)
 	grant.client_nonce = session->nonce;
 	wire_hello_reply_write(body, &grant); /* granted before a challenge was proved */
 	CU_ASSERT_FALSE(
-		client_session_on_hello_reply(fake->client, session, &header, body, sizeof(body)));
+		client_session_on_hello_reply(fake->client, session, &header, body, sizeof(body), true));
 	grant.stage = WIRE_HELLO_CHALLENGE;
 	wire_hello_reply_write(body, &grant);
 	CU_ASSERT_FALSE(client_session_on_hello_reply(fake->client, session, &header, body,
-						      sizeof(body) - 1));
+						      sizeof(body) - 1, true));
 	CU_ASSERT_TRUE(
-		client_session_on_hello_reply(fake->client, session, &header, body, sizeof(body)));
+		client_session_on_hello_reply(fake->client, session, &header, body, sizeof(body), true));
 	CU_ASSERT_FALSE(
-		client_session_on_hello_reply(fake->client, session, &header, body, sizeof(body)));
+		client_session_on_hello_reply(fake->client, session, &header, body, sizeof(body), true));
 	grant.stage = WIRE_HELLO_GRANTED;
 	grant.client_nonce++;
 	wire_hello_reply_write(body, &grant);
 	CU_ASSERT_FALSE(
-		client_session_on_hello_reply(fake->client, session, &header, body, sizeof(body)));
+		client_session_on_hello_reply(fake->client, session, &header, body, sizeof(body), true));
 	grant.client_nonce--;
 	grant.datagram_size_max = 0;
 	wire_hello_reply_write(body, &grant);
 	CU_ASSERT_FALSE(
-		client_session_on_hello_reply(fake->client, session, &header, body, sizeof(body)));
+		client_session_on_hello_reply(fake->client, session, &header, body, sizeof(body), true));
 	grant.datagram_size_max = 1472;
 	wire_hello_reply_write(body, &grant);
 	CU_ASSERT_TRUE(
-		client_session_on_hello_reply(fake->client, session, &header, body, sizeof(body)));
+		client_session_on_hello_reply(fake->client, session, &header, body, sizeof(body), true));
 	CU_ASSERT_EQUAL(session->state, CLIENT_SESSION_OPEN);
 	CU_ASSERT_FALSE(
-		client_session_on_hello_reply(fake->client, session, &header, body, sizeof(body)));
+		client_session_on_hello_reply(fake->client, session, &header, body, sizeof(body), true));
 	fake_server_destroy(fake);
 }
 

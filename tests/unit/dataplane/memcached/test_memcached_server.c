@@ -130,7 +130,7 @@ static void what_is_forbidden_is_not_done(void)
 static void refusals_are_noted_also_when_nobody_is_told(void)
 {
 	struct story *story = begin(1, 1);
-	const struct front_refusal *noted =
+	const struct client_refusal *noted =
 		&story->host.refusals[FRONT_MEMCACHED][FRONT_REFUSAL_COMMAND];
 
 	story->session.front.client = front_client_of(0x0a000001, 4000);

@@ -207,6 +207,7 @@ static void kinds_opcodes_and_statuses_have_their_numbers(void)
 		{ WIRE_UNAVAILABLE, "UNAVAILABLE" },
 		{ WIRE_NO_UPLOAD, "NO_UPLOAD" },
 		{ WIRE_TOO_FEW_COPIES, "TOO_FEW_COPIES" },
+		{ WIRE_DENIED, "DENIED" },
 	};
 
 	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)

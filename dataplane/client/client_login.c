@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A failed fetch keeps the ticket, which has two thirds of its life left at the first try. */
+#include "dataplane/client/client_login.h"
+
+#include <string.h>
+#include <sys/param.h>
+
+#define POLL_US 1000u
+#define WAIT_US_MAX 50000u
+/* Between two fetches: after a failure, and when nodes refuse a ticket that is new. */
+#define PAUSE_US 200000u
+#define DENIED_PAUSE_US 1000000u
+
+bool client_login_tick(struct client_login *login, uint64_t now_us)
+{
+	struct godwit_ticket ticket = { 0 };
+	uint64_t third_us;
+
+	if (!login->security || now_us < login->fetch_us)
+		return false;
+	if (login->status != GODWIT_BUSY)
+		login->begun_us = now_us;
+	login->status = login->security->fetch(login->security, &ticket);
+	if (login->status == GODWIT_BUSY) {
+		login->fetch_us = now_us + POLL_US;
+		return false;
+	}
+	login->is_denied = login->status == GODWIT_DENIED;
+	if (login->status != GODWIT_OK || ticket.size == 0 || ticket.size > sizeof(ticket.bytes)) {
+		login->fetch_us = now_us + (login->is_denied ? DENIED_PAUSE_US : PAUSE_US);
+		return false;
+	}
+	third_us = MAX(ticket.lifetime_s, 1) * UINT64_C(1000000) / 3;
+	login->ticket = ticket;
+	explicit_bzero(&ticket, sizeof(ticket));
+	login->fetched_us = now_us;
+	login->fetch_us = now_us + third_us;
+	login->worn_before_us = now_us >= third_us ? now_us - third_us + 1 : 0;
+	return true;
+}
+
+void client_login_doubt(struct client_login *login)
+{
+	/* Otherwise a fetch is under way, or has failed and is waiting. */
+	if (login->status == GODWIT_OK)
+		login->fetch_us = MIN(login->fetch_us, login->fetched_us + PAUSE_US);
+}
+
+bool client_login_is_worth_waiting(const struct client_login *login, uint64_t now_us)
+{
+	return login->status == GODWIT_BUSY && now_us < login->begun_us + WAIT_US_MAX;
+}

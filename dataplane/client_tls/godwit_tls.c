@@ -1,0 +1,463 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* One HTTP request that never waits. OpenSSL works on memory and this file on the socket, because OpenSSL's writes can raise SIGPIPE. */
+#include "dataplane/client_tls/godwit_tls.h"
+
+#include <errno.h>
+#include <netdb.h>
+#include <netinet/tcp.h>
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+#include <stdio.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+#include "dataplane/core/client_access.h"
+#include "dataplane/core/core_clock.h"
+#include "dataplane/wire/text_value.h"
+
+#define ADMINS_MAX 16u
+#define HOST_SIZE 256u
+#define TEXT_SIZE 8192u /* of the request, and of the reply */
+/* A node that has not answered at all is given up early, so that the next one is asked before the handle's time-out. */
+#define SILENCE_MS_MAX 1000u
+#define EXCHANGE_MS_MAX 10000u
+#define PAUSE_MS_COUNTED 100u
+
+struct admin {
+	char host[HOST_SIZE];
+	uint16_t port;
+};
+
+struct tls_login {
+	struct godwit_security security; /* the first member */
+	struct seal_cipher *cipher;
+	struct admin admins[ADMINS_MAX];
+	uint32_t admin_count;
+	uint32_t admin_at; /* who is asked, or has answered last */
+	uint32_t failures; /* in this fetch */
+	uint32_t rounds;   /* fetches that have failed */
+	bool is_denied;    /* one failure of this fetch was a refusal */
+	char *secret, *ca_file, *cert_file, *key_file;
+	uint32_t lifetime_s;
+	char error[512];
+
+	/* The exchange that is under way. */
+	SSL *ssl; /* NULL: there is none */
+	int fd;
+	pid_t process;
+	uint64_t stepped_ms;
+	uint64_t waited_ms; /* without the pauses in which the program did not call */
+	bool is_heard;
+	bool has_asked;
+	size_t size;
+	char text[TEXT_SIZE];
+};
+
+static struct tls_login *login_of(struct godwit_security *security)
+{
+	return (struct tls_login *)security;
+}
+
+static uint64_t now_ms(void)
+{
+	return core_clock_read_ns(CLOCK_MONOTONIC) / 1000000u;
+}
+
+/* ---- the cipher ---- */
+
+static void *create_key(struct godwit_security *security, const uint8_t secret[32],
+			const void *info, size_t info_size)
+{
+	return seal_key_derive(login_of(security)->cipher, secret, info, info_size);
+}
+
+static void destroy_key(void *key)
+{
+	seal_key_destroy(key);
+}
+
+static bool seal_text(struct godwit_security *security, const void *key, uint8_t *bytes,
+		      size_t size)
+{
+	return seal_encrypt_datagram(login_of(security)->cipher, key, bytes, size);
+}
+
+static bool open_text(struct godwit_security *security, const void *key, uint8_t *bytes,
+		      size_t size)
+{
+	return seal_decrypt_datagram(login_of(security)->cipher, key, bytes, size);
+}
+
+/* ---- the connection ---- */
+
+/* Returns 'status'. */
+static enum godwit_status fail(struct tls_login *login, enum godwit_status status,
+			       const char *reason)
+{
+	const struct admin *admin = &login->admins[login->admin_at];
+
+	if (status == GODWIT_DENIED || !login->is_denied)
+		snprintf(login->error, sizeof(login->error), "no ticket from %s:%u: %.200s",
+			 admin->host, admin->port, reason);
+	return status;
+}
+
+static const char *reason_of_openssl(void)
+{
+	const unsigned long error = ERR_peek_error();
+	const char *reason = ERR_SYSTEM_ERROR(error) ? strerror(ERR_GET_REASON(error))
+						     : ERR_reason_error_string(error);
+
+	return reason ? reason : "the connection was closed";
+}
+
+/* NULL: 'error' says why not. The empty passphrase keeps OpenSSL from asking at the terminal. */
+static SSL_CTX *create_context(struct tls_login *login)
+{
+	const char *key_file = login->key_file ? login->key_file : login->cert_file;
+	SSL_CTX *context = SSL_CTX_new(TLS_client_method());
+	const char *culprit = NULL;
+
+	if (context)
+		SSL_CTX_set_default_passwd_cb_userdata(context, "");
+	if (!context || !SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION) ||
+	    (!login->ca_file && !SSL_CTX_set_default_verify_paths(context)))
+		culprit = "OpenSSL";
+	else if (login->ca_file && !SSL_CTX_load_verify_file(context, login->ca_file))
+		culprit = login->ca_file;
+	else if (login->cert_file && !SSL_CTX_use_certificate_chain_file(context, login->cert_file))
+		culprit = login->cert_file;
+	else if (key_file && !SSL_CTX_use_PrivateKey_file(context, key_file, SSL_FILETYPE_PEM))
+		culprit = key_file;
+	if (!culprit) {
+		SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NULL);
+		return context;
+	}
+	snprintf(login->error, sizeof(login->error), "cannot use %.300s: %s", culprit,
+		 reason_of_openssl());
+	SSL_CTX_free(context);
+	return NULL;
+}
+
+/* A node listens on IPv4 only. Of several addresses of a name, each fetch after a failed one takes the next. */
+static enum godwit_status connect_to(struct tls_login *login, const struct admin *admin)
+{
+	const struct addrinfo hints = { .ai_family = AF_INET, .ai_socktype = SOCK_STREAM };
+	struct addrinfo *all;
+	const int result = getaddrinfo(admin->host, NULL, &hints, &all);
+	const struct addrinfo *one;
+	struct sockaddr_in address;
+
+	if (result != 0)
+		return fail(login, GODWIT_NO_SERVER, gai_strerror(result));
+	one = all;
+	for (uint32_t i = 0; i < login->rounds % ADMINS_MAX; i++)
+		one = one->ai_next ? one->ai_next : all;
+	memcpy(&address, one->ai_addr, sizeof(address));
+	freeaddrinfo(all);
+	address.sin_port = htons(admin->port);
+	login->fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	if (login->fd < 0 ||
+	    (connect(login->fd, (struct sockaddr *)&address, sizeof(address)) < 0 &&
+	     errno != EINPROGRESS))
+		return fail(login, GODWIT_NO_SERVER, strerror(errno));
+	setsockopt(login->fd, IPPROTO_TCP, TCP_NODELAY, &(int){ 1 }, sizeof(int));
+	return GODWIT_BUSY;
+}
+
+static enum godwit_status begin(struct tls_login *login)
+{
+	const struct admin *admin = &login->admins[login->admin_at];
+	SSL_CTX *context = create_context(login);
+	SSL *ssl;
+
+	if (!context)
+		return GODWIT_DENIED;
+	ssl = login->ssl = SSL_new(context);
+	SSL_CTX_free(context);
+	if (ssl)
+		SSL_set_bio(ssl, BIO_new(BIO_s_mem()), BIO_new(BIO_s_mem()));
+	if (!ssl || !SSL_get_rbio(ssl) || !SSL_get_wbio(ssl) ||
+	    !(X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), admin->host) ||
+	      (SSL_set1_host(ssl, admin->host) && SSL_set_tlsext_host_name(ssl, admin->host))))
+		return fail(login, GODWIT_NO_MEMORY, "out of memory");
+	SSL_set_connect_state(ssl);
+	login->process = getpid();
+	login->stepped_ms = now_ms();
+	login->waited_ms = 0;
+	return connect_to(login, admin);
+}
+
+/* Sends nothing, so a child process may end an exchange of its parent. */
+static void end(struct tls_login *login)
+{
+	SSL_free(login->ssl);
+	if (login->fd >= 0)
+		close(login->fd);
+	explicit_bzero(login->text, sizeof(login->text));
+	login->ssl = NULL;
+	login->fd = -1;
+	login->is_heard = login->has_asked = false;
+	login->size = 0;
+}
+
+/* Both return 0, or the errno that has ended the connection. */
+static int take_in(struct tls_login *login)
+{
+	char bytes[4 * TEXT_SIZE];
+	ssize_t size = recv(login->fd, bytes, sizeof(bytes), 0);
+
+	if (size < 0)
+		return errno == EAGAIN || errno == EINTR ? 0 : errno;
+	login->is_heard = true;
+	return size > 0 && BIO_write(SSL_get_rbio(login->ssl), bytes, (int)size) == size ? 0
+											 : EPIPE;
+}
+
+static int give_out(const struct tls_login *login)
+{
+	BIO *out = SSL_get_wbio(login->ssl);
+	char *bytes, sent[TEXT_SIZE];
+	const size_t waiting = (size_t)BIO_get_mem_data(out, &bytes);
+	ssize_t size =
+		waiting ? send(login->fd, bytes, MIN(waiting, sizeof(sent)), MSG_NOSIGNAL) : 0;
+
+	if (size > 0)
+		BIO_read(out, sent, (int)size);
+	return size >= 0 || errno == EAGAIN || errno == EINTR ? 0 : errno;
+}
+
+/* ---- HTTP ---- */
+
+static int ask(struct tls_login *login)
+{
+	const struct admin *admin = &login->admins[login->admin_at];
+	char body[32];
+	int size;
+
+	snprintf(body, sizeof(body), "{\"lifetime_s\": %u}", login->lifetime_s);
+	size = snprintf(login->text, sizeof(login->text),
+			"POST /v1/tickets HTTP/1.0\r\nHost: %s:%u\r\n%s%s%sContent-Type: "
+			"application/json\r\nContent-Length: %zu\r\n\r\n%s",
+			admin->host, admin->port, login->secret ? "Authorization: Bearer " : "",
+			login->secret ? login->secret : "", login->secret ? "\r\n" : "",
+			strlen(body), body);
+	size = SSL_write(login->ssl, login->text, size);
+	explicit_bzero(login->text, sizeof(login->text));
+	login->has_asked = size > 0;
+	return size;
+}
+
+/* Returns where the value of a member of the JSON begins; "" if there is none. 'name' has its quotation marks. */
+static const char *value_of(const char *body, const char *name)
+{
+	const char *at = strstr(body, name);
+
+	while (at && at[strlen(name)] != ':')
+		at = strstr(at + 1, name);
+	return at ? at + strlen(name) + strspn(at + strlen(name), ": \"") : "";
+}
+
+/* Returns the number of bytes; 0: there are none, or too many. */
+static uint32_t read_hex(const char *text, uint8_t *bytes, size_t room)
+{
+	const size_t size = strspn(text, "0123456789abcdef") / 2;
+
+	for (size_t i = 0; i < size && size <= room; i++)
+		bytes[i] = (uint8_t)(OPENSSL_hexchar2int((uint8_t)text[2 * i]) << 4 |
+				     OPENSSL_hexchar2int((uint8_t)text[2 * i + 1]));
+	return size <= room ? (uint32_t)size : 0;
+}
+
+static enum godwit_status read_reply(struct tls_login *login, const char *body,
+				     struct godwit_ticket *ticket)
+{
+	const long status = strtol(login->text + strcspn(login->text, " "), NULL, 10);
+	const char *message = value_of(body, "\"message\"");
+	char reason[200];
+
+	ticket->lifetime_s = (uint32_t)strtoul(value_of(body, "\"lifetime_s\""), NULL, 10);
+	ticket->size = read_hex(value_of(body, "\"ticket\""), ticket->bytes, sizeof(ticket->bytes));
+	if (status == 200 && ticket->size > 0 &&
+	    read_hex(value_of(body, "\"secret\""), ticket->secret, sizeof(ticket->secret)) ==
+		    sizeof(ticket->secret))
+		return GODWIT_OK;
+	if (status == 401)
+		message = "no user of its users.file has this secret or certificate";
+	snprintf(reason, sizeof(reason), "it answered %ld: %.*s", status,
+		 (int)strcspn(message, "\"\r\n\033"), message);
+	return fail(login, status >= 400 && status < 500 ? GODWIT_DENIED : GODWIT_NO_SERVER,
+		    reason);
+}
+
+/* The reply is a JSON object, so it is complete when its braces are closed. */
+static bool is_complete(const char *body)
+{
+	int depth = 0;
+
+	for (const char *at = strchr(body, '{'); at && *at; at++) {
+		depth += (*at == '{') - (*at == '}');
+		if (depth == 0)
+			return true;
+	}
+	return false;
+}
+
+static enum godwit_status step(struct tls_login *login, struct godwit_ticket *ticket)
+{
+	int broken = take_in(login);
+	int result = login->has_asked ? 1 : ask(login);
+	const char *body;
+
+	while (result > 0 && (result = SSL_read(login->ssl, login->text + login->size,
+						(int)(sizeof(login->text) - 1 - login->size))) > 0)
+		login->size += (size_t)result;
+	body = strstr(login->text, "\r\n\r\n");
+	if (body && is_complete(body))
+		return read_reply(login, body, ticket);
+	if (SSL_get_verify_result(login->ssl) != X509_V_OK)
+		return fail(login, GODWIT_DENIED,
+			    X509_verify_cert_error_string(SSL_get_verify_result(login->ssl)));
+	if (SSL_get_error(login->ssl, result) != SSL_ERROR_WANT_READ)
+		return fail(login, ERR_peek_error() ? GODWIT_DENIED : GODWIT_NO_SERVER,
+			    reason_of_openssl());
+	if (!broken)
+		broken = give_out(login);
+	login->waited_ms += MIN(now_ms() - login->stepped_ms, PAUSE_MS_COUNTED);
+	login->stepped_ms = now_ms();
+	if (!broken && login->waited_ms > (login->is_heard ? EXCHANGE_MS_MAX : SILENCE_MS_MAX))
+		broken = ETIMEDOUT;
+	if (broken == EPIPE)
+		return fail(login, GODWIT_NO_SERVER, "the connection was closed");
+	return broken ? fail(login, GODWIT_NO_SERVER, strerror(broken)) : GODWIT_BUSY;
+}
+
+/* A fetch fails when each node has failed once. */
+static enum godwit_status fetch(struct godwit_security *security, struct godwit_ticket *ticket)
+{
+	struct tls_login *login = login_of(security);
+	enum godwit_status status = GODWIT_BUSY;
+
+	ERR_clear_error();
+	if (login->process != getpid())
+		end(login);
+	if (!login->ssl)
+		status = begin(login);
+	if (status == GODWIT_BUSY)
+		status = step(login, ticket);
+	ERR_clear_error();
+	if (status == GODWIT_BUSY)
+		return status;
+	end(login);
+	if (status == GODWIT_OK) {
+		login->error[0] = '\0';
+	} else {
+		login->is_denied |= status == GODWIT_DENIED;
+		login->admin_at = (login->admin_at + 1) % login->admin_count;
+		if (++login->failures < login->admin_count)
+			return GODWIT_BUSY;
+		login->rounds++;
+		status = login->is_denied ? GODWIT_DENIED : GODWIT_NO_SERVER;
+	}
+	login->failures = 0;
+	login->is_denied = false;
+	return status;
+}
+
+/* ---- life ---- */
+
+static bool read_admins(struct tls_login *login, const char *at)
+{
+	for (; at && login->admin_count < ADMINS_MAX; at += strcspn(at, ",") + 1) {
+		struct admin *admin = &login->admins[login->admin_count++];
+		size_t size;
+
+		at += strncasecmp(at, "https://", 8) == 0 ? 8 : 0;
+		size = strcspn(at, ":/, \r\n");
+		admin->port = GODWIT_ADMIN_PORT_DEFAULT;
+		if (size == 0 || size >= sizeof(admin->host) ||
+		    (at[size] == ':' &&
+		     !text_port(at + size + 1, at + strcspn(at, "/,"), &admin->port)))
+			return false;
+		memcpy(admin->host, at, size);
+		if (!strchr(at, ','))
+			return true;
+	}
+	return false;
+}
+
+static bool copy(char **to, const char *from)
+{
+	return !from || (*to = strdup(from)) != NULL;
+}
+
+/* Returns what is wrong with it, or NULL. */
+static const char *check(struct tls_login *login, const struct godwit_login *given)
+{
+	if (!read_admins(login, given->admin))
+		return "admin: expected 1 to 16 HTTPS addresses as HOST[:PORT], separated by "
+		       "commas";
+	if (!given->secret && !given->cert_file)
+		return "a login needs a user's secret or a certificate";
+	if (given->secret &&
+	    (strpbrk(given->secret, "\r\n") || strlen(given->secret) > TEXT_SIZE / 2))
+		return "the secret is too long, or has the end of a line in it";
+	return given->lifetime_s > TICKET_LIFETIME_S_MAX ? "lifetime_s: expected at most 3600"
+							 : NULL;
+}
+
+enum godwit_status godwit_tls_create(struct godwit_security **security,
+				     const struct godwit_login *given)
+{
+	struct tls_login *login = calloc(1, sizeof(*login));
+	struct godwit_login all = GODWIT_LOGIN_INIT;
+	const char *mistake;
+	SSL_CTX *context;
+
+	*security = (struct godwit_security *)login;
+	if (!login)
+		return GODWIT_NO_MEMORY;
+	login->security =
+		(struct godwit_security){ fetch, create_key, destroy_key, seal_text, open_text };
+	login->fd = -1;
+	if (given)
+		memcpy(&all, given, MIN(given->struct_size, sizeof(all)));
+	mistake = check(login, &all);
+	snprintf(login->error, sizeof(login->error), "%s", mistake ? mistake : "out of memory");
+	if (mistake)
+		return GODWIT_INVALID_ARGUMENT;
+	login->lifetime_s = all.lifetime_s ? all.lifetime_s : TICKET_LIFETIME_S_MAX;
+	login->cipher = seal_cipher_create(SEAL_FASTEST);
+	if (!login->cipher || !copy(&login->secret, all.secret) ||
+	    !copy(&login->ca_file, all.ca_file) || !copy(&login->cert_file, all.cert_file) ||
+	    !copy(&login->key_file, all.key_file))
+		return GODWIT_NO_MEMORY;
+	login->error[0] = '\0';
+	ERR_clear_error();
+	context = create_context(login);
+	SSL_CTX_free(context);
+	ERR_clear_error();
+	return context ? GODWIT_OK : GODWIT_INVALID_ARGUMENT;
+}
+
+const char *godwit_tls_error(const struct godwit_security *security)
+{
+	return security ? ((const struct tls_login *)security)->error : "out of memory";
+}
+
+void godwit_tls_destroy(struct godwit_security *security)
+{
+	struct tls_login *login = login_of(security);
+
+	if (!login)
+		return;
+	end(login);
+	seal_cipher_destroy(login->cipher);
+	if (login->secret)
+		explicit_bzero(login->secret, strlen(login->secret));
+	free(login->secret);
+	free(login->ca_file);
+	free(login->cert_file);
+	free(login->key_file);
+	free(login);
+}

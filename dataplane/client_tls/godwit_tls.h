@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* libgodwit-tls: logs a client of Godwit in over HTTPS, and gives libgodwit a cipher. It needs OpenSSL 3.
+ *
+ *     #include <godwit_tls.h>                     cc app.c $(pkg-config --cflags --libs godwit-tls)
+ *
+ *     struct godwit_login login = GODWIT_LOGIN_INIT;
+ *     struct godwit_security *security;
+ *
+ *     login.admin = "10.77.0.2:7781";
+ *     login.ca_file = "ca.pem";
+ *     login.secret = getenv("SHOP_SECRET");
+ *     if (godwit_tls_create(&security, &login) != GODWIT_OK ||
+ *         godwit_open_sealed(&client, "10.77.0.2", NULL, security) != GODWIT_OK)
+ *             fprintf(stderr, "cannot connect: %s\n", godwit_tls_error(security));
+ *     ...
+ *     godwit_close(client);
+ *     godwit_tls_destroy(security);
+ *
+ * It starts no threads and touches no signals. Only reading the files and resolving a name can block.
+ */
+#ifndef GODWIT_TLS_H
+#define GODWIT_TLS_H
+
+#include <godwit.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define GODWIT_ADMIN_PORT_DEFAULT 7780
+
+/* The strings are copied. The files are read again for each ticket, so a renewed certificate is used without a restart. */
+struct godwit_login {
+	size_t struct_size; /* set by GODWIT_LOGIN_INIT */
+
+	/* The admin.tls_listen of one or more nodes, each as "[https://]HOST[:PORT]", separated by commas. They are tried in turn. The
+	 * node's certificate has to name HOST.
+	 */
+	const char *admin;
+	const char *ca_file; /* the authorities to trust. Default: those of the system */
+
+	/* The user's secret, or a certificate whose common name is the user's. */
+	const char *secret;
+	const char *cert_file;
+	const char *key_file; /* Default: cert_file has the key, too */
+
+	uint32_t lifetime_s; /* of each ticket, 1..3600. Default 3600 */
+};
+/* clang-format off */
+#define GODWIT_LOGIN_INIT { sizeof(struct godwit_login), NULL, NULL, NULL, NULL, NULL, 0 }
+/* clang-format on */
+
+/* Makes what godwit_open_sealed() needs for one handle. Sends nothing. GODWIT_OK, GODWIT_INVALID_ARGUMENT or GODWIT_NO_MEMORY.
+ * godwit_tls_destroy() follows in all cases.
+ */
+GODWIT_API enum godwit_status godwit_tls_create(struct godwit_security **security,
+						const struct godwit_login *login);
+
+/* Why the creation or the last login has failed; "" if neither has. Valid until the handle's next call. Accepts NULL. */
+GODWIT_API const char *godwit_tls_error(const struct godwit_security *security);
+
+/* After godwit_close() of its handle. Accepts NULL. */
+GODWIT_API void godwit_tls_destroy(struct godwit_security *security);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif

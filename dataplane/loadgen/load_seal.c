@@ -1,0 +1,85 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Sealed sessions of the load generator. It sends an unanswered request again in a new session, so it makes no promise that a write is
+ * executed once, and stamps each transmission anew.
+ */
+#include "dataplane/loadgen/load_steps.h"
+
+static uint64_t us_of(const struct load_worker *worker, uint64_t ticks)
+{
+	return (uint64_t)(clock_seconds(&worker->settings->clock, ticks) * 1e6);
+}
+
+bool load_seal_look_after(struct load_worker *worker, uint64_t now)
+{
+	struct client_login *login = &worker->login;
+
+	if (!worker->settings->login)
+		return true;
+	worker->now_s = (uint32_t)clock_seconds(&worker->settings->clock, now);
+	if (!login->security)
+		login->status = godwit_tls_create(&login->security, worker->settings->login);
+	if (login->status == GODWIT_INVALID_ARGUMENT || login->status == GODWIT_NO_MEMORY)
+		login->fetch_us = UINT64_MAX;
+	/* A nonce keeps its first ticket. */
+	if (client_login_tick(login, us_of(worker, now))) {
+		for (uint32_t i = 0; i < worker->flow_count; i++)
+			if (worker->flows[i]->state == FLOW_CHALLENGED)
+				flow_renew(worker->flows[i]);
+	}
+	if (login->ticket.size == 0 && login->status != GODWIT_BUSY)
+		load_worker_fail(worker, "%s", godwit_tls_error(login->security));
+	return login->ticket.size > 0;
+}
+
+/* Returns the new size. The first HELLO stays in clear. */
+static size_t seal(struct load_worker *worker, const struct transport_datagram *datagram)
+{
+	struct flow *flow = worker->flows[datagram->flow];
+	struct client_login *login = &worker->login;
+
+	if (datagram->payload[WIRE_AT_KIND] != WIRE_HELLO)
+		return client_key_seal(&flow->key, login->security, datagram->payload,
+				       datagram->size, worker->now_s + flow->clock_ahead_s);
+	return flow->challenge ? client_key_prove(&flow->key, login->security, &login->ticket,
+						  datagram->payload)
+			       : datagram->size;
+}
+
+void load_seal_send(struct load_worker *worker, struct transport_datagram *datagrams,
+		    uint32_t count)
+{
+	for (uint32_t i = 0; worker->settings->login && i < count; i++)
+		datagrams[i].size = (uint32_t)seal(worker, &datagrams[i]);
+	worker->transport->ops->send(worker->transport, datagrams, count);
+}
+
+bool load_seal_open(struct load_worker *worker, struct transport_datagram *datagram, uint64_t now)
+{
+	struct flow *flow = worker->flows[datagram->flow];
+	struct wire_hello_reply reply;
+	struct wire_header header;
+
+	if (!wire_header_read(datagram->payload, datagram->size, &header)) {
+		datagram->size = (uint32_t)client_key_open(&flow->key, worker->login.security,
+							   datagram->payload, datagram->size);
+		/* 'now_s' may be a second old, and a stamp must not be ahead. */
+		if (datagram->size > 0)
+			flow->clock_ahead_s = flow->key.stamp - worker->now_s - 1;
+		return true;
+	}
+	if (flow->state == FLOW_OPEN && client_key_is_refused(&flow->key, &header)) {
+		tally_add(&load_worker_tally(worker, now)->need_hello, 1);
+		flow_renew(flow);
+	}
+	return header.kind == WIRE_HELLO_REPLY &&
+	       wire_hello_reply_read(datagram->payload + WIRE_HEADER_SIZE,
+				     datagram->size - WIRE_HEADER_SIZE, &reply) &&
+	       reply.stage != WIRE_HELLO_GRANTED;
+}
+
+void load_seal_fini(struct load_worker *worker)
+{
+	for (uint32_t i = 0; i < worker->flow_count; i++)
+		client_key_fini(&worker->flows[i]->key, worker->login.security);
+	godwit_tls_destroy(worker->login.security);
+}

@@ -1,0 +1,105 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""The Python package as the user "shop" of test_tickets.sh: sealed_client.py FOLDER [replay]."""
+import asyncio
+import os
+import pathlib
+import select
+import socket
+import sys
+import threading
+import time
+
+import godwit
+
+FILES = pathlib.Path(sys.argv[1])
+SECRET = (FILES / "shop.secret").read_text().strip()
+
+
+def login(**more):
+    """Nobody listens at the first address."""
+    return godwit.Login(**{"admin": "127.0.0.1:7789,127.0.0.1:7781", "ca_file": FILES / "ca.pem", "secret": SECRET, **more})
+
+
+def is_denied(call):
+    try:
+        call()
+    except godwit.DeniedError:
+        return True
+    return False
+
+
+def wait_until(is_so):
+    deadline = time.monotonic() + 60
+    while not is_so():
+        assert time.monotonic() < deadline
+        time.sleep(0.05)
+
+
+def count(client, key, seconds):
+    end, done = time.monotonic() + seconds, 0
+    while time.monotonic() < end:
+        done += 1
+        assert client.increment(key, initial=1) == done
+
+
+async def ask_async():
+    async with godwit.AsyncClient("127.0.0.1", timeout=20, login=login()) as client:
+        assert await client.get("shop:1400") == b"v" * 1400
+
+
+def main():
+    assert SECRET not in repr(login())
+    assert is_denied(lambda: godwit.Client("127.0.0.1", connect_timeout=20, login=login(secret="wrong")))
+    client = godwit.Client("127.0.0.1", timeout=20, connect_timeout=20, login=login(lifetime=3))
+    for size in range(1340, 1440):
+        client.set(f"shop:{size}", b"v" * size)
+        assert client.get(f"shop:{size}") == b"v" * size
+    assert is_denied(lambda: client.get("bank:1")) and is_denied(client.remove_all)
+    asyncio.run(ask_async())
+
+    child = os.fork()
+    count(client, f"shop:{os.getpid()}", 3.5)  # longer than a ticket lasts
+    if child == 0:
+        os._exit(0)
+    assert os.waitpid(child, 0)[1] == 0
+
+    print("restart the node", flush=True)
+    wait_until((FILES / "restarted").exists)
+    assert client.increment("shop:again", initial=1) == 1
+    print("remove the user", flush=True)
+    wait_until(lambda: is_denied(lambda: client.get("shop:again")))
+
+
+def relay(near, far, tape):
+    client = None
+    while True:
+        for ready in select.select([near, far], [], [])[0]:
+            datagram, sender = ready.recvfrom(65536)
+            if ready is near:
+                client = sender
+                tape.append(datagram)
+                far.send(datagram)
+            else:
+                near.sendto(datagram, client)
+
+
+def replay():
+    """The client reaches the node through a relay that records, as through a published port."""
+    near, far, tape = socket.socket(type=socket.SOCK_DGRAM), socket.socket(type=socket.SOCK_DGRAM), []
+    near.bind(("127.0.0.9", 7700))
+    far.connect(("127.0.0.1", 7700))
+    threading.Thread(target=relay, args=(near, far, tape), daemon=True).start()
+    client = godwit.Client("127.0.0.9", timeout=20, connect_timeout=20, login=login())
+    assert client.increment("shop:n", initial=1) == 1
+    began, write = time.monotonic(), tape[-1]
+    assert write[1:3] == b"\xc1\x03"
+    for seconds in (1, 29, 60):
+        time.sleep(began + seconds - time.monotonic())
+        far.send(write)
+    assert client.get("shop:n") == b"1"
+
+
+if sys.argv[2:]:
+    replay()
+else:
+    main()
