@@ -28,6 +28,7 @@ $(BUILD)/controls/%/changed: tests/controls/%.patch scripts/mutant $(LIB_CONTROL
 UNIT_OBJ := $(call obj,$(wildcard tests/unit/unit_*.c))
 MODEL_OBJ_keepers = $(KEEPERS_OBJ)
 MODEL_OBJ_voters = $(VOTERS_OBJ)
+MODEL_OBJ_handshake = $(HANDSHAKE_OBJ)
 objects_of = $(or $(MODEL_OBJ_$(1)),$(call obj,$(patsubst simulate,tests/simulation/simulate,$(1)).c) $(UNIT_OBJ) \
 	$(if $(filter tests/unit/%,$(1)),,$(call obj,$(SIMULATION_SHARED_SRC))))
 
