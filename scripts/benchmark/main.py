@@ -16,6 +16,7 @@ The server gets the first CPU, the generator the second. Parts (--only):
     misses       miss ratio of a skewed load in 70 MB, beside the same
     large        latency of small GETs beside values of 1 MB
     copies       what a backup costs: the speed of a new copy, cycles of a SET, and requests through the kernel
+    secure       what sealed sessions cost in cycles; they and Redis' protocol over TLS beside Valkey with TLS
     batches      throughput by operations per request, of all of them
     tables       the storage engine in process, beside plain rte_hash and published tables
     stages       cycles of a request by stages of a burst
@@ -55,6 +56,7 @@ from benchmark.moves import ROWS, measure_moves
 from benchmark.plots import draw
 from benchmark.process import Failed, output_of
 from benchmark.run import BIG_KEYS, KEY_SIZE, KEYS, VALUE_SIZE, Run
+from benchmark.secure import measure_secure
 from benchmark.stages import measure_stages
 from benchmark.timeline import measure_timeline
 
@@ -92,7 +94,7 @@ def draw_plots(run: Run) -> None:
 
 PARTS = {"cycles": measure_cycles, "peak": measure_peak, "latency": measure_latency, "big": measure_big, "workers": measure_workers,
          "kernel": measure_kernel, "clients": measure_all_clients, "idle": measure_idle, "bytes": measure_bytes, "full": measure_full,
-         "misses": measure_misses, "large": measure_large, "copies": measure_copies,
+         "misses": measure_misses, "large": measure_large, "copies": measure_copies, "secure": measure_secure,
          "batches": measure_all_batches, "tables": measure_tables, "stages": measure_stages, "moves": measure_moves,
          "move_ratios": measure_move_ratios, "migration": measure_migration, "timeline": measure_timeline, "plots": draw_plots}
 

@@ -8,7 +8,7 @@ BENCH_TOOLS := $(BUILD)/tests/bench/bench_pace $(BUILD)/tests/bench/memcached_lo
 $(BENCH_TOOLS): $(BUILD)/tests/bench/%: tests/bench/%.c
 	@mkdir -p $(@D)
 	$(call say,CC,$@)
-	$(Q)$(CC) $(CFLAGS_COMMON) $(LDFLAGS) $< -o $@ -lpthread
+	$(Q)$(CC) $(CFLAGS_COMMON) $(LDFLAGS) $< -o $@ -lpthread $(if $(filter %/memcached_load,$@),-lssl)
 
 # With this, the program brings its own functions in place of a socket port.
 BENCH_OWN_PORT := -Wl,--wrap=port_datagrams_receive,--wrap=port_datagrams_transmit,--wrap=port_datagrams_take_refused

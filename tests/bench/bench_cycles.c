@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* What a worker spends on an operation between receiving and transmitting: cycles, or under callgrind instructions.
  *
- * Usage: bench_cycles [KEYS [ROUNDS]]
+ * Usage: bench_cycles [--sealed] [KEYS [ROUNDS]]
  *
  * One thread gives full bursts to this build, to the last release if that is linked in, and to an echo. They take turns of a few
  * milliseconds, so all meet the same moods of the machine. A turn has slices of one grace period, so each slice has its share of freeing. The
  * first ones fill the caches again, and the fastest of the others counts. Prints one line of JSON: medians of the cycles per operation, and of
  * the ratios within a round, over the third of the rounds that others disturbed least.
+ *
+ * With --sealed, two workers of this build take turns. Each has 1,000 sessions, which are in clear at one and sealed at the other.
  *
  * Under callgrind it also counts whole turns of 32 workers behind a card that spreads packets by a hash.
  */
@@ -17,13 +19,15 @@
 #include <string.h>
 #include <valgrind/callgrind.h>
 
-#include "dataplane/net/packet_format.h"
+#include "dataplane/net/packet_build.h"
 #include "dataplane/wire/wire_format.h"
+#include "dataplane/worker/core_burst.h"
 #include "dataplane/worker/core_loop.h"
 #include "storage/prng.h"
 #include "tests/bench/bench_median.h"
 #include "tests/bench/bench_node.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/unit_login.h"
 
 #define SLICE_OPS 4096u
 #define SLICES_TO_WARM 3u
@@ -38,9 +42,10 @@ extern const struct bench_node_calls bench_node_calls_of_release __attribute__((
 struct subject {
 	const struct bench_node_calls *calls;
 	struct bench_node node;
+	struct crowd_session *crowd; /* NULL: the node's one session asks */
 };
 
-enum { NOW, ECHO, RELEASE, SUBJECTS };
+enum { NOW, ECHO, RELEASE, SUBJECTS, SEALED = ECHO };
 
 struct round {
 	double cycles[SUBJECTS];
@@ -84,6 +89,108 @@ static uint32_t echo_turn(struct bench_node *node, struct rte_mbuf **mbufs)
 
 static const struct bench_node_calls echo_calls = { do_nothing, echo_turn, do_nothing };
 
+/* ---- many sessions, in clear or sealed ---- */
+
+#define CROWD_SIZE 1000u
+#define CROWD_PORT_FIRST 10000u
+
+struct crowd_session {
+	uint32_t id;
+	uint32_t sequence;
+	uint64_t token;
+	uint64_t counter;
+	uint8_t key[WIRE_SEAL_KEY_SIZE];
+};
+
+static void send_from(struct rte_mbuf *mbuf, uint32_t session, size_t size)
+{
+	uint8_t *frame = rte_pktmbuf_mtod(mbuf, uint8_t *);
+
+	wire_put_u16(frame + PACKET_AT_UDP_SOURCE, (uint16_t)(CROWD_PORT_FIRST + session));
+	mbuf->pkt_len = mbuf->data_len =
+		(uint16_t)packet_build_resized(frame, size, UDP_CHECKSUM_ABSENT);
+}
+
+/* Returns the datagram that answers it. */
+static uint8_t *greet(struct bench_node *node, uint32_t session, const uint8_t *hello, size_t size)
+{
+	struct rte_mbuf **mbufs = bench_burst();
+	uint8_t *datagram = rte_pktmbuf_mtod_offset(mbufs[0], uint8_t *, PACKET_AT_UDP_PAYLOAD);
+
+	bench_node_write(node, (struct bench_request){ WIRE_GET, 1 }, mbufs[0]);
+	memcpy(datagram, hello, size);
+	send_from(mbufs[0], session, size);
+	node->core->now_ms++;
+	core_process_burst(node->core, mbufs, 1);
+	node->core->tx_count = 0;
+	return datagram;
+}
+
+static void open_crowd(struct subject *subject, bool is_sealed)
+{
+	const struct user user = unit_user("all", USER_WRITE, NULL);
+	struct bench_node *node = &subject->node;
+	struct godwit_ticket ticket;
+	struct client_key key = { 0 };
+
+	unit_set_users(node->core->shared, node->period, &user, 1, 1, 0);
+	ticket = unit_ticket(node->core, "all", TICKET_LIFETIME_S_MAX);
+	subject->crowd = calloc(CROWD_SIZE, sizeof(*subject->crowd));
+	for (uint32_t i = 0; subject->crowd && i < CROWD_SIZE; i++) {
+		uint8_t hello[CLIENT_KEY_HELLO_SIZE_MAX];
+		const uint8_t *reply = greet(node, i, hello, unit_sealed_hello(hello, &key, &ticket, i + 1, 0));
+		size_t size = unit_sealed_hello(hello, &key, &ticket, i + 1,
+						wire_get_u64(reply + WIRE_HEADER_SIZE + 8));
+		const struct wire_client_seal_info info = wire_client_seal_info_of(hello);
+
+		reply = greet(node, i, hello, is_sealed ? size : WIRE_HELLO_SIZE);
+		subject->crowd[i] = (struct crowd_session){
+			.id = wire_get_u32(reply + WIRE_AT_SESSION_ID),
+			.token = wire_get_u64(reply + WIRE_AT_TOKEN),
+			.counter = key.counter
+		};
+		seal_derive(subject->crowd[i].key, ticket.secret, info.label, sizeof(info));
+	}
+	client_key_fini(&key, unit_security());
+	if (!subject->crowd || session_count(node->core->sessions) != CROWD_SIZE + 1)
+		bench_fail("the sessions were not granted");
+}
+
+/* Makes the frame one of a random session. The key is expanded each time, so that the clients' keys do not push the node's out of the caches. */
+static void give_to_crowd(struct subject *subject, struct rte_mbuf *mbuf)
+{
+	static struct prng random = { 2 };
+	const uint32_t index = (uint32_t)(prng_next(&random) % CROWD_SIZE);
+	struct crowd_session *session = &subject->crowd[index];
+	uint8_t *datagram = rte_pktmbuf_mtod_offset(mbuf, uint8_t *, PACKET_AT_UDP_PAYLOAD);
+	struct client_key key = { .counter = session->counter++ };
+	size_t size = mbuf->data_len - PACKET_HEADERS_SIZE;
+
+	wire_put_u32(datagram + WIRE_AT_SESSION_ID, session->id);
+	wire_put_u64(datagram + WIRE_AT_TOKEN, session->token);
+	wire_put_u32(datagram + WIRE_AT_SEQUENCE, ++session->sequence);
+	if (session->id & WIRE_SESSION_SEALED) {
+		key.key = seal_key_create(unit_cipher(), session->key);
+		size = client_key_seal(&key, unit_security(), datagram, size,
+				       wire_seal_stamp_of(subject->node.core->now_ms));
+		client_key_fini(&key, unit_security());
+	}
+	send_from(mbuf, index, size);
+}
+
+static uint32_t sealed_turn(struct bench_node *node, struct rte_mbuf **mbufs)
+{
+	const uint32_t ok_count = bench_node_calls.turn(node, mbufs);
+
+	node->core->tx_count = BENCH_BURST; /* the replies are still there */
+	client_seal_frames(node->core);
+	node->core->tx_count = 0;
+	return rte_pktmbuf_mtod(mbufs[0], uint8_t *)[PACKET_AT_UDP_PAYLOAD + WIRE_AT_VERSION] ==
+			       WIRE_CLIENT_SEAL_VERSION
+		       ? ok_count
+		       : 0;
+}
+
 /* ---- measuring ---- */
 
 /* Of those that took no more than three times the median: the others were interrupted. */
@@ -113,6 +220,8 @@ static double run_slice(struct subject *subject, struct bench_request request)
 		for (uint32_t i = 0; i < BENCH_BURST; i++) {
 			bench_node_write(node, request, mbufs[i]);
 			bench_node_renew(node, request, rte_pktmbuf_mtod(mbufs[i], uint8_t *));
+			if (subject->crowd)
+				give_to_crowd(subject, mbufs[i]);
 		}
 		start = rte_rdtsc_precise();
 		CALLGRIND_TOGGLE_COLLECT;
@@ -185,6 +294,16 @@ static void print_test(const char *name, struct round *rounds, uint32_t count, b
 	printf("}");
 }
 
+static void print_sealed(const char *name, struct round *rounds, uint32_t count)
+{
+	const uint32_t calm = (count + 2) / 3;
+
+	qsort(rounds, count, sizeof(rounds[0]), compare_rounds);
+	printf(", \"%s\": {\"clear_cycles\": %.1f, \"sealed_cycles\": %.1f, \"ratio\": %.3f}", name,
+	       median_of(rounds, calm, NOW, SUBJECTS), median_of(rounds, calm, SEALED, SUBJECTS),
+	       median_of(rounds, calm, NOW, SEALED));
+}
+
 static void count_cycles(struct subject *subjects, uint32_t subject_count, uint32_t count)
 {
 	static struct round rounds[RTE_DIM(tests)][ROUNDS_MAX];
@@ -195,8 +314,12 @@ static void count_cycles(struct subject *subjects, uint32_t subject_count, uint3
 				   RTE_MIN(count - first, ROUNDS_IN_A_ROW));
 	}
 	printf("{\"keys\": %lu", subjects[NOW].node.keys);
-	for (size_t t = 0; t < RTE_DIM(tests); t++)
-		print_test(tests[t].name, rounds[t], count, subject_count > RELEASE);
+	for (size_t t = 0; t < RTE_DIM(tests); t++) {
+		if (subjects[NOW].crowd)
+			print_sealed(tests[t].name, rounds[t], count);
+		else
+			print_test(tests[t].name, rounds[t], count, subject_count > RELEASE);
+	}
 	printf("}\n");
 }
 
@@ -349,24 +472,48 @@ static uint64_t argument(int argc, char **argv, int i, uint64_t usual, uint64_t 
 	uint64_t number = argc > i ? strtoull(argv[i], &end, 10) : usual;
 
 	if (*end || number == 0 || number > max)
-		bench_fail("usage: bench_cycles [KEYS [ROUNDS]]");
+		bench_fail("usage: bench_cycles [--sealed] [KEYS [ROUNDS]]");
 	return number;
+}
+
+static void compare_sealed(uint64_t keys, uint32_t rounds)
+{
+	const struct bench_node_calls sealed_calls = { bench_node_calls.start, sealed_turn,
+						       bench_node_calls.pass_time };
+	struct subject subjects[] = {
+		[NOW] = { .calls = &bench_node_calls, .node = { .name = "clear", .keys = keys } },
+		[SEALED] = { .calls = &sealed_calls, .node = { .name = "sealed", .keys = keys } },
+	};
+
+	for (uint32_t i = 0; i < RTE_DIM(subjects); i++) {
+		subjects[i].calls->start(&subjects[i].node);
+		open_crowd(&subjects[i], i == SEALED);
+	}
+	if (RUNNING_ON_VALGRIND)
+		count_instructions(&subjects[SEALED], rounds);
+	else
+		count_cycles(subjects, RTE_DIM(subjects), rounds);
 }
 
 int main(int argc, char **argv)
 {
 	static struct subject subjects[SUBJECTS] = {
-		[NOW] = { &bench_node_calls, { .name = "now" } },
-		[ECHO] = { &echo_calls, { .name = "echo" } },
-		[RELEASE] = { &bench_node_calls_of_release, { .name = "release" } },
+		[NOW] = { .calls = &bench_node_calls, .node = { .name = "now" } },
+		[ECHO] = { .calls = &echo_calls, .node = { .name = "echo" } },
+		[RELEASE] = { .calls = &bench_node_calls_of_release, .node = { .name = "release" } },
 	};
-	const uint64_t keys = argument(argc, argv, 1, 1000000, KEYS_MAX);
-	const uint32_t rounds = (uint32_t)argument(argc, argv, 2, 150, ROUNDS_MAX);
+	const int sealed = argc > 1 && strcmp(argv[1], "--sealed") == 0;
+	const uint64_t keys = argument(argc, argv, 1 + sealed, 1000000, KEYS_MAX);
+	const uint32_t rounds = (uint32_t)argument(argc, argv, 2 + sealed, 150, ROUNDS_MAX);
 	const uint32_t count = RUNNING_ON_VALGRIND       ? 1
 			       : subjects[RELEASE].calls ? SUBJECTS
 							 : RELEASE;
 
 	unit_eal_init();
+	if (sealed) {
+		compare_sealed(keys, rounds);
+		return EXIT_SUCCESS;
+	}
 	for (uint32_t i = 0; i < count; i++) {
 		subjects[i].node.keys = keys;
 		subjects[i].calls->start(&subjects[i].node);

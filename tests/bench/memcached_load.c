@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Loads a server of memcached's or Redis' protocol on this host with GETs or SETs of 16-byte keys and 32-byte values, in a closed loop, and checks every reply.
  *
- * Usage: memcached_load PORT udp|tcp|binary|resp get|get-each|set BATCH OUTSTANDING KEYS SECONDS
+ * Usage: memcached_load PORT udp|tcp|binary|resp|resp-tls get|get-each|set BATCH OUTSTANDING KEYS SECONDS
  *
  *      binary, resp  the binary protocol and that of Redis, over TCP; they have get-each and set. The others speak text
+ *      resp-tls      Redis' protocol over TLS 1.3. It accepts any certificate, because it only measures
  *      BATCH         operations of a request: one GET of so many keys, or so many GETs (get-each) or SETs in a row
  *      OUTSTANDING   requests that wait for their replies: one on each TCP connection, or so many over four UDP sockets
  *      KEYS          of which keys are chosen evenly; all must be there. With SECONDS = 0 each is stored once, not by udp
@@ -14,6 +15,7 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/tcp.h>
+#include <openssl/ssl.h>
 #include <poll.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -112,6 +114,7 @@ static const struct format resp_set_format = {
 
 struct request {
 	int fd;
+	SSL *tls;          /* NULL: in clear */
 	uint32_t size;     /* bytes of 'out' */
 	uint32_t received; /* bytes of 'in' */
 	uint64_t sent_at;  /* nanoseconds */
@@ -123,6 +126,7 @@ struct load {
 	const struct format *format;
 	struct sockaddr_in server;
 	bool is_udp;
+	SSL_CTX *tls;
 	uint32_t batch;
 	uint32_t outstanding;
 	uint32_t head_size; /* of a request, before its first operation */
@@ -239,7 +243,9 @@ static void check_patience(const struct load *load)
 
 static void send_all(const struct request *request)
 {
-	if (send(request->fd, request->out, request->size, MSG_NOSIGNAL) != (ssize_t)request->size)
+	if ((request->tls ? SSL_write(request->tls, request->out, (int)request->size)
+			  : send(request->fd, request->out, request->size, MSG_NOSIGNAL)) !=
+	    (ssize_t)request->size)
 		fail("a request was not sent whole");
 }
 
@@ -258,6 +264,10 @@ static void open_connections(struct load *load, int events)
 			    0 ||
 		    epoll_ctl(events, EPOLL_CTL_ADD, request->fd, &event) < 0)
 			fail("cannot connect");
+		request->tls = load->tls ? SSL_new(load->tls) : NULL;
+		if (load->tls && (!request->tls || !SSL_set_fd(request->tls, request->fd) ||
+				  SSL_connect(request->tls) != 1))
+			fail("no TLS");
 		make(load, request, 0);
 		send_all(request);
 	}
@@ -266,8 +276,11 @@ static void open_connections(struct load *load, int events)
 static void take_reply(struct load *load, struct request *request)
 {
 	uint8_t in[REPLY_MAX];
-	ssize_t size = recv(request->fd, in, sizeof(in), 0);
+	ssize_t size = request->tls ? SSL_read(request->tls, in, sizeof(in))
+				    : recv(request->fd, in, sizeof(in), 0);
 
+	if (size < 0 && request->tls && SSL_get_error(request->tls, (int)size) == SSL_ERROR_WANT_READ)
+		return; /* it was a session ticket */
 	if (size <= 0)
 		fail("the server closed a connection");
 	if (!take(load, request, in, (size_t)size))
@@ -439,8 +452,14 @@ static void parse(struct load *load, char **argv)
 	bool sets = strcmp(argv[3], "set") == 0;
 	bool is_pipeline = sets || strcmp(argv[3], "get-each") == 0;
 	bool is_binary = strcmp(argv[2], "binary") == 0;
-	bool is_resp = strcmp(argv[2], "resp") == 0;
+	bool is_tls = strcmp(argv[2], "resp-tls") == 0;
+	bool is_resp = is_tls || strcmp(argv[2], "resp") == 0;
 
+	load->tls = is_tls ? SSL_CTX_new(TLS_client_method()) : NULL;
+	if (is_tls && (!load->tls || !SSL_CTX_set_min_proto_version(load->tls, TLS1_3_VERSION)))
+		fail("no TLS");
+	if (is_tls)
+		SSL_CTX_clear_mode(load->tls, SSL_MODE_AUTO_RETRY);
 	load->server = (struct sockaddr_in){ .sin_family = AF_INET,
 					     .sin_port = htons((uint16_t)atoi(argv[1])),
 					     .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
@@ -472,7 +491,7 @@ int main(int argc, char **argv)
 	double rate;
 
 	if (argc != 8)
-		fail("usage: memcached_load PORT udp|tcp|binary|resp get|get-each|set BATCH "
+		fail("usage: memcached_load PORT udp|tcp|binary|resp|resp-tls get|get-each|set BATCH "
 		     "OUTSTANDING "
 		     "KEYS SECONDS");
 	parse(&load, argv);
