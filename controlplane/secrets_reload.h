@@ -32,9 +32,9 @@ struct secrets_reload {
 	struct admin_http *admin;   /* NULL = off */
 	struct front_daemon *front; /* likewise */
 
-	SSL_CTX *tls;        /* NULL = the node has no TLS */
-	struct users *users; /* of both files; NULL = there are none */
-	struct bus_keys ticket_keys; /* that the data plane has */
+	SSL_CTX *tls;                                    /* NULL = the node has no TLS */
+	struct users *users;                             /* of both files; NULL = there are none */
+	struct bus_keys ticket_keys;                     /* that the data plane has */
 	struct refusal_log refusals[CORE_REFUSAL_KINDS]; /* of the data port */
 	struct file_watch *watch;
 	struct event *event;

@@ -157,9 +157,9 @@ void dataplane_front_counters(const struct front_node *node, enum front_dialect_
 }
 
 struct client_refusal dataplane_front_refusals(const struct front_node *node,
-					      enum front_dialect_index dialect,
-					      enum front_refusal_kind kind,
-					      uint64_t seen[WORKER_COUNT_MAX])
+					       enum front_dialect_index dialect,
+					       enum front_refusal_kind kind,
+					       uint64_t seen[WORKER_COUNT_MAX])
 {
 	struct client_refusal news = { 0 };
 

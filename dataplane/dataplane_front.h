@@ -50,8 +50,8 @@ void dataplane_front_counters(const struct front_node *node, enum front_dialect_
 
 /* What the fronts have refused of one kind since 'seen', which has a count for each front, is zero at first, and is moved on. */
 struct client_refusal dataplane_front_refusals(const struct front_node *node,
-					      enum front_dialect_index dialect,
-					      enum front_refusal_kind kind,
-					      uint64_t seen[WORKER_COUNT_MAX]);
+					       enum front_dialect_index dialect,
+					       enum front_refusal_kind kind,
+					       uint64_t seen[WORKER_COUNT_MAX]);
 
 #endif

@@ -210,9 +210,9 @@ static void issue_ticket(const struct dataplane *dataplane, const struct user *u
 	uint8_t sealed[TICKET_SIZE];
 
 	if (dataplane_issue_ticket(dataplane, lifetime_s, &ticket, sealed))
-		reply->json = json_pack("{ss si so so}", "user", user->name, "lifetime_s", lifetime_s,
-					"ticket", hex_of(sealed, sizeof(sealed)), "secret",
-					hex_of(ticket.secret, sizeof(ticket.secret)));
+		reply->json = json_pack("{ss si so so}", "user", user->name, "lifetime_s",
+					lifetime_s, "ticket", hex_of(sealed, sizeof(sealed)),
+					"secret", hex_of(ticket.secret, sizeof(ticket.secret)));
 	sodium_memzero(&ticket, sizeof(ticket));
 }
 
@@ -226,8 +226,9 @@ static void handle_ticket(void *context, const struct admin_request *request,
 	if (!request->is_over_tls)
 		admin_reply_error(reply, 403, "a ticket has a secret, so ask at admin.tls_listen");
 	else if (!request->user)
-		admin_reply_error(reply, 403,
-				  "a ticket is for a user: set users.file, and log in as one of them");
+		admin_reply_error(
+			reply, 403,
+			"a ticket is for a user: set users.file, and log in as one of them");
 	else if (lifetime_s < 1 || lifetime_s > TICKET_LIFETIME_S_MAX ||
 		 json_object_size(request->body) > (wanted != NULL))
 		admin_reply_error(reply, 400, "expected nothing, or lifetime_s from 1 to %u",

@@ -124,10 +124,11 @@ static enum ctl_exit open_with(struct ctl *ctl, bool no_wait, uint32_t retry_int
 	if (status == GODWIT_DENIED)
 		return command_fail(
 			ctl, CTL_ERROR, "%s: %s", seeds,
-			has_login(ctl) ? "the node refuses the ticket, and its log says why; --admin "
-					 "has to be of the same cluster"
-				       : "the node refuses clients in clear: log in with --admin, "
-					 "--ca-file, and --token-file or --cert-file");
+			has_login(ctl)
+				? "the node refuses the ticket, and its log says why; --admin "
+				  "has to be of the same cluster"
+				: "the node refuses clients in clear: log in with --admin, "
+				  "--ca-file, and --token-file or --cert-file");
 	if (status == GODWIT_INVALID_ARGUMENT)
 		return command_fail(ctl, CTL_USAGE,
 				    "--server %s: expected IPV4[:PORT], or a name that has an IPv4 "

@@ -162,9 +162,8 @@ struct message {
 	size_t size; /* of the text; the tag stands behind the encrypted one */
 };
 
-static inline bool run_openssl(EVP_CIPHER_CTX *openssl,
-						  const struct seal_key *key,
-						  struct message m, bool encrypts)
+static inline bool run_openssl(EVP_CIPHER_CTX *openssl, const struct seal_key *key,
+			       struct message m, bool encrypts)
 {
 	uint8_t *tag = encrypts ? m.to + m.size : (uint8_t *)m.from + m.size;
 	int written;
@@ -173,8 +172,8 @@ static inline bool run_openssl(EVP_CIPHER_CTX *openssl,
 	       EVP_CipherUpdate(openssl, NULL, &written, m.associated, (int)m.associated_size) ==
 		       1 &&
 	       EVP_CipherUpdate(openssl, m.to, &written, m.from, (int)m.size) == 1 &&
-	       (encrypts ||
-		EVP_CIPHER_CTX_ctrl(openssl, EVP_CTRL_AEAD_SET_TAG, WIRE_SEAL_TAG_SIZE, tag) == 1) &&
+	       (encrypts || EVP_CIPHER_CTX_ctrl(openssl, EVP_CTRL_AEAD_SET_TAG, WIRE_SEAL_TAG_SIZE,
+						tag) == 1) &&
 	       EVP_CipherFinal_ex(openssl, m.to + m.size, &written) == 1 &&
 	       (!encrypts ||
 		EVP_CIPHER_CTX_ctrl(openssl, EVP_CTRL_AEAD_GET_TAG, WIRE_SEAL_TAG_SIZE, tag) == 1);
@@ -211,16 +210,19 @@ static inline bool decrypt_message(struct seal_cipher *cipher, const struct seal
 static inline struct message message_of(const struct wire_seal_context *context,
 					const uint8_t *from, uint8_t *to, size_t size)
 {
-	return (struct message){ context->nonce, context->associated, sizeof(context->associated),
-				 from, to, size };
+	return (struct message){
+		context->nonce, context->associated, sizeof(context->associated), from, to, size
+	};
 }
 
 static inline struct message message_in(uint8_t *datagram, size_t size)
 {
 	uint8_t *text = datagram + WIRE_AT_CLIENT_TEXT;
 
-	return (struct message){ datagram + WIRE_AT_CLIENT_NONCE, datagram, WIRE_AT_CLIENT_TEXT, text,
-				 text, wire_client_seal_text_size(size) };
+	return (struct message){
+		datagram + WIRE_AT_CLIENT_NONCE, datagram, WIRE_AT_CLIENT_TEXT, text, text,
+		wire_client_seal_text_size(size)
+	};
 }
 
 bool seal_encrypt(struct seal_cipher *cipher, const struct seal_key *key,

@@ -67,8 +67,9 @@ void front_accept_arrival(struct front *front, struct front_arrival *arrival)
 	}
 	if (arrival->failure) {
 		front_count(&front->host.counters[arrival->dialect], FRONT_COUNT_TLS_ERRORS);
-		client_refusal_note(&front->host.refusals[arrival->dialect][FRONT_REFUSAL_HANDSHAKE],
-				   arrival->client, arrival->failure);
+		client_refusal_note(
+			&front->host.refusals[arrival->dialect][FRONT_REFUSAL_HANDSHAKE],
+			arrival->client, arrival->failure);
 	}
 	front_arrival_destroy(arrival);
 	__atomic_sub_fetch(&front->node->connection_count, 1, __ATOMIC_RELAXED);

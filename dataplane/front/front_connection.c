@@ -161,7 +161,7 @@ void front_count_rejected(struct front *front, const struct front_dialect *diale
 	for (uint32_t i = 0; kind == FRONT_REFUSAL_TOO_MANY && i < FRONT_DIALECTS; i++)
 		front_count(&front->host.counters[i], FRONT_COUNT_CONNECTIONS_FULL);
 	client_refusal_note(&front->host.refusals[dialect->index][kind], client,
-			   answer ? answer : "none");
+			    answer ? answer : "none");
 }
 
 static void count_slow(struct front *front, const struct connection *connection)

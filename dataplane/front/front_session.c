@@ -173,6 +173,6 @@ void front_count_refusal(struct front_session *session, enum front_refusal_kind 
 {
 	front_count(session->counters, FRONT_COUNT_ERRORS);
 	front_count_add(session->counters, FRONT_COUNT_DENIED, kind == FRONT_REFUSAL_DENIED);
-	client_refusal_note(&session->host->refusals[session->dialect->index][kind], session->client,
-			   answer);
+	client_refusal_note(&session->host->refusals[session->dialect->index][kind],
+			    session->client, answer);
 }

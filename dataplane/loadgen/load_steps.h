@@ -39,7 +39,8 @@ void load_connect_leave(struct load_worker *worker);
 bool load_seal_look_after(struct load_worker *worker, uint64_t now);
 
 /* Seals the datagrams if the run has a login, and sends them. */
-void load_seal_send(struct load_worker *worker, struct transport_datagram *datagrams, uint32_t count);
+void load_seal_send(struct load_worker *worker, struct transport_datagram *datagrams,
+		    uint32_t count);
 
 /* Opens a received datagram; one that is not authentic becomes empty. False: it came in clear, and must not be believed. */
 bool load_seal_open(struct load_worker *worker, struct transport_datagram *datagram, uint64_t now);

@@ -138,17 +138,17 @@ static void open_crowd(struct subject *subject, bool is_sealed)
 	subject->crowd = calloc(CROWD_SIZE, sizeof(*subject->crowd));
 	for (uint32_t i = 0; subject->crowd && i < CROWD_SIZE; i++) {
 		uint8_t hello[CLIENT_KEY_HELLO_SIZE_MAX];
-		const uint8_t *reply = greet(node, i, hello, unit_sealed_hello(hello, &key, &ticket, i + 1, 0));
+		const uint8_t *reply =
+			greet(node, i, hello, unit_sealed_hello(hello, &key, &ticket, i + 1, 0));
 		size_t size = unit_sealed_hello(hello, &key, &ticket, i + 1,
 						wire_get_u64(reply + WIRE_HEADER_SIZE + 8));
 		const struct wire_client_seal_info info = wire_client_seal_info_of(hello);
 
 		reply = greet(node, i, hello, is_sealed ? size : WIRE_HELLO_SIZE);
-		subject->crowd[i] = (struct crowd_session){
-			.id = wire_get_u32(reply + WIRE_AT_SESSION_ID),
-			.token = wire_get_u64(reply + WIRE_AT_TOKEN),
-			.counter = key.counter
-		};
+		subject->crowd[i] =
+			(struct crowd_session){ .id = wire_get_u32(reply + WIRE_AT_SESSION_ID),
+						.token = wire_get_u64(reply + WIRE_AT_TOKEN),
+						.counter = key.counter };
 		seal_derive(subject->crowd[i].key, ticket.secret, info.label, sizeof(info));
 	}
 	client_key_fini(&key, unit_security());
@@ -500,7 +500,8 @@ int main(int argc, char **argv)
 	static struct subject subjects[SUBJECTS] = {
 		[NOW] = { .calls = &bench_node_calls, .node = { .name = "now" } },
 		[ECHO] = { .calls = &echo_calls, .node = { .name = "echo" } },
-		[RELEASE] = { .calls = &bench_node_calls_of_release, .node = { .name = "release" } },
+		[RELEASE] = { .calls = &bench_node_calls_of_release,
+			      .node = { .name = "release" } },
 	};
 	const int sealed = argc > 1 && strcmp(argv[1], "--sealed") == 0;
 	const uint64_t keys = argument(argc, argv, 1 + sealed, 1000000, KEYS_MAX);

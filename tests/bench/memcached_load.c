@@ -279,7 +279,8 @@ static void take_reply(struct load *load, struct request *request)
 	ssize_t size = request->tls ? SSL_read(request->tls, in, sizeof(in))
 				    : recv(request->fd, in, sizeof(in), 0);
 
-	if (size < 0 && request->tls && SSL_get_error(request->tls, (int)size) == SSL_ERROR_WANT_READ)
+	if (size < 0 && request->tls &&
+	    SSL_get_error(request->tls, (int)size) == SSL_ERROR_WANT_READ)
 		return; /* it was a session ticket */
 	if (size <= 0)
 		fail("the server closed a connection");
@@ -491,7 +492,8 @@ int main(int argc, char **argv)
 	double rate;
 
 	if (argc != 8)
-		fail("usage: memcached_load PORT udp|tcp|binary|resp|resp-tls get|get-each|set BATCH "
+		fail("usage: memcached_load PORT udp|tcp|binary|resp|resp-tls get|get-each|set "
+		     "BATCH "
 		     "OUTSTANDING "
 		     "KEYS SECONDS");
 	parse(&load, argv);

@@ -390,7 +390,7 @@ static void each_operation_needs_its_right_and_its_key(void)
 {
 	for (uint32_t node = A; node <= B; node++) {
 		begin(node, "shop");
-		for (uint8_t opcode = WIRE_GET; opcode < WIRE_OPCODE_COUNT; opcode++) {
+		for (uint8_t opcode = WIRE_GET; opcode < (uint8_t)WIRE_OPCODE_COUNT; opcode++) {
 			const bool only_reads = opcode == WIRE_GET || opcode == WIRE_EXISTS ||
 						opcode == WIRE_TTL || opcode == WIRE_GET_PART;
 			const bool needs_all_keys = opcode == WIRE_FLUSH || opcode == WIRE_KEYS;
