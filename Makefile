@@ -158,8 +158,8 @@ $(call obj,$(addprefix dataplane/,net/packet_parse.c core/replay_window.c worker
 	private CFLAGS_SERVER += -fno-tree-slp-vectorize
 
 # A request passes through many short functions, in which frame pointers cost 2 % of its time. Profile these with perf's --call-graph=dwarf.
-$(call obj,$(addprefix dataplane/,net/packet_parse.c net/packet_build.c core/replay_window.c worker/core_burst.c worker/request_dispatch.c \
-	worker/request_execute.c)) $(STORAGE_OBJ): private CFLAGS_SERVER += $(if $(SANITIZE),,-fomit-frame-pointer)
+$(call obj,$(addprefix dataplane/,net/packet_parse.c net/packet_build.c core/replay_window.c core/client_seal.c core/seal_cipher.c \
+	worker/core_burst.c worker/request_dispatch.c worker/request_execute.c)) $(STORAGE_OBJ): private CFLAGS_SERVER += $(if $(SANITIZE),,-fomit-frame-pointer)
 
 # Optimizing the checks that ASan and UBSan add to a unit test takes longer than running them.
 $(call obj,$(UNIT_SRC)): private CFLAGS_TESTS += $(UNIT_CFLAGS) $(if $(findstring address,$(SANITIZE)),-O0)

@@ -99,9 +99,8 @@ struct tls_stream *tls_stream_create(SSL_CTX *context, int fd)
 	BIO_set_data(bio, stream);
 	SSL_set_bio(stream->ssl, bio, bio);
 	SSL_set_accept_state(stream->ssl);
-	SSL_set_mode(stream->ssl, SSL_MODE_ENABLE_PARTIAL_WRITE |
-					  SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
-					  SSL_MODE_RELEASE_BUFFERS);
+	SSL_set_mode(stream->ssl,
+		     SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
 	return stream;
 }
 
@@ -155,6 +154,13 @@ static ssize_t fail_with(int error)
 	return -1;
 }
 
+/* SSL_get_error() needs an empty queue of errors. Looking at the queue is much cheaper than clearing it. */
+static void forget_errors(void)
+{
+	if (ERR_peek_error() != 0)
+		ERR_clear_error();
+}
+
 /* Decrypts records until 'bytes' is full or none is left. Returns SSL_get_error() of the last attempt. */
 static int read_records(struct tls_stream *stream, uint8_t *bytes, size_t size, size_t *done)
 {
@@ -181,7 +187,7 @@ ssize_t tls_stream_read(struct tls_stream *stream, void *bytes, size_t size)
 	stream->receives_left = RECEIVES_MAX;
 	stream->key_updates = 0;
 	stream->is_drained = false;
-	ERR_clear_error();
+	forget_errors();
 	error = read_records(stream, bytes, size, &done);
 	stream->has_ended |= error == SSL_ERROR_ZERO_RETURN;
 	stream->read_awaits_write = error == SSL_ERROR_WANT_WRITE;
@@ -203,7 +209,7 @@ ssize_t tls_stream_write(struct tls_stream *stream, const void *bytes, size_t si
 
 	if (!stream->is_open)
 		return fail_with(EPIPE);
-	ERR_clear_error();
+	forget_errors();
 	while (done < size &&
 	       SSL_write_ex(stream->ssl, (const uint8_t *)bytes + done, size - done, &count))
 		done += count;
