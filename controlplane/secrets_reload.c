@@ -194,8 +194,8 @@ static void log_refusals(struct secrets_reload *reload)
 	static const char *const messages[CORE_REFUSAL_KINDS] = {
 		[CORE_REFUSAL_CLEAR] = "refused clients in clear, because data.clear is refuse",
 		[CORE_REFUSAL_TICKET] = "refused tickets",
-		[CORE_REFUSAL_DENIED] = "refused operations for which users.file does not give the "
-					"right or the key",
+		[CORE_REFUSAL_DENIED] = ("refused operations for which users.file does not give "
+					 "the right or the key"),
 	};
 
 	for (uint32_t kind = 0; kind < CORE_REFUSAL_KINDS; kind++) {
