@@ -209,7 +209,15 @@ static inline bool session_check(struct session_table *table, uint32_t session_i
 	return session_check_at(table, session_id, token, session_endpoint(ipv4, port), now_ms);
 }
 
-/* The same for a session of another worker of this node: a client may use one session at all
+/* Whether a session that was checked earlier has not ended since. Any thread. */
+static inline bool session_is_open(const struct session_table *table, uint32_t session_id,
+				   uint64_t token)
+{
+	return __atomic_load_n(&table->sessions[session_slot(table, session_id)].token,
+			       __ATOMIC_RELAXED) == token;
+}
+
+/* As session_check(), for a session of another worker of this node: a client may use one session at all
  * ports of a node. Any thread.
  *
  * The owner may end or re-grant the session meanwhile. A token is drawn once and never again, so

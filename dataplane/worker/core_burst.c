@@ -233,7 +233,7 @@ static void process_mail(struct core *core, struct rte_mbuf *mbuf)
 		process_datagram(core, mbuf, &mail->view);
 		break;
 	case MAIL_REQUEST:
-		request_dispatch(core, mbuf, &mail->view);
+		request_resume(core, mbuf);
 		break;
 	case MAIL_TRANSMIT:
 		core_send_frame(core, mbuf);

@@ -775,6 +775,26 @@ void request_dispatch(struct core *core, struct rte_mbuf *mbuf, const struct pac
 		dispatch_large(core, request);
 }
 
+/* Sessions of other nodes and of this node's own clients do not end by a GOODBYE. */
+static bool has_session_ended(const struct core *core, const struct packet_view *view)
+{
+	const uint32_t id = view->wire.session_id & ~WIRE_SESSION_SEALED;
+
+	return !view->is_forwarded && !view->is_local &&
+	       !session_is_open(core->shared->cores[session_worker(id)]->sessions, id,
+				view->wire.token);
+}
+
+void request_resume(struct core *core, struct rte_mbuf *mbuf)
+{
+	const struct packet_view *view = &core_mail(mbuf)->view;
+
+	if (unlikely(has_session_ended(core, view)))
+		core_drop(core, mbuf, DROP_SESSION_OVER);
+	else
+		request_dispatch(core, mbuf, view);
+}
+
 bool request_unpark(struct core *core)
 {
 	struct rte_mbuf *mbuf;
@@ -784,7 +804,7 @@ bool request_unpark(struct core *core)
 	for (uint32_t count = 1; count <= PORT_BURST_MAX && (mbuf = request_park_next(core));
 	     count++) {
 		request_watch_unparked(core, mbuf, count);
-		request_dispatch(core, mbuf, &core_mail(mbuf)->view);
+		request_resume(core, mbuf);
 	}
 	request_flush(core);
 	return request_park_end_burst(core);

@@ -27,6 +27,11 @@
  */
 void request_dispatch(struct core *core, struct rte_mbuf *mbuf, const struct packet_view *view);
 
+/* The same for a request that has waited, parked or in a mailbox. It is dropped if its session has ended meanwhile: the replay window may be
+ * gone, and a copy of a write would then pass for a new one.
+ */
+void request_resume(struct core *core, struct rte_mbuf *mbuf);
+
 /* Executes what is in the batch. */
 void request_flush(struct core *core);
 

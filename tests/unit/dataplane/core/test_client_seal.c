@@ -214,6 +214,28 @@ static void a_replayed_hello_revives_no_write_and_no_nonce(void)
 	finish();
 }
 
+/* Somebody holds the client's GOODBYE back, and delivers it while a copy of a write waits for a hand-over. */
+static void a_late_goodbye_does_not_make_a_parked_copy_new(void)
+{
+	const uint32_t p = wire_partition_of("list", 4, UNIT_CLUSTER_PARTITIONS);
+
+	begin(A, "root");
+	CU_ASSERT_EQUAL(ask(WIRE_SET, "list", "a"), WIRE_OK);
+	CU_ASSERT_EQUAL(ask(WIRE_APPEND, "list", "b"), WIRE_OK);
+	unit_node_set_access(&cluster.nodes[A], p, ROUTE_WRITES_PARKED);
+	CU_ASSERT_EQUAL(send_to(0), NO_REPLY);
+	unit_request_begin(&sealed, &client.at);
+	sealed.payload[WIRE_AT_KIND] = WIRE_GOODBYE;
+	sealed.size = client_key_seal(&client.key, unit_security(), sealed.payload, sealed.size, 0);
+	exchange(&client, 0, &sealed);
+	CU_ASSERT_EQUAL(counter(A, "goodbyes"), 1);
+	unit_node_set_access(&cluster.nodes[A], p, ROUTE_SERVED);
+	unit_cluster_pump(&cluster);
+	CU_ASSERT_EQUAL(counter(A, "op_append"), 1);
+	CU_ASSERT_EQUAL(counter(A, "drop_session_over"), 1);
+	finish();
+}
+
 /* ---- forgery ---- */
 
 static void flip(uint8_t *bytes, size_t bit)
@@ -447,6 +469,7 @@ int main(void)
 		UNIT_TEST(a_stamp_is_fresh_for_as_long_as_a_client_repeats),
 		UNIT_TEST(a_session_is_valid_only_at_the_port_that_granted_it),
 		UNIT_TEST(a_replayed_hello_revives_no_write_and_no_nonce),
+		UNIT_TEST(a_late_goodbye_does_not_make_a_parked_copy_new),
 		UNIT_TEST(every_changed_bit_is_dropped),
 		UNIT_TEST(a_hello_with_a_changed_bit_gets_no_session),
 		UNIT_TEST(a_sealed_session_cannot_be_used_or_ended_in_clear),
