@@ -79,7 +79,7 @@ make_clone() {
 	chmod 755 "$WORK"
 	mkdir -p "$WORK/clone/"{build/install,build/tests/shapes,tests/unit} "$WORK/fakes"
 	(cd "$TOP" && cp -r --parents Makefile VERSION scripts docs/runbook.md dataplane/client/godwit.{h,pc.in} \
-		tests/shapes tests/integration/{run,slow_cases,*.sh} "$WORK/clone")
+		dataplane/client_tls/*.{h,pc.in} tests/shapes tests/integration/{run,slow_cases,*.sh} "$WORK/clone")
 	chown -R 65534 "$WORK/clone"
 }
 
