@@ -277,10 +277,10 @@ static enum ctl_exit export_listing(struct ctl *ctl, struct key_listing *listing
 		return command_fail(ctl, CTL_ERROR, "out of memory");
 	export->ctl = ctl;
 	export->get = GODWIT_OP_GET_FLAGS;
-	export->transfer = transfer_open(ctl, &code);
 	/* Values come from the data port, so this is needed also without --server. */
-	if (code == CTL_OK && ctl->server_origin <= ctl->admin_origin)
-		code = key_listing_check_addresses(ctl);
+	code = ctl->server_origin <= ctl->admin_origin ? key_listing_check_addresses(ctl) : CTL_OK;
+	if (code == CTL_OK)
+		export->transfer = transfer_open(ctl, &code);
 	if (code == CTL_OK)
 		code = export_pages(export, listing);
 	transfer_close(export->transfer);
