@@ -332,7 +332,8 @@ static enum ctl_exit fail_without_answer(struct ctl *ctl, enum evhttp_request_er
 	default:
 		return command_fail(ctl, CTL_UNKNOWN, "%s closed the connection before it answered%s",
 				    ctl->admin,
-				    admin_is_secure(ctl) ? "; it may demand --cert-file" : "");
+				    admin_is_secure(ctl) ? "; it may demand --cert-file"
+							 : "; for HTTPS, give --ca-file");
 	}
 }
 
@@ -342,7 +343,8 @@ static enum ctl_exit judge(struct ctl *ctl, struct exchange *exchange, json_t **
 	if (exchange->status == 0 && exchange->tls_failure)
 		return command_fail(ctl, CTL_UNREACHABLE,
 				    "no TLS with %s: %s; check that this is its admin.tls_listen, "
-				    "and --ca-file and --cert-file",
+				    "that its certificate names this host, and --ca-file and "
+				    "--cert-file",
 				    ctl->admin, exchange->tls_failure);
 	if (!exchange->was_connected || (exchange->is_secure && !exchange->has_shaken_hands))
 		return command_fail(ctl, CTL_UNREACHABLE,

@@ -52,7 +52,11 @@ static enum ctl_exit run_init(struct ctl *ctl, int argc, char **argv)
 		return code;
 	printable_line(ctl->out, "The files are in %s. The nodes' certificate lasts %d days.",
 		       argv[1], SECURE_CERTIFICATE_DAYS);
-	fputs("\nCopy node.pem, node.key, users and cluster.key to /etc/godwit of each node, let\n"
+	fputs("It names only these hosts:", ctl->out);
+	for (int i = 2; i < argc; i++)
+		fprintf(ctl->out, " %s", argv[i]);
+	fputs("\n\nCopy node.pem, node.key, users and cluster.key to /etc/godwit of each node, "
+	      "let\n"
 	      "the node's user read them, and set these options:\n\n"
 	      "    tls.certificate_file: /etc/godwit/node.pem\n"
 	      "    tls.key_file: /etc/godwit/node.key\n"
@@ -156,8 +160,9 @@ const struct command commands_secure[] = {
 	{ "secure init", "FOLDER HOST...", "make certificates, a cluster key and a first user",
 	  "Each HOST is a name or an address at which clients reach a node. The command says "
 	  "which options to set.\n"
-	  "Run it again to renew the nodes' certificate or to change its hosts. The authority, the "
-	  "key and the users stay as they are.\n",
+	  "Run it again, with all hosts, to renew the nodes' certificate or to change its hosts. "
+	  "The "
+	  "authority, the key and the users stay as they are.\n",
 	  run_init, COMMAND_CHANGES },
 	{ "secure client", "FOLDER NAME", "make a certificate for a client",
 	  "Nodes accept it if tls.client_ca_file is the folder's ca.pem. godwitctl user add "

@@ -109,14 +109,38 @@ static const char *judge_users(const char *text, size_t size, uint32_t *line)
 /* Each changes the text in 'file'. */
 typedef enum ctl_exit change_fn(struct ctl *ctl, struct secret_file *file, const char *argument);
 
+static bool is_line_of(const struct secret_line *line, const char *name, size_t name_size)
+{
+	return line->size > name_size && memcmp(line->text, name, name_size) == 0 &&
+	       isblank((unsigned char)line->text[name_size]);
+}
+
+static bool has_user(const struct secret_file *file, const char *name, size_t name_size)
+{
+	struct secret_line line = { 0 };
+
+	while (secret_line_next(&line, file->text, file->size)) {
+		if (is_line_of(&line, name, name_size))
+			return true;
+	}
+	return false;
+}
+
 static enum ctl_exit append_line(struct ctl *ctl, struct secret_file *file, const char *line)
 {
+	const int name_size = (int)strcspn(line, " ");
 	const char *joint = file->size > 0 && file->text[file->size - 1] != '\n' ? "\n" : "";
 	size_t room = sizeof(file->text) - file->size;
 	size_t size = (size_t)snprintf(file->text + file->size, room, "%s%s\n", joint, line);
 
 	if (size >= room)
 		return command_fail(ctl, CTL_ERROR, "a file of users may have at most 16 KiB");
+	if (has_user(file, line, (size_t)name_size))
+		command_fail(
+			ctl, CTL_OK,
+			"%.*s exists, and its earlier secrets keep their rights; to end those, "
+			"run user remove before user add",
+			name_size, line);
 	file->size += size;
 	return CTL_OK;
 }
@@ -129,8 +153,7 @@ static enum ctl_exit drop_lines(struct ctl *ctl, struct secret_file *file, const
 	while (secret_line_next(&line, file->text, file->size)) {
 		char *begin = file->text + (line.text - file->text);
 
-		if (line.size <= name_size || memcmp(line.text, name, name_size) != 0 ||
-		    !isblank((unsigned char)line.text[name_size]))
+		if (!is_line_of(&line, name, name_size))
 			continue;
 		while (begin > file->text && begin[-1] != '\n')
 			begin--;

@@ -291,8 +291,8 @@ static void answers_that_end_too_early_are_none(void)
 		{ 0 },
 	};
 
-	expect_status(closed, CTL_UNREACHABLE, "closed the connection before it answered\n");
-	expect_status(half, CTL_UNREACHABLE, "closed the connection before it answered\n");
+	expect_status(closed, CTL_UNREACHABLE, "closed the connection before it answered; for HTTPS");
+	expect_status(half, CTL_UNREACHABLE, "closed the connection before it answered; for HTTPS");
 	expect_status(noise, CTL_UNREACHABLE, "sent an answer that is not HTTP, or is too long\n");
 	expect_status(huge, CTL_UNREACHABLE, "sent an answer that is not HTTP, or is too long\n");
 }
