@@ -81,10 +81,10 @@ static enum godwit_status init(struct godwit *client, const char *seeds,
 		or_default(options->socket_buffer_bytes, SOCKET_BUFFER_BYTES_DEFAULT));
 }
 
-/* Why there is no session. */
+/* Why there is no session. A node that refuses an old ticket does not deny the user, if no new one could be fetched. */
 static bool is_denied(const struct godwit *client)
 {
-	return client->is_refused || client->login.is_denied;
+	return (client->is_refused && !client->login.is_unreachable) || client->login.is_denied;
 }
 
 static enum godwit_status connect_first(struct godwit *client)

@@ -26,6 +26,7 @@ bool client_login_tick(struct client_login *login, uint64_t now_us)
 		return false;
 	}
 	login->is_denied = login->status == GODWIT_DENIED;
+	login->is_unreachable = login->status != GODWIT_OK && !login->is_denied;
 	if (login->status != GODWIT_OK || ticket.size == 0 || ticket.size > sizeof(ticket.bytes)) {
 		login->fetch_us = now_us + (login->is_denied ? DENIED_PAUSE_US : PAUSE_US);
 		return false;

@@ -5,13 +5,16 @@
  *
  *     struct godwit_login login = GODWIT_LOGIN_INIT;
  *     struct godwit_security *security;
+ *     enum godwit_status status;
  *
  *     login.admin = "10.77.0.2:7781";
  *     login.ca_file = "ca.pem";
  *     login.secret = getenv("SHOP_SECRET");
- *     if (godwit_tls_create(&security, &login) != GODWIT_OK ||
- *         godwit_open_sealed(&client, "10.77.0.2", NULL, security) != GODWIT_OK)
- *             fprintf(stderr, "cannot connect: %s\n", godwit_tls_error(security));
+ *     status = godwit_tls_create(&security, &login);
+ *     if (status == GODWIT_OK)
+ *             status = godwit_open_sealed(&client, "10.77.0.2", NULL, security);
+ *     if (status != GODWIT_OK)
+ *             fprintf(stderr, "%s. %s\n", godwit_status_text(status), godwit_tls_error(security));
  *     ...
  *     godwit_close(client);
  *     godwit_tls_destroy(security);

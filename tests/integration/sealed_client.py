@@ -13,6 +13,7 @@ import godwit
 
 FILES = pathlib.Path(sys.argv[1])
 SECRET = (FILES / "shop.secret").read_text().strip()
+LIFETIME_S = 9  # a renewal may take two thirds of it
 
 
 def login(**more):
@@ -26,6 +27,14 @@ def is_denied(call):
     except godwit.DeniedError:
         return True
     return False
+
+
+def error_of(call):
+    try:
+        call()
+    except godwit.GodwitError as error:
+        return str(error)
+    return ""
 
 
 def wait_until(is_so):
@@ -50,7 +59,9 @@ async def ask_async():
 def main():
     assert SECRET not in repr(login())
     assert is_denied(lambda: godwit.Client("127.0.0.1", connect_timeout=20, login=login(secret="wrong")))
-    client = godwit.Client("127.0.0.1", timeout=20, connect_timeout=20, login=login(lifetime=3))
+    lazy = godwit.Client("127.0.0.1", timeout=1, connect_timeout=0, login=login(secret="wrong"))
+    wait_until(lambda: "401" in error_of(lambda: lazy.get("shop:1")))
+    client = godwit.Client("127.0.0.1", timeout=20, connect_timeout=20, login=login(lifetime=LIFETIME_S))
     for size in range(1340, 1440):
         client.set(f"shop:{size}", b"v" * size)
         assert client.get(f"shop:{size}") == b"v" * size
@@ -58,7 +69,7 @@ def main():
     asyncio.run(ask_async())
 
     child = os.fork()
-    count(client, f"shop:{os.getpid()}", 3.5)  # longer than a ticket lasts
+    count(client, f"shop:{os.getpid()}", LIFETIME_S + 0.5)  # longer than a ticket lasts
     if child == 0:
         os._exit(0)
     assert os.waitpid(child, 0)[1] == 0

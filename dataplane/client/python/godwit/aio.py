@@ -208,6 +208,6 @@ class AsyncClient:
         if future.done():  # cancelled
             return
         try:
-            future.set_result(wanted.outcome(result.contents))
+            future.set_result(self._handle.outcome(wanted, result.contents))
         except Exception as error:
             future.set_exception(error)

@@ -74,6 +74,12 @@ def error_of(status: int, what: str, effect: str = "Nothing was changed") -> Exc
     return kind(f"{what}: {text}. {advice.format(effect=effect)}".rstrip(". "))
 
 
+def login_error_of(status: int, what: str, reason: str) -> Exception:
+    """The same where a failed login was the cause. 'reason' says why it has failed."""
+    kind = DeniedError if status == Status.DENIED else UnavailableError
+    return kind(f"{what}: the login has failed: {reason}. Check the Login's address and port, its authority, and its secret or certificate")
+
+
 def failure_of(results: list[Any]) -> Optional[Exception]:
     """The error to raise for several operations: one whose outcome is unknown before others; None if none failed."""
     failed = [result for result in results if isinstance(result, Exception)]

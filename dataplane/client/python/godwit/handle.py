@@ -6,7 +6,7 @@ import os
 from typing import NamedTuple, Optional, TypeVar, Union
 
 from godwit import native
-from godwit.errors import error_of
+from godwit.errors import error_of, login_error_of
 from godwit.native import LIBRARY, Status
 from godwit.operation import Operation, encode_ttl, exists
 
@@ -78,13 +78,18 @@ class Handle:
                 raise ValueError(f"login: {self.login_error()}")
         status = LIBRARY.godwit_open_sealed(*arguments, self.security) if settings.login else LIBRARY.godwit_open(*arguments)
         if status != Status.OK:
-            reason = self.login_error()
-            raise error_of(status, f"connect to {settings.servers}" + (f" ({reason})" if reason else ""))
+            self.check_login(status, f"connect to {settings.servers}")
+            raise error_of(status, f"connect to {settings.servers}")
         self.pointer = pointer.value
 
     def login_error(self) -> str:
         """Why the last login has failed, if it has."""
         return str(self.tls.godwit_tls_error(self.security).decode(errors="replace")) if self.security else ""
+
+    def check_login(self, status: int, what: str) -> None:
+        """Raises the error for 'what' if a failed login is the cause of 'status'."""
+        if status in (Status.DENIED, Status.NO_SERVER) and (reason := self.login_error()):
+            raise login_error_of(status, what, reason)
 
     def close(self) -> None:
         """Ends the sessions. In a child process they are the parent's: there only the copy of the socket is closed."""
@@ -100,7 +105,13 @@ class Handle:
     def run(self, operation: Operation[T]) -> T:
         """Executes one operation, and waits for its result."""
         LIBRARY.godwit_execute(self.pointer, ctypes.byref(operation.native), 1, ctypes.byref(self.result))
-        return operation.outcome(self.result)
+        return self.outcome(operation, self.result)
+
+    def outcome(self, operation: Operation[T], result: native.Result) -> T:
+        """The same as the operation's, but an error names a failed login as its cause."""
+        if self.security and result.status != Status.OK:
+            self.check_login(result.status, operation.name())
+        return operation.outcome(result)
 
     def ping(self, server: Optional[str]) -> float:
         """Seconds of a round trip."""
