@@ -72,15 +72,29 @@ static uint32_t load_ops(const struct workload *workload)
 	return ops;
 }
 
-/* The secret is the first word in the file that is not in a comment. */
+/* Without a byte order mark, and the blanks and quotation marks around it. */
+static char *trim(char *line)
+{
+	static const char around[] = " \t\r\n\"'";
+	size_t size;
+
+	if (strncmp(line, "\xef\xbb\xbf", 3) == 0)
+		line += 3;
+	line += strspn(line, around);
+	for (size = strlen(line); size > 0 && strchr(around, line[size - 1]); size--)
+		line[size - 1] = '\0';
+	return size > 0 ? line : NULL;
+}
+
+/* The secret is the first line of the file that is neither empty nor a comment. */
 static int read_secret(struct bench *bench)
 {
 	const char *path = bench->options.token_file;
 	FILE *file = fopen(path, "re");
-	char *word = NULL, *rest;
+	char *word = NULL;
 
 	while (file && (!word || word[0] == '#') && fgets(bench->secret, sizeof(bench->secret), file))
-		word = strtok_r(bench->secret, " \t\r\n\"'\xef\xbb\xbf", &rest);
+		word = trim(bench->secret);
 	if (word && word[0] != '#')
 		bench->options.login.secret = word;
 	else
