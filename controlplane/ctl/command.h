@@ -43,7 +43,8 @@ struct ctl {
 	const char *ca_file;
 	const char *certificate_file;
 	const char *key_file;
-	struct godwit_security *security; /* of the clients of the data port; dispatch() frees it */
+	bool has_clear_data; /* the token or certificate is for the admin address alone */
+	struct godwit_security *security; /* of the one client of the data port that is open; dispatch() frees it */
 	struct client_playground_node playground; /* has the default addresses while one runs */
 	char found_server[CLIENT_PLAYGROUND_ADDRESS_SIZE]; /* as the admin address has told */
 	bool may_find_playground; /* or another node of this host */

@@ -73,7 +73,8 @@ void data_client_forget_login(struct ctl *ctl)
 /* A token without HTTPS is for the admin address alone, as in releases without users. */
 static bool has_login(const struct ctl *ctl)
 {
-	return admin_is_secure(ctl) && (ctl->token_file || ctl->certificate_file);
+	return !ctl->has_clear_data &&
+	       (ctl->certificate_file || (ctl->token_file && admin_is_secure(ctl)));
 }
 
 static enum ctl_exit prepare_login(struct ctl *ctl)
@@ -118,9 +119,12 @@ static enum ctl_exit open_with(struct ctl *ctl, bool no_wait, uint32_t retry_int
 	if (status == GODWIT_OK)
 		return CTL_OK;
 	if (has_login(ctl) && godwit_tls_error(ctl->security)[0])
-		return command_fail(ctl, item_view_exit(status),
-				    "%s; check --admin, --ca-file, and --token-file or --cert-file",
-				    godwit_tls_error(ctl->security));
+		return command_fail(
+			ctl, item_view_exit(status),
+			"%s; check --admin, --ca-file, and --token-file or --cert-file. "
+			"If the nodes have no users, --clear-data uses the data port "
+			"without a login",
+			godwit_tls_error(ctl->security));
 	if (status == GODWIT_DENIED)
 		return command_fail(
 			ctl, CTL_ERROR, "%s: %s", seeds,

@@ -60,6 +60,13 @@ static bool apply_key_file(struct ctl *ctl, const char *value)
 	return value[0] != '\0';
 }
 
+static bool apply_clear_data(struct ctl *ctl, const char *value)
+{
+	(void)value;
+	ctl->has_clear_data = true;
+	return true;
+}
+
 static bool apply_output(struct ctl *ctl, const char *value)
 {
 	bool json = strcmp(value, "json") == 0;
@@ -100,6 +107,8 @@ static const struct global_option options[] = {
 	  apply_certificate_file, NULL },
 	{ "key-file", 0, "FILE", "its key, if that is apart ($GODWIT_KEY_FILE)", apply_key_file,
 	  NULL },
+	{ "clear-data", 0, NULL, "with HTTPS, use the data port in clear and without a login",
+	  apply_clear_data, NULL },
 	{ "output", 'o', "table|json", "how to print (table); scripts should use json", apply_output, NULL },
 	{ "timeout", 0, "TIME",
 	  "time to wait for an answer: 250ms, 2s, ...; a plain number is seconds (2s)",

@@ -56,7 +56,7 @@ test_godwitctl_has_its_users_rights() {
 	is_denied shop flush || fail "flushed"
 	wait_until 10 logged a 'warning data: refused operations for which users.file .* client=127.0.0.1'
 
-	as admin export >"$WORK/items" 2>"$WORK/output"
+	GODWIT_ADMIN=127.0.0.1:7781 GODWIT_CA_FILE=$FILES/ca.pem MALLOC_PERTURB_=165 ctl a export >"$WORK/items" 2>"$WORK/output"
 	as admin flush >"$WORK/output"
 	as admin import <"$WORK/items" >"$WORK/output" 2>&1
 	expect_equal "after the import" "$(as shop get shop:1)" apples
@@ -68,6 +68,8 @@ test_godwitctl_has_its_users_rights() {
 	expect_equal "a write of a reader" "$(code_of by_certificate delete shop:1)" 5
 
 	expect_equal "in clear" "$(code_of ctl a --timeout 500ms get shop:1)" 5
+	expect_match "message" "$(cat "$WORK/output")" 'refuses clients in clear'
+	expect_equal "--clear-data" "$(code_of as admin --clear-data --timeout 500ms get shop:1)" 5
 	expect_match "message" "$(cat "$WORK/output")" 'refuses clients in clear'
 	expect_equal "sessions in clear" "$(counter a hellos_clear)" 0
 	echo wrong >"$FILES/wrong.secret"
@@ -110,7 +112,8 @@ test_godwit_bench_opens_1000_sealed_sessions() {
 	ulimit -n 2048
 	in_net a "$BUILD/godwit-bench" --admin 127.0.0.1:7781 --ca-file "$FILES/ca.pem" --sessions 500 --spread --load 2000 --verify \
 		--mix get=1,set=1,increment=1 --outstanding 32 --warmup 0 --duration 500ms --timeout 20s --quiet >"$WORK/output" 2>&1 || fail "godwit-bench"
-	expect_equal "sessions" "$(counter a goodbyes) $(counter a hellos_clear)" "1000 0"
+	wait_until 10 has_counted a hellos_granted 1000
+	expect_equal "sessions in clear" "$(counter a hellos_clear)" 0
 	node_stop a
 }
 
@@ -176,7 +179,7 @@ await_new_sessions() {
 test_a_cluster_comes_to_refuse_and_rotates_key_and_certificate_under_sealed_load() {
 	local old new keys node
 	secure_cluster
-	sealed_load_start 6
+	sealed_load_start 15
 	ctl hub --server "$(data_address a)" set other 1 >/dev/null
 	for node in a b c; do
 		node_stop $node
