@@ -9,7 +9,7 @@ endif
 
 # TARGET:K/N is a share of a target that would take over 15 minutes on two CPUs.
 STAGES := check-tests integration-slow:1/2 integration-slow:2/2 negative-controls model check-clang check-units check-threads \
-	check-integration:1/3 check-integration:2/3 check-integration:3/3 check-shapes check-abi check-arm container-test
+	check-integration:1/3 check-integration:2/3 check-integration:3/3 check-shapes build-bench check-abi check-arm container-test
 
 check: ## run everything that a release needs, also after a failure, and end with a table of the stages (root; STAGES="model check-abi" for some)
 	@[ "$$(id -u)" = 0 ] || { echo "make check needs root for the cases with real nodes: sudo make check" >&2; exit 1; }

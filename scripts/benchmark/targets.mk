@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # Measurements. Included by the Makefile; `make help` prints the text after '##'.
-.PHONY: bench bench-quick bench-stages bench-sharing bench-commit check-instructions record-instructions
+.PHONY: build-bench bench bench-quick bench-stages bench-sharing bench-commit check-instructions record-instructions
 
 # These know neither DPDK nor the node.
 BENCH_TOOLS := $(BUILD)/tests/bench/bench_pace $(BUILD)/tests/bench/memcached_load $(BUILD)/tests/bench/delay_line
@@ -95,6 +95,9 @@ $(BUILD)/releases/optimized: $(BUILD)/releases/$(RELEASE_COMMIT)-source/build/li
 BENCH_PROGRAMS := $(if $(HAS_RELEASE),$(BUILD)/releases/optimized) $(BENCH_TOOLS) $(addprefix $(BUILD)/tests/bench/bench_,copies cycles cycles_beside_release) \
 	$(BUILD)/tests/bench/bench_stages $(BUILD)/tests/bench/bench_table $(BUILD)/tests/bench/redis_load
 BENCH = scripts/install-deps bench && $(MAKE) all $(BENCH_PROGRAMS) && scripts/bench --build $(BUILD)
+
+# Nothing else notices when a change keeps a benchmark from compiling, against this tree or against the last release.
+build-bench: all $(BENCH_PROGRAMS) $(addprefix $(BUILD)/tests/bench/bench_,core commit eviction sharing) ## build all benchmark programs, run none
 
 bench: ## measure a node beside the echo ceiling of this machine, memcached and Redis (root; BENCH_QUICK=1: two short rounds)
 	+$(BENCH) $(if $(BENCH_QUICK),--quick)

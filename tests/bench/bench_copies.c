@@ -93,8 +93,10 @@ static struct port *open_port(uint32_t number, bool is_server)
 static void set_routes(enum kind kind, enum role role)
 {
 	const uint32_t first = UNIT_NODE_IPV4 + kind * ROLE_COUNT;
-	const struct wire_map_node both[] = { { first + OWNER, UNIT_NODE_PORT, 1, { 0 } },
-					      { first + BACKUP, UNIT_NODE_PORT, 1, { 0 } } };
+	const struct wire_map_node both[] = {
+		{ .ipv4 = first + OWNER, .base_port = UNIT_NODE_PORT, .worker_count = 1 },
+		{ .ipv4 = first + BACKUP, .base_port = UNIT_NODE_PORT, .worker_count = 1 },
+	};
 	struct route_table *table = route_table_create(PARTITIONS, both, 2, (uint16_t)role);
 	const uint32_t other = role == OWNER ? BACKUP : OWNER;
 
@@ -119,7 +121,7 @@ static void set_routes(enum kind kind, enum role role)
 
 static struct unit_client open_session(struct core *core, uint32_t number, uint16_t port)
 {
-	struct session_greeting greeting = { CLIENT_IPV4, port, port, 0, 0, NULL };
+	struct session_greeting greeting = { .ipv4 = CLIENT_IPV4, .port = port, .client_nonce = port };
 	struct session_answer answer = { 0 };
 
 	session_hello(core->sessions, &greeting, core->now_ms, &answer);

@@ -148,7 +148,9 @@ static void pass_time(struct bench_node *node)
 
 static struct core_shared *create_shared(struct bench_node *node, uint8_t worker_count)
 {
-	const struct wire_map_node self = { BENCH_SERVER_IPV4, UDP_PORT, worker_count, { 0 } };
+	const struct wire_map_node self = { .ipv4 = BENCH_SERVER_IPV4,
+					    .base_port = UDP_PORT,
+					    .worker_count = worker_count };
 	struct core_shared *shared = rte_zmalloc(NULL, sizeof(*shared), RTE_CACHE_LINE_SIZE);
 	struct prng random = { 1 };
 
@@ -210,7 +212,9 @@ static void create_core(struct bench_node *node, struct core_shared *shared)
 /* Grants a session without packets. */
 static void open_session(struct bench_node *node)
 {
-	struct session_greeting greeting = { BENCH_CLIENT_IPV4, CLIENT_PORT, 1, 0, 0, NULL };
+	struct session_greeting greeting = { .ipv4 = BENCH_CLIENT_IPV4,
+					     .port = CLIENT_PORT,
+					     .client_nonce = 1 };
 	struct session_answer answer = { 0 };
 	struct core *core = node->core;
 
