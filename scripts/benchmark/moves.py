@@ -37,7 +37,7 @@ COLUMNS = {"peak_per_s": ("peak/s", ",.0f"), "requests_per_s": ("requests/s", ",
            "p99_9_during_us": ("during", ",.0f"), "slice_p99_9_us": ("slice p99.9", ",.1f"), "parked_median_us": ("parked p50", ",.0f"),
            "idle_slice_share": ("slices idle", ".2f"), "slice_share": ("loaded", ".2f"),
            "not_owner_ops": ("NOT_OWNER", ",.0f"), "retry_ops": ("RETRY", ",.0f"), "attempts": ("attempts", ".2f"),
-           "stolen_ms": ("stolen ms", ",.0f")}
+           "stolen_ms": ("stolen ms", ",.0f"), "longest_turn_us": ("longest turn", ",.0f")}
 WIDTH_MIN, NAME_WIDTH = 9, 24
 
 

@@ -2,7 +2,9 @@
 """Moves between two servers of Redis or Valkey, with Godwit's keys and values."""
 import abc
 import contextlib
+import dataclasses
 import pathlib
+import re
 import shutil
 import socket
 import subprocess
@@ -11,7 +13,7 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from benchmark.layout import on_cpus
 from benchmark.move_rig import Rig, scratch
-from benchmark.move_round import Data, Rounds
+from benchmark.move_round import Data, Figures, Rounds
 from benchmark.pair import ANSWER_S_MAX, MOVE_S_MAX, POLL_S, Moved, repeat_for
 from benchmark.process import Failed, output_of, wait_until
 from benchmark.servers import REDIS_PORT, redis
@@ -45,6 +47,11 @@ class Peer:
 
     def keys(self) -> int:
         return int(self.ask("dbsize"))
+
+    def longest_turn_us(self) -> int | None:
+        """The longest turn of its event loop since `config resetstat`. Redis 7.0 does not tell it."""
+        found = re.search(r"eventloop_duration_max:(\d+)", self.ask("info debug"))
+        return int(found[1]) if found else None
 
     def slots(self) -> dict[str, list[str]]:
         """By node, as this one sees it."""
@@ -120,6 +127,19 @@ class Valkey(Resharding):
         return 1.0
 
 
+@dataclasses.dataclass
+class ReshardingRounds(Rounds):
+    cluster: Resharding
+
+    def beside(self, rate: float, before_s: float | None = None) -> Figures:
+        """The servers also tell their longest turn, which shows whether they or the generator have made requests wait."""
+        peers = self.cluster.source, self.cluster.target
+        for peer in peers:
+            peer.ask("config resetstat")
+        found = super().beside(rate, before_s)
+        return {**found, "longest_turn_us": max(peer.longest_turn_us() or 0 for peer in peers) or None}
+
+
 @contextlib.contextmanager
 def resharding(rig: Rig, kind: type[Resharding], data: Data) -> Iterator[Rounds]:
     """Placed like Rig.sockets(). Their files are in memory: the servers write and sync one for each slot that moves."""
@@ -138,6 +158,6 @@ def resharding(rig: Rig, kind: type[Resharding], data: Data) -> Iterator[Rounds]
         wait_until("the cluster to form", lambda: cluster.agree() and all("cluster_state:ok" in peer.ask("cluster info") for peer in peers))
         generator = [*inside, rig.build / GENERATOR, *(peer.port for peer in peers), data.keys, data.value_size]
         with stepped_load(generator, folder, data.keys) as load:
-            rounds = Rounds(cluster, load, data, rig.seconds)
+            rounds = ReshardingRounds(cluster, load, data, rig.seconds)
             rounds.warm_up()
             yield rounds
