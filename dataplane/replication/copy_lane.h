@@ -61,7 +61,7 @@ bool copy_lane_put_backlog(struct copy_lane *lane, struct copy_name name,
 			   const struct wire_copy_record *record, uint64_t turn);
 /* Whether replies wait for some of its records. These queue behind the backlog, which then should be no larger than the lane. */
 void copy_lane_set_awaited(struct copy_lane *lane, bool is_awaited);
-/* With 'gives_way' that holds in any lane. */
+/* Bytes of backlog that the lane tolerates: its size if replies wait for it or 'gives_way' is set, else UINT64_MAX. */
 uint64_t copy_lane_backlog_max(const struct copy_lane *lane, bool gives_way);
 /* Whether it could not borrow enough for it, and less than this share of its room is left. */
 bool copy_lane_is_cramped(const struct copy_lane *lane, uint32_t share);

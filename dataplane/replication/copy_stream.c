@@ -200,10 +200,10 @@ static bool on_used(struct partition_listener *listener, const struct item *item
 
 /* ---- the full sync ---- */
 
-static bool has_backlog(const struct copy_stream *stream, uint32_t share)
+static bool has_backlog(const struct copy_stream *stream, uint32_t share, bool may_give_way)
 {
 	uint64_t backlog = copy_lane_stats(stream->lane)->backlog;
-	bool gives_way = stream->rescans < COPY_STREAM_YIELDING_SCANS;
+	bool gives_way = may_give_way && stream->rescans < COPY_STREAM_YIELDING_SCANS;
 
 	return backlog > stream->backlog_max / share ||
 	       backlog > copy_lane_backlog_max(stream->lane, gives_way) / share ||
@@ -222,7 +222,7 @@ static void ship(struct partition_export *export, const struct record *record)
 	} else if (record->is_tombstone) {
 		stream->removed = record->version;
 		put_record(stream, WIRE_COPY_REMOVE, record);
-	} else if (stream->missed == 0 && has_backlog(stream, 1)) {
+	} else if (stream->missed == 0 && has_backlog(stream, 1, true)) {
 		stream->missed = record->version;
 	} else if (stream->missed == 0) {
 		put_record(stream, kind_of(record), record);
@@ -237,10 +237,12 @@ void copy_stream_begin_sync(struct copy_stream *stream, uint32_t backlog_max)
 	partition_begin_export(stream->partition, &stream->export, 0);
 }
 
-/* No item of the next scan may overtake a flush. */
+/* No item of the next scan may overtake a flush. A stream that has left nothing out goes on sending every write, so it must not wait for a
+ * backlog that only leaving items out would remove.
+ */
 bool copy_stream_has_drained(const struct copy_stream *stream)
 {
-	return !has_backlog(stream, 2) &&
+	return !has_backlog(stream, 2, stream->missed != 0) &&
 	       (stream->missed == 0 || copy_lane_done(stream->lane) >= stream->flushed_turn);
 }
 

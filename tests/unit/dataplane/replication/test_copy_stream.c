@@ -134,6 +134,25 @@ static void a_backlog_stays_small_during_the_first_scans(void)
 	CU_ASSERT_FALSE(does_backlog_stay_small(COPY_STREAM_YIELDING_SCANS, false));
 }
 
+static void a_scan_that_left_nothing_out_ends_beside_writes_that_are_under_way(void)
+{
+	struct block_pool pool = { .count_max = 256 };
+	struct pair *pair = begin_with(ITEMS);
+	const struct copy_lane_stats *stats = copy_lane_stats(pair->lane);
+
+	copy_lane_set_pool(pair->lane, &pool);
+	pair->streams[0].backlog_max = 1u << 20;
+	for (uint64_t write = 2; stats->backlog <= stats->limit / 4 * 3; write++) {
+		put_all(pair, 20, write);
+		copy_lane_tick(pair->lane, 0);
+		block_pool_grow(&pool);
+	}
+	CU_ASSERT_EQUAL(pair->streams[0].missed, 0);
+	CU_ASSERT_TRUE(copy_stream_has_drained(&pair->streams[0]));
+	pair_end(pair);
+	block_pool_free(&pool);
+}
+
 static void removals_keep_their_room_beside_a_backlog(void)
 {
 	struct pair *pair = begin_with(ITEMS);
@@ -233,6 +252,7 @@ int main(void)
 		UNIT_TEST(a_backlog_leaves_items_out_and_another_scan_brings_them),
 		UNIT_TEST(a_backlog_stays_small_in_a_lane_that_replies_wait_for),
 		UNIT_TEST(a_backlog_stays_small_during_the_first_scans),
+		UNIT_TEST(a_scan_that_left_nothing_out_ends_beside_writes_that_are_under_way),
 		UNIT_TEST(removals_keep_their_room_beside_a_backlog),
 		UNIT_TEST(removals_without_room_break_the_stream_and_leave_a_quarter_of_the_lane),
 		UNIT_TEST(no_second_scan_begins_before_a_flush_is_acknowledged),
