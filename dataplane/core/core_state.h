@@ -205,6 +205,13 @@ enum core_refusal_kind {
 	CORE_REFUSAL_KINDS,
 };
 
+/* A worker's waits for room in the ring of its device. */
+struct core_ring_wait {
+	uint64_t turn;      /* 1 + the heartbeats of the last turn that has waited */
+	uint64_t until_tsc; /* no wait of that turn lasts beyond this */
+	uint64_t stuck_at;  /* 1 + the frames that were transmitted when a wait last failed */
+};
+
 /* Thread safety: everything belongs to one thread, but 'counters', 'refusals', 'traffic', 'command_seen', 'routes_seen', 'rests' and 'parking.count', which are
  * naturally atomic, 'bell', the other ends of 'commands' and 'local_answers', and the functions of 'shard' and 'sessions' that their headers allow to others.
  */
@@ -237,7 +244,7 @@ struct core {
 	struct core_parking parking;
 	struct rte_ring *commands;    /* of struct partition_command, from the control plane */
 	struct partition_lanes lanes; /* those that were looked at and are not done */
-	uint64_t stuck_at; /* 1 + the frames that were transmitted when a wait for the device's ring last failed */
+	struct core_ring_wait ring_wait;
 	uint64_t routes_seen; /* serial of 'route': no request is being executed by an older one; UINT64_MAX: asleep */
 
 	struct core_outbox outboxes[WORKER_COUNT_MAX];

@@ -25,7 +25,7 @@
 #define BACKGROUND_WORK_IDLE 256u
 /* After a slice of a move: enough to free what it dropped, and to grow the index for what it added. */
 #define BACKGROUND_WORK_MOVING 64u
-/* A worker waits so long for room in a device's ring. That covers the turns of other threads on a shared CPU. */
+/* In one turn a worker waits so long for room in a device's ring. That covers the turns of other threads on a shared CPU. */
 #define RING_WAIT_MS_MAX 5u
 
 /* Of 'slots' - 1 pointers, a power of two. In plain memory: memzones are few. */
@@ -140,18 +140,22 @@ static uint32_t transmit_from(struct core *core, uint32_t first)
 static __rte_noinline uint32_t wait_for_ring(struct core *core, uint32_t sent)
 {
 	const struct core_shared *shared = core->shared;
-	uint64_t until_tsc = rte_rdtsc() + rte_get_tsc_hz() * RING_WAIT_MS_MAX / 1000;
 	uint64_t transmitted = core->counters.values[COUNT_FRAMES_TRANSMITTED];
+	uint64_t turn = core->counters.values[COUNT_HEARTBEATS] + 1;
+	struct core_ring_wait *wait = &core->ring_wait;
 
-	if (shared->polls_kernel || core->stuck_at == transmitted + sent + 1)
+	if (shared->polls_kernel || wait->stuck_at == transmitted + sent + 1)
 		return sent;
-	while (sent < core->tx_count && rte_rdtsc() < until_tsc) {
+	if (wait->turn != turn)
+		wait->until_tsc = rte_rdtsc() + rte_get_tsc_hz() * RING_WAIT_MS_MAX / 1000;
+	wait->turn = turn;
+	while (sent < core->tx_count && rte_rdtsc() < wait->until_tsc) {
 		if (shared->idle_adaptive || shared->idle_yields)
 			sched_yield();
 		sent = transmit_from(core, sent);
 	}
 	if (sent < core->tx_count)
-		core->stuck_at = transmitted + sent + 1;
+		wait->stuck_at = transmitted + sent + 1;
 	return sent;
 }
 
