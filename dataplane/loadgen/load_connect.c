@@ -201,11 +201,13 @@ void load_connect_ask_map(struct load_worker *worker, struct flow *flow, uint64_
 				      .map_version = map->version };
 	struct transport_datagram datagram;
 
-	map->is_asked = true;
-	map->asked_at = now;
+	/* A question that cannot be sent does not count, so the next reply causes another one. */
 	if (!flow_has_room(flow) || transport->ops->acquire(transport, &datagram, 1) == 0)
 		return;
+	map->is_asked = true;
+	map->asked_at = now;
 	map->flow = flow->index;
+	map->asked_place = flow->server_worker;
 	map->sequence = flow_begin(flow)->sequence;
 	flow_end(flow,
 		 flow_request_at(flow,

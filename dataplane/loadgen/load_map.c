@@ -34,7 +34,7 @@ static uint16_t place_at(struct load_map *map, struct node_address place, uint16
 	return (uint16_t)map->place_count++;
 }
 
-/* Where requests for 'partition' go. */
+/* Where requests for 'partition' go. A node that is about to serve a partition names no owner for it, so that node is asked, as by libgodwit. */
 static uint16_t place_of(struct load_map *map, const struct wire_map_reply *page, uint16_t index)
 {
 	uint16_t partition = (uint16_t)(page->first_partition + index);
@@ -43,7 +43,7 @@ static uint16_t place_of(struct load_map *map, const struct wire_map_reply *page
 	struct wire_map_node node;
 
 	if (owner == WIRE_MAP_NO_OWNER)
-		return server;
+		return map->asked_place;
 	node = wire_map_reply_node(page, owner);
 	if (node.ipv4 == map->server_ipv4 && node.base_port == map->server_base_port)
 		return server;

@@ -74,6 +74,20 @@ static void test_places_keep_their_numbers_when_partitions_move(void)
 	CU_ASSERT_EQUAL(map.places[map.owners[0]].port, 7800);
 }
 
+static void test_a_partition_without_owner_is_asked_where_the_map_came_from(void)
+{
+	static const uint16_t before[PARTITIONS] = { 0, 0, 0, 0, 0, 0, 0, 1 };
+	static const uint16_t after[PARTITIONS] = { WIRE_MAP_NO_OWNER, 0, 0, 0, 0, 0, 0, 1 };
+	static struct load_map map;
+
+	load_map_init(&map, &server, 9000);
+	bring(&map, before, 5, 0, 256);
+	map.asked_place = map.owners[7];
+	bring(&map, after, 6, 0, 256);
+	CU_ASSERT_EQUAL(node_address_to_ipv4(&map.places[map.owners[0]]), OTHER_IPV4);
+	CU_ASSERT_TRUE(map.is_asked);
+}
+
 static void test_a_map_of_several_pages_counts_when_it_is_whole(void)
 {
 	static const uint16_t owners[PARTITIONS] = { 1, 1, 1, 1, 1, 1, 1, 1 };
@@ -151,6 +165,7 @@ int main(void)
 		UNIT_TEST(test_the_server_is_asked_before_there_is_a_map),
 		UNIT_TEST(test_owners_are_asked_at_their_workers_ports),
 		UNIT_TEST(test_places_keep_their_numbers_when_partitions_move),
+		UNIT_TEST(test_a_partition_without_owner_is_asked_where_the_map_came_from),
 		UNIT_TEST(test_a_map_of_several_pages_counts_when_it_is_whole),
 		UNIT_TEST(test_a_map_that_changes_between_two_pages_is_not_used),
 		UNIT_TEST(test_the_older_map_of_a_minority_is_ignored),
