@@ -460,6 +460,16 @@ enum ctl_exit admin_post(struct ctl *ctl, const char *path, const json_t *json, 
 	}
 }
 
+enum ctl_exit admin_order(struct ctl *ctl, const char *path, json_t *json)
+{
+	json_t *reply = NULL;
+	enum ctl_exit code = admin_post(ctl, path, json, &reply);
+
+	json_decref(json);
+	json_decref(reply);
+	return code;
+}
+
 enum ctl_exit admin_delete(struct ctl *ctl, const char *path, json_t **reply)
 {
 	uint32_t wait_s;

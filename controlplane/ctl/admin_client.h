@@ -30,7 +30,10 @@ enum ctl_exit admin_probe(struct ctl *ctl, const char *path, json_t **reply);
 #define ADMIN_WAIT_S_MAX 300u
 enum ctl_exit admin_post(struct ctl *ctl, const char *path, const json_t *request, json_t **reply);
 
-/* DELETE 'path'. Like admin_post. */
+/* The same for an order whose reply does not matter. It releases 'request'. */
+enum ctl_exit admin_order(struct ctl *ctl, const char *path, json_t *request);
+
+/* DELETE 'path'. Like admin_post(). */
 enum ctl_exit admin_delete(struct ctl *ctl, const char *path, json_t **reply);
 
 /* Reads the token in ctl->token_file, which is set. CTL_OK, or another code after a line to ctl->err. */

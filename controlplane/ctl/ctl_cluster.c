@@ -21,17 +21,6 @@ static enum ctl_exit no_arguments(struct ctl *ctl, const char *name, int argc, c
 	return argc == 1 ? CTL_OK : command_usage(ctl, name, "unexpected argument '%s'", argv[1]);
 }
 
-/* POSTs 'request' (taken) and forgets the answer. */
-static enum ctl_exit post(struct ctl *ctl, const char *path, json_t *request)
-{
-	json_t *reply = NULL;
-	enum ctl_exit code = admin_post(ctl, path, request, &reply);
-
-	json_decref(request);
-	json_decref(reply);
-	return code;
-}
-
 /* ---- looking ---- */
 
 static enum ctl_exit run_status(struct ctl *ctl, int argc, char **argv)
@@ -310,7 +299,7 @@ static enum ctl_exit run_create(struct ctl *ctl, int argc, char **argv)
 	enum ctl_exit code = no_arguments(ctl, "cluster create", argc, argv);
 
 	if (code == CTL_OK)
-		code = post(ctl, "/v1/cluster/create", json_object());
+		code = admin_order(ctl, "/v1/cluster/create", json_object());
 	if (code == CTL_OK)
 		fputs("created: this node is the first member\n", ctl->out);
 	return code;
@@ -373,7 +362,7 @@ static enum ctl_exit run_join(struct ctl *ctl, int argc, char **argv)
 	}
 	for (int i = 1; i < argc; i++)
 		json_array_append_new(seeds, json_string(argv[i]));
-	code = post(ctl, "/v1/cluster/join", json_pack("{so}", "seeds", seeds));
+	code = admin_order(ctl, "/v1/cluster/join", json_pack("{so}", "seeds", seeds));
 	return code == CTL_OK ? wait_for_join(ctl) : code;
 }
 
@@ -425,7 +414,7 @@ static enum ctl_exit run_leave(struct ctl *ctl, int argc, char **argv)
 
 	if (argc > 1 && is_waiting && !is_cancel)
 		return command_usage(ctl, "cluster leave", "unexpected argument '%s'", argv[1]);
-	code = post(ctl, "/v1/cluster/leave", json_pack("{sb}", "cancel", is_cancel));
+	code = admin_order(ctl, "/v1/cluster/leave", json_pack("{sb}", "cancel", is_cancel));
 	return code == CTL_OK && is_waiting && !is_cancel ? wait_for_leave(ctl) : code;
 }
 
@@ -436,9 +425,9 @@ static enum ctl_exit run_remove(struct ctl *ctl, int argc, char **argv)
 
 	if (argc != 2)
 		return command_usage(ctl, "cluster remove", "expected the name of a dead node");
-	code = post(ctl, "/v1/cluster/remove",
-		    is_off ? json_pack("{ss sb}", "node", argv[1], "is_off", true)
-			   : json_pack("{ss}", "node", argv[1]));
+	code = admin_order(ctl, "/v1/cluster/remove",
+			   is_off ? json_pack("{ss sb}", "node", argv[1], "is_off", true)
+				  : json_pack("{ss}", "node", argv[1]));
 	if (code == CTL_OK)
 		fprintf(ctl->out, "removed: %s\n", argv[1]);
 	return code;
@@ -448,21 +437,22 @@ static enum ctl_exit run_copies(struct ctl *ctl, int argc, char **argv)
 {
 	if (argc != 2 || strlen(argv[1]) != 1 || !strchr("123", argv[1][0]))
 		return command_usage(ctl, "cluster copies", "expected 1, 2 or 3");
-	return post(ctl, "/v1/cluster/copies", json_pack("{si}", "copies", argv[1][0] - '0'));
+	return admin_order(ctl, "/v1/cluster/copies",
+			   json_pack("{si}", "copies", argv[1][0] - '0'));
 }
 
 static enum ctl_exit run_accept_loss(struct ctl *ctl, int argc, char **argv)
 {
 	enum ctl_exit code = no_arguments(ctl, "cluster accept-loss", argc, argv);
 
-	return code == CTL_OK ? post(ctl, "/v1/cluster/accept-loss", json_object()) : code;
+	return code == CTL_OK ? admin_order(ctl, "/v1/cluster/accept-loss", json_object()) : code;
 }
 
 static enum ctl_exit run_reload_keys(struct ctl *ctl, int argc, char **argv)
 {
 	enum ctl_exit code = no_arguments(ctl, "cluster reload-keys", argc, argv);
 
-	return code == CTL_OK ? post(ctl, "/v1/cluster/reload-keys", json_object()) : code;
+	return code == CTL_OK ? admin_order(ctl, "/v1/cluster/reload-keys", json_object()) : code;
 }
 
 /* ---- claims ---- */

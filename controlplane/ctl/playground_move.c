@@ -170,17 +170,6 @@ static enum ctl_exit fill(struct show *show, uint32_t partition)
 
 /* ---- moving ---- */
 
-/* Takes 'request'. */
-static enum ctl_exit order(struct ctl *ctl, const char *path, json_t *request)
-{
-	json_t *reply = NULL;
-	enum ctl_exit code = admin_post(ctl, path, request, &reply);
-
-	json_decref(request);
-	json_decref(reply);
-	return code;
-}
-
 static enum ctl_exit limit_rate(const struct show *show, const struct round *round)
 {
 	const char *field = admin_is_secure(show->ctl) ? "admin_tls_listen" : "admin_listen";
@@ -190,8 +179,8 @@ static enum ctl_exit limit_rate(const struct show *show, const struct round *rou
 		struct ctl there = *show->ctl;
 
 		there.admin = json_text_at(round->nodes[i], field);
-		code = order(&there, "/v1/migrations/rate",
-			     json_pack("{ss si}", "rate", RATE, "for_ms", RATE_FOR_MS));
+		code = admin_order(&there, "/v1/migrations/rate",
+				   json_pack("{ss si}", "rate", RATE, "for_ms", RATE_FOR_MS));
 	}
 	return code;
 }
@@ -208,8 +197,9 @@ static enum ctl_exit begin(struct show *show, const struct round *round)
 	for (uint32_t i = 0; i < round->move_count && code == CTL_OK; i++) {
 		const struct move *move = &round->moves[i];
 
-		code = order(show->ctl, "/v1/migrations",
-			     json_pack("{si ss}", "partition", move->partition, "node", move->to));
+		code = admin_order(
+			show->ctl, "/v1/migrations",
+			json_pack("{si ss}", "partition", move->partition, "node", move->to));
 		if (code == CTL_OK)
 			printable_line(show->ctl->out, "partition %u moves from %s to %s",
 				       move->partition, move->from, move->to);
