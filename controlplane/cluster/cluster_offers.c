@@ -326,6 +326,17 @@ static bool awaits_member(const struct cluster *cluster, uint32_t index, bool is
 	       (is_vacant || shares_move(cluster, membership_at(cluster_members(cluster), index)));
 }
 
+static bool awaits_any_member(const struct cluster *cluster)
+{
+	bool is_vacant = cluster_find_untold(cluster) && has_vacancy(cluster);
+
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
+		if (awaits_member(cluster, i, is_vacant))
+			return true;
+	}
+	return false;
+}
+
 static void ask_members(struct cluster *cluster)
 {
 	bool is_vacant = has_vacancy(cluster);
@@ -368,11 +379,10 @@ void cluster_tick_offers(struct cluster *cluster)
 	if (cluster_may_offer(cluster) != ((health.troubles & NODE_TROUBLE_OFFERS) != 0))
 		cluster_set_health(cluster, &health);
 	report_wait(cluster, is_drained ? cluster_find_unsaved(cluster) : NULL);
-	if (cluster_now(cluster) <
-	    cluster->offers.asked_ms +
-		    (is_drained || (cluster_find_untold(cluster) && has_vacancy(cluster))
-			     ? URGENT_ASK_MS
-			     : ASK_MS))
+	if (cluster_now(cluster) < cluster->offers.asked_ms + URGENT_ASK_MS)
+		return;
+	if (cluster_now(cluster) < cluster->offers.asked_ms + ASK_MS && !is_drained &&
+	    !awaits_any_member(cluster))
 		return;
 	cluster->offers.asked_ms = cluster_now(cluster);
 	ask_members(cluster);

@@ -251,7 +251,9 @@ void ownership_run(struct keeper *keeper, struct kept *kept)
 	    !keeper_is_due(keeper, &proposal->send_at_ms, REPEAT_MS))
 		return;
 	if (proposal->is_held) {
-		cluster_ask_voters(keeper->options.cluster);
+		/* Only an heir that still follows its owner has a use for the answer. */
+		if (kept_is(kept, KEEPER_FOLLOWING))
+			cluster_ask_voters(keeper->options.cluster);
 		return;
 	}
 	proposal->may_be_decided = true;
