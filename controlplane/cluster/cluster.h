@@ -12,6 +12,7 @@
 #include "controlplane/bus/bus_greeting.h"
 #include "controlplane/cluster/cluster_config.h"
 #include "controlplane/membership/gossip.h"
+#include "controlplane/table/raft.h"
 #include "controlplane/util/log.h"
 #include "controlplane/util/refusal.h"
 #include "dataplane/core/route_table.h"
@@ -124,7 +125,7 @@ bool cluster_sees_majority(const struct cluster *cluster);
 int cluster_need_majority(const struct cluster *cluster, bool is_leaving, char *error);
 
 /* Writes the names of the voters that do not answer and were not declared off, and returns their number. Only for a cluster that uses its table. */
-#define CLUSTER_VOTERS_TEXT_SIZE (5u * (NODE_NAME_SIZE + 3u))
+#define CLUSTER_VOTERS_TEXT_SIZE (RAFT_VOTER_COUNT_MAX * (NODE_NAME_SIZE + 3u))
 uint32_t cluster_name_absent_voters(const struct cluster *cluster,
 				    char text[CLUSTER_VOTERS_TEXT_SIZE]);
 

@@ -61,9 +61,11 @@ void cluster_check_stops(struct findings *f)
 	const struct membership *members = cluster_members(f->cluster);
 	uint32_t takers = cluster_count_takers(f->cluster, 0, 0);
 
-	if (cluster_backups_wanted(f->cluster) > 0)
+	if (cluster_backups_wanted(f->cluster) > 0) {
 		check_copies(f, takers);
-	if (cluster_backups_wanted(f->cluster) > 0 || membership_live_count(members) < 2)
+		return;
+	}
+	if (membership_live_count(members) < 2)
 		return;
 	for (uint32_t i = 0; i < membership_index_end(members); i++) {
 		const struct member *member = cluster_check_living(f, i);

@@ -81,7 +81,7 @@ bool join_policy_begin_roll(struct join_policy *policy, bool lacks_seeds)
 	policy->roll = (struct roll_call){ .number = policy->roll.number + 1,
 					   .outstanding = policy->seed_count,
 					   .is_spoiled = lacks_seeds,
-					   .is_listed = join_policy_may_found(policy) };
+					   .could_found = join_policy_may_found(policy) };
 	policy->wants_roll = false;
 	if (lacks_seeds)
 		snprintf(policy->reason, sizeof(policy->reason),
@@ -143,9 +143,9 @@ enum join_verdict join_policy_end_roll(struct join_policy *policy, uint64_t now_
 			roll->node_count + 1, policy->expected);
 	else if (!join_policy_may_found(policy))
 		snprintf(policy->reason, sizeof(policy->reason),
-			 "no node's cluster.join gives this node, so it waits until one of those "
-			 "that it gives has created the cluster");
-	else if (now_ms < policy->found_at_ms || !roll->is_listed)
+			 "no other node's cluster.join gives this node, so it waits until one of "
+			 "those that it gives has created the cluster");
+	else if (now_ms < policy->found_at_ms || !roll->could_found)
 		snprintf(
 			policy->reason, sizeof(policy->reason),
 			"enough nodes for cluster.expect have answered, and one of them creates or "

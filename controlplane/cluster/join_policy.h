@@ -36,7 +36,7 @@ struct roll_call {
 	uint32_t number;
 	uint32_t outstanding;
 	bool is_spoiled;     /* a seed has not said that it is in no cluster */
-	bool is_listed;      /* this node was, when the call began */
+	bool could_found;    /* join_policy_may_found() held when the call began */
 	bool has_founder;    /* one of them may create a cluster by itself */
 	uint32_t node_count; /* the other nodes that have said so */
 	uint64_t nodes[JOIN_SEED_COUNT_MAX];

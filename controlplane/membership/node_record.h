@@ -11,8 +11,8 @@
 #include "controlplane/membership/cluster.pb-c.h"
 #include "controlplane/membership/node.h"
 
-/* The two partition sets take at most 519 bytes each, the rest less than 206: any record fits one
- * gossip packet. The node's health, memory, fence and load are left out when they do not fit beside them. What a later version adds must fit as well.
+/* The two partition sets take at most 519 bytes each, and any record fits one gossip packet. The node's health, memory, fence and load are left out
+ * when they do not fit beside the sets. With a long name and hundreds of moves, migrating_partitions is left out, too. What a later version adds must fit as well.
  */
 #define NODE_RECORD_SIZE_MAX 1248u
 

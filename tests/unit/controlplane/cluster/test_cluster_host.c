@@ -564,9 +564,9 @@ static void of_two_founders_one_is_enough_that_knows_the_other(void)
 			fleet->nodes[i].expected = i < 2 ? 2 : 0;
 			fleet->nodes[i].unknown = ~7u | (i == blind ? 3 : 0) | (i == 2 ? 3 : 0);
 			cluster_start(start(fleet, i)->cluster);
-			/* Each list names its own node, which the seeds of this fleet never do. */
+			/* A node that has since ended has called each of them, so both may found a cluster. */
 			fleet->nodes[i].cluster->join.is_listed = true;
-			fleet->nodes[i].cluster->join.roll.is_listed = true;
+			fleet->nodes[i].cluster->join.roll.could_found = true;
 		}
 		run(fleet, 30000);
 		for (uint32_t i = 0; i < 2; i++)
