@@ -39,6 +39,16 @@ class Admin:
     def counters(self):
         return {c["name"]: c["value"] for c in self.get("/v1/counters")["counters"]}
 
+    def wait_for_turns(self):
+        """Waits until each worker has ended its turn and one more. A worker counts a frame after it has sent it or passed it on."""
+        def heartbeats():
+            return [worker["heartbeats"] for worker in self.get("/v1/status")["workers"]]
+
+        first, end = heartbeats(), time.monotonic() + 60
+        while any(now < then + 2 for now, then in zip(heartbeats(), first)):
+            assert time.monotonic() < end, "a worker makes no turns"
+            time.sleep(0.01)
+
 
 class Prober:
     """Sends frames and compares what happens with what must happen."""
@@ -474,6 +484,7 @@ def main():
     client = wire.Client(NODE).open()
     for key, value in WITNESSES.items():
         assert client.do("SET", key, value).status == "OK"
+    prober.admin.wait_for_turns()
     while prober.wire.receive(0) is not None:
         pass  # what the client was answered
     for case in sys.argv[3:]:

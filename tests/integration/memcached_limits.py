@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Clients that do wrong: each harms itself alone.
 
-    memcached_limits.py HOST:PORT     a node with storage.memory 64M, and memcached.connections 20, idle_ms 2000,
-                                      unread_size 64K, line_size 512
+    memcached_limits.py HOST:PORT         a node with storage.memory 64M, and memcached.connections 20, unread_size 64K, line_size 512
+    memcached_limits.py HOST:PORT idle    a node with memcached.idle_ms 2000
 """
 import socket
 import sys
@@ -33,6 +33,30 @@ def expect(what: str, value: typing.Any, expected: typing.Any) -> None:
         sys.exit(f"{what}: {str(value)[:300]!r} instead of {str(expected)[:300]!r}")
 
 
+def busy_outlives_idle() -> bool:
+    """Idle connections are closed, and a busy one is not. False: the machine delayed the busy one until it was idle, too."""
+    idle = [connect() for _ in range(19)]
+    previous = time.monotonic()
+    with connect() as busy:
+        for _ in range(6):
+            time.sleep(0.5)
+            asked = time.monotonic()
+            try:
+                reply = ask(busy, b"mn\r\n", b"\r\n")
+            except ConnectionError:
+                reply = b""
+            if not reply and time.monotonic() - previous >= 2:
+                return False
+            expect("a busy connection", reply, b"MN\r\n")
+            previous = asked
+    expect("idle connections", [connection.recv(10) for connection in idle], [b""] * 19)
+    return True
+
+
+if sys.argv[2:] == ["idle"]:
+    expect("a try without a delay of 2 s", any(busy_outlives_idle() for _ in range(10)), True)
+    sys.exit()
+
 good = connect()
 expect("set", ask(good, b"set a 0 0 1000\r\n" + b"x" * 1000 + b"\r\n", b"\r\n"), b"STORED\r\n")
 
@@ -48,7 +72,6 @@ with connect() as brief:
     brief.sendall(b"mn\r\n")
     brief.shutdown(socket.SHUT_WR)
     expect("answer before the end", brief.makefile("rb").read(), b"MN\r\n")
-expect("closed without being idle", b"idle_kicks 0\r" in ask(good, b"stats\r\n", b"END\r\n"), True)
 
 # a line that is too long is refused, and what follows it is answered
 with connect() as bad:
@@ -126,9 +149,3 @@ many = [connect() for _ in range(19)]
 expect("the last one that fits", ask(many[-1], b"mn\r\n", b"\r\n"), b"MN\r\n")
 with connect() as bad:
     expect("one too many", ask(bad, b"", b"\r\n"), b"ERROR Too many open connections\r\n")
-
-# idle ones are closed, others are not
-for _ in range(6):
-    time.sleep(0.5)
-    expect("a busy connection", ask(good, b"mn\r\n", b"\r\n"), b"MN\r\n")
-expect("idle connections", [connection.recv(10) for connection in many], [b""] * 19)

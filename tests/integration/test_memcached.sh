@@ -222,9 +222,15 @@ client.set("copy", client.get("million"))' || fail "a memcached client does not 
 
 test_clients_that_do_wrong_harm_nobody() {
 	net_create a
-	memcached_node 1 --set memcached.connections=20 --set memcached.idle_ms=2000 --set memcached.unread_size=64K \
-		--set memcached.line_size=512
+	memcached_node 1 --set memcached.connections=20 --set memcached.unread_size=64K --set memcached.line_size=512
 	in_net a /usr/bin/python3 "$HERE/memcached_limits.py" 127.0.0.1:11211 >"$WORK/limits" 2>&1 || fail "$(cat "$WORK/limits")"
+	node_stop a/1
+}
+
+test_idle_connections_are_closed_and_a_busy_one_is_not() {
+	net_create a
+	memcached_node 1 --set memcached.idle_ms=2000
+	in_net a /usr/bin/python3 "$HERE/memcached_limits.py" 127.0.0.1:11211 idle >"$WORK/limits" 2>&1 || fail "$(cat "$WORK/limits")"
 	node_stop a/1
 }
 

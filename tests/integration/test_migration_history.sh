@@ -65,6 +65,13 @@ order() {
 	in_net "$1" curl -sf -X POST -H 'content-type: application/json' http://127.0.0.1:7780/v1/migrations -d "{\"partition\": $2, \"node\": \"$3\"}" >>"$WORK/moves" 2>&1
 }
 
+# has_arrived PARTITION NODE: a move ends for good when one of its nodes is declared dead, so with MAY_SEEM_DEAD it is then ordered again.
+has_arrived() {
+	is_owner "$1" "$2" && return
+	[ -n "${MAY_SEEM_DEAD:-}" ] && grep -qs 'a member is declared dead' "$WORK"/[abc].log && order a "$1" "$2"
+	return 1
+}
+
 # rotate TIMES PARTITION...: each partition moves from its owner to the next of a, b, c, so many times.
 rotate() {
 	local times=$1 partition i node
@@ -75,7 +82,7 @@ rotate() {
 			wait_until 20 order a "$partition" "$node"
 		done
 		for partition in "$@"; do
-			wait_until 30 is_owner "$partition" "$node"
+			wait_until 30 has_arrived "$partition" "$node"
 		done
 	done
 }
@@ -138,7 +145,7 @@ test_round_and_round_in_bad_weather() {
 	history_start far 90 200 32 a b c
 	cut_control &
 	echo $! >>"$WORK/pids"
-	rotate 3 0 1 2
+	MAY_SEEM_DEAD=yes rotate 3 0 1 2
 	history_end
 	expect_match "outcome" "$HISTORY" '^[1-9][0-9]+ ok, 0 failed, [0-9]+ unknown, 0 wrong, 200 verified'
 }
