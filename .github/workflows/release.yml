@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-# For a tag such as v0.2.0: builds the packages, the wheel, the image and the chart, and keeps them as artifacts of the run.
+# For a tag such as v0.3.0: builds the packages, the wheel, the image and the chart, and keeps them as artifacts of the run.
 # It also pushes the image if the repository has the variable IMAGE_REPOSITORY (HOST/PATH), and the secrets REGISTRY_USER and
 # REGISTRY_PASSWORD. This workflow has not run yet; `make container-test` checks its syntax.
 name: release
