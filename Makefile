@@ -184,9 +184,9 @@ $(BUILD)/%.a:
 
 $(LIB_CLIENT_SO): $(CLIENT_OBJ)
 $(LIB_CLIENT_TLS_SO): $(CLIENT_TLS_OBJ)
-$(LIB_CLIENT_SO) $(LIB_CLIENT_TLS_SO):
+$(LIB_CLIENT_SO) $(LIB_CLIENT_TLS_SO): VERSION
 	$(call say,LINK,$@)
-	$(Q)$(LINK) -shared -Wl,-soname,$(@F).$(firstword $(subst ., ,$(VERSION))) -Wl,-z,defs -o $@.$(VERSION) $^ \
+	$(Q)$(LINK) -shared -Wl,-soname,$(@F).$(firstword $(subst ., ,$(VERSION))) -Wl,-z,defs -o $@.$(VERSION) $(filter %.o,$^) \
 		$(if $(filter $(LIB_CLIENT_TLS_SO),$@),-lssl -lcrypto)
 	$(Q)ln -sf $(notdir $@).$(VERSION) $@.$(firstword $(subst ., ,$(VERSION)))
 	$(Q)ln -sf $(notdir $@).$(VERSION) $@
