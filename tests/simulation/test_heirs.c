@@ -274,6 +274,8 @@ static void restart_the_winner_with_a_file(void *context, struct sim *sim)
 	for (uint32_t i = 0; i < sim->node_count; i++)
 		sim->servers[i].disk->file.is_off = true;
 	restart_the_winner(context, sim);
+	/* The restarted node may take its other partitions only after the move has ended. */
+	sim_run_for(sim, 3 * SECOND_US, NULL);
 	CU_ASSERT_EQUAL(sim->result->counts.restored, sim->partition_count - 1);
 	for (uint32_t i = 0; i < sim->node_count; i++)
 		sim->servers[i].disk->file.is_off = false;
