@@ -268,12 +268,15 @@ static void an_heir_keeps_its_copy_until_the_owner_that_has_won_serves(void)
 /* The owner saves early, so its file lacks writes that the heir has. */
 static void restart_the_winner_with_a_file(void *context, struct sim *sim)
 {
+	(void)context;
 	prepare(sim);
 	snapshot_keeper_order(sim->servers[0].node->snapshots->keeper);
 	sim_run_for(sim, SECOND_US / 4, NULL);
 	for (uint32_t i = 0; i < sim->node_count; i++)
 		sim->servers[i].disk->file.is_off = true;
-	restart_the_winner(context, sim);
+	kill_the_owner_that_has_won(sim);
+	sim_restart_node(sim, 0);
+	CU_ASSERT(sim_run_for(sim, SECOND_US / 2, has_moved));
 	/* The restarted node may take its other partitions only after the move has ended. */
 	sim_run_for(sim, 3 * SECOND_US, NULL);
 	CU_ASSERT_EQUAL(sim->result->counts.restored, sim->partition_count - 1);
