@@ -435,12 +435,19 @@ static bool wants_input(const struct connection *connection)
 	       connection->session.dialect->is_filling(&connection->session);
 }
 
+/* Whether replies wait for the client to read earlier ones. */
+static bool is_behind(const struct connection *connection)
+{
+	return connection->output.size > connection->session.gathered;
+}
+
+/* Gathered output belongs to a command whose end will not come any more, so it is never sent. */
 static bool is_finished(const struct connection *connection)
 {
 	const struct front_session *session = &connection->session;
 
 	return (connection->has_ended || session->is_over) && wants_input(connection) &&
-	       session->open_count == 0 && connection->output.size == 0 &&
+	       session->open_count == 0 && !is_behind(connection) &&
 	       (session->is_over ||
 		(connection->input.size < session->need && !connection->spool.first));
 }
@@ -478,12 +485,6 @@ static bool hold_rest(struct front *front, struct connection *connection, const 
 		return true;
 	count_slow(front, connection);
 	return false;
-}
-
-/* Whether replies wait for the client to read earlier ones. */
-static bool is_behind(const struct connection *connection)
-{
-	return connection->output.size > connection->session.gathered;
 }
 
 /* Sends those replies, or adds the answers that have come since. Returns whether all are sent. */

@@ -143,7 +143,9 @@ with connect() as bad:
 expect("get after half a value", len(ask(good, b"get large\r\n", b"END\r\n")), 1048576 + 30)
 
 # too many; first the node has to notice who has left
+deadline = time.monotonic() + 60
 while b"curr_connections 1\r" not in ask(good, b"stats\r\n", b"END\r\n"):
+    expect("all that have left are closed", time.monotonic() < deadline, True)
     time.sleep(0.01)
 many = [connect() for _ in range(19)]
 expect("the last one that fits", ask(many[-1], b"mn\r\n", b"\r\n"), b"MN\r\n")

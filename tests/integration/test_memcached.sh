@@ -227,6 +227,13 @@ test_clients_that_do_wrong_harm_nobody() {
 	node_stop a/1
 }
 
+test_a_connection_ends_wherever_its_input_does() {
+	net_create a
+	memcached_node 1 --set resp.listen=6379
+	in_net a /usr/bin/python3 "$HERE/cut_commands.py" 127.0.0.1 >"$WORK/cut" 2>&1 || fail "$(cat "$WORK/cut")"
+	node_stop a/1
+}
+
 test_idle_connections_are_closed_and_a_busy_one_is_not() {
 	net_create a
 	memcached_node 1 --set memcached.idle_ms=2000
