@@ -16,6 +16,7 @@
 #include <stdlib.h>
 #include <time.h>
 
+#define CABLE_TIMEOUT_MS 20000
 #define KEY_COUNT 32
 
 struct counter {
@@ -117,9 +118,14 @@ static int compare(struct run *run)
 int main(int argc, char **argv)
 {
 	static struct run run;
+	struct godwit_options options = GODWIT_OPTIONS_INIT;
+	const pid_t cable = argc > 5 ? atoi(argv[5]) : 0;
 	int wrong;
 
-	if (argc < 5 || godwit_open(&run.client, argv[1], NULL) != GODWIT_OK)
+	/* Where half of all round trips are lost, a handshake or the wait for a turn to be sent can take over a second. */
+	if (cable > 0)
+		options.timeout_ms = options.connect_timeout_ms = CABLE_TIMEOUT_MS;
+	if (argc < 5 || godwit_open(&run.client, argv[1], &options) != GODWIT_OK)
 		return 2;
 	signal(SIGTERM, on_signal);
 	run.end = seconds_now() + atof(argv[2]);
@@ -138,8 +144,8 @@ int main(int argc, char **argv)
 		poll(&fd, 1, godwit_timeout_ms(run.client));
 		godwit_process(run.client);
 	}
-	if (argc > 5 && atoi(argv[5]) > 0)
-		kill(atoi(argv[5]), SIGUSR1);
+	if (cable > 0)
+		kill(cable, SIGUSR1);
 	wrong = compare(&run);
 	godwit_close(run.client);
 	return wrong != 0;
