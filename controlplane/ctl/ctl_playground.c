@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* godwitctl playground, and the commands that change a playground that runs. */
 #include "controlplane/ctl/admin_client.h"
+#include "controlplane/ctl/data_client.h"
 #include "controlplane/ctl/playground.h"
 #include "controlplane/ctl/playground_move.h"
 #include "controlplane/ctl/playground_skew.h"
@@ -130,7 +131,10 @@ static enum ctl_exit run_skew(struct ctl *ctl, int argc, char **argv)
 	if (argc > 2 || (argc == 2 && argv[1][0] == '-'))
 		return command_usage(ctl, "playground skew", "expected at most the name of a node");
 	code = aim_at_playground(&there, answer);
-	return code == CTL_OK ? playground_skew(&there, argc == 2 ? argv[1] : NULL) : code;
+	if (code == CTL_OK)
+		code = playground_skew(&there, argc == 2 ? argv[1] : NULL);
+	data_client_forget_login(&there);
+	return code;
 }
 
 static enum ctl_exit run_move(struct ctl *ctl, int argc, char **argv)
@@ -147,7 +151,10 @@ static enum ctl_exit run_move(struct ctl *ctl, int argc, char **argv)
 		return command_usage(ctl, "playground move", "--rounds %s: expected 1 to %u",
 				     rounds, ROUND_COUNT_MAX);
 	code = aim_at_playground(&there, answer);
-	return code == CTL_OK ? playground_move(&there, round_count) : code;
+	if (code == CTL_OK)
+		code = playground_move(&there, round_count);
+	data_client_forget_login(&there);
+	return code;
 }
 
 const struct command commands_playground[] = {
