@@ -207,9 +207,9 @@ enum core_refusal_kind {
 
 /* A worker's waits for room in the ring of its device. */
 struct core_ring_wait {
-	uint64_t turn;      /* 1 + the heartbeats of the last turn that has waited */
-	uint64_t until_tsc; /* no wait of that turn lasts beyond this */
-	uint64_t stuck_at;  /* 1 + the frames that were transmitted when a wait last failed */
+	uint64_t turn;       /* 1 + the heartbeats of the last turn that has waited */
+	uint64_t ticks_left; /* for further waits in that turn */
+	uint64_t stuck_at;   /* 1 + the frames that were transmitted when a wait last failed */
 };
 
 /* Thread safety: everything belongs to one thread, but 'counters', 'refusals', 'traffic', 'command_seen', 'routes_seen', 'rests' and 'parking.count', which are

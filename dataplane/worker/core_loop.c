@@ -143,17 +143,20 @@ static __rte_noinline uint32_t wait_for_ring(struct core *core, uint32_t sent)
 	uint64_t transmitted = core->counters.values[COUNT_FRAMES_TRANSMITTED];
 	uint64_t turn = core->counters.values[COUNT_HEARTBEATS] + 1;
 	struct core_ring_wait *wait = &core->ring_wait;
+	uint64_t began = rte_rdtsc(), spent = 0;
 
 	if (shared->polls_kernel || wait->stuck_at == transmitted + sent + 1)
 		return sent;
 	if (wait->turn != turn)
-		wait->until_tsc = rte_rdtsc() + rte_get_tsc_hz() * RING_WAIT_MS_MAX / 1000;
+		wait->ticks_left = rte_get_tsc_hz() * RING_WAIT_MS_MAX / 1000;
 	wait->turn = turn;
-	while (sent < core->tx_count && rte_rdtsc() < wait->until_tsc) {
+	while (sent < core->tx_count && spent < wait->ticks_left) {
 		if (shared->idle_adaptive || shared->idle_yields)
 			sched_yield();
 		sent = transmit_from(core, sent);
+		spent = rte_rdtsc() - began;
 	}
+	wait->ticks_left -= RTE_MIN(spent, wait->ticks_left);
 	if (sent < core->tx_count)
 		wait->stuck_at = transmitted + sent + 1;
 	return sent;

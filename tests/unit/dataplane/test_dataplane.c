@@ -14,6 +14,8 @@
 #include "dataplane/wire/wire_hello.h"
 #include "dataplane/wire/wire_partition.h"
 #include "dataplane/core/core_state.h"
+#include "dataplane/core/request_reply.h"
+#include "dataplane/worker/core_loop.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/unit_node.h"
 
@@ -272,6 +274,78 @@ static void a_worker_waits_once_for_a_full_ring(void)
 		is_sent = is_reply_sent_after_a_wait(&scene, room);
 	CU_ASSERT_TRUE(is_sent);
 	scene_end(&scene);
+}
+
+static void transmit_frames(struct core *core, uint32_t count)
+{
+	for (uint32_t i = 0; i < count; i++) {
+		struct rte_mbuf *mbuf = rte_pktmbuf_alloc(core->shared->port->pool);
+
+		CU_ASSERT_PTR_NOT_NULL_FATAL(mbuf);
+		memset(rte_pktmbuf_mtod(mbuf, void *), 0, 64);
+		core_mail(mbuf)->queue = 0;
+		core_send(core, mbuf, 64);
+	}
+	core_transmit(core);
+}
+
+/* The reader takes one frame between two of 20 flushes, each of which has two frames. Returns the microseconds of that turn. */
+static uint64_t time_turn_beside_slow_reader(struct core *core, struct port *reader)
+{
+	uint64_t began = rte_rdtsc();
+	struct rte_mbuf *mbuf;
+
+	core_count(&core->counters, COUNT_HEARTBEATS);
+	for (uint32_t i = 0; i < 20; i++) {
+		CU_ASSERT_EQUAL_FATAL(port_receive(reader, 0, &mbuf, 1), 1);
+		rte_pktmbuf_free(mbuf);
+		transmit_frames(core, 2);
+	}
+	return (rte_rdtsc() - began) * 1000000 / rte_get_tsc_hz();
+}
+
+static void the_waits_of_one_turn_share_their_limit(void)
+{
+	const struct port_needs needs[] = {
+		{ .name = "us",
+		  .queues = 1,
+		  .mbufs_held = 256,
+		  .mbuf_private_size = sizeof(struct core_mail) },
+		{ .name = "uc", .queues = 1, .mbufs_held = 256 },
+	};
+	uint64_t shortest_us = UINT64_MAX;
+	char error[ERROR_SIZE] = "";
+	struct port *ports[2];
+	struct unit_node node;
+	struct rte_mbuf *mbuf;
+	struct core *core;
+
+	for (uint32_t i = 0; i < 2; i++) {
+		const struct port_options options = memif_side(i == 0);
+
+		CU_ASSERT_EQUAL_FATAL(port_open(&ports[i], &options, &needs[i], error, ERROR_SIZE),
+				      0);
+	}
+	for (uint32_t ms = 0;
+	     ms < WAIT_MS && !(port_link_is_up(ports[0]) && port_link_is_up(ports[1])); ms++)
+		usleep(1000);
+	/* The reader's first look gives the worker buffers to send into. */
+	CU_ASSERT_EQUAL(port_receive(ports[1], 0, &mbuf, 1), 0);
+	unit_node_create(&node, &(struct unit_node_options){ 0 });
+	core = node.cores[0];
+	core->shared->port = ports[0];
+	while (core_counter_read(&core->counters, COUNT_DROP_FIRST + DROP_TX_FULL - 1) == 0)
+		transmit_frames(core, 1);
+	for (uint32_t i = 0; i < 50 && shortest_us >= 50000; i++) {
+		uint64_t us = time_turn_beside_slow_reader(core, ports[1]);
+
+		shortest_us = RTE_MIN(shortest_us, us);
+	}
+	CU_ASSERT(shortest_us >= 5000 && shortest_us < 50000);
+	core->shared->port = NULL;
+	unit_node_destroy(&node);
+	port_close(ports[1]);
+	port_close(ports[0]);
 }
 
 /* Each takes the 50 ms for which a request is parked. */
@@ -658,6 +732,7 @@ int main(void)
 		UNIT_TEST(impossible_options_are_refused_in_one_line),
 		UNIT_TEST(a_node_answers_and_reports),
 		UNIT_TEST(a_worker_waits_once_for_a_full_ring),
+		UNIT_TEST(the_waits_of_one_turn_share_their_limit),
 		UNIT_TEST(a_drained_node_takes_no_new_work),
 		UNIT_TEST(a_partition_leaves_and_comes_back),
 		UNIT_TEST(workers_go_by_the_newest_routes),
