@@ -2,6 +2,7 @@
 /* From the map's pages to the places that requests go to. */
 #include "dataplane/loadgen/load_map.h"
 
+#include "dataplane/loadgen/load_steps.h"
 #include "tests/unit/unit.h"
 
 #define PARTITIONS 8u
@@ -88,6 +89,41 @@ static void test_a_partition_without_owner_is_asked_where_the_map_came_from(void
 	CU_ASSERT_TRUE(map.is_asked);
 }
 
+static uint32_t acquire_one(struct transport *transport, struct transport_datagram *datagrams,
+			    uint32_t count)
+{
+	static uint8_t payload[256];
+
+	(void)transport, (void)count;
+	datagrams->payload = payload;
+	return 1;
+}
+
+static void send_nowhere(struct transport *transport, struct transport_datagram *datagrams,
+			 uint32_t count)
+{
+	(void)transport, (void)datagrams, (void)count;
+}
+
+static void test_a_question_counts_only_when_it_is_sent(void)
+{
+	static const struct transport_ops ops = { .acquire = acquire_one, .send = send_nowhere };
+	static struct transport transport = { .ops = &ops };
+	static struct load_settings settings;
+	static struct load_worker worker = { .settings = &settings, .transport = &transport };
+	struct flow *flow = flow_create(0, 3, 1, 1);
+
+	CU_ASSERT_PTR_NOT_NULL_FATAL(flow);
+	load_map_init(&worker.map, &server, 9000);
+	load_connect_ask_map(&worker, flow, 1);
+	CU_ASSERT_TRUE(load_map_is_old(&worker.map, 1));
+	flow->state = FLOW_OPEN;
+	load_connect_ask_map(&worker, flow, 2);
+	CU_ASSERT_FALSE(load_map_is_old(&worker.map, 1));
+	CU_ASSERT_EQUAL(worker.map.asked_place, 3);
+	flow_destroy(flow);
+}
+
 static void test_a_map_of_several_pages_counts_when_it_is_whole(void)
 {
 	static const uint16_t owners[PARTITIONS] = { 1, 1, 1, 1, 1, 1, 1, 1 };
@@ -166,6 +202,7 @@ int main(void)
 		UNIT_TEST(test_owners_are_asked_at_their_workers_ports),
 		UNIT_TEST(test_places_keep_their_numbers_when_partitions_move),
 		UNIT_TEST(test_a_partition_without_owner_is_asked_where_the_map_came_from),
+		UNIT_TEST(test_a_question_counts_only_when_it_is_sent),
 		UNIT_TEST(test_a_map_of_several_pages_counts_when_it_is_whole),
 		UNIT_TEST(test_a_map_that_changes_between_two_pages_is_not_used),
 		UNIT_TEST(test_the_older_map_of_a_minority_is_ignored),
