@@ -40,8 +40,8 @@ struct load_map {
 	uint32_t turn;     /* chooses the flow that asks again: any node may be dead or cut off */
 	uint32_t next_version;
 	uint16_t asked_place; /* of that flow */
-	uint16_t next;    /* partitions known so far */
-	bool lacks_owner; /* of one of those */
+	uint16_t next;        /* partitions known so far */
+	bool lacks_owner;     /* of one of those */
 	uint16_t next_owners[PARTITION_COUNT_MAX];
 };
 

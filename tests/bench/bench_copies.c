@@ -121,7 +121,9 @@ static void set_routes(enum kind kind, enum role role)
 
 static struct unit_client open_session(struct core *core, uint32_t number, uint16_t port)
 {
-	struct session_greeting greeting = { .ipv4 = CLIENT_IPV4, .port = port, .client_nonce = port };
+	struct session_greeting greeting = { .ipv4 = CLIENT_IPV4,
+					     .port = port,
+					     .client_nonce = port };
 	struct session_answer answer = { 0 };
 
 	session_hello(core->sessions, &greeting, core->now_ms, &answer);
