@@ -22,16 +22,17 @@ struct peer_keys *peer_keys_create(const struct seal_cipher *cipher,
 				   const struct peer_secrets *secrets, const struct peer_life *peer,
 				   const struct peer_keys *earlier)
 {
+	const uint32_t key_count = secrets->key_count;
 	struct peer_keys *keys = calloc(1, sizeof(*keys));
 	bool is_whole;
 
-	assert(secrets->key_count >= 1 && secrets->key_count <= PEER_KEY_COUNT_MAX);
+	assert(key_count >= 1 && key_count <= PEER_KEY_COUNT_MAX);
 	if (!keys)
 		return NULL;
 	keys->references = 1;
 	keys->out = derive(cipher, secrets->keys[0], &secrets->self, peer);
 	is_whole = keys->out != NULL;
-	for (uint32_t i = 0; i < secrets->key_count; i++) {
+	for (uint32_t i = 0; i < key_count; i++) {
 		keys->in[i] = derive(cipher, secrets->keys[i], peer, &secrets->self);
 		is_whole &= keys->in[i] != NULL;
 	}
