@@ -8,6 +8,8 @@ import socket
 import struct
 import sys
 
+from resp_link import encode
+
 LARGE = b"v" * 20000
 STEP_IN_LARGE = 4999
 
@@ -16,18 +18,14 @@ def binary(opcode, key=b"", extras=b"", value=b""):
     return struct.pack(">BBHBxHIIQ", 0x80, opcode, len(key), len(extras), 0, len(extras + key + value), 0, 0) + extras + key + value
 
 
-def resp(*words):
-    return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(word), word) for word in words)
-
-
 INPUTS = [
     (11211, b"set a 0 0 1\r\n1\r\nget a b a \r\ngets a a\r\ngat 0 a a\r\nincr a 1\r\nmg a v\r\nms b 1\r\n2\r\nmn\r\nstats\r\n"),
     (11211, b"set large 0 0 20000\r\n" + LARGE + b"\r\nget a large a large \r\nappend large 0 0 1\r\nx\r\nlru_crawler metadump all\r\n"),
     (11211, binary(0x01, b"a", bytes(8), b"1") + binary(0x0d, b"a") + binary(0x0d, b"b") + binary(0x0a) +
      binary(0x01, b"large", bytes(8), LARGE) + binary(0x00, b"large")),
-    (6379, resp(b"SET", b"a", b"1") + resp(b"MGET", b"a", b"b", b"a") + b"GET a\r\n" + resp(b"MULTI") + resp(b"INCR", b"a") +
-     resp(b"EXEC") + resp(b"EVAL", b"return 1", b"0") + resp(b"KEYS", b"*")),
-    (6379, resp(b"SET", b"large", LARGE) + resp(b"MGET", b"large", b"a", b"large") + resp(b"MULTI") + resp(b"SET", b"large", LARGE)),
+    (6379, encode(["SET", "a", "1"]) + encode(["MGET", "a", "b", "a"]) + b"GET a\r\n" + encode(["MULTI"]) + encode(["INCR", "a"]) +
+     encode(["EXEC"]) + encode(["EVAL", "return 1", "0"]) + encode(["KEYS", "*"])),
+    (6379, encode(["SET", "large", LARGE]) + encode(["MGET", "large", "a", "large"]) + encode(["MULTI"]) + encode(["SET", "large", LARGE])),
 ]
 
 for port, whole in INPUTS:
