@@ -207,7 +207,6 @@ void load_connect_ask_map(struct load_worker *worker, struct flow *flow, uint64_
 	map->is_asked = true;
 	map->asked_at = now;
 	map->flow = flow->index;
-	map->asked_place = flow->server_worker;
 	map->sequence = flow_begin(flow)->sequence;
 	flow_end(flow,
 		 flow_request_at(flow,
@@ -267,7 +266,7 @@ void load_connect_take_map(struct load_worker *worker, struct flow *flow,
 	    header->token != flow->token)
 		return;
 	if (load_map_take(map, header, datagram->payload + WIRE_HEADER_SIZE,
-			  datagram->size - WIRE_HEADER_SIZE))
+			  datagram->size - WIRE_HEADER_SIZE, flow->server_worker))
 		load_connect_ask_map(worker, flow, now);
 	open_places(worker);
 }

@@ -35,7 +35,8 @@ static uint16_t place_at(struct load_map *map, struct node_address place, uint16
 }
 
 /* Where requests for 'partition' go. A node that is about to serve a partition names no owner for it, so that node is asked, as by libgodwit. */
-static uint16_t place_of(struct load_map *map, const struct wire_map_reply *page, uint16_t index)
+static uint16_t place_of(struct load_map *map, const struct wire_map_reply *page, uint16_t index,
+			 uint16_t asked_place)
 {
 	uint16_t partition = (uint16_t)(page->first_partition + index);
 	uint16_t owner = wire_map_reply_owner(page, index);
@@ -43,7 +44,7 @@ static uint16_t place_of(struct load_map *map, const struct wire_map_reply *page
 	struct wire_map_node node;
 
 	if (owner == WIRE_MAP_NO_OWNER)
-		return map->asked_place;
+		return asked_place;
 	node = wire_map_reply_node(page, owner);
 	if (node.ipv4 == map->server_ipv4 && node.base_port == map->server_base_port)
 		return server;
@@ -69,7 +70,7 @@ static bool is_next_page(const struct load_map *map, const struct wire_header *h
 }
 
 bool load_map_take(struct load_map *map, const struct wire_header *header, const uint8_t *body,
-		   size_t body_size)
+		   size_t body_size, uint16_t asked_place)
 {
 	struct wire_map_reply page;
 
@@ -85,7 +86,7 @@ bool load_map_take(struct load_map *map, const struct wire_header *header, const
 	map->lacks_owner &= map->next > 0;
 	for (uint16_t i = 0; i < page.owner_count; i++) {
 		map->lacks_owner |= wire_map_reply_owner(&page, i) == WIRE_MAP_NO_OWNER;
-		map->next_owners[map->next++] = place_of(map, &page, i);
+		map->next_owners[map->next++] = place_of(map, &page, i, asked_place);
 	}
 	if (map->next < map->partition_count)
 		return true;

@@ -39,9 +39,8 @@ struct load_map {
 	uint32_t sequence; /* of the question */
 	uint32_t turn;     /* chooses the flow that asks again: any node may be dead or cut off */
 	uint32_t next_version;
-	uint16_t asked_place; /* of that flow */
-	uint16_t next;        /* partitions known so far */
-	bool lacks_owner;     /* of one of those */
+	uint16_t next;    /* partitions known so far */
+	bool lacks_owner; /* of one of those */
 	uint16_t next_owners[PARTITION_COUNT_MAX];
 };
 
@@ -63,11 +62,11 @@ static inline void load_map_doubt(struct load_map *map)
 /* A NOT_OWNER named 'owner' for 'partition': it gets the requests until the next map has come. */
 void load_map_redirect(struct load_map *map, uint32_t partition, struct node_address owner);
 
-/* Takes a page. True: another one is to be asked for, from 'next' on. After a page that cannot be used the map stays asked for: ask again
- * from the beginning, later. A map that is older than the present one is ignored. One that lacks an owner stays asked for too, because a
- * new owner begins to serve without a new version.
+/* Takes a page that came from 'asked_place'. True: another one is to be asked for, from 'next' on. After a page that cannot be used the
+ * map stays asked for: ask again from the beginning, later. A map that is older than the present one is ignored. One that lacks an owner
+ * stays asked for too, because a new owner begins to serve without a new version.
  */
 bool load_map_take(struct load_map *map, const struct wire_header *header, const uint8_t *body,
-		   size_t body_size);
+		   size_t body_size, uint16_t asked_place);
 
 #endif

@@ -16,7 +16,7 @@ static const struct wire_hello_reply server = {
 static const struct wire_map_node nodes[] = { { SERVER_IPV4, 7700, 2, { 0 } },
 					      { OTHER_IPV4, 7800, 3, { 0 } } };
 
-/* Brings the page of 'owners' that begins at 'first'; its answer. */
+/* Brings the page of 'owners' that begins at 'first', from the last partition's place, and returns what load_map_take() answers. */
 static bool bring(struct load_map *map, const uint16_t *owners, uint32_t version, uint16_t first,
 		  size_t room)
 {
@@ -26,7 +26,7 @@ static bool bring(struct load_map *map, const uint16_t *owners, uint32_t version
 	size_t size = wire_map_reply_write(body, room, &whole, first);
 
 	map->is_asked = true;
-	return load_map_take(map, &header, body, size);
+	return load_map_take(map, &header, body, size, map->owners[PARTITIONS - 1]);
 }
 
 static void test_the_server_is_asked_before_there_is_a_map(void)
@@ -83,7 +83,6 @@ static void test_a_partition_without_owner_is_asked_where_the_map_came_from(void
 
 	load_map_init(&map, &server, 9000);
 	bring(&map, before, 5, 0, 256);
-	map.asked_place = map.owners[7];
 	bring(&map, after, 6, 0, 256);
 	CU_ASSERT_EQUAL(node_address_to_ipv4(&map.places[map.owners[0]]), OTHER_IPV4);
 	CU_ASSERT_TRUE(map.is_asked);
@@ -120,7 +119,6 @@ static void test_a_question_counts_only_when_it_is_sent(void)
 	flow->state = FLOW_OPEN;
 	load_connect_ask_map(&worker, flow, 2);
 	CU_ASSERT_FALSE(load_map_is_old(&worker.map, 1));
-	CU_ASSERT_EQUAL(worker.map.asked_place, 3);
 	flow_destroy(flow);
 }
 
