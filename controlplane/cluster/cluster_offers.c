@@ -326,10 +326,8 @@ static bool awaits_member(const struct cluster *cluster, uint32_t index, bool is
 	       (is_vacant || shares_move(cluster, membership_at(cluster_members(cluster), index)));
 }
 
-static bool awaits_any_member(const struct cluster *cluster)
+static bool awaits_any_member(const struct cluster *cluster, bool is_vacant)
 {
-	bool is_vacant = cluster_find_untold(cluster) && has_vacancy(cluster);
-
 	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
 		if (awaits_member(cluster, i, is_vacant))
 			return true;
@@ -337,9 +335,8 @@ static bool awaits_any_member(const struct cluster *cluster)
 	return false;
 }
 
-static void ask_members(struct cluster *cluster)
+static void ask_members(struct cluster *cluster, bool is_vacant)
 {
-	bool is_vacant = has_vacancy(cluster);
 	const struct cluster_exchange_purpose purpose = { .kind = CLUSTER_EXCHANGE_GOSSIP };
 	uint32_t end = membership_index_end(cluster_members(cluster)), count = 0;
 
@@ -375,15 +372,17 @@ void cluster_tick_offers(struct cluster *cluster)
 	const struct node_health health = gossip_self(cluster->gossip)->health;
 	bool is_drained = cluster_is_in(cluster, CLUSTER_LEAVING) &&
 			  partition_map_count_owned(map_of(cluster), cluster->config.self.id) == 0;
+	bool is_vacant;
 
 	if (cluster_may_offer(cluster) != ((health.troubles & NODE_TROUBLE_OFFERS) != 0))
 		cluster_set_health(cluster, &health);
 	report_wait(cluster, is_drained ? cluster_find_unsaved(cluster) : NULL);
 	if (cluster_now(cluster) < cluster->offers.asked_ms + URGENT_ASK_MS)
 		return;
+	is_vacant = cluster_find_untold(cluster) && has_vacancy(cluster);
 	if (cluster_now(cluster) < cluster->offers.asked_ms + ASK_MS && !is_drained &&
-	    !awaits_any_member(cluster))
+	    !awaits_any_member(cluster, is_vacant))
 		return;
 	cluster->offers.asked_ms = cluster_now(cluster);
-	ask_members(cluster);
+	ask_members(cluster, is_vacant);
 }
