@@ -179,6 +179,11 @@ def whole_cluster(browser):
     take_pictures(browser, "whole")
 
 
+def no_snapshots(browser):
+    browser.open(PLAYED)
+    wait_for_text(browser, "#oldest-snapshot:not(.warn) dd", "^off ")
+
+
 def links(browser, unlinked, *urls):
     """The links are only read, and not followed."""
     browser.open(PLAYED)

@@ -86,6 +86,9 @@ class Cluster:
 
     def snapshot(self):
         """Each node's snapshot is an hour older than that of the node before it. The last node could not save any."""
+        if self.options.no_snapshots:
+            return {"nodes": [{"name": name, "error": None, "state": "off"} for name in self.names[:-1]] +
+                             [{"name": self.names[-1], "error": "timed out"}]}
         nodes = [{"name": name, "error": None, "state": "idle", "failure": None, "file": {"age_ms": 3600000 * (i + 1)}}
                  for i, name in enumerate(self.names)]
         nodes[-1] |= {"failure": "No space left on device", "file": None}
@@ -178,6 +181,7 @@ def main():
     parser.add_argument("--moves", type=int, default=0)
     parser.add_argument("--problem", action="append", default=[])
     parser.add_argument("--listen", action="append", default=[])
+    parser.add_argument("--no-snapshots", action="store_true", help="snapshots are off, and the last node does not answer about them")
     parser.add_argument("--token", default="")
     parser.add_argument("--loads", type=int, default=math.inf, help="how often /v1/load is answered")
     options = parser.parse_args()

@@ -86,6 +86,12 @@ test_the_figures_are_those_of_the_whole_cluster() {
 	look whole_cluster
 }
 
+test_a_silent_node_causes_no_warning_about_snapshots_that_are_off() {
+	net_create a
+	played --no-snapshots
+	look no_snapshots
+}
+
 # The page's own node has the bus address 192.0.2.1. The data address of node N is 198.51.100.N.
 test_links_lead_where_a_browser_can_go() {
 	net_create a

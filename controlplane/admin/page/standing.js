@@ -33,11 +33,12 @@ function oldestSnapshot() {
 	const nodes = fresh(snapshots)?.nodes.filter((one) => one.is_needed !== false);
 	if (!nodes)
 		return UNKNOWN;
-	if (nodes.every((one) => one.state === "off"))
+	const answering = nodes.filter((one) => one.error === null);
+	if (answering.length > 0 && answering.every((one) => one.state === "off"))
 		return { value: "off", note: "no node saves any" };
 	const [oldest] = nodes.filter((one) => one.file).sort((a, b) => b.file.age_ms - a.file.age_ms);
 	const gaps = [
-		["none at", nodes.filter((one) => one.error === null && !one.file)],
+		["none at", answering.filter((one) => !one.file)],
 		["the last save failed at", nodes.filter((one) => one.failure)],
 		["no answer from", nodes.filter((one) => one.error !== null)],
 	].filter(([, some]) => some.length > 0).map(([words, some]) => `${words} ${namesOf(some)}`);
