@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # Runs in the emulated machine: follows "Bare metal" of docs/operating.md to the letter, with a NIC at the address that it names, up to
-# the last command before the reboot; restarts the machine; and sees what is left after it. Clients have the NIC 0000:00:04.0.
+# the last command before the reboot. At the machine's next start it sees what is left. Clients have the NIC 0000:00:04.0.
 # shellcheck source=tests/integration/lib.sh
 . "$(dirname "$0")/../integration/lib.sh"
 READY_S_MAX=300
@@ -48,7 +48,7 @@ test_manual_until_reboot() {
 		[[ $command != *" persist" ]] || break
 	done 3< <(commands)
 	expect_match "last command" "$command" ' persist$'
-	touch /root/restarted /run/restart
+	touch /root/restarted
 }
 
 test_manual_after_reboot() {
