@@ -13,7 +13,9 @@ static enum godwit_status work_under_lock(struct godwit *client)
 	enum godwit_status status = godwit_add(client, KEY, strlen(KEY), "", 0, TTL_MS, &held);
 	char line[80];
 
-	/* Unlike godwit_touch(), godwit_cas() renews the lock only if this program still holds it. */
+	/* Unlike godwit_touch(), godwit_cas() renews the lock only if this program still holds it.
+	 * Each renewal changes held.version. Work that needs a fencing token keeps the first one.
+	 */
 	while (status == GODWIT_OK && fgets(line, sizeof(line), stdin))
 		status = godwit_cas(client, KEY, strlen(KEY), held.version, "", 0, TTL_MS, &held);
 	if (status != GODWIT_OK)
@@ -23,9 +25,12 @@ static enum godwit_status work_under_lock(struct godwit *client)
 
 int main(int argc, char **argv)
 {
+	struct godwit_options options = GODWIT_OPTIONS_INIT;
 	struct godwit *client;
-	enum godwit_status status = godwit_open(&client, argc > 1 ? argv[1] : "127.0.0.1", NULL);
+	enum godwit_status status;
 
+	options.timeout_ms = 8000; /* A request has to outwait a failover. */
+	status = godwit_open(&client, argc > 1 ? argv[1] : "127.0.0.1", &options);
 	if (status == GODWIT_OK) {
 		status = work_under_lock(client);
 		godwit_close(client);
