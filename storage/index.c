@@ -61,6 +61,7 @@ struct index {
 	struct reclaim *reclaim;
 	struct item_memory *memory;
 	uint32_t entries_planned;
+	bool owner_evicts;
 	bool may_overdraw;
 	struct index_stats stats;
 	uint64_t alternate_groups[ALTERNATE_GROUPS];
@@ -216,6 +217,7 @@ int index_create(struct index **result, const struct index_options *options)
 		return -ENOMEM;
 	*index = (struct index){ .reclaim = options->reclaim, .memory = options->memory };
 	index->entries_planned = options->entries_planned;
+	index->owner_evicts = options->owner_evicts;
 	snprintf(index->name, sizeof(index->name), "%s", options->name);
 	index->current = generation_create_built(index, table_size_for(options->capacity_initial));
 	if (!index->current) {
@@ -546,7 +548,11 @@ bool index_is_cramped(const struct index *index)
 {
 	const struct index_table *table = index->current->table;
 
-	return table->entry_count > table->entry_max / 8 * 7 && index_cannot_grow(index);
+	if (table->entry_count <= table->entry_max / 8 * 7)
+		return false;
+	/* An owner that does not evict may fill the largest table to its end. */
+	return index_cannot_grow(index) ||
+	       (index->owner_evicts && table->entry_max >= INDEX_TABLE_ENTRY_MAX);
 }
 
 bool index_cannot_grow(const struct index *index)
@@ -678,10 +684,10 @@ static bool add_to_current(struct index *index, uint64_t digest, struct item *it
  */
 static bool awaits_table(const struct index *index)
 {
-	if (index->previous || __atomic_load_n(&index->built, __ATOMIC_ACQUIRE))
+	/* The housekeeper stores 'built' before it clears 'wanted', so they are read in the opposite order. */
+	if (__atomic_load_n(&index->wanted, __ATOMIC_ACQUIRE) != 0 && !index_cannot_grow(index))
 		return true;
-	return __atomic_load_n(&index->wanted, __ATOMIC_ACQUIRE) != 0 &&
-	       __atomic_load_n(&index->build_pause, __ATOMIC_RELAXED) == 0;
+	return index->previous || __atomic_load_n(&index->built, __ATOMIC_ACQUIRE);
 }
 
 /* Lets the housekeeper build the wanted table beyond the node's limit. False: none is wanted, or the host has no memory for it. */
@@ -691,6 +697,16 @@ static bool urge_table(struct index *index)
 		return awaits_table(index); /* it may have been built just now */
 	__atomic_store_n(&index->is_urgent, true, __ATOMIC_RELAXED);
 	return !index_retries_build(index);
+}
+
+/* The answer to an insert that has found no room. An owner that evicts gets room sooner or later, at the latest when a grace period frees
+ * the positions of the entries that it has evicted.
+ */
+static enum status refuse_insert(struct index *index)
+{
+	if (awaits_table(index) || (index->may_overdraw && urge_table(index)))
+		return STATUS_RETRY;
+	return index->owner_evicts ? STATUS_RETRY : STATUS_NO_SPACE;
 }
 
 /* Stores the entry under a half that no other key has. */
@@ -705,9 +721,7 @@ static enum status insert_half(struct index *index, uint64_t digest, struct item
 		request_table(index);
 	}
 	if (!added)
-		return awaits_table(index) || (index->may_overdraw && urge_table(index))
-			       ? STATUS_RETRY
-			       : STATUS_NO_SPACE;
+		return refuse_insert(index);
 	counter_add(&index->stats.entries, 1);
 	return STATUS_OK;
 }

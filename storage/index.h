@@ -38,6 +38,7 @@ struct index_options {
 	const char *name;          /* at most 12 characters, unique in the process */
 	uint32_t capacity_initial; /* entries; rounded up to what a table can have */
 	uint32_t entries_planned;  /* no larger table is asked for until there are more */
+	bool owner_evicts;         /* while index_is_cramped() */
 	struct reclaim *reclaim;   /* the owner's; its free function calls index_reclaimed() */
 	struct item_memory
 		*memory; /* lends index_bytes_max() for each table; NULL = nobody has to */
@@ -100,8 +101,8 @@ void index_prefetch(const struct index *index, struct key_digest digest, bool in
 struct item *index_lookup_new(const struct index *index, const struct key_ref *key);
 
 /* Maps a key that index_lookup() did not find to 'item' (owner). On another outcome than STATUS_OK
- * nothing changed: STATUS_RETRY when there is no room and a larger table is on its way,
- * STATUS_NO_SPACE when none can be built, or both halves of the key's digest belong to other keys.
+ * nothing changed: STATUS_RETRY when there is no room and a larger table is on its way or the owner evicts,
+ * STATUS_NO_SPACE when there is no room otherwise, or both halves of the key's digest belong to other keys.
  */
 enum status index_insert(struct index *index, const struct key_ref *key, struct item *item);
 

@@ -151,6 +151,7 @@ static int create_parts(struct shard *shard, const struct shard_options *options
 		.capacity_initial =
 			MAX(capacity_initial(options), capacity_for(options->items_planned)),
 		.entries_planned = options->items_planned,
+		.owner_evicts = options->eviction == EVICTION_ON,
 		.memory = options->memory,
 	};
 	int error = create_slots(shard, options->worker_count);
@@ -465,8 +466,7 @@ enum status shard_insert_item(struct shard *shard, struct partition *partition,
 	status = index_insert(shard->index, key, item);
 	if (status != STATUS_OK) {
 		partition_slot_return(partition, item->slot);
-		return shard->policy == EVICTION_ON && index_is_cramped(shard->index) ? STATUS_RETRY
-										      : status;
+		return status;
 	}
 	partition_slot_link(partition, item, index_locate_new(shard->index, key->digest, item));
 	partition_note_put(partition, item, NULL);

@@ -189,6 +189,31 @@ static void a_cache_whose_table_cannot_grow_evicts(void)
 	fixture_close(&fixture);
 }
 
+/* Eviction keeps up, but no grace period ends, so the evicted entries do not become free. */
+static void a_cache_waits_for_the_entries_that_it_has_evicted(void)
+{
+	struct fixture fixture;
+	uint64_t count = 0;
+	enum status status;
+
+	open_cramped(&fixture, EVICTION_ON);
+	CU_ASSERT_FATAL(item_memory_borrow(fixture.memory, OTHERS_BYTES));
+	for (; count < 20000; count++) {
+		CU_ASSERT_EQUAL_FATAL(put_small(&fixture, count), STATUS_OK);
+		fixture_turn(&fixture);
+	}
+	do {
+		shard_background(fixture.shard, fixture.now_ms, FIXTURE_WORK_MAX);
+		status = put_small(&fixture, ++count);
+	} while (status == STATUS_OK);
+	CU_ASSERT_EQUAL(status, STATUS_RETRY);
+	fixture_turn(&fixture);
+	fixture_turn(&fixture);
+	fixture_turn(&fixture);
+	CU_ASSERT_EQUAL(put_small(&fixture, count), STATUS_OK);
+	fixture_close(&fixture);
+}
+
 /* Fills the partition with 'count' keys. Returns how many were stored. */
 static uint32_t fill_partition(struct fixture *fixture, uint32_t partition, uint32_t count)
 {
@@ -272,6 +297,7 @@ int main(void)
 		UNIT_TEST(a_range_that_shrinks_keeps_reserved_pages),
 		UNIT_TEST(a_store_whose_table_cannot_grow_refuses_until_it_can),
 		UNIT_TEST(a_cache_whose_table_cannot_grow_evicts),
+		UNIT_TEST(a_cache_waits_for_the_entries_that_it_has_evicted),
 		UNIT_TEST(partitions_that_pass_through_give_their_slots_back),
 		UNIT_TEST(an_old_scan_does_not_see_the_next_user_of_its_slots),
 		{ NULL, NULL },
