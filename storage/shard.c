@@ -417,10 +417,9 @@ struct item *shard_allocate_short(struct shard *shard, uint32_t size)
 
 enum status shard_refusal(const struct shard *shard)
 {
-	struct index_stats index;
-
-	index_stats(shard->index, &index);
-	if ((shard->policy == EVICTION_ON && index.entries > 0) || shard->flushes.left > 0)
+	/* Whichever worker of a cache holds the slabs evicts, also for a worker that has no item. */
+	if ((shard->policy == EVICTION_ON && item_memory_slab_count(shard->memory) > 0) ||
+	    shard->flushes.left > 0)
 		return STATUS_RETRY;
 	return shard->retired_bytes + large_reads_bytes(shard->reads) >= shard->refused_size
 		       ? STATUS_RETRY

@@ -216,6 +216,25 @@ static void write_new_keys(struct fixture *fixture, struct shard *const *shards,
 	}
 }
 
+/* The first shard takes the last free slabs in one burst. Returns the answer to the first write of the second shard. */
+static enum status refusal_after_a_burst(const struct fixture *fixture, struct shard **shards,
+					 uint64_t *number)
+{
+	struct fixture one = *fixture;
+	struct shard_batch batch;
+	struct fixture_key key;
+
+	one.partition_count = 2;
+	one.shard = shards[0];
+	do
+		fixture_batch_one(&one, &batch, &key, 2 * (*number)++);
+	while (put_sized(&one, &batch, VALUE_SIZE) == STATUS_OK);
+	one.shard = shards[1];
+	fixture_batch_one(&one, &batch, &key, 1);
+	CU_ASSERT_NOT_EQUAL(put_sized(&one, &batch, VALUE_SIZE), STATUS_OK);
+	return shard_refusal(shards[1]);
+}
+
 /* One shard has taken all memory of the node before the other stores its first item. */
 static void a_shard_that_came_first_gives_back(void)
 {
@@ -242,6 +261,7 @@ static void a_shard_that_came_first_gives_back(void)
 	write_new_keys(&fixture, &shards[0], 1, &number, 3000);
 	shard_stats(shards[0], &stats[0]);
 	CU_ASSERT(stats[0].pool.slabs > 60); /* of 64 */
+	CU_ASSERT_EQUAL(refusal_after_a_burst(&fixture, shards, &number), STATUS_RETRY);
 	write_new_keys(&fixture, shards, 2, &number, 3000);
 	for (uint32_t i = 0; i < 2; i++) {
 		shard_stats(shards[i], &stats[i]);
