@@ -170,19 +170,19 @@ static void judge_worker(struct node_watch *watch, uint32_t worker)
 	}
 }
 
-/* NO_SPACE alone would send the operator to storage.memory, which does not help here. */
+/* NO_SPACE alone would send the operator to storage.memory, which does not help here. A cache begins to evict at 7/8 of the limit. */
 static void judge_index(struct node_watch *watch, uint32_t worker)
 {
 	uint64_t entries = watch->last.entries[worker];
 
-	if (entries < INDEX_TABLE_ENTRY_MAX / 10 * 9)
+	if (entries < INDEX_TABLE_ENTRY_MAX / 100 * 80)
 		watch->is_index_full[worker] = false;
-	if (entries < INDEX_TABLE_ENTRY_MAX / 100 * 95 || watch->is_index_full[worker])
+	if (entries < INDEX_TABLE_ENTRY_MAX / 100 * 85 || watch->is_index_full[worker])
 		return;
 	watch->is_index_full[worker] = true;
 	log_warning(watch->facts.log, "worker",
-		    "has nearly as many items as one worker can hold, and refuses new keys beyond "
-		    "that, however much memory is free: raise data.workers, or add nodes",
+		    "has nearly as many items as one worker can hold, and then refuses new keys "
+		    "or evicts, however much memory is free: raise data.workers, or add nodes",
 		    "worker=%u items=%" PRIu64 " limit=%u", worker, entries, INDEX_TABLE_ENTRY_MAX);
 }
 

@@ -205,13 +205,13 @@ static void a_worker_near_its_limit_of_items_is_told_once(void)
 
 	fixture_init(&f);
 	f.played.workers[0].shard.pool.items = 200000000;
-	f.played.workers[1].shard.pool.items = 260000000;
+	f.played.workers[1].shard.pool.items = 230000000;
 	pass(&f, 1000, true);
 	pass(&f, 1000, true);
 	fflush(f.log.stream);
 	line = strstr(f.lines, "raise data.workers");
 	CU_ASSERT_PTR_NOT_NULL_FATAL(line);
-	CU_ASSERT_PTR_NOT_NULL(strstr(line, "worker=1 items=260000000 limit=268435455"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(line, "worker=1 items=230000000 limit=268435455"));
 	CU_ASSERT_PTR_NULL(strstr(line + 1, "raise data.workers"));
 	fixture_fini(&f);
 }
