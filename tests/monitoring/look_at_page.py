@@ -181,7 +181,7 @@ def whole_cluster(browser):
 
 def no_snapshots(browser):
     browser.open(PLAYED)
-    wait_for_text(browser, "#oldest-snapshot:not(.warn) dd", "^off ")
+    wait_for_text(browser, "#oldest-snapshot:not(.warn) dd", "^off no node that answers saves any$")
 
 
 def links(browser, unlinked, *urls):

@@ -35,7 +35,7 @@ function oldestSnapshot() {
 		return UNKNOWN;
 	const answering = nodes.filter((one) => one.error === null);
 	if (answering.length > 0 && answering.every((one) => one.state === "off"))
-		return { value: "off", note: "no node saves any" };
+		return { value: "off", note: `no node ${answering.length < nodes.length ? "that answers " : ""}saves any` };
 	const [oldest] = nodes.filter((one) => one.file).sort((a, b) => b.file.age_ms - a.file.age_ms);
 	const gaps = [
 		["none at", answering.filter((one) => !one.file)],
