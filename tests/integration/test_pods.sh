@@ -233,25 +233,4 @@ test_signals_end_process_1() {
 	done
 }
 
-# ---- long names ----
-
-test_a_long_name_is_refused_beside_the_last_release() {
-	local release old node
-	release=$(sed -n 's/^RELEASE_COMMIT := //p' "$TOP/scripts/targets.mk")
-	git -C "$TOP" rev-parse -q --verify "$release^{commit}" >/dev/null 2>&1 || skip "this clone lacks commit $release: git fetch --unshallow"
-	old=$BUILD/releases/$release/godwitd
-	build_target "${old#"$TOP"/}"
-	cluster_net_create a b c
-	GODWITD=$old cluster_found a
-	cluster_start b
-	wait_until 30 sees_states b "a=alive b=alive "
-	for node in a b; do
-		cluster_launch c --set node.name="$(printf 'c%031d' 0)" --set cluster.join="$(control_address $node):7800" --set cluster.bootstrap=on
-		node_end c
-		expect_equal "exit code with the seed $node" "$NODE_CODE" 1
-		logged c 'a runs release 0.2.0, which allows only 31 characters in node.name' || fail "c does not say why $node refuses it"
-	done
-	expect_equal "members" "$(states_at a)" "a=alive b=alive "
-}
-
 run_tests

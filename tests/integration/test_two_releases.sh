@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# Nodes of the last release, built from git, form a cluster with nodes of this one. Nodes of release 0.1.0 are refused.
+# Nodes of the last release, built from git, form a cluster with nodes of this one.
 # shellcheck source=tests/integration/lib.sh
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/integration/cluster_lib.sh
@@ -9,24 +9,8 @@
 . "$(dirname "$0")/copies_lib.sh"
 # shellcheck source=tests/integration/migration_lib.sh
 . "$(dirname "$0")/migration_lib.sh"
-
-LAST_RELEASE=$(sed -n 's/^RELEASE_COMMIT := //p' "$TOP/scripts/targets.mk")
-
-# use_release COMMIT: OLD_GODWITD is godwitd of that commit.
-use_release() {
-	git -C "$TOP" rev-parse -q --verify "$1^{commit}" >/dev/null 2>&1 || skip "this clone lacks commit $1: git fetch --unshallow"
-	OLD_GODWITD=$BUILD/releases/$1/godwitd
-	build_target "${OLD_GODWITD#"$TOP"/}"
-}
-
-UPGRADE_ADVICE='runs release 0.1.0, .* upgrade every node to 0.2.0'
-
-# exits_with_advice NODE
-exits_with_advice() {
-	node_end "$1"
-	[ "$NODE_CODE" != 0 ] || fail "$1 has exited with code 0"
-	logged "$1" "$UPGRADE_ADVICE" || fail "$1 does not say how to upgrade"
-}
+# shellcheck source=tests/integration/release_lib.sh
+. "$(dirname "$0")/release_lib.sh"
 
 test_redis_clients_reach_an_owner_of_the_last_release() {
 	use_release "$LAST_RELEASE"
@@ -37,63 +21,6 @@ test_redis_clients_reach_an_owner_of_the_last_release() {
 	wait_until 20 is_well a
 	expect_match "replies" "$(printf 'SET k 1 EX 7200\nSET k 2 KEEPTTL GET\nGET k\nTTL k\nDBSIZE\n' | in_net a redis-cli | xargs)" \
 		'^OK 1 2 7[0-9]{3} ERR .* finish the upgrade'
-}
-
-test_a_node_of_the_first_release_cannot_join() {
-	use_release 772d6b6
-	cluster_net_create a b
-	cluster_found a
-	GODWITD=$OLD_GODWITD cluster_launch b
-	exits_with_advice b
-	expect_match "check" "$(ctl a cluster check 2>&1)" "b cannot join this cluster: b $UPGRADE_ADVICE"
-	expect_equal "members" "$(states_at a)" "a=alive "
-}
-
-test_a_node_does_not_join_a_cluster_of_the_first_release() {
-	use_release 772d6b6
-	cluster_net_create a b
-	GODWITD=$OLD_GODWITD cluster_found a
-	cluster_launch b --set cluster.bootstrap=on
-	exits_with_advice b
-	expect_equal "members" "$(states_at a)" "a=alive "
-}
-
-# Node c is upgraded too early: once it joins through b, and once it continues the cluster of its snapshot. Then it goes back.
-test_a_node_exits_while_any_member_runs_the_first_release() {
-	local first seed saving=(--set storage.snapshot="$WORK/snapshot")
-	use_release 772d6b6
-	first=$OLD_GODWITD
-	use_release "$LAST_RELEASE"
-	cluster_net_create a b c
-	GODWITD=$first cluster_found a
-	GODWITD=$OLD_GODWITD cluster_start b
-	GODWITD=$OLD_GODWITD cluster_start c "${saving[@]}"
-	wait_until 30 are_well a b c
-	fill a 200
-	move_first c
-	node_stop c
-	for seed in "$(control_address b):7800" none; do
-		cluster_launch c "${saving[@]}" --set cluster.join="$seed"
-		exits_with_advice c
-	done
-	GODWITD=$OLD_GODWITD cluster_start c "${saving[@]}"
-	wait_until 30 are_well a b c
-	check_items a 200
-}
-
-# owns_first AT NODE: whether NODE owns partition 0, as AT sees it.
-owns_first() {
-	ctl "$1" -o json partitions | fields partition owner state | grep -qx "0 $2 owned"
-}
-
-# move_first NODE: moves partition 0 there, unless it is there.
-move_first() {
-	local node
-	owns_first "$1" "$1" || move 0 "$1"
-	for node in a b c; do
-		wait_until 30 owns_first $node "$1"
-	done
-	wait_until 40 are_well a b c
 }
 
 # rolling_upgrade COPIES [ARGUMENT...]: upgrades c, b and a in turn. Nodes of both releases get the arguments.
