@@ -1,28 +1,27 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # The negative controls. Included by scripts/targets.mk.
-.PHONY: negative-controls check-controls
+.PHONY: negative-controls check-controls mutants
 
-CONTROLS ?= $(call share,$(patsubst tests/controls/%.patch,%,$(sort $(wildcard tests/controls/*.patch))))
-CONTROLS_CHEAP := replay-window held
+negative-controls: ## remove each protection in turn, and check that its test fails (CONTROLS="held freeze", FILES="a.c b.c" or SHARE=2/10 for some)
+	+@scripts/negative-controls $(BUILD) $(CONTROLS) --share=$(SHARE) --files $(FILES)
 
-# Each Run line gives a word NAME/PROGRAM, where PROGRAM is the path of the unchanged program below the build folder.
-CONTROL_RUNS := $(shell grep -s '^Run: ' tests/controls/*.patch | sed -E 's|^tests/controls/(.*)\.patch:Run: (unit )?([^ .]*).*|\1/\3|')
-runs_of = $(filter $(addsuffix /%,$(1)),$(CONTROL_RUNS))
+check-controls: ## check that all negative controls still apply, and run two
+	+@scripts/negative-controls --check $(BUILD) replay-window held
+
+# scripts/negative-controls writes the changed sources into $(BUILD)/controls, and then calls `make mutants` with two lists.
+# MUTANT_SOURCES has words CONTROL/SOURCE. MUTANT_PROGRAMS has words CONTROL/PROGRAM, where $(BUILD)/PROGRAM is the unchanged program.
+MUTANT_OBJ := $(MUTANT_SOURCES:%.c=$(BUILD)/controls/%.o)
 control_of = $(firstword $(subst /, ,$(1)))
 program_of = $(patsubst $(call control_of,$(1))/%,%,$(1))
-programs_of = $(foreach run,$(call runs_of,$(1)),$(BUILD)/controls/$(run) $(BUILD)/$(call program_of,$(run)))
 
-negative-controls: $(call programs_of,$(CONTROLS)) ## remove each protection in turn, and check that its test fails (CONTROLS="held freeze" or SHARE=2/10 for some)
-	@scripts/negative-controls $(BUILD) $(CONTROLS)
+mutants: $(foreach word,$(MUTANT_PROGRAMS),$(BUILD)/controls/$(word) $(BUILD)/$(call program_of,$(word)))
+	@:
 
-check-controls: $(call programs_of,$(CONTROLS_CHEAP)) ## check that all negative controls still apply, and run two
-	@scripts/negative-controls --check $(BUILD) $(CONTROLS_CHEAP)
-
-$(BUILD)/controls/%/changed: tests/controls/%.patch scripts/mutant $(LIB_CONTROLPLANE) $(LIB_DATAPLANE) $(LIB_STORAGE)
-	$(call say,MUTANT,$*)
-	$(Q)scripts/mutant $< $(@D)
-	$(Q)for source in $$(find $(@D) -name '*.c'); do $(CC) $(CFLAGS_CONTROL) -O1 -g0 -w -c $$source -o $$source.o || exit 1; done
-	@touch $@
+# The lists of headers are not named *.d, because every other call of make would then read them too.
+$(MUTANT_OBJ): %.o: %.c | $(patsubst %.proto,$(BUILD)/gen/%.pb-c.h,$(PROTO_SRC))
+	$(call say,MUTANT,$(<:$(BUILD)/controls/%=%))
+	$(Q)$(CC) $(CFLAGS_CONTROL) -O1 -g0 -w -MF $*.headers -c $< -o $@
+-include $(wildcard $(MUTANT_OBJ:.o=.headers))
 
 # The simulation and the model have stand-ins for some files of the product, so each program is linked only with its own helpers.
 UNIT_OBJ := $(call obj,$(wildcard tests/unit/unit_*.c))
@@ -34,8 +33,8 @@ objects_of = $(or $(MODEL_OBJ_$(1)),$(call obj,$(patsubst simulate,tests/simulat
 
 # The changed files come first, so the linker does not take their originals from the libraries.
 define mutant_rule
-$(BUILD)/controls/$(1)/$(2): $(BUILD)/controls/$(1)/changed $(call objects_of,$(2)) $(LIB_CONTROLPLANE) $(LIB_DATAPLANE) $(LIB_STORAGE)
+$(BUILD)/controls/$(1)/$(2): $(filter $(BUILD)/controls/$(1)/%,$(MUTANT_OBJ)) $(call objects_of,$(2)) $(LIB_CONTROLPLANE) $(LIB_DATAPLANE) $(LIB_STORAGE)
 	@mkdir -p $$(@D)
-	$(Q)$$(LINK_TEST) $(UNIT_LDFLAGS) -o $$@ $$$$(find $$(<D) -name '*.c.o') $$(filter %.o %.a,$$^) -lcunit $$(LIBS_CONTROL)
+	$(Q)$$(LINK_TEST) $(UNIT_LDFLAGS) -o $$@ $$^ -lcunit $$(LIBS_CONTROL)
 endef
-$(foreach run,$(sort $(CONTROL_RUNS)),$(eval $(call mutant_rule,$(call control_of,$(run)),$(call program_of,$(run)))))
+$(foreach word,$(MUTANT_PROGRAMS),$(eval $(call mutant_rule,$(call control_of,$(word)),$(call program_of,$(word)))))
