@@ -24,7 +24,7 @@ check-quick: ## run `make test` whole, also when SHARE is set for other stages
 	$(MAKE) test SHARE=
 
 # One build shows clang's warnings and serves ASan and UBSan. Their runtime is a shared library, so that libgodwit.so can use it too.
-ASAN_FLAGS = -fsanitize=address,undefined -fno-sanitize-recover=all -gline-tables-only -isystem tests/include -shared-libsan \
+ASAN_FLAGS = -fsanitize=address,undefined -fno-sanitize-recover=all -gline-tables-only -shared-libsan \
 	-Wl,-rpath,$(shell clang -print-runtime-dir) -Wno-unused-command-line-argument
 ASAN_MAKE = LSAN_OPTIONS=suppressions=$(CURDIR)/tests/leaks.supp:print_suppressions=0 \
 	$(MAKE) CC=clang BUILD=$(BUILD)/asan OPT=-O1 SANITIZE="$(ASAN_FLAGS)"
@@ -47,7 +47,7 @@ check-integration: ## run real nodes, clients and load generators under ASan and
 
 # TSan sees nothing of DPDK and liburcu: tests/thread_notes.h tells it. Tests with workers on lcores are left out: the memory that
 # rte_malloc() hands from one to the other would be a report each time. Addresses must not be random beyond what TSan knows.
-TSAN_FLAGS := -fsanitize=thread -Wno-tsan -g1 -isystem tests/include -DRTE_USE_C11_MEM_MODEL -include tests/thread_notes.h
+TSAN_FLAGS := -fsanitize=thread -Wno-tsan -g1 -DRTE_USE_C11_MEM_MODEL -include tests/thread_notes.h
 TSAN_MAKE = TSAN_OPTIONS=suppressions=$(CURDIR)/tests/threads.supp setarch -R $(MAKE) BUILD=$(BUILD)/tsan OPT=-O1 SANITIZE="$(TSAN_FLAGS)"
 
 check-threads: ## run the tests with threads under TSan
