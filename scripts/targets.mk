@@ -31,7 +31,7 @@ lint: ## install what is missing, and check format, likely mistakes and types of
 
 # C is compiled as in the build, generated headers included.
 lint-new: $(patsubst %.proto,$(BUILD)/gen/%.pb-c.h,$(PROTO_SRC)) $(BUILD)/gen/status_page_text.h
-	@tests/test_lint.sh
+	@$(if $(FILES),,tests/test_lint.sh)
 	@scripts/lint $(FILES) -- $(CFLAGS_TESTS) -Idataplane/client -Idataplane/client_tls -include tests/lint_notes.h
 
 # The last release, which tests and measurements take from git if this clone has it.

@@ -1,22 +1,24 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# scripts/lint in a repository made for it must find a mistake of each kind, and only in new files. `make lint` runs this first.
+# scripts/lint in a repository made for it must find a mistake of each kind, and only in new files. It must repeat a check
+# exactly when something that decides the verdict has changed. `make lint` runs this first.
 set -eu
 TOP=$(cd "$(dirname "$0")/.." && pwd)
 WORK=$(mktemp -d)
 trap 'rm -rf "$WORK"' EXIT
 trap 'exit 130' INT TERM
-export GIT_CONFIG_GLOBAL=/dev/null GIT_{AUTHOR,COMMITTER}_{NAME,EMAIL}=test
+export GIT_CONFIG_GLOBAL=/dev/null GIT_{AUTHOR,COMMITTER}_{NAME,EMAIL}=test XDG_CACHE_HOME=$WORK/cache
+unset FORCE LINT_DEEP
 
 commit() {
 	git add --all
 	git commit --quiet --message "$1"
 }
 
-# lint CODE LAST-LINE: runs scripts/lint, which must end so; what it says is in $said.
+# lint CODE LAST-LINE [FLAG...]: runs scripts/lint, which must end so; what it says is in $said.
 lint() {
 	local code=0
-	said=$(scripts/lint -- -std=gnu11 2>&1) || code=$?
+	said=$(scripts/lint -- -std=gnu11 "${@:3}" 2>&1) || code=$?
 	[ "$code" = "$1" ] && [ "${said##*$'\n'}" = "$2" ] && return
 	printf 'test_lint: expected exit code %s and "%s", not %s and:\n%s\n' "$1" "$2" "$code" "$said" >&2
 	exit 1
@@ -38,6 +40,7 @@ mkdir scripts
 echo scripts >.git/info/exclude
 sed "s/^SINCE = .*/SINCE = \"$(git rev-parse HEAD)\"/" "$TOP/scripts/lint" >scripts/lint
 chmod +x scripts/lint
+cp -r "$TOP/scripts/checking" scripts
 
 # Moved, then changed twice: little of it is as it was.
 mkdir moved
@@ -69,7 +72,62 @@ finds untyped.py mypy 'missing a type annotation'
 finds unused.py flake8 F401
 
 git clone --quiet --depth 1 "file://$WORK/origin" "$WORK/shallow"
-mkdir "$WORK/shallow/scripts"
-cp scripts/lint "$WORK/shallow/scripts"
+cp -r scripts "$WORK/shallow"
 lint_in_shallow=$("$WORK/shallow/scripts/lint" 2>&1) && exit 1
 grep -q "git fetch --unshallow" <<<"$lint_in_shallow"
+
+# From here on, the tools are stand-ins that note their calls, and fail if the file $WORK/TOOL.fails exists.
+mkdir "$WORK/tools" "$WORK/library"
+cat >"$WORK/tool" <<END
+#!/bin/sh
+[ "\$1" != --version ] || exec cat "$WORK/\${0##*/}.version"
+echo "\${0##*/}" >>"$WORK/calls"
+[ ! -e "$WORK/\${0##*/}.fails" ]
+END
+for tool in clang-format clang-tidy cppcheck flake8 mypy shellcheck; do
+	install "$WORK/tool" "$WORK/tools/$tool"
+	echo 1 >"$WORK/$tool.version"
+done
+PATH=$WORK/tools:$PATH
+
+# calls TOOLS [FLAG...]: lint passes, and calls exactly these tools, in the order of the alphabet.
+calls() {
+	: >"$WORK/calls"
+	lint 0 '7 passed, 0 failed' -isystem "$WORK/library" "${@:2}"
+	[ "$(sort "$WORK/calls" | xargs)" = "$1" ] && return
+	echo "test_lint: line ${BASH_LINENO[0]}: expected calls of '$1', not '$(sort "$WORK/calls" | xargs)'" >&2
+	exit 1
+}
+
+rm -r ./*.[ch] ./*.py shell tests
+echo '#include "outer.h"' >main.c
+printf '#include "inner.h"\n#include <library.h>\n' >outer.h
+echo '. ./sourced.sh' >main.sh
+echo 'import imported' >main.py
+touch inner.h sourced.sh imported.py "$WORK/library/library.h"
+commit "add files that use others"
+everything='clang-format clang-format clang-format clang-tidy cppcheck flake8 flake8 mypy mypy shellcheck shellcheck'
+calls "$everything"
+cp -r . "$WORK/copy"
+cd "$WORK/copy"
+calls ''
+FORCE=1 calls "$everything"
+LINT_DEEP=1 calls clang-tidy
+calls clang-tidy -DOTHER
+while read -r file tools; do
+	echo >>"$file"
+	calls "$tools"
+done <<END
+inner.h clang-format clang-tidy cppcheck
+$WORK/library/library.h clang-tidy
+sourced.sh shellcheck shellcheck
+imported.py flake8 mypy mypy
+.clang-format clang-format clang-format clang-format
+$WORK/cppcheck.version cppcheck
+END
+
+# A failure is not remembered as a pass.
+echo >>main.c
+touch "$WORK/cppcheck.fails"
+lint 1 '6 passed, 1 failed'
+lint 1 '6 passed, 1 failed'
