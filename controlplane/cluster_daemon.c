@@ -242,11 +242,15 @@ static void open_state_file(struct cluster_daemon *daemon, struct cluster_config
 				      "only: mend that, and start this node again",
 			    "path=\"%s\" reason=\"%s\"", daemon->state_path,
 			    result == -EWOULDBLOCK ? "another process has it" : strerror(-result));
-	else if (config->state_file.is_discarded)
+	else if (config->state_file.discard_reason)
 		log_warning(daemon->options.log, "cluster",
-			    "the file of its votes is damaged, or is a copy, so it votes as a new "
-			    "member",
-			    "path=\"%s\"", daemon->state_path);
+			    config->state_file.bytes
+				    ? "discards one of the two slots in the file of its votes, and "
+				      "goes on from the other"
+				    : "the file of its votes is damaged, or is a copy, so it votes "
+				      "as a new member",
+			    "path=\"%s\" reason=\"%s\"", daemon->state_path,
+			    config->state_file.discard_reason);
 }
 
 static int create_cluster(struct cluster_daemon *daemon)

@@ -18,9 +18,10 @@ struct cluster_state_file {
 	uint64_t cluster_id;  /* 0 = nothing */
 	const uint8_t *bytes; /* they outlive the cluster */
 	size_t size;
-	bool has_failed;   /* the node should have the file, but cannot use it */
-	bool is_left;      /* and cannot remove it either, so a later life may read old votes */
-	bool is_discarded; /* the file was damaged, or was a copy */
+	bool has_failed; /* the node should have the file, but cannot use it */
+	bool is_left;    /* and cannot remove it either, so a later life may read old votes */
+	/* Why a slot was discarded, or NULL. Without 'bytes', the whole file was discarded. */
+	const char *discard_reason;
 };
 
 struct cluster_config {

@@ -6,6 +6,7 @@
  *      | checksum | "gdwtvot1" | number | cluster id | inode | size | zero | a TableState (table.proto) |
  *
  * The checksum is XXH3 of all that follows it. Of two slots that are whole, the one with the higher number counts.
+ * Each slot is half of the file, so a reader need not know which size the writer has chosen.
  */
 #include "controlplane/cluster/state_file.h"
 
@@ -34,6 +35,12 @@
 #define MAGIC "gdwtvot1"
 enum { AT_MAGIC = 8, AT_NUMBER = 16, AT_CLUSTER = 24, AT_INODE = 32, AT_SIZE = 40, HEAD_SIZE = 48 };
 #define BLOCK_SIZE_MAX 4096u
+/* No release writes a larger file, so a larger one is not read into memory. */
+#define FILE_SIZE_MAX (64u << 20)
+/* A file of another size has this ending until it is complete. */
+#define RESIZED_ENDING ".new"
+
+static_assert(TABLE_STATE_SIZE(PARTITION_COUNT_MAX) < FILE_SIZE_MAX / 4, "two slots must fit");
 
 struct state_file {
 	struct state_file_options options;
@@ -138,12 +145,32 @@ static bool is_whole(const struct state_file *file, const uint8_t *slot)
 	       wire_get_u64(slot) == checksum_of(slot, slot + HEAD_SIZE, size);
 }
 
-static int load(struct state_file *file, uint8_t *slots, struct cluster_state_file *content)
+static bool has_magic(const uint8_t *slot)
+{
+	return memcmp(slot + AT_MAGIC, MAGIC, AT_NUMBER - AT_MAGIC) == 0;
+}
+
+static bool is_blank(const struct state_file *file, const uint8_t *slot)
+{
+	return slot[0] == 0 && memcmp(slot, slot + 1, file->slot_size - 1) == 0;
+}
+
+/* Says why the slot cannot be used. Returns NULL if it is whole, or was never written. */
+static const char *slot_fault(const struct state_file *file, const uint8_t *slot)
+{
+	if (is_whole(file, slot) || is_blank(file, slot))
+		return NULL;
+	if (!has_magic(slot))
+		return "it is damaged, or has a format that this release does not know";
+	if (wire_get_u64(slot + AT_INODE) != file->inode)
+		return "it is a copy of another file";
+	return "its checksum is wrong, because a crash interrupted a save or the disk damaged it";
+}
+
+static int load(struct state_file *file, const uint8_t *slots, struct cluster_state_file *content)
 {
 	const uint8_t *newest = NULL;
 
-	if (pread(file->fd, slots, 2 * file->slot_size, 0) != (ssize_t)(2 * file->slot_size))
-		return -EIO;
 	for (const uint8_t *slot = slots; slot <= slots + file->slot_size;
 	     slot += file->slot_size) {
 		if (is_whole(file, slot) && wire_get_u64(slot + AT_NUMBER) > file->number) {
@@ -151,42 +178,71 @@ static int load(struct state_file *file, uint8_t *slots, struct cluster_state_fi
 			file->number = wire_get_u64(slot + AT_NUMBER);
 		}
 	}
-	content->is_discarded =
-		!newest && (wire_get_u64(slots) | wire_get_u64(slots + file->slot_size)) != 0;
+	content->discard_reason =
+		slot_fault(file, slots) ?: slot_fault(file, slots + file->slot_size);
 	if (!newest)
 		return 0;
 	file->loaded = malloc(wire_get_u32(newest + AT_SIZE));
 	if (!file->loaded)
 		return -ENOMEM;
-	*content = (struct cluster_state_file){ .cluster_id = wire_get_u64(newest + AT_CLUSTER),
-						.bytes = file->loaded,
-						.size = wire_get_u32(newest + AT_SIZE) };
+	content->cluster_id = wire_get_u64(newest + AT_CLUSTER);
+	content->bytes = file->loaded;
+	content->size = wire_get_u32(newest + AT_SIZE);
 	memcpy(file->loaded, newest + HEAD_SIZE, content->size);
 	/* The earlier process may have ended before this slot was on the disk. */
 	return fdatasync(file->fd) == 0 ? 0 : -errno;
 }
 
-/* The blocks are written, and not only reserved, so that a save need not wait for the file system's journal. */
-static int lay_out(const struct state_file *file, const uint8_t *zeros)
+/* Loads a file of 'size' bytes, whose slots may have another size than 'wanted_slot_size'.
+ *
+ * A file that was cut or extended must not count, because its first slot may be the older one. The first save goes to the second slot, so
+ * every file that has votes and its true size has the magic in its middle.
+ */
+static int read_slots(struct state_file *file, size_t size, size_t wanted_slot_size,
+		      struct cluster_state_file *content)
 {
-	ssize_t written =
-		ftruncate(file->fd, 0) == 0 ? pwrite(file->fd, zeros, 2 * file->slot_size, 0) : -1;
+	static const char wrong_size[] = "it was cut short or extended";
+	uint8_t *slots;
+	int result = 0;
 
-	if (written >= 0 && (size_t)written < 2 * file->slot_size)
-		return -ENOSPC;
-	return written < 0 || fsync(file->fd) != 0 ? -errno
-						   : snapshot_file_sync_folder(file->options.path);
+	if (size == 0 || size > FILE_SIZE_MAX || size % (2 * (size_t)BLOCK_SIZE_MAX) != 0) {
+		content->discard_reason = wrong_size;
+		return 0;
+	}
+	file->slot_size = size / 2;
+	slots = malloc(size);
+	if (!slots)
+		return -ENOMEM;
+	if (pread(file->fd, slots, size, 0) != (ssize_t)size)
+		result = -EIO;
+	else if (file->slot_size != wanted_slot_size && has_magic(slots) &&
+		 !has_magic(slots + file->slot_size))
+		content->discard_reason = wrong_size;
+	else
+		result = load(file, slots, content);
+	free(slots);
+	return result;
 }
 
-/* A file of another size was never finished, or is of a cluster with another number of partitions. */
-static int open_slots(struct state_file *file, struct cluster_state_file *content)
+/* The blocks are written, and not only reserved, so that a save need not wait for the file system's journal. */
+static int lay_out(const struct state_file *file)
+{
+	uint8_t *zeros = calloc(2, file->slot_size);
+	ssize_t written = zeros && ftruncate(file->fd, 0) == 0
+				  ? pwrite(file->fd, zeros, 2 * file->slot_size, 0)
+				  : -1;
+	int result = written < 0 || fsync(file->fd) != 0 ? -errno : 0;
+
+	free(zeros);
+	return result == 0 && (size_t)written < 2 * file->slot_size ? -ENOSPC : result;
+}
+
+/* Opens and locks the file at 'path', and returns its size or -errno. */
+static off_t open_locked(struct state_file *file, const char *path)
 {
 	struct stat status;
-	uint8_t *slots;
-	int result;
 
-	file->fd = open(file->options.path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK,
-			0600);
+	file->fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK, 0600);
 	if (file->fd < 0 || fstat(file->fd, &status) != 0)
 		return -errno;
 	if (!S_ISREG(status.st_mode))
@@ -194,13 +250,61 @@ static int open_slots(struct state_file *file, struct cluster_state_file *conten
 	if (flock(file->fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
 		return -EWOULDBLOCK;
 	file->inode = status.st_ino;
-	slots = calloc(2, file->slot_size);
-	if (!slots)
-		return -ENOMEM;
-	result = (size_t)status.st_size == 2 * file->slot_size ? load(file, slots, content)
-							       : lay_out(file, slots);
-	free(slots);
+	if (stat(path, &status) != 0)
+		return -errno;
+	/* Another process may have resized the file before this one got the lock. */
+	return status.st_ino == file->inode ? status.st_size : -EWOULDBLOCK;
+}
+
+/* Moves the loaded state into a new file with slots of 'file->slot_size'. The new file takes the old one's name only when it is on the
+ * disk, so after a crash that name has the state in either size.
+ */
+static int resize(struct state_file *file, const struct cluster_state_file *content)
+{
+	struct state_file resized = { .slot_size = file->slot_size,
+				      .number = 1,
+				      .cluster_id = content->cluster_id,
+				      .bytes = file->loaded,
+				      .size = content->size };
+	char path[PATH_MAX];
+	off_t size;
+	int result;
+
+	if (snprintf(path, sizeof(path), "%s" RESIZED_ENDING, file->options.path) >= PATH_MAX)
+		return -ENAMETOOLONG;
+	size = open_locked(&resized, path);
+	result = size < 0 ? (int)size : lay_out(&resized);
+	if (result == 0)
+		result = write_slot(&resized);
+	if (result == 0 && rename(path, file->options.path) != 0)
+		result = -errno;
+	if (result != 0 && size >= 0)
+		unlink(path);
+	close(file->fd);
+	file->fd = resized.fd;
+	file->inode = resized.inode;
+	file->number = resized.number;
 	return result;
+}
+
+static int open_slots(struct state_file *file, struct cluster_state_file *content)
+{
+	const size_t wanted = roundup(HEAD_SIZE + TABLE_STATE_SIZE(file->options.partition_count),
+				      BLOCK_SIZE_MAX);
+	const bool exists = access(file->options.path, F_OK) == 0;
+	const off_t size = open_locked(file, file->options.path);
+	int result;
+
+	if (size < 0)
+		return (int)size;
+	result = exists || size > 0 ? read_slots(file, (size_t)size, wanted, content) : 0;
+	/* Larger slots stay as they are while their state needs them. */
+	if (result == 0 && file->slot_size != wanted && HEAD_SIZE + content->size <= wanted) {
+		file->slot_size = wanted;
+		result = content->bytes ? resize(file, content) : lay_out(file);
+	}
+	/* An earlier process, too, may have ended before the file's name was on the disk. */
+	return result == 0 ? snapshot_file_sync_folder(file->options.path) : result;
 }
 
 static int create_events(struct state_file *file)
@@ -235,8 +339,6 @@ int state_file_open(struct state_file **file, const struct state_file_options *o
 		return -ENOMEM;
 	new->options = *options;
 	new->fd = new->done_fd = -1;
-	new->slot_size =
-		roundup(HEAD_SIZE + TABLE_STATE_SIZE(options->partition_count), BLOCK_SIZE_MAX);
 	result = open_slots(new, content);
 	if (result == 0)
 		result = create_events(new);

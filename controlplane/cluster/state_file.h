@@ -19,8 +19,11 @@ struct state_file_options {
 	void *context;
 };
 
-/* The file has two slots of a fixed size. A save overwrites the older one, so a crash leaves the other whole, and most file systems need no free space for it.
+/* The file has two slots of one size. A save overwrites the older one, so a crash leaves the other whole, and most file systems need no free space for it.
  * A copy of the file counts as empty: a node that began from old votes could give the contrary ones.
+ *
+ * TABLE_STATE_SIZE() may change between releases: a file with smaller or larger slots opens whole, and is resized. Release 0.3.0 empties
+ * a file of another size than its own, so after such a change a node that goes back to 0.3.0 votes as a new member.
  *
  * Thread safety: none; the event loop owns it. A thread of its own waits for the disk.
  */
@@ -28,6 +31,7 @@ struct state_file;
 
 /* Creates the file if necessary, and locks it. '*content' lives as long as '*file'. 0, or -errno; -EWOULDBLOCK: another process has it.
  * If it cannot use a regular file for another reason, it removes that, or else sets 'content->is_left'.
+ * The caller must log a failure, and also 'content->discard_reason'.
  */
 int state_file_open(struct state_file **file, const struct state_file_options *options,
 		    struct cluster_state_file *content);

@@ -81,4 +81,20 @@ test_stored_snapshots_and_votes_open_whole() {
 	done
 }
 
+test_the_log_says_why_votes_are_discarded() {
+	net_create a
+	unpack_members "${RELEASES[0]}"
+	truncate -s 8192 "$WORK/n1.snapshot.votes"
+	member 1
+	wait_until 10 logged a/1 'votes as a new member.*cut short'
+	printf 12345678 | dd of="$WORK/n2.snapshot.votes" conv=notrunc status=none
+	member 2
+	wait_until 10 logged a/2 'discards one of the two slots.*checksum'
+	node_kill a/1
+	node_kill a/2
+	rm "$WORK/n3.snapshot"
+	member 3 --set cluster.join=none --set cluster.bootstrap=on
+	wait_until 10 logged a/3 'discards the file of its votes, which is of another cluster'
+}
+
 run_tests

@@ -8,8 +8,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ptrace.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "controlplane/table/table_message.h"
@@ -99,6 +101,19 @@ static bool has(const struct stage *stage, const char *text)
 static bool is_empty(const struct stage *stage)
 {
 	return stage->content.cluster_id == 0 && !stage->content.bytes && stage->content.size == 0;
+}
+
+static bool has_reason(const struct stage *stage, const char *words)
+{
+	return stage->content.discard_reason && strstr(stage->content.discard_reason, words);
+}
+
+static off_t file_size(const struct stage *stage)
+{
+	struct stat status;
+
+	CU_ASSERT_EQUAL_FATAL(stat(stage->path, &status), 0);
+	return status.st_size;
 }
 
 /* The caller frees the result. */
@@ -193,7 +208,7 @@ static void a_torn_newer_slot_falls_back_to_the_older_one(void)
 	CU_ASSERT_TRUE(save(&stage, "older") == 0 && save(&stage, "newer") == 0);
 	tear(&stage, "newer");
 	reopen(&stage, PARTITIONS);
-	CU_ASSERT_TRUE(has(&stage, "older"));
+	CU_ASSERT_TRUE(has(&stage, "older") && has_reason(&stage, "checksum"));
 	/* The next save goes to the torn slot, so a second crash leaves the whole one, too. */
 	CU_ASSERT_EQUAL(save(&stage, "again"), 0);
 	tear(&stage, "again");
@@ -221,26 +236,123 @@ static void a_copy_of_the_file_counts_as_empty(void)
 	close(original);
 	free(bytes);
 	reopen(&stage, PARTITIONS);
-	CU_ASSERT_TRUE(is_empty(&stage));
+	CU_ASSERT_TRUE(is_empty(&stage) && has_reason(&stage, "copy"));
 	CU_ASSERT_EQUAL(save(&stage, "new votes"), 0);
 	reopen(&stage, PARTITIONS);
 	CU_ASSERT_TRUE(has(&stage, "new votes"));
 	stage_end(&stage);
 }
 
-static void a_file_for_another_number_of_partitions_counts_as_empty(void)
+/* The number of partitions stands for anything that changes TABLE_STATE_SIZE(). */
+static void a_file_with_smaller_or_larger_slots_opens_whole(void)
 {
+	struct state_file *second = NULL;
+	struct stage stage;
+	off_t small;
+
+	stage_begin(&stage);
+	small = file_size(&stage);
+	reopen(&stage, PARTITION_COUNT_MAX);
+	CU_ASSERT_TRUE(is_empty(&stage) && !stage.content.discard_reason);
+	for (uint32_t round = 0; round < 4; round++) {
+		const bool grows = round % 2;
+
+		/* In each direction, the newest state is once in either slot. */
+		for (uint32_t i = 0; i < (round == 0 ? 1 : round / 2); i++)
+			CU_ASSERT_EQUAL(save(&stage, "older"), 0);
+		CU_ASSERT_EQUAL(save(&stage, grows ? "grows" : "shrinks"), 0);
+		reopen(&stage, grows ? PARTITION_COUNT_MAX : PARTITIONS);
+		CU_ASSERT_TRUE(has(&stage, grows ? "grows" : "shrinks"));
+		CU_ASSERT_PTR_NULL(stage.content.discard_reason);
+		CU_ASSERT_TRUE(grows ? file_size(&stage) > small : file_size(&stage) == small);
+	}
+	CU_ASSERT_EQUAL(open_file(&stage, &second, PARTITIONS), -EWOULDBLOCK);
+	stage_end(&stage);
+}
+
+static void a_state_that_needs_larger_slots_keeps_them(void)
+{
+	static char text[TABLE_STATE_SIZE(PARTITION_COUNT_MAX) + 1];
+	struct stage stage;
+
+	memset(text, 'v', sizeof(text) - 1);
+	stage_begin(&stage);
+	CU_ASSERT_EQUAL(save(&stage, "small"), 0);
+	reopen(&stage, PARTITION_COUNT_MAX);
+	CU_ASSERT_EQUAL(save(&stage, text), 0);
+	reopen(&stage, PARTITIONS);
+	CU_ASSERT_TRUE(has(&stage, text));
+	CU_ASSERT_EQUAL(save(&stage, "small again"), 0);
+	reopen(&stage, PARTITIONS);
+	CU_ASSERT_TRUE(has(&stage, "small again"));
+	stage_end(&stage);
+}
+
+/* A child process lets the file grow, and is killed after so many system calls. Returns whether it had finished before. */
+static bool grow_until_killed(struct stage *stage, uint32_t call_count)
+{
+	pid_t child = fork();
+	int status;
+
+	CU_ASSERT_FATAL(child >= 0);
+	if (child == 0) {
+		stage->base = event_base_new();
+		if (ptrace(PTRACE_TRACEME, 0, NULL, NULL) != 0 || raise(SIGSTOP) != 0)
+			_exit(errno);
+		_exit(-open_file(stage, &stage->file, PARTITION_COUNT_MAX));
+	}
+	waitpid(child, &status, 0);
+	/* The child stops at the beginning and at the end of each call. */
+	for (uint32_t i = 0; i < 2 * call_count && WIFSTOPPED(status); i++) {
+		CU_ASSERT_EQUAL_FATAL(ptrace(PTRACE_SYSCALL, child, NULL, NULL), 0);
+		waitpid(child, &status, 0);
+	}
+	if (!WIFSTOPPED(status)) {
+		if (WIFEXITED(status) && WEXITSTATUS(status) == ENOSYS)
+			unit_skip("qemu-user has no ptrace()");
+		else
+			CU_ASSERT_EQUAL(status, 0);
+		return true;
+	}
+	kill(child, SIGKILL);
+	waitpid(child, &status, 0);
+	return false;
+}
+
+static void a_crash_at_any_step_of_growing_keeps_the_state(void)
+{
+	bool has_finished = false;
 	struct stage stage;
 
 	stage_begin(&stage);
-	CU_ASSERT_TRUE(save(&stage, "few") == 0 && save(&stage, "still few") == 0);
-	reopen(&stage, PARTITION_COUNT_MAX);
-	CU_ASSERT_TRUE(is_empty(&stage));
-	CU_ASSERT_EQUAL(save(&stage, "many"), 0);
-	reopen(&stage, PARTITION_COUNT_MAX);
-	CU_ASSERT_TRUE(has(&stage, "many"));
-	reopen(&stage, PARTITIONS);
-	CU_ASSERT_TRUE(is_empty(&stage));
+	for (uint32_t calls = 0; !has_finished; calls++) {
+		char text[32];
+
+		snprintf(text, sizeof(text), "state %u", calls);
+		CU_ASSERT_EQUAL(save(&stage, text), 0);
+		state_file_close(stage.file);
+		stage.file = NULL;
+		has_finished = grow_until_killed(&stage, calls);
+		reopen(&stage, PARTITIONS);
+		CU_ASSERT_TRUE(has(&stage, text) && !stage.content.discard_reason);
+	}
+	stage_end(&stage);
+}
+
+/* The first slot stays whole, but it has the older votes. */
+static void a_file_that_was_cut_or_extended_is_discarded_with_a_reason(void)
+{
+	static const off_t sizes[] = { 0, 100, 8192, 131072, 1 << 20, 1 << 30 };
+	struct stage stage;
+
+	stage_begin(&stage);
+	for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
+		CU_ASSERT_TRUE(save(&stage, "oldest") == 0 && save(&stage, "older") == 0 &&
+			       save(&stage, "newer") == 0);
+		CU_ASSERT_EQUAL(truncate(stage.path, sizes[i]), 0);
+		reopen(&stage, PARTITIONS);
+		CU_ASSERT_TRUE(is_empty(&stage) && has_reason(&stage, "cut short or extended"));
+	}
 	stage_end(&stage);
 }
 
@@ -276,7 +388,7 @@ static void a_failed_save_removes_the_file(void)
 	CU_ASSERT_EQUAL(result, -EFBIG);
 	reopen(&stage, PARTITIONS);
 	CU_ASSERT_EQUAL(stage.content.size, 0);
-	CU_ASSERT_FALSE(stage.content.is_discarded);
+	CU_ASSERT_PTR_NULL(stage.content.discard_reason);
 	stage_end(&stage);
 }
 
@@ -288,7 +400,10 @@ int main(void)
 		UNIT_TEST(the_newer_slot_wins),
 		UNIT_TEST(a_torn_newer_slot_falls_back_to_the_older_one),
 		UNIT_TEST(a_copy_of_the_file_counts_as_empty),
-		UNIT_TEST(a_file_for_another_number_of_partitions_counts_as_empty),
+		UNIT_TEST(a_file_with_smaller_or_larger_slots_opens_whole),
+		UNIT_TEST(a_state_that_needs_larger_slots_keeps_them),
+		UNIT_TEST(a_crash_at_any_step_of_growing_keeps_the_state),
+		UNIT_TEST(a_file_that_was_cut_or_extended_is_discarded_with_a_reason),
 		UNIT_TEST(a_second_opener_is_refused_and_changes_nothing),
 		UNIT_TEST(a_failed_save_removes_the_file),
 		{ NULL, NULL },
