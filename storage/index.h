@@ -38,7 +38,7 @@ struct index_options {
 	const char *name;          /* at most 12 characters, unique in the process */
 	uint32_t capacity_initial; /* entries; rounded up to what a table can have */
 	uint32_t entries_planned;  /* no larger table is asked for until there are more */
-	bool owner_evicts;         /* while index_is_cramped() */
+	bool owner_evicts;         /* the owner is a cache: it removes entries whenever index_is_cramped(), so a full table asks for a retry */
 	struct reclaim *reclaim;   /* the owner's; its free function calls index_reclaimed() */
 	struct item_memory
 		*memory; /* lends index_bytes_max() for each table; NULL = nobody has to */
@@ -138,7 +138,9 @@ void index_reclaimed(struct index *index, void *object, uint32_t argument);
  */
 void index_grow_when_due(struct index *index);
 
-/* Whether entries should go before more come: the table is nearly full, and a larger one could not be built (owner). */
+/* Whether entries should go before more come (owner). That is so when the table is nearly full and a larger one could not be built.
+ * With 'owner_evicts', it is also so when the largest possible table is nearly full.
+ */
 bool index_is_cramped(const struct index *index);
 
 /* Whether the last attempt to build a larger table has failed, and the next one does not wait for its turn. Any thread, as the next two. */

@@ -154,8 +154,9 @@ static inline struct item *shard_item_create(struct shard *shard, const struct k
 	return item;
 }
 
-/* Why shard_item_create() just returned NULL (owner): STATUS_RETRY when memory is on its way to it,
- * which a grace period holds up; else STATUS_NO_SPACE.
+/* Why shard_item_create() just returned NULL (owner). It is STATUS_RETRY if memory will become free: a grace period or a read of a large
+ * value holds enough of it, a flush is under way, or the node is a cache that has slabs. The last is true even for a worker without items,
+ * because the other workers evict for it. Otherwise it is STATUS_NO_SPACE.
  */
 enum status shard_refusal(const struct shard *shard);
 
