@@ -104,6 +104,23 @@ static void send_nowhere(struct transport *transport, struct transport_datagram 
 	(void)transport, (void)datagrams, (void)count;
 }
 
+/* Answers the question of 'flow' with a map in which partition 0 has no owner. */
+static void answer_without_owner(struct load_worker *worker, struct flow *flow)
+{
+	static const uint16_t owners[PARTITIONS] = { WIRE_MAP_NO_OWNER };
+	const struct wire_header header = { .kind = WIRE_MAP_REPLY,
+					    .map_version = 5,
+					    .sequence = worker->map.sequence,
+					    .token = flow->token };
+	const struct wire_map whole = { owners, nodes, PARTITIONS, 2 };
+	uint8_t payload[WIRE_HEADER_SIZE + 256];
+	size_t size = wire_map_reply_write(payload + WIRE_HEADER_SIZE, 256, &whole, 0);
+	const struct transport_datagram datagram = { .payload = payload,
+						     .size = (uint16_t)(WIRE_HEADER_SIZE + size) };
+
+	load_connect_take_map(worker, flow, &header, &datagram, 3);
+}
+
 static void test_a_question_counts_only_when_it_is_sent(void)
 {
 	static const struct transport_ops ops = { .acquire = acquire_one, .send = send_nowhere };
@@ -119,6 +136,8 @@ static void test_a_question_counts_only_when_it_is_sent(void)
 	flow->state = FLOW_OPEN;
 	load_connect_ask_map(&worker, flow, 2);
 	CU_ASSERT_FALSE(load_map_is_old(&worker.map, 1));
+	answer_without_owner(&worker, flow);
+	CU_ASSERT_EQUAL(worker.map.owners[0], 3); /* the place that was asked */
 	flow_destroy(flow);
 }
 
