@@ -65,10 +65,18 @@ order() {
 	in_net "$1" curl -sf -X POST -H 'content-type: application/json' http://127.0.0.1:7780/v1/migrations -d "{\"partition\": $2, \"node\": \"$3\"}" >>"$WORK/moves" 2>&1
 }
 
-# has_arrived PARTITION NODE: a move ends for good when one of its nodes is declared dead, so with MAY_SEEM_DEAD it is then ordered again.
+# Several nodes log the same death. So a member has died as often as the log with most of its deaths says.
+death_count() {
+	awk '/a member is declared dead/ && ++seen[FILENAME, $NF] > most[$NF] { most[$NF]++; count++ } END { print count + 0 }' "$WORK"/[abc].log
+}
+
+# has_arrived PARTITION NODE: a move ends for good when one of its nodes is declared dead. So with MAY_SEEM_DEAD it is ordered again,
+# once for each death since its first order. DEATHS_USED counts, by partition, the deaths that allow no further order.
 has_arrived() {
 	is_owner "$1" "$2" && return
-	[ -n "${MAY_SEEM_DEAD:-}" ] && grep -qs 'a member is declared dead' "$WORK"/[abc].log && order a "$1" "$2"
+	if [ -n "${MAY_SEEM_DEAD:-}" ] && [ "$(death_count)" -gt "${DEATHS_USED[$1]}" ] && order a "$1" "$2"; then
+		DEATHS_USED[$1]=$((DEATHS_USED[$1] + 1))
+	fi
 	return 1
 }
 
@@ -79,6 +87,7 @@ rotate() {
 	for i in $(seq "$times"); do
 		node=$(echo b c a | cut -d ' ' -f $(((i - 1) % 3 + 1)))
 		for partition in "$@"; do
+			DEATHS_USED[partition]=$(death_count)
 			wait_until 20 order a "$partition" "$node"
 		done
 		for partition in "$@"; do
