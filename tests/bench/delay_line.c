@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* A long way between programs of one host, for kernels without netem. Each IPv4 packet that goes into a tun interface comes back after the delay, with its
  * addresses swapped. So what is sent to the interface's peer address reaches the same port of its own address.
+ * With "onward" the addresses stay as they are, so that a router can send packets through the line on their way to another host.
  *
- * Usage: delay_line INTERFACE MICROSECONDS
+ * Usage: delay_line INTERFACE MICROSECONDS [onward]
  */
 #ifndef _GNU_SOURCE
 #define _GNU_SOURCE
@@ -12,6 +13,7 @@
 #include <net/if.h>
 #include <poll.h>
 #include <sched.h>
+#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -46,17 +48,24 @@ static uint64_t now_ns(void)
 }
 
 /* The checksums stay right. */
-static void take(int tun, uint64_t delay_ns)
+static void swap_addresses(struct packet *packet)
 {
-	struct packet *packet = unused;
-	ssize_t size = packet ? read(tun, packet->bytes, sizeof(packet->bytes)) : 0;
 	uint8_t source[4];
 
-	if (size < IPV4_SIZE || packet->bytes[0] >> 4 != 4)
-		return;
 	memcpy(source, packet->bytes + AT_SOURCE, sizeof(source));
 	memcpy(packet->bytes + AT_SOURCE, packet->bytes + AT_DESTINATION, sizeof(source));
 	memcpy(packet->bytes + AT_DESTINATION, source, sizeof(source));
+}
+
+static void take(int tun, uint64_t delay_ns, bool is_onward)
+{
+	struct packet *packet = unused;
+	ssize_t size = packet ? read(tun, packet->bytes, sizeof(packet->bytes)) : 0;
+
+	if (size < IPV4_SIZE || packet->bytes[0] >> 4 != 4)
+		return;
+	if (!is_onward)
+		swap_addresses(packet);
 	unused = packet->next;
 	packet->next = NULL;
 	packet->size = (size_t)size;
@@ -78,7 +87,7 @@ static void give_back(int tun)
 	unused = packet;
 }
 
-static void serve(int tun, uint64_t delay_ns)
+static void serve(int tun, uint64_t delay_ns, bool is_onward)
 {
 	for (;;) {
 		struct pollfd wanted = { .fd = tun, .events = unused ? POLLIN : 0 };
@@ -89,17 +98,18 @@ static void serve(int tun, uint64_t delay_ns)
 		if (first && ns == 0)
 			give_back(tun);
 		else if (ppoll(&wanted, 1, first ? &wait : NULL, NULL) > 0)
-			take(tun, delay_ns);
+			take(tun, delay_ns, is_onward);
 	}
 }
 
 int main(int argc, char **argv)
 {
 	struct ifreq request = { .ifr_flags = IFF_TUN | IFF_NO_PI };
+	const bool is_onward = argc == 4 && strcmp(argv[3], "onward") == 0;
 	int tun;
 
-	if (argc != 3) {
-		fprintf(stderr, "usage: delay_line INTERFACE MICROSECONDS\n");
+	if (argc != 3 && !is_onward) {
+		fprintf(stderr, "usage: delay_line INTERFACE MICROSECONDS [onward]\n");
 		return EXIT_FAILURE;
 	}
 	snprintf(request.ifr_name, sizeof(request.ifr_name), "%s", argv[1]);
@@ -115,5 +125,5 @@ int main(int argc, char **argv)
 		unused = &packets[i];
 	}
 	fprintf(stderr, "ready\n");
-	serve(tun, strtoull(argv[2], NULL, 10) * 1000);
+	serve(tun, strtoull(argv[2], NULL, 10) * 1000, is_onward);
 }

@@ -14,6 +14,7 @@ import frame as eth
 KINDS = {5: "forward", 6: "forward_reply", 9: "ping", 10: "pong", 12: "copy", 13: "copied"}
 VALUE = re.compile(b"|".join(bytes([letter]) * 32 for letter in b"abcdefg"))
 HUB, SEALED, UNUSED_PROTOCOL = 254, 0x81, 0x88b5
+BUS_PORT = 7800
 CLIENT_SEALED, HANDSHAKE_KINDS = 0xc1, (1, 2, 9, 10)
 
 
@@ -40,7 +41,7 @@ def look_at(frame, key_prefix, counts, nonces):
         return
     counts["keys"] += key_prefix in frame
     counts["values"] += VALUE.search(frame) is not None
-    if frame[23] != eth.UDP or frame[31] != 77:
+    if frame[23] != eth.UDP or frame[31] != 77 or eth.word(frame, 36) == BUS_PORT:
         counts["bus"] += 1
     elif frame[43] == SEALED:
         counts[KINDS[frame[44]]] += 1

@@ -10,7 +10,8 @@ capture_start() {
 	for node in "$@"; do
 		ports+=("data-$node" "control-$node")
 	done
-	ip netns exec "$(net_name hub)" python3 -B "$TOP/tests/integration/capture.py" $LOAD_NAME "${ports[@]}" >"$WORK/capture" 2>&1 &
+	# The capture needs large socket buffers, also in a case whose programs get the usual ones.
+	LD_PRELOAD="" ip netns exec "$(net_name hub)" python3 -B "$TOP/tests/integration/capture.py" $LOAD_NAME "${ports[@]}" >"$WORK/capture" 2>&1 &
 	CAPTURE=$!
 	echo $CAPTURE >>"$WORK/pids"
 	wait_until 20 grep -qs listening "$WORK/capture"

@@ -139,7 +139,7 @@ item() {
 	local address
 	address=$(data_address "$1")
 	shift
-	in_net hub "$GODWITCTL" --timeout $((3 * TIME_FACTOR))s --server "$address" "$@"
+	in_net hub "$GODWITCTL" --timeout $((3 * TIME_FACTOR))s --server "$address" ${HAS_LOGIN:+--admin "$address:7781"} "$@"
 }
 
 # cable NODE control|data up|down

@@ -1,0 +1,133 @@
+# shellcheck shell=bash
+# SPDX-License-Identifier: BSD-3-Clause
+# production_form starts the cluster of docs/production.md from the configuration on that page. It needs cluster_lib.sh and copies_lib.sh.
+#
+#	+-- namespaces a, b and c ---------+          +-- namespace hub ---------------------------+
+#	|  godwitd, all its ports on       |   veth   |  clients on the bridge data, 10.77.0.254   |
+#	|  data 10.77.0.1, .2 and .3 ------+-MTU 1500-+- with a delay, a router and a delay_line   |
+#	+----------------------------------+          +--------------------------------------------+
+#
+# Afterwards ctl, item, api and checked_load_start log in as the user admin, and all programs of the case get Linux's usual socket buffers.
+# $WORK/secrets has ca.pem, and NAME.secret for the users admin, web and prometheus. These break a node and mend it:
+#
+#	node_stop a, node_kill a      then production_start a
+#	fault a pause on|off          the process stands still
+#	fault a data-both on|off      the node is cut off; as on the page, one network carries the bus too
+#
+# These variables change the set-up:
+#
+#	PRODUCTION_DELAY_US    Each packet from one node to another takes so many microseconds longer. Clients have no delay.
+#	PRODUCTION_PLAIN       If it is set, clients need no TLS and no login: Redis' on port 6379, memcached's on 11211, and those of the
+#	                       data port. HTTP is then on 127.0.0.1:7780 of each node. The nodes still seal what they send each other.
+
+# The page has 28 GiB for items. As there, the program and its buffers get over 1 GiB more. The arguments of production_form can give other sizes.
+PRODUCTION_OPTIONS=(--set storage.memory=256M --set node.memory_max=1536M)
+
+# production_form [ARGUMENT...]: starts a, b and c, and waits until all is well. The nodes get the arguments at every start.
+production_form() {
+	local tool
+	for tool in integration/history_client shapes/stock_buffers.so ${PRODUCTION_DELAY_US:+bench/delay_line}; do
+		build_target "${BUILD#"$TOP"/}/tests/$tool"
+	done
+	production_network
+	[ -z "${PRODUCTION_DELAY_US:-}" ] || production_delay "$PRODUCTION_DELAY_US"
+	production_files
+	if [ -n "${PRODUCTION_PLAIN:-}" ]; then
+		production_open_ports
+	else
+		production_log_in
+	fi
+	PRODUCTION_OPTIONS+=("$@")
+	export LD_PRELOAD=$BUILD/tests/shapes/stock_buffers.so
+	production_start a b c
+	wait_until 60 are_well a b c
+}
+
+# production_start NODE...: starts them together, and waits until their ports are open.
+production_start() {
+	# shellcheck disable=SC2034 # node_launch reads it
+	local node NODE_DEFAULTS=()
+	for node in "$@"; do
+		node_launch "$node" --config "$WORK/$node/godwitd.yaml" --set node.name="$node" "${PRODUCTION_OPTIONS[@]}"
+	done
+	for node in "$@"; do
+		wait_until "$READY_S_MAX" node_is_ready "$node"
+	done
+}
+
+# A veth would carry a batch of datagrams as one large packet, which takes less of a socket's buffer than the frames of a cable do.
+production_network() {
+	local node
+	cluster_net_create a b c
+	for node in a b c; do
+		in_net $node ip address add "$(data_address $node)/24" dev data
+		in_net $node ip route add default via 10.77.0.254
+		in_net hub ethtool -K "data-$node" tx-udp-segmentation off
+		in_net $node ethtool -K data tx-udp-segmentation off
+	done
+}
+
+# production_delay MICROSECONDS: the nodes reach each other through the hub, which routes their packets through a delay_line.
+production_delay() {
+	local node other
+	ip netns exec "$(net_name hub)" "$BUILD/tests/bench/delay_line" delay "$1" onward 2>"$WORK/delay.log" &
+	echo $! | tee "$WORK/delay.pid" >>"$WORK/pids"
+	wait_until 10 logged delay ready
+	in_net hub sysctl -q net.ipv4.ip_forward=1 net.ipv4.conf.{all,data,delay}.rp_filter=0
+	in_net hub ip link set delay txqueuelen 32000 up
+	in_net hub ip route add default dev delay table 1
+	in_net hub ip rule add iif data table 1
+	for node in a b c; do
+		for other in a b c; do
+			[ $other = $node ] || in_net $node ip route add "$(data_address $other)" via 10.77.0.254
+		done
+	done
+}
+
+# Only the addresses and the folders differ from the page. The folder $WORK/NODE is a node's disk.
+production_files() {
+	local node secrets=$WORK/secrets
+	"$GODWITCTL" secure init "$secrets" 10.77.0.{1,2,3} 127.0.0.1 >"$WORK/output"
+	"$GODWITCTL" user add "$secrets/users" web write session: >"$secrets/web.secret"
+	"$GODWITCTL" user add "$secrets/users" prometheus read >"$secrets/prometheus.secret" 2>"$WORK/output"
+	for node in a b c; do
+		mkdir "$WORK/$node"
+		sed -n '/^<!-- program godwitd.yaml/,/^```$/p' "$TOP/docs/production.md" |
+			sed "/^[<\`]/d; s,10\.0\.0\.,10.77.0.,g; s,/etc/godwit,$secrets,; s,/var/lib/godwit,$WORK/$node," >"$WORK/$node/godwitd.yaml"
+		[ -s "$WORK/$node/godwitd.yaml" ] || fail "docs/production.md has no block that is marked as the program godwitd.yaml"
+	done
+}
+
+production_log_in() {
+	# shellcheck disable=SC2034 # item and api read it
+	HAS_LOGIN=1
+	LOGIN_SECRET=$(cat "$WORK/secrets/admin.secret")
+	export GODWIT_ADMIN=127.0.0.1:7781 GODWIT_CA_FILE=$WORK/secrets/ca.pem GODWIT_TOKEN_FILE=$WORK/secrets/admin.secret
+	export LOGIN_ADMIN=10.77.0.1:7781,10.77.0.2:7781,10.77.0.3:7781 LOGIN_CA_FILE=$GODWIT_CA_FILE LOGIN_SECRET
+}
+
+production_open_ports() {
+	PRODUCTION_OPTIONS+=(--set users.file=none --set data.clear=allow --set admin.listen=127.0.0.1:7780 --set admin.tls_listen=off
+		--set 'resp.listen=*:6379' --set 'memcached.listen=*:11211' --set memcached.allow=10.77.0.0/24)
+}
+
+# ---- values of 100 bytes to 1 MB ----
+
+VALUE_SIZES=(100 1400 1500 10000 100000 1000000)
+
+# store_sizes NODE: stores random bytes of each size as session:SIZE, and keeps them in $WORK/value-SIZE.
+store_sizes() {
+	local size
+	for size in "${VALUE_SIZES[@]}"; do
+		head -c "$size" /dev/urandom >"$WORK/value-$size"
+		item "$1" set "session:$size" - <"$WORK/value-$size" >/dev/null
+	done
+}
+
+# check_sizes NODE
+check_sizes() {
+	local size
+	for size in "${VALUE_SIZES[@]}"; do
+		item "$1" get "session:$size" --raw | cmp - "$WORK/value-$size" || fail "$1 does not return the value of $size bytes"
+	done
+}

@@ -1,0 +1,138 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# The cluster that production_form starts has the properties that other tests rely on.
+# shellcheck source=tests/integration/lib.sh
+. "$(dirname "$0")/lib.sh"
+# shellcheck source=tests/integration/cluster_lib.sh
+. "$(dirname "$0")/cluster_lib.sh"
+# shellcheck source=tests/integration/copies_lib.sh
+. "$(dirname "$0")/copies_lib.sh"
+# shellcheck source=tests/integration/capture_lib.sh
+. "$(dirname "$0")/capture_lib.sh"
+# shellcheck source=tests/integration/production_lib.sh
+. "$(dirname "$0")/production_lib.sh"
+
+# as_web NODE COMMAND...
+as_web() {
+	in_net hub redis-cli -h "$(data_address "$1")" -p 6380 --tls --cacert "$WORK/secrets/ca.pem" --no-auth-warning \
+		--user web --pass "$(cat "$WORK/secrets/web.secret")" "${@:2}" 2>&1
+}
+
+# flatten: puts the name of its section before each option.
+flatten() {
+	awk '/^[a-z]/ { section = substr($1, 1, length($1) - 1); next } { $1 = section "." $1; print }'
+}
+
+# changed_options NODE: prints the options in which the running node differs from one that has only its address.
+changed_options() {
+	local command
+	mapfile -d '' command <"/proc/$(node_pid "$1")/cmdline"
+	in_net "$1" "$GODWITD" --set data.address=auto --print-config | flatten >"$WORK/defaults"
+	in_net "$1" "${command[@]}" --print-config | flatten | grep -vxFf "$WORK/defaults" | cut -d : -f 1 | LC_ALL=C sort | xargs
+}
+
+# expect_usual_network NODE: the kernel shows twice the size that a buffer was given.
+expect_usual_network() {
+	in_net "$1" ping -c 1 -M "do" -s 1472 10.77.0.254 >"$WORK/output" || fail "a packet of 1,500 bytes does not pass"
+	! in_net "$1" ping -c 1 -M "do" -s 1473 10.77.0.254 >"$WORK/output" 2>&1 || fail "a packet of 1,501 bytes passes"
+	expect_match "port of $1" "$(ctl "$1" -o json status | xargs)" 'kind: socket, .* mtu: 1500,'
+	expect_match "buffers of $1" "$(in_net "$1" ss -Huam 'sport = 7700')" 'rb425984,t[0-9]+,tb425984,'
+}
+
+expect_logins() {
+	local size
+	for size in "${VALUE_SIZES[@]}"; do
+		as_web b get "session:$size" | head -c -1 | cmp - "$WORK/value-$size" || fail "web does not get the value of $size bytes"
+	done
+	expect_match "a write of web to another key" "$(as_web b set other 1)" NOPERM
+	expect_equal "exit code of a client in clear" "$(code_of item a --clear-data get session:100)" 5
+	expect_match "HTTPS without a user" "$(in_net a curl -s --noproxy '*' --cacert "$GODWIT_CA_FILE" https://127.0.0.1:7781/v1/status)" '"code": 401'
+}
+
+test_the_cluster_is_that_of_the_manual() {
+	local node
+	production_form
+	has_copies a 2 || fail "some partitions lack their second copy"
+	# The node derives cluster.advertise from its address.
+	expect_equal "changed options" "$(changed_options a)" "admin.listen admin.tls_listen cluster.advertise cluster.copies cluster.expect \
+cluster.handover_ms cluster.join cluster.key_file cluster.listen data.clear node.memory_max node.name resp.tls_listen storage.memory \
+storage.snapshot tls.certificate_file tls.key_file users.file"
+	for node in a b c; do
+		expect_usual_network $node
+		expect_equal "TCP ports of $node" "$(in_net $node ss -Hltn | awk '{ sub(/.*:/, "", $4); print $4 }' | sort -u | xargs)" "6380 7781 7800"
+		logged $node 'limit_mib=1536 ' || fail "$node has no limit of its memory"
+	done
+	capture_start a b c
+	store_sizes a
+	item a set "$LOAD_NAME" "$(printf 'a%.0s' {1..100})" >/dev/null
+	check_sizes c
+	capture_end
+	expect_captured copy client_sealed
+	expect_nothing_readable
+	expect_equal "readable frames of clients" "$(captured client_readable)" 0
+	expect_logins
+	ctl a snapshot save >"$WORK/output"
+	for node in a b c; do
+		"$GODWITCTL" snapshot export "$WORK/$node/snapshot" 2>"$WORK/output"
+	done >"$WORK/saved"
+	expect_equal "saved values" "$(grep -o '"session:[0-9]*"' "$WORK/saved" | sort -u | wc -l)" ${#VALUE_SIZES[@]}
+}
+
+test_values_outlive_a_stop_a_kill_a_pause_and_a_cut() {
+	local way
+	production_form
+	for way in node_stop node_kill pause data-both; do
+		store_sizes a
+		if [[ $way == node_* ]]; then $way c; else fault c $way on; fi
+		wait_until 30 owns a c 0
+		wait_until 30 sees_all_served a
+		check_sizes a
+		if [[ $way == node_* ]]; then production_start c; else fault c $way off; fi
+		wait_until 60 has_share c
+		wait_until 60 are_well a b c
+		check_sizes c
+	done
+}
+
+test_plain_ports_need_no_login_and_the_memory_is_limited() {
+	PRODUCTION_PLAIN=1 production_form
+	store_sizes a
+	check_sizes b
+	expect_equal "Redis' port" "$(in_net hub redis-cli -h 10.77.0.2 strlen session:1000000)" 1000000
+	expect_match "memcached's port" "$(printf 'mg session:100 s\r\n' | in_net hub nc -N 10.77.0.3 11211)" '^HD s100'
+	has_counted a datagrams_opened 1 || fail "the nodes do not seal"
+	in_net hub redis-benchmark -h 10.77.0.1 -t set -d 100000 -r 1000000000 -n 6000 -c 2 -q >"$WORK/output" 2>&1 || true
+	expect_match "writing 600 MB" "$(cat "$WORK/output")" OOM
+}
+
+# shortest_trip_us FROM TO: sends numbered datagrams from one network to another, and sets TRIP_US.
+shortest_trip_us() {
+	local program=(python3 "$TOP/tests/integration/numbered_datagrams.py") receiver
+	in_net "$2" "${program[@]}" receive "$(data_address "$2")" >"$WORK/from-$1.log" 2>&1 &
+	receiver=$!
+	wait_until 10 grep -qs ready "$WORK/from-$1.log"
+	in_net "$1" "${program[@]}" send "$(data_address "$2")"
+	wait $receiver
+	TRIP_US=$(tail -n 1 "$WORK/from-$1.log")
+	echo "# from $1 to $2: $TRIP_US us"
+}
+
+test_the_delay_is_between_nodes_and_keeps_all_packets_in_order() {
+	local way
+	PRODUCTION_DELAY_US=2000 production_form
+	checked_load_start 30000
+	for way in a:b b:c c:a; do
+		shortest_trip_us "${way%:*}" "${way#*:}"
+		expect_match "microseconds for $way" "$TRIP_US" '^[23][0-9]{3}$'
+	done
+	shortest_trip_us hub a
+	expect_at_most "microseconds from a client" "$TRIP_US" 1999
+	store_sizes a
+	check_sizes b
+	checked_load_end
+	expect_match "outcome" "$OUTCOME" ' 0 failed, 0 unknown'
+	expect_equal "packets that the line has dropped" "$(in_net hub cat /sys/class/net/delay/statistics/{r,t}x_dropped | xargs)" "0 0"
+	echo "# the line has carried $(in_net hub cat /sys/class/net/delay/statistics/rx_packets) packets"
+}
+
+run_tests
