@@ -35,7 +35,9 @@ lint-new: $(patsubst %.proto,$(BUILD)/gen/%.pb-c.h,$(PROTO_SRC)) $(BUILD)/gen/st
 	@scripts/lint $(FILES) -- $(CFLAGS_TESTS) -Idataplane/client -Idataplane/client_tls -include tests/lint_notes.h
 
 # The last release, which tests and measurements take from git if this clone has it.
-RELEASE_COMMIT := 8c8ce17f
+RELEASE_COMMIT := d8efbfc8
+# Programs that were built for these releases have to work, too.
+EARLIER_RELEASE_COMMITS := 772d6b6 8c8ce17f
 HAS_RELEASE := $(shell git rev-parse -q --verify '$(RELEASE_COMMIT)^{commit}' 2>/dev/null)
 
 include scripts/benchmark/targets.mk
@@ -45,6 +47,7 @@ include scripts/container/targets.mk
 include tests/shapes/targets.mk
 
 INTEGRATION_BIN := $(patsubst %.c,$(BUILD)/%,$(wildcard tests/integration/*.c)) $(BUILD)/tests/card/mock_card.so
+INTEGRATION_BIN += $(BUILD)/tests/shapes/stock_buffers.so $(BUILD)/tests/bench/delay_line
 
 $(BUILD)/tests/card/mock_card.so: tests/card/mock_card.c
 	@mkdir -p $(@D)

@@ -11,12 +11,14 @@ from benchmark.machine import is_steady
 AIMS = {"get1_ops": (0.70, 0.80), "get16_ops": (1.8, 2.2), "set1_ops": (0.52, 0.65), "set16_ops": (1.0, 1.4), "get1_8m_ops": (0.65, 0.75),
         "get16_8m_ops": (1.5, 1.9)}
 # The rows under "efficiency": what each reaches at least, and what is aimed at. Where the aim is the smaller number, less is better.
-EFFICIENCY = {"get1_cycles_ratio": (1.0, 0.85), "get16_cycles_ratio": (1.0, 0.85), "set1_cycles_ratio": (0.9, 0.7),
-              "set16_cycles_ratio": (0.9, 0.7), "engine_to_rte_hash": (0.9, 0.7), "bytes_per_item": (44, 33),
-              "move_key_cycles_ratio": (0.6, 0.35), "move_loaded_ratio": (1.6, 3), "move_to_valkey": (1.5, 3),
+# The ratios to the last release are those to 0.3.0. Their goals were set against 0.2.0, so they are divided by the ratios that
+# docs/performance.md gives for 0.3.0. None of them allows a build to be slower than 0.3.0.
+EFFICIENCY = {"get1_cycles_ratio": (1.0, 0.88), "get16_cycles_ratio": (1.0, 0.86), "set1_cycles_ratio": (1.0, 0.8),
+              "set16_cycles_ratio": (1.0, 0.85), "engine_to_rte_hash": (0.9, 0.7), "bytes_per_item": (44, 33),
+              "move_key_cycles_ratio": (0.75, 0.44), "move_loaded_ratio": (1.33, 2.5), "move_to_valkey": (1.5, 3),
               "move_writes_p99_ms": (10, 2),
               "items_to_memcached": (1.0, 1.15), "idle_resident_mb": (30, 15), "idle_cpu_percent": (0.3, 0.1),
-              "copy_set1_cycles_ratio": (0.8, 0.6), "copy_set16_cycles_ratio": (0.7, 0.5),
+              "copy_set1_cycles_ratio": (0.92, 0.69), "copy_set16_cycles_ratio": (0.85, 0.61),
               "hashed_32_instructions": (1250, 1050)}
 BYPASS = "memif, no kernel"
 LOST_SHARE_MAX = 0.03

@@ -109,13 +109,11 @@ static void set_routes(enum kind kind, enum role role)
 	table->peers[other].token_in = TOKEN + other;
 	table->peers[other].token_out = TOKEN + role;
 	table->peers[other].datagram_size_max = UNIT_NODE_DATAGRAM_MAX;
-#ifndef BENCH_OF_RELEASE
 	if (kind == SEALED) {
 		table->secrets = (struct peer_secrets){ 1, { "a key" }, { { (uint8_t)role } } };
 		table->peers[other].life = (struct peer_life){ { (uint8_t)other } };
 		table->peers[other].is_sealed = true;
 	}
-#endif
 	unit_node_set_routes(&nodes[kind][role].unit, table);
 }
 

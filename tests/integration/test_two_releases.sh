@@ -11,6 +11,8 @@
 . "$(dirname "$0")/migration_lib.sh"
 # shellcheck source=tests/integration/release_lib.sh
 . "$(dirname "$0")/release_lib.sh"
+# shellcheck source=tests/integration/production_lib.sh
+. "$(dirname "$0")/production_lib.sh"
 
 test_redis_clients_reach_an_owner_of_the_last_release() {
 	use_release "$LAST_RELEASE"
@@ -20,73 +22,119 @@ test_redis_clients_reach_an_owner_of_the_last_release() {
 	wait_until 20 logged a/2 'resp: clients can connect'
 	wait_until 20 is_well a
 	expect_match "replies" "$(printf 'SET k 1 EX 7200\nSET k 2 KEEPTTL GET\nGET k\nTTL k\nDBSIZE\n' | in_net a redis-cli | xargs)" \
-		'^OK 1 2 7[0-9]{3} ERR .* finish the upgrade'
+		'^OK 1 2 7[0-9]{3} 1$'
 }
 
-# rolling_upgrade COPIES [ARGUMENT...]: upgrades c, b and a in turn. Nodes of both releases get the arguments.
-# While a is old, a partition goes from it to the newest node and back. In the end the cluster has switched to its table.
-rolling_upgrade() {
+# expect_program NODE FILE
+expect_program() {
+	[ "/proc/$(node_pid "$1")/exe" -ef "$2" ] || fail "$1 does not run $2"
+}
+
+# old_cluster [ARGUMENT...]: starts the cluster of docs/production.md with the last release, and stores values of all sizes.
+old_cluster() {
 	local node
 	use_release "$LAST_RELEASE"
-	COPIES+=(--set cluster.copies="$1" "${@:2}")
-	GODWITD=$OLD_GODWITD copies_form a b c
+	GODWITD=$OLD_GODWITD production_form "$@"
+	for node in a b c; do
+		expect_program $node "$OLD_GODWITD"
+	done
+	store_sizes a
+}
+
+# A cluster in which most nodes have lost their votes begins a new era.
+expect_upgraded_without_loss() {
+	local node
+	wait_until 60 are_well a b c
+	for node in a b c; do
+		expect_program $node "$GODWITD"
+		expect_equal "era at $node" "$(cluster_value $node table.era)" 1
+		expect_equal "loss at $node" "$(cluster_value $node loss)" None
+		! logged $node 'its votes\|as a new member' || fail "$node has discarded votes"
+	done
+	check_sizes b
+}
+
+# rolling_upgrade [ARGUMENT...]: upgrades c, b and a in turn. While a is old, a partition goes from it to the newest node and back.
+rolling_upgrade() {
+	local node
+	old_cluster "$@"
 	checked_load_start 3000
 	for node in c b a; do
-		[ "/proc/$(node_pid $node)/exe" -ef "$OLD_GODWITD" ] || fail "$node does not run the old release"
 		node_stop $node
 		! logged $node 'items are lost' || fail "$node lost items"
-		cluster_start $node "${COPIES[@]}"
+		production_start $node
 		wait_until 40 has_share $node
 		wait_until 40 are_well a b c
 		[ $node != a ] || break
+		check_sizes $node
+		store_sizes $node
 		move_first a
 		move_first $node
 		move_first a
-	done
-	for node in a b c; do
-		wait_until 40 cluster_value_is $node table.era 1
 	done
 	move_first b
 	wait_until 10 has_counted a datagrams_opened 1
 	checked_load_end
 	expect_match "outcome" "$OUTCOME" ' 0 failed, 0 unknown'
+	expect_upgraded_without_loss
 }
 
-# With migration.threads, nodes of 0.2.0 try to open further bus channels, which this release refuses.
 test_a_rolling_upgrade_with_one_copy_loses_nothing() {
-	rolling_upgrade 1 --set migration.threads=2
+	rolling_upgrade --set cluster.copies=1 --set storage.snapshot=none
 }
 
 test_a_rolling_upgrade_with_two_copies_loses_nothing() {
-	rolling_upgrade 2
+	rolling_upgrade
 }
 
+# In the end one node goes back, so the last release has to read the files of this one.
 test_a_rolling_upgrade_with_three_copies_and_disks_loses_nothing() {
-	HAS_DISKS=1 rolling_upgrade 3
+	rolling_upgrade --set cluster.copies=3
 	node_stop c
-	GODWITD=$OLD_GODWITD cluster_launch c
-	node_end c
-	[ "$NODE_CODE" != 0 ] || fail "c has exited with code 0"
-	logged c 'c runs release 0.2.0, and all members run a later one' || fail "c does not say why it cannot join"
+	GODWITD=$OLD_GODWITD production_start c
+	wait_until 40 has_share c
+	wait_until 40 are_well a b c
+	! logged c 'its votes\|as a new member' || fail "c has discarded votes"
+	check_sizes c
 }
 
-# All nodes are stopped, and begin from the snapshots of the last release.
-test_snapshots_of_the_last_release_open_whole() {
+all_items() {
+	item a export 2>"$WORK/output" | LC_ALL=C sort
+}
+
+# stopped_upgrade FUNCTION: the function stops all nodes of the last release. Those of this one then start from their files.
+stopped_upgrade() {
+	old_cluster
+	seq 3000 | sed 's/.*/{"key": "key-&", "value": "value-&"}/' | item a import >"$WORK/output" 2>&1
+	all_items >"$WORK/before"
+	expect_equal "items" "$(grep -c '"key"' "$WORK/before")" $((3000 + ${#VALUE_SIZES[@]}))
+	"$1"
+	production_start a b c
+	expect_upgraded_without_loss
+	all_items | cmp - "$WORK/before" || fail "the items have changed"
+}
+
+stop_in_turn() {
+	node_stop c
+	node_stop b
+	node_stop a
+}
+
+stop_at_once() {
 	local node
-	use_release "$LAST_RELEASE"
-	COPIES+=(--set cluster.handover_ms=0)
-	HAS_DISKS=1 GODWITD=$OLD_GODWITD copies_form a b c
-	fill a 200
 	kill -TERM "$(node_pid a)" "$(node_pid b)" "$(node_pid c)"
 	for node in a b c; do
 		node_end $node
+		expect_equal "exit code of $node" "$NODE_CODE" 0
 	done
-	for node in a b c; do
-		HAS_DISKS=1 cluster_launch $node "${COPIES[@]}"
-	done
-	wait_until 60 cluster_value_is a table.era 1
-	wait_until 40 are_well a b c
-	check_items b 200
+}
+
+test_a_cluster_that_was_stopped_in_turn_keeps_items_and_votes() {
+	stopped_upgrade stop_in_turn
+}
+
+test_a_cluster_that_was_stopped_at_once_keeps_items_and_votes() {
+	stopped_upgrade stop_at_once
 }
 
 test_the_snapshot_of_a_single_node_of_the_last_release_opens_whole() {
