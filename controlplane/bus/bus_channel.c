@@ -370,14 +370,16 @@ static void take_answer(struct bus_channel *channel, const uint8_t *bytes, size_
 		return;
 	}
 	channel->peer = answer.peer;
+	/* Releases before 0.3.0 answer OTHER to a name of over 31 characters. */
+	if ((answer.refusal == BUS_ACCEPTED || answer.refusal == BUS_REFUSED_OTHER) &&
+	    node_features_are_too_old(answer.peer.features)) {
+		fail(channel, BUS_CLOSE_TOO_OLD, 0);
+		return;
+	}
 	if (answer.refusal != BUS_ACCEPTED) {
 		close.refusal = answer.refusal;
 		strcpy(close.detail, answer.detail);
 		fail_with(channel, &close);
-		return;
-	}
-	if (node_features_are_too_old(answer.peer.features)) {
-		fail(channel, BUS_CLOSE_TOO_OLD, 0);
 		return;
 	}
 	/* Releases without IPv6 accept a node of that family. */

@@ -305,7 +305,7 @@ static const struct advised_setting {
 	  "they remove a dead member after different times" },
 };
 
-/* The first two members that differ stand for all. Release 0.2.0 does not tell these settings. */
+/* The first two members that differ stand for all. A record from an old snapshot lacks these settings. */
 static void advise_setting(struct findings *f, const struct advised_setting *setting)
 {
 	const struct node *first = NULL;
@@ -336,7 +336,7 @@ void cluster_advise_settings(struct findings *f)
 		advise_setting(f, &advised_settings[i]);
 }
 
-/* Scripts wait for "all is well", so a bus without a key and a member of release 0.2.0, which has no table, get no advice. */
+/* Scripts wait for "all is well", so a bus without a key gets no advice. */
 void cluster_advise_sealing(struct findings *f)
 {
 	const struct node *first = NULL;
@@ -347,8 +347,7 @@ void cluster_advise_sealing(struct findings *f)
 		const struct member *member = cluster_check_living(f, i);
 
 		members += member != NULL;
-		if (!member || member->node.features & WIRE_FEATURE_SEALS ||
-		    !(member->node.features & WIRE_FEATURE_TABLE))
+		if (!member || member->node.features & WIRE_FEATURE_SEALS)
 			continue;
 		if (unsealed++ == 0)
 			first = &member->node;

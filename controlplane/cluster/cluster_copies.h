@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The cluster's part in keeping copies: how many are wanted, the way of votes, and processes that have ended. */
+/* The cluster's part in keeping copies: how many are wanted, the keeper's notes, and processes that have ended. */
 #ifndef CONTROLPLANE_CLUSTER_CLUSTER_COPIES_H
 #define CONTROLPLANE_CLUSTER_CLUSTER_COPIES_H
 
@@ -15,18 +15,18 @@ uint32_t cluster_copies_ordered(const struct cluster *cluster);
 /* The operator's order; as the others in cluster.h. */
 int cluster_set_copies(struct cluster *cluster, int64_t copies, char *error);
 
-/* --- Votes and notes --- */
+/* --- Notes --- */
 
 struct cluster_listener {
 	void *context;
 	/* Answers and notes of member 'id'; NULL: its process has ended, or the table has changed. Must not call the cluster, except to look. */
-	void (*heard)(void *context, uint64_t id, const struct vote_packet *packet);
+	void (*heard)(void *context, uint64_t id, const struct note_packet *packet);
 };
 
 void cluster_listen(struct cluster *cluster, struct cluster_listener listener);
 
 /* Sends questions, or notes, to a member. They may get lost. */
-void cluster_tell_votes(struct cluster *cluster, uint64_t id, const struct vote_packet *packet);
+void cluster_tell_notes(struct cluster *cluster, uint64_t id, const struct note_packet *packet);
 
 /* The backups that are in step with the partition's owner and thought alive. Returns how many. */
 uint32_t cluster_find_backups(const struct cluster *cluster, uint32_t partition,

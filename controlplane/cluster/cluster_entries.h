@@ -8,7 +8,7 @@
 #include "controlplane/table/raft.h"
 
 /* This node's copy of the table, valid until the cluster's next event. The map is a copy of its owners.
- * NULL: the node has no bus or is in no cluster, or the members still vote in the way of controlplane/legacy/.
+ * NULL: the node has no bus or is in no cluster, or its cluster has no table yet (cluster_first_table.h).
  */
 const struct cluster_table *cluster_table_of(const struct cluster *cluster);
 
@@ -20,10 +20,10 @@ static inline bool cluster_uses_table(const struct cluster *cluster)
 /* Only if cluster_uses_table(). */
 const struct raft *cluster_raft(const struct cluster *cluster);
 
-/* The newest entry that this node knows. Without the table it may be undecided, or older than the map. */
+/* The newest entry that this node knows. Without a table it has epoch 0. */
 const struct partition_entry *cluster_entry(const struct cluster *cluster, uint32_t partition);
 
-/* The same if it names this life, else one of epoch 0. Without the table it is the newest that did. */
+/* The same if it names this life, else one of epoch 0. */
 const struct partition_entry *cluster_own_entry(const struct cluster *cluster, uint32_t partition);
 
 /* Whether this node must not serve the items that it holds: the partition has another owner, or a later epoch. */

@@ -68,6 +68,7 @@ bool cluster_resume(struct cluster *cluster)
 		 "it serves as soon as a majority of the voters is back");
 	cluster->is_resumed = true;
 	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_RESUME });
+	first_table_follow_state(cluster);
 	return gossip_is_joined(cluster->gossip);
 }
 

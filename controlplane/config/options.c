@@ -36,7 +36,7 @@ static const struct option table[] = {
 	/* clang-format off */
 	{ .key = "node.name", FIELD(OPTION_TEXT, node_name), BOUNDS(1, OPTION_NAME_MAX),
 	  .value_default = "godwit",
-	  .help = "Name of the node: letters, digits, `-`, `_` and `.`. `auto`: the host name. Beside members of release 0.2.0 it has at most 31 characters." },
+	  .help = "Name of the node: letters, digits, `-`, `_` and `.`. `auto`: the host name." },
 	{ .key = "node.memory_max", FIELD(OPTION_SIZE, node_memory_max),
 	  BOUNDS(16ull << 20, 16ull << 40), .value_default = "none",
 	  .words = { { "auto", OPTION_MEMORY_AUTO }, { "none", OPTION_NONE } },

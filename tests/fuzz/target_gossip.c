@@ -47,19 +47,17 @@ static void check_same_packet(const struct gossip_packet *a, const struct gossip
 	FUZZ_CHECK(a->cluster_id == b->cluster_id && a->kind == b->kind);
 	FUZZ_CHECK(a->sequence == b->sequence && a->target == b->target);
 	FUZZ_CHECK(node_address_equals(&a->target_address, &b->target_address));
-	FUZZ_CHECK(a->map_stamp == b->map_stamp && a->record_count == b->record_count);
-	FUZZ_CHECK(a->rumor_count == b->rumor_count && a->owner_count == b->owner_count);
+	FUZZ_CHECK(a->table_stamp == b->table_stamp && a->record_count == b->record_count);
+	FUZZ_CHECK(a->rumor_count == b->rumor_count);
 	for (uint32_t i = 0; i < a->record_count; i++)
 		check_slice(&a->records[i], &b->records[i]);
 	for (uint32_t i = 0; i < a->rumor_count; i++)
 		check_rumor(&a->rumors[i], &b->rumors[i]);
-	for (uint32_t i = 0; i < a->owner_count; i++)
-		check_owner(&a->owners[i], &b->owners[i]);
-	if (a->kind != GOSSIP_VOTES)
+	if (a->kind != GOSSIP_NOTES)
 		return;
-	FUZZ_CHECK(a->votes.note_count == b->votes.note_count);
-	for (uint32_t i = 0; i < a->votes.note_count; i++)
-		check_note(&a->votes.notes[i], &b->votes.notes[i]);
+	FUZZ_CHECK(a->notes.note_count == b->notes.note_count);
+	for (uint32_t i = 0; i < a->notes.note_count; i++)
+		check_note(&a->notes.notes[i], &b->notes.notes[i]);
 }
 
 static void check_packet(const uint8_t *data, size_t size)
@@ -156,9 +154,6 @@ static void check_action(const struct gossip_action *action)
 		break;
 	case GOSSIP_MEMBER_CHANGED:
 		FUZZ_CHECK(action->before <= MEMBER_UNKNOWN && action->after <= MEMBER_UNKNOWN);
-		break;
-	case GOSSIP_PEER_IMPORTS:
-		FUZZ_CHECK(action->partition < PARTITION_COUNT_MAX);
 		break;
 	default:
 		break;
@@ -286,10 +281,10 @@ static struct membership_rumor make_rumor(unsigned *seed)
 
 static void add_notes(struct gossip_packet *packet, unsigned *seed)
 {
-	packet->kind = GOSSIP_VOTES;
-	packet->votes.note_count = 1 + fuzz_below(seed, VOTE_PACKET_MAX);
-	for (uint32_t i = 0; i < packet->votes.note_count; i++) {
-		struct copy_note *note = &packet->votes.notes[i];
+	packet->kind = GOSSIP_NOTES;
+	packet->notes.note_count = 1 + fuzz_below(seed, NOTE_PACKET_MAX);
+	for (uint32_t i = 0; i < packet->notes.note_count; i++) {
+		struct copy_note *note = &packet->notes.notes[i];
 
 		note->kind = 1 + fuzz_below(seed, COPY_NOTE_KIND_COUNT);
 		note->partition = fuzz_below(seed, 10);
@@ -324,20 +319,14 @@ static size_t write_packet(uint8_t *bytes, size_t size_max, unsigned *seed)
 					.kind = 1 + fuzz_below(seed, 5),
 					.sequence = fuzz_below(seed, 4),
 					.target = 1 + fuzz_below(seed, 9),
-					.map_stamp = fuzz_interesting(seed, 64),
+					.table_stamp = fuzz_interesting(seed, 64),
 					.record_count = fuzz_below(seed, 2),
-					.rumor_count = fuzz_below(seed, 3),
-					.owner_count = fuzz_below(seed, 3) };
+					.rumor_count = fuzz_below(seed, 3) };
 	int size;
 
 	packet.records[0] = (struct gossip_slice){ record, write_record(record, seed) };
 	for (uint32_t i = 0; i < packet.rumor_count; i++)
 		packet.rumors[i] = make_rumor(seed);
-	for (uint32_t i = 0; i < packet.owner_count; i++)
-		packet.owners[i] =
-			(struct partition_owner){ .partition = fuzz_below(seed, 10),
-						  .owner = 1 + fuzz_below(seed, 9),
-						  .epoch = (uint32_t)fuzz_interesting(seed, 24) };
 	if (fuzz_below(seed, 4) == 0)
 		add_notes(&packet, seed);
 	else if (fuzz_below(seed, 6) == 0)

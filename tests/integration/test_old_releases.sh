@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# Nodes of this release meet nodes of the releases before the last one: 772d6b6 is 0.1.0, and 8c8ce17f is 0.2.0.
+# Nodes of this release meet nodes and snapshots of the releases before the last one: 772d6b6 is 0.1.0, and 8c8ce17f is 0.2.0.
 # shellcheck source=tests/integration/lib.sh
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/integration/cluster_lib.sh
@@ -40,43 +40,135 @@ test_a_node_does_not_join_a_cluster_of_the_first_release() {
 	expect_equal "members" "$(states_at a)" "a=alive "
 }
 
-# Node c is upgraded too early: once it joins through b, and once it continues the cluster of its snapshot. Then it goes back.
-test_a_node_exits_while_any_member_runs_the_first_release() {
-	local first seed saving=(--set storage.snapshot="$WORK/snapshot")
-	use_release 772d6b6
-	first=$OLD_GODWITD
+# ---- running members of 0.2.0 ----
+
+SECOND_ADVICE='runs release 0.2.0, .* upgrade every node to 0.3.0'
+
+test_a_node_of_the_second_release_cannot_join() {
 	use_release 8c8ce17f
-	cluster_net_create a b c
-	GODWITD=$first cluster_found a
-	GODWITD=$OLD_GODWITD cluster_start b
-	GODWITD=$OLD_GODWITD cluster_start c "${saving[@]}"
-	wait_until 30 are_well a b c
+	cluster_net_create a b
+	cluster_found a
+	GODWITD=$OLD_GODWITD cluster_launch b
+	UPGRADE_ADVICE=$SECOND_ADVICE exits_with_advice b
+	expect_equal "members" "$(states_at a)" "a=alive "
+}
+
+test_a_node_with_a_long_name_is_told_of_the_second_release() {
+	use_release 8c8ce17f
+	cluster_net_create a b
+	GODWITD=$OLD_GODWITD cluster_found a
+	cluster_launch b --set node.name="$(printf 'b%031d' 0)" --set cluster.bootstrap=on
+	UPGRADE_ADVICE=$SECOND_ADVICE exits_with_advice b
+	expect_equal "members" "$(states_at a)" "a=alive "
+}
+
+# form_old: a, b and c run 0.2.0 with two copies and snapshots, and have 200 items.
+form_old() {
+	use_release 8c8ce17f
+	# shellcheck disable=SC2034 # for cluster_launch
+	HAS_DISKS=1
+	GODWITD=$OLD_GODWITD copies_form a b c
 	fill a 200
-	move_first c
-	node_stop c
-	for seed in "$(control_address b):7800" none; do
-		cluster_launch c "${saving[@]}" --set cluster.join="$seed"
-		exits_with_advice c
+}
+
+# is_refused_twice NODE: it exits when it joins through a, and when it continues the cluster of its snapshot.
+is_refused_twice() {
+	local seed
+	for seed in "$(control_address a):7800" none; do
+		cluster_launch "$1" "${COPIES[@]}" --set cluster.join="$seed"
+		exits_with_advice "$1"
 	done
-	GODWITD=$OLD_GODWITD cluster_start c "${saving[@]}"
-	wait_until 30 are_well a b c
+}
+
+test_a_node_that_skips_a_release_exits_and_can_go_back() {
+	form_old
+	node_stop c
+	UPGRADE_ADVICE=$SECOND_ADVICE is_refused_twice c
+	GODWITD=$OLD_GODWITD cluster_start c "${COPIES[@]}"
+	wait_until 40 are_well a b c
 	check_items a 200
 }
 
-test_a_long_name_is_refused_beside_the_second_release() {
+# Node c is the last one of 0.2.0, so a and b have not switched to the table.
+test_a_cluster_that_has_not_switched_is_refused_until_it_has() {
 	local node
-	use_release 8c8ce17f
-	cluster_net_create a b c
-	GODWITD=$OLD_GODWITD cluster_found a
-	cluster_start b
-	wait_until 30 sees_states b "a=alive b=alive "
+	form_old
+	use_release d8efbfc8
 	for node in a b; do
-		cluster_launch c --set node.name="$(printf 'c%031d' 0)" --set cluster.join="$(control_address $node):7800" --set cluster.bootstrap=on
-		node_end c
-		expect_equal "exit code with the seed $node" "$NODE_CODE" 1
-		logged c 'a runs release 0.2.0, which allows only 31 characters in node.name' || fail "c does not say why $node refuses it"
+		node_stop $node
+		GODWITD=$OLD_GODWITD cluster_start $node "${COPIES[@]}"
+		wait_until 40 are_well a b c
 	done
-	expect_equal "members" "$(states_at a)" "a=alive b=alive "
+	node_stop c
+	UPGRADE_ADVICE='has not finished the upgrade from release 0.2.0: run 0.3.0' is_refused_twice c
+	wait_until 10 sees_states a "a=alive b=alive c=stopped "
+	check_items a 200
+	GODWITD=$OLD_GODWITD cluster_start c "${COPIES[@]}"
+	wait_until 60 survive_a_failure a b c
+	wait_until 60 cluster_value_is c table.era 1
+	node_stop c
+	cluster_start c "${COPIES[@]}"
+	wait_until 40 are_well a b c
+	check_items c 200
+}
+
+# ---- snapshots of 0.2.0 ----
+
+start_new() {
+	local node
+	for node in "$@"; do
+		cluster_launch "$node" "${COPIES[@]}"
+	done
+}
+
+test_a_stopped_cluster_keeps_its_items_and_its_number_of_copies() {
+	local node
+	form_old
+	ctl a cluster copies 3 >/dev/null
+	for node in a b c; do
+		wait_until 40 has_copies $node 3
+	done
+	kill -TERM "$(node_pid a)" "$(node_pid b)" "$(node_pid c)"
+	for node in a b c; do
+		node_end $node
+	done
+	start_new a b c
+	wait_until 60 are_well a b c
+	has_copies a 3 || fail "the operator's number of copies is forgotten"
+	check_items b 200
+}
+
+test_a_member_that_was_stopped_first_need_not_return() {
+	local node
+	form_old
+	for node in c b a; do
+		node_stop $node
+	done
+	start_new a b
+	wait_until 60 are_well a b
+	check_items b 200
+}
+
+test_a_member_that_never_returns_is_named_and_can_be_removed() {
+	local node lacking
+	form_old
+	for node in a b c; do
+		wait_until 10 ctl $node snapshot save >/dev/null 2>&1
+	done
+	kill -KILL "$(node_pid a)" "$(node_pid b)" "$(node_pid c)"
+	for node in a b c; do
+		node_reap $node
+	done
+	"$GODWITCTL" snapshot export "$WORK/c.snapshot" >"$WORK/c.jsonl" 2>/dev/null
+	lacking=$(wc -l <"$WORK/c.jsonl")
+	start_new a b
+	wait_until 60 sees_states b "a=alive b=alive c=dead "
+	expect_match "check" "$(verdict b)" 'cluster remove c --is-off.*snapshots of an earlier release'
+	ctl b cluster remove c --is-off >/dev/null
+	wait_until 60 tells_only_loss a 'lost'
+	expect_equal "items" "$(ctl a count)" $((200 - lacking))
+	item a import <"$WORK/c.jsonl" >/dev/null 2>&1
+	check_items a 200
 }
 
 run_tests

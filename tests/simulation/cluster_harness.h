@@ -81,8 +81,6 @@ bool harness_run_until(struct harness *harness, uint64_t duration_max_ms,
 
 /* An event for one node, now. */
 void harness_event(struct harness *harness, uint32_t node, const struct gossip_event *event);
-/* After a direct call (gossip_learn): its timers may have changed. */
-void harness_touch(struct harness *harness, uint32_t node);
 struct gossip *harness_gossip(struct harness *harness, uint32_t node);
 uint64_t harness_id(const struct harness *harness, uint32_t node);
 /* What 'observer' thinks of 'node'. */

@@ -98,7 +98,7 @@ static void announce_balancing(struct harness *harness, uint32_t node_count)
 	for (uint32_t i = 0; i < node_count; i++) {
 		struct node self = *gossip_self(harness_gossip(harness, i));
 
-		self.balance = (struct node_balance){ .mode = BALANCE_LOAD, .surplus = 1 };
+		self.balance = (struct node_balance){ .mode = BALANCE_LOAD };
 		harness_event(harness, i,
 			      &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });
 	}

@@ -12,26 +12,12 @@
 #define MS UINT64_C(1000)
 #define SECOND_US UINT64_C(1000000)
 
-/* The way of scenes that name none. */
-static enum sim_way scene_way;
-
-/* Defines the test NAME_by_votes: the same scene in a cluster that has no table, as beside a member of release 0.2.0. */
-#define ALSO_BY_VOTES(name)                                                                        \
-	static void name##_by_votes(void)                                                          \
-	{                                                                                          \
-		scene_way = SIM_WAY_VOTES;                                                         \
-		name();                                                                            \
-		scene_way = SIM_WAY_TABLE;                                                         \
-	}
-
 /* Runs the simulation, and fails the test if an invariant is violated. With STORY=1 it tells all that happens. */
 static inline struct sim_counts run(const struct sim_options *options)
 {
 	struct sim_options chosen = *options;
 	struct sim_result result;
 
-	if (chosen.way == SIM_WAY_TABLE)
-		chosen.way = scene_way;
 	if (getenv("STORY"))
 		chosen.story = stdout;
 	sim_run(&chosen, &result);

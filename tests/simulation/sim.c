@@ -155,7 +155,6 @@ void sim_run_steps(struct sim *sim, uint32_t count)
 static void heal(struct sim *sim)
 {
 	sim_tell(sim, "everything heals");
-	sim_offer_table(sim);
 	sim->is_healed = true;
 	sim->history.stalled_until_us = sim->now_us;
 	sim_mend(sim);
@@ -226,9 +225,6 @@ static void choose(struct sim *sim)
 		sim->faults &= prng_next(&sim->prng);
 	sim_draw_nodes(sim);
 	sim->steps_left = sim->options.steps ? sim->options.steps : 20 + sim_below(sim, 80);
-	sim->knows_table = sim->options.way == SIM_WAY_TABLE;
-	sim->switch_step =
-		sim->steps_left - (uint32_t)(sim->options.seed % (sim->steps_left / 2 + 1));
 	sim_history_init(&sim->history, 12 + sim_below(sim, SIM_KEY_MAX - 12),
 			 sim->partition_count);
 	sim->history.has_copies = sim_has_copies(sim);

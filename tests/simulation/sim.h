@@ -128,13 +128,6 @@ struct sim_layout {
 	uint32_t zones[SIM_NODE_MAX];
 };
 
-/* How the nodes agree. */
-enum sim_way {
-	SIM_WAY_TABLE,
-	SIM_WAY_VOTES,  /* as beside a member of release 0.2.0 */
-	SIM_WAY_SWITCH, /* so at first; at some moment all nodes can use the table */
-};
-
 struct sim_options {
 	uint64_t seed;
 	uint32_t node_count;             /* 2..SIM_NODE_MAX; 0 = by the seed */
@@ -142,7 +135,6 @@ struct sim_options {
 	uint64_t faults;                 /* enum sim_fault, of which the seed takes some */
 	bool is_every_fault;             /* the seed takes all of them */
 	uint32_t copies; /* cluster.copies; 0 = 1; SIM_COPIES_ANY: operators change it */
-	enum sim_way way;
 	bool is_cache; /* storage.mode: cache */
 	bool is_unfenced; /* cluster.fencing: none */
 	bool is_filling;  /* memory and indexes of nodes fill up now and then */

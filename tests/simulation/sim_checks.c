@@ -51,7 +51,6 @@ static uint32_t latest_epoch(const struct sim *sim, uint32_t partition)
 	return latest;
 }
 
-/* Release 0.2.0 does not write votes to a disk when it gives them. */
 static bool has_majority_forgotten(const struct sim *sim)
 {
 	return (sim->faults & (SIM_FAULT_DISKS | SIM_FAULT_MAJORITY)) &&
@@ -62,8 +61,7 @@ static bool has_majority_forgotten(const struct sim *sim)
 static bool may_repeat_epoch(const struct sim *sim, uint32_t partition, uint32_t known_epoch)
 {
 	return has_majority_forgotten(sim) &&
-	       (sim->options.way != SIM_WAY_TABLE ||
-		known_epoch / TABLE_ERA_EPOCHS < sim->epochs[partition] / TABLE_ERA_EPOCHS);
+	       known_epoch / TABLE_ERA_EPOCHS < sim->epochs[partition] / TABLE_ERA_EPOCHS;
 }
 
 void sim_forget_epochs(struct sim *sim)

@@ -109,9 +109,8 @@ static struct partition_entry find_newest(const struct sim *sim, uint32_t partit
 	return newest.epoch >= epoch ? newest : (struct partition_entry){ 0 };
 }
 
-/* Whether a life that the entry names has voted for it or for a later one, and outlives node 'index'. */
-static bool has_survivor(const struct sim *sim, uint32_t index, uint32_t partition,
-			 const struct partition_entry *entry)
+/* Whether a life that the entry names outlives node 'index'. */
+static bool has_survivor(const struct sim *sim, uint32_t index, const struct partition_entry *entry)
 {
 	for (uint32_t i = 0; i < sim->node_count; i++) {
 		const struct sim_node *node = sim->servers[i].node;
@@ -120,30 +119,10 @@ static bool has_survivor(const struct sim *sim, uint32_t index, uint32_t partiti
 		if (i == index || !node)
 			continue;
 		life = life_of(node);
-		if (partition_entry_names(entry, &life) &&
-		    (cluster_uses_table(node->cluster) ||
-		     partition_entry_compare(cluster_own_entry(node->cluster, partition), entry) >=
-			     0))
+		if (partition_entry_names(entry, &life))
 			return true;
 	}
 	return false;
-}
-
-/* A backup that only a minority has voted for is not in step yet. */
-static bool is_survivor_known(const struct sim *sim, uint32_t index, uint32_t partition)
-{
-	uint32_t count = 0;
-
-	for (uint32_t i = 0; i < sim->node_count; i++) {
-		const struct server *server = &sim->servers[i];
-
-		if (server->node)
-			count += has_survivor(sim, index, partition,
-					      accepted_by(server->node, partition));
-		else if (server->disk && !server->is_away)
-			count += has_survivor(sim, index, partition, &server->accepted[partition]);
-	}
-	return 2 * count > sim_member_count(sim);
 }
 
 static void note_proposal(struct sim_proposals *sent, const struct proposal *proposal)
@@ -172,7 +151,7 @@ static void judge_late_commit(struct sim *sim, uint32_t index, uint32_t partitio
 		return;
 	for (uint32_t i = 0; i < late->count; i++) {
 		if (memcmp(entry, &late->entries[i], sizeof(*entry)) == 0 &&
-		    !has_survivor(sim, sim->node_count, partition, entry))
+		    !has_survivor(sim, sim->node_count, entry))
 			sim_history_forget(&sim->history, partition);
 	}
 	late->count = 0;
@@ -194,16 +173,12 @@ void sim_note_proposals(struct sim *sim, uint32_t index)
 }
 
 /* Until the entry changes, the table may commit any command that was sent for it, also after the death of its sender. */
-static bool is_survival_agreed(struct sim *sim, uint32_t index, uint32_t partition,
+static void note_late_proposal(struct sim *sim, uint32_t partition,
 			       const struct partition_entry *newest)
 {
-	if (!cluster_uses_table(sim->servers[index].node->cluster))
-		return newest->owner.id != sim_node_id(index) ||
-		       is_survivor_known(sim, index, partition);
 	if (partition_entry_compare(&sim->proposals[partition].expected, newest) >= 0 &&
 	    !sim->forgives_nothing)
 		sim->late_proposals[partition] = sim->proposals[partition];
-	return true;
 }
 
 /* By votes alone, not by what a node has: a backup that was named too early, or has dropped its data, is no excuse. */
@@ -212,8 +187,8 @@ bool sim_must_survive(struct sim *sim, uint32_t index, uint32_t partition, bool 
 	const struct partition_entry newest = find_newest(sim, partition);
 
 	*is_voted = newest.epoch != 0 && sim_has_copies(sim);
-	if (*is_voted && has_survivor(sim, index, partition, &newest) &&
-	    is_survival_agreed(sim, index, partition, &newest)) {
+	if (*is_voted && has_survivor(sim, index, &newest)) {
+		note_late_proposal(sim, partition, &newest);
 		sim->result->counts.survivals += newest.owner.id == sim_node_id(index);
 		return true;
 	}
@@ -230,7 +205,7 @@ void sim_forget_commits(struct sim *sim)
 			const struct sim_node *node = sim->servers[i].node;
 
 			is_remembered |=
-				node && has_survivor(sim, sim->node_count, p, accepted_by(node, p));
+				node && has_survivor(sim, sim->node_count, accepted_by(node, p));
 		}
 		if (!is_remembered)
 			sim_history_forget(&sim->history, p);
@@ -246,8 +221,7 @@ const struct node_life *sim_find_last_owner(const struct sim *sim, uint32_t inde
 	const struct node_life life = life_of(node);
 
 	if (newest.epoch == 0 || !partition_entry_names(&newest, &life) ||
-	    partition_entry_compare(own, &newest) < 0 ||
-	    has_survivor(sim, index, partition, &newest))
+	    partition_entry_compare(own, &newest) < 0 || has_survivor(sim, index, &newest))
 		return NULL;
 	return &own->owner;
 }

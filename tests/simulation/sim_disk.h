@@ -43,6 +43,8 @@ struct sim_disk {
 	uint32_t ticks_left;  /* of the one that runs */
 	uint32_t work_ticks;  /* it does its work when so many are left */
 	bool holds_scans;     /* a save reads the items, and then stands still */
+	/* A script may set this, to change what a starting node reads of its cluster. */
+	void (*edit_kept)(struct cluster_kept *kept);
 
 	/* For sim_checks_saved.c: */
 	struct sim_version saved[SIM_KEY_MAX]; /* the last item of each key that was saved here */

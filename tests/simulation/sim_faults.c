@@ -106,8 +106,7 @@ void sim_step(struct sim *sim)
 			 sim->quiet_until_us - sim->now_us, NULL, 0);
 		return;
 	}
-	if (sim->steps_left-- == sim->switch_step)
-		sim_offer_table(sim);
+	sim->steps_left--;
 	sim_change_copies(sim);
 	sim_step_fill(sim);
 	if (sim_below(sim, 2) == 0)

@@ -16,6 +16,7 @@
 #include "storage/version.h"
 #include "tests/simulation/sim_client.h"
 #include "tests/unit/unit_require.h"
+#include "controlplane/cluster/cluster_margin.h"
 #include "controlplane/cluster/cluster_state.h"
 #include "controlplane/membership/node_session.h"
 #include "dataplane/dataplane_copies.h"
@@ -135,15 +136,6 @@ static void set_clocks(struct sim_node *node, uint64_t now_us)
 void sim_node_set_wall(struct sim_node *node, int64_t wall_ms)
 {
 	node->options.clock.wall_ms = wall_ms;
-}
-
-void sim_node_learn_table(struct sim_node *node)
-{
-	struct node self = *gossip_self(node->gossip);
-
-	self.features |= WIRE_FEATURE_TABLE;
-	cluster_run(node->cluster,
-		    &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });
 }
 
 void sim_node_age_sessions(struct sim_node *node)
@@ -327,7 +319,7 @@ static void make_self(struct sim_node *node, struct node *self)
 		.weight = options->weight,
 		.memory_mb = options->memory_mb,
 		.features = WIRE_FEATURES | WIRE_FEATURE_COPIES | WIRE_FEATURE_FULL_SYNC |
-			    (options->knows_table ? WIRE_FEATURE_TABLE : 0) |
+			    WIRE_FEATURE_TABLE | WIRE_FEATURE_ONLY_TABLE |
 			    (options->keys.count > 0 ? WIRE_FEATURE_SEALS : 0),
 		.fence_ms = SIM_FENCE_MS,
 		.backups = options->backups,
@@ -720,7 +712,7 @@ void sim_node_tell_health(struct sim_node *node, uint32_t troubles)
 	struct node_health health = { .troubles = troubles };
 
 	dataplane_ping_peers(&node->dataplane.dataplane, now_ms(node));
-	if (node->options.is_cache && cluster_uses_table(node->cluster))
+	if (node->options.is_cache)
 		collect_silent(node, &health);
 	if (node->options.is_limited) {
 		dataplane_room(&node->dataplane.dataplane, DATAPLANE_ANY_PARTITION, &health.room);
@@ -890,6 +882,5 @@ bool sim_node_is_settled(const struct sim_node *node)
 	}
 	return sim_node_is_open(node) && cluster_phase(node->cluster) == CLUSTER_MEMBER &&
 	       migrator_is_idle(node->migrator) && cluster_are_voters_chosen(node->cluster) &&
-	       cluster_uses_table(node->cluster) ==
-		       !!(gossip_self(node->gossip)->features & WIRE_FEATURE_TABLE);
+	       cluster_uses_table(node->cluster);
 }

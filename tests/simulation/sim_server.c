@@ -116,7 +116,6 @@ void sim_start_node(struct sim *sim, uint32_t index)
 		.memory_bytes = memory_of(sim),
 		.is_evicting = sim->history.is_evicting,
 		.is_unfenced = sim->options.is_unfenced,
-		.knows_table = sim->knows_table,
 		.never_votes = sim->options.layout && sim->options.layout->proxies >> index & 1,
 		.forget_ms = sim->options.forget_ms,
 		.is_limited = sim->options.is_filling && !sim->history.is_evicting,
@@ -171,18 +170,6 @@ void sim_start_node(struct sim *sim, uint32_t index)
 	sim_tell(sim, "node %u starts, life %" PRIu64, index, server->life);
 	sim_note_file(sim, index);
 	sim_turn_in(sim, index, 1);
-}
-
-void sim_offer_table(struct sim *sim)
-{
-	if (sim->options.way != SIM_WAY_SWITCH || sim->knows_table)
-		return;
-	sim_tell(sim, "all nodes can use the table");
-	sim->knows_table = true;
-	for (uint32_t i = 0; i < sim->node_count; i++) {
-		if (sim->servers[i].node)
-			sim_node_learn_table(sim->servers[i].node);
-	}
 }
 
 void sim_stop_node(struct sim *sim, uint32_t index)

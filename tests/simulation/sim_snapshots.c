@@ -33,6 +33,8 @@ struct sim_snapshots *sim_snapshots_create(struct sim_node *node, const char *na
 	require(snapshot_found_open(&snapshots->found, snapshot_file_path(file), &options) ==
 			SNAPSHOT_GOOD,
 		snapshots->found.reader.problem);
+	if (snapshots->found.exists && node->options.disk->edit_kept)
+		node->options.disk->edit_kept(&snapshots->found.kept);
 	return snapshots;
 }
 

@@ -170,8 +170,6 @@ struct sim {
 	uint32_t session_count; /* of a worker; 0 = enough for all clients */
 	bool is_sealed;         /* the bus has a key */
 	uint32_t key_stage;     /* of the key files */
-	bool knows_table;       /* every node has WIRE_FEATURE_TABLE by now */
-	uint32_t switch_step;   /* it gets that when so many steps are left */
 	struct raft_term era;   /* the newest that a node has had */
 	bool is_healed;
 	bool is_settled;
@@ -323,8 +321,6 @@ bool sim_tell_to_stop(struct sim *sim, uint32_t index, uint32_t within_ms);
 
 /* Its cluster wants the process to end: it does so soon, and is started again. */
 void sim_node_ended(void *context, uint32_t node, enum cluster_end end);
-/* With SIM_WAY_SWITCH: all nodes can use the table from now on. */
-void sim_offer_table(struct sim *sim);
 
 /* Ends the node, if it is up. */
 void sim_stop_node(struct sim *sim, uint32_t index);

@@ -33,8 +33,6 @@ static const char usage[] =
 	"  --nodes N         nodes of each cluster (default: by the seed)\n"
 	"  --copies 1|2|3|any cluster.copies (default: 1); any: operators change it\n"
 	"  --cache           storage.mode: cache\n"
-	"  --way WAY         table; votes: as beside release 0.2.0; switch: first votes, then the "
-	"table\n"
 	"  --fill            the memory and the indexes of nodes fill up now and then\n"
 	"  --copies-min N    cluster.copies_min (default: 1)\n"
 	"  --copy-failpoints  each seed is one fault at one step of a move or a failover with "
@@ -123,18 +121,6 @@ static void read_range(struct settings *settings, char *text)
 	settings->last = read_number(dots + 2, settings->first, UINT64_MAX);
 }
 
-static const char *const way_names[] = { "table", "votes", "switch" };
-
-static enum sim_way read_way(const char *text)
-{
-	for (uint32_t way = 0; way < RTE_DIM(way_names); way++) {
-		if (strcmp(text, way_names[way]) == 0)
-			return (enum sim_way)way;
-	}
-	fprintf(stderr, "simulate: expected table, votes or switch after --way\n");
-	exit(2);
-}
-
 static void read_option(struct settings *settings, int option, char *argument)
 {
 	switch (option) {
@@ -161,9 +147,6 @@ static void read_option(struct settings *settings, int option, char *argument)
 		return;
 	case 'U':
 		settings->sim.is_unequal = true;
-		return;
-	case 'W':
-		settings->sim.way = read_way(argument);
 		return;
 	case 'C':
 		settings->sim.copies_min = (uint32_t)read_number(argument, 1, 3);
@@ -223,7 +206,6 @@ static struct settings read_settings(int argc, char **argv)
 						 { "fill", no_argument, NULL, 'F' },
 						 { "seal", no_argument, NULL, 'E' },
 						 { "unequal", no_argument, NULL, 'U' },
-						 { "way", required_argument, NULL, 'W' },
 						 { "copy-failpoints", no_argument, NULL, 'p' },
 						 { "heir-failpoints", no_argument, NULL, 'H' },
 						 { "broken-node", no_argument, NULL, 'b' },
@@ -417,8 +399,6 @@ static void report(const struct settings *settings, struct sim_options *options)
 		printf(" --copies any");
 	else if (options->copies)
 		printf(" --copies %u", options->copies);
-	if (options->way != SIM_WAY_TABLE)
-		printf(" --way %s", way_names[options->way]);
 	if (options->is_cache)
 		printf(" --cache");
 	if (options->is_filling)

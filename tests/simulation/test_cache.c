@@ -202,23 +202,16 @@ static void caches_outlive_all_faults(void)
 	CU_ASSERT(takeovers > 0);
 }
 
-/* ---- beside a member of release 0.2.0 ---- */
-
-ALSO_BY_VOTES(an_owner_that_is_cut_off_is_succeeded_after_its_fence)
-ALSO_BY_VOTES(stopped_members_hold_up_no_takeover)
-
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_process_that_has_ended_is_succeeded_at_once),
 		UNIT_TEST(an_owner_that_is_cut_off_is_succeeded_after_its_fence),
-		UNIT_TEST(an_owner_that_is_cut_off_is_succeeded_after_its_fence_by_votes),
 		UNIT_TEST(a_store_waits_for_the_operator),
 		UNIT_TEST(a_cache_does_not_empty_a_store),
 		UNIT_TEST(a_node_without_a_fence_is_not_succeeded),
 		UNIT_TEST(a_backup_goes_first),
 		UNIT_TEST(stopped_members_hold_up_no_takeover),
-		UNIT_TEST(stopped_members_hold_up_no_takeover_by_votes),
 		UNIT_TEST(of_two_heirs_the_vote_chooses_one),
 		UNIT_TEST(caches_outlive_all_faults),
 		{ 0 },

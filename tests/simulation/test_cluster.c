@@ -8,7 +8,6 @@
 
 #include "tests/simulation/cluster_harness.h"
 #include "tests/unit/unit.h"
-#include "controlplane/legacy/gossip_votes.h"
 
 static const struct harness_network quiet = { .delay_min_ms = 1, .delay_max_ms = 3 };
 static const struct harness_network lossy = {
@@ -22,7 +21,6 @@ static const struct harness_network awful = {
 struct log {
 	uint32_t deaths; /* times a node declared another dead, or heard of it */
 	uint32_t removed_self;
-	uint32_t imports;
 	uint32_t restarts;
 };
 
@@ -33,7 +31,6 @@ static void note_action(void *context, uint32_t node, const struct gossip_action
 	(void)node;
 	log->deaths += action->kind == GOSSIP_MEMBER_CHANGED && action->after == MEMBER_DEAD;
 	log->removed_self += action->kind == GOSSIP_SELF_REMOVED;
-	log->imports += action->kind == GOSSIP_PEER_IMPORTS;
 	log->restarts += action->kind == GOSSIP_MEMBER_RESTARTED;
 }
 
@@ -239,34 +236,6 @@ static void test_a_split_heals(void)
 	}
 }
 
-static bool sees_majority(struct harness *harness, uint32_t node)
-{
-	return membership_sees_majority(gossip_membership(harness_gossip(harness, node)),
-					harness_now_ms(harness));
-}
-
-static void test_only_the_majority_sees_one(void)
-{
-	for (uint64_t seed = 1; seed <= 5; seed++) {
-		struct log log;
-		struct harness *harness = cluster(seed, 5, &quiet, &log);
-
-		harness_split(harness, 2);
-		harness_run(harness, 4000); /* noticed before anybody is declared dead */
-		CU_ASSERT_FALSE(sees_majority(harness, 0));
-		CU_ASSERT_FALSE(sees_majority(harness, 1));
-		harness_run(harness, 30000);
-		for (uint32_t i = 0; i < 5; i++)
-			CU_ASSERT_EQUAL(sees_majority(harness, i), i >= 2);
-		harness_heal(harness);
-		CU_ASSERT_TRUE(harness_run_until(harness, 60000, converged, NULL));
-		harness_run(harness, 15000);
-		for (uint32_t i = 0; i < 5; i++)
-			CU_ASSERT_TRUE(sees_majority(harness, i));
-		harness_destroy(harness);
-	}
-}
-
 /* ---- removal ---- */
 
 /* A node is cut off, declared dead and removed. When the network heals it must learn that, and not
@@ -311,63 +280,18 @@ static void test_flags_converge_on_an_awful_network(void)
 		for (uint32_t i = 1; i < 20; i++)
 			harness_set_importing(harness, i, i, true);
 		CU_ASSERT_TRUE(harness_run_until(harness, 60000, converged, NULL));
-		CU_ASSERT_EQUAL(log.imports, 19); /* node 0 owns all, and hears each once */
+		for (uint32_t i = 1; i < 20; i++) {
+			const struct member *importer =
+				membership_find(gossip_membership(harness_gossip(harness, 0)),
+						harness_id(harness, i));
+
+			CU_ASSERT_TRUE(node_is_importing(&importer->node, i));
+		}
 		for (uint32_t i = 1; i < 20; i++)
 			harness_set_importing(harness, i, i, false);
 		CU_ASSERT_TRUE(harness_run_until(harness, 60000, converged, NULL));
 		harness_destroy(harness);
 	}
-}
-
-/* Node 0, which owns 'partition' at epoch 1, gives it to 'to'. */
-static void hand_over(struct harness *harness, uint32_t partition, uint32_t to)
-{
-	const struct partition_owner owner = { .partition = partition,
-					       .epoch = 2,
-					       .owner = harness_id(harness, to) };
-
-	gossip_learn(harness_gossip(harness, 0), harness_now_ms(harness), &owner);
-	harness_touch(harness, 0);
-}
-
-static void test_maps_converge_on_an_awful_network(void)
-{
-	for (uint64_t seed = 1; seed <= 3; seed++) {
-		struct log log;
-		struct harness *harness = cluster(seed, 20, &awful, &log);
-
-		for (uint32_t p = 0; p < 64; p++) {
-			hand_over(harness, p, p % 20);
-		}
-		CU_ASSERT_TRUE(harness_run_until(harness, 60000, converged, NULL));
-		for (uint32_t i = 0; i < 20; i++) {
-			const struct partition_map *map = gossip_map(harness_gossip(harness, i));
-
-			CU_ASSERT_EQUAL(partition_map_owner(map, 63), harness_id(harness, 3));
-			CU_ASSERT_EQUAL(map->version, 128);
-			CU_ASSERT_EQUAL(map->conflicts, 0);
-		}
-		harness_destroy(harness);
-	}
-}
-
-/* Nothing but the exchange of maps could tell a node that slept through the gossip. */
-static void test_a_map_missed_is_fetched(void)
-{
-	struct log log;
-	struct harness *harness = cluster(1, 5, &quiet, &log);
-	uint64_t healed_ms;
-
-	harness_split(harness, 1);
-	harness_run(harness, 1000);
-	for (uint32_t p = 0; p < 64; p++)
-		hand_over(harness, p, 1);
-	harness_run(harness, 5000); /* told often enough, to nobody */
-	harness_heal(harness);
-	healed_ms = harness_now_ms(harness);
-	CU_ASSERT_TRUE(harness_run_until(harness, 60000, converged, NULL));
-	CU_ASSERT_TRUE(harness_now_ms(harness) - healed_ms < 12000);
-	harness_destroy(harness);
 }
 
 /* One random thing that can happen to a cluster. */
@@ -492,11 +416,8 @@ int main(void)
 		UNIT_TEST(test_a_stalled_node_is_dead_until_it_runs_again),
 		UNIT_TEST(test_a_restarted_node_comes_back_as_itself),
 		UNIT_TEST(test_a_split_heals),
-		UNIT_TEST(test_only_the_majority_sees_one),
 		UNIT_TEST(test_a_removed_node_stays_out),
 		UNIT_TEST(test_flags_converge_on_an_awful_network),
-		UNIT_TEST(test_maps_converge_on_an_awful_network),
-		UNIT_TEST(test_a_map_missed_is_fetched),
 		UNIT_TEST(test_after_chaos_all_agree),
 		UNIT_TEST(test_the_same_seed_gives_the_same_trace),
 		UNIT_TEST(test_gossip_at_rest_grows_only_by_the_answers_of_a_majority),

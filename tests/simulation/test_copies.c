@@ -173,75 +173,6 @@ static void a_member_that_missed_votes_does_not_remove_the_last_copy(void)
 	run(&(struct sim_options){ .seed = 1, .copies = 2, .node_count = 4, .script = &script });
 }
 
-static void stop_at_once(struct sim *sim, uint32_t index)
-{
-	sim_node_stop(sim->servers[index].node, sim->now_us, 0);
-	sim_node_say_goodbye(sim->servers[index].node, sim->now_us);
-	sim_crash_node(sim, index);
-}
-
-/* Nodes 0, 1 and 2 vote out the backups 3 and 4. Then 0 and 1 stop, so that 3 and 4 are two of three members. Then 0 is back, and meets them. */
-static void stop_two_voters(void *context, struct sim *sim)
-{
-	char error[CLUSTER_ERROR_SIZE];
-
-	(void)context;
-	sim->forgives_nothing = true;
-	sim_run_for(sim, 1000000, NULL);
-	split(sim, 1u << 3 | 1u << 4);
-	sim_run_for(
-		sim, 3400000,
-		NULL); /* Once their fences had closed, they would take node 2's votes with its state. */
-	stop_at_once(sim, 0);
-	stop_at_once(sim, 1);
-	sim_run_for(sim, 100000, NULL);
-	for (uint32_t i = 3; i <= 4; i++) {
-		static uint8_t state[SIM_EXCHANGE_SIZE_MAX];
-		enum gossip_scope scope;
-		int size = cluster_give_state(sim->servers[2].node->cluster, false,
-					      GOSSIP_SCOPE_ALL, state, sizeof(state));
-
-		cluster_take_state(sim->servers[i].node->cluster, state, (size_t)size, &scope);
-		CU_ASSERT_EQUAL(sim_node_sees(sim->servers[i].node, 0), MEMBER_LEFT);
-	}
-	CU_ASSERT_NOT_EQUAL(
-		sim_node_remove(sim->servers[3].node, sim->now_us, "node-1", false, error), 0);
-	sim_run_for(sim, 4000000, NULL);
-	sim_mend(sim);
-	split(sim, 1u << 2);
-	sim_restart_node(sim, 0);
-	sim_run_for(sim, 15000000, NULL);
-}
-
-static void members_that_stop_take_no_majority_with_them(void)
-{
-	static const struct sim_script script = { .run = stop_two_voters };
-
-	run(&(struct sim_options){ .seed = 1, .copies = 3, .node_count = 5, .script = &script });
-}
-
-static void leave_beside_a_cut(void *context, struct sim *sim)
-{
-	char error[CLUSTER_ERROR_SIZE];
-
-	(void)context;
-	sim_run_for(sim, 1000000, NULL);
-	split(sim, 1u << 2);
-	CU_ASSERT_EQUAL(sim_node_leave(sim->servers[1].node, sim->now_us, true, error), 0);
-	sim_run_for(sim, 15000000, NULL);
-	CU_ASSERT_EQUAL(sim->result->counts.departures, 0);
-}
-
-static void a_node_leaves_when_a_majority_of_the_others_has_its_votes(void)
-{
-	static const struct sim_script script = { .run = leave_beside_a_cut };
-	const struct sim_options options = {
-		.seed = 1, .copies = 2, .node_count = 3, .script = &script
-	};
-
-	CU_ASSERT_EQUAL(run(&options).departures, 1);
-}
-
 /* Node 1, the backup of all partitions, answers no lane any more, as if it had once found node 0 lost. Each reaches the other. */
 static void close_lanes(void *context, struct sim *sim)
 {
@@ -262,14 +193,14 @@ static void close_lanes_and_drop(void *context, struct sim *sim)
 
 	close_lanes(context, sim);
 	for (uint32_t p = 0; p < sim->partition_count; p++) {
-		struct vote_packet packet = { .note_count = 1 };
+		struct note_packet packet = { .note_count = 1 };
 		struct copy_status status;
 
 		dataplane_copy_status(&owner->dataplane.dataplane, p, 0, &status);
 		packet.notes[0] = (struct copy_note){ .kind = COPY_NOTE_DISMISS,
 						      .partition = p,
 						      .copy = status.copy };
-		cluster_tell_votes(owner->cluster, sim_node_id(1), &packet);
+		cluster_tell_notes(owner->cluster, sim_node_id(1), &packet);
 	}
 	sim_run_for(sim, 100000, NULL);
 	CU_ASSERT_FALSE(sim_is_backup(sim->servers[1].node, 0));
@@ -309,30 +240,17 @@ static void an_owner_waits_for_the_vote_on_a_backup_that_refuses(void)
 	run(&(struct sim_options){ .seed = 1, .copies = 2, .node_count = 3, .script = &script });
 }
 
-/* ---- beside a member of release 0.2.0 ---- */
-
-ALSO_BY_VOTES(partitions_outlive_their_owners_under_all_faults)
-ALSO_BY_VOTES(a_fault_at_any_step_loses_nothing)
-ALSO_BY_VOTES(a_member_that_missed_votes_does_not_remove_the_last_copy)
-ALSO_BY_VOTES(members_that_stop_take_no_majority_with_them)
-ALSO_BY_VOTES(a_node_leaves_when_a_majority_of_the_others_has_its_votes)
-
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(moves_fail_no_request),
 		UNIT_TEST(partitions_outlive_their_owners_under_all_faults),
-		UNIT_TEST(partitions_outlive_their_owners_under_all_faults_by_votes),
 		UNIT_TEST(no_write_is_taken_with_too_few_copies),
 		UNIT_TEST(moves_never_leave_too_few_copies),
 		UNIT_TEST(no_share_is_taken_from_an_owner_out_of_reach),
 		UNIT_TEST(a_fault_at_any_step_loses_nothing),
-		UNIT_TEST(a_fault_at_any_step_loses_nothing_by_votes),
 		UNIT_TEST(a_broken_node_costs_nothing),
 		UNIT_TEST(a_member_that_missed_votes_does_not_remove_the_last_copy),
-		UNIT_TEST(a_member_that_missed_votes_does_not_remove_the_last_copy_by_votes),
-		UNIT_TEST(members_that_stop_take_no_majority_with_them_by_votes),
-		UNIT_TEST(a_node_leaves_when_a_majority_of_the_others_has_its_votes_by_votes),
 		UNIT_TEST(no_owner_waits_for_ever_on_a_closed_lane),
 		UNIT_TEST(an_owner_waits_for_the_vote_on_a_backup_that_refuses),
 		{ 0 },

@@ -149,46 +149,6 @@ static void a_failover_that_all_have_forgotten_is_told(void)
 	CU_ASSERT(play(forget_a_failover, 2).told > 0);
 }
 
-static struct snapshot_info info_of(const struct sim *sim, uint32_t index)
-{
-	struct snapshot_info info = { 0 };
-	struct snapshot_reader reader;
-
-	CU_ASSERT_FATAL(snapshot_reader_open(&reader,
-					     snapshot_file_path(&sim->servers[index].disk->file)) ==
-			SNAPSHOT_GOOD);
-	CU_ASSERT_FATAL(snapshot_reader_info(&reader, &info) == SNAPSHOT_GOOD &&
-			info.row_count > 0);
-	snapshot_reader_close(&reader);
-	return info;
-}
-
-/* Node 0 may end at any moment while it takes its partitions from that file. */
-static void watch_the_file_of_a_forgotten_failover(void *context, struct sim *sim)
-{
-	struct snapshot_info info;
-	uint32_t epoch_last;
-
-	forget_a_failover(context, sim);
-	info = info_of(sim, 0);
-	epoch_last = info.rows[0].epoch_last;
-	CU_ASSERT(!info.is_outdated);
-	start_all(sim);
-	for (uint32_t i = 0; i < 3000 && info.rows[0].epoch_last == epoch_last; i++) {
-		sim_run_for(sim, 10000, NULL);
-		snapshot_info_free(&info);
-		info = info_of(sim, 0);
-	}
-	CU_ASSERT(info.rows[0].epoch_last > epoch_last);
-	CU_ASSERT(info.is_outdated);
-	snapshot_info_free(&info);
-}
-
-static void an_older_file_says_so_before_it_gets_a_newer_epoch(void)
-{
-	CU_ASSERT(play(watch_the_file_of_a_forgotten_failover, 2).told > 0);
-}
-
 static void expect_no_report(struct sim *sim)
 {
 	struct partition_loss loss;
@@ -498,82 +458,6 @@ static void a_file_is_on_offer_until_it_is_taken(void)
 	play(interrupt_a_restore, 4);
 }
 
-/* Node 2 joins, and the others crash before their next save. */
-static void crash_after_a_join(void *context, struct sim *sim)
-{
-	(void)context;
-	prepare(sim);
-	for (uint32_t i = 0; i < 2; i++) {
-		sim->servers[i].disk->interval_ms = 0;
-		sim_crash_node(sim, i);
-		sim_restart_node(sim, i);
-		sim_run_for(sim, 6 * SECOND_US, NULL);
-	}
-	sim_restart_node(sim, 2);
-	sim_run_for(sim, SECOND_US / 2, NULL);
-	set_apart(sim, 2);
-	sim_crash_node(sim, 0);
-	sim_crash_node(sim, 1);
-	sim_restart_node(sim, 0);
-	sim_restart_node(sim, 1);
-	sim_run_for(sim, 10 * SECOND_US, NULL);
-	CU_ASSERT(gossip_is_joined(sim->servers[0].node->gossip));
-	CU_ASSERT(sim_node_sees(sim->servers[0].node, 2) <= MEMBER_DEAD);
-	CU_ASSERT_FALSE(sim_node_is_open(sim->servers[0].node));
-}
-
-static void a_member_that_has_just_joined_is_not_forgotten(void)
-{
-	play_in(crash_after_a_join, 3, &(struct sim_layout){ .away = 1u << 2 });
-}
-
-/* Two of three nodes vote the third out, go on, and crash before any file knows that. */
-static void forget_a_vote(struct sim *sim, uint32_t survivor)
-{
-	struct partition_loss loss;
-
-	for (uint32_t i = 0; i < sim->node_count; i++)
-		hold_snapshots(sim, i, true);
-	set_apart(sim, survivor);
-	for (uint32_t i = 0; i < sim->client_count; i++) {
-		sim->clients[i].gone = 1u << survivor;
-		sim->clients[i].refuge = (survivor + 1) % 3;
-	}
-	sim_run_for(sim, 8 * SECOND_US, NULL);
-	CU_ASSERT(sim_node_serves(sim->servers[(survivor + 1) % 3].node, 0) ||
-		  sim_node_serves(sim->servers[(survivor + 2) % 3].node, 0));
-	sim_crash_node(sim, (survivor + 1) % 3);
-	sim_crash_node(sim, (survivor + 2) % 3);
-	sim_mend(sim);
-	hold_snapshots(sim, survivor, false);
-	sim_restart_node(sim, (survivor + 1) % 3);
-	sim_restart_node(sim, (survivor + 2) % 3);
-	sim_run_for(sim, 10 * SECOND_US, NULL);
-	cluster_find_loss(sim->servers[survivor].node->cluster, &loss);
-	CU_ASSERT(loss.causes & LOSS_FORGOTTEN_VOTE);
-	CU_ASSERT(partition_set_has(&loss.partitions, 0));
-}
-
-static void outvote_the_backup(void *context, struct sim *sim)
-{
-	(void)context;
-	prepare(sim);
-	forget_a_vote(sim, sim_is_backup(sim->servers[1].node, 0) ? 1 : 2);
-}
-
-static void outvote_the_owner(void *context, struct sim *sim)
-{
-	(void)context;
-	prepare(sim);
-	forget_a_vote(sim, 0);
-}
-
-static void a_vote_that_a_majority_has_forgotten_is_told(void)
-{
-	CU_ASSERT(play(outvote_the_backup, 3).told > 0);
-	play(outvote_the_owner, 3);
-}
-
 /* The same, but the two have saved after the vote. Their files have newer items than the backup, which must therefore not take over. */
 static void save_a_vote_against_the_backup(void *context, struct sim *sim)
 {
@@ -717,27 +601,6 @@ static void a_forgotten_refusal_is_told(void)
 	CU_ASSERT(play_with_three_copies(refuse_a_copy, 3).told > 0);
 }
 
-static void kill_two_after_a_move(void *context, struct sim *sim)
-{
-	struct partition_loss loss;
-
-	(void)context;
-	prepare(sim);
-	CU_ASSERT(sim_order(sim, 2, 0));
-	sim_run_for(sim, 5 * SECOND_US, NULL);
-	CU_ASSERT(sim_order(sim, 2, 1));
-	sim_run_for(sim, SECOND_US / 2, NULL);
-	leave_only(sim, 1);
-	CU_ASSERT_FATAL(sim_run_for(sim, 30 * SECOND_US, sim_is_settled));
-	cluster_find_loss(sim->servers[1].node->cluster, &loss);
-	CU_ASSERT_EQUAL(loss.partitions.words[0], 1u << 1);
-}
-
-static void only_a_copy_whose_owner_has_just_changed_is_doubted(void)
-{
-	play_with_three_copies(kill_two_after_a_move, 3);
-}
-
 static void kill_all_but_the_owner(void *context, struct sim *sim)
 {
 	(void)context;
@@ -817,67 +680,30 @@ static void an_earlier_report_hides_no_loss_from_the_check(void)
 	CU_ASSERT_EQUAL(result.violation.invariant, 17);
 }
 
-/* ---- beside a member of release 0.2.0 ---- */
-
-ALSO_BY_VOTES(seeds_that_have_failed)
-ALSO_BY_VOTES(seeds_that_have_failed_with_two_copies)
-ALSO_BY_VOTES(a_failover_that_all_have_forgotten_is_told)
-ALSO_BY_VOTES(a_cluster_that_is_stopped_tells_no_loss)
-ALSO_BY_VOTES(a_failover_to_a_member_that_is_given_up_is_told)
-ALSO_BY_VOTES(a_file_is_on_offer_until_it_is_taken)
-ALSO_BY_VOTES(a_saved_vote_outlives_the_crash_of_a_majority)
-ALSO_BY_VOTES(a_forgotten_move_to_a_witness_is_told)
-ALSO_BY_VOTES(a_forgotten_leave_is_told)
-ALSO_BY_VOTES(a_forgotten_refusal_is_told)
-ALSO_BY_VOTES(the_last_of_three_copies_tells_no_loss)
-ALSO_BY_VOTES(an_owner_that_sees_the_others_end_tells_no_loss)
-ALSO_BY_VOTES(a_member_that_has_long_gone_causes_no_report)
-ALSO_BY_VOTES(an_older_file_says_so_before_it_gets_a_newer_epoch)
-ALSO_BY_VOTES(a_member_that_has_just_joined_is_not_forgotten)
-ALSO_BY_VOTES(a_vote_that_a_majority_has_forgotten_is_told)
-ALSO_BY_VOTES(only_a_copy_whose_owner_has_just_changed_is_doubted)
-
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(files_count_and_losses_are_told),
 		UNIT_TEST(a_broken_node_costs_nothing_with_or_without_its_disk),
 		UNIT_TEST(seeds_that_have_failed),
-		UNIT_TEST(seeds_that_have_failed_by_votes),
 		UNIT_TEST(seeds_that_have_failed_with_two_copies),
-		UNIT_TEST(seeds_that_have_failed_with_two_copies_by_votes),
 		UNIT_TEST(the_first_write_after_a_save_is_told_as_lost),
 		UNIT_TEST(a_failover_that_all_have_forgotten_is_told),
-		UNIT_TEST(a_failover_that_all_have_forgotten_is_told_by_votes),
-		UNIT_TEST(an_older_file_says_so_before_it_gets_a_newer_epoch_by_votes),
 		UNIT_TEST(a_cluster_that_is_stopped_tells_no_loss),
-		UNIT_TEST(a_cluster_that_is_stopped_tells_no_loss_by_votes),
 		UNIT_TEST(a_restore_drops_no_backup),
 		UNIT_TEST(a_node_that_is_still_restoring_saves_its_last_copies),
 		UNIT_TEST(a_failover_to_a_member_that_is_given_up_is_told),
-		UNIT_TEST(a_failover_to_a_member_that_is_given_up_is_told_by_votes),
 		UNIT_TEST(a_partition_is_passed_on_until_it_reaches_the_newest_file),
 		UNIT_TEST(the_second_newest_file_counts_when_the_newest_is_gone),
 		UNIT_TEST(a_member_that_has_just_come_back_is_asked_for_its_file),
 		UNIT_TEST(a_file_is_on_offer_until_it_is_taken),
-		UNIT_TEST(a_file_is_on_offer_until_it_is_taken_by_votes),
-		UNIT_TEST(a_member_that_has_just_joined_is_not_forgotten_by_votes),
-		UNIT_TEST(a_vote_that_a_majority_has_forgotten_is_told_by_votes),
 		UNIT_TEST(a_saved_vote_outlives_the_crash_of_a_majority),
-		UNIT_TEST(a_saved_vote_outlives_the_crash_of_a_majority_by_votes),
 		UNIT_TEST(the_last_of_three_copies_tells_no_loss),
-		UNIT_TEST(the_last_of_three_copies_tells_no_loss_by_votes),
 		UNIT_TEST(a_forgotten_move_to_a_witness_is_told),
-		UNIT_TEST(a_forgotten_move_to_a_witness_is_told_by_votes),
 		UNIT_TEST(a_forgotten_leave_is_told),
-		UNIT_TEST(a_forgotten_leave_is_told_by_votes),
 		UNIT_TEST(a_forgotten_refusal_is_told),
-		UNIT_TEST(a_forgotten_refusal_is_told_by_votes),
-		UNIT_TEST(only_a_copy_whose_owner_has_just_changed_is_doubted_by_votes),
 		UNIT_TEST(an_owner_that_sees_the_others_end_tells_no_loss),
-		UNIT_TEST(an_owner_that_sees_the_others_end_tells_no_loss_by_votes),
 		UNIT_TEST(a_member_that_has_long_gone_causes_no_report),
-		UNIT_TEST(a_member_that_has_long_gone_causes_no_report_by_votes),
 		UNIT_TEST(a_node_that_has_just_started_does_not_remove_the_last_copy),
 		UNIT_TEST(an_earlier_report_hides_no_loss_from_the_check),
 		UNIT_TEST(a_stop_during_a_claim_tells_no_loss),

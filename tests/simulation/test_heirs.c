@@ -37,10 +37,7 @@ static struct sim_result play(void (*scene)(void *context, struct sim *sim), uin
 	const struct sim_script script = { .run = scene };
 	struct sim_result result;
 
-	sim_run(&(struct sim_options){ .seed = SEED,
-				       .node_count = node_count,
-				       .way = scene_way,
-				       .script = &script },
+	sim_run(&(struct sim_options){ .seed = SEED, .node_count = node_count, .script = &script },
 		&result);
 	return result;
 }
@@ -409,10 +406,6 @@ static void scans_end_when_writes_stay_faster_than_the_lane(void)
 	play_with_small_lanes(write_too_fast);
 }
 
-/* ---- beside a member of release 0.2.0 ---- */
-
-ALSO_BY_VOTES(a_late_heir_loses_to_an_operators_claim)
-
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -421,7 +414,6 @@ int main(void)
 		UNIT_TEST(scans_end_when_writes_stay_faster_than_the_lane),
 		UNIT_TEST(an_heir_claims_no_copy_that_differs),
 		UNIT_TEST(a_late_heir_loses_to_an_operators_claim),
-		UNIT_TEST(a_late_heir_loses_to_an_operators_claim_by_votes),
 		UNIT_TEST(no_partition_is_handed_to_an_heir_that_is_cut_off_from_the_voters),
 		UNIT_TEST(an_heir_keeps_its_copy_until_the_owner_that_has_won_serves),
 		UNIT_TEST(an_heir_keeps_a_copy_that_is_newer_than_the_owners_file),

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A cluster's life with its table: nodes that die and are replaced, proxies, elections, broken links, and the switch from release 0.2.0. */
+/* A cluster's life with its table: nodes that die and are replaced, proxies, elections and broken links. */
 #include "controlplane/cluster/cluster_check.h"
 #include "controlplane/cluster/cluster_margin.h"
 #include "controlplane/cluster/cluster_state.h"
@@ -571,159 +571,6 @@ static void many_findings_of_one_kind_hide_no_other(void)
 	CU_ASSERT_EQUAL(hints, 1);
 }
 
-/* ---- the switch ---- */
-
-enum strike { STRIKE_NOTHING, STRIKE_CRASH, STRIKE_CRASH_ALL, STRIKE_CUT, STRIKE_COUNT };
-
-struct failpoint {
-	enum strike strike;
-	uint32_t victim;
-	uint32_t step;
-	bool is_over; /* the switch had ended before that step */
-};
-
-static uint64_t describe_switch(const struct sim *sim)
-{
-	uint64_t state = 0;
-
-	for (uint32_t i = 0; i < sim->node_count; i++) {
-		const struct cluster *cluster = cluster_at(sim, i);
-
-		state = state * 64 + gossip_self(cluster->gossip)->way * 16 +
-			(cluster->table.node != NULL ? 8u : 0u) +
-			(cluster_uses_table(cluster)
-				 ? cluster_raft(cluster)->saved.base.voters.count
-				 : 0);
-	}
-	return state;
-}
-
-static void strike_the_switch(void *context, struct sim *sim)
-{
-	struct failpoint *failpoint = context;
-
-	sim_set_pauses(sim, CALM_PAUSE_US);
-	sim_run_for(sim, 3 * SECOND_US, NULL);
-	sim_offer_table(sim);
-	for (uint32_t i = 0; i < failpoint->step && !failpoint->is_over; i++)
-		failpoint->is_over = !copy_failpoint_take_step(sim, describe_switch);
-	if (failpoint->strike == STRIKE_CRASH)
-		sim_crash_node(sim, failpoint->victim);
-	else if (failpoint->strike == STRIKE_CUT)
-		sim_cut_group_off(sim, 1u << failpoint->victim);
-	else if (failpoint->strike == STRIKE_CRASH_ALL && sim->servers[0].disk)
-		crash_all(sim);
-	sim->cutoff.minority = 0; /* the first voter serves what nobody else can take */
-	sim_run_for(sim, (failpoint->strike == STRIKE_CUT ? 18 : 1) * SECOND_US, NULL);
-}
-
-/* A step is any change of a node's way or of its voters. The run settles only when all nodes use the table. */
-static void a_fault_at_any_step_of_the_switch_loses_nothing(void)
-{
-	uint32_t runs = 0, stride = getenv("ALL_SEEDS") ? 1 : 5, turn = 0;
-
-	for (uint32_t kind = 0; kind < 6; kind++) {
-		struct failpoint failpoint = { 0 };
-
-		for (; !failpoint.is_over; failpoint.step++) {
-			for (uint32_t choice = 0; choice < 3 * (STRIKE_COUNT - 1); choice++) {
-				if (turn++ % stride != 0)
-					continue;
-				failpoint.strike = STRIKE_CRASH + choice / 3;
-				failpoint.victim = choice % 3;
-				run(&(struct sim_options){
-					.seed = 1 + turn,
-					.node_count = 3,
-					.way = SIM_WAY_SWITCH,
-					.copies = 1 + kind / 2,
-					.is_cache = kind == 0,
-					.faults = kind % 2 ? SIM_FAULT_SNAPSHOT : 0,
-					.is_every_fault = true,
-					.script = &(struct sim_script){ .run = strike_the_switch,
-									.context = &failpoint } });
-				runs++;
-			}
-		}
-		CU_ASSERT(failpoint.step > 6);
-	}
-	printf("%u runs\n", runs);
-}
-
-/* The others hear that the table exists, but cannot fetch it. */
-SCENE(the_switch_goes_on_when_the_first_table_ends_with_its_maker, .node_count = 5,
-      .way = SIM_WAY_SWITCH)
-{
-	char error[CLUSTER_ERROR_SIZE], name[NODE_NAME_SIZE];
-	uint32_t maker = 0;
-
-	begin(sim);
-	sim_offer_table(sim);
-	for (uint32_t turn = 0; !cluster_uses_table(cluster_at(sim, maker));
-	     maker = ++turn % sim->node_count) {
-		if (maker == 0)
-			sim_run_for(sim, 1, NULL); /* one event */
-	}
-	for (uint32_t i = 0; i < sim->node_count; i++)
-		legacy_see_table(cluster_at(sim, i));
-	sim_cut_group_off(sim, 1u << maker);
-	sim->cutoff.minority = 0; /* the others know nothing of the first voter */
-	sim_crash_node(sim, maker);
-	sim->servers[maker].is_away = true;
-	sim_run_for(sim, 20 * SECOND_US, NULL);
-	CU_ASSERT_FALSE(cluster_uses_table(cluster_at(sim, find_running(sim))));
-	snprintf(name, sizeof(name), "node-%u", maker);
-	CU_ASSERT_EQUAL(sim_node_remove(sim->servers[find_running(sim)].node, sim->now_us, name,
-					true, error),
-			0);
-	sim_run_for(sim, 20 * SECOND_US, NULL);
-	CU_ASSERT(cluster_uses_table(cluster_at(sim, find_running(sim))));
-	CU_ASSERT(is_all_served(sim));
-}
-
-static void switch_under_load(void *context, struct sim *sim)
-{
-	(void)context;
-	sim_run_for(sim, 3 * SECOND_US, NULL);
-	sim_offer_table(sim);
-	CU_ASSERT(healthy_serve_for(
-		sim,
-		25 * SECOND_US)); /* gossip may need an exchange of states for the last record */
-	CU_ASSERT(cluster_uses_table(cluster_at(sim, 0)));
-}
-
-static void the_switch_fails_no_request(void)
-{
-	for (uint32_t copies = 1; copies <= 3; copies++) {
-		const struct sim_counts counts = run(&(struct sim_options){
-			.seed = 1,
-			.node_count = 7,
-			.way = SIM_WAY_SWITCH,
-			.copies = copies,
-			.is_auto = true,
-			.script = &(struct sim_script){ .run = switch_under_load } });
-
-		CU_ASSERT_EQUAL(counts.failed + counts.unknown, 0);
-	}
-}
-
-static void clusters_switch_under_all_faults(void)
-{
-	for (uint64_t seed = 1; seed <= 12; seed++)
-		run(&(struct sim_options){ .seed = seed,
-					   .way = SIM_WAY_SWITCH,
-					   .copies = seed % 2 ? 1 : SIM_COPIES_ANY,
-					   .faults = SIM_FAULT_ALL });
-}
-
-/* In this run the source of a move restarts during the switch. */
-static void a_seed_that_has_failed(void)
-{
-	run(&(struct sim_options){ .seed = 120900338,
-				   .way = SIM_WAY_SWITCH,
-				   .is_cache = true,
-				   .faults = SIM_FAULT_ALL & ~(uint64_t)SIM_FAULT_DISKS });
-}
-
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -750,15 +597,10 @@ int main(void)
 		UNIT_TEST(two_nodes_move_partitions_although_their_disks_fail),
 		UNIT_TEST(an_order_from_a_node_that_was_cut_off_overrides_no_later_one),
 		UNIT_TEST(the_only_node_that_may_vote_does_not_leave),
-		UNIT_TEST(the_switch_goes_on_when_the_first_table_ends_with_its_maker),
 		UNIT_TEST(a_member_that_died_before_the_last_save_holds_up_no_restart),
 		UNIT_TEST(every_member_tells_that_an_owner_waits_for_a_file),
 		UNIT_TEST(many_findings_of_one_kind_hide_no_other),
 		UNIT_TEST(a_partition_is_served_only_when_the_table_has_its_loss),
-		UNIT_TEST(a_fault_at_any_step_of_the_switch_loses_nothing),
-		UNIT_TEST(the_switch_fails_no_request),
-		UNIT_TEST(clusters_switch_under_all_faults),
-		UNIT_TEST(a_seed_that_has_failed),
 		{ 0 },
 	};
 

@@ -113,12 +113,6 @@ static void three_copies_on_four_nodes_are_limited_by_votes(void)
 	play((struct plot){ .node_count = 4, .copies = 3, .failures = 1, .limit = "votes" });
 }
 
-static void a_dead_member_still_counts_in_the_majority(void)
-{
-	play((struct plot){
-		.node_count = 4, .copies = 2, .dead_count = 1, .failures = 0, .limit = "votes" });
-}
-
 static void a_dead_member_has_given_up_its_vote(void)
 {
 	play((struct plot){
@@ -179,16 +173,11 @@ static void a_failing_member_leaves_no_margin(void)
 				   .script = &(struct sim_script){ .run = stall_a_worker } });
 }
 
-/* ---- beside a member of release 0.2.0 ---- */
-
-ALSO_BY_VOTES(a_dead_member_still_counts_in_the_majority)
-
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_store_survives_as_many_crashes_as_it_has_backups),
 		UNIT_TEST(three_copies_on_four_nodes_are_limited_by_votes),
-		UNIT_TEST(a_dead_member_still_counts_in_the_majority_by_votes),
 		UNIT_TEST(a_dead_member_has_given_up_its_vote),
 		UNIT_TEST(a_cache_needs_a_majority_and_no_copy),
 		UNIT_TEST(a_cache_needs_a_node_that_takes_partitions),

@@ -3,7 +3,6 @@
 #include "controlplane/cluster/cluster_state.h"
 #include "tests/simulation/heir_failpoint.h"
 #include "tests/simulation/scenes.h"
-#include "controlplane/legacy/gossip_votes.h"
 
 #define TAKEOVER_US_MAX (30 * SECOND_US)
 #define CALM_PAUSE_US 20000u
@@ -157,50 +156,6 @@ static void a_new_node_cannot_remove_the_other_half(void)
 	play(remove_at_a_new_node, 5, 0x10);
 }
 
-static bool is_vote_accepted(const struct sim *sim, uint32_t index)
-{
-	const struct gossip *gossip = sim->servers[index].node->gossip;
-
-	return gossip_vote_of(gossip, 0)->accepted.epoch >
-	       partition_map_epoch(gossip_map(gossip), 0);
-}
-
-static bool is_node_0_open(struct sim *sim)
-{
-	return sim_node_is_open(sim->servers[0].node);
-}
-
-/* The owner is back for a moment after the members have voted it out, and before the winner has told them its map. */
-static void return_during_the_takeover(void *context, struct sim *sim)
-{
-	uint32_t winner;
-
-	(void)context;
-	warm_up(sim);
-	sim_cut_group_off(sim, 1);
-	while (!(is_vote_accepted(sim, 1) && is_vote_accepted(sim, 2)) &&
-	       sim->now_us < TAKEOVER_US_MAX)
-		sim_run_for(sim, 1, NULL); /* one event */
-	CU_ASSERT_FATAL(is_vote_accepted(sim, 1) && is_vote_accepted(sim, 2));
-	winner =
-		gossip_vote_of(sim->servers[1].node->gossip, 0)->accepted.owner.id == sim_node_id(1)
-			? 1
-			: 2;
-	sim_mend(sim);
-	sim_cut_group_off(sim, 1u << winner);
-	CU_ASSERT(sim_run_for(sim, TAKEOVER_US_MAX, is_node_0_open));
-	sim_run_for(sim, 2 * SECOND_US, NULL);
-	CU_ASSERT_FALSE(sim_node_serves(sim->servers[0].node, 0));
-	sim_mend(sim);
-	sim_cut_group_off(sim, 1);
-	sim_run_for(sim, 10 * SECOND_US, NULL);
-}
-
-static void an_owner_that_was_voted_out_does_not_serve_again(void)
-{
-	play(return_during_the_takeover, 3, 0);
-}
-
 /* Node 2 starts again at once. Returns whether it serves before half of its earlier lease is over. */
 static bool serves_soon_after_restart(struct sim *sim, bool is_elsewhere)
 {
@@ -298,38 +253,19 @@ static void a_cache_returns_no_old_value_after_a_fault_at_the_hand_over(void)
 	}
 }
 
-/* ---- beside a member of release 0.2.0 ---- */
-
-ALSO_BY_VOTES(a_node_that_only_receives_stops_serving)
-ALSO_BY_VOTES(nodes_that_join_a_minority_make_no_majority)
-ALSO_BY_VOTES(a_node_serves_on_while_twenty_join_it)
-ALSO_BY_VOTES(a_minority_cannot_remove_the_others)
-ALSO_BY_VOTES(a_new_node_cannot_remove_the_other_half)
-ALSO_BY_VOTES(a_cache_is_empty_when_its_takeover_may_be_forgotten)
-ALSO_BY_VOTES(a_store_reports_a_takeover_that_was_forgotten)
-ALSO_BY_VOTES(an_owner_that_was_voted_out_does_not_serve_again)
-
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_node_that_only_receives_stops_serving),
-		UNIT_TEST(a_node_that_only_receives_stops_serving_by_votes),
 		UNIT_TEST(a_large_minority_stops_serving),
 		UNIT_TEST(nodes_that_join_a_minority_make_no_majority),
-		UNIT_TEST(nodes_that_join_a_minority_make_no_majority_by_votes),
 		UNIT_TEST(a_node_serves_on_while_twenty_join_it),
-		UNIT_TEST(a_node_serves_on_while_twenty_join_it_by_votes),
 		UNIT_TEST(a_minority_cannot_remove_the_others),
-		UNIT_TEST(a_minority_cannot_remove_the_others_by_votes),
 		UNIT_TEST(a_new_node_cannot_remove_the_other_half),
-		UNIT_TEST(a_new_node_cannot_remove_the_other_half_by_votes),
-		UNIT_TEST(an_owner_that_was_voted_out_does_not_serve_again_by_votes),
 		UNIT_TEST(a_node_at_the_same_address_serves_at_once),
 		UNIT_TEST(a_node_at_another_address_waits_for_its_earlier_lease),
 		UNIT_TEST(a_cache_is_empty_when_its_takeover_may_be_forgotten),
-		UNIT_TEST(a_cache_is_empty_when_its_takeover_may_be_forgotten_by_votes),
 		UNIT_TEST(a_store_reports_a_takeover_that_was_forgotten),
-		UNIT_TEST(a_store_reports_a_takeover_that_was_forgotten_by_votes),
 		UNIT_TEST(a_cache_returns_no_old_value_after_a_fault_at_the_hand_over),
 		{ 0 },
 	};

@@ -4,8 +4,6 @@
 #include "controlplane/cluster/cluster_copies.h"
 #include "dataplane/replication/copy_core.h"
 #include "tests/simulation/scenes.h"
-#include "controlplane/legacy/legacy.h"
-#include "controlplane/legacy/gossip_votes.h"
 
 static void play_with_copies(uint64_t seed, uint32_t node_count, uint32_t copies,
 			     const struct sim_layout *layout,
@@ -140,31 +138,6 @@ static void lose_copies(void *context, struct sim *sim)
 static void an_owner_names_the_backup_that_writes_wait_for(void)
 {
 	play(1, 2, NULL, lose_copies);
-}
-
-/* The target of a move has accepted a claim of the backup that no other member has heard of. So it refuses the entry that would name it. */
-static void move_to_one_who_knows_more(void *context, struct sim *sim)
-{
-	struct vote_question claim = { .kind = VOTE_ACCEPT };
-	const struct partition_entry *entry;
-	struct vote_answer answer;
-	uint32_t target;
-
-	(void)context;
-	begin(sim);
-	target = sim_is_backup(sim->servers[1].node, 0) ? 2 : 1;
-	entry = &gossip_vote_of(sim->servers[0].node->gossip, 0)->accepted;
-	claim.entry =
-		(struct partition_entry){ .epoch = entry->epoch + 1, .owner = entry->backups[0] };
-	CU_ASSERT(legacy_vote(sim->servers[target].node->cluster, &claim, &answer));
-	CU_ASSERT(sim_order(sim, target, 0));
-	sim_run_for(sim, 5 * SECOND_US, NULL);
-	CU_ASSERT(sim_node_serves(sim->servers[target].node, 0));
-}
-
-static void a_new_backup_that_refuses_its_entry_holds_up_no_vote(void)
-{
-	play(1, 3, NULL, move_to_one_who_knows_more);
 }
 
 /* The owner's lanes work, so it is never quiet. Only gossip tells that something is wrong. */
@@ -427,10 +400,6 @@ static void nobody_polls_while_the_voters_are_silent(void)
 	play_large(silence_voters);
 }
 
-/* ---- beside a member of release 0.2.0 ---- */
-
-ALSO_BY_VOTES(a_new_backup_that_refuses_its_entry_holds_up_no_vote)
-
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -438,7 +407,6 @@ int main(void)
 		UNIT_TEST(a_backup_that_answers_after_an_overflow_is_copied_anew),
 		UNIT_TEST(a_witness_without_data_network_abstains),
 		UNIT_TEST(an_owner_names_the_backup_that_writes_wait_for),
-		UNIT_TEST(a_new_backup_that_refuses_its_entry_holds_up_no_vote_by_votes),
 		UNIT_TEST(an_owner_without_bus_is_replaced_though_it_sends),
 		UNIT_TEST(a_switch_that_comes_back_costs_no_copy),
 		UNIT_TEST(an_old_owner_that_has_all_is_not_told_to_accept_a_loss),

@@ -5,7 +5,6 @@
 #include "controlplane/copies/keeper_state.h"
 #include "controlplane/membership/membership_parts.h"
 #include "tests/simulation/disk_scenes.h"
-#include "controlplane/legacy/gossip_votes.h"
 
 /* What docs/cluster.md promises. */
 #define OUTAGE_US_MAX (5 * SECOND_US)
@@ -127,30 +126,6 @@ SCENE(a_restarted_owner_waits_for_a_slow_backup, .copies = 2, .node_count = 5, .
 	sim_run_for(sim, 3900 * MS, NULL);
 	CU_ASSERT(sim_node_is_open(sim->servers[0].node));
 	CU_ASSERT(sim_run_for(sim, OUTAGE_US_MAX, is_taken_over));
-}
-
-static bool is_second_copy_checked(struct sim *sim)
-{
-	return kept_at_owner(sim)->owner.copies[1].state > SENT_CHECKING;
-}
-
-SCENE(no_member_accepts_a_new_backup_before_it_does, .copies = 2, .node_count = 3)
-{
-	uint32_t backup, target;
-
-	begin(sim);
-	backup = sim_is_backup(sim->servers[1].node, 0) ? 1 : 2;
-	target = 3 - backup;
-	CU_ASSERT(sim_order(sim, target, 0));
-	for (uint32_t us = 0; us < SECOND_US && !is_second_copy_checked(sim); us++)
-		sim_run_for(sim, 1, NULL);
-	sim->servers[target].defects = SIM_DEFECT_BUS_IN;
-	sim_run_for(sim, 300 * MS, NULL);
-	CU_ASSERT_FALSE(kept_proposal_is(kept_at_owner(sim), PROPOSAL_NONE));
-	CU_ASSERT_EQUAL(
-		gossip_vote_of(sim->servers[backup].node->gossip, 0)->accepted.backups[0].id,
-		sim_node_id(backup));
-	sim_repair(sim);
 }
 
 /* ---- broken nodes ---- */
@@ -449,12 +424,6 @@ SCENE(a_backup_that_stops_saves_the_last_copy, WITH_DISKS, .node_count = 2)
 	sim_run_for(sim, 3 * SECOND_US, NULL);
 }
 
-/* ---- beside a member of release 0.2.0 ---- */
-
-ALSO_BY_VOTES(an_owner_that_wakes_up_answers_nothing)
-ALSO_BY_VOTES(a_new_owner_that_never_serves_is_replaced_in_time)
-ALSO_BY_VOTES(no_member_accepts_a_new_backup_before_it_does)
-
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -464,11 +433,9 @@ int main(void)
 		UNIT_TEST(no_write_is_taken_after_the_backup_has_died),
 		UNIT_TEST(a_restarted_owner_leaves_its_partitions_to_the_backup),
 		UNIT_TEST(a_restarted_owner_waits_for_a_slow_backup),
-		UNIT_TEST(no_member_accepts_a_new_backup_before_it_does_by_votes),
 		UNIT_TEST(a_deaf_owner_is_replaced_in_time),
 		UNIT_TEST(an_owner_with_a_stalled_worker_is_replaced_in_time),
 		UNIT_TEST(a_new_owner_that_never_serves_is_replaced_in_time),
-		UNIT_TEST(a_new_owner_that_never_serves_is_replaced_in_time_by_votes),
 		UNIT_TEST(a_backup_that_only_the_owner_misses_is_replaced),
 		UNIT_TEST(no_new_copy_goes_to_a_silent_node),
 		UNIT_TEST(nobody_is_lost_while_the_witness_reaches_both),
@@ -480,7 +447,6 @@ int main(void)
 		UNIT_TEST(an_operators_claim_waits_for_the_owners_fence),
 		UNIT_TEST(an_owner_parks_requests_before_it_hands_over),
 		UNIT_TEST(an_owner_that_wakes_up_answers_nothing),
-		UNIT_TEST(an_owner_that_wakes_up_answers_nothing_by_votes),
 		UNIT_TEST(a_cache_is_empty_when_the_target_of_its_move_may_have_served),
 		UNIT_TEST(a_partition_without_a_file_is_reported_as_lost),
 		UNIT_TEST(a_backup_that_stops_saves_the_last_copy),

@@ -14,39 +14,11 @@ static void play(void (*scene)(void *context, struct sim *sim))
 		.seed = 7, .node_count = 3, .script = &(struct sim_script){ .run = scene } });
 }
 
-/* Node 0 counts as dead at node 1. An operator gives up one of its partitions there, and then a vote of it arrives. */
-static void vote_after_a_claim(void *context, struct sim *sim)
-{
-	struct cluster *cluster = sim->servers[1].node->cluster;
-	const struct partition_map *map = gossip_map(cluster->gossip);
-	const struct vote_packet votes = { .lives = membership_lives(cluster_members(cluster)) };
-
-	(void)context;
-	sim_run_for(sim, SECOND_US, NULL);
-	sim_crash_node(sim, 0);
-	sim_run_for(sim, 30 * SECOND_US, NULL);
-	CU_ASSERT_EQUAL_FATAL(sim_node_sees(sim->servers[1].node, 0), MEMBER_DEAD);
-	cluster_force_vacancy(cluster, 0);
-	CU_ASSERT_EQUAL(cluster_vacancy(cluster, 0), CLUSTER_VACANCY_FORCED);
-	cluster_hear_votes(cluster,
-			   &(struct gossip_action){ .id = sim_node_id(0), .votes = &votes });
-	CU_ASSERT_EQUAL(cluster_vacancy(cluster, 0), CLUSTER_NO_VACANCY);
-
-	/* A ballot that was won meanwhile has deposed the owner all the same. */
-	cluster_fill_vacancy(cluster, 0, partition_map_epoch(map, 0) + 1, CLUSTER_VACANCY_FORCED);
-	CU_ASSERT_EQUAL(partition_map_owner(map, 0), sim_node_id(1));
-}
-
-static void a_claim_ends_when_the_owner_votes(void)
-{
-	play(vote_after_a_claim);
-}
-
-/* The operator's claim accepts a loss, but ends without one because the owner votes. The owner is removed later. */
+/* The operator's claim accepts a loss, but ends without one because a note of the owner arrives. The owner is removed later. */
 static void remove_after_a_claim_has_ended(void *context, struct sim *sim)
 {
 	struct sim_node *node = sim->servers[1].node;
-	struct vote_packet votes = { 0 };
+	struct note_packet notes = { 0 };
 	struct partition_claims claims;
 	struct partition_loss loss;
 
@@ -54,9 +26,8 @@ static void remove_after_a_claim_has_ended(void *context, struct sim *sim)
 	sim_crash_node(sim, 0);
 	sim_run_for(sim, 30 * SECOND_US, NULL);
 	CU_ASSERT_EQUAL(sim_node_claim(node, sim->now_us, 0, &claims), 0);
-	votes.lives = membership_lives(cluster_members(node->cluster));
-	cluster_hear_votes(node->cluster,
-			   &(struct gossip_action){ .id = sim_node_id(0), .votes = &votes });
+	cluster_hear_notes(node->cluster,
+			   &(struct gossip_action){ .id = sim_node_id(0), .notes = &notes });
 	sim_run_for(sim, SECOND_US, NULL);
 	CU_ASSERT_EQUAL(sim_node_remove(node, sim->now_us, "node-0", true, claims.error), 0);
 	sim_run_for(sim, 15 * SECOND_US, NULL);
@@ -124,14 +95,9 @@ static void sealed_nodes_keep_the_invariants(void)
 					   .faults = SIM_FAULT_ALL });
 }
 
-/* ---- beside a member of release 0.2.0 ---- */
-
-ALSO_BY_VOTES(a_claim_ends_when_the_owner_votes)
-
 int main(void)
 {
 	static const struct unit_test tests[] = {
-		UNIT_TEST(a_claim_ends_when_the_owner_votes_by_votes),
 		UNIT_TEST(a_claim_that_has_ended_hides_no_later_loss),
 		UNIT_TEST(partitions_do_not_return_over_a_closed_lane),
 		UNIT_TEST(an_owner_saves_for_a_leaving_backup_with_a_newer_file),

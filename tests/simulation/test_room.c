@@ -123,30 +123,6 @@ static void what_does_not_fit_is_refused_until_there_is_room(void)
 	play(order_without_room, 1);
 }
 
-static void leave_beside_a_dead_member(void *context, struct sim *sim)
-{
-	char error[CLUSTER_ERROR_SIZE];
-
-	(void)context;
-	sim_crash_node(sim, 2);
-	sim_run_for(sim, 8 * SECOND_US, NULL);
-	CU_ASSERT_EQUAL(sim_node_leave(sim->servers[0].node, sim->now_us, true, error), -EAGAIN);
-	CU_ASSERT_PTR_NOT_NULL(strstr(error, "node-2 among them, so no majority would be left"));
-	CU_ASSERT_EQUAL(sim_node_remove(sim->servers[0].node, sim->now_us, "node-2", false, error),
-			0);
-	CU_ASSERT_EQUAL(sim_node_leave(sim->servers[0].node, sim->now_us, true, error), 0);
-	CU_ASSERT(sim_run_for(sim, 20 * SECOND_US, has_node_0_left));
-}
-
-static void a_leave_that_would_end_the_majority_is_refused(void)
-{
-	play(leave_beside_a_dead_member, 1);
-}
-
-/* ---- beside a member of release 0.2.0 ---- */
-
-ALSO_BY_VOTES(a_leave_that_would_end_the_majority_is_refused)
-
 /* The plan of that release does not go around a full member. */
 static void stop_beside_one_full_member(void *context, struct sim *sim)
 {
@@ -162,8 +138,6 @@ static void a_stop_is_judged_by_the_plan_in_use(void)
 	play(stop_beside_one_full_member, 1);
 }
 
-ALSO_BY_VOTES(a_stop_is_judged_by_the_plan_in_use)
-
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -171,8 +145,7 @@ int main(void)
 		UNIT_TEST(a_backup_without_memory_keeps_its_copy),
 		UNIT_TEST(a_backup_with_a_full_index_keeps_its_copy),
 		UNIT_TEST(what_does_not_fit_is_refused_until_there_is_room),
-		UNIT_TEST(a_leave_that_would_end_the_majority_is_refused_by_votes),
-		UNIT_TEST(a_stop_is_judged_by_the_plan_in_use_by_votes),
+		UNIT_TEST(a_stop_is_judged_by_the_plan_in_use),
 		{ 0 },
 	};
 

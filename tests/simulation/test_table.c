@@ -502,29 +502,6 @@ static void an_earlier_life_that_is_still_heard_gives_way_to_a_later_one(void)
 	finish(h);
 }
 
-/* One member is only silent. Of the other one a later life asks. */
-static void a_leader_that_suspends_nobody_keeps_silent_members_active(void)
-{
-	struct table_harness *h = cluster_of(7, 1, false);
-	struct table_node *leader = h->sites[table_harness_leader(h)].node;
-	uint32_t replaced = find_follower(h, false), silent = find_follower(h, true);
-	uint64_t wait_ms = table_lease_wait_ms(LEASE_MS);
-
-	table_node_suspend_nobody(leader, true);
-	h->sites[replaced].side = h->sites[silent].side = 1;
-	table_harness_start_elsewhere(h, 7, replaced);
-	table_harness_run(h, 60000);
-	CU_ASSERT_EQUAL(standing_of(h, silent), TABLE_ACTIVE);
-	CU_ASSERT_EQUAL(standing_of(h, replaced), TABLE_ACTIVE);
-	CU_ASSERT_FALSE(table_harness_is_serving(h, 7));
-	table_node_suspend_nobody(leader, false);
-	CU_ASSERT_TRUE(is_within(time_standing(h, silent, TABLE_SUSPENDED), 1, 200));
-	CU_ASSERT_TRUE(
-		is_within(time_standing(h, silent, TABLE_EXPIRED), wait_ms - 10, wait_ms + 200));
-	CU_ASSERT_TRUE(is_within(time_standing(h, 7, TABLE_ACTIVE), 0, 2 * TABLE_ASK_MS));
-	finish(h);
-}
-
 static void an_unfit_node_expires_and_returns_as_the_same_life(void)
 {
 	for (uint32_t role = 0; role < 3; role++) {
@@ -1025,7 +1002,6 @@ int main(void)
 		UNIT_TEST(leases_last_while_commands_are_committed_steadily),
 		UNIT_TEST(a_later_life_elsewhere_suspends_the_earlier_one_and_waits_for_it),
 		UNIT_TEST(an_earlier_life_that_is_still_heard_gives_way_to_a_later_one),
-		UNIT_TEST(a_leader_that_suspends_nobody_keeps_silent_members_active),
 		UNIT_TEST(an_unfit_node_expires_and_returns_as_the_same_life),
 		UNIT_TEST(every_commit_reaches_a_thousand_nodes_at_once),
 		UNIT_TEST(nodes_without_disks_restart_one_after_the_other_and_forget_nothing),

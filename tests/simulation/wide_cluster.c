@@ -144,7 +144,6 @@ void wide_add(struct wide_cluster *wide, uint32_t worker_count, uint32_t zone)
 		.now_us = now_us(wide),
 		.weight = wide->weight > 0 ? wide->weight : NODE_WEIGHT_DEFAULT,
 		.backups = 1,
-		.knows_table = true,
 		.backlog_max = 1u << 20,
 		.zone = zone,
 		.is_auto = wide->rebalances,

@@ -17,7 +17,7 @@ function drawMargin()
 	write(at("margin"), `Survives ${plural(failures, "more failure")}; ${text}.`);
 }
 
-/** A node has no table without a bus, or while a member runs release 0.2.0. */
+/** A node has no table without a bus, or while its cluster starts from snapshots of an earlier release. */
 function drawVoters()
 {
 	const { table } = shown.cluster;

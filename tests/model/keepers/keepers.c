@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Faults, repairs, deaths and late messages at every step of three keepers: `keepers [--faults N] [--repairs N] [--deaths N] [--late N]
- * [--copies 1|2|3] [--witness 0|1] [--move 0|1] [--hasty 0|1] [--ballots 0|1] [--table-bits N]`.
+ * [--copies 1|2|3] [--witness 0|1] [--move 0|1] [--hasty 0|1] [--table-bits N]`.
  */
 #include "tests/model/keepers/keepers.h"
 
@@ -22,8 +22,7 @@ static void begin(struct model *model)
 	model->is_service_promised = state->budgets.faults <= 1;
 	state->now_ms = state->served_ms = START_MS;
 	state->victim = NODES;
-	if (!model->has_ballots)
-		table_init(model);
+	table_init(model);
 	for (uint32_t i = 0; i < NODES; i++)
 		host_init(model, i);
 	while (state->now_ms < START_MS + SETTLE_MS || state->queue_count > 0)
@@ -48,12 +47,7 @@ static void tell_node(const struct host *host)
 
 	printf("node %u is %s", host->index,
 	       host->site->is_dead ? "dead" : state_machine_state_name(&kept->machine));
-	if (host->model->has_ballots) {
-		printf(", has promised %u", host->site->vote.promised);
-		tell_entry("accepted", &host->site->vote.accepted);
-	} else {
-		tell_entry("knows", &host->site->table.entry);
-	}
+	tell_entry("knows", &host->site->table.entry);
 	if (!kept_is_decided(kept))
 		tell_entry("asks for", &kept->proposal.next);
 	printf("\n");
@@ -63,11 +57,9 @@ static void tell_story(const struct model *model)
 {
 	printf("violated: %s, at %.2f s\n", model->violation,
 	       (double)(model->state.now_ms - model->begin_ms) / 1000);
-	if (!model->has_ballots) {
-		printf("the table has %u commits", model->state.table.index);
-		tell_entry("and the entry", &model->state.table.entry);
-		printf("\n");
-	}
+	printf("the table has %u commits", model->state.table.index);
+	tell_entry("and the entry", &model->state.table.entry);
+	printf("\n");
 	for (uint32_t i = 0; i < NODES; i++)
 		tell_node(&model->hosts[i]);
 	for (uint32_t i = 0; i < model->depth; i++) {
@@ -84,17 +76,11 @@ int main(int argc, char **argv)
 	struct budgets *budgets = &model.state.budgets;
 	uint32_t table_bits = 24;
 	const struct model_option options[] = {
-		{ "--faults", &budgets->faults, 0, 3 },
-		{ "--repairs", &budgets->repairs, 0, 3 },
-		{ "--deaths", &budgets->deaths, 0, 1 },
-		{ "--late", &budgets->late, 0, LATE_MAX },
-		{ "--copies", &model.copies, 1, 3 },
-		{ "--witness", &model.has_witness, 0, 1 },
-		{ "--move", &model.moves, 0, 1 },
-		{ "--hasty", &model.is_hasty, 0, 1 },
-		{ "--ballots", &model.has_ballots, 0, 1 },
-		{ "--table-bits", &table_bits, 16, 32 },
-		{ NULL },
+		{ "--faults", &budgets->faults, 0, 3 },  { "--repairs", &budgets->repairs, 0, 3 },
+		{ "--deaths", &budgets->deaths, 0, 1 },  { "--late", &budgets->late, 0, LATE_MAX },
+		{ "--copies", &model.copies, 1, 3 },     { "--witness", &model.has_witness, 0, 1 },
+		{ "--move", &model.moves, 0, 1 },        { "--hasty", &model.is_hasty, 0, 1 },
+		{ "--table-bits", &table_bits, 16, 32 }, { NULL },
 	};
 
 	model.copies = 2;

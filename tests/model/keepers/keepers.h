@@ -8,9 +8,9 @@
 #include "controlplane/copies/keeper_state.h"
 #include "tests/model/model_visited.h"
 
-/* Keepers, polls, ballots, votes and the rules of the table are the product's. Gossip, Raft, workers and full syncs are a few lines each.
+/* Keepers, polls and the rules of the table are the product's. Gossip, Raft, workers and full syncs are a few lines each.
  *
- * The table decides who owns the partition, unless the search is told to use ballots. A command is a message to the table, and each commit is a
+ * The table decides who owns the partition. A command is a message to the table, and each commit is a
  * message to each active node.
  *
  * Time passes in ticks, and all that is sent arrives within the tick, in order. Before each tick, and before each message that is no poll, the
@@ -120,7 +120,6 @@ struct site {
 	bool is_given_up; /* An operator has claimed against it while it lived. */
 	uint64_t numbers_drawn;
 	struct partition_owner owner; /* by its map */
-	struct partition_vote vote;
 	struct table_image table;
 	uint64_t current_ms; /* Its table was last known to be current then. */
 	struct sight sights[NODES];
@@ -129,8 +128,6 @@ struct site {
 };
 
 enum message_kind {
-	MESSAGE_QUESTION,
-	MESSAGE_ANSWER,
 	MESSAGE_NOTE,
 	MESSAGE_COMMAND,
 	MESSAGE_TABLE,
@@ -156,8 +153,6 @@ struct message {
 	uint32_t from;
 	uint32_t to;
 	union {
-		struct vote_question question;
-		struct vote_answer answer;
 		struct copy_note note;
 		struct sent_command command;
 		struct table_news news;
@@ -219,7 +214,6 @@ struct model {
 	uint32_t copies;
 	uint32_t has_witness; /* the last node */
 	uint32_t moves;       /* the partition, from node 0 to node 1, as the search begins */
-	uint32_t has_ballots;
 	uint32_t is_hasty;
 	bool is_service_promised;
 	uint64_t begin_ms;
@@ -235,7 +229,6 @@ struct model {
 	struct choice path[CHOICES_MAX];
 };
 
-/* Each seven bits of an id are a pause of its ballots. */
 static inline uint64_t id_of(uint32_t index)
 {
 	return (index + 1) * UINT64_C(0x0102040810204081);

@@ -6,15 +6,12 @@
 #include "controlplane/cluster/cluster_goals.h"
 #include "controlplane/cluster/cluster_deaths.h"
 #include "controlplane/cluster/cluster_offers.h"
-#include "controlplane/legacy/legacy.h"
 #include "controlplane/membership/node_session.h"
 #include "dataplane/wire/wire_format.h"
 #include "tests/model/keepers/keepers.h"
-#include "controlplane/legacy/gossip_votes.h"
 
 #define SUSPECT_MS 1000u
 #define DEAD_MS 3000u
-#define LIVES 1u
 #define RUNS_MAX 32u
 /* So short that a cold attempt follows a silent lane while the search still has choices. */
 #define SILENCE_MS 2000u
@@ -54,14 +51,10 @@ static struct message *post(const struct host *host, uint64_t id, enum message_k
 	return bus_enqueue(state, kind, host->index, index_of(id));
 }
 
-void cluster_tell_votes(struct cluster *cluster, uint64_t id, const struct vote_packet *packet)
+void cluster_tell_notes(struct cluster *cluster, uint64_t id, const struct note_packet *packet)
 {
 	struct message *message;
 
-	for (uint32_t i = 0; i < packet->question_count; i++) {
-		if ((message = post(host_of(cluster), id, MESSAGE_QUESTION)))
-			message->question = packet->questions[i];
-	}
 	for (uint32_t i = 0; i < packet->note_count; i++) {
 		if ((message = post(host_of(cluster), id, MESSAGE_NOTE)))
 			message->note = packet->notes[i];
@@ -109,8 +102,6 @@ void host_gossip(struct host *host)
 		}
 		sight->bus_silent_ms = 0;
 		sight->troubles = other->defects & DEFECT_LINK ? NODE_TROUBLE_PORT_DOWN : 0;
-		if (host->model->has_ballots)
-			legacy_learn((struct cluster *)host, &other->owner);
 	}
 }
 
@@ -129,16 +120,6 @@ const struct member *membership_find(const struct membership *membership, uint64
 uint32_t membership_index_end(const struct membership *membership __rte_unused)
 {
 	return NODES;
-}
-
-uint64_t membership_lives(const struct membership *membership __rte_unused)
-{
-	return LIVES;
-}
-
-uint32_t membership_stopped_count(const struct membership *membership __rte_unused)
-{
-	return 0;
 }
 
 const char *membership_name(const struct membership *membership __rte_unused,
@@ -167,11 +148,7 @@ bool cluster_sees_majority(const struct cluster *cluster)
 {
 	const struct host *host = host_of(cluster);
 
-	if (!host->model->has_ballots)
-		return host->model->state.now_ms <=
-		       host->site->current_ms + MEMBERSHIP_MAJORITY_WINDOW_MS;
-	return member_state(&host->members[1]) == MEMBER_ALIVE ||
-	       member_state(&host->members[2]) == MEMBER_ALIVE;
+	return host->model->state.now_ms <= host->site->current_ms + MEMBERSHIP_MAJORITY_WINDOW_MS;
 }
 
 bool cluster_is_serving(const struct cluster *cluster)
@@ -181,9 +158,7 @@ bool cluster_is_serving(const struct cluster *cluster)
 
 bool cluster_has_lease(const struct cluster *cluster)
 {
-	const struct host *host = host_of(cluster);
-
-	return host->model->has_ballots ? cluster_sees_majority(cluster) : table_gives_lease(host);
+	return table_gives_lease(host_of(cluster));
 }
 
 bool cluster_is_end_proven(const struct cluster *cluster, const struct node_life *life)
@@ -228,13 +203,6 @@ const struct partition_goal *cluster_goal(const struct cluster *cluster __rte_un
 	return NULL;
 }
 
-bool legacy_go_on_without(struct cluster *cluster __rte_unused, uint32_t partition __rte_unused,
-			  const struct node_life *life __rte_unused, uint64_t heard_ms __rte_unused,
-			  enum cluster_holder holder __rte_unused)
-{
-	return false;
-}
-
 bool cluster_gather_offers(const struct cluster *cluster __rte_unused,
 			   uint32_t partition __rte_unused, uint64_t since_ms __rte_unused)
 {
@@ -249,23 +217,11 @@ enum cluster_file_age cluster_compare_file(const struct cluster *cluster __rte_u
 	return CLUSTER_FILE_NOT_NEWER;
 }
 
-/* ---- the map and votes ---- */
+/* ---- the map ---- */
 
 const struct partition_map *gossip_map(const struct gossip *gossip)
 {
 	return &host_of(gossip)->map;
-}
-
-bool legacy_learn(struct cluster *cluster, const struct partition_owner *owner)
-{
-	struct host *host = host_of(cluster);
-
-	if (owner->epoch <= host->site->owner.epoch)
-		return false;
-	host->site->owner = *owner;
-	host->site->is_held &= owner->owner == id_of(host->index);
-	show_site(host);
-	return true;
 }
 
 const struct partition_set *cluster_held(const struct cluster *cluster)
@@ -278,22 +234,6 @@ void cluster_hold(struct cluster *cluster, uint32_t partition __rte_unused, bool
 	host_of(cluster)->site->is_held = is_held;
 	host_of(cluster)->site->is_outdated = false;
 	show_site(host_of(cluster));
-}
-
-const struct partition_vote *gossip_vote_of(const struct gossip *gossip,
-					    uint32_t partition __rte_unused)
-{
-	return &host_of(gossip)->site->vote;
-}
-
-bool legacy_vote(struct cluster *cluster, const struct vote_question *question,
-		 struct vote_answer *answer)
-{
-	const struct host *host = host_of(cluster);
-	const struct node_life self = life_of(host->index);
-	struct partition_votes votes = { &host->site->vote };
-
-	return partition_votes_judge(&votes, &self, host->site->owner.epoch, question, answer);
 }
 
 /* ---- what never changes here ---- */
@@ -375,9 +315,7 @@ void host_run(struct host *host)
 
 void host_take(struct host *host, const struct message *message)
 {
-	static struct vote_packet packet = { .lives = LIVES };
-	struct vote_answer answer;
-	struct message *reply;
+	static struct note_packet packet = { .note_count = 1 };
 
 	if (message->kind == MESSAGE_TABLE) {
 		table_take_news(host, &message->news);
@@ -385,15 +323,6 @@ void host_take(struct host *host, const struct message *message)
 		host_run(host);
 		return;
 	}
-	if (message->kind == MESSAGE_QUESTION) {
-		legacy_vote((struct cluster *)host, &message->question, &answer);
-		if ((reply = post(host, id_of(message->from), MESSAGE_ANSWER)))
-			reply->answer = answer;
-		return;
-	}
-	packet.answer_count = message->kind == MESSAGE_ANSWER;
-	packet.answers[0] = message->answer;
-	packet.note_count = message->kind == MESSAGE_NOTE;
 	packet.notes[0] = message->note;
 	show_site(host);
 	host->listener.heard(host->listener.context, id_of(message->from), &packet);

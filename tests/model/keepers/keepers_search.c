@@ -153,50 +153,21 @@ static bool is_poll(const struct message *message)
 	       message->note.kind <= COPY_NOTE_ABSTAINED;
 }
 
-/* The duel of two claims ends by pauses that are shorter than a tick. False: none ends before 'until_ms'. */
-static bool end_pause(struct model *model, uint64_t until_ms)
-{
-	struct host *first = NULL;
-
-	for (struct host *host = model->hosts; host < model->hosts + NODES; host++) {
-		const struct kept *kept = host->keeper->kept;
-
-		if (!is_running(host->site) || !kept->proposal.is_ballot ||
-		    kept_proposal_is(kept, PROPOSAL_NONE) ||
-		    kept->proposal.ballot.pause_until_ms <= model->state.now_ms ||
-		    kept->proposal.ballot.pause_until_ms >= until_ms)
-			continue;
-		first = host;
-		until_ms = kept->proposal.ballot.pause_until_ms;
-	}
-	if (!first)
-		return false;
-	model->state.now_ms = until_ms;
-	host_run(first);
-	return true;
-}
-
 static void pass_time(struct model *model)
 {
-	uint64_t tick_ms = (model->state.now_ms / TICK_MS + 1) * TICK_MS;
-
-	if (end_pause(model, tick_ms))
-		return;
-	model->state.now_ms = tick_ms;
+	model->state.now_ms += TICK_MS;
 	for (struct host *host = model->hosts; host < model->hosts + NODES; host++) {
 		if (!is_running(host->site))
 			continue;
 		host_gossip(host);
-		if (!model->has_ballots)
-			table_tick_host(host);
+		table_tick_host(host);
 		host_operate(host);
 		sync_tick(host);
 		worker_tick(host);
 		host_run(host);
 		check(model);
 	}
-	if (!model->has_ballots)
-		table_tick(model);
+	table_tick(model);
 }
 
 void search_step(struct model *model)
@@ -216,8 +187,8 @@ void search_step(struct model *model)
 static const char *name_next(const struct state *state)
 {
 	static const char *const names[] = {
-		[MESSAGE_QUESTION] = "a question", [MESSAGE_ANSWER] = "a vote",
-		[MESSAGE_NOTE] = "a note",         [MESSAGE_COMMAND] = "a command",
+		[MESSAGE_NOTE] = "a note",
+		[MESSAGE_COMMAND] = "a command",
 		[MESSAGE_TABLE] = "a table",
 	};
 

@@ -196,7 +196,7 @@ const struct cluster_table *cluster_table_of(const struct cluster *cluster)
 {
 	const struct host *host = host_of(cluster);
 
-	return host->model->has_ballots ? NULL : show(host->table, &host->site->table);
+	return show(host->table, &host->site->table);
 }
 
 const struct partition_entry *cluster_entry(const struct cluster *cluster,
@@ -204,7 +204,7 @@ const struct partition_entry *cluster_entry(const struct cluster *cluster,
 {
 	const struct host *host = host_of(cluster);
 
-	return host->model->has_ballots ? &host->site->vote.accepted : &host->site->table.entry;
+	return &host->site->table.entry;
 }
 
 const struct partition_entry *cluster_own_entry(const struct cluster *cluster, uint32_t partition)
@@ -214,8 +214,6 @@ const struct partition_entry *cluster_own_entry(const struct cluster *cluster, u
 	const struct partition_entry *entry = cluster_entry(cluster, partition);
 	const struct node_life self = life_of(host->index);
 
-	if (host->model->has_ballots)
-		return &host->site->vote.own;
 	return partition_entry_names(entry, &self) ? entry : &none;
 }
 
@@ -225,8 +223,6 @@ bool cluster_is_voted_out(const struct cluster *cluster, uint32_t partition)
 	const struct partition_entry *entry = cluster_entry(cluster, partition);
 	bool is_another = entry->owner.id != id_of(host->index);
 
-	if (host->model->has_ballots)
-		return entry->epoch > host->site->owner.epoch && is_another;
 	return is_another || host->site->is_outdated;
 }
 

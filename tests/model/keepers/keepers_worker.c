@@ -78,16 +78,10 @@ static bool exchange_all(const struct host *host)
 	return is_acknowledged;
 }
 
-/* Ballots have no lease here. */
-static bool has_lease(const struct host *host)
-{
-	return host->model->has_ballots || table_gives_lease(host);
-}
-
 /* With backups the lanes alone must keep an owner from answering, because a node's lease may be set to a minute. */
 static bool is_serving(const struct host *host)
 {
-	return host->site->is_held && (host->model->copies > 1 || has_lease(host));
+	return host->site->is_held && (host->model->copies > 1 || table_gives_lease(host));
 }
 
 /* A paused node counts: it may wake at any time. */
@@ -149,7 +143,7 @@ void worker_tick(struct host *host)
 	if (!exchange_all(host) || !is_writing)
 		return;
 	acknowledge(host);
-	if (!(host->site->defects & DEFECT_DATA) && has_lease(host))
+	if (!(host->site->defects & DEFECT_DATA) && table_gives_lease(host))
 		state->served_ms = state->now_ms;
 }
 

@@ -40,7 +40,7 @@ static void introduce(void *context, struct bus_peer *self)
 
 	*self = (struct bus_peer){ .id = end->node.id,
 				   .generation = 7,
-				   .features = WIRE_FEATURE_FULL_SYNC,
+				   .features = WIRE_FEATURE_FULL_SYNC | WIRE_FEATURE_TABLE,
 				   .control = end->node.control };
 	strcpy(self->name, end->node.name);
 }

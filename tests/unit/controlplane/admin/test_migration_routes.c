@@ -103,9 +103,9 @@ bool cluster_is_serving(const struct cluster *cluster)
 	return false;
 }
 
-int cluster_need_majority(const struct cluster *cluster, bool is_leaving, char *error)
+int cluster_need_majority(const struct cluster *cluster, char *error)
 {
-	(void)cluster, (void)is_leaving;
+	(void)cluster;
 	strcpy(error, "too few could vote");
 	return stage.lacks_majority ? -EAGAIN : 0;
 }
@@ -357,7 +357,8 @@ static void stage_init(void)
 	partition_map_init(&stage.map, 64);
 	partition_map_bootstrap(&stage.map, a.id);
 	for (uint32_t p = 32; p < 64; p++)
-		partition_map_claim(&stage.map, p, 1, node_id_of_name("b"));
+		partition_map_set(&stage.map,
+				  &(struct partition_owner){ p, 2, node_id_of_name("b") });
 	hear_of_b(NODE_ACTIVE, -1);
 	hear(&c);
 	step(&(struct membership_event){ .kind = MEMBERSHIP_RUMOR, .rumor = &dead });
@@ -426,7 +427,7 @@ static void keys_are_asked_of_the_node_that_owns_their_partition(void)
 	CU_ASSERT_EQUAL_FATAL(stage.asked_count, 1);
 	CU_ASSERT_STRING_EQUAL(stage.asked[0].node, "b");
 	CU_ASSERT_STRING_EQUAL(stage.asked[0].path, "/v1/keys");
-	partition_map_claim(&stage.map, 41, 2, node_id_of_name("c"));
+	partition_map_set(&stage.map, &(struct partition_owner){ 41, 3, node_id_of_name("c") });
 	CU_ASSERT_EQUAL(list_keys("after=41.0.0.0"), 503);
 	CU_ASSERT(says("partition 41 is not alive"));
 	stage_fini();
@@ -531,7 +532,7 @@ static void orders_that_make_no_sense_are_refused(void)
 	CU_ASSERT_EQUAL(migrate(7, "c"), 503);
 	CU_ASSERT_TRUE(says("c is dead"));
 	CU_ASSERT_EQUAL(call(migration_routes, ADMIN_POST, "/v1/migrations", NULL), 400);
-	partition_map_claim(&stage.map, 3, 1, node_id_of_name("c"));
+	partition_map_set(&stage.map, &(struct partition_owner){ 3, 2, node_id_of_name("c") });
 	CU_ASSERT_EQUAL(migrate(3, "b"), 503);
 	CU_ASSERT_TRUE(says("partition 3's owner c is not alive"));
 	stage.phase = CLUSTER_JOINING;

@@ -220,7 +220,7 @@ static void the_living_members_are_counted(void)
 	step(members, &(struct membership_event){ .kind = MEMBERSHIP_RUMOR, .rumor = &dead });
 	partition_map_init(&map, 64);
 	partition_map_bootstrap(&map, self.id);
-	partition_map_claim(&map, 7, 5, node_id_of_name("b"));
+	partition_map_set(&map, &(struct partition_owner){ 7, 6, node_id_of_name("b") });
 	report.workers[0].status.shard.items = 42;
 	history_reading_make(&reading, &report, members, &map);
 	CU_ASSERT_EQUAL(reading.uptime_ms, 5000);

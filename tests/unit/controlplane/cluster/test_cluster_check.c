@@ -12,11 +12,11 @@
 #include "controlplane/cluster/cluster_state.h"
 #include "controlplane/membership/node_record.h"
 #include "dataplane/wire/wire_format.h"
-#include "tests/unit/controlplane/cluster/both_ways.h"
+#include "tests/unit/controlplane/cluster/proposals.h"
 #include "tests/unit/unit.h"
 
 #define PARTITIONS 8u
-#define FEATURES (WIRE_FEATURE_FULL_SYNC | (uses_old_votes ? 0u : WIRE_FEATURE_TABLE))
+#define FEATURES (WIRE_FEATURE_FULL_SYNC | WIRE_FEATURE_TABLE)
 
 /* A founder "n0" on a clock that is set, and the records of others, told by hand. */
 struct stage {
@@ -204,13 +204,10 @@ static void tell_owned(struct stage *stage, const struct node *node,
 	int size;
 
 	packet.records[0] = (struct gossip_slice){ record, (uint32_t)record_size };
-	if (owned)
-		packet.owners[packet.owner_count++] = *owned;
 	size = gossip_packet_encode(&packet, bytes, sizeof(bytes));
 	CU_ASSERT_TRUE_FATAL(size > 0);
 	cluster_take_datagram(stage->cluster, &node->control, bytes, (size_t)size);
-	if (cluster_uses_table(stage->cluster))
-		enter_in_table(stage, node, owned);
+	enter_in_table(stage, node, owned);
 }
 
 static void tell(struct stage *stage, const struct node *node)
@@ -481,29 +478,17 @@ static void no_claim_is_advised_for_what_a_backup_has(void)
 	struct stage *stage = stage_begin();
 	struct node other = node_of(1), self = node_of(0);
 	const struct partition_owner owned = { .partition = 3, .epoch = 2, .owner = other.id };
-	const struct vote_question question = {
-		.kind = VOTE_ACCEPT,
-		.partition = 3,
-		.entry = { .epoch = 2,
-			   .change = 1,
-			   .owner = { other.id, 1 },
-			   .backups = { { self.id, 1 } } },
-		.known_epoch = 2,
+	const struct partition_entry entry = {
+		.epoch = 2, .change = 1, .owner = { other.id, 1 }, .backups = { { self.id, 1 } }
 	};
-	struct vote_answer answer;
 
 	tell_owned(stage, &other, &owned);
-	if (uses_old_votes) {
-		CU_ASSERT_FATAL(legacy_vote(stage->cluster, &question, &answer) &&
-				answer.verdict == VOTE_YES);
-	} else {
-		cluster_propose(stage->cluster, &(struct table_command){ .verb = TABLE_SET_BACKUPS,
-									 .partition = 3,
-									 .epoch = 2,
-									 .next = question.entry });
-		cluster_send_proposals(stage->cluster);
-		commit(stage);
-	}
+	cluster_propose(stage->cluster, &(struct table_command){ .verb = TABLE_SET_BACKUPS,
+								 .partition = 3,
+								 .epoch = 2,
+								 .next = entry });
+	cluster_send_proposals(stage->cluster);
+	commit(stage);
 	other.state = NODE_LEFT;
 	other.is_returning = true;
 	other.record_version++;
@@ -559,37 +544,39 @@ static void this_node_tells_what_others_lost_for_an_hour(void)
 	stage_end(stage);
 }
 
+static void merge_loss(struct stage *stage, const struct partition_loss *loss)
+{
+	cluster_propose(stage->cluster,
+			&(struct table_command){ .verb = TABLE_MERGE_LOSS, .loss = *loss });
+	cluster_send_proposals(stage->cluster);
+	commit(stage);
+}
+
 static void lost_partitions_are_told_until_the_operator_accepts_it(void)
 {
 	struct stage *stage = stage_begin();
 	struct node taker = node_of(1);
-	struct node_health health = { 0 };
-
-	taker.health.lost = (struct partition_loss){
+	struct partition_loss loss = {
 		.first_ms = 86400000, .last_ms = 86400000, .node = taker.id, .causes = LOSS_EMPTY
 	};
-	taker.health.lost.partitions.words[0] = 0x1d;
+
+	loss.partitions.words[0] = 0x1d;
 	tell(stage, &taker);
+	merge_loss(stage, &loss);
 	CU_ASSERT_TRUE(
 		has(stage, "items_lost", "(0,2-4) lost their items, on n1 at 1970-01-02T00:00"));
 	/* also when the node that said it has forgotten it */
-	cluster_collect_losses(stage->cluster, &health);
-	taker.health.lost = (struct partition_loss){ 0 };
 	taker.generation++;
 	tell(stage, &taker);
 	CU_ASSERT_TRUE(has(stage, "items_lost", "4 partitions"));
 	cluster_accept_losses(stage->cluster);
-	taker.health.lost = health.lost;
-	taker.record_version++;
-	tell(stage, &taker);
-	CU_ASSERT_TRUE(is_well(stage));
+	merge_loss(stage, &loss);
+	CU_ASSERT_FALSE(has(stage, "items_lost", ""));
 	/* a later one, whatever the clock says */
 	cluster_note_loss(stage->cluster, 1, LOSS_OLDER_FILE, 1000);
 	CU_ASSERT_TRUE(has(stage, "items_lost", "(1) may have lost items"));
-	taker.health.lost = (struct partition_loss){ .accepted_ms = UINT64_MAX / 2 };
-	taker.record_version++;
-	tell(stage, &taker);
-	CU_ASSERT_TRUE(is_well(stage));
+	merge_loss(stage, &(struct partition_loss){ .accepted_ms = UINT64_MAX / 2 });
+	CU_ASSERT_FALSE(has(stage, "items_lost", ""));
 	stage_end(stage);
 }
 
@@ -667,6 +654,10 @@ static void a_node_of_an_old_release_is_refused_and_reported(void)
 	CU_ASSERT_EQUAL(cluster_admit(stage->cluster, &open, detail), BUS_REFUSED_SERVICE);
 	CU_ASSERT_TRUE(has(stage, "join_refused", "n7 cannot join this cluster: n7 runs release"));
 	CU_ASSERT_PTR_NOT_NULL(strstr(detail, "to 0.2.0 (8c8ce17f) first"));
+	open.peer.features |= WIRE_FEATURE_FULL_SYNC;
+	CU_ASSERT_EQUAL(cluster_admit(stage->cluster, &open, detail), BUS_REFUSED_SERVICE);
+	CU_ASSERT_PTR_NOT_NULL(strstr(detail, "n7 runs release 0.2.0"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(detail, "to 0.3.0 (d8efbfc8) first"));
 
 	/* It is refused as well if another member has let it in. */
 	older.features = WIRE_FEATURE_COPIES;
@@ -677,64 +668,7 @@ static void a_node_of_an_old_release_is_refused_and_reported(void)
 	stage_end(stage);
 }
 
-static void a_long_name_and_the_last_release_exclude_each_other(void)
-{
-	static const char long_name[] = "a-name-of-two-and-thirty-letters";
-	struct stage *stage = stage_begin();
-	struct node other = node_of(1);
-	struct bus_open open = { .peer = { .id = 7,
-					   .generation = 1,
-					   .partition_count = PARTITIONS,
-					   .features = FEATURES | WIRE_FEATURE_TABLE },
-				 .service = CLUSTER_EXCHANGE_SERVICE };
-	char detail[BUS_DETAIL_SIZE] = "";
-
-	strcpy(open.peer.name, long_name);
-	CU_ASSERT_EQUAL(cluster_admit(stage->cluster, &open, detail),
-			uses_old_votes ? BUS_REFUSED_SERVICE : BUS_ACCEPTED);
-	CU_ASSERT_EQUAL(strstr(detail, "n0 " NODE_TEXT_SHORT_NAMES) != NULL, uses_old_votes);
-
-	strcpy(other.name, long_name);
-	tell(stage, &other);
-	strcpy(open.peer.name, "n7");
-	open.peer.features &= ~(uint32_t)WIRE_FEATURE_TABLE;
-	CU_ASSERT_EQUAL(cluster_admit(stage->cluster, &open, detail), BUS_REFUSED_SERVICE);
-	CU_ASSERT_PTR_NOT_NULL(strstr(detail, "n7 runs release 0.2.0"));
-	stage_end(stage);
-}
-
-BY_VOTES(a_long_name_and_the_last_release_exclude_each_other)
-
-/* At its old address it has ended for certain. */
-static void an_earlier_process_elsewhere_is_told_until_it_has_stopped(void)
-{
-	struct stage *stage = stage_begin();
-	const struct node_health *own = &gossip_self(cluster_gossip(stage->cluster))->health;
-	struct node other = node_of(1);
-
-	tell(stage, &other);
-	other.generation++;
-	tell(stage, &other);
-	CU_ASSERT_EQUAL(own->overlap_count, 0);
-	other.generation++;
-	other.control.port++;
-	tell(stage, &other);
-	CU_ASSERT_EQUAL(own->overlap_count, 1);
-	CU_ASSERT_EQUAL(own->overlaps[0], other.id);
-	stage->now_ms += 2 * stage->config.fence_ms;
-	cluster_turn(stage->cluster);
-	CU_ASSERT_EQUAL(own->overlap_count, 1);
-	stage->now_ms += 1000;
-	cluster_turn(stage->cluster);
-	CU_ASSERT_EQUAL(own->overlap_count, 0);
-	stage_end(stage);
-}
-
 /* With the old votes, losses and overlaps travel in the members' records. */
-BY_VOTES(lost_partitions_are_told_until_the_operator_accepts_it)
-BY_VOTES(an_earlier_process_elsewhere_is_told_until_it_has_stopped)
-BY_VOTES(no_claim_is_advised_for_what_a_backup_has)
-
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -752,16 +686,12 @@ int main(void)
 		UNIT_TEST(partitions_of_a_fenced_or_ended_owner_are_unserved),
 		UNIT_TEST(partitions_of_a_stopped_node_wait_for_it),
 		UNIT_TEST(no_claim_is_advised_for_what_a_backup_has),
-		UNIT_TEST(no_claim_is_advised_for_what_a_backup_has_by_votes),
 		UNIT_TEST(items_lost_by_a_stop_are_told_once),
-		UNIT_TEST(lost_partitions_are_told_until_the_operator_accepts_it_by_votes),
+		UNIT_TEST(lost_partitions_are_told_until_the_operator_accepts_it),
 		UNIT_TEST(this_node_tells_what_others_lost_for_an_hour),
 		UNIT_TEST(losses_in_the_table_are_told_until_the_operator_accepts_them),
 		UNIT_TEST(a_node_that_is_refused_is_told),
 		UNIT_TEST(a_node_of_an_old_release_is_refused_and_reported),
-		UNIT_TEST(a_long_name_and_the_last_release_exclude_each_other),
-		UNIT_TEST(a_long_name_and_the_last_release_exclude_each_other_by_votes),
-		UNIT_TEST(an_earlier_process_elsewhere_is_told_until_it_has_stopped_by_votes),
 		{ NULL, NULL },
 	};
 

@@ -14,7 +14,7 @@
 #include "controlplane/admin/metrics_health.h"
 #include "controlplane/bus/bus_transport.h"
 #include "dataplane/wire/wire_format.h"
-#include "tests/unit/controlplane/cluster/both_ways.h"
+#include "tests/unit/controlplane/cluster/proposals.h"
 #include "tests/unit/unit.h"
 
 #define NODES 5u
@@ -44,10 +44,9 @@ struct member_node {
 	struct cluster *cluster; /* NULL: it is dead */
 	uint64_t generation;
 	bool is_cut;  /* hears nobody, and nobody hears it */
-	bool is_mute; /* its rounds are not answered yet; with the table, its datagrams are lost */
+	bool is_mute; /* its datagrams are lost */
 	bool lacks_tcp;  /* its exchanges fail */
 	bool is_too_old; /* it answers calls as release 0.1.0 does */
-	bool is_earlier; /* it lacks the table, as release 0.2.0 does */
 	bool never_votes;
 	bool has_disk;
 	bool is_disk_stuck;
@@ -118,8 +117,7 @@ static void host_send(void *context, const struct node_address *to, const uint8_
 	struct fleet *fleet = node->fleet;
 	struct datagram *datagram = &fleet->datagrams[fleet->datagram_count];
 
-	if (fleet->datagram_count == DATAGRAMS || index_of(to) >= NODES ||
-	    (node->is_mute && !uses_old_votes))
+	if (fleet->datagram_count == DATAGRAMS || index_of(to) >= NODES || node->is_mute)
 		return;
 	fleet->datagram_count++;
 	datagram->from = node->index;
@@ -192,12 +190,6 @@ static void host_end(void *context, enum cluster_end end)
 	node->end = end;
 }
 
-/* For a partition that legacy_confirm() was called for. */
-static bool is_confirmed(const struct member_node *node, uint32_t partition)
-{
-	return !partition_set_has(&node->cluster->legacy.spread.wanted, partition);
-}
-
 /* ---- the network ---- */
 
 static bool is_heard(const struct fleet *fleet, uint32_t from, uint32_t to)
@@ -260,19 +252,15 @@ static void exchange(struct member_node *node, const struct ask *ask)
 
 static void exchange_all(struct member_node *node)
 {
-	uint32_t kept = 0, count = node->ask_count;
+	uint32_t count = node->ask_count;
 
 	for (uint32_t i = 0; i < count; i++) {
 		const struct ask ask = node->asks[i];
 
-		if (node->is_mute && ask.purpose.kind == CLUSTER_EXCHANGE_SPREAD)
-			node->asks[kept++] = ask;
-		else
-			exchange(node, &ask);
+		exchange(node, &ask);
 	}
-	memmove(&node->asks[kept], &node->asks[count],
-		(node->ask_count - count) * sizeof(node->asks[0]));
-	node->ask_count -= count - kept;
+	memmove(node->asks, &node->asks[count], (node->ask_count - count) * sizeof(node->asks[0]));
+	node->ask_count -= count;
 }
 
 static void deliver(struct fleet *fleet)
@@ -341,9 +329,7 @@ static void make_config(const struct member_node *node, struct cluster_config *c
 			  .data = node_address_ipv4(0x0a000101 + node->index, 7700),
 			  .workers = 1,
 			  .weight = NODE_WEIGHT_DEFAULT,
-			  .features =
-				  WIRE_FEATURE_FULL_SYNC |
-				  (uses_old_votes || node->is_earlier ? 0 : WIRE_FEATURE_TABLE) },
+			  .features = WIRE_FEATURE_FULL_SYNC | WIRE_FEATURE_TABLE },
 		.partition_count = PARTITIONS,
 		.has_bus = true,
 		.is_joining = true,
@@ -450,16 +436,8 @@ static struct fleet *create_with_disks(void)
 	return form(fleet, 3);
 }
 
-/* For what only controlplane/legacy/ does. */
-static struct fleet *create_with_old_votes(void)
-{
-	uses_old_votes = true;
-	return create();
-}
-
 static void destroy(struct fleet *fleet)
 {
-	uses_old_votes = false;
 	for (uint32_t i = 0; i < NODES; i++)
 		cluster_destroy(fleet->nodes[i].cluster);
 	fclose(fleet->log.stream);
@@ -471,29 +449,22 @@ static uint32_t epoch_at(const struct member_node *node, uint32_t partition)
 	return partition_map_epoch(gossip_map(cluster_gossip(node->cluster)), partition);
 }
 
-/* Node 'to' becomes the owner at 'epoch' by the word of node 'from', as at the end of a move. */
-static void give(struct fleet *fleet, uint32_t from, uint32_t to, uint32_t partition,
-		 uint32_t epoch)
+/* Node 'to' becomes the owner at 'epoch', as at the end of a move. */
+static void give(struct fleet *fleet, uint32_t to, uint32_t partition, uint32_t epoch)
 {
 	struct cluster *target = fleet->nodes[to].cluster;
 
-	if (uses_old_votes) {
-		legacy_learn(
-			fleet->nodes[from].cluster,
-			&(struct partition_owner){ partition, epoch, cluster_life(target).id });
-		return;
-	}
 	propose_as_target(target, partition, epoch);
 	run(fleet, 100);
 	CU_ASSERT_EQUAL(epoch_at(&fleet->nodes[to], partition), epoch);
 }
 
 /* Runs until others may take the partitions of a node that has just fallen silent. The table waits for an election, for the
- * node's suspension and for its lease. With the old votes the keeper would wait for the lease.
+ * node's suspension and for its lease.
  */
 static void outwait_owner(struct fleet *fleet)
 {
-	run(fleet, uses_old_votes ? 12000 : 18000);
+	run(fleet, 18000);
 }
 
 /* ---- tests ---- */
@@ -507,30 +478,6 @@ static void the_founder_serves_and_those_that_join_serve_nothing(void)
 		CU_ASSERT_EQUAL(epoch_at(&fleet->nodes[2], p), 1);
 	}
 	CU_ASSERT_TRUE(partition_set_is_empty(&fleet->nodes[1].served));
-	destroy(fleet);
-}
-
-static void what_a_node_had_is_served_again_when_a_majority_knows(void)
-{
-	struct fleet *fleet = create_with_old_votes();
-	struct member_node *node = &fleet->nodes[0];
-
-	kill_node(node);
-	run(fleet, 1000);
-	start(fleet, 0);
-	node->is_mute = true;
-	cluster_start(node->cluster);
-	run(fleet, 1000);
-	/* It is the owner at the next epoch, but would a node that started again know? */
-	CU_ASSERT_TRUE(cluster_is_serving(node->cluster));
-	CU_ASSERT_EQUAL(epoch_at(node, 0), 2);
-	CU_ASSERT_TRUE(partition_set_is_empty(&node->served));
-	node->is_mute = false;
-	run(fleet, 1000);
-	CU_ASSERT_TRUE(partition_set_has(&node->served, 0));
-	CU_ASSERT_TRUE(partition_set_has(&node->served, PARTITIONS - 1));
-	CU_ASSERT_EQUAL(epoch_at(&fleet->nodes[1], 0), 2);
-	CU_ASSERT_EQUAL(epoch_at(node, 0), 2);
 	destroy(fleet);
 }
 
@@ -596,48 +543,19 @@ static void a_caller_that_is_gone_holds_no_roll_call_up_for_ever(void)
 	destroy(fleet);
 }
 
-static void what_is_claimed_during_a_round_is_confirmed_by_the_next(void)
-{
-	struct fleet *fleet = create_with_old_votes();
-	struct member_node *node = &fleet->nodes[1];
-
-	node->is_mute = true;
-	legacy_confirm(node->cluster, 3);
-	legacy_confirm(node->cluster, 4);
-	run(fleet, 200);
-	CU_ASSERT_EQUAL(node->ask_count, 2);
-	/* The states of this round were asked for before. */
-	legacy_confirm(node->cluster, 4);
-	legacy_confirm(node->cluster, 5);
-	run(fleet, 600);
-	CU_ASSERT_FALSE(is_confirmed(node, 3) || is_confirmed(node, 4) || is_confirmed(node, 5));
-	node->is_mute = false;
-	run(fleet, STEP_MS);
-	CU_ASSERT_TRUE(is_confirmed(node, 3));
-	CU_ASSERT_FALSE(is_confirmed(node, 4));
-	CU_ASSERT_FALSE(is_confirmed(node, 5));
-	run(fleet, 700);
-	CU_ASSERT_TRUE(is_confirmed(node, 4));
-	CU_ASSERT_TRUE(is_confirmed(node, 5));
-	destroy(fleet);
-}
-
 static void a_node_that_is_cut_off_serves_nothing_until_it_has_asked_the_others(void)
 {
-	struct fleet *fleet = create_with_old_votes();
+	struct fleet *fleet = create();
 	struct member_node *node = &fleet->nodes[0];
 
 	node->is_cut = true;
-	legacy_confirm(node->cluster, 1);
 	run(fleet, 9000);
 	CU_ASSERT_FALSE(cluster_is_serving(node->cluster));
 	CU_ASSERT_TRUE(partition_set_is_empty(&node->served));
-	CU_ASSERT_FALSE(is_confirmed(node, 1));
 	node->is_cut = false;
 	run(fleet, 20000);
 	CU_ASSERT_TRUE(cluster_is_serving(node->cluster));
 	CU_ASSERT_TRUE(partition_set_has(&node->served, 1));
-	CU_ASSERT_TRUE(is_confirmed(node, 1));
 	destroy(fleet);
 }
 
@@ -704,8 +622,8 @@ static struct fleet *lose_a_target_in_doubt(void)
 
 	partition_set_add(&migrating, 3);
 	cluster_announce(fleet->nodes[0].cluster, &none, &migrating);
-	give(fleet, 0, 1, 3, 2);
-	give(fleet, 0, 1, 4, 2);
+	give(fleet, 1, 3, 2);
+	give(fleet, 1, 4, 2);
 	run(fleet, 1000);
 	kill_node(&fleet->nodes[1]);
 	fleet->nodes[0].is_cut = true;
@@ -822,12 +740,12 @@ static void who_forgot_what_it_confirmed_waits_for_those_that_know(void)
 	struct member_node *node = &fleet->nodes[1];
 
 	CU_ASSERT_EQUAL(cluster_phase(node->cluster), CLUSTER_MEMBER);
-	/* With the table a voter that has lost its memory is not part of a majority. */
-	CU_ASSERT_EQUAL(cluster_sees_majority(node->cluster), uses_old_votes);
+	/* A voter that has lost its memory is not part of a majority. */
+	CU_ASSERT_FALSE(cluster_sees_majority(node->cluster));
 	CU_ASSERT_FALSE(cluster_is_serving(node->cluster));
 	CU_ASSERT_EQUAL(cluster_fence_waits_for(node->cluster), 1);
 	/* The owner has not forgotten, but node 1 has nothing to tell it. */
-	CU_ASSERT_EQUAL(cluster_sees_majority(fleet->nodes[0].cluster), uses_old_votes);
+	CU_ASSERT_FALSE(cluster_sees_majority(fleet->nodes[0].cluster));
 	CU_ASSERT_FALSE(cluster_is_serving(fleet->nodes[0].cluster));
 	CU_ASSERT_EQUAL(cluster_fence_waits_for(fleet->nodes[0].cluster), 1);
 	fleet->nodes[2].is_cut = false;
@@ -841,7 +759,6 @@ static void who_forgot_what_it_confirmed_waits_for_those_that_know(void)
 	destroy(fleet);
 }
 
-/* With the name of the member, so that the command can be run as it stands. */
 static void a_node_that_waits_for_a_dead_member_logs_the_command_that_removes_it(void)
 {
 	struct fleet *fleet = create_with_half_of_a_majority_forgotten();
@@ -856,9 +773,9 @@ static void a_node_that_waits_for_a_dead_member_logs_the_command_that_removes_it
 	run(fleet, 30000);
 	fclose(fleet->log.stream);
 	fleet->log.stream = silent;
-	CU_ASSERT_PTR_NOT_NULL(strstr(text, "waits for the state of more members"));
-	CU_ASSERT_PTR_NOT_NULL(strstr(text, "command=\"godwitctl cluster remove n2 --is-off\""));
-	for (const char *at = text; (at = strstr(at, "waits for the state")); at++)
+	CU_ASSERT_PTR_NOT_NULL(strstr(text, "nodes=\"n2\""));
+	CU_ASSERT_PTR_NOT_NULL(strstr(text, "command=\"godwitctl cluster remove NAME --is-off\""));
+	for (const char *at = text; (at = strstr(at, "waits for voters")); at++)
 		lines++;
 	CU_ASSERT_TRUE(lines <= 4); /* two nodes wait */
 	free(text);
@@ -891,41 +808,6 @@ static void when_all_are_back_there_is_nobody_left_to_wait_for(void)
 	run(fleet, 20000);
 	for (uint32_t i = 0; i < 3; i++)
 		CU_ASSERT_TRUE(cluster_is_serving(fleet->nodes[i].cluster));
-	destroy(fleet);
-}
-
-static void who_is_gone_for_good_is_removed_and_not_waited_for(void)
-{
-	struct fleet *fleet = create_with_half_of_a_majority_forgotten();
-	char error[CLUSTER_ERROR_SIZE];
-
-	CU_ASSERT_EQUAL(cluster_remove(fleet->nodes[1].cluster, "n2", error), -EAGAIN);
-	CU_ASSERT_PTR_NOT_NULL(strstr(error, "has not served since it started"));
-	CU_ASSERT_EQUAL(cluster_remove(fleet->nodes[0].cluster, "n2", error), 0);
-	run(fleet, 10000);
-	CU_ASSERT_TRUE(cluster_is_serving(fleet->nodes[0].cluster));
-	CU_ASSERT_TRUE(cluster_is_serving(fleet->nodes[1].cluster));
-	destroy(fleet);
-}
-
-/* One of those that took the state may have forgotten it before the others took it. */
-static void a_round_in_which_a_member_starts_anew_begins_again(void)
-{
-	struct fleet *fleet = create_with_old_votes();
-	struct member_node *node = &fleet->nodes[1];
-
-	node->is_mute = true;
-	legacy_confirm(node->cluster, 3);
-	run(fleet, 200);
-	CU_ASSERT_EQUAL(node->ask_count, 2);
-	kill_node(&fleet->nodes[2]);
-	bring_back(fleet, 2);
-	run(fleet, 1500);
-	CU_ASSERT_EQUAL(node->ask_count, 4);
-	CU_ASSERT_FALSE(is_confirmed(node, 3));
-	node->is_mute = false;
-	run(fleet, STEP_MS);
-	CU_ASSERT_TRUE(is_confirmed(node, 3));
 	destroy(fleet);
 }
 
@@ -985,8 +867,8 @@ static void what_another_node_has_had_since_is_old(void)
 	struct member_node *node = &fleet->nodes[0];
 
 	save(node);
-	give(fleet, 0, 1, 3, 2);
-	give(fleet, 0, 0, 4, 3);
+	give(fleet, 1, 3, 2);
+	give(fleet, 0, 4, 3);
 	run(fleet, 1000);
 	kill_node(node);
 	run(fleet, 1000);
@@ -1049,22 +931,15 @@ static void a_cluster_survives_that_all_its_nodes_end(void)
 	destroy(fleet);
 }
 
-/* Node 3 joins through another member. The nodes that already serve may hold the only copies of items. */
-static void only_a_node_that_has_not_served_exits_beside_an_old_release(void)
+/* Nodes that have the table may hold the only copies of items. */
+static void a_node_with_the_table_stays_beside_an_old_release(void)
 {
-	struct fleet *fleet = create_with_old_votes();
-	struct member_node *node = start(fleet, 3);
+	struct fleet *fleet = create();
 
-	cluster_start(node->cluster);
-	while (cluster_phase(node->cluster) != CLUSTER_MEMBER)
-		run(fleet, STEP_MS);
-	CU_ASSERT_FALSE_FATAL(cluster_is_serving(node->cluster));
 	fleet->nodes[2].is_too_old = true;
 	run(fleet, 120000);
-	CU_ASSERT_TRUE(node->has_ended);
-	CU_ASSERT_EQUAL(node->end, CLUSTER_END_CANNOT_JOIN);
-	CU_ASSERT_FALSE(cluster_is_serving(node->cluster));
 	CU_ASSERT_FALSE(fleet->nodes[0].has_ended || fleet->nodes[1].has_ended);
+	CU_ASSERT_TRUE(cluster_is_serving(fleet->nodes[0].cluster));
 	destroy(fleet);
 }
 
@@ -1102,26 +977,6 @@ static void a_node_without_partitions_leaves(void)
 	destroy(fleet);
 }
 
-/* Who got its last partitions may be dead, and the others may not have heard who that was. */
-static void who_leaves_stays_until_a_majority_has_its_map(void)
-{
-	struct fleet *fleet = create_with_old_votes();
-	struct member_node *node = &fleet->nodes[1];
-	char error[CLUSTER_ERROR_SIZE];
-
-	node->is_mute = true;
-	CU_ASSERT_EQUAL(cluster_leave(node->cluster, true, error), 0);
-	run(fleet, 4000);
-	CU_ASSERT_EQUAL(cluster_phase(node->cluster), CLUSTER_LEAVING);
-	CU_ASSERT_TRUE(node->ask_count > 0);
-	CU_ASSERT_FALSE(node->has_ended);
-	node->is_mute = false;
-	run(fleet, 4000);
-	CU_ASSERT_TRUE(node->has_ended);
-	CU_ASSERT_EQUAL(node->end, CLUSTER_END_LEFT);
-	destroy(fleet);
-}
-
 /* ---- a process that is told to stop ---- */
 
 static const struct member *seen_by(const struct member_node *node, const char *name)
@@ -1134,7 +989,7 @@ static const struct member *seen_by(const struct member_node *node, const char *
 static void give_all(struct member_node *node, uint32_t to)
 {
 	for (uint32_t p = 0; p < PARTITIONS; p++) {
-		give(node->fleet, node->index, to, p, epoch_at(node, p) + 1);
+		give(node->fleet, to, p, epoch_at(node, p) + 1);
 		cluster_hold(node->cluster, p, false);
 	}
 }
@@ -1406,7 +1261,7 @@ static void json_and_metrics_show_the_table(void)
 		CU_ASSERT_EQUAL(metric(node, "table_is_voter"), node != proxy);
 		CU_ASSERT_EQUAL(metric(node, "table_is_leader"), node == leader);
 	}
-	give(fleet, 0, 1, 3, 2);
+	give(fleet, 1, 3, 2);
 	CU_ASSERT_EQUAL(metric(voter, "table_version"), version + 1);
 	kill_node(leader);
 	run(fleet, 20000);
@@ -1517,7 +1372,7 @@ static void a_node_that_cannot_save_its_votes_is_reported_and_does_not_vote(void
 	form(fleet, 4);
 	CU_ASSERT_EQUAL(metric(node, "table_voters"), 4);
 	broken->is_disk_broken = true;
-	give(fleet, 0, 1, 3, 2);
+	give(fleet, 1, 3, 2);
 	run(fleet, 10000);
 	CU_ASSERT_TRUE(is_told(cluster_check, node, "votes_unsaved", "n3 cannot save"));
 	CU_ASSERT_TRUE(json_is(node, "table", "voters", "[\"n0\", \"n1\", \"n2\"]"));
@@ -1529,74 +1384,6 @@ static void a_node_that_cannot_save_its_votes_is_reported_and_does_not_vote(void
 	CU_ASSERT_EQUAL(metric(node, "table_voters"), 4);
 	destroy(fleet);
 }
-
-static void upgrade(struct fleet *fleet, uint32_t index)
-{
-	kill_node(&fleet->nodes[index]);
-	fleet->nodes[index].is_earlier = false;
-	bring_back(fleet, index);
-	run(fleet, 20000);
-}
-
-/* The disk of the last node to be upgraded holds the switch up. */
-static void the_check_follows_an_upgrade_from_the_old_votes_to_the_table(void)
-{
-	struct fleet *fleet = create_empty();
-	struct member_node *node = &fleet->nodes[1], *last = &fleet->nodes[2];
-
-	fleet->nodes[0].is_earlier = last->is_earlier = true;
-	form(fleet, 3);
-	upgrade(fleet, 0);
-	CU_ASSERT_FALSE(is_told(cluster_advise, node, "old_votes", ""));
-	kill_node(last);
-	run(fleet, 10000);
-	CU_ASSERT_TRUE(is_told(cluster_advise, node, "old_votes", "n2 runs an earlier release"));
-	CU_ASSERT_FALSE(is_found(node, "old_votes") || is_found(node, "switching"));
-	CU_ASSERT_TRUE(json_is(node, "table", NULL, "null"));
-	CU_ASSERT_EQUAL(metric(node, "table_voters"), 0);
-	last->has_disk = last->is_disk_stuck = true;
-	last->is_earlier = false;
-	bring_back(fleet, 2);
-	run(fleet, 20000);
-	CU_ASSERT_TRUE(is_found(last, "switching"));
-	last->is_disk_stuck = false;
-	run(fleet, 20000);
-	for (uint32_t i = 0; i < 3; i++) {
-		CU_ASSERT_FALSE(is_found(&fleet->nodes[i], "switching"));
-		CU_ASSERT_FALSE(is_told(cluster_advise, &fleet->nodes[i], "old_votes", ""));
-		CU_ASSERT_EQUAL(metric(&fleet->nodes[i], "table_voters"), 3);
-	}
-	destroy(fleet);
-}
-
-BY_VOTES(the_founder_serves_and_those_that_join_serve_nothing)
-BY_VOTES(a_founder_that_members_call_creates_no_second_cluster)
-BY_VOTES(of_two_founders_one_is_enough_that_knows_the_other)
-BY_VOTES(a_caller_that_is_gone_holds_no_roll_call_up_for_ever)
-BY_VOTES(the_operator_gives_up_what_a_dead_node_had)
-BY_VOTES(what_a_dead_member_may_bring_is_not_taken_back_empty)
-BY_VOTES(the_mark_of_a_life_that_is_over_means_nothing)
-BY_VOTES(the_operator_gives_up_what_a_dead_member_may_bring)
-BY_VOTES(who_forgot_what_it_confirmed_waits_for_those_that_know)
-BY_VOTES(a_node_that_waits_for_a_dead_member_logs_the_command_that_removes_it)
-BY_VOTES(when_all_are_back_there_is_nobody_left_to_wait_for)
-BY_VOTES(who_is_gone_for_good_is_removed_and_not_waited_for)
-BY_VOTES(what_was_kept_is_served_with_its_data)
-BY_VOTES(what_another_node_has_had_since_is_old)
-BY_VOTES(what_a_dead_member_may_bring_is_not_served_from_disk)
-BY_VOTES(a_cluster_survives_that_all_its_nodes_end)
-BY_VOTES(a_removed_node_ends)
-BY_VOTES(a_node_without_partitions_leaves)
-BY_VOTES(a_node_that_nobody_can_relieve_stops_at_once)
-BY_VOTES(a_node_that_stops_hands_over_first_and_the_last_one_serves_on)
-BY_VOTES(a_node_whose_time_is_over_says_goodbye_and_the_last_one_serves_on)
-BY_VOTES(when_all_are_told_to_stop_none_waits)
-BY_VOTES(who_stopped_a_moment_ago_is_waited_for)
-BY_VOTES(for_nothing_nobody_is_waited_for)
-BY_VOTES(who_is_cut_off_cannot_hand_over)
-BY_VOTES(a_stop_cannot_be_taken_back_but_become_for_good)
-BY_VOTES(who_leaves_and_is_told_to_stop_has_its_time)
-BY_VOTES(clients_are_sent_away_before_the_others_forget_the_node)
 
 static void routes_that_the_workers_have_not_taken_are_given_again(void)
 {
@@ -1619,70 +1406,37 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(routes_that_the_workers_have_not_taken_are_given_again),
 		UNIT_TEST(the_founder_serves_and_those_that_join_serve_nothing),
-		UNIT_TEST(the_founder_serves_and_those_that_join_serve_nothing_by_votes),
-		UNIT_TEST(what_a_node_had_is_served_again_when_a_majority_knows),
 		UNIT_TEST(a_founder_that_members_call_creates_no_second_cluster),
-		UNIT_TEST(a_founder_that_members_call_creates_no_second_cluster_by_votes),
 		UNIT_TEST(of_two_founders_one_is_enough_that_knows_the_other),
-		UNIT_TEST(of_two_founders_one_is_enough_that_knows_the_other_by_votes),
 		UNIT_TEST(a_caller_that_is_gone_holds_no_roll_call_up_for_ever),
-		UNIT_TEST(a_caller_that_is_gone_holds_no_roll_call_up_for_ever_by_votes),
-		UNIT_TEST(what_is_claimed_during_a_round_is_confirmed_by_the_next),
 		UNIT_TEST(a_node_that_is_cut_off_serves_nothing_until_it_has_asked_the_others),
 		UNIT_TEST(a_new_life_takes_back_what_the_earlier_one_had_in_the_next_epoch),
 		UNIT_TEST(a_node_that_is_cut_off_serves_nothing_until_it_has_a_lease_again),
 		UNIT_TEST(the_operator_gives_up_what_a_dead_node_had),
-		UNIT_TEST(the_operator_gives_up_what_a_dead_node_had_by_votes),
 		UNIT_TEST(what_a_dead_member_may_bring_is_not_taken_back_empty),
-		UNIT_TEST(what_a_dead_member_may_bring_is_not_taken_back_empty_by_votes),
 		UNIT_TEST(the_mark_of_a_life_that_is_over_means_nothing),
-		UNIT_TEST(the_mark_of_a_life_that_is_over_means_nothing_by_votes),
 		UNIT_TEST(the_operator_gives_up_what_a_dead_member_may_bring),
-		UNIT_TEST(the_operator_gives_up_what_a_dead_member_may_bring_by_votes),
 		UNIT_TEST(who_forgot_what_it_confirmed_waits_for_those_that_know),
-		UNIT_TEST(who_forgot_what_it_confirmed_waits_for_those_that_know_by_votes),
-		UNIT_TEST(
-			a_node_that_waits_for_a_dead_member_logs_the_command_that_removes_it_by_votes),
+		UNIT_TEST(a_node_that_waits_for_a_dead_member_logs_the_command_that_removes_it),
 		UNIT_TEST(a_voter_is_waited_for_until_the_operator_says_that_it_is_off),
 		UNIT_TEST(when_all_are_back_there_is_nobody_left_to_wait_for),
-		UNIT_TEST(when_all_are_back_there_is_nobody_left_to_wait_for_by_votes),
-		UNIT_TEST(who_is_gone_for_good_is_removed_and_not_waited_for_by_votes),
-		UNIT_TEST(a_round_in_which_a_member_starts_anew_begins_again),
 		UNIT_TEST(what_was_kept_is_served_with_its_data),
-		UNIT_TEST(what_was_kept_is_served_with_its_data_by_votes),
 		UNIT_TEST(what_another_node_has_had_since_is_old),
-		UNIT_TEST(what_another_node_has_had_since_is_old_by_votes),
 		UNIT_TEST(what_a_dead_member_may_bring_is_not_served_from_disk),
-		UNIT_TEST(what_a_dead_member_may_bring_is_not_served_from_disk_by_votes),
 		UNIT_TEST(a_cluster_survives_that_all_its_nodes_end),
-		UNIT_TEST(a_cluster_survives_that_all_its_nodes_end_by_votes),
-		UNIT_TEST(only_a_node_that_has_not_served_exits_beside_an_old_release),
+		UNIT_TEST(a_node_with_the_table_stays_beside_an_old_release),
 		UNIT_TEST(a_removed_node_ends),
-		UNIT_TEST(a_removed_node_ends_by_votes),
 		UNIT_TEST(a_node_without_partitions_leaves),
-		UNIT_TEST(a_node_without_partitions_leaves_by_votes),
-		UNIT_TEST(who_leaves_stays_until_a_majority_has_its_map),
 		UNIT_TEST(a_node_that_nobody_can_relieve_stops_at_once),
-		UNIT_TEST(a_node_that_nobody_can_relieve_stops_at_once_by_votes),
 		UNIT_TEST(a_node_that_stops_hands_over_first_and_the_last_one_serves_on),
-		UNIT_TEST(a_node_that_stops_hands_over_first_and_the_last_one_serves_on_by_votes),
 		UNIT_TEST(a_node_whose_time_is_over_says_goodbye_and_the_last_one_serves_on),
-		UNIT_TEST(
-			a_node_whose_time_is_over_says_goodbye_and_the_last_one_serves_on_by_votes),
 		UNIT_TEST(when_all_are_told_to_stop_none_waits),
-		UNIT_TEST(when_all_are_told_to_stop_none_waits_by_votes),
 		UNIT_TEST(who_stopped_a_moment_ago_is_waited_for),
-		UNIT_TEST(who_stopped_a_moment_ago_is_waited_for_by_votes),
 		UNIT_TEST(for_nothing_nobody_is_waited_for),
-		UNIT_TEST(for_nothing_nobody_is_waited_for_by_votes),
 		UNIT_TEST(who_is_cut_off_cannot_hand_over),
-		UNIT_TEST(who_is_cut_off_cannot_hand_over_by_votes),
 		UNIT_TEST(a_stop_cannot_be_taken_back_but_become_for_good),
-		UNIT_TEST(a_stop_cannot_be_taken_back_but_become_for_good_by_votes),
 		UNIT_TEST(who_leaves_and_is_told_to_stop_has_its_time),
-		UNIT_TEST(who_leaves_and_is_told_to_stop_has_its_time_by_votes),
 		UNIT_TEST(clients_are_sent_away_before_the_others_forget_the_node),
-		UNIT_TEST(clients_are_sent_away_before_the_others_forget_the_node_by_votes),
 		UNIT_TEST(json_and_metrics_show_the_table),
 		UNIT_TEST(the_margin_counts_voters_and_not_members),
 		UNIT_TEST(a_dead_member_is_forgotten_in_time_if_it_holds_nothing),
@@ -1690,7 +1444,6 @@ int main(void)
 		UNIT_TEST(the_check_names_the_voters_that_a_majority_lacks),
 		UNIT_TEST(the_check_tells_of_a_new_era_until_the_leases_are_over),
 		UNIT_TEST(a_node_that_cannot_save_its_votes_is_reported_and_does_not_vote),
-		UNIT_TEST(the_check_follows_an_upgrade_from_the_old_votes_to_the_table),
 		{ NULL, NULL },
 	};
 

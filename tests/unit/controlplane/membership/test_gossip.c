@@ -8,7 +8,6 @@
 
 #include "controlplane/bus/bus_crypto.h"
 #include "tests/unit/unit.h"
-#include "controlplane/legacy/gossip_votes.h"
 
 static uint64_t now_ms;
 static uint8_t state_bytes[GOSSIP_STATE_SIZE_MAX];
@@ -60,15 +59,6 @@ static const struct gossip_action *find(struct gossip_actions actions, enum goss
 	return NULL;
 }
 
-static uint32_t count(struct gossip_actions actions, enum gossip_action_kind kind)
-{
-	uint32_t found = 0;
-
-	for (uint32_t i = 0; i < actions.count; i++)
-		found += actions.items[i].kind == kind;
-	return found;
-}
-
 /* Hands 'from's whole state to 'to'. */
 static struct gossip_actions give_state(struct gossip *from, struct gossip *to, bool is_request,
 					enum gossip_scope scope)
@@ -102,7 +92,6 @@ static struct gossip_actions give_record(struct gossip *to, const struct node *n
 	struct gossip_packet packet = { .sender = node->id,
 					.generation = node->generation,
 					.kind = GOSSIP_UPDATE,
-					.map_stamp = gossip_map(to)->stamp,
 					.record_count = 1 };
 
 	packet.records[0] = (struct gossip_slice){ bytes, (size_t)size };
@@ -328,55 +317,6 @@ static void test_an_import_is_announced_at_once(void)
 	gossip_destroy(gossip);
 }
 
-/* specification row 5.1: a gossip update tells the owner that a peer imports its partition */
-static void test_an_owner_hears_of_imports(void)
-{
-	struct gossip *gossip = create_first(1);
-	struct node peer = node_of(2, 200);
-	struct gossip_actions actions;
-
-	give_record(gossip, &peer);
-	partition_set_add(&peer.importing_partitions, 5);
-	partition_set_add(&peer.importing_partitions, 63);
-	partition_set_add(&peer.importing_partitions, 64); /* the cluster has no such partition */
-	peer.record_version = 2;
-	actions = give_record(gossip, &peer);
-	CU_ASSERT_EQUAL(count(actions, GOSSIP_PEER_IMPORTS), 2);
-	CU_ASSERT_EQUAL(find(actions, GOSSIP_PEER_IMPORTS)->id, 2);
-	CU_ASSERT_EQUAL(find(actions, GOSSIP_PEER_IMPORTS)->partition, 5);
-	actions = give_record(gossip, &peer); /* the same again */
-	CU_ASSERT_EQUAL(count(actions, GOSSIP_PEER_IMPORTS), 0);
-	partition_set_add(&peer.importing_partitions, 7);
-	peer.record_version = 3;
-	actions = give_record(gossip, &peer);
-	CU_ASSERT_EQUAL(count(actions, GOSSIP_PEER_IMPORTS), 1);
-	CU_ASSERT_EQUAL(find(actions, GOSSIP_PEER_IMPORTS)->partition, 7);
-	gossip_destroy(gossip);
-}
-
-/* As the end of a migration does. */
-static void hand_over(struct gossip *gossip, uint32_t partition, uint64_t to)
-{
-	const struct partition_owner owner = {
-		.partition = partition,
-		.epoch = partition_map_epoch(gossip_map(gossip), partition) + 1,
-		.owner = to,
-	};
-
-	CU_ASSERT_TRUE(gossip_learn(gossip, now_ms, &owner));
-}
-
-static void test_imports_of_others_partitions_are_not_reported(void)
-{
-	struct gossip *gossip = create_first(1);
-	struct node peer = node_of(2, 200);
-
-	hand_over(gossip, 5, 3);
-	partition_set_add(&peer.importing_partitions, 5);
-	CU_ASSERT_EQUAL(count(give_record(gossip, &peer), GOSSIP_PEER_IMPORTS), 0);
-	gossip_destroy(gossip);
-}
-
 /* specification row 1.3, row 1.4: a field this version does not know survives the relay */
 static void test_records_are_relayed_byte_for_byte(void)
 {
@@ -428,8 +368,6 @@ static void test_packets_keep_their_limit(void)
 			partition_set_add(&peer.importing_partitions, p);
 		give_record(gossip, &peer);
 	}
-	for (uint32_t p = 0; p < 64; p++)
-		hand_over(gossip, p, 2);
 	for (uint32_t i = 0; i < 2000 && gossip_pending(gossip) > 0; i++) {
 		struct gossip_actions actions = timer(gossip);
 
@@ -481,17 +419,18 @@ static void test_packets_of_a_life_that_is_over_are_refused(void)
 	struct gossip *gossip = create_first(1);
 	struct node peer = node_of(2, 200);
 	struct gossip_packet packet = {
-		.sender = 2, .generation = 199, .kind = GOSSIP_UPDATE, .owner_count = 1
+		.sender = 2, .generation = 199, .kind = GOSSIP_UPDATE, .rumor_count = 1
 	};
 
 	give_record(gossip, &peer);
-	packet.owners[0] = (struct partition_owner){ .partition = 0, .epoch = 9, .owner = 2 };
+	packet.rumors[0] =
+		(struct membership_rumor){ .id = 9, .generation = 1, .kind = RUMOR_REMOVED };
 	give_packet(gossip, &packet);
 	CU_ASSERT_EQUAL(gossip_counters(gossip)->refused_generation, 1);
-	CU_ASSERT_EQUAL(partition_map_epoch(gossip_map(gossip), 0), 1);
+	CU_ASSERT_PTR_NULL(membership_find(gossip_membership(gossip), 9));
 	packet.generation = 200;
-	CU_ASSERT_PTR_NOT_NULL(find(give_packet(gossip, &packet), GOSSIP_MAP_CHANGED));
-	CU_ASSERT_EQUAL(partition_map_epoch(gossip_map(gossip), 0), 9);
+	give_packet(gossip, &packet);
+	CU_ASSERT_PTR_NOT_NULL(membership_find(gossip_membership(gossip), 9));
 	gossip_destroy(gossip);
 }
 
@@ -508,7 +447,7 @@ static void test_a_removed_node_is_told_and_ignored(void)
 				      .kind = GOSSIP_PING,
 				      .sequence = 5,
 				      .target = 1,
-				      .owner_count = 1 };
+				      .rumor_count = 1 };
 	struct gossip_event remove = { .kind = GOSSIP_REMOVE, .id = 2 };
 	struct gossip_actions actions;
 
@@ -523,9 +462,10 @@ static void test_a_removed_node_is_told_and_ignored(void)
 	actions = take(gossip, &remove);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(find(actions, GOSSIP_MEMBER_CHANGED));
 	CU_ASSERT_EQUAL(find(actions, GOSSIP_MEMBER_CHANGED)->after, MEMBER_REMOVED);
-	ping.owners[0] = (struct partition_owner){ .partition = 0, .epoch = 9, .owner = 2 };
+	ping.rumors[0] =
+		(struct membership_rumor){ .id = 9, .generation = 1, .kind = RUMOR_REMOVED };
 	actions = give_packet(gossip, &ping);
-	CU_ASSERT_EQUAL(partition_map_epoch(gossip_map(gossip), 0), 1);
+	CU_ASSERT_PTR_NULL(membership_find(gossip_membership(gossip), 9));
 	CU_ASSERT_PTR_NOT_NULL_FATAL(find(actions, GOSSIP_SEND));
 	CU_ASSERT_EQUAL_FATAL(gossip_packet_decode(&packet, find(actions, GOSSIP_SEND)->bytes,
 						   find(actions, GOSSIP_SEND)->size),
@@ -543,11 +483,9 @@ static void test_garbage_is_counted_and_dropped(void)
 	struct gossip_event event = { .kind = GOSSIP_PACKET,
 				      .bytes = bytes,
 				      .size = sizeof(bytes) };
-	struct gossip_packet packet = { .sender = 2,
-					.generation = 1,
-					.kind = GOSSIP_UPDATE,
-					.map_stamp = gossip_map(gossip)->stamp,
-					.record_count = 1 };
+	struct gossip_packet packet = {
+		.sender = 2, .generation = 1, .kind = GOSSIP_UPDATE, .record_count = 1
+	};
 
 	memset(bytes, 0xff, sizeof(bytes));
 	CU_ASSERT_EQUAL(take(gossip, &event).count, 0);
@@ -561,79 +499,12 @@ static void test_garbage_is_counted_and_dropped(void)
 
 /* ---- ownership ---- */
 
-static void test_a_hand_over_reaches_others(void)
-{
-	struct gossip *owner = create_first(1), *peer = create(2, 200);
-	struct gossip_event event = { .kind = GOSSIP_PACKET };
-	struct gossip_actions actions;
-	const struct gossip_action *send = NULL;
-
-	give_state(owner, peer, false, GOSSIP_SCOPE_ALL);
-	give_state(peer, owner, false, GOSSIP_SCOPE_ALL);
-	hand_over(owner, 7, 2);
-	CU_ASSERT_EQUAL(gossip_self(owner)->map_stamp, gossip_map(owner)->stamp);
-	while (!send)
-		send = find(timer(owner), GOSSIP_SEND);
-	event.bytes = send->bytes;
-	event.size = send->size;
-	actions = take(peer, &event);
-	CU_ASSERT_PTR_NOT_NULL(find(actions, GOSSIP_MAP_CHANGED));
-	CU_ASSERT_EQUAL(partition_map_owner(gossip_map(peer), 7), 2);
-	CU_ASSERT_EQUAL(partition_map_epoch(gossip_map(peer), 7), 2);
-	gossip_destroy(owner);
-	gossip_destroy(peer);
-}
-
-static void test_claims_and_learning_follow_the_epoch(void)
-{
-	struct gossip *gossip = create_first(1);
-	struct partition_owner owner = { .partition = 3, .epoch = 4, .owner = 2 };
-
-	CU_ASSERT_TRUE(gossip_learn(gossip, now_ms, &owner));
-	CU_ASSERT_FALSE(gossip_learn(gossip, now_ms, &owner));
-	CU_ASSERT_EQUAL(gossip_claim(gossip, now_ms, 3, 3), -ESTALE);
-	CU_ASSERT_EQUAL(gossip_claim(gossip, now_ms, 3, 4), 0);
-	CU_ASSERT_EQUAL(partition_map_owner(gossip_map(gossip), 3), 1);
-	CU_ASSERT_EQUAL(partition_map_epoch(gossip_map(gossip), 3), 5);
-	CU_ASSERT_EQUAL(gossip_self(gossip)->map_version,
-			partition_map_version32(gossip_map(gossip)));
-	gossip_destroy(gossip);
-}
-
-static void test_a_map_that_differs_is_fetched(void)
-{
-	struct gossip *gossip = create_first(1);
-	struct node peer = node_of(2, 200);
-	struct gossip_packet packet = {
-		.sender = 2, .generation = 200, .kind = GOSSIP_UPDATE, .map_stamp = 12345
-	};
-	const struct gossip_action *action;
-
-	give_record(gossip, &peer);
-	now_ms += 10000;
-	action = find(give_packet(gossip, &packet), GOSSIP_PUSH_PULL);
-	CU_ASSERT_PTR_NOT_NULL_FATAL(action);
-	CU_ASSERT_EQUAL(action->scope, GOSSIP_SCOPE_MAP);
-	CU_ASSERT_TRUE(node_address_equals(&action->to, &peer.control));
-	/* not with every packet */
-	CU_ASSERT_PTR_NULL(find(give_packet(gossip, &packet), GOSSIP_PUSH_PULL));
-	now_ms += GOSSIP_MAP_PULL_INTERVAL_MS;
-	CU_ASSERT_PTR_NOT_NULL(find(give_packet(gossip, &packet), GOSSIP_PUSH_PULL));
-	packet.map_stamp = gossip_map(gossip)->stamp;
-	now_ms += GOSSIP_MAP_PULL_INTERVAL_MS;
-	CU_ASSERT_PTR_NULL(find(give_packet(gossip, &packet), GOSSIP_PUSH_PULL));
-	gossip_destroy(gossip);
-}
-
 /* Its record is asked for: the news of it went round while this node was cut off. */
 static void test_a_later_life_is_asked_who_it_is(void)
 {
 	struct gossip *gossip = create_first(1);
 	struct node peer = node_of(2, 200);
-	struct gossip_packet packet = { .sender = 2,
-					.generation = 200,
-					.kind = GOSSIP_UPDATE,
-					.map_stamp = gossip_map(gossip)->stamp };
+	struct gossip_packet packet = { .sender = 2, .generation = 200, .kind = GOSSIP_UPDATE };
 	const struct gossip_action *action;
 
 	give_record(gossip, &peer);
@@ -783,7 +654,8 @@ static size_t keep_state_of_second(struct gossip *first)
 	take(second, &join);
 	give_state(second, first, true, GOSSIP_SCOPE_ALL);
 	give_state(first, second, false, GOSSIP_SCOPE_ALL);
-	CU_ASSERT_EQUAL(gossip_claim(second, now_ms, 5, 1), 0);
+	gossip_set_owner(second,
+			 &(struct partition_owner){ .partition = 5, .epoch = 2, .owner = 2 });
 	size = gossip_state(second, false, GOSSIP_SCOPE_ALL, NULL, kept, sizeof(kept));
 	CU_ASSERT_TRUE_FATAL(size > 0);
 	gossip_destroy(second);
@@ -809,7 +681,6 @@ static void test_a_node_goes_on_with_the_cluster_that_it_knew(void)
 
 	CU_ASSERT_PTR_NOT_NULL(find(actions, GOSSIP_JOINED));
 	CU_ASSERT_PTR_NOT_NULL(find(actions, GOSSIP_MAP_CHANGED));
-	CU_ASSERT_PTR_NULL(find(actions, GOSSIP_STATE_TAKEN)); /* nobody has told anything */
 	CU_ASSERT_EQUAL(gossip_cluster_id(second), 0xaaaa);
 	CU_ASSERT_EQUAL(partition_map_owner(gossip_map(second), 5), 2);
 	CU_ASSERT_EQUAL(partition_map_epoch(gossip_map(second), 5), 2);
@@ -861,86 +732,6 @@ static void test_a_node_that_knew_no_cluster_goes_on_with_none(void)
 	gossip_destroy(gossip);
 }
 
-/* ---- votes ---- */
-
-/* What 'voter' answers to a question of 'asker'. False: nothing. */
-static bool ask_for_vote(struct gossip *asker, struct gossip *voter, struct vote_packet *answers)
-{
-	const struct vote_packet questions = {
-		.question_count = 1,
-		.questions = { { VOTE_ACCEPT, 5, { 1, 1, { 1, 100 }, { { 2, 100 } } }, 0, 0 } },
-	};
-	const struct gossip_event tell = { .kind = GOSSIP_TELL_VOTES,
-					   .id = gossip_self(voter)->id,
-					   .votes = &questions };
-	const struct gossip_action *action = find(take(asker, &tell), GOSSIP_SEND);
-	struct gossip_event packet = { .kind = GOSSIP_PACKET, .from = gossip_self(asker)->control };
-
-	CU_ASSERT_PTR_NOT_NULL_FATAL(action);
-	packet.bytes = action->bytes;
-	packet.size = action->size;
-	action = find(take(voter, &packet), GOSSIP_SEND);
-	if (!action)
-		return false;
-	packet.from = gossip_self(voter)->control;
-	packet.bytes = action->bytes;
-	packet.size = action->size;
-	action = find(take(asker, &packet), GOSSIP_VOTED);
-	CU_ASSERT_PTR_NOT_NULL_FATAL(action);
-	CU_ASSERT_EQUAL(action->id, gossip_self(voter)->id);
-	*answers = *action->votes;
-	return true;
-}
-
-static void test_a_member_votes_when_it_knows_all_and_counts_the_same(void)
-{
-	struct gossip *first = create_first(1), *second = create(2, 100);
-	const struct node third = node_of(3, 100);
-	const struct node_address address = gossip_self(first)->control;
-	const struct gossip_event join = { .kind = GOSSIP_JOIN,
-					   .seeds = &address,
-					   .seed_count = 1 };
-	struct vote_packet answers;
-
-	take(second, &join);
-	give_state(second, first, true, GOSSIP_SCOPE_ALL);
-	give_state(first, second, false, GOSSIP_SCOPE_ALL);
-	gossip_set_whole(first);
-	CU_ASSERT_FALSE(ask_for_vote(first, second, &answers));
-	gossip_set_whole(second);
-	CU_ASSERT_TRUE_FATAL(ask_for_vote(first, second, &answers));
-	CU_ASSERT_EQUAL_FATAL(answers.answer_count, 1);
-	CU_ASSERT_EQUAL(answers.answers[0].verdict, VOTE_YES);
-	CU_ASSERT_EQUAL(gossip_vote_of(second, 5)->accepted.backups[0].id, 2);
-	/* a majority of three need not have a member in common with one of two */
-	give_record(second, &third);
-	CU_ASSERT_TRUE_FATAL(ask_for_vote(first, second, &answers));
-	CU_ASSERT_EQUAL(answers.answer_count, 0);
-	gossip_destroy(first);
-	gossip_destroy(second);
-}
-
-static void test_who_starts_anew_takes_over_what_others_have_accepted(void)
-{
-	struct gossip *first = create_first(1), *second = create(2, 100);
-	const struct vote_question question = {
-		VOTE_ACCEPT, 5, { 1, 1, { 1, 100 }, { { 2, 100 } } }, 0, 0
-	};
-	const struct node_address address = gossip_self(first)->control;
-	const struct gossip_event join = { .kind = GOSSIP_JOIN,
-					   .seeds = &address,
-					   .seed_count = 1 };
-	struct vote_answer answer;
-
-	gossip_set_whole(first);
-	CU_ASSERT_TRUE(gossip_vote(first, &question, &answer));
-	take(second, &join);
-	give_state(first, second, false, GOSSIP_SCOPE_ALL);
-	CU_ASSERT_EQUAL(gossip_vote_of(second, 5)->accepted.change, 1);
-	gossip_destroy(first);
-	gossip_destroy(second);
-}
-
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -951,17 +742,12 @@ int main(void)
 		UNIT_TEST(test_clusters_founded_apart_do_not_merge),
 		UNIT_TEST(test_a_joiner_learns_the_clusters_id),
 		UNIT_TEST(test_an_import_is_announced_at_once),
-		UNIT_TEST(test_an_owner_hears_of_imports),
-		UNIT_TEST(test_imports_of_others_partitions_are_not_reported),
 		UNIT_TEST(test_records_are_relayed_byte_for_byte),
 		UNIT_TEST(test_packets_keep_their_limit),
 		UNIT_TEST(test_a_suspect_hears_of_it_first),
 		UNIT_TEST(test_packets_of_a_life_that_is_over_are_refused),
 		UNIT_TEST(test_a_removed_node_is_told_and_ignored),
 		UNIT_TEST(test_garbage_is_counted_and_dropped),
-		UNIT_TEST(test_a_hand_over_reaches_others),
-		UNIT_TEST(test_claims_and_learning_follow_the_epoch),
-		UNIT_TEST(test_a_map_that_differs_is_fetched),
 		UNIT_TEST(test_a_later_life_is_asked_who_it_is),
 		UNIT_TEST(test_the_map_alone_can_be_exchanged),
 		UNIT_TEST(test_a_member_calls_who_asks_for_it),
@@ -971,8 +757,6 @@ int main(void)
 		UNIT_TEST(test_a_node_goes_on_with_the_cluster_that_it_knew),
 		UNIT_TEST(test_a_node_that_joins_again_tells_what_it_knew_of_the_map),
 		UNIT_TEST(test_a_node_that_knew_no_cluster_goes_on_with_none),
-		UNIT_TEST(test_a_member_votes_when_it_knows_all_and_counts_the_same),
-		UNIT_TEST(test_who_starts_anew_takes_over_what_others_have_accepted),
 		{ NULL, NULL },
 	};
 

@@ -20,10 +20,9 @@ static struct gossip_packet sample_packet(void)
 		.sequence = 13,
 		.target = 14,
 		.target_address = node_address_ipv4(0x0a000001, 7800),
-		.map_stamp = 15,
+		.table_stamp = 15,
 		.record_count = 2,
 		.rumor_count = 1,
-		.owner_count = 2,
 		.records = { { record_bytes, 5 }, { record_bytes, 100 } },
 		.rumors = { { .id = 3,
 			      .generation = 4,
@@ -31,8 +30,6 @@ static struct gossip_packet sample_packet(void)
 			      .kind = RUMOR_DEAD,
 			      .from_count = 2,
 			      .from = { 6, 7 } } },
-		.owners = { { .partition = 4095, .epoch = 9, .owner = 11 },
-			    { .partition = 0, .epoch = 1, .owner = 3 } },
 	};
 
 	for (uint32_t i = 0; i < sizeof(record_bytes); i++)
@@ -53,15 +50,13 @@ static void test_packets_survive_the_wire(void)
 	CU_ASSERT_EQUAL(back.kind, GOSSIP_PING_REQ);
 	CU_ASSERT_EQUAL(back.sequence, 13);
 	CU_ASSERT_EQUAL(back.target, 14);
-	CU_ASSERT_EQUAL(back.map_stamp, 15);
+	CU_ASSERT_EQUAL(back.table_stamp, 15);
 	CU_ASSERT_TRUE(node_address_equals(&back.target_address, &packet.target_address));
 	CU_ASSERT_EQUAL_FATAL(back.record_count, 2);
 	CU_ASSERT_EQUAL(back.records[1].size, 100);
 	CU_ASSERT_EQUAL(memcmp(back.records[1].bytes, record_bytes, 100), 0);
 	CU_ASSERT_EQUAL_FATAL(back.rumor_count, 1);
 	CU_ASSERT_EQUAL(memcmp(&back.rumors[0], &packet.rumors[0], sizeof(back.rumors[0])), 0);
-	CU_ASSERT_EQUAL_FATAL(back.owner_count, 2);
-	CU_ASSERT_EQUAL(memcmp(back.owners, packet.owners, 2 * sizeof(back.owners[0])), 0);
 	gossip_packet_release(&back);
 }
 
@@ -73,16 +68,11 @@ static void test_the_largest_of_everything_stays_within_its_bound(void)
 					.sequence = UINT32_MAX,
 					.target = UINT64_MAX,
 					.cluster_id = UINT64_MAX,
-					.map_stamp = UINT64_MAX };
+					.table_stamp = UINT64_MAX };
 	uint8_t bytes[GOSSIP_PACKET_SIZE_MAX];
 	int header, with_record, with_rumor;
 
 	memset(&packet.target_address, 0xff, sizeof(packet.target_address));
-	header = gossip_packet_encode(&packet, bytes, sizeof(bytes));
-	CU_ASSERT_TRUE(header > 0 && header <= (int)GOSSIP_HEADER_SIZE_MAX);
-	/* A packet has one of the two stamps, and that of the table takes a byte more. */
-	packet.map_stamp = 0;
-	packet.table_stamp = UINT64_MAX;
 	header = gossip_packet_encode(&packet, bytes, sizeof(bytes));
 	CU_ASSERT_TRUE(header > 0 && header <= (int)GOSSIP_HEADER_SIZE_MAX);
 	packet.records[packet.record_count++] =
@@ -100,14 +90,6 @@ static void test_the_largest_of_everything_stays_within_its_bound(void)
 	};
 	with_rumor = gossip_packet_encode(&packet, bytes, sizeof(bytes));
 	CU_ASSERT_TRUE(with_rumor - header <= (int)GOSSIP_RUMOR_SIZE_MAX);
-	packet.rumor_count = 0;
-	packet.owners[packet.owner_count++] = (struct partition_owner){
-		.partition = PARTITION_COUNT_MAX - 1,
-		.epoch = PARTITION_EPOCH_MAX,
-		.owner = UINT64_MAX,
-	};
-	CU_ASSERT_TRUE(gossip_packet_encode(&packet, bytes, sizeof(bytes)) - header <=
-		       (int)GOSSIP_OWNER_SIZE_MAX);
 }
 
 static void test_too_much_for_a_packet_is_refused(void)
@@ -150,12 +132,6 @@ static void test_values_out_of_range_are_refused(void)
 	refuse(&packet);
 	packet = sample_packet();
 	packet.rumors[0].id = 0;
-	refuse(&packet);
-	packet = sample_packet();
-	packet.owners[0].partition = PARTITION_COUNT_MAX;
-	refuse(&packet);
-	packet = sample_packet();
-	packet.owners[0].epoch = PARTITION_EPOCH_MAX + 1;
 	refuse(&packet);
 }
 
@@ -363,7 +339,6 @@ static void test_packets_of_the_table_survive_the_wire(void)
 		CU_ASSERT_EQUAL_FATAL(gossip_packet_decode(&back, bytes, (size_t)size), 0);
 		CU_ASSERT_EQUAL(back.kind, 8);
 		CU_ASSERT_EQUAL(back.table_stamp, UINT64_MAX - i);
-		CU_ASSERT_EQUAL(back.map_stamp, 0);
 		CU_ASSERT_TRUE(is_sample_table(back.table, sizes[i]));
 		gossip_packet_release(&back);
 	}
@@ -386,7 +361,6 @@ static void test_a_packet_has_the_stamp_in_field_18_and_the_table_in_19(void)
 	struct gossip_packet back;
 
 	CU_ASSERT_EQUAL_FATAL(decode_packet_with(&back, "", 0), 0);
-	CU_ASSERT_EQUAL(back.table_stamp, 0);
 	CU_ASSERT_EQUAL(back.table.size, 0);
 	gossip_packet_release(&back);
 	CU_ASSERT_EQUAL_FATAL(
@@ -412,12 +386,10 @@ static void test_the_largest_table_survives_in_a_state(void)
 	int size;
 
 	state.table = sample_table(sizeof(table_bytes));
-	state.has_ended_votes = true;
 	size = gossip_state_encode(&state, state_bytes, sizeof(state_bytes));
 	CU_ASSERT_TRUE_FATAL(size > 0);
 	CU_ASSERT_EQUAL_FATAL(gossip_state_decode(&back, state_bytes, (size_t)size), 0);
 	CU_ASSERT_TRUE(is_sample_table(back.table, sizeof(table_bytes)));
-	CU_ASSERT_TRUE(back.has_ended_votes);
 	gossip_state_release(&back);
 	CU_ASSERT_EQUAL(gossip_state_encode(&state, state_bytes, (size_t)size - 1), -EMSGSIZE);
 }
@@ -439,7 +411,6 @@ static void test_a_state_has_the_table_in_field_17(void)
 
 	CU_ASSERT_EQUAL_FATAL(decode_state_with(&back, ""), 0);
 	CU_ASSERT_EQUAL(back.table.size, 0);
-	CU_ASSERT_FALSE(back.has_ended_votes);
 	gossip_state_release(&back);
 	CU_ASSERT_EQUAL_FATAL(decode_state_with(&back, "\x8a\x01\x02xy"), 0);
 	CU_ASSERT_TRUE(back.table.size == 2 && memcmp(back.table.bytes, "xy", 2) == 0);

@@ -38,7 +38,7 @@ static void test_the_newest_and_least_told_goes_first(void)
 {
 	uint32_t told[4];
 
-	CU_ASSERT_EQUAL_FATAL(gossip_queue_init(&queue, 8, 8), 0);
+	CU_ASSERT_EQUAL_FATAL(gossip_queue_init(&queue, 8), 0);
 	for (uint32_t i = 0; i < 3; i++)
 		gossip_queue_put(&queue, GOSSIP_TOPIC_RECORD, i);
 	CU_ASSERT_EQUAL(tell(2, 4, told), 2);
@@ -54,7 +54,7 @@ static void test_each_piece_is_told_so_often(void)
 {
 	uint32_t told[8], times[8] = { 0 };
 
-	CU_ASSERT_EQUAL_FATAL(gossip_queue_init(&queue, 8, 8), 0);
+	CU_ASSERT_EQUAL_FATAL(gossip_queue_init(&queue, 8), 0);
 	for (uint32_t i = 0; i < 8; i++)
 		gossip_queue_put(&queue, GOSSIP_TOPIC_RECORD, i);
 	while (queue.count > 0) {
@@ -72,7 +72,7 @@ static void test_a_change_is_told_from_the_start(void)
 {
 	uint32_t told[1];
 
-	CU_ASSERT_EQUAL_FATAL(gossip_queue_init(&queue, 2, 2), 0);
+	CU_ASSERT_EQUAL_FATAL(gossip_queue_init(&queue, 2), 0);
 	gossip_queue_put(&queue, GOSSIP_TOPIC_RECORD, 0);
 	for (uint32_t i = 0; i < 3; i++)
 		tell(1, 4, told);
@@ -90,24 +90,23 @@ static void test_a_walk_meets_each_piece_once(void)
 	enum gossip_topic topic;
 	uint32_t index, met = 0;
 
-	CU_ASSERT_EQUAL_FATAL(gossip_queue_init(&queue, 8, 8), 0);
+	CU_ASSERT_EQUAL_FATAL(gossip_queue_init(&queue, 8), 0);
 	for (uint32_t i = 0; i < 8; i++) {
 		gossip_queue_put(&queue, GOSSIP_TOPIC_RECORD, i);
 		gossip_queue_put(&queue, GOSSIP_TOPIC_RUMOR, i);
-		gossip_queue_put(&queue, GOSSIP_TOPIC_OWNER, i);
 	}
 	gossip_queue_drop(&queue, GOSSIP_TOPIC_RUMOR, 3);
 	gossip_queue_drop(&queue, GOSSIP_TOPIC_RUMOR, 3);
 	CU_ASSERT_FALSE(gossip_queue_has(&queue, GOSSIP_TOPIC_RUMOR, 3));
-	CU_ASSERT_TRUE(gossip_queue_has(&queue, GOSSIP_TOPIC_OWNER, 3));
+	CU_ASSERT_TRUE(gossip_queue_has(&queue, GOSSIP_TOPIC_RECORD, 3));
 	CU_ASSERT_EQUAL(queue.counts[GOSSIP_TOPIC_RUMOR], 7);
 	gossip_queue_walk(&queue, &cursor);
 	while (gossip_queue_next(&queue, &cursor, &topic, &index)) {
 		met++;
 		gossip_queue_mark_sent(&queue, topic, index, 16);
 	}
-	CU_ASSERT_EQUAL(met, 23);
-	CU_ASSERT_EQUAL(queue.count, 23);
+	CU_ASSERT_EQUAL(met, 15);
+	CU_ASSERT_EQUAL(queue.count, 15);
 	gossip_queue_fini(&queue);
 }
 

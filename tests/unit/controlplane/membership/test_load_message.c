@@ -11,7 +11,7 @@ static int send_and_receive(struct load_report *message)
 	struct gossip_packet packet = { .sender = UINT64_MAX,
 					.generation = UINT64_MAX,
 					.cluster_id = 1,
-					.map_stamp = 1,
+					.table_stamp = 1,
 					.kind = GOSSIP_LOAD,
 					.load = *message };
 	uint8_t bytes[GOSSIP_PACKET_SIZE_MAX - GOSSIP_RUMOR_SIZE_MAX];
@@ -51,22 +51,10 @@ static void the_largest_report_fits_beside_a_rumor(void)
 	CU_ASSERT_EQUAL(send_and_receive(&message), -EINVAL);
 }
 
-static void a_plan_of_the_last_release_says_nothing(void)
-{
-	Godwit__GossipPacket packet = GODWIT__GOSSIP_PACKET__INIT;
-	struct load_report report = { .end = 1 };
-
-	CU_ASSERT_EQUAL(load_message_decode(&report, &packet), -EINVAL);
-	packet.load_plan = (ProtobufCBinaryData){ 2, (uint8_t[]){ 8, 1 } };
-	CU_ASSERT_EQUAL(load_message_decode(&report, &packet), 0);
-	CU_ASSERT_EQUAL(report.end, 0);
-}
-
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(the_largest_report_fits_beside_a_rumor),
-		UNIT_TEST(a_plan_of_the_last_release_says_nothing),
 		{ 0 },
 	};
 

@@ -133,7 +133,7 @@ static const struct membership_action *timers_until(enum membership_action_kind 
 	return NULL;
 }
 
-/* Timers until the PING of a probe comes. Those that only ask for a majority are passed over. */
+/* Timers until the PING of a probe comes. */
 static const struct membership_action *next_probe(void)
 {
 	const struct membership_action *ping;
@@ -713,7 +713,7 @@ static void test_those_who_left_are_forgotten_in_time(void)
 		next_timer();
 	CU_ASSERT_EQUAL(state_of(2), MEMBER_LEFT);
 	now_ms += 2000;
-	CU_ASSERT(membership_is_outdated(machine, membership_find(machine, 2), now_ms));
+	CU_ASSERT(membership_is_outdated(membership_find(machine, 2), now_ms));
 	now_ms += 600000 + 60000;
 	CU_ASSERT_PTR_NOT_NULL(timers_until(MEMBERSHIP_FORGOTTEN));
 	CU_ASSERT_EQUAL(state_of(2), MEMBER_UNKNOWN);
@@ -734,10 +734,9 @@ static void hear_leave(uint64_t id, bool is_returning)
 	hear_node(&left);
 }
 
-static void test_a_stopped_member_is_kept_once_there_is_a_table(void)
+static void test_a_stopped_member_is_kept(void)
 {
 	begin_with_capacity(3);
-	membership_end_quorum(machine);
 	hear_leave(2, true);
 	hear_leave(3, false);
 	hear(4, 1, 1, 1);
@@ -857,222 +856,6 @@ static void test_records_are_kept_as_they_came(void)
 	end();
 }
 
-/* ---- majority ---- */
-
-static bool sees_majority(void)
-{
-	return membership_sees_majority(machine, now_ms);
-}
-
-static void test_the_majority_is_of_all_who_did_not_leave(void)
-{
-	begin();
-	CU_ASSERT_TRUE(sees_majority());
-	for (uint64_t id = 2; id <= 5; id++)
-		hear(id, 1, 1, 1);
-	hear_rumor(RUMOR_DEAD, 2, 1, 1, 5);
-	hear_rumor(RUMOR_DEAD, 3, 1, 1, 5);
-	CU_ASSERT_TRUE(sees_majority()); /* 3 of 5 */
-	CU_ASSERT_EQUAL(membership_majority_seen_ms(machine, now_ms), now_ms);
-	hear_rumor(RUMOR_SUSPECT, 4, 1, 1, 5);
-	CU_ASSERT_FALSE(sees_majority());
-	CU_ASSERT_EQUAL(membership_majority_seen_ms(machine, now_ms + 100), now_ms);
-	remove_node(2);
-	CU_ASSERT_FALSE(sees_majority()); /* 2 of 4 */
-	remove_node(3);
-	CU_ASSERT_TRUE(sees_majority()); /* 2 of 3 */
-	CU_ASSERT_EQUAL(membership_majority_seen_ms(machine, now_ms), now_ms);
-	end();
-}
-
-static void hear_good_bye(uint64_t id, uint64_t generation)
-{
-	struct node node = node_of(id, generation, 1, 9);
-
-	node.state = NODE_LEFT;
-	hear_node(&node);
-}
-
-/* Members 2 and 3 are known, and then a second passes. Returns its beginning. */
-static uint64_t begin_with_three(void)
-{
-	begin();
-	hear(2, 1, 1, 1);
-	hear(3, 1, 1, 1);
-	now_ms += 1000;
-	return now_ms - 1000;
-}
-
-static void test_a_majority_that_crashes_may_forget(void)
-{
-	uint64_t since_ms = begin_with_three();
-
-	hear(2, 2, 1, 1);
-	CU_ASSERT_FALSE(membership_may_have_forgotten(machine, since_ms));
-	hear(3, 2, 1, 1);
-	CU_ASSERT_TRUE(membership_may_have_forgotten(machine, since_ms));
-	hear(4, 1, 1, 1); /* a new member remembers nothing */
-	CU_ASSERT_TRUE(membership_may_have_forgotten(machine, since_ms));
-	CU_ASSERT_FALSE(membership_may_have_forgotten(machine, now_ms));
-	end();
-}
-
-static void test_members_that_stop_forget_only_with_a_crash(void)
-{
-	uint64_t since_ms = begin_with_three();
-
-	hear_good_bye(2, 1);
-	hear(2, 2, 1, 1);
-	hear_good_bye(3, 1);
-	CU_ASSERT_FALSE(membership_may_have_forgotten(machine, since_ms));
-	hear(2, 3, 1, 1);
-	CU_ASSERT_TRUE(membership_may_have_forgotten(machine, since_ms));
-	end();
-}
-
-/* 'sender' answers the PING that this node sent to 'target' at 'sent_ms'. */
-static void hear_ack(uint64_t sender, uint64_t target, uint64_t sent_ms)
-{
-	step(&(struct membership_event){ .kind = MEMBERSHIP_ACK,
-					 .sender = sender,
-					 .target = target,
-					 .sequence = (uint32_t)sent_ms << 8 });
-}
-
-static void answer_now(uint64_t id)
-{
-	hear_ack(id, id, now_ms);
-}
-
-/* The members 2 to 'last' are admitted, and none has answered for 10 s. */
-static void begin_unanswered(uint64_t last)
-{
-	begin();
-	for (uint64_t id = 2; id <= last; id++)
-		hear(id, 1, 1, 1);
-	now_ms += 10000;
-	CU_ASSERT_FALSE(sees_majority());
-}
-
-/* It hears the others, who do not hear it. */
-static void test_a_stalled_node_sees_no_majority(void)
-{
-	struct membership_event stalled = { .kind = MEMBERSHIP_STALLED, .is_stalled = true };
-	uint64_t stalled_ms;
-
-	begin();
-	step(&stalled);
-	CU_ASSERT_TRUE(sees_majority()); /* of itself */
-	for (uint64_t id = 2; id <= 3; id++)
-		hear(id, 1, 1, 1);
-	CU_ASSERT_FALSE(sees_majority());
-	stalled_ms = now_ms;
-	now_ms += 10000;
-	answer_now(2);
-	CU_ASSERT_EQUAL(membership_majority_seen_ms(machine, now_ms), stalled_ms);
-	stalled.is_stalled = false;
-	step(&stalled);
-	answer_now(2);
-	CU_ASSERT_TRUE(sees_majority());
-	end();
-}
-
-static void hear_from(uint64_t id)
-{
-	struct membership_event event = { .kind = MEMBERSHIP_HEARD, .sender = id };
-
-	step(&event);
-}
-
-/* A cut-off node notices by the silence, before the suspicions run out. */
-static void test_a_cut_off_node_notices_soon(void)
-{
-	uint64_t cut_ms;
-
-	begin_unanswered(5);
-	answer_now(2);
-	CU_ASSERT_FALSE(sees_majority()); /* 2 of 5 */
-	answer_now(3);
-	cut_ms = now_ms;
-	now_ms += MEMBERSHIP_MAJORITY_WINDOW_MS;
-	CU_ASSERT_TRUE(sees_majority());
-	CU_ASSERT_EQUAL(membership_majority_seen_ms(machine, now_ms), cut_ms);
-	answer_now(3);
-	CU_ASSERT_EQUAL(membership_majority_seen_ms(machine, now_ms), cut_ms);
-	now_ms++;
-	CU_ASSERT_FALSE(sees_majority());
-	answer_now(4);
-	CU_ASSERT_TRUE(sees_majority());
-	end();
-}
-
-static void test_only_direct_answers_make_a_majority(void)
-{
-	begin_unanswered(3);
-	hear_from(2);
-	hear_from(3);
-	CU_ASSERT_FALSE(sees_majority());
-	hear_ack(2, 3, now_ms); /* node 2 passes the answer of node 3 on */
-	CU_ASSERT_FALSE(sees_majority());
-	answer_now(2);
-	CU_ASSERT_TRUE(sees_majority());
-	end();
-}
-
-static void test_an_answer_counts_from_when_it_was_asked_for(void)
-{
-	begin_unanswered(3);
-	hear_ack(2, 2, now_ms - 4000);
-	CU_ASSERT_EQUAL(membership_majority_seen_ms(machine, now_ms), now_ms - 4000);
-	CU_ASSERT_FALSE(sees_majority());
-	end();
-}
-
-/* After a pause an old answer ends one round, and the next begins in the millisecond in which other members have answered. */
-static void test_answers_in_the_first_millisecond_of_a_round_count(void)
-{
-	begin_unanswered(7);
-	while (machine->quorum.attempts == 0)
-		next_timer();
-	hear_ack(2, 2, now_ms);
-	now_ms += 10000;
-	answer_now(3);
-	answer_now(4);
-	CU_ASSERT_FALSE(sees_majority());
-	while (machine->quorum.attempts == 0)
-		step(&(struct membership_event){ .kind = MEMBERSHIP_TIMER });
-	answer_now(5);
-	CU_ASSERT_TRUE(sees_majority());
-	end();
-}
-
-static void test_a_large_cluster_needs_a_true_majority(void)
-{
-	begin_unanswered(15);
-	for (uint64_t id = 2; id <= 7; id++)
-		answer_now(id);
-	CU_ASSERT_FALSE(sees_majority());
-	answer_now(8);
-	CU_ASSERT_TRUE(sees_majority());
-	end();
-}
-
-static void test_new_members_do_not_make_a_minority_a_majority(void)
-{
-	begin_unanswered(3);
-	for (uint64_t id = 4; id <= 7; id++) {
-		struct node node = node_of(id, 1, 1, 1);
-
-		node.is_new = true;
-		hear_node(&node);
-		answer_now(id);
-	}
-	CU_ASSERT_FALSE(sees_majority());
-	answer_now(2);
-	CU_ASSERT_TRUE(sees_majority());
-	end();
-}
-
 /* Whoever missed a refutation asks the suspect itself before declaring it dead. */
 static void test_a_suspect_is_asked_once_more(void)
 {
@@ -1135,13 +918,13 @@ static void test_a_member_of_an_old_release_is_found(void)
 	CU_ASSERT_PTR_EQUAL(membership_find_too_old(machine), membership_find(machine, 2));
 	hear_rumor(RUMOR_DEAD, 2, 100, 0, 3);
 	CU_ASSERT_EQUAL(state_of(2), MEMBER_DEAD);
-	CU_ASSERT_PTR_EQUAL(membership_find_too_old(machine), membership_find(machine, 2));
+	CU_ASSERT_PTR_NULL(membership_find_too_old(machine));
 	other.state = NODE_LEFT;
 	other.is_returning = true;
 	other.record_version++;
 	hear_node(&other);
 	CU_ASSERT_EQUAL(state_of(2), MEMBER_LEFT);
-	CU_ASSERT_PTR_EQUAL(membership_find_too_old(machine), membership_find(machine, 2));
+	CU_ASSERT_PTR_NULL(membership_find_too_old(machine));
 	other.is_returning = false;
 	other.record_version++;
 	hear_node(&other);
@@ -1204,22 +987,12 @@ int main(void)
 		UNIT_TEST(test_a_removed_node_learns_it),
 		UNIT_TEST(test_what_a_stop_has_lost_is_remembered),
 		UNIT_TEST(test_those_who_left_are_forgotten_in_time),
-		UNIT_TEST(test_a_stopped_member_is_kept_once_there_is_a_table),
+		UNIT_TEST(test_a_stopped_member_is_kept),
 		UNIT_TEST(test_members_that_are_gone_do_not_displace_each_other),
 		UNIT_TEST(test_only_the_age_of_the_same_absence_is_taken),
 		UNIT_TEST(test_a_full_table_refuses_or_forgets_those_gone),
 		UNIT_TEST(test_a_change_of_self_is_spread_at_once),
 		UNIT_TEST(test_records_are_kept_as_they_came),
-		UNIT_TEST(test_the_majority_is_of_all_who_did_not_leave),
-		UNIT_TEST(test_a_majority_that_crashes_may_forget),
-		UNIT_TEST(test_members_that_stop_forget_only_with_a_crash),
-		UNIT_TEST(test_a_stalled_node_sees_no_majority),
-		UNIT_TEST(test_a_cut_off_node_notices_soon),
-		UNIT_TEST(test_only_direct_answers_make_a_majority),
-		UNIT_TEST(test_an_answer_counts_from_when_it_was_asked_for),
-		UNIT_TEST(test_answers_in_the_first_millisecond_of_a_round_count),
-		UNIT_TEST(test_a_large_cluster_needs_a_true_majority),
-		UNIT_TEST(test_new_members_do_not_make_a_minority_a_majority),
 		UNIT_TEST(test_a_suspect_is_asked_once_more),
 		UNIT_TEST(test_an_outdated_rumor_makes_the_refutation_heard_again),
 		UNIT_TEST(test_a_member_of_an_old_release_is_found),

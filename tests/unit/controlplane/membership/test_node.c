@@ -136,8 +136,6 @@ static void test_names_are_short_and_plain(void)
 		"a123456789b123456789c123456789d123456789e123456789f123456789g12"));
 	CU_ASSERT_FALSE(node_name_is_valid(
 		"a123456789b123456789c123456789d123456789e123456789f123456789g123"));
-	CU_ASSERT_TRUE(node_features_allow_name(0, "a123456789b123456789c123456789d"));
-	CU_ASSERT_FALSE(node_features_allow_name(0, "a123456789b123456789c123456789de"));
 	CU_ASSERT_NOT_EQUAL(node_id_of_name("a"), node_id_of_name("b"));
 	CU_ASSERT_EQUAL(node_id_of_name("a"), node_id_of_name("a"));
 }

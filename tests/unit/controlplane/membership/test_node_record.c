@@ -25,8 +25,6 @@ static struct node sample(void)
 		.items_lost = 5,
 		.features = 0xfc,
 		.health = { .troubles = NODE_TROUBLE_FENCED,
-			    .overlap_count = 1,
-			    .overlaps = { 9 },
 			    .loss_count = 2,
 			    .losses = { { 7, 70 }, { 8, 80 } } },
 		.map_version = 64,
@@ -145,7 +143,7 @@ static void test_the_largest_record_fits(void)
 	struct node node = sample();
 	struct node back;
 
-	memset(node.name, 'n', NODE_OLD_NAME_SIZE - 1);
+	memset(node.name, 'n', 31);
 	node.id = UINT64_MAX;
 	node.generation = UINT64_MAX;
 	node.incarnation = UINT64_MAX;
@@ -168,7 +166,6 @@ static void test_the_largest_record_fits(void)
 	memset(node.session_secret, 0xff, sizeof(node.session_secret));
 	node.state = NODE_LEFT;
 	node.is_returning = true;
-	node.is_new = true;
 	node.way = NODE_WAY_TABLE;
 	for (uint32_t p = 1; p < PARTITION_COUNT_MAX; p += 2) {
 		partition_set_add(&node.importing_partitions, p);
@@ -404,11 +401,11 @@ static void test_the_way_travels_and_is_news(void)
 	const struct node earlier = sample();
 	struct node node = earlier, back;
 
-	for (node.way = NODE_WAY_VOTES; node.way <= NODE_WAY_TABLE + 1; node.way++) {
+	for (node.way = NODE_WAY_NO_TABLE; node.way <= NODE_WAY_TABLE + 1; node.way++) {
 		round_trip(&node, &back);
 		CU_ASSERT_EQUAL(back.way, node.way);
 		CU_ASSERT_EQUAL(node_announcement_equals(&earlier, &back),
-				node.way == NODE_WAY_VOTES);
+				node.way == NODE_WAY_NO_TABLE);
 	}
 }
 

@@ -22,21 +22,6 @@ static void test_the_first_node_owns_all(void)
 	CU_ASSERT_TRUE(partition_map_is_sound(&map));
 }
 
-static void test_a_claim_needs_the_latest_epoch(void)
-{
-	static struct partition_map map;
-
-	partition_map_init(&map, 4);
-	partition_map_bootstrap(&map, 7);
-	CU_ASSERT_EQUAL(partition_map_claim(&map, 1, 1, 8), 0);
-	CU_ASSERT_EQUAL(partition_map_claim(&map, 1, 1, 9), -ESTALE);
-	CU_ASSERT_EQUAL(partition_map_owner(&map, 1), 8);
-	CU_ASSERT_EQUAL(partition_map_claim(&map, 1, 2, 9), 0);
-	CU_ASSERT_EQUAL(partition_map_owner(&map, 1), 9);
-	CU_ASSERT_EQUAL(partition_map_epoch(&map, 1), 3);
-	CU_ASSERT_EQUAL(partition_map_claim(&map, 9, 2, 9), -EINVAL);
-}
-
 static void test_epochs_end(void)
 {
 	static struct partition_map map;
@@ -44,7 +29,6 @@ static void test_epochs_end(void)
 
 	partition_map_init(&map, 1);
 	CU_ASSERT_EQUAL(partition_map_merge(&map, &last), PARTITION_MERGE_TAKEN);
-	CU_ASSERT_EQUAL(partition_map_claim(&map, 0, PARTITION_EPOCH_MAX, 8), -EOVERFLOW);
 	last.epoch++;
 	CU_ASSERT_EQUAL(partition_map_merge(&map, &last), PARTITION_MERGE_INVALID);
 }
@@ -127,8 +111,8 @@ static void test_the_stamp_tells_maps_apart(void)
 	partition_map_bootstrap(&b, 1);
 	CU_ASSERT_EQUAL(a.stamp, b.stamp);
 	/* The same version, another partition. */
-	partition_map_claim(&a, 10, 1, 2);
-	partition_map_claim(&b, 11, 1, 2);
+	partition_map_set(&a, &(struct partition_owner){ 10, 2, 2 });
+	partition_map_set(&b, &(struct partition_owner){ 11, 2, 2 });
 	CU_ASSERT_EQUAL(a.version, b.version);
 	CU_ASSERT_NOT_EQUAL(a.stamp, b.stamp);
 	CU_ASSERT_EQUAL(partition_map_version32(&a), 65);
@@ -138,7 +122,6 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(test_the_first_node_owns_all),
-		UNIT_TEST(test_a_claim_needs_the_latest_epoch),
 		UNIT_TEST(test_epochs_end),
 		UNIT_TEST(test_the_higher_epoch_wins),
 		UNIT_TEST(test_two_owners_of_one_epoch_end_the_same_everywhere),

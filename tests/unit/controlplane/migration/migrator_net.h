@@ -10,13 +10,14 @@
 #include <urcu-qsbr.h>
 
 #include "controlplane/cluster/cluster_host.h"
+#include "controlplane/cluster/cluster_margin.h"
 #include "controlplane/migration/migrator_host.h"
 #include "dataplane/net/packet_build.h"
 #include "controlplane/sync/sync_record.h"
 #include "controlplane/sync/sync_record.h"
 #include "dataplane/wire/wire_opcode.h"
 #include "storage/prng.h"
-#include "tests/unit/controlplane/cluster/both_ways.h"
+#include "tests/unit/controlplane/cluster/proposals.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/unit_dataplane.h"
 
@@ -260,7 +261,7 @@ static inline void create_cluster(struct peer *peer)
 			  .workers = 2,
 			  .weight = NODE_WEIGHT_DEFAULT,
 			  .features = WIRE_FEATURES | WIRE_FEATURE_COPIES | WIRE_FEATURE_FULL_SYNC |
-				      (uses_old_votes ? 0 : WIRE_FEATURE_TABLE) },
+				      WIRE_FEATURE_TABLE },
 		.partition_count = PARTITIONS,
 		.has_bus = true,
 		.is_joining = true,

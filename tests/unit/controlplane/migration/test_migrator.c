@@ -244,49 +244,22 @@ static void a_later_generation_makes_new_machines(void)
 	net_close(net);
 }
 
-BY_VOTES(a_partition_moves_while_it_is_written)
-BY_VOTES(it_moves_on_and_back_and_loses_nothing)
-BY_VOTES(all_partitions_move_at_once_up_to_the_limit)
-BY_VOTES(what_cannot_be_is_refused_and_changes_nothing)
-BY_VOTES(what_a_dead_node_owns_is_not_imported)
-BY_VOTES(a_cancelled_job_leaves_everything_as_it_was)
-BY_VOTES(a_target_without_memory_gives_up_and_says_so)
-BY_VOTES(a_running_copy_takes_on_a_new_rate)
-BY_VOTES(a_third_node_waits_for_its_turn)
-BY_VOTES(a_node_that_stops_keeps_what_is_undecided)
-BY_VOTES(the_list_follows_the_keeper_without_a_run_of_the_migrator)
-BY_VOTES(what_is_no_frame_is_counted)
-BY_VOTES(a_later_generation_makes_new_machines)
-
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_partition_moves_while_it_is_written),
-		UNIT_TEST(a_partition_moves_while_it_is_written_by_votes),
 		UNIT_TEST(it_moves_on_and_back_and_loses_nothing),
-		UNIT_TEST(it_moves_on_and_back_and_loses_nothing_by_votes),
 		UNIT_TEST(all_partitions_move_at_once_up_to_the_limit),
-		UNIT_TEST(all_partitions_move_at_once_up_to_the_limit_by_votes),
 		UNIT_TEST(what_cannot_be_is_refused_and_changes_nothing),
-		UNIT_TEST(what_cannot_be_is_refused_and_changes_nothing_by_votes),
 		UNIT_TEST(what_a_dead_node_owns_is_not_imported),
-		UNIT_TEST(what_a_dead_node_owns_is_not_imported_by_votes),
 		UNIT_TEST(a_cancelled_job_leaves_everything_as_it_was),
-		UNIT_TEST(a_cancelled_job_leaves_everything_as_it_was_by_votes),
 		UNIT_TEST(a_target_without_memory_gives_up_and_says_so),
-		UNIT_TEST(a_target_without_memory_gives_up_and_says_so_by_votes),
 		UNIT_TEST(a_running_copy_takes_on_a_new_rate),
-		UNIT_TEST(a_running_copy_takes_on_a_new_rate_by_votes),
 		UNIT_TEST(a_third_node_waits_for_its_turn),
-		UNIT_TEST(a_third_node_waits_for_its_turn_by_votes),
 		UNIT_TEST(a_node_that_stops_keeps_what_is_undecided),
-		UNIT_TEST(a_node_that_stops_keeps_what_is_undecided_by_votes),
 		UNIT_TEST(the_list_follows_the_keeper_without_a_run_of_the_migrator),
-		UNIT_TEST(the_list_follows_the_keeper_without_a_run_of_the_migrator_by_votes),
 		UNIT_TEST(what_is_no_frame_is_counted),
-		UNIT_TEST(what_is_no_frame_is_counted_by_votes),
 		UNIT_TEST(a_later_generation_makes_new_machines),
-		UNIT_TEST(a_later_generation_makes_new_machines_by_votes),
 		{ NULL, NULL },
 	};
 

@@ -54,7 +54,7 @@ static void an_owner_that_hears_nothing_of_its_heir_takes_the_partition_back(voi
 		run_to_thought(net, 1, MEMBER_DEAD);
 		run_to_rest(net);
 		CU_ASSERT_FALSE(last_of(&net->peers[0]).is_ok);
-		expect_owner(net, 0, uses_old_votes ? 3 : 2);
+		expect_owner(net, 0, 2);
 		net_close(net);
 	}
 }
@@ -78,7 +78,7 @@ static void a_source_that_dies_when_it_has_handed_over_is_succeeded(void)
 	struct net *net = move_until(1, "finalizing", 2);
 
 	kill_node(net, 0);
-	run_ms(net, uses_old_votes ? 300 : ELECTION_MS);
+	run_ms(net, ELECTION_MS);
 	CU_ASSERT_PTR_EQUAL(server_of(net), &net->peers[1]);
 	expect_values(net, &net->peers[1]);
 	restart(net, 0);
@@ -150,11 +150,10 @@ static void an_heir_waits_out_the_fence_of_a_source_that_starts_elsewhere(void)
 	restart(net, 0);
 	run_ms(net, 2 * FENCE_MS);
 	/* The table admits the new life only when the earlier one has expired. */
-	CU_ASSERT_EQUAL(cluster_is_serving(net->peers[0].cluster), uses_old_votes);
+	CU_ASSERT_FALSE(cluster_is_serving(net->peers[0].cluster));
 	CU_ASSERT_PTR_NULL(server_of(net));
 	run_to_rest(net);
-	if (!uses_old_votes)
-		run_ms(net, 10); /* the heir serves when the table has the possible loss */
+	run_ms(net, 10); /* the heir serves when the table has the possible loss */
 	expect_owner(net, 1, partition_map_epoch(map_of(&net->peers[1]), P));
 	net_close(net);
 }
@@ -217,14 +216,10 @@ static void data_that_another_node_claimed_is_dropped(void)
 	const struct partition_owner claim = { .partition = P, .epoch = 2, .owner = id_of(2) };
 
 	fill(net);
-	if (uses_old_votes) {
-		CU_ASSERT_TRUE(legacy_learn(net->peers[2].cluster, &claim));
-	} else {
-		propose_as_target(net->peers[2].cluster, P, claim.epoch);
-		while (partition_map_epoch(map_of(&net->peers[2]), P) != claim.epoch &&
-		       net->now_ms < MS_MAX)
-			turn(net);
-	}
+	propose_as_target(net->peers[2].cluster, P, claim.epoch);
+	while (partition_map_epoch(map_of(&net->peers[2]), P) != claim.epoch &&
+	       net->now_ms < MS_MAX)
+		turn(net);
 	cluster_hold(net->peers[2].cluster, P, true);
 	run_ms(net, 1000);
 	CU_ASSERT_EQUAL(open_tasks(net), 0);
@@ -233,42 +228,19 @@ static void data_that_another_node_claimed_is_dropped(void)
 	net_close(net);
 }
 
-BY_VOTES(a_target_that_dies_costs_nothing)
-BY_VOTES(an_owner_that_hears_nothing_of_its_heir_takes_the_partition_back)
-BY_VOTES(a_source_that_dies_before_all_was_sent_leaves_nothing_at_the_target)
-BY_VOTES(a_source_that_dies_when_it_has_handed_over_is_succeeded)
-BY_VOTES(a_whole_heir_of_a_dead_source_waits_for_the_operator)
-BY_VOTES(a_whole_heir_succeeds_a_source_that_comes_back_empty)
-BY_VOTES(an_heir_waits_out_the_fence_of_a_source_that_starts_elsewhere)
-BY_VOTES(a_cut_link_delays_and_loses_nothing)
-BY_VOTES(without_the_data_network_a_partition_moves_cold)
-BY_VOTES(data_that_another_node_claimed_is_dropped)
-
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_target_that_dies_costs_nothing),
-		UNIT_TEST(a_target_that_dies_costs_nothing_by_votes),
 		UNIT_TEST(an_owner_that_hears_nothing_of_its_heir_takes_the_partition_back),
-		UNIT_TEST(
-			an_owner_that_hears_nothing_of_its_heir_takes_the_partition_back_by_votes),
 		UNIT_TEST(a_source_that_dies_before_all_was_sent_leaves_nothing_at_the_target),
-		UNIT_TEST(
-			a_source_that_dies_before_all_was_sent_leaves_nothing_at_the_target_by_votes),
 		UNIT_TEST(a_source_that_dies_when_it_has_handed_over_is_succeeded),
-		UNIT_TEST(a_source_that_dies_when_it_has_handed_over_is_succeeded_by_votes),
 		UNIT_TEST(a_whole_heir_of_a_dead_source_waits_for_the_operator),
-		UNIT_TEST(a_whole_heir_of_a_dead_source_waits_for_the_operator_by_votes),
 		UNIT_TEST(a_whole_heir_succeeds_a_source_that_comes_back_empty),
-		UNIT_TEST(a_whole_heir_succeeds_a_source_that_comes_back_empty_by_votes),
 		UNIT_TEST(an_heir_waits_out_the_fence_of_a_source_that_starts_elsewhere),
-		UNIT_TEST(an_heir_waits_out_the_fence_of_a_source_that_starts_elsewhere_by_votes),
 		UNIT_TEST(a_cut_link_delays_and_loses_nothing),
-		UNIT_TEST(a_cut_link_delays_and_loses_nothing_by_votes),
 		UNIT_TEST(without_the_data_network_a_partition_moves_cold),
-		UNIT_TEST(without_the_data_network_a_partition_moves_cold_by_votes),
 		UNIT_TEST(data_that_another_node_claimed_is_dropped),
-		UNIT_TEST(data_that_another_node_claimed_is_dropped_by_votes),
 		{ NULL, NULL },
 	};
 

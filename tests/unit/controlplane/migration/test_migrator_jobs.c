@@ -142,12 +142,8 @@ static void the_source_keeps_its_items_and_its_mark_until_it_knows_the_next_owne
 	CU_ASSERT_EQUAL(import(net, 1, P), 0);
 	run_to_state(net, &net->peers[1], "finalizing");
 	net->is_cut[1][0] = net->is_cut[2][0] = true;
-	run_ms(net,
-	       uses_old_votes
-		       ? 200
-		       : RAFT_ELECTION_MS +
-				 ELECTION_MS); /* the leader, which hears nobody, resigns first */
-	;
+	/* The leader, which hears nobody, resigns first. */
+	run_ms(net, RAFT_ELECTION_MS + ELECTION_MS);
 	CU_ASSERT_PTR_EQUAL(server_of(net), &net->peers[1]);
 	CU_ASSERT_TRUE(node_is_migrating(record_of(&net->peers[0]), P));
 	expect_values(net, &net->peers[0]);
@@ -319,8 +315,6 @@ static void writes_that_overrun_the_lane_do_not_restart_a_move(void)
 	net_close(net);
 }
 
-BY_VOTES(the_source_keeps_its_items_and_its_mark_until_it_knows_the_next_owner)
-
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -328,8 +322,6 @@ int main(void)
 		UNIT_TEST(nothing_is_scanned_before_the_worker_ships_writes),
 		UNIT_TEST(an_announcement_alone_moves_nothing),
 		UNIT_TEST(the_source_keeps_its_items_and_its_mark_until_it_knows_the_next_owner),
-		UNIT_TEST(
-			the_source_keeps_its_items_and_its_mark_until_it_knows_the_next_owner_by_votes),
 		UNIT_TEST(a_new_backup_is_announced_and_listed_but_is_no_move),
 		UNIT_TEST(a_backup_that_dies_has_failed_but_not_one_that_is_still_joining),
 		UNIT_TEST(a_move_with_two_copies_is_announced_and_listed_at_both_ends),

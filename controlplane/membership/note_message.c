@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Votes and notes, to and from protobuf. */
-#include "controlplane/membership/vote_message.h"
+/* Notes, to and from protobuf. */
+#include "controlplane/membership/note_message.h"
 
 #include <errno.h>
+
+#include "controlplane/membership/partition_map.h"
 #include <string.h>
 
 #include "controlplane/membership/partition_map.h"
@@ -48,46 +50,24 @@ static int note_decode(struct copy_note *note, const Godwit__CopyNote *message)
 
 /* ---- a packet's part ---- */
 
-void vote_packet_encode(const struct vote_packet *packet, Godwit__GossipPacket *message,
-			struct vote_packet_message *room)
+void note_packet_encode(const struct note_packet *packet, Godwit__GossipPacket *message,
+			struct note_packet_message *room)
 {
-	for (uint32_t i = 0; i < packet->question_count; i++) {
-		vote_question_encode(&packet->questions[i], &room->questions[i], &room->entries[i]);
-		room->question_pointers[i] = &room->questions[i];
-	}
-	for (uint32_t i = 0; i < packet->answer_count; i++) {
-		vote_answer_encode(&packet->answers[i], &room->answers[i],
-				   &room->entries[VOTE_PACKET_MAX + i]);
-		room->answer_pointers[i] = &room->answers[i];
-	}
 	for (uint32_t i = 0; i < packet->note_count; i++) {
 		note_encode(&packet->notes[i], &room->notes[i]);
 		room->note_pointers[i] = &room->notes[i];
 	}
-	message->lives = packet->lives;
-	message->questions = room->question_pointers;
-	message->n_questions = packet->question_count;
-	message->answers = room->answer_pointers;
-	message->n_answers = packet->answer_count;
 	message->notes = room->note_pointers;
 	message->n_notes = packet->note_count;
 }
 
-int vote_packet_decode(struct vote_packet *packet, const Godwit__GossipPacket *message)
+int note_packet_decode(struct note_packet *packet, const Godwit__GossipPacket *message)
 {
 	int result = 0;
 
-	if (message->n_questions > VOTE_PACKET_MAX || message->n_answers > VOTE_PACKET_MAX ||
-	    message->n_notes > VOTE_PACKET_MAX)
+	if (message->n_notes > NOTE_PACKET_MAX)
 		return -EMSGSIZE;
-	packet->lives = message->lives;
-	packet->question_count = (uint32_t)message->n_questions;
-	packet->answer_count = (uint32_t)message->n_answers;
 	packet->note_count = (uint32_t)message->n_notes;
-	for (uint32_t i = 0; i < packet->question_count && result == 0; i++)
-		result = vote_question_decode(&packet->questions[i], message->questions[i]);
-	for (uint32_t i = 0; i < packet->answer_count && result == 0; i++)
-		result = vote_answer_decode(&packet->answers[i], message->answers[i]);
 	for (uint32_t i = 0; i < packet->note_count && result == 0; i++)
 		result = note_decode(&packet->notes[i], message->notes[i]);
 	return result;
