@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-# Godwit: build, test and measure. `make help` explains every target.
+# Godwit: build, test and measure. `make help` shows the main targets, and `make help-all` all.
 
 # An empty variable of the environment is one that is not set.
 override BUILD := $(or $(BUILD),build)

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
-# `make check`, and its stages with sanitizers. Included by scripts/targets.mk.
-.PHONY: check check-tests check-quick check-clang check-units check-threads check-integration sanitized-units threaded-units
+# `make verify`, `make check`, and their stages with sanitizers. Included by scripts/targets.mk.
+.PHONY: check check-docs check-tests check-quick check-clang check-units check-threads check-integration sanitized-units threaded-units
 
 # Every deadline of a test is this many times as long in a build with a sanitizer.
 ifneq ($(findstring -fsanitize=,$(SANITIZE)),)
@@ -8,16 +8,19 @@ export TIME_FACTOR ?= 4
 endif
 
 # TARGET:K/N is a share of a target that would take over 15 minutes on two CPUs.
-STAGES := check-tests integration-slow:1/2 integration-slow:2/2 negative-controls model check-clang check-units check-threads \
+STAGES := check-tests check-docs integration-slow:1/2 integration-slow:2/2 negative-controls model check-clang check-units check-threads \
 	check-integration:1/3 check-integration:2/3 check-integration:3/3 check-shapes build-bench check-abi check-arm container-test
 
-check: ## run everything that a release needs, also after a failure, and end with a table of the stages (root; STAGES="model check-abi" for some)
+check: ## run everything that a release needs, except stages that have passed with the same inputs (root; FORCE=1: all; STAGES="model check-abi": some)
 	@[ "$$(id -u)" = 0 ] || { echo "make check needs root for the cases with real nodes: sudo make check" >&2; exit 1; }
 	@[ -n "$(HAS_RELEASE)" ] || { echo "make check needs the last release, $(RELEASE_COMMIT): run git fetch --unshallow" >&2; exit 1; }
 	scripts/install-deps check
-	+scripts/run-tests --stages $(STAGES)
+	+scripts/run-tests --stages --resume $(BUILD)/green $(STAGES)
 
-check-tests: ## run `make test` with all seeds of the simulation
+check-docs: ## run every test that reads the manual (root)
+	+scripts/verify --build $(BUILD) --manual
+
+check-tests: ## run `make test` with all seeds of the simulation, and all shapes
 	$(MAKE) test ALL_SEEDS=1 SHARE=
 
 check-quick: ## run `make test` whole, also when SHARE is set for other stages
@@ -36,9 +39,12 @@ check-clang: ## build the programs and the tests with clang, ASan and UBSan, and
 check-units: ## run units, simulation and fuzz corpora under ASan and UBSan (SHARE=2/10: a share of the programs)
 	+$(ASAN_MAKE) sanitized-units
 
+# Runs the unit tests, simulations and fuzz targets among the prerequisites.
+RUN_PROGRAMS = code=0; $(if $(filter-out $(FUZZ_BIN),$^),scripts/run-units $(filter-out $(FUZZ_BIN),$^) || code=1;) \
+	$(if $(filter $(FUZZ_BIN),$^),scripts/run-fuzz-corpus $(filter $(FUZZ_BIN),$^) || code=1;) exit $$code
+
 sanitized-units: $(call share,$(SIMULATION_TEST_BIN) $(UNIT_BIN)) $(call share,$(FUZZ_BIN))
-	@code=0; scripts/run-units $(filter-out $(FUZZ_BIN),$^) || code=1; \
-		$(if $(filter $(FUZZ_BIN),$^),scripts/run-fuzz-corpus $(filter $(FUZZ_BIN),$^) || code=1;) exit $$code
+	@$(RUN_PROGRAMS)
 
 # Earlier releases are built without sanitizers, so both builds share them.
 check-integration: ## run real nodes, clients and load generators under ASan and UBSan (root; SHARE=2/10: a share of the cases)
@@ -55,3 +61,36 @@ check-threads: ## run the tests with threads under TSan
 
 threaded-units: $(patsubst %.c,$(BUILD)/%,$(shell grep -ls pthread_create $(UNIT_SRC) </dev/null))
 	scripts/run-units $^
+
+# ---- make verify: scripts/verify chooses the stages, and sets their VERIFY_ lists ----
+.PHONY: verify $(addprefix verify-,objects sources lint programs cases controls asan-programs asan-cases)
+
+verify: ## lint and test what your change can affect, also under sanitizers (BASE=COMMIT: since then; CHANGED="a.c b.md": these files; LIST=1: only list)
+	@scripts/install-deps ci
+	+@scripts/verify --build $(BUILD) --base='$(BASE)' $(if $(LIST),--list) $(CHANGED)
+
+verify-objects: $(STORAGE_OBJ) $(DATAPLANE_OBJ) $(LOADGEN_OBJ) $(CONTROLPLANE_OBJ) $(CTL_OBJ) $(CLIENT_OBJ) \
+		$(call obj,$(UNIT_SRC) $(wildcard tests/unit/unit_*.c tests/unit/*/*/fake_*.c tests/fuzz/*.c))
+	@:
+
+verify-sources: check-includes check-specification check-manual
+	@scripts/verify --check-table
+	@scripts/negative-controls --check
+
+verify-lint: generated
+	@scripts/lint --new $(VERIFY_LINT) -- $(LINT_FLAGS)
+
+verify-programs: $(VERIFY_PROGRAMS:%.c=$(BUILD)/%) | $(LIB_CLIENT_SO) $(LIB_CLIENT_TLS_SO)
+	@export GODWIT_LIBRARY=$(abspath $(LIB_CLIENT_SO)); $(RUN_PROGRAMS)
+
+verify-cases:
+	@BUILD=$(BUILD) tests/integration/run $(VERIFY_CASES)
+
+verify-controls:
+	@$(MAKE) negative-controls FILES="$(VERIFY_CONTROLS)"
+
+verify-asan-programs:
+	+@VERIFY_PROGRAMS="$$VERIFY_ASAN_PROGRAMS" $(ASAN_MAKE) verify-programs
+
+verify-asan-cases:
+	+@VERIFY_CASES="$$VERIFY_ASAN_CASES" $(ASAN_MAKE) verify-cases

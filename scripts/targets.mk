@@ -1,13 +1,20 @@
 # SPDX-License-Identifier: BSD-3-Clause
-# The targets people call. Included by the Makefile; `make help` prints the text after '##'.
+# The targets people call. Included by the Makefile; `make help-all` prints the text after '##'.
 .DEFAULT_GOAL := all
-.PHONY: help all deps demo test bench unit integration check-includes check-specification format clean
+.PHONY: help help-all all deps demo test bench unit integration check-includes check-specification format clean
 
 # SHARE=K/N keeps every Nth word of a list, from the Kth on.
 share = $(if $(SHARE),$(shell printf '%s\n' $(1) | awk -v share=$(SHARE) 'BEGIN { split(share, of, "/") } (NR - 1) % of[2] == of[1] - 1'),$(1))
 
-help: ## explain every target
-	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | awk -F':.*## ' '{printf "  %-16s %s\n", $$1, $$2}'
+MAIN_TARGETS := all demo verify test check bench install deb image clean
+explain = grep -hE '^$(1):.*\#\#' $(filter-out %.d,$(MAKEFILE_LIST)) | awk -F':.*\#\# ' '{printf "  %-$(2)s %s\n", $$1, $$2}'
+
+help: ## explain the main targets
+	@$(foreach target,$(MAIN_TARGETS),$(call explain,$(target),8);)
+	@echo "'make help-all' explains all targets, and docs/testing.md says what each test proves."
+
+help-all: ## explain all targets
+	@$(call explain,[a-z-]+,20)
 
 all: $(PROGRAMS) $(LIB_CLIENT) $(LIB_CLIENT_SO) $(LIB_CLIENT_TLS_SO) check-includes ## build everything into build/
 
@@ -24,15 +31,19 @@ test: ## install what is missing, build, run the tests that are not marked slow 
 	$(MAKE) all
 	+scripts/run-tests
 
-.PHONY: lint lint-new
+.PHONY: lint lint-new generated
 lint: ## install what is missing, and check format, likely mistakes and types of new files (root; FILES=... for some; LINT_DEEP=1 follows longer paths)
 	scripts/install-deps lint
 	$(MAKE) --no-print-directory lint-new
 
+generated: $(patsubst %.proto,$(BUILD)/gen/%.pb-c.h,$(PROTO_SRC)) $(BUILD)/gen/status_page_text.h
+
 # C is compiled as in the build, generated headers included.
-lint-new: $(patsubst %.proto,$(BUILD)/gen/%.pb-c.h,$(PROTO_SRC)) $(BUILD)/gen/status_page_text.h
+LINT_FLAGS = $(CFLAGS_TESTS) -Idataplane/client -Idataplane/client_tls -include tests/lint_notes.h
+
+lint-new: generated
 	@$(if $(FILES),,tests/test_lint.sh)
-	@scripts/lint $(FILES) -- $(CFLAGS_TESTS) -Idataplane/client -Idataplane/client_tls -include tests/lint_notes.h
+	@scripts/lint $(FILES) -- $(LINT_FLAGS)
 
 # The last release, which tests and measurements take from git if this clone has it.
 RELEASE_COMMIT := d8efbfc8
@@ -70,9 +81,9 @@ $(BUILD)/releases/%/godwitd:
 		build/godwitd >$(@D)/build.log
 	$(Q)mv $(@D)/source/build/godwitd $@ && rm -rf $(@D)/source
 
-.PHONY: integration-quick integration-slow
-integration integration-quick integration-slow: all examples $(INTEGRATION_BIN)
-integration integration-slow: $(LAST_RELEASE)
+.PHONY: integration-quick integration-slow integration-upgrade
+integration integration-quick integration-slow integration-upgrade verify-cases: all examples $(INTEGRATION_BIN)
+integration integration-slow integration-upgrade: $(LAST_RELEASE)
 
 integration: ## run all cases with real nodes in network namespaces (root; JOBS=1: one test program at a time; SHARE=2/10: a share)
 	BUILD=$(BUILD) SELECT=all$(SHARE:%=-%) tests/integration/run
@@ -82,6 +93,9 @@ integration-quick: ## run the cases that are not in tests/integration/slow_cases
 
 integration-slow: ## run the cases in tests/integration/slow_cases (root; SHARE=2/10: the second of ten shares)
 	BUILD=$(BUILD) SELECT=$(or $(SHARE),slow) tests/integration/run
+
+integration-upgrade: ## run the slow cases that are marked every-share, among them the upgrade from the last release (root)
+	BUILD=$(BUILD) tests/integration/run $$(sed -n 's|^\(test_.*\)/\(.*\) every-share$$|tests/integration/\1.sh:\2|p' tests/integration/slow_cases)
 
 .PHONY: vm-test
 vm-test: ## install what is missing, and try PCI NICs in an emulated machine (15 minutes; MACHINES=e1000e/iommu for one)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-# Measurements. Included by the Makefile; `make help` prints the text after '##'.
+# Measurements. Included by the Makefile; `make help-all` prints the text after '##'.
 .PHONY: build-bench bench bench-quick bench-stages bench-sharing bench-commit check-instructions record-instructions
 
 # These know neither DPDK nor the node.

@@ -4,8 +4,8 @@
 
 shapes-tools: $(BUILD)/tests/shapes/memif_cable $(BUILD)/tests/shapes/stock_buffers.so
 
-shapes: all shapes-tools ## run one suite through every client, on real nodes in shapes that cover every pair of values (root; SEED=1)
-	BUILD=$(BUILD) tests/shapes/run $(if $(SEED),--seed $(SEED))
+shapes: all shapes-tools ## run one suite through every client, on real nodes in shapes that cover every pair of values (root; SEED=1; SHARE=2/10: a share)
+	BUILD=$(BUILD) tests/shapes/run $(SHARE:%=--share %) $(if $(SEED),--seed $(SEED))
 
 soak-shapes: all shapes-tools ## the same with new shapes and more requests (root; SOAK_MINUTES=60)
 	BUILD=$(BUILD) tests/shapes/run --minutes $(SOAK_MINUTES) $(if $(SEED),--seed $(SEED))
