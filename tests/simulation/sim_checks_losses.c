@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* What must hold when the lives of a partition end: the newest file counts, and what is lost is told. Versions say what is newer. */
 #include <inttypes.h>
-#include <stdlib.h>
 
 #include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/cluster/cluster_offers.h"
 #include "controlplane/cluster/cluster_state.h"
+#include "storage/version.h"
 #include "tests/simulation/sim_checks_saved.h"
 #include "tests/simulation/sim_state.h"
 
@@ -14,30 +14,18 @@ static uint64_t version_at(const struct sim_node *node, uint32_t partition)
 	return partition_version(unit_dataplane_partition(&node->dataplane, partition));
 }
 
-/* NULL: the file does not have the partition. */
-static const struct snapshot_partition *find_row(const struct snapshot_info *info,
-						 uint32_t partition)
+/* Returns 0 if the file does not have the partition, or only as a former one. */
+static uint64_t present_version(struct snapshot_partition row)
 {
-	for (uint32_t i = 0; i < info->row_count; i++) {
-		if (info->rows[i].partition == partition)
-			return &info->rows[i];
-	}
-	return NULL;
+	return row.epoch_last >= row.epoch ? row.version : 0;
 }
 
-static uint64_t version_in(const struct snapshot_info *info, uint32_t partition)
+/* Items that were saved in a later epoch are newer, also without a write in it: a deposed owner's last write may never have been acknowledged.
+ * The check takes neither a rank nor this rule from the product, because a wrong rank would then excuse itself.
+ */
+static uint64_t rank_of(uint32_t epoch, uint64_t version)
 {
-	const struct snapshot_partition *row = find_row(info, partition);
-
-	return row ? row->version : 0;
-}
-
-/* 0: the file has no write of the partition. */
-static uint64_t rank_in(const struct snapshot_info *info, uint32_t partition)
-{
-	const struct snapshot_partition *row = find_row(info, partition);
-
-	return row && row->version != 0 ? snapshot_partition_rank(row) : 0;
+	return RTE_MAX(version, version_make(epoch, version != 0));
 }
 
 /* How the node sees this very life; MEMBER_UNKNOWN: it knows another one, or none. */
@@ -63,9 +51,11 @@ void sim_note_file(struct sim *sim, uint32_t index)
 	struct server *server = sim_server_of(sim, index);
 
 	for (uint32_t p = 0; server->disk && p < sim->partition_count; p++) {
-		server->filed[p] = sim_is_copied(sim, p)
+		const struct snapshot_partition row = sim_disk_read_row(server->disk, p);
+
+		server->filed[p] = sim_is_copied(sim, p) || present_version(row) == 0
 					   ? 0
-					   : rank_in(&server->node->snapshots->found.info, p);
+					   : rank_of(row.epoch, row.version);
 		server->won[p] = 0;
 	}
 	for (uint32_t i = 0; i < sim->node_count; i++)
@@ -107,13 +97,15 @@ static void note_partings(const struct sim *sim, struct server *server)
 	}
 }
 
-/* Nobody waits for a member that is down or out of reach. */
+/* Nobody waits for a member that is down or out of reach. A node that has skipped the search for other files is not excused by that. */
 static bool counts_for(const struct sim *sim, uint32_t index, uint32_t other, uint32_t partition)
 {
 	const struct server *server = &sim->servers[index];
+	uint64_t searched_us =
+		server->won[partition] != 0 ? server->won_us[partition] : sim->now_us;
 
 	return other == index || (sim->servers[other].node && server->met_us[other] != 0 &&
-				  server->met_us[other] <= server->won_us[partition] &&
+				  server->met_us[other] <= searched_us &&
 				  sees_alive(server->node, sim->servers[other].node));
 }
 
@@ -127,10 +119,12 @@ static uint64_t find_unwritten_rank(const struct sim *sim, uint32_t index, uint3
 
 	for (uint32_t i = 0; i < sim->node_count; i++) {
 		const struct sim_node *node = sim->servers[i].node;
+		const struct snapshot_partition row =
+			sim_disk_read_row(sim->servers[i].disk, partition);
 
-		if (node && !cluster_offers_items(node->cluster, partition) &&
+		if (node && row.version == 0 &&
 		    (i == index || gossip_offer_of(gossip, node->id, partition) != 0))
-			rank = RTE_MAX(rank, node->cluster->offers.ranks[partition]);
+			rank = RTE_MAX(rank, rank_of(row.epoch, 0));
 	}
 	return rank;
 }
@@ -139,7 +133,8 @@ static void check_newest_file(struct sim *sim, uint32_t index, uint32_t partitio
 {
 	for (uint32_t i = 0; i < sim->node_count; i++) {
 		if (sim->servers[i].filed[partition] > version &&
-		    counts_for(sim, index, i, partition) && sim_is_in_file(sim, i, partition))
+		    counts_for(sim, index, i, partition) &&
+		    sim_disk_read_row(sim->servers[i].disk, partition).epoch != 0)
 			sim_history_violate(&sim->history, 15,
 					    "node %u takes partition %u with version %" PRIx64
 					    ", and node %u has loaded %" PRIx64,
@@ -165,9 +160,9 @@ static void check_taken(struct sim *sim, uint32_t index, uint32_t partition)
 				    "node %u takes partition %u with version %" PRIx64
 				    ", and a node that lives has %" PRIx64,
 				    index, partition, version, fate->version);
-	/* A deposed owner's file may have a last write that was never acknowledged. The file of its successor is newer without it. */
 	if (is_from_file)
-		version = RTE_MAX(version, node->cluster->offers.ranks[partition]);
+		version = rank_of(sim_disk_read_row(sim->servers[index].disk, partition).epoch,
+				  version);
 	else
 		version = find_unwritten_rank(sim, index, partition);
 	/* A cache that takes over for another node begins empty, because any file may have values that were overwritten. */
@@ -303,24 +298,17 @@ static bool has_last_copy(const struct sim *sim, uint32_t index, uint32_t partit
 
 void sim_check_last_save(struct sim *sim, uint32_t index)
 {
-	struct snapshot_info info = { 0 };
-	struct snapshot_reader reader;
+	const struct sim_disk *disk = sim->servers[index].disk;
 
 	sim_note_saved(sim, index);
-	if (snapshot_reader_open(&reader, snapshot_file_path(&sim->servers[index].disk->file)) ==
-		    SNAPSHOT_GOOD &&
-	    snapshot_reader_info(&reader, &info) != SNAPSHOT_GOOD)
-		abort();
-	snapshot_reader_close(&reader);
 	for (uint32_t p = 0; p < sim->partition_count; p++) {
-		if (version_in(&info, p) < sim->history.fates[p].version &&
+		if (present_version(sim_disk_read_row(disk, p)) < sim->history.fates[p].version &&
 		    has_last_copy(sim, index, p))
 			sim_history_violate(&sim->history, 16,
 					    "node %u stops, and does not save the last copy of "
 					    "partition %u",
 					    index, p);
 	}
-	snapshot_info_free(&info);
 }
 
 /* ---- losses ---- */

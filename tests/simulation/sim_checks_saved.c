@@ -12,17 +12,6 @@
 
 /* ---- what was saved ---- */
 
-static bool open_file(const struct sim_disk *disk, struct snapshot_reader *reader,
-		      struct snapshot_info *info)
-{
-	if (!sim_disk_has_file(disk))
-		return false;
-	if (snapshot_reader_open(reader, snapshot_file_path(&disk->file)) != SNAPSHOT_GOOD ||
-	    snapshot_reader_info(reader, info) != SNAPSHOT_GOOD)
-		abort();
-	return true;
-}
-
 static uint32_t find_key(const struct sim_history *history, const struct snapshot_record *record)
 {
 	uint32_t i = 0;
@@ -77,7 +66,7 @@ static void read_file(const struct sim *sim, struct sim_disk *disk)
 	struct snapshot_reader reader;
 	struct snapshot_info info;
 
-	if (!open_file(disk, &reader, &info))
+	if (!sim_disk_open(disk, &reader, &info))
 		return;
 	while (snapshot_reader_next(&reader, &section, &buffer) == SNAPSHOT_GOOD) {
 		for (const struct snapshot_partition *row = info.rows;
@@ -121,27 +110,12 @@ void sim_forget_disk(struct sim *sim, uint32_t index)
 	struct snapshot_reader reader;
 	struct snapshot_info info;
 
-	if (!open_file(sim->servers[index].disk, &reader, &info))
+	if (!sim_disk_open(sim->servers[index].disk, &reader, &info))
 		return;
 	for (uint32_t i = 0; i < info.row_count + info.former_count; i++)
 		forget_partition(sim, info.rows[i].partition, sim->epochs[info.rows[i].partition]);
 	snapshot_info_free(&info);
 	snapshot_reader_close(&reader);
-}
-
-bool sim_is_in_file(const struct sim *sim, uint32_t index, uint32_t partition)
-{
-	struct snapshot_reader reader;
-	struct snapshot_info info;
-	bool is_found = false;
-
-	if (!open_file(sim->servers[index].disk, &reader, &info))
-		return false;
-	for (uint32_t i = 0; i < info.row_count + info.former_count; i++)
-		is_found |= info.rows[i].partition == partition;
-	snapshot_info_free(&info);
-	snapshot_reader_close(&reader);
-	return is_found;
 }
 
 void sim_note_saved(struct sim *sim, uint32_t index)

@@ -14,9 +14,6 @@ void sim_note_saved(struct sim *sim, uint32_t index);
 /* The node's disk is lost or given up. The invariant promises nothing for the partitions in its file until they are saved again. */
 void sim_forget_disk(struct sim *sim, uint32_t index);
 
-/* Whether the node's file has the partition now, as a present or as a former one. */
-bool sim_is_in_file(const struct sim *sim, uint32_t index, uint32_t partition);
-
 /* The node serves the partition in 'epoch'. It must have every item that any node has saved. */
 void sim_check_saved(struct sim *sim, uint32_t index, uint32_t partition, uint32_t epoch);
 

@@ -56,6 +56,34 @@ void sim_disk_wipe(struct sim_disk *disk)
 	disk->votes = (struct sim_state_file){ 0 };
 }
 
+bool sim_disk_open(const struct sim_disk *disk, struct snapshot_reader *reader,
+		   struct snapshot_info *info)
+{
+	if (!sim_disk_has_file(disk))
+		return false;
+	if (snapshot_reader_open(reader, disk->file.path) != SNAPSHOT_GOOD ||
+	    snapshot_reader_info(reader, info) != SNAPSHOT_GOOD)
+		abort();
+	return true;
+}
+
+struct snapshot_partition sim_disk_read_row(const struct sim_disk *disk, uint32_t partition)
+{
+	struct snapshot_partition row = { 0 };
+	struct snapshot_reader reader;
+	struct snapshot_info info;
+
+	if (!sim_disk_open(disk, &reader, &info))
+		return row;
+	for (uint32_t i = 0; i < info.row_count + info.former_count; i++) {
+		if (info.rows[i].partition == partition)
+			row = info.rows[i];
+	}
+	snapshot_info_free(&info);
+	snapshot_reader_close(&reader);
+	return row;
+}
+
 void sim_disk_select(struct sim_disk *disk, struct reader *reader)
 {
 	selected = disk;

@@ -8,6 +8,7 @@
 #include "storage/prng.h"
 #include "storage/reader.h"
 #include "storage/snapshot_file.h"
+#include "storage/snapshot_reader.h"
 #include "tests/simulation/sim_history.h"
 #include "controlplane/cluster/cluster_host.h"
 
@@ -58,6 +59,12 @@ void sim_disk_destroy(struct sim_disk *disk);
 
 bool sim_disk_has_file(const struct sim_disk *disk);
 void sim_disk_wipe(struct sim_disk *disk);
+
+/* Returns false if there is no file. Otherwise the caller closes 'reader' and frees 'info'. */
+bool sim_disk_open(const struct sim_disk *disk, struct snapshot_reader *reader,
+		   struct snapshot_info *info);
+/* Returns what the file has of a present or former partition now. All fields are 0 if it has nothing. */
+struct snapshot_partition sim_disk_read_row(const struct sim_disk *disk, uint32_t partition);
 
 /* Jobs are those of this disk from now on, and read items as 'reader'. */
 void sim_disk_select(struct sim_disk *disk, struct reader *reader);
