@@ -68,9 +68,8 @@ enum cluster_vacancy cluster_vacancy(const struct cluster *cluster, uint32_t par
 #define CLUSTER_GATHER_MS 10000u
 bool cluster_gather_offers(const struct cluster *cluster, uint32_t partition, uint64_t since_ms);
 
-/* This node has won it, in 'epoch'. It was of that kind when the vote began. */
-void cluster_fill_vacancy(struct cluster *cluster, uint32_t partition, uint32_t epoch,
-			  enum cluster_vacancy kind);
+/* This node has won the partition's vacancy, in 'epoch'. */
+void cluster_fill_vacancy(struct cluster *cluster, uint32_t partition, uint32_t epoch);
 
 /* Whether this stopping node only waits until it no longer votes, and may end at any moment. */
 bool cluster_is_about_to_end(const struct cluster *cluster);

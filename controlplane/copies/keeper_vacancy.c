@@ -61,7 +61,6 @@ static void step_idle(struct keeper *keeper, struct kept *kept, enum cluster_vac
 	if (!keeper_is_due(keeper, &vacancy->ask_at_ms, SEARCH_MS) ||
 	    (vacancy->entry.epoch >= epoch && !search(keeper, kept, kind)))
 		return;
-	vacancy->kind = kind;
 	kept->entry = (struct partition_entry){ 0 };
 	keeper_move(keeper, kept, KEEPER_VACATING);
 	ownership_take(keeper, kept, &vacancy->entry);

@@ -282,7 +282,7 @@ enum cluster_vacancy cluster_vacancy(const struct cluster *cluster __rte_unused,
 }
 
 void cluster_fill_vacancy(struct cluster *cluster __rte_unused, uint32_t partition __rte_unused,
-			  uint32_t epoch __rte_unused, enum cluster_vacancy kind __rte_unused)
+			  uint32_t epoch __rte_unused)
 {
 	abort();
 }

@@ -284,7 +284,7 @@ static void win_votes(struct cluster *cluster)
 		uint32_t epoch = partition_map_epoch(gossip_map(cluster_gossip(cluster)), p);
 
 		if (kind != CLUSTER_NO_VACANCY)
-			cluster_fill_vacancy(cluster, p, epoch + 1, kind);
+			cluster_fill_vacancy(cluster, p, epoch + 1);
 	}
 }
 
