@@ -84,6 +84,7 @@ $(BUILD)/releases/%/godwitd:
 .PHONY: integration-quick integration-slow integration-upgrade
 integration integration-quick integration-slow integration-upgrade verify-cases: all examples $(INTEGRATION_BIN)
 integration integration-slow integration-upgrade: $(LAST_RELEASE)
+integration integration-slow: $(if $(HAS_RELEASE),$(EARLIER_RELEASE_COMMITS:%=$(BUILD)/releases/%/godwitd))
 
 integration: ## run all cases with real nodes in network namespaces (root; JOBS=1: one test program at a time; SHARE=2/10: a share)
 	BUILD=$(BUILD) SELECT=all$(SHARE:%=-%) tests/integration/run

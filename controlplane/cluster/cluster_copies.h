@@ -19,13 +19,13 @@ int cluster_set_copies(struct cluster *cluster, int64_t copies, char *error);
 
 struct cluster_listener {
 	void *context;
-	/* Answers and notes of member 'id'; NULL: its process has ended, or the table has changed. Must not call the cluster, except to look. */
+	/* Notes of member 'id'; NULL: its process has ended, or the table has changed. Must not call the cluster, except to look. */
 	void (*heard)(void *context, uint64_t id, const struct note_packet *packet);
 };
 
 void cluster_listen(struct cluster *cluster, struct cluster_listener listener);
 
-/* Sends questions, or notes, to a member. They may get lost. */
+/* Sends notes to a member. They may get lost. */
 void cluster_tell_notes(struct cluster *cluster, uint64_t id, const struct note_packet *packet);
 
 /* The backups that are in step with the partition's owner and thought alive. Returns how many. */

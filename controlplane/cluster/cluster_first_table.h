@@ -16,6 +16,11 @@
 
 #include "controlplane/cluster/cluster.h"
 
+/* This is what the operator is told while first_table_is_awaited(). */
+#define FIRST_TABLE_TEXT_AWAITED                                                                   \
+	"the cluster starts from snapshots of an earlier release, and serves nothing until each "  \
+	"member runs this release or was removed"
+
 struct first_table {
 	uint64_t ask_at_ms;
 	uint32_t asked; /* the index of the member that was asked last */

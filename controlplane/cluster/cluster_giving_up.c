@@ -44,6 +44,7 @@ int cluster_give_up(struct cluster *cluster, const char *name, char *error)
 		return result;
 	if (place < RAFT_VOTER_COUNT_MAX)
 		cluster->off[place] = id;
+	cluster->has_given_up_early |= !cluster_uses_table(cluster);
 	for (uint32_t p = 0; p < map->partition_count; p++) {
 		if (partition_map_owner(map, p) == id)
 			partition_set_add(&cluster->given_up, p);
@@ -88,15 +89,31 @@ static bool may_serve(const struct cluster *cluster, uint32_t partition)
 				owner->heard_ms + table_lease_wait_ms(cluster->config.fence_ms);
 }
 
+/* A member that started after the operator's order may have brought a map in which the removed member owns further partitions. */
+static void give_up_by_first_table(struct cluster *cluster)
+{
+	cluster->has_given_up_early = false;
+	for (uint32_t p = 0; p < cluster->config.partition_count; p++) {
+		const struct member *owner = membership_find(cluster_members(cluster),
+							     cluster_entry(cluster, p)->owner.id);
+
+		if (owner && member_state(owner) == MEMBER_REMOVED)
+			partition_set_add(&cluster->given_up, p);
+	}
+}
+
 void cluster_tick_given_up(struct cluster *cluster)
 {
 	const struct partition_set *given_up = &cluster->given_up;
 	char error[CLUSTER_ERROR_SIZE];
 
+	if (!cluster_uses_table(cluster))
+		return;
+	if (cluster->has_given_up_early)
+		give_up_by_first_table(cluster);
 	for (uint32_t p = partition_set_next(given_up, 0); p < PARTITION_COUNT_MAX;
 	     p = partition_set_next(given_up, p + 1)) {
-		if (is_ownerless(cluster, p) && !may_serve(cluster, p) &&
-		    cluster_uses_table(cluster))
+		if (is_ownerless(cluster, p) && !may_serve(cluster, p))
 			cluster_propose(cluster,
 					&(struct table_command){
 						.verb = TABLE_END_LIFE,

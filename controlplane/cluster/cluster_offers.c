@@ -208,7 +208,6 @@ const struct member *cluster_find_absent_file(const struct cluster *cluster, uin
 	return NULL;
 }
 
-/* A member of an earlier release offers only while it restores. */
 static bool is_untold(const struct cluster *cluster, uint32_t index)
 {
 	return has_trouble(membership_living_at(cluster_members(cluster), index),

@@ -65,7 +65,7 @@ bool cluster_resume(struct cluster *cluster)
 		return false;
 	log_info(cluster->options.log, "cluster",
 		 "found no member, and continues the cluster that this node knew before it ended: "
-		 "it serves as soon as a majority of the voters is back");
+		 "it serves as soon as enough members are back");
 	cluster->is_resumed = true;
 	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_RESUME });
 	first_table_follow_state(cluster);
@@ -138,19 +138,26 @@ bool cluster_find_record(const struct gossip_state *state, uint64_t id, struct n
 	return false;
 }
 
-uint64_t cluster_generation_after_kept(const struct cluster_kept *kept, const struct node *self)
+bool cluster_recall_record(const struct cluster_kept *kept, uint64_t id, struct node *node)
 {
-	uint64_t generation = self->generation;
 	struct gossip_state state;
-	struct node then;
+	bool is_found;
 
 	if (!kept || kept->cluster_id == 0 ||
 	    gossip_state_decode(&state, kept->latest, kept->latest_size) != 0)
-		return generation;
-	if (cluster_find_record(&state, self->id, &then) && then.generation >= generation)
-		generation = node_generation_after(self, then.generation);
+		return false;
+	is_found = cluster_find_record(&state, id, node);
 	gossip_state_release(&state);
-	return generation;
+	return is_found;
+}
+
+uint64_t cluster_generation_after_kept(const struct cluster_kept *kept, const struct node *self)
+{
+	struct node then;
+
+	if (cluster_recall_record(kept, self->id, &then) && then.generation >= self->generation)
+		return node_generation_after(self, then.generation);
+	return self->generation;
 }
 
 void cluster_note_loaded(struct cluster *cluster, uint32_t partition, uint32_t epoch_last)

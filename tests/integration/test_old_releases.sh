@@ -43,6 +43,7 @@ test_a_node_does_not_join_a_cluster_of_the_first_release() {
 # ---- running members of 0.2.0 ----
 
 SECOND_ADVICE='runs release 0.2.0, .* upgrade every node to 0.3.0'
+SWITCH_ADVICE='has not finished the upgrade from release 0.2.0: run 0.3.0'
 
 test_a_node_of_the_second_release_cannot_join() {
 	use_release 8c8ce17f
@@ -89,8 +90,8 @@ test_a_node_that_skips_a_release_exits_and_can_go_back() {
 	check_items a 200
 }
 
-# Node c is the last one of 0.2.0, so a and b have not switched to the table.
-test_a_cluster_that_has_not_switched_is_refused_until_it_has() {
+# form_unswitched: the same, but a and b run 0.3.0. They cannot switch to the table beside c.
+form_unswitched() {
 	local node
 	form_old
 	use_release d8efbfc8
@@ -99,9 +100,13 @@ test_a_cluster_that_has_not_switched_is_refused_until_it_has() {
 		GODWITD=$OLD_GODWITD cluster_start $node "${COPIES[@]}"
 		wait_until 40 are_well a b c
 	done
+}
+
+test_a_cluster_that_has_not_switched_is_refused_until_it_has() {
+	form_unswitched
 	node_stop c
-	UPGRADE_ADVICE='has not finished the upgrade from release 0.2.0: run 0.3.0' is_refused_twice c
-	wait_until 10 sees_states a "a=alive b=alive c=stopped "
+	UPGRADE_ADVICE=$SWITCH_ADVICE is_refused_twice c
+	wait_until 10 sees_states a "a=alive b=alive c=left "
 	check_items a 200
 	GODWITD=$OLD_GODWITD cluster_start c "${COPIES[@]}"
 	wait_until 60 survive_a_failure a b c
@@ -113,6 +118,24 @@ test_a_cluster_that_has_not_switched_is_refused_until_it_has() {
 }
 
 # ---- snapshots of 0.2.0 ----
+
+stop_all() {
+	local node
+	kill -TERM "$(node_pid a)" "$(node_pid b)" "$(node_pid c)"
+	for node in a b c; do
+		node_end $node
+	done
+}
+
+# counts_items NODE COUNT
+counts_items() {
+	[ "$(ctl "$1" count 2>/dev/null)" = "$2" ]
+}
+
+# sees_dead AT NODE
+sees_dead() {
+	[[ $(states_at "$1") == *"$2=dead"* ]]
+}
 
 start_new() {
 	local node
@@ -128,14 +151,25 @@ test_a_stopped_cluster_keeps_its_items_and_its_number_of_copies() {
 	for node in a b c; do
 		wait_until 40 has_copies $node 3
 	done
-	kill -TERM "$(node_pid a)" "$(node_pid b)" "$(node_pid c)"
-	for node in a b c; do
-		node_end $node
-	done
+	stop_all
 	start_new a b c
 	wait_until 60 are_well a b c
 	has_copies a 3 || fail "the operator's number of copies is forgotten"
 	check_items b 200
+}
+
+# At first only b gets this release. It is refused, and a must go on waiting for its snapshot.
+test_a_stopped_cluster_that_has_not_switched_opens_whole() {
+	form_unswitched
+	stop_all
+	GODWITD=$OLD_GODWITD cluster_start a "${COPIES[@]}" --set cluster.join=none
+	start_new b
+	UPGRADE_ADVICE=$SWITCH_ADVICE exits_with_advice b
+	wait_until 60 sees_dead a b
+	node_stop a
+	start_new a b c
+	wait_until 60 are_well a b c
+	check_items c 200
 }
 
 test_a_member_that_was_stopped_first_need_not_return() {
@@ -145,8 +179,9 @@ test_a_member_that_was_stopped_first_need_not_return() {
 		node_stop $node
 	done
 	start_new a b
-	wait_until 60 are_well a b
+	wait_until 60 counts_items b 200
 	check_items b 200
+	[[ $(verdict b) != *lost* ]] || fail "a loss is reported"
 }
 
 test_a_member_that_never_returns_is_named_and_can_be_removed() {
@@ -165,8 +200,9 @@ test_a_member_that_never_returns_is_named_and_can_be_removed() {
 	wait_until 60 sees_states b "a=alive b=alive c=dead "
 	expect_match "check" "$(verdict b)" 'cluster remove c --is-off.*snapshots of an earlier release'
 	ctl b cluster remove c --is-off >/dev/null
-	wait_until 60 tells_only_loss a 'lost'
-	expect_equal "items" "$(ctl a count)" $((200 - lacking))
+	wait_until 60 sees_all_served a
+	wait_until 10 counts_items a $((200 - lacking))
+	expect_match "check" "$(verdict a)" 'may have lost items.* Some were taken empty'
 	item a import <"$WORK/c.jsonl" >/dev/null 2>&1
 	check_items a 200
 }

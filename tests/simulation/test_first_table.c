@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Clusters start from snapshots without a table, as releases before 0.3.0 wrote them. test_old_releases.sh tries real files. */
+#include <errno.h>
 #include <string.h>
 
 #include "controlplane/cluster/cluster_state.h"
@@ -10,7 +11,13 @@
 
 /* ---- old files ---- */
 
-/* Rewrites a saved state in place as release 0.2.0 would have saved it, and returns its new size. */
+/* The number by which release 0.3.0 said that a node was switching to the table. */
+#define WAY_SWITCHING 1u
+
+/* What the records in the old files say. With NODE_WAY_NO_TABLE the files are of release 0.2.0, and else of 0.3.0 during its switch. */
+static uint32_t saved_way;
+
+/* Removes the table from a saved state in place, and returns its new size. */
 static uint32_t remove_table(const uint8_t *bytes, uint32_t size)
 {
 	uint8_t records[SIM_NODE_MAX][NODE_RECORD_SIZE_MAX];
@@ -23,9 +30,11 @@ static uint32_t remove_table(const uint8_t *bytes, uint32_t size)
 	for (uint32_t i = 0; i < state.record_count; i++) {
 		CU_ASSERT_FATAL(node_record_decode(&node, state.records[i].bytes,
 						   state.records[i].size) == 0);
-		node.way = NODE_WAY_NO_TABLE;
-		node.features &= ~(uint32_t)(WIRE_FEATURE_TABLE | WIRE_FEATURE_ONLY_TABLE);
-		node.health.troubles &= ~(uint32_t)NODE_TROUBLE_OFFERS;
+		node.way = saved_way;
+		if (saved_way == NODE_WAY_NO_TABLE) {
+			node.features &= ~(uint32_t)(WIRE_FEATURE_TABLE | WIRE_FEATURE_ONLY_TABLE);
+			node.health.troubles &= ~(uint32_t)NODE_TROUBLE_OFFERS;
+		}
 		state.records[i].bytes = records[i];
 		state.records[i].size =
 			(size_t)node_record_encode(&node, records[i], NODE_RECORD_SIZE_MAX);
@@ -44,7 +53,17 @@ static void make_old(struct cluster_kept *kept)
 				    : remove_table(kept->latest, kept->latest_size);
 }
 
-/* All nodes have ended. From now on they find snapshots without a table, and no votes of their cluster so far. */
+/* Release 0.3.0 saved votes with an empty table before it announced its switch. */
+static void save_empty_votes(struct sim_state_file *votes, uint32_t index)
+{
+	const struct raft_saved saved = { .id = { sim_node_id(index), 100 + index } };
+	struct cluster_table *table = cluster_table_create(0);
+
+	votes->bytes = table_state_encode(&saved, table, &votes->size);
+	free(table);
+}
+
+/* All nodes have ended. From now on they find no table on their disks, until they have saved the votes of a new one. */
 static void age_all_disks(struct sim *sim)
 {
 	for (uint32_t i = 0; i < NODE_COUNT; i++) {
@@ -52,7 +71,10 @@ static void age_all_disks(struct sim *sim)
 
 		CU_ASSERT_PTR_NULL(sim->servers[i].node);
 		free(disk->votes.bytes);
-		disk->votes = (struct sim_state_file){ 0 };
+		if (saved_way == WAY_SWITCHING)
+			save_empty_votes(&disk->votes, i);
+		else
+			disk->votes = (struct sim_state_file){ 0 };
 		disk->edit_kept = make_old;
 	}
 }
@@ -84,6 +106,15 @@ static void start(struct sim *sim, uint32_t index)
 {
 	sim->servers[index].is_away = false;
 	sim_restart_node(sim, index);
+}
+
+static void start_from_a_stop(struct sim *sim)
+{
+	begin(sim);
+	stop(sim, 7);
+	age_all_disks(sim);
+	for (uint32_t i = 0; i < NODE_COUNT; i++)
+		start(sim, i);
 }
 
 static uint32_t count_tables(const struct sim *sim)
@@ -142,11 +173,7 @@ static void start_together(void *context, struct sim *sim)
 	struct raft_term era = { 0 };
 
 	(void)context;
-	begin(sim);
-	stop(sim, 7);
-	age_all_disks(sim);
-	for (uint32_t i = 0; i < NODE_COUNT; i++)
-		start(sim, i);
+	start_from_a_stop(sim);
 	for (uint64_t end_us = sim->now_us + RETURN_US_MAX;
 	     count_tables(sim) < NODE_COUNT && sim->now_us < end_us &&
 	     sim->history.violation.invariant == 0;) {
@@ -171,6 +198,13 @@ static void a_stopped_cluster_makes_one_table_and_loses_nothing(void)
 		play(start_together, seed, 1 + seed % 3);
 }
 
+static void a_cluster_that_was_stopped_during_its_switch_loses_nothing(void)
+{
+	saved_way = WAY_SWITCHING;
+	play(start_together, 1, 2);
+	saved_way = NODE_WAY_NO_TABLE;
+}
+
 /* Node 2 ends last, and has served writes after the others were stopped. */
 static void stop_in_turn(struct sim *sim)
 {
@@ -184,7 +218,7 @@ static void stop_in_turn(struct sim *sim)
 
 static void start_without_the_last(struct sim *sim)
 {
-	char names[CLUSTER_VOTERS_TEXT_SIZE];
+	char names[CLUSTER_VOTERS_TEXT_SIZE], error[CLUSTER_ERROR_SIZE];
 
 	stop_in_turn(sim);
 	start(sim, 0);
@@ -192,6 +226,8 @@ static void start_without_the_last(struct sim *sim)
 	CU_ASSERT_FALSE(sim_run_for(sim, RETURN_US_MAX, has_any_table));
 	cluster_name_absent_voters(sim->servers[0].node->cluster, names);
 	CU_ASSERT_STRING_EQUAL(names, "node-2");
+	CU_ASSERT_EQUAL(cluster_need_majority(sim->servers[0].node->cluster, error), -EAGAIN);
+	CU_ASSERT_PTR_NOT_NULL(strstr(error, FIRST_TABLE_TEXT_AWAITED));
 }
 
 static void start_the_last_late(void *context, struct sim *sim)
@@ -207,11 +243,19 @@ static void a_majority_waits_for_the_member_that_stopped_last(void)
 	play(start_the_last_late, 1, 2);
 }
 
+static bool is_node_2_member(struct sim *sim)
+{
+	return gossip_is_joined(sim->servers[2].node->gossip);
+}
+
+/* The others get some seconds to start. */
 static void start_only_the_last(void *context, struct sim *sim)
 {
 	(void)context;
 	stop_in_turn(sim);
 	start(sim, 2);
+	CU_ASSERT(sim_run_for(sim, RETURN_US_MAX, is_node_2_member));
+	CU_ASSERT_FALSE(sim_run_for(sim, 4 * SECOND_US, has_any_table));
 	CU_ASSERT_EQUAL(count_lost_when_served(sim, 2), 0);
 }
 
@@ -220,17 +264,77 @@ static void members_that_said_good_bye_need_not_return(void)
 	play(start_only_the_last, 1, 2);
 }
 
+static void start_without_those_that_had_a_table(void *context, struct sim *sim)
+{
+	(void)context;
+	stop_in_turn(sim);
+	start(sim, 2);
+	CU_ASSERT_FALSE(sim_run_for(sim, RETURN_US_MAX, has_any_table));
+	start(sim, 0);
+	start(sim, 1);
+}
+
+static void a_stopped_member_that_had_a_table_is_waited_for(void)
+{
+	saved_way = NODE_WAY_TABLE;
+	play(start_without_those_that_had_a_table, 1, 2);
+	saved_way = NODE_WAY_NO_TABLE;
+}
+
+static void remove_for_good(struct sim *sim, uint32_t at, uint32_t index)
+{
+	char name[NODE_NAME_SIZE], error[CLUSTER_ERROR_SIZE];
+
+	snprintf(name, sizeof(name), "node-%u", index);
+	CU_ASSERT_EQUAL(sim_node_remove(sim->servers[at].node, sim->now_us, name, true, error), 0);
+}
+
+/* By node 1's map, node 2 owns more partitions than node 0 knows of when it gets the order. */
+static void remove_before_the_maps_are_merged(void *context, struct sim *sim)
+{
+	(void)context;
+	stop_in_turn(sim);
+	start(sim, 0);
+	sim_run_for(sim, RETURN_US_MAX, NULL);
+	remove_for_good(sim, 0, 2);
+	start(sim, 1);
+	CU_ASSERT(count_lost_when_served(sim, 0) > 0);
+}
+
+static void all_partitions_of_a_removed_member_get_an_owner(void)
+{
+	for (uint64_t seed = 1; seed <= 3; seed++)
+		play(remove_before_the_maps_are_merged, seed, 2);
+}
+
+static void lose_the_maker(void *context, struct sim *sim)
+{
+	uint32_t maker = 0;
+
+	(void)context;
+	start_from_a_stop(sim);
+	CU_ASSERT_FATAL(sim_run_for(sim, RETURN_US_MAX, has_any_table));
+	while (!cluster_uses_table(sim->servers[maker].node->cluster))
+		maker++;
+	sim_crash_node(sim, maker);
+	sim->servers[maker].is_away = true;
+	sim_run_for(sim, 15 * SECOND_US, NULL);
+	remove_for_good(sim, (maker + 1) % NODE_COUNT, maker);
+	CU_ASSERT(sim_run_for(sim, RETURN_US_MAX, is_everything_served));
+}
+
+static void the_cluster_goes_on_when_the_maker_of_its_table_never_returns(void)
+{
+	play(lose_the_maker, 1, 2);
+}
+
 /* The table is made, and at once one node or all of them crash. */
 static void crash_at_the_table(void *context, struct sim *sim)
 {
 	uint32_t victim = sim->options.seed % (NODE_COUNT + 1);
 
 	(void)context;
-	begin(sim);
-	stop(sim, 7);
-	age_all_disks(sim);
-	for (uint32_t i = 0; i < NODE_COUNT; i++)
-		start(sim, i);
+	start_from_a_stop(sim);
 	CU_ASSERT(sim_run_for(sim, RETURN_US_MAX, has_any_table));
 	if (victim < NODE_COUNT)
 		sim_crash_node(sim, victim);
@@ -337,6 +441,10 @@ int main(void)
 		UNIT_TEST(saved_items_outlive_a_crash_when_the_table_is_made),
 		UNIT_TEST(a_failover_that_no_file_shows_is_reported),
 		UNIT_TEST(a_node_exits_beside_a_member_that_may_vote_without_the_table),
+		UNIT_TEST(a_cluster_that_was_stopped_during_its_switch_loses_nothing),
+		UNIT_TEST(a_stopped_member_that_had_a_table_is_waited_for),
+		UNIT_TEST(all_partitions_of_a_removed_member_get_an_owner),
+		UNIT_TEST(the_cluster_goes_on_when_the_maker_of_its_table_never_returns),
 		{ 0 },
 	};
 

@@ -123,17 +123,16 @@ static void what_does_not_fit_is_refused_until_there_is_room(void)
 	play(order_without_room, 1);
 }
 
-/* The plan of that release does not go around a full member. */
+/* The plan goes around a full member. */
 static void stop_beside_one_full_member(void *context, struct sim *sim)
 {
 	(void)context;
 	sim_squeeze(sim, 2, 0);
 	sim_run_for(sim, 3 * SECOND_US, NULL);
-	CU_ASSERT_EQUAL(warns_of_a_stop(sim, 1, "because node-2"),
-			!cluster_uses_table(sim->servers[0].node->cluster));
+	CU_ASSERT_FALSE(warns_of_a_stop(sim, 1, "because node-2"));
 }
 
-static void a_stop_is_judged_by_the_plan_in_use(void)
+static void one_full_member_is_no_reason_to_warn_of_a_stop(void)
 {
 	play(stop_beside_one_full_member, 1);
 }
@@ -145,7 +144,7 @@ int main(void)
 		UNIT_TEST(a_backup_without_memory_keeps_its_copy),
 		UNIT_TEST(a_backup_with_a_full_index_keeps_its_copy),
 		UNIT_TEST(what_does_not_fit_is_refused_until_there_is_room),
-		UNIT_TEST(a_stop_is_judged_by_the_plan_in_use),
+		UNIT_TEST(one_full_member_is_no_reason_to_warn_of_a_stop),
 		{ 0 },
 	};
 
