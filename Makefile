@@ -49,10 +49,10 @@ control_libs = $(eval control_libs := $(shell $(PKG_CONFIG) --libs $(PKGS_CONTRO
 # CPPFLAGS, CFLAGS and LDFLAGS are the user's or a distribution's, and come last.
 CFLAGS_COMMON := -std=gnu11 $(OPT) -g -fno-omit-frame-pointer -fno-strict-overflow $(WARNINGS) $(SANITIZE) \
 	-I. -Idataplane/client -I$(BUILD)/gen -D_GNU_SOURCE -DGODWIT_VERSION='"$(VERSION)"' -MMD -MP $(CPPFLAGS) $(CFLAGS)
-# _LGPL_SOURCE lets liburcu inline its fast paths. tests/include saves half a second in each file that uses DPDK, and changes no code.
-CFLAGS_SERVER = $(needed)$(CFLAGS_COMMON) $(dpdk_cflags) -D_LGPL_SOURCE -DALLOW_EXPERIMENTAL_API -isystem tests/include
+# _LGPL_SOURCE lets liburcu inline its fast paths.
+CFLAGS_SERVER = $(needed)$(CFLAGS_COMMON) $(dpdk_cflags) -D_LGPL_SOURCE -DALLOW_EXPERIMENTAL_API
 CFLAGS_CONTROL = $(CFLAGS_SERVER) $(control_cflags)
-CFLAGS_TESTS = $(CFLAGS_CONTROL)
+CFLAGS_TESTS = $(CFLAGS_SERVER) -isystem tests/include $(control_cflags)
 CFLAGS_CLIENT := $(CFLAGS_COMMON) -fPIC -fvisibility=hidden
 LINK = $(CC) $(CFLAGS) $(LDFLAGS) $(SANITIZE)
 # Unit tests are many, so their own code is built cheaply. The product's code in them is that of the libraries.
