@@ -159,16 +159,6 @@ def own_death(browser, godwitctl):
     wait_for_text(browser, "#viewpoint", "as b sees it")
 
 
-def older_member(browser):
-    """Node n2 runs release 0.2.0, which tells neither its histogram, nor its evictions, nor its HTTP address."""
-    browser.open(REAL)
-    wait_for_text(browser, "#unmeasured", r"leave out n2 \(older release\)\.$")
-    wait_for_text(browser, "#plots figure:nth-child(2) figcaption", "without n2$")
-    wait_for_text(browser, "#evictions dd", "without n2$")
-    wait_for_text(browser, "#unlinked", r"^No link to n2 \(address not known\)\.$")
-    take_pictures(browser, "older")
-
-
 def whole_cluster(browser):
     """The figures are those of all three played nodes, each of which evicts 500 items a second."""
     browser.open(PLAYED)

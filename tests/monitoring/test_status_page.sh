@@ -70,16 +70,6 @@ test_a_link_outlives_the_node_of_the_page() {
 	look own_death "$GODWITCTL"
 }
 
-test_a_member_of_the_last_release_is_said_to_be_missing() {
-	local old=$BUILD/releases/8c8ce17f/godwitd
-	git -C "$TOP" rev-parse -q --verify '8c8ce17f^{commit}' >/dev/null || skip "this clone lacks commit 8c8ce17f: git fetch --unshallow"
-	build_target "${old#"$TOP"/}"
-	net_create a
-	GODWITD=$old socket_node 2 --set cluster.bootstrap=on
-	socket_node 1 --set cluster.join=127.0.0.2:7800
-	look older_member
-}
-
 test_the_figures_are_those_of_the_whole_cluster() {
 	net_create a
 	played

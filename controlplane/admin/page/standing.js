@@ -55,10 +55,8 @@ const STANDING = { ownerless, "short-of-copies": shortOfCopies, evictions, "olde
 function drawUnmeasured() {
 	const answer = freshOverview();
 	const missing = answer?.nodes.filter((one) => answer.cluster.nodes_unmeasured.includes(one.name)) ?? [];
-	const reasons = [["no answer", missing.filter((one) => one.error !== null)], ["older release", missing.filter((one) => one.error === null)]];
-	const parts = reasons.filter(([, some]) => some.length > 0).map(([reason, some]) => `${namesOf(some)} (${reason})`);
-	at("unmeasured").hidden = parts.length === 0;
-	write(at("unmeasured"), `The time to answer, reads and evictions leave out ${parts.join(" and ")}.`);
+	at("unmeasured").hidden = missing.length === 0;
+	write(at("unmeasured"), `The time to answer, reads and evictions leave out ${namesOf(missing)} (no answer).`);
 }
 
 function drawStanding() {
