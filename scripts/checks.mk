@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # `make verify`, `make check`, and their stages with sanitizers. Included by scripts/targets.mk.
-.PHONY: check check-docs check-tests check-quick check-clang check-units check-threads check-integration sanitized-units threaded-units
+.PHONY: outdate-objects check check-docs check-tests check-quick check-clang check-units check-threads check-integration sanitized-units threaded-units
 
 # Every deadline of a test is this many times as long in a build with a sanitizer.
 ifneq ($(findstring -fsanitize=,$(SANITIZE)),)
@@ -15,7 +15,16 @@ check: ## run everything that a release needs, except stages that have passed wi
 	@[ "$$(id -u)" = 0 ] || { echo "make check needs root for the cases with real nodes: sudo make check" >&2; exit 1; }
 	@[ -n "$(HAS_RELEASE)" ] || { echo "make check needs the last release, $(RELEASE_COMMIT): run git fetch --unshallow" >&2; exit 1; }
 	scripts/install-deps check
+	@$(MAKE) --no-print-directory outdate-objects
 	+scripts/run-tests --stages --resume $(BUILD)/green $(STAGES)
+
+# No object depends on flags or on the compiler. If these differ from the last check's, the objects and the tests' tools get an old date,
+# so that the stages compile them again. Deleting them would not do that, because all targets are .SECONDARY.
+outdate-objects:
+	@mkdir -p $(BUILD)/green
+	@key=$$(scripts/stage-key objects) && cd $(BUILD) && if [ "$$key" != "$$(cat green/objects 2>/dev/null)" ]; then \
+		find . \( -name deb -o -name roots -o -name releases \) -prune -o \
+			-type f \( -name '*.o' -o -path '*/tests/*' -executable \) -exec touch -d @1 {} + && echo "$$key" >green/objects; fi
 
 check-docs: ## run every test that reads the manual (root)
 	+scripts/verify --build $(BUILD) --manual
@@ -27,7 +36,7 @@ check-quick: ## run `make test` whole, also when SHARE is set for other stages
 	$(MAKE) test SHARE=
 
 # One build shows clang's warnings and serves ASan and UBSan. Their runtime is a shared library, so that libgodwit.so can use it too.
-ASAN_FLAGS = -fsanitize=address,undefined -fno-sanitize-recover=all -gline-tables-only -shared-libsan \
+ASAN_FLAGS = -fsanitize=address,undefined -fno-sanitize-recover=all -gline-tables-only -isystem tests/include -shared-libsan \
 	-Wl,-rpath,$(shell clang -print-runtime-dir) -Wno-unused-command-line-argument
 ASAN_MAKE = LSAN_OPTIONS=suppressions=$(CURDIR)/tests/leaks.supp:print_suppressions=0 \
 	$(MAKE) CC=clang BUILD=$(BUILD)/asan OPT=-O1 SANITIZE="$(ASAN_FLAGS)"
@@ -53,7 +62,7 @@ check-integration: ## run real nodes, clients and load generators under ASan and
 
 # TSan sees nothing of DPDK and liburcu: tests/thread_notes.h tells it. Tests with workers on lcores are left out: the memory that
 # rte_malloc() hands from one to the other would be a report each time. Addresses must not be random beyond what TSan knows.
-TSAN_FLAGS := -fsanitize=thread -Wno-tsan -g1 -DRTE_USE_C11_MEM_MODEL -include tests/thread_notes.h
+TSAN_FLAGS := -fsanitize=thread -Wno-tsan -g1 -isystem tests/include -DRTE_USE_C11_MEM_MODEL -include tests/thread_notes.h
 TSAN_MAKE = TSAN_OPTIONS=suppressions=$(CURDIR)/tests/threads.supp setarch -R $(MAKE) BUILD=$(BUILD)/tsan OPT=-O1 SANITIZE="$(TSAN_FLAGS)"
 
 check-threads: ## run the tests with threads under TSan
@@ -65,9 +74,9 @@ threaded-units: $(patsubst %.c,$(BUILD)/%,$(shell grep -ls pthread_create $(UNIT
 # ---- make verify: scripts/verify chooses the stages, and sets their VERIFY_ lists ----
 .PHONY: verify $(addprefix verify-,objects sources lint programs cases controls asan-programs asan-cases)
 
-verify: ## lint and test what your change can affect, also under sanitizers (BASE=COMMIT: since then; CHANGED="a.c b.md": these files; LIST=1: only list)
+verify: ## lint and test what your change can affect, also under sanitizers (SINCE=COMMIT: since then; CHANGED="a.c b.md": these files; LIST=1: only list)
 	@scripts/install-deps ci
-	+@scripts/verify --build $(BUILD) --base='$(BASE)' $(if $(LIST),--list) $(CHANGED)
+	+@scripts/verify --build $(BUILD) --since='$(SINCE)' $(if $(LIST),--list) $(CHANGED)
 
 verify-objects: $(STORAGE_OBJ) $(DATAPLANE_OBJ) $(LOADGEN_OBJ) $(CONTROLPLANE_OBJ) $(CTL_OBJ) $(CLIENT_OBJ) \
 		$(call obj,$(UNIT_SRC) $(wildcard tests/unit/unit_*.c tests/unit/*/*/fake_*.c tests/fuzz/*.c))

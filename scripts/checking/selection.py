@@ -7,7 +7,7 @@ import os
 import re
 import subprocess
 
-from checking.sources import all_files, inputs_of, language, reachable, text_of
+from checking.sources import all_files, git, inputs_of, language, reachable, text_of
 
 TABLE = "tests/affected.txt"
 INCLUDE_FOLDERS = (".", "dataplane/client", "dataplane/client_tls")
@@ -19,6 +19,7 @@ CASE = re.compile(r"^(test_\w+)\(\).*?(?=^\w+\(\)|\Z)", re.M | re.S)
 is_manual = re.compile(r".*\.md|docs/.*\.(svg|png)").fullmatch
 is_suite = re.compile(r"tests/integration/test_\w+\.sh").fullmatch
 is_program = re.compile(r"tests/(unit/.*test_\w+\.(c|py)|simulation/test_\w+\.c|fuzz/target_\w+\.c)").fullmatch
+is_control_list = re.compile(r"tests/controls/.*\.txt").fullmatch
 is_linked = re.compile(r"(storage|dataplane|controlplane|tests/unit|tests/fuzz)/.*\.c").fullmatch
 
 
@@ -26,6 +27,7 @@ is_linked = re.compile(r"(storage|dataplane|controlplane|tests/unit|tests/fuzz)/
 class Choice:
     """Programs and suites are the paths of their sources, and a case is a pair of suite and name."""
     sources: set[str] = dataclasses.field(default_factory=set)  # the changed files, and those that include, source or import them
+    controls: set[str] = dataclasses.field(default_factory=set)  # the files whose negative controls run
     programs: set[str] = dataclasses.field(default_factory=set)
     sanitized_programs: set[str] = dataclasses.field(default_factory=set)
     cases: set[tuple[str, str]] = dataclasses.field(default_factory=set)
@@ -58,13 +60,17 @@ def tests_of(word: str) -> list[str]:
 
 
 def table_problems() -> list[str]:
+    """Only tracked files need a row. Without git, nothing tells them from stray or built files, so only the table's words are checked."""
+    has_git = os.path.exists(".git")
+    tracked = set(git("ls-files")).intersection(all_files()) if has_git else set()
     words = {word for row in rows() for word in row[1:] if not word.startswith(("make:", "later:", "everything"))}
     named = {path for word in words for path in tests_of(word)}
     return [f"{TABLE}: {problem}" for problem in sorted({
-        *(f"add a row for {os.path.dirname(path) or path}" for path in all_files() if row_of(path) is None),
-        *(f"add {path} to the row of a folder that it tests" for path in all_files() if is_suite(path) and path not in named),
+        *(f"add a row for {os.path.dirname(path) or path}" for path in tracked if row_of(path) is None),
+        *(f"add {path} to the row of a folder that it tests" for path in tracked if is_suite(path) and path not in named),
         *(f"remove '{word}', which names no test" for word in words if not tests_of(word)),
-        *(f"remove the row {row[0]}, which matches no file" for row in rows() if not any(matches(row[0], path) for path in all_files()))})]
+        *(f"remove the row {row[0]}, which matches no file" for row in rows()
+          if has_git and not any(matches(row[0], path) for path in all_files()))})]
 
 
 def without_comments(text: str) -> str:
@@ -141,6 +147,11 @@ def add_edited_cases(choice: Choice, suite: str, base: str) -> None:
     choice.cases.update((suite, name) for name in (edited if add_quick_cases(choice, suite) or edited else new))
 
 
+def has_deleted_code(changed: set[str]) -> bool:
+    """A deleted file has no symbols by which its users could be found."""
+    return any(is_linked(path) and not is_program(path) for path in changed.difference(all_files()))
+
+
 def choose(changed: set[str], base: str) -> Choice:
     """Makes the part of the choice that needs no build. 'changed' may name deleted files."""
     choice = Choice({path for path in all_files() if language(path) and inputs_of([path], INCLUDE_FOLDERS) & changed})
@@ -151,6 +162,13 @@ def choose(changed: set[str], base: str) -> Choice:
             add_readers(choice, path)
     for suite in filter(is_suite, changed & choice.sources):
         add_edited_cases(choice, suite, base)
+    for suite in set(filter(is_suite, choice.sources)) - {suite for suite, _ in choice.cases}:
+        # The suite sources a changed library, and all its cases are slow.
+        choice.cases.update((suite, name) for name in list(cases_in(code_of(suite)))[:1])
+    choice.sanitized_programs.update(path for path in changed & choice.programs if path.startswith("tests/simulation/"))
+    choice.controls = {path for path in choice.sources if path.endswith(".c")} | set(filter(is_control_list, changed))
+    if has_deleted_code(changed):
+        choice.targets.update(("unit", "fuzz-corpus"))
     return choice
 
 
@@ -158,7 +176,7 @@ def drop_what_make_test_runs(choice: Choice) -> None:
     """Keeps a choice with the targets of EVERYTHING from running tests twice."""
     choice.programs.clear()
     choice.cases = set(filter(is_slow, choice.cases))
-    choice.targets -= {"check-controls", "check-instructions", "examples", "fuzz-corpus", "integration-quick", "simulation"}
+    choice.targets -= {"check-controls", "check-instructions", "examples", "fuzz-corpus", "integration-quick", "simulation", "unit"}
 
 
 def symbol_users(build: str) -> dict[str, set[str]]:

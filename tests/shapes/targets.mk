@@ -1,11 +1,15 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # One suite of behaviour, through every door, in every shape. Included by scripts/targets.mk.
-.PHONY: shapes shapes-tools soak-shapes check-shapes threaded-shape
+.PHONY: shapes one-shape shapes-tools soak-shapes check-shapes threaded-shape
 
 shapes-tools: $(BUILD)/tests/shapes/memif_cable $(BUILD)/tests/shapes/stock_buffers.so
 
 shapes: all shapes-tools ## run one suite through every client, on real nodes in shapes that cover every pair of values (root; SEED=1; SHARE=2/10: a share)
 	BUILD=$(BUILD) tests/shapes/run $(SHARE:%=--share %) $(if $(SEED),--seed $(SEED))
+
+# `make verify` runs this for a change of a client or a dialect, because one shape already takes the suite through every door.
+one-shape: all shapes-tools
+	BUILD=$(BUILD) tests/shapes/run --shape port=af_packet,mtu=9000,workers=2,threads=2,copies=2,eviction=on,buffers=212992,descriptors=few,snapshots=yes
 
 soak-shapes: all shapes-tools ## the same with new shapes and more requests (root; SOAK_MINUTES=60)
 	BUILD=$(BUILD) tests/shapes/run --minutes $(SOAK_MINUTES) $(if $(SEED),--seed $(SEED))

@@ -3,7 +3,7 @@
 """Tests which stages `make check` repeats."""
 import re
 
-from checkout import Checkout
+from checkout import TOP, Checkout
 import unit
 
 
@@ -27,6 +27,23 @@ class Resume(Checkout):
         self.assertEqual(self.made("make check"), [])
         self.assertEqual(self.made("echo >>code.c; make check"), ["model"])
         self.assertEqual(self.made("touch new; make check"), ["model"])
+
+    def test_another_limit_of_descriptors_repeats_a_stage(self):
+        self.assertEqual(self.made("(ulimit -n 200; make check); make check"), ["model", "model"])
+
+    def test_other_flags_compile_the_objects_again(self):
+        (self.top / "Makefile").write_text(f"BUILD = build\ninclude {TOP}/scripts/checks.mk\n.SECONDARY:\n"
+                                           "build/code.o: code.c; @echo made it; touch $@\n")
+        for change, count in (("true", 1), ("export CASES=a", 0), ("echo >>Makefile", 1),
+                              ("mkdir -p tests/include; touch tests/include/a.h", 1), ("export CFLAGS=-O0", 1)):
+            self.assertEqual(len(self.made(f"{change}; make outdate-objects && make build/code.o")), count, change)
+
+    def test_an_ended_run_ends_programs_with_their_own_process_group(self):
+        (self.top / "Makefile").write_text("long:; @flock lock timeout 100 sh -c 'touch started; sleep 100'\n"
+                                           "end:; @until [ -e started ]; do sleep 0.1; done; kill $$RUN\n")
+        # At idle priority, the program might not start while other tests run.
+        self.shell("sed -i 's/chrt --idle 0//' scripts/run-tests")
+        self.shell("sh -c 'RUN=$$ exec scripts/run-tests --beside long end'; flock -w 20 lock true")
 
     def test_a_partial_run_does_not_count(self):
         self.shell("make check CASES=a && CASES=b make check && make check STAGES=model:1/2 && make -n check")

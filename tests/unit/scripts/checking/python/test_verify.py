@@ -59,19 +59,36 @@ class Verify(Checkout):
         self.assertEqual(set(self.made("mkdir storage/new && touch storage/new/file")), {"sources", "lint", "test", "check-units"})
 
     def test_deleted_files_select_their_rows_but_not_themselves(self):
-        self.assertEqual(set(self.made(f"rm storage/high.c {HIGH}")), {"sources", "cases", "asan-cases", "more"})
+        self.assertEqual(set(self.made(f"rm storage/high.c {HIGH}")), {"sources", "cases", "asan-cases", "more", "unit", "fuzz-corpus"})
+
+    def test_a_deleted_source_outdates_the_libraries(self):
+        self.made("mkdir build && touch build/libstorage.a && rm storage/high.c")
+        self.shell("[ build/libstorage.a -ot storage/low.c ]")
+
+    def test_scenes_and_lists_select_their_controls(self):
+        scene, rows = "tests/simulation/test_scene.c", "tests/controls/list.txt"
+        made = self.made(f"mkdir tests/simulation tests/controls && touch {scene} {rows}")
+        self.assertEqual((made["controls"], made["asan-programs"]), (f"{rows} {scene}", scene))
+
+    def test_a_library_of_slow_cases_selects_the_first(self):
+        self.shell(f"sed -i '1,3c . ./a_lib.sh' {ITEMS} && git commit -am slow")
+        self.assertEqual(self.made("touch tests/integration/a_lib.sh")["cases"], f"{ITEMS}:test_slow")
+
+    def test_the_table_needs_neither_git_nor_rows_for_stray_files(self):
+        self.shell("touch stray && scripts/verify --check-table && rm -rf .git && scripts/verify --check-table")
 
     def test_commits_count_until_upstream_has_them(self):
         self.assertIn("cases", self.made("git branch up && git branch -u up && echo >>docs/a-page.md && git commit -am edit"))
         self.assertEqual(self.made("git branch -f up"), {})
-        self.assertIn("cases", self.made("true", "--base HEAD~1"))
-        self.assertIn("git does not know typo", self.shell("scripts/verify --base typo", 1))
+        self.assertIn("cases", self.made("true", "--since HEAD~1"))
+        self.assertIn("git does not know typo", self.shell("scripts/verify --since typo", 1))
 
     def test_a_stage_that_fails_fails_all(self):
         self.assertRegex(self.shell("BROKEN=verify-programs scripts/verify --manual", 1), "verify-programs +FAILED")
 
     def test_gaps_in_a_table_are_named(self):
-        said = self.shell(f"mkdir new && touch new/file && mv {ITEMS} tests/integration/test_new.sh && scripts/verify --check-table", 1)
+        self.shell(f"mkdir new && touch new/file && mv {ITEMS} tests/integration/test_new.sh && git add .")
+        said = self.shell("scripts/verify --check-table", 1)
         self.assertRegex(said, "add a row for new\n.*add tests/integration/test_new.sh.*\n.*remove 'items'")
 
     def test_the_table_of_this_tree_is_complete(self):

@@ -105,6 +105,7 @@ class Controls(unittest.TestCase):
         self.assertNotIn("lower", self.expect(rows, "--share 2/2", 0, "ok   upper"))
         self.expect(rows, "--files ./storage/size.c", 0, "2 passed")
         self.expect(rows, "--files tests/unit/test_size.c", 0, "2 passed")
+        self.expect(rows, "--files tests/controls/list.txt", 0, "2 passed")
         self.expect(rows, "--files storage/other.c", 0, "0 passed, 0 failed")
         self.expect(rows, "middle", 1, "no control is named middle")
         self.expect(rows, "--share 3/2", 1, "is no share")
