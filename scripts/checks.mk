@@ -98,8 +98,12 @@ verify-cases:
 verify-controls:
 	@$(MAKE) negative-controls FILES="$(VERIFY_CONTROLS)"
 
+# Few tests run in this build, so compiling takes most of its time, and -O0 halves that. Only storage's tests loop long enough to need -O1.
+QUICK_ASAN_MAKE = $(ASAN_MAKE) BUILD=$(BUILD)/asan-quick OPT=-O0 STORAGE_OPT=-O1
+$(STORAGE_OBJ): private CFLAGS_SERVER += $(STORAGE_OPT)
+
 verify-asan-programs:
-	+@VERIFY_PROGRAMS="$$VERIFY_ASAN_PROGRAMS" $(ASAN_MAKE) verify-programs
+	+@VERIFY_PROGRAMS="$$VERIFY_ASAN_PROGRAMS" $(QUICK_ASAN_MAKE) verify-programs
 
 verify-asan-cases:
-	+@VERIFY_CASES="$$VERIFY_ASAN_CASES" $(ASAN_MAKE) verify-cases
+	+@VERIFY_CASES="$$VERIFY_ASAN_CASES" $(QUICK_ASAN_MAKE) verify-cases
