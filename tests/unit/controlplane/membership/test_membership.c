@@ -698,6 +698,23 @@ static void test_what_a_stop_has_lost_is_remembered(void)
 	end();
 }
 
+/* Snapshots of a cluster that was stopped at once have such records, and lack the good-byes that followed them. */
+static void test_no_loss_is_guessed_for_a_node_with_snapshots(void)
+{
+	struct node stopping = node_of(2, 1, 1, 2), restarted = node_of(2, 2, 1, 1);
+
+	begin();
+	hear(2, 1, 1, 1);
+	stopping.state = NODE_LEAVING;
+	stopping.is_returning = true;
+	stopping.load.items = 7;
+	hear_node(&stopping);
+	restarted.health.troubles = NODE_TROUBLE_OFFERS;
+	hear_node(&restarted);
+	CU_ASSERT_EQUAL(membership_find(machine, 2)->items_lost, 0);
+	end();
+}
+
 static void test_those_who_left_are_forgotten_in_time(void)
 {
 	struct node left = node_of(2, 1, 1, 1);
@@ -986,6 +1003,7 @@ int main(void)
 		UNIT_TEST(test_a_tombstone_holds_before_any_record),
 		UNIT_TEST(test_a_removed_node_learns_it),
 		UNIT_TEST(test_what_a_stop_has_lost_is_remembered),
+		UNIT_TEST(test_no_loss_is_guessed_for_a_node_with_snapshots),
 		UNIT_TEST(test_those_who_left_are_forgotten_in_time),
 		UNIT_TEST(test_a_stopped_member_is_kept),
 		UNIT_TEST(test_members_that_are_gone_do_not_displace_each_other),
