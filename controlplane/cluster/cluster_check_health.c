@@ -336,7 +336,7 @@ void cluster_advise_settings(struct findings *f)
 		advise_setting(f, &advised_settings[i]);
 }
 
-/* Scripts wait for "all is well", so a bus without a key gets no advice. */
+/* Scripts wait for "all is well", so a bus without a key gets no advice. A record from an old snapshot says nothing about cluster.seal. */
 void cluster_advise_sealing(struct findings *f)
 {
 	const struct node *first = NULL;
@@ -347,7 +347,8 @@ void cluster_advise_sealing(struct findings *f)
 		const struct member *member = cluster_check_living(f, i);
 
 		members += member != NULL;
-		if (!member || member->node.features & WIRE_FEATURE_SEALS)
+		if (!member || member->node.features & WIRE_FEATURE_SEALS ||
+		    node_features_are_too_old(member->node.features))
 			continue;
 		if (unsealed++ == 0)
 			first = &member->node;

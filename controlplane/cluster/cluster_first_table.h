@@ -14,7 +14,7 @@
 #ifndef CONTROLPLANE_CLUSTER_CLUSTER_FIRST_TABLE_H
 #define CONTROLPLANE_CLUSTER_CLUSTER_FIRST_TABLE_H
 
-#include "controlplane/cluster/cluster.h"
+#include "controlplane/cluster/cluster_entries.h"
 
 /* This is what the operator is told while first_table_is_awaited(). */
 #define FIRST_TABLE_TEXT_AWAITED                                                                   \
@@ -49,5 +49,10 @@ void first_table_follow_state(struct cluster *cluster);
  * snapshot has no table, and a member has crashed or was removed since: without a table, a failover reached the disk only with the next save.
  */
 bool first_table_may_miss_failover(const struct cluster *cluster);
+
+/* Whether a release before 0.3.0 has saved this node's snapshot after the node had 'table'. Such a release ignores the file of votes, and
+ * may have moved partitions since.
+ */
+bool first_table_is_outdated(const struct cluster *cluster, const struct cluster_table *table);
 
 #endif

@@ -26,3 +26,45 @@ move_first() {
 	done
 	wait_until 40 are_well a b c
 }
+
+stop_at_once() {
+	local node
+	kill -TERM "$(node_pid a)" "$(node_pid b)" "$(node_pid c)"
+	for node in a b c; do
+		node_end $node
+		expect_equal "exit code of $node" "$NODE_CODE" 0
+	done
+}
+
+# ---- releases before the last one ----
+
+# shellcheck disable=SC2034 # for the tests
+SWITCH_ADVICE='has not finished the upgrade from release 0.2.0: run 0.3.0'
+
+# exits_with_advice NODE REGEX
+exits_with_advice() {
+	node_end "$1"
+	[ "$NODE_CODE" != 0 ] || fail "$1 has exited with code 0"
+	logged "$1" "$2" || fail "$1 does not say how to upgrade"
+}
+
+# form_old: a, b and c run 0.2.0 with two copies and snapshots, and have 200 items.
+form_old() {
+	use_release 8c8ce17f
+	# shellcheck disable=SC2034 # for cluster_launch
+	HAS_DISKS=1
+	GODWITD=$OLD_GODWITD copies_form a b c
+	fill a 200
+}
+
+# form_unswitched: the same, but a and b run 0.3.0. They cannot switch to the table beside c.
+form_unswitched() {
+	local node
+	form_old
+	use_release d8efbfc8
+	for node in a b; do
+		node_stop $node
+		GODWITD=$OLD_GODWITD cluster_start $node "${COPIES[@]}"
+		wait_until 40 are_well a b c
+	done
+}

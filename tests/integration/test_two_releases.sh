@@ -120,15 +120,6 @@ stop_in_turn() {
 	node_stop a
 }
 
-stop_at_once() {
-	local node
-	kill -TERM "$(node_pid a)" "$(node_pid b)" "$(node_pid c)"
-	for node in a b c; do
-		node_end $node
-		expect_equal "exit code of $node" "$NODE_CODE" 0
-	done
-}
-
 test_a_cluster_that_was_stopped_in_turn_keeps_items_and_votes() {
 	stopped_upgrade stop_in_turn
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Clusters start from snapshots without a table, as releases before 0.3.0 wrote them. test_old_releases.sh tries real files. */
+/* Clusters start from snapshots without a table, as releases before 0.3.0 wrote them. test_old_snapshots.sh tries real files. */
 #include <errno.h>
 #include <string.h>
 

@@ -653,11 +653,10 @@ static void a_node_of_an_old_release_is_refused_and_reported(void)
 	open.peer.features = WIRE_FEATURE_COPIES;
 	CU_ASSERT_EQUAL(cluster_admit(stage->cluster, &open, detail), BUS_REFUSED_SERVICE);
 	CU_ASSERT_TRUE(has(stage, "join_refused", "n7 cannot join this cluster: n7 runs release"));
-	CU_ASSERT_PTR_NOT_NULL(strstr(detail, "to 0.2.0 (8c8ce17f) first"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(detail, "start it with their release"));
 	open.peer.features |= WIRE_FEATURE_FULL_SYNC;
 	CU_ASSERT_EQUAL(cluster_admit(stage->cluster, &open, detail), BUS_REFUSED_SERVICE);
 	CU_ASSERT_PTR_NOT_NULL(strstr(detail, "n7 runs release 0.2.0"));
-	CU_ASSERT_PTR_NOT_NULL(strstr(detail, "to 0.3.0 (d8efbfc8) first"));
 
 	/* It is refused as well if another member has let it in. */
 	older.features = WIRE_FEATURE_COPIES;

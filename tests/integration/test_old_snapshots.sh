@@ -1,0 +1,112 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# Clusters start from snapshots without a table, which real nodes of 0.2.0 and 0.3.0 have saved.
+# shellcheck source=tests/integration/lib.sh
+. "$(dirname "$0")/lib.sh"
+# shellcheck source=tests/integration/cluster_lib.sh
+. "$(dirname "$0")/cluster_lib.sh"
+# shellcheck source=tests/integration/copies_lib.sh
+. "$(dirname "$0")/copies_lib.sh"
+# shellcheck source=tests/integration/migration_lib.sh
+. "$(dirname "$0")/migration_lib.sh"
+# shellcheck source=tests/integration/release_lib.sh
+. "$(dirname "$0")/release_lib.sh"
+
+# counts_items NODE COUNT
+counts_items() {
+	[ "$(ctl "$1" count 2>/dev/null)" = "$2" ]
+}
+
+# sees_dead AT NODE
+sees_dead() {
+	[[ $(states_at "$1") == *"$2=dead"* ]]
+}
+
+launch_all() {
+	local node
+	for node in "$@"; do
+		cluster_launch "$node" "${COPIES[@]}"
+	done
+}
+
+test_a_stopped_cluster_keeps_its_items_and_its_number_of_copies() {
+	local node
+	form_old
+	ctl a cluster copies 3 >/dev/null
+	for node in a b c; do
+		wait_until 40 has_copies $node 3
+	done
+	stop_at_once
+	launch_all a b c
+	wait_until 60 are_well a b c
+	has_copies a 3 || fail "the operator's number of copies is forgotten"
+	check_items b 200
+}
+
+# At first only b gets this release. It is refused, and a must go on waiting for its snapshot.
+test_a_stopped_cluster_that_has_not_switched_opens_whole() {
+	form_unswitched
+	stop_at_once
+	GODWITD=$OLD_GODWITD cluster_start a "${COPIES[@]}" --set cluster.join=none
+	launch_all b
+	exits_with_advice b "$SWITCH_ADVICE"
+	wait_until 60 sees_dead a b
+	node_stop a
+	launch_all a b c
+	wait_until 60 are_well a b c
+	check_items c 200
+}
+
+test_a_member_that_was_stopped_first_need_not_return() {
+	local node
+	form_old
+	for node in c b a; do
+		node_stop $node
+	done
+	launch_all a b
+	wait_until 60 counts_items b 200
+	check_items b 200
+	[[ $(verdict b) != *lost* ]] || fail "a loss is reported"
+}
+
+test_a_member_that_never_returns_is_named_and_can_be_removed() {
+	local node lacking
+	form_old
+	for node in a b c; do
+		wait_until 10 ctl $node snapshot save >/dev/null 2>&1
+	done
+	kill -KILL "$(node_pid a)" "$(node_pid b)" "$(node_pid c)"
+	for node in a b c; do
+		node_reap $node
+	done
+	"$GODWITCTL" snapshot export "$WORK/c.snapshot" >"$WORK/c.jsonl" 2>/dev/null
+	lacking=$(wc -l <"$WORK/c.jsonl")
+	launch_all a b
+	wait_until 60 sees_states b "a=alive b=alive c=dead "
+	expect_match "check" "$(verdict b)" 'cluster remove c --is-off.*snapshots of an earlier release'
+	ctl b cluster remove c --is-off >/dev/null
+	wait_until 60 sees_all_served a
+	wait_until 10 counts_items a $((200 - lacking))
+	expect_match "check" "$(verdict a)" 'may have lost items.* Some were taken empty'
+	item a import <"$WORK/c.jsonl" >/dev/null 2>&1
+	check_items a 200
+}
+
+# Release 0.2.0 ignores the files of votes, so these have older owners and epochs than its snapshots.
+test_a_second_upgrade_after_going_back_keeps_all_items() {
+	form_old
+	stop_at_once
+	launch_all a b c
+	wait_until 60 are_well a b c
+	stop_at_once
+	GODWITD=$OLD_GODWITD launch_all a b c
+	wait_until 60 are_well a b c
+	item a set later value >/dev/null
+	stop_at_once
+	launch_all a b c
+	wait_until 60 are_well a b c
+	wait_until 10 counts_items b 201
+	logged a 'discards the file of its votes' || fail "the log does not say that the votes are discarded"
+}
+
+run_tests
