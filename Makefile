@@ -57,7 +57,7 @@ CFLAGS_CLIENT := $(CFLAGS_COMMON) -fPIC -fvisibility=hidden
 LINK = $(CC) $(CFLAGS) $(LDFLAGS) $(SANITIZE)
 # Unit tests are many, so their own code is built cheaply. The product's code in them is that of the libraries.
 # With OPT=... they are built like the product, with debug information.
-UNIT_CFLAGS := $(if $(filter file,$(origin OPT)),-O1 -g0)
+UNIT_CFLAGS := $(if $(filter file,$(origin OPT)),-O0 -g0)
 UNIT_LDFLAGS := $(if $(UNIT_CFLAGS),-Xlinker --strip-debug)
 # Tests are hundreds of programs, and gold links them in half the time.
 LINK_TEST := $(LINK) $(if $(and $(UNIT_CFLAGS)$(findstring address,$(SANITIZE)),$(shell command -v ld.gold)),-fuse-ld=gold)
@@ -165,7 +165,7 @@ $(call obj,$(addprefix dataplane/,net/packet_parse.c net/packet_build.c core/rep
 	worker/core_burst.c worker/request_dispatch.c worker/request_execute.c)) $(STORAGE_OBJ): private CFLAGS_SERVER += $(if $(SANITIZE),,-fomit-frame-pointer)
 
 # Optimizing the checks that ASan and UBSan add to a unit test takes longer than running them.
-$(call obj,$(UNIT_SRC)): private CFLAGS_TESTS += $(UNIT_CFLAGS) $(if $(findstring address,$(SANITIZE)),-O0)
+$(call obj,$(UNIT_SRC) $(wildcard tests/simulation/test_*.c)): private CFLAGS_TESTS += $(UNIT_CFLAGS) $(if $(findstring address,$(SANITIZE)),-O0)
 
 # The client library knows no DPDK: its objects are built apart, position independent, symbols hidden.
 $(BUILD)/client/%.o: %.c
@@ -234,7 +234,7 @@ $(BUILD)/tests/simulation/%: $(BUILD)/obj/tests/simulation/%.o $(call obj,$(SIMU
 		$(call obj,$(wildcard tests/unit/unit_*.c)) $(LIB_CONTROLPLANE) $(LIB_DATAPLANE) $(LIB_STORAGE)
 	@mkdir -p $(@D)
 	$(call say,LINK,$@)
-	$(Q)$(LINK) -o $@ $^ -lcunit $(LIBS_CONTROL)
+	$(Q)$(LINK_TEST) -o $@ $^ -lcunit $(LIBS_CONTROL)
 
 $(BUILD)/tests/fuzz/%: $(BUILD)/obj/tests/fuzz/%.o $(call obj,$(FUZZ_SHARED_SRC)) $(call obj,$(wildcard tests/unit/unit_*.c)) \
 		$(LIB_CTL) $(LIB_CONTROLPLANE) $(LIB_DATAPLANE) $(LIB_STORAGE) $(LIB_CLIENT)

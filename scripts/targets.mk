@@ -292,9 +292,12 @@ clean: ## remove build/
 
 # They start first, so that no CPU is idle at the end.
 SIMULATION_LONGEST := %/test_sim %/test_copies %/test_disks
+# These cases are the longest, so `make simulation` runs them only with ALL_SEEDS.
+SIMULATION_LONG_CASES := invariants_hold_under_faults seeds_that_failed_once_do_not partitions_outlive_their_owners_under_all_faults \
+	test_after_chaos_all_agree a_file_is_on_offer_until_it_is_taken the_second_newest_file_counts_when_the_newest_is_gone
 
 simulation: $(SIMULATION_TEST_BIN) | $(BUILD)/simulate $(BUILD)/tests/simulation/gossip_cost ## run the tests that simulate many nodes in virtual time (ALL_SEEDS=1: as make check does)
-	scripts/run-units $(filter $(SIMULATION_LONGEST),$^) $(filter-out $(SIMULATION_LONGEST),$^)
+	EXCEPT_CASES='$(if $(ALL_SEEDS),,$(SIMULATION_LONG_CASES))' scripts/run-units $(filter $(SIMULATION_LONGEST),$^) $(filter-out $(SIMULATION_LONGEST),$^)
 
 $(BUILD)/simulate: $(BUILD)/tests/simulation/simulate
 	$(Q)cp $< $@

@@ -16,7 +16,7 @@ struct unit_test {
 
 /* Runs 'tests' (terminated by a NULL name) as one CUnit suite; prints failures, then
  * 'unit: N tests, M assertions'. Returns main's exit code: 0 only when all passed and at least one ran.
- * If $CASES is set, only the tests that it names run.
+ * If $CASES is set, only the tests that it names run. Otherwise all run but those in $EXCEPT_CASES.
  */
 int unit_run(const char *suite, const struct unit_test *tests);
 

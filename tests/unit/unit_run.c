@@ -29,20 +29,24 @@ bool unit_skip_without_advice(void)
 	return is_ignored;
 }
 
-/* Returns whether $CASES is unset or empty, or has 'name' as one of its words. */
-static bool is_chosen(const char *name)
+/* Returns whether 'name' is one of the words from 'word' on. */
+static bool has_word(const char *word, const char *name)
 {
-	const char *word = getenv("CASES");
 	size_t length;
 
-	if (!word || !*word)
-		return true;
 	for (; *word; word += length + strspn(word + length, " ")) {
 		length = strcspn(word, " ");
 		if (length == strlen(name) && strncmp(word, name, length) == 0)
 			return true;
 	}
 	return false;
+}
+
+static bool is_chosen(const char *name)
+{
+	const char *cases = getenv("CASES"), *except = getenv("EXCEPT_CASES");
+
+	return cases && *cases ? has_word(cases, name) : !except || !has_word(except, name);
 }
 
 static void print_failed_case(CU_pTest test, CU_pSuite suite, CU_pFailureRecord failure)
