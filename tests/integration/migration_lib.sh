@@ -19,9 +19,9 @@ one_by_one() {
 
 # api NODE METHOD PATH [JSON]
 api() {
-	local target=("http://127.0.0.1:7780$3")
-	[ -z "${HAS_LOGIN:-}" ] || target=(--cacert "$GODWIT_CA_FILE" -H "Authorization: Bearer $LOGIN_SECRET" "https://127.0.0.1:7781$3")
-	in_net "$1" curl -s -m 10 -X "$2" -H 'Content-Type: application/json' ${4:+-d "$4"} "${target[@]}"
+	local address=("http://127.0.0.1:7780$3")
+	[ -z "${HAS_LOGIN:-}" ] || address=(--cacert "$GODWIT_CA_FILE" -H "Authorization: Bearer $LOGIN_SECRET" "https://127.0.0.1:7781$3")
+	in_net "$1" curl -s -m 10 -X "$2" -H 'Content-Type: application/json' ${4:+-d "$4"} "${address[@]}"
 }
 
 # move PARTITION NODE: begins it.
