@@ -294,7 +294,10 @@ clean: ## remove build/
 SIMULATION_LONGEST := %/test_sim %/test_copies %/test_disks
 # These cases are the longest, so `make simulation` runs them only with ALL_SEEDS.
 SIMULATION_LONG_CASES := invariants_hold_under_faults seeds_that_failed_once_do_not partitions_outlive_their_owners_under_all_faults \
-	test_after_chaos_all_agree a_file_is_on_offer_until_it_is_taken the_second_newest_file_counts_when_the_newest_is_gone
+	test_after_chaos_all_agree a_file_is_on_offer_until_it_is_taken the_second_newest_file_counts_when_the_newest_is_gone \
+	faults_during_moves_by_load_lose_nothing sixteen_nodes_follow_a_zipf_load a_load_that_is_even_or_flickers_moves_nothing \
+	every_commit_reaches_a_thousand_nodes_at_once the_table_outlives_random_faults a_broken_node_costs_nothing \
+	seeds_that_have_failed_with_two_copies a_cache_returns_no_old_value_after_a_fault_at_the_hand_over
 
 simulation: $(SIMULATION_TEST_BIN) | $(BUILD)/simulate $(BUILD)/tests/simulation/gossip_cost ## run the tests that simulate many nodes in virtual time (ALL_SEEDS=1: as make check does)
 	EXCEPT_CASES='$(if $(ALL_SEEDS),,$(SIMULATION_LONG_CASES))' scripts/run-units $(filter $(SIMULATION_LONGEST),$^) $(filter-out $(SIMULATION_LONGEST),$^)
