@@ -60,11 +60,34 @@ SCENE(partitions_do_not_return_over_a_closed_lane, .copies = 2, .node_count = 3)
 	CU_ASSERT(sim_run_for(sim, 10 * SECOND_US, does_node_1_serve));
 }
 
-/* Node 1 takes the owner for dead, and saves its backups. Its file is then newer than the owner's, in the same epoch. */
-static void an_owner_saves_for_a_leaving_backup_with_a_newer_file(void)
+static bool has_a_node_left(struct sim *sim)
 {
-	run(&(struct sim_options){
-		.seed = 241028249, .copies = 2, .node_count = 3, .faults = SIM_FAULT_ALL });
+	return sim->result->counts.departures > 0;
+}
+
+/* Node 1 takes the owner for dead, and saves its backups. Its file is then newer than the owner's, in the same epoch. */
+SCENE(an_owner_saves_for_a_leaving_backup_with_a_newer_file, .copies = 2, .node_count = 2,
+      .faults = SIM_FAULT_SNAPSHOT, .is_every_fault = true)
+{
+	char error[CLUSTER_ERROR_SIZE];
+
+	sim_set_pauses(sim, 20 * MS);
+	sim_run_for(sim, 3 * SECOND_US, NULL);
+	/* Both nodes restart without periodic saves. */
+	for (uint32_t i = 0; i < 2; i++) {
+		sim->servers[i].disk->interval_ms = 0;
+		sim_crash_node(sim, i);
+		sim_restart_node(sim, i);
+		sim_run_for(sim, 10 * SECOND_US, NULL);
+	}
+	sim_cut(sim, 0, 1);
+	sim_cut(sim, 1, 0);
+	sim_run_for(sim, 20 * SECOND_US, NULL);
+	sim_mend(sim);
+	sim_run_for(sim, 15 * SECOND_US, NULL);
+	CU_ASSERT_PTR_NOT_NULL(cluster_find_unsaved(sim->servers[1].node->cluster));
+	CU_ASSERT_EQUAL(sim_node_leave(sim->servers[1].node, sim->now_us, true, error), 0);
+	CU_ASSERT(sim_run_for(sim, 10 * SECOND_US, has_a_node_left));
 }
 
 /* Only the two nodes that crash know the entry which names the third one as a backup. So its copy is not used, and every member reports the loss. */
