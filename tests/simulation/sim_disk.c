@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/sendfile.h>
 #include <unistd.h>
 
 #include "controlplane/snapshot/snapshot_job.h"
@@ -54,6 +55,25 @@ void sim_disk_wipe(struct sim_disk *disk)
 	set_file(&disk->file, -1);
 	free(disk->votes.bytes);
 	disk->votes = (struct sim_state_file){ 0 };
+}
+
+void sim_disk_copy(struct sim_disk *to, const struct sim_disk *from, bool has_votes)
+{
+	const off_t size = lseek(from->file.fd, 0, SEEK_END);
+	off_t at = 0;
+
+	sim_disk_wipe(to);
+	set_file(&to->file, memfd_create("snapshot", MFD_CLOEXEC));
+	to->file.presence = SNAPSHOT_IS_INTACT;
+	if (size < 0 || sendfile(to->file.fd, from->file.fd, &at, (size_t)size) != size)
+		abort();
+	if (!has_votes || !from->votes.bytes)
+		return;
+	to->votes = from->votes;
+	to->votes.bytes = malloc(from->votes.size);
+	if (!to->votes.bytes)
+		abort();
+	memcpy(to->votes.bytes, from->votes.bytes, from->votes.size);
 }
 
 bool sim_disk_open(const struct sim_disk *disk, struct snapshot_reader *reader,

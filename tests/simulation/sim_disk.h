@@ -59,6 +59,8 @@ void sim_disk_destroy(struct sim_disk *disk);
 
 bool sim_disk_has_file(const struct sim_disk *disk);
 void sim_disk_wipe(struct sim_disk *disk);
+/* Replaces the files of 'to' by the snapshot of 'from'. With 'has_votes' it also copies the votes, as an image of the disk does. */
+void sim_disk_copy(struct sim_disk *to, const struct sim_disk *from, bool has_votes);
 
 /* Returns false if there is no file. Otherwise the caller closes 'reader' and frees 'info'. */
 bool sim_disk_open(const struct sim_disk *disk, struct snapshot_reader *reader,

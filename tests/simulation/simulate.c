@@ -13,6 +13,7 @@
 #include "tests/simulation/broken_node.h"
 #include "tests/simulation/copy_failpoint.h"
 #include "tests/simulation/heir_failpoint.h"
+#include "tests/simulation/procedures.h"
 #include "tests/simulation/sim.h"
 #include "tests/simulation/sim_balance.h"
 #include "tests/unit/unit.h"
@@ -40,6 +41,7 @@ static const char usage[] =
 	"  --heir-failpoints  likewise, of a move with one copy; 1..3472 are all\n"
 	"  --broken-node     each seed breaks one node of a cluster with copies, and then kills "
 	"it\n"
+	"  --procedures      each seed stops, restores or clones nodes, together with one fault\n"
 	"  --balance         partitions also move by a skewed load, and the faults begin with "
 	"these moves\n"
 	"  --seal            most nodes seal their datagrams to each other\n"
@@ -59,6 +61,7 @@ struct settings {
 	bool has_failpoints;
 	bool has_heir_failpoints;
 	bool breaks_node;
+	bool has_procedures;
 	bool balances;
 	struct sim_options sim;
 };
@@ -180,6 +183,9 @@ static void read_option(struct settings *settings, int option, char *argument)
 	case 'b':
 		settings->breaks_node = true;
 		return;
+	case 'P':
+		settings->has_procedures = true;
+		return;
 	case 'L':
 		settings->balances = true;
 		return;
@@ -209,6 +215,7 @@ static struct settings read_settings(int argc, char **argv)
 						 { "copy-failpoints", no_argument, NULL, 'p' },
 						 { "heir-failpoints", no_argument, NULL, 'H' },
 						 { "broken-node", no_argument, NULL, 'b' },
+						 { "procedures", no_argument, NULL, 'P' },
 						 { "balance", no_argument, NULL, 'L' },
 						 { "steps", required_argument, NULL, 'k' },
 						 { "faults", required_argument, NULL, 'f' },
@@ -415,6 +422,8 @@ static void report(const struct settings *settings, struct sim_options *options)
 		printf(" --heir-failpoints");
 	if (settings->breaks_node)
 		printf(" --broken-node");
+	if (settings->has_procedures)
+		printf(" --procedures");
 	if (settings->balances)
 		printf(" --balance");
 	printf(" --faults ");
@@ -478,6 +487,8 @@ static uint64_t run_seeds(const struct settings *settings, struct totals *totals
 			heir_failpoint_choose(&options);
 		if (settings->breaks_node)
 			broken_node_choose(&options);
+		if (settings->has_procedures)
+			procedures_choose(&options);
 		if (settings->balances)
 			sim_balance_choose(&options);
 		options.story = settings->is_verbose ? stdout : NULL;
