@@ -12,6 +12,9 @@
  *
  * failed: answered, but by an error. Exits with 0 unless an answer was wrong. NAME starts the keys' names. Values have less than SIZE bytes
  * (900). Every second key is in one of the first HOT partitions of 64.
+ *
+ * With LOAD_RATE in the environment, it turns to so many keys in a second, after a first round at full speed. It then reads each key just
+ * before it writes it, so that no write hides the loss of an earlier one. With LOAD_MIXED, most values are small and a few have up to SIZE bytes.
  */
 #include <godwit_tls.h>
 #include <inttypes.h>
@@ -20,6 +23,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <time.h>
 #define XXH_INLINE_ALL
 #include <xxhash.h>
@@ -30,6 +34,9 @@
 
 /* A write whose outcome nobody knows is executed within this time, or never. */
 #define SETTLE_S 1.0
+
+/* A paced load makes up for a wait of at most this time. */
+#define CATCH_UP_S 0.02
 
 /* Values that were wrong and are told one by one. */
 #define TOLD_MAX 10
@@ -43,6 +50,7 @@ struct key {
 	bool is_counter;
 	double not_before;
 	enum godwit_opcode opcode; /* of the operation under way */
+	enum godwit_opcode next;   /* the write that follows this GET; GET = none */
 	int64_t written;           /* what SET writes */
 	double begun;
 	int possible_count;
@@ -60,6 +68,10 @@ struct run {
 	uint64_t ok, failed, unknown, wrong, verified;
 	uint64_t failures[128];
 	double longest;
+	double interval; /* between two turns, in seconds; 0 = no pace */
+	double due;      /* when the next turn may begin */
+	int64_t turns;
+	bool is_mixed;
 	size_t size_max;
 	char *value; /* of so many bytes */
 };
@@ -139,7 +151,11 @@ static void see(struct key *key, const char *what, int64_t value)
 
 static size_t value_size_of(const struct run *run, int64_t number)
 {
-	return 24 + (size_t)number * 49999 % (run->size_max - 24);
+	size_t size_max = run->size_max;
+
+	if (run->is_mixed && number % 199 != 0)
+		size_max = MIN(size_max, number % 13 == 0 ? 20000u : 2000u);
+	return 24 + (size_t)number * 49999 % (size_max - 24);
 }
 
 static size_t make_value(struct key *key, int64_t number)
@@ -207,12 +223,16 @@ static void take_unknown(struct key *key)
 	key->not_before = seconds_now() + SETTLE_S;
 }
 
+static void begin(struct key *key, enum godwit_opcode opcode);
+
 static void on_result(void *context, const struct godwit_result *result)
 {
 	struct key *key = context;
 	struct run *run = key->run;
 	double took = seconds_now() - key->begun;
+	enum godwit_opcode next = key->next;
 
+	key->next = GODWIT_OP_GET;
 	key->is_busy = false;
 	run->under_way--;
 	if (took > run->longest)
@@ -230,6 +250,9 @@ static void on_result(void *context, const struct godwit_result *result)
 		run->failed++;
 		run->failures[result->status]++;
 	}
+	if (next != GODWIT_OP_GET &&
+	    (result->status == GODWIT_OK || result->status == GODWIT_NOT_FOUND))
+		begin(key, next);
 }
 
 /* ---- operations ---- */
@@ -274,8 +297,16 @@ static void begin_random(struct run *run, double now)
 {
 	struct key *key = &run->keys[chance(run, (uint32_t)run->key_count)];
 
-	if (!key->is_busy && now >= key->not_before)
+	if (key->is_busy || now < key->not_before || now < run->due)
+		return;
+	if (run->interval == 0) {
 		begin(key, choose_opcode(key));
+		return;
+	}
+	if (++run->turns > run->key_count)
+		run->due = MAX(run->due, now - CATCH_UP_S) + run->interval;
+	key->next = choose_opcode(key);
+	begin(key, GODWIT_OP_GET);
 }
 
 static void wait_and_process(struct run *run)
@@ -307,6 +338,7 @@ static void verify(struct run *run)
 
 	nanosleep(&pause, NULL);
 	for (int i = 0; i < run->key_count; i++) {
+		run->keys[i].next = GODWIT_OP_GET;
 		begin(&run->keys[i], GODWIT_OP_GET);
 		while (run->under_way >= 64)
 			wait_and_process(run);
@@ -339,6 +371,7 @@ static void make_keys(struct run *run, const char *name, unsigned hot)
 		struct key *key = &run->keys[i];
 
 		key->run = run;
+		key->next = GODWIT_OP_GET;
 		key->is_counter = i % 3 == 0;
 		do
 			key->name_size = (size_t)snprintf(key->name, sizeof(key->name), "%s:%d", name,
@@ -369,6 +402,7 @@ static enum godwit_status open_client(struct godwit **client, const char *seeds,
 int main(int argc, char **argv)
 {
 	static struct run run;
+	const char *rate = getenv("LOAD_RATE");
 	struct godwit_options options = GODWIT_OPTIONS_INIT;
 
 	options.timeout_ms = 5000;
@@ -380,6 +414,8 @@ int main(int argc, char **argv)
 	run.random = (uint64_t)time(NULL) * 2654435761u + 1;
 	run.key_count = atoi(argv[3]);
 	run.size_max = argc >= 7 ? (size_t)atol(argv[6]) : VALUE_SIZE_DEFAULT;
+	run.interval = rate && atof(rate) > 0 ? 1 / atof(rate) : 0;
+	run.is_mixed = getenv("LOAD_MIXED") != NULL;
 	run.value = malloc(run.size_max);
 	if (!run.value)
 		return 2;

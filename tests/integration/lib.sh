@@ -191,6 +191,7 @@ node_launch() {
 	local node=$1
 	shift
 	# no function in between, so that $! is the number of godwitd itself
+	[ ! -s "$(node_log "$node")" ] || cat "$(node_log "$node")" >>"$(node_log "$node").before"
 	: >"$(node_log "$node")"
 	ip netns exec "$(net_name "${node%%/*}")" "$GODWITD" "${NODE_DEFAULTS[@]}" "$@" \
 		>>"$(node_log "$node")" 2>&1 &
@@ -350,6 +351,12 @@ show_logs() {
 	done
 }
 
+# keep_logs FOLDER: NODE.log.before has the logs of a node's earlier starts.
+keep_logs() {
+	mkdir -p "$1"
+	find "$WORK" -maxdepth 1 -type f \( -name '*.log*' -o -name history -o -name output \) -exec cp -t "$1" {} +
+}
+
 run_case() {
 	local start=${EPOCHREALTIME/./}
 	CASE_NUMBER=$((CASE_NUMBER + 1))
@@ -376,6 +383,7 @@ run_case() {
 		echo "FAIL $SUITE/$1"
 		FAILED=1
 	fi
+	[ -z "${KEEP_LOGS:-}" ] || keep_logs "$KEEP_LOGS/$SUITE-$1-$$-$CASE_NUMBER"
 	rm -rf "$WORK"
 	[ $code -ne 130 ] || exit 130
 }
