@@ -200,6 +200,12 @@ test_the_unit_gives_away_no_right_that_it_does_not_need() {
 	expect_at_most "exposure in tenths" "${exposure:?}" 30
 }
 
+test_the_unit_waits_for_the_clock_and_never_gives_up() {
+	sed -n '/^\[Unit\]/,/^\[Service\]/p' "$TOP/scripts/service/godwitd.service" >"$WORK/output"
+	grep -qx StartLimitIntervalSec=0 "$WORK/output" || fail "systemd would give up after five starts"
+	grep -q '^After=.*time-sync.target' "$WORK/output" || fail "the node would start before the clock is set"
+}
+
 # offered FUNCTION WORD...: what completion offers for the last word. The words are split as bash does it.
 offered() {
 	bash -c '. "$1"; COMP_WORDS=(program "${@:3}"); COMP_CWORD=$(($# - 2)); "$2"; echo "${COMPREPLY[*]}"' - \
