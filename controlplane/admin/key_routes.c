@@ -8,6 +8,7 @@
 
 #include "controlplane/admin/key_page.h"
 #include "controlplane/admin/migration_routes_parts.h"
+#include "controlplane/cluster/cluster_service.h"
 #include "controlplane/util/json_bytes.h"
 
 /* A partition that is changing its owner is asked for again after so long. */
@@ -31,7 +32,9 @@ static json_t *empty_page(const struct key_query *query)
 	return page;
 }
 
-/* The page, if this node owns the partition; else an empty one, after which the same is to be asked again. */
+/* The page, if this node serves the partition; else an empty one, after which the same is to be asked again.
+ * To own it is not enough: the map also names a restarted node, while the items are in a backup or in another node's file.
+ */
 static void answer(const struct migration_routes *routes, struct key_query *query,
 		   struct admin_reply *reply)
 {
@@ -39,7 +42,7 @@ static void answer(const struct migration_routes *routes, struct key_query *quer
 	uint32_t partition = query->cursor.partition;
 
 	if (partition_map_owner(map, partition) != routes_self(routes)->id ||
-	    !cluster_is_serving(routes->cluster))
+	    cluster_service_of(routes->cluster, partition) != CLUSTER_SERVED)
 		reply->json = empty_page(query);
 	else
 		reply->json = key_page_make(dataplane_partition(routes->dataplane, partition),

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "controlplane/cluster/cluster_deaths.h"
+#include "controlplane/cluster/cluster_service.h"
 #include "controlplane/cluster/resize.h"
 #include "tests/unit/controlplane/membership/unit_member.h"
 #include "controlplane/admin/cluster_json.h"
@@ -97,10 +98,18 @@ uint32_t cluster_claims_pending(const struct cluster *cluster)
 	return 5;
 }
 
+/* The node has its lease, but not the items of its partitions. */
+enum cluster_service cluster_service_of(const struct cluster *cluster, uint32_t partition)
+{
+	(void)cluster;
+	(void)partition;
+	return CLUSTER_OWNER_FENCED;
+}
+
 bool cluster_is_serving(const struct cluster *cluster)
 {
 	(void)cluster;
-	return false;
+	return true;
 }
 
 int cluster_need_majority(const struct cluster *cluster, char *error)
