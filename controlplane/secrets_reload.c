@@ -19,9 +19,23 @@
 
 static int reload_keys(struct secrets_reload *reload, char *error)
 {
-	return cluster_config_of(reload->cluster)->key_file[0]
-		       ? cluster_reload_keys(reload->cluster, error)
-		       : 0;
+	const struct cluster_config *config = cluster_config_of(reload->cluster);
+	int result;
+
+	if (!config->key_file[0])
+		return 0;
+	result = reload->is_ordered ? cluster_reload_keys(reload->cluster, error)
+				    : cluster_follow_key_file(reload->cluster, error);
+	reload->read_keys = config->keys;
+	return result;
+}
+
+/* `godwitctl cluster reload-keys` may have taken the file that was refused here. */
+static void forget_solved_key_problem(struct secrets_reload *reload)
+{
+	if (memcmp(&reload->read_keys, &cluster_config_of(reload->cluster)->keys,
+		   sizeof(reload->read_keys)) != 0)
+		reload->problems[SECRET_KEYS][0] = '\0';
 }
 
 static int reload_token(struct secrets_reload *reload, char *error)
@@ -185,8 +199,10 @@ static void on_hangup(evutil_socket_t signal, short events, void *context)
 	(void)signal;
 	(void)events;
 	log_info(reload->log, "secrets", "SIGHUP: reading keys and token again");
+	reload->is_ordered = true;
 	for (enum secret_kind kind = 0; kind < SECRET_KINDS; kind++)
 		reload_kind(reload, kind, false);
+	reload->is_ordered = false;
 }
 
 static void log_refusals(struct secrets_reload *reload)
@@ -216,6 +232,7 @@ void secrets_reload_look(struct secrets_reload *reload)
 	if (!reload->event)
 		return;
 	log_refusals(reload);
+	forget_solved_key_problem(reload);
 	changed = file_watch_take(reload->watch);
 	for (uint32_t i = 0; i < FILE_COUNT; i++) {
 		if (changed >> i & 1)
@@ -254,6 +271,7 @@ int secrets_reload_open(struct secrets_reload *reload, char *error)
 void secrets_reload_close(struct secrets_reload *reload)
 {
 	file_watch_destroy(reload->watch);
+	explicit_bzero(&reload->read_keys, sizeof(reload->read_keys));
 	explicit_bzero(&reload->ticket_keys, sizeof(reload->ticket_keys));
 	users_destroy(reload->users);
 	SSL_CTX_free(reload->tls);

@@ -100,12 +100,18 @@ static void advise_on_security(struct ctl *ctl, json_t *cluster, bool is_detaile
 	json_t *advice = json_object_get(cluster, "advice");
 	json_t *own = NULL, *all = NULL, *node, *finding;
 	size_t i, k;
+	bool has_bad_file = false;
 
 	if (!json_is_true_at(cluster, "reports_security"))
 		return;
 	if (!is_detailed)
 		admin_get_quietly(ctl, "/v1/security/local", &own);
-	if (is_detailed || json_is_true_at(own, "has_tls") || json_is_true_at(own, "has_users"))
+	json_array_foreach(json_value_at(own, "findings"), k, finding)
+	{
+		has_bad_file |= strcmp(json_text_at(finding, "kind"), "secret_file_unusable") == 0;
+	}
+	if (is_detailed || has_bad_file || json_is_true_at(own, "has_tls") ||
+	    json_is_true_at(own, "has_users"))
 		admin_get_quietly(ctl, "/v1/security", &all);
 	if (is_detailed && !all)
 		json_array_append_new(

@@ -147,6 +147,26 @@ test_keys_are_rotated_without_a_pause() {
 	expect_match "message" "$(cat "$WORK/output")" 'key line 1: expected'
 }
 
+reports_the_key_file() {
+	[[ $(ctl "$1" cluster check | xargs -d '\n' | tr -s ' ') == *"none of this member's present keys"* ]]
+}
+
+test_a_member_takes_a_strange_key_only_on_an_order() {
+	cluster_net_create a b
+	cluster_form a b
+	"$GODWITCTL" secure init "$WORK/secrets" 127.0.0.1 >"$WORK/output"
+	expect_match "warning" "$(cat "$WORK/output")" 'running already, keep its cluster.key'
+	cp "$WORK/secrets/cluster.key" "$WORK/key"
+	wait_until 10 logged a "none of this member's present keys"
+	wait_until 10 reports_the_key_file b
+	! logged a 'reloaded the keys' || fail "a has taken the key"
+	ctl a cluster reload-keys
+	node_signal b HUP
+	wait_until 10 logged b 'reloaded the keys'
+	wait_until 10 eval '! reports_the_key_file a'
+	wait_until 20 sees_states a "a=alive b=alive "
+}
+
 test_a_node_by_itself_has_no_bus() {
 	net_create a
 	node_start a

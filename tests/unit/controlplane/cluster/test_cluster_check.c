@@ -668,6 +668,46 @@ static void a_node_of_an_old_release_is_refused_and_reported(void)
 }
 
 /* With the old votes, losses and overlaps travel in the members' records. */
+static void ignore_keys(void *context, const struct bus_keys *keys)
+{
+	(void)context;
+	(void)keys;
+}
+
+/* Writes a key file with one key for each digit, and lets 'take' read it. */
+static int offer_keys(struct cluster *cluster, const char *digits,
+		      int (*take)(struct cluster *cluster, char *error))
+{
+	char error[CLUSTER_ERROR_SIZE];
+	FILE *file = tmpfile();
+	int result;
+
+	CU_ASSERT_PTR_NOT_NULL_FATAL(file);
+	for (; *digits; digits++)
+		fprintf(file, "%064d\n", *digits - '0');
+	fflush(file);
+	snprintf(cluster->config.key_file, sizeof(cluster->config.key_file), "/proc/self/fd/%d",
+		 fileno(file));
+	cluster->options.host.set_keys = ignore_keys;
+	result = take(cluster, error);
+	fclose(file);
+	return result;
+}
+
+static void a_member_follows_only_a_key_file_with_a_present_key(void)
+{
+	struct stage *stage = stage_begin();
+
+	CU_ASSERT_EQUAL(offer_keys(stage->cluster, "1", cluster_reload_keys), 0);
+	CU_ASSERT_EQUAL(offer_keys(stage->cluster, "2", cluster_follow_key_file), -EINVAL);
+	CU_ASSERT_EQUAL(offer_keys(stage->cluster, "23", cluster_follow_key_file), -EINVAL);
+	CU_ASSERT_EQUAL(offer_keys(stage->cluster, "12", cluster_follow_key_file), 0);
+	CU_ASSERT_EQUAL(offer_keys(stage->cluster, "21", cluster_follow_key_file), 0);
+	CU_ASSERT_EQUAL(offer_keys(stage->cluster, "2", cluster_follow_key_file), 0);
+	CU_ASSERT_EQUAL(offer_keys(stage->cluster, "1", cluster_follow_key_file), -EINVAL);
+	stage_end(stage);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -691,6 +731,7 @@ int main(void)
 		UNIT_TEST(losses_in_the_table_are_told_until_the_operator_accepts_them),
 		UNIT_TEST(a_node_that_is_refused_is_told),
 		UNIT_TEST(a_node_of_an_old_release_is_refused_and_reported),
+		UNIT_TEST(a_member_follows_only_a_key_file_with_a_present_key),
 		{ NULL, NULL },
 	};
 
