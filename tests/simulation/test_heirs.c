@@ -94,6 +94,38 @@ static void a_full_lane_to_an_heir_delays_no_write(void)
 	CU_ASSERT_EQUAL(play(fill_the_lane, 3).violation.invariant, 0);
 }
 
+/* The owner has told its count, and then waits in vain for its lane. In a live partition, items would expire or be evicted. */
+static void silence_the_lane_at_the_hand_over(void *context, struct sim *sim)
+{
+	struct sim_node *owner = sim->servers[0].node;
+	const struct partition *partition = unit_dataplane_partition(&owner->dataplane, 0);
+	uint64_t end_us = sim->now_us + 3 * SECOND_US;
+	const struct kept *kept;
+	bool was_live = false;
+
+	(void)context;
+	sim_set_pauses(sim, 30000);
+	sim_run_for(sim, SECOND_US / 10, NULL);
+	move_until_checking(sim);
+	kept = &migrator_keeper(owner->migrator)->kept[0];
+	while (!kept_is(kept, KEEPER_CLOSED) && sim->now_us < end_us &&
+	       sim->history.violation.invariant == 0)
+		sim_run_for(sim, 1, NULL);
+	split(sim);
+	while (!partition_is_copy(partition) && sim->now_us < end_us &&
+	       sim->history.violation.invariant == 0) {
+		was_live |= !partition_is_frozen(partition);
+		sim_run_for(sim, 1, NULL);
+	}
+	CU_ASSERT(sim->now_us < end_us);
+	CU_ASSERT_FALSE(was_live);
+}
+
+static void nothing_expires_after_the_owner_has_counted(void)
+{
+	CU_ASSERT_EQUAL(play(silence_the_lane_at_the_hand_over, 3).violation.invariant, 0);
+}
+
 /* A cold move has no lane, whose check would find it first. */
 static void spoil_a_cold_copy(void *context, struct sim *sim)
 {
@@ -412,6 +444,7 @@ int main(void)
 		UNIT_TEST(a_full_lane_to_an_heir_delays_no_write),
 		UNIT_TEST(a_burst_of_writes_costs_a_scan_and_no_attempt),
 		UNIT_TEST(scans_end_when_writes_stay_faster_than_the_lane),
+		UNIT_TEST(nothing_expires_after_the_owner_has_counted),
 		UNIT_TEST(an_heir_claims_no_copy_that_differs),
 		UNIT_TEST(a_late_heir_loses_to_an_operators_claim),
 		UNIT_TEST(no_partition_is_handed_to_an_heir_that_is_cut_off_from_the_voters),
